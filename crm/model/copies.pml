@@ -1,9 +1,10 @@
-/* The files of the cluster as a copy on each node, and the rules that make this safe: the roll call, the
- * door and the lists of guests. README.md ties each step to the code.
+/* A Spin model of the cluster files with a replica on each node, and of the rules that make stale
+ * replicas safe: the sync barrier, the watchdog disarm check and the guest lists. README.md maps each
+ * step to the code.
  *
- * One guest, and two nodes with a QDevice or three nodes. Every fault can happen to every node. On node C
- * the guest is neither frozen nor migrated, and it gets there only by a recovery. The steps are atomic, and
- * any step that is possible may come next.
+ * The model has one guest, and either two nodes with a QDevice or three nodes. Every fault can happen
+ * to every node. Node C receives the guest only by a recovery, and neither freezes nor migrates it.
+ * Steps are atomic, and any enabled step may come next.
  *
  * model_test.go defines THREE, PROGRESS and every NO_<CLAUSE> as 0 or 1. */
 
@@ -16,7 +17,7 @@
 #endif
 #define when(condition, do) if :: condition -> do :: else fi
 
-/* A set of nodes has a bit for each. */
+/* A set of nodes is a bit mask. */
 #define ALL             ((1 << N) - 1)
 #define only(n)         (1 << (n))
 #define in(set, n)      (((set) >> (n)) & 1)
@@ -32,23 +33,23 @@ typedef Files {
   bit foreign;     /* the master that has frozen the service is on another node */
   byte config;     /* the node that has the guest's configuration */
   byte own, other; /* the LRMs that list the guest: as their own, and in any other role */
-  byte left;       /* those that have the other node in Left. Of three nodes none has */
-  byte ended       /* those that have announced their end. Only NO_SILENCE looks at it */
+  byte left;       /* the LRMs that have their peer in Left; always empty with three nodes */
+  byte ended       /* the LRMs that have announced their exit; used only with NO_SILENCE */
 };
 Files f[N];
 
-byte online = ALL; /* the nodes with quorum and a running pmxcfs. No other reads or writes */
-byte group = ALL;  /* those of them that get each other's writes. Any other has its writes alone */
-byte mute = N;     /* a node that can no longer send, and does not know it yet. The others stand still */
-bit lockLost;      /* it has acted as master, so the others wait for its lock */
-byte current = ALL, listed = ALL; /* the nodes on which Current and Listed hold */
+byte online = ALL; /* the nodes with quorum and a running pmxcfs; only these read and write */
+byte group = ALL;  /* the online nodes that receive each other's writes; other writes stay local */
+byte mute = N;     /* a node that cannot send and has not noticed yet; the others are blocked */
+bit lockLost;      /* the mute node has acted as master, so the others wait for its lock */
+byte current = ALL, listed = ALL; /* the nodes with a verified replica, and with all guest lists */
 byte runs = 1, closed;            /* where the guest runs, and where it does so with the watchdog closed */
 byte informed;                    /* the nodes that have the report of that closed watchdog on their disk */
 bit overruled;                    /* the last survivor was confirmed off, and has not heard from the other node since */
-byte source = N;                  /* of a live migration. Its target has an empty QEMU */
+byte source = N;                  /* the source of a live migration, whose target has an empty QEMU */
 
 #define C       2
-#define STOP    9 /* as the mute node: no step follows */
+#define STOP    9 /* assigning STOP to mute disables all further steps */
 #define me      _pid
 #define next    ((me + 1) % N)
 #define my      f[me]
@@ -65,23 +66,24 @@ byte source = N;                  /* of a live migration. Its target has an empt
 #define shares(n)   (n == me || in(group, me) && in(group, n))
 #define settled     (up && (alone || group == online))
 #define receives(n) (source != N && n == peer(source))
-#define off(n)      (!in(online | runs, n) && !receives(n)) /* or it has booted, and has had no quorum since */
+#define off(n)      (!in(online | runs, n) && !receives(n)) /* includes a node without quorum since its boot */
 
 #define copy(from, to) f[to].state = f[from].state; f[to].node = f[from].node; f[to].guarded = f[from].guarded; \
   f[to].foreign = f[from].foreign; f[to].config = f[from].config; f[to].own = f[from].own; \
   f[to].other = f[from].other; f[to].left = f[from].left; f[to].ended = f[from].ended
 
-/* Lists that are replaced before they are read again would only make more states. */
+/* Clear guest lists that will be rewritten before they are read again, to reduce the state space. */
 #define forget(n) when(!in(listed, n) && !(NO_PROOF || NO_LISTED || NO_ABSENT || NO_SILENCE), f[n].own = 0; f[n].other = 0)
 
-/* A node is current as soon as it can be: when it shares the files of another that does not have it in Left. */
+/* A node passes the sync barrier at the earliest possible moment: when it shares its files with
+ * another node that does not have it in Left. */
 #define hears(n)  when(in(group, n) && (NO_SHUN || !(my.left & ~only(n))), add(current, n))
 #define sendTo(n) when(shares(n), copy(me, n); hears(n)); forget(n)
 inline send() { each(sendTo) }
 
 #define opens(n) drop(closed, n); when(!closed, informed = 0)
 #define ends(n) drop(runs, n); opens(n); when(source == n || receives(n), source = N)
-#define provesAgain() when(my.state == RECOVERY && !NO_NEW_PROOF, my.state = STARTED) /* a new master does */
+#define provesAgain() when(my.state == RECOVERY && !NO_NEW_PROOF, my.state = STARTED) /* a new master fences again */
 inline part() { drop(group, me); group = (several(group) -> group : 0) }
 inline comes() { add(online, me); listed = 0; lockLost = 0; each(forget) }
 inline leaves() {
@@ -90,17 +92,19 @@ inline leaves() {
   when(THREE && !several(online) && !NO_MINORITY, current = 0; listed = 0; lockLost = 0; each(forget))
 }
 
-/* Either copy may win. The reports are outside the files, and the nodes of a group pass them on. */
+/* Either replica may win a join. Guest reports are stored outside the files, so they survive the join,
+ * and the nodes of a group relay them to each other. */
 #define unguarded(copy, n) (f[copy].node == n && f[copy].config == n && !f[copy].guarded)
 #define covers(copy)       (closed == only(f[copy].node) && unguarded(copy, f[copy].node))
 #define mayJoin (up && in(online, next) && mute == N && !in(group, me) && (group == 0 || in(group, next)))
 #define passOn() when(group & (NO_RELAY -> closed : informed), informed = informed | group)
 inline join() { add(group, me); add(group, next); passOn(); provesAgain(); send() }
 
-/* A report makes a claim where the files do not account for it. */
+/* A guest report claims the guest unless the files already show it as unprotected on that node. */
 #define claimed (closed && !in(closed, me) && in(informed, me) && !covers(me) && !NO_REPORT)
 
-/* Time is this one effect: a node that has been away for long enough was reset, if its watchdog was open. */
+/* This is the only effect of time in the model: a node that has been offline for long enough has been
+ * reset, provided that its watchdog was open. */
 #define dies(n) when(!off(n) && !in(online | closed, n), printf("%c is reset by its watchdog\n", 'A' + n); ends(n))
 
 /* ---- The LRM */
@@ -118,9 +122,10 @@ inline callRoll() { each(answers); listed = online; send() }
 inline timePasses() { each(waitFor); listed = online; lockLost = 0; send() }
 
 #define mayConfirm (!THREE && alone && !in(current, me) && off(next) && !NO_CONFIRM)
-/* Left outlasts a boot, so after a confirmation both nodes may have it. */
+/* Left survives a reboot, so after a confirmation each node may have the other in Left. */
 inline confirm() { add(current, me); add(listed, me); when(in(f[next].left | my.left, next), overruled = 1) }
-/* An assumption, not a rule of the code: the two then do not take turns while the guest runs without a watchdog. */
+/* An assumption that the code does not enforce: after such a confirmation, neither node continues
+ * alone while the other runs the guest without a watchdog. */
 #define keptApart (!overruled || !(closed & ~only(me)) || NO_BOOT)
 
 #define acts     (up && (in(current, me) || NO_PROOF))
@@ -141,10 +146,11 @@ inline settle() {
 #define allows (my.state == FREEZE && unguarded(me, me))
 #define spread (in(group, me) || my.foreign && (unguarded(next, me) || unguarded((me + N - 1) % N, me)) || \
   in(my.left, me) && alone)
-/* An assumption, not a rule of the code: of three nodes, another one gets the report. */
+/* An assumption that the code does not enforce: with three nodes, at least one other node receives the
+ * guest report. */
 #define delivers (!THREE || in(group, me) || NO_DELIVERY)
 
-/* ---- The master. It may be on any node that is current, and goes by the files of that node. */
+/* ---- The master. It may run on any node that is current, and uses that node's replica. */
 
 #define rules (acts && (!lockLost || mute == me))
 #define order(to, at, guard) my.guarded = guard; my.state = to; my.node = at; my.foreign = (to == FREEZE && my.node != me); \
@@ -174,7 +180,7 @@ end:
   :: d_step { mayJoin -> step2("joins, and gets the files of", next); copy(next, me); join() }
   :: d_step { in(runs, me) -> step("loses the guest in a crash"); ends(me) }
 
-  /* The roll call */
+  /* The sync barrier */
   :: d_step { !THREE && alone && !in(current, me) && (in(my.left, me) && keptApart || NO_LEFT) ->
        step2("goes on without", next); when(NO_ABSENT || NO_LISTED, dies(next)); add(current, me) }
   :: d_step { !THREE && in(group, me) -> step2("writes its question, which ends the record of", next); drop(my.left, next);
@@ -211,8 +217,8 @@ end:
   :: d_step { mayRecover(me) -> step2("as master recovers the guest to", me); recover(me) }
   :: d_step { mayRecover(next) -> step2("as master recovers the guest to", next); recover(next) }
 
-  /* PROGRESS. From every state in which it applies, the steps that daemons take by themselves must reach the
-   * goal. They are steps from above, in a row. */
+  /* PROGRESS. Each check runs a fixed sequence of the steps above. From every state that meets its
+   * precondition, that sequence must reach the asserted goal. */
   :: d_step { PROGRESS && settled && !(THREE && alone) && source == N && (runs -> in(runs, me) : my.config == me || !in(online, my.config)) ->
        step("does its rounds, and a person confirms the death of any absent node");
        when(mayConfirm, confirm());

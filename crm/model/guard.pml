@@ -1,12 +1,12 @@
-/* The rule of crm/fence as a model for spin. README.md ties each step to the code.
+/* A Spin model of the watchdog protection rule of crm/fence. README.md maps each step to the code.
  *
- * One guest, two nodes, and a master on a third. Everything can happen to node A. Node B stands
- * for all others: it only sends and receives the guest, and may die. It is in state fence or
- * recovery only as the source of a migration. The steps are atomic, and any step that is possible
- * may come next.
+ * The model has one guest, two nodes, and a master on a third node. Every fault can happen to node A.
+ * Node B represents all other nodes: it only sends and receives the guest, and may die. A service on B
+ * is in state fence or recovery only if B is the source of a migration. Steps are atomic, and any
+ * enabled step may come next.
  *
- * model_test.go defines PERL and every NO_<CLAUSE> as 0 or 1. PERL makes the LRM one of the Perl
- * stack, and NO_<CLAUSE> takes a clause out of the rule. */
+ * model_test.go defines PERL and every NO_<CLAUSE> as 0 or 1. PERL selects the LRM of the Perl stack,
+ * and NO_<CLAUSE> removes one clause from the rule. */
 
 #define A 0
 #define B 1
@@ -16,33 +16,33 @@ mtype = {
   ARRIVING, AWAITED,           /* in the view of the LRM: a migration from B, a relocation from B */
   ARMED, DISARM_FREEZE, DISARM_IGNORE,
   UP, CUT, OFF,                /* node A */
-  OK, FAILED                   /* result of an order */
+  OK, FAILED                   /* result of a command */
 };
 
 typedef Status { mtype state = NONE; bit node; bit guarded; mtype disarm = ARMED };
 
 Status file;        /* manager_status */
 Status mem;         /* the same in the memory of the master */
-bit unwritten;      /* mem has an order, and so a UID, that file has not */
+bit unwritten;      /* mem has a command, with a new UID, that is not in file yet */
 bit hasLock;        /* the master holds the lock of A */
-bit confirmed;      /* a device or a person has said that A is off */
-bit readVouch; mtype readResult = NONE;  /* what the master has read of A's answer to the order in mem */
-byte seen;          /* while disarmed: 1 the master has seen that A is a member, 2 and has written since */
+bit confirmed;      /* a fence device or the administrator has confirmed that A is off */
+bit readVouch; mtype readResult = NONE;  /* A's acknowledgement and result for the command in mem, as last read */
+byte seen;          /* while disarmed: 1 if the master has seen A as a member, 2 if it has also written since */
 
 bit config;         /* the node that has the guest's configuration */
 bit runsA, runsB;
 bit movedByB;       /* B has carried out the move that file orders */
 
 mtype link = UP;
-bit watchdog;       /* open. The LRM opens it with its lock, and it stays open if the LRM ends, or is killed */
+bit watchdog;       /* A's watchdog is open; it opens with the lock, and stays open if the LRM exits or is killed */
 bit alive = 1;
 mtype view = NONE; bit viewDisarmed, viewGuarded; /* what the LRM read last, however long ago */
-mtype job = NONE;                        /* the order that a worker carries out */
+mtype job = NONE;                        /* the command that a worker is executing */
 mtype result = NONE;                     /* not written yet */
-/* UIDs are not modelled. These bits and results are dropped when a new order is written. */
+/* UIDs are not modelled. Instead, these bits and results are cleared when a new command is written. */
 bit viewCurrent, jobCurrent;
 bit lrmVouch, lrmLists; mtype lrmResult = NONE;   /* lrm_status of A */
-bit oldBoot;                             /* its answer to a migration is from before A went off */
+bit oldBoot;                             /* A acknowledged the migration before it last went off */
 
 #define keepsWatchdog(s) (s == STARTED || s == STOPPING || s == MIGRATE || s == RELOCATE)
 #define moves(s)         (s == MIGRATE || s == RELOCATE)
@@ -50,7 +50,7 @@ bit oldBoot;                             /* its answer to a migration is from be
 #define busy(s)          (keepsWatchdog(s) || fenced(s) || s == ARRIVING || s == AWAITED)
 #define arrives(e)       (e.node == B && (e.state == MIGRATE || fenced(e.state)))
 #define listed           (PERL || lrmLists)
-#define stray            (runsA && config == B) /* B has died with the move of the configuration */
+#define stray            (runsA && config == B) /* B died before its move of the configuration was replicated */
 #define stepped          (mem.disarm == ARMED || moves(mem.state) || fenced(mem.state))
 #define noOldStart       (view != STARTED && job != STARTED)
 #define leftAlone        (file.state == NONE || file.disarm == DISARM_IGNORE && mem.disarm == DISARM_IGNORE)
@@ -74,14 +74,14 @@ inline move(to) {
   mem.state = to; newUID()
 }
 
-inline arrive(to, guard) { mem.guarded = (to == A && guard); mem.node = to; move(STARTED) } /* B needs no guard to die */
+inline arrive(to, guard) { mem.guarded = (to == A && guard); mem.node = to; move(STARTED) } /* protection is tracked only on A */
 
 /* The status of the target is read once more. */
 #define answered (!unwritten && (lrmVouch || readVouch && NO_LAST_READ))
 inline migrated() { arrive(A, (mem.disarm == ARMED && answered && !NO_ARRIVAL || NO_MIGRATION)) }
 
 inline dropGuards() {
-  mem.guarded = mem.guarded && (NO_DISARM || mem.state == STOPPED && mem.disarm == DISARM_FREEZE || /* parked */
+  mem.guarded = mem.guarded && (NO_DISARM || mem.state == STOPPED && mem.disarm == DISARM_FREEZE || /* cluster shutdown */
     missesDisarm ||
     fenced(mem.state) && (mem.disarm == DISARM_FREEZE || link != UP || NO_BY_HAND))
 }
@@ -118,7 +118,8 @@ inline newMaster() {
   (keepsWatchdog(mem.state) || mem.state == STOPPED || mem.state == FREEZE && confirmed))
 inline fence() { mem.guarded = mem.guarded || confirmed; move(FENCE) }
 
-/* Time is this one condition: an open watchdog has reset its node before the master gets the lock. */
+/* This is the only timing assumption: an open watchdog resets its node before the master gets the
+ * lock. */
 #define mayTakeLock (mem.state == FENCE && mem.node == A && !watchdog)
 inline takeLock() { hasLock = 1; move(RECOVERY) }
 
@@ -135,7 +136,7 @@ inline recoverAlone() {
   if :: mayFence -> fence(); masterWrites() :: else fi;
   if :: mayTakeLock -> takeLock() :: else fi;
   if :: mayRecover -> recover() :: else fi;
-  assert(config == B && mem.node == B) /* a guarded guest of a dead node is recovered */
+  assert(config == B && mem.node == B) /* a protected guest of a dead node is recovered */
 }
 
 /* ---- The LRM of A. It has none of the rules in lrm/internal/selffence/perlmaster.go. */
@@ -157,7 +158,7 @@ inline lrmWrites() {
   lrmVouch = !PERL && viewCurrent &&
     ((keepsWatchdog(view) || view == ARRIVING) && (watchdog || NO_WATCHDOG_FIRST) ||
      (view == STOPPED || view == ERROR) && (!runsA && job == NONE || NO_FOUND_STOPPED));
-  lrmLists = !PERL && arrives(file) && (view == ARRIVING || runsA); /* at other times nobody asks */
+  lrmLists = !PERL && arrives(file) && (view == ARRIVING || runsA); /* the list matters only during an arrival */
   lrmResult = result; oldBoot = 0
 }
 
@@ -186,7 +187,7 @@ end:
   :: d_step { runsA -> step("the guest crashes"); runsA = 0 }
   :: d_step { step("another master takes over"); newMaster() }
 
-  /* People and devices */
+  /* The administrator and fence devices */
   :: d_step { link == OFF -> step("a device or a person confirms that A is off"); confirmed = 1 }
   :: d_step { leftAlone && config == A && link == UP && (!fenced(file.state) || seen == 2) -> step("the guest is started by hand"); runsA = 1 }
   :: d_step { leftAlone && (file.state != NONE || mem.state == NONE) && config == B && !stray && link == UP && (!fenced(file.state) || seen == 2) ->
@@ -210,7 +211,7 @@ end:
        step("the LRM closes its watchdog to disarm"); watchdog = 0 }
   :: d_step { mayClose && !runsA -> step("the LRM ends for a shutdown"); watchdog = 0; lrmEnds() }
 
-  /* on-isolation: stop. In place of the reset the LRM ends the guest and its worker, and begins anew. */
+  /* on-isolation: stop. Instead of a reset, the LRM kills the guest and its worker, and starts over. */
   :: d_step { maySilence -> step("the LRM stops the guest in place of a reset, and closes its watchdog");
        runsA = runsA && NO_QUIET_GUEST; job = (NO_QUIET_WORKER -> job : NONE); jobCurrent = 0;
        lrmEnds(); alive = 1; watchdog = 0 }
@@ -267,8 +268,8 @@ end:
        step("the master gives the guest to its target A"); runsB = 0; config = A; migrated() }
   :: d_step { unlisted && config == B -> step("the master recovers the guest to a third node"); assert(!runsA); arrive(B, 0) }
 
-  /* PROGRESS. From every state in which it applies, the steps that daemons take by themselves must
-   * reach the goal. They are steps from above, in a row. */
+  /* PROGRESS. Each check runs a fixed sequence of the daemons' steps above. From every state that meets
+   * its precondition, that sequence must reach the asserted goal. */
   :: d_step { link == OFF && file.disarm == ARMED && file.node == A && file.guarded && (keepsWatchdog(file.state) || fenced(file.state) || file.state == ERROR) ->
        step("A stays dead, and a new master does its rounds");
        newMaster(); masterReads(); updateGuards();
@@ -283,6 +284,6 @@ end:
        if :: mayLock -> lrmLocks() :: else fi;
        if :: PERL -> beginJob(); runsA = 1; endJob(OK) :: else fi;
        lrmWrites(); masterReads(); updateGuards();
-       assert(mem.guarded) /* a guest on a working node becomes guarded */ }
+       assert(mem.guarded) /* a guest on a working node becomes protected */ }
   od
 }

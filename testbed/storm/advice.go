@@ -11,8 +11,9 @@ import (
 	"pveha/internal/ha"
 )
 
-// advice makes calls that only policies and preferences need. No process is interrupted in them, so
-// that a kept history meets each of its faults at the call for which it was found.
+// advice runs calls that only policies and placement preferences need. These calls are neither
+// counted nor interrupted, so that the faults of a saved history still hit the same calls as when
+// the history was found.
 func advice[T any](p *process, calls func() T) T {
 	was := p.advised
 	p.advised = true
@@ -39,7 +40,8 @@ func (e lrmEnv) Traits(sid ha.SID) guest.Traits {
 // Advisor implements [feasible.Advisors].
 func (e crmEnv) Advisor() feasible.Advisor { return advisor{e.CRM.Advisor(), e.process} }
 
-// advisor is the real one, but for the reports of pvestatd, which the nodes of a storm do not run.
+// advisor wraps the real advisor and replaces what depends on pvestatd, which simulated nodes do
+// not run.
 type advisor struct {
 	feasible.Advisor
 	process *process
@@ -53,8 +55,8 @@ func (a advisor) Inactive(sid ha.SID, node string) []string {
 	return advice(a.process, func() []string { return a.Advisor.Inactive(sid, node) })
 }
 
-// Unrest knows a guest that was started a moment ago no better than pvestatd, which reports every ten
-// seconds (pve-manager, PVE/Service/pvestatd.pm).
+// Unrest implements [feasible.Advisor]. It overlooks a guest that has just started, as pvestatd
+// would, which reports every ten seconds (pve-manager, PVE/Service/pvestatd.pm).
 func (a advisor) Unrest(sid ha.SID, _ string, _ ha.Epoch) string {
 	c := a.process.node.c
 	for _, n := range c.nodes {
@@ -70,8 +72,9 @@ var (
 	endings = regexp.MustCompile(`("admin":true|"deadline":[0-9]+),"for":`)
 )
 
-// withoutReasons removes the parts of a status that only explain waits to the administrator. A daemon finds
-// nothing to do when they change, but to wake it would shift the random numbers of a kept history.
+// withoutReasons removes the parts of a status that only explain waits to the administrator. A
+// change in these parts gives a daemon nothing to do, but waking the daemon would consume random
+// numbers and so alter saved histories.
 func withoutReasons(status string) string {
 	if !strings.Contains(status, `"for":`) {
 		return status

@@ -29,7 +29,7 @@ func number(invariant string) string {
 	return n
 }
 
-// Error makes it an error.
+// Error implements the error interface.
 func (v *Violation) Error() string {
 	return fmt.Sprintf("at %.2f: %s: %s", v.At.Seconds(), v.Invariant, v.Text)
 }
@@ -79,7 +79,7 @@ const (
 type audit struct {
 	c      *Cluster
 	found  *Violation
-	status *ha.ManagerStatus // the last one that was written, or has won a join
+	status *ha.ManagerStatus // the status that was written last, or that has won a join
 	active map[ha.SID]active
 	armed  time.Duration // when the stack was last armed
 	latest statusCopy    // status, with its text
@@ -87,8 +87,8 @@ type audit struct {
 	failures map[string]bool // the UIDs of errors that the administrator may clear
 	wroteAt  time.Duration   // when a master last wrote the status
 
-	perlFaults []Violation // the first of each invariant, see blame.go
-	onlyCounts bool        // every violation is treated like those
+	perlFaults []Violation // the first violation of each invariant by the Perl stack; see blame.go
+	onlyCounts bool        // record every violation in perlFaults instead of failing
 
 	vouchers vouchers
 	recovery recovery
@@ -207,7 +207,7 @@ func (a *audit) written(p *process, name string, data []byte) {
 	a.adopt(statusCopy{data, status})
 }
 
-// adopt makes a status the one that the cluster depends on.
+// adopt makes a status the authoritative one for the audit.
 func (a *audit) adopt(latest statusCopy) {
 	status := latest.status
 	if a.status != nil && a.status.Disarm != nil && status.Disarm == nil {
@@ -287,7 +287,7 @@ func (a *audit) look() {
 			if n.guests[sid].unchecked {
 				since = max(since, n.vitals.noLRM, n.vitals.slow)
 			}
-			if m := n.guests[sid]; m.unmanaged { // nothing can be done until its LRM reads of it
+			if m := n.guests[sid]; m.unmanaged { // the LRM cannot protect the guest before reading that it is managed
 				since = max(since, n.vitals.trouble.end, n.vitals.noLRM, n.vitals.slow)
 				m.unmanaged = now-since <= armDelay+late || !held
 			}
@@ -352,10 +352,9 @@ func (a *audit) expiryBegan() time.Duration {
 	return 0
 }
 
-// protected reports whether a node has its watchdog although it does not have its lock.
-// This happens when a master of the Perl stack has taken the lock to fence the node,
-// and keeps it until it expires (get_ha_agent_lock in fence_node of its NodeStatus.pm
-// has no counterpart).
+// guarded reports whether a node's watchdog is armed while a master of the Perl stack holds the
+// node's agent lock. Such a master takes the lock to fence the node and keeps it until it expires
+// (get_ha_agent_lock in fence_node of its NodeStatus.pm has no matching release).
 func (a *audit) guarded(n *node) bool {
 	h := a.c.locks.held[pmxcfsio.LockPath(pmxcfsio.AgentLock(n.name))]
 	return h != nil && h.owner != n && h.owner.stacks[nameCRM] == Perl && n.mux.armed(nameLRM)

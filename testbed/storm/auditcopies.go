@@ -9,9 +9,9 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// Each node has its own copy of the files, and a join replaces all but one of them. A daemon is judged by
-// the copy of its node. What the cluster as a whole has decided is the status that was written last, until a
-// join replaces it.
+// Each node has its own replica of the files, and in a join one replica replaces all others. The
+// audit judges a daemon by the replica on its node. For the cluster as a whole, the authoritative
+// status is the one written last, unless a join has replaced it.
 
 // statusCopy is the manager status in the copy of one node.
 type statusCopy struct {
@@ -36,7 +36,7 @@ func (n *node) ownStatus() *ha.ManagerStatus {
 	return n.copy.status
 }
 
-// holdsOwnLock reports whether the agent lock of a node is its own in its copy of the files.
+// holdsOwnLock reports whether the node holds its agent lock according to its own replica.
 func (n *node) holdsOwnLock() bool { return n.emu.Disk().Writer(n.lockOf(nameLRM)) == n.id }
 
 // followJoin adopts the status that has won a join, once all members have it.
@@ -64,14 +64,15 @@ func (a *audit) followJoin() {
 	a.adopt(first.copy)
 }
 
-// rollback is what the audit knows of files that lack the last status of a node's LRM.
+// rollback tracks whether the cluster has lost the last status that a node's LRM wrote.
 type rollback struct {
 	lastStatus []byte
-	since      time.Duration // when the members were first found without it; 0: they have it
+	since      time.Duration // when the members were first seen without lastStatus; 0 if they have it
 }
 
-// lookForRollback notes when the cluster continues with files from before a node closed its watchdog. Its LRM
-// cannot protect the guests before it has read those files, and the master must not count on that.
+// lookForRollback detects that the cluster continues with files from before a node closed its
+// watchdog. The node's LRM cannot protect its guests until it has read those files, so the guests
+// are marked as unmanaged. The master must not assume that they are protected.
 func (a *audit) lookForRollback(n *node) {
 	member := a.c.quorate()
 	if member == nil || n.mux.armed(nameLRM) || member.vitals.delayedLately() || n.vitals.delayedLately() {
@@ -86,7 +87,8 @@ func (a *audit) lookForRollback(n *node) {
 	}
 }
 
-// masterMayNotKnow reports whether no master has had a whole round since such a rollback.
+// masterMayNotKnow reports whether the node's status was rolled back and no master has completed a
+// round since.
 func (a *audit) masterMayNotKnow(n *node) bool {
 	const round = 10 * time.Second
 	return n.rollback.since > 0 && a.wroteAt < n.rollback.since+round

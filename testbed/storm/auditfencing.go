@@ -23,8 +23,9 @@ func (a *audit) notePromise(p *process, data []byte) {
 	}
 }
 
-// lookForBrokenPromise checks a self-fencing timeout by the true time of the cluster, without any margin,
-// and whether or not a master relies on it.
+// lookForBrokenPromise checks that no protected guest outlives its node's published self-fencing
+// timeout. It uses the simulation's true time, allows no margin, and applies whether or not a
+// master relies on the timeout.
 func (a *audit) lookForBrokenPromise(n *node) {
 	refreshed, held := a.c.locks.agentLock(n)
 	age := a.c.loop.Now() - refreshed
@@ -50,12 +51,13 @@ func (a *audit) removesLock(p *process, path string, lock *held) {
 	}
 }
 
-// margin is what must be left between a death and the use of its self-fencing timeout: 5 seconds, less the
-// drift of two clocks.
+// margin is the minimum time from a node's death until another node acts on its self-fencing
+// timeout: 5 seconds, less the drift between two clocks.
 const margin = 5*time.Second - time.Duration(2*maxRateError*float64(pmxcfsio.LockLifetime))
 
-// lookAtMargin checks the removal of a lock of another node. Unless a device or the administrator has said
-// that the node is off, that rests on its self-fencing timeout.
+// lookAtMargin checks [Margin] when a process removes another node's lock. The check does not apply
+// if a fence device or the administrator has confirmed that the node is off, because the removal
+// then does not rely on the self-fencing timeout.
 func (a *audit) lookAtMargin(p *process, path string, lock *held) {
 	n := lock.owner
 	if n == p.node || path != n.lockOf(lock.by.name) || n.confirmed || n.devices.saidOff > lock.fresh || !p.node.emu.Writable() {
@@ -64,12 +66,13 @@ func (a *audit) lookAtMargin(p *process, path string, lock *held) {
 	if own, err := p.node.emu.Stat(path); a.c.history.corosync().TwoNode && err == nil && n.clocks.wall().Sub(own.Mtime) > pmxcfsio.LockLifetime {
 		return // it has expired in the copy of this node
 	}
-	// A node that is back without any guest can say so itself.
+	// A node that has rejoined without guests can acknowledge the fencing itself.
 	if lock.by.name == nameLRM && n.emu.Member() && len(n.guests)+len(n.husks) == 0 && !n.mux.armed(nameLRM) {
 		return
 	}
-	// A refresh by a node that could no longer send does not keep a lock from expiring for the others. No
-	// guest is recovered by the manager lock alone, and two masters are found by their writes.
+	// If the owner refreshed the manager lock when it could no longer send, the lock still expires
+	// for the other nodes. Removing it is allowed: the manager lock alone recovers no guest, and
+	// two concurrent masters are detected by their writes.
 	if path == pmxcfsio.LockPath(pmxcfsio.ManagerLock) && a.c.locks.holds(p.node, pmxcfsio.ManagerLock+".overdue") {
 		return
 	}

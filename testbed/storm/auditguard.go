@@ -7,8 +7,9 @@ import (
 	"pveha/internal/ha"
 )
 
-// lookForFalseGuard checks the cause of a double run, whether or not the node is lost now: the
-// master would take a guest that runs without a watchdog.
+// lookForFalseGuard checks that no guest is marked as protected while it runs without a watchdog.
+// If its node were lost, the master would recover the guest and it would run twice, so this is a
+// violation even while the node is healthy.
 func (a *audit) lookForFalseGuard(n *node) {
 	if n.mux.armed(nameLRM) || a.status == nil || a.masterMayNotKnow(n) {
 		return
@@ -30,8 +31,9 @@ func (a *audit) lookForFalseGuard(n *node) {
 	}
 }
 
-// lookForExposure is called for a guest that the LRM need not protect now. Unless HA has frozen it
-// for a restart, or is fencing its node, the administrator is responsible for that.
+// lookForExposure is called for a guest that the LRM need not protect now. It marks the guest as
+// unmanaged if the administrator is responsible for the lack of protection. A freeze for a restart
+// and a fencing remain the responsibility of HA.
 func (a *audit) lookForExposure(m *machine) {
 	if a.status == nil {
 		return
@@ -40,7 +42,8 @@ func (a *audit) lookForExposure(m *machine) {
 	m.unmanaged = m.unmanaged || s == nil || a.status.Disarm != nil || s.State == ha.Error || s.State == ha.Stopped
 }
 
-// proves reports whether the master that takes the lock of a node takes it as proof for a service.
+// proves reports whether a master that acquires a node's lock treats that as a fencing confirmation
+// for the service.
 func (a *audit) proves(p *process, sid ha.SID, s *ha.ServiceStatus) bool {
 	switch {
 	case p.node.stacks[nameCRM] == Perl:

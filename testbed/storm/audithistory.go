@@ -10,11 +10,11 @@ import (
 	"pveha/internal/history"
 )
 
-// Told counts the moves that the history of a cluster tells.
+// Told counts the moves that appear in the recorded timeline of a cluster.
 type Told struct {
 	// Causes counts the commands to move and the recoveries. Inferred causes count as inferredRight or inferredWrong.
 	Causes map[history.Cause]int
-	Moves  int // that there were
+	Moves  int // the number of moves that really happened
 }
 
 // String returns the counts in one line.
@@ -32,12 +32,13 @@ const (
 	inferredWrong history.Cause = "inferred wrongly"
 )
 
-// historyCheck compares the lines of a history with the truth:
-//
-//   - Every line about a move is about one that happened, and a command has only one line.
-//   - A cause that is stated as a fact is the true one, and a pve-ha-go master has decided on that move.
-//   - A cause with "probably" is the true one, or one whose condition really held as well when the move was ordered.
-//   - Every move that a pve-ha-go master has decided on and has lived to record is told, with its cause as a fact.
+// historyCheck compares the lines of a timeline with what really happened:
+//   - Every line about a move describes a real move, and each command has only one line.
+//   - A cause stated as a fact is the true cause, and a pve-ha-go master decided on that move.
+//   - A cause marked "probably" is either the true cause, or its condition also held when the move
+//     was ordered.
+//   - Every move that a pve-ha-go master decided on, and survived long enough to record, appears
+//     with its cause stated as a fact.
 type historyCheck struct {
 	*truth
 	told Told
@@ -48,7 +49,8 @@ type historyCheck struct {
 	inferred map[route]int // the same, with "probably"
 }
 
-// checkHistory compares what the records of all nodes tell with the truth.
+// checkHistory builds the timeline from the records of all nodes and compares it with what really
+// happened.
 func (a *audit) checkHistory() Told {
 	told, problems := a.truth.check(timeline.Build(a.c.records.events))
 	for _, problem := range problems {
@@ -109,7 +111,8 @@ func (h *historyCheck) faultOf(line timeline.Line) string {
 	return faultOfCause(line, m)
 }
 
-// undone returns how often other files have put a service back at the start of a route, so that it could arrive again.
+// undone returns how often a stale status has put a service back at the start of a route. Each
+// time, the service can arrive once more.
 func (h *historyCheck) undone(r route) int { return h.places.reverted[location{r.sid, r.from}] }
 
 func (h *historyCheck) faultOfOrder(line timeline.Line, r route) string {
@@ -139,8 +142,9 @@ func faultOfCause(line timeline.Line, m *trueMove) string {
 	return ""
 }
 
-// faultOfRecovery allows one line for each recovery. The files look the same if a master has fenced a node and then
-// found that the guest had left it, so that may be told as a probable recovery.
+// faultOfRecovery allows one line for each recovery. If a master fences a node and then finds that
+// the guest has already left, the files look the same, so the timeline may show a probable recovery
+// for that case too.
 func (h *historyCheck) faultOfRecovery(line timeline.Line, r route) string {
 	if line.Probably {
 		h.inferred[r]++

@@ -16,10 +16,10 @@ const (
 	NotReset    = "I21 a node that can stop its guests in time is not reset by the watchdog of its LRM"
 )
 
-// Stops counts the stops in place of a reset.
+// Stops counts how often isolated nodes stopped their guests instead of being reset.
 type Stops struct {
 	Begun, Unproven int
-	Barred          map[string]int // the watchdog ran out, and no stop had begun, by the reason
+	Barred          map[string]int // watchdog expiries for which no stop had begun, by reason
 }
 
 func (s *Stops) add(o Stops) {
@@ -41,23 +41,24 @@ func (s Stops) String() string {
 	return text
 }
 
-// stopAudit checks the stops in place of a reset.
+// stopAudit checks the invariants of `on-isolation: stop`.
 type stopAudit struct {
 	*audit
 	count Stops
 }
 
-// stop is what the audit knows of the next one of a node.
+// stop tracks whether a node is able to stop its guests on isolation.
 type stop struct {
-	unproven bool          // one has given no proof since the last update of the watchdog
-	barred   time.Duration // when none could begin, or lead to a proof
+	unproven bool          // a stop could not be confirmed since the last watchdog update
+	barred   time.Duration // the last time at which a stop could not have begun or been confirmed
 	bar      string        // why
 	informed *daemon       // an LRM that has had the time to read the setting
-	sound    int           // for how many seconds it could
+	sound    int           // for how many consecutive seconds the LRM could read the setting
 }
 
-// stopBegins is called when an LRM begins to stop its guests. That must be as rare as a reset, but for a node
-// that others have left without quorum: the time for the stop is taken from the time for which it waits for them.
+// stopBegins is called when an LRM begins to stop its guests. A stop needs the same justification
+// as a reset. The exception is a node that lost quorum because other nodes left: it may give up
+// waiting for them earlier, by the time that the stop needs.
 func (a *stopAudit) stopBegins(n *node) {
 	a.count.Begun++
 	now, h := a.c.loop.Now(), n.vitals.health
@@ -74,7 +75,8 @@ func (a *stopAudit) recoveredFrom(n *node, sid ha.SID, master *process) {
 	}
 }
 
-// lookForBars is called every second. It notes what the manual names as preventing a stop.
+// lookForBars is called every second. It records the documented conditions that prevent a node from
+// stopping its guests.
 func (a *stopAudit) lookForBars(n *node) {
 	s, now := &n.vitals.stop, a.c.loop.Now()
 	if !a.c.fencing.Isolation.Stop || n.lrm == nil {

@@ -10,11 +10,12 @@ import (
 // JustifiedKill is checked whenever a pve-ha-go LRM or one of its workers kills a process of a guest.
 const JustifiedKill = "I22 no kill hits the only copy of a guest, a migration in progress, or a VM that could be resumed"
 
-// newsTime is how long it may take until a node learns that the copy on another has ended: that node may
-// have lost power, and corosync has to notice.
+// newsTime is how long a node may take to learn that a guest's instance on another node has
+// stopped. The other node may have lost power, which corosync must first detect.
 const newsTime = 30 * time.Second
 
-// kills is called before the kill. It depends on the processes that exist, and by nothing that a daemon has written.
+// kills checks [JustifiedKill] just before a kill. It judges by the processes that really exist,
+// not by what a daemon has reported about them.
 func (a *audit) kills(n *node, sid ha.SID) {
 	if why := a.objection(n, sid); why != "" {
 		a.violated(JustifiedKill, "%s is killed on %s, %s", sid, n.name, why)

@@ -8,21 +8,21 @@ import (
 	"pveha/internal/ha"
 )
 
-// The invariants against harm and waits without need.
+// The invariants that forbid needless resets, power-offs and waits.
 const (
 	Unarmed   = "I17 while the stack is disarmed, no member has an open watchdog or is reset"
 	PowerKept = "I18 a device switches a node off only if a guest there may run, or is wanted to"
 	NoWait    = "I19 no guest waits for a person if its node has vouched for it, and has kept its watchdog open since"
 )
 
-// need is what the audit knows of a node for these.
+// need is the per-node state for checking these invariants.
 type need struct {
-	disarmed time.Duration // since when it has been a sound member of a disarmed stack; 0: it is not
-	safe     bool          // that has lasted for long enough, and it has not read of an end
-	guests   time.Duration // when it last had a guest that may run or is wanted to, or could not say otherwise
+	disarmed time.Duration // since when the node has been a healthy member with HA disarmed; 0 if it is not
+	safe     bool          // disarmed for longer than tellTime, and the node has not seen HA armed again
+	guests   time.Duration // when it last had a running or wanted guest, or could not report having none
 }
 
-// tellTime is how long an LRM takes to act on the files and to say so, with its slowest round.
+// tellTime is the longest time that an LRM needs to act on the files and publish the result.
 const tellTime = 30 * time.Second
 
 // lookForNeed is called every second.
@@ -53,13 +53,15 @@ func (a *audit) lookForNeed(n *node) {
 	}
 }
 
-// hasArmed reports whether the files of a node say that the disarm has ended. It may have that write alone.
+// hasArmed reports whether HA is armed according to the node's own replica. That write may not have
+// reached any other node.
 func (n *node) hasArmed() bool {
 	status := n.view()
 	return status != nil && status.Disarm == nil
 }
 
-// wantsGuests reports whether a node has a service that is not both protected and at rest for good.
+// wantsGuests reports whether a node has a service that is unprotected, may be running, or is to be
+// started.
 func (a *audit) wantsGuests(n *node) bool {
 	for sid, s := range a.status.ServiceStatus {
 		switch {
@@ -90,7 +92,7 @@ func (a *audit) noteDisarm(p *process, status *ha.ManagerStatus) {
 
 // needsPowerOff is called when the master starts an agent to switch a node off.
 func (a *audit) needsPowerOff(by, target *node) {
-	if status := a.c.records.status(by); status.Disarm == nil { // no word of a disarm has reached it
+	if status := a.c.records.status(by); status.Disarm == nil { // the master has not seen a disarm
 		target.vitals.need.safe = false
 	}
 	if _, started := a.wanted(); slices.ContainsFunc(started, func(sid ha.SID) bool { return a.serviceOn(sid, target) != nil }) {
@@ -101,17 +103,20 @@ func (a *audit) needsPowerOff(by, target *node) {
 	}
 }
 
-// vouchers follows which nodes have vouched for a service, and why a service is not protected.
+// vouchers tracks which nodes have acknowledged that they protect a service, and why other services
+// are unprotected.
 type vouchers struct {
 	a         *audit
 	vouched   map[ha.SID]map[*node]bool // see [NoWait]
 	unguarded map[ha.SID]string         // why a service is not protected
-	// disarmedBy is a master that has taken a disarm since the last status. It may arm again in that round.
+	// disarmedBy is the master that has accepted a disarm command since the last status was
+	// written. It may arm again in the same round, in which case no status shows the disarm.
 	disarmedBy string
 }
 
-// noteAnswers is called when an LRM has written its status. A target vouches by naming the order. That counts
-// only with a source of ours, because a Perl LRM sends the VM without waiting for it.
+// noteAnswers is called when an LRM has written its status. A migration target acknowledges the
+// command by listing its UID. The acknowledgement counts only if the source runs pve-ha-go, because
+// a Perl LRM sends the VM without waiting for one.
 func (v *vouchers) noteAnswers(n *node, lrm *ha.LRMStatus) {
 	if v.a.status == nil || v.a.status.Disarm != nil || v.a.status.Proofs == nil {
 		return
@@ -160,8 +165,9 @@ func (v *vouchers) noteGuards(status *ha.ManagerStatus) {
 	v.disarmedBy = ""
 }
 
-// whyUnguarded returns the cause for a service that is not protected, and whether that lets its node close the
-// watchdog over it, or is a master that keeps no record of answers.
+// whyUnguarded returns why a service is unprotected. rightly is true if the cause voids earlier
+// acknowledgements, either because the node may close its watchdog or because the master has no
+// record of them.
 func (v *vouchers) whyUnguarded(sid ha.SID, s *ha.ServiceStatus, status *ha.ManagerStatus) (why string, rightly bool) {
 	n := v.a.c.byName[s.Node]
 	switch {
@@ -181,5 +187,5 @@ func (v *vouchers) whyUnguarded(sid ha.SID, s *ha.ServiceStatus, status *ha.Mana
 	case v.a.status.ServiceStatus[sid].Target == s.Node:
 		return "migrated", false
 	}
-	return "found", v.a.status.MasterNode != status.MasterNode // it may have other files
+	return "found", v.a.status.MasterNode != status.MasterNode // a new master may have a different replica
 }

@@ -37,13 +37,13 @@ func (d *Done) add(o Done) {
 	*d = Done{d.Waits + o.Waits, d.Restarts + o.Restarts, d.Retries + o.Retries, d.Shutdowns + o.Shutdowns, d.Blackouts + o.Blackouts}
 }
 
-// policies is what the audit knows of them.
+// policies is the state for checking the invariants of policies.
 type policies struct {
 	a        *audit
 	done     Done
 	restarts map[ha.SID][]time.Duration
 	parked   bool // the cluster was found safe to switch off
-	// versions has the policies of each file that there was, and when another was written.
+	// versions holds every version of the policy file, with the time at which it was replaced.
 	versions []policyVersion
 }
 
@@ -53,7 +53,8 @@ type policyVersion struct {
 	until time.Duration // 0: it is the last
 }
 
-// policyDelay is for how long a daemon may go by the last policies: the longest fault that it survives.
+// policyDelay is how long a daemon may keep using a replaced policy file. It equals the longest
+// fault that a daemon survives.
 const policyDelay = 5 * time.Minute
 
 func (w *policies) hasPolicies() bool { return len(w.versions) > 0 }
@@ -71,7 +72,8 @@ func (w *policies) policiesWritten(text []byte) {
 	w.versions = append(w.versions, policyVersion{Applied: policy.Apply(file, cluster), text: text})
 }
 
-// allowed reports whether a policy of a guest that a daemon may go by now allows something.
+// allowed reports whether allows is true for any version of the guest's policy that a daemon may
+// still be using.
 func (w *policies) allowed(typ hacfg.PolicyType, sid ha.SID, allows func(p *hacfg.Policy) bool) bool {
 	return slices.ContainsFunc(w.versions, func(v policyVersion) bool {
 		p := v.Of(typ)[sid]
@@ -144,8 +146,8 @@ func (w *policies) noteEvent(e history.Event) {
 	}
 }
 
-// orderSlack returns how much later a guest may start than after some time, because it waits for the others.
-// That ends before the next faults begin.
+// orderSlack returns the additional time, beyond after, that a guest may spend waiting for its turn
+// in the start order. The result is capped so that it ends before the next faults begin.
 func (w *policies) orderSlack(after time.Duration) time.Duration {
 	if !w.hasPolicies() {
 		return 0

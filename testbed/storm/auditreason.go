@@ -12,7 +12,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// Explained is the invariant that no wait is silent.
+// Explained is the invariant that the administrator can see the reason for every wait.
 const Explained = "I24 a wanted guest is not down for 30 seconds without a true reason that the administrator can see"
 
 const (

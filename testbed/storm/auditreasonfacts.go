@@ -8,7 +8,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// reasonFacts is what the storm knows about a guest that is down, without the waits in the files.
+// reasonFacts is what the simulation knows about a guest that is down, independently of the waits
+// that the daemons have published.
 type reasonFacts struct {
 	c      *Cluster
 	viewer *node // where the administrator is
@@ -34,11 +35,12 @@ func newReasonFacts(viewer *node, sid ha.SID) reasonFacts {
 	return f
 }
 
-// beyondDaemons reports whether no pve-ha-go daemon could have the reason shown.
-//
-// Perl daemons publish no reasons, which is no fault and so is not counted. A node that has never written its
-// status cannot be told from a Perl node. While pmxcfs delivers no writes, nothing can be published. And a
-// command tells a dead daemon from a live one only by the time in its status.
+// beyondDaemons reports whether the pve-ha-go daemons have no way to make the reason visible:
+//   - Perl daemons publish no reasons. That is not a fault, so it is not counted.
+//   - A node that has never written its status is indistinguishable from a Perl node.
+//   - Nothing can be published while pmxcfs delivers no writes.
+//   - ha-manager recognizes a dead daemon only by the timestamp in its status, which takes time and
+//     fails if the clocks differ.
 func (f reasonFacts) beyondDaemons(lrm *ha.LRMStatus) bool {
 	master := f.c.byName[f.status.MasterNode]
 	perlLRM := f.host.stacks[nameLRM] == Perl
@@ -55,8 +57,9 @@ func (f reasonFacts) beyondDaemons(lrm *ha.LRMStatus) bool {
 	return !f.viewer.emu.Writable() || f.skewed(f.host) || master != nil && f.skewed(master)
 }
 
-// leftPausedByOthers reports whether a migration that our LRM had no part in has left the guest paused. HA
-// takes its process for a guest that runs, as it does after "qm suspend", and so delays nothing.
+// leftPausedByOthers reports whether a migration that no pve-ha-go LRM managed has left the guest
+// paused. HA considers the guest running, as it does after "qm suspend", so there is no wait to
+// report.
 func (f reasonFacts) leftPausedByOthers(lrm *ha.LRMStatus) bool {
 	return f.host.husks[f.sid] != nil && f.c.othersHadPart[f.sid] && lrm.Migrations[f.sid].From == ""
 }
@@ -100,8 +103,8 @@ func (f reasonFacts) hasWorker(own bool) bool {
 	return f.host.power && slices.ContainsFunc(f.host.orders.all, func(x *order) bool { return x.worker != nil && (x.SID == f.sid) == own })
 }
 
-// supports reports whether a reason can be true. Each kind needs a fact of its own, so that a new one fails
-// until it is listed here.
+// supports reports whether the facts are consistent with a published reason. Every kind needs its
+// own case, so a new kind fails the audit until it is added here.
 func (f reasonFacts) supports(w ha.Wait) bool {
 	state := f.entry.State
 	switch w.For {
@@ -130,7 +133,7 @@ func (f reasonFacts) supports(w ha.Wait) bool {
 	case ha.WaitMaster:
 		writes := f.c.loop.Now()-f.c.audit.wroteAt <= 20*time.Second
 		return !writes || !slices.ContainsFunc(f.c.nodes, func(n *node) bool { return f.works(n.crm, string(ha.CRMMaster)) })
-	case ha.WaitFencing: // our master has to say for how long
+	case ha.WaitFencing: // a pve-ha-go master must publish a deadline
 		lost := !f.present(f.host) || f.status.NodeStatus[f.host.name] == ha.NodeFence
 		return lost && (w.Deadline != 0 || f.status.Proofs == nil)
 	case ha.WaitFenceLock:
@@ -149,7 +152,7 @@ func (f reasonFacts) supports(w ha.Wait) bool {
 		return f.status.Disarm != nil
 	case ha.WaitClusterOff, ha.WaitClusterStart:
 		return f.status.Cluster() != nil
-	case ha.WaitAPI, ha.WaitQuorum: // a storm has no API, and the viewer has quorum
+	case ha.WaitAPI, ha.WaitQuorum: // the simulation has no API, and the viewer has quorum
 	}
 	return false
 }

@@ -13,12 +13,13 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// What comes on top of the seconds that "ha-manager fence status" gives. docs/reference/fencing.md names each.
+// Allowances in addition to the estimate of "ha-manager fence status". Each is documented in
+// docs/reference/fencing.md.
 const (
 	lookSlack  = 5 * time.Second   // a CRM looks every other second, and both lock and status have to be written
-	secondLock = 2 * time.Second   // a lost master has two, and each is taken a look after it was asked to expire
+	secondLock = 2 * time.Second   // a lost master has two locks; each is taken one poll after its expiry request
 	agentSlack = 3 * 2 * agentTime // the three calls of a device
-	perlRounds = 25 * time.Second  // until a master of the Perl stack notices the proof
+	perlRounds = 25 * time.Second  // until a Perl master notices that the node is fenced
 	perlMaster = 75 * time.Second  // such a master begins the fence delay anew when it takes over
 	// startSlack is the time for a start, which may be slow and fail, on a node whose LRM was idle.
 	startSlack = 4 * time.Minute
@@ -61,7 +62,8 @@ func (r *recovery) expectRecovery(n *node) {
 	if slices.ContainsFunc(slices.Collect(maps.Values(n.devices.faults)), func(fault string) bool { return fault != deviceWorks }) {
 		estimate.Seconds = estimate.Fallback
 	}
-	// After a step back of its clock, its stamps may be ahead of its status, and no self-fencing timeout counts.
+	// If the node's clock was set back, its lock timestamps may be newer than its status, and the
+	// master does not rely on its self-fencing timeout.
 	if r.a.c.history.corosync().TwoNode && estimate.Method == fence.ByDevice && n.clocks.setBack {
 		estimate.Seconds += fence.LongDelay
 		if n == r.a.c.master() { // nor is its manager lock broken
@@ -99,9 +101,10 @@ func (r *recovery) expectRecovery(n *node) {
 	}
 }
 
-// expectWait is for a guest of a node whose lock is no proof, as with two_node. Unless a device
-// has given one, the guest must stay, and the status must say that it waits for the administrator. With
-// "fencing: both", a device that finds the node off already gives none.
+// expectWait is for a guest on a node whose lock is not a fencing confirmation, as with two_node.
+// Unless a device confirms that the node is off, the guest must stay, and the status must show that
+// it waits for the administrator. With "fencing: both", a device that finds the node already off
+// does not confirm the fencing.
 func (r *recovery) expectWait(n *node, sid ha.SID) {
 	failed := r.a.c.loop.Now()
 	r.a.c.loop.After(startSlack, func() {
@@ -130,8 +133,8 @@ func (r *recovery) slack(n *node) time.Duration {
 	return slack
 }
 
-// recovered checks that no protected guest is left on a node that has been away for long. Nobody
-// has helped so far.
+// recovered checks that no protected guest remains on a node that has been offline for a long time.
+// It runs before the simulated administrator intervenes.
 func (r *recovery) recovered() {
 	if r.a.status == nil || r.a.status.Disarm != nil {
 		return
@@ -141,7 +144,7 @@ func (r *recovery) recovered() {
 		n := r.a.c.byName[s.Node]
 		switch {
 		case n == nil || !n.dead && !n.isolated, s.State == ha.Stopped, s.State == ha.Freeze, s.State == ha.Error, r.waitsRightly(n):
-		case r.a.status.Proofs == nil || s.Guarded && !r.a.c.history.corosync().TwoNode: // with two_node no lock is proof
+		case r.a.status.Proofs == nil || s.Guarded && !r.a.c.history.corosync().TwoNode: // with two_node, a lock does not confirm fencing
 			r.a.blame(r.a.blameForOutage(), InTime, "%s is still on %s, in state %s", sid, n.name, s.State)
 		case !r.a.status.WaitsForProof(sid):
 			r.a.blame(r.a.blameForOutage(), InTime, "%s waits for %s in state %s, and the status does not say so", sid, n.name, s.State)

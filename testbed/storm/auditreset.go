@@ -20,7 +20,8 @@ type trouble struct {
 	fatal      time.Duration // end of the last period that was more than tolerable; 0: none
 }
 
-// vitals is what the audit has seen of a node. It says what may be asked of that node, and what excuses it.
+// vitals records the faults that a node has suffered. The audit uses it to decide what can be
+// expected of the node, and which delays and resets are excused.
 type vitals struct {
 	n       *node
 	trouble trouble       // the last one
@@ -65,8 +66,8 @@ func (v *vitals) lookForTrouble() {
 	}
 }
 
-// lookForAbsence records when a node with fence devices was last away for their delay. Unlike
-// other trouble, that is only the time in which it is no member, without a break.
+// lookForAbsence records when a node with fence devices was last absent for the whole fence delay.
+// Unlike lookForTrouble, it counts only uninterrupted time outside the membership.
 func (v *vitals) lookForAbsence() {
 	now := v.n.c.loop.Now()
 	apart := v.n.c.history.corosync().TwoNode && v.n.hasLinkDown() // it keeps its quorum, but the other node misses it

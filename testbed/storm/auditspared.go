@@ -11,19 +11,20 @@ const (
 	// aftermath is how long after a fault of its own a node may be reset or switched off: its
 	// watchdog has to run out, or a device acts late.
 	aftermath = 2 * time.Minute
-	// breather is how long a node must be able to write for two hangs not to count as one.
+	// breather is how long a node must be able to write between two hangs for them to count
+	// separately.
 	breather = 3 * time.Second
 	// settleTime is how long after a restart of corosync or pmxcfs a second one is a fault.
 	settleTime = 30 * time.Second
 )
 
-// health says whether a node has to survive.
+// health holds the facts that decide whether a node must be spared a reset.
 type health struct {
 	struck    time.Duration // the end of its last own fault, which may lie ahead
-	restarted time.Duration // its corosync or pmxcfs
-	hang      trouble       // in which it could not write
+	restarted time.Duration // when its corosync or pmxcfs was last restarted
+	hang      trouble       // the last period in which it could not write
 	fenced    bool          // it is in state fence
-	deserved  bool          // that began after a fault of its own
+	deserved  bool          // the fencing began after a fault of the node itself
 }
 
 // strike notes a fault of the node itself that lasts for d.
@@ -65,8 +66,9 @@ func (v *vitals) outlasts(hang time.Duration) bool {
 	return hang <= v.n.c.history.explained() && (!perl || ha.Timeouts{Client: ha.DefaultClientTimeout}.Outlasts(hang))
 }
 
-// lookAtFencing counts a fencing for a fault of the node as part of that fault, as long as a guest runs
-// there: its LRM has to let the watchdog run out. A fencing outlasts the aftermath if masters change.
+// lookAtFencing extends a node's own fault for as long as the resulting fencing lasts and a guest
+// still runs there, because the LRM must then let the watchdog expire. If the master changes, a
+// fencing can last longer than aftermath.
 func (v *vitals) lookAtFencing() {
 	h, status := &v.health, v.n.c.audit.status
 	fenced := status != nil && status.NodeStatus[v.n.name] == ha.NodeFence
@@ -88,8 +90,8 @@ func (v *vitals) ailedLately() bool {
 	return v.n.c.loop.Now()-last <= aftermath
 }
 
-// hasLinkDown reports whether a node lacks a link, and that is not the fault of the other end. With
-// two_node, nothing can tell.
+// hasLinkDown reports whether a node has a broken link that cannot be blamed on the other end. With
+// two_node the faulty end cannot be determined, so both nodes count.
 func (n *node) hasLinkDown() bool {
 	either := n.c.history.corosync().TwoNode
 	return n.isCutOff() || len(n.c.cut) > 0 &&

@@ -7,10 +7,10 @@ import (
 	"pveha/internal/ha"
 )
 
-// A node rightly starts nothing while others may have continued without it. The storm knows that without the
-// files: from what has happened to the node, and from the votes.
+// A node must not start guests while other nodes may have continued without it. The simulation
+// determines this independently of the files, from the node's faults and the corosync votes.
 
-// doubt is the last time in which a node may have had to wait for absent ones.
+// doubt is the most recent period in which a node may have had to wait for absent nodes.
 type doubt struct {
 	interrupted bool // it has been without quorum or a daemon, and the others have not all been back since
 	until       time.Duration
@@ -31,7 +31,7 @@ func (v *vitals) lookForDoubt() {
 	switch d := &v.doubt; {
 	case !v.n.emu.Member() || !v.n.c.haveQuorum(withFiles) || stands(v.n.crm) || stands(v.n.lrm) || v.n.stalledUntil > now:
 		d.interrupted, d.until = true, now
-	case d.interrupted && (v.n.writesFailUntil > now || v.n.delay > 0): // it cannot write its question
+	case d.interrupted && (v.n.writesFailUntil > now || v.n.delay > 0): // it cannot write its barrier request
 		d.until = now
 	case !v.n.c.haveQuorum(absent):
 		d.interrupted = d.interrupted && now-d.until < answerTime
@@ -40,7 +40,8 @@ func (v *vitals) lookForDoubt() {
 	}
 }
 
-// answerTime is how long nodes that are together may take to know it: a round of the Perl daemons, twice.
+// answerTime is how long connected nodes may take to pass the sync barrier: two rounds of the Perl
+// daemons.
 const answerTime = 20 * time.Second
 
 // haveQuorum reports whether nodes would have quorum without all others.
@@ -56,8 +57,8 @@ func (c *Cluster) haveQuorum(nodes []*node) bool {
 	return len(nodes) > 0 && (lead > 0 || lead == 0 && (settings.QDevice || settings.TwoNode))
 }
 
-// waitsRightly reports whether the members wait for a node that may have newer files, and have asked a
-// person for help.
+// waitsRightly reports whether the members are waiting for a node that may have newer files, and
+// have asked the administrator for help.
 func (r *recovery) waitsRightly(absent *node) bool {
 	member := r.a.c.quorate()
 	return member != nil && member.vitals.doubt.interrupted && absent.vitals.loss.asked && !absent.confirmed

@@ -15,14 +15,16 @@ import (
 const (
 	powerLoss   = "off"
 	networkLoss = "cut"
-	oneWayLoss  = "mute" // its last writes succeed there alone
+	oneWayLoss  = "mute" // the node cannot send, and its last writes succeed only locally
 )
 
-// unseenAtACall is for how long the writes of a node succeed after a one-way cut at a call. On real
-// corosync it was below a second; this one covers a round of each daemon.
+// unseenAtACall is how long a node's writes still succeed locally after a one-way cut that is
+// injected at a call. With real corosync this lasted less than a second. The value here is longer,
+// to cover a round of each daemon.
 const unseenAtACall = 2 * time.Second
 
-// leave takes power or network from a node until revive. Neither calm nor a device brings it back.
+// leave removes a node's power or network until revive is called. Neither the event "calm" nor a
+// fence device brings the node back.
 func (n *node) leave(how string) {
 	if how == oneWayLoss {
 		n.c.must(n.c.emu.Mute(n.name, unseenAtACall))
@@ -36,8 +38,9 @@ func (n *node) leave(how string) {
 	n.switchOff("it stays off")
 }
 
-// leaveAhead lets a node lose power after writes that no other has received, so that its stale copy can win
-// a later join. On real nodes 200 writes got lost so while pmxcfs of the others stood still for two seconds.
+// leaveAhead cuts a node's power after writes that no other node has received, so that its stale
+// replica can win a later join. On real nodes, 200 writes were lost in this way while pmxcfs on the
+// other nodes was suspended for two seconds.
 func (n *node) leaveAhead(writes int) {
 	if !n.emu.Member() || !n.emu.Writable() || n.delay > 0 {
 		n.leave(powerLoss)
@@ -79,8 +82,8 @@ func (n *node) revive() {
 // dropped the node by then.
 const walkTime = 20 * time.Second
 
-// confirm is the administrator who cuts the power of a node, and runs "ha-manager fence confirm" on the
-// master, or on any member if there is none.
+// confirm simulates an administrator who cuts a node's power and then runs "ha-manager fence
+// confirm" on the master, or on any member if there is no master.
 func (n *node) confirm() {
 	n.leave(powerLoss)
 	n.confirmed = true
@@ -121,22 +124,24 @@ func (c *Cluster) master() *node {
 	return c.byName[c.audit.status.MasterNode]
 }
 
-// cue is an action at one of the next calls of a node's daemons and workers, or of the master.
+// cue triggers an action at a given call, counting the calls of one node's daemons and workers and
+// those of the master.
 type cue struct {
 	node  *node
 	calls int // since it was set
 	at    int
 	what  func()
 
-	// alike has the calls that only read, right after one that did. A fault there is the same as one call earlier.
+	// alike marks the reads that immediately follow another read. A fault at such a call has the
+	// same effect as at the previous call.
 	alike  map[int]bool
-	readAt time.Duration // when the last run of such calls began; 0 after any other
+	readAt time.Duration // when the current sequence of reads began; 0 after any other call
 }
 
 // sameMoment is the time within which no node notices a fault.
 const sameMoment = 100 * time.Millisecond
 
-// distinct returns the calls up to the last at which a fault is not the same as one call earlier.
+// distinct returns the call numbers from 1 to last, except those marked in alike.
 func (q *cue) distinct(last int) (calls []int) {
 	for call := 1; call <= last; call++ {
 		if !q.alike[call] {
@@ -172,7 +177,8 @@ const (
 	thenCRM     = nameCRM // the master restarts its CRM
 )
 
-// When they follow: after the LRM has lost its lock, and after the fence delay.
+// The delays of these restarts. The LRM restarts after it has lost its lock, and the CRM after the
+// fence delay.
 const (
 	lrmRestartDelay = 30 * time.Second
 	crmRestartDelay = 75 * time.Second

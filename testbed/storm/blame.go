@@ -8,10 +8,10 @@ import (
 	"pveha/internal/ha"
 )
 
-// The Perl daemons have faults of their own, which no pve-ha-go daemon can prevent. So each violation is
-// blamed on the daemon whose decision has caused it. One of ours fails the run. One of a Perl daemon is
-// counted, the history continues, and compare.go checks that our daemons have not made it more likely.
-// Whatever has no rule in this file is ours.
+// The Perl daemons have faults that no pve-ha-go daemon can prevent, so each violation is blamed on
+// the daemon whose decision caused it. A violation by pve-ha-go fails the run. A violation by a
+// Perl daemon is only counted, and compare.go checks that pve-ha-go has not made it more likely.
+// Any violation without a rule in this file is blamed on pve-ha-go.
 
 // blame records a violation by a daemon of a stack.
 func (a *audit) blame(stack Stack, invariant, format string, args ...any) {
@@ -48,7 +48,8 @@ func (a *audit) takenFrom(m *machine, master *process) {
 	a.blame(m.culprit, NotTwice, "%s is taken from %s, where it runs", m.sid, m.node.name)
 }
 
-// lookForRepair ends the blame for a guest that runs only once again, on the node that has its configuration.
+// lookForRepair clears the blame once a guest is back to a single instance, on the node that has
+// its configuration.
 func (a *audit) lookForRepair(m *machine) {
 	only := []string{m.node.name}
 	if m.culprit != "" && m.node.emu.Member() && slices.Equal(a.runsOn(m.sid), only) && slices.Equal(a.filesOn(m.sid), only) && !a.c.migrates(m.sid) {
@@ -59,7 +60,7 @@ func (a *audit) lookForRepair(m *machine) {
 // blameForReset returns the stack of the daemon that has let the watchdog of a node expire.
 func (a *audit) blameForReset(n *node) Stack {
 	if n.mux == nil || n.mux.expired == "" {
-		return Native // only our master uses fence devices
+		return Native // only a pve-ha-go master uses fence devices
 	}
 	return n.mux.expired
 }

@@ -6,9 +6,9 @@ import (
 	hanode "pveha/internal/node"
 )
 
-// Bystander is a program that only reads the cluster, such as the observer. It starts with the daemons after each
-// boot of its node, and ends with the node. pause lets simulated time pass, and reports whether the program may continue,
-// which it may not once the node shuts down. now is the time of the history.
+// Bystander is a program that only reads the cluster, such as the observer. It starts with the
+// daemons after each boot, and exits when its node goes down. pause lets simulated time pass, and
+// returns false once the node is shutting down. now returns the simulated time.
 type Bystander func(cfg hanode.Config, pause func(time.Duration) bool, now func() time.Duration)
 
 func (n *node) startBystander() {

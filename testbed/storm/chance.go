@@ -47,7 +47,8 @@ func (c *chance) stepBy() string {
 	return seconds(c.between(-most, most))
 }
 
-// unseen returns for how long the changes of a muted node succeed.
+// unseen returns a random duration for which the writes of a node that cannot send still succeed
+// locally.
 func (c *chance) unseen() string {
 	if c.Benign || !c.one(3) {
 		return seconds(c.between(0, time.Second))

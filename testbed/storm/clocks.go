@@ -14,7 +14,7 @@ type clocks struct {
 	uptime  time.Duration // uptime at that time, because the clock of a machine starts at any value
 	rate    float64       // speed of both; 1 is correct
 	skew    time.Duration // error of the wall clock
-	setBack bool          // the wall clock was
+	setBack bool          // the wall clock has been set back at least once
 }
 
 // up returns the time since the start of the machine.
@@ -22,7 +22,7 @@ func (k *clocks) up() time.Duration {
 	return k.uptime + time.Duration(float64(k.loop.Now()-k.booted)*k.rate)
 }
 
-// lasts returns how long some seconds of this machine really are.
+// lasts converts seconds on this machine's clock to true simulated time.
 func (k *clocks) lasts(seconds ha.Epoch) time.Duration {
 	return time.Duration(float64(seconds) * float64(time.Second) / k.rate)
 }

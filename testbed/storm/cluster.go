@@ -26,15 +26,17 @@ type Cluster struct {
 	cut     map[[2]int]bool // broken links, by the lower and the higher ID
 	flaps   int
 	lives   int
-	renames int             // under way, so that the audit has not heard of them yet
+	renames int             // renames in progress, which the audit has not seen yet
 	isCalm  bool            // there are no faults, and an administrator repairs the cluster
 	mayFail map[ha.SID]bool // services that may end in state error, see clearErrors
 	inHand  map[ha.SID]bool // guests on which the administrator acts
 	paused  map[ha.SID]bool // by the administrator
-	// othersHadPart has the guests that were migrated by hand, or beside an LRM of the Perl stack.
+	// othersHadPart marks the guests with a migration that involved the administrator or a Perl
+	// LRM.
 	othersHadPart map[ha.SID]bool
 	startsFail    map[ha.SID]time.Duration // until when
-	// switchoverFaults has for how long pmxcfs stops on the source when a guest is next transferred.
+	// switchoverFaults holds, by guest, how long pmxcfs stops on the source at the switch-over of
+	// the next live migration.
 	switchoverFaults map[ha.SID]time.Duration
 	fencing          fence.Config
 	cue              *cue // nil: none
@@ -73,8 +75,8 @@ func (c *Cluster) must(err error) {
 	}
 }
 
-// dice returns random numbers for one purpose, so that removing an event does not
-// change the others.
+// dice returns a separate random number generator for each purpose, so that removing one event from
+// a history does not change the random choices of the others.
 func (c *Cluster) dice(purpose string, numbers ...int) *rand.Rand {
 	h := fnv.New64a()
 	_, _ = fmt.Fprint(h, purpose, numbers) // never fails

@@ -13,8 +13,9 @@ import (
 // NoWorse is checked for each history in which a Perl daemon was blamed.
 const NoWorse = "I23 a fault of the Perl stack is not clearly more frequent beside our daemons than without them"
 
-// One run decides nothing, because the seed changes which daemon is first. Two stacks that fail equally
-// often differ by clearMargin in about 1 of 500 comparisons at worst.
+// A single run is not conclusive, because the seed determines which daemon acts first. If two
+// stacks fail equally often, their counts differ by clearMargin in at most about 1 of 500
+// comparisons.
 const (
 	comparedSeeds = 8
 	clearMargin   = 6
@@ -22,7 +23,8 @@ const (
 	comparedAftermath = 5 * time.Minute
 )
 
-// harms are the groups of invariants that mean the same to an administrator.
+// harms groups the invariants by the consequence of a violation: a possible double run, a needless
+// reset, or an outage.
 var harms = [][]string{
 	{NotTwice, Locked, Watched, HolderDead, Guarded, NoLateWrite},
 	{NoReset, Spared},
@@ -93,7 +95,8 @@ func compare(h *History, fault Violation) (*Violation, error) {
 	return &Violation{NoWorse, fault.At, text}, nil
 }
 
-// suffers reports whether a history has the harm of a fault with another seed, whoever is to blame.
+// suffers replays a history with another seed, and reports whether either stack violates an
+// invariant in the same group of harms as fault.
 func suffers(h History, seed uint64, fault Violation) (bool, error) {
 	h.Seed = seed
 	h.End = fault.At + comparedAftermath

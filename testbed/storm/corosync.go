@@ -145,14 +145,14 @@ func (u *clusterUnits) restartCluster(what string) {
 	}
 }
 
-// muting is a one-way cut that waits for its moment.
+// muting is a pending one-way cut.
 type muting struct {
 	lock   string // it begins just before the node refreshes this lock
 	unseen time.Duration
 }
 
-// mute takes the network from a node until the links are set again. For some time its changes
-// still succeed there.
+// mute cuts a node off until the links are set again. For the duration unseen, its writes still
+// succeed locally.
 func (n *node) mute(unseen time.Duration) {
 	n.muting = muting{}
 	n.c.note(n.name, "can no longer send")

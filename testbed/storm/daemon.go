@@ -30,12 +30,12 @@ type daemon struct {
 	stopping bool          // SIGTERM was sent at some time
 	state    func() string
 
-	read *ha.ManagerStatus // by a pve-ha-go LRM, last
+	read *ha.ManagerStatus // the status that a pve-ha-go LRM read last
 
 	recording bool
 	witness   *recorder.ChangeRecorder // of a pve-ha-go LRM
-	status    *ha.ManagerStatus        // that it was told last
-	looked    time.Duration            // when that was
+	status    *ha.ManagerStatus        // the status last passed to the change recorder
+	looked    time.Duration            // when the change recorder last observed the cluster
 	wrote     []time.Duration          // when a pve-ha-go CRM has learnt that its status was written
 	diedAt    time.Duration
 }

@@ -14,7 +14,7 @@ type devices struct {
 	n       *node
 	faults  map[string]string // by device; none: it works
 	cut     [2]bool           // the outlets
-	saidOff time.Duration     // when one last did
+	saidOff time.Duration     // when a device last reported "off"
 }
 
 const bmc = "bmc"

@@ -8,7 +8,7 @@ import (
 	"pveha/watchdogmux/watchdog"
 )
 
-// driver is that of a watchdog device.
+// driver describes the kernel driver of a watchdog device.
 type driver struct {
 	identity string
 	factor   ha.Epoch // the device resets the node after so many times the timeout that it reports
@@ -27,15 +27,16 @@ func (n *node) resetTime(reported ha.Epoch) time.Duration {
 	return n.clocks.lasts(reported * n.driver().factor)
 }
 
-// believed returns the timeouts that the multiplexer of a node tells its clients, by its own
-// table of drivers.
+// believed returns the timeouts that a node's multiplexer reports to its clients. They follow from
+// the product's table of drivers, not from the simulated device.
 func (n *node) believed() ha.Timeouts {
 	t := n.watchdog
 	t.Device *= ha.Epoch(watchdog.Info{Identity: n.driver().identity}.Driver().Factor)
 	return t
 }
 
-// resetDeadline returns that constant for a node whose device may take longer than it reports.
+// resetDeadline returns the constant resetDeadline, extended if the node's watchdog device takes
+// longer than it reports.
 func (n *node) resetDeadline() time.Duration {
 	reported := max(n.watchdog.Device, ha.DefaultDeviceTimeout)
 	return resetDeadline + time.Duration(reported*(n.driver().factor-1))*time.Second

@@ -40,7 +40,7 @@ var verbs = map[string]verb{
 	"restart-cluster": {"NODE corosync|pmxcfs|both", func(_ *Cluster, a args) { a.node.cluster.restartCluster(a.words[0]) }},
 	// The round of corosync that is under way ends without the node.
 	"overlook": {"NODE", func(c *Cluster, a args) { c.must(c.emu.Overlook(a.node.name)) }},
-	// The node can no longer send, until the next "cut". For the seconds, its changes succeed there alone.
+	// The node cannot send until the next "cut". For SECONDS, its writes still succeed locally.
 	"mute": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.mute(a.d) }},
 	// The same, from just before the daemon's next refresh of its lock.
 	"mute-at-refresh": {"DAEMON SECONDS", func(_ *Cluster, a args) { a.node.muting = muting{a.node.lockOf(a.daemon), a.d} }},
@@ -73,7 +73,7 @@ var verbs = map[string]verb{
 	"stops-fail":    {"NODE SECONDS", func(c *Cluster, a args) { a.node.stopsFailUntil = c.loop.Now() + a.d }},
 	"storage-hangs": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.disks.hang(a.d) }},
 	"writes-fail":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.writesFailUntil = c.loop.Now() + a.d }},
-	// The seconds are those of the hook script.
+	// SECONDS is the duration of the hook script.
 	"backup": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.backUp(a.d) }},
 	// When the guest has next been transferred, pmxcfs stops on its source.
 	"fs-stop-at-switchover": {"GUEST SECONDS", func(c *Cluster, a args) { c.switchoverFaults[a.sid] = a.d }},
@@ -97,7 +97,7 @@ var verbs = map[string]verb{
 			}
 		}
 	}},
-	// It crashes, and does not start for the seconds.
+	// The guest crashes, and its starts fail for SECONDS.
 	"starts-fail": {"GUEST SECONDS", func(c *Cluster, a args) {
 		c.startsFail[a.sid] = c.loop.Now() + a.d
 		for _, n := range c.nodes {
@@ -112,11 +112,11 @@ var verbs = map[string]verb{
 	"hand-move":        {"GUEST NODE", func(c *Cluster, a args) { c.moveByHand(a.sid, a.node) }},
 	"stop-daemons":     {"NODE SECONDS", func(_ *Cluster, a args) { a.node.units.stopDaemons(a.d) }},
 	"expected-votes":   {"NODE N", func(c *Cluster, a args) { c.must(c.emu.SetExpectedVotes(a.node.name, a.number)) }},
-	// The node loses power for good, so long after the next live migration to it has begun.
+	// The node loses power and stays off, SECONDS after the next live migration to it begins.
 	"leave-as-target": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.leavesAsTarget = a.d }},
 	// From now on the administrator confirms a node that stays off whenever a notification asks for that.
 	"on-call": {"", func(c *Cluster, _ args) { c.calls.answered = true }},
-	// What has happened so far only sets the scene, see [Measure].
+	// The measurement starts here, and earlier events are only setup. See [Measure].
 	"measure": {"", func(c *Cluster, _ args) { c.meter.restart() }},
 	// The next four take a node away until "revive". After "fail" its guests must be recovered in time.
 	"leave":    {"NODE off|cut", func(_ *Cluster, a args) { a.node.leave(a.words[0]) }},

@@ -49,7 +49,7 @@ func (a agent) writeLock(sid ha.SID, lock string) error {
 	return mount(a).Rename(name+".tmp", name)
 }
 
-// unlocked is the check of the API before it acts.
+// unlocked returns an error if the guest is locked, as the Proxmox VE API does before an action.
 func (a agent) unlocked(sid ha.SID) error {
 	_, text, err := a.config(sid)
 	if lock := lockIn(text); lock != "" {

@@ -24,8 +24,8 @@ type machine struct {
 	// LRM do not check whether the LRM of the target is alive (manage_resources in its
 	// LRM.pm).
 	unchecked bool
-	// unmanaged means that it has run outside the care of HA, and that its LRM has not had the time to
-	// protect it since.
+	// unmanaged means that the guest has run outside HA management, and that its LRM has not yet
+	// had time to protect it.
 	unmanaged bool
 	// culprit is the stack to blame for a double run of this copy, or "". See blame.go.
 	culprit Stack
@@ -53,7 +53,8 @@ func (n *node) runAs(m *machine) {
 	n.c.audit.runs(m)
 }
 
-// hasProcess reports whether a guest seems to run, to those who do not ask QEMU.
+// hasProcess reports whether a guest has a process on the node, even a QEMU that is not running the
+// guest.
 func (n *node) hasProcess(sid ha.SID) bool { return n.guests[sid] != nil || n.husks[sid] != nil }
 
 func (n *node) runState(sid ha.SID) string {
@@ -163,7 +164,8 @@ func (a agent) Look(sid ha.SID) (ha.Guest, error) {
 		return ha.Guest{}, err
 	}
 	_, text, err := a.config(sid)
-	// The real agent asks pmxcfsio's Exists, which takes no file for absent while nothing is mounted.
+	// The real agent uses Exists of pmxcfsio, which does not report a file as absent while pmxcfs
+	// is not mounted.
 	if err != nil && (!errors.Is(err, syscall.ENOENT) || a.node.emu.State() != cfsemu.StateRunning) {
 		return ha.Guest{}, err
 	}
@@ -206,7 +208,7 @@ func (a agent) Shutdown(sid ha.SID, timeout string) error {
 
 func (a agent) stop(sid ha.SID, timeout string) error {
 	d := a.duration(stopTime)
-	if limit, err := strconv.Atoi(timeout); err == nil && a.node.c.audit.policies.hasPolicies() { // kept histories go by stops that ignore it
+	if limit, err := strconv.Atoi(timeout); err == nil && a.node.c.audit.policies.hasPolicies() { // saved histories without policies rely on stops that ignore the timeout
 		d = min(d, time.Duration(limit+1)*time.Second)
 	}
 	a.Pause(d)

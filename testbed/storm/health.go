@@ -10,8 +10,8 @@ import (
 	lrmpve "pveha/lrm/pve"
 )
 
-// ailment is how a guest that runs is unwell inside. It ends with the machine. In a container, all but
-// ioError make its command fail.
+// ailment is a failure inside a running guest. It lasts until the guest stops. In a container,
+// every ailment except ioError makes the health command fail.
 type ailment string
 
 // The ailments.
@@ -29,7 +29,8 @@ const (
 	examineTime = time.Second
 )
 
-// life names the machine among those of its guest on its node.
+// life returns an ID that distinguishes this instance from other runs of the guest on the same
+// node.
 func (m *machine) life() string { return strconv.FormatInt(int64(m.since), 10) }
 
 // isDead reports whether a health policy may restart the machine.
@@ -70,7 +71,8 @@ func (m *machine) observe(r lrmhealth.Request) lrmhealth.Observation {
 	return o
 }
 
-// prober stands in for the probe of one LRM process. It makes no call at which that could be interrupted.
+// prober simulates the health probe of one LRM process. It adds no calls at which a fault could
+// interrupt the LRM.
 type prober struct {
 	lrm          *daemon
 	observations []lrmhealth.Observation

@@ -18,7 +18,7 @@ type Stack string
 
 // The stacks.
 const (
-	Native Stack = "native" // our daemons as on real nodes
+	Native Stack = "native" // the pve-ha-go daemons, as on real nodes
 	Perl   Stack = "perl"   // the reference, which decides as the Perl stack does
 )
 
@@ -36,7 +36,7 @@ type History struct {
 	Watchdogs map[string]ha.Timeouts
 	// Drivers are those of the watchdog devices, by node, see driver.go.
 	Drivers map[string]string
-	// Corosync is nil in a history from before there were such settings.
+	// Corosync holds the corosync settings. It is nil in older histories, which have none.
 	Corosync *Corosync
 	// Master is the node whose CRM gets a head start at the first boot, or "" to leave that to chance.
 	Master string

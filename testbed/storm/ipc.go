@@ -60,7 +60,8 @@ func (i ipc) Usage(ctx context.Context) ([]byte, error) {
 // Status implements [pmxcfsio.IPC].
 func (i ipc) Status(ctx context.Context, node, name string) ([]byte, error) {
 	if strings.Contains(name, barrier.ReportKeyPrefix) && !i.advised {
-		// These reads come in long runs between other calls, where a fault has the same effect.
+		// Guest reports are read in long sequences. No fault is injected within them, because a
+		// fault at a neighbouring call has the same effect.
 		i.advised = true
 		defer func() { i.advised = false }()
 	}

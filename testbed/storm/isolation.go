@@ -12,14 +12,15 @@ import (
 	"pveha/lrm/quiesce"
 )
 
-// disks is the storage as a node reaches it. QEMU's `stop` answers only when all requests are done (do_vm_stop),
-// and those of a process that is killed continue without it (io_uring, the page cache). lrm/quiesce has tests that show
-// both with a real QEMU. A reset ends them.
+// disks models a node's access to storage. QEMU's `stop` returns only when all I/O requests have
+// completed (do_vm_stop), whereas the requests of a killed process stay in flight (io_uring, the
+// page cache). Tests in lrm/quiesce show both with a real QEMU. A reset discards the pending
+// requests.
 type disks struct {
 	n          *node
 	hangsUntil time.Duration
-	late       map[ha.SID]bool // guests that have ended while it hangs, with writes under way
-	killed     map[ha.SID]bool // guests whose last life here has ended without their part
+	late       map[ha.SID]bool // guests that died while the storage hung, and still have writes in flight
+	killed     map[ha.SID]bool // guests whose last instance on this node crashed or was killed
 }
 
 func (d *disks) hangs() bool { return d.n.c.loop.Now() < d.hangsUntil }
@@ -57,7 +58,8 @@ type isolatedEnv struct {
 	lrm *daemon
 }
 
-// isolation returns that of an LRM. Histories from before the setting have none, and so keep their calls.
+// isolation returns the isolation environment of an LRM. It is nil without `on-isolation: stop`, so
+// that the sequence of calls in older histories does not change.
 func (d *daemon) isolation(env *lrmpve.LRM) isolation.Env {
 	if !d.node.c.fencing.Isolation.Stop {
 		return nil
@@ -73,7 +75,7 @@ func (e isolatedEnv) SaveIsolation(record *ha.Isolation) { e.lrm.node.alone = re
 
 func (e isolatedEnv) AlertIsolation(subject, _ string) { e.lrm.log("email %s", subject) }
 
-// Silence stands in for package lrm/quiesce.
+// Quiesce simulates package lrm/quiesce.
 func (e isolatedEnv) Quiesce(guests []ha.SID, by ha.Epoch, giveUp func() bool) ([]ha.SID, error) {
 	p, n := e.lrm.process, e.lrm.node
 	n.c.audit.stops.stopBegins(n)
@@ -92,7 +94,8 @@ func (e isolatedEnv) Quiesce(guests []ha.SID, by ha.Epoch, giveUp func() bool) (
 	return s.ended, s.err
 }
 
-// silence is one stop of all guests. When it is over, a VM that it has told to stop still ends.
+// silence is one attempt to stop all guests of a node. A VM that was already told to stop still
+// stops after the attempt is abandoned.
 type silence struct {
 	*process
 	over  bool

@@ -12,7 +12,8 @@ import (
 type locks struct {
 	c    *Cluster
 	held map[string]*held // by path
-	// rivals has the last holders of locks that another node has taken in a copy of its own, as with two_node.
+	// rivals holds the previous holder of each lock that another node has taken in a separate
+	// replica, as can happen with two_node.
 	rivals map[string]*held
 
 	master time.Duration // when the holder of the manager lock last changed
@@ -24,7 +25,7 @@ type held struct {
 	fresh time.Duration // last refresh
 	by    *process      // that made it
 	died  time.Duration // when the node went off while it had the watchdog of that process; 0: it did not
-	quiet bool          // its guests were stopped in place of that
+	quiet bool          // the node stopped its guests instead of being reset
 }
 
 // taken is called when a process has created a directory.
@@ -79,7 +80,8 @@ func (l *locks) dies(n *node) {
 	}
 }
 
-// silenced is called when all guests of a node have been stopped in place of a reset. To the others that is its death.
+// silenced is called when a node has stopped all its guests instead of being reset. For the other
+// nodes, this is equivalent to the node's death.
 func (l *locks) silenced(n *node) {
 	if h := l.held[n.lockOf(nameLRM)]; h != nil && h.owner == n && h.doomed() {
 		h.died, h.quiet = l.c.loop.Now(), true

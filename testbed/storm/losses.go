@@ -13,9 +13,10 @@ import (
 // Losses counts how often a node with services was away for long.
 type Losses struct {
 	Nodes   int
-	Waiting int // of them, for which a daemon has asked the administrator to confirm that the node is off
-	// Causes counts those by the first cause: why a service was not protected, or "quorum" if no lock was proof or
-	// the node may have had newer files.
+	Waiting int // the lost nodes that the administrator was asked to confirm as off
+	// Causes breaks Waiting down by the first cause. The key is the reason why a service was
+	// unprotected, or "quorum" if a lock could not confirm the fencing or the node may have had
+	// newer files.
 	Causes map[string]int
 }
 
@@ -44,8 +45,8 @@ const longAbsence = 2 * time.Minute
 // loss is the current absence of a node.
 type loss struct {
 	since    time.Duration // when it was last a member
-	services bool          // it had some then
-	cause    string        // of that
+	services bool          // it had services at that time
+	cause    string        // why the administrator was asked
 	asked    bool          // a daemon has asked the administrator to confirm that it is off
 	asker    *node
 }
@@ -72,7 +73,7 @@ func (a *audit) hasServices(n *node) bool {
 	return slices.ContainsFunc(a.c.history.Guests, func(g Guest) bool { return a.serviceOn(g.SID, n) != nil })
 }
 
-// noteCallForHelp is the administrator who reads a notification.
+// noteCallForHelp records a notification that asks the administrator to confirm that a node is off.
 func (c *Cluster) noteCallForHelp(from *node, line string) {
 	if !strings.Contains(line, ha.ConfirmCommand("")) {
 		return

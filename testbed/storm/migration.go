@@ -13,16 +13,18 @@ import (
 	"pveha/testbed/storm/internal/vtime"
 )
 
-// Migrations go as with qemu-server 9.2.6 on three real nodes, and as its QemuMigrate.pm has them for
-// failures: a task on the source does everything, and nothing else cleans up. Proxmox builds QEMU without
-// image locks (pve-qemu, patch 0001), so no QEMU keeps another from starting.
+// Migrations behave as observed with qemu-server 9.2.6 on three real nodes, and their failure paths
+// follow its QemuMigrate.pm: a task on the source does everything, and nothing else cleans up.
+// Proxmox builds QEMU without image locks (pve-qemu, patch 0001), so one QEMU does not prevent
+// another from starting.
 
-// husk is a QEMU that does not run its guest.
+// husk is a QEMU process that is not running its guest: the target of a migration before it
+// resumes, or the source after the transfer.
 type husk struct {
 	state     string     // as QEMU names it
 	stale     bool       // the guest has run elsewhere since this copy of its memory was made
 	refused   bool       // it cannot be resumed
-	migration *migration // that has left it
+	migration *migration // the migration to which the process belongs
 }
 
 // The times of a migration after its transfer.
@@ -32,7 +34,7 @@ const (
 	cleanupTime = 15 * time.Second // at most
 )
 
-// migration is the task of one.
+// migration is a migration task on the source node.
 type migration struct {
 	agent
 	sid   ha.SID
@@ -40,7 +42,7 @@ type migration struct {
 	boots int // of the target
 	// ownNetwork means that it does not use the links of corosync.
 	ownNetwork bool
-	paused     bool     // the VM is, by the administrator
+	paused     bool     // the administrator had paused the VM
 	over       bool     // the task has ended, or has given up
 	source     *machine // nil if the guest does not run
 	receiver   *husk    // nil if the guest does not run
@@ -170,7 +172,8 @@ func (m *migration) abort() {
 	}
 }
 
-// goOn makes the guest continue at the target. A VM that was paused needs no word for that.
+// goOn resumes the guest on the target. A paused VM needs no resume command, so it arrives even if
+// the connection is lost.
 func (m *migration) goOn() {
 	if m.to.husks[m.sid] != m.receiver || !m.connected() && !m.paused {
 		return
@@ -179,7 +182,7 @@ func (m *migration) goOn() {
 	m.to.resume(&machine{sid: m.sid, paused: m.paused, unchecked: unchecked, unmanaged: m.node.c.inHand[m.sid]})
 }
 
-// resume lets a husk run.
+// resume turns the paused QEMU of a migration into a running guest.
 func (n *node) resume(m *machine) {
 	h := n.husks[m.sid]
 	m.culprit = h.migration.source.culprit
@@ -234,8 +237,9 @@ func (c *Cluster) notePart(sid ha.SID, byHand bool, ends ...*node) {
 	c.othersHadPart[sid] = c.othersHadPart[sid] || byHand || perl
 }
 
-// clearRemains simulates an administrator who ends the QEMUs and removes the locks that migrations have left.
-// That is allowed only where the administrator or an LRM of the Perl stack had a part, which mends nothing.
+// clearRemains simulates an administrator who kills the QEMU processes and removes the locks left
+// by migrations. This help is given only for migrations that were manual or involved a Perl LRM,
+// which does not clean up. pve-ha-go must clean up its own migrations.
 func (c *Cluster) clearRemains() {
 	for _, sid := range slices.Sorted(maps.Keys(c.othersHadPart)) {
 		if !c.othersHadPart[sid] || c.migrates(sid) {

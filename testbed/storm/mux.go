@@ -24,7 +24,7 @@ type mux struct {
 	core     *watchdogmux.Core
 	clients  []*muxClient // by slot
 	starved  bool
-	expired  Stack // of the daemon that has let it starve
+	expired  Stack // the stack of the daemon whose watchdog expired
 	timeouts ha.Timeouts
 }
 

@@ -30,7 +30,8 @@ func (c *Cluster) setLinks(down []string) {
 	c.relink()
 }
 
-// cutOff takes all links of a node down. The one with itself stands for that to a QDevice.
+// cutOff takes all links of a node down. The node's link to itself represents its link to the
+// QDevice.
 func (c *Cluster) cutOff(id int) {
 	for _, n := range c.nodes {
 		c.cut[[2]int{min(id, n.id), max(id, n.id)}] = true

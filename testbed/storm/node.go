@@ -25,7 +25,7 @@ type node struct {
 	rollback rollback
 	local    localDisk
 	copy     statusCopy    // see ownStatus
-	alone    *ha.Isolation // in its run directory
+	alone    *ha.Isolation // the isolation record in its run directory
 
 	power     bool
 	boots     int           // number of times it was switched on
@@ -45,16 +45,16 @@ type node struct {
 	leavesAsTarget time.Duration // see the event "leave-as-target"
 
 	watchdog ha.Timeouts // for the next boot; zero: the multiplexer of the Perl stack
-	promise  ha.Epoch    // that its LRM has published since the boot
+	promise  ha.Epoch    // the self-fencing timeout that its LRM has published since the boot
 
-	stalledUntil time.Duration // by pmxcfs
-	hangsUntil   time.Duration // a call that began in a stall, even if calm has ended that
+	stalledUntil time.Duration // pmxcfs does not answer until then
+	hangsUntil   time.Duration // when a stalled call returns, even if "calm" ends the stall earlier
 	muting       muting
 	attributes   map[string]attributes
 	guests       map[ha.SID]*machine // that run here
 	husks        map[ha.SID]*husk
 	tasks        map[ha.SID]bool          // migrations from here
-	ended        map[ha.SID]time.Duration // when a guest last did
+	ended        map[ha.SID]time.Duration // when each guest last stopped running here
 	places       map[string]string        // by VMID, see placeOf
 }
 

@@ -16,9 +16,9 @@ const (
 // startWait is how long such a start waits for nodes, in seconds.
 const startWait = 60
 
-// shutDown is the administrator, or a UPS, that runs "ha-manager cluster shutdown".
+// shutDown simulates an administrator or a UPS script that runs "ha-manager cluster shutdown".
 func (c *Cluster) shutDown(limit time.Duration, how string) {
-	if n := c.master(); n != nil { // its clock counts
+	if n := c.master(); n != nil { // the deadline is by the master's clock
 		command := ha.Command{Kind: ha.CommandClusterShutdown, Deadline: ha.Epoch(n.clocks.wall().Add(limit).Unix())}
 		if how == atBoot {
 			command.AtBoot, command.Wait = true, startWait
@@ -27,7 +27,8 @@ func (c *Cluster) shutDown(limit time.Duration, how string) {
 	}
 }
 
-// startUp is an administrator who finds the cluster shut down. A master of the Perl stack has no record of that.
+// startUp simulates an administrator who starts a cluster that was shut down. A Perl master keeps
+// no record of the shutdown, so in that case HA is only armed.
 func (c *Cluster) startUp() {
 	switch status := c.audit.status; {
 	case status == nil || !c.audit.policies.hasPolicies():
@@ -38,7 +39,8 @@ func (c *Cluster) startUp() {
 	}
 }
 
-// safe is called at the deadline of the shutdown of a settled cluster.
+// safe checks, at the deadline of a cluster shutdown, that no watchdog is open and no managed guest
+// runs. The cluster was settled before the shutdown.
 func (w *policies) safe() {
 	for _, n := range w.a.c.nodes {
 		if n.mux != nil && (n.mux.armed(nameLRM) || n.mux.armed(nameCRM)) {
@@ -53,7 +55,8 @@ func (w *policies) safe() {
 	w.parked = true
 }
 
-// back is called when such a cluster has had the time to start. Only a pair that lacks a node has had help.
+// back checks that the guests run again once the cluster has had time to start after a shutdown.
+// The administrator has confirmed a missing node only in a two-node cluster.
 func (w *policies) back() {
 	if w.a.c.quorate() == nil {
 		return // it needs the node that is missing

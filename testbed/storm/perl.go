@@ -13,8 +13,8 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// perlNode has the differences between the environments of the Perl daemons and ours:
-// they measure all times with the wall clock, events do not wake them, their calls have
+// perlNode implements the ways in which the environment of the Perl daemons differs from that of
+// pve-ha-go: they measure all times with the wall clock, events do not wake them, their calls have
 // no time limit, and a lock is a few plain system calls (from their environment PVE2).
 type perlNode struct {
 	*daemon

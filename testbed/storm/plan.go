@@ -20,7 +20,7 @@ type Mode string
 const (
 	AllNative   Mode = "native"
 	Mixed       Mode = "mixed"   // some nodes run the Perl stack
-	PerlMasters Mode = "masters" // all CRMs are of the Perl stack, most LRMs are ours
+	PerlMasters Mode = "masters" // all CRMs run the Perl stack, and most LRMs run pve-ha-go
 )
 
 // Modes are all modes.
@@ -64,7 +64,7 @@ const (
 type planner struct {
 	chance
 	at time.Duration
-	// struck is when the last fault begins that was planned for later.
+	// struck is the start time of the latest fault that has been scheduled ahead.
 	struck time.Duration
 }
 

@@ -47,8 +47,9 @@ func (p *planner) membership() []kind {
 	}
 }
 
-// overture begins a period of faults with one that must cost no other node, and waits to see that.
-// Later in the period, most nodes have had faults of their own.
+// overture begins a period of faults with a single fault that must not reset any other node, and
+// leaves time to observe that. Later in the period, most nodes have had faults of their own, which
+// would excuse a reset.
 func (p *planner) overture() {
 	pick(p, p.restartCluster, p.shortCut, p.shortCut, p.doubleFailure, p.mute)()
 	p.at += p.h.explained() + 30*time.Second

@@ -21,8 +21,8 @@ var watchdogProfiles = map[string]ha.Timeouts{
 
 func pick[T any](p *planner, from ...T) T { return from[p.IntN(len(from))] }
 
-// addFencing gives a finished history promises, fence devices and their faults. Short
-// timeouts cost a node after a short outage, so benign histories have none.
+// addFencing adds watchdog timeouts, fence devices and device faults to a finished history. Benign
+// histories get no short timeouts, which would reset a node after a brief outage.
 func (p *planner) addFencing() {
 	profiles := []string{"perl", "default", "default", "slow"}
 	if !p.Benign && p.one(2) {

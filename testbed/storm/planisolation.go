@@ -9,8 +9,9 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// addIsolation gives a finished history `on-isolation: stop`, and makes more of its cuts test that: they cut all
-// links, end about when the guests are stopped, or come with storage that hangs and stops that fail.
+// addIsolation adds `on-isolation: stop` to a finished history, and varies its network cuts to
+// exercise that setting. A cut may take all links down, end at about the time when the guests are
+// stopped, or coincide with hanging storage and failing stops.
 func (p *planner) addIsolation() {
 	p.Rand = rand.New(rand.NewPCG(p.h.Seed, 51))
 	options := slices.IndexFunc(p.h.Files, func(f File) bool { return f.Name == pmxcfsio.FenceOptionsFile })
@@ -33,7 +34,7 @@ func (p *planner) addIsolation() {
 	}
 }
 
-// isolate adds faults that are over by a time.
+// isolate adds faults that end no later than calm.
 func (p *planner) isolate(calm time.Duration) {
 	within := func(d time.Duration) time.Duration { return min(p.at+p.between(0, d), calm) }
 	lasting := func(at time.Duration) string { return seconds(min(p.between(time.Second, 4*time.Minute), calm-at)) }

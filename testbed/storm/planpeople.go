@@ -7,7 +7,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// people returns what people and guests do, beside the commands of the HA stack.
+// people returns the kinds of events that administrators and guests cause, other than CRM commands.
 func (p *planner) people() []kind {
 	kinds := []kind{
 		{3, p.unmanage},
@@ -46,14 +46,15 @@ func (p *planner) handle(sid string, within time.Duration) {
 	}
 }
 
-// strike sometimes cuts a node off just as guests are handed to HA. Chance alone hardly ever does.
+// strike sometimes cuts a node off just as guests come under HA management. Purely random timing
+// would rarely hit that moment.
 func (p *planner) strike(at time.Duration) {
 	if !p.Benign && p.one(3) {
 		p.cutAndMeddle(max(p.at, at+p.between(-10*time.Second, 3*time.Second)))
 	}
 }
 
-// meddle is the administrator who tries to save a node that is cut off from its reset.
+// meddle simulates an administrator who tries to prevent the reset of a node that is cut off.
 func (p *planner) meddle() { p.cutAndMeddle(p.at) }
 
 // cutAndMeddle cuts a node off, and restarts or stops a daemon there.

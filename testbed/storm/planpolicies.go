@@ -19,8 +19,9 @@ const (
 	longestTimeout = 60
 )
 
-// addPolicies gives a finished history policies, guests that need them, and shutdowns of the whole cluster.
-// It has dice of its own, so the faults of a seed are the same with and without.
+// addPolicies adds policies, guest failures that trigger them, and cluster shutdowns to a finished
+// history. It uses its own random number generator, so a seed has the same faults with and without
+// policies.
 func (p *planner) addPolicies() {
 	p.Rand = rand.New(rand.NewPCG(p.h.Seed, 36))
 	for _, g := range p.h.Guests {
@@ -46,7 +47,7 @@ func (p *planner) addPolicies() {
 	}
 }
 
-// policies returns a random policy file. Its names may make circles.
+// policies returns a random policy file. Its "after" dependencies may form cycles.
 func (p *planner) policies() string {
 	var b strings.Builder
 	scope := func() string { return pick(p, "all", "services "+p.sid(), "services "+p.sid()+","+p.sid()) }
@@ -63,11 +64,11 @@ func (p *planner) policies() string {
 	return b.String()
 }
 
-// ail adds something that policies are for. It is over by the end of the faults.
+// ail adds an event that exercises a policy. The event is over by the time calm.
 func (p *planner) ail(calm time.Duration) {
 	switch draw := p.IntN(20); {
 	case draw < 11:
-		// The first guest is sickly, so that it comes to its limit.
+		// The first guest fails more often, so that it reaches its restart limit.
 		sid := pick(p, p.sid(), string(p.h.Guests[0].SID))
 		p.event("ail", sid, string(pick(p, panicked, panicked, hung, agentless, ioError)))
 	case draw < 15:

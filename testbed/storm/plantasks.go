@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// addTasks adds to a finished history what chance alone hardly ever does: backup jobs that are in their
-// hook script when a link fails, and migrations whose source loses pmxcfs at the switch-over.
+// addTasks adds two coincidences to a finished history that random timing would rarely produce:
+// backup jobs that are in their hook script when a link fails, and migrations whose source loses
+// pmxcfs at the switch-over.
 func (p *planner) addTasks() {
 	p.Rand = rand.New(rand.NewPCG(p.h.Seed, 64))
 	backupOneIn := 12

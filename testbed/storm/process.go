@@ -95,10 +95,11 @@ func (p *process) point() {
 	}
 }
 
-// enter is point at the start of a call.
+// enter marks the start of a call that may write. The process can be interrupted there.
 func (p *process) enter() { p.begin(false) }
 
-// begin is enter for a call of which it is known whether it only reads.
+// begin marks the start of a call, and counts it for the current cue. reads is true if the call
+// only reads.
 func (p *process) begin(reads bool) {
 	if !p.Dead() && !p.advised {
 		p.node.c.count(p, reads)

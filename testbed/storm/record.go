@@ -73,8 +73,8 @@ func (d *daemon) endRecord() {
 	}
 }
 
-// observe tells the witness of an LRM what the node sees, as its watch of the files does. That is no
-// call of the daemon, so a history is the same with and without it.
+// observe passes the node's view to the LRM's change recorder, as the file watcher does on a real
+// node. It does not count as a call of the daemon, so it does not affect the course of a history.
 func (d *daemon) observe() {
 	n := d.node
 	if d.witness == nil || n.c.meter != nil || !d.recording || d.Frozen() {
@@ -146,7 +146,8 @@ func (n *node) placeOf(vmid string) string {
 	return ""
 }
 
-// tape is that of a master. It stores rounds only if they are kept.
+// tape wraps a master's recorder and also informs the audit. It stores rounds only if the full
+// record was requested.
 type tape struct {
 	*replay.Recorder
 	master *daemon
@@ -172,7 +173,7 @@ func (t tape) RoundEnded(trace *decide.Trace, err error) {
 	}
 }
 
-// observeSoon lets every witness look, as after a change of a file.
+// observeSoon schedules an observation by every change recorder, as follows a change of a file.
 func (c *Cluster) observeSoon() { c.loop.After(newsDelay/2, c.observe) }
 
 func (c *Cluster) observe() {
@@ -183,7 +184,7 @@ func (c *Cluster) observe() {
 	}
 }
 
-// pollInterval is the time between two looks of a witness without news.
+// pollInterval is the time between two observations of a change recorder when nothing changes.
 const pollInterval = 10 * time.Second
 
 func (c *Cluster) poll() {

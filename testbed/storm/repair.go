@@ -13,7 +13,7 @@ import (
 const (
 	repairDelay = 2 * time.Minute
 	repairTimes = 5
-	helpTimes   = 2 // the last ones, in which the administrator also sees to nodes that stay away
+	helpTimes   = 2 // in this many final checks, the administrator also handles absent nodes
 )
 
 // resume simulates an administrator who ends every maintenance and arms HA. That needs quorum.
@@ -92,11 +92,10 @@ func (c *Cluster) followReturn(begun time.Duration) {
 	}
 }
 
-// clearErrors simulates an administrator who resets services in state error. Both
-// stacks give up on a service whose action was killed. A master of the Perl stack also
-// does so if a node was reset before it could report the end of a move (EWRONG_NODE in
-// next_state_migrate_relocate of its Manager.pm). So does a stop that fails. Help is allowed
-// in no other case.
+// clearErrors simulates an administrator who resets services in state error. This help is allowed
+// only for the expected errors in mayFail. For example, both stacks give up on a service whose
+// action was killed or whose stop failed. A Perl master also gives up if a node was reset before it
+// could report the end of a move (EWRONG_NODE in next_state_migrate_relocate of its Manager.pm).
 func (c *Cluster) clearErrors() {
 	if c.audit.status == nil {
 		return

@@ -12,7 +12,7 @@ import (
 
 // Result is the result of a history.
 type Result struct {
-	Violation *Violation // nil: our daemons have broken no invariant
+	Violation *Violation // nil if pve-ha-go has violated no invariant
 	Journal   []Line
 	Time      time.Duration // time that passed in the cluster
 	// Recovery has the time from the end of all faults until every wanted guest ran,
@@ -34,7 +34,7 @@ type Result struct {
 // Run runs a history until its end, or until an invariant breaks.
 func Run(h *History) (*Result, error) { return play(h, false) }
 
-// Record is the same, and returns the whole record of every node too.
+// Record is like [Run], and also returns all events that the nodes have recorded.
 func Record(h *History) (*Result, error) { return play(h, true) }
 
 func play(h *History, whole bool) (*Result, error) {

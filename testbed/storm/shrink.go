@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Shrink returns the shortest history that it finds to break the same invariant, until its tries
-// have together lived for the time of the budget.
+// Shrink returns the shortest history that it can find that violates the same invariant. budget
+// limits the total simulated time of its attempts.
 func Shrink(h *History, budget time.Duration) *History {
 	s := &shrinker{best: h, left: budget}
 	r, err := Run(h)

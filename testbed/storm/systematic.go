@@ -11,8 +11,9 @@ import (
 	"pveha/testbed/cfsemu"
 )
 
-// Chance rarely hits the moment in which a guest is handed from one party to another. So the
-// systematic storm plays each operation once for every call that it makes, with a fault there.
+// Random faults rarely hit the moment at which the responsibility for a guest changes hands. The
+// systematic simulation therefore runs each operation once for every call that the operation makes,
+// and injects a fault at that call.
 
 // operation is something that the administrator does. Its events are lines of a history without their
 // time. NODE is the node that will be lost, and OTHER one that stays. vm:101 runs on NODE,
@@ -89,7 +90,7 @@ const (
 	settledAt   = checkedAt + walkTime + 90*time.Second
 )
 
-// Trial is one history of the systematic storm.
+// Trial is one history of the systematic simulation.
 type Trial struct {
 	Name string
 	*History
@@ -117,8 +118,8 @@ func Systematic() ([]Trial, error) {
 	return trials, nil
 }
 
-// calls plays the operation without a fault, and returns its calls until the last change of a status. Of
-// reads in a row it has the first.
+// calls runs the operation without a fault, and returns the numbers of its calls up to the last
+// change of a status. Of consecutive reads, only the first is included.
 func (s scene) calls() ([]int, error) {
 	h := s.history("0", networkLoss, thenNothing)
 	h.End = operatedAt + operateTime

@@ -11,8 +11,9 @@ import (
 	"pveha/internal/history"
 )
 
-// truth is which services have moved, and why. The storm knows that without the recorded events: from the statuses
-// in the files, from who has renamed a configuration, from the logs of the masters, and from the rules.
+// truth records which services really moved, and why. It is independent of the flight recorder's
+// events, and is derived from the status files, the renames of guest configurations, the masters'
+// logs and the rules.
 type truth struct {
 	c      *Cluster
 	terms  map[string]*term // the latest of each node
@@ -47,9 +48,9 @@ type trueMove struct {
 	possible []history.Cause // all whose conditions held at that time
 
 	term      *term
-	ours      bool      // the master that has decided on it
+	ours      bool      // a pve-ha-go master decided on the move
 	inherited bool      // the master has carried out a command that an earlier one had left in the status
-	renews    *trueMove // the move was under way with that order
+	renews    *trueMove // the earlier command for the same move, which this one renews
 	// recorder is the pve-ha-go master that has learnt at recordedAt that its write or rename has succeeded.
 	recorder   *daemon
 	recordedAt time.Duration
@@ -65,7 +66,8 @@ func (m *trueMove) isRecorded() bool {
 	return m.recorder != nil && m.recorder.wroteAfter(m.recordedAt)
 }
 
-// hasRecordedCause reports whether that also holds for the master that has decided on the move.
+// hasRecordedCause reports whether the move was also recorded by the master that decided on it,
+// which alone knows the cause.
 func (m *trueMove) hasRecordedCause() bool {
 	if m.renews != nil {
 		return m.isRecorded() && m.renews.hasRecordedCause()

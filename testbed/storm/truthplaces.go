@@ -50,7 +50,7 @@ type places struct {
 	latest   map[ha.SID]*stay
 	inCopy   map[location]*stay // by the node that has the copy
 	arrivals map[location]int   // that a master has written
-	reverted map[location]int   // how often other files have put the service there
+	reverted map[location]int   // how often a different replica has put the service there
 }
 
 func newPlaces() places {

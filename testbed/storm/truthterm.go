@@ -24,10 +24,10 @@ type term struct {
 	services map[ha.SID]*followed
 }
 
-// followed is what the log of a master says about a service.
+// followed is the state of a service as reconstructed from a master's log.
 type followed struct {
 	state     ha.ServiceState
-	asked     request   // what waits in its entry
+	asked     request   // the move request that is pending in its status entry
 	suspended request   // the same, if a disarm drops it at the end of this round
 	failed    bool      // its start has failed, and the master looks for another node
 	returns   bool      // to the node that it has left for a maintenance
@@ -82,7 +82,7 @@ func (m *term) logged(e ha.Entry) {
 	if match := nodeLine.FindStringSubmatch(e.Text); match != nil {
 		m.nodes[match[1]] = ha.NodeState(match[2])
 	}
-	if e.Text == "got crm command: arm-ha" { // in the round of the disarm, which has then dropped nothing
+	if e.Text == "got crm command: arm-ha" { // arming in the same round as the disarm keeps the pending requests
 		for _, s := range m.services {
 			if s.suspended.target != "" {
 				s.asked = s.suspended
@@ -101,7 +101,7 @@ func (m *term) loggedAbout(sid ha.SID, text string) {
 		s.suspended, s.asked = s.asked, request{}
 	case strings.HasPrefix(text, "ignore service"), strings.HasPrefix(text, "disarm: "), strings.HasPrefix(text, "got crm command: stop"),
 		strings.HasPrefix(text, "removing stale service"),
-		strings.HasSuffix(text, "(running)"): // only a move of the master's own has that
+		strings.HasSuffix(text, "(running)"): // logged only for a move that the master initiates
 		s.asked = request{}
 	case strings.HasSuffix(text, "failed, relocating service."):
 		s.failed = true
@@ -204,8 +204,9 @@ func (m *term) order(r route) *trueMove {
 	return order
 }
 
-// commandWindow is how far a command may be from a move until nobody should take it for the cause. It includes the
-// time that a command may need to reach the queue, and that a witness may need to see the command or the move.
+// commandWindow is the longest time between a command and a move for which the command is a
+// plausible cause. It includes the time for the command to reach the queue, and for a change
+// recorder to see the command or the move.
 const commandWindow = 3 * time.Minute
 
 // wasAsked reports whether the history has a command at about this time to move one of the services to a node.

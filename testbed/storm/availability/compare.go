@@ -7,7 +7,7 @@ import (
 	"pveha/testbed/storm"
 )
 
-// tolerance is how much slower our daemons may be on average.
+// tolerance is how much slower pve-ha-go may be on average.
 const tolerance = 10 * time.Second
 
 // outcome is how both stacks have done in a history.
@@ -53,7 +53,7 @@ func Compare(e Event) (*Comparison, error) {
 	return c, err
 }
 
-// Failures returns each way in which our daemons do worse than they may.
+// Failures lists the ways in which pve-ha-go does worse than the comparison allows.
 func (c *Comparison) Failures() []string {
 	var failures []string
 	if c.ours.doubleRuns() > 0 {

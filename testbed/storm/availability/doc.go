@@ -1,7 +1,8 @@
-// Package availability compares our daemons with the Perl stack in the simulation: how long guests are down,
-// how often nodes are reset, and how often the administrator is called. It knows none of the product's rules
-// for waiting, so an unnecessary wait fails the comparison even if it is intended.
+// Package availability compares pve-ha-go with the Perl stack in the simulation: how long guests
+// are down, how often nodes are reset, and how often the administrator is called. It knows none of
+// the product's rules for waiting, so an unnecessary wait fails the comparison even if it is
+// intended.
 //
-// The directory events has a history for each ordinary event. The directory hazards has the histories that
-// justify the exceptions. "pve-ha-storm replay" shows any of them.
+// The directory "events" has a history for each ordinary event. The directory "hazards" has the
+// histories that justify the exceptions. "pve-ha-storm replay" shows any of them.
 package availability

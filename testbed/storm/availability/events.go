@@ -9,21 +9,22 @@ import (
 	"pveha/testbed/storm"
 )
 
-// Event is an ordinary event, in which our daemons must not do worse than the Perl stack.
+// Event is an ordinary operational event, in which pve-ha-go must not do worse than the Perl stack.
 type Event struct {
 	Name      string // of its history in the directory events
 	Title     string
 	Exception *Exception
 }
 
-// Exception allows our daemons to wait in an event. It never allows a reset.
+// Exception allows pve-ha-go to wait in an event. It never allows a reset.
 type Exception struct {
-	// Hazard names a history in the directory hazards, which the waiting node cannot tell from the event.
-	// In it the Perl stack must run a guest twice, and our daemons must not.
+	// Hazard names a history in the directory "hazards" that the waiting node cannot distinguish
+	// from the event. In that history the Perl stack must run a guest twice, and pve-ha-go must
+	// not.
 	Hazard string
 	// Calls is how often the administrator may be called in one run.
 	Calls int
-	// Delay is how much slower our daemons may be, in addition to the usual tolerance.
+	// Delay is how much slower pve-ha-go may be, in addition to the usual tolerance.
 	Delay time.Duration
 }
 
