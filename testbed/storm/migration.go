@@ -161,7 +161,7 @@ func (m *migration) transfer(online bool) bool {
 	return true
 }
 
-// abort is phase2_cleanup.
+// abort cleans up after a failed transfer, like phase2_cleanup in QemuMigrate.pm.
 func (m *migration) abort() {
 	m.over = true
 	m.log("err migration of %s aborted", m.sid)
