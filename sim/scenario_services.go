@@ -6,6 +6,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
@@ -43,11 +44,21 @@ func (p *parser) services() error {
 		g := newGuest(e.Node, e.State)
 		g.Group, g.lock, g.lines = e.Group, e.Lock, e.Config
 		for option := range hacfg.ResourceOptions() {
-			option.Set(&g.ServiceConfig, p.option(sid, option, options[sid][option.Name]))
+			option.Set(&g.ServiceConfig, p.option(sid, option, lookUpFold(options[sid], option.Name)))
 		}
 		p.s.services[sid] = g
 	}
 	return nil
+}
+
+// lookUpFold returns the value of a key in any letter case, as encoding/json does for the other keys.
+func lookUpFold(values map[string]lenient, name string) (value lenient) {
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if strings.EqualFold(key, name) {
+			value = values[key]
+		}
+	}
+	return value
 }
 
 // option reads the value of an option of a service.

@@ -205,3 +205,10 @@ func TestTooManyNodes(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, c.Run())
 }
+
+func TestOptionsOfAServiceMayHaveAnyLetterCase(t *testing.T) {
+	s, err := folder{fileCommands: `[]`, fileServices: `{"vm:101": {"Node": "node1", "Max_Restart": 7, "FAILBACK": 0}}`}.parse()
+	require.NoError(t, err)
+	require.Equal(t, 7, s.services["vm:101"].MaxRestart)
+	require.False(t, s.services["vm:101"].Failback)
+}
