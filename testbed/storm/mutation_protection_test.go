@@ -30,7 +30,9 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/decide/round.go", "State: state, Node: cfg.Node}", "State: state, Node: cfg.Node, Guarded: true}"},
 	},
 	{
-		name: "frozen service stays guarded", profile: severe, seed: 21,
+		// No history shows harm from this alone: UpdateProtection clears the flag one round later, and
+		// the LRM keeps its watchdog open until then.
+		name: "frozen service stays guarded", test: "./crm TestWhatEndsAGuard",
 		rule: "State freeze ends the guard.",
 		edit: edit{crmGuard, " && next.State != ha.Freeze", ""},
 	},
