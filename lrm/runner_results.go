@@ -75,10 +75,7 @@ func (r *runner) forgetOldResults() {
 	for uid := range r.targets.moves {
 		replaced[uid] = true
 	}
-	for _, s := range r.round.Services {
-		if len(replaced) == 0 {
-			return
-		}
+	for _, s := range r.round.LocalServices {
 		delete(replaced, s.UID)
 	}
 	for uid := range replaced {
