@@ -64,7 +64,8 @@ func (r *runner) finish(j *queue.Job, out action.Outcome, services map[ha.SID]ha
 	}
 }
 
-// forgetOldResults removes the results of commands that the master has replaced.
+// forgetOldResults removes the results and pending moves of commands that the master has replaced. A result stays
+// while its service has the same UID, even on another node. A pending move stays while a local service has its UID.
 func (r *runner) forgetOldResults() {
 	replaced := make(map[string]bool, len(r.round.LocalServices))
 	for uid, result := range r.queue.AllResults() {

@@ -31,7 +31,7 @@ func (g *guide) Logf(format string, args ...any) {
 	}
 }
 
-// runTour is "make cluster".
+// runTour is "make etcd-demo".
 func runTour() int {
 	g := &guide{}
 	step := func(f func()) {

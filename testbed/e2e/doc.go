@@ -4,5 +4,5 @@
 //
 // The tests have the build tag e2e, because they need root and containers: make e2e.
 // They run in real time; several clusters run in parallel. Those that also have the tag
-// real run on up to seven nodes with real corosync and pmxcfs: make real.
+// real run on up to seven nodes with real corosync and pmxcfs: make e2e-corosync.
 package e2e

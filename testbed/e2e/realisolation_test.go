@@ -125,7 +125,7 @@ func TestRealIsolationByAHangingFileSystem(t *testing.T) {
 }
 
 // TestTimeWithoutAStop cuts all links for longer and longer, until a guest is stopped or a node is reset. It gives
-// a figure of docs/reference/measurements.md, and make real runs it only if it is named.
+// a figure of docs/reference/measurements.md, and make e2e-corosync runs it only if it is named.
 func TestTimeWithoutAStop(t *testing.T) {
 	t.Parallel()
 	for profile, series := range map[string]struct {

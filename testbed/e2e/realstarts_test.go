@@ -18,7 +18,7 @@ import (
 	"pveha/testbed/e2e/bed"
 )
 
-// These tests measure how long the daemons take to go to work. make real runs them only if
+// These tests measure how long the daemons take to go to work. make e2e-corosync runs them only if
 // they are named.
 
 // fromVariable is the environment variable with the directory of an earlier release's commands.

@@ -12,7 +12,7 @@ import (
 )
 
 // These tests give the figures of docs/reference/measurements.md. They are no benchmarks, because
-// those cannot run side by side. make real runs them only if they are named.
+// those cannot run side by side. make e2e-corosync runs them only if they are named.
 
 // settings are the ways to set up three nodes.
 var settings = map[string]func(*testing.T) *cluster{
