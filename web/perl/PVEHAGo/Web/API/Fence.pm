@@ -1,0 +1,73 @@
+package PVEHAGo::Web::API::Fence;
+
+# The routes for "ha-manager fence".
+
+use strict;
+use warnings;
+
+use PVE::Exception qw(raise_param_exc);
+use PVE::JSONSchema qw(get_standard_option);
+
+use PVEHAGo::Web::Command;
+use PVEHAGo::Web::Route qw(route required list object outcome);
+
+use base qw(PVE::RESTHandler);
+
+__PACKAGE__->register_method(route(
+    name => 'status',
+    method => 'GET',
+    path => '',
+    description => 'Show how each node would be fenced, and how soon.',
+    returns => object(
+        mode => required(string => 'The fencing mode of datacenter.cfg.'),
+        nodes => list('The nodes.', object(
+            node => required(string => 'The name of the node.'),
+            online => required(boolean => 'Whether it is a member of the cluster.'),
+            method => required(string => 'How it would be fenced.'),
+            seconds => required(integer => 'The time from its failure until recovery begins.'),
+            devices => list('Its fence devices, by priority.', 'string'),
+        )),
+        notes => list('What limits fencing in the whole cluster.', 'string'),
+    ),
+    code => sub { return PVEHAGo::Web::Command::json('fence status', {}) },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'preview',
+    method => 'GET',
+    path => '{node}/confirm',
+    description => 'Show the effect of confirming that a node is off. Nothing is changed.',
+    parameters => { node => get_standard_option('pve-node') },
+    returns => object(
+        node => required(string => 'The name of the node.'),
+        recovered => list('The resources that would be recovered, with their states.', 'object'),
+        staying => list('The resources that would stay, with the reasons.', 'object'),
+        warnings => list('What the administrator has to know before confirming.', 'string'),
+    ),
+    code => sub {
+        my ($param) = @_;
+        return PVEHAGo::Web::Command::json('fence confirm', { 'dry-run' => 1 }, $param->{node});
+    },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'confirm',
+    method => 'POST',
+    path => '{node}/confirm',
+    description => 'Confirm that a lost node is powered off, so that its guests are recovered.'
+        . ' If the node is not off, guests run twice and destroy their disks.',
+    parameters => {
+        node => get_standard_option('pve-node'),
+        confirm => required(string => 'The name of the node again, as a safeguard.'),
+    },
+    returns => outcome(),
+    code => sub {
+        my ($param) = @_;
+
+        raise_param_exc({ confirm => "value must be the name of the node, '$param->{node}'" })
+            if $param->{confirm} ne $param->{node};
+        return PVEHAGo::Web::Command::json('fence confirm', { yes => 1 }, $param->{node});
+    },
+));
+
+1;

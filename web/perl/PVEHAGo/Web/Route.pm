@@ -1,0 +1,66 @@
+package PVEHAGo::Web::Route;
+
+# What all routes have in common, and a short notation for their schemas.
+
+use strict;
+use warnings;
+
+use Exporter qw(import);
+
+our @EXPORT_OK = qw(route directory required optional list object outcome);
+
+# Completes the definition of a route for register_method. "parameters" lists only the properties.
+#
+# The permission follows from the HTTP method, and is that of Proxmox VE's own HA routes. All routes
+# are "protected", which means that they run as root in pvedaemon.
+sub route {
+    my (%route) = @_;
+
+    my $privilege = $route{method} eq 'GET' ? 'Sys.Audit' : 'Sys.Console';
+    return {
+        %route,
+        protected => 1,
+        permissions => { check => ['perm', '/', [$privilege]] },
+        parameters => { additionalProperties => 0, properties => $route{parameters} // {} },
+    };
+}
+
+sub required {
+    my ($type, $description, %more) = @_;
+    return { type => $type, description => $description, %more };
+}
+
+sub optional { return required(@_, optional => 1) }
+
+# $item is a schema, or the name of a type.
+sub list {
+    my ($description, $item, %more) = @_;
+    return required(array => $description, items => ref($item) ? $item : { type => $item }, %more);
+}
+
+# An object in an answer. It may have further keys, because the commands gain keys over time.
+sub object {
+    my (%properties) = @_;
+    return { type => 'object', additionalProperties => 1, properties => \%properties };
+}
+
+# A list of objects whose property $key names a path below the route. "pvesh ls" shows those.
+sub directory {
+    my ($key, %properties) = @_;
+    return {
+        type => 'array',
+        items => object(%properties),
+        links => [{ rel => 'child', href => "{$key}" }],
+    };
+}
+
+# The answer to a change.
+sub outcome {
+    return object(
+        done => required(boolean => 'Whether the change was made.'),
+        messages => list('The lines that the command has printed.', 'string'),
+        warnings => list('The parts of the change that have no effect.', 'string', optional => 1),
+    );
+}
+
+1;
