@@ -72,10 +72,16 @@ export function renderGuests(body, s, app, filter) {
   }
   const parts = shown.slice(first, last).map((g, i) => {
     let r = rows.get(g.sid);
-    if (!r) rows.set(g.sid, r = build(g.sid, app));
+    if (!r) {
+      r = build(g.sid, app);
+      rows.set(g.sid, r);
+    }
     paint(r, g, s, app);
     const index = first + i + 2; // the head of the table is the first row
-    if (r.index !== index) r.el.setAttribute('aria-rowindex', r.index = index);
+    if (r.index !== index) {
+      r.index = index;
+      r.el.setAttribute('aria-rowindex', index);
+    }
     return r.el;
   });
   const key = [rowHeight, first, last, shown.length, parts[0]?.dataset.sid, parts.at(-1)?.dataset.sid].join();

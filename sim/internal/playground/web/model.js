@@ -70,7 +70,10 @@ export class Model {
 
   segment(key, at, value) {
     let list = this.segments.get(key);
-    if (!list) this.segments.set(key, list = []);
+    if (!list) {
+      list = [];
+      this.segments.set(key, list);
+    }
     const last = list.at(-1);
     if (last && last.kind === value.kind && last.node === value.node && last.target === value.target && last.runs === value.runs) return;
     list.push({ at, ...value });

@@ -69,7 +69,10 @@ function paint(c, n, s, app) {
   const cls = 'card ' + kind;
   if (c.el.className !== cls) c.el.className = cls;
   const colour = nodeColour(s, n.name);
-  if (c.colour !== colour) c.el.style.setProperty('--node', c.colour = colour);
+  if (c.colour !== colour) {
+    c.colour = colour;
+    c.el.style.setProperty('--node', colour);
+  }
   put(c.head, String(master), () => master ? h('span', { class: 'master' }, icon('star', 'master'), h('span', { 'aria-hidden': 'true' }, 'master')) : []);
   put(c.state, kind, () => pill(...kinds[kind]));
   for (const [b, on] of [[c.power, n.power], [c.network, n.network]]) {
@@ -115,7 +118,10 @@ export function renderNodes(box, s, app) {
   box.classList.toggle('many', nodes.length > 6);
   nodes.forEach((n, i) => {
     let c = cards.get(n.name);
-    if (!c) cards.set(n.name, c = build(n.name, app));
+    if (!c) {
+      c = build(n.name, app);
+      cards.set(n.name, c);
+    }
     if (box.children[i] !== c.el) box.insertBefore(c.el, box.children[i] ?? null);
     paint(c, n, s, app);
   });

@@ -52,8 +52,10 @@ export function policyForm(app, old) {
     health: h('label', { class: 'row' }, check, 'Check containers with a command'),
   };
   for (const [type, [, , fields]] of Object.entries(types)) {
-    parts[type] = h('fieldset', {}, more[type], h('div', { class: 'grid2' }, fields.map(([key, label, placeholder, min, max]) =>
-      h('label', {}, label, numbers[key] = h('input', { type: 'number', min, max, placeholder, value: was[key] ?? '' })))));
+    parts[type] = h('fieldset', {}, more[type], h('div', { class: 'grid2' }, fields.map(([key, label, placeholder, min, max]) => {
+      numbers[key] = h('input', { type: 'number', min, max, placeholder, value: was[key] ?? '' });
+      return h('label', {}, label, numbers[key]);
+    })));
   }
   const look = () => {
     const { kind, scope } = form.elements;

@@ -82,7 +82,8 @@ export class Timeline {
   /** draw paints the visible rows. */
   draw() {
     const { app, canvas, ctx } = this, s = recorded ? app.model.ever : app.view, c = this.palette();
-    const rows = this.rows = this.rowsOf(s);
+    const rows = this.rowsOf(s);
+    this.rows = rows;
     const total = rows.length * rowHeight + axisHeight;
     const width = this.width, want = Math.min(total, this.height);
     const ratio = window.devicePixelRatio || 1;
@@ -95,8 +96,10 @@ export class Timeline {
     ctx.fillStyle = c.card; ctx.fillRect(0, 0, width, want);
     ctx.font = '12px system-ui, "DejaVu Sans", sans-serif';
     ctx.textBaseline = 'middle';
-    const [t0, t1] = this.span = this.window();
-    const x = this.x = (t) => labelWidth + (t - t0) / (t1 - t0) * (width - labelWidth - 6);
+    this.span = this.window();
+    const [t0, t1] = this.span;
+    const x = (t) => labelWidth + (t - t0) / (t1 - t0) * (width - labelWidth - 6);
+    this.x = x;
     const top = this.top;
     const firstRow = Math.max(0, Math.floor((top) / rowHeight)), lastRow = Math.min(rows.length, Math.ceil((top + want) / rowHeight));
     const nodeIndex = new Map(sortedNodes(s).map((n, i) => [n.name, i]));
