@@ -19,6 +19,13 @@ AXE_VERSION  := 4.14.1
 AXE_SHA256   := e6b0ce02b84d892e2e33e403485e7f3d6c29e2be6df65daf44d89ba564139745
 AXE          := bin/tools/axe-core-$(AXE_VERSION).js
 
+# Biome is one static program, with an npm package for each architecture.
+BIOME_VERSION      := 2.6.12
+BIOME_SHA256_x64   := ed1d27366b74e991bf224c37d7a04cfd84636a3a79184d29a2af246d6396d5c1
+BIOME_SHA256_arm64 := 0d509673ab5e7f393346d014b7c1b539a40da230833b26a5ff33141ad6fad4b0
+BIOME_ARCH          = $(subst amd64,x64,$(shell $(GO) env GOHOSTARCH))
+BIOME              := bin/tools/biome-$(BIOME_VERSION)
+
 ##@ Build and try
 
 .PHONY: build
@@ -228,16 +235,32 @@ $(NFPM):
 ##@ Lint, benchmarks and fuzzing
 
 .PHONY: lint
-lint: $(LINT) ## run go vet and the linters, and check the formatting; FULL=1 also on the tests with Grafana's large SDK
+lint: $(LINT) lint-js ## run go vet and the linters, and check the formatting; FULL=1 also on the tests with Grafana's large SDK (needs npm)
 	$(GO) vet -trimpath -tags '$(TAGS)$(if $(FULL), prometheus)' ./...
 	$(LINT) run $(if $(FULL),--build-tags prometheus)
 	$(GO) vet -C etcd -trimpath -tags e2e ./...
 	cd etcd && ../$(LINT) run
 
 .PHONY: fmt
-fmt: $(LINT) ## format the code
+fmt: $(LINT) fmt-js ## format the code (needs npm)
 	$(LINT) fmt
 	cd etcd && ../$(LINT) fmt
+
+.PHONY: lint-js
+lint-js: $(BIOME) ## lint only JavaScript and CSS, and check their formatting (needs npm)
+	$(BIOME) check --error-on-warnings --diagnostic-level warn
+
+.PHONY: fmt-js
+fmt-js: $(BIOME) ## format only those (needs npm)
+	$(BIOME) format --write --no-errors-on-unmatched
+
+$(BIOME):
+	mkdir -p $(@D)
+	cd $(@D) && archive=$$(npm pack --silent --ignore-scripts @biomejs/cli-linux-$(BIOME_ARCH)-musl@$(BIOME_VERSION)) && mv "$$archive" $(@F).tgz
+	echo '$(BIOME_SHA256_$(BIOME_ARCH))  $@.tgz' | sha256sum --check
+	tar -xzOf $@.tgz package/biome >$@.tmp
+	chmod +x $@.tmp
+	mv $@.tmp $@
 
 $(LINT):
 	GOBIN=$(CURDIR)/bin/tools $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION)
