@@ -68,6 +68,8 @@ func addsVotes(w *world) {
 
 // deeds are tried in this order.
 var deeds = []deed{
+	{"systemctl reload pvedaemon", does(reloadWeb)},
+	{"(?i)install (a release of )?pve-ha-go-web", does(installWeb)},
 	{"Repair the network", does(rejoins)},
 	{"set 'on-isolation: stop'", does(options("on-isolation: stop"))},
 	{"different switches", corrects},

@@ -139,6 +139,7 @@ type localFacts struct {
 	runSize       uint64 // 0: not known
 	refusals      map[ha.SID]string
 	isolation     *ha.Isolation
+	web           webFault
 	unanswered    []unanswered
 }
 
@@ -160,6 +161,7 @@ func (l *localFacts) ask(what string, err error) {
 func (m *Machine) gather(c hacfg.Corosync) localFacts {
 	l := localFacts{units: map[string]Unit{}, switched: map[string]bool{}, driver: m.Driver(), isolation: m.Isolation()}
 	l.ask("which daemons run", m.units(&l))
+	l.web = m.web()
 	// Without the package, no setting is newer than pve-ha-go.
 	if out, err := m.Run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Version}", "pve-ha-manager"); err == nil {
 		_, l.perlPackage, _ = strings.Cut(strings.TrimSpace(out), " ")

@@ -583,6 +583,10 @@ var Checks = []Check{
 		Advice: "Upgrade pve-ha-go; 'pve-ha-switch status' has the details",
 	},
 	{
+		Name: "web-not-loaded", Severity: Warning, By: Doctor, run: webNotLoaded,
+		Finds: "pve-ha-go-web is installed on this node, but [does not load](#the-web-package)",
+	},
+	{
 		Name: OldNode, Severity: Critical, By: shared, Needs: Resources, run: oldNode,
 		Finds:  "a node is older than Proxmox VE 8",
 		Advice: "Upgrade it",
