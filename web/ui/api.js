@@ -1,0 +1,101 @@
+// Access to the routes below /cluster/ha/pve-ha-go.
+//
+// Each call occupies one of the three workers of pvedaemon, which also serve logins and consoles. A browser therefore
+// makes at most two reads at a time, polls only while it is visible, and polls less often when answers are slow.
+{
+    const maxReads = 2;
+    const retrySeconds = 5;
+    const pausePerCallTime = 3;
+
+    const errorOf = (response) => {
+        const { message, errors } = response.result ?? {};
+        if (message) {
+            const details = Object.entries(errors ?? {}).map(([name, problem]) => `${name}: ${problem}`);
+            return new Error([message.trim(), ...details].join('\n'));
+        }
+        if (response.status > 0) {
+            return new Error(`${response.status} ${response.statusText}`);
+        }
+        return new Error(`${Proxmox.NodeName} does not answer`);
+    };
+
+    // Returns a promise for the data of a route. The message of an error is plain text.
+    const request = (method, path, params) =>
+        new Promise((resolve, reject) => {
+            const url = `/cluster/ha/pve-ha-go/${path}`;
+            const hasBody = method === 'POST' || method === 'PUT';
+            Proxmox.Utils.API2Request({
+                method,
+                url: hasBody ? url : Ext.String.urlAppend(url, Ext.Object.toQueryString(params ?? {})),
+                params: hasBody ? params : undefined,
+                success: (response) => resolve(response.result.data),
+                failure: (response) => reject(errorOf(response)),
+            });
+        });
+
+    const reads = new Set();
+
+    // A Source keeps a component supplied with the data of a route, until the component is destroyed.
+    //
+    // `params` is an optional function that returns the parameters. Without `interval` (in seconds), the route is
+    // read again only after a failure or by reload(). `onError` also receives the exceptions of `onData`.
+    class Source {
+        constructor(owner, { path, params, interval, onData, onError }) {
+            Object.assign(this, { path, params, interval, onData, onError });
+            this.generation = 0;
+            owner.on('destroy', () => this.cancel());
+        }
+
+        // Stops polling, and discards the answer to a call that is under way.
+        cancel() {
+            clearTimeout(this.timer);
+            this.generation++;
+        }
+
+        async reload() {
+            this.cancel();
+            const generation = this.generation;
+            const isWanted = () => generation === this.generation;
+            while (reads.size >= maxReads) {
+                await Promise.race(reads);
+            }
+            if (isWanted()) {
+                const read = this.read(isWanted).finally(() => reads.delete(read));
+                reads.add(read);
+            }
+        }
+
+        async read(isWanted) {
+            const start = performance.now();
+            let seconds = this.interval;
+            try {
+                const data = await request('GET', this.path, this.params?.());
+                if (isWanted()) {
+                    this.onData(data);
+                }
+            } catch (error) {
+                seconds = retrySeconds;
+                if (isWanted()) {
+                    this.onError(error);
+                }
+            }
+            if (seconds && isWanted()) {
+                this.schedule(Math.max(seconds * 1000, pausePerCallTime * (performance.now() - start)));
+            }
+        }
+
+        schedule(milliseconds) {
+            this.timer = setTimeout(() => (document.hidden ? this.schedule(1000) : this.reload()), milliseconds);
+        }
+    }
+
+    // The package that answers on this node: "pve-ha-go", "observer" or "none".
+    const backend = document.currentScript.dataset.backend;
+
+    // These only decide what the interface offers. The routes check the permissions themselves.
+    const capabilities = () => Ext.state.Manager.get('GuiCap');
+    const mayRead = () => Boolean(capabilities().dc['Sys.Audit']);
+    const mayChange = () => backend === 'pve-ha-go' && Boolean(capabilities().nodes['Sys.Console']);
+
+    Object.assign(PVEHAGo, { request, Source, backend, mayRead, mayChange });
+}

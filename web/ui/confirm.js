@@ -1,0 +1,51 @@
+// The dialog for `ha-manager fence confirm`.
+//
+// A false confirmation lets guests run twice. The dialog therefore shows the warnings of the command itself, and
+// cannot be submitted until they have loaded and the user has typed the name of the node.
+{
+    const { encode, format, html, lines, properties, request } = PVEHAGo;
+
+    const maxNamed = 12;
+
+    const consequences = ({ recovered, staying, warnings }) => {
+        const moving = recovered.map(({ sid }) => format.guest(sid));
+        const left = staying.map(({ sid, reason }) => `${sid} (${reason})`);
+        return [
+            html`<div class="hago-warnings hago-critical">${lines(warnings)}</div>`,
+            properties([
+                ['Will be recovered', format.some(moving, maxNamed) || 'No guest at the moment'],
+                ['Will stay', format.some(left, maxNamed)],
+            ]),
+        ];
+    };
+
+    PVEHAGo.confirmNodeIsOff = (node, onDone) => {
+        const path = `fence/${encodeURIComponent(node)}/confirm`;
+        Ext.widget('hagoDialog', {
+            heading: `Confirm that ${node} is off`,
+            submitText: 'Confirm node is off',
+            width: 620,
+            fields: [
+                { xtype: 'component', itemId: 'consequences', margin: '0 0 10' },
+                {
+                    xtype: 'textfield',
+                    name: 'confirm',
+                    fieldLabel: encode(`Type the name of the node (${node})`),
+                    labelWidth: 300,
+                    validator: (value) => value === node || 'This is not the name of the node.',
+                },
+            ],
+            previewPath: path,
+            showPreview(preview) {
+                this.down('#consequences').setHtml(encode(consequences(preview)));
+            },
+            submit() {
+                return request('POST', path, { confirm: this.valueOfField('confirm') });
+            },
+            onDone: ({ messages }) => {
+                Ext.Msg.alert(encode(`${node} is confirmed off`), encode(lines(messages)));
+                onDone();
+            },
+        });
+    };
+}

@@ -1,0 +1,60 @@
+// Plain-text forms of the values that several panels show.
+{
+    const fencingMethods = {
+        promise: 'Watchdog',
+        lock: 'Lock expiry',
+        device: 'Fence device',
+        'device and lock': 'Fence device and lock expiry',
+        person: 'Manual confirmation',
+        shutdown: 'Clean shutdown',
+        return: 'Node rejoined',
+    };
+
+    const resourceTypes = { qemu: 'vm', lxc: 'ct' };
+
+    const format = {
+        // Accepts seconds since 1970 or an RFC 3339 string. Like Proxmox, it uses the time zone of the browser.
+        time: (value) => Ext.Date.format(new Date(Ext.isNumber(value) ? value * 1000 : value), 'Y-m-d H:i:s'),
+
+        duration(seconds) {
+            const units = { days: 86400, hours: 3600, minutes: 60 };
+            const unit = Object.keys(units).find((name) => seconds >= 3 * units[name]);
+            return unit ? `${Math.floor(seconds / units[unit])} ${unit}` : `${seconds} s`;
+        },
+
+        // Sorts node2 before node10.
+        compare: new Intl.Collator('en', { numeric: true }).compare,
+
+        count: (number, noun) => `${number} ${noun}${number === 1 ? '' : 's'}`,
+
+        // Names the first few items of a list.
+        some(items, limit = 4) {
+            const named = items.slice(0, limit).join(', ');
+            return items.length > limit ? `${named} and ${items.length - limit} more` : named;
+        },
+
+        // Turns an enumerated value such as "failed-start" into a label.
+        label: (value) => Ext.String.capitalize((value ?? '').replace(/[-_]/g, ' ')),
+
+        // Adds a full stop. The first letter stays as it is, because it may belong to a name.
+        sentence: (text) => (/[.!?]$/.test(text) ? text : `${text}.`),
+
+        fencingMethod: (method) => fencingMethods[method] ?? format.label(method),
+
+        // Returns the HA resource ID for an entry of Proxmox's resource tree, or undefined if it is not a guest.
+        sid: (resource) => resourceTypes[resource.type] && `${resourceTypes[resource.type]}:${resource.vmid}`,
+
+        // Adds the name of the guest to a resource ID, if Proxmox knows one.
+        guest(sid) {
+            const [prefix, vmid] = sid.split(':');
+            const type = Ext.Object.getKey(resourceTypes, prefix);
+            const name = PVE.data.ResourceStore.getById(`${type}/${vmid}`)?.get('name');
+            return name ? `${sid} (${name})` : sid;
+        },
+    };
+
+    const isHAGuest = (resource) =>
+        Boolean(format.sid(resource) && resource.hastate && resource.hastate !== 'unmanaged');
+
+    Object.assign(PVEHAGo, { format, isHAGuest });
+}

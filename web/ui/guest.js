@@ -1,0 +1,115 @@
+// The HA tab of a guest: why it is on its node, where else it could run, and its history.
+{
+    const { addHistorySource, badge, delayNotice, encode, eventGrid, format, lines, properties } = PVEHAGo;
+
+    const stateLevels = { started: 'good', stopped: 'off', error: 'critical', fence: 'critical', recovery: 'warning' };
+
+    const stateOf = ({ state, request, node, target, since, down, waiting_for_proof }) => {
+        const isWaiting = Boolean(down || waiting_for_proof);
+        const began = down?.since ?? since;
+        const parts = [
+            `${isWaiting ? 'waiting' : state} on ${node || 'no node'}`,
+            began && `since ${format.time(began)}`,
+            target && `moving to ${target}`,
+            request !== state && `requested: ${request}`,
+        ];
+        return badge(isWaiting ? 'critical' : (stateLevels[state] ?? 'note'), parts.filter(Boolean).join(', '));
+    };
+
+    const failoverOf = ({ fencing, unguarded }) => {
+        if (unguarded) {
+            return badge('warning', 'not watchdog-protected, so recovery needs a fence device or a confirmation');
+        }
+        if (!fencing) {
+            return undefined;
+        }
+        const method = format.fencingMethod(fencing.proof).toLowerCase();
+        return fencing.seconds > 0 ? `fenced after ${fencing.seconds} s (${method})` : `needs ${method}`;
+    };
+
+    const summary = (explanation) => {
+        const { because, moves, notes, delay, health, policies = [], after = [] } = explanation;
+        const describePolicy = ({ policy, type, rests }) => [`${policy} (${type})`, rests].filter(Boolean).join(': ');
+        return properties([
+            ['State', stateOf(explanation)],
+            ['Why it is here', lines(because)],
+            ['If its node fails', failoverOf(explanation)],
+            ['What would move it', lines(moves)],
+            ['Policies', lines(policies.map(describePolicy))],
+            ['Starts after', format.some(after.map(({ sid }) => format.guest(sid)))],
+            ['Health check', [health?.verdict, health?.reason].filter(Boolean).join(': ')],
+            ['Notes', lines(notes.filter((note) => note !== delay?.remedy))],
+        ]);
+    };
+
+    const startVerdicts = {
+        yes: badge('good', 'Yes'),
+        no: badge('critical', 'No'),
+        unknown: badge('unknown', 'Unknown'),
+    };
+
+    const canRun = ({ usable, start }) =>
+        usable ? startVerdicts[start?.verdict ?? 'yes'] : badge('off', 'Not allowed');
+
+    const reasonsOf = ({ says, refused, start }) =>
+        lines([
+            ...says,
+            ...(start?.reasons ?? []).map(({ text }) => text),
+            refused && `migration is refused: ${refused}`,
+        ]);
+
+    Ext.define('PVEHAGo.Guest', {
+        extend: 'PVEHAGo.Page',
+        xtype: 'hagoGuest',
+
+        sid: undefined,
+
+        build: function () {
+            this.overview = Ext.widget('component', { cls: 'hago-overview' });
+            this.nodes = Ext.widget('hagoGrid', {
+                itemId: 'nodes',
+                title: 'Nodes',
+                whenEmpty: 'The master does not manage this guest at the moment.',
+                keyOf: ({ node }) => node,
+                columns: [
+                    { text: 'Node', width: 120, cell: ({ node }) => node },
+                    { text: 'Status', width: 110, cell: ({ state }) => state },
+                    { text: 'Can run there', width: 120, cell: canRun },
+                    { text: 'Reasons', flex: 1, cellWrap: true, cell: reasonsOf },
+                ],
+            });
+            const list = eventGrid({ title: 'History', whenEmpty: 'Nothing was recorded for this guest.' });
+            this.addSource({
+                path: `explain/${this.sid}`,
+                subject: 'the placement',
+                interval: 10,
+                grids: [this.nodes],
+                onData: (explanation) => this.showExplanation(explanation),
+            });
+            this.historySource = addHistorySource(this, {
+                grid: list,
+                params: () => ({ subject: this.sid }),
+                onEvents: (events) => list.setRows(events.reverse()),
+            });
+            return [this.overview, { xtype: 'tabpanel', flex: 1, border: false, items: [list, this.nodes] }];
+        },
+
+        showExplanation: function (explanation) {
+            const { delay, node, state } = explanation;
+            this.notices.setNotices('delay', [delay && delayNotice([this.sid], delay, () => this.reload())]);
+            this.nodes.setRows(explanation.nodes);
+
+            const content = encode(summary(explanation));
+            if (content !== this.shownContent) {
+                this.shownContent = content;
+                this.overview.setHtml(content);
+            }
+
+            const placement = `${state} ${node}`;
+            if (this.placement && this.placement !== placement) {
+                this.historySource.reload();
+            }
+            this.placement = placement;
+        },
+    });
+}

@@ -1,0 +1,71 @@
+// The dialog with the result of `ha-manager simulate` for one node: where its guests would go, and what blocks them.
+{
+    const { badge, format, lines } = PVEHAGo;
+
+    const levelOf = (problem) => (problem.fatal ? 'critical' : 'note');
+
+    // Returns one row for each guest that moves or has a problem, those that are blocked first.
+    const guestRows = (report) => {
+        const rows = new Map(report.services.map((change) => [change.sid, { ...change, problems: [] }]));
+        for (const problem of report.problems.filter(({ sid }) => sid)) {
+            if (!rows.has(problem.sid)) {
+                rows.set(problem.sid, { sid: problem.sid, problems: [] });
+            }
+            rows.get(problem.sid).problems.push(problem);
+        }
+        const isBlocked = (row) => row.problems.some((problem) => problem.fatal);
+        return [...rows.values()].sort((a, b) => isBlocked(b) - isBlocked(a));
+    };
+
+    const outcome = (row) => {
+        if (row.problems.length > 0) {
+            return lines(row.problems.map((problem) => badge(levelOf(problem), problem.text)));
+        }
+        return row.lost ? badge('critical', 'down') : badge('good', row.state);
+    };
+
+    Ext.define('PVEHAGo.Prediction', {
+        extend: 'PVEHAGo.Dialog',
+        xtype: 'hagoPrediction',
+
+        width: 820,
+        previewPath: 'simulate',
+
+        initComponent: function () {
+            this.moves = Ext.widget('hagoGrid', {
+                itemId: 'moves',
+                border: true,
+                height: 300,
+                whenEmpty: 'No guest would move.',
+                columns: [
+                    { text: 'Guest', width: 180, cell: (row) => format.guest(row.sid), sortBy: (row) => row.sid },
+                    { text: 'From', width: 100, cell: (row) => row.from },
+                    { text: 'To', width: 100, cell: (row) => row.to || '-', sortBy: (row) => row.to ?? '' },
+                    { text: 'Outcome', flex: 1, cellWrap: true, cell: outcome },
+                ],
+            });
+            this.fields = [this.moves];
+            this.callParent();
+        },
+
+        showPreview: function (report) {
+            const general = report.problems.filter(({ sid }) => !sid);
+            this.notices.setNotices('result', [
+                { level: report.survived ? 'good' : 'critical', title: report.summary },
+                ...general.map((problem) => ({ level: levelOf(problem), text: problem.text })),
+                report.unchecked && { level: 'note', text: `Not checked: ${report.unchecked}.` },
+            ]);
+            this.moves.setRows(guestRows(report));
+            if (!report.survived) {
+                this.down('#submit').setText(`${this.submitText} anyway`);
+            }
+        },
+
+        showError: function (error) {
+            this.callParent([error]);
+            if (this.blocked) {
+                this.moves.showUnavailable();
+            }
+        },
+    });
+}
