@@ -1,6 +1,7 @@
 package hactl
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl/doctor"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
@@ -33,6 +35,30 @@ func TestAcceptingWarnings(t *testing.T) {
 	}
 	golden.Golden(t, "testdata/risks.txt", []byte(session.String()))
 	require.Equal(t, "# by hand\r\n", m.Files[pmxcfsio.RisksFile])
+}
+
+func TestTheSubjectsOfAFindingAcceptAndWithdrawIt(t *testing.T) {
+	m := soundLab()
+	m.Files[pmxcfsio.ResourcesFile] = "vm: 100\n\tgroup old\n\nvm: 101\n\tgroup old\n"
+	subjects := func(want doctor.Severity) string {
+		var report doctor.Report
+		require.NoError(t, json.Unmarshal([]byte(m.call("doctor", "--json").stdout), &report))
+		require.Equal(t, want, report.Result)
+		var all []string
+		for _, f := range report.Findings {
+			require.Equal(t, f.Check == "group-names", f.Subjects != nil, f.Check)
+			all = append(all, f.Subjects...)
+		}
+		return strings.Join(all, ",")
+	}
+	require.Equal(t, answer{}, m.call("risk", "accept", "group-names", subjects(doctor.Warning), "--reason", "Later."))
+	require.Equal(t, answer{}, m.call("risk", "remove", "group-names", subjects(doctor.Healthy)))
+	require.Equal(t, "vm:100,vm:101", subjects(doctor.Warning))
+
+	require.NotZero(t, m.call("risk", "accept", "group-names", "vm:100,vm:9", "--reason", "x").exit)
+	require.Empty(t, m.Files[pmxcfsio.RisksFile], "one unknown subject refuses the whole list")
+	a := m.call("risk", "accept", "group-names", "vm:100,node1", "--reason", "x", "--output-format", "json")
+	require.Contains(t, a.stdout, `"warnings":["'doctor' has no warning 'group-names' about 'node1'`)
 }
 
 // accepting returns a change after which a risk, given as its check and subject, is accepted.

@@ -101,6 +101,7 @@ func TestConfirmIsRefused(t *testing.T) {
 		a := c.m.call("fence", "confirm", c.node, "--yes")
 		require.Contains(t, a.stderr, want)
 		require.NotZero(t, a.exit, want)
+		require.Equal(t, a, c.m.call("fence", "confirm", c.node, "--dry-run"))
 		require.Empty(t, c.m.Files[commandsFile], want)
 	}
 }
@@ -144,6 +145,7 @@ func TestConfirmReachesAnLRMThatWaitsUnderAPerlMaster(t *testing.T) {
 	m := waitingLab(func(s *ha.ManagerStatus) { s.Proofs = nil })
 	lrm := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Waits: map[ha.SID]ha.Wait{"vm:100": {For: ha.WaitNode, What: "node2"}}}
 	m.Files["nodes/node1/lrm_status"] = string(lrm.Encode())
+	require.Contains(t, m.call("fence", "confirm", "node2", "--dry-run").stderr, "have not written")
 	m.Files["ha/go-roll-call"] = "node1 lrm word\n"
 	a := m.call("fence", "confirm", "node2", "--yes")
 	require.Zero(t, a.exit, a.stderr)
@@ -164,4 +166,29 @@ func TestConfirmReachesACRMThatWaitsBesideAPerlLRM(t *testing.T) {
 	a := m.call("fence", "confirm", "node2", "--yes")
 	require.Zero(t, a.exit, a.stderr)
 	require.Contains(t, m.Files["ha/go-confirmed-node2"], "node1 crm word")
+}
+
+func TestConfirmDryRunChangesNothing(t *testing.T) {
+	env := waitingLab(nil).Env()
+	env.Editor = noWriter{t}
+	var out, errs strings.Builder
+	exit := Run(t.Context(), env, Stdio{Out: &out, Err: &errs}, strings.Fields("fence confirm node2 --dry-run --yes --json"))
+	require.Zero(t, exit, errs.String())
+	golden.Golden(t, "testdata/confirm-dry-run.json", []byte(out.String()))
+}
+
+func TestConfirmNamesTheProxmoxUser(t *testing.T) {
+	for _, user := range []string{"j.doe@example.com@ldap", "a@pve!tok", "jürgen@ad", strings.Repeat("x", 60) + "@pve!automation"} {
+		m := waitingLab(nil)
+		env := map[string]string{"PVE_HA_USER": user, "SUDO_USER": "alice"}
+		m.callIn(t.Context(), Stdio{Getenv: func(name string) string { return env[name] }}, "fence", "confirm", "node2", "--yes")
+		require.Equal(t, fmt.Sprintf("fence-confirm node2 %s@node1 %d\n", user, testTime.Unix()), m.Files[commandsFile])
+
+		command, err := ha.ParseCommand(m.Files[commandsFile])
+		require.NoError(t, err)
+		confirmed := waitingLab(func(s *ha.ManagerStatus) {
+			s.Proofs.Confirmed = map[string]ha.Confirmation{"node2": command.Confirmation}
+		})
+		require.Contains(t, confirmed.call("fence", "status", "--json").stdout, `"by": "`+user+`@node1"`)
+	}
 }

@@ -21,8 +21,8 @@ import (
 func (m *Memory) withRecord(t *testing.T) func(args ...string) answer {
 	env, dir := m.Env(), t.TempDir()
 	env.History = &historyquery.Machine{Node: m.NodeName, Dir: dir, Clock: m, Peers: func(context.Context) ([]historyquery.Peer, error) { return nil, m.AccessErr }}
-	env.Record = func(line, user string) {
-		historyquery.RecordCommand(recorder.Config{Dir: dir, Source: history.SourceOf(m.NodeName, history.Manager), Now: m.Now, Patience: await.Limit}, line, user)
+	env.Record = func(event history.Event, user string) {
+		historyquery.Record(recorder.Config{Dir: dir, Source: history.SourceOf(m.NodeName, history.Manager), Now: m.Now, Patience: await.Limit}, event, user)
 	}
 	return func(args ...string) answer {
 		var out, errs strings.Builder
@@ -66,6 +66,40 @@ func TestHistoryTellsWhoGaveACommand(t *testing.T) {
 	require.Equal(t, answer{stderr: "please run as root\n", exit: cli.ExitFailed}, call("history"))
 }
 
+func TestHistoryNamesWhoChangedPoliciesAndRisks(t *testing.T) {
+	call := soundLab().withRecord(t)
+	for _, change := range []string{
+		"policy add health alive --all --command secret", "policy set alive --silence 200", "policy set alive --comment text",
+		"policy remove alive --dry-run", "policy remove alive", "risk accept group-names 100,vm:101 --reason x", "risk remove group-names 101",
+	} {
+		a := call(strings.Fields(change)...)
+		require.Zero(t, a.exit, a.stderr)
+	}
+	require.NotZero(t, call("policy", "remove", "alive").exit)
+	require.Equal(t, answer{stdout: `Sat 2026-11-21 UTC
+21:29:09 go-policies.cfg: alive added (all 1; command (not recorded); type health) by alice on node1
+21:29:09 go-policies.cfg: alive changed (silence 200) by alice on node1
+21:29:09 go-policies.cfg: alive changed by alice on node1
+21:29:09 go-policies.cfg: alive removed by alice on node1
+21:29:09 go-risks.cfg: group-names for vm:100, vm:101 added by alice on node1
+21:29:09 go-risks.cfg: group-names for vm:101 removed by alice on node1
+`}, call("history"))
+}
+
+func TestHistoryLimitKeepsTheNewestLines(t *testing.T) {
+	call := lab().withRecord(t)
+	for _, node := range []string{"node1", "node2", "node3"} {
+		require.Zero(t, call("crm-command", "node-maintenance", "disable", node).exit)
+	}
+	require.Equal(t, answer{
+		stdout: "Sat 2026-11-21 UTC\n21:29:09 command 'disable-node-maintenance node3' from alice on node1\n",
+		stderr: "older events left out by --limit: 2\n",
+	}, call("history", "--limit", "1"))
+	for limit, omitted := range map[string]string{"0": "0", "2": "1", "3": "0", "99999999999999999999": "0"} {
+		require.Contains(t, call("history", "--json", "--limit", limit).stdout, `"omitted": `+omitted+",")
+	}
+}
+
 func TestHistoryRefusals(t *testing.T) {
 	call := lab().withRecord(t)
 	for args, want := range map[string]string{
@@ -77,6 +111,7 @@ func TestHistoryRefusals(t *testing.T) {
 		"node1 --why vm:100":      "--why does not go with a resource or node as argument",
 		"--follow --until now":    "--follow does not go with --until",
 		"--export - --json":       "--export does not go with --json",
+		"--follow --limit 1":      "--follow does not go with --limit",
 		"--brief":                 "--brief needs --export",
 	} {
 		a := call(strings.Fields("history " + args)...)

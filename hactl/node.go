@@ -52,7 +52,7 @@ func NewEnv(cfg NodeConfig) cli.Env {
 	}}
 	if cfg.HistoryDir != "" {
 		env.History = &historyquery.Machine{Node: cfg.Node, Dir: cfg.HistoryDir, Clock: cfg.Clock, Peers: l.peers, Fetch: cfg.Fetch}
-		env.Record = l.recordCommand
+		env.Record = l.record
 	}
 	return env
 }
@@ -167,10 +167,10 @@ func (l *localNode) peers(ctx context.Context) ([]historyquery.Peer, error) {
 	return peers, nil
 }
 
-// recordCommand implements [cli.Env.Record].
-func (l *localNode) recordCommand(line, user string) {
+// record implements [cli.Env.Record].
+func (l *localNode) record(event history.Event, user string) {
 	cfg := recorder.Config{Dir: l.cfg.HistoryDir, Source: history.SourceOf(l.cfg.Node, history.Manager), Settings: l.cfg.Settings}
-	historyquery.RecordCommand(cfg, line, user)
+	historyquery.Record(cfg, event, user)
 }
 
 type localWatchdog struct{ drill.Machine }

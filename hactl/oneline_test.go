@@ -170,7 +170,7 @@ func TestPolicyFileNamesGuestsByTheirNumbers(t *testing.T) {
 func TestEveryNewOptionForATimeTakesUnits(t *testing.T) {
 	for _, c := range program.Commands {
 		for _, name := range c.OptionNames() {
-			if o := c.Option(name); (c.New || o.New) && o.Kind == cmdline.Integer && !slices.Contains([]string{"tries", "max-restarts", "max-crashes"}, name) {
+			if o := c.Option(name); (c.New || o.New) && o.Kind == cmdline.Integer && !slices.Contains([]string{"tries", "limit", "max-restarts", "max-crashes"}, name) {
 				require.NotNil(t, o.Normal, "%s --%s is neither a duration nor a known count", c.Words, name)
 			}
 		}

@@ -20,7 +20,6 @@ import (
 	"pveha/hactl/internal/commands"
 	"pveha/hactl/internal/metrics"
 	"pveha/hactl/timeline"
-	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/released"
 )
@@ -48,13 +47,13 @@ func TestReleasedJSONKeys(t *testing.T) {
 	released.Offered(t, "ha-manager-json.txt", slices.Concat(
 		released.Keys[commands.StatusReport]("status"),
 		released.Keys[commands.ExplainReport]("explain"),
-		released.Keys[whatif.Report]("simulate"),
+		released.Keys[commands.Prediction]("simulate"),
 		released.Keys[historyquery.Report]("history"),
 		released.Keys[doctor.Report]("doctor"),
 		released.Keys[commands.FenceStatusReport]("fence status"),
 		released.Keys[commands.UnreadReport]("status --watch"),
 		released.Keys[commands.EachReport]("simulate --each"),
-		released.Keys[whatif.Report]("--dry-run"),
+		released.Keys[commands.Prediction]("--dry-run"),
 		released.Keys[timeline.Line]("history --follow"),
 		released.Keys[commands.LintReport]("lint"),
 		released.Keys[commands.FenceTestReport]("fence test"),

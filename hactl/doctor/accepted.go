@@ -33,11 +33,24 @@ func (f Finding) nodeRisks() (all []risks.Risk) {
 	return all
 }
 
-// accept turns a warning into a note if it is accepted for all its resources, or for all its nodes.
+// Subjects returns the resources and nodes that risks name. The list may be empty, but is not nil.
+func Subjects(all []risks.Risk) []string {
+	subjects := []string{}
+	for _, r := range all {
+		if r.Subject != risks.NoSubject {
+			subjects = append(subjects, r.Subject)
+		}
+	}
+	return subjects
+}
+
+// accept turns a warning into a note if it is accepted for all its resources, or for all its nodes. It
+// also sets [Finding.Subjects].
 func (f *Facts) accept(found *Finding) {
 	if found.Severity != Warning {
 		return
 	}
+	found.Subjects = Subjects(found.Risks())
 	for _, all := range [][]risks.Risk{found.Risks(), found.nodeRisks()} {
 		var reasons []string
 		for _, r := range all {
@@ -45,6 +58,7 @@ func (f *Facts) accept(found *Finding) {
 		}
 		if reasons != nil && !slices.Contains(reasons, "") {
 			found.Severity, found.Accepted = Note, strings.Join(slices.Compact(slices.Sorted(slices.Values(reasons))), "; ")
+			found.Subjects = Subjects(all)
 			return
 		}
 	}
@@ -157,11 +171,15 @@ func (f *Facts) suggestGuest(name string) string {
 	return " (did you mean '" + f.guestType(name) + ":" + name + "'?)"
 }
 
-// WarnsOf reports whether "doctor" has a warning now that this risk is about, accepted or not.
-func (f *Facts) WarnsOf(r risks.Risk) bool {
-	return slices.ContainsFunc(f.Run(Doctor), func(found Finding) bool {
-		return slices.Contains(found.Risks(), r) || slices.Contains(found.nodeRisks(), r)
-	})
+// Unreported returns those of the risks about which "doctor" has no warning now, accepted or not.
+func (f *Facts) Unreported(all []risks.Risk) []risks.Risk {
+	reported := map[risks.Risk]bool{}
+	for _, found := range f.Run(Doctor) {
+		for _, r := range slices.Concat(found.Risks(), found.nodeRisks()) {
+			reported[r] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(r risks.Risk) bool { return reported[r] })
 }
 
 // acceptedRisks reports the lines that accept nothing. One for a guest that is gone would hide the

@@ -39,6 +39,9 @@ type Finding struct {
 	Advice   string   `json:"advice"` // what to do
 	// Accepted is the reason for which an administrator has accepted a warning, which makes it a note.
 	Accepted string `json:"accepted,omitempty"`
+	// Subjects is the argument for "risk accept" that accepts a warning, or for "risk remove" if it is
+	// accepted. It is empty if the warning names no resource or node, and nil for all other findings.
+	Subjects []string `json:"subjects,omitzero"`
 	// Undecided marks a note about a choice that the administrator has yet to make. It is always shown.
 	Undecided bool `json:"undecided,omitempty"`
 

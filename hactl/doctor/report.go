@@ -70,6 +70,7 @@ func sumUp(all []Finding) []Finding {
 		case explained[place{f.File, f.Line}] && f.Check != misleadingLine:
 		case again && f.many != [2]string{}:
 			summed[i].SIDs = append(summed[i].SIDs, f.SIDs...)
+			summed[i].Subjects = append(summed[i].Subjects, f.Subjects...)
 		default:
 			first[key], summed = len(summed), append(summed, f)
 		}
@@ -78,6 +79,8 @@ func sumUp(all []Finding) []Finding {
 		if f.many != [2]string{} && len(f.SIDs) > 1 {
 			sids := slices.Compact(slices.Sorted(slices.Values(f.SIDs)))
 			summed[i].SIDs, summed[i].Line, summed[i].Text = sids, 0, f.many[0]+whatif.SomeOf(sids)+f.many[1]
+			slices.Sort(f.Subjects)
+			summed[i].Subjects = slices.Compact(f.Subjects)
 		}
 	}
 	return summed

@@ -16,7 +16,7 @@ import (
 func (m *Machine) export(ctx context.Context, r Request) error {
 	filter := r.filter(0, 0)
 	filter.NoReplay = r.Brief
-	g := gatherer{Machine: m, local: r.Local}
+	g := gatherer{Machine: m, local: r.Local, timeout: r.Timeout}
 	events, unasked, err := g.gather(ctx, filter)
 	if err != nil {
 		return err

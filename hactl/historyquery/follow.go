@@ -30,7 +30,7 @@ const (
 
 // follow prints lines as they come, until ctx ends.
 func (m *Machine) follow(ctx context.Context, r Request) error {
-	g, p := gatherer{Machine: m, local: r.Local}, newPrinter(r, m.Clock.Now())
+	g, p := gatherer{Machine: m, local: r.Local, timeout: r.Timeout}, newPrinter(r, m.Clock.Now())
 	if r.Since.IsZero() {
 		r.Since = m.Clock.Now().Add(-window)
 	}

@@ -30,7 +30,8 @@ type Unasked struct {
 // gatherer gets the records of the nodes.
 type gatherer struct {
 	*Machine
-	local bool
+	local   bool
+	timeout time.Duration // as in [Request]
 	// answers caches the last answer of each other node, which is used while that node is
 	// unreachable.
 	answers map[string][]history.Event
@@ -48,7 +49,7 @@ func (g *gatherer) gather(ctx context.Context, filter recorder.Filter) ([]histor
 	answers, failures := make([][]history.Event, len(peers)), make([]error, len(peers))
 	var asking sync.WaitGroup
 	for i, peer := range peers {
-		asking.Go(func() { answers[i], failures[i] = ask(ctx, peer, filter, g.Fetch) })
+		asking.Go(func() { answers[i], failures[i] = g.ask(ctx, peer, filter) })
 	}
 	asking.Wait()
 	if err := ctx.Err(); err != nil {

@@ -12,12 +12,17 @@ import (
 	"pveha/internal/history/recorder"
 )
 
-// RecordCommand records a line that this process has added to the CRM command queue. The issuer is
-// the user of the enclosing Proxmox VE task if there is one, and otherwise user. RecordCommand
-// waits at most a second for the disk, and ignores errors.
-func RecordCommand(cfg recorder.Config, line, user string) {
-	e := history.CommandEvent(line)
-	e.Command.Issuer = cmp.Or(taskUser("/proc", os.Getppid()), user) + " on " + cfg.Source.Node()
+// Record records a command that this process has queued for the CRM, or a configuration change that
+// it has made. The issuer is the user of the enclosing Proxmox VE task if there is one, and otherwise
+// user. Record waits at most a second for the disk, and ignores errors.
+func Record(cfg recorder.Config, e history.Event, user string) {
+	issuer := cmp.Or(taskUser("/proc", os.Getppid()), user) + " on " + cfg.Source.Node()
+	switch {
+	case e.Command != nil:
+		e.Command.Issuer = issuer
+	case e.Config != nil:
+		e.Config.Issuer = issuer
+	}
 	r := recorder.Open(cfg)
 	r.Record(e)
 	r.Close()

@@ -19,6 +19,7 @@ type Report struct {
 	Version int             `json:"version"`
 	Node    string          `json:"node"` // where the command ran
 	Lines   []timeline.Line `json:"lines"`
+	Omitted int             `json:"omitted"` // the number of older lines beyond the limit
 	Unasked []Unasked       `json:"unasked"` // sorted by name
 }
 
@@ -70,8 +71,8 @@ func (p *printer) lines(lines []timeline.Line) error {
 	return err
 }
 
-func (p *printer) report(node string, lines []timeline.Line, unasked []Unasked) error {
-	report := Report{Version: ReportVersion, Node: node, Lines: make([]timeline.Line, len(lines)), Unasked: unasked}
+func (p *printer) report(node string, lines []timeline.Line, omitted int, unasked []Unasked) error {
+	report := Report{Version: ReportVersion, Node: node, Lines: make([]timeline.Line, len(lines)), Omitted: omitted, Unasked: unasked}
 	for i, l := range lines {
 		report.Lines[i] = p.inZone(l)
 	}

@@ -52,6 +52,8 @@ type Request struct {
 	Local        bool           // the other nodes are not asked
 	Export       string         // a file, or "-"
 	Brief        bool           // omit the recorded files and rounds from the export
+	Limit        int            // the number of newest lines to show; 0 shows all
+	Timeout      time.Duration  // for the answer of another node; 0 is the default
 
 	Out, Err io.Writer
 	Columns  int // the terminal width for wrapping; 0 disables wrapping
@@ -65,15 +67,20 @@ func (m *Machine) Run(ctx context.Context, r Request) error {
 	case r.Follow:
 		return m.follow(ctx, r)
 	}
-	g := gatherer{Machine: m, local: r.Local}
+	g := gatherer{Machine: m, local: r.Local, timeout: r.Timeout}
 	events, unasked, err := g.gather(ctx, r.around())
 	if err != nil {
 		return err
 	}
 	lines, nothing := r.pick(timeline.Build(events))
+	omitted := 0
+	if r.Limit > 0 {
+		omitted = max(len(lines)-r.Limit, 0)
+	}
+	lines = lines[omitted:]
 	p := newPrinter(r, m.Clock.Now())
 	if r.JSON {
-		return p.report(m.Node, lines, unasked)
+		return p.report(m.Node, lines, omitted, unasked)
 	}
 	if err := p.lines(lines); err != nil {
 		return err
@@ -83,6 +90,9 @@ func (m *Machine) Run(ctx context.Context, r Request) error {
 	}
 	if nothing != "" {
 		p.note(nothing)
+	}
+	if omitted > 0 {
+		p.note(fmt.Sprintf("older events left out by --limit: %d", omitted))
 	}
 	p.unasked(unasked)
 	return nil

@@ -1,6 +1,7 @@
 package historyquery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,10 +63,10 @@ func exportOptions(f recorder.Filter) (args []string) {
 }
 
 // ask returns the record of another node. The error is a reason for [Unasked].
-func ask(ctx context.Context, p Peer, f recorder.Filter, fetch Fetch) ([]history.Event, error) {
-	events, err := askProgram(ctx, p, "ha-manager", f, fetch)
+func (g *gatherer) ask(ctx context.Context, p Peer, f recorder.Filter) ([]history.Event, error) {
+	events, err := g.askProgram(ctx, p, "ha-manager", f)
 	if errors.Is(err, errPerl) {
-		if observed, err := askProgram(ctx, p, "pve-ha-observer", f, fetch); err == nil {
+		if observed, err := g.askProgram(ctx, p, "pve-ha-observer", f); err == nil {
 			return observed, nil
 		}
 	}
@@ -74,7 +75,7 @@ func ask(ctx context.Context, p Peer, f recorder.Filter, fetch Fetch) ([]history
 
 var errPerl = platform.NewError("it runs {the Perl stack, or |}a release without history")
 
-func askProgram(ctx context.Context, p Peer, program string, f recorder.Filter, fetch Fetch) ([]history.Event, error) {
+func (g *gatherer) askProgram(ctx context.Context, p Peer, program string, f recorder.Filter) ([]history.Event, error) {
 	args, err := sshArguments(p, program, f)
 	if err != nil {
 		return nil, err
@@ -83,6 +84,7 @@ func askProgram(ctx context.Context, p Peer, program string, f recorder.Filter, 
 	if !f.NoReplay {
 		limit *= 4
 	}
+	limit = cmp.Or(g.timeout, limit)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	type answer struct {
@@ -91,7 +93,7 @@ func askProgram(ctx context.Context, p Peer, program string, f recorder.Filter, 
 	}
 	answered := make(chan answer, 1)
 	go func() {
-		events, err := fetch.run(ctx, p, f)
+		events, err := g.Fetch.run(ctx, p, f)
 		if errors.Is(err, errors.ErrUnsupported) {
 			events, err = runSSH(ctx, args)
 		}

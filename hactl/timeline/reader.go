@@ -104,9 +104,7 @@ func (r *reader) read(e *history.Event) {
 	case k == history.KindMode:
 		r.modeChanged(e)
 	case k == history.KindConfig && e.Config != nil:
-		text := configText(e.Config)
-		r.ruling.changed(e)
-		r.report(e, Config, "%s", text).detail = text
+		r.configChanged(e)
 	case k == history.KindCommand && e.Command != nil:
 		r.command(e)
 	case k == history.KindRules && e.Rules != nil:
@@ -165,6 +163,16 @@ func (r *reader) command(e *history.Event) {
 	a.detail = c.Line
 	if c.Issuer != "" {
 		a.Issuer, a.Text, a.certainty = c.Issuer, a.Text+" from "+c.Issuer, done
+	}
+}
+
+func (r *reader) configChanged(e *history.Event) {
+	r.ruling.changed(e)
+	text := configText(e.Config)
+	a := r.report(e, Config, "%s", text)
+	a.detail = text
+	if issuer := e.Config.Issuer; issuer != "" {
+		a.Issuer, a.Text, a.certainty = issuer, a.Text+" by "+issuer, done
 	}
 }
 

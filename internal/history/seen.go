@@ -94,6 +94,8 @@ type Config struct {
 	Removed bool              `json:"removed,omitempty"`
 	Set     map[string]string `json:"set,omitempty"`
 	Unset   []string          `json:"unset,omitempty"`
+	// Issuer is as in [Command]. ha-manager records it for policies and accepted risks.
+	Issuer string `json:"issuer,omitempty"`
 }
 
 // Command is a line in the CRM command queue. Several sources record the same command: ha-manager

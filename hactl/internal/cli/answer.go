@@ -12,9 +12,10 @@ import (
 
 // Answer is the output of a call that has asked for another format than text.
 type Answer struct {
-	Format  cmdline.Format
-	out     io.Writer
-	printed bool
+	Format   cmdline.Format
+	out      io.Writer
+	printed  bool
+	warnings []string
 }
 
 // Print prints an answer for programs, in the format of the call.
@@ -50,9 +51,13 @@ func (q *Query) PrintRows(columns []string, rows []cmdline.Row, p cmdline.Params
 
 // Outcome is the machine-readable result of a modifying command that has no result type of its own.
 type Outcome struct {
-	Done     bool     `json:"done"`     // the exit status is 0
-	Messages []string `json:"messages"` // the lines that it prints for display
+	Done     bool     `json:"done"`               // the exit status is 0
+	Messages []string `json:"messages"`           // the lines that it prints for display
+	Warnings []string `json:"warnings,omitempty"` // the parts of the change that have no effect
 }
+
+// AddWarning adds a warning to the [Outcome] of the call. It prints nothing.
+func (a *Answer) AddWarning(text string) { a.warnings = append(a.warnings, text) }
 
 // Narrated runs a command that prints progress messages. With a machine-readable output format, the
 // messages go to standard error and the result is an [Outcome], unless the command fails or prints its own
@@ -66,7 +71,7 @@ func (q *Query) Narrated(run func() error) error {
 	err := run()
 	if exit, ended := errors.AsType[ExitError](err); !q.Answer.printed && (err == nil || ended && exit != ExitFailed) {
 		lines := strings.FieldsFunc(told.String(), func(r rune) bool { return r == '\n' })
-		if failed := q.Answer.Print(Outcome{err == nil, lines}); err == nil {
+		if failed := q.Answer.Print(Outcome{Done: err == nil, Messages: lines, Warnings: q.Answer.warnings}); err == nil {
 			err = failed
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"pveha/cfgparse"
 	"pveha/hactl/cmdline"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/pmxcfsio"
 )
 
@@ -14,8 +15,8 @@ import (
 type Edit struct {
 	*Query
 	Editor Editor
-	Units  Units // nil in a dry run
-	Record func(line, user string)
+	Units  Units                                  // nil in a dry run
+	Record func(event history.Event, user string) // nil in a dry run
 }
 
 // Queue appends a command for the CRM.
@@ -28,9 +29,16 @@ func (e *Edit) Queue(ctx context.Context, command ha.Command) error {
 		return e.Editor.Write(ctx, pmxcfsio.CommandsFile, append(data, command.String()+"\n"...))
 	})
 	if err == nil && e.Record != nil {
-		e.Record(command.String(), e.User())
+		e.Record(history.CommandEvent(command.String()), e.User())
 	}
 	return err
+}
+
+// RecordChange adds a configuration change to the history, in the name of the user.
+func (e *Edit) RecordChange(change history.Config) {
+	if e.Record != nil {
+		e.Record(history.Event{Kind: history.KindConfig, Config: &change}, e.User())
+	}
 }
 
 // haDir is where the files of the HA stack are.

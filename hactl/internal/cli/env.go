@@ -24,8 +24,9 @@ type Env struct {
 	Editor Editor
 	// Units is nil where services cannot be units.
 	Units Units
-	// Record notes a line that was queued for the CRM, and the user who runs the command. It may be nil.
-	Record func(line, user string)
+	// Record adds a queued command or a configuration change to the history, with the user who has made
+	// it. It may be nil.
+	Record func(event history.Event, user string)
 }
 
 // ReadEnv is the part of [Env] that cannot change a file.

@@ -127,14 +127,16 @@ func (q *Query) Predictor(ctx context.Context) (Predictor, error) {
 	return predictor, nil
 }
 
-// maxUserName is the length of a user name on Linux, at most.
-const maxUserName = 32
+// maxUserName limits the recorded name. A Proxmox VE user has at most 64 characters, and the name of an
+// API token is appended to that.
+const maxUserName = 160
 
-// User returns who runs the command, as one word.
+// User returns who runs the command, as one word. The API routes set PVE_HA_USER to the Proxmox VE user or
+// token.
 func (q *Query) User() string {
 	name := ""
 	if q.Stdio.Getenv != nil {
-		name = cmp.Or(q.Stdio.Getenv("SUDO_USER"), q.Stdio.Getenv("LOGNAME"))
+		name = cmp.Or(q.Stdio.Getenv("PVE_HA_USER"), q.Stdio.Getenv("SUDO_USER"), q.Stdio.Getenv("LOGNAME"))
 	}
 	letters := []rune(cmp.Or(name, "root"))
 	for i, r := range letters {

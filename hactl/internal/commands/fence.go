@@ -27,6 +27,7 @@ var fenceCommands = []cmdline.Command{
 		Options: slices.Concat([]cmdline.Option{
 			cli.NodeArg(cli.NodeHelp, cli.CompleteNode),
 			{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask for confirmation."},
+			{Name: "dry-run", Kind: cmdline.Boolean, New: true, Help: "Change nothing, but show what a confirmation would recover, or why it would be refused."},
 		}, waitOptions),
 		Help: "Confirm that a lost node is powered off. Its resources are then recovered immediately, including those that wait" +
 			" for a fencing confirmation. If the node is not off, {guests} run twice and destroy their {disks}. The confirmation" +

@@ -30,7 +30,14 @@ func fenceConfirm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprint(e.Stdio.Out, confirmationWarning(s, node, hacfg.ParseCorosync(corosync)))
+	preview := previewConfirmation(s, node, hacfg.ParseCorosync(corosync))
+	if p.Flag("dry-run") {
+		if _, err := barrierRequests(ctx, e.Query, s); err != nil {
+			return err
+		}
+		return e.Print(preview, preview.text()+"Nothing was changed.\n")
+	}
+	fmt.Fprint(e.Stdio.Out, preview.text())
 	if !p.Flag("yes") {
 		if err := e.Stdio.Confirm(ctx, fmt.Sprintf("Have you made sure that node '%s' is off?", node)); err != nil {
 			return err
@@ -56,16 +63,14 @@ func takesConfirmations(s *snapshot.Snapshot) bool { return s.Manager.Proofs != 
 // deliverConfirmation gives a confirmation to the nodes that may wait for it, and then to the master.
 func deliverConfirmation(ctx context.Context, e *cli.Edit, s *snapshot.Snapshot, command ha.Command) error {
 	node, given := command.Node, command.Confirmation
-	asked, err := e.Read(ctx, pmxcfsio.RollCallFile)
-	switch {
-	case err != nil:
-	case asked != nil:
-		err = releaseBarrier(ctx, e, command, asked)
-	case !takesConfirmations(s):
-		err = fmt.Errorf("cannot confirm now: the nodes that wait have not written %s; see 'journalctl -u pve-ha-lrm' there", snapshot.Path(pmxcfsio.RollCallFile))
-	}
+	asked, err := barrierRequests(ctx, e.Query, s)
 	if err != nil {
 		return err
+	}
+	if asked != nil {
+		if err := releaseBarrier(ctx, e, command, asked); err != nil {
+			return err
+		}
 	}
 	if asked != nil && s.Awaited(node) {
 		fmt.Fprintf(e.Stdio.Out, "Passed to the nodes that wait (%s), in the name of %s.\n", whatif.SomeOf(s.Alarms.Waiting), given.By)
@@ -88,6 +93,16 @@ func deliverConfirmation(ctx context.Context, e *cli.Edit, s *snapshot.Snapshot,
 		fmt.Fprint(e.Stdio.Out, otherAbsentNodes(s, node))
 	}
 	return nil
+}
+
+// barrierRequests returns the requests of the sync barrier, or nil. It fails if neither the barrier nor a
+// master would receive a confirmation.
+func barrierRequests(ctx context.Context, q *cli.Query, s *snapshot.Snapshot) ([]byte, error) {
+	asked, err := q.Read(ctx, pmxcfsio.RollCallFile)
+	if err == nil && asked == nil && !takesConfirmations(s) {
+		return nil, fmt.Errorf("cannot confirm now: the nodes that wait have not written %s; see 'journalctl -u pve-ha-lrm' there", snapshot.Path(pmxcfsio.RollCallFile))
+	}
+	return asked, err
 }
 
 // releaseBarrier writes a fencing confirmation for the pending requests of the sync barrier.
@@ -186,54 +201,6 @@ func staysOnLostNode(s *snapshot.Snapshot, l snapshot.Service) string {
 		return "stopped, and its node is in maintenance"
 	}
 	return ""
-}
-
-// confirmationWarning describes which services a confirmation recovers, and the consequences of a false
-// confirmation.
-func confirmationWarning(s *snapshot.Snapshot, node string, c hacfg.Corosync) string {
-	var recovered, left []string
-	for _, l := range stuckOn(s, node) {
-		if why := staysOnLostNode(s, l); why != "" {
-			left = append(left, fmt.Sprintf("%s (%s)", l.SID, why))
-		} else {
-			recovered = append(recovered, fmt.Sprintf("%s (%s)", l.SID, l.State))
-		}
-	}
-	for _, l := range heldBy(s, node) {
-		recovered = append(recovered, fmt.Sprintf("%s (waits on %s)", l.SID, l.Status.Node))
-	}
-	title := "These services will be recovered on other nodes"
-	if s.IsDisarmed() {
-		title += ", once HA is armed again"
-	}
-	if recovered == nil {
-		recovered = []string{"none now, but any that is added on this node later"}
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "Node '%s' is not a member of the cluster. That does not prove that it is off.\n", node)
-	cmdline.Section(&b, title, recovered, 0)
-	cmdline.Section(&b, "These stay", left, 0)
-	b.WriteString(platform.Text("\nIf the node still runs one of these {guests}, the {guest} will run twice and destroy\nits {disks}. Cut the power of the node first, or see for yourself that it is off.\n\n"))
-	if s.Awaited(node) {
-		fmt.Fprintf(&b, "Node '%s' may have continued alone and have newer files. The cluster will\nuse the files of this side. What that"+
-			" node did alone may be lost, or may come\nback and replace the changes of this side when it returns.\n\n", node)
-		b.WriteString(platform.Text("That includes {guests} that were created, removed or moved, disks and snapshots\n" +
-			"in their configurations, and HA settings. A {guest} on replicated storage starts\n" +
-			"from the last replica that this side has received. If that node was the last\n" +
-			"one to run, it is better to start it instead.\n\n"))
-	}
-	if s.Awaited(node) || othersMayHaveQuorum(s, c) {
-		fmt.Fprintf(&b, platform.Text("Keep node '%s' off until it can reach this node again. If it boots while the\n"+
-			"network between them is down, it can get quorum and run the same {guests}.\n\n"), node)
-	}
-	return b.String()
-}
-
-// othersMayHaveQuorum reports whether the offline nodes can have quorum by themselves. A QDevice may vote for them.
-func othersMayHaveQuorum(s *snapshot.Snapshot, c hacfg.Corosync) bool {
-	votes, needed := c.Quorum(func(node string) bool { return !s.Online[node] }, slices.Collect(maps.Keys(s.Online)))
-	split, _ := c.Split()
-	return !c.Agreed() && (votes >= needed || split != "")
 }
 
 // waitForRecovery waits until the waiting nodes and, if it was queued, the master have accepted a

@@ -31,6 +31,7 @@ type FenceStatusReport struct {
 // FenceNodeReport is one node of a [FenceStatusReport].
 type FenceNodeReport struct {
 	fence.Estimate
+	Online   bool     `json:"online"`             // it is a member of the cluster, as this node sees it
 	Promise  ha.Epoch `json:"promise"`            // the self-fencing timeout in seconds, or 0
 	Timeouts string   `json:"timeouts,omitempty"` // the watchdog timeouts that determine it
 	// Survives is the longest outage, in seconds, that stops no guest with `on-isolation: stop`.
@@ -77,7 +78,7 @@ func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 // fenceNodeReport returns the method by which a node would be fenced, and the progress of its fencing.
 func fenceNodeReport(s *snapshot.Snapshot, c fence.Config, node string) FenceNodeReport {
 	lrm := cmp.Or(s.LRMs[node], &ha.LRMStatus{})
-	n := FenceNodeReport{Estimate: c.Estimate(node, s.Manager, lrm), Promise: lrm.Promise, Step: s.FenceStep(node)}
+	n := FenceNodeReport{Estimate: c.Estimate(node, s.Manager, lrm), Online: s.Online[node], Promise: lrm.Promise, Step: s.FenceStep(node)}
 	if s.ManagerDamaged() || s.LRMDamaged(node) {
 		n.Estimate = fence.Estimate{Node: node, Method: snapshot.Unknown}
 	}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"regexp"
+	"strconv"
 	"strings"
+	"time"
 
 	"pveha/hactl/cmdline"
 	"pveha/hactl/historyquery"
@@ -34,6 +36,11 @@ var historyCommand = cmdline.Command{
 		},
 		{Name: "follow", Kind: cmdline.Boolean, Help: "Show the last hour, then print new events as they happen. Quit with ^C. With --json, each line is one object."},
 		{Name: "local", Kind: cmdline.Boolean, Help: "Do not ask the other nodes."},
+		{Name: "limit", Kind: cmdline.Integer, Natural: true, New: true, Help: "Show only this many of the newest events; 0 means all."},
+		cli.InSeconds(cmdline.Option{
+			Name: "timeout", Kind: cmdline.Integer, Natural: true, New: true,
+			Help: "How long to wait for the record of another node. The default is 30 seconds, and 120 for a full export.",
+		}),
 		{
 			Name: "export", Kind: cmdline.String, TypeText: "<file>", Path: true,
 			Help: "Write the records to a file, for a bug report, a replay or the simulator; '-' is the standard output.",
@@ -57,6 +64,7 @@ func checkSubject(value string) error {
 // historyClashes are the options that do not go together.
 var historyClashes = [][2]string{
 	{"why", "subject"}, {"why", "follow"}, {"follow", "until"}, {"export", "subject"}, {"export", "why"}, {"export", "follow"}, {"export", "json"},
+	{"export", "limit"}, {"follow", "limit"},
 }
 
 func showHistory(ctx context.Context, q *cli.Query, p cmdline.Params) error {
@@ -82,8 +90,11 @@ func showHistory(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	}
 	stretch, err := when.ParseStretch(p.Get("since"), p.Get("until"), q.Clock.Now())
 	if err != nil {
-		return err
+		return cmdline.Misuse(err.Error())
 	}
+	// A missing number is 0, and one with too many digits is the largest.
+	limit, _ := strconv.ParseInt(p.Get("limit"), 10, 32)
+	timeout, _ := strconv.ParseInt(p.Get("timeout"), 10, 32)
 	out := q.Stdio.Out
 	if p.Get("export") == "-" {
 		out = q.Stdio.Raw()
@@ -91,6 +102,7 @@ func showHistory(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	return q.History.Run(ctx, historyquery.Request{
 		Subject: strings.TrimSuffix(p.Get("subject")+p.Get("why"), "\n"), Why: p.Has("why"), TimeRange: historyquery.TimeRange(stretch),
 		JSON: p.Flag("json"), Format: p.Format(), Follow: p.Flag("follow"), Local: p.Flag("local"), Export: p.Get("export"), Brief: p.Flag("brief"),
+		Limit: int(limit), Timeout: time.Duration(timeout) * time.Second,
 		Out: out, Err: q.Stdio.Err, Columns: q.Columns(),
 	})
 }

@@ -18,6 +18,8 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/internal/history/recorder"
 	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
@@ -75,6 +77,7 @@ func editPolicies(ctx context.Context, e *cli.Edit, prefix string, p cmdline.Par
 		return err
 	}
 	var notes []policy.Note
+	var change history.Config
 	err := e.Locked(ctx, prefix, func(ctx context.Context) error {
 		text, err := editedPolicies(ctx, e.Query, p, edit)
 		if err != nil {
@@ -94,6 +97,11 @@ func editPolicies(ctx context.Context, e *cli.Edit, prefix string, p cmdline.Par
 		if i := slices.IndexFunc(notes, func(n policy.Note) bool { return n.Kind == policy.Futile && n.Policy == p.Get("policy") }); i >= 0 {
 			return errors.New(notes[i].Text)
 		}
+		before, err := e.Read(ctx, pmxcfsio.PoliciesFile)
+		if err != nil {
+			return err
+		}
+		change = recorder.PolicyChange(p.Get("policy"), before, text)
 		return e.Editor.Write(ctx, pmxcfsio.PoliciesFile, text)
 	})
 	if err != nil {
@@ -102,9 +110,11 @@ func editPolicies(ctx context.Context, e *cli.Edit, prefix string, p cmdline.Par
 	if p.Flag("dry-run") {
 		return listPolicies(ctx, planned.Query, p.OnlyFormat())
 	}
+	e.RecordChange(change)
 	for _, n := range notes {
 		if n.Policy == p.Get("policy") {
 			fmt.Fprint(e.Stdio.Err, cmdline.Fill("warning: ", "  ", n.Text, cmdline.Columns))
+			e.Answer.AddWarning(n.Text)
 		}
 	}
 	return nil

@@ -1,17 +1,21 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"pveha/cfgparse"
 	"pveha/cfgparse/risks"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/whatif"
+	"pveha/internal/history"
 	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
@@ -22,8 +26,8 @@ const maxReason = 200
 var (
 	checkArg   = cmdline.Option{Name: "check", Kind: cmdline.String, Required: true, Help: "The name of the check: the second word of a finding of 'doctor'."}
 	subjectArg = cmdline.Option{
-		Name: "subject", Kind: cmdline.String, TypeText: "<sid>|<node>", Complete: cli.CompleteSubject,
-		Help: "The resource or node.",
+		Name: "subject", Kind: cmdline.String, TypeText: "<sid>|<node>", List: true, Complete: cli.CompleteSubject,
+		Help: "The resource or node, or several separated by commas.",
 	}
 )
 
@@ -31,7 +35,7 @@ var (
 var riskCommands = []cmdline.Command{
 	{
 		Words: "risk accept", Family: cli.FamilyOwn, New: true, Action: cli.Writer(acceptRisk), Args: []string{"check", "subject"},
-		Help: "Accept a warning of 'doctor' for one resource or node, so that it counts as a note on all nodes. Without a subject" +
+		Help: "Accept a warning of 'doctor' for resources or nodes, so that it counts as a note on all nodes. Without a subject" +
 			" it is accepted only for the resources and nodes that 'doctor' currently reports.",
 		Options: []cmdline.Option{
 			checkArg, subjectArg,
@@ -60,7 +64,21 @@ func acceptRisk(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	return editRisks(ctx, e, func(file *risks.File) ([]byte, error) { return file.With(chosen, p.Get("reason")), nil })
+	err = editRisks(ctx, e, func(file *risks.File) ([]byte, error) { return file.With(chosen, p.Get("reason")), nil })
+	if err != nil {
+		return err
+	}
+	e.RecordChange(history.Config{File: pmxcfsio.RisksFile, Section: describeRisks(chosen), Added: true})
+	return nil
+}
+
+// describeRisks names one or more risks of the same check for the history.
+func describeRisks(all []risks.Risk) string {
+	subjects := doctor.Subjects(all)
+	if len(subjects) == 0 {
+		return all[0].Check
+	}
+	return all[0].Check + " for " + whatif.SomeOf(subjects)
 }
 
 // chooseRisks returns the risks that a call accepts. A subject need not have the warning now: it may
@@ -71,11 +89,16 @@ func chooseRisks(ctx context.Context, q *cli.Query, p cmdline.Params) (chosen []
 		return nil, facts.Unread[0].Err
 	}
 	if p.Has("subject") {
-		subject, err := subjectOf(ctx, q, p)
+		subjects, err := subjectsOf(ctx, q, p)
 		if err != nil {
 			return nil, err
 		}
-		chosen = []risks.Risk{{Check: check, Subject: subject}}
+		if len(subjects) == 0 {
+			return nil, errors.New("the subject is empty")
+		}
+		for _, subject := range subjects {
+			chosen = append(chosen, risks.Risk{Check: check, Subject: subject})
+		}
 	} else {
 		chosen = warnedOf(facts, check)
 		if chosen == nil {
@@ -87,18 +110,24 @@ func chooseRisks(ctx context.Context, q *cli.Query, p cmdline.Params) (chosen []
 			return nil, errors.New(why)
 		}
 	}
-	if p.Has("subject") && !facts.WarnsOf(chosen[0]) {
-		fmt.Fprintln(q.Stdio.Err, noEffect(facts, chosen[0]))
+	if !p.Has("subject") {
+		return chosen, nil
+	}
+	if idle := facts.Unreported(chosen); len(idle) > 0 {
+		notice := noEffect(facts, idle)
+		fmt.Fprintln(q.Stdio.Err, notice)
+		q.Answer.AddWarning(notice)
 	}
 	return chosen, nil
 }
 
-// noEffect returns the notice for a risk that silences nothing now, such as one that names a guest for a
-// check of nodes.
-func noEffect(facts *doctor.Facts, r risks.Risk) string {
-	text := fmt.Sprintf("'doctor' has no warning '%s' about '%s' on this node now", r.Check, r.Subject)
-	if warnedOf(facts, r.Check) != nil {
-		text += ": to accept the one that it has, leave out '" + r.Subject + "'"
+// noEffect returns the notice for risks of one check that silence nothing now, such as one that names a
+// guest for a check of nodes.
+func noEffect(facts *doctor.Facts, idle []risks.Risk) string {
+	check, subjects := idle[0].Check, cmp.Or(whatif.SomeOf(doctor.Subjects(idle)), risks.NoSubject)
+	text := fmt.Sprintf("'doctor' has no warning '%s' about '%s' on this node now", check, subjects)
+	if warnedOf(facts, check) != nil {
+		text += ": to accept the one that it has, leave out '" + subjects + "'"
 	}
 	return text
 }
@@ -114,28 +143,48 @@ func warnedOf(facts *doctor.Facts, check string) (all []risks.Risk) {
 	return slices.Compact(all)
 }
 
-// subjectOf returns the subject of a call, with the type before the ID of a guest.
-func subjectOf(ctx context.Context, q *cli.Query, p cmdline.Params) (string, error) {
-	subject := p.Get("subject")
-	if !cli.PatternNumber.MatchString(subject) {
-		return subject, nil
+// subjectsOf returns the subjects of a call, sorted, and with the type before the ID of a guest.
+func subjectsOf(ctx context.Context, q *cli.Query, p cmdline.Params) ([]string, error) {
+	subjects := cfgparse.SplitList(p.Get("subject"))
+	for i, subject := range subjects {
+		if !cli.PatternNumber.MatchString(subject) {
+			continue
+		}
+		id, err := q.ServiceID(ctx, subject)
+		if err != nil {
+			return nil, err
+		}
+		subjects[i] = string(id.SID)
 	}
-	id, err := q.ServiceID(ctx, subject)
-	return string(id.SID), err
+	slices.Sort(subjects)
+	return slices.Compact(subjects), nil
 }
 
 func removeRisk(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
-	subject, err := subjectOf(ctx, e.Query, p)
+	subjects, err := subjectsOf(ctx, e.Query, p)
 	if err != nil {
 		return err
 	}
-	chosen := func(r risks.Risk) bool { return r.Check == p.Get("check") && (subject == "" || r.Subject == subject) }
-	return editRisks(ctx, e, func(file *risks.File) ([]byte, error) {
-		if !slices.ContainsFunc(file.Entries, func(e risks.Entry) bool { return chosen(e.Risk) }) {
+	chosen := func(r risks.Risk) bool {
+		return r.Check == p.Get("check") && (len(subjects) == 0 || slices.Contains(subjects, r.Subject))
+	}
+	var removed []risks.Risk
+	err = editRisks(ctx, e, func(file *risks.File) ([]byte, error) {
+		for _, entry := range file.Entries {
+			if chosen(entry.Risk) {
+				removed = append(removed, entry.Risk)
+			}
+		}
+		if removed == nil {
 			return nil, errors.New("no such risk is accepted: see 'ha-manager risk list'")
 		}
 		return file.Without(chosen), nil
 	})
+	if err != nil {
+		return err
+	}
+	e.RecordChange(history.Config{File: pmxcfsio.RisksFile, Section: describeRisks(removed), Removed: true})
+	return nil
 }
 
 // editRisks changes the file under the lock of the HA domain.

@@ -82,10 +82,33 @@ func predict(ctx context.Context, q *cli.Query, option string, nodes []string) (
 	return predictor.Reboot(nodes[0], cmp.Or(dc.HA.ShutdownPolicy, hacfg.DefaultShutdownPolicy))
 }
 
+// Prediction is the JSON form of a report. It adds the conclusions that the text output draws.
+type Prediction struct {
+	*whatif.Report
+	Problems  []RatedProblem `json:"problems"`
+	Survived  bool           `json:"survived"`
+	Summary   string         `json:"summary"`
+	Unchecked string         `json:"unchecked,omitempty"` // what could not be verified
+}
+
+// RatedProblem is a problem of a [Prediction].
+type RatedProblem struct {
+	whatif.Problem
+	Fatal bool `json:"fatal"` // because of it, the event is not survived
+}
+
+func newPrediction(r *whatif.Report) Prediction {
+	p := Prediction{Report: r, Survived: r.Survived(), Summary: headline(r), Unchecked: unchecked(r)}
+	for _, problem := range r.Problems {
+		p.Problems = append(p.Problems, RatedProblem{Problem: problem, Fatal: problem.Kind.Fatal()})
+	}
+	return p
+}
+
 // printPrediction prints a report, and returns its exit status.
 func printPrediction(q *cli.Query, r *whatif.Report, p cmdline.Params) (err error) {
 	if p.Flag("json") {
-		err = q.Answer.Print(r)
+		err = q.Answer.Print(newPrediction(r))
 	} else {
 		fmt.Fprint(q.Stdio.Out, reportText(r))
 	}
@@ -207,8 +230,39 @@ func known(size string, isKnown bool) string {
 
 // EachReport is the output of "simulate --each".
 type EachReport struct {
-	Survives bool             `json:"survives"` // the loss of any one node
-	Losses   []*whatif.Report `json:"losses"`
+	Survives bool         `json:"survives"` // the loss of any one node
+	Summary  string       `json:"summary"`
+	Losses   []Prediction `json:"losses"`
+}
+
+func newEachReport(losses []*whatif.Report) EachReport {
+	if len(losses) == 0 {
+		return EachReport{Summary: "No node is online."}
+	}
+	var r EachReport
+	var fatal []string
+	for _, loss := range losses {
+		r.Losses = append(r.Losses, newPrediction(loss))
+		if !loss.Survived() {
+			fatal = append(fatal, loss.Failed[0])
+		}
+	}
+	r.Survives = fatal == nil
+	open := unchecked(losses...)
+	switch {
+	case !r.Survives:
+		r.Summary = fmt.Sprintf("The cluster would not survive the loss of %s.", strings.Join(fatal, " or "))
+	case !losses[0].AllRun():
+		r.Summary = "Resources are down already. What runs now would survive the loss of any one node."
+	case open != "":
+		r.Summary = "No loss of one node is known to do harm."
+	default:
+		r.Summary = "The cluster would survive the loss of any one node."
+	}
+	if open != "" {
+		r.Summary += " Not checked: " + open + "."
+	}
+	return r
 }
 
 // simulateEach is "simulate --each".
@@ -221,7 +275,7 @@ func simulateEach(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	r := EachReport{len(losses) > 0 && !slices.ContainsFunc(losses, func(r *whatif.Report) bool { return !r.Survived() }), losses}
+	r := newEachReport(losses)
 	if p.Flag("json") {
 		err = q.Answer.Print(r)
 	} else {
@@ -235,10 +289,9 @@ func simulateEach(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 
 func (r EachReport) text() string {
 	if len(r.Losses) == 0 {
-		return "No node is online.\n"
+		return r.Summary + "\n"
 	}
 	var p cmdline.Page
-	var fatal []string
 	for _, loss := range r.Losses {
 		node, moved := loss.Failed[0], 0
 		for _, c := range loss.Services {
@@ -247,33 +300,20 @@ func (r EachReport) text() string {
 			}
 		}
 		switch {
-		case !loss.Survived():
-			fatal = append(fatal, node)
+		case !loss.Survived:
 			p.Say("%s: NOT survived", node)
 		case moved == 0:
 			p.Say("%s: survived, with nothing to recover", node)
 		default:
 			p.Say("%s: survived, with %d recovered after %d s", node, moved, loss.Seconds)
 		}
-		someOf(&p, "  - ", whatif.Summarize(loss.Problems, whatif.Kind.Fatal), node)
-		someOf(&p, "  - note: ", whatif.Summarize(loss.Problems, isNote), node)
+		someOf(&p, "  - ", whatif.Summarize(loss.Report.Problems, whatif.Kind.Fatal), node)
+		someOf(&p, "  - note: ", whatif.Summarize(loss.Report.Problems, isNote), node)
 	}
-	down := whatif.Summarize(r.Losses[0].Problems, isDown)
+	down := whatif.Summarize(r.Losses[0].Report.Problems, isDown)
 	p.List("Down already", down)
 	p.WriteString("\n")
-	verdict, open := "The cluster would survive the loss of any one node.", unchecked(r.Losses...)
-	switch {
-	case !r.Survives:
-		verdict = fmt.Sprintf("The cluster would not survive the loss of %s.", strings.Join(fatal, " or "))
-	case !r.Losses[0].AllRun():
-		verdict = "Resources are down already. What runs now would survive the loss of any one node."
-	case open != "":
-		verdict = "No loss of one node is known to do harm."
-	}
-	if open != "" {
-		verdict += " Not checked: " + open + "."
-	}
-	p.Say("%s", verdict)
+	p.Say("%s", r.Summary)
 	return p.String()
 }
 

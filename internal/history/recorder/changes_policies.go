@@ -39,6 +39,22 @@ func policiesOf(raw []byte) (text string, all sections) {
 	return text, all
 }
 
+// PolicyChange describes the edit of one policy, given the file before and after it. The result equals
+// what a [ChangeRecorder] records for the same edit, so that the timeline shows the two as one event.
+func PolicyChange(id string, before, after []byte) history.Config {
+	_, was := policiesOf(before)
+	_, is := policiesOf(after)
+	change := history.Config{Section: id} // if only the comment has changed
+	for _, c := range compare(was, is) {
+		if c.Section == id {
+			change = c
+		}
+	}
+	change.File = PoliciesFile
+	withoutSecret(&change)
+	return change
+}
+
 // secretKey is the property of a policy that may hold a password.
 const secretKey = "command"
 

@@ -13,7 +13,7 @@ use base qw(PVE::RESTHandler);
 my %RISK = (
     check => required(string => "The check of a finding of 'doctor'.", pattern => '[a-z][a-z0-9-]*'),
     subjects => optional(string => 'The resources or nodes, separated by commas.',
-        pattern => '[a-zA-Z0-9:.,-]*', typetext => '<sid>|<node>{,<sid>|<node>}*'),
+        pattern => '(?:[a-zA-Z0-9:.-]+(?:,[a-zA-Z0-9:.-]+)*)?', typetext => '<sid>|<node>{,<sid>|<node>}*'),
 );
 
 my sub arguments {
