@@ -106,8 +106,12 @@ func BenchmarkQuestions(b *testing.B) {
 	m.buildEncoder(b)
 	here, err := daemon.NodeName()
 	require.NoError(b, err)
+	calls := []string{
+		"doctor", "metrics", "metrics --simulate 0", "simulate --each",
+		"status --json", "simulate --maintenance node2", "explain 100", "fence status",
+	}
 	for _, size := range [][2]int{{1000, 3}, {10000, 3}, {1000, 32}, {10000, 32}} {
-		for _, call := range []string{"doctor", "metrics", "metrics --simulate 0", "simulate --each"} {
+		for _, call := range calls {
 			b.Run(fmt.Sprintf("%s/guests=%d/nodes=%d", call, size[0], size[1]), func(b *testing.B) {
 				require.NoError(b, os.RemoveAll(m.root))
 				m.fillBusy(b, here, size[0], size[1])

@@ -12,7 +12,7 @@ package PVEHAGo::Web::Slots;
 use strict;
 use warnings;
 
-use Fcntl qw(LOCK_EX LOCK_NB);
+use Fcntl qw(LOCK_EX LOCK_NB O_CREAT O_WRONLY);
 use Time::HiRes qw(sleep stat time);
 
 use PVE::Exception qw(raise);
@@ -25,7 +25,8 @@ my $POLL = 0.01; # seconds
 my sub open_slot {
     my ($number) = @_;
 
-    open(my $slot, '>>', "$DIRECTORY/slot$number") or die "cannot write to $DIRECTORY: $!\n";
+    sysopen(my $slot, "$DIRECTORY/slot$number", O_WRONLY | O_CREAT, 0600)
+        or die "cannot write to $DIRECTORY: $!\n";
     return $slot;
 }
 
@@ -38,7 +39,7 @@ my sub is_slow {
 
 # Returns a handle that holds a slot until it goes out of scope.
 sub acquire {
-    mkdir($DIRECTORY, 0700); # If the directory is still missing, open_slot reports it.
+    mkdir($DIRECTORY, 0755); # If the directory is still missing, open_slot reports it.
     my @slots = map { open_slot($_) } 1 .. $SLOTS;
 
     # A slot that has just been taken still shows the time of the previous command, so one

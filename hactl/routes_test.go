@@ -1,0 +1,143 @@
+package hactl
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/hactl/cmdline"
+)
+
+// These tests compare the API routes of pve-ha-go-web with the command table and the manual. They read the
+// Perl source, so that they need neither Perl nor the libraries of Proxmox VE.
+
+const routeModules = "../web/perl/PVEHAGo/Web/"
+
+// apiRoute is what the source says about a route.
+type apiRoute struct {
+	command    string
+	parameters map[string]string // the source of each schema
+}
+
+var (
+	perlComment   = regexp.MustCompile(`(?m)^#.*\n`)
+	perlVariable  = regexp.MustCompile(`(?ms)^my ([%@][A-Z]+) = \((.*?)\);$`)
+	perlRoute     = regexp.MustCompile(`(?ms)method => '(\w+)',\s+path => '(.*?)',(.*?)^    returns =>(.*?)^\)\);`)
+	perlParameter = regexp.MustCompile(`'?([a-z-]+)'? => (?:optional|required|get_standard_option)\(`)
+	perlCall      = regexp.MustCompile(`Command::(?:json\(|run\(|task\([^,]+,[^,]+,\s+)'([a-z -]+)'`)
+)
+
+// apiRoutes returns the routes by their method and path.
+func apiRoutes(t *testing.T) map[string]apiRoute {
+	t.Helper()
+	files, err := filepath.Glob(routeModules + "API/*.pm")
+	require.NoError(t, err)
+	routes := map[string]apiRoute{}
+	for _, file := range append(files, routeModules+"API.pm") {
+		data, err := os.ReadFile(file)
+		require.NoError(t, err)
+		source := perlComment.ReplaceAllString(string(data), "")
+		for _, variable := range perlVariable.FindAllStringSubmatch(source, -1) {
+			source = strings.ReplaceAll(source, variable[1], variable[2])
+		}
+		mount := strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(file, routeModules+"API"), ".pm"))
+		found := perlRoute.FindAllStringSubmatch(source, -1)
+		require.Len(t, found, strings.Count(source, "method => '"), "a route of %s has an unusual layout", file)
+		for _, match := range found {
+			method, below, head, tail := match[1], match[2], match[3], match[4]
+			route := apiRoute{parameters: map[string]string{}}
+			schemas := perlParameter.Split(head, -1)[1:]
+			for i, name := range perlParameter.FindAllStringSubmatch(head, -1) {
+				route.parameters[name[1]] = schemas[i]
+			}
+			if call := perlCall.FindStringSubmatch(tail); call != nil {
+				route.command = call[1]
+			}
+			routes[method+" "+path.Join("/", mount, below)] = route
+		}
+	}
+	return routes
+}
+
+func TestRouteParametersAreOptionsOfTheirCommands(t *testing.T) {
+	for name, route := range apiRoutes(t) {
+		if name == "GET /" || name == "GET /report" {
+			continue // they do not run ha-manager
+		}
+		command := program.Match(strings.Fields(route.command)).Command
+		require.NotNil(t, command, name)
+		delete(route.parameters, "confirm") // the route checks it itself
+		for parameter, schema := range route.parameters {
+			where := name + " " + parameter
+			option := command.Option(strings.Replace(parameter, "subjects", "subject", 1))
+			require.NotNil(t, option, where)
+			require.Regexp(t, "^"+string(option.Kind), strings.Replace(schema, "'pve-node'", string(cmdline.String), 1), where)
+			if option.Enum != nil {
+				require.Contains(t, schema, "enum => [qw("+strings.Join(option.Enum, " ")+")]", where)
+			}
+			if option.MaxChars > 0 {
+				require.Contains(t, schema, fmt.Sprintf("maxLength => %d)", option.MaxChars), where)
+			}
+		}
+	}
+}
+
+func TestRoutesOfferEveryPolicySetting(t *testing.T) {
+	routes := apiRoutes(t)
+	for _, name := range []string{"POST /policies", "PUT /policies/{policy}"} {
+		for _, typ := range hacfg.PolicyTypes {
+			for _, p := range hacfg.PolicySchema(typ).Properties {
+				switch p.Name {
+				case "tcp", "http": // only for units, which Proxmox VE does not have
+					continue
+				case "silence": // only units may have less
+					p.Minimum = new(float64(hacfg.DefaultSilence))
+				case "services":
+					p.Name = "resources"
+				}
+				schema, offered := routes[name].parameters[p.Name]
+				require.True(t, offered, "%s lacks %s", name, p.Name)
+				if p.Minimum != nil {
+					require.Contains(t, schema, fmt.Sprintf("minimum => %.0f, maximum => %.0f)", *p.Minimum, *p.Maximum))
+				}
+				if p.MaxLength > 0 {
+					require.Contains(t, schema, fmt.Sprintf("maxLength => %d)", p.MaxLength))
+				}
+			}
+		}
+	}
+}
+
+func TestTheManualListsEveryRouteWithItsParameters(t *testing.T) {
+	page, err := os.ReadFile("../docs/reference/api.md")
+	require.NoError(t, err)
+	routes := apiRoutes(t)
+	settings := maps.Clone(routes["POST /policies"].parameters)
+	delete(settings, "type")
+	delete(settings, "policy")
+
+	parameterName := regexp.MustCompile("[`{]([a-z]+)[`}]")
+	var listed []string
+	for _, row := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /.*?)` \\|.*?\\|").FindAllStringSubmatch(string(page), -1) {
+		cells, route := row[0], row[1]
+		listed = append(listed, route)
+		var parameters []string
+		for _, name := range parameterName.FindAllStringSubmatch(cells, -1) {
+			parameters = append(parameters, name[1])
+		}
+		if strings.Contains(cells, "the settings") {
+			parameters = slices.AppendSeq(parameters, maps.Keys(settings))
+		}
+		require.ElementsMatch(t, slices.Collect(maps.Keys(routes[route].parameters)), parameters, route)
+	}
+	require.ElementsMatch(t, slices.Collect(maps.Keys(routes)), listed)
+}
