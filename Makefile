@@ -172,8 +172,9 @@ deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>
 # Those of this version and machine; the others differ only in their programs.
 .PHONY: lintian
 lintian: ## check the packages that make deb has built, and fail on an error (needs lintian)
-	end=$$(sed -n '1s/.*(\(.*\)).*/\1/p' packaging/changelog)_$$($(GO) env GOARCH).deb && \
-		lintian --fail-on error --tag-display-limit 0 dist/pve-ha-go_$$end dist/pve-ha-go-observer_$$end dist/pve-ha-go-simulator_$$end dist/pve-ha-go-etcd_$$end
+	version=$$(sed -n '1s/.*(\(.*\)).*/\1/p' packaging/changelog) && end=$${version}_$$($(GO) env GOARCH).deb && \
+		lintian --fail-on error --tag-display-limit 0 dist/pve-ha-go_$$end dist/pve-ha-go-observer_$$end dist/pve-ha-go-simulator_$$end dist/pve-ha-go-etcd_$$end \
+			dist/pve-ha-go-web_$${version}_all.deb
 
 .PHONY: etcd-deb
 etcd-deb: $(NFPM) ## build only pve-ha-go-etcd, for this machine; FULL=1 for amd64 and arm64

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # build.sh ARCH...: makes dist/pve-ha-go_VERSION_ARCH.deb, and likewise
-# pve-ha-go-observer and pve-ha-go-simulator, for each architecture, the same bytes from
-# the same commit wherever they are built. Runs from the root of the repository, and
+# pve-ha-go-observer and pve-ha-go-simulator, for each architecture, and
+# dist/pve-ha-go-web_VERSION_all.deb. The same commit gives the same bytes wherever they
+# are built. Runs from the root of the repository, and
 # needs Go, git, gzip and nfpm ($NFPM). $MAINTAINER is the contact for the packages, as
 # in 'Jane Doe <jane@example.org>'.
 set -euo pipefail
@@ -33,13 +34,29 @@ stage() {
     compress "$STAGE"/docs/*.[18] "$STAGE"/man[18]/* "$STAGE"/observer/*.8 "$STAGE/changelog"
 }
 
+# stage_web does the same for pve-ha-go-web, which has no compiled programs.
+stage_web() {
+    mkdir -p "$STAGE/web"
+    (cd web/ui && xargs cat <files.txt) >"$STAGE/web/pve-ha-go.js"
+    copyright </dev/null | sed '/^Comment: The programs are linked/,/^$/{/./d}' >"$STAGE/web/copyright"
+    changelog pve-ha-go-web >"$STAGE/web/changelog"
+    compress "$STAGE/web/changelog"
+}
+
+# pack SUFFIX ARCH builds a package from the staged files, and prints its path.
+pack() {
+    local deb=$OUT/pve-ha-go${1}_${VERSION}_$2.deb
+    "$NFPM" package --config "packaging/nfpm$1.yaml" --packager deb --target "$deb" >&2
+    echo "$deb"
+}
+
 mkdir -p "$OUT"
 for ARCH in "$@"; do
     export ARCH
     stage "$ARCH"
     for part in '' -observer -simulator; do
-        deb=$OUT/pve-ha-go${part}_${VERSION}_$ARCH.deb
-        "$NFPM" package --config "packaging/nfpm$part.yaml" --packager deb --target "$deb" >&2
-        echo "$deb"
+        pack "$part" "$ARCH"
     done
 done
+stage_web
+pack -web all
