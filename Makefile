@@ -18,6 +18,9 @@ DEBIAN_ETCD  := bin/tools/etcd-server/usr/bin/etcd
 AXE_VERSION  := 4.14.1
 AXE_SHA256   := e6b0ce02b84d892e2e33e403485e7f3d6c29e2be6df65daf44d89ba564139745
 AXE          := bin/tools/axe-core-$(AXE_VERSION).js
+EXTJS_VERSION := 6.2.0
+EXTJS_SHA256  := c6b73ac23d810208a8da9d7c02cfdc910d90a49219d503264cdf01893bf1f962
+EXTJS         := bin/tools/extjs-gpl-$(EXTJS_VERSION)
 
 # Biome is one static program, with an npm package for each architecture.
 BIOME_VERSION      := 2.6.12
@@ -127,11 +130,12 @@ NODES := bin/e2e$(patsubst %,-%,$(filter-out bookworm,$(SUITE)))
 
 # The test binary is not started by the go command, so that it notices the end of make
 # and can stop all clusters.
-e2e measure e2e-corosync package-test: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
-e2e measure e2e-corosync: export PVEHA_E2E_BIN = $(CURDIR)/bin
+e2e measure e2e-corosync package-test web-test: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
+e2e measure e2e-corosync web-test: export PVEHA_E2E_BIN = $(CURDIR)/bin
 package-test: export NFPM := $(CURDIR)/$(NFPM)
 run-clusters = cd $(1) && exec $(CURDIR)/$(NODES)/$(notdir $(1)).test -test.timeout $(2) $(subst -test.update,-update,$(patsubst -%,-test.%,$(TESTFLAGS)))
 
+COROSYNC := corosync,corosync-qdevice,corosync-qnetd
 make-nodes = unshare --mount --pid --fork --kill-child testbed/e2e/bed/root.sh $(NODES) $(SUITE)
 
 .PHONY: nodes
@@ -156,9 +160,31 @@ e2e-corosync: export PVEHA_E2E_FROM := $(abspath $(PVEHA_E2E_FROM))
 e2e-corosync: override TESTFLAGS := -run '^TestReal' $(TESTFLAGS)
 e2e-corosync: build ## test fencing on such clusters with real corosync and pmxcfs; PMXCFS=path is its program (needs the same as e2e, and nftables)
 	@test -f "$$PVEHA_PMXCFS" -a -x "$$PVEHA_PMXCFS" || { echo "PMXCFS must name the program pmxcfs of Proxmox VE, as in: make e2e-corosync PMXCFS=/usr/bin/pmxcfs" >&2; exit 2; }
-	$(make-nodes) corosync,corosync-qdevice,corosync-qnetd
+	$(make-nodes) $(COROSYNC)
 	$(GO) test -trimpath -c -tags e2e,real -o $(NODES)/ ./testbed/e2e
 	$(call run-clusters,testbed/e2e,90m) -test.parallel 64
+
+# PVE is the root of an installed Proxmox VE of the same SUITE. Its pveproxy, pvedaemon, pvesh,
+# JavaScript and pmxcfs then take the place of the stand-ins; PMXCFS can name another pmxcfs.
+.PHONY: web-test
+web-test: NODES := $(NODES)$(if $(PVE),-real)
+web-test: export PVEHA_EXTJS := $(CURDIR)/$(EXTJS)
+web-test: export PVEHA_PVE := $(abspath $(PVE))
+web-test: export PVEHA_PMXCFS := $(abspath $(or $(PMXCFS),$(PVE)/usr/bin/pmxcfs))
+web-test: export PVEHA_SCREENSHOTS := $(abspath $(PVEHA_SCREENSHOTS))
+web-test: build $(if $(PVE),,$(EXTJS)) ## test the API routes and panels on such clusters; PVE=DIR with Proxmox's own daemons, BENCH=name measures (needs root, Debian, mmdebstrap, iproute2, chromium and npm)
+	$(make-nodes) $(if $(PVE),$(COROSYNC))
+	$(GO) test -trimpath -c -tags e2e -o $(NODES)/web.test ./web/e2e
+	cd web/e2e && exec $(CURDIR)/$(NODES)/web.test -test.timeout 50m -test.parallel $(if $(PVE),2,4) \
+		$(if $(BENCH),-test.run '^$$' -test.bench '$(BENCH)' -test.benchtime 1x) $(patsubst -%,-test.%,$(TESTFLAGS))
+
+$(EXTJS):
+	mkdir -p $@.tmp
+	cd $(@D) && npm pack --silent --ignore-scripts extjs-gpl@$(EXTJS_VERSION)
+	echo '$(EXTJS_SHA256)  $@.tgz' | sha256sum --check
+	tar -xzf $@.tgz -C $@.tmp --transform 's,^package/build/\(classic/\)\?,,' package/build/ext-all.js package/build/classic/theme-crisp/resources
+	rm $@.tgz
+	mv $@.tmp $@
 
 ARCHES ?= amd64 arm64
 

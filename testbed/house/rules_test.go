@@ -9,7 +9,7 @@ type pattern string
 // a higher layer, or of another layer in the same row: the CRM and the LRM communicate
 // only through status files, even between nodes with different versions.
 var layers = [][]string{
-	{"internal"}, {"cfgparse"}, {"pmxcfsio"}, {"watchdogmux"}, {"node"}, {"crm", "lrm"}, {"hactl"}, {"packaging"}, {"observer"}, {"sim"}, {"reference"}, {"testbed"}, {"etcd"}, {"compat"}, {"fuzz"},
+	{"internal"}, {"cfgparse"}, {"pmxcfsio"}, {"watchdogmux"}, {"node"}, {"crm", "lrm"}, {"hactl"}, {"packaging"}, {"observer"}, {"sim"}, {"reference"}, {"testbed"}, {"etcd", "web"}, {"compat"}, {"fuzz"},
 }
 
 // layerMembers lists the packages whose layer is not named after their top-level directory.
@@ -205,4 +205,4 @@ var homes = []home{
 
 // inRealTime are the packages whose tests check deadlines on real nodes. They also
 // measure how late the machine is.
-var inRealTime = []pattern{"testbed/e2e/...", "packaging", "etcd/e2e"}
+var inRealTime = []pattern{"testbed/e2e/...", "packaging", "etcd/e2e", "web/e2e"}

@@ -109,6 +109,9 @@ var needless = []string{
 // programs are the product's commands on a node.
 var programs = []string{"pve-ha-crm", "pve-ha-lrm", "ha-manager", "pve-ha-exposition"}
 
+// Layer returns the disk of the node, for adding files to this node only.
+func (n *Node) Layer() *Layer { return &Layer{dir: n.Disk("")} }
+
 // Install replaces the product's commands by those of a directory. As with dpkg, a running
 // daemon keeps its old program.
 func (n *Node) Install(bin string) error {

@@ -310,6 +310,10 @@ func (n *Node) Hang() error {
 	return errors.Join(n.group().freeze(true), n.cluster.fs.cut(n))
 }
 
+// DisableWatchdog keeps the watchdog from resetting the node until its next boot. The node
+// does not notice, so the test must ensure that no other node recovers its guests.
+func (n *Node) DisableWatchdog() { n.board.disarm(true) }
+
 // remains returns why a killed machine has not ended.
 func remains(leader int) string {
 	if leader == 0 {

@@ -45,6 +45,12 @@ func (c Client) Dial(ctx context.Context, network, address string) (conn net.Con
 	return conn, err
 }
 
+// Dial connects from inside the node to an address in numbers. The node's own loopback address
+// is reachable even if its cable is disconnected.
+func (n *Node) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return Client{n.scope()}.Dial(ctx, network, address)
+}
+
 // Command returns a program from the disk of a node that runs on the client.
 func (c Client) Command(ctx context.Context, from *Node, args ...string) *exec.Cmd {
 	return exec.CommandContext(ctx, "nsenter", append([]string{"--net=/run/netns/" + c.namespace, "--root=" + from.Disk(""), "--wd=" + from.Disk("")}, args...)...)

@@ -20,7 +20,9 @@ fi
 
 agents=fence-agents-ipmilan
 [ "$suite" != bookworm ] || agents=fence-agents # all in one package
-packages=systemd,systemd-sysv,dbus,iproute2,perl-base,procps,openssh-server,ipmitool,$agents${3:+,$3}
+packages=systemd,systemd-sysv,dbus,iproute2,perl-base,procps,openssh-server,ipmitool,$agents
+# The web interface of Proxmox VE depends on these.
+packages+=,libjson-perl,libjson-xs-perl,fonts-font-awesome${3:+,$3}
 
 # These are only downloaded, each set to its folder in /opt, for the tests that install them.
 spare=("nut nut-client nut-server" "nginx nginx" "postgresql postgresql")

@@ -22,6 +22,7 @@ const (
 	standInCT     = "lxc-standin"
 
 	standInQmeventd = "qmeventd"
+	standInStatd    = "pvestatd"
 	standInQM       = "qm"
 	standInPCT      = "pct"
 	standInLXCStart = "lxc-start"
@@ -51,6 +52,8 @@ func runStandIn() {
 		os.Exit(runCT(os.Args))
 	case standInQmeventd:
 		os.Exit(runQmeventd())
+	case standInStatd:
+		os.Exit(runStatd())
 	case standInQM:
 		os.Exit(runQM(os.Args[1:]))
 	case standInPCT:

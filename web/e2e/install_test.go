@@ -1,0 +1,129 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/e2e/bed"
+)
+
+// The nodes get the files of the packages directly from the source tree. The packages
+// themselves are tested in the directory packaging.
+
+// Paths inside a node.
+const (
+	haManager       = "/usr/libexec/pveha/ha-manager"
+	observerProgram = "/usr/sbin/pve-ha-observer"
+	unitDir         = "/usr/lib/systemd/system"
+)
+
+// source returns a file of the repository.
+func (c *cluster) source(name string) string {
+	c.t.Helper()
+	data, err := os.ReadFile(filepath.Join("../..", name))
+	require.NoError(c.t, err)
+	return string(data)
+}
+
+// installFile writes a file on the disk of a node.
+func (c *cluster) installFile(node, path, content string) {
+	c.t.Helper()
+	require.NoError(c.t, c.Node(node).Layer().Write(path, content, 0o644))
+}
+
+// installProgram copies one of the product's commands to the web node.
+func (c *cluster) installProgram(path string) {
+	c.t.Helper()
+	built := filepath.Join(os.Getenv(binVariable), filepath.Base(path))
+	require.NoError(c.t, c.Node(webNode).Layer().Copy(built, path))
+}
+
+// replaceProgram puts a script in the place of a program on the web node, until restore is
+// called. The script can run the program as "$0.real".
+func (c *cluster) replaceProgram(path, script string) (restore func()) {
+	c.t.Helper()
+	require.NoError(c.t, c.Node(webNode).Layer().Write(path+".new", script, 0o755))
+	c.run(webNode, "ln", path, path+".real")
+	c.run(webNode, "mv", path+".new", path)
+	return func() { c.run(webNode, "mv", path+".real", path) }
+}
+
+// switchToPerl replaces the idle daemons of a node by the stand-ins of the Perl stack.
+func (c *cluster) switchToPerl(node string) {
+	c.t.Helper()
+	c.run(node, "systemctl", "stop", "pve-ha-lrm", "pve-ha-crm")
+	for _, daemon := range []string{"crm", "lrm"} {
+		c.installFile(node, fmt.Sprintf("%s/pve-ha-%s.service.d/perl.conf", unitDir, daemon),
+			fmt.Sprintf("[Service]\nType=exec\nPIDFile=\nExecStop=\nExecStart=\nExecStart=%s/perl-%s\n", bed.PerlDir, daemon))
+	}
+	c.run(node, "systemctl", "daemon-reload")
+	c.run(node, "systemctl", "start", "pve-ha-lrm", "pve-ha-crm")
+}
+
+func (c *cluster) startObserver() {
+	c.t.Helper()
+	c.installProgram(observerProgram)
+	c.installFile(webNode, unitDir+"/pve-ha-observer.service", c.source("packaging/observer/pve-ha-observer.service"))
+	c.run(webNode, "systemctl", "enable", "--now", "pve-ha-observer")
+}
+
+// installWeb puts the files of pve-ha-go-web on the web node.
+func (c *cluster) installWeb() {
+	c.t.Helper()
+	const diverted = "/usr/share/perl5/PVE/API2/HAConfig.pm"
+	c.run(webNode, "mv", diverted, diverted+".distrib")
+	require.NoError(c.t, copyTree("../perl", c.Node(webNode).Disk("usr/share/perl5")))
+
+	var script strings.Builder
+	for name := range strings.FieldsSeq(c.source("web/ui/files.txt")) {
+		script.WriteString(c.source("web/ui/" + name))
+	}
+	c.installFile(webNode, "/usr/share/pve-manager/js/pve-ha-go.js", script.String())
+	c.installFile(webNode, "/usr/share/pve-manager/css/pve-ha-go.css", c.source("web/ui/pve-ha-go.css"))
+	c.installFile(webNode, "/usr/lib/tmpfiles.d/pve-ha-go-web.conf", c.source("packaging/web/tmpfiles.conf"))
+	c.run(webNode, "systemd-tmpfiles", "--create", "pve-ha-go-web.conf")
+}
+
+// startWeb starts pvedaemon and pveproxy, and makes pveproxy reachable at c.url.
+func (c *cluster) startWeb() {
+	c.t.Helper()
+	c.installWeb()
+	require.NoError(c.t, chosenProxmox().configure(c.Node(webNode)))
+	c.run(webNode, "systemctl", "enable", "--now", "pvedaemon", "pveproxy")
+
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() { require.NoError(c.t, listener.Close()) })
+	c.url = "http://" + listener.Addr().String()
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go c.forward(conn)
+		}
+	}()
+}
+
+// forward connects a client with pveproxy. The client sees any error as a closed connection.
+func (c *cluster) forward(conn net.Conn) {
+	defer conn.Close()
+	server, err := chosenProxmox().dial(c.Node(webNode))
+	if err != nil {
+		return
+	}
+	go func() {
+		defer server.Close()
+		_, _ = io.Copy(server, conn)
+	}()
+	_, _ = io.Copy(conn, server)
+}

@@ -1,0 +1,80 @@
+package PVE::API2;
+
+# Stand-in for the root of the API, with the few routes of pve-manager that the page and the tests use.
+
+use strict;
+use warnings;
+
+use JSON;
+
+use PVE::AccessControl;
+use PVE::API2::HAConfig;
+use PVE::RPCEnvironment;
+
+use parent 'PVE::RESTHandler';
+
+sub read_json {
+    my ($name) = @_;
+
+    open(my $file, '<', "/etc/pve/$name") or return {};
+    return decode_json(join('', <$file>) || '{}');
+}
+
+sub resources {
+    my $nodes = read_json('.members')->{nodelist};
+    my $guests = read_json('.vmlist')->{ids};
+    my $services = read_json('ha/manager_status')->{service_status};
+
+    my @resources = map {
+        { id => "node/$_", type => 'node', node => $_, status => $nodes->{$_}{online} ? 'online' : 'offline' }
+    } sort keys %$nodes;
+    for my $vmid (sort keys %$guests) {
+        my ($type, $node) = @{ $guests->{$vmid} }{qw(type node)};
+        my $kind = $type eq 'lxc' ? 'ct' : 'vm';
+        my $guest = { id => "$type/$vmid", type => $type, vmid => 0 + $vmid, node => $node, name => "$kind$vmid" };
+        $guest->{hastate} = $services->{"$kind:$vmid"}{state} if $services->{"$kind:$vmid"};
+        push @resources, $guest;
+    }
+    return \@resources;
+}
+
+sub task_pid {
+    my ($params) = @_;
+    return hex((split(/:/, $params->{upid}))[2]) || die "no such task\n";
+}
+
+sub task_status {
+    my ($params) = @_;
+
+    my %task = %$params;
+    @task{qw(type id user)} = (split(/:/, $task{upid}))[5 .. 7];
+    return { %task, status => 'running' } if kill(0, task_pid($params));
+
+    my $last = (PVE::RPCEnvironment::task_log($task{upid}))[-1] // '';
+    return { %task, status => 'stopped', exitstatus => $last =~ /^TASK (?:ERROR: )?(.+)/ ? $1 : 'unexpected status' };
+}
+
+sub task_log {
+    my ($params) = @_;
+
+    my $number = 0;
+    return [map { { n => ++$number, t => $_ } } PVE::RPCEnvironment::task_log($params->{upid})];
+}
+
+sub add_route {
+    my ($method, $path, $code, %more) = @_;
+
+    __PACKAGE__->register_method(
+        { method => $method, path => $path, code => $code, parameters => {}, permissions => { user => 'all' }, %more });
+    return;
+}
+
+__PACKAGE__->register_method({ path => 'cluster/ha', subclass => 'PVE::API2::HAConfig' });
+add_route(GET => 'version', sub { { version => '9.2.11' } });
+add_route(GET => 'cluster/resources', \&resources);
+add_route(POST => 'access/ticket', sub { PVE::AccessControl::login(@{ $_[0] }{qw(username password)}) }, protected => 1);
+add_route(GET => 'nodes/{node}/tasks/{upid}/status', \&task_status, protected => 1);
+add_route(GET => 'nodes/{node}/tasks/{upid}/log', \&task_log, protected => 1);
+add_route(DELETE => 'nodes/{node}/tasks/{upid}', sub { kill('-TERM', task_pid(@_)); undef }, protected => 1);
+
+1;
