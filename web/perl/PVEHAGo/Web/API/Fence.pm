@@ -23,7 +23,7 @@ __PACKAGE__->register_method(route(
         nodes => list('The nodes.', object(
             node => required(string => 'The name of the node.'),
             online => required(boolean => 'Whether it is a member of the cluster.'),
-            method => required(string => 'How it would be fenced.'),
+            proof => required(string => 'How it would be fenced.'),
             seconds => required(integer => 'The time from its failure until recovery begins.'),
             devices => list('Its fence devices, by priority.', 'string'),
         )),
