@@ -31,21 +31,23 @@ type cluster struct {
 func newCluster(t testing.TB, guests map[string]string) *cluster {
 	t.Helper()
 	c := bootCluster(t)
-	c.installProgram(haManager)
+	for _, node := range nodeNames {
+		c.installProgram(node, haManager)
+	}
 	c.startWeb()
 	c.addGuests(guests)
 	return c
 }
 
-// newObservedCluster boots a cluster with the stand-ins of the Perl stack, and the observer on
-// the web node. The test can still use /usr/sbin/ha-manager, in the role of Perl's command.
+// newObservedCluster boots a cluster with the stand-ins of the Perl stack and the observer.
+// The test can still use /usr/sbin/ha-manager, in the role of Perl's command.
 func newObservedCluster(t testing.TB, guests map[string]string) *cluster {
 	t.Helper()
 	c := bootCluster(t)
 	for _, node := range nodeNames {
 		c.switchToPerl(node)
+		c.startObserver(node)
 	}
-	c.startObserver()
 	c.startWeb()
 	c.addGuests(guests)
 	return c
@@ -73,6 +75,7 @@ func bootCluster(t testing.TB) *cluster {
 	for _, n := range c.Nodes() {
 		c.eventually("quorum on "+n.Name, func() (bool, error) { return n.Files().Quorate(), nil })
 	}
+	require.NoError(t, c.ConnectSSH()) // the history is collected from all nodes
 	return c
 }
 
@@ -219,6 +222,7 @@ func (c *cluster) publishUsage() {
 
 // loseNode cuts the power of a node, and returns when its guests wait for "fence confirm".
 // They wait because HA is disarmed at the moment of the loss, so no watchdog protects them.
+// This takes more than a minute, because the master's fence delay cannot be configured.
 func (c *cluster) loseNode(node string) {
 	c.t.Helper()
 	c.run(webNode, "ha-manager", "crm-command", "disarm-ha", string(ha.DisarmFreeze))
@@ -245,6 +249,7 @@ func (c *cluster) loseQuorum() {
 		c.Node(node).PowerCut()
 	}
 	c.eventually("the loss of quorum", func() (bool, error) {
+		// Asked inside the node, whose kernel caches the mode that shows the quorum.
 		_, err := c.Node(webNode).Run("sh", "-c", `stat -c %A /etc/pve/local | grep -qv w`)
 		return err == nil, err
 	})

@@ -39,11 +39,11 @@ func (c *cluster) installFile(node, path, content string) {
 	require.NoError(c.t, c.Node(node).Layer().Write(path, content, 0o644))
 }
 
-// installProgram copies one of the product's commands to the web node.
-func (c *cluster) installProgram(path string) {
+// installProgram copies one of the product's commands to a node.
+func (c *cluster) installProgram(node, path string) {
 	c.t.Helper()
 	built := filepath.Join(os.Getenv(binVariable), filepath.Base(path))
-	require.NoError(c.t, c.Node(webNode).Layer().Copy(built, path))
+	require.NoError(c.t, c.Node(node).Layer().Copy(built, path))
 }
 
 // replaceProgram puts a script in the place of a program on the web node, until restore is
@@ -68,11 +68,11 @@ func (c *cluster) switchToPerl(node string) {
 	c.run(node, "systemctl", "start", "pve-ha-lrm", "pve-ha-crm")
 }
 
-func (c *cluster) startObserver() {
+func (c *cluster) startObserver(node string) {
 	c.t.Helper()
-	c.installProgram(observerProgram)
-	c.installFile(webNode, unitDir+"/pve-ha-observer.service", c.source("packaging/observer/pve-ha-observer.service"))
-	c.run(webNode, "systemctl", "enable", "--now", "pve-ha-observer")
+	c.installProgram(node, observerProgram)
+	c.installFile(node, unitDir+"/pve-ha-observer.service", c.source("packaging/observer/pve-ha-observer.service"))
+	c.run(node, "systemctl", "enable", "--now", "pve-ha-observer")
 }
 
 // installWeb puts the files of pve-ha-go-web on the web node.

@@ -80,7 +80,13 @@ Ext.define('Proxmox.window.TaskViewer', {
 
 // data/ResourceStore.js. It is empty until the login is complete.
 PVE.data.ResourceStore = new Ext.data.Store({
-    fields: ['type', 'node', { name: 'name', type: 'string' }, { name: 'vmid', type: 'int' }, { name: 'hastate', defaultValue: 'unmanaged' }],
+    fields: [
+        'type',
+        'node',
+        { name: 'name', type: 'string' },
+        { name: 'vmid', type: 'int' },
+        { name: 'hastate', defaultValue: 'unmanaged' },
+    ],
     proxy: { type: 'ajax', url: '/api2/json/cluster/resources', reader: { rootProperty: 'data' } },
 });
 
@@ -99,7 +105,7 @@ Ext.define('PVE.panel.Config', {
         this.items = [];
         this.defaults = { pveSelNode: this.pveSelNode, header: false, border: 0 };
         this.lbar = {
-            width: 170,
+            width: 195,
             items: { xtype: 'treelist', itemId: 'menu', store: this.store, animation: false },
         };
         this.callParent();
@@ -114,7 +120,13 @@ Ext.define('PVE.panel.Config', {
             }
             this.savedItems[item.itemId] = item;
             const parent = this.store.getNodeById(item.groups?.splice(0).pop()) ?? this.store.getRoot();
-            parent.appendChild({ id: item.itemId, text: item.title, iconCls: item.iconCls, leaf: true, expanded: true });
+            parent.appendChild({
+                id: item.itemId,
+                text: item.title,
+                iconCls: item.iconCls,
+                leaf: true,
+                expanded: true,
+            });
         }
     },
 
@@ -141,13 +153,20 @@ Ext.define('PVE.ha.Status', {
     tbar: [{ text: 'Arm HA' }],
 
     initComponent: function () {
-        this.items = [{ title: 'Status', height: 200 }, { title: 'Resources', flex: 1 }];
+        this.items = [
+            { title: 'Status', height: 200 },
+            { title: 'Resources', flex: 1 },
+        ];
         this.callParent();
     },
 });
 
 // ha/Fencing.js
-Ext.define('PVE.ha.FencingView', { extend: 'Ext.panel.Panel', xtype: 'pveFencingView', html: 'Use watchdog based fencing.' });
+Ext.define('PVE.ha.FencingView', {
+    extend: 'Ext.panel.Panel',
+    xtype: 'pveFencingView',
+    html: 'Use watchdog based fencing.',
+});
 
 // dc/Config.js. The HA pages need Sys.Audit.
 Ext.define('PVE.dc.Config', {
@@ -160,7 +179,13 @@ Ext.define('PVE.dc.Config', {
             this.items.push(
                 { itemId: 'ha', title: 'HA', iconCls: 'fa fa-heartbeat', xtype: 'pveHAStatus' },
                 { itemId: 'ha-rules', title: 'Affinity Rules', iconCls: 'fa fa-gears', groups: ['ha'] },
-                { itemId: 'ha-fencing', title: 'Fencing', iconCls: 'fa fa-bolt', groups: ['ha'], xtype: 'pveFencingView' },
+                {
+                    itemId: 'ha-fencing',
+                    title: 'Fencing',
+                    iconCls: 'fa fa-bolt',
+                    groups: ['ha'],
+                    xtype: 'pveFencingView',
+                },
             );
         }
         this.callParent();
