@@ -7,13 +7,14 @@
 
     const maxNamed = 12;
 
-    const consequences = ({ recovered, staying, warnings }) => {
+    const consequences = ({ recovered, staying, warnings, disarmed }) => {
         const moving = recovered.map(({ sid }) => format.guest(sid));
         const left = staying.map(({ sid, reason }) => `${sid} (${reason})`);
         return [
             html`<div class="hago-warnings hago-critical">${lines(warnings)}</div>`,
             properties([
                 ['Will be recovered', format.some(moving, maxNamed) || 'No guest at the moment'],
+                ['When', disarmed && 'Once HA is armed again'],
                 ['Will stay', format.some(left, maxNamed)],
             ]),
         ];

@@ -11,7 +11,7 @@
         dataIndex: `cell${index}`,
         renderer: Ext.identityFn,
         sortable: Boolean(sortBy),
-        sorter: sortBy && ((a, b) => format.compare(sortBy(a.data.row), sortBy(b.data.row))),
+        ...(sortBy && { sorter: { sorterFn: (a, b) => format.compare(sortBy(a.data.row), sortBy(b.data.row)) } }),
         ...config,
     });
 

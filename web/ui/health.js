@@ -14,6 +14,16 @@
 
     const riskOf = ({ check, subjects }) => (subjects.length > 0 ? { check, subjects: subjects.join(',') } : { check });
 
+    // The parameters of DELETE are part of the URL, whose length pveproxy limits.
+    const subjectsPerCall = 200;
+
+    const deleteRisks = async ({ check, subjects }) => {
+        const left = [...subjects];
+        do {
+            await request('DELETE', 'risks', riskOf({ check, subjects: left.splice(0, subjectsPerCall) }));
+        } while (left.length > 0);
+    };
+
     const destinations = (loss) => {
         const guests = new Map();
         for (const { sid, to } of loss.services.filter(({ from, to, lost }) => to && to !== from && !lost)) {
@@ -144,7 +154,7 @@
                 heading: `Withdraw acceptance: ${finding.check}`,
                 submitText: 'Withdraw',
                 fields: [paragraph(describe(finding)), paragraph('This finding will be a warning again.')],
-                submit: () => request('DELETE', 'risks', riskOf(finding)),
+                submit: () => deleteRisks(finding),
                 onDone: () => this.reload(),
             });
         },
