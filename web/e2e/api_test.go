@@ -18,7 +18,7 @@ import (
 func TestAPIPermissions(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"vm:100": "node1", "vm:101": "node2"})
-	c.installProgram(observerProgram)
+	c.installProgram(webNode, observerProgram)
 	c.loseNode("node2")
 	routes := c.apiRoutes(t)
 	files, events := c.changeableFiles(), c.client(t, root).issuedEvents()
