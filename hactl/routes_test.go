@@ -31,7 +31,7 @@ type apiRoute struct {
 var (
 	perlComment   = regexp.MustCompile(`(?m)^#.*\n`)
 	perlVariable  = regexp.MustCompile(`(?ms)^my ([%@][A-Z]+) = \((.*?)\);$`)
-	perlRoute     = regexp.MustCompile(`(?ms)method => '(\w+)',\s+path => '(.*?)',(.*?)^    returns =>(.*?)^\)\);`)
+	perlRoute     = regexp.MustCompile(`(?s)method => '(\w+)',\s+path => '(.*?)',(.*?)\n    returns =>(.*?)\n\)\);`)
 	perlParameter = regexp.MustCompile(`'?([a-z-]+)'? => (?:optional|required|get_standard_option)\(`)
 	perlCall      = regexp.MustCompile(`Command::(?:json\(|run\(|task\([^,]+,[^,]+,\s+)'([a-z -]+)'`)
 )

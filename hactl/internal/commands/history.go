@@ -63,8 +63,15 @@ func checkSubject(value string) error {
 
 // historyClashes are the options that do not go together.
 var historyClashes = [][2]string{
-	{"why", "subject"}, {"why", "follow"}, {"follow", "until"}, {"export", "subject"}, {"export", "why"}, {"export", "follow"}, {"export", "json"},
-	{"export", "limit"}, {"follow", "limit"},
+	{"why", "subject"},
+	{"why", "follow"},
+	{"follow", "until"},
+	{"export", "subject"},
+	{"export", "why"},
+	{"export", "follow"},
+	{"export", "json"},
+	{"export", "limit"},
+	{"follow", "limit"},
 }
 
 func showHistory(ctx context.Context, q *cli.Query, p cmdline.Params) error {
