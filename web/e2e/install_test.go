@@ -28,7 +28,7 @@ const (
 // source returns a file of the repository.
 func (c *cluster) source(name string) string {
 	c.t.Helper()
-	data, err := os.ReadFile(filepath.Join("../..", name))
+	data, err := os.ReadFile(filepath.Join("..", "..", name))
 	require.NoError(c.t, err)
 	return string(data)
 }

@@ -45,7 +45,7 @@ type standInProxmox struct{}
 func (standInProxmox) install(machine *bed.Layer) error {
 	return errors.Join(
 		copyTree(standInRoot, machine.Dir()),
-		copyTree(os.Getenv(extJSVariable), filepath.Join(machine.Dir(), "usr/share/javascript/extjs")),
+		copyTree(os.Getenv(extJSVariable), filepath.Join(machine.Dir(), "usr", "share", "javascript", "extjs")),
 	)
 }
 

@@ -26,6 +26,10 @@ func TestHarness(t *testing.T) {
 		require.Contains(t, c.run(webNode, "pvesh", "get", "/cluster/ha", "--output-format", "json"), `{"id":"status"}`)
 	})
 
+	t.Run("pveproxy has loaded the package", func(t *testing.T) {
+		require.Contains(t, c.client(t, anonymous).page("/"), `data-backend="pve-ha-go"`)
+	})
+
 	t.Run("the browser navigates, types and reports errors", func(t *testing.T) {
 		b := c.browser(t, admin)
 		b.selectGuest("ct:200")
@@ -37,6 +41,7 @@ func TestHarness(t *testing.T) {
 
 		b.do(`Ext.Msg.prompt('Test', 'Text', (_, text) => setTimeout(() => { throw new Error(text) }), null, false, 'old')`)
 		b.fill(component("messagebox textfield"), "Grüße <b>")
+		require.Equal(t, "Grüße <b>", b.text(component("messagebox textfield")))
 		require.Empty(t, b.takeErrors())
 		b.click(button("OK"))
 		b.awaitGone(component("messagebox"))
