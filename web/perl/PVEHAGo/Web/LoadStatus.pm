@@ -12,6 +12,12 @@ package PVEHAGo::Web::LoadStatus;
 use strict;
 use warnings;
 
+use Time::HiRes qw();
+
+# The modification time of the record when this process, or its parent, last wrote it. Old
+# workers keep serving for some seconds after a reload, and must not replace the new record.
+my $written;
+
 # systemd-tmpfiles creates the files, because a reloaded pveproxy is not root. They are
 # overwritten and never truncated, so that a reader does not find them empty during a reload.
 my sub write_record {
@@ -19,7 +25,9 @@ my sub write_record {
 
     utf8::encode($line) if utf8::is_utf8($line);
     open(my $file, '+<:raw', "/run/pve-ha-go-web/$daemon") or return;
+    return if defined($written) && $written != (Time::HiRes::stat($file))[9];
     syswrite($file, pack('A511', $line) . "\n");
+    $written = (Time::HiRes::stat($file))[9];
     close($file);
     return;
 }
