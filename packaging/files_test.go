@@ -44,23 +44,32 @@ func TestTwoBuildsAreEqual(t *testing.T) {
 	t.Setenv("MAINTAINER", "Jane Doe <jane@example.org>")
 	require.NoError(t, buildOurs(first, firstOurs, "amd64", "arm64"))
 	later := time.Now().Add(-1000 * time.Hour)
-	for _, name := range []string{"units/pve-ha-lrm.service.conf", "completions/pve-ha-switch", "changelog"} {
+	for _, name := range []string{"units/pve-ha-lrm.service.conf", "completions/pve-ha-switch", "changelog", "../web/perl/PVEHAGo/Web"} {
 		require.NoError(t, os.Chtimes(name, later, later))
 	}
 	require.NoError(t, buildOurs(second, firstOurs, "arm64", "amd64"))
 	for architecture := range machines {
 		for pkg, has := range packages {
 			name := pkg + "_" + firstOurs + "_" + architecture + ".deb"
-			one, err := os.ReadFile(filepath.Join(first, name))
-			require.NoError(t, err)
-			two, err := os.ReadFile(filepath.Join(second, name))
-			require.NoError(t, err)
-			require.True(t, string(one) == string(two), "%s differs", name)
-			t.Logf("MEASURED %s: %d bytes", name, len(one))
+			checkEqual(t, first, second, name)
 			checkPrograms(t, filepath.Join(first, name), architecture, has.programs)
 			checkContents(t, filepath.Join(first, name), has.golden+architecture)
 		}
 	}
+	web := filepath.Base(webFile(firstOurs))
+	checkEqual(t, first, second, web)
+	checkContents(t, filepath.Join(first, web), "contents-web-all")
+}
+
+// checkEqual compares a package in two directories.
+func checkEqual(t *testing.T, first, second, name string) {
+	t.Helper()
+	one, err := os.ReadFile(filepath.Join(first, name))
+	require.NoError(t, err)
+	two, err := os.ReadFile(filepath.Join(second, name))
+	require.NoError(t, err)
+	require.True(t, string(one) == string(two), "%s differs", name)
+	t.Logf("MEASURED %s: %d bytes", name, len(one))
 }
 
 // checkPrograms checks that the programs of a package are static, stripped, small, and
