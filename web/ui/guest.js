@@ -63,6 +63,7 @@
         xtype: 'hagoGuest',
 
         sid: undefined,
+        firstTab: 'events',
 
         build: function () {
             this.overview = Ext.widget('component', { cls: 'hago-overview' });
@@ -91,7 +92,10 @@
                 params: () => ({ subject: this.sid }),
                 onEvents: (events) => list.setRows(events.reverse()),
             });
-            return [this.overview, { xtype: 'tabpanel', flex: 1, border: false, items: [list, this.nodes] }];
+            return [
+                this.overview,
+                { xtype: 'tabpanel', flex: 1, border: false, activeTab: this.firstTab, items: [list, this.nodes] },
+            ];
         },
 
         showExplanation: function (explanation) {

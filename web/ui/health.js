@@ -9,7 +9,7 @@
         lines([
             finding.text,
             secondary([finding.file, finding.line].filter(Boolean).join(', line ')),
-            finding.accepted && html`<b>Accepted:</b> ${finding.accepted}`,
+            finding.accepted && html`<b class="hago-strong">Accepted:</b> ${finding.accepted}`,
         ]);
 
     const riskOf = ({ check, subjects }) => (subjects.length > 0 ? { check, subjects: subjects.join(',') } : { check });

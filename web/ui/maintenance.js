@@ -1,6 +1,6 @@
 // Datacenter > HA > Maintenance: a preview of the moves and blockers, and then the progress of emptying a node.
 {
-    const { badge, format, html, paragraph, request, toolbarTitle } = PVEHAGo;
+    const { badge, encode, format, html, paragraph, request, toolbarTitle } = PVEHAGo;
 
     const isInMaintenance = (node) => node.maintenance_requested || node.state === 'maintenance';
 
@@ -42,6 +42,18 @@
         }
         return service.crm_state === 'stopped' ? badge('off', 'Stays on its node') : badge('warning', 'Not moved yet');
     };
+
+    // Opens the HA tab of a guest on its list of nodes, which says why each of them cannot take the guest.
+    const showGuest = ({ sid }) =>
+        Ext.widget('window', {
+            title: encode(format.guest(sid)),
+            autoShow: true,
+            modal: true,
+            width: 820,
+            height: 480,
+            layout: 'fit',
+            items: { xtype: 'hagoGuest', sid, firstTab: 'nodes' },
+        });
 
     const previewOf = (node) => ({ heading: `Maintenance of ${node}`, previewParams: { maintenance: node } });
 
@@ -91,7 +103,7 @@
                 flex: 3,
                 whenEmpty: 'No guest is affected by maintenance.',
                 keyOf: ({ sid }) => sid,
-                tbar: [toolbarTitle('Affected guests')],
+                tbar: [toolbarTitle('Affected guests'), { text: 'Details', isDefault: true, onRow: showGuest }],
                 columns: [
                     { text: 'Guest', width: 180, cell: ({ sid }) => format.guest(sid), sortBy: ({ sid }) => sid },
                     { text: 'Node', width: 100, cell: ({ node }) => node, sortBy: ({ node }) => node },

@@ -10,7 +10,7 @@
     const render = ({ level, title, text, actions = [] }) => html`
         <div class="hago-notice hago-${level}">
             ${badge(level)}
-            <div class="hago-notice-text"><b>${title}</b> ${text}</div>
+            <div class="hago-notice-text"><b class="hago-strong">${title}</b> ${text}</div>
             ${actions.map((action) => html`<button type="button" class="hago-action">${action.label}</button>`)}
         </div>`;
 

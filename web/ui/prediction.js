@@ -39,7 +39,7 @@
                 whenEmpty: 'No guest would move.',
                 columns: [
                     { text: 'Guest', width: 180, cell: (row) => format.guest(row.sid), sortBy: (row) => row.sid },
-                    { text: 'From', width: 100, cell: (row) => row.from },
+                    { text: 'From', width: 100, cell: (row) => row.from ?? '-' },
                     { text: 'To', width: 100, cell: (row) => row.to || '-', sortBy: (row) => row.to ?? '' },
                     { text: 'Outcome', flex: 1, cellWrap: true, cell: outcome },
                 ],
