@@ -70,6 +70,7 @@ func (c *cluster) testPolicyPanel(t *testing.T) {
 	b.fill(field("timeout"), "45")
 	b.submit()
 	b.requireInert(rows("policies", "shop", "In use", "ct:200, vm:101", "Start after: vm:100", "45"))
+	b.await(rows("policies", "shop", "for lack of a UUID")) // the warning of the command
 
 	for name, kind := range map[string]string{"alive": "Health check", "again": "Retry"} {
 		b.click(button("Add"))
@@ -77,9 +78,6 @@ func (c *cluster) testPolicyPanel(t *testing.T) {
 		b.fill(field("policy"), name)
 		b.choose("scope", "All HA guests")
 		b.submit()
-		if b.visible(button("OK")) { // warnings about guests that cannot be checked
-			b.click(button("OK"))
-		}
 		b.await(rows("policies", name, kind, "All HA guests"))
 	}
 	for _, first := range []string{"again", "shop"} {

@@ -43,7 +43,7 @@ func TestPanelsWithTheObserver(t *testing.T) {
 	b.selectGuest("vm:101")
 	b.open("hago-guest")
 	b.awaitText("started on node3")
-	b.await(rows("events", "vm:101 recovered"))
+	b.await(rows("events", "recovered from node2 to node3", "Recovery (probably)"))
 
 	b.injectMarkup()
 	b.selectDatacenter()

@@ -24,7 +24,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 	// The banner has to appear on a page that is already open.
 	b.open("ha")
 	c.loseNode("node2")
-	banner := notice("critical", "node2 is off")
+	banner := notice("critical", "ha-manager fence confirm node2")
 	require.Regexp(t, `ct:200.*vm:101.* wait .*Bring node 'node2' back`, b.text(banner))
 	b.screenshot("banner")
 
@@ -49,7 +49,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 
 	b.selectDatacenter()
 	b.open("ha-fencing")
-	b.click(rows("nodes", "node2", "Offline", "Waiting for a confirmation: ct:200, vm:101"))
+	b.click(rows("nodes", "node2", "Offline", "Manual confirmation", "ct:200, vm:101"))
 	b.screenshot("fencing")
 	b.click(button("Confirm node is off"))
 	b.await(dialog.containing("will run twice"))
@@ -78,7 +78,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 	b.open("hago-history")
 	b.await(notice("note", "No answer from node2"))
 	b.await(rows("events", recovered, "Recovery"))
-	b.await(rows("events", "node2", "confirmed", string(admin)))
+	b.await(rows("events", "confirms that node2 is off", string(admin)))
 	b.await(css(`.hago-lane[data-node=node2] .hago-absence`))
 	b.await(css(`.hago-lane[data-node=node2] .hago-marker[title*="node2 lost"]`))
 	b.await(css(fmt.Sprintf(`.hago-lane[data-node=%s] .hago-move`, target)))
@@ -95,7 +95,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 	b.selectGuest("vm:101")
 	b.open("hago-guest")
 	b.awaitText("started on " + target)
-	b.awaitText("Why it is here")
+	b.await(css(".hago-properties tr").containing("Why it is here").containing(recovered))
 	b.await(rows("events", recovered))
 	require.False(t, b.visible(rows("events", "ct:200")), "the history of another guest")
 	b.screenshot("guest")

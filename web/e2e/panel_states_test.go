@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/e2e/bed"
 )
 
 func TestPanelsExplainTheirState(t *testing.T) {
@@ -16,6 +18,8 @@ func TestPanelsExplainTheirState(t *testing.T) {
 	t.Run("loading and failing", c.testFailingCalls)
 	t.Run("a broken panel", c.testBrokenPanels)
 	t.Run("a long history", c.testLongHistory)
+	t.Run("rare alarms", c.testBannerAlarms)
+	t.Run("fence devices", c.testFenceDevicesAreShown)
 	t.Run("without quorum", c.testPanelsWithoutQuorum)
 }
 
@@ -111,6 +115,51 @@ func (c *cluster) testLongHistory(t *testing.T) {
 	b.await(css(`.hago-marker[title*=second]:not([title*=first])`))
 	b.click(button("Zoom out"))
 	b.await(rows("events", "long ago"))
+}
+
+// testBannerAlarms gives the banner a status that a test cluster cannot be brought into at will.
+func (c *cluster) testBannerAlarms(t *testing.T) {
+	b := c.browser(t, admin)
+	b.selectDatacenter()
+	b.open("ha")
+	b.do(`const banner = Ext.ComponentQuery.query('hagoBanner')[0];
+		const task = (sid, since) => ({sid, delay: {reason: 'task', since, ends: 'event', text: 'it waits for a task', remedy: 'Wait'}});
+		banner.source.cancel();
+		banner.showStatus({
+			node: 'node1', time: 1000, quorate: true,
+			services: [task('vm:1', 900), task('vm:2', 995)],
+			wait: {nodes: ['node1'], awaited: ['node2', 'node3'], timed: false},
+			misplaced: [{sid: 'vm:3', nodes: ['node1', 'node2'], twice: true}],
+			damaged_files: [{file: 'lrm_status', line: 7, cause: 'it is cut off'}],
+			isolation: {since: 950},
+		});`)
+	b.await(notice("warning", "vm:1 waits for a task"))
+	require.False(t, b.visible(notice("warning", "vm:2")), "an ordinary start")
+	for _, text := range []string{"No guest starts on node1", "vm:3 runs twice", "damaged in line 7", "node1 was isolated"} {
+		b.await(notice("critical", text))
+	}
+	b.screenshot("alarms")
+
+	// A banner that is out of date must not let anybody confirm a node that is back.
+	b.click(css(".hago-action").containing("Confirm node3 is off"))
+	b.await(dialog.containing("node 'node3' is a member of the cluster"))
+	b.fill(field("confirm"), "node3")
+	b.waitFor(`Ext.ComponentQuery.query('hagoDialog form')[0].getForm().wasValid`)
+	require.True(t, b.isDisabled(submitButton))
+}
+
+func (c *cluster) testFenceDevicesAreShown(t *testing.T) {
+	files := c.Node(webNode).Files()
+	require.NoError(t, files.Write("ha/fence.cfg", []byte("device bmc2 fence_ipmilan ip="+bed.BMCAddress+"\nconnect bmc2 node=node2\n")))
+	require.NoError(t, files.Write("datacenter.cfg", []byte("fencing: hardware\n")))
+	defer func() { require.NoError(t, files.Write("datacenter.cfg", nil)) }()
+
+	b := c.browser(t, auditor)
+	b.selectDatacenter()
+	b.open("ha-fencing")
+	b.awaitText("Fencing mode: hardware")
+	b.await(rows("nodes", "node2", "Fence device", "bmc2", "if devices fail"))
+	b.screenshot("fencing-devices")
 }
 
 func (c *cluster) testPanelsWithoutQuorum(t *testing.T) {

@@ -62,6 +62,7 @@
             if (isWanted()) {
                 const read = this.read(isWanted).finally(() => reads.delete(read));
                 reads.add(read);
+                await read;
             }
         }
 

@@ -44,7 +44,12 @@
                 return request('POST', path, { confirm: this.valueOfField('confirm') });
             },
             onDone: ({ messages }) => {
-                Ext.Msg.alert(encode(`${node} is confirmed off`), encode(lines(messages)));
+                Ext.Msg.show({
+                    title: encode(`${node} is confirmed off`),
+                    message: encode(lines(messages)),
+                    icon: Ext.Msg.INFO,
+                    buttons: Ext.Msg.OK,
+                });
                 onDone();
             },
         });

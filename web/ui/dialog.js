@@ -2,7 +2,7 @@
 //
 // A dialog defines `submit`, which returns a promise, and may define `onDone`, which receives the result.
 {
-    const { encode, lines, request } = PVEHAGo;
+    const { encode, request } = PVEHAGo;
 
     Ext.define('PVEHAGo.Dialog', {
         extend: 'Ext.window.Window',
@@ -96,9 +96,6 @@
                 const result = await this.submit();
                 Ext.destroy(this);
                 onDone?.(result);
-                if (result?.warnings?.length > 0) {
-                    Ext.Msg.alert('Saved with warnings', encode(lines(result.warnings)));
-                }
             } catch (error) {
                 this.showError(error);
             }

@@ -9,11 +9,18 @@
         return node.confirmed ? badge('off', 'Confirmed off') : badge('critical', 'Offline');
     };
 
-    const methodOf = (node) => lines([format.fencingMethod(node.proof), ...node.devices.map(secondary)]);
+    // The estimate holds for watchdog-protected guests. It must not suggest that waiting guests recover by themselves.
+    const needsConfirmation = (node) => Boolean(node.waiting_for_proof);
+
+    const methodOf = (node) =>
+        lines([format.fencingMethod(needsConfirmation(node) ? 'person' : node.proof), ...node.devices.map(secondary)]);
 
     const failoverOf = (node) => {
         if (node.proof === 'unknown') {
             return 'Unknown';
+        }
+        if (needsConfirmation(node)) {
+            return 'Manual';
         }
         const after = (seconds) => (seconds > 0 ? `${seconds} s` : 'Manual');
         const fallback = node.fallback_seconds !== node.seconds && `${after(node.fallback_seconds)} if devices fail`;
@@ -24,10 +31,10 @@
         const waiting = node.waiting_for_proof ?? [];
         const unprotected = (node.unguarded ?? []).filter((sid) => !waiting.includes(sid));
         return lines([
-            waiting.length > 0 && badge('critical', `Waiting for a confirmation: ${format.some(waiting)}`),
+            step && badge(needsConfirmation(node) ? 'critical' : 'note', step),
             unprotected.length > 0 && badge('warning', `Not watchdog-protected: ${format.some(unprotected)}`),
             ...(node.unusable_devices ?? []).map(({ device, reason }) => badge('warning', `${device}: ${reason}`)),
-            step ?? (confirmed && `Confirmed by ${confirmed.by} at ${format.time(confirmed.time)}`),
+            !step && confirmed && `Confirmed by ${confirmed.by} at ${format.time(confirmed.time)}`,
             last && `Last result of ${last.device}: ${last.step}, at ${format.time(last.time)}`,
             last?.error && badge('warning', last.error),
             node.promise > 0 && secondary(`Self-fencing timeout: ${node.promise} s`),

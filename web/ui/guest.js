@@ -27,12 +27,12 @@
         return fencing.seconds > 0 ? `fenced after ${fencing.seconds} s (${method})` : `needs ${method}`;
     };
 
-    const summary = (explanation) => {
+    const summary = (explanation, lastMove) => {
         const { because, moves, notes, delay, health, policies = [], after = [] } = explanation;
         const describePolicy = ({ policy, type, rests }) => [`${policy} (${type})`, rests].filter(Boolean).join(': ');
         return properties([
             ['State', stateOf(explanation)],
-            ['Why it is here', lines(because)],
+            ['Why it is here', lines([lastMove?.node === explanation.node && lastMove?.text, ...because])],
             ['If its node fails', failoverOf(explanation)],
             ['What would move it', lines(moves)],
             ['Policies', lines(policies.map(describePolicy))],
@@ -90,7 +90,11 @@
             this.historySource = addHistorySource(this, {
                 grid: list,
                 params: () => ({ subject: this.sid }),
-                onEvents: (events) => list.setRows(events.reverse()),
+                onEvents: (events) => {
+                    this.lastMove = events.findLast(({ what, sid }) => what === 'moved' && sid === this.sid);
+                    this.showSummary();
+                    list.setRows(events.reverse());
+                },
             });
             return [
                 this.overview,
@@ -102,18 +106,20 @@
             const { delay, node, state } = explanation;
             this.notices.setNotices('delay', [delay && delayNotice([this.sid], delay, () => this.reload())]);
             this.nodes.setRows(explanation.nodes);
+            const previous = this.explanation ?? explanation;
+            this.explanation = explanation;
+            this.showSummary();
+            if (previous.state !== state || previous.node !== node) {
+                this.historySource.reload();
+            }
+        },
 
-            const content = encode(summary(explanation));
+        showSummary: function () {
+            const content = encode(this.explanation && summary(this.explanation, this.lastMove));
             if (content !== this.shownContent) {
                 this.shownContent = content;
                 this.overview.setHtml(content);
             }
-
-            const placement = `${state} ${node}`;
-            if (this.placement && this.placement !== placement) {
-                this.historySource.reload();
-            }
-            this.placement = placement;
         },
     });
 }

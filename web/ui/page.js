@@ -68,17 +68,22 @@
             return source;
         },
 
-        reload: function () {
-            if (this.destroyed) {
-                return;
-            }
-            for (const source of this.sources) {
-                source.reload();
+        reload: async function () {
+            if (!this.destroyed) {
+                await Promise.all(this.sources.map((source) => source.reload()));
             }
         },
 
         reloadButton: function () {
-            return { text: 'Reload', iconCls: 'fa fa-refresh', handler: () => this.reload() };
+            const iconCls = 'fa fa-refresh';
+            const handler = async (button) => {
+                button.setIconCls(`${iconCls} fa-spin`);
+                await this.reload();
+                if (!button.destroyed) {
+                    button.setIconCls(iconCls);
+                }
+            };
+            return { text: 'Reload', iconCls, handler };
         },
     });
 }

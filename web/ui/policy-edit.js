@@ -31,7 +31,7 @@
         growMax: 90,
         valueField: 'sid',
         displayField: 'label',
-        labelTpl: '{sid:htmlEncode}',
+        labelTpl: '{sid}', // ExtJS encodes the label, but not the entries of the list
         listConfig: { getInnerTpl: () => '{label:htmlEncode}' },
     });
 
