@@ -59,8 +59,13 @@ func (c *cluster) testPolicyPanel(t *testing.T) {
 	b.click(button("Add"))
 	b.click(button("Start order"))
 	b.fill(field("policy"), "shop")
-	b.choose("resources", "vm:101")
-	b.choose("resources", "ct:200")
+	b.click(field("resources"))
+	for _, name := range []string{"vm101", "ct200"} {
+		b.press(name)
+		b.awaitGone(css(".x-boundlist-item").containing("vm:102"))
+		b.click(css(".x-boundlist-item").containing(name))
+	}
+	b.click(css(".x-window-header-title"))
 	b.choose("after", "vm:100")
 	b.fill(field("comment"), "--all "+injected)
 	b.fill(field("timeout"), "99999")

@@ -43,10 +43,11 @@
             submit() {
                 return request('POST', path, { confirm: this.valueOfField('confirm') });
             },
-            onDone: ({ messages }) => {
+            onDone: () => {
                 Ext.Msg.show({
                     title: encode(`${node} is confirmed off`),
-                    message: encode(lines(messages)),
+                    message:
+                        'This holds until the node is seen again. The HA status page shows any guest that still waits.',
                     icon: Ext.Msg.INFO,
                     buttons: Ext.Msg.OK,
                 });

@@ -26,6 +26,8 @@
         fieldLabel,
         allowBlank: false,
         queryMode: 'local',
+        triggerOnClick: false, // Proxmox opens the list on focus, so the click would close it again
+        selectOnFocus: false,
         anyMatch: true,
         filterPickList: true,
         growMax: 90,
@@ -33,6 +35,12 @@
         displayField: 'label',
         labelTpl: '{sid}', // ExtJS encodes the label, but not the entries of the list
         listConfig: { getInnerTpl: () => '{label:htmlEncode}' },
+        listeners: {
+            // ExtJS clears the search text only if the chosen entry begins with it.
+            select: (field) => {
+                field.inputEl.dom.value = '';
+            },
+        },
     });
 
     // Each setting is the configuration of a form field, and is named like its option of `ha-manager policy`.
