@@ -61,12 +61,22 @@ func (c *cluster) browser(t testing.TB, who user) *browser {
 		}
 	})
 
-	// Any file of the server will do for setting its cookie.
+	// Any file of the server will do for storing the login.
 	b.perform(chromedp.EmulateViewport(1280, 720), chromedp.Navigate(c.url+"/pve2/css/ext6-pve.css"))
-	b.do(fmt.Sprintf("document.cookie = %q", c.client(t, who).header.Get("Cookie")+"; path=/"))
+	b.storeLogin(c.client(t, who))
 	b.perform(chromedp.Navigate(c.url))
 	b.awaitLogin()
 	return b
+}
+
+// storeLogin leaves in the browser what Proxmox's login dialog does: the ticket and the user's capabilities.
+// With the ticket alone, Proxmox's Datacenter panel throws if the resources arrive before the renewed ticket.
+func (b *browser) storeLogin(cl *client) {
+	b.t.Helper()
+	b.do(fmt.Sprintf("document.cookie = %q", cl.header.Get("Cookie")+"; path=/"))
+	b.do(`document.head.append(Object.assign(document.createElement('script'), {src: '/pve2/ext6/ext-all.js'}))`)
+	b.waitFor("Ext.isReady")
+	b.do(fmt.Sprintf("new Ext.state.LocalStorageProvider().set('GuiCap', %s)", cl.capabilities))
 }
 
 // watchConsole collects the errors of scripts. Failed requests are not among them, because

@@ -39,9 +39,10 @@ const (
 
 // client calls the API as one user. Several goroutines may make calls at once.
 type client struct {
-	t       testing.TB
-	cluster *cluster
-	header  http.Header
+	t            testing.TB
+	cluster      *cluster
+	header       http.Header
+	capabilities json.RawMessage
 }
 
 // response is an answer of the API. If there was none, Status is 0 and Message says why.
@@ -61,7 +62,11 @@ func (c *cluster) client(t testing.TB, who user) *client {
 		cl.header.Set("Authorization", "PVEAPIToken="+string(who)+"="+tokenSecret)
 	case who != anonymous:
 		answer := cl.post("/access/ticket", "username="+string(who), "password="+password)
-		login := decode[struct{ Ticket, CSRFPreventionToken string }](t, answer)
+		login := decode[struct {
+			Ticket, CSRFPreventionToken string
+			Cap                         json.RawMessage
+		}](t, answer)
+		cl.capabilities = login.Cap
 		cl.header.Set("Cookie", "PVEAuthCookie="+url.QueryEscape(login.Ticket))
 		cl.header.Set("CSRFPreventionToken", login.CSRFPreventionToken)
 	}
