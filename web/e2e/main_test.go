@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"testing"
 
@@ -26,4 +27,23 @@ var lab = bed.Lab{
 	},
 }
 
-func TestMain(m *testing.M) { lab.Main(m.Run) }
+func TestMain(m *testing.M) {
+	lab.Main(func() int {
+		if err := disableLinkLocalAddresses(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+		return m.Run()
+	})
+}
+
+// disableLinkLocalAddresses acts on the private network namespace of the run, which the browsers share
+// with the switches of all clusters. Chromium aborts its pending requests with ERR_NETWORK_CHANGED whenever
+// an address appears or disappears there, so a cluster that boots would disturb the other tests.
+func disableLinkLocalAddresses() error {
+	err := os.WriteFile("/proc/sys/net/ipv6/conf/default/disable_ipv6", []byte("1"), 0o600)
+	if errors.Is(err, os.ErrNotExist) { // the kernel has no IPv6
+		return nil
+	}
+	return err
+}
