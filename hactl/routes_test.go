@@ -97,7 +97,7 @@ func TestRoutesOfferEveryPolicySetting(t *testing.T) {
 		for _, typ := range hacfg.PolicyTypes {
 			for _, p := range hacfg.PolicySchema(typ).Properties {
 				switch p.Name {
-				case "tcp", "http": // only for units, which Proxmox VE does not have
+				case "tcp", "http", "interfaces", "mounts": // only for units, which Proxmox VE does not have
 					continue
 				case "silence": // only units may have less
 					p.Minimum = new(float64(hacfg.DefaultSilence))

@@ -161,6 +161,9 @@ type HealthProber interface {
 	// TakeObservations returns the results of the checks that have finished since the last call. An urgent result
 	// wakes the daemon.
 	TakeObservations() []health.Observation
+	// Conditions returns the last known state of the node's links, storages and replication jobs. A change of a
+	// link or a storage wakes the daemon.
+	Conditions() ha.Conditions
 }
 
 // HealthReports reads the published health of guests and sends notifications.

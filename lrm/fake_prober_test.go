@@ -7,6 +7,7 @@ import (
 
 // fakeProber is how the guests are inside, and what is told about it.
 type fakeProber struct {
+	conditions   ha.Conditions
 	agentAnswers map[ha.SID]bool
 
 	inside       map[ha.SID]health.Observation // without its request
@@ -47,3 +48,5 @@ func (f *fakeProber) Life(sid ha.SID) (life, task string, err error) {
 func (a *agent) Life(sid ha.SID) (life, task string, err error) { return a.w.Life(sid) }
 
 func (f *fakeProber) AlertFencing(subject, text string) { f.Alert(subject, text) }
+
+func (f *fakeProber) Conditions() ha.Conditions { return f.conditions.Clone() }

@@ -323,3 +323,5 @@ func (h *modelRun) ExplainNotListed() ha.Wait { return ha.Wait{} }
 func (h *modelRun) ReportGuests(map[ha.SID]bool) {}
 
 func (h *modelRun) IsDown(string) bool { return false }
+
+func (*modelRun) Conditions() ha.Conditions { return ha.Conditions{} }

@@ -77,6 +77,7 @@ func (l *LRM) collectStatus() *ha.LRMStatus {
 		Promise: ha.PromiseKey(timeouts), Watchdog: timeouts, Guards: l.lock.ProtectedCommands(), WatchdogClosed: !l.lock.Armed(),
 		Results: l.queue.Results(), Guests: l.inventory.Guests(), Answer: l.file.answer, Migrations: l.migrations.All(),
 		Waits: l.waits.guests(), NodeWait: l.waits.node, Order: l.startOrder.Unready(), Health: l.health.CollectStatus(),
+		Conditions: l.env.Conditions(),
 	}
 	if s.WatchdogClosed && len(s.Guests) == 0 {
 		s.Farewell = l.shutdown.CleanMarker()

@@ -95,6 +95,7 @@ func (f *statusFile) significant(s *ha.LRMStatus) *significantStatus {
 			reduced.Waits[sid] = ha.Wait{For: wait.For, What: wait.What}
 		}
 	}
+	reduced.Conditions.Replicas = nil // they change with every run of a job
 	reduced.Results = nil
 	reduced.Guests = nil
 	return &significantStatus{results: s.Results, guests: s.Guests, rest: reduced.Encode()}

@@ -83,3 +83,6 @@ func (p *process) NodeShutdown() (shutdown, reboot bool, err error) {
 	reboot = p.node.shutdown == string(VerbReboot)
 	return shutdown || reboot, reboot, nil
 }
+
+// Conditions implements [lrm.HealthProber]. The links and storages of a simulated node are not monitored.
+func (*process) Conditions() ha.Conditions { return ha.Conditions{} }

@@ -28,14 +28,15 @@ var PolicyTypes = []PolicyType{OrderPolicy, HealthPolicy, RetryPolicy}
 
 // The defaults of policies. Times are in seconds.
 const (
-	DefaultOrderTimeout = 300
-	DefaultSilence      = 120
-	DefaultUnitSilence  = 15
-	DefaultUnitCrashes  = 3
-	leastSilence        = 5
-	DefaultMaxRestarts  = 3
-	DefaultPause        = 60
-	DefaultMaxPause     = 3600
+	DefaultOrderTimeout     = 300
+	DefaultSilence          = 120
+	DefaultUnitSilence      = 15
+	DefaultUnitCrashes      = 3
+	DefaultAddressMoveDelay = 1
+	leastSilence            = 5
+	DefaultMaxRestarts      = 3
+	DefaultPause            = 60
+	DefaultMaxPause         = 3600
 )
 
 // Named is a service in a policy, written "vm:100" or "vm:100@MARK". An editor may leave out "vm:" and "ct:".
@@ -76,10 +77,13 @@ type Policy struct {
 
 	// Of a health policy.
 	Silence     ha.Epoch
-	MaxRestarts int    // within an hour
-	Command     string // runs in a container, or for a unit on its node; the file has it as it is, without any encoding
-	TCP, HTTP   string // for a unit: a port or HOST:PORT, and a URL
-	MaxCrashes  *int   // see [Policy.CrashLimit]
+	MaxRestarts int       // within an hour
+	Command     string    // runs in a container, or for a unit on its node; the file has it as it is, without any encoding
+	TCP, HTTP   string    // for a unit: a port or HOST:PORT, and a URL
+	MaxCrashes  *int      // see [Policy.CrashLimit]
+	MoveAfter   *ha.Epoch // see [Policy.MoveDelay]
+	// Interfaces and Mounts are the network interfaces and the mount points that a unit needs on its node.
+	Interfaces, Mounts []string
 
 	// Of a retry policy.
 	Pause, MaxPause ha.Epoch
@@ -134,6 +138,9 @@ var policiesSchema = cfgparse.NewSchema(cfgparse.Schema{
 		policyType(HealthPolicy,
 			rangeProperty("silence", leastSilence, 3600), rangeProperty("max-restarts", 1, DefaultMaxRestarts), rangeProperty("max-crashes", 0, 100),
 			cfgparse.Property{Name: "tcp", Type: cfgparse.String, Format: checkTCP}, cfgparse.Property{Name: "http", Type: cfgparse.String, Format: checkHTTP},
+			rangeProperty("move-after", 0, 3600),
+			cfgparse.Property{Name: "interfaces", Type: cfgparse.String, Format: forList(checkInterface), MaxLength: maxComment},
+			cfgparse.Property{Name: "mounts", Type: cfgparse.String, Format: forList(checkMountPoint), MaxLength: maxComment},
 			cfgparse.Property{Name: "command", Type: cfgparse.String, Format: checkCommand, MaxLength: maxComment}),
 		policyType(RetryPolicy,
 			rangeProperty("pause", 10, 86400), rangeProperty("max-pause", 10, 86400), rangeProperty("tries", 1, 1000)),
@@ -193,6 +200,11 @@ func newPolicy(entry *cfgparse.Entry) *Policy {
 	if n := number("max-crashes", -1); n >= 0 {
 		p.MaxCrashes = &n
 	}
+	if seconds := ha.Epoch(number("move-after", -1)); seconds >= 0 {
+		p.MoveAfter = &seconds
+	}
+	p.Interfaces = cfgparse.SplitList(text("interfaces"))
+	p.Mounts = cfgparse.SplitList(text("mounts"))
 	return p
 }
 
@@ -245,6 +257,10 @@ func (p *Policy) Settings() (all []Setting) {
 		if p.MaxCrashes != nil {
 			all = append(all, Setting{"max-crashes", strconv.Itoa(*p.MaxCrashes)})
 		}
+		if p.MoveAfter != nil {
+			all = append(all, number("move-after", *p.MoveAfter))
+		}
+		all = append(all, Setting{"interfaces", strings.Join(p.Interfaces, ",")}, Setting{"mounts", strings.Join(p.Mounts, ",")})
 	case RetryPolicy:
 		all = []Setting{number("pause", p.Pause), number("max-pause", p.MaxPause)}
 		if p.Tries > 0 {

@@ -2,9 +2,12 @@ package hacfg
 
 import (
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
+	"unicode"
 
 	"pveha/internal/ha"
 )
@@ -31,6 +34,34 @@ func (p *Policy) CrashLimit(sid ha.SID) int {
 		return DefaultUnitCrashes
 	}
 	return 0
+}
+
+// MoveDelay returns after how many seconds a service leaves a node that lacks its link or storage, 0 for never. p is
+// its health policy, or nil.
+func (p *Policy) MoveDelay(sid ha.SID) ha.Epoch {
+	switch {
+	case p != nil && p.MoveAfter != nil:
+		return *p.MoveAfter
+	case sid.Type() == ha.AddressType:
+		return DefaultAddressMoveDelay
+	}
+	return 0
+}
+
+var interfacePattern = regexp.MustCompile(`^[a-zA-Z0-9_.-]{1,15}$`)
+
+func checkInterface(name string) error {
+	if !interfacePattern.MatchString(name) {
+		return fmt.Errorf("%q is not the name of a network interface, such as eth1", name)
+	}
+	return nil
+}
+
+func checkMountPoint(name string) error {
+	if !path.IsAbs(name) || strings.ContainsFunc(name, unicode.IsControl) {
+		return fmt.Errorf("%q is not the absolute path of a mount point, such as /srv/data", name)
+	}
+	return nil
 }
 
 const hostPattern = `(?:[a-zA-Z0-9_][a-zA-Z0-9_.-]*|\[[0-9a-fA-F:.]+\])`

@@ -10,7 +10,7 @@ import (
 )
 
 // PolicyDurations are the properties of policies that are numbers of seconds.
-var PolicyDurations = []string{"timeout", "silence", "pause", "max-pause"}
+var PolicyDurations = []string{"timeout", "silence", "move-after", "pause", "max-pause"}
 
 // policySpelling returns a property as the command writes it, from any spelling that the command takes.
 // What it does not know stays as it is, for the checks.

@@ -196,8 +196,11 @@ func (r *reviewer) mayAffect(sid ha.SID) bool {
 	if p.MaxCrashes != nil && r.Services[sid].MaxRelocate > 0 {
 		return true
 	}
+	if p.MoveAfter != nil && sid.Type() != ha.UnitType {
+		return true
+	}
 	if sid.Guestless() {
-		return sid.Type() == ha.UnitType && p.Command+p.TCP+p.HTTP != ""
+		return sid.Type() == ha.UnitType && (p.Command+p.TCP+p.HTTP != "" || namesNeeds(p))
 	}
 	return sid.Type() == "vm" && p.TCP+p.HTTP == "" || p.Command != "" || p.TCP+p.HTTP == "" && p.MaxCrashes == nil
 }
@@ -209,13 +212,14 @@ func (r *reviewer) health(served []ha.SID) {
 	}
 	p, containers, units := r.policy, ofType(served, "ct"), ofType(served, ha.UnitType)
 	if p.Services != nil && len(served) > 0 && !slices.ContainsFunc(served, r.mayAffect) {
-		r.about(Futile, served, "can have no effect on %s: a unit needs 'command', 'tcp', 'http' or 'max-crashes', an address is watched without"+
+		r.about(Futile, served, "can have no effect on %s: a unit needs 'command', 'tcp', 'http', 'interfaces', 'mounts' or 'max-crashes', an address is watched without"+
 			" a policy, 'tcp' and 'http' are only for units, and 'max-crashes' needs a 'max_relocate' above 0")
 		return
 	}
+	r.moves(served)
 	if p.TCP+p.HTTP != "" {
 		r.about(Idle, only(served, func(sid ha.SID) bool { return !sid.Guestless() }), "does not connect to %s: 'tcp' and 'http' are only for units")
-	} else if p.Command == "" && p.MaxCrashes == nil {
+	} else if p.Command == "" && p.MaxCrashes == nil && !namesNeeds(p) {
 		r.about(Idle, units, "does not check %s: a unit needs 'command', 'tcp' or 'http'")
 	}
 	if r.policy.Command == "" {
@@ -225,4 +229,18 @@ func (r *reviewer) health(served []ha.SID) {
 	}
 	r.about(Idle, r.with(ofType(served, "vm"), func(t guest.Traits) bool { return !t.Agent }),
 		"cannot notice that %s falls silent: without 'agent: 1' only what QEMU reports counts")
+}
+
+// namesNeeds reports whether a health policy says what its units need of their node.
+func namesNeeds(p *hacfg.Policy) bool { return len(p.Interfaces)+len(p.Mounts) > 0 }
+
+// moves reviews the settings that move a service whose node lacks its link or storage.
+func (r *reviewer) moves(served []ha.SID) {
+	p, units := r.policy, ofType(served, ha.UnitType)
+	switch {
+	case namesNeeds(p) && len(units) == 0:
+		r.about(Idle, served, "does not watch 'interfaces' or 'mounts' for %s: they are only for units")
+	case !namesNeeds(p) && p.MoveAfter != nil && *p.MoveAfter > 0:
+		r.about(Idle, units, "cannot tell which link or storage %s needs: set 'interfaces' or 'mounts'")
+	}
 }

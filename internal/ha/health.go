@@ -90,12 +90,16 @@ func (h GuestHealth) Describe(now Epoch) string {
 }
 
 // DropAdvice removes optional information until the status fits into size bytes: first the waits,
-// then the start order and the migration records, then the health verdicts, and finally the restart
-// times. Call it before [LRMStatus.Shrink].
+// then the conditions, then the start order and the migration records, then the health verdicts, and
+// finally the restart times. Call it before [LRMStatus.Shrink].
 func (l *LRMStatus) DropAdvice(size int) {
 	const largest = 512 // a generous upper bound for one entry, in bytes
 	fits := func() bool {
 		advice := len(l.Order) + len(l.Health) + len(l.Waits) + len(l.Migrations)
+		advice += len(l.Conditions.Links) + len(l.Conditions.Storages)
+		for _, replicas := range l.Conditions.Replicas {
+			advice += len(replicas)
+		}
 		return advice == 0 || largest*(4+len(l.Results)+len(l.Guards)+len(l.Guests)+advice) <= size ||
 			len(l.Encode())+len(`"timestamp":12345678901,`) <= size
 	}
@@ -103,6 +107,10 @@ func (l *LRMStatus) DropAdvice(size int) {
 		return
 	}
 	l.Waits = nil // first, as only the administrator reads them
+	if fits() {
+		return
+	}
+	l.Conditions = Conditions{}
 	if fits() {
 		return
 	}

@@ -31,6 +31,8 @@ type LRMStatus struct {
 	// Bridges are those to which a guest can be connected on the node. It is nil if that is not
 	// known, as for an LRM of the Perl stack or of a release before 0.17.
 	Bridges []string
+	// Conditions is empty for an LRM of the Perl stack or of a release before 0.19.
+	Conditions Conditions
 	// Boot differs for each boot of the node. It is "" for an LRM of the Perl stack or of a release before 0.17.
 	Boot string
 	// Order and Health have guests of the node with such a policy. The Perl stack ignores both keys.
@@ -94,6 +96,7 @@ type Result struct {
 func (l *LRMStatus) Clone() *LRMStatus {
 	c := *l
 	c.Guards, c.Bridges = slices.Clone(l.Guards), slices.Clone(l.Bridges)
+	c.Conditions = l.Conditions.Clone()
 	c.Migrations, c.Waits = maps.Clone(l.Migrations), maps.Clone(l.Waits)
 	c.Order, c.Health = maps.Clone(l.Order), maps.Clone(l.Health)
 	c.Answer.Watched = maps.Clone(l.Answer.Watched)

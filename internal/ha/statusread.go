@@ -281,6 +281,9 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 			l.Bridges = nil
 		}
 		return false
+	case "conditions":
+		l.Conditions = ownKey[Conditions](p, key).normalized()
+		return false
 	case "health":
 		l.Health = ownMap[SID, GuestHealth](p, key)
 		return false

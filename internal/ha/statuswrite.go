@@ -58,6 +58,9 @@ func (l *LRMStatus) Encode() []byte {
 	w.Open(l.Extra)
 	w.Optional("boot", l.Boot)
 	w.Strings("bridges", l.Bridges)
+	if !l.Conditions.Empty() {
+		writeOwnKey(w, "conditions", l.Conditions)
+	}
 	w.Optional("farewell", string(l.Farewell))
 	w.Strings("guards", l.Guards)
 	if l.Guests != nil {

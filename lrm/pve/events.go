@@ -21,6 +21,11 @@ func (l *LRM) Run(ctx context.Context) {
 	if l.probe != nil {
 		sources = append(sources, node.Source{Changed: l.probe.Changed()})
 	}
+	for _, monitor := range l.monitors {
+		if changed := monitor.Changed(); changed != nil {
+			sources = append(sources, node.Source{Changed: changed})
+		}
+	}
 	l.Watch(ctx, pmxcfsio.WatchConfig{Files: []string{pmxcfsio.RollCallFile}}, sources, func(e pmxcfsio.Event) bool {
 		switch e.Change {
 		case pmxcfsio.QuorumChanged, pmxcfsio.MountBack, pmxcfsio.MembersChanged:

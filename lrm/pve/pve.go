@@ -24,6 +24,8 @@ type Config struct {
 	Guests Guests
 	// Probe runs health checks. If it is nil, the health of guests is unknown.
 	Probe Probe
+	// Monitors provide the conditions for the node's status.
+	Monitors []Monitor
 	// Notify configures notifications to the administrator.
 	Notify notify.Config
 	// Bridges lists the node's network bridges for its status. It may be nil.
@@ -65,6 +67,7 @@ type LRM struct {
 	workers        Workers
 	guests         Guests
 	probe          Probe
+	monitors       []Monitor
 	bridges        func() []string
 	systemd        *systemd.Manager
 	hadLock        bool // this process has held the lock before
@@ -83,13 +86,14 @@ func New(cfg Config) (*LRM, error) {
 		return nil, err
 	}
 	return &LRM{
-		Node:    n,
-		agent:   n.Lock(pmxcfsio.AgentLock(cfg.Node), true),
-		workers: cfg.Workers,
-		guests:  cfg.Guests,
-		probe:   cfg.Probe,
-		bridges: cfg.Bridges,
-		systemd: systemd.New(cfg.SystemBus, n.Log),
+		Node:     n,
+		agent:    n.Lock(pmxcfsio.AgentLock(cfg.Node), true),
+		workers:  cfg.Workers,
+		guests:   cfg.Guests,
+		probe:    cfg.Probe,
+		monitors: cfg.Monitors,
+		bridges:  cfg.Bridges,
+		systemd:  systemd.New(cfg.SystemBus, n.Log),
 
 		notifications: notify.New(cfg.Notify, n.Log),
 	}, nil

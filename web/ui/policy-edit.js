@@ -66,6 +66,7 @@
                 number('silence', 'Unresponsive for (s)', '120'),
                 number('max-restarts', 'Restarts per hour', '3'),
                 number('max-crashes', 'Move after crashes', 'Never'),
+                number('move-after', 'Move without link or storage after (s)', 'Never'),
                 {
                     xtype: 'textfield',
                     name: 'command',

@@ -35,6 +35,9 @@ var policyHelp = map[string]struct{ text, preset string }{
 	"tcp":          {text: "A port or HOST:PORT at which a unit has to accept connections. The default host is localhost."},
 	"http":         {text: "An address at which a unit has to answer with a status below 400."},
 	"max-crashes":  {text: "After so many crashes within an hour a resource moves to another node; 0: never. The default is 3 for a unit, and else 0."},
+	"move-after":   {text: "How long a node may lack the network link or the storage of a resource before the resource moves to a node that has them; 0: never. The default is 1 second for an address, and else 0."},
+	"interfaces":   {text: "The network interfaces whose link a unit needs, separated by commas."},
+	"mounts":       {text: "The mount points that a unit needs and that every node has mounted, separated by commas."},
 
 	"pause":     {"The time until a resource in state error is first tried again.", strconv.Itoa(hacfg.DefaultPause)},
 	"max-pause": {"The time up to which the pauses grow. The default is no less than --pause.", strconv.Itoa(hacfg.DefaultMaxPause)},

@@ -36,6 +36,8 @@ my %SETTINGS = (
         minimum => 1, maximum => 3),
     'max-crashes' => optional(integer => 'Type health: the crashes within an hour that move a guest.',
         minimum => 0, maximum => 100),
+    'move-after' => optional(integer => 'Type health: the seconds without link or storage that move a guest.',
+        minimum => 0, maximum => 3600),
     command => optional(string => 'Type health: the check of a container. Only root@pam may set it.',
         pattern => '[^\r\n]*', typetext => '<one line>', maxLength => 4096),
 

@@ -1,0 +1,78 @@
+package ha
+
+import "maps"
+
+// Conditions is what an LRM has observed of the network links, the storages and the replication jobs of its node.
+// Something without an entry is unknown, which is neither a fault nor a confirmation. No safety rule depends on the
+// conditions. The fields are sorted by their JSON keys.
+type Conditions struct {
+	// Links is indexed by the name of a bridge, or by the ID of the unit or address that needs the link.
+	Links map[string]Condition `json:"links,omitempty"`
+	// Replicas is indexed by the VMID of a local guest, and then by the target node of its replication job.
+	Replicas map[string]map[string]Replica `json:"replicas,omitempty"`
+	// Storages is indexed by the ID of a storage, or by the ID of the unit that needs a mounted file system.
+	Storages map[string]Condition `json:"storages,omitempty"`
+}
+
+// Condition is the state of one link or storage. The zero value means that it works.
+type Condition struct {
+	// Fault says what is wrong, as a short clause such as "eno1 has no carrier". It stays the same while the fault
+	// does, because every change causes a status write.
+	Fault string `json:"fault,omitempty"`
+	// Since is the wall-clock time at which the fault was first seen. It is only displayed.
+	Since Epoch `json:"since,omitempty"`
+}
+
+// Replica is the state of one replication job.
+type Replica struct {
+	Error    string `json:"error,omitempty"`     // of the last run
+	Failures int    `json:"failures,omitempty"`  // the number of consecutive failed runs
+	LastSync Epoch  `json:"last_sync,omitempty"` // the start of the last successful run; 0 if there was none
+	Running  bool   `json:"running,omitempty"`
+}
+
+// Empty reports whether nothing is known.
+func (c Conditions) Empty() bool { return len(c.Links)+len(c.Replicas)+len(c.Storages) == 0 }
+
+// HasFault reports whether any link or storage has a fault.
+func (c Conditions) HasFault() bool {
+	for _, conditions := range []map[string]Condition{c.Links, c.Storages} {
+		for _, condition := range conditions {
+			if condition.Fault != "" {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Clone returns a copy that shares nothing with c.
+func (c Conditions) Clone() Conditions {
+	clone := Conditions{Links: maps.Clone(c.Links), Replicas: maps.Clone(c.Replicas), Storages: maps.Clone(c.Storages)}
+	for guest, replicas := range clone.Replicas {
+		clone.Replicas[guest] = maps.Clone(replicas)
+	}
+	return clone
+}
+
+// Merge adds the entries of other to c.
+func (c *Conditions) Merge(other Conditions) {
+	c.Links = merged(c.Links, other.Links)
+	c.Replicas = merged(c.Replicas, other.Replicas)
+	c.Storages = merged(c.Storages, other.Storages)
+}
+
+func merged[V any](into, from map[string]V) map[string]V {
+	if into == nil && len(from) > 0 {
+		return maps.Clone(from)
+	}
+	maps.Copy(into, from)
+	return into
+}
+
+// normalized replaces empty maps with nil, as writing and reading the status would.
+func (c Conditions) normalized() Conditions {
+	var normal Conditions
+	normal.Merge(c)
+	return normal
+}
