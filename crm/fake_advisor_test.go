@@ -14,10 +14,18 @@ type fakeAdvisor struct {
 	unrest    string   // of every guest
 	inactive  []string // storage of every guest
 	spent     bool
+	real      func() feasible.Advisor // if set, it replaces the fake
 	questions []feasible.Question
 }
 
-func (f *fake) Advisor() feasible.Advisor { return &f.advisor }
+func (f *fake) Advisor() feasible.Advisor {
+	if f.advisor.real != nil {
+		return f.advisor.real()
+	}
+	return &f.advisor
+}
+
+func (*fakeAdvisor) Dependencies(feasible.Question) []feasible.Dependency { return nil }
 
 func (a *fakeAdvisor) Ask(q feasible.Question) feasible.Answer {
 	a.questions = append(a.questions, q)

@@ -27,6 +27,7 @@ type Manager struct {
 	scheduling placement.Scheduling // as read last
 	config     gather.Config
 	guests     gather.Guests
+	impaired   gather.Impairments
 	groups     groupMigration
 	fencer     *fencer
 	journal    *journal
@@ -89,6 +90,7 @@ func (m *Manager) round(extra bool) (err error) {
 	in, err := m.gather(extra)
 	if in != nil {
 		m.guests.Begin(in, m.fencer.began)
+		in.Impaired = m.impaired.Update(&m.guests, m.env.Monotonic())
 		trace, err = m.decide(in)
 		m.journal.announceDropped(nodestate.States(in.Status.NodeStatus).Nodes())
 	}

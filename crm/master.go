@@ -36,6 +36,11 @@ func (c *CRM) endRound() {
 	if c.manager != nil && c.manager.needsEarlyRound() {
 		until = min(until, c.env.Monotonic()+fencingRoundTime)
 	}
+	if c.manager != nil {
+		if due, running := c.manager.impaired.TakeDeadline(); running {
+			until = min(until, due)
+		}
+	}
 	c.sleepUntil(until)
 }
 

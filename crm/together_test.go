@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,4 +51,42 @@ func TestAllComeBackWhenAUnitCannotLeave(t *testing.T) {
 	answer("unit:db.service", ha.ExitSuccess)
 	answer("ip:192.0.2.1/24", ha.ExitSuccess)
 	require.Equal(t, []string{"", "node1", "node1"}, answer("unit:a.mount", ha.ExitError))
+}
+
+func TestAGroupThatCannotLeaveForMaintenanceComesBackAtOnce(t *testing.T) {
+	group := []ha.SID{floating, "unit:a.mount", "unit:db.service"}
+	for _, stuck := range group {
+		s := newSite(t, group...)
+		s.keepTogether(group...)
+		s.stuck = stuck
+		s.commands = "enable-node-maintenance node1"
+		require.Len(t, s.pass(6), 5, "three try to leave, and two return")
+		s.requireStartedOn("node1")
+		require.Contains(t, strings.Join(s.taken(), "\n"), "announce: "+string(stuck)+" could not be moved to node2, so its group stays on node1")
+		require.Empty(t, s.pass(50))
+
+		s.stuck = ""
+		require.Len(t, s.pass(100), 3)
+		s.requireStartedOn("node2")
+	}
+}
+
+func TestAGroupReturnsAfterMaintenance(t *testing.T) {
+	group := []ha.SID{floating, "unit:a.mount", "unit:db.service"}
+	for _, stuck := range append([]ha.SID{""}, group...) {
+		s := newSite(t, group...)
+		s.keepTogether(group...)
+		s.commands = "enable-node-maintenance node1"
+		s.pass(10)
+		s.requireStartedOn("node2")
+		s.stuck = stuck
+		s.commands = "disable-node-maintenance node1"
+		s.pass(10)
+		require.Empty(t, s.pass(700))
+		if stuck == "" {
+			s.requireStartedOn("node1")
+		} else {
+			s.requireStartedOn("node2")
+		}
+	}
 }

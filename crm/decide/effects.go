@@ -76,6 +76,7 @@ func (e Change) subject() ha.SID      { return e.SID }
 const (
 	NoticeStatus  = "ha-status"  // about the manager status
 	NoticeCluster = "ha-cluster" // about the start of the cluster
+	NoticeHealth  = "ha-health"  // about a service that cannot serve on its node, or cannot leave it
 )
 
 // output collects what a round returns beside the status.

@@ -25,6 +25,8 @@ type Inputs struct {
 	Unprotected map[ha.SID]bool
 	// Confirmed has the offline nodes that an administrator has confirmed off, and that no node has seen since.
 	Confirmed map[string]ha.Confirmation
+	// Impaired has the services that are to leave a node which has lost their link or storage.
+	Impaired map[ha.SID]Impairment
 
 	Services map[ha.SID]ha.ServiceConfig // with the failback of their groups
 	Rules    *placement.Rules

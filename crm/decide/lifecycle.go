@@ -116,9 +116,9 @@ func withTimeout(seconds string) param { return param{"timeout", seconds} }
 func withOptions(options ha.MigrateOptions) param { return param{"migrate-options", string(options)} }
 
 // move changes the state of a service. It keeps only the node, the failed nodes and moves, the
-// maintenance node, the retry record and the watchdog protection. The params set further fields,
-// and must be sorted by key. Unknown keys belong to the old command and are dropped, as in the Perl
-// stack.
+// maintenance node, the evacuation and retry records and the watchdog protection. The params set
+// further fields, and must be sorted by key. Unknown keys belong to the old command and are dropped,
+// as in the Perl stack.
 func (s *service) move(to ha.ServiceState, ps ...param) error {
 	from := s.State
 	next := ha.ServiceStatus{
@@ -126,6 +126,7 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 		Node:            s.Node,
 		FailedNodes:     s.FailedNodes,
 		MaintenanceNode: s.MaintenanceNode,
+		Evacuated:       s.Evacuated,
 		Retry:           carryRetry(s.Retry, to),
 	}
 	var shown []string

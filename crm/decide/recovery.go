@@ -3,6 +3,7 @@ package decide
 import (
 	"fmt"
 
+	"pveha/crm/feasible"
 	"pveha/crm/fence"
 	"pveha/crm/internal/capacity"
 	"pveha/crm/placement"
@@ -66,6 +67,7 @@ func (s *service) stepRecovery() error {
 		s.recordDecision(s.sid, node, history.Reason{Cause: history.CauseRecovery, Choice: history.ChoiceTarget})
 	} else {
 		s.recordChoice(choice)
+		s.reportReplica(node)
 	}
 	if s.status.Disarm != nil {
 		Set(&s.memory.Recovered, s.sid, true)
@@ -108,4 +110,15 @@ func (s *service) planSteal(to string) bool {
 		return false
 	}
 	return s.planChange(Steal{SID: s.sid, From: s.Node, To: to, Locks: removableLocks}, otherwise)
+}
+
+// reportReplica logs and records the age of the replica from which a guest is recovered, if that is known.
+func (s *service) reportReplica(node string) {
+	fit := s.reader.GuestFit(feasible.Question{SID: s.sid, From: s.Node, To: node, Way: feasible.Recovery})
+	if fit.ReplicaTime == 0 {
+		return
+	}
+	text := fmt.Sprintf("starts on node '%s' from a replica that is %s old; later writes are lost", node, feasible.Age(s.in.Now-fit.ReplicaTime))
+	s.log(ha.LevelWarning, "service '%s' %s", s.sid, text)
+	s.remark(s.sid, history.Remark{Subject: history.SubjectPlacement, Text: fmt.Sprintf("%s %s", s.sid, text)})
 }

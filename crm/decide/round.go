@@ -99,6 +99,9 @@ func (r *round) run() error {
 
 	switch disarm := r.status.Disarm; {
 	case disarm == nil:
+		if err := r.evacuate(); err != nil {
+			return err
+		}
 		r.balance()
 		r.progress.open = r.sids()
 	case disarm.Mode == ha.DisarmFreeze || disarm.Mode == ha.DisarmIgnore:

@@ -38,6 +38,9 @@ func (s *service) step() error {
 	if s.FailedMoves != nil {
 		s.FailedMoves = placement.ForgetFailedMoves(s.FailedMoves, s.in.Now)
 	}
+	if s.Evacuated != nil {
+		s.placer.UpdateEvacuations(s.sid)
+	}
 	if s.Retry != (ha.Retry{}) {
 		s.Retry = ageRetry(s.Retry, s.State == ha.Started && s.Running, s.in.Now)
 	}
@@ -203,10 +206,8 @@ func (s *service) moveFailed() error {
 	target := s.Target
 	err := s.move(s.wanted(), onNode(s.Node))
 	if err == nil && target != "" {
+		s.reportStuckGroup(target)
 		Set(&s.FailedMoves, target, ha.FailedMove{Count: s.FailedMoves[target].Count + 1, Time: s.in.Now})
-	}
-	if err == nil && s.sid.Guestless() && s.states.Online(s.Node) { // the others do not start without it
-		s.takeAlong(s.Node)
 	}
 	return err
 }

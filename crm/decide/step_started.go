@@ -126,6 +126,9 @@ func (s *service) handleStart() (pref placement.Preference, failed bool, err err
 // moveOrRenew moves a started service to the node where it should be. When it is
 // there already, it renews the command if asked to.
 func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
+	if moved, err := s.rejoinGroup(); moved || err != nil {
+		return err
+	}
 	choice := s.placer.Choose(s.sid, pref)
 	node := choice.Node
 	if node != "" && node != s.Node && !s.status.Cluster().GoingDown() && (pref == placement.Another || s.placer.PauseLeft(s.sid, node) == 0) &&

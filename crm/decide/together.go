@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"fmt"
+
 	"pveha/crm/rules"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -22,4 +24,33 @@ func (s *service) takeAlong(node string) {
 		setCommand(other, task, node, "")
 		s.recordDecision(sid, node, history.Reason{Cause: history.CauseRule, Rules: s.in.Rules.Book.About(sid, rules.Together)})
 	}
+}
+
+// rejoinGroup moves a unit or address back to a member of its group that could not leave, and reports whether it did.
+func (s *service) rejoinGroup() (moved bool, err error) {
+	partner := s.placer.StuckPartner(s.sid)
+	if partner == "" || s.status.Cluster().GoingDown() {
+		return false, nil
+	}
+	node := s.services[partner].Node
+	if !s.reserveSpace(ha.ServiceStatus{State: ha.Relocate, Target: node}) {
+		return false, nil
+	}
+	s.log(ha.LevelInfo, "service '%s' goes back to node '%s', which service '%s' could not leave", s.sid, node, partner)
+	s.recordDecision(s.sid, node, history.Reason{Cause: history.CauseRule, Rules: s.in.Rules.Book.About(s.sid, rules.Together)})
+	return true, s.move(ha.Relocate, onNode(s.Node), toTarget(node))
+}
+
+// reportStuckGroup notifies the administrator of the first failed move of a unit or address that keeps its group on
+// the node.
+func (s *service) reportStuckGroup(target string) {
+	if !s.sid.Guestless() || len(s.FailedMoves) > 0 || len(s.placer.Group(s.sid)) == 1 {
+		return
+	}
+	s.emit(Announce{
+		Type:    NoticeHealth,
+		Subject: fmt.Sprintf("%s cannot leave %s", s.sid, s.Node),
+		Text: fmt.Sprintf("%s could not be moved to %s, so its group stays on %s. 'journalctl -u pve-ha-lrm' on that node says why.",
+			s.sid, target, s.Node),
+	})
 }

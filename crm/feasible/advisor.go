@@ -8,6 +8,7 @@ type Advisor interface {
 	Ask(q Question) Answer
 	Unrest(sid ha.SID, node string, since ha.Epoch) string
 	Inactive(sid ha.SID, node string) []string
+	Dependencies(q Question) []Dependency
 	Spent() bool
 }
 

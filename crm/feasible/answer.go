@@ -59,6 +59,12 @@ type Answer struct {
 	Reasons []Reason `json:"reasons,omitempty"` // the worst first
 	// NoReplica means that the guest has replication jobs, but none that targets this node.
 	NoReplica bool `json:"no_replica,omitempty"`
+	// NoLink means that the service would start there, but would lack a network link.
+	NoLink bool `json:"no_link,omitempty"`
+	// ReplicaTime is the time of the replica from which a recovery would start the guest, if that is known.
+	ReplicaTime ha.Epoch `json:"replica_time,omitempty"`
+	// ReplicaLag is by how many seconds another node's replica is newer than that one.
+	ReplicaLag ha.Epoch `json:"-"`
 }
 
 // Reason is the finding about one requirement of a guest. A Reason with the verdict [Yes] is a
@@ -107,6 +113,9 @@ type check struct {
 	values    map[string]string // the settings with which it would run there
 	reasons   []Reason
 	noReplica bool
+	noLink    bool
+	// See [Answer.ReplicaTime] and [Answer.ReplicaLag].
+	replicaTime, replicaLag ha.Epoch
 	// inactive has the storages that are enabled, and not known to be active.
 	inactive []string
 	// replicated caches the results of [check.replicates].
@@ -145,10 +154,11 @@ func (c *Cluster) check(q Question) *check {
 
 func (k *check) answer() Answer {
 	slices.SortStableFunc(k.reasons, func(a, b Reason) int { return cmp.Compare(worstFirst[a.Verdict], worstFirst[b.Verdict]) })
-	if len(k.reasons) == 0 {
-		return Answer{Verdict: Yes, NoReplica: k.noReplica}
+	a := Answer{Verdict: Yes, Reasons: k.reasons, NoReplica: k.noReplica, NoLink: k.noLink, ReplicaTime: k.replicaTime, ReplicaLag: k.replicaLag}
+	if len(k.reasons) > 0 {
+		a.Verdict = k.reasons[0].Verdict
 	}
-	return Answer{Verdict: k.reasons[0].Verdict, Reasons: k.reasons, NoReplica: k.noReplica}
+	return a
 }
 
 // Load reads and caches a guest's configuration from its actual node, so that later questions can
@@ -174,6 +184,11 @@ func (k *check) add(r Reason) {
 	if !slices.Contains(k.reasons, r) {
 		k.reasons = append(k.reasons, r)
 	}
+}
+
+// caveat adds a [Yes] reason for something that does not prevent the start.
+func (k *check) caveat(subject Subject, format string, args ...any) {
+	k.add(Reason{Verdict: Yes, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
 // doubt adds an [Unknown] reason for something that cannot be determined from the files.

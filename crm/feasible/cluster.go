@@ -68,7 +68,16 @@ type host struct {
 	// because the storage "local" is always active. The time is zero unless the node's own usage
 	// data is recent.
 	reported ha.Epoch
+	// conditions is empty unless the LRM's status is recent. replicas is kept whatever its age, because a recovery
+	// needs it, and replicasAt is when it was current.
+	conditions ha.Conditions
+	replicas   map[string]map[string]ha.Replica
+	replicasAt ha.Epoch
 }
+
+// omits reports whether pvestatd has stopped reporting a storage whose last report has the given time. It does not
+// report inactive storages, and the last report stays visible for 300 s.
+func (h *host) omits(sent ha.Epoch) bool { return h.reported != 0 && sent < h.reported-recent }
 
 func (c *Cluster) host(node string) *host {
 	if h := c.hosts[node]; h != nil {
@@ -98,11 +107,23 @@ func (c *Cluster) host(node string) *host {
 	if json.Unmarshal(published("sdn"), &h.zones) != nil {
 		h.zones = nil
 	}
-	if lrm, err := c.src.ReadLRMStatus(node); err == nil && c.isRecent(lrm.Timestamp) {
-		h.bridges = lrm.Bridges
-	}
+	c.addLRMStatus(h, node)
 	c.hosts[node] = h
 	return h
+}
+
+func (c *Cluster) addLRMStatus(h *host, node string) {
+	if lrm, err := c.src.ReadLRMStatus(node); err == nil {
+		h.replicas, h.replicasAt = lrm.Conditions.Replicas, lrm.Timestamp
+		if c.isRecent(lrm.Timestamp) {
+			h.bridges, h.conditions = lrm.Bridges, lrm.Conditions
+		}
+	}
+	if local, ok := c.src.(LocalReplicas); ok {
+		if replicas := local.LocalReplicas(node); replicas != nil {
+			h.replicas, h.replicasAt = replicas, c.src.Now()
+		}
+	}
 }
 
 // recent is the maximum age, in seconds, of usable status data. Nodes send it every 10 to 20

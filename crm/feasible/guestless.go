@@ -17,10 +17,18 @@ func (c *Cluster) askNode(q Question) Answer {
 	if err != nil {
 		r = Reason{Verdict: Unknown, Subject: Setting, Text: fmt.Sprintf("what that node says of it cannot be read: %v", err)}
 	}
-	if r.Text == "" {
-		return Answer{Verdict: Yes}
+	k := &check{Cluster: c, Question: q}
+	if r.Text != "" {
+		k.add(r)
 	}
-	return Answer{Verdict: r.Verdict, Reasons: []Reason{r}}
+	for _, d := range c.guestlessDependencies(q) {
+		if d.Subject == Network {
+			k.link(d)
+		} else if d.State == Failed {
+			k.add(Reason{Verdict: No, Subject: Storage, Rule: byItsNode, Text: d.Fault})
+		}
+	}
+	return k.answer()
 }
 
 // unrestByLRM is [Cluster.Unrest] for a unit or an address, which pvestatd does not know.

@@ -38,6 +38,7 @@ func (k *check) network(_, value string) {
 	if name == "" {
 		return
 	}
+	k.link(k.linkOn(k.To, connectedBridge(value)))
 	sdn, err := k.sdn()
 	vnet, isVnet := sdn.Vnets.IDs[name]
 	nodes, h := sdn.Zones.IDs[vnet.Zone].Nodes, k.host(k.To)
@@ -51,5 +52,13 @@ func (k *check) network(_, value string) {
 	case h.bridges != nil, isVnet && h.zones[vnet.Zone].Status == "available":
 	default:
 		k.local(Network, "the LRM there does not tell whether it has bridge '%s'", name)
+	}
+}
+
+// link notes a link that is down. That does not prevent a start, but the service would be unreachable.
+func (k *check) link(d Dependency) {
+	if d.State == Failed {
+		k.noLink = true
+		k.risk(Network, "%s", d.Fault)
 	}
 }

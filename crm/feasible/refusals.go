@@ -66,7 +66,7 @@ var Refusals = [...]Refusal{
 		"storage '%s' is not enabled there",
 	},
 	storageInactive: {
-		"storage-inactive", Storage, "pvestatd reports other storages of the node as active, and this one not for a minute", "Storage.pm `activate_storage`",
+		"storage-inactive", Storage, "the node's LRM finds that the storage has failed, or pvestatd has reported only other storages for a minute", "Storage.pm `activate_storage`",
 		"storage '%s' is not active there",
 	},
 	wrongContent: {

@@ -52,9 +52,9 @@ func (k *check) replicatedElsewhere() bool {
 	return slices.ContainsFunc(k.jobs()[k.SID.Name()], (*section).runs) && (job == nil || !job.runs()) && k.knowsJobs()
 }
 
-// replica checks that a job replicates a disk to the node. Whether and when it last ran is known
-// only on the guest's node.
+// replica checks that a job replicates a disk to the node.
 func (k *check) replica(v volume) {
+	k.rankReplica()
 	job := k.jobToTarget()
 	switch why := k.unreplicable(); {
 	case !k.knowsJobs():
@@ -65,7 +65,7 @@ func (k *check) replica(v volume) {
 	case why != "":
 		k.risk(Storage, "its replica there is old or missing: the replication job %s cannot run, as %s", job.id, why)
 	default:
-		k.add(Reason{Verdict: Yes, Subject: Storage, Text: fmt.Sprintf("it starts from its replica on storage '%s', if the job has run: later writes are lost", v.storage)})
+		k.startsFromReplica(v)
 	}
 }
 

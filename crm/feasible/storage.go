@@ -100,7 +100,7 @@ func (k *check) enabled(id string) (s *section, enabled bool) {
 		k.refuse(storageMissing, id)
 	case s.flag("disable"):
 		k.refuse(storageDisabled, id)
-	case id != "local" && s.get("nodes") != "" && !slices.Contains(s.list("nodes"), k.To):
+	case !s.isEnabledOn(k.To):
 		k.refuse(storageElsewhere, id)
 	default:
 		return s, true
@@ -108,19 +108,22 @@ func (k *check) enabled(id string) (s *section, enabled bool) {
 	return s, false
 }
 
-// active checks that a storage is active on the target node. pvestatd does not report inactive
-// storages, and the last report stays visible for 300 s. A storage therefore counts as inactive if
-// its report is much older than pvestatd's last pass.
+func (s *section) isEnabledOn(node string) bool {
+	return !s.flag("disable") && (s.id == "local" || s.get("nodes") == "" || slices.Contains(s.list("nodes"), node))
+}
+
+// active checks that a storage is active on the target node. A start activates the storage in the same way as
+// pvestatd, so a storage that pvestatd omits counts as inactive even if the LRM finds that it works.
 func (k *check) active(s *section) bool {
 	_, sent := k.row(storageRow, k.To+"/"+s.id)
-	switch reported := k.host(k.To).reported; {
-	case reported == 0:
-		k.inactive = append(k.inactive, s.id)
-		k.doubt(Storage, "pvestatd does not report there which storage is active")
-	case sent < reported-recent:
+	switch h := k.host(k.To); {
+	case h.omits(sent), h.conditions.Storages[s.id].Fault != "":
 		k.inactive = append(k.inactive, s.id)
 		k.refuse(storageInactive, s.id)
 		return false
+	case h.reported == 0:
+		k.inactive = append(k.inactive, s.id)
+		k.doubt(Storage, "pvestatd does not report there which storage is active")
 	}
 	return true
 }

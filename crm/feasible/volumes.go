@@ -186,6 +186,8 @@ func (k *check) transfer() {
 	default:
 		if why := k.unreplicable(); why != "" {
 			k.refuse(jobFails, why)
+		} else if r, _, _ := k.replicaOnTarget(); r.failing {
+			k.risk(Storage, "a migration begins with the replication job %s, which %s", r.Job, r.Problem)
 		}
 	}
 }

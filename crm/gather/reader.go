@@ -28,8 +28,10 @@ type Guests struct {
 	Source   GuestReader
 	Progress func() // called between reads, so that the master can refresh its lock; may be nil
 
-	fits  map[feasible.Question]placement.Fit
-	since ha.Epoch // when fits was created
+	fits       map[feasible.Question]placement.Fit
+	unaffected map[feasible.Question]bool // see failedDependencies
+	since      ha.Epoch                   // when these two caches were cleared
+	faults     map[nodeFault]bool         // as of then
 
 	in       *decide.Inputs   // of this round
 	advisor  feasible.Advisor // of this round; nil until it is needed
@@ -38,7 +40,10 @@ type Guests struct {
 
 // Begin begins a round at a time of the monotonic clock.
 func (g *Guests) Begin(in *decide.Inputs, now ha.Epoch) {
-	if g.fits == nil || now-g.since >= fitAge {
+	faults := reportedFaults(in.Nodes.LRMs)
+	if g.fits == nil || now-g.since >= fitAge || !maps.Equal(faults, g.faults) {
+		g.faults = faults
+		g.unaffected = nil
 		g.fits = map[feasible.Question]placement.Fit{}
 		g.since = now
 	}
@@ -54,11 +59,15 @@ func (g *Guests) GuestFit(q feasible.Question) placement.Fit {
 	}
 	g.progress()
 	fit := Fit(g.advise(), q)
-	if fit.Flaw != placement.Unasked {
+	if fit.Flaw != placement.Unasked && cacheable(q) {
 		g.fits[q] = fit
 	}
 	return fit
 }
+
+// cacheable reports whether an answer is worth keeping. For a unit or an address no configuration has to be read, and
+// the answer changes with the state of an interface.
+func cacheable(q feasible.Question) bool { return !q.SID.Guestless() }
 
 // RetryPolicy implements [decide.Reader].
 func (g *Guests) RetryPolicy(sid ha.SID) decide.RetryPolicy {

@@ -80,8 +80,11 @@ func (p *Placer) fit(sid ha.SID, node string, way feasible.Way) Fit {
 }
 
 // Grade rates a node for a service and for the services that must stay with it. If one of them is
-// already there, the affinity rule takes precedence.
+// already there, the affinity rule takes precedence, unless the others were evacuated from there.
 func (p *Placer) Grade(sid ha.SID, node string, way feasible.Way, partners rules.Placement) (g Grade) {
+	if p.FailbackHold(sid, node) > 0 {
+		g.Add(Fit{Flaw: Flapping, Why: "its link or storage has recently failed there"})
+	}
 	if partners.Gathers(node) {
 		return g
 	}

@@ -12,17 +12,19 @@ import (
 const (
 	firstMovePause = 10
 	maxMovePause   = 600
+	// firstGroupPause applies to a group of units and addresses, because each attempt interrupts the whole group.
+	firstGroupPause = 60
 	// moveMemory is how long after its last failure a move is forgotten.
 	moveMemory = 6 * maxMovePause
 )
 
-// movePause returns the pause after so many failures in a row.
-func movePause(failures int) ha.Epoch {
-	pause := ha.Epoch(firstMovePause)
-	for ; failures > 1 && pause < maxMovePause; failures-- {
+// backoff returns a pause that is first after one failure, and doubles with each further one up to a limit.
+func backoff(first, limit ha.Epoch, failures int) ha.Epoch {
+	pause := first
+	for ; failures > 1 && pause < limit; failures-- {
 		pause *= 2
 	}
-	return min(pause, maxMovePause)
+	return min(pause, limit)
 }
 
 // ForgetFailedMoves drops old failures, and those that lie ahead because a clock was set back. It returns
@@ -39,11 +41,27 @@ func ForgetFailedMoves(moves map[string]ha.FailedMove, now ha.Epoch) map[string]
 
 // PauseLeft returns for how many seconds the master does not move a service to target by itself.
 // Any failure holds up the moves to all nodes for the first pause. A command is never held up.
+// A unit or address also waits for the members of its group that are on its node.
 func (p *Placer) PauseLeft(sid ha.SID, target string) (left ha.Epoch) {
+	if !sid.Guestless() {
+		return p.ownPauseLeft(sid, target)
+	}
+	for _, member := range p.Group(sid) {
+		if p.Status.ServiceStatus[member].Node == p.Status.ServiceStatus[sid].Node {
+			left = max(left, p.ownPauseLeft(member, target))
+		}
+	}
+	return left
+}
+
+func (p *Placer) ownPauseLeft(sid ha.SID, target string) (left ha.Epoch) {
 	for node, move := range p.Status.ServiceStatus[sid].FailedMoves {
 		pause := ha.Epoch(firstMovePause)
+		if sid.Guestless() && len(p.Group(sid)) > 1 {
+			pause = firstGroupPause
+		}
 		if node == target {
-			pause = movePause(move.Count)
+			pause = backoff(pause, maxMovePause, move.Count)
 		}
 		left = max(left, move.Time+pause-p.Now)
 	}

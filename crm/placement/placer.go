@@ -96,7 +96,11 @@ func (p *Placer) chooseAmong(s guest, targets []string, pref Preference) string 
 			preferred = fresh
 		}
 	}
-	preferred = partners.KeepTogether(partners.KeepApart(preferred))
+	preferred = partners.KeepApart(preferred)
+	if pref == Stay && p.groupReturns(s) && slices.Contains(preferred, s.MaintenanceNode) {
+		return s.MaintenanceNode
+	}
+	preferred = partners.KeepTogether(preferred)
 	if s.MaintenanceNode != "" && slices.Contains(preferred, s.MaintenanceNode) {
 		return s.MaintenanceNode
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"pveha/crm/feasible"
+	"pveha/internal/ha"
 )
 
 // This file ranks the allowed nodes by whether a guest can run on them, independently of rules and
@@ -16,33 +17,43 @@ type Flaw int
 // The flaws. Missing information is not a flaw, or else the nodes that publish the most would get
 // all guests.
 const (
-	NoFlaw      Flaw = iota
-	Unasked          // the round had no time left to find out
-	Flapping         // see [FailbackHeldUntil]
-	NoReplica        // the guest is replicated, but not to there
-	CannotStart      // it lacks something there, or cannot get there
+	NoFlaw       Flaw = iota
+	Unasked           // the round had no time left to find out
+	Flapping          // see [FailbackHeldUntil] and [Placer.FailbackHold]
+	NoReplica         // the guest is replicated, but not to there
+	NoLink            // it would run there, but would be unreachable
+	OlderReplica      // a recovery to another node loses less data
+	CannotStart       // it lacks something there, or cannot get there
 )
 
 // Fit is a flaw with its reason.
 type Fit struct {
 	Flaw Flaw
 	Why  string // a clause in which "it" is the guest, and "there" the node
+	// ReplicaTime and ReplicaLag are those of [feasible.Answer].
+	ReplicaTime, ReplicaLag ha.Epoch
 }
 
 // FitOf returns what an answer means for the choice of a node.
 func FitOf(a feasible.Answer) Fit {
+	fit := Fit{ReplicaTime: a.ReplicaTime}
 	switch {
 	case a.Verdict == feasible.No:
-		return Fit{CannotStart, strings.Join(a.Why(), ", and ")}
+		fit.Flaw, fit.Why = CannotStart, strings.Join(a.Why(), ", and ")
+	case a.ReplicaLag > 0:
+		fit.Flaw, fit.Why = OlderReplica, "another node has a newer replica"
+		fit.ReplicaLag = a.ReplicaLag
+	case a.NoLink:
+		fit.Flaw, fit.Why = NoLink, "its network link is down there"
 	case a.NoReplica:
-		return Fit{NoReplica, "it is replicated, but not to there"}
+		fit.Flaw, fit.Why = NoReplica, "it is replicated, but not to there"
 	}
-	return Fit{}
+	return fit
 }
 
 // Grade sums up a node for guests that stay together. The zero value suits them all.
 type Grade struct {
-	counts [CannotStart]int // of the flaws, the worst first
+	counts [CannotStart]int64 // of the flaws, the worst first; an older replica counts once for each second of its lag
 	Worst  Fit
 }
 
@@ -51,7 +62,7 @@ func (g *Grade) Add(f Fit) {
 	if f.Flaw == NoFlaw {
 		return
 	}
-	g.counts[CannotStart-f.Flaw]++
+	g.counts[CannotStart-f.Flaw] += max(int64(f.ReplicaLag), 1)
 	if f.Flaw > g.Worst.Flaw {
 		g.Worst = f
 	}

@@ -17,9 +17,10 @@ const fileAdvice = "round/advice"
 
 // advice is the entry of one guest in fileAdvice.
 type advice struct {
-	Flaws  map[string]string `json:"flaws,omitempty"` // by "WAY/FROM/TO"
-	Retry  *retryPolicy      `json:"retry,omitempty"`
-	AtRest bool              `json:"at_rest,omitempty"`
+	Flaws  map[string]string   `json:"flaws,omitempty"` // by "WAY/FROM/TO"
+	Lags   map[string]ha.Epoch `json:"lags,omitempty"`  // of older replicas, by the same keys
+	Retry  *retryPolicy        `json:"retry,omitempty"`
+	AtRest bool                `json:"at_rest,omitempty"`
 }
 
 // retryPolicy is the stored form of [decide.RetryPolicy].
@@ -32,7 +33,10 @@ type retryPolicy struct {
 
 var (
 	ways  = map[feasible.Way]string{feasible.Recovery: "recovery", feasible.Relocation: "relocation", feasible.Migration: "migration"}
-	flaws = map[placement.Flaw]string{placement.Unasked: "unasked", placement.Flapping: "shaky", placement.NoReplica: "no-replica", placement.CannotStart: "cannot-start"}
+	flaws = map[placement.Flaw]string{
+		placement.Unasked: "unasked", placement.Flapping: "shaky", placement.NoReplica: "no-replica", placement.CannotStart: "cannot-start",
+		placement.NoLink: "no-link", placement.OlderReplica: "older-replica",
+	}
 )
 
 // adviceText returns the text of fileAdvice, or "" if the round needs none.
@@ -45,8 +49,12 @@ func adviceText(facts *decide.Facts) string {
 		return all[sid]
 	}
 	for q, fit := range facts.Fits {
+		key := ways[q.Way] + "/" + q.From + "/" + q.To
 		if fit.Flaw != placement.NoFlaw {
-			of(q.SID).Flaws[ways[q.Way]+"/"+q.From+"/"+q.To] = flaws[fit.Flaw]
+			of(q.SID).Flaws[key] = flaws[fit.Flaw]
+		}
+		if fit.ReplicaLag > 0 {
+			decide.Set(&of(q.SID).Lags, key, fit.ReplicaLag)
 		}
 	}
 	for sid, p := range facts.Retry {
@@ -80,7 +88,7 @@ func restoreAdvice(facts *decide.Facts, text string) error {
 			if !knownWay || !knownFlaw {
 				return fmt.Errorf("the answer %.40q to %.100q is of a newer release", word, key)
 			}
-			decide.Set(&facts.Fits, feasible.Question{SID: sid, From: from, To: to, Way: way}, placement.Fit{Flaw: flaw})
+			decide.Set(&facts.Fits, feasible.Question{SID: sid, From: from, To: to, Way: way}, placement.Fit{Flaw: flaw, ReplicaLag: a.Lags[key]})
 		}
 		if a.Retry != nil {
 			decide.Set(&facts.Retry, sid, decide.RetryPolicy(*a.Retry))

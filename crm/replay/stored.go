@@ -36,17 +36,18 @@ type round struct {
 	// event was lost.
 	Sum uint32 `json:"sum,omitempty"`
 
-	Now         ha.Epoch                   `json:"now,omitempty"`
-	Extra       bool                       `json:"extra,omitempty"`
-	Inherited   bool                       `json:"inherited,omitempty"`
-	Commands    []string                   `json:"commands,omitempty"`
-	Away        map[string]ha.Epoch        `json:"away,omitempty"`
-	Uneven      int                        `json:"uneven,omitempty"`
-	Recovered   map[ha.SID]bool            `json:"recovered,omitempty"`
-	Booting     map[string]bool            `json:"booting,omitempty"`
-	Revived     map[ha.SID]bool            `json:"revived,omitempty"`
-	Unprotected map[ha.SID]bool            `json:"unprotected,omitempty"`
-	Confirmed   map[string]ha.Confirmation `json:"confirmed,omitempty"`
+	Now         ha.Epoch                     `json:"now,omitempty"`
+	Extra       bool                         `json:"extra,omitempty"`
+	Inherited   bool                         `json:"inherited,omitempty"`
+	Commands    []string                     `json:"commands,omitempty"`
+	Away        map[string]ha.Epoch          `json:"away,omitempty"`
+	Uneven      int                          `json:"uneven,omitempty"`
+	Recovered   map[ha.SID]bool              `json:"recovered,omitempty"`
+	Booting     map[string]bool              `json:"booting,omitempty"`
+	Revived     map[ha.SID]bool              `json:"revived,omitempty"`
+	Unprotected map[ha.SID]bool              `json:"unprotected,omitempty"`
+	Confirmed   map[string]ha.Confirmation   `json:"confirmed,omitempty"`
+	Impaired    map[ha.SID]decide.Impairment `json:"impaired,omitempty"`
 
 	results
 	FollowUps []results `json:"follow_ups,omitempty"`
@@ -158,7 +159,7 @@ func Store(before, after *ha.ManagerStatus, trace *decide.Trace) []history.Event
 	r := round{
 		Now: in.Now, Extra: in.Extra, Inherited: !in.Memory.Established, Uneven: in.Memory.ImbalancedRounds, Recovered: in.Memory.Recovered,
 		Revived: in.Revived, Unprotected: in.Unprotected, Confirmed: in.Confirmed, Booting: in.Nodes.Booting,
-		Away: maps.Clone(in.Nodes.Away), Sum: sum(files, set),
+		Away: maps.Clone(in.Nodes.Away), Impaired: in.Impaired, Sum: sum(files, set),
 	}
 	r.setResults(trace)
 	maps.DeleteFunc(r.Away, func(node string, _ ha.Epoch) bool { return in.Nodes.Members[node].Online })
@@ -210,6 +211,7 @@ func settingsOf(in *decide.Inputs, facts *decide.Facts) settings {
 func lrmText(status *ha.LRMStatus, orders map[string]string) string {
 	s := status.Clone()
 	s.Timestamp, s.Results, s.Guards = min(s.Timestamp, 1), map[string]ha.Result{}, s.Guards[:0]
+	s.Conditions.Replicas = nil // they change all the time, and reach a round only through fileAdvice
 	for uid, result := range status.Results {
 		if sid, current := orders[uid]; current {
 			s.Results[sid] = result

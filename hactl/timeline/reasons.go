@@ -31,6 +31,8 @@ func because(a *account) string {
 		return choiceText(a.reason) + lead + "to start there"
 	case history.CauseFailedStart:
 		return choiceText(a.reason) + as + "it did not start on " + a.From
+	case history.CauseFault:
+		return along + lead + "because of a fault on " + a.From + either(why.Fault != "", ": "+why.Fault, "")
 	case history.CauseMaintenance:
 		return choiceText(a.reason) + as + a.From + " is in maintenance"
 	case history.CauseReturn:

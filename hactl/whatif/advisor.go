@@ -41,6 +41,9 @@ func (a advisor) Unrest(sid ha.SID, node string, since ha.Epoch) string {
 // Inactive reports no inactive storage, so that a simulation never waits for one.
 func (advisor) Inactive(ha.SID, string) []string { return nil }
 
+// Dependencies reports none, because a prediction does not include the moves of the option move-after.
+func (advisor) Dependencies(feasible.Question) []feasible.Dependency { return nil }
+
 func (advisor) Spent() bool { return false }
 
 // noteHeld reports the services that cannot follow a change of the rules, except those that were

@@ -69,6 +69,8 @@ type ServiceStatus struct {
 	MigrateOptions MigrateOptions
 	// FailedMoves has the failed moves from Node, by target. The Perl stack drops the key.
 	FailedMoves map[string]FailedMove
+	// Evacuated has the nodes that the service has left because of a fault. The Perl stack drops the key.
+	Evacuated map[string]Evacuation
 	// Guarded means that the guest does not run on Node, or runs under the watchdog of Node.
 	// Only then is the lock of that node proof that the guest may start elsewhere.
 	Guarded bool
@@ -87,6 +89,7 @@ func (s *ServiceStatus) Clone() *ServiceStatus { return new(s.copied()) }
 func (s *ServiceStatus) copied() ServiceStatus {
 	c := *s
 	c.Cmd = slices.Clone(s.Cmd)
+	c.Evacuated = maps.Clone(s.Evacuated)
 	c.FailedMoves = maps.Clone(s.FailedMoves)
 	c.FailedNodes = slices.Clone(s.FailedNodes)
 	c.Extra = maps.Clone(s.Extra)

@@ -72,6 +72,8 @@ func (p *statusParser) service() *ServiceStatus {
 			s.FailedNodes = field(p, &s.Extra, key, "names of nodes", p.Strings)
 		case "failed_moves":
 			s.FailedMoves = field(p, &s.Extra, key, "failed moves", p.failedMoves)
+		case "evacuated":
+			s.Evacuated = ownMap[string, Evacuation](p, key)
 		case "retry":
 			s.Retry = ownKey[Retry](p, key)
 		case "maintenance_node":

@@ -104,6 +104,7 @@ func (s *ServiceStatus) write(w *perljson.Writer) {
 	} else {
 		w.Strings("cmd", s.Cmd)
 	}
+	writeOwnMap(w, "evacuated", s.Evacuated)
 	writeFailedMoves(w, s.FailedMoves)
 	w.Strings("failed_nodes", s.FailedNodes)
 	w.Flag("guarded", s.Guarded)

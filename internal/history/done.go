@@ -13,6 +13,7 @@ const (
 	CauseBalance     Cause = "balance"      // the nodes were loaded unevenly
 	CauseStart       Cause = "start"        // another node was better when it was to start
 	CauseFailedStart Cause = "failed-start" // it did not start on its node
+	CauseFault       Cause = "fault"        // its node has lost its network link or its storage
 	CauseMaintenance Cause = "maintenance"  // its node went into maintenance
 	CauseReturn      Cause = "return"       // its previous node is back from maintenance
 	CauseRule        Cause = "rule"         // a rule forbids its node, or a new one prefers another
@@ -42,12 +43,14 @@ type Reason struct {
 	Choice Choice `json:"choice,omitempty"` // "": the cause names the node
 	// Rules are the IDs of the rules behind the cause or the choice.
 	Rules []string `json:"rules,omitempty"`
-	// Leader is set if this service only follows another one. It is the service that the command or
-	// the load balancer moved.
+	// Leader is set if this service only follows another one. It is the service that the command, the
+	// load balancer or the fault moved.
 	Leader ha.SID `json:"leader,omitempty"`
 	// Imbalance holds the load imbalance before the move and the expected imbalance after it, each
 	// from 0 to 1.
 	Imbalance []float64 `json:"imbalance,omitempty"`
+	// Fault says what the node lacks, as a clause. It is set with [CauseFault].
+	Fault string `json:"fault,omitempty"`
 	// Passed lists the first few nodes that ranked higher by rules and load, but were unsuitable.
 	Passed []Passed `json:"passed,omitempty"`
 }

@@ -55,6 +55,10 @@ func (a advisor) Inactive(sid ha.SID, node string) []string {
 	return advice(a.process, func() []string { return a.Advisor.Inactive(sid, node) })
 }
 
+func (a advisor) Dependencies(q feasible.Question) []feasible.Dependency {
+	return advice(a.process, func() []feasible.Dependency { return a.Advisor.Dependencies(q) })
+}
+
 // Unrest implements [feasible.Advisor]. It overlooks a guest that has just started, as pvestatd
 // would, which reports every ten seconds (pve-manager, PVE/Service/pvestatd.pm).
 func (a advisor) Unrest(sid ha.SID, _ string, _ ha.Epoch) string {

@@ -1,0 +1,100 @@
+package decide
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// An evacuation moves a service away from a node that is alive but has lost the service's network link or storage. It
+// uses the same commands as an administrator would, so it adds nothing to the safety argument: the LRM hands a service
+// over only when it has verified that the service has stopped.
+
+// Impairment describes a service that its health policy wants to have evacuated. Package replay stores it.
+type Impairment struct {
+	Fault string `json:"fault"` // a clause for the log
+	// StorageLost rules out a live migration, which would have to flush the disks.
+	StorageLost bool `json:"storage_lost,omitempty"`
+	// Targets are the nodes that have had what the service lacks for the whole delay of the policy, sorted.
+	Targets []string `json:"targets,omitempty"`
+}
+
+// evacuate begins the moves of the impaired services, and sends one notification for all of them.
+func (r *round) evacuate() error {
+	if len(r.in.Impaired) == 0 || r.status.Cluster().GoingDown() {
+		return nil
+	}
+	var lines []string
+	for _, sid := range slices.Sorted(maps.Keys(r.in.Impaired)) {
+		members := r.movableGroup(sid)
+		if members == nil {
+			continue
+		}
+		s, impairment := r.service(sid), r.in.Impaired[sid]
+		target := r.placer.ChooseForEvacuation(members, impairment.Targets)
+		if target == "" {
+			continue
+		}
+		s.log(ha.LevelWarning, "service '%s' leaves node '%s': %s", sid, s.Node, impairment.Fault)
+		if err := r.evacuateGroup(members, target); err != nil {
+			return err
+		}
+		count := s.Evacuated[s.Node].Count
+		repeated := count > 0 && len(s.FailedMoves) > 0
+		if s.State.Moves() && !repeated {
+			Set(&s.Evacuated, s.Node, ha.Evacuation{Count: count + 1, Time: r.in.Now})
+			lines = append(lines, fmt.Sprintf("%s moves from %s to %s: %s.", sid, s.Node, target, impairment.Fault))
+		}
+	}
+	if len(lines) > 0 {
+		r.emit(Announce{Type: NoticeHealth, Subject: "HA resources are moved after a link or storage failure", Text: strings.Join(lines, "\n")})
+	}
+	return nil
+}
+
+// evacuateGroup moves an impaired service, which is the first member, and those that stay with it. Each command is
+// executed at once, so that the choice for the next group takes it into account.
+func (r *round) evacuateGroup(members []ha.SID, target string) error {
+	why := history.Reason{Cause: history.CauseFault, Fault: r.in.Impaired[members[0]].Fault}
+	for _, member := range members {
+		task := taskRelocate
+		if !r.in.Impaired[member].StorageLost && r.placer.MigratesLive(member, target) {
+			task = taskMigrate
+		}
+		r.recordDecision(member, target, why)
+		setCommand(r.services[member], task, target, "")
+		if moved, err := r.service(member).runCommand(); !moved || err != nil {
+			return err
+		}
+		why.Leader = members[0]
+	}
+	return nil
+}
+
+// movableGroup returns a service and the started members of its group that are on its node. It returns nil if the
+// service cannot take a command now, or if a member is already moving.
+func (r *round) movableGroup(sid ha.SID) (members []ha.SID) {
+	leader := r.services[sid]
+	if leader == nil || leader.State != ha.Started || !r.wantedStarted(sid) {
+		return nil
+	}
+	if !r.states.Operational(leader.Node) || !r.isMember(leader.Node) || r.in.Nodes.Closed(leader.Node) {
+		return nil
+	}
+	for _, member := range r.placer.Group(sid) {
+		switch s := r.services[member]; {
+		case s.Cmd != nil, s.State.Moves():
+			return nil
+		case s.State != ha.Started, s.Node != leader.Node, !r.wantedStarted(member):
+		case r.in.Services[member].Node != s.Node: // it was moved by hand, and its location must be corrected first
+			return nil
+		default:
+			members = append(members, member)
+		}
+	}
+	return members
+}

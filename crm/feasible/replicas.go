@@ -1,0 +1,114 @@
+package feasible
+
+import (
+	"fmt"
+	"regexp"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/internal/inert"
+)
+
+// Replica is the state of a guest's replication to one node.
+type Replica struct {
+	Job, Target string
+	LastSync    ha.Epoch // the time of its data; 0 if the job has never completed
+	// Problem says what is wrong with the job, such as "is overdue". It is "" if the job works.
+	Problem string
+	failing bool
+}
+
+// LocalReplicas is implemented by a [Source] that can read the replication state of the node on which it runs. That
+// makes the state available on a node whose LRM does not publish it.
+type LocalReplicas interface {
+	// LocalReplicas returns what [ha.Conditions.Replicas] would be. It returns nil for any other node.
+	LocalReplicas(node string) map[string]map[string]ha.Replica
+}
+
+// withinTheHour matches the schedules that are known to run a job at least once an hour. The default is */15.
+var withinTheHour = regexp.MustCompile(`^(\*/\d\d?)?$`)
+
+const (
+	// overdue is after how many seconds without a run such a job counts as stuck.
+	overdue = 2 * 3600
+	// sameAge is the difference in seconds up to which two replicas are equally good. The jobs of a guest run one
+	// after the other, so without it every guest of a node would be recovered to the same target.
+	sameAge = 60
+)
+
+// Replicas returns the state of the enabled replication jobs of a guest on a node, as far as it is known. For a node
+// that has failed, this is the state that it published last.
+func (c *Cluster) Replicas(sid ha.SID, node string) (all []Replica) {
+	if sid.Guestless() {
+		return nil
+	}
+	for _, job := range c.jobs()[sid.Name()] {
+		target := job.get("target")
+		if target == node { // after a recovery, until the job has been reversed
+			target = job.get("source")
+		}
+		h := c.host(node)
+		state, known := h.replicas[sid.Name()][target]
+		if !known || !job.runs() || job.unseen {
+			continue
+		}
+		r := Replica{Job: job.id, Target: target, LastSync: state.LastSync, failing: state.Failures > 0}
+		switch {
+		case r.failing:
+			r.Problem = inert.Line(fmt.Sprintf("fails (%.200s)", state.Error))
+		case state.LastSync == 0:
+			r.Problem = "has not completed a run yet"
+		case !state.Running && withinTheHour.MatchString(job.get("schedule")) && h.replicasAt-state.LastSync > overdue:
+			r.Problem = "is overdue"
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+// replicaOnTarget returns the state of the replica on the node of the question, and the time of the newest replica on
+// any node.
+func (k *check) replicaOnTarget() (there Replica, newest ha.Epoch, known bool) {
+	for _, r := range k.Replicas(k.SID, k.From) {
+		newest = max(newest, r.LastSync)
+		if r.Target == k.To {
+			there, known = r, true
+		}
+	}
+	return there, newest, known
+}
+
+// startsFromReplica adds what a recovery from the replica of a disk would lose.
+func (k *check) startsFromReplica(v volume) {
+	r, _, known := k.replicaOnTarget()
+	if !known {
+		k.caveat(Storage, "it starts from its replica on storage '%s', if the job has run: later writes are lost", v.storage)
+		return
+	}
+	k.replicaTime = r.LastSync
+	switch age := Age(k.src.Now() - r.LastSync); {
+	case r.LastSync == 0:
+		k.risk(Storage, "it has no replica there: the replication job %s %s", r.Job, r.Problem)
+	case r.Problem != "":
+		k.risk(Storage, "its replica there is %s old: the replication job %s %s", age, r.Job, r.Problem)
+	default:
+		k.caveat(Storage, "it starts from its replica on storage '%s', which is %s old: later writes are lost", v.storage, age)
+	}
+}
+
+// rankReplica notes how much data a recovery to the node loses in comparison with the newest replica. A replica of
+// unknown age, such as that of a disabled job, ranks behind all known ones.
+func (k *check) rankReplica() {
+	if r, newest, _ := k.replicaOnTarget(); newest-r.LastSync > sameAge {
+		k.replicaLag = newest - r.LastSync
+	}
+}
+
+// Age formats a number of seconds with a precision that suits the age of a replica.
+func Age(seconds ha.Epoch) string {
+	const day = 24 * 3600
+	if seconds >= 2*day {
+		return fmt.Sprintf("%d days", seconds/day)
+	}
+	return (time.Duration(max(seconds, 0)) * time.Second).String()
+}

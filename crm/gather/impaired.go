@@ -1,0 +1,161 @@
+package gather
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/crm/decide"
+	"pveha/crm/feasible"
+	"pveha/internal/ha"
+)
+
+// maxRoundGap is the longest time between two rounds, in seconds, that counts as continuous observation.
+const maxRoundGap = 30
+
+// Impairments finds the services that the option move-after of their health policy wants to have moved.
+//
+// The delay runs separately for each target, and only while the service's own node has the fault and that target is
+// known not to have it. A fault that hits or leaves all nodes therefore moves nothing, even though the nodes do not
+// report it at the same moment. The delay is measured with the master's monotonic clock, and a new master starts over.
+type Impairments struct {
+	began     map[delayKey]ha.Epoch
+	lastRound ha.Epoch
+	nextDue   ha.Epoch
+}
+
+// delayKey identifies a running delay.
+type delayKey struct {
+	feasible.Question
+	// faultSince and storageLost restart the delay if a link was up between two rounds, or if the move would now
+	// stop the service.
+	faultSince  ha.Epoch
+	storageLost bool
+}
+
+// TakeDeadline returns the monotonic time at which the next delay ends, or false if none is running. It returns each
+// deadline once, so that a master whose rounds fail does not repeat them without a pause.
+func (t *Impairments) TakeDeadline() (due ha.Epoch, running bool) {
+	due = t.nextDue
+	t.nextDue = 0
+	return due, due != 0
+}
+
+// Update returns the value for [decide.Inputs.Impaired] in the round that g has begun. It reads nothing unless an LRM
+// reports a fault.
+func (t *Impairments) Update(g *Guests, now ha.Epoch) (impaired map[ha.SID]decide.Impairment) {
+	previous := t.began
+	if now-t.lastRound > maxRoundGap {
+		previous = nil
+	}
+	*t = Impairments{lastRound: now}
+	for _, sid := range g.onFaultyNodes() {
+		delay := g.applied().Health[sid].MoveDelay(sid)
+		if delay == 0 {
+			continue
+		}
+		home := g.in.Status.ServiceStatus[sid].Node
+		failed := g.failedDependencies(sid, home)
+		if len(failed) == 0 {
+			continue
+		}
+		impairment, since := describe(failed)
+		if impairment.StorageLost {
+			delay = max(delay, feasible.StorageReportAge) // a report from before the fault must not decide
+		}
+		for _, node := range slices.Sorted(maps.Keys(g.in.Nodes.LRMs)) {
+			q := feasible.Question{SID: sid, From: home, To: node}
+			if node == home || !feasible.Restores(failed, g.dependencies(q)) {
+				continue
+			}
+			if t.advance(previous, delayKey{Question: q, faultSince: since, storageLost: impairment.StorageLost}, delay) {
+				impairment.Targets = append(impairment.Targets, node)
+			}
+		}
+		decide.Set(&impaired, sid, impairment)
+	}
+	return impaired
+}
+
+// advance starts or continues a delay, and reports whether it is over.
+func (t *Impairments) advance(previous map[delayKey]ha.Epoch, key delayKey, delay ha.Epoch) (over bool) {
+	began, running := previous[key]
+	if !running {
+		began = t.lastRound
+	}
+	decide.Set(&t.began, key, began)
+	due := began + delay + 1 // the clock has whole seconds, and the first one may have been almost over
+	if due > t.lastRound && (t.nextDue == 0 || due < t.nextDue) {
+		t.nextDue = due
+	}
+	return due <= t.lastRound
+}
+
+// describe summarizes the failed dependencies of a service, and returns when the oldest fault began.
+func describe(failed []feasible.Dependency) (impairment decide.Impairment, since ha.Epoch) {
+	var faults []string
+	since = failed[0].Since
+	for _, d := range failed {
+		faults = append(faults, d.Fault)
+		since = min(since, d.Since)
+		impairment.StorageLost = impairment.StorageLost || d.Subject == feasible.Storage
+	}
+	impairment.Fault = strings.Join(faults, ", and ")
+	return impairment, since
+}
+
+// nodeFault is a link or a storage that an LRM reports as failed.
+type nodeFault struct{ node, link, storage string }
+
+func reportedFaults(lrms map[string]*ha.LRMStatus) (faults map[nodeFault]bool) {
+	for node, lrm := range lrms {
+		for name, link := range lrm.Conditions.Links {
+			if link.Fault != "" {
+				decide.Set(&faults, nodeFault{node: node, link: name}, true)
+			}
+		}
+		for name, storage := range lrm.Conditions.Storages {
+			if storage.Fault != "" {
+				decide.Set(&faults, nodeFault{node: node, storage: name}, true)
+			}
+		}
+	}
+	return faults
+}
+
+// onFaultyNodes returns the started services on the online nodes that report any fault, sorted.
+func (g *Guests) onFaultyNodes() (sids []ha.SID) {
+	if len(g.faults) == 0 {
+		return nil
+	}
+	faulty := map[string]bool{}
+	for fault := range g.faults {
+		faulty[fault.node] = g.in.Nodes.Members[fault.node].Online
+	}
+	for sid, s := range g.in.Status.ServiceStatus {
+		if s.State == ha.Started && faulty[s.Node] {
+			sids = append(sids, sid)
+		}
+	}
+	slices.Sort(sids)
+	return sids
+}
+
+// failedDependencies returns what a service lacks according to the LRM of its node. It remembers the services that
+// lack nothing, or else an unused bridge without a cable would make every round read their configurations.
+func (g *Guests) failedDependencies(sid ha.SID, home string) []feasible.Dependency {
+	q := feasible.Question{SID: sid, From: home, To: home}
+	if g.unaffected[q] {
+		return nil
+	}
+	failed := slices.DeleteFunc(g.dependencies(q), func(d feasible.Dependency) bool { return d.State != feasible.Failed })
+	if len(failed) == 0 && cacheable(q) && !g.advise().Spent() {
+		decide.Set(&g.unaffected, q, true)
+	}
+	return failed
+}
+
+func (g *Guests) dependencies(q feasible.Question) []feasible.Dependency {
+	g.progress()
+	return g.advise().Dependencies(q)
+}
