@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"pveha/pmxcfsio"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -93,4 +95,29 @@ func BenchmarkClient(b *testing.B) {
 	}
 	report(b, "relocation", moves)
 	report(b, "power-cut", cuts)
+}
+
+// BenchmarkSwitchOutage disconnects all nodes, and measures from the end of the outage until the unit runs again.
+// The outages differ in length, because TCP retransmits at growing intervals.
+func BenchmarkSwitchOutage(b *testing.B) {
+	c := bare(b).found("")
+	c.put(pmxcfsio.FenceOptionsFile, "on-isolation: stop\n")
+	c.serve(false)
+	c.outlast() // the LRMs have read the setting
+	var times []time.Duration
+	for _, outage := range []time.Duration{30 * time.Second, 41 * time.Second, 88 * time.Second} {
+		for _, node := range names {
+			require.NoError(b, c.Cut(node))
+		}
+		time.Sleep(outage)
+		require.Empty(b, c.place(web))
+		for _, node := range names {
+			require.NoError(b, c.Mend(node))
+		}
+		mended := time.Now()
+		c.guarded(web)
+		c.guarded(db)
+		times = append(times, c.noted(web, "started").Sub(mended))
+	}
+	report(b, "resumption", times)
 }
