@@ -77,6 +77,7 @@ func counting(c watched) {
 
 // eventful is a cluster in which every metric has a sample.
 func eventful(c watched) {
+	etcdMember("up", "ok")(c)
 	counting(c)
 	crm, lrm := c.Exports.Daemons[history.CRM], c.Exports.Daemons[history.LRM]
 	crm.Fences["node3"], crm.Moves[history.CauseRecovery] = map[string]uint64{"device and lock": 1}, 2
@@ -141,7 +142,8 @@ func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 		ofManager = "master_up master_age_seconds fencing_state imbalance_ratio survives_loss loss_accepted risk_accepted node_state node_services watchdog_promise_seconds" +
 			" proof_seconds proof_fallback_seconds services service_state service_wait_seconds service_unguarded" +
 			" service_delay_seconds service_deadline_timestamp_seconds "
-		ofQuorum = ofManager + "in_use ignored_rules guests_running_twice stray_guests node_online node_awaited lrm_up lrm_age_seconds lrm_state watchdog_active "
+		ofQuorum = ofManager + "member_up member_disk_low " +
+			"in_use ignored_rules guests_running_twice stray_guests node_online node_awaited lrm_up lrm_age_seconds lrm_state watchdog_active "
 	)
 	for _, test := range []struct {
 		change                func(watched)

@@ -16,6 +16,7 @@ type Corosync struct {
 
 	tieBreaker string // auto_tie_breaker_node
 	nodes      []corosyncNode
+	members    []StoreMember
 	settings   map[string]corosyncSetting // by block and key: "totem.token"
 }
 
@@ -32,8 +33,10 @@ type corosyncSetting struct{ value, line int }
 // what it does not need.
 func ParseCorosync(raw []byte) Corosync {
 	const nodeBlock = "nodelist.node."
+	const memberBlock = "store.member."
 	c := Corosync{Addresses: map[string][]netip.Addr{}, settings: map[string]corosyncSetting{}}
 	var blocks []string
+	var member StoreMember
 	var addresses []netip.Addr // of this node, whose name may come last
 	node, lineNumber := corosyncNode{votes: 1}, 0
 	for line := range strings.Lines(strings.TrimPrefix(string(raw), "\ufeff")) {
@@ -53,7 +56,13 @@ func ParseCorosync(raw []byte) Corosync {
 				c.Addresses[node.name], c.nodes = addresses, append(c.nodes, node)
 				node, addresses = corosyncNode{votes: 1}, nil
 			}
+			if path == memberBlock {
+				c.members = append(c.members, member)
+				member = StoreMember{}
+			}
 			blocks = blocks[:max(len(blocks)-1, 0)]
+		case path == memberBlock:
+			member.set(key, value)
 		case path+key == "quorum.device.net.algorithm" && value == "lms":
 			c.settings[lastManStanding] = corosyncSetting{1, lineNumber}
 		case path+key == "quorum.auto_tie_breaker_node":

@@ -3,6 +3,8 @@ package risks
 // The checks of "doctor" whose warnings the monitoring reports too, unless they are accepted.
 const (
 	NodeOffline       = "node-offline"
+	MemberDown        = "member-down"
+	MemberDisk        = "member-disk"
 	TimedWait         = "node-awaited-timed"
 	Disarmed          = "disarmed"
 	Clocks            = "clocks"

@@ -99,6 +99,8 @@ var deeds = []deed{
 		w.node = "node2"
 		w.write(replicationState, `{"102":{"local/node3":{"last_sync":1795296500}}}`)
 	})},
+	{"pve-ha-member' there|Start that machine|df /var/lib/pve-ha-etcd", does(nodes(3, ""))},
+	{"Restart the unit", does(func(w *world) { w.deleted = nil })},
 	{"Set the list again", does(func(w *world) { policies("retry: again\n\tservices vm:101@" + mark)(w) })},
 	{"give the command again", does(file(pmxcfsio.CommandsFile, ""))},
 	{"(?i)upgrade|pve-ha-switch go", does(upgrades)},

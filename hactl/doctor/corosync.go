@@ -61,7 +61,7 @@ func minority(x *exam) {
 // votes returns the votes that are left after the loss of a node, and those needed for quorum.
 func (f *Facts) votes(lost string) (votes, needed int) {
 	members, c := f.without(lost), f.fencing.Corosync
-	votes, needed = c.Quorum(func(node string) bool { return members[node].Online }, f.Nodes)
+	votes, needed = c.EffectiveQuorum(func(node string) bool { return members[node].Online }, f.Nodes)
 	if f.local.qdeviceSilent {
 		own := 0
 		for node, m := range members {

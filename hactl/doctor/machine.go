@@ -42,6 +42,8 @@ type Machine struct {
 	Space func(path string) (free, size uint64, err error)
 	// Refusal returns why a unit would not be started as a service, or "". It may be nil.
 	Refusal func(unit string) (string, error)
+	// DeletedPrograms returns the deleted executables that the processes of a unit run. It may be nil.
+	DeletedPrograms func(unit string) ([]string, error)
 }
 
 // ThisMachine returns the real machine. A program that hangs is ended after a few seconds.
@@ -136,7 +138,8 @@ type localFacts struct {
 	linksErr      error
 	qdeviceSilent bool
 	runFree       uint64
-	runSize       uint64 // 0: not known
+	runSize       uint64              // 0: not known
+	deleted       map[ha.SID][]string // the deleted executables of each unit
 	refusals      map[ha.SID]string
 	isolation     *ha.Isolation
 	web           webFault

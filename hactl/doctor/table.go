@@ -207,6 +207,16 @@ var Checks = []Check{
 		Advice: "Bring back what is offline, or add a node or a {QDevice}",
 	},
 	{
+		Name: risks.MemberDown, Severity: Warning, By: Doctor, Needs: Quorum, run: failedMembers,
+		Finds:  "[on etcd](../tasks/etcd-repair.md#a-member-is-down), the member of an online machine is down, or a witness is offline",
+		Advice: "See 'systemctl status pve-ha-member' there, and shut down no other machine until it is back",
+	},
+	{
+		Name: risks.MemberDisk, Severity: Warning, By: Doctor, Needs: Quorum, run: memberDisks,
+		Finds:  "on etcd, the disk of a member is full or nearly full",
+		Advice: "See 'df /var/lib/pve-ha-etcd' and 'df -i' there, and free some space",
+	},
+	{
 		Name: "qdevice-silent", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: qdeviceSilent,
 		Finds:  "the QDevice does not vote",
 		Advice: "See 'systemctl status corosync-qdevice' here, and corosync-qnetd on its server",
@@ -561,6 +571,11 @@ var Checks = []Check{
 	{
 		Name: "unit-refused", Severity: Warning, By: Doctor, run: refusedUnits,
 		Finds: "[on etcd](../etcd.md#units), a unit is enabled at boot on this node, or cannot be started here",
+	},
+	{
+		Name: "unit-outdated", Severity: Warning, By: Doctor, run: outdatedUnits,
+		Finds:  "[on etcd](../etcd.md#upgrading-a-managed-service), a unit on this node runs a program that was replaced or deleted",
+		Advice: "Restart the unit, for example with 'ha-manager relocate' to a node that is upgraded",
 	},
 	{
 		Name: "old-daemon", Severity: Warning, By: Doctor, run: oldDaemons,

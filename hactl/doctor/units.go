@@ -4,7 +4,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// gatherUnits asks why this node would not start the units among the services.
+// gatherUnits asks why this node would not start the units among the services, and which of them are outdated.
 func (m *Machine) gatherUnits(f *Facts) {
 	f.local.refusals = map[ha.SID]string{}
 	for _, sid := range sorted(f.Resources.ByID) {
@@ -18,6 +18,30 @@ func (m *Machine) gatherUnits(f *Facts) {
 		}
 		if why != "" {
 			f.local.refusals[sid] = why
+		}
+	}
+	m.gatherDeletedPrograms(f)
+}
+
+func (m *Machine) gatherDeletedPrograms(f *Facts) {
+	f.local.deleted = map[ha.SID][]string{}
+	for _, sid := range sorted(f.Resources.ByID) {
+		if m.DeletedPrograms == nil || sid.Type() != ha.UnitType || f.Resources.ByID[sid].State == ha.RequestIgnored {
+			continue
+		}
+		programs, err := m.DeletedPrograms(sid.Name())
+		f.local.ask("which programs the units run", err)
+		if err != nil {
+			return
+		}
+		f.local.deleted[sid] = programs
+	}
+}
+
+func outdatedUnits(x *exam) {
+	for _, sid := range sorted(x.local.deleted) {
+		for _, program := range x.local.deleted[sid] {
+			x.say("%s still runs %q, which was replaced or deleted after its start", sid, program).on(x.Node).about([]ha.SID{sid})
 		}
 	}
 }

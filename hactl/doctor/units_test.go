@@ -12,3 +12,12 @@ func enabledUnit(w *world) {
 	w.files[pmxcfsio.ResourcesFile] += "\nunit: web.service\n"
 	w.refusal = "web.service is enabled at boot: run 'systemctl disable web.service'"
 }
+
+func upgradedUnit(w *world) {
+	w.files[pmxcfsio.ResourcesFile] += "\nunit: web.service\n"
+	w.deleted = []string{"/usr/sbin/nginx"}
+}
+
+func etcdMember(lines string) func(*world) {
+	return func(w *world) { w.files[pmxcfsio.CorosyncFile] += "store {\nmember {\n" + lines + "\n}\n}\n" }
+}

@@ -67,8 +67,11 @@ func (s *Snapshot) report(event Event, nodes ...string) (*Report, error) {
 	stays := func(node string) bool {
 		return s.members[node].Online && (event == Maintenance || !slices.Contains(r.Failed, node))
 	}
-	r.Votes, r.VotesNeeded = s.fenceConfig.Corosync.Quorum(stays, slices.Collect(maps.Keys(s.members)))
+	r.Votes, r.VotesNeeded = s.fenceConfig.Corosync.EffectiveQuorum(stays, slices.Collect(maps.Keys(s.members)))
 	why := ""
+	if machines := s.fenceConfig.Corosync.NotVoting(stays); machines != nil {
+		why = ", as the etcd member is down on " + SomeOf(machines)
+	}
 	if s.silentQDevice {
 		own := 0
 		for node := range s.members {

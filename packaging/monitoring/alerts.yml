@@ -122,6 +122,26 @@ groups:
           summary: "{{ $labels.id }} of {{ $labels.cluster }} is offline"
           description: "'ha-manager history' tells what has happened."
 
+      - alert: PveHaMemberDown
+        expr: |-
+          max by (cluster, id) (pveha_member_up and on (instance) instance:pveha_up:fresh) == 0
+          unless on (cluster, id) (pveha_risk_accepted{check="member-down"} and on (instance) instance:pveha_up:fresh)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The etcd member on {{ $labels.id }} of {{ $labels.cluster }} is down"
+          description: "The next failure may cost the quorum. See 'systemctl status pve-ha-member' there."
+
+      - alert: PveHaMemberDiskLow
+        expr: |-
+          max by (cluster, id) (pveha_member_disk_low and on (instance) instance:pveha_up:fresh) == 1
+          unless on (cluster, id) (pveha_risk_accepted{check="member-disk"} and on (instance) instance:pveha_up:fresh)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The etcd member on {{ $labels.id }} of {{ $labels.cluster }} runs out of disk space"
+          description: "See 'df /var/lib/pve-ha-etcd' there."
+
       # A wait that ends by itself is over sooner. It is why there is no master, and why LRMs are silent.
       - alert: PveHaNodeAwaited
         expr: |-

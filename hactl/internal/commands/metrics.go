@@ -125,7 +125,7 @@ func readFencing(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *met
 	members := slices.Sorted(maps.Keys(s.Members))
 	if len(members) > 0 {
 		r.Votes = &metrics.Votes{}
-		r.Votes.Present, r.Votes.Needed = c.Corosync.Quorum(func(node string) bool { return s.Online[node] }, members)
+		r.Votes.Present, r.Votes.Needed = c.Corosync.EffectiveQuorum(func(node string) bool { return s.Online[node] }, members)
 	}
 	if !s.IsManaged() || s.IsDisarmed() {
 		return nil // nobody would be fenced

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/risks"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
@@ -70,5 +71,11 @@ func readMonitored(ctx context.Context, q *cli.Query) (*metrics.Cluster, error) 
 	if s.MembersErr != nil {
 		return nil, s.MembersErr
 	}
-	return metrics.NewCluster(s, risks.Parse(accepted)), nil
+	description, err := q.Read(ctx, pmxcfsio.CorosyncFile)
+	if err != nil {
+		return nil, err
+	}
+	cluster := metrics.NewCluster(s, risks.Parse(accepted))
+	cluster.StoreMembers = hacfg.ParseCorosync(description).StoreMembers()
+	return cluster, nil
 }

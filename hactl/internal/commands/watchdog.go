@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"pveha/crm/fence"
@@ -131,6 +133,11 @@ func canSpareNode(ctx context.Context, q *cli.Query) error {
 	c, _ := readFenceConfig(ctx, q) // an error is about the devices, or leaves a QDevice uncounted
 	if len(members) > 1 && !c.Majority(members) {
 		return fmt.Errorf("%d of %d nodes would be missing, so the others could lose quorum and be reset too", missing, len(members))
+	}
+	stays := func(node string) bool { return online[node] }
+	votes, needed := c.Corosync.EffectiveQuorum(stays, slices.Collect(maps.Keys(online)))
+	if down := c.Corosync.NotVoting(stays); down != nil && votes < needed {
+		return fmt.Errorf("the etcd member is down on %s, so the other nodes would lose quorum and be reset too", strings.Join(down, ", "))
 	}
 	return nil
 }

@@ -48,6 +48,7 @@ func acceptedRisks(r *Reading, out *samples) {
 	if c.acceptsIgnoredRules() {
 		out.add(1, risks.RuleNotUnderstood, "cluster/"+r.Name)
 	}
+	c.acceptedMemberRisks(out)
 	for _, n := range c.nodes {
 		if c.acceptsOffline(n) {
 			out.add(1, risks.NodeOffline, nodeID(n.Name))

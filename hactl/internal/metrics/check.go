@@ -91,6 +91,7 @@ func (c *Cluster) Check() Verdict {
 	if c.Quorate {
 		c.checkAlarms(&list)
 		c.checkMaster(&list)
+		c.checkMembers(&list)
 		c.checkNodes(&list)
 		c.checkServices(&list)
 	} else { // without quorum the files may be stale

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/risks"
 	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
@@ -14,7 +15,8 @@ import (
 // Cluster evaluates a snapshot for monitoring.
 type Cluster struct {
 	*snapshot.Snapshot
-	Risks *risks.File // the accepted warnings
+	Risks        *risks.File // the accepted warnings
+	StoreMembers []hacfg.StoreMember
 
 	nodes    []node
 	services []snapshot.Service

@@ -37,9 +37,12 @@ func Freshness(now time.Time, written ha.Epoch) string {
 	return FreshStatus
 }
 
-// ManagedNodes returns the nodes in the status of the manager, sorted.
+// ManagedNodes returns the nodes in the status of the manager, sorted. The master keeps a removed node for
+// an hour. On etcd, where that machine may be a witness by now, it is left out unless it has services.
 func (s *Snapshot) ManagedNodes() []string {
-	return slices.Sorted(maps.Keys(s.Manager.NodeStatus))
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Manager.NodeStatus)), func(node string) bool {
+		return s.corosync.Agreed() && !s.corosync.Lists(node) && s.ActiveServices(node) == 0
+	})
 }
 
 // HasMaster reports whether there is a master, or has been one.

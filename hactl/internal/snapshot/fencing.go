@@ -88,7 +88,8 @@ func readSplitBrainRisk(ctx context.Context, files Files, s *Snapshot) error {
 	if s.Manager.Proofs == nil || len(s.Manager.Proofs.Waiting) == 0 {
 		clear(members) // the states may be old, or list deleted nodes
 	}
-	s.SplitBrainRisk = fence.Config{Corosync: hacfg.ParseCorosync(data)}.SplitBrainRisk(members)
+	s.corosync = hacfg.ParseCorosync(data)
+	s.SplitBrainRisk = fence.Config{Corosync: s.corosync}.SplitBrainRisk(members)
 	return err
 }
 

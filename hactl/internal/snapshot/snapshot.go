@@ -46,6 +46,8 @@ type Snapshot struct {
 	Isolation      *ha.Isolation // set if this node has stopped its guests instead of being reset
 	// Damaged lists the status files that cannot be parsed. An empty status stands in for each.
 	Damaged []*ha.StatusError
+
+	corosync hacfg.Corosync // read only if there is a master
 }
 
 // Take reads the files that "status" needs, and fails at the first one that cannot be read. A status file that
@@ -82,7 +84,7 @@ func Take(ctx context.Context, files Files, node string, now func() time.Time) (
 			return nil, err
 		}
 	}
-	for _, node := range s.ManagedNodes() {
+	for _, node := range slices.Sorted(maps.Keys(s.Manager.NodeStatus)) {
 		s.LRMs[node], err = files.LRMStatus(ctx, node)
 		if s.noteDamage(err) {
 			s.LRMs[node] = &ha.LRMStatus{}

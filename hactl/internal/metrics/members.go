@@ -1,0 +1,53 @@
+package metrics
+
+import (
+	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/risks"
+)
+
+// The reports about the etcd members. On Proxmox VE there are none.
+
+var memberMetrics = []metric{
+	{"member_up", Gauge, "id", quorum, "On etcd, 1 if the member of an online node or of a witness votes.", func(r *Reading, out *samples) {
+		for _, m := range r.Cluster.StoreMembers {
+			if m.State != "" {
+				out.flag(!m.Failed(), nodeID(m.Name))
+			}
+		}
+	}},
+	{"member_disk_low", Gauge, "id", quorum, "On etcd, 1 if the disk of a member is full or nearly full.", func(r *Reading, out *samples) {
+		for _, m := range r.Cluster.StoreMembers {
+			if m.Disk != "" {
+				out.flag(m.LacksSpace(), nodeID(m.Name))
+			}
+		}
+	}},
+}
+
+func (c *Cluster) checkMembers(list *findings) {
+	for _, m := range c.StoreMembers {
+		if m.Failed() {
+			list.warn(c.acceptsForMember(risks.MemberDown, m), "etcd member is "+string(m.State), m.Name)
+		}
+		if m.LacksSpace() {
+			list.warn(c.acceptsForMember(risks.MemberDisk, m), "disk of etcd member is "+string(m.Disk), m.Name)
+		}
+	}
+}
+
+func (c *Cluster) acceptsForMember(check string, m hacfg.StoreMember) bool {
+	if m.Witness {
+		return c.accepts(check, risks.NoSubject)
+	}
+	return c.accepts(check, m.Name)
+}
+
+func (c *Cluster) acceptedMemberRisks(out *samples) {
+	for _, m := range c.StoreMembers {
+		for _, check := range []string{risks.MemberDown, risks.MemberDisk} {
+			if c.acceptsForMember(check, m) {
+				out.add(1, check, nodeID(m.Name))
+			}
+		}
+	}
+}
