@@ -9,6 +9,7 @@ import (
 
 	"pveha/etcd/internal/etcdstore"
 	"pveha/etcd/internal/settings"
+	"pveha/etcd/internal/unit"
 	"pveha/hactl"
 	"pveha/hactl/doctor"
 	"pveha/internal/counters"
@@ -47,6 +48,7 @@ func environment() (hactl.Env, func(), error) {
 			found := look(ctx, files, name)
 			return found.Refusal, found.err()
 		}
+		m.DeletedPrograms = func(name string) ([]string, error) { return unit.Config{}.DeletedPrograms(ctx, name) }
 		return m
 	}
 	return env, files.Close, nil

@@ -170,7 +170,7 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 			lateLooks++
 		}
 		if tries > stopTries || lateLooks > lastLooks {
-			return errors.Join(s.stopped(), refused)
+			return d.bus.withMountUsers(ctx, s, errors.Join(s.stopped(), refused))
 		}
 		ends, err := d.bus.lrmEnds(ctx)
 		if err != nil {
