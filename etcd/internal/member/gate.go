@@ -17,13 +17,11 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/etcdhttp"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -224,11 +222,12 @@ func (g *gate) interceptors() []grpc.ServerOption {
 }
 
 // peerServer serves the other members as etcd does. A member that was offline may not know the current
-// leader, so without quorum it admits every peer that is not known to have left.
+// leader, so without quorum it admits every peer that is not known to have left. That exception does
+// not extend to the history.
 func (g *gate) peerServer(etcd *embed.Etcd) *http.Server {
 	routes := http.NewServeMux()
 	routes.Handle("/", etcdhttp.NewPeerHandler(etcd.GetLogger(), etcd.Server))
-	routes.Handle(manager.HistoryRoute, manager.HistoryHandler(manager.HistoryCommand))
+	routes.Handle(manager.HistoryRoute, g.requireAdmission(manager.HistoryHandler(manager.HistoryCommand)))
 	return &http.Server{
 		ReadTimeout: 5 * time.Minute, ErrorLog: log.New(io.Discard, "", 0),
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -241,6 +240,17 @@ func (g *gate) peerServer(etcd *embed.Etcd) *http.Server {
 	}
 }
 
+// requireAdmission also refuses the certificates about which this member cannot decide.
+func (g *gate) requireAdmission(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := g.check(r.Context(), r.TLS.PeerCertificates[0]); err != nil {
+			http.Error(w, err.Error(), http.StatusUnauthorized)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
 func servePeers(s *settings.Settings, server *http.Server) error {
 	secure, err := s.TLS()
 	if err != nil {
@@ -250,8 +260,7 @@ func servePeers(s *settings.Settings, server *http.Server) error {
 	if err != nil {
 		return err
 	}
-	plain, err := transport.NewListenerWithOpts(strings.TrimPrefix(s.PeerURL(), "https://"), "http",
-		transport.WithTimeout(rafthttp.ConnReadTimeout, rafthttp.ConnWriteTimeout))
+	plain, err := listenForPeers(strings.TrimPrefix(s.PeerURL(), "https://"))
 	if err == nil {
 		err = server.Serve(tls.NewListener(plain, &tls.Config{
 			MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own}, ClientCAs: secure.RootCAs, ClientAuth: tls.RequireAndVerifyClientCert,
