@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"pveha/etcd/internal/member"
+	"pveha/etcd/internal/settings"
 	"pveha/hactl/cmdline"
 )
 
@@ -24,6 +26,9 @@ func (m *Machine) status(ctx context.Context, _ cmdline.Params) error {
 		fmt.Fprintf(m.Err, "The member on this machine does not run, as %s.\n", why)
 	}
 	roster, err := member.Ask(ctx, s, s.Endpoints())
+	if err != nil && s.Embedded() && !errors.Is(err, member.ErrLeft) && !member.Replaced(s) {
+		return fmt.Errorf("%w\n%s", err, settings.QuorumAdvice)
+	}
 	if err != nil {
 		return err
 	}

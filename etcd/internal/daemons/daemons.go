@@ -19,8 +19,7 @@ import (
 	"pveha/lrm/pve"
 )
 
-// hook is a program that the administrator may install. It gets each notification as JSON on its standard input.
-var hook = notify.Config{Program: []string{filepath.Join(settings.Local.Config(), "notify")}, Optional: true}
+var hook = notify.Config{Program: []string{settings.Local.Hook()}, Optional: true}
 
 var lockDir = filepath.Join(pve.RunDir, "units")
 

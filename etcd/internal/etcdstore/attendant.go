@@ -31,7 +31,7 @@ const (
 // heartbeat.
 type Attendant struct {
 	s         *Store
-	published string
+	published string // guarded by the mutex of the store
 	log       func(ha.Entry)
 	keeper    keeper
 

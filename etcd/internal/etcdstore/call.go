@@ -142,7 +142,11 @@ func (s *shared) read(ctx context.Context, look func(r *replica, current bool) e
 	case err != nil && ctx.Err() != nil:
 		return err
 	case !s.loaded():
-		return s.unreachable(pmxcfsio.ErrNotMounted, "no member of etcd answers")
+		err = s.unreachable(pmxcfsio.ErrNotMounted, "no member of etcd answers")
+		if s.cfg.Advice != "" {
+			return fail(pmxcfsio.ErrNotMounted, "%v. %s", err, s.cfg.Advice)
+		}
+		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -2,7 +2,6 @@ package etcdstore
 
 import (
 	"context"
-	"encoding/json"
 
 	"pveha/pmxcfsio"
 )
@@ -10,9 +9,7 @@ import (
 // KV implements [store.Figures] with what the node's attendant has published.
 func (s *Store) KV(ctx context.Context, node, key string) (value []byte, err error) {
 	err = s.read(ctx, func(r *replica, _ bool) error {
-		var published map[string]string
-		_ = json.Unmarshal(r.keys[publishedKeys+node].value, &published) // on error, the key is reported as absent
-		text, found := published[key]
+		text, found := decodePublished(r.keys[publishedKeys+node].value)[key]
 		if !found {
 			return errAbsent
 		}

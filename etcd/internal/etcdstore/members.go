@@ -100,7 +100,7 @@ store {
   outside: %d
   witnesses: %d
   witnesses_online: %d
-}
+%s}
 nodelist {
 %s}
 `
@@ -121,7 +121,7 @@ func (r *replica) describe() []byte {
 			online++
 		}
 	}
-	return fmt.Appendf(nil, description, cluster.Name, outside, len(witnesses), online, list.String())
+	return fmt.Appendf(nil, description, cluster.Name, outside, len(witnesses), online, r.describeMembers(), list.String())
 }
 
 func (r *replica) cluster() (c Cluster) {

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 )
 
 // A client with several endpoints may keep using one that is frozen or isolated. Each client here
@@ -28,6 +29,10 @@ const (
 	// cause an event every second.
 	silenceLimit = 2 * time.Second
 )
+
+// FlowWindow is the size of gRPC's flow control windows, in bytes. Without a fixed size, gRPC estimates the
+// bandwidth by answering nearly every message with a ping, which wakes both processes again.
+const FlowWindow = 4 << 20
 
 // session is a connection to one member, together with the keys that were read on connecting.
 type session struct {
@@ -85,7 +90,10 @@ func (s *shared) connect() *session {
 }
 
 func (s *shared) dial(endpoint string) (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: s.cfg.TLS, Logger: zap.NewNop(), MaxUnaryRetries: 1})
+	return clientv3.New(clientv3.Config{
+		Endpoints: []string{endpoint}, TLS: s.cfg.TLS, Logger: zap.NewNop(), MaxUnaryRetries: 1,
+		DialOptions: []grpc.DialOption{grpc.WithStaticStreamWindowSize(FlowWindow), grpc.WithStaticConnWindowSize(FlowWindow)},
+	})
 }
 
 // try reads all keys from one member, retrying until it succeeds or ctx ends. If the member has no

@@ -61,6 +61,8 @@ type Config struct {
 	// Patience is the timeout of a call, in real time. A process that reaches no leader within this
 	// time considers quorum lost. Zero means 4 s.
 	Patience time.Duration
+	// Advice is appended to the error if no member answers. It may be empty.
+	Advice string
 }
 
 // Store is one process's handle on the cluster store in etcd.

@@ -23,7 +23,7 @@ const (
 	rosterRetry  = 5 * time.Second
 )
 
-// Attend keeps the node online, and its list of members current, until ctx ends.
+// Attend keeps the node online, and its list of members current, and reports on its member until ctx ends.
 func Attend(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
 	store, err := s.Open()
 	if err != nil {
@@ -33,10 +33,12 @@ func Attend(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error
 	var beside sync.WaitGroup
 	defer beside.Wait()
 	beside.Go(func() { manager.Answer(ctx, store) })
+	attendant := store.Attendant(published(s), log)
 	if s.Embedded() {
+		beside.Go(func() { monitor(ctx, s, store, attendant, log) })
 		beside.Go(func() { followRoster(ctx, s, store, log) })
 	}
-	store.Attendant(published(s), log).Run(ctx)
+	attendant.Run(ctx)
 	return nil
 }
 

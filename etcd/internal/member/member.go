@@ -21,6 +21,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"google.golang.org/grpc"
 
+	"pveha/etcd/internal/etcdstore"
 	"pveha/etcd/internal/settings"
 	"pveha/etcd/internal/trust"
 	"pveha/internal/ha"
@@ -32,6 +33,10 @@ func Run(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
 	if err != nil {
 		return err
 	}
+	awaitSpace(ctx, s.Place, log)
+	if ctx.Err() != nil {
+		return nil //nolint:nilerr // the member was stopped while it waited
+	}
 	if err := barIfReplaced(ctx, s); err != nil {
 		return err
 	}
@@ -40,12 +45,18 @@ func Run(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
 		<-ctx.Done()
 		return nil
 	}
-	return serve(ctx, s, cfg, log)
+	_ = os.WriteFile(s.Place.Started(), nil, 0o600) // without the file, a restart is merely not delayed
+	if err := serve(ctx, s, cfg, log); err != nil {
+		return err
+	}
+	_ = os.Remove(s.Place.Started()) // it may not have been written
+	return nil
 }
 
 func serve(ctx context.Context, s *settings.Settings, cfg *embed.Config, log func(ha.Entry)) error {
 	gate := newGate(s)
-	cfg.GRPCAdditionalServerOptions = gate.interceptors()
+	cfg.GRPCAdditionalServerOptions = append(gate.interceptors(),
+		grpc.StaticStreamWindowSize(etcdstore.FlowWindow), grpc.StaticConnWindowSize(etcdstore.FlowWindow))
 	// Clients are disconnected explicitly, because etcd.Close would wait seven seconds for their
 	// watches, which never end.
 	closing, disconnect := context.WithCancel(context.Background())

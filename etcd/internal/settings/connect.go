@@ -79,11 +79,19 @@ func (s *Settings) TLS() (*tls.Config, error) {
 	}, nil
 }
 
+// QuorumAdvice says what to do if the members of the nodes have no quorum.
+const QuorumAdvice = "A majority of the members must run and reach each other: see 'systemctl status pve-ha-member' on each machine." +
+	" If the majority is permanently lost, make sure that those machines are off, and run 'pve-ha-etcd recover' on one node"
+
 // Open opens the store. It connects in the background.
 func (s *Settings) Open() (*etcdstore.Store, error) {
 	secure, err := s.TLS()
 	if err != nil {
 		return nil, err
 	}
-	return etcdstore.Open(etcdstore.Config{Node: s.Node, Endpoints: s.Endpoints, TLS: secure, Prefix: s.Prefix}), nil
+	cfg := etcdstore.Config{Node: s.Node, Endpoints: s.Endpoints, TLS: secure, Prefix: s.Prefix}
+	if s.Embedded() {
+		cfg.Advice = QuorumAdvice
+	}
+	return etcdstore.Open(cfg), nil
 }

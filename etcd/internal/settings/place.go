@@ -39,6 +39,12 @@ func (p Place) Cert() string { return filepath.Join(p.Config(), "node.crt") }
 // Key is the key of the node.
 func (p Place) Key() string { return filepath.Join(p.Config(), "node.key") }
 
+// Hook is a program that the administrator may install. It gets each notification as JSON on its standard input.
+func (p Place) Hook() string { return filepath.Join(p.Config(), "notify") }
+
+// Started exists from a start of the member until its clean exit or the next boot.
+func (p Place) Started() string { return filepath.Join(string(p), "run", "pve-ha-member.started") }
+
 // Database is the directory of the member.
 func (p Place) Database() string { return filepath.Join(p.Data(), "etcd") }
 
