@@ -13,13 +13,15 @@ import (
 
 // link is a network device of the node.
 type link struct {
-	Index  int
-	Name   string
-	Kind   string // of a virtual device: "bridge", "bond", "vlan", ...
-	Up     bool   // switched on and with a carrier
-	master int    // index of the bridge or bond that it is a part of
-	lower  int    // index of the device below, of a VLAN
-	ether  bool
+	Index    int
+	Name     string
+	Kind     string // of a virtual device: "bridge", "bond", "vlan", ...
+	Up       bool   // switched on and with a carrier
+	master   int    // index of the bridge or bond that it is a part of
+	lower    int    // index of the device below, of a VLAN, or of the peer of a veth device
+	ether    bool
+	disabled bool // administratively down
+	foreign  bool // lower is an index in another network namespace
 }
 
 // physical reports whether the device is a network card.
@@ -47,13 +49,13 @@ func (t *linkTable) apply(m netlink.Message) error {
 	switch uint16(m.Header.Type) {
 	case unix.RTM_NEWLINK:
 		l, err := parseLink(m.Data)
-		if err != nil {
+		if err != nil || aboutBridgePort(m) {
 			return err
 		}
 		t.links[l.Index] = l
 	case unix.RTM_DELLINK:
 		l, err := parseLink(m.Data)
-		if err != nil {
+		if err != nil || aboutBridgePort(m) {
 			return err
 		}
 		delete(t.links, l.Index)
@@ -74,6 +76,10 @@ func (t *linkTable) apply(m netlink.Message) error {
 	}
 	return nil
 }
+
+// aboutBridgePort reports whether a link message comes from a bridge. Such a message lacks the kind of the device, and
+// RTM_DELLINK means only that the device has left the bridge.
+func aboutBridgePort(m netlink.Message) bool { return m.Data[0] == unix.AF_BRIDGE }
 
 func (t *linkTable) byName(name string) (link, bool) {
 	for _, l := range t.links {
@@ -147,6 +153,7 @@ func parseLink(data []byte) (link, error) {
 	// one.
 	flags := order.Uint32(data[8:])
 	l.Up = flags&unix.IFF_UP != 0 && flags&unix.IFF_RUNNING != 0
+	l.disabled = flags&unix.IFF_UP == 0
 	ad, err := netlink.NewAttributeDecoder(data[linkHeader:])
 	if err != nil {
 		return link{}, fmt.Errorf("message on a network device: %w", err)
@@ -159,6 +166,8 @@ func parseLink(data []byte) (link, error) {
 			l.master = int(ad.Uint32())
 		case unix.IFLA_LINK:
 			l.lower = int(ad.Uint32())
+		case unix.IFLA_LINK_NETNSID:
+			l.foreign = true
 		case unix.IFLA_LINKINFO:
 			ad.Nested(func(info *netlink.AttributeDecoder) error {
 				for info.Next() {

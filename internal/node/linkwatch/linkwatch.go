@@ -1,11 +1,11 @@
-// Package linkwatch watches the carrier of the network links on which the cluster's
-// traffic depends: those with an address of corosync, and what is below them.
+// Package linkwatch follows the node's network devices through netlink. A [Watch] logs the carrier of the links on which
+// the cluster's traffic depends: those with an address of corosync, and what is below them. A [Monitor] reports
+// whether the bridges and interfaces that services use have a link.
 package linkwatch
 
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -13,10 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mdlayher/netlink"
-	"golang.org/x/sys/unix"
-
-	"pveha/internal/clock"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -65,91 +61,9 @@ func New(config Config, now func() time.Time, log func(ha.Entry), changed func()
 	return &Watch{config: config, log: log, now: now, changed: changed, known: map[string]linkState{}}
 }
 
-// Run watches until the context ends. After an error it tries again. The same error is
-// logged once.
+// Run watches until the context ends.
 func (w *Watch) Run(ctx context.Context) {
-	logged := ""
-	for ctx.Err() == nil {
-		err := w.session(ctx)
-		if ctx.Err() != nil {
-			return
-		}
-		if text := err.Error(); text != logged {
-			logged = text
-			w.log(ha.Entry{Level: ha.LevelWarning, Text: "network links cannot be watched - " + text})
-		}
-		_ = clock.System{}.Sleep(ctx, retryPause)
-	}
-}
-
-// session lists all devices and addresses and follows their changes, until an error.
-func (w *Watch) session(ctx context.Context) error {
-	conn, err := netlink.Dial(unix.NETLINK_ROUTE, &netlink.Config{
-		NetNS:  w.config.NetNS,
-		Groups: 1<<(unix.RTNLGRP_LINK-1) | 1<<(unix.RTNLGRP_IPV4_IFADDR-1) | 1<<(unix.RTNLGRP_IPV6_IFADDR-1),
-	})
-	if err != nil {
-		return err
-	}
-	stop := context.AfterFunc(ctx, func() { _ = conn.Close() }) // ends Receive
-	defer func() {
-		if stop() {
-			_ = conn.Close()
-		}
-	}()
-	table, err := w.list()
-	if err != nil {
-		return err
-	}
-	for {
-		w.compare(table)
-		messages, err := conn.Receive()
-		if errors.Is(err, unix.ENOBUFS) { // messages were lost: list everything again
-			if table, err = w.list(); err == nil {
-				continue
-			}
-		}
-		if err != nil {
-			return err
-		}
-		for _, m := range messages {
-			if err := table.apply(m); err != nil {
-				return err
-			}
-		}
-	}
-}
-
-// list returns all devices and addresses. It uses a socket of its own, on which no
-// changes arrive in between.
-func (w *Watch) list() (*linkTable, error) {
-	conn, err := netlink.Dial(unix.NETLINK_ROUTE, &netlink.Config{NetNS: w.config.NetNS})
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(retryPause)); err != nil {
-		return nil, err
-	}
-	table := newLinkTable()
-	for _, q := range []struct {
-		kind netlink.HeaderType
-		size int
-	}{{unix.RTM_GETLINK, linkHeader}, {unix.RTM_GETADDR, addrHeader}} {
-		messages, err := conn.Execute(netlink.Message{
-			Header: netlink.Header{Type: q.kind, Flags: netlink.Request | netlink.Dump},
-			Data:   make([]byte, q.size),
-		})
-		if err != nil {
-			return nil, err
-		}
-		for _, m := range messages {
-			if err := table.apply(m); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return table, nil
+	subscription{netNS: w.config.NetNS, log: w.log, update: w.compare, failed: func() {}}.run(ctx)
 }
 
 // compare logs what has changed on the links of the cluster.

@@ -43,12 +43,14 @@ func open(cfg *pve.Config) (pve.Services, error) {
 	cfg.Workers = announced{cfg.Workers, guests, forks.Announce, map[ha.SID]bool{}}
 	cfg.Guests, cfg.Probe = guests, prober
 	cfg.Bridges = func() []string { return pve.ListBridges(pve.SysClassNet) }
+	stopLinks := monitorLinks(cfg)
 	return pve.Services{
 		Agent:    agent.New(agents),
 		Quiescer: quiesce.Quiescer{Guests: guests, Action: actionProgram},
 		Start:    forks.Retire, // replace the server of a crashed LRM or of an earlier release
 		Reload:   forks.Retire,
 		Close: func() {
+			stopLinks()
 			forks.Close()
 			prober.Close()
 			_ = guests.Close()

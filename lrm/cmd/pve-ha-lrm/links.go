@@ -1,0 +1,17 @@
+package main
+
+import (
+	"context"
+
+	"pveha/internal/node/linkwatch"
+	"pveha/lrm/pve"
+)
+
+// monitorLinks starts to report the links of the node's bridges.
+func monitorLinks(cfg *pve.Config) (stop func()) {
+	monitor := linkwatch.NewMonitor(linkwatch.MonitorConfig{Bridges: true, Log: cfg.Log})
+	cfg.Monitors = append(cfg.Monitors, monitor)
+	ctx, cancel := context.WithCancel(context.Background())
+	go monitor.Run(ctx)
+	return cancel
+}
