@@ -15,8 +15,13 @@ func TestIsolationStopsUnitsAndSparesTheNode(t *testing.T) {
 	c := bare(t).found("")
 	c.put(pmxcfsio.FenceOptionsFile, "on-isolation: stop\n")
 	node := c.serve(false)
-	c.outlast() // the LRM has read the setting
+	c.everywhere("printf '[Service]\\nExecStart=sleep inf\\n' >/etc/systemd/system/app.service")
+	c.run(node, "systemctl start app; ha-manager add unit:app.service")
+	c.eventually("app is managed", func() bool { return c.status().Guarded("unit:app.service") })
+	c.run(node, "ha-manager remove unit:app.service")
+	c.outlast() // the LRM has read the setting, and has seen the removal
 	c.recovers(node, networkCut)
+	require.Equal(t, "active\n", c.run(node, "systemctl show -P ActiveState app"), "it has left HA")
 	require.True(t, c.logged(node, "could not refresh its lock, has stopped unit:"+web))
 	require.Contains(t, c.run(node, "ha-manager status || true"), "isolated "+node)
 	require.NoError(t, c.Mend(node))

@@ -34,17 +34,19 @@ func (p *Lock) Managed() []ha.SID {
 // Incoming returns the guests that a live migration may bring here at any moment.
 func (p *Lock) Incoming() []ha.SID { return p.disarm.incoming(p.round.Manager) }
 
-// ForgetUnmanaged removes guests from [Lock.Managed] that run here but have left the manager status. It first
-// confirms through the sync barrier that this status is replicated, which takes several calls. Until then, a master
-// with an older replica could still recover them.
+// ForgetUnmanaged removes guests from [Lock.Managed] that have left the manager status. It first confirms through
+// the sync barrier that this status is replicated, which takes several calls. Until then, a master with an older
+// replica could still recover them.
+//
+// It does not matter whether they are known to run, because a unit is no longer watched once it has left HA.
 func (p *Lock) ForgetUnmanaged() {
 	d := &p.disarm
 	status := d.round.Manager
-	left := func(sid ha.SID) bool { return d.managed[sid] && status.ServiceStatus[sid] == nil }
+	listed := func(sid ha.SID) bool { return status.ServiceStatus[sid] != nil }
 	switch {
 	case d.round.ReadFailed || status.MasterNode == "" || len(d.managed) == len(status.ServiceStatus):
 	case len(d.leaving) == 0:
-		d.leaving = d.round.Processes(left, maps.Keys(d.managed))
+		d.leaving = slices.DeleteFunc(slices.Sorted(maps.Keys(d.managed)), listed)
 		if len(d.leaving) > 0 {
 			d.env.RestartBarrier()
 		}

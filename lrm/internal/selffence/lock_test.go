@@ -89,3 +89,17 @@ func TestAGuestStaysManagedUntilOthersKnow(t *testing.T) {
 	p.ForgetUnmanaged()
 	require.Empty(t, p.Managed())
 }
+
+func TestARemovedServiceIsForgottenEvenIfNoProcessOfItIsListed(t *testing.T) {
+	n, p := active(t)
+	delete(n.Round.Manager.ServiceStatus, "vm:100")
+	delete(n.Runs, "vm:100")
+	n.unreplicated = true
+	for range 3 {
+		p.ForgetUnmanaged()
+	}
+	require.Equal(t, []ha.SID{"vm:100"}, p.Managed())
+	n.unreplicated = false
+	p.ForgetUnmanaged()
+	require.Empty(t, p.Managed())
+}
