@@ -2,6 +2,7 @@ package timeline
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -92,4 +93,15 @@ func TestAnOrderThatADisarmHasSuspendedIsNoNewMove(t *testing.T) {
 	suspended := version{50, leaving, "suspended"}
 	suspended.entry.Target = ""
 	require.Empty(t, moveLines(on("n1/crm", 50, compared(ordered, suspended))))
+}
+
+func TestACommandForARemovedServiceIsNoFailure(t *testing.T) {
+	lines := func(order ha.ServiceState, code ha.ExitCode) string {
+		event := history.Event{Kind: history.KindAction, SID: "ip:192.0.2.1/24", Action: &history.Action{Order: order, Code: code}}
+		return strings.Join(texts(tellAll(on("n2/lrm", 0, event))), "\n")
+	}
+	for _, order := range []ha.ServiceState{ha.Stopped, ha.RequestStop, ha.Started} {
+		require.Contains(t, lines(order, ha.ExitError), "failed to")
+		require.NotContains(t, lines(order, ha.ExitUnknownService), "failed to")
+	}
 }

@@ -223,6 +223,8 @@ func (r *reader) acted(e *history.Event) {
 		a.detail = "lock"
 	case act.Code == ha.ExitTryAgain || act.Code == ha.ExitIgnored || ok && move:
 		return
+	case act.Code == ha.ExitUnknownService: // the service was removed from HA, so nothing was attempted
+		return
 	case ok && start && act.Again && r.ran != nil && !r.ran[e.SID]:
 		a = r.service(e, Started, node, "started on %s, which has booted", node)
 	case ok && start && act.Again:
