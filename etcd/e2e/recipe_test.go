@@ -16,6 +16,7 @@ import (
 const (
 	webRecipe      = "nginx behind an address"
 	databaseRecipe = "PostgreSQL with its disk and address"
+	upgradeRecipe  = "Upgrading a managed service"
 )
 
 // group is what a recipe keeps together.
