@@ -181,7 +181,7 @@ func odd(c watched) {
 	c.Exports.Name = "a\"b\\\n# EOF\n\xff\x1b[2J"
 	c.lrm["node1"].Mode = "é\"} 1\npveha_up{} 7\r"
 	c.NodeNames = append(c.NodeNames, "x\x01", "x\x02")
-	c.Files[pmxcfsio.CorosyncFile] = "quorum {\n expected_votes: 1\n two_node: 1\n}\n"
+	c.Files[pmxcfsio.CorosyncFile] += "quorum {\n expected_votes: 1\n two_node: 1\n}\n"
 }
 
 func TestTextOfFilesStaysInItsLabel(t *testing.T) {

@@ -40,3 +40,23 @@ func TestResourcesThatBelongTogether(t *testing.T) {
 	require.Equal(t, before[policyFile], m.Files[policyFile])
 	require.Equal(t, before[pmxcfsio.RulesFile], m.Files[pmxcfsio.RulesFile])
 }
+
+func TestAGroupIsListedAndMovedByItsName(t *testing.T) {
+	m := watchedLab(nil)
+	m.Files["nodes/node1/qemu-server/100.conf"] = "name: db\n"
+	m.Files["nodes/node2/lxc/200.conf"] = "hostname: web\n"
+	require.JSONEq(t, "[]", m.call("together", "list", "--output-format", "json").stdout)
+	m.must(t, "together add shop --resources vm:100,ct:200")
+	require.Regexp(t, `(?s)shop\W+vm:100\W+node1\W+started.*shop\W+ct:200\W+node2\W+started`, m.call("together", "list").stdout)
+
+	m.must(t, "relocate shop node1")
+	m.must(t, "migrate shop node2")
+	require.Equal(t, "relocate ct:200 node1\nmigrate vm:100 node2\n", m.Files[pmxcfsio.CommandsFile])
+	require.Equal(t, m.call("relocate", "no/name", "node1"), m.call("relocate", "unknown", "node1"))
+
+	m.Files[pmxcfsio.RulesFile] = "resource-affinity: shop\n\taffinity positive\n\tresources vm:998,vm:999\n"
+	require.Contains(t, m.call("together", "list").stdout, "vm:999")
+	require.Contains(t, m.call("relocate", "shop", "node1").stderr, "no resource of rule 'shop' is managed")
+	m.Files[pmxcfsio.RulesFile] += "\tdisable\n"
+	require.Contains(t, m.call("relocate", "shop", "node1").stderr, "is disabled")
+}

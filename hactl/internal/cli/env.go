@@ -124,6 +124,8 @@ type Units interface {
 	// Adopt makes the node on which a unit runs its owner, or some node if it runs nowhere. It returns an
 	// error if HA could not keep it from running twice. warn receives warnings for the administrator.
 	Adopt(ctx context.Context, unit string, warn func(text string)) error
+	// Colocate gives the newly adopted units that do not run to the node on which most of their group runs.
+	Colocate(ctx context.Context, group, adopted []string) error
 	// Drop removes the owner.
 	Drop(ctx context.Context, unit string) error
 }

@@ -1,11 +1,13 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"pveha/cfgparse"
@@ -30,11 +32,16 @@ var togetherCommands = []cmdline.Command{
 		Brief: "keep resources on one node, and in order",
 		Help: "Keep resources on one node. They start in the given order, stop in reverse, and move as a whole. Those that are not" +
 			" HA resources yet are added. This creates a resource affinity rule, and an order policy for each resource but the" +
-			" first.",
+			" first. 'migrate' and 'relocate' accept the name of the rule in place of a resource.",
 		Options: []cmdline.Option{togetherName, {
 			Name: "resources", Kind: cmdline.String, TypeText: "<sid>{,<sid>}*", Help: "The resources, in the order in which they start.",
 			Required: true, List: true, Check: cli.CheckSIDOrVMID, Complete: cli.CompleteSID,
 		}},
+	},
+	{
+		Words: "together list", Family: cli.FamilyOwn, New: true, Tabular: true, Action: cli.Reader(listTogether),
+		Brief: "the resources that are kept together",
+		Help:  "List the resources of each enabled positive resource affinity rule with their nodes and states, in the order of 'together add'.",
 	},
 	{
 		Words: "together set", Family: cli.FamilyOwn, New: true, Action: cli.Writer(setTogether), Args: []string{"rule"},
@@ -84,6 +91,9 @@ func addTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		if err == nil {
 			err = addOrderChain(ctx, planned, p.Get("rule"), sids)
 		}
+		if err == nil && e.Units != nil && added != nil {
+			err = e.Units.Colocate(ctx, unitNames(sids), unitNames(added))
+		}
 		// The resources come last, so that no daemon sees one of them without its order.
 		for _, name := range []string{pmxcfsio.PoliciesFile, pmxcfsio.RulesFile, pmxcfsio.ResourcesFile} {
 			if err == nil {
@@ -125,6 +135,15 @@ func planResources(ctx context.Context, e, planned *cli.Edit, sids []ha.SID) (ad
 	return added, planned.Write(ctx, pmxcfsio.ResourcesFile, resources.Write)
 }
 
+func unitNames(sids []ha.SID) (names []string) {
+	for _, sid := range sids {
+		if sid.Guestless() {
+			names = append(names, sid.Name())
+		}
+	}
+	return names
+}
+
 func planRule(ctx context.Context, planned *cli.Edit, id string, sids []ha.SID) error {
 	items := make([]string, len(sids))
 	for i, sid := range sids {
@@ -139,6 +158,10 @@ func planRule(ctx context.Context, planned *cli.Edit, id string, sids []ha.SID) 
 	})
 }
 
+func keepsTogether(rule *hacfg.Rule) bool {
+	return rule != nil && rule.Type == hacfg.ResourceAffinity && rule.Affinity == hacfg.Positive
+}
+
 // togetherRule returns the rules, and the resources of the one that keeps them together.
 func togetherRule(ctx context.Context, q *cli.Query, id string) (*hacfg.Rules, []ha.SID, error) {
 	rules, err := q.Rules(ctx)
@@ -146,7 +169,7 @@ func togetherRule(ctx context.Context, q *cli.Query, id string) (*hacfg.Rules, [
 		return nil, nil, err
 	}
 	rule := rules.ByID[id]
-	if rule == nil || rule.Type != hacfg.ResourceAffinity || rule.Affinity != hacfg.Positive {
+	if !keepsTogether(rule) {
 		return nil, nil, fmt.Errorf("'%s' is no rule that keeps resources together: see 'ha-manager rules config'", id)
 	}
 	return rules, slices.Sorted(maps.Keys(rule.Resources)), nil
@@ -189,4 +212,49 @@ func removeTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		}
 		return e.Editor.Write(ctx, pmxcfsio.RulesFile, text)
 	})
+}
+
+// listTogether implements "together list".
+func listTogether(ctx context.Context, q *cli.Query, p cmdline.Params) error {
+	rules, err := q.Rules(ctx)
+	if err != nil {
+		return err
+	}
+	policies, err := q.Policies(ctx)
+	if err != nil {
+		return err
+	}
+	s, err := q.Quietly().Snapshot(ctx)
+	if err != nil {
+		return err
+	}
+	var rows []cmdline.Row
+	for _, id := range slices.Sorted(maps.Keys(rules.ByID)) {
+		rule := rules.ByID[id]
+		if !keepsTogether(rule) || rule.Disable != nil || rule.NotUnderstood() != nil {
+			continue
+		}
+		for _, sid := range inChainOrder(policies.List, id, slices.Sorted(maps.Keys(rule.Resources))) {
+			service := s.Service(sid)
+			rows = append(rows, cmdline.Row{"rule": id, "resource": string(sid), "node": service.Node, "state": service.State})
+		}
+	}
+	return q.PrintRows([]string{"rule", "resource", "node", "state"}, rows, p)
+}
+
+// inChainOrder sorts resources by the numbers of the policies that [addOrderChain] has made for a rule.
+func inChainOrder(policies []*hacfg.Policy, rule string, sids []ha.SID) []ha.SID {
+	positions := map[ha.SID]int{}
+	for _, p := range policies {
+		suffix, own := strings.CutPrefix(p.ID, rule+"-")
+		position, err := strconv.Atoi(suffix)
+		if !own || err != nil || p.Type != hacfg.OrderPolicy || len(p.Services) != 1 {
+			continue
+		}
+		if i := slices.IndexFunc(sids, p.Services[0].Is); i >= 0 {
+			positions[sids[i]] = position
+		}
+	}
+	slices.SortStableFunc(sids, func(a, b ha.SID) int { return cmp.Compare(positions[a], positions[b]) })
+	return sids
 }

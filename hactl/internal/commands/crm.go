@@ -63,7 +63,7 @@ var crmCommands = []cmdline.Command{
 	},
 }
 
-var motionOptions = slices.Concat([]cmdline.Option{cli.SIDArg(cli.CompleteSID), cli.NodeArg("Target node.", cli.CompleteOtherNode)}, waitOptions)
+var motionOptions = slices.Concat([]cmdline.Option{movedArg(), cli.NodeArg("Target node.", cli.CompleteOtherNode)}, waitOptions)
 
 // migrateOptions are those that "migrate" has and "relocate" has not.
 var migrateOptions = []cmdline.Option{
@@ -75,8 +75,8 @@ var migrateOptions = []cmdline.Option{
 
 // serviceForCommand returns the service of a call, and checks that the CRM accepts
 // a command for it.
-func serviceForCommand(ctx context.Context, e *cli.Edit, p cmdline.Params) (ha.SID, error) {
-	id, err := e.ServiceID(ctx, p.Get("sid"))
+func serviceForCommand(ctx context.Context, e *cli.Edit, text string) (ha.SID, error) {
+	id, err := e.ServiceID(ctx, text)
 	if err != nil {
 		return "", err
 	}
@@ -89,7 +89,7 @@ func serviceForCommand(ctx context.Context, e *cli.Edit, p cmdline.Params) (ha.S
 
 // requestStop implements "crm-command stop".
 func requestStop(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
-	sid, err := serviceForCommand(ctx, e, p)
+	sid, err := serviceForCommand(ctx, e, p.Get("sid"))
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func relocate(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 // requestMove requests the move of a service. It prints which services move along, and
 // fails if a rule forbids the move.
 func requestMove(ctx context.Context, e *cli.Edit, kind ha.CommandKind, p cmdline.Params) error {
-	sid, err := serviceForCommand(ctx, e, p)
+	sid, err := serviceToMove(ctx, e, p.Get("sid"), p.Get("node"))
 	if err != nil {
 		return err
 	}
