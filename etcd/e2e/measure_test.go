@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pveha/pmxcfsio"
+	"pveha/testbed/e2e/bed"
 
 	"github.com/stretchr/testify/require"
 )
@@ -100,6 +101,15 @@ func BenchmarkClient(b *testing.B) {
 // BenchmarkSwitchOutage disconnects all nodes, and measures from the end of the outage until the unit runs again.
 // The outages differ in length, because TCP retransmits at growing intervals.
 func BenchmarkSwitchOutage(b *testing.B) {
+	b.Run("no carrier", func(b *testing.B) { switchOutages(b, networkCut, (*cluster).Mend) })
+	b.Run("silent", func(b *testing.B) {
+		drop := func(c *cluster, node string) error { return c.Node(node).Drop(bed.Everything, time.Now()) }
+		pass := func(c *cluster, node string) error { return c.Node(node).Pass(time.Now()) }
+		switchOutages(b, drop, pass)
+	})
+}
+
+func switchOutages(b *testing.B, cut, mend func(c *cluster, node string) error) {
 	c := bare(b).found("")
 	c.put(pmxcfsio.FenceOptionsFile, "on-isolation: stop\n")
 	c.serve(false)
@@ -107,12 +117,12 @@ func BenchmarkSwitchOutage(b *testing.B) {
 	var times []time.Duration
 	for _, outage := range []time.Duration{30 * time.Second, 41 * time.Second, 88 * time.Second} {
 		for _, node := range names {
-			require.NoError(b, c.Cut(node))
+			require.NoError(b, cut(c, node))
 		}
 		time.Sleep(outage)
 		require.Empty(b, c.place(web))
 		for _, node := range names {
-			require.NoError(b, c.Mend(node))
+			require.NoError(b, mend(c, node))
 		}
 		mended := time.Now()
 		c.guarded(web)
