@@ -90,3 +90,9 @@ func TestAGroupReturnsAfterMaintenance(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeOnWhichAHealthCheckKeptFailingIsAvoided(t *testing.T) {
+	f, answer := three(t, "unit:a.mount", floating, "unit:db.service")
+	f.lrms["node2"].Health = map[ha.SID]ha.GuestHealth{"unit:db.service": {Failover: f.Now() - 100}}
+	require.Equal(t, []string{"node3", "node3", "node3"}, answer("unit:db.service", ha.ExitError))
+}

@@ -34,7 +34,7 @@ func (p *Placer) Choose(sid ha.SID, pref Preference) Choice {
 		// If the start has failed on a node for a known reason, that node's priority must not block
 		// the other nodes.
 		free = slices.DeleteFunc(slices.Clone(free), func(node string) bool {
-			return slices.Contains(s.FailedNodes, node) && p.fit(sid, node, way).Flaw == CannotStart
+			return slices.Contains(s.FailedNodes, node) && (p.checkFailedOn(sid, node) || p.fit(sid, node, way).Flaw == CannotStart)
 		})
 	}
 	next := func(tried []string) string { return p.chooseAmong(s, Without(free, tried...), pref) }
@@ -88,6 +88,9 @@ func (p *Placer) Grade(sid ha.SID, node string, way feasible.Way, partners rules
 	if partners.Gathers(node) {
 		return g
 	}
+	if p.checkFailedOn(sid, node) {
+		g.Add(Fit{Flaw: Flapping, Why: "its health check has kept failing there within the last hour"})
+	}
 	if p.AvoidedFor(node) > 0 {
 		g.Add(Fit{Flaw: Flapping, Why: fmt.Sprintf("that node was fenced %d times within an hour", FlappingFences)})
 	}
@@ -108,6 +111,14 @@ func (p *Placer) Grade(sid ha.SID, node string, way feasible.Way, partners rules
 		g.Add(fit)
 	}
 	return g
+}
+
+// checkFailedOn reports whether a node has recently given up a member of a service's group because of its health check.
+func (p *Placer) checkFailedOn(sid ha.SID, node string) bool {
+	lrm := p.Nodes.LRMs[node]
+	return lrm != nil && len(lrm.Health) > 0 && slices.ContainsFunc(p.Group(sid), func(member ha.SID) bool {
+		return lrm.Health[member].FailedOver(p.Now)
+	})
 }
 
 // AvoidedFor returns for how long a node is still avoided because it was fenced too often.

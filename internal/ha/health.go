@@ -26,6 +26,11 @@ const (
 // GuestHealth is what an LRM publishes about a guest with a health policy. It changes only when the
 // guest's condition changes. Times are wall-clock times. The fields are sorted by their JSON keys.
 type GuestHealth struct {
+	// Failover is when this node gave the service up because its check kept failing, if that was in the last hour.
+	Failover Epoch `json:"failover,omitempty"`
+	// Passed is a digest of the check, if it has ever succeeded on this node. Like Failover, it is kept when the
+	// service leaves the node.
+	Passed string `json:"passed,omitempty"`
 	Reason string `json:"reason,omitempty"` // for the verdict, as a clause
 	// Restarts holds the times at which this node restarted the guest in the last hour. They are
 	// kept when the guest leaves the node.
@@ -47,6 +52,11 @@ func (h GuestHealth) RecentRestarts(now Epoch) (recent []Epoch) {
 		}
 	}
 	return recent
+}
+
+// FailedOver reports whether Failover is within [RestartWindow] of now.
+func (h GuestHealth) FailedOver(now Epoch) bool {
+	return h.Failover != 0 && max(now-h.Failover, h.Failover-now) < RestartWindow
 }
 
 // Describe returns a one-line description of the guest's health, without a full stop.
@@ -120,8 +130,8 @@ func (l *LRMStatus) DropAdvice(size int) {
 	}
 	restarts := map[SID]GuestHealth{}
 	for sid, h := range l.Health {
-		if len(h.Restarts) > 0 {
-			restarts[sid] = GuestHealth{Restarts: h.Restarts}
+		if len(h.Restarts) > 0 || h.Failover != 0 {
+			restarts[sid] = GuestHealth{Failover: h.Failover, Restarts: h.Restarts}
 		}
 	}
 	l.Health = restarts

@@ -23,7 +23,7 @@ type Env interface {
 	Monotonic() ha.Epoch
 	ReadManagerStatus() (*ha.ManagerStatus, error)
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
-	Policies() *policy.Applied
+	policy.Source
 	Examine(requests []Request)
 	TakeObservations() []Observation
 	PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error)
@@ -52,12 +52,16 @@ type Checker struct {
 	guests   map[ha.SID]*checked // the local guests that have a health policy
 	restarts restarts
 	crashes  crashes
+	records  map[ha.SID]checkRecord
 	alerts   []alert // to be sent at the end of the round
 }
 
 // NewChecker returns a checker that watches no guest yet.
 func NewChecker(env Env, round *view.Round, lock Lock, record history.Sink) *Checker {
-	return &Checker{env: env, round: round, lock: lock, record: record, guests: map[ha.SID]*checked{}, crashes: crashes{}}
+	return &Checker{
+		env: env, round: round, lock: lock, record: record,
+		guests: map[ha.SID]*checked{}, crashes: crashes{}, records: map[ha.SID]checkRecord{},
+	}
 }
 
 // checked is a guest with a health policy.
@@ -69,6 +73,8 @@ type checked struct {
 	since        ha.Epoch // on the wall clock
 	limitedUntil ha.Epoch // on the monotonic clock
 	until        ha.Epoch // the same on the wall clock
+
+	nextLookup ha.Epoch // when the other nodes may be asked again whether the check has succeeded there
 
 	reported   ha.Verdict // the problem last reported, until the guest is healthy again
 	reportedAt map[ha.Verdict]ha.Epoch
@@ -110,6 +116,7 @@ func (c *Checker) Check(workers Workers, publish func() bool) {
 	}
 	for _, sid := range sids {
 		if g := c.guests[sid]; c.isChecked(sid) {
+			c.shareSuccess(sid, g)
 			c.stopIfDead(sid, g, workers, publish)
 			c.noteFinding(sid, g)
 		}
@@ -124,6 +131,7 @@ func (c *Checker) applyPolicies() {
 		s := c.round.Services[sid]
 		return policies[sid] == nil || s == nil || s.Node != here || s.State == ha.Stopped
 	})
+	maps.DeleteFunc(c.records, func(sid ha.SID, _ checkRecord) bool { return c.round.Services[sid] == nil })
 	for sid, p := range policies {
 		g := c.guests[sid]
 		if g == nil && c.isChecked(sid) {
@@ -225,6 +233,7 @@ func (c *Checker) CollectStatus() map[ha.SID]ha.GuestHealth {
 		}
 		all[sid] = h
 	}
+	c.addRecords(all)
 	if len(all) == 0 {
 		return nil
 	}

@@ -86,3 +86,5 @@ func TestWithoutTheLockOrTheStatusNothingIsEndedOrCounted(t *testing.T) {
 		require.Empty(t, h.Restarts)
 	}
 }
+
+func (*node) Traits(ha.SID) guest.Traits { return guest.Traits{} }

@@ -60,6 +60,7 @@ func (c *Checker) loadRestarts() {
 	r.of, r.ahead = map[ha.SID][]ha.Epoch{}, c.env.Now()-c.env.Monotonic()
 	for sid, h := range published {
 		r.of[sid] = slices.Clone(h.Restarts)
+		c.records[sid] = checkRecord{passed: h.Passed, failover: h.Failover}
 	}
 }
 
@@ -73,15 +74,11 @@ func (c *Checker) publishedHealth(node string) (map[ha.SID]ha.GuestHealth, error
 	return published, err
 }
 
-// restartWait returns how many seconds remain until the limit allows another restart of a guest.
-func (c *Checker) restartWait(sid ha.SID, limit int) (ha.Epoch, error) {
-	times := slices.Clone(c.refreshRestarts()[sid])
+// publishedByOthers returns the health entries that the other nodes have for a service.
+func (c *Checker) publishedByOthers(sid ha.SID) (all []ha.GuestHealth, err error) {
 	ms, err := c.env.ReadManagerStatus()
 	if err != nil {
-		return 0, err
-	}
-	if c.restarts.of == nil {
-		return 0, errors.New("the status of this node cannot be read")
+		return nil, err
 	}
 	for _, node := range slices.Sorted(maps.Keys(ms.NodeStatus)) {
 		if node == c.round.Node {
@@ -89,10 +86,26 @@ func (c *Checker) restartWait(sid ha.SID, limit int) (ha.Epoch, error) {
 		}
 		published, err := c.publishedHealth(node)
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
-		times = append(times, published[sid].Restarts...)
+		all = append(all, published[sid])
 		c.lock.Progress()
+	}
+	return all, nil
+}
+
+// restartWait returns how many seconds remain until the limit allows another restart of a guest.
+func (c *Checker) restartWait(sid ha.SID, limit int) (ha.Epoch, error) {
+	times := slices.Clone(c.refreshRestarts()[sid])
+	others, err := c.publishedByOthers(sid)
+	if err != nil {
+		return 0, err
+	}
+	if c.restarts.of == nil {
+		return 0, errors.New("the status of this node cannot be read")
+	}
+	for _, h := range others {
+		times = append(times, h.Restarts...)
 	}
 	now := c.env.Now()
 	return max(AllowedFrom(times, limit, now)-now, c.restarts.blindUntil-c.env.Monotonic()), nil

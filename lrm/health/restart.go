@@ -41,6 +41,11 @@ func (c *Checker) stopIfDead(sid ha.SID, g *checked, workers Workers, publish fu
 		c.round.LogProblem(ha.LevelErr, sid, "health: cannot count the restarts of %s - %v", sid, err)
 		return
 	}
+	restartIsFutile := wait > 0 || !g.watch.agent.answered
+	if restartIsFutile && c.mayFailOver(sid, g, services[sid]) {
+		c.failOver(sid, g, workers)
+		return
+	}
 	if wait > 0 {
 		g.limitedUntil, g.until = c.env.Monotonic()+wait, c.env.Now()+wait
 		g.watch.Postpone(g.limitedUntil)

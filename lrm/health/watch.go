@@ -26,6 +26,8 @@ const (
 	// sureMisses is the number of unanswered queries after which an agent counts as silent. A silent agent cannot
 	// start a file system freeze.
 	sureMisses = 2
+	// startupFactor extends the silence for a check that has not succeeded since the service started.
+	startupFactor = 4
 )
 
 // Rule is what a policy asks for.
@@ -56,6 +58,10 @@ type Watch struct {
 	trouble       string   // why the last observation is unknown
 	confirmedDead bool     // the last observation shows that the guest is dead
 	notBefore     ha.Epoch // no restart before
+
+	// proven means that the rule's commands have succeeded in some run of the service, here or on another node.
+	// Their failure then counts even in a run in which they have not succeeded yet.
+	proven bool
 
 	agent agent
 }
@@ -91,6 +97,7 @@ func (w *Watch) Apply(rule Rule) {
 	}
 	if rule.checks() != w.rule.checks() {
 		w.agent = agent{}
+		w.proven = false
 	}
 	if rule != w.rule {
 		w.finding, w.confirmedDead, w.agent.silence = Finding{}, false, nil
@@ -102,11 +109,19 @@ func (w *Watch) Apply(rule Rule) {
 // containers and units.
 func (w *Watch) container() bool { return w.sid.Type() == "ct" || w.sid.Type() == ha.UnitType }
 
+// limit returns for how long the service may be silent.
+func (w *Watch) limit() ha.Epoch {
+	if w.agent.answered {
+		return w.rule.Silence
+	}
+	return startupFactor * w.rule.Silence
+}
+
 // Request returns the next check to run, or false if the rule checks nothing.
 func (w *Watch) Request(now ha.Epoch) (Request, bool) {
 	a, q := w.agent, w.agent.silence
 	r := Request{SID: w.sid, At: now, Command: w.rule.Command, TCP: w.rule.TCP, HTTP: w.rule.HTTP, Counters: a.answered && a.misses > 0}
-	if q != nil && now-q.since >= w.rule.Silence && now >= w.notBefore {
+	if q != nil && now-q.since >= w.limit() && now >= w.notBefore {
 		r.Decisive = !q.enough || w.container() || !a.maybeFrozen && now-a.asked >= retryPause
 	}
 	r.Ask = w.container() || r.Decisive || a.misses == 0 || now-a.asked >= Pause(a.misses, firstPause)
@@ -139,6 +154,7 @@ func (w *Watch) Observe(o Observation, now ha.Epoch) {
 	w.seen, w.trouble = o.At, ""
 	if o.State == Running {
 		w.agent.observe(o)
+		w.proven = w.proven || w.container() && w.agent.answered
 		w.finding = w.judgeRunning(o, now)
 		return
 	}
@@ -191,7 +207,7 @@ func (w *Watch) judgeRunning(o Observation, now ha.Epoch) Finding {
 		return Finding{ha.VerdictHeld, o.Hold}
 	case o.Answer == Occupied:
 		return Finding{ha.VerdictHeld, "its agent serves another client"}
-	case !a.answered:
+	case !a.answered && !w.proven:
 		return Finding{ha.VerdictUnproven, words.unproven}
 	}
 	if a.misses > 0 {
@@ -203,10 +219,12 @@ func (w *Watch) judgeRunning(o Observation, now ha.Epoch) Finding {
 		return Finding{ha.VerdictUnsure, fmt.Sprintf(words.dead, w.rule.Silence)}
 	case enough && w.container():
 		w.confirmedDead = o.Answer == Silent
-		return Finding{ha.VerdictDead, fmt.Sprintf(words.dead+" (%.60s)", w.rule.Silence, o.Trouble)}
+		return Finding{ha.VerdictDead, fmt.Sprintf(words.dead+" (%.60s)", w.limit(), o.Trouble)}
 	case enough:
 		w.confirmedDead = o.Answer == Silent
 		return Finding{ha.VerdictDead, fmt.Sprintf(words.dead, w.rule.Silence)}
+	case !a.answered:
+		return Finding{ha.VerdictUnproven, words.unproven}
 	case a.frozen:
 		return Finding{ha.VerdictHeld, "its file systems are frozen"}
 	case a.misses >= sureMisses: // a single miss does not justify a status write
@@ -228,7 +246,7 @@ func (w *Watch) count(o Observation, now ha.Epoch) {
 	}
 	if q := a.silence; o.Answer == Silent {
 		q.misses++
-		q.enough = q.misses >= deadMisses && o.At-q.since >= w.rule.Silence
+		q.enough = q.misses >= deadMisses && o.At-q.since >= w.limit()
 	}
 }
 
