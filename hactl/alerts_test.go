@@ -126,6 +126,11 @@ var troubles = []trouble{
 	{name: "accepted: no guest", change: accepting("no-guest vm:999", missingGuest)},
 	{name: "accepted: unguarded", change: accepting("unguarded node2", unguardedGuest)},
 	{name: "accepted: a loss", change: accepting("quorum-margin node2", func(c watched) { c.Exports.Fatal = "node2" })},
+	{name: "no link", change: linkDown("node2"), alerts: []string{"NodeCannotServe"}},
+	{name: "no link on a standby node", change: linkDown("node3"), alerts: []string{"NodeDegraded"}},
+	{name: "accepted: a link", change: accepting("standby-no-link node3", linkDown("node3"))},
+	{name: "replication", change: failingReplication, alerts: []string{"ReplicationFails lxc/200"}},
+	{name: "accepted: replication", change: accepting("replication ct:200", failingReplication)},
 	{name: "unguarded", change: container(func(_ watched, s *ha.ServiceStatus) { s.Guarded = false }), alerts: []string{"Unguarded"}},
 	{
 		name: "restarts", alerts: []string{"GuestKeepsEnding lxc/200"},

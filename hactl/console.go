@@ -13,7 +13,9 @@ import (
 	"pveha/crm/pve"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/whatif"
+	"pveha/internal/ha"
 	hanode "pveha/internal/node"
+	"pveha/internal/node/replication"
 	"pveha/internal/process"
 	"pveha/internal/store"
 )
@@ -60,7 +62,19 @@ func NewPredictor(ctx context.Context, node string, files store.Store) (cli.Pred
 		return nil, err
 	}
 	context.AfterFunc(ctx, master.Close)
-	return whatif.Take(master)
+	return whatif.Take(withLocalReplicas{master})
+}
+
+// withLocalReplicas adds this node's replication state to a prediction, because a Perl LRM does not publish it.
+type withLocalReplicas struct{ *pve.CRM }
+
+// LocalReplicas implements [feasible.LocalReplicas].
+func (src withLocalReplicas) LocalReplicas(node string) map[string]map[string]ha.Replica {
+	if node != src.NodeName() {
+		return nil
+	}
+	replicas, _ := replication.Read(replication.StateFile) // doctor reports the error
+	return replicas
 }
 
 // terminal is the terminal that the command was started from.

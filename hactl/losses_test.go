@@ -332,3 +332,36 @@ func TestASoundClusterOfManyStoragesRaisesNoAlarm(t *testing.T) {
 		require.Empty(t, s.call(0, "lint"))
 	}
 }
+
+func TestPredictionsKnowTheStateOfReplicas(t *testing.T) {
+	s := soundSite(t)
+	s.service("vm:100", "node2", "scsi0: tank:vm-100-disk-0")
+	s.files["replication.cfg"] = "local: 100-0\n\ttarget node1\n\nlocal: 100-1\n\ttarget node3\n"
+	now := ha.Epoch(s.now.Unix())
+	jobs := map[string]ha.Replica{"node1": {LastSync: now - 800}, "node3": {LastSync: now - 120}}
+	s.lrms["node2"].Conditions.Replicas = map[string]map[string]ha.Replica{"100": jobs}
+	s.requireHealthy()
+	s.says(0, "simulate --fail node2", "on node3 it starts from its replica on storage 'tank', which is 120 s old")
+	require.NotContains(t, s.call(0, "simulate --each"), "whether the replication")
+
+	for node := range jobs {
+		jobs[node] = ha.Replica{Failures: 99, Error: "out of space", LastSync: now - 24*86400}
+	}
+	s.says(1, "simulate --fail node2", "its replica there is 24 days old: the replication job 100-0 fails (out of space)")
+	s.says(1, "simulate --maintenance node2", "a migration begins with the replication job 100-0, which fails")
+}
+
+func TestPredictionsKnowTheFaultsOfLinksAndStorages(t *testing.T) {
+	s := soundSite(t)
+	s.service("vm:100", "node2", "net0: bridge=vmbr0\nscsi0: ceph:vm-100-disk-0")
+	down := map[string]ha.Condition{"vmbr0": {Fault: "it is down"}}
+	s.lrms["node1"].Conditions.Links = down
+	s.says(0, "simulate --fail node2", "vm:100 node2 node3")
+	s.lrms["node3"].Conditions.Links = down
+	s.says(1, "simulate --fail node2", "may not survive on node1: bridge 'vmbr0' has no link")
+
+	s.usage = strings.ReplaceAll(s.usage, ":100:1\n", ":100:100\n")
+	s.says(0, "simulate --fail node1", "has a fault already", "on node2 storage 'ceph' is full")
+	s.lrms["node2"].Conditions.Storages = map[string]ha.Condition{"ceph": {Fault: "it hangs"}}
+	s.says(1, "simulate --fail node1", "resources are down already", "on node2 storage 'ceph' has failed (it hangs)")
+}

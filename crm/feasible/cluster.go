@@ -73,6 +73,9 @@ type host struct {
 	conditions ha.Conditions
 	replicas   map[string]map[string]ha.Replica
 	replicasAt ha.Epoch
+	// replicasComplete means that a job without an entry has never run. A published list may lack a guest that has
+	// just arrived.
+	replicasComplete bool
 }
 
 // omits reports whether pvestatd has stopped reporting a storage whose last report has the given time. It does not
@@ -122,6 +125,7 @@ func (c *Cluster) addLRMStatus(h *host, node string) {
 	if local, ok := c.src.(LocalReplicas); ok {
 		if replicas := local.LocalReplicas(node); replicas != nil {
 			h.replicas, h.replicasAt = replicas, c.src.Now()
+			h.replicasComplete = true
 		}
 	}
 }

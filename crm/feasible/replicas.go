@@ -3,7 +3,6 @@ package feasible
 import (
 	"fmt"
 	"regexp"
-	"time"
 
 	"pveha/internal/ha"
 	"pveha/internal/inert"
@@ -44,12 +43,10 @@ func (c *Cluster) Replicas(sid ha.SID, node string) (all []Replica) {
 	}
 	for _, job := range c.jobs()[sid.Name()] {
 		target := job.get("target")
-		if target == node { // after a recovery, until the job has been reversed
-			target = job.get("source")
-		}
 		h := c.host(node)
 		state, known := h.replicas[sid.Name()][target]
-		if !known || !job.runs() || job.unseen {
+		// After a recovery, a job points to the guest's own node until it has been reversed.
+		if !known && !h.replicasComplete || !job.runs() || job.unseen || target == node {
 			continue
 		}
 		r := Replica{Job: job.id, Target: target, LastSync: state.LastSync, failing: state.Failures > 0}
@@ -86,7 +83,7 @@ func (k *check) startsFromReplica(v volume) {
 		return
 	}
 	k.replicaTime = r.LastSync
-	switch age := Age(k.src.Now() - r.LastSync); {
+	switch age := ha.Span(max(k.src.Now()-r.LastSync, 0)); {
 	case r.LastSync == 0:
 		k.risk(Storage, "it has no replica there: the replication job %s %s", r.Job, r.Problem)
 	case r.Problem != "":
@@ -102,13 +99,4 @@ func (k *check) rankReplica() {
 	if r, newest, _ := k.replicaOnTarget(); newest-r.LastSync > sameAge {
 		k.replicaLag = newest - r.LastSync
 	}
-}
-
-// Age formats a number of seconds with a precision that suits the age of a replica.
-func Age(seconds ha.Epoch) string {
-	const day = 24 * 3600
-	if seconds >= 2*day {
-		return fmt.Sprintf("%d days", seconds/day)
-	}
-	return (time.Duration(max(seconds, 0)) * time.Second).String()
 }

@@ -114,6 +114,9 @@ func (x *service) says(node string) []string {
 	if left := x.AvoidedFor(node); left > 0 {
 		add(platform.Text("it was fenced %d times within an hour: for another %v it gets only {guests} that no other node suits"), placement.FlappingFences, left)
 	}
+	if left := x.FailbackHold(x.sid, node); left > 0 {
+		add("the service left it after a link or storage failure, and avoids it for another %v", time.Duration(left)*time.Second)
+	}
 	for _, rule := range x.applied {
 		switch rule.Type {
 		case hacfg.NodeAffinity:

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/node/replication"
 	"pveha/pmxcfsio"
 )
 
@@ -92,12 +93,15 @@ var deeds = []deed{
 	{"disable one of the rules", does(func(w *world) { w.files[pmxcfsio.RulesFile] += "\tdisable\n" })},
 	{"Remove the line", removesLine},
 	{"Register the tag", does(datacenter("registered-tags: prod"))},
+	{"Check the cable|Repair the link", does(repairs)},
+	{"Restore the connection to the storage|pvesm status|enlarge the storage", does(both(repairs, nas("nfs", 0, "1")))},
+	{"On node2, see 'pvesr", does(replicatedByNode2(ha.Replica{LastSync: now}))},
 	{"pvesr schedule-now", does(synced(0))},
 	{"Restore the file", does(restoreImage)},
 	{"Correct a typing error", corrects},
 	{"doctor' there too", does(func(w *world) {
 		w.node = "node2"
-		w.write(replicationState, `{"102":{"local/node3":{"last_sync":1795296500}}}`)
+		w.write(replication.StateFile, `{"102":{"local/node3":{"last_sync":1795296500}}}`)
 	})},
 	{"pve-ha-member' there|Start that machine|df /var/lib/pve-ha-etcd", does(nodes(3, ""))},
 	{"Restart the unit", does(func(w *world) { w.deleted = nil })},

@@ -147,15 +147,4 @@ func (f *Facts) Run(command Command) []Finding {
 func sorted[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
 // span returns a number of seconds for display.
-func span(seconds int64) string {
-	const minute, hour, day = 60, 3600, 86400
-	switch {
-	case seconds < 5*minute:
-		return fmt.Sprintf("%d s", seconds)
-	case seconds < 3*hour:
-		return fmt.Sprintf("%d minutes", seconds/minute)
-	case seconds < 3*day:
-		return fmt.Sprintf("%d hours", seconds/hour)
-	}
-	return fmt.Sprintf("%d days", seconds/day)
-}
+func span(seconds int64) string { return ha.Span(ha.Epoch(seconds)) }

@@ -86,7 +86,9 @@ func Gather(ctx context.Context, src Sources) *Facts {
 		src.Machine.gatherUnits(f)
 	}
 	if src.Guests {
-		g.guests(ctx)
+		read := g.cachedReader(ctx)
+		g.guests(read)
+		g.faults(ctx, read)
 	}
 	if src.Losses != nil && f.Quorate && f.hasResources() && !f.Manager.Cluster().GoingDown() {
 		f.losses, f.lossesErr = src.Losses()

@@ -2,40 +2,25 @@ package doctor
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"regexp"
 	"time"
 
 	"pveha/crm/feasible"
-	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/internal/platform"
 )
 
-// The checks of what guests need: the files of other packages of Proxmox VE, replication, and shared files.
+// The checks of what guests need: the files of other packages of Proxmox VE, and shared files.
 
 // guestFacts are about the guests that HA is to keep running.
 type guestFacts struct {
 	feasible.Review
-	states  map[string]map[string]jobState // of this node, by guest and "local/TARGET"; nil: not known
 	missing []feasible.SharedFile
 }
 
-// jobState is that of a replication job (pve-guest-common, ReplicationState.pm).
-type jobState struct {
-	LastSync  json.Number `json:"last_sync"`
-	FailCount json.Number `json:"fail_count"`
-	PID       json.Number `json:"pid"` // while it runs
-	Error     string      `json:"error"`
-}
-
-const replicationState = "/var/lib/pve-manager/pve-replication-state.json"
-
-func (g gatherer) guests(ctx context.Context) {
+func (g gatherer) guests(read func(name string) ([]byte, error)) {
 	f, homes := g.facts, map[ha.SID]string{}
 	for sid, resource := range f.Resources.ByID {
 		if resource.State != ha.RequestIgnored && !sid.Guestless() && f.guestType(sid.Name()) == sid.Type() {
@@ -45,42 +30,22 @@ func (g gatherer) guests(ctx context.Context) {
 	if len(homes) == 0 {
 		return
 	}
-	f.needs.Review = feasible.Examine(func(name string) ([]byte, error) {
-		if data := f.files[name]; data != nil || !f.read(name) {
-			return data, nil
-		}
-		return g.read(ctx, name), nil
-	}, homes)
+	f.needs.Review = feasible.Examine(read, homes)
 	if g.Machine != nil {
-		g.Machine.replication(f)
 		g.Machine.sharedFiles(f)
 	}
 }
 
-// errElsewhere means that only another node knows.
-var errElsewhere = platform.NewError("only the node of a {guest} has the state of its jobs")
-
-// replication reads the state of this node's jobs.
-func (m *Machine) replication(f *Facts) {
-	nodes := map[string]bool{}
-	for _, job := range f.needs.Jobs {
-		nodes[job.Node] = true
-	}
-	if nodes[f.Node] {
-		raw, err := os.ReadFile(m.Root + replicationState)
-		switch {
-		case errors.Is(err, fs.ErrNotExist), err == nil && len(raw) == 0:
-			err = fmt.Errorf("%s %w", replicationState, errMissing)
-		case err == nil:
-			if err = json.Unmarshal(raw, &f.needs.states); err != nil {
-				f.needs.states, err = nil, fmt.Errorf("%s is not understood: %w", replicationState, err)
-			}
+// cachedReader returns a function that reads each file only once.
+func (g gatherer) cachedReader(ctx context.Context) func(name string) ([]byte, error) {
+	missing := map[string]bool{}
+	return func(name string) ([]byte, error) {
+		if data := g.facts.files[name]; data != nil || missing[name] || !g.facts.read(name) {
+			return data, nil
 		}
-		f.local.ask("whether the replication from this node works", err)
-	}
-	delete(nodes, f.Node)
-	if len(nodes) > 0 {
-		f.local.ask("whether the replication from "+whatif.SomeOf(sorted(nodes))+" works", errElsewhere)
+		data := g.read(ctx, name)
+		missing[name] = data == nil
+		return data, nil
 	}
 }
 
@@ -128,39 +93,6 @@ func oddLines(foreign bool) func(*exam) {
 				found.about([]ha.SID{p.SID})
 			}
 		}
-	}
-}
-
-// withinTheHour matches the schedules that are known to run a job at least once an hour. The default is */15.
-var withinTheHour = regexp.MustCompile(`^(\*/\d\d?)?$`)
-
-// overdue is after how many seconds without a run such a job counts as stuck.
-const overdue = 2 * 3600
-
-func failingJobs(x *exam) {
-	for _, job := range x.needs.Jobs {
-		if job.Node != x.Node || x.needs.states == nil {
-			continue
-		}
-		state := x.needs.states[job.SID.Name()]["local/"+job.Target]
-		last, _ := state.LastSync.Int64() // 0 if it is absent
-		failures, _ := state.FailCount.Int64()
-		replica, trouble := fmt.Sprintf("%s has no replica of %s", job.Target, job.SID), ""
-		if last > 0 {
-			replica = fmt.Sprintf("the replica of %s on %s is %s old", job.SID, job.Target, span(x.age(ha.Epoch(last))))
-		}
-		switch {
-		case failures > 0:
-			trouble = fmt.Sprintf("fails (%.200s)", state.Error)
-		case last == 0:
-			trouble = "has not completed a run yet"
-		case state.PID == "" && withinTheHour.MatchString(job.Schedule) && x.age(ha.Epoch(last)) > overdue:
-			trouble = "is overdue"
-		default:
-			continue
-		}
-		x.say("the replication job %s %s: %s", job.ID, trouble, replica).on(x.Node).about([]ha.SID{job.SID}).
-			do("See 'pvesr status', remove the cause, and run 'pvesr schedule-now " + job.ID + "'")
 	}
 }
 

@@ -111,6 +111,10 @@ func (f *Facts) resting() (notes []policy.Note) {
 				byCause[why] = append(byCause[why], sid)
 			}
 		}
+		if why := f.otherMaster(); why != "" && p.MoveAfter != nil && *p.MoveAfter > 0 && len(f.Policies.Served(p)) > 0 {
+			text := fmt.Sprintf("'move-after' of policy '%s' has no effect while %s", p.ID, why)
+			notes = append(notes, policy.Note{Kind: Resting, Policy: p.ID, Line: p.Line, Text: text})
+		}
 		for _, why := range sorted(byCause) {
 			text := fmt.Sprintf("policy '%s' has no effect on %s while %s", p.ID, whatif.SomeOf(byCause[why]), why)
 			notes = append(notes, policy.Note{Kind: Resting, Policy: p.ID, Line: p.Line, Text: text})

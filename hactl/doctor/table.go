@@ -3,6 +3,7 @@ package doctor
 import (
 	"pveha/cfgparse/policy"
 	"pveha/cfgparse/risks"
+	"pveha/crm/feasible"
 	"pveha/hactl/whatif"
 	"pveha/pmxcfsio"
 )
@@ -187,6 +188,36 @@ var Checks = []Check{
 		Advice: "'ha-manager explain' shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does",
 	},
 	{
+		Name: string(feasible.NoLink), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.NoLink),
+		Finds:  "all [network links](partial-failures.md) of a started {guest} are down on its node",
+		Advice: "Check the cable and the switch port, or move it to another node. A health policy with 'move-after' does that automatically",
+	},
+	{
+		Name: string(feasible.SomeLinksDown), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.SomeLinksDown),
+		Finds:  "one of several network links of a started {guest} is down",
+		Advice: "Check the cable and the switch port",
+	},
+	{
+		Name: string(feasible.StandbyNoLink), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StandbyNoLink),
+		Finds:  "a network link that a started {guest} needs is down on another node",
+		Advice: "Repair the link before a failover needs it; see 'ip link' there",
+	},
+	{
+		Name: string(feasible.StorageFailed), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StorageFailed),
+		Finds:  "the LRM finds that a storage of a started {guest} has failed",
+		Advice: "Restore the connection to the storage, or relocate it to a node that has one. A health policy with 'move-after' does that automatically",
+	},
+	{
+		Name: string(feasible.StorageInactive), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StorageInactive),
+		Finds:  "pvestatd has stopped reporting a storage of a started {guest}",
+		Advice: "See 'pvesm status' there",
+	},
+	{
+		Name: string(feasible.StorageFull), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StorageFull),
+		Finds:  "a storage of a started {guest} has less than 1 % and less than 10 GiB free",
+		Advice: "Free some space, or enlarge the storage",
+	},
+	{
 		Name: "stranded", Severity: Critical, By: Doctor, Needs: Quorum, run: strandedServices,
 		Finds: "{guests} of a fenced node have no recovery node",
 	},
@@ -292,8 +323,8 @@ var Checks = []Check{
 		Advice: "Remove what is named, such as the CD image or the snapshot; 'ha-manager simulate --maintenance NODE' has the details",
 	},
 	{
-		Name: "replication", Severity: Warning, By: Doctor, run: failingJobs,
-		Finds: "a replication job of this node fails, has never run, or is overdue",
+		Name: string(feasible.Replication), Severity: Warning, By: Doctor, Needs: Quorum, run: failingJobs,
+		Finds: "a replication job fails, has never run, or is overdue",
 	},
 	{
 		Name: "file-missing", Severity: Warning, By: Doctor, run: missingFiles,

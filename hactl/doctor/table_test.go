@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/node/replication"
 	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
@@ -117,8 +119,40 @@ func inMaintenance(w *world) { w.event = whatif.Maintenance }
 func replicated(state string) func(*world) {
 	return func(w *world) {
 		w.files["replication.cfg"] = "local: 101-0\n\ttarget node2\n"
-		w.write(replicationState, `{"101":{"local/node2":{`+state+`}}}`)
+		w.write(replication.StateFile, `{"101":{"local/node2":{`+state+`}}}`)
 	}
+}
+
+const overdue = 2 * 3600
+
+// bridgeOf gives vm:101 network devices, and vmbr0 on a node a fault or none.
+func bridgeOf(node, fault, devices string) func(*world) {
+	return both(guestFile(devices), func(w *world) {
+		w.lrms[node].Conditions.Links = map[string]ha.Condition{"vmbr0": {Fault: fault}}
+	})
+}
+
+// nas gives vm:101 a disk on a storage of 1000 bytes, which pvestatd has reported some seconds ago.
+func nas(kind string, ago int, used string) func(*world) {
+	return both(guestFile("scsi0: nas:vm-101-disk-0"), func(w *world) {
+		w.files["storage.cfg"] = kind + ": nas\n"
+		w.usage = map[string]pmxcfsio.UsageRow{
+			"pve-node-9.0/node1":          {"", "", strconv.Itoa(now)},
+			"pve-storage-9.0/node1/local": {strconv.Itoa(now), "1000", "1000"},
+			"pve-storage-9.0/node1/nas":   {strconv.Itoa(now - ago), "1000", used},
+		}
+	})
+}
+
+func probed(fault string) func(*world) {
+	return func(w *world) { w.lrms["node1"].Conditions.Storages = map[string]ha.Condition{"nas": {Fault: fault}} }
+}
+
+// replicatedByNode2 lets the LRM of another node publish the state of a job.
+func replicatedByNode2(state ha.Replica) func(*world) {
+	return both(file("replication.cfg", "local: 102-0\n\ttarget node3\n"), func(w *world) {
+		w.lrms["node2"].Conditions.Replicas = map[string]map[string]ha.Replica{"102": {"node3": state}}
+	})
 }
 
 func synced(ago int) func(*world) {
@@ -221,6 +255,15 @@ var stories = []story{
 	{"replication", replicated(""), synced(60)},
 	{"replication", synced(overdue + 1), synced(overdue)},
 	{"replication", synced(overdue + 1), func(w *world) { w.files["replication.cfg"] += "\tschedule 02:00\n" }},
+	{"replication", replicatedByNode2(ha.Replica{Failures: 9, Error: "no space", LastSync: now - 24*86400}), replicatedByNode2(ha.Replica{LastSync: now})},
+	{"no-link", bridgeOf("node1", "eno1 has no carrier", "net0: bridge=vmbr0"), bridgeOf("node1", "", "net0: bridge=vmbr0")},
+	{"some-links-down", bridgeOf("node1", "it is down", "net0: bridge=vmbr0\nnet1: bridge=vmbr1"), guestFile("net0: bridge=vmbr0,link_down=1\nnet1: bridge=vmbr1")},
+	{"standby-no-link", bridgeOf("node3", "it is down", "net0: bridge=vmbr0"), guestFile("net0: bridge=vmbr1")},
+	{"storage-failed", both(nas("nfs", 240, "1"), probed("it does not answer")), probed("")},
+	{"storage-inactive", nas("nfs", 240, "1"), nas("nfs", 50, "1")},
+	{"storage-inactive", nas("nfs", 240, "1"), probed("")},
+	{"storage-full", nas("nfs", 5, "995"), nas("nfs", 5, "980")},
+	{"storage-full", nas("lvmthin", 5, "1000"), nas("lvm", 5, "1000")},
 	{"file-missing", sharedImage, restoreImage},
 	{"guest-files", file("storage.cfg", "rbd: ceph\n\tnodes node1\n\tnodes node2\n"), file("storage.cfg", "rbd: ceph\n\tnodes node1\n")},
 	{"guest-files", file("storage.cfg", "dir: local\r\n\r\nrbd: ceph\r\n"), file("storage.cfg", "dir: local\n\nrbd: ceph\n")},

@@ -43,6 +43,7 @@ type world struct {
 	guests  map[uint32]pmxcfsio.Guest
 	release map[string]string
 	quorate bool
+	usage   map[string]pmxcfsio.UsageRow
 
 	settings string
 	armed    drill.Armed
@@ -277,3 +278,5 @@ func (w *world) found() (names []string) {
 	slices.Sort(names)
 	return slices.Compact(names)
 }
+
+func (w *world) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) { return w.usage, nil }

@@ -43,6 +43,7 @@ func (w *world) judge(r *Report) {
 	}
 	if r.Event != Edit {
 		j.outside()
+		j.existingFaults()
 	}
 	if r.Event == Failure || r.Event == Reboot {
 		w.noteStorages(r)
@@ -78,6 +79,19 @@ func (j *judgement) service(sid ha.SID) {
 	}
 	if c.From != c.To || c.Lost && (before.State != ha.Error || j.leaves(c.From)) {
 		j.Services = append(j.Services, c)
+	}
+}
+
+// existingFaults notes the faults that services have on their nodes regardless of the event. Those of other nodes and
+// of replication jobs are reported where the event depends on them.
+func (j *judgement) existingFaults() {
+	for _, f := range j.faults() {
+		switch text := "on " + f.Node + " " + f.Text; {
+		case f.Kind.Critical():
+			j.note(Down, f.SID, f.Node, text)
+		case f.Kind != feasible.StandbyNoLink && f.Kind != feasible.Replication:
+			j.note(Degraded, f.SID, f.Node, text)
+		}
 	}
 }
 
@@ -132,7 +146,8 @@ func (j *judgement) isBound(c Change) bool {
 
 // reservations reports the risks and uncertainties of starting a guest on its new node.
 func (j *judgement) reservations(c Change) {
-	for _, reason := range j.ask(c.SID, c.To, feasible.Migration).Reasons {
+	answer := j.ask(c.SID, c.To, feasible.Migration)
+	for _, reason := range answer.Reasons {
 		switch reason.Verdict {
 		case feasible.Unknown:
 			if reason.Risk {
@@ -141,7 +156,8 @@ func (j *judgement) reservations(c Change) {
 				j.note(Unsure, c.SID, c.To, fmt.Sprintf("might not start on %s: %s", c.To, reason.Text))
 			}
 		case feasible.Yes:
-			j.note(Replica, c.SID, c.To, fmt.Sprintf("on %s %s", c.To, reason.Text))
+			text := fmt.Sprintf("on %s %s", c.To, reason.Text)
+			j.Problems = append(j.Problems, Problem{Kind: Replica, SID: c.SID, Node: c.To, Text: text, ReplicaTime: answer.ReplicaTime})
 		case feasible.No: // the guest got there by other means than a migration
 		}
 	}

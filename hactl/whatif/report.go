@@ -61,6 +61,8 @@ type Problem struct {
 	// Bound marks a [NoNode] problem as intended: a strict rule binds the guest to the only node on
 	// which it can start.
 	Bound bool `json:"bound,omitempty"`
+	// ReplicaTime is the time of the replica in a [Replica] problem, if that is known.
+	ReplicaTime ha.Epoch `json:"replica_time,omitempty"`
 }
 
 // Kind is a kind of problem.
@@ -85,18 +87,19 @@ const (
 
 // The other kinds.
 const (
-	Down    Kind = "down"       // the service is already down, regardless of the event
-	Outside Kind = "outside-ha" // a guest on the node is not managed by HA
-	Detour  Kind = "detour"     // the guest starts only after failing on another node
-	Held    Kind = "held"       // a new rule is not followed, because the target lacks a replica or keeps failing
-	Replica Kind = "replica"    // the guest starts from a replica, and loses recent data
-	Unsure  Kind = "unknown"    // the outcome cannot be predicted
-	Better  Kind = "better"     // under a master of the Perl stack: what pve-ha-go would do
+	Down     Kind = "down"       // the service is already down, regardless of the event
+	Degraded Kind = "degraded"   // a link or storage of the service already has a fault, but it may still work
+	Outside  Kind = "outside-ha" // a guest on the node is not managed by HA
+	Detour   Kind = "detour"     // the guest starts only after failing on another node
+	Held     Kind = "held"       // a new rule is not followed, because the target lacks a replica or keeps failing
+	Replica  Kind = "replica"    // the guest starts from a replica, and loses recent data
+	Unsure   Kind = "unknown"    // the outcome cannot be predicted
+	Better   Kind = "better"     // under a master of the Perl stack: what pve-ha-go would do
 )
 
 // Fatal reports whether a problem of this kind means that the cluster does not survive the event.
 func (k Kind) Fatal() bool {
-	return !slices.Contains([]Kind{Down, Outside, Detour, Held, Replica, Unsure, Better}, k)
+	return !slices.Contains([]Kind{Down, Degraded, Outside, Detour, Held, Replica, Unsure, Better}, k)
 }
 
 // Survived reports whether every HA guest that runs now would run afterwards, as far as is known,

@@ -65,6 +65,7 @@ type Snapshot struct {
 	homes map[ha.SID]ha.ServiceConfig // the services as read, with the nodes that really hold their configurations
 
 	served func() []served // the storages that cluster nodes serve
+	faults func() []feasible.Fault
 
 	silentQDevice bool // the QDevice does not vote
 
@@ -110,9 +111,13 @@ func Take(src Source) (*Snapshot, error) {
 		return nil, err
 	}
 	s.served = func() []served { return nil }
+	s.faults = func() []feasible.Fault { return nil }
 	if files, ok := src.(feasible.Source); ok {
 		s.needs, s.homes = feasible.New(files), s.services
 		s.served = sync.OnceValue(func() []served { return s.findServed(src) })
+		s.faults = sync.OnceValue(func() []feasible.Fault {
+			return s.needs.Faults(s.status, func(node string) bool { return s.members[node].Online })
+		})
 	}
 	s.policies, s.traits = func() *policy.Applied { return &policy.Applied{} }, func(ha.SID) guest.Traits { return guest.Traits{} }
 	if source, ok := src.(policy.Source); ok {

@@ -253,6 +253,38 @@ groups:
           summary: "{{ $labels.id }} of {{ $labels.cluster }} does not reach its requested state"
           description: "'ha-manager explain' tells why."
 
+      - alert: PveHaNodeCannotServe
+        expr: max by (cluster, node, check) (pveha_service_fault{check=~"no-link|storage-failed"} and on (instance) instance:pveha_up:fresh)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Services on {{ $labels.node }} in {{ $labels.cluster }} have lost their link or storage ({{ $labels.check }})"
+          description: "'ha-manager doctor' names them and the fault."
+
+      - alert: PveHaNodeDegraded
+        expr: |-
+          max by (cluster, node, check) (
+            pveha_service_fault{check=~"some-links-down|standby-no-link|storage-inactive|storage-full"} and on (instance) instance:pveha_up:fresh
+            unless on (cluster, id, check) (pveha_risk_accepted and on (instance) instance:pveha_up:fresh)
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A link or storage of {{ $labels.node }} in {{ $labels.cluster }} has a fault ({{ $labels.check }})"
+          description: "'ha-manager doctor' names it and the affected services."
+
+      - alert: PveHaReplicationFails
+        expr: |-
+          max by (cluster, id) (
+            pveha_service_fault{check=~"replication"} and on (instance) instance:pveha_up:fresh
+            unless on (cluster, id, check) (pveha_risk_accepted and on (instance) instance:pveha_up:fresh)
+          )
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The replication of {{ $labels.id }} in {{ $labels.cluster }} does not work"
+          description: "A recovery would lose data. 'ha-manager doctor' shows the error and the age of the replica."
+
       - alert: PveHaUnguarded
         expr: |-
           count by (cluster) (

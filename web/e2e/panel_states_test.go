@@ -131,11 +131,12 @@ func (c *cluster) testBannerAlarms(t *testing.T) {
 			wait: {nodes: ['node1'], awaited: ['node2', 'node3'], timed: false},
 			misplaced: [{sid: 'vm:3', nodes: ['node1', 'node2'], twice: true}],
 			damaged_files: [{file: 'lrm_status', line: 7, cause: 'it is cut off'}],
+			faults: [{critical: true, sids: ['vm:4'], node: 'node2', text: 'its bridge has no link'}],
 			isolation: {since: 950},
 		});`)
 	b.await(notice("warning", "vm:1 waits for a task"))
 	require.False(t, b.visible(notice("warning", "vm:2")), "an ordinary start")
-	for _, text := range []string{"No guest starts on node1", "vm:3 runs twice", "damaged in line 7", "node1 was isolated"} {
+	for _, text := range []string{"No guest starts on node1", "vm:3 runs twice", "damaged in line 7", "node1 was isolated", "vm:4 cannot work on node2"} {
 		b.await(notice("critical", text))
 	}
 	b.screenshot("alarms")

@@ -72,6 +72,16 @@
         text: 'See HA > Health for what to do.',
     });
 
+    // Warnings are left to the Health panel, where they can be accepted.
+    const faultNotices = ({ faults = [] }) =>
+        faults
+            .filter(({ critical }) => critical)
+            .map(({ sids, node, text }) => ({
+                level: 'critical',
+                title: `${format.some(sids.map(format.guest))} cannot work on ${node}:`,
+                text: `${text}. See HA > Health for what to do.`,
+            }));
+
     const damagedFileNotice = ({ file, line, cause }) => ({
         level: 'critical',
         title: `${file} is damaged in line ${line}:`,
@@ -114,6 +124,7 @@
                 isolationNotice(status),
                 ...(status.misplaced ?? []).map(misplacedNotice),
                 ...(status.damaged_files ?? []).map(damagedFileNotice),
+                ...faultNotices(status),
                 staleReplicaNotice(status, reload),
                 ...delayNotices(status, reload),
             ]);

@@ -21,6 +21,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
+	"pveha/pmxcfsio"
 )
 
 // Reader is the action of a command that changes nothing.
@@ -94,6 +95,30 @@ func (q *Query) Snapshot(ctx context.Context) (*snapshot.Snapshot, error) {
 	}
 	if q.Machine != nil {
 		s.Isolation = q.Machine(ctx).Isolation()
+	}
+	return s, nil
+}
+
+// SnapshotWithFaults also finds the faults of links, storages and replication jobs.
+func (q *Query) SnapshotWithFaults(ctx context.Context) (*snapshot.Snapshot, error) {
+	s, err := q.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var failure error
+	src := snapshot.FaultSources{Cluster: q.Source}
+	src.Read = func(name string) (data []byte, _ error) {
+		if !errors.Is(failure, pmxcfsio.ErrTimeout) { // each further call would wait as long
+			data, failure = q.Read(ctx, name)
+		}
+		return data, failure
+	}
+	if q.Machine != nil {
+		src.Replicas, _ = q.Machine(ctx).Replicas() // doctor reports the error
+	}
+	s.ReadFaults(ctx, src)
+	if errors.Is(failure, pmxcfsio.ErrTimeout) {
+		return nil, failure
 	}
 	return s, nil
 }

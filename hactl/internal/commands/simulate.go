@@ -172,7 +172,7 @@ func unchecked(reports ...*whatif.Report) string {
 	for _, r := range reports {
 		for _, p := range r.Problems {
 			switch {
-			case p.Kind == whatif.Replica:
+			case p.Kind == whatif.Replica && p.ReplicaTime == 0:
 				replicated = append(replicated, p.SID)
 			case p.Kind != whatif.Unsure:
 			case p.SID != "":
@@ -199,6 +199,10 @@ func unchecked(reports ...*whatif.Report) string {
 
 func isDown(k whatif.Kind) bool { return k == whatif.Down }
 
+func isDegraded(r *whatif.Report) bool {
+	return slices.ContainsFunc(r.Problems, func(p whatif.Problem) bool { return p.Kind == whatif.Degraded })
+}
+
 func isNote(k whatif.Kind) bool { return !k.Fatal() && !isDown(k) }
 
 // headline returns the answer in one sentence.
@@ -215,6 +219,8 @@ func headline(r *whatif.Report) string {
 		return event + ", there would be problems."
 	case !r.AllRun():
 		return event + ", it would get no worse, but resources are down already."
+	case isDegraded(r):
+		return event + ", it would get no worse, but a link or storage has a fault already."
 	case r.Event == whatif.Failure && len(r.Services) > 0:
 		return fmt.Sprintf("%s, the recovery would be over after %d s.", event, r.Seconds)
 	}
@@ -254,6 +260,8 @@ func newEachReport(losses []*whatif.Report) EachReport {
 		r.Summary = fmt.Sprintf("The cluster would not survive the loss of %s.", strings.Join(fatal, " or "))
 	case !losses[0].AllRun():
 		r.Summary = "Resources are down already. What runs now would survive the loss of any one node."
+	case isDegraded(losses[0]):
+		r.Summary = "A link or storage has a fault already (see 'ha-manager doctor'). No loss of one node is known to do further harm."
 	case open != "":
 		r.Summary = "No loss of one node is known to do harm."
 	default:

@@ -60,7 +60,7 @@ func checkVerdict(ctx context.Context, q *cli.Query) (metrics.Verdict, error) {
 
 // readMonitored reads a snapshot and the accepted risks. Unlike "status", it needs the list of members.
 func readMonitored(ctx context.Context, q *cli.Query) (*metrics.Cluster, error) {
-	s, err := q.Snapshot(ctx)
+	s, err := q.SnapshotWithFaults(ctx)
 	if err != nil {
 		return nil, err
 	}

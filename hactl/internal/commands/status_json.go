@@ -32,6 +32,7 @@ type StatusReport struct {
 	Cluster         *ClusterReport         `json:"cluster,omitempty" doc:"Present from 'cluster shutdown' until the {guests} run again."`
 	Wait            *WaitReport            `json:"wait,omitempty" doc:"Present while nodes start no {guest} because their replica of the cluster files may be stale: offline nodes may have continued alone."`
 	Isolation       *ha.Isolation          `json:"isolation,omitempty" doc:"Present if this node has stopped its {guests} instead of being reset, and has not rejoined the cluster."`
+	Faults          []snapshot.FaultGroup  `json:"faults,omitempty" doc:"Faults of the links, storages and replication jobs that services need; absent if there are none."`
 	Misplaced       []snapshot.Misplaced   `json:"misplaced,omitempty" doc:"{Guests} that run twice, or on a node that does not have their configuration; absent if there are none."`
 }
 
@@ -119,7 +120,7 @@ func statusJSON(ctx context.Context, q *cli.Query) error {
 
 // statusReport reads the status for programs.
 func statusReport(ctx context.Context, q *cli.Query) (*snapshot.Snapshot, *StatusReport, error) {
-	s, err := q.Snapshot(ctx)
+	s, err := q.SnapshotWithFaults(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -144,7 +145,7 @@ func newStatusReport(s *snapshot.Snapshot) *StatusReport {
 	r := &StatusReport{
 		Version: StatusVersion, Node: s.Node, Time: s.Now.Unix(), Quorate: s.Quorate, IgnoredRules: s.IgnoredRules,
 		Fencing:      fencingReport(s),
-		DamagedFiles: s.DamagedFiles(), Misplaced: s.Alarms.Misplaced, Isolation: s.Isolation,
+		DamagedFiles: s.DamagedFiles(), Misplaced: s.Alarms.Misplaced, Isolation: s.Isolation, Faults: s.FaultGroups(),
 	}
 	if a := s.Alarms; a.Waiting != nil {
 		r.Wait = &WaitReport{Nodes: a.Waiting, Awaited: a.Answer.Awaits, Timed: a.Answer.Timed}

@@ -57,6 +57,7 @@ func acceptedRisks(r *Reading, out *samples) {
 			out.add(1, risks.Clocks, nodeID(n.Name))
 		}
 	}
+	acceptedFaults(c, out)
 	for _, s := range c.services {
 		if s.State == notFound && c.accepts(risks.NoGuest, string(s.SID)) {
 			out.add(1, risks.NoGuest, guestID(s.SID))

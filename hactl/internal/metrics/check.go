@@ -94,6 +94,7 @@ func (c *Cluster) Check() Verdict {
 		c.checkMembers(&list)
 		c.checkNodes(&list)
 		c.checkServices(&list)
+		c.checkFaults(&list)
 	} else { // without quorum the files may be stale
 		list.add(Critical, "no quorum on "+c.Node)
 	}

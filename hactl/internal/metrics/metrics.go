@@ -175,6 +175,8 @@ var serviceMetrics = []metric{
 			}
 		}
 	}},
+	{"service_fault", Gauge, "id node check name", manager, "1 for each link, storage or replication job of the service that has a fault, with the check of doctor that reports it.", serviceFaults},
+	{"replica_age_seconds", Gauge, "id target", manager, "Age of the {guest}'s replica on the target node.", replicaAges},
 	{"service_unguarded", Gauge, "id", manager, "1 if the service runs without watchdog protection, so that its recovery needs a fence device or the administrator.", func(r *Reading, out *samples) {
 		for _, s := range r.Cluster.services {
 			if r.Cluster.tracksProtection() {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/crm/feasible"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -38,6 +39,10 @@ type Snapshot struct {
 	Manager *ha.ManagerStatus
 	LRMs    map[string]*ha.LRMStatus // by node; after [Take], every node of the manager status has an entry
 	Alarms  Alarms
+
+	// Faults and Replicas are empty until [Snapshot.ReadFaults] is called.
+	Faults   []feasible.Fault
+	Replicas map[ha.SID][]feasible.Replica
 
 	// Package doctor leaves the remaining fields empty, because its checks report the same in more detail.
 
