@@ -143,11 +143,12 @@ var homes = []home{
 		why: "etcd logs with it",
 	},
 	{
-		module: "google.golang.org/grpc", packages: []pattern{"etcd/internal/member"},
-		why: "a member ends the connections of its clients, and a command tells why it has none",
+		module: "google.golang.org/grpc", packages: []pattern{"etcd/internal/member", "etcd/internal/etcdstore"},
+		why: "a member ends the connections of its clients, a command tells why it has none, and both sides set the flow control",
 	},
 	{
 		module: "golang.org/x/sys", packages: []pattern{
+			"etcd/internal/member",
 			"watchdogmux", "watchdogmux/watchdog", "pmxcfsio/...", "internal/clock", "internal/daemon", "internal/journal", "internal/node/linkwatch",
 			"internal/process", "internal/sdnotify", "crm/fenceagent", "lrm/agent", "lrm/quiesce", "lrm/worker", "testbed/cfsemu/...", "testbed/e2e/...", "testbed/nodes",
 		},
