@@ -50,7 +50,7 @@ var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lr
 
 var testKits = []pattern{
 	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/fake", "lrm/internal/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
-	"crm/internal/truthtable", "testbed/envtest", "testbed/nodes", "etcd/internal/etcdtest",
+	"testbed/kit/stallfs", "crm/internal/truthtable", "testbed/envtest", "testbed/nodes", "etcd/internal/etcdtest",
 }
 
 // deciding are the packages in which the master decides.
@@ -183,8 +183,8 @@ var homes = []home{
 		why: "it announces an IPv6 address",
 	},
 	{
-		module: "github.com/hanwen/go-fuse/v2", packages: []pattern{"testbed/cfsemu/..."},
-		why: "only the emulated pmxcfs serves a file system",
+		module: "github.com/hanwen/go-fuse/v2", packages: []pattern{"testbed/cfsemu/...", "testbed/kit/stallfs"},
+		why: "only the emulated pmxcfs and the stalled storage of tests serve a file system",
 	},
 	{
 		module: "github.com/prometheus/common", packages: []pattern{"hactl/exposition"},

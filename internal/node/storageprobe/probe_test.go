@@ -1,0 +1,79 @@
+package storageprobe
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/kit/await"
+	"pveha/testbed/kit/stallfs"
+)
+
+func awaitFault(t *testing.T, p *Probe, fault string) {
+	t.Helper()
+	await.True(t, "the finding '"+fault+"'", func() bool { return p.Poll() == Result{Known: true, Fault: fault} })
+}
+
+// settle waits for the end of the check that is under way.
+func settle(t *testing.T, p *Probe) {
+	await.True(t, "the end of the check", func() bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return p.cancel == nil
+	})
+}
+
+func TestHungMountHasOneChildAcrossRestarts(t *testing.T) {
+	mount := stallfs.New(t, t.TempDir())
+	cfg := Config{LockDir: t.TempDir(), Timeout: 20 * time.Millisecond}
+	p := MountPoint(cfg, "a", mount.Path)
+	awaitFault(t, p, "")
+	mount.Stall()
+	await.True(t, "the request", func() bool {
+		p.Poll()
+		return mount.Waiting() > 0
+	})
+	for range 5 {
+		awaitFault(t, p, mount.Path+" does not answer")
+		p.Close()
+		p = MountPoint(cfg, "a", mount.Path)
+	}
+	require.Equal(t, 1, mount.Waiting())
+	mount.Resume()
+	awaitFault(t, p, "")
+	settle(t, p)
+}
+
+func TestErrorsAndUnmountBehindALink(t *testing.T) {
+	mount := stallfs.New(t, t.TempDir())
+	link := filepath.Join(t.TempDir(), "a link")
+	require.NoError(t, os.Symlink(mount.Path, link))
+	p := MountPoint(Config{LockDir: t.TempDir()}, "a", link)
+	await.True(t, "a finding", func() bool { return p.Poll().Known })
+	require.Empty(t, p.Latest().Fault)
+	mount.Fail(syscall.ESTALE)
+	awaitFault(t, p, link+" fails with 'stale file handle'")
+	mount.Fail(syscall.EACCES)
+	await.True(t, "no finding", func() bool { return !p.Poll().Known })
+	mount.Stall()
+	await.True(t, "the request", func() bool {
+		p.Poll()
+		return mount.Waiting() > 0
+	})
+	require.NoError(t, syscall.Unmount(mount.Path, syscall.MNT_DETACH))
+	awaitFault(t, p, link+" is not mounted")
+	settle(t, p)
+}
+
+func TestProbeThatCannotRunKnowsNothing(t *testing.T) {
+	for _, command := range [][]string{{"/nonexistent"}, {"sh", "-c", "kill -9 $$"}} {
+		p := Command(Config{LockDir: t.TempDir(), Timeout: 1}, "it", command, func(string, bool) Result { return Result{Known: true} })
+		p.Poll()
+		settle(t, p)
+		require.Zero(t, p.Latest())
+	}
+}

@@ -1,0 +1,131 @@
+// Package stallfs mounts a directory through FUSE, and lets a test stall it like a storage that is unreachable.
+//
+// The kernel waits uninterruptibly for a request that the server has read (fs/fuse/dev.c, request_wait_answer), so
+// processes on a stalled mount really cannot be killed. The test process itself must not open files in the mount.
+package stallfs
+
+import (
+	"os"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/hanwen/go-fuse/v2/fs"
+	"github.com/hanwen/go-fuse/v2/fuse"
+	"github.com/stretchr/testify/require"
+)
+
+// Mount is a mounted directory.
+type Mount struct {
+	Path string
+
+	mu      sync.Mutex
+	stalled chan struct{} // closed at the end of the stall; nil without one
+	all     bool          // not only writes are stalled
+	failure syscall.Errno
+	waiting int
+}
+
+// New mounts a directory until the end of the test.
+func New(t *testing.T, backing string) *Mount {
+	if _, err := os.Stat("/dev/fuse"); err != nil || os.Geteuid() != 0 {
+		t.Skip("mounting needs root and /dev/fuse")
+	}
+	m := &Mount{Path: t.TempDir()}
+	root, err := fs.NewLoopbackRoot(backing)
+	require.NoError(t, err)
+	server, err := fuse.NewServer(gated{fs.NewNodeFS(root, &fs.Options{}), m}, m.Path, &fuse.MountOptions{
+		DirectMountStrict: true, AllowOther: true, DisableXAttrs: true,
+		DisabledCapabilities: fuse.CAP_PASSTHROUGH, ExtraCapabilities: fuse.CAP_ASYNC_DIO,
+	})
+	require.NoError(t, err)
+	go server.Serve()
+	t.Cleanup(func() {
+		m.Resume()
+		_ = syscall.Unmount(m.Path, syscall.MNT_DETACH|syscall.MNT_FORCE) // the test may have unmounted it
+	})
+	return m
+}
+
+// Stall makes calls of open, write, fsync and statfs wait.
+func (m *Mount) Stall() { m.stall(true) }
+
+// StallWrites makes only writes wait, so that later requests overtake them.
+func (m *Mount) StallWrites() { m.stall(false) }
+
+func (m *Mount) stall(all bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.all = all
+	if m.stalled == nil {
+		m.stalled = make(chan struct{})
+	}
+}
+
+// Resume executes the waiting requests and all later ones.
+func (m *Mount) Resume() { m.Fail(0) }
+
+// Fail answers the waiting requests and all later ones with an error.
+func (m *Mount) Fail(failure syscall.Errno) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.failure = failure
+	if m.stalled != nil {
+		close(m.stalled)
+		m.stalled = nil
+	}
+}
+
+// Waiting returns the number of requests that were stalled and are not complete.
+func (m *Mount) Waiting() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.waiting
+}
+
+func (m *Mount) serve(isWrite bool, request func() fuse.Status) fuse.Status {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if stalled := m.stalled; stalled != nil && (isWrite || m.all) {
+		m.waiting++
+		m.mu.Unlock()
+		<-stalled
+		m.mu.Lock()
+		m.waiting--
+	}
+	if m.failure != 0 {
+		return fuse.Status(m.failure)
+	}
+	return request()
+}
+
+// gated passes requests through [Mount.serve], and ignores interrupts.
+type gated struct {
+	fuse.RawFileSystem
+	mount *Mount
+}
+
+func (g gated) Open(_ <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
+	in.Flags &^= syscall.O_DIRECT // the buffers of the server are not aligned
+	return g.mount.serve(false, func() fuse.Status { return g.RawFileSystem.Open(nil, in, out) })
+}
+
+func (g gated) OpenDir(_ <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
+	return g.mount.serve(false, func() fuse.Status { return g.RawFileSystem.OpenDir(nil, in, out) })
+}
+
+func (g gated) Write(_ <-chan struct{}, in *fuse.WriteIn, data []byte) (written uint32, status fuse.Status) {
+	status = g.mount.serve(true, func() fuse.Status {
+		written, status = g.RawFileSystem.Write(nil, in, data)
+		return status
+	})
+	return written, status
+}
+
+func (g gated) Fsync(<-chan struct{}, *fuse.FsyncIn) fuse.Status {
+	return g.mount.serve(false, func() fuse.Status { return fuse.OK })
+}
+
+func (g gated) StatFs(_ <-chan struct{}, in *fuse.InHeader, out *fuse.StatfsOut) fuse.Status {
+	return g.mount.serve(false, func() fuse.Status { return g.RawFileSystem.StatFs(nil, in, out) })
+}
