@@ -74,9 +74,22 @@ func (r *runner) queueCommands(disarmed bool) {
 			ha.Fence, ha.Migrate, ha.Relocate, ha.Error:
 		}
 		cmd := r.retries.prepareCommand(sid, s)
+		r.reopenForLostAddress(cmd)
 		if r.startOrder.Held()[sid] == "" && r.isDue(cmd, s.Running) && !r.targets.failIfShuttingDown(cmd) && r.targets.admit(cmd) {
 			r.queue.Add(cmd)
 		}
+	}
+}
+
+// reopenForLostAddress lets a successful start of an address run again if the address has disappeared since. Other
+// services wait for the master to renew the command, which slows down a crash loop. An address does not crash, but is
+// deleted whenever its interface is reconfigured.
+func (r *runner) reopenForLostAddress(cmd action.Command) {
+	if !cmd.Ended || cmd.SID.Type() != ha.AddressType {
+		return
+	}
+	if result, done := r.queue.Result(cmd.UID); done && result.ExitCode == ha.ExitSuccess && r.round.IsStopped(cmd.SID) {
+		r.queue.DropResult(cmd.UID)
 	}
 }
 

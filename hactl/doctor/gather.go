@@ -84,6 +84,7 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	if src.Machine != nil {
 		f.local = src.Machine.gather(f.fencing.Corosync)
 		src.Machine.gatherUnits(f)
+		src.Machine.gatherAddressConflicts(f)
 	}
 	if src.Guests {
 		read := g.cachedReader(ctx)

@@ -42,6 +42,8 @@ type Machine struct {
 	Space func(path string) (free, size uint64, err error)
 	// Refusal returns why a unit would not be started as a service, or "". It may be nil.
 	Refusal func(unit string) (string, error)
+	// AddressConflicts returns the MAC addresses of other machines that answer for floating addresses. It may be nil.
+	AddressConflicts func() (map[ha.SID][]string, error)
 	// DeletedPrograms returns the deleted executables that the processes of a unit run. It may be nil.
 	DeletedPrograms func(unit string) ([]string, error)
 }
@@ -141,6 +143,7 @@ type localFacts struct {
 	runSize       uint64              // 0: not known
 	deleted       map[ha.SID][]string // the deleted executables of each unit
 	refusals      map[ha.SID]string
+	claimants     map[ha.SID][]string
 	isolation     *ha.Isolation
 	web           webFault
 	unanswered    []unanswered

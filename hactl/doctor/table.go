@@ -600,6 +600,10 @@ var Checks = []Check{
 		Finds: "a daemon of this node would not start at boot",
 	},
 	{
+		Name: "address-conflict", Severity: Warning, By: Doctor, run: addressConflicts,
+		Finds: "[on etcd](../etcd.md#addresses), a machine outside the cluster answers for a floating address",
+	},
+	{
 		Name: "unit-refused", Severity: Warning, By: Doctor, run: refusedUnits,
 		Finds: "[on etcd](../etcd.md#units), a unit is enabled at boot on this node, or cannot be started here",
 	},

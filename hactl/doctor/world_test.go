@@ -28,8 +28,9 @@ const now = 1_795_296_549
 
 // world is a cluster and its node1, in memory but for the links in /proc and /usr/sbin.
 type world struct {
-	refusal string   // of every unit
-	deleted []string // the deleted executables of every unit
+	claimants map[ha.SID][]string
+	refusal   string   // of every unit
+	deleted   []string // the deleted executables of every unit
 
 	t       testing.TB
 	node    string // on which it is asked
@@ -259,8 +260,9 @@ func (w *world) facts() *Facts {
 		},
 		Machine: &Machine{
 			Root: w.root, Run: w.run, Space: func(string) (uint64, uint64, error) { return w.runFree, 2 << 30, nil },
-			Refusal:         func(string) (string, error) { return w.refusal, nil },
-			DeletedPrograms: func(string) ([]string, error) { return w.deleted, nil },
+			AddressConflicts: func() (map[ha.SID][]string, error) { return w.claimants, nil },
+			Refusal:          func(string) (string, error) { return w.refusal, nil },
+			DeletedPrograms:  func(string) ([]string, error) { return w.deleted, nil },
 		},
 		Losses: func() ([]*whatif.Report, error) {
 			return []*whatif.Report{{Event: w.event, Failed: []string{"node2"}, Quorate: true, Problems: w.problems}}, w.fails["simulation"]

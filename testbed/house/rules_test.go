@@ -179,6 +179,10 @@ var homes = []home{
 		why: "it announces an IPv4 address",
 	},
 	{
+		module: "github.com/mdlayher/packet", packages: []pattern{"etcd/internal/address"},
+		why: "it sends ARP probes from an interface without an address",
+	},
+	{
 		module: "github.com/mdlayher/ndp", packages: []pattern{"etcd/internal/address"},
 		why: "it announces an IPv6 address",
 	},

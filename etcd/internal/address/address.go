@@ -4,7 +4,7 @@
 // An [Agent] adds, removes and moves addresses. A [Watcher] reports to the LRM which are present,
 // removes an address from a node that does not own it, and repeats the ARP and NDP announcements.
 // An address counts as running if any interface has it, whatever the prefix length. The kernel
-// holds the only state, so a crash cannot make a node forget an address.
+// alone holds that state, so a crash cannot make a node forget an address.
 package address
 
 import (
@@ -57,6 +57,8 @@ type Config struct {
 	owner.Node
 	Log     func(ha.Entry)
 	Network Network
+	// InterfacesFile records the interface of each address; see [DefaultInterfacesFile].
+	InterfacesFile string
 }
 
 // Network gives access to the network configuration of a machine. [Kernel] is the real

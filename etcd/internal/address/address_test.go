@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -80,6 +81,27 @@ func TestTheInterfaceOfAnAddress(t *testing.T) {
 			got = place.Name
 		}
 		require.Equal(t, want, got)
+	}
+}
+
+func TestObjectionsToANewAddress(t *testing.T) {
+	links := address.Links{link(1, "eth1", net.FlagUp, "10.1.0.1/24", "10.1.0.2/24", "10.1.0.100/24", "fd00::1/64")}
+	floating := address.Interfaces{netip.MustParseAddr("10.1.0.100"): "eth1"}
+	for name, want := range map[string]string{
+		"10.1.0.9/24": "", "10.1.0.9/32": "", "10.1.0.100/24": "", "10.2.0.9/16%eth1": "", "fd00::9/64": "",
+		"10.1.0.1/24%eth1": "own address on eth1",
+		"10.1.0.2/32":      "own address on eth1",
+		"fd00::1/64%eth1":  "own address on eth1",
+		"10.1.0.9/2":       "write 10.1.0.9/24",
+		"fd00::9/48":       "write fd00::9/64",
+		"10.2.0.9/2%eth1":  "all of 0.0.0.0/2",
+		"fd01::9/24%eth1":  "all of fd01::/24",
+	} {
+		a, err := address.Parse(name)
+		require.NoError(t, err)
+		got := links.Objection(a, floating)
+		require.Contains(t, got, want, name)
+		require.Equal(t, want == "", got == "", name)
 	}
 }
 
@@ -190,6 +212,7 @@ func TestTheLifeOfAnAddress(t *testing.T) {
 		require.NoError(t, store.Attendant(nil, func(ha.Entry) {}).Step(ctx))
 		m := &machine{Journal: &fake.Journal{}, t: t, eth: link(2, "eth0", net.FlagUp, "192.0.2.1/24"), changed: func() {}}
 		m.cfg = address.Config{Node: owner.Node{Name: name, Files: store, LockDir: t.TempDir()}, Log: m.Log, Network: m}
+		m.cfg.InterfacesFile = filepath.Join(t.TempDir(), "interfaces")
 		return m
 	}
 	n1, n2 := node("n1"), node("n2")

@@ -46,8 +46,11 @@ func (g Agent) Start(sid ha.SID, _ bool) error {
 	if err != nil {
 		return owner.NoResult(err)
 	}
-	link, refusal := links.Place(a)
-	if refusal != "" {
+	// An interface that is down gets the address too. Failed starts would end in the state error if the link is down
+	// on all nodes. If it is not, the master moves the address.
+	link, _ := links.Place(Address{a.Prefix, ReadInterfaces(g.InterfacesFile).interfaceOf(links, a)})
+	if link.Index == 0 {
+		_, refusal := links.Place(a)
 		return fmt.Errorf("refusing to start %s on node '%s' - %s", sid, g.Name, refusal)
 	}
 	release, err := g.Exclude(ctx, sid.Name())

@@ -2,14 +2,18 @@ package address
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"net"
 	"net/netip"
+	"os"
+	"strings"
 	"syscall"
 
 	"github.com/mdlayher/arp"
 	"github.com/mdlayher/ndp"
 	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netlink/nl"
 )
 
 // Kernel is the [Network] of this machine. Changes require root.
@@ -62,18 +66,56 @@ func (Kernel) Add(l Link, p netip.Prefix) error {
 
 // Remove implements [Network].
 func (Kernel) Remove(l Link, p netip.Prefix) error {
+	if p.Addr().Is4() {
+		if err := promoteSecondaries(l); err != nil {
+			return fmt.Errorf("cannot set promote_secondaries: %w", err)
+		}
+	}
 	if err := netlink.AddrDel(request(l, p)); !errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return err
 	}
 	return nil
 }
 
+// promoteSecondaries keeps the kernel from deleting all IPv4 addresses of a network together with the first one. The
+// setting stays on, because another worker may be removing an address too. It is made through netlink, as /proc/sys
+// is read-only in many containers.
+func promoteSecondaries(l Link) error {
+	const ( // from linux/if_link.h and linux/ip.h
+		iflaAFSpec                = 26
+		iflaInetConf              = 1
+		devconfPromoteSecondaries = 20
+	)
+	device := nl.NewIfInfomsg(syscall.AF_UNSPEC)
+	device.Index = int32(l.Index)
+	families := nl.NewRtAttr(iflaAFSpec, nil)
+	settings := families.AddRtAttr(syscall.AF_INET, nil).AddRtAttr(iflaInetConf, nil)
+	settings.AddRtAttr(devconfPromoteSecondaries, nl.Uint32Attr(1))
+	change := nl.NewNetlinkRequest(syscall.RTM_SETLINK, syscall.NLM_F_ACK)
+	change.AddData(device)
+	change.AddData(families)
+	_, err := change.Execute(syscall.NETLINK_ROUTE, 0)
+	return err
+}
+
+// isRouter reports whether the kernel sets the Router flag in its own advertisements. One without the flag would make
+// the neighbours drop the address as their default router (RFC 4861, section 7.2.5).
+func isRouter(l Link) bool {
+	setting, err := os.ReadFile("/proc/sys/net/ipv6/conf/" + l.Name + "/forwarding")
+	return err == nil && strings.TrimSpace(string(setting)) != "0"
+}
+
+// hasNeighbours reports whether an interface is Ethernet and has a carrier.
+func (l Link) hasNeighbours() bool {
+	return len(l.HardwareAddr) == len(everybody) && l.Flags&net.FlagRunning != 0
+}
+
 var everybody = net.HardwareAddr{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
 
 // Announce implements [Network], by RFC 5227, section 2.3, and RFC 4861, section 7.2.6.
 func (Kernel) Announce(l Link, ip netip.Addr) error {
-	if len(l.HardwareAddr) != len(everybody) {
-		return nil // not an Ethernet interface
+	if !l.hasNeighbours() {
+		return nil
 	}
 	if ip.Is6() {
 		conn, _, err := ndp.Listen(&l.Interface, ndp.Addr(ip.String()))
@@ -81,7 +123,8 @@ func (Kernel) Announce(l Link, ip netip.Addr) error {
 			return err
 		}
 		return errors.Join(conn.WriteTo(&ndp.NeighborAdvertisement{
-			Override: true, TargetAddress: ip, Options: []ndp.Option{&ndp.LinkLayerAddress{Direction: ndp.Target, Addr: l.HardwareAddr}},
+			Router: isRouter(l), Override: true, TargetAddress: ip,
+			Options: []ndp.Option{&ndp.LinkLayerAddress{Direction: ndp.Target, Addr: l.HardwareAddr}},
 		}, nil, netip.IPv6LinkLocalAllNodes()), conn.Close())
 	}
 	packet, err := arp.NewPacket(arp.OperationRequest, l.HardwareAddr, ip, make(net.HardwareAddr, len(everybody)), ip)

@@ -6,10 +6,12 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"pveha/etcd/internal/owner"
 	"pveha/internal/ha"
+	"pveha/internal/node/linkwatch"
 	"pveha/pmxcfsio"
 )
 
@@ -25,9 +27,12 @@ const (
 // Watcher reports which addresses are on this node, whoever owns them.
 type Watcher struct {
 	Config
-	second time.Duration
-	wake   func()
-	work   chan struct{}
+	second  time.Duration
+	wake    func()
+	work    chan struct{}
+	monitor *linkwatch.Monitor
+
+	linkChanged atomic.Bool
 
 	mu        sync.Mutex
 	listening bool
@@ -36,15 +41,25 @@ type Watcher struct {
 	kills     map[ha.SID]bool
 
 	// These belong to the goroutine of Run.
-	refusals  ha.Refusals
-	complaint string
+	refusals   ha.Refusals
+	complaint  string
+	interfaces Interfaces // the content of InterfacesFile
 }
 
 // NewWatcher returns a watcher, which knows nothing until it runs. It calls wake when an address
 // appears or disappears. second is the unit of all delays, which tests shorten.
 func NewWatcher(cfg Config, second time.Duration, wake func()) *Watcher {
-	return &Watcher{Config: cfg, second: second, wake: wake, work: make(chan struct{}, 1), kills: map[ha.SID]bool{}}
+	w := &Watcher{Config: cfg, second: second, wake: wake, work: make(chan struct{}, 1), kills: map[ha.SID]bool{}}
+	w.interfaces = ReadInterfaces(cfg.InterfacesFile)
+	w.monitor = linkwatch.NewMonitor(linkwatch.MonitorConfig{Log: cfg.Log, Observed: w.noteLinkChange})
+	return w
 }
+
+// LinkMonitor returns the monitor for the links of all addresses. The caller runs it.
+func (w *Watcher) LinkMonitor() *linkwatch.Monitor { return w.monitor }
+
+// noteLinkChange starts the announcements over, because the neighbours may have given up on the addresses.
+func (w *Watcher) noteLinkChange() { w.note(func() { w.linkChanged.Store(true) }) }
 
 // Alive reports whether an address is here, and whether that is known.
 func (w *Watcher) Alive(sid ha.SID) (alive, known bool) {
@@ -124,10 +139,11 @@ func (w *Watcher) Run(ctx context.Context) {
 		if now, err := w.Services(ctx, ha.AddressType); err == nil { // the LRM logs store failures
 			owners = now
 		}
-		news, err := w.tend(ctx, owners, due)
+		linkChanged := w.linkChanged.Swap(false)
+		news, err := w.tend(ctx, owners, due || linkChanged)
 		w.complain(ctx, err)
 		switch {
-		case news || err != nil || owners == nil:
+		case news || linkChanged || err != nil || owners == nil:
 			pause = firstPause * w.second
 			timer.Reset(pause)
 		case due && len(owners) > 0:
@@ -163,12 +179,14 @@ func (w *Watcher) tend(ctx context.Context, owners map[string]string, announce b
 		return w.set(nil), err
 	}
 	names, runs, refusals := slices.Sorted(maps.Keys(owners)), map[ha.SID]bool{}, ha.Refusals{}
+	var services []Address
 	var chores []func() error
 	for _, name := range names {
 		a, err := Parse(name)
 		if err != nil {
 			continue // an invalid address is never added
 		}
+		services = append(services, a)
 		if _, refusal := links.Place(a); refusal != "" {
 			refusals[name] = refusal
 		}
@@ -185,7 +203,11 @@ func (w *Watcher) tend(ctx context.Context, owners map[string]string, announce b
 	if !listening && len(runs) > 0 {
 		runs = nil
 	}
+	failure = w.trackInterfaces(links, services)
 	news = w.set(runs)
+	if len(services) > 0 {
+		chores = append(chores, func() error { return w.publishHardware(ctx, links) })
+	}
 	for _, chore := range chores {
 		if err := chore(); err != nil {
 			failure = err
@@ -197,6 +219,24 @@ func (w *Watcher) tend(ctx context.Context, owners map[string]string, announce b
 		return news, err
 	}
 	return news, failure
+}
+
+// trackInterfaces passes the interfaces of the addresses to the link monitor, and records them.
+func (w *Watcher) trackInterfaces(links Links, services []Address) error {
+	needs := map[string]linkwatch.Need{}
+	for _, a := range services {
+		needs[string(a.sid())] = w.interfaces.need(links, a)
+	}
+	w.monitor.SetNeeds(needs)
+	current := w.interfaces.updated(links, services)
+	if maps.Equal(current, w.interfaces) {
+		return nil
+	}
+	if err := current.write(w.InterfacesFile); err != nil {
+		return err
+	}
+	w.interfaces = current
+	return nil
 }
 
 func (w *Watcher) set(runs map[ha.SID]bool) (news bool) {

@@ -21,7 +21,10 @@ func newAgent(units unit.Config, o action.Command) agent {
 }
 
 func addressesOf(c unit.Config) address.Config {
-	return address.Config{Node: owner.Node{Name: c.Node, Files: c.Files, LockDir: c.LockDir}, Log: c.Log, Network: address.Kernel{}}
+	return address.Config{
+		Node: owner.Node{Name: c.Node, Files: c.Files, LockDir: c.LockDir},
+		Log:  c.Log, Network: address.Kernel{}, InterfacesFile: address.DefaultInterfacesFile,
+	}
 }
 
 func (a agent) Handles(kind string) bool           { return a[kind] != nil }

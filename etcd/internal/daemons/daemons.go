@@ -14,6 +14,7 @@ import (
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
 	"pveha/internal/node/launch"
+	"pveha/internal/node/linkwatch"
 	"pveha/internal/node/notify"
 	"pveha/lrm/action"
 	"pveha/lrm/pve"
@@ -56,6 +57,8 @@ func openUnits(cfg *pve.Config) (pve.Services, error) {
 	cfg.Brisk = true
 	ctx, stop := context.WithCancel(context.Background())
 	cfg.Guests, cfg.Probe, cfg.Notify = services{supervisor, addresses}, unit.NewProbe(ctx, watcher), hook
+	needs := unitNeeds{local: addresses.Node, links: linkwatch.NewMonitor(linkwatch.MonitorConfig{Log: cfg.Log})}
+	cfg.Monitors = append(cfg.Monitors, addresses.LinkMonitor(), needs.links)
 	var loops sync.WaitGroup
 	return pve.Services{
 		Agent: newAgent(units, action.Command{}),
@@ -70,6 +73,9 @@ func openUnits(cfg *pve.Config) (pve.Services, error) {
 			loops.Go(func() { watcher.Run(ctx) })
 			loops.Go(func() { supervisor.Run(ctx) })
 			loops.Go(func() { addresses.Run(ctx) })
+			loops.Go(func() { addresses.LinkMonitor().Run(ctx) })
+			loops.Go(func() { needs.run(ctx) })
+			loops.Go(func() { needs.links.Run(ctx) })
 		},
 		Close: func() {
 			stop()

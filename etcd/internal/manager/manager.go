@@ -7,13 +7,16 @@ import (
 	"context"
 	"os"
 
+	"pveha/etcd/internal/address"
 	"pveha/etcd/internal/etcdstore"
+	"pveha/etcd/internal/owner"
 	"pveha/etcd/internal/settings"
 	"pveha/etcd/internal/unit"
 	"pveha/hactl"
 	"pveha/hactl/doctor"
 	"pveha/internal/counters"
 	"pveha/internal/daemon"
+	"pveha/internal/ha"
 	"pveha/internal/history/recorder"
 	"pveha/internal/version"
 	"pveha/watchdogmux/wdconfig"
@@ -49,6 +52,9 @@ func environment() (hactl.Env, func(), error) {
 			return found.Refusal, found.err()
 		}
 		m.DeletedPrograms = func(name string) ([]string, error) { return unit.Config{}.DeletedPrograms(ctx, name) }
+		m.AddressConflicts = func() (map[ha.SID][]string, error) {
+			return address.Conflicts(ctx, owner.Node{Name: node, Files: files})
+		}
 		return m
 	}
 	return env, files.Close, nil

@@ -28,6 +28,11 @@ type finding struct {
 	Refusal string `json:"refusal,omitempty"`
 	Error   string `json:"error,omitempty"`   // systemd could not be asked
 	Address bool   `json:"address,omitempty"` // the node knows that it is one
+
+	// These are only set for an address, and only in the answer to another node.
+	Objection  string   `json:"objection,omitempty"` // why it should not become a service
+	Claimants  []string `json:"claimants,omitempty"` // the other machines that answer for it
+	ProbeError string   `json:"probe_error,omitempty"`
 }
 
 func (f finding) err() error {
@@ -59,7 +64,11 @@ func Answer(ctx context.Context, files *etcdstore.Store) {
 	files.Answer(ctx, func(ctx context.Context, name string) string {
 		ctx, cancel := context.WithTimeout(ctx, answerLimit)
 		defer cancel()
-		text, _ := json.Marshal(look(ctx, files, name)) // strings and bools
+		found := look(ctx, files, name)
+		if found.Address {
+			found.vetAddress(name)
+		}
+		text, _ := json.Marshal(found) // strings and bools
 		return string(text)
 	})
 }
@@ -92,6 +101,11 @@ func (o Owners) Adopt(ctx context.Context, name string, warn func(string)) error
 		return err
 	}
 	last := guests.Units[name].Node
+	if isAddress(name) {
+		if err := checkUnused(name, last == "", answers, warn); err != nil {
+			return err
+		}
+	}
 	owner, err := choose(name, last, members, answers, warn)
 	switch {
 	case err != nil:

@@ -1,0 +1,22 @@
+package doctor
+
+import (
+	"strings"
+
+	"pveha/internal/ha"
+)
+
+func (m *Machine) gatherAddressConflicts(f *Facts) {
+	if m.AddressConflicts == nil {
+		return
+	}
+	claimants, err := m.AddressConflicts()
+	f.local.ask("whether other machines use the floating addresses", err)
+	f.local.claimants = claimants
+}
+
+func addressConflicts(x *exam) {
+	for _, sid := range sorted(x.local.claimants) {
+		x.say("a machine outside the cluster answers for %s, with the MAC address %s", sid, strings.Join(x.local.claimants[sid], ", ")).about([]ha.SID{sid})
+	}
+}
