@@ -601,7 +601,7 @@ var Checks = []Check{
 	},
 	{
 		Name: "address-conflict", Severity: Warning, By: Doctor, run: addressConflicts,
-		Finds: "[on etcd](../etcd.md#addresses), a machine outside the cluster answers for a floating address",
+		Finds: "[on etcd](../etcd.md#address-conflicts), a machine outside the cluster answers for a floating address",
 	},
 	{
 		Name: "unit-refused", Severity: Warning, By: Doctor, run: refusedUnits,

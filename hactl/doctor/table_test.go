@@ -350,7 +350,7 @@ var stories = []story{
 	{"member-down", etcdMember("name: small\nwitness: true\nstate: offline"), nodes(3, "")},
 	{"member-disk", etcdMember("name: node3\nstate: up\ndisk: nearly full"), nodes(3, "")},
 	{"unit-outdated", upgradedUnit, func(w *world) { w.deleted = nil }},
-	{"address-conflict", func(w *world) { w.claimants = map[ha.SID][]string{"ip:192.0.2.10/24": {"00:00:5e:00:53:01"}} }, func(w *world) { w.claimants = nil }},
+	{"address-conflict", contestedAddress, func(w *world) { w.claimants = nil }},
 	{"unit-refused", enabledUnit, func(w *world) { w.refusal = "" }},
 	{"old-daemon", func(w *world) { w.runs(lrmDaemon, Programs+lrmDaemon+" (deleted)") }, func(w *world) { w.runs(lrmDaemon, Programs+lrmDaemon) }},
 	{"old-daemon", func(w *world) { w.runs(crmDaemon, "/usr/bin/perl") }, func(w *world) { require.NoError(w.t, os.Remove(w.root+"/usr/sbin/"+crmDaemon)) }},

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"pveha/cfgparse/hacfg"
+	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
 
@@ -11,6 +12,11 @@ func init() { hacfg.AllowUnits() }
 func enabledUnit(w *world) {
 	w.files[pmxcfsio.ResourcesFile] += "\nunit: web.service\n"
 	w.refusal = "web.service is enabled at boot: run 'systemctl disable web.service'"
+}
+
+func contestedAddress(w *world) {
+	w.files[pmxcfsio.ResourcesFile] += "\nip: 192.0.2.10/24\n"
+	w.claimants = map[ha.SID][]string{"ip:192.0.2.10/24": {"00:00:5e:00:53:01"}}
 }
 
 func upgradedUnit(w *world) {
