@@ -90,6 +90,24 @@ func TestTheRecipesOutliveEveryFault(t *testing.T) {
 	require.Empty(t, s.holdersOf(database.address))
 }
 
+// A restart does not help, because the pages are gone on that node.
+func TestALastingHealthFailureEndsInAFailover(t *testing.T) {
+	t.Parallel()
+	c := machines(t)
+	c.follow(webRecipe, t.Logf)
+	c.run("node1", "ha-manager policy set health web-alive --silence 5")
+	s := c.watch(site)
+	node := s.settled()
+	c.eventually("nginx is well", func() bool {
+		return strings.Contains(c.run(node, "ha-manager explain unit:nginx.service"), "health: well")
+	})
+	gaps := s.outage(func() {
+		c.run(node, "mv /var/www/html /var/www/gone")
+		s.awayFrom(node)
+	})
+	t.Logf("no page for %v", gaps[0])
+}
+
 // wrongNode starts on a node what runs on another.
 func (s *served) wrongNode(node string) {
 	excuse := func(on bool) {
