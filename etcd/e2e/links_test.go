@@ -141,7 +141,15 @@ func TestAUnitLeavesANodeThatLacksWhatItNeeds(t *testing.T) {
 	s.cables(false, "node1", "node2")
 	s.run("node1", "ha-manager policy add health link --resources unit:"+web+" --interfaces eth0,eth1 --move-after 1")
 	s.eventually(web+" is on the node that has a link", func() bool { return s.place(web) == "node3" })
-	require.Equal(t, 2, s.starts(web))
+	s.guarded(web)
+
+	s.cables(true, "node1", "node2")
+	s.run("node2", "mount --mkdir -t tmpfs data /srv/data")
+	s.run("node1", "ha-manager policy set link --mounts /srv/data")
+	s.eventually(web+" is on the node that has the mount", func() bool { return s.place(web) == "node2" })
+	s.guarded(web)
+	require.Equal(t, "/srv/data is not mounted", s.conditions("node1").Storages["unit:"+web].Fault)
+	require.Equal(t, 3, s.starts(web))
 }
 
 // BenchmarkLinkLoss measures for how long a client gets no answer when the serving node loses its carrier, and how
@@ -156,7 +164,8 @@ func BenchmarkLinkLoss(b *testing.B) {
 			s.awayFrom(node)
 		})...)
 		s.cables(true, node)
-		time.Sleep(35 * time.Second) // until the node is a target again
+		b.Logf("%s: %v", node, losses[len(losses)-1])
+		time.Sleep(16 * time.Second) // after two such pauses, the node is a target again
 	}
 	for range 3 {
 		s.cables(false, names...)

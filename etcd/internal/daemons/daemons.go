@@ -16,6 +16,7 @@ import (
 	"pveha/internal/node/launch"
 	"pveha/internal/node/linkwatch"
 	"pveha/internal/node/notify"
+	"pveha/internal/node/storageprobe"
 	"pveha/lrm/action"
 	"pveha/lrm/pve"
 )
@@ -57,8 +58,12 @@ func openUnits(cfg *pve.Config) (pve.Services, error) {
 	cfg.Brisk = true
 	ctx, stop := context.WithCancel(context.Background())
 	cfg.Guests, cfg.Probe, cfg.Notify = services{supervisor, addresses}, unit.NewProbe(ctx, watcher), hook
-	needs := unitNeeds{local: addresses.Node, links: linkwatch.NewMonitor(linkwatch.MonitorConfig{Log: cfg.Log})}
-	cfg.Monitors = append(cfg.Monitors, addresses.LinkMonitor(), needs.links)
+	needs := unitNeeds{
+		local:  addresses.Node,
+		links:  linkwatch.NewMonitor(linkwatch.MonitorConfig{Log: cfg.Log}),
+		mounts: newMountMonitor(storageprobe.Config{LockDir: filepath.Join(pve.RunDir, "probes")}),
+	}
+	cfg.Monitors = append(cfg.Monitors, addresses.LinkMonitor(), needs.links, needs.mounts)
 	var loops sync.WaitGroup
 	return pve.Services{
 		Agent: newAgent(units, action.Command{}),
@@ -76,6 +81,7 @@ func openUnits(cfg *pve.Config) (pve.Services, error) {
 			loops.Go(func() { addresses.LinkMonitor().Run(ctx) })
 			loops.Go(func() { needs.run(ctx) })
 			loops.Go(func() { needs.links.Run(ctx) })
+			loops.Go(func() { needs.mounts.run(ctx) })
 		},
 		Close: func() {
 			stop()
