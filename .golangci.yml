@@ -93,7 +93,7 @@ linters:
       - path-except: ^(crm|lrm|internal/ha|cfgparse|observer/compare)/
         linters: [forbidigo]
       # Guests, workers and the environments on a node live in the time of the machine.
-      - path: ^(lrm/agent|lrm/probe|lrm/quiesce|lrm/internal/(qmp|systemd)|lrm/worker|lrm/pve|crm/pve)/
+      - path: ^(lrm/agent|lrm/probe|lrm/quiesce|lrm/remains|lrm/storage|lrm/internal/(qmp|systemd)|lrm/worker|lrm/pve|crm/pve)/
         linters: [forbidigo]
       - path: /cmd/
         linters: [forbidigo]

@@ -46,7 +46,7 @@ type ban struct {
 var commands = []pattern{"*/cmd/..."}
 
 // onTheNode are the packages of the daemons that access the machine and the cluster.
-var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lrm/pve", "lrm/worker"}, commands...)
+var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lrm/pve", "lrm/storage", "lrm/worker"}, commands...)
 
 var testKits = []pattern{
 	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/fake", "lrm/internal/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
@@ -72,7 +72,7 @@ var bans = []ban{
 		why: "the daemons see the cluster file system and the watchdog through the environment they declare, so that the simulator runs the same code",
 	},
 	{
-		from: []pattern{"crm/...", "lrm/...", "observer/compare"}, except: append([]pattern{"lrm/agent", "lrm/probe", "lrm/quiesce", "lrm/internal/qmp", "lrm/internal/systemd"}, onTheNode...),
+		from: []pattern{"crm/...", "lrm/...", "observer/compare"}, except: append([]pattern{"lrm/agent", "lrm/probe", "lrm/quiesce", "lrm/remains", "lrm/internal/qmp", "lrm/internal/systemd"}, onTheNode...),
 		to:  []pattern{"os/...", "net/...", "syscall/...", "golang.org/x/sys/..."},
 		why: "the daemons touch the machine through the environment they declare, so that a run can be replayed; the guests themselves are the agent's, under injected roots",
 	},
@@ -150,7 +150,7 @@ var homes = []home{
 		module: "golang.org/x/sys", packages: []pattern{
 			"etcd/internal/member",
 			"watchdogmux", "watchdogmux/watchdog", "pmxcfsio/...", "internal/clock", "internal/daemon", "internal/journal", "internal/node/linkwatch",
-			"internal/process", "internal/sdnotify", "crm/fenceagent", "lrm/agent", "lrm/quiesce", "lrm/worker", "testbed/cfsemu/...", "testbed/e2e/...", "testbed/nodes",
+			"internal/process", "internal/sdnotify", "crm/fenceagent", "lrm/agent", "lrm/quiesce", "lrm/remains", "lrm/worker", "testbed/cfsemu/...", "testbed/e2e/...", "testbed/nodes",
 		},
 		why: "system calls stay behind the packages named for what they do",
 	},

@@ -10,6 +10,9 @@ import (
 	"pveha/internal/process"
 )
 
+// NotMounted ends the fault of a mount point without a file system.
+const NotMounted = " is not mounted"
+
 // storageErrors are the errors of statfs(2) that show a failed storage. Others, such as EACCES, show nothing.
 var storageErrors = []syscall.Errno{
 	syscall.EIO, syscall.ESTALE, syscall.ENOTCONN, syscall.ECONNABORTED, syscall.ECONNREFUSED,
@@ -61,7 +64,7 @@ func (d *directory) judgeRealPath(output string, succeeded bool) Result {
 		d.resolved = resolved
 		return Result{}
 	}
-	return Result{Known: true, Fault: d.path + " is not mounted"}
+	return Result{Known: true, Fault: d.path + NotMounted}
 }
 
 func (d *directory) judgeStat(output string, succeeded bool) Result {

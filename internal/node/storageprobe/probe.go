@@ -145,7 +145,7 @@ func (p *Probe) run(ctx context.Context, c check) {
 }
 
 func (p *Probe) execute(ctx context.Context, c check) (output string, err error) {
-	lock, err := p.lock(c.key)
+	lock, err := p.lock(ctx, c.key)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		p.beginWait(ctx)
 		return "", errUnanswered
@@ -187,7 +187,12 @@ func (p *Probe) beginWait(ctx context.Context) {
 	}
 }
 
-func (p *Probe) lock(key string) (*os.File, error) {
+func (p *Probe) lock(ctx context.Context, key string) (*os.File, error) {
+	p.mu.Lock() // no file is created after Close has returned
+	defer p.mu.Unlock()
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	if err := os.MkdirAll(p.cfg.LockDir, 0o700); err != nil {
 		return nil, err
 	}

@@ -114,9 +114,9 @@ func (g gated) OpenDir(_ <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fu
 	return g.mount.serve(false, func() fuse.Status { return g.RawFileSystem.OpenDir(nil, in, out) })
 }
 
-func (g gated) Write(_ <-chan struct{}, in *fuse.WriteIn, data []byte) (written uint32, status fuse.Status) {
+func (g gated) Writev(_ <-chan struct{}, in *fuse.WriteIn, data [][]byte) (written uint32, status fuse.Status) {
 	status = g.mount.serve(true, func() fuse.Status {
-		written, status = g.RawFileSystem.Write(nil, in, data)
+		written, status = g.RawFileSystem.Writev(nil, in, data)
 		return status
 	})
 	return written, status

@@ -1,0 +1,213 @@
+// Package storage monitors the storages and the replication jobs of a Proxmox VE node.
+package storage
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/ha"
+	"pveha/internal/node/replication"
+	"pveha/internal/node/storageprobe"
+	"pveha/lrm/internal/storagecfg"
+	"pveha/pmxcfsio"
+)
+
+const (
+	// checkInterval is the time between two reads of pvestatd's figures, and between two probes of a working storage.
+	checkInterval = 10 * time.Second
+	// faultInterval is the time between two probes of a failed storage.
+	faultInterval = 3 * time.Second
+	// freshAge is the age up to which pvestatd's figures replace a probe. The first probe must have a result before
+	// they are 30 seconds old, when the master stops relying on them.
+	freshAge = 17 * time.Second
+	// usersLifetime is how long it is remembered which guests use which storage.
+	usersLifetime = 2 * time.Minute
+)
+
+// Cluster has the state that the cluster file system keeps in memory.
+type Cluster interface {
+	Guests(ctx context.Context) (pmxcfsio.Guests, error)
+	Usage(ctx context.Context) (map[string]pmxcfsio.UsageRow, error)
+}
+
+// MonitorConfig configures a [Monitor].
+type MonitorConfig struct {
+	Node    string
+	Files   storagecfg.Reader
+	Cluster Cluster
+	Probe   storageprobe.Config
+	Action  []string // the command line of guest-action
+	// Processes returns the guests that have a process on this node.
+	Processes func() ([]ha.SID, error)
+	// ReplicationState is the path of [replication.StateFile].
+	ReplicationState string
+}
+
+// Monitor provides [ha.Conditions.Storages] and [ha.Conditions.Replicas]. It probes a storage only while an HA guest
+// on any node has a disk there and pvestatd has no fresh figures for it.
+type Monitor struct {
+	cfg     MonitorConfig
+	changed chan struct{}
+	current atomic.Pointer[ha.Conditions]
+
+	checkedAt time.Time
+	probes    map[string]*probed
+	activated map[string]bool // the storages that have worked or been in use on this node
+	users     map[string][]ha.SID
+	usersAt   time.Time
+}
+
+// NewMonitor returns a monitor that knows nothing until it runs.
+func NewMonitor(cfg MonitorConfig) *Monitor {
+	m := &Monitor{cfg: cfg, changed: make(chan struct{}, 1), probes: map[string]*probed{}, activated: map[string]bool{}}
+	m.current.Store(&ha.Conditions{})
+	return m
+}
+
+// Conditions returns the latest observations.
+func (m *Monitor) Conditions() ha.Conditions { return *m.current.Load() }
+
+// Changed is readable when the condition of a storage has changed.
+func (m *Monitor) Changed() <-chan struct{} { return m.changed }
+
+// Run observes until the context is done.
+func (m *Monitor) Run(ctx context.Context) {
+	defer m.setProbes(nil)
+	for {
+		m.step(ctx, time.Now())
+		pause := checkInterval
+		if len(m.probes) > 0 {
+			pause = time.Second
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+	}
+}
+
+func (m *Monitor) step(ctx context.Context, now time.Time) {
+	last := m.Conditions()
+	next := ha.Conditions{Replicas: last.Replicas, Storages: map[string]ha.Condition{}}
+	if now.Sub(m.checkedAt) >= checkInterval {
+		m.checkedAt = now
+		// After an error nothing is known. The storage API would hang together with the cluster file system.
+		unreported, _ := m.unreported(ctx, now)
+		m.setProbes(unreported)
+		next.Replicas, _ = replication.Read(m.cfg.ReplicationState)
+	}
+	for id, p := range m.probes {
+		if condition, known := p.poll(now, m.activated[id]); known {
+			next.Storages[id] = condition
+			m.activated[id] = m.activated[id] || condition.Fault == ""
+		}
+	}
+	m.current.Store(&next)
+	if !maps.Equal(last.Storages, next.Storages) {
+		select {
+		case m.changed <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (m *Monitor) setProbes(wanted map[string]storagecfg.Definition) {
+	for id, p := range m.probes {
+		if !reflect.DeepEqual(wanted[id], p.definition) {
+			p.Close()
+			delete(m.probes, id)
+		}
+	}
+	for id, definition := range wanted {
+		if m.probes[id] == nil {
+			m.probes[id] = m.newProbe(id, definition)
+		}
+	}
+}
+
+// unreported returns the storages that need a probe.
+func (m *Monitor) unreported(ctx context.Context, now time.Time) (map[string]storagecfg.Definition, error) {
+	storages, err := storagecfg.Definitions(ctx, m.cfg.Files)
+	if err != nil || len(storages) == 0 {
+		return nil, err
+	}
+	usage, err := m.cfg.Cluster.Usage(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for id, definition := range storages {
+		fresh := isFresh(usage, m.cfg.Node+"/"+id, now)
+		m.activated[id] = m.activated[id] || fresh
+		if fresh || definition.Kind == "pbs" || !definition.EnabledOn(m.cfg.Node) {
+			delete(storages, id)
+		}
+	}
+	if len(storages) == 0 {
+		return storages, nil
+	}
+	if err := m.updateUsers(ctx, now); err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(storages, func(id string, _ storagecfg.Definition) bool { return len(m.users[id]) == 0 })
+	running, _ := m.cfg.Processes() // the next check tries again
+	for id := range storages {
+		inUse := slices.ContainsFunc(m.users[id], func(sid ha.SID) bool { return slices.Contains(running, sid) })
+		m.activated[id] = m.activated[id] || inUse
+	}
+	return storages, nil
+}
+
+func isFresh(usage map[string]pmxcfsio.UsageRow, name string, now time.Time) bool {
+	for _, prefix := range []string{"pve-storage-9.0/", "pve2-storage/"} {
+		if row := usage[prefix+name]; len(row) > 0 {
+			sent, err := strconv.ParseInt(row[0], 10, 64)
+			if err == nil && now.Sub(time.Unix(sent, 0)).Abs() <= freshAge {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// updateUsers finds the HA guests of the cluster that have a disk on each storage.
+func (m *Monitor) updateUsers(ctx context.Context, now time.Time) error {
+	if len(m.users) > 0 && now.Sub(m.usersAt) < usersLifetime {
+		return nil
+	}
+	text, err := m.cfg.Files.Read(ctx, pmxcfsio.ResourcesFile)
+	if err != nil {
+		return err
+	}
+	guests, err := m.cfg.Cluster.Guests(ctx)
+	if err != nil {
+		return err
+	}
+	resources, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, text) // the daemon logs the problems
+	users := map[string][]ha.SID{}
+	for sid := range resources.ByID {
+		owner, exists := guests.Named(sid.Name())
+		if !exists {
+			continue
+		}
+		volumes, err := storagecfg.Volumes(ctx, m.cfg.Files, sid, owner.Node)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		for _, v := range volumes {
+			if v.Attached {
+				users[v.Storage] = append(users[v.Storage], sid)
+			}
+		}
+	}
+	m.users, m.usersAt = users, now
+	return nil
+}
