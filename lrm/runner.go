@@ -43,6 +43,7 @@ func newRunner(l *LRM) *runner {
 		env: l.env, round: l.round, queue: l.queue, migrations: l.migrations,
 		failedStarts: map[ha.SID]int{}, notBefore: map[attempt]ha.Epoch{}, held: map[ha.SID]pausedCommand{},
 		unfinished: map[attempt]*unfinishedCommand{}, delayed: map[string]delayedResult{},
+		unverified: map[ha.SID]unverifiedStop{},
 	}
 	return &runner{
 		env: l.env, agent: l.agent, round: l.round, queue: l.queue,
@@ -136,6 +137,9 @@ func (r *runner) isDue(cmd action.Command, running bool) bool {
 	}
 	if cmd.State != ha.Started && cmd.State != ha.Stopped {
 		return true
+	}
+	if _, unverified := r.retries.unverified[cmd.SID]; unverified {
+		return true // a process that cannot exit looks alive
 	}
 	routine := cmd.State == ha.Started && running || cmd.State == ha.Stopped && r.queue.HasResult(cmd)
 	alive, known := r.env.GuestAlive(cmd.SID)

@@ -49,6 +49,7 @@ func (r *runner) finish(j *queue.Job, out action.Outcome, services map[ha.SID]ha
 	if moved := cmd.Target != "" && out.Code == ha.ExitSuccess; j.ThenStop && !moved {
 		r.queue.Stop(cmd.SID)
 	}
+	r.retries.noteVerification(cmd.SID, out)
 	if cmd.DeadLife != "" {
 		r.health.HandleOutcome(cmd.SID, out)
 		return
@@ -99,6 +100,7 @@ func (r *actionRecorder) record(cmd action.Command, out action.Outcome) {
 		return
 	}
 	act := history.Action{Order: cmd.State, Target: cmd.Target, Code: out.Code, Lock: out.Lock, Again: cmd.Ended, Own: cmd.UID == ""}
+	act.Remains = out.Remains
 	last, failed := r.failures[cmd.SID]
 	delete(r.failures, cmd.SID)
 	if out.Code != ha.ExitSuccess {

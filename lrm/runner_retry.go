@@ -63,6 +63,7 @@ type retries struct {
 	held         map[ha.SID]pausedCommand       // the reason of the last pause
 	unfinished   map[attempt]*unfinishedCommand // commands that have no result yet
 	delayed      map[string]delayedResult       // by UID
+	unverified   map[ha.SID]unverifiedStop
 }
 
 // attempt identifies a kind of command for a service, regardless of its UID.
@@ -99,6 +100,9 @@ func (r *retries) prepareCommand(sid ha.SID, s *ha.ServiceStatus) action.Command
 		}
 		cmd.Lost, cmd.Lock = w.lostWorkers > 0, w.lock
 	}
+	if s.State.Moves() {
+		r.addStorageFacts(&cmd)
+	}
 	return cmd
 }
 
@@ -123,6 +127,12 @@ func (r *retries) handleOutcome(cmd action.Command, out action.Outcome, maxResta
 	w.lostWorkers = 0
 	switch {
 	case out.Unknown():
+		out = action.Outcome{Code: ha.ExitError}
+	case out.Remains != "":
+		if r.awaitVerification(cmd) {
+			r.pause(cmd, now+retryPause, ha.WaitStop.UntilEvent(out.Remains))
+			return
+		}
 		out = action.Outcome{Code: ha.ExitError}
 	case out.Lock != "":
 		if out.Lock == ha.LockMigrate && !cmd.State.Moves() {
@@ -224,6 +234,7 @@ func (r *retries) prune() {
 	now := r.env.Monotonic()
 	maps.DeleteFunc(r.notBefore, func(_ attempt, end ha.Epoch) bool { return now >= end })
 	maps.DeleteFunc(r.failedStarts, func(sid ha.SID, _ int) bool { return r.round.Services[sid] == nil })
+	maps.DeleteFunc(r.unverified, func(sid ha.SID, _ unverifiedStop) bool { return r.round.LocalServices[sid] == nil })
 	maps.DeleteFunc(r.delayed, func(uid string, v delayedResult) bool {
 		s := r.round.Services[v.result.SID]
 		stale := s == nil || s.UID != uid

@@ -80,6 +80,11 @@ func (r *runner) collectWaits() map[ha.SID]ha.Wait {
 			all[sid] = hold.Wait
 		}
 	}
+	for sid, stop := range r.retries.unverified {
+		if j, _ := r.queue.Job(sid); !j.Running || r.env.Monotonic()-j.Began <= checkTime {
+			all[sid] = ha.WaitStop.UntilEvent(stop.remains)
+		}
+	}
 	return all
 }
 

@@ -103,7 +103,7 @@ func (w *waitReporter) matters(sid ha.SID, wait ha.Wait) bool {
 	switch {
 	case s == nil || s.Node != w.round.Node:
 		return false
-	case wait.For == ha.WaitTarget || wait.For == ha.WaitMigration:
+	case wait.For == ha.WaitTarget || wait.For == ha.WaitMigration || wait.For == ha.WaitStop:
 		return true
 	case s.State == ha.Started && (wait.For.PerGuest() || !s.Running):
 		return !w.round.IsRunning(sid)

@@ -78,7 +78,8 @@ func (c *Cluster) Of(sid ha.SID, home string) (Delay, bool) {
 	s.lrm = cmp.Or(c.LRMs[s.Node], &ha.LRMStatus{})
 	if wait := s.publishedByLRM(); wait.Holds() {
 		seconds := max(0, s.lrm.Timestamp-cmp.Or(wait.Since, s.lrm.Timestamp))
-		return Delay{Wait: wait, Node: s.Node, Seconds: int64(seconds), Down: s.State == ha.Started && wait.For.Alerts()}, true
+		down := s.State == ha.Started && wait.For.Alerts() || wait.For == ha.WaitStop
+		return Delay{Wait: wait, Node: s.Node, Seconds: int64(seconds), Down: down}, true
 	}
 	if s.Node == "" || !s.handledByGoStack() {
 		return Delay{}, false

@@ -218,6 +218,9 @@ func (r *reader) acted(e *history.Event) {
 	start, stop := act.Order == ha.Started, act.Order == ha.RequestStop || act.Order == ha.Stopped
 	var a *account
 	switch {
+	case act.Remains != "":
+		a = r.service(e, Waiting, node, "waits on %s, as it has not stopped completely (%s)", node, act.Remains)
+		a.detail = "stop"
 	case act.Lock != "":
 		a = r.service(e, Waiting, node, platform.Text("waits on %s, as its {guest} is locked (%s)"), node, act.Lock)
 		a.detail = "lock"

@@ -36,7 +36,8 @@ func RemoveLocks(ctx context.Context, files Files, sid ha.SID, locks []string, n
 }
 
 // Steal moves the configuration of a guest, and with it the guest, from one node to
-// another. The old node must be fenced. Steal fails and changes nothing if the
+// another. The old node must be fenced, or have verified that the guest has stopped.
+// Steal fails and changes nothing if the
 // configuration is not there, or if the new node already has one.
 func Steal(ctx context.Context, files Files, sid ha.SID, from, to string) error {
 	source, err := ConfigName(sid, from)

@@ -27,6 +27,7 @@ const (
 	WaitNextTry   WaitKind = "next-try"    // the pause after a failure
 	WaitTarget    WaitKind = "target"      // the migration target has yet to arm its watchdog
 	WaitMigration WaitKind = "migration"   // an interrupted migration has left a paused process
+	WaitStop      WaitKind = "stop"        // the service has ended or was killed, but may still write
 )
 
 // The reasons for which the master delays a service.
@@ -57,7 +58,7 @@ const (
 // kinds belong to normal operation, or their cause has an alert of its own.
 func (k WaitKind) Alerts() bool {
 	_, known := waitTexts[k]
-	return !known || k.PerGuest() || k == WaitLists || k == WaitStore || k == WaitAgentLock
+	return !known || k.PerGuest() || k == WaitLists || k == WaitStore || k == WaitAgentLock || k == WaitStop
 }
 
 // waitText describes a kind. In the texts, {what} stands for [Wait.What], {nodes} for the nodes in it,
@@ -135,6 +136,11 @@ var waitTexts = map[WaitKind]waitText{
 	WaitMigration: {
 		reason: "until its migration is completed or undone",
 		remedy: "Do not resume it by hand. Bring both nodes of the migration online, with pve-ha-lrm running",
+	},
+	WaitStop: {
+		reason:     "until its old instance can no longer write: {what}",
+		remedy:     "Do not start it by hand. Restore the storage of {here}, or reset that node",
+		ownMessage: true,
 	},
 	WaitFencing: {
 		reason: "until {nodes} is fenced",

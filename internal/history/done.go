@@ -74,6 +74,8 @@ type Action struct {
 	Lock   string          `json:"lock,omitempty"`  // of the guest, if that prevented the command
 	Again  bool            `json:"again,omitempty"` // a restart of a guest that had been running
 	Own    bool            `json:"own,omitempty"`   // issued by the LRM itself because its node is shutting down
+	// Remains says why the service could still write after its stop, if that prevented the command.
+	Remains string `json:"remains,omitempty"`
 }
 
 // Shutdown describes a requested shutdown or reboot of a node.

@@ -6,6 +6,8 @@
 package action
 
 import (
+	"reflect"
+
 	"pveha/internal/ha"
 )
 
@@ -33,6 +35,17 @@ type Command struct {
 	Migration ha.Migration `json:",omitzero"`
 	// Evidence is what the other nodes have published about the migrated guest, or nil if that is not known yet.
 	Evidence *Evidence `json:",omitempty"`
+	// LostStorages are the keys of [ha.Conditions.Storages] that have a fault, sorted. They are set only for a move
+	// of a service whose health policy has move-after.
+	LostStorages []string `json:",omitempty"`
+	// Mounts are the mount points in the health policy of a unit that is moved.
+	Mounts []string `json:",omitempty"`
+}
+
+// Same reports whether two commands differ at most in what they say about storage.
+func (c Command) Same(other Command) bool {
+	c.LostStorages, c.Mounts = other.LostStorages, other.Mounts
+	return c.Evidence == other.Evidence && reflect.DeepEqual(c, other)
 }
 
 // OwnStop returns a stop that the LRM issues itself.
@@ -52,6 +65,8 @@ type Outcome struct {
 	Err    error
 	Signal int  // number of the signal that killed the worker; 0 for none
 	Acted  bool // the guest was not in the requested state, and the API was called
+	// Remains says why the stop of the guest is unverified, with [ha.ExitTryAgain]. See [StopVerifier].
+	Remains string
 }
 
 // Unknown reports whether the result of the command is unknown.

@@ -29,9 +29,17 @@ func Execute(env Env, agent Agent, cmd Command, cfg ha.ServiceConfig, configured
 	if cmd.DeadLife != "" {
 		return x.stopDead()
 	}
+	if unverified := x.verifyStop(); unverified != nil {
+		return *unverified
+	}
 	before, ended := x.inspectAndRepair()
 	if ended != nil {
 		return *ended
+	}
+	if !before.Runs { // it may have ended during the inspection, which waits for other tasks
+		if unverified := x.verifyStop(); unverified != nil {
+			return *unverified
+		}
 	}
 	out := outcomeOf(cmd, env.NodeName(), cfg.Node, before)
 	switch {
@@ -52,6 +60,11 @@ func Execute(env Env, agent Agent, cmd Command, cfg ha.ServiceConfig, configured
 		return Outcome{Code: ha.ExitError}
 	}
 	apiErr := x.act()
+	if apiErr != nil || !cmd.State.Moves() {
+		if unverified := x.verifyStop(); unverified != nil {
+			return *unverified
+		}
+	}
 	after, err := agent.Look(cmd.SID)
 	if err != nil {
 		return Outcome{Code: ha.ExitNotRun, Err: err}
@@ -137,8 +150,7 @@ func (x *execution) act() error {
 		if x.Target == "" {
 			return fmt.Errorf("%s '%s' failed - missing target", x.State, x.SID)
 		}
-		_, err := x.agent.Migrate(x.SID, x.Target, x.State == ha.Migrate, x.Options)
-		return err
+		return x.move()
 	case ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error: // outcomeOf has rejected these
 	}
 	return nil
@@ -185,6 +197,9 @@ func (x *execution) stopDead() Outcome {
 		timeouts = []string{"", x.Timeout}
 	}
 	for try := 0; ; try++ {
+		if unverified := x.verifyStop(); unverified != nil {
+			return *unverified
+		}
 		g, err := x.agent.Look(x.SID)
 		if err != nil {
 			return Outcome{Code: ha.ExitNotRun, Err: err}

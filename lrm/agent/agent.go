@@ -9,6 +9,7 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/lrm/remains"
 )
 
 // DefaultSilence is how long the action program may go without output. While a task runs, it reports every 5
@@ -53,6 +54,8 @@ type Config struct {
 	// LockDir is a directory for locks. They prevent a second action on a guest while the
 	// first still runs, even if the process that started it has died.
 	LockDir string
+	// Remains verifies that stopped guests can no longer write. Nil: that is not verified.
+	Remains *remains.Tracker
 	// Silence is how long the action program may be silent; zero is [DefaultSilence].
 	Silence time.Duration
 }

@@ -33,11 +33,20 @@ func (a *Agent) Migrate(sid ha.SID, target string, online bool, options ha.Migra
 			return false, err
 		}
 	}
+	if err := a.requireStopped(sid); err != nil { // the API moves a VM offline if it has just ended
+		return false, err
+	}
 	if err := a.migrate(sid, a.encode(sid, options), "target="+target, onlineParam(online)); err != nil {
 		return false, err
 	}
 	here, err := a.Here(sid)
-	return !here && err == nil, err
+	if here || err != nil {
+		return false, err
+	}
+	if a.cfg.Remains != nil {
+		err = a.cfg.Remains.Forget(sid) // QEMU has flushed its disks for a live migration
+	}
+	return true, err
 }
 
 // migrate calls the action program, with the encoded options if it takes them.

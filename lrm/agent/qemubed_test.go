@@ -172,6 +172,10 @@ func (b *bed) task(method string, skipLock bool) error {
 		return errors.New("VM is locked")
 	case method == "vm_resume":
 		_, err = living[here].ask("cont", "{}")
+	case method == "vm_shutdown" && here >= 0:
+		living[here].forceStop()
+	case method == "migrate_vm" && (here < 0 || !living[here].hasCommandLine()):
+		err = b.files.Rename(b.t.Context(), vmConfig, movedConfig)
 	case method != "vm_start":
 		return errors.New("not expected")
 	case here >= 0:
@@ -240,6 +244,20 @@ func (q *qemu) over() bool {
 func (q *qemu) kill() {
 	_ = q.cmd.Process.Kill()
 	<-q.ended
+}
+
+// forceStop is the end of a shutdown that the guest ignores. _do_vm_stop in src/PVE/QemuServer.pm sends SIGKILL, and
+// check_running then looks only at the main thread.
+func (q *qemu) forceStop() {
+	_ = q.cmd.Process.Kill()
+	for end := await.Deadline(); q.hasCommandLine() && time.Now().Before(end); {
+		time.Sleep(pollInterval)
+	}
+}
+
+func (q *qemu) hasCommandLine() bool {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", q.cmd.Process.Pid))
+	return len(text) > 0
 }
 
 // ask runs a command of the monitor, and returns the field "status" of its result.

@@ -14,8 +14,12 @@ import (
 // This file implements quiesce.Guests. Nothing in it may use the cluster file system, which can be hung at that
 // point.
 
-// Killed reports whether the last QEMU of a VM that was watched has ended without removing its pid file.
+// Killed reports whether the last QEMU of a VM that was watched has ended without removing its pid file, or
+// whether the stop of a guest is unverified.
 func (w *Watcher) Killed(sid ha.SID) bool {
+	if w.unverified(sid) {
+		return true
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.guests[sid] != nil && w.guests[sid].killed

@@ -16,7 +16,7 @@ import (
 // Proxmox VE API.
 
 // Processes returns the guests that may have a process on this node, sorted: the VMs that have a pid file,
-// and the containers that have a monitor. It reads no file that can hang.
+// the containers that have a monitor, and the guests whose stop is unverified. It reads no file that can hang.
 func (w *Watcher) Processes() ([]ha.SID, error) {
 	paths := w.agent.cfg.Paths
 	files, err := os.ReadDir(filepath.Join(paths.Run, "qemu-server"))
@@ -36,8 +36,11 @@ func (w *Watcher) Processes() ([]ha.SID, error) {
 	for id := range containers {
 		sids = append(sids, ha.SID("ct:"+id))
 	}
+	if tracker := w.agent.cfg.Remains; tracker != nil {
+		sids = append(sids, tracker.AllUnverified()...)
+	}
 	slices.Sort(sids)
-	return sids, nil
+	return slices.Compact(sids), nil
 }
 
 const (
@@ -57,6 +60,9 @@ type runState struct {
 // RunState returns the cached run state of a guest that has a process, or "" if there is no recent one. It
 // refreshes the cache in the background, and a new state makes Changed readable.
 func (w *Watcher) RunState(sid ha.SID) string {
+	if w.unverified(sid) {
+		return ha.RunStateUnknown
+	}
 	if sid.Type() != "vm" {
 		return ha.RunStateRunning
 	}

@@ -33,6 +33,8 @@ type Watcher struct {
 	closing chan struct{}
 	loops   sync.WaitGroup
 
+	recording sync.Mutex // serializes recordInBackground
+
 	mu     sync.Mutex
 	closed bool
 	guests map[ha.SID]*watched
@@ -193,7 +195,7 @@ func (w *Watcher) loop() {
 		w.mu.Unlock()
 		for _, sid := range pending {
 			absent, err := w.startWatching(sid)
-			w.report(sid, absent, err)
+			w.report(sid, absent && !w.mayStillWrite(sid), err)
 		}
 		w.mu.Lock()
 		w.slow = false
@@ -277,6 +279,7 @@ func (w *Watcher) arm(sid ha.SID, vm *process.Handle) bool {
 	}
 	g.armed, g.arming, g.absent, g.killed, g.vm = true, vm == nil, false, false, vm
 	if vm != nil {
+		w.recordInBackground(sid)
 		w.loops.Go(func() {
 			if vm.Wait() == nil {
 				w.end(sid, vm)
@@ -336,6 +339,7 @@ func (w *Watcher) startWatchingContainer(sid ha.SID) (absent bool, err error) {
 	defer w.mu.Unlock()
 	if g := w.guests[sid]; g != nil {
 		g.arming = false
+		w.recordInBackground(sid)
 	}
 	return false, nil
 }

@@ -12,6 +12,12 @@ import (
 // migration is not among them, because package action removes it when it repairs the migration.
 var removableLocks = []string{"backup", "clone", "disk", "snapshot", "snapshot-delete"}
 
+// Cleaner is implemented by an [Env] whose stop leaves volumes active.
+type Cleaner interface {
+	// CleanUp releases what the stopped guests still occupy on this node. It does not wait.
+	CleanUp(stopped []ha.SID)
+}
+
 // recordStop records that guests were stopped.
 func (k *Handler) recordStop(stopped []ha.SID) {
 	now := &ha.Isolation{Since: k.env.Now(), Uptime: k.env.Monotonic(), Stopped: stopped}
@@ -55,6 +61,9 @@ func (k *Handler) finishIsolation() {
 		if lock != "" {
 			k.round.Logf(ha.LevelWarning, sid, "removed leftover lock '%s' from service '%s', whose task was killed with it", lock, sid)
 		}
+	}
+	if cleaner, ok := k.env.(Cleaner); ok {
+		cleaner.CleanUp(k.isolated.Stopped)
 	}
 	node, guests := k.round.Node, k.isolated.Guests()
 	k.report(ha.LevelNotice, "%s is back in the cluster, %s after it has stopped its services", node, k.duration())

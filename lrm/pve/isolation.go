@@ -28,6 +28,8 @@ type Isolation struct {
 	*LRM
 	Quiescer Quiescer
 	File     string // [ha.IsolationFile]
+	// Deactivate is [Services.Deactivate].
+	Deactivate func(stopped []ha.SID)
 }
 
 var _ isolation.Env = Isolation{}
@@ -114,3 +116,10 @@ func (i Isolation) RemoveLock(sid ha.SID, locks []string) (string, error) {
 
 // AlertIsolation implements [isolation.Env].
 func (i Isolation) AlertIsolation(subject, text string) { i.alert("fencing", subject, text) }
+
+// CleanUp implements [isolation.Cleaner].
+func (i Isolation) CleanUp(stopped []ha.SID) {
+	if i.Deactivate != nil {
+		go i.Deactivate(stopped)
+	}
+}

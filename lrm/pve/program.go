@@ -11,6 +11,7 @@ import (
 	"pveha/internal/node/launch"
 	"pveha/lrm"
 	"pveha/lrm/action"
+	"pveha/lrm/remains"
 	"pveha/lrm/worker"
 )
 
@@ -42,12 +43,15 @@ type Services struct {
 	Start    func()   // is called before the first round
 	Reload   func()   // may be nil
 	Close    func()
+	// Deactivate releases the volumes of services that the Quiescer has stopped. It may block, and may be nil.
+	Deactivate func(stopped []ha.SID)
 }
 
 // Program assembles the program pve-ha-lrm: the daemon and its worker subcommand.
 func Program(c ProgramConfig) launch.Program {
 	p := launch.Program{Name: programName, StopWait: stopWait, Store: c.Store, Open: c.open}
 	p.Verbs = map[string]func([]string) int{workerVerb: func(args []string) int { return c.runWorker(p.OpenStore, args) }}
+	p.Verbs[remains.FlushVerb] = remains.FlushMain
 	return p
 }
 
@@ -76,7 +80,7 @@ func (c ProgramConfig) open(cfg node.Config) (launch.Parts, error) {
 			services.Start()
 			own := lrm.Config{Adopted: pool.ClaimAdopted(), Record: cfg.Record, Boot: cfg.Boot}
 			if services.Quiescer != nil {
-				own.Isolation = Isolation{LRM: env, Quiescer: services.Quiescer, File: ha.IsolationFile}
+				own.Isolation = Isolation{LRM: env, Quiescer: services.Quiescer, File: ha.IsolationFile, Deactivate: services.Deactivate}
 			}
 			return lrm.New(env, services.Agent, own)
 		},

@@ -112,7 +112,7 @@ func (p *Pool) Start(j Job) error {
 	}
 	if o := p.entries[j.Order.SID]; o != nil {
 		switch {
-		case !o.claimed && o.record.Order == j.Order:
+		case !o.claimed && o.record.Order.Same(j.Order):
 			p.claim(o)
 			return nil
 		case o.running || o.claimed:

@@ -14,6 +14,7 @@ import (
 	"pveha/lrm/probe"
 	"pveha/lrm/pve"
 	"pveha/lrm/quiesce"
+	"pveha/lrm/remains"
 	"pveha/lrm/worker"
 	"pveha/pmxcfsio"
 )
@@ -43,14 +44,20 @@ func open(cfg *pve.Config) (pve.Services, error) {
 	cfg.Workers = announced{cfg.Workers, guests, forks.Announce, map[ha.SID]bool{}}
 	cfg.Guests, cfg.Probe = guests, prober
 	cfg.Bridges = func() []string { return pve.ListBridges(pve.SysClassNet) }
+	stopStorage, err := monitorStorage(cfg)
+	if err != nil {
+		return pve.Services{}, err
+	}
 	stopLinks := monitorLinks(cfg)
 	return pve.Services{
-		Agent:    agent.New(agents),
-		Quiescer: quiesce.Quiescer{Guests: guests, Action: actionProgram},
-		Start:    forks.Retire, // replace the server of a crashed LRM or of an earlier release
-		Reload:   forks.Retire,
+		Agent:      agent.New(agents),
+		Quiescer:   quiesce.Quiescer{Guests: guests, Action: actionProgram},
+		Deactivate: agent.New(agents).DeactivateVolumes,
+		Start:      forks.Retire, // replace the server of a crashed LRM or of an earlier release
+		Reload:     forks.Retire,
 		Close: func() {
 			stopLinks()
+			stopStorage()
 			forks.Close()
 			prober.Close()
 			_ = guests.Close()
@@ -62,6 +69,7 @@ func agentConfig(node string, files guest.Files, log func(ha.Entry)) agent.Confi
 	return agent.Config{
 		Node: node, Files: files, Log: log, Units: systemd.New("", log).Busy,
 		Action: []string{actionProgram}, LockDir: worker.LockDir(pve.RunDir),
+		Remains:    &remains.Tracker{Dir: worker.LockDir(pve.RunDir)},
 		ForkServer: filepath.Join(worker.LockDir(pve.RunDir), "guest-action.socket"),
 	}
 }

@@ -75,6 +75,10 @@ func runAction(args []string) int {
 	if err != nil {
 		return complain("%v", err)
 	}
+	if o.action == "deactivate" { // it has no task, and these containers have no volumes
+		fmt.Println("done OK")
+		return 0
+	}
 	if o.action == checkVerb {
 		if err := o.checkTarget(); err != nil {
 			fmt.Println("error " + err.Error())

@@ -1,4 +1,5 @@
 package PVE::Cluster;
 use PVE::Recorder;
 sub cfs_update { PVE::Recorder::line('cfs_update') }
+sub get_vmlist { { ids => { 200 => { node => 'node2' }, 201 => { node => 'node1' } } } }
 1;

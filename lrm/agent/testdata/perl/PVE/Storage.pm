@@ -12,6 +12,10 @@ for my $file (glob((__FILE__ =~ s/\.pm$//r) . '/Custom/*.pm')) {
     eval { require($file =~ s!.*/(PVE/)!$1!r) } or warn "Error loading storage plugin: $@";
 }
 
+# Each storage is named after its type.
+sub config { +{} }
+sub storage_config { +{ type => $_[1] } }
+
 sub activate {
     die "storage 'two' does not exist\n" if $ENV{STORAGE} && !$INC{"PVE/Storage/Custom/$ENV{STORAGE}.pm"};
 }

@@ -1,0 +1,72 @@
+package agent
+
+import (
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm/remains"
+	"pveha/testbed/kit/await"
+)
+
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == remains.FlushVerb {
+		os.Exit(remains.FlushMain(os.Args[2:]))
+	}
+	m.Run()
+}
+
+func TestAContainerWithProcessesButNoMonitorIsNotStopped(t *testing.T) {
+	a := newAPI(t, executing, nil)
+	a.agent.cfg.Remains = &remains.Tracker{Dir: a.locks, Patience: time.Millisecond}
+	payload := exec.Command("sleep", "600")
+	require.NoError(t, payload.Start())
+	defer payload.Process.Kill()
+	put(t, strconv.Itoa(payload.Process.Pid), a.paths.Cgroup, "lxc", "200", "ns", "cgroup.procs")
+	_, err := a.agent.Migrate("ct:200", "node2", false, "")
+	require.ErrorContains(t, err, "does not exit")
+	require.NoFileExists(t, a.record)
+
+	w := NewWatcher(a.agent.cfg)
+	defer w.Close()
+	listed, err := w.Processes()
+	require.NoError(t, err)
+	require.Contains(t, listed, ha.SID("ct:200"))
+	require.True(t, w.Killed("ct:200"))
+	_, known := w.Alive("ct:200")
+	require.False(t, known)
+
+	payload.Process.Kill()
+	payload.Wait()
+	await.True(t, "the verification", func() bool {
+		alive, known := w.Alive("ct:200")
+		return known && !alive
+	})
+	require.False(t, w.Killed("ct:200"))
+}
+
+func TestVolumesOfStoppedContainersAreDeactivated(t *testing.T) {
+	sockets := put(t, "0: 00000002 00000000 00010000 0001 01 1 @/var/lib/lxc/201/command\n", t.TempDir(), "unix")
+	a := newAPI(t, executing, map[string]string{"SOCKETS": sockets})
+	a.agent.DeactivateVolumes([]ha.SID{"ct:200", "ct:201", "ct:999", "vm:100"})
+	require.Empty(t, a.log.text())
+	calls := slices.DeleteFunc(a.recorded(t), func(call string) bool { return !strings.HasPrefix(call, "vm_stop_cleanup") })
+	require.Equal(t, []string{"vm_stop_cleanup 200 rbd:vm-200-disk-0"}, calls)
+}
+
+func TestStorageStatus(t *testing.T) {
+	a := newAPI(t, executing, nil)
+	for id, want := range map[string]string{
+		"zfspool": "done active", "lvm": "done inactive", "rbd": "done failed", "iscsi": "done failed", "lvmthin": "error open3: fork failed",
+	} {
+		out, _ := exec.Command(a.program[0], slices.Concat(a.program[1:], []string{"storage-status", id})...).Output()
+		require.Equal(t, want+"\n", string(out))
+	}
+}

@@ -1,0 +1,28 @@
+package main
+
+import (
+	"context"
+	"path/filepath"
+
+	"pveha/internal/node/replication"
+	"pveha/internal/node/storageprobe"
+	"pveha/lrm/pve"
+	"pveha/lrm/storage"
+	"pveha/pmxcfsio"
+)
+
+// monitorStorage starts to report the node's storages and replication jobs.
+func monitorStorage(cfg *pve.Config) (stop func(), err error) {
+	files, err := pmxcfsio.New(pmxcfsio.Config{}) // a hung read must not use up one of the daemon's slots
+	if err != nil {
+		return nil, err
+	}
+	monitor := storage.NewMonitor(storage.MonitorConfig{
+		Node: cfg.Node, Files: files, Cluster: cfg.Files, Action: []string{actionProgram}, Processes: cfg.Guests.Processes,
+		Probe: storageprobe.Config{LockDir: filepath.Join(pve.RunDir, "probes")}, ReplicationState: replication.StateFile,
+	})
+	cfg.Monitors = append(cfg.Monitors, monitor)
+	ctx, cancel := context.WithCancel(context.Background())
+	go monitor.Run(ctx)
+	return cancel, nil
+}
