@@ -6,6 +6,7 @@ import (
 	"pveha/etcd/internal/unit"
 	"pveha/internal/ha"
 	"pveha/lrm/action"
+	"pveha/lrm/remains"
 )
 
 // agent passes each call to the agent for the type of its service.
@@ -17,6 +18,7 @@ type agent map[string]interface {
 var _ action.Agent = agent{}
 
 func newAgent(units unit.Config, o action.Command) agent {
+	units.Remains = &remains.Tracker{Dir: units.LockDir}
 	return agent{ha.UnitType: unit.NewAgent(units, o), ha.AddressType: address.Agent{Config: addressesOf(units), Order: o}}
 }
 
@@ -44,4 +46,11 @@ func (a agent) CheckTarget(sid ha.SID, target string, online bool) error {
 
 func (a agent) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (moved bool, err error) {
 	return a[sid.Type()].Migrate(sid, target, online, options)
+}
+
+func (a agent) VerifyStop(sid ha.SID) (string, error) {
+	if verifier, can := a[sid.Type()].(action.StopVerifier); can {
+		return verifier.VerifyStop(sid)
+	}
+	return "", nil
 }

@@ -213,7 +213,10 @@ func (a *Agent) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) 
 	if release, err := a.local().Exclude(context.Background(), sid.Name()); err == nil {
 		defer release()
 	}
-	if err := a.Shutdown(sid, ""); err != nil {
+	if err := a.Shutdown(sid, moveTimeout(a.order)); err != nil {
+		return false, err
+	}
+	if err := a.flushMounts(sid); err != nil {
 		return false, err
 	}
 	return a.local().HandOver(context.Background(), sid.Name(), target)

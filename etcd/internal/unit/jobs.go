@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -171,6 +172,11 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 		}
 		if tries > stopTries || lateLooks > lastLooks {
 			return d.bus.withMountUsers(ctx, s, errors.Join(s.stopped(), refused))
+		}
+		if len(killed) > 0 || slices.ContainsFunc(s, func(p properties) bool { return strings.HasSuffix(p.sub, "sigkill") }) {
+			if err := d.requireVerified(ctx, name, s); err != nil {
+				return err
+			}
 		}
 		ends, err := d.bus.lrmEnds(ctx)
 		if err != nil {

@@ -25,6 +25,7 @@ import (
 	"pveha/etcd/internal/owner"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/lrm/remains"
 )
 
 // lrmUnit is the unit of the LRM.
@@ -38,6 +39,8 @@ type Config struct {
 	// LockDir is a directory below /run for the lock files that serialize starts, moves and the
 	// stops by the supervisor.
 	LockDir string
+	// Remains tracks processes that survive SIGKILL, and flushes mounts before a move. It may be nil.
+	Remains *remains.Tracker
 	// Socket is the path of systemd's socket, and UnitDir its runtime unit directory. Empty values
 	// select the system defaults.
 	Socket, UnitDir string

@@ -28,15 +28,16 @@ type Spec struct {
 	AliasOf         string              // all else is that unit's
 	Relations       map[string][]string // by property: WantedBy, ConsistsOf, After, ...
 
-	Fails      bool // its start fails
-	Crashes    bool // it is active, and then fails at once
-	Ends       bool // Type=oneshot without RemainAfterExit=
-	Slow       bool // it is activating until the spec changes
-	Restart    bool // Restart=always, with a RestartSec= that lasts until the next job
-	Leaves     bool // KillMode=process, and a child
-	Ignores    bool // SIGTERM does not end it
-	Unkillable bool // nor does SIGKILL
-	Busy       bool // a mount in use: its stop fails, and it stays active
+	Fails      bool   // its start fails
+	Crashes    bool   // it is active, and then fails at once
+	Ends       bool   // Type=oneshot without RemainAfterExit=
+	Slow       bool   // it is activating until the spec changes
+	Restart    bool   // Restart=always, with a RestartSec= that lasts until the next job
+	Leaves     bool   // KillMode=process, and a child
+	Ignores    bool   // SIGTERM does not end it
+	Unkillable bool   // nor does SIGKILL
+	PID        uint32 // a real process that is listed as the unit's
+	Busy       bool   // a mount in use: its stop fails, and it stays active
 
 	// ExecStop is the exit status of that command, if it has one. As seen with systemd 252, it is skipped if the start is
 	// not over, the unit has failed then and when the status is not 0, and it also runs after a crash.
@@ -197,7 +198,7 @@ func (s *Systemd) ofLoaded(method string, u *loaded, whom string) []any {
 	}
 	switch {
 	case method == "GetUnitProcesses" && (u.left || !u.ended()):
-		return []any{[]process{{"/system.slice/" + u.name, 4711, "sleep"}}}
+		return []any{[]process{{"/system.slice/" + u.name, cmp.Or(u.PID, 4711), "sleep"}}}
 	case method == "GetUnitProcesses":
 		return []any{[]process{}}
 	case method == "ResetFailedUnit":
