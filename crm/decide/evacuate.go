@@ -39,7 +39,6 @@ func (r *round) evacuate() error {
 		if target == "" {
 			continue
 		}
-		s.log(ha.LevelWarning, "service '%s' leaves node '%s': %s", sid, s.Node, impairment.Fault)
 		if err := r.evacuateGroup(members, target); err != nil {
 			return err
 		}
@@ -65,6 +64,8 @@ func (r *round) evacuateGroup(members []ha.SID, target string) error {
 		if !r.in.Impaired[member].StorageLost && r.placer.MigratesLive(member, target) {
 			task = taskMigrate
 		}
+		r.log(ha.LevelWarning, member, "evacuating service '%s' to node '%s' - for %s on node '%s', %s",
+			member, target, members[0], r.services[member].Node, why.Fault)
 		r.recordDecision(member, target, why)
 		setCommand(r.services[member], task, target, "")
 		if moved, err := r.service(member).runCommand(); !moved || err != nil {

@@ -97,6 +97,8 @@ type audit struct {
 	truth    truth
 	policies policies
 	reasons  reasonAudit
+
+	evacuations evacuations
 }
 
 // active is the time since which the master wants a service on a node.

@@ -98,6 +98,7 @@ func (d *daemon) entry(e ha.Entry) {
 		truth.tookOver(d.node.view())
 	} else if d.name == nameCRM {
 		truth.logged(e)
+		d.node.c.audit.evacuations.logged(d.node, e)
 	}
 	if strings.HasPrefix(e.Text, "got crm command: disarm-ha") {
 		d.node.c.audit.vouchers.disarmedBy = d.node.name
@@ -197,7 +198,7 @@ func (e lrmEnv) NodeShutdown() (down, back bool, err error) {
 
 func (d *daemon) nativeLRM() iterator {
 	cfg := d.environment()
-	env, err := lrmpve.New(lrmpve.Config{Config: cfg, Workers: d.node.orders, Guests: watcher{d.node}, Probe: &prober{lrm: d}})
+	env, err := lrmpve.New(lrmpve.Config{Config: cfg, Workers: d.node.orders, Guests: watcher{d.node}, Probe: &prober{lrm: d}, Monitors: d.node.monitors()})
 	if err != nil {
 		panic(err) // the configuration is correct
 	}

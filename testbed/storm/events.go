@@ -73,6 +73,13 @@ var verbs = map[string]verb{
 	"stops-fail":    {"NODE SECONDS", func(c *Cluster, a args) { a.node.stopsFailUntil = c.loop.Now() + a.d }},
 	"storage-hangs": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.disks.hang(a.d) }},
 	"writes-fail":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.writesFailUntil = c.loop.Now() + a.d }},
+	// The guests of the node lose their network, or their storage. See partial.go.
+	"link-down":    {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseLink(a.d) }},
+	"storage-lost": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseStorage(a.d) }},
+	// No guest may still be on the node.
+	"evacuated": {"NODE", func(c *Cluster, a args) { c.audit.evacuations.requireEmpty(a.node) }},
+	// From now on, each guest may be evacuated N times.
+	"evacuations-allowed": {"N", func(c *Cluster, a args) { c.audit.evacuations.allow(a.number) }},
 	// SECONDS is the duration of the hook script.
 	"backup": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.backUp(a.d) }},
 	// When the guest has next been transferred, pmxcfs stops on its source.

@@ -16,16 +16,18 @@ type node struct {
 	crm  *daemon // nil while it is not running
 	lrm  *daemon
 
-	clocks   clocks
-	units    units
-	cluster  clusterUnits
-	devices  devices
-	vitals   vitals
-	disks    disks
-	rollback rollback
-	local    localDisk
-	copy     statusCopy    // see ownStatus
-	alone    *ha.Isolation // the isolation record in its run directory
+	clocks  clocks
+	units   units
+	cluster clusterUnits
+	devices devices
+	vitals  vitals
+	disks   disks
+
+	linkOutage, storageOutage outage
+	rollback                  rollback
+	local                     localDisk
+	copy                      statusCopy    // see ownStatus
+	alone                     *ha.Isolation // the isolation record in its run directory
 
 	power     bool
 	boots     int           // number of times it was switched on

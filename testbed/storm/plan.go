@@ -36,6 +36,8 @@ type Profile struct {
 	Policies bool
 	// Isolation adds `on-isolation: stop`, and the faults that test it.
 	Isolation bool
+	// Partial adds nodes that lose the link or storage of their guests, and the option move-after.
+	Partial bool
 	// Ignored are the invariants to ignore, see [History].
 	Ignored []string
 }
@@ -88,6 +90,9 @@ func (w Profile) Random(seed uint64) *History {
 		p.addIsolation()
 	}
 	p.addTasks()
+	if w.Partial {
+		p.addPartialFailures()
+	}
 	slices.SortStableFunc(p.h.Events, func(a, b Event) int { return cmp.Compare(a.At, b.At) })
 	return p.h
 }

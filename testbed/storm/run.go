@@ -19,11 +19,12 @@ type Result struct {
 	// for each period without faults.
 	Recovery []time.Duration
 	// PerlFaults has the first violation of each invariant that is blamed on a Perl daemon.
-	PerlFaults []Violation
-	Losses     Losses
-	Stops      Stops
-	Told       Told
-	Done       Done
+	PerlFaults  []Violation
+	Losses      Losses
+	Stops       Stops
+	Told        Told
+	Done        Done
+	Evacuations int
 	// Events are those of all flight recorders, see [Record].
 	Events []history.Event
 
@@ -75,7 +76,8 @@ func (c *Cluster) play() (*Result, error) {
 	return &Result{
 		Losses: c.audit.losses, Stops: c.audit.stops.count, Told: told, Done: c.audit.policies.done, Events: c.records.events,
 		Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
-		PerlFaults: c.audit.perlFaults, placements: c.placements, calls: c.cue.distinct(c.changedAt),
+		Evacuations: c.audit.evacuations.count,
+		PerlFaults:  c.audit.perlFaults, placements: c.placements, calls: c.cue.distinct(c.changedAt),
 	}, nil
 }
 

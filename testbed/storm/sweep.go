@@ -63,21 +63,23 @@ func (s Sweep) Run(each func(Outcome) (more bool)) error {
 
 // Tally has the totals of a sweep.
 type Tally struct {
-	Histories  int
-	Time       time.Duration
-	Recovery   []time.Duration // see [Result]
-	Broken     []Outcome
-	PerlFaults map[string]int // histories, by the invariant that a Perl daemon has broken
-	Losses     Losses
-	Stops      Stops
-	Told       Told
-	Done       Done
+	Histories   int
+	Time        time.Duration
+	Recovery    []time.Duration // see [Result]
+	Broken      []Outcome
+	PerlFaults  map[string]int // histories, by the invariant that a Perl daemon has broken
+	Losses      Losses
+	Stops       Stops
+	Told        Told
+	Done        Done
+	Evacuations int
 }
 
 // Add adds an outcome.
 func (t *Tally) Add(o Outcome) {
 	t.Histories++
 	t.Done.add(o.Done)
+	t.Evacuations += o.Evacuations
 	t.Time += o.Time
 	t.Losses.add(o.Losses)
 	t.Stops.add(o.Stops)

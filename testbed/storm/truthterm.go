@@ -114,6 +114,9 @@ func (m *term) loggedAbout(sid ha.SID, text string) {
 	if match := acceptedLine.FindStringSubmatch(text); match != nil {
 		s.asked = request{target: match[1] + match[2], cause: history.CauseCommand}
 	}
+	if match := evacuationLine.FindStringSubmatch(text); match != nil {
+		s.asked = request{target: match[1], cause: history.CauseFault}
+	}
 	if match := alongLine.FindStringSubmatch(text); match != nil {
 		s.asked = request{target: match[1], cause: history.CauseRule}
 	}

@@ -39,6 +39,7 @@ Options:
   --qdevice     only clusters of two nodes with a QDevice
   --policies    add random policies, sick guests and shutdowns of the cluster
   --isolation   set 'on-isolation: stop', and add storage that hangs
+  --partial     add nodes that lose a link or storage, and the policy that moves their guests
   --jobs N      histories that are played at once (1)
   --ignore I2,I3  invariants to look past
   --keep DIR    folder for the shortest history of each broken invariant (.)
@@ -72,6 +73,7 @@ type options struct {
 	systematic     bool
 	policies       bool
 	isolation      bool
+	partial        bool
 	qdevice        bool
 	jobs           int
 	keep           string
@@ -102,6 +104,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.severe, "severe", false, "")
 	flags.BoolVar(&o.systematic, "systematic", false, "")
 	flags.BoolVar(&o.policies, "policies", false, "")
+	flags.BoolVar(&o.partial, "partial", false, "")
 	flags.BoolVar(&o.isolation, "isolation", false, "")
 	flags.BoolVar(&o.qdevice, "qdevice", false, "")
 	flags.IntVar(&o.jobs, "jobs", 1, "")
@@ -138,7 +141,7 @@ func (o *options) profiles() []storm.Profile {
 		for _, benign := range []bool{true, false} {
 			wanted := o.benign == o.severe || o.benign == benign
 			if wanted && (o.mode == "" || o.mode == string(mode)) {
-				all = append(all, storm.Profile{Mode: mode, Benign: benign, QDevice: o.qdevice, Policies: o.policies, Isolation: o.isolation, Ignored: ignored})
+				all = append(all, storm.Profile{Mode: mode, Benign: benign, QDevice: o.qdevice, Policies: o.policies, Isolation: o.isolation, Partial: o.partial, Ignored: ignored})
 			}
 		}
 	}
@@ -172,6 +175,9 @@ func (o *options) sweep(stdout, stderr io.Writer) int {
 		fmt.Fprintf(stdout, "%[1]s: %[2]v\n%[1]s: %[3]v\n", w, t.Told, t.Losses)
 		if w.Policies {
 			fmt.Fprintf(stdout, "%s: %v\n", w, t.Done)
+		}
+		if w.Partial {
+			fmt.Fprintf(stdout, "%s: %d evacuations\n", w, t.Evacuations)
 		}
 		if w.Isolation {
 			fmt.Fprintf(stdout, "%s: %v\n", w, t.Stops)
