@@ -137,3 +137,7 @@ func (m *Memory) Locked(ctx context.Context, waiting func(string), body func(con
 
 // Changes implements Watcher.
 func (m *Memory) Changes(context.Context) (<-chan struct{}, error) { return m.ChangeFeed, nil }
+
+func (*Memory) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
+	return map[string]pmxcfsio.UsageRow{}, nil
+}

@@ -64,11 +64,6 @@ type localNode struct {
 
 func (l *localNode) Node() string { return l.cfg.Node }
 
-// Usage implements [snapshot.UsageSource].
-func (l *localNode) Usage(ctx context.Context) (map[string]pmxcfsio.UsageRow, error) {
-	return l.cfg.FS.Usage(ctx)
-}
-
 func (l *localNode) IsRoot() bool { return l.cfg.Root }
 
 func (l *localNode) WatchdogSettings() (wdconfig.Settings, error) {

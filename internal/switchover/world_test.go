@@ -299,3 +299,7 @@ func (w *world) requireStack(s Stack, at string) {
 	}
 	require.NoFileExists(w.t, w.node.at(waiting), at)
 }
+
+func (*world) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
+	return map[string]pmxcfsio.UsageRow{}, nil
+}

@@ -6,13 +6,7 @@ import (
 
 	"pveha/crm/feasible"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
 )
-
-// UsageSource is a [Source] that also has the usage data of pvestatd.
-type UsageSource interface {
-	Usage(ctx context.Context) (map[string]pmxcfsio.UsageRow, error)
-}
 
 // FaultSources is what [Snapshot.ReadFaults] needs beside the snapshot.
 type FaultSources struct {
@@ -29,11 +23,9 @@ func (s *Snapshot) ReadFaults(ctx context.Context, src FaultSources) {
 		return
 	}
 	source := faultSource{snapshot: s, src: src, rows: map[string][]string{}}
-	if usage, ok := src.Cluster.(UsageSource); ok {
-		rows, _ := usage.Usage(ctx)
-		for key, row := range rows {
-			source.rows[key] = row
-		}
+	rows, _ := src.Cluster.Usage(ctx)
+	for key, row := range rows {
+		source.rows[key] = row
 	}
 	cluster := feasible.New(source)
 	s.Faults = cluster.Faults(s.Manager, func(node string) bool { return s.Online[node] })

@@ -23,6 +23,7 @@ type Source interface {
 	Members(ctx context.Context) (pmxcfsio.Members, error)
 	Guests(ctx context.Context) (pmxcfsio.Guests, error)
 	KV(ctx context.Context, node, key string) ([]byte, error)
+	Usage(ctx context.Context) (map[string]pmxcfsio.UsageRow, error)
 }
 
 // Files reads and parses single files and lists of the cluster. It caches nothing, so a command that holds
