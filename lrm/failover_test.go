@@ -12,7 +12,7 @@ import (
 
 const (
 	checkedContainer ha.SID = "ct:200"
-	commandPolicy           = "health: alive\n\tall 1\n\tcommand check\n"
+	commandPolicy    string = "health: alive\n\tall 1\n\tcommand check\n"
 )
 
 // checkingContainer returns a node that runs a container whose check has not run yet.

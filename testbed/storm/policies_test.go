@@ -48,3 +48,13 @@ func TestPoliciesLeaveTheFaultsOfASeedAsTheyAre(t *testing.T) {
 	require.Subset(t, with.Events, plain.Events)
 	require.Greater(t, len(with.Events), len(plain.Events))
 }
+
+func TestPartialFailuresEvacuateGuestsAndReplay(t *testing.T) {
+	r, err := Record(Profile{Mode: AllNative, Benign: true, QDevice: true, Partial: true}.Random(1))
+	require.NoError(t, err)
+	require.Nil(t, r.Violation)
+	require.Positive(t, r.Evacuations)
+	for _, round := range replay.Play(r.Events) {
+		require.Empty(t, round.Differences, "at %v", round.Time.Time().Sub(epoch))
+	}
+}

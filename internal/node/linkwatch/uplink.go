@@ -81,7 +81,7 @@ func (t topology) bridges() (names []string) {
 		if l.Kind != "bridge" || guestDevice.MatchString(name) {
 			continue
 		}
-		if match := tagBridge.FindStringSubmatch(name); match == nil || t.byName[match[1]].Kind != "bridge" {
+		if match := tagBridge.FindStringSubmatch(name); len(match) < 2 || t.byName[match[1]].Kind != "bridge" {
 			names = append(names, name)
 		}
 	}
