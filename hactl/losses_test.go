@@ -362,7 +362,9 @@ func TestPredictionsKnowTheFaultsOfLinksAndStorages(t *testing.T) {
 
 	s.usage = strings.ReplaceAll(s.usage, ":100:1\n", ":100:100\n")
 	s.says(0, "simulate --fail node1", "has a fault already", "on node2 storage 'ceph' is full")
-	s.says(1, "status --check", "on node2 storage 'ceph' is full")
+	verdict, exit := s.run("status --check")
+	require.Equal(t, 1, exit)
+	require.Contains(t, verdict, "on node2 storage 'ceph' is full")
 	require.NotNil(t, s.finding("storage-full"))
 	s.lrms["node2"].Conditions.Storages = map[string]ha.Condition{"ceph": {Fault: "it hangs"}}
 	s.says(1, "simulate --fail node1", "resources are down already", "on node2 storage 'ceph' has failed (it hangs)")

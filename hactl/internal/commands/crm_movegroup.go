@@ -48,7 +48,7 @@ func serviceToMove(ctx context.Context, e *cli.Edit, text, target string) (ha.SI
 		}
 	}
 	if chosen == "" {
-		return "", fmt.Errorf("no resource of rule '%s' is managed at the moment: see 'ha-manager together list'", text)
+		return "", fmt.Errorf("no resource of rule '%s' is managed at the moment: see 'ha-manager status'", text)
 	}
 	return serviceForCommand(ctx, e, string(chosen))
 }
