@@ -10,6 +10,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/feasible"
 	"pveha/crm/internal/capacity"
+	"pveha/crm/nodestate"
 	"pveha/crm/rules"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
@@ -29,6 +30,7 @@ func compile(t testing.TB, text string, nodes ...string) *rules.Compiled {
 func placing(rs *rules.Compiled, u usage.Usage, services map[ha.SID]*ha.ServiceStatus, warned func(ha.Entry)) *Placer {
 	status := &ha.ManagerStatus{ServiceStatus: services}
 	return &Placer{Usage: u, noneClosed: true, Cluster: Cluster{
+		Nodes:  &nodestate.View{},
 		Status: status, Rules: &Rules{Compiled: rs}, Budget: capacity.NewBudget(status, ha.MaxStatusSize),
 		Config: func(ha.SID) (ha.ServiceConfig, bool) { return ha.ServiceConfig{Failback: true}, true },
 		Fit:    func(feasible.Question) Fit { return Fit{} },
