@@ -1,3 +1,6 @@
+// These tests use the helpers in metrics_test.go.
+//go:build !race
+
 package hactl
 
 import (
