@@ -106,7 +106,7 @@ vm-health: ## test the health checks with real QEMU and qemu-guest-agent (needs 
 	PVEHA_VM_KERNEL=$(CURDIR)/bin/vm $(GO) test -trimpath -count=1 -timeout 30m -tags vm -run '^TestQemu' $(TESTFLAGS) ./lrm/probe
 
 .PHONY: vm-migration
-vm-migration: ## test live migrations that break off, backup jobs and stalled disks, with real QEMUs (needs qemu-system-x86, qemu-utils, and root or user namespaces)
+vm-migration: ## test live migrations that break off, backup jobs and stalled disks, with real QEMUs (needs qemu-system-x86, qemu-utils, root, /dev/fuse and loop devices)
 	$(GO) test -trimpath -count=1 -timeout 30m -tags vm -run '^TestQemu' $(TESTFLAGS) ./lrm/agent
 
 .PHONY: prometheus

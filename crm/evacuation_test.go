@@ -239,6 +239,7 @@ func TestFlappingLinksStopMovingAService(t *testing.T) {
 	for range 150 {
 		require.Empty(t, cycle())
 	}
+	require.Contains(t, strings.Join(s.logged(), "\n"), "has recently had a fault too")
 	s.link(s.m.entries()["vm:1"].Node, "down")
 	require.Len(t, s.pass(300), 1, "a lasting fault still moves it")
 }

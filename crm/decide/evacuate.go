@@ -37,6 +37,7 @@ func (r *round) evacuate() error {
 		s, impairment := r.service(sid), r.in.Impaired[sid]
 		target := r.placer.ChooseForEvacuation(members, impairment.Targets)
 		if target == "" {
+			s.reportNoTarget(impairment)
 			continue
 		}
 		if err := r.evacuateGroup(members, target); err != nil {
@@ -53,6 +54,24 @@ func (r *round) evacuate() error {
 		r.emit(Announce{Type: NoticeHealth, Subject: "HA resources are moved after a link or storage failure", Text: strings.Join(lines, "\n")})
 	}
 	return nil
+}
+
+// reportNoTarget logs why an impaired service stays although other nodes have what it lacks.
+func (s *service) reportNoTarget(impairment Impairment) {
+	var reasons []string
+	for _, node := range impairment.Targets {
+		reason := "cannot take it"
+		switch {
+		case s.placer.HoldDown(s.sid, node) > 0:
+			reason = "has recently had a fault too"
+		case s.placer.PauseLeft(s.sid, node) > 0:
+			reason = "is tried again later, because a move has failed"
+		}
+		reasons = append(reasons, fmt.Sprintf("node '%s' %s", node, reason))
+	}
+	if len(reasons) > 0 {
+		s.logRepeated(ha.LevelWarning, "service '%s' stays on node '%s' although %s: %s", s.sid, s.Node, impairment.Fault, strings.Join(reasons, "; "))
+	}
 }
 
 // evacuateGroup moves an impaired service, which is the first member, and those that stay with it. Each command is

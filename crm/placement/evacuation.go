@@ -92,7 +92,7 @@ func (p *Placer) ChooseForEvacuation(members []ha.SID, candidates []string) stri
 	return node
 }
 
-// MigratesLive reports whether a service is a VM that nothing is known to keep from a live migration to a node.
+// MigratesLive reports whether a service is a VM with no known obstacle to a live migration to a node.
 func (p *Placer) MigratesLive(sid ha.SID, node string) bool {
 	return sid.Type() == "vm" && p.fit(sid, node, feasible.Migration).Flaw != CannotStart
 }
