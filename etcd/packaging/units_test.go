@@ -54,7 +54,9 @@ func script(t *testing.T, name, state string, args ...string) (calls string, err
 	text, err := os.ReadFile(filepath.Join("scripts", name))
 	require.NoError(t, err)
 	const systemctl = `systemctl() { if [ "$1" = show ]; then echo "$STATE"; else echo "$*"; fi; }` + "\n"
-	cmd := exec.Command("sh", append([]string{"-c", systemctl + strings.ReplaceAll(string(text), "/run/systemd/system", "/"), name}, args...)...)
+	const invoke = `invoke() { echo "if policy-rc.d allows: $*"; }` + "\n"
+	body := strings.NewReplacer("/run/systemd/system", "/", "deb-systemd-invoke", "invoke").Replace(string(text))
+	cmd := exec.Command("sh", append([]string{"-c", systemctl + invoke + body, name}, args...)...)
 	cmd.Env = []string{"STATE=" + state}
 	out, err := cmd.Output()
 	return string(out), err
@@ -66,8 +68,8 @@ func TestScripts(t *testing.T) {
 		refused                    bool
 	}{
 		{"postinst", "inactive", "configure", "daemon-reload\n", false},
-		{"postinst", "active", "configure 1", "daemon-reload\ntry-restart pve-ha-lrm.service pve-ha-crm.service pve-ha-node.service pve-ha-member.service\n", false},
-		{"postinst", "enabled", "configure", "daemon-reload\nstart pve-ha-metrics.timer\n", false},
+		{"postinst", "active", "configure 1", "daemon-reload\nif policy-rc.d allows: try-restart pve-ha-lrm.service pve-ha-crm.service pve-ha-node.service pve-ha-member.service\n", false},
+		{"postinst", "enabled", "configure", "daemon-reload\nif policy-rc.d allows: start pve-ha-metrics.timer\n", false},
 		{"postinst", "active", "abort-remove", "", false},
 		{"prerm", "active", "upgrade 2", "", false},
 		{"prerm", "active", "remove", "", true},
