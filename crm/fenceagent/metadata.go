@@ -139,15 +139,24 @@ func (m *Metadata) Fabric() bool { return m.LeavesRunning() || m.Name == "fence_
 // or long option without dashes, or a current or former name on standard input.
 func (m *Metadata) Parameter(key string) *Parameter {
 	name := strings.ReplaceAll(key, "-", "_")
-	for i, p := range m.Parameters {
-		flags, _, _ := strings.Cut(p.Getopt.Mixed, "=")
-		options := strings.Fields(strings.ReplaceAll(flags, ",", " "))
-		named := name == p.Name || name == p.Obsoletes || slices.Contains(options, "-"+key) || slices.Contains(options, "--"+key)
+	for i := range m.Parameters {
+		p := &m.Parameters[i]
+		named := name == p.Name || name == p.Obsoletes || p.hasFlag(key)
 		if named && !p.Deprecated && key != "" {
-			return &m.Parameters[i]
+			return p
 		}
 	}
 	return nil
+}
+
+// hasFlag reports whether key, with one or two dashes before it, is a command line option for the parameter.
+func (p *Parameter) hasFlag(key string) bool {
+	flags, _, _ := strings.Cut(p.Getopt.Mixed, "=")
+	if !strings.Contains(flags, key) {
+		return false // the usual case, which must be cheap because the CRM reviews the devices in every round
+	}
+	options := strings.Fields(strings.ReplaceAll(flags, ",", " "))
+	return slices.Contains(options, "-"+key) || slices.Contains(options, "--"+key)
 }
 
 // Names returns the current names of all parameters.
