@@ -14,6 +14,8 @@ LINT_VERSION := v2.15.0
 LINT         := bin/tools/golangci-lint-$(LINT_VERSION)
 NFPM_VERSION := v2.45.2
 NFPM         := bin/tools/nfpm-$(NFPM_VERSION)
+ACTIONLINT_VERSION := v1.7.12
+ACTIONLINT   := bin/tools/actionlint-$(ACTIONLINT_VERSION)
 DEBIAN_ETCD  := bin/tools/etcd-server/usr/bin/etcd
 AXE_VERSION  := 4.14.1
 AXE_SHA256   := e6b0ce02b84d892e2e33e403485e7f3d6c29e2be6df65daf44d89ba564139745
@@ -195,6 +197,10 @@ deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>
 	GO=$(GO) NFPM=$(NFPM) packaging/build.sh $(ARCHES)
 	GO=$(GO) NFPM=$(NFPM) etcd/packaging/build.sh amd64 $(if $(FULL),arm64)
 
+.PHONY: release
+release: $(NFPM) ## build all packages, their checksums and an apt repository into dist/release; SIGNING_KEY=ID signs it (needs apt-utils, and gpg to sign)
+	GO=$(GO) NFPM=$(NFPM) packaging/release.sh $(ARCHES)
+
 # Those of this version and machine; the others differ only in their programs.
 .PHONY: lintian
 lintian: ## check the packages that make deb has built, and fail on an error (needs lintian)
@@ -247,7 +253,7 @@ package-test: export PVEHA_LAST_RELEASE := a7c4c995
 package-test: export PVEHA_OLDEST_RELEASE := b2b34f8
 
 .PHONY: package-test
-package-test: $(NFPM) nodes ## test the packages on containers with systemd (needs the same as e2e, and strace)
+package-test: $(NFPM) nodes ## test the packages on containers with systemd (needs the same as e2e, and strace, apt-utils and gpg)
 	for release in $$PVEHA_LAST_RELEASE $$PVEHA_OLDEST_RELEASE; do \
 		for end in mod sum; do git show $$release:go.$$end >$(NODES)/release.$$end || exit; done; \
 		$(GO) mod download -modfile $(NODES)/release.mod || exit; \
@@ -262,7 +268,7 @@ $(NFPM):
 ##@ Lint, benchmarks and fuzzing
 
 .PHONY: lint
-lint: $(LINT) lint-js ## run go vet and the linters, and check the formatting; FULL=1 also on the tests with Grafana's large SDK (needs npm)
+lint: $(LINT) lint-js lint-workflows ## run go vet and the linters, and check the formatting; FULL=1 also on the tests with Grafana's large SDK (needs npm)
 	$(GO) vet -trimpath -tags '$(TAGS)$(if $(FULL), prometheus)' ./...
 	$(LINT) run $(if $(FULL),--build-tags prometheus)
 	$(GO) vet -C etcd -trimpath -tags e2e ./...
@@ -276,6 +282,14 @@ fmt: $(LINT) fmt-js ## format the code (needs npm)
 .PHONY: lint-js
 lint-js: $(BIOME) ## lint only JavaScript and CSS, and check their formatting (needs npm)
 	$(BIOME) check --error-on-warnings --diagnostic-level warn
+
+.PHONY: lint-workflows
+lint-workflows: $(ACTIONLINT) ## check only the workflows in .github
+	$(ACTIONLINT) .github/workflows/*.yml
+
+$(ACTIONLINT):
+	GOBIN=$(CURDIR)/bin/tools $(GO) install github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
+	mv bin/tools/actionlint $@
 
 .PHONY: fmt-js
 fmt-js: $(BIOME) ## format only those (needs npm)
