@@ -248,7 +248,8 @@ $(DEBIAN_ETCD):
 etcd-debian: $(DEBIAN_ETCD) ## test the store on etcd, with both contract suites, against Debian's etcd-server (needs Debian)
 	PVEHA_ETCD=$(CURDIR)/$(DEBIAN_ETCD) $(GO) test -C etcd -trimpath -vet=off -count=1 $(TESTFLAGS) ./internal/etcdstore
 
-# The tests also build the last and the oldest packaged release, and have no network to fetch their modules.
+# The tests also build pve-ha-go-etcd, and the last and the oldest packaged release. They have no network to
+# fetch the modules for these.
 package-test: export PVEHA_LAST_RELEASE := a7c4c995
 package-test: export PVEHA_OLDEST_RELEASE := b2b34f8
 
@@ -258,6 +259,7 @@ package-test: $(NFPM) nodes ## test the packages on containers with systemd (nee
 		for end in mod sum; do git show $$release:go.$$end >$(NODES)/release.$$end || exit; done; \
 		$(GO) mod download -modfile $(NODES)/release.mod || exit; \
 	done
+	$(GO) mod download -C etcd
 	$(GO) test -trimpath -c -tags deb -o $(NODES)/ ./packaging
 	$(call run-clusters,packaging,50m) -test.parallel 64
 
