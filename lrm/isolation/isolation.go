@@ -185,7 +185,10 @@ func (k *Handler) StopGuests() (closed bool) {
 	k.round.Logf(ha.LevelWarning, "", "the watchdog runs out in %d seconds: stopping all services of this node", fed+timeout-k.env.Monotonic())
 	k.stopping = true
 	ended, err := k.env.Quiesce(guests, fed+timeout, func() bool {
-		return k.tryRegainLock(min(k.env.Monotonic()+clusterCheckTime, fed+timeout)) // keep it short, as the stop may finish meanwhile
+		// The stop may finish while this check hangs, and closing the watchdog then needs the last second.
+		now := k.env.Monotonic()
+		limit := min(now+clusterCheckTime, fed+timeout-1)
+		return limit > now && k.tryRegainLock(limit)
 	})
 	if k.stopping || ended != nil {
 		k.recordStop(ended)
