@@ -84,6 +84,9 @@ func (l *LRM) runRound() (alive bool, err error) {
 		return l.endRound()
 	}
 	l.inventory.NoteWatchdog(l.lock.Armed())
+	if l.shutdown.RepairTimeOver() {
+		l.inventory.KillAbandonedTargets()
+	}
 	if err := l.changeState(); err != nil {
 		return true, err
 	}

@@ -51,6 +51,36 @@ func (inv *Inventory) ResolveConflicts() {
 	}
 }
 
+// KillAbandonedTargets kills the paused QEMU processes that have received a guest, but not its configuration, from a
+// migration that is no longer requested. It is for a node that is going down.
+//
+// Such a process gets no verdict if the source keeps its lock, as a Perl LRM does. It would keep the watchdog open,
+// and so turn the shutdown into a reset. The guest has never run in it, so it has no pending writes.
+func (inv *Inventory) KillAbandonedTargets() {
+	if len(inv.abandonedTargets()) == 0 || !inv.Scan() { // scan again, because the configuration may have arrived
+		return
+	}
+	for _, sid := range inv.abandonedTargets() {
+		inv.round.Logf(ha.LevelWarning, sid, "the node goes down, killing the paused target of an interrupted migration of '%s'", sid)
+		if err := inv.env.Kill(sid); err != nil {
+			inv.round.LogProblem(ha.LevelErr, sid, "unable to kill '%s' - %v", sid, err)
+		}
+	}
+}
+
+func (inv *Inventory) abandonedTargets() []ha.SID {
+	var targets []ha.SID
+	for sid := range inv.owners {
+		managed := inv.round.Manager.ServiceStatus[sid] != nil
+		p := inv.guests[sid]
+		if managed && p.Role == ha.RoleMoving && p.State == ha.RunStatePaused && inv.origins[sid] == received {
+			targets = append(targets, sid)
+		}
+	}
+	slices.Sort(targets)
+	return targets
+}
+
 // Evidence returns what a worker needs to decide about the source of an interrupted migration, or nil. The decision
 // is left to a worker because a resume calls the API.
 func (inv *Inventory) Evidence(sid ha.SID) *action.Evidence { return inv.evidence[sid] }

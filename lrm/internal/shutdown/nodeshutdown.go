@@ -30,6 +30,9 @@ const (
 	// freezeTimeout is how long the LRM waits for the master to freeze stopped services.
 	// Without that the master starts them on another node, or here again.
 	freezeTimeout = 120
+	// repairTime is how long a shutdown leaves the remains of an interrupted migration to the usual repair, which
+	// may still resume the guest on its source.
+	repairTime = 30
 	// urgentStopTimeout is the timeout of a stop after the lock was lost. The watchdog
 	// resets the node 60 seconds after its last update.
 	urgentStopTimeout = "30"
@@ -38,6 +41,7 @@ const (
 // nodeShutdown is the state of a shutdown or reboot of the node.
 type nodeShutdown struct {
 	reboot     bool
+	began      ha.Epoch
 	loggedAt   ha.Epoch // when LogBlockers last logged
 	lastMove   ha.Epoch // when a guest last left, or a job last ran
 	guests     int      // the number of guests at the last check
@@ -86,7 +90,12 @@ func (s *Shutdown) CleanMarker() ha.Farewell {
 func (s *Shutdown) beginNodeShutdown(reboot bool) {
 	s.plans.ReadPlan()
 	now := s.env.Monotonic()
-	s.node = &nodeShutdown{reboot: reboot, loggedAt: now, lastMove: now, guests: len(s.ownServices()), stops: map[ha.SID]*stop{}}
+	s.node = &nodeShutdown{reboot: reboot, began: now, loggedAt: now, lastMove: now, guests: len(s.ownServices()), stops: map[ha.SID]*stop{}}
+}
+
+// RepairTimeOver reports whether the node has been going down for repairTime.
+func (s *Shutdown) RepairTimeOver() bool {
+	return s.node != nil && s.env.Monotonic()-s.node.began >= repairTime
 }
 
 // ownServices returns the services of this node that are not frozen or otherwise inactive.
