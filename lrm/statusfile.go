@@ -17,6 +17,10 @@ import (
 // "detected time drift!".
 const maxUnchangedAge = 22
 
+// lastingWait is the age in seconds from which a wait for guest lists is kept up to date in the status. Shorter ones
+// are a normal part of every join.
+const lastingWait = 10
+
 // statusFile writes the status file of this node, and avoids writes that are not needed.
 type statusFile struct {
 	env   Env
@@ -85,13 +89,16 @@ func (f *statusFile) outdated(current func() *ha.LRMStatus, roundTime ha.Epoch) 
 // significant returns those parts of a status whose change is a reason to write it.
 //
 // Deadlines, and the waits that may affect a whole node, go out with the next write that is due anyway. They
-// are most common around a join, when each further write would help a stale copy of the files to win.
+// are most common around a join, when each further write would help a stale copy of the files to win. The exception
+// is a lasting wait for guest lists, which must not go on naming nodes that have answered. It begins only once the
+// local replica is known to be current.
 func (f *statusFile) significant(s *ha.LRMStatus) *significantStatus {
 	reduced := *s
 	reduced.NodeWait = ha.Wait{}
 	reduced.Waits = map[ha.SID]ha.Wait{}
 	for sid, wait := range s.Waits {
-		if entry := f.round.Services[sid]; wait.For.PerGuest() && entry != nil && entry.State == ha.Started {
+		lasting := wait.For == ha.WaitLists && f.env.Now()-wait.Since >= lastingWait
+		if entry := f.round.Services[sid]; (wait.For.PerGuest() || lasting) && entry != nil && entry.State == ha.Started {
 			reduced.Waits[sid] = ha.Wait{For: wait.For, What: wait.What}
 		}
 	}
