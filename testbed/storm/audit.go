@@ -290,7 +290,10 @@ func (a *audit) look() {
 				since = max(since, n.vitals.noLRM, n.vitals.slow)
 			}
 			if m := n.guests[sid]; m.unmanaged { // the LRM cannot protect the guest before reading that it is managed
-				since = max(since, n.vitals.trouble.end, n.vitals.noLRM, n.vitals.slow)
+				if n.ownStatus().ServiceStatus[sid] == nil {
+					m.unlisted = now
+				}
+				since = max(since, n.vitals.trouble.end, n.vitals.noLRM, n.vitals.slow, m.unlisted)
 				m.unmanaged = now-since <= armDelay+late || !held
 			}
 			if now-since > armDelay+late && !n.mux.armed(nameLRM) && !a.exempt(n, sid) {

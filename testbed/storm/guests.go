@@ -27,6 +27,8 @@ type machine struct {
 	// unmanaged means that the guest has run outside HA management, and that its LRM has not yet
 	// had time to protect it.
 	unmanaged bool
+	// unlisted is when the manager status in the replica of its node last lacked this unmanaged guest.
+	unlisted time.Duration
 	// culprit is the stack to blame for a double run of this copy, or "". See blame.go.
 	culprit Stack
 	paused  bool    // by the administrator
