@@ -112,6 +112,7 @@ func Build(events []history.Event) []Line {
 	accounts = withoutKnown(merge(explainDowns(accounts, events)))
 	link(accounts, events)
 	explainRestarts(accounts, sources)
+	placeBootsBeforeJoins(accounts, events)
 	accounts = slices.DeleteFunc(accounts, func(a *account) bool { return a.Text == "" })
 	accounts = append(gaps(sources, accounts), accounts...)
 	slices.SortStableFunc(accounts, byTime)
