@@ -41,6 +41,7 @@ type Sequencer struct {
 	queues   [2]order.Queue       // indexed by order.Up and order.Down
 	held     map[ha.SID]ha.SID    // the guest that each delayed guest waits for
 	waits    map[ha.SID]ha.Wait   // the same for starts, with the deadline
+	decided  ha.Epoch             // when waits was computed
 	since    map[ha.SID]ha.Epoch  // when each start began to wait
 	released map[ha.SID]string    // the UID of the last command that was let through; its retries do not wait again
 	starting map[ha.SID]*ha.Epoch // guests that are not ready, with their start time, or nil if they are down
@@ -194,6 +195,7 @@ func (t *Sequencer) hold(want [2][]ha.SID) {
 	}
 	t.held, t.since = held, since
 	t.waits = map[ha.SID]ha.Wait{}
+	t.decided = t.env.Monotonic()
 	for _, sid := range want[order.Up] {
 		if held[sid] != "" {
 			t.waits[sid] = all.waitFor(sid, held[sid])

@@ -58,3 +58,12 @@ func TestOnlyAStatusThatIsNewerThanThisLRMCounts(t *testing.T) {
 	turns.Update()
 	require.Empty(t, turns.Held())
 }
+
+func TestAWaitIsWithdrawnWhenTheLRMStopsExecutingCommands(t *testing.T) {
+	p := newPair(t, "vm:1", "vm:2", ha.Started, false)
+	p.turns.Update()
+	p.Time += 10
+	require.Equal(t, ha.WaitGuest, p.turns.Waits()["vm:2"].For)
+	p.Time += 10
+	require.Empty(t, p.turns.Waits())
+}

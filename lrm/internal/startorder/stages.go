@@ -78,8 +78,17 @@ func (v stages) down(sid ha.SID) ha.Stage {
 	return ha.StageStopping
 }
 
+// waitLifetime is how many seconds the waits of an update stay valid. An LRM that executes commands updates them at
+// least every ten seconds. In any other, such as one that is exiting, the start order is not what delays a guest.
+const waitLifetime = 15
+
 // Waits returns why starts are held back. The caller must not change the map.
-func (t *Sequencer) Waits() map[ha.SID]ha.Wait { return t.waits }
+func (t *Sequencer) Waits() map[ha.SID]ha.Wait {
+	if t.env.Monotonic()-t.decided > waitLifetime {
+		return nil
+	}
+	return t.waits
+}
 
 // waitFor describes the wait of a start for another guest. The wait has a deadline only while the policy's timeout
 // is counting, which it is not while the other guest is itself waiting or in its start delay.
