@@ -191,6 +191,11 @@ func (s *served) awayFrom(node string) string {
 	return s.on("away from "+node, func(other string) bool { return other != node })
 }
 
+// backOn waits until all groups have returned to a node by themselves.
+func (s *served) backOn(node string) {
+	require.Equal(s.t, node, s.on("back on "+node, func(other string) bool { return other == node }))
+}
+
 func (s *served) relocate(node string) {
 	for _, g := range s.groups {
 		if !slices.Contains(s.holdersOf(g.address), node) {

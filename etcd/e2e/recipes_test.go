@@ -56,7 +56,7 @@ func TestTheRecipesOutliveEveryFault(t *testing.T) {
 		c.run(node, "ha-manager crm-command node-maintenance enable "+node)
 		s.awayFrom(node)
 		c.run(node, "ha-manager crm-command node-maintenance disable "+node)
-		c.eventually(node+" is online", func() bool { return c.status().NodeStatus[node] == ha.NodeOnline })
+		s.backOn(node)
 	})
 	c.put(pmxcfsio.DatacenterFile, "ha: shutdown_policy=migrate\n")
 	node = s.settled()
@@ -66,7 +66,7 @@ func TestTheRecipesOutliveEveryFault(t *testing.T) {
 		c.run(node, "systemd-run --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot")
 		s.awayFrom(node)
 		c.eventually(node+" has rebooted", func() bool { return !slices.Contains([]int{0, first}, c.Node(node).Leader()) })
-		s.online(node)
+		s.backOn(node)
 		require.Zero(t, c.Node(node).WatchdogFired())
 	})
 	for name, harm := range map[string]func(*cluster, string) error{"power cut": powerCut, "network cut": networkCut} {
