@@ -51,7 +51,26 @@ func TestOnlyTheWaitOfASingleGuestCausesAWrite(t *testing.T) {
 	require.True(t, f.write(&ha.LRMStatus{}))
 	for kind, writes := range map[ha.WaitKind]bool{ha.WaitCurrent: false, ha.WaitLists: false, ha.WaitLock: true} {
 		wait := kind.Until(n.Time + 60)
+		wait.Since = n.Time
 		s := &ha.LRMStatus{NodeWait: wait, Waits: map[ha.SID]ha.Wait{"vm:100": wait}}
 		require.Equal(t, writes, f.outdated(func() *ha.LRMStatus { return s }, 10), kind)
 	}
+}
+
+func TestALastingWaitForGuestListsIsKeptUpToDate(t *testing.T) {
+	n, l := newTestNode()
+	n.Assign("vm:100", ha.Started, "a")
+	began := n.Time
+	waitingFor := func(nodes ...string) func() *ha.LRMStatus {
+		wait := ha.WaitLists.Until(began+120, nodes...)
+		wait.Since = began
+		return func() *ha.LRMStatus { return &ha.LRMStatus{Waits: map[ha.SID]ha.Wait{"vm:100": wait}} }
+	}
+	require.True(t, l.file.write(waitingFor("n2", "n3")()))
+	require.False(t, l.file.outdated(waitingFor("n3"), 10))
+
+	n.Time += lastingWait
+	require.True(t, l.file.write(waitingFor("n2", "n3")()))
+	require.False(t, l.file.outdated(waitingFor("n2", "n3"), 10))
+	require.True(t, l.file.outdated(waitingFor("n3"), 10))
 }
