@@ -48,6 +48,9 @@ func Changes(before, after *ha.ManagerStatus) []Event {
 	}
 	for _, sid := range changedServices(before.ServiceStatus, after.ServiceStatus) {
 		change := serviceChange(before.ServiceStatus[sid], after.ServiceStatus[sid])
+		if suspended(change.To, after) && change.From == change.To {
+			continue // HA was armed and disarmed again, which has only renewed the UID
+		}
 		change.Master = after.MasterNode
 		change.Again = !armed && change.From.Moving() && change.OrdersMove() // arming renews all commands
 		if host := after.NodeStatus[change.From.Node]; host != ha.NodeOnline {
@@ -178,4 +181,9 @@ func Lines(text []byte) string {
 		}
 	}
 	return out.String()
+}
+
+// suspended reports whether an entry of a status is a move whose command "disarm-ha ignore" has withdrawn.
+func suspended(e Entry, status *ha.ManagerStatus) bool {
+	return e.Moving() && e.Target == "" && disarmOf(status).Mode == ha.DisarmIgnore
 }
