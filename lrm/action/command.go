@@ -6,6 +6,7 @@
 package action
 
 import (
+	"errors"
 	"reflect"
 
 	"pveha/internal/ha"
@@ -71,6 +72,10 @@ type Outcome struct {
 
 // Unknown reports whether the result of the command is unknown.
 func (o Outcome) Unknown() bool { return o.Err != nil || o.Signal != 0 }
+
+// ErrCancelled is wrapped by the error of [Agent.Start] if the agent gave up a start in progress because the master
+// wants the service stopped or moved. Such a start has not failed, so the restart policy does not count it.
+var ErrCancelled = errors.New("the master has given another command")
 
 // Agent handles the guests of the local node.
 type Agent interface {

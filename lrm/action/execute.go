@@ -77,6 +77,10 @@ func Execute(env Env, agent Agent, cmd Command, cfg ha.ServiceConfig, configured
 	if errors.Is(apiErr, ha.ErrNoResult) && out.Code == ha.ExitError {
 		return Outcome{Code: ha.ExitNotRun, Err: apiErr} // the action may never have begun
 	}
+	if errors.Is(apiErr, ErrCancelled) && out.Code == ha.ExitError {
+		x.log(ha.LevelInfo, "%v", apiErr)
+		return Outcome{Code: ha.ExitTryAgain, Acted: true}
+	}
 	x.report(apiErr, out)
 	out.Acted = true
 	return out

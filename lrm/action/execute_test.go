@@ -50,6 +50,11 @@ func TestExecute(t *testing.T) {
 				"info: starting service vm:100", "agent start vm:100", "info: rename of the task list failed", "info: service status vm:100 started",
 			},
 		},
+		"start, cancelled by the master": {
+			order: start, guest: []func(*agent){func(a *agent) { a.startErr = action.ErrCancelled }},
+			out:  action.Outcome{Code: ha.ExitTryAgain},
+			want: []string{"info: starting service vm:100", "agent start vm:100", "info: the master has given another command"},
+		},
 		"start, locked": {
 			order: start, guest: []func(*agent){locked}, out: byLock,
 			want: []string{"info: starting service vm:100", "agent start vm:100"},

@@ -93,7 +93,7 @@ func TestOnlyTheUnitAndTheMasterLimitAStart(t *testing.T) {
 		"it ends": slow(func(m *machine) { m.Install(web, spec{}) }, ha.ExitSuccess),
 		"it is called off": slow(func(m *machine) {
 			m.write(pmxcfsio.ManagerStatusFile, `{"service_status":{"unit:`+web+`":{"state":"request_stop","node":"n1","uid":"next"}}}`)
-		}, ha.ExitError),
+		}, ha.ExitTryAgain),
 	})
 }
 

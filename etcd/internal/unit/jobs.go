@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/lrm/action"
 )
 
 // Limits, in seconds.
@@ -99,7 +100,7 @@ func (d *driver) start(ctx context.Context, name string, calledOff func() bool) 
 		case time.Since(asked) >= d.seconds(1):
 			asked = time.Now()
 			if calledOff() {
-				return fmt.Errorf("the start of %s is called off: the master has given another order", name)
+				return fmt.Errorf("the start of %s is cancelled: %w", name, action.ErrCancelled)
 			}
 		}
 		if !p.ended() {
