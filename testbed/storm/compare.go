@@ -21,6 +21,8 @@ const (
 	clearMargin   = 6
 	// comparedAftermath is how long a replay continues after the time of the fault. The Perl stack is slower.
 	comparedAftermath = 5 * time.Minute
+	// reductionBudget limits the simulated time that is spent on finding the events that a fault needs.
+	reductionBudget = 30 * time.Hour
 )
 
 // harms groups the invariants by the consequence of a violation: a possible double run, a needless
@@ -52,8 +54,39 @@ func Check(h *History) (*Result, error) {
 		if r.Violation, err = compare(&replay, fault); err != nil {
 			return nil, err
 		}
+		if r.Violation == nil {
+			continue
+		}
+		inherent, err := isInherentInPerl(h, fault)
+		if err != nil {
+			return nil, err
+		}
+		if inherent {
+			r.Violation = nil
+		}
 	}
 	return r, nil
+}
+
+// isInherentInPerl reports whether the events that cause a fault make an all-Perl cluster violate the same
+// invariant with nearly every seed.
+//
+// The replay of a whole history can miss that. An unrelated earlier event may leave a service stuck on the Perl
+// stack alone, so that the later events have no effect there.
+func isInherentInPerl(h *History, fault Violation) (bool, error) {
+	causes := withoutUnrelatedEvents(h, fault, reductionBudget).allPerl()
+	sameInvariant := func(v Violation) bool { return v.Invariant == fault.Invariant }
+	violations := 0
+	for i := range comparedSeeds {
+		faults, err := replayedFaults(causes, h.Seed+uint64(i+1), fault)
+		if err != nil {
+			return false, err
+		}
+		if slices.ContainsFunc(faults, sameInvariant) {
+			violations++
+		}
+	}
+	return violations >= clearMargin, nil
 }
 
 // placementLead is how long before the end of a calm period a replay moves its guests into place.
@@ -98,18 +131,25 @@ func compare(h *History, fault Violation) (*Violation, error) {
 // suffers replays a history with another seed, and reports whether either stack violates an
 // invariant in the same group of harms as fault.
 func suffers(h History, seed uint64, fault Violation) (bool, error) {
+	faults, err := replayedFaults(h, seed, fault)
+	return slices.ContainsFunc(faults, func(v Violation) bool { return harmOf(v.Invariant) == harmOf(fault.Invariant) }), err
+}
+
+// replayedFaults replays a history with another seed until the aftermath of fault has passed, and returns the
+// violations by either stack.
+func replayedFaults(h History, seed uint64, fault Violation) ([]Violation, error) {
 	h.Seed = seed
 	h.End = fault.At + comparedAftermath
 	c, err := newCluster(&h)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	c.audit.onlyCounts = true
 	r, err := c.play()
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	return slices.ContainsFunc(r.PerlFaults, func(v Violation) bool { return harmOf(v.Invariant) == harmOf(fault.Invariant) }), nil
+	return r.PerlFaults, nil
 }
 
 func (h *History) hasOurDaemons() bool {

@@ -1,6 +1,7 @@
 package storm
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -32,4 +33,29 @@ end 300
 	require.NotNil(t, violation)
 	require.Equal(t, NoWorse, violation.Invariant)
 	require.Contains(t, violation.Text, "with 8 of 8 seeds, and all-Perl with 0")
+}
+
+func TestAFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster(t *testing.T) {
+	file, err := os.Open("testdata/perl-relocation-hangs-before-a-disarm.storm")
+	require.NoError(t, err)
+	defer file.Close()
+	h, err := Decode(file)
+	require.NoError(t, err)
+	r, err := Run(h)
+	require.NoError(t, err)
+	require.NotEmpty(t, r.PerlFaults)
+	fault := r.PerlFaults[0]
+
+	violation, err := compare(h, fault)
+	require.NoError(t, err)
+	require.NotNil(t, violation, "the replay of the whole history misses the fault on the Perl stack")
+
+	inherent, err := isInherentInPerl(h, fault)
+	require.NoError(t, err)
+	require.True(t, inherent)
+
+	// The same history is no excuse for a violation that the all-Perl cluster does not have.
+	inherent, err = isInherentInPerl(h, Violation{Invariant: HolderDead, At: 300 * time.Second})
+	require.NoError(t, err)
+	require.False(t, inherent)
 }

@@ -9,12 +9,17 @@ import (
 // Shrink returns the shortest history that it can find that violates the same invariant. budget
 // limits the total simulated time of its attempts.
 func Shrink(h *History, budget time.Duration) *History {
-	s := &shrinker{best: h, left: budget}
 	r, err := Run(h)
 	if err != nil || r.Violation == nil {
 		return h
 	}
-	s.want = r.Violation.Invariant
+	sameInvariant := func(other *Result) *Violation {
+		if other.Violation == nil || other.Violation.Invariant != r.Violation.Invariant {
+			return nil
+		}
+		return other.Violation
+	}
+	s := &shrinker{best: h, find: sameInvariant, left: budget}
 	s.try(func(h *History) { h.End = r.Violation.At + time.Second })
 	for again := true; again; {
 		before := s.best.size()
@@ -27,16 +32,42 @@ func Shrink(h *History, budget time.Duration) *History {
 	return s.best
 }
 
+// withoutUnrelatedEvents returns the history without the events before a Perl fault that are not needed for
+// exactly that fault. The nodes, guests, files and all later events stay as they are.
+func withoutUnrelatedEvents(h *History, fault Violation, budget time.Duration) *History {
+	sameFault := func(r *Result) *Violation {
+		for _, other := range r.PerlFaults {
+			if other.Invariant == fault.Invariant && other.Text == fault.Text {
+				return &other
+			}
+		}
+		return nil
+	}
+	s := &shrinker{best: h, find: sameFault, left: budget}
+	if !s.try(func(h *History) { h.End = fault.At + time.Second }) {
+		return h
+	}
+	s.dropEvents()
+	reduced := *h
+	reduced.Events = slices.Clone(s.best.Events)
+	for _, e := range h.Events {
+		if e.At > fault.At+time.Second {
+			reduced.Events = append(reduced.Events, e)
+		}
+	}
+	return &reduced
+}
+
 // size counts the parts of a history that can be removed.
 func (h *History) size() int { return len(h.Events) + len(h.Guests) + len(h.Files) + len(h.CRM) }
 
 type shrinker struct {
 	best *History
-	want string
-	left time.Duration // of the budget
+	find func(*Result) *Violation // returns the violation to preserve, or nil if the run lacks it
+	left time.Duration            // of the budget
 }
 
-// try keeps a changed history if it breaks the same invariant.
+// try keeps a changed history if it still has the violation.
 func (s *shrinker) try(change func(*History)) bool {
 	if s.left <= 0 {
 		return false
@@ -50,10 +81,11 @@ func (s *shrinker) try(change func(*History)) bool {
 		return false
 	}
 	s.left -= r.Time
-	if r.Violation == nil || r.Violation.Invariant != s.want {
+	violation := s.find(r)
+	if violation == nil {
 		return false
 	}
-	h.End = min(h.End, r.Violation.At+time.Second)
+	h.End = min(h.End, violation.At+time.Second)
 	h.Events = slices.DeleteFunc(h.Events, func(d Event) bool { return d.At > h.End })
 	s.best = &h
 	return true
