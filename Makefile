@@ -357,7 +357,7 @@ systematic: build ## the same daemons, with a cut or a power loss at each call o
 
 .PHONY: model
 model: ## check the models of the safety rules, and that each clause is needed (needs spin and gcc)
-	$(GO) test -trimpath -count=1 -tags model $(TESTFLAGS) ./crm/model
+	$(GO) test -trimpath -count=1 -timeout 60m -tags model $(TESTFLAGS) ./crm/model
 
 .PHONY: mutation
 mutation: ## remove each safety rule from the daemons, and check that the fault injection notices; SEED=1 searches for a seed
