@@ -69,7 +69,7 @@ func Check(h *History) (*Result, error) {
 }
 
 // isInherentInPerl reports whether the events that cause a fault make an all-Perl cluster violate the same
-// invariant with nearly every seed.
+// invariant with at least clearMargin seeds.
 //
 // The replay of a whole history can miss that. An unrelated earlier event may leave a service stuck on the Perl
 // stack alone, so that the later events have no effect there.

@@ -54,8 +54,9 @@ func TestAFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, inherent)
 
-	// The same history is no excuse for a violation that the all-Perl cluster does not have.
-	inherent, err = isInherentInPerl(h, Violation{Invariant: HolderDead, At: 300 * time.Second})
+	// The all-Perl cluster must break the same invariant. Another one from the same group of harms is not enough.
+	h.Events = withoutUnrelatedEvents(h, fault, reductionBudget).Events
+	inherent, err = isInherentInPerl(h, Violation{Invariant: NoLateWrite, At: fault.At})
 	require.NoError(t, err)
 	require.False(t, inherent)
 }
