@@ -85,12 +85,15 @@ SEQUENTIAL := cfgparse.* compat/.* fuzz internal/switchover sim sim/(demo|intern
 	hactl/(doctor|timeline|whatif) testbed/(house|storm|storm/availability) testbed/kit/(corpus|golden|released|sample) \
 	internal/(budget|errno|guest|ha|history|order|ownfile|perljson|release|sdnotify)
 
+# With all their cases, the simulations need hours of processor time under the race detector.
+RACE_TIMEOUT := $(if $(FULL),6h,60m)
+
 .PHONY: race
 race: export CGO_ENABLED = 1
 # Many tests run their own program as a child, which would sleep for a second at its end.
 race: export GORACE = atexit_sleep_ms=0
 race: ## the same under the race detector, where goroutines run; FULL=1 everywhere (needs gcc)
-	$(GO) test -trimpath -vet=off -race -timeout 60m $(SHORT) $(TESTFLAGS) \
+	$(GO) test -trimpath -vet=off -race -timeout $(RACE_TIMEOUT) $(SHORT) $(TESTFLAGS) \
 		$(if $(FULL),./...,$$($(GO) list ./... | grep -vxE $(foreach name,$(SEQUENTIAL),-e 'pveha/$(name)')))
 	$(if $(FULL),$(GO) test -C etcd -trimpath -vet=off -race -timeout 60m $(TESTFLAGS) ./...)
 
