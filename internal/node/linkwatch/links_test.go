@@ -85,6 +85,19 @@ func watchLinks(t *testing.T, fd int, addresses ...string) (*Watch, *fake.Journa
 	}
 }
 
+// awaitLink waits until the kernel lists a device as up or as down. The kernel applies a
+// change of the carrier in the background, up to a second after ip(8) has returned
+// (net/core/link_watch.c), so a watch that starts at once may still see the old state.
+func awaitLink(t *testing.T, fd int, name string, up bool) {
+	t.Helper()
+	await.True(t, "the kernel has applied the carrier of "+name, func() bool {
+		table, err := subscription{netNS: fd}.list()
+		require.NoError(t, err)
+		l, exists := table.byName(name)
+		return exists && l.Up == up
+	})
+}
+
 func known(w *Watch) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -93,6 +106,7 @@ func known(w *Watch) int {
 
 func TestALostCarrierIsTold(t *testing.T) {
 	fd, run := namespace(t, cableCommands...)
+	awaitLink(t, fd, "near", true)
 	w, lines, changes := watchLinks(t, fd, "10.99.0.1", "10.99.7.7")
 	await.True(t, "the watch began", func() bool { return known(w) == 1 })
 	require.Empty(t, w.Down())
@@ -120,6 +134,7 @@ func TestALostCarrierIsTold(t *testing.T) {
 func TestALinkThatIsDownAtTheStartIsTold(t *testing.T) {
 	fd, run := namespace(t, cableCommands...)
 	run("link set far down")
+	awaitLink(t, fd, "near", false)
 	w, lines, _ := watchLinks(t, fd, "10.99.0.1")
 	await.True(t, "it is told", func() bool { return lines.Has("cluster network link 'near' has no carrier") })
 	require.Equal(t, map[string]time.Time{"near": {}}, w.Down())
@@ -133,6 +148,8 @@ func TestABridgeIsWatched(t *testing.T) {
 	fd, run := namespace(t,
 		"link add cable type veth peer name far", "link add vmbr0 type bridge", "link set cable master vmbr0",
 		"link set far up", "link set cable up", "link set vmbr0 up", "addr add fd99::1/64 dev vmbr0")
+	awaitLink(t, fd, "cable", true)
+	awaitLink(t, fd, "vmbr0", true)
 	w, lines, _ := watchLinks(t, fd, "fd99::1")
 	await.True(t, "the watch began", func() bool { return known(w) == 1 })
 	run("link set far down")
