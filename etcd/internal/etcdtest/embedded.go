@@ -14,6 +14,12 @@ import (
 // full, in bytes; 0 is the default.
 func Embedded(t testing.TB, quota int64) string {
 	t.Helper()
+	return "http://" + EmbeddedServer(t, quota).Clients[0].Addr().String()
+}
+
+// EmbeddedServer is [Embedded] for tests that call the server directly.
+func EmbeddedServer(t testing.TB, quota int64) *embed.Etcd {
+	t.Helper()
 	anyPort := []url.URL{{Scheme: "http", Host: "127.0.0.1:0"}}
 	cfg := embed.NewConfig()
 	cfg.Dir, cfg.QuotaBackendBytes, cfg.UnsafeNoFsync = t.TempDir(), quota, true
@@ -24,5 +30,5 @@ func Embedded(t testing.TB, quota int64) string {
 	require.NoError(t, err)
 	t.Cleanup(server.Close)
 	<-server.Server.ReadyNotify()
-	return "http://" + server.Clients[0].Addr().String()
+	return server
 }

@@ -99,7 +99,8 @@ func (g *gate) check(ctx context.Context, cert *x509.Certificate) error {
 	case time.Now().Before(last.until):
 		return last.err
 	}
-	ctx, cancel := context.WithTimeout(ctx, verdictLimit)
+	// The verdict also applies to later requests, so it must not depend on whether this one is cancelled.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), verdictLimit)
 	defer cancel()
 	id, err := g.judge(ctx, cert)
 	if err != nil && id == 0 { // this member may be behind
