@@ -62,7 +62,21 @@ func TestReleasedJSONKeys(t *testing.T) {
 		released.Keys[commands.MetricsReport]("metrics"),
 		released.Keys[cli.Outcome]("a command that changes something"),
 		policyKeys(t),
+		togetherKeys(t),
 	))
+}
+
+// togetherKeys describes the rows of "together list", whose values are all strings.
+func togetherKeys(t *testing.T) (lines []string) {
+	m := policyLab()
+	m.must(t, "together add shop --resources 101,100")
+	var rows []map[string]string
+	require.NoError(t, json.Unmarshal([]byte(m.must(t, "together list --output-format json").stdout), &rows))
+	require.NotEmpty(t, rows)
+	for key := range rows[0] {
+		lines = append(lines, "together list: []."+key+" is a string")
+	}
+	return lines
 }
 
 // policyKeys describes the rows of "policy list", which have no type, for the policies of the releases.
@@ -123,6 +137,9 @@ func TestReleasedExitCodes(t *testing.T) {
 		"risk list", "risk remove group-names vm:100", "risk remove group-names vm:101")
 	note("booted alone", aloneLab(), "status --check", "fence confirm node2 --yes")
 	note("watched", watchedLab(nil), "cluster shutdown --dry-run")
+	note("booted alone", aloneLab(), "fence confirm node2 --dry-run", "fence confirm node2 --dry-run --json")
+	note("with policies", policyLab(), "together list", "policy add health follow --all --move-after 30", "policy set follow --move-after 3601")
+	note("with two warnings", labWithUnknownGroup(), "risk accept group-names vm:100,vm:101 --reason later", "risk remove group-names vm:100,vm:101")
 	released.Offered(t, "ha-manager-exits.txt", today,
 		// By the guidelines for plugins, a service that does not answer is critical.
 		released.Corrected{Was: "without pmxcfs: status --check exits with 3", Is: "without pmxcfs: status --check exits with 2"})

@@ -1,6 +1,7 @@
 package observer
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -15,6 +16,8 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/doctor"
+	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/internal/history/recorder"
 	"pveha/testbed/kit/released"
 )
@@ -99,5 +102,18 @@ func TestReleasedRecordIsReported(t *testing.T) {
 		require.Len(t, r.Findings, 2)
 		require.Len(t, r.Recoveries, 3)
 		require.Contains(t, r.Text(), "migrate on node1 to node3")
+	})
+}
+
+// In the record, both nodes of a pair lose power, and only node1 returns.
+func TestReleasedForecastIsReported(t *testing.T) {
+	released.Files(t, "observer-forecast.export", func(t *testing.T, stored []byte) {
+		events, err := recorder.Decode(bytes.NewReader(stored), recorder.Filter{})
+		require.NoError(t, err)
+		r := NewReport("node1", events, events[len(events)-1].Time.Time())
+		require.Len(t, r.Interventions, 2)
+		require.Equal(t, history.Intervention{
+			Node: "node2", SIDs: []ha.SID{"vm:102"}, Perl: 175, SinceQuorum: true, Cause: history.AbsentNodes, Confirm: []string{"node2"},
+		}, r.Interventions[1].Intervention)
 	})
 }

@@ -60,3 +60,18 @@ func TestReleasedPolicies(t *testing.T) {
 		require.Subset(t, released.Lines(again), released.Lines(stored))
 	})
 }
+
+func TestReleasedMoveAfter(t *testing.T) {
+	released.Files(t, "go-policies-units.cfg", func(t *testing.T, stored []byte) {
+		file, problems := hacfg.ParsePolicies("go-policies.cfg", stored)
+		require.Empty(t, problems)
+		page := file.Lookup("page")
+		require.Equal(t, new(ha.Epoch(20)), page.MoveAfter)
+		require.Equal(t, []string{"eth0", "bond0.7"}, page.Interfaces)
+		require.Equal(t, []string{"/srv/www", "/srv/data"}, page.Mounts)
+		require.Equal(t, new(ha.Epoch(0)), file.Lookup("stay").MoveAfter)
+		again, err := file.Write()
+		require.NoError(t, err)
+		require.Subset(t, released.Lines(again), released.Lines(stored))
+	})
+}

@@ -41,6 +41,9 @@ func TestReleasedRecords(t *testing.T) {
 			require.Equal(t, action.Outcome{Acted: true}, dead)
 			require.ErrorIs(t, results["vm:104"].Err, ha.ErrNoAPI)
 		}
+		if unverified, since5 := results["unit:web.service"]; since5 {
+			require.Equal(t, action.Outcome{Code: ha.ExitTryAgain, Acted: true, Remains: `writes may be pending on "/srv/www"`}, unverified)
+		}
 		require.Empty(t, log.all())
 	})
 }

@@ -51,6 +51,7 @@ func TestReleasedPlaces(t *testing.T) {
 		"settings: " + p.File(), "database: " + p.Database(), "members: " + p.Members(), "tokens: " + p.Tokens(), "joining: " + p.Joining(),
 		"certificate of the cluster: " + p.CACert(), "key of the cluster: " + p.CAKey(), "certificate: " + p.Cert(), "key: " + p.Key(),
 		"barred: " + p.Barred(), "rescued: " + string(p.Rescued()), "route of the history: " + manager.HistoryRoute, "key of its URL: " + manager.HistoryURLKey,
+		"hook: " + p.Hook(), "started: " + p.Started(),
 	})
 }
 

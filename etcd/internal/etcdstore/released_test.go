@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/etcd/internal/etcdstore"
 	"pveha/etcd/internal/etcdtest"
 	"pveha/internal/ha"
@@ -82,4 +83,20 @@ func requireReleasedCluster(t *testing.T, s *etcdstore.Store) {
 	figures, err := s.KV(bg, "node2", "static-info")
 	require.NoError(t, err)
 	require.JSONEq(t, `{"cpus":4,"memory":8589934592}`, string(figures))
+}
+
+func TestReleasedConditionsOfMembers(t *testing.T) {
+	released.Files(t, "etcd/keys-members.json", func(t *testing.T, dump []byte) {
+		url := newServer(t, 0)
+		etcdtest.Load(t, url, dump)
+		s := etcdstore.Open(etcdstore.Config{Node: "node1", Endpoints: func() []string { return []string{url} }, Patience: await.Limit})
+		defer s.Close()
+		_, err := s.Members(bg) // it waits for the keys
+		require.NoError(t, err)
+		require.Equal(t, []hacfg.StoreMember{
+			{Name: "node1", State: hacfg.MemberUp, Disk: hacfg.DiskOK},
+			{Name: "node2", State: hacfg.MemberDown, Disk: hacfg.DiskFull},
+			{Name: "node3", Witness: true, State: hacfg.MemberUp, Disk: hacfg.DiskLow},
+		}, s.StoreMembers())
+	})
 }
