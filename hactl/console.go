@@ -69,9 +69,9 @@ func NewPredictor(ctx context.Context, node string, files store.Store) (cli.Pred
 type withLocalReplicas struct{ *pve.CRM }
 
 // LocalReplicas implements [feasible.LocalReplicas].
-func (src withLocalReplicas) LocalReplicas(node string) map[string]map[string]ha.Replica {
+func (src withLocalReplicas) LocalReplicas(node string) ha.Conditions {
 	if node != src.NodeName() {
-		return nil
+		return ha.Conditions{}
 	}
 	replicas, _ := replication.Read(replication.StateFile) // doctor reports the error
 	return replicas

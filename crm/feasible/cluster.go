@@ -35,12 +35,15 @@ type Cluster struct {
 	passes  func() map[string]ha.Epoch
 	jobs    func() map[string][]*section // of replication, by guest
 	sdn     func() (runningSDN, error)
+
+	schedules map[string]schedule // by their text
 }
 
 // New returns a Cluster that has read nothing yet.
 func New(src Source) *Cluster {
 	c := ofFiles(src.Read)
 	c.src, c.passes = src, sync.OnceValue(c.readPasses)
+	c.schedules = map[string]schedule{}
 	c.rows = sync.OnceValue(func() map[string][]string {
 		rows, _ := src.UsageRows() // without them, no storage is known to be active
 		return rows
@@ -73,6 +76,8 @@ type host struct {
 	conditions ha.Conditions
 	replicas   map[string]map[string]ha.Replica
 	replicasAt ha.Epoch
+	// replicationFault says why no job runs there. It is kept like replicas.
+	replicationFault string
 	// replicasComplete means that a job without an entry has never run. A published list may lack a guest that has
 	// just arrived.
 	replicasComplete bool
@@ -118,13 +123,15 @@ func (c *Cluster) host(node string) *host {
 func (c *Cluster) addLRMStatus(h *host, node string) {
 	if lrm, err := c.src.ReadLRMStatus(node); err == nil {
 		h.replicas, h.replicasAt = lrm.Conditions.Replicas, lrm.Timestamp
+		h.replicationFault = lrm.Conditions.ReplicationFault
 		if c.isRecent(lrm.Timestamp) {
 			h.bridges, h.conditions = lrm.Bridges, lrm.Conditions
 		}
 	}
 	if local, ok := c.src.(LocalReplicas); ok {
-		if replicas := local.LocalReplicas(node); replicas != nil {
-			h.replicas, h.replicasAt = replicas, c.src.Now()
+		if state := local.LocalReplicas(node); state.Replicas != nil || state.ReplicationFault != "" {
+			h.replicas, h.replicasAt = state.Replicas, c.src.Now()
+			h.replicationFault = state.ReplicationFault
 			h.replicasComplete = true
 		}
 	}

@@ -117,7 +117,9 @@ func (c *Cluster) replicationFaults(sid ha.SID, node string) (faults []Fault) {
 			continue
 		}
 		replica := fmt.Sprintf("%s has no replica of %s", r.Target, sid)
-		if r.LastSync > 0 {
+		if r.lost {
+			replica = fmt.Sprintf("the age of the replica of %s on %s is not known", sid, r.Target)
+		} else if r.LastSync > 0 {
 			replica = fmt.Sprintf("the replica of %s on %s is %s old", sid, r.Target, ha.Span(max(c.src.Now()-r.LastSync, 0)))
 		}
 		text := fmt.Sprintf("the replication job %s %s: %s", r.Job, r.Problem, replica)

@@ -2,7 +2,6 @@ package feasible
 
 import (
 	"fmt"
-	"regexp"
 
 	"pveha/internal/ha"
 	"pveha/internal/inert"
@@ -14,53 +13,70 @@ type Replica struct {
 	LastSync    ha.Epoch // the time of its data; 0 if the job has never completed
 	// Problem says what is wrong with the job, such as "is overdue". It is "" if the job works.
 	Problem string
-	failing bool
+	// Unchecked says why it is not known whether the job is overdue.
+	Unchecked string
+	failing   bool
+	lost      bool // the state of the job is lost, so the age of the replica is unknown
 }
 
 // LocalReplicas is implemented by a [Source] that can read the replication state of the node on which it runs. That
 // makes the state available on a node whose LRM does not publish it.
 type LocalReplicas interface {
-	// LocalReplicas returns what [ha.Conditions.Replicas] would be. It returns nil for any other node.
-	LocalReplicas(node string) map[string]map[string]ha.Replica
+	// LocalReplicas returns the conditions of the replication. They are empty for any other node.
+	LocalReplicas(node string) ha.Conditions
 }
 
-// withinTheHour matches the schedules that are known to run a job at least once an hour. The default is */15.
-var withinTheHour = regexp.MustCompile(`^(\*/\d\d?)?$`)
-
-const (
-	// overdue is after how many seconds without a run such a job counts as stuck.
-	overdue = 2 * 3600
-	// sameAge is the difference in seconds up to which two replicas are equally good. The jobs of a guest run one
-	// after the other, so without it every guest of a node would be recovered to the same target.
-	sameAge = 60
-)
+// sameAge is the difference in seconds up to which two replicas are equally good. The jobs of a guest run one after
+// the other, so without it every guest of a node would be recovered to the same target.
+const sameAge = 60
 
 // Replicas returns the state of the enabled replication jobs of a guest on a node, as far as it is known. For a node
 // that has failed, this is the state that it published last.
 func (c *Cluster) Replicas(sid ha.SID, node string) (all []Replica) {
+	for _, job := range c.activeJobs(sid, node) {
+		if r, known := c.replicaOf(job, sid, node); known {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// activeJobs returns the jobs that a node is meant to run for a guest.
+func (c *Cluster) activeJobs(sid ha.SID, node string) (jobs []*section) {
 	if sid.Guestless() {
 		return nil
 	}
 	for _, job := range c.jobs()[sid.Name()] {
-		target := job.get("target")
-		h := c.host(node)
-		state, known := h.replicas[sid.Name()][target]
 		// After a recovery, a job points to the guest's own node until it has been reversed.
-		if !known && !h.replicasComplete || !job.runs() || job.unseen || target == node {
-			continue
+		if job.runs() && !job.unseen && job.get("target") != node {
+			jobs = append(jobs, job)
 		}
-		r := Replica{Job: job.id, Target: target, LastSync: state.LastSync, failing: state.Failures > 0}
-		switch {
-		case r.failing:
-			r.Problem = inert.Line(fmt.Sprintf("fails (%.200s)", state.Error))
-		case state.LastSync == 0:
-			r.Problem = "has not completed a run yet"
-		case !state.Running && withinTheHour.MatchString(job.get("schedule")) && h.replicasAt-state.LastSync > overdue:
-			r.Problem = "is overdue"
-		}
-		all = append(all, r)
 	}
-	return all
+	return jobs
+}
+
+func (c *Cluster) replicaOf(job *section, sid ha.SID, node string) (r Replica, known bool) {
+	h := c.host(node)
+	target := job.get("target")
+	state, known := h.replicas[sid.Name()][target]
+	r = Replica{Job: job.id, Target: target, LastSync: state.LastSync, failing: state.Failures > 0}
+	switch {
+	case h.replicationFault != "":
+		r.Problem = inert.Line(fmt.Sprintf("cannot run (%.200s)", h.replicationFault))
+		r.failing = true
+		r.lost = true
+	case !known && !h.replicasComplete:
+		return r, false
+	case r.failing:
+		r.Problem = inert.Line(fmt.Sprintf("fails (%.200s)", state.Error))
+	case state.LastSync == 0:
+		r.Problem = "has not completed a run yet"
+	default:
+		plan := c.schedule(job.get("schedule"))
+		r.Problem = plan.judge(h.replicasAt-state.LastSync, state.Running)
+		r.Unchecked = plan.notUnderstood
+	}
+	return r, true
 }
 
 // replicaOnTarget returns the state of the replica on the node of the question, and the time of the newest replica on
@@ -84,10 +100,14 @@ func (k *check) startsFromReplica(v volume) {
 	}
 	k.replicaTime = r.LastSync
 	switch age := ha.Span(max(k.src.Now()-r.LastSync, 0)); {
+	case r.lost:
+		k.risk(Storage, "its replica there is old or missing: the replication job %s %s", r.Job, r.Problem)
 	case r.LastSync == 0:
 		k.risk(Storage, "it has no replica there: the replication job %s %s", r.Job, r.Problem)
 	case r.Problem != "":
 		k.risk(Storage, "its replica there is %s old: the replication job %s %s", age, r.Job, r.Problem)
+	case r.Unchecked != "":
+		k.doubt(Storage, "its replica there is %s old, which may be too old: %s", age, r.Unchecked)
 	default:
 		k.caveat(Storage, "it starts from its replica on storage '%s', which is %s old: later writes are lost", v.storage, age)
 	}

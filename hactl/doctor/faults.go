@@ -21,10 +21,10 @@ import (
 var errElsewhere = platform.NewError("only the node of a {guest} has the state of its jobs")
 
 // Replicas returns the state of this node's replication jobs.
-func (m *Machine) Replicas() (map[string]map[string]ha.Replica, error) {
+func (m *Machine) Replicas() (ha.Conditions, error) {
 	replicas, err := replication.Read(m.Root + replication.StateFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s %w", replication.StateFile, errMissing)
+		return replicas, fmt.Errorf("%s %w", replication.StateFile, errMissing)
 	}
 	return replicas, err
 }

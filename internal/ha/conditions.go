@@ -1,15 +1,21 @@
 package ha
 
-import "maps"
+import (
+	"cmp"
+	"maps"
+)
 
 // Conditions is what an LRM has observed of the network links, the storages and the replication jobs of its node.
 // Something without an entry is unknown, which is neither a fault nor a confirmation. No safety rule depends on the
 // conditions. The fields are sorted by their JSON keys.
 type Conditions struct {
-	// Links is indexed by the name of a bridge, or by the ID of the unit or address that needs the link.
+	// Links is indexed by the name of a bridge, or by the ID of the unit or address that needs the link. The bridge of
+	// a VLAN tag and the network device of a guest have an entry only while they have a fault of their own.
 	Links map[string]Condition `json:"links,omitempty"`
 	// Replicas is indexed by the VMID of a local guest, and then by the target node of its replication job.
 	Replicas map[string]map[string]Replica `json:"replicas,omitempty"`
+	// ReplicationFault says why no replication job can run on the node, as a clause.
+	ReplicationFault string `json:"replication_fault,omitempty"`
 	// Storages is indexed by the ID of a storage, or by the ID of the unit that needs a mounted file system.
 	Storages map[string]Condition `json:"storages,omitempty"`
 }
@@ -32,7 +38,9 @@ type Replica struct {
 }
 
 // Empty reports whether nothing is known.
-func (c Conditions) Empty() bool { return len(c.Links)+len(c.Replicas)+len(c.Storages) == 0 }
+func (c Conditions) Empty() bool {
+	return len(c.Links)+len(c.Replicas)+len(c.Storages) == 0 && c.ReplicationFault == ""
+}
 
 // HasFault reports whether any link or storage has a fault.
 func (c Conditions) HasFault() bool {
@@ -49,6 +57,7 @@ func (c Conditions) HasFault() bool {
 // Clone returns a copy that shares nothing with c.
 func (c Conditions) Clone() Conditions {
 	clone := Conditions{Links: maps.Clone(c.Links), Replicas: maps.Clone(c.Replicas), Storages: maps.Clone(c.Storages)}
+	clone.ReplicationFault = c.ReplicationFault
 	for guest, replicas := range clone.Replicas {
 		clone.Replicas[guest] = maps.Clone(replicas)
 	}
@@ -59,6 +68,7 @@ func (c Conditions) Clone() Conditions {
 func (c *Conditions) Merge(other Conditions) {
 	c.Links = merged(c.Links, other.Links)
 	c.Replicas = merged(c.Replicas, other.Replicas)
+	c.ReplicationFault = cmp.Or(other.ReplicationFault, c.ReplicationFault)
 	c.Storages = merged(c.Storages, other.Storages)
 }
 

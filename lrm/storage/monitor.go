@@ -97,13 +97,14 @@ func (m *Monitor) Run(ctx context.Context) {
 
 func (m *Monitor) step(ctx context.Context, now time.Time) {
 	last := m.Conditions()
-	next := ha.Conditions{Replicas: last.Replicas, Storages: map[string]ha.Condition{}}
+	next := ha.Conditions{Replicas: last.Replicas, ReplicationFault: last.ReplicationFault, Storages: map[string]ha.Condition{}}
 	if now.Sub(m.checkedAt) >= checkInterval {
 		m.checkedAt = now
 		// After an error nothing is known. The storage API would hang together with the cluster file system.
 		unreported, _ := m.unreported(ctx, now)
 		m.setProbes(unreported)
-		next.Replicas, _ = replication.Read(m.cfg.ReplicationState)
+		jobs, _ := replication.Read(m.cfg.ReplicationState)
+		next.Replicas, next.ReplicationFault = jobs.Replicas, jobs.ReplicationFault
 	}
 	for id, p := range m.probes {
 		if condition, known := p.poll(now, m.activated[id]); known {

@@ -109,4 +109,9 @@ func TestReplicasArePublished(t *testing.T) {
 	require.NoError(t, os.WriteFile(n.cfg.ReplicationState, []byte(`{"100":{"local/node3":{"last_sync":7}}}`), 0o600))
 	n.tick()
 	require.Equal(t, ha.Replica{LastSync: 7}, n.Conditions().Replicas["100"]["node3"])
+
+	require.NoError(t, os.WriteFile(n.cfg.ReplicationState, []byte(`{"100":`), 0o600))
+	n.checkedAt = time.Time{}
+	n.tick()
+	require.Contains(t, n.Conditions().ReplicationFault, "is damaged")
 }

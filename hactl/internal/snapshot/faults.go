@@ -13,8 +13,8 @@ type FaultSources struct {
 	Cluster Source
 	// Read returns the content of a file, nil if it is missing.
 	Read func(name string) ([]byte, error)
-	// Replicas is the replication state of this node, or nil if it is not known.
-	Replicas map[string]map[string]ha.Replica
+	// Replicas is the replication state of this node, as far as it is known.
+	Replicas ha.Conditions
 }
 
 // ReadFaults sets Faults and Replicas. Whatever cannot be read counts as unknown, and is no fault.
@@ -60,9 +60,9 @@ func (f faultSource) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 	return nil, fs.ErrNotExist
 }
 
-func (f faultSource) LocalReplicas(node string) map[string]map[string]ha.Replica {
+func (f faultSource) LocalReplicas(node string) ha.Conditions {
 	if node != f.snapshot.Node {
-		return nil
+		return ha.Conditions{}
 	}
 	return f.src.Replicas
 }
