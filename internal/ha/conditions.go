@@ -20,6 +20,10 @@ type Conditions struct {
 	Storages map[string]Condition `json:"storages,omitempty"`
 }
 
+// GuestLinkKey returns the key in [Conditions.Links] for a network device of a guest, such as "net0". No bridge can have
+// such a name.
+func GuestLinkKey(vmid, device string) string { return vmid + "/" + device }
+
 // Condition is the state of one link or storage. The zero value means that it works.
 type Condition struct {
 	// Fault says what is wrong, as a short clause such as "eno1 has no carrier". It stays the same while the fault

@@ -24,23 +24,34 @@ func faulty(fault string) observation { return observation{known: true, fault: f
 // evaluation judges the interfaces in one snapshot.
 type evaluation struct {
 	topology
-	// hadUplink has the interfaces that had an uplink in an earlier evaluation. Nothing else distinguishes a bridge
-	// whose card was unplugged from an internal one. remembered is the value for the next evaluation.
-	hadUplink, remembered map[string]bool
+	// hadUplink has the interfaces that had an uplink in an earlier evaluation. Unless the network configuration names
+	// its ports, nothing else distinguishes a bridge whose card was unplugged from an internal one. remembered is the
+	// value for the next evaluation.
+	hadUplink, remembered map[string]pastUplink
+}
+
+// pastUplink is what is remembered of an interface that has had an uplink.
+type pastUplink struct {
+	declared bool // the network configuration has named ports for it
 }
 
 func (e evaluation) ofInterface(name string) observation {
 	l, exists := e.byName[name]
 	found := e.follow(l, nil)
-	if e.hadUplink[name] || found.reach == working || found.reach == broken {
-		e.remembered[name] = true
+	past, hadUplink := e.hadUplink[name]
+	declared := len(e.declared[name]) > 0
+	if past.declared && !declared && found.reach == noUplink { // the administrator has removed its ports
+		hadUplink = false
+	}
+	if hadUplink || found.reach == working || found.reach == broken {
+		e.remembered[name] = pastUplink{declared: declared || past.declared}
 	}
 	switch {
 	case !exists:
 		return faulty(name + " does not exist")
 	case l.disabled:
 		return faulty(l.carrier().fault)
-	case found.reach == noUplink && e.hadUplink[name]:
+	case found.reach == noUplink && hadUplink:
 		return faulty(name + " has lost its uplink port")
 	case found.reach == noUplink, found.reach == unknown:
 		return observation{}
@@ -61,14 +72,19 @@ func (e evaluation) ofNeed(need Need) observation {
 	return all
 }
 
-// bridgeNeeds returns an entry for each bridge. A deleted bridge keeps its entry while it may have left guests behind.
-func (e evaluation) bridgeNeeds() map[string]Need {
-	names := e.bridges()
+// deletedBridges returns the bridges that are gone and may have left guests behind.
+func (e evaluation) deletedBridges() (names []string) {
 	for name := range e.hadUplink {
 		if _, exists := e.byName[name]; !exists && e.detachedGuests {
 			names = append(names, name)
 		}
 	}
+	return names
+}
+
+// bridgeNeeds returns an entry for each bridge, including the deleted ones.
+func (e evaluation) bridgeNeeds() map[string]Need {
+	names := append(e.bridges(), e.deletedBridges()...)
 	slices.Sort(names)
 	needs := map[string]Need{}
 	for _, name := range names[:min(len(names), maxBridges)] {

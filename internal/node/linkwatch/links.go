@@ -22,6 +22,8 @@ type link struct {
 	ether    bool
 	disabled bool // administratively down
 	foreign  bool // lower is an index in another network namespace
+	// fixedSlave is the index of the active slave of a bond that does not fail over, because nothing monitors its links.
+	fixedSlave int
 }
 
 // physical reports whether the device is a network card.
@@ -169,20 +171,50 @@ func parseLink(data []byte) (link, error) {
 		case unix.IFLA_LINK_NETNSID:
 			l.foreign = true
 		case unix.IFLA_LINKINFO:
-			ad.Nested(func(info *netlink.AttributeDecoder) error {
-				for info.Next() {
-					if info.Type() == unix.IFLA_INFO_KIND {
-						l.Kind = info.String()
-					}
-				}
-				return nil
-			})
+			ad.Nested(l.parseInfo)
 		}
 	}
 	if err := ad.Err(); err != nil {
 		return link{}, fmt.Errorf("message on a network device: %w", err)
 	}
 	return l, nil
+}
+
+// parseInfo reads the attributes of a virtual device. The kernel sends the kind before the data.
+func (l *link) parseInfo(info *netlink.AttributeDecoder) error {
+	for info.Next() {
+		switch {
+		case info.Type() == unix.IFLA_INFO_KIND:
+			l.Kind = info.String()
+		case info.Type() == unix.IFLA_INFO_DATA && l.Kind == "bond":
+			info.Nested(l.parseBond)
+		}
+	}
+	return nil
+}
+
+// activeBackup is BOND_MODE_ACTIVEBACKUP. In the other modes, a bond either requires link monitoring or skips a slave
+// without a carrier.
+const activeBackup = 1
+
+// parseBond reads the attributes of bond_fill_info in drivers/net/bonding/bond_netlink.c.
+func (l *link) parseBond(data *netlink.AttributeDecoder) error {
+	var mode uint8
+	var active, monitorInterval uint32
+	for data.Next() {
+		switch data.Type() {
+		case unix.IFLA_BOND_MODE:
+			mode = data.Uint8()
+		case unix.IFLA_BOND_ACTIVE_SLAVE:
+			active = data.Uint32()
+		case unix.IFLA_BOND_MIIMON, unix.IFLA_BOND_ARP_INTERVAL:
+			monitorInterval = max(monitorInterval, data.Uint32())
+		}
+	}
+	if mode == activeBackup && monitorInterval == 0 {
+		l.fixedSlave = int(active)
+	}
+	return nil
 }
 
 func parseAddr(data []byte) (addr netip.Addr, index int, err error) {

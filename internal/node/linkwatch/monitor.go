@@ -14,17 +14,22 @@ import (
 // settleTime is the pause before an evaluation. One change of the network causes several messages of the kernel.
 const settleTime = 50 * time.Millisecond
 
+// rereadTime is how often the network configuration is read while a bridge has a fault, which an edit may end.
+const rereadTime = time.Minute
+
 // MonitorConfig configures a [Monitor].
 type MonitorConfig struct {
 	// Bridges makes the monitor report every bridge, instead of what [Monitor.SetNeeds] names.
 	Bridges bool
-	NetNS   int // see [Config]
-	Log     func(ha.Entry)
+	// Interfaces is the path of [InterfacesFile], or "" if the node has no such file.
+	Interfaces string
+	NetNS      int // see [Config]
+	Log        func(ha.Entry)
 	// Observed is called when a link has changed, even if it flaps and the change is not reported. It may be nil.
 	Observed func()
 }
 
-// Monitor provides the links for the conditions in the LRM's status. It does not poll.
+// Monitor provides the links for the conditions in the LRM's status. It does not poll the devices.
 type Monitor struct {
 	config        MonitorConfig
 	work, changed chan struct{}
@@ -35,7 +40,8 @@ type Monitor struct {
 	reported map[string]ha.Condition
 
 	// These belong to the goroutine of Run.
-	hadUplink map[string]bool
+	hadUplink map[string]pastUplink
+	guests    guestLinks
 	dampers   map[string]damper
 }
 
@@ -108,31 +114,38 @@ func (m *Monitor) Run(ctx context.Context) {
 	}
 }
 
-// observe evaluates everything that is monitored.
-func (m *Monitor) observe() map[string]observation {
+// observe evaluates everything that is monitored. It returns when it must be called again, or the zero time.
+func (m *Monitor) observe(now time.Time) (observed map[string]observation, next time.Time) {
 	m.mu.Lock()
 	devices, needs := m.devices, m.needs
 	m.mu.Unlock()
 	if devices == nil {
-		return nil
+		return nil, next
 	}
-	e := evaluation{topology: newTopology(devices), hadUplink: m.hadUplink, remembered: map[string]bool{}}
+	declared := readDeclaredPorts(m.config.Interfaces)
+	e := evaluation{topology: newTopology(devices, declared), hadUplink: m.hadUplink, remembered: map[string]pastUplink{}}
+	observed = map[string]observation{}
 	if m.config.Bridges {
 		needs = e.bridgeNeeds()
+		m.guests, next = m.guests.next(e, now)
+		m.guests.addFaults(observed)
 	}
-	observed := map[string]observation{}
 	for key, need := range needs {
 		observed[key] = e.ofNeed(need)
+		if observed[key].fault != "" && len(declared[key]) > 0 {
+			next = earlier(next, now.Add(rereadTime))
+		}
 	}
 	m.hadUplink = e.remembered
-	return observed
+	return observed, next
 }
 
 // update reports the current state. It returns when it must be called again, or the zero time.
-func (m *Monitor) update(now time.Time) (next time.Time) {
+func (m *Monitor) update(now time.Time) time.Time {
 	dampers := map[string]damper{}
 	conditions := map[string]ha.Condition{}
-	for key, current := range m.observe() {
+	observed, next := m.observe(now)
+	for key, current := range observed {
 		d := m.dampers[key]
 		if changed := d.observe(current, now); changed && m.config.Observed != nil {
 			m.config.Observed()
@@ -141,8 +154,8 @@ func (m *Monitor) update(now time.Time) (next time.Time) {
 		if d.reported.known {
 			conditions[key] = d.condition()
 		}
-		if at, held := d.due(); held && (next.IsZero() || at.Before(next)) {
-			next = at
+		if at, held := d.due(); held {
+			next = earlier(next, at)
 		}
 	}
 	m.dampers = dampers

@@ -69,12 +69,14 @@ func TestTheLinksOfBridges(t *testing.T) {
 		"one slave":                          {[]string{"eno1"}, all("")},
 		"both slaves of an unmonitored bond": {[]string{"eno1", "eno2"}, all("eno1 has no carrier")},
 		"too few slaves":                     {[]string{"eno1", "bond0"}, all("bond0 has no carrier")},
-		"one VLAN":                           {[]string{"bond0.6"}, faults{"vmbr0": "", "aware": "", "paired": "bond0.6 has no carrier"}},
+		"one VLAN":                           {[]string{"bond0.6"}, faults{"vmbr0": "", "aware": "", "paired": "bond0.6 has no carrier", "vmbr0v6": "bond0.6 has no carrier"}},
 		"what has no known uplink":           {[]string{"nat", "overlay", "vxlan_overlay", "tap100i0"}, all("")},
 	} {
 		m := NewMonitor(MonitorConfig{Bridges: true})
 		m.setDevices(proxmoxNode(test.dead...))
-		require.Zero(t, m.update(time.Now()), "no timer is needed")
+		now := time.Now()
+		m.update(now)
+		require.Zero(t, m.update(now.Add(changeTime)), "no further timer is needed")
 		require.Equal(t, test.want, faultsOf(m), name)
 	}
 }
@@ -160,7 +162,7 @@ func TestBridgesAreFollowedInTheKernel(t *testing.T) {
 	run("link del eth0")
 	expect(faults{"vmbr0": "vmbr0 has lost its uplink port"})
 	run("link del vmbr0")
-	expect(faults{"vmbr0": "vmbr0 does not exist"})
+	expect(faults{"vmbr0": "vmbr0 does not exist", "100/net0": "veth100i0 is on no bridge"})
 	run("link del veth100i0")
 	run("link set nat down")
 	expect(faults{"nat": "nat is down"})

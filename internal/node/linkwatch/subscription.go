@@ -22,12 +22,18 @@ type subscription struct {
 
 // run watches until the context ends. After an error it tries again. The same error is
 // logged once.
+//
+// After an overrun it begins a new session at once. The kernel drops the newest messages and keeps the older ones
+// queued (net/netlink/af_netlink.c), so the old socket would overwrite a new list with outdated states.
 func (s subscription) run(ctx context.Context) {
 	logged := ""
 	for ctx.Err() == nil {
 		err := s.session(ctx)
 		if ctx.Err() != nil {
 			return
+		}
+		if errors.Is(err, unix.ENOBUFS) {
+			continue
 		}
 		s.failed()
 		if text := err.Error(); text != logged {
@@ -60,11 +66,6 @@ func (s subscription) session(ctx context.Context) error {
 	for {
 		s.update(table)
 		messages, err := conn.Receive()
-		if errors.Is(err, unix.ENOBUFS) { // messages were lost: list everything again
-			if table, err = s.list(); err == nil {
-				continue
-			}
-		}
 		if err != nil {
 			return err
 		}

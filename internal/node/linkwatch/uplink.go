@@ -58,10 +58,11 @@ type topology struct {
 	ports   map[int][]link // by the index of their bridge or bond, without those of guests
 	// detachedGuests means that a device of a guest is on no bridge.
 	detachedGuests bool
+	declared       declaredPorts
 }
 
-func newTopology(links map[int]link) topology {
-	t := topology{byIndex: links, byName: map[string]link{}, ports: map[int][]link{}}
+func newTopology(links map[int]link, declared declaredPorts) topology {
+	t := topology{byIndex: links, byName: map[string]link{}, ports: map[int][]link{}, declared: declared}
 	for _, index := range slices.Sorted(maps.Keys(links)) {
 		l := links[index]
 		t.byName[l.Name] = l
@@ -78,14 +79,30 @@ func newTopology(links map[int]link) topology {
 // bridges returns the Linux bridges, except those that come and go with guests.
 func (t topology) bridges() (names []string) {
 	for name, l := range t.byName {
-		if l.Kind != "bridge" || guestDevice.MatchString(name) {
-			continue
-		}
-		if match := tagBridge.FindStringSubmatch(name); len(match) < 2 || t.byName[match[1]].Kind != "bridge" {
+		if l.Kind == "bridge" && !guestDevice.MatchString(name) && t.parentOf(l) == "" {
 			names = append(names, name)
 		}
 	}
 	return names
+}
+
+// parentOf returns the bridge that guests name if l is the bridge of a VLAN tag, and otherwise "".
+func (t topology) parentOf(l link) string {
+	match := tagBridge.FindStringSubmatch(l.Name)
+	if l.Kind != "bridge" || len(match) < 2 || t.byName[match[1]].Kind != "bridge" {
+		return ""
+	}
+	return match[1]
+}
+
+// missingPort returns a port that the network configuration gives to a bridge and that the bridge lacks, or "".
+func (t topology) missingPort(bridge link) string {
+	for _, name := range t.declared[bridge.Name] {
+		if t.byName[name].master != bridge.Index {
+			return name
+		}
+	}
+	return ""
 }
 
 // follow returns the uplink of a device. path has the indexes of the devices through which it was reached.
@@ -104,12 +121,20 @@ func (t topology) follow(l link, path []int) uplink {
 func (t topology) below(l link, path []int) uplink {
 	switch l.Kind {
 	case "bridge":
-		return t.bestPort(l, path)
+		best := t.bestPort(l, path)
+		if port := t.missingPort(l); best.reach == noUplink && port != "" {
+			return uplink{broken, l.Name + " lacks its port " + port}
+		}
+		return best
 	case "bond", "team":
 		if !l.Up { // it may have no slave, or fewer than it requires
 			return l.carrier()
 		}
-		return t.bestPort(l, path) // without link monitoring, a bond never loses its carrier
+		best := t.bestPort(l, path) // without link monitoring, a bond never loses its carrier
+		if slave := t.byIndex[l.fixedSlave]; best.reach == working && slave.master == l.Index {
+			return t.followFixedSlave(slave, l, path)
+		}
+		return best
 	case "vlan", "macvlan", "ipvlan":
 		if l.foreign {
 			return l.carrier()
@@ -126,6 +151,14 @@ func (t topology) below(l link, path []int) uplink {
 		return l.carrier()
 	}
 	return uplink{reach: unknown}
+}
+
+func (t topology) followFixedSlave(slave, bond link, path []int) uplink {
+	found := t.follow(slave, path)
+	if found.reach == broken {
+		found.fault += ", and " + bond.Name + " does not fail over without miimon"
+	}
+	return found
 }
 
 func (t topology) bestPort(l link, path []int) (best uplink) {

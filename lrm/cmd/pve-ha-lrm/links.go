@@ -9,7 +9,7 @@ import (
 
 // monitorLinks starts to report the links of the node's bridges.
 func monitorLinks(cfg *pve.Config) (stop func()) {
-	monitor := linkwatch.NewMonitor(linkwatch.MonitorConfig{Bridges: true, Log: cfg.Log})
+	monitor := linkwatch.NewMonitor(linkwatch.MonitorConfig{Bridges: true, Interfaces: linkwatch.InterfacesFile, Log: cfg.Log})
 	cfg.Monitors = append(cfg.Monitors, monitor)
 	ctx, cancel := context.WithCancel(context.Background())
 	go monitor.Run(ctx)
