@@ -62,11 +62,18 @@ func TestVolumesOfStoppedContainersAreDeactivated(t *testing.T) {
 }
 
 func TestStorageStatus(t *testing.T) {
-	a := newAPI(t, executing, nil)
-	for id, want := range map[string]string{
-		"zfspool": "done active", "lvm": "done inactive", "rbd": "done failed", "iscsi": "done failed", "lvmthin": "error open3: fork failed",
+	for _, c := range []struct{ id, radosError, want string }{
+		{"zfspool", "", "done active"},
+		{"lvm", "", "done inactive"},
+		{"iscsi", "", "done failed"},
+		{"lvmthin", "", "error open3: fork failed"},
+		{"rbd", "", "done active"},
+		{"rbd", "got timeout", "done failed"},
+		{"rbd", "rados_connect failed - Connection timed out", "done failed"},
+		{"rbd", "rados_connect failed - Permission denied", "error rados_connect failed - Permission denied"},
 	} {
-		out, _ := exec.Command(a.program[0], slices.Concat(a.program[1:], []string{"storage-status", id})...).Output()
-		require.Equal(t, want+"\n", string(out))
+		a := newAPI(t, executing, map[string]string{"RADOS_ERROR": c.radosError})
+		out, _ := exec.Command(a.program[0], slices.Concat(a.program[1:], []string{"storage-status", c.id})...).Output()
+		require.Equal(t, c.want+"\n", string(out))
 	}
 }
