@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"pveha/internal/process"
 )
@@ -13,11 +12,9 @@ import (
 // NotMounted ends the fault of a mount point without a file system.
 const NotMounted = " is not mounted"
 
-// storageErrors are the errors of statfs(2) that show a failed storage. Others, such as EACCES, show nothing.
-var storageErrors = []syscall.Errno{
-	syscall.EIO, syscall.ESTALE, syscall.ENOTCONN, syscall.ECONNABORTED, syscall.ECONNREFUSED,
-	syscall.EHOSTDOWN, syscall.EHOSTUNREACH, syscall.ENETUNREACH, syscall.ETIMEDOUT, syscall.ENODEV,
-}
+// openAndStat is a shell script that opens the directory $0 and then calls statfs(2) on it, in one process. Both are
+// needed: an open is often answered from a cache, and an evicted CephFS client still answers statfs.
+const openAndStat = `command exec 0<"$0"; exec stat --file-system --format= -- "$0"`
 
 // MountPoint returns a probe of a path at which a file system must be mounted. It calls statfs(2), which network
 // file systems pass to their server. Local file systems answer it from memory, even if their disk has failed.
@@ -52,7 +49,7 @@ func (d *directory) plan() (check, error) {
 	if d.mustBeMounted && mount.Point != d.resolved {
 		return check{key: key, command: []string{"realpath", "--canonicalize-missing", "--", d.path}, judge: d.judgeRealPath}, nil
 	}
-	return check{key: key, command: []string{"stat", "--file-system", "--format=", "--", d.path}, judge: d.judgeStat}, nil
+	return check{key: key, command: []string{"sh", "-c", openAndStat, d.path}, judge: judgeAccess(d.path)}, nil
 }
 
 // judgeRealPath handles a path that is not in the mount table, but may be a link to a mount point.
@@ -65,17 +62,4 @@ func (d *directory) judgeRealPath(output string, succeeded bool) Result {
 		return Result{}
 	}
 	return Result{Known: true, Fault: d.path + NotMounted}
-}
-
-func (d *directory) judgeStat(output string, succeeded bool) Result {
-	if succeeded {
-		return Result{Known: true}
-	}
-	message := strings.ToLower(strings.TrimSpace(output))
-	for _, errno := range storageErrors {
-		if strings.HasSuffix(message, ": "+errno.Error()) {
-			return Result{Known: true, Fault: d.path + " fails with '" + errno.Error() + "'"}
-		}
-	}
-	return Result{}
 }

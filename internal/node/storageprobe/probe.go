@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -41,6 +42,11 @@ type Result struct {
 	Known bool
 	Fault string // a clause such as "/srv/data does not answer"; "" if the storage works
 }
+
+// Hangs reports whether the fault is that requests get no answer at all, as opposed to an error.
+func (r Result) Hangs() bool { return strings.HasSuffix(r.Fault, noAnswer) }
+
+const noAnswer = " does not answer"
 
 // check is one way to test a storage.
 type check struct {
@@ -100,9 +106,19 @@ func (p *Probe) Latest() Result {
 
 func (p *Probe) latest() Result {
 	if !p.waitingSince.IsZero() && time.Since(p.waitingSince) >= cmp.Or(p.cfg.Timeout, DefaultTimeout) {
-		return Result{Known: true, Fault: p.subject + " does not answer"}
+		return Result{Known: true, Fault: p.subject + noAnswer}
 	}
 	return p.last
+}
+
+// Waited returns for how long the storage has not answered a check that is under way, or zero.
+func (p *Probe) Waited() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.waitingSince.IsZero() {
+		return 0
+	}
+	return time.Since(p.waitingSince)
 }
 
 // Close kills the child, if there is one, and does not wait for it.

@@ -57,6 +57,8 @@ func TestErrorsAndUnmountBehindALink(t *testing.T) {
 	require.Empty(t, p.Latest().Fault)
 	mount.Fail(syscall.ESTALE)
 	awaitFault(t, p, link+" fails with 'stale file handle'")
+	mount.Evict()
+	awaitFault(t, p, link+" fails with 'cannot send after transport endpoint shutdown'")
 	mount.Fail(syscall.EACCES)
 	await.True(t, "no finding", func() bool { return !p.Poll().Known })
 	mount.Stall()
@@ -66,6 +68,22 @@ func TestErrorsAndUnmountBehindALink(t *testing.T) {
 	})
 	require.NoError(t, syscall.Unmount(mount.Path, syscall.MNT_DETACH))
 	awaitFault(t, p, link+" is not mounted")
+	settle(t, p)
+}
+
+func TestDirectRead(t *testing.T) {
+	backing := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(backing, "disk"), make([]byte, 4096), 0o600))
+	mount := stallfs.New(t, backing)
+	disk := filepath.Join(mount.Path, "disk")
+	p := DirectRead(Config{LockDir: t.TempDir(), Timeout: 20 * time.Millisecond}, disk)
+	awaitFault(t, p, "")
+	mount.Fail(syscall.EIO)
+	awaitFault(t, p, disk+" fails with 'input/output error'")
+	mount.Stall()
+	await.True(t, "the request", func() bool { return p.Poll().Hangs() && mount.Waiting() > 0 })
+	mount.Resume()
+	awaitFault(t, p, "")
 	settle(t, p)
 }
 

@@ -24,6 +24,7 @@ type Mount struct {
 	all     bool          // not only writes are stalled
 	failure syscall.Errno
 	waiting int
+	evicted bool
 }
 
 // New mounts a directory until the end of the test.
@@ -47,7 +48,7 @@ func New(t *testing.T, backing string) *Mount {
 	return m
 }
 
-// Stall makes calls of open, write, fsync and statfs wait.
+// Stall makes calls of open, read, write, fsync and statfs wait.
 func (m *Mount) Stall() { m.stall(true) }
 
 // StallWrites makes only writes wait, so that later requests overtake them.
@@ -70,10 +71,26 @@ func (m *Mount) Fail(failure syscall.Errno) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.failure = failure
+	m.evicted = false
 	if m.stalled != nil {
 		close(m.stalled)
 		m.stalled = nil
 	}
+}
+
+// Evict makes every request fail with ESHUTDOWN, except for statfs. That is how ceph-fuse 16.2 behaves after the
+// metadata server has evicted it.
+func (m *Mount) Evict() {
+	m.Fail(syscall.ESHUTDOWN)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.evicted = true
+}
+
+func (m *Mount) isEvicted() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.evicted
 }
 
 // Waiting returns the number of requests that were stalled and are not complete.
@@ -114,6 +131,14 @@ func (g gated) OpenDir(_ <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fu
 	return g.mount.serve(false, func() fuse.Status { return g.RawFileSystem.OpenDir(nil, in, out) })
 }
 
+func (g gated) Read(_ <-chan struct{}, in *fuse.ReadIn, buffer []byte) (result fuse.ReadResult, status fuse.Status) {
+	status = g.mount.serve(false, func() fuse.Status {
+		result, status = g.RawFileSystem.Read(nil, in, buffer)
+		return status
+	})
+	return result, status
+}
+
 func (g gated) Writev(_ <-chan struct{}, in *fuse.WriteIn, data [][]byte) (written uint32, status fuse.Status) {
 	status = g.mount.serve(true, func() fuse.Status {
 		written, status = g.RawFileSystem.Writev(nil, in, data)
@@ -127,5 +152,8 @@ func (g gated) Fsync(<-chan struct{}, *fuse.FsyncIn) fuse.Status {
 }
 
 func (g gated) StatFs(_ <-chan struct{}, in *fuse.InHeader, out *fuse.StatfsOut) fuse.Status {
+	if g.mount.isEvicted() {
+		return g.RawFileSystem.StatFs(nil, in, out)
+	}
 	return g.mount.serve(false, func() fuse.Status { return g.RawFileSystem.StatFs(nil, in, out) })
 }
