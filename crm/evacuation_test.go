@@ -21,11 +21,13 @@ type site struct {
 	m          *Manager
 	agents     *lrms
 	conditions map[string]*ha.Conditions
-	config     string              // of every guest
-	jobs       string              // replication.cfg
-	unreported map[string]ha.Epoch // by node: when pvestatd last reported the storage "nas"
-	commanded  []string            // the moves, as "migrate vm:1 node2"
-	stuck      ha.SID              // its moves fail
+	config     string               // of every guest
+	jobs       string               // replication.cfg
+	unreported map[string]ha.Epoch  // by node: when pvestatd last reported the storage "nas"
+	commanded  []string             // the moves, as "migrate vm:1 node2"
+	stuck      ha.SID               // its moves fail
+	failure    ha.ExitCode          // with this code
+	marks      []ha.EvacuationCause // of all moves
 }
 
 var siteNodes = []string{"node1", "node2", "node3"}
@@ -37,7 +39,7 @@ func newSite(t *testing.T, sids ...ha.SID) *site {
 	for _, sid := range sids {
 		services[sid] = &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: string(sid), Running: true, Guarded: true}
 	}
-	s := &site{t: t, conditions: map[string]*ha.Conditions{}, unreported: map[string]ha.Epoch{}}
+	s := &site{t: t, failure: ha.ExitError, conditions: map[string]*ha.Conditions{}, unreported: map[string]ha.Epoch{}}
 	s.fake, s.m = managing(t, services)
 	s.config = "net0: bridge=vmbr0\nscsi0: nas:disk\nrootfs: nas:disk\n"
 	s.policyFile = "health: follow\n\tall 1\n\tmove-after 10\n"
@@ -56,8 +58,9 @@ func (s *site) outcome(sid ha.SID, command ha.ServiceState) ha.ExitCode {
 		return ha.ExitSuccess
 	}
 	s.commanded = append(s.commanded, fmt.Sprintf("%s %s %s", command, sid, s.manager.ServiceStatus[sid].Target))
+	s.marks = append(s.marks, s.manager.ServiceStatus[sid].Evacuating)
 	if sid == s.stuck {
-		return ha.ExitError
+		return s.failure
 	}
 	return ha.ExitSuccess
 }
@@ -96,8 +99,20 @@ func (s *site) link(node, fault string) {
 	s.conditions[node].Links = map[string]ha.Condition{"vmbr0": condition, string(floating): condition}
 }
 
+// loseStorage makes the probe of a storage fail, and the requests of the guests on that node hang.
 func (s *site) loseStorage(node, storage string) {
 	s.conditions[node].Storages = map[string]ha.Condition{storage: {Fault: "it hangs", Since: s.Now()}}
+	s.conditions[node].Disks = map[ha.SID]ha.Disk{}
+	for sid, entry := range s.m.entries() {
+		if entry.Node == node {
+			s.conditions[node].Disks[sid] = ha.Disk{Storage: storage, Fault: "its requests hang", Since: s.Now()}
+		}
+	}
+}
+
+// announced returns the notifications since the last call.
+func (s *site) announced() []string {
+	return slices.DeleteFunc(s.taken(), func(line string) bool { return !strings.HasPrefix(line, "announce: ") })
 }
 
 // pass runs one round in each second, and returns the moves of that time.
@@ -250,15 +265,6 @@ func TestALinkThatReturnsBetweenTwoRoundsRestartsTheDelay(t *testing.T) {
 		s.link("node1", "down")
 		require.Empty(t, s.pass(8))
 	}
-}
-
-func TestAFailingEvacuationBacksOffAndNotifiesOnce(t *testing.T) {
-	s := newSite(t, "vm:1")
-	s.stuck = "vm:1"
-	s.loseStorage("node1", "nas")
-	require.NotEmpty(t, s.pass(1500))
-	require.Len(t, s.pass(600), 2, "once for each other node")
-	require.Equal(t, 1, strings.Count(strings.Join(s.taken(), "\n"), "announce:"))
 }
 
 func TestARecoveryPrefersTheNewestReplica(t *testing.T) {

@@ -12,11 +12,17 @@ import (
 
 // An evacuation moves a service away from a node that is alive but has lost the service's network link or storage. It
 // uses the same commands as an administrator would, so it adds nothing to the safety argument: the LRM hands a service
-// over only when it has verified that the service has stopped.
+// over only when it has verified that the service has stopped. setback.go handles the evacuations that cannot take place.
 
 // Impairment describes a service that its health policy wants to have evacuated. Package replay stores it.
 type Impairment struct {
-	Fault string `json:"fault"` // a clause for the log
+	Fault string             `json:"fault"` // a clause for the log
+	Cause ha.EvacuationCause `json:"cause,omitempty"`
+	// Since is when the fault began, by the clock of the service's node.
+	Since ha.Epoch `json:"since,omitempty"`
+	// Unconfirmed means that the only fault is that of a storage, and that the service's own requests are not known to
+	// hang or fail. It is not moved then.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// StorageLost rules out a live migration, which would have to flush the disks.
 	StorageLost bool `json:"storage_lost,omitempty"`
 	// Targets are the nodes that have had what the service lacks for the whole delay of the policy, sorted.
@@ -35,18 +41,25 @@ func (r *round) evacuate() error {
 			continue
 		}
 		s, impairment := r.service(sid), r.in.Impaired[sid]
+		record := s.Evacuated[s.Node]
+		if record.Setback.Is(ha.SetbackAbandoned, impairment.Since) {
+			continue
+		}
 		target := r.placer.ChooseForEvacuation(members, impairment.Targets)
 		if target == "" {
 			s.reportNoTarget(impairment)
 			continue
 		}
+		if obstacle := r.obstacle(members); obstacle != "" {
+			s.reportBlocked(impairment, obstacle)
+			continue
+		}
 		if err := r.evacuateGroup(members, target); err != nil {
 			return err
 		}
-		count := s.Evacuated[s.Node].Count
-		repeated := count > 0 && len(s.FailedMoves) > 0
+		repeated := record.Setback.Is(ha.SetbackFailed, impairment.Since)
 		if s.State.Moves() && !repeated {
-			Set(&s.Evacuated, s.Node, ha.Evacuation{Count: count + 1, Time: r.in.Now})
+			Set(&s.Evacuated, s.Node, ha.Evacuation{Count: record.Count + 1, Time: r.in.Now})
 			lines = append(lines, fmt.Sprintf("%s moves from %s to %s: %s.", sid, s.Node, target, impairment.Fault))
 		}
 	}
@@ -77,10 +90,12 @@ func (s *service) reportNoTarget(impairment Impairment) {
 // evacuateGroup moves an impaired service, which is the first member, and those that stay with it. Each command is
 // executed at once, so that the choice for the next group takes it into account.
 func (r *round) evacuateGroup(members []ha.SID, target string) error {
-	why := history.Reason{Cause: history.CauseFault, Fault: r.in.Impaired[members[0]].Fault}
+	impairment := r.in.Impaired[members[0]]
+	why := history.Reason{Cause: history.CauseFault, Fault: impairment.Fault}
+	cause := impairment.Cause
 	for _, member := range members {
 		task := taskRelocate
-		if !r.in.Impaired[member].StorageLost && r.placer.MigratesLive(member, target) {
+		if !r.in.Impaired[member].StorageLost && r.diskOf(member).Fault == "" && r.placer.MigratesLive(member, target) {
 			task = taskMigrate
 		}
 		r.log(ha.LevelWarning, member, "evacuating service '%s' to node '%s' - for %s on node '%s', %s",
@@ -90,7 +105,9 @@ func (r *round) evacuateGroup(members []ha.SID, target string) error {
 		if moved, err := r.service(member).runCommand(); !moved || err != nil {
 			return err
 		}
+		r.services[member].Evacuating = cause
 		why.Leader = members[0]
+		cause = ha.WithGroup
 	}
 	return nil
 }

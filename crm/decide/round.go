@@ -31,12 +31,14 @@ type round struct {
 	budget      *capacity.Budget
 	placer      *placement.Placer
 	outage      clusterOutage
+	setbacks    []string // sentences for the notification about evacuations that have not taken place
 }
 
 // Round decides. An error is a bug, after which the plan has what was decided until then, and fences no node.
 func Round(in *Inputs, reader Reader) (*Plan, error) {
 	r := newRound(in, reader)
 	err := r.run()
+	r.announceSetbacks()
 	if err != nil {
 		r.requests = nil
 	}

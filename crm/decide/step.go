@@ -180,6 +180,10 @@ func (s *service) stepMoving() error {
 			}
 			return s.arrive(s.wanted())
 		case ha.ExitIgnored:
+			if s.Evacuating != "" {
+				s.log(ha.LevelErr, "service '%s' - evacuation failed, it keeps running on node '%s'", s.sid, s.Node)
+				return s.moveFailed()
+			}
 			s.log(ha.LevelInfo, "service '%s' - rebalance-on-start request ignored - service already running", s.sid)
 			if err := s.move(s.wanted(), onNode(s.Node)); err != nil {
 				return err
@@ -203,13 +207,17 @@ func (s *service) stepMoving() error {
 // moveFailed ends a move that has failed. The service stays on its node, and is kept running there
 // during the pause, see [placement.Placer.PauseLeft].
 func (s *service) moveFailed() error {
-	target := s.Target
-	err := s.move(s.wanted(), onNode(s.Node))
-	if err == nil && target != "" {
-		s.reportStuckGroup(target)
-		Set(&s.FailedMoves, target, ha.FailedMove{Count: s.FailedMoves[target].Count + 1, Time: s.in.Now})
+	target, evacuating := s.Target, s.Evacuating != ""
+	if err := s.move(s.wanted(), onNode(s.Node)); err != nil || target == "" {
+		return err
 	}
-	return err
+	if evacuating {
+		s.evacuationFailed(target)
+	} else {
+		s.reportStuckGroup(target)
+	}
+	Set(&s.FailedMoves, target, ha.FailedMove{Count: s.FailedMoves[target].Count + 1, Time: s.in.Now})
+	return nil
 }
 
 // followGuest corrects the node of a service when its LRM reports that the guest is on

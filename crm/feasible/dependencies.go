@@ -30,8 +30,11 @@ type Dependency struct {
 	State   State
 	Fault   string   // a clause that names neither the service nor the node; "" unless Unreported or Failed
 	Since   ha.Epoch // when the fault began; 0 if that is not known
-	Full    bool     // the storage has practically no free space
-	Local   bool     // the storage is not known to be shared, so other nodes do not have its data
+	// Unconfirmed means that a storage has failed, but that no request of the service itself is known to hang or fail.
+	// That is enough for an alarm, and not for stopping the service.
+	Unconfirmed bool
+	Full        bool // the storage has practically no free space
+	Local       bool // the storage is not known to be shared, so other nodes do not have its data
 }
 
 // Same reports whether two dependencies are the same link or storage, possibly on different nodes.
@@ -75,7 +78,7 @@ func (c *Cluster) Dependencies(q Question) []Dependency {
 			}
 		case name != "unused" && slices.Contains(volumeKeys[q.SID.Type()], name):
 			if v := volumeOf(setting{key: key, value: values[key]}); v.isDisk() {
-				add(c.storageOn(q.To, v.storage))
+				add(c.storageOfGuest(q.SID, q.To, v.storage))
 			}
 		}
 	}
@@ -121,6 +124,21 @@ func (c *Cluster) linkOn(node, bridge string) Dependency {
 	return d
 }
 
+// storageOfGuest is storageOn, corrected by what the node knows of the guest's own disks.
+func (c *Cluster) storageOfGuest(sid ha.SID, node, id string) Dependency {
+	d := c.storageOn(node, id)
+	switch disk := c.host(node).conditions.Disks[sid]; {
+	case d.State != Failed:
+	case disk.Storage != id:
+		d.Unconfirmed = true
+	case disk.Fault == "": // it completes requests
+		d.State, d.Fault, d.Since = Unchecked, "", 0
+	default:
+		d = d.observed(ha.Condition{Fault: disk.Fault, Since: disk.Since}, "storage '"+id+"' has failed")
+	}
+	return d
+}
+
 func (c *Cluster) storageOn(node, id string) Dependency {
 	s := c.storage(id)
 	d := Dependency{Subject: Storage, Name: id, Local: s == nil || s.shared() != Yes}
@@ -131,6 +149,7 @@ func (c *Cluster) storageOn(node, id string) Dependency {
 		return d.observed(storage, "storage '"+id+"' has failed")
 	}
 	switch age := c.src.Now() - sent; {
+	case s != nil && s.kind == "iscsidirect": // pvestatd reports it even if the portal is unreachable
 	case max(age, -age) <= StorageReportAge:
 		d.State = Working
 	case s != nil && s.isEnabledOn(node) && h.omits(sent): // pvestatd does not look at any other storage

@@ -27,8 +27,10 @@ type Impairments struct {
 // delayKey identifies a running delay.
 type delayKey struct {
 	feasible.Question
-	// faultSince and storageLost restart the delay if a link was up between two rounds, or if the move would now
-	// stop the service.
+	// The other fields restart the delay if the fault has ended between two rounds, or if the move would now stop or
+	// kill the service.
+	cause       ha.EvacuationCause
+	unconfirmed bool
 	faultSince  ha.Epoch
 	storageLost bool
 }
@@ -59,7 +61,7 @@ func (t *Impairments) Update(g *Guests, now ha.Epoch) (impaired map[ha.SID]decid
 		if len(failed) == 0 {
 			continue
 		}
-		impairment, since := describe(failed)
+		impairment := describe(failed)
 		if impairment.StorageLost {
 			delay = max(delay, feasible.StorageReportAge) // a report from before the fault must not decide
 		}
@@ -68,7 +70,8 @@ func (t *Impairments) Update(g *Guests, now ha.Epoch) (impaired map[ha.SID]decid
 			if node == home || !feasible.Restores(failed, g.dependencies(q)) {
 				continue
 			}
-			if t.advance(previous, delayKey{Question: q, faultSince: since, storageLost: impairment.StorageLost}, delay) {
+			key := delayKey{Question: q, faultSince: impairment.Since, cause: impairment.Cause, storageLost: impairment.StorageLost, unconfirmed: impairment.Unconfirmed}
+			if t.advance(previous, key, delay) {
 				impairment.Targets = append(impairment.Targets, node)
 			}
 		}
@@ -91,17 +94,26 @@ func (t *Impairments) advance(previous map[delayKey]ha.Epoch, key delayKey, dela
 	return due <= t.lastRound
 }
 
-// describe summarizes the failed dependencies of a service, and returns when the oldest fault began.
-func describe(failed []feasible.Dependency) (impairment decide.Impairment, since ha.Epoch) {
+// describe summarizes the failed dependencies of a service. A storage fault that the service's own disks do not confirm
+// is described only if there is no other.
+func describe(failed []feasible.Dependency) (impairment decide.Impairment) {
+	impairment.StorageLost = slices.ContainsFunc(failed, func(d feasible.Dependency) bool { return d.Subject == feasible.Storage })
+	causes := slices.DeleteFunc(slices.Clone(failed), func(d feasible.Dependency) bool { return d.Unconfirmed })
+	if len(causes) == 0 {
+		causes = failed
+		impairment.Unconfirmed = true
+	}
 	var faults []string
-	since = failed[0].Since
-	for _, d := range failed {
+	impairment.Cause, impairment.Since = ha.LostLink, causes[0].Since
+	for _, d := range causes {
 		faults = append(faults, d.Fault)
-		since = min(since, d.Since)
-		impairment.StorageLost = impairment.StorageLost || d.Subject == feasible.Storage
+		impairment.Since = min(impairment.Since, d.Since)
+		if d.Subject == feasible.Storage {
+			impairment.Cause = ha.LostStorage
+		}
 	}
 	impairment.Fault = strings.Join(faults, ", and ")
-	return impairment, since
+	return impairment
 }
 
 // nodeFault is a link or a storage that an LRM reports as failed.

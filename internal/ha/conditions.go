@@ -9,6 +9,8 @@ import (
 // Something without an entry is unknown, which is neither a fault nor a confirmation. No safety rule depends on the
 // conditions. The fields are sorted by their JSON keys.
 type Conditions struct {
+	// Disks has the local services whose own disks were tested, because a storage of theirs seems to have failed.
+	Disks map[SID]Disk `json:"disks,omitempty"`
 	// Links is indexed by the name of a bridge, or by the ID of the unit or address that needs the link. The bridge of
 	// a VLAN tag and the network device of a guest have an entry only while they have a fault of their own.
 	Links map[string]Condition `json:"links,omitempty"`
@@ -29,7 +31,7 @@ type Condition struct {
 	// Fault says what is wrong, as a short clause such as "eno1 has no carrier". It stays the same while the fault
 	// does, because every change causes a status write.
 	Fault string `json:"fault,omitempty"`
-	// Since is the wall-clock time at which the fault was first seen. It is only displayed.
+	// Since is the wall-clock time at which the fault was first seen. It is displayed, and tells one fault from the next.
 	Since Epoch `json:"since,omitempty"`
 }
 
@@ -43,7 +45,7 @@ type Replica struct {
 
 // Empty reports whether nothing is known.
 func (c Conditions) Empty() bool {
-	return len(c.Links)+len(c.Replicas)+len(c.Storages) == 0 && c.ReplicationFault == ""
+	return len(c.Disks)+len(c.Links)+len(c.Replicas)+len(c.Storages) == 0 && c.ReplicationFault == ""
 }
 
 // HasFault reports whether any link or storage has a fault.
@@ -58,9 +60,23 @@ func (c Conditions) HasFault() bool {
 	return false
 }
 
+// NewestFault returns when the most recent of the current faults began, or 0 if there is none.
+func (c Conditions) NewestFault() (since Epoch) {
+	for _, conditions := range []map[string]Condition{c.Links, c.Storages} {
+		for _, condition := range conditions {
+			since = max(since, condition.Since)
+		}
+	}
+	for _, disk := range c.Disks {
+		since = max(since, disk.Since)
+	}
+	return since
+}
+
 // Clone returns a copy that shares nothing with c.
 func (c Conditions) Clone() Conditions {
 	clone := Conditions{Links: maps.Clone(c.Links), Replicas: maps.Clone(c.Replicas), Storages: maps.Clone(c.Storages)}
+	clone.Disks = maps.Clone(c.Disks)
 	clone.ReplicationFault = c.ReplicationFault
 	for guest, replicas := range clone.Replicas {
 		clone.Replicas[guest] = maps.Clone(replicas)
@@ -70,13 +86,14 @@ func (c Conditions) Clone() Conditions {
 
 // Merge adds the entries of other to c.
 func (c *Conditions) Merge(other Conditions) {
+	c.Disks = merged(c.Disks, other.Disks)
 	c.Links = merged(c.Links, other.Links)
 	c.Replicas = merged(c.Replicas, other.Replicas)
 	c.ReplicationFault = cmp.Or(other.ReplicationFault, c.ReplicationFault)
 	c.Storages = merged(c.Storages, other.Storages)
 }
 
-func merged[V any](into, from map[string]V) map[string]V {
+func merged[K comparable, V any](into, from map[K]V) map[K]V {
 	if into == nil && len(from) > 0 {
 		return maps.Clone(from)
 	}

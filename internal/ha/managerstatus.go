@@ -69,8 +69,10 @@ type ServiceStatus struct {
 	MigrateOptions MigrateOptions
 	// FailedMoves has the failed moves from Node, by target. The Perl stack drops the key.
 	FailedMoves map[string]FailedMove
-	// Evacuated has the nodes that the service has left because of a fault. The Perl stack drops the key.
+	// Evacuated has the nodes that the service has left, or should leave, because of a fault. The Perl stack drops the key.
 	Evacuated map[string]Evacuation
+	// Evacuating is "" unless the move that has begun is an evacuation.
+	Evacuating EvacuationCause
 	// Guarded means that the guest does not run on Node, or runs under the watchdog of Node.
 	// Only then is the lock of that node proof that the guest may start elsewhere.
 	Guarded bool

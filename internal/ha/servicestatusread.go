@@ -74,6 +74,8 @@ func (p *statusParser) service() *ServiceStatus {
 			s.FailedMoves = field(p, &s.Extra, key, "failed moves", p.failedMoves)
 		case "evacuated":
 			s.Evacuated = ownMap[string, Evacuation](p, key)
+		case "evacuating":
+			s.Evacuating = ownKey[EvacuationCause](p, key)
 		case "retry":
 			s.Retry = ownKey[Retry](p, key)
 		case "maintenance_node":

@@ -105,6 +105,7 @@ func (s *ServiceStatus) write(w *perljson.Writer) {
 		w.Strings("cmd", s.Cmd)
 	}
 	writeOwnMap(w, "evacuated", s.Evacuated)
+	w.Optional("evacuating", string(s.Evacuating))
 	writeFailedMoves(w, s.FailedMoves)
 	w.Strings("failed_nodes", s.FailedNodes)
 	w.Flag("guarded", s.Guarded)

@@ -64,6 +64,7 @@ func (k *Shrinker) Fit(status *ha.ManagerStatus) (*ha.ManagerStatus, []byte) {
 var omissions = []func(s *ha.ServiceStatus){
 	func(s *ha.ServiceStatus) { s.FailedMoves = nil },
 	func(s *ha.ServiceStatus) { s.Evacuated = nil },
+	func(s *ha.ServiceStatus) { s.Evacuating = "" },
 	func(s *ha.ServiceStatus) { s.Retry = ha.Retry{} },
 	func(s *ha.ServiceStatus) { s.FailedNodes = nil },
 	func(s *ha.ServiceStatus) { s.Cmd, s.CmdOptions = nil, "" },
