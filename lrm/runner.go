@@ -138,8 +138,8 @@ func (r *runner) isDue(cmd action.Command, running bool) bool {
 	if cmd.State != ha.Started && cmd.State != ha.Stopped {
 		return true
 	}
-	if _, unverified := r.retries.unverified[cmd.SID]; unverified {
-		return true // a process that cannot exit looks alive
+	if r.retries.isUnverified(cmd.SID) {
+		return true
 	}
 	routine := cmd.State == ha.Started && running || cmd.State == ha.Stopped && r.queue.HasResult(cmd)
 	alive, known := r.env.GuestAlive(cmd.SID)

@@ -101,6 +101,7 @@ func (r *retries) prepareCommand(sid ha.SID, s *ha.ServiceStatus) action.Command
 		cmd.Lost, cmd.Lock = w.lostWorkers > 0, w.lock
 	}
 	if s.State.Moves() {
+		cmd.Evacuation = s.Evacuating
 		r.addStorageFacts(&cmd)
 	}
 	return cmd
@@ -157,6 +158,9 @@ func (r *retries) handleOutcome(cmd action.Command, out action.Outcome, maxResta
 		r.pauseAfterFailure(cmd, r.env.Monotonic()+retryPause)
 	}
 	result := ha.Result{SID: cmd.SID, State: cmd.State, ExitCode: out.Code}
+	if out.Code == ha.ExitError {
+		result.ExitCode = r.failureCode(cmd)
+	}
 	if cmd.State == ha.Started && out.Code != ha.ExitWrongNode {
 		result.ExitCode = r.applyRestartPolicy(cmd.SID, out.Code, maxRestart)
 	}
@@ -168,6 +172,15 @@ func (r *retries) handleOutcome(cmd action.Command, out action.Outcome, maxResta
 	if result.ExitCode != ha.ExitTryAgain {
 		r.delayed[cmd.UID] = delayedResult{result, now + startPause}
 	}
+}
+
+// failureCode returns the exit code of a command that has failed. An evacuation that has left its service running
+// reports [ha.ExitIgnored], because the master repeats only those.
+func (r *retries) failureCode(cmd action.Command) ha.ExitCode {
+	if cmd.Evacuation != "" && r.round.IsRunning(cmd.SID) && !r.isUnverified(cmd.SID) {
+		return ha.ExitIgnored
+	}
+	return ha.ExitError
 }
 
 // applyRestartPolicy returns the result of a start after the restart policy:

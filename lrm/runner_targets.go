@@ -36,7 +36,7 @@ func (t *targets) failIfShuttingDown(cmd action.Command) bool {
 		return false // an earlier process may have moved it
 	}
 	t.round.Logf(ha.LevelErr, cmd.SID, "service '%s' not moved: node '%s' shuts down", cmd.SID, cmd.Target)
-	t.queue.Complete(cmd, ha.ExitError)
+	t.queue.Complete(cmd, t.retries.failureCode(cmd))
 	return true
 }
 
@@ -126,7 +126,7 @@ func (t *targets) admit(cmd action.Command) (ready bool) {
 	case now-move.since >= targetTimeout && !restarts:
 		delete(t.moves, cmd.UID)
 		t.round.Logf(ha.LevelErr, cmd.SID, "service '%s' not moved: the LRM of node '%s' has no lock to protect it there", cmd.SID, cmd.Target)
-		t.queue.Complete(cmd, ha.ExitError)
+		t.queue.Complete(cmd, t.retries.failureCode(cmd))
 		return false
 	}
 	deadline := move.since + targetTimeout

@@ -20,6 +20,12 @@ type unverifiedStop struct {
 	since   ha.Epoch
 }
 
+// isUnverified reports whether the stop of a service is unverified. A process that cannot exit looks alive meanwhile.
+func (r *retries) isUnverified(sid ha.SID) bool {
+	_, unverified := r.unverified[sid]
+	return unverified
+}
+
 // noteVerification tracks the unverified stops, and notifies the administrator once of each.
 func (r *retries) noteVerification(sid ha.SID, out action.Outcome) {
 	stop, known := r.unverified[sid]
@@ -61,7 +67,11 @@ func (r *retries) addStorageFacts(cmd *action.Command) {
 	if policy.MoveDelay(cmd.SID) == 0 {
 		return
 	}
-	for name, condition := range r.env.Conditions().Storages {
+	conditions := r.env.Conditions()
+	if disk := conditions.Disks[cmd.SID]; disk.Fault != "" {
+		cmd.DiskFault = disk
+	}
+	for name, condition := range conditions.Storages {
 		if condition.Fault != "" {
 			cmd.LostStorages = append(cmd.LostStorages, name)
 		}

@@ -42,11 +42,42 @@ func TestOnlyThePolicyLetsAWorkerActOnLostStorage(t *testing.T) {
 		w.workers = 1
 		w.setPolicies("health: alive\n\tall 1\n\t"+option+"\n", "vm:100")
 		w.conditions.Storages = map[string]ha.Condition{"nas": {Fault: "gone"}, "san": {}}
+		disk := ha.Disk{Storage: "nas", Fault: "it hangs"}
+		w.conditions.Disks = map[ha.SID]ha.Disk{"vm:100": disk}
 		var got action.Command
 		w.onStart = func(cmd action.Command) { got = cmd }
 		w.assign("vm:100", ha.Relocate, "move").Target = elsewhere
 		w.round(l)
 		require.Equal(t, "move", got.UID)
 		require.Equal(t, want, got.LostStorages)
+		require.Equal(t, want != nil, got.DiskFault == disk)
+	}
+}
+
+func TestAFailedEvacuationReportsWhetherItsServiceStillRuns(t *testing.T) {
+	for name, c := range map[string]struct {
+		cause ha.EvacuationCause
+		runs  bool
+		want  ha.ExitCode
+	}{
+		"left running":  {ha.LostLink, true, ha.ExitIgnored},
+		"stopped":       {ha.LostLink, false, ha.ExitError},
+		"no evacuation": {"", true, ha.ExitError},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			l := w.active()
+			w.workers = 1
+			w.onStart = func(cmd action.Command) {
+				require.Equal(t, c.cause, cmd.Evacuation)
+				w.ended = append(w.ended, action.Finished{SID: cmd.SID, Result: action.Outcome{Code: ha.ExitError}})
+			}
+			entry := w.assign("vm:100", ha.Relocate, "move")
+			entry.Target, entry.Evacuating = elsewhere, c.cause
+			w.watched = true
+			w.guests.running["vm:100"] = c.runs
+			w.rounds(l, 2)
+			require.Equal(t, c.want, w.written.Results["move"].ExitCode)
+		})
 	}
 }

@@ -54,7 +54,10 @@ func (l *LRM) awaitsRepair(sid ha.SID) bool {
 		return false
 	}
 	state := l.env.RunState(sid)
-	return state != "" && state != ha.RunStateRunning
+	leftByMigration := ha.Presence{State: state}.Hollow() || state == ha.RunStatePaused
+	// A QEMU that is being stopped, or whose storage hangs, does not answer either.
+	silentInMigration := state == ha.RunStateUnknown && s.State != ha.Relocate && !l.runner.retries.isUnverified(sid)
+	return leftByMigration || silentInMigration
 }
 
 // waitReporter publishes why guests that should run are down, and why this node is waiting for absent nodes. It

@@ -37,3 +37,26 @@ func TestAnLRMWithoutItsLockSaysWhy(t *testing.T) {
 	require.Zero(t, w.written.NodeWait)
 	require.Equal(t, ha.WaitAgentLock, w.written.Waits["vm:100"].For)
 }
+
+func TestOnlyAMigrationIsReportedAsOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		command  ha.ServiceState
+		runState string
+		want     ha.WaitKind
+	}{
+		"the source has sent the guest":     {ha.Migrate, ha.RunStateHanded, ha.WaitMigration},
+		"a migrating QEMU is silent":        {ha.Migrate, ha.RunStateUnknown, ha.WaitMigration},
+		"a QEMU with a hung disk is killed": {ha.Relocate, ha.RunStateUnknown, ""},
+		"an evacuation has shut it down":    {ha.Migrate, "shutdown", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			l := w.active()
+			w.workers, w.watched, w.runState = 1, true, c.runState
+			w.guests.running["vm:100"] = true
+			w.assign("vm:100", c.command, "move").Target = elsewhere
+			w.rounds(l, 3)
+			require.Equal(t, c.want, w.written.Waits["vm:100"].For)
+		})
+	}
+}

@@ -39,13 +39,17 @@ type Command struct {
 	// LostStorages are the keys of [ha.Conditions.Storages] that have a fault, sorted. They are set only for a move
 	// of a service whose health policy has move-after.
 	LostStorages []string `json:",omitempty"`
+	// DiskFault is the entry of [ha.Conditions.Disks] if that has a fault, under the same conditions.
+	DiskFault ha.Disk `json:",omitzero"`
+	// Evacuation is "" unless the master moves the service because of a fault.
+	Evacuation ha.EvacuationCause `json:",omitempty"`
 	// Mounts are the mount points in the health policy of a unit that is moved.
 	Mounts []string `json:",omitempty"`
 }
 
 // Same reports whether two commands differ at most in what they say about storage.
 func (c Command) Same(other Command) bool {
-	c.LostStorages, c.Mounts = other.LostStorages, other.Mounts
+	c.LostStorages, c.DiskFault, c.Mounts = other.LostStorages, other.DiskFault, other.Mounts
 	return c.Evidence == other.Evidence && reflect.DeepEqual(c, other)
 }
 

@@ -59,7 +59,7 @@ func Execute(env Env, agent Agent, cmd Command, cfg ha.ServiceConfig, configured
 		x.log(ha.LevelErr, "service %s not moved - %v", cmd.SID, err)
 		return Outcome{Code: ha.ExitError}
 	}
-	apiErr := x.act()
+	apiErr := x.act(before)
 	if apiErr != nil || !cmd.State.Moves() {
 		if unverified := x.verifyStop(); unverified != nil {
 			return *unverified
@@ -139,7 +139,7 @@ func (x *execution) checkTarget() error {
 }
 
 // act changes the guest, and returns the error of the API.
-func (x *execution) act() error {
+func (x *execution) act(g ha.Guest) error {
 	switch x.State {
 	case ha.Started:
 		x.log(ha.LevelInfo, "starting service %s", x.SID)
@@ -154,7 +154,7 @@ func (x *execution) act() error {
 		if x.Target == "" {
 			return fmt.Errorf("%s '%s' failed - missing target", x.State, x.SID)
 		}
-		return x.move()
+		return x.move(g)
 	case ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error: // outcomeOf has rejected these
 	}
 	return nil

@@ -11,12 +11,6 @@ type StopVerifier interface {
 	VerifyStop(sid ha.SID) (remains string, err error)
 }
 
-// Evacuator is implemented by an [Agent] that can move a service without waiting for its storage.
-type Evacuator interface {
-	// Evacuate replaces Migrate for an offline move with [Command.LostStorages].
-	Evacuate(cmd Command) error
-}
-
 // verifyStop returns the outcome of the command if the stop of its service is unverified, and otherwise nil.
 func (x *execution) verifyStop() *Outcome {
 	verifier, can := x.agent.(StopVerifier)
@@ -30,13 +24,4 @@ func (x *execution) verifyStop() *Outcome {
 		return &Outcome{Code: ha.ExitTryAgain, Remains: remains}
 	}
 	return nil
-}
-
-func (x *execution) move() error {
-	online := x.State == ha.Migrate
-	if evacuator, can := x.agent.(Evacuator); can && !online && len(x.LostStorages) > 0 {
-		return evacuator.Evacuate(x.Command)
-	}
-	_, err := x.agent.Migrate(x.SID, x.Target, online, x.Options)
-	return err
 }

@@ -21,7 +21,7 @@ const DefaultSilence = 10 * time.Minute
 type Paths struct {
 	Proc       string // /proc
 	Run        string // /run: with qemu-server/ID.pid, ID.qmp, ID.cleanup and ID.reboot
-	Cgroup     string // /sys/fs/cgroup: with lxc/ID, and qmeventd's
+	Cgroup     string // the mount point of cgroup v2: with lxc/ID, and qmeventd's
 	Lock       string // /run/lock: with the locks of the API for changes of configurations
 	Containers string // /var/lib/lxc: with ID/reboot
 }
@@ -30,7 +30,7 @@ func (p Paths) withDefaults() Paths {
 	return Paths{
 		Proc:       cmp.Or(p.Proc, "/proc"),
 		Run:        cmp.Or(p.Run, "/run"),
-		Cgroup:     cmp.Or(p.Cgroup, "/sys/fs/cgroup"),
+		Cgroup:     cmp.Or(p.Cgroup, systemCgroupRoot()),
 		Lock:       cmp.Or(p.Lock, "/run/lock"),
 		Containers: cmp.Or(p.Containers, "/var/lib/lxc"),
 	}

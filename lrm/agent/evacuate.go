@@ -1,22 +1,18 @@
 package agent
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 	"time"
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/lrm/action"
-	"pveha/lrm/internal/storagecfg"
 	"pveha/lrm/remains"
 )
 
@@ -24,116 +20,32 @@ import (
 // write. The stop then deactivates the volumes while it holds the lock that a migration needs (QemuServer.pm,
 // vm_stop_cleanup), and the migration of a container fails if it cannot deactivate them (LXC/Migrate.pm, phase1).
 
-const (
-	// progressWait is how long a guest is observed for completed disk requests.
-	progressWait = 3 * time.Second
-	// hookWait is how long an evacuation waits for the clean-up by Proxmox VE, which runs the hook script.
-	hookWait = 10 * time.Second
-)
+var _ action.Evacuator = (*Agent)(nil)
 
-// Evacuate implements [action.Evacuator]. It is an ordinary offline move unless the guest has a disk on a lost
-// storage, completes no requests there, and has no lock or task.
-func (a *Agent) Evacuate(cmd action.Command) error {
-	ctx, sid := context.Background(), cmd.SID
-	storages, err1 := storagecfg.Definitions(ctx, a.cfg.Files)
-	volumes, err2 := storagecfg.Volumes(ctx, a.cfg.Files, sid, a.cfg.Node)
-	if err := errors.Join(err1, err2); err != nil {
+// hookWait is how long an evacuation waits for the clean-up by Proxmox VE, which runs the hook script.
+const hookWait = 10 * time.Second
+
+// StopToMove implements [action.Evacuator].
+func (a *Agent) StopToMove(sid ha.SID) error {
+	// If the storage is behind the lost link too, the API kills the VM. After a clean shutdown there is no such data.
+	if err := a.discardUnsentData(sid); err != nil {
 		return err
 	}
-	var lost []storagecfg.Volume
-	allShared := true
-	for _, v := range volumes {
-		shared := v.SharedPath || storages[v.Storage].Shared() && storages[v.Storage].EnabledOn(cmd.Target)
-		allShared = allShared && shared
-		if v.Attached && shared && slices.Contains(cmd.LostStorages, v.Storage) {
-			lost = append(lost, v)
-		}
+	if err := a.shutDownToMove(sid); err != nil {
+		return err
 	}
-	if len(lost) > 0 && a.cfg.Remains != nil && !a.makesProgress(sid, lost) && !a.isBusy(sid) {
-		if err := a.forceStop(sid, lost[0].Storage); err != nil {
-			return err
-		}
-		if allShared {
-			return a.handOver(sid, cmd.Target)
-		}
+	if err := a.requireStopped(sid); err != nil {
+		return err
 	}
-	_, err := a.Migrate(sid, cmd.Target, false, cmd.Options)
-	return err
+	a.awaitHookScript(sid)
+	return nil
 }
 
-// isBusy reports whether a guest may be locked or have a task. The clean-up after its end does not count.
-func (a *Agent) isBusy(sid ha.SID) bool {
-	lock, err1 := a.Lock(sid)
-	life, task, err2 := a.Life(sid)
-	if err1 != nil || err2 != nil || lock != "" {
-		return true
-	}
-	cleaning, _ := a.cfg.Paths.cleansUp(sid) // false after an error
-	return task != "" && (life != "" || !cleaning)
-}
-
-// makesProgress reports whether a guest completes requests on every storage of the volumes.
-func (a *Agent) makesProgress(sid ha.SID, volumes []storagecfg.Volume) bool {
-	before := a.completedRequests(sid, volumes)
-	for began := time.Now(); before != nil && time.Since(began) < progressWait; {
-		time.Sleep(progressWait / 10)
-		now := a.completedRequests(sid, volumes)
-		if !slices.ContainsFunc(volumes, func(v storagecfg.Volume) bool { return now[v.Storage] <= before[v.Storage] }) {
-			a.log(ha.LevelInfo, sid, "service %s still reaches its storage, so it is shut down normally", sid)
-			return true
-		}
-	}
-	return false
-}
-
-// blockStats is an element of the result of query-blockstats. The counters omit failed requests.
-type blockStats struct {
-	Device string `json:"device"`
-	Node   string `json:"node-name"`
-	Stats  struct {
-		Reads  uint64 `json:"rd_operations"`
-		Writes uint64 `json:"wr_operations"`
-	} `json:"stats"`
-}
-
-// completedRequests returns a counter for each storage of the volumes, or nil if the guest does not answer.
-func (a *Agent) completedRequests(sid ha.SID, volumes []storagecfg.Volume) map[string]uint64 {
-	counts := map[string]uint64{}
-	if sid.Type() == "ct" {
-		instance, err := a.inspect(sid)
-		if err != nil || instance.Main.PID == 0 {
-			return nil
-		}
-		writes := remains.CompletedWrites(instance.Main)
-		for _, v := range volumes {
-			counts[v.Storage] += writes[v.MountPoint]
-		}
-		return counts
-	}
-	var drives []blockStats
-	answer, err := a.cfg.Paths.monitor(sid).execute("query-blockstats")
-	if err != nil || json.Unmarshal(answer, &drives) != nil {
-		return nil
-	}
-	for _, v := range volumes {
-		for _, drive := range drives {
-			if cmp.Or(drive.Device, drive.Node) == "drive-"+v.Key {
-				counts[v.Storage] += drive.Stats.Reads + drive.Stats.Writes
-			}
-		}
-	}
-	return counts
-}
-
-// forceStop ends a guest without the API, and returns nil if nothing remains of it.
-func (a *Agent) forceStop(sid ha.SID, storage string) error {
-	if a.cfg.Paths.life(sid) == "" {
-		return a.requireStopped(sid)
-	}
+// KillToMove implements [action.Evacuator].
+func (a *Agent) KillToMove(sid ha.SID) error {
 	if _, err := a.recordInstance(sid); err != nil {
 		return err
 	}
-	a.log(ha.LevelWarning, sid, "killing service %s, because storage '%s' has failed", sid, storage)
 	kill := a.killVM
 	if sid.Type() == "ct" {
 		kill = a.killContainer
@@ -144,11 +56,16 @@ func (a *Agent) forceStop(sid ha.SID, storage string) error {
 	if err := a.requireStopped(sid); err != nil {
 		return err
 	}
+	a.awaitHookScript(sid)
+	return nil
+}
+
+// awaitHookScript gives the clean-up time to run, which it does only while the configuration is on this node.
+func (a *Agent) awaitHookScript(sid ha.SID) {
 	awaitHook(func() bool {
 		cleanup, _ := a.findCleanup(sid) // after an error there is nothing to wait for
 		return cleanup.what == ""
 	})
-	return nil
 }
 
 func awaitHook(done func() bool) bool {
@@ -160,21 +77,27 @@ func awaitHook(done func() bool) bool {
 	return false
 }
 
-// killVM first asks QEMU to drain its disks and exit, see [Watcher.Quit]. That succeeds if no request hangs.
+// killVM does not ask QEMU to exit, because that would wait for the requests that hang.
 func (a *Agent) killVM(sid ha.SID) error {
-	paths := a.cfg.Paths
-	pid, err := paths.vmProcess(sid)
-	if err != nil {
+	if err := a.discardUnsentData(sid); err != nil {
 		return err
 	}
-	remains.DiscardUnsentData(pid)
-	_, err = paths.monitor(sid).execute("stop", "quit")
-	// Closing an image may write its metadata, so the disks count as drained only if QEMU exits by itself.
-	drained := err == nil && awaitHook(func() bool { return paths.life(sid) == "" })
-	if err := paths.kill(sid); err != nil {
+	if err := a.cfg.Paths.kill(sid); err != nil {
 		return err
 	}
-	return a.cfg.Remains.MarkKilled(sid, drained)
+	return a.cfg.Remains.MarkKilled(sid)
+}
+
+// discardUnsentData keeps the connections of a VM from outliving it.
+func (a *Agent) discardUnsentData(sid ha.SID) error {
+	if sid.Type() != "vm" {
+		return nil
+	}
+	pid, err := a.cfg.Paths.vmProcess(sid)
+	if pid != 0 {
+		remains.DiscardUnsentData(pid)
+	}
+	return err
 }
 
 // killContainer also kills the monitor if its post-stop hook hangs.
@@ -183,7 +106,7 @@ func (a *Agent) killContainer(sid ha.SID) error {
 	if err := paths.kill(sid); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := a.cfg.Remains.MarkKilled(sid, false); err != nil {
+	if err := a.cfg.Remains.MarkKilled(sid); err != nil {
 		return err
 	}
 	if awaitHook(func() bool { return paths.life(sid) == "" }) {
@@ -195,9 +118,12 @@ func (a *Agent) killContainer(sid ha.SID) error {
 	return os.WriteFile(filepath.Join(paths.Cgroup, "lxc.monitor", sid.Name(), "cgroup.kill"), []byte("1"), 0)
 }
 
-// handOver moves the configuration of a stopped guest, which is all that an offline migration does on shared storage.
-func (a *Agent) handOver(sid ha.SID, target string) error {
+// HandOver implements [action.Evacuator]. It does all that an offline migration does on shared storage.
+func (a *Agent) HandOver(sid ha.SID, target string) error {
 	if _, err := a.runsOn(sid); err != nil { // waits for a container that was just rebooting
+		return err
+	}
+	if err := a.requireStopped(sid); err != nil {
 		return err
 	}
 	// The flock keeps tasks from starting the guest. If the clean-up hangs with it, that has the same effect.
@@ -210,7 +136,7 @@ func (a *Agent) handOver(sid ha.SID, target string) error {
 		return err
 	}
 	defer flock.Close()
-	if syscall.Flock(int(flock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil && a.isBusy(sid) {
+	if syscall.Flock(int(flock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil && a.checkIdle(sid) != nil {
 		return fmt.Errorf("service %s is not moved: a task works on it", sid)
 	}
 	lock, err1 := a.Lock(sid)

@@ -29,7 +29,10 @@ const movedConfig = "nodes/node2/qemu-server/100.conf"
 
 var (
 	relocation = action.Command{SID: theVM, UID: "1", State: ha.Relocate, Target: "node2"}
-	evacuation = action.Command{SID: theVM, UID: "1", State: ha.Relocate, Target: "node2", LostStorages: []string{"store"}}
+	evacuation = action.Command{
+		SID: theVM, UID: "1", State: ha.Relocate, Target: "node2", Evacuation: ha.LostStorage,
+		LostStorages: []string{"store"}, DiskFault: ha.Disk{Storage: "store", Fault: "it hangs"},
+	}
 )
 
 // work executes a command like a new worker, which knows only what is in /run.
@@ -210,13 +213,4 @@ func TestQemuLeavesALostStorage(t *testing.T) {
 	require.Equal(t, action.Outcome{Acted: true}, b.work(evacuation, await.Limit))
 	require.Empty(t, b.tasks, "the API may hang")
 	require.False(t, b.writesLate(restore))
-}
-
-func TestQemuWithWorkingDiskIsShutDown(t *testing.T) {
-	for _, attach := range []func(string) []string{asDrive, asBlockdev} {
-		b := newBed(t)
-		b.bootFrom(attach(b.disk.Name()))
-		require.Equal(t, ha.ExitSuccess, b.work(evacuation, await.Limit).Code)
-		require.Equal(t, []string{"vm_shutdown: OK", "migrate_vm: OK"}, b.tasks)
-	}
 }

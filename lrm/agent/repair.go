@@ -60,7 +60,7 @@ func (a *Agent) Kill(sid ha.SID) error {
 func (p Paths) kill(sid ha.SID) error {
 	if sid.Type() == "ct" {
 		// Its monitor is outside of this group, and cleans up. See cgroup-v2.rst of Linux.
-		return os.WriteFile(filepath.Join(p.Cgroup, "lxc", sid.Name(), "cgroup.kill"), []byte("1"), 0)
+		return os.WriteFile(filepath.Join(p.controlGroup(sid), "cgroup.kill"), []byte("1"), 0)
 	}
 	pid, err := p.vmProcess(sid)
 	if err != nil || pid == 0 {

@@ -3,20 +3,11 @@ package agent
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"pveha/internal/ha"
 	"pveha/lrm/remains"
 )
-
-// controlGroup returns the directory of the control group in which Proxmox VE runs a guest.
-func (p Paths) controlGroup(sid ha.SID) string {
-	if sid.Type() == "ct" {
-		return filepath.Join(p.Cgroup, "lxc", sid.Name())
-	}
-	return filepath.Join(p.Cgroup, "qemu.slice", sid.Name()+".scope")
-}
 
 // VerifyStop implements action.StopVerifier. If the guest runs, it records what a later call has to verify.
 func (a *Agent) VerifyStop(sid ha.SID) (string, error) {
@@ -52,6 +43,12 @@ func (a *Agent) recordInstance(sid ha.SID) (runs bool, err error) {
 	if err == nil && (instance.Main.PID != 0 || len(instance.Helpers) > 0) {
 		err = a.cfg.Remains.Add(sid, instance)
 	}
+	if err == nil && sid.Type() == "vm" && instance.Main.PID != 0 {
+		err = a.cfg.Remains.DropUnused(sid, instance, func() bool {
+			_, err := a.cfg.Paths.monitor(sid).status()
+			return err == nil
+		})
+	}
 	return life != "" && !instance.Main.Dying() && !a.cfg.Remains.Unverified(sid), err
 }
 
@@ -71,21 +68,6 @@ func (a *Agent) inspect(sid ha.SID) (remains.Instance, error) {
 	// Other members may belong to a start that is under way, such as that of a backup job.
 	members, err := remains.GroupMembers(group)
 	return remains.Instance{Helpers: slices.DeleteFunc(members, func(p remains.Process) bool { return !p.Dying() })}, err
-}
-
-// recordInBackground records a guest that the watcher has found running, in case it crashes before a worker has
-// seen it. The caller holds w.mu.
-func (w *Watcher) recordInBackground(sid ha.SID) {
-	if w.agent.cfg.Remains == nil {
-		return
-	}
-	go func() {
-		w.recording.Lock()
-		defer w.recording.Unlock()
-		if _, err := w.agent.recordInstance(sid); err != nil {
-			w.agent.log(ha.LevelWarning, sid, "unable to record the volumes of service %s - %v", sid, err)
-		}
-	}()
 }
 
 // mayStillWrite reports whether the stop of a guest has failed its verification, and still does. Such a guest does

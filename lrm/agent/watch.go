@@ -33,7 +33,7 @@ type Watcher struct {
 	closing chan struct{}
 	loops   sync.WaitGroup
 
-	recording sync.Mutex // serializes recordInBackground
+	recording sync.Mutex // serializes the calls of record
 
 	mu     sync.Mutex
 	closed bool
@@ -74,6 +74,9 @@ func NewWatcher(cfg Config) *Watcher {
 		pending: map[ha.SID]bool{}, pass: make(chan struct{}),
 	}
 	w.loops.Go(w.loop)
+	if cfg.Remains != nil {
+		go w.recordPeriodically() // Close does not wait, because reading the state of a process can hang
+	}
 	return w
 }
 

@@ -9,10 +9,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/lrm/remains"
 )
 
 // role is the relation of a process to a guest. It determines how the process is stopped.
@@ -27,24 +27,18 @@ const (
 	roleUnrelated                 // a task that does not touch managed guests, or a child of one; left alone
 )
 
-// identity identifies a process even if its PID is reused.
-type identity struct {
-	pid   int
-	start uint64
-}
-
 // member is a process that belongs to a guest.
 type member struct {
-	identity
+	remains.Process
 	parent  int
 	leaders [2]int // of its process group and its session
 	sid     ha.SID // "" for an actor that may work on any managed guest
 	role    role   // 0: it is not known to belong to any guest
-	handle  *process.Handle
+	gone    bool   // it is known to have ended
 }
 
 func (m *member) compare(o *member) int {
-	return cmp.Or(cmp.Compare(m.role, o.role), cmp.Compare(m.sid, o.sid), cmp.Compare(m.pid, o.pid))
+	return cmp.Or(cmp.Compare(m.role, o.role), cmp.Compare(m.sid, o.sid), cmp.Compare(m.PID, o.PID))
 }
 
 // describe returns the message for a member that has not exited.
@@ -52,7 +46,7 @@ func (m *member) describe(q *quit) string {
 	if m.role == roleQEMU && q != nil {
 		return fmt.Sprintf("%s has not flushed its disks and exited; its storage may hang", m.sid)
 	}
-	return fmt.Sprintf("process %d of %s does not exit; its storage may hang", m.pid, cmp.Or(string(m.sid), "a task or worker"))
+	return fmt.Sprintf("process %d of %s does not exit; its storage may hang", m.PID, cmp.Or(string(m.sid), "a task or worker"))
 }
 
 // How Proxmox VE marks the processes of a guest: QemuServer.pm, vm_start_nolock; lxc-pve-prestart-hook and
@@ -107,7 +101,7 @@ func (r *run) classifyTask(m *member, title string) {
 	}
 	m.sid, m.role = sid, roleActor
 	if sid == "" {
-		m.sid = r.guestInBackup(m.pid)
+		m.sid = r.guestInBackup(m.PID)
 	}
 }
 
@@ -170,7 +164,7 @@ func (r *run) processes() (map[int]*member, error) {
 			return nil, err
 		}
 		if pid != os.Getpid() && state != (process.State{}) {
-			all[pid] = &member{identity: identity{pid, state.Start}, parent: state.Parent, leaders: [2]int{state.Group, state.Session}}
+			all[pid] = &member{Process: remains.Process{PID: pid, Start: state.Start}, parent: state.Parent, leaders: [2]int{state.Group, state.Session}}
 			r.classify(all[pid], string(group), args)
 		}
 	}
@@ -211,9 +205,9 @@ func (r *run) addLockHolders(all map[int]*member) error {
 func (r *run) addOrphans(all map[int]*member) {
 	actors := map[int]*member{}
 	for _, m := range r.members {
-		reused := all[m.pid] != nil && all[m.pid].start != m.start
+		reused := all[m.PID] != nil && all[m.PID].Start != m.Start
 		if m.role == roleActor && !reused {
-			actors[m.pid] = m
+			actors[m.PID] = m
 		}
 	}
 	for _, m := range all {
@@ -228,7 +222,7 @@ func (r *run) addOrphans(all map[int]*member) {
 // inherit gives the role of an actor or of an unrelated task to its descendants, unless they are known to be
 // something else.
 func inherit(all map[int]*member, m *member) {
-	for above := all[m.parent]; m.role == 0 && above != nil && above.start <= m.start; above = all[above.parent] {
+	for above := all[m.parent]; m.role == 0 && above != nil && above.Start <= m.Start; above = all[above.parent] {
 		if above.role == roleActor || above.role == roleUnrelated {
 			m.sid, m.role = above.sid, above.role
 		} else if above.role != 0 {
@@ -240,25 +234,16 @@ func inherit(all map[int]*member, m *member) {
 // add makes a process a member. An existing member is updated if it has since executed QEMU.
 func (r *run) add(m *member) error {
 	if m.role == roleContainer {
-		if err := r.volumes.note(r.proc(), m.pid, m.sid); err != nil {
+		if err := r.volumes.note(r.proc(), m.PID, m.sid); err != nil {
 			return err
 		}
 	}
-	if known := r.members[m.identity]; known != nil {
+	if known := r.members[m.Process]; known != nil {
 		if m.role == roleQEMU {
 			known.sid, known.role = m.sid, roleQEMU
 		}
 		return nil
 	}
-	var err error
-	if m.handle, err = process.Open(m.pid); errors.Is(err, syscall.ESRCH) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	if now, err := r.proc().State(m.pid); err != nil || now.Start != m.start { // the PID was reused
-		return errors.Join(err, m.handle.Close())
-	}
-	r.members[m.identity] = m
+	r.members[m.Process] = m
 	return nil
 }

@@ -12,7 +12,10 @@
 //     outlive it.
 //   - systemd is not about to start a container.
 //   - No volume of a container is mounted in any namespace.
-//   - After all that, the kernel has flushed its page cache.
+//   - After all that, the kernel has flushed its page cache, to which tasks may have written too.
+//
+// This package finds and stops the processes. Whether a process or a volume can still write is decided by package
+// remains, as it is for every other stop.
 package quiesce
 
 import (
@@ -28,6 +31,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/lrm/remains"
 )
 
 // scanInterval is the time between two scans of the processes.
@@ -54,8 +58,8 @@ type Quiescer struct {
 	Guests
 	// Action is the path of the program through which workers call the API.
 	Action string
-	// Proc and Dev replace /proc and /dev unless they are empty.
-	Proc, Dev string
+	// Proc replaces /proc for the search for processes and mounts, unless it is empty.
+	Proc string
 	// Sync waits until the page cache is written; nil is sync(2).
 	Sync func()
 }
@@ -64,18 +68,10 @@ type Quiescer struct {
 // returns when the context is done, even if a system call hangs. A VM whose stop has begun is still terminated
 // after that, because it would otherwise stay paused.
 func (s Quiescer) Quiesce(ctx context.Context, guests []ha.SID) ([]ha.SID, error) {
-	r := &run{Quiescer: s, guests: slices.Sorted(slices.Values(guests)), members: map[identity]*member{}, quits: map[ha.SID]*quit{}}
+	r := &run{Quiescer: s, guests: slices.Sorted(slices.Values(guests)), members: map[remains.Process]*member{}, quits: map[ha.SID]*quit{}}
 	r.setProgress("the processes could not be listed")
 	done := make(chan error, 1)
-	go func() {
-		done <- r.quiesce(ctx)
-		for _, q := range r.quits {
-			<-q.done
-		}
-		for _, m := range r.members {
-			_ = m.handle.Close() // nothing was written to it
-		}
-	}()
+	go func() { done <- r.quiesce(ctx) }()
 	select {
 	case err := <-done:
 		return r.progress.Load().found, err
@@ -90,7 +86,7 @@ type run struct {
 	Quiescer
 	guests []ha.SID // sorted
 
-	members  map[identity]*member // all that were found
+	members  map[remains.Process]*member // all that were found
 	quits    map[ha.SID]*quit
 	volumes  volumes
 	progress atomic.Pointer[progress]
@@ -146,14 +142,14 @@ func (r *run) step(ctx context.Context) (missing string, err error) {
 	alive := r.alive()
 	for _, m := range alive {
 		if m.role == roleActor || m.role == roleContainer {
-			_ = m.handle.Signal(unix.SIGKILL) // it may have just ended
+			m.Signal(unix.SIGKILL)
 		}
 	}
 	for _, m := range alive {
 		if m.role == roleQEMU {
 			r.quit(m)
 		} else if m.role == roleHelper && !slices.ContainsFunc(alive, func(o *member) bool { return o.role == roleQEMU && o.sid == m.sid }) {
-			_ = m.handle.Signal(unix.SIGTERM) // it finishes its writes
+			m.Signal(unix.SIGTERM) // it finishes its writes
 		}
 	}
 	switch {
@@ -180,7 +176,25 @@ func (r *run) settleContainers(ctx context.Context) (missing string, err error) 
 			return fmt.Sprintf("systemd may start %s again", sid), err
 		}
 	}
-	return r.volumes.mounted(r.proc(), r.Dev, r.guests)
+	return r.verifyVolumes()
+}
+
+// verifyVolumes describes a volume of a container that can still be written, or returns "".
+func (r *run) verifyVolumes() (missing string, err error) {
+	host, err := r.proc().Mounts(1)
+	if err != nil {
+		return "", err
+	}
+	if missing := mountedOnHost(host, r.guests); missing != "" {
+		return missing, nil
+	}
+	for _, d := range r.volumes.ofContainers(host) {
+		r.setProgress(d.describe("has pending writes")) // the verification blocks if the storage hangs
+		if left, err := d.instance.Remains(); err != nil || left != "" {
+			return d.describe("is still mounted"), err
+		}
+	}
+	return "", nil
 }
 
 // quit begins to stop a VM, unless that is under way or done.
@@ -190,12 +204,12 @@ func (r *run) quit(m *member) {
 	}
 	q := &quit{done: make(chan struct{})}
 	r.quits[m.sid] = q
-	sid, handle := m.sid, m.handle // copied, because later scans modify the member
+	sid, qemu := m.sid, m.Process // copied, because later scans modify the member
 	go func() {
 		defer close(q.done)
 		for q.err = r.Quit(sid); q.err != nil; q.err = r.Quit(sid) {
 			time.Sleep(scanInterval)
-			if handle.Ended() {
+			if qemu.Ended() {
 				return
 			}
 		}
@@ -214,7 +228,13 @@ func (q *quit) failure() error {
 
 // alive returns the members that still have a thread, QEMU processes first.
 func (r *run) alive() []*member {
-	all := slices.DeleteFunc(slices.Collect(maps.Values(r.members)), func(m *member) bool { return m.handle.Ended() })
+	var all []*member
+	for _, m := range r.members {
+		m.gone = m.gone || m.Ended()
+		if !m.gone {
+			all = append(all, m)
+		}
+	}
 	slices.SortFunc(all, (*member).compare)
 	return all
 }

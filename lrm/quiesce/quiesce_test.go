@@ -196,19 +196,12 @@ func TestOnlyTheVolumesOfAContainerMustBeFree(t *testing.T) {
 	n := newNode(t)
 	first := n.start("/lxc/200/ns", "/sbin/init")
 	n.put(first, "mountinfo", "1 0 252:0 / / rw - ext4 /dev/rbd0 rw\n2 1 253:1 /srv /srv rw - ext4 /dev/mapper/pve-root rw\n3 1 0:40 / /proc rw - proc proc rw\n")
-	dev := t.TempDir()
-	require.NoError(t, os.Mkdir(filepath.Join(dev, "block"), 0o755))
-	for _, device := range []string{"252:0", "253:1", "0:40"} { // such a link cannot be opened
-		require.NoError(t, os.Symlink(device, filepath.Join(dev, "block", device)))
-	}
 	var v volumes
 	table := process.Table{Root: n.proc}
 	require.NoError(t, v.note(table, first, "ct:200"))
-	missing, err := v.mounted(table, dev, nil)
-	require.Error(t, err)
-	require.Equal(t, "a volume of ct:200, device 252:0, is still mounted", missing)
-	require.NoError(t, errors.Join(os.Remove(filepath.Join(dev, "block", "252:0")), os.WriteFile(filepath.Join(dev, "block", "252:0"), nil, 0o644)))
-	missing, err = v.mounted(table, dev, nil)
+	host, err := table.Mounts(1)
 	require.NoError(t, err)
-	require.Empty(t, missing)
+	devices := v.ofContainers(host)
+	require.Len(t, devices, 1)
+	require.Equal(t, "a volume of ct:200, device 252:0, is still mounted", devices[0].describe("is still mounted"))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/lrm/remains"
 )
 
 const apiDaemon = "/system.slice/pvedaemon.service"
@@ -145,14 +146,16 @@ func TestTheVolumesThatATaskHasMountedMustBeFree(t *testing.T) {
 	} {
 		n := newNode(t)
 		n.put(n.start(apiDaemon, c.process), "mountinfo", ownMount+"90 25 252:0 / "+c.point+" rw - ext4 /dev/rbd0 rw\n")
-		dev := t.TempDir()
-		require.NoError(t, os.Mkdir(filepath.Join(dev, "block"), 0o755))
-		require.NoError(t, os.Symlink("252:0", filepath.Join(dev, "block", "252:0"))) // such a link cannot be opened
-		_, err := Quiescer{Guests: n, Proc: n.proc, Dev: dev, Sync: n.synced}.Quiesce(t.Context(), []ha.SID{"ct:200"})
+		r := &run{Quiescer: Quiescer{Guests: n, Proc: n.proc}, guests: []ha.SID{"ct:200"}, members: map[remains.Process]*member{}}
+		require.NoError(t, r.scan())
+		host, err := r.proc().Mounts(1)
+		require.NoError(t, err)
+		devices := r.volumes.ofContainers(host)
 		if c.checked {
-			require.ErrorContains(t, err, "252:0", c)
+			require.Len(t, devices, 1, c)
+			require.Equal(t, "252:0", devices[0].number, c)
 		} else {
-			require.NoError(t, err, c)
+			require.Empty(t, devices, c)
 		}
 	}
 }

@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,37 +13,51 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/lrm/remains"
 )
 
-// volumes records the block devices that containers had mounted, as MAJOR:MINOR. A file system can keep writing to
-// its device without any process, for as long as it is mounted anywhere.
+// volumes records the block devices that containers had mounted. A file system can keep writing to its device without
+// any process, for as long as it is mounted anywhere.
 type volumes struct {
-	devices    map[string]ha.SID // "" if it is not known whose volume a task had mounted
+	devices    map[string]device // by MAJOR:MINOR
 	namespaces map[string]bool   // whose mounts were read
 }
 
-// mount is a line of proc_pid_mountinfo(5).
-type mount struct{ device, point string }
+// device is a block device that was mounted.
+type device struct {
+	number   string
+	owner    ha.SID // "" if it is not known whose volume a task had mounted
+	instance remains.Instance
+}
+
+func (d device) describe(state string) string {
+	return fmt.Sprintf("a volume of %s, device %s, %s", cmp.Or(d.owner, "a container"), d.number, state)
+}
 
 // mounts returns the mounts of block devices that a process sees.
-func mounts(proc process.Table, pid int) ([]mount, error) {
-	text, err := proc.Read(pid, "mountinfo")
+func mounts(proc process.Table, pid int) (process.Mounts, error) {
+	all, err := proc.Mounts(pid)
 	if errors.Is(err, unix.EINVAL) { // it is ending, and has left its namespace
 		return nil, nil
 	}
-	var all []mount
-	for line := range strings.Lines(string(text)) {
-		if f := strings.Fields(line); len(f) > 4 && !strings.HasPrefix(f[2], "0:") {
-			all = append(all, mount{f[2], f[4]})
-		}
-	}
-	return all, err
+	return slices.DeleteFunc(all, func(m process.Mount) bool { return strings.HasPrefix(m.Device, "0:") }), err
 }
 
 func (v *volumes) init() {
 	if v.devices == nil {
-		v.devices, v.namespaces = map[string]ha.SID{}, map[string]bool{}
+		v.devices, v.namespaces = map[string]device{}, map[string]bool{}
 	}
+}
+
+// add records a device. The first known owner is kept.
+func (v *volumes) add(number string, owner ha.SID) error {
+	current, err := remains.OfMountedDevice(number)
+	d := v.devices[number]
+	d.number = number
+	d.owner = cmp.Or(d.owner, owner)
+	d.instance.Add(current)
+	v.devices[number] = d
+	return err
 }
 
 // note adds the devices that a process of a container sees.
@@ -58,7 +69,8 @@ func (v *volumes) note(proc process.Table, pid int, sid ha.SID) error {
 	}
 	all, err := mounts(proc, pid)
 	for _, m := range all {
-		v.devices[m.device], v.namespaces[namespace] = sid, true
+		v.namespaces[namespace] = true
+		err = errors.Join(err, v.add(m.Device, sid))
 	}
 	return err
 }
@@ -89,8 +101,11 @@ func (v *volumes) noteTaskMounts(proc process.Table, all map[int]*member) error 
 		}
 		skip[namespace] = len(seen) > 0 // a process that is ending shows none
 		for _, mount := range seen {
-			if mountedByTask.MatchString(mount.point) {
-				v.devices[mount.device] = cmp.Or(v.devices[mount.device], m.sid)
+			if !mountedByTask.MatchString(mount.Point) {
+				continue
+			}
+			if err := v.add(mount.Device, m.sid); err != nil {
+				return err
 			}
 		}
 	}
@@ -104,39 +119,25 @@ var (
 	mountedByTask = regexp.MustCompile(`^(?:/mnt/vzsnap0|/var/lib/lxc/\d+/\.copy-volume-\d)(?:/|$)`)
 )
 
-// mounted describes a volume that is still mounted, or returns "". The node's own file systems do not count.
-func (v *volumes) mounted(proc process.Table, dev string, guests []ha.SID) (string, error) {
-	own, err := mounts(proc, 1)
-	if err != nil {
-		return "", err
-	}
-	devices := maps.Clone(v.devices)
-	for _, m := range own {
-		if id := mountedByHand.FindStringSubmatch(m.point); len(id) == 2 && slices.Contains(guests, ha.SID("ct:"+id[1])) {
-			return fmt.Sprintf("ct:%s is mounted on %s", id[1], m.point), nil
-		} else if id == nil && !mountedByTask.MatchString(m.point) {
-			delete(devices, m.device)
+// mountedOnHost describes a container that `pct mount` has mounted, or returns "".
+func mountedOnHost(host process.Mounts, guests []ha.SID) string {
+	for _, m := range host {
+		id := mountedByHand.FindStringSubmatch(m.Point)
+		isBlockDevice := !strings.HasPrefix(m.Device, "0:")
+		if len(id) == 2 && isBlockDevice && slices.Contains(guests, ha.SID("ct:"+id[1])) {
+			return fmt.Sprintf("ct:%s is mounted on %s", id[1], m.Point)
 		}
 	}
-	for _, device := range slices.Sorted(maps.Keys(devices)) {
-		if claimed, err := claimed(cmp.Or(dev, "/dev"), device); claimed || err != nil {
-			return fmt.Sprintf("a volume of %s, device %s, is still mounted", cmp.Or(devices[device], "a container"), device), err
-		}
-	}
-	return "", nil
+	return ""
 }
 
-// claimed reports whether a block device is in use by a file system. The kernel then refuses O_EXCL, see open(2).
-func claimed(dev, device string) (bool, error) {
-	f, err := os.OpenFile(filepath.Join(dev, "block", device), os.O_RDONLY|os.O_EXCL, 0)
-	switch {
-	case err == nil:
-		return false, f.Close()
-	case errors.Is(err, unix.EBUSY):
-		return true, nil
-	case errors.Is(err, unix.ENXIO), errors.Is(err, fs.ErrNotExist):
-		_, err := os.Stat("/sys/dev/block/" + device) // a device that cannot be opened counts as free only if it is gone
-		return err == nil, nil
+// ofContainers returns the recorded devices in order, except for the node's own file systems.
+func (v *volumes) ofContainers(host process.Mounts) []device {
+	devices := maps.Clone(v.devices)
+	for _, m := range host {
+		if !mountedByHand.MatchString(m.Point) && !mountedByTask.MatchString(m.Point) {
+			delete(devices, m.Device)
+		}
 	}
-	return false, err
+	return slices.SortedFunc(maps.Values(devices), func(a, b device) int { return cmp.Compare(a.number, b.number) })
 }

@@ -48,13 +48,15 @@ func (t *Tracker) flush(sid ha.SID, volumes []Volume) (remains string, err error
 	if !running {
 		err = startFlush(progress, volumes)
 	}
-	return fmt.Sprintf("writes may be pending on %q", volumes[info.Size()].Path), err
+	return volumes[info.Size()].pendingText(), err
 }
+
+func (v Volume) pendingText() string { return fmt.Sprintf("writes may be pending on %q", v.Path) }
 
 func startFlush(progress *os.File, volumes []Volume) error {
 	args := []string{os.Args[0], FlushVerb}
 	for _, v := range volumes {
-		text, _ := json.Marshal(v) // it has only strings and a boolean
+		text, _ := json.Marshal(v) // it has only strings and booleans
 		args = append(args, string(text))
 	}
 	cmd := &exec.Cmd{
@@ -104,16 +106,27 @@ func (v Volume) flush() bool {
 		_, err := os.Stat("/sys/class/bdi/" + v.Number)
 		return errors.Is(err, fs.ErrNotExist)
 	}
+	if v.InUse {
+		// The cache may answer the requests below, but the end of the service would need the server.
+		_ = unix.Statfs(v.Path, &unix.Statfs_t{}) // an error is an answer too
+	}
 	isFUSE := strings.HasPrefix(mount.Type, "fuse")
 	switch err := v.flushPath(isFUSE); {
 	case err == nil, errors.Is(err, fs.ErrNotExist):
 		return true
-	case errors.Is(err, unix.ESTALE), errors.Is(err, fs.ErrPermission), isFUSE && errors.Is(err, unix.ENOTCONN):
+	case isFinal(err, isFUSE):
 		unix.Sync() // the file cannot be opened, but its dirty pages are written or rejected for good
 		return true
 	default: // a soft mount has failed the earlier requests too, but may keep dirty pages
 		return v.Direct && (errors.Is(err, unix.EIO) || errors.Is(err, unix.ETIMEDOUT) || errors.Is(err, unix.EHOSTDOWN))
 	}
+}
+
+// isFinal reports whether an error means that the server has withdrawn the access of this client.
+func isFinal(err error, isFUSE bool) bool {
+	evicted := errors.Is(err, unix.ESHUTDOWN) // Ceph has blocklisted the client
+	disconnected := isFUSE && errors.Is(err, unix.ENOTCONN)
+	return errors.Is(err, unix.ESTALE) || errors.Is(err, fs.ErrPermission) || evicted || disconnected
 }
 
 // flushPath avoids package os, which would send a poll request to a FUSE server.
@@ -163,7 +176,7 @@ func (v Volume) flushDevice() bool {
 		return true // a device cannot be removed with requests in flight
 	}
 	flags := unix.O_RDONLY | unix.O_DIRECT
-	if v.Kind == MountedDevice {
+	if v.Kind == MountedDevice && !v.InUse {
 		flags |= unix.O_EXCL // refused while it is mounted in any namespace
 	}
 	fd, err := unix.Open(v.Path, flags, 0)
@@ -177,7 +190,7 @@ func (v Volume) flushDevice() bool {
 	if err != nil && !errors.Is(err, unix.ENXIO) && !errors.Is(err, unix.ENOMEDIUM) {
 		return false
 	}
-	return strings.HasSuffix(deviceAttribute(v.Number, "inflight"), " 0") // reads, then writes
+	return v.InUse || strings.HasSuffix(deviceAttribute(v.Number, "inflight"), " 0") // reads, then writes
 }
 
 // readFirstPage returns an error only if the read could not be attempted.

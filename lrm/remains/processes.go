@@ -46,8 +46,8 @@ func (p Process) open() (*process.Handle, error) {
 	return handle, cmp.Or(err, openErr)
 }
 
-// ended reports whether all threads are known to have exited.
-func (p Process) ended() bool {
+// Ended reports whether all threads are known to have exited.
+func (p Process) Ended() bool {
 	handle, err := p.open()
 	if err != nil {
 		return errors.Is(err, unix.ESRCH)
@@ -56,7 +56,8 @@ func (p Process) ended() bool {
 	return handle.Ended()
 }
 
-func (p Process) signal(signal unix.Signal) {
+// Signal sends a signal to a process unless it has ended.
+func (p Process) Signal(signal unix.Signal) {
 	if handle, err := p.open(); err == nil {
 		defer handle.Close()
 		_ = handle.Signal(signal) // it may have just ended
@@ -74,7 +75,7 @@ func (p Process) Dying() bool {
 	}
 	pending, _ := strconv.ParseUint(string(match[1]), 16, 64)
 	killed := pending&(1<<(unix.SIGKILL-1)) != 0
-	return (killed || bytes.Contains(status, []byte("\nState:\tZ"))) && !p.ended()
+	return (killed || bytes.Contains(status, []byte("\nState:\tZ"))) && !p.Ended()
 }
 
 // GroupMembers returns the processes of a control group and its descendants, oldest first. The group need not exist.

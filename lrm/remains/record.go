@@ -22,6 +22,7 @@ const (
 	recordSuffix = ".instance"
 	markerSuffix = ".unverified" // empty; it saves reading all records to find the unverified ones
 	flushSuffix  = ".flush"
+	trialSuffix  = ".trial" // like flushSuffix, for [Tracker.TryFlush]
 )
 
 // lockWait is how long an update waits for those of other processes.
@@ -54,11 +55,11 @@ func (r *record) replaceMain(main Process) {
 }
 
 func (r *record) signalHelpers(signal unix.Signal) {
-	if !r.Main.ended() {
+	if !r.Main.Ended() {
 		return
 	}
 	for _, helper := range r.Helpers {
-		helper.signal(signal)
+		helper.Signal(signal)
 	}
 }
 

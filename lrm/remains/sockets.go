@@ -22,6 +22,12 @@ type connection struct {
 	unsent uint64 // bytes that the peer has not acknowledged; a FIN counts as one
 }
 
+// toCephMonitor reports whether the peer has one of the ports of Ceph's monitors, 3300 and 6789. A monitor gets no data
+// of a disk. During an outage librbd abandons its connection to one, whose keep-alives then stay unsent for minutes.
+func (c connection) toCephMonitor() bool {
+	return strings.HasSuffix(c.peer, ":0CE4") || strings.HasSuffix(c.peer, ":1A85")
+}
+
 // orphanLink is the link of a connection that no process has open.
 const orphanLink = "socket:[0]"
 
@@ -68,7 +74,7 @@ func peersOf(pid int) (peers []string, err error) {
 	links := slices.Sorted(maps.Values(sockets))
 	all, err := connections()
 	for _, c := range all {
-		if _, found := slices.BinarySearch(links, c.link); found {
+		if _, found := slices.BinarySearch(links, c.link); found && !c.toCephMonitor() {
 			peers = append(peers, c.peer)
 		}
 	}

@@ -4,17 +4,18 @@
 // point: other threads, helper processes, io_uring requests, dirty pages, a container's mounted file system, and data
 // in the send queue of a socket. All of it reaches the disk when the storage returns.
 //
-// A [Tracker] therefore records what a service uses while it runs, and afterwards checks that its processes have
-// exited, that its connections have nothing left to send, and that its volumes are flushed. Only the flush accesses
-// the storage, and it runs in a child process that nothing waits for. The records are files below /run, so they
-// outlive workers and daemons, and disappear at a reboot together with what they describe.
+// An [Instance] therefore lists what a service uses while it runs. Its stop is verified when its processes have exited,
+// its connections have nothing left to send, and its volumes are flushed. Only the flush accesses the storage.
+//
+// A [Tracker] keeps the instances of a node, and flushes in a child process that nothing waits for. Its records are
+// files below /run, so they outlive workers and daemons, and disappear at a reboot together with what they describe.
 package remains
 
 import (
 	"cmp"
-	"fmt"
+	"errors"
+	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -44,60 +45,33 @@ type Tracker struct {
 	unsaved map[ha.SID]record // the records that did not fit into a full /run
 }
 
-// Instance is what one run of a service uses.
-type Instance struct {
-	// Main is QEMU, or the init process of a container. It is zero if there is none.
-	Main Process
-	// Helpers are terminated if they outlive the main process.
-	Helpers []Process
-	// Group is the directory of a control group that must become empty, or "".
-	Group string
-	// Peers are the remote addresses of TCP connections, as /proc/net/tcp shows them.
-	Peers   []string
-	Volumes []Volume
-}
-
 // Add adds to the record of a service. A new main process starts a new record, unless the old run is unverified.
 func (t *Tracker) Add(sid ha.SID, more Instance) error {
 	return t.update(sid, func(r *record) error {
 		if more.Main != (Process{}) && more.Main != r.Main && !r.continuesWith(more.Main) {
 			r.replaceMain(more.Main)
 		}
-		r.Group = cmp.Or(more.Group, r.Group)
-		r.Helpers = union(r.Helpers, more.Helpers)
-		r.Peers = union(r.Peers, more.Peers)
-		r.Volumes = union(r.Volumes, more.Volumes)
+		r.Add(more)
 		return t.cancelFlush(sid)
 	})
 }
 
-func union[T comparable](all, more []T) []T {
-	for _, item := range more {
-		if !slices.Contains(all, item) {
-			all = append(all, item)
-		}
-	}
-	return all
-}
-
-// MarkKilled records that a service was ended by force. drained means that QEMU had completed all its requests, so
-// that the volumes which bypass the page cache need no flush.
-func (t *Tracker) MarkKilled(sid ha.SID, drained bool) error {
+// MarkKilled records that a service was ended by force.
+func (t *Tracker) MarkKilled(sid ha.SID) error {
 	return t.update(sid, func(r *record) error {
 		r.Killed = true
-		if drained && len(r.Helpers) == 0 && !r.Inherited {
-			r.Volumes = slices.DeleteFunc(r.Volumes, func(v Volume) bool { return v.Direct })
-		}
 		return t.cancelFlush(sid)
 	})
 }
 
 // Forget removes the record of a service.
 func (t *Tracker) Forget(sid ha.SID) error {
-	return t.update(sid, func(r *record) error {
-		*r = record{}
-		return t.cancelFlush(sid)
-	})
+	return t.update(sid, func(r *record) error { return t.clear(sid, r) })
+}
+
+func (t *Tracker) clear(sid ha.SID, r *record) error {
+	*r = record{}
+	return errors.Join(t.cancelFlush(sid), os.RemoveAll(t.file(sid, trialSuffix)))
 }
 
 // Unverified reports whether a service was killed or has failed a verification, and has not passed one since.
@@ -148,25 +122,13 @@ func (t *Tracker) Check(sid ha.SID) (remains string, err error) {
 	return remains, err
 }
 
-// check returns the first thing that remains, and clears the record if there is none. The flush comes last, because
-// a process could dirty more pages.
+// check returns the first thing that remains, and clears the record if there is none.
 func (t *Tracker) check(sid ha.SID, r *record) (remains string, err error) {
-	for _, p := range append([]Process{r.Main}, r.Helpers...) {
-		if !p.ended() {
-			return fmt.Sprintf("process %d does not exit", p.PID), nil
-		}
-	}
-	members, err := GroupMembers(r.Group)
-	if err != nil || len(members) > 0 {
-		return "its processes do not exit", err
-	}
-	sending, err := hasUnsentData(r.Peers)
-	if err != nil || sending {
-		return "a connection to its storage has unsent data", err
+	if remains, err := r.activity(); err != nil || remains != "" {
+		return remains, err
 	}
 	if remains, err := t.flush(sid, r.Volumes); err != nil || remains != "" {
 		return remains, err
 	}
-	*r = record{}
-	return "", t.cancelFlush(sid)
+	return "", t.clear(sid, r)
 }

@@ -105,7 +105,8 @@ func TestVolumeOfAContainerMustBeUnmountedEverywhere(t *testing.T) {
 	require.NoError(t, err)
 	instance.Volumes = instance.Volumes[len(instance.Volumes)-2:] // it also sees the mounts of this machine
 	require.Equal(t, image, instance.Volumes[1].Path)
-	require.NotZero(t, remains.CompletedWrites(main)[root])
+	require.Equal(t, image, remains.MountSource(main, root))
+	require.Empty(t, remains.MountSource(main, root+"/not mounted"))
 	require.NoError(t, tracker.Add(sid, instance))
 	_, release := spawn(t, 0, `cd "$0"`, fmt.Sprintf("/proc/%d/root%s", main.PID, root))
 	kill()

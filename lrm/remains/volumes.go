@@ -36,6 +36,9 @@ type Volume struct {
 	Number   string // MAJOR:MINOR of the device, or of the file system
 	Sequence string // the diskseq of a device, which changes when its number is reused
 	Direct   bool   // it was opened with O_DIRECT
+	OfHelper bool   `json:",omitempty"` // a helper process had it open
+	// InUse means that the service still runs, so the flush only shows that the storage answers.
+	InUse bool `json:",omitempty"`
 }
 
 // localTypes are the file systems that no other node can access except through this node's page cache.
@@ -88,6 +91,9 @@ func OfVM(qemu Process, group string) (Instance, error) {
 		peers, err2 := peersOf(p.PID)
 		if err := errors.Join(err1, err2); err != nil {
 			return Instance{}, err
+		}
+		for i := range volumes {
+			volumes[i].OfHelper = p != qemu
 		}
 		in.Volumes = union(in.Volumes, volumes)
 		in.Peers = union(in.Peers, peers)
@@ -178,15 +184,22 @@ func OfMountPoints(paths []string) (in Instance, err error) {
 	return in, err
 }
 
-// CompletedWrites returns the number of writes that each block device of a process has completed, by mount point.
-func CompletedWrites(p Process) map[string]uint64 {
-	const writes = 4                // Documentation/block/stat.rst of Linux
-	mounts, _ := proc.Mounts(p.PID) // it may be gone
-	counts := map[string]uint64{}
-	for _, m := range mounts {
-		if fields := strings.Fields(deviceAttribute(m.Device, "stat")); len(fields) > writes {
-			counts[m.Point], _ = strconv.ParseUint(fields[writes], 10, 64)
-		}
+// OfMountedDevice returns a block device that must be unmounted, given as MAJOR:MINOR. Call it while the device is
+// mounted, because a loop device forgets its backing file.
+func OfMountedDevice(number string) (Instance, error) {
+	host, err := proc.Mounts(os.Getpid())
+	return Instance{Volumes: deviceVolumes(MountedDevice, number, false, host)}, err
+}
+
+// MountSource returns the path that holds the data of one of the mounts of a process: its block device, or the backing
+// file of a loop device on shared storage. It returns "" for any other mount.
+func MountSource(p Process, mountPoint string) string {
+	host, _ := proc.Mounts(os.Getpid()) // without it, a loop device is its own source
+	own, _ := proc.Mounts(p.PID)        // the process may be gone
+	mount := own.Containing(mountPoint)
+	volumes := deviceVolumes(Device, mount.Device, false, host)
+	if mount.Point != mountPoint || len(volumes) == 0 {
+		return ""
 	}
-	return counts
+	return volumes[len(volumes)-1].Path
 }

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -47,18 +48,22 @@ type MonitorConfig struct {
 	Action  []string // the command line of guest-action
 	// Processes returns the guests that have a process on this node.
 	Processes func() ([]ha.SID, error)
+	// WatchDisks is that of agent.Agent.
+	WatchDisks func(ctx context.Context, sid ha.SID, storage string, report func(disk ha.Disk, known bool))
 	// ReplicationState is the path of [replication.StateFile].
 	ReplicationState string
 }
 
-// Monitor provides [ha.Conditions.Storages] and [ha.Conditions.Replicas]. It probes a storage only while an HA guest
-// on any node has a disk there and pvestatd has no fresh figures for it.
+// Monitor provides [ha.Conditions.Storages], [ha.Conditions.Disks] and [ha.Conditions.Replicas]. It probes a storage
+// only while an HA guest on any node has a disk there and pvestatd has no fresh figures for it. It tests the disks of
+// the local guests only while that probe fails or hangs.
 type Monitor struct {
 	cfg     MonitorConfig
 	changed chan struct{}
 	current atomic.Pointer[ha.Conditions]
 
-	checkedAt time.Time
+	nextCheck time.Time
+	disks     diskWatches
 	probes    map[string]*probed
 	activated map[string]bool // the storages that have worked or been in use on this node
 	users     map[string][]ha.SID
@@ -68,6 +73,7 @@ type Monitor struct {
 // NewMonitor returns a monitor that knows nothing until it runs.
 func NewMonitor(cfg MonitorConfig) *Monitor {
 	m := &Monitor{cfg: cfg, changed: make(chan struct{}, 1), probes: map[string]*probed{}, activated: map[string]bool{}}
+	m.disks = diskWatches{watch: cfg.WatchDisks, active: map[guestOnStorage]*diskWatch{}}
 	m.current.Store(&ha.Conditions{})
 	return m
 }
@@ -83,7 +89,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	defer m.setProbes(nil)
 	for {
 		m.step(ctx, time.Now())
-		pause := checkInterval
+		pause := max(time.Until(m.nextCheck), time.Second)
 		if len(m.probes) > 0 {
 			pause = time.Second
 		}
@@ -98,27 +104,51 @@ func (m *Monitor) Run(ctx context.Context) {
 func (m *Monitor) step(ctx context.Context, now time.Time) {
 	last := m.Conditions()
 	next := ha.Conditions{Replicas: last.Replicas, ReplicationFault: last.ReplicationFault, Storages: map[string]ha.Condition{}}
-	if now.Sub(m.checkedAt) >= checkInterval {
-		m.checkedAt = now
+	if !now.Before(m.nextCheck) {
+		m.nextCheck = now.Add(checkInterval)
 		// After an error nothing is known. The storage API would hang together with the cluster file system.
 		unreported, _ := m.unreported(ctx, now)
 		m.setProbes(unreported)
 		jobs, _ := replication.Read(m.cfg.ReplicationState)
 		next.Replicas, next.ReplicationFault = jobs.Replicas, jobs.ReplicationFault
 	}
+	for _, p := range m.probes {
+		p.poll(now)
+	}
+	m.disks.set(ctx, m.suspectDisks())
+	disks := m.disks.findings()
 	for id, p := range m.probes {
-		if condition, known := p.poll(now, m.activated[id]); known {
+		if condition, known := p.condition(now, m.activated[id], disks.evidence(id)); known {
 			next.Storages[id] = condition
 			m.activated[id] = m.activated[id] || condition.Fault == ""
 		}
 	}
+	next.Disks = disks.onFailed(next.Storages)
 	m.current.Store(&next)
-	if !maps.Equal(last.Storages, next.Storages) {
+	if !maps.Equal(last.Storages, next.Storages) || !maps.Equal(last.Disks, next.Disks) {
 		select {
 		case m.changed <- struct{}{}:
 		default:
 		}
 	}
+}
+
+// suspectDisks returns the local HA guests on each storage that is suspect.
+func (m *Monitor) suspectDisks() map[guestOnStorage]bool {
+	processes := sync.OnceValues(m.cfg.Processes)
+	suspect := map[guestOnStorage]bool{}
+	for id, p := range m.probes {
+		if !p.isSuspect() {
+			continue
+		}
+		running, _ := processes() // after an error nothing is known of any guest
+		for _, sid := range running {
+			if slices.Contains(m.users[id], sid) {
+				suspect[guestOnStorage{sid: sid, storage: id}] = true
+			}
+		}
+	}
+	return suspect
 }
 
 func (m *Monitor) setProbes(wanted map[string]storagecfg.Definition) {
@@ -146,7 +176,11 @@ func (m *Monitor) unreported(ctx context.Context, now time.Time) (map[string]sto
 		return nil, err
 	}
 	for id, definition := range storages {
-		fresh := isFresh(usage, m.cfg.Node+"/"+id, now)
+		staleAt, fresh := freshUntil(usage, m.cfg.Node+"/"+id, now)
+		fresh = fresh && definition.Kind != "iscsidirect" // its plugin calls it active without asking
+		if fresh && staleAt.Before(m.nextCheck) {
+			m.nextCheck = staleAt
+		}
 		m.activated[id] = m.activated[id] || fresh
 		if fresh || definition.Kind == "pbs" || !definition.EnabledOn(m.cfg.Node) {
 			delete(storages, id)
@@ -167,16 +201,17 @@ func (m *Monitor) unreported(ctx context.Context, now time.Time) (map[string]sto
 	return storages, nil
 }
 
-func isFresh(usage map[string]pmxcfsio.UsageRow, name string, now time.Time) bool {
+// freshUntil reports whether pvestatd's figures for a storage are fresh, and when that ends.
+func freshUntil(usage map[string]pmxcfsio.UsageRow, name string, now time.Time) (staleAt time.Time, fresh bool) {
 	for _, prefix := range []string{"pve-storage-9.0/", "pve2-storage/"} {
 		if row := usage[prefix+name]; len(row) > 0 {
 			sent, err := strconv.ParseInt(row[0], 10, 64)
-			if err == nil && now.Sub(time.Unix(sent, 0)).Abs() <= freshAge {
-				return true
+			if err == nil && now.Sub(time.Unix(sent, 0)).Abs() < freshAge {
+				return time.Unix(sent, 0).Add(freshAge), true
 			}
 		}
 	}
-	return false
+	return time.Time{}, false
 }
 
 // updateUsers finds the HA guests of the cluster that have a disk on each storage.

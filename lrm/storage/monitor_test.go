@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,14 +27,17 @@ type testNode struct {
 	now     time.Time
 	fresh   bool // pvestatd reports "a"
 	running []ha.SID
+	disk    atomic.Pointer[ha.Disk] // what the test of the disk of vm:100 finds; nil for nothing
+	watches atomic.Int32            // how many such tests run
 }
 
 func newTestNode(t *testing.T, section, answer string) *testNode {
 	n := &testNode{t: t, now: time.Unix(1e9, 0)}
 	n.Monitor = NewMonitor(MonitorConfig{
 		Node: "node1", Cluster: n, Action: []string{"sh", "-c", "echo " + answer},
-		Probe:     storageprobe.Config{LockDir: t.TempDir()},
-		Processes: func() ([]ha.SID, error) { return n.running, nil },
+		WatchDisks: n.watchDisks,
+		Probe:      storageprobe.Config{LockDir: t.TempDir()},
+		Processes:  func() ([]ha.SID, error) { return n.running, nil },
 		Files: &fake.Files{Text: map[string]string{
 			"storage.cfg":                      section + "\n\nnfs: iso\n",
 			pmxcfsio.ResourcesFile:             "vm: 100\n",
@@ -42,6 +46,15 @@ func newTestNode(t *testing.T, section, answer string) *testNode {
 	})
 	t.Cleanup(func() { n.setProbes(nil) })
 	return n
+}
+
+func (n *testNode) watchDisks(ctx context.Context, _ ha.SID, _ string, report func(ha.Disk, bool)) {
+	n.watches.Add(1)
+	defer n.watches.Add(-1)
+	for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
+		disk := n.disk.Load()
+		report(*cmp.Or(disk, &ha.Disk{}), disk != nil)
+	}
 }
 
 func (n *testNode) Guests(context.Context) (pmxcfsio.Guests, error) {
@@ -88,7 +101,7 @@ func TestWhatCountsAsAFault(t *testing.T) {
 		{"rbd: a", "done failed", "its status query fails", "its status query fails"},
 		{"lvm: a", "done inactive", "unknown", "it is not active"},
 		{"nfs: a", "", "unknown", "/mnt/pve/a is not mounted"},
-		{"zfs: a", "done failed", "unknown", "unknown"},
+		{"nvmeof: a", "done inactive", "unknown", "it is not active"},
 		{"dir: a\n\tpath /etc", "", "works", "works"},
 	} {
 		n := newTestNode(t, c.section, c.answer)
@@ -111,7 +124,7 @@ func TestReplicasArePublished(t *testing.T) {
 	require.Equal(t, ha.Replica{LastSync: 7}, n.Conditions().Replicas["100"]["node3"])
 
 	require.NoError(t, os.WriteFile(n.cfg.ReplicationState, []byte(`{"100":`), 0o600))
-	n.checkedAt = time.Time{}
+	n.nextCheck = time.Time{}
 	n.tick()
 	require.Contains(t, n.Conditions().ReplicationFault, "is damaged")
 }

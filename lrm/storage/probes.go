@@ -15,17 +15,26 @@ import (
 // inactive ends the fault of a storage that Proxmox VE has not activated, or cannot find any more.
 const inactive = " is not active"
 
-// conclusiveTypes are the unmounted types whose status query takes the same path as the guests' data. Others ask a
-// management interface, which can fail while the disks work.
-var conclusiveTypes = []string{"iscsi", "iscsidirect", "lvm", "lvmthin", "rbd", "zfspool"}
+// suspicionTime is how long a probe may take before the disks of the guests on its storage are tested.
+const suspicionTime = 2 * time.Second
+
+// prober is implemented by the probes of package storageprobe, and by [portalProbe].
+type prober interface {
+	Poll() storageprobe.Result
+	Latest() storageprobe.Result
+	Waited() time.Duration
+	Close()
+}
 
 // probed is a storage for which pvestatd has no fresh figures.
 type probed struct {
-	*storageprobe.Probe
+	prober
 	definition storagecfg.Definition
-	viaAPI     bool
+	// givesUpEarly means that the probe also fails on a storage that is only slow.
+	givesUpEarly bool
 
 	polledAt     time.Time
+	result       storageprobe.Result
 	failingSince time.Time // zero while it has no fault
 }
 
@@ -35,14 +44,17 @@ func (m *Monitor) newProbe(id string, d storagecfg.Definition) *probed {
 	switch mountPoint := d.Settings["is_mountpoint"]; {
 	case slices.Contains([]string{"cephfs", "cifs", "glusterfs", "nfs"}, d.Kind),
 		slices.Contains([]string{"1", "on", "yes", "true"}, strings.ToLower(mountPoint)):
-		p.Probe = storageprobe.MountPoint(m.cfg.Probe, id, dir)
+		p.prober = storageprobe.MountPoint(m.cfg.Probe, id, dir)
 	case path.IsAbs(mountPoint):
-		p.Probe = storageprobe.MountPoint(m.cfg.Probe, id, mountPoint)
+		p.prober = storageprobe.MountPoint(m.cfg.Probe, id, mountPoint)
 	case d.Kind == "dir", d.Kind == "btrfs":
-		p.Probe = storageprobe.Directory(m.cfg.Probe, id, dir)
+		p.prober = storageprobe.Directory(m.cfg.Probe, id, dir)
+	case d.Kind == "iscsidirect", d.Kind == "zfs":
+		p.givesUpEarly = true
+		p.prober = newPortalProbe(d.Settings["portal"])
 	default:
-		p.viaAPI = true
-		p.Probe = storageprobe.Command(m.cfg.Probe, id, slices.Concat(m.cfg.Action, []string{"storage-status", id}), judgeStatus)
+		p.givesUpEarly = true
+		p.prober = storageprobe.Command(m.cfg.Probe, id, slices.Concat(m.cfg.Action, []string{"storage-status", id}), judgeStatus)
 	}
 	return p
 }
@@ -60,33 +72,42 @@ func judgeStatus(output string, _ bool) storageprobe.Result {
 	return storageprobe.Result{}
 }
 
-// poll returns the condition of the storage, if it is known. activated means that the storage has been in use on
-// this node. Otherwise it may be absent only because pvestatd has not run, and the start of a guest would activate it.
-func (p *probed) poll(now time.Time, activated bool) (condition ha.Condition, known bool) {
-	result := p.Latest()
+// poll updates the result, and begins another check if one is due.
+func (p *probed) poll(now time.Time) {
+	p.result = p.Latest()
 	interval := checkInterval
-	if result.Fault != "" {
+	if p.result.Fault != "" {
 		interval = faultInterval
 	}
 	if now.Sub(p.polledAt) >= interval {
 		p.polledAt = now
-		result = p.Poll()
+		p.result = p.Poll()
 	}
-	if result.Fault == "" {
+	if p.result.Fault == "" {
 		p.failingSince = time.Time{}
-		return ha.Condition{}, result.Known
-	}
-	if p.failingSince.IsZero() {
+	} else if p.failingSince.IsZero() {
 		p.failingSince = now
 	}
-	absent := strings.HasSuffix(result.Fault, inactive) || strings.HasSuffix(result.Fault, storageprobe.NotMounted)
+}
+
+// isSuspect reports whether the storage fails or is slow to answer.
+func (p *probed) isSuspect() bool { return p.result.Fault != "" || p.Waited() >= suspicionTime }
+
+// condition returns the condition of the storage, if it is known. activated means that the storage has been in use on
+// this node. Otherwise it may be absent only because pvestatd has not run, and the start of a guest would activate it.
+func (p *probed) condition(now time.Time, activated bool, guests guestEvidence) (condition ha.Condition, known bool) {
+	fault := p.result.Fault
+	absent := strings.HasSuffix(fault, inactive) || strings.HasSuffix(fault, storageprobe.NotMounted)
 	switch {
+	case fault == "":
+		return ha.Condition{}, p.result.Known
+	case guests == someDiskFails:
+	case guests == disksWork: // the probe has taken another path than their data
+		return ha.Condition{}, false
 	case absent && !activated:
 		return ha.Condition{}, false
-	case p.viaAPI && !slices.Contains(conclusiveTypes, p.definition.Kind):
-		return ha.Condition{}, false
-	case p.viaAPI && now.Sub(p.failingSince) < storageprobe.DefaultTimeout: // the plugins give up on a slow storage early
+	case p.givesUpEarly && now.Sub(p.failingSince) < storageprobe.DefaultTimeout:
 		return ha.Condition{}, false
 	}
-	return ha.Condition{Fault: result.Fault, Since: ha.Epoch(p.failingSince.Unix())}, true
+	return ha.Condition{Fault: fault, Since: ha.Epoch(p.failingSince.Unix())}, true
 }

@@ -45,11 +45,9 @@ func newVolume(t *testing.T) *volume {
 	var device unix.Stat_t
 	require.NoError(t, unix.Stat(loop, &device))
 	number := fmt.Sprintf("%d:%d", unix.Major(device.Rdev), unix.Minor(device.Rdev))
-	require.NoError(t, os.MkdirAll(filepath.Join(dir, "dev", "block"), 0o755))
-	require.NoError(t, os.Symlink(loop, filepath.Join(dir, "dev", "block", number))) // as udev does
 	proc := t.TempDir()
 	require.NoError(t, os.Symlink("/proc/1", filepath.Join(proc, "1")))
-	return &volume{t, loop, number, quiesce.Quiescer{Guests: idleUnits{}, Proc: proc, Dev: filepath.Join(dir, "dev"), Sync: func() {}}}
+	return &volume{t, loop, number, quiesce.Quiescer{Guests: idleUnits{}, Proc: proc, Sync: func() {}}}
 }
 
 // start runs a script in a mount namespace of its own, and returns the ID of its process, which stays.

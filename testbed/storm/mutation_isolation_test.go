@@ -56,7 +56,7 @@ var isolationMutations = []mutation{
 	{
 		name: "mounted volume counts as quiet", test: "./lrm/quiesce TestAContainerThatIsMountedByHandIsNotQuiesced",
 		rule: "No volume of a container may be mounted.",
-		edit: edit{lrmQuiesce, "return r.volumes.mounted(r.proc(), r.Dev, r.guests)", `return "", nil`},
+		edit: edit{lrmQuiesce, "return r.verifyVolumes()", `return "", nil`},
 	},
 	{
 		name: "backup job survives the stop", history: "backup-job-on-an-isolated-node",

@@ -15,6 +15,9 @@ import (
 // mountInterval is the time between two probes of a mount point.
 const mountInterval = 5 * time.Second
 
+// hangingMount is the obstacle for a unit with a mount that does not answer.
+const hangingMount = "its stop could not be verified, because a mount that hangs cannot be flushed"
+
 // mountMonitor reports whether the mount points that units need work on this node. It probes each path once, however
 // many units need it, and has no timer while none does.
 type mountMonitor struct {
@@ -24,7 +27,7 @@ type mountMonitor struct {
 
 	mu       sync.Mutex // the maps are replaced, never modified
 	needs    map[ha.SID][]string
-	reported map[string]ha.Condition
+	reported ha.Conditions
 }
 
 func newMountMonitor(config storageprobe.Config) *mountMonitor {
@@ -38,7 +41,7 @@ func newMountMonitor(config storageprobe.Config) *mountMonitor {
 func (m *mountMonitor) Conditions() ha.Conditions {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return ha.Conditions{Storages: m.reported}
+	return m.reported
 }
 
 // Changed implements [pve.Monitor].
@@ -104,17 +107,21 @@ func (m *mountMonitor) report(needs map[ha.SID][]string, results map[string]stor
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	conditions := map[string]ha.Condition{}
+	disks := map[ha.SID]ha.Disk{}
 	for sid, paths := range needs {
 		switch worst := worstResult(paths, results); {
 		case worst.Fault != "":
-			since := cmp.Or(m.reported[string(sid)].Since, ha.Epoch(time.Now().Unix()))
+			since := cmp.Or(m.reported.Storages[string(sid)].Since, ha.Epoch(time.Now().Unix()))
 			conditions[string(sid)] = ha.Condition{Fault: worst.Fault, Since: since}
+			if slices.ContainsFunc(paths, func(path string) bool { return results[path].Hangs() }) {
+				disks[sid] = ha.Disk{Storage: string(sid), Fault: worst.Fault, Since: since, Obstacle: hangingMount}
+			}
 		case worst.Known:
 			conditions[string(sid)] = ha.Condition{}
 		}
 	}
-	if !maps.Equal(m.reported, conditions) {
-		m.reported = conditions
+	if !maps.Equal(m.reported.Storages, conditions) || !maps.Equal(m.reported.Disks, disks) {
+		m.reported = ha.Conditions{Storages: conditions, Disks: disks}
 		poke(m.changed)
 	}
 }

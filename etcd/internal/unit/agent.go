@@ -207,6 +207,9 @@ func (a *Agent) CheckTarget(sid ha.SID, target string, _ bool) error {
 
 // Migrate implements [action.Agent]. It stops the unit, and the LRM of the target starts it.
 func (a *Agent) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) (moved bool, err error) {
+	if err := a.checkStop(sid); err != nil {
+		return false, fmt.Errorf("service %s is left running: %w", sid, err)
+	}
 	a.logf(ha.LevelInfo, sid.Name(), "stopping service %s to move it to node '%s'", sid, target)
 	// The lock keeps the start of another service from pulling this unit in again between the stop
 	// and the handover. If the lock cannot be created because /run is full, such a start fails too.

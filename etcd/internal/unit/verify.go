@@ -64,6 +64,22 @@ func (d *driver) requireVerified(ctx context.Context, name string, s state) erro
 	return err
 }
 
+// checkStop returns an error if a unit runs, and its mounts could not be flushed after a stop. It could then not move.
+func (a *Agent) checkStop(sid ha.SID) error {
+	if a.Remains == nil || len(a.order.Mounts) == 0 {
+		return nil
+	}
+	s, err := a.state(context.Background(), sid.Name())
+	if err != nil || !s.up() {
+		return err
+	}
+	instance, err := remains.OfMountPoints(a.order.Mounts)
+	if err != nil {
+		return err
+	}
+	return a.Remains.TryFlush(sid, instance)
+}
+
 // flushMounts returns nil once the kernel has no more writes for the mounts of a stopped unit.
 func (a *Agent) flushMounts(sid ha.SID) error {
 	if a.Remains == nil || len(a.order.Mounts) == 0 {

@@ -40,6 +40,13 @@ func TestAUnitStaysWhileItCanWrite(t *testing.T) {
 			n1.cfg.Remains = &remains.Tracker{Dir: n1.cfg.LockDir, Patience: 50 * time.Millisecond}
 			n1.expect(ha.ExitSuccess, start)
 			evacuate := action.Command{State: ha.Relocate, Target: "n2", LostStorages: []string{string(webSID)}, Mounts: []string{mount.Path}}
+			if !hungProcess {
+				require.Equal(t, ha.ExitError, n1.do(evacuate).Code)
+				require.False(t, n1.do(start).Acted, "a unit that could not leave is not stopped")
+				n1.expect(ha.ExitSuccess, stop)
+			} else {
+				evacuate.Mounts = nil
+			}
 			for _, cmd := range []action.Command{evacuate, start, stop, move} {
 				require.Contains(t, n1.do(cmd).Remains, reason, cmd.State)
 			}

@@ -6,6 +6,7 @@ import (
 
 	"pveha/internal/node/replication"
 	"pveha/internal/node/storageprobe"
+	"pveha/lrm/agent"
 	"pveha/lrm/pve"
 	"pveha/lrm/storage"
 	"pveha/pmxcfsio"
@@ -17,9 +18,11 @@ func monitorStorage(cfg *pve.Config) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
+	guests := agent.New(agentConfig(cfg.Node, files, cfg.Log))
 	monitor := storage.NewMonitor(storage.MonitorConfig{
 		Node: cfg.Node, Files: files, Cluster: cfg.Files, Action: []string{actionProgram}, Processes: cfg.Guests.Processes,
 		Probe: storageprobe.Config{LockDir: filepath.Join(pve.RunDir, "probes")}, ReplicationState: replication.StateFile,
+		WatchDisks: guests.WatchDisks,
 	})
 	cfg.Monitors = append(cfg.Monitors, monitor)
 	ctx, cancel := context.WithCancel(context.Background())

@@ -72,6 +72,12 @@ func (d Definition) EnabledOn(node string) bool {
 	return d.Kind != "" && d.Settings["disable"] != "1" && (len(nodes) == 0 || slices.Contains(nodes, node))
 }
 
+// UsesKernelRBD reports whether a volume of a guest on this storage is mapped by the kernel's Ceph client. A raw TPM
+// state is, even without the option krbd (qemu-server, start_swtpm).
+func (d Definition) UsesKernelRBD(sid ha.SID, v Volume) bool {
+	return d.Kind == "rbd" && (d.Settings["krbd"] == "1" || sid.Type() == "ct" || strings.HasPrefix(v.Key, "tpmstate"))
+}
+
 // Volume is a disk, an image or a path in the configuration of a guest.
 type Volume struct {
 	Key        string // such as "scsi0"
@@ -79,6 +85,7 @@ type Volume struct {
 	MountPoint string // in a container
 	SharedPath bool   // a path that is declared to exist on all nodes
 	Attached   bool   // a disk of the running guest, as opposed to a CD, an unused disk or a part of a snapshot
+	Cached     bool   // a cache on the node may answer its requests
 }
 
 var volumeLine = regexp.MustCompile(`^((?:cdrom|efidisk|ide|mp|rootfs|sata|scsi|tpmstate|unused|virtio|vmstate)\d*):\s*(.*?)\s*$`)
@@ -104,6 +111,8 @@ func Volumes(ctx context.Context, files Reader, sid ha.SID, node string) (volume
 		}
 		v := Volume{Key: key, MountPoint: path.Join("/", options["mp"])}
 		v.Attached = current && options["media"] != "cdrom" && key != "cdrom" && !strings.HasPrefix(key, "unused")
+		direct := slices.Contains([]string{"", "none", "directsync"}, options["cache"])
+		v.Cached = !direct || strings.HasPrefix(key, "efidisk") // qemu-server opens that in writeback mode
 		if path.IsAbs(id) {
 			v.SharedPath = options["shared"] == "1"
 		} else {

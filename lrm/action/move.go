@@ -1,0 +1,166 @@
+package action
+
+import (
+	"errors"
+	"fmt"
+
+	"pveha/internal/ha"
+)
+
+// A move follows two rules:
+//
+//   - A guest is killed for a storage fault only if requests to its own disk hang or fail.
+//   - A guest is not stopped before it is established that it can leave the node.
+//
+// The API moves a guest only if it reaches the target by ssh and can deactivate the guest's volumes. If a fault
+// prevents either, the LRM hands the configuration over itself, which needs only the cluster file system.
+
+// Evacuator is implemented by an [Agent] that can move a guest despite a lost link or storage. The methods whose names
+// begin with Check change nothing, and return the reason if something is not possible.
+type Evacuator interface {
+	// UsesStorage reports whether a guest has a disk on one of the storages.
+	UsesStorage(sid ha.SID, storages []string) (bool, error)
+	// CompletesRequests reports whether the disks of a running guest on these storages are seen to work.
+	CompletesRequests(sid ha.SID, storages []string) bool
+	// CheckSSH returns an error only if the target is known to be unreachable.
+	CheckSSH(sid ha.SID, target string) error
+	// CheckStop checks that the stop of a running guest could be verified now.
+	CheckStop(sid ha.SID) error
+	// CheckHandOver checks that the configuration is all that has to move, and that moving it harms no other guest.
+	CheckHandOver(sid ha.SID, target string, lostStorages []string) error
+	// StopToMove shuts a guest down, and verifies that.
+	StopToMove(sid ha.SID) error
+	// KillToMove kills a guest without the API, and verifies that.
+	KillToMove(sid ha.SID) error
+	// HandOver moves the configuration of a guest whose stop is verified.
+	HandOver(sid ha.SID, target string) error
+}
+
+// move moves a guest whose state is g.
+func (x *execution) move(g ha.Guest) error {
+	evacuator, can := x.agent.(Evacuator)
+	if !can {
+		return x.moveByAPI()
+	}
+	m := mover{execution: x, Evacuator: evacuator, live: g.Runs && x.State == ha.Migrate && x.SID.Type() == "vm"}
+	switch {
+	case m.live && x.Evacuation == "":
+		return x.moveByAPI() // if that fails, the guest keeps running
+	case !g.Runs:
+		return m.moveStopped()
+	case x.DiskFault.Fault != "" && !m.live:
+		return m.leaveFailedDisk()
+	case x.Evacuation == ha.LostStorage:
+		return m.leftRunning(errDiskWorks)
+	}
+	return m.moveRunning()
+}
+
+func (x *execution) moveByAPI() error {
+	_, err := x.agent.Migrate(x.SID, x.Target, x.State == ha.Migrate, x.Options)
+	return err
+}
+
+// mover is a move with an agent that is an [Evacuator].
+type mover struct {
+	*execution
+	Evacuator
+	live bool // the API would not stop the guest
+}
+
+var (
+	errDiskWorks   = errors.New("requests to its disk no longer hang or fail")
+	errDiskUnknown = errors.New("its storage has failed, and it is not known whether its own disk works")
+)
+
+func (m mover) leftRunning(reason error) error {
+	return fmt.Errorf("service %s is left running: %w", m.SID, reason)
+}
+
+func (m mover) onLostStorage() (bool, error) {
+	if len(m.LostStorages) == 0 {
+		return false, nil
+	}
+	return m.UsesStorage(m.SID, m.LostStorages)
+}
+
+// moveStopped moves a guest that does not run, so a failure interrupts nothing.
+func (m mover) moveStopped() error {
+	lost, err := m.onLostStorage()
+	if err != nil {
+		return err
+	}
+	apiFails := lost || m.Evacuation != "" && m.CheckSSH(m.SID, m.Target) != nil
+	if apiFails && m.CheckHandOver(m.SID, m.Target, m.LostStorages) == nil {
+		return m.HandOver(m.SID, m.Target)
+	}
+	return m.moveByAPI()
+}
+
+// leaveFailedDisk kills a guest whose disk has failed, because it could not shut down. The evidence may be a few
+// seconds old, so the disk is tested once more, last of all.
+func (m mover) leaveFailedDisk() error {
+	if err := m.checkDeparture(); err != nil {
+		return m.leftRunning(err)
+	}
+	if m.CompletesRequests(m.SID, []string{m.DiskFault.Storage}) {
+		return m.leftRunning(errDiskWorks)
+	}
+	m.log(ha.LevelWarning, "killing service %s, because storage '%s' has failed: %s", m.SID, m.DiskFault.Storage, m.DiskFault.Fault)
+	if err := m.KillToMove(m.SID); err != nil {
+		return err
+	}
+	return m.HandOver(m.SID, m.Target)
+}
+
+// checkDeparture checks that a running guest can be stopped and handed over.
+func (m mover) checkDeparture() error {
+	if err := m.CheckHandOver(m.SID, m.Target, m.LostStorages); err != nil {
+		return err
+	}
+	return m.CheckStop(m.SID)
+}
+
+// moveRunning moves a running guest of which no disk is known to have failed.
+func (m mover) moveRunning() error {
+	if m.Evacuation == "" {
+		return m.relocate()
+	}
+	unreachable := m.CheckSSH(m.SID, m.Target)
+	if unreachable != nil {
+		return m.leaveWithoutSSH(unreachable)
+	}
+	if !m.live {
+		if err := m.CheckStop(m.SID); err != nil { // its storage may be behind the same link
+			return m.leftRunning(err)
+		}
+	}
+	return m.moveByAPI()
+}
+
+// relocate is an offline move that is not marked as an evacuation. A master before 0.20 does not mark them, and begins
+// one as soon as the node reports a failed storage.
+func (m mover) relocate() error {
+	lost, err := m.onLostStorage()
+	if err != nil {
+		return err
+	}
+	if lost && !m.CompletesRequests(m.SID, m.LostStorages) {
+		return m.leftRunning(errDiskUnknown)
+	}
+	if err := m.CheckSSH(m.SID, m.Target); err != nil {
+		return m.leftRunning(err)
+	}
+	return m.moveByAPI()
+}
+
+func (m mover) leaveWithoutSSH(unreachable error) error {
+	if err := m.checkDeparture(); err != nil {
+		return m.leftRunning(fmt.Errorf("%w, and %w", unreachable, err))
+	}
+	m.log(ha.LevelWarning, "stopping service %s to hand it over, because %v", m.SID, unreachable)
+	if err := m.StopToMove(m.SID); err != nil {
+		return err
+	}
+	return m.HandOver(m.SID, m.Target)
+}

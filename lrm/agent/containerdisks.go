@@ -1,0 +1,65 @@
+package agent
+
+import (
+	"path/filepath"
+	"slices"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/internal/node/storageprobe"
+	"pveha/lrm/internal/diskstate"
+	"pveha/lrm/internal/storagecfg"
+	"pveha/lrm/remains"
+)
+
+// containerProbe reads from the block devices and image files that a container has mounted. The counters of a block
+// device would not do, because they include failed requests.
+type containerProbe []*containerDisk
+
+type containerDisk struct {
+	key          string
+	read         *storageprobe.Probe
+	result       storageprobe.Result
+	failingSince time.Time // zero unless result has a fault
+}
+
+func (a *Agent) newContainerProbe(sid ha.SID, volumes []storagecfg.Volume) (p containerProbe) {
+	instance, _ := a.inspect(sid) // after an error there is nothing to test
+	cfg := storageprobe.Config{LockDir: filepath.Join(a.cfg.LockDir, "reads"), Timeout: diskstate.FaultTime}
+	for _, v := range volumes {
+		if source := remains.MountSource(instance.Main, v.MountPoint); source != "" {
+			p = append(p, &containerDisk{key: v.Key, read: storageprobe.DirectRead(cfg, source)})
+		}
+	}
+	return p
+}
+
+func (p containerProbe) observe() {
+	for _, d := range p {
+		d.result = d.read.Poll()
+		if d.result.Fault == "" {
+			d.failingSince = time.Time{}
+		} else if d.failingSince.IsZero() {
+			d.failingSince = time.Now().Add(-d.read.Waited())
+		}
+	}
+}
+
+func (p containerProbe) finding() diskstate.Finding {
+	for _, d := range p {
+		if !d.failingSince.IsZero() && time.Since(d.failingSince) >= diskstate.FaultTime {
+			return diskstate.Finding{Fault: diskstate.Describe(d.key, !d.result.Hangs()), Since: d.failingSince}
+		}
+	}
+	return diskstate.Finding{Works: p.progressed()}
+}
+
+func (p containerProbe) progressed() bool {
+	return len(p) > 0 && !slices.ContainsFunc(p, func(d *containerDisk) bool { return d.result != storageprobe.Result{Known: true} })
+}
+
+func (p containerProbe) close() {
+	for _, d := range p {
+		d.read.Close()
+	}
+}

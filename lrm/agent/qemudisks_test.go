@@ -1,0 +1,138 @@
+//go:build vm
+
+package agent
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm/remains"
+	"pveha/testbed/kit/await"
+	"pveha/testbed/kit/stallfs"
+)
+
+// bootIdle starts a VM that never accesses its disk, because the image has no boot sector.
+func (b *bed) bootIdle(drive []string) *qemu {
+	require.NoError(b.t, os.WriteFile(b.disk.Name(), make([]byte, 1<<20), 0o600))
+	b.files.Set(vmConfig, diskConfig)
+	b.files.Set("storage.cfg", "nfs: store\n\tserver nas\n")
+	b.drive = drive
+	vm, err := b.start(b.paths.Run)
+	require.NoError(b.t, err)
+	return vm
+}
+
+// watchDisks watches the VM until the end of the test. The returned function waits until the finding has a fault, or
+// is "works", and returns it.
+func (b *bed) watchDisks() (awaitFinding func(want string) ha.Disk) {
+	cfg := b.agent.cfg
+	cfg.Remains = &remains.Tracker{Dir: b.locks, Patience: 2 * time.Second}
+	var latest atomic.Pointer[ha.Disk]
+	var watch sync.WaitGroup
+	ctx, cancel := context.WithCancel(b.t.Context())
+	watch.Go(func() {
+		New(cfg).WatchDisks(ctx, theVM, "store", func(disk ha.Disk, known bool) {
+			if known {
+				latest.Store(&disk)
+			}
+		})
+	})
+	b.t.Cleanup(func() {
+		cancel()
+		watch.Wait()
+	})
+	return func(want string) (found ha.Disk) {
+		await.True(b.t, want, func() bool {
+			disk := latest.Load()
+			if disk == nil {
+				return false
+			}
+			found = *disk
+			return cmp.Or(found.Fault, "works") == want
+		})
+		return found
+	}
+}
+
+func TestQemuWithAWorkingDiskIsNotKilled(t *testing.T) {
+	for _, attach := range []func(string) []string{asDrive, asBlockdev} {
+		for _, boot := range []func(*bed, []string) *qemu{(*bed).bootFrom, (*bed).bootIdle} {
+			b := newBed(t)
+			vm := boot(b, attach(b.disk.Name()))
+			b.watchDisks()("works")
+			require.Equal(t, ha.ExitError, b.work(evacuation, await.Limit).Code)
+			require.Contains(t, b.log.text(), "err service vm:100 is left running: requests to its disk no longer hang or fail")
+			require.False(t, vm.over())
+			require.Empty(t, b.tasks)
+		}
+	}
+}
+
+func TestQemuThatIsIdleOnAHungMountIsReportedAndLeftAlone(t *testing.T) {
+	b := newBed(t)
+	mount := stallfs.New(t, filepath.Dir(b.disk.Name()))
+	image := filepath.Join(mount.Path, "vm-100-disk-0.raw")
+	vm := b.bootIdle(driveWith("cache=none,file.locking=off,file=" + image))
+	awaitFinding := b.watchDisks()
+	awaitFinding("works")
+
+	mount.Stall()
+	require.Contains(t, awaitFinding("requests to its disk virtio0 hang").Obstacle, image)
+	require.Equal(t, ha.ExitError, b.work(evacuation, time.Second).Code)
+	require.Equal(t, "running", b.state(vm))
+
+	mount.Fail(syscall.EIO)
+	awaitFinding("requests to its disk virtio0 fail")
+	mount.Resume()
+	awaitFinding("works")
+}
+
+func TestQemuThatCannotReachItsServerIsReported(t *testing.T) {
+	b := newBed(t)
+	restore := stallNetwork(b)
+	require.Empty(t, b.watchDisks()("requests to its disk virtio0 hang").Obstacle)
+	b.living()[0].kill()
+	restore()
+}
+
+func TestQemuIsRecordedAgainWhenItsFilesChange(t *testing.T) {
+	b := newBed(t)
+	backing := t.TempDir()
+	put(t, string(make([]byte, 4096)), backing, "second.raw")
+	image := filepath.Join(stallfs.New(t, backing).Path, "second.raw")
+	vm := b.bootFrom(asDrive(b.disk.Name()))
+	cfg := b.agent.cfg
+	cfg.Remains = &remains.Tracker{Dir: b.locks}
+	w := NewWatcher(cfg)
+	defer w.Close()
+	await.True(t, "the watch", func() bool { alive, _ := w.Alive(theVM); return alive })
+	isRecorded := func(path string) bool {
+		text, _ := os.ReadFile(filepath.Join(b.locks, "vm:100.instance")) // it may not be written yet
+		return bytes.Contains(text, []byte(path))
+	}
+
+	b.tell(vm, "blockdev-add", `{"driver":"file","node-name":"second","locking":"off","filename":"`+image+`"}`)
+	b.tell(vm, "device_add", `{"driver":"virtio-blk-pci","id":"virtio1","drive":"second"}`)
+	openFiles := w.recordChanged(nil)
+	require.True(t, isRecorded(image))
+
+	b.tell(vm, "device_del", `{"id":"virtio1"}`)
+	b.tell(vm, "system_reset", "{}") // this guest does not release a device by itself
+	await.True(t, "the unplug", func() bool {
+		_, err := vm.result("blockdev-del", `{"node-name":"second"}`)
+		return err == nil
+	})
+	w.recordChanged(openFiles)
+	require.False(t, isRecorded(image))
+}
