@@ -13,6 +13,13 @@ import (
 // Evacuates is the invariant of the option move-after.
 const Evacuates = "I25 a guest leaves a node that has lost its link or storage, but not without cause and not endlessly"
 
+// NoHarm is the invariant that a move does not make a partial failure worse.
+const NoHarm = "I26 no guest is killed while its disk works, or stopped for a move that cannot finish"
+
+// checkAge is how old the result of a worker's check may be when it acts. A fault that begins or ends later can make
+// the action useless, which no check can prevent.
+const checkAge = 10 * time.Second
+
 // evacuationLine has the target, the impaired service and its node.
 var evacuationLine = regexp.MustCompile(`^evacuating service '\S+' to node '(\S+)' - for (\S+) on node '(\S+)', `)
 
@@ -42,7 +49,7 @@ func (w *evacuations) logged(master *node, e ha.Entry) {
 	impaired, from := ha.SID(match[2]), c.byName[match[3]]
 	w.count++
 	optedIn := c.audit.policies.allowed(hacfg.HealthPolicy, impaired, func(p *hacfg.Policy) bool { return p.MoveAfter != nil })
-	faultEnds := max(from.linkOutage.ends, from.storageOutage.ends)
+	faultEnds := max(from.partial.link.ends, from.partial.diskTest.ends)
 	switch {
 	case !optedIn:
 		c.audit.violated(Evacuates, "%s is evacuated without a policy", impaired)
@@ -62,5 +69,33 @@ func (*evacuations) requireEmpty(n *node) {
 		if n.c.audit.was(sid, ha.Started) {
 			n.c.audit.violated(Evacuates, "%s still runs on %s", sid, n.name)
 		}
+	}
+}
+
+// hasLasted reports whether an outage is in progress, and a worker has had time to find that out.
+func (a *audit) hasLasted(o outage) bool {
+	now := a.c.loop.Now()
+	return o.lasts(now) && now-o.began > checkAge
+}
+
+// killsToMove checks [NoHarm] just before a worker kills a guest because of its storage.
+func (a *audit) killsToMove(n *node, sid ha.SID) {
+	if n.disks.hangsUntil == 0 || a.c.loop.Now()-n.disks.hangsUntil > checkAge {
+		a.violated(NoHarm, "%s is killed on %s, where its disk works", sid, n.name)
+	}
+	a.stopsToHandOver(n, sid)
+}
+
+// stopsToHandOver checks [NoHarm] just before a worker stops a guest that it will hand over itself.
+func (a *audit) stopsToHandOver(n *node, sid ha.SID) {
+	if a.hasLasted(n.partial.mount) {
+		a.violated(NoHarm, "%s is stopped on %s, where its stop cannot be verified", sid, n.name)
+	}
+}
+
+// stopsToMigrate checks [NoHarm] just before a worker has the API stop a guest and move it.
+func (a *audit) stopsToMigrate(n, to *node, sid ha.SID) {
+	if a.hasLasted(n.partial.ssh) || a.hasLasted(to.partial.ssh) {
+		a.violated(NoHarm, "%s is stopped on %s, which cannot reach %s by ssh", sid, n.name, to.name)
 	}
 }

@@ -73,9 +73,16 @@ var verbs = map[string]verb{
 	"stops-fail":    {"NODE SECONDS", func(c *Cluster, a args) { a.node.stopsFailUntil = c.loop.Now() + a.d }},
 	"storage-hangs": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.disks.hang(a.d) }},
 	"writes-fail":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.writesFailUntil = c.loop.Now() + a.d }},
-	// The guests of the node lose their network, or their storage. See partial.go.
-	"link-down":    {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseLink(a.d) }},
-	"storage-lost": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseStorage(a.d) }},
+	// The guests of the node lose their network, or their storage. See [partialFaults].
+	"link-down":       {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseLink(a.d, &a.node.partial.link, &a.node.partial.ssh) }},
+	"guest-link-down": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseLink(a.d, &a.node.partial.link) }},
+	"storage-lost":    {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseStorage(a.d) }},
+	"mount-lost":      {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseMount(a.d) }},
+	// The storage works, but its probe fails. With the second event, so does the test of the guests' own disks.
+	"probe-wrong": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.beginStorageFault(a.d, &a.node.partial.probe) }},
+	"disk-test-wrong": {"NODE SECONDS", func(_ *Cluster, a args) {
+		a.node.beginStorageFault(a.d, &a.node.partial.probe, &a.node.partial.diskTest)
+	}},
 	// No guest may still be on the node.
 	"evacuated": {"NODE", func(c *Cluster, a args) { c.audit.evacuations.requireEmpty(a.node) }},
 	// From now on, each guest may be evacuated N times.

@@ -87,7 +87,7 @@ func (m *migration) step(text string) {
 
 // connected reports whether the source can run a command on the target.
 func (m *migration) connected() bool {
-	return m.to.mux != nil && m.to.boots == m.boots && (m.ownNetwork || m.node.c.reaches(m.node, m.to))
+	return m.to.mux != nil && m.to.boots == m.boots && m.node.reachesBySSH(m.to) && (m.ownNetwork || m.node.c.reaches(m.node, m.to))
 }
 
 func (m *migration) run(online bool) (moved bool) {

@@ -23,11 +23,11 @@ type node struct {
 	vitals  vitals
 	disks   disks
 
-	linkOutage, storageOutage outage
-	rollback                  rollback
-	local                     localDisk
-	copy                      statusCopy    // see ownStatus
-	alone                     *ha.Isolation // the isolation record in its run directory
+	partial  partialFaults
+	rollback rollback
+	local    localDisk
+	copy     statusCopy    // see ownStatus
+	alone    *ha.Isolation // the isolation record in its run directory
 
 	power     bool
 	boots     int           // number of times it was switched on

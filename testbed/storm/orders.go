@@ -63,7 +63,7 @@ func (o *orders) Start(wanted action.Command, services map[ha.SID]ha.ServiceConf
 		if perl {
 			x.outcome = perllrm.Execute(execEnv{p}, agent{p}, wanted, cfg, configured)
 		} else {
-			x.outcome = action.Execute(execEnv{p}, agent{p}, wanted, cfg, configured)
+			x.outcome = action.Execute(execEnv{p}, agentOfWorker(p), wanted, cfg, configured)
 		}
 		if wanted.DeadLife != "" && x.outcome.Acted && m != nil && o.node.guests[wanted.SID] != m {
 			o.node.c.audit.policies.restarted(m)

@@ -53,7 +53,7 @@ func (p *planner) appendToFile(name, text string) {
 
 // failPartly adds a fault of one node or of all, or a flapping link. It is over by the time calm.
 func (p *planner) failPartly(calm time.Duration) {
-	verb, lasts := pick(p, "link-down", "storage-lost"), min(p.between(time.Second, 6*time.Minute), calm-p.at)
+	verb, lasts := pick(p, partialVerbs...), min(p.between(time.Second, 6*time.Minute), calm-p.at)
 	switch p.IntN(6) {
 	case 0:
 		p.failEverywhere(verb, lasts)
@@ -77,15 +77,17 @@ func (p *planner) failEverywhere(verb string, lasts time.Duration) {
 // flap adds a link that never stays up or down for more than 40 seconds.
 func (p *planner) flap(node string, until time.Duration) {
 	phase := func() time.Duration { return p.between(time.Second, 40*time.Second) }
+	verb := pick(p, "link-down", "guest-link-down")
 	for at := p.at; at < until; at += phase() {
 		down := min(phase(), until-at)
-		p.eventAt(at, "link-down", node, seconds(down))
+		p.eventAt(at, verb, node, seconds(down))
 		at += down
 	}
 }
 
 // partialFailuresAlone ends a history with partial failures in a settled cluster, where the exact reaction is known. A
-// fault of all nodes moves nothing, flapping links move a guest only a few times, and a fault of one node empties it.
+// fault of all nodes moves nothing, and neither does a wrong probe or a hung mount. Flapping links move a guest only a
+// few times, and any other fault of one node empties it.
 func (p *planner) partialFailuresAlone() {
 	p.event("calm")
 	p.at += bound
@@ -94,6 +96,8 @@ func (p *planner) partialFailuresAlone() {
 	p.at += time.Minute
 	p.event("evacuations-allowed", "0")
 	p.failEverywhere(pick(p, "link-down", "storage-lost"), 3*time.Minute)
+	p.at += 4 * time.Minute
+	p.event(pick(p, "probe-wrong", "mount-lost"), p.node(), seconds(3*time.Minute))
 	p.at += 4 * time.Minute
 	nodes := p.h.NodeNames()
 	if p.one(2) {
@@ -106,7 +110,7 @@ func (p *planner) partialFailuresAlone() {
 	} else {
 		node := p.node()
 		p.event("evacuations-allowed", "1")
-		p.event("link-down", node, seconds(bound))
+		p.event(pick(p, "link-down", "guest-link-down", "storage-lost"), node, seconds(bound))
 		p.at += bound
 		p.eventAt(p.at-time.Second, "evacuated", node)
 	}
