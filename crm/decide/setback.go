@@ -41,10 +41,10 @@ func (r *round) obstacle(members []ha.SID) string {
 
 // reportBlocked reports that a service is left alone although another node could run it.
 func (s *service) reportBlocked(impairment Impairment, obstacle string) {
-	s.logRepeated(ha.LevelWarning, "service '%s' stays on node '%s' although %s: %s", s.sid, s.Node, impairment.Fault, obstacle)
 	if s.Evacuated[s.Node].Setback.Is(ha.SetbackBlocked, impairment.Since) {
 		return
 	}
+	s.log(ha.LevelWarning, "service '%s' stays on node '%s' although %s: %s", s.sid, s.Node, impairment.Fault, obstacle)
 	s.recordSetback(s.sid, ha.SetbackBlocked)
 	s.setbacks = append(s.setbacks, fmt.Sprintf("%s is left alone on %s although %s: %s. It continues when the fault is repaired. "+
 		"To run it elsewhere sooner, reset %[2]s, which also restarts everything else there.", s.sid, s.Node, impairment.Fault, obstacle))
