@@ -29,7 +29,7 @@ type mutation struct {
 func (m mutation) historyFile() string { return filepath.Join("testdata", m.history+".storm") }
 
 func allMutations() []mutation {
-	return slices.Concat(mutations, protectionMutations, corosyncMutations, fencingMutations, replicaMutations, shortcutMutations, migrationMutations, lrmMutations, isolationMutations, reasonMutations)
+	return slices.Concat(mutations, protectionMutations, corosyncMutations, fencingMutations, replicaMutations, shortcutMutations, migrationMutations, lrmMutations, isolationMutations, reasonMutations, evacuationMutations)
 }
 
 // edit replaces a text that occurs exactly once in a file.
