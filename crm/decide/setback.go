@@ -47,7 +47,7 @@ func (s *service) reportBlocked(impairment Impairment, obstacle string) {
 	s.log(ha.LevelWarning, "service '%s' stays on node '%s' although %s: %s", s.sid, s.Node, impairment.Fault, obstacle)
 	s.recordSetback(s.sid, ha.SetbackBlocked)
 	s.setbacks = append(s.setbacks, fmt.Sprintf("%s is left alone on %s although %s: %s. It continues when the fault is repaired. "+
-		"To run it elsewhere sooner, reset %[2]s, which also restarts everything else there.", s.sid, s.Node, impairment.Fault, obstacle))
+		"If it hangs and must run elsewhere sooner, reset %[2]s, which also restarts everything else there.", s.sid, s.Node, impairment.Fault, obstacle))
 }
 
 // evacuationFailed handles the failure of a move that was part of an evacuation. An attempt to move a group interrupts

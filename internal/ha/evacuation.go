@@ -15,7 +15,9 @@ type Setback struct {
 }
 
 // Is reports whether the setback is of a kind, and has happened during a fault that began at since and still lasts.
-func (s Setback) Is(kind SetbackKind, since Epoch) bool { return s.Kind == kind && since <= s.NewestFault }
+func (s Setback) Is(kind SetbackKind, since Epoch) bool {
+	return s.Kind == kind && since <= s.NewestFault
+}
 
 // SetbackKind says how far an evacuation has come.
 type SetbackKind string

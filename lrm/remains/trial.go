@@ -59,7 +59,7 @@ func (t *Tracker) beginTrial(sid ha.SID, volumes []Volume) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer progress.Close() // only the flush process keeps the flock
+	defer func() { _ = progress.Close() }() // only the flush process keeps the flock
 	if unix.Flock(int(progress.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
 		if err := progress.Truncate(0); err != nil {
 			return nil, err
