@@ -3,6 +3,7 @@ package lrm
 import (
 	"pveha/internal/ha"
 	"pveha/internal/release"
+	"pveha/internal/version"
 )
 
 // announce writes the first status of this process, and reports whether the round may continue. With frozen
@@ -74,6 +75,7 @@ func (l *LRM) collectStatus() *ha.LRMStatus {
 	s := &ha.LRMStatus{
 		State: l.State(), Mode: l.Mode(), Boot: l.cfg.Boot,
 		Release: release.Equal, // the packages of the node may be older or newer
+		Version: version.Number,
 		Promise: ha.PromiseKey(timeouts), Watchdog: timeouts, Guards: l.lock.ProtectedCommands(), WatchdogClosed: !l.lock.Armed(),
 		Results: l.queue.Results(), Guests: l.inventory.Guests(), Answer: l.file.answer, Migrations: l.migrations.All(),
 		Waits: l.waits.guests(), NodeWait: l.waits.node, Order: l.startOrder.Unready(), Health: l.health.CollectStatus(),

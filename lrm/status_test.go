@@ -7,6 +7,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/release"
+	"pveha/internal/version"
 )
 
 func TestDoesNothingBeforeAStatusIsWritten(t *testing.T) {
@@ -46,7 +47,7 @@ func TestTheStatusTellsStateModeTimeAndResults(t *testing.T) {
 	l := w.lrm()
 	w.round(l)
 	require.Equal(t, &ha.LRMStatus{
-		State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: 1000, Release: release.Equal, Guards: []string{"a"},
+		State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: 1000, Release: release.Equal, Version: version.Number, Guards: []string{"a"},
 		Results: map[string]ha.Result{"a": {SID: "vm:100", State: ha.Started, ExitCode: ha.ExitSuccess}},
 		Guests:  map[ha.SID]ha.Presence{"vm:100": {}}, Migrations: map[ha.SID]ha.Migration{}, Waits: map[ha.SID]ha.Wait{},
 	}, w.written)

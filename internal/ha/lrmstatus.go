@@ -18,6 +18,8 @@ type LRMStatus struct {
 	// a status of the Perl stack, and of our releases before 0.17 unless the packages of
 	// the node are older. See [LRMStatus.Daemons].
 	Release string
+	// Version is the release of pve-ha-go. It is "" for an LRM of the Perl stack or of a release before 0.20.
+	Version string
 	// Promise and Watchdog are read with [LRMStatus.Promised].
 	Promise  Epoch
 	Watchdog Timeouts

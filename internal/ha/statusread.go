@@ -287,6 +287,9 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	case "health":
 		l.Health = ownMap[SID, GuestHealth](p, key)
 		return false
+	case "version":
+		l.Version = ownKey[string](p, key)
+		return false
 	case "boot":
 		l.Boot = ownKey[string](p, key)
 		return false

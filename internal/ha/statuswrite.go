@@ -86,6 +86,7 @@ func (l *LRMStatus) Encode() []byte {
 	}
 	w.Optional("state", string(l.State))
 	writeSeconds(w, "timestamp", l.Timestamp)
+	w.Optional("version", l.Version)
 	l.writeWaits(w)
 	writeWatchdog(w, l.Watchdog)
 	w.Flag("watchdog_closed", l.WatchdogClosed)
