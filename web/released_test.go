@@ -62,12 +62,20 @@ func (r route) privileges(t *testing.T) (lines []string) {
 	return lines
 }
 
+// narrowerPatterns has, for the pattern of a parameter, an earlier one that matches only a subset of it.
+var narrowerPatterns = map[string]string{
+	`(?:[a-zA-Z0-9:./_-]+(?:,[a-zA-Z0-9:./_-]+)*)?`: `(?:[a-zA-Z0-9:.-]+(?:,[a-zA-Z0-9:.-]+)*)?`,
+}
+
 // parameterLines describes what a client may send.
 func parameterLines(name string, s schema) []string {
 	at := "parameter " + name
 	lines := []string{at + " has the type " + s.Type}
 	if s.Optional != 0 {
 		lines = append(lines, at+" may be left out")
+	}
+	if narrower, widened := narrowerPatterns[s.Pattern]; widened {
+		lines = append(lines, at+" has the pattern "+narrower)
 	}
 	for _, value := range s.Enum {
 		lines = append(lines, at+" may be: "+value)
