@@ -369,3 +369,50 @@ func TestPredictionsKnowTheFaultsOfLinksAndStorages(t *testing.T) {
 	s.lrms["node2"].Conditions.Storages = map[string]ha.Condition{"ceph": {Fault: "it hangs"}}
 	s.says(1, "simulate --fail node1", "resources are down already", "on node2 storage 'ceph' has failed (it hangs)")
 }
+
+func TestPredictionsKnowTheFaultsOfGuestsAndStandbyNodes(t *testing.T) {
+	s := soundSite(t)
+	s.service("vm:100", "node2", "net0: bridge=vmbr0\nscsi0: ceph:vm-100-disk-0")
+	s.lrms["node1"].Conditions.Storages = map[string]ha.Condition{"ceph": {Fault: "it hangs"}}
+	s.says(0, "simulate --each", "has a fault already")
+	s.says(0, "simulate --fail node3", "vm:100: would not work on node1, where storage 'ceph' has failed")
+
+	s.usage += fmt.Sprintf("pve-vm-9.0/100:9000:name:io-error:0:%d\n", s.lrms["node2"].Timestamp)
+	s.says(1, "simulate --fail node3", "down already", "on node2 QEMU is in the state 'io-error'")
+}
+
+func TestALinkThatNoNodeHasDoesNotSpoilPredictions(t *testing.T) {
+	s := soundSite(t)
+	s.service("vm:100", "node2", "net0: bridge=vmbr0\nscsi0: ceph:vm-100-disk-0")
+	for _, lrm := range s.lrms {
+		lrm.Conditions.Links = map[string]ha.Condition{"vmbr0": {Fault: "it is down"}}
+	}
+	s.says(1, "simulate --each", "Resources are down already. What runs now would survive")
+	s.files["ha/go-risks.cfg"] = "#since-0.20 no-link node2/vmbr0 Internal.\n"
+	s.says(0, "simulate --each", "The cluster would survive the loss of any one node.")
+}
+
+func TestADryRunDoesNotStartATemplate(t *testing.T) {
+	s := soundSite(t)
+	s.service("vm:100", "node2", "template: 1\nscsi0: ceph:base-100-disk-0")
+	delete(s.status.ServiceStatus, "vm:100")
+	s.files["ha/resources.cfg"] = ""
+	s.says(1, "add vm:100 --state started --dry-run", "cannot start on node2: it is a template")
+	s.call(0, "add vm:100 --state stopped --dry-run")
+}
+
+func TestTheLimitsOfMoveAfterAreToldInAdvance(t *testing.T) {
+	const limit = "vm:100 cannot be moved after the loss of storage 'ceph'"
+	s := soundSite(t)
+	s.service("vm:100", "node2", "scsi0: ceph:vm-100-disk-0\ntpmstate0: ceph:vm-100-disk-1")
+	s.service("vm:101", "node2", "scsi0: ceph:vm-101-disk-0")
+	s.lrms["node2"].Conditions.Storages = map[string]ha.Condition{"ceph": {Fault: "it hangs"}}
+	require.Contains(t, s.finding("storage-failed").Advice, "'move-after' would move vm:101 automatically")
+
+	s.says(0, "policy add health follow --all --move-after 30 --dry-run", limit)
+	s.files["ha/go-policies.cfg"] = "health: follow\n\tall 1\n\tmove-after 30\n"
+	s.says(0, "explain vm:100", limit)
+	require.NotContains(t, s.call(0, "explain vm:101"), "cannot be moved")
+	require.Equal(t, []ha.SID{"vm:100"}, s.finding("move-after-limited").SIDs)
+	require.NotContains(t, s.finding("storage-failed").Advice, "move-after")
+}

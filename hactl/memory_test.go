@@ -23,11 +23,12 @@ type Memory struct {
 	NodeNames  []string
 	Offline    []string // those of NodeNames that are not members
 	GuestList  map[string]pmxcfsio.Guest
-	Versions   map[string]string // of pve-manager, by node
-	Files      map[string]string // by name
-	AccessErr  error             // returned by Access
-	LockErr    error             // returned by Locked, which then does not run its body
-	LockTries  int               // how often Locked reports that it is waiting
+	Versions   map[string]string            // of pve-manager, by node
+	Files      map[string]string            // by name
+	Rows       map[string]pmxcfsio.UsageRow // what pvestatd has sent
+	AccessErr  error                        // returned by Access
+	LockErr    error                        // returned by Locked, which then does not run its body
+	LockTries  int                          // how often Locked reports that it is waiting
 	WriteErr   error
 	OnSleep    func() // called by Sleep, which advances the clock
 	Watchdog   wdconfig.Settings
@@ -138,6 +139,6 @@ func (m *Memory) Locked(ctx context.Context, waiting func(string), body func(con
 // Changes implements Watcher.
 func (m *Memory) Changes(context.Context) (<-chan struct{}, error) { return m.ChangeFeed, nil }
 
-func (*Memory) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
-	return map[string]pmxcfsio.UsageRow{}, nil
+func (m *Memory) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
+	return m.Rows, nil
 }

@@ -86,7 +86,9 @@ func eventful(c watched) {
 	lrm.Restarts["ct:200"], lrm.FailedStarts["vm:100"] = 3, 1
 	lrm.Recoveries, lrm.RecoveryTimes.Counts[5], lrm.RecoveryTimes.Sum = 1, 1, 107.5
 	c.Exports.Fatal = "node2"
-	c.Files[pmxcfsio.RisksFile] = "node-offline node3 A standby node.\n"
+	c.Files[pmxcfsio.RisksFile] = "node-offline node3 A standby node.\nguest-paused vm:100 It sleeps.\n"
+	inQEMUState("suspended")(c)
+	c.lrm["node1"].Conditions.Links = nil
 	waiting(ha.WaitLock, "backup", 40)(c)
 	wait := c.lrm["node2"].Waits["ct:200"]
 	wait.Deadline = wait.Since + 3600
@@ -142,7 +144,7 @@ func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 	const (
 		ofManager = "master_up master_age_seconds fencing_state imbalance_ratio survives_loss loss_accepted risk_accepted node_state node_services watchdog_promise_seconds" +
 			" proof_seconds proof_fallback_seconds services service_state service_wait_seconds service_unguarded" +
-			" service_delay_seconds service_deadline_timestamp_seconds service_fault replica_age_seconds "
+			" service_delay_seconds service_deadline_timestamp_seconds service_fault service_fault_accepted not_checked replica_age_seconds "
 		ofQuorum = ofManager + "member_up member_disk_low " +
 			"in_use ignored_rules guests_running_twice stray_guests node_online node_awaited lrm_up lrm_age_seconds lrm_state watchdog_active "
 	)
@@ -154,7 +156,7 @@ func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 		{func(c watched) { c.AccessErr = cli.ErrUnreachable }, ofQuorum + "quorate votes votes_needed", `up{cluster="lab"} 0`, "pmxcfs does not answer", cli.ExitFailed},
 		{func(c watched) { c.HasQuorum, c.Offline = false, c.NodeNames[1:] }, ofQuorum, `votes{cluster="lab"} 1`, "", 0},
 		{damageManager, ofManager, `part="status"} 1`, "cannot read /etc/pve/ha/manager_status line 2", 0},
-		{damageLRM, "watchdog_promise_seconds service_wait_seconds service_delay_seconds service_deadline_timestamp_seconds service_fault replica_age_seconds", `check_status{cluster="lab"} 3`, "cannot read /etc/pve/nodes/node2/lrm_status line 1", 0},
+		{damageLRM, "watchdog_promise_seconds service_wait_seconds service_delay_seconds service_deadline_timestamp_seconds replica_age_seconds", `check_status{cluster="lab"} 3`, "cannot read /etc/pve/nodes/node2/lrm_status line 1", 0},
 		{func(c watched) { c.Exports.LossesErr = errors.New("too hard") }, "survives_loss loss_accepted", `part="simulation"} 1`, "too hard", 0},
 		{func(c watched) { c.manager.Proofs = nil }, "service_unguarded", `up{cluster="lab"} 1`, "", 0},
 		{

@@ -227,3 +227,27 @@ func TestNoCallAboutPoliciesGoesToThePerlCommand(t *testing.T) {
 		require.Empty(t, newer.calls, call)
 	}
 }
+
+func TestAChangeOfAPolicyWarnsOfOldNodesAndOfGuestsThatCannotMove(t *testing.T) {
+	m := watchedLab(func(c watched) {
+		c.Files["storage.cfg"] = "nfs: nas\n"
+		c.Files["nodes/node1/qemu-server/100.conf"] = "scsi0: nas:100/vm-100-disk-0.raw\n"
+		c.Files["nodes/node2/lxc/200.conf"] = "arch: amd64\n"
+		for _, lrm := range c.lrm {
+			lrm.Boot = "b"
+		}
+		c.lrm["node3"].Conditions = ha.Conditions{}
+		c.lrm["node3"].Guests = map[ha.SID]ha.Presence{}
+	})
+	said := func(call string) string {
+		a := m.call(strings.Fields(call)...)
+		require.Zero(t, a.exit, a.stderr)
+		return strings.Join(strings.Fields(a.stdout+a.stderr), " ")
+	}
+	require.NotRegexp(t, "older|moved", said("policy add health alive --all"))
+	for _, call := range []string{"policy set alive --move-after 30", "policy list"} {
+		text := said(call)
+		require.Contains(t, text, "pve-ha-go on node3 seems to be older than 0.19, and ignores the whole policy 'alive' because of 'move-after'")
+		require.Contains(t, text, "vm:100 cannot be moved after the loss of storage 'nas': the stop cannot be verified while a hard NFS mount hangs")
+	}
+}

@@ -39,9 +39,14 @@ func watchedLab(change func(watched)) *Memory {
 	}, map[string]*ha.LRMStatus{}}
 	c.Files = map[string]string{pmxcfsio.ResourcesFile: "vm: 100\n\nct: 200\n\n"}
 	c.GuestList["200"] = pmxcfsio.Guest{Node: "node2", Type: "lxc"}
+	c.Rows = map[string]pmxcfsio.UsageRow{}
+	inQEMUState("running")(c)
 	for _, node := range c.NodeNames {
 		c.manager.NodeStatus[node] = ha.NodeOnline
 		c.lrm[node] = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Guards: []string{}}
+		c.lrm[node].Conditions.Links = map[string]ha.Condition{"vmbr0": {}}
+		c.Rows["pve-node-9.0/"+node] = pmxcfsio.UsageRow{"9000", "", fmt.Sprint(now)}
+		c.Rows["pve-storage-9.0/"+node+"/local"] = pmxcfsio.UsageRow{fmt.Sprint(now), "1000", "1"}
 	}
 	c.lrm["node3"].State = ha.LRMWaitForAgentLock
 	if change != nil {
@@ -57,6 +62,13 @@ func watchedLab(change func(watched)) *Memory {
 		unlessGiven(pmxcfsio.LRMStatusFile(node), lrm.Encode())
 	}
 	return c.Memory
+}
+
+// inQEMUState lets pvestatd report a state for vm:100.
+func inQEMUState(state string) func(watched) {
+	return func(c watched) {
+		c.Rows["pve-vm-9.0/100"] = pmxcfsio.UsageRow{"9000", "name", state, "0", fmt.Sprint(testTime.Unix())}
+	}
 }
 
 func damageManager(c watched) { c.Files[pmxcfsio.ManagerStatusFile] = "{\"master_node\":\"node1\",\n" }

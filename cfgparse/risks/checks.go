@@ -14,3 +14,10 @@ const (
 	RuleNotUnderstood = "rule-not-understood"
 	RulesFile         = "rules-file"
 )
+
+// The checks that no release before 0.20 can accept.
+const (
+	GuestPaused      = "guest-paused"
+	StandbyNoStorage = "standby-no-storage"
+	MoveAfterLimited = "move-after-limited"
+)

@@ -3,6 +3,11 @@
 //
 //	cannot-start vm:100 Its disk is local on purpose.
 //
+// A subject such as "node3/vmbr0" names one thing on one node. A line that releases before 0.20 would report as an error
+// begins with a mark, which makes it a comment to them:
+//
+//	#since-0.20 standby-no-link node3/vmbr0 It has no cable there.
+//
 // No daemon reads the file.
 package risks
 
@@ -18,7 +23,28 @@ const NoSubject = "-"
 // Risk names the warning of a check about one subject.
 type Risk struct {
 	Check   string
-	Subject string // a resource, a node, or NoSubject
+	Subject string // a resource, a node, a result of [OnNode], or NoSubject
+}
+
+// OnNode returns the subject for a bridge, a storage, a replication job or a resource on one node.
+func OnNode(node, what string) string { return node + "/" + what }
+
+// SplitSubject is the reverse of [OnNode]. It does not split the ID of a resource, such as "ip:192.0.2.10/24".
+func SplitSubject(subject string) (node, what string, ok bool) {
+	node, what, ok = strings.Cut(subject, "/")
+	if !ok || strings.Contains(node, ":") {
+		return "", "", false
+	}
+	return node, what, true
+}
+
+// newMark begins the line of a risk for which [Risk.IsNew] holds.
+const newMark = "#since-0.20"
+
+// IsNew reports whether releases before 0.20 are unable to accept the risk.
+func (r Risk) IsNew() bool {
+	_, _, onNode := SplitSubject(r.Subject)
+	return onNode || slices.Contains([]string{GuestPaused, StandbyNoStorage, MoveAfterLimited}, r.Check)
 }
 
 // Entry is a line that is neither empty nor a comment. It accepts its risk only if it has a reason.
@@ -57,6 +83,9 @@ func blank(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' }
 func (f *File) add(line string) {
 	f.lines = append(f.lines, line)
 	words := strings.FieldsFunc(line, blank)
+	if len(words) > 0 && words[0] == newMark {
+		words = words[1:]
+	}
 	if len(words) == 0 || words[0][0] == '#' {
 		return
 	}
@@ -101,6 +130,9 @@ func (f *File) With(accepted []Risk, reason string) []byte {
 	}
 	reason = Clean(reason)
 	for _, r := range accepted {
+		if r.IsNew() {
+			text = append(text, newMark+" "...)
+		}
 		text = append(text, r.Check+" "+r.Subject+" "+reason+"\n"...)
 	}
 	return text

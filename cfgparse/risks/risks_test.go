@@ -46,3 +46,14 @@ func TestAnEditKeepsTheOtherLines(t *testing.T) {
 		string(f.With([]Risk{disk}, " New.\none-link node2 x\r")))
 	require.Equal(t, "# ours\n\ncannot-start vm:100 Its disk is local.\nwhat?\n", string(f.Without(func(r Risk) bool { return r == link })))
 }
+
+func TestANewRiskIsACommentToEarlierReleases(t *testing.T) {
+	all := []Risk{{"standby-no-link", "node3"}, {"standby-no-link", OnNode("node3", "vmbr0")}, {GuestPaused, "vm:100"}}
+	text := Parse(nil).With(all, "Known.")
+	require.Equal(t, "standby-no-link node3 Known.\n#since-0.20 standby-no-link node3/vmbr0 Known.\n#since-0.20 guest-paused vm:100 Known.\n", string(text))
+	for _, r := range all {
+		require.Equal(t, "Known.", Parse(text).Reason(r))
+	}
+	require.Empty(t, Parse(text).Without(func(Risk) bool { return true }))
+	require.Empty(t, Parse([]byte("#since-0.20\n# since-0.20 a b c\n#since-0.20 # a b c\n")).Entries)
+}

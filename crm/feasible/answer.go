@@ -80,6 +80,8 @@ type Reason struct {
 	// Risk marks an [Unknown] for which the configuration suggests that the start would fail. The
 	// master ignores the flag, but a prediction does not report such a guest as safe.
 	Risk bool `json:"risk,omitempty"`
+	// NoWorse marks a risk that the guest has on its present node too, so that a move does not add it.
+	NoWorse bool `json:"-"`
 }
 
 // Why returns the texts of the reasons that determined the verdict.
@@ -159,6 +161,16 @@ func (k *check) answer() Answer {
 		a.Verdict = k.reasons[0].Verdict
 	}
 	return a
+}
+
+// Startable answers whether a guest can be started at all. [Cluster.Ask] leaves that out, because it does not depend on
+// the node, and does not keep a stopped guest from moving.
+func (c *Cluster) Startable(sid ha.SID, node string) Answer {
+	k := &check{Cluster: c}
+	if !sid.Guestless() && isTrue(c.config(sid, node).current["template"]) {
+		k.refuse(isTemplate)
+	}
+	return k.answer()
 }
 
 // Load reads and caches a guest's configuration from its actual node, so that later questions can

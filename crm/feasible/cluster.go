@@ -74,6 +74,7 @@ type host struct {
 	// conditions is empty unless the LRM's status is recent. replicas is kept whatever its age, because a recovery
 	// needs it, and replicasAt is when it was current.
 	conditions ha.Conditions
+	health     map[ha.SID]ha.GuestHealth // like conditions
 	replicas   map[string]map[string]ha.Replica
 	replicasAt ha.Epoch
 	// replicationFault says why no job runs there. It is kept like replicas.
@@ -126,6 +127,7 @@ func (c *Cluster) addLRMStatus(h *host, node string) {
 		h.replicationFault = lrm.Conditions.ReplicationFault
 		if c.isRecent(lrm.Timestamp) {
 			h.bridges, h.conditions = lrm.Bridges, lrm.Conditions
+			h.health = lrm.Health
 		}
 	}
 	if local, ok := c.src.(LocalReplicas); ok {

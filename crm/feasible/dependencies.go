@@ -35,11 +35,17 @@ type Dependency struct {
 	Unconfirmed bool
 	Full        bool // the storage has practically no free space
 	Local       bool // the storage is not known to be shared, so other nodes do not have its data
+
+	Tag string // the VLAN tag of the network device
+	// TagBridge is set if the fault is not that of the bridge, but of the one that Proxmox VE has created for the tag.
+	TagBridge string
+	// Detached means that the guest's own network device is not connected to the bridge.
+	Detached bool
 }
 
 // Same reports whether two dependencies are the same link or storage, possibly on different nodes.
 func (d Dependency) Same(other Dependency) bool {
-	return d.Subject == other.Subject && d.Name == other.Name
+	return d.Subject == other.Subject && d.Name == other.Name && d.Tag == other.Tag
 }
 
 // Restores reports whether a move would make a service work again. failed is what it lacks now, and there has its
@@ -65,7 +71,8 @@ func (c *Cluster) Dependencies(q Question) []Dependency {
 	}
 	var all []Dependency
 	add := func(d Dependency) {
-		if !slices.ContainsFunc(all, d.Same) {
+		repeats := func(other Dependency) bool { return other.Fault == d.Fault && (d.Fault != "" || other.Same(d)) }
+		if !slices.ContainsFunc(all, repeats) {
 			all = append(all, d)
 		}
 	}
@@ -73,8 +80,8 @@ func (c *Cluster) Dependencies(q Question) []Dependency {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		switch name := nameOf(key); {
 		case name == "net":
-			if bridge := connectedBridge(values[key]); bridge != "" {
-				add(c.linkOn(q.To, bridge))
+			if connectedBridge(values[key]) != "" {
+				add(c.linkOfGuest(q, key, values[key]))
 			}
 		case name != "unused" && slices.Contains(volumeKeys[q.SID.Type()], name):
 			if v := volumeOf(setting{key: key, value: values[key]}); v.isDisk() {

@@ -1,10 +1,12 @@
 package feasible
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 
+	"pveha/cfgparse/risks"
 	"pveha/internal/ha"
 )
 
@@ -20,50 +22,74 @@ const (
 	StorageInactive FaultKind = "storage-inactive" // see [Unreported]
 	StorageFull     FaultKind = "storage-full"
 	Replication     FaultKind = "replication" // a job fails, has never completed or is overdue
+
+	StandbyNoStorage FaultKind = risks.StandbyNoStorage // one of its shared storages does not work on another node
+	Halted           FaultKind = "guest-halted"         // QEMU has stopped the VM because of an error
+	Paused           FaultKind = risks.GuestPaused      // QEMU does not run the VM, and no task explains that
 )
 
-// Critical reports whether the fault is known to keep the service from working.
-func (k FaultKind) Critical() bool { return k == NoLink || k == StorageFailed }
+// FaultKinds lists all kinds.
+var FaultKinds = []FaultKind{
+	NoLink, SomeLinksDown, StandbyNoLink, StorageFailed, StorageInactive, StorageFull, Replication, StandbyNoStorage, Halted, Paused,
+}
 
-// Fault is a problem with a link or a storage of a started service, or with the replication of any managed guest.
+// Critical reports whether the fault is known to keep the service from working.
+func (k FaultKind) Critical() bool { return k == NoLink || k == StorageFailed || k == Halted }
+
+// OfLink reports whether the service lacks a link on its own node.
+func (k FaultKind) OfLink() bool { return k == NoLink || k == SomeLinksDown }
+
+// OfStandby reports whether the fault is on a node to which the service could be recovered.
+func (k FaultKind) OfStandby() bool { return k == StandbyNoLink || k == StandbyNoStorage }
+
+// Fault is a problem with a link, a storage or the QEMU of a started service, or with the replication of any managed
+// guest.
 type Fault struct {
 	SID  ha.SID
 	Node string
 	Kind FaultKind
-	Name string // of the bridge, the storage or the job; "" for a unit or an address
+	Name string // of the bridge, the storage or the job; "" for a VM's state, a unit or an address
 	Text string // a clause that does not name the node
+	// Detached is [Dependency.Detached].
+	Detached bool
+	// Everywhere means that the link is down on other nodes too, and that none is known to have it.
+	Everywhere bool
 }
 
-// Faults returns the faults on the online nodes, sorted by service. Every report of such faults is based on it.
-// It reads the configurations of guests only if a node has a fault.
-func (c *Cluster) Faults(status *ha.ManagerStatus, online func(node string) bool) (all []Fault) {
-	var suspect []string
-	for _, node := range slices.Sorted(maps.Keys(status.NodeStatus)) {
-		if online(node) && c.hasAnyFault(node) {
-			suspect = append(suspect, node)
-		}
+// Risks returns the risks of which each accepts the fault. The first one accepts nothing on another node, or for
+// another bridge, storage or job. Of the critical faults, only a missing link can be intended.
+func (f Fault) Risks() []risks.Risk {
+	check, what := string(f.Kind), cmp.Or(f.Name, string(f.SID))
+	if f.Detached {
+		what = string(f.SID)
 	}
-	for _, sid := range slices.Sorted(maps.Keys(status.ServiceStatus)) {
-		s := status.ServiceStatus[sid]
-		if !online(s.Node) {
-			continue
-		}
-		all = append(all, c.replicationFaults(sid, s.Node)...)
-		if s.State != ha.Started && s.State != ha.Migrate && s.State != ha.Relocate {
-			continue
-		}
-		for _, node := range suspect {
-			if node == s.Node {
-				all = append(all, c.localFaults(sid, node)...)
-			} else if status.NodeStatus[node] == ha.NodeOnline && c.host(node).conditions.HasFault() {
-				all = append(all, c.standbyFaults(Question{SID: sid, From: s.Node, To: node})...)
-			}
-		}
+	exact := risks.Risk{Check: check, Subject: risks.OnNode(f.Node, what)}
+	switch {
+	case f.Kind == NoLink:
+		return []risks.Risk{exact}
+	case f.Kind.Critical():
+		return nil
 	}
-	return all
+	return []risks.Risk{exact, {Check: check, Subject: string(f.SID)}, {Check: check, Subject: f.Node}}
 }
 
-// hasAnyFault reports whether any link or storage of a node has a fault, whether or not a service uses it.
+// AcceptedBy returns the risk by which a file accepts the fault.
+func (f Fault) AcceptedBy(file *risks.File) (_ risks.Risk, accepted bool) {
+	for _, r := range f.Risks() {
+		if file.Accepts(r.Check, r.Subject) {
+			return r, true
+		}
+	}
+	return risks.Risk{}, false
+}
+
+// fault returns the fault of a dependency, without its kind.
+func (d Dependency) fault(sid ha.SID, node string) Fault {
+	return Fault{SID: sid, Node: node, Name: cmp.Or(d.TagBridge, d.Name), Text: d.Fault, Detached: d.Detached}
+}
+
+// hasAnyFault reports whether any link of a node, or any storage for disks, has a fault, whether or not a service uses
+// it.
 func (c *Cluster) hasAnyFault(node string) bool {
 	if c.host(node).conditions.HasFault() {
 		return true
@@ -74,7 +100,7 @@ func (c *Cluster) hasAnyFault(node string) bool {
 	ids := slices.AppendSeq([]string{"local"}, maps.Keys(c.file(storageFile).byID))
 	return slices.ContainsFunc(ids, func(id string) bool {
 		d := c.storageOn(node, id)
-		return d.Full || d.Fault != ""
+		return (d.Full || d.Fault != "") && c.storage(id).mayHoldDisks()
 	})
 }
 
@@ -82,7 +108,7 @@ func (c *Cluster) localFaults(sid ha.SID, node string) (faults []Fault) {
 	all := c.Dependencies(Question{SID: sid, From: node, To: node})
 	hasOtherLink := slices.ContainsFunc(all, func(d Dependency) bool { return d.Subject == Network && d.State != Failed })
 	for _, d := range all {
-		f := Fault{SID: sid, Node: node, Name: d.Name, Text: d.Fault}
+		f := d.fault(sid, node)
 		switch {
 		case d.State == Failed && d.Subject == Storage:
 			f.Kind = StorageFailed
@@ -102,28 +128,27 @@ func (c *Cluster) localFaults(sid ha.SID, node string) (faults []Fault) {
 	return faults
 }
 
-func (c *Cluster) standbyFaults(q Question) (faults []Fault) {
-	for _, d := range c.Dependencies(q) {
-		if d.Subject == Network && d.State == Failed {
-			faults = append(faults, Fault{SID: q.SID, Node: q.To, Kind: StandbyNoLink, Name: d.Name, Text: d.Fault})
+func (s *survey) examineReplication(sid ha.SID, node string) {
+	for _, job := range s.activeJobs(sid, node) {
+		switch r, known := s.replicaOf(job, sid, node); {
+		case !known:
+			s.noteGap(sid, Gap{Kind: UnknownReplication, Node: node, Why: "the state of a job is not available"})
+		case r.Unchecked != "":
+			s.noteGap(sid, Gap{Kind: UnknownSchedule, Node: node, Why: r.Unchecked})
+		case r.Problem != "":
+			text := fmt.Sprintf("the replication job %s %s: %s", r.Job, r.Problem, r.describe(sid, s.src.Now()))
+			s.Faults = append(s.Faults, Fault{SID: sid, Node: node, Kind: Replication, Name: r.Job, Text: text})
 		}
 	}
-	return faults
 }
 
-func (c *Cluster) replicationFaults(sid ha.SID, node string) (faults []Fault) {
-	for _, r := range c.Replicas(sid, node) {
-		if r.Problem == "" {
-			continue
-		}
-		replica := fmt.Sprintf("%s has no replica of %s", r.Target, sid)
-		if r.lost {
-			replica = fmt.Sprintf("the age of the replica of %s on %s is not known", sid, r.Target)
-		} else if r.LastSync > 0 {
-			replica = fmt.Sprintf("the replica of %s on %s is %s old", sid, r.Target, ha.Span(max(c.src.Now()-r.LastSync, 0)))
-		}
-		text := fmt.Sprintf("the replication job %s %s: %s", r.Job, r.Problem, replica)
-		faults = append(faults, Fault{SID: sid, Node: node, Kind: Replication, Name: r.Job, Text: text})
+// describe says how old the replica is.
+func (r Replica) describe(sid ha.SID, now ha.Epoch) string {
+	switch {
+	case r.lost:
+		return fmt.Sprintf("the age of the replica of %s on %s is not known", sid, r.Target)
+	case r.LastSync == 0:
+		return fmt.Sprintf("%s has no replica of %s", r.Target, sid)
 	}
-	return faults
+	return fmt.Sprintf("the replica of %s on %s is %s old", sid, r.Target, ha.Span(max(now-r.LastSync, 0)))
 }

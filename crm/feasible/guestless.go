@@ -23,7 +23,7 @@ func (c *Cluster) askNode(q Question) Answer {
 	}
 	for _, d := range c.guestlessDependencies(q) {
 		if d.Subject == Network {
-			k.link(d)
+			k.link(d, Dependency{})
 		} else if d.State == Failed {
 			k.add(Reason{Verdict: No, Subject: Storage, Rule: byItsNode, Text: d.Fault})
 		}

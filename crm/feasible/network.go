@@ -5,6 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+
+	"pveha/internal/ha"
+	"pveha/internal/inert"
 )
 
 // sdnFile holds the applied SDN configuration. The other SDN files may contain pending changes.
@@ -38,7 +41,7 @@ func (k *check) network(_, value string) {
 	if name == "" {
 		return
 	}
-	k.link(k.linkOn(k.To, connectedBridge(value)))
+	k.link(k.linkOfDevice(k.To, value), k.linkOfDevice(k.From, value))
 	sdn, err := k.sdn()
 	vnet, isVnet := sdn.Vnets.IDs[name]
 	nodes, h := sdn.Zones.IDs[vnet.Zone].Nodes, k.host(k.To)
@@ -55,10 +58,35 @@ func (k *check) network(_, value string) {
 	}
 }
 
-// link notes a link that is down. That does not prevent a start, but the service would be unreachable.
-func (k *check) link(d Dependency) {
-	if d.State == Failed {
+// link notes a link that is down there. That does not prevent a start, but the service would be unreachable. here is
+// the same link on its present node.
+func (k *check) link(there, here Dependency) {
+	if there.State == Failed {
 		k.noLink = true
-		k.risk(Network, "%s", d.Fault)
+		k.add(Reason{Verdict: Unknown, Subject: Network, Text: there.Fault, Risk: true, NoWorse: here.State == Failed})
 	}
+}
+
+// linkOfDevice returns the link that a network device with the given setting would have on a node.
+func (c *Cluster) linkOfDevice(node, value string) Dependency {
+	d := c.linkOn(node, connectedBridge(value))
+	d.Tag = parts(value)["tag"]
+	name := d.Name + "v" + d.Tag // pve-common, Network.pm activate_bridge_vlan
+	if tagged := c.host(node).conditions.Links[name]; d.State != Failed && d.Name != "" && d.Tag != "" && tagged.Fault != "" {
+		d.TagBridge = name
+		return d.observed(tagged, "bridge '"+name+"' has no link")
+	}
+	return d
+}
+
+// linkOfGuest is linkOfDevice for a running guest, whose device may have been detached on its own node.
+func (c *Cluster) linkOfGuest(q Question, key, value string) Dependency {
+	d := c.linkOfDevice(q.To, value)
+	if own := c.host(q.To).conditions.Links[ha.GuestLinkKey(q.SID.Name(), key)]; q.atHome() && own.Fault != "" {
+		d.State = Failed
+		d.Fault = inert.Line(fmt.Sprintf("the network device %s is detached from bridge '%s'", key, d.Name))
+		d.Since = own.Since
+		d.Detached = true
+	}
+	return d
 }

@@ -42,6 +42,7 @@ const (
 	zoneElsewhere
 	bridgeMissing
 	tooManyCPUs
+	isTemplate
 )
 
 const (
@@ -132,6 +133,10 @@ var Refusals = [...]Refusal{
 	tooManyCPUs: {
 		"cpus", CPU, "a {VM} has more CPUs than the node", "QemuServer.pm `config_to_command`",
 		"it has %d CPUs, and that node only %d",
+	},
+	isTemplate: {
+		"template", Setting, "only in predictions of a start: the {guest} is a template", "QemuServer.pm `vm_start`, API2/LXC/Status.pm `vm_start`",
+		"it is a template",
 	},
 }
 

@@ -43,6 +43,7 @@ func TestEachRefusalIsGiven(t *testing.T) {
 		"zone":                {config: "net0: virtio,bridge=vnet7"},
 		"bridge":              {config: "net0: virtio,bridge=vmbr1"},
 		"cpus":                {config: "cores: 5"},
+		"template":            {config: "template: 1"},
 	}
 	for _, refusal := range feasible.Refusals {
 		example, found := examples[refusal.Name]
@@ -56,6 +57,10 @@ func TestEachRefusalIsGiven(t *testing.T) {
 			require.Equal(t, feasible.Yes, a.Verdict, "the master does not go by it")
 			c.files["nodes/node3/qemu-server/101.conf"] = example.config
 			a = feasible.New(c).Free(feasible.Question{SID: "vm:100", From: "node1", To: "node3"}, func(yield func(ha.SID, string) bool) { yield("vm:101", "node3") })
+		}
+		if refusal.Name == "template" {
+			require.Equal(t, feasible.Yes, a.Verdict, "the master does not go by it")
+			a = feasible.New(c).Startable("vm:100", "node1")
 		}
 		assert.True(t, slices.ContainsFunc(a.Reasons, func(r feasible.Reason) bool { return r.Rule == refusal.Name }), "%s: %v", refusal.Name, a)
 		assert.NotContains(t, short(a), "%!")

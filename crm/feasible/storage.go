@@ -54,6 +54,15 @@ func (k *check) holds(s *section, v volume) bool {
 	return false
 }
 
+// mayHoldDisks reports whether the content types of a storage may include the disks of guests.
+func (s *section) mayHoldDisks() bool {
+	content := s.list("content")
+	isOther := func(word string) bool {
+		return !slices.Contains([]string{"backup", "import", "iso", "none", "snippets", "vztmpl"}, word)
+	}
+	return s.kind != "pbs" && (len(content) == 0 || slices.ContainsFunc(content, isOther))
+}
+
 func (s *section) shared() Verdict {
 	switch {
 	case slices.Contains(alwaysShared, s.kind), s.flag("shared"):

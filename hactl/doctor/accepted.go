@@ -1,10 +1,12 @@
 package doctor
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"pveha/cfgparse/risks"
+	"pveha/crm/feasible"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -12,8 +14,14 @@ import (
 )
 
 // Risks returns what has to be accepted to silence a warning: one risk for each of its resources, or else
-// for each of its nodes.
+// for each of its nodes. For a fault, these risks hide nothing on another node.
 func (f Finding) Risks() (all []risks.Risk) {
+	if f.choices != nil {
+		for _, choice := range f.choices {
+			all = append(all, choice[0])
+		}
+		return SortedRisks(append(all, f.related...))
+	}
 	for _, sid := range f.SIDs {
 		all = append(all, risks.Risk{Check: f.Check, Subject: string(sid)})
 	}
@@ -24,6 +32,12 @@ func (f Finding) Risks() (all []risks.Risk) {
 		return []risks.Risk{{Check: f.Check, Subject: risks.NoSubject}}
 	}
 	return f.nodeRisks()
+}
+
+// SortedRisks sorts the risks of one check, and removes duplicates.
+func SortedRisks(all []risks.Risk) []risks.Risk {
+	slices.SortFunc(all, func(a, b risks.Risk) int { return strings.Compare(a.Subject, b.Subject) })
+	return slices.Compact(all)
 }
 
 func (f Finding) nodeRisks() (all []risks.Risk) {
@@ -47,6 +61,10 @@ func Subjects(all []risks.Risk) []string {
 // accept turns a warning into a note if it is accepted for all its resources, or for all its nodes. It
 // also sets [Finding.Subjects].
 func (f *Facts) accept(found *Finding) {
+	if found.choices != nil {
+		f.acceptByChoices(found)
+		return
+	}
 	if found.Severity != Warning {
 		return
 	}
@@ -64,10 +82,34 @@ func (f *Facts) accept(found *Finding) {
 	}
 }
 
+// acceptByChoices is accept for a finding with [Finding.choices].
+func (f *Facts) acceptByChoices(found *Finding) {
+	found.Subjects = Subjects(found.Risks())
+	isAccepted := func(r risks.Risk) bool { return f.accepted.Reason(r) != "" }
+	var used []risks.Risk
+	var reasons []string
+	for _, choice := range found.choices {
+		i := slices.IndexFunc(choice, isAccepted)
+		if i < 0 {
+			return
+		}
+		used = append(used, choice[i])
+		reasons = append(reasons, f.accepted.Reason(choice[i]))
+	}
+	for _, r := range found.related {
+		if isAccepted(r) {
+			used = append(used, r)
+		}
+	}
+	found.Severity = Note
+	found.Accepted = strings.Join(distinct(reasons), "; ")
+	found.Subjects = Subjects(SortedRisks(used))
+}
+
 // reason returns the reason for which a risk was accepted, or "". A risk of a guest or node that does not
 // exist is never accepted.
 func (f *Facts) reason(r risks.Risk) string {
-	if reason := f.accepted.Reason(r); reason != "" && f.UnknownSubject(r.Subject) == "" {
+	if reason := f.accepted.Reason(r); reason != "" && f.unknownSubject(r.Subject) == "" {
 		return reason
 	}
 	return ""
@@ -125,10 +167,36 @@ func Acceptable(name string) (whyNot string) {
 		return "there is no check '" + name + "': its name is the second word of a finding"
 	case severity == Note:
 		return "'" + name + "' gives only notes, which need not be accepted"
-	case severity != Warning:
+	case severity != Warning && !NeedsPlace(name):
 		return "'" + name + "' is " + string(severity) + ", and only a warning can be accepted"
 	}
 	return ""
+}
+
+// NeedsPlace reports whether a check is critical, but can be accepted for one bridge or resource on one node.
+func NeedsPlace(check string) bool { return check == string(feasible.NoLink) }
+
+// takesPlace reports whether a check takes subjects that name a node and something on it.
+func takesPlace(check string) bool {
+	return check == checkUnitRefused || check == checkUnitOutdated || slices.Contains(feasible.FaultKinds, feasible.FaultKind(check))
+}
+
+// Unfit returns why a risk of an acceptable check can accept nothing, or "".
+func (f *Facts) Unfit(r risks.Risk) string {
+	node, what, onNode := risks.SplitSubject(r.Subject)
+	switch {
+	case !onNode && NeedsPlace(r.Check):
+		return "'" + r.Check + "' is critical, and can be accepted only for a bridge on a node, such as node1/vmbr2"
+	case !onNode:
+		return f.unknownSubject(r.Subject)
+	case !takesPlace(r.Check):
+		return "'" + r.Check + "' is accepted for a resource or for a node, not for '" + r.Subject + "'"
+	case node == risks.NoSubject || node == "" || what == "":
+		return "'" + r.Subject + "' does not name a node and something on it, as node1/vmbr2 does"
+	case strings.Contains(what, ":"):
+		return cmp.Or(f.unknownSubject(node), f.unknownResource(ha.SID(what)))
+	}
+	return f.unknownSubject(node)
 }
 
 // severities maps each check to its severity. It exists because a check that referred to [Checks] would
@@ -141,9 +209,9 @@ func init() {
 	}
 }
 
-// UnknownSubject returns a message if the subject of a risk is neither a known resource nor a known node, and
+// unknownSubject returns a message if the subject of a risk is neither a known resource nor a known node, and
 // otherwise "".
-func (f *Facts) UnknownSubject(subject string) string {
+func (f *Facts) unknownSubject(subject string) string {
 	if strings.Contains(subject, ":") {
 		return f.unknownResource(ha.SID(subject))
 	}
@@ -175,7 +243,7 @@ func (f *Facts) suggestGuest(name string) string {
 func (f *Facts) Unreported(all []risks.Risk) []risks.Risk {
 	reported := map[risks.Risk]bool{}
 	for _, found := range f.Run(Doctor) {
-		for _, r := range slices.Concat(found.Risks(), found.nodeRisks()) {
+		for _, r := range slices.Concat(found.Risks(), found.nodeRisks(), slices.Concat(found.choices...)) {
 			reported[r] = true
 		}
 	}
@@ -191,7 +259,7 @@ func acceptedRisks(x *exam) {
 			why = "the check has to be followed by a resource or a node, and by a reason"
 		}
 		if why == "" {
-			why = x.UnknownSubject(e.Subject)
+			why = x.Unfit(e.Risk)
 		}
 		if why != "" {
 			x.at(pmxcfsio.RisksFile, e.Line, "the line accepts nothing: %s", why)

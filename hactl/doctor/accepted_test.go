@@ -17,7 +17,7 @@ func (w *world) alarms(check string) []Finding {
 	return slices.DeleteFunc(w.report().Findings, func(f Finding) bool { return f.Check != check || f.Severity == Note })
 }
 
-func TestEveryWarningAndNothingWorseCanBeAccepted(t *testing.T) {
+func TestOnlyWarningsAndMissingLinksCanBeAccepted(t *testing.T) {
 	for _, s := range stories {
 		if s.check == "risks-file" || s.check == "policy-names" { // their harms are that file, and a guest that does not exist
 			continue
@@ -30,7 +30,7 @@ func TestEveryWarningAndNothingWorseCanBeAccepted(t *testing.T) {
 			all = append(all, f.Risks()...)
 		}
 		w.files[pmxcfsio.RisksFile] = string(risks.Parse(nil).With(all, "Known."))
-		if severities[s.check] == Warning {
+		if severities[s.check] == Warning || s.check == "no-link" {
 			require.Empty(t, w.alarms(s.check), s.check)
 			require.Empty(t, w.alarms("risks-file"), s.check)
 		} else {
@@ -83,4 +83,29 @@ func TestALossIsAcceptedWithTheWarningsAboutIt(t *testing.T) {
 		loss.Problems = append(loss.Problems, whatif.Problem{Kind: kind, SID: "vm:103"})
 		require.False(t, LossAccepted(loss, &ha.ManagerStatus{}, accepted), kind)
 	}
+}
+
+func TestWhatIsAcceptedOnOneNodeIsReportedOnTheNext(t *testing.T) {
+	for _, s := range stories {
+		if s.check != checkUnitRefused && s.check != checkUnitOutdated {
+			continue
+		}
+		w := healthy(t)
+		s.harm(w)
+		w.files[pmxcfsio.RisksFile] = string(risks.Parse(nil).With(w.alarms(s.check)[0].Risks(), "Known."))
+		require.Empty(t, w.alarms(s.check))
+		w.node = "node2"
+		require.NotEmpty(t, w.alarms(s.check), s.check)
+	}
+
+	w := healthy(t)
+	policies("order: up\n\tall")(w)
+	w.perl("node2")
+	w.files[pmxcfsio.RisksFile] = string(risks.Parse(nil).With(w.alarms("policy-rests")[0].Risks(), "Known."))
+	w.perl("node3")
+	left := w.alarms("policy-rests")
+	require.Len(t, left, 1)
+	require.Equal(t, []string{"node3"}, left[0].Nodes)
+	w.files[pmxcfsio.RisksFile] = "policy-rests - As 0.19 has stored it.\n"
+	require.Empty(t, w.alarms("policy-rests"))
 }

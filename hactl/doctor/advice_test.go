@@ -93,6 +93,8 @@ var deeds = []deed{
 	{"disable one of the rules", does(func(w *world) { w.files[pmxcfsio.RulesFile] += "\tdisable\n" })},
 	{"Remove the line", removesLine},
 	{"Register the tag", does(datacenter("registered-tags: prod"))},
+	{"qm resume", does(qemuState("running"))},
+	{"Change where its volumes are", does(following("rbd"))},
 	{"Check the cable|Repair the link", does(repairs)},
 	{"Restore the connection to the storage|pvesm status|enlarge the storage", does(both(repairs, nas("nfs", 0, "1")))},
 	{"On node2, see 'pvesr", does(replicatedByNode2(ha.Replica{LastSync: now}))},

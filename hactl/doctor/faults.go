@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
 	"pveha/hactl/internal/snapshot"
 	"pveha/hactl/whatif"
@@ -15,10 +16,7 @@ import (
 	"pveha/internal/platform"
 )
 
-// The checks of the links, storages and replication jobs that services need.
-
-// errElsewhere means that only another node knows.
-var errElsewhere = platform.NewError("only the node of a {guest} has the state of its jobs")
+// The checks of paused VMs, and of the links, storages and replication jobs that services need.
 
 // Replicas returns the state of this node's replication jobs.
 func (m *Machine) Replicas() (ha.Conditions, error) {
@@ -29,55 +27,124 @@ func (m *Machine) Replicas() (ha.Conditions, error) {
 	return replicas, err
 }
 
-// faults finds the faults, and notes the nodes whose replication cannot be checked from here.
+// faults finds the faults, and whether move-after could help the guests that they affect.
 func (g gatherer) faults(ctx context.Context, read func(name string) ([]byte, error)) {
 	f := g.facts
-	src := snapshot.FaultSources{Cluster: g.Cluster, Read: read}
-	if g.Machine == nil {
-		f.ReadFaults(ctx, src)
-		return
-	}
+	src := snapshot.FaultSources{Cluster: g.Cluster, Read: read, Thorough: true}
 	var localErr error
-	src.Replicas, localErr = g.Machine.Replicas()
+	if g.Machine != nil {
+		src.Replicas, localErr = g.Machine.Replicas()
+	}
 	f.ReadFaults(ctx, src)
-	unchecked := map[string]bool{}
-	for _, job := range f.needs.Jobs {
-		if !slices.ContainsFunc(f.Replicas[job.SID], func(r feasible.Replica) bool { return r.Job == job.ID }) {
-			unchecked[job.Node] = true
+	isLocal := func(gap feasible.Gap) bool { return gap.Kind == feasible.UnknownReplication && gap.Node == f.Node }
+	if localErr != nil && slices.ContainsFunc(f.Gaps, isLocal) {
+		f.Gaps = slices.DeleteFunc(f.Gaps, isLocal)
+		f.local.ask(feasible.UnknownReplication.Question("this node"), localErr)
+	}
+	homes := map[ha.SID]string{}
+	for _, fault := range f.Faults {
+		if fault.Kind == feasible.NoLink || fault.Kind == feasible.StorageFailed {
+			homes[fault.SID] = fault.Node
 		}
 	}
-	if unchecked[f.Node] {
-		f.local.ask("whether the replication from this node works", localErr)
-	}
-	delete(unchecked, f.Node)
-	if len(unchecked) > 0 {
-		f.local.ask("whether the replication from "+whatif.SomeOf(sorted(unchecked))+" works", errElsewhere)
-	}
+	f.needs.moveLimits = feasible.MoveLimits(read, homes)
 }
 
-// faultsOf returns the check for one kind of fault of a link or a storage.
+// faultsOf returns the check for one kind of fault.
 func faultsOf(kind feasible.FaultKind) func(*exam) {
 	return func(x *exam) {
-		for _, g := range x.FaultGroups() {
+		for _, g := range x.GroupFaults() {
 			if g.Kind != kind {
 				continue
 			}
-			for _, sids := range x.byAcceptance(g.SIDs) {
-				where := "on"
-				if kind == feasible.StandbyNoLink {
-					where = "would be unreachable on"
+			found := x.say("%s", describeFault(g)).on(g.Node).about(g.SIDs).do(x.faultAdvice(g))
+			for _, f := range g.Faults {
+				if all := f.Risks(); all != nil {
+					found.choices = append(found.choices, all)
 				}
-				x.say("%s %s %s: %s", whatif.SomeOf(sids), where, g.Node, g.Text).on(g.Node).about(sids)
 			}
+			found.related = x.sameLinkElsewhere(g)
 		}
 	}
 }
 
-func failingJobs(x *exam) {
-	for _, f := range x.Faults {
-		if f.Kind == feasible.Replication {
-			x.say("%s", f.Text).on(f.Node).about([]ha.SID{f.SID}).
-				do("On " + f.Node + ", see 'pvesr status', remove the cause, and run 'pvesr schedule-now " + f.Name + "'")
-		}
+func describeFault(g snapshot.GroupedFaults) string {
+	sids := whatif.SomeOf(g.SIDs)
+	switch {
+	case g.Kind == feasible.Replication: // its text names the guest
+		return g.Text
+	case g.Kind == feasible.StandbyNoLink:
+		return fmt.Sprintf("%s would be unreachable on %s: %s", sids, g.Node, g.Text)
+	case g.Kind == feasible.StandbyNoStorage:
+		return fmt.Sprintf("%s could not start on %s: %s", sids, g.Node, g.Text)
+	case g.Faults[0].Everywhere:
+		return fmt.Sprintf("%s on %s: %s, and no other node is known to have one", sids, g.Node, g.Text)
+	}
+	return fmt.Sprintf("%s on %s: %s", sids, g.Node, g.Text)
+}
+
+// sameLinkElsewhere returns the risks for the other nodes of a link that is down everywhere. If that is intended, it
+// stays so when the guests move.
+func (x *exam) sameLinkElsewhere(g snapshot.GroupedFaults) (all []risks.Risk) {
+	if !g.Faults[0].Everywhere {
+		return nil
+	}
+	for _, node := range x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Conditions.Links[g.Name].Fault != "" }) {
+		all = append(all, risks.Risk{Check: x.check, Subject: risks.OnNode(node, g.Name)})
+	}
+	return all
+}
+
+// faultAdvice returns what to do about a fault, or "" for the advice of its check.
+func (x *exam) faultAdvice(g snapshot.GroupedFaults) string {
+	switch f := g.Faults[0]; {
+	case f.Detached:
+		return platform.Text("Disconnect the device in the settings of the {guest} and connect it again, or migrate the {guest}")
+	case f.Everywhere:
+		return "Check the switch and the cables. If the bridge needs no link, run 'ha-manager risk accept " + x.check + " --reason TEXT'"
+	case g.Kind == feasible.NoLink:
+		return "Check the cable and the switch port, or move it to another node" + x.moveAfterAdvice(g, feasible.Network)
+	case g.Kind == feasible.StorageFailed:
+		return "Restore the connection to the storage" + x.moveAfterAdvice(g, feasible.Storage)
+	case g.Kind == feasible.Replication:
+		return "On " + g.Node + ", see 'pvesr status', remove the cause, and run 'pvesr schedule-now " + g.Name + "'"
+	}
+	return ""
+}
+
+// moveAfterAdvice returns a further sentence that recommends move-after for the services that lack it and that it is
+// known to help, or "".
+func (x *exam) moveAfterAdvice(g snapshot.GroupedFaults, lost feasible.Subject) string {
+	applies := func(l feasible.MoveLimit) bool { return l.Lost == lost && (l.Storage == "" || l.Storage == g.Name) }
+	helped := slices.DeleteFunc(slices.Clone(g.SIDs), func(sid ha.SID) bool {
+		return x.Policies.Health[sid].MoveDelay(sid) > 0 || slices.ContainsFunc(x.needs.moveLimits[sid], applies)
+	})
+	if len(helped) == 0 {
+		return ""
+	}
+	return ". A health policy with 'move-after' would move " + whatif.SomeOf(helped) + " automatically"
+}
+
+// gapAdvice says how to get what was not checked.
+var gapAdvice = map[feasible.GapKind]string{
+	feasible.UnknownLinks:       "Unless the bridge is internal, monitor its link by other means",
+	feasible.UnknownStorages:    "See 'pvesm status' and 'systemctl status pvestatd' there",
+	feasible.UnknownRunState:    "See 'qm list --full' and 'systemctl status pvestatd' there",
+	feasible.UnknownReplication: "Run 'ha-manager doctor' there too",
+	feasible.UnknownSchedule:    "See 'pvesr status' there",
+}
+
+// unknownFaults adds one note for each kind of fault that could not be checked.
+func unknownFaults(x *exam) {
+	nodes, reasons := map[feasible.GapKind][]string{}, map[feasible.GapKind][]string{}
+	for _, gap := range x.Gaps {
+		nodes[gap.Kind] = append(nodes[gap.Kind], gap.Node)
+		reasons[gap.Kind] = append(reasons[gap.Kind], gap.Why)
+	}
+	for _, kind := range sorted(nodes) {
+		where := distinct(nodes[kind])
+		x.say(notKnown+"%s: %s", kind.Question(whatif.SomeOf(where)), whatif.SomeOf(distinct(reasons[kind]))).on(where...).do(gapAdvice[kind])
 	}
 }
+
+func distinct(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }

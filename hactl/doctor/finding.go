@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/cfgparse/risks"
 	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -47,6 +48,10 @@ type Finding struct {
 
 	// many is the text before and after the list of resources, if several have this trouble.
 	many [2]string
+	// choices is set for a finding that can be accepted in several ways. It has one list for each resource, of which any
+	// risk accepts it, and the first is the narrowest. related are accepted together with them.
+	choices [][]risks.Risk
+	related []risks.Risk
 }
 
 // String returns the text, after the place if there is one.
@@ -70,6 +75,21 @@ func (f *Finding) on(nodes ...string) *Finding { f.Nodes = nodes; return f }
 func (f *Finding) do(advice string) *Finding { f.Advice = advice; return f }
 
 func (f *Finding) about(sids []ha.SID) *Finding { f.SIDs = sids; return f }
+
+// aboutOneOn makes it a finding about a resource on one node, which can be accepted without hiding other nodes.
+func (x *exam) aboutOneOn(found *Finding, sid ha.SID, node string) {
+	found.on(node).about([]ha.SID{sid})
+	x.addChoice(found, risks.OnNode(node, string(sid)), string(sid), node)
+}
+
+// addChoice adds an entry to [Finding.choices].
+func (x *exam) addChoice(found *Finding, subjects ...string) {
+	var choice []risks.Risk
+	for _, subject := range subjects {
+		choice = append(choice, risks.Risk{Check: x.check, Subject: subject})
+	}
+	found.choices = append(found.choices, choice)
+}
 
 // of makes it a finding about one resource, which can be summed up with others.
 func (f *Finding) of(sid ha.SID, before, after string) *Finding {

@@ -69,7 +69,8 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	g.statuses(ctx)
 	f.Now = src.Now()
 	f.Alarms = f.FindAlarms(f.home)
-	g.policies(ctx)
+	read := g.cachedReader(ctx)
+	g.policies(read)
 	g.devices(ctx)
 	if src.Settings != nil {
 		f.watchdog.settings, f.watchdog.settingsErr = src.Settings()
@@ -87,7 +88,6 @@ func Gather(ctx context.Context, src Sources) *Facts {
 		src.Machine.gatherAddressConflicts(f)
 	}
 	if src.Guests {
-		read := g.cachedReader(ctx)
 		g.guests(read)
 		g.faults(ctx, read)
 	}

@@ -18,6 +18,8 @@ import (
 type guestFacts struct {
 	feasible.Review
 	missing []feasible.SharedFile
+	// moveLimits has the guests that have lost their link or their storage.
+	moveLimits map[ha.SID][]feasible.MoveLimit
 }
 
 func (g gatherer) guests(read func(name string) ([]byte, error)) {

@@ -72,15 +72,13 @@ func unknown(x *exam) {
 func notChecked(x *exam) {
 	for _, u := range x.local.unanswered {
 		if u.expected() {
-			found := x.say(notKnown+"%s: %v", u.what, u.err)
-			if errors.Is(u.err, errElsewhere) {
-				found.do("Run 'ha-manager doctor' there too")
-			}
+			x.say(notKnown+"%s: %v", u.what, u.err)
 		}
 	}
+	unknownFaults(x)
 }
 
 // expected reports whether this node cannot have the answer.
 func (u unanswered) expected() bool {
-	return errors.Is(u.err, errMissing) || errors.Is(u.err, errElsewhere)
+	return errors.Is(u.err, errMissing)
 }

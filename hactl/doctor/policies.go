@@ -1,12 +1,12 @@
 package doctor
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
+	"pveha/cfgparse/risks"
 	"pveha/hactl/whatif"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
@@ -17,8 +17,9 @@ import (
 type Policies struct {
 	File *hacfg.Policies
 	*policy.Applied
-	// Findings has the notes of Applied, those of its review, and those of the kind [Resting].
-	Findings []policy.Note
+	// Findings has the notes of Applied, those of its review, and those of the kinds [Resting], [Dropped] and [Limited].
+	Findings     []policy.Note
+	LimitedMoves []LimitedMove
 	// Err is the reason why the resources of the policies are unknown. The policies are then treated as
 	// applying to none.
 	Err error
@@ -28,7 +29,7 @@ type Policies struct {
 const Resting policy.NoteKind = "resting"
 
 // policies reads the configuration of those guests that the policies need, each once.
-func (g gatherer) policies(ctx context.Context) {
+func (g gatherer) policies(read func(name string) ([]byte, error)) {
 	f := g.facts
 	p := &f.Policies
 	p.Applied = &policy.Applied{}
@@ -50,7 +51,7 @@ func (g gatherer) policies(ctx context.Context) {
 		if !asked {
 			t.Unread = true // also if the guest has just moved
 			if name, err := guest.ConfigName(ha.SID(f.guestType(sid.Name())+":"+sid.Name()), f.home(sid)); err == nil {
-				if raw := g.read(ctx, name); raw != nil {
+				if raw, _ := read(name); raw != nil {
 					t = guest.ParseTraits(raw)
 				}
 			}
@@ -59,7 +60,9 @@ func (g gatherer) policies(ctx context.Context) {
 		return t
 	}
 	p.Applied = policy.Apply(p.File, c)
-	p.Findings = slices.Concat(p.Notes, p.Review(p.File, c), f.resting())
+	review := p.Review(p.File, c)
+	p.LimitedMoves = f.limitedMoves(read)
+	p.Findings = slices.Concat(p.Notes, review, f.resting(), f.dropped(), p.limitNotes())
 	slices.SortStableFunc(p.Findings, func(a, b policy.Note) int { return a.Line - b.Line })
 }
 
@@ -103,8 +106,17 @@ func (f *Facts) InactiveReason(typ hacfg.PolicyType, sid ha.SID) string {
 	return ""
 }
 
-func (f *Facts) resting() (notes []policy.Note) {
+// restingNote is a note of the kind [Resting], with the node whose daemon is its cause.
+type restingNote struct {
+	policy.Note
+	node string
+}
+
+func (f *Facts) restingNotes() (notes []restingNote) {
 	for _, p := range f.Policies.File.List {
+		note := func(node, text string) {
+			notes = append(notes, restingNote{policy.Note{Kind: Resting, Policy: p.ID, Line: p.Line, Text: text}, node})
+		}
 		byCause := map[string][]ha.SID{}
 		for _, sid := range f.Policies.Served(p) {
 			if why := f.InactiveReason(p.Type, sid); why != "" {
@@ -112,13 +124,22 @@ func (f *Facts) resting() (notes []policy.Note) {
 			}
 		}
 		if why := f.otherMaster(); why != "" && p.MoveAfter != nil && *p.MoveAfter > 0 && len(f.Policies.Served(p)) > 0 {
-			text := fmt.Sprintf("'move-after' of policy '%s' has no effect while %s", p.ID, why)
-			notes = append(notes, policy.Note{Kind: Resting, Policy: p.ID, Line: p.Line, Text: text})
+			note(f.Manager.MasterNode, fmt.Sprintf("'move-after' of policy '%s' has no effect while %s", p.ID, why))
 		}
 		for _, why := range sorted(byCause) {
-			text := fmt.Sprintf("policy '%s' has no effect on %s while %s", p.ID, whatif.SomeOf(byCause[why]), why)
-			notes = append(notes, policy.Note{Kind: Resting, Policy: p.ID, Line: p.Line, Text: text})
+			node := f.home(byCause[why][0])
+			if p.Type == hacfg.RetryPolicy {
+				node = f.Manager.MasterNode
+			}
+			note(node, fmt.Sprintf("policy '%s' has no effect on %s while %s", p.ID, whatif.SomeOf(byCause[why]), why))
 		}
+	}
+	return notes
+}
+
+func (f *Facts) resting() (notes []policy.Note) {
+	for _, n := range f.restingNotes() {
+		notes = append(notes, n.Note)
 	}
 	return notes
 }
@@ -152,6 +173,10 @@ func masterWithoutPolicies(x *exam) {
 }
 
 func restingPolicies(x *exam) {
-	policyNotes(Resting)(x)
+	for _, n := range x.restingNotes() {
+		found := x.at(pmxcfsio.PoliciesFile, n.Line, "%s", n.Text).on(n.node)
+		x.addChoice(found, n.node, risks.NoSubject) // releases before 0.20 have accepted it without a subject
+	}
+	droppedPolicies(x)
 	masterWithoutPolicies(x)
 }

@@ -14,6 +14,7 @@ import (
 
 // oldNodeSettings reports settings for which a node of the cluster is too old.
 func oldNodeSettings(x *exam) {
+	droppedFenceOptions(x)
 	nodes := x.releases
 	note := func(file, id string, f release.Feature) *Finding {
 		if len(nodes.Lack(f)) == 0 {

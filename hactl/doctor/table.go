@@ -188,9 +188,18 @@ var Checks = []Check{
 		Advice: "'ha-manager explain' shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does",
 	},
 	{
+		Name: string(feasible.Halted), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.Halted),
+		Finds:  "QEMU has stopped a started {VM} [because of an error](#paused-vms), such as `io-error`",
+		Advice: "After 'io-error', repair the storage or free some space, and run 'qm resume'. Otherwise see the journal of that node, and stop and start the {VM}",
+	},
+	{
+		Name: string(feasible.Paused), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.Paused),
+		Finds:  "a started {VM} is paused or asleep, and has no lock",
+		Advice: "Run 'qm resume' there, or stop and start the {VM}",
+	},
+	{
 		Name: string(feasible.NoLink), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.NoLink),
-		Finds:  "all [network links](partial-failures.md) of a started {guest} are down on its node",
-		Advice: "Check the cable and the switch port, or move it to another node. A health policy with 'move-after' does that automatically",
+		Finds: "all [network links](partial-failures.md) of a started {guest} are down on its node",
 	},
 	{
 		Name: string(feasible.SomeLinksDown), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.SomeLinksDown),
@@ -199,13 +208,17 @@ var Checks = []Check{
 	},
 	{
 		Name: string(feasible.StandbyNoLink), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StandbyNoLink),
-		Finds:  "a network link that a started {guest} needs is down on another node",
+		Finds:  "a network link that a started {guest} needs is down on a node to which it could be recovered",
 		Advice: "Repair the link before a failover needs it; see 'ip link' there",
 	},
 	{
 		Name: string(feasible.StorageFailed), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StorageFailed),
-		Finds:  "the LRM finds that a storage of a started {guest} has failed",
-		Advice: "Restore the connection to the storage, or relocate it to a node that has one. A health policy with 'move-after' does that automatically",
+		Finds: "the LRM finds that a storage of a started {guest} has failed",
+	},
+	{
+		Name: string(feasible.StandbyNoStorage), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StandbyNoStorage),
+		Finds:  "a shared storage of a started {guest} has failed or is inactive on a node to which it could be recovered",
+		Advice: "Restore the connection to the storage before a failover needs it; see 'pvesm status' there",
 	},
 	{
 		Name: string(feasible.StorageInactive), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StorageInactive),
@@ -323,8 +336,8 @@ var Checks = []Check{
 		Advice: "Remove what is named, such as the CD image or the snapshot; 'ha-manager simulate --maintenance NODE' has the details",
 	},
 	{
-		Name: string(feasible.Replication), Severity: Warning, By: Doctor, Needs: Quorum, run: failingJobs,
-		Finds: "a replication job fails, has never run, or is overdue",
+		Name: string(feasible.Replication), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.Replication),
+		Finds: "a replication job fails, cannot run, has never run, or is overdue",
 	},
 	{
 		Name: "file-missing", Severity: Warning, By: Doctor, run: missingFiles,
@@ -431,8 +444,17 @@ var Checks = []Check{
 	},
 	{
 		Name: "policy-rests", Severity: Warning, By: Doctor, Needs: Quorum, run: restingPolicies,
-		Finds:  "an LRM or the master does not support policies",
+		Finds:  "an LRM or the master does not support policies, or a node is too old for a setting of one",
 		Advice: "Upgrade pve-ha-go there, or run 'pve-ha-switch go'",
+	},
+	{
+		Name: risks.MoveAfterLimited, Severity: Warning, By: Doctor, run: moveAfterLimits(feasible.No),
+		Finds:  "`move-after` [cannot move](policies.md#where-move-after-cannot-work) a {guest} after the loss of a link or a storage",
+		Advice: "Change where its volumes are, or accept this if the policy is meant for its other faults",
+	},
+	{
+		Name: checkMoveUnsure, Severity: Note, By: Doctor, run: moveAfterLimits(feasible.Unknown),
+		Finds: "the files do not show whether `move-after` can move a {guest}",
 	},
 	{
 		Name: "guest-files", Severity: Warning, By: files, run: oddLines(false),
@@ -604,11 +626,11 @@ var Checks = []Check{
 		Finds: "[on etcd](../etcd.md#address-conflicts), a machine outside the cluster answers for a floating address",
 	},
 	{
-		Name: "unit-refused", Severity: Warning, By: Doctor, run: refusedUnits,
+		Name: checkUnitRefused, Severity: Warning, By: Doctor, run: refusedUnits,
 		Finds: "[on etcd](../etcd.md#units), a unit is enabled at boot on this node, or cannot be started here",
 	},
 	{
-		Name: "unit-outdated", Severity: Warning, By: Doctor, run: outdatedUnits,
+		Name: checkUnitOutdated, Severity: Warning, By: Doctor, run: outdatedUnits,
 		Finds:  "[on etcd](../etcd.md#upgrading-a-managed-service), a unit on this node runs a program that was replaced or deleted",
 		Advice: "Restart the unit, for example with 'ha-manager relocate' to a node that is upgraded",
 	},
@@ -673,7 +695,7 @@ var Checks = []Check{
 	},
 	{
 		Name: checkNotChecked, Severity: Note, By: Doctor, run: notChecked,
-		Finds:  "the machine lacks systemd, a tool of {corosync} or a mount, or only another node has the answer",
+		Finds:  "the machine lacks systemd, a tool of {corosync} or a mount, only another node has the answer, or the state of a link, a storage, a {VM} or a replication job is unknown",
 		Advice: "Run 'ha-manager doctor' on a node that has it",
 	},
 }

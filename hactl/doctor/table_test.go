@@ -144,8 +144,19 @@ func nas(kind string, ago int, used string) func(*world) {
 	})
 }
 
-func probed(fault string) func(*world) {
-	return func(w *world) { w.lrms["node1"].Conditions.Storages = map[string]ha.Condition{"nas": {Fault: fault}} }
+func probed(fault string) func(*world) { return probedOn("node1", fault) }
+
+func probedOn(node, fault string) func(*world) {
+	return func(w *world) { w.lrms[node].Conditions.Storages = map[string]ha.Condition{"nas": {Fault: fault}} }
+}
+
+func qemuState(state string) func(*world) {
+	return func(w *world) { w.usage = map[string]pmxcfsio.UsageRow{"pve-vm-9.0/101": vmRow(state)} }
+}
+
+// following gives vm:101 the option move-after, and a disk on a type of storage.
+func following(kind string) func(*world) {
+	return both(file(pmxcfsio.PoliciesFile, "health: follow\n\tservices vm:101\n\tmove-after 30\n"), nas(kind, 0, "1"))
 }
 
 // replicatedByNode2 lets the LRM of another node publish the state of a job.
@@ -259,6 +270,13 @@ var stories = []story{
 	{"no-link", bridgeOf("node1", "eno1 has no carrier", "net0: bridge=vmbr0"), bridgeOf("node1", "", "net0: bridge=vmbr0")},
 	{"some-links-down", bridgeOf("node1", "it is down", "net0: bridge=vmbr0\nnet1: bridge=vmbr1"), guestFile("net0: bridge=vmbr0,link_down=1\nnet1: bridge=vmbr1")},
 	{"standby-no-link", bridgeOf("node3", "it is down", "net0: bridge=vmbr0"), guestFile("net0: bridge=vmbr1")},
+	{"standby-no-storage", both(nas("nfs", 0, "1"), probedOn("node2", "it does not answer")), probedOn("node2", "")},
+	{"guest-halted", qemuState("io-error"), qemuState("running")},
+	{"guest-paused", qemuState("paused"), guestFile("lock: snapshot")},
+	{"move-after-limited", following("nfs"), following("rbd")},
+	{"move-after-unknown", following("cifs"), following("rbd")},
+	{"policy-rests", both(following("rbd"), asRelease("node2", release018)), asRelease("node2", release019)},
+	{"storage-failed", both(nas("rbd", 240, "1"), probed("it does not answer")), probed("")},
 	{"storage-failed", both(nas("nfs", 240, "1"), probed("it does not answer")), probed("")},
 	{"storage-inactive", nas("nfs", 240, "1"), nas("nfs", 50, "1")},
 	{"storage-inactive", nas("nfs", 240, "1"), probed("")},

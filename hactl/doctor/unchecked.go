@@ -14,6 +14,7 @@ const (
 	checkNotChecked = "not-checked"
 	checkUnsure     = "start-unknown"
 	checkForeign    = "unknown-word"
+	checkMoveUnsure = "move-after-unknown"
 )
 
 // notKnown begins the text of a question that has got no answer. A colon ends the question.
@@ -22,7 +23,7 @@ const notKnown = "it is not known "
 // unchecked describes what could not be checked, for the summary line, or returns "".
 func unchecked(findings []Finding) string {
 	var open, nodes []string
-	var sids []ha.SID
+	var sids, moved []ha.SID
 	lines := 0
 	for _, f := range findings {
 		switch f.Check {
@@ -34,6 +35,8 @@ func unchecked(findings []Finding) string {
 			if len(f.SIDs) == 0 {
 				nodes = append(nodes, f.Nodes...)
 			}
+		case checkMoveUnsure:
+			moved = append(moved, f.SIDs...)
 		case checkForeign:
 			lines++
 		}
@@ -44,6 +47,10 @@ func unchecked(findings []Finding) string {
 	}
 	if nodes != nil {
 		open = append(open, platform.Text("whether the other nodes could take the {guests} of ")+whatif.SomeOf(slices.Compact(nodes)))
+	}
+	if moved != nil {
+		slices.Sort(moved)
+		open = append(open, "whether 'move-after' can move "+whatif.SomeOf(slices.Compact(moved)))
 	}
 	if lines > 0 {
 		open = append(open, count(lines, "line")+" that 'ha-manager lint' names")

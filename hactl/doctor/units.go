@@ -4,6 +4,12 @@ import (
 	"pveha/internal/ha"
 )
 
+// The checks of the units on this node.
+const (
+	checkUnitRefused  = "unit-refused"
+	checkUnitOutdated = "unit-outdated"
+)
+
 // gatherUnits asks why this node would not start the units among the services, and which of them are outdated.
 func (m *Machine) gatherUnits(f *Facts) {
 	f.local.refusals = map[ha.SID]string{}
@@ -41,14 +47,13 @@ func (m *Machine) gatherDeletedPrograms(f *Facts) {
 func outdatedUnits(x *exam) {
 	for _, sid := range sorted(x.local.deleted) {
 		for _, program := range x.local.deleted[sid] {
-			x.say("%s still runs %q, which was replaced or deleted after its start", sid, program).on(x.Node).about([]ha.SID{sid})
+			x.aboutOneOn(x.say("%s still runs %q, which was replaced or deleted after its start", sid, program), sid, x.Node)
 		}
 	}
 }
 
 func refusedUnits(x *exam) {
 	for _, sid := range sorted(x.local.refusals) {
-		found := x.say("on this node, %s", x.local.refusals[sid]).on(x.Node)
-		found.SIDs = []ha.SID{sid}
+		x.aboutOneOn(x.say("on this node, %s", x.local.refusals[sid]), sid, x.Node)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +20,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
+	"pveha/internal/version"
 	"pveha/pmxcfsio"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
@@ -94,6 +96,7 @@ func (w *world) nodes(n int, quorum string) {
 		w.online[node], w.release[node], w.manager.NodeStatus[node] = true, release.EqualManager, ha.NodeOnline
 		w.lrms[node] = &ha.LRMStatus{
 			State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Release: release.Equal, Boot: "b", Guards: []string{},
+			Version: version.Number,
 			Promise: ha.LockLifetime, Watchdog: ha.DefaultTimeouts,
 		}
 		conf += fmt.Sprintf("node {\nname: %s\nnodeid: %d\nquorum_votes: 1\nring0_addr: %[1]s.example\nring1_addr: 192.0.2.%[2]d\n}\n", node, i)
@@ -281,4 +284,17 @@ func (w *world) found() (names []string) {
 	return slices.Compact(names)
 }
 
-func (w *world) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) { return w.usage, nil }
+// Usage adds a line for each running VM that has none.
+func (w *world) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
+	rows := map[string]pmxcfsio.UsageRow{}
+	for id := range w.guests {
+		rows[fmt.Sprint("pve-vm-9.0/", id)] = vmRow("running")
+	}
+	maps.Copy(rows, w.usage)
+	return rows, nil
+}
+
+// vmRow has the first columns that pvestatd sends for a VM: uptime, name, state, template and time.
+func vmRow(state string) pmxcfsio.UsageRow {
+	return pmxcfsio.UsageRow{"9000", "name", state, "0", fmt.Sprint(now)}
+}

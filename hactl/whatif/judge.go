@@ -82,14 +82,16 @@ func (j *judgement) service(sid ha.SID) {
 	}
 }
 
-// existingFaults notes the faults that services have on their nodes regardless of the event. Those of other nodes and
-// of replication jobs are reported where the event depends on them.
+// existingFaults notes the faults that exist regardless of the event. Those of replication jobs are reported where the
+// event depends on them.
 func (j *judgement) existingFaults() {
 	for _, f := range j.faults() {
 		switch text := "on " + f.Node + " " + f.Text; {
 		case f.Kind.Critical():
 			j.note(Down, f.SID, f.Node, text)
-		case f.Kind != feasible.StandbyNoLink && f.Kind != feasible.Replication:
+		case f.Kind.OfStandby():
+			j.note(Degraded, f.SID, f.Node, "would not work on "+f.Node+", where "+f.Text)
+		case f.Kind != feasible.Replication:
 			j.note(Degraded, f.SID, f.Node, text)
 		}
 	}
@@ -148,6 +150,9 @@ func (j *judgement) isBound(c Change) bool {
 func (j *judgement) reservations(c Change) {
 	answer := j.ask(c.SID, c.To, feasible.Migration)
 	for _, reason := range answer.Reasons {
+		if reason.NoWorse { // see existingFaults
+			continue
+		}
 		switch reason.Verdict {
 		case feasible.Unknown:
 			if reason.Risk {

@@ -1,6 +1,7 @@
 package whatif
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -93,7 +94,11 @@ func (w *world) runningOn(node string) iter.Seq2[ha.SID, string] {
 }
 
 func (w *world) start(sid ha.SID, node string) bool {
-	if answer := w.ask(sid, node, feasible.Relocation); answer.Verdict == feasible.No {
+	answer := w.ask(sid, node, feasible.Relocation)
+	if w.needs != nil && answer.Verdict != feasible.No {
+		answer = w.needs.Startable(sid, cmp.Or(w.homes[sid].Node, w.Snapshot.services[sid].Node))
+	}
+	if answer.Verdict == feasible.No {
 		return w.fail(sid, node, answer)
 	}
 	w.runs[sid] = node

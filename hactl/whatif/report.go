@@ -88,7 +88,7 @@ const (
 // The other kinds.
 const (
 	Down     Kind = "down"       // the service is already down, regardless of the event
-	Degraded Kind = "degraded"   // a link or storage of the service already has a fault, but it may still work
+	Degraded Kind = "degraded"   // the service is paused, or a link or storage that it needs has a fault on some node
 	Outside  Kind = "outside-ha" // a guest on the node is not managed by HA
 	Detour   Kind = "detour"     // the guest starts only after failing on another node
 	Held     Kind = "held"       // a new rule is not followed, because the target lacks a replica or keeps failing

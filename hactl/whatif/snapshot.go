@@ -9,6 +9,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
+	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
 	"pveha/crm/fence"
 	"pveha/crm/gather"
@@ -18,6 +19,7 @@ import (
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/release"
+	"pveha/pmxcfsio"
 )
 
 // Source is a cluster from which a snapshot is taken. It can only be read.
@@ -115,9 +117,7 @@ func Take(src Source) (*Snapshot, error) {
 	if files, ok := src.(feasible.Source); ok {
 		s.needs, s.homes = feasible.New(files), s.services
 		s.served = sync.OnceValue(func() []served { return s.findServed(src) })
-		s.faults = sync.OnceValue(func() []feasible.Fault {
-			return s.needs.Faults(s.status, func(node string) bool { return s.members[node].Online })
-		})
+		s.faults = sync.OnceValue(func() []feasible.Fault { return s.findFaults(files) })
 	}
 	s.policies, s.traits = func() *policy.Applied { return &policy.Applied{} }, func(ha.SID) guest.Traits { return guest.Traits{} }
 	if source, ok := src.(policy.Source); ok {
@@ -128,6 +128,30 @@ func Take(src Source) (*Snapshot, error) {
 	s.guestSizes, _ = src.StaticServices()
 	s.nodeSizes, _ = src.StaticNodes()
 	return s, nil
+}
+
+// findFaults returns the faults that the administrator has not accepted.
+func (s *Snapshot) findFaults(files feasible.Source) []feasible.Fault {
+	survey := s.needs.Survey(feasible.Scope{
+		Status:  s.status,
+		Online:  func(node string) bool { return s.members[node].Online },
+		Allowed: func(sid ha.SID, node string) bool { return RulesAllow(s.compiled, sid, node) },
+	})
+	if survey.Faults == nil {
+		return nil
+	}
+	raw, _ := files.Read(pmxcfsio.RisksFile) // then nothing is accepted
+	file := risks.Parse(raw)
+	return slices.DeleteFunc(survey.Faults, func(f feasible.Fault) bool {
+		_, accepted := f.AcceptedBy(file)
+		return accepted
+	})
+}
+
+// RulesAllow reports whether the node affinity rules and the groups let a service run on a node.
+func RulesAllow(rules *placement.Rules, sid ha.SID, node string) bool {
+	allowed, _ := rules.NodeAffinity(sid, []string{node})
+	return len(allowed) > 0
 }
 
 func (s *Snapshot) takeConfig(src Source) error {

@@ -254,17 +254,42 @@ groups:
           description: "'ha-manager explain' tells why."
 
       - alert: PveHaNodeCannotServe
-        expr: max by (cluster, node, check) (pveha_service_fault{check=~"no-link|storage-failed"} and on (instance) instance:pveha_up:fresh)
+        expr: |-
+          max by (cluster, node, check) (
+            pveha_service_fault{check=~"no-link|storage-failed"} and on (instance) instance:pveha_up:fresh
+            unless on (cluster, id, node, check, name) (pveha_service_fault_accepted and on (instance) instance:pveha_up:fresh)
+          )
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Services on {{ $labels.node }} in {{ $labels.cluster }} have lost their link or storage ({{ $labels.check }})"
           description: "'ha-manager doctor' names them and the fault."
 
+      - alert: PveHaGuestHalted
+        expr: max by (cluster, id) (pveha_service_fault{check=~"guest-halted"} and on (instance) instance:pveha_up:fresh)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "QEMU has stopped {{ $labels.id }} in {{ $labels.cluster }} because of an error"
+          description: "'ha-manager doctor' shows its state and what to do."
+
+      - alert: PveHaGuestPaused
+        expr: |-
+          max by (cluster, id) (
+            pveha_service_fault{check=~"guest-paused"} and on (instance) instance:pveha_up:fresh
+            unless on (cluster, id, node, check, name) (pveha_service_fault_accepted and on (instance) instance:pveha_up:fresh)
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.id }} in {{ $labels.cluster }} is paused"
+          description: "HA counts it as started. 'ha-manager doctor' shows its state."
+
       - alert: PveHaNodeDegraded
         expr: |-
           max by (cluster, node, check) (
-            pveha_service_fault{check=~"some-links-down|standby-no-link|storage-inactive|storage-full"} and on (instance) instance:pveha_up:fresh
+            pveha_service_fault{check=~"some-links-down|standby-no-link|standby-no-storage|storage-inactive|storage-full"} and on (instance) instance:pveha_up:fresh
+            unless on (cluster, id, node, check, name) (pveha_service_fault_accepted and on (instance) instance:pveha_up:fresh)
             unless on (cluster, id, check) (pveha_risk_accepted and on (instance) instance:pveha_up:fresh)
           )
         for: 5m

@@ -72,7 +72,7 @@
         text: 'See HA > Health for what to do.',
     });
 
-    // Warnings are left to the Health panel, where they can be accepted.
+    // Warnings and accepted faults are left to the Health panel.
     const faultNotices = ({ faults = [] }) =>
         faults
             .filter(({ critical }) => critical)

@@ -153,7 +153,7 @@
             Ext.widget('hagoDialog', {
                 heading: `Withdraw acceptance: ${finding.check}`,
                 submitText: 'Withdraw',
-                fields: [paragraph(describe(finding)), paragraph('This finding will be a warning again.')],
+                fields: [paragraph(describe(finding)), paragraph('This finding will be reported again.')],
                 submit: () => deleteRisks(finding),
                 onDone: () => this.reload(),
             });

@@ -13,6 +13,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"time"
 	"unicode"
 
 	"pveha/hactl/cmdline"
@@ -99,14 +100,19 @@ func (q *Query) Snapshot(ctx context.Context) (*snapshot.Snapshot, error) {
 	return s, nil
 }
 
-// SnapshotWithFaults also finds the faults of links, storages and replication jobs.
-func (q *Query) SnapshotWithFaults(ctx context.Context) (*snapshot.Snapshot, error) {
+// FaultPatience is how long a status usually spends on the files of the guests that a fault may affect.
+const FaultPatience = 10 * time.Second
+
+// SnapshotWithFaults also finds the faults of links, storages, VMs and replication jobs. What it cannot examine within
+// patience is reported as not checked.
+func (q *Query) SnapshotWithFaults(ctx context.Context, patience time.Duration) (*snapshot.Snapshot, error) {
 	s, err := q.Snapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var failure error
 	src := snapshot.FaultSources{Cluster: q.Source}
+	src.OutOfTime = func() bool { return q.Clock.Now().Sub(s.Now) > patience }
 	src.Read = func(name string) (data []byte, _ error) {
 		if !errors.Is(failure, pmxcfsio.ErrTimeout) { // each further call would wait as long
 			data, failure = q.Read(ctx, name)

@@ -115,6 +115,12 @@ func (e *ExplainReport) addPolicies(facts *doctor.Facts) {
 			e.Notes = append(e.Notes, n.Text)
 		}
 	}
+	for _, n := range all.Findings {
+		if n.Kind == doctor.Dropped && counts[n.Policy] {
+			e.Notes = append(e.Notes, n.Text)
+		}
+	}
+	e.Notes = append(e.Notes, all.LimitsOf(e.SID)...)
 }
 
 func (e *ExplainReport) addWaits(applied *policy.Applied) {

@@ -100,7 +100,7 @@ func gatherMetrics(ctx context.Context, q *cli.Query, simulate bool) (*metrics.R
 		return r, err
 	}
 	quiet := q.Quietly() // the same warnings would fill the journal
-	cluster, err := readMonitored(ctx, quiet)
+	cluster, err := readMonitored(ctx, quiet, cli.FaultPatience)
 	if err != nil {
 		return r, err
 	}

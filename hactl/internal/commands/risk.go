@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/risks"
@@ -26,8 +25,8 @@ const maxReason = 200
 var (
 	checkArg   = cmdline.Option{Name: "check", Kind: cmdline.String, Required: true, Help: "The name of the check: the second word of a finding of 'doctor'."}
 	subjectArg = cmdline.Option{
-		Name: "subject", Kind: cmdline.String, TypeText: "<sid>|<node>", List: true, Complete: cli.CompleteSubject,
-		Help: "The resource or node, or several separated by commas.",
+		Name: "subject", Kind: cmdline.String, TypeText: "<sid>|<node>[/<name>]", List: true, Complete: cli.CompleteSubject,
+		Help: "The resource or node, or several separated by commas. For a fault, also one bridge, storage, replication job or resource on a node, such as node3/vmbr0.",
 	}
 )
 
@@ -36,7 +35,7 @@ var riskCommands = []cmdline.Command{
 	{
 		Words: "risk accept", Family: cli.FamilyOwn, New: true, Action: cli.Writer(acceptRisk), Args: []string{"check", "subject"},
 		Help: "Accept a warning of 'doctor' for resources or nodes, so that it counts as a note on all nodes. Without a subject" +
-			" it is accepted only for the resources and nodes that 'doctor' currently reports.",
+			" it is accepted only for what 'doctor' currently reports.",
 		Options: []cmdline.Option{
 			checkArg, subjectArg,
 			{Name: "reason", Kind: cmdline.String, Required: true, MaxChars: maxReason, Help: "Why it is accepted, for the next administrator."},
@@ -97,8 +96,9 @@ func chooseRisks(ctx context.Context, q *cli.Query, p cmdline.Params) (chosen []
 			return nil, errors.New("the subject is empty")
 		}
 		for _, subject := range subjects {
-			chosen = append(chosen, risks.Risk{Check: check, Subject: subject})
+			chosen = append(chosen, narrowed(facts, risks.Risk{Check: check, Subject: subject})...)
 		}
+		chosen = doctor.SortedRisks(chosen)
 	} else {
 		chosen = warnedOf(facts, check)
 		if chosen == nil {
@@ -106,9 +106,13 @@ func chooseRisks(ctx context.Context, q *cli.Query, p cmdline.Params) (chosen []
 		}
 	}
 	for _, r := range chosen {
-		if why := facts.UnknownSubject(r.Subject); why != "" {
+		if why := facts.Unfit(r); why != "" {
 			return nil, errors.New(why)
 		}
+	}
+	if notice := facts.IgnoreNewRisks(); notice != "" && slices.ContainsFunc(chosen, risks.Risk.IsNew) {
+		fmt.Fprintln(q.Stdio.Err, notice)
+		q.Answer.AddWarning(notice)
 	}
 	if !p.Has("subject") {
 		return chosen, nil
@@ -119,6 +123,20 @@ func chooseRisks(ctx context.Context, q *cli.Query, p cmdline.Params) (chosen []
 		q.Answer.AddWarning(notice)
 	}
 	return chosen, nil
+}
+
+// narrowed replaces a resource or a node with its current faults, if the check cannot be accepted for a whole one.
+func narrowed(facts *doctor.Facts, r risks.Risk) (all []risks.Risk) {
+	for _, f := range facts.Faults {
+		concerned := r.Subject == string(f.SID) || r.Subject == f.Node
+		if doctor.NeedsPlace(r.Check) && r.Check == string(f.Kind) && concerned {
+			all = append(all, f.Risks()[0])
+		}
+	}
+	if all == nil {
+		return []risks.Risk{r}
+	}
+	return all
 }
 
 // noEffect returns the notice for risks of one check that silence nothing now, such as one that names a
@@ -135,12 +153,11 @@ func noEffect(facts *doctor.Facts, idle []risks.Risk) string {
 // warnedOf returns the risks of which a check warns now, sorted.
 func warnedOf(facts *doctor.Facts, check string) (all []risks.Risk) {
 	for _, f := range facts.Report(nil).Findings {
-		if f.Check == check && f.Severity == doctor.Warning {
+		if f.Check == check && f.Subjects != nil && f.Accepted == "" {
 			all = append(all, f.Risks()...)
 		}
 	}
-	slices.SortFunc(all, func(a, b risks.Risk) int { return strings.Compare(a.Subject, b.Subject) })
-	return slices.Compact(all)
+	return doctor.SortedRisks(all)
 }
 
 // subjectsOf returns the subjects of a call, sorted, and with the type before the ID of a guest.

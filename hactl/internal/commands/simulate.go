@@ -220,7 +220,7 @@ func headline(r *whatif.Report) string {
 	case !r.AllRun():
 		return event + ", it would get no worse, but resources are down already."
 	case isDegraded(r):
-		return event + ", it would get no worse, but a link or storage has a fault already."
+		return event + ", it would get no worse, but a service, link or storage has a fault already."
 	case r.Event == whatif.Failure && len(r.Services) > 0:
 		return fmt.Sprintf("%s, the recovery would be over after %d s.", event, r.Seconds)
 	}
@@ -261,7 +261,7 @@ func newEachReport(losses []*whatif.Report) EachReport {
 	case !losses[0].AllRun():
 		r.Summary = "Resources are down already. What runs now would survive the loss of any one node."
 	case isDegraded(losses[0]):
-		r.Summary = "A link or storage has a fault already (see 'ha-manager doctor'). No loss of one node is known to do further harm."
+		r.Summary = "A service, link or storage has a fault already (see 'ha-manager doctor'). No loss of one node is known to do further harm."
 	case open != "":
 		r.Summary = "No loss of one node is known to do harm."
 	default:

@@ -29,9 +29,10 @@ func checkStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	if seconds == 0 {
 		return cmdline.Misuse("--timeout needs at least one second")
 	}
-	limited, cancel := context.WithTimeout(ctx, time.Duration(seconds)*time.Second)
+	timeout := time.Duration(seconds) * time.Second
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	verdict, err := checkVerdict(limited, q)
+	verdict, err := checkVerdict(limited, q, timeout/3)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -44,11 +45,11 @@ func checkStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	return cli.ExitError(int(verdict.Level))
 }
 
-func checkVerdict(ctx context.Context, q *cli.Query) (metrics.Verdict, error) {
+func checkVerdict(ctx context.Context, q *cli.Query, patience time.Duration) (metrics.Verdict, error) {
 	if down := q.Reach(ctx); down != nil {
 		return metrics.Down(down.Error()), nil
 	}
-	cluster, err := readMonitored(ctx, q.Quietly())
+	cluster, err := readMonitored(ctx, q.Quietly(), patience)
 	switch {
 	case err == nil:
 		return cluster.Check(), nil
@@ -59,8 +60,8 @@ func checkVerdict(ctx context.Context, q *cli.Query) (metrics.Verdict, error) {
 }
 
 // readMonitored reads a snapshot and the accepted risks. Unlike "status", it needs the list of members.
-func readMonitored(ctx context.Context, q *cli.Query) (*metrics.Cluster, error) {
-	s, err := q.SnapshotWithFaults(ctx)
+func readMonitored(ctx context.Context, q *cli.Query, patience time.Duration) (*metrics.Cluster, error) {
+	s, err := q.SnapshotWithFaults(ctx, patience)
 	if err != nil {
 		return nil, err
 	}

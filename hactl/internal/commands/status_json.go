@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/crm/feasible"
 	"pveha/hactl/delay"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/snapshot"
@@ -32,7 +33,8 @@ type StatusReport struct {
 	Cluster         *ClusterReport         `json:"cluster,omitempty" doc:"Present from 'cluster shutdown' until the {guests} run again."`
 	Wait            *WaitReport            `json:"wait,omitempty" doc:"Present while nodes start no {guest} because their replica of the cluster files may be stale: offline nodes may have continued alone."`
 	Isolation       *ha.Isolation          `json:"isolation,omitempty" doc:"Present if this node has stopped its {guests} instead of being reset, and has not rejoined the cluster."`
-	Faults          []snapshot.FaultGroup  `json:"faults,omitempty" doc:"Faults of the links, storages and replication jobs that services need; absent if there are none."`
+	Faults          []snapshot.FaultGroup  `json:"faults,omitempty" doc:"Paused {VMs}, and faults of the links, storages and replication jobs that services need; absent if there are none."`
+	NotChecked      []feasible.Gap         `json:"not_checked,omitempty" doc:"What could not be examined for such faults; absent if there is nothing."`
 	Misplaced       []snapshot.Misplaced   `json:"misplaced,omitempty" doc:"{Guests} that run twice, or on a node that does not have their configuration; absent if there are none."`
 }
 
@@ -120,7 +122,7 @@ func statusJSON(ctx context.Context, q *cli.Query) error {
 
 // statusReport reads the status for programs.
 func statusReport(ctx context.Context, q *cli.Query) (*snapshot.Snapshot, *StatusReport, error) {
-	s, err := q.SnapshotWithFaults(ctx)
+	s, err := q.SnapshotWithFaults(ctx, cli.FaultPatience)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -146,6 +148,7 @@ func newStatusReport(s *snapshot.Snapshot) *StatusReport {
 		Version: StatusVersion, Node: s.Node, Time: s.Now.Unix(), Quorate: s.Quorate, IgnoredRules: s.IgnoredRules,
 		Fencing:      fencingReport(s),
 		DamagedFiles: s.DamagedFiles(), Misplaced: s.Alarms.Misplaced, Isolation: s.Isolation, Faults: s.FaultGroups(),
+		NotChecked: s.Gaps,
 	}
 	if a := s.Alarms; a.Waiting != nil {
 		r.Wait = &WaitReport{Nodes: a.Waiting, Awaited: a.Answer.Awaits, Timed: a.Answer.Timed}

@@ -7,7 +7,7 @@ import (
 )
 
 // The warnings that an administrator has accepted with "ha-manager risk accept". They are named after the
-// checks of "doctor", and are accepted for the same subjects as there. Nothing critical can be accepted.
+// checks of "doctor", and are accepted for the same subjects as there.
 
 // accepts reports whether the warning of a check is accepted for one of the subjects.
 func (c *Cluster) accepts(check string, subjects ...string) bool {

@@ -95,6 +95,7 @@ func (c *Cluster) Check() Verdict {
 		c.checkNodes(&list)
 		c.checkServices(&list)
 		c.checkFaults(&list)
+		c.checkGaps(&list)
 	} else { // without quorum the files may be stale
 		list.add(Critical, "no quorum on "+c.Node)
 	}

@@ -175,7 +175,9 @@ var serviceMetrics = []metric{
 			}
 		}
 	}},
-	{"service_fault", Gauge, "id node check name", manager, "1 for each link, storage or replication job of the service that has a fault, with the check of doctor that reports it.", serviceFaults},
+	{"service_fault", Gauge, "id node check name", manager, "1 for each link, storage or replication job of the service that has a fault, and for a paused {VM}, with the check of doctor that reports it.", serviceFaults},
+	{"service_fault_accepted", Gauge, "id node check name", manager, "1 for each of those faults that is an accepted risk.", acceptedServiceFaults},
+	{"not_checked", Gauge, "id kind", manager, "1 for each kind of fault for which the services of the node could not be examined.", notChecked},
 	{"replica_age_seconds", Gauge, "id target", manager, "Age of the {guest}'s replica on the target node.", replicaAges},
 	{"service_unguarded", Gauge, "id", manager, "1 if the service runs without watchdog protection, so that its recovery needs a fence device or the administrator.", func(r *Reading, out *samples) {
 		for _, s := range r.Cluster.services {

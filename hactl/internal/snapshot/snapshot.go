@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
@@ -40,8 +41,10 @@ type Snapshot struct {
 	LRMs    map[string]*ha.LRMStatus // by node; after [Take], every node of the manager status has an entry
 	Alarms  Alarms
 
-	// Faults and Replicas are empty until [Snapshot.ReadFaults] is called.
+	// These are empty until [Snapshot.ReadFaults] is called.
 	Faults   []feasible.Fault
+	Gaps     []feasible.Gap
+	accepted *risks.File
 	Replicas map[ha.SID][]feasible.Replica
 
 	// Package doctor leaves the remaining fields empty, because its checks report the same in more detail.

@@ -12,8 +12,8 @@ use base qw(PVE::RESTHandler);
 
 my %RISK = (
     check => required(string => "The check of a finding of 'doctor'.", pattern => '[a-z][a-z0-9-]*'),
-    subjects => optional(string => 'The resources or nodes, separated by commas.',
-        pattern => '(?:[a-zA-Z0-9:.-]+(?:,[a-zA-Z0-9:.-]+)*)?', typetext => '<sid>|<node>{,<sid>|<node>}*'),
+    subjects => optional(string => 'The resources or nodes, or names on a node such as node3/vmbr0, separated by commas.',
+        pattern => '(?:[a-zA-Z0-9:./_-]+(?:,[a-zA-Z0-9:./_-]+)*)?', typetext => '<subject>{,<subject>}*'),
 );
 
 my sub arguments {
@@ -28,7 +28,7 @@ __PACKAGE__->register_method(route(
     description => 'List the accepted warnings.',
     returns => list('The accepted warnings.', object(
         check => required(string => 'The name of the check.'),
-        subject => required(string => 'The resource or node.'),
+        subject => required(string => 'The resource, the node, or a name on a node.'),
         reason => required(string => 'Why the warning was accepted.'),
     )),
     code => sub { return PVEHAGo::Web::Command::json('risk list', {}) },
