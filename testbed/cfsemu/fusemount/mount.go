@@ -158,13 +158,7 @@ func (m *nodeMount) serve(fd int, root *os.File) error {
 	files := newFilesystem(m.node, m.cache)
 	files.warming.Store(true)
 	defer files.warming.Store(false)
-	server, err := fuse.NewServer(files, fmt.Sprintf("/dev/fd/%d", fd), &fuse.MountOptions{
-		DisableReadDirPlus:   true,
-		DisableSplice:        true,
-		DisabledCapabilities: fuse.CAP_AUTO_INVAL_DATA | fuse.CAP_PARALLEL_DIROPS | fuse.CAP_NO_OPEN_SUPPORT,
-		MaxWrite:             cfsemu.WriteSize,
-		Logger:               log.New(quiet{}, "", 0),
-	})
+	server, err := newServer(files, fd)
 	if err != nil { // the server owns the descriptor
 		return fmt.Errorf("serve: %w", err)
 	}
@@ -175,6 +169,27 @@ func (m *nodeMount) serve(fd int, root *os.File) error {
 		close(served)
 	}()
 	return refusePoll(root)
+}
+
+func newServer(files *filesystem, fd int) (*fuse.Server, error) {
+	return fuse.NewServer(files, fmt.Sprintf("/dev/fd/%d", fd), &fuse.MountOptions{
+		DisableReadDirPlus:   true,
+		DisableSplice:        true,
+		DisabledCapabilities: fuse.CAP_AUTO_INVAL_DATA | fuse.CAP_PARALLEL_DIROPS | fuse.CAP_NO_OPEN_SUPPORT,
+		MaxWrite:             cfsemu.WriteSize,
+		Logger:               log.New(quiet{}, "", 0),
+	})
+}
+
+// Serve answers another kernel that has mounted a node, until the connection ends. It takes ownership of fd,
+// which must carry one FUSE message in each read and write.
+func Serve(node *cfsemu.Node, fd int, cache time.Duration) error {
+	server, err := newServer(newFilesystem(node, cache), fd)
+	if err != nil {
+		return fmt.Errorf("serve: %w", err)
+	}
+	server.Serve()
+	return nil
 }
 
 // quiet drops go-fuse's messages about answers after the end of a mount.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,14 +18,16 @@ import (
 // Cluster is a set of nodes with the network switch between them, their cluster file
 // system and a shared directory.
 type Cluster struct {
-	lab    *Lab
-	dir    string // contains all files of the cluster
-	names  []string
-	log    func(format string, args ...any)
-	tag    string // prefix for names that must be unique on the machine
-	nodes  []*Node
-	bmcs   []*BMC
-	extras []func() error // remove what a test has added
+	lab      *Lab
+	dir      string // contains all files of the cluster
+	names    []string
+	log      func(format string, args ...any)
+	tag      string // prefix for names that must be unique on the machine
+	nodes    []*Node
+	servers  []*Node // see AddServer
+	networks int     // see AddNetwork
+	bmcs     []*BMC
+	extras   []func() error // remove what a test has added
 
 	fs     fileSystem
 	Files  *cfsemu.Cluster // nil with a real pmxcfs
@@ -112,12 +115,18 @@ func (c *Cluster) Node(name string) *Node {
 // Nodes returns all nodes.
 func (c *Cluster) Nodes() []*Node { return c.nodes }
 
-// PowerOn boots all nodes at the same time.
+// machines returns the nodes and the servers.
+func (c *Cluster) machines() []*Node { return slices.Concat(c.nodes, c.servers) }
+
+// PowerOn boots all containers at the same time.
 func (c *Cluster) PowerOn() error {
-	results := make([]error, len(c.nodes))
+	machines := c.machines()
+	results := make([]error, len(machines))
 	var all sync.WaitGroup
-	for i, n := range c.nodes {
-		all.Go(func() { results[i] = c.boot(n) })
+	for i, n := range machines {
+		if n.vm == nil {
+			all.Go(func() { results[i] = c.boot(n) })
+		}
 	}
 	all.Wait()
 	return errors.Join(results...)
@@ -137,7 +146,7 @@ func (c *Cluster) boot(n *Node) error {
 
 // bootOnce starts a node and its part of the cluster file system.
 func (c *Cluster) bootOnce(n *Node) error {
-	if err := c.fs.powerOn(n); err != nil {
+	if err := n.fs().powerOn(n); err != nil {
 		return err
 	}
 	return n.PowerOn()
@@ -178,7 +187,7 @@ func (c *Cluster) Close() error {
 	c.lab.track(c, false)
 	c.down.Store(true)
 	problems := []error{c.removeBMCs()}
-	for _, n := range c.nodes {
+	for _, n := range c.machines() {
 		problems = append(problems, n.remove())
 	}
 	for _, remove := range c.extras {

@@ -82,6 +82,9 @@ func (e *emulated) writeDatabase(node string) {
 	if _, err := e.databases[node].WriteAt([]byte{0}, 0); err != nil && !e.c.closing() {
 		e.c.problem(fmt.Errorf("database of %s: %w", node, err))
 	}
+	if vm := e.c.Node(node).vm; vm != nil {
+		vm.relay.noteChange()
+	}
 }
 
 // openDatabase creates the database log of pmxcfs.

@@ -36,5 +36,13 @@ type Files interface {
 	Write(name string, data []byte) error
 }
 
+// fs returns the cluster file system that the node takes part in.
+func (n *Node) fs() fileSystem {
+	if n.server {
+		return serverFiles{}
+	}
+	return n.cluster.fs
+}
+
 // Files returns the node's view of the cluster file system.
-func (n *Node) Files() Files { return n.cluster.fs.files(n) }
+func (n *Node) Files() Files { return n.fs().files(n) }

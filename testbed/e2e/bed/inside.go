@@ -119,7 +119,7 @@ func (n *Node) RunContext(ctx context.Context, args ...string) (string, error) {
 	if !n.On() {
 		return "", fmt.Errorf("%s: the power is off", n.Name)
 	}
-	a, err := n.board.ask(ctx, args)
+	a, err := n.ask(ctx, args)
 	if err == nil && a.Error != "" {
 		err = errors.New(a.Error)
 	}
@@ -129,8 +129,16 @@ func (n *Node) RunContext(ctx context.Context, args ...string) (string, error) {
 	return a.Output, err
 }
 
-func (b *board) ask(ctx context.Context, args []string) (a answer, err error) {
-	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", filepath.Join(b.dir, insideSocket))
+// dialHands connects to the service inside the node.
+func (n *Node) dialHands(ctx context.Context) (net.Conn, error) {
+	if n.vm != nil {
+		return n.Dial(ctx, "tcp", net.JoinHostPort(vmInsideAddress, remotePort))
+	}
+	return (&net.Dialer{}).DialContext(ctx, "unix", filepath.Join(n.board.dir, insideSocket))
+}
+
+func (n *Node) ask(ctx context.Context, args []string) (a answer, err error) {
+	conn, err := n.dialHands(ctx)
 	if err != nil {
 		return a, err
 	}

@@ -35,6 +35,8 @@ type Node struct {
 	index   int
 	dir     string
 	board   *board
+	server  bool            // it is no member of the cluster
+	vm      *virtualMachine // nil for a container
 
 	// ended is how systemd-nspawn ended the last time, or nil.
 	ended atomic.Pointer[os.ProcessState]
@@ -163,18 +165,21 @@ func (n *Node) start() (*machine, error) {
 		return nil, err
 	}
 	defer log.Close()
+	if n.vm != nil {
+		return n.vm.start(enter, log)
+	}
 	tools := n.cluster.lab.root("nspawn")
 	args := []string{
 		"-q", "-D", n.path("root"), "-M", n.scope(), "--hostname=" + n.Name, "-b", "--register=no", "--keep-unit",
 		"--bind=" + n.path("board") + ":" + boardInside, "--bind=" + n.cluster.path("shared") + ":" + sharedInside,
 		"--capability=CAP_IPC_LOCK,CAP_SYS_NICE,CAP_SYS_PTRACE", "--network-namespace-path=/run/netns/" + n.scope(), "--console=pipe",
 	}
-	args = append(args, n.cluster.fs.options()...)
+	args = append(args, n.fs().options()...)
 	command := exec.Command("sh", append([]string{"-c", enter + `exec "$0" "$@"`, filepath.Join(tools, "usr", "bin", "systemd-nspawn")}, args...)...)
 	command.Env = append(os.Environ(), "UNIFIED_CGROUP_HIERARCHY=1",
 		fmt.Sprintf("LD_LIBRARY_PATH=%[1]s/usr/lib/x86_64-linux-gnu/systemd:%[1]s/usr/lib/aarch64-linux-gnu/systemd", tools))
 	command.Stdout, command.Stderr = log, log
-	if err := n.cluster.fs.start(n, command); err != nil {
+	if err := n.fs().start(n, command); err != nil {
 		return nil, err
 	}
 	return &machine{command: command, over: make(chan struct{})}, nil
@@ -186,9 +191,9 @@ func (n *Node) follow(m *machine) {
 	m.status = m.command.ProcessState.ExitCode()
 	n.ended.Store(m.command.ProcessState)
 	if m.status == 0 || m.status == rebootStatus {
-		n.cluster.fs.shutDown(n)
+		n.fs().shutDown(n)
 	} else {
-		n.cluster.fs.powerLost(n)
+		n.fs().powerLost(n)
 	}
 	n.forgetAddresses()
 	n.mu.Lock()
@@ -206,6 +211,9 @@ func (n *Node) follow(m *machine) {
 
 func (n *Node) waitForSystemd(m *machine) error {
 	limit := n.cluster.lab.capacity.bootLimit()
+	if n.vm != nil {
+		limit = n.cluster.lab.Patience()
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
@@ -219,14 +227,14 @@ func (n *Node) waitForSystemd(m *machine) error {
 			continue
 		}
 		// This fails as long as systemd does not answer yet, and then waits.
-		a, _ := n.board.ask(ctx, []string{"systemctl", "is-system-running", "--wait"})
+		a, _ := n.ask(ctx, []string{"systemctl", "is-system-running", "--wait"})
 		if state := strings.TrimSpace(a.Output); state == "running" || state == "degraded" {
 			return nil
 		}
 	}
 	ctx, cancel = context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	jobs, _ := n.board.ask(ctx, []string{"systemctl", "list-jobs"}) // for the error message only
+	jobs, _ := n.ask(ctx, []string{"systemctl", "list-jobs"}) // for the error message only
 	return fmt.Errorf("%s: %w, for %s so far: see %s\n%s", n.Name, errBootHangs, limit, n.LogFile(), jobs.Output)
 }
 
@@ -284,7 +292,7 @@ func (n *Node) PowerCut() {
 	}
 	_ = n.group().freeze(false) // after Hang, systemd-nspawn has to see the end; without it, there is nothing to thaw
 	if n.current() == m {
-		n.cluster.fs.powerLost(n)
+		n.fs().powerLost(n)
 	}
 	select {
 	case <-m.over:
@@ -307,7 +315,7 @@ func (n *Node) PowerCut() {
 // Cluster.Mend lets it join after its next boot.
 func (n *Node) Hang() error {
 	n.board.disarm(true)
-	return errors.Join(n.group().freeze(true), n.cluster.fs.cut(n))
+	return errors.Join(n.group().freeze(true), n.fs().cut(n))
 }
 
 // DisableWatchdog keeps the watchdog from resetting the node until its next boot. The node

@@ -34,11 +34,11 @@ func (c *Cluster) Report() string {
 	part := func(title, text string) { fmt.Fprintf(&b, "\n---- %s\n%s\n", title, strings.TrimRight(text, "\n")) }
 	part("problems of the test environment", fmt.Sprint(c.Problems()))
 	part("ledger", c.ledgerText())
-	for _, n := range c.nodes {
+	for _, n := range c.machines() {
 		part(n.Name, n.powerText())
 		part(n.Name+": status files", within(n.statusFiles))
 		part(n.Name+": jobs and failed units", within(n.units))
-		part(n.Name+": processes", within(n.group().processTable))
+		part(n.Name+": processes", within(n.processTable))
 		part(n.Name+": journal", journalTail(n.Log()))
 	}
 	// Not before all the rest is known: an abort changes it.
@@ -94,7 +94,7 @@ func (n *Node) powerText() string {
 // statusFiles returns the files as this node sees them.
 func (n *Node) statusFiles() string {
 	var b strings.Builder
-	b.WriteString(n.cluster.fs.describe(n))
+	b.WriteString(n.fs().describe(n))
 	for _, name := range []string{"ha/manager_status", "nodes/" + n.Name + "/lrm_status", "ha/crm_commands"} {
 		fmt.Fprintf(&b, "%s: %s\n", name, orError(n.Files().Read(name)))
 	}
@@ -107,6 +107,14 @@ func (n *Node) statusFiles() string {
 
 func (n *Node) units() string {
 	out, err := n.Run("sh", "-c", "systemctl list-jobs; systemctl --failed")
+	return orError([]byte(out), err)
+}
+
+func (n *Node) processTable() string {
+	if n.vm == nil {
+		return n.group().processTable()
+	}
+	out, err := n.Run("ps", "-N", "--ppid", "2", "-o", "pid,stat,wchan:24,args")
 	return orError([]byte(out), err)
 }
 

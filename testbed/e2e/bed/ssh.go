@@ -1,9 +1,6 @@
 package bed
 
-import (
-	"errors"
-	"os"
-)
+import "errors"
 
 const sshdUnit = `[Unit]
 Description=OpenSSH for the nodes of the cluster
@@ -15,7 +12,9 @@ ExecStart=/usr/sbin/sshd -D -h /etc/ssh/node_key
 WantedBy=multi-user.target
 `
 
-const sshSetup = `mkdir -p -m 700 /root/.ssh
+// sshSetup gets the unit. It writes from inside, because a virtual machine does not share its disk.
+const sshSetup = `printf %s "$0" >/etc/ssh/node-sshd.service
+mkdir -p -m 700 /root/.ssh
 ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
 ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/node_key
 systemctl -q enable --now /etc/ssh/node-sshd.service`
@@ -24,26 +23,23 @@ systemctl -q enable --now /etc/ssh/node-sshd.service`
 // on the others. As in Proxmox VE 8.2 and later, the key of a node is only known under its name, in
 // the file ssh_known_hosts of its directory.
 func (c *Cluster) ConnectSSH() error {
-	var users []byte
+	var users string
 	for _, n := range c.nodes {
-		if err := os.WriteFile(n.Disk("etc/ssh/node-sshd.service"), []byte(sshdUnit), 0o644); err != nil {
+		if _, err := n.Run("sh", "-ec", sshSetup, sshdUnit); err != nil {
 			return err
 		}
-		if _, err := n.Run("sh", "-ec", sshSetup); err != nil {
-			return err
-		}
-		user, err := os.ReadFile(n.Disk("root/.ssh/id_ed25519.pub"))
-		host, err2 := os.ReadFile(n.Disk("etc/ssh/node_key.pub"))
+		user, err := n.Run("cat", "/root/.ssh/id_ed25519.pub")
+		host, err2 := n.Run("cat", "/etc/ssh/node_key.pub")
 		if err = errors.Join(err, err2); err == nil {
-			err = n.Files().Write("nodes/"+n.Name+"/ssh_known_hosts", append([]byte(n.Name+" "), host...))
+			err = n.Files().Write("nodes/"+n.Name+"/ssh_known_hosts", []byte(n.Name+" "+host))
 		}
 		if err != nil {
 			return err
 		}
-		users = append(users, user...)
+		users += user
 	}
 	for _, n := range c.nodes {
-		if err := os.WriteFile(n.Disk("root/.ssh/authorized_keys"), users, 0o600); err != nil {
+		if _, err := n.Run("sh", "-c", `printf %s "$0" >/root/.ssh/authorized_keys`, users); err != nil {
 			return err
 		}
 	}

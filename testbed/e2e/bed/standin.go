@@ -22,6 +22,7 @@ const (
 	standInCT     = "lxc-standin"
 
 	standInQmeventd = "qmeventd"
+	standInRelay    = "pmxcfs-relay"
 	standInStatd    = "pvestatd"
 	standInQM       = "qm"
 	standInPCT      = "pct"
@@ -54,6 +55,8 @@ func runStandIn() {
 		os.Exit(runQmeventd())
 	case standInStatd:
 		os.Exit(runStatd())
+	case standInRelay:
+		os.Exit(runRelay())
 	case standInQM:
 		os.Exit(runQM(os.Args[1:]))
 	case standInPCT:
