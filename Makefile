@@ -135,7 +135,7 @@ NODES := bin/e2e$(patsubst %,-%,$(filter-out bookworm,$(SUITE)))
 
 # The test binary is not started by the go command, so that it notices the end of make
 # and can stop all clusters.
-e2e measure e2e-corosync package-test web-test: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
+e2e measure e2e-corosync package-test web-test storage-test: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
 e2e measure e2e-corosync web-test: export PVEHA_E2E_BIN = $(CURDIR)/bin
 package-test: export NFPM := $(CURDIR)/$(NFPM)
 run-clusters = cd $(1) && exec $(CURDIR)/$(NODES)/$(notdir $(1)).test -test.timeout $(2) $(subst -test.update,-update,$(patsubst -%,-test.%,$(TESTFLAGS)))
@@ -182,6 +182,23 @@ web-test: build $(if $(PVE),,$(EXTJS)) ## test the API routes and panels on such
 	$(GO) test -trimpath -c -tags e2e -o $(NODES)/web.test ./web/e2e
 	cd web/e2e && exec $(CURDIR)/$(NODES)/web.test -test.timeout 50m -test.parallel $(if $(PVE),2,4) \
 		$(if $(BENCH),-test.run '^$$' -test.bench '$(BENCH)' -test.benchtime 1x) $(patsubst -%,-test.%,$(TESTFLAGS))
+
+# The kernel is for the node that is a virtual machine. tiny-initramfs saves building an initramfs.
+STORAGE_PACKAGES := ceph-fuse ceph-mds ceph-mgr ceph-mon ceph-osd fuse3 tgt nfs-common nfs-ganesha nfs-ganesha-vfs \
+	qemu-block-extra qemu-system-x86 swtpm e2fsprogs perl busybox-static kmod linux-image-amd64 tiny-initramfs
+comma := ,
+
+# PVE is as for web-test. PRODUCT is another checkout, already built, whose programs are tested instead.
+# The priority keeps a busy machine from delaying the cluster file system, which is part of the test binary.
+.PHONY: storage-test
+storage-test: NODES := $(NODES)-storage
+storage-test: export PVEHA_PVE := $(abspath $(PVE))
+storage-test: export PVEHA_PRODUCT := $(abspath $(or $(PRODUCT),.))
+storage-test: $(if $(PRODUCT),,build) ## test lost storage and links with real Ceph, iSCSI, NFS and QEMU; PVE=DIR with Proxmox's own modules (needs root, Debian on amd64, mmdebstrap, iproute2, binutils and qemu-system-x86)
+	$(make-nodes) $(subst $() ,$(comma),$(sort $(STORAGE_PACKAGES)))
+	$(GO) test -trimpath -c -tags e2e -o $(NODES)/ ./testbed/e2e/storage
+	cd testbed/e2e/storage && exec nice -n -10 $(CURDIR)/$(NODES)/storage.test -test.timeout 120m -test.parallel 4 \
+		$(patsubst -%,-test.%,$(TESTFLAGS))
 
 $(EXTJS):
 	mkdir -p $@.tmp

@@ -1,0 +1,105 @@
+//go:build e2e
+
+package storage
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// cephCluster has a busy and an idle VM on RBD, with move-after, and further storages that they do not use.
+func cephCluster(t *testing.T, more ...storage) *cluster {
+	t.Helper()
+	c := newCluster(t, setup{
+		storages: append(more, librbd),
+		guests:   []*guest{{id: 100, storage: librbd, busy: true}, {id: 101, storage: librbd}},
+	})
+	c.addPolicy()
+	c.awaitAllClear()
+	return c
+}
+
+// requireNoAction checks that the master has the guests as started on the victim, and that they were not restarted.
+func (c *cluster) requireNoAction(guests ...*guest) {
+	c.t.Helper()
+	c.requireUntouched(guests...)
+	for _, g := range guests {
+		service, err := c.service(g)
+		require.NoError(c.t, err)
+		require.Equal(c.t, "started on "+victim, string(service.State)+" on "+service.Node, g.sid())
+	}
+}
+
+// watchCalm checks that nothing is done and nothing is reported. It goes on after a false alarm, to show what
+// comes of it.
+func (c *cluster) watchCalm() {
+	c.t.Helper()
+	calm := true
+	watch(func() {
+		c.requireNoAction(c.guests...)
+		calm = calm && assert.Empty(c.t, c.alarms(), "false alarms")
+	})
+	assert.Empty(c.t, c.notifications())
+}
+
+func TestAStoppedPvestatdIsNoFault(t *testing.T) {
+	t.Parallel()
+	c := cephCluster(t)
+	c.run(victim, "systemctl", "stop", "pvestatd")
+	c.watchCalm()
+	c.awaitWorking(victim, librbd)
+	c.awaitLife(c.guests...)
+	c.requireUntouched(c.guests...)
+}
+
+func TestAnUnrelatedNASIsNoFault(t *testing.T) {
+	t.Parallel()
+	c := cephCluster(t, nfs, backupNFS)
+	c.silence(victim, nasAddress)
+	c.watchCalm()
+	c.awaitWorking(victim, librbd) // so pvestatd was late, and the LRM had to probe
+	c.awaitLife(c.guests...)
+	c.requireUntouched(c.guests...)
+}
+
+// No node is better off than another, and the guests continue afterwards.
+func TestAPausedCephMovesNothing(t *testing.T) {
+	t.Parallel()
+	for name, probes := range map[string]bool{"with pvestatd": false, "without pvestatd": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := cephCluster(t)
+			if probes {
+				c.run(victim, "systemctl", "stop", "pvestatd")
+			}
+			c.serve("ceph", "osd", "pause")
+			_, before := c.guests[0].totals()
+			c.watchCalm()
+			beats, after := c.guests[0].totals()
+			require.Less(t, after-before, beats/20, "the busy VM was not stalled")
+
+			c.serve("ceph", "osd", "unpause")
+			c.awaitLife(c.guests...)
+			c.requireNoAction(c.guests...)
+		})
+	}
+}
+
+// The status query of RBD needs the monitors, and running guests do not. So the probe of the storage fails, and
+// those of the guests' disks must not.
+func TestGuestsThatReachTheirDisksStay(t *testing.T) {
+	t.Parallel()
+	c := cephCluster(t)
+	c.silence(victim, monitorAddress)
+	watch(func() {
+		c.requireNoAction(c.guests...)
+		for sid, disk := range c.conditions(victim).Disks {
+			require.Empty(t, disk.Fault, sid)
+		}
+	})
+	c.awaitFailed(victim, librbd)
+	c.awaitLife(c.guests...)
+	c.requireUntouched(c.guests...)
+}
