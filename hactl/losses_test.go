@@ -379,6 +379,8 @@ func TestPredictionsKnowTheFaultsOfGuestsAndStandbyNodes(t *testing.T) {
 
 	s.usage += fmt.Sprintf("pve-vm-9.0/100:9000:name:io-error:0:%d\n", s.lrms["node2"].Timestamp)
 	s.says(1, "simulate --fail node3", "down already", "on node2 QEMU is in the state 'io-error'")
+	s.says(0, "explain vm:100", "on node2 QEMU is in the state 'io-error'", "on node1 storage 'ceph' has failed")
+	require.Regexp(t, `"critical": ?true`, s.call(0, "explain vm:100 --json"))
 }
 
 func TestALinkThatNoNodeHasDoesNotSpoilPredictions(t *testing.T) {

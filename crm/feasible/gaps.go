@@ -51,7 +51,7 @@ func (s *survey) noteGap(sid ha.SID, gap Gap) {
 		s.Gaps = append(s.Gaps, gap)
 	}
 	if sids := s.Gaps[i].SIDs; len(sids) == 0 || sids[len(sids)-1] != sid {
-		s.Gaps[i].SIDs = append(sids, sid)
+		s.Gaps[i].SIDs = append(s.Gaps[i].SIDs, sid)
 	}
 }
 

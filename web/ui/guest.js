@@ -4,16 +4,19 @@
 
     const stateLevels = { started: 'good', stopped: 'off', error: 'critical', fence: 'critical', recovery: 'warning' };
 
-    const stateOf = ({ state, request, node, target, since, down, waiting_for_proof }) => {
+    const stateOf = ({ state, request, node, target, since, down, waiting_for_proof, faults = [] }) => {
         const isWaiting = Boolean(down || waiting_for_proof);
+        const isBroken = faults.some(({ critical }) => critical);
         const began = down?.since ?? since;
         const parts = [
             `${isWaiting ? 'waiting' : state} on ${node || 'no node'}`,
+            isBroken && 'but not working',
             began && `since ${format.time(began)}`,
             target && `moving to ${target}`,
             request !== state && `requested: ${request}`,
         ];
-        return badge(isWaiting ? 'critical' : (stateLevels[state] ?? 'note'), parts.filter(Boolean).join(', '));
+        const level = isWaiting || isBroken ? 'critical' : (stateLevels[state] ?? 'note');
+        return badge(level, parts.filter(Boolean).join(', '));
     };
 
     const failoverOf = ({ fencing, unguarded }) => {

@@ -110,6 +110,24 @@ func (q *Query) SnapshotWithFaults(ctx context.Context, patience time.Duration) 
 	if err != nil {
 		return nil, err
 	}
+	if err := q.readFaults(ctx, s, patience); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// FaultsOf returns the faults of one service.
+func (q *Query) FaultsOf(ctx context.Context, sid ha.SID) ([]snapshot.FaultGroup, error) {
+	s, err := q.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(s.Manager.ServiceStatus, func(other ha.SID, _ *ha.ServiceStatus) bool { return other != sid })
+	err = q.readFaults(ctx, s, FaultPatience)
+	return s.FaultGroups(), err
+}
+
+func (q *Query) readFaults(ctx context.Context, s *snapshot.Snapshot, patience time.Duration) error {
 	var failure error
 	src := snapshot.FaultSources{Cluster: q.Source}
 	src.OutOfTime = func() bool { return q.Clock.Now().Sub(s.Now) > patience }
@@ -124,9 +142,9 @@ func (q *Query) SnapshotWithFaults(ctx context.Context, patience time.Duration) 
 	}
 	s.ReadFaults(ctx, src)
 	if errors.Is(failure, pmxcfsio.ErrTimeout) {
-		return nil, failure
+		return failure
 	}
-	return s, nil
+	return nil
 }
 
 // IntactSnapshot is for a command that acts on the state. It also fails if a status file cannot be parsed.

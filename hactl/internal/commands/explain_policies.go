@@ -30,11 +30,12 @@ type ExplainReport struct {
 	// After has the services that its order policies name, without those in a cycle.
 	After []awaitedResource `json:"after,omitempty"`
 	// Earlier has the other services that it waits for, since they or what needs them have a lower startup order.
-	Earlier []ha.SID             `json:"earlier,omitempty"`
-	Turn    *ha.Turn             `json:"turn,omitempty"`   // as its LRM has published it
-	Health  *ha.GuestHealth      `json:"health,omitempty"` // as its LRM has published it
-	Down    *snapshot.DownReport `json:"down,omitempty"`
-	Delay   *delay.Report        `json:"delay,omitempty"`
+	Earlier []ha.SID              `json:"earlier,omitempty"`
+	Turn    *ha.Turn              `json:"turn,omitempty"`   // as its LRM has published it
+	Health  *ha.GuestHealth       `json:"health,omitempty"` // as its LRM has published it
+	Down    *snapshot.DownReport  `json:"down,omitempty"`
+	Delay   *delay.Report         `json:"delay,omitempty"`
+	Faults  []snapshot.FaultGroup `json:"faults,omitempty"`
 
 	now     ha.Epoch
 	outlook string // of the delay
@@ -67,6 +68,7 @@ func explainPolicies(ctx context.Context, q *cli.Query, base *rationale.Explanat
 	if manager, err := q.Quietly().ManagerStatus(ctx); err == nil && manager.Cluster() != nil {
 		e.Notes = append(e.Notes, "the cluster "+(&snapshot.Snapshot{Now: q.Clock.Now(), Manager: manager}).ClusterText())
 	}
+	e.addFaults(ctx, q)
 	if guests, err := q.Guests(ctx); err == nil {
 		traits, _ := q.Traits(ctx, e.SID, guests[e.SID.Name()]) // then nothing is said about it
 		if traits.Startup != (guest.Startup{}) {
@@ -90,6 +92,18 @@ func explainPolicies(ctx context.Context, q *cli.Query, base *rationale.Explanat
 		e.addPublished(lrm)
 	}
 	return e
+}
+
+func (e *ExplainReport) addFaults(ctx context.Context, q *cli.Query) {
+	var err error
+	if e.Faults, err = q.Quietly().FaultsOf(ctx, e.SID); err != nil {
+		e.Notes = append(e.Notes, "its faults are not checked: "+err.Error())
+	}
+	for _, f := range e.Faults {
+		if !f.Accepted {
+			e.Notes = append(e.Notes, "on "+f.Node+" "+f.Text)
+		}
+	}
 }
 
 func (e *ExplainReport) addPolicies(facts *doctor.Facts) {

@@ -34,17 +34,17 @@ type guestLink struct {
 type guestLinks map[string]guestLink
 
 // next returns the state after an evaluation, and when it must be called again, or the zero time.
-func (previous guestLinks) next(e evaluation, now time.Time) (current guestLinks, due time.Time) {
+func (links guestLinks) next(e evaluation, now time.Time) (current guestLinks, due time.Time) {
 	current = guestLinks{}
 	bridgeDeleted := len(e.deletedBridges()) > 0
 	advance := func(key, fault string, isDevice bool) {
-		l, existed := previous[key]
+		l, existed := links[key]
 		if fault == "" {
 			current[key] = guestLink{}
 			return
 		}
 		if l.fault == "" {
-			l = guestLink{faultBegan: now, unproven: isDevice && !existed && previous != nil}
+			l = guestLink{faultBegan: now, unproven: isDevice && !existed && links != nil}
 		}
 		l.fault = fault
 		reportAt := l.faultBegan.Add(changeTime)
