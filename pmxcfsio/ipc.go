@@ -3,8 +3,8 @@ package pmxcfsio
 import "context"
 
 // IPC asks pmxcfs directly, without the mount; *ipcc.Client implements it. Answers are the
-// texts of the virtual files. An *ipcc.RequestError is an answer of pmxcfs. After any other
-// error the mount is read instead.
+// texts of the virtual files. An *ipcc.RequestError is an answer of pmxcfs. After EMSGSIZE, and after
+// any other kind of error, the mount is read instead.
 type IPC interface {
 	// Versions, ClusterInfo, GuestList and Usage are .version, .members,
 	// .vmlist and .rrd.

@@ -59,7 +59,9 @@ func (f *FS) ask(ctx context.Context, request func(context.Context) ([]byte, err
 	f.ipc.Lock()
 	f.ipc.failed, f.ipc.until = unanswered && ctx.Err() == nil, f.clock.Boot()+ipcBackoff
 	f.ipc.Unlock()
-	if unanswered {
+	// For an answer above 1 MiB, pmxcfs 9.1.6 drops the connection. Later ones send EMSGSIZE (server.c,
+	// s1_msg_send_response), and other requests keep working. The mount has no such limit.
+	if unanswered || errors.Is(err, syscall.EMSGSIZE) {
 		return nil, errors.Join(errUnanswered, err)
 	}
 	return data, err

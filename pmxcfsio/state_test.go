@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -236,6 +239,44 @@ func TestMountIsReadWhileTheIPCDoesNotAnswer(t *testing.T) {
 		requireFailed(t, err, pmxcfsio.ErrDenied, syscall.EACCES)
 	}
 	require.Equal(t, 4, ipc.asked, "an answer is an answer")
+}
+
+// oversizedIPC refuses every answer as too large, as s1_msg_send_response in server.c of pmxcfs does after 9.1.6.
+type oversizedIPC struct {
+	pmxcfsio.IPC
+	asked int
+}
+
+func (i *oversizedIPC) Usage(context.Context) ([]byte, error) {
+	i.asked++
+	return nil, &ipcc.RequestError{Request: "usage", Errno: syscall.EMSGSIZE}
+}
+
+func (i *oversizedIPC) ReadFile(ctx context.Context, _ string) ([]byte, error) { return i.Usage(ctx) }
+
+func TestAnAnswerThatIsTooLargeIsReadFromTheMount(t *testing.T) {
+	const storages = 40000
+	var text strings.Builder
+	for i := range storages {
+		fmt.Fprintf(&text, "pve-storage-9.0/node1/storage%d:1:2:3\n", i)
+	}
+	require.Greater(t, text.Len(), 1<<20)
+	root := t.TempDir()
+	require.NoError(t, os.Symlink("nodes/node1", filepath.Join(root, "local")))
+	for name, content := range map[string]string{".version": "", ".members": "", ".rrd": text.String(), "large.cfg": "by the mount"} {
+		require.NoError(t, os.WriteFile(filepath.Join(root, name), []byte(content), 0o600))
+	}
+	ipc := &oversizedIPC{}
+	f, err := pmxcfsio.New(pmxcfsio.Config{Root: root, IPC: ipc})
+	require.NoError(t, err)
+
+	rows, err := f.Usage(ctx)
+	require.NoError(t, err)
+	require.Len(t, rows, storages)
+	data, err := f.Read(ctx, "large.cfg")
+	require.NoError(t, err)
+	require.Equal(t, "by the mount", string(data))
+	require.Equal(t, 2, ipc.asked, "the IPC stays in use")
 }
 
 // windowMount shows a file that is being replaced as missing, for some calls.
