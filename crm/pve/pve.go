@@ -64,7 +64,7 @@ func New(cfg Config) (*CRM, error) {
 		onlyKnown:     cfg.OnlyKnownAgents,
 		notifications: notify.New(cfg.Notify, n.Log),
 	}
-	c.loadReader = &loadReader{node: n, members: c.Members}
+	c.loadReader = &loadReader{node: n, figures: &node.UsageLogger{Store: n.Files, Log: n.Log}, members: c.Members}
 	return c, nil
 }
 

@@ -43,6 +43,7 @@ const usageAge = 2 * time.Second
 // loadReader reads the figures of guests and nodes.
 type loadReader struct {
 	node    *node.Node
+	figures *node.UsageLogger
 	members func() (map[string]nodestate.Member, error)
 
 	rows map[string]pmxcfsio.UsageRow
@@ -54,7 +55,7 @@ func (c *loadReader) usageRows() (map[string]pmxcfsio.UsageRow, error) {
 	if c.rows != nil && now-c.read < usageAge {
 		return c.rows, nil
 	}
-	rows, err := c.node.Files.Usage(c.node.Context())
+	rows, err := c.figures.Usage(c.node.Context())
 	if err != nil {
 		return nil, err
 	}

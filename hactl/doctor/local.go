@@ -64,6 +64,9 @@ func unknown(x *exam) {
 			x.say("it is not known %s: %v", u.what, u.err)
 		}
 	}
+	if x.UsageErr != nil {
+		x.say("it is not known which storages are active or full: %v", x.UsageErr)
+	}
 	if x.lossesErr != nil {
 		x.say("it is not known what the loss of a node would bring: %v", x.lossesErr)
 	}

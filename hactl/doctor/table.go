@@ -690,7 +690,7 @@ var Checks = []Check{
 	},
 	{
 		Name: "no-answer", Severity: Unknown, By: Doctor, run: unknown,
-		Finds:  "systemd, {corosync} or the simulation gave no answer",
+		Finds:  "systemd, {corosync} or the simulation gave no answer{, or the usage data cannot be read|}",
 		Advice: "Remove the cause, and run the command again",
 	},
 	{

@@ -391,6 +391,7 @@ var stories = []story{
 	{"file-size", resource("#" + strings.Repeat("x", 820<<10)), resource("#" + strings.Repeat("x", 810<<10))},
 	{"run-full", func(w *world) { w.runFree = 63 << 20 }, func(w *world) { w.runFree = 64 << 20 }},
 	{"no-answer", func(w *world) { w.fails["corosync-cfgtool"] = syscall.ECONNREFUSED }, func(w *world) { clear(w.fails) }},
+	{"no-answer", func(w *world) { w.fails["usage"] = syscall.EIO }, func(w *world) { clear(w.fails) }},
 	{"no-answer", func(w *world) { w.fails["simulation"] = syscall.EIO }, func(w *world) { clear(w.fails) }},
 	{"not-checked", func(w *world) { require.NoError(w.t, os.RemoveAll(w.root+"/run")) }, func(w *world) { w.link("/run/systemd/system", "there") }},
 }

@@ -291,7 +291,7 @@ func (w *world) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
 		rows[fmt.Sprint("pve-vm-9.0/", id)] = vmRow("running")
 	}
 	maps.Copy(rows, w.usage)
-	return rows, nil
+	return rows, w.fails["usage"]
 }
 
 // vmRow has the first columns that pvestatd sends for a VM: uptime, name, state, template and time.

@@ -34,7 +34,8 @@ func (s *Snapshot) ReadFaults(ctx context.Context, src FaultSources) {
 		return
 	}
 	source := faultSource{snapshot: s, src: src, rows: map[string][]string{}}
-	rows, _ := src.Cluster.Usage(ctx)
+	rows, err := src.Cluster.Usage(ctx)
+	s.UsageErr = err
 	for key, row := range rows {
 		source.rows[key] = row
 	}

@@ -46,6 +46,7 @@ type Snapshot struct {
 	Gaps     []feasible.Gap
 	accepted *risks.File
 	Replicas map[ha.SID][]feasible.Replica
+	UsageErr error // why pvestatd's figures were not available for them
 
 	// Package doctor leaves the remaining fields empty, because its checks report the same in more detail.
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"pveha/internal/node"
 	"pveha/internal/node/replication"
 	"pveha/internal/node/storageprobe"
 	"pveha/lrm/agent"
@@ -20,7 +21,8 @@ func monitorStorage(cfg *pve.Config) (stop func(), err error) {
 	}
 	guests := agent.New(agentConfig(cfg.Node, files, cfg.Log))
 	monitor := storage.NewMonitor(storage.MonitorConfig{
-		Node: cfg.Node, Files: files, Cluster: cfg.Files, Action: []string{actionProgram}, Processes: cfg.Guests.Processes,
+		Node: cfg.Node, Files: files, Cluster: &node.UsageLogger{Store: cfg.Files, Log: cfg.Log},
+		Action: []string{actionProgram}, Processes: cfg.Guests.Processes,
 		Probe: storageprobe.Config{LockDir: filepath.Join(pve.RunDir, "probes")}, ReplicationState: replication.StateFile,
 		WatchDisks: guests.WatchDisks,
 	})
