@@ -26,7 +26,8 @@ const (
 )
 
 // taskTypes has every type that is passed to fork_worker in qemu-server 9.2.6, pve-container 6.1.10, pve-manager
-// 9.2.11 and pve-storage 9.1.7. pve-guest-common 6.0.2 and pve-ha-manager 5.2.0 have no types of their own.
+// 9.2.11, pve-storage 9.1.7, pve-cluster 9.1.6, pve-access-control 9.1.1, pve-network 1.3.0 and pve-ha-go-web.
+// pve-guest-common 6.0.2, pve-firewall 6.0.4 and pve-ha-manager 5.2.0 have no types of their own.
 var taskTypes = []struct {
 	scope taskScope
 	types []string
@@ -55,6 +56,8 @@ var taskTypes = []struct {
 
 	// API2/Qemu.pm, API2/LXC.pm and API2/LXC/Status.pm. These only call ha-manager.
 	{noGuest, []string{"hastart", "hastop", "hamigrate"}},
+	// pve-ha-go-web, API/Maintenance.pm, which does the same. The ID is a node.
+	{noGuest, []string{"hamaintenance"}},
 	// pve-manager, API2/Nodes.pm and API2/Cluster/BulkAction/Guest.pm. These call the API for each guest, which
 	// checks for quorum before a start or a migration, and makes a task of its own. A node that shuts down needs
 	// "stopall" for its unmanaged guests.
@@ -79,6 +82,10 @@ var taskTypes = []struct {
 	}},
 	// pve-storage, API2/Storage/Status.pm, FileRestore.pm and PruneBackups.pm: templates, ISO images and backups.
 	{noGuest, []string{"download", "ociregistrypull", "pbs-download", "prunebackups"}},
+	// pve-cluster, API2/ClusterConfig.pm and CLI/pvecm.pm. The ID is the name of the cluster, or empty.
+	{noGuest, []string{"clustercreate", "clusterjoin"}},
+	// pve-access-control, API2/Domains.pm: the users and groups of a realm.
+	{noGuest, []string{"auth-realm-sync", "auth-realm-sync-test"}},
 }
 
 // taskPrefix begins the process title of a task (pve-common, RESTEnvironment.pm, fork_worker).
