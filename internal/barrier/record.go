@@ -21,7 +21,7 @@ func (b *Barrier) restoreRecord(v view) error {
 		return err
 	}
 	last := own.Answer
-	if last.Boot == b.boot || v.quorumAlternates() && !b.endedBeforeBoot(last) {
+	if last.Boot == b.boot || v.quorumAlternates() && b.belongsToDisk(last) {
 		b.record = ha.Answer{Boot: last.Boot, Left: slices.Clone(last.Left), Fingerprint: last.Fingerprint}
 	}
 	if err := b.dropOutdatedRecord(); err != nil {

@@ -107,7 +107,8 @@ func (b *Barrier) sealRecord() bool {
 }
 
 // survivorFile on the local disk repeats the fingerprint of the record, or has noRecord. pmxcfs does
-// not sync each write, so a crash can bring back a record that had ended. This file is synced.
+// not sync each write, so a crash can bring back a record that had ended. So can a copy of its database that
+// is restored on a reinstalled node. This file is synced, and is no part of such a copy.
 const (
 	survivorFile = "survivor"
 	noRecord     = "none"
@@ -123,10 +124,15 @@ func (b *Barrier) saveRecord(v view) {
 	b.env.SaveLocal(survivorFile, []byte(text))
 }
 
-// endedBeforeBoot reports whether the local disk contradicts the record of an earlier boot.
-func (b *Barrier) endedBeforeBoot(record ha.Answer) bool {
+// belongsToDisk reports whether an answer of this node is from the current boot, or agrees with the local disk.
+// Otherwise the files may be an old copy, and nothing in them shows that this node is the survivor.
+func (b *Barrier) belongsToDisk(last ha.Answer) bool {
+	keptNoFile := last.Report == 0 && last.Fingerprint == "" // the Perl stack, or a release before 0.19
+	if last.Boot == b.boot || keptNoFile {
+		return true
+	}
 	saved, err := b.env.LoadLocal(survivorFile)
-	return err == nil && record.Fingerprint != "" && string(saved) == noRecord
+	return err == nil && string(saved) == cmp.Or(last.Fingerprint, noRecord)
 }
 
 // dropOutdatedRecord ends the record if one of its nodes has written since.
@@ -190,6 +196,11 @@ func (b *Barrier) mayReturnAsSurvivor(v view, node string) bool {
 // restoreFromMaster finds the record of a node whose LRM has written none, because it was stopped or did not
 // know the sync barrier. The manager status shows as well that this node has continued alone.
 func (b *Barrier) restoreFromMaster(v view, own *ha.LRMStatus) error {
+	// An LRM that waits for the administrator has already refused the record in these files.
+	refused := len(own.Answer.Awaits) > 0 && !own.Answer.Timed
+	if refused || !b.belongsToDisk(own.Answer) {
+		return nil
+	}
 	master, err := b.env.ReadManagerStatus()
 	if ha.OfOneFile(err) {
 		return nil

@@ -51,19 +51,14 @@ func TestTheSurvivorContinuesAfterABoot(t *testing.T) {
 	for name, tc := range map[string]struct {
 		quorum        string
 		absence, want ha.Epoch
-		prepare       func(n *node)
 	}{
-		"after a short absence":                   {quorum: qdevice, absence: 100},
-		"after a long absence":                    {quorum: qdevice, absence: 111, want: timed},
-		"with a clock that went back":             {quorum: qdevice, absence: -20, want: timed},
-		"where both can have a quorum":            {quorum: twoNode, absence: 10, want: forever},
-		"with a record that the local disk lacks": {quorum: qdevice, absence: 10, want: timed, prepare: func(n *node) { clear(n.disk) }},
+		"after a short absence":        {quorum: qdevice, absence: 100},
+		"after a long absence":         {quorum: qdevice, absence: 111, want: timed},
+		"with a clock that went back":  {quorum: qdevice, absence: -20, want: timed},
+		"where both can have a quorum": {quorum: twoNode, absence: 10, want: forever},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, n := survivor(t, tc.quorum)
-			if tc.prepare != nil {
-				tc.prepare(n[0])
-			}
 			c.bootAlone(n[0], tc.absence)
 			require.Equal(t, tc.want, n[0].secondsUntilStart())
 		})
@@ -169,4 +164,57 @@ func TestACrashOfPmxcfsDoesNotBringTheRecordBack(t *testing.T) {
 	n[0].files = synced
 	c.bootAlone(n[0], 10)
 	require.Equal(t, forever, n[0].secondsUntilStart())
+}
+
+// continuedAsMaster is the manager status of n1 after it has fenced n2.
+func (c *cluster) continuedAsMaster() {
+	c.manager = ha.ManagerStatus{
+		MasterNode: "n1", Timestamp: c.now, NodeStatus: map[string]ha.NodeState{"n2": ha.NodeUnknown},
+		Fenced: map[string]ha.Fenced{"n2": {Away: true}},
+	}
+}
+
+// The copy dates from a time when the node was the survivor. Its peer may have continued alone since.
+func TestARestoredDatabaseMakesNoSurvivor(t *testing.T) {
+	for name, disk := range map[string]map[string][]byte{
+		"on a reinstalled node":       {},
+		"after the record has ended":  {"survivor": []byte("none")},
+		"after a later record begins": {"survivor": []byte("0123456789abcdef")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, n := survivor(t, qdevice)
+			c.continuedAsMaster()
+			n[0].disk = disk
+			c.bootAlone(n[0], 10)
+			require.Equal(t, forever, n[0].secondsUntilStart())
+
+			n[0].restart()
+			require.Equal(t, forever, n[0].secondsUntilStart(), "the manager status of the copy is no better")
+
+			n[0].confirmOff(n[1])
+			require.Less(t, n[0].secondsUntilStart(), forever)
+		})
+	}
+}
+
+func TestAMasterWhoseLRMWasStoppedIsTheSurvivorOnlyWithItsOwnDisk(t *testing.T) {
+	for name, tc := range map[string]struct {
+		reinstalled bool
+		want        ha.Epoch
+	}{
+		"rebooted":    {want: barrier.SelfFenceTimeout + 1},
+		"reinstalled": {reinstalled: true, want: forever},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, n := running(t, 2, qdevice)
+			c.form(n[0])
+			c.now += 500
+			c.continuedAsMaster()
+			if tc.reinstalled {
+				clear(n[0].disk)
+			}
+			c.bootAlone(n[0], 10)
+			require.Equal(t, tc.want, n[0].secondsUntilStart())
+		})
+	}
 }

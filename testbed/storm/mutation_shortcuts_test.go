@@ -33,6 +33,16 @@ var shortcutMutations = []mutation{
 		edit: edit{barrierSurvivor, "err == nil && current != b.record.Fingerprint", "err == nil && current == \"\""},
 	},
 	{
+		name: "restored record counts", test: "./internal/barrier TestARestoredDatabaseMakesNoSurvivor",
+		rule: "The record of an earlier boot counts only if the local disk has it too.",
+		edit: edit{barrierSurvivor, "last.Boot == b.boot || keptNoFile", "true || keptNoFile"},
+	},
+	{
+		name: "refused record returns", test: "./internal/barrier TestARestoredDatabaseMakesNoSurvivor",
+		rule: "The manager status does not replace a record that the LRM has refused.",
+		edit: edit{barrierSurvivor, "if refused || ", "if refused && false || "},
+	},
+	{
 		name: "announced reset is a return", test: "./crm TestANodeThatReturnsWithoutItsGuestsIsFencedAtOnce",
 		rule: "The lock of a returned node is broken only if its guests are gone.",
 		edit: edit{"crm/fence/rejoin.go", "ack.ResetIn == 0", "ack.ResetIn >= 0"},
