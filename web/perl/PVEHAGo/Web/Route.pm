@@ -11,8 +11,9 @@ our @EXPORT_OK = qw(route directory required optional list object outcome);
 
 # Completes the definition of a route for register_method. "parameters" lists only the properties.
 #
-# The permission follows from the HTTP method, and is that of Proxmox VE's own HA routes. All routes
-# are "protected", which means that they run as root in pvedaemon.
+# The permission follows from the HTTP method, and is that of Proxmox VE's routes below /cluster/ha.
+# Proxmox's route for maintenance, which is below /nodes, needs Sys.Modify instead, but clients rely
+# on Sys.Console here. All routes are "protected", which means that they run as root in pvedaemon.
 sub route {
     my (%route) = @_;
 
