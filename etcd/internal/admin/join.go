@@ -22,7 +22,8 @@ import (
 )
 
 // A machine joins as a learner, which has no vote, and is promoted when it has the whole database. So a
-// join that breaks off costs no quorum. It keeps its certificate, and can be repeated with its token.
+// join that breaks off costs no quorum. It keeps its certificate, and can be repeated with its token until
+// its invitation expires. After that it needs a new token.
 
 func (m *Machine) join(ctx context.Context, p cmdline.Params) error {
 	if p.Has("token") == p.Has("endpoints") {
@@ -54,10 +55,17 @@ func (m *Machine) join(ctx context.Context, p cmdline.Params) error {
 	authority, err := trust.LoadAuthority(m.Place)
 	hasKey := err == nil
 	known := authority.Pin() == token.Pin && (hasKey || s.Witness && trust.Certified(s))
-	if old != nil {
-		if !known || old.Witness != s.Witness {
-			return errOtherJoin
+	if old != nil && (!known || old.Witness != s.Witness) {
+		return errOtherJoin
+	}
+	if known && isRefused(ctx, cmp.Or(old, s)) { // start over, which needs an unused token
+		if err := m.reset(ctx); err != nil {
+			return err
 		}
+		old = nil
+		known = false
+	}
+	if old != nil {
 		if voter, err := m.votes(ctx, old); err != nil {
 			return err
 		} else if voter {
@@ -88,6 +96,15 @@ func (m *Machine) join(ctx context.Context, p cmdline.Params) error {
 // others asks the members of the other nodes.
 func others(ctx context.Context, s *settings.Settings) (*member.Roster, error) {
 	return member.Ask(ctx, s, s.Endpoints()[1:])
+}
+
+// isRefused reports whether the other nodes no longer admit the certificate of an earlier try.
+func isRefused(ctx context.Context, s *settings.Settings) bool {
+	roster, err := others(ctx, s)
+	if err == nil {
+		_ = roster.Close() // it has only read
+	}
+	return errors.Is(err, member.ErrLeft)
 }
 
 func isOf(s *settings.Settings) func(*etcdserverpb.Member) bool {

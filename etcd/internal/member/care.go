@@ -89,6 +89,7 @@ func (c *caretaker) run(ctx context.Context) error {
 			recorded = true
 			tick.Reset(carePeriod)
 		}
+		_ = limitInvitations(step, c.server) // a failure is retried at the next tick
 		cancel()
 		if err != nil {
 			return err

@@ -41,7 +41,7 @@ import (
 // These keys are outside the prefix of the store, so the replicas do not contain them.
 const (
 	certKeys   = "/pveha-gate/cert/"    // by the ID of a member: the digest of its certificate
-	inviteKeys = "/pveha-gate/invited/" // by name: empty, from the use of a token until the machine has joined
+	inviteKeys = "/pveha-gate/invited/" // by name: empty, from the use of a token until the machine has joined or the lease ends
 )
 
 const (
@@ -102,13 +102,9 @@ func (g *gate) check(ctx context.Context, cert *x509.Certificate) error {
 	// The verdict also applies to later requests, so it must not depend on whether this one is cancelled.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), verdictLimit)
 	defer cancel()
-	id, err := g.judge(ctx, cert)
-	if err != nil && id == 0 { // this member may be behind
-		if g.server.LinearizableReadNotify(ctx) != nil {
-			err = errUnsure
-		} else {
-			id, err = g.judge(ctx, cert)
-		}
+	id, err := g.judge(ctx, cert, nil)
+	if err != nil && id == 0 { // the machine may be invited, or this member may be behind
+		id, err = g.judgeWithQuorum(ctx, cert)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -120,12 +116,24 @@ func (g *gate) check(ctx context.Context, cert *x509.Certificate) error {
 	return err
 }
 
+// judgeWithQuorum catches up with the majority first. Only then do invitations count, because they cannot
+// expire without quorum.
+func (g *gate) judgeWithQuorum(ctx context.Context, cert *x509.Certificate) (types.ID, error) {
+	if g.server.LinearizableReadNotify(ctx) != nil {
+		return 0, errUnsure
+	}
+	invited, err := below(ctx, g.server, inviteKeys)
+	if err != nil {
+		return 0, errUnsure
+	}
+	return g.judge(ctx, cert, invited)
+}
+
 // judge checks a certificate against this member's local database, which may be stale. It also
 // returns the member that recorded the certificate, or 0.
-func (g *gate) judge(ctx context.Context, cert *x509.Certificate) (types.ID, error) {
+func (g *gate) judge(ctx context.Context, cert *x509.Certificate, invited map[string]string) (types.ID, error) {
 	certs, err := below(ctx, g.server, certKeys)
-	invited, errInvited := below(ctx, g.server, inviteKeys)
-	if err != nil || errInvited != nil {
+	if err != nil {
 		return 0, errUnsure
 	}
 	members, name := g.server.Cluster().Members(), cert.Subject.CommonName
@@ -150,10 +158,14 @@ func (g *gate) judge(ctx context.Context, cert *x509.Certificate) (types.ID, err
 
 func fingerprint(cert *x509.Certificate) string { return fmt.Sprintf("%x", sha256.Sum256(cert.Raw)) }
 
-// below returns the keys that have a prefix, with the prefix removed. The prefix must end in a
-// slash.
+// keysBelow reads the keys that have a prefix from the local database. The prefix must end in a slash.
+func keysBelow(ctx context.Context, server *etcdserver.EtcdServer, prefix string) (*mvcc.RangeResult, error) {
+	return server.KV().Range(ctx, []byte(prefix), []byte(strings.TrimSuffix(prefix, "/")+"0"), mvcc.RangeOptions{})
+}
+
+// below returns the values of those keys, with the prefix removed from the keys.
 func below(ctx context.Context, server *etcdserver.EtcdServer, prefix string) (map[string]string, error) {
-	found, err := server.KV().Range(ctx, []byte(prefix), []byte(strings.TrimSuffix(prefix, "/")+"0"), mvcc.RangeOptions{})
+	found, err := keysBelow(ctx, server, prefix)
 	if err != nil {
 		return nil, err
 	}
@@ -162,20 +174,6 @@ func below(ctx context.Context, server *etcdserver.EtcdServer, prefix string) (m
 		values[strings.TrimPrefix(string(kv.Key), prefix)] = string(kv.Value)
 	}
 	return values, nil
-}
-
-func invite(ctx context.Context, server *etcdserver.EtcdServer, node string) error {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
-	defer cancel()
-	_, err := server.Put(ctx, &etcdserverpb.PutRequest{Key: []byte(inviteKeys + node)})
-	return err
-}
-
-// Disinvite revokes the access that a machine obtained with a join token, and reports whether it
-// had such access.
-func (r *Roster) Disinvite(ctx context.Context, node string) (bool, error) {
-	answer, err := r.Delete(ctx, inviteKeys+node)
-	return err == nil && answer.Deleted > 0, err
 }
 
 // record stores the certificate of this member, which ends its invitation.
