@@ -34,6 +34,23 @@ signing_fingerprint() {
     esac
 }
 
+# check_algorithms FINGERPRINT fails for a key that gpg signs with, but that apt 3 and its verifier
+# sqv reject. gpg lists the signature of a subkey on its primary key only among the packets.
+check_algorithms() {
+    local packets rejected="SIGNING_KEY is '$SIGNING_KEY', but apt on Debian 13 would reject the repository"
+    local weak_digest='digest algo (1|2|3|11)[,)]' # MD5, SHA-1, RIPEMD-160, SHA-224
+    local dsa='version [0-9]+, algo 17,'
+    local short_rsa='pkey\[0\]: \[(1?[0-9]{3}|20[0-3][0-9]|204[0-7]) bits\]$'
+    packets=$(gpg --batch --export-options export-minimal --export-filter 'drop-subkey=usage !~ s || revoked -t' --export "$1" |
+        gpg --batch --list-packets)
+    if grep -qE -e "$dsa" -e "$short_rsa" -e brainpool <<<"$packets"; then
+        fail "$rejected: the key is DSA, Brainpool, or RSA with less than 2048 bits. Use an Ed25519 key"
+    fi
+    if grep -qE "$weak_digest" <<<"$packets"; then
+        fail "$rejected: a self-signature uses SHA-1 or another weak hash. Renew that of the primary key with 'gpg --quick-set-expire $1 DATE'. A signing subkey has to be revoked and replaced"
+    fi
+}
+
 write_indexes() {
     local release
     apt-ftparchive -o APT::FTPArchive::MD5=false -o APT::FTPArchive::SHA1=false packages . |
@@ -66,6 +83,7 @@ command -v apt-ftparchive >/dev/null || fail "apt-ftparchive is missing: apt ins
 fingerprint=
 if [ -n "${SIGNING_KEY:-}" ]; then
     fingerprint=$(signing_fingerprint)
+    check_algorithms "$fingerprint"
 fi
 [ "$1" != --check ] || exit 0
 

@@ -36,8 +36,21 @@ func newKeyring(t *testing.T) keyring {
 // generate adds a key without a passphrase. The usage is "sign" or "cert".
 func (k keyring) generate(t *testing.T, userID, usage string) {
 	t.Helper()
-	out, err := k.run("gpg", "--batch", "--passphrase", "", "--quick-generate-key", userID, "ed25519", usage, "never")
+	k.gpg(t, "--quick-generate-key", userID, "ed25519", usage, "never")
+}
+
+// gpg runs that program without asking for a passphrase, and returns its output.
+func (k keyring) gpg(t *testing.T, arguments ...string) string {
+	t.Helper()
+	out, err := k.run(append([]string{"gpg", "--batch", "--passphrase", ""}, arguments...)...)
 	require.NoError(t, err, out)
+	return out
+}
+
+// fingerprint returns that of the only primary key.
+func (k keyring) fingerprint(t *testing.T) string {
+	t.Helper()
+	return regexp.MustCompile(`[0-9A-F]{40}`).FindString(k.gpg(t, "--with-colons", "--list-keys"))
 }
 
 // run runs a command with this keyring. Leading NAME=VALUE words are environment variables.
@@ -57,7 +70,7 @@ func documentedCommands(t *testing.T, heading string) string {
 	require.True(t, found, heading)
 	example := regexp.MustCompile(`(?m)(^    .*\n)+`).FindString(section)
 	require.NotEmpty(t, example, heading)
-	return "set -e\n" + example
+	return "set -e\n" + regexp.MustCompile(`(?m)^    `).ReplaceAllString(example, "")
 }
 
 // debianWithRepository boots a Debian without Proxmox VE and without any apt source, and
@@ -152,5 +165,43 @@ func TestReleaseRefusesAnUnusableKey(t *testing.T) {
 		built, err := os.ReadDir(dist)
 		require.NoError(t, err)
 		require.Empty(t, built)
+	}
+}
+
+// The verdicts are those of sqv with the policy of apt 3.0.4.
+func TestReleaseRefusesAKeyThatAptRejects(t *testing.T) {
+	t.Parallel()
+	const (
+		weakHash = "weak hash"
+		weakKey  = "Use an Ed25519 key"
+		past     = "--faked-system-time 20240101T000000! " // a renewed signature has to be newer
+		sha1     = past + "--allow-weak-key-signatures --cert-digest-algo SHA1 "
+		generate = "--quick-generate-key release@example.org "
+	)
+	for name, test := range map[string]struct {
+		calls   []string // of gpg; KEY stands for the fingerprint
+		refusal string
+	}{
+		"RSA":               {calls: []string{generate + "rsa2048 sign never"}},
+		"short RSA":         {calls: []string{generate + "rsa1024 sign never"}, refusal: weakKey},
+		"DSA":               {calls: []string{generate + "dsa2048 sign never"}, refusal: weakKey},
+		"Brainpool":         {calls: []string{generate + "brainpoolP256r1 sign never"}, refusal: weakKey},
+		"SHA-1":             {calls: []string{sha1 + generate + "rsa2048 sign never"}, refusal: weakHash},
+		"SHA-1, renewed":    {calls: []string{sha1 + generate + "rsa2048 sign never", "--quick-set-expire KEY 5y"}},
+		"encryption subkey": {calls: []string{past + generate + "rsa2048 sign never", sha1 + "--quick-add-key KEY rsa2048 encr never"}},
+		"signing subkey, renewed": {
+			calls:   []string{past + generate + "rsa2048 cert never", sha1 + "--quick-add-key KEY rsa2048 sign never", "--quick-set-expire KEY 5y *"},
+			refusal: weakHash,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			keys := newKeyring(t)
+			for _, call := range test.calls {
+				keys.gpg(t, strings.Fields(strings.ReplaceAll(call, "KEY", keys.fingerprint(t)))...)
+			}
+			said, err := keys.run("SIGNING_KEY=release@example.org", "./repository.sh", "--check")
+			require.Equal(t, test.refusal != "", err != nil, said)
+			require.Contains(t, said, test.refusal)
+		})
 	}
 }
