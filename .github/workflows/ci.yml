@@ -46,7 +46,7 @@ jobs:
     name: .ci/run ${{ matrix.arguments }}
     needs: plan
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 360 # the limit of a hosted runner; the timeouts in the Makefile end a hung test sooner
     strategy:
       fail-fast: false
       matrix:
