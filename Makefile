@@ -85,7 +85,7 @@ SEQUENTIAL := cfgparse.* compat/.* fuzz internal/switchover sim sim/(demo|intern
 	hactl/(doctor|timeline|whatif) testbed/(house|storm|storm/availability) testbed/kit/(corpus|golden|released|sample) \
 	internal/(budget|errno|guest|ha|history|order|ownfile|perljson|release|sdnotify)
 
-# Even FULL=1 leaves out the fault injection. Under the race detector it would outlast a job of the workflow.
+# Even FULL=1 plays only the sample of the fault injection. All of it would outlast a job of the workflow.
 NO_RACE      := $(if $(FULL),testbed/storm,$(SEQUENTIAL))
 RACE_TIMEOUT := $(if $(FULL),120m,60m)
 
@@ -93,9 +93,10 @@ RACE_TIMEOUT := $(if $(FULL),120m,60m)
 race: export CGO_ENABLED = 1
 # Many tests run their own program as a child, which would sleep for a second at its end.
 race: export GORACE = atexit_sleep_ms=0
-race: ## the same under the race detector, where goroutines run; FULL=1 in all but the fault injection (needs gcc)
+race: ## the same under the race detector, where goroutines run; FULL=1 everywhere (needs gcc)
 	$(GO) test -trimpath -vet=off -race -timeout $(RACE_TIMEOUT) $(SHORT) $(TESTFLAGS) \
 		$$($(GO) list ./... | grep -vxE $(foreach name,$(NO_RACE),-e 'pveha/$(name)'))
+	$(if $(FULL),$(GO) test -trimpath -vet=off -race -timeout 120m -short $(TESTFLAGS) ./testbed/storm)
 	$(if $(FULL),$(GO) test -C etcd -trimpath -vet=off -race -timeout 60m $(TESTFLAGS) ./...)
 
 ##@ Test with virtual machines, containers and other programs
