@@ -3,8 +3,6 @@ package storage
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"maps"
 	"reflect"
 	"slices"
@@ -13,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
 	"pveha/internal/node/replication"
 	"pveha/internal/node/storageprobe"
@@ -29,8 +26,6 @@ const (
 	// freshAge is the age up to which pvestatd's figures replace a probe. The first probe must have a result before
 	// they are 30 seconds old, when the master stops relying on them.
 	freshAge = 17 * time.Second
-	// usersLifetime is how long it is remembered which guests use which storage.
-	usersLifetime = 2 * time.Minute
 )
 
 // Cluster has the state that the cluster file system keeps in memory.
@@ -67,7 +62,7 @@ type Monitor struct {
 	probes    map[string]*probed
 	activated map[string]bool // the storages that have worked or been in use on this node
 	users     map[string][]ha.SID
-	usersAt   time.Time
+	configs   map[ha.SID]guestStorages
 }
 
 // NewMonitor returns a monitor that knows nothing until it runs.
@@ -189,7 +184,7 @@ func (m *Monitor) unreported(ctx context.Context, now time.Time) (map[string]sto
 	if len(storages) == 0 {
 		return storages, nil
 	}
-	if err := m.updateUsers(ctx, now); err != nil {
+	if err := m.updateUsers(ctx); err != nil {
 		return nil, err
 	}
 	maps.DeleteFunc(storages, func(id string, _ storagecfg.Definition) bool { return len(m.users[id]) == 0 })
@@ -212,38 +207,4 @@ func freshUntil(usage map[string]pmxcfsio.UsageRow, name string, now time.Time) 
 		}
 	}
 	return time.Time{}, false
-}
-
-// updateUsers finds the HA guests of the cluster that have a disk on each storage.
-func (m *Monitor) updateUsers(ctx context.Context, now time.Time) error {
-	if len(m.users) > 0 && now.Sub(m.usersAt) < usersLifetime {
-		return nil
-	}
-	text, err := m.cfg.Files.Read(ctx, pmxcfsio.ResourcesFile)
-	if err != nil {
-		return err
-	}
-	guests, err := m.cfg.Cluster.Guests(ctx)
-	if err != nil {
-		return err
-	}
-	resources, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, text) // the daemon logs the problems
-	users := map[string][]ha.SID{}
-	for sid := range resources.ByID {
-		owner, exists := guests.Named(sid.Name())
-		if !exists {
-			continue
-		}
-		volumes, err := storagecfg.Volumes(ctx, m.cfg.Files, sid, owner.Node)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		for _, v := range volumes {
-			if v.Attached {
-				users[v.Storage] = append(users[v.Storage], sid)
-			}
-		}
-	}
-	m.users, m.usersAt = users, now
-	return nil
 }

@@ -27,6 +27,7 @@ type testNode struct {
 	now     time.Time
 	fresh   bool // pvestatd reports "a"
 	running []ha.SID
+	version int64                   // of the configuration of vm:100
 	disk    atomic.Pointer[ha.Disk] // what the test of the disk of vm:100 finds; nil for nothing
 	watches atomic.Int32            // how many such tests run
 }
@@ -58,7 +59,7 @@ func (n *testNode) watchDisks(ctx context.Context, _ ha.SID, _ string, report fu
 }
 
 func (n *testNode) Guests(context.Context) (pmxcfsio.Guests, error) {
-	return pmxcfsio.Guests{ByID: map[uint32]pmxcfsio.Guest{100: {Node: "node2"}}}, nil
+	return pmxcfsio.Guests{ByID: map[uint32]pmxcfsio.Guest{100: {Node: "node2", Version: n.version}}}, nil
 }
 
 func (n *testNode) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
