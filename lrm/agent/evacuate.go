@@ -34,11 +34,7 @@ func (a *Agent) StopToMove(sid ha.SID) error {
 	if err := a.shutDownToMove(sid); err != nil {
 		return err
 	}
-	if err := a.requireStopped(sid); err != nil {
-		return err
-	}
-	a.awaitHookScript(sid)
-	return nil
+	return a.completeStop(sid)
 }
 
 // KillToMove implements [action.Evacuator].
@@ -53,19 +49,23 @@ func (a *Agent) KillToMove(sid ha.SID) error {
 	if err := kill(sid); err != nil {
 		return err
 	}
+	return a.completeStop(sid)
+}
+
+// completeStop verifies the stop of an evacuated guest. It then gives the clean-up time to run, which it does only while
+// the configuration is on this node.
+func (a *Agent) completeStop(sid ha.SID) error {
+	if err := a.cfg.Remains.DiscardOrphans(sid); err != nil {
+		a.log(ha.LevelWarning, sid, "service %s: waiting for its closed connections to time out - %v", sid, err)
+	}
 	if err := a.requireStopped(sid); err != nil {
 		return err
 	}
-	a.awaitHookScript(sid)
-	return nil
-}
-
-// awaitHookScript gives the clean-up time to run, which it does only while the configuration is on this node.
-func (a *Agent) awaitHookScript(sid ha.SID) {
 	awaitHook(func() bool {
 		cleanup, _ := a.findCleanup(sid) // after an error there is nothing to wait for
 		return cleanup.what == ""
 	})
+	return nil
 }
 
 func awaitHook(done func() bool) bool {

@@ -17,9 +17,9 @@ import (
 
 // connection is a line of /proc/net/tcp.
 type connection struct {
-	peer   string
-	link   string // the target of a descriptor's link
-	unsent uint64 // bytes that the peer has not acknowledged; a FIN counts as one
+	local, peer string
+	link        string // the target of a descriptor's link
+	unsent      uint64 // bytes that the peer has not acknowledged; a FIN counts as one
 }
 
 // toCephMonitor reports whether the peer has one of the ports of Ceph's monitors, 3300 and 6789. A monitor gets no data
@@ -32,7 +32,7 @@ func (c connection) toCephMonitor() bool {
 const orphanLink = "socket:[0]"
 
 func connections() (all []connection, err error) {
-	const peer, state, queues, inode, listening = 2, 3, 4, 9, "0A"
+	const local, peer, state, queues, inode, listening = 1, 2, 3, 4, 9, "0A"
 	for _, table := range []string{"net/tcp", "net/tcp6"} {
 		text, err := proc.Read(os.Getpid(), table)
 		if err != nil {
@@ -45,7 +45,7 @@ func connections() (all []connection, err error) {
 			}
 			sendQueue, _, _ := strings.Cut(fields[queues], ":")
 			if unsent, err := strconv.ParseUint(sendQueue, 16, 64); err == nil {
-				all = append(all, connection{peer: fields[peer], link: "socket:[" + fields[inode] + "]", unsent: unsent})
+				all = append(all, connection{local: fields[local], peer: fields[peer], link: "socket:[" + fields[inode] + "]", unsent: unsent})
 			}
 		}
 	}
@@ -83,12 +83,17 @@ func peersOf(pid int) (peers []string, err error) {
 
 // hasUnsentData reports whether a closed connection still tries to deliver data to one of the peers.
 func hasUnsentData(peers []string) (bool, error) {
+	orphans, err := sendingOrphans(peers)
+	return len(orphans) > 0, err
+}
+
+func sendingOrphans(peers []string) ([]connection, error) {
 	if len(peers) == 0 {
-		return false, nil
+		return nil, nil
 	}
 	all, err := connections()
-	return slices.ContainsFunc(all, func(c connection) bool {
-		return c.link == orphanLink && c.unsent > 1 && slices.Contains(peers, c.peer)
+	return slices.DeleteFunc(all, func(c connection) bool {
+		return c.link != orphanLink || c.unsent <= 1 || !slices.Contains(peers, c.peer)
 	}), err
 }
 

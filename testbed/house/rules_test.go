@@ -167,8 +167,8 @@ var homes = []home{
 		why: "a changed file is news of the cluster file system or of a guest's control group",
 	},
 	{
-		module: "github.com/mdlayher/netlink", packages: []pattern{"internal/node/linkwatch"},
-		why: "kernel events are read where a link goes down",
+		module: "github.com/mdlayher/netlink", packages: []pattern{"internal/node/linkwatch", "lrm/remains"},
+		why: "kernel events are read where a link goes down, and sockets are destroyed where a stop is verified",
 	},
 	{
 		module: "github.com/vishvananda/netlink", packages: []pattern{"etcd/internal/address"},
