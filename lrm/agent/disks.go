@@ -30,7 +30,7 @@ func (a *Agent) newDiskProbe(sid ha.SID, disks []storagecfg.Volume) diskProbe {
 	if sid.Type() == "ct" {
 		return a.newContainerProbe(sid, disks)
 	}
-	return &vmProbe{monitor: a.cfg.Paths.monitor(sid), volumes: disks}
+	return a.newVMProbe(sid, disks)
 }
 
 // WatchDisks tests the disks of a local guest on a storage until the context is done. After each observation it calls

@@ -26,7 +26,7 @@ import (
 func (b *bed) bootIdle(drive []string) *qemu {
 	require.NoError(b.t, os.WriteFile(b.disk.Name(), make([]byte, 1<<20), 0o600))
 	b.files.Set(vmConfig, diskConfig)
-	b.files.Set("storage.cfg", "nfs: store\n\tserver nas\n")
+	b.files.Set("storage.cfg", networkStorage)
 	b.drive = drive
 	vm, err := b.start(b.paths.Run)
 	require.NoError(b.t, err)
@@ -79,23 +79,56 @@ func TestQemuWithAWorkingDiskIsNotKilled(t *testing.T) {
 	}
 }
 
+// mountImage makes the disk an image of a storage on a mount that can be stalled, and returns the path of that image.
+func (b *bed) mountImage() (mount *stallfs.Mount, image string) {
+	backing := b.t.TempDir()
+	require.NoError(b.t, os.MkdirAll(filepath.Join(backing, "images", "100"), 0o755))
+	require.NoError(b.t, os.Link(b.disk.Name(), filepath.Join(backing, "images", "100", "vm-100-disk-0.raw")))
+	mount = stallfs.New(b.t, backing)
+	return mount, filepath.Join(mount.Path, "images", "100", "vm-100-disk-0.raw")
+}
+
 func TestQemuThatIsIdleOnAHungMountIsReportedAndLeftAlone(t *testing.T) {
+	for name, storage := range map[string]string{"through QEMU": networkStorage, "directly": "nfs: store\n\tpath "} {
+		t.Run(name, func(t *testing.T) {
+			b := newBed(t)
+			mount, image := b.mountImage()
+			vm := b.bootIdle(driveWith("cache=none,file.locking=off,file=" + image))
+			if storage != networkStorage {
+				b.files.Set("storage.cfg", storage+mount.Path)
+			}
+			awaitFinding := b.watchDisks()
+			awaitFinding("works")
+
+			mount.Stall()
+			require.Contains(t, awaitFinding("requests to its disk virtio0 hang").Obstacle, image)
+			require.Equal(t, ha.ExitError, b.work(evacuation, time.Second).Code)
+			require.Equal(t, "running", b.state(vm))
+
+			mount.Fail(syscall.EIO)
+			awaitFinding("requests to its disk virtio0 fail")
+			mount.Resume()
+			awaitFinding("works")
+		})
+	}
+}
+
+func TestQemuThatWritesDisprovesAFailedReadOfItsImage(t *testing.T) {
 	b := newBed(t)
-	mount := stallfs.New(t, filepath.Dir(b.disk.Name()))
-	image := filepath.Join(mount.Path, "vm-100-disk-0.raw")
-	vm := b.bootIdle(driveWith("cache=none,file.locking=off,file=" + image))
-	awaitFinding := b.watchDisks()
-	awaitFinding("works")
-
-	mount.Stall()
-	require.Contains(t, awaitFinding("requests to its disk virtio0 hang").Obstacle, image)
-	require.Equal(t, ha.ExitError, b.work(evacuation, time.Second).Code)
-	require.Equal(t, "running", b.state(vm))
-
-	mount.Fail(syscall.EIO)
-	awaitFinding("requests to its disk virtio0 fail")
-	mount.Resume()
-	awaitFinding("works")
+	mount, _ := b.mountImage()
+	b.bootFrom(asDrive(b.disk.Name()))
+	b.files.Set("storage.cfg", "nfs: store\n\tpath "+mount.Path)
+	mount.Fail(syscall.ESTALE)
+	disks, err := b.agent.disksOn(theVM, []string{"store"})
+	require.NoError(t, err)
+	probe := b.agent.newVMProbe(theVM, disks)
+	defer probe.close()
+	await.True(t, "the failure of the read", func() bool {
+		probe.observe()
+		return probe.files.finding().Fault != ""
+	})
+	require.Empty(t, probe.finding().Fault)
+	require.True(t, b.agent.CompletesRequests(theVM, []string{"store"}))
 }
 
 func TestQemuThatCannotReachItsServerIsReported(t *testing.T) {

@@ -27,6 +27,9 @@ import (
 
 const movedConfig = "nodes/node2/qemu-server/100.conf"
 
+// networkStorage has the LRM test the disk through QEMU, wherever the test has put it.
+const networkStorage = "rbd: store\n"
+
 var (
 	relocation = action.Command{SID: theVM, UID: "1", State: ha.Relocate, Target: "node2"}
 	evacuation = action.Command{
@@ -45,7 +48,7 @@ func (b *bed) work(cmd action.Command, patience time.Duration) action.Outcome {
 // bootFrom starts the old copy. It returns when the guest writes.
 func (b *bed) bootFrom(drive []string) *qemu {
 	b.files.Set(vmConfig, diskConfig)
-	b.files.Set("storage.cfg", "nfs: store\n\tserver nas\n")
+	b.files.Set("storage.cfg", networkStorage)
 	b.drive = drive
 	old, err := b.start(b.paths.Run)
 	require.NoError(b.t, err)

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"slices"
 	"time"
@@ -11,11 +12,31 @@ import (
 	"pveha/lrm/internal/storagecfg"
 )
 
-// vmProbe tests disks through the VM's own QEMU, so it works for every type of storage.
+// vmProbe watches the request counters of a VM, and tests its idle disks through its own QEMU, which works without any
+// knowledge of the storage.
+//
+// An image file is read directly instead. On FUSE, io_uring executes a direct read while it is submitted, so a test
+// that hangs would freeze QEMU's main loop and with it a guest that was still running.
 type vmProbe struct {
 	monitor vmMonitor
 	volumes []storagecfg.Volume
 	state   diskstate.Disks
+	files   directReads
+	viaQEMU map[string]bool // by the key of the volume
+}
+
+func (a *Agent) newVMProbe(sid ha.SID, volumes []storagecfg.Volume) *vmProbe {
+	p := &vmProbe{monitor: a.cfg.Paths.monitor(sid), volumes: volumes, viaQEMU: map[string]bool{}}
+	storages, _ := storagecfg.Definitions(context.Background(), a.cfg.Files) // after an error no disk is tested
+	for _, v := range volumes {
+		storage, known := storages[v.Storage]
+		if file := storage.ImageFile(v); file != "" {
+			p.files = append(p.files, a.newDirectRead(v, file))
+		} else {
+			p.viaQEMU[v.Key] = known
+		}
+	}
+	return p
 }
 
 // blockStats is an element of the result of query-blockstats.
@@ -35,6 +56,7 @@ type blockStats struct {
 var testableStates = []string{ha.RunStateRunning, "io-error"}
 
 func (p *vmProbe) observe() {
+	p.files.observe()
 	state, err := p.monitor.status()
 	if err != nil {
 		return
@@ -60,7 +82,7 @@ func (p *vmProbe) observe() {
 	}
 	p.state.Observe(time.Now(), counters)
 	for _, key := range p.state.Untested() {
-		if p.beginRead(devices[key]) {
+		if p.viaQEMU[key] && p.beginRead(devices[key]) {
 			p.state.Tested(time.Now(), key)
 		}
 	}
@@ -77,6 +99,18 @@ func (p *vmProbe) beginRead(device string) bool {
 	return err == nil && string(answer) == `""` // any output is an error message
 }
 
-func (p *vmProbe) finding() diskstate.Finding { return p.state.Finding() }
-func (p *vmProbe) progressed() bool           { return p.state.Progressed() }
-func (*vmProbe) close()                       {}
+func (p *vmProbe) finding() diskstate.Finding {
+	counted, read := p.state.Finding(), p.files.finding()
+	switch {
+	case read.Fault == "":
+		counted.Works = counted.Fault == "" && (counted.Works || read.Works)
+		return counted
+	case p.state.GuestIsActive():
+		return diskstate.Finding{}
+	}
+	return read
+}
+
+func (p *vmProbe) progressed() bool { return p.state.Progressed() || p.files.progressed() }
+
+func (p *vmProbe) close() { p.files.close() }

@@ -40,10 +40,9 @@ type probed struct {
 
 func (m *Monitor) newProbe(id string, d storagecfg.Definition) *probed {
 	p := &probed{definition: d}
-	dir := cmp.Or(d.Settings["path"], "/mnt/pve/"+id)
+	dir := cmp.Or(d.Directory(id), "/mnt/pve/"+id)
 	switch mountPoint := d.Settings["is_mountpoint"]; {
-	case slices.Contains([]string{"cephfs", "cifs", "glusterfs", "nfs"}, d.Kind),
-		slices.Contains([]string{"1", "on", "yes", "true"}, strings.ToLower(mountPoint)):
+	case d.IsMounted(), slices.Contains([]string{"1", "on", "yes", "true"}, strings.ToLower(mountPoint)):
 		p.prober = storageprobe.MountPoint(m.cfg.Probe, id, dir)
 	case path.IsAbs(mountPoint):
 		p.prober = storageprobe.MountPoint(m.cfg.Probe, id, mountPoint)

@@ -122,6 +122,11 @@ func (s *Disks) Finding() (f Finding) {
 	return f
 }
 
+// GuestIsActive reports whether the guest itself has completed a request within [FaultTime] before the last observation.
+func (s *Disks) GuestIsActive() bool {
+	return !s.guestActiveAt.IsZero() && s.observedAt.Sub(s.guestActiveAt) < FaultTime
+}
+
 // Progressed reports whether the guest has completed a request, or every disk has completed its test.
 func (s *Disks) Progressed() bool {
 	for _, d := range s.byName {

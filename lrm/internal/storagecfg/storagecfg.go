@@ -72,6 +72,31 @@ func (d Definition) EnabledOn(node string) bool {
 	return d.Kind != "" && d.Settings["disable"] != "1" && (len(nodes) == 0 || slices.Contains(nodes, node))
 }
 
+// IsMounted reports whether Proxmox VE mounts the storage itself.
+func (d Definition) IsMounted() bool {
+	return slices.Contains([]string{"cephfs", "cifs", "glusterfs", "nfs"}, d.Kind)
+}
+
+// Directory returns the directory of a storage that consists of files, and otherwise "".
+func (d Definition) Directory(id string) string {
+	if d.Settings["path"] == "" && d.IsMounted() {
+		return "/mnt/pve/" + id
+	}
+	return d.Settings["path"]
+}
+
+// ImageFile returns the file of a VM's disk, or "" if the storage does not consist of files. The name of a linked clone
+// begins with that of its base image (pve-storage, Plugin.pm, parse_volname and filesystem_path).
+func (d Definition) ImageFile(v Volume) string {
+	dir := d.Directory(v.Storage)
+	if dir == "" {
+		return ""
+	}
+	images := cmp.Or(parseOptions(d.Settings["content-dirs"])["images"], "images")
+	owner := path.Base(path.Dir(v.Name))
+	return path.Join(dir, images, owner, path.Base(v.Name))
+}
+
 // UsesKernelRBD reports whether a volume of a guest on this storage is mapped by the kernel's Ceph client. A raw TPM
 // state is, even without the option krbd (qemu-server, start_swtpm).
 func (d Definition) UsesKernelRBD(sid ha.SID, v Volume) bool {
@@ -82,6 +107,7 @@ func (d Definition) UsesKernelRBD(sid ha.SID, v Volume) bool {
 type Volume struct {
 	Key        string // such as "scsi0"
 	Storage    string // "" for a path
+	Name       string // within its storage
 	MountPoint string // in a container
 	SharedPath bool   // a path that is declared to exist on all nodes
 	Attached   bool   // a disk of the running guest, as opposed to a CD, an unused disk or a part of a snapshot
@@ -116,7 +142,7 @@ func Volumes(ctx context.Context, files Reader, sid ha.SID, node string) (volume
 		if path.IsAbs(id) {
 			v.SharedPath = options["shared"] == "1"
 		} else {
-			v.Storage, _, _ = strings.Cut(id, ":")
+			v.Storage, v.Name, _ = strings.Cut(id, ":")
 		}
 		volumes = append(volumes, v)
 	}

@@ -12,29 +12,34 @@ import (
 	"pveha/lrm/remains"
 )
 
-// containerProbe reads from the block devices and image files that a container has mounted. The counters of a block
-// device would not do, because they include failed requests.
-type containerProbe []*containerDisk
+// directReads tests disks by reading from their block devices or image files in a child process. The counters of a
+// block device would not do, because they include failed requests.
+type directReads []*directRead
 
-type containerDisk struct {
+type directRead struct {
 	key          string
 	read         *storageprobe.Probe
 	result       storageprobe.Result
 	failingSince time.Time // zero unless result has a fault
 }
 
-func (a *Agent) newContainerProbe(sid ha.SID, volumes []storagecfg.Volume) (p containerProbe) {
-	instance, _ := a.inspect(sid) // after an error there is nothing to test
+func (a *Agent) newDirectRead(v storagecfg.Volume, path string) *directRead {
 	cfg := storageprobe.Config{LockDir: filepath.Join(a.cfg.LockDir, "reads"), Timeout: diskstate.FaultTime}
+	return &directRead{key: v.Key, read: storageprobe.DirectRead(cfg, path)}
+}
+
+// newContainerProbe tests what a container has mounted.
+func (a *Agent) newContainerProbe(sid ha.SID, volumes []storagecfg.Volume) (p directReads) {
+	instance, _ := a.inspect(sid) // after an error there is nothing to test
 	for _, v := range volumes {
 		if source := remains.MountSource(instance.Main, v.MountPoint); source != "" {
-			p = append(p, &containerDisk{key: v.Key, read: storageprobe.DirectRead(cfg, source)})
+			p = append(p, a.newDirectRead(v, source))
 		}
 	}
 	return p
 }
 
-func (p containerProbe) observe() {
+func (p directReads) observe() {
 	for _, d := range p {
 		d.result = d.read.Poll()
 		if d.result.Fault == "" {
@@ -45,7 +50,7 @@ func (p containerProbe) observe() {
 	}
 }
 
-func (p containerProbe) finding() diskstate.Finding {
+func (p directReads) finding() diskstate.Finding {
 	for _, d := range p {
 		if !d.failingSince.IsZero() && time.Since(d.failingSince) >= diskstate.FaultTime {
 			return diskstate.Finding{Fault: diskstate.Describe(d.key, !d.result.Hangs()), Since: d.failingSince}
@@ -54,11 +59,11 @@ func (p containerProbe) finding() diskstate.Finding {
 	return diskstate.Finding{Works: p.progressed()}
 }
 
-func (p containerProbe) progressed() bool {
-	return len(p) > 0 && !slices.ContainsFunc(p, func(d *containerDisk) bool { return d.result != storageprobe.Result{Known: true} })
+func (p directReads) progressed() bool {
+	return len(p) > 0 && !slices.ContainsFunc(p, func(d *directRead) bool { return d.result != storageprobe.Result{Known: true} })
 }
 
-func (p containerProbe) close() {
+func (p directReads) close() {
 	for _, d := range p {
 		d.read.Close()
 	}
