@@ -105,7 +105,7 @@ func (x *exam) faultAdvice(g snapshot.GroupedFaults) string {
 	case g.Kind == feasible.NoLink:
 		return "Check the cable and the switch port, or move it to another node" + x.moveAfterAdvice(g, feasible.Network)
 	case g.Kind == feasible.StorageFailed:
-		return "Restore the connection to the storage" + x.moveAfterAdvice(g, feasible.Storage)
+		return "Restore the connection to the storage. If it hangs and is not moved, only a reset of the node lets it run elsewhere" + x.moveAfterAdvice(g, feasible.Storage)
 	case g.Kind == feasible.Replication:
 		return "On " + g.Node + ", see 'pvesr status', remove the cause, and run 'pvesr schedule-now " + g.Name + "'"
 	}
