@@ -186,7 +186,7 @@ web-test: build $(if $(PVE),,$(EXTJS)) ## test the API routes and panels on such
 		$(if $(BENCH),-test.run '^$$' -test.bench '$(BENCH)' -test.benchtime 1x) $(patsubst -%,-test.%,$(TESTFLAGS))
 
 # The kernel is for the node that is a virtual machine. tiny-initramfs saves building an initramfs.
-STORAGE_PACKAGES := ceph-fuse ceph-mds ceph-mgr ceph-mon ceph-osd fuse3 tgt nfs-common nfs-ganesha nfs-ganesha-vfs \
+STORAGE_PACKAGES := ceph-fuse ceph-mds ceph-mgr ceph-mon ceph-osd fuse3 tgt netbase nfs-common nfs-ganesha nfs-ganesha-vfs \
 	qemu-block-extra qemu-system-x86 swtpm e2fsprogs perl busybox-static kmod linux-image-amd64 tiny-initramfs
 comma := ,
 
@@ -196,7 +196,7 @@ comma := ,
 storage-test: NODES := $(NODES)-storage
 storage-test: export PVEHA_PVE := $(abspath $(PVE))
 storage-test: export PVEHA_PRODUCT := $(abspath $(or $(PRODUCT),.))
-storage-test: $(if $(PRODUCT),,build) ## test lost storage and links with real Ceph, iSCSI, NFS and QEMU; PVE=DIR with Proxmox's own modules (needs root, Debian on amd64, mmdebstrap, iproute2, binutils and qemu-system-x86)
+storage-test: $(if $(PRODUCT),,build) ## test lost storage and links with real Ceph, iSCSI, NFS and QEMU; PVE=DIR with Proxmox's own modules (needs root, Debian on amd64, mmdebstrap, iproute2, binutils, e2fsprogs and qemu-system-x86)
 	$(make-nodes) $(subst $() ,$(comma),$(sort $(STORAGE_PACKAGES)))
 	$(GO) test -trimpath -c -tags e2e -o $(NODES)/ ./testbed/e2e/storage
 	cd testbed/e2e/storage && exec nice -n -10 $(CURDIR)/$(NODES)/storage.test -test.timeout 120m -test.parallel 4 \

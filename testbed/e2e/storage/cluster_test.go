@@ -88,6 +88,7 @@ func (c *cluster) prepare(inner *bed.Cluster, s setup) (err error) {
 	}
 	c.storageNetwork, c.cards = networks[1], networks[2:]
 	problems := []error{
+		c.mountExport(),
 		overlay(c.server, "server"),
 		configureNetwork(c.server, "ip address add "+monitorAddress+"/24 dev eth2", "ip address add "+nasAddress+"/24 dev eth2"),
 	}
@@ -140,6 +141,7 @@ func (c *cluster) close() {
 		tasks, _ := c.Node(victim).Run("sh", "-c", "tail /var/log/pve/tasks/*/UPID*") // only a real Proxmox VE has them
 		c.t.Logf("notifications:\n%s%s\n---- %s: tasks\n%s", strings.Join(c.notifications(), ""), c.Report(), victim, tasks)
 	}
+	assert.NoError(c.t, shell(`umount --lazy "$1"`, c.Shared(exportName)))
 	assert.NoError(c.t, c.Close())
 }
 

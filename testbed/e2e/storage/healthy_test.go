@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/e2e/bed"
 )
 
 // cephCluster has a busy and an idle VM on RBD, with move-after, and further storages that they do not use.
@@ -75,10 +77,11 @@ func TestAPausedCephMovesNothing(t *testing.T) {
 				c.run(victim, "systemctl", "stop", "pvestatd")
 			}
 			c.serve("ceph", "osd", "pause")
-			_, before := c.guests[0].totals()
+			beatsBefore, requestsBefore := c.guests[0].totals()
 			c.watchCalm()
-			beats, after := c.guests[0].totals()
-			require.Less(t, after-before, beats/20, "the busy VM was not stalled")
+			beats, requests := c.guests[0].totals()
+			// A working guest completes a request for every second heartbeat.
+			require.Less(t, requests-requestsBefore, (beats-beatsBefore)/10, "the busy VM was not stalled")
 
 			c.serve("ceph", "osd", "unpause")
 			c.awaitLife(c.guests...)
@@ -88,18 +91,21 @@ func TestAPausedCephMovesNothing(t *testing.T) {
 }
 
 // The status query of RBD needs the monitors, and running guests do not. So the probe of the storage fails, and
-// those of the guests' disks must not.
+// those of the guests' disks disprove it.
 func TestGuestsThatReachTheirDisksStay(t *testing.T) {
 	t.Parallel()
 	c := cephCluster(t)
 	c.silence(victim, monitorAddress)
 	watch(func() {
 		c.requireNoAction(c.guests...)
-		for sid, disk := range c.conditions(victim).Disks {
+		now := c.conditions(victim)
+		require.Empty(t, now.Storages[librbd].Fault)
+		for sid, disk := range now.Disks {
 			require.Empty(t, disk.Fault, sid)
 		}
 	})
-	c.awaitFailed(victim, librbd)
+	require.Contains(t, c.run(victim, bed.ActionProgram, "storage-status", string(librbd)), "done failed\n")
+	require.Empty(t, c.notifications())
 	c.awaitLife(c.guests...)
 	c.requireUntouched(c.guests...)
 }

@@ -75,8 +75,8 @@ func TestProbesOfQEMUsOwnClients(t *testing.T) {
 	c.requireNoAction(c.guests...)
 }
 
-// The metadata server evicts a client that was away for some minutes. Its mount still answers statfs(2), which is
-// all that pvestatd asks, and fails everything else.
+// The metadata server evicts a client that was away for some minutes. Its mount still answers statfs(2), and fails
+// everything else.
 func TestProbeOfCephFS(t *testing.T) {
 	t.Parallel()
 	vm := &guest{id: 100, storage: onCephFS, busy: true}

@@ -58,6 +58,12 @@ const clientConfig = `[global]
 	keyring = /etc/pve/priv/$cluster.$name.keyring
 `
 
+// mountExport puts the directory of the NFS server on a disk, because NFS-Ganesha 6 refuses the shared tmpfs. That must happen
+// before the machines boot, or they would not see it.
+func (c *cluster) mountExport() error {
+	return shell(`mkdir "$1" && mkfs.ext4 -q "$1.ext4" 16M && mount -o loop "$1.ext4" "$1"`, c.Shared(exportName))
+}
+
 // startStorages starts the servers of the storages, and tells Proxmox VE of them.
 func (c *cluster) startStorages(storages []storage) {
 	c.t.Helper()

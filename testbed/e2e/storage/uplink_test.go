@@ -65,6 +65,8 @@ func TestTheSSHCheck(t *testing.T) {
 		out, err := c.checkSSH("vm", "100")
 		require.ErrorContains(t, err, "exit status 1", why)
 		require.Regexp(t, `(?m)^error .*ssh: connect to host`, out, why)
+		out, _ = c.Node(victim).Run(bed.ActionProgram, "migrate", "vm", "100", "node="+victim, "target="+spare, "online=1")
+		require.Regexp(t, `(?m)^done .*(migration aborted|ssh.* failed)`, out, why)
 	}
 
 	for _, datacenter := range []string{"", "migration: secure,network=" + migrationNetwork + "\n"} {
