@@ -75,6 +75,28 @@ func TestProbesOfQEMUsOwnClients(t *testing.T) {
 	c.requireNoAction(c.guests...)
 }
 
+// On an overloaded node, or during an upgrade, the status query may end without a result. That must not end a fault
+// that the guests' own disks show.
+func TestAFaultOutlastsAProbeWithoutAResult(t *testing.T) {
+	t.Parallel()
+	vm := &guest{id: 100, storage: librbd, busy: true}
+	c := newCluster(t, setup{storages: []storage{librbd}, guests: []*guest{vm}})
+	require.NoError(t, c.storageNetwork.Cut(c.Node(victim)))
+	c.awaitHungDisks(vm)
+
+	c.run(victim, "rm", "/usr/share/perl5/PVE/Storage.pm")
+	watch(func() {
+		now := c.conditions(victim)
+		require.NotEmpty(t, now.Storages[librbd].Fault, "the fault of the storage was withdrawn")
+		require.NotEmpty(t, now.Disks[vm.sid()].Fault, "the fault of the disk was withdrawn")
+	})
+
+	require.NoError(t, c.storageNetwork.Mend(c.Node(victim)))
+	c.awaitNoHungDisks()
+	c.awaitLife(vm)
+	c.requireNoAction(vm)
+}
+
 // The metadata server evicts a client that was away for some minutes. Its mount still answers statfs(2), and fails
 // everything else.
 func TestProbeOfCephFS(t *testing.T) {
