@@ -2,6 +2,8 @@ package storage
 
 import (
 	"net"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -33,6 +35,28 @@ func TestTheDisksOfGuestsDecideAboutAFailingProbe(t *testing.T) {
 	require.Equal(t, "unknown", n.tick())
 	require.Empty(t, n.Conditions().Disks)
 	await.True(t, "the end of the test", func() bool { return n.watches.Load() == 0 })
+}
+
+func TestAConfirmedFaultOutlastsChecksWithoutAResult(t *testing.T) {
+	const fault = "its status query fails"
+	answer := filepath.Join(t.TempDir(), "answer")
+	require.NoError(t, os.WriteFile(answer, []byte("done failed"), 0o600))
+	n := newTestNode(t, "rbd: a", "$(cat "+answer+")")
+	n.running = []ha.SID{"vm:100"}
+	n.disk.Store(&hungDisk)
+	await.True(t, "the confirmation", func() bool { return n.tick() == fault && len(n.Conditions().Disks) > 0 })
+
+	require.NoError(t, os.Remove(answer))
+	await.True(t, "a check without a result", func() bool {
+		require.Equal(t, fault, n.tick())
+		return !n.probes["a"].Latest().Known
+	})
+	require.Equal(t, fault, n.tick())
+	n.usageErr = os.ErrDeadlineExceeded
+	require.Equal(t, fault, n.tick())
+
+	n.disk.Store(nil)
+	await.True(t, "the end of the fault", func() bool { return n.tick() == "unknown" })
 }
 
 func TestAHungDiskIsNoFaultOfANodeThatReachesTheStorage(t *testing.T) {

@@ -101,17 +101,19 @@ func (m *Monitor) step(ctx context.Context, now time.Time) {
 	next := ha.Conditions{Replicas: last.Replicas, ReplicationFault: last.ReplicationFault, Storages: map[string]ha.Condition{}}
 	if !now.Before(m.nextCheck) {
 		m.nextCheck = now.Add(checkInterval)
-		// After an error nothing is known. The storage API would hang together with the cluster file system.
-		unreported, _ := m.unreported(ctx, now)
+		unreported, err := m.unreported(ctx, now)
+		if err != nil { // the storage API would hang together with the cluster file system
+			unreported = m.confirmedFaults(last)
+		}
 		m.setProbes(unreported)
 		jobs, _ := replication.Read(m.cfg.ReplicationState)
 		next.Replicas, next.ReplicationFault = jobs.Replicas, jobs.ReplicationFault
 	}
-	for _, p := range m.probes {
-		p.poll(now)
+	disks := m.disks.findings()
+	for id, p := range m.probes {
+		p.poll(now, disks.evidence(id))
 	}
 	m.disks.set(ctx, m.suspectDisks())
-	disks := m.disks.findings()
 	for id, p := range m.probes {
 		if condition, known := p.condition(now, m.activated[id], disks.evidence(id)); known {
 			next.Storages[id] = condition
@@ -126,6 +128,17 @@ func (m *Monitor) step(ctx context.Context, now time.Time) {
 		default:
 		}
 	}
+}
+
+// confirmedFaults returns the probed storages on which the disk of a guest has failed.
+func (m *Monitor) confirmedFaults(published ha.Conditions) map[string]storagecfg.Definition {
+	confirmed := map[string]storagecfg.Definition{}
+	for _, disk := range published.Disks {
+		if p := m.probes[disk.Storage]; p != nil && disk.Fault != "" {
+			confirmed[disk.Storage] = p.definition
+		}
+	}
+	return confirmed
 }
 
 // suspectDisks returns the local HA guests on each storage that is suspect.

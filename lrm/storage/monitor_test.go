@@ -23,13 +23,14 @@ import (
 // testNode is node1. The HA guest vm:100 has its disk on the storage "a", and only a CD on "iso".
 type testNode struct {
 	*Monitor
-	t       *testing.T
-	now     time.Time
-	fresh   bool // pvestatd reports "a"
-	running []ha.SID
-	version int64                   // of the configuration of vm:100
-	disk    atomic.Pointer[ha.Disk] // what the test of the disk of vm:100 finds; nil for nothing
-	watches atomic.Int32            // how many such tests run
+	t        *testing.T
+	now      time.Time
+	fresh    bool // pvestatd reports "a"
+	running  []ha.SID
+	usageErr error
+	version  int64                   // of the configuration of vm:100
+	disk     atomic.Pointer[ha.Disk] // what the test of the disk of vm:100 finds; nil for nothing
+	watches  atomic.Int32            // how many such tests run
 }
 
 func newTestNode(t *testing.T, section, answer string) *testNode {
@@ -63,6 +64,9 @@ func (n *testNode) Guests(context.Context) (pmxcfsio.Guests, error) {
 }
 
 func (n *testNode) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
+	if n.usageErr != nil {
+		return nil, n.usageErr
+	}
 	sent := n.now.Unix() - 100
 	if n.fresh {
 		sent = n.now.Unix()

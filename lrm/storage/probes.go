@@ -71,16 +71,21 @@ func judgeStatus(output string, _ bool) storageprobe.Result {
 	return storageprobe.Result{}
 }
 
-// poll updates the result, and begins another check if one is due.
-func (p *probed) poll(now time.Time) {
-	p.result = p.Latest()
+// poll updates the result, and begins another check if one is due. While the disk of a guest confirms a fault, a check
+// without a result does not end it.
+func (p *probed) poll(now time.Time, guests guestEvidence) {
+	latest := p.Latest()
 	interval := checkInterval
-	if p.result.Fault != "" {
+	if latest.Fault != "" {
 		interval = faultInterval
 	}
 	if now.Sub(p.polledAt) >= interval {
 		p.polledAt = now
-		p.result = p.Poll()
+		latest = p.Poll()
+	}
+	confirmed := p.result.Fault != "" && guests == someDiskFails
+	if latest.Known || !confirmed {
+		p.result = latest
 	}
 	if p.result.Fault == "" {
 		p.failingSince = time.Time{}
