@@ -18,14 +18,14 @@ const (
 	UnknownReplication GapKind = "replication"
 	UnknownSchedule    GapKind = "schedule"
 	// UnreadGuests means that the node has a fault, and that the services on it were not compared with that.
-	UnreadGuests GapKind = "guests"
+	UnreadGuests GapKind = "services"
 	// UnreadStandby means the same for the services that could be recovered to the node.
 	UnreadStandby GapKind = "standby"
 )
 
 // Gap is something that a [Survey] could not check. It is neither a fault nor a confirmation.
 type Gap struct {
-	Kind GapKind  `json:"kind" doc:"links, storages, run-state, replication or schedule; guests or standby if the node has a fault and not all affected services were found."`
+	Kind GapKind  `json:"kind" doc:"links, storages, run-state, replication or schedule; services or standby if the node has a fault and not all affected services were found."`
 	Node string   `json:"node" doc:"The node that it is about."`
 	Why  string   `json:"why" doc:"Why it was not checked."`
 	SIDs []ha.SID `json:"sids" doc:"The services that it concerns."`
@@ -33,15 +33,17 @@ type Gap struct {
 
 // Question returns what is not known about some nodes, as a clause that begins with "whether".
 func (k GapKind) Question(nodes string) string {
-	return platform.Sprintf(map[GapKind]string{
-		UnknownLinks:       "whether all network links on %s work",
-		UnknownStorages:    "whether all storages on %s work",
-		UnknownRunState:    "whether a {VM} on %s is paused",
-		UnknownReplication: "whether the replication from %s works",
-		UnknownSchedule:    "whether the replication from %s keeps its schedule",
-		UnreadGuests:       "whether more {guests} on %s are affected by a link or storage fault",
-		UnreadStandby:      "whether more {guests} would lack a link or storage on %s",
-	}[k], nodes)
+	return platform.Sprintf(gapQuestions[k], nodes)
+}
+
+var gapQuestions = map[GapKind]string{
+	UnknownLinks:       "whether all network links on %s work",
+	UnknownStorages:    "whether all storages on %s work",
+	UnknownRunState:    "whether a {VM} on %s is paused",
+	UnknownReplication: "whether the replication from %s works",
+	UnknownSchedule:    "whether the replication from %s keeps its schedule",
+	UnreadGuests:       "whether more {guests} on %s are affected by a link or storage fault",
+	UnreadStandby:      "whether more {guests} would lack a link or storage on %s",
 }
 
 func (s *survey) noteGap(sid ha.SID, gap Gap) {
