@@ -76,7 +76,7 @@ func TestASurveyWithoutTimeKeepsWhatItHasFound(t *testing.T) {
 	c.lrms["node3"].Conditions.Links["vmbr0"] = ha.Condition{Fault: "it is down"}
 	scope.OutOfTime = func() bool { return c.guestFilesRead() >= 100 }
 	require.Equal(t,
-		map[string]int{"no-link": 100, "not checked: guests": guestsPerNode - 100, "not checked: standby": 2 * guestsPerNode},
+		map[string]int{"no-link": 100, "not checked: services": guestsPerNode - 100, "not checked: standby": 2 * guestsPerNode},
 		kindsOf(feasible.New(c).Survey(scope)))
 }
 

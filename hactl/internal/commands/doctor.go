@@ -72,7 +72,11 @@ func printFindings(q *cli.Query, r *doctor.Report, all bool) {
 	if r.Result == doctor.Warning {
 		fmt.Fprintln(out, platform.Text("To live with a warning: ha-manager risk accept CHECK [{GUEST|SID}|NODE] --reason TEXT"))
 	}
-	fmt.Fprintln(out, r.Summary(all))
+	if columns := q.Columns(); columns > 0 {
+		fmt.Fprint(out, cmdline.Fill("", strings.Repeat(" ", 9), r.Summary(all), columns))
+	} else {
+		fmt.Fprintln(out, r.Summary(all))
+	}
 }
 
 func runLint(ctx context.Context, q *cli.Query, _ cmdline.Params) error {
