@@ -18,7 +18,7 @@ func TestDiscardOrphans(t *testing.T) {
 			continue // IPv6 is switched off
 		}
 		require.NoError(t, err)
-		defer server.Close()
+		t.Cleanup(func() { _ = server.Close() })
 		conn, err := net.Dial("tcp", server.Addr().String())
 		require.NoError(t, err)
 		peers, err := peersOf(os.Getpid())
