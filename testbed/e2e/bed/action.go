@@ -75,17 +75,17 @@ func runAction(args []string) int {
 	if err != nil {
 		return complain("%v", err)
 	}
-	if o.action == "deactivate" { // it has no task, and these containers have no volumes
-		fmt.Println("done OK")
-		return 0
-	}
-	if o.action == checkVerb {
-		if err := o.checkTarget(); err != nil {
-			fmt.Println("error " + err.Error())
-			return 1
-		}
-		fmt.Println("done OK")
-		return 0
+	switch o.action {
+	case "deactivate": // these containers have no volumes
+		return answerWithoutTask(nil)
+	case checkVerb:
+		return answerWithoutTask(o.checkTarget())
+	case "check-ssh":
+		return answerWithoutTask(remote(o.params["target"], "/bin/true"))
+	case "start", "shutdown", "stop", "resume", "migrate":
+	default:
+		fmt.Printf("error unknown action '%s'\n", o.action)
+		return wrongUsage
 	}
 	lock, err := o.lock()
 	if err == nil {
@@ -107,6 +107,16 @@ func runAction(args []string) int {
 	}
 	fmt.Println("task " + task)
 	return follow(task)
+}
+
+// answerWithoutTask prints the result of an action that has no task, and returns the exit code.
+func answerWithoutTask(err error) int {
+	if err != nil {
+		fmt.Println("error " + strings.ReplaceAll(err.Error(), "\n", `\n`))
+		return 1
+	}
+	fmt.Println("done OK")
+	return 0
 }
 
 // lock prevents a second action on the guest until the task has ended.

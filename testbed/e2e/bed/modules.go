@@ -15,6 +15,8 @@ import (
 const (
 	// checkVerb is the action that asks the resource plugin about a target.
 	checkVerb = "check-target"
+	// wrongUsage is the exit code of the program for an action that it does not know.
+	wrongUsage = 2
 	// noAPI is the exit code of the program if the modules do not load.
 	noAPI = 3
 	// loadedStorage is an environment variable with the storage plugin that was installed when
