@@ -11,11 +11,19 @@ import (
 	"pveha/pmxcfsio"
 )
 
+// reviewInterval is for how many seconds the review of an unchanged fence.cfg is reused. It is repeated because an
+// agent may have been installed or upgraded. A stale review is harmless: each call of an agent checks its device again.
+const reviewInterval = 10
+
 // usableDevices returns the devices without those that are known to be unusable, and logs each
 // new reason. It is called in every round, because an agent may have been installed.
 func (c *CRM) usableDevices(written *hacfg.Fence) *hacfg.Fence {
 	if c.onlyKnown {
 		return fenceagent.Check(written, func(agent string) (*fenceagent.Metadata, error) { return c.fenceAgents.Describe(c.Context(), agent) }).Usable
+	}
+	now := c.Monotonic()
+	if written == c.fencing.written && now-c.fencing.reviewedAt < reviewInterval {
+		return c.fencing.usable
 	}
 	review := c.fenceAgents.Known(c.Context(), written)
 	var faults []string
@@ -28,5 +36,6 @@ func (c *CRM) usableDevices(written *hacfg.Fence) *hacfg.Fence {
 		faults = append(faults, text)
 	}
 	c.fencing.written, c.fencing.faults = written, faults
+	c.fencing.usable, c.fencing.reviewedAt = review.Usable, now
 	return review.Usable
 }

@@ -18,6 +18,9 @@ type fencingFiles struct {
 
 	written *hacfg.Fence // the last fence.cfg, with its unusable devices
 	faults  []string     // of these, as they were logged
+
+	usable     *hacfg.Fence // written, without those devices
+	reviewedAt ha.Epoch     // on the monotonic clock
 }
 
 // Fencing returns how nodes are fenced. It reads fence.cfg, with its passwords, only if the
