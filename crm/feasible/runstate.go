@@ -17,6 +17,20 @@ var runStates = map[string]FaultKind{
 
 const ioError = "io-error"
 
+// FaultOfRunState returns the fault of a started VM with a state of QEMU and a lock in its configuration, or "" if
+// it has none.
+//
+// A backup or a snapshot pauses a VM while it holds its lock. The lock of a migration is no such explanation: while HA
+// migrates a VM, its service is not in the state started, so the lock was left by a migration that broke off.
+func FaultOfRunState(state, lock string) FaultKind {
+	kind := runStates[state]
+	pausedByTask := kind == Paused && lock != "" && lock != ha.LockMigrate
+	if pausedByTask {
+		return ""
+	}
+	return kind
+}
+
 // runState returns the state of a VM's QEMU, or "" if that is not known.
 func (c *Cluster) runState(sid ha.SID, node string) string {
 	if row, sent := c.row(guestRow, sid.Name()); c.isRecent(sent) {
@@ -42,7 +56,7 @@ func (s *survey) examineRunState(sid ha.SID, node string) {
 		s.noteGap(sid, Gap{Kind: UnknownRunState, Node: node, Why: fmt.Sprintf("the state %.40q is not known", state)})
 	case kind == Paused && !s.isLoaded(sid) && s.outOfTime():
 		s.noteGap(sid, Gap{Kind: UnknownRunState, Node: node, Why: "its files could not be read in time"})
-	case kind == Paused && s.Lock(sid, node) != "": // a backup, a snapshot or a migration has paused it
+	case kind == Paused && FaultOfRunState(state, s.Lock(sid, node)) == "":
 	default:
 		s.Faults = append(s.Faults, Fault{SID: sid, Node: node, Kind: kind, Text: "QEMU is in the state '" + state + "'"})
 	}
