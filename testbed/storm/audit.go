@@ -5,52 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
-)
-
-// Violation is a broken invariant.
-type Violation struct {
-	Invariant string
-	At        time.Duration
-	Text      string
-}
-
-// Number returns the number of the invariant, such as "I3".
-func (v *Violation) Number() string { return number(v.Invariant) }
-
-func number(invariant string) string {
-	n, _, _ := strings.Cut(invariant, " ")
-	return n
-}
-
-// Error implements the error interface.
-func (v *Violation) Error() string {
-	return fmt.Sprintf("at %.2f: %s: %s", v.At.Seconds(), v.Invariant, v.Text)
-}
-
-// The invariants.
-const (
-	NotTwice    = "I1 no guest runs on two nodes"
-	Locked      = "I2 a guest runs only where the agent lock is held, or within the node's promised time after its loss"
-	Watched     = "I3 an LRM with guests has an armed watchdog"
-	HolderDead  = "I4 no lock is taken before its holder is dead"
-	OnePlace    = "I5 a guest's configuration exists exactly once"
-	Runs        = "I6 with quorum and a fitting node a wanted guest runs within the bound"
-	Readable    = "I7 every file can be read by the original"
-	NoReset     = "I8 no node is reset while it could keep its promises"
-	Braked      = "I9 no node switches itself off, and only the holder of a lock switches off others"
-	Guarded     = "I10 a guarded guest does not run without the watchdog of its node"
-	InTime      = "I11 a guarded guest of a lost node is recovered in time, without help"
-	Spared      = "I12 a node survives what happens to others, and a restart of corosync or pmxcfs"
-	Margin      = "I13 a lock is taken by promise only 5 seconds after the death of its holder"
-	TrueHistory = "I14 every move that the history tells has its true cause"
-	NoDefect    = "I0 no daemon has a defect"
 )
 
 const (
@@ -78,11 +38,13 @@ const (
 // audit checks the invariants of the cluster.
 type audit struct {
 	c      *Cluster
-	found  *Violation
+	found  []Violation       // the first violation of each invariant by pve-ha-go
 	status *ha.ManagerStatus // the status that was written last, or that has won a join
 	active map[ha.SID]active
 	armed  time.Duration // when the stack was last armed
 	latest statusCopy    // status, with its text
+
+	resources parsed[*hacfg.Resources]
 
 	failures map[string]bool // the UIDs of errors that the administrator may clear
 	wroteAt  time.Duration   // when a master last wrote the status
@@ -99,6 +61,7 @@ type audit struct {
 	reasons  reasonAudit
 
 	evacuations evacuations
+	commands    commandAudit
 }
 
 // active is the time since which the master wants a service on a node.
@@ -112,11 +75,18 @@ func (a *audit) violated(invariant, format string, args ...any) {
 		a.blame(Perl, invariant, format, args...)
 		return
 	}
-	if a.found == nil && !slices.Contains(a.c.history.Ignored, number(invariant)) {
-		a.found = &Violation{invariant, a.c.loop.Now(), fmt.Sprintf(format, args...)}
-		a.c.note("!!!", "%s: %s", invariant, a.found.Text)
+	repeated := slices.ContainsFunc(a.found, func(v Violation) bool { return v.Invariant == invariant })
+	ignored := slices.Contains(a.c.history.Ignored, number(invariant))
+	if repeated || ignored || a.endsRun() {
+		return
 	}
+	v := Violation{invariant, a.c.loop.Now(), fmt.Sprintf(format, args...)}
+	a.found = append(a.found, v)
+	a.c.note("!!!", "%s: %s", invariant, v.Text)
 }
+
+// endsRun reports whether a violation has ended the run.
+func (a *audit) endsRun() bool { return len(a.found) > 0 && !a.c.history.KeepGoing }
 
 // managed reports whether the LRM of a node has to protect a guest, and since when.
 func (a *audit) managed(sid ha.SID, n *node) (since time.Duration, yes bool) {
@@ -147,6 +117,7 @@ func (a *audit) moved(p *process, sid ha.SID, old, to string) {
 	if from == nil || old == to {
 		return
 	}
+	a.commands.left[location{sid, old}] = a.c.loop.Now()
 	if p.name == nameCRM {
 		p.log("takes %s from %s to %s", sid, from.name, to)
 		a.stops.recoveredFrom(from, sid, p)
@@ -197,11 +168,13 @@ func (a *audit) written(p *process, name string, data []byte) {
 	if name != pmxcfsio.ManagerStatusFile {
 		return
 	}
-	status, err := ha.ParseManagerStatus(name, data)
-	if err != nil {
+	status := a.c.records.parse(data)
+	if status == nil {
+		_, err := ha.ParseManagerStatus(name, data)
 		a.violated(Readable, "%s wrote %s: %v", p.node.name, name, err)
 		return
 	}
+	a.commands.noteStatus(p, status)
 	a.policies.noteRetries(status)
 	a.noteDisarm(p, status)
 	a.vouchers.noteGuards(status)
@@ -373,10 +346,7 @@ func (a *audit) wanted() (all, started []ha.SID) {
 	}
 	text, err := onlooker.emu.IPC().Config(pmxcfsio.ResourcesFile)
 	a.c.must(err)
-	resources, problems := hacfg.ParseResources(pmxcfsio.ResourcesFile, text)
-	if len(problems) > 0 {
-		a.violated(Readable, "%s: %s", pmxcfsio.ResourcesFile, problems[0].Warning())
-	}
+	resources := a.parseResources(text)
 	for _, sid := range slices.Sorted(maps.Keys(resources.ByID)) {
 		all = append(all, sid)
 		if resources.ByID[sid].Service().State == ha.RequestStarted {
@@ -384,6 +354,26 @@ func (a *audit) wanted() (all, started []ha.SID) {
 		}
 	}
 	return all, started
+}
+
+// parseResources returns the content of resources.cfg, and checks [Readable].
+func (a *audit) parseResources(text []byte) *hacfg.Resources {
+	return a.resources.get(text, func() *hacfg.Resources {
+		resources, problems := hacfg.ParseResources(pmxcfsio.ResourcesFile, text)
+		if len(problems) > 0 {
+			a.violated(Readable, "%s: %s", pmxcfsio.ResourcesFile, problems[0].Warning())
+		}
+		return resources
+	})
+}
+
+// requestedState returns the requested state of a service in the replica of a node, or "" if it has none.
+func (a *audit) requestedState(n *node, sid ha.SID) ha.RequestState {
+	resource := a.parseResources(n.emu.Disk().File(pmxcfsio.ResourcesFile)).ByID[sid]
+	if resource == nil {
+		return ""
+	}
+	return resource.Service().State
 }
 
 // runsOn returns the nodes on which a guest runs.

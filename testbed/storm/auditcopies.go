@@ -27,11 +27,7 @@ func (n *node) ownStatus() *ha.ManagerStatus {
 	}
 	n.copy = n.c.audit.latest
 	if n.copy.status == nil || !bytes.Equal(text, n.copy.text) {
-		status, err := ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, text)
-		if err != nil {
-			status = &ha.ManagerStatus{}
-		}
-		n.copy = statusCopy{bytes.Clone(text), status}
+		n.copy = statusCopy{bytes.Clone(text), cmp.Or(n.c.records.parse(text), &ha.ManagerStatus{})}
 	}
 	return n.copy.status
 }

@@ -10,12 +10,6 @@ import (
 	"pveha/internal/ha"
 )
 
-// Evacuates is the invariant of the option move-after.
-const Evacuates = "I25 a guest leaves a node that has lost its link or storage, but not without cause and not endlessly"
-
-// NoHarm is the invariant that a move does not make a partial failure worse.
-const NoHarm = "I26 no guest is killed while its disk works, or stopped for a move that cannot finish"
-
 // checkAge is how old the result of a worker's check may be when it acts. A fault that begins or ends later can make
 // the action useless, which no check can prevent.
 const checkAge = 10 * time.Second

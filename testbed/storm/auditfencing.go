@@ -17,6 +17,7 @@ func (a *audit) notePromise(p *process, data []byte) {
 		return
 	}
 	a.vouchers.noteAnswers(p.node, status)
+	p.node.orders.noteResults(status)
 	p.node.promise = 0
 	if t := status.Promised(); t != (ha.Timeouts{}) {
 		p.node.promise = t.Promise()

@@ -10,12 +10,6 @@ import (
 	"pveha/testbed/cfsemu"
 )
 
-// The invariants of `on-isolation: stop`.
-const (
-	NoLateWrite = "I20 no guest writes from a node after it was recovered from there"
-	NotReset    = "I21 a node that can stop its guests in time is not reset by the watchdog of its LRM"
-)
-
 // Stops counts how often isolated nodes stopped their guests instead of being reset.
 type Stops struct {
 	Begun, Unproven int

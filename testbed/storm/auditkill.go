@@ -7,9 +7,6 @@ import (
 	"pveha/internal/ha"
 )
 
-// JustifiedKill is checked whenever a pve-ha-go LRM or one of its workers kills a process of a guest.
-const JustifiedKill = "I22 no kill hits the only copy of a guest, a migration in progress, or a VM that could be resumed"
-
 // newsTime is how long a node may take to learn that a guest's instance on another node has
 // stopped. The other node may have lost power, which corosync must first detect.
 const newsTime = 30 * time.Second

@@ -8,14 +8,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// The invariants that forbid needless resets, power-offs and waits.
-const (
-	Unarmed   = "I17 while the stack is disarmed, no member has an open watchdog or is reset"
-	PowerKept = "I18 a device switches a node off only if a guest there may run, or is wanted to"
-	NoWait    = "I19 no guest waits for a person if its node has vouched for it, and has kept its watchdog open since"
-)
-
-// need is the per-node state for checking these invariants.
+// need is the per-node state for checking [Unarmed] and [PowerKept].
 type need struct {
 	disarmed time.Duration // since when the node has been a healthy member with HA disarmed; 0 if it is not
 	safe     bool          // disarmed for longer than tellTime, and the node has not seen HA armed again
@@ -36,7 +29,7 @@ func (a *audit) lookForNeed(n *node) {
 		n.vitals.need.disarmed, n.vitals.need.safe = 0, false
 	case n.vitals.need.safe && !sound && n.hasArmed():
 		n.vitals.need.disarmed, n.vitals.need.safe = 0, false
-	case !sound || slices.ContainsFunc(n.orders.all, func(x *order) bool { return x.worker != nil }) || n.mux.starved:
+	case !sound || n.orders.running() != nil || n.mux.starved:
 		n.vitals.need.disarmed = 0
 	case n.vitals.need.disarmed == 0:
 		n.vitals.need.disarmed = now

@@ -16,12 +16,6 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// The invariants of policies. That no guest waits for ever is a part of [Runs].
-const (
-	Restrained = "I15 a policy restarts only a dead guest, and no more often than it allows"
-	Parked     = "I16 a cluster that is shut down is safe to switch off in time, and comes back"
-)
-
 // Done counts what policies and shutdowns of the cluster have done.
 type Done struct {
 	Waits, Restarts, Retries, Shutdowns, Blackouts int

@@ -6,14 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"pveha/cfgparse/hacfg"
+	"pveha/crm/feasible"
 	"pveha/hactl/delay"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
-
-// Explained is the invariant that the administrator can see the reason for every wait.
-const Explained = "I24 a wanted guest is not down for 30 seconds without a true reason that the administrator can see"
 
 const (
 	// silenceLimit is for how long a guest may be down while no valid reason is shown.
@@ -29,7 +26,6 @@ const (
 type reasonAudit struct {
 	silentSince map[ha.SID]time.Duration
 	lockSeen    map[heldLock]time.Duration // when it last was there
-	resources   parsed[*hacfg.Resources]
 	lrms        map[string]*parsed[*ha.LRMStatus]
 }
 
@@ -67,7 +63,7 @@ func (r *reasonAudit) look(a *audit) {
 	}
 	var shown *delay.Cluster
 	for _, g := range c.history.Guests {
-		if a.runsOn(g.SID) != nil || !r.isWanted(viewer, g.SID) {
+		if a.runsOn(g.SID) != nil || a.requestedState(viewer, g.SID) != ha.RequestStarted {
 			continue
 		}
 		if shown == nil {
@@ -76,8 +72,7 @@ func (r *reasonAudit) look(a *audit) {
 		facts := newReasonFacts(viewer, g.SID)
 		r.lockSeen[heldLock{g.SID, lockIn(facts.config)}] = c.loop.Now()
 		flaw := facts.flawOf(shown)
-		lrm := shown.LRMs[facts.host.name]
-		if flaw == "" || facts.beyondDaemons(lrm) || facts.leftPausedByOthers(lrm) {
+		if flaw == "" || facts.beyondDaemons(shown.LRMs[facts.host.name]) {
 			continue
 		}
 		since, known := before[g.SID]
@@ -89,15 +84,6 @@ func (r *reasonAudit) look(a *audit) {
 			a.violated(Explained, "%s is down (%s on %s), and %s shows %s", g.SID, facts.entry.State, facts.host.name, viewer.name, flaw)
 		}
 	}
-}
-
-func (r *reasonAudit) isWanted(viewer *node, sid ha.SID) bool {
-	text := viewer.emu.Disk().File(pmxcfsio.ResourcesFile)
-	resources := r.resources.get(text, func() *hacfg.Resources {
-		resources, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, text) // another invariant is about its problems
-		return resources
-	})
-	return resources.ByID[sid] != nil && resources.ByID[sid].Service().State == ha.RequestStarted
 }
 
 // read returns what a command on a member would read.
@@ -129,6 +115,7 @@ func (r *reasonAudit) read(viewer *node) *delay.Cluster {
 func (f reasonFacts) flawOf(shown *delay.Cluster) string {
 	d, delayed := shown.Of(f.sid, f.host.name)
 	switch {
+	case f.isShownAsPaused():
 	case !delayed:
 		return "no reason"
 	case d.Deadline != 0 && shown.Now-d.Deadline > overdueLimit:
@@ -137,4 +124,14 @@ func (f reasonFacts) flawOf(shown *delay.Cluster) string {
 		return fmt.Sprintf("a wait %s, which is not true", d.Wait)
 	}
 	return ""
+}
+
+// isShownAsPaused reports whether "ha-manager status" names the state of a QEMU that does not run its guest.
+// pvestatd publishes that state for the VMs that have their configuration on its node.
+func (f reasonFacts) isShownAsPaused() bool {
+	qemu := f.host.husks[f.sid]
+	if qemu == nil || f.entry.State != ha.Started || !f.present(f.host) {
+		return false
+	}
+	return feasible.FaultOfRunState(qemu.state, lockIn(f.config)) != ""
 }

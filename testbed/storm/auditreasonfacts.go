@@ -57,13 +57,6 @@ func (f reasonFacts) beyondDaemons(lrm *ha.LRMStatus) bool {
 	return !f.viewer.emu.Writable() || f.skewed(f.host) || master != nil && f.skewed(master)
 }
 
-// leftPausedByOthers reports whether a migration that no pve-ha-go LRM managed has left the guest
-// paused. HA considers the guest running, as it does after "qm suspend", so there is no wait to
-// report.
-func (f reasonFacts) leftPausedByOthers(lrm *ha.LRMStatus) bool {
-	return f.host.husks[f.sid] != nil && f.c.othersHadPart[f.sid] && lrm.Migrations[f.sid].From == ""
-}
-
 func (f reasonFacts) isTurnOfLRM() bool {
 	return f.entry.State.KeepsWatchdog()
 }

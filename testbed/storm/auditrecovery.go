@@ -185,6 +185,7 @@ func (r *recovery) settled() {
 			r.a.violated(OnePlace, "%s is on [%s]", sid, strings.Join(files, " "))
 		}
 		r.lookForRemains(sid)
+		r.a.commands.lookForIgnoredStop(sid)
 	}
 	for _, sid := range started {
 		state := ha.ServiceState("unknown")

@@ -81,12 +81,12 @@ func (v *vitals) lookForAbsence() {
 // reset is called when a node is about to be reset, or to be switched off by a device. If an LRM of the Perl stack shuts
 // down and a guest has just moved away, it counts the stop of that guest as failed and
 // leaves its watchdog open (shutdown_errors in its LRM.pm).
-func (a *audit) reset(n *node, why string, disarmed bool) {
+func (a *audit) reset(n *node, why string) {
 	a.c.meter.countReset()
 	if a.policies.parked && a.status.Cluster().GoingDown() {
 		a.violated(Parked, "%s is %s", n.name, why)
 	}
-	if disarmed {
+	if n.vitals.need.safe {
 		a.violated(Unarmed, "%s is %s", n.name, why)
 	}
 	a.spares(n, why)

@@ -3,7 +3,6 @@ package storm
 import (
 	"context"
 	"slices"
-	"strconv"
 	"time"
 
 	"pveha/internal/barrier"
@@ -37,6 +36,9 @@ func (n *node) leave(how string) {
 	n.dead = true
 	n.switchOff("it stays off")
 }
+
+// sameMoment is the time within which no node notices a fault.
+const sameMoment = 100 * time.Millisecond
 
 // leaveAhead cuts a node's power after writes that no other node has received, so that its stale
 // replica can win a later join. On real nodes, 200 writes were lost in this way while pmxcfs on the
@@ -122,83 +124,6 @@ func (c *Cluster) master() *node {
 		return nil
 	}
 	return c.byName[c.audit.status.MasterNode]
-}
-
-// cue triggers an action at a given call, counting the calls of one node's daemons and workers and
-// those of the master.
-type cue struct {
-	node  *node
-	calls int // since it was set
-	at    int
-	what  func()
-
-	// alike marks the reads that immediately follow another read. A fault at such a call has the
-	// same effect as at the previous call.
-	alike  map[int]bool
-	readAt time.Duration // when the current sequence of reads began; 0 after any other call
-}
-
-// sameMoment is the time within which no node notices a fault.
-const sameMoment = 100 * time.Millisecond
-
-// distinct returns the call numbers from 1 to last, except those marked in alike.
-func (q *cue) distinct(last int) (calls []int) {
-	for call := 1; call <= last; call++ {
-		if !q.alike[call] {
-			calls = append(calls, call)
-		}
-	}
-	return calls
-}
-
-// count is called before every call of a process to pmxcfs or to the watchdog.
-func (c *Cluster) count(p *process, reads bool) {
-	q := c.cue
-	if q == nil || p.name == namePerson || p.node != q.node && p.peer != q.node && (p.name != nameCRM || p.node != c.master()) {
-		return
-	}
-	q.calls++
-	now := c.loop.Now()
-	q.alike[q.calls] = reads && now-q.readAt < sameMoment
-	if !reads {
-		q.readAt = 0
-	} else if !q.alike[q.calls] {
-		q.readAt = now
-	}
-	if q.calls == q.at {
-		q.what()
-	}
-}
-
-// What may follow a fault at a call.
-const (
-	thenNothing = "nothing"
-	thenLRM     = nameLRM // a node that is cut off restarts its LRM; one that is off boots
-	thenCRM     = nameCRM // the master restarts its CRM
-)
-
-// The delays of these restarts. The LRM restarts after it has lost its lock, and the CRM after the
-// fence delay.
-const (
-	lrmRestartDelay = 30 * time.Second
-	crmRestartDelay = 75 * time.Second
-)
-
-// leaveAt makes a node leave at a call, and restarts a daemon afterwards.
-func (n *node) leaveAt(call int, how, then string) {
-	c := n.c
-	c.cue = &cue{node: n, at: call, alike: map[int]bool{}, what: func() {
-		c.note(n.name, "leaves at call %s: %s", strconv.Itoa(call), how)
-		switch {
-		case then == thenCRM:
-			c.loop.After(crmRestartDelay, func() { args{node: c.master(), daemon: nameCRM}.on((*daemon).terminate) })
-		case then == thenLRM && how != powerLoss:
-			c.loop.After(lrmRestartDelay, func() { args{node: n, daemon: nameLRM}.on((*daemon).terminate) })
-		case then == thenLRM:
-			c.loop.After(time.Second, n.revive)
-		}
-		n.leave(how) // last, as it may end the calling process
-	}}
 }
 
 // hasPerlCRM reports whether any node runs the CRM of the Perl stack.

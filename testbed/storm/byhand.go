@@ -18,11 +18,7 @@ func (n *node) view() *ha.ManagerStatus {
 	if err != nil {
 		return nil
 	}
-	status, err := ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, text)
-	if err != nil {
-		return nil
-	}
-	return status
+	return n.c.records.parse(text)
 }
 
 // byHand lets the administrator act on a guest that HA leaves alone, on the node that has it. qm and pct

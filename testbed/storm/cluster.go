@@ -40,7 +40,6 @@ type Cluster struct {
 	switchoverFaults map[ha.SID]time.Duration
 	fencing          fence.Config
 	cue              *cue // nil: none
-	changedAt        int  // calls of the cue until the last change of a status
 	locks            locks
 	notifier         notifier
 	audit            audit
@@ -48,6 +47,7 @@ type Cluster struct {
 	records          records
 	calls            calls
 	meter            *meter // nil unless the history is measured
+	ended            bool   // before the end of the history, see endWhenSettled
 }
 
 // Line is a line of the journal of all nodes.
@@ -56,6 +56,9 @@ type Line struct {
 	From string
 	Text string
 }
+
+// logResolution is the precision with which the log shows times.
+const logResolution = 10 * time.Millisecond
 
 // String returns the line as it is shown to people.
 func (l Line) String() string { return fmt.Sprintf("%9.2f %s: %s", l.At.Seconds(), l.From, l.Text) }
@@ -66,6 +69,7 @@ func (c *Cluster) note(from, format string, args ...any) {
 		text = fmt.Sprintf(format, args...)
 	}
 	c.journal = append(c.journal, Line{c.loop.Now(), from, text})
+	c.cue.noteEffect()
 }
 
 // must is for calls that cannot fail in a correctly set up cluster.
@@ -123,6 +127,7 @@ func newCluster(h *History) (*Cluster, error) {
 	c.paused, c.othersHadPart = map[ha.SID]bool{}, map[ha.SID]bool{}
 	c.audit.reasons = newReasonAudit()
 	c.audit.truth = newTruth(c)
+	c.audit.commands = newCommandAudit(&c.audit)
 	var err error
 	settings := h.corosync()
 	c.emu, err = cfsemu.New(cfsemu.Config{Nodes: h.NodeNames(), Clock: clusterClock{c.loop}, Timing: settings.timing(), Quorum: settings.Quorum})

@@ -10,9 +10,6 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// NoWorse is checked for each history in which a Perl daemon was blamed.
-const NoWorse = "I23 a fault of the Perl stack is not clearly more frequent beside our daemons than without them"
-
 // A single run is not conclusive, because the seed determines which daemon acts first. If two
 // stacks fail equally often, their counts differ by clearMargin in at most about 1 of 500
 // comparisons.

@@ -94,18 +94,14 @@ func (d *devices) useDevice(agent *process, call fence.Call) fence.Answer {
 	case call.Action == fence.Status:
 		return fence.Answer{Off: d.cut[outlets[kind]]}
 	case fault == deviceLate:
-		// No daemon can withdraw a command that a device has accepted. So the audit judges it by the
-		// state at this moment, as it would with a device that acts at once.
-		disarmed := d.n.vitals.need.safe
-		d.n.c.loop.After(agent.upTo(lateBy), func() { d.switchDevice(kind, call.Action, disarmed) })
+		d.n.c.loop.After(agent.upTo(lateBy), func() { d.switchDevice(kind, call.Action) })
 	case fault != deviceIgnores:
-		d.switchDevice(kind, call.Action, d.n.vitals.need.safe)
+		d.switchDevice(kind, call.Action)
 	}
 	return fence.Answer{}
 }
 
-// switchDevice executes a command. disarmed says whether [Unarmed] applied when it was accepted.
-func (d *devices) switchDevice(kind string, action fence.AgentAction, disarmed bool) {
+func (d *devices) switchDevice(kind string, action fence.AgentAction) {
 	d.n.note(kind, "switches %s", action)
 	if kind != bmc {
 		d.cut[outlets[kind]] = action == fence.Off
@@ -115,7 +111,7 @@ func (d *devices) switchDevice(kind string, action fence.AgentAction, disarmed b
 		d.n.switchOn()
 	case kind == bmc || d.cut == [2]bool{true, true}:
 		if d.n.power {
-			d.n.c.audit.reset(d.n, "switched off by a device", disarmed)
+			d.n.c.audit.reset(d.n, "switched off by a device")
 		}
 		d.n.switchOff("fenced")
 	}

@@ -147,8 +147,10 @@ var verbs = map[string]verb{
 			c.audit.violated(Runs, "%s does not run", a.sid)
 		}
 	}},
-	"recovered": {"", func(c *Cluster, _ args) { c.audit.recovery.recovered() }},
-	"calm":      {"", func(c *Cluster, _ args) { c.calm() }},
+	// The run ends as soon as the cluster has recovered from "leave-at", with the checks of "settled".
+	"end-when-settled": {"", func(c *Cluster, _ args) { c.endWhenSettled(0) }},
+	"recovered":        {"", func(c *Cluster, _ args) { c.audit.recovery.recovered() }},
+	"calm":             {"", func(c *Cluster, _ args) { c.calm() }},
 	"settled": {"", func(c *Cluster, _ args) {
 		c.isCalm = false
 		c.audit.recovery.settled()

@@ -52,6 +52,14 @@ type History struct {
 	Ignored []string
 	// Breaks is the first invariant that a Perl daemon is known to break in this history, or "".
 	Breaks string
+	// KnownIssue is the open fault of pve-ha-go that this history shows, or nil.
+	KnownIssue *KnownIssue
+	// Expected has texts that the log must contain in this order. They show that the run has reached the
+	// case for which the history was saved.
+	Expected []string
+	// KeepGoing means that no violation ends the run. It is an option of the run, and is not saved.
+	KeepGoing bool
+
 	Events []Event // by time
 	End    time.Duration
 }
@@ -125,6 +133,9 @@ func (h *History) Encode(w io.Writer) error {
 	if h.Breaks != "" {
 		fmt.Fprintf(&b, "breaks %s\n", h.Breaks)
 	}
+	if known := h.KnownIssue; known != nil {
+		fmt.Fprintf(&b, "known-issue %s %s\n", known.Invariant, known.Anchor)
+	}
 	for _, g := range h.Guests {
 		fmt.Fprintf(&b, "guest %s %s %s\n", g.SID, g.Node, g.State)
 	}
@@ -135,6 +146,9 @@ func (h *History) Encode(w io.Writer) error {
 		fmt.Fprintf(&b, "at %s %s\n", seconds(d.At), d)
 	}
 	fmt.Fprintf(&b, "end %s\n", seconds(h.End))
+	for _, text := range h.Expected {
+		fmt.Fprintf(&b, "expect %s\n", text)
+	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -184,8 +198,15 @@ func (h *History) line(text string) (err error) {
 		h.Benign = true
 	case word == "ignore":
 		h.Ignored = fields
+		err = CheckNumbers(fields...)
 	case word == "breaks" && len(fields) == 1:
 		h.Breaks = fields[0]
+		err = CheckNumbers(h.Breaks)
+	case word == "known-issue" && len(fields) == 2:
+		h.KnownIssue = &KnownIssue{Invariant: fields[0], Anchor: fields[1]}
+		err = CheckNumbers(fields[0])
+	case word == "expect" && len(fields) > 0:
+		h.Expected = append(h.Expected, strings.TrimSpace(rest))
 	case word == "guest" && len(fields) == 3:
 		h.Guests = append(h.Guests, Guest{ha.SID(fields[0]), fields[1], ha.RequestState(fields[2])})
 	case word == "file" && len(fields) > 1:

@@ -23,7 +23,7 @@ func (i ipc) ask(ctx context.Context, request func(cfsemu.IPC) ([]byte, error)) 
 	if i.Dead() {
 		return nil, errDead
 	}
-	i.begin(true)
+	i.enter()
 	if stall := i.node.stalledUntil - i.node.c.loop.Now(); stall > 0 {
 		if err := i.clock().Sleep(ctx, stall); err != nil {
 			return nil, err
@@ -71,6 +71,7 @@ func (i ipc) Status(ctx context.Context, node, name string) ([]byte, error) {
 // SetStatus publishes a value, with the zero byte that the real client appends.
 func (i ipc) SetStatus(ctx context.Context, name string, value []byte) error {
 	_, err := i.ask(ctx, func(n cfsemu.IPC) ([]byte, error) { return nil, n.SetStatus(name, append(slices.Clone(value), 0)) })
+	i.node.c.cue.noteEffect()
 	return err
 }
 

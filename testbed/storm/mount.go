@@ -181,6 +181,7 @@ func (m mount) Utime(name string, mtime int64) error {
 		delete(m.node.attributes, name)
 		if err == nil && mtime != 0 {
 			m.node.c.locks.refreshed(m.process, name)
+			m.node.c.cue.noteEffect()
 		}
 		return err
 	})

@@ -155,6 +155,7 @@ func (c *muxClient) SetWriteDeadline(time.Time) error { return nil }
 // Close ends the connection.
 func (c *muxClient) Close() error {
 	if !c.process.Dead() {
+		c.mux.node.c.audit.closesWatchdog(c.process)
 		c.hangUp()
 	}
 	return nil

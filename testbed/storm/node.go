@@ -178,7 +178,7 @@ func (n *node) switchOff(why string) {
 // reset resets the machine, like a watchdog or the reset button.
 func (n *node) reset(why string) {
 	n.c.loop.After(time.Second, n.switchOn)
-	n.c.audit.reset(n, why, n.vitals.need.safe)
+	n.c.audit.reset(n, why)
 	n.switchOff(why)
 }
 

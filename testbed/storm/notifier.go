@@ -59,15 +59,14 @@ func (w *notifier) isNews(name string, data []byte) bool {
 		w.last = map[string]string{}
 	}
 	w.last[name] = text
-	if w.c.cue != nil {
-		w.c.changedAt = w.c.cue.calls + 1
-	}
+	w.c.cue.noteNewStatus()
 	return true
 }
 
 // renamed is called when a process has renamed a file. Files are also written in this
 // way.
 func (c *Cluster) renamed(p *process, from, to string) {
+	c.cue.noteEffect()
 	if strings.HasPrefix(to, "nodes/") {
 		if m := guestFile.FindStringSubmatch(to); m != nil {
 			if old := guestFile.FindStringSubmatch(from); old != nil {

@@ -16,6 +16,8 @@ import (
 type orders struct {
 	node *node
 	all  []*order // the newest order of each guest, oldest first, until its result is acknowledged
+
+	reported map[string]bool // the UIDs of the results in the last status that the running daemon has written
 }
 
 type order struct {
@@ -32,6 +34,7 @@ func newOrders(n *node) *orders { return &orders{node: n} }
 
 // adopted returns the commands of an earlier daemon that have no result yet.
 func (o *orders) adopted() []action.Command {
+	o.reported = map[string]bool{}
 	var adopted []action.Command
 	for _, x := range o.all {
 		x.claimed, x.told = true, false
@@ -40,10 +43,29 @@ func (o *orders) adopted() []action.Command {
 	return adopted
 }
 
+// noteResults is called when the LRM has written its status.
+func (o *orders) noteResults(status *ha.LRMStatus) {
+	o.reported = map[string]bool{}
+	for uid := range status.Results {
+		o.reported[uid] = true
+	}
+}
+
+// running returns the guests that have a worker.
+func (o *orders) running() (sids []ha.SID) {
+	for _, x := range o.all {
+		if x.worker != nil {
+			sids = append(sids, x.SID)
+		}
+	}
+	return sids
+}
+
 var errBusy = errors.New("another action on the guest still runs")
 
 // Start implements [lrmpve.Workers].
 func (o *orders) Start(wanted action.Command, services map[ha.SID]ha.ServiceConfig) error {
+	o.node.c.audit.startsWorker(o, wanted)
 	for i, x := range o.all {
 		switch {
 		case x.SID != wanted.SID:

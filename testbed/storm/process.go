@@ -95,14 +95,10 @@ func (p *process) point() {
 	}
 }
 
-// enter marks the start of a call that may write. The process can be interrupted there.
-func (p *process) enter() { p.begin(false) }
-
-// begin marks the start of a call, and counts it for the current cue. reads is true if the call
-// only reads.
-func (p *process) begin(reads bool) {
+// enter marks the start of a call, and counts it for the current cue. The process can be interrupted there.
+func (p *process) enter() {
 	if !p.Dead() && !p.advised {
-		p.node.c.count(p, reads)
+		p.node.c.count(p)
 	}
 	p.point()
 }

@@ -112,18 +112,27 @@ func (d *daemon) observe() {
 	}
 }
 
-// status returns the manager status as a node has it. All nodes share the work of parsing it.
+// status returns the manager status as a node has it.
 func (r *records) status(n *node) *ha.ManagerStatus {
 	raw, err := n.emu.IPC().Config(pmxcfsio.ManagerStatusFile)
 	if err != nil {
 		return &ha.ManagerStatus{}
 	}
+	return r.parse(raw)
+}
+
+// keptStatuses is how many parsed statuses are kept. The replicas of the nodes rarely have more versions.
+const keptStatuses = 32
+
+// parse returns a manager status, or nil if it is invalid. The audits and the change recorders share the
+// result, and must not modify it.
+func (r *records) parse(raw []byte) *ha.ManagerStatus {
 	status, known := r.parsed[string(raw)]
 	if !known {
-		if r.parsed == nil || len(r.parsed) > 2*len(n.c.nodes) {
+		if r.parsed == nil || len(r.parsed) > keptStatuses {
 			r.parsed = map[string]*ha.ManagerStatus{}
 		}
-		status, _ = ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, raw) // the audit reports an error
+		status, _ = ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, raw) // audit.written reports an error
 		r.parsed[string(raw)] = status
 	}
 	return status

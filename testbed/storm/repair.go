@@ -123,7 +123,7 @@ func (n *node) deadlocked() bool {
 	if n.lrm == nil || !n.lrm.stopping || n.stacks[nameLRM] != Perl || n.c.audit.status == nil {
 		return false
 	}
-	if slices.ContainsFunc(n.orders.all, func(x *order) bool { return x.worker != nil }) {
+	if n.orders.running() != nil {
 		return false
 	}
 	for _, s := range n.c.audit.status.ServiceStatus {

@@ -2,6 +2,7 @@ package storm
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,8 +14,10 @@ import (
 // Result is the result of a history.
 type Result struct {
 	Violation *Violation // nil if pve-ha-go has violated no invariant
-	Journal   []Line
-	Time      time.Duration // time that passed in the cluster
+	// Later has the first violation of each other invariant, if the history keeps going.
+	Later   []Violation
+	Journal []Line
+	Time    time.Duration // time that passed in the cluster
 	// Recovery has the time from the end of all faults until every wanted guest ran,
 	// for each period without faults.
 	Recovery []time.Duration
@@ -29,7 +32,7 @@ type Result struct {
 	Events []history.Event
 
 	placements []Event // see [Cluster.notePlacement]
-	calls      []int   // of a cue until the last change of a status
+	calls      []int   // see [cue.distinctCalls]
 }
 
 // Run runs a history until its end, or until an invariant breaks.
@@ -62,9 +65,10 @@ func (c *Cluster) play() (*Result, error) {
 	}
 	c.loop.After(time.Second, c.everySecond)
 	c.loop.After(pollInterval, c.poll)
-	c.loop.Run(h.End, func() bool { return c.audit.found != nil })
+	c.loop.Run(h.End, func() bool { return c.ended || c.audit.endsRun() })
 	if defect := c.loop.Defect(); defect != nil {
-		c.audit.found = &Violation{NoDefect, c.loop.Now(), fmt.Sprintf("%s: %v\n%s", defect.Process, defect.Value, defect.Stack)}
+		text := fmt.Sprintf("%s: %v\n%s", defect.Process, defect.Value, defect.Stack)
+		c.audit.found = slices.Insert(c.audit.found, 0, Violation{NoDefect, c.loop.Now(), text})
 	}
 	var told Told
 	if c.meter == nil {
@@ -73,12 +77,24 @@ func (c *Cluster) play() (*Result, error) {
 	if !whole {
 		c.records.events = nil
 	}
-	return &Result{
+	r := &Result{
 		Losses: c.audit.losses, Stops: c.audit.stops.count, Told: told, Done: c.audit.policies.done, Events: c.records.events,
-		Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
+		Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
 		Evacuations: c.audit.evacuations.count,
-		PerlFaults:  c.audit.perlFaults, placements: c.placements, calls: c.cue.distinct(c.changedAt),
-	}, nil
+		PerlFaults:  c.audit.perlFaults, placements: c.placements, calls: c.cue.distinctCalls(),
+	}
+	if found := c.audit.found; len(found) > 0 {
+		r.Violation, r.Later = &found[0], found[1:]
+	}
+	return r, nil
+}
+
+// Violations returns all violations by pve-ha-go.
+func (r *Result) Violations() []Violation {
+	if r.Violation == nil {
+		return nil
+	}
+	return append([]Violation{*r.Violation}, r.Later...)
 }
 
 // everySecond does the regular checks that no event triggers.

@@ -15,6 +15,8 @@ type Sweep struct {
 	Seed uint64        // the first
 	Time time.Duration // total time that passes in all clusters
 	Jobs int           // histories that run in parallel; 0 means 1
+
+	KeepGoing bool // see [History]
 }
 
 // Outcome is the result for a seed.
@@ -39,7 +41,9 @@ func (s Sweep) Run(each func(Outcome) (more bool)) error {
 		jobs.Go(func() {
 			for {
 				seed := next.Add(1) - 1
-				r, err := Check(s.Random(seed))
+				h := s.Random(seed)
+				h.KeepGoing = s.KeepGoing
+				r, err := Check(h)
 				mu.Lock()
 				if !over {
 					if err == nil {

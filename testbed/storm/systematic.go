@@ -66,15 +66,16 @@ type scene struct {
 	operation
 	shape       shape
 	node, other string
+	seed        uint64
 }
 
 func (s scene) String() string { return s.shape.name + ", " + s.name + ", " + s.node }
 
-func scenes() (all []scene) {
+func scenes(seed uint64) (all []scene) {
 	for _, shape := range shapes {
 		for _, op := range operations {
 			for _, pair := range shape.pairs {
-				all = append(all, scene{op, shape, pair[0], pair[1]})
+				all = append(all, scene{op, shape, pair[0], pair[1], seed})
 			}
 		}
 	}
@@ -97,11 +98,11 @@ type Trial struct {
 }
 
 // Systematic returns every trial: each operation on each shape of a cluster, on the master and on another
-// node, with a cut, a one-way cut or a power loss at each call, followed by a restart of the LRM, of the
-// CRM, or nothing.
-func Systematic() ([]Trial, error) {
+// node, with a cut, a one-way cut or a power loss at each distinct call, followed by a restart of the LRM, of
+// the CRM, or nothing. The seed determines the timing of the calls.
+func Systematic(seed uint64) ([]Trial, error) {
 	var trials []Trial
-	for _, s := range scenes() {
+	for _, s := range scenes(seed) {
 		calls, err := s.calls()
 		if err != nil {
 			return nil, err
@@ -118,8 +119,7 @@ func Systematic() ([]Trial, error) {
 	return trials, nil
 }
 
-// calls runs the operation without a fault, and returns the numbers of its calls up to the last
-// change of a status. Of consecutive reads, only the first is included.
+// calls runs the operation without a fault, and returns the numbers of the calls at which a fault is injected.
 func (s scene) calls() ([]int, error) {
 	h := s.history("0", networkLoss, thenNothing)
 	h.End = operatedAt + operateTime
@@ -136,11 +136,12 @@ func (s scene) calls() ([]int, error) {
 }
 
 // history returns the operation with a fault at a call. The node stays away. After the check
-// that protected guests have left it, the administrator confirms that it is off, and then all must run.
+// that protected guests have left it, the administrator confirms that it is off, and then all must run. Most
+// trials need no administrator, and end before that.
 func (s scene) history(call, how, then string) *History {
 	node, other, stacks := s.node, s.other, slices.Repeat([]Stack{Native}, s.shape.nodes)
 	h := &History{
-		Seed: 1, End: settledAt + time.Second, Watchdogs: map[string]ha.Timeouts{},
+		Seed: s.seed, End: settledAt + time.Second, Watchdogs: map[string]ha.Timeouts{},
 		CRM: stacks, LRM: stacks, Corosync: s.shape.corosync, Master: s.shape.master,
 		Guests: []Guest{{"vm:101", node, ha.RequestStarted}, {"vm:102", other, ha.RequestStarted}, {"vm:103", node, ha.RequestStopped}},
 	}
@@ -160,6 +161,7 @@ func (s scene) history(call, how, then string) *History {
 	add(preparedAt, s.before)
 	add(operatedAt, strings.Join([]string{"leave-at NODE", call, how, then}, " "))
 	add(operatedAt, s.event)
+	add(operatedAt, "end-when-settled")
 	add(checkedAt, "recovered")
 	add(checkedAt, "command arm-ha")
 	if how != powerLoss || then != thenLRM { // else it is back

@@ -16,7 +16,7 @@ const trialStep = 41
 // "make systematic" plays all of them.
 func TestSomeSystematicTrials(t *testing.T) {
 	t.Parallel()
-	trials, err := Systematic()
+	trials, err := Systematic(1)
 	require.NoError(t, err)
 	var some []Trial
 	for i := 0; i < len(trials); i += trialStep {
@@ -31,7 +31,7 @@ func TestSomeSystematicTrials(t *testing.T) {
 }
 
 func TestTheSystematicStormKnowsItsMaster(t *testing.T) {
-	for _, s := range scenes() {
+	for _, s := range scenes(1) {
 		h := s.history("0", networkLoss, thenNothing)
 		h.End = operatedAt - time.Second
 		story := run(t, h).Story()

@@ -21,8 +21,10 @@ import (
 )
 
 const usage = `usage: pve-ha-storm [OPTION...]      play random histories
-       pve-ha-storm --systematic     play each operation with a fault at each call
-       pve-ha-storm replay FILE...   play histories that were kept, and tell them
+       pve-ha-storm --systematic [--shard I/N] [--seed N] [--jobs N]
+                                     play each operation with a fault at each call
+       pve-ha-storm replay [--keep-going] FILE...
+                                     play saved scenarios, and print their logs
        pve-ha-storm compare [EVENT...]
                                      compare ordinary events with the Perl stack
        pve-ha-storm compare-random [--histories N] [--seed N] [--qdevice]
@@ -42,6 +44,8 @@ Options:
   --partial     add nodes that lose a link or storage, and the policy that moves their guests
   --jobs N      histories that are played at once (1)
   --ignore I2,I3  invariants to look past
+  --keep-going  continue after a violation, and report each violated invariant
+  --shard I/N   play only the I-th of N equal parts of the systematic trials
   --keep DIR    folder for the shortest history of each broken invariant (.)
   --shrink N    hours that the search for each such history may play (20)
 
@@ -51,8 +55,9 @@ masters all CRMs are the Perl stack's and most LRMs are ours.
 A fault of a Perl daemon is counted. It fails the run only if replays show it
 clearly more often beside our daemons than in an all-Perl cluster.
 
-Exit status: 0 our daemons broke nothing, 1 they did or an ordinary event is
-worse than with the Perl stack, 2 wrong usage.
+Exit status: 0 our daemons broke nothing; 1 they did, even if that is a known
+issue, or a scenario has missed its case, or an ordinary event is worse than
+with the Perl stack; 2 wrong usage.
 `
 
 // Exit statuses.
@@ -78,6 +83,8 @@ type options struct {
 	jobs           int
 	keep           string
 	ignore         string
+	keepGoing      bool
+	shard          shard
 }
 
 func run(args []string, stdout, stderr io.Writer) int {
@@ -94,7 +101,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	if len(args) > 0 && args[0] == "compare-random" {
 		return compareRandom(args[1:], stdout, stderr)
 	}
-	var o options
+	o := options{shard: shard{1, 1}}
 	flags := flag.NewFlagSet("pve-ha-storm", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.Float64Var(&o.hours, "hours", 100, "")
@@ -111,6 +118,8 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.StringVar(&o.keep, "keep", ".", "")
 	flags.Float64Var(&o.shrink, "shrink", 20, "")
 	flags.StringVar(&o.ignore, "ignore", "", "")
+	flags.BoolVar(&o.keepGoing, "keep-going", false, "")
+	flags.Func("shard", "", o.shard.set)
 	switch err := flags.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		fmt.Fprint(stdout, usage)
@@ -121,6 +130,8 @@ func run(args []string, stdout, stderr io.Writer) int {
 		return misuse(stderr, "unexpected argument %q", flags.Arg(0))
 	case o.mode != "" && !slices.Contains(storm.Modes, storm.Mode(o.mode)):
 		return misuse(stderr, "unknown mode %q", o.mode)
+	case o.shard.count > 1 && !o.systematic:
+		return misuse(stderr, "--shard needs --systematic")
 	}
 	if o.systematic {
 		return o.playTrials(stdout, stderr)
@@ -155,11 +166,11 @@ func (o *options) sweep(stdout, stderr io.Writer) int {
 	for _, w := range profiles {
 		begin := processorTime()
 		var t storm.Tally
-		s := storm.Sweep{Profile: w, Seed: o.seed, Time: share, Jobs: o.jobs}
+		s := storm.Sweep{Profile: w, Seed: o.seed, Time: share, Jobs: o.jobs, KeepGoing: o.keepGoing}
 		err := s.Run(func(out storm.Outcome) bool {
 			t.Add(out)
-			if out.Violation != nil {
-				fmt.Fprintf(stdout, "%s seed %d: %v\n", w, out.Seed, out.Violation)
+			for _, v := range out.Violations() {
+				fmt.Fprintf(stdout, "%s seed %d: %v\n", w, out.Seed, &v)
 			}
 			return true
 		})
@@ -227,35 +238,4 @@ func (o *options) keepShortest(w storm.Profile, broken []storm.Outcome, stdout i
 		fmt.Fprintf(stdout, "the shortest history that breaks %s: pve-ha-storm replay %s\n", invariant, name)
 	}
 	return nil
-}
-
-// replay runs saved histories and prints what happened.
-func replay(names []string, stdout, stderr io.Writer) int {
-	status := exitOK
-	for _, name := range names {
-		f, err := os.Open(name)
-		if err != nil {
-			return misuse(stderr, "%v", err)
-		}
-		h, err := storm.Decode(f)
-		_ = f.Close() // it was only read
-		if err != nil {
-			return misuse(stderr, "%s: %v", name, err)
-		}
-		r, err := storm.Check(h)
-		if err != nil {
-			return misuse(stderr, "%s: %v", name, err)
-		}
-		fmt.Fprint(stdout, r.Story())
-		switch {
-		case r.Violation != nil:
-			fmt.Fprintf(stdout, "%s: %v\n", name, r.Violation)
-			status = exitBroken
-		case len(r.PerlFaults) > 0:
-			fmt.Fprintf(stdout, "%s: only Perl daemons broke something, first %v\n", name, &r.PerlFaults[0])
-		default:
-			fmt.Fprintf(stdout, "%s: nothing was broken\n", name)
-		}
-	}
-	return status
 }

@@ -2,24 +2,60 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"sync"
 
 	"pveha/testbed/storm"
 )
 
+// shard is one of several equal parts of the trials. Each part has trials of all operations.
+type shard struct {
+	number int // from 1
+	count  int
+}
+
+func (s *shard) set(text string) error {
+	number, count, _ := strings.Cut(text, "/")
+	s.number, _ = strconv.Atoi(number) // an error leaves 0, which is refused
+	s.count, _ = strconv.Atoi(count)
+	if s.number < 1 || s.number > s.count {
+		return errors.New("expected I/N, with I from 1 to N")
+	}
+	return nil
+}
+
+// of returns the trials of the shard. They are dealt out in a fixed random order, because the list repeats
+// the same sequence of faults, and every n-th trial could have the same one.
+func (s shard) of(all []storm.Trial) (trials []storm.Trial) {
+	order := rand.New(rand.NewPCG(0, 0)).Perm(len(all))
+	for i := s.number - 1; i < len(order); i += s.count {
+		trials = append(trials, all[order[i]])
+	}
+	return trials
+}
+
+// progressLines is how often the progress is printed.
+const progressLines = 10
+
 // playTrials plays the systematic storm, and keeps the first history that breaks each invariant.
 func (o *options) playTrials(stdout, stderr io.Writer) int {
-	trials, err := storm.Systematic()
+	all, err := storm.Systematic(o.seed)
 	if err != nil {
 		fmt.Fprintln(stderr, "pve-ha-storm:", err)
 		return exitBroken
 	}
+	trials := o.shard.of(all)
+	fmt.Fprintf(stdout, "systematic: seed %d, shard %d/%d, %d of %d trials\n", o.seed, o.shard.number, o.shard.count, len(trials), len(all))
 	var (
 		mu     sync.Mutex // guards the output and the following variables
+		played int
 		broken int
 		kept   = map[string]bool{}
 		jobs   sync.WaitGroup
@@ -29,17 +65,20 @@ func (o *options) playTrials(stdout, stderr io.Writer) int {
 		jobs.Go(func() {
 			for i := job; i < len(trials); i += count {
 				r, err := storm.Run(trials[i].History)
-				if err == nil && r.Violation == nil {
-					continue
-				}
 				mu.Lock()
-				broken++
-				if err == nil {
+				played++
+				if err != nil || r.Violation != nil {
+					broken++
+				}
+				if err == nil && r.Violation != nil {
 					fmt.Fprintf(stdout, "%s: %v\n", trials[i].Name, r.Violation)
 					err = o.keepFirst(trials[i], r.Violation.Number(), kept)
 				}
 				if err != nil {
 					fmt.Fprintln(stderr, "pve-ha-storm:", err)
+				}
+				if played%(len(trials)/progressLines+1) == 0 {
+					fmt.Fprintf(stdout, "systematic: %d of %d played, %d broken\n", played, len(trials), broken)
 				}
 				mu.Unlock()
 			}

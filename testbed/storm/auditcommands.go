@@ -1,0 +1,98 @@
+package storm
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"pveha/crm/decide"
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+)
+
+// commandAudit checks [StatusIsTrue] and [StopsOnDemand]: what a master orders, and what it makes of the results.
+type commandAudit struct {
+	a        *audit
+	contents map[string]string          // of each command, by its UID
+	moves    map[ha.SID]orderedMove     // the last move of each service
+	left     map[location]time.Duration // when the configuration of a guest was last moved away from a node
+}
+
+// orderedMove is a command to migrate or relocate a service.
+type orderedMove struct {
+	uid, target string
+	since       time.Duration
+}
+
+func newCommandAudit(a *audit) commandAudit {
+	return commandAudit{a: a, contents: map[string]string{}, moves: map[ha.SID]orderedMove{}, left: map[location]time.Duration{}}
+}
+
+// changesState is called when a pve-ha-go master changes the state of a service.
+func (w *commandAudit) changesState(sid ha.SID, from, to ha.ServiceState) {
+	if !slices.ContainsFunc(decide.Lifecycle, func(e decide.Edge) bool { return e.From == from && e.To == to }) {
+		w.a.violated(StatusIsTrue, "%s changes from %s to %s, which is not in its lifecycle", sid, from, to)
+	}
+}
+
+// noteStatus is called with a new manager status, while the audit still has the previous one.
+func (w *commandAudit) noteStatus(master *process, status *ha.ManagerStatus) {
+	if master.node.stacks[nameCRM] == Perl {
+		clear(w.moves)
+		return
+	}
+	for _, sid := range slices.Sorted(maps.Keys(status.ServiceStatus)) {
+		s := status.ServiceStatus[sid]
+		w.lookForChangedCommand(sid, s)
+		move, wasMoving := w.moves[sid]
+		if wasMoving && move.uid == s.UID {
+			continue
+		}
+		if wasMoving && s.Node == move.target && !w.hasArrived(master.node, sid, move) {
+			w.a.violated(StatusIsTrue, "%s is %s on %s, where its configuration has not arrived", sid, s.State, s.Node)
+		}
+		delete(w.moves, sid)
+		if s.State.Moves() && s.Target != s.Node {
+			w.moves[sid] = orderedMove{s.UID, s.Target, w.a.c.loop.Now()}
+		}
+	}
+	maps.DeleteFunc(w.moves, func(sid ha.SID, _ orderedMove) bool { return status.ServiceStatus[sid] == nil })
+}
+
+// hasArrived reports whether the configuration of a guest is on the target of a move, or was there since it was ordered.
+func (w *commandAudit) hasArrived(master *node, sid ha.SID, move orderedMove) bool {
+	name, err := guest.ConfigName(sid, move.target)
+	w.a.c.must(err)
+	return master.emu.Disk().File(name) != nil || w.left[location{sid, move.target}] > move.since
+}
+
+// lookForChangedCommand checks that a UID always stands for the same command, because an LRM's result names
+// nothing else.
+func (w *commandAudit) lookForChangedCommand(sid ha.SID, s *ha.ServiceStatus) {
+	hasResult := s.State == ha.Started || s.State == ha.RequestStop || s.State.Moves()
+	if !hasResult {
+		return
+	}
+	content := fmt.Sprintf("%s %s %s %s %s", sid, s.State, s.Node, s.Target, s.Timeout)
+	if earlier, known := w.contents[s.UID]; known && earlier != content {
+		w.a.violated(StatusIsTrue, "command %s was %q, and is %q", s.UID, earlier, content)
+	}
+	w.contents[s.UID] = content
+}
+
+// lookForIgnoredStop checks a service of a settled cluster that is requested to be stopped.
+func (w *commandAudit) lookForIgnoredStop(sid ha.SID) {
+	requested := w.a.requestedState(w.a.c.quorate(), sid)
+	s := w.a.status.ServiceStatus[sid]
+	if requested != ha.RequestStopped || s == nil || s.State == ha.Error {
+		return
+	}
+	host := w.a.c.byName[s.Node]
+	if host == nil || !host.emu.Member() || host.stacks[nameLRM] == Perl || w.a.status.Proofs == nil {
+		return
+	}
+	if host.guests[sid] != nil {
+		w.a.violated(StopsOnDemand, "%s is to be stopped, and runs on %s in state %s", sid, host.name, s.State)
+	}
+}
