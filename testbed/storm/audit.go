@@ -162,6 +162,9 @@ func (a *audit) written(p *process, name string, data []byte) {
 		a.notePromise(p, data)
 		p.node.rollback = rollback{lastStatus: data}
 	}
+	if name == pmxcfsio.RulesFile {
+		a.truth.rulesEditedAt = a.c.loop.Now()
+	}
 	if name == pmxcfsio.PoliciesFile {
 		a.policies.policiesWritten(data)
 	}

@@ -18,6 +18,8 @@ type truth struct {
 	c      *Cluster
 	terms  map[string]*term // the latest of each node
 	places places
+	// rulesEditedAt is when the administrator last replaced rules.cfg, or 0.
+	rulesEditedAt time.Duration
 
 	moves          []*trueMove
 	orders         map[string]*trueMove // by UID
@@ -177,4 +179,11 @@ func (t *truth) movesOf(sid ha.SID) string {
 func (d *daemon) wroteAfter(at time.Duration) bool {
 	i, _ := slices.BinarySearch(d.wrote, at)
 	return i < len(d.wrote) && (d.diedAt == 0 || d.diedAt-d.wrote[i] >= unsynced)
+}
+
+// rulesAreNew reports whether the rules were edited within the master's last round. A move to a preferred node is
+// then caused by the rule, and is no failback, because no node has returned.
+func (t *truth) rulesAreNew() bool {
+	const round = 10 * time.Second
+	return t.rulesEditedAt > 0 && t.c.loop.Now()-t.rulesEditedAt <= round
 }

@@ -163,6 +163,7 @@ func (m *term) decided(r route) *trueMove {
 	holds(s.failed, history.CauseFailedStart)
 	holds(m.nodes[r.from] == ha.NodeMaintenance, history.CauseMaintenance)
 	holds(s.returns, history.CauseReturn)
+	holds(prefers && m.truth.rulesAreNew(), history.CauseRule)
 	holds(prefers, history.CauseFailback)
 	holds(binds || move.possible == nil, history.CauseRule)
 	move.cause = move.possible[0]
