@@ -189,9 +189,12 @@ func (r *run) verifyVolumes() (missing string, err error) {
 		return missing, nil
 	}
 	for _, d := range r.volumes.ofContainers(host) {
-		r.setProgress(d.describe("has pending writes")) // the verification blocks if the storage hangs
+		mounted := d.describe("is still mounted")
+		if r.progress.Load().missing != mounted { // a repeated check does not replace the result of the last one
+			r.setProgress(d.describe("has pending writes")) // the verification blocks if the storage hangs
+		}
 		if left, err := d.instance.Remains(); err != nil || left != "" {
-			return d.describe("is still mounted"), err
+			return mounted, err
 		}
 	}
 	return "", nil
