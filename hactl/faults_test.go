@@ -70,6 +70,7 @@ func TestAllReportsAgreeOnAFault(t *testing.T) {
 		{"guest-halted", "vm:100", inQEMUState("io-error"), "CRITICAL", "QEMU is in the state 'io-error'"},
 		{"guest-halted", "vm:100", inQEMUState("internal-error"), "CRITICAL", "QEMU is in the state 'internal-error'"},
 		{"guest-paused", "vm:100", inQEMUState("prelaunch"), "WARNING", "QEMU is in the state 'prelaunch'"},
+		{"guest-paused", "vm:100", leftByAMigration, "WARNING", "QEMU is in the state 'postmigrate'"},
 	} {
 		m := watchedLab(c.change)
 		verdict, findings := m.call("status", "--check").stdout, m.call("doctor").stdout
@@ -265,4 +266,10 @@ func TestAFaultStaysText(t *testing.T) {
 	for _, out := range []string{m.call("doctor").stdout, m.verdict(), m.metrics().stdout} {
 		require.NotRegexp(t, "[\x1b\u009b]|\nb\"|%!", out)
 	}
+}
+
+// leftByAMigration is a VM whose migration has broken off after the transfer.
+func leftByAMigration(c watched) {
+	inQEMUState("postmigrate")(c)
+	c.Files["nodes/node1/qemu-server/100.conf"] = "lock: migrate\n"
 }

@@ -194,7 +194,7 @@ var Checks = []Check{
 	},
 	{
 		Name: string(feasible.Paused), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.Paused),
-		Finds:  "a started {VM} is paused or asleep, and has no lock",
+		Finds:  "a started {VM} is paused or asleep, and no task has locked it",
 		Advice: "Run 'qm resume' there, or stop and start the {VM}",
 	},
 	{
