@@ -104,8 +104,7 @@ func (h *historyCheck) faultOf(line timeline.Line) string {
 		return "there was no such order"
 	}
 	h.ended[m]++
-	// The stale status of a second master may also show the service on its target too early.
-	if h.ended[m] > 1+h.undone(r)+h.places.reverted[target] {
+	if h.ended[m] > 1+h.undone(r)+h.shownEarly(target) {
 		return "that move has ended already"
 	}
 	return faultOfCause(line, m)
@@ -114,6 +113,15 @@ func (h *historyCheck) faultOf(line timeline.Line) string {
 // undone returns how often a stale status has put a service back at the start of a route. Each
 // time, the service can arrive once more.
 func (h *historyCheck) undone(r route) int { return h.places.reverted[location{r.sid, r.from}] }
+
+// shownEarly returns how often the stale status of a second master has put a service on its target before it
+// arrived. Only a Perl master continues to write after another has taken over.
+func (h *historyCheck) shownEarly(target location) int {
+	if !h.hadPerlMaster {
+		return 0
+	}
+	return h.places.reverted[target]
+}
 
 func (h *historyCheck) faultOfOrder(line timeline.Line, r route) string {
 	m := h.orders[line.Order]

@@ -20,6 +20,7 @@ type truth struct {
 	places places
 	// rulesEditedAt is when the administrator last replaced rules.cfg, or 0.
 	rulesEditedAt time.Duration
+	hadPerlMaster bool
 
 	moves          []*trueMove
 	orders         map[string]*trueMove // by UID
@@ -98,6 +99,7 @@ func (t *truth) tookOver(status *ha.ManagerStatus) {
 	}
 	t.read(n, status)
 	t.terms[n.name] = newTerm(t, n, status)
+	t.hadPerlMaster = t.hadPerlMaster || n.stacks[nameCRM] == Perl
 }
 
 // logged is called by a CRM with each line of its log.
