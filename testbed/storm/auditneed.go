@@ -13,6 +13,9 @@ type need struct {
 	disarmed time.Duration // since when the node has been a healthy member with HA disarmed; 0 if it is not
 	safe     bool          // disarmed for longer than tellTime, and the node has not seen HA armed again
 	guests   time.Duration // when it last had a running or wanted guest, or could not report having none
+	// knownEmpty means that it has reported having no such guest, and has had none since. That stays true in the
+	// seconds before the other nodes notice that it is cut off.
+	knownEmpty bool
 }
 
 // tellTime is the longest time that an LRM needs to act on the files and publish the result.
@@ -36,8 +39,16 @@ func (a *audit) lookForNeed(n *node) {
 	case now-n.vitals.need.disarmed > tellTime:
 		n.vitals.need.safe = true
 	}
-	if len(n.guests)+len(n.husks) > 0 || member && !sound || a.status == nil || a.wantsGuests(n) {
+	switch {
+	case len(n.guests)+len(n.husks) > 0 || a.status == nil || a.wantsGuests(n):
+		n.vitals.need.guests, n.vitals.need.knownEmpty = now, false
+	case sound:
+		n.vitals.need.knownEmpty = now-n.vitals.need.guests > tellTime
+	case member:
 		n.vitals.need.guests = now
+		if n.emu.Writable() { // it may publish a status without that report
+			n.vitals.need.knownEmpty = false
+		}
 	}
 	for sid, vouched := range a.vouchers.vouched {
 		if vouched[n] && n.guests[sid] != nil && !n.mux.armed(nameLRM) {
@@ -91,7 +102,7 @@ func (a *audit) needsPowerOff(by, target *node) {
 	if _, started := a.wanted(); slices.ContainsFunc(started, func(sid ha.SID) bool { return a.serviceOn(sid, target) != nil }) {
 		return
 	}
-	if by.crm.state() == string(ha.CRMMaster) && target.vitals.loss.since-target.vitals.need.guests > tellTime {
+	if by.crm.state() == string(ha.CRMMaster) && target.vitals.need.knownEmpty {
 		a.violated(PowerKept, "%s switches off %s", by.name, target.name)
 	}
 }
