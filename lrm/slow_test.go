@@ -10,7 +10,13 @@ import (
 	"pveha/lrm"
 )
 
-const resetBy = clientTimeout + deviceTimeout
+// Times outside of the LRM, in seconds.
+const (
+	lockLifetime  = 120 // after the last refresh
+	clientTimeout = 60  // of a client of the watchdog multiplexer
+	deviceTimeout = 10  // between the last keep-alive and the reset
+	resetBy       = clientTimeout + deviceTimeout
+)
 
 // silence tracks the lock and the watchdog of a node.
 type silence struct {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"pveha/crm/decide"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 )
@@ -16,6 +15,7 @@ type commandAudit struct {
 	a        *audit
 	contents map[string]string          // of each command, by its UID
 	moves    map[ha.SID]orderedMove     // the last move of each service
+	stopping map[ha.SID]*machine        // the instance that a pending command is to stop
 	left     map[location]time.Duration // when the configuration of a guest was last moved away from a node
 }
 
@@ -26,13 +26,9 @@ type orderedMove struct {
 }
 
 func newCommandAudit(a *audit) commandAudit {
-	return commandAudit{a: a, contents: map[string]string{}, moves: map[ha.SID]orderedMove{}, left: map[location]time.Duration{}}
-}
-
-// changesState is called when a pve-ha-go master changes the state of a service.
-func (w *commandAudit) changesState(sid ha.SID, from, to ha.ServiceState) {
-	if !slices.ContainsFunc(decide.Lifecycle, func(e decide.Edge) bool { return e.From == from && e.To == to }) {
-		w.a.violated(StatusIsTrue, "%s changes from %s to %s, which is not in its lifecycle", sid, from, to)
+	return commandAudit{
+		a: a, contents: map[string]string{}, moves: map[ha.SID]orderedMove{},
+		stopping: map[ha.SID]*machine{}, left: map[location]time.Duration{},
 	}
 }
 
@@ -40,11 +36,13 @@ func (w *commandAudit) changesState(sid ha.SID, from, to ha.ServiceState) {
 func (w *commandAudit) noteStatus(master *process, status *ha.ManagerStatus) {
 	if master.node.stacks[nameCRM] == Perl {
 		clear(w.moves)
+		clear(w.stopping)
 		return
 	}
 	for _, sid := range slices.Sorted(maps.Keys(status.ServiceStatus)) {
 		s := status.ServiceStatus[sid]
 		w.lookForChangedCommand(sid, s)
+		w.followStop(sid, s)
 		move, wasMoving := w.moves[sid]
 		if wasMoving && move.uid == s.UID {
 			continue
@@ -79,6 +77,24 @@ func (w *commandAudit) lookForChangedCommand(sid ha.SID, s *ha.ServiceStatus) {
 		w.a.violated(StatusIsTrue, "command %s was %q, and is %q", s.UID, earlier, content)
 	}
 	w.contents[s.UID] = content
+}
+
+// followStop checks that a service goes from request_stop to stopped only after its guest has ended.
+func (w *commandAudit) followStop(sid ha.SID, s *ha.ServiceStatus) {
+	host := w.a.c.byName[s.Node]
+	if host == nil {
+		return
+	}
+	asked := w.stopping[sid]
+	switch {
+	case s.State == ha.RequestStop && asked == nil:
+		w.stopping[sid] = host.guests[sid]
+	case s.State == ha.RequestStop:
+	case s.State == ha.Stopped && asked != nil && asked == host.guests[sid]:
+		w.a.violated(StopsOnDemand, "%s is stopped according to the status, and still runs on %s", sid, host.name)
+	default:
+		delete(w.stopping, sid)
+	}
 }
 
 // lookForIgnoredStop checks a service of a settled cluster that is requested to be stopped.

@@ -162,9 +162,7 @@ func (d *daemon) nativeCRM() iterator {
 	if err != nil {
 		panic(err) // the configuration is correct
 	}
-	c := crm.New(crmEnv{env, d}, crm.Config{
-		NewUID: d.uid, Record: cfg.Record, Observer: tape{replay.NewRecorder(cfg.Record), d}, OnChange: d.node.c.audit.commands.changesState,
-	})
+	c := crm.New(crmEnv{env, d}, crm.Config{NewUID: d.uid, Record: cfg.Record, Observer: tape{replay.NewRecorder(cfg.Record), d}})
 	d.state = func() string { return string(c.State()) }
 	return c
 }

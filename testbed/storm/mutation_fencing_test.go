@@ -19,4 +19,9 @@ var fencingMutations = []mutation{
 		rule: "When a node is seen again, its agents are killed and their answers dropped.",
 		edit: edit{"crm/monitor.go", "if members[node].Online {", "if false {"},
 	},
+	{
+		name: "device is used for a stopped guest", history: "device-switches-off-node-with-only-a-stopped-guest", breaks: []string{PowerKept},
+		rule: "A device is used only if a guest of the node may run, or is to be started.",
+		edit: edit{fenceTerm, " && !t.needsOff(c, s) {", " && false {"},
+	},
 }

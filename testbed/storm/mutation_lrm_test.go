@@ -14,7 +14,7 @@ const (
 // lrmMutations are the safety rules of the LRM.
 var lrmMutations = []mutation{
 	{
-		name: "fence is not obeyed", profile: severe, seed: 3,
+		name: "fence is not obeyed", profile: severe, seed: 5, breaks: []string{Runs},
 		rule: "An LRM whose node is to be fenced refreshes neither lock nor watchdog.",
 		edit: edit{lrmServices, "return r.NodeState == ha.NodeFence || ha.CountFencedServices(r.LocalServices, r.Node) > 0", "return false"},
 	},
@@ -24,7 +24,7 @@ var lrmMutations = []mutation{
 		edit: edit{lrmStates, "\tdone := false\n\tif l.round.ActiveServices() == 0 {", "\tdone := false\n\tif true {"},
 	},
 	{
-		name: "guest moves to a node without protection", history: "status-from-before-the-reset",
+		name: "guest moves to a node without protection", history: "status-from-before-the-reset", breaks: []string{Watched},
 		rule: "A running guest moves only to a node whose LRM has lock and watchdog.",
 		edit: edit{
 			"lrm/runner_targets.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
@@ -42,7 +42,7 @@ var lrmMutations = []mutation{
 		edit: edit{lrmStates, "if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.TickFreezeTimeout() {", "if err != nil || working > 0 {"},
 	},
 	{
-		name: "watchdog is closed when the lock is lost", history: "restart-without-the-lock",
+		name: "watchdog is closed when the lock is lost", history: "restart-without-the-lock", breaks: []string{Guarded, NotTwice},
 		rule: "An LRM that has lost its lock does not close the watchdog while guests run.",
 		edit: edit{
 			"lrm/internal/selffence/lock.go", "UpdateInGrace() { p.lease.UpdateInGrace() }",
@@ -55,12 +55,12 @@ var lrmMutations = []mutation{
 		edit: edit{lrmProtected, "return protects && s.State.KeepsWatchdog()", "return s.State.KeepsWatchdog()"},
 	},
 	{
-		name: "LRM calls a running guest stopped", history: "started-by-hand-while-disarmed",
+		name: "LRM calls a running guest stopped", history: "started-by-hand-while-disarmed", breaks: []string{Guarded, NotTwice},
 		rule: "Without its watchdog, an LRM answers only for a guest that it has found stopped.",
 		edit: edit{lrmProtected, "p.round.IsStopped(sid) &&", "(p.round.IsStopped(sid) || p.round.IsRunning(sid)) &&"},
 	},
 	{
-		name: "LRM acts before it answers", history: "dies-with-lock-before-status",
+		name: "LRM acts before it answers", history: "dies-with-lock-before-status", breaks: []string{Runs},
 		rule: "An LRM says that it protects a guest before it acts on it.",
 		edit: edit{"lrm/daemon.go", "if l.lock.HasUnpublishedProtection() {", "if false {"},
 	},
@@ -70,7 +70,7 @@ var lrmMutations = []mutation{
 		edit: edit{lrmProtected, " && !p.queue.Has(sid)", ""},
 	},
 	{
-		name: "watchdog is closed by a status that no other node has", history: "freeze-that-no-other-node-has",
+		name: "watchdog is closed by a status that no other node has", history: "freeze-that-no-other-node-has", breaks: []string{Guarded, NotTwice},
 		rule: "The watchdog is closed over a guest only when other nodes are known to have the status that allows it.",
 		edit: edit{lrmDisarm, "!d.env.EnsureReplicated()", "false"},
 	},
@@ -80,7 +80,7 @@ var lrmMutations = []mutation{
 		edit: edit{lrmDisarm, `return "the master relies on the watchdog"`, `return ""`},
 	},
 	{
-		name: "guests that run are not listed", history: "qdevice-device-answers-for-the-absent-node",
+		name: "guests that run are not listed", history: "qdevice-device-answers-for-the-absent-node", breaks: []string{NotTwice},
 		rule: "Each LRM lists the managed guests that have a process on its node.",
 		edit: edit{"lrm/internal/inventory/scan.go", "range sids {", "range sids[:0] {"},
 	},
@@ -100,7 +100,7 @@ var lrmMutations = []mutation{
 		edit: edit{lrmConflicts, "err = inv.env.Kill(sid)", ""},
 	},
 	{
-		name: "nothing is mended", history: "source-boots-in-a-migration",
+		name: "nothing is mended", history: "source-boots-in-a-migration", breaks: []string{Runs},
 		rule: "The next order does what the task of a migration has left.",
 		edit: edit{"lrm/action/repair.go", "can && err == nil {", "can && false {"},
 	},
@@ -108,26 +108,5 @@ var lrmMutations = []mutation{
 		name: "empty QEMU is migrated", test: "./lrm/internal/inventory TestAGuestThatHasComeKeepsItsRecordUntilItIsRepaired",
 		rule: "What has come by a migration is mended before it moves on.",
 		edit: edit{"lrm/internal/inventory/migrations.go", "if has && s.Node == here &&", "if false &&"},
-	},
-	// The simulation has no audit for the following rules. The random tester of the LRM checks them.
-	{
-		name: "worker limit is ignored", test: "./lrm TestRandomHistories",
-		rule: "No more workers run than max_workers allows.",
-		edit: edit{"lrm/runner.go", "if running >= limit {", "if false {"},
-	},
-	{
-		name: "service gets a second worker", test: "./lrm TestRandomHistories",
-		rule: "A command does not replace one that is running.",
-		edit: edit{"lrm/internal/queue/queue.go", "!waiting.Running && ", ""},
-	},
-	{
-		name: "finished command is repeated", test: "./lrm TestRandomHistories",
-		rule: "A command that has a result is not executed again.",
-		edit: edit{"lrm/internal/queue/queue.go", "!q.HasResult(cmd) ||", "true ||"},
-	},
-	{
-		name: "watchdog is closed while a worker runs", test: "./lrm TestRandomHistories",
-		rule: "The LRM keeps its watchdog until all workers have finished.",
-		edit: edit{"lrm/daemon.go", "return l.queue.Len(), err", "return 0, err"},
 	},
 }

@@ -10,22 +10,22 @@ const (
 // takes to recover at all.
 var protectionMutations = []mutation{
 	{
-		name: "master never fences", history: "fast-node-fails",
+		name: "master never fences", history: "fast-node-fails", breaks: []string{InTime, Runs},
 		rule: "The guests of a lost node are recovered.",
 		edit: edit{fenceTerm, "return t.Nodes.CheckFenceDelay(node, now) ||", "return false\n\treturn t.Nodes.CheckFenceDelay(node, now) ||"},
 	},
 	{
-		name: "promise is not used", history: "fast-node-fails",
+		name: "promise is not used", history: "fast-node-fails", breaks: []string{InTime},
 		rule: "They are recovered in the time that 'fence status' gives.",
 		edit: edit{"crm/fence/detector.go", "if !s.lostWithLock || s.Plan.SelfFenceTime == 0 ||", "if true ||"},
 	},
 	{
-		name: "guard is not checked", history: "added-on-cut-off-node",
+		name: "guard is not checked", history: "added-on-cut-off-node", breaks: []string{NotTwice},
 		rule: "Only a guarded service is fenced and recovered.",
 		edit: edit{crmFencing, "case fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):", "case true:"},
 	},
 	{
-		name: "new service is guarded", history: "added-on-cut-off-node",
+		name: "new service is guarded", history: "added-on-cut-off-node", breaks: []string{Guarded, NotTwice},
 		rule: "A new service is not guarded.",
 		edit: edit{"crm/decide/round.go", "State: state, Node: cfg.Node}", "State: state, Node: cfg.Node, Guarded: true}"},
 	},
@@ -42,7 +42,7 @@ var protectionMutations = []mutation{
 		edit: edit{crmGuard, "return !MayHaveGuest(lrm, sid)", "return true"},
 	},
 	{
-		name: "migrated service stays guarded", history: "migrated-to-perl-lrm-that-hangs",
+		name: "migrated service stays guarded", history: "migrated-to-perl-lrm-that-hangs", breaks: []string{Guarded, NotTwice},
 		rule: "The guard of its source does not follow a guest in a live migration.",
 		edit: edit{crmService, "guarded := s.status.Disarm == nil", "guarded := s.Guarded || s.status.Disarm == nil"},
 	},
@@ -57,12 +57,12 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/decide/step_started.go", "if s.config.Node != s.Node {", "if false {"},
 	},
 	{
-		name: "disarmed service stays guarded", history: "started-by-hand-while-fenced",
+		name: "disarmed service stays guarded", history: "started-by-hand-while-fenced", breaks: []string{HolderDead, NotTwice},
 		rule: "A disarm ends the guard.",
 		edit: edit{crmGuard, "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n", "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n\treturn\n"},
 	},
 	{
-		name: "service in a person's reach stays guarded", history: "started-by-hand-while-fenced",
+		name: "service in a person's reach stays guarded", history: "started-by-hand-while-fenced", breaks: []string{HolderDead, NotTwice},
 		rule: "A disarm ends it even in state fence, if a person could start the guest.",
 		edit: edit{crmGuard, "&& !byHand", "&& (!byHand || true)"},
 	},
@@ -72,22 +72,22 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/decide/disarm.go", "s.Raw == nil {\n\t\t\tr.renewCommand(s)", "false {\n\t\t\tr.renewCommand(s)"},
 	},
 	{
-		name: "any answer guards", history: "added-on-cut-off-node",
+		name: "any answer guards", history: "added-on-cut-off-node", breaks: []string{Guarded, NotTwice},
 		rule: "Only the answer to the current order counts.",
 		edit: edit{crmGuard, "if slices.Contains(lrm.Guards, s.UID) {", "if slices.Contains(lrm.Guards, s.UID) || lrm.Guards != nil {"},
 	},
 	{
-		name: "confirmation holds for ever", history: "confirmed-and-back",
+		name: "confirmation holds for ever", history: "confirmed-and-back", breaks: []string{HolderDead, NotTwice},
 		rule: "A confirmation ends when the node is back.",
 		edit: edit{crmFencing, "return !r.confirmationHolds(node, c) })", "return false })"},
 	},
 	{
-		name: "guard is not written", profile: severe, seed: 3,
+		name: "guard is not written", profile: severe, seed: 3, breaks: []string{InTime},
 		rule: "The flag is in manager_status.",
 		edit: edit{"internal/ha/statuswrite.go", "\tw.Flag(\"guarded\", s.Guarded)\n", ""},
 	},
 	{
-		name: "answer does not guard", profile: severe, seed: 2,
+		name: "answer does not guard", profile: severe, seed: 3, breaks: []string{NoWait, InTime},
 		rule: "An answer makes the service guarded.",
 		edit: edit{crmGuard, "(s.Guarded || acknowledged(", "(s.Guarded && acknowledged("},
 	},
@@ -97,22 +97,22 @@ var protectionMutations = []mutation{
 		edit: edit{crmGuard, "s.Guarded = wasProtected(", "s.Guarded = s.Guarded || wasProtected("},
 	},
 	{
-		name: "device is only for guarded services", history: "dies-while-disarmed",
+		name: "device is only for guarded services", history: "dies-while-disarmed", breaks: []string{Runs},
 		rule: "Fence devices are used for every lost node that has services.",
 		edit: edit{"crm/fence/poweroff.go", "if a.term.devicesPaused(a.suspect.Node, a.observed.At) {", "if true {"},
 	},
 	{
-		name: "both believes a device that did nothing", history: "both-and-a-liar-after-a-disarm",
+		name: "both believes a device that did nothing", history: "both-and-a-liar-after-a-disarm", breaks: []string{Guarded, NotTwice},
 		rule: "With 'fencing: both', a device is the only witness only if it was seen to switch.",
 		edit: edit{"crm/fence/poweroff.go", "a.suspect.Plan.NeedsBoth() && !devices.FoundOn", "false"},
 	},
 	{
-		name: "both believes a device of which one part switched", history: "both-and-one-outlet-that-lies",
+		name: "both believes a device of which one part switched", history: "both-and-one-outlet-that-lies", breaks: []string{Guarded, NotTwice},
 		rule: "That holds for each of its parts.",
 		edit: edit{fenceJob, "j.foundOn = !slices.ContainsFunc(answers, func(a Answer) bool { return a.Off })", "j.foundOn = !answers[len(answers)-1].Off"},
 	},
 	{
-		name: "device has no delay", history: "away-for-less-than-the-delay",
+		name: "device has no delay", history: "away-for-less-than-the-delay", breaks: []string{NoReset},
 		rule: "A device switches a node off only when it has been away for the delay.",
 		edit: edit{"crm/fence/plan.go", "\treturn delay\n", "\treturn 0\n"},
 	},

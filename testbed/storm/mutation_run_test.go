@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"encoding/json"
 	"flag"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,7 +13,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,74 +20,109 @@ import (
 
 var first = flag.Uint64("seed", 0, "search from this seed on, and not from the one that found a mutation last")
 
-// mutationHours is the maximum simulated time until the mutation must be found.
-const mutationHours = "1000"
+// mutationHours is the simulated time within which random histories must find a mutation.
+const mutationHours = "100"
 
-// If a safety rule is removed from the daemons, the storm must find a violation. With
-// the rule, the same histories must have none.
-func TestStormFindsMutation(t *testing.T) {
-	played := histories{}
-	t.Run("with", func(t *testing.T) {
-		for _, m := range allMutations() {
-			t.Run(m.name, func(t *testing.T) {
-				t.Parallel()
-				if m.history != "" || m.test != "" {
-					t.Logf("%s\n%s", m.rule, m.runTargeted(t))
-					return
-				}
-				from := m.seed
-				if *first > 0 {
-					from = *first
-				}
-				found, violation := m.find(t, from)
-				t.Logf("%s\n%s, seed %d, after %.1f hours: %s", m.rule, m.profile, found, played.add(m.profile, from, found), violation)
-			})
-		}
-	})
-	t.Run("without", func(t *testing.T) {
-		for _, h := range played.all {
-			require.Nil(t, run(t, h).Violation, "seed %d", h.Seed)
-		}
-	})
-}
-
-// histories are those that have run, by profile and seed.
-type histories struct {
-	mu  sync.Mutex
-	all map[string]*History
-}
-
-// add adds the histories with seeds from first to last, and returns their total length
-// in hours.
-func (p *histories) add(w Profile, first, last uint64) (hours float64) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.all == nil {
-		p.all = map[string]*History{}
+// If a safety rule is removed from the daemons, the test or the invariants that its mutation names must notice.
+func TestMutationIsCaught(t *testing.T) {
+	for _, m := range allMutations() {
+		t.Run(m.name, func(t *testing.T) {
+			t.Parallel()
+			switch {
+			case m.test != "":
+				m.failTest(t)
+			case m.history != "":
+				m.replay(t)
+			default:
+				m.search(t)
+			}
+		})
 	}
-	for seed := first; seed <= last; seed++ {
-		h := w.Random(seed)
-		p.all[fmt.Sprint(w, seed)] = h
-		hours += h.End.Hours()
-	}
-	return hours
 }
 
-// runTargeted runs the saved history or the test of a mutation, and returns what it found. That both pass
-// with the rule is checked by "make test".
-func (m mutation) runTargeted(t *testing.T) string {
+// failTest requires that the test of a mutation fails. "make test" checks that it passes with the rule.
+func (m mutation) failTest(t *testing.T) {
 	t.Helper()
-	cmd, finding := (*exec.Cmd)(nil), regexp.MustCompile(`\.storm: at [0-9.]+: I[1-9].*`)
-	if pkg, name, isTest := strings.Cut(m.test, " "); isTest {
-		cmd = exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", "-overlay", m.overlay(t), "-run", "^"+name+"$", pkg)
-		cmd.Dir, finding = root, regexp.MustCompile(`--- FAIL: `+name)
-	} else {
-		cmd = exec.CommandContext(t.Context(), m.build(t), "replay", m.historyFile())
+	pkg, name, _ := strings.Cut(m.test, " ")
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", "-overlay", m.overlay(t), "-run", "^"+name+"$", pkg)
+	cmd.Dir = root
+	output, _ := cmd.CombinedOutput() // the output tells a failed test from a failed build
+	require.Contains(t, string(output), "--- FAIL: "+name+" ")
+}
+
+// replayedViolation matches a violation in the output of "pve-ha-storm replay".
+var replayedViolation = regexp.MustCompile(`(?m)\.storm: at [0-9.]+: (I\d+) .*`)
+
+// replay requires that the saved history of a mutation violates its invariants. TestKeptHistories checks that
+// it violates none with the rule.
+func (m mutation) replay(t *testing.T) {
+	t.Helper()
+	output, _ := exec.CommandContext(t.Context(), m.build(t), "replay", "--keep-going", m.historyFile()).CombinedOutput() // it fails
+	var violated []string
+	for _, match := range replayedViolation.FindAllStringSubmatch(string(output), -1) {
+		t.Log(match[0])
+		violated = append(violated, match[1])
 	}
-	said, err := cmd.CombinedOutput()
-	require.Error(t, err, "%s", said)
-	require.Regexp(t, finding, string(said))
-	return finding.FindString(string(said))
+	require.Subset(t, violated, m.numbers())
+}
+
+// sweptViolation matches a violation in a random history.
+var sweptViolation = regexp.MustCompile(`^[^:]* seed (\d+): at [0-9.]+: (I\d+) `)
+
+// search plays random histories without the rule until each invariant of the mutation was violated in one
+// that passes with the rule.
+func (m mutation) search(t *testing.T) {
+	t.Helper()
+	from := m.seed
+	if *first > 0 {
+		from = *first
+	}
+	storm := exec.CommandContext(t.Context(), m.build(t), "--seed", strconv.FormatUint(from, 10), "--hours", mutationHours,
+		"--keep-going", "--shrink", "0", "--keep", t.TempDir())
+	storm.Args = append(storm.Args, optionsOf(m.profile)...)
+	output, err := storm.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, storm.Start())
+	defer func() {
+		_ = storm.Process.Kill() // otherwise it would continue with other histories
+		_ = storm.Wait()         // it was killed
+	}()
+	missing := m.numbers()
+	for lines := bufio.NewScanner(output); len(missing) > 0 && lines.Scan(); {
+		match := sweptViolation.FindStringSubmatch(lines.Text())
+		if match == nil {
+			continue
+		}
+		t.Log(lines.Text())
+		i := slices.Index(missing, match[2])
+		seed, err := strconv.ParseUint(match[1], 10, 64)
+		require.NoError(t, err)
+		if i >= 0 && run(t, m.profile.Random(seed)).Violation == nil {
+			missing = slices.Delete(missing, i, i+1)
+		}
+	}
+	require.Empty(t, missing, "no history has violated these")
+}
+
+func (m mutation) numbers() (numbers []string) {
+	for _, invariant := range m.breaks {
+		numbers = append(numbers, number(invariant))
+	}
+	return numbers
+}
+
+// optionsOf returns the options of pve-ha-storm that select a profile.
+func optionsOf(p Profile) []string {
+	options := []string{"--mode", string(p.Mode)}
+	for option, set := range map[string]bool{
+		"--benign": p.Benign, "--severe": !p.Benign,
+		"--qdevice": p.QDevice, "--policies": p.Policies, "--isolation": p.Isolation, "--partial": p.Partial,
+	} {
+		if set {
+			options = append(options, option)
+		}
+	}
+	return options
 }
 
 // overlay returns the file that makes the go command use the code without the safety rule.
@@ -100,7 +133,7 @@ func (m mutation) overlay(t *testing.T) string {
 	require.NoError(t, err)
 	mutated, overlay := filepath.Join(dir, "mutated.go"), filepath.Join(dir, "overlay.json")
 	require.NoError(t, os.WriteFile(mutated, []byte(m.edit.apply(t)), 0o600))
-	list, err := json.Marshal(map[string]any{"Replace": map[string]string{original: mutated}})
+	list, err := json.Marshal(struct{ Replace map[string]string }{map[string]string{original: mutated}})
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(overlay, list, 0o600))
 	return overlay
@@ -115,37 +148,4 @@ func (m mutation) build(t *testing.T) string {
 	said, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", said)
 	return binary
-}
-
-// broken matches the output of the storm command about a broken history.
-var broken = regexp.MustCompile(`^[^:]* seed (\d+): (.*)`)
-
-// find runs histories without the rule until one breaks.
-func (m mutation) find(t *testing.T, from uint64) (seed uint64, violation string) {
-	t.Helper()
-	kind := "--severe"
-	if m.profile.Benign {
-		kind = "--benign"
-	}
-	storm := exec.CommandContext(t.Context(), m.build(t), "--mode", string(m.profile.Mode), kind,
-		"--seed", strconv.FormatUint(from, 10), "--hours", mutationHours, "--keep", t.TempDir())
-	if !slices.ContainsFunc(reasonMutations, func(other mutation) bool { return other.name == m.name }) {
-		// A silent wait does not show that the storm finds the harm that a safety rule prevents.
-		storm.Args = append(storm.Args, "--ignore", number(Explained))
-	}
-	out, err := storm.StdoutPipe()
-	require.NoError(t, err)
-	require.NoError(t, storm.Start())
-	defer func() {
-		_ = storm.Process.Kill() // otherwise it would continue with other histories
-		_ = storm.Wait()         // it was killed
-	}()
-	line, err := bufio.NewReader(out).ReadString('\n')
-	require.NoError(t, err)
-	match := broken.FindStringSubmatch(line)
-	require.NotNil(t, match, "the storm has not found it:\n%s", line)
-	require.NotContains(t, match[2], NoDefect, "such a mutation proves nothing")
-	seed, err = strconv.ParseUint(match[1], 10, 64)
-	require.NoError(t, err)
-	return seed, match[2]
 }
