@@ -2,8 +2,6 @@ package storm
 
 import (
 	"bytes"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -53,6 +51,8 @@ func TestTheSameHistoryIsTheSameRun(t *testing.T) {
 func TestHistoriesAreWrittenAndRead(t *testing.T) {
 	h := Profile{Mode: Mixed, Benign: true, Ignored: []string{"I2", "I3"}}.Random(7)
 	h.Breaks = "I1"
+	h.KnownIssue = &KnownIssue{Invariant: "I17", Anchor: "a-heading"}
+	h.Expected = []string{"vm:100 runs", "changed to 'started'  (node = node1)"}
 	var text bytes.Buffer
 	require.NoError(t, h.Encode(&text))
 	again, err := Decode(strings.NewReader("# a comment\n\n" + text.String()))
@@ -69,6 +69,8 @@ func TestHistoriesThatMakeNoSense(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                          "needs nodes and an end",
 		"node node1 native":         `line 1: cannot understand "node node1 native"`,
+		"known-issue I99 a":         `line 1: there is no invariant "I99"`,
+		"expect":                    `line 1: cannot understand "expect"`,
 		"seed x":                    "invalid syntax",
 		"end never":                 "invalid syntax",
 		"file a/b no quotes\nend 3": "invalid syntax",
@@ -82,31 +84,6 @@ func TestHistoriesThatMakeNoSense(t *testing.T) {
 		h.Events = []Event{{Verb: words[0], Args: words[1:]}}
 		_, err := Run(h)
 		require.Error(t, err, event)
-	}
-}
-
-// Each saved history once broke an invariant. Those in which a Perl daemon still does are marked.
-func TestKeptHistories(t *testing.T) {
-	names, err := filepath.Glob("testdata/*.storm")
-	require.NoError(t, err)
-	require.NotEmpty(t, names)
-	for _, name := range names {
-		t.Run(strings.TrimSuffix(filepath.Base(name), ".storm"), func(t *testing.T) {
-			t.Parallel()
-			f, err := os.Open(name)
-			require.NoError(t, err)
-			defer f.Close()
-			h, err := Decode(f)
-			require.NoError(t, err)
-			r, err := Check(h)
-			require.NoError(t, err)
-			require.Nil(t, r.Violation, r.Story())
-			byPerl := ""
-			if len(r.PerlFaults) > 0 {
-				byPerl = r.PerlFaults[0].Number()
-			}
-			require.Equal(t, h.Breaks, byPerl, r.Story())
-		})
 	}
 }
 

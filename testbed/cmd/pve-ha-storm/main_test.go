@@ -16,7 +16,7 @@ func command(args ...string) (status int, stdout, stderr string) {
 }
 
 func TestWrongUsage(t *testing.T) {
-	for _, args := range [][]string{{"--what"}, {"--mode", "other"}, {"more"}, {"replay", "nowhere"}} {
+	for _, args := range [][]string{{"--what"}, {"--mode", "other"}, {"more"}, {"replay", "nowhere"}, {"--shard", "1/2"}, {"--systematic", "--shard", "3/2"}} {
 		status, _, stderr := command(args...)
 		require.Equal(t, exitUsage, status, args)
 		require.NotEmpty(t, stderr, args)
@@ -39,4 +39,20 @@ func TestSweepSaysHowMuchItPlayed(t *testing.T) {
 	_, stdout, _ := command("--hours", "1", "--mode", "native", "--benign", "--keep", t.TempDir())
 	require.Contains(t, stdout, "native, benign: ")
 	require.Contains(t, stdout, "hours a minute of processor time")
+}
+
+func TestReplayFailsWithAKnownIssueOrAMissedCase(t *testing.T) {
+	const scenario = "node node1 native native\nguest vm:100 node1 stopped\nend 120\n"
+	for lines, want := range map[string]string{
+		"at 100 must-run vm:100\nknown-issue I6 down": "this is a known issue, see docs/known-issues.md#down",
+		"known-issue I6 down":                         "the known issue I6 has not occurred",
+		"expect vm:100 runs":                          "the run has missed its case",
+	} {
+		name := filepath.Join(t.TempDir(), "one.storm")
+		require.NoError(t, os.WriteFile(name, []byte(scenario+lines), 0o600))
+		status, stdout, _ := command("replay", name)
+		require.Equal(t, exitBroken, status, lines)
+		require.Contains(t, stdout, want)
+		require.NotContains(t, stdout, "nothing was broken")
+	}
 }

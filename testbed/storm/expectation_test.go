@@ -1,0 +1,123 @@
+package storm
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// savedHistories returns the histories in testdata by their names.
+func savedHistories(t *testing.T) map[string]*History {
+	t.Helper()
+	files, err := filepath.Glob("testdata/*.storm")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	histories := map[string]*History{}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		h, err := Decode(bytes.NewReader(text))
+		require.NoError(t, err, file)
+		histories[strings.TrimSuffix(filepath.Base(file), ".storm")] = h
+	}
+	return histories
+}
+
+// isLong reports whether a history takes long to check. A fault of a Perl daemon is judged by many replays.
+func isLong(h *History) bool {
+	return h.End > 15*time.Minute || h.Breaks != "" || h.KnownIssue != nil
+}
+
+// Each saved history once violated an invariant.
+func TestKeptHistories(t *testing.T) { replayKept(t, false) }
+
+func TestLongKeptHistories(t *testing.T) { replayKept(t, true) }
+
+func replayKept(t *testing.T, long bool) {
+	t.Helper()
+	for name, h := range savedHistories(t) {
+		require.NotEmpty(t, h.Expected, "%s must say with 'expect' what it has to reach", name)
+		if isLong(h) != long {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, err := Check(h)
+			require.NoError(t, err)
+			require.NoError(t, h.Verify(r), r.Story())
+			if h.Breaks == "" && h.KnownIssue == nil {
+				require.Empty(t, r.PerlFaults, "no line 'breaks' declares this\n%s", r.Story())
+			}
+		})
+	}
+}
+
+func TestVerify(t *testing.T) {
+	reset := &Violation{Invariant: NoReset, Text: "node1 is reset"}
+	known := &KnownIssue{Invariant: "I8", Anchor: "resets"}
+	journal := []Line{{time.Second, "node1/lrm", "active"}, {2 * time.Second, "node1/guest", "vm:100 runs"}}
+	for name, test := range map[string]struct {
+		history History
+		result  Result
+		want    string
+	}{
+		"no violation":           {},
+		"violation":              {result: Result{Violation: reset}, want: "node1 is reset"},
+		"known issue":            {history: History{KnownIssue: known}, result: Result{Violation: reset}},
+		"known issue is gone":    {history: History{KnownIssue: known}, want: "remove it here and in docs/known-issues.md#resets"},
+		"other violation":        {History{KnownIssue: known}, Result{Violation: &Violation{Invariant: NotTwice}}, "not the known issue I8"},
+		"Perl fault":             {history: History{Breaks: "I8"}, result: Result{PerlFaults: []Violation{*reset}}},
+		"Perl fault is gone":     {history: History{Breaks: "I8"}, want: "missed its case"},
+		"Perl fault is ours":     {History{Breaks: "I8"}, Result{Violation: reset}, "node1 is reset"},
+		"lines in order":         {history: History{Expected: []string{"lrm: active", "runs"}}, result: Result{Journal: journal}},
+		"lines in another order": {History{Expected: []string{"runs", "active"}}, Result{Journal: journal}, `no log line after 2 contains "active"`},
+		"line is needed twice":   {History{Expected: []string{"runs", "runs"}}, Result{Journal: journal}, "missed its case"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			err := test.history.Verify(&test.result)
+			if test.want == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, test.want)
+			}
+		})
+	}
+}
+
+var replayCommand = regexp.MustCompile("`bin/pve-ha-storm replay testbed/storm/testdata/([a-z-]+)\\.storm`")
+
+// Together with TestLongKeptHistories, this checks that each command on the page shows its fault.
+func TestKnownIssuesHaveTheirScenarios(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(root, "docs/known-issues.md"))
+	require.NoError(t, err)
+	require.NotContains(t, string(page), "fault-injection", "the history of a seed changes with the generator: save it as a scenario")
+	histories := savedHistories(t)
+	anchor := ""
+	for line := range strings.Lines(string(page)) {
+		if strings.HasPrefix(line, "#") {
+			anchor = strings.ToLower(strings.Join(strings.Fields(line)[1:], "-"))
+		}
+		match := replayCommand.FindStringSubmatch(line)
+		if match == nil {
+			require.NotContains(t, line, "pve-ha-storm")
+			continue
+		}
+		h := histories[match[1]]
+		require.NotNil(t, h, match[1])
+		if h.KnownIssue == nil {
+			require.NotEmpty(t, h.Breaks, "%s shows no fault", match[1])
+		} else {
+			require.Equal(t, anchor, h.KnownIssue.Anchor, match[1])
+		}
+		delete(histories, match[1])
+	}
+	for name, h := range histories {
+		require.Nil(t, h.KnownIssue, "the page does not mention %s", name)
+	}
+}
