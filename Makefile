@@ -68,35 +68,50 @@ demo: build ## simulate a failover; SEED=n and SCENARIO=path choose which
 # hangs: its usual ten minutes are too few for a package on a busy machine.
 SHORT := $(if $(FULL),,-short)
 
-# Compiler, linker and tests make much garbage and keep little.
-test race: export GOGC ?= 400
+# Compiler, linker and tests make much garbage and keep little, and no test needs debug information.
+test long-test etcd-test race mutation: export GOGC ?= 400
+test long-test etcd-test race mutation: export GOFLAGS := $(sort $(GOFLAGS) -gcflags=all=-dwarf=false)
+
+# What make test leaves to make long-test: the tests of the simulator and of the testing tools, the comparisons with
+# other programs, and the longest tests of the fault injection.
+LONG_PACKAGES := ./compat/cmd/... ./compat/scenarios ./pmxcfsio/ipcc/qb ./sim/... \
+	./testbed/cfsemu/... ./testbed/cmd/... ./testbed/e2e/... ./testbed/kit/released ./testbed/storm/availability
+LONG_TESTS    := TestLongKeptHistories TestReleasedHistories TestTheSameHistoryIsTheSameRun TestSomeSystematicTrials \
+	TestInferredCausesAreMostlyRight TestAFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster TestSecondsToTheProof \
+	TestARefreshJustBeforeAWriteHangsIsSeenInTime TestPredictedLossesHappen TestEveryRecordedRoundReplays
+LONG          := '^($(subst $() ,|,$(LONG_TESTS)))$$'
 
 ##@ Test with Go alone
 
 .PHONY: test
-test: ## run every test that needs only Go; FULL=1 with all their cases, TESTFLAGS=-v shows each
-	$(GO) test -trimpath -vet=off -timeout 30m $(SHORT) $(TESTFLAGS) ./...
+test: ## run the quick tests, before each commit; FULL=1 with all their cases, TESTFLAGS=-v shows each
+	$(GO) test -trimpath -vet=off -p 3 -timeout 30m -skip $(LONG) $(SHORT) $(TESTFLAGS) \
+		$$($(GO) list ./... | grep -vxF "$$($(GO) list $(LONG_PACKAGES))")
+
+.PHONY: long-test
+long-test: ## run the tests that make test leaves out; FULL=1 with all their cases
+	$(GO) test -trimpath -vet=off -timeout 60m $(SHORT) $(TESTFLAGS) $(LONG_PACKAGES)
+	$(GO) test -trimpath -vet=off -timeout 60m -run $(LONG) $(SHORT) $(TESTFLAGS) ./testbed/storm
+
+.PHONY: etcd-test
+etcd-test: ## run the tests of the module etcd
 	$(GO) test -C etcd -trimpath -vet=off -timeout 30m $(SHORT) $(TESTFLAGS) ./...
 
 # Packages in which goroutines share nothing, or take turns on a virtual clock.
 SEQUENTIAL := cfgparse.* compat/.* fuzz internal/switchover sim sim/(demo|internal/recording) \
 	crm crm/(decide|feasible|fence|nodestate|placement|rationale|replay|rules|usage) \
 	lrm lrm/(action|health|isolation) lrm/internal/(inventory|queue|selffence|shutdown|startorder|view) \
-	hactl/(doctor|timeline|whatif) testbed/(house|storm|storm/availability) testbed/kit/(corpus|golden|released|sample) \
+	hactl/(doctor|timeline|whatif) testbed/(house|storm|storm/availability|cmd/pve-ha-storm) testbed/kit/(corpus|golden|released|sample) \
 	internal/(budget|errno|guest|ha|history|order|ownfile|perljson|release|sdnotify)
-
-# Even FULL=1 plays only the sample of the fault injection. All of it would outlast a job of the workflow.
-NO_RACE      := $(if $(FULL),testbed/storm,$(SEQUENTIAL))
-RACE_TIMEOUT := $(if $(FULL),120m,60m)
 
 .PHONY: race
 race: export CGO_ENABLED = 1
 # Many tests run their own program as a child, which would sleep for a second at its end.
 race: export GORACE = atexit_sleep_ms=0
-race: ## the same under the race detector, where goroutines run; FULL=1 everywhere (needs gcc)
-	$(GO) test -trimpath -vet=off -race -timeout $(RACE_TIMEOUT) $(SHORT) $(TESTFLAGS) \
-		$$($(GO) list ./... | grep -vxE $(foreach name,$(NO_RACE),-e 'pveha/$(name)'))
-	$(if $(FULL),$(GO) test -trimpath -vet=off -race -timeout 120m -short $(TESTFLAGS) ./testbed/storm)
+race: ## the same under the race detector, for the packages in which goroutines run (needs gcc)
+	$(GO) test -trimpath -vet=off -race -timeout 60m $(SHORT) $(TESTFLAGS) \
+		$$($(GO) list ./... | grep -vxE $(foreach name,$(SEQUENTIAL),-e 'pveha/$(name)'))
+	$(GO) test -trimpath -vet=off -race -short $(TESTFLAGS) -run Sweep ./testbed/storm
 	$(if $(FULL),$(GO) test -C etcd -trimpath -vet=off -race -timeout 60m $(TESTFLAGS) ./...)
 
 ##@ Test with virtual machines, containers and other programs
@@ -374,8 +389,8 @@ fault-injection: build ## run the real daemons in simulated clusters with random
 	bin/pve-ha-storm --hours $(or $(HOURS),1000) --seed $(or $(SEED),1) --jobs $$(nproc) $(STORMFLAGS)
 
 .PHONY: systematic
-systematic: build ## the same daemons, with a cut or a power loss at each call of each operation
-	bin/pve-ha-storm --systematic --jobs $$(nproc) $(STORMFLAGS)
+systematic: build ## the same daemons, with a cut or a power loss at each call of each operation; SHARD=i/n plays a part, SEED=n
+	bin/pve-ha-storm --systematic --shard $(or $(SHARD),1/1) --seed $(or $(SEED),1) --jobs $$(nproc) $(STORMFLAGS)
 
 .PHONY: model
 model: ## check the models of the safety rules, and that each clause is needed (needs spin and gcc)
@@ -383,7 +398,7 @@ model: ## check the models of the safety rules, and that each clause is needed (
 
 .PHONY: mutation
 mutation: ## remove each safety rule from the daemons, and check that the fault injection notices; SEED=1 searches for a seed
-	$(GO) test -trimpath -count=1 -timeout 120m -tags mutation -run Mutation $(TESTFLAGS) ./testbed/storm $(if $(SEED),-seed $(SEED))
+	$(GO) test -trimpath -count=1 -timeout 120m -tags mutation -run MutationIsCaught $(TESTFLAGS) ./testbed/storm $(if $(SEED),-seed $(SEED))
 
 ##@ Other
 

@@ -6,12 +6,15 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 1 * * *" # the nightly tier
   workflow_dispatch:
     inputs:
-      full:
-        description: Run every section of .ci/run full
-        type: boolean
-        default: false
+      tier:
+        description: The tier to run
+        type: choice
+        options: [gate, nightly, full]
+        default: gate
 
 permissions:
   contents: read
@@ -34,11 +37,11 @@ jobs:
         name: List the arguments of .ci/run for each job
         shell: bash
         env:
-          FULL_RUN: ${{ inputs.full }}
+          TIER: ${{ inputs.tier || (github.event_name == 'schedule' && 'nightly') || 'gate' }}
         run: |
           arguments='[""]'
-          if [ "$FULL_RUN" = true ]; then
-            arguments=$(.ci/run list | jq --raw-input --null-input --compact-output '[inputs | "full " + split(" ")[0]]')
+          if [ "$TIER" != gate ]; then
+            arguments=$(.ci/run list "$TIER" | jq --raw-input --null-input --compact-output --arg tier "$TIER" '[inputs | $tier + " " + .]')
           fi
           echo "arguments=$arguments" >>"$GITHUB_OUTPUT"
 
@@ -73,3 +76,10 @@ jobs:
         run: |
           read -r -a arguments <<<"$ARGUMENTS"
           .ci/run "${arguments[@]}"
+      - name: Keep the logs, and the scenarios of failed simulations
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: results ${{ matrix.arguments }}
+          path: bin/ci
+          if-no-files-found: ignore
