@@ -77,7 +77,7 @@ func (c checkout) run(args ...string) ciRun {
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
 	output, _ := cmd.CombinedOutput() // the caller checks the status
 	r := ciRun{status: cmd.ProcessState.ExitCode(), output: string(output)}
-	calls, err := os.ReadFile(filepath.Join(c.dir, "bin/calls"))
+	calls, err := os.ReadFile(filepath.Join(c.dir, "bin", "calls"))
 	require.NoError(c.t, err)
 	for line := range strings.Lines(string(calls)) {
 		words := strings.Fields(line)
@@ -114,7 +114,7 @@ func TestCIRun(t *testing.T) {
 		require.NotContains(t, r.output, "two has reached its end")
 		require.Regexp(t, `(?m)^two +FAILED .*\nthree +passed `, r.output)
 
-		require.NoError(t, os.Remove(filepath.Join(c.dir, "bin/fail-two")))
+		require.NoError(t, os.Remove(filepath.Join(c.dir, "bin", "fail-two")))
 		require.Equal(t, 1, c.run("full").status, "the failure is recorded")
 		require.Equal(t, []string{"two"}, c.run("full", "two").sections)
 		r = c.run("full")

@@ -94,7 +94,7 @@ var replayCommand = regexp.MustCompile("`bin/pve-ha-storm replay testbed/storm/t
 
 // Together with TestLongKeptHistories, this checks that each command on the page shows its fault.
 func TestKnownIssuesHaveTheirScenarios(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs/known-issues.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "known-issues.md"))
 	require.NoError(t, err)
 	require.NotContains(t, string(page), "fault-injection", "the history of a seed changes with the generator: save it as a scenario")
 	histories := savedHistories(t)

@@ -12,7 +12,7 @@ import (
 )
 
 func TestTheManualListsEveryInvariant(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs/development/invariants.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "development", "invariants.md"))
 	require.NoError(t, err)
 	table, _, _ := strings.Cut(string(page), "\n## ")
 	rows := regexp.MustCompile(`(?m)^\| (I\d+) \|`).FindAllStringSubmatch(table, -1)
