@@ -108,6 +108,8 @@ func (w *waitReporter) matters(sid ha.SID, wait ha.Wait) bool {
 		return false
 	case wait.For == ha.WaitTarget || wait.For == ha.WaitMigration || wait.For == ha.WaitStop:
 		return true
+	case s.State.Moves() && wait.For.PerGuest():
+		return true // even if the guest has a process, which an earlier migration may have left paused
 	case s.State == ha.Started && (wait.For.PerGuest() || !s.Running):
 		return !w.round.IsRunning(sid)
 	}
