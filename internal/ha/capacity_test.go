@@ -70,3 +70,36 @@ func TestLRMStatusFitsWhereTheManagerStatusDoes(t *testing.T) {
 	require.Len(t, read.Results, len(whole.Results))
 	require.Equal(t, ha.ExitError, read.Results[l.Guards[0]].ExitCode)
 }
+
+// All services of the fullest manager status migrate from one node to another.
+func TestLRMStatusKeepsMigrations(t *testing.T) {
+	const from, to = "a", "b"
+	newStatus := func() *ha.LRMStatus {
+		return &ha.LRMStatus{
+			Results: map[string]ha.Result{}, Guests: map[ha.SID]ha.Presence{},
+			Migrations: map[ha.SID]ha.Migration{}, Health: map[ha.SID]ha.GuestHealth{},
+		}
+	}
+	source, target := newStatus(), newStatus()
+	for i, size := 0, 0; size < ha.MaxStatusSize; i++ {
+		sid, uid := ha.SID(fmt.Sprint("vm:", 100+i)), fmt.Sprintf("%022d", i)
+		size += (&ha.ServiceStatus{State: ha.Migrate, Node: from, Target: to, UID: uid, Guarded: true}).Size(sid)
+		source.Results[uid] = ha.Result{SID: sid, State: ha.Migrate, ExitCode: ha.ExitError}
+		source.Guests[sid] = ha.Presence{}
+		source.Migrations[sid] = ha.Migration{From: from, Paused: true}
+		target.Guards = append(target.Guards, uid)
+		target.Guests[sid] = ha.Presence{Role: ha.RoleIncoming}
+		target.Migrations[sid] = ha.Migration{From: from, Void: true}
+		target.Health[sid] = ha.GuestHealth{Verdict: ha.VerdictWell}
+	}
+	for name, whole := range map[string]*ha.LRMStatus{"source": source, "target": target} {
+		t.Run(name, func(t *testing.T) {
+			require.Greater(t, len(whole.Encode()), ha.MaxStatusSize)
+			reduced := whole.Clone()
+			reduced.DropAdvice(ha.MaxStatusSize)
+			reduced.Shrink(ha.MaxStatusSize)
+			require.LessOrEqual(t, len(reduced.Encode()), ha.MaxStatusSize)
+			require.Equal(t, whole.Migrations, reduced.Migrations)
+		})
+	}
+}

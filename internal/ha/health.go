@@ -100,17 +100,18 @@ func (h GuestHealth) Describe(now Epoch) string {
 }
 
 // DropAdvice removes optional information until the status fits into size bytes: first the waits,
-// then the conditions, then the start order and the migration records, then the health verdicts, and
-// finally the restart times. Call it before [LRMStatus.Shrink].
+// then the conditions, then the start order, then the health verdicts, and finally the restart times.
+// Call it before [LRMStatus.Shrink]. The migration records are not optional, because they say which QEMU
+// must not be resumed.
 func (l *LRMStatus) DropAdvice(size int) {
 	const largest = 512 // a generous upper bound for one entry, in bytes
 	fits := func() bool {
-		advice := len(l.Order) + len(l.Health) + len(l.Waits) + len(l.Migrations)
+		advice := len(l.Order) + len(l.Health) + len(l.Waits)
 		advice += len(l.Conditions.Disks) + len(l.Conditions.Links) + len(l.Conditions.Storages)
 		for _, replicas := range l.Conditions.Replicas {
 			advice += len(replicas)
 		}
-		return advice == 0 || largest*(4+len(l.Results)+len(l.Guards)+len(l.Guests)+advice) <= size ||
+		return advice == 0 || largest*(4+len(l.Results)+len(l.Guards)+len(l.Guests)+len(l.Migrations)+advice) <= size ||
 			len(l.Encode())+len(`"timestamp":12345678901,`) <= size
 	}
 	if fits() {
@@ -124,7 +125,7 @@ func (l *LRMStatus) DropAdvice(size int) {
 	if fits() {
 		return
 	}
-	l.Order, l.Migrations = nil, nil
+	l.Order = nil
 	if fits() {
 		return
 	}
