@@ -241,3 +241,16 @@ func TestExplainUnknownService(t *testing.T) {
 		require.NotContains(t, err.Error(), rationale.ErrNotManaged.Error())
 	}
 }
+
+func TestExplainOnALostNode(t *testing.T) {
+	f := newFake("n1", "n2", "n3")
+	f.guest("vm:100", "n3", ha.RequestStarted)
+	explained(t, f, 2, "vm:100")
+	f.members["n3"] = false
+	e := explained(t, f, 1, "vm:100")
+	require.Equal(t, []string{
+		"it is requested to be started, and is on 'n3'",
+		"'n3' is lost: unless it returns, the service is recovered after its fencing",
+	}, e.Because)
+	require.Equal(t, []string{"the fencing of 'n3': to 'n1'"}, e.Moves)
+}

@@ -230,6 +230,10 @@ func (x *service) because(e *Explanation) []string {
 		add("it has the command '%s' to carry out", strings.Join(x.Cmd, " "))
 	}
 	switch {
+	case x.nodeIsLost() && e.Choice == "":
+		add("'%s' is lost, and no other node is allowed for it", e.Node)
+	case x.nodeIsLost():
+		add("'%s' is lost: unless it returns, the service is recovered after its fencing", e.Node)
 	case e.Choice == "":
 		add("no node is allowed for it: it stays where it runs")
 	case e.Choice != e.Node && x.failures(e.Choice) != "":
@@ -250,6 +254,12 @@ func (x *service) because(e *Explanation) []string {
 		add("it is one of the nodes that rules prefer, and a running service is not moved for its score alone")
 	}
 	return append(because, passedClauses(x.passed)...)
+}
+
+// nodeIsLost reports whether the master has lost the node of the service, which can then leave only by a recovery.
+func (x *service) nodeIsLost() bool {
+	state := x.states[x.Node]
+	return state == ha.NodeUnknown || state == ha.NodeFence || state == ha.NodeGone
 }
 
 // stateReasons holds a format string for each state. The arguments are the node and the target.
@@ -274,6 +284,10 @@ func (x *service) moves(e *Explanation) []string {
 	}
 	var moves []string
 	add := func(format string, args ...any) { moves = append(moves, fmt.Sprintf(format, args...)) }
+	if x.nodeIsLost() && e.State != ha.Recovery {
+		add("the fencing of '%s': %s", e.Node, x.afterLoss(feasible.Recovery))
+		return moves
+	}
 	if e.Choice != "" && e.Choice != e.Node && e.State == ha.Started {
 		add("the next round: to '%s'", e.Choice)
 	}
