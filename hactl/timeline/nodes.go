@@ -17,6 +17,9 @@ import (
 func (r *reader) viewChanged(e *history.Event) {
 	old, now, self := r.view, e.View, r.by.Node()
 	r.view = now
+	if old != nil && old.Quorate && now.Quorate {
+		r.compareNodeLists(e, old)
+	}
 	var away []string
 	for _, node := range slices.Sorted(maps.Keys(now.Nodes)) {
 		online := now.Nodes[node].Online
@@ -49,6 +52,27 @@ func (r *reader) viewChanged(e *history.Event) {
 	if old == nil || now.Quorate {
 		r.filesEnded = 0
 	}
+}
+
+// compareNodeLists reports the nodes that have been deleted since an earlier view.
+func (r *reader) compareNodeLists(e *history.Event, old *history.View) {
+	for _, node := range slices.Sorted(maps.Keys(old.Nodes)) {
+		if _, listed := e.View.Nodes[node]; !listed {
+			r.nodeRemoved(e, node)
+		}
+	}
+	for node := range e.View.Nodes {
+		delete(r.removed, node)
+	}
+}
+
+// nodeRemoved reports the deletion of a node once. The membership shows it at once, and the manager status only
+// when a fencing of that node has ended.
+func (r *reader) nodeRemoved(e *history.Event, node string) {
+	if !r.removed[node] {
+		r.report(e, Removed, "%s was removed from the cluster", node).Node = node
+	}
+	r.removed[node] = true
 }
 
 // stretch is the period between two events.
@@ -86,7 +110,7 @@ func (r *reader) nodeChanged(e *history.Event) {
 	case ha.NodeMaintenance:
 		r.report(e, Maintenance, "%s is in maintenance", e.Node)
 	case ha.NodeGone:
-		r.report(e, Removed, "%s was removed from the cluster", e.Node)
+		r.nodeRemoved(e, e.Node)
 	case ha.NodeOnline, ha.NodeUnknown: // already reported as a membership change
 	}
 }

@@ -27,6 +27,7 @@ type reader struct {
 	found     map[ha.SID]string         // where the master has found a guest
 	fenced    map[string]ha.Epoch       // the stamp of the last fencing that was inferred, by node
 	steps     map[string]ha.FenceRecord // the last fence device step, by node
+	removed   map[string]bool           // the nodes whose deletion was reported
 
 	filesEnded history.Time // when pmxcfs stopped answering; cleared when quorum returns
 	restarts   []stretch    // the periods in which pmxcfs was restarting
@@ -39,7 +40,7 @@ func newReader(first *history.Event, accounts *[]*account) *reader {
 	return &reader{
 		coverage: coverage{by: first.By, first: first}, accounts: accounts,
 		places: map[ha.SID]history.Entry{}, decisions: map[ha.SID]*history.Event{}, found: map[ha.SID]string{}, fenced: map[string]ha.Epoch{},
-		steps: map[string]ha.FenceRecord{}, recovered: map[ha.SID]*account{},
+		steps: map[string]ha.FenceRecord{}, recovered: map[ha.SID]*account{}, removed: map[string]bool{},
 	}
 }
 

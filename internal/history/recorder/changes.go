@@ -35,6 +35,7 @@ type ChangeRecorder struct {
 	guests map[ha.SID]string
 	queue  string
 	files  map[string]configFile
+	held   []history.Event // see recordConfig
 
 	rules   history.Rules // as they were recorded last
 	rulesAt ha.Epoch
@@ -79,6 +80,7 @@ func (w *ChangeRecorder) Behind() bool { return w.behind }
 // A node that boots or rejoins reads its own stale status until pmxcfs has synchronized. Anything may have happened
 // between that status and the next, so in that case only the locations of the services are recorded.
 func (w *ChangeRecorder) ObserveStatus(status *ha.ManagerStatus) (changed bool) {
+	w.releaseHeld(status)
 	var events []history.Event
 	var age ha.Epoch
 	if w.status != nil {

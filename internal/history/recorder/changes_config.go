@@ -77,8 +77,29 @@ func (w *ChangeRecorder) ObserveFile(name string, raw []byte) {
 		if name == resourcesFile {
 			e.SID = ha.SID(change.Section)
 		}
-		w.sink(e)
+		w.recordConfig(e)
 	}
+}
+
+// recordConfig records a change of the configuration. A new or reinstalled node begins with empty files, and
+// receiving those of the cluster is no change. The manager status arrives together with them. So while there is
+// none, the event is held until the status has been read again.
+func (w *ChangeRecorder) recordConfig(e history.Event) {
+	if w.behind && w.status != nil && w.status.MasterNode == "" {
+		w.held = append(w.held, e)
+		return
+	}
+	w.sink(e)
+}
+
+// releaseHeld records the held events if there is still no manager status, and otherwise drops them.
+func (w *ChangeRecorder) releaseHeld(status *ha.ManagerStatus) {
+	if status.MasterNode == "" {
+		for _, e := range w.held {
+			w.sink(e)
+		}
+	}
+	w.held = nil
 }
 
 // rulesLast is how many seconds recorded rules are reused for further moves. Recording them again lets an excerpt

@@ -146,3 +146,28 @@ func TestChangesOfPoliciesAreRecordedWithoutCommands(t *testing.T) {
 		{Section: "alive", Removed: true},
 	}, told)
 }
+
+func TestObserveFileOnAnEmptyNode(t *testing.T) {
+	for name, test := range map[string]struct {
+		status *ha.ManagerStatus
+		want   history.Kind
+	}{
+		"the first resource is added": {&ha.ManagerStatus{}, history.KindConfig},
+		"the node joins a cluster":    {status(100, "n1"), history.KindPlaces},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := &changesBed{}
+			b.ChangeRecorder = NewChangeRecorder(func(e history.Event) { b.events = append(b.events, e) })
+			b.ObserveView(history.View{Files: true, Quorate: true})
+			b.ObserveFile(resourcesFile, nil)
+			b.ObserveStatus(&ha.ManagerStatus{})
+			b.take()
+
+			b.ObserveFile(resourcesFile, []byte("vm: 100\n"))
+			b.ObserveStatus(test.status)
+			events := b.take()
+			require.Len(t, events, 1)
+			require.Equal(t, test.want, events[0].Kind)
+		})
+	}
+}

@@ -1,0 +1,22 @@
+package timeline
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+func TestNodeRemovedDuringItsFencing(t *testing.T) {
+	deleted := sees("n1", "n3")
+	delete(deleted.View.Nodes, "n2")
+	fenced := history.Event{Kind: history.KindFence, Node: "n2", Fence: &history.Fence{Proof: "device"}}
+	gone := history.Event{Kind: history.KindNode, Node: "n2", NodeChange: &history.NodeChange{From: ha.NodeUnknown, To: ha.NodeGone}}
+	lines := tellAll(
+		on("n1/crm", 0, sees("n1", "n3")), on("n1/crm", 12, deleted), on("n1/crm", 117, fenced, gone),
+		on("n3/lrm", 0, sees("n1", "n3")), on("n3/lrm", 13, deleted), on("n3/lrm", 118, gone),
+	)
+	require.Equal(t, []string{"n2 was removed from the cluster", "n2 fenced by its fence device"}, texts(lines))
+}
