@@ -115,6 +115,7 @@ var deeds = []deed{
 	{"systemctl (start|enable|status)|journalctl|pvecm status|chronyc|corosync-cfgtool|Remove the cause|fence status' shows how far|explain vm", does(repairs)},
 	{"need no HA", does(share(50))},
 	{"comments that you do not need", does(resource(""))},
+	{"du -xh /var", does(func(w *world) { w.fillDisk(8 << 30) })},
 	{"free some space", does(func(w *world) { w.runFree = 1 << 30 })},
 	{"on a node that has it", does(func(w *world) { require.NoError(w.t, os.MkdirAll(w.root+"/run/systemd/system", 0o755)) })},
 	{"Correct|Take one of them out|Set its start order|'ha=static'|Raise one|Set 'fencing|They apply from|fence test|shows how each node", corrects},

@@ -47,3 +47,14 @@ func fullRun(x *exam) {
 		x.say("/run has only %d of %d KiB free: when it is full, this node cannot start {guests}", l.runFree>>10, l.runSize>>10).on(x.Node)
 	}
 }
+
+// databaseDir is where pmxcfs keeps its replica of /etc/pve.
+const databaseDir = "/var/lib/pve-cluster"
+
+func fullDatabaseDisk(x *exam) {
+	const plenty = 1 << 30
+	if l := x.local; l.databaseFree < min(l.databaseSize/10, plenty) {
+		x.say("the disk with %s has only %d of %d MiB free: when it is full, {pmxcfs} fails, and this node is reset and cannot start {guests}",
+			databaseDir, l.databaseFree>>20, l.databaseSize>>20).on(x.Node)
+	}
+}

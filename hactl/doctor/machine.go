@@ -140,7 +140,9 @@ type localFacts struct {
 	linksErr      error
 	qdeviceSilent bool
 	runFree       uint64
-	runSize       uint64              // 0: not known
+	runSize       uint64 // 0: not known
+	databaseFree  uint64
+	databaseSize  uint64              // of the file system with databaseDir; 0: not known
 	deleted       map[ha.SID][]string // the deleted executables of each unit
 	refusals      map[ha.SID]string
 	claimants     map[ha.SID][]string
@@ -184,6 +186,10 @@ func (m *Machine) gather(c hacfg.Corosync) localFacts {
 	if m.Space != nil {
 		l.runFree, l.runSize, err = m.Space(m.Root + "/run")
 		l.ask("how full /run is", err)
+	}
+	if m.Space != nil && m.there(databaseDir) {
+		l.databaseFree, l.databaseSize, err = m.Space(m.Root + databaseDir)
+		l.ask("how full "+databaseDir+" is", err)
 	}
 	return l
 }

@@ -689,6 +689,11 @@ var Checks = []Check{
 		Advice: "See 'du -xh /run | sort -h', and free some space",
 	},
 	{
+		Name: "disk-full", Severity: Warning, By: Doctor, run: fullDatabaseDisk,
+		Finds:  "the disk with /var/lib/pve-cluster has less than a tenth and less than 1 GiB free",
+		Advice: "See 'du -xh /var | sort -h', and free some space",
+	},
+	{
 		Name: "no-answer", Severity: Unknown, By: Doctor, run: unknown,
 		Finds:  "systemd, {corosync} or the simulation gave no answer{, or the usage data cannot be read|}",
 		Advice: "Remove the cause, and run the command again",

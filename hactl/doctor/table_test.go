@@ -390,6 +390,7 @@ var stories = []story{
 	{"status-crowded", share(81), share(79)},
 	{"file-size", resource("#" + strings.Repeat("x", 820<<10)), resource("#" + strings.Repeat("x", 810<<10))},
 	{"run-full", func(w *world) { w.runFree = 63 << 20 }, func(w *world) { w.runFree = 64 << 20 }},
+	{"disk-full", func(w *world) { w.fillDisk(1023 << 20) }, func(w *world) { w.fillDisk(1 << 30) }},
 	{"no-answer", func(w *world) { w.fails["corosync-cfgtool"] = syscall.ECONNREFUSED }, func(w *world) { clear(w.fails) }},
 	{"no-answer", func(w *world) { w.fails["usage"] = syscall.EIO }, func(w *world) { clear(w.fails) }},
 	{"no-answer", func(w *world) { w.fails["simulation"] = syscall.EIO }, func(w *world) { clear(w.fails) }},

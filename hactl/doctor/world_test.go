@@ -54,6 +54,7 @@ type world struct {
 	units    map[string]string // ActiveState and UnitFileState
 	output   map[string]string // by program
 	runFree  uint64
+	diskFree uint64           // see fillDisk
 	problems []whatif.Problem // of the loss of node2
 	event    whatif.Event     // or of its maintenance
 }
@@ -262,7 +263,7 @@ func (w *world) facts() *Facts {
 			return settings, nil
 		},
 		Machine: &Machine{
-			Root: w.root, Run: w.run, Space: func(string) (uint64, uint64, error) { return w.runFree, 2 << 30, nil },
+			Root: w.root, Run: w.run, Space: w.space,
 			AddressConflicts: func() (map[ha.SID][]string, error) { return w.claimants, nil },
 			Refusal:          func(string) (string, error) { return w.refusal, nil },
 			DeletedPrograms:  func(string) ([]string, error) { return w.deleted, nil },
@@ -297,4 +298,17 @@ func (w *world) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
 // vmRow has the first columns that pvestatd sends for a VM: uptime, name, state, template and time.
 func vmRow(state string) pmxcfsio.UsageRow {
 	return pmxcfsio.UsageRow{"9000", "name", state, "0", fmt.Sprint(now)}
+}
+
+// fillDisk gives the node a database of pmxcfs, on a disk with so many free bytes.
+func (w *world) fillDisk(free uint64) {
+	require.NoError(w.t, os.MkdirAll(w.root+"/var/lib/pve-cluster", 0o755))
+	w.diskFree = free
+}
+
+func (w *world) space(path string) (free, size uint64, err error) {
+	if path == w.root+"/run" {
+		return w.runFree, 2 << 30, nil
+	}
+	return w.diskFree, 96 << 30, nil
 }
