@@ -19,7 +19,7 @@ type Cluster struct {
 	telling sync.WaitGroup // front ends are being notified of a crash
 }
 
-// New creates a cluster. All its nodes are running, are in one ring, and have quorum.
+// New creates a cluster. All its nodes but the spare ones are running, are in one ring, and have quorum.
 func New(cfg Config) (*Cluster, error) {
 	if err := cfg.complete(); err != nil {
 		return nil, err
@@ -36,6 +36,11 @@ func New(cfg Config) (*Cluster, error) {
 		n.pmxcfs = &pmxcfs{host: h, corosync: n.corosync, state: StateRunning, db: database{host: h}}
 		n.corosync.pmxcfs = n.pmxcfs
 		c.nodes, c.net.nodes = append(c.nodes, n), append(c.net.nodes, n.corosync)
+		if slices.Contains(cfg.Spare, name) {
+			n.corosync.running = false
+		} else {
+			c.net.listed = append(c.net.listed, n.corosync)
+		}
 	}
 	first := c.firstTree()
 	for _, n := range c.nodes {
@@ -53,7 +58,7 @@ func (c *Cluster) firstTree() *tree {
 	mtime := uint32(c.now.Unix())
 	if !c.cfg.Local {
 		_ = t.create(corosyncConf, 0, mtime)
-		_ = t.write(corosyncConf, 0, mtime, []byte(c.corosyncText()), 0, true)
+		_ = t.write(corosyncConf, 0, mtime, []byte(c.corosyncText(uint64(len(c.nodes)))), 0, true)
 	}
 	if c.cfg.Bare {
 		return t

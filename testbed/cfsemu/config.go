@@ -24,6 +24,8 @@ type Config struct {
 	// Nodes are the names of the nodes. Their IDs are 1, 2, 3, ... in this order. For a
 	// single node without corosync.conf, use Local.
 	Nodes []string
+	// Spare names those of the nodes that stay outside the cluster until [Cluster.AddNode].
+	Spare []string
 	// Name is the name of the cluster; the default is "lab".
 	Name string
 	// IPs are the addresses that the nodes announce; the default is 10.77.0.ID.

@@ -41,7 +41,7 @@ func votesOf(nodes []*corosync) (votes int) {
 	return votes
 }
 
-func (net *network) allVotes() int { return votesOf(net.nodes) + digit(net.cfg.Quorum.QDevice) }
+func (net *network) allVotes() int { return votesOf(net.listed) + digit(net.cfg.Quorum.QDevice) }
 
 // CutQDevice sets whether a node is cut off from the server of the QDevice. It counts from the
 // next change of the network on. Partition, Mute and Heal set it too.

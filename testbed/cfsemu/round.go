@@ -10,6 +10,7 @@ type network struct {
 	*scheduler
 	cfg     *Config
 	nodes   []*corosync // by ID
+	listed  []*corosync // those in corosync.conf, by ID
 	forming *formation  // new rings are about to be formed
 	seq     uint64      // of the last call that has sent messages
 }
@@ -51,7 +52,7 @@ func (net *network) timeouts() (token, consensus time.Duration) {
 	if t.Token <= 0 {
 		return 0, 0
 	}
-	token = t.Token + time.Duration(max(len(net.nodes)-2, 0))*t.TokenCoefficient
+	token = t.Token + time.Duration(max(len(net.listed)-2, 0))*t.TokenCoefficient
 	return token - tokenAge, token * 12 / 10
 }
 

@@ -129,9 +129,9 @@ func (p *pmxcfs) membersText() string {
 		return string(append(b, "\n}\n"...))
 	}
 	b = fmt.Appendf(b, ",\n\"cluster\": { \"name\": \"%s\", \"version\": %d, \"nodes\": %d, \"quorate\": %d },\n",
-		p.net.cfg.Name, p.status.confVersion, len(p.net.nodes), digit(p.quorate))
+		p.net.cfg.Name, p.status.confVersion, len(p.net.listed), digit(p.quorate))
 	b = append(b, "\"nodelist\": {\n"...)
-	for i, m := range p.net.nodes {
+	for i, m := range p.net.listed {
 		if i > 0 {
 			b = append(b, ",\n"...)
 		}
@@ -199,12 +199,12 @@ func (p *pmxcfs) readCorosyncConf() {
 	}
 }
 
-// corosyncText returns the initial configuration of a cluster.
-func (c *Cluster) corosyncText() string {
+// corosyncText returns the configuration of the cluster.
+func (c *Cluster) corosyncText(version uint64) string {
 	var b strings.Builder
 	b.WriteString("logging {\n  debug: off\n  to_syslog: yes\n}\n\nnodelist {\n")
-	for _, n := range c.nodes {
-		fmt.Fprintf(&b, "  node {\n    name: %s\n    nodeid: %d\n    quorum_votes: %d\n    ring0_addr: %s\n  }\n", n.name, n.id, n.corosync.votes(), n.ip)
+	for _, n := range c.net.listed {
+		fmt.Fprintf(&b, "  node {\n    name: %s\n    nodeid: %d\n    quorum_votes: %d\n    ring0_addr: %s\n  }\n", n.name, n.id, n.votes(), n.ip)
 	}
 	b.WriteString("}\n\nquorum {\n")
 	q, t := c.cfg.Quorum, c.cfg.Timing
@@ -219,7 +219,7 @@ func (c *Cluster) corosyncText() string {
 		fmt.Fprintf(&b, "  wait_for_all: %d\n", digit(q.WaitForAll))
 	}
 	b.WriteString("}\n\n")
-	fmt.Fprintf(&b, "totem {\n  cluster_name: %s\n  config_version: %d\n  interface {\n    linknumber: 0\n  }\n", c.cfg.Name, len(c.nodes))
+	fmt.Fprintf(&b, "totem {\n  cluster_name: %s\n  config_version: %d\n  interface {\n    linknumber: 0\n  }\n", c.cfg.Name, version)
 	b.WriteString("  ip_version: ipv4-6\n  link_mode: passive\n  secauth: on\n")
 	if t.Token > 0 && t.Token != defaultToken {
 		fmt.Fprintf(&b, "  token: %d\n", t.Token.Milliseconds())
