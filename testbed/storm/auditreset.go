@@ -82,7 +82,7 @@ func (v *vitals) lookForAbsence() {
 // down and a guest has just moved away, it counts the stop of that guest as failed and
 // leaves its watchdog open (shutdown_errors in its LRM.pm).
 func (a *audit) reset(n *node, why string) {
-	a.c.meter.countReset()
+	a.c.meter.countReset(n)
 	if a.policies.parked && a.status.Cluster().GoingDown() {
 		a.violated(Parked, "%s is %s", n.name, why)
 	}

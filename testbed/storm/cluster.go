@@ -5,6 +5,7 @@ import (
 	"hash/fnv"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"pveha/crm/fence"
@@ -48,6 +49,7 @@ type Cluster struct {
 	calls            calls
 	meter            *meter // nil unless the history is measured
 	ended            bool   // before the end of the history, see endWhenSettled
+	unfinishedEvents int    // see later
 }
 
 // Line is a line of the journal of all nodes.
@@ -130,13 +132,16 @@ func newCluster(h *History) (*Cluster, error) {
 	c.audit.commands = newCommandAudit(&c.audit)
 	var err error
 	settings := h.corosync()
-	c.emu, err = cfsemu.New(cfsemu.Config{Nodes: h.NodeNames(), Clock: clusterClock{c.loop}, Timing: settings.timing(), Quorum: settings.Quorum})
+	spare := h.spareNodes()
+	c.emu, err = cfsemu.New(cfsemu.Config{
+		Nodes: h.NodeNames(), Spare: spare, Clock: clusterClock{c.loop}, Timing: settings.timing(), Quorum: settings.Quorum,
+	})
 	if err != nil {
 		return nil, err
 	}
 	for i, name := range h.NodeNames() {
 		dice := c.dice("clock", i)
-		n := &node{c: c, id: i + 1, name: name, emu: c.emu.Node(name)}
+		n := &node{c: c, id: i + 1, name: name, emu: c.emu.Node(name), dead: slices.Contains(spare, name)}
 		n.clocks = clocks{loop: c.loop, rate: 1 + (2*dice.Float64()-1)*maxRateError}
 		n.units.n, n.cluster.n, n.devices.n, n.vitals.n, n.disks.n = n, n, n, n, n
 		n.watchdog, n.devices.faults = h.Watchdogs[name], map[string]string{}

@@ -142,6 +142,15 @@ var verbs = map[string]verb{
 	"leave-ahead": {"NODE N", func(_ *Cluster, a args) { a.node.leaveAhead(a.number) }},
 	"revive":      {"NODE", func(_ *Cluster, a args) { a.node.revive() }},
 	"confirm":     {"NODE", func(_ *Cluster, a args) { a.node.confirm() }},
+	// The next six may overlap, see lifecycle.go.
+	"disconnect":   {"NODE SECONDS", func(_ *Cluster, a args) { a.node.disconnect(a.d) }},
+	"lose-power":   {"NODE SECONDS", func(_ *Cluster, a args) { a.node.losePower(a.d) }},
+	"shutdown-for": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.shutDownFor(a.d) }},
+	"retire":       {"NODE", func(_ *Cluster, a args) { a.node.retire() }},
+	"add-node":     {"NODE", func(_ *Cluster, a args) { a.node.addToCluster() }},
+	"delete-node":  {"NODE", func(_ *Cluster, a args) { a.node.deleteFromCluster() }},
+	// The run ends when all guests have run for SECONDS after the last event.
+	"end-when-running": {"SECONDS", func(c *Cluster, a args) { c.endWhenRunning(a.d, 0) }},
 	"must-run": {"GUEST", func(c *Cluster, a args) {
 		if c.audit.runsOn(a.sid) == nil {
 			c.audit.violated(Runs, "%s does not run", a.sid)
@@ -160,6 +169,9 @@ var verbs = map[string]verb{
 
 // event returns the action of an event.
 func (c *Cluster) event(d Event) (func(), error) {
+	if d.Verb == whenUp {
+		return c.deferredEvent(d)
+	}
 	v, ok := verbs[d.Verb]
 	if !ok {
 		return nil, fmt.Errorf("there is no event %q", d.Verb)

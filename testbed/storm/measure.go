@@ -23,10 +23,22 @@ type Measurement struct {
 	StillDown []ha.SID
 	// Stopping is for how long each node has waited for daemons that were told to stop.
 	Stopping map[string]time.Duration
+	// Unprotected is when a node ran a guest while the watchdog of its LRM was closed.
+	Unprotected map[NodeSecond]bool
 
 	DoubleRuns int
-	Resets     int
+	Resets     []NodeSecond
 	Calls      []*Call
+}
+
+// NodeSecond is a node during one second of a run.
+type NodeSecond struct {
+	Node string
+	At   time.Duration
+}
+
+func (n *node) thisSecond() NodeSecond {
+	return NodeSecond{n.name, n.c.loop.Now().Truncate(time.Second)}
 }
 
 // TotalDown returns the downtime of all guests together.
@@ -81,6 +93,7 @@ func (m *meter) restart() {
 		return
 	}
 	fresh := &Measurement{Down: map[ha.SID]time.Duration{}, Recovered: map[ha.SID]time.Duration{}, Stopping: map[string]time.Duration{}}
+	fresh.Unprotected = map[NodeSecond]bool{}
 	if m.result != nil {
 		fresh.DoubleRuns = m.result.DoubleRuns
 	}
@@ -111,6 +124,9 @@ func (m *meter) sample() {
 		if n.lrm != nil && n.lrm.stopping || n.crm != nil && n.crm.stopping {
 			m.result.Stopping[n.name] += time.Second
 		}
+		if len(n.guests) > 0 && !n.mux.armed(nameLRM) {
+			m.result.Unprotected[n.thisSecond()] = true
+		}
 	}
 }
 
@@ -132,9 +148,9 @@ func (m *meter) noteSwitch() {
 	}
 }
 
-func (m *meter) countReset() {
+func (m *meter) countReset(n *node) {
 	if m != nil {
-		m.result.Resets++
+		m.result.Resets = append(m.result.Resets, n.thisSecond())
 	}
 }
 

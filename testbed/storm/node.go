@@ -44,6 +44,8 @@ type node struct {
 	confirmed                       bool // the administrator has stated that it is off
 	stopsFailUntil, writesFailUntil time.Duration
 
+	keptOff, disconnections int // the events that take its power or its network away for a while
+
 	leavesAsTarget time.Duration // see the event "leave-as-target"
 
 	watchdog ha.Timeouts // for the next boot; zero: the multiplexer of the Perl stack
@@ -85,7 +87,7 @@ func (n *node) step(d time.Duration) {
 
 // switchOn starts a machine that is off.
 func (n *node) switchOn() {
-	if n.power || n.dead {
+	if n.power || n.dead || n.keptOff > 0 {
 		return
 	}
 	clear(n.units.stoppedUntil)

@@ -109,7 +109,7 @@ func (o *randomOptions) play(stack storm.Stack, stdout io.Writer) (*availability
 		if !o.verbose {
 			continue
 		}
-		fmt.Fprintf(stdout, "%s seed %d: down %.0f s, %d resets, %d double runs\n", stack, seed, m.TotalDown().Seconds(), m.Resets, m.DoubleRuns)
+		fmt.Fprintf(stdout, "%s seed %d: down %.0f s, %d resets, %d double runs\n", stack, seed, m.TotalDown().Seconds(), len(m.Resets), m.DoubleRuns)
 		for _, call := range m.Calls {
 			fmt.Fprintf(stdout, "%s seed %d: call at %.0f about %s (%s), needed: %t, down %.0f s\n",
 				stack, seed, call.At.Seconds(), call.Node, call.Cause, call.Needed, call.Down.Seconds())

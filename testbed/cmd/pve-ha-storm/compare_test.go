@@ -10,6 +10,9 @@ import (
 func TestCompareRejectsWrongUsage(t *testing.T) {
 	for _, args := range [][]string{
 		{"compare", "earthquake"},
+		{"compare", "--combinations", "--match", "earthquake"},
+		{"compare", "--combinations", "--match", "("},
+		{"compare", "--combinations", "more"},
 		{"compare-random", "--stack", "other"},
 		{"compare-random", "--histories", "0"},
 		{"compare-random", "more"},
@@ -34,4 +37,10 @@ func TestCompareRandomPlaysBothStacks(t *testing.T) {
 	require.Contains(t, stdout, "perl: 1 histories")
 	require.Contains(t, stdout, "native: 1 histories, 0 with a double run")
 	require.FileExists(t, filepath.Join(dir, "native-1.storm"))
+}
+
+func TestCompareCombinations(t *testing.T) {
+	status, stdout, stderr := command("compare", "--combinations", "--match", "^3-nodes-dies-2-guest", "--sample", "3", "--jobs", "2")
+	require.Equal(t, exitOK, status, stderr)
+	require.Contains(t, stdout, "3 nodes, no worse: 3\n0 of 3 combinations are worse")
 }

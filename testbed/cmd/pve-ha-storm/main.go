@@ -27,6 +27,9 @@ const usage = `usage: pve-ha-storm [OPTION...]      play random histories
                                      play saved scenarios, and print their logs
        pve-ha-storm compare [EVENT...]
                                      compare ordinary events with the Perl stack
+       pve-ha-storm compare --combinations [--match REGEXP] [--sample N]
+                    [--seed N] [--jobs N] [--keep DIR]
+                                     the same for any two such events in a row
        pve-ha-storm compare-random [--histories N] [--seed N] [--qdevice]
                     [--stack native|perl] [--keep DIR] [--verbose]
                                      compare N random histories (200) with it
@@ -95,6 +98,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 		return replay(args[1:], stdout, stderr)
 	}
 	debug.SetGCPercent(1000) // clusters are small, and many run one after the other
+	if len(args) > 1 && args[0] == "compare" && args[1] == "--combinations" {
+		return compareCombinations(args[2:], stdout, stderr)
+	}
 	if len(args) > 0 && args[0] == "compare" {
 		return compareEvents(args[1:], stdout, stderr)
 	}

@@ -35,7 +35,7 @@ func TestWhatFailsAnEvent(t *testing.T) {
 		},
 		"vm:102 runs again after 111 s, with Perl 100 s":   func(m *storm.Measurement) { m.Recovered["vm:102"] = 111 * time.Second },
 		"the daemons of node1 stop in 11 s, with Perl 0 s": func(m *storm.Measurement) { m.Stopping["node1"] = 11 * time.Second },
-		"1 resets in 1 runs, with Perl 0":                  func(m *storm.Measurement) { m.Resets++ },
+		"1 resets in 1 runs, with Perl 0":                  func(m *storm.Measurement) { m.Resets = []storm.NodeSecond{{}} },
 		"the administrator is called":                      func(m *storm.Measurement) { m.Calls = []*storm.Call{{}} },
 		"a guest runs twice":                               func(m *storm.Measurement) { m.DoubleRuns++ },
 		"a guest is still down at the end":                 func(m *storm.Measurement) { m.StillDown = []ha.SID{"vm:101"} },
@@ -62,7 +62,7 @@ func TestWhatFailsAnException(t *testing.T) {
 		"2 calls for an administrator, and the exception allows 1": func(c *Comparison) { c.ours[0].Calls = []*storm.Call{{}, {}} },
 		"the Perl stack runs no guest twice in split":              func(c *Comparison) { c.hazard.perl[0].DoubleRuns = 0 },
 		"the wait does not prevent the double run in split":        func(c *Comparison) { c.hazard.ours[0].DoubleRuns = 1 },
-		"1 resets in 1 runs, with Perl 0":                          func(c *Comparison) { c.ours[0].Resets++ },
+		"1 resets in 1 runs, with Perl 0":                          func(c *Comparison) { c.ours[0].Resets = []storm.NodeSecond{{}} },
 	} {
 		c := justified()
 		change(c)

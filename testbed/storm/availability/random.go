@@ -32,7 +32,7 @@ type Totals struct {
 // Add counts a history.
 func (t *Totals) Add(seed uint64, m *storm.Measurement) {
 	t.histories++
-	t.resets += m.Resets
+	t.resets += len(m.Resets)
 	t.down += m.TotalDown()
 	t.wanted += m.Wanted
 	t.calls = append(t.calls, m.Calls...)

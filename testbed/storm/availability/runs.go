@@ -21,21 +21,25 @@ type runs []*storm.Measurement
 func playPhases(h storm.History) (runs, error) {
 	var all runs
 	for phase := range phases {
-		shift := round * time.Duration(phase) / phases
-		shifted := h
-		shifted.Seed += uint64(phase)
-		shifted.End += shift
-		shifted.Events = slices.Clone(h.Events)
-		for i := range shifted.Events {
-			shifted.Events[i].At += shift
-		}
-		m, err := storm.Measure(&shifted)
+		m, err := storm.Measure(atPhase(h, phase))
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, m)
 	}
 	return all, nil
+}
+
+// atPhase returns a history with the seed and the times of a phase.
+func atPhase(h storm.History, phase int) *storm.History {
+	shift := round * time.Duration(phase) / phases
+	h.Seed += uint64(phase)
+	h.End += shift
+	h.Events = slices.Clone(h.Events)
+	for i := range h.Events {
+		h.Events[i].At += shift
+	}
+	return &h
 }
 
 func (r runs) mean(of func(*storm.Measurement) time.Duration) time.Duration {
@@ -67,7 +71,7 @@ func (r runs) stopping(node string) time.Duration {
 }
 
 func (r runs) resets() int {
-	return r.sum(func(m *storm.Measurement) int { return m.Resets })
+	return r.sum(func(m *storm.Measurement) int { return len(m.Resets) })
 }
 
 func (r runs) doubleRuns() int {

@@ -1,0 +1,140 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"sync"
+
+	"pveha/testbed/storm"
+	"pveha/testbed/storm/availability"
+)
+
+// combinationOptions are the options of "compare --combinations".
+type combinationOptions struct {
+	match  regexp.Regexp
+	sample uint
+	seed   uint64
+	jobs   int
+	keep   string
+}
+
+// compareCombinations plays sequences of two ordinary events on both stacks. It prints those in which pve-ha-go
+// does worse, and the counts by cluster size and grade.
+func compareCombinations(args []string, stdout, stderr io.Writer) int {
+	var o combinationOptions
+	flags := flag.NewFlagSet("compare", flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.TextVar(&o.match, "match", regexp.MustCompile(""), "")
+	flags.UintVar(&o.sample, "sample", 0, "")
+	flags.Uint64Var(&o.seed, "seed", 1, "")
+	flags.IntVar(&o.jobs, "jobs", 1, "")
+	flags.StringVar(&o.keep, "keep", "", "")
+	if err := flags.Parse(args); err != nil {
+		return misuse(stderr, "%v", err)
+	}
+	if flags.NArg() > 0 {
+		return misuse(stderr, "unexpected argument %q", flags.Arg(0))
+	}
+	selected := o.selection()
+	if len(selected) == 0 {
+		return misuse(stderr, "no combination matches %q", o.match.String())
+	}
+	tally := &combinationTally{out: stdout, total: len(selected), counts: map[int]map[availability.Grade]int{}}
+	if err := o.play(selected, tally); err != nil {
+		fmt.Fprintln(stderr, "pve-ha-storm:", err)
+		return exitBroken
+	}
+	tally.printSummary()
+	if tally.worse > 0 {
+		return exitBroken
+	}
+	return exitOK
+}
+
+// selection returns the combinations to play, in an order that the seed determines.
+func (o *combinationOptions) selection() []availability.Combination {
+	all := slices.DeleteFunc(availability.Combinations(), func(c availability.Combination) bool {
+		return !o.match.MatchString(c.String())
+	})
+	rand.New(rand.NewPCG(o.seed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	if o.sample > 0 && o.sample < uint(len(all)) {
+		return all[:o.sample]
+	}
+	return all
+}
+
+func (o *combinationOptions) play(selected []availability.Combination, tally *combinationTally) error {
+	errs := make([]error, max(o.jobs, 1))
+	var jobs sync.WaitGroup
+	for job := range errs {
+		jobs.Go(func() {
+			for i := job; i < len(selected) && errs[job] == nil; i += len(errs) {
+				errs[job] = o.playOne(selected[i], tally)
+			}
+		})
+	}
+	jobs.Wait()
+	return errors.Join(errs...)
+}
+
+func (o *combinationOptions) playOne(c availability.Combination, tally *combinationTally) error {
+	verdict, err := c.Judge()
+	if err != nil {
+		return err
+	}
+	tally.add(c, verdict)
+	if o.keep == "" || verdict.Grade == availability.NoWorse {
+		return nil
+	}
+	for _, stack := range []storm.Stack{storm.Native, storm.Perl} {
+		h, err := c.Scenario(stack)
+		if err != nil {
+			return err
+		}
+		if err := save(&h, filepath.Join(o.keep, fmt.Sprintf("%s-%s.storm", c, stack))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// combinationTally counts and prints the verdicts. Its method add is safe for concurrent use.
+type combinationTally struct {
+	mu                   sync.Mutex
+	out                  io.Writer
+	total, played, worse int
+	counts               map[int]map[availability.Grade]int // by the number of nodes
+}
+
+func (t *combinationTally) add(c availability.Combination, v availability.Verdict) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.counts[c.Nodes] == nil {
+		t.counts[c.Nodes] = map[availability.Grade]int{}
+	}
+	t.counts[c.Nodes][v.Grade]++
+	t.played++
+	if v.Grade != availability.NoWorse {
+		t.worse++
+		fmt.Fprintf(t.out, "FAIL %s: %s: %s\n", c, v.Grade, v.Detail)
+	}
+	if t.played%(t.total/progressLines+1) == 0 {
+		fmt.Fprintf(t.out, "%d of %d played, %d worse\n", t.played, t.total, t.worse)
+	}
+}
+
+func (t *combinationTally) printSummary() {
+	for _, nodes := range slices.Sorted(maps.Keys(t.counts)) {
+		for _, grade := range slices.Sorted(maps.Keys(t.counts[nodes])) {
+			fmt.Fprintf(t.out, "%d nodes, %s: %d\n", nodes, grade, t.counts[nodes][grade])
+		}
+	}
+	fmt.Fprintf(t.out, "%d of %d combinations are worse than with Perl; %.0f s of processor time\n", t.worse, t.total, processorTime().Seconds())
+}
