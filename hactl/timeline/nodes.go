@@ -56,6 +56,9 @@ func (r *reader) viewChanged(e *history.Event) {
 
 // compareNodeLists reports the nodes that have been deleted since an earlier view.
 func (r *reader) compareNodeLists(e *history.Event, old *history.View) {
+	if len(e.View.Nodes) == 0 {
+		return // pmxcfs in local mode has no node list
+	}
 	for _, node := range slices.Sorted(maps.Keys(old.Nodes)) {
 		if _, listed := e.View.Nodes[node]; !listed {
 			r.nodeRemoved(e, node)

@@ -20,3 +20,9 @@ func TestNodeRemovedDuringItsFencing(t *testing.T) {
 	)
 	require.Equal(t, []string{"n2 was removed from the cluster", "n2 fenced by its fence device"}, texts(lines))
 }
+
+func TestNodeInLocalMode(t *testing.T) {
+	local := history.Event{Kind: history.KindView, View: &history.View{Files: true, Quorate: true}}
+	lines := tellAll(on("n1/lrm", 0, sees("n1", "n2", "n3")), on("n1/lrm", 5, local))
+	require.Empty(t, texts(lines), "no node was removed")
+}
