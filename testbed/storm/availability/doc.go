@@ -5,4 +5,5 @@
 //
 // The directory "events" has a history for each ordinary event. The directory "hazards" has the
 // histories that justify the exceptions. "pve-ha-storm replay" shows any of them.
+// [Combinations] generates further scenarios, each with two events in a row.
 package availability

@@ -40,7 +40,7 @@ type Verdict struct {
 //
 // The two stacks act at different moments, so the second event can hit either of them at a bad one by chance. A
 // combination is therefore worse only if it is worse at every phase of the daemons' round. The verdict then
-// describes the first run, which is the scenario as it is written. A double run counts even if it occurs once.
+// describes the first run, which is the scenario as it is written. A double run counts in any phase that is played.
 func (c Combination) Judge() (Verdict, error) {
 	var first Verdict
 	for phase := range phases {
