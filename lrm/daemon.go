@@ -125,6 +125,9 @@ func (l *LRM) Iterate() (alive bool, err error) {
 		l.round.LogProblem(ha.LevelErr, "", "got unexpected error - %v", err)
 		return l.endRound()
 	}
+	if !alive && !l.shutdown.OfNode() {
+		l.env.StopWatching()
+	}
 	return alive, err
 }
 

@@ -103,6 +103,8 @@ type SyncBarrier interface {
 	// PrepareAnswer returns the answer to the current barrier requests that this LRM must publish in its status. It
 	// returns false if the answer cannot be determined.
 	PrepareAnswer() (ha.Answer, bool)
+	// StopWatching records that the LRM exits while its node stays up, and so may miss contacts with other nodes.
+	StopWatching()
 	// RestartBarrier starts a new barrier, so that earlier answers no longer count.
 	RestartBarrier()
 	// EnsureReplicated advances the barrier, and reports whether every possible quorum has the manager status as of
@@ -128,7 +130,7 @@ type GuestReports interface {
 	ReportUnprotected(guests []ha.SID) (version int64)
 	// ReportGuests publishes the guests that are on this node or may be started here. It retains the map.
 	ReportGuests(guests map[ha.SID]bool)
-	// IsDown reports whether a node is confirmed off, or has been offline for long enough to fence itself.
+	// IsDown reports whether an offline node is known to run no guest under its watchdog.
 	IsDown(node string) bool
 	// CollectClaims returns the guests that may run on a node although the files do not show it.
 	CollectClaims() ([]ha.Claim, error)

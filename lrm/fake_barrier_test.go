@@ -83,3 +83,5 @@ func (r *fakeRoll) ExplainNotListed() ha.Wait  { return ha.WaitLists.UntilEvent(
 func (r *fakeRoll) ReportGuests(map[ha.SID]bool) {}
 
 func (r *fakeRoll) IsDown(string) bool { return false }
+
+func (r *fakeRoll) StopWatching() {}

@@ -30,6 +30,9 @@ func (m membership) EnsureFresh(string, *ha.LRMStatus) bool { return true }
 // PrepareAnswer says nothing.
 func (m membership) PrepareAnswer() (ha.Answer, bool) { return ha.Answer{}, true }
 
+// StopWatching has no record to end.
+func (m membership) StopWatching() {}
+
 // RestartBarrier has nobody to ask.
 func (m membership) RestartBarrier() {}
 
@@ -71,6 +74,9 @@ func (m membership) ExplainNotListed() ha.Wait { return ha.Wait{} }
 
 // ReportGuests issues no report.
 func (m membership) ReportGuests(map[ha.SID]bool) {}
+
+// HasBootedSince is false, as there are no reports.
+func (m membership) HasBootedSince(string, *ha.LRMStatus) bool { return false }
 
 // IsDown is false, so a list expires only by its age.
 func (m membership) IsDown(string) bool { return false }

@@ -39,6 +39,8 @@ const (
 	SelfFenceTimeout = ha.LockLifetime
 	// minRejoinTime is a lower bound for a departed node to restart and resume alone.
 	minRejoinTime = 60
+	// membersLag is how much later than the quorum pmxcfs may show the nodes that have brought it.
+	membersLag = 3
 	// slack is added to the time for which corosync may hang. It covers two full rounds of a
 	// daemon.
 	slack = 20
@@ -57,6 +59,9 @@ type Barrier struct {
 	request     request
 	lastOnline  map[string]ha.Epoch        // when each node was last seen online
 	ended       map[string]ha.Confirmation // the last confirmation after which each node was seen
+
+	contacts contacts
+	reviewed ha.Epoch // see [Barrier.reviewAbsent]
 
 	quorateSince ha.Epoch        // the start of the current uninterrupted period of quorum
 	down         map[string]bool // see [ha.Answer.Down]
@@ -108,6 +113,7 @@ func (b *Barrier) refresh() (v view, quorate bool) {
 		b.Invalidate()
 		return v, false
 	}
+	b.observeMembers(members)
 	v.online, v.version = map[string]bool{b.node: true}, members.Version
 	for node, m := range members.Nodes {
 		v.online[node] = m.Online || node == b.node
@@ -132,6 +138,11 @@ func (b *Barrier) refresh() (v view, quorate bool) {
 	if startOver {
 		b.quorateSince = now
 	}
+	continuesSavedRecord := b.last.online == nil && !minority
+	if startOver && !continuesSavedRecord {
+		b.contacts.QuorateSince = now
+		b.contacts.unsaved = true
+	}
 	if startOver || v.version != b.last.version {
 		b.stableSince = now
 		b.reports.next = now
@@ -149,13 +160,13 @@ func (b *Barrier) refresh() (v view, quorate bool) {
 		b.lastOnline[node] = now
 	}
 	b.setLeft(slices.DeleteFunc(slices.Clone(b.record.Left), v.isOnline))
-	b.noteDown(v)
 	if now >= b.reports.next {
 		b.reports.run(v)
 	}
 	if now < b.stableSince+arrivalTime {
 		b.reports.next = min(b.reports.next, b.stableSince+arrivalTime)
 	}
+	b.updateEvidence(v)
 	return v, true
 }
 
@@ -200,6 +211,9 @@ func (b *Barrier) EnsureCurrent() bool {
 		b.current = b.pollUnless(v.alwaysConsistent() || b.establishCurrent(v))
 		b.logWait()
 	}
+	if quorate && b.current {
+		b.reviewAbsent(v)
+	}
 	return quorate && b.current
 }
 
@@ -235,6 +249,8 @@ func (b *Barrier) establishCurrent(v view) bool {
 func (b *Barrier) logWait() {
 	entry := ha.Entry{Level: ha.LevelWarning, Text: ha.Answer{Awaits: b.awaits, Timed: b.timed}.Wait()}
 	switch {
+	case entry.Text != "" && b.refreshed < b.stableSince+membersLag:
+		return
 	case entry.Text != "":
 	case b.current && b.logged != "":
 		entry = ha.Entry{Level: ha.LevelNotice, Text: "the local replica of the cluster files is up to date; resuming HA" + b.confirmations()}

@@ -91,11 +91,16 @@ func (b *Barrier) CollectClaims() ([]ha.Claim, error) {
 	return claims, nil
 }
 
-// ListIsVoid reports whether a node has been off since its LRM wrote a status with its watchdog closed.
+// ListIsVoid reports whether a node has been off since its LRM wrote a status, and has taken on no guest since.
 func (b *Barrier) ListIsVoid(node string, status *ha.LRMStatus) bool {
 	report := b.reports.table[node]
 	return report.Void && report.Version == status.Answer.Report
 }
 
-// IsDown reports whether a node is confirmed off, or has been offline for long enough to fence itself.
-func (b *Barrier) IsDown(node string) bool { return b.down[node] && !b.lostByAnother(node) }
+// HasBootedSince reports whether a node has been off since its LRM wrote a status. The reports show that even if
+// the node cannot write to the files.
+func (b *Barrier) HasBootedSince(node string, status *ha.LRMStatus) bool {
+	report := b.reports.table[node]
+	fromLaterBoot := report.Version > status.Answer.Report && report.Boot != status.Boot
+	return status.Answer.Report != 0 && (fromLaterBoot || b.ListIsVoid(node, status))
+}

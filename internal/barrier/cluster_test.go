@@ -45,6 +45,7 @@ type node struct {
 	version int64
 	mute    bool // its writes succeed, and reach no other node
 	idle    bool // its LRM does not run
+	legacy  bool // its LRM answers as release 0.19 does
 	log     []string
 
 	values      map[string]map[string][]byte // its status store, by owner and key
@@ -81,7 +82,9 @@ func running(t *testing.T, size int, quorum string) (*cluster, []*node) {
 // form gives quorum to these nodes alone. The files of the first win.
 func (c *cluster) form(members ...*node) {
 	for _, n := range c.nodes {
-		n.version++
+		if n.members != nil || slices.Contains(members, n) {
+			n.version++
+		}
 		n.members = nil
 		if slices.Contains(members, n) {
 			n.members, n.files = members, maps.Clone(members[0].files)
@@ -115,7 +118,11 @@ func (c *cluster) run(seconds ha.Epoch) {
 			if n.idle {
 				continue
 			}
+			n.WatchMembers()
 			answer, known := n.PrepareAnswer()
+			if n.legacy {
+				answer.Absent = nil
+			}
 			answer.Report = n.ReportUnprotected(n.unprotected)
 			if last, _ := n.ReadLRMStatus(n.name); known && (!last.Answer.Equal(answer) || c.now-last.Timestamp >= 5) {
 				n.publish(ha.LRMStatus{Answer: answer, Guests: n.guests})
@@ -150,7 +157,11 @@ func (n *node) NewWord() string {
 func (n *node) ClusterMembers() (pmxcfsio.Members, error) {
 	m := pmxcfsio.Members{Version: n.version, Cluster: &pmxcfsio.Cluster{Quorate: n.members != nil}, Nodes: map[string]pmxcfsio.Member{}}
 	for _, other := range n.c.nodes {
-		m.Nodes[other.name] = pmxcfsio.Member{Online: slices.Contains(n.members, other)}
+		member := pmxcfsio.Member{Online: slices.Contains(n.members, other)}
+		if member.Online || n.values[other.name] != nil { // the address is one of its values
+			member.IP = other.name
+		}
+		m.Nodes[other.name] = member
 	}
 	return m, nil
 }

@@ -28,7 +28,9 @@ type ReportStore interface {
 
 // Each daemon has a value and a file of its own, so that there is only one writer. The CRM takes part
 // because it keeps a node's report available while the LRM is stopped.
-var daemons = []string{"crm", "lrm"}
+var daemons = []string{"crm", lrmDaemon}
+
+const lrmDaemon = "lrm"
 
 // ReportKeyPrefix begins the keys under which the daemons publish reports.
 const ReportKeyPrefix = "ha-go-reports-"
@@ -106,6 +108,14 @@ func (x *exchange) run(v view) {
 	}
 }
 
+// latest returns the version of a node's report, even before the first exchange.
+func (x *exchange) latest(node string) int64 {
+	if x.saved == nil {
+		x.load()
+	}
+	return x.table[node].Version
+}
+
 func (x *exchange) load() {
 	for _, daemon := range daemons {
 		var m reportMessage
@@ -145,7 +155,7 @@ func (x *exchange) collect(v view) (published []byte, err error) {
 			case json.Unmarshal(text, &m) != nil:
 				continue // a form that this release does not know
 			}
-			if daemon == "lrm" {
+			if daemon == lrmDaemon {
 				x.firstHand[node] = m.Reports[node].Version
 			}
 			x.table.merge(m.Reports)

@@ -1,10 +1,6 @@
 package barrier
 
-import (
-	"slices"
-
-	"pveha/internal/ha"
-)
+import "pveha/internal/ha"
 
 // maxAnswerAge is for how many seconds an answer counts as current without a further write of that
 // LRM. One that runs writes its status at least every 22 seconds.
@@ -46,7 +42,7 @@ func (b *Barrier) awaitAll(v view) bool {
 	case len(v.online) == 1 || b.env.Monotonic() >= req.until:
 		req.complete = true
 	case b.collectAnswers(v):
-		b.adoptDown(v)
+		b.concludeDown(v)
 		outstanding := v.nodes(b.outstanding)
 		req.complete = len(outstanding) == 0
 		if !req.complete && !b.listed {
@@ -78,7 +74,7 @@ func (b *Barrier) outstanding(node string) bool {
 	case v.alwaysConsistent() || req.off[node]:
 		return false
 	}
-	return !b.down[node] || b.lostByAnother(node)
+	return !b.IsDown(node)
 }
 
 // awaitsLegacyLRM decides about a node whose LRM publishes no list, such as the Perl one. While this
@@ -94,43 +90,4 @@ func (b *Barrier) awaitsLegacyLRM(node string) bool {
 	}
 	canGoOnAlone := b.last.canHaveQuorum(func(other string) bool { return other != b.node && (req.legacy[other] || b.last.isOffline(other)) })
 	return b.crashed || canGoOnAlone && req.statusWrites[node] < 2
-}
-
-// lostByAnother reports whether an online node has seen an offline one within the self-fencing timeout.
-func (b *Barrier) lostByAnother(node string) bool {
-	for other, lost := range b.request.lost {
-		if other != b.node && b.last.online[other] && slices.Contains(lost, node) {
-			return true
-		}
-	}
-	return false
-}
-
-// noteDown records the nodes that this one, having quorum all the time, has not seen for the self-fencing timeout.
-func (b *Barrier) noteDown(v view) {
-	for node, online := range v.online {
-		switch {
-		case online:
-			delete(b.down, node)
-		case !v.alwaysConsistent() && b.refreshed-max(b.lastOnline[node], b.quorateSince) >= SelfFenceTimeout:
-			b.down[node] = true
-		}
-	}
-}
-
-// adoptDown records the offline nodes that are confirmed off, or that an answer names as down. A node
-// that has just booted cannot know that by itself.
-func (b *Barrier) adoptDown(v view) {
-	for _, node := range v.nodes(v.isOffline) {
-		if _, confirmed := b.confirmed(node); confirmed && !b.mayReturnAsSurvivor(v, node) {
-			b.request.off[node] = true
-			b.down[node] = true
-			b.VoidReport(node)
-		}
-		for _, answer := range b.request.answered {
-			if slices.Contains(answer.Down, node) && !b.lost(node) {
-				b.down[node] = true
-			}
-		}
-	}
 }

@@ -38,10 +38,10 @@ func (b *Barrier) restoreRecord(v view) error {
 		b.rejoined = true
 		b.crashed = b.crashed || b.wasResetWithGuests(own)
 	}
-	if len(last.Left) == 0 && !v.alwaysConsistent() && v.canHaveQuorum(v.isOffline) {
-		return b.restoreFromMaster(v, own)
+	if len(last.Left) > 0 || v.alwaysConsistent() || !v.canHaveQuorum(v.isOffline) {
+		return nil
 	}
-	return nil
+	return b.restoreFromFiles(v, own)
 }
 
 // wasResetWithGuests reports whether an earlier boot has ended while guests ran here, and the files say
@@ -97,10 +97,11 @@ func (b *Barrier) PrepareAnswer() (ha.Answer, bool) {
 		b.reports.run(v) // a new request may mean that a node is closing its watchdog
 	}
 	b.missed = v.nodes(func(node string) bool { return b.lost(node) || b.down[node] })
+	absent, watched := b.describeAbsences(v)
 	return ha.Answer{
-		Watched: b.watchedVersions(v),
-		Down:    v.nodes(func(node string) bool { return b.down[node] }),
-		Awaits:  b.awaits, Timed: b.timed && b.awaits != nil, Boot: b.record.Boot, Current: current,
+		Absent: absent, Watched: watched,
+		Down:   v.nodes(func(node string) bool { return b.down[node] }),
+		Awaits: b.awaits, Timed: b.timed && b.awaits != nil, Boot: b.record.Boot, Current: current,
 		Echo: b.echo, Left: slices.Clone(b.record.Left), Fingerprint: b.record.Fingerprint, Lost: v.nodes(b.lost),
 	}, true
 }

@@ -63,9 +63,9 @@ func (t reportTable) merge(other reportTable) {
 	}
 }
 
-// void declares the report of a node void, if it names any guest.
+// void declares the report of a node void.
 func (t reportTable) void(node string) {
-	if r := t[node]; len(r.Guests) > 0 {
+	if r, known := t[node]; known {
 		t[node] = report{Version: r.Version, Time: r.Time, Boot: r.Boot, Void: true}
 	}
 }

@@ -27,7 +27,7 @@ type request struct {
 	writes         map[string]int         // how often a node's stamps have changed
 	continuedAlone map[string]bool        // nodes that have continued without this one and have not seen it return
 	legacy         map[string]bool        // nodes whose LRM lists no guests
-	lost           map[string][]string    // by node: [ha.Answer.Lost]
+	lost           map[string][]string    // by node: [ha.Answer.Lost] without [ha.Answer.Down]
 
 	ended        map[string]bool     // the other online nodes whose LRM has announced its end
 	fenced       map[string]bool     // offline nodes: false once seen unfenced, and true if fenced after that
@@ -132,7 +132,7 @@ func (b *Barrier) observeNode(node, echo string, master *ha.ManagerStatus) {
 	}
 	req.continuedAlone[node] = slices.Contains(status.Answer.Left, b.node)
 	req.legacy[node] = status.Guests == nil
-	req.lost[node] = status.Answer.Lost
+	req.lost[node] = slices.DeleteFunc(slices.Clone(status.Answer.Lost), func(lost string) bool { return slices.Contains(status.Answer.Down, lost) })
 	last, known := req.stamps[node]
 	rewritten := known && last.lrm != status.Timestamp
 	if status.Answer.Echo == echo && !req.continuedAlone[node] {

@@ -15,6 +15,7 @@ func (n *node) stopLRM() {
 	require.NoError(n.c.t, err)
 	status.Mode = ha.ModeRestart
 	n.publish(*status)
+	n.StopWatching()
 	n.idle = true
 }
 

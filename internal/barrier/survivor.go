@@ -176,6 +176,11 @@ func (b *Barrier) wasAwayBriefly(v view, own *ha.LRMStatus) bool {
 	return true
 }
 
+// isSurvivorOf reports whether this node has continued without another, which cannot have started a guest since.
+func (b *Barrier) isSurvivorOf(node string) bool {
+	return b.record.Current && slices.Contains(b.record.Left, node)
+}
+
 // knowsShortAbsence reports whether the LRM of a node follows the rule for short absences. Those that issue
 // guest reports do.
 func (b *Barrier) knowsShortAbsence(node string) bool {
@@ -193,14 +198,42 @@ func (b *Barrier) mayReturnAsSurvivor(v view, node string) bool {
 	return err != nil || status.Answer.Report != 0
 }
 
-// restoreFromMaster finds the record of a node whose LRM has written none, because it was stopped or did not
-// know the sync barrier. The manager status shows as well that this node has continued alone.
-func (b *Barrier) restoreFromMaster(v view, own *ha.LRMStatus) error {
+// restoreFromFiles finds the record of a node whose LRM has written none. It may have been stopped, may not have
+// known the sync barrier, or may have gone down just after the others.
+func (b *Barrier) restoreFromFiles(v view, own *ha.LRMStatus) error {
 	// An LRM that waits for the administrator has already refused the record in these files.
 	refused := len(own.Answer.Awaits) > 0 && !own.Answer.Timed
 	if refused || !b.belongsToDisk(own.Answer) {
 		return nil
 	}
+	if b.outlivedShutdown(v, own) {
+		absence := b.env.Now() - own.Timestamp
+		b.record = ha.Answer{Left: v.nodes(v.isOffline), Current: absence >= 0 && absence <= shortAbsence}
+		return nil
+	}
+	return b.restoreFromMaster(v, own)
+}
+
+// outlivedShutdown reports whether all absent nodes have ended their LRM for a shutdown, and this one has not. Their
+// last status is in the local replica, so they wrote it while this node was a member, and cannot be the survivor.
+func (b *Barrier) outlivedShutdown(v view, own *ha.LRMStatus) bool {
+	if !v.quorumAlternates() || !own.Answer.Current || own.Mode == ha.ModeShutdown {
+		return false
+	}
+	for _, node := range v.nodes(v.isOffline) {
+		status, err := b.readStatus(node)
+		if err != nil || status.Farewell == "" || len(status.Answer.Left) > 0 {
+			return false
+		}
+		if status.Answer.Report == 0 || status.Answer.Report != b.reports.latest(node) {
+			return false
+		}
+	}
+	return true
+}
+
+// restoreFromMaster takes the record from the manager status, which shows as well that this node has continued alone.
+func (b *Barrier) restoreFromMaster(v view, own *ha.LRMStatus) error {
 	master, err := b.env.ReadManagerStatus()
 	if ha.OfOneFile(err) {
 		return nil

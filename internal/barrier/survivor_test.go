@@ -218,3 +218,41 @@ func TestAMasterWhoseLRMWasStoppedIsTheSurvivorOnlyWithItsOwnDisk(t *testing.T) 
 		})
 	}
 }
+
+func TestANodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor(t *testing.T) {
+	farewell := func(n *node) {
+		status, err := n.ReadLRMStatus(n.name)
+		require.NoError(n.c.t, err)
+		status.Mode, status.Farewell = ha.ModeShutdown, ha.FarewellOff
+		n.publish(*status)
+		n.idle = true
+	}
+	for name, tc := range map[string]struct {
+		before        func(c *cluster, n []*node)
+		absence, want ha.Epoch
+	}{
+		"after a short absence": {absence: 30, want: 5},
+		"after a long absence":  {absence: 200, want: barrier.SelfFenceTimeout + 1},
+		"both have shut down":   {absence: 30, want: forever, before: func(_ *cluster, n []*node) { farewell(n[0]) }},
+		"the replica has lost the return of the peer": {absence: 30, want: forever, before: func(c *cluster, n []*node) {
+			synced := maps.Clone(n[0].files)
+			n[1].boot()
+			n[1].idle = false
+			c.form(n...)
+			c.run(3)
+			n[1].idle = true
+			n[0].files = synced
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, n := running(t, 2, qdevice)
+			farewell(n[1])
+			if tc.before != nil {
+				tc.before(c, n)
+			}
+			n[0].idle = false
+			c.bootAlone(n[0], tc.absence)
+			require.Equal(t, tc.want, n[0].secondsUntilStart())
+		})
+	}
+}

@@ -36,6 +36,11 @@ func (v view) canHaveQuorum(part func(node string) bool) bool {
 	return votes >= needed || votes > 0 && v.allowsSplitBrain()
 }
 
+// excludeQuorum reports whether every possible quorum includes one of the selected nodes.
+func (v view) excludeQuorum(part func(node string) bool) bool {
+	return !v.canHaveQuorum(func(node string) bool { return !part(node) })
+}
+
 // alwaysConsistent reports whether the barrier is unnecessary, because there is only one replica or
 // the store commits each write to a majority.
 func (v view) alwaysConsistent() bool { return len(v.online) <= 1 || v.corosync.Agreed() }

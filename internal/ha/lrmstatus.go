@@ -102,6 +102,11 @@ func (l *LRMStatus) Clone() *LRMStatus {
 	c.Migrations, c.Waits = maps.Clone(l.Migrations), maps.Clone(l.Waits)
 	c.Order, c.Health = maps.Clone(l.Order), maps.Clone(l.Health)
 	c.Answer.Watched = maps.Clone(l.Answer.Watched)
+	c.Answer.Absent = maps.Clone(l.Answer.Absent)
+	for node, a := range c.Answer.Absent {
+		a.Witnesses = slices.Clone(a.Witnesses)
+		c.Answer.Absent[node] = a
+	}
 	c.Guests, c.Answer.Awaits = maps.Clone(l.Guests), slices.Clone(l.Answer.Awaits)
 	c.Answer.Left, c.Answer.Lost = slices.Clone(l.Answer.Left), slices.Clone(l.Answer.Lost)
 	c.Answer.Down = slices.Clone(l.Answer.Down)

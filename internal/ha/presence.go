@@ -12,14 +12,15 @@ import (
 // Answer is an LRM's part in the sync barrier, by which the nodes establish that they have the same
 // files (package internal/barrier). The fields are sorted by their JSON keys.
 type Answer struct {
+	// Absent has what this node has recorded about each offline node. Releases before 0.20 leave it out.
+	Absent map[string]Absence `json:"absent,omitempty"`
 	// Awaits has the offline nodes that may have newer files. This node starts nothing meanwhile.
 	Awaits []string `json:"awaits,omitempty"`
 	// Boot identifies the boot in which this node's replica was last known to be up to date.
 	Boot string `json:"boot,omitempty"`
 	// Current means that the replica is known to be up to date now.
 	Current bool `json:"current,omitempty"`
-	// Down has the offline nodes that are confirmed off, or were away for so long that an open watchdog has
-	// reset them.
+	// Down has the offline nodes that are known to run no guest under their watchdog.
 	Down []string `json:"down,omitempty"`
 	// Echo is the digest of the barrier requests that the LRM has read.
 	Echo string `json:"echo,omitempty"`
@@ -39,7 +40,7 @@ type Answer struct {
 	// timeout has passed.
 	Timed bool `json:"timed,omitempty"`
 	// Watched maps nodes in Lost to the version of their last guest report. A node is included only
-	// if this node is certain to have received that report.
+	// if this node is certain to have received that report. Release 0.19 reads it in place of Absent.
 	Watched map[string]int64 `json:"watched,omitempty"`
 }
 
@@ -47,7 +48,7 @@ type Answer struct {
 func (a Answer) Equal(b Answer) bool {
 	return a.Boot == b.Boot && a.Current == b.Current && a.Echo == b.Echo && a.Timed == b.Timed &&
 		a.Report == b.Report && a.Fence == b.Fence && a.Fingerprint == b.Fingerprint &&
-		slices.Equal(a.Down, b.Down) && maps.Equal(a.Watched, b.Watched) &&
+		slices.Equal(a.Down, b.Down) && maps.Equal(a.Watched, b.Watched) && maps.EqualFunc(a.Absent, b.Absent, Absence.equal) &&
 		slices.Equal(a.Awaits, b.Awaits) && slices.Equal(a.Left, b.Left) && slices.Equal(a.Lost, b.Lost)
 }
 

@@ -110,5 +110,6 @@ func (n *Node) Refresh() bool {
 		n.Logf(ha.LevelWarning, platform.Text("{cluster file system update|reading from etcd has} failed - %v"), err)
 		return false
 	}
+	n.WatchMembers()
 	return true
 }
