@@ -49,8 +49,10 @@ type Membership interface {
 	Confirm(node string, c ha.Confirmation) error
 	// StandingConfirmation returns an administrator's statement that a node is off, unless it was seen since.
 	StandingConfirmation(node string) (ha.Confirmation, bool)
-	// IsDown reports whether a node is confirmed off, or has been offline for long enough to fence itself.
+	// IsDown reports whether an offline node is known to run no guest under its watchdog.
 	IsDown(node string) bool
+	// HasBootedSince reports whether a node has been off since its LRM wrote a status.
+	HasBootedSince(node string, status *ha.LRMStatus) bool
 	// EnsureFresh reports whether a status of an LRM is known not to have come back with a rollback.
 	EnsureFresh(node string, status *ha.LRMStatus) bool
 	// CollectClaims returns the guests that may run on a node although the files do not show it.

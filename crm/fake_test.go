@@ -24,6 +24,8 @@ import (
 // the test, with a clock that advances with every sleep. Every call with an
 // effect is written to the trace, in order and together with the log lines.
 type fake struct {
+	down, booted map[string]bool // what the sync barrier knows of the nodes
+
 	standing   map[string]ha.Confirmation
 	rolledBack bool // no status of an LRM is known to be fresh
 
@@ -245,7 +247,9 @@ func (f *fake) StandingConfirmation(node string) (ha.Confirmation, bool) {
 
 func (f *fake) Unverified() []string { return nil }
 
-func (f *fake) IsDown(string) bool { return false }
+func (f *fake) IsDown(node string) bool { return f.down[node] }
+
+func (f *fake) HasBootedSince(node string, _ *ha.LRMStatus) bool { return f.booted[node] }
 
 func (f *fake) EnsureFresh(string, *ha.LRMStatus) bool { return !f.rolledBack }
 

@@ -17,12 +17,14 @@ type fencer struct {
 	monitor *monitor
 	file    *statusFile
 	record  history.Sink
+	stalled stalledMembers
 
 	records  map[string]ha.FenceRecord // what the fence devices have done, by node
 	returned map[string]bool           // shared with the CRM, see CRM.returned
 
-	in    *decide.Inputs // of this round
-	began ha.Epoch       // when this round began
+	in    *decide.Inputs  // of this round
+	began ha.Epoch        // when this round began
+	down  map[string]bool // see [fence.Cluster.Down]
 }
 
 // inheritRecords returns the fence records of the last master. Its agents ended with it.
@@ -40,11 +42,10 @@ func inheritRecords(records map[string]ha.FenceRecord) map[string]ha.FenceRecord
 func (f *fencer) beginRound(in *decide.Inputs) {
 	f.in = in
 	in.SplitBrainRisk = f.term.BeginRound(in.Nodes.Members)
-	in.Revived = f.term.Revived(f.cluster(in.Status), f.env.Monotonic())
-	// The sync barrier may know of an absence that began before this CRM did.
-	maps.DeleteFunc(in.Revived, func(sid ha.SID, _ bool) bool {
-		node := in.Status.ServiceStatus[sid].Node
-		return !in.Nodes.Members[node].Online && f.env.IsDown(node)
+	// The sync barrier forgets a node that is deleted from the cluster. Such a node stays down.
+	maps.DeleteFunc(f.down, func(node string, _ bool) bool {
+		_, configured := in.Nodes.Members[node]
+		return configured
 	})
 	for _, node := range slices.Sorted(maps.Keys(in.Nodes.Members)) {
 		if in.Nodes.Members[node].Online {
@@ -53,7 +54,13 @@ func (f *fencer) beginRound(in *decide.Inputs) {
 		if c, stands := f.env.StandingConfirmation(node); stands {
 			decide.Set(&in.Confirmed, node, c)
 		}
+		if f.env.IsDown(node) {
+			decide.Set(&f.down, node, true)
+		}
 	}
+	f.stalled.env = f.env
+	f.stalled.update(in)
+	in.Revived = f.term.Revived(f.cluster(in.Status), f.env.Monotonic())
 }
 
 // readClaims fills in [decide.Inputs.Unprotected]. A claim of another node than the service's is left to
@@ -69,7 +76,7 @@ func (f *fencer) readClaims(in *decide.Inputs) error {
 }
 
 func (f *fencer) cluster(status *ha.ManagerStatus) fence.Cluster {
-	return fence.Cluster{Status: status, Nodes: f.in.Nodes, Services: f.in.Services, Records: f.records}
+	return fence.Cluster{Status: status, Nodes: f.in.Nodes, Services: f.in.Services, Records: f.records, Down: f.down}
 }
 
 func (f *fencer) checkLost(node string, status *ha.ManagerStatus) bool {

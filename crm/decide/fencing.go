@@ -29,7 +29,7 @@ func (r *round) request(node string, goal fence.Goal) {
 // the guest has stopped. Any master recovers a service from that state, also one of the Perl stack.
 func (s *service) markIfLost() (marked bool, err error) {
 	if s.isMember(s.Node) {
-		return false, nil
+		return s.markIfStalled()
 	}
 	if !s.reader.NodeLost(s.Node, s.status) && !s.in.Results.Lost[s.Node] {
 		if !s.status.Cluster().GoingDown() {
@@ -38,6 +38,15 @@ func (s *service) markIfLost() (marked bool, err error) {
 		return false, nil
 	}
 	if !s.ensureFenceable() {
+		return false, nil
+	}
+	return true, s.move(ha.Fence)
+}
+
+// markIfStalled does the same for a member that has booted and does not work. It is fenced like a lost node, by its
+// lock. No device and no administrator can confirm that a member is off, so an unprotected guest stays.
+func (s *service) markIfStalled() (marked bool, err error) {
+	if !s.in.Stalled[s.Node] || !fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk) || s.status.Cluster().GoingDown() {
 		return false, nil
 	}
 	return true, s.move(ha.Fence)

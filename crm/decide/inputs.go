@@ -25,6 +25,8 @@ type Inputs struct {
 	Unprotected map[ha.SID]bool
 	// Confirmed has the offline nodes that an administrator has confirmed off, and that no node has seen since.
 	Confirmed map[string]ha.Confirmation
+	// Stalled has the members that have booted, and whose LRM has neither written nor taken its lock since.
+	Stalled map[string]bool
 	// Impaired has the services that are to leave a node which has lost their link or storage.
 	Impaired map[ha.SID]Impairment
 

@@ -71,7 +71,7 @@ func (s *service) stepStarted() error {
 // maintenance, and the service may still leave it.
 func (s *service) leaveLostNode() (gone bool, err error) {
 	if s.states.Online(s.Node) {
-		return false, nil
+		return s.markIfStalled()
 	}
 	if err := s.fenceIfLost(); err != nil {
 		return true, err

@@ -26,6 +26,9 @@ type Cluster struct {
 	Nodes    *nodestate.View
 	Services map[ha.SID]ha.ServiceConfig
 	Records  map[string]ha.FenceRecord // what fence devices have done, by node
+	// Down has the offline nodes that the sync barrier knows to run no protected guest. Its evidence may be older
+	// than this CRM.
+	Down map[string]bool
 }
 
 // NewTerm returns the term of a master that takes over a status. seen is what its CRM has seen before.
@@ -122,6 +125,9 @@ func (t *Term) suspect(c Cluster, node string) Suspect {
 	s.Plan = t.Detector.config.Plan(node, s.timeouts)
 	s.Lock, s.lostWithLock = watch.AgentLock(node, t.Nodes.Written(node))
 	lrm := c.Nodes.LRMs[node]
+	// A Perl LRM starts guests without the sync barrier, so a return of a moment could be enough for that.
+	s.down = c.Down[node] && ListsGuests(lrm)
+	s.repeatsRefresh = lrm != nil && lrm.Answer.Report != 0
 	if lrm != nil && watch.LeftAfter(node, lrm.Timestamp) {
 		s.cleanShutdown = lrm.Farewell
 	}
@@ -173,7 +179,14 @@ func (t *Term) hadTimeToReset(s Suspect, now ha.Epoch) bool {
 	}
 	bound := ResetBound(s.timeouts)
 	stayedAway := t.Nodes.Away(s.Node, now) >= bound && !t.Detector.Watch.MayHaveRejoined(s.Node, bound)
-	return s.cleanShutdown != "" || stayedAway || now-since >= minFencing
+	return s.cleanShutdown != "" || s.down || stayedAway || t.sawLockExpire(s, now) || now-since >= minFencing
+}
+
+// sawLockExpire reports whether this CRM has seen the lock of a lost node stay unchanged for its whole lifetime. That
+// counts whatever happened to the membership, if the node's LRM repeats a refresh that no other node may have seen.
+func (t *Term) sawLockExpire(s Suspect, now ha.Epoch) bool {
+	since, absent := t.Detector.Watch.Absent(s.Node)
+	return absent && s.lostWithLock && s.repeatsRefresh && now-since >= ha.LockLifetime
 }
 
 // devicesPaused reports whether the devices of a node are in their [deviceRetryPause].

@@ -41,6 +41,7 @@ type Watch struct {
 	joinedAt   map[string]ha.Epoch // since when each was last seen online without a break, by the wall clock
 	members    Members
 	away       map[string]*absence
+	deleted    map[string]bool // nodes that were seen to leave, and are no longer part of the cluster
 	stable     stableInterval
 	changes    changeCounter
 	manager    managerLock
@@ -84,12 +85,13 @@ type managerLock struct {
 
 // NewWatch returns the watch of a node that has seen nothing.
 func NewWatch(self string, now ha.Epoch) *Watch {
-	return &Watch{self: self, started: now, seenOnline: map[string]bool{}, joinedAt: map[string]ha.Epoch{}, away: map[string]*absence{}}
+	return &Watch{self: self, started: now, seenOnline: map[string]bool{}, joinedAt: map[string]ha.Epoch{}, away: map[string]*absence{}, deleted: map[string]bool{}}
 }
 
 // Forget drops all observations. The CRM calls it when it may have missed something.
 func (w *Watch) Forget() {
 	clear(w.away)
+	clear(w.deleted)
 	w.members, w.stable, w.manager = nil, stableInterval{}, managerLock{}
 }
 
@@ -98,6 +100,7 @@ func (w *Watch) Forget() {
 func (w *Watch) Update(look Sample) (changed bool) {
 	members := look.Members
 	changed = !maps.Equal(w.members, members)
+	w.noteDeleted(members)
 	maps.DeleteFunc(w.away, func(node string, _ *absence) bool {
 		m, configured := members[node]
 		return m.Online || !configured
@@ -130,6 +133,18 @@ func (w *Watch) Update(look Sample) (changed bool) {
 	w.ConfirmStable(look.Version)
 	w.countChanges(look.Version.Ended)
 	return changed
+}
+
+// noteDeleted is called before the absence of a deleted node is dropped. A node may leave and be deleted between
+// two samples.
+func (w *Watch) noteDeleted(members Members) {
+	for node, last := range w.members {
+		w.deleted[node] = last.Online || w.away[node] != nil && w.away[node].lost
+	}
+	maps.DeleteFunc(w.deleted, func(node string, _ bool) bool {
+		_, configured := members[node]
+		return configured
+	})
 }
 
 func (m *managerLock) note(stamp, at, wall ha.Epoch) {
@@ -183,7 +198,8 @@ func (w *Watch) Absent(node string) (since ha.Epoch, absent bool) {
 // joined. An older one may be from before a boot.
 func (w *Watch) LeftAfter(node string, written ha.Epoch) bool {
 	a := w.away[node]
-	return a != nil && a.lost && written > w.joinedAt[node]
+	seenToLeave := a != nil && a.lost || w.deleted[node]
+	return seenToLeave && written > w.joinedAt[node]
 }
 
 // A status and a lock were left by the same daemon only if their times are close. Both are

@@ -135,3 +135,15 @@ func TestBrakes(t *testing.T) {
 	w.now += c.BootDelay
 	require.Empty(t, c.Inhibit("b", watch, nil, w.now))
 }
+
+func TestADeletedNodeWasStillSeenToLeave(t *testing.T) {
+	for steps, want := range map[string]bool{"join": true, "join leave": true, "leave": false, "join leave forget": false} {
+		watch, w := watched(steps)
+		for range 2 {
+			look := w.look()
+			delete(look.Members, "b")
+			watch.Update(look)
+		}
+		require.Equal(t, want, watch.LeftAfter("b", w.now+1), steps)
+	}
+}

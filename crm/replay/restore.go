@@ -53,6 +53,7 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 	in := &decide.Inputs{
 		Status: new(*rec.before), Now: r.Now, Extra: r.Extra, SplitBrainRisk: set.Doubt, Revived: r.Revived, Unprotected: r.Unprotected,
 		Confirmed:  r.Confirmed,
+		Stalled:    r.Stalled,
 		Impaired:   r.Impaired,
 		Commands:   strings.Join(r.Commands, "\n"),
 		Memory:     decide.Memory{Established: !r.Inherited, ImbalancedRounds: r.Uneven, Recovered: r.Recovered},

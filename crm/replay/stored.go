@@ -47,6 +47,7 @@ type round struct {
 	Revived     map[ha.SID]bool              `json:"revived,omitempty"`
 	Unprotected map[ha.SID]bool              `json:"unprotected,omitempty"`
 	Confirmed   map[string]ha.Confirmation   `json:"confirmed,omitempty"`
+	Stalled     map[string]bool              `json:"stalled,omitempty"`
 	Impaired    map[ha.SID]decide.Impairment `json:"impaired,omitempty"`
 
 	results
@@ -159,7 +160,7 @@ func Store(before, after *ha.ManagerStatus, trace *decide.Trace) []history.Event
 	r := round{
 		Now: in.Now, Extra: in.Extra, Inherited: !in.Memory.Established, Uneven: in.Memory.ImbalancedRounds, Recovered: in.Memory.Recovered,
 		Revived: in.Revived, Unprotected: in.Unprotected, Confirmed: in.Confirmed, Booting: in.Nodes.Booting,
-		Away: maps.Clone(in.Nodes.Away), Impaired: in.Impaired, Sum: sum(files, set),
+		Away: maps.Clone(in.Nodes.Away), Stalled: in.Stalled, Impaired: in.Impaired, Sum: sum(files, set),
 	}
 	r.setResults(trace)
 	maps.DeleteFunc(r.Away, func(node string, _ ha.Epoch) bool { return in.Nodes.Members[node].Online })

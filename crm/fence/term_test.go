@@ -1,0 +1,45 @@
+package fence
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/crm/nodestate"
+	"pveha/internal/ha"
+)
+
+// In each case a master has just taken over, so only evidence from before its term can count.
+func TestHadTimeToReset(t *testing.T) {
+	const written = 1005 // after node b was seen to join
+	guests := map[ha.SID]ha.Presence{}
+	ours := &ha.LRMStatus{Timestamp: written, Guests: guests, Answer: ha.Answer{Report: 1}}
+	perl := &ha.LRMStatus{Timestamp: written}
+	lockLifetime := strings.Repeat(" wait", 11) + " blink"
+	for name, tc := range map[string]struct {
+		steps string
+		lrm   *ha.LRMStatus
+		down  bool
+		want  bool
+	}{
+		"nothing is known":                  {steps: "leave", lrm: ours},
+		"the sync barrier knows it is down": {steps: "leave", lrm: ours, down: true, want: true},
+		"but it runs the Perl LRM":          {steps: "leave", lrm: perl, down: true},
+		"its lock was seen to expire":       {steps: "join leave" + lockLifetime, lrm: ours, want: true},
+		"its lock is not that old":          {steps: "join leave wait blink", lrm: ours},
+		"its lock was refreshed meanwhile":  {steps: "join leave refresh" + lockLifetime, lrm: ours},
+		"a Perl LRM may have refreshed it":  {steps: "join leave" + lockLifetime, lrm: perl},
+	} {
+		t.Run(name, func(t *testing.T) {
+			watch, w := watched(tc.steps)
+			detector := NewDetector("a", w.now, nil)
+			detector.Watch = watch
+			status := &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"b": ha.NodeFence}}
+			term := NewTerm(detector, status, nil, w.now)
+			readings := map[string]nodestate.Reading{"b": {Status: tc.lrm, At: w.now, Wall: w.now}}
+			c := Cluster{Status: status, Nodes: term.Nodes.View(status.NodeStatus, members("b"), readings, w.now), Down: map[string]bool{"b": tc.down}}
+			require.Equal(t, tc.want, term.hadTimeToReset(term.suspect(c, "b"), w.now))
+		})
+	}
+}

@@ -1,0 +1,51 @@
+package crm
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/crm/fence"
+	"pveha/internal/ha"
+)
+
+func TestStalledMember(t *testing.T) {
+	for name, tc := range map[string]struct {
+		booted, refreshes, frozen bool
+		recovered                 bool
+		notice                    string
+	}{
+		"it has booted":                {booted: true, recovered: true, notice: "The node has booted, so its guests are down"},
+		"it has booted after a freeze": {booted: true, frozen: true, notice: "The node has booted, so its guests are down"},
+		"no boot is known":             {notice: "Its guests may be down, and are not recovered"},
+		"its LRM was stopped":          {frozen: true},
+		"its LRM refreshes the lock":   {booted: true, refreshes: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRack(t, fence.Config{})
+			r.setOnline(true)
+			if tc.frozen {
+				r.setMode("node3", ha.ModeRestart)
+			}
+			r.silent, r.booted = map[string]bool{"node3": true}, map[string]bool{"node3": tc.booted}
+			r.agentLock = func(string) bool { return true }
+			var notices []string
+			for end := r.now + 400; r.now < end; mustIterate(t, r.crm) {
+				if tc.refreshes {
+					r.stamp = r.Now()
+				}
+				notices = append(notices, r.taken()...)
+			}
+			require.Equal(t, tc.recovered, r.recovered("vm:1")())
+			notices = slices.DeleteFunc(notices, func(line string) bool { return !strings.HasPrefix(line, "announce: ") })
+			if tc.notice == "" {
+				require.Empty(t, notices)
+				return
+			}
+			require.Len(t, notices, 1)
+			require.Contains(t, notices[0], tc.notice)
+		})
+	}
+}
