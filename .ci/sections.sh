@@ -4,11 +4,11 @@
 
 # The sections that only compute, and whose results depend on no clock. The gate runs them in the background.
 storms=(storm storm-policies storm-qdevice storm-isolation storm-partial)
-computing=(lint scenarios formats cli upstream "${storms[@]}")
+computing=(lint scenarios formats cli upstream "${storms[@]}" combinations)
 
 # The sections of each tier, in the order that fails soonest.
 gate=(generated build e2e tests long-tests etcd-tests "${computing[@]}" demo)
-nightly=(race etcd-debian deb model "${storms[@]}" systematic mutation fuzz e2e package-test web etcd-e2e storage)
+nightly=(race etcd-debian deb model "${storms[@]}" combinations systematic mutation fuzz e2e package-test web etcd-e2e storage)
 full=(
     generated build tests long-tests etcd-tests race etcd-debian deb "${computing[@]}" model systematic mutation fuzz demo
     vm vm-health vm-migration browser prometheus e2e package-test web etcd-e2e package-trixie storage storage-trixie cluster
@@ -34,6 +34,7 @@ run_section() {
     storm-qdevice) storm "$(by_tier 6 150 600)" --qdevice ;;
     storm-isolation) storm "$(by_tier 6 100 330)" --isolation ;;
     storm-partial) storm "$(by_tier 6 100 300)" --partial ;;
+    combinations) make combinations SAMPLE="$(by_tier 150 2000 4000)" SEED="$seed" STORMFLAGS="--keep $logs" ;;
     systematic) systematic ;;
     e2e)
         if [ "$tier" = gate ]; then

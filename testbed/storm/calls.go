@@ -11,9 +11,10 @@ import (
 // Call is a notification that asks the administrator to confirm that a node is off. Further notifications
 // about that node belong to the same call, until the node is back or has been confirmed.
 type Call struct {
-	At    time.Duration
-	Node  string
-	Cause string
+	At     time.Duration
+	Second int // as in [NodeSecond]
+	Node   string
+	Cause  string
 	// Needed means that a guest ran on the node, or that it had a newer manager status than the caller.
 	// The caller cannot know either.
 	Needed bool

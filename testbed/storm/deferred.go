@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"pveha/internal/ha"
 )
 
 // An administrator who cannot act yet waits. In a generated scenario, an action would otherwise be lost with one
@@ -63,7 +65,9 @@ func (c *Cluster) later(d time.Duration, do func()) {
 // isUp reports whether a node has booted, is in the cluster, and is not shutting down.
 func (n *node) isUp() bool {
 	booted := n.power && n.lrm != nil && n.crm != nil
-	return booted && n.units.shutdown == "" && n.emu.Writable()
+	// The two stacks reset such a node at different times, so the action would be cut short with only one of them.
+	awaitsReset := booted && n.lrm.state != nil && n.lrm.state() == string(ha.LRMLostAgentLock)
+	return booted && !awaitsReset && n.units.shutdown == "" && n.emu.Writable()
 }
 
 // endWhenRunning ends the run once the cluster has been undisturbed for the given time.

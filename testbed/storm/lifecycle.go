@@ -1,6 +1,9 @@
 package storm
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // These events of a node's life cycle may overlap in any order. Each leaves the effect of the others in place.
 
@@ -57,11 +60,20 @@ func (n *node) addToCluster() {
 	})
 }
 
-// deleteFromCluster is "pvecm delnode". It waits until this node is off and all others are members.
+// deleteFromCluster is "pvecm delnode". It waits until this node is off and all others are members. The administrator
+// sees that first, and then types the command.
 func (n *node) deleteFromCluster() {
+	const typing = 20 // seconds
+	shownOffline := 0
 	n.dead = true
 	n.c.retry(func() bool {
-		if n.power || n.c.emu.DeleteNode(n.name) != nil {
+		member := n.c.quorate()
+		if n.power || member == nil || slices.Contains(member.emu.Online(), n.name) {
+			shownOffline = 0
+			return false
+		}
+		shownOffline++
+		if shownOffline <= typing || n.c.emu.DeleteNode(n.name) != nil {
 			return false
 		}
 		n.c.note(n.name, "is deleted from the cluster")

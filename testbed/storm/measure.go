@@ -23,22 +23,20 @@ type Measurement struct {
 	StillDown []ha.SID
 	// Stopping is for how long each node has waited for daemons that were told to stop.
 	Stopping map[string]time.Duration
-	// Unprotected is when a node ran a guest while the watchdog of its LRM was closed.
-	Unprotected map[NodeSecond]bool
+	// Timeline has the state of the cluster in each second. It begins just before the first event.
+	Timeline []Moment
+	// AtEvents has its state just before the events, by their time since the beginning.
+	AtEvents map[time.Duration]Moment
 
 	DoubleRuns int
 	Resets     []NodeSecond
 	Calls      []*Call
 }
 
-// NodeSecond is a node during one second of a run.
+// NodeSecond is a node during one second of a measurement.
 type NodeSecond struct {
-	Node string
-	At   time.Duration
-}
-
-func (n *node) thisSecond() NodeSecond {
-	return NodeSecond{n.name, n.c.loop.Now().Truncate(time.Second)}
+	Node   string
+	Second int // the index of the next moment in the timeline
 }
 
 // TotalDown returns the downtime of all guests together.
@@ -67,6 +65,9 @@ func MeasureWith(h *History, bystander Bystander) (*Measurement, error) {
 	if len(h.Events) > 0 {
 		c.loop.At(h.Events[0].At, c.meter.restart)
 	}
+	for _, e := range h.Events {
+		c.loop.At(e.At, c.meter.noteEvent)
+	}
 	r, err := c.play()
 	if err != nil {
 		return nil, err
@@ -93,10 +94,11 @@ func (m *meter) restart() {
 		return
 	}
 	fresh := &Measurement{Down: map[ha.SID]time.Duration{}, Recovered: map[ha.SID]time.Duration{}, Stopping: map[string]time.Duration{}}
-	fresh.Unprotected = map[NodeSecond]bool{}
 	if m.result != nil {
 		fresh.DoubleRuns = m.result.DoubleRuns
 	}
+	fresh.Timeline = []Moment{m.c.describe()}
+	fresh.AtEvents = map[time.Duration]Moment{}
 	m.result = fresh
 	m.began = m.c.loop.Now()
 }
@@ -124,10 +126,8 @@ func (m *meter) sample() {
 		if n.lrm != nil && n.lrm.stopping || n.crm != nil && n.crm.stopping {
 			m.result.Stopping[n.name] += time.Second
 		}
-		if len(n.guests) > 0 && !n.mux.armed(nameLRM) {
-			m.result.Unprotected[n.thisSecond()] = true
-		}
 	}
+	m.result.Timeline = append(m.result.Timeline, m.c.describe())
 }
 
 func (m *meter) readWanted() {
@@ -142,6 +142,8 @@ func (m *meter) readWanted() {
 	}
 }
 
+func (m *meter) noteEvent() { m.result.AtEvents[m.c.loop.Now()-m.began] = m.c.describe() }
+
 func (m *meter) noteSwitch() {
 	if m != nil {
 		m.result.LastSwitch = m.c.loop.Now() - m.began
@@ -150,7 +152,7 @@ func (m *meter) noteSwitch() {
 
 func (m *meter) countReset(n *node) {
 	if m != nil {
-		m.result.Resets = append(m.result.Resets, n.thisSecond())
+		m.result.Resets = append(m.result.Resets, NodeSecond{Node: n.name, Second: len(m.result.Timeline)})
 	}
 }
 
@@ -162,6 +164,7 @@ func (m *meter) countDoubleRun() {
 
 func (m *meter) countCall(call *Call) {
 	if m != nil {
+		call.Second = len(m.result.Timeline)
 		m.result.Calls = append(m.result.Calls, call)
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -18,11 +19,12 @@ import (
 
 // combinationOptions are the options of "compare --combinations".
 type combinationOptions struct {
-	match  regexp.Regexp
-	sample uint
-	seed   uint64
-	jobs   int
-	keep   string
+	match   regexp.Regexp
+	sample  uint
+	seed    uint64
+	jobs    int
+	keep    string
+	verbose bool
 }
 
 // compareCombinations plays sequences of two ordinary events on both stacks. It prints those in which pve-ha-go
@@ -36,6 +38,7 @@ func compareCombinations(args []string, stdout, stderr io.Writer) int {
 	flags.Uint64Var(&o.seed, "seed", 1, "")
 	flags.IntVar(&o.jobs, "jobs", 1, "")
 	flags.StringVar(&o.keep, "keep", "", "")
+	flags.BoolVar(&o.verbose, "verbose", false, "")
 	if err := flags.Parse(args); err != nil {
 		return misuse(stderr, "%v", err)
 	}
@@ -46,7 +49,7 @@ func compareCombinations(args []string, stdout, stderr io.Writer) int {
 	if len(selected) == 0 {
 		return misuse(stderr, "no combination matches %q", o.match.String())
 	}
-	tally := &combinationTally{out: stdout, total: len(selected), counts: map[int]map[availability.Grade]int{}}
+	tally := &combinationTally{out: stdout, total: len(selected), verbose: o.verbose, counts: map[int]map[availability.Verdict]int{}}
 	if err := o.play(selected, tally); err != nil {
 		fmt.Fprintln(stderr, "pve-ha-storm:", err)
 		return exitBroken
@@ -85,20 +88,21 @@ func (o *combinationOptions) play(selected []availability.Combination, tally *co
 }
 
 func (o *combinationOptions) playOne(c availability.Combination, tally *combinationTally) error {
-	verdict, err := c.Judge()
+	verdict, err := c.Judge(o.seed)
 	if err != nil {
 		return err
 	}
 	tally.add(c, verdict)
-	if o.keep == "" || verdict.Grade == availability.NoWorse {
+	listed := verdict.Grade.Fails() || o.verbose && verdict.Grade != availability.NoWorse
+	if o.keep == "" || !listed {
 		return nil
 	}
 	for _, stack := range []storm.Stack{storm.Native, storm.Perl} {
-		h, err := c.Scenario(stack)
+		h, err := c.Played(stack, o.seed)
 		if err != nil {
 			return err
 		}
-		if err := save(&h, filepath.Join(o.keep, fmt.Sprintf("%s-%s.storm", c, stack))); err != nil {
+		if err := save(h, filepath.Join(o.keep, fmt.Sprintf("%s-%s.storm", c, stack))); err != nil {
 			return err
 		}
 	}
@@ -110,20 +114,24 @@ type combinationTally struct {
 	mu                   sync.Mutex
 	out                  io.Writer
 	total, played, worse int
-	counts               map[int]map[availability.Grade]int // by the number of nodes
+	verbose              bool
+	counts               map[int]map[availability.Verdict]int // by the number of nodes, and without the details
 }
 
 func (t *combinationTally) add(c availability.Combination, v availability.Verdict) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.counts[c.Nodes] == nil {
-		t.counts[c.Nodes] = map[availability.Grade]int{}
+		t.counts[c.Nodes] = map[availability.Verdict]int{}
 	}
-	t.counts[c.Nodes][v.Grade]++
+	t.counts[c.Nodes][availability.Verdict{Grade: v.Grade, Hazard: v.Hazard}]++
 	t.played++
-	if v.Grade != availability.NoWorse {
+	switch {
+	case v.Grade.Fails():
 		t.worse++
-		fmt.Fprintf(t.out, "FAIL %s: %s: %s\n", c, v.Grade, v.Detail)
+		fmt.Fprintf(t.out, "FAIL %s: %s: %s\n", c, v.Outcome(), v.Detail)
+	case t.verbose && v.Grade != availability.NoWorse:
+		fmt.Fprintf(t.out, "explained %s: %s: %s\n", c, v.Outcome(), v.Detail)
 	}
 	if t.played%(t.total/progressLines+1) == 0 {
 		fmt.Fprintf(t.out, "%d of %d played, %d worse\n", t.played, t.total, t.worse)
@@ -131,10 +139,13 @@ func (t *combinationTally) add(c availability.Combination, v availability.Verdic
 }
 
 func (t *combinationTally) printSummary() {
+	byGrade := func(a, b availability.Verdict) int {
+		return cmp.Or(cmp.Compare(a.Grade, b.Grade), cmp.Compare(a.Hazard, b.Hazard))
+	}
 	for _, nodes := range slices.Sorted(maps.Keys(t.counts)) {
-		for _, grade := range slices.Sorted(maps.Keys(t.counts[nodes])) {
-			fmt.Fprintf(t.out, "%d nodes, %s: %d\n", nodes, grade, t.counts[nodes][grade])
+		for _, v := range slices.SortedFunc(maps.Keys(t.counts[nodes]), byGrade) {
+			fmt.Fprintf(t.out, "%d nodes, %s: %d\n", nodes, v.Outcome(), t.counts[nodes][v])
 		}
 	}
-	fmt.Fprintf(t.out, "%d of %d combinations are worse than with Perl; %.0f s of processor time\n", t.worse, t.total, processorTime().Seconds())
+	fmt.Fprintf(t.out, "%d of %d combinations are worse than with Perl without an explanation; %.0f s of processor time\n", t.worse, t.total, processorTime().Seconds())
 }

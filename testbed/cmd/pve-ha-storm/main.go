@@ -28,7 +28,7 @@ const usage = `usage: pve-ha-storm [OPTION...]      play random histories
        pve-ha-storm compare [EVENT...]
                                      compare ordinary events with the Perl stack
        pve-ha-storm compare --combinations [--match REGEXP] [--sample N]
-                    [--seed N] [--jobs N] [--keep DIR]
+                    [--seed N] [--jobs N] [--keep DIR] [--verbose]
                                      the same for any two such events in a row
        pve-ha-storm compare-random [--histories N] [--seed N] [--qdevice]
                     [--stack native|perl] [--keep DIR] [--verbose]

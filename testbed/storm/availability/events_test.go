@@ -54,6 +54,9 @@ func TestEveryHistoryIsPlayed(t *testing.T) {
 			played = append(played, "hazards/"+e.Exception.Hazard+".storm")
 		}
 	}
+	for _, name := range combinationHazards {
+		played = append(played, "hazards/"+name+".storm")
+	}
 	files, err := fs.Glob(histories, "*/*")
 	require.NoError(t, err)
 	require.Subset(t, played, files)

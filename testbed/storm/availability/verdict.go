@@ -1,9 +1,12 @@
 package availability
 
 import (
+	"cmp"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"pveha/internal/ha"
@@ -16,9 +19,12 @@ const combinationTolerance = 20 * time.Second
 // Grade says how pve-ha-go has done beside the Perl stack. A higher one is worse.
 type Grade int
 
-// The grades.
+// The grades. Those from Slower on are failures.
 const (
 	NoWorse Grade = iota
+	// OtherState means that the difference comes from what the second event has hit, see otherstate.go.
+	OtherState
+	MatchesHazard
 	Slower
 	NeedsAdministrator
 	StaysDown
@@ -27,50 +33,59 @@ const (
 )
 
 func (g Grade) String() string {
-	return [...]string{"no worse", "slower", "needs an administrator", "stays down", "another reset", "double run"}[g]
+	return [...]string{"no worse", "hit in another state", "hazard", "slower", "needs an administrator", "stays down", "another reset", "double run"}[g]
 }
+
+// Fails reports whether pve-ha-go has done worse without an explanation.
+func (g Grade) Fails() bool { return g >= Slower }
 
 // Verdict is the result of a combination.
 type Verdict struct {
 	Grade  Grade
+	Hazard string // with the grade MatchesHazard
 	Detail string
 }
 
-// Judge plays a combination on both stacks.
+// Outcome returns the grade, and the name of the hazard if there is one.
+func (v Verdict) Outcome() string { return strings.TrimSpace(v.Grade.String() + " " + v.Hazard) }
+
+// Judge plays a combination on both stacks. The seed selects the phase of the daemons' round at which the events come.
 //
-// The two stacks act at different moments, so the second event can hit either of them at a bad one by chance. A
-// combination is therefore worse only if it is worse at every phase of the daemons' round. The verdict then
-// describes the first run, which is the scenario as it is written. A double run counts in any phase that is played.
-func (c Combination) Judge() (Verdict, error) {
+// pve-ha-go gets one run, so a fault with a narrow window fails it. The Perl stack's result varies by up to a round
+// for each step that it takes, so it is played at the other phases too before a combination fails.
+func (c Combination) Judge(seed uint64) (Verdict, error) {
+	ours, err := c.measure(storm.Native, c.phase(seed))
+	if err != nil {
+		return Verdict{}, err
+	}
+	if ours.TotalDown() <= combinationTolerance && len(ours.Resets)+len(ours.Calls)+len(ours.StillDown)+ours.DoubleRuns == 0 {
+		return Verdict{}, nil // no result of the Perl stack can change that
+	}
 	var first Verdict
-	for phase := range phases {
-		v, err := c.judgePhase(phase)
+	for i := range phases {
+		perl, err := c.measure(storm.Perl, (c.phase(seed)+i)%phases)
 		if err != nil {
-			return Verdict{}, fmt.Errorf("%s: %w", c, err)
+			return Verdict{}, err
 		}
-		if v.Grade == NoWorse || v.Grade == DoubleRun {
+		v := judge(ours, perl, c.gap)
+		if !v.Grade.Fails() {
 			return v, nil
 		}
-		if phase == 0 {
+		if i == 0 {
 			first = v
 		}
 	}
 	return first, nil
 }
 
-func (c Combination) judgePhase(phase int) (Verdict, error) {
-	ours, err := c.measure(storm.Native, phase)
-	if err != nil {
-		return Verdict{}, err
-	}
-	if flawless := new(storm.Measurement); judge(ours, flawless).Grade == NoWorse {
-		return Verdict{}, nil // no result of the Perl stack can change that
-	}
-	perl, err := c.measure(storm.Perl, phase)
-	if err != nil {
-		return Verdict{}, err
-	}
-	return judge(ours, perl), nil
+func (c Combination) phase(seed uint64) int {
+	return int((uint64(crc32.ChecksumIEEE([]byte(c.String()))) + seed) % phases)
+}
+
+// Played returns the scenario that Judge plays first on a stack.
+func (c Combination) Played(stack storm.Stack, seed uint64) (*storm.History, error) {
+	h, err := c.Scenario(stack)
+	return atPhase(h, c.phase(seed)), err
 }
 
 func (c Combination) measure(stack storm.Stack, phase int) (*storm.Measurement, error) {
@@ -78,51 +93,110 @@ func (c Combination) measure(stack storm.Stack, phase int) (*storm.Measurement, 
 	if err != nil {
 		return nil, err
 	}
-	return storm.Measure(atPhase(h, phase))
+	m, err := storm.Measure(atPhase(h, phase))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", c, err)
+	}
+	return m, nil
 }
 
-// judge compares one run of each stack.
-func judge(ours, perl *storm.Measurement) Verdict {
+// judge compares one run of each stack. gap is the second of the second event.
+func judge(ours, perl *storm.Measurement, gap int) Verdict {
 	if ours.DoubleRuns > 0 {
-		return Verdict{DoubleRun, "a guest runs twice"}
+		return Verdict{Grade: DoubleRun, Detail: "a guest runs twice"}
 	}
-	if resets := countedResets(ours, perl); resets > len(perl.Resets) {
-		return Verdict{AnotherReset, fmt.Sprintf("%d resets, with Perl %d", resets, len(perl.Resets))}
-	}
+	hit := findOtherState(ours, perl, gap)
+	excuses := append(findHazards(ours, perl), hit.excuses...)
+	verdicts := []Verdict{judgeResets(ours, perl, hit)}
 	for _, sid := range ours.StillDown {
 		if !slices.Contains(perl.StillDown, sid) {
-			return Verdict{StaysDown, fmt.Sprintf("%s is down at the end", sid)}
+			verdicts = append(verdicts, judgeStillDown(perl, sid, hit))
 		}
 	}
 	// If the Perl stack leaves a guest down, it needs an administrator too, although it calls none.
-	if len(ours.Calls) > 0 && len(perl.StillDown) == 0 {
-		call := ours.Calls[0]
-		return Verdict{NeedsAdministrator, fmt.Sprintf("a call about %s (%s)", call.Node, call.Cause)}
-	}
-	if sid, delay := longestDelay(ours, perl); delay > combinationTolerance {
-		return Verdict{Slower, fmt.Sprintf("%s is down for %.0f s, with Perl %.0f s", sid, ours.Down[sid].Seconds(), perl.Down[sid].Seconds())}
-	}
-	return Verdict{}
-}
-
-// countedResets leaves out the resets of a node whose guests run without a watchdog at that moment with the Perl stack.
-func countedResets(ours, perl *storm.Measurement) (count int) {
-	for _, reset := range ours.Resets {
-		if !perl.Unprotected[reset] {
-			count++
+	if len(perl.StillDown) == 0 {
+		for _, call := range ours.Calls {
+			verdicts = append(verdicts, judgeCall(call, excuses))
 		}
 	}
-	return count
-}
-
-// longestDelay returns the guest whose downtime exceeds that with the Perl stack by the most. It ignores the guests
-// that the Perl stack never starts again.
-func longestDelay(ours, perl *storm.Measurement) (worst ha.SID, longest time.Duration) {
 	for _, sid := range slices.Sorted(maps.Keys(ours.Down)) {
-		delay := ours.Down[sid] - perl.Down[sid]
-		if delay > longest && !slices.Contains(perl.StillDown, sid) {
-			worst, longest = sid, delay
+		if !slices.Contains(perl.StillDown, sid) && !slices.Contains(ours.StillDown, sid) {
+			verdicts = append(verdicts, judgeDowntime(ours, perl, sid, excuses))
 		}
 	}
-	return worst, longest
+	return slices.MaxFunc(verdicts, func(a, b Verdict) int { return cmp.Compare(a.Grade, b.Grade) })
+}
+
+// judgeResets leaves out the resets of a node whose guests run without a watchdog at that moment with the Perl stack.
+func judgeResets(ours, perl *storm.Measurement, hit otherState) Verdict {
+	var counted, inOtherState int
+	for _, reset := range ours.Resets {
+		withPerl := perl.At(reset.Second).Machine(reset.Node)
+		if len(withPerl.Guests) > 0 && !withPerl.Protected {
+			continue
+		}
+		counted++
+		if !withPerl.Protected && slices.Contains(hit.armed, reset.Node) || hadLongerOutage(ours, perl, reset) {
+			inOtherState++
+		}
+	}
+	detail := fmt.Sprintf("%d resets, with Perl %d", counted, len(perl.Resets))
+	switch {
+	case counted <= len(perl.Resets):
+		return Verdict{}
+	case counted-min(inOtherState, 1) <= len(perl.Resets):
+		return Verdict{Grade: OtherState, Detail: detail}
+	}
+	return Verdict{Grade: AnotherReset, Detail: detail}
+}
+
+// judgeStillDown accepts a guest that was hit on a node from which the Perl stack recovers no guest either.
+func judgeStillDown(perl *storm.Measurement, sid ha.SID, hit otherState) Verdict {
+	detail := fmt.Sprintf("%s is down at the end", sid)
+	if len(perl.StillDown) > 0 && slices.ContainsFunc(hit.excuses, func(e excuse) bool { return e.guest == sid }) {
+		return Verdict{Grade: OtherState, Detail: detail}
+	}
+	return Verdict{Grade: StaysDown, Detail: detail}
+}
+
+func judgeCall(call *storm.Call, excuses []excuse) Verdict {
+	detail := fmt.Sprintf("a call about %s (%s)", call.Node, call.Cause)
+	for _, e := range excuses {
+		if e.call == call.Node && e.from <= call.Second && call.Second < e.to {
+			return Verdict{Grade: MatchesHazard, Hazard: e.hazard, Detail: detail}
+		}
+	}
+	return Verdict{Grade: NeedsAdministrator, Detail: detail}
+}
+
+// judgeDowntime applies one excuse after the other, to the seconds in which only the Perl stack runs the guest.
+func judgeDowntime(ours, perl *storm.Measurement, sid ha.SID, excuses []excuse) Verdict {
+	delay := ours.Down[sid] - perl.Down[sid]
+	if delay <= combinationTolerance {
+		return Verdict{}
+	}
+	v := Verdict{Grade: OtherState, Detail: fmt.Sprintf("%s is down for %.0f s, with Perl %.0f s", sid, ours.Down[sid].Seconds(), perl.Down[sid].Seconds())}
+	var open []int
+	for second, moment := range ours.Timeline {
+		if moment.Host(sid).Name == "" && perl.At(second).Host(sid).Name != "" {
+			open = append(open, second)
+		}
+	}
+	for _, e := range excuses {
+		excused := 0
+		open = slices.DeleteFunc(open, func(second int) bool {
+			applies := e.covers(sid, second) && (e.limit == 0 || excused < e.limit)
+			if applies {
+				excused++
+			}
+			return applies
+		})
+		if excused > 0 && e.hazard != "" && v.Hazard == "" {
+			v.Grade, v.Hazard = MatchesHazard, e.hazard
+		}
+		if delay -= time.Duration(excused) * time.Second; delay <= combinationTolerance {
+			return v
+		}
+	}
+	return Verdict{Grade: Slower, Detail: v.Detail}
 }

@@ -1,6 +1,7 @@
 package availability
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -10,35 +11,122 @@ import (
 	"pveha/testbed/storm"
 )
 
+// phase is some seconds of a run, with a word for each node. The word is "-" for a node that is off, and "c" for one
+// that has no quorum. "m" is a member, and "u" a member without a watchdog. Digits are the guests that it runs.
+type phase struct {
+	seconds int
+	nodes   string
+}
+
+// run returns the measurement of a run with the guests vm:1 and vm:2. Its second event is in the first second.
+func run(phases ...phase) *storm.Measurement {
+	m := &storm.Measurement{Down: map[ha.SID]time.Duration{}}
+	boots := map[int]int{}
+	for _, p := range phases {
+		if p.seconds == 0 {
+			continue
+		}
+		var moment storm.Moment
+		for i, word := range strings.Fields(p.nodes) {
+			n := storm.Machine{Name: "node" + string(rune('1'+i)), Member: word[0] == 'm' || word[0] == 'u', Protected: word[0] != 'u' && word != "-"}
+			if word != "-" && (len(m.Timeline) == 0 || m.At(len(m.Timeline))[i].Boot == 0) {
+				boots[i]++
+			}
+			if word != "-" {
+				n.Boot = boots[i]
+			}
+			for _, guest := range word[1:] {
+				n.Guests = append(n.Guests, ha.SID("vm:"+string(guest)))
+			}
+			moment = append(moment, n)
+		}
+		for i := range moment {
+			moment[i].Alone = moment[i].Member && len(moment.Members()) == 1
+		}
+		m.StillDown = nil
+		for _, sid := range []ha.SID{"vm:1", "vm:2"} {
+			if moment.Host(sid).Name == "" {
+				m.Down[sid] += time.Duration(p.seconds) * time.Second
+				m.StillDown = append(m.StillDown, sid)
+			}
+		}
+		for range p.seconds {
+			m.Timeline = append(m.Timeline, moment)
+		}
+	}
+	m.AtEvents = map[time.Duration]storm.Moment{0: m.At(0)}
+	return m
+}
+
+func withCall(m *storm.Measurement, node string, second int) *storm.Measurement {
+	m.Calls = append(m.Calls, &storm.Call{Node: node, Second: second})
+	return m
+}
+
+func withReset(m *storm.Measurement, node string, second int) *storm.Measurement {
+	m.Resets = append(m.Resets, storm.NodeSecond{Node: node, Second: second})
+	return m
+}
+
 func TestJudge(t *testing.T) {
-	type run = storm.Measurement
-	down := func(first, second int) map[ha.SID]time.Duration {
-		return map[ha.SID]time.Duration{"vm:101": time.Duration(first) * time.Second, "vm:102": time.Duration(second) * time.Second}
+	failover := func(seconds int) *storm.Measurement {
+		return run(phase{1, "m1 m2 m"}, phase{seconds, "m1 - m"}, phase{400 - seconds, "m1 - m2"})
 	}
-	reset := []storm.NodeSecond{{Node: "node1", At: time.Minute}}
-	unprotected := func(node string, at time.Duration) run {
-		return run{Unprotected: map[storm.NodeSecond]bool{{Node: node, At: at}: true}}
+	// The wait of all guests follows the other phases.
+	after := func(wait int, waiting, running string, before ...phase) *storm.Measurement {
+		return run(append(before, phase{wait, waiting}, phase{400 - wait, running})...)
 	}
-	first, second := []ha.SID{"vm:101"}, []ha.SID{"vm:102"}
-	call := []*storm.Call{{Node: "node2"}}
+	blackout := []phase{{1, "m1 m2 m"}, {60, "- - -"}}
+	coldStart := []phase{{1, "m1 m2 m"}, {200, "m1 m2 -"}, {60, "- - -"}}
+	restart := []phase{{1, "m1 m2 m"}, {60, "- - -"}, {5, "m m -"}, {10, "c - -"}}
+	pairBlackout := []phase{{1, "m1 m2"}, {60, "- -"}}
+	survivor := func(absence int) []phase { return []phase{{1, "m1 m2"}, {200, "m12 -"}, {absence, "- -"}} }
+	steady := func(nodes string) *storm.Measurement { return run(phase{200, nodes}) }
 	for name, test := range map[string]struct {
-		ours, perl run
-		want       Grade
+		ours, perl *storm.Measurement
+		want       string
 	}{
-		"at the tolerance":                     {run{Down: down(120, 0)}, run{Down: down(100, 0)}, NoWorse},
-		"one guest is slower, another faster":  {run{Down: down(121, 0)}, run{Down: down(100, 100)}, Slower},
-		"a call":                               {run{Calls: call}, run{}, NeedsAdministrator},
-		"a call where Perl does not recover":   {run{Calls: call}, run{StillDown: first}, NoWorse},
-		"the same guest stays down":            {run{StillDown: first}, run{StillDown: first}, NoWorse},
-		"another guest stays down":             {run{StillDown: first}, run{StillDown: second}, StaysDown},
-		"both reset":                           {run{Resets: reset}, run{Resets: reset}, NoWorse},
-		"Perl has no watchdog at the reset":    {run{Resets: reset}, unprotected("node1", time.Minute), NoWorse},
-		"Perl has no watchdog at another time": {run{Resets: reset}, unprotected("node1", time.Hour), AnotherReset},
-		"Perl has no watchdog on another node": {run{Resets: reset}, unprotected("node2", time.Minute), AnotherReset},
-		"a double run on both stacks":          {run{DoubleRuns: 1}, run{DoubleRuns: 1}, DoubleRun},
+		"at the tolerance":                   {failover(120), failover(100), "no worse"},
+		"beyond the tolerance":               {failover(121), failover(100), "slower"},
+		"a call":                             {withCall(failover(100), "node2", 90), failover(100), "needs an administrator"},
+		"a call where Perl does not recover": {withCall(failover(100), "node2", 90), failover(400), "no worse"},
+		"the same guest stays down":          {failover(400), failover(400), "no worse"},
+		"a guest stays down":                 {failover(400), failover(100), "stays down"},
+		"a double run on both stacks":        {&storm.Measurement{DoubleRuns: 1}, &storm.Measurement{DoubleRuns: 1}, "double run"},
+
+		"both reset":                           {withReset(steady("m1 m2"), "node1", 60), withReset(steady("m1 m2"), "node1", 50), "no worse"},
+		"Perl has no watchdog at the reset":    {withReset(steady("m1 m2"), "node1", 60), steady("u1 m2"), "no worse"},
+		"Perl has no watchdog on another node": {withReset(steady("m1 m2"), "node1", 60), steady("m1 u2"), "another reset"},
+		"a node without guests is reset":       {withReset(steady("m m12"), "node1", 60), steady("u m12"), "another reset"},
+
+		"a guest had already moved to the lost node": {failover(110), run(phase{1, "m12 m m"}, phase{400, "m12 - m"}), "hit in another state"},
+		"and takes more than one failover":           {failover(250), run(phase{1, "m12 m m"}, phase{400, "m12 - m"}), "slower"},
+
+		"a cold start beside a dead node":  {after(120, "m m -", "m1 m2 -", coldStart...), after(10, "m m -", "m1 m2 -", coldStart...), "slower"},
+		"a blackout":                       {after(120, "m m -", "m1 m2 -", blackout...), after(10, "m m -", "m1 m2 -", blackout...), "slower"},
+		"a member reboots after it":        {after(120, "m m -", "m1 m2 -", restart...), after(10, "m m -", "m1 m2 -", restart...), "hazard " + rollbackAfterBlackout},
+		"and the wait exceeds its timeout": {after(200, "m m -", "m1 m2 -", restart...), after(10, "m m -", "m1 m2 -", restart...), "slower"},
+
+		"one node of a pair boots": {
+			withCall(after(120, "m -", "m12 -", pairBlackout...), "node2", 150), after(10, "m -", "m12 -", pairBlackout...), "hazard " + peerContinuedAlone,
+		},
+		"the survivor is back soon": {after(120, "m -", "m12 -", survivor(30)...), after(10, "m -", "m12 -", survivor(30)...), "slower"},
+		"the survivor is back late": {
+			after(120, "m -", "m12 -", survivor(300)...), after(10, "m -", "m12 -", survivor(300)...), "hazard " + peerConfirmedMeanwhile,
+		},
+		"and calls the administrator": {
+			withCall(after(120, "m -", "m12 -", survivor(300)...), "node2", 600), after(10, "m -", "m12 -", survivor(300)...), "needs an administrator",
+		},
+
+		"a node without a watchdog is lost": {
+			withCall(run(phase{1, "m1 u2 m"}, phase{90, "m1 - m"}, phase{100, "m1 - m2"}), "node2", 60), failover(100), "hazard " + unprotectedGuest,
+		},
+		"it has none only with Perl": {
+			withCall(failover(100), "node2", 60), run(phase{1, "m1 u2 m"}, phase{90, "m1 - m"}, phase{100, "m1 - m2"}), "needs an administrator",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.Equal(t, test.want, judge(&test.ours, &test.perl).Grade)
+			require.Equal(t, test.want, judge(test.ours, test.perl, 0).Outcome())
 		})
 	}
 }

@@ -1,0 +1,19 @@
+package availability
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnlyThePerlStackRunsAGuestTwiceInAHazard(t *testing.T) {
+	for _, name := range combinationHazards {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			played, err := playBoth("hazards/" + name)
+			require.NoError(t, err)
+			require.Positive(t, played.perl.doubleRuns())
+			require.Zero(t, played.ours.doubleRuns())
+		})
+	}
+}

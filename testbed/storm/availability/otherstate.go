@@ -1,0 +1,67 @@
+package availability
+
+import (
+	"slices"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/testbed/storm"
+)
+
+// pve-ha-go reacts to the first event within a second, and the Perl stack within 10 to 30. So the second event may
+// take away a node that has already received a guest, become master or opened its watchdog with one stack, and not
+// yet with the other. The Perl stack suffers the same harm if the event comes a little later.
+
+// leaveTime is how many seconds a node needs to leave the cluster after an event, even by a clean shutdown.
+const leaveTime = 30
+
+// otherState is what the second event has hit only with pve-ha-go.
+type otherState struct {
+	excuses []excuse // one failover for each guest that is affected
+	armed   []string // the nodes whose watchdog was open
+}
+
+// findOtherState compares the nodes that the second event takes away. gap is the second of that event.
+func findOtherState(ours, perl *storm.Measurement, gap int) (found otherState) {
+	failover := excuse{from: gap, to: len(ours.Timeline), limit: selfFencingWait}
+	event := time.Duration(gap) * time.Second
+	for _, n := range ours.AtEvents[event] {
+		if !n.Member || firstSecond(ours, gap, isAbsent(n.Name)) > gap+leaveTime {
+			continue
+		}
+		withPerl := perl.AtEvents[event].Machine(n.Name)
+		for _, failover.guest = range slices.Concat(without(n.Guests, withPerl.Guests), without(n.Migrating, withPerl.Migrating)) {
+			found.excuses = append(found.excuses, failover)
+		}
+		if n.Master && !withPerl.Master {
+			found.excuses = append(found.excuses, excuse{from: gap, to: gap + leaveTime + selfFencingWait, limit: selfFencingWait})
+		}
+		if n.Protected && !withPerl.Protected {
+			found.armed = append(found.armed, n.Name)
+		}
+	}
+	return found
+}
+
+// perlWatchdogTimeout is after how many seconds without quorum the Perl stack resets a node.
+const perlWatchdogTimeout = 60
+
+// hadLongerOutage reports whether a node was without quorum for longer than the Perl stack survives, and was spared
+// that with the Perl stack only because the other nodes went down or returned at other times.
+func hadLongerOutage(ours, perl *storm.Measurement, reset storm.NodeSecond) bool {
+	const within = 100 // seconds before the reset
+	outage := func(m *storm.Measurement) (seconds int) {
+		for second := reset.Second - within; second < reset.Second; second++ {
+			if n := m.At(second).Machine(reset.Node); n.Protected && !n.Member {
+				seconds++
+			}
+		}
+		return seconds
+	}
+	withPerl := outage(perl)
+	return outage(ours) > perlWatchdogTimeout && 0 < withPerl && withPerl < perlWatchdogTimeout
+}
+
+func without(guests, others []ha.SID) []ha.SID {
+	return slices.DeleteFunc(slices.Clone(guests), func(sid ha.SID) bool { return slices.Contains(others, sid) })
+}
