@@ -153,6 +153,31 @@ func (c *attended) unplug(nodes ...string) {
 	blackOut(machines...)
 }
 
+// shutDown powers nodes off in order, at the same time.
+func (c *attended) shutDown(nodes ...string) {
+	for _, node := range nodes {
+		c.powerOffSoon(node)
+	}
+	for _, node := range nodes {
+		c.awaitOff(node)
+	}
+}
+
+func (c *attended) awaitOff(node string) {
+	c.unplugged[node] = true
+	require.NoError(c.t, c.Node(node).WaitOff(lab.Patience()))
+	c.mark(node + " is off")
+}
+
+// beginMigration returns while the guest of a node is being transferred. The transfer lasts until finish is called.
+func (c *attended) beginMigration(source, target string) (finish func()) {
+	guest := c.guestsOn(source)[0]
+	require.NoError(c.t, c.Ledger.Order(guest, bed.HaltAt(bed.StepTransfer)))
+	c.run(source, "ha-manager", "migrate", guest, target)
+	c.attendUntil("the transfer of "+guest, func() bool { return c.Ledger.Step(guest) == bed.StepTransfer })
+	return func() { require.NoError(c.t, c.Ledger.Order(guest, "")) }
+}
+
 // powerOn boots nodes at the same time.
 func (c *attended) powerOn(nodes ...string) {
 	c.mark("power on")

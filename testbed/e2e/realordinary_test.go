@@ -76,6 +76,47 @@ var ordinaryEvents = []ordinaryEvent{
 		c.beginReboot("n2")
 		c.unplug("n3")
 	}},
+	{name: "cold-start-beside-a-dead-node", play: func(c *attended) {
+		c.loseForGood("n3")
+		c.shutDown("n1", "n2")
+		c.attendFor(recovery)
+		c.begin()
+		c.powerOn("n1", "n2")
+	}},
+	{name: "blackout-staggered", play: func(c *attended) {
+		c.unplug("n1", "n2", "n3")
+		c.attendFor(20 * time.Second)
+		c.powerOn("n1")
+		c.attendFor(3 * time.Minute)
+		c.begin()
+		c.powerOn("n2")
+	}},
+	{name: "pair-survivor-reboots-soon", pair: true, play: func(c *attended) {
+		c.shutDown("n2")
+		c.attendFor(30 * time.Second)
+		c.begin()
+		c.beginReboot("n1")
+	}},
+	{name: "pair-crm-restarts-during-a-fencing", pair: true, play: func(c *attended) {
+		c.unplug("n2")
+		c.attendFor(90 * time.Second)
+		c.run("n1", "systemctl", "restart", "pve-ha-crm")
+	}},
+	{name: "migration-target-shuts-down", play: func(c *attended) {
+		own := c.guestsOn("n3")[0]
+		require.NoError(c.t, c.Ledger.Order(own, "slow 20"))
+		finish := c.beginMigration("n2", "n3")
+		c.powerOffSoon("n3")
+		c.attendFor(6 * time.Second)
+		finish()
+		require.NoError(c.t, c.Ledger.Order(own, ""))
+		c.awaitOff("n3")
+	}},
+	{name: "migration-target-shuts-down-first", play: func(c *attended) {
+		finish := c.beginMigration("n2", "n3")
+		c.shutDown("n3")
+		finish()
+	}},
 }
 
 // TestRealOrdinaryEvents logs how long guests are down. It asserts that they run again, each of them once,
