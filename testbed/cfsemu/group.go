@@ -17,7 +17,8 @@ type member struct {
 // attach is a successful try of pmxcfs to connect to corosync, from which it learns the nodes.
 func (p *pmxcfs) attach() {
 	p.link++
-	p.detached, p.outside = false, false
+	p.detached, p.outside = false, p.failure.halted
+	p.failure.deaf = p.failure.halted
 	if !p.net.cfg.Local {
 		p.status.knowsNodes, p.quorate = true, p.corosync.voted
 		p.status.clinfo++
@@ -151,7 +152,11 @@ func syncGroup(group []*pmxcfs) {
 		}
 	}
 	for _, p := range group {
-		if p.db.tree.same(leader.db.tree) {
+		if p.failure.deaf || p.db.tree.same(leader.db.tree) {
+			continue
+		}
+		if p.diskFull {
+			p.failSync()
 			continue
 		}
 		p.db.tree = leader.db.tree.clone()

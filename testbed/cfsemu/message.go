@@ -126,9 +126,15 @@ func (p *pmxcfs) dropQueue(errno syscall.Errno) {
 }
 
 func (p *pmxcfs) deliver(m *message) {
+	if p.failure.deaf {
+		if m.call != nil && m.from == p {
+			p.failure.unheard = append(p.failure.unheard, m.call)
+		}
+		return
+	}
 	errno := syscall.EPERM
 	if p.quorate {
-		errno = p.apply(m)
+		errno = p.applyAndStore(m)
 	}
 	if errno == 0 && p.net.cfg.Journal != nil {
 		p.net.cfg.Journal(p.name)

@@ -32,6 +32,9 @@ type pmxcfs struct {
 	lastDue  time.Time
 	draining bool
 
+	diskFull bool
+	failure  databaseFailure
+
 	db     database
 	status statusStore
 	vfs    vfs
@@ -98,6 +101,7 @@ func (p *pmxcfs) leave(state State) {
 	p.run++
 	p.dropQueue(syscall.ECONNABORTED)
 	p.failWaiting(syscall.ECONNABORTED)
+	p.forgetFailure()
 	p.group, p.statusMembers, p.unseen = nil, nil, nil
 	p.link++
 	p.net.regroup()
@@ -137,13 +141,15 @@ func (p *pmxcfs) change(messages ...*message) syscall.Errno {
 		}
 		return syscall.EACCES
 	}
-	if p.outside {
+	if p.outside && !p.failure.deaf {
 		return syscall.EBUSY
 	}
 	net.seq++
 	waits := &call{messages: messages, seq: net.seq}
 	last.call = waits
 	switch {
+	case p.failure.deaf:
+		p.failure.unheard = append(p.failure.unheard, waits)
 	case p.corosync.muted():
 		p.unseen = append(p.unseen, messages...)
 		net.sendTo([]*pmxcfs{p}, messages)
@@ -194,5 +200,5 @@ func (p *pmxcfs) failWaiting(errno syscall.Errno) {
 		call.fail(errno)
 	}
 	p.waiting, p.leaving = nil, nil
-	p.net.broadcast()
+	p.failUnheard(errno)
 }
