@@ -73,6 +73,11 @@ var verbs = map[string]verb{
 	"stops-fail":    {"NODE SECONDS", func(c *Cluster, a args) { a.node.stopsFailUntil = c.loop.Now() + a.d }},
 	"storage-hangs": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.disks.hang(a.d) }},
 	"writes-fail":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.writesFailUntil = c.loop.Now() + a.d }},
+	// Neither pmxcfs nor the daemons can write to the node's disk, also after a boot. After SECONDS the
+	// administrator frees space and restarts pmxcfs.
+	"disk-full": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.vitals.strike(a.d).fillDisk(a.d) }},
+	// Space is freed before that, and pmxcfs is not restarted yet.
+	"disk-freed": {"NODE", func(_ *Cluster, a args) { a.node.setDiskFull(false) }},
 	// The guests of the node lose their network, or their storage. See [partialFaults].
 	"link-down":       {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseLink(a.d, &a.node.partial.link, &a.node.partial.ssh) }},
 	"guest-link-down": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseLink(a.d, &a.node.partial.link) }},
@@ -291,6 +296,7 @@ func (c *Cluster) calm() {
 		clear(n.units.stoppedUntil)
 		clear(n.devices.faults)
 		n.lag(0)
+		n.repairDisk()
 		if !n.power {
 			n.switchOn()
 			continue

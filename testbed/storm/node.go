@@ -46,6 +46,9 @@ type node struct {
 
 	keptOff, disconnections int // the events that take its power or its network away for a while
 
+	diskFull     bool
+	diskRepairAt time.Duration // see the event "disk-full"; 0: nothing is to be repaired
+
 	leavesAsTarget time.Duration // see the event "leave-as-target"
 
 	watchdog ha.Timeouts // for the next boot; zero: the multiplexer of the Perl stack
