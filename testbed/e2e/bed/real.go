@@ -25,6 +25,8 @@ type Real struct {
 	QDevice bool
 	// Programs is a directory with the product's commands, if they are not those of the lab.
 	Programs string
+	// SmallDisks are the nodes whose disk [Node.FillDisk] can fill.
+	SmallDisks []string
 }
 
 // BootReal is [Lab.Boot] for such a cluster. It waits until pmxcfs can be written.
@@ -76,6 +78,9 @@ func (r *realFS) create(c *Cluster) error {
 		if r.setup.Programs != "" {
 			problems = append(problems, n.Install(r.setup.Programs))
 		}
+	}
+	for _, name := range r.setup.SmallDisks {
+		problems = append(problems, c.Node(name).mountSmallDisk())
 	}
 	if r.setup.QDevice {
 		r.qnetd = &qnetd{cluster: c}
