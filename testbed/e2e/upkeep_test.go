@@ -12,7 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/nodestate"
 	"pveha/hactl/timeline"
+	"pveha/internal/ha"
 	"pveha/internal/node/notify"
 )
 
@@ -148,6 +150,25 @@ type outage struct {
 	lasts      time.Duration
 }
 
+const (
+	masterRound = 10 * time.Second
+	// toleratedAbsence is how long pmxcfs may be stopped on one node, which is offline meanwhile. The fence delay
+	// counts from the last round in which the master has seen the node. The other five seconds are for the start of
+	// pmxcfs, and for whole seconds.
+	toleratedAbsence = nodestate.FenceDelay*time.Second - masterRound - 5*time.Second
+)
+
+// awaitLastMomentOfRound returns shortly before a full round of an idle master. A node that leaves then has the
+// shortest fence delay.
+func (c *cluster) awaitLastMomentOfRound() {
+	c.t.Helper()
+	time.Sleep(masterRound) // the events of the start are over after that
+	before, err := c.status()
+	require.NoError(c.t, err)
+	c.awaitStatus("the next round", func(s *ha.ManagerStatus) bool { return s.Timestamp != before.Timestamp })
+	time.Sleep(masterRound - time.Second)
+}
+
 var outages = map[string]outage{
 	"the cluster file system for a minute": {
 		begin: func(c *cluster) {
@@ -162,10 +183,13 @@ var outages = map[string]outage{
 		},
 		lasts: time.Minute,
 	},
-	"the cluster file system of a node for a minute": {
-		begin: func(c *cluster) { require.NoError(c.t, c.Files.Stop("n2")) },
+	"the cluster file system of a node for less than the fence delay": {
+		begin: func(c *cluster) {
+			c.awaitLastMomentOfRound()
+			require.NoError(c.t, c.Files.Stop("n2"))
+		},
 		end:   func(c *cluster) { require.NoError(c.t, c.Files.Start("n2")) },
-		lasts: time.Minute,
+		lasts: toleratedAbsence,
 	},
 	"D-Bus": {
 		begin: onAll("systemctl", "stop", "dbus.socket", "dbus.service"),
@@ -199,6 +223,24 @@ func TestOutageOf(t *testing.T) {
 			require.Equal(t, pids, c.pids(), "a daemon was started again")
 		})
 	}
+}
+
+// A node without pmxcfs is offline, so after the fence delay it is fenced like any other. It is reset even if it
+// returns before that, as with the Perl stack.
+func TestOutageOfANodeBeyondTheFenceDelay(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, spread)
+	node := c.victim(false)
+	stopped := time.Now()
+	require.NoError(t, c.Files.Stop(node))
+	c.awaitStatus("the fencing of "+node, func(s *ha.ManagerStatus) bool { return s.NodeStatus[node] == ha.NodeFence })
+	require.Greater(t, time.Since(stopped), toleratedAbsence)
+	if c.Node(node).On() {
+		require.NoError(t, c.Files.Start(node))
+	}
+	c.elsewhere(guestOn(node), node, stopped)
+	c.settle()
+	require.True(t, c.Node(node).WatchdogFired().After(stopped))
 }
 
 // The notification system is missing, as on all of these nodes, or hangs. Guests are
