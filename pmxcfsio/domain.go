@@ -27,11 +27,23 @@ const releaseGrace = 2 * time.Second
 // Errors of the lock have the texts of the Perl stack ("cfs-lock 'domain-ha' error: got
 // lock request timeout"). An error of body is returned unchanged.
 func (f *FS) Domain(ctx context.Context, name string, waiting func(msg string), body func(ctx context.Context) error) error {
-	d := domain{fs: f, id: "domain-" + name, waiting: waiting}
+	d := domain{fs: f, id: DomainLock(name), waiting: waiting}
+	return d.run(ctx, d.take, body)
+}
+
+// TryDomain is [FS.Domain] without the wait. If another holds the lock, it asks pmxcfs to remove the
+// lock in case it has expired, and returns [ErrHeld].
+func (f *FS) TryDomain(ctx context.Context, name string, body func(ctx context.Context) error) error {
+	d := domain{fs: f, id: DomainLock(name)}
+	return d.run(ctx, d.takeAtOnce, body)
+}
+
+// run gets the lock with take, and holds it for body.
+func (d domain) run(ctx context.Context, take func(context.Context) (time.Duration, error), body func(context.Context) error) error {
 	if err := checkLock(d.path()); err != nil {
 		return err
 	}
-	since, err := d.take(ctx)
+	since, err := take(ctx)
 	if err != nil {
 		return d.failure(ctx, err)
 	}
@@ -77,6 +89,16 @@ func (d domain) take(ctx context.Context) (time.Duration, error) {
 		}
 		slept += max(pause, clock.Boot()-began)
 	}
+}
+
+// takeAtOnce is take with a single try.
+func (d domain) takeAtOnce(ctx context.Context) (time.Duration, error) {
+	since := d.fs.clock.Boot()
+	err := d.try(ctx, DomainWait)
+	if errors.Is(err, syscall.EEXIST) {
+		d.requestExpiry(ctx)
+	}
+	return since, err
 }
 
 // permanent reports whether a new try would fail too.

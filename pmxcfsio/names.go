@@ -44,6 +44,9 @@ const (
 // AgentLock returns the lock of a node's LRM.
 func AgentLock(node string) string { return "ha_agent_" + node + "_lock" }
 
+// DomainLock returns the lock that [FS.Domain] takes. Use it with [FS.NodeLock] only for [Lock.Stamp].
+func DomainLock(name string) string { return "domain-" + name }
+
 // LockPath returns the folder of a lock. It exists while the lock is held.
 func LockPath(name string) string { return lockFolder + "/" + name }
 

@@ -186,6 +186,10 @@ func (f simFS) List(context.Context, string) ([]string, error) { return nil, err
 
 func (f simFS) Remove(context.Context, string) error { return errors.ErrUnsupported }
 
+func (f simFS) TryDomain(context.Context, string, func(context.Context) error) error {
+	return errors.ErrUnsupported
+}
+
 func (f simFS) Domain(context.Context, string, func(string), func(context.Context) error) error {
 	return errors.ErrUnsupported
 }

@@ -53,6 +53,8 @@ type Locks interface {
 	NodeLock(name string) Lock
 	// Domain runs body under a cluster-wide mutex with this name, see [pmxcfsio.FS.Domain].
 	Domain(ctx context.Context, name string, waiting func(msg string), body func(ctx context.Context) error) error
+	// TryDomain is Domain without the wait. Repeated calls get a lock whose holder has died.
+	TryDomain(ctx context.Context, name string, body func(ctx context.Context) error) error
 	// Under returns a view of the store for the holder of a NodeLock. If the store supports conditional writes,
 	// each write through the view fails with ErrHeld unless this node holds the lock at that moment. pmxcfs does
 	// not support them, so no safety argument may depend on this.

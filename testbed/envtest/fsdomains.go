@@ -70,6 +70,21 @@ var fsDomainClauses = []FSClause{
 		require.NoError(t, inDomain(w, 1, &none, func() error { return nil }), "it was given back")
 		require.Empty(t, none)
 	}},
+	{Name: "a single try for a domain lock fails only while it is held", Needs: []Condition{Domains}, Check: func(t testing.TB, w FSWorld) {
+		runs := 0
+		try := func() error {
+			return w.FS(w.Nodes()[1]).TryDomain(bg, w.Names().Domain, func(context.Context) error {
+				runs++
+				return nil
+			})
+		}
+		var none []string
+		require.ErrorIs(t, inDomain(w, 0, &none, try), pmxcfsio.ErrHeld)
+		require.Zero(t, runs)
+		settles(t, w, func() bool { return try() == nil }, "it was given back")
+		require.Equal(t, 1, runs)
+		require.NoError(t, inDomain(w, 0, &none, func() error { return nil }))
+	}},
 	{Name: "without quorum there is no domain lock", Needs: []Condition{Domains, CutOff}, Check: func(t testing.TB, w FSWorld) {
 		setFS(t, w, CutOff, w.Nodes()[0])
 		settles(t, w, func() bool { return !quorate(t, w, 0) }, "it is cut off")

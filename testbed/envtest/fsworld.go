@@ -41,6 +41,7 @@ type FSWorld interface {
 type FS interface {
 	Lock(name string) FSLock
 	Domain(ctx context.Context, name string, waiting func(string), body func(context.Context) error) error
+	TryDomain(ctx context.Context, name string, body func(context.Context) error) error
 	Read(ctx context.Context, name string) ([]byte, error)
 	Write(ctx context.Context, name string, data []byte) error
 	Remove(ctx context.Context, name string) error

@@ -30,8 +30,17 @@ func (d domain) held(t *txn) bool { return string(t.get(domainKeys+d.name).value
 
 // Domain implements [store.Locks].
 func (s *Store) Domain(ctx context.Context, name string, waiting func(string), body func(context.Context) error) error {
+	return s.runInDomain(ctx, name, pmxcfsio.DomainWait, waiting, body)
+}
+
+// TryDomain implements [store.Locks].
+func (s *Store) TryDomain(ctx context.Context, name string, body func(context.Context) error) error {
+	return s.runInDomain(ctx, name, 0, nil, body)
+}
+
+func (s *Store) runInDomain(ctx context.Context, name string, wait time.Duration, waiting func(string), body func(context.Context) error) error {
 	d := domain{name, s.cfg.Node + " " + rand.Text()}
-	err := s.enter(ctx, d, waiting)
+	err := s.enter(ctx, d, wait, waiting)
 	if err == nil || errors.Is(err, pmxcfsio.ErrTimeout) { // the lock may have been taken despite the timeout
 		defer s.leave(context.WithoutCancel(ctx), d)
 	}
@@ -48,7 +57,7 @@ func (s *Store) Domain(ctx context.Context, name string, waiting func(string), b
 	return body(ctx)
 }
 
-func (s *Store) enter(ctx context.Context, d domain, waiting func(string)) error {
+func (s *Store) enter(ctx context.Context, d domain, wait time.Duration, waiting func(string)) error {
 	clock := s.cfg.Clock
 	began, told := clock.Boot(), time.Duration(0)
 	for pause := firstDomainPause; ; pause = min(2*pause, lastDomainPause) {
@@ -60,7 +69,7 @@ func (s *Store) enter(ctx context.Context, d domain, waiting func(string)) error
 			return nil
 		})
 		waited := clock.Boot() - began
-		if !errors.Is(err, pmxcfsio.ErrHeld) || waited >= pmxcfsio.DomainWait {
+		if !errors.Is(err, pmxcfsio.ErrHeld) || waited >= wait {
 			return err
 		}
 		if waiting != nil && waited >= told+time.Second {
