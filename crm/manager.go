@@ -128,13 +128,28 @@ func (m *Manager) gather(extra bool) (*decide.Inputs, error) {
 	if m.file.failure.status {
 		return in, nil // the commands stay in the queue, where the next master finds them
 	}
-	commands, err := m.env.TakeCommands()
+	commands, err := m.takeCommands()
 	if err != nil {
 		m.config.Expire() // so that a round logs conflicts among the rules
 		return nil, m.file.noteFailure(err)
 	}
 	in.Commands = commands
 	return in, nil
+}
+
+// CommandPoller is an environment whose command queue has a lock. Fencing and recovery do not need that lock,
+// so a round must not depend on it.
+type CommandPoller interface {
+	// PollCommands is TakeCommands, except that an empty queue needs no lock. While the lock is stuck, it
+	// leaves the commands in the queue and returns none.
+	PollCommands() (string, error)
+}
+
+func (m *Manager) takeCommands() (string, error) {
+	if poller, locked := m.env.(CommandPoller); locked {
+		return poller.PollCommands()
+	}
+	return m.env.TakeCommands()
 }
 
 // readNodes reads the members and their LRMs, and updates the node states. A node in a state that only a

@@ -11,8 +11,7 @@ import (
 // after a while, so that another node can take over.
 
 const (
-	// maxWriteFailure is for how long a master tries to write, in seconds. It outlasts the lock of
-	// the configuration, if a node has died with it.
+	// maxWriteFailure is for how long a master tries to write, in seconds.
 	maxWriteFailure = ha.LockLifetime + 3*masterRoundTime
 	// abstention is for how long it then leaves the manager lock to others. It may have been
 	// unable to release it.

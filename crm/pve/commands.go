@@ -20,11 +20,30 @@ func (c *CRM) CommandsPending() (bool, error) {
 	return len(raw) > 0 || err == nil && c.unconfirmed.content != "", err
 }
 
+// PollCommands implements [crm.CommandPoller].
+func (c *CRM) PollCommands() (string, error) {
+	pending, err := c.CommandsPending()
+	if err != nil {
+		return "", err
+	}
+	if !pending {
+		c.expireConfigLock()
+		return "", nil
+	}
+	commands, err := c.takeCommands(c.changeConfig)
+	if c.configLockStuck && errors.Is(err, pmxcfsio.ErrHeld) {
+		return "", nil
+	}
+	return commands, err
+}
+
 // TakeCommands empties the queue and returns what was in it. A queue that is
-// empty is not written.
-func (c *CRM) TakeCommands() (string, error) {
+// empty is not written. Like the Perl stack, it always waits for the lock.
+func (c *CRM) TakeCommands() (string, error) { return c.takeCommands(c.ChangeConfig) }
+
+func (c *CRM) takeCommands(underLock func(change func(ctx context.Context) error) error) (string, error) {
 	taken, done := "", false
-	err := c.ChangeConfig(func(ctx context.Context) error {
+	err := underLock(func(ctx context.Context) error {
 		raw, err := c.Files.Read(ctx, pmxcfsio.CommandsFile)
 		if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
 			return err

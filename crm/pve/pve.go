@@ -40,11 +40,16 @@ type CRM struct {
 	onlyKnown     bool // see Config.OnlyKnownAgents
 	fencing       fencingFiles
 
+	configLockStuck bool // see changeConfig
+
 	mu      sync.Mutex
 	members []string // last answer of Members, for Run
 }
 
-var _ crm.Env = (*CRM)(nil)
+var (
+	_ crm.Env           = (*CRM)(nil)
+	_ crm.CommandPoller = (*CRM)(nil)
+)
 
 // New returns the environment of a CRM. It changes nothing, so commands can use it to see
 // the cluster as the master does. If something is missing, its first use fails.

@@ -19,7 +19,7 @@ func (c *CRM) UpdateServices(changes map[ha.SID]crm.ServiceChange) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	err := c.ChangeConfig(func(ctx context.Context) error {
+	err := c.changeConfig(func(ctx context.Context) error {
 		raw, err := c.Files.Read(ctx, pmxcfsio.ResourcesFile)
 		if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
 			return err

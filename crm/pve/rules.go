@@ -46,7 +46,7 @@ func (c *CRM) WriteRules(r *hacfg.Rules) error {
 	if err != nil {
 		return err
 	}
-	return c.ChangeConfig(func(ctx context.Context) error {
+	return c.changeConfig(func(ctx context.Context) error {
 		return c.Files.Write(ctx, pmxcfsio.RulesFile, text)
 	})
 }
@@ -70,7 +70,7 @@ const oldGroupsFile = pmxcfsio.GroupsFile + ".old"
 // DeleteGroups removes the groups. A file with comments or unknown lines is renamed
 // instead.
 func (c *CRM) DeleteGroups() error {
-	return c.ChangeConfig(func(ctx context.Context) error {
+	return c.changeConfig(func(ctx context.Context) error {
 		raw, err := c.Files.Read(ctx, pmxcfsio.GroupsFile)
 		if err == nil {
 			if groups, _ := hacfg.ParseGroups(pmxcfsio.GroupsFile, raw); groups.Source != "" {

@@ -1,0 +1,80 @@
+package storm
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/pmxcfsio"
+)
+
+const (
+	configLock = "priv/lock/domain-ha"
+	// lockPin keeps the lock from expiring, because pmxcfs removes no directory that has a file in it.
+	lockPin = configLock + "/pin"
+)
+
+var selfFencing = setup{"default", Native, Native, hacfg.FencingWatchdog, false}
+
+// pinConfigLock leaves the lock of the configuration behind, with these commands in the queue.
+func (b fenceBed) pinConfigLock(queue string) {
+	files := b.master().emu
+	require.NoError(b.t, files.Mkdir(configLock))
+	require.NoError(b.t, files.Create(lockPin))
+	require.NoError(b.t, files.Write(pmxcfsio.CommandsFile, []byte(queue)))
+}
+
+// failover cuts the power of a node, and returns how many seconds pass until one of its guests is recovered.
+func (b fenceBed) failover() float64 {
+	b.slave().cutPower(time.Hour)
+	return b.until("recover service")
+}
+
+func TestAStuckConfigLockDelaysNoRecovery(t *testing.T) {
+	usual := selfFencing.start(t)
+	usual.pass(time.Minute)
+	want := usual.failover()
+	for name, queue := range map[string]string{"empty queue": "", "queued command": "stop vm:100 0\n"} {
+		t.Run(name, func(t *testing.T) {
+			b := selfFencing.start(t)
+			b.pinConfigLock(queue)
+			b.pass(time.Minute)
+			require.InDelta(t, want, b.failover(), lookInterval)
+			b.pass(5 * time.Minute)
+			require.Equal(t, 1, strings.Count(b.story(), "=> master"), "the master does not step down")
+			require.Equal(t, queue, string(b.master().emu.Disk().File(pmxcfsio.CommandsFile)))
+		})
+	}
+}
+
+func TestTheMasterWaitsOnceForAStuckConfigLock(t *testing.T) {
+	b := selfFencing.start(t)
+	b.pinConfigLock("stop vm:100 0\n")
+	b.until("commands stay queued until the lock is free")
+	waits := strings.Count(b.story(), "trying to acquire")
+	b.pass(5 * time.Minute)
+	require.Equal(t, waits, strings.Count(b.story(), "trying to acquire"))
+	require.Equal(t, 1, strings.Count(b.story(), "commands stay queued"))
+	require.NotContains(t, b.story(), "got crm command")
+
+	require.NoError(t, b.master().emu.Unlink(lockPin))
+	b.until("lock 'domain-ha' is free again")
+	b.until("vm:100 is stopped")
+	require.Equal(t, 1, strings.Count(b.story(), "got crm command"))
+}
+
+// No command could remove this lock, because each waits for only ten seconds.
+func TestTheMasterRemovesAnAbandonedConfigLockThatItDoesNotNeed(t *testing.T) {
+	b := selfFencing.start(t)
+	files := b.master().emu
+	require.NoError(t, b.slave().emu.Mkdir(configLock))
+	b.nodes[0].step(-time.Hour)
+	b.pass(pmxcfsio.LockLifetime)
+	require.NoError(t, files.Open(configLock), "its holder may still work")
+	b.pass(time.Minute)
+	require.Error(t, files.Open(configLock))
+	require.NotContains(t, b.story(), "trying to acquire")
+}
