@@ -9,6 +9,7 @@ import (
 
 	"pveha/crm/fenceagent"
 	"pveha/hactl/internal/cli"
+	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -67,6 +68,9 @@ func (m *Memory) WatchdogSettings() (wdconfig.Settings, error) { return m.Watchd
 
 // Access implements Cluster.
 func (m *Memory) Access(context.Context) error { return m.AccessErr }
+
+// ConfigLockStamp reports a free lock.
+func (m *Memory) ConfigLockStamp(context.Context) (ha.Epoch, error) { return 0, nil }
 
 // Read implements Cluster.
 func (m *Memory) Read(_ context.Context, name string) ([]byte, error) {

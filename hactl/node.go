@@ -15,6 +15,7 @@ import (
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/clock"
+	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/history/recorder"
 	hanode "pveha/internal/node"
@@ -111,6 +112,12 @@ func (l *localNode) Write(ctx context.Context, name string, data []byte) error {
 
 func (l *localNode) Locked(ctx context.Context, waiting func(string), body func(context.Context) error) error {
 	return l.cfg.FS.Domain(ctx, pmxcfsio.HADomain, waiting, body)
+}
+
+// ConfigLockStamp implements the ConfigLockSource of package snapshot.
+func (l *localNode) ConfigLockStamp(ctx context.Context) (ha.Epoch, error) {
+	stamp, err := l.cfg.FS.NodeLock(pmxcfsio.DomainLock(pmxcfsio.HADomain)).Stamp(ctx)
+	return ha.Epoch(stamp), err
 }
 
 // changeTick is how often a change is reported even if there is none. See

@@ -32,6 +32,18 @@ type Cluster struct {
 	Online  map[string]bool // of all members
 	Manager *ha.ManagerStatus
 	LRMs    map[string]*ha.LRMStatus
+	// StuckSince is when the lock of the configuration was taken, or 0 if it is not stuck.
+	StuckSince ha.Epoch
+}
+
+// MasterIsBlocked reports whether the master is silent because the lock of the configuration is stuck. The Perl
+// stack takes that lock in every round, and so do the releases before 0.20, whose LRMs publish no version.
+func (c *Cluster) MasterIsBlocked() bool {
+	m := c.Manager
+	lrm := c.LRMs[m.MasterNode]
+	needsLock := m.Proofs == nil || lrm != nil && lrm.Version == ""
+	silent := c.isOnline(m.MasterNode) && !c.isRecent(m.Timestamp)
+	return c.StuckSince != 0 && needsLock && silent
 }
 
 // isOnline relies on the master for a node that is not listed, as when the members could not be read.
@@ -230,6 +242,11 @@ func (c *Cluster) absentMaster() ha.Wait {
 		if wait := c.staleFiles(node); wait.Holds() {
 			return wait
 		}
+	}
+	if c.MasterIsBlocked() {
+		wait := ha.WaitConfigLock.UntilEvent()
+		wait.Since = c.StuckSince
+		return wait
 	}
 	wait := ha.WaitMaster.UntilEvent()
 	if age := c.Now - m.Timestamp; age >= -moment && age <= takeoverTime { // otherwise the files do not show when the lock expires

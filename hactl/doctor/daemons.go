@@ -41,9 +41,18 @@ func noMaster(x *exam) {
 	case x.Alarms.Waiting != nil: // that is the cause
 	case m.Timestamp == 0:
 		x.say("there has been no master yet, so no resource is started or recovered")
+	case x.masterSilent() && x.MasterIsBlocked():
+		x.say("the master on %s waits for the lock '%s', so no resource is recovered", m.MasterNode, x.StuckLock.Name).
+			on(m.MasterNode).do(x.StuckLock.Remedy)
 	case x.masterSilent():
 		x.say("the master on %s has not written its status for %s, so no resource is started or recovered", m.MasterNode, span(x.age(m.Timestamp))).
 			on(m.MasterNode)
+	}
+}
+
+func stuckLock(x *exam) {
+	if x.StuckLock != nil {
+		x.say("%s", x.StuckLockSentence()).do(x.StuckLock.Remedy)
 	}
 }
 

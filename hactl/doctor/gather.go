@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 	"time"
 
@@ -68,6 +69,9 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	g.configuration(ctx)
 	g.statuses(ctx)
 	f.Now = src.Now()
+	if !g.timedOut() {
+		f.ReadConfigLock(ctx, src.Cluster)
+	}
 	f.Alarms = f.FindAlarms(f.home)
 	read := g.cachedReader(ctx)
 	g.policies(read)
@@ -108,13 +112,16 @@ func (g gatherer) fail(name, what string, err error) {
 	}
 }
 
+// timedOut reports whether a call has timed out. Each further call would wait as long.
+func (g gatherer) timedOut() bool {
+	return slices.ContainsFunc(g.facts.Unread, func(u Unread) bool { return errors.Is(u.Err, pmxcfsio.ErrTimeout) })
+}
+
 // read returns the content of a file, nil if it is missing.
 func (g gatherer) read(ctx context.Context, name string) []byte {
-	for _, u := range g.facts.Unread {
-		if errors.Is(u.Err, pmxcfsio.ErrTimeout) { // each further call would wait as long
-			g.fail(name, "read "+path(name), pmxcfsio.ErrTimeout)
-			return nil
-		}
+	if g.timedOut() {
+		g.fail(name, "read "+path(name), pmxcfsio.ErrTimeout)
+		return nil
 	}
 	data, err := g.Cluster.Read(ctx, name)
 	if err == nil {

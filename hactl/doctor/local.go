@@ -67,6 +67,9 @@ func unknown(x *exam) {
 	if x.UsageErr != nil {
 		x.say("it is not known which storages are active or full: %v", x.UsageErr)
 	}
+	if x.ConfigLockErr != nil {
+		x.say("it is not known whether the lock of the configuration is stuck: %v", x.ConfigLockErr)
+	}
 	if x.lossesErr != nil {
 		x.say("it is not known what the loss of a node would bring: %v", x.lossesErr)
 	}

@@ -125,6 +125,10 @@ var Checks = []Check{
 		Advice: "Unless another takes over within two minutes, see 'journalctl -u pve-ha-crm' and compare the clocks",
 	},
 	{
+		Name: "stuck-lock", Severity: Warning, By: Doctor, Needs: Quorum, run: stuckLock,
+		Finds: "the [lock of the HA configuration](../tasks/troubleshooting.md#the-configuration-lock-is-stuck) has been held for 15 s",
+	},
+	{
 		Name: IdleMaster, Severity: Note, By: Switch, Needs: Quorum, run: idleMaster,
 		Finds: "the master's status is outdated, but there are no resources",
 	},

@@ -51,6 +51,8 @@ func offline(nodes ...string) func(*world) {
 	}
 }
 
+func lockedFor(seconds ha.Epoch) func(*world) { return func(w *world) { w.locked = now - seconds } }
+
 func token(ms int) func(*world) {
 	return func(w *world) { w.files[pmxcfsio.CorosyncFile] += fmt.Sprintf("totem {\ntoken: %d\n}\n", ms) }
 }
@@ -206,6 +208,8 @@ var stories = []story{
 	{"minority", offline("node2", "node3"), offline("node2")},
 	{"master", func(w *world) { w.manager.Timestamp -= 31 }, func(w *world) { w.manager.Timestamp++ }},
 	{"master", file(pmxcfsio.ManagerStatusFile, ""), noResources},
+	{"master", both(lockedFor(600), func(w *world) { w.manager.Timestamp, w.manager.Proofs = now-600, nil }), func(w *world) { w.manager.Timestamp = now }},
+	{"stuck-lock", lockedFor(15), lockedFor(14)},
 	{"master-idle", both(noResources, func(w *world) { w.manager.Timestamp -= 31 }), func(w *world) { w.manager.Timestamp++ }},
 	{"node-fenced", func(w *world) { w.manager.NodeStatus["node2"] = ha.NodeFence }, func(w *world) { w.manager.NodeStatus["node2"] = ha.NodeUnknown }},
 	{"node-offline", both(nodes(5, ""), offline("node5")), offline()},
@@ -392,6 +396,7 @@ var stories = []story{
 	{"run-full", func(w *world) { w.runFree = 63 << 20 }, func(w *world) { w.runFree = 64 << 20 }},
 	{"disk-full", func(w *world) { w.fillDisk(1023 << 20) }, func(w *world) { w.fillDisk(1 << 30) }},
 	{"no-answer", func(w *world) { w.fails["corosync-cfgtool"] = syscall.ECONNREFUSED }, func(w *world) { clear(w.fails) }},
+	{"no-answer", func(w *world) { w.fails["lock"] = syscall.EIO }, func(w *world) { clear(w.fails) }},
 	{"no-answer", func(w *world) { w.fails["usage"] = syscall.EIO }, func(w *world) { clear(w.fails) }},
 	{"no-answer", func(w *world) { w.fails["simulation"] = syscall.EIO }, func(w *world) { clear(w.fails) }},
 	{"not-checked", func(w *world) { require.NoError(w.t, os.RemoveAll(w.root+"/run")) }, func(w *world) { w.link("/run/systemd/system", "there") }},

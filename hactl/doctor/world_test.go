@@ -47,6 +47,7 @@ type world struct {
 	release map[string]string
 	quorate bool
 	usage   map[string]pmxcfsio.UsageRow
+	locked  ha.Epoch // when the lock of the configuration was taken
 
 	settings string
 	armed    drill.Armed
@@ -176,6 +177,8 @@ func (w *world) run(name string, args ...string) (string, error) {
 }
 
 func (w *world) Quorate(context.Context) (bool, error) { return w.quorate, nil }
+
+func (w *world) ConfigLockStamp(context.Context) (ha.Epoch, error) { return w.locked, w.fails["lock"] }
 
 func (w *world) Read(_ context.Context, name string) ([]byte, error) {
 	w.reads[name]++

@@ -47,6 +47,7 @@ const (
 const (
 	WaitQuorum     WaitKind = "quorum"      // the local node has no quorum
 	WaitMaster     WaitKind = "master"      // no CRM is active
+	WaitConfigLock WaitKind = "config-lock" // the master cannot work without the lock of the configuration
 	WaitLRM        WaitKind = "lrm"         // the LRM is stopped, hangs, or has lost its lock
 	WaitShutdown   WaitKind = "shutdown"    // its node goes down
 	WaitFrozen     WaitKind = "frozen"      // for a reboot, or a restart of the LRM
@@ -192,6 +193,11 @@ var waitTexts = map[WaitKind]waitText{
 	WaitMaster: {
 		reason: "for a working master",
 		remedy: "See 'systemctl status pve-ha-crm' on the online nodes, and check that their clocks agree",
+	},
+	WaitConfigLock: {
+		reason: "for the lock 'domain-ha', without which this master does nothing",
+		remedy: "The lock should expire after two minutes. If it stays, run 'find /etc/pve/priv/lock/domain-ha -maxdepth 0 -mmin +2 -delete', " +
+			"which removes it only if it is older than that",
 	},
 	WaitLRM: {
 		reason: "for the LRM of {nodes}, which does not report",

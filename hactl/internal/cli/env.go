@@ -82,6 +82,7 @@ type Agents interface {
 // "ha/resources.cfg".
 type Cluster interface {
 	snapshot.Source
+	snapshot.ConfigLockSource
 	// Access checks that the file system can be read. The error wraps
 	// [ErrUnreachable] if pmxcfs does not answer, and [ErrNotMounted] if it
 	// answers but is not mounted.

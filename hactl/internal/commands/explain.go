@@ -210,5 +210,8 @@ func explainAlarms(ctx context.Context, q *cli.Query, e *ExplainReport) {
 			notes = append(notes, m.String())
 		}
 	}
+	if s.StuckLock != nil {
+		notes = append(notes, s.StuckLockSentence()+". "+s.StuckLock.Remedy)
+	}
 	e.Notes = append(s.WithWait(notes...), e.Notes...)
 }

@@ -212,6 +212,9 @@ func alarmLines(s *snapshot.Snapshot) (lines []statusLine) {
 	if s.Isolation != nil {
 		lines = append(lines, statusLine{"isolated", s.Node + " (" + doctor.IsolationText(s.Isolation, s.Now) + ")"})
 	}
+	if lock := s.StuckLock; lock != nil {
+		lines = append(lines, statusLine{"lock", lock.Name + " (" + s.StuckLockText() + ")"}, statusLine{"remedy", lock.Remedy})
+	}
 	for _, text := range s.WithWait() {
 		lines = append(lines, statusLine{"waiting", whatif.SomeOf(s.Alarms.Waiting) + " (" + text + ")"})
 	}

@@ -121,6 +121,9 @@ func (c *Cluster) checkAlarms(list *findings) {
 	if c.ClusterText() != "" {
 		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "the cluster "+c.ClusterText())
 	}
+	if c.StuckLock != nil {
+		list.add(Warning, "lock is stuck", c.StuckLock.Name)
+	}
 	twice, strays := c.misplaced()
 	for _, guest := range twice {
 		list.add(Critical, "runs twice", guest)

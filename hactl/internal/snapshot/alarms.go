@@ -132,9 +132,17 @@ func (s *Snapshot) unhealthy() map[ha.SID]Unhealthy {
 	return all
 }
 
+func (s *Snapshot) delayCluster() *delay.Cluster {
+	cluster := &delay.Cluster{Now: ha.Epoch(s.Now.Unix()), Quorate: s.Quorate, Online: s.Online, Manager: s.Manager, LRMs: s.LRMs}
+	if s.StuckLock != nil {
+		cluster.StuckSince = ha.Epoch(s.StuckLock.Since)
+	}
+	return cluster
+}
+
 // delays returns the delay of each wanted service that has one.
 func (s *Snapshot) delays() map[ha.SID]delay.Delay {
-	cluster := delay.Cluster{Now: ha.Epoch(s.Now.Unix()), Quorate: s.Quorate, Online: s.Online, Manager: s.Manager, LRMs: s.LRMs}
+	cluster := s.delayCluster()
 	all := map[ha.SID]delay.Delay{}
 	for sid, config := range s.Services {
 		if config.State != ha.RequestStarted {

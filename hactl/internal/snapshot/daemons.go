@@ -134,6 +134,8 @@ func (s *Snapshot) NoManager() string {
 		return "no CRM is active, and " + s.Alarms.Answer.Wait()
 	case !s.HasMaster():
 		return "there is no CRM master yet"
+	case s.StuckLock != nil:
+		return s.StuckLockSentence() + ". " + s.StuckLock.Remedy
 	case !s.IsManaged():
 		return fmt.Sprintf("no CRM is active: master %s", s.Master())
 	case s.IsDisarmed():

@@ -41,6 +41,9 @@ type Snapshot struct {
 	LRMs    map[string]*ha.LRMStatus // by node; after [Take], every node of the manager status has an entry
 	Alarms  Alarms
 
+	StuckLock     *StuckLock // nil unless the lock of the configuration is known to be stuck
+	ConfigLockErr error      // why that is not known
+
 	// These are empty until [Snapshot.ReadFaults] is called.
 	Faults   []feasible.Fault
 	Gaps     []feasible.Gap
@@ -102,6 +105,7 @@ func Take(ctx context.Context, files Files, node string, now func() time.Time) (
 		}
 	}
 	s.ReadMembers(ctx, files)
+	s.ReadConfigLock(ctx, files.Source)
 	s.Alarms = s.withNewLRMs(ctx, files).FindAlarms(func(sid ha.SID) string { return s.Services[sid].Node })
 	return s, nil
 }
