@@ -34,6 +34,8 @@ type Cluster struct {
 	LRMs    map[string]*ha.LRMStatus
 	// StuckSince is when the lock of the configuration was taken, or 0 if it is not stuck.
 	StuckSince ha.Epoch
+	// Behind has the seconds by which the clocks of nodes are known to be behind.
+	Behind map[string]ha.Epoch
 }
 
 // MasterIsBlocked reports whether the master is silent because the lock of the configuration is stuck. The Perl
@@ -42,7 +44,7 @@ func (c *Cluster) MasterIsBlocked() bool {
 	m := c.Manager
 	lrm := c.LRMs[m.MasterNode]
 	needsLock := m.Proofs == nil || lrm != nil && lrm.Version == ""
-	silent := c.isOnline(m.MasterNode) && !c.isRecent(m.Timestamp)
+	silent := c.isOnline(m.MasterNode) && !c.isRecent(m.MasterNode, m.Timestamp)
 	return c.StuckSince != 0 && needsLock && silent
 }
 
@@ -56,8 +58,13 @@ func (c *Cluster) isOnline(node string) bool {
 }
 
 // isRecent reports whether the time of a status shows that its daemon is active. One in the future does not.
-func (c *Cluster) isRecent(written ha.Epoch) bool {
-	return c.Now-written <= lateAfter && written-c.Now <= moment
+func (c *Cluster) isRecent(node string, written ha.Epoch) bool {
+	return c.age(node, written) <= lateAfter && written-c.Now <= moment
+}
+
+// age returns how long ago a node wrote a status.
+func (c *Cluster) age(node string, written ha.Epoch) ha.Epoch {
+	return c.Now - c.Behind[node] - written
 }
 
 // Delay is the wait of a service.
@@ -114,13 +121,13 @@ func (s service) handledByGoStack() bool {
 func (s service) publishedByLRM() ha.Wait {
 	wait := s.lrm.Waits[s.sid]
 	switch {
-	case !s.Quorate || !s.isOnline(s.Node) || s.Now-s.lrm.Timestamp > maxStatusAge:
+	case !s.Quorate || !s.isOnline(s.Node) || s.age(s.Node, s.lrm.Timestamp) > maxStatusAge:
 		return ha.Wait{}
 	case !s.hasOrder() || s.suspension().Holds():
 		return ha.Wait{}
 	case wait.For.PerGuest() && s.State == ha.RequestStop:
 		return ha.Wait{} // it is about the start before
-	case !wait.For.Alerts() && s.Now-s.lrm.Timestamp > lateAfter:
+	case !wait.For.Alerts() && s.age(s.Node, s.lrm.Timestamp) > lateAfter:
 		return ha.Wait{} // a short wait that is probably over
 	case !wait.For.PerGuest() && max(s.Now, s.lrm.Timestamp)-wait.Since < moment:
 		return ha.Wait{}
@@ -222,7 +229,7 @@ func (s service) suspension() ha.Wait {
 // absentLRM returns the wait for an LRM that carries out no orders although its node is online.
 func (s service) absentLRM() ha.Wait {
 	switch {
-	case !s.isRecent(s.lrm.Timestamp), s.lrm.Mode == ha.ModeRestart:
+	case !s.isRecent(s.Node, s.lrm.Timestamp), s.lrm.Mode == ha.ModeRestart:
 		wait := ha.WaitLRM.UntilEvent(s.Node)
 		wait.Since = s.lrm.Timestamp
 		return wait
@@ -235,7 +242,7 @@ func (s service) absentLRM() ha.Wait {
 // absentMaster returns the wait for a master if there is none, or the reason why there can be none.
 func (c *Cluster) absentMaster() ha.Wait {
 	m := c.Manager
-	if c.isOnline(m.MasterNode) && c.isRecent(m.Timestamp) {
+	if c.isOnline(m.MasterNode) && c.isRecent(m.MasterNode, m.Timestamp) {
 		return ha.Wait{}
 	}
 	for _, node := range slices.Sorted(maps.Keys(c.LRMs)) {

@@ -32,7 +32,15 @@ func fencedNodes(x *exam) {
 
 // masterSilent reports whether there was a master, and its status is too old.
 func (f *Facts) masterSilent() bool {
-	return f.Manager.Timestamp != 0 && f.age(f.Manager.Timestamp) > MaxStatusAge
+	return f.Manager.Timestamp != 0 && f.StatusAge(f.Manager.MasterNode, f.Manager.Timestamp) > MaxStatusAge
+}
+
+// unlessBehind returns the end of a finding about an old status that a clock may explain too, and otherwise "".
+func (f *Facts) unlessBehind(node string, written ha.Epoch) string {
+	if !f.MayBeBehind(node, written) {
+		return ""
+	}
+	return ", unless the clock of that node is behind: its usage data is just as old"
 }
 
 func noMaster(x *exam) {
@@ -45,8 +53,8 @@ func noMaster(x *exam) {
 		x.say("the master on %s waits for the lock '%s', so no resource is recovered", m.MasterNode, x.StuckLock.Name).
 			on(m.MasterNode).do(x.StuckLock.Remedy)
 	case x.masterSilent():
-		x.say("the master on %s has not written its status for %s, so no resource is started or recovered", m.MasterNode, span(x.age(m.Timestamp))).
-			on(m.MasterNode)
+		x.say("the master on %s has not written its status for %s, so no resource is started or recovered%s",
+			m.MasterNode, span(x.StatusAge(m.MasterNode, m.Timestamp)), x.unlessBehind(m.MasterNode, m.Timestamp)).on(m.MasterNode)
 	}
 }
 
@@ -69,8 +77,9 @@ func silentLRMs(x *exam) {
 		case !x.online(node) || x.Fault(pmxcfsio.LRMStatusFile(node)) != nil || slices.Contains(x.Alarms.Waiting, node):
 		case lrm == nil:
 			never = append(never, node)
-		case lrm.Timestamp != 0 && x.age(lrm.Timestamp) > MaxStatusAge:
-			x.say("the LRM of %s has not written its status for %s, so the node starts and stops no {guest}", node, span(x.age(lrm.Timestamp))).on(node)
+		case lrm.Timestamp != 0 && x.StatusAge(node, lrm.Timestamp) > MaxStatusAge:
+			x.say("the LRM of %s has not written its status for %s, so the node starts and stops no {guest}%s",
+				node, span(x.StatusAge(node, lrm.Timestamp)), x.unlessBehind(node, lrm.Timestamp)).on(node)
 		}
 	}
 	if never != nil {
@@ -101,9 +110,22 @@ func maintenance(x *exam) {
 	}
 }
 
-// clocks finds nodes whose clock is ahead. A clock that is behind looks like a silent daemon from here,
-// but doctor on that node reports all others as ahead.
 func clocks(x *exam) {
+	clocksAhead(x)
+	clocksBehind(x)
+}
+
+// clocksBehind finds the nodes whose usage data proves that their clock is behind. A smaller difference looks like
+// a silent daemon from here, but doctor on that node reports all others as ahead.
+func clocksBehind(x *exam) {
+	for _, node := range sorted(x.Lags) {
+		if behind := x.Lags[node].Clock(); behind > 0 {
+			x.say("the clock of %s is about %s behind this node's, so 'ha-manager status' shows its daemons as dead", node, span(int64(behind))).on(node)
+		}
+	}
+}
+
+func clocksAhead(x *exam) {
 	ahead := map[string]int64{}
 	for node, lrm := range x.LRMs {
 		ahead[node] = -x.age(lrm.Timestamp)

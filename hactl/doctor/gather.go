@@ -71,6 +71,7 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	f.Now = src.Now()
 	if !g.timedOut() {
 		f.ReadConfigLock(ctx, src.Cluster)
+		f.ReadLags(ctx, src.Cluster)
 	}
 	f.Alarms = f.FindAlarms(f.home)
 	read := g.cachedReader(ctx)

@@ -75,7 +75,7 @@ func notEmptied(x *exam) {
 					told[whatif.Problem{SID: p.SID, Node: node}] = true
 				}
 			}
-		} else if lrm := x.LRMs[node]; lrm != nil && x.age(lrm.Timestamp) <= int64(nodestate.SilentAfter) {
+		} else if lrm := x.LRMs[node]; lrm != nil && x.StatusAge(node, lrm.Timestamp) <= int64(nodestate.SilentAfter) {
 			x.reportProblems("maintenance would not empty "+node, r, func(p whatif.Problem) bool {
 				return (p.Kind == whatif.CannotMove || p.Kind == whatif.CannotStart) && !told[whatif.Problem{SID: p.SID, Node: node}]
 			})

@@ -167,7 +167,7 @@ var Checks = []Check{
 	},
 	{
 		Name: risks.Clocks, Severity: Warning, By: Doctor, run: clocks,
-		Finds:  "a status is dated more than 2 s ahead",
+		Finds:  "a status is dated more than 2 s ahead, or the clock of a node is more than five minutes behind",
 		Advice: "Compare 'chronyc tracking' on the nodes",
 	},
 	{

@@ -53,6 +53,17 @@ func offline(nodes ...string) func(*world) {
 
 func lockedFor(seconds ha.Epoch) func(*world) { return func(w *world) { w.locked = now - seconds } }
 
+// clockBehind dates back everything that a node writes.
+func clockBehind(node string, seconds ha.Epoch) func(*world) {
+	return func(w *world) {
+		w.lrms[node].Timestamp = now - seconds
+		if w.manager.MasterNode == node {
+			w.manager.Timestamp = now - seconds
+		}
+		w.usage = map[string]pmxcfsio.UsageRow{"pve-node-9.0/" + node: {"3600", "", fmt.Sprint(int64(now - seconds))}}
+	}
+}
+
 func token(ms int) func(*world) {
 	return func(w *world) { w.files[pmxcfsio.CorosyncFile] += fmt.Sprintf("totem {\ntoken: %d\n}\n", ms) }
 }
@@ -221,6 +232,9 @@ var stories = []story{
 	{"disarmed", func(w *world) { w.manager.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed} }, func(w *world) { w.manager.Disarm = nil }},
 	{"clocks", func(w *world) { w.lrms["node2"].Timestamp += 3 }, func(w *world) { w.lrms["node2"].Timestamp-- }},
 	{"clocks", func(w *world) { w.manager.MasterNode, w.manager.Timestamp = "node3", now+3600 }, func(w *world) { w.manager.Timestamp = now }},
+	{"clocks", clockBehind("node1", 462*24*3600), clockBehind("node1", 0)},
+	{"lrm", both(clockBehind("node2", 3600), func(w *world) { w.lrms["node2"].Timestamp -= 31 }), func(w *world) { w.lrms["node2"].Timestamp++ }},
+	{"lrm", clockBehind("node2", 310), clockBehind("node2", 311)},
 	{"waiting-for-proof", func(w *world) { w.manager.Proofs.Waiting = []ha.SID{"vm:102"} }, func(w *world) { w.manager.Proofs.Waiting = nil }},
 	{"guest-down", waits(ha.WaitLock, "backup", ha.LongWait), waits(ha.WaitLock, "backup", ha.LongWait-1)},
 	{"guest-down", waits(ha.WaitAPI, "", 900), func(w *world) { w.lrms["node2"].Timestamp -= 31 }},

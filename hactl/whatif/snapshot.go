@@ -91,9 +91,6 @@ func Take(src Source) (*Snapshot, error) {
 		return nil, fmt.Errorf("read the manager status: %w", err)
 	}
 	s.status = status.Clone()
-	if status.Proofs == nil && s.hasMaster() {
-		s.plainMaster = status.MasterNode
-	}
 	for _, node := range s.nodes() {
 		lrm, err := src.ReadLRMStatus(node)
 		var file *ha.StatusError
@@ -116,8 +113,12 @@ func Take(src Source) (*Snapshot, error) {
 	s.faults = func() []feasible.Fault { return nil }
 	if files, ok := src.(feasible.Source); ok {
 		s.needs, s.homes = feasible.New(files), s.services
+		s.allowForClocks()
 		s.served = sync.OnceValue(func() []served { return s.findServed(src) })
 		s.faults = sync.OnceValue(func() []feasible.Fault { return s.findFaults(files) })
+	}
+	if status.Proofs == nil && s.hasMaster() {
+		s.plainMaster = status.MasterNode
 	}
 	s.policies, s.traits = func() *policy.Applied { return &policy.Applied{} }, func(ha.SID) guest.Traits { return guest.Traits{} }
 	if source, ok := src.(policy.Source); ok {
@@ -128,6 +129,21 @@ func Take(src Source) (*Snapshot, error) {
 	s.guestSizes, _ = src.StaticServices()
 	s.nodeSizes, _ = src.StaticNodes()
 	return s, nil
+}
+
+// allowForClocks converts the times of old statuses to the local clock, if their node's clock is known to be behind.
+// The master sees these times change, and so knows that the daemons work.
+func (s *Snapshot) allowForClocks() {
+	local := func(node string, written ha.Epoch) ha.Epoch {
+		if !s.members[node].Online || s.now-written <= nodestate.SilentAfter {
+			return written
+		}
+		return written + s.needs.Lag(node).Clock()
+	}
+	s.status.Timestamp = local(s.status.MasterNode, s.status.Timestamp)
+	for node, lrm := range s.lrms {
+		lrm.Timestamp = local(node, lrm.Timestamp)
+	}
 }
 
 // findFaults returns the faults that the administrator has not accepted.

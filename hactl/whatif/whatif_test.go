@@ -3,6 +3,7 @@ package whatif_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -63,6 +64,46 @@ func TestANodeWhoseLRMIsSilentTakesNoServices(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []whatif.Change{{SID: "vm:103", From: "node3", To: "node2", State: ha.Started}}, r.Services,
 		"and not to node1, as it would otherwise")
+}
+
+// behind is a cluster whose clocks are a year behind the local one, which only node1 proves. Its LRM wrote its status some seconds before
+// its pvestatd last sent data.
+type behind struct {
+	whatif.Source
+	silence ha.Epoch
+}
+
+const year = 365 * 24 * 3600
+
+func (b behind) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
+	s, err := b.Source.ReadLRMStatus(node)
+	if err != nil || node != "node1" {
+		return s, err
+	}
+	s = s.Clone()
+	s.Timestamp = b.Source.Now() - b.silence
+	return s, nil
+}
+
+func (b behind) Now() ha.Epoch { return b.Source.Now() + year }
+
+func (b behind) UsageRows() (map[string][]string, error) {
+	row := []string{"3600", "", fmt.Sprint(int64(b.Source.Now()))}
+	return map[string][]string{"pve-node-9.0/node1": row}, nil
+}
+
+func (behind) Read(string) ([]byte, error)              { return nil, nil }
+func (behind) Published(string, string) ([]byte, error) { return nil, nil }
+
+func TestANodeWhoseClockIsBehindTakesServicesWhileItsLRMWorks(t *testing.T) {
+	for silence, takes := range map[ha.Epoch]bool{5: true, 90: false} {
+		s, err := whatif.Take(behind{cluster(t, threeNodes()), silence})
+		require.NoError(t, err)
+		r, err := s.Fail("node3")
+		require.NoError(t, err)
+		toNode1 := func(c whatif.Change) bool { return c.SID == "vm:103" && c.To == "node1" }
+		require.Equal(t, takes, slices.ContainsFunc(r.Services, toNode1), "%+v", r.Services)
+	}
 }
 
 // threeNodes returns nodes with 8 GiB each, of which the guests may use 4 and 3.

@@ -134,6 +134,10 @@ func (s *Snapshot) unhealthy() map[ha.SID]Unhealthy {
 
 func (s *Snapshot) delayCluster() *delay.Cluster {
 	cluster := &delay.Cluster{Now: ha.Epoch(s.Now.Unix()), Quorate: s.Quorate, Online: s.Online, Manager: s.Manager, LRMs: s.LRMs}
+	cluster.Behind = map[string]ha.Epoch{}
+	for node, lag := range s.Lags {
+		cluster.Behind[node] = lag.Clock()
+	}
 	if s.StuckLock != nil {
 		cluster.StuckSince = ha.Epoch(s.StuckLock.Since)
 	}
@@ -156,5 +160,5 @@ func (s *Snapshot) delays() map[ha.SID]delay.Delay {
 }
 
 func (s *Snapshot) silent(node string) bool {
-	return s.Now.Unix()-int64(s.LRMs[node].Timestamp) > MaxStatusAge
+	return s.StatusAge(node, s.LRMs[node].Timestamp) > MaxStatusAge
 }

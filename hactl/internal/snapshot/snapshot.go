@@ -41,6 +41,8 @@ type Snapshot struct {
 	LRMs    map[string]*ha.LRMStatus // by node; after [Take], every node of the manager status has an entry
 	Alarms  Alarms
 
+	Lags map[string]feasible.Lag // by node; empty until [Snapshot.ReadLags] is called
+
 	StuckLock     *StuckLock // nil unless the lock of the configuration is known to be stuck
 	ConfigLockErr error      // why that is not known
 
