@@ -27,6 +27,8 @@ type observation struct {
 	began   time.Duration              // the measurement
 	left    map[string][]time.Duration // when each node was seen to leave
 	quorate time.Duration              // when the observer last began to see quorum
+
+	origin time.Time // the observer's clock at the start of the simulation
 }
 
 // observe plays a history on one stack. The observer looks when its daemon would.
@@ -47,6 +49,7 @@ func observe(t *testing.T, h *storm.History, stack storm.Stack, on string) *obse
 				return
 			}
 			e.Time = history.At(cfg.Clock.Now())
+			seen.origin = cfg.Clock.Now().Add(-now())
 			e.By = history.SourceOf(on, history.Observer)
 			events = append(events, e)
 		})
@@ -163,6 +166,8 @@ func TestForecastAgreesWithOurDaemons(t *testing.T) {
 				recovery.Ours, recovery.OursAtMost, ours.took(test.guest, recovery), recovery.Perl, seen.took(test.guest, recovery))
 			assert.InDelta(t, ours.took(test.guest, recovery), float64(forecast), forecastTolerance)
 			assert.InDelta(t, seen.took(test.guest, recovery), float64(recovery.Perl), forecastTolerance)
+			ran := seen.origin.Add(seen.began + seen.measured.Recovered[test.guest])
+			assert.WithinDuration(t, ran, recovery.Time, forecastTolerance*time.Second, "it is dated by what has happened")
 		})
 	}
 }

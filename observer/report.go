@@ -9,6 +9,7 @@ import (
 
 	"pveha/hactl/cmdline"
 	"pveha/hactl/timeline"
+	"pveha/internal/ha"
 	"pveha/internal/history"
 )
 
@@ -39,7 +40,7 @@ type Difference struct {
 	history.Difference
 }
 
-// Recovery is an observed recovery with its time.
+// Recovery is an observed recovery, with the time at which the Perl stack started the guests.
 type Recovery struct {
 	Time time.Time `json:"time"`
 	history.Recovery
@@ -85,11 +86,19 @@ func (r *Report) add(at time.Time, c *history.Compared) {
 		}
 	}
 	for _, recovery := range c.Recoveries {
-		r.Recoveries = append(r.Recoveries, Recovery{at, recovery})
+		started := secondsBefore(at, recovery.Ago)
+		recovery.Ago = 0 // the time includes it
+		r.Recoveries = append(r.Recoveries, Recovery{started, recovery})
 	}
 	for _, intervention := range c.Interventions {
-		r.Interventions = append(r.Interventions, Intervention{at, intervention})
+		started := secondsBefore(at, intervention.Ago)
+		intervention.Ago = 0
+		r.Interventions = append(r.Interventions, Intervention{started, intervention})
 	}
+}
+
+func secondsBefore(at time.Time, seconds ha.Epoch) time.Time {
+	return at.Add(-time.Duration(seconds) * time.Second)
 }
 
 // Text returns the report for display.

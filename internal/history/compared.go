@@ -42,6 +42,9 @@ type Recovery struct {
 	Restarted bool `json:"restarted,omitempty"`
 	// SinceQuorum means that the times count from when the observer's node got quorum.
 	SinceQuorum bool `json:"since_quorum,omitempty"`
+	// Ago is how long before the event the Perl stack ended the outage. The event is recorded only when the
+	// forecast has ended too. Release 0.19 does not record it.
+	Ago ha.Epoch `json:"seconds_ago,omitempty"`
 }
 
 // Intervention is a [Recovery] by the Perl stack for which pve-ha-go would have needed an
@@ -52,7 +55,8 @@ type Intervention struct {
 	Perl        ha.Epoch          `json:"perl_seconds"`
 	SinceQuorum bool              `json:"since_quorum,omitempty"`
 	Cause       InterventionCause `json:"cause"`
-	Confirm     []string          `json:"confirm"` // the nodes that would have had to be confirmed off
+	Confirm     []string          `json:"confirm"`               // the nodes that would have had to be confirmed off
+	Ago         ha.Epoch          `json:"seconds_ago,omitempty"` // as in a [Recovery]
 }
 
 // InterventionCause is why an administrator would have been needed.

@@ -185,12 +185,12 @@ func (f *Forecaster) conclude(s *Sample) {
 		case o.end == pending:
 			continue
 		case o.absent != nil:
-			result.Interventions = append(result.Interventions, o.intervention(history.AbsentNodes, o.absent))
+			result.Interventions = append(result.Interventions, o.intervention(history.AbsentNodes, o.absent, s.At))
 		case o.joinedLate && o.end == moved:
 		case soonest.unproven != "" && o.end == moved:
-			result.Interventions = append(result.Interventions, o.intervention(soonest.unproven, []string{node}))
+			result.Interventions = append(result.Interventions, o.intervention(soonest.unproven, []string{node}, s.At))
 		case soonest.done && latest.done:
-			result.Recoveries = append(result.Recoveries, o.recovery(soonest, latest))
+			result.Recoveries = append(result.Recoveries, o.recovery(soonest, latest, s.At))
 		default:
 			continue // pve-ha-go is slower
 		}

@@ -119,13 +119,16 @@ func (o *outage) finish(end ending, sids []ha.SID, s *Sample) {
 	o.sids = sids
 }
 
-func (o *outage) recovery(soonest, latest *recovery) history.Recovery {
+func (o *outage) recovery(soonest, latest *recovery, now ha.Epoch) history.Recovery {
 	return history.Recovery{
 		Node: o.node, SIDs: o.sids, Perl: o.ended - o.began, Restarted: o.end == restarted, SinceQuorum: o.sinceQuorum,
 		Ours: soonest.at - o.began, OursAtMost: max(soonest.at, latest.at) - o.began, Proof: string(soonest.method),
+		Ago: now - o.ended,
 	}
 }
 
-func (o *outage) intervention(cause history.InterventionCause, confirm []string) history.Intervention {
-	return history.Intervention{Node: o.node, SIDs: o.sids, Perl: o.ended - o.began, SinceQuorum: o.sinceQuorum, Cause: cause, Confirm: confirm}
+func (o *outage) intervention(cause history.InterventionCause, confirm []string, now ha.Epoch) history.Intervention {
+	return history.Intervention{
+		Node: o.node, SIDs: o.sids, Perl: o.ended - o.began, SinceQuorum: o.sinceQuorum, Cause: cause, Confirm: confirm, Ago: now - o.ended,
+	}
 }
