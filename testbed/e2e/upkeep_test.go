@@ -183,7 +183,7 @@ var outages = map[string]outage{
 		},
 		lasts: time.Minute,
 	},
-	"the cluster file system of a node for less than the fence delay": {
+	"the cluster file system of a node for a while": {
 		begin: func(c *cluster) {
 			c.awaitLastMomentOfRound()
 			require.NoError(c.t, c.Files.Stop("n2"))
