@@ -71,6 +71,7 @@ func addsVotes(w *world) {
 var deeds = []deed{
 	{"systemctl reload pvedaemon", does(reloadWeb)},
 	{"(?i)install (a release of )?pve-ha-go-web", does(installWeb)},
+	{"find /etc/pve/priv/lock/domain-ha", does(func(w *world) { w.locked, w.manager.Timestamp = 0, now })},
 	{"Repair the network", does(rejoins)},
 	{"set 'on-isolation: stop'", does(options("on-isolation: stop"))},
 	{"different switches", corrects},

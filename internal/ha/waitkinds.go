@@ -196,7 +196,7 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitConfigLock: {
 		reason: "for the lock 'domain-ha', without which this master does nothing",
-		remedy: "The lock should expire after two minutes. If it stays, run 'find /etc/pve/priv/lock/domain-ha -maxdepth 0 -mmin +2 -delete', " +
+		remedy: "The lock should expire after two minutes. If it stays, run 'find {/etc/pve/}priv/lock/domain-ha -maxdepth 0 -mmin +2 -delete', " +
 			"which removes it only if it is older than that",
 	},
 	WaitLRM: {

@@ -96,6 +96,8 @@ func (noMount) Lstat(name string) (pmxcfsio.Info, error) {
 	return pmxcfsio.Info{}, syscall.ENOTCONN
 }
 
+func (noMount) Fresh(string) (pmxcfsio.Info, error) { return pmxcfsio.Info{}, syscall.ENOENT }
+
 func (noMount) ReadFile(string) ([]byte, error)  { return nil, syscall.ENOENT }
 func (noMount) ReadDir(string) ([]string, error) { return nil, syscall.ENOENT }
 func (noMount) Create(string, []byte) error      { return syscall.ENOTCONN }
