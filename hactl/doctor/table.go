@@ -125,6 +125,10 @@ var Checks = []Check{
 		Advice: "Unless another takes over within two minutes, see 'journalctl -u pve-ha-crm' and compare the clocks",
 	},
 	{
+		Name: "stuck-lock", Severity: Warning, By: Doctor, Needs: Quorum, run: stuckLock,
+		Finds: "the [lock of the HA configuration](../tasks/troubleshooting.md#the-configuration-lock-is-stuck) has been held for 15 s",
+	},
+	{
 		Name: IdleMaster, Severity: Note, By: Switch, Needs: Quorum, run: idleMaster,
 		Finds: "the master's status is outdated, but there are no resources",
 	},
@@ -163,7 +167,7 @@ var Checks = []Check{
 	},
 	{
 		Name: risks.Clocks, Severity: Warning, By: Doctor, run: clocks,
-		Finds:  "a status is dated more than 2 s ahead",
+		Finds:  "a status is dated more than 2 s ahead, or the clock of a node is more than five minutes behind",
 		Advice: "Compare 'chronyc tracking' on the nodes",
 	},
 	{

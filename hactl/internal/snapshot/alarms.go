@@ -132,9 +132,21 @@ func (s *Snapshot) unhealthy() map[ha.SID]Unhealthy {
 	return all
 }
 
+func (s *Snapshot) delayCluster() *delay.Cluster {
+	cluster := &delay.Cluster{Now: ha.Epoch(s.Now.Unix()), Quorate: s.Quorate, Online: s.Online, Manager: s.Manager, LRMs: s.LRMs}
+	cluster.Behind = map[string]ha.Epoch{}
+	for node, lag := range s.Lags {
+		cluster.Behind[node] = lag.Clock()
+	}
+	if s.StuckLock != nil {
+		cluster.StuckSince = ha.Epoch(s.StuckLock.Since)
+	}
+	return cluster
+}
+
 // delays returns the delay of each wanted service that has one.
 func (s *Snapshot) delays() map[ha.SID]delay.Delay {
-	cluster := delay.Cluster{Now: ha.Epoch(s.Now.Unix()), Quorate: s.Quorate, Online: s.Online, Manager: s.Manager, LRMs: s.LRMs}
+	cluster := s.delayCluster()
 	all := map[ha.SID]delay.Delay{}
 	for sid, config := range s.Services {
 		if config.State != ha.RequestStarted {
@@ -148,5 +160,5 @@ func (s *Snapshot) delays() map[ha.SID]delay.Delay {
 }
 
 func (s *Snapshot) silent(node string) bool {
-	return s.Now.Unix()-int64(s.LRMs[node].Timestamp) > MaxStatusAge
+	return s.StatusAge(node, s.LRMs[node].Timestamp) > MaxStatusAge
 }
