@@ -158,6 +158,10 @@ func (k *Handler) postponeIfQuorate(fed ha.Epoch) bool {
 // clusterCheckTime is how many seconds a call to the cluster may take once the stop is due.
 const clusterCheckTime = 2
 
+// regainTime is the same for an attempt to regain the lock. A lock that was lost for long is refreshed twice, one
+// second apart. With clusterCheckTime, that pause could use up all that rounding to whole seconds has left.
+const regainTime = clusterCheckTime + 1
+
 // StopDueWithin reports whether the stop has begun or is due within the given number of seconds.
 func (k *Handler) StopDueWithin(seconds ha.Epoch) bool {
 	return k.stopping || k.alarm != 0 && k.env.Monotonic()+seconds >= k.alarm
@@ -187,7 +191,7 @@ func (k *Handler) StopGuests() (closed bool) {
 	ended, err := k.env.Quiesce(guests, fed+timeout, func() bool {
 		// The stop may finish while this check hangs, and closing the watchdog then needs the last second.
 		now := k.env.Monotonic()
-		limit := min(now+clusterCheckTime, fed+timeout-1)
+		limit := min(now+regainTime, fed+timeout-1)
 		return limit > now && k.tryRegainLock(limit)
 	})
 	if k.stopping || ended != nil {
