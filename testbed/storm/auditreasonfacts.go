@@ -126,6 +126,8 @@ func (f reasonFacts) supports(w ha.Wait) bool {
 	case ha.WaitMaster:
 		writes := f.c.loop.Now()-f.c.audit.wroteAt <= 20*time.Second
 		return !writes || !slices.ContainsFunc(f.c.nodes, func(n *node) bool { return f.works(n.crm, string(ha.CRMMaster)) })
+	case ha.WaitConfigLock:
+		return f.viewer.emu.Disk().Writer("priv/lock/domain-ha") != 0
 	case ha.WaitFencing: // a pve-ha-go master must publish a deadline
 		lost := !f.present(f.host) || f.status.NodeStatus[f.host.name] == ha.NodeFence
 		return lost && (w.Deadline != 0 || f.status.Proofs == nil)
