@@ -76,7 +76,7 @@ func (r *runner) queueCommands(disarmed bool) {
 		}
 		cmd := r.retries.prepareCommand(sid, s)
 		r.reopenForLostAddress(cmd)
-		if r.startOrder.Held()[sid] == "" && r.isDue(cmd, s.Running) && !r.targets.failIfShuttingDown(cmd) && r.targets.admit(cmd) {
+		if r.startOrder.Held()[sid] == "" && r.isDue(cmd, s.Running) && !r.targets.failIfRefused(cmd) && r.targets.admit(cmd) {
 			r.queue.Add(cmd)
 		}
 	}
@@ -104,12 +104,22 @@ func (r *runner) queueMoves() {
 		}
 		// If the node goes down too, a service that could not be moved must be stopped.
 		waiting, cmd := r.queue.Get(sid), r.retries.prepareCommand(sid, s)
-		if !r.targets.admit(cmd) {
+		if r.targets.failIfRefused(cmd) || !r.targets.admit(cmd) {
 			continue
 		}
 		r.queue.Add(cmd)
 		if now := r.queue.Get(sid); waiting != nil && now != waiting {
 			now.ThenStop = waiting.Stops()
+		}
+	}
+}
+
+// failRefusedMoves fails the moves whose target refuses the guest, for an LRM that begins no more moves. The LRM of the
+// target waits for that.
+func (r *runner) failRefusedMoves() {
+	for _, sid := range r.commandedServices() {
+		if s := r.round.Services[sid]; s.State.Moves() {
+			r.targets.failIfRefused(r.retries.prepareCommand(sid, s))
 		}
 	}
 }
@@ -236,8 +246,24 @@ func (r *runner) prepareDue() []action.Command {
 	for i, cmd := range due {
 		r.queue.Get(cmd.SID).Command = cmd
 		due[i].Evidence = r.inventory.Evidence(cmd.SID)
+		if r.mayRepair(cmd) {
+			due[i].Migration = r.retries.migrations.Of(cmd.SID)
+		}
 	}
 	return due
+}
+
+// mayRepair reports whether a command is a stop for the shutdown of the node that may clean up after an interrupted
+// migration, whose lock would otherwise delay it. The conditions are those of a command of the master: the
+// migration is over, the LRM has its lock, and the files are current.
+func (r *runner) mayRepair(cmd action.Command) bool {
+	ownStop := cmd.UID == "" && r.shutdown.OfNode()
+	if !ownStop || r.retries.migrations.Of(cmd.SID).From == "" {
+		return false
+	}
+	s := r.round.LocalServices[cmd.SID]
+	atRest := s != nil && s.Node == r.round.Node && s.Target == ""
+	return atRest && r.lock.HoldsLock() && r.env.EnsureCurrent()
 }
 
 // startWorkers starts waiting jobs up to the limit, and returns how many run.

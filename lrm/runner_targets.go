@@ -18,10 +18,9 @@ type targets struct {
 	moves   map[string]pendingMove // migrations that wait for their target, by UID
 }
 
-// failIfShuttingDown fails a command that would move a guest to a node that is shutting down, and reports whether
-// it did. The guest would be stopped for the move and stay down until that node is fenced. A pve-ha-go master
-// avoids such targets, but the shutdown may have begun just after its decision.
-func (t *targets) failIfShuttingDown(cmd action.Command) bool {
+// failIfRefused fails a command that would move a guest to a node that does not take it, and reports whether it did.
+// A pve-ha-go master avoids such targets, but the shutdown may have begun just after its decision.
+func (t *targets) failIfRefused(cmd action.Command) bool {
 	if t.queue.HasResult(cmd) || !cmd.State.Moves() || cmd.Target == "" {
 		return false
 	}
@@ -29,25 +28,63 @@ func (t *targets) failIfShuttingDown(cmd action.Command) bool {
 		return false // the move has begun, so a worker has to determine its outcome
 	}
 	status, err := t.env.ReadLRMStatus(cmd.Target)
-	if err != nil || status.Mode != ha.ModeShutdown {
+	if err != nil {
+		return false
+	}
+	reason := t.refusal(cmd, status)
+	if reason == "" {
 		return false
 	}
 	if services, _, err := t.env.Services(); err != nil || services[cmd.SID].Node != t.round.Node {
 		return false // an earlier process may have moved it
 	}
-	t.round.Logf(ha.LevelErr, cmd.SID, "service '%s' not moved: node '%s' shuts down", cmd.SID, cmd.Target)
+	t.round.Logf(ha.LevelErr, cmd.SID, "service '%s' not moved: node '%s' %s", cmd.SID, cmd.Target, reason)
 	t.queue.Complete(cmd, t.retries.failureCode(cmd))
 	return true
+}
+
+// refusal returns why the target of a move does not take the guest, or "". status is that of the target's LRM.
+//
+// On a node that shuts down, any guest would stay down until that node is fenced. A reboot and a restart of the LRM have
+// the same mode, and matter only to a live migration, which needs an acknowledgement. An LRM in that mode waits for the
+// migration to end, so the migration must not wait for an acknowledgement that the LRM withholds.
+func (t *targets) refusal(cmd action.Command, status *ha.LRMStatus) string {
+	if status.Mode == ha.ModeShutdown {
+		return "shuts down"
+	}
+	live := cmd.State == ha.Migrate && !t.round.IsStopped(cmd.SID)
+	if status.Mode != ha.ModeRestart || !live {
+		return ""
+	}
+	if online, err := t.env.Online(); err == nil && !online[cmd.Target] {
+		return "is offline"
+	}
+	perlMaster := t.round.Manager.Proofs == nil
+	if perlMaster && status.Version == "" {
+		return "" // see restartTimeout
+	}
+	if withholdsAcknowledgement(status, cmd) {
+		return "reboots, or restarts its LRM"
+	}
+	return ""
+}
+
+// withholdsAcknowledgement reports whether an LRM in mode restart is still running, and is not going to acknowledge a
+// migration. An LRM that lists its guests shows in that way that it has read the command.
+func withholdsAcknowledgement(status *ha.LRMStatus, cmd action.Command) bool {
+	exited := status.State != ha.LRMActive || status.WatchdogClosed
+	_, listed := status.Guests[cmd.SID]
+	unread := status.Guests != nil && !listed
+	return !exited && !unread && !slices.Contains(status.Guards, cmd.UID)
 }
 
 // targetTimeout is how many seconds a migration waits for the LRM of its target. If another node holds the target's
 // lock, this is long enough for the lock to expire and for one more round.
 const targetTimeout = 150
 
-// restartTimeout is how many seconds a migration waits for a target whose LRM is restarting. That LRM in turn waits
-// for the migration, and the master would repeat a failed migration at once. To break the deadlock, the VM is moved
-// after this time, and the master freezes it on the target. A rebooting node has usually given up by then, see
-// package shutdown.
+// restartTimeout is how many seconds a migration waits for a restarting LRM of the Perl stack or of a release before
+// 0.20, under a Perl master. That LRM in turn waits for the migration, and that master would repeat a failed migration
+// at once. To break the deadlock, the VM is moved after this time, and the master freezes it on the target.
 const restartTimeout = 300
 
 // targetPollInterval is the time between two checks of the target, in seconds.
@@ -72,8 +109,8 @@ type pendingMove struct {
 //
 // The target's status may predate a reset of that node. It counts only if it is recent or, to allow for clock skew,
 // has changed during the wait. An LRM that publishes protected commands must also list this one, and must have
-// written its status since the last join. An LRM that is about to exit does not protect the VM, but see
-// restartTimeout.
+// written its status since the last join. An LRM that is about to exit protects the VM only if it has acknowledged
+// the command, but see restartTimeout.
 func (t *targets) admit(cmd action.Command) (ready bool) {
 	if t.queue.HasResult(cmd) || cmd.State != ha.Migrate {
 		return true
@@ -112,12 +149,13 @@ func (t *targets) admit(cmd action.Command) (ready bool) {
 	}
 	t.moves[cmd.UID] = move
 	age := t.env.Now() - status.Timestamp
-	stays := status.Mode != ha.ModeShutdown && status.Mode != ha.ModeRestart
+	acknowledged := slices.Contains(status.Guards, cmd.UID)
+	stays := status.Mode != ha.ModeShutdown && (status.Mode != ha.ModeRestart || acknowledged)
 	runs := stays && (max(age, -age) <= maxStatusAge || status.Timestamp != move.firstStatus)
 	if status.Guards != nil {
-		runs = runs && slices.Contains(status.Guards, cmd.UID) && t.env.EnsureGuestLists()
+		runs = runs && acknowledged && t.env.EnsureGuestLists()
 	}
-	restarts := status.Mode == ha.ModeRestart && status.State == ha.LRMActive && now-move.changedAt <= maxStatusAge
+	restarts := status.Mode == ha.ModeRestart && status.Version == "" && status.State == ha.LRMActive && now-move.changedAt <= maxStatusAge
 	switch {
 	case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),
 		restarts && now-move.since >= restartTimeout && move.changedAt == now:

@@ -535,9 +535,20 @@ func (l *LRM) beginShutdown() {
 // their guests may keep running without the watchdog. A node that is going down waits only for a limited time.
 func (l *LRM) finishRestart() (done bool, err error) {
 	l.runner.queueMoves()
+	l.shutdown.RejectArrivals()
 	working, err := l.runQueue()
-	if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.TickFreezeTimeout() {
+	if err != nil || working > 0 {
 		return false, err
+	}
+	if l.shutdown.StopsGuests() && !l.shutdown.Failed() && l.shutdown.StopArrived() {
+		return false, nil
+	}
+	unfrozen := l.round.ActiveServices() - len(l.shutdown.RefusedArrivals())
+	if unfrozen > 0 && !l.shutdown.TickFreezeTimeout() {
+		return false, nil
+	}
+	if !l.shutdown.TickArrivalTimeout() {
+		return false, nil
 	}
 	closed, err := l.lock.CloseAndRelease()
 	return closed || l.shutdown.TickFreezeTimeout(), err
@@ -546,6 +557,8 @@ func (l *LRM) finishRestart() (done bool, err error) {
 // finishShutdown lets the daemon exit once all guests are stopped. If a stop has failed, the guest may still be
 // running, so the daemon exits without releasing the lock or closing the watchdog.
 func (l *LRM) finishShutdown() (done bool, err error) {
+	l.runner.failRefusedMoves()
+	l.shutdown.RejectArrivals()
 	working, err := l.runQueue()
 	if err != nil || working > 0 {
 		return false, err
@@ -553,7 +566,7 @@ func (l *LRM) finishShutdown() (done bool, err error) {
 	if l.shutdown.Failed() {
 		return true, nil
 	}
-	if l.shutdown.StopArrived() {
+	if l.shutdown.StopArrived() || !l.shutdown.TickArrivalTimeout() {
 		return false, nil
 	}
 	closed, err := l.lock.CloseAndRelease()

@@ -81,7 +81,10 @@ func (l *LRM) collectStatus() *ha.LRMStatus {
 		Waits: l.waits.guests(), NodeWait: l.waits.node, Order: l.startOrder.Unready(), Health: l.health.CollectStatus(),
 		Conditions: l.env.Conditions(),
 	}
-	if s.WatchdogClosed && len(s.Guests) == 0 {
+	if s.WatchdogClosed {
+		s.Guests = l.shutdown.WithoutRejected(s.Guests)
+	}
+	if s.WatchdogClosed && l.onlyExpects(s.Guests) {
 		s.Farewell = l.shutdown.CleanMarker()
 	}
 	if s.Mode == ha.ModeDisarm && l.round.Manager.NodeRequest[l.round.Node].Maintenance {
@@ -94,4 +97,14 @@ func (l *LRM) collectStatus() *ha.LRMStatus {
 	s.DropAdvice(ha.MaxStatusSize)
 	s.Shrink(ha.MaxStatusSize)
 	return s
+}
+
+// onlyExpects reports whether every entry of a guest list is that of an incoming migration without a process.
+func (l *LRM) onlyExpects(guests map[ha.SID]ha.Presence) bool {
+	for sid, p := range guests {
+		if p.Role != ha.RoleIncoming || !l.round.IsStopped(sid) {
+			return false
+		}
+	}
+	return true
 }

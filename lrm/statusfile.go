@@ -142,7 +142,7 @@ func (f *statusFile) write(s *ha.LRMStatus) bool {
 }
 
 // amend updates the status of the previous process, for an LRM that must not publish its own yet. It answers the
-// sync barrier, and withdraws the old self-fencing timeouts and the clean-shutdown marker.
+// sync barrier, and withdraws the old self-fencing timeouts, acknowledgements and clean-shutdown marker.
 //
 // The node may have longer timeouts now, so the LRM must not take its lock while a master can still read the old
 // ones. amend returns false if they may still be there.
@@ -152,6 +152,7 @@ func (f *statusFile) amend(guests map[ha.SID]ha.Presence) bool {
 		s := old.Clone()
 		s.Promise, s.Watchdog, s.Answer, s.Guests, s.Farewell = 0, ha.Timeouts{}, f.answer, guests, ""
 		s.NodeWait = f.wait
+		s.Guards = s.Guards[:0]
 		err = f.env.WriteLRMStatus(s)
 	}
 	if err != nil && !ha.OfOneFile(err) { // the master cannot read timeouts from a corrupt file either

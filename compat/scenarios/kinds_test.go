@@ -145,7 +145,7 @@ var nativeKinds = []kind{
 		ours:  "A live migration waits up to 150 seconds for the target's LRM to have its lock and watchdog, and does not start without them.",
 		why:   "Otherwise the guest would run twice if the target lost its network.",
 		perl:  "lrm: (service .* - start migrate to node|service .* not moved .migration error|unable to live migrate running container)",
-		words: "not moved: the LRM of node '.*' has no lock to protect it there",
+		words: "not moved: (the LRM of node '.*' has no lock to protect it there|node '.*' reboots, or restarts its LRM)",
 	},
 	{
 		name:   "disarm in maintenance",

@@ -154,10 +154,11 @@ inline beginJob() { job = (view == STOPPED -> STOPPING : view); jobCurrent = vie
 
 inline endJob(how) { result = (jobCurrent -> how : result); job = NONE; jobCurrent = 0 }
 
+/* The code acknowledges a stopped guest in a state that keeps the watchdog only during a shutdown of its node. */
 inline lrmWrites() {
   lrmVouch = !PERL && viewCurrent &&
     ((keepsWatchdog(view) || view == ARRIVING) && (watchdog || NO_WATCHDOG_FIRST) ||
-     (view == STOPPED || view == ERROR) && (!runsA && job == NONE || NO_FOUND_STOPPED));
+     (view == STOPPED || view == ERROR || keepsWatchdog(view)) && (!runsA && job == NONE || NO_FOUND_STOPPED));
   lrmLists = !PERL && arrives(file) && (view == ARRIVING || runsA); /* the list matters only during an arrival */
   lrmResult = result; oldBoot = 0
 }

@@ -39,7 +39,7 @@ var lrmMutations = []mutation{
 	{
 		name: "restart does not wait for the master", test: "./lrm TestARestartCarriesOutTheMovesThatTheMasterWaitsFor",
 		rule: "An LRM that restarts keeps lock and watchdog until the master has frozen its services.",
-		edit: edit{lrmStates, "if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.TickFreezeTimeout() {", "if err != nil || working > 0 {"},
+		edit: edit{lrmStates, "if unfrozen > 0 && !l.shutdown.TickFreezeTimeout() {", "if unfrozen < 0 {"},
 	},
 	{
 		name: "watchdog is closed when the lock is lost", history: "restart-without-the-lock", breaks: []string{Guarded, NotTwice},

@@ -18,6 +18,31 @@ var migrationMutations = []mutation{
 		edit: edit{crmService, "fence.TargetAcknowledged(s.targetLRM(),", "fence.TargetAcknowledged(s.in.Nodes.LRMs[s.Target],"},
 	},
 	{
+		name: "shutdown acknowledges no command", history: "migration-target-is-shut-down", breaks: []string{Runs},
+		rule: "A node that shuts down acknowledges the command for a guest that has just arrived.",
+		edit: edit{lrmProtected, "case p.shutdown.Requested() && !p.shutdown.StopsGuests():", "case p.shutdown.Requested():"},
+	},
+	{
+		name: "shutdown acknowledges a running guest", test: "./lrm TestAGuestThatRunsIsNotAcknowledgedWithoutTheWatchdog",
+		rule: "Without its lock and watchdog, it does so only for a guest that it has found stopped.",
+		edit: edit{lrmProtected, "p.shutdown.StopsGuests() && p.staysStopped(sid):", "p.shutdown.StopsGuests():"},
+	},
+	{
+		name: "shutdown accepts a migration", test: "./lrm TestOnlyAnLRMThatKeepsItsWatchdogAcknowledgesAMigration",
+		rule: "A node that stops its guests acknowledges no incoming migration.",
+		edit: edit{lrmProtected, "return protects && p.shutdown.AcceptsGuests()", "return protects"},
+	},
+	{
+		name: "expected guest is not listed after a shutdown", test: "./lrm TestAShutdownGivesUpOnAMigrationThatDoesNotEnd",
+		rule: "An incoming guest stays listed unless its target process was ended.",
+		edit: edit{"lrm/internal/shutdown/arrivals.go", " && s.HasStopped(sid) && ", " && "},
+	},
+	{
+		name: "acknowledgement outlives a boot", test: "./lrm TestAnAmendedStatusAcknowledgesNothing",
+		rule: "An LRM that amends the status of its predecessor withdraws the acknowledgements in it.",
+		edit: edit{"lrm/statusfile.go", "\t\ts.Guards = s.Guards[:0]\n", ""},
+	},
+	{
 		name: "source is not resumed", history: "source-loses-pmxcfs-at-the-switchover", breaks: []string{JustifiedKill},
 		rule: "A source whose guest has not run on the target is resumed.",
 		edit: edit{lrmJudge, "return VerdictResume, target", "return VerdictKill, target"},

@@ -40,6 +40,8 @@ type Shutdown interface {
 	Requested() bool
 	Mode() ha.LRMMode
 	HasStopped(sid ha.SID) bool
+	StopsGuests() bool
+	AcceptsGuests() bool
 }
 
 // Lock is the agent lock of the local node together with its watchdog.

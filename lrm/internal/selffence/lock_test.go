@@ -33,6 +33,8 @@ func (*node) Fed() ha.Epoch                        { return 0 }
 func (n *node) Requested() bool        { return false }
 func (n *node) Mode() ha.LRMMode       { return n.Round.Mode }
 func (n *node) HasStopped(ha.SID) bool { return false }
+func (n *node) StopsGuests() bool      { return false }
+func (n *node) AcceptsGuests() bool    { return true }
 
 // active returns the protection of a node on which vm:100 runs.
 func active(t *testing.T) (*node, *selffence.Lock) {

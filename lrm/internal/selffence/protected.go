@@ -36,14 +36,21 @@ func (p *Lock) protects(sid ha.SID, s *ha.ServiceStatus) bool {
 	here, protects := p.round.Node, p.HoldsLock() && p.lease.Armed()
 	switch {
 	case s.ArrivesAt(here):
-		return protects && !p.shutdown.Requested() // the LRM of the source waits for this
-	case s.Node != here || s.Guarded || p.shutdown.Mode() == ha.ModeDisarm || p.shutdown.Requested():
+		return protects && p.shutdown.AcceptsGuests() // the LRM of the source waits for this
+	case s.Node != here || s.Guarded || p.shutdown.Mode() == ha.ModeDisarm:
+		return false
+	case p.shutdown.Requested() && !p.shutdown.StopsGuests(): // the service is about to be frozen or moved away
 		return false
 	case (s.State == ha.Stopped || s.State == ha.Error) && p.round.Manager.Proofs != nil: // other masters would ignore the result
-		return p.round.IsStopped(sid) && !p.queue.Has(sid)
+		return p.staysStopped(sid)
+	case p.shutdown.StopsGuests() && p.staysStopped(sid): // this holds in the last status too, after the watchdog is closed
+		return s.State.KeepsWatchdog()
 	}
 	return protects && s.State.KeepsWatchdog()
 }
+
+// staysStopped reports whether a guest is known not to run, and has no job that could start it.
+func (p *Lock) staysStopped(sid ha.SID) bool { return p.round.IsStopped(sid) && !p.queue.Has(sid) }
 
 // HasUnpublishedProtection reports whether ProtectedCommands has an entry that the last status lacked. If so, the
 // status must be written before any command is executed. Should the node die during the command, the master then

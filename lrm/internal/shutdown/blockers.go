@@ -20,6 +20,9 @@ func (s *Shutdown) LogBlockers() {
 	for _, sid := range s.ownServices() {
 		reasons[sid] = s.blockedBy(sid)
 	}
+	for _, sid := range s.RefusedArrivals() {
+		reasons[sid] = "the master has not ended its migration to this node yet"
+	}
 	for sid := range s.queue.All() {
 		reasons[sid] = s.blockedBy(sid)
 	}

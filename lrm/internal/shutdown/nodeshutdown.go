@@ -50,6 +50,8 @@ type nodeShutdown struct {
 	stops      map[ha.SID]*stop
 	queue      order.Queue
 	held       map[ha.SID]order.Verdict // stops that wait for another
+
+	arrivalsSince ha.Epoch // when only incoming migrations were left to wait for; 0: not yet
 }
 
 // stop tracks the attempts to stop one guest for the shutdown.

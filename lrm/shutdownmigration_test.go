@@ -1,0 +1,156 @@
+package lrm_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+)
+
+// These tests end an LRM, or its node, while a live migration is under way.
+
+const (
+	incoming    = ha.SID("vm:200")
+	incomingUID = "move"
+)
+
+// expectGuest requests a live migration to this node.
+func (w *world) expectGuest() {
+	w.manager.Proofs = &ha.Proofs{}
+	w.services[incoming] = ha.ServiceConfig{Node: elsewhere}
+	w.manager.ServiceStatus[incoming] = &ha.ServiceStatus{State: ha.Migrate, Node: elsewhere, Target: here, UID: incomingUID}
+}
+
+func TestOnlyAnLRMThatKeepsItsWatchdogAcknowledgesAMigration(t *testing.T) {
+	for _, c := range []struct {
+		policy       ha.ShutdownPolicy
+		ending       ending
+		acknowledged bool
+	}{
+		{ha.PolicyConditional, restart, true},
+		{ha.PolicyMigrate, poweroff, true},
+		{ha.PolicyConditional, poweroff, false},
+		{ha.PolicyConditional, reboot, false},
+	} {
+		t.Run(string(c.policy)+", "+string(c.ending), func(t *testing.T) {
+			w, l := goingDown(t, c.policy, c.ending, (*world).expectGuest)
+			w.round(l)
+			require.Contains(t, w.written.Guests, incoming)
+			if c.acknowledged {
+				require.Contains(t, w.written.Guards, incomingUID)
+			} else {
+				require.NotContains(t, w.written.Guards, incomingUID)
+			}
+		})
+	}
+}
+
+func TestAGuestThatArrivesDuringAShutdownIsStoppedAndAcknowledged(t *testing.T) {
+	w, l := goingDown(t, ha.PolicyConditional, poweroff, (*world).expectGuest)
+	w.round(l)
+	require.NotContains(t, w.record, "watchdog close", "the guest may still arrive")
+	w.assign(incoming, ha.Started, "arrived")
+	w.guests.running[incoming] = true
+	w.downIn(l, 300, true)
+	w.leftNothing()
+	require.Contains(t, w.written.Guards, "arrived")
+	require.Equal(t, ha.FarewellOff, w.written.Farewell)
+}
+
+func TestAGuestThatRunsIsNotAcknowledgedWithoutTheWatchdog(t *testing.T) {
+	w := newWorld(t)
+	w.watched, w.lockTaken, w.openErr = true, false, errBroken
+	w.guests.refuse = true
+	w.assign("vm:100", ha.Started, "a")
+	w.guests.running["vm:100"] = true
+	l := w.lrm()
+	w.round(l)
+	w.request(l, poweroff)
+	require.Equal(t, ha.ModeShutdown, w.written.Mode)
+	require.Empty(t, w.written.Guards)
+}
+
+func TestAShutdownGivesUpOnAMigrationThatDoesNotEnd(t *testing.T) {
+	w, l := goingDown(t, ha.PolicyConditional, poweroff, (*world).expectGuest)
+	w.downIn(l, 100, true)
+	w.leftNothing()
+	require.Equal(t, ha.FarewellOff, w.written.Farewell)
+	require.Contains(t, w.written.Guests, incoming, "its source may not have begun yet")
+	require.NotContains(t, w.written.Guards, incomingUID)
+}
+
+func TestARebootGivesUpOnAMigrationBeforeItGivesUpOnTheMaster(t *testing.T) {
+	w, l := goingDown(t, ha.PolicyConditional, reboot, (*world).expectGuest)
+	forMigration := w.downIn(l, 600, true)
+	w.leftNothing()
+	w, l = goingDown(t, ha.PolicyConditional, reboot, nil)
+	require.Less(t, forMigration, w.downIn(l, 600, false))
+}
+
+func TestARebootStopsAGuestThatHasArrivedAndIsFrozen(t *testing.T) {
+	w, l := goingDown(t, ha.PolicyConditional, reboot, (*world).expectGuest)
+	w.round(l)
+	w.assign(incoming, ha.Freeze, "arrived")
+	w.guests.running[incoming] = true
+	w.downIn(l, 300, true)
+	w.leftNothing()
+}
+
+func TestAnAmendedStatusAcknowledgesNothing(t *testing.T) {
+	w := newWorld(t)
+	w.lockTaken = false
+	w.assign("vm:100", ha.Freeze, "a")
+	w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeRestart, Guards: []string{incomingUID}, Answer: ha.Answer{Echo: "old"}}
+	w.round(w.lrm())
+	require.Equal(t, ha.ModeRestart, w.written.Mode)
+	require.Equal(t, []string{}, w.written.Guards)
+}
+
+func TestAMigrationToAnLRMInModeRestart(t *testing.T) {
+	const waits = ha.ExitNotRun
+	listed := map[ha.SID]ha.Presence{"vm:100": {Role: ha.RoleIncoming}}
+	unlisted := map[ha.SID]ha.Presence{}
+	for name, c := range map[string]struct {
+		target              ha.LRMStatus
+		perlMaster, offline bool
+		want                ha.ExitCode
+	}{
+		"acknowledged":                 {target: ha.LRMStatus{Version: "0.20.0", Guests: listed, Guards: []string{"b"}}, want: ha.ExitSuccess},
+		"refused":                      {target: ha.LRMStatus{Version: "0.20.0", Guests: listed, Guards: []string{}}, want: ha.ExitError},
+		"refused under a Perl master":  {target: ha.LRMStatus{Version: "0.20.0", Guests: listed, Guards: []string{}}, perlMaster: true, want: ha.ExitError},
+		"not read yet":                 {target: ha.LRMStatus{Version: "0.20.0", Guests: unlisted, Guards: []string{}}, want: waits},
+		"exited":                       {target: ha.LRMStatus{Version: "0.20.0", Guests: listed, Guards: []string{}, WatchdogClosed: true}, want: waits},
+		"offline":                      {target: ha.LRMStatus{Version: "0.20.0", Guests: unlisted, Guards: []string{}}, offline: true, want: ha.ExitError},
+		"0.19":                         {target: ha.LRMStatus{Guests: listed, Guards: []string{}}, want: ha.ExitError},
+		"Perl LRM":                     {want: ha.ExitError},
+		"Perl LRM under a Perl master": {perlMaster: true, want: waits},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, l := moving(t)
+			if !c.perlMaster {
+				w.manager.Proofs = &ha.Proofs{}
+			}
+			w.offline = c.offline
+			w.target = &c.target
+			w.target.State, w.target.Mode, w.target.Timestamp = ha.LRMActive, ha.ModeRestart, w.now
+			w.round(l)
+			result, ended := w.written.Results["b"]
+			require.Equal(t, c.want != waits, ended)
+			if ended {
+				require.Equal(t, c.want, result.ExitCode)
+			}
+		})
+	}
+}
+
+func TestASourceThatGoesDownFailsAMigrationThatItsTargetRefuses(t *testing.T) {
+	for _, e := range []ending{poweroff, reboot} {
+		w, l := moving(t)
+		w.round(l)
+		w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeShutdown, Timestamp: w.now}
+		w.request(l, e)
+		w.downIn(l, 300, true)
+		require.Equal(t, ha.ExitError, w.written.Results["b"].ExitCode, e)
+	}
+}
