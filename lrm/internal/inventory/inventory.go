@@ -86,6 +86,7 @@ func New(env Env, round *view.Round, queue *queue.Queue, migrations *Migrations,
 		exclusive: map[ha.SID]bool{},
 		record:    record, evidence: map[ha.SID]*action.Evidence{}, starts: map[ha.SID]pendingStart{}, logged: map[ha.SID]string{}, holders: map[ha.SID]ha.Wait{},
 	}
+	migrations.queue = queue
 	round.OnRead(inv.dropExclusive)
 	return inv
 }

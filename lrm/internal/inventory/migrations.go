@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/lrm/internal/queue"
 	"pveha/lrm/internal/view"
 )
 
@@ -14,6 +15,7 @@ import (
 type Migrations struct {
 	env   Env
 	round *view.Round
+	queue *queue.Queue            // set by [New]
 	open  map[ha.SID]ha.Migration // nil until the records of the previous process are loaded
 	// seenAtRest holds the services that this process has seen without a command to move. For any other service, a
 	// missing record may have been lost with the previous process.
@@ -139,9 +141,19 @@ func (m *Migrations) review(sid ha.SID, owner string, commanded, sourceOnline bo
 	m.open[sid] = record
 	waits := !record.Paused && (record.Void || state == ha.RunStatePaused) // the source may unlock after a resume that was lost
 	unclear := alive && (state == "" || ha.Presence{State: state}.Hollow() || waits)
-	if !commanded && lock != ha.LockMigrate && !unclear {
+	if !commanded && !m.hasMoveJob(sid) && lock != ha.LockMigrate && !unclear {
 		delete(m.open, sid)
 	}
+}
+
+// hasMoveJob reports whether a job is going to move a guest. It may lock the guest after the master has withdrawn
+// its command, for example because the service was removed.
+func (m *Migrations) hasMoveJob(sid ha.SID) bool {
+	if m.queue == nil {
+		return false
+	}
+	job, queued := m.queue.Job(sid)
+	return queued && job.Command.State.Moves()
 }
 
 // Adopt copies the record of a guest from another node, because this node may have been off while the guest was

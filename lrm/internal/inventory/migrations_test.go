@@ -6,8 +6,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/lrm/action"
 	"pveha/lrm/internal/inventory"
 	"pveha/lrm/internal/lrmtest"
+	"pveha/lrm/internal/queue"
 )
 
 // node has one lock and one run state for all guests.
@@ -59,4 +61,20 @@ func TestAGuestThatHasComeKeepsItsRecordUntilItIsRepaired(t *testing.T) {
 	n.state = ha.RunStateRunning
 	m.Update()
 	require.Equal(t, lrmtest.Here, m.Of("vm:100").From)
+}
+
+func TestARecordLastsWhileAWorkerMayStillLockTheGuest(t *testing.T) {
+	n := &migratingNode{node: node{Node: lrmtest.New()}}
+	m := inventory.NewMigrations(n, n.Round)
+	jobs := queue.New([]action.Command{{SID: "ct:100", UID: "a", State: ha.Relocate}})
+	inventory.New(n, n.Round, jobs, m, nil)
+	n.Assign("ct:100", ha.Relocate, "a").Target = lrmtest.Elsewhere
+	m.Update()
+	n.Assign("ct:100", ha.RequestStop, "b")
+	m.Update()
+	require.Equal(t, lrmtest.Here, m.Of("ct:100").From)
+
+	jobs.Remove("ct:100")
+	m.Update()
+	require.Empty(t, m.All())
 }
