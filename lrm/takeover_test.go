@@ -200,3 +200,16 @@ func TestAStopOfAServiceThatHasLeftIsNoFailure(t *testing.T) {
 	w.lastRound(l)
 	require.Contains(t, w.take(), "watchdog close")
 }
+
+func TestALockIsNotTakenOverBecauseTheWatchdogFails(t *testing.T) {
+	w := newWorld(t)
+	w.assign("vm:100", ha.Started, "a")
+	w.openErr = errBroken
+	l := w.lrm()
+	for range 3 {
+		w.manager.Timestamp++
+		w.round(l)
+	}
+	require.Contains(t, w.record, "lock")
+	require.NotContains(t, w.record, "lock claimed")
+}

@@ -62,6 +62,9 @@ type Lock struct {
 	fenceAck    ha.FenceAck // the last acknowledgement that announced a reset
 	resetBy     ha.Epoch    // when that reset is due
 
+	// watchdogFailed means that the last attempt got the lock but not the watchdog. No other node holds the lock then.
+	watchdogFailed bool
+
 	alarm  ha.Epoch // see SetAlarm
 	onFeed func()   // see OnFeed
 }
@@ -106,7 +109,8 @@ func (p *Lock) Take() bool {
 		return false
 	}
 	err := p.lease.Take()
-	if err != nil && !errors.Is(err, lease.ErrRefused) {
+	p.watchdogFailed = err != nil && !errors.Is(err, lease.ErrRefused)
+	if p.watchdogFailed {
 		p.round.Logf(ha.LevelErr, "", "%v", err)
 	}
 	return err == nil
