@@ -60,6 +60,8 @@ type Memory struct {
 	Disarmed         bool              // every LRM has released its lock, so that the master needs no watchdog
 	Full             bool              // services wait for space in the status
 	HoldReasons      map[ha.SID]string // the last logged reason for leaving a service unchanged
+	// InheritedFencings has the nodes that have been in state fence since this master took over.
+	InheritedFencings map[string]bool
 
 	sids []ha.SID // cache of the sorted service IDs
 }

@@ -18,7 +18,8 @@ type Edge struct {
 // Lifecycle lists every allowed change of a service's state. A round refuses
 // any other.
 //
-// The edges from Fence to a state other than Recovery are for a node that dies
+// A fencing that is withdrawn leads from Fence to Started or RequestStop. Otherwise the
+// edges from Fence to a state other than Recovery are for a node that dies
 // in maintenance. Its service is marked for fencing and then still handled as
 // started, because services may leave a node in maintenance. The next pass of the
 // same round marks it again, so it is fenced all the same.
@@ -62,9 +63,10 @@ var Lifecycle = []Edge{
 	{From: ha.Relocate, To: ha.Fence, Why: "its node is lost"},
 
 	{From: ha.Fence, To: ha.Recovery, Why: "its node was fenced"},
+	{From: ha.Fence, To: ha.Started, Why: "the fencing is withdrawn, wanted started"},
 	{From: ha.Fence, To: ha.Migrate, Why: "its node died in maintenance, another node fits"},
 	{From: ha.Fence, To: ha.Relocate, Why: "its node died in maintenance, another node fits"},
-	{From: ha.Fence, To: ha.RequestStop, Why: "its node died in maintenance, no longer wanted started"},
+	{From: ha.Fence, To: ha.RequestStop, Why: "its node died in maintenance or the fencing is withdrawn, no longer wanted started"},
 	{From: ha.Fence, To: ha.Error, Why: "its node died in maintenance, its start had failed for good"},
 
 	{From: ha.Recovery, To: ha.Started, Why: "got a new node, wanted started"},

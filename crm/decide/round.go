@@ -91,7 +91,11 @@ func (r *round) run() error {
 			return err
 		}
 	}
+	withdrawn := r.withdrawFencings()
 	r.preparePlacement()
+	if err := r.resumeServices(withdrawn); err != nil {
+		return err
+	}
 	r.takeCommands()
 	if err := r.outage.step(); err != nil {
 		return err

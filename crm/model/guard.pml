@@ -258,6 +258,7 @@ end:
        if :: !NO_NEW_UID -> newUID() :: else fi;
        if :: mem.state != NONE && !fenced(mem.state) && mem.node != config -> arrive(config, 0) :: else fi }
   :: d_step { mayFence -> step("the master begins to fence"); fence() }
+  :: d_step { mem.state == FENCE && (mem.node == A && link == UP || mem.node == B && !stray) -> step("the master withdraws the fencing"); move(STARTED) }
   :: d_step { mayTakeLock -> step("the master gets the lock of A"); takeLock() }
   :: d_step { mayRecover -> step("the master recovers the guest to B"); recover() }
   :: d_step { mem.state == RECOVERY && mem.node == A && link == UP -> step("the master leaves the guest on A"); move(STARTED) }

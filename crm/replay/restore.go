@@ -60,6 +60,7 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 		Scheduling: placement.Scheduling{Mode: set.Scheduler, RebalanceOnStart: set.RebalanceOnStart, AutoRebalance: placement.AutoRebalance(set.AutoRebalance)},
 	}
 	in.Status.MasterNode = set.Master
+	in.Memory.InheritedFencings = r.InheritedFencings
 	rec.inputs = in
 	rec.facts = decide.Facts{Outage: set.Outage, Blockers: set.Awaits}
 	rec.restoreResults(&r)

@@ -49,6 +49,8 @@ type round struct {
 	Confirmed   map[string]ha.Confirmation   `json:"confirmed,omitempty"`
 	Impaired    map[ha.SID]decide.Impairment `json:"impaired,omitempty"`
 
+	InheritedFencings map[string]bool `json:"inherited_fencings,omitempty"`
+
 	results
 	FollowUps []results `json:"follow_ups,omitempty"`
 }
@@ -160,6 +162,7 @@ func Store(before, after *ha.ManagerStatus, trace *decide.Trace) []history.Event
 		Now: in.Now, Extra: in.Extra, Inherited: !in.Memory.Established, Uneven: in.Memory.ImbalancedRounds, Recovered: in.Memory.Recovered,
 		Revived: in.Revived, Unprotected: in.Unprotected, Confirmed: in.Confirmed, Booting: in.Nodes.Booting,
 		Away: maps.Clone(in.Nodes.Away), Impaired: in.Impaired, Sum: sum(files, set),
+		InheritedFencings: in.Memory.InheritedFencings,
 	}
 	r.setResults(trace)
 	maps.DeleteFunc(r.Away, func(node string, _ ha.Epoch) bool { return in.Nodes.Members[node].Online })

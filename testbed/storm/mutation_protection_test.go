@@ -20,6 +20,11 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/fence/detector.go", "if !s.lostWithLock || s.Plan.SelfFenceTime == 0 ||", "if true ||"},
 	},
 	{
+		name: "inherited fencing is not withdrawn", history: "stale-replica-shows-a-running-node-as-fenced", breaks: []string{NoReset},
+		rule: "A master withdraws a fencing that it has not begun, if the node is online with its guests.",
+		edit: edit{"crm/decide/withdraw.go", "if !r.announcesReset(node) {", "if true {"},
+	},
+	{
 		name: "guard is not checked", history: "added-on-cut-off-node", breaks: []string{NotTwice},
 		rule: "Only a guarded service is fenced and recovered.",
 		edit: edit{crmFencing, "case fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):", "case true:"},
