@@ -103,6 +103,9 @@ func (m *monitor) execute(action fence.Action) (o fence.Observation) {
 		if !m.devices.Running(action.Node) {
 			m.devices.Begin(action.Node, m.Config(), action.Planned)
 		}
+		if action.OnlyQuery {
+			m.devices.ForbidSwitching(action.Node)
+		}
 		o.Devices.Outcome = m.devices.PowerOff(action.Node)
 	case fence.StopDevices:
 		m.devices.Stop(action.Node)

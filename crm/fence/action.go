@@ -58,6 +58,8 @@ type Action struct {
 	Stamp ha.Epoch
 	// Planned means that the node had announced its shutdown. If it is found off, it is not powered on afterwards.
 	Planned bool
+	// OnlyQuery means that [PowerOff] must not switch off a node that it finds on.
+	OnlyQuery bool
 }
 
 // Observation is the input of the state machine: the result of the last action.

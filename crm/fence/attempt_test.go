@@ -196,3 +196,13 @@ func TestBreakingTheManagerLock(t *testing.T) {
 		t.Run(name, c.check)
 	}
 }
+
+func TestAnAbsentNodeIsSwitchedOffOnlyByTheLastSurvivor(t *testing.T) {
+	for _, survivor := range []bool{false, true} {
+		attempt := NewDetector("a", 0, nil).PowerOffAbsent("b", survivor)
+		attempt.state = lockingForPowerOff
+		action := attempt.Step(Observation{OK: true})
+		require.Equal(t, PowerOff, action.Kind)
+		require.Equal(t, !survivor, action.OnlyQuery)
+	}
+}

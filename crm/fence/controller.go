@@ -53,6 +53,9 @@ func (s *Controller) Begin(node string, cfg Config, planned bool) {
 	s.cancelQuery(node)
 }
 
+// ForbidSwitching makes the devices of a node fail if they find it on, until the next Begin.
+func (s *Controller) ForbidSwitching(node string) { s.jobs[node].onlyQuery = true }
+
 // Running reports whether Begin was called for a node, and neither Stop nor End since.
 func (s *Controller) Running(node string) bool { return s.jobs[node] != nil && s.jobs[node].wanted }
 

@@ -125,3 +125,16 @@ func TestAFabricDeviceMustBeSeenToActAndStaysOff(t *testing.T) {
 	b.End("b")
 	require.Empty(t, b.running)
 }
+
+func TestADeviceThatMayNotSwitchOnlyConfirmsANodeThatIsOff(t *testing.T) {
+	b := begin(t, withPDU, false)
+	b.ForbidSwitching("b")
+	b.after("left status", isOff, Pending)
+	b.after("right status", isOn, Failed)
+	b.End("b")
+	require.Empty(t, b.running, "it switches neither off nor on")
+
+	b = begin(t, withBMC, false)
+	b.ForbidSwitching("b")
+	b.after("bmc status", isOff, Confirmed)
+}

@@ -23,6 +23,8 @@ type job struct {
 	planned bool // see Controller.Begin
 	wanted  bool // the node is still to be switched off
 
+	onlyQuery bool // see Controller.ForbidSwitching
+
 	device hacfg.FenceLevel // in use
 	step   ha.FenceStep     // "" before the first
 	runs   []AgentRun       // of this step, by part; nil: none runs
@@ -36,6 +38,7 @@ type job struct {
 }
 
 var (
+	errIsOn    = errors.New("the node is on, and is not switched off because HA may have been disarmed there")
 	errStillOn = errors.New("it has accepted 'off', but the node is still on")
 	// A poison pill reads as "off" before the node has had the time to take it. A SCSI key
 	// reads as "off" if it was never registered.
@@ -64,7 +67,11 @@ func (j *job) nextOffStep() bool {
 			return false
 		}
 		j.device = j.levels[j.offFailures%len(j.levels)]
-		j.log(ha.LevelNotice, "fencing: switching off node '%s' with device '%s'", j.node, j.device.Device)
+		if j.onlyQuery {
+			j.log(ha.LevelNotice, "fencing: asking device '%s' whether node '%s' is off", j.device.Device, j.node)
+		} else {
+			j.log(ha.LevelNotice, "fencing: switching off node '%s' with device '%s'", j.node, j.device.Device)
+		}
 		j.start(ha.FenceAsking, Status)
 	}
 	answers, ended := j.collect()
@@ -92,6 +99,9 @@ func (j *job) proceed(answers []Answer) error {
 		}
 		if slices.ContainsFunc(answers, func(a Answer) bool { return a.SeemsOff }) {
 			return errSeemedOff
+		}
+		if j.onlyQuery && slices.ContainsFunc(answers, func(a Answer) bool { return !a.Off }) {
+			return errIsOn
 		}
 		j.noteSwitched(answers)
 		j.foundOn = !slices.ContainsFunc(answers, func(a Answer) bool { return a.Off })

@@ -42,8 +42,11 @@ func (d *Detector) ReplaceMaster(master Suspect, by Method) *Attempt {
 	return &Attempt{detector: d, goal: goalManagerLock, suspect: master, breakBy: by}
 }
 
-// PowerOffAbsent returns an attempt to power off an absent node that may have a newer copy of the files, and for
-// which all CRMs therefore wait. lostBeforeBoot means that it was already lost when this node went down.
+// PowerOffAbsent returns an attempt to confirm that an absent node is off. That node may have a newer copy of the
+// files, so all CRMs wait for it. lostBeforeBoot means that this node has continued without it before going down.
+//
+// Only such a node is switched off. Any other may have continued alone, and the administrator may have disarmed HA
+// there and rely on no node being reset. Its devices are only asked whether it is off already.
 func (d *Detector) PowerOffAbsent(node string, lostBeforeBoot bool) *Attempt {
 	absent := Suspect{
 		Node:           node,
@@ -63,7 +66,9 @@ func (a *Attempt) stepTakeover() Action {
 	ok := a.observed.OK
 	switch {
 	case a.state == lockingForPowerOff && ok:
-		return a.enter(poweringOff, PowerOff)
+		action := a.enter(poweringOff, PowerOff)
+		action.OnlyQuery = !a.suspect.lostBeforeBoot
+		return action
 	case a.state == publishingOff && ok:
 		a.verdict.Method = ByDevice
 		return a.finish(Confirmed)

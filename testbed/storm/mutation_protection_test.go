@@ -25,6 +25,11 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/decide/withdraw.go", "if !r.announcesReset(node) {", "if true {"},
 	},
 	{
+		name: "awaited node is switched off", history: "slow-device-acts-during-a-disarm", breaks: []string{Unarmed},
+		rule: "A CRM that may have missed a disarm does not switch off the nodes that it waits for.",
+		edit: edit{"crm/fence/takeover.go", "action.OnlyQuery = !a.suspect.lostBeforeBoot", "action.OnlyQuery = false"},
+	},
+	{
 		name: "guard is not checked", history: "added-on-cut-off-node", breaks: []string{NotTwice},
 		rule: "Only a guarded service is fenced and recovered.",
 		edit: edit{crmFencing, "case fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):", "case true:"},
