@@ -54,6 +54,9 @@ func (m *monitor) observe(members map[string]nodestate.Member) (changed bool) {
 		sample.Version = m.version()
 	}
 	changed = m.Observe(sample)
+	if changed && len(members) == fence.PairSize && len(offline) == 1 {
+		m.observePeer(offline[0])
+	}
 	for _, node := range m.devices.Nodes() {
 		if members[node].Online {
 			m.devices.Stop(node)
@@ -61,6 +64,16 @@ func (m *monitor) observe(members map[string]nodestate.Member) (changed bool) {
 	}
 	m.devices.CancelQueries(func(node string) bool { return !members[node].Online })
 	return changed
+}
+
+// observePeer reads which stack the lost node of a pair runs. That matters only to fence devices.
+func (m *monitor) observePeer(node string) {
+	if !m.Config().Mode.UsesDevices() {
+		return
+	}
+	if lrm, err := m.env.ReadLRMStatus(node); err == nil {
+		m.ObservePeer(lrm)
+	}
 }
 
 func (m *monitor) version() fence.VersionSample {

@@ -112,6 +112,15 @@ func TestFenceStatusSaysThatOnlyAPerlMasterCanFollow(t *testing.T) {
 	require.Contains(t, m.call("fence", "status").stdout, note)
 }
 
+func TestFenceStatusExplainsTheDelayInAMixedPair(t *testing.T) {
+	const note = "node2 runs the Perl stack, which cannot take over"
+	m := fencedLab(t)
+	m.Files["nodes/node2/lrm_status"] = m.Files["nodes/node3/lrm_status"]
+	require.NotContains(t, m.call("fence", "status").stdout, note)
+	m.Files["ha/manager_status"] = strings.Replace(m.Files["ha/manager_status"], `,"node3":"online"`, "", 1)
+	require.Contains(t, m.call("fence", "status").stdout, note)
+}
+
 func TestTwoQuorumsAreNamedEverywhere(t *testing.T) {
 	for _, setting := range []string{"two_node: 1", "expected_votes: 1"} {
 		m := fencedLab(t)

@@ -23,6 +23,7 @@ type Detector struct {
 	inhibits      map[string]string // by node: why its devices are not used, as it was last logged
 	absentRetryAt ha.Epoch          // the end of the pause after a failure of [Detector.PowerOffAbsent]
 	deadline      ha.Epoch          // when the next round is needed; 0: no need
+	perlPeer      bool              // see [Detector.ObservePeer]
 }
 
 // NewDetector returns the detector of a node that has seen nothing yet. log may be nil.
@@ -59,6 +60,9 @@ func (d *Detector) Observe(sample Sample) (changed bool) {
 	maps.DeleteFunc(d.inhibits, func(node, _ string) bool { return sample.Members[node].Online })
 	return d.Watch.Update(sample)
 }
+
+// ObservePeer takes the LRM status of the other node of a pair, when that node has left. See [IsPerlNodeOfPair].
+func (d *Detector) ObservePeer(lrm *ha.LRMStatus) { d.perlPeer = IsPerlNodeOfPair(lrm, PairSize) }
 
 // updateRisk works out whether the offline nodes may have quorum too, and logs a change.
 func (d *Detector) updateRisk(members Members) {
@@ -149,10 +153,12 @@ const (
 
 func (d *Detector) checkDevices(s Suspect, now ha.Epoch) deviceReadiness {
 	since, absent := d.Watch.Absent(s.Node)
+	perlNodeOfPair := d.perlPeer && len(d.Watch.Members()) == PairSize
+	short := s.lostWithLock && s.Active && !perlNodeOfPair
 	switch {
 	case len(s.Plan.Levels) == 0 || !absent:
 		return devicesUnusable
-	case d.checkTime(since+d.config.DeviceDelay(s.lostWithLock && s.Active, d.Watch.Members()), now):
+	case d.checkTime(since+d.config.DeviceDelay(short, d.Watch.Members()), now):
 		return devicesDue
 	case d.mayQuery(s, now):
 		return devicesMayBeQueried

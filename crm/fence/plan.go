@@ -93,6 +93,19 @@ func (c Config) DeviceDelay(active bool, members Members) ha.Epoch {
 	return delay
 }
 
+// PairSize is the number of nodes in a cluster where either node may be the only one left.
+const PairSize = 2
+
+// IsPerlNodeOfPair reports whether an LRM status is that of a node with the Perl stack, in a cluster of two nodes.
+//
+// Such a node never gets the short delay. A Perl CRM does not become master while its node is in state fence, so
+// nothing is recovered if the master is lost before the fencing has ended. With [LongDelay] the node enters that state
+// no sooner than under a Perl master.
+func IsPerlNodeOfPair(lrm *ha.LRMStatus, nodes int) bool {
+	written := lrm != nil && lrm.Timestamp != 0
+	return nodes == PairSize && written && lrm.Guards == nil && lrm.Promise == 0
+}
+
 // SafeDelay returns for how many seconds a healthy node may be offline: while its corosync
 // restarts, or when corosync has dropped it for a round.
 func (c Config) SafeDelay(nodes int) ha.Epoch {
@@ -156,7 +169,8 @@ func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatu
 	if master.Promise == 0 || c.QuorumInhibit(members) != "" || master.Proofs == nil && c.SplitBrainRisk(members) != "" {
 		return e
 	}
-	off := detection + c.DeviceDelay(lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive, members)
+	active := lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive
+	off := detection + c.DeviceDelay(active && !IsPerlNodeOfPair(lrm, len(members)), members)
 	switch {
 	case p.NeedsBoth():
 		e.Method, e.Seconds = ByBoth, max(e.Seconds, ha.LockLifetime)

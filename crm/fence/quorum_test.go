@@ -84,6 +84,32 @@ func TestEstimateWithTwoNodes(t *testing.T) {
 	require.Equal(t, "by its fence device after 22 s (by hand if the devices fail)", c.Estimate("node2", master, lrm).String())
 }
 
+func TestThePerlNodeOfAPairGetsTheLongDelay(t *testing.T) {
+	c, _ := voting("1 1", "two_node: 1")
+	var err error
+	c.Mode = hacfg.FencingHardware
+	c.Devices, err = hacfg.ParseFenceStrictly("fence.cfg", []byte("device bmc fence_ipmilan lanplus\nconnect bmc node=node2 ip=192.0.2.2\n"))
+	require.NoError(t, err)
+	master := &ha.ManagerStatus{
+		MasterNode: "node1", Promise: ha.LockLifetime, Proofs: &ha.Proofs{},
+		NodeStatus: map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeOnline},
+	}
+	perl := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: 1}
+	ours := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: 1, Guards: []string{}}
+	require.Greater(t, c.Estimate("node2", master, perl).Seconds, LongDelay)
+	require.Less(t, c.Estimate("node2", master, ours).Seconds, LongDelay)
+	require.False(t, IsPerlNodeOfPair(perl, 3))
+
+	for lrm, want := range map[*ha.LRMStatus]deviceReadiness{perl: devicesDelayed, ours: devicesDue} {
+		d := NewDetector("node1", 0, nil)
+		d.Configure(c, 0)
+		d.Observe(Sample{Members: Members{"node1": {Online: true}, "node2": {}}})
+		d.ObservePeer(lrm)
+		suspect := Suspect{Node: "node2", Plan: Plan{Levels: c.Levels("node2")}, Active: true, lostWithLock: true}
+		require.Equal(t, want, d.checkDevices(suspect, LongDelay-1))
+	}
+}
+
 func TestEstimateCountsTheNodesThatAreOffAlready(t *testing.T) {
 	c, _ := voting("1 1 1 1 1", "")
 	var err error

@@ -30,6 +30,11 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/fence/takeover.go", "action.OnlyQuery = !a.suspect.lostBeforeBoot", "action.OnlyQuery = false"},
 	},
 	{
+		name: "Perl node of a pair gets the short delay", history: "mixed-pair-with-devices-loses-its-master", breaks: []string{Runs},
+		rule: "The Perl node of a pair enters state fence no sooner than under a Perl master.",
+		edit: edit{"crm/fence/detector.go", "perlNodeOfPair := d.perlPeer &&", "perlNodeOfPair := false &&"},
+	},
+	{
 		name: "guard is not checked", history: "added-on-cut-off-node", breaks: []string{NotTwice},
 		rule: "Only a guarded service is fenced and recovered.",
 		edit: edit{crmFencing, "case fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):", "case true:"},

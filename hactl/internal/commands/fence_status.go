@@ -131,8 +131,24 @@ func fenceNotes(s *snapshot.Snapshot, c fence.Config) []string {
 		notes = append(notes, "no device is used, because fence.cfg has errors: see 'ha-manager lint'")
 	case c.Mode.UsesDevices():
 		notes = append(notes, hardwareMasters(s), "the seconds do not include the time that a fence agent takes")
+		notes = append(notes, mixedPairNotes(s, c)...)
 	case len(c.Devices.Devices) > 0:
 		notes = append(notes, "no device is used without 'fencing: hardware' or 'both' in datacenter.cfg")
+	}
+	return notes
+}
+
+// mixedPairNotes says why the devices of the Perl node of a mixed pair have a longer delay.
+func mixedPairNotes(s *snapshot.Snapshot, c fence.Config) (notes []string) {
+	nodes := s.ManagedNodes()
+	if !slices.ContainsFunc(nodes, func(node string) bool { return runsGoStack(s, node) }) {
+		return nil
+	}
+	for _, node := range nodes {
+		if len(c.Levels(node)) > 0 && fence.IsPerlNodeOfPair(s.LRMs[node], len(nodes)) {
+			notes = append(notes, fmt.Sprintf("%s runs the Perl stack, which cannot take over while it is being fenced: "+
+				"it is powered off only after %d s, whatever 'delay' says", node, fence.LongDelay))
+		}
 	}
 	return notes
 }
