@@ -102,6 +102,7 @@ func New(env Env, cfg Config) *CRM {
 	c := &CRM{env: env, cfg: cfg, state: ha.CRMStartup, seen: nodestate.LastSeen{}, returned: map[string]bool{}, repeats: repeatFilter{}}
 	c.lock, c.monitor = c.newLease(), newMonitor(env)
 	c.takeover = &takeover{env: env, monitor: c.monitor, record: cfg.Record, observe: func() { c.observeNodes() }}
+	c.takeover.lrms.env = env
 	if w, waits := env.(Waiter); waits {
 		w.WhileWaiting(c.lock.Progress) // only the master changes the configuration
 	}
@@ -285,6 +286,7 @@ func (c *CRM) takeOver() (*Manager, error) {
 	m, err := newManager(c.env, c.cfg, c.lock, c.monitor, seen)
 	if err == nil {
 		m.fencer.returned = c.returned
+		c.takeover.lrms.handOver(m.fencer.term.Nodes)
 	}
 	return m, err
 }

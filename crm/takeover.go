@@ -15,6 +15,7 @@ type takeover struct {
 	monitor *monitor
 	record  history.Sink
 	observe func() // samples the members and the locks
+	lrms    lrmWatch
 
 	target string // the node that this round has tried to fence; "" for none
 	locked bool   // this node holds the takeover lock
@@ -61,6 +62,7 @@ func (t *takeover) findLostMaster() (fence.Suspect, fence.Method) {
 	if err != nil {
 		return fence.Suspect{}, ""
 	}
+	t.lrms.update(status.MasterNode, t.monitor.Watch.Members())
 	master, lost := t.monitor.SuspectMaster(status)
 	if !lost {
 		return master, ""

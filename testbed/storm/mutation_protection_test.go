@@ -35,6 +35,11 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/fence/detector.go", "perlNodeOfPair := d.perlPeer &&", "perlNodeOfPair := false &&"},
 	},
 	{
+		name: "new master judges an LRM by its clock", history: "next-master-finds-a-clock-that-is-behind", breaks: []string{InTime},
+		rule: "A CRM that replaces a lost master knows which LRMs it has seen write.",
+		edit: edit{"crm/standby.go", "\t\tto.InheritLRMs(w.tracker)\n", ""},
+	},
+	{
 		name: "guard is not checked", history: "added-on-cut-off-node", breaks: []string{NotTwice},
 		rule: "Only a guarded service is fenced and recovered.",
 		edit: edit{crmFencing, "case fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):", "case true:"},
