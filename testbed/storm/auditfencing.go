@@ -67,8 +67,8 @@ func (a *audit) lookAtMargin(p *process, path string, lock *held) {
 	if own, err := p.node.emu.Stat(path); a.c.history.corosync().TwoNode && err == nil && n.clocks.wall().Sub(own.Mtime) > pmxcfsio.LockLifetime {
 		return // it has expired in the copy of this node
 	}
-	// A node that has rejoined without guests can acknowledge the fencing itself.
-	if lock.by.name == nameLRM && n.emu.Member() && len(n.guests)+len(n.husks) == 0 && !n.mux.armed(nameLRM) {
+	// A node that has rejoined without managed guests can acknowledge the fencing itself.
+	if lock.by.name == nameLRM && n.emu.Member() && !a.hasManagedProcess(n) && !n.mux.armed(nameLRM) {
 		return
 	}
 	// If the owner refreshed the manager lock when it could no longer send, the lock still expires
@@ -82,6 +82,13 @@ func (a *audit) lookAtMargin(p *process, path string, lock *held) {
 	} else if since := a.c.loop.Now() - lock.died; lock.died > 0 && since < margin {
 		a.violated(Margin, "%s removes %s %.1f s after the death of %s", p.node.name, path, since.Seconds(), n.name)
 	}
+}
+
+// hasManagedProcess reports whether a guest or a QEMU on a node belongs to a service. Fencing says nothing about the
+// others, and no master recovers them.
+func (a *audit) hasManagedProcess(n *node) bool {
+	sids := slices.AppendSeq(slices.Collect(maps.Keys(n.guests)), maps.Keys(n.husks))
+	return slices.ContainsFunc(sids, func(sid ha.SID) bool { return a.status == nil || a.status.ServiceStatus[sid] != nil })
 }
 
 // switchesOff is called when a CRM starts an agent to switch a node off.
