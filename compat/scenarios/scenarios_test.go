@@ -69,6 +69,9 @@ func TestRunsRepeatAndTakeEveryEdge(t *testing.T) {
 		if e.From == ha.Error && e.To == ha.RequestStart {
 			continue // nor does it have policies
 		}
+		if e.From == ha.Fence && e.To == ha.Started {
+			continue // nor does it withdraw a fencing
+		}
 		by := taken[[2]ha.ServiceState{e.From, e.To}]
 		assert.NotEmpty(t, by, "no scenario takes the edge from %q to %q", e.From, e.To)
 		t.Logf("%-20s -> %-20s %s", e.From, e.To, by)
