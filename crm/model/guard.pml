@@ -154,10 +154,11 @@ inline beginJob() { job = (view == STOPPED -> STOPPING : view); jobCurrent = vie
 
 inline endJob(how) { result = (jobCurrent -> how : result); job = NONE; jobCurrent = 0 }
 
+/* The code acknowledges a stopped guest in a state that keeps the watchdog only during a shutdown of its node. */
 inline lrmWrites() {
   lrmVouch = !PERL && viewCurrent &&
     ((keepsWatchdog(view) || view == ARRIVING) && (watchdog || NO_WATCHDOG_FIRST) ||
-     (view == STOPPED || view == ERROR) && (!runsA && job == NONE || NO_FOUND_STOPPED));
+     (view == STOPPED || view == ERROR || keepsWatchdog(view)) && (!runsA && job == NONE || NO_FOUND_STOPPED));
   lrmLists = !PERL && arrives(file) && (view == ARRIVING || runsA); /* the list matters only during an arrival */
   lrmResult = result; oldBoot = 0
 }
@@ -257,6 +258,7 @@ end:
        if :: !NO_NEW_UID -> newUID() :: else fi;
        if :: mem.state != NONE && !fenced(mem.state) && mem.node != config -> arrive(config, 0) :: else fi }
   :: d_step { mayFence -> step("the master begins to fence"); fence() }
+  :: d_step { mem.state == FENCE && (mem.node == A && link == UP || mem.node == B && !stray) -> step("the master withdraws the fencing"); move(STARTED) }
   :: d_step { mayTakeLock -> step("the master gets the lock of A"); takeLock() }
   :: d_step { mayRecover -> step("the master recovers the guest to B"); recover() }
   :: d_step { mem.state == RECOVERY && mem.node == A && link == UP -> step("the master leaves the guest on A"); move(STARTED) }

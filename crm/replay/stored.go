@@ -50,6 +50,8 @@ type round struct {
 	Stalled     map[string]bool              `json:"stalled,omitempty"`
 	Impaired    map[ha.SID]decide.Impairment `json:"impaired,omitempty"`
 
+	InheritedFencings map[string]bool `json:"inherited_fencings,omitempty"`
+
 	results
 	FollowUps []results `json:"follow_ups,omitempty"`
 }
@@ -161,6 +163,7 @@ func Store(before, after *ha.ManagerStatus, trace *decide.Trace) []history.Event
 		Now: in.Now, Extra: in.Extra, Inherited: !in.Memory.Established, Uneven: in.Memory.ImbalancedRounds, Recovered: in.Memory.Recovered,
 		Revived: in.Revived, Unprotected: in.Unprotected, Confirmed: in.Confirmed, Booting: in.Nodes.Booting,
 		Away: maps.Clone(in.Nodes.Away), Stalled: in.Stalled, Impaired: in.Impaired, Sum: sum(files, set),
+		InheritedFencings: in.Memory.InheritedFencings,
 	}
 	r.setResults(trace)
 	maps.DeleteFunc(r.Away, func(node string, _ ha.Epoch) bool { return in.Nodes.Members[node].Online })

@@ -20,6 +20,26 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/fence/detector.go", "if !s.lostWithLock || s.Plan.SelfFenceTime == 0 ||", "if true ||"},
 	},
 	{
+		name: "inherited fencing is not withdrawn", history: "stale-replica-shows-a-running-node-as-fenced", breaks: []string{NoReset},
+		rule: "A master withdraws a fencing that it has not begun, if the node is online with its guests.",
+		edit: edit{"crm/decide/withdraw.go", "if !r.announcesReset(node) {", "if true {"},
+	},
+	{
+		name: "awaited node is switched off", history: "slow-device-acts-during-a-disarm", breaks: []string{Unarmed},
+		rule: "A CRM that may have missed a disarm does not switch off the nodes that it waits for.",
+		edit: edit{"crm/fence/takeover.go", "action.OnlyQuery = !a.suspect.lostBeforeBoot", "action.OnlyQuery = false"},
+	},
+	{
+		name: "Perl node of a pair gets the short delay", history: "mixed-pair-with-devices-loses-its-master", breaks: []string{Runs},
+		rule: "The Perl node of a pair enters state fence no sooner than under a Perl master.",
+		edit: edit{"crm/fence/detector.go", "perlNodeOfPair := d.perlPeer &&", "perlNodeOfPair := false &&"},
+	},
+	{
+		name: "new master judges an LRM by its clock", history: "next-master-finds-a-clock-that-is-behind", breaks: []string{InTime},
+		rule: "A CRM that replaces a lost master knows which LRMs it has seen write.",
+		edit: edit{"crm/standby.go", "\t\tto.InheritLRMs(w.tracker)\n", ""},
+	},
+	{
 		name: "guard is not checked", history: "added-on-cut-off-node", breaks: []string{NotTwice},
 		rule: "Only a guarded service is fenced and recovered.",
 		edit: edit{crmFencing, "case fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):", "case true:"},
