@@ -17,7 +17,7 @@ const startAloneRisk = "it may use stale files, lose changes, and start a {guest
 // reasonable, it asks for the choice until the file has one.
 func startAlone(x *exam) {
 	waits := platform.Text("a node that boots alone and was not the last one running, as after a blackout, starts no {guest} until the other node is back," +
-		" a fence device has switched that off, or you run 'ha-manager fence confirm'")
+		" a fence device has found that one off, or you run 'ha-manager fence confirm'")
 	c := x.fencing.Corosync
 	switch split, _ := c.Split(); {
 	case c.Agreed() || x.fencing.StartAlone && split != "":

@@ -102,6 +102,8 @@ func (r *reader) nodeChanged(e *history.Event) {
 	case c.From == ha.NodeFence && c.ByLock:
 		a := r.report(e, Fenced, "%s fenced %s", e.Node, fencingMethods[fence.ByLock])
 		a.Cause, a.certainty = history.Cause(fence.ByLock), inferred
+	case c.From == ha.NodeFence && (c.To == ha.NodeOnline || c.To == ha.NodeMaintenance):
+		// The fencing was withdrawn, or this source has missed its end, which a pve-ha-go master records itself.
 	case c.From == ha.NodeFence:
 		r.report(e, Fenced, "%s fenced; the fencing method is not known", e.Node).Cause = history.CauseUnknown
 	case c.From == ha.NodeMaintenance && c.To == ha.NodeOnline:
