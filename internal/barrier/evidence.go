@@ -138,10 +138,11 @@ func (b *Barrier) concludeDown(v view) {
 // endedWithoutGuests reports whether the last thing that an offline node did was to end its LRM, with no guest left.
 func (b *Barrier) endedWithoutGuests(v view, node string) bool {
 	status, err := b.readStatus(node)
-	if err != nil || !hasEnded(status) || status.Guests == nil || len(status.Guests) > 0 {
+	if err != nil || !hasEnded(status) || status.Guests == nil {
 		return false
 	}
-	return b.checkListIntact(v, node) && b.membersRecord(v, node, ha.EvidenceWatched)
+	noGuests := len(status.Guests) == 0 || status.Farewell != "" // the list may have a guest that was only expected
+	return noGuests && b.checkListIntact(v, node) && b.membersRecord(v, node, ha.EvidenceWatched)
 }
 
 // anotherHasConcluded reports whether an answer names a node as down. It may be from before this node last saw it.
