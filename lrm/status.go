@@ -54,6 +54,7 @@ func (l *LRM) writeStatus() {
 // accompanies a list that is older than the request.
 func (l *LRM) prepareStatus() bool {
 	if !l.round.Consistent || !l.file.updateAnswer(l.readManager) {
+		l.waits.resetAlert()
 		return false
 	}
 	l.migrations.Update()

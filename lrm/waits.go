@@ -135,6 +135,9 @@ func (w *waitReporter) notify() {
 // the other nodes time to come up when the whole cluster boots.
 const alertDelay = 90
 
+// resetAlert is called while the node has no quorum. It waits for no particular node then, and a later wait is a new one.
+func (w *waitReporter) resetAlert() { w.waiting = 0 }
+
 // alertOfAbsent sends one notification if this node has spent alertDelay in a wait for absent nodes that has no
 // deadline.
 func (w *waitReporter) alertOfAbsent(a ha.Answer) {
