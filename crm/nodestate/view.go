@@ -42,6 +42,12 @@ func (v *View) Leaving(node string) bool {
 // Closed reports whether the master sends no service to a node although it is online.
 func (v *View) Closed(node string) bool { return v.Silent(node) || v.Leaving(node) }
 
+// TakesNoService is Closed for the targets of a move. It also covers a node in maintenance that has just returned, and
+// is in state online for one round.
+func (v *View) TakesNoService(node string) bool {
+	return v.Closed(node) || v.Modes[node] == ha.ModeMaintenance
+}
+
 // Read returns the status of every LRM that could be read.
 func (v *View) Read() map[string]*ha.LRMStatus {
 	all := map[string]*ha.LRMStatus{}

@@ -20,7 +20,7 @@ type Load struct {
 // the status, sorted.
 func New(c Cluster, sids []ha.SID, mode SchedulerMode, load Load) *Placer {
 	online := nodestate.States(c.Status.NodeStatus).OnlineNodes()
-	p := &Placer{Cluster: c, noneClosed: !slices.ContainsFunc(online, c.Nodes.Closed)}
+	p := &Placer{Cluster: c, noneClosed: !slices.ContainsFunc(online, c.Nodes.TakesNoService)}
 	p.schedule(mode, online, load)
 	for _, sid := range sids {
 		p.add(sid, usage.PlacementOf(c.Status.ServiceStatus[sid], p.Usage.Contains))

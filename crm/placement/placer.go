@@ -69,7 +69,7 @@ func (p *Placer) Targets(current string) []string {
 	if p.noneClosed { // fast path for the usual case
 		return nodes
 	}
-	closed := func(node string) bool { return node != current && p.Nodes.Closed(node) }
+	closed := func(node string) bool { return node != current && p.Nodes.TakesNoService(node) }
 	if !slices.ContainsFunc(nodes, closed) {
 		return nodes
 	}

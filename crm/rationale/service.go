@@ -105,7 +105,7 @@ func (x *service) says(node string) []string {
 		add("it is in state '%s', and takes no services", state)
 	} else if x.Nodes.Silent(node) {
 		add("its LRM is silent: it has not written its status for more than %d seconds, and takes no services", nodestate.SilentAfter)
-	} else if x.Nodes.Leaving(node) {
+	} else if x.Nodes.TakesNoService(node) {
 		add("its LRM is in mode '%s', and takes no services", x.Nodes.Modes[node])
 	}
 	if text := x.failures(node); text != "" {
