@@ -83,6 +83,18 @@ func awaitsLRM(status *ha.ManagerStatus, node string, booted bool) bool {
 	return false
 }
 
+// addWaits gives the reason why the guests of such members are down. A service that is being fenced keeps its deadline.
+func (m *stalledMembers) addWaits(waits map[ha.SID]ha.Wait, status *ha.ManagerStatus, services map[ha.SID]ha.ServiceConfig) {
+	if len(m.silences) == 0 {
+		return
+	}
+	for sid, s := range status.ServiceStatus {
+		if m.hasBooted(s.Node) && s.State != ha.Error && services[sid].State == ha.RequestStarted && !waits[sid].Holds() {
+			waits[sid] = ha.WaitStalled.UntilEvent(s.Node)
+		}
+	}
+}
+
 // hasBooted reports whether a silent member is known to have booted, so that its guests are down.
 func (m *stalledMembers) hasBooted(node string) bool {
 	return m.silences[node] != nil && m.silences[node].booted
@@ -99,7 +111,7 @@ func (m *stalledMembers) notify(node string, s *silentMember) {
 	if s.booted {
 		harm = platform.Text("The node has booted, so its {guests} are down. Those that its watchdog protected are recovered elsewhere")
 	}
-	n.Text = fmt.Sprintf("%s. %s. %s.", n.Subject, harm, ha.WaitLRM.UntilEvent(node).Remedy(node))
+	n.Text = fmt.Sprintf("%s. %s. %s.", n.Subject, harm, ha.WaitStalled.UntilEvent(node).Remedy(node))
 	m.env.Log(ha.Entry{Level: ha.LevelErr, Node: node, Text: n.Text})
 	m.env.Announce(n)
 }

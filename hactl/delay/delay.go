@@ -103,9 +103,17 @@ func (c *Cluster) Of(sid ha.SID, home string) (Delay, bool) {
 	if s.Node == "" || !s.handledByGoStack() {
 		return Delay{}, false
 	}
+	if wait := s.Manager.WaitOf(sid); wait.For == ha.WaitStalled && s.isStillStalled() {
+		return Delay{Wait: wait, Node: s.Node, Seconds: int64(max(0, c.Now-cmp.Or(wait.Since, c.Now))), Down: true}, true
+	}
 	wait := s.derive()
 	seconds := max(0, c.Now-cmp.Or(wait.Since, c.Now))
 	return Delay{Wait: wait, Node: s.Node, Seconds: int64(seconds), IfDown: s.mayRun()}, wait.Holds()
+}
+
+// isStillStalled reports whether nothing has changed since the master found the node of the service stalled.
+func (s service) isStillStalled() bool {
+	return s.Quorate && s.isOnline(s.Node) && !s.isRecent(s.Node, s.lrm.Timestamp) && !s.absentMaster().Holds()
 }
 
 // handledByGoStack reports whether the files show that a pve-ha-go daemon handles the service, or will do so.
@@ -275,7 +283,7 @@ func (s service) heldByMaster() ha.Wait {
 		wait := ha.WaitClusterStart.Until(outage.Since + outage.Wait)
 		wait.Since = outage.Since
 		return wait
-	case published.Holds():
+	case published.Holds() && published.For != ha.WaitStalled: // that one is over, see isStillStalled
 		return published
 	case s.State == ha.Error:
 		return ha.WaitError.UntilAdminActs()

@@ -36,6 +36,7 @@ const (
 	WaitFenceLock     WaitKind = "fence-lock"     // the lost node's lock takes longer to expire than expected
 	WaitFenceDevice   WaitKind = "fence-device"   // the lost node's fence agent takes longer than expected
 	WaitProof         WaitKind = "proof"          // its node is lost, and the guest is not watchdog-protected
+	WaitStalled       WaitKind = "stalled"        // its node has booted and is a member, but its LRM does not work
 	WaitRecoveryNode  WaitKind = "recovery-node"  // no node can take it
 	WaitRecoveryError WaitKind = "recovery-error" // its configuration could not be moved
 	WaitClusterStart  WaitKind = "cluster-start"  // for nodes, storage or earlier guests
@@ -159,6 +160,12 @@ var waitTexts = map[WaitKind]waitText{
 	WaitProof: {
 		reason:     "for proof that {nodes} is off",
 		remedy:     returnOrConfirm,
+		ownMessage: true,
+	},
+	WaitStalled: {
+		reason: "because {nodes} has booted, and its LRM does not work",
+		remedy: "See 'journalctl -u pve-ha-lrm {-u pve-cluster}' on {here}. If its disk is full, free some space and then reboot it. " +
+			"While the node is off, its {guests} can be recovered like those of any lost node",
 		ownMessage: true,
 	},
 	WaitRecoveryNode: {

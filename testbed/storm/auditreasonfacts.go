@@ -109,7 +109,7 @@ func (f reasonFacts) supports(w ha.Wait) bool {
 		return f.anyNamed(w, func(n *node) bool { return n.hasProcess(f.sid) || f.mayBeSilent(n) || n.worksOn(f.sid) })
 	case ha.WaitCurrent, ha.WaitLists:
 		return f.anyNamed(w, f.mayBeSilent) || f.mayBeSilent(f.host)
-	case ha.WaitStore, ha.WaitLRM, ha.WaitAgentLock:
+	case ha.WaitStore, ha.WaitLRM, ha.WaitAgentLock, ha.WaitStalled:
 		return !f.lrmWorks(f.host)
 	case ha.WaitWorker:
 		return f.hasWorker(false)
