@@ -139,6 +139,8 @@ func TestForecastAgreesWithOurDaemons(t *testing.T) {
 		{event: "blackout", observer: "node2", guest: "vm:101"},
 		{event: "blackout-one-lost", observer: "node2", guest: "vm:101"},
 		{event: "blackout-one-lost", observer: "node2", guest: "vm:103"},
+		{event: "cold-start-beside-a-dead-node", observer: "node1", guest: "vm:101"},
+		{event: "blackout-staggered", observer: "node1", guest: "vm:101"},
 		{event: "pair-power-cut", observer: "node1", guest: "vm:102"},
 		{event: "pair-blackout", observer: "node1", guest: "vm:101"},
 		{event: "pair-blackout-start-alone", observer: "node1", guest: "vm:101"},

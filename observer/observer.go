@@ -34,7 +34,8 @@ func newObserver(master *pve.CRM, boot string, record history.Sink) *observer {
 func (o *observer) Look() (next ha.Epoch, err error) {
 	next, err = o.Comparer.Look()
 	if errors.Is(err, errNoQuorum) {
-		o.forecaster.NoQuorum()
+		members, _ := o.master.Files.Members(o.master.Context()) // the forecast can do without
+		o.forecaster.NoQuorum(members, o.master.Monotonic())
 		return eagerPause, err
 	}
 	if err != nil {

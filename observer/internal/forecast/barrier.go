@@ -3,8 +3,11 @@ package forecast
 import (
 	"slices"
 
+	"pveha/crm/fence"
+	"pveha/crm/nodestate"
 	"pveha/internal/barrier"
 	"pveha/internal/ha"
+	"pveha/pmxcfsio"
 )
 
 // filePrefix begins the names of all files of the forecast.
@@ -28,8 +31,9 @@ type syncBarrier struct {
 
 // permission is what the sync barrier allows.
 type permission struct {
-	lock  bool // to take a lock
-	start bool // to start guests
+	lock  bool            // to take a lock
+	start bool            // to start guests
+	down  map[string]bool // see [fence.Cluster.Down]
 }
 
 // newSyncBarrier continues with the saved status. perl is the last status of the node's Perl LRM, or nil.
@@ -64,14 +68,29 @@ func (r *syncBarrier) hasBooted() bool { return r.saved.Boot != "" && r.saved.Bo
 
 // step plays one round of the LRM.
 func (r *syncBarrier) step(s *Sample) permission {
-	r.env.sample = s
+	r.env.sample, r.env.noQuorum = s, false
 	if answer, known := r.calls.PrepareAnswer(); known {
 		perl := s.lrm(r.env.node)
 		r.env.own = &ha.LRMStatus{State: perl.State, Mode: perl.Mode, Timestamp: s.Wall, Boot: r.boot, Guests: noGuests, Answer: answer}
 		r.save()
 	}
 	current := r.calls.EnsureCurrent()
-	return permission{lock: current, start: current && r.calls.EnsureGuestLists()}
+	allowed := permission{lock: current, start: current && r.calls.EnsureGuestLists(), down: map[string]bool{}}
+	for node := range s.Members {
+		allowed.down[node] = r.calls.IsDown(node)
+	}
+	return allowed
+}
+
+// watchWithoutQuorum lets the record of contacts continue while the node has no quorum.
+func (r *syncBarrier) watchWithoutQuorum(members pmxcfsio.Members, at ha.Epoch) {
+	s := &Sample{At: at, Members: fence.Members{}, Version: fence.MembersVersion{Changes: members.Version}}
+	for node, m := range members.Nodes {
+		s.Members[node] = nodestate.Member{Online: m.Online}
+	}
+	r.env.sample, r.env.noQuorum = s, true
+	r.calls.Invalidate()
+	r.calls.WatchMembers()
 }
 
 // save writes once for each boot, unless this node is a survivor.

@@ -20,6 +20,8 @@ type barrierEnv struct {
 	values map[string][]byte // of this node in the status store
 	disk   Disk
 	words  int
+
+	noQuorum bool // the sample has only the members and the time
 }
 
 var _ barrier.Env = (*barrierEnv)(nil)
@@ -40,6 +42,9 @@ func (e *barrierEnv) NewWord() string {
 
 func (e *barrierEnv) ClusterMembers() (pmxcfsio.Members, error) {
 	members := pmxcfsio.Members{Node: e.node, Version: e.sample.Version.Changes, Nodes: map[string]pmxcfsio.Member{}}
+	if e.noQuorum {
+		members.Cluster = &pmxcfsio.Cluster{}
+	}
 	for node, member := range e.sample.Members {
 		members.Nodes[node] = pmxcfsio.Member{Online: member.Online}
 	}
@@ -70,8 +75,6 @@ func (e *barrierEnv) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 	}
 	perl := e.sample.lrm(node)
 	status := ourStatus(perl, e.sample.Policy)
-	status.Guests = noGuests
-	status.Answer.Report = reportVersion
 	status.WatchdogClosed = !keptLock(perl)
 	isRunning := !hasEnded(perl) && e.sample.Wall-perl.Timestamp <= recentStatus
 	if e.sample.online(node) && (isRunning || e.sample.Status.NodeStatus[node] == ha.NodeFence) {
@@ -82,9 +85,11 @@ func (e *barrierEnv) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 }
 
 // addAbsences adds what a node knows of the offline ones if the cluster has kept running without the observer's node.
+// Otherwise it is assumed to have seen what this node has.
 func (e *barrierEnv) addAbsences(answer *ha.Answer) {
 	s := e.sample
 	if !s.runsWithout(e.node) {
+		answer.Absent = e.own.Answer.Absent
 		return
 	}
 	answer.Watched = map[string]int64{}

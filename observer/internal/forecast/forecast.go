@@ -14,6 +14,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/pmxcfsio"
 )
 
 // Sample is the cluster at one moment, as a node with quorum sees it.
@@ -99,11 +100,11 @@ func New(node, boot string, own *ha.LRMStatus, disk Disk, record history.Sink) *
 	return &Forecaster{node: node, record: record, barrier: r, hadNoQuorum: r.hasBooted()}
 }
 
-// NoQuorum notes that the node has no quorum.
-func (f *Forecaster) NoQuorum() {
+// NoQuorum notes that the node has no quorum, and which members it sees at a time of the monotonic clock.
+func (f *Forecaster) NoQuorum(members pmxcfsio.Members, at ha.Epoch) {
 	f.last = nil
 	f.hadNoQuorum = true
-	f.barrier.calls.Invalidate()
+	f.barrier.watchWithoutQuorum(members, at)
 }
 
 // AwaitsLRM reports whether the LRM of a node is expected to start. No event signals that, so samples

@@ -57,7 +57,7 @@ func (m *master) step(s *Sample, outages map[string]*outage, allowed permission)
 			m.term.Nodes.CheckFenceDelay(o.node, s.At) // a CRM counts the absence before it is the master
 		}
 		if hasMaster && r.method == "" {
-			m.fence(o, r, s, in)
+			m.fence(o, r, s, in, allowed.down)
 		}
 		restarts := r.order == "" && o.booted && s.online(o.node)
 		if (restarts || r.method != "") && allowed.start {
@@ -95,6 +95,8 @@ func (m *master) observe(s *Sample, outages map[string]*outage) *decide.Inputs {
 // ourStatus returns what a pve-ha-go LRM would have written in place of a Perl LRM.
 func ourStatus(perl *ha.LRMStatus, policy ha.ShutdownPolicy) *ha.LRMStatus {
 	ours := &ha.LRMStatus{State: perl.State, Mode: perl.Mode, Timestamp: perl.Timestamp, Promise: ha.PromiseKey(timeouts), Watchdog: timeouts}
+	ours.Guests = noGuests
+	ours.Answer.Report = reportVersion
 	switch {
 	case perl.Mode != ha.ModeShutdown:
 	case policy == ha.PolicyFailover: // a reboot has the same mode, and is the slower case
@@ -152,9 +154,9 @@ func (m *master) track(o *outage, s *Sample, view *nodestate.View) *recovery {
 }
 
 // fence runs the fencing state machine for a node. Every action succeeds, except taking a lock that has not expired.
-func (m *master) fence(o *outage, r *recovery, s *Sample, in *decide.Inputs) {
+func (m *master) fence(o *outage, r *recovery, s *Sample, in *decide.Inputs, down map[string]bool) {
 	request := fence.Request{Node: o.node, Goal: fence.GoalAgentLock, Began: r.order == ""}
-	cluster := fence.Cluster{Status: r.status, Nodes: in.Nodes, Services: in.Services}
+	cluster := fence.Cluster{Status: r.status, Nodes: in.Nodes, Services: in.Services, Down: down}
 	if request.Began && !s.online(o.node) && m.term.CheckLost(cluster, o.node, s.At) {
 		r.markForFencing(o, in)
 	}
