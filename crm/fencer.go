@@ -42,11 +42,12 @@ func inheritRecords(records map[string]ha.FenceRecord) map[string]ha.FenceRecord
 func (f *fencer) beginRound(in *decide.Inputs) {
 	f.in = in
 	in.SplitBrainRisk = f.term.BeginRound(in.Nodes.Members)
-	// The sync barrier forgets a node that is deleted from the cluster. Such a node stays down.
-	maps.DeleteFunc(f.down, func(node string, _ bool) bool {
-		_, configured := in.Nodes.Members[node]
-		return configured
-	})
+	f.down = nil
+	for node := range in.Status.NodeStatus { // it includes nodes that were deleted from the cluster
+		if !in.Nodes.Members[node].Online && f.env.IsDown(node) {
+			decide.Set(&f.down, node, true)
+		}
+	}
 	for _, node := range slices.Sorted(maps.Keys(in.Nodes.Members)) {
 		if in.Nodes.Members[node].Online {
 			continue
@@ -54,11 +55,7 @@ func (f *fencer) beginRound(in *decide.Inputs) {
 		if c, stands := f.env.StandingConfirmation(node); stands {
 			decide.Set(&in.Confirmed, node, c)
 		}
-		if f.env.IsDown(node) {
-			decide.Set(&f.down, node, true)
-		}
 	}
-	f.stalled.env = f.env
 	f.stalled.update(in)
 	in.Revived = f.term.Revived(f.cluster(in.Status), f.env.Monotonic())
 }

@@ -59,7 +59,7 @@ func newManager(env Env, cfg Config, lock *lease.Lease, p *monitor, seen nodesta
 	}
 	m.fencer = &fencer{
 		env: env, term: fence.NewTerm(p.Detector, status, seen, env.Monotonic()), monitor: p, file: m.file, record: cfg.Record,
-		records: inheritRecords(status.Fencing),
+		records: inheritRecords(status.Fencing), stalled: stalledMembers{env: env},
 	}
 	m.file.publish = m.fencer.publish
 	if err := m.readScheduling(); err != nil {

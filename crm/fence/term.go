@@ -182,11 +182,11 @@ func (t *Term) hadTimeToReset(s Suspect, now ha.Epoch) bool {
 	return s.cleanShutdown != "" || s.down || stayedAway || t.sawLockExpire(s, now) || now-since >= minFencing
 }
 
-// sawLockExpire reports whether this CRM has seen the lock of a lost node stay unchanged for its whole lifetime. That
+// sawLockExpire reports whether this CRM has seen the lock of a lost node go without a refresh for its lifetime. That
 // counts whatever happened to the membership, if the node's LRM repeats a refresh that no other node may have seen.
 func (t *Term) sawLockExpire(s Suspect, now ha.Epoch) bool {
-	since, absent := t.Detector.Watch.Absent(s.Node)
-	return absent && s.lostWithLock && s.repeatsRefresh && now-since >= ha.LockLifetime
+	since, known := t.Detector.Watch.UnrefreshedSince(s.Node)
+	return known && s.repeatsRefresh && now-since >= ha.LockLifetime
 }
 
 // devicesPaused reports whether the devices of a node are in their [deviceRetryPause].
