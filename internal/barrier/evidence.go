@@ -142,7 +142,7 @@ func (b *Barrier) endedWithoutGuests(v view, node string) bool {
 		return false
 	}
 	noGuests := len(status.Guests) == 0 || status.Farewell != "" // the list may have a guest that was only expected
-	return noGuests && b.checkListIntact(v, node) && b.membersRecord(v, node, ha.EvidenceWatched)
+	return noGuests && b.checkListIntact(v, node)
 }
 
 // anotherHasConcluded reports whether an answer names a node as down. It may be from before this node last saw it.
