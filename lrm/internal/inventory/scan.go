@@ -40,7 +40,7 @@ func (inv *Inventory) Scan() bool {
 	status := inv.round.Manager
 	here, entries := inv.round.Node, status.ServiceStatus
 	for _, node := range slices.Sorted(maps.Keys(status.NodeStatus)) {
-		if node != here && status.NodeStatus[node] == ha.NodeUnknown {
+		if state := status.NodeStatus[node]; node != here && (state == ha.NodeUnknown || state == ha.NodeFence) {
 			_, _, _ = inv.observeStatus(node) // start timing its silence now, not when its guests are recovered
 		}
 	}
