@@ -192,6 +192,14 @@ func TestGuestsAreStoppedWithoutQuorum(t *testing.T) {
 	}
 }
 
+func TestALockedGuestIsStoppedBeforeTheReset(t *testing.T) {
+	w, l := goingDown(t, ha.PolicyFailover, poweroff, func(w *world) { w.guests.locks["vm:100"] = "backup" })
+	w.quorate, w.lockTaken = false, false
+	require.Less(t, w.downIn(l, 300, false), ha.DefaultTimeouts.Client)
+	w.leftNothing()
+	require.Contains(t, w.record, "agent halt vm:100")
+}
+
 // A guest has just arrived, but in the last status of the master it is still
 // moving.
 func TestAGuestThatHasJustComeIsStoppedWithoutQuorum(t *testing.T) {

@@ -43,7 +43,7 @@ func (s *Shutdown) blockedBy(sid ha.SID) string {
 	case d.held[sid].For != "":
 		return fmt.Sprintf("it stops after %s", d.held[sid].For)
 	case queued && try != nil && try.lock != "":
-		return fmt.Sprintf("it is locked (%s), and is stopped by force in %s", try.lock, view.Duration(max(try.since+lockedStopDelay-now, 0)))
+		return fmt.Sprintf("it is locked (%s), and is stopped by force in %s", try.lock, view.Duration(max(try.since+d.lockedDelay()-now, 0)))
 	case queued:
 		return "it has not stopped yet"
 	case s.mode == ha.ModeMaintenance:

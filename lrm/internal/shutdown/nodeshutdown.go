@@ -24,6 +24,8 @@ const (
 	// lockedStopDelay is how long a locked guest is left alone before it is stopped by
 	// force. The task that has locked it ends with the node anyway.
 	lockedStopDelay = 120
+	// urgentLockedStopDelay replaces it after the agent lock was lost, so that the stop comes before the reset.
+	urgentLockedStopDelay = 20
 	// stopPause is the time between two attempts to stop a guest. stopTries is the number of forced attempts.
 	stopPause = 5
 	stopTries = 3
@@ -68,6 +70,14 @@ func (d *nodeShutdown) name() string {
 		return "reboot"
 	}
 	return "shutdown"
+}
+
+// lockedDelay returns for how long a locked guest is left alone.
+func (d *nodeShutdown) lockedDelay() ha.Epoch {
+	if d.lockLost {
+		return urgentLockedStopDelay
+	}
+	return lockedStopDelay
 }
 
 // HasStopped reports whether a worker has confirmed that a guest is stopped for this shutdown. A QEMU process that
@@ -132,7 +142,7 @@ func (s *Shutdown) HandleStopOutcome(cmd action.Command, out action.Outcome) {
 		return
 	}
 	later := out.Unknown() || out.Code == ha.ExitTryAgain
-	if !later || now-try.since >= lockedStopDelay {
+	if !later || now-try.since >= s.node.lockedDelay() {
 		if try.forced == stopTries {
 			s.round.Logf(ha.LevelErr, cmd.SID, "service '%s' cannot be stopped: the watchdog of this node stays open", cmd.SID)
 			s.failedStops++
