@@ -23,7 +23,7 @@ type Machine struct {
 	Protected bool
 	Master    bool
 	Guests    []ha.SID // that run on it
-	Migrating []ha.SID // the guests that are being migrated from it
+	Migrating []ha.SID // the guests that are being migrated from or to it
 }
 
 func (c *Cluster) describe() Moment {
@@ -42,7 +42,7 @@ func (n *node) describe() Machine {
 		Name:      n.name,
 		Boot:      n.boots,
 		Master:    n.crm != nil && n.crm.state != nil && n.crm.state() == string(ha.CRMMaster),
-		Migrating: slices.Sorted(maps.Keys(n.tasks)),
+		Migrating: slices.Concat(slices.Sorted(maps.Keys(n.tasks)), slices.Sorted(maps.Keys(n.husks))),
 		Member:    n.emu.Member(),
 		Alone:     n.emu.Member() && len(n.emu.Online()) == 1,
 		Protected: n.mux != nil && n.mux.armed(nameLRM),

@@ -160,7 +160,7 @@ type absence struct {
 // it quorum in the meantime. There is no doubt left once the cluster has had quorum for the self-fencing timeout.
 func (a absence) findDoubts(back int) (found []excuse) {
 	hasVoted := map[string]bool{} // since the node has left
-	quorate := 0                  // the seconds for which the cluster has had quorum
+	quorate := 1                  // the seconds for which the cluster has had quorum
 	for second := a.left; second < back && quorate < selfFencingWait+detectionTime; second++ {
 		members := a.run.At(second).Members()
 		regained := quorate == 0 && len(members) > 0
