@@ -85,8 +85,20 @@ func (n *node) stopBackup() {
 	}
 }
 
-// clearBackupLocks removes the locks that no job holds any more. After a job has died or lost quorum, that
-// is up to the administrator with either stack.
+// clearBackupLocksAtBoot is the first step of `startall`, which pve-guests.service runs: it waits for quorum, and
+// removes the backup locks of all guests of the node, HA guests too (pve-manager, API2/Nodes.pm).
+func (n *node) clearBackupLocksAtBoot(boot int) {
+	switch {
+	case n.boots != boot || !n.power:
+	case n.emu.Writable():
+		n.clearBackupLocks()
+	default:
+		n.c.loop.After(time.Second, func() { n.clearBackupLocksAtBoot(boot) })
+	}
+}
+
+// clearBackupLocks removes the locks that no job holds any more. After a job has died or lost quorum on a node that
+// stays up, that is up to the administrator with either stack.
 func (n *node) clearBackupLocks() {
 	for _, g := range n.c.history.Guests {
 		if n.emu.Member() && n.backupJob() == nil && n.lockOfGuest(g.SID) == lockBackup {

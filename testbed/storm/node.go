@@ -123,6 +123,7 @@ func (n *node) switchOn() {
 			n.cluster.startCluster()
 		}
 		n.units.startServices(dice.Int64N)
+		n.clearBackupLocksAtBoot(boots)
 	})
 }
 
