@@ -74,6 +74,9 @@ func isAbsent(node string) func(storm.Moment) bool {
 	return func(m storm.Moment) bool { return !m.Machine(node).Member }
 }
 
+// hasQuorum reports whether enough members are running. A minority remains members until corosync has noticed the loss.
+func hasQuorum(m storm.Moment) bool { return 2*len(m.Members()) >= len(m) }
+
 // findLoneNodes finds where a node of a pair gets quorum without its peer. It cannot know what the peer has done
 // meanwhile, unless it was the last one running and has been away only briefly.
 func findLoneNodes(m *storm.Measurement) (found []excuse) {
@@ -163,7 +166,7 @@ func (a absence) findDoubts(back int) (found []excuse) {
 	quorate := 1                  // the seconds for which the cluster has had quorum
 	for second := a.left; second < back && quorate < selfFencingWait+detectionTime; second++ {
 		members := a.run.At(second).Members()
-		regained := quorate == 0 && len(members) > 0
+		regained := quorate == 0 && hasQuorum(a.run.At(second))
 		returns := slices.ContainsFunc(members, func(node string) bool { return hasVoted[node] })
 		wait := excuse{from: second, to: second + selfFencingWait}
 		switch {
@@ -181,7 +184,7 @@ func (a absence) findDoubts(back int) (found []excuse) {
 			hasVoted[node] = true
 		}
 		quorate++
-		if len(members) == 0 {
+		if !hasQuorum(a.run.At(second)) {
 			quorate = 0
 		}
 	}

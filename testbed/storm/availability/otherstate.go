@@ -43,6 +43,25 @@ func findOtherState(ours, perl *storm.Measurement, gap int) (found otherState) {
 	return found
 }
 
+// findEarlierQuorumLoss finds the guests that are still down when a shutdown ends the quorum. The Perl stack takes
+// longer for the same shutdown, and may start them in that time. They then run while the cluster has no quorum.
+func findEarlierQuorumLoss(ours, perl *storm.Measurement) (found []excuse) {
+	for second := 1; second < len(ours.Timeline); second++ {
+		lost := hasQuorum(ours.At(second-1)) && !hasQuorum(ours.At(second))
+		lostLaterWithPerl := hasQuorum(perl.At(second)) && !hasQuorum(perl.At(second+leaveTime))
+		if !lost || !lostLaterWithPerl {
+			continue
+		}
+		outage := excuse{from: second, to: firstSecond(ours, second, hasQuorum)}
+		for outage.guest = range ours.Down {
+			if ours.At(second-1).Host(outage.guest).Name == "" {
+				found = append(found, outage)
+			}
+		}
+	}
+	return found
+}
+
 // perlWatchdogTimeout is after how many seconds without quorum the Perl stack resets a node.
 const perlWatchdogTimeout = 60
 

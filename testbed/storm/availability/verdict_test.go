@@ -102,6 +102,13 @@ func TestJudge(t *testing.T) {
 		"a guest had already moved to the lost node": {failover(110), run(phase{1, "m12 m m"}, phase{400, "m12 - m"}), "hit in another state"},
 		"and takes more than one failover":           {failover(250), run(phase{1, "m12 m m"}, phase{400, "m12 - m"}), "slower"},
 
+		"a shutdown ends the quorum before a start": {
+			run(phase{4, "m m -"}, phase{60, "- c -"}, phase{200, "- m12 m"}), run(phase{15, "m m12 -"}, phase{49, "- c12 -"}, phase{200, "- m12 m"}), "hit in another state",
+		},
+		"running guests end without quorum": {
+			run(phase{4, "m m12 -"}, phase{60, "- c -"}, phase{200, "- m12 m"}), run(phase{15, "m m12 -"}, phase{49, "- c12 -"}, phase{200, "- m12 m"}), "slower",
+		},
+
 		"a cold start beside a dead node":  {after(120, "m m -", "m1 m2 -", coldStart...), after(10, "m m -", "m1 m2 -", coldStart...), "slower"},
 		"a blackout":                       {after(120, "m m -", "m1 m2 -", blackout...), after(10, "m m -", "m1 m2 -", blackout...), "slower"},
 		"a member reboots after it":        {after(120, "m m -", "m1 m2 -", restart...), after(10, "m m -", "m1 m2 -", restart...), "hazard " + rollbackAfterBlackout},
