@@ -112,11 +112,10 @@ type Suspect struct {
 	Confirmed bool                      // the administrator has stated that it is off
 	Records   map[string]ha.FenceRecord // what fence devices have done, on any node
 
-	online         bool
-	down           bool // see [Cluster.Down]
-	lostWithLock   bool // see [Watch.AgentLock]
-	repeatsRefresh bool // see [Term.sawLockExpire]
-	planned        bool // see [Action.Planned]
+	online       bool
+	down         bool // see [Cluster.Down]
+	lostWithLock bool // see [Watch.AgentLock]
+	planned      bool // see [Action.Planned]
 	// lostBeforeBoot means that boot-delay does not protect it, because that is for nodes that boot together.
 	lostBeforeBoot bool
 

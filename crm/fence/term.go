@@ -127,7 +127,6 @@ func (t *Term) suspect(c Cluster, node string) Suspect {
 	lrm := c.Nodes.LRMs[node]
 	// A Perl LRM starts guests without the sync barrier, so a return of a moment could be enough for that.
 	s.down = c.Down[node] && ListsGuests(lrm)
-	s.repeatsRefresh = lrm != nil && lrm.Answer.Report != 0
 	if lrm != nil && watch.LeftAfter(node, lrm.Timestamp) {
 		s.cleanShutdown = lrm.Farewell
 	}
@@ -179,14 +178,7 @@ func (t *Term) hadTimeToReset(s Suspect, now ha.Epoch) bool {
 	}
 	bound := ResetBound(s.timeouts)
 	stayedAway := t.Nodes.Away(s.Node, now) >= bound && !t.Detector.Watch.MayHaveRejoined(s.Node, bound)
-	return s.cleanShutdown != "" || s.down || stayedAway || t.sawLockExpire(s, now) || now-since >= minFencing
-}
-
-// sawLockExpire reports whether this CRM has seen the lock of a lost node go without a refresh for its lifetime. That
-// counts whatever happened to the membership, if the node's LRM repeats a refresh that no other node may have seen.
-func (t *Term) sawLockExpire(s Suspect, now ha.Epoch) bool {
-	since, known := t.Detector.Watch.UnrefreshedSince(s.Node)
-	return known && s.repeatsRefresh && now-since >= ha.LockLifetime
+	return s.cleanShutdown != "" || s.down || stayedAway || now-since >= minFencing
 }
 
 // devicesPaused reports whether the devices of a node are in their [deviceRetryPause].

@@ -23,14 +23,10 @@ func TestHadTimeToReset(t *testing.T) {
 		down  bool
 		want  bool
 	}{
-		"nothing is known":                  {steps: "leave", lrm: ours},
-		"the sync barrier knows it is down": {steps: "leave", lrm: ours, down: true, want: true},
-		"but it runs the Perl LRM":          {steps: "leave", lrm: perl, down: true},
-		"its lock was seen to expire":       {steps: "join leave" + lockLifetime, lrm: ours, want: true},
-		"and pmxcfs has removed it":         {steps: "join leave" + lockLifetime + " release", lrm: ours, want: true},
-		"its lock is not that old":          {steps: "join leave wait blink", lrm: ours},
-		"its lock was refreshed meanwhile":  {steps: "join leave refresh" + lockLifetime, lrm: ours},
-		"a Perl LRM may have refreshed it":  {steps: "join leave" + lockLifetime, lrm: perl},
+		"nothing is known":                            {steps: "leave", lrm: ours},
+		"the sync barrier knows it is down":           {steps: "leave", lrm: ours, down: true, want: true},
+		"but it runs the Perl LRM":                    {steps: "leave", lrm: perl, down: true},
+		"its lock expires, but it may have been back": {steps: "join leave" + lockLifetime, lrm: ours},
 	} {
 		t.Run(name, func(t *testing.T) {
 			watch, w := watched(tc.steps)

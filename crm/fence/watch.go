@@ -70,13 +70,9 @@ type LockHistory struct {
 	Expires ha.Epoch
 
 	known, changed bool
-	held           bool // it has not been free all the time
-	refreshed      bool // it has changed in another way than by becoming free
 }
 
 func (s *LockHistory) note(stamp ha.Epoch) {
-	s.held = s.held || stamp != 0
-	s.refreshed = s.refreshed || s.known && stamp != s.Stamp && stamp != 0
 	s.Stamp, s.known, s.changed = stamp, true, s.changed || s.known && stamp != s.Stamp
 }
 
@@ -223,15 +219,6 @@ func (w *Watch) AgentLock(node string, written ha.Epoch) (s LockHistory, lostWit
 		return LockHistory{}, false
 	}
 	return a.agent, a.lostWith(a.agent, written, lrmStatusLag)
-}
-
-// UnrefreshedSince returns since when no refresh of the lock has arrived, for a node that was seen to leave with it.
-func (w *Watch) UnrefreshedSince(node string) (since ha.Epoch, known bool) {
-	a := w.away[node]
-	if a == nil || !a.lost || !a.agent.held || a.agent.refreshed {
-		return 0, false
-	}
-	return a.since, true
 }
 
 // ManagerLock is the same as [Watch.AgentLock] for the manager lock and the master that wrote a status. pmxcfs
