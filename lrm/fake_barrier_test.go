@@ -30,7 +30,7 @@ func (r *fakeRoll) RestartBarrier()        { r.asks++ }
 func (r *fakeRoll) EnsureReplicated() bool { return !r.unspread }
 func (r *fakeRoll) EnsureGuestLists() bool { return !r.unlisted }
 
-func (r *fakeRoll) PrepareAnswer() (ha.Answer, bool) { return ha.Answer{Awaits: r.awaits}, true }
+func (r *fakeRoll) PrepareAnswer() (ha.Answer, bool) { return ha.Answer{Awaits: r.awaits}, r.w.quorate }
 
 func (r *fakeRoll) Online() (map[string]bool, error) {
 	return map[string]bool{here: true, elsewhere: !r.offline}, nil

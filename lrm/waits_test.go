@@ -60,3 +60,22 @@ func TestOnlyAMigrationIsReportedAsOne(t *testing.T) {
 		})
 	}
 }
+
+func TestATimeWithoutQuorumDoesNotCountTowardsTheNotification(t *testing.T) {
+	w := newWorld(t)
+	w.assign("vm:100", ha.Started, "uid")
+	w.awaits = []string{elsewhere}
+	l := w.lrm()
+	run := func(seconds ha.Epoch, quorate bool) {
+		w.quorate = quorate
+		for end := w.Now() + seconds; w.Now() < end; {
+			w.round(l)
+		}
+	}
+	run(20, true)
+	run(100, false)
+	run(40, true)
+	require.Empty(t, w.alerts)
+	run(70, true)
+	require.Len(t, w.alerts, 1)
+}
