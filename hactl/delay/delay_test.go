@@ -68,6 +68,10 @@ func TestReasons(t *testing.T) {
 			c.awaitLists(50)
 			c.lrm.Timestamp = now - 31
 		}, ha.WaitLRM.UntilEvent("node2")},
+		"the master knows that the node has booted": {func(c *cluster) {
+			c.lrm.Timestamp = now - 90
+			c.Manager.Proofs.Waits = ha.GroupedWaits{sid: ha.WaitStalled.UntilEvent("node2")}
+		}, ha.WaitStalled.UntilEvent("node2")},
 		"the master has died since": {func(c *cluster) {
 			c.fence()
 			c.Online["node1"] = false
