@@ -12,7 +12,7 @@ var replicaMutations = []mutation{
 	{
 		name: "unseen node is not awaited", history: "stale-copy-wins-while-the-host-is-cut-off", breaks: []string{NotTwice},
 		rule: "After a boot, starts wait until an absent node has had the time to fence itself.",
-		edit: edit{"internal/barrier/lists.go", "!b.down[node] || b.lostByAnother(node)", "false"},
+		edit: edit{"internal/barrier/lists.go", "return !b.IsDown(node)", "return false"},
 	},
 	{
 		name: "Perl node is not awaited", history: "our-lrm-starts-second-beside-a-perl-node", breaks: []string{NotTwice},

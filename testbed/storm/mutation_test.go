@@ -35,7 +35,7 @@ func (m mutation) historyFile() string { return filepath.Join("testdata", m.hist
 
 func allMutations() []mutation {
 	return slices.Concat(
-		mutations, protectionMutations, corosyncMutations, fencingMutations, replicaMutations, shortcutMutations,
+		mutations, protectionMutations, corosyncMutations, fencingMutations, replicaMutations, shortcutMutations, absentMutations,
 		migrationMutations, lrmMutations, isolationMutations, reasonMutations, evacuationMutations,
 		commandMutations, policyMutations,
 	)
