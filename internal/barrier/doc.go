@@ -22,6 +22,8 @@
 // case each LRM keeps a report of its guests outside the files; see [Barrier.ReportUnprotected] and
 // [Barrier.CollectClaims].
 //
-// survivor.go, silent.go and probe.go explain when the wait for another node can be shortened.
+// No start waits for an absent node that is known to be down. evidence.go has that rule, and
+// contacts.go the record on the local disk from which it draws its conclusions. survivor.go,
+// silent.go and probe.go explain when the wait for another node can be shortened otherwise.
 // docs/reference/sync-barrier.md specifies the protocol.
 package barrier
