@@ -187,3 +187,15 @@ func TestTheStatusAgreesWithWhatWasExecuted(t *testing.T) {
 	}
 	require.Greater(t, failures, 100)
 }
+
+// A node in maintenance that returns is in state online for one round.
+func TestAGuestReturnsOnlyToANodeThatHasLeftMaintenance(t *testing.T) {
+	for mode, want := range map[ha.LRMMode]ha.ServiceState{ha.ModeActive: ha.Migrate, ha.ModeMaintenance: ha.Started} {
+		in := cluster(map[ha.SID]*ha.ServiceStatus{
+			"vm:1": {State: ha.Started, Node: "node1", UID: "a", Running: true, MaintenanceNode: "node2"},
+		})
+		in.Status.NodeStatus["node2"] = ha.NodeUnknown
+		in.Nodes.Modes["node2"] = mode
+		require.Equal(t, want, mustDecide(t, in, &Facts{}).Status.ServiceStatus["vm:1"].State, mode)
+	}
+}
