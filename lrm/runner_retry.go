@@ -260,4 +260,10 @@ func (r *retries) prune() {
 		s := r.round.Services[key.sid]
 		return s == nil || s.State != key.state
 	})
+	for key, w := range r.unfinished {
+		isUp := key.state == ha.Started && r.round.Services[key.sid].Running && r.round.IsRunning(key.sid)
+		if isUp {
+			w.lock = "" // the holder of the lock has started the guest, so the command is not tried again
+		}
+	}
 }
