@@ -105,6 +105,14 @@ func TestAnEvacuationThatInterruptedAServiceIsNotRepeated(t *testing.T) {
 	s.pass(10)
 	s.link("node1", "down")
 	require.Len(t, s.pass(100), 1, "this is another fault")
+
+	for range 10 {
+		s.link("node1", "")
+		s.pass(10)
+		s.link("node1", "down")
+		require.Empty(t, s.pass(50), "a flapping link does not restart it each time")
+	}
+	require.Len(t, s.pass(100), 1, "this fault lasts")
 }
 
 func TestAGroupIsNotEvacuatedAgainAfterAMemberHasFailedToMove(t *testing.T) {

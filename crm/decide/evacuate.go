@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -45,6 +46,11 @@ func (r *round) evacuate() error {
 		if record.Setback.Is(ha.SetbackAbandoned, impairment.Since) {
 			continue
 		}
+		if delay := placement.RetryDelay(record); delay > 0 && r.faultAge(s.Node, impairment) < delay {
+			s.logRepeated(ha.LevelWarning, "service '%s' stays on node '%s' although %s: the last move has interrupted it in vain, so this fault must last for %d s",
+				sid, s.Node, impairment.Fault, delay)
+			continue
+		}
 		target := r.placer.ChooseForEvacuation(members, impairment.Targets)
 		if target == "" {
 			s.reportNoTarget(impairment)
@@ -67,6 +73,14 @@ func (r *round) evacuate() error {
 		r.emit(Announce{Type: NoticeHealth, Subject: "HA resources are moved after a link or storage failure", Text: strings.Join(lines, "\n")})
 	}
 	return nil
+}
+
+// faultAge returns for how long a fault has lasted, by the clock of its node.
+func (r *round) faultAge(node string, impairment Impairment) ha.Epoch {
+	if lrm := r.in.Nodes.LRMs[node]; lrm != nil {
+		return lrm.Timestamp - impairment.Since
+	}
+	return 0
 }
 
 // reportNoTarget logs why an impaired service stays although other nodes have what it lacks.

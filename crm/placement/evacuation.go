@@ -67,6 +67,15 @@ func (p *Placer) holdLeft(sid ha.SID, node string, least ha.Epoch) (left ha.Epoc
 	return left
 }
 
+// RetryDelay returns for how long a new fault must last before a service is evacuated again, if the last attempt has
+// interrupted it in vain. Otherwise each fault of a flapping link would restart the service.
+func RetryDelay(record ha.Evacuation) ha.Epoch {
+	if record.Setback.Kind != ha.SetbackAbandoned {
+		return 0
+	}
+	return backoff(firstHoldDown, maxHoldDown, record.Count)
+}
+
 // ChooseForEvacuation returns the best of the candidates that the rules allow for the members of a group, or "". A node
 // with a lower priority will do, as it does in a recovery.
 func (p *Placer) ChooseForEvacuation(members []ha.SID, candidates []string) string {
