@@ -55,6 +55,13 @@ var models = []model{{
 		"config==":    "a guarded guest of a dead node is not recovered",
 		"mem.guarded": "a guest on a working node does not become guarded",
 	},
+}, {
+	file:     "absent.pml",
+	searches: []search{{"absent node", nil}},
+	properties: map[string]string{
+		"assert(!(runs))": "X counts as down while it runs a guest",
+		"==issued":        "X runs a guest that is not in its latest known report",
+	},
 }}
 
 // clauses returns the names of all clauses that can be taken out of the model.

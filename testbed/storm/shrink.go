@@ -32,26 +32,32 @@ func Shrink(h *History, budget time.Duration) *History {
 	return s.best
 }
 
+// faultJitter is by how much the time of a fault varies with the phase of the daemons.
+const faultJitter = 10 * time.Second
+
 // withoutUnrelatedEvents returns the history without the events before a Perl fault that are not needed for
 // exactly that fault. The nodes, guests, files and all later events stay as they are.
 func withoutUnrelatedEvents(h *History, fault Violation, budget time.Duration) *History {
 	sameFault := func(r *Result) *Violation {
 		for _, other := range r.PerlFaults {
-			if other.Invariant == fault.Invariant && other.Text == fault.Text {
+			// Of several guests that suffer at once, the timing decides which one is named.
+			sameMoment := (other.At - fault.At).Abs() <= faultJitter
+			if other.Invariant == fault.Invariant && (other.Text == fault.Text || sameMoment) {
 				return &other
 			}
 		}
 		return nil
 	}
-	s := &shrinker{best: h, find: sameFault, left: budget}
-	if !s.try(func(h *History) { h.End = fault.At + time.Second }) {
+	s := &shrinker{best: h, find: sameFault, left: budget, slack: faultJitter}
+	if !s.try(func(h *History) { h.End = fault.At + faultJitter }) {
 		return h
 	}
+	s.dropEarlyEvents()
 	s.dropEvents()
 	reduced := *h
 	reduced.Events = slices.Clone(s.best.Events)
 	for _, e := range h.Events {
-		if e.At > fault.At+time.Second {
+		if e.At > s.best.End {
 			reduced.Events = append(reduced.Events, e)
 		}
 	}
@@ -62,9 +68,10 @@ func withoutUnrelatedEvents(h *History, fault Violation, budget time.Duration) *
 func (h *History) size() int { return len(h.Events) + len(h.Guests) + len(h.Files) + len(h.CRM) }
 
 type shrinker struct {
-	best *History
-	find func(*Result) *Violation // returns the violation to preserve, or nil if the run lacks it
-	left time.Duration            // of the budget
+	best  *History
+	find  func(*Result) *Violation // returns the violation to preserve, or nil if the run lacks it
+	left  time.Duration            // of the budget
+	slack time.Duration            // how much later the violation may come in a changed history
 }
 
 // try keeps a changed history if it still has the violation.
@@ -85,7 +92,7 @@ func (s *shrinker) try(change func(*History)) bool {
 	if violation == nil {
 		return false
 	}
-	h.End = min(h.End, violation.At+time.Second)
+	h.End = min(h.End, violation.At+max(s.slack, time.Second))
 	h.Events = slices.DeleteFunc(h.Events, func(d Event) bool { return d.At > h.End })
 	s.best = &h
 	return true
@@ -94,6 +101,16 @@ func (s *shrinker) try(change func(*History)) bool {
 // isRequired reports whether a history without this event would prove nothing, because
 // the cluster could not recover.
 func isRequired(d Event) bool { return d.Verb == "calm" || d.Verb == "settled" }
+
+// dropEarlyEvents keeps only the last few events, if they are enough. Earlier ones often cancel each other out, so that
+// none of them can be removed alone.
+func (s *shrinker) dropEarlyEvents() {
+	for kept := 4; kept < len(s.best.Events); kept *= 2 {
+		if s.try(func(h *History) { h.Events = h.Events[len(h.Events)-kept:] }) {
+			return
+		}
+	}
+}
 
 // dropEvents removes ever smaller groups of events.
 func (s *shrinker) dropEvents() {
