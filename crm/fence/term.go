@@ -93,9 +93,20 @@ func (t *Term) CheckLost(c Cluster, node string, now ha.Epoch) bool {
 	}
 	return t.Nodes.CheckFenceDelay(node, now) ||
 		s.Confirmed ||
-		s.cleanShutdown == ha.FarewellOff ||
+		s.down && s.Active || // a node that was shutting down may be down after seconds
+		s.cleanShutdown == ha.FarewellOff && !t.riskMayPass(node, now) ||
 		t.Detector.CheckSelfFenced(s, now) ||
 		t.Detector.checkPowerOffDue(s, now)
+}
+
+// riskSettleTime is for how many seconds pmxcfs may show a node as offline that has just brought its vote.
+const riskSettleTime = 5
+
+// riskMayPass reports whether a split-brain risk may only reflect a membership that is still forming. The
+// administrator should not be called for that.
+func (t *Term) riskMayPass(node string, now ha.Epoch) bool {
+	since, _ := t.Detector.Watch.Absent(node)
+	return t.Detector.risk != "" && now-since < riskSettleTime
 }
 
 // Start returns the attempt that serves a request.

@@ -40,3 +40,44 @@ func TestHadTimeToReset(t *testing.T) {
 		})
 	}
 }
+
+// A master has just taken over, and has never seen the node.
+func TestANodeThatIsDownGetsNoNewFenceDelay(t *testing.T) {
+	for name, tc := range map[string]struct {
+		mode       ha.LRMMode
+		down, want bool
+	}{
+		"nothing is known": {mode: ha.ModeActive},
+		"it is down":       {mode: ha.ModeActive, down: true, want: true},
+		"it is rebooting":  {mode: ha.ModeShutdown, down: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			watch, w := watched("leave")
+			detector := NewDetector("a", w.now, nil)
+			detector.Watch = watch
+			status := &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"b": ha.NodeUnknown}}
+			term := NewTerm(detector, status, nil, w.now)
+			lrm := &ha.LRMStatus{Mode: tc.mode, Guests: map[ha.SID]ha.Presence{}}
+			readings := map[string]nodestate.Reading{"b": {Status: lrm, At: w.now, Wall: w.now}}
+			c := Cluster{Status: status, Nodes: term.Nodes.View(status.NodeStatus, members("b"), readings, w.now), Down: map[string]bool{"b": tc.down}}
+			require.Equal(t, tc.want, term.CheckLost(c, "b", w.now))
+		})
+	}
+}
+
+func TestAShutdownBesideAPassingRiskDoesNotEndTheFenceDelay(t *testing.T) {
+	watch, w := watched("join leave")
+	detector := NewDetector("a", w.now, nil)
+	detector.Watch = watch
+	status := &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"b": ha.NodeUnknown}}
+	term := NewTerm(detector, status, nil, w.now)
+	lrm := &ha.LRMStatus{Timestamp: 1005, Mode: ha.ModeShutdown, Farewell: ha.FarewellOff}
+	readings := map[string]nodestate.Reading{"b": {Status: lrm, At: w.now, Wall: w.now}}
+	c := Cluster{Status: status, Nodes: term.Nodes.View(status.NodeStatus, members("b"), readings, w.now)}
+	left, _ := watch.Absent("b")
+	require.True(t, term.CheckLost(c, "b", left))
+
+	detector.risk = "the offline nodes have half of the votes"
+	require.False(t, term.CheckLost(c, "b", left))
+	require.True(t, term.CheckLost(c, "b", left+riskSettleTime))
+}

@@ -10,17 +10,17 @@ import (
 type LastSeen map[string]ha.Epoch
 
 // Update records which nodes are online now. For a node that was never seen
-// online, the time of the first check counts, as in a Tracker. Nodes that have
-// left the cluster are removed.
+// online, the time of the first check counts, as in a Tracker. A node that was
+// deleted from the cluster may still have services, and is kept for [ForgetDelay].
 func (s LastSeen) Update(members map[string]Member, now ha.Epoch) {
 	for node, member := range members {
 		if _, known := s[node]; member.Online || !known {
 			s[node] = now
 		}
 	}
-	maps.DeleteFunc(s, func(node string, _ ha.Epoch) bool {
-		_, ok := members[node]
-		return !ok
+	maps.DeleteFunc(s, func(node string, at ha.Epoch) bool {
+		_, configured := members[node]
+		return !configured && now-at >= ForgetDelay
 	})
 }
 

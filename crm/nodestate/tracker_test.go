@@ -155,5 +155,7 @@ func TestSightings(t *testing.T) {
 	s.Update(map[string]nodestate.Member{"node1": {}, "node2": {}, "node3": {Online: true}}, 20)
 	require.Equal(t, nodestate.LastSeen{"node1": 10, "node2": 10, "node3": 20}, s)
 	s.Update(map[string]nodestate.Member{"node1": {Online: true}}, 30)
-	require.Equal(t, nodestate.LastSeen{"node1": 30}, s, "who left the cluster is forgotten")
+	require.Equal(t, nodestate.LastSeen{"node1": 30, "node2": 10, "node3": 20}, s, "a deleted node may still have to be fenced")
+	s.Update(map[string]nodestate.Member{"node1": {}}, 20+nodestate.ForgetDelay)
+	require.Equal(t, nodestate.LastSeen{"node1": 30}, s, "it is forgotten later")
 }
