@@ -347,8 +347,7 @@ func (a *audit) wanted() (all, started []ha.SID) {
 	if onlooker == nil {
 		return nil, nil
 	}
-	text, err := onlooker.emu.IPC().Config(pmxcfsio.ResourcesFile)
-	a.c.must(err)
+	text := onlooker.emu.Disk().File(pmxcfsio.ResourcesFile) // a node that is being added has none yet
 	resources := a.parseResources(text)
 	for _, sid := range slices.Sorted(maps.Keys(resources.ByID)) {
 		all = append(all, sid)

@@ -19,9 +19,12 @@ const (
 	absentNodeHadQuorum    = "absent-node-had-quorum"
 	rollbackAfterBlackout  = "rollback-beside-an-absent-node"
 	unprotectedGuest       = "lost-node-has-no-watchdog"
+	unseenReturn           = "absent-node-returned-unseen"
 )
 
-var combinationHazards = []string{peerContinuedAlone, peerConfirmedMeanwhile, absentNodeHadQuorum, rollbackAfterBlackout, unprotectedGuest}
+var combinationHazards = []string{
+	peerContinuedAlone, peerConfirmedMeanwhile, absentNodeHadQuorum, rollbackAfterBlackout, unprotectedGuest, unseenReturn,
+}
 
 // Times in seconds.
 const (
@@ -93,7 +96,10 @@ func findLoneNodes(m *storm.Measurement) (found []excuse) {
 			before, peer := m.At(second - 1)[i], moment[1-i].Name
 			away := second - lastMember[n.Name]
 			lastMember[n.Name] = second
+			peerLeaves := m.At(second - 1)[1-i].Member && !moment[1-i].Member // corosync may never show that
 			switch {
+			case peerLeaves && justJoined(m, peer, second):
+				found = append(found, awaitPeer(m, peer, second))
 			case !n.Alone:
 				if moment[1-i].Member {
 					survivor = ""
@@ -145,7 +151,8 @@ func findAbsences(m *storm.Measurement) (found []excuse) {
 	for _, n := range m.At(0) {
 		for left := firstSecond(m, 0, isAbsent(n.Name)); left < len(m.Timeline); {
 			back := firstSecond(m, left, isMember(n.Name))
-			found = append(found, absence{m, n.Name, left}.findDoubts(back)...)
+			a := absence{m, n.Name, left}
+			found = slices.Concat(found, a.findDoubts(back), a.findBlurredChanges(back))
 			left = firstSecond(m, back, isAbsent(n.Name))
 		}
 	}
@@ -186,6 +193,25 @@ func (a absence) findDoubts(back int) (found []excuse) {
 		quorate++
 		if !hasQuorum(a.run.At(second)) {
 			quorate = 0
+		}
+	}
+	return found
+}
+
+// findBlurredChanges finds where another node reboots so quickly that its leaving and joining cannot both be seen,
+// while the absent node may still be running. The members then count changes that may as well have been its return.
+func (a absence) findBlurredChanges(back int) (found []excuse) {
+	for second := a.left; second < min(back, a.left+detectionTime+selfFencingWait); second++ {
+		for _, n := range a.run.At(second) {
+			earlier := a.run.At(second - detectionTime - noticeTime).Machine(n.Name)
+			joins := n.Member && !a.run.At(second-1).Machine(n.Name).Member
+			if !joins || earlier.Boot == 0 || earlier.Boot == n.Boot {
+				continue
+			}
+			wait := excuse{hazard: unseenReturn, from: second, to: second + selfFencingWait}
+			for _, wait.guest = range a.run.At(a.left - 1).Machine(a.node).Guests {
+				found = append(found, wait)
+			}
 		}
 	}
 	return found

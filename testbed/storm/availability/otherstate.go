@@ -1,6 +1,7 @@
 package availability
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -35,6 +36,9 @@ func findOtherState(ours, perl *storm.Measurement, gap int) (found otherState) {
 		}
 		if n.Master && !withPerl.Master {
 			found.excuses = append(found.excuses, excuse{from: gap, to: gap + leaveTime + selfFencingWait, limit: selfFencingWait})
+			for _, failover.guest = range findDownGuests(ours, gap) { // the recovery that this master had begun
+				found.excuses = append(found.excuses, failover)
+			}
 		}
 		if n.Protected && !withPerl.Protected {
 			found.armed = append(found.armed, n.Name)
@@ -53,13 +57,35 @@ func findEarlierQuorumLoss(ours, perl *storm.Measurement) (found []excuse) {
 			continue
 		}
 		outage := excuse{from: second, to: firstSecond(ours, second, hasQuorum)}
-		for outage.guest = range ours.Down {
-			if ours.At(second-1).Host(outage.guest).Name == "" {
-				found = append(found, outage)
-			}
+		for _, outage.guest = range findDownGuests(ours, second-1) {
+			found = append(found, outage)
 		}
 	}
 	return found
+}
+
+// findAbandonedManagerLock finds where quorum returns without the last master, which could not release its lock, while
+// the last master of the Perl stack is back. The order of a shutdown of all nodes decides that.
+func findAbandonedManagerLock(ours, perl *storm.Measurement) (found []excuse) {
+	masterIsAbsent := func(m *storm.Measurement, lost, regained int) bool {
+		for _, n := range m.At(lost - 1) {
+			if n.Master && !m.At(regained+joinTime).Machine(n.Name).Member {
+				return true
+			}
+		}
+		return false
+	}
+	lacksQuorum := func(m storm.Moment) bool { return !hasQuorum(m) }
+	lost, lostWithPerl := firstSecond(ours, 0, lacksQuorum), firstSecond(perl, 0, lacksQuorum)
+	regained := firstSecond(ours, lost, hasQuorum)
+	if masterIsAbsent(ours, lost, regained) && !masterIsAbsent(perl, lostWithPerl, firstSecond(perl, lostWithPerl, hasQuorum)) {
+		found = append(found, excuse{from: regained, to: regained + selfFencingWait})
+	}
+	return found
+}
+
+func findDownGuests(m *storm.Measurement, second int) []ha.SID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.Down)), func(sid ha.SID) bool { return m.At(second).Host(sid).Name != "" })
 }
 
 // perlWatchdogTimeout is after how many seconds without quorum the Perl stack resets a node.

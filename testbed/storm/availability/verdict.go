@@ -106,7 +106,7 @@ func judge(ours, perl *storm.Measurement, gap int) Verdict {
 		return Verdict{Grade: DoubleRun, Detail: "a guest runs twice"}
 	}
 	hit := findOtherState(ours, perl, gap)
-	excuses := slices.Concat(hit.excuses, findEarlierQuorumLoss(ours, perl), findHazards(ours, perl))
+	excuses := slices.Concat(hit.excuses, findEarlierQuorumLoss(ours, perl), findAbandonedManagerLock(ours, perl), findHazards(ours, perl))
 	verdicts := []Verdict{judgeResets(ours, perl, hit)}
 	for _, sid := range ours.StillDown {
 		if !slices.Contains(perl.StillDown, sid) {

@@ -109,6 +109,15 @@ func TestJudge(t *testing.T) {
 			run(phase{4, "m m12 -"}, phase{60, "- c -"}, phase{200, "- m12 m"}), run(phase{15, "m m12 -"}, phase{49, "- c12 -"}, phase{200, "- m12 m"}), "slower",
 		},
 
+		"another node reboots at once during a fencing": {
+			run(phase{1, "m1 m2 m m m"}, phase{60, "m1 - m m m"}, phase{10, "m1 - - m m"}, phase{100, "m1 - m m m"}, phase{100, "m1 - m2 m m"}),
+			run(phase{1, "m1 m2 m m m"}, phase{130, "m1 - m m m"}, phase{140, "m1 - m2 m m"}), "hazard " + unseenReturn,
+		},
+		"another node reboots slowly": {
+			run(phase{1, "m1 m2 m m m"}, phase{30, "m1 - m m m"}, phase{40, "m1 - - m m"}, phase{100, "m1 - m m m"}, phase{100, "m1 - m2 m m"}),
+			run(phase{1, "m1 m2 m m m"}, phase{130, "m1 - m m m"}, phase{140, "m1 - m2 m m"}), "slower",
+		},
+
 		"a cold start beside a dead node":  {after(120, "m m -", "m1 m2 -", coldStart...), after(10, "m m -", "m1 m2 -", coldStart...), "slower"},
 		"a blackout":                       {after(120, "m m -", "m1 m2 -", blackout...), after(10, "m m -", "m1 m2 -", blackout...), "slower"},
 		"a member reboots after it":        {after(120, "m m -", "m1 m2 -", restart...), after(10, "m m -", "m1 m2 -", restart...), "hazard " + rollbackAfterBlackout},
