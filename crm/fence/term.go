@@ -93,7 +93,7 @@ func (t *Term) CheckLost(c Cluster, node string, now ha.Epoch) bool {
 	}
 	return t.Nodes.CheckFenceDelay(node, now) ||
 		s.Confirmed ||
-		s.down && s.Active || // a node that was shutting down may be down after seconds
+		s.down && s.Active && t.Detector.risk == "" || // a node that was shutting down may be down after seconds
 		s.cleanShutdown == ha.FarewellOff && !t.riskMayPass(node, now) ||
 		t.Detector.CheckSelfFenced(s, now) ||
 		t.Detector.checkPowerOffDue(s, now)
