@@ -194,7 +194,6 @@ func TestAGuestReturnsOnlyToANodeThatHasLeftMaintenance(t *testing.T) {
 		in := cluster(map[ha.SID]*ha.ServiceStatus{
 			"vm:1": {State: ha.Started, Node: "node1", UID: "a", Running: true, MaintenanceNode: "node2"},
 		})
-		in.Status.NodeStatus["node2"] = ha.NodeUnknown
 		in.Nodes.Modes["node2"] = mode
 		require.Equal(t, want, mustDecide(t, in, &Facts{}).Status.ServiceStatus["vm:1"].State, mode)
 	}

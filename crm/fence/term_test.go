@@ -71,7 +71,7 @@ func TestAShutdownBesideAPassingRiskDoesNotEndTheFenceDelay(t *testing.T) {
 	detector.Watch = watch
 	status := &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"b": ha.NodeUnknown}}
 	term := NewTerm(detector, status, nil, w.now)
-	lrm := &ha.LRMStatus{Timestamp: 1005, Mode: ha.ModeShutdown, Farewell: ha.FarewellOff}
+	lrm := &ha.LRMStatus{Timestamp: 1015, Mode: ha.ModeShutdown, Farewell: ha.FarewellOff}
 	readings := map[string]nodestate.Reading{"b": {Status: lrm, At: w.now, Wall: w.now}}
 	c := Cluster{Status: status, Nodes: term.Nodes.View(status.NodeStatus, members("b"), readings, w.now)}
 	left, _ := watch.Absent("b")
