@@ -192,4 +192,10 @@ var nativeKinds = []kind{
 		perl:   "crm: ((auto rebalance - )?migrate |dropping maintenance fallback node|moving service '.*' back to)",
 		native: "the LRM of node '.*' is silent", words: "the LRM of node '.*' is silent",
 	},
+	{
+		name:   "member that cannot work",
+		ours:   "The administrator is notified if a node is a member, has services, and its LRM stays silent.",
+		why:    "Its guests may be down, while the Perl stack shows them as started.",
+		native: "is a cluster member, but its LRM does not work", words: "is a cluster member, but its LRM does not work",
+	},
 }
