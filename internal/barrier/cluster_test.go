@@ -43,6 +43,7 @@ type node struct {
 	files   map[string][]byte
 	members []*node // nil: it has no quorum
 	version int64
+	noVote  bool // it has lost the vote of the QDevice, which changes neither the members nor their version
 	mute    bool // its writes succeed, and reach no other node
 	idle    bool // its LRM does not run
 	legacy  bool // its LRM answers as release 0.19 does
@@ -155,7 +156,7 @@ func (n *node) NewWord() string {
 }
 
 func (n *node) ClusterMembers() (pmxcfsio.Members, error) {
-	m := pmxcfsio.Members{Version: n.version, Cluster: &pmxcfsio.Cluster{Quorate: n.members != nil}, Nodes: map[string]pmxcfsio.Member{}}
+	m := pmxcfsio.Members{Version: n.version, Cluster: &pmxcfsio.Cluster{Quorate: n.members != nil && !n.noVote}, Nodes: map[string]pmxcfsio.Member{}}
 	for _, other := range n.c.nodes {
 		member := pmxcfsio.Member{Online: slices.Contains(n.members, other)}
 		if member.Online || n.values[other.name] != nil { // the address is one of its values

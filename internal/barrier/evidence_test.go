@@ -203,6 +203,11 @@ func TestTheTimeOfAnAbsence(t *testing.T) {
 			c.form(n[0])
 		}},
 		"pmxcfs restarts": {event: func(_ *cluster, n []*node) { delete(n[0].values, "n2") }},
+		"the QDevice withdraws its vote for a moment": {event: func(c *cluster, n []*node) {
+			n[0].noVote = true
+			c.run(1)
+			n[0].noVote = false
+		}},
 		"the QDevice votes for the peer": {event: func(c *cluster, n []*node) {
 			c.form(n[1])
 			c.run(1)

@@ -40,7 +40,7 @@ var replicaMutations = []mutation{
 		edit: edit{"internal/barrier/exchange.go", ", Unwritten: x.unwritten", ""},
 	},
 	{
-		name: "stale list is evidence", history: "warden-kills-the-only-copy", breaks: []string{JustifiedKill},
+		name: "stale list is evidence", history: "stale-list-has-a-recovered-guest", breaks: []string{JustifiedKill},
 		rule: "A copy is killed only on a current answer of the other node.",
 		edit: edit{lrmJudge, "takesPrecedence && l.Current", "takesPrecedence"},
 	},
