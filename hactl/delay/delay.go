@@ -250,6 +250,9 @@ func (s service) absentLRM() ha.Wait {
 // absentMaster returns the wait for a master if there is none, or the reason why there can be none.
 func (c *Cluster) absentMaster() ha.Wait {
 	m := c.Manager
+	if wait := c.staleFiles(m.MasterNode); wait.Holds() { // that master has stepped down, however recent its status is
+		return wait
+	}
 	if c.isOnline(m.MasterNode) && c.isRecent(m.MasterNode, m.Timestamp) {
 		return ha.Wait{}
 	}

@@ -85,6 +85,10 @@ func TestReasons(t *testing.T) {
 			c.lrm.Answer = ha.Answer{Awaits: []string{"node3"}, Timed: true}
 			c.lrm.NodeWait = ha.WaitCurrent.Until(now+20, "node3")
 		}, ha.WaitCurrent.Until(now+20, "node3")},
+		"the node of the master has just begun to wait for files": {func(c *cluster) {
+			c.Online["node2"] = false
+			c.LRMs["node1"] = &ha.LRMStatus{Timestamp: now, Answer: ha.Answer{Awaits: []string{"node2"}}}
+		}, ha.WaitCurrent.UntilAdminActs("node2")},
 		"that wait is long over": {func(c *cluster) {
 			c.lrm.Timestamp = now - 200
 			c.lrm.Answer = ha.Answer{Awaits: []string{"node3"}, Timed: true}
