@@ -222,6 +222,8 @@ func TestRelocationPolicy(t *testing.T) {
 	arrive := func(node string) {
 		t.Helper()
 		s := m.entries()["ct:1"]
+		cfg.Node = s.Target
+		f.configure("ct:1", cfg)
 		f.report(s.Node, s.UID, ha.ExitSuccess)
 		f.rounds(t, m, 1)
 		s = m.entries()["ct:1"]

@@ -175,10 +175,7 @@ func (s *service) stepMoving() error {
 	if s.result != nil {
 		switch s.result.ExitCode {
 		case ha.ExitSuccess:
-			if s.State != ha.Migrate {
-				return s.place(s.Target)
-			}
-			return s.arrive(s.wanted())
+			return s.moveSucceeded()
 		case ha.ExitIgnored:
 			if s.Evacuating != "" {
 				s.log(ha.LevelErr, "service '%s' - evacuation failed, it keeps running on node '%s'", s.sid, s.Node)
@@ -202,6 +199,20 @@ func (s *service) stepMoving() error {
 		return s.arrive(s.wanted())
 	}
 	return s.fenceIfLost()
+}
+
+// moveSucceeded ends a move that its LRM reports as done. A stale replica that wins a join may have put the configuration
+// back on the source since. A stopped guest is then there again, whereas a migrated one still runs on the target.
+func (s *service) moveSucceeded() error {
+	undone := s.config.Node == s.Node && s.Target != s.Node
+	switch {
+	case s.State == ha.Migrate:
+		return s.arrive(s.wanted())
+	case undone:
+		s.log(ha.LevelWarning, "service '%s' was moved to node '%s', but its configuration is back on node '%s'", s.sid, s.Target, s.Node)
+		return s.move(s.wanted(), onNode(s.Node))
+	}
+	return s.place(s.Target)
 }
 
 // moveFailed ends a move that has failed. The service stays on its node, and is kept running there

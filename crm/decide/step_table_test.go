@@ -80,6 +80,9 @@ func stepOutcome(t *testing.T, state ha.ServiceState, facts map[string]string) s
 	}
 	in := cluster(map[ha.SID]*ha.ServiceStatus{sid: before})
 	in.Services[sid] = configured("node1", ha.RequestState(facts["wanted"]))
+	if before.Target != "" && facts["report"] == "success" {
+		in.Services[sid] = configured(before.Target, ha.RequestState(facts["wanted"]))
+	}
 	switch facts["node"] {
 	case "maintenance":
 		in.Status.NodeStatus["node1"] = ha.NodeMaintenance
