@@ -19,12 +19,13 @@ func (a *audit) startsWorker(o *orders, cmd action.Command) {
 	running := o.running()
 	datacenter, _ := hacfg.ParseDatacenter(pmxcfsio.DatacenterFile, n.emu.Disk().File(pmxcfsio.DatacenterFile))
 	limit := cmp.Or(datacenter.MaxWorkers, hacfg.DefaultMaxWorkers)
+	ownResult := o.reported[cmd.UID] && !o.inherited[cmd.UID]
 	switch {
 	case slices.Contains(running, cmd.SID):
 		a.violated(OneWorker, "%s gets a second worker on %s", cmd.SID, n.name)
 	case len(running) >= limit:
 		a.violated(OneWorker, "%s has more than %d workers", n.name, limit)
-	case cmd.UID != "" && cmd.State != ha.Stopped && o.reported[cmd.UID]: // a stopped guest is kept stopped
+	case cmd.UID != "" && cmd.State != ha.Stopped && ownResult: // a stopped guest is kept stopped
 		a.violated(OneWorker, "%s repeats the command %s for %s, whose result it has reported", n.name, cmd.State, cmd.SID)
 	}
 }

@@ -18,6 +18,9 @@ type orders struct {
 	all  []*order // the newest order of each guest, oldest first, until its result is acknowledged
 
 	reported map[string]bool // the UIDs of the results in the last status that the running daemon has written
+	// inherited are those of an earlier daemon, whose commands the running one has not executed. A daemon that amends the
+	// old status writes them again, but does not know them.
+	inherited map[string]bool
 }
 
 type order struct {
@@ -34,7 +37,7 @@ func newOrders(n *node) *orders { return &orders{node: n} }
 
 // adopted returns the commands of an earlier daemon that have no result yet.
 func (o *orders) adopted() []action.Command {
-	o.reported = map[string]bool{}
+	o.inherited, o.reported = o.reported, map[string]bool{}
 	var adopted []action.Command
 	for _, x := range o.all {
 		x.claimed, x.told = true, false
@@ -66,6 +69,10 @@ var errBusy = errors.New("another action on the guest still runs")
 // Start implements [lrmpve.Workers].
 func (o *orders) Start(wanted action.Command, services map[ha.SID]ha.ServiceConfig) error {
 	o.node.c.audit.startsWorker(o, wanted)
+	if o.inherited[wanted.UID] {
+		delete(o.inherited, wanted.UID)
+		delete(o.reported, wanted.UID)
+	}
 	for i, x := range o.all {
 		switch {
 		case x.SID != wanted.SID:
