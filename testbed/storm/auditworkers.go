@@ -19,7 +19,7 @@ func (a *audit) startsWorker(o *orders, cmd action.Command) {
 	running := o.running()
 	datacenter, _ := hacfg.ParseDatacenter(pmxcfsio.DatacenterFile, n.emu.Disk().File(pmxcfsio.DatacenterFile))
 	limit := cmp.Or(datacenter.MaxWorkers, hacfg.DefaultMaxWorkers)
-	ownResult := o.reported[cmd.UID] && !o.inherited[cmd.UID]
+	ownResult := o.reported[cmd.UID] && !n.results.inherited[cmd.UID]
 	switch {
 	case slices.Contains(running, cmd.SID):
 		a.violated(OneWorker, "%s gets a second worker on %s", cmd.SID, n.name)

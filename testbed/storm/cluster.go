@@ -149,6 +149,7 @@ func newCluster(h *History) (*Cluster, error) {
 		n.units.installed, n.places = maps.Clone(n.stacks), map[string]string{}
 		n.local = localDisk{n, map[string][]byte{}}
 		n.ended = map[ha.SID]time.Duration{}
+		n.results.all = map[string]bool{}
 		c.nodes, c.byName[name] = append(c.nodes, n), n
 	}
 	if err := c.fill(); err != nil {

@@ -37,6 +37,7 @@ type node struct {
 	processes []*process
 	mux       *mux
 	orders    *orders
+	results   publishedResults
 
 	stacks map[string]Stack // by daemon: of the one that runs, or ran last
 

@@ -2,6 +2,7 @@ package storm
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"syscall"
 
@@ -18,7 +19,12 @@ type orders struct {
 	all  []*order // the newest order of each guest, oldest first, until its result is acknowledged
 
 	reported map[string]bool // the UIDs of the results in the last status that the running daemon has written
-	// inherited are those of an earlier daemon, whose commands the running one has not executed. A daemon that amends the
+}
+
+// publishedResults has the UIDs of the results that a node's LRMs have written. Like the status, it outlasts a boot.
+type publishedResults struct {
+	all map[string]bool
+	// inherited are those of earlier daemons, whose commands the running one has not executed. A daemon that amends the
 	// old status writes them again, but does not know them.
 	inherited map[string]bool
 }
@@ -37,7 +43,8 @@ func newOrders(n *node) *orders { return &orders{node: n} }
 
 // adopted returns the commands of an earlier daemon that have no result yet.
 func (o *orders) adopted() []action.Command {
-	o.inherited, o.reported = o.reported, map[string]bool{}
+	o.reported = map[string]bool{}
+	o.node.results.inherited = maps.Clone(o.node.results.all)
 	var adopted []action.Command
 	for _, x := range o.all {
 		x.claimed, x.told = true, false
@@ -51,6 +58,7 @@ func (o *orders) noteResults(status *ha.LRMStatus) {
 	o.reported = map[string]bool{}
 	for uid := range status.Results {
 		o.reported[uid] = true
+		o.node.results.all[uid] = true
 	}
 }
 
@@ -69,8 +77,8 @@ var errBusy = errors.New("another action on the guest still runs")
 // Start implements [lrmpve.Workers].
 func (o *orders) Start(wanted action.Command, services map[ha.SID]ha.ServiceConfig) error {
 	o.node.c.audit.startsWorker(o, wanted)
-	if o.inherited[wanted.UID] {
-		delete(o.inherited, wanted.UID)
+	if o.node.results.inherited[wanted.UID] {
+		delete(o.node.results.inherited, wanted.UID)
 		delete(o.reported, wanted.UID)
 	}
 	for i, x := range o.all {
