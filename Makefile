@@ -74,7 +74,7 @@ test long-test etcd-test race mutation: export GOFLAGS := $(sort $(GOFLAGS) -gcf
 
 # What make test leaves to make long-test: the tests of the simulator and of the testing tools, the comparisons with
 # other programs, and the longest tests of the fault injection.
-LONG_PACKAGES := ./compat/cmd/... ./compat/scenarios ./pmxcfsio/ipcc/qb ./sim/... \
+LONG_PACKAGES := ./compat/cmd/... ./compat/scenarios ./pmxcfsio/ipcc/qb ./simulator/... \
 	./testbed/cfsemu/... ./testbed/cmd/... ./testbed/e2e/... ./testbed/kit/released ./testbed/storm/availability
 LONG_TESTS    := TestLongKeptHistories TestReleasedHistories TestTheSameHistoryIsTheSameRun TestSomeSystematicTrials \
 	TestInferredCausesAreMostlyRight TestAFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster TestSecondsToTheProof \
@@ -98,11 +98,11 @@ etcd-test: ## run the tests of the module etcd
 	$(GO) test -C etcd -trimpath -vet=off -timeout 30m $(SHORT) $(TESTFLAGS) ./...
 
 # Packages in which goroutines share nothing, or take turns on a virtual clock.
-SEQUENTIAL := cfgparse.* compat/.* fuzz internal/switchover sim sim/(demo|internal/recording) \
+SEQUENTIAL := cfgparse.* compat/.* fuzz packaging/switchover simulator simulator/(demo|internal/recording) \
 	crm crm/(decide|feasible|fence|nodestate|placement|rationale|replay|rules|usage) \
 	lrm lrm/(action|health|isolation) lrm/internal/(inventory|queue|selffence|shutdown|startorder|view) \
-	hactl/(doctor|timeline|whatif) testbed/(house|storm|storm/availability|cmd/pve-ha-storm) testbed/kit/(corpus|golden|released|sample) \
-	internal/(budget|errno|guest|ha|history|order|ownfile|perljson|release|sdnotify)
+	hactl/(doctor|timeline|whatif) testbed/(perlstack.*|repocheck|storm|storm/availability|cmd/pve-ha-storm) testbed/kit/(corpus|golden|released|sample) \
+	internal/(budget|errno|guest|ha|history|order|perljson|release|store) internal/sys/(ownfile|sdnotify)
 
 .PHONY: race
 race: export CGO_ENABLED = 1
@@ -137,7 +137,7 @@ prometheus: ## test metrics, alerts and dashboard (needs prometheus, prometheus-
 
 .PHONY: browser
 browser: $(AXE) ## test the simulator in a real browser (needs chromium and npm)
-	PVEHA_AXE=$(CURDIR)/$(AXE) $(GO) test -trimpath -count=1 -timeout 30m -tags browser $(TESTFLAGS) ./sim/internal/playground/... ./sim/cmd/pve-ha-simulator
+	PVEHA_AXE=$(CURDIR)/$(AXE) $(GO) test -trimpath -count=1 -timeout 30m -tags browser $(TESTFLAGS) ./simulator/internal/playground/... ./simulator/cmd/pve-ha-simulator
 
 $(AXE):
 	mkdir -p $(@D)

@@ -13,7 +13,7 @@ import (
 )
 
 // Env is everything outside the CRM. There is one for real clusters and one for
-// simulated ones, and the same tests check both (package testbed/envtest).
+// simulated ones, and the same tests check both (package testbed/contract).
 type Env interface {
 	ha.Clock
 	ha.Journal

@@ -13,7 +13,7 @@ import (
 
 	"pveha/hactl/timeline"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 )
 
 // withSums makes a frame of each line that begins with '{'. The fuzzer would not find the sums.

@@ -12,8 +12,8 @@ import (
 
 	"pveha/crm/rationale"
 	"pveha/hactl/internal/cli"
-	"pveha/internal/barrier"
 	"pveha/internal/ha"
+	"pveha/node/barrier"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
 )

@@ -21,7 +21,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 	"pveha/testbed/nodes"
 )
 

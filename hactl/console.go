@@ -14,10 +14,10 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	hanode "pveha/internal/node"
-	"pveha/internal/node/replication"
-	"pveha/internal/process"
 	"pveha/internal/store"
+	"pveha/internal/sys/process"
+	hanode "pveha/node"
+	"pveha/node/replication"
 )
 
 // heapGrowth lets the heap grow to a few dozen MB before the first garbage collection.

@@ -13,10 +13,10 @@ import (
 	"strings"
 
 	"pveha/hactl/internal/metrics"
-	"pveha/internal/counters"
 	"pveha/internal/errno"
 	"pveha/internal/history"
 	"pveha/internal/store"
+	"pveha/node/counters"
 )
 
 // Exporter is the [cli.Exporter] of a real node.

@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 
 	"pveha/hactl/internal/metrics"
-	"pveha/internal/counters"
 	"pveha/internal/history"
+	"pveha/node/counters"
 )
 
 // Exports is the exporter of a [Memory], and the answers of its snapshot.

@@ -16,7 +16,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/whatif"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 )
 
 var patternNull = regexp.MustCompile(`(?:"([^"]*)":)?null\b`)

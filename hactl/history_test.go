@@ -13,7 +13,7 @@ import (
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 	"pveha/testbed/kit/await"
 )
 

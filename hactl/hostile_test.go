@@ -21,11 +21,11 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/metrics"
 	"pveha/hactl/whatif"
-	"pveha/internal/counters"
 	"pveha/internal/history"
 	"pveha/internal/inert"
-	"pveha/internal/node"
 	"pveha/internal/store"
+	"pveha/node"
+	"pveha/node/counters"
 	"pveha/pmxcfsio"
 )
 

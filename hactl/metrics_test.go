@@ -24,11 +24,11 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/metrics"
 	"pveha/hactl/whatif"
-	"pveha/internal/counters"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/store"
 	"pveha/internal/version"
+	"pveha/node/counters"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
 )

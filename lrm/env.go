@@ -97,7 +97,7 @@ type Guests interface {
 	Processes() ([]ha.SID, error)
 }
 
-// SyncBarrier establishes what the replicas of the other nodes contain, see package internal/barrier. No method
+// SyncBarrier establishes what the replicas of the other nodes contain, see package node/barrier. No method
 // waits for other nodes. While an answer is missing, the environment wakes the daemon to try again.
 type SyncBarrier interface {
 	// PrepareAnswer returns the answer to the current barrier requests that this LRM must publish in its status. It

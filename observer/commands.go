@@ -13,11 +13,11 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/exposition"
 	"pveha/hactl/whatif"
-	"pveha/internal/counters"
-	"pveha/internal/history/recorder"
 	"pveha/internal/inert"
 	"pveha/internal/store"
-	"pveha/internal/switchover"
+	"pveha/node/counters"
+	"pveha/node/recorder"
+	"pveha/packaging/switchover"
 	"pveha/pmxcfsio"
 )
 

@@ -14,10 +14,10 @@ import (
 
 	"pveha/crm/pve"
 	"pveha/hactl/whatif"
-	"pveha/internal/clock"
 	"pveha/internal/history"
-	"pveha/internal/node"
 	"pveha/internal/store"
+	"pveha/internal/sys/clock"
+	"pveha/node"
 	"pveha/pmxcfsio"
 )
 

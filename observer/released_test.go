@@ -18,7 +18,7 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 	"pveha/testbed/kit/released"
 )
 

@@ -9,10 +9,10 @@ import (
 	"pveha/crm/pve"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
-	"pveha/internal/node"
-	"pveha/internal/node/linkwatch"
 	"pveha/internal/store"
+	"pveha/node"
+	"pveha/node/linkwatch"
+	"pveha/node/recorder"
 	"pveha/pmxcfsio"
 	"pveha/watchdogmux/wdconfig"
 )

@@ -11,7 +11,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
 )

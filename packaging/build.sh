@@ -18,16 +18,16 @@ stage() {
     "${build[@]}" -o "$STAGE/libexec/" ./crm/cmd/pve-ha-crm ./lrm/cmd/pve-ha-lrm ./hactl/cmd/{ha-manager,pve-ha-exposition} ./watchdogmux/cmd/watchdog-mux
     "${build[@]}" -o "$STAGE/sbin/" ./packaging/cmd/pve-ha-switch
     "${build[@]}" -o "$STAGE/observer/" ./observer/cmd/pve-ha-observer
-    "${build[@]}" -o "$STAGE/bin/" ./sim/cmd/pve-ha-simulator ./compat/cmd/pve-ha-tester
+    "${build[@]}" -o "$STAGE/bin/" ./simulator/cmd/pve-ha-simulator ./compat/cmd/pve-ha-tester
     mv "$STAGE"/bin/pve-ha-{,go-}simulator # the package of the Perl stack has the first name
-    cp lrm/agent/action/guest-action internal/node/notify/helper/notify "$STAGE/libexec/"
+    cp lrm/agent/action/guest-action node/notify/helper/notify "$STAGE/libexec/"
     "${GO:-go}" run -trimpath ./hactl/cmd/ha-manager-docs "$STAGE/docs"
     cp packaging/man/pve-ha-{crm,lrm}.8 "$STAGE/docs/"
     cp packaging/man/{pve-ha-switch,watchdog-mux}.8 "$STAGE/man8/"
     cp packaging/man/pve-ha-observer.8 "$STAGE/observer/"
     cp packaging/man/*.1 "$STAGE/man1/"
     modules . ./{crm,lrm,hactl,watchdogmux,packaging}/cmd/... | copyright >"$STAGE/copyright"
-    modules . ./{sim,compat}/cmd/... | copyright >"$STAGE/copyright-simulator"
+    modules . ./{simulator,compat}/cmd/... | copyright >"$STAGE/copyright-simulator"
     modules . ./observer/cmd/... | copyright >"$STAGE/observer/copyright"
     cat packaging/lintian-overrides{,-diversions} >"$STAGE/lintian-overrides"
     changelog pve-ha-go >"$STAGE/changelog"

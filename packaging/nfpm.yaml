@@ -48,7 +48,7 @@ contents:
   - {src: "packaging/monitoring/pve-ha-metrics.*", dst: /usr/lib/systemd/system/, file_info: {mode: 0644}}
   - {src: packaging/monitoring/alerts.yml, dst: /usr/share/pve-ha-go/monitoring/alerts.yml, file_info: {mode: 0644}}
   - {src: packaging/monitoring/dashboard.json, dst: /usr/share/pve-ha-go/monitoring/dashboard.json, file_info: {mode: 0644}}
-  - {src: "internal/node/notify/templates/*", dst: /usr/share/pve-manager/templates/default/, file_info: {mode: 0644}}
+  - {src: "node/notify/templates/*", dst: /usr/share/pve-manager/templates/default/, file_info: {mode: 0644}}
   - {dst: /usr/share/pve-ha-go/perl, type: dir}
   - {expand: true, src: "${STAGE}/man8/*", dst: /usr/share/man/man8/, file_info: {mode: 0644}}
   - {src: packaging/completions/pve-ha-switch, dst: /usr/share/bash-completion/completions/pve-ha-switch, file_info: {mode: 0644}}

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/pmxcfsio"
-	"pveha/testbed/envtest"
+	"pveha/testbed/contract"
 	"pveha/testbed/kit/await"
 )
 
@@ -83,23 +83,23 @@ func (w *realWorld) tidy(t testing.TB) {
 	}
 }
 
-func (w *realWorld) Nodes() []string           { return w.nodes }
-func (w *realWorld) FS(node string) envtest.FS { return envtest.RealFS(w.fs[node]) }
-func (w *realWorld) Slack() int64              { return 2 }
-func (w *realWorld) Advance(seconds int64)     { time.Sleep(time.Duration(seconds) * time.Second) }
+func (w *realWorld) Nodes() []string            { return w.nodes }
+func (w *realWorld) FS(node string) contract.FS { return contract.RealFS(w.fs[node]) }
+func (w *realWorld) Slack() int64               { return 2 }
+func (w *realWorld) Advance(seconds int64)      { time.Sleep(time.Duration(seconds) * time.Second) }
 
-func (w *realWorld) Names() envtest.FSNames {
-	return envtest.FSNames{
+func (w *realWorld) Names() contract.FSNames {
+	return contract.FSNames{
 		Locks: [2]string{"pveha-contract-one", "pveha-contract-two"}, Domain: "pveha-contract",
 		File: ownFolder + "/status", Counted: ownCounted, Guest: ownGuest, NoGuest: ownFree,
 	}
 }
 
-func (w *realWorld) Set(envtest.Condition, string, bool) error { return errors.ErrUnsupported }
+func (w *realWorld) Set(contract.Condition, string, bool) error { return errors.ErrUnsupported }
 
-func (w *realWorld) Lacks() map[envtest.Condition]string {
+func (w *realWorld) Lacks() map[contract.Condition]string {
 	const why = "a cluster that others may use is not to be harmed"
-	return map[envtest.Condition]string{envtest.CutOff: why, envtest.NoFiles: why, envtest.DeadMount: why}
+	return map[contract.Condition]string{contract.CutOff: why, contract.NoFiles: why, contract.DeadMount: why}
 }
 
 // TestContractOnRealMounts needs a real cluster, and does nothing without one.
@@ -109,7 +109,7 @@ func TestContractOnRealMounts(t *testing.T) {
 		t.Log("no real cluster: " + realMounts + " is not set")
 		return
 	}
-	envtest.RunFS(t, func(t *testing.T) envtest.FSWorld { return newRealWorld(t, strings.Split(folders, ",")) })
+	contract.RunFS(t, func(t *testing.T) contract.FSWorld { return newRealWorld(t, strings.Split(folders, ",")) })
 }
 
 // TestRealMountsAreTidied runs what takes no time of the suite for real mounts
@@ -120,7 +120,7 @@ func TestRealMountsAreTidied(t *testing.T) {
 	for _, n := range b.Nodes() {
 		folders = append(folders, b.mounts.Path(n.Name()))
 	}
-	for _, c := range envtest.FSContract() {
+	for _, c := range contract.FSContract() {
 		switch c.Name {
 		case "one node holds a lock", "a removed file is absent", "an ID that is taken is taken on every node, for every type",
 			"any node moves a guest, and every node sees it", "a change of a file is counted on every node, and of others it is not",

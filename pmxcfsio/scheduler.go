@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pveha/internal/clock"
+	"pveha/internal/sys/clock"
 )
 
 // Scheduler starts goroutines and timers. If the [clock.Clock] of a [Config] has these

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"pveha/internal/journal"
+	"pveha/internal/sys/journal"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"

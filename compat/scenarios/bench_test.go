@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/sim"
+	"pveha/simulator"
 	"pveha/testbed/kit/corpus"
 	"pveha/testbed/kit/golden"
 )
@@ -20,7 +20,7 @@ func BenchmarkRecorded(b *testing.B) {
 	cases := golden.Cases(b, testdata)
 	for b.Loop() {
 		for _, c := range cases {
-			if err := Play(c, io.Discard, sim.Options{}); err != nil {
+			if err := Play(c, io.Discard, simulator.Options{}); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -69,7 +69,7 @@ func BenchmarkBigCluster(b *testing.B) {
 			c := big(size.guests, size.nodes, mode)
 			b.Run(strings.ReplaceAll(c.Name, " ", "-"), func(b *testing.B) {
 				for b.Loop() {
-					require.NoError(b, Play(c, io.Discard, sim.Options{}))
+					require.NoError(b, Play(c, io.Discard, simulator.Options{}))
 				}
 			})
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pveha/sim"
+	"pveha/simulator"
 	"pveha/testbed/kit/corpus"
 	"pveha/testbed/kit/sample"
 )
@@ -68,7 +68,7 @@ func TestExtraRoundsChangeNothingButTheTime(t *testing.T) {
 			return // a recording that ends with an error
 		}
 		var with bytes.Buffer
-		assert.NoError(t, Play(c, &with, sim.Options{Extra: func() int { return 2 }}), c.Name)
+		assert.NoError(t, Play(c, &with, simulator.Options{Extra: func() int { return 2 }}), c.Name)
 		want, got := bySource(without.log), bySource(with.Bytes())
 		mu.Lock()
 		defer mu.Unlock()

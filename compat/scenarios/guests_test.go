@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/sim"
+	"pveha/simulator"
 	"pveha/testbed/kit/golden"
 )
 
@@ -18,7 +18,7 @@ func TestGuestsAreHeeded(t *testing.T) {
 		t.Run(c.Name, func(t *testing.T) {
 			require.NotEmpty(t, c.Files[reason])
 			var log bytes.Buffer
-			require.NoError(t, Play(c, &log, sim.Options{}))
+			require.NoError(t, Play(c, &log, simulator.Options{}))
 			require.NotEqual(t, string(withoutAccidents(c.Files[Expectation])), string(withoutAccidents(log.Bytes())), "no difference")
 			golden.Golden(t, "testdata/guests/"+c.Name+".log", log.Bytes())
 		})

@@ -19,7 +19,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	comparing "pveha/observer/compare"
-	"pveha/sim"
+	"pveha/simulator"
 	"pveha/testbed/kit/corpus"
 	"pveha/testbed/kit/sample"
 )
@@ -99,10 +99,10 @@ func (e watchedEnv) WriteManagerStatus(s *ha.ManagerStatus) error {
 func watch(c corpus.Case, falsify func(int, *ha.ManagerStatus) bool) *onlooker {
 	o := &onlooker{status: &ha.ManagerStatus{}, falsify: falsify}
 	o.comparer = comparing.New(o, func(e history.Event) { o.events = append(o.events, e) })
-	_ = Play(c, io.Discard, sim.Options{Digest: true, Perl: func() sim.Daemons { // some recordings end with an error
+	_ = Play(c, io.Discard, simulator.Options{Digest: true, Perl: func() simulator.Daemons { // some recordings end with an error
 		d := Reference()
 		plain := d.CRM
-		d.CRM = func(env crm.Env, cfg crm.Config) sim.CRM { return plain(watchedEnv{env, o}, cfg) }
+		d.CRM = func(env crm.Env, cfg crm.Config) simulator.CRM { return plain(watchedEnv{env, o}, cfg) }
 		return d
 	}})
 	return o

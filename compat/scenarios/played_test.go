@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/sim"
+	"pveha/simulator"
 	"pveha/testbed/kit/corpus"
 )
 
@@ -44,11 +44,11 @@ func recordings(t *testing.T) ([]corpus.Case, map[string]recording) {
 	return p.cases, p.runs
 }
 
-func playOnce(c corpus.Case, perl func() sim.Daemons) func() run {
+func playOnce(c corpus.Case, perl func() simulator.Daemons) func() run {
 	return sync.OnceValue(func() run {
 		var log bytes.Buffer
 		edges := map[[2]ha.ServiceState]bool{}
-		err := Play(c, &log, sim.Options{Perl: perl, OnChange: func(_ ha.SID, from, to ha.ServiceState) {
+		err := Play(c, &log, simulator.Options{Perl: perl, OnChange: func(_ ha.SID, from, to ha.ServiceState) {
 			edges[[2]ha.ServiceState{from, to}] = true
 		}})
 		return run{log.Bytes(), err, edges}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/sim"
+	"pveha/simulator"
 	"pveha/testbed/kit/golden"
 	"pveha/testbed/kit/sample"
 )
@@ -26,7 +26,7 @@ func published(t *testing.T) []string {
 
 func TestPublishedScenarios(t *testing.T) {
 	var report strings.Builder
-	passed, failed, err := Check(published(t), &report, sim.Options{})
+	passed, failed, err := Check(published(t), &report, simulator.Options{})
 	require.NoError(t, err)
 	require.Zero(t, failed, report.String())
 	require.NotZero(t, passed)

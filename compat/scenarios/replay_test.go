@@ -10,7 +10,7 @@ import (
 	"pveha/crm"
 	"pveha/crm/replay"
 	"pveha/internal/history"
-	"pveha/sim"
+	"pveha/simulator"
 	"pveha/testbed/kit/sample"
 )
 
@@ -22,7 +22,7 @@ func TestEveryRecordedRoundReplays(t *testing.T) {
 	parallel(len(cases), func(i int) {
 		var events []history.Event
 		tape := func() crm.Observer { return replay.NewRecorder(func(e history.Event) { events = append(events, e) }) }
-		_ = Play(cases[i], io.Discard, sim.Options{Observer: tape, Digest: true}) // some recordings end with an error
+		_ = Play(cases[i], io.Discard, simulator.Options{Observer: tape, Digest: true}) // some recordings end with an error
 		for _, round := range replay.Play(events) {
 			assert.Empty(t, round.Differences, cases[i].Name)
 			if round.Skipped != nil {

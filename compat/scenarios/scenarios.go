@@ -11,7 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"pveha/sim"
+	"pveha/simulator"
 	"pveha/testbed/kit/corpus"
 )
 
@@ -20,13 +20,13 @@ const Expectation = "log.expect"
 
 // Play runs one scenario and writes its log to out. An error in the scenario itself is
 // an [InputError]; any other error is one of the simulation, and is also in the log.
-func Play(c corpus.Case, out io.Writer, opts sim.Options) error {
-	s, err := sim.Parse(c.Name, c.Files)
+func Play(c corpus.Case, out io.Writer, opts simulator.Options) error {
+	s, err := simulator.Parse(c.Name, c.Files)
 	if err != nil {
 		return &InputError{Path: c.Path, Err: err}
 	}
 	opts.Log = out
-	cluster, err := sim.New(s, opts)
+	cluster, err := simulator.New(s, opts)
 	if err != nil {
 		return &InputError{Path: c.Path, Err: err}
 	}
@@ -49,7 +49,7 @@ func (e *InputError) Unwrap() error { return e.Err }
 // except for lines whose order is an accident of the recording, and for what later
 // releases have changed (changes.go). It returns an error if a path is wrong or there are no
 // scenarios.
-func Check(paths []string, out io.Writer, opts sim.Options) (passed, failed int, err error) {
+func Check(paths []string, out io.Writer, opts simulator.Options) (passed, failed int, err error) {
 	cases, err := corpus.Walk(paths...)
 	if err != nil {
 		return 0, 0, err
@@ -70,7 +70,7 @@ func Check(paths []string, out io.Writer, opts sim.Options) (passed, failed int,
 // CheckAll runs the cases in parallel with the [Reference]. For each case it returns a unified
 // diff between its log and the recorded one, or the error why it cannot be run; "" if
 // there is no difference.
-func CheckAll(cases []corpus.Case, opts sim.Options) []string {
+func CheckAll(cases []corpus.Case, opts simulator.Options) []string {
 	reports := make([]string, len(cases))
 	parallel(len(cases), func(i int) { reports[i] = check(cases[i], opts) })
 	return reports
@@ -86,7 +86,7 @@ func Alike(paths []string) (alike, all int, err error) {
 	var same atomic.Int64
 	parallel(len(cases), func(i int) {
 		var log bytes.Buffer
-		if err := Play(cases[i], &log, sim.Options{}); compare(cases[i], log.Bytes(), err) == "" {
+		if err := Play(cases[i], &log, simulator.Options{}); compare(cases[i], log.Bytes(), err) == "" {
 			same.Add(1)
 		}
 	})
@@ -112,7 +112,7 @@ func parallel(n int, work func(i int)) {
 }
 
 // check returns the difference of the log of a case, or "".
-func check(c corpus.Case, opts sim.Options) string {
+func check(c corpus.Case, opts simulator.Options) string {
 	var got bytes.Buffer
 	opts.Perl = Reference
 	err := Play(c, &got, opts)

@@ -12,7 +12,7 @@ import (
 
 	"pveha/crm/decide"
 	"pveha/internal/ha"
-	"pveha/sim"
+	"pveha/simulator"
 	"pveha/testbed/kit/corpus"
 	"pveha/testbed/kit/golden"
 	"pveha/testbed/kit/sample"
@@ -34,7 +34,7 @@ func TestRecordedScenarios(t *testing.T) {
 // status file lost anything, a log would change.
 func TestRecordedScenariosOverTheWire(t *testing.T) {
 	cases, _ := recordings(t)
-	reports := CheckAll(sample.Of(cases), sim.Options{Wire: true})
+	reports := CheckAll(sample.Of(cases), simulator.Options{Wire: true})
 	require.NotEmpty(t, reports)
 	require.Empty(t, strings.Join(reports, ""))
 }
@@ -48,7 +48,7 @@ func TestRunsRepeatAndTakeEveryEdge(t *testing.T) {
 	parallel(len(twice), func(i int) {
 		c := twice[i]
 		var second bytes.Buffer
-		assert.NoError(t, Play(c, &second, sim.Options{Perl: Reference}), c.Name)
+		assert.NoError(t, Play(c, &second, simulator.Options{Perl: Reference}), c.Name)
 		golden.Equal(t, c.Name+" again", runs[c.Path].perl().log, second.Bytes())
 	})
 	taken := map[[2]ha.ServiceState]string{}
@@ -95,7 +95,7 @@ func TestDefaultLimitsMayBeGiven(t *testing.T) {
 		c.Files = maps.Clone(c.Files)
 		c.Files["datacenter.cfg"] = []byte(strings.Replace(settings, enabled,
 			enabled+`, "ha-auto-rebalance-threshold": 30, "ha-auto-rebalance-margin": "10"`, 1))
-		require.NoError(t, Play(c, &given, sim.Options{}), c.Name)
+		require.NoError(t, Play(c, &given, simulator.Options{}), c.Name)
 		golden.Equal(t, c.Name, not.log, given.Bytes())
 		balanced += strings.Count(given.String(), "auto rebalance - ")
 	}
@@ -105,12 +105,12 @@ func TestDefaultLimitsMayBeGiven(t *testing.T) {
 func TestDifferenceIsReported(t *testing.T) {
 	c := golden.Cases(t, testdata)[0]
 	c.Files[Expectation] = bytes.Replace(c.Files[Expectation], []byte("status change"), []byte("status CHANGE"), 1)
-	report := check(c, sim.Options{})
+	report := check(c, simulator.Options{})
 	require.Contains(t, report, "-info")
 	require.Contains(t, report, "status CHANGE")
 
 	delete(c.Files, Expectation)
-	require.Contains(t, check(c, sim.Options{}), "no log.expect to compare with")
+	require.Contains(t, check(c, simulator.Options{}), "no log.expect to compare with")
 }
 
 func TestAccidentalOrderIsOverlooked(t *testing.T) {
@@ -143,9 +143,9 @@ func TestScenarioWithErrorIsReported(t *testing.T) {
 		Expectation: nil,
 	}}
 	require.Equal(t, "dir/bad: cmdlist: step 1: command \"power node9 on\": no such node \"node9\""+
-		" (there are [\"node1\" \"node2\" \"node3\"])\n", check(c, sim.Options{}))
+		" (there are [\"node1\" \"node2\" \"node3\"])\n", check(c, simulator.Options{}))
 	var input *InputError
-	require.ErrorAs(t, Play(c, io.Discard, sim.Options{}), &input)
+	require.ErrorAs(t, Play(c, io.Discard, simulator.Options{}), &input)
 }
 
 // Additional files of a scenario with an intended difference: the recorded log, and the

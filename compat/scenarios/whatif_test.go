@@ -14,7 +14,7 @@ import (
 	"pveha/crm/rationale"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/sim"
+	"pveha/simulator"
 	"pveha/testbed/kit/corpus"
 	"pveha/testbed/kit/sample"
 )
@@ -51,8 +51,8 @@ func compareFailures(t *testing.T, cases []corpus.Case) (count int) {
 
 // The comparison itself must be able to fail.
 func TestSimulatedFailureDisagrees(t *testing.T) {
-	asked := sim.View{Guests: []sim.GuestView{{SID: "vm:100", Node: "node1", State: ha.Started}}}
-	got := sim.View{Guests: []sim.GuestView{{SID: "vm:100", Node: "node2", State: ha.Started}}}
+	asked := simulator.View{Guests: []simulator.GuestView{{SID: "vm:100", Node: "node1", State: ha.Started}}}
+	got := simulator.View{Guests: []simulator.GuestView{{SID: "vm:100", Node: "node2", State: ha.Started}}}
 	r := &whatif.Report{Services: []whatif.Change{{SID: "vm:100", From: "node1", To: "node3"}}}
 	require.Contains(t, disagreement("node1", r, asked, got, ""), "vm:100 is on 'node2' (started), expected on 'node3'")
 	r.Services[0].To = "node2"
@@ -61,7 +61,7 @@ func TestSimulatedFailureDisagrees(t *testing.T) {
 
 // compareFailure returns the difference, or "".
 func compareFailure(c corpus.Case) (compared bool, difference string) {
-	scenario, err := sim.Parse(c.Name, c.Files)
+	scenario, err := simulator.Parse(c.Name, c.Files)
 	if err != nil {
 		return false, err.Error()
 	}
@@ -71,7 +71,7 @@ func compareFailure(c corpus.Case) (compared bool, difference string) {
 	}
 	scenario.Steps = before
 	var log strings.Builder
-	cluster, err := sim.New(scenario, sim.Options{Log: io.MultiWriter(&log), Endless: true})
+	cluster, err := simulator.New(scenario, simulator.Options{Log: io.MultiWriter(&log), Endless: true})
 	if err != nil {
 		return false, err.Error()
 	}
@@ -103,13 +103,13 @@ func compareFailure(c corpus.Case) (compared bool, difference string) {
 //
 // A loss after the file system has begun to fail does not count: then the remaining
 // daemons do nothing, which a snapshot of the files cannot show.
-func firstLoss(s *sim.Scenario) (*sim.Command, [][]sim.Command) {
+func firstLoss(s *simulator.Scenario) (*simulator.Command, [][]simulator.Command) {
 	for i, step := range s.Steps {
 		for _, cmd := range step {
-			if cmd.Verb == sim.VerbCFS {
+			if cmd.Verb == simulator.VerbCFS {
 				return nil, nil
 			}
-			if (cmd.Verb == sim.VerbPower || cmd.Verb == sim.VerbNetwork) && cmd.Action == "off" {
+			if (cmd.Verb == simulator.VerbPower || cmd.Verb == simulator.VerbNetwork) && cmd.Action == "off" {
 				return &cmd, s.Steps[:i]
 			}
 		}
@@ -117,7 +117,7 @@ func firstLoss(s *sim.Scenario) (*sim.Command, [][]sim.Command) {
 	return nil, nil
 }
 
-func rest(c *sim.Cluster, rounds int) bool {
+func rest(c *simulator.Cluster, rounds int) bool {
 	for range rounds {
 		if _, err := c.Loop(); err != nil {
 			return false
@@ -128,7 +128,7 @@ func rest(c *sim.Cluster, rounds int) bool {
 
 // calm reports whether the cluster is settled, the node is online, and another node
 // runs a CRM that will notice its loss.
-func calm(c *sim.Cluster, node string) bool {
+func calm(c *simulator.Cluster, node string) bool {
 	view := c.View()
 	online, noticed := false, false
 	for _, n := range view.Nodes {
@@ -140,12 +140,12 @@ func calm(c *sim.Cluster, node string) bool {
 	if !online || !noticed {
 		return false
 	}
-	return !slices.ContainsFunc(view.Guests, func(g sim.GuestView) bool {
+	return !slices.ContainsFunc(view.Guests, func(g simulator.GuestView) bool {
 		return g.State != ha.Started && g.State != ha.Stopped && g.State != ""
 	})
 }
 
-func ask(c *sim.Cluster, lost string) (*whatif.Report, error) {
+func ask(c *simulator.Cluster, lost string) (*whatif.Report, error) {
 	for _, n := range c.View().Nodes {
 		if n.Name == lost || !n.Power || !n.Network {
 			continue
@@ -165,7 +165,7 @@ func ask(c *sim.Cluster, lost string) (*whatif.Report, error) {
 
 // misplaced compares the explanations with the cluster. In a settled cluster, every
 // running service must be on the node that the explanation predicts.
-func misplaced(c *sim.Cluster, view sim.View) string {
+func misplaced(c *simulator.Cluster, view simulator.View) string {
 	var differences []string
 	for _, g := range view.Guests {
 		if g.State != ha.Started || g.WaitsForProof { // that one does not rest, but cannot leave
@@ -190,7 +190,7 @@ func misplaced(c *sim.Cluster, view sim.View) string {
 // that a snapshot cannot predict, because a start is set to fail or the load is
 // balanced, the node to which each was first recovered is compared. Balancing before
 // that changes which node is best.
-func disagreement(lost string, r *whatif.Report, asked, got sim.View, log string) string {
+func disagreement(lost string, r *whatif.Report, asked, got simulator.View, log string) string {
 	want := map[ha.SID]string{}
 	for _, g := range asked.Guests {
 		if g.State != "" {
@@ -215,7 +215,7 @@ func disagreement(lost string, r *whatif.Report, asked, got sim.View, log string
 			}
 			place = strings.Split(line, "'")[2]
 		}
-		away := slices.ContainsFunc(asked.Nodes, func(n sim.NodeView) bool { return n.Name == g.Node && (!n.Power || !n.Network) })
+		away := slices.ContainsFunc(asked.Nodes, func(n simulator.NodeView) bool { return n.Name == g.Node && (!n.Power || !n.Network) })
 		if g.State == ha.Recovery || (g.Node == lost || away) && g.State != ha.Stopped && g.State != ha.Error {
 			place = ""
 		}
@@ -264,19 +264,19 @@ type answer struct {
 // askBeforeMoves runs a scenario to its end. It only asks before steps with a single
 // command, so that nothing else changes before the master reads it.
 func askBeforeMoves(t *testing.T, c corpus.Case) (answers []answer) {
-	s, err := sim.Parse(c.Name, c.Files)
+	s, err := simulator.Parse(c.Name, c.Files)
 	if !assert.NoError(t, err) {
 		return nil
 	}
 	var log strings.Builder
-	cluster, err := sim.New(s, sim.Options{Log: &log, Endless: true})
+	cluster, err := simulator.New(s, simulator.Options{Log: &log, Endless: true})
 	if !assert.NoError(t, err) {
 		return nil
 	}
 	for cluster.StepsLeft() > 0 {
 		at := len(s.Steps) - cluster.StepsLeft()
 		step := s.Steps[at]
-		move := len(step) == 1 && step[0].Verb == sim.VerbService && (step[0].Action == "migrate" || step[0].Action == "relocate")
+		move := len(step) == 1 && step[0].Verb == simulator.VerbService && (step[0].Action == "migrate" || step[0].Action == "relocate")
 		var expected, known bool
 		for cluster.StepsLeft() == len(s.Steps)-at {
 			if move {
@@ -305,7 +305,7 @@ func askBeforeMoves(t *testing.T, c corpus.Case) (answers []answer) {
 
 // wouldRefuse asks for an explanation. The answer is unknown if the cluster changes by
 // itself before the master reads the command.
-func wouldRefuse(c *sim.Cluster, move sim.Command) (refused, known bool) {
+func wouldRefuse(c *simulator.Cluster, move simulator.Command) (refused, known bool) {
 	view := c.View()
 	env, err := c.CRMEnv(view.Master)
 	if err != nil || !calm(c, view.Master) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"pveha/internal/calendar"
+	"pveha/crm/internal/calendar"
 	"pveha/internal/ha"
 	"pveha/internal/inert"
 )

@@ -9,10 +9,10 @@ import (
 	"pveha/crm/pve"
 	"pveha/crm/replay"
 	"pveha/internal/ha"
-	"pveha/internal/node"
-	"pveha/internal/node/launch"
-	"pveha/internal/node/notify"
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
+	"pveha/node"
+	"pveha/node/launch"
+	"pveha/node/notify"
 )
 
 // Config is what differs between the stores.

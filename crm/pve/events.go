@@ -4,7 +4,7 @@ import (
 	"context"
 	"regexp"
 
-	"pveha/internal/node"
+	"pveha/node"
 	"pveha/pmxcfsio"
 )
 

@@ -6,7 +6,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/internal/ha"
-	"pveha/internal/node"
+	"pveha/node"
 	"pveha/pmxcfsio"
 )
 

@@ -2,7 +2,7 @@ package pve
 
 import (
 	"pveha/internal/ha"
-	"pveha/internal/node"
+	"pveha/node"
 	"pveha/pmxcfsio"
 )
 

@@ -7,11 +7,11 @@ import (
 	"pveha/crm"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
-	"pveha/internal/node/notify"
 	"pveha/internal/platform"
+	"pveha/node/notify"
 )
 
-// noticeTemplate is the template for a notice. The package installs it from internal/node/notify/templates.
+// noticeTemplate is the template for a notice. The package installs it from node/notify/templates.
 const noticeTemplate = "pve-ha-go-notice"
 
 // Announce writes a notice to the cluster log and sends it as a notification. A failure is logged.

@@ -20,7 +20,7 @@ func TestTheTemplatesOfANoticeUseItsValues(t *testing.T) {
 	values := map[string]string{"cluster-name": "added by the helper"}
 	require.NoError(t, json.Unmarshal(data, &values))
 	for _, part := range []string{"subject.txt", "body.txt", "body.html"} {
-		text, err := os.ReadFile("../../internal/node/notify/templates/pve-ha-go-notice-" + part + ".hbs")
+		text, err := os.ReadFile("../../node/notify/templates/pve-ha-go-notice-" + part + ".hbs")
 		require.NoError(t, err)
 		used := regexp.MustCompile(`{{(.*?)}}`).FindAllStringSubmatch(string(text), -1)
 		require.NotEmpty(t, used)

@@ -11,8 +11,8 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
-	"pveha/internal/node"
-	"pveha/internal/node/notify"
+	"pveha/node"
+	"pveha/node/notify"
 	"pveha/pmxcfsio"
 )
 

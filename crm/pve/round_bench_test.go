@@ -20,9 +20,9 @@ import (
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/node"
-	"pveha/internal/node/linkwatch"
 	"pveha/internal/store"
+	"pveha/node"
+	"pveha/node/linkwatch"
 	"pveha/pmxcfsio"
 	"pveha/testbed/nodes"
 )

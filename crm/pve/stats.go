@@ -14,7 +14,7 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
-	"pveha/internal/node"
+	"pveha/node"
 	"pveha/pmxcfsio"
 )
 

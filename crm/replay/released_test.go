@@ -10,7 +10,7 @@ import (
 
 	"pveha/crm/decide"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 	"pveha/testbed/kit/released"
 )
 

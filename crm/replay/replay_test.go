@@ -13,7 +13,7 @@ import (
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 )
 
 // failover returns an export of format 1, which must stay readable: never write it again. Three

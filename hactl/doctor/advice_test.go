@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/node/replication"
+	"pveha/node/replication"
 	"pveha/pmxcfsio"
 )
 

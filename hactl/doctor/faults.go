@@ -12,8 +12,8 @@ import (
 	"pveha/hactl/internal/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/internal/node/replication"
 	"pveha/internal/platform"
+	"pveha/node/replication"
 )
 
 // The checks of paused VMs, and of the links, storages and replication jobs that services need.

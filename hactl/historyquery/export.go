@@ -9,8 +9,8 @@ import (
 
 	"pveha/internal/errno"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
 	"pveha/internal/inert"
+	"pveha/node/recorder"
 )
 
 func (m *Machine) export(ctx context.Context, r Request) error {

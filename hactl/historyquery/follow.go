@@ -8,7 +8,7 @@ import (
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 )
 
 const (

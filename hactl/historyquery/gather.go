@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 )
 
 // Peer is a node of the cluster.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 )
 
 // Record records a command that this process has queued for the CRM, or a configuration change that

@@ -14,8 +14,8 @@ import (
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
 	"pveha/internal/when"
+	"pveha/node/recorder"
 )
 
 // Clock is the clock of this node, in the time zone for output.

@@ -19,8 +19,8 @@ import (
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
 	"pveha/internal/when"
+	"pveha/node/recorder"
 	"pveha/testbed/kit/await"
 )
 

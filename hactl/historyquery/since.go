@@ -3,7 +3,7 @@ package historyquery
 import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 )
 
 // Since returns when a service reached its current state and node, according to the local record.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
 	"pveha/internal/platform"
+	"pveha/node/recorder"
 )
 
 // Limits for the answer of a node. An answer that includes files and rounds may take four times as

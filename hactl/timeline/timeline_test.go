@@ -12,7 +12,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 )
 
 // on returns events as a source records them at a time, from a status of the same second.

@@ -9,12 +9,12 @@ import (
 
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/sim"
+	"pveha/simulator"
 )
 
 // underWay is a simulated cluster with workers, and the log since its last command.
 type underWay struct {
-	*sim.Cluster
+	*simulator.Cluster
 	t   *testing.T
 	log strings.Builder
 }
@@ -22,14 +22,14 @@ type underWay struct {
 // after returns a settled cluster that has got a command, at the end of the round whose log has a text.
 func after(t *testing.T, command, text string) *underWay {
 	t.Helper()
-	raw := map[string][]byte{sim.FileDaemons: []byte(sim.ByEvents), "datacenter.cfg": []byte(`{"max_workers": 4}`)}
+	raw := map[string][]byte{simulator.FileDaemons: []byte(simulator.ByEvents), "datacenter.cfg": []byte(`{"max_workers": 4}`)}
 	for name, content := range threeNodes() {
 		raw[name] = []byte(content)
 	}
-	scenario, err := sim.Parse("whatif", raw)
+	scenario, err := simulator.Parse("whatif", raw)
 	require.NoError(t, err)
 	c := &underWay{t: t}
-	c.Cluster, err = sim.New(scenario, sim.Options{Endless: true, Log: &c.log})
+	c.Cluster, err = simulator.New(scenario, simulator.Options{Endless: true, Log: &c.log})
 	require.NoError(t, err)
 	for range 60 {
 		_, err := c.Loop()
@@ -47,7 +47,7 @@ func after(t *testing.T, command, text string) *underWay {
 
 func (c *underWay) do(text string) {
 	c.log.Reset()
-	command, err := sim.ParseCommand(text)
+	command, err := simulator.ParseCommand(text)
 	require.NoError(c.t, err)
 	require.NoError(c.t, c.Execute(command, "test"))
 }

@@ -12,7 +12,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/sim"
+	"pveha/simulator"
 )
 
 // snapshot starts a simulated cluster, waits until it has settled, and takes a snapshot
@@ -31,9 +31,9 @@ func cluster(t *testing.T, files map[string]string) whatif.Source {
 	for name, text := range files {
 		raw[name] = []byte(text)
 	}
-	scenario, err := sim.Parse("whatif", raw)
+	scenario, err := simulator.Parse("whatif", raw)
 	require.NoError(t, err)
-	cluster, err := sim.New(scenario, sim.Options{Endless: true})
+	cluster, err := simulator.New(scenario, simulator.Options{Endless: true})
 	require.NoError(t, err)
 	for range 30 {
 		_, err := cluster.Loop()

@@ -10,7 +10,7 @@ import (
 )
 
 // Answer is an LRM's part in the sync barrier, by which the nodes establish that they have the same
-// files (package internal/barrier). The fields are sorted by their JSON keys.
+// files (package node/barrier). The fields are sorted by their JSON keys.
 type Answer struct {
 	// Absent has what this node has recorded about each offline node. Releases before 0.20 leave it out.
 	Absent map[string]Absence `json:"absent,omitempty"`

@@ -1,5 +1,5 @@
 // Package history defines the events of the flight recorder: what a node saw and did. The daemons
-// produce the events, internal/history/recorder stores them, hactl/timeline presents them and
+// produce the events, node/recorder stores them, hactl/timeline presents them and
 // crm/replay replays them.
 //
 // The JSON form of an [Event] is a storage format. Keys and values may be added, but must not be

@@ -1,6 +1,6 @@
 // Package store defines the interface between the cluster store and the daemons and ha-manager: files, locks,
 // membership, quorum, change events and the ownership of services. The comments state the guarantees that every
-// implementation must give, and envtest.RunFS tests them.
+// implementation must give, and contract.RunFS tests them.
 //
 // All stores use the file names, lock names, errors and events of package pmxcfsio. [Pmxcfs] is the store of
 // Proxmox VE. The etcd module has the other implementation.

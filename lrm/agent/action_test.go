@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 	"pveha/testbed/kit/await"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"pveha/internal/ha"
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 )
 
 var systemCgroupRoot = sync.OnceValue(func() string {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/ownfile"
-	"pveha/internal/process"
+	"pveha/internal/sys/ownfile"
+	"pveha/internal/sys/process"
 )
 
 // After a guest exits, Proxmox VE reboots it or cleans up, and a start must wait for that. For a VM it runs `qm

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 )
 
 func TestCheckSSH(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/node/storageprobe"
 	"pveha/lrm/internal/diskstate"
 	"pveha/lrm/internal/storagecfg"
 	"pveha/lrm/remains"
+	"pveha/node/storageprobe"
 )
 
 // directReads tests disks by reading from their block devices or image files in a child process. The counters of a

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 )
 
 const (

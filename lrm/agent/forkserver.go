@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 )
 
 const (

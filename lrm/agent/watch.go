@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 	"pveha/lrm/health"
 )
 

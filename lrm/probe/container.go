@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 	"pveha/lrm/health"
 )
 

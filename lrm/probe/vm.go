@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 	"pveha/lrm/health"
 )
 

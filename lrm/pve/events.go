@@ -3,7 +3,7 @@ package pve
 import (
 	"context"
 
-	"pveha/internal/node"
+	"pveha/node"
 	"pveha/pmxcfsio"
 )
 

@@ -2,8 +2,8 @@ package pve
 
 import (
 	"pveha/internal/ha"
-	"pveha/internal/node/notify"
 	"pveha/lrm/health"
+	"pveha/node/notify"
 )
 
 // Probe checks the health of local guests in the background. *probe.Probe implements it.
@@ -43,7 +43,7 @@ func (l *LRM) PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error) {
 	return status.Health, nil
 }
 
-// alertTemplate is the template for an alert. The package installs it from internal/node/notify/templates.
+// alertTemplate is the template for an alert. The package installs it from node/notify/templates.
 const alertTemplate = "pve-ha-go-health"
 
 // alert has the values of that template.

@@ -11,7 +11,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/internal/ownfile"
+	"pveha/internal/sys/ownfile"
 	"pveha/lrm/isolation"
 	"pveha/pmxcfsio"
 )

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/node"
-	"pveha/internal/node/launch"
 	"pveha/lrm"
 	"pveha/lrm/action"
 	"pveha/lrm/remains"
 	"pveha/lrm/worker"
+	"pveha/node"
+	"pveha/node/launch"
 )
 
 // RunDir is the directory for results of workers. It is empty after a boot.

@@ -7,11 +7,11 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
-	"pveha/internal/node"
-	"pveha/internal/node/notify"
 	"pveha/lrm"
 	"pveha/lrm/action"
 	"pveha/lrm/internal/systemd"
+	"pveha/node"
+	"pveha/node/notify"
 	"pveha/pmxcfsio"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/node/launch"
 	"pveha/lrm/action"
 	"pveha/lrm/worker"
+	"pveha/node/launch"
 )
 
 // journalFlushTimeout is how long a finished worker waits for its log messages to be written.

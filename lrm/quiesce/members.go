@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 	"pveha/lrm/remains"
 )
 

@@ -30,7 +30,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 	"pveha/lrm/remains"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 )
 
 // Process identifies a process even if its PID is reused. The zero value is one that has ended.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
-	"pveha/internal/ownfile"
+	"pveha/internal/sys/ownfile"
 )
 
 // The files of a service.

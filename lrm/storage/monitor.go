@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/node/replication"
-	"pveha/internal/node/storageprobe"
 	"pveha/lrm/internal/storagecfg"
+	"pveha/node/replication"
+	"pveha/node/storageprobe"
 	"pveha/pmxcfsio"
 )
 

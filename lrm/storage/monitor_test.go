@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/node/storageprobe"
+	"pveha/node/storageprobe"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/fake"

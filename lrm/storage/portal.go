@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"pveha/internal/node/storageprobe"
+	"pveha/node/storageprobe"
 )
 
 const (

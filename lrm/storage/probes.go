@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/node/storageprobe"
 	"pveha/lrm/internal/storagecfg"
+	"pveha/node/storageprobe"
 )
 
 // inactive ends the fault of a storage that Proxmox VE has not activated, or cannot find any more.

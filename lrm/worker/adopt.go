@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 	"pveha/lrm/action"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 	"pveha/lrm/action"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/internal/ownfile"
+	"pveha/internal/sys/ownfile"
 	"pveha/lrm/action"
 )
 

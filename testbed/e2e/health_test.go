@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/node/notify"
+	"pveha/node/notify"
 )
 
 // The installed daemons restart a VM that has panicked and a container whose command fails, and say so.
@@ -56,7 +56,7 @@ func TestDeadGuestsAreRestarted(t *testing.T) {
 	require.NoError(t, json.NewDecoder(strings.NewReader(notified)).Decode(&m))
 	m.Data["cluster-name"] = "added by the helper"
 	for _, part := range []string{"subject.txt", "body.txt", "body.html"} {
-		text, err := os.ReadFile("../../internal/node/notify/templates/" + m.Template + "-" + part + ".hbs")
+		text, err := os.ReadFile("../../node/notify/templates/" + m.Template + "-" + part + ".hbs")
 		require.NoError(t, err)
 		for _, name := range regexp.MustCompile(`{{(.*?)}}`).FindAllStringSubmatch(string(text), -1) {
 			require.NotEmpty(t, m.Data[name[1]], "%s in %s", name[1], part)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/node"
+	"pveha/node"
 	"pveha/testbed/e2e/bed"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/node/notify"
+	"pveha/node/notify"
 	"pveha/pmxcfsio"
 )
 

@@ -20,7 +20,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 	"pveha/pmxcfsio"
 	"pveha/testbed/e2e/bed"
 )

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/node/notify"
+	"pveha/node/notify"
 	"pveha/testbed/e2e/bed"
 )
 

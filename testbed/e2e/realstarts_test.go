@@ -120,7 +120,7 @@ func TestTimeToUpgrade(t *testing.T) {
 }
 
 // upgrade gives a node the commands under test, and restarts its daemons as the package does:
-// internal/switchover, halt and Recover. The multiplexer runs on. It returns the time from the
+// packaging/switchover, halt and Recover. The multiplexer runs on. It returns the time from the
 // first stop until the services of the node are started and protected again.
 func (c *cluster) upgrade(n *bed.Node) time.Duration {
 	guests := c.guestsOn(n.Name)

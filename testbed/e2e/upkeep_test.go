@@ -15,7 +15,7 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
-	"pveha/internal/node/notify"
+	"pveha/node/notify"
 )
 
 // daemons are the daemons of a node.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/node"
 	"pveha/internal/store"
+	"pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/kit/fake"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/node"
+	"pveha/node"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/kit/await"
 )

@@ -17,19 +17,19 @@ import (
 
 	"pveha/crm"
 	crmpve "pveha/crm/pve"
-	"pveha/internal/clock"
 	"pveha/internal/ha"
-	"pveha/internal/node"
-	"pveha/internal/node/linkwatch"
 	"pveha/internal/store"
+	"pveha/internal/sys/clock"
 	"pveha/lrm"
 	lrmpve "pveha/lrm/pve"
+	"pveha/node"
+	"pveha/node/linkwatch"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/cfsemu/fusemount"
 	"pveha/testbed/cfsemu/ipcserve"
-	"pveha/testbed/envtest"
+	"pveha/testbed/contract"
 	"pveha/testbed/kit/fake"
 	"pveha/testbed/kit/systemdtest"
 )
@@ -118,7 +118,7 @@ func (e *LRM) OpenWatchdog() (ha.Watchdog, error) {
 }
 
 // World is an emulated cluster with real mounts and the real IPC, on a simulated clock.
-// It is an [envtest.World].
+// It is an [contract.World].
 type World struct {
 	Clock    *cfsemu.ManualClock
 	Cluster  *cfsemu.Cluster
@@ -133,11 +133,11 @@ type World struct {
 	open    func(node string) store.Store
 }
 
-var _ envtest.World = (*World)(nil)
+var _ contract.World = (*World)(nil)
 
 var worlds atomic.Int64
 
-// New returns a world as described in [envtest.World]. The test is skipped if mounts
+// New returns a world as described in [contract.World]. The test is skipped if mounts
 // are not possible or there is no dbus-daemon.
 func New(t testing.TB) *World {
 	t.Helper()
@@ -204,8 +204,8 @@ var Published = map[string]string{
 
 // WriteFiles writes the files of a new world.
 func (w *World) WriteFiles(write func(name, text string)) {
-	write("ha/rules.cfg", envtest.Rules)
-	write("ha/groups.cfg", envtest.Groups)
+	write("ha/rules.cfg", contract.Rules)
+	write("ha/groups.cfg", contract.Groups)
 	write("ha/resources.cfg", `vm: 101
 
 ct: 102
@@ -223,7 +223,7 @@ vm: 103
 `)
 	write("nodes/"+w.names[0]+"/qemu-server/101.conf", "cores: 2\nmemory: 1024\n")
 	write("nodes/"+w.names[1]+"/lxc/102.conf", "cores: 1\nmemory: 512\n")
-	write("nodes/"+w.names[2]+"/qemu-server/103.conf", "cores: 2\nlock: "+envtest.GuestLock+"\nmemory: 1024\n")
+	write("nodes/"+w.names[2]+"/qemu-server/103.conf", "cores: 2\nlock: "+contract.GuestLock+"\nmemory: 1024\n")
 }
 
 // fill gives the emulated cluster its files and figures.
@@ -276,19 +276,19 @@ func (w *World) NewLRM(name string, workers lrmpve.Workers, guests lrmpve.Guests
 	return &LRM{env, cfg.Waker, w.Machines[name].Mux}
 }
 
-// Nodes implements [envtest.World].
+// Nodes implements [contract.World].
 func (w *World) Nodes() []string { return w.names }
 
-// CRM implements [envtest.World].
+// CRM implements [contract.World].
 func (w *World) CRM(node string) crm.Env { return w.Machines[node].CRM }
 
-// LRM implements [envtest.World].
+// LRM implements [contract.World].
 func (w *World) LRM(node string) lrm.Env { return w.Machines[node].LRM }
 
-// Slack implements [envtest.World].
+// Slack implements [contract.World].
 func (w *World) Slack() int64 { return 0 }
 
-// Advance implements [envtest.World].
+// Advance implements [contract.World].
 func (w *World) Advance(seconds int64) {
 	for range seconds {
 		for _, name := range w.names {
@@ -301,7 +301,7 @@ func (w *World) Advance(seconds int64) {
 	}
 }
 
-// Took implements [envtest.World]. It counts whole seconds of the clock, like the
+// Took implements [contract.World]. It counts whole seconds of the clock, like the
 // daemons.
 func (w *World) Took(clock ha.Clock, f func()) int64 {
 	before := clock.Monotonic()
@@ -309,7 +309,7 @@ func (w *World) Took(clock ha.Clock, f func()) int64 {
 	return int64(clock.Monotonic() - before)
 }
 
-// Queue implements [envtest.World].
+// Queue implements [contract.World].
 func (w *World) Queue(line string) {
 	n := w.Cluster.Node(w.names[0])
 	text, err := n.Read(pmxcfsio.CommandsFile)
@@ -319,27 +319,27 @@ func (w *World) Queue(line string) {
 	require.NoError(w.t, n.Replace(pmxcfsio.CommandsFile, append(text, line+"\n"...)))
 }
 
-// Resets implements [envtest.World].
+// Resets implements [contract.World].
 func (w *World) Resets(node string) (int, error) { return w.Machines[node].Mux.resets, nil }
 
-// Lacks implements [envtest.World].
-func (w *World) Lacks() map[envtest.Condition]string { return nil }
+// Lacks implements [contract.World].
+func (w *World) Lacks() map[contract.Condition]string { return nil }
 
-// Set implements [envtest.World].
-func (w *World) Set(c envtest.Condition, node string, on bool) error {
+// Set implements [contract.World].
+func (w *World) Set(c contract.Condition, node string, on bool) error {
 	m := w.Machines[node]
 	switch c { //nolint:exhaustive // the suite of the cluster file system has its own conditions
-	case envtest.CutOff:
+	case contract.CutOff:
 		if on {
 			return w.Cluster.Partition(node)
 		}
 		return w.Cluster.Heal(node)
-	case envtest.NoFiles:
+	case contract.NoFiles:
 		if on {
 			return w.Cluster.Crash(node)
 		}
 		return w.Cluster.Start(node)
-	case envtest.Stale:
+	case contract.Stale:
 		if !on {
 			w.Cluster.RemoveFault(w.stale[node])
 			return nil
@@ -349,15 +349,15 @@ func (w *World) Set(c envtest.Condition, node string, on bool) error {
 		})
 		w.stale[node] = id
 		return err
-	case envtest.PoweredOff:
+	case contract.PoweredOff:
 		if on {
 			m.Mux.Stop()
 			return w.Cluster.PowerOff(node)
 		}
 		return w.Cluster.PowerOn(node)
-	case envtest.ShuttingDown:
+	case contract.ShuttingDown:
 		m.Bus.SetJobs("shutdown.target", "poweroff.target")
-	case envtest.Rebooting:
+	case contract.Rebooting:
 		m.Bus.SetJobs("shutdown.target", "reboot.target")
 	default:
 		return errors.ErrUnsupported

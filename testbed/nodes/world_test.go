@@ -3,9 +3,9 @@ package nodes
 import (
 	"testing"
 
-	"pveha/testbed/envtest"
+	"pveha/testbed/contract"
 )
 
 func TestRealEnvironmentKeepsTheContract(t *testing.T) {
-	envtest.Run(t, func(t *testing.T) envtest.World { return New(t) })
+	contract.Run(t, func(t *testing.T) contract.World { return New(t) })
 }

@@ -12,9 +12,9 @@ import (
 	crmpve "pveha/crm/pve"
 	"pveha/hactl"
 	"pveha/hactl/whatif"
-	hanode "pveha/internal/node"
-	"pveha/internal/node/linkwatch"
 	"pveha/internal/store"
+	hanode "pveha/node"
+	"pveha/node/linkwatch"
 	"pveha/watchdogmux/wdconfig"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"pveha/internal/barrier"
 	"pveha/internal/ha"
+	"pveha/node/barrier"
 	"pveha/pmxcfsio"
 )
 

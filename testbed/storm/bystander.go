@@ -3,7 +3,7 @@ package storm
 import (
 	"time"
 
-	hanode "pveha/internal/node"
+	hanode "pveha/node"
 )
 
 // Bystander is a program that only reads the cluster, such as the observer. It starts with the

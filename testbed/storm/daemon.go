@@ -13,12 +13,12 @@ import (
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
-	hanode "pveha/internal/node"
-	"pveha/internal/node/linkwatch"
 	"pveha/internal/store"
 	"pveha/lrm"
 	lrmpve "pveha/lrm/pve"
+	hanode "pveha/node"
+	"pveha/node/linkwatch"
+	"pveha/node/recorder"
 )
 
 // daemon is a CRM or an LRM.

@@ -10,6 +10,6 @@
 // machines, guests, fence devices and systemd. A process may be suspended or killed at every call
 // to them.
 //
-// Nodes with the Perl stack run the daemons of compat/reference, with the locks and clocks of the
+// Nodes with the Perl stack run the daemons of testbed/perlstack, with the locks and clocks of the
 // Perl stack.
 package storm

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"syscall"
 
-	"pveha/internal/barrier"
+	"pveha/node/barrier"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/cfsemu"

@@ -1,10 +1,10 @@
 package storm
 
 const (
-	barrierEvidence = "internal/barrier/evidence.go"
-	barrierContacts = "internal/barrier/contacts.go"
-	coldStartTest   = "./internal/barrier TestColdStartBesideAnAbsentNode"
-	absenceTimeTest = "./internal/barrier TestTheTimeOfAnAbsence"
+	barrierEvidence = "node/barrier/evidence.go"
+	barrierContacts = "node/barrier/contacts.go"
+	coldStartTest   = "./node/barrier TestColdStartBesideAnAbsentNode"
+	absenceTimeTest = "./node/barrier TestTheTimeOfAnAbsence"
 )
 
 // absentMutations are the conditions under which an absent node counts as down.
@@ -15,12 +15,12 @@ var absentMutations = []mutation{
 		edit: edit{barrierEvidence, "recorded(b.node) && b.heldQuorumSinceContact(node)", "recorded(b.node)"},
 	},
 	{
-		name: "one expired contact is enough", test: "./internal/barrier TestStaggeredReturnAfterABlackout",
+		name: "one expired contact is enough", test: "./node/barrier TestStaggeredReturnAfterABlackout",
 		rule: "So must the members that have not met the node for the self-fencing timeout.",
 		edit: edit{barrierEvidence, "absences[b.node].Expired && v.excludeQuorum(outlasts)", "absences[b.node].Expired || v.excludeQuorum(outlasts)"},
 	},
 	{
-		name: "every booted member was off", test: "./internal/barrier TestStaggeredReturnAfterABlackout",
+		name: "every booted member was off", test: "./node/barrier TestStaggeredReturnAfterABlackout",
 		rule: "A node vouches only for a member that names it as a witness.",
 		edit: edit{barrierEvidence, " && slices.Contains(absences[member].Witnesses, b.node)", ""},
 	},
@@ -35,7 +35,7 @@ var absentMutations = []mutation{
 		edit: edit{barrierContacts, "if sameBoot || stopped {", "if sameBoot {"},
 	},
 	{
-		name: "early contact is ignored", test: "./internal/barrier TestANodeThatPmxcfsMetBeforeTheLRMStartedIsAwaited",
+		name: "early contact is ignored", test: "./node/barrier TestANodeThatPmxcfsMetBeforeTheLRMStartedIsAwaited",
 		rule: "It is void for a node that pmxcfs met before the LRM started.",
 		edit: edit{barrierContacts, "known && !next.Met {", "known {"},
 	},
@@ -50,12 +50,12 @@ var absentMutations = []mutation{
 		edit: edit{barrierEvidence, "max(c.Since, b.contacts.QuorateSince)", "c.Since"},
 	},
 	{
-		name: "ended LRM has no guests", test: "./internal/barrier TestANodeThatEndedWithoutGuestsIsDown",
+		name: "ended LRM has no guests", test: "./node/barrier TestANodeThatEndedWithoutGuestsIsDown",
 		rule: "A node whose LRM has ended is down only if it had no guest left.",
 		edit: edit{barrierEvidence, "return noGuests && ", "return (noGuests || true) && "},
 	},
 	{
-		name: "old farewell makes a survivor", test: "./internal/barrier TestANodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor",
+		name: "old farewell makes a survivor", test: "./node/barrier TestANodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor",
 		rule: "The shutdown of the peer counts only if it has issued no report since.",
 		edit: edit{barrierSurvivor, " || status.Answer.Report != b.reports.latest(node)", ""},
 	},

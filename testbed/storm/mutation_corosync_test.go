@@ -30,7 +30,7 @@ var corosyncMutations = []mutation{
 	{
 		name: "timeouts do not fit corosync", history: "fast-nodes-and-a-second-round", breaks: []string{Spared},
 		rule: "A daemon lengthens its timeout to the hang that corosync.conf allows.",
-		edit: edit{"internal/node/watchdog.go", "least := ha.LeastClientTimeout(w.hang)", "least := ha.FastTimeouts.Client"},
+		edit: edit{"node/watchdog.go", "least := ha.LeastClientTimeout(w.hang)", "least := ha.FastTimeouts.Client"},
 	},
 	{
 		name: "timeouts leave out the pause of pmxcfs", history: "fast-bystander", breaks: []string{Spared},

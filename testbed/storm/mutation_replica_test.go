@@ -1,6 +1,6 @@
 package storm
 
-const barrierCore = "internal/barrier/barrier.go"
+const barrierCore = "node/barrier/barrier.go"
 
 // replicaMutations are the rules for files that are a copy on each node.
 var replicaMutations = []mutation{
@@ -12,22 +12,22 @@ var replicaMutations = []mutation{
 	{
 		name: "unseen node is not awaited", history: "stale-copy-wins-while-the-host-is-cut-off", breaks: []string{NotTwice},
 		rule: "After a boot, starts wait until an absent node has had the time to fence itself.",
-		edit: edit{"internal/barrier/lists.go", "return !b.IsDown(node)", "return false"},
+		edit: edit{"node/barrier/lists.go", "return !b.IsDown(node)", "return false"},
 	},
 	{
 		name: "Perl node is not awaited", history: "our-lrm-starts-second-beside-a-perl-node", breaks: []string{NotTwice},
 		rule: "Beside a Perl node, our LRM starts no guest sooner than the Perl LRM would.",
-		edit: edit{"internal/barrier/lists.go", "return b.awaitsLegacyLRM(node)", "return false"},
+		edit: edit{"node/barrier/lists.go", "return b.awaitsLegacyLRM(node)", "return false"},
 	},
 	{
 		name: "reports are not published", history: "stopped-lrm-and-returning-files-run-a-guest-twice", breaks: []string{NotTwice},
 		rule: "An LRM reports the guests over which it closes its watchdog.",
-		edit: edit{"internal/barrier/claims.go", "x.unprotected = slices.Clone(guests)", "x.unprotected = nil"},
+		edit: edit{"node/barrier/claims.go", "x.unprotected = slices.Clone(guests)", "x.unprotected = nil"},
 	},
 	{
 		name: "reports are not saved", history: "stale-copy-loses-a-recovery-and-a-freeze", breaks: []string{NotTwice},
 		rule: "Each node keeps the reports of the others across a boot.",
-		edit: edit{"internal/barrier/exchange.go", "x.env.SaveLocal(reportFile(x.daemon), text)", ""},
+		edit: edit{"node/barrier/exchange.go", "x.env.SaveLocal(reportFile(x.daemon), text)", ""},
 	},
 	{
 		name: "master ignores reports", history: "stale-copy-loses-a-freeze", breaks: []string{Guarded, NotTwice},
@@ -37,7 +37,7 @@ var replicaMutations = []mutation{
 	{
 		name: "unwritten list is not published", history: "stale-copy-wins-beside-an-lrm-that-cannot-write", breaks: []string{NotTwice},
 		rule: "An LRM that cannot write its status publishes its list in the status store.",
-		edit: edit{"internal/barrier/exchange.go", ", Unwritten: x.unwritten", ""},
+		edit: edit{"node/barrier/exchange.go", ", Unwritten: x.unwritten", ""},
 	},
 	{
 		name: "stale list is evidence", history: "stale-list-has-a-recovered-guest", breaks: []string{JustifiedKill},

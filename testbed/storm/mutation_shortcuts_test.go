@@ -1,8 +1,8 @@
 package storm
 
 const (
-	barrierSilent   = "internal/barrier/silent.go"
-	barrierSurvivor = "internal/barrier/survivor.go"
+	barrierSilent   = "node/barrier/silent.go"
+	barrierSurvivor = "node/barrier/survivor.go"
 )
 
 // shortcutMutations are the conditions under which a wait may be left out.
@@ -28,17 +28,17 @@ var shortcutMutations = []mutation{
 		edit: edit{"crm/takeover.go", "slices.Concat(t.env.Awaited(), unverified)", "t.env.Awaited()"},
 	},
 	{
-		name: "record outlasts a return", test: "./internal/barrier TestTheRecordEndsEvenIfNoDaemonSeesTheReturn",
+		name: "record outlasts a return", test: "./node/barrier TestTheRecordEndsEvenIfNoDaemonSeesTheReturn",
 		rule: "The record of a survivor ends when the other node has written again.",
 		edit: edit{barrierSurvivor, "err == nil && current != b.record.Fingerprint", "err == nil && current == \"\""},
 	},
 	{
-		name: "restored record counts", test: "./internal/barrier TestARestoredDatabaseMakesNoSurvivor",
+		name: "restored record counts", test: "./node/barrier TestARestoredDatabaseMakesNoSurvivor",
 		rule: "The record of an earlier boot counts only if the local disk has it too.",
 		edit: edit{barrierSurvivor, "last.Boot == b.boot || keptNoFile", "true || keptNoFile"},
 	},
 	{
-		name: "refused record returns", test: "./internal/barrier TestARestoredDatabaseMakesNoSurvivor",
+		name: "refused record returns", test: "./node/barrier TestARestoredDatabaseMakesNoSurvivor",
 		rule: "The manager status does not replace a record that the LRM has refused.",
 		edit: edit{barrierSurvivor, "if refused || ", "if refused && false || "},
 	},

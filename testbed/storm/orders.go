@@ -6,10 +6,10 @@ import (
 	"slices"
 	"syscall"
 
-	"pveha/compat/reference/perllrm"
 	"pveha/internal/ha"
 	"pveha/lrm/action"
 	lrmpve "pveha/lrm/pve"
+	"pveha/testbed/perlstack/perllrm"
 )
 
 // orders are the workers of a node's LRM and the results in their directory. Like those of

@@ -3,14 +3,14 @@ package storm
 import (
 	"time"
 
-	"pveha/compat/reference/perlcrm"
-	"pveha/compat/reference/perllrm"
 	crmpve "pveha/crm/pve"
 	"pveha/internal/ha"
-	hanode "pveha/internal/node"
 	"pveha/internal/store"
 	lrmpve "pveha/lrm/pve"
+	hanode "pveha/node"
 	"pveha/pmxcfsio"
+	"pveha/testbed/perlstack/perlcrm"
+	"pveha/testbed/perlstack/perllrm"
 )
 
 // perlNode implements the ways in which the environment of the Perl daemons differs from that of

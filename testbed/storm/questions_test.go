@@ -16,7 +16,7 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/historyquery"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/golden"
 )

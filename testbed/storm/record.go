@@ -9,8 +9,8 @@ import (
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
 	"pveha/internal/version"
+	"pveha/node/recorder"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
 )

@@ -16,7 +16,7 @@ import (
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
 	"pveha/testbed/kit/sample"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/ownfile"
+	"pveha/internal/sys/ownfile"
 )
 
 // Result is the outcome of one drill. Times are in seconds.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"pveha/internal/ownfile"
+	"pveha/internal/sys/ownfile"
 )
 
 // File is the name of the record in the state folder of a node, and DefaultPath where that is.

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/term"
 
-	"pveha/sim"
-	"pveha/sim/demo"
+	"pveha/simulator"
+	"pveha/simulator/demo"
 	"pveha/testbed/kit/corpus"
 )
 
@@ -41,9 +41,9 @@ func runDemo(args []string, stdout, stderr io.Writer) int {
 		}
 		title, files = path, c.Files
 	}
-	scenario, err := sim.Parse(title, files)
+	scenario, err := simulator.Parse(title, files)
 	if err == nil {
-		_, err = sim.New(scenario, sim.Options{})
+		_, err = simulator.New(scenario, simulator.Options{})
 	}
 	if err != nil {
 		complain(stderr, fmt.Errorf("%s: %w", title, err))

@@ -16,7 +16,7 @@ import (
 	"pveha/compat/internal/formats"
 	"pveha/compat/scenarios"
 	"pveha/internal/version"
-	"pveha/sim"
+	"pveha/simulator"
 	"pveha/testbed/kit/corpus"
 )
 
@@ -101,7 +101,7 @@ func play(path string, stdout, stderr io.Writer) int {
 		return exitUsage
 	}
 	out := bufio.NewWriter(stdout)
-	err = scenarios.Play(c, out, sim.Options{})
+	err = scenarios.Play(c, out, simulator.Options{})
 	if err := out.Flush(); err != nil {
 		complain(stderr, fmt.Errorf("cannot write the log: %w", err))
 		return exitFailed
@@ -159,7 +159,7 @@ func check(args []string, stdout, stderr io.Writer) int {
 	var err error
 	switch what {
 	case "scenarios":
-		passed, failed, err = scenarios.Check(paths, stdout, sim.Options{})
+		passed, failed, err = scenarios.Check(paths, stdout, simulator.Options{})
 		if alike, all, err := scenarios.Alike(paths); err == nil { // the check has found the same error
 			fmt.Fprintf(stdout, "the daemons of a node play %d of %d alike\n", alike, all)
 		}

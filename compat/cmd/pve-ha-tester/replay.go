@@ -11,7 +11,7 @@ import (
 
 	"pveha/crm/replay"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 )
 
 // harmless are the losses that take nothing from a round.

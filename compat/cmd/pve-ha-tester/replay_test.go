@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 )
 
 const failover = "../../../crm/replay/testdata/failover.history"

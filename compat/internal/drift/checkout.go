@@ -16,7 +16,7 @@ import (
 	"pveha/compat/internal/formats"
 	"pveha/compat/scenarios"
 	"pveha/internal/release"
-	"pveha/sim"
+	"pveha/simulator"
 	"pveha/testbed/kit/corpus"
 )
 
@@ -109,7 +109,7 @@ func (c *checkout) readScenarios(dir string) error {
 	if err != nil {
 		return err
 	}
-	for i, difference := range scenarios.CheckAll(cases, sim.Options{}) {
+	for i, difference := range scenarios.CheckAll(cases, simulator.Options{}) {
 		t := test{item{kindScenario, cases[i].Name}, difference}
 		c.tests = append(c.tests, t)
 		c.items[t.item] = digestScenario(cases[i].Files)

@@ -7,7 +7,7 @@ import (
 	"pveha/crm/pve"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/node"
+	"pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 )

@@ -4,7 +4,7 @@ package main
 
 import (
 	"pveha/crm/program"
-	"pveha/internal/node/launch"
+	"pveha/node/launch"
 )
 
 func main() { launch.Main(program.CRM(program.Config{Tap: addClusterLog})) }

@@ -16,10 +16,10 @@ import (
 	"pveha/etcd/internal/daemons"
 	"pveha/etcd/internal/manager"
 	"pveha/etcd/internal/settings"
-	"pveha/internal/daemon"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/internal/process"
+	"pveha/internal/sys/daemon"
+	"pveha/internal/sys/process"
 )
 
 func main() {

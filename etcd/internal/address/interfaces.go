@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"os"
 
-	"pveha/internal/node/linkwatch"
+	"pveha/node/linkwatch"
 )
 
 // DefaultInterfacesFile is where the [Watcher] records the interface of each floating address. An interface that goes

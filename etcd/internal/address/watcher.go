@@ -11,7 +11,7 @@ import (
 
 	"pveha/etcd/internal/owner"
 	"pveha/internal/ha"
-	"pveha/internal/node/linkwatch"
+	"pveha/node/linkwatch"
 	"pveha/pmxcfsio"
 )
 

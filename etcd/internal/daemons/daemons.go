@@ -11,14 +11,14 @@ import (
 	"pveha/etcd/internal/address"
 	"pveha/etcd/internal/settings"
 	"pveha/etcd/internal/unit"
-	"pveha/internal/daemon"
 	"pveha/internal/ha"
-	"pveha/internal/node/launch"
-	"pveha/internal/node/linkwatch"
-	"pveha/internal/node/notify"
-	"pveha/internal/node/storageprobe"
+	"pveha/internal/sys/daemon"
 	"pveha/lrm/action"
 	"pveha/lrm/pve"
+	"pveha/node/launch"
+	"pveha/node/linkwatch"
+	"pveha/node/notify"
+	"pveha/node/storageprobe"
 )
 
 var hook = notify.Config{Program: []string{settings.Local.Hook()}, Optional: true}

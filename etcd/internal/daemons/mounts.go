@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/node/storageprobe"
+	"pveha/node/storageprobe"
 )
 
 // mountInterval is the time between two probes of a mount point.

@@ -15,7 +15,7 @@ import (
 	"pveha/etcd/internal/owner"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/internal/node/linkwatch"
+	"pveha/node/linkwatch"
 	"pveha/pmxcfsio"
 )
 

@@ -15,7 +15,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/pmxcfsio"
-	"pveha/testbed/envtest"
+	"pveha/testbed/contract"
 	"pveha/testbed/nodes"
 )
 
@@ -24,15 +24,15 @@ const noMount = "there is no mount to lose: a process that reaches no member kee
 type storeWorld struct {
 	*cluster
 	clock handClock
-	fs    map[string]envtest.FS
+	fs    map[string]contract.FS
 }
 
-func (w *storeWorld) Nodes() []string           { return names }
-func (w *storeWorld) FS(node string) envtest.FS { return w.fs[node] }
-func (w *storeWorld) Slack() int64              { return 0 }
+func (w *storeWorld) Nodes() []string            { return names }
+func (w *storeWorld) FS(node string) contract.FS { return w.fs[node] }
+func (w *storeWorld) Slack() int64               { return 0 }
 
-func (w *storeWorld) Names() envtest.FSNames {
-	return envtest.FSNames{
+func (w *storeWorld) Names() contract.FSNames {
+	return contract.FSNames{
 		Locks: [2]string{pmxcfsio.ManagerLock, pmxcfsio.AgentLock("node2")}, Domain: pmxcfsio.HADomain,
 		File: pmxcfsio.ManagerStatusFile, Counted: pmxcfsio.ManagerStatusFile, Guest: 100, NoGuest: 4_000_000_001,
 	}
@@ -43,13 +43,13 @@ func (w *storeWorld) Advance(seconds int64) {
 	w.clock.advance(time.Duration(seconds) * time.Second)
 }
 
-func (w *storeWorld) Lacks() map[envtest.Condition]string {
-	return map[envtest.Condition]string{envtest.NoFiles: noMount, envtest.DeadMount: noMount}
+func (w *storeWorld) Lacks() map[contract.Condition]string {
+	return map[contract.Condition]string{contract.NoFiles: noMount, contract.DeadMount: noMount}
 }
 
-func (c *cluster) Set(condition envtest.Condition, node string, on bool) error {
+func (c *cluster) Set(condition contract.Condition, node string, on bool) error {
 	switch {
-	case condition != envtest.CutOff:
+	case condition != contract.CutOff:
 		return errors.ErrUnsupported
 	case on:
 		c.cut(node)
@@ -66,11 +66,11 @@ func (c *cluster) Set(condition envtest.Condition, node string, on bool) error {
 func TestContractOfTheStore(t *testing.T) {
 	t.Parallel()
 	server := newServer(t, 0)
-	envtest.RunFS(t, func(t *testing.T) envtest.FSWorld {
+	contract.RunFS(t, func(t *testing.T) contract.FSWorld {
 		t.Parallel()
-		w := &storeWorld{cluster: newCluster(t, server), fs: map[string]envtest.FS{}}
+		w := &storeWorld{cluster: newCluster(t, server), fs: map[string]contract.FS{}}
 		for _, node := range names {
-			w.fs[node] = envtest.StoreFS(w.open(node, &w.clock))
+			w.fs[node] = contract.StoreFS(w.open(node, &w.clock))
 		}
 		require.NoError(t, w.fs["node1"].Write(bg, pmxcfsio.GuestFile("node1", pmxcfsio.GuestQemu, 100), []byte("name: one\n")))
 		return w
@@ -95,16 +95,16 @@ func (w *daemonWorld) Queue(line string) {
 	require.NoError(w.cluster.t, w.person.Write(bg, pmxcfsio.CommandsFile, append(queue, line+"\n"...)))
 }
 
-func (w *daemonWorld) Lacks() map[envtest.Condition]string {
-	return map[envtest.Condition]string{envtest.NoFiles: noMount, envtest.Stale: noMount}
+func (w *daemonWorld) Lacks() map[contract.Condition]string {
+	return map[contract.Condition]string{contract.NoFiles: noMount, contract.Stale: noMount}
 }
 
-func (w *daemonWorld) Set(c envtest.Condition, node string, on bool) error {
+func (w *daemonWorld) Set(c contract.Condition, node string, on bool) error {
 	switch c { //nolint:exhaustive // the others are those of the store
-	case envtest.ShuttingDown, envtest.Rebooting:
+	case contract.ShuttingDown, contract.Rebooting:
 		return w.World.Set(c, node, on)
-	case envtest.PoweredOff:
-		c = envtest.CutOff
+	case contract.PoweredOff:
+		c = contract.CutOff
 		if on {
 			w.Machines[node].Mux.Stop()
 		}
@@ -178,7 +178,7 @@ func newDaemonWorld(t *testing.T, server string) *daemonWorld {
 func TestEnvironmentsKeepTheContract(t *testing.T) {
 	t.Parallel()
 	server := newServer(t, 0)
-	envtest.Run(t, func(t *testing.T) envtest.World {
+	contract.Run(t, func(t *testing.T) contract.World {
 		t.Parallel()
 		return newDaemonWorld(t, server)
 	})

@@ -14,11 +14,11 @@ import (
 	"pveha/etcd/internal/unit"
 	"pveha/hactl"
 	"pveha/hactl/doctor"
-	"pveha/internal/counters"
-	"pveha/internal/daemon"
 	"pveha/internal/ha"
-	"pveha/internal/history/recorder"
+	"pveha/internal/sys/daemon"
 	"pveha/internal/version"
+	"pveha/node/counters"
+	"pveha/node/recorder"
 	"pveha/watchdogmux/wdconfig"
 )
 

@@ -15,7 +15,7 @@ import (
 	"pveha/etcd/internal/owner"
 	"pveha/hactl"
 	"pveha/internal/ha"
-	"pveha/internal/node/notify"
+	"pveha/node/notify"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/released"
 )

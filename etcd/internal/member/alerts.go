@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/internal/node/notify"
+	"pveha/node/notify"
 )
 
 // alertTemplate and alert are the same as in the notifications of the LRM.

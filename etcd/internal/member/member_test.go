@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/internal/node/notify"
+	"pveha/node/notify"
 )
 
 func TestClassifyDisk(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"pveha/etcd/internal/etcdstore"
 	"pveha/etcd/internal/settings"
 	"pveha/internal/ha"
-	"pveha/internal/node/notify"
+	"pveha/node/notify"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
+	"pveha/node/recorder"
 	"pveha/testbed/kit/await"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/policy"
-	"pveha/internal/daemon"
+	"pveha/internal/sys/daemon"
 	"pveha/pmxcfsio"
 )
 

@@ -19,9 +19,9 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/internal/cli"
-	"pveha/internal/daemon"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/internal/sys/daemon"
 	"pveha/pmxcfsio"
 )
 

@@ -11,9 +11,9 @@ import (
 	"pveha/hactl/internal/metrics"
 	"pveha/hactl/internal/snapshot"
 	"pveha/hactl/whatif"
-	"pveha/internal/counters"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/node/counters"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )

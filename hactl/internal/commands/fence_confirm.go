@@ -13,9 +13,9 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/snapshot"
 	"pveha/hactl/whatif"
-	"pveha/internal/barrier"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/node/barrier"
 	"pveha/pmxcfsio"
 )
 

@@ -15,10 +15,10 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/metrics"
 	"pveha/hactl/internal/snapshot"
-	"pveha/internal/counters"
 	"pveha/internal/errno"
 	"pveha/internal/history"
 	"pveha/internal/version"
+	"pveha/node/counters"
 )
 
 // metricsCommand describes "metrics".

@@ -19,8 +19,8 @@ import (
 	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/history/recorder"
 	"pveha/internal/platform"
+	"pveha/node/recorder"
 	"pveha/pmxcfsio"
 )
 

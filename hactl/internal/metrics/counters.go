@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"pveha/crm/fence"
-	"pveha/internal/counters"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/node/counters"
 )
 
 // daemonMetrics are the counters of this node's daemons. Each series is exported as 0 before its first

@@ -7,10 +7,10 @@ import (
 	"unicode"
 
 	"pveha/crm/fence"
-	"pveha/internal/counters"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/platform"
+	"pveha/node/counters"
 )
 
 // Reading is the input of the metrics. A nil or missing value is unknown and produces no sample.

@@ -3,8 +3,8 @@ package main
 import (
 	"context"
 
-	"pveha/internal/node/linkwatch"
 	"pveha/lrm/pve"
+	"pveha/node/linkwatch"
 )
 
 // monitorLinks starts to report the links of the node's bridges.

@@ -7,7 +7,6 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/internal/node/launch"
 	"pveha/lrm/action"
 	"pveha/lrm/agent"
 	"pveha/lrm/internal/systemd"
@@ -16,6 +15,7 @@ import (
 	"pveha/lrm/quiesce"
 	"pveha/lrm/remains"
 	"pveha/lrm/worker"
+	"pveha/node/launch"
 	"pveha/pmxcfsio"
 )
 

@@ -4,12 +4,12 @@ import (
 	"context"
 	"path/filepath"
 
-	"pveha/internal/node"
-	"pveha/internal/node/replication"
-	"pveha/internal/node/storageprobe"
 	"pveha/lrm/agent"
 	"pveha/lrm/pve"
 	"pveha/lrm/storage"
+	"pveha/node"
+	"pveha/node/replication"
+	"pveha/node/storageprobe"
 	"pveha/pmxcfsio"
 )
 

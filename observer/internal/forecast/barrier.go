@@ -5,8 +5,8 @@ import (
 
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
-	"pveha/internal/barrier"
 	"pveha/internal/ha"
+	"pveha/node/barrier"
 	"pveha/pmxcfsio"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/internal/barrier"
 	"pveha/internal/ha"
+	"pveha/node/barrier"
 	"pveha/pmxcfsio"
 )
 

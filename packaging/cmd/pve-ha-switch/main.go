@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"pveha/hactl/doctor"
-	"pveha/internal/daemon"
 	"pveha/internal/inert"
-	"pveha/internal/process"
-	"pveha/internal/switchover"
+	"pveha/internal/sys/daemon"
+	"pveha/internal/sys/process"
 	"pveha/internal/version"
+	"pveha/packaging/switchover"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 )

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/process"
+	"pveha/internal/sys/process"
 )
 
 // The guest-action program of a node. It prints the same lines as the real one (see

@@ -9,20 +9,20 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pveha/compat/reference/perlcrm"
-	"pveha/compat/reference/perllrm"
 	crmpve "pveha/crm/pve"
-	"pveha/internal/daemon"
 	"pveha/internal/ha"
-	hanode "pveha/internal/node"
-	"pveha/internal/node/linkwatch"
 	"pveha/internal/store"
+	"pveha/internal/sys/daemon"
 	"pveha/lrm/action"
 	"pveha/lrm/agent"
 	lrmpve "pveha/lrm/pve"
 	"pveha/lrm/worker"
+	hanode "pveha/node"
+	"pveha/node/linkwatch"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
+	"pveha/testbed/perlstack/perlcrm"
+	"pveha/testbed/perlstack/perllrm"
 )
 
 // The daemons of the Perl stack are simulated by the reference, which makes the same

@@ -68,11 +68,15 @@ var unwanted = []string{
 // furnish adds what all machines have.
 func furnish(machine *bed.Layer) error {
 	product := os.Getenv(productVariable)
+	notify := filepath.Join(product, "node", "notify", "helper", "notify")
+	if _, err := os.Stat(notify); err != nil { // a checkout of 0.19
+		notify = filepath.Join(product, "internal", "node", "notify", "helper", "notify")
+	}
 	problems := []error{
 		machine.Daemons(filepath.Join(product, "bin")),
 		os.Remove(filepath.Join(machine.Dir(), bed.ActionProgram)),
 		machine.Copy(filepath.Join(product, "lrm", "agent", "action", "guest-action"), bed.ActionProgram),
-		machine.Copy(filepath.Join(product, "internal", "node", "notify", "helper", "notify"), "usr/libexec/pveha/notify"),
+		machine.Copy(notify, "usr/libexec/pveha/notify"),
 		machine.StandIn("set-status"),
 		shell(assembleGuest, filepath.Join(machine.Dir(), "usr", "share", "guest.rom")),
 	}

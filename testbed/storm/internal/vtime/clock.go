@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pveha/internal/clock"
+	"pveha/internal/sys/clock"
 	"pveha/pmxcfsio"
 )
 

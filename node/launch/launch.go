@@ -1,0 +1,144 @@
+// Package launch is the common main function of the CRM and the LRM. It sets up the
+// journal, the history, the cluster file system and the watch for events, and runs the rounds.
+package launch
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+	"strings"
+	"sync"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/internal/sys/daemon"
+	"pveha/internal/sys/process"
+	"pveha/node"
+	"pveha/node/counters"
+	"pveha/node/recorder"
+	"pveha/watchdogmux/wdconfig"
+)
+
+// Program describes the differences between the two daemons.
+type Program struct {
+	Name     string        // "pve-ha-crm"
+	StopWait time.Duration // how long a stop waits for the daemon
+	// Verbs are commands of the program for internal use.
+	Verbs map[string]func(args []string) int
+	// Store opens the cluster store. Nil is [OpenPmxcfs].
+	Store func() (Cluster, error)
+	// Open creates the parts of the daemon, in its own process.
+	Open func(node.Config) (Parts, error)
+}
+
+// Parts are the parts of a daemon.
+type Parts struct {
+	Environment Environment
+	Start       func() Rounds // creates the daemon, which may log
+	Reload      func()        // see [daemon.Loop]; nil: nothing
+	Close       func()        // releases other resources; may be nil
+}
+
+// Environment is the environment of the daemon; crm/pve and lrm/pve have one each.
+type Environment interface {
+	ReportReset()
+	Run(ctx context.Context)
+	Close()
+}
+
+// Rounds is a *crm.CRM or a *lrm.LRM, as [daemon.Loop] describes it.
+type Rounds interface {
+	Iterate() (alive bool, err error)
+	RequestShutdown()
+}
+
+// Main runs the program and ends the process.
+func Main(p Program) {
+	// A daemon is mostly idle. With more than one processor, Go would wake a second
+	// thread for each event, only to find no work. Blocked system calls do not count
+	// towards this limit.
+	runtime.GOMAXPROCS(1)
+	program := daemon.Program{
+		Name: p.Name, StopWait: p.StopWait, Verbs: p.Verbs,
+		OpenJournal: func(watched bool) daemon.Journal { return OpenJournal(p.Name, watched) },
+		Open:        p.open,
+	}
+	os.Exit(program.Main(daemon.ThisMachine(), os.Args[1:]))
+}
+
+// recordWait is how long an exiting daemon waits for its last event to reach the disk. Without that event, the
+// history reports a crash.
+const recordWait = 3 * time.Second
+
+// launched is a running daemon.
+type launched struct {
+	Rounds
+	parts      Parts
+	waker      *node.Waker
+	closeStore func() // closes the store
+	stop       context.CancelFunc
+	watch      sync.WaitGroup
+	record     *recorder.Recorder
+	counters   *counters.Counters
+}
+
+func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
+	cluster, err := p.OpenStore()
+	if err != nil {
+		return nil, err
+	}
+	if err := process.RelaxTimers(); err != nil {
+		log(ha.Entry{Level: ha.LevelInfo, Text: fmt.Sprintf("cannot relax the timers, which costs CPU time - %v", err)})
+	}
+	l := &launched{waker: node.NewWaker(), closeStore: cluster.Close}
+	source := history.SourceOf(cluster.Node, history.Program(strings.TrimPrefix(p.Name, "pve-ha-")))
+	l.record = recorder.Open(recorder.Config{Dir: recorder.DefaultDir, Source: source, Settings: wdconfig.File, Log: log, Patience: recordWait})
+	l.counters = counters.Open(counters.DefaultDir, source)
+	record := func(e history.Event) {
+		l.counters.Record(e)
+		l.record.Record(e)
+	}
+	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: boot(), Log: log, Record: record, Round: l.counters.ObserveRound, Waker: l.waker}); err != nil {
+		l.counters.Close()
+		l.record.Close()
+		l.closeStore()
+		return nil, err
+	}
+	l.parts.Environment.ReportReset()
+	ctx, stop := context.WithCancel(context.Background())
+	l.stop = stop
+	l.watch.Go(func() { l.parts.Environment.Run(ctx) })
+	l.Rounds = l.parts.Start()
+	return l, nil
+}
+
+// Reload makes the daemon drop what it has loaded from other Debian packages.
+func (l *launched) Reload() {
+	if l.parts.Reload != nil {
+		l.parts.Reload()
+	}
+}
+
+// Wake ends the wait between two rounds.
+func (l *launched) Wake() { l.waker.Wake() }
+
+// Close ends everything but the workers of an LRM.
+func (l *launched) Close() {
+	l.stop()
+	l.parts.Environment.Close()
+	l.watch.Wait()
+	if l.parts.Close != nil {
+		l.parts.Close()
+	}
+	l.record.Close()
+	l.counters.Close()
+	l.closeStore()
+}
+
+// boot returns the first eight digits of the kernel's boot ID, or "" if it is unavailable.
+func boot() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return fmt.Sprintf("%.8s", id)
+}

@@ -1,0 +1,146 @@
+package node
+
+import (
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/node/recorder"
+	"pveha/pmxcfsio"
+)
+
+// observer reads the cluster files for the change recorder. It silently skips a file that cannot be read, because
+// the daemon's rounds log that error.
+type observer struct {
+	*Node
+	nodes  []string
+	paused atomic.Pointer[time.Time] // the start of a stall of the watch that is not recorded yet
+}
+
+// observer returns nil if this daemon does not record changes of files.
+func (n *Node) observer() *observer {
+	if n.changes == nil || !n.recordsFiles {
+		return nil
+	}
+	return &observer{Node: n}
+}
+
+func (o *observer) late(by time.Duration) {
+	if by > recorder.ObservationGap {
+		o.paused.CompareAndSwap(nil, new(o.clock.Now().Add(-by)))
+	}
+}
+
+// observe passes a batch of changes to the change recorder. It runs in the goroutine of the watch, after the daemon was
+// woken. woken says whether the batch mattered to the daemon. If the manager status was merely rewritten, only the
+// policy file is read.
+func (o *observer) observe(batch []pmxcfsio.Event, woken bool) {
+	if o == nil {
+		return
+	}
+	if since := o.paused.Swap(nil); since != nil {
+		o.changes.RecordPause(*since)
+	}
+	has := func(change pmxcfsio.Change, file string) bool {
+		return slices.Contains(batch, pmxcfsio.Event{Change: change, File: file})
+	}
+	all, news := has(pmxcfsio.MountBack, "") || has(pmxcfsio.QuorumChanged, ""), false
+	if all || has(pmxcfsio.MembersChanged, "") || has(pmxcfsio.MountLost, "") || o.changes.Behind() {
+		members, err := o.Files.Members(o.ctx)
+		if o.ctx.Err() != nil {
+			return // the daemon ends
+		}
+		news = o.changes.ObserveView(viewOf(members, err))
+		if err != nil {
+			return
+		}
+		o.nodes = o.nodes[:0]
+		for name := range members.Nodes {
+			o.nodes = append(o.nodes, name)
+		}
+		slices.Sort(o.nodes)
+	}
+	all = all || o.changes.Behind()
+	for _, name := range recorder.WatchedFiles {
+		sign := name
+		if name == recorder.PoliciesFile { // pmxcfs has no event for this file, so check it with each manager status
+			sign = pmxcfsio.ManagerStatusFile
+		}
+		if !all && !has(pmxcfsio.FileChanged, sign) {
+			continue
+		}
+		switch raw, err := o.Read(name); {
+		case err == nil:
+			o.changes.ObserveFile(name, raw)
+		case errors.Is(err, pmxcfsio.ErrTimeout): // further reads would hang too, and delay waking the daemon
+			o.changes.ObserveView(history.View{})
+			return
+		}
+	}
+	if all || woken && has(pmxcfsio.FileChanged, pmxcfsio.ManagerStatusFile) {
+		news = o.observeStatus() || news
+	}
+	if news || has(pmxcfsio.GuestsChanged, "") {
+		o.observeGuests()
+	}
+	if news {
+		o.observeLRMs()
+	}
+}
+
+func (o *observer) observeStatus() (changed bool) {
+	raw, err := o.readStatus(pmxcfsio.ManagerStatusFile)
+	status := &ha.ManagerStatus{}
+	if err == nil && raw != nil {
+		status, err = o.managerStatus.parsed(raw, parseManagerStatus) // the round reuses the cached result
+	}
+	return err == nil && o.changes.ObserveStatus(status)
+}
+
+func (o *observer) observeGuests() {
+	if guests, err := o.Files.Guests(o.ctx); err == nil {
+		o.changes.ObserveGuests(func(vmid string) string {
+			guest, _ := guests.Named(vmid)
+			return guest.Node
+		})
+	}
+}
+
+// observeLRMs reads the status of each LRM. pmxcfs has no version counter for these files, and polling them would cost
+// CPU time in an idle cluster. A new mode is therefore recorded only when the master acts on it.
+func (o *observer) observeLRMs() {
+	for _, node := range o.nodes {
+		raw, err := o.Read(pmxcfsio.LRMStatusFile(node))
+		if errors.Is(err, pmxcfsio.ErrTimeout) {
+			return
+		}
+		o.changes.ObserveLRM(node, raw)
+	}
+}
+
+// observeMembers records the membership for the daemon that does not record changes of files. last is the time of the
+// previous query, by Boot.
+func (n *Node) observeMembers(last time.Duration, members pmxcfsio.Members, err error) {
+	if n.changes == nil || n.recordsFiles || n.ctx.Err() != nil {
+		return
+	}
+	if pause := n.clock.Boot() - last; last != 0 && pause > 2*recorder.ObservationGap { // a round may wait for a write
+		n.changes.RecordPause(n.clock.Now().Add(-pause))
+	}
+	n.changes.ObserveView(viewOf(members, err))
+}
+
+// viewOf converts the result of a membership query for the history.
+func viewOf(members pmxcfsio.Members, err error) history.View {
+	if err != nil {
+		return history.View{}
+	}
+	v := history.View{Files: true, Quorate: members.Quorate(), Nodes: make(map[string]history.Member, len(members.Nodes))}
+	for name, m := range members.Nodes {
+		v.Nodes[name] = history.Member{Online: m.Online, Address: m.IP}
+	}
+	return v
+}

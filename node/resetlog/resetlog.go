@@ -1,0 +1,293 @@
+// Package resetlog reports after a reboot why the node went down. A reset leaves no time for logging, so each
+// daemon keeps its current problems in a file while its watchdog is open, and reads that file at its next start.
+// The multiplexer's own record shows whether the watchdog had expired.
+package resetlog
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/internal/sys/ownfile"
+	"pveha/watchdogmux/expiry"
+)
+
+// record is the content of the file. The file exists while a watchdog is active. A file
+// from an earlier boot means that the node was reset or lost power.
+type record struct {
+	Boot  string    `json:"boot"`  // boot ID
+	Armed time.Time `json:"armed"` // since when a watchdog was active
+	// What was wrong, and since when. Zero and empty: no problem.
+	QuorumLost time.Time            `json:"quorum_lost,omitzero"`
+	FilesLost  time.Time            `json:"files_lost,omitzero"`
+	LockLost   time.Time            `json:"lock_lost,omitzero"`
+	Lock       string               `json:"lock,omitempty"`
+	LinksDown  map[string]time.Time `json:"links_down,omitempty"` // zero time: start unknown
+	Watchdog   string               `json:"watchdog,omitempty"`   // error of the last update
+	Fed        time.Time            `json:"fed,omitzero"`         // last update that succeeded before the file was written
+	// Fence is when the daemon saw that the master wants this node fenced.
+	Fence time.Time `json:"fence,omitzero"`
+	// Call is a call of the cluster file system that hung, and Hung when it began.
+	Call string    `json:"call,omitempty"`
+	Hung time.Time `json:"hung,omitzero"`
+	// Overdue means that the watchdog was not updated after Fed for most of its timeout.
+	Overdue bool `json:"overdue,omitempty"`
+	// Drill is when a drill began. Its record has nothing else.
+	Drill time.Time `json:"drill,omitzero"`
+}
+
+// Config identifies the record. All fields but Record are needed.
+type Config struct {
+	Dir    string // on the local disk
+	Daemon string // "crm" or "lrm"
+	Now    func() time.Time
+	Log    func(ha.Entry)
+	Record history.Sink
+	// LinksDown returns the cluster's network links that are down, and since when.
+	LinksDown func() map[string]time.Time
+}
+
+// Log maintains the record of one daemon. It writes in the background, so that no round waits for the disk. The
+// watchdog takes at least 15 seconds to expire, which is enough for a write.
+//
+// A resolved problem stays in the record until the watchdog has been updated in time, because it may still cause a
+// reset.
+type Log struct {
+	config Config
+	path   string
+
+	mu      sync.Mutex
+	record  record
+	still   lasting
+	silence silence
+	active  bool // a watchdog is active
+	dirty   bool
+	writing bool
+	idle    *sync.Cond
+	timeout bool   // of Wait
+	failure string // error of the last write, so that the same error is logged only once
+}
+
+// lasting records which problems persist.
+type lasting struct {
+	quorum, files, lock, fence bool
+	links                      map[string]time.Time
+}
+
+// New returns the log of a daemon. It changes nothing on the disk.
+func New(config Config) *Log {
+	l := &Log{config: config, path: filepath.Join(config.Dir, config.Daemon+"-fence.json")}
+	l.idle = sync.NewCond(&l.mu)
+	l.record.Boot = expiry.BootID()
+	l.silence.timeout = defaultTimeout
+	return l
+}
+
+// drillFile has the record of a drill, during which no daemon has a watchdog.
+const drillFile = "drill-fence.json"
+
+// Drill records that a watchdog drill is about to reset the node. The caller calls forget if the reset does not
+// happen.
+func Drill(dir string, now time.Time) (forget func() error, err error) {
+	l := &Log{path: filepath.Join(dir, drillFile)}
+	return func() error { return l.put(record{}, false) }, l.put(record{Boot: expiry.BootID(), Armed: now, Drill: now}, true)
+}
+
+// SetArmed is called when the watchdog was opened, and when it was closed.
+func (l *Log) SetArmed(on bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.active = on
+	if on {
+		l.record.Armed = l.config.Now()
+		l.still.links = nil // they are asked for at the next write
+		l.silence.last, l.silence.lateAt = l.record.Armed, time.Time{}
+		l.noteUpdate() // connecting counts as an update
+	} else {
+		l.silence.stop()
+	}
+	l.store()
+}
+
+// RecordLock records an attempt to take or refresh the lock that the watchdog protects. held is whether the daemon had
+// the lock before, and got whether it has it now.
+func (l *Log) RecordLock(name string, held, got bool) {
+	l.update(func(r *record) {
+		if got || held {
+			l.note(&r.LockLost, &l.still.lock, !got)
+		}
+		if held && !got {
+			r.Lock = name
+		}
+	})
+}
+
+// RecordQuorum is called whenever the quorum was checked.
+func (l *Log) RecordQuorum(has bool) {
+	l.update(func(r *record) { l.note(&r.QuorumLost, &l.still.quorum, !has) })
+}
+
+// RecordFiles is called whenever the cluster file system was checked.
+func (l *Log) RecordFiles(there bool) {
+	l.update(func(r *record) { l.note(&r.FilesLost, &l.still.files, !there) })
+}
+
+// RecordFence is called whenever the status of the master was read.
+func (l *Log) RecordFence(requested bool) {
+	l.update(func(r *record) { l.note(&r.Fence, &l.still.fence, requested) })
+}
+
+// RecordUpdate is called with the error of every update of the watchdog, or nil.
+func (l *Log) RecordUpdate(err error) {
+	l.update(func(r *record) {
+		if err != nil {
+			// The multiplexer gives up on a broken connection, even if a new one succeeds.
+			r.Watchdog, l.silence.lateAt = err.Error(), l.config.Now()
+		} else {
+			l.noteUpdate()
+		}
+	})
+}
+
+// note records whether something is wrong now, and when it first was.
+func (l *Log) note(since *time.Time, still *bool, wrong bool) {
+	*still = wrong
+	if wrong && since.IsZero() {
+		*since = l.config.Now()
+	}
+}
+
+// forget drops the problems that are over.
+func (l *Log) forget() {
+	r := &l.record
+	drop := func(since *time.Time, still bool) {
+		if !still {
+			*since = time.Time{}
+		}
+	}
+	drop(&r.QuorumLost, l.still.quorum)
+	drop(&r.FilesLost, l.still.files)
+	drop(&r.Fence, l.still.fence)
+	if !l.still.lock {
+		r.Lock, r.LockLost = "", time.Time{}
+	}
+	r.LinksDown, r.Watchdog, r.Call, r.Hung, r.Overdue = l.still.links, "", "", time.Time{}, false
+}
+
+// update changes the record. It writes the file unless only the time of the last
+// watchdog update has changed.
+func (l *Log) update(change func(*record)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	before := l.record
+	change(&l.record)
+	if !sameRecord(before, l.record) {
+		l.store()
+	}
+}
+
+func sameRecord(a, b record) bool {
+	return a.QuorumLost.Equal(b.QuorumLost) && a.FilesLost.Equal(b.FilesLost) && a.LockLost.Equal(b.LockLost) &&
+		a.Lock == b.Lock && a.Watchdog == b.Watchdog && a.Fence.Equal(b.Fence) && a.Call == b.Call && a.Overdue == b.Overdue &&
+		len(a.LinksDown) == len(b.LinksDown)
+}
+
+// LinksChanged is called when a network link went down or came back.
+func (l *Log) LinksChanged() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.store()
+}
+
+// store starts writing the file if a watchdog is active, and removing it otherwise. The
+// caller holds mu.
+func (l *Log) store() {
+	if !l.active && l.record.Armed.IsZero() {
+		return // there is no file
+	}
+	l.dirty = true
+	if !l.writing {
+		l.writing = true
+		go l.write()
+	}
+}
+
+func (l *Log) write() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.dirty {
+		l.dirty = false
+		l.mu.Unlock()
+		down := maps.Clone(l.config.LinksDown())
+		l.mu.Lock()
+		all := map[string]time.Time{} // a new map, because earlier copies of the record share theirs
+		maps.Copy(all, down)
+		maps.Copy(all, l.record.LinksDown)
+		l.still.links, l.record.LinksDown = down, all
+		record, active := l.record, l.active
+		if !active {
+			l.record.Armed = time.Time{}
+		}
+		l.mu.Unlock()
+		err := l.put(record, active)
+		l.mu.Lock()
+		l.warnOnce(err)
+	}
+	l.writing = false
+	l.idle.Broadcast()
+}
+
+// put writes the file, or removes it.
+func (l *Log) put(record record, active bool) error {
+	if !active {
+		if err := os.Remove(l.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	}
+	text, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	return ownfile.WriteSynced(l.path, append(text, '\n'))
+}
+
+// warnOnce logs an error of the disk, unless it is the same as the last time.
+func (l *Log) warnOnce(err error) {
+	text := ""
+	if err != nil {
+		text = err.Error()
+	}
+	if text != l.failure && text != "" {
+		l.warn("the reason for a reset cannot be recorded: %s", text)
+	}
+	l.failure = text
+}
+
+func (l *Log) warn(format string, args ...any) {
+	l.config.Log(ha.Entry{Level: ha.LevelWarning, Text: fmt.Sprintf(format, args...)})
+}
+
+// Wait waits until everything is written, but no longer than the limit.
+func (l *Log) Wait(limit time.Duration) {
+	timer := time.AfterFunc(limit, func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.timeout = true
+		l.idle.Broadcast()
+	})
+	defer timer.Stop()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.writing && !l.timeout {
+		l.idle.Wait()
+	}
+}

@@ -1,0 +1,41 @@
+package repocheck_test
+
+import (
+	"path"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const manualIndex = "docs/README.md"
+
+func TestIndexListsEveryPage(t *testing.T) {
+	report(t, unlistedPages(repositoryFiles(t)))
+}
+
+// unlistedPages finds the pages below docs to which the index has no link.
+func unlistedPages(files []file) (findings []string) {
+	listed := map[string]bool{manualIndex: true}
+	for _, f := range files {
+		if f.path != manualIndex {
+			continue
+		}
+		for _, m := range linkTarget.FindAllStringSubmatch(string(f.data), -1) {
+			target, _, _ := strings.Cut(m[1], "#")
+			listed[path.Join("docs", target)] = true
+		}
+	}
+	for _, f := range files {
+		if strings.HasPrefix(f.path, "docs/") && path.Ext(f.path) == ".md" && !listed[f.path] {
+			findings = append(findings, manualIndex+" has no link to "+f.path)
+		}
+	}
+	return findings
+}
+
+func TestCheckManual(t *testing.T) {
+	index := file{manualIndex, []byte("[a](tasks/a.md#b)")}
+	require.Empty(t, unlistedPages([]file{index, {"docs/tasks/a.md", nil}, {"docs/a.png", nil}, {"crm/README.md", nil}}))
+	requireFinding(t, "docs/README.md has no link to docs/reference/a.md", unlistedPages([]file{index, {"docs/reference/a.md", nil}}))
+}

@@ -1,0 +1,65 @@
+package repocheck_test
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestReferenceSharesNoDecision(t *testing.T) {
+	checked := 0
+	for _, f := range repositoryFiles(t) {
+		if pattern(referenceFolder+"/...").matches(path.Dir(f.path)) && path.Ext(f.path) == ".go" && !strings.HasSuffix(f.path, "_test.go") {
+			report(t, checkShared(t, f))
+			checked++
+		}
+	}
+	require.NotZero(t, checked)
+}
+
+// checkShared finds what a file of the reference uses of the product without leave.
+func checkShared(t *testing.T, f file) (findings []string) {
+	t.Helper()
+	tree, err := parser.ParseFile(token.NewFileSet(), f.path, f.data, 0)
+	require.NoError(t, err)
+	folders := map[string]string{} // by the name in this file
+	for _, imp := range tree.Imports {
+		folder, ours := own(strings.Trim(imp.Path.Value, `"`))
+		if !ours || matchesAny(sharedWithReference, folder) {
+			continue
+		}
+		if imp.Name != nil {
+			findings = append(findings, fmt.Sprintf("%s imports %s under another name", f.path, folder))
+		}
+		folders[path.Base(folder)] = folder
+	}
+	for node := range ast.Preorder(tree) {
+		sel, ok := node.(*ast.SelectorExpr)
+		if !ok {
+			continue
+		}
+		if x, ok := sel.X.(*ast.Ident); ok && folders[x.Name] != "" && !slices.Contains(valuesOfEnvironments[folders[x.Name]], sel.Sel.Name) {
+			findings = append(findings, fmt.Sprintf("%s uses %s of %s: the reference makes its own decisions", f.path, sel.Sel.Name, folders[x.Name]))
+		}
+	}
+	return findings
+}
+
+func TestCheckShared(t *testing.T) {
+	for text, want := range map[string]string{
+		`import "pveha/crm/rules"; var _ = rules.Compile`:  "",
+		`import "pveha/lrm/action"; var _ action.Command`:  "",
+		`import "pveha/lrm"; var _ = lrm.New`:              "a.go uses New of lrm: the reference makes its own decisions",
+		`import "pveha/internal/lease"; var _ lease.Lease`: "a.go uses Lease of internal/lease: the reference makes its own decisions",
+		`import . "pveha/lrm"; var _ = New`:                "a.go imports lrm under another name",
+	} {
+		requireFinding(t, want, checkShared(t, file{"a.go", []byte("package a; " + text)}))
+	}
+}
