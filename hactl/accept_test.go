@@ -11,7 +11,7 @@ import (
 
 	"pveha/hactl/doctor"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/golden"
 )
 
@@ -19,8 +19,8 @@ func utf8Locale(name string) string { return map[string]string{"LANG": "C.UTF-8"
 
 func TestAcceptingWarnings(t *testing.T) {
 	m := soundLab()
-	m.Files[pmxcfsio.ResourcesFile] = "vm: 100\n\tgroup old\n\nvm: 101\n\tgroup old\n"
-	m.Files[pmxcfsio.RisksFile] = "# by hand\r\n"
+	m.Files[store.ResourcesFile] = "vm: 100\n\tgroup old\n\nvm: 101\n\tgroup old\n"
+	m.Files[store.RisksFile] = "# by hand\r\n"
 	var session strings.Builder
 	for _, call := range []string{
 		"doctor", "risk accept group-names 100 --reason Later.", "doctor",
@@ -34,12 +34,12 @@ func TestAcceptingWarnings(t *testing.T) {
 		fmt.Fprintf(&session, "$ ha-manager %+q\n%s[error]\n%s[exit %d]\n\n", call, a.stdout, a.stderr, a.exit)
 	}
 	golden.Golden(t, "testdata/risks.txt", []byte(session.String()))
-	require.Equal(t, "# by hand\r\n", m.Files[pmxcfsio.RisksFile])
+	require.Equal(t, "# by hand\r\n", m.Files[store.RisksFile])
 }
 
 func TestTheSubjectsOfAFindingAcceptAndWithdrawIt(t *testing.T) {
 	m := soundLab()
-	m.Files[pmxcfsio.ResourcesFile] = "vm: 100\n\tgroup old\n\nvm: 101\n\tgroup old\n"
+	m.Files[store.ResourcesFile] = "vm: 100\n\tgroup old\n\nvm: 101\n\tgroup old\n"
 	subjects := func(want doctor.Severity) string {
 		var report doctor.Report
 		require.NoError(t, json.Unmarshal([]byte(m.call("doctor", "--json").stdout), &report))
@@ -56,7 +56,7 @@ func TestTheSubjectsOfAFindingAcceptAndWithdrawIt(t *testing.T) {
 	require.Equal(t, "vm:100,vm:101", subjects(doctor.Warning))
 
 	require.NotZero(t, m.call("risk", "accept", "group-names", "vm:100,vm:9", "--reason", "x").exit)
-	require.Empty(t, m.Files[pmxcfsio.RisksFile], "one unknown subject refuses the whole list")
+	require.Empty(t, m.Files[store.RisksFile], "one unknown subject refuses the whole list")
 	a := m.call("risk", "accept", "group-names", "vm:100,node1", "--reason", "x", "--output-format", "json")
 	require.Contains(t, a.stdout, `"warnings":["'doctor' has no warning 'group-names' about 'node1'`)
 }
@@ -65,7 +65,7 @@ func TestTheSubjectsOfAFindingAcceptAndWithdrawIt(t *testing.T) {
 func accepting(risk string, change func(watched)) func(watched) {
 	return func(c watched) {
 		change(c)
-		c.Files[pmxcfsio.RisksFile] += risk + " Known.\n"
+		c.Files[store.RisksFile] += risk + " Known.\n"
 	}
 }
 
@@ -76,12 +76,12 @@ func disarmedStack(c watched) {
 }
 
 func newerRule(c watched) {
-	c.Files[pmxcfsio.RulesFile] = "node-affinity: pin\n\tresources vm:100\n\tnodes node1\n\tnew 1\n"
+	c.Files[store.RulesFile] = "node-affinity: pin\n\tresources vm:100\n\tnodes node1\n\tnew 1\n"
 }
 
 func clockAhead(c watched) { c.lrm["node2"].Timestamp += 9 }
 
-func missingGuest(c watched) { c.Files[pmxcfsio.ResourcesFile] += "vm: 999\n" }
+func missingGuest(c watched) { c.Files[store.ResourcesFile] += "vm: 999\n" }
 
 func unguardedGuest(c watched) { c.manager.ServiceStatus["ct:200"].Guarded = false }
 
@@ -108,7 +108,7 @@ func TestStandbyNodesThatAreOffCanBeAccepted(t *testing.T) {
 	corosync, err := os.ReadFile("testdata/standby-nodes.conf")
 	require.NoError(t, err)
 	m := watchedLab(func(c watched) {
-		c.Files[pmxcfsio.CorosyncFile] = string(corosync)
+		c.Files[store.CorosyncFile] = string(corosync)
 		c.Offline = []string{"node4", "node5"}
 		for _, node := range c.Offline {
 			c.NodeNames = append(c.NodeNames, node)

@@ -13,8 +13,8 @@ import (
 	"pveha/crm/rationale"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/barrier"
-	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
 )
 
@@ -28,14 +28,14 @@ const (
 
 // pair makes it two nodes with a QDevice, of which node2 is offline.
 func pair(c watched) {
-	c.NodeNames, c.Offline, c.Files[pmxcfsio.CorosyncFile] = []string{"node1", "node2"}, []string{"node2"}, qdevice
+	c.NodeNames, c.Offline, c.Files[store.CorosyncFile] = []string{"node1", "node2"}, []string{"node2"}, qdevice
 	delete(c.manager.NodeStatus, "node3")
 }
 
 // bootedAlone is that pair after a power cut. node1 has waited for ten minutes.
 func bootedAlone(c watched) {
 	pair(c)
-	c.Files[pmxcfsio.RollCallFile], c.manager.Timestamp, c.lrm["node2"].Timestamp = rollCall, c.manager.Timestamp-900, c.manager.Timestamp-900
+	c.Files[store.BarrierFile], c.manager.Timestamp, c.lrm["node2"].Timestamp = rollCall, c.manager.Timestamp-900, c.manager.Timestamp-900
 	own := c.lrm["node1"]
 	own.State, own.Timestamp, own.Answer.Awaits = ha.LRMWaitForAgentLock, own.Timestamp-600, []string{"node2"}
 }
@@ -53,9 +53,9 @@ func timed(c watched) { c.lrm["node1"].Answer.Timed = true }
 
 func perlMaster(c watched) { c.manager.Proofs = nil }
 
-func neverAMaster(c watched) { c.Files[pmxcfsio.ManagerStatusFile] = "" }
+func neverAMaster(c watched) { c.Files[store.ManagerStatusFile] = "" }
 
-func withoutServices(c watched) { c.Files[pmxcfsio.ResourcesFile], c.manager.ServiceStatus = "", nil }
+func withoutServices(c watched) { c.Files[store.ResourcesFile], c.manager.ServiceStatus = "", nil }
 
 // listing lets node1, node2 and so on list vm:100, whose configuration is on node1. "-" is no entry.
 func listing(roles ...ha.Role) func(watched) {
@@ -85,7 +85,7 @@ func TestAlarmsAreShown(t *testing.T) {
 	run("a node has booted alone", aloneLab(), "status", "status --json", "status --check", "doctor", "fence status",
 		"migrate vm:100 node2 --wait --timeout 1", "fence confirm node2 --yes")
 	run("after a master of the Perl stack", aloneLab(perlMaster), "fence confirm node2 --yes")
-	run("with start-alone", aloneLab(timed, func(c watched) { c.Files[pmxcfsio.FenceOptionsFile] = "start-alone: 1\n" }), "status --check", "fence status", "lint")
+	run("with start-alone", aloneLab(timed, func(c watched) { c.Files[store.FenceOptionsFile] = "start-alone: 1\n" }), "status --check", "fence status", "lint")
 	run("a stray", watchedLab(listing("-", ha.RoleStray)), "status", "status --check")
 	run("a guest runs twice", watchedLab(listing(ha.RoleOwn, ha.RoleStray)), "status", "status --json", "status --check")
 	golden.Golden(t, "testdata/alarms.txt", []byte(session.String()))
@@ -117,7 +117,7 @@ func TestWhichWaitIsBelieved(t *testing.T) {
 		require.Equal(t, test.want, test.m.verdict(), name)
 		require.Equal(t, test.shown, test.m.statusOf("waiting") != "", name)
 		require.Equal(t, test.shown, test.m.call("fence", "confirm", "node2", "--yes").exit == 0, name)
-		require.Equal(t, test.shown, test.m.Files[pmxcfsio.ConfirmedFile("node2")] != "", name)
+		require.Equal(t, test.shown, test.m.Files[store.ConfirmedFile("node2")] != "", name)
 	}
 }
 
@@ -162,8 +162,8 @@ func TestWhichGuestIsMisplaced(t *testing.T) {
 // unlisted is a cluster whose members cannot be read.
 type unlisted struct{ *Memory }
 
-func (unlisted) Members(context.Context) (pmxcfsio.Members, error) {
-	return pmxcfsio.Members{}, syscall.EIO
+func (unlisted) Members(context.Context) (store.Members, error) {
+	return store.Members{}, syscall.EIO
 }
 
 func TestStatusNeedsNoListOfMembers(t *testing.T) {
@@ -202,12 +202,12 @@ func TestOtherCommandsNameTheAlarms(t *testing.T) {
 
 func TestConfirmAnswersTheRollCall(t *testing.T) {
 	given := ha.Confirmation{By: "root@node1", Time: ha.Epoch(testTime.Unix())}
-	unasked := func(c watched) { delete(c.Files, pmxcfsio.RollCallFile) }
+	unasked := func(c watched) { delete(c.Files, store.BarrierFile) }
 	for name, test := range map[string]struct {
 		m               *Memory
 		written, queued bool
 	}{
-		"with a master":           {watchedLab(func(c watched) { pair(c); c.Files[pmxcfsio.RollCallFile] = rollCall }), true, true},
+		"with a master":           {watchedLab(func(c watched) { pair(c); c.Files[store.BarrierFile] = rollCall }), true, true},
 		"without a roll call":     {watchedLab(pair), false, true},
 		"without a master":        {aloneLab(), true, true},
 		"before the first master": {aloneLab(neverAMaster), true, true},
@@ -217,11 +217,11 @@ func TestConfirmAnswersTheRollCall(t *testing.T) {
 	} {
 		a := test.m.call("fence", "confirm", "node2", "--yes")
 		require.Equal(t, test.m.LockErr == nil && (test.written || test.queued), a.exit == 0, name)
-		lrm, err := ha.ParseLRMStatus("lrm_status", []byte(test.m.Files[pmxcfsio.LRMStatusFile("node2")]))
+		lrm, err := ha.ParseLRMStatus("lrm_status", []byte(test.m.Files[store.LRMStatusFile("node2")]))
 		require.NoError(t, err)
 		want := barrier.Confirmation(given, "node2", []byte(rollCall), lrm)
-		require.Equal(t, test.written, test.m.Files[pmxcfsio.ConfirmedFile("node2")] == string(want), name)
-		require.Equal(t, test.written, test.m.Files[pmxcfsio.ConfirmedFile("node2")] != "", name)
+		require.Equal(t, test.written, test.m.Files[store.ConfirmedFile("node2")] == string(want), name)
+		require.Equal(t, test.written, test.m.Files[store.ConfirmedFile("node2")] != "", name)
 		require.Equal(t, test.queued, test.m.Files[commandsFile] != "", name)
 	}
 }
@@ -229,20 +229,20 @@ func TestConfirmAnswersTheRollCall(t *testing.T) {
 func TestConfirmAnswersTheQuestionsAfterTheYes(t *testing.T) {
 	m := aloneLab()
 	require.NotZero(t, m.callIn(t.Context(), Stdio{In: strings.NewReader("no\n")}, "fence", "confirm", "node2").exit)
-	require.NotContains(t, m.Files, pmxcfsio.ConfirmedFile("node2"))
-	m.callIn(t.Context(), Stdio{In: typing(func() string { m.Files[pmxcfsio.RollCallFile] = "node1 lrm later\n"; return "yes\n" })}, "fence", "confirm", "node2")
-	require.Contains(t, m.Files[pmxcfsio.ConfirmedFile("node2")], "later")
+	require.NotContains(t, m.Files, store.ConfirmedFile("node2"))
+	m.callIn(t.Context(), Stdio{In: typing(func() string { m.Files[store.BarrierFile] = "node1 lrm later\n"; return "yes\n" })}, "fence", "confirm", "node2")
+	require.Contains(t, m.Files[store.ConfirmedFile("node2")], "later")
 }
 
 func TestConfirmWithoutAMasterIsForAwaitedNodesOnly(t *testing.T) {
 	m := aloneLab(func(c watched) { c.NodeNames, c.Offline = append(c.NodeNames, "node3"), []string{"node2", "node3"} })
 	require.Equal(t, "cannot confirm now: no CRM is active, and "+waitText+"\n", m.call("fence", "confirm", "node3", "--yes").stderr)
-	require.NotContains(t, m.Files, pmxcfsio.ConfirmedFile("node3"))
+	require.NotContains(t, m.Files, store.ConfirmedFile("node3"))
 }
 
 func TestConfirmSaysWhenANodeMustStayOff(t *testing.T) {
 	for corosync, must := range map[string]bool{qdevice: true, "quorum {\n two_node: 1\n}\n": true, "": false, "store {\n agreed: 1\n outside: 1\n}\n": false} {
-		m := watchedLab(func(c watched) { pair(c); c.Files[pmxcfsio.CorosyncFile] = corosync })
+		m := watchedLab(func(c watched) { pair(c); c.Files[store.CorosyncFile] = corosync })
 		require.Equal(t, must, strings.Contains(m.call("fence", "confirm", "node2", "--yes").stdout, keepItOff), corosync)
 	}
 }
@@ -266,18 +266,18 @@ func TestConfirmWaitsWithoutAMaster(t *testing.T) {
 		m.OnSleep = func() {
 			looks++
 			if !test.deaf {
-				m.Files[pmxcfsio.LRMStatusFile("node1")] = watchedLab(nil).Files[pmxcfsio.LRMStatusFile("node1")]
+				m.Files[store.LRMStatusFile("node1")] = watchedLab(nil).Files[store.LRMStatusFile("node1")]
 			}
 			if test.master == nil || looks != ha.LockLifetime {
 				return
 			}
-			m.Files[pmxcfsio.ManagerStatusFile] = watchedLab(func(c watched) {
+			m.Files[store.ManagerStatusFile] = watchedLab(func(c watched) {
 				if command, err := ha.ParseCommand(m.Files[commandsFile]); err == nil {
 					c.manager.Proofs.Confirmed = map[string]ha.Confirmation{"node2": command.Confirmation}
 				}
 				c.manager.Timestamp, m.Files[commandsFile] = ha.Epoch(m.Time.Unix()), ""
 				test.master(c)
-			}).Files[pmxcfsio.ManagerStatusFile]
+			}).Files[store.ManagerStatusFile]
 		}
 		a := m.call("fence", "confirm", "node2", "--yes", "--wait", "--timeout", "600")
 		require.Equal(t, test.failure == "", a.exit == 0, "%s: %s", name, a.stderr)

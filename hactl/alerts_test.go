@@ -19,7 +19,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 const alertsFile = "../packaging/monitoring/alerts.yml"
@@ -57,7 +57,7 @@ func lose(c watched) {
 var troubles = []trouble{
 	{name: "healthy", change: func(watched) {}},
 	{name: "without resources", change: func(c watched) {
-		c.Files[pmxcfsio.ResourcesFile], c.manager.ServiceStatus, c.manager.Timestamp, c.Exports.Fatal = "", nil, 1, "node1"
+		c.Files[store.ResourcesFile], c.manager.ServiceStatus, c.manager.Timestamp, c.Exports.Fatal = "", nil, 1, "node1"
 	}},
 	{name: "maintenance", change: func(c watched) {
 		c.manager.NodeStatus["node3"], c.lrm["node3"].Mode, c.lrm["node3"].State = ha.NodeMaintenance, ha.ModeMaintenance, ha.LRMMaintenance
@@ -84,7 +84,7 @@ var troubles = []trouble{
 		c.lrm["node1"].State, c.lrm["node1"].Mode = ha.LRMWaitForAgentLock, ha.ModeDisarm
 	})},
 	{name: "a rule", alerts: []string{"RulesIgnored"}, change: func(c watched) {
-		c.Files[pmxcfsio.RulesFile] = "node-affinity: a\n\tresources vm:100\n\tnodes node1\n\tnew 1\n"
+		c.Files[store.RulesFile] = "node-affinity: a\n\tresources vm:100\n\tnodes node1\n\tnew 1\n"
 	}},
 	{name: "a clock", change: func(c watched) { c.lrm["node2"].Timestamp += 9 }, alerts: []string{"ClocksDiffer"}},
 	{name: "no room", change: func(c watched) { c.Exports.Fatal = "node2" }, alerts: []string{"WouldNotSurvive node/node2"}},

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/internal/cli"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // testTime is the current time, unless a test sets a different one.
@@ -23,7 +23,7 @@ func lab() *Memory {
 	return &Memory{
 		Time: testTime, NodeName: "node1", HasQuorum: true,
 		NodeNames: []string{"node1", "node2", "node3"},
-		GuestList: map[string]pmxcfsio.Guest{
+		GuestList: map[string]store.Guest{
 			"100": {Node: "node1", Type: "qemu"}, "101": {Node: "node2", Type: "qemu"},
 			"102": {Node: "node3", Type: "qemu"}, "200": {Node: "node3", Type: "lxc"},
 		},

@@ -9,13 +9,13 @@ import (
 
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 func TestAddRefusesWhatTheMasterHasNoRoomFor(t *testing.T) {
 	m := lab()
 	m.NodeNames = append(m.NodeNames, strings.Repeat("n", 600)) // so that fewer resources fill the status
-	m.GuestList["50000"], m.GuestList["50001"] = pmxcfsio.Guest{Node: "node1", Type: "qemu"}, pmxcfsio.Guest{Node: "node1", Type: "qemu"}
+	m.GuestList["50000"], m.GuestList["50001"] = store.Guest{Node: "node1", Type: "qemu"}, store.Guest{Node: "node1", Type: "qemu"}
 	limit := ha.NewCapacity(ha.MaxStatusSize, m.NodeNames).Limit()
 	var resources strings.Builder
 	for i := range limit - 1 {

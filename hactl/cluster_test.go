@@ -11,7 +11,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/commands"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // outageLab is a cluster under a master of ours, with vm:100 on node1 and vm:101 on node2.
@@ -25,7 +25,7 @@ func newOutageLab() *outageLab {
 		MasterNode: "node1", Proofs: &ha.Proofs{},
 		NodeStatus: map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeOnline, "node3": ha.NodeOnline},
 	}}
-	o.Files[pmxcfsio.ResourcesFile] = "vm: 100\n\nvm: 101\n\n"
+	o.Files[store.ResourcesFile] = "vm: 100\n\nvm: 101\n\n"
 	o.lrms(ha.LRMActive, "node1", "node2")
 	o.step("", ha.Started, ha.Started)()
 	return o
@@ -33,14 +33,14 @@ func newOutageLab() *outageLab {
 
 func (o *outageLab) lrms(state ha.LRMState, nodes ...string) {
 	for _, node := range nodes {
-		o.Files[pmxcfsio.LRMStatusFile(node)] = string((&ha.LRMStatus{State: state, Timestamp: ha.Epoch(o.Time.Unix())}).Encode())
+		o.Files[store.LRMStatusFile(node)] = string((&ha.LRMStatus{State: state, Timestamp: ha.Epoch(o.Time.Unix())}).Encode())
 	}
 }
 
 // step returns a round of the master, after which the cluster is in a phase and the services in their states.
 func (o *outageLab) step(phase ha.ClusterPhase, states ...ha.ServiceState) func() {
 	return func() {
-		o.Files[pmxcfsio.CommandsFile] = ""
+		o.Files[store.CommandsFile] = ""
 		o.status.Proofs.Cluster, o.status.Disarm = nil, nil
 		if phase != "" {
 			o.status.Proofs.Cluster = &ha.Cluster{Phase: phase}
@@ -61,7 +61,7 @@ func (o *outageLab) step(phase ha.ClusterPhase, states ...ha.ServiceState) func(
 
 func (o *outageLab) write() {
 	o.status.Timestamp = ha.Epoch(o.Time.Unix())
-	o.Files[pmxcfsio.ManagerStatusFile] = string(o.status.Encode())
+	o.Files[store.ManagerStatusFile] = string(o.status.Encode())
 }
 
 func (o *outageLab) play(story map[int]func()) {
@@ -77,7 +77,7 @@ func TestClusterShutdownEndsWhenEveryWatchdogIsClosed(t *testing.T) {
 	o := newOutageLab()
 	o.play(map[int]func(){
 		1: func() {
-			require.Equal(t, fmt.Sprintf("cluster-shutdown %d\n", testTime.Unix()+300), o.Files[pmxcfsio.CommandsFile])
+			require.Equal(t, fmt.Sprintf("cluster-shutdown %d\n", testTime.Unix()+300), o.Files[store.CommandsFile])
 		},
 		2:  o.step(ha.ClusterStopping, ha.Started, ha.RequestStop),
 		9:  o.step(ha.ClusterStopping, ha.RequestStop, ha.Stopped),
@@ -105,7 +105,7 @@ The nodes can be switched off in any order;
 	o.HasQuorum = false // the other nodes were quicker
 	again := o.call("cluster", "shutdown")
 	require.Equal(t, cli.ExitOK, again.exit, again.stderr)
-	require.Empty(t, o.Files[pmxcfsio.CommandsFile])
+	require.Empty(t, o.Files[store.CommandsFile])
 }
 
 func TestClusterShutdownSaysWhatWentWrong(t *testing.T) {
@@ -151,7 +151,7 @@ func TestClusterShutdownIsRefusedAtOnce(t *testing.T) {
 		a := o.call(args...)
 		require.Contains(t, a.stderr, want)
 		require.Equal(t, cli.ExitFailed, a.exit)
-		require.Empty(t, o.Files[pmxcfsio.CommandsFile])
+		require.Empty(t, o.Files[store.CommandsFile])
 		require.Equal(t, testTime, o.Time)
 	}
 }
@@ -162,7 +162,7 @@ func TestClusterStartWaitsForQuorumAndTheGuests(t *testing.T) {
 	o.HasQuorum = false
 	o.play(map[int]func(){
 		10: func() { o.HasQuorum = true },
-		11: func() { require.Equal(t, "cluster-start 45\n", o.Files[pmxcfsio.CommandsFile]) },
+		11: func() { require.Equal(t, "cluster-start 45\n", o.Files[store.CommandsFile]) },
 		12: o.step(ha.ClusterWaiting, ha.Stopped, ha.Stopped),
 		20: o.step(ha.ClusterStarting, ha.Started, ha.Recovery),
 		40: o.step("", ha.Started, ha.Error),

@@ -14,7 +14,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/golden"
 )
 
@@ -26,7 +26,7 @@ func soundLab() *Memory {
 		if node != "node3" {
 			lrm.Release = "5.2.8"
 		}
-		m.Files[pmxcfsio.LRMStatusFile(node)] = string(lrm.Encode())
+		m.Files[store.LRMStatusFile(node)] = string(lrm.Encode())
 	}
 	return m
 }
@@ -48,9 +48,9 @@ func TestDoctorSession(t *testing.T) {
 		}
 	}
 	run(Stdio{}, "doctor", "doctor --all", "doctor --json --skip other-stack", "doctor --skip soft-dog")
-	m.Files[pmxcfsio.RulesFile] = "node-affinity: home\n\tnodes node1\n\tresources vm:100\n\tdisable 0\n"
+	m.Files[store.RulesFile] = "node-affinity: home\n\tnodes node1\n\tresources vm:100\n\tdisable 0\n"
 	run(Stdio{}, "doctor", "doctor --skip misleading-line,other-stack")
-	m.Files[pmxcfsio.ManagerStatusFile] = managerJSON(testTime, `"vm:100":{"node":"node1","state":"error"},"vm:101":{"node":"node2","state":"error"}`)
+	m.Files[store.ManagerStatusFile] = managerJSON(testTime, `"vm:100":{"node":"node1","state":"error"},"vm:101":{"node":"node2","state":"error"}`)
 	run(Stdio{}, "doctor", "doctor --json")
 	m.HasQuorum, m.Offline = false, []string{"node2", "node3"}
 	run(Stdio{Terminal: narrow{}}, "doctor")

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 func linkDown(node string) func(watched) { return linkFault(node, "eno1 has no carrier") }
@@ -81,7 +81,7 @@ func TestAllReportsAgreeOnAFault(t *testing.T) {
 		}
 		require.Regexp(t, `pveha_service_fault\{.*id="\w+/`+c.sid[3:]+`".*check="`+c.check+`"`, m.metrics().stdout)
 
-		m.Files[pmxcfsio.RisksFile] = c.check + " " + c.sid + " Known.\n"
+		m.Files[store.RisksFile] = c.check + " " + c.sid + " Known.\n"
 		require.Equal(t, c.level == "WARNING", strings.HasPrefix(m.call("status", "--check").stdout, "HA OK"), c.check)
 	}
 	require.Contains(t, watchedLab(failingReplication).metrics().stdout, `id="lxc/200",target="node3"} 2.0736e+06`)
@@ -105,12 +105,12 @@ func TestWhatIsNoFaultOfAGuest(t *testing.T) {
 		},
 		"a strict rule keeps it off the node": func(c watched) {
 			linkDown("node3")(c)
-			c.Files[pmxcfsio.RulesFile] = "node-affinity: pair\n\tnodes node1,node2\n\tresources ct:200\n\tstrict 1\n"
+			c.Files[store.RulesFile] = "node-affinity: pair\n\tnodes node1,node2\n\tresources ct:200\n\tstrict 1\n"
 		},
 		"a restricted group does": func(c watched) {
 			storageLost("node3")(c)
-			c.Files[pmxcfsio.GroupsFile] = "group: pair\n\tnodes node1,node2\n\trestricted 1\n"
-			c.Files[pmxcfsio.ResourcesFile] = "vm: 100\n\nct: 200\n\tgroup pair\n"
+			c.Files[store.GroupsFile] = "group: pair\n\tnodes node1,node2\n\trestricted 1\n"
+			c.Files[store.ResourcesFile] = "vm: 100\n\nct: 200\n\tgroup pair\n"
 		},
 		"its disk does": func(c watched) {
 			linkDown("node3")(c)
@@ -138,7 +138,7 @@ func TestTheHealthCheckShowsAnIOErrorWithoutPvestatd(t *testing.T) {
 
 func setLink(t *testing.T, m *Memory, node, bridge, fault string) {
 	t.Helper()
-	name := pmxcfsio.LRMStatusFile(node)
+	name := store.LRMStatusFile(node)
 	lrm, err := ha.ParseLRMStatus(name, []byte(m.Files[name]))
 	require.NoError(t, err)
 	lrm.Conditions.Links[bridge] = ha.Condition{Fault: fault}
@@ -150,14 +150,14 @@ func TestAcceptingAFaultOfOneNodeHidesNoOther(t *testing.T) {
 	accepted := m.call("risk", "accept", "standby-no-link", "--reason", "No cable.")
 	require.Zero(t, accepted.exit, accepted.stderr)
 	require.Contains(t, accepted.stderr, "node1, node2, node3 seems to be older than 0.20")
-	require.Equal(t, "#since-0.20 standby-no-link node3/vmbr0 No cable.\n", m.Files[pmxcfsio.RisksFile])
+	require.Equal(t, "#since-0.20 standby-no-link node3/vmbr0 No cable.\n", m.Files[store.RisksFile])
 	requireCheck(t, m, "OK")
 
 	setLink(t, m, "node1", "vmbr0", "eno1 has no carrier")
 	require.Contains(t, requireCheck(t, m, "WARNING"), "WARNING - would not work after a failover to node1")
 	require.Regexp(t, "warning standby-no-link: ct:200 would be unreachable on node1", m.call("doctor").stdout)
 
-	m.Files[pmxcfsio.RisksFile] = "standby-no-link ct:200 As 0.19 has stored it.\n"
+	m.Files[store.RisksFile] = "standby-no-link ct:200 As 0.19 has stored it.\n"
 	requireCheck(t, m, "OK")
 }
 
@@ -173,7 +173,7 @@ func TestALinkThatNoNodeHasCanBeAccepted(t *testing.T) {
 	require.NotContains(t, m.call("doctor").stdout, "move-after")
 
 	require.Zero(t, m.call("risk", "accept", "no-link", "--reason", "Internal.").exit)
-	require.Equal(t, 3, strings.Count(m.Files[pmxcfsio.RisksFile], "/vmbr2 Internal."))
+	require.Equal(t, 3, strings.Count(m.Files[store.RisksFile], "/vmbr2 Internal."))
 	requireCheck(t, m, "OK")
 	require.NotRegexp(t, "no-link|risks-file", m.call("doctor").stdout)
 	require.NotRegexp(t, `"critical": ?true`, m.call("status", "--json").stdout)
@@ -181,7 +181,7 @@ func TestALinkThatNoNodeHasCanBeAccepted(t *testing.T) {
 	setLink(t, m, "node1", "vmbr0", "eno1 has no carrier")
 	require.Contains(t, requireCheck(t, m, "CRITICAL"), "CRITICAL - on node1 bridge 'vmbr0'")
 	require.Zero(t, m.call("risk", "accept", "no-link", "100", "--reason", "Repair.").exit)
-	require.Contains(t, m.Files[pmxcfsio.RisksFile], "no-link node1/vmbr0 Repair.")
+	require.Contains(t, m.Files[store.RisksFile], "no-link node1/vmbr0 Repair.")
 	require.Zero(t, m.call("risk", "remove", "no-link", "node2/vmbr2").exit)
 	require.Contains(t, requireCheck(t, m, "CRITICAL"), "CRITICAL - on node2 bridge 'vmbr2'")
 }
@@ -199,7 +199,7 @@ func TestASubjectThatCanAcceptNothingIsRefused(t *testing.T) {
 		m := watchedLab(nil)
 		a := m.call(append([]string{"risk", "accept", "--reason", "Known."}, strings.Fields(call)...)...)
 		require.Contains(t, a.stderr, want, call)
-		require.NotContains(t, m.Files, pmxcfsio.RisksFile, call)
+		require.NotContains(t, m.Files, store.RisksFile, call)
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -29,14 +29,14 @@ service vm:100 (node1, started)
 	}
 	file := func(name, text string) func(cluster) { return func(c cluster) { c.Files[name] = text } }
 	quorum := func(setting string) func(cluster) {
-		return file(pmxcfsio.CorosyncFile, "nodelist {\n node {\n name: node1\n }\n node {\n name: node2\n }\n}\nquorum {\n "+setting+"\n}\n")
+		return file(store.CorosyncFile, "nodelist {\n node {\n name: node1\n }\n node {\n name: node2\n }\n}\nquorum {\n "+setting+"\n}\n")
 	}
 	now, fast := ha.Epoch(testTime.Unix()), ha.Timeouts{Client: 26, Device: 5}
 	// Of each row, one is chosen or none.
 	choices := [][]func(cluster){
-		{file(pmxcfsio.DatacenterFile, "fencing: hardware\n"), file(pmxcfsio.DatacenterFile, "fencing: both\n")},
-		{file(pmxcfsio.FenceFile, "device ipmi fence_test ip=1\nconnect ipmi node=node1 plug=1\n")},
-		{file(pmxcfsio.FenceOptionsFile, "promises: 0\ndelay: 10\n")},
+		{file(store.DatacenterFile, "fencing: hardware\n"), file(store.DatacenterFile, "fencing: both\n")},
+		{file(store.FenceFile, "device ipmi fence_test ip=1\nconnect ipmi node=node1 plug=1\n")},
+		{file(store.FenceOptionsFile, "promises: 0\ndelay: 10\n")},
 		{quorum("two_node: 1"), quorum("expected_votes: 1")},
 		{func(c cluster) { c.Watchdog = wdconfig.Settings{wdconfig.Profile: "fast"} }},
 		{func(c cluster) { c.lrm.HardwareFencing, c.lrm.Release, c.lrm.Guards = true, "5.2.8", []string{"a"} }},
@@ -61,7 +61,7 @@ service vm:100 (node1, started)
 			NodeStatus:    map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeOnline, "node3": ha.NodeOnline},
 			ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:100": {State: ha.Started, Node: "node1", UID: "a", Running: true}},
 		}, &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now}}
-		c.Files[pmxcfsio.ResourcesFile], c.Files[pmxcfsio.LRMStatusFile("node3")] = "vm: 100\n", string(c.lrm.Encode())
+		c.Files[store.ResourcesFile], c.Files[store.LRMStatusFile("node3")] = "vm: 100\n", string(c.lrm.Encode())
 		rest := n
 		for _, row := range choices {
 			if i := rest % (len(row) + 1); i < len(row) {
@@ -69,9 +69,9 @@ service vm:100 (node1, started)
 			}
 			rest /= len(row) + 1
 		}
-		c.Files[pmxcfsio.ManagerStatusFile] = string(c.manager.Encode())
+		c.Files[store.ManagerStatusFile] = string(c.manager.Encode())
 		for _, node := range []string{"node1", "node2"} {
-			c.Files[pmxcfsio.LRMStatusFile(node)] = string(c.lrm.Encode())
+			c.Files[store.LRMStatusFile(node)] = string(c.lrm.Encode())
 		}
 		require.Equal(t, answer{stdout: want}, c.call("status"), fmt.Sprint(c.Files))
 	}

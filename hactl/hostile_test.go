@@ -23,7 +23,6 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/history"
 	"pveha/internal/inert"
-	"pveha/internal/store"
 	"pveha/node"
 	"pveha/node/counters"
 	"pveha/pmxcfsio"
@@ -85,11 +84,11 @@ func newHostileCluster(t *testing.T, text string) *hostileCluster {
 	require.NoError(t, os.WriteFile(filepath.Join(agents, "fence_test"), []byte(script), 0o700))
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: c.root})
 	require.NoError(t, err)
-	c.env = NewEnv(NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: t.TempDir()})
+	c.env = NewEnv(NodeConfig{FS: node.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: t.TempDir()})
 	c.env.Agents, c.env.Watchdog = &fenceagent.Runner{Dirs: []string{agents}}, &idleDog{settings: "WATCHDOG_MODULE=" + text}
 	c.env.Exporter = plainExporter{}
 	c.env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
-		master, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: store.Pmxcfs{FS: fs}}})
+		master, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: node.Pmxcfs{FS: fs}}})
 		if err != nil {
 			return nil, err
 		}

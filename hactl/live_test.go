@@ -12,6 +12,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/internal/store"
 	"pveha/internal/sys/daemon"
+	hanode "pveha/node"
 	"pveha/pmxcfsio"
 )
 
@@ -19,7 +20,7 @@ import (
 func (m *mounted) live(node string) cli.Env {
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.mounts.Path(node)})
 	require.NoError(m.t, err)
-	return hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: node, Root: true})
+	return hactl.NewEnv(hactl.NodeConfig{FS: hanode.Pmxcfs{FS: fs}, Node: node, Root: true})
 }
 
 func TestLiveEnvironment(t *testing.T) {
@@ -36,7 +37,7 @@ func TestLiveEnvironment(t *testing.T) {
 	require.Equal(t, []string{"node1", "node2"}, nodes)
 	guests, err := q.Guests(ctx)
 	require.NoError(t, err)
-	require.Equal(t, map[string]pmxcfsio.Guest{"100": {Node: "node1", Type: "qemu", Version: guests["100"].Version}}, guests)
+	require.Equal(t, map[string]store.Guest{"100": {Node: "node1", Type: "qemu", Version: guests["100"].Version}}, guests)
 	require.NoError(t, env.Editor.MakeDir(ctx, "ha"))
 	require.NoError(t, env.Editor.MakeDir(ctx, "ha"), "it is there already")
 }
@@ -45,13 +46,13 @@ func TestTheFirstFileOfHAMayBeThePolicies(t *testing.T) {
 	m := mountCluster(t)
 	_, problems, err := m.run("node1", "", "policy", "add", "retry", "again", "--all", "--comment", "für alle")
 	require.NoError(t, err, problems)
-	require.Equal(t, "retry: again\n\tcomment f%C3%BCr alle\n\tall 1\n\n", m.read(pmxcfsio.PoliciesFile))
+	require.Equal(t, "retry: again\n\tcomment f%C3%BCr alle\n\tall 1\n\n", m.read(store.PoliciesFile))
 	list, _, err := m.run("node2", "", "policy", "list")
 	require.NoError(t, err)
 	require.Contains(t, list, "comment für alle")
 	_, problems, err = m.run("node2", "", "policy", "remove", "again")
 	require.NoError(t, err, problems)
-	require.Empty(t, m.read(pmxcfsio.PoliciesFile))
+	require.Empty(t, m.read(store.PoliciesFile))
 }
 
 func TestWatchEndsWithItsContext(t *testing.T) {
@@ -70,7 +71,7 @@ func TestWatchEndsWithItsContext(t *testing.T) {
 func TestWithoutAMountNothingAnswers(t *testing.T) {
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: filepath.Join(t.TempDir(), "nothing")})
 	require.NoError(t, err)
-	env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+	env := hactl.NewEnv(hactl.NodeConfig{FS: hanode.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 	err = env.Cluster.Access(t.Context())
 	require.ErrorIs(t, err, cli.ErrUnreachable)
 	require.ErrorContains(t, err, "cluster file system does not answer")

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"pveha/hactl"
-	"pveha/internal/store"
+	hanode "pveha/node"
 	"pveha/pmxcfsio"
 )
 
@@ -43,7 +43,7 @@ func command(root, node, kill string) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fsys}, Node: node, Root: true})
+	env := hactl.NewEnv(hactl.NodeConfig{FS: hanode.Pmxcfs{FS: fsys}, Node: node, Root: true})
 	stdio := hactl.Stdio{Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv}
 	return hactl.Run(context.Background(), env, stdio, os.Args[1:])
 }

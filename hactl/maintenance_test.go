@@ -9,7 +9,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/commands"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 var enableNode2 = []string{"crm-command", "node-maintenance", "enable", "node2"}
@@ -42,7 +42,7 @@ func (c maintenanceCase) lab() *Memory {
 	if c.offline {
 		m.Offline = []string{"node2"}
 	}
-	m.Files[pmxcfsio.ManagerStatusFile], m.Files[pmxcfsio.CommandsFile] = string(status.Encode()), c.queue
+	m.Files[store.ManagerStatusFile], m.Files[store.CommandsFile] = string(status.Encode()), c.queue
 	return m
 }
 
@@ -84,7 +84,7 @@ func TestMaintenanceIsRefusedWhereTheMasterWouldIgnoreIt(t *testing.T) {
 				want, queue = answer{stderr: "cannot enable maintenance mode for node 'node2' - " + c.refusal + "\n", exit: cli.ExitFailed}, c.queue
 			}
 			require.Equal(t, want, m.call(enableNode2...))
-			require.Equal(t, queue, m.Files[pmxcfsio.CommandsFile])
+			require.Equal(t, queue, m.Files[store.CommandsFile])
 			require.Equal(t, answer{}, m.call("crm-command", "node-maintenance", "disable", "node2"), "that is never refused")
 		})
 	}
@@ -96,14 +96,14 @@ func TestMaintenanceInAClusterThatNeverHadAMaster(t *testing.T) {
 	m.Files, m.Offline = nil, []string{"node3"}
 	require.Equal(t, answer{}, m.call(enableNode2...))
 	require.Contains(t, m.call("crm-command", "node-maintenance", "enable", "node3").stderr, "node is not online")
-	require.Equal(t, "enable-node-maintenance node2\n", m.Files[pmxcfsio.CommandsFile])
+	require.Equal(t, "enable-node-maintenance node2\n", m.Files[store.CommandsFile])
 }
 
 func TestMaintenanceRightAfterTheMasterHasTakenArmHA(t *testing.T) {
 	m := maintenanceCase{state: ha.NodeOnline, disarmed: true}.lab()
 	m.OnSleep = func() { m.Files = maintenanceCase{state: ha.NodeOnline}.lab().Files }
 	require.Equal(t, answer{}, m.call(enableNode2...))
-	require.Equal(t, "enable-node-maintenance node2\n", m.Files[pmxcfsio.CommandsFile])
+	require.Equal(t, "enable-node-maintenance node2\n", m.Files[store.CommandsFile])
 }
 
 func TestMaintenanceWithoutQuorumBlamesNoNode(t *testing.T) {

@@ -8,13 +8,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // etcdMember sets the condition of the member on node3.
 func etcdMember(state, disk string) func(watched) {
 	return func(c watched) {
-		c.Files[pmxcfsio.CorosyncFile] += "store {\nmember {\nname: node3\nstate: " + state + "\ndisk: " + disk + "\n}\n}\n"
+		c.Files[store.CorosyncFile] += "store {\nmember {\nname: node3\nstate: " + state + "\ndisk: " + disk + "\n}\n}\n"
 	}
 }
 
@@ -41,9 +41,9 @@ func TestTheCheckAndTheMetricsReportMembers(t *testing.T) {
 
 func TestOnEtcdANodeThatHasLeftIsShownOnlyWhileItHasServices(t *testing.T) {
 	m := watchedLab(nil)
-	m.Files[pmxcfsio.CorosyncFile] = "nodelist {\nnode {\nname: node1\n}\n}\n"
+	m.Files[store.CorosyncFile] = "nodelist {\nnode {\nname: node1\n}\n}\n"
 	require.Contains(t, m.call("status").stdout, "lrm node3", "as in the Perl stack")
-	m.Files[pmxcfsio.CorosyncFile] += "store {\nagreed: 1\n}\n"
+	m.Files[store.CorosyncFile] += "store {\nagreed: 1\n}\n"
 	status := m.call("status").stdout
 	require.Contains(t, status, "lrm node2")
 	require.NotContains(t, status, "node3")

@@ -10,7 +10,7 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -23,13 +23,13 @@ type Memory struct {
 	HasQuorum  bool
 	NodeNames  []string
 	Offline    []string // those of NodeNames that are not members
-	GuestList  map[string]pmxcfsio.Guest
-	Versions   map[string]string            // of pve-manager, by node
-	Files      map[string]string            // by name
-	Rows       map[string]pmxcfsio.UsageRow // what pvestatd has sent
-	AccessErr  error                        // returned by Access
-	LockErr    error                        // returned by Locked, which then does not run its body
-	LockTries  int                          // how often Locked reports that it is waiting
+	GuestList  map[string]store.Guest
+	Versions   map[string]string         // of pve-manager, by node
+	Files      map[string]string         // by name
+	Rows       map[string]store.UsageRow // what pvestatd has sent
+	AccessErr  error                     // returned by Access
+	LockErr    error                     // returned by Locked, which then does not run its body
+	LockTries  int                       // how often Locked reports that it is waiting
 	WriteErr   error
 	OnSleep    func() // called by Sleep, which advances the clock
 	Watchdog   wdconfig.Settings
@@ -85,17 +85,17 @@ func (m *Memory) Read(_ context.Context, name string) ([]byte, error) {
 func (m *Memory) Quorate(context.Context) (bool, error) { return m.HasQuorum, nil }
 
 // Members implements Cluster.
-func (m *Memory) Members(context.Context) (pmxcfsio.Members, error) {
-	members := pmxcfsio.Members{Nodes: map[string]pmxcfsio.Member{}}
+func (m *Memory) Members(context.Context) (store.Members, error) {
+	members := store.Members{Nodes: map[string]store.Member{}}
 	for _, node := range m.NodeNames {
-		members.Nodes[node] = pmxcfsio.Member{Online: !slices.Contains(m.Offline, node)}
+		members.Nodes[node] = store.Member{Online: !slices.Contains(m.Offline, node)}
 	}
 	return members, nil
 }
 
 // Guests implements Cluster.
-func (m *Memory) Guests(context.Context) (pmxcfsio.Guests, error) {
-	guests := pmxcfsio.Guests{ByID: map[uint32]pmxcfsio.Guest{}, Units: map[string]pmxcfsio.Guest{}}
+func (m *Memory) Guests(context.Context) (store.Guests, error) {
+	guests := store.Guests{ByID: map[uint32]store.Guest{}, Units: map[string]store.Guest{}}
 	for name, guest := range m.GuestList {
 		if id, err := strconv.ParseUint(name, 10, 32); err == nil {
 			guests.ByID[uint32(id)] = guest
@@ -143,6 +143,6 @@ func (m *Memory) Locked(ctx context.Context, waiting func(string), body func(con
 // Changes implements Watcher.
 func (m *Memory) Changes(context.Context) (<-chan struct{}, error) { return m.ChangeFeed, nil }
 
-func (m *Memory) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
+func (m *Memory) Usage(context.Context) (map[string]store.UsageRow, error) {
 	return m.Rows, nil
 }

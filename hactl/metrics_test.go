@@ -28,6 +28,7 @@ import (
 	"pveha/internal/history"
 	"pveha/internal/store"
 	"pveha/internal/version"
+	"pveha/node"
 	"pveha/node/counters"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
@@ -86,7 +87,7 @@ func eventful(c watched) {
 	lrm.Restarts["ct:200"], lrm.FailedStarts["vm:100"] = 3, 1
 	lrm.Recoveries, lrm.RecoveryTimes.Counts[5], lrm.RecoveryTimes.Sum = 1, 1, 107.5
 	c.Exports.Fatal = "node2"
-	c.Files[pmxcfsio.RisksFile] = "node-offline node3 A standby node.\nguest-paused vm:100 It sleeps.\n"
+	c.Files[store.RisksFile] = "node-offline node3 A standby node.\nguest-paused vm:100 It sleeps.\n"
 	inQEMUState("suspended")(c)
 	c.lrm["node1"].Conditions.Links = nil
 	waiting(ha.WaitLock, "backup", 40)(c)
@@ -184,7 +185,7 @@ func odd(c watched) {
 	c.Exports.Name = "a\"b\\\n# EOF\n\xff\x1b[2J"
 	c.lrm["node1"].Mode = "é\"} 1\npveha_up{} 7\r"
 	c.NodeNames = append(c.NodeNames, "x\x01", "x\x02")
-	c.Files[pmxcfsio.CorosyncFile] += "quorum {\n expected_votes: 1\n two_node: 1\n}\n"
+	c.Files[store.CorosyncFile] += "quorum {\n expected_votes: 1\n two_node: 1\n}\n"
 }
 
 func TestTextOfFilesStaysInItsLabel(t *testing.T) {
@@ -243,7 +244,7 @@ func TestClusterHasItsNameWithoutPmxcfs(t *testing.T) {
 	root := t.TempDir()
 	files, err := pmxcfsio.New(pmxcfsio.Config{Root: root})
 	require.NoError(t, err)
-	e := Exporter{FS: store.Pmxcfs{FS: files}, Node: "node1", Corosync: filepath.Join(t.TempDir(), "corosync.conf")}
+	e := Exporter{FS: node.Pmxcfs{FS: files}, Node: "node1", Corosync: filepath.Join(t.TempDir(), "corosync.conf")}
 	require.Equal(t, "node1", e.ClusterName(t.Context()))
 	require.NoError(t, os.WriteFile(e.Corosync, []byte("totem {\r\n  # cluster_name: old\r\n  cluster_name: prod-1\r\n}\r\n"), 0o644))
 	require.Equal(t, "prod-1", e.ClusterName(t.Context()))

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The subjects are those that "doctor" chooses, so that both commands have to agree on them.
@@ -18,7 +18,7 @@ func TestAnAcceptedWarningQuietsTheCheck(t *testing.T) {
 		"node-offline":        offline("node3"),
 		"disarmed":            disarmedStack,
 		"rule-not-understood": newerRule,
-		"rules-file":          func(c watched) { c.Files[pmxcfsio.RulesFile] = "newer-type: pin\n\tresources vm:100\n" },
+		"rules-file":          func(c watched) { c.Files[store.RulesFile] = "newer-type: pin\n\tresources vm:100\n" },
 		"clocks":              clockAhead,
 		"no-guest":            missingGuest,
 		"unguarded":           unguardedGuest,

@@ -12,7 +12,7 @@ import (
 
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/released"
 )
 
@@ -46,7 +46,7 @@ func TestOptionsOfAMigrationInEveryForm(t *testing.T) {
 		for _, command := range []string{"migrate ", "crm-command migrate "} {
 			m := labOf93()
 			require.Equal(t, answer{}, m.call(strings.Fields(command+call)...), call)
-			require.Equal(t, queued, m.Files[pmxcfsio.CommandsFile], call)
+			require.Equal(t, queued, m.Files[store.CommandsFile], call)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestOptionsOfAMigrationThatAreRefused(t *testing.T) {
 		a := m.call(strings.Fields(call)...)
 		require.Equal(t, cli.ExitFailed, a.exit, call)
 		require.Contains(t, a.stderr, problem, call)
-		require.NotContains(t, m.Files, pmxcfsio.CommandsFile, call)
+		require.NotContains(t, m.Files, store.CommandsFile, call)
 	}
 }
 
@@ -131,15 +131,15 @@ func TestCommandHasAFormThatTheMasterCanRead(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := labOf93() // the other nodes do not count
 			m.Time, m.Versions["node2"] = m.Time.Add(test.age), test.version
-			m.Files[pmxcfsio.ManagerStatusFile] = test.manager
-			m.Files[pmxcfsio.LRMStatusFile("node2")] = `{` + test.lrm + `"mode":"active","results":{},"state":"active",` + now + `}`
+			m.Files[store.ManagerStatusFile] = test.manager
+			m.Files[store.LRMStatusFile("node2")] = `{` + test.lrm + `"mode":"active","results":{},"state":"active",` + now + `}`
 			want, queued := answer{}, withOptions("vm:100", `"skip-config-check":0,"with-conntrack-state":1`)
 			if test.doubt != "" {
 				want.stderr = "migration requested without skip-config-check=0, with-conntrack-state=1: " + test.doubt + "\n"
 				queued = "migrate vm:100 node2\n"
 			}
 			require.Equal(t, want, m.call("migrate", "vm:100", "node2", "--skip-config-check", "0", "--with-conntrack-state", "1"))
-			require.Equal(t, queued, m.Files[pmxcfsio.CommandsFile])
+			require.Equal(t, queued, m.Files[store.CommandsFile])
 			_, err := ha.ParseCommand(queued)
 			require.NoError(t, err)
 		})
@@ -153,7 +153,7 @@ func TestReleasedMasterIsKnownWithoutItsOwnKeys(t *testing.T) {
 		require.NoError(t, err)
 		require.Zero(t, status.Promise)
 		m := labOf93()
-		m.Time, m.Files[pmxcfsio.ManagerStatusFile] = time.Unix(int64(status.Timestamp), 0), string(text)
+		m.Time, m.Files[store.ManagerStatusFile] = time.Unix(int64(status.Timestamp), 0), string(text)
 		require.Contains(t, m.call("migrate", "vm:100", "node2", "--skip-config-check").stderr, "runs a release of pve-ha-go that does not know")
 	})
 }
@@ -164,8 +164,8 @@ func TestWaitFindsItsCommandInEitherForm(t *testing.T) {
 		m.OnSleep = func() {
 			looks++
 			if looks == 2 {
-				delete(m.Files, pmxcfsio.CommandsFile)
-				m.Files[pmxcfsio.ManagerStatusFile] = managerJSON(m.Time, `"vm:100":{"node":"node2","state":"started","running":1,"uid":"b"}`)
+				delete(m.Files, store.CommandsFile)
+				m.Files[store.ManagerStatusFile] = managerJSON(m.Time, `"vm:100":{"node":"node2","state":"started","running":1,"uid":"b"}`)
 			}
 		}
 		a := m.call("migrate", "vm:100", "node2", "--with-conntrack-state", "--wait")

@@ -10,7 +10,7 @@ import (
 
 	"pveha/hactl/internal/commands"
 	"pveha/hactl/internal/snapshot"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // movingWith returns the entry of a VM that is being migrated, with a further field. Of two equal
@@ -35,7 +35,7 @@ func requireShown(t *testing.T, field, state string) *Memory {
 	}
 	_, dump, _ := strings.Cut(m.call("status", "--verbose").stdout, "full cluster state:\n")
 	require.NoError(t, json.Unmarshal([]byte(dump), &full), field)
-	require.JSONEq(t, m.Files[pmxcfsio.ManagerStatusFile], string(full.Manager), field)
+	require.JSONEq(t, m.Files[store.ManagerStatusFile], string(full.Manager), field)
 	return m
 }
 
@@ -65,10 +65,10 @@ func TestValueOfAnUnknownShapeCostsOnlyItsField(t *testing.T) {
 	for file, test := range map[string]struct {
 		of   string
 		keys []string
-	}{pmxcfsio.ManagerStatusFile: {"the manager", managerKeys}, pmxcfsio.LRMStatusFile("node2"): {"the LRM", lrmKeys}} {
+	}{store.ManagerStatusFile: {"the manager", managerKeys}, store.LRMStatusFile("node2"): {"the LRM", lrmKeys}} {
 		for _, key := range test.keys {
 			m := lab()
-			m.Files[pmxcfsio.LRMStatusFile("node2")] = `{"mode":"active","state":"active"}`
+			m.Files[store.LRMStatusFile("node2")] = `{"mode":"active","state":"active"}`
 			m.Files[file] = fmt.Sprintf("%s,%q:%s}", strings.TrimSuffix(m.Files[file], "}"), key, shape)
 			require.Contains(t, m.call("status").stdout, "\nservice vm:100 (node1, started)\n", key)
 			require.Equal(t, key == "disarm", strings.Contains(m.call("status").stdout, "\nfencing unknown"), key)
@@ -87,7 +87,7 @@ func TestWaitFollowsAMoveOfANewerMaster(t *testing.T) {
 	} {
 		m := lab()
 		m.play(map[int]func(){
-			1: func() { m.Files[pmxcfsio.CommandsFile] = ""; m.services(vm100Moving)() },
+			1: func() { m.Files[store.CommandsFile] = ""; m.services(vm100Moving)() },
 			3: m.services(movingWith(field)), 90: m.services(vm100There),
 		})
 		a := m.call("migrate", "vm:100", "node2", "--wait")

@@ -72,7 +72,7 @@ func (l *localNode) WatchdogSettings() (wdconfig.Settings, error) {
 }
 
 func (l *localNode) Access(ctx context.Context) error {
-	mount, mounted := l.cfg.FS.(store.Pmxcfs)
+	mount, mounted := l.cfg.FS.(hanode.Pmxcfs)
 	if !mounted {
 		if err := l.cfg.FS.Answers(ctx); err != nil {
 			return cli.StoreError{Cause: err}
@@ -100,7 +100,7 @@ func (l *localNode) Access(ctx context.Context) error {
 
 func (l *localNode) MakeDir(ctx context.Context, name string) error {
 	err := l.cfg.FS.Mkdir(ctx, name)
-	if errors.Is(err, pmxcfsio.ErrExists) {
+	if errors.Is(err, store.ErrExists) {
 		return nil
 	}
 	return err
@@ -111,12 +111,12 @@ func (l *localNode) Write(ctx context.Context, name string, data []byte) error {
 }
 
 func (l *localNode) Locked(ctx context.Context, waiting func(string), body func(context.Context) error) error {
-	return l.cfg.FS.Domain(ctx, pmxcfsio.HADomain, waiting, body)
+	return l.cfg.FS.Domain(ctx, store.HADomain, waiting, body)
 }
 
 // ConfigLockStamp implements the ConfigLockSource of package snapshot.
 func (l *localNode) ConfigLockStamp(ctx context.Context) (ha.Epoch, error) {
-	stamp, err := l.cfg.FS.NodeLock(pmxcfsio.DomainLock(pmxcfsio.HADomain)).Stamp(ctx)
+	stamp, err := l.cfg.FS.NodeLock(store.DomainLock(store.HADomain)).Stamp(ctx)
 	return ha.Epoch(stamp), err
 }
 
@@ -132,7 +132,7 @@ func (l *localNode) Changes(ctx context.Context) (<-chan struct{}, error) {
 		members, _ := l.Members(ctx) // no LRM status is watched while the members are unknown
 		return slices.Sorted(maps.Keys(members.Nodes))
 	}
-	watcher := l.cfg.FS.Watch(ctx, pmxcfsio.WatchConfig{Nodes: nodes})
+	watcher := l.cfg.FS.Watch(ctx, store.WatchConfig{Nodes: nodes})
 	changes := make(chan struct{}, 1)
 	go func() {
 		defer close(changes)

@@ -14,7 +14,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 func TestHelpLeadsToEveryCommand(t *testing.T) {
@@ -47,7 +47,7 @@ func TestEveryCommandAnswersHelp(t *testing.T) {
 	}
 	m := lab()
 	m.must(t, "set vm:100 --comment --help")
-	require.Contains(t, m.Files[pmxcfsio.ResourcesFile], "comment --help", "a value is no option")
+	require.Contains(t, m.Files[store.ResourcesFile], "comment --help", "a value is no option")
 }
 
 // Case 77 of the public reports.
@@ -109,11 +109,11 @@ func PrintingLab(command string) cli.Env {
 	m := watchedLab(func(c watched) {
 		c.Offline, c.Dog = []string{"node3"}, &idleDog{}
 		c.Files[policyFile] = "retry: again\n\tall 1\n"
-		c.Files[pmxcfsio.RulesFile] = "node-affinity: r1\n\tresources vm:100\n\tnodes node1,node2\n"
+		c.Files[store.RulesFile] = "node-affinity: r1\n\tresources vm:100\n\tnodes node1,node2\n"
 	})
 	m.Versions = map[string]string{"node1": "9.3.0", "node2": "9.3.0", "node3": "9.3.0"}
 	if strings.HasPrefix(command, "group") {
-		m.Files[pmxcfsio.GroupsFile], m.Files[pmxcfsio.ResourcesFile] = "group: node2\n\tnodes node1\n", "vm: 100\n\tgroup node2\n"
+		m.Files[store.GroupsFile], m.Files[store.ResourcesFile] = "group: node2\n\tnodes node1\n", "vm: 100\n\tgroup node2\n"
 	}
 	return m.Env()
 }
@@ -201,7 +201,7 @@ func TestClusterShutdownAtATerminalCanBeCalledOff(t *testing.T) {
 		a := o.callIn(ctx, Stdio{Terminal: screenOf{}}, strings.Fields("cluster shutdown "+options)...)
 		cancel()
 		require.Equal(t, waits, strings.Contains(a.stderr, "called off: nothing was changed"), options)
-		require.Equal(t, waits, o.Files[pmxcfsio.CommandsFile] == "", options)
+		require.Equal(t, waits, o.Files[store.CommandsFile] == "", options)
 	}
 }
 
@@ -217,8 +217,8 @@ func TestPolicyBeyondTheLimitIsRefused(t *testing.T) {
 	var first []string
 	for id := 1000; id < 1710; id++ {
 		name := strconv.Itoa(id)
-		m.GuestList[name], first = pmxcfsio.Guest{Node: "node1", Type: "qemu"}, append(first, name)
-		m.Files[pmxcfsio.ResourcesFile] += "vm: " + name + "\n\n"
+		m.GuestList[name], first = store.Guest{Node: "node1", Type: "qemu"}, append(first, name)
+		m.Files[store.ResourcesFile] += "vm: " + name + "\n\n"
 		m.Files["nodes/node1/qemu-server/"+name+".conf"] = "cores: 1\n"
 	}
 	require.Contains(t, m.call("policy", "add", "order", "wide", "--all", "--after", strings.Join(first, ",")).stderr, "more than 500000 pairs")

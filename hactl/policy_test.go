@@ -16,12 +16,12 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/golden"
 )
 
 const (
-	policyFile = pmxcfsio.PoliciesFile
+	policyFile = store.PoliciesFile
 	database   = "nodes/node1/qemu-server/100.conf"
 )
 
@@ -127,7 +127,7 @@ func TestPolicyRefusals(t *testing.T) {
 	}
 	m.must(t, "policy set again --tries 1 --digest "+cfgparse.Digest([]byte(m.Files[policyFile])))
 
-	m.Files[policyFile] = "#" + strings.Repeat("x", pmxcfsio.MaxFileSize-10) + "\n"
+	m.Files[policyFile] = "#" + strings.Repeat("x", store.MaxFileSize-10) + "\n"
 	require.Contains(t, m.call("policy", "add", "retry", "more", "--all").stderr, "pmxcfs allows 1048576")
 	m.LockErr = syscall.EBUSY
 	require.Contains(t, m.call("policy", "remove", "again").stderr, "busy")

@@ -17,7 +17,7 @@ import (
 	"pveha/hactl/internal/commands"
 	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // watched is a cluster whose status files a test changes as values.
@@ -37,16 +37,16 @@ func watchedLab(change func(watched)) *Memory {
 			"ct:200": {Node: "node2", State: ha.Started, Running: true, Guarded: true, UID: "b"},
 		},
 	}, map[string]*ha.LRMStatus{}}
-	c.Files = map[string]string{pmxcfsio.ResourcesFile: "vm: 100\n\nct: 200\n\n"}
-	c.GuestList["200"] = pmxcfsio.Guest{Node: "node2", Type: "lxc"}
-	c.Rows = map[string]pmxcfsio.UsageRow{}
+	c.Files = map[string]string{store.ResourcesFile: "vm: 100\n\nct: 200\n\n"}
+	c.GuestList["200"] = store.Guest{Node: "node2", Type: "lxc"}
+	c.Rows = map[string]store.UsageRow{}
 	inQEMUState("running")(c)
 	for _, node := range c.NodeNames {
 		c.manager.NodeStatus[node] = ha.NodeOnline
 		c.lrm[node] = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Guards: []string{}}
 		c.lrm[node].Conditions.Links = map[string]ha.Condition{"vmbr0": {}}
-		c.Rows["pve-node-9.0/"+node] = pmxcfsio.UsageRow{"9000", "", fmt.Sprint(now)}
-		c.Rows["pve-storage-9.0/"+node+"/local"] = pmxcfsio.UsageRow{fmt.Sprint(now), "1000", "1"}
+		c.Rows["pve-node-9.0/"+node] = store.UsageRow{"9000", "", fmt.Sprint(now)}
+		c.Rows["pve-storage-9.0/"+node+"/local"] = store.UsageRow{fmt.Sprint(now), "1000", "1"}
 	}
 	c.lrm["node3"].State = ha.LRMWaitForAgentLock
 	if change != nil {
@@ -57,9 +57,9 @@ func watchedLab(change func(watched)) *Memory {
 			c.Files[name] = string(data)
 		}
 	}
-	unlessGiven(pmxcfsio.ManagerStatusFile, c.manager.Encode())
+	unlessGiven(store.ManagerStatusFile, c.manager.Encode())
 	for node, lrm := range c.lrm {
-		unlessGiven(pmxcfsio.LRMStatusFile(node), lrm.Encode())
+		unlessGiven(store.LRMStatusFile(node), lrm.Encode())
 	}
 	return c.Memory
 }
@@ -67,13 +67,13 @@ func watchedLab(change func(watched)) *Memory {
 // inQEMUState lets pvestatd report a state for vm:100.
 func inQEMUState(state string) func(watched) {
 	return func(c watched) {
-		c.Rows["pve-vm-9.0/100"] = pmxcfsio.UsageRow{"9000", "name", state, "0", fmt.Sprint(testTime.Unix())}
+		c.Rows["pve-vm-9.0/100"] = store.UsageRow{"9000", "name", state, "0", fmt.Sprint(testTime.Unix())}
 	}
 }
 
-func damageManager(c watched) { c.Files[pmxcfsio.ManagerStatusFile] = "{\"master_node\":\"node1\",\n" }
+func damageManager(c watched) { c.Files[store.ManagerStatusFile] = "{\"master_node\":\"node1\",\n" }
 
-func damageLRM(c watched) { c.Files[pmxcfsio.LRMStatusFile("node2")] = "\x00\x00" }
+func damageLRM(c watched) { c.Files[store.LRMStatusFile("node2")] = "\x00\x00" }
 
 func TestCheck(t *testing.T) {
 	const fine = "3 of 3 nodes online, master node1, 2 of 2 services started"
@@ -83,11 +83,11 @@ func TestCheck(t *testing.T) {
 		"OK - " + fine + "; in maintenance: node3":                        func(c watched) { c.manager.NodeStatus["node3"] = ha.NodeMaintenance },
 		"OK - 3 of 3 nodes online, master node1, 1 of 2 services started": func(c watched) { ct(c).Running, ct(c).Guarded = false, false },
 		"OK - 3 of 3 nodes online, no resources to manage": func(c watched) {
-			c.Files[pmxcfsio.ResourcesFile], c.manager.ServiceStatus, c.Time = "vm: 100\n\tstate ignored\n", nil, c.Time.Add(time.Hour)
+			c.Files[store.ResourcesFile], c.manager.ServiceStatus, c.Time = "vm: 100\n\tstate ignored\n", nil, c.Time.Add(time.Hour)
 			c.manager.NodeStatus["deleted"] = ha.NodeUnknown
 		},
 		"OK - 1 of 1 nodes online, no resources to manage": func(c watched) {
-			c.NodeNames, c.Files = nil, map[string]string{pmxcfsio.ManagerStatusFile: ""}
+			c.NodeNames, c.Files = nil, map[string]string{store.ManagerStatusFile: ""}
 		},
 		"WARNING - offline: node3":                        func(c watched) { c.Offline = []string{"node3"} },
 		"WARNING - LRM is silent: node3":                  func(c watched) { c.lrm["node3"].Timestamp -= 31 },
@@ -95,15 +95,15 @@ func TestCheck(t *testing.T) {
 		"WARNING - clock is ahead: node2":                 func(c watched) { c.lrm["node2"].Timestamp += 9 },
 		"WARNING - not protected by the watchdog: ct:200": func(c watched) { ct(c).Guarded = false },
 		"WARNING - freeze: ct:200":                        func(c watched) { ct(c).State = ha.Freeze },
-		"WARNING - not found: vm:999":                     func(c watched) { c.Files[pmxcfsio.ResourcesFile] += "vm: 999\n" },
+		"WARNING - not found: vm:999":                     func(c watched) { c.Files[store.ResourcesFile] += "vm: 999\n" },
 		"WARNING - rules that are not applied: 1": func(c watched) {
-			c.Files[pmxcfsio.RulesFile] = "node-affinity: a\n\tresources vm:100\n\tnodes node1\n\tnew 1\n"
+			c.Files[store.RulesFile] = "node-affinity: a\n\tresources vm:100\n\tnodes node1\n\tnew 1\n"
 		},
 		"WARNING - HA is disarmed": func(c watched) {
 			c.manager.Disarm, ct(c).State, ct(c).Guarded = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed}, ha.Freeze, false
 		},
 		"CRITICAL - no quorum on node1":              func(c watched) { c.HasQuorum, c.Time = false, c.Time.Add(time.Hour) },
-		"CRITICAL - no master":                       func(c watched) { c.Files[pmxcfsio.ManagerStatusFile] = "" },
+		"CRITICAL - no master":                       func(c watched) { c.Files[store.ManagerStatusFile] = "" },
 		"CRITICAL - master node1 is silent for 63 s": func(c watched) { c.manager.Timestamp -= 60 },
 		"CRITICAL - offline: node2; offline: node3":  func(c watched) { c.Offline = []string{"node2", "node3"} },
 		"CRITICAL - LRM is silent: node2":            func(c watched) { delete(c.lrm, "node2") },
@@ -184,8 +184,8 @@ func TestCheckIsOneShortLineWhateverTheFilesSay(t *testing.T) {
 		for i := range 500 {
 			sid := ha.SID(fmt.Sprint("vm:", 1000+i))
 			c.manager.ServiceStatus[sid] = &ha.ServiceStatus{Node: "node1", State: ha.Error}
-			c.Files[pmxcfsio.ResourcesFile] += "vm: " + sid.Name() + "\n\n"
-			c.GuestList[sid.Name()] = pmxcfsio.Guest{Node: "node1", Type: "qemu"}
+			c.Files[store.ResourcesFile] += "vm: " + sid.Name() + "\n\n"
+			c.GuestList[sid.Name()] = store.Guest{Node: "node1", Type: "qemu"}
 		}
 		c.manager.MasterNode, c.manager.Timestamp = "a|b=1\n\x1b[2J", 1
 		c.NodeNames = append(c.NodeNames, strings.Repeat("é", 2000))
@@ -226,7 +226,7 @@ service vm:100 (node1, unknown)
 	m = watchedLab(damageLRM)
 	require.Equal(t, "ct:200 (node2, started), vm:100 (node1, started)", m.statusOf("service"))
 	require.Regexp(t, `node1 +\| - +\| none +\| lock .*\n.*\n.*node2 +\| unknown +\| none +\| unknown +\| unknown`, m.call("fence", "status").stdout)
-	m.Files[pmxcfsio.ManagerStatusFile] = `{"service_status":["vm:100"]}`
+	m.Files[store.ManagerStatusFile] = `{"service_status":["vm:100"]}`
 	require.Contains(t, m.statusOf("damaged"), "manager_status line 1 (at byte 18: expected an object with service states, found '[')")
 }
 
@@ -236,7 +236,7 @@ func TestNothingIsDecidedByADamagedStatus(t *testing.T) {
 		a := m.call("fence", "confirm", "node2", "--yes")
 		require.Equal(t, cli.ExitFailed, a.exit)
 		require.Regexp(t, `^cannot read /etc/pve/.*_status line`, a.stderr)
-		require.NotContains(t, m.Files, pmxcfsio.CommandsFile)
+		require.NotContains(t, m.Files, store.CommandsFile)
 
 		dog := &idleDog{}
 		m.Dog = dog

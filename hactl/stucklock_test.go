@@ -9,8 +9,8 @@ import (
 
 	"pveha/hactl/internal/commands"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/internal/version"
-	"pveha/pmxcfsio"
 )
 
 // withLockedConfig returns a cluster in which the lock of the configuration was taken some time ago. The master
@@ -23,16 +23,16 @@ func withLockedConfig(t *testing.T, age time.Duration, masterVersion string) (m 
 	require.NoError(t, files.Mkdir("priv/lock"))
 	require.NoError(t, files.Mkdir("priv/lock/domain-ha"))
 	m.write("nodes/node2/qemu-server/100.conf", "")
-	m.write(pmxcfsio.ResourcesFile, "vm: 100\n")
+	m.write(store.ResourcesFile, "vm: 100\n")
 	manager := &ha.ManagerStatus{
 		MasterNode: "node1", Timestamp: ha.Epoch(taken.Unix()), Proofs: &ha.Proofs{},
 		NodeStatus:    map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeFence},
 		ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:100": {State: ha.Fence, Node: "node2", UID: "u"}},
 	}
-	m.write(pmxcfsio.ManagerStatusFile, string(manager.Encode()))
+	m.write(store.ManagerStatusFile, string(manager.Encode()))
 	lrm := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: ha.Epoch(time.Now().Unix()), Version: masterVersion}
 	for _, node := range []string{"node1", "node2"} {
-		m.write(pmxcfsio.LRMStatusFile(node), string(lrm.Encode()))
+		m.write(store.LRMStatusFile(node), string(lrm.Encode()))
 	}
 	return m, taken
 }

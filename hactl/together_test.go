@@ -7,14 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 func TestResourcesThatBelongTogether(t *testing.T) {
 	m := policyLab()
-	m.Files[pmxcfsio.RulesFile] = ""
-	m.Files[pmxcfsio.ManagerStatusFile] = `{"master_node":"node1","node_status":{"node1":"online","node2":"online","node3":"online"}}`
-	m.Files[pmxcfsio.ResourcesFile] = "vm: 100\n\tmax_restart 3\n\nvm: 102\n"
+	m.Files[store.RulesFile] = ""
+	m.Files[store.ManagerStatusFile] = `{"master_node":"node1","node_status":{"node1":"online","node2":"online","node3":"online"}}`
+	m.Files[store.ResourcesFile] = "vm: 100\n\tmax_restart 3\n\nvm: 102\n"
 	m.must(t, "rules add resource-affinity apart --resources vm:100,vm:102 --affinity negative")
 	m.must(t, "policy add order shop-9 --resources 102")
 	before := maps.Clone(m.Files)
@@ -28,17 +28,17 @@ func TestResourcesThatBelongTogether(t *testing.T) {
 	}
 
 	m.must(t, "together add shop --resources 101,VM:100,200")
-	require.Equal(t, "vm: 100\n\tmax_restart 3\n\nvm: 102\n\nvm: 101\n\nct: 200\n\n", m.Files[pmxcfsio.ResourcesFile])
-	require.Contains(t, m.Files[pmxcfsio.RulesFile], "resource-affinity: shop\n\taffinity positive\n\tresources ct:200,vm:100,vm:101\n")
+	require.Equal(t, "vm: 100\n\tmax_restart 3\n\nvm: 102\n\nvm: 101\n\nct: 200\n\n", m.Files[store.ResourcesFile])
+	require.Contains(t, m.Files[store.RulesFile], "resource-affinity: shop\n\taffinity positive\n\tresources ct:200,vm:100,vm:101\n")
 	require.Regexp(t, `order: shop-2\n\tafter vm:101@\w+\n\tservices vm:100@\w+\n\norder: shop-3\n\tafter vm:101@\w+,vm:100@\w+\n\tservices ct:200\n`, m.Files[policyFile])
 	require.Contains(t, m.call("together", "add", "back", "--resources", "200,101").stderr, "that would be a circle")
 
 	m.must(t, "together set shop --state stopped")
-	require.Equal(t, 3, strings.Count(m.Files[pmxcfsio.ResourcesFile], "state stopped"))
+	require.Equal(t, 3, strings.Count(m.Files[store.ResourcesFile], "state stopped"))
 	require.Contains(t, m.call("together", "remove", "apart").stderr, "no rule that keeps resources together")
 	m.must(t, "together remove shop")
 	require.Equal(t, before[policyFile], m.Files[policyFile])
-	require.Equal(t, before[pmxcfsio.RulesFile], m.Files[pmxcfsio.RulesFile])
+	require.Equal(t, before[store.RulesFile], m.Files[store.RulesFile])
 }
 
 func TestAGroupIsListedAndMovedByItsName(t *testing.T) {
@@ -51,12 +51,12 @@ func TestAGroupIsListedAndMovedByItsName(t *testing.T) {
 
 	m.must(t, "relocate shop node1")
 	m.must(t, "migrate shop node2")
-	require.Equal(t, "relocate ct:200 node1\nmigrate vm:100 node2\n", m.Files[pmxcfsio.CommandsFile])
+	require.Equal(t, "relocate ct:200 node1\nmigrate vm:100 node2\n", m.Files[store.CommandsFile])
 	require.Equal(t, m.call("relocate", "no/name", "node1"), m.call("relocate", "unknown", "node1"))
 
-	m.Files[pmxcfsio.RulesFile] = "resource-affinity: shop\n\taffinity positive\n\tresources vm:998,vm:999\n"
+	m.Files[store.RulesFile] = "resource-affinity: shop\n\taffinity positive\n\tresources vm:998,vm:999\n"
 	require.Contains(t, m.call("together", "list").stdout, "vm:999")
 	require.Contains(t, m.call("relocate", "shop", "node1").stderr, "no resource of rule 'shop' is managed")
-	m.Files[pmxcfsio.RulesFile] += "\tdisable\n"
+	m.Files[store.RulesFile] += "\tdisable\n"
 	require.Contains(t, m.call("relocate", "shop", "node1").stderr, "is disabled")
 }

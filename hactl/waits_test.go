@@ -11,7 +11,7 @@ import (
 	"pveha/crm/rationale"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/golden"
 )
 
@@ -87,7 +87,7 @@ func TestWhichWaitOfAGuestIsBelieved(t *testing.T) {
 	}
 	m := watchedLab(func(c watched) {
 		waiting(ha.WaitLock, "backup", 900)(c)
-		c.Files[pmxcfsio.ResourcesFile] = "vm: 100\n\nct: 200\n\tstate stopped\n"
+		c.Files[store.ResourcesFile] = "vm: 100\n\nct: 200\n\tstate stopped\n"
 	})
 	require.Contains(t, m.call("status").stdout, "ct:200 (node2, stopping)")
 }

@@ -7,13 +7,12 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/store"
-	"pveha/pmxcfsio"
 )
 
 // EnsureReplicated is [barrier.Barrier.EnsureReplicated] for the manager status. It returns false if that status is
 // missing or corrupt.
 func (n *Node) EnsureReplicated() bool {
-	raw, err := n.readStatus(pmxcfsio.ManagerStatusFile)
+	raw, err := n.readStatus(store.ManagerStatusFile)
 	if err != nil {
 		return false
 	}
@@ -34,21 +33,21 @@ func (e barrierEnv) NewWord() string {
 func (e barrierEnv) Write(name string, text []byte) error {
 	defer e.MayHang("the write of " + name)()
 	err := e.Files.Write(e.Context(), name, text)
-	if errors.Is(err, pmxcfsio.ErrAbsent) && e.Files.Mkdir(e.Context(), path.Dir(name)) == nil { // HA has never been used
+	if errors.Is(err, store.ErrAbsent) && e.Files.Mkdir(e.Context(), path.Dir(name)) == nil { // HA has never been used
 		err = e.Files.Write(e.Context(), name, text)
 	}
 	return err
 }
 
 func (e barrierEnv) AgentLockStamp(node string) (ha.Epoch, error) {
-	return e.Lock(pmxcfsio.AgentLock(node), false).Stamp()
+	return e.Lock(store.AgentLock(node), false).Stamp()
 }
 
 func (e barrierEnv) Poll() { e.polls = true }
 
 func (e barrierEnv) ReadValue(node, key string) ([]byte, error) {
 	value, err := e.Files.KV(e.Context(), node, key)
-	if errors.Is(err, pmxcfsio.ErrAbsent) {
+	if errors.Is(err, store.ErrAbsent) {
 		return nil, nil
 	}
 	return value, err

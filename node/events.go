@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Source is a source of events other than the cluster file system.
@@ -19,7 +19,7 @@ type Source struct {
 // context ends. It wakes the daemon for every file system event for which matters
 // returns true, and for every change of a source. It stops all its goroutines before it
 // returns.
-func (n *Node) Watch(ctx context.Context, cfg pmxcfsio.WatchConfig, sources []Source, matters func(pmxcfsio.Event) bool) {
+func (n *Node) Watch(ctx context.Context, cfg store.WatchConfig, sources []Source, matters func(store.Event) bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(n.ctx, cancel)
 	defer stop()
@@ -49,14 +49,14 @@ func (n *Node) Watch(ctx context.Context, cfg pmxcfsio.WatchConfig, sources []So
 
 // watchFiles wakes the daemon for every batch of changes that contains one that
 // matters.
-func (n *Node) watchFiles(ctx context.Context, cfg pmxcfsio.WatchConfig, matters func(pmxcfsio.Event) bool) {
+func (n *Node) watchFiles(ctx context.Context, cfg store.WatchConfig, matters func(store.Event) bool) {
 	o := n.observer()
 	if o != nil {
 		cfg.Late = o.late
 	}
 	watcher := n.Files.Watch(ctx, cfg)
 	defer watcher.Close()
-	o.observe([]pmxcfsio.Event{{Change: pmxcfsio.MountBack}}, true)
+	o.observe([]store.Event{{Change: store.MountBack}}, true)
 	for batch := range watcher.Events() {
 		wake := false
 		for _, e := range batch {
@@ -72,16 +72,16 @@ func (n *Node) watchFiles(ctx context.Context, cfg pmxcfsio.WatchConfig, matters
 }
 
 // record stores what may explain a reset of this node.
-func (n *Node) record(e pmxcfsio.Event) {
+func (n *Node) record(e store.Event) {
 	switch e.Change {
-	case pmxcfsio.MountLost:
+	case store.MountLost:
 		n.resets.RecordFiles(false)
-	case pmxcfsio.MountBack:
+	case store.MountBack:
 		n.resets.RecordFiles(true)
-	case pmxcfsio.QuorumChanged:
+	case store.QuorumChanged:
 		n.members.forget()
 		n.Quorate()
-	case pmxcfsio.MembersChanged, pmxcfsio.GuestsChanged, pmxcfsio.FileChanged:
+	case store.MembersChanged, store.GuestsChanged, store.FileChanged:
 	}
 }
 
@@ -150,7 +150,7 @@ func sameBytes(a, b string) bool {
 
 // canonical returns a status as pve-ha-go would write it, or unchanged if it cannot be parsed.
 func canonical(name, text string) string {
-	if name == pmxcfsio.ManagerStatusFile {
+	if name == store.ManagerStatusFile {
 		if s, err := ha.ParseManagerStatus(name, []byte(text)); err == nil {
 			return string(s.Encode())
 		}

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/lrm/pve"
 	"pveha/node"
-	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/fake"
@@ -24,7 +24,7 @@ func TestAnEmptyStatusIsReadAgain(t *testing.T) {
 	status := (&ha.ManagerStatus{MasterNode: "node2", Timestamp: 5}).Encode()
 	w := nodes.New(t)
 	n := w.Cluster.Node("node1")
-	require.NoError(t, n.Replace(pmxcfsio.ManagerStatusFile, status))
+	require.NoError(t, n.Replace(store.ManagerStatusFile, status))
 	for _, c := range []struct {
 		node string
 		skip int

@@ -5,7 +5,6 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/store"
-	"pveha/pmxcfsio"
 )
 
 // Lock is a cluster-wide lock. It logs when the daemon gets it and when it is lost.
@@ -80,7 +79,7 @@ func (l *Lock) Break(stamp ha.Epoch) bool {
 func (l *Lock) Return() (returned, done bool) {
 	err := l.lock.Return(l.node.Context())
 	returned = err == nil && l.held
-	done = err == nil || errors.Is(err, pmxcfsio.ErrHeld)
+	done = err == nil || errors.Is(err, store.ErrHeld)
 	l.held = l.held && !done
 	return returned, done
 }

@@ -9,7 +9,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // membersAge is how long the membership is cached within a round. A stale value is harmless here, because the
@@ -21,7 +21,7 @@ type cachedMembers struct {
 	mu      sync.Mutex
 	known   bool
 	at      time.Duration // by Boot, before the call
-	members pmxcfsio.Members
+	members store.Members
 }
 
 // forget makes the next call ask again.
@@ -32,7 +32,7 @@ func (v *cachedMembers) forget() {
 }
 
 // ClusterMembers returns the members of the cluster as of this round.
-func (n *Node) ClusterMembers() (pmxcfsio.Members, error) {
+func (n *Node) ClusterMembers() (store.Members, error) {
 	v := &n.members
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -18,7 +18,6 @@ import (
 	"pveha/node/linkwatch"
 	"pveha/node/recorder"
 	"pveha/node/resetlog"
-	"pveha/pmxcfsio"
 )
 
 // resetLogTimeout is how long Close waits for writes to the local disk.
@@ -149,7 +148,7 @@ func (n *Node) clusterAddresses() []netip.Addr {
 
 // Corosync returns the settings of corosync. Callers must not change them.
 func (n *Node) Corosync() (hacfg.Corosync, error) {
-	return n.corosync.Read(n, pmxcfsio.CorosyncFile, hacfg.ParseCorosync)
+	return n.corosync.Read(n, store.CorosyncFile, hacfg.ParseCorosync)
 }
 
 // NodeName is the name of the local node.
@@ -161,7 +160,7 @@ func (n *Node) NodeName() string { return n.cfg.Node }
 // into its status.
 func (n *Node) Packages(node, daemons string) (release.Node, error) {
 	raw, err := n.Files.KV(n.ctx, node, "version-info")
-	if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) && !errors.Is(err, pmxcfsio.ErrNoIPC) {
+	if err != nil && !errors.Is(err, store.ErrAbsent) && !errors.Is(err, store.ErrNoIPC) {
 		return release.Node{}, err
 	}
 	return release.Of(raw, daemons), nil
@@ -179,7 +178,7 @@ func (n *Node) ChangeConfig(change func(ctx context.Context) error) error {
 			n.meanwhile()
 		}
 	}
-	return n.Files.Domain(n.ctx, pmxcfsio.HADomain, waiting, change)
+	return n.Files.Domain(n.ctx, store.HADomain, waiting, change)
 }
 
 // Close ends all waits and calls in progress. Locks are kept: the daemon releases them,

@@ -8,8 +8,8 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/store"
 	"pveha/node/recorder"
-	"pveha/pmxcfsio"
 )
 
 // observer reads the cluster files for the change recorder. It silently skips a file that cannot be read, because
@@ -37,18 +37,18 @@ func (o *observer) late(by time.Duration) {
 // observe passes a batch of changes to the change recorder. It runs in the goroutine of the watch, after the daemon was
 // woken. woken says whether the batch mattered to the daemon. If the manager status was merely rewritten, only the
 // policy file is read.
-func (o *observer) observe(batch []pmxcfsio.Event, woken bool) {
+func (o *observer) observe(batch []store.Event, woken bool) {
 	if o == nil {
 		return
 	}
 	if since := o.paused.Swap(nil); since != nil {
 		o.changes.RecordPause(*since)
 	}
-	has := func(change pmxcfsio.Change, file string) bool {
-		return slices.Contains(batch, pmxcfsio.Event{Change: change, File: file})
+	has := func(change store.Change, file string) bool {
+		return slices.Contains(batch, store.Event{Change: change, File: file})
 	}
-	all, news := has(pmxcfsio.MountBack, "") || has(pmxcfsio.QuorumChanged, ""), false
-	if all || has(pmxcfsio.MembersChanged, "") || has(pmxcfsio.MountLost, "") || o.changes.Behind() {
+	all, news := has(store.MountBack, "") || has(store.QuorumChanged, ""), false
+	if all || has(store.MembersChanged, "") || has(store.MountLost, "") || o.changes.Behind() {
 		members, err := o.Files.Members(o.ctx)
 		if o.ctx.Err() != nil {
 			return // the daemon ends
@@ -67,23 +67,23 @@ func (o *observer) observe(batch []pmxcfsio.Event, woken bool) {
 	for _, name := range recorder.WatchedFiles {
 		sign := name
 		if name == recorder.PoliciesFile { // pmxcfs has no event for this file, so check it with each manager status
-			sign = pmxcfsio.ManagerStatusFile
+			sign = store.ManagerStatusFile
 		}
-		if !all && !has(pmxcfsio.FileChanged, sign) {
+		if !all && !has(store.FileChanged, sign) {
 			continue
 		}
 		switch raw, err := o.Read(name); {
 		case err == nil:
 			o.changes.ObserveFile(name, raw)
-		case errors.Is(err, pmxcfsio.ErrTimeout): // further reads would hang too, and delay waking the daemon
+		case errors.Is(err, store.ErrTimeout): // further reads would hang too, and delay waking the daemon
 			o.changes.ObserveView(history.View{})
 			return
 		}
 	}
-	if all || woken && has(pmxcfsio.FileChanged, pmxcfsio.ManagerStatusFile) {
+	if all || woken && has(store.FileChanged, store.ManagerStatusFile) {
 		news = o.observeStatus() || news
 	}
-	if news || has(pmxcfsio.GuestsChanged, "") {
+	if news || has(store.GuestsChanged, "") {
 		o.observeGuests()
 	}
 	if news {
@@ -92,7 +92,7 @@ func (o *observer) observe(batch []pmxcfsio.Event, woken bool) {
 }
 
 func (o *observer) observeStatus() (changed bool) {
-	raw, err := o.readStatus(pmxcfsio.ManagerStatusFile)
+	raw, err := o.readStatus(store.ManagerStatusFile)
 	status := &ha.ManagerStatus{}
 	if err == nil && raw != nil {
 		status, err = o.managerStatus.parsed(raw, parseManagerStatus) // the round reuses the cached result
@@ -113,8 +113,8 @@ func (o *observer) observeGuests() {
 // CPU time in an idle cluster. A new mode is therefore recorded only when the master acts on it.
 func (o *observer) observeLRMs() {
 	for _, node := range o.nodes {
-		raw, err := o.Read(pmxcfsio.LRMStatusFile(node))
-		if errors.Is(err, pmxcfsio.ErrTimeout) {
+		raw, err := o.Read(store.LRMStatusFile(node))
+		if errors.Is(err, store.ErrTimeout) {
 			return
 		}
 		o.changes.ObserveLRM(node, raw)
@@ -123,7 +123,7 @@ func (o *observer) observeLRMs() {
 
 // observeMembers records the membership for the daemon that does not record changes of files. last is the time of the
 // previous query, by Boot.
-func (n *Node) observeMembers(last time.Duration, members pmxcfsio.Members, err error) {
+func (n *Node) observeMembers(last time.Duration, members store.Members, err error) {
 	if n.changes == nil || n.recordsFiles || n.ctx.Err() != nil {
 		return
 	}
@@ -134,7 +134,7 @@ func (n *Node) observeMembers(last time.Duration, members pmxcfsio.Members, err 
 }
 
 // viewOf converts the result of a membership query for the history.
-func viewOf(members pmxcfsio.Members, err error) history.View {
+func viewOf(members store.Members, err error) history.View {
 	if err != nil {
 		return history.View{}
 	}

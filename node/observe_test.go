@@ -9,8 +9,8 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/store"
 	"pveha/lrm/pve"
-	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/nodes"
 )
@@ -41,7 +41,7 @@ func TestTheLRMRecordsWhatChangesInTheCluster(t *testing.T) {
 	status := &ha.ManagerStatus{MasterNode: "node2", ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:101": {State: ha.Started, Node: "node1"}}}
 	write := func() {
 		status.Timestamp++
-		require.NoError(t, master.Replace(pmxcfsio.ManagerStatusFile, status.Encode()))
+		require.NoError(t, master.Replace(store.ManagerStatusFile, status.Encode()))
 	}
 	write()
 	env, err := pve.New(pve.Config{Config: cfg})
@@ -56,7 +56,7 @@ func TestTheLRMRecordsWhatChangesInTheCluster(t *testing.T) {
 	write()
 	require.NoError(t, master.Replace("ha/groups.cfg", nil))
 	next(history.KindConfig)
-	require.NoError(t, master.Replace(pmxcfsio.PoliciesFile, []byte("retry: again\n\tall\n")))
+	require.NoError(t, master.Replace(store.PoliciesFile, []byte("retry: again\n\tall\n")))
 	write()
 	require.Equal(t, "again", next(history.KindConfig)[0].Config.Section, "pmxcfs counts no change of this file")
 	write()

@@ -9,7 +9,7 @@ import (
 	"pveha/cfgparse/policy"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 const (
@@ -60,7 +60,7 @@ type policyInputs struct {
 
 type readTraits struct {
 	guest.Traits
-	of     pmxcfsio.Guest
+	of     store.Guest
 	period ha.Epoch // in which they were read
 }
 
@@ -96,7 +96,7 @@ func (c *cachedPolicies) apply() *policy.Applied {
 	}
 	for _, note := range applied.Notes {
 		if !slices.Contains(c.applied.Notes, note) {
-			c.env.Logf(ha.LevelWarning, "%s line %d: %s", pmxcfsio.PoliciesFile, note.Line, note.Text)
+			c.env.Logf(ha.LevelWarning, "%s line %d: %s", store.PoliciesFile, note.Line, note.Text)
 		}
 	}
 	c.applied, c.from = applied, from
@@ -105,8 +105,8 @@ func (c *cachedPolicies) apply() *policy.Applied {
 
 // inputs reads everything on which the policies depend. If there are no policies, it reads only their file.
 func (c *cachedPolicies) inputs() (from policyInputs, services map[ha.SID]ha.ServiceConfig, err error) {
-	from.file, err = c.file.Read(c.env, pmxcfsio.PoliciesFile, func(raw []byte) *hacfg.Policies {
-		file, problems := hacfg.ParsePolicies(pmxcfsio.PoliciesFile, raw)
+	from.file, err = c.file.Read(c.env, store.PoliciesFile, func(raw []byte) *hacfg.Policies {
+		file, problems := hacfg.ParsePolicies(store.PoliciesFile, raw)
 		c.env.LogProblems(problems)
 		return file
 	})
@@ -119,8 +119,8 @@ func (c *cachedPolicies) inputs() (from policyInputs, services map[ha.SID]ha.Ser
 		}
 	}
 	if slices.ContainsFunc(from.file.List, func(p *hacfg.Policy) bool { return p.After != nil }) {
-		from.rules, err = c.rules.Read(c.env, pmxcfsio.RulesFile, func(raw []byte) *hacfg.Rules {
-			rules, _ := hacfg.ParseRules(pmxcfsio.RulesFile, raw) // the master logs the problems
+		from.rules, err = c.rules.Read(c.env, store.RulesFile, func(raw []byte) *hacfg.Rules {
+			rules, _ := hacfg.ParseRules(store.RulesFile, raw) // the master logs the problems
 			return rules
 		})
 		if err != nil {
@@ -157,7 +157,7 @@ func (c *cachedPolicies) traitsOf(sid ha.SID) guest.Traits {
 		return known.Traits
 	}
 	if now >= c.pausedTill {
-		raw, err := c.env.Read(pmxcfsio.GuestFile(listed.Node, listed.Type, id))
+		raw, err := c.env.Read(store.GuestFile(listed.Node, listed.Type, id))
 		if err != nil {
 			c.pausedTill = c.env.Monotonic() + traitsPause
 		} else if raw != nil { // else it has just been moved

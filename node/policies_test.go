@@ -11,7 +11,7 @@ import (
 	"pveha/cfgparse/policy"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/nodes"
 )
 
@@ -31,13 +31,13 @@ func TestPoliciesFollowTheFileAndTheGuests(t *testing.T) {
 	require.Empty(t, round(0).Health)
 	require.Zero(t, ipc.Asked("file "+config)+ipc.Asked("file datacenter.cfg"), "without policies nothing else is read")
 
-	ipc.Files[pmxcfsio.PoliciesFile] = "health: alive\n\tservices vm:100@" + guest.ParseTraits([]byte(first)).Mark + "\n"
+	ipc.Files[store.PoliciesFile] = "health: alive\n\tservices vm:100@" + guest.ParseTraits([]byte(first)).Mark + "\n"
 	applied := round(time.Second)
 	require.Equal(t, "alive", applied.Health["vm:100"].ID)
 	require.Same(t, applied, round(time.Second))
 	require.Equal(t, 1, ipc.Asked("file "+config))
 
-	for _, name := range []string{pmxcfsio.PoliciesFile, config} {
+	for _, name := range []string{store.PoliciesFile, config} {
 		ipc.Fail["file "+name] = syscall.EIO
 		require.Same(t, applied, round(time.Hour), "what cannot be read is as it was")
 		require.Equal(t, 4, n.Traits("vm:100").Startup.Rank())
@@ -58,8 +58,8 @@ func TestANewPolicyFileIsAppliedToTheServicesOfNow(t *testing.T) {
 	ipc := &nodes.Answers{Members: nodes.ThreeMembers, Guests: nodes.GuestList("100 qemu node1", "101 qemu node1"), Files: map[string]string{}}
 	n, lines := answering(t, ipc)
 	for _, id := range []string{"100", "101"} {
-		ipc.Files[pmxcfsio.ResourcesFile] += "vm: " + id + "\n\n"
-		ipc.Files[pmxcfsio.PoliciesFile] = "retry: again\n\tservices vm:" + id + "\n"
+		ipc.Files[store.ResourcesFile] += "vm: " + id + "\n\n"
+		ipc.Files[store.PoliciesFile] = "retry: again\n\tservices vm:" + id + "\n"
 		require.Contains(t, n.Policies().Retry, ha.SID("vm:"+id))
 	}
 	require.Empty(t, lines.Texts())

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/store"
 	"pveha/node"
 	"pveha/node/linkwatch"
 	"pveha/pmxcfsio"
@@ -47,7 +46,7 @@ func (f releasedFiles) boot(members string) *node.Node {
 	files, err := pmxcfsio.New(pmxcfsio.Config{Root: f.dir})
 	require.NoError(f.t, err)
 	n, err := node.New(node.Config{
-		Node: "node1", Boot: "the next boot", Files: store.Pmxcfs{FS: files}, Clock: &nodes.TickClock{},
+		Node: "node1", Boot: "the next boot", Files: node.Pmxcfs{FS: files}, Clock: &nodes.TickClock{},
 		StateDir: f.t.TempDir(), WatchdogSocket: os.DevNull, Links: linkwatch.Config{Off: true},
 	}, node.Daemon{Name: "lrm"})
 	require.NoError(f.t, err)

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/lrm/pve"
-	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/nodes"
@@ -25,7 +25,7 @@ func TestWhatTheLRMMeetsIsToldAfterAReset(t *testing.T) {
 	for want, meet := range map[string]func(*nodes.World, *pve.LRM){
 		"the master asked for this node to be fenced at ": func(_ *nodes.World, env *pve.LRM) {
 			status := ha.ManagerStatus{MasterNode: "node2", NodeStatus: map[string]ha.NodeState{"node1": ha.NodeFence}}
-			require.NoError(t, env.Files.Write(t.Context(), pmxcfsio.ManagerStatusFile, status.Encode()))
+			require.NoError(t, env.Files.Write(t.Context(), store.ManagerStatusFile, status.Encode()))
 			_, err := env.ReadManagerStatus()
 			require.NoError(t, err)
 		},

@@ -7,7 +7,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // cachedResources is resources.cfg together with the guest list.
@@ -16,15 +16,15 @@ type cachedResources struct {
 
 	mu       sync.Mutex
 	joined   *hacfg.Resources // the file that services were made from
-	guests   pmxcfsio.Guests
+	guests   store.Guests
 	services map[ha.SID]ha.ServiceConfig
-	latest   pmxcfsio.Guests // like guests, but with current version numbers
+	latest   store.Guests // like guests, but with current version numbers
 }
 
 // Services returns every configured service whose guest exists, and the digest of the
 // file. Callers share the map.
 func (n *Node) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
-	raw, err := n.Read(pmxcfsio.ResourcesFile)
+	raw, err := n.Read(store.ResourcesFile)
 	if err != nil {
 		return nil, "", err
 	}
@@ -33,7 +33,7 @@ func (n *Node) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
 		return nil, "", err
 	}
 	file, err := n.resources.file.parsed(raw, func(raw []byte) (*hacfg.Resources, error) {
-		file, problems := hacfg.ParseResources(pmxcfsio.ResourcesFile, raw)
+		file, problems := hacfg.ParseResources(store.ResourcesFile, raw)
 		n.LogProblems(problems)
 		return file, nil
 	})
@@ -44,7 +44,7 @@ func (n *Node) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
 }
 
 // join returns the services with the nodes of their guests.
-func (c *cachedResources) join(file *hacfg.Resources, guests pmxcfsio.Guests) map[ha.SID]ha.ServiceConfig {
+func (c *cachedResources) join(file *hacfg.Resources, guests store.Guests) map[ha.SID]ha.ServiceConfig {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.latest = guests
@@ -66,8 +66,8 @@ func (c *cachedResources) join(file *hacfg.Resources, guests pmxcfsio.Guests) ma
 }
 
 // SamePlaces reports whether two lists contain the same guests on the same nodes.
-func SamePlaces(a, b pmxcfsio.Guests) bool {
-	same := func(a, b pmxcfsio.Guest) bool { return a.Node == b.Node && a.Type == b.Type }
+func SamePlaces(a, b store.Guests) bool {
+	same := func(a, b store.Guest) bool { return a.Node == b.Node && a.Type == b.Type }
 	return maps.EqualFunc(a.ByID, b.ByID, same) && maps.EqualFunc(a.Units, b.Units, same)
 }
 
@@ -87,12 +87,12 @@ func guestID(sid ha.SID) (uint32, bool) {
 
 // Datacenter returns datacenter.cfg.
 func (n *Node) Datacenter() (*hacfg.Datacenter, error) {
-	raw, err := n.Read(pmxcfsio.DatacenterFile)
+	raw, err := n.Read(store.DatacenterFile)
 	if err != nil {
 		return nil, err
 	}
 	return n.datacenter.parsed(raw, func(raw []byte) (*hacfg.Datacenter, error) {
-		dc, problems := hacfg.ParseDatacenter(pmxcfsio.DatacenterFile, raw)
+		dc, problems := hacfg.ParseDatacenter(store.DatacenterFile, raw)
 		n.LogProblems(problems)
 		return dc, nil
 	})

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // A node that replaces a file without a rename truncates it first. So an empty status
@@ -20,7 +20,7 @@ const (
 // Read returns the content of a file, nil when there is none.
 func (n *Node) Read(name string) ([]byte, error) {
 	raw, err := n.Files.Read(n.Context(), name)
-	if errors.Is(err, pmxcfsio.ErrAbsent) {
+	if errors.Is(err, store.ErrAbsent) {
 		return nil, nil
 	}
 	if err == nil && raw == nil {
@@ -46,7 +46,7 @@ func (n *Node) readStatus(name string) ([]byte, error) {
 // ReadManagerStatus returns an empty status if none has been written yet. If the file
 // is corrupt, it returns the last status that was read.
 func (n *Node) ReadManagerStatus() (*ha.ManagerStatus, error) {
-	raw, err := n.readStatus(pmxcfsio.ManagerStatusFile)
+	raw, err := n.readStatus(store.ManagerStatusFile)
 	switch {
 	case err != nil:
 		return nil, err
@@ -100,13 +100,13 @@ func (k *lastKnown) update(n *Node, read *ha.ManagerStatus, err error) (*ha.Mana
 }
 
 func parseManagerStatus(raw []byte) (*ha.ManagerStatus, error) {
-	return ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, raw)
+	return ha.ParseManagerStatus(store.ManagerStatusFile, raw)
 }
 
 // ofOneFile converts the error for a file that cannot be read to a [*ha.StatusError],
 // unless the whole file system is unavailable.
 func ofOneFile(name string, err error) error {
-	for _, away := range []error{pmxcfsio.ErrTimeout, pmxcfsio.ErrNotMounted, pmxcfsio.ErrStaleMount, context.Canceled} {
+	for _, away := range []error{store.ErrTimeout, store.ErrNotMounted, store.ErrStaleMount, context.Canceled} {
 		if errors.Is(err, away) {
 			return err
 		}
@@ -117,7 +117,7 @@ func ofOneFile(name string, err error) error {
 // ReadLRMStatus returns an empty status if the node has not written one yet. A
 // [*ha.StatusError] means that only this file cannot be read.
 func (n *Node) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
-	name := pmxcfsio.LRMStatusFile(node)
+	name := store.LRMStatusFile(node)
 	raw, err := n.readStatus(name)
 	if err != nil {
 		return nil, ofOneFile(name, err)

@@ -8,7 +8,6 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/store"
-	"pveha/pmxcfsio"
 )
 
 // UsageLogger is a store that logs when its usage data cannot be read, and when they can be read again. Most readers
@@ -21,9 +20,9 @@ type UsageLogger struct {
 }
 
 // Usage implements [store.Figures].
-func (u *UsageLogger) Usage(ctx context.Context) (map[string]pmxcfsio.UsageRow, error) {
+func (u *UsageLogger) Usage(ctx context.Context) (map[string]store.UsageRow, error) {
 	rows, err := u.Store.Usage(ctx)
-	if ctx.Err() != nil || errors.Is(err, pmxcfsio.ErrNotMounted) { // the daemon stops, or reports that pmxcfs is down
+	if ctx.Err() != nil || errors.Is(err, store.ErrNotMounted) { // the daemon stops, or reports that pmxcfs is down
 		return rows, err
 	}
 	wasFailing := u.failing.Swap(err != nil)

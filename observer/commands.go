@@ -14,7 +14,7 @@ import (
 	"pveha/hactl/exposition"
 	"pveha/hactl/whatif"
 	"pveha/internal/inert"
-	"pveha/internal/store"
+	"pveha/node"
 	"pveha/node/counters"
 	"pveha/node/recorder"
 	"pveha/packaging/switchover"
@@ -70,7 +70,7 @@ func (n Node) Run(ctx context.Context, stdio hactl.Stdio, args []string) int {
 	stdio.Err = rewording{stdio.Err}
 	switch {
 	case slices.Contains(Borrowed, call[0]), helps && slices.Contains(Borrowed, call[1]):
-		return hactl.Run(ctx, hactl.Env{ReadEnv: n.environment(store.Pmxcfs{FS: fs})}, stdio, args)
+		return hactl.Run(ctx, hactl.Env{ReadEnv: n.environment(node.Pmxcfs{FS: fs})}, stdio, args)
 	case helps, call[0] == "report" && call[1] == "--help":
 		fmt.Fprint(stdio.Out, Usage)
 		return hactl.ExitOK
@@ -83,7 +83,7 @@ func (n Node) Run(ctx context.Context, stdio hactl.Stdio, args []string) int {
 	return exitUsage
 }
 
-func (n Node) environment(files store.Pmxcfs) hactl.ReadEnv {
+func (n Node) environment(files node.Pmxcfs) hactl.ReadEnv {
 	env := hactl.NewEnv(hactl.NodeConfig{FS: files, IPC: n.IPC, Node: n.Name, Root: os.Geteuid() == 0, HistoryDir: n.Dir}).ReadEnv
 	env.Watchdog, env.Machine = nil, n.Machine
 	env.Exporter = exporter{hactl.Exporter{FS: files, Node: n.Name, CountsDir: counters.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}}

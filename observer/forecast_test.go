@@ -14,8 +14,8 @@ import (
 	"pveha/crm/pve"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/store"
 	"pveha/node"
-	"pveha/pmxcfsio"
 	"pveha/testbed/storm"
 )
 
@@ -53,14 +53,14 @@ func observe(t *testing.T, h *storm.History, stack storm.Stack, on string) *obse
 			e.By = history.SourceOf(on, history.Observer)
 			events = append(events, e)
 		})
-		var last pmxcfsio.Members
+		var last store.Members
 		var lastStatus int64
 		var due ha.Epoch
 		for running := true; running; running = pause(time.Second) {
 			members, _ := master.Files.Members(t.Context()) // empty while pmxcfs is down
 			versions, _ := master.Files.Versions(t.Context())
 			seen.noteMembers(last, members, now())
-			status := versions.Files[pmxcfsio.ManagerStatusFile]
+			status := versions.Files[store.ManagerStatusFile]
 			if members.Version != last.Version || status != lastStatus || master.Monotonic() >= due {
 				next, _ := o.Look() // it fails without quorum
 				due = master.Monotonic() + next
@@ -84,8 +84,8 @@ func (o *observation) took(guest ha.SID, r Recovery) float64 {
 	return (o.began + o.measured.Recovered[guest] - from).Seconds()
 }
 
-func (o *observation) noteMembers(last, members pmxcfsio.Members, now time.Duration) {
-	quorate := func(m pmxcfsio.Members) bool { return m.Cluster != nil && m.Quorate() }
+func (o *observation) noteMembers(last, members store.Members, now time.Duration) {
+	quorate := func(m store.Members) bool { return m.Cluster != nil && m.Quorate() }
 	if quorate(members) && !quorate(last) {
 		o.quorate = now
 	}

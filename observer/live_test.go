@@ -83,7 +83,7 @@ func newStage(t *testing.T) *stage {
 	s.apply(change{File: "member", Data: new("node3 1")})
 	fs, err := pmxcfsio.NewReadOnly(s.root, nil)
 	require.NoError(t, err)
-	s.master, err = pve.New(pve.Config{Config: node.Config{Node: "node3", Files: &versionCache{Store: store.Pmxcfs{FS: fs}}, Clock: s, StateDir: t.TempDir()}})
+	s.master, err = pve.New(pve.Config{Config: node.Config{Node: "node3", Files: &versionCache{Store: node.Pmxcfs{FS: fs}}, Clock: s, StateDir: t.TempDir()}})
 	require.NoError(t, err)
 	t.Cleanup(s.master.Close)
 	return s
@@ -151,11 +151,11 @@ func (s *stage) play(changes []change) *Report {
 		}
 		s.now = next.T
 		s.apply(next)
-		if next.File == pmxcfsio.CommandsFile && (s.asleep == nil || !s.asleep()) {
+		if next.File == store.CommandsFile && (s.asleep == nil || !s.asleep()) {
 			require.NoError(s, c.LookAtQueue())
 		}
 		// What was recorded at one time has no order.
-		looks = looks || next.File == pmxcfsio.ManagerStatusFile || next.File == "member"
+		looks = looks || next.File == store.ManagerStatusFile || next.File == "member"
 		if looks && (i+1 == len(changes) || changes[i+1].T > next.T) {
 			looks = false
 			look(next.T)
@@ -187,7 +187,7 @@ func edited(t *testing.T, changes []change, from, until float64, old, forged str
 	t.Helper()
 	count := 0
 	for i, c := range changes {
-		if at := c.T - changes[0].T; at >= from && at < until && c.Data != nil && (c.File == pmxcfsio.ManagerStatusFile || c.File == "guests") {
+		if at := c.T - changes[0].T; at >= from && at < until && c.Data != nil && (c.File == store.ManagerStatusFile || c.File == "guests") {
 			count += strings.Count(*c.Data, old)
 			changes[i].Data = new(strings.ReplaceAll(*c.Data, old, forged))
 		}

@@ -6,8 +6,8 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/crm/pve"
 	"pveha/crm/usage"
+	"pveha/internal/store"
 	"pveha/observer/compare"
-	"pveha/pmxcfsio"
 )
 
 // source is the cluster as a master reads it.
@@ -36,8 +36,8 @@ func (s source) Queue() (commands string, writes int64, err error) {
 	if err != nil {
 		return "", 0, err
 	}
-	queue, err := s.Read(pmxcfsio.CommandsFile)
-	return string(queue), versions.Files[pmxcfsio.CommandsFile], err
+	queue, err := s.Read(store.CommandsFile)
+	return string(queue), versions.Files[store.CommandsFile], err
 }
 
 // StaticNodes takes the sizes from .rrd, as what the nodes publish is not on the mount.

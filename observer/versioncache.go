@@ -6,7 +6,6 @@ import (
 	"maps"
 
 	"pveha/internal/store"
-	"pveha/pmxcfsio"
 )
 
 // versionCache caches the files for which pmxcfs has a version counter, and reads one again only if the last
@@ -14,9 +13,9 @@ import (
 // It is not safe for concurrent use.
 type versionCache struct {
 	store.Store
-	versions pmxcfsio.Versions
+	versions store.Versions
 	files    map[string]content
-	guests   *pmxcfsio.Guests
+	guests   *store.Guests
 }
 
 type content struct {
@@ -26,7 +25,7 @@ type content struct {
 
 func (c *versionCache) Under(string) store.Store { return c }
 
-func (c *versionCache) Versions(ctx context.Context) (pmxcfsio.Versions, error) {
+func (c *versionCache) Versions(ctx context.Context) (store.Versions, error) {
 	v, err := c.Store.Versions(ctx)
 	if err != nil || v.StartTime != c.versions.StartTime {
 		c.files, c.guests = map[string]content{}, nil
@@ -44,13 +43,13 @@ func (c *versionCache) Read(ctx context.Context, name string) ([]byte, error) {
 		return kept.data, kept.err
 	}
 	data, err := c.Store.Read(ctx, name)
-	if _, counts := c.versions.Files[name]; counts && (err == nil || errors.Is(err, pmxcfsio.ErrAbsent)) {
+	if _, counts := c.versions.Files[name]; counts && (err == nil || errors.Is(err, store.ErrAbsent)) {
 		c.files[name] = content{data, err}
 	}
 	return data, err
 }
 
-func (c *versionCache) Guests(ctx context.Context) (pmxcfsio.Guests, error) {
+func (c *versionCache) Guests(ctx context.Context) (store.Guests, error) {
 	if c.guests != nil {
 		return *c.guests, nil
 	}

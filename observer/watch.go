@@ -43,7 +43,7 @@ func Watch(ctx context.Context, cfg WatchConfig) error {
 	}
 	record := recorder.Open(recorder.Config{Dir: cfg.Dir, Source: history.SourceOf(cfg.Node, history.Observer), Settings: wdconfig.File, Log: cfg.Log})
 	defer record.Close()
-	quiet := node.Config{Node: cfg.Node, Files: store.Pmxcfs{FS: fs}, Links: linkwatch.Config{Off: true}, WatchdogSocket: os.DevNull, StateDir: cfg.Dir}
+	quiet := node.Config{Node: cfg.Node, Files: node.Pmxcfs{FS: fs}, Links: linkwatch.Config{Off: true}, WatchdogSocket: os.DevNull, StateDir: cfg.Dir}
 	thrifty := quiet
 	thrifty.Files = &versionCache{Store: quiet.Files}
 	master, err := pve.New(pve.Config{Config: thrifty}) // the Perl daemons log what is wrong with the files
@@ -64,11 +64,11 @@ func Watch(ctx context.Context, cfg WatchConfig) error {
 	defer stop()
 	changed, queued := make(chan struct{}, 1), make(chan struct{}, 1)
 	watching.Go(func() {
-		witness.Watch(ctx, pmxcfsio.WatchConfig{Interval: time.Second}, nil, func(e pmxcfsio.Event) bool {
+		witness.Watch(ctx, store.WatchConfig{Interval: time.Second}, nil, func(e store.Event) bool {
 			switch {
-			case e.File == pmxcfsio.CommandsFile:
+			case e.File == store.CommandsFile:
 				signal(queued)
-			case e.File == pmxcfsio.ManagerStatusFile, e.Change == pmxcfsio.MembersChanged:
+			case e.File == store.ManagerStatusFile, e.Change == store.MembersChanged:
 				signal(changed)
 			}
 			return true

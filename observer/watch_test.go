@@ -11,8 +11,8 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/store"
 	"pveha/node/recorder"
-	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
 )
 
@@ -40,7 +40,7 @@ func TestDaemonRecordsFromItsStartToItsEnd(t *testing.T) {
 func TestTheForecastKeepsItsStateBesideTheRecord(t *testing.T) {
 	s := newStage(t)
 	s.apply(change{File: "guests", Data: new("")})
-	s.write(pmxcfsio.ManagerStatusFile, `{"master_node":"node1","timestamp":1}`)
+	s.write(store.ManagerStatusFile, `{"master_node":"node1","timestamp":1}`)
 	cfg := WatchConfig{Node: "node3", Boot: "first", Root: s.root, Dir: t.TempDir(), Log: func(e ha.Entry) { t.Log(e.Text) }, Program: os.Args[0]}
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -63,7 +63,7 @@ func TestNothingCanBeChanged(t *testing.T) {
 	files, ctx := s.master.Files, t.Context()
 	for _, err := range []error{
 		files.Write(ctx, "ha/rules.cfg", []byte("x")), files.Remove(ctx, "ha/rules.cfg"), files.Rename(ctx, "ha/rules.cfg", "ha/x"), files.Mkdir(ctx, "x"),
-		files.NodeLock(pmxcfsio.ManagerLock).Take(ctx), files.LogError(ctx, "tag", "text"),
+		files.NodeLock(store.ManagerLock).Take(ctx), files.LogError(ctx, "tag", "text"),
 	} {
 		require.Error(t, err)
 	}

@@ -10,12 +10,6 @@ import (
 	"pveha/internal/platform"
 )
 
-// Limits of the Perl stack: how long to try for a domain lock, and how long to hold it.
-const (
-	DomainWait = 10 * time.Second
-	DomainHold = 60 * time.Second
-)
-
 // releaseGrace limits the release of a domain lock when the caller's context has ended.
 const releaseGrace = 2 * time.Second
 

@@ -2,50 +2,49 @@ package pmxcfsio
 
 import (
 	"errors"
-	"io/fs"
 	"syscall"
 
 	"pveha/internal/errno"
-	"pveha/internal/platform"
+	"pveha/internal/store"
 )
 
 // Kinds of errors, for errors.Is. It also finds the errno, if there is one
 // (errors.Is(err, syscall.EACCES)).
 var (
 	// ErrAbsent: the file does not exist, and pmxcfs is mounted.
-	ErrAbsent = fs.ErrNotExist
+	ErrAbsent = store.ErrAbsent
 	// ErrExists: the file exists already, or it is the configuration of a guest whose ID is
 	// used on any node.
-	ErrExists = fs.ErrExist
+	ErrExists = store.ErrExists
 	// ErrNotMounted: pmxcfs is not mounted; the root is an ordinary folder.
-	ErrNotMounted = errors.New("cluster file system not mounted")
+	ErrNotMounted = store.ErrNotMounted
 	// ErrStaleMount: pmxcfs died and left its mount behind.
-	ErrStaleMount = platform.NewError("mount of {the cluster file system} is dead")
+	ErrStaleMount = store.ErrStaleMount
 	// ErrNoQuorum: this node has no quorum, so its file system is read-only.
-	ErrNoQuorum = errors.New("no quorum")
+	ErrNoQuorum = store.ErrNoQuorum
 	// ErrBusy: the cluster's communication broke down during the call (EBUSY,
 	// EPERM). It may work again in a moment, or quorum is lost.
-	ErrBusy = errors.New("cluster communication interrupted")
+	ErrBusy = store.ErrBusy
 	// ErrDenied: pmxcfs refuses although it has quorum: another node holds the lock, or the
 	// user has no permission.
-	ErrDenied = platform.NewError("refused by {the cluster file system}")
+	ErrDenied = store.ErrDenied
 	// ErrBroken: pmxcfs failed (EIO). It does so for all writes once its
 	// database has an error, until it is restarted.
-	ErrBroken = errors.New("cluster file system is broken")
+	ErrBroken = store.ErrBroken
 	// ErrFull: there is no space left, here or in the database of pmxcfs.
-	ErrFull = errors.New("cluster file system is full")
+	ErrFull = store.ErrFull
 	// ErrTooLarge: more than [MaxFileSize] bytes.
-	ErrTooLarge = platform.NewError("larger than a file of {the cluster file system} may be")
+	ErrTooLarge = store.ErrTooLarge
 	// ErrTimeout: the call still hangs, and may yet succeed.
-	ErrTimeout = errors.New("cluster file system does not answer")
+	ErrTimeout = store.ErrTimeout
 	// ErrHeld: the lock is held by another node, or was lost to one.
-	ErrHeld = errors.New("lock is held elsewhere")
+	ErrHeld = store.ErrHeld
 	// ErrGarbled: a file that pmxcfs generates is incomplete or cannot be parsed.
-	ErrGarbled = errors.New("cannot be understood")
+	ErrGarbled = store.ErrGarbled
 	// ErrNoIPC: only the IPC of pmxcfs has the answer, and it is not available.
-	ErrNoIPC = platform.NewError("needs the IPC of {pmxcfs}")
+	ErrNoIPC = store.ErrNoIPC
 	// ErrBadName: the name is outside of the file system, or not in its shortest form.
-	ErrBadName = platform.NewError("not a name in {the cluster file system}")
+	ErrBadName = store.ErrBadName
 )
 
 // Error is an error of any method of [FS].

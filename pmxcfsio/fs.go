@@ -12,10 +12,6 @@ import (
 // DefaultRoot is where pmxcfs is mounted.
 const DefaultRoot = "/etc/pve"
 
-// MaxFileSize is the limit of one file in bytes (MEMDB_MAX_FILE_SIZE of pmxcfs:
-// one byte more is EFBIG).
-const MaxFileSize = 1 << 20
-
 // Limits of calls. pmxcfs answers reads from memory at once, but hangs for a second after
 // its start. Writes hang while corosync detects that a node is gone: for 8 s in a small
 // cluster, and longer in a large one.

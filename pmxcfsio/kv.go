@@ -5,9 +5,6 @@ import (
 	"errors"
 )
 
-// MaxKVSize is the size of the largest value that [FS.SetKV] takes, in bytes.
-const MaxKVSize = 32<<10 - 1
-
 // statusSetter is an [IPC] that can write to the status store.
 type statusSetter interface {
 	SetStatus(ctx context.Context, name string, value []byte) error

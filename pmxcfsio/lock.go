@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"pveha/internal/errno"
-	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/store"
 )
 
 // How a lock of pmxcfs works. A lock is a folder in priv/lock.
@@ -23,11 +23,8 @@ import (
 //     the last refresh was more than 120 seconds ago, the folder is gone on all nodes some
 //     milliseconds later. Without such a request a lock never expires.
 
-// LockLifetime is the time from the last refresh of a lock until it expires.
-const LockLifetime = ha.LockLifetime * time.Second
-
 // lockFolder has a folder for each lock.
-const lockFolder = "priv/lock"
+const lockFolder = store.LockDir
 
 // Lock is a lock that a daemon holds for long: that of the master, or that of a node's
 // LRM. The holder is the node, not the process. So only one process of a node may use a

@@ -1,84 +1,63 @@
 package pmxcfsio
 
 import (
-	"fmt"
 	"path"
-	"strings"
+
+	"pveha/internal/store"
 )
 
 // The files of the HA stack.
 const (
-	ResourcesFile     = "ha/resources.cfg"
-	GroupsFile        = "ha/groups.cfg"
-	RulesFile         = "ha/rules.cfg"
-	FenceFile         = "ha/fence.cfg"
-	FenceOptionsFile  = "ha/fence-options.cfg" // the Perl stack does not have it
-	PoliciesFile      = "ha/go-policies.cfg"   // the same
-	RisksFile         = "ha/go-risks.cfg"      // the same
-	RollCallFile      = "ha/go-roll-call"      // the same
-	ManagerStatusFile = "ha/manager_status"
-	CommandsFile      = "ha/crm_commands"
-	DatacenterFile    = "datacenter.cfg"
-	CorosyncFile      = "corosync.conf"
+	ResourcesFile     = store.ResourcesFile     // ha/resources.cfg
+	GroupsFile        = store.GroupsFile        // ha/groups.cfg
+	RulesFile         = store.RulesFile         // ha/rules.cfg
+	FenceFile         = store.FenceFile         // ha/fence.cfg
+	FenceOptionsFile  = store.FenceOptionsFile  // ha/fence-options.cfg; the Perl stack does not have it
+	PoliciesFile      = store.PoliciesFile      // ha/go-policies.cfg; the same
+	RisksFile         = store.RisksFile         // ha/go-risks.cfg; the same
+	BarrierFile       = store.BarrierFile       // ha/go-roll-call; the same
+	ManagerStatusFile = store.ManagerStatusFile // ha/manager_status
+	CommandsFile      = store.CommandsFile      // ha/crm_commands
+	DatacenterFile    = store.DatacenterFile    // datacenter.cfg
+	CorosyncFile      = store.CorosyncFile      // corosync.conf
 )
 
-// haFolder has most of these files. lrmStatus is in the folder of each node.
+// haFolder has most of these files. lrmStatus is in the directory of each node.
 const (
 	haFolder  = "ha"
 	lrmStatus = "lrm_status"
 )
 
 // LRMStatusFile returns the status file of a node's LRM.
-func LRMStatusFile(node string) string { return "nodes/" + node + "/" + lrmStatus }
+func LRMStatusFile(node string) string { return store.LRMStatusFile(node) }
 
-// ConfirmedFile returns the file that answers the roll call in the name of a node that is off.
-func ConfirmedFile(node string) string { return "ha/go-confirmed-" + node }
+// ConfirmedFile returns the file that answers the sync barrier in the name of a node that is off.
+func ConfirmedFile(node string) string { return store.ConfirmedFile(node) }
 
 // The locks of the HA stack.
 const (
-	ManagerLock  = "ha_manager_lock"  // for [FS.NodeLock]
-	TakeoverLock = "ha_takeover_lock" // the same; held while a CRM replaces a lost master
-	HADomain     = "ha"               // for [FS.Domain]
+	ManagerLock  = store.ManagerLock  // for [FS.NodeLock]
+	TakeoverLock = store.TakeoverLock // the same; held while a CRM replaces a lost master
+	HADomain     = store.HADomain     // for [FS.Domain]
 )
 
 // AgentLock returns the lock of a node's LRM.
-func AgentLock(node string) string { return "ha_agent_" + node + "_lock" }
+func AgentLock(node string) string { return store.AgentLock(node) }
 
 // DomainLock returns the lock that [FS.Domain] takes. Use it with [FS.NodeLock] only for [Lock.Stamp].
-func DomainLock(name string) string { return "domain-" + name }
+func DomainLock(name string) string { return store.DomainLock(name) }
 
-// LockPath returns the folder of a lock. It exists while the lock is held.
-func LockPath(name string) string { return lockFolder + "/" + name }
+// LockPath returns the directory of a lock. It exists while the lock is held.
+func LockPath(name string) string { return store.LockPath(name) }
 
-// GuestType is a type of guest. Except for "qemu", it also names the folder of their
-// configurations.
-type GuestType string
-
-// The types in the guest list.
-const (
-	GuestQemu   GuestType = "qemu"
-	GuestLXC    GuestType = "lxc"
-	GuestOpenVZ GuestType = "openvz"
-	GuestUnit   GuestType = "unit" // only in [Guests.Units]
-	GuestIP     GuestType = "ip"   // the same
-)
-
-// UnitFolder is the folder of a node that has a file for each systemd unit and each address that the node owns.
-const UnitFolder = "units"
+// UnitDir is the directory of a node that has a file for each systemd unit and each address that the node owns.
+const UnitDir = store.UnitDir
 
 // UnitFile returns that file. It is empty. The slash of an address is a plus sign there.
-func UnitFile(node, unit string) string {
-	return "nodes/" + node + "/" + UnitFolder + "/" + strings.ReplaceAll(unit, "/", "+") + ".conf"
-}
+func UnitFile(node, unit string) string { return store.UnitFile(node, unit) }
 
 // GuestFile returns the configuration file of a guest.
-func GuestFile(node string, t GuestType, id uint32) string {
-	folder := string(t)
-	if t == GuestQemu {
-		folder = "qemu-server"
-	}
-	return fmt.Sprintf("nodes/%s/%s/%d.conf", node, folder, id)
-}
+func GuestFile(node string, t GuestType, id uint32) string { return store.GuestFile(node, t, id) }
 
 // isGuestFile reports whether a file is the configuration of a VM or a container.
 func isGuestFile(name string) bool {

@@ -9,17 +9,6 @@ import (
 	"strings"
 )
 
-// Versions are the change counters of this node's pmxcfs. A restart of pmxcfs resets them
-// and changes StartTime.
-type Versions struct {
-	StartTime int64            // when pmxcfs was started, seconds since 1970
-	Members   int64            // counter of the membership
-	Guests    int64            // counter of the guest list
-	Files     map[string]int64 // by name: counters of the files that pmxcfs counts
-	// KV counts changes of published values, by node and name ("kv/static-info").
-	KV map[string]map[string]int64
-}
-
 // decode parses a JSON text of pmxcfs. Over the IPC it may end in zero bytes.
 func decode(text []byte, into any) error {
 	return json.Unmarshal(bytes.TrimRight(text, "\x00"), into)
@@ -117,9 +106,6 @@ func parseGuests(text []byte) (Guests, error) {
 	}
 	return g, nil
 }
-
-// UsageRow has the fields of a line of usage data after the key. "U" is an unknown value.
-type UsageRow []string
 
 // parseUsage skips the same lines as the Perl stack: without a key, with less than two
 // values, and a last one without a newline.

@@ -7,48 +7,6 @@ import (
 	"time"
 )
 
-// Members is the membership of the cluster.
-type Members struct {
-	Node    string // the local node
-	Version int64  // changes with every change
-	Cluster *Cluster
-	Nodes   map[string]Member // by name; empty without a cluster
-
-	readOnly bool // there is no Cluster, and the file system cannot be written
-}
-
-// Cluster describes the cluster. A node that is not in a cluster has none.
-type Cluster struct {
-	Name    string
-	Version int64 // of corosync.conf
-	Nodes   int   // how many are configured
-	Quorate bool
-}
-
-// Member is a node of the cluster.
-type Member struct {
-	ID     int
-	Online bool   // its pmxcfs is connected
-	IP     string // "" until the node has published it
-}
-
-// Quorate reports whether the local node has quorum. A node that stands alone always has.
-func (m Members) Quorate() bool { return !m.readOnly && (m.Cluster == nil || m.Cluster.Quorate) }
-
-// Guests lists all guests of the cluster.
-type Guests struct {
-	Version int64 // changes with every change; differs between nodes
-	ByID    map[uint32]Guest
-	Units   map[string]Guest // by the name of the unit; pmxcfs has none
-}
-
-// Guest tells where the configuration of a guest is.
-type Guest struct {
-	Node    string
-	Type    GuestType
-	Version int64 // of its configuration; differs between nodes
-}
-
 // The virtual files.
 const (
 	versionFile = ".version"
@@ -82,7 +40,7 @@ func (f *FS) Members(ctx context.Context) (Members, error) {
 	}
 	// Until pmxcfs has reached corosync, the text is that of a node that stands alone.
 	info, err := f.local(ctx)
-	m.readOnly = err != nil || info.Mode&writeBit == 0
+	m.ReadOnly = err != nil || info.Mode&writeBit == 0
 	return m, nil //nolint:nilerr // the members are known, and a quorum that is not counts as none
 }
 

@@ -10,27 +10,8 @@ import (
 	"pveha/internal/budget"
 )
 
-// Change is a kind of [Event].
-type Change string
-
-// The changes.
-const (
-	MountLost      Change = "lost" // pmxcfs does not answer
-	MountBack      Change = "back" // pmxcfs answers again, or was restarted
-	QuorumChanged  Change = "quorum"
-	MembersChanged Change = "members" // a node was added, removed, or went on- or offline
-	GuestsChanged  Change = "guests"  // the node or the configuration of a guest
-	FileChanged    Change = "file"    // File was written, made or removed
-)
-
 // order sorts the events that are received at once.
 var order = []Change{MountLost, MountBack, QuorumChanged, MembersChanged, GuestsChanged, FileChanged}
-
-// Event is one change.
-type Event struct {
-	Change Change
-	File   string // of FileChanged, from the root
-}
 
 // Times between two polls. Without a journal it takes this long to notice changes by other
 // nodes. With one, only changes of the membership and the quorum, which are not in it.
@@ -38,25 +19,6 @@ const (
 	defaultInterval   = 400 * time.Millisecond
 	journaledInterval = 10 * time.Second
 )
-
-// WatchConfig adds to the files whose changes pmxcfs counts.
-type WatchConfig struct {
-	// Nodes returns the nodes whose lrm_status is watched; nil: none. pmxcfs
-	// does not count changes of these files, so they are read and compared.
-	Nodes func() []string
-	// Files are others whose changes pmxcfs does not count. Each is read at every poll.
-	Files []string
-	// Awaits returns a folder whose removal the caller waits for, such as a lock of another
-	// node. Its removal is a FileChanged. While it exists, a hint makes the watcher check
-	// only this folder, and other changes show with the next regular poll. Nil or "": none.
-	Awaits func() string
-	// Interval is the time between two polls. Zero is 400 ms. With a reliable journal it is
-	// at least 10 s.
-	Interval time.Duration
-	// Late, if set, is called before the events of each poll are sent, with the time since the poll was
-	// due. After a long time, changes may have gone unseen.
-	Late func(time.Duration)
-}
 
 // Watcher reports changes of the membership, the guests, and the files of the HA stack.
 type Watcher struct {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/contract"
 )
 
@@ -35,8 +35,8 @@ func (w fsWorld) FS(node string) contract.FS { return simFS{w, node} }
 
 func (w fsWorld) Names() contract.FSNames {
 	return contract.FSNames{
-		Locks: [2]string{pmxcfsio.ManagerLock, pmxcfsio.AgentLock(w.names[1])}, Domain: pmxcfsio.HADomain,
-		File: pmxcfsio.ManagerStatusFile, Counted: pmxcfsio.ManagerStatusFile, Guest: 101, NoGuest: 999,
+		Locks: [2]string{store.ManagerLock, store.AgentLock(w.names[1])}, Domain: store.HADomain,
+		File: store.ManagerStatusFile, Counted: store.ManagerStatusFile, Guest: 101, NoGuest: 999,
 	}
 }
 
@@ -68,9 +68,9 @@ type simFS struct {
 func kind(err error) error {
 	switch {
 	case errors.Is(err, errNotMounted):
-		return errors.Join(pmxcfsio.ErrNotMounted, err)
+		return errors.Join(store.ErrNotMounted, err)
 	case errors.Is(err, errReadOnly):
-		return errors.Join(pmxcfsio.ErrNoQuorum, err)
+		return errors.Join(store.ErrNoQuorum, err)
 	}
 	return err
 }
@@ -93,7 +93,7 @@ func (f simFS) Lock(name string) contract.FSLock { return simLock{f, name} }
 func (l simLock) Take(context.Context) error {
 	return l.do(func(e *env) error {
 		if !e.take(l.name) {
-			return pmxcfsio.ErrHeld
+			return store.ErrHeld
 		}
 		return nil
 	})
@@ -102,7 +102,7 @@ func (l simLock) Take(context.Context) error {
 func (l simLock) Release(context.Context) error {
 	return l.do(func(e *env) error {
 		if !e.release(l.name) {
-			return pmxcfsio.ErrHeld
+			return store.ErrHeld
 		}
 		return nil
 	})
@@ -111,7 +111,7 @@ func (l simLock) Release(context.Context) error {
 func (f simFS) Read(_ context.Context, name string) ([]byte, error) {
 	var text []byte
 	err := f.do(func(e *env) error {
-		if name != pmxcfsio.ManagerStatusFile {
+		if name != store.ManagerStatusFile {
 			return errors.ErrUnsupported
 		}
 		s, err := e.ReadManagerStatus()
@@ -120,7 +120,7 @@ func (f simFS) Read(_ context.Context, name string) ([]byte, error) {
 		}
 		text = s.Encode()
 		if string(text) == string((&ha.ManagerStatus{}).Encode()) {
-			return pmxcfsio.ErrAbsent
+			return store.ErrAbsent
 		}
 		return nil
 	})
@@ -129,7 +129,7 @@ func (f simFS) Read(_ context.Context, name string) ([]byte, error) {
 
 func (f simFS) Write(_ context.Context, name string, data []byte) error {
 	return f.do(func(e *env) error {
-		if name != pmxcfsio.ManagerStatusFile {
+		if name != store.ManagerStatusFile {
 			return errors.ErrUnsupported
 		}
 		s, err := ha.ParseManagerStatus(name, data)
@@ -140,7 +140,7 @@ func (f simFS) Write(_ context.Context, name string, data []byte) error {
 	})
 }
 
-func (f simFS) MoveGuest(_ context.Context, _ pmxcfsio.GuestType, id uint32, from, to string) error {
+func (f simFS) MoveGuest(_ context.Context, _ store.GuestType, id uint32, from, to string) error {
 	return f.do(func(e *env) error { return e.Steal(ha.SID(fmt.Sprintf("vm:%d", id)), from, to) })
 }
 
@@ -149,28 +149,28 @@ func (f simFS) Quorate(context.Context) (quorate bool, err error) {
 	return quorate, err
 }
 
-func (f simFS) Members(context.Context) (pmxcfsio.Members, error) {
-	m := pmxcfsio.Members{Node: f.node, Nodes: map[string]pmxcfsio.Member{}, Cluster: &pmxcfsio.Cluster{}}
+func (f simFS) Members(context.Context) (store.Members, error) {
+	m := store.Members{Node: f.node, Nodes: map[string]store.Member{}, Cluster: &store.Cluster{}}
 	err := f.do(func(e *env) error {
 		m.Cluster.Quorate = e.Quorate()
 		members, err := e.Members()
 		for name, member := range members {
 			// A node without quorum sees only itself online.
-			m.Nodes[name] = pmxcfsio.Member{Online: member.Online && (m.Cluster.Quorate || name == f.node)}
+			m.Nodes[name] = store.Member{Online: member.Online && (m.Cluster.Quorate || name == f.node)}
 		}
 		return errors.Join(err, e.mounted())
 	})
 	return m, err
 }
 
-func (f simFS) Guests(context.Context) (pmxcfsio.Guests, error) {
-	g := pmxcfsio.Guests{ByID: map[uint32]pmxcfsio.Guest{}}
+func (f simFS) Guests(context.Context) (store.Guests, error) {
+	g := store.Guests{ByID: map[uint32]store.Guest{}}
 	err := f.do(func(e *env) error {
 		services, _, err := e.Services()
 		for sid, s := range services {
 			var id uint32
 			if _, err := fmt.Sscanf(strings.TrimPrefix(string(sid), "vm:"), "%d", &id); err == nil {
-				g.ByID[id] = pmxcfsio.Guest{Node: s.Node, Type: pmxcfsio.GuestQemu}
+				g.ByID[id] = store.Guest{Node: s.Node, Type: store.GuestQemu}
 			}
 		}
 		return err
@@ -178,8 +178,8 @@ func (f simFS) Guests(context.Context) (pmxcfsio.Guests, error) {
 	return g, err
 }
 
-func (f simFS) Versions(context.Context) (pmxcfsio.Versions, error) {
-	return pmxcfsio.Versions{}, errors.ErrUnsupported
+func (f simFS) Versions(context.Context) (store.Versions, error) {
+	return store.Versions{}, errors.ErrUnsupported
 }
 
 func (f simFS) List(context.Context, string) ([]string, error) { return nil, errors.ErrUnsupported }

@@ -8,7 +8,7 @@ import (
 
 	"pveha/crm"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/nodes"
 )
 
@@ -22,12 +22,12 @@ func TestMasterKeepsGuestsOffTheNodesToAvoid(t *testing.T) {
 			w := nodes.New(t)
 			files := w.Cluster.Node("node1")
 			write := func(name, text string) { require.NoError(t, files.Replace(name, []byte(text)), name) }
-			require.NoError(t, files.Unlink(pmxcfsio.GroupsFile))
-			write(pmxcfsio.ResourcesFile, "vm: 101\n\n") // on node1
-			write(pmxcfsio.RulesFile, "node-affinity: off\n\taffinity negative\n\tnodes "+avoided+"\n\tresources vm:101\n"+strict)
+			require.NoError(t, files.Unlink(store.GroupsFile))
+			write(store.ResourcesFile, "vm: 101\n\n") // on node1
+			write(store.RulesFile, "node-affinity: off\n\taffinity negative\n\tnodes "+avoided+"\n\tresources vm:101\n"+strict)
 			for _, node := range w.Nodes() {
 				status := ha.LRMStatus{Mode: ha.ModeActive, State: ha.LRMWaitForAgentLock, Timestamp: ha.Epoch(nodes.Epoch.Unix())}
-				write(pmxcfsio.LRMStatusFile(node), string(status.Encode()))
+				write(store.LRMStatusFile(node), string(status.Encode()))
 			}
 			master := crm.New(w.CRM("node1"), crm.Config{})
 			for rounds := 0; rounds < 6; {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // unconfirmed is the content of the command queue after a write that should have emptied the
@@ -16,7 +16,7 @@ type unconfirmed struct{ content string }
 
 // CommandsPending reports whether any command is pending.
 func (c *CRM) CommandsPending() (bool, error) {
-	raw, err := c.Read(pmxcfsio.CommandsFile)
+	raw, err := c.Read(store.CommandsFile)
 	return len(raw) > 0 || err == nil && c.unconfirmed.content != "", err
 }
 
@@ -31,7 +31,7 @@ func (c *CRM) PollCommands() (string, error) {
 		return "", nil
 	}
 	commands, err := c.takeCommands(c.changeConfig)
-	if c.configLockStuck && errors.Is(err, pmxcfsio.ErrHeld) {
+	if c.configLockStuck && errors.Is(err, store.ErrHeld) {
 		return "", nil
 	}
 	return commands, err
@@ -44,13 +44,13 @@ func (c *CRM) TakeCommands() (string, error) { return c.takeCommands(c.ChangeCon
 func (c *CRM) takeCommands(underLock func(change func(ctx context.Context) error) error) (string, error) {
 	taken, done := "", false
 	err := underLock(func(ctx context.Context) error {
-		raw, err := c.Files.Read(ctx, pmxcfsio.CommandsFile)
-		if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
+		raw, err := c.Files.Read(ctx, store.CommandsFile)
+		if err != nil && !errors.Is(err, store.ErrAbsent) {
 			return err
 		}
 		taken = c.unconfirmed.join(string(raw))
 		if len(raw) > 0 {
-			if err := c.Files.Write(ctx, pmxcfsio.CommandsFile, []byte{}); err != nil {
+			if err := c.Files.Write(ctx, store.CommandsFile, []byte{}); err != nil {
 				c.unconfirmed.keep(taken, err)
 				return err
 			}
@@ -80,7 +80,7 @@ func (u *unconfirmed) join(queued string) string {
 
 // keep stores the content if err leaves open whether the write has succeeded.
 func (u *unconfirmed) keep(content string, err error) {
-	if errors.Is(err, pmxcfsio.ErrTimeout) || errors.Is(err, pmxcfsio.ErrBusy) ||
+	if errors.Is(err, store.ErrTimeout) || errors.Is(err, store.ErrBusy) ||
 		errors.Is(err, context.DeadlineExceeded) {
 		u.content = content
 	}

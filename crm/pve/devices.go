@@ -8,7 +8,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fenceagent"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // reviewInterval is for how many seconds the review of an unchanged fence.cfg is reused. It is repeated because an
@@ -29,7 +29,7 @@ func (c *CRM) usableDevices(written *hacfg.Fence) *hacfg.Fence {
 	var faults []string
 	for _, f := range review.Faults {
 		text := fmt.Sprintf("fence device '%s' is not used for node '%s' - %s line %d: %v",
-			f.Device, strings.Join(f.Nodes, "', '"), pmxcfsio.FenceFile, f.Line, f.Err)
+			f.Device, strings.Join(f.Nodes, "', '"), store.FenceFile, f.Line, f.Err)
 		if len(f.Nodes) > 0 && !slices.Contains(c.fencing.faults, text) {
 			c.Logf(ha.LevelErr, "%s", text)
 		}

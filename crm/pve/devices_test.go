@@ -11,7 +11,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/nodes"
 )
 
@@ -21,8 +21,8 @@ func TestTheMasterLeavesOutUnusableDevices(t *testing.T) {
 	agents, err := filepath.Abs("../fenceagent/testdata")
 	require.NoError(t, err)
 	master.UseAgentsIn(agents)
-	require.NoError(t, master.Files.Write(t.Context(), pmxcfsio.DatacenterFile, []byte("fencing: hardware\n")))
-	require.NoError(t, master.Files.Write(t.Context(), pmxcfsio.FenceFile,
+	require.NoError(t, master.Files.Write(t.Context(), store.DatacenterFile, []byte("fencing: hardware\n")))
+	require.NoError(t, master.Files.Write(t.Context(), store.FenceFile,
 		[]byte("device d fence_test ip=1\nconnect d node=node1 plug=on\nconnect d node=node2 plug=off\nconnect d node=node3 n=off\n")))
 	_, err = master.Fencing()
 	require.NoError(t, err)

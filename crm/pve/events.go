@@ -4,8 +4,8 @@ import (
 	"context"
 	"regexp"
 
+	"pveha/internal/store"
 	"pveha/node"
-	"pveha/pmxcfsio"
 )
 
 // Run wakes the daemon when something has changed that a round of the CRM depends on, until
@@ -16,27 +16,27 @@ import (
 // manager status, which the CRM writes itself.
 func (c *CRM) Run(ctx context.Context) {
 	statuses := c.StatusFilter()
-	var places pmxcfsio.Guests
-	c.Watch(ctx, pmxcfsio.WatchConfig{Nodes: c.watchedNodes, Awaits: c.awaitedLock}, nil, func(e pmxcfsio.Event) bool {
+	var places store.Guests
+	c.Watch(ctx, store.WatchConfig{Nodes: c.watchedNodes, Awaits: c.awaitedLock}, nil, func(e store.Event) bool {
 		switch e.Change {
-		case pmxcfsio.MountLost:
+		case store.MountLost:
 			return false
-		case pmxcfsio.MountBack, pmxcfsio.QuorumChanged, pmxcfsio.MembersChanged:
+		case store.MountBack, store.QuorumChanged, store.MembersChanged:
 			return true
-		case pmxcfsio.GuestsChanged:
+		case store.GuestsChanged:
 			guests, err := c.Files.Guests(ctx)
 			if err == nil && node.SamePlaces(places, guests) {
 				return false // only the configuration of a guest has changed
 			}
 			places = guests
 			return true
-		case pmxcfsio.FileChanged:
+		case store.FileChanged:
 		}
 		switch e.File {
-		case pmxcfsio.CommandsFile:
+		case store.CommandsFile:
 			queue, err := c.Read(e.File)
 			return err != nil || len(queue) > 0
-		case pmxcfsio.LockPath(pmxcfsio.ManagerLock), pmxcfsio.ResourcesFile, pmxcfsio.RulesFile, pmxcfsio.GroupsFile, pmxcfsio.DatacenterFile:
+		case store.LockPath(store.ManagerLock), store.ResourcesFile, store.RulesFile, store.GroupsFile, store.DatacenterFile:
 			return true
 		}
 		return isLRMStatus.MatchString(e.File) && statuses.Update(e.File)
@@ -51,7 +51,7 @@ func (c *CRM) awaitedLock() string {
 	if !c.manager.Kept() {
 		return ""
 	}
-	return pmxcfsio.LockPath(pmxcfsio.ManagerLock)
+	return store.LockPath(store.ManagerLock)
 }
 
 // watchedNodes returns the nodes whose LRM status is watched: all for the master, none for

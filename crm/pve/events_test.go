@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/nodes"
 )
 
@@ -18,14 +18,14 @@ func TestWhatWakesACRM(t *testing.T) {
 	require.True(t, env.ManagerLock())
 	nodes.Run(t, env.Run)
 	n, wakes := w.Cluster.Node("node1"), w.Wakes("node2", env.Waker)
-	wakes.Settle(t, func() { require.NoError(t, n.Touch(pmxcfsio.ResourcesFile)) })
+	wakes.Settle(t, func() { require.NoError(t, n.Touch(store.ResourcesFile)) })
 
 	w.Queue("arm-ha")
 	wakes.RequireWoken(t, "a command")
 	wakes.Quiet(t)
 	require.Equal(t, "arm-ha\n", take(t, env))
 	status := &ha.LRMStatus{State: ha.LRMActive, Timestamp: 100}
-	require.NoError(t, n.Replace(pmxcfsio.LRMStatusFile("node1"), status.Encode()))
+	require.NoError(t, n.Replace(store.LRMStatusFile("node1"), status.Encode()))
 	wakes.RequireWoken(t, "the status of an LRM")
 	wakes.Quiet(t)
 
@@ -36,13 +36,13 @@ func TestWhatWakesACRM(t *testing.T) {
 	// Changes without news.
 	require.NoError(t, n.Replace("nodes/node3/qemu-server/101.conf", []byte("cores: 8\n")))
 	status.Timestamp = 110
-	require.NoError(t, n.Replace(pmxcfsio.LRMStatusFile("node1"), status.Encode()))
-	require.NoError(t, n.Replace(pmxcfsio.ManagerStatusFile, (&ha.ManagerStatus{Timestamp: 5}).Encode()))
-	require.NoError(t, n.Replace(pmxcfsio.CommandsFile, nil))
+	require.NoError(t, n.Replace(store.LRMStatusFile("node1"), status.Encode()))
+	require.NoError(t, n.Replace(store.ManagerStatusFile, (&ha.ManagerStatus{Timestamp: 5}).Encode()))
+	require.NoError(t, n.Replace(store.CommandsFile, nil))
 	wakes.RequireQuiet(t, "a status that was only written again, its own status, an empty queue, a guest's configuration")
 
 	status.Mode = ha.ModeMaintenance
-	require.NoError(t, n.Replace(pmxcfsio.LRMStatusFile("node1"), status.Encode()))
+	require.NoError(t, n.Replace(store.LRMStatusFile("node1"), status.Encode()))
 	wakes.RequireWoken(t, "another mode of an LRM")
 	require.NoError(t, w.Cluster.Partition("node3"))
 	wakes.RequireWoken(t, "a node that is lost")
@@ -59,7 +59,7 @@ func TestALockThatIsGivenBackWakesTheSlaves(t *testing.T) {
 	require.True(t, slave.ManagerLockKept())
 	nodes.Run(t, slave.Run)
 	wakes := w.Wakes("node2", slave.Waker)
-	wakes.Settle(t, func() { require.NoError(t, w.Cluster.Node("node1").Touch(pmxcfsio.ResourcesFile)) })
+	wakes.Settle(t, func() { require.NoError(t, w.Cluster.Node("node1").Touch(store.ResourcesFile)) })
 	require.True(t, master.ReleaseManagerLock())
 	wakes.RequireWoken(t, "a lock that is free")
 	require.True(t, slave.ManagerLock())

@@ -6,8 +6,8 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node"
-	"pveha/pmxcfsio"
 )
 
 // fencingFiles are the files of the fencing configuration. Each is parsed, and its problems
@@ -34,11 +34,11 @@ func (c *CRM) Fencing() (config fence.Config, err error) {
 	if config.Corosync, err = c.Corosync(); err != nil {
 		return config, err
 	}
-	config.FenceOptions, err = c.fencing.options.Read(c.Node, pmxcfsio.FenceOptionsFile, c.parseFenceOptions)
+	config.FenceOptions, err = c.fencing.options.Read(c.Node, store.FenceOptionsFile, c.parseFenceOptions)
 	if err != nil || !config.Mode.UsesDevices() {
 		return config, err
 	}
-	written, err := c.fencing.devices.Read(c.Node, pmxcfsio.FenceFile, c.parseFence)
+	written, err := c.fencing.devices.Read(c.Node, store.FenceFile, c.parseFence)
 	if err == nil {
 		config.Devices = c.usableDevices(written)
 	}
@@ -52,18 +52,18 @@ func (c *CRM) MembersVersion() (fence.MembersVersion, error) {
 }
 
 func (c *CRM) parseFenceOptions(raw []byte) hacfg.FenceOptions {
-	options, problems := hacfg.ParseFenceOptions(pmxcfsio.FenceOptionsFile, raw)
+	options, problems := hacfg.ParseFenceOptions(store.FenceOptionsFile, raw)
 	c.LogProblems(problems)
 	return options
 }
 
 func (c *CRM) parseFence(raw []byte) *hacfg.Fence {
-	devices, err := hacfg.ParseFenceStrictly(pmxcfsio.FenceFile, raw)
+	devices, err := hacfg.ParseFenceStrictly(store.FenceFile, raw)
 	switch {
 	case err != nil:
 		c.Logf(ha.LevelErr, "no fence device is used - %s", strings.ReplaceAll(err.Error(), "\n", " "))
 	case len(devices.Devices) == 0:
-		c.Logf(ha.LevelWarning, "no fence device is used - %s has none", pmxcfsio.FenceFile)
+		c.Logf(ha.LevelWarning, "no fence device is used - %s has none", store.FenceFile)
 	}
 	return devices
 }

@@ -38,12 +38,12 @@ func answering(t *testing.T, ipc *nodes.Answers) (*pve.CRM, *nodes.TickClock, *f
 func TestAnEmptyQueueIsNotWritten(t *testing.T) {
 	w := nodes.New(t)
 	n := w.Cluster.Node("node1")
-	require.NoError(t, n.Replace(pmxcfsio.CommandsFile, nil))
-	require.NoError(t, n.Utime(pmxcfsio.CommandsFile, time.Unix(1000, 0)))
+	require.NoError(t, n.Replace(store.CommandsFile, nil))
+	require.NoError(t, n.Utime(store.CommandsFile, time.Unix(1000, 0)))
 	content, err := w.CRM("node1").TakeCommands()
 	require.NoError(t, err)
 	require.Empty(t, content)
-	a, err := n.Stat(pmxcfsio.CommandsFile)
+	a, err := n.Stat(store.CommandsFile)
 	require.NoError(t, err)
 	require.Equal(t, int64(1000), a.Mtime.Unix())
 }
@@ -68,12 +68,12 @@ func TestCommandsOfAWriteThatTimedOutAreNeitherLostNorRepeated(t *testing.T) {
 			require.True(t, env.ManagerLock())
 			w.Queue("arm-ha")
 			_, err := w.Cluster.Inject(cfsemu.Fault{
-				Node: "node1", Op: cfsemu.OpRename, Path: pmxcfsio.CommandsFile,
+				Node: "node1", Op: cfsemu.OpRename, Path: store.CommandsFile,
 				Kind: cfsemu.FaultError, Errno: syscall.EBUSY, After: c.after, Count: 1,
 			})
 			require.NoError(t, err)
 			content, err := env.TakeCommands()
-			require.ErrorIs(t, err, pmxcfsio.ErrBusy)
+			require.ErrorIs(t, err, store.ErrBusy)
 			require.Empty(t, content)
 			if c.later != "" {
 				w.Queue(c.later)
@@ -102,7 +102,7 @@ func TestCommandsAreForgottenWithTheLock(t *testing.T) {
 	require.True(t, env.ManagerLock())
 	w.Queue("arm-ha")
 	_, err := w.Cluster.Inject(cfsemu.Fault{
-		Node: "node1", Op: cfsemu.OpRename, Path: pmxcfsio.CommandsFile, Kind: cfsemu.FaultError, Errno: syscall.EBUSY, Count: 1,
+		Node: "node1", Op: cfsemu.OpRename, Path: store.CommandsFile, Kind: cfsemu.FaultError, Errno: syscall.EBUSY, Count: 1,
 	})
 	require.NoError(t, err)
 	_, err = env.TakeCommands()
@@ -122,7 +122,7 @@ func TestAFileSystemThatHangsFailsEveryCall(t *testing.T) {
 	})
 	require.NoError(t, err)
 	var lines fake.Journal
-	c, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: store.Pmxcfs{FS: fs}, Log: lines.Log, StateDir: t.TempDir(), Links: linkwatch.Config{Off: true}}})
+	c, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: node.Pmxcfs{FS: fs}, Log: lines.Log, StateDir: t.TempDir(), Links: linkwatch.Config{Off: true}}})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	_, err = w.Cluster.Inject(cfsemu.Fault{Node: "node1", Kind: cfsemu.FaultHang})
@@ -141,7 +141,7 @@ func TestAFileSystemThatHangsFailsEveryCall(t *testing.T) {
 	} {
 		err := call()
 		require.Error(t, err, name)
-		require.True(t, errors.Is(err, pmxcfsio.ErrTimeout) || errors.Is(err, context.DeadlineExceeded), "%s: %v", name, err)
+		require.True(t, errors.Is(err, store.ErrTimeout) || errors.Is(err, context.DeadlineExceeded), "%s: %v", name, err)
 	}
 }
 

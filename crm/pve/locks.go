@@ -2,8 +2,8 @@ package pve
 
 import (
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node"
-	"pveha/pmxcfsio"
 )
 
 // ManagerLock takes the manager lock or refreshes it.
@@ -33,7 +33,7 @@ func (c *CRM) AgentLock(node string) bool { return c.agent(node).Take() }
 func (c *CRM) ReturnAgentLock(node string) bool {
 	returned, done := c.agent(node).Return()
 	if returned {
-		c.Logf(ha.LevelInfo, "node '%s' is back, released lock '%s'", node, pmxcfsio.AgentLock(node))
+		c.Logf(ha.LevelInfo, "node '%s' is back, released lock '%s'", node, store.AgentLock(node))
 	}
 	return done
 }
@@ -59,7 +59,7 @@ func (c *CRM) ReleaseTakeoverLock() { c.takeover.Release() }
 // agent returns the agent lock of a node.
 func (c *CRM) agent(name string) *node.Lock {
 	if c.agents[name] == nil {
-		c.agents[name] = c.Lock(pmxcfsio.AgentLock(name), false)
+		c.agents[name] = c.Lock(store.AgentLock(name), false)
 	}
 	return c.agents[name]
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 func TestNumbers(t *testing.T) {
@@ -14,6 +14,6 @@ func TestNumbers(t *testing.T) {
 	} {
 		require.Equal(t, want, memory(text), text)
 	}
-	require.Equal(t, "", column(pmxcfsio.UsageRow{"1"}, 3))
+	require.Equal(t, "", column(store.UsageRow{"1"}, 3))
 	require.Equal(t, "", column(nil, 0))
 }

@@ -11,9 +11,9 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node"
 	"pveha/node/notify"
-	"pveha/pmxcfsio"
 )
 
 // Config is what the environment needs.
@@ -55,7 +55,7 @@ var (
 // the cluster as the master does. If something is missing, its first use fails.
 func New(cfg Config) (*CRM, error) {
 	if cfg.Files != nil {
-		cfg.Files = cfg.Files.Under(pmxcfsio.ManagerLock)
+		cfg.Files = cfg.Files.Under(store.ManagerLock)
 	}
 	n, err := node.New(cfg.Config, node.CRM)
 	if err != nil {
@@ -63,8 +63,8 @@ func New(cfg Config) (*CRM, error) {
 	}
 	c := &CRM{
 		Node:          n,
-		manager:       n.Lock(pmxcfsio.ManagerLock, true),
-		takeover:      n.Lock(pmxcfsio.TakeoverLock, false),
+		manager:       n.Lock(store.ManagerLock, true),
+		takeover:      n.Lock(store.TakeoverLock, false),
 		agents:        map[string]*node.Lock{},
 		onlyKnown:     cfg.OnlyKnownAgents,
 		notifications: notify.New(cfg.Notify, n.Log),
@@ -101,7 +101,7 @@ func (c *CRM) Members() (map[string]nodestate.Member, error) {
 // WriteManagerStatus replaces the status as a whole.
 func (c *CRM) WriteManagerStatus(s *ha.ManagerStatus) error {
 	defer c.MayHang("the write of the manager status")()
-	return c.Files.Write(c.Context(), pmxcfsio.ManagerStatusFile, s.Encode())
+	return c.Files.Write(c.Context(), store.ManagerStatusFile, s.Encode())
 }
 
 // Notify notifies the administrators that a node is fenced. It does not wait; a failure is

@@ -3,7 +3,7 @@ package pve
 import (
 	"pveha/internal/ha"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // NodeRelease returns what is known of the packages of a node.
@@ -14,7 +14,7 @@ func (c *CRM) NodeRelease(node string) (release.Node, error) {
 	}
 	packages, err := c.Packages(node, lrm.Daemons())
 	if err == nil && packages.Daemons == "" && lrm.Timestamp != 0 {
-		raw, unread := c.Read(pmxcfsio.LRMStatusFile(node))
+		raw, unread := c.Read(store.LRMStatusFile(node))
 		packages.MayBeOurs = unread != nil || ha.InOurForm(raw)
 	}
 	return packages, err

@@ -11,7 +11,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // UpdateServices changes services in resources.cfg, all or none.
@@ -20,11 +20,11 @@ func (c *CRM) UpdateServices(changes map[ha.SID]crm.ServiceChange) error {
 		return nil
 	}
 	err := c.changeConfig(func(ctx context.Context) error {
-		raw, err := c.Files.Read(ctx, pmxcfsio.ResourcesFile)
-		if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
+		raw, err := c.Files.Read(ctx, store.ResourcesFile)
+		if err != nil && !errors.Is(err, store.ErrAbsent) {
 			return err
 		}
-		resources, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, raw)
+		resources, _ := hacfg.ParseResources(store.ResourcesFile, raw)
 		for _, sid := range slices.Sorted(maps.Keys(changes)) {
 			if resources.ByID[sid] == nil {
 				return fmt.Errorf("no such resource '%s'", sid)
@@ -37,7 +37,7 @@ func (c *CRM) UpdateServices(changes map[ha.SID]crm.ServiceChange) error {
 		if err != nil {
 			return err
 		}
-		return c.Files.Write(ctx, pmxcfsio.ResourcesFile, text)
+		return c.Files.Write(ctx, store.ResourcesFile, text)
 	})
 	if err != nil {
 		return fmt.Errorf("update resources config failed: %w", err)

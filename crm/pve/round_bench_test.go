@@ -74,13 +74,13 @@ func newLarge(t testing.TB, guests int, advised bool) *large {
 			}
 		}
 		l.write("storage.cfg", "rbd: ceph\n\nnfs: san\n\tnodes "+strings.Join(san, ",")+"\n")
-		l.write(pmxcfsio.PoliciesFile, "order: a\n\tall 1\n\nhealth: b\n\tall 1\n\nretry: c\n\tall 1\n")
+		l.write(store.PoliciesFile, "order: a\n\tall 1\n\nhealth: b\n\tall 1\n\nretry: c\n\tall 1\n")
 	}
 	require.NoError(t, os.MkdirAll(filepath.Join(l.root, "priv", "lock"), 0o755))
 	require.NoError(t, os.Symlink("nodes/node00", filepath.Join(l.root, "local")))
 	files, err := pmxcfsio.New(pmxcfsio.Config{Root: l.root, Clock: l.clock})
 	require.NoError(t, err)
-	l.CRM, err = pve.New(pve.Config{Config: node.Config{Node: "node00", Files: store.Pmxcfs{FS: files}, Clock: l.clock, StateDir: t.TempDir(), Links: linkwatch.Config{Off: true}}})
+	l.CRM, err = pve.New(pve.Config{Config: node.Config{Node: "node00", Files: node.Pmxcfs{FS: files}, Clock: l.clock, StateDir: t.TempDir(), Links: linkwatch.Config{Off: true}}})
 	require.NoError(t, err)
 	t.Cleanup(l.Close)
 	record := func(e history.Event) {

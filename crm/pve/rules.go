@@ -6,7 +6,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // lastLogged is the last text of a file whose problems were logged. They are logged again
@@ -26,11 +26,11 @@ func (l *lastLogged) isNew(raw []byte) bool {
 
 // Rules returns the affinity rules.
 func (c *CRM) Rules() (*hacfg.Rules, error) {
-	raw, err := c.Read(pmxcfsio.RulesFile)
+	raw, err := c.Read(store.RulesFile)
 	if err != nil {
 		return nil, err
 	}
-	rules, problems := hacfg.ParseRules(pmxcfsio.RulesFile, raw)
+	rules, problems := hacfg.ParseRules(store.RulesFile, raw)
 	if c.rules.isNew(raw) {
 		c.LogProblems(problems)
 		for _, p := range rules.NotUnderstood() {
@@ -47,17 +47,17 @@ func (c *CRM) WriteRules(r *hacfg.Rules) error {
 		return err
 	}
 	return c.changeConfig(func(ctx context.Context) error {
-		return c.Files.Write(ctx, pmxcfsio.RulesFile, text)
+		return c.Files.Write(ctx, store.RulesFile, text)
 	})
 }
 
 // Groups returns the groups of a cluster that has not replaced them by rules.
 func (c *CRM) Groups() (*hacfg.Groups, error) {
-	raw, err := c.Read(pmxcfsio.GroupsFile)
+	raw, err := c.Read(store.GroupsFile)
 	if err != nil {
 		return nil, err
 	}
-	groups, problems := hacfg.ParseGroups(pmxcfsio.GroupsFile, raw)
+	groups, problems := hacfg.ParseGroups(store.GroupsFile, raw)
 	if c.groups.isNew(raw) {
 		c.LogProblems(problems)
 	}
@@ -65,18 +65,18 @@ func (c *CRM) Groups() (*hacfg.Groups, error) {
 }
 
 // oldGroupsFile keeps what rules cannot express.
-const oldGroupsFile = pmxcfsio.GroupsFile + ".old"
+const oldGroupsFile = store.GroupsFile + ".old"
 
 // DeleteGroups removes the groups. A file with comments or unknown lines is renamed
 // instead.
 func (c *CRM) DeleteGroups() error {
 	return c.changeConfig(func(ctx context.Context) error {
-		raw, err := c.Files.Read(ctx, pmxcfsio.GroupsFile)
+		raw, err := c.Files.Read(ctx, store.GroupsFile)
 		if err == nil {
-			if groups, _ := hacfg.ParseGroups(pmxcfsio.GroupsFile, raw); groups.Source != "" {
-				err = c.Files.Rename(ctx, pmxcfsio.GroupsFile, oldGroupsFile)
+			if groups, _ := hacfg.ParseGroups(store.GroupsFile, raw); groups.Source != "" {
+				err = c.Files.Rename(ctx, store.GroupsFile, oldGroupsFile)
 			} else {
-				err = c.Files.Remove(ctx, pmxcfsio.GroupsFile)
+				err = c.Files.Remove(ctx, store.GroupsFile)
 			}
 		}
 		if err != nil {

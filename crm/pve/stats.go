@@ -14,8 +14,8 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node"
-	"pveha/pmxcfsio"
 )
 
 // Rows of usage data, as pvestatd of pve-manager writes them, with the columns
@@ -46,11 +46,11 @@ type loadReader struct {
 	figures *node.UsageLogger
 	members func() (map[string]nodestate.Member, error)
 
-	rows map[string]pmxcfsio.UsageRow
+	rows map[string]store.UsageRow
 	read time.Duration // when rows were, by Boot
 }
 
-func (c *loadReader) usageRows() (map[string]pmxcfsio.UsageRow, error) {
+func (c *loadReader) usageRows() (map[string]store.UsageRow, error) {
 	now := c.node.Boot()
 	if c.rows != nil && now-c.read < usageAge {
 		return c.rows, nil
@@ -60,14 +60,14 @@ func (c *loadReader) usageRows() (map[string]pmxcfsio.UsageRow, error) {
 		return nil, err
 	}
 	if rows == nil {
-		rows = map[string]pmxcfsio.UsageRow{}
+		rows = map[string]store.UsageRow{}
 	}
 	c.rows, c.read = rows, now
 	return rows, nil
 }
 
 // column returns a value of a row, "" when it is not known.
-func column(row pmxcfsio.UsageRow, i int) string {
+func column(row store.UsageRow, i int) string {
 	if i >= len(row) || row[i] == "U" {
 		return ""
 	}
@@ -98,13 +98,13 @@ func whole(x float64) uint64 {
 }
 
 // serviceType returns the type of service for a guest.
-func serviceType(t pmxcfsio.GuestType) (string, bool) {
+func serviceType(t store.GuestType) (string, bool) {
 	switch t {
-	case pmxcfsio.GuestQemu:
+	case store.GuestQemu:
 		return "vm", true
-	case pmxcfsio.GuestLXC:
+	case store.GuestLXC:
 		return "ct", true
-	case pmxcfsio.GuestOpenVZ, pmxcfsio.GuestUnit, pmxcfsio.GuestIP:
+	case store.GuestOpenVZ, store.GuestUnit, store.GuestIP:
 	}
 	return "", false
 }
@@ -112,7 +112,7 @@ func serviceType(t pmxcfsio.GuestType) (string, bool) {
 // guestStats returns every guest of the cluster. stats calculates the figures
 // of a guest; if it is nil, the guests have none.
 func (c *loadReader) guestStats(
-	stats func(id uint32, t pmxcfsio.GuestType, row pmxcfsio.UsageRow) (*usage.ServiceStats, string),
+	stats func(id uint32, t store.GuestType, row store.UsageRow) (*usage.ServiceStats, string),
 ) (map[ha.SID]usage.Service, error) {
 	guests, err := c.node.Files.Guests(c.node.Context())
 	if err != nil {
@@ -162,8 +162,8 @@ func (c *loadReader) StaticServices() (map[ha.SID]usage.Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.guestStats(func(id uint32, t pmxcfsio.GuestType, _ pmxcfsio.UsageRow) (*usage.ServiceStats, string) {
-		if t == pmxcfsio.GuestLXC {
+	return c.guestStats(func(id uint32, t store.GuestType, _ store.UsageRow) (*usage.ServiceStats, string) {
+		if t == store.GuestLXC {
 			return staticContainer(properties[id]), ""
 		}
 		return staticVM(properties[id])
@@ -215,7 +215,7 @@ func staticVM(conf map[string]string) (s *usage.ServiceStats, missing string) {
 
 // DynamicServices returns the guests with what they use.
 func (c *loadReader) DynamicServices() (map[ha.SID]usage.Service, error) {
-	return c.guestStats(func(_ uint32, _ pmxcfsio.GuestType, row pmxcfsio.UsageRow) (*usage.ServiceStats, string) {
+	return c.guestStats(func(_ uint32, _ store.GuestType, row store.UsageRow) (*usage.ServiceStats, string) {
 		maxCPU := number(column(row, guestMaxCPU))
 		return &usage.ServiceStats{
 			CPU:    number(column(row, guestCPU)) * maxCPU,
@@ -263,7 +263,7 @@ func (c *loadReader) StaticNodes() (map[string]usage.NodeStats, error) {
 			nodes[name] = usage.NodeStats{MaxCPU: float64(info.CPUs), MaxMem: whole(float64(info.Memory))}
 		case errors.Is(err, errNotJSON):
 			c.node.Logf(ha.LevelErr, "unable to decode static node info for '%s' - %v", name, err)
-		case !errors.Is(err, pmxcfsio.ErrAbsent):
+		case !errors.Is(err, store.ErrAbsent):
 			return nil, err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"pveha/crm"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/nodes"
 )
 
@@ -32,13 +32,13 @@ func TestMasterNeitherObeysNorLosesWhatItDoesNotUnderstand(t *testing.T) {
 			w := nodes.New(t)
 			files := w.Cluster.Node("node1")
 			write := func(name, text string) { require.NoError(t, files.Replace(name, []byte(text)), name) }
-			require.NoError(t, files.Unlink(pmxcfsio.GroupsFile))
-			write(pmxcfsio.ResourcesFile, resources)
-			write(pmxcfsio.RulesFile, rules+test.line)
-			write(pmxcfsio.DatacenterFile, "crs: ha=static,zzz=1\n")
+			require.NoError(t, files.Unlink(store.GroupsFile))
+			write(store.ResourcesFile, resources)
+			write(store.RulesFile, rules+test.line)
+			write(store.DatacenterFile, "crs: ha=static,zzz=1\n")
 			for _, node := range w.Nodes() {
 				status := ha.LRMStatus{Mode: ha.ModeActive, State: ha.LRMWaitForAgentLock, Timestamp: ha.Epoch(nodes.Epoch.Unix())}
-				write(pmxcfsio.LRMStatusFile(node), string(status.Encode()))
+				write(store.LRMStatusFile(node), string(status.Encode()))
 			}
 
 			master := crm.New(w.CRM("node1"), crm.Config{})
@@ -69,11 +69,11 @@ func TestMasterNeitherObeysNorLosesWhatItDoesNotUnderstand(t *testing.T) {
 			w.Queue("stop vm:101 0")
 			want := strings.Replace(resources, "\tzzz 1\n", "\tstate stopped\n\tzzz 1\n", 1)
 			rounds(func() bool {
-				got, err := files.Read(pmxcfsio.ResourcesFile)
+				got, err := files.Read(store.ResourcesFile)
 				require.NoError(t, err)
 				return string(got) == want
 			})
-			got, err := files.Read(pmxcfsio.ResourcesFile)
+			got, err := files.Read(store.ResourcesFile)
 			require.NoError(t, err)
 			require.Equal(t, want, string(got))
 		})
@@ -86,17 +86,17 @@ func TestGroupsWithCommentsAreKeptAside(t *testing.T) {
 	w := nodes.New(t)
 	files := w.Cluster.Node("node1")
 	for text, kept := range map[string]bool{"group: g1\n\tnodes node1\n\n": false, "# the new ones\ngroup: g1\n\tnodes node1\n\n": true} {
-		require.NoError(t, files.Replace(pmxcfsio.GroupsFile, []byte(text)))
+		require.NoError(t, files.Replace(store.GroupsFile, []byte(text)))
 		require.NoError(t, w.CRM("node1").DeleteGroups())
-		_, err := files.Read(pmxcfsio.GroupsFile)
+		_, err := files.Read(store.GroupsFile)
 		require.ErrorIs(t, err, syscall.ENOENT)
-		old, err := files.Read(pmxcfsio.GroupsFile + ".old")
+		old, err := files.Read(store.GroupsFile + ".old")
 		if !kept {
 			require.ErrorIs(t, err, syscall.ENOENT)
 			continue
 		}
 		require.NoError(t, err)
 		require.Equal(t, text, string(old))
-		require.NoError(t, files.Unlink(pmxcfsio.GroupsFile+".old"))
+		require.NoError(t, files.Unlink(store.GroupsFile+".old"))
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -145,7 +145,7 @@ func (c *cluster) put(name, text string) {
 
 // status is empty while it cannot be read.
 func (c *cluster) status() *ha.ManagerStatus {
-	status, err := ha.ParseManagerStatus("", []byte(c.anywhere("pve-ha-etcd cat "+pmxcfsio.ManagerStatusFile)))
+	status, err := ha.ParseManagerStatus("", []byte(c.anywhere("pve-ha-etcd cat "+store.ManagerStatusFile)))
 	if err != nil {
 		return &ha.ManagerStatus{}
 	}
@@ -189,7 +189,7 @@ func (c *cluster) guarded(unit string) (node string) {
 		}
 		sid, status := ha.SID("unit:"+unit), c.status()
 		service, listed := status.ServiceStatus[sid]
-		lrm, err := ha.ParseLRMStatus("", []byte(c.anywhere("pve-ha-etcd cat "+pmxcfsio.LRMStatusFile(node))))
+		lrm, err := ha.ParseLRMStatus("", []byte(c.anywhere("pve-ha-etcd cat "+store.LRMStatusFile(node))))
 		return listed && service.Node == node && service.State == ha.Started && status.Guarded(sid) &&
 			status.Promised() != ha.Timeouts{} && err == nil && lrm.Promised() != ha.Timeouts{}
 	})

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -111,11 +111,11 @@ func (c *cluster) fill() {
 	count := 0
 	c.eventually("the database was full", func() bool {
 		count++
-		c.anywhere(fmt.Sprintf("yes '# %d' | head -c 900000 | pve-ha-etcd put %s", count%10, pmxcfsio.FenceOptionsFile)) // it fails at the quota
+		c.anywhere(fmt.Sprintf("yes '# %d' | head -c 900000 | pve-ha-etcd put %s", count%10, store.FenceOptionsFile)) // it fails at the quota
 		return c.loggedAnywhere("dropped its history and cleared the alarm")
 	})
 	c.eventually("there is room", func() bool {
-		_, err := c.Node(c.other("")).Run("sh", "-c", "echo | pve-ha-etcd put "+pmxcfsio.FenceOptionsFile)
+		_, err := c.Node(c.other("")).Run("sh", "-c", "echo | pve-ha-etcd put "+store.FenceOptionsFile)
 		return err == nil
 	})
 }
@@ -158,7 +158,7 @@ func TestACompactedWatch(t *testing.T) {
 func TestAPersonConfirmsADeath(t *testing.T) {
 	t.Parallel()
 	c, node := serving(t, false)
-	c.put(pmxcfsio.FenceOptionsFile, "promises: 0\n")
+	c.put(store.FenceOptionsFile, "promises: 0\n")
 	require.Contains(t, c.refused(c.master(), "ha-manager fence confirm --yes "+node), node)
 	c.recovers(node, func(c *cluster, node string) error {
 		c.Node(node).PowerCut()
@@ -179,9 +179,9 @@ func TestADeviceFencesAHungNode(t *testing.T) {
 		require.NoError(t, err)
 		devices += fmt.Sprintf("connect ipmi node=%s ipport=%d\n", node, bmc.Port)
 	}
-	c.put(pmxcfsio.FenceFile, devices)
-	c.put(pmxcfsio.FenceOptionsFile, "power-on: 0\npromises: 0\n") // a hung kernel keeps no promise
-	c.put(pmxcfsio.DatacenterFile, "fencing: hardware\n")
+	c.put(store.FenceFile, devices)
+	c.put(store.FenceOptionsFile, "power-on: 0\npromises: 0\n") // a hung kernel keeps no promise
+	c.put(store.DatacenterFile, "fencing: hardware\n")
 	node := c.serve(false)
 	c.recovers(node, func(c *cluster, node string) error { return c.Node(node).Hang() })
 	require.True(t, c.loggedAnywhere("(proof: device)"))

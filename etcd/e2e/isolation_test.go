@@ -7,13 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 func TestIsolationStopsUnitsAndSparesTheNode(t *testing.T) {
 	t.Parallel()
 	c := bare(t).found("")
-	c.put(pmxcfsio.FenceOptionsFile, "on-isolation: stop\n")
+	c.put(store.FenceOptionsFile, "on-isolation: stop\n")
 	node := c.serve(false)
 	c.everywhere("printf '[Service]\\nExecStart=sleep inf\\n' >/etc/systemd/system/app.service")
 	c.run(node, "systemctl start app; ha-manager add unit:app.service")

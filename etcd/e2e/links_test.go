@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // dualStack is nginx with two addresses in the service network.
@@ -48,7 +48,7 @@ func (s *served) interfaces(up bool, nodes ...string) {
 }
 
 func (c *cluster) conditions(node string) ha.Conditions {
-	status, err := ha.ParseLRMStatus("", []byte(c.anywhere("pve-ha-etcd cat "+pmxcfsio.LRMStatusFile(node))))
+	status, err := ha.ParseLRMStatus("", []byte(c.anywhere("pve-ha-etcd cat "+store.LRMStatusFile(node))))
 	require.NoError(c.t, err)
 	return status.Conditions
 }

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"pveha/pmxcfsio"
-	"pveha/testbed/e2e/bed"
-
 	"github.com/stretchr/testify/require"
+
+	"pveha/internal/store"
+	"pveha/testbed/e2e/bed"
 )
 
 func report(b *testing.B, name string, times []time.Duration) {
@@ -111,7 +111,7 @@ func BenchmarkSwitchOutage(b *testing.B) {
 
 func switchOutages(b *testing.B, cut, mend func(c *cluster, node string) error) {
 	c := bare(b).found("")
-	c.put(pmxcfsio.FenceOptionsFile, "on-isolation: stop\n")
+	c.put(store.FenceOptionsFile, "on-isolation: stop\n")
 	c.serve(false)
 	c.outlast() // the LRMs have read the setting
 	var times []time.Duration

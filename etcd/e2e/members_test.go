@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // checkSays waits until the output of "status --check" contains a text.
@@ -30,8 +30,8 @@ func TestAMemberOnAFullDisk(t *testing.T) {
 	c.run("node3", "fallocate -l 200M "+data+"/large")
 	c.checkSays("HA WARNING - disk of etcd member is nearly full: node3")
 	c.refused("node3", "cat /dev/zero >>"+data+"/large")
-	c.put(pmxcfsio.FenceOptionsFile, strings.Repeat("# the database has to grow\n", 30000))
-	c.put(pmxcfsio.FenceOptionsFile, "\n")
+	c.put(store.FenceOptionsFile, strings.Repeat("# the database has to grow\n", 30000))
+	c.put(store.FenceOptionsFile, "\n")
 	c.checkSays("etcd member is down: node3; disk of etcd member is full: node3")
 	for _, node := range []string{"node1", "node3"} {
 		require.Regexp(t, `(?s)quorum-margin.*member-down.*member-disk`, c.refused(node, "ha-manager doctor"))

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // All faults are in the life of one cluster. Its watch fails the test if an address or the disk is ever on two nodes.
@@ -58,7 +58,7 @@ func TestTheRecipesOutliveEveryFault(t *testing.T) {
 		c.run(node, "ha-manager crm-command node-maintenance disable "+node)
 		s.backOn(node)
 	})
-	c.put(pmxcfsio.DatacenterFile, "ha: shutdown_policy=migrate\n")
+	c.put(store.DatacenterFile, "ha: shutdown_policy=migrate\n")
 	node = s.settled()
 	s.relocate(node)
 	step("reboot", func() {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -88,7 +88,7 @@ func TestCommands(t *testing.T) {
 func TestAShutdownMovesTheUnitsAway(t *testing.T) {
 	t.Parallel()
 	c, node := serving(t, false)
-	c.put(pmxcfsio.DatacenterFile, "ha: shutdown_policy=migrate\n")
+	c.put(store.DatacenterFile, "ha: shutdown_policy=migrate\n")
 	c.run(node, "systemd-run --on-active=1 --timer-property=AccuracySec=10ms systemctl poweroff")
 	require.NoError(t, c.Node(node).WaitOff(lab.Patience()))
 	c.gone[node] = true
@@ -102,7 +102,7 @@ func TestARebootWithEachPolicy(t *testing.T) {
 	t.Parallel()
 	c, _ := serving(t, false)
 	for _, policy := range []string{"conditional", "freeze", "failover", "migrate"} {
-		c.put(pmxcfsio.DatacenterFile, "ha: shutdown_policy="+policy+"\n")
+		c.put(store.DatacenterFile, "ha: shutdown_policy="+policy+"\n")
 		node, before := c.guarded(web), c.starts(web)
 		first := c.Node(node).Leader()
 		c.run(node, "systemd-run --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot")

@@ -10,7 +10,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Risks returns what has to be accepted to silence a warning: one risk for each of its resources, or else
@@ -225,7 +225,7 @@ func (f *Facts) unknownSubject(subject string) string {
 func (f *Facts) unknownResource(sid ha.SID) string {
 	guestType := f.guestType(sid.Name())
 	isGuest := guestType != "" && guestType == sid.Type()
-	if isGuest || f.Resources.ByID[sid] != nil || !f.read(pmxcfsio.ResourcesFile, guestList) {
+	if isGuest || f.Resources.ByID[sid] != nil || !f.read(store.ResourcesFile, guestList) {
 		return ""
 	}
 	return platform.Text("there is no {guest or |}resource '") + string(sid) + "'" + f.suggestGuest(sid.Name())
@@ -262,7 +262,7 @@ func acceptedRisks(x *exam) {
 			why = x.Unfit(e.Risk)
 		}
 		if why != "" {
-			x.at(pmxcfsio.RisksFile, e.Line, "the line accepts nothing: %s", why)
+			x.at(store.RisksFile, e.Line, "the line accepts nothing: %s", why)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"pveha/cfgparse/risks"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // alarms returns the findings of a check that are no notes.
@@ -29,7 +29,7 @@ func TestOnlyWarningsAndMissingLinksCanBeAccepted(t *testing.T) {
 		for _, f := range before {
 			all = append(all, f.Risks()...)
 		}
-		w.files[pmxcfsio.RisksFile] = string(risks.Parse(nil).With(all, "Known."))
+		w.files[store.RisksFile] = string(risks.Parse(nil).With(all, "Known."))
 		if severities[s.check] == Warning || s.check == "no-link" {
 			require.Empty(t, w.alarms(s.check), s.check)
 			require.Empty(t, w.alarms("risks-file"), s.check)
@@ -41,7 +41,7 @@ func TestOnlyWarningsAndMissingLinksCanBeAccepted(t *testing.T) {
 
 func TestAnAcceptedGuestDoesNotHideTheNext(t *testing.T) {
 	w := healthy(t)
-	w.files[pmxcfsio.RisksFile] = "cannot-start vm:102 Its disk is local.\n"
+	w.files[store.RisksFile] = "cannot-start vm:102 Its disk is local.\n"
 	w.problems = []whatif.Problem{{Kind: whatif.CannotStart, SID: "vm:102", Text: "it lacks 'tank'"}}
 	require.Equal(t, "healthy: 3 nodes, 3 HA resources; 1 accepted warning", w.report().Summary(false))
 
@@ -51,20 +51,20 @@ func TestAnAcceptedGuestDoesNotHideTheNext(t *testing.T) {
 	require.Equal(t, []ha.SID{"vm:103"}, left[0].SIDs)
 	require.NotContains(t, left[0].Text, "tank")
 
-	w.files[pmxcfsio.RisksFile] = "cannot-start node2 It holds only test guests.\n"
+	w.files[store.RisksFile] = "cannot-start node2 It holds only test guests.\n"
 	require.Empty(t, w.alarms("cannot-start"))
 }
 
 func TestAWarningOfOneNodeIsNotAcceptedForAnother(t *testing.T) {
 	w := healthy(t)
-	w.settings, w.files[pmxcfsio.RisksFile] = "export WATCHDOG_MODULE=iTCO_wdt", "watchdog-file node2 Known.\nwatchdog-file - Known.\n"
+	w.settings, w.files[store.RisksFile] = "export WATCHDOG_MODULE=iTCO_wdt", "watchdog-file node2 Known.\nwatchdog-file - Known.\n"
 	require.Len(t, w.alarms("watchdog-file"), 1)
 }
 
 func TestALineWithTheWrongTypeOfGuestIsNamed(t *testing.T) {
 	for _, subject := range []string{"VM:102", "ct:102", "qemu:102", ":102", "102"} {
 		w := healthy(t)
-		w.files[pmxcfsio.RisksFile] = "cannot-start " + subject + " Known.\n"
+		w.files[store.RisksFile] = "cannot-start " + subject + " Known.\n"
 		found := w.alarms("risks-file")
 		require.Len(t, found, 1, subject)
 		require.Contains(t, found[0].Text, "did you mean 'vm:102'?")
@@ -92,7 +92,7 @@ func TestWhatIsAcceptedOnOneNodeIsReportedOnTheNext(t *testing.T) {
 		}
 		w := healthy(t)
 		s.harm(w)
-		w.files[pmxcfsio.RisksFile] = string(risks.Parse(nil).With(w.alarms(s.check)[0].Risks(), "Known."))
+		w.files[store.RisksFile] = string(risks.Parse(nil).With(w.alarms(s.check)[0].Risks(), "Known."))
 		require.Empty(t, w.alarms(s.check))
 		w.node = "node2"
 		require.NotEmpty(t, w.alarms(s.check), s.check)
@@ -101,11 +101,11 @@ func TestWhatIsAcceptedOnOneNodeIsReportedOnTheNext(t *testing.T) {
 	w := healthy(t)
 	policies("order: up\n\tall")(w)
 	w.perl("node2")
-	w.files[pmxcfsio.RisksFile] = string(risks.Parse(nil).With(w.alarms("policy-rests")[0].Risks(), "Known."))
+	w.files[store.RisksFile] = string(risks.Parse(nil).With(w.alarms("policy-rests")[0].Risks(), "Known."))
 	w.perl("node3")
 	left := w.alarms("policy-rests")
 	require.Len(t, left, 1)
 	require.Equal(t, []string{"node3"}, left[0].Nodes)
-	w.files[pmxcfsio.RisksFile] = "policy-rests - As 0.19 has stored it.\n"
+	w.files[store.RisksFile] = "policy-rests - As 0.19 has stored it.\n"
 	require.Empty(t, w.alarms("policy-rests"))
 }

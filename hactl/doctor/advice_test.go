@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/replication"
-	"pveha/pmxcfsio"
 )
 
 // A deed is what an administrator does who reads an advice with these words. It gets the finding, and
@@ -39,8 +39,8 @@ func repairs(w *world) {
 	sound := healthy(w.t)
 	w.manager, w.lrms, w.units, w.quorate, w.fails = sound.manager, sound.lrms, sound.units, true, sound.fails
 	w.output["corosync-cfgtool"] = sound.output["corosync-cfgtool"]
-	delete(w.files, pmxcfsio.ManagerStatusFile)
-	delete(w.files, pmxcfsio.LRMStatusFile("node2"))
+	delete(w.files, store.ManagerStatusFile)
+	delete(w.files, store.LRMStatusFile("node2"))
 }
 
 // upgrades gives all nodes this release, and restarts their daemons.
@@ -90,8 +90,8 @@ var deeds = []deed{
 	{"A QDevice breaks", does(func(w *world) { w.qdevice(len(w.online), "ffsplit") })},
 	{"ring1_addr|corosync-cmapctl", does(nodes(3, ""))},
 	{"Lower 'token'", does(token(3000))},
-	{"'ha-manager remove'", does(file(pmxcfsio.ResourcesFile, "vm: 101\n\nvm: 103\n"))},
-	{"disable one of the rules", does(func(w *world) { w.files[pmxcfsio.RulesFile] += "\tdisable\n" })},
+	{"'ha-manager remove'", does(file(store.ResourcesFile, "vm: 101\n\nvm: 103\n"))},
+	{"disable one of the rules", does(func(w *world) { w.files[store.RulesFile] += "\tdisable\n" })},
 	{"Remove the line", removesLine},
 	{"Register the tag", does(datacenter("registered-tags: prod"))},
 	{"qm resume", does(qemuState("running"))},
@@ -109,7 +109,7 @@ var deeds = []deed{
 	{"pve-ha-member' there|Start that machine|df /var/lib/pve-ha-etcd", does(nodes(3, ""))},
 	{"Restart the unit", does(func(w *world) { w.deleted = nil })},
 	{"Set the list again", does(func(w *world) { policies("retry: again\n\tservices vm:101@" + mark)(w) })},
-	{"give the command again", does(file(pmxcfsio.CommandsFile, ""))},
+	{"give the command again", does(file(store.CommandsFile, ""))},
 	{"(?i)upgrade|pve-ha-switch go", does(upgrades)},
 	{"WATCHDOG_MODULE|next boot changes|It applies from the next boot|watchdog status'$", does(reboots)},
 	{"watchdog status' there", does(repairs)},

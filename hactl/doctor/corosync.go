@@ -6,7 +6,7 @@ import (
 
 	"pveha/hactl/whatif"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The checks of quorum, votes and links.
@@ -25,15 +25,15 @@ func quorum(x *exam) {
 }
 
 func twoQuorums(x *exam) {
-	if setting, line := x.fencing.Corosync.Split(); setting != "" && len(x.sections[pmxcfsio.ResourcesFile]) > 0 {
-		x.at(pmxcfsio.CorosyncFile, line, "with '%s', two parts of the cluster can have quorum, and no watchdog resets either. {Guests} are recovered"+
+	if setting, line := x.fencing.Corosync.Split(); setting != "" && len(x.sections[store.ResourcesFile]) > 0 {
+		x.at(store.CorosyncFile, line, "with '%s', two parts of the cluster can have quorum, and no watchdog resets either. {Guests} are recovered"+
 			" only after a fence device or 'ha-manager fence confirm'; a master of the Perl stack runs them twice. Use a QDevice instead", setting)
 	}
 }
 
 // unlisted returns the members that corosync.conf does not have, if there is such a file.
 func (f *Facts) unlisted() []string {
-	if f.files[pmxcfsio.CorosyncFile] == nil {
+	if f.files[store.CorosyncFile] == nil {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(f.Nodes), f.fencing.Corosync.Lists)
@@ -41,14 +41,14 @@ func (f *Facts) unlisted() []string {
 
 func damagedCorosync(x *exam) {
 	if nodes := x.unlisted(); len(nodes) > 0 {
-		x.at(pmxcfsio.CorosyncFile, 0, "it is damaged, or its nodelist lacks %s: votes, links and timeouts are not known", whatif.SomeOf(nodes)).on(nodes...)
+		x.at(store.CorosyncFile, 0, "it is damaged, or its nodelist lacks %s: votes, links and timeouts are not known", whatif.SomeOf(nodes)).on(nodes...)
 	}
 }
 
 // countable reports whether the votes are known, and only a majority of them has quorum.
 func (f *Facts) countable() bool {
 	setting, _ := f.fencing.Corosync.Split()
-	return setting == "" && f.read(pmxcfsio.CorosyncFile, memberList) && len(f.unlisted()) == 0
+	return setting == "" && f.read(store.CorosyncFile, memberList) && len(f.unlisted()) == 0
 }
 
 func minority(x *exam) {
@@ -117,7 +117,7 @@ func qdeviceSilent(x *exam) {
 
 func qdeviceOdd(x *exam) {
 	if votes := x.nodeVotes(); x.fencing.Corosync.QDevice && x.countable() && votes%2 == 1 {
-		x.at(pmxcfsio.CorosyncFile, 0, "the nodes have an odd number of votes, %d, and a QDevice as well: while it is away, fewer nodes may fail than without it", votes)
+		x.at(store.CorosyncFile, 0, "the nodes have an odd number of votes, %d, and a QDevice as well: while it is away, fewer nodes may fail than without it", votes)
 	}
 }
 
@@ -130,7 +130,7 @@ func evenVotes(x *exam) {
 
 func oneLink(x *exam) {
 	if nodes := x.fencing.Corosync.SingleLinked(); nodes != nil && len(x.Nodes) > 1 && !x.fencing.Corosync.Agreed() {
-		x.at(pmxcfsio.CorosyncFile, 0, "{corosync} has only one link to %s: if that network fails for a minute, those with HA {guests} are reset",
+		x.at(store.CorosyncFile, 0, "{corosync} has only one link to %s: if that network fails for a minute, those with HA {guests} are reset",
 			whatif.SomeOf(nodes)).on(nodes...)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"pveha/hactl/internal/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The checks of the nodes, the master and the LRMs, by their status files.
@@ -45,7 +45,7 @@ func (f *Facts) unlessBehind(node string, written ha.Epoch) string {
 
 func noMaster(x *exam) {
 	switch m := x.Manager; {
-	case len(x.Resources.ByID)+len(x.sids) == 0 || x.Fault(pmxcfsio.ManagerStatusFile) != nil || m.Extra["timestamp"] != nil:
+	case len(x.Resources.ByID)+len(x.sids) == 0 || x.Fault(store.ManagerStatusFile) != nil || m.Extra["timestamp"] != nil:
 	case x.Alarms.Waiting != nil: // that is the cause
 	case m.Timestamp == 0:
 		x.say("there has been no master yet, so no resource is started or recovered")
@@ -74,7 +74,7 @@ func silentLRMs(x *exam) {
 	var never []string
 	for _, node := range x.Nodes {
 		switch lrm := x.LRMs[node]; {
-		case !x.online(node) || x.Fault(pmxcfsio.LRMStatusFile(node)) != nil || slices.Contains(x.Alarms.Waiting, node):
+		case !x.online(node) || x.Fault(store.LRMStatusFile(node)) != nil || slices.Contains(x.Alarms.Waiting, node):
 		case lrm == nil:
 			never = append(never, node)
 		case lrm.Timestamp != 0 && x.StatusAge(node, lrm.Timestamp) > MaxStatusAge:

@@ -13,7 +13,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -131,7 +131,7 @@ func (f *Facts) nodesWith(has func(*ha.LRMStatus) bool) (nodes []string) {
 
 // hasResources reports whether HA has something to do, or may have.
 func (f *Facts) hasResources() bool {
-	return len(f.Resources.ByID) > 0 || len(f.sids) > 0 || !f.read(pmxcfsio.ResourcesFile)
+	return len(f.Resources.ByID) > 0 || len(f.sids) > 0 || !f.read(store.ResourcesFile)
 }
 
 // age returns the seconds since a time of the wall clock.

@@ -12,13 +12,13 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 func fenceLines(x *exam) {
 	if wrong, unusable := errors.AsType[*hacfg.FenceError](x.fenceErr); unusable {
 		for _, line := range wrong.Lines {
-			x.at(pmxcfsio.FenceFile, line.Line, "no device is used: %s", line.Err)
+			x.at(store.FenceFile, line.Line, "no device is used: %s", line.Err)
 		}
 	}
 }
@@ -26,16 +26,16 @@ func fenceLines(x *exam) {
 func fenceDelay(x *exam) {
 	c := x.fencing
 	if safe := min(c.SafeDelay(len(x.Nodes)), fence.LongDelay); c.Mode.UsesDevices() && c.DelayGiven && c.Delay < safe {
-		x.at(pmxcfsio.FenceOptionsFile, 0, "with a delay of %d s a healthy node can be switched off, as when {corosync} restarts: %d s are needed",
+		x.at(store.FenceOptionsFile, 0, "with a delay of %d s a healthy node can be switched off, as when {corosync} restarts: %d s are needed",
 			c.Delay, safe)
 	}
 }
 
 // fenceCoverage reports a fencing mode that does not match the devices.
 func fenceCoverage(x *exam) {
-	const file = pmxcfsio.FenceFile
+	const file = store.FenceFile
 	c := x.fencing
-	if c.Devices == nil || !x.read(file, pmxcfsio.DatacenterFile, pmxcfsio.CorosyncFile, memberList) {
+	if c.Devices == nil || !x.read(file, store.DatacenterFile, store.CorosyncFile, memberList) {
 		return
 	}
 	switch devices := len(c.Devices.Devices) > 0; {
@@ -73,7 +73,7 @@ func unusableDevices(x *exam) {
 		if unknown, ok := errors.AsType[*fenceagent.UnknownParameterError](fault.Err); ok {
 			text += suggest(unknown.Key, unknown.Known)
 		}
-		x.at(pmxcfsio.FenceFile, fault.Line, "device '%s' is unusable: %s", fault.Device, text).on(fault.Nodes...)
+		x.at(store.FenceFile, fault.Line, "device '%s' is unusable: %s", fault.Device, text).on(fault.Nodes...)
 	}
 }
 
@@ -93,7 +93,7 @@ func (x *exam) advisePart(device string, part *hacfg.FencePart) {
 	report := func(node string, texts ...string) {
 		for _, text := range texts {
 			if text != "" {
-				x.at(pmxcfsio.FenceFile, part.Line(node), "device '%s': %s", device, text)
+				x.at(store.FenceFile, part.Line(node), "device '%s': %s", device, text)
 			}
 		}
 	}

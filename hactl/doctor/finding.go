@@ -11,7 +11,7 @@ import (
 	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Severity says how bad a finding is.
@@ -150,7 +150,7 @@ func (f *Facts) Run(command Command) []Finding {
 		}
 	}
 	inStatus := func(f Finding) ha.SID { // its services have no lines
-		if f.File != path(pmxcfsio.ManagerStatusFile) || len(f.SIDs) == 0 {
+		if f.File != path(store.ManagerStatusFile) || len(f.SIDs) == 0 {
 			return ""
 		}
 		return f.SIDs[0]

@@ -19,7 +19,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -115,13 +115,13 @@ func (g gatherer) fail(name, what string, err error) {
 
 // timedOut reports whether a call has timed out. Each further call would wait as long.
 func (g gatherer) timedOut() bool {
-	return slices.ContainsFunc(g.facts.Unread, func(u Unread) bool { return errors.Is(u.Err, pmxcfsio.ErrTimeout) })
+	return slices.ContainsFunc(g.facts.Unread, func(u Unread) bool { return errors.Is(u.Err, store.ErrTimeout) })
 }
 
 // read returns the content of a file, nil if it is missing.
 func (g gatherer) read(ctx context.Context, name string) []byte {
 	if g.timedOut() {
-		g.fail(name, "read "+path(name), pmxcfsio.ErrTimeout)
+		g.fail(name, "read "+path(name), store.ErrTimeout)
 		return nil
 	}
 	data, err := g.Cluster.Read(ctx, name)
@@ -134,7 +134,7 @@ func (g gatherer) read(ctx context.Context, name string) []byte {
 }
 
 // ResourceTypes has the type of the resource for each type of guest that can be one.
-var ResourceTypes = map[pmxcfsio.GuestType]string{pmxcfsio.GuestQemu: "vm", pmxcfsio.GuestLXC: "ct", pmxcfsio.GuestUnit: ha.UnitType, pmxcfsio.GuestIP: ha.AddressType}
+var ResourceTypes = map[store.GuestType]string{store.GuestQemu: "vm", store.GuestLXC: "ct", store.GuestUnit: ha.UnitType, store.GuestIP: ha.AddressType}
 
 func (g gatherer) lists(ctx context.Context) {
 	f, lists := g.facts, snapshot.NewFiles(g.Cluster, io.Discard)
@@ -155,17 +155,17 @@ func (g gatherer) lists(ctx context.Context) {
 
 func (g gatherer) configuration(ctx context.Context) {
 	f := g.facts
-	f.Resources = config(ctx, g, pmxcfsio.ResourcesFile, hacfg.ParseResources)
+	f.Resources = config(ctx, g, store.ResourcesFile, hacfg.ParseResources)
 	f.Services = snapshot.ServicesOf(f.Resources, f.Guests)
-	f.groups = config(ctx, g, pmxcfsio.GroupsFile, hacfg.ParseGroups)
-	f.rules = config(ctx, g, pmxcfsio.RulesFile, hacfg.ParseRules)
-	f.fencing.Devices, f.fenceErr = hacfg.ParseFenceStrictly(path(pmxcfsio.FenceFile), g.read(ctx, pmxcfsio.FenceFile))
-	f.Datacenter = config(ctx, g, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
+	f.groups = config(ctx, g, store.GroupsFile, hacfg.ParseGroups)
+	f.rules = config(ctx, g, store.RulesFile, hacfg.ParseRules)
+	f.fencing.Devices, f.fenceErr = hacfg.ParseFenceStrictly(path(store.FenceFile), g.read(ctx, store.FenceFile))
+	f.Datacenter = config(ctx, g, store.DatacenterFile, hacfg.ParseDatacenter)
 	f.fencing.Mode = cmp.Or(f.Datacenter.Fencing, hacfg.FencingWatchdog)
-	f.fencing.FenceOptions = config(ctx, g, pmxcfsio.FenceOptionsFile, hacfg.ParseFenceOptions)
-	f.fencing.Corosync = hacfg.ParseCorosync(g.read(ctx, pmxcfsio.CorosyncFile))
-	f.Policies.File = config(ctx, g, pmxcfsio.PoliciesFile, hacfg.ParsePolicies)
-	f.accepted = risks.Parse(g.read(ctx, pmxcfsio.RisksFile))
+	f.fencing.FenceOptions = config(ctx, g, store.FenceOptionsFile, hacfg.ParseFenceOptions)
+	f.fencing.Corosync = hacfg.ParseCorosync(g.read(ctx, store.CorosyncFile))
+	f.Policies.File = config(ctx, g, store.PoliciesFile, hacfg.ParsePolicies)
+	f.accepted = risks.Parse(g.read(ctx, store.RisksFile))
 	for file, schema := range schemas {
 		f.trees[file], f.sections[file] = schema.Parse(f.files[file]), map[string]int{}
 		for _, section := range f.trees[file].Sections {
@@ -180,7 +180,7 @@ func config[T any](ctx context.Context, g gatherer, file string, parse func(stri
 }
 
 func sectionID(file string, s cfgparse.Section) string {
-	if file == pmxcfsio.ResourcesFile {
+	if file == store.ResourcesFile {
 		return strings.ToLower(s.Type) + ":" + s.ID
 	}
 	return s.ID
@@ -188,12 +188,12 @@ func sectionID(file string, s cfgparse.Section) string {
 
 func (g gatherer) statuses(ctx context.Context) {
 	f := g.facts
-	f.Manager = cmp.Or(status(ctx, g, pmxcfsio.ManagerStatusFile, ha.ParseManagerStatus), f.Manager)
+	f.Manager = cmp.Or(status(ctx, g, store.ManagerStatusFile, ha.ParseManagerStatus), f.Manager)
 	f.sids = sorted(f.Manager.ServiceStatus)
-	g.read(ctx, pmxcfsio.CommandsFile)
+	g.read(ctx, store.CommandsFile)
 	for _, node := range f.Nodes {
 		daemons := ""
-		if lrm := status(ctx, g, pmxcfsio.LRMStatusFile(node), ha.ParseLRMStatus); lrm != nil {
+		if lrm := status(ctx, g, store.LRMStatusFile(node), ha.ParseLRMStatus); lrm != nil {
 			f.LRMs[node], daemons = lrm, lrm.Daemons()
 		}
 		if _, listed := f.releases[node]; listed {

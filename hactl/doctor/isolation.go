@@ -8,7 +8,7 @@ import (
 
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The checks of `on-isolation`.
@@ -49,7 +49,7 @@ func resetsOnIsolation(x *exam) {
 }
 
 func isolationIgnored(x *exam) {
-	const file = pmxcfsio.FenceOptionsFile
+	const file = store.FenceOptionsFile
 	if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return !StopsOnIsolation(lrm) }); x.fencing.Isolation.Stop && nodes != nil {
 		x.at(file, 0, "'on-isolation: stop' has no effect on %s, whose LRM does not know it", whatif.SomeOf(nodes)).on(nodes...)
 	}

@@ -2,7 +2,7 @@ package doctor
 
 import (
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The checks of limits that are near.
@@ -12,7 +12,7 @@ const nearPercent = 80
 
 func largeFiles(x *exam) {
 	for _, file := range sorted(x.files) {
-		if percent := 100 * len(x.files[file]) / pmxcfsio.MaxFileSize; percent >= nearPercent {
+		if percent := 100 * len(x.files[file]) / store.MaxFileSize; percent >= nearPercent {
 			x.at(file, 0, "it has %d %% of the 1 MiB that {pmxcfs} allows, beyond which it cannot be written", percent)
 		}
 	}

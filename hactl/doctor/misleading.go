@@ -9,7 +9,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // These checks find lines that have no effect, or a different one than they appear to have.
@@ -58,14 +58,14 @@ func meaning(line string, properties []cfgparse.Property) (key, value string) {
 }
 
 func misleading(x *exam) {
-	x.ignoredProperties(pmxcfsio.ResourcesFile)
-	x.ignoredProperties(pmxcfsio.GroupsFile)
-	x.misleadingSettings(pmxcfsio.DatacenterFile, hacfg.DatacenterSchema())
-	x.misleadingSettings(pmxcfsio.FenceOptionsFile, hacfg.FenceOptionsSchema())
+	x.ignoredProperties(store.ResourcesFile)
+	x.ignoredProperties(store.GroupsFile)
+	x.misleadingSettings(store.DatacenterFile, hacfg.DatacenterSchema())
+	x.misleadingSettings(store.FenceOptionsFile, hacfg.FenceOptionsSchema())
 	x.failbackOfGroups()
 	x.misleadingRules()
-	for _, slip := range hacfg.FenceSlips(x.files[pmxcfsio.FenceFile]) {
-		x.at(pmxcfsio.FenceFile, slip.Line, "%s", slip.Err)
+	for _, slip := range hacfg.FenceSlips(x.files[store.FenceFile]) {
+		x.at(store.FenceFile, slip.Line, "%s", slip.Err)
 	}
 }
 
@@ -141,7 +141,7 @@ func (x *exam) misleadingSettings(file string, properties cfgparse.PropertyStrin
 }
 
 func (x *exam) failbackOfGroups() {
-	const file = pmxcfsio.ResourcesFile
+	const file = store.ResourcesFile
 	for _, sid := range sorted(x.Resources.ByID) {
 		r := x.Resources.ByID[sid]
 		if g := x.groups.ByID[r.Group]; g != nil && r.Failback != nil && *r.Failback == (g.NoFailback != nil && *g.NoFailback) {
@@ -153,7 +153,7 @@ func (x *exam) failbackOfGroups() {
 }
 
 func (x *exam) misleadingRules() {
-	const file = pmxcfsio.RulesFile
+	const file = store.RulesFile
 	for _, id := range sorted(x.rules.ByID) {
 		if rule := x.rules.ByID[id]; rule.Disable != nil && !*rule.Disable {
 			line, _ := x.property(file, x.sections[file][id], "disable", nil)
@@ -162,7 +162,7 @@ func (x *exam) misleadingRules() {
 		x.repeatedNodes(file, id)
 	}
 	for _, id := range sorted(x.groups.ByID) {
-		x.repeatedNodes(pmxcfsio.GroupsFile, id)
+		x.repeatedNodes(store.GroupsFile, id)
 	}
 }
 
@@ -179,7 +179,7 @@ func (x *exam) repeatedNodes(file, id string) {
 }
 
 func noEffect(x *exam) {
-	const file = pmxcfsio.DatacenterFile
+	const file = store.DatacenterFile
 	zero := func(limit *float64) bool { return limit != nil && *limit == 0 }
 	switch crs := x.Datacenter.CRS; {
 	case crs == nil || crs.AutoRebalance == nil || !*crs.AutoRebalance:
@@ -193,7 +193,7 @@ func noEffect(x *exam) {
 	options.StartAloneGiven = usual.StartAloneGiven
 	options.Isolation = usual.Isolation
 	if options != usual && !x.fencing.Mode.UsesDevices() && x.read(file) {
-		x.at(pmxcfsio.FenceOptionsFile, 0, "its settings for fence devices have no effect with 'fencing: watchdog'").
+		x.at(store.FenceOptionsFile, 0, "its settings for fence devices have no effect with 'fencing: watchdog'").
 			do("Set 'fencing: hardware' or 'fencing: both' in datacenter.cfg, or remove them")
 	}
 }

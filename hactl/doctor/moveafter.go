@@ -8,7 +8,7 @@ import (
 	"pveha/crm/feasible"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Limited is the kind of a note about guests that move-after cannot move, or may not.
@@ -82,7 +82,7 @@ func moveAfterLimits(verdict feasible.Verdict) func(*exam) {
 				continue
 			}
 			for _, sids := range x.byAcceptance(l.SIDs) {
-				x.at(pmxcfsio.PoliciesFile, l.Policy.Line, "%s", l.Describe(sids...)).about(sids)
+				x.at(store.PoliciesFile, l.Policy.Line, "%s", l.Describe(sids...)).about(sids)
 			}
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The checks of settings that an older release of pve-ha-go in the cluster would drop.
@@ -116,7 +116,7 @@ func (f *Facts) dropped() (notes []policy.Note) {
 func droppedPolicies(x *exam) {
 	for _, p := range x.Policies.File.List {
 		if nodes, why := x.droppedOn(p); nodes != nil {
-			x.at(pmxcfsio.PoliciesFile, p.Line, "%s", why).on(nodes...).do("Upgrade pve-ha-go there, or remove that setting until then")
+			x.at(store.PoliciesFile, p.Line, "%s", why).on(nodes...).do("Upgrade pve-ha-go there, or remove that setting until then")
 		}
 	}
 }
@@ -124,6 +124,6 @@ func droppedPolicies(x *exam) {
 // droppedFenceOptions leaves out the settings of on-isolation, which have a check of their own.
 func droppedFenceOptions(x *exam) {
 	if nodes := x.olderNodes(release018); nodes != nil && x.fencing.StartAloneGiven {
-		x.at(pmxcfsio.FenceOptionsFile, 0, "%s, and ignores 'start-alone'", seemOlder(nodes, release018)).on(nodes...)
+		x.at(store.FenceOptionsFile, 0, "%s, and ignores 'start-alone'", seemOlder(nodes, release018)).on(nodes...)
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 func TestEveryPropertyOfAPolicyHasItsRelease(t *testing.T) {
@@ -45,7 +45,7 @@ func TestTheNodesThatWouldDropAPolicyAreNamed(t *testing.T) {
 		asRelease("node1", release017)(w)
 		asRelease("node2", release018)(w)
 		asRelease("node3", release019)(w)
-		w.files[pmxcfsio.PoliciesFile] = "health: alive\n\tservices vm:103\n\t" + settings + "\n"
+		w.files[store.PoliciesFile] = "health: alive\n\tservices vm:103\n\t" + settings + "\n"
 		var named []string
 		for _, f := range w.report().Findings {
 			if f.Check == "policy-rests" {
@@ -69,7 +69,7 @@ func TestNoOtherSettingIsUnknownToOlderReleases(t *testing.T) {
 
 	w := healthy(t)
 	asRelease("node2", release017)(w)
-	w.files[pmxcfsio.FenceOptionsFile] = "start-alone: 0\n"
+	w.files[store.FenceOptionsFile] = "start-alone: 0\n"
 	found := w.alarms("old-node-setting")
 	require.Len(t, found, 1)
 	require.Equal(t, []string{"node2"}, found[0].Nodes)

@@ -10,7 +10,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Policies is the policy file as it applies to the cluster.
@@ -33,7 +33,7 @@ func (g gatherer) policies(read func(name string) ([]byte, error)) {
 	f := g.facts
 	p := &f.Policies
 	p.Applied = &policy.Applied{}
-	for _, name := range []string{pmxcfsio.PoliciesFile, pmxcfsio.ResourcesFile, pmxcfsio.DatacenterFile, guestList} {
+	for _, name := range []string{store.PoliciesFile, store.ResourcesFile, store.DatacenterFile, guestList} {
 		p.Err = f.Fault(name)
 		if p.Err != nil || len(p.File.List) == 0 {
 			return
@@ -149,7 +149,7 @@ func policyNotes(kinds ...policy.NoteKind) func(*exam) {
 	return func(x *exam) {
 		for _, n := range x.Policies.Findings {
 			if slices.Contains(kinds, n.Kind) {
-				found := x.at(pmxcfsio.PoliciesFile, n.Line, "%s", n.Text).do(policyAdvice[n.Kind])
+				found := x.at(store.PoliciesFile, n.Line, "%s", n.Text).do(policyAdvice[n.Kind])
 				if n.SID != "" {
 					found.about([]ha.SID{n.SID})
 				}
@@ -174,7 +174,7 @@ func masterWithoutPolicies(x *exam) {
 
 func restingPolicies(x *exam) {
 	for _, n := range x.restingNotes() {
-		found := x.at(pmxcfsio.PoliciesFile, n.Line, "%s", n.Text).on(n.node)
+		found := x.at(store.PoliciesFile, n.Line, "%s", n.Text).on(n.node)
 		x.addChoice(found, n.node, risks.NoSubject) // releases before 0.20 have accepted it without a subject
 	}
 	droppedPolicies(x)

@@ -9,7 +9,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // oldNodeSettings reports settings for which a node of the cluster is too old.
@@ -24,22 +24,22 @@ func oldNodeSettings(x *exam) {
 	}
 	for _, sid := range sorted(x.Resources.ByID) {
 		if r := x.Resources.ByID[sid]; r.AutoRebalance != nil && !*r.AutoRebalance {
-			note(pmxcfsio.ResourcesFile, string(sid), release.Exemption).of(sid, "", ": "+nodes.Warning(release.Exemption))
+			note(store.ResourcesFile, string(sid), release.Exemption).of(sid, "", ": "+nodes.Warning(release.Exemption))
 		}
 	}
 	if len(x.rules.ByID) > 0 {
-		note(pmxcfsio.RulesFile, "", release.Placement)
+		note(store.RulesFile, "", release.Placement)
 	}
 	for id, rule := range x.rules.ByID {
 		if rule.Type == hacfg.NodeAffinity && rule.Affinity == hacfg.Negative {
-			note(pmxcfsio.RulesFile, id, release.Avoidance)
+			note(store.RulesFile, id, release.Avoidance)
 		}
 	}
 	// The unit of these depends on the release, so they are a problem even if a
 	// release is unknown.
 	if crs := x.Datacenter.CRS; crs != nil && (crs.Threshold != nil || crs.Margin != nil) {
 		if warning := nodes.Warning(release.Percent); warning != "" {
-			x.at(pmxcfsio.DatacenterFile, 0, "%s", warning)
+			x.at(store.DatacenterFile, 0, "%s", warning)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 	"pveha/hactl/whatif"
 	"pveha/internal/inert"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // ReportVersion is the version of [Report]. It changes when a key is removed or its meaning
@@ -60,7 +60,7 @@ func sumUp(all []Finding) []Finding {
 	}
 	explained, first, summed := map[place]bool{}, map[trouble]int{}, []Finding{}
 	for _, f := range all {
-		if f.Check == misleadingLine && f.File != path(pmxcfsio.FenceFile) {
+		if f.Check == misleadingLine && f.File != path(store.FenceFile) {
 			explained[place{f.File, f.Line}] = true
 		}
 	}

@@ -11,11 +11,11 @@ import (
 
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 func TestUsualClustersAreHealthy(t *testing.T) {
-	fresh := both(noResources, file(pmxcfsio.ManagerStatusFile, ""), func(w *world) { clear(w.lrms) })
+	fresh := both(noResources, file(store.ManagerStatusFile, ""), func(w *world) { clear(w.lrms) })
 	for want, prepare := range map[string]func(*world){
 		"3 nodes, 3 HA resources":                             both(),
 		"2 nodes, 3 HA resources; notes (--all): start-alone": both(qdevice, options("start-alone: 0")),
@@ -23,7 +23,7 @@ func TestUsualClustersAreHealthy(t *testing.T) {
 		"3 nodes, no HA resources":                            both(noResources, func(w *world) { w.manager.Timestamp -= 86400 }),
 		"1 node, no HA resources; notes (--all): lrm, quorum-margin": both(fresh, func(w *world) {
 			clear(w.online)
-			delete(w.files, pmxcfsio.CorosyncFile)
+			delete(w.files, store.CorosyncFile)
 		}),
 		"4 nodes, 3 HA resources; 4 notes (--all)": both(nodes(4, ""), softdogRuns, func(w *world) {
 			w.perl("node2")
@@ -82,7 +82,7 @@ func TestNoFalseAlarmOnClustersOfTheField(t *testing.T) {
 		for _, mark := range []string{"", byteOrderMark} {
 			w := healthy(t)
 			w.devices("")
-			w.files[pmxcfsio.FenceFile] = mark + read(t, "guides/"+name)
+			w.files[store.FenceFile] = mark + read(t, "guides/"+name)
 			require.Equal(t, want, w.report().Lines(false), name)
 		}
 	}
@@ -95,9 +95,9 @@ func TestNoFalseAlarmOnClustersOfTheField(t *testing.T) {
 	for _, end := range []string{"\n", "\r\n"} {
 		w := healthy(t)
 		w.settings, w.lrms["node1"].Watchdog = "WATCHDOG_PROFILE=fast\n", ha.Timeouts{Client: 26, Device: 5}
-		w.files[pmxcfsio.CorosyncFile] = strings.ReplaceAll(read(t, "two-links.conf"), "\n", end)
+		w.files[store.CorosyncFile] = strings.ReplaceAll(read(t, "two-links.conf"), "\n", end)
 		require.Empty(t, w.found())
-		w.replace(pmxcfsio.CorosyncFile, "token_coefficient: 125", "token: 10000")
+		w.replace(store.CorosyncFile, "token_coefficient: 125", "token: 10000")
 		require.Equal(t, []string{"token-timeout"}, w.found())
 	}
 }
@@ -169,14 +169,14 @@ func TestACommentBehindAnOptionIsAComment(t *testing.T) {
 func TestEachNodeMayHaveADeviceOfItsOwn(t *testing.T) {
 	w := healthy(t)
 	w.devices("")
-	w.files[pmxcfsio.FenceFile] = ""
+	w.files[store.FenceFile] = ""
 	for i := 1; i <= 3; i++ {
-		w.files[pmxcfsio.FenceFile] += fmt.Sprintf("device bmc%d fence_ipmilan ip=192.0.2.%[1]d\nconnect bmc%[1]d node=node%[1]d # rack\n", i)
+		w.files[store.FenceFile] += fmt.Sprintf("device bmc%d fence_ipmilan ip=192.0.2.%[1]d\nconnect bmc%[1]d node=node%[1]d # rack\n", i)
 	}
 	require.Empty(t, w.found())
 	require.Equal(t, []string{"ip=192.0.2.2"}, w.facts().review.Usable.Commands("node2", 0)[0].Args)
 
-	w.replace(pmxcfsio.FenceFile, "connect bmc2", "connect bmc1")
+	w.replace(store.FenceFile, "connect bmc2", "connect bmc1")
 	require.Empty(t, w.facts().review.Usable.Levels("node2"), "that would switch off node1")
 }
 
@@ -199,14 +199,14 @@ func readBy(t *testing.T) map[string]int {
 func TestEverythingIsReadOnce(t *testing.T) {
 	w := healthy(t)
 	w.devices("")
-	w.files[pmxcfsio.FenceFile] += "device a fence_none\ndevice b fence_none\ndevice c fence_ipmilan\n"
+	w.files[store.FenceFile] += "device a fence_none\ndevice b fence_none\ndevice c fence_ipmilan\n"
 	w.report()
 	for name, count := range w.reads {
 		require.Equal(t, 1, count, name)
 	}
 
 	clear(w.reads)
-	w.fails[pmxcfsio.ResourcesFile] = pmxcfsio.ErrTimeout
+	w.fails[store.ResourcesFile] = store.ErrTimeout
 	require.Equal(t, Critical, w.report().Result)
 	require.Len(t, w.reads, 1, "a pmxcfs that hangs is not asked again")
 }
@@ -230,7 +230,7 @@ func troubled(t testing.TB, n int) *world {
 		delete(w.guests, id)
 		fmt.Fprintf(&resources, "vm: %d\n\tgroup old\n\tfailback no\n\n", id)
 	}
-	w.files[pmxcfsio.ResourcesFile] = resources.String()
+	w.files[store.ResourcesFile] = resources.String()
 	return w
 }
 

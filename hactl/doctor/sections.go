@@ -8,13 +8,13 @@ import (
 	"pveha/crm/rules"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The checks of what resources, groups and rules name.
 
 func missingGuests(x *exam) {
-	const file = pmxcfsio.ResourcesFile
+	const file = store.ResourcesFile
 	if !x.read(guestList) {
 		return
 	}
@@ -31,7 +31,7 @@ func missingGuests(x *exam) {
 }
 
 func groupNames(x *exam) {
-	const file = pmxcfsio.GroupsFile
+	const file = store.GroupsFile
 	for _, id := range sorted(x.groups.ByID) {
 		for _, entry := range x.groups.ByID[id].Nodes {
 			if node, _, err := hacfg.ParseNodePriority(entry); err == nil && x.unknownNode(node) {
@@ -47,17 +47,17 @@ func groupNames(x *exam) {
 		if len(x.groups.ByID)+len(x.groups.Broken) == 0 {
 			why = "but groups have been replaced by rules"
 		}
-		x.at(pmxcfsio.ResourcesFile, x.sections[pmxcfsio.ResourcesFile][string(sid)], "resource '%s' names group '%s', %s", sid, group, why).
+		x.at(store.ResourcesFile, x.sections[store.ResourcesFile][string(sid)], "resource '%s' names group '%s', %s", sid, group, why).
 			of(sid, "", " name group '"+group+"', "+why)
 	}
 }
 
 func ruleNames(x *exam) {
-	const file = pmxcfsio.RulesFile
+	const file = store.RulesFile
 	for _, id := range sorted(x.rules.ByID) {
 		rule, line := x.rules.ByID[id], x.sections[file][id]
 		for _, sid := range sorted(rule.Resources) {
-			if x.Resources.ByID[sid] == nil && x.read(pmxcfsio.ResourcesFile) {
+			if x.Resources.ByID[sid] == nil && x.read(store.ResourcesFile) {
 				x.at(file, line, "rule '%s' names resource '%s', which is not managed by HA", id, sid).
 					of(sid, "rules name ", ", which are not managed by HA")
 			}
@@ -71,7 +71,7 @@ func ruleNames(x *exam) {
 }
 
 func ruleNotUnderstood(x *exam) {
-	const file = pmxcfsio.RulesFile
+	const file = store.RulesFile
 	for _, id := range sorted(x.rules.ByID) {
 		if unknown := x.rules.ByID[id].NotUnderstood(); unknown != nil {
 			x.at(file, x.sections[file][id], "rule '%s' is not applied, because line %d is not understood;"+
@@ -97,9 +97,9 @@ func ruleConflicts(x *exam) {
 		}
 	}
 	for _, c := range rules.Check(&all, nodes) {
-		file, id := pmxcfsio.RulesFile, c.RuleID
+		file, id := store.RulesFile, c.RuleID
 		if group, ok := strings.CutPrefix(id, "ha-group-"); ok && x.sections[file][id] == 0 {
-			file, id = pmxcfsio.GroupsFile, group
+			file, id = store.GroupsFile, group
 		}
 		x.at(file, x.sections[file][id], "rule '%s' is not applied: %s", c.RuleID, c.Message)
 	}

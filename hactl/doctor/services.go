@@ -5,7 +5,7 @@ import (
 
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The checks of the services' states.
@@ -13,7 +13,7 @@ import (
 func failedServices(x *exam) {
 	for _, sid := range x.sids {
 		if x.Manager.ServiceStatus[sid].State == ha.Error {
-			x.at(pmxcfsio.ManagerStatusFile, 0, "service '%s' is in error state: see the journal, then disable it", sid).
+			x.at(store.ManagerStatusFile, 0, "service '%s' is in error state: see the journal, then disable it", sid).
 				of(sid, "", " are in error state: see the journal, then disable them")
 		}
 	}

@@ -5,7 +5,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The checks of the setting start-alone.
@@ -22,15 +22,15 @@ func startAlone(x *exam) {
 	switch split, _ := c.Split(); {
 	case c.Agreed() || x.fencing.StartAlone && split != "":
 	case x.fencing.StartAlone:
-		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that boots alone continues after %d s, as the Perl stack does: %s."+
+		x.at(store.FenceOptionsFile, 0, "with 'start-alone: 1', a node that boots alone continues after %d s, as the Perl stack does: %s."+
 			" With 0 it waits for the other node, a fence device or 'ha-manager fence confirm'", ha.LockLifetime, platform.Text(startAloneRisk))
 	case c.WaitForAll() || split == "" && !x.eitherPartMayHaveQuorum():
-	case split != "" || x.fencing.StartAloneGiven || !x.read(pmxcfsio.FenceOptionsFile):
+	case split != "" || x.fencing.StartAloneGiven || !x.read(store.FenceOptionsFile):
 		x.say("%s", waits)
 	default:
 		found := x.say("a choice is open. With pve-ha-go, %s. To keep that, write 'start-alone: 0' in %s."+
 			" With 'start-alone: 1' the node continues after %d s, as the Perl stack does, but then %s",
-			waits, path(pmxcfsio.FenceOptionsFile), ha.LockLifetime, platform.Text(startAloneRisk))
+			waits, path(store.FenceOptionsFile), ha.LockLifetime, platform.Text(startAloneRisk))
 		found.Undecided = true
 	}
 }
@@ -52,7 +52,7 @@ func (f *Facts) eitherPartMayHaveQuorum() bool {
 
 func unsafeStartAlone(x *exam) {
 	if split, _ := x.fencing.Corosync.Split(); split != "" && x.fencing.StartAlone {
-		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that is alone continues after %d s, but with '%s' the other node keeps its quorum and"+
+		x.at(store.FenceOptionsFile, 0, "with 'start-alone: 1', a node that is alone continues after %d s, but with '%s' the other node keeps its quorum and"+
 			" is not reset: both may run the same {guest}, and the changes of one are lost", ha.LockLifetime, split)
 	}
 }

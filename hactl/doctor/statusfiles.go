@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The keys of the status files that we act on. If one is among the extra keys, its value has a
@@ -31,7 +31,7 @@ func (x *exam) shapes(file, of string, sid ha.SID, keys []string, extra map[stri
 }
 
 func newerStack(x *exam) {
-	const file = pmxcfsio.ManagerStatusFile
+	const file = store.ManagerStatusFile
 	x.shapes(file, "the manager", "", []string{"disarm"}, x.Manager.Extra)
 	for _, sid := range x.sids {
 		s := x.Manager.ServiceStatus[sid]
@@ -43,7 +43,7 @@ func newerStack(x *exam) {
 }
 
 func managerValues(x *exam) {
-	const file = pmxcfsio.ManagerStatusFile
+	const file = store.ManagerStatusFile
 	x.shapes(file, "the manager", "", managerKeys, x.Manager.Extra)
 	for _, node := range sorted(x.Manager.NodeStatus) {
 		if node == "" || strings.Contains(node, "/") {
@@ -60,7 +60,7 @@ func managerValues(x *exam) {
 	}
 }
 
-func damagedManager(x *exam) { x.damage(pmxcfsio.ManagerStatusFile) }
+func damagedManager(x *exam) { x.damage(store.ManagerStatusFile) }
 
 // damage reports a status file that cannot be parsed, with the line.
 func (x *exam) damage(file string, nodes ...string) {
@@ -74,16 +74,16 @@ func (x *exam) damage(file string, nodes ...string) {
 }
 
 func queuedCommands(x *exam) {
-	for i, line := range ha.CommandLines(string(x.files[pmxcfsio.CommandsFile])) {
+	for i, line := range ha.CommandLines(string(x.files[store.CommandsFile])) {
 		if _, err := ha.ParseCommand(line); err != nil {
-			x.at(pmxcfsio.CommandsFile, i+1, "%s", err)
+			x.at(store.CommandsFile, i+1, "%s", err)
 		}
 	}
 }
 
 func lrmFiles(x *exam) {
 	for _, node := range x.Nodes {
-		file := pmxcfsio.LRMStatusFile(node)
+		file := store.LRMStatusFile(node)
 		x.damage(file, node)
 		if lrm := x.LRMs[node]; lrm != nil {
 			x.shapes(file, "the LRM", "", lrmKeys, lrm.Extra)

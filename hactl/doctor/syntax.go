@@ -8,7 +8,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 const byteOrderMark = "\ufeff"
@@ -56,17 +56,17 @@ func (x *exam) lineEnds(file, effect string) {
 
 // harmlessLineEnds is for the files that are read the same with Windows line ends.
 func harmlessLineEnds(x *exam) {
-	for _, file := range []string{pmxcfsio.FenceFile, pmxcfsio.FenceOptionsFile, pmxcfsio.DatacenterFile} {
+	for _, file := range []string{store.FenceFile, store.FenceOptionsFile, store.DatacenterFile} {
 		x.lineEnds(file, "")
 	}
 }
 
 // schemas are those of the files that have sections.
 var schemas = map[string]*cfgparse.Schema{
-	pmxcfsio.ResourcesFile: hacfg.ResourceSchema(),
-	pmxcfsio.GroupsFile:    hacfg.GroupSchema(),
-	pmxcfsio.RulesFile:     hacfg.RuleSchema(),
-	pmxcfsio.PoliciesFile:  hacfg.PoliciesSchema(),
+	store.ResourcesFile: hacfg.ResourceSchema(),
+	store.GroupsFile:    hacfg.GroupSchema(),
+	store.RulesFile:     hacfg.RuleSchema(),
+	store.PoliciesFile:  hacfg.PoliciesSchema(),
 }
 
 // problem reports a problem found by the parser, and its effect.
@@ -94,7 +94,7 @@ func (x *exam) problem(file string, p *hacfg.Problem) {
 			message += suggest(p.Key(), slices.DeleteFunc(propertyNames(schemas[file]), func(name string) bool { return name == p.Key() }))
 		}
 		outcome := "counts as absent"
-		if file == pmxcfsio.RulesFile || file == pmxcfsio.PoliciesFile {
+		if file == store.RulesFile || file == store.PoliciesFile {
 			outcome = "is not understood" // another check reports the effect
 		}
 		message = fmt.Sprintf("'%s' of section '%s' %s: %s", p.Key(), p.Section(), outcome, message)
@@ -107,7 +107,7 @@ func (x *exam) problem(file string, p *hacfg.Problem) {
 // settingProblem returns the text for a line of datacenter.cfg or fence-options.cfg.
 func settingProblem(file string, p *hacfg.Problem) string {
 	settings := hacfg.DatacenterSchema()
-	if file == pmxcfsio.FenceOptionsFile {
+	if file == store.FenceOptionsFile {
 		settings = hacfg.FenceOptionsSchema()
 	}
 	switch {

@@ -5,7 +5,7 @@ import (
 	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
 	"pveha/hactl/whatif"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Command is a set of the commands that run checks.
@@ -374,7 +374,7 @@ var Checks = []Check{
 	},
 
 	{
-		Name: "resources-file", Severity: Warning, By: files, run: syntax(pmxcfsio.ResourcesFile),
+		Name: "resources-file", Severity: Warning, By: files, run: syntax(store.ResourcesFile),
 		Finds:  "a line of resources.cfg is not understood",
 		Advice: editLine,
 	},
@@ -384,7 +384,7 @@ var Checks = []Check{
 		Advice: "Restore the {guest}, or run 'ha-manager remove' for the resource",
 	},
 	{
-		Name: "groups-file", Severity: Warning, By: files, run: syntax(pmxcfsio.GroupsFile),
+		Name: "groups-file", Severity: Warning, By: files, run: syntax(store.GroupsFile),
 		Finds:  "a line of groups.cfg is not understood",
 		Advice: editLine,
 	},
@@ -394,7 +394,7 @@ var Checks = []Check{
 		Advice: "Correct or remove the name",
 	},
 	{
-		Name: risks.RulesFile, Severity: Warning, By: files, run: syntax(pmxcfsio.RulesFile),
+		Name: risks.RulesFile, Severity: Warning, By: files, run: syntax(store.RulesFile),
 		Finds:  "a line of rules.cfg is not understood",
 		Advice: editLine,
 	},
@@ -414,7 +414,7 @@ var Checks = []Check{
 		Advice: "Change or disable one of the rules",
 	},
 	{
-		Name: "policies-file", Severity: Warning, By: files, run: syntax(pmxcfsio.PoliciesFile),
+		Name: "policies-file", Severity: Warning, By: files, run: syntax(store.PoliciesFile),
 		Finds:  "a line of go-policies.cfg is not understood",
 		Advice: editLine,
 	},
@@ -522,12 +522,12 @@ var Checks = []Check{
 		Finds: "a device failed when it was last used",
 	},
 	{
-		Name: "fence-options-file", Severity: Warning, By: files, run: syntax(pmxcfsio.FenceOptionsFile),
+		Name: "fence-options-file", Severity: Warning, By: files, run: syntax(store.FenceOptionsFile),
 		Finds:  "a line of fence-options.cfg is not understood",
 		Advice: editLine,
 	},
 	{
-		Name: "datacenter-file", Severity: Warning, By: files, run: syntax(pmxcfsio.DatacenterFile),
+		Name: "datacenter-file", Severity: Warning, By: files, run: syntax(store.DatacenterFile),
 		Finds:  "a line of datacenter.cfg is not understood",
 		Advice: editLine,
 	},

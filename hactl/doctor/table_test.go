@@ -15,8 +15,8 @@ import (
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/store"
 	"pveha/node/replication"
-	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
 	"pveha/watchdogmux/drill"
 )
@@ -60,12 +60,12 @@ func clockBehind(node string, seconds ha.Epoch) func(*world) {
 		if w.manager.MasterNode == node {
 			w.manager.Timestamp = now - seconds
 		}
-		w.usage = map[string]pmxcfsio.UsageRow{"pve-node-9.0/" + node: {"3600", "", fmt.Sprint(int64(now - seconds))}}
+		w.usage = map[string]store.UsageRow{"pve-node-9.0/" + node: {"3600", "", fmt.Sprint(int64(now - seconds))}}
 	}
 }
 
 func token(ms int) func(*world) {
-	return func(w *world) { w.files[pmxcfsio.CorosyncFile] += fmt.Sprintf("totem {\ntoken: %d\n}\n", ms) }
+	return func(w *world) { w.files[store.CorosyncFile] += fmt.Sprintf("totem {\ntoken: %d\n}\n", ms) }
 }
 
 func state(s ha.ServiceState) func(*world) { return func(w *world) { w.service().State = s } }
@@ -75,20 +75,20 @@ func problem(kind whatif.Kind, sid ha.SID, text string) func(*world) {
 }
 
 func resource(lines string) func(*world) {
-	return file(pmxcfsio.ResourcesFile, "vm: 101\n\nvm: 102\n"+lines+"\n\nvm: 103\n")
+	return file(store.ResourcesFile, "vm: 101\n\nvm: 102\n"+lines+"\n\nvm: 103\n")
 }
 
 func rule(lines string) func(*world) {
-	return file(pmxcfsio.RulesFile, "node-affinity: home\n\tresources vm:101\n"+lines+"\n")
+	return file(store.RulesFile, "node-affinity: home\n\tresources vm:101\n"+lines+"\n")
 }
 
-func group(lines string) func(*world) { return file(pmxcfsio.GroupsFile, "group: old\n"+lines+"\n") }
+func group(lines string) func(*world) { return file(store.GroupsFile, "group: old\n"+lines+"\n") }
 
-func datacenter(text string) func(*world) { return file(pmxcfsio.DatacenterFile, text) }
+func datacenter(text string) func(*world) { return file(store.DatacenterFile, text) }
 
-func options(text string) func(*world) { return file(pmxcfsio.FenceOptionsFile, text) }
+func options(text string) func(*world) { return file(store.FenceOptionsFile, text) }
 
-func accepted(text string) func(*world) { return file(pmxcfsio.RisksFile, text) }
+func accepted(text string) func(*world) { return file(store.RisksFile, text) }
 
 // firstGuest is the configuration of vm:101, the only one that can be read, and mark is the mark in it.
 const firstGuest = "nodes/node1/qemu-server/101.conf"
@@ -98,11 +98,11 @@ var mark = guest.ParseTraits([]byte("smbios1: uuid=1")).Mark
 func guestFile(text string) func(*world) { return file(firstGuest, text+"\n") }
 
 func policies(text string) func(*world) {
-	return both(file(pmxcfsio.PoliciesFile, text+"\n"), guestFile("smbios1: uuid=1"))
+	return both(file(store.PoliciesFile, text+"\n"), guestFile("smbios1: uuid=1"))
 }
 
 func noResources(w *world) {
-	delete(w.files, pmxcfsio.ResourcesFile)
+	delete(w.files, store.ResourcesFile)
 	clear(w.manager.ServiceStatus)
 }
 
@@ -149,7 +149,7 @@ func bridgeOf(node, fault, devices string) func(*world) {
 func nas(kind string, ago int, used string) func(*world) {
 	return both(guestFile("scsi0: nas:vm-101-disk-0"), func(w *world) {
 		w.files["storage.cfg"] = kind + ": nas\n"
-		w.usage = map[string]pmxcfsio.UsageRow{
+		w.usage = map[string]store.UsageRow{
 			"pve-node-9.0/node1":          {"", "", strconv.Itoa(now)},
 			"pve-storage-9.0/node1/local": {strconv.Itoa(now), "1000", "1000"},
 			"pve-storage-9.0/node1/nas":   {strconv.Itoa(now - ago), "1000", used},
@@ -164,12 +164,12 @@ func probedOn(node, fault string) func(*world) {
 }
 
 func qemuState(state string) func(*world) {
-	return func(w *world) { w.usage = map[string]pmxcfsio.UsageRow{"pve-vm-9.0/101": vmRow(state)} }
+	return func(w *world) { w.usage = map[string]store.UsageRow{"pve-vm-9.0/101": vmRow(state)} }
 }
 
 // following gives vm:101 the option move-after, and a disk on a type of storage.
 func following(kind string) func(*world) {
-	return both(file(pmxcfsio.PoliciesFile, "health: follow\n\tservices vm:101\n\tmove-after 30\n"), nas(kind, 0, "1"))
+	return both(file(store.PoliciesFile, "health: follow\n\tservices vm:101\n\tmove-after 30\n"), nas(kind, 0, "1"))
 }
 
 // replicatedByNode2 lets the LRM of another node publish the state of a job.
@@ -204,12 +204,12 @@ func listsGuests(w *world) {
 var harmless = problem(whatif.Outside, "vm:900", "not under HA")
 
 var stories = []story{
-	{"unreadable", func(w *world) { w.fails[pmxcfsio.RulesFile] = syscall.EIO }, func(w *world) { clear(w.fails) }},
+	{"unreadable", func(w *world) { w.fails[store.RulesFile] = syscall.EIO }, func(w *world) { clear(w.fails) }},
 	{"quorum", func(w *world) { w.quorate = false }, func(w *world) { w.quorate = true }},
 	{"isolated", func(w *world) {
 		w.write(ha.IsolationFile, fmt.Sprintf(`{"since":%d,"stopped":["vm:101"],"reset_at":%d}`, now-40, now+560))
 	}, rejoins},
-	{"isolation-reset", both(listsGuests, func(w *world) { w.replace(pmxcfsio.CorosyncFile, "ring1", "# ring1") }), options("on-isolation: stop")},
+	{"isolation-reset", both(listsGuests, func(w *world) { w.replace(store.CorosyncFile, "ring1", "# ring1") }), options("on-isolation: stop")},
 	{"isolation-ignored", both(listsGuests, options("on-isolation: stop"), func(w *world) { w.lrms["node2"].Guests = nil }), listsGuests},
 	{"isolation-limit", both(listsGuests, options("on-isolation: stop"), file("storage.cfg", "rbd: ceph\n\tcontent images\n"), guestFile("scsi0: ceph:vm-101-disk-0")), guestFile("scsi0: local:101/a.raw")},
 	{"runs-twice", both(lists("node2", ha.RoleOwn), lists("node3", ha.RoleStray)), lists("node3", ha.RoleIncoming)},
@@ -218,7 +218,7 @@ var stories = []story{
 	{"node-awaited-timed", both(bootedAlone, func(w *world) { w.lrms["node1"].Answer.Timed = true }), offline()},
 	{"minority", offline("node2", "node3"), offline("node2")},
 	{"master", func(w *world) { w.manager.Timestamp -= 31 }, func(w *world) { w.manager.Timestamp++ }},
-	{"master", file(pmxcfsio.ManagerStatusFile, ""), noResources},
+	{"master", file(store.ManagerStatusFile, ""), noResources},
 	{"master", both(lockedFor(600), func(w *world) { w.manager.Timestamp, w.manager.Proofs = now-600, nil }), func(w *world) { w.manager.Timestamp = now }},
 	{"stuck-lock", lockedFor(15), lockedFor(14)},
 	{"master-idle", both(noResources, func(w *world) { w.manager.Timestamp -= 31 }), func(w *world) { w.manager.Timestamp++ }},
@@ -248,13 +248,13 @@ var stories = []story{
 	{"stranded", state(ha.Recovery), state(ha.Started)},
 	{"unguarded", func(w *world) { w.service().Guarded = false }, state(ha.Migrate)},
 	{"unguarded", func(w *world) { w.service().Guarded = false }, func(w *world) { w.manager.Proofs = nil }},
-	{"corosync-file", func(w *world) { w.replace(pmxcfsio.CorosyncFile, "192.0.2.2\n}", "192.0.2.2") }, nodes(3, "")},
-	{"corosync-file", file(pmxcfsio.CorosyncFile, ""), nodes(3, "")},
+	{"corosync-file", func(w *world) { w.replace(store.CorosyncFile, "192.0.2.2\n}", "192.0.2.2") }, nodes(3, "")},
+	{"corosync-file", file(store.CorosyncFile, ""), nodes(3, "")},
 	{"quorum-margin", nodes(2, ""), func(w *world) { w.qdevice(2, "ffsplit") }},
 	{"quorum-margin", nodes(1, ""), nodes(3, "")},
 	{"quorum-margin", both(nodes(5, ""), offline("node4", "node5")), offline("node5")},
 	{"quorum-margin", func(w *world) {
-		w.replace(pmxcfsio.CorosyncFile, "nodeid: 2\nquorum_votes: 1", "nodeid: 2\nquorum_votes: 3")
+		w.replace(store.CorosyncFile, "nodeid: 2\nquorum_votes: 1", "nodeid: 2\nquorum_votes: 3")
 	}, nodes(3, "")},
 	{"qdevice-silent", func(w *world) {
 		w.qdevice(2, "ffsplit")
@@ -270,7 +270,7 @@ var stories = []story{
 	{"start-alone", both(qdevice, options("start-alone: 1")), nodes(2, "two_node: 1")},
 	{"start-alone-unsafe", both(nodes(2, "two_node: 1\nwait_for_all: 0"), options("start-alone: 1")), qdevice},
 	{"even-votes", nodes(4, ""), nodes(4, "auto_tie_breaker: 1")},
-	{"one-link", func(w *world) { w.replace(pmxcfsio.CorosyncFile, "ring1", "# ring1") }, func(w *world) { w.replace(pmxcfsio.CorosyncFile, "# ", "") }},
+	{"one-link", func(w *world) { w.replace(store.CorosyncFile, "ring1", "# ring1") }, func(w *world) { w.replace(store.CorosyncFile, "# ", "") }},
 	{"link-down", func(w *world) { w.output["corosync-cfgtool"] = linkStatus("disconnected") }, offline("node2")},
 	{"cannot-start", problem(whatif.CannotStart, "vm:102", "cannot start on node1: it lacks storage 'tank'"), harmless},
 	{"start-detour", problem(whatif.Detour, "vm:102", "starts on node3 only after it has failed on node1"), harmless},
@@ -324,7 +324,7 @@ var stories = []story{
 	{"rules-file", rule("\tnode node1"), rule("\tnodes node1")},
 	{"rule-names", rule("\tnodes node9"), rule("\tnodes node1")},
 	{"rule-not-understood", rule("\tnodes node1\n\tstrict 1 # note"), rule("\tnodes node1\n\t# note\n\tstrict 1")},
-	{"rule-conflict", rule("\tnodes node1\n\nnode-affinity: away\n\tresources vm:101\n\tnodes node2"), func(w *world) { w.files[pmxcfsio.RulesFile] += "\tdisable\n" }},
+	{"rule-conflict", rule("\tnodes node1\n\nnode-affinity: away\n\tresources vm:101\n\tnodes node2"), func(w *world) { w.files[store.RulesFile] += "\tdisable\n" }},
 	{"line-ends", datacenter("keyboard: de\r\n"), datacenter("keyboard: de\n")},
 	{"two-quorums", nodes(2, "two_node: 1"), nodes(2, "two_node: 0")},
 	{"fence-delay", both(devices(""), options("delay: 14")), options("delay: 15")},
@@ -367,12 +367,12 @@ var stories = []story{
 		datacenter("crs: ha=static,ha-auto-rebalance=1,ha-auto-rebalance-threshold=0"),
 	},
 	{"no-effect", options("power-on: 0"), devices("")},
-	{"manager-damaged", file(pmxcfsio.ManagerStatusFile, "{\n]"), func(w *world) { delete(w.files, pmxcfsio.ManagerStatusFile) }},
+	{"manager-damaged", file(store.ManagerStatusFile, "{\n]"), func(w *world) { delete(w.files, store.ManagerStatusFile) }},
 	{"newer-stack", state("hibernate"), state(ha.Stopped)},
 	{"manager-values", func(w *world) { w.manager.NodeStatus["a/b"] = ha.NodeGone }, func(w *world) { delete(w.manager.NodeStatus, "a/b") }},
 	{"service-error", state(ha.Error), state(ha.Stopped)},
-	{"commands-file", file(pmxcfsio.CommandsFile, "migrate vm:101\n"), file(pmxcfsio.CommandsFile, "migrate vm:101 node2\n")},
-	{"lrm-file", file(pmxcfsio.LRMStatusFile("node2"), "{"), func(w *world) { delete(w.files, pmxcfsio.LRMStatusFile("node2")) }},
+	{"commands-file", file(store.CommandsFile, "migrate vm:101\n"), file(store.CommandsFile, "migrate vm:101 node2\n")},
+	{"lrm-file", file(store.LRMStatusFile("node2"), "{"), func(w *world) { delete(w.files, store.LRMStatusFile("node2")) }},
 	{"watchdog-file", settings("export WATCHDOG_MODULE=iTCO_wdt"), settings("WATCHDOG_MODULE=iTCO_wdt")},
 	{"watchdog-promise", func(w *world) { w.armed.NoPromise = "it stops when the multiplexer crashes" }, func(w *world) { w.armed.NoPromise = "" }},
 	{"watchdog-drill", func(w *world) { w.drills = []drill.Result{{Driver: "iTCO_wdt", Survived: true}} }, func(w *world) { w.armed.Driver = "IPMI" }},
@@ -421,10 +421,10 @@ func share(percent int) func(*world) {
 	return func(w *world) {
 		var text strings.Builder
 		for i := range uint32(ha.NewCapacity(ha.MaxStatusSize, sorted(w.online)).Limit() * percent / 100) {
-			w.guests[10000+i] = pmxcfsio.Guest{Node: "node1", Type: pmxcfsio.GuestQemu}
+			w.guests[10000+i] = store.Guest{Node: "node1", Type: store.GuestQemu}
 			fmt.Fprintf(&text, "vm: %d\n\n", 10000+i)
 		}
-		w.files[pmxcfsio.ResourcesFile] = text.String()
+		w.files[store.ResourcesFile] = text.String()
 	}
 }
 

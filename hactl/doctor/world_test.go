@@ -20,8 +20,8 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
+	"pveha/internal/store"
 	"pveha/internal/version"
-	"pveha/pmxcfsio"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -43,10 +43,10 @@ type world struct {
 	manager *ha.ManagerStatus
 	lrms    map[string]*ha.LRMStatus
 	online  map[string]bool
-	guests  map[uint32]pmxcfsio.Guest
+	guests  map[uint32]store.Guest
 	release map[string]string
 	quorate bool
-	usage   map[string]pmxcfsio.UsageRow
+	usage   map[string]store.UsageRow
 	locked  ha.Epoch // when the lock of the configuration was taken
 
 	settings string
@@ -64,8 +64,8 @@ type world struct {
 func healthy(t testing.TB) *world {
 	w := &world{
 		t: t, node: "node1", root: t.TempDir(), quorate: true, runFree: 1 << 30,
-		files: map[string]string{pmxcfsio.ResourcesFile: "vm: 101\n\nvm: 102\n\nvm: 103\n"}, fails: map[string]error{}, reads: map[string]int{},
-		lrms: map[string]*ha.LRMStatus{}, online: map[string]bool{}, guests: map[uint32]pmxcfsio.Guest{}, release: map[string]string{},
+		files: map[string]string{store.ResourcesFile: "vm: 101\n\nvm: 102\n\nvm: 103\n"}, fails: map[string]error{}, reads: map[string]int{},
+		lrms: map[string]*ha.LRMStatus{}, online: map[string]bool{}, guests: map[uint32]store.Guest{}, release: map[string]string{},
 		manager: &ha.ManagerStatus{
 			MasterNode: "node1", Timestamp: now, Proofs: &ha.Proofs{},
 			NodeStatus: map[string]ha.NodeState{}, ServiceStatus: map[ha.SID]*ha.ServiceStatus{},
@@ -108,7 +108,7 @@ func (w *world) nodes(n int, quorum string) {
 			w.guest(id, "node1") // its node has left the cluster
 		}
 	}
-	w.files[pmxcfsio.CorosyncFile] = conf + "}\nquorum {\n" + quorum + "\n}\n"
+	w.files[store.CorosyncFile] = conf + "}\nquorum {\n" + quorum + "\n}\n"
 }
 
 // qdevice is the block that "pvecm qdevice setup" writes.
@@ -118,7 +118,7 @@ func (w *world) qdevice(nodes int, algorithm string) {
 }
 
 func (w *world) guest(id uint32, node string) {
-	w.guests[id] = pmxcfsio.Guest{Node: node, Type: pmxcfsio.GuestQemu}
+	w.guests[id] = store.Guest{Node: node, Type: store.GuestQemu}
 	w.manager.ServiceStatus[ha.SID(fmt.Sprint("vm:", id))] = &ha.ServiceStatus{State: ha.Started, Node: node, UID: "u", Running: true, Guarded: true}
 }
 
@@ -188,28 +188,28 @@ func (w *world) Read(_ context.Context, name string) ([]byte, error) {
 	if lrm := w.lrms[filepath.Base(filepath.Dir(name))]; lrm != nil {
 		return lrm.Encode(), nil
 	}
-	if name == pmxcfsio.ManagerStatusFile {
+	if name == store.ManagerStatusFile {
 		return w.manager.Encode(), nil
 	}
 	return nil, fs.ErrNotExist
 }
 
-func (w *world) Members(context.Context) (pmxcfsio.Members, error) {
-	members := pmxcfsio.Members{Nodes: map[string]pmxcfsio.Member{}}
+func (w *world) Members(context.Context) (store.Members, error) {
+	members := store.Members{Nodes: map[string]store.Member{}}
 	if err := w.fails[memberList]; err != nil {
 		return members, err
 	}
 	for node, online := range w.online {
-		members.Nodes[node] = pmxcfsio.Member{Online: online}
+		members.Nodes[node] = store.Member{Online: online}
 	}
 	return members, nil
 }
 
-func (w *world) Guests(context.Context) (pmxcfsio.Guests, error) {
+func (w *world) Guests(context.Context) (store.Guests, error) {
 	if err := w.fails[guestList]; err != nil {
-		return pmxcfsio.Guests{}, err
+		return store.Guests{}, err
 	}
-	return pmxcfsio.Guests{ByID: w.guests}, nil
+	return store.Guests{ByID: w.guests}, nil
 }
 
 func (w *world) KV(_ context.Context, node, _ string) ([]byte, error) {
@@ -243,10 +243,10 @@ func (w *world) Describe(_ context.Context, agent string) (*fenceagent.Metadata,
 
 // devices gives each node a BMC. more is added to the line of the device.
 func (w *world) devices(more string) {
-	w.files[pmxcfsio.DatacenterFile] = "fencing: hardware\n"
-	w.files[pmxcfsio.FenceFile] = "device bmc fence_ipmilan " + more + "\n"
+	w.files[store.DatacenterFile] = "fencing: hardware\n"
+	w.files[store.FenceFile] = "device bmc fence_ipmilan " + more + "\n"
 	for i := 1; i <= 3; i++ {
-		w.files[pmxcfsio.FenceFile] += fmt.Sprintf("connect bmc node=node%d ip=192.0.2.1%[1]d\n", i)
+		w.files[store.FenceFile] += fmt.Sprintf("connect bmc node=node%d ip=192.0.2.1%[1]d\n", i)
 	}
 }
 
@@ -289,8 +289,8 @@ func (w *world) found() (names []string) {
 }
 
 // Usage adds a line for each running VM that has none.
-func (w *world) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
-	rows := map[string]pmxcfsio.UsageRow{}
+func (w *world) Usage(context.Context) (map[string]store.UsageRow, error) {
+	rows := map[string]store.UsageRow{}
 	for id := range w.guests {
 		rows[fmt.Sprint("pve-vm-9.0/", id)] = vmRow("running")
 	}
@@ -299,8 +299,8 @@ func (w *world) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
 }
 
 // vmRow has the first columns that pvestatd sends for a VM: uptime, name, state, template and time.
-func vmRow(state string) pmxcfsio.UsageRow {
-	return pmxcfsio.UsageRow{"9000", "name", state, "0", fmt.Sprint(now)}
+func vmRow(state string) store.UsageRow {
+	return store.UsageRow{"9000", "name", state, "0", fmt.Sprint(now)}
 }
 
 // fillDisk gives the node a database of pmxcfs, on a disk with so many free bytes.

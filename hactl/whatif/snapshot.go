@@ -19,7 +19,7 @@ import (
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Source is a cluster from which a snapshot is taken. It can only be read.
@@ -156,7 +156,7 @@ func (s *Snapshot) findFaults(files feasible.Source) []feasible.Fault {
 	if survey.Faults == nil {
 		return nil
 	}
-	raw, _ := files.Read(pmxcfsio.RisksFile) // then nothing is accepted
+	raw, _ := files.Read(store.RisksFile) // then nothing is accepted
 	file := risks.Parse(raw)
 	return slices.DeleteFunc(survey.Faults, func(f feasible.Fault) bool {
 		_, accepted := f.AcceptedBy(file)

@@ -3,8 +3,8 @@ package pve
 import (
 	"context"
 
+	"pveha/internal/store"
 	"pveha/node"
-	"pveha/pmxcfsio"
 )
 
 // Run wakes the daemon when something has changed that a round of the LRM reads. It returns
@@ -26,13 +26,13 @@ func (l *LRM) Run(ctx context.Context) {
 			sources = append(sources, node.Source{Changed: changed})
 		}
 	}
-	l.Watch(ctx, pmxcfsio.WatchConfig{Files: []string{pmxcfsio.RollCallFile}}, sources, func(e pmxcfsio.Event) bool {
+	l.Watch(ctx, store.WatchConfig{Files: []string{store.BarrierFile}}, sources, func(e store.Event) bool {
 		switch e.Change {
-		case pmxcfsio.QuorumChanged, pmxcfsio.MountBack, pmxcfsio.MembersChanged:
+		case store.QuorumChanged, store.MountBack, store.MembersChanged:
 			return true
-		case pmxcfsio.FileChanged:
-			return e.File == pmxcfsio.RollCallFile || e.File == pmxcfsio.ManagerStatusFile && statuses.Update(e.File)
-		case pmxcfsio.MountLost, pmxcfsio.GuestsChanged:
+		case store.FileChanged:
+			return e.File == store.BarrierFile || e.File == store.ManagerStatusFile && statuses.Update(e.File)
+		case store.MountLost, store.GuestsChanged:
 		}
 		return false
 	})

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/nodes"
 )
@@ -23,16 +23,16 @@ func TestWhatWakesAnLRM(t *testing.T) {
 	wakes.Settle(t, func() {
 		status.Timestamp++
 		status.MasterNode += "x"
-		require.NoError(t, n.Replace(pmxcfsio.ManagerStatusFile, status.Encode()))
+		require.NoError(t, n.Replace(store.ManagerStatusFile, status.Encode()))
 	})
 
 	status.Timestamp++
-	require.NoError(t, n.Replace(pmxcfsio.ManagerStatusFile, status.Encode()))
+	require.NoError(t, n.Replace(store.ManagerStatusFile, status.Encode()))
 	w.Queue("arm-ha")
 	wakes.RequireQuiet(t, "a status that was only written again, and what is the master's")
 
 	status.NodeStatus = map[string]ha.NodeState{"node2": ha.NodeMaintenance}
-	require.NoError(t, n.Replace(pmxcfsio.ManagerStatusFile, status.Encode()))
+	require.NoError(t, n.Replace(store.ManagerStatusFile, status.Encode()))
 	wakes.RequireWoken(t, "an order")
 	wakes.Quiet(t)
 	workers.changed <- struct{}{}

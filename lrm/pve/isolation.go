@@ -11,9 +11,9 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/internal/sys/ownfile"
 	"pveha/lrm/isolation"
-	"pveha/pmxcfsio"
 )
 
 // Quiescer stops the services of the node without using the cluster store. quiesce.Quiescer implements it.
@@ -36,8 +36,8 @@ var _ isolation.Env = Isolation{}
 
 // IsolationPolicy implements [isolation.Env].
 func (i Isolation) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch, err error) {
-	text, err := i.Read(pmxcfsio.FenceOptionsFile)
-	options, _ := hacfg.ParseFenceOptions(pmxcfsio.FenceOptionsFile, text) // the master logs the problems
+	text, err := i.Read(store.FenceOptionsFile)
+	options, _ := hacfg.ParseFenceOptions(store.FenceOptionsFile, text) // the master logs the problems
 	if err != nil || !options.Isolation.Stop {
 		return policy, 0, err
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // TakeAgentLock takes or refreshes the lock of the local node.
@@ -56,7 +56,7 @@ func (l *LRM) TakeOverAgentLock() bool {
 	if !l.agent.TakeOver() {
 		return false
 	}
-	l.Logf(ha.LevelInfo, "took lock '%s' back from the node that had fenced this one", pmxcfsio.AgentLock(l.NodeName()))
+	l.Logf(ha.LevelInfo, "took lock '%s' back from the node that had fenced this one", store.AgentLock(l.NodeName()))
 	return true
 }
 

@@ -7,12 +7,12 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/lrm"
 	"pveha/lrm/action"
 	"pveha/lrm/internal/systemd"
 	"pveha/node"
 	"pveha/node/notify"
-	"pveha/pmxcfsio"
 )
 
 // Config configures the environment.
@@ -87,7 +87,7 @@ func New(cfg Config) (*LRM, error) {
 	}
 	return &LRM{
 		Node:     n,
-		agent:    n.Lock(pmxcfsio.AgentLock(cfg.Node), true),
+		agent:    n.Lock(store.AgentLock(cfg.Node), true),
 		workers:  cfg.Workers,
 		guests:   cfg.Guests,
 		probe:    cfg.Probe,

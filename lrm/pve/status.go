@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // WriteLRMStatus replaces the status of the local LRM. Once the results of workers are written, their records are
@@ -23,7 +23,7 @@ func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 		text = s.Encode()
 	}
 	defer l.MayHang("the write of the LRM's status")()
-	if err := l.Files.Write(l.Context(), pmxcfsio.LRMStatusFile(l.NodeName()), text); err != nil {
+	if err := l.Files.Write(l.Context(), store.LRMStatusFile(l.NodeName()), text); err != nil {
 		l.ReportUnwritten(slices.Sorted(maps.Keys(s.Guests)))
 		return err
 	}

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/lrm/internal/storagecfg"
 	"pveha/node/replication"
 	"pveha/node/storageprobe"
-	"pveha/pmxcfsio"
 )
 
 const (
@@ -30,8 +30,8 @@ const (
 
 // Cluster has the state that the cluster file system keeps in memory.
 type Cluster interface {
-	Guests(ctx context.Context) (pmxcfsio.Guests, error)
-	Usage(ctx context.Context) (map[string]pmxcfsio.UsageRow, error)
+	Guests(ctx context.Context) (store.Guests, error)
+	Usage(ctx context.Context) (map[string]store.UsageRow, error)
 }
 
 // MonitorConfig configures a [Monitor].
@@ -210,7 +210,7 @@ func (m *Monitor) unreported(ctx context.Context, now time.Time) (map[string]sto
 }
 
 // freshUntil reports whether pvestatd's figures for a storage are fresh, and when that ends.
-func freshUntil(usage map[string]pmxcfsio.UsageRow, name string, now time.Time) (staleAt time.Time, fresh bool) {
+func freshUntil(usage map[string]store.UsageRow, name string, now time.Time) (staleAt time.Time, fresh bool) {
 	for _, prefix := range []string{"pve-storage-9.0/", "pve2-storage/"} {
 		if row := usage[prefix+name]; len(row) > 0 {
 			sent, err := strconv.ParseInt(row[0], 10, 64)

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/storageprobe"
-	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/fake"
 	"pveha/testbed/kit/stallfs"
@@ -42,7 +42,7 @@ func newTestNode(t *testing.T, section, answer string) *testNode {
 		Processes:  func() ([]ha.SID, error) { return n.running, nil },
 		Files: &fake.Files{Text: map[string]string{
 			"storage.cfg":                      section + "\n\nnfs: iso\n",
-			pmxcfsio.ResourcesFile:             "vm: 100\n",
+			store.ResourcesFile:                "vm: 100\n",
 			"nodes/node2/qemu-server/100.conf": "scsi0: a:vm-100-disk-0,size=1G\nide2: iso:iso/x.iso,media=cdrom\n",
 		}},
 	})
@@ -59,11 +59,11 @@ func (n *testNode) watchDisks(ctx context.Context, _ ha.SID, _ string, report fu
 	}
 }
 
-func (n *testNode) Guests(context.Context) (pmxcfsio.Guests, error) {
-	return pmxcfsio.Guests{ByID: map[uint32]pmxcfsio.Guest{100: {Node: "node2", Version: n.version}}}, nil
+func (n *testNode) Guests(context.Context) (store.Guests, error) {
+	return store.Guests{ByID: map[uint32]store.Guest{100: {Node: "node2", Version: n.version}}}, nil
 }
 
-func (n *testNode) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
+func (n *testNode) Usage(context.Context) (map[string]store.UsageRow, error) {
 	if n.usageErr != nil {
 		return nil, n.usageErr
 	}
@@ -71,7 +71,7 @@ func (n *testNode) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) 
 	if n.fresh {
 		sent = n.now.Unix()
 	}
-	return map[string]pmxcfsio.UsageRow{"pve-storage-9.0/node1/a": {strconv.FormatInt(sent, 10)}}, nil
+	return map[string]store.UsageRow{"pve-storage-9.0/node1/a": {strconv.FormatInt(sent, 10)}}, nil
 }
 
 // tick advances the clock, and returns the fault of "a", "works" or "unknown".

@@ -7,20 +7,20 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/lrm/internal/storagecfg"
-	"pveha/pmxcfsio"
 )
 
 // guestStorages has the storages on which a guest has a disk, according to one version of its configuration.
 type guestStorages struct {
-	config   pmxcfsio.Guest
+	config   store.Guest
 	storages []string
 }
 
 // updateUsers finds the HA guests of the cluster that have a disk on each storage. It reads only the configurations
 // that have changed.
 func (m *Monitor) updateUsers(ctx context.Context) error {
-	text, err := m.cfg.Files.Read(ctx, pmxcfsio.ResourcesFile)
+	text, err := m.cfg.Files.Read(ctx, store.ResourcesFile)
 	if err != nil {
 		return err
 	}
@@ -28,7 +28,7 @@ func (m *Monitor) updateUsers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	resources, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, text) // the daemon logs the problems
+	resources, _ := hacfg.ParseResources(store.ResourcesFile, text) // the daemon logs the problems
 	users, configs := map[string][]ha.SID{}, map[ha.SID]guestStorages{}
 	for sid := range resources.ByID {
 		current, exists := guests.Named(sid.Name())
@@ -50,7 +50,7 @@ func (m *Monitor) updateUsers(ctx context.Context) error {
 	return nil
 }
 
-func (m *Monitor) readStorages(ctx context.Context, sid ha.SID, config pmxcfsio.Guest) (guestStorages, error) {
+func (m *Monitor) readStorages(ctx context.Context, sid ha.SID, config store.Guest) (guestStorages, error) {
 	volumes, err := storagecfg.Volumes(ctx, m.cfg.Files, sid, config.Node)
 	if errors.Is(err, fs.ErrNotExist) { // it has just moved, so the next check reads it
 		return guestStorages{}, nil

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // updateAbsentWait returns those of the absent nodes that may have continued without this one. If some of them need the
@@ -14,8 +14,8 @@ import (
 // A node is settled if it is confirmed off, or if it had left and this node was current a moment ago. It gets
 // the time to fence itself if it is unlikely to have continued, or if start-alone accepts that risk.
 func (b *Barrier) updateAbsentWait(v view, absent []string) []string {
-	text, _ := b.env.Read(pmxcfsio.FenceOptionsFile) // without it the defaults apply
-	options, _ := hacfg.ParseFenceOptions(pmxcfsio.FenceOptionsFile, text)
+	text, _ := b.env.Read(store.FenceOptionsFile) // without it the defaults apply
+	options, _ := hacfg.ParseFenceOptions(store.FenceOptionsFile, text)
 	var timed, unknown []string
 	for _, node := range absent {
 		left := slices.Contains(b.record.Left, node)

@@ -8,7 +8,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Env gives access to the local node and its replica of the files.
@@ -21,7 +21,7 @@ type Env interface {
 	Poll()
 	// NewWord returns a nonce that no daemon has used before.
 	NewWord() string
-	ClusterMembers() (pmxcfsio.Members, error)
+	ClusterMembers() (store.Members, error)
 	Corosync() (hacfg.Corosync, error)
 	// Read returns nil for a file that does not exist.
 	Read(name string) ([]byte, error)

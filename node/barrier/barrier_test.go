@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/barrier"
-	"pveha/pmxcfsio"
 )
 
 const forever ha.Epoch = 10 * barrier.SelfFenceTimeout
@@ -64,7 +64,7 @@ func TestANodeWaitsForOneThatMayHaveGoneOnAlone(t *testing.T) {
 	for name, end := range map[string]func(*cluster, []*node){
 		"it returns":   func(c *cluster, n []*node) { c.form(n[1], n[0]) },
 		"it is off":    func(_ *cluster, n []*node) { _ = n[0].Confirm("n2", ha.Confirmation{By: "root@pam"}) },
-		"by a setting": func(_ *cluster, n []*node) { n[0].files[pmxcfsio.FenceOptionsFile] = []byte("start-alone: 1\n") },
+		"by a setting": func(_ *cluster, n []*node) { n[0].files[store.FenceOptionsFile] = []byte("start-alone: 1\n") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, n := alone(t)
@@ -83,7 +83,7 @@ func TestANodeWaitsForOneThatMayHaveGoneOnAlone(t *testing.T) {
 
 func TestStartAloneLeavesTheTimeToDie(t *testing.T) {
 	c, n := alone(t)
-	n[0].files[pmxcfsio.FenceOptionsFile] = []byte("start-alone: 1\n")
+	n[0].files[store.FenceOptionsFile] = []byte("start-alone: 1\n")
 	c.run(barrier.SelfFenceTimeout)
 	require.False(t, n[0].EnsureCurrent())
 	require.Empty(t, n[0].Awaited(), "no person is needed")

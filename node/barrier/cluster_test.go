@@ -12,8 +12,8 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/barrier"
-	"pveha/pmxcfsio"
 )
 
 // The sections "quorum" of corosync.conf.
@@ -135,7 +135,7 @@ func (c *cluster) run(seconds ha.Epoch) {
 // publish writes the status of the LRM. Without an answer and guests it is that of the Perl stack.
 func (n *node) publish(status ha.LRMStatus) {
 	status.Timestamp = n.c.now
-	require.NoError(n.c.t, n.Write(pmxcfsio.LRMStatusFile(n.name), status.Encode()))
+	require.NoError(n.c.t, n.Write(store.LRMStatusFile(n.name), status.Encode()))
 }
 
 func (n *node) Log(e ha.Entry)                          { n.log = append(n.log, e.Text) }
@@ -155,10 +155,10 @@ func (n *node) NewWord() string {
 	return fmt.Sprint("word", n.c.words)
 }
 
-func (n *node) ClusterMembers() (pmxcfsio.Members, error) {
-	m := pmxcfsio.Members{Version: n.version, Cluster: &pmxcfsio.Cluster{Quorate: n.members != nil && !n.noVote}, Nodes: map[string]pmxcfsio.Member{}}
+func (n *node) ClusterMembers() (store.Members, error) {
+	m := store.Members{Version: n.version, Cluster: &store.Cluster{Quorate: n.members != nil && !n.noVote}, Nodes: map[string]store.Member{}}
 	for _, other := range n.c.nodes {
-		member := pmxcfsio.Member{Online: slices.Contains(n.members, other)}
+		member := store.Member{Online: slices.Contains(n.members, other)}
 		if member.Online || n.values[other.name] != nil { // the address is one of its values
 			member.IP = other.name
 		}
@@ -169,7 +169,7 @@ func (n *node) ClusterMembers() (pmxcfsio.Members, error) {
 
 func (n *node) Write(name string, text []byte) error {
 	if n.members == nil {
-		return pmxcfsio.ErrNoQuorum
+		return store.ErrNoQuorum
 	}
 	for _, other := range n.members {
 		if other == n || !n.mute {
@@ -180,7 +180,7 @@ func (n *node) Write(name string, text []byte) error {
 }
 
 func (n *node) ReadLRMStatus(of string) (*ha.LRMStatus, error) {
-	if text := n.files[pmxcfsio.LRMStatusFile(of)]; text != nil {
+	if text := n.files[store.LRMStatusFile(of)]; text != nil {
 		return ha.ParseLRMStatus(of, text)
 	}
 	return &ha.LRMStatus{}, nil

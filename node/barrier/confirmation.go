@@ -4,10 +4,10 @@ import (
 	"encoding/json"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
-// confirmation is the content of [pmxcfsio.ConfirmedFile]: an answer on behalf of a node that is
+// confirmation is the content of [store.ConfirmedFile]: an answer on behalf of a node that is
 // powered off.
 //
 // For the requests that it quotes, it proves that the node is off now. For later requests it is
@@ -25,8 +25,8 @@ func (c confirmation) encode() []byte {
 	return text
 }
 
-// Confirmation returns the text of [pmxcfsio.ConfirmedFile] for an administrator's statement that a node is
-// off. asked is the text of [pmxcfsio.RollCallFile], and status is that of the node's LRM, or nil.
+// Confirmation returns the text of [store.ConfirmedFile] for an administrator's statement that a node is
+// off. asked is the text of [store.BarrierFile], and status is that of the node's LRM, or nil.
 func Confirmation(c ha.Confirmation, node string, asked []byte, status *ha.LRMStatus) []byte {
 	return confirmation{c, string(asked), fingerprint(node, asked, status)}.encode()
 }
@@ -34,17 +34,17 @@ func Confirmation(c ha.Confirmation, node string, asked []byte, status *ha.LRMSt
 // Confirm answers on behalf of a node that a fence device has powered off. It creates no standing
 // confirmation, because the device powers the node on again.
 func (b *Barrier) Confirm(node string, c ha.Confirmation) error {
-	q, err := b.env.Read(pmxcfsio.RollCallFile)
+	q, err := b.env.Read(store.BarrierFile)
 	if err != nil {
 		return err
 	}
-	return b.env.Write(pmxcfsio.ConfirmedFile(node), confirmation{Confirmation: c, Questions: string(q)}.encode())
+	return b.env.Write(store.ConfirmedFile(node), confirmation{Confirmation: c, Questions: string(q)}.encode())
 }
 
 // readConfirmation returns the zero value if there is none, or it cannot be read.
 func (b *Barrier) readConfirmation(node string) confirmation {
 	var c confirmation
-	text, err := b.env.Read(pmxcfsio.ConfirmedFile(node))
+	text, err := b.env.Read(store.ConfirmedFile(node))
 	if err != nil || json.Unmarshal(text, &c) != nil {
 		return confirmation{}
 	}
@@ -64,7 +64,7 @@ func (b *Barrier) StandingConfirmation(node string) (ha.Confirmation, bool) {
 	if c.Fingerprint == "" || b.last.isOnline(node) || c.Confirmation == b.ended[node] {
 		return ha.Confirmation{}, false
 	}
-	asked, err := b.env.Read(pmxcfsio.RollCallFile)
+	asked, err := b.env.Read(store.BarrierFile)
 	if err != nil {
 		return ha.Confirmation{}, false
 	}
@@ -93,6 +93,6 @@ func (b *Barrier) endConfirmations(v view) {
 		}
 		b.ended[node] = c.Confirmation
 		c.Fingerprint = ""
-		_ = b.env.Write(pmxcfsio.ConfirmedFile(node), c.encode()) // the other daemons try too, and the node's first write ends it
+		_ = b.env.Write(store.ConfirmedFile(node), c.encode()) // the other daemons try too, and the node's first write ends it
 	}
 }

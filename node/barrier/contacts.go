@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Each LRM keeps a record of its last contact with every other node. The record is on the local disk, so it outlasts
@@ -50,7 +50,7 @@ type contacts struct {
 }
 
 // resume returns what remains valid of a saved record when an LRM starts.
-func (c contacts) resume(boot string, members pmxcfsio.Members, now ha.Epoch) contacts {
+func (c contacts) resume(boot string, members store.Members, now ha.Epoch) contacts {
 	sameBoot, stopped := c.Boot == boot, c.Stopped != 0
 	if sameBoot && stopped {
 		c.looked = c.Stopped
@@ -72,7 +72,7 @@ func (c contacts) resume(boot string, members pmxcfsio.Members, now ha.Epoch) co
 }
 
 // newContacts returns a record that begins now.
-func newContacts(boot string, members pmxcfsio.Members, now ha.Epoch) contacts {
+func newContacts(boot string, members store.Members, now ha.Epoch) contacts {
 	c := contacts{Boot: boot, Version: members.Version, Nodes: map[string]contact{}, looked: now, unsaved: true}
 	for node, m := range members.Nodes {
 		c.Nodes[node] = contact{Met: m.IP != "", Since: now}
@@ -81,7 +81,7 @@ func newContacts(boot string, members pmxcfsio.Members, now ha.Epoch) contacts {
 }
 
 // observe updates the record with the current membership.
-func (c *contacts) observe(members pmxcfsio.Members, now ha.Epoch) {
+func (c *contacts) observe(members store.Members, now ha.Epoch) {
 	if now-c.looked >= minRejoinTime {
 		*c = newContacts(c.Boot, members, now)
 	}
@@ -123,8 +123,8 @@ func (c *contacts) observe(members pmxcfsio.Members, now ha.Epoch) {
 }
 
 // matches reports whether the membership is as it was at the last look.
-func (c *contacts) matches(members pmxcfsio.Members) bool {
-	sameNodes := maps.EqualFunc(c.Nodes, members.Nodes, func(last contact, m pmxcfsio.Member) bool {
+func (c *contacts) matches(members store.Members) bool {
+	sameNodes := maps.EqualFunc(c.Nodes, members.Nodes, func(last contact, m store.Member) bool {
 		return last.Online == m.Online && last.Met == (m.IP != "")
 	})
 	return sameNodes && c.Version == members.Version && members.Quorate() == (c.QuorateSince != 0)
@@ -132,7 +132,7 @@ func (c *contacts) matches(members pmxcfsio.Members) bool {
 
 // pmxcfsHasRestarted reports whether pmxcfs has lost its counter or an address. corosync has voted meanwhile, for
 // nodes that this one could not see.
-func (c *contacts) pmxcfsHasRestarted(members pmxcfsio.Members) bool {
+func (c *contacts) pmxcfsHasRestarted(members store.Members) bool {
 	for node, m := range members.Nodes {
 		if c.Nodes[node].Met && m.IP == "" {
 			return true
@@ -143,7 +143,7 @@ func (c *contacts) pmxcfsHasRestarted(members pmxcfsio.Members) bool {
 
 // accountsFor reports whether the visible differences explain the version of the membership. pmxcfs counts each new
 // membership, and each address that it learns. A node that has come and gone has caused two memberships.
-func (c *contacts) accountsFor(members pmxcfsio.Members) bool {
+func (c *contacts) accountsFor(members store.Members) bool {
 	var memberships, addresses int64
 	for node, m := range members.Nodes {
 		if m.Online != c.Nodes[node].Online {
@@ -186,7 +186,7 @@ func (b *Barrier) StopWatching() {
 	b.saveContacts()
 }
 
-func (b *Barrier) observeMembers(members pmxcfsio.Members) {
+func (b *Barrier) observeMembers(members store.Members) {
 	if len(members.Nodes) == 0 {
 		return // a single node, or pmxcfs has not reached corosync yet
 	}
@@ -200,7 +200,7 @@ func (b *Barrier) observeMembers(members pmxcfsio.Members) {
 // keepsContacts reports whether this daemon has its record on the disk. A CRM gets the conclusions from the LRMs.
 func (b *Barrier) keepsContacts() bool { return b.daemon == lrmDaemon }
 
-func (b *Barrier) loadContacts(members pmxcfsio.Members, now ha.Epoch) contacts {
+func (b *Barrier) loadContacts(members store.Members, now ha.Epoch) contacts {
 	if !b.keepsContacts() {
 		return newContacts(b.boot, members, now)
 	}

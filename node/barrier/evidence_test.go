@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/barrier"
-	"pveha/pmxcfsio"
 )
 
 const (
@@ -273,7 +273,7 @@ func TestHasBootedSince(t *testing.T) {
 func TestTheRecordIsWrittenOnlyWhenTheMembersChange(t *testing.T) {
 	c, n := withLostNode(t, longAgo)
 	delete(n[0].disk, "contacts.json")
-	require.NoError(t, n[1].Write(pmxcfsio.RollCallFile, nil))
+	require.NoError(t, n[1].Write(store.BarrierFile, nil))
 	c.run(longAgo)
 	require.NotContains(t, n[0].disk, "contacts.json")
 	c.form(n...)

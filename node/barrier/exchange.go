@@ -10,7 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // ReportStore is where guest reports are kept: outside the cluster files, so that a join cannot roll
@@ -103,7 +103,7 @@ func (x *exchange) run(v view) {
 		return
 	}
 	x.next = now + arrivalTime
-	if !errors.Is(err, pmxcfsio.ErrNoIPC) { // pmxcfs does not answer, which other calls report
+	if !errors.Is(err, store.ErrNoIPC) { // pmxcfs does not answer, which other calls report
 		x.warn(platform.Text("unable to exchange {guest} reports with the other nodes - %v"), err)
 	}
 }

@@ -2,7 +2,7 @@ package barrier
 
 import (
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // A node whose daemons are stopped cannot answer, but corosync can show that it has the request. A node
@@ -27,11 +27,11 @@ func (b *Barrier) probe() {
 	if req.probed != 0 || began-req.sent <= probeDelay || len(req.ended) == 0 {
 		return
 	}
-	asked, err := b.env.Read(pmxcfsio.RollCallFile)
+	asked, err := b.env.Read(store.BarrierFile)
 	if err != nil || !requestFile(asked).has(req.nonce) {
 		return
 	}
-	err = b.env.Write(pmxcfsio.RollCallFile, asked)
+	err = b.env.Write(store.BarrierFile, asked)
 	if now := b.env.Monotonic(); err == nil && now-began <= 1 {
 		req.probed = now
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The record of a node is the last answer in its LRM status. It lets a restarted daemon continue
@@ -87,7 +87,7 @@ func (b *Barrier) PrepareAnswer() (ha.Answer, bool) {
 			return ha.Answer{}, false
 		}
 	}
-	q, err := b.env.Read(pmxcfsio.RollCallFile)
+	q, err := b.env.Read(store.BarrierFile)
 	if err != nil || !b.sealRecord() {
 		return ha.Answer{}, false
 	}

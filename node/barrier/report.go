@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // report names the managed guests that run on a node while its watchdog is closed. Such a node is
@@ -92,7 +92,7 @@ func (m reportMessage) encode() []byte {
 // of online nodes go first, because these nodes publish their own.
 func (m reportMessage) encodeToFit(local string, online map[string]bool) []byte {
 	text := m.encode()
-	if len(text) <= pmxcfsio.MaxKVSize {
+	if len(text) <= store.MaxKVSize {
 		return text
 	}
 	m.Reports = maps.Clone(m.Reports)
@@ -101,7 +101,7 @@ func (m reportMessage) encodeToFit(local string, online map[string]bool) []byte 
 	})
 	for _, isOnline := range []bool{true, false} {
 		for _, node := range largestFirst {
-			if node != local && online[node] == isOnline && len(text) > pmxcfsio.MaxKVSize {
+			if node != local && online[node] == isOnline && len(text) > store.MaxKVSize {
 				delete(m.Reports, node)
 				text = m.encode()
 			}

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // request is one run of the barrier: a nonce, and what the other nodes have written since.
@@ -39,14 +39,14 @@ type request struct {
 // writeStamps has the timestamps that change whenever a daemon of a node writes.
 type writeStamps struct{ lrm, lock, master ha.Epoch }
 
-// requestFile is the content of [pmxcfsio.RollCallFile]: a line "NODE DAEMON NONCE" for each daemon.
+// requestFile is the content of [store.BarrierFile]: a line "NODE DAEMON NONCE" for each daemon.
 type requestFile []byte
 
 func (q requestFile) has(nonce string) bool {
 	return nonce != "" && bytes.Contains(q, []byte(" "+nonce+"\n"))
 }
 
-// HasAsked reports whether the text of [pmxcfsio.RollCallFile] has a request of a daemon.
+// HasAsked reports whether the text of [store.BarrierFile] has a request of a daemon.
 func HasAsked(text []byte, node, daemon string) bool {
 	return strings.Contains("\n"+string(text), "\n"+node+" "+daemon+" ")
 }
@@ -83,7 +83,7 @@ func (q requestFile) with(node, daemon, nonce string, members map[string]bool) r
 // discarded.
 func (b *Barrier) collectAnswers(v view) bool {
 	req := &b.request
-	q, err := b.env.Read(pmxcfsio.RollCallFile)
+	q, err := b.env.Read(store.BarrierFile)
 	if err != nil {
 		return false
 	}
@@ -91,7 +91,7 @@ func (b *Barrier) collectAnswers(v view) bool {
 		nonce := b.env.NewWord()
 		q = requestFile(q).with(b.node, b.daemon, nonce, v.online)
 		*req = request{until: req.until}
-		if b.env.Write(pmxcfsio.RollCallFile, q) != nil {
+		if b.env.Write(store.BarrierFile, q) != nil {
 			return false
 		}
 		req.nonce = nonce
@@ -119,7 +119,7 @@ func (b *Barrier) collectAnswers(v view) bool {
 			req.noteFencing(node, master)
 		}
 	}
-	q, err = b.env.Read(pmxcfsio.RollCallFile)
+	q, err = b.env.Read(store.BarrierFile)
 	return err == nil && requestFile(q).has(req.nonce)
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Each half of a cluster with a QDevice can get quorum, so a half that comes up alone cannot tell from the
@@ -37,7 +37,7 @@ func (v view) quorumAlternates() bool {
 	return !v.allowsSplitBrain() && v.canHaveQuorum(v.isOnline) && v.canHaveQuorum(v.isOffline)
 }
 
-// fingerprint identifies the last writes of a node's daemons. asked is the text of [pmxcfsio.RollCallFile].
+// fingerprint identifies the last writes of a node's daemons. asked is the text of [store.BarrierFile].
 func fingerprint(node string, asked []byte, status *ha.LRMStatus) string {
 	var writes []byte
 	for line := range strings.Lines(string(asked)) {
@@ -56,7 +56,7 @@ func (b *Barrier) readFingerprint(nodes []string) (string, error) {
 	if len(nodes) == 0 {
 		return "", nil
 	}
-	asked, err := b.env.Read(pmxcfsio.RollCallFile)
+	asked, err := b.env.Read(store.BarrierFile)
 	if err != nil {
 		return "", err
 	}

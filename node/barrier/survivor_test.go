@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/barrier"
-	"pveha/pmxcfsio"
 )
 
 // survivor returns a pair whose first node has long continued without the second.
@@ -42,8 +42,8 @@ func (n *node) confirmOff(other *node) {
 	status, err := n.ReadLRMStatus(other.name)
 	require.NoError(n.c.t, err)
 	given := ha.Confirmation{By: "root@" + n.name, Time: n.c.now}
-	text := barrier.Confirmation(given, other.name, n.files[pmxcfsio.RollCallFile], status)
-	require.NoError(n.c.t, n.Write(pmxcfsio.ConfirmedFile(other.name), text))
+	text := barrier.Confirmation(given, other.name, n.files[store.BarrierFile], status)
+	require.NoError(n.c.t, n.Write(store.ConfirmedFile(other.name), text))
 }
 
 func TestTheSurvivorContinuesAfterABoot(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 
 	"pveha/internal/store"
 	"pveha/internal/sys/daemon"
+	"pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 )
@@ -35,5 +36,5 @@ func OpenPmxcfs() (Cluster, error) {
 	if err != nil {
 		return Cluster{}, fmt.Errorf("cluster file system: %w", err)
 	}
-	return Cluster{Node: name, Files: store.Pmxcfs{FS: files}, Close: func() { _ = ipc.Close() }}, nil // the process ends
+	return Cluster{Node: name, Files: node.Pmxcfs{FS: files}, Close: func() { _ = ipc.Close() }}, nil // the process ends
 }

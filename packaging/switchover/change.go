@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Stack is one of the two HA stacks.
@@ -247,14 +247,14 @@ func countFrozen(ms *ha.ManagerStatus, node string) int {
 func (n *Node) statuses(ctx context.Context) (*ha.ManagerStatus, *ha.LRMStatus, error) {
 	var ms *ha.ManagerStatus
 	var lrm *ha.LRMStatus
-	data, err := n.read(ctx, pmxcfsio.ManagerStatusFile)
+	data, err := n.read(ctx, store.ManagerStatusFile)
 	if err == nil && len(data) > 0 {
-		ms, err = ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, data)
+		ms, err = ha.ParseManagerStatus(store.ManagerStatusFile, data)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	file := pmxcfsio.LRMStatusFile(n.Name)
+	file := store.LRMStatusFile(n.Name)
 	data, err = n.read(ctx, file)
 	if err == nil && len(data) > 0 {
 		lrm, err = ha.ParseLRMStatus(file, data)
@@ -265,7 +265,7 @@ func (n *Node) statuses(ctx context.Context) (*ha.ManagerStatus, *ha.LRMStatus, 
 // read returns nil for a file that does not exist.
 func (n *Node) read(ctx context.Context, name string) ([]byte, error) {
 	data, err := n.Cluster.Read(ctx, name)
-	if errors.Is(err, pmxcfsio.ErrAbsent) {
+	if errors.Is(err, store.ErrAbsent) {
 		return nil, nil
 	}
 	return data, err

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 func TestChangeAndBack(t *testing.T) {
@@ -266,7 +266,7 @@ func TestTheWayBackNamesThePoliciesThatWillRest(t *testing.T) {
 	w := newWorld(t)
 	_, err := w.change(Go)
 	require.NoError(t, err)
-	w.files[pmxcfsio.PoliciesFile] = "order: up\n\tall\n\nhealth: off\n\tall\n\tdisable\n\nretry: again\n\tservices vm:100\n"
+	w.files[store.PoliciesFile] = "order: up\n\tall\n\nhealth: off\n\tall\n\tdisable\n\nretry: again\n\tservices vm:100\n"
 	require.NotContains(t, w.out.String(), "policies")
 	_, err = w.change(Perl)
 	require.NoError(t, err)

@@ -12,15 +12,15 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 const watchdogName = "/sys/class/watchdog/watchdog0/identity"
 
 func awaitsN2(w *world) {
 	status := &ha.LRMStatus{State: ha.LRMWaitForAgentLock, Mode: ha.ModeActive, Timestamp: ha.Epoch(w.now.Unix()), Answer: ha.Answer{Awaits: []string{"n2"}}}
-	w.files[pmxcfsio.LRMStatusFile("n1")] = string(status.Encode())
-	w.members.Nodes["n2"], w.now = pmxcfsio.Member{}, w.now.Add(31e9)
+	w.files[store.LRMStatusFile("n1")] = string(status.Encode())
+	w.members.Nodes["n2"], w.now = store.Member{}, w.now.Add(31e9)
 }
 
 func TestCheck(t *testing.T) {
@@ -59,29 +59,29 @@ func TestCheck(t *testing.T) {
 		"the wait is named":             {awaitsN2, false, "warn  nodes        on n1 no guest is started while node 'n2' is away"},
 		"a fresh cluster":               {func(w *world) { w.files = map[string]string{} }, true, "ok    master       there is none yet"},
 		"about to be fenced": {func(w *world) {
-			w.files[pmxcfsio.ManagerStatusFile] = `{"master_node":"n2","timestamp":1700000000,"node_status":{"n1":"fence"},"service_status":{}}`
+			w.files[store.ManagerStatusFile] = `{"master_node":"n2","timestamp":1700000000,"node_status":{"n1":"fence"},"service_status":{}}`
 		}, false, "n2 is about to fence this node"},
 		"the lock is lost": {func(w *world) {
-			w.files[pmxcfsio.LRMStatusFile("n1")] = `{"state":"lost_agent_lock","mode":"active","timestamp":1700000000,"results":{}}`
+			w.files[store.LRMStatusFile("n1")] = `{"state":"lost_agent_lock","mode":"active","timestamp":1700000000,"results":{}}`
 		}, false, "no    LRM          has lost its lock"},
 		"maintenance": {func(w *world) { w.writeLRM(ha.ModeMaintenance) }, true, "warn  LRM          the node goes into maintenance"},
 		"a node is off": {func(w *world) {
-			w.members.Nodes["n2"] = pmxcfsio.Member{}
+			w.members.Nodes["n2"] = store.Member{}
 		}, true, "warn  nodes        n2 is offline"},
 		"an old node":         {func(w *world) { w.kv["n2"] = `{"version":"7.4-3"}` }, false, "no    nodes        n2 has release 7"},
 		"a node of no rlease": {func(w *world) { delete(w.kv, "n2") }, true, "warn  nodes        n2: its release is not known"},
 		"a status of tomorrow": {func(w *world) {
-			w.files[pmxcfsio.ManagerStatusFile] = `{"master_node":"n2","timestamp":1700000000,"node_status":{},"service_status":{"vm:1":{"state":"hibernate","node":"n2"}}}`
+			w.files[store.ManagerStatusFile] = `{"master_node":"n2","timestamp":1700000000,"node_status":{},"service_status":{"vm:1":{"state":"hibernate","node":"n2"}}}`
 		}, false, "no    formats      service 'vm:1' is in the unknown state 'hibernate': a newer stack manages the cluster"},
 		"a state of a new shape": {func(w *world) {
-			w.files[pmxcfsio.ManagerStatusFile] = `{"node_status":{},"service_status":{"vm:1":{"state":["started"],"node":"n2"}}}`
+			w.files[store.ManagerStatusFile] = `{"node_status":{},"service_status":{"vm:1":{"state":["started"],"node":"n2"}}}`
 		}, false, `no    formats      'state' of service 'vm:1' has an unknown shape`},
 		"a disarm of a new shape": {func(w *world) {
-			w.files[pmxcfsio.ManagerStatusFile] = `{"node_status":{},"disarm":"fully"}`
+			w.files[store.ManagerStatusFile] = `{"node_status":{},"disarm":"fully"}`
 		}, false, "no    formats      'disarm' of the manager has an unknown shape"},
-		"a broken status": {func(w *world) { w.files[pmxcfsio.ManagerStatusFile] = `{` }, false, "no    formats "},
+		"a broken status": {func(w *world) { w.files[store.ManagerStatusFile] = `{` }, false, "no    formats "},
 		"something to look at": {
-			func(w *world) { w.files[pmxcfsio.ResourcesFile] += "\nvm: 900\n\nvm: 101\n" }, true,
+			func(w *world) { w.files[store.ResourcesFile] += "\nvm: 900\n\nvm: 101\n" }, true,
 			"warn  formats      'ha-manager lint' reports: /etc/pve/ha/resources.cfg:3: resource 'vm:900' has no guest\n",
 		},
 		"nothing to look at": {func(*world) {}, true, "ok    nodes        2, all online\nok    links        all connected\nok    formats      all files"},
@@ -191,8 +191,8 @@ func TestWayBackAsksForLess(t *testing.T) {
 func TestTheChoiceOfStartAloneIsNamedUntilItIsMade(t *testing.T) {
 	for options, named := range map[string]bool{"": true, "start-alone: 0\n": false, "start-alone: 1\n": false} {
 		w := newWorld(t)
-		w.files[pmxcfsio.CorosyncFile] = "nodelist {\nnode {\nname: n1\n}\nnode {\nname: n2\n}\n}\nquorum {\ndevice {\nmodel: net\nvotes: 1\n}\n}\n"
-		w.files[pmxcfsio.FenceOptionsFile] = options
+		w.files[store.CorosyncFile] = "nodelist {\nnode {\nname: n1\n}\nnode {\nname: n2\n}\n}\nquorum {\ndevice {\nmodel: net\nvotes: 1\n}\n}\n"
+		w.files[store.FenceOptionsFile] = options
 		require.NoError(t, w.node.Switch(t.Context(), Go, true))
 		require.Equal(t, named, strings.Contains(w.out.String(), "warn  start-alone  a choice is open"), w.out.String())
 

@@ -10,7 +10,7 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/hactl/doctor"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -66,7 +66,7 @@ func (e examination) quorum() finding {
 
 // statusErr returns why the two status files that a switch needs cannot be read.
 func (e examination) statusErr() error {
-	return cmp.Or(e.Fault(pmxcfsio.ManagerStatusFile), e.Fault(pmxcfsio.LRMStatusFile(e.Node)))
+	return cmp.Or(e.Fault(store.ManagerStatusFile), e.Fault(store.LRMStatusFile(e.Node)))
 }
 
 func (e examination) active() int { return ha.CountActiveServices(e.Manager.ServiceStatus, e.Node) }
@@ -186,7 +186,7 @@ func (e examination) formats() finding {
 	if newer := e.of(doctor.NewerStack); len(newer) > 0 {
 		return found(harmful, subject, "%s: a newer stack manages the cluster", newer[0].Text)
 	}
-	if err := e.Fault(pmxcfsio.ResourcesFile); err != nil {
+	if err := e.Fault(store.ResourcesFile); err != nil {
 		return found(harmful, subject, "%v", err)
 	}
 	if len(e.Unread) > 0 {

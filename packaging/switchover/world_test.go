@@ -17,7 +17,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // world is a node with simulated dpkg-divert and systemctl on a real directory. At any
@@ -46,7 +46,7 @@ type world struct {
 	files    map[string]string
 	quorate  bool
 	mountErr error
-	members  pmxcfsio.Members
+	members  store.Members
 	kv       map[string]string
 }
 
@@ -57,10 +57,10 @@ func newWorld(t *testing.T) *world {
 		t: t, now: time.Unix(1_700_000_000, 0), quorate: true,
 		diversions: map[string]string{}, active: map[string]string{}, pids: map[string]int{}, loaded: map[string]bool{},
 		packages: map[string]string{perlPackage: "installed " + release.Equal}, fails: map[string]string{}, listed: release.Files,
-		members: pmxcfsio.Members{Nodes: map[string]pmxcfsio.Member{"n1": {Online: true}, "n2": {Online: true}}},
+		members: store.Members{Nodes: map[string]store.Member{"n1": {Online: true}, "n2": {Online: true}}},
 		kv:      map[string]string{"n1": `{"version":"9.1.6"}` + "\x00", "n2": `{"version":"8.4.1"}` + "\x00"},
 	}
-	w.files = map[string]string{pmxcfsio.ResourcesFile: "vm: 100\n"}
+	w.files = map[string]string{store.ResourcesFile: "vm: 100\n"}
 	w.writeManager(ha.Started)
 	w.node = &Node{
 		Name: "n1", Root: Root(t.TempDir()), Cluster: w, Out: &w.out, Run: w.run,
@@ -84,12 +84,12 @@ func (w *world) writeManager(state ha.ServiceState) {
 		MasterNode: "n2", Timestamp: ha.Epoch(w.now.Unix()), NodeStatus: map[string]ha.NodeState{"n1": ha.NodeOnline},
 		ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:100": {State: state, Node: "n1"}},
 	}
-	w.files[pmxcfsio.ManagerStatusFile] = string(ms.Encode())
+	w.files[store.ManagerStatusFile] = string(ms.Encode())
 }
 
 func (w *world) writeLRM(mode ha.LRMMode) {
 	status := &ha.LRMStatus{State: ha.LRMActive, Mode: mode, Timestamp: ha.Epoch(w.now.Unix())}
-	w.files[pmxcfsio.LRMStatusFile("n1")] = string(status.Encode())
+	w.files[store.LRMStatusFile("n1")] = string(status.Encode())
 }
 
 func (w *world) write(path, text string) {
@@ -230,21 +230,21 @@ func (w *world) Quorate(context.Context) (bool, error) { return w.quorate, nil }
 func (w *world) Read(_ context.Context, name string) ([]byte, error) {
 	text, ok := w.files[name]
 	if !ok {
-		return nil, pmxcfsio.ErrAbsent
+		return nil, store.ErrAbsent
 	}
 	return []byte(text), nil
 }
 
-func (w *world) Members(context.Context) (pmxcfsio.Members, error) { return w.members, nil }
+func (w *world) Members(context.Context) (store.Members, error) { return w.members, nil }
 
-func (w *world) Guests(context.Context) (pmxcfsio.Guests, error) {
-	return pmxcfsio.Guests{ByID: map[uint32]pmxcfsio.Guest{100: {Node: "n1", Type: pmxcfsio.GuestQemu}}}, nil
+func (w *world) Guests(context.Context) (store.Guests, error) {
+	return store.Guests{ByID: map[uint32]store.Guest{100: {Node: "n1", Type: store.GuestQemu}}}, nil
 }
 
 func (w *world) KV(_ context.Context, node, _ string) ([]byte, error) {
 	text, ok := w.kv[node]
 	if !ok {
-		return nil, pmxcfsio.ErrAbsent
+		return nil, store.ErrAbsent
 	}
 	return []byte(text), nil
 }
@@ -300,6 +300,6 @@ func (w *world) requireStack(s Stack, at string) {
 	require.NoFileExists(w.t, w.node.at(waiting), at)
 }
 
-func (*world) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
-	return map[string]pmxcfsio.UsageRow{}, nil
+func (*world) Usage(context.Context) (map[string]store.UsageRow, error) {
+	return map[string]store.UsageRow{}, nil
 }

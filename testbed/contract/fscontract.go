@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // bg is the context of calls without a time limit.
@@ -66,7 +66,7 @@ var fsProbes = map[Condition]func(w FSWorld, f FS) error{
 		return nil
 	},
 	GuestFiles: func(w FSWorld, f FS) error {
-		return f.Write(bg, pmxcfsio.GuestFile(w.Nodes()[0], pmxcfsio.GuestQemu, w.Names().NoGuest), nil)
+		return f.Write(bg, store.GuestFile(w.Nodes()[0], store.GuestQemu, w.Names().NoGuest), nil)
 	},
 }
 

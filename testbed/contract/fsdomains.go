@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // waitSeconds is how long a process waits for a domain lock.
@@ -42,7 +42,7 @@ var fsDomainClauses = []FSClause{
 		for range w.Nodes() {
 			// In simulated time, the whole waiting time may pass while others work.
 			if err := <-done; err != nil {
-				require.ErrorIs(t, err, pmxcfsio.ErrHeld)
+				require.ErrorIs(t, err, store.ErrHeld)
 			}
 		}
 		require.EqualValues(t, 1, most.Load())
@@ -64,7 +64,7 @@ var fsDomainClauses = []FSClause{
 			return nil
 		}))
 		require.EqualError(t, second, "cfs-lock '"+id+"' error: got lock request timeout")
-		require.ErrorIs(t, second, pmxcfsio.ErrHeld)
+		require.ErrorIs(t, second, store.ErrHeld)
 		require.Len(t, said, waitSeconds-1)
 		require.Equal(t, "trying to acquire cfs lock '"+id+"' ...", said[0])
 		require.NoError(t, inDomain(w, 1, &none, func() error { return nil }), "it was given back")
@@ -79,7 +79,7 @@ var fsDomainClauses = []FSClause{
 			})
 		}
 		var none []string
-		require.ErrorIs(t, inDomain(w, 0, &none, try), pmxcfsio.ErrHeld)
+		require.ErrorIs(t, inDomain(w, 0, &none, try), store.ErrHeld)
 		require.Zero(t, runs)
 		settles(t, w, func() bool { return try() == nil }, "it was given back")
 		require.Equal(t, 1, runs)
@@ -91,7 +91,7 @@ var fsDomainClauses = []FSClause{
 		var said []string
 		err := inDomain(w, 0, &said, func() error { return nil })
 		require.EqualError(t, err, "cfs-lock 'domain-"+w.Names().Domain+"' error: no quorum!")
-		require.ErrorIs(t, err, pmxcfsio.ErrNoQuorum)
+		require.ErrorIs(t, err, store.ErrNoQuorum)
 		require.NoError(t, inDomain(w, 1, &said, func() error { return nil }), "the others go on")
 	}},
 }

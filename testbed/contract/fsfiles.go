@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // content returns a status file, which is larger for a higher number.
@@ -39,8 +39,8 @@ func requireAbsent(t testing.TB, w FSWorld, name string) {
 	t.Helper()
 	for _, node := range w.Nodes() {
 		_, err := w.FS(node).Read(bg, name)
-		require.ErrorIs(t, err, pmxcfsio.ErrAbsent, node)
-		require.NotErrorIs(t, err, pmxcfsio.ErrNotMounted, node)
+		require.ErrorIs(t, err, store.ErrAbsent, node)
+		require.NotErrorIs(t, err, store.ErrNotMounted, node)
 	}
 }
 
@@ -67,7 +67,7 @@ var fsFileClauses = []FSClause{
 		require.NoError(t, w.FS(n[0]).Write(bg, file, content(1)))
 		require.NoError(t, w.FS(n[1]).Remove(bg, file))
 		requireAbsent(t, w, file)
-		settles(t, w, func() bool { return errors.Is(w.FS(n[2]).Remove(bg, file), pmxcfsio.ErrAbsent) }, "there is nothing to remove")
+		settles(t, w, func() bool { return errors.Is(w.FS(n[2]).Remove(bg, file), store.ErrAbsent) }, "there is nothing to remove")
 		for _, node := range n {
 			require.NoError(t, w.FS(node).Write(bg, file, content(2)), "it can be made again at once")
 			require.NoError(t, w.FS(node).Remove(bg, file))
@@ -77,9 +77,9 @@ var fsFileClauses = []FSClause{
 		name := w.Names().File + ".d/file"
 		requireAbsent(t, w, name)
 		f := w.FS(w.Nodes()[0])
-		require.ErrorIs(t, f.Write(bg, name, nil), pmxcfsio.ErrAbsent)
+		require.ErrorIs(t, f.Write(bg, name, nil), store.ErrAbsent)
 		_, err := f.List(bg, path.Dir(name))
-		require.ErrorIs(t, err, pmxcfsio.ErrAbsent)
+		require.ErrorIs(t, err, store.ErrAbsent)
 	}},
 	{Name: "an empty file is there", Needs: []Condition{Folders}, Check: func(t testing.TB, w FSWorld) {
 		require.NoError(t, w.FS(w.Nodes()[0]).Write(bg, w.Names().File, nil))
@@ -99,9 +99,9 @@ var fsFileClauses = []FSClause{
 	}},
 	{Name: "a file is as large as it may be, and no larger", Needs: []Condition{Folders}, Check: func(t testing.TB, w FSWorld) {
 		f, file := w.FS(w.Nodes()[0]), w.Names().File
-		whole := bytes.Repeat([]byte("0123456789abcdef"), pmxcfsio.MaxFileSize/16)
+		whole := bytes.Repeat([]byte("0123456789abcdef"), store.MaxFileSize/16)
 		require.NoError(t, f.Write(bg, file, whole))
-		require.ErrorIs(t, f.Write(bg, file, append(whole, 'x')), pmxcfsio.ErrTooLarge)
+		require.ErrorIs(t, f.Write(bg, file, append(whole, 'x')), store.ErrTooLarge)
 		requireEverywhere(t, w, file, whole)
 	}},
 	{Name: "readers see the old file or the new one", Check: func(t testing.TB, w FSWorld) {
@@ -159,7 +159,7 @@ func fsUses(w FSWorld, node int, want []byte) map[string]error {
 	_, guestsErr := f.Guests(bg)
 	return map[string]error{
 		"read": readErr, "write": f.Write(bg, name, want), "members": membersErr, "guests": guestsErr,
-		"move": f.MoveGuest(bg, pmxcfsio.GuestQemu, w.Names().Guest, w.Nodes()[0], w.Nodes()[1]),
+		"move": f.MoveGuest(bg, store.GuestQemu, w.Names().Guest, w.Nodes()[0], w.Nodes()[1]),
 	}
 }
 
@@ -171,7 +171,7 @@ func unusable(c Condition, kind error) func(testing.TB, FSWorld) {
 		setFS(t, w, c, n[0])
 		for use, err := range fsUses(w, 0, content(2)) {
 			require.ErrorIs(t, err, kind, use)
-			require.NotErrorIs(t, err, pmxcfsio.ErrAbsent, use)
+			require.NotErrorIs(t, err, store.ErrAbsent, use)
 		}
 		require.NoError(t, w.FS(n[1]).Write(bg, file, content(3)), "the others go on")
 		restoreFS(t, w, c, n[0])
@@ -189,7 +189,7 @@ var fsFaultClauses = []FSClause{
 		settles(t, w, func() bool { return !quorate(t, w, 0) }, "it is cut off")
 		for use, err := range fsUses(w, 0, content(2)) {
 			if use == "write" || use == "move" {
-				require.ErrorIs(t, err, pmxcfsio.ErrNoQuorum, use)
+				require.ErrorIs(t, err, store.ErrNoQuorum, use)
 			} else {
 				require.NoError(t, err, use)
 			}
@@ -210,6 +210,6 @@ var fsFaultClauses = []FSClause{
 		settles(t, w, func() bool { return quorate(t, w, 0) }, "it is connected")
 		requireEverywhere(t, w, file, content(2))
 	}},
-	{Name: "a node without mount says so, and changes nothing", Needs: []Condition{NoFiles}, Check: unusable(NoFiles, pmxcfsio.ErrNotMounted)},
-	{Name: "a node with a dead mount says so, and changes nothing", Needs: []Condition{DeadMount}, Check: unusable(DeadMount, pmxcfsio.ErrStaleMount)},
+	{Name: "a node without mount says so, and changes nothing", Needs: []Condition{NoFiles}, Check: unusable(NoFiles, store.ErrNotMounted)},
+	{Name: "a node with a dead mount says so, and changes nothing", Needs: []Condition{DeadMount}, Check: unusable(DeadMount, store.ErrStaleMount)},
 }

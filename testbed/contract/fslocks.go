@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // fsLock returns the first lock of the world on a node.
@@ -31,7 +31,7 @@ func takesOnceTold(t testing.TB, w FSWorld, l FSLock, why string) {
 
 func refused(t testing.TB, l FSLock, why string) {
 	t.Helper()
-	require.ErrorIs(t, l.Take(bg), pmxcfsio.ErrHeld, why)
+	require.ErrorIs(t, l.Take(bg), store.ErrHeld, why)
 }
 
 // expiresFor checks that another node gets a lock that was refreshed some seconds ago,
@@ -160,7 +160,7 @@ var fsLockFaultClauses = []FSClause{
 		last := len(w.Nodes()) - 1
 		takes(t, fsLock(w, last), "it is free")
 		setFS(t, w, NoFiles, w.Nodes()[last])
-		require.ErrorIs(t, fsLock(w, last).Take(bg), pmxcfsio.ErrNotMounted)
+		require.ErrorIs(t, fsLock(w, last).Take(bg), store.ErrNotMounted)
 		refused(t, fsLock(w, 0), "it is held")
 		w.Advance(10)
 		restoreFS(t, w, NoFiles, w.Nodes()[last])

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/store"
-	"pveha/pmxcfsio"
 )
 
 // storeOf returns the store of a node, in a world that has [WholeStore].
@@ -21,10 +20,10 @@ func storeLock(w FSWorld, node int) store.Lock { return storeOf(w, node).NodeLoc
 
 // reports repeats a change until a watcher of the last node reports it. One that polls takes its first
 // look some time after it has begun.
-func reports(t testing.TB, w FSWorld, want pmxcfsio.Event, change func(try int)) {
+func reports(t testing.TB, w FSWorld, want store.Event, change func(try int)) {
 	t.Helper()
 	const tries, pause = 1000, 20 * time.Millisecond
-	watcher := storeOf(w, len(w.Nodes())-1).Watch(t.Context(), pmxcfsio.WatchConfig{})
+	watcher := storeOf(w, len(w.Nodes())-1).Watch(t.Context(), store.WatchConfig{})
 	defer watcher.Close()
 	for try := range tries {
 		change(try)
@@ -55,7 +54,7 @@ var storeClauses = []FSClause{
 		takes(t, holder, "its holder refreshes it")
 		w.Advance(1)
 		require.Greater(t, stamp(), first)
-		require.ErrorIs(t, other.Break(bg, first), pmxcfsio.ErrHeld)
+		require.ErrorIs(t, other.Break(bg, first), store.ErrHeld)
 		require.NoError(t, other.Break(bg, stamp()))
 		w.Advance(1)
 		refused(t, holder, "it is the other's now")
@@ -77,11 +76,11 @@ var storeClauses = []FSClause{
 	}},
 	{Name: "a changed file and a new owner are reported", Needs: []Condition{WholeStore}, Check: func(t testing.TB, w FSWorld) {
 		n, names := w.Nodes(), w.Names()
-		reports(t, w, pmxcfsio.Event{Change: pmxcfsio.FileChanged, File: names.Counted}, func(i int) {
+		reports(t, w, store.Event{Change: store.FileChanged, File: names.Counted}, func(i int) {
 			require.NoError(t, w.FS(n[0]).Write(bg, names.Counted, content(i%9)))
 		})
-		reports(t, w, pmxcfsio.Event{Change: pmxcfsio.GuestsChanged}, func(i int) {
-			require.NoError(t, w.FS(n[0]).MoveGuest(bg, pmxcfsio.GuestQemu, names.Guest, n[i%2], n[1-i%2]))
+		reports(t, w, store.Event{Change: store.GuestsChanged}, func(i int) {
+			require.NoError(t, w.FS(n[0]).MoveGuest(bg, store.GuestQemu, names.Guest, n[i%2], n[1-i%2]))
 		})
 	}},
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // requireGuest checks on which node all nodes see a guest.
@@ -17,7 +17,7 @@ func requireGuest(t testing.TB, w FSWorld, id uint32, node string) {
 		guest, there := guests.ByID[id]
 		require.True(t, there, "%s sees no guest %d", reader, id)
 		require.Equal(t, node, guest.Node, reader)
-		require.Equal(t, pmxcfsio.GuestQemu, guest.Type)
+		require.Equal(t, store.GuestQemu, guest.Type)
 	}
 }
 
@@ -25,22 +25,22 @@ var fsGuestClauses = []FSClause{
 	{Name: "any node moves a guest, and every node sees it", Check: func(t testing.TB, w FSWorld) {
 		n, id := w.Nodes(), w.Names().Guest
 		requireGuest(t, w, id, n[0])
-		require.NoError(t, w.FS(n[2]).MoveGuest(bg, pmxcfsio.GuestQemu, id, n[0], n[1]))
+		require.NoError(t, w.FS(n[2]).MoveGuest(bg, store.GuestQemu, id, n[0], n[1]))
 		requireGuest(t, w, id, n[1])
-		require.NoError(t, w.FS(n[1]).MoveGuest(bg, pmxcfsio.GuestQemu, id, n[1], n[2]))
+		require.NoError(t, w.FS(n[1]).MoveGuest(bg, store.GuestQemu, id, n[1], n[2]))
 		requireGuest(t, w, id, n[2])
 	}},
 	{Name: "a guest is not moved from where it is not", Check: func(t testing.TB, w FSWorld) {
 		n, id := w.Nodes(), w.Names().Guest
-		require.Error(t, w.FS(n[0]).MoveGuest(bg, pmxcfsio.GuestQemu, id, n[1], n[2]))
-		require.Error(t, w.FS(n[0]).MoveGuest(bg, pmxcfsio.GuestQemu, w.Names().NoGuest, n[0], n[2]))
+		require.Error(t, w.FS(n[0]).MoveGuest(bg, store.GuestQemu, id, n[1], n[2]))
+		require.Error(t, w.FS(n[0]).MoveGuest(bg, store.GuestQemu, w.Names().NoGuest, n[0], n[2]))
 		requireGuest(t, w, id, n[0])
 	}},
 	{Name: "two nodes that move a guest at once do not both succeed", Check: func(t testing.TB, w FSWorld) {
 		n, id := w.Nodes(), w.Names().Guest
 		results := make(chan error, 2)
 		for _, to := range n[1:3] {
-			go func() { results <- w.FS(to).MoveGuest(bg, pmxcfsio.GuestQemu, id, n[0], to) }()
+			go func() { results <- w.FS(to).MoveGuest(bg, store.GuestQemu, id, n[0], to) }()
 		}
 		one, two := <-results, <-results
 		require.NotEqual(t, one == nil, two == nil, "%v, %v", one, two)
@@ -52,13 +52,13 @@ var fsGuestClauses = []FSClause{
 	{Name: "an ID that is taken is taken on every node, for every type", Needs: []Condition{GuestFiles}, Check: func(t testing.TB, w FSWorld) {
 		n, id, free := w.Nodes(), w.Names().Guest, w.Names().NoGuest
 		for _, name := range []string{
-			pmxcfsio.GuestFile(n[1], pmxcfsio.GuestQemu, id), pmxcfsio.GuestFile(n[0], pmxcfsio.GuestLXC, id),
+			store.GuestFile(n[1], store.GuestQemu, id), store.GuestFile(n[0], store.GuestLXC, id),
 		} {
-			require.ErrorIs(t, w.FS(n[1]).Write(bg, name, []byte("name: double\n")), pmxcfsio.ErrExists)
+			require.ErrorIs(t, w.FS(n[1]).Write(bg, name, []byte("name: double\n")), store.ErrExists)
 			requireAbsent(t, w, name)
 		}
 		requireGuest(t, w, id, n[0])
-		own := pmxcfsio.GuestFile(n[1], pmxcfsio.GuestQemu, free)
+		own := store.GuestFile(n[1], store.GuestQemu, free)
 		require.NoError(t, w.FS(n[2]).Write(bg, own, []byte("name: new\n")))
 		requireGuest(t, w, free, n[1])
 		require.NoError(t, w.FS(n[0]).Remove(bg, own))
@@ -70,7 +70,7 @@ var fsGuestClauses = []FSClause{
 	}},
 	{Name: "a guest keeps its place when its file is replaced", Needs: []Condition{GuestFiles}, Check: func(t testing.TB, w FSWorld) {
 		n, id := w.Nodes(), w.Names().Guest
-		file := pmxcfsio.GuestFile(n[0], pmxcfsio.GuestQemu, id)
+		file := store.GuestFile(n[0], store.GuestQemu, id)
 		require.NoError(t, w.FS(n[1]).Write(bg, file, []byte("name: replaced\n")))
 		requireGuest(t, w, id, n[0])
 		requireEverywhere(t, w, file, []byte("name: replaced\n"))
@@ -115,7 +115,7 @@ var fsViewClauses = []FSClause{
 	}},
 	{Name: "a move of a guest is counted on every node", Needs: []Condition{Counters}, Check: func(t testing.TB, w FSWorld) {
 		n, before := w.Nodes(), versions(t, w)
-		require.NoError(t, w.FS(n[2]).MoveGuest(bg, pmxcfsio.GuestQemu, w.Names().Guest, n[0], n[1]))
+		require.NoError(t, w.FS(n[2]).MoveGuest(bg, store.GuestQemu, w.Names().Guest, n[0], n[1]))
 		for node, after := range versions(t, w) {
 			require.Greater(t, after.Guests, before[node].Guests, node)
 			guests, err := w.FS(node).Guests(bg)
@@ -142,9 +142,9 @@ func sees(t testing.TB, w FSWorld, reader, node int) bool {
 	return m.Nodes[w.Nodes()[node]].Online
 }
 
-func versions(t testing.TB, w FSWorld) map[string]pmxcfsio.Versions {
+func versions(t testing.TB, w FSWorld) map[string]store.Versions {
 	t.Helper()
-	all := map[string]pmxcfsio.Versions{}
+	all := map[string]store.Versions{}
 	for _, node := range w.Nodes() {
 		v, err := w.FS(node).Versions(bg)
 		require.NoError(t, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"pveha/internal/store"
+	"pveha/node"
 	"pveha/pmxcfsio"
 )
 
@@ -46,11 +47,11 @@ type FS interface {
 	Write(ctx context.Context, name string, data []byte) error
 	Remove(ctx context.Context, name string) error
 	List(ctx context.Context, name string) ([]string, error)
-	MoveGuest(ctx context.Context, t pmxcfsio.GuestType, id uint32, from, to string) error
+	MoveGuest(ctx context.Context, t store.GuestType, id uint32, from, to string) error
 	Quorate(ctx context.Context) (bool, error)
-	Members(ctx context.Context) (pmxcfsio.Members, error)
-	Guests(ctx context.Context) (pmxcfsio.Guests, error)
-	Versions(ctx context.Context) (pmxcfsio.Versions, error)
+	Members(ctx context.Context) (store.Members, error)
+	Guests(ctx context.Context) (store.Guests, error)
+	Versions(ctx context.Context) (store.Versions, error)
 }
 
 // FSLock is a lock as one process uses it.
@@ -60,7 +61,7 @@ type FSLock interface {
 }
 
 // RealFS returns the client of pmxcfs under test.
-func RealFS(f *pmxcfsio.FS) FS { return StoreFS(store.Pmxcfs{FS: f}) }
+func RealFS(f *pmxcfsio.FS) FS { return StoreFS(node.Pmxcfs{FS: f}) }
 
 // StoreFS returns any store under test.
 func StoreFS(s store.Store) FS { return storeFS{s} }
@@ -69,8 +70,8 @@ type storeFS struct{ store.Store }
 
 func (f storeFS) Lock(name string) FSLock { return f.NodeLock(name) }
 
-func (f storeFS) MoveGuest(ctx context.Context, t pmxcfsio.GuestType, id uint32, from, to string) error {
-	return f.Rename(ctx, pmxcfsio.GuestFile(from, t, id), pmxcfsio.GuestFile(to, t, id))
+func (f storeFS) MoveGuest(ctx context.Context, t store.GuestType, id uint32, from, to string) error {
+	return f.Rename(ctx, store.GuestFile(from, t, id), store.GuestFile(to, t, id))
 }
 
 // FSNames are the names that the suite uses.

@@ -13,7 +13,7 @@ import (
 
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -85,7 +85,7 @@ func TestNodeBackAfterLongProtectsItsGuest(t *testing.T) {
 	cut := time.Now()
 	c.Node("n1").PowerCut()
 	taken := c.elsewhere("vm:100", "n1", cut)
-	time.Sleep(time.Until(taken.Add(pmxcfsio.LockLifetime + 5*time.Second)))
+	time.Sleep(time.Until(taken.Add(store.LockLifetime + 5*time.Second)))
 
 	booted := time.Now()
 	require.NoError(t, c.Boot("n1"))
@@ -94,7 +94,7 @@ func TestNodeBackAfterLongProtectsItsGuest(t *testing.T) {
 
 	guarded := c.guarded("n1", booted)
 	require.True(t, guarded.Before(back), "the guest came at %v, lock and watchdog at %v", back, guarded)
-	require.Less(t, guarded.Sub(booted)-c.Late(booted, guarded), pmxcfsio.LockLifetime, "the LRM waited for the end of its old lock")
+	require.Less(t, guarded.Sub(booted)-c.Late(booted, guarded), store.LockLifetime, "the LRM waited for the end of its old lock")
 }
 
 // perlUnit makes systemd start a daemon of the Perl stack instead of ours.

@@ -14,7 +14,7 @@ import (
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/e2e/bed"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -41,8 +41,8 @@ func withDevices(bare *cluster, options string, devices func(*fenced) string) *f
 	t.Helper()
 	c := &fenced{cluster: bare, password: newPassword()}
 	c.bmcs = c.addBMCs()
-	require.NoError(t, c.Node("n1").Files().Write(pmxcfsio.FenceFile, []byte(devices(c))))
-	require.NoError(t, c.Node("n1").Files().Write(pmxcfsio.FenceOptionsFile, []byte(options)))
+	require.NoError(t, c.Node("n1").Files().Write(store.FenceFile, []byte(devices(c))))
+	require.NoError(t, c.Node("n1").Files().Write(store.FenceOptionsFile, []byte(options)))
 	c.start(spread)
 	c.awaitRefreshes()
 	t.Cleanup(c.requireNoPassword)

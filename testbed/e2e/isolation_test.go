@@ -13,14 +13,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/notify"
-	"pveha/pmxcfsio"
 )
 
 // stopOnIsolation sets that, and lets every node keep its notifications in /run/notified.
 func (c *cluster) stopOnIsolation() {
 	c.run("n1", "mkdir", "-p", "/etc/pve/ha")
-	require.NoError(c.t, c.Node("n1").Files().Write(pmxcfsio.FenceOptionsFile, []byte("on-isolation: stop\n")))
+	require.NoError(c.t, c.Node("n1").Files().Write(store.FenceOptionsFile, []byte("on-isolation: stop\n")))
 	for _, n := range c.Nodes() {
 		require.NoError(c.t, os.MkdirAll(filepath.Dir(n.Disk(notify.DefaultProgram)), 0o755))
 		require.NoError(c.t, os.WriteFile(n.Disk(notify.DefaultProgram), []byte("#!/bin/sh\n(cat; echo) >>/run/notified\n"), 0o755))

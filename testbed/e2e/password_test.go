@@ -20,8 +20,8 @@ import (
 	"pveha/crm/fence"
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/recorder"
-	"pveha/pmxcfsio"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -81,11 +81,11 @@ func TestDevicePasswordStaysSecret(t *testing.T) {
 	// The agents inherit both settings from the CRM, and from ha-manager.
 	require.Equal(t, strings.Count(seen, "core limit"), strings.Count(seen, "core limit 0, filter 00000000"))
 	require.Equal(t, "00000000\n", c.run(master, "cat", "/proc/"+c.pid(master, "pve-ha-crm")+"/coredump_filter"))
-	require.Equal(t, "640\n", c.run(master, "stat", "-c", "%a", "/etc/pve/"+pmxcfsio.FenceFile))
+	require.Equal(t, "640\n", c.run(master, "stat", "-c", "%a", "/etc/pve/"+store.FenceFile))
 
 	// The search at the end has the recorder's files, which know of a change of the devices and of
 	// their steps. What is read from them is searched here, in case they are encoded.
-	require.NoError(t, c.Node(master).Files().Write(pmxcfsio.FenceFile, []byte(oneBMC(c))))
+	require.NoError(t, c.Node(master).Files().Write(store.FenceFile, []byte(oneBMC(c))))
 	c.eventually("the record of the change", func() (bool, error) {
 		return slices.ContainsFunc(c.history(master), func(l timeline.Line) bool {
 			return l.What == timeline.Config && strings.Contains(l.Text, "fence.cfg") && l.Time.After(cut)

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -35,9 +35,9 @@ func TestRealUnseenRefresh(t *testing.T) {
 			c.populate()
 			for turn := range 5 {
 				node := c.pick(master, turn+1)
-				lock, guests := pmxcfsio.AgentLock(node), c.guestsOn(node)
+				lock, guests := store.AgentLock(node), c.guestsOn(node)
 				if master {
-					lock = pmxcfsio.ManagerLock
+					lock = store.ManagerLock
 				}
 				c.diesFirst(node, guests, c.muteBeforeRefresh(node, lock))
 			}
@@ -106,7 +106,7 @@ func (c *cluster) muteBeforeRefresh(node, lock string) time.Time {
 // stamp returns the last refresh of a lock that a node knows, past the cache of its kernel.
 func (c *cluster) stamp(n *bed.Node, lock string) time.Time {
 	var attr unix.Statx_t
-	path := filepath.Join(n.Mount(), pmxcfsio.LockPath(lock))
+	path := filepath.Join(n.Mount(), store.LockPath(lock))
 	require.NoError(c.t, unix.Statx(unix.AT_FDCWD, path, unix.AT_STATX_FORCE_SYNC, unix.STATX_MTIME, &attr))
 	return time.Unix(attr.Mtime.Sec, 0)
 }
@@ -117,7 +117,7 @@ func (c *cluster) nextRefresh(n *bed.Node, lock string) time.Time {
 	require.NoError(c.t, err)
 	events := os.NewFile(uintptr(fd), "inotify")
 	defer events.Close()
-	_, err = unix.InotifyAddWatch(fd, filepath.Dir(filepath.Join(n.Mount(), pmxcfsio.LockPath(lock))), unix.IN_ATTRIB|unix.IN_MODIFY)
+	_, err = unix.InotifyAddWatch(fd, filepath.Dir(filepath.Join(n.Mount(), store.LockPath(lock))), unix.IN_ATTRIB|unix.IN_MODIFY)
 	require.NoError(c.t, err)
 	require.NoError(c.t, events.SetReadDeadline(time.Now().Add(lab.Patience())))
 	for buffer := make([]byte, 4096); ; {
@@ -136,7 +136,7 @@ func TestRealWatchdogCountsDouble(t *testing.T) {
 	for _, master := range []bool{false, true} {
 		node := c.pick(master, 0)
 		guests := c.guestsOn(node)
-		cut := c.nextRefresh(c.Node(node), pmxcfsio.AgentLock(node))
+		cut := c.nextRefresh(c.Node(node), store.AgentLock(node))
 		require.NoError(t, c.Node(node).Drop(bed.Everything, cut))
 		c.diesFirst(node, guests, cut)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -115,9 +115,9 @@ func (c *outdated) expose(length time.Duration) {
 	assert.Empty(c.t, slices.DeleteFunc(notes, func(n bed.Note) bool {
 		return n.What != "started" || n.Node != c.old.Name || n.At.Before(c.lost)
 	}), "a guest was started by old files")
-	data, err := c.old.Files().Read(pmxcfsio.ManagerStatusFile)
+	data, err := c.old.Files().Read(store.ManagerStatusFile)
 	require.NoError(c.t, err)
-	status, err := ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, data)
+	status, err := ha.ParseManagerStatus(store.ManagerStatusFile, data)
 	require.NoError(c.t, err)
 	assert.LessOrEqual(c.t, int64(status.Timestamp), c.lost.Unix(), "a master has written over old files")
 }
@@ -137,7 +137,7 @@ func (c *outdated) converges(on ...*bed.Node) {
 			}
 		}
 		err := errors.Join(problems...)
-		if c.t.Failed() && time.Since(began) > pmxcfsio.LockLifetime {
+		if c.t.Failed() && time.Since(began) > store.LockLifetime {
 			require.NoError(c.t, err, "the harm lasts")
 		}
 		return true, err
@@ -166,7 +166,7 @@ func TestRealOldFilesAloneUntilTheOtherBoots(t *testing.T) {
 // If the other node stays off, no expired lock lets the old one continue, but the administrator does.
 func TestRealOldFilesAloneUntilConfirmed(t *testing.T) {
 	withOldFiles(t, twoWithQDevice, func(c *outdated) {
-		c.alone(pmxcfsio.LockLifetime + 10*time.Second)
+		c.alone(store.LockLifetime + 10*time.Second)
 		c.t.Log(c.run(c.old.Name, "ha-manager", "fence", "confirm", c.holder.Name, "--yes"))
 		c.converges(c.old)
 	})

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -26,7 +26,7 @@ const (
 	// staleWrites is more than the other nodes write until the join.
 	staleWrites = 1000
 	// everyTimeout is longer than the wait after a join and the fencing of a node together.
-	everyTimeout = 3 * pmxcfsio.LockLifetime
+	everyTimeout = 3 * store.LockLifetime
 )
 
 // The roles of the nodes.

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -132,7 +132,7 @@ func (c *cluster) upgrade(n *bed.Node) time.Duration {
 	c.run(n.Name, "systemctl", "start", "pve-ha-lrm")
 	// The last status of the old LRM has the mode restart.
 	c.eventually("an active LRM on "+n.Name, func() (bool, error) {
-		file := pmxcfsio.LRMStatusFile(n.Name)
+		file := store.LRMStatusFile(n.Name)
 		data, err := n.Files().Read(file)
 		if err != nil {
 			return false, err

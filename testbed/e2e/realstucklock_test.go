@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -32,7 +32,7 @@ func TestRealStuckLock(t *testing.T) {
 	c.run(master, "mkdir", lock)
 	c.run(master, "touch", pin)
 	taken := time.Now()
-	require.NoError(t, c.Node(master).Files().Write(pmxcfsio.CommandsFile, []byte("stop "+queued+" 0\n")))
+	require.NoError(t, c.Node(master).Files().Write(store.CommandsFile, []byte("stop "+queued+" 0\n")))
 
 	var remedy []string
 	c.eventually("status names the lock", func() (bool, error) {
@@ -55,7 +55,7 @@ func TestRealStuckLock(t *testing.T) {
 	require.Contains(t, c.run(master, "ha-manager", "status"), "master "+master+" (active")
 	require.Equal(t, master, c.place(queued), "the command is still queued")
 
-	time.Sleep(time.Until(taken.Add(pmxcfsio.LockLifetime + time.Second)))
+	time.Sleep(time.Until(taken.Add(store.LockLifetime + time.Second)))
 	// The master would remove the lock in its next round, so it is suspended for that moment.
 	c.run(master, "sh", "-c", `crm=$(systemctl show -P MainPID pve-ha-crm); trap 'kill -CONT $crm' EXIT; kill -STOP $crm
 		rm `+pin+` && test -d `+lock+` && `+remedy[1]+` && ! test -d `+lock)

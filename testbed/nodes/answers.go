@@ -12,7 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/store"
 	"pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
@@ -139,7 +138,7 @@ func (a *Answers) Config(t testing.TB) (node.Config, *TickClock, *fake.Journal) 
 	files, err := pmxcfsio.New(pmxcfsio.Config{Root: "/etc/pve", Mount: noMount{}, IPC: ipc{a}, Clock: ticks, Journal: "/nowhere"})
 	require.NoError(t, err)
 	return node.Config{
-		Node: "node1", Files: store.Pmxcfs{FS: files}, Log: lines.Log, Clock: ticks, StateDir: t.TempDir(), WatchdogSocket: "/nowhere/mux",
+		Node: "node1", Files: node.Pmxcfs{FS: files}, Log: lines.Log, Clock: ticks, StateDir: t.TempDir(), WatchdogSocket: "/nowhere/mux",
 	}, ticks, lines
 }
 

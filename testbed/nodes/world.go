@@ -22,7 +22,7 @@ import (
 	"pveha/internal/sys/clock"
 	"pveha/lrm"
 	lrmpve "pveha/lrm/pve"
-	"pveha/node"
+	hanode "pveha/node"
 	"pveha/node/linkwatch"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
@@ -94,13 +94,13 @@ type (
 	// CRM is the environment of a CRM.
 	CRM struct {
 		*crmpve.CRM
-		Waker *node.Waker
+		Waker *hanode.Waker
 		mux   *Mux
 	}
 	// LRM is the environment of an LRM.
 	LRM struct {
 		*lrmpve.LRM
-		Waker *node.Waker
+		Waker *hanode.Waker
 		mux   *Mux
 	}
 )
@@ -158,7 +158,7 @@ func New(t testing.TB) *World {
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, w.servers.Close()) })
-	w.Boot(func(node string) store.Store { return store.Pmxcfs{FS: w.files(node)} })
+	w.Boot(func(node string) store.Store { return hanode.Pmxcfs{FS: w.files(node)} })
 	return w
 }
 
@@ -252,9 +252,9 @@ func (w *World) files(node string) *pmxcfsio.FS {
 }
 
 // Config returns the configuration of a new environment on a node.
-func (w *World) Config(name string) node.Config {
-	return node.Config{
-		Node: name, Files: w.open(name), Log: w.Log.Log, Clock: processClock{w.Clock}, Waker: node.NewWaker(),
+func (w *World) Config(name string) hanode.Config {
+	return hanode.Config{
+		Node: name, Files: w.open(name), Log: w.Log.Log, Clock: processClock{w.Clock}, Waker: hanode.NewWaker(),
 		WatchdogSocket: w.Machines[name].Mux.path, StateDir: w.t.TempDir(), Links: linkwatch.Config{Off: true},
 	}
 }
@@ -312,11 +312,11 @@ func (w *World) Took(clock ha.Clock, f func()) int64 {
 // Queue implements [contract.World].
 func (w *World) Queue(line string) {
 	n := w.Cluster.Node(w.names[0])
-	text, err := n.Read(pmxcfsio.CommandsFile)
+	text, err := n.Read(store.CommandsFile)
 	if err != nil && !errors.Is(err, syscall.ENOENT) {
 		require.NoError(w.t, err)
 	}
-	require.NoError(w.t, n.Replace(pmxcfsio.CommandsFile, append(text, line+"\n"...)))
+	require.NoError(w.t, n.Replace(store.CommandsFile, append(text, line+"\n"...)))
 }
 
 // Resets implements [contract.World].

@@ -12,7 +12,6 @@ import (
 	crmpve "pveha/crm/pve"
 	"pveha/hactl"
 	"pveha/hactl/whatif"
-	"pveha/internal/store"
 	hanode "pveha/node"
 	"pveha/node/linkwatch"
 	"pveha/watchdogmux/wdconfig"
@@ -57,11 +56,11 @@ func (a *asked) manager(at int, node string, args ...string) *call {
 	a.loop.At(time.Duration(at)*time.Second, func() {
 		a.byName[node].start(namePerson, func(p *process) {
 			fs := p.client()
-			env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: node, Root: true, Clock: atNight{p.clock()}})
+			env := hactl.NewEnv(hactl.NodeConfig{FS: hanode.Pmxcfs{FS: fs}, Node: node, Root: true, Clock: atNight{p.clock()}})
 			env.Host, env.Watchdog = plainHost{env.Host}, nil
 			env.NewPredictor = func(context.Context) (hactl.Predictor, error) {
 				master, err := crmpve.New(crmpve.Config{Config: hanode.Config{
-					Node: node, Files: store.Pmxcfs{FS: fs}, Clock: p.clock(), StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
+					Node: node, Files: hanode.Pmxcfs{FS: fs}, Clock: p.clock(), StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
 				}})
 				if err != nil {
 					return nil, err

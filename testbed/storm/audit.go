@@ -9,7 +9,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/cfsemu"
 )
 
@@ -25,7 +25,7 @@ const (
 	// its watchdog only when it has its lock (get_protected_ha_agent_lock in its
 	// LRM.pm). If a master has taken that lock, or the LRM has released it, it has to
 	// wait until the lock has expired.
-	perlWait = pmxcfsio.LockLifetime + 5*time.Second
+	perlWait = store.LockLifetime + 5*time.Second
 	// relockDelay is how long an LRM may take after a reset to refresh the lock that
 	// its node already had. A new lock would have to expire first, which takes two
 	// minutes.
@@ -130,7 +130,7 @@ func (a *audit) moved(p *process, sid ha.SID, old, to string) {
 // lockTaken is called when a process has taken a free lock.
 func (a *audit) lockTaken(p *process, path string) {
 	for _, n := range a.c.nodes {
-		if n == p.node || path != pmxcfsio.LockPath(pmxcfsio.AgentLock(n.name)) {
+		if n == p.node || path != store.LockPath(store.AgentLock(n.name)) {
 			continue
 		}
 		for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
@@ -158,17 +158,17 @@ func (a *audit) written(p *process, name string, data []byte) {
 	if p.node.emu.Muted() {
 		return // no other node has it
 	}
-	if name == pmxcfsio.LRMStatusFile(p.node.name) {
+	if name == store.LRMStatusFile(p.node.name) {
 		a.notePromise(p, data)
 		p.node.rollback = rollback{lastStatus: data}
 	}
-	if name == pmxcfsio.RulesFile {
+	if name == store.RulesFile {
 		a.truth.rulesEditedAt = a.c.loop.Now()
 	}
-	if name == pmxcfsio.PoliciesFile {
+	if name == store.PoliciesFile {
 		a.policies.policiesWritten(data)
 	}
-	if name != pmxcfsio.ManagerStatusFile {
+	if name != store.ManagerStatusFile {
 		return
 	}
 	status := a.c.records.parse(data)
@@ -337,7 +337,7 @@ func (a *audit) expiryBegan() time.Duration {
 // node's agent lock. Such a master takes the lock to fence the node and keeps it until it expires
 // (get_ha_agent_lock in fence_node of its NodeStatus.pm has no matching release).
 func (a *audit) guarded(n *node) bool {
-	h := a.c.locks.held[pmxcfsio.LockPath(pmxcfsio.AgentLock(n.name))]
+	h := a.c.locks.held[store.LockPath(store.AgentLock(n.name))]
 	return h != nil && h.owner != n && h.owner.stacks[nameCRM] == Perl && n.mux.armed(nameLRM)
 }
 
@@ -347,7 +347,7 @@ func (a *audit) wanted() (all, started []ha.SID) {
 	if onlooker == nil {
 		return nil, nil
 	}
-	text := onlooker.emu.Disk().File(pmxcfsio.ResourcesFile) // a node that is being added has none yet
+	text := onlooker.emu.Disk().File(store.ResourcesFile) // a node that is being added has none yet
 	resources := a.parseResources(text)
 	for _, sid := range slices.Sorted(maps.Keys(resources.ByID)) {
 		all = append(all, sid)
@@ -361,9 +361,9 @@ func (a *audit) wanted() (all, started []ha.SID) {
 // parseResources returns the content of resources.cfg, and checks [Readable].
 func (a *audit) parseResources(text []byte) *hacfg.Resources {
 	return a.resources.get(text, func() *hacfg.Resources {
-		resources, problems := hacfg.ParseResources(pmxcfsio.ResourcesFile, text)
+		resources, problems := hacfg.ParseResources(store.ResourcesFile, text)
 		if len(problems) > 0 {
-			a.violated(Readable, "%s: %s", pmxcfsio.ResourcesFile, problems[0].Warning())
+			a.violated(Readable, "%s: %s", store.ResourcesFile, problems[0].Warning())
 		}
 		return resources
 	})
@@ -371,7 +371,7 @@ func (a *audit) parseResources(text []byte) *hacfg.Resources {
 
 // requestedState returns the requested state of a service in the replica of a node, or "" if it has none.
 func (a *audit) requestedState(n *node, sid ha.SID) ha.RequestState {
-	resource := a.parseResources(n.emu.Disk().File(pmxcfsio.ResourcesFile)).ByID[sid]
+	resource := a.parseResources(n.emu.Disk().File(store.ResourcesFile)).ByID[sid]
 	if resource == nil {
 		return ""
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Each node has its own replica of the files, and in a join one replica replaces all others. The
@@ -21,7 +21,7 @@ type statusCopy struct {
 
 // ownStatus returns the manager status in the node's own copy of the files. It is empty if there is none.
 func (n *node) ownStatus() *ha.ManagerStatus {
-	text := n.emu.Disk().File(pmxcfsio.ManagerStatusFile)
+	text := n.emu.Disk().File(store.ManagerStatusFile)
 	if n.copy.status != nil && bytes.Equal(text, n.copy.text) {
 		return n.copy.status
 	}
@@ -74,7 +74,7 @@ func (a *audit) lookForRollback(n *node) {
 	if member == nil || n.mux.armed(nameLRM) || member.vitals.delayedLately() || n.vitals.delayedLately() {
 		return
 	}
-	if bytes.Equal(member.emu.Disk().File(pmxcfsio.LRMStatusFile(n.name)), n.rollback.lastStatus) {
+	if bytes.Equal(member.emu.Disk().File(store.LRMStatusFile(n.name)), n.rollback.lastStatus) {
 		return
 	}
 	n.rollback.since = cmp.Or(n.rollback.since, a.c.loop.Now())

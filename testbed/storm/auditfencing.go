@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // notePromise is called when an LRM has written its status.
@@ -44,7 +44,7 @@ func (a *audit) lookForBrokenPromise(n *node) {
 // manager lock from a CRM that still acts as master.
 func (a *audit) removesLock(p *process, path string, lock *held) {
 	a.lookAtMargin(p, path, lock)
-	if path != pmxcfsio.LockPath(pmxcfsio.ManagerLock) || lock.owner == p.node || !a.c.locks.holds(p.node, pmxcfsio.TakeoverLock) {
+	if path != store.LockPath(store.ManagerLock) || lock.owner == p.node || !a.c.locks.holds(p.node, store.TakeoverLock) {
 		return
 	}
 	if d := lock.owner.crm; d != nil && d.state != nil && d.state() == string(ha.CRMMaster) && lock.owner.mux.armed(nameCRM) {
@@ -54,7 +54,7 @@ func (a *audit) removesLock(p *process, path string, lock *held) {
 
 // margin is the minimum time from a node's death until another node acts on its self-fencing
 // timeout: 5 seconds, less the drift between two clocks.
-const margin = 5*time.Second - time.Duration(2*maxRateError*float64(pmxcfsio.LockLifetime))
+const margin = 5*time.Second - time.Duration(2*maxRateError*float64(store.LockLifetime))
 
 // lookAtMargin checks [Margin] when a process removes another node's lock. The check does not apply
 // if a fence device or the administrator has confirmed that the node is off, because the removal
@@ -64,7 +64,7 @@ func (a *audit) lookAtMargin(p *process, path string, lock *held) {
 	if n == p.node || path != n.lockOf(lock.by.name) || n.confirmed || n.devices.saidOff > lock.fresh || !p.node.emu.Writable() {
 		return
 	}
-	if own, err := p.node.emu.Stat(path); a.c.history.corosync().TwoNode && err == nil && n.clocks.wall().Sub(own.Mtime) > pmxcfsio.LockLifetime {
+	if own, err := p.node.emu.Stat(path); a.c.history.corosync().TwoNode && err == nil && n.clocks.wall().Sub(own.Mtime) > store.LockLifetime {
 		return // it has expired in the copy of this node
 	}
 	// A node that has rejoined without managed guests can acknowledge the fencing itself.
@@ -74,7 +74,7 @@ func (a *audit) lookAtMargin(p *process, path string, lock *held) {
 	// If the owner refreshed the manager lock when it could no longer send, the lock still expires
 	// for the other nodes. Removing it is allowed: the manager lock alone recovers no guest, and
 	// two concurrent masters are detected by their writes.
-	if path == pmxcfsio.LockPath(pmxcfsio.ManagerLock) && a.c.locks.holds(p.node, pmxcfsio.ManagerLock+".overdue") {
+	if path == store.LockPath(store.ManagerLock) && a.c.locks.holds(p.node, store.ManagerLock+".overdue") {
 		return
 	}
 	if lock.doomed() {
@@ -93,7 +93,7 @@ func (a *audit) hasManagedProcess(n *node) bool {
 
 // switchesOff is called when a CRM starts an agent to switch a node off.
 func (a *audit) switchesOff(by, target *node) {
-	if by == target || !a.c.locks.holds(by, pmxcfsio.ManagerLock) && !a.c.locks.holds(by, pmxcfsio.TakeoverLock) {
+	if by == target || !a.c.locks.holds(by, store.ManagerLock) && !a.c.locks.holds(by, store.TakeoverLock) {
 		a.violated(Braked, "%s switches off %s", by.name, target.name)
 	}
 	a.needsPowerOff(by, target)

@@ -13,7 +13,7 @@ import (
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Done counts what policies and shutdowns of the cluster have done.
@@ -55,7 +55,7 @@ func (w *policies) hasPolicies() bool { return len(w.versions) > 0 }
 
 // policiesWritten is called with each policy file.
 func (w *policies) policiesWritten(text []byte) {
-	file, _ := hacfg.ParsePolicies(pmxcfsio.PoliciesFile, text)
+	file, _ := hacfg.ParsePolicies(store.PoliciesFile, text)
 	cluster := policy.Cluster{Services: map[ha.SID]ha.ServiceConfig{}, Traits: func(ha.SID) guest.Traits { return guest.Traits{} }}
 	for _, g := range w.a.c.history.Guests {
 		cluster.Services[g.SID] = ha.ServiceConfig{}
@@ -78,7 +78,7 @@ func (w *policies) allowed(typ hacfg.PolicyType, sid ha.SID, allows func(p *hacf
 // stillHas reports whether a node has this policy file. pmxcfs may have lost the write of a later one.
 func (w *policies) stillHas(text []byte) bool {
 	return slices.ContainsFunc(w.a.c.nodes, func(n *node) bool {
-		has, err := n.emu.IPC().Config(pmxcfsio.PoliciesFile)
+		has, err := n.emu.IPC().Config(store.PoliciesFile)
 		return err == nil && bytes.Equal(has, text)
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"pveha/crm/feasible"
 	"pveha/hactl/delay"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 const (
@@ -98,7 +98,7 @@ func (r *reasonAudit) read(viewer *node) *delay.Cluster {
 		if r.lrms[n.name] == nil {
 			r.lrms[n.name] = &parsed[*ha.LRMStatus]{}
 		}
-		name := pmxcfsio.LRMStatusFile(n.name)
+		name := store.LRMStatusFile(n.name)
 		text := viewer.emu.Disk().File(name)
 		shown.LRMs[n.name] = r.lrms[n.name].get(text, func() *ha.LRMStatus {
 			status, err := ha.ParseLRMStatus(name, text)

@@ -10,7 +10,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Allowances in addition to the estimate of "ha-manager fence status". Each is documented in
@@ -39,10 +39,10 @@ func (c *Cluster) fenceConfig() fence.Config {
 		data, _ := c.nodes[0].emu.IPC().Config(name) // it may be missing
 		return data
 	}
-	datacenter, _ := hacfg.ParseDatacenter(pmxcfsio.DatacenterFile, text(pmxcfsio.DatacenterFile))
+	datacenter, _ := hacfg.ParseDatacenter(store.DatacenterFile, text(store.DatacenterFile))
 	config := fence.Config{Mode: cmp.Or(datacenter.Fencing, hacfg.FencingWatchdog), Corosync: hacfg.ParseCorosync(text("corosync.conf"))}
-	config.FenceOptions, _ = hacfg.ParseFenceOptions(pmxcfsio.FenceOptionsFile, text(pmxcfsio.FenceOptionsFile))
-	config.Devices, _ = hacfg.ParseFenceStrictly(pmxcfsio.FenceFile, text(pmxcfsio.FenceFile)) // nil if it is unusable
+	config.FenceOptions, _ = hacfg.ParseFenceOptions(store.FenceOptionsFile, text(store.FenceOptionsFile))
+	config.Devices, _ = hacfg.ParseFenceStrictly(store.FenceFile, text(store.FenceFile)) // nil if it is unusable
 	return config
 }
 
@@ -52,7 +52,7 @@ func (n *node) hasDevices() bool { return len(n.c.fencing.Plan(n.name, ha.Timeou
 // expectRecovery is called when a node of a settled cluster is about to fail. Its guests must
 // leave it in the time that "ha-manager fence status" gives now, and then run, without help.
 func (r *recovery) expectRecovery(n *node) {
-	text, err := n.emu.IPC().Config(pmxcfsio.LRMStatusFile(n.name))
+	text, err := n.emu.IPC().Config(store.LRMStatusFile(n.name))
 	if err != nil || r.a.status == nil {
 		return
 	}

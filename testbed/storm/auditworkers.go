@@ -6,8 +6,8 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/lrm/action"
-	"pveha/pmxcfsio"
 )
 
 // startsWorker checks [OneWorker] when an LRM asks for a worker.
@@ -17,7 +17,7 @@ func (a *audit) startsWorker(o *orders, cmd action.Command) {
 		return
 	}
 	running := o.running()
-	datacenter, _ := hacfg.ParseDatacenter(pmxcfsio.DatacenterFile, n.emu.Disk().File(pmxcfsio.DatacenterFile))
+	datacenter, _ := hacfg.ParseDatacenter(store.DatacenterFile, n.emu.Disk().File(store.DatacenterFile))
 	limit := cmp.Or(datacenter.MaxWorkers, hacfg.DefaultMaxWorkers)
 	ownResult := o.reported[cmd.UID] && !n.results.inherited[cmd.UID]
 	switch {

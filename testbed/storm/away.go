@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/barrier"
 	"pveha/pmxcfsio"
 )
@@ -100,16 +101,16 @@ func (n *node) confirm() {
 				return nil
 			}
 			given := ha.Confirmation{By: "root@" + at.name, Time: ha.Epoch(at.clocks.wall().Unix())}
-			questions, err := read(ctx, fs, pmxcfsio.RollCallFile)
+			questions, err := read(ctx, fs, store.BarrierFile)
 			if err != nil {
 				return err
 			}
-			text, err := read(ctx, fs, pmxcfsio.LRMStatusFile(n.name))
+			text, err := read(ctx, fs, store.LRMStatusFile(n.name))
 			if err != nil {
 				return err
 			}
 			status, _ := ha.ParseLRMStatus("lrm_status", text) // the command does without one that is corrupt
-			err = fs.Write(ctx, pmxcfsio.ConfirmedFile(n.name), barrier.Confirmation(given, n.name, questions, status))
+			err = fs.Write(ctx, store.ConfirmedFile(n.name), barrier.Confirmation(given, n.name, questions, status))
 			if err != nil {
 				return err
 			}

@@ -5,7 +5,7 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/cfsemu"
 )
 
@@ -14,7 +14,7 @@ func (n *node) view() *ha.ManagerStatus {
 	if n.emu.State() != cfsemu.StateRunning { // a call would wait
 		return nil
 	}
-	text, err := n.emu.IPC().Config(pmxcfsio.ManagerStatusFile)
+	text, err := n.emu.IPC().Config(store.ManagerStatusFile)
 	if err != nil {
 		return nil
 	}

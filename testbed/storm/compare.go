@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // A single run is not conclusive, because the seed determines which daemon acts first. If two
@@ -171,7 +171,7 @@ func (h *History) OnStack(stack Stack) History {
 	}
 	other.Files = slices.Clone(h.Files)
 	for i, f := range other.Files {
-		if f.Name == pmxcfsio.DatacenterFile {
+		if f.Name == store.DatacenterFile {
 			other.Files[i].Text = strings.NewReplacer("fencing: hardware\n", "", "fencing: both\n", "").Replace(f.Text)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/store"
 	"pveha/lrm"
 	lrmpve "pveha/lrm/pve"
 	hanode "pveha/node"
@@ -109,7 +108,7 @@ func (d *daemon) entry(e ha.Entry) {
 func (d *daemon) environment() hanode.Config {
 	d.waker = hanode.NewWaker()
 	return hanode.Config{
-		Node: d.node.name, Files: store.Pmxcfs{FS: d.client()}, Log: d.entry, Clock: d.clock(), Waker: d.waker,
+		Node: d.node.name, Files: hanode.Pmxcfs{FS: d.client()}, Log: d.entry, Clock: d.clock(), Waker: d.waker,
 		Boot: fmt.Sprintf("%08x", d.node.boots), StateDir: "/nonexistent", Local: d.node.local, Links: linkwatch.Config{Off: true},
 	}
 }

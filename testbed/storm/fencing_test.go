@@ -13,7 +13,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/golden"
 	"pveha/testbed/storm/internal/vtime"
 )
@@ -52,7 +52,7 @@ func (s setup) boot(t *testing.T) fenceBed {
 			devices += "connect bmc node=" + node + " plug=1\n"
 		}
 	}
-	h.Files = []File{{pmxcfsio.DatacenterFile, "fencing: " + string(s.mode) + "\n"}, {pmxcfsio.FenceFile, devices}}
+	h.Files = []File{{store.DatacenterFile, "fencing: " + string(s.mode) + "\n"}, {store.FenceFile, devices}}
 	c, err := newCluster(h)
 	require.NoError(t, err)
 	t.Cleanup(c.loop.Close)
@@ -103,7 +103,7 @@ func (b fenceBed) lastRefresh(n *node) time.Duration {
 }
 
 func (b fenceBed) lastManagerRefresh() time.Duration {
-	return b.locks.held[pmxcfsio.LockPath(pmxcfsio.ManagerLock)].fresh
+	return b.locks.held[store.LockPath(store.ManagerLock)].fresh
 }
 
 // awaitRefresh runs the cluster until a node has refreshed its agent lock.
@@ -127,7 +127,7 @@ func (b fenceBed) requirePromiseProvesInTime(n *node, why string, args ...any) {
 // prove cuts a node off, and checks the estimate against what the daemons then do.
 func (b fenceBed) prove(victim func(fenceBed) *node) string {
 	n := victim(b)
-	text, err := n.emu.IPC().Config(pmxcfsio.LRMStatusFile(n.name))
+	text, err := n.emu.IPC().Config(store.LRMStatusFile(n.name))
 	require.NoError(b.t, err)
 	status, err := ha.ParseLRMStatus("", text)
 	require.NoError(b.t, err)
@@ -269,7 +269,7 @@ func TestTheManagerLockIsLeftToExpire(t *testing.T) {
 				}
 			}
 			b.until("=> master")
-			require.Greater(t, b.loop.Now()-refreshed, pmxcfsio.LockLifetime, b.story())
+			require.Greater(t, b.loop.Now()-refreshed, store.LockLifetime, b.story())
 		})
 	}
 }
@@ -301,8 +301,8 @@ func TestFastNodesSurviveAHangOfTwelveSeconds(t *testing.T) {
 func TestAFastMasterSurvivesACommandThatDiedWithItsLock(t *testing.T) {
 	b := setup{"fast", Native, Native, hacfg.FencingWatchdog, false}.start(t)
 	n := b.slave()
-	require.NoError(t, n.emu.Mkdir(pmxcfsio.LockPath("domain-ha")))
-	require.NoError(t, n.emu.Write(pmxcfsio.CommandsFile, []byte("stop vm:100 0\n")))
+	require.NoError(t, n.emu.Mkdir(store.LockPath("domain-ha")))
+	require.NoError(t, n.emu.Write(store.CommandsFile, []byte("stop vm:100 0\n")))
 	b.until("vm:100 is stopped")
 	require.NotContains(t, b.story(), "goes off")
 }
@@ -312,8 +312,8 @@ func TestAFastMasterSurvivesACommandThatDiedWithItsLock(t *testing.T) {
 func TestTheLockOfACommandEndsThoughTheClockIsSetBack(t *testing.T) {
 	b := withBMCs.start(t)
 	n := b.slave()
-	require.NoError(t, n.emu.Mkdir(pmxcfsio.LockPath("domain-ha")))
-	require.NoError(t, n.emu.Write(pmxcfsio.CommandsFile, []byte("stop vm:100 0\n")))
+	require.NoError(t, n.emu.Mkdir(store.LockPath("domain-ha")))
+	require.NoError(t, n.emu.Write(store.CommandsFile, []byte("stop vm:100 0\n")))
 	b.pass(10 * time.Second)
 	b.nodes[0].step(-time.Hour)
 	require.Greater(t, 10+b.until("got crm command"), float64(ha.LockLifetime))
@@ -407,10 +407,10 @@ func TestFastTimeoutsGrowWithCorosyncConf(t *testing.T) {
 	b := setup{"fast", Native, Native, hacfg.FencingWatchdog, false}.start(t)
 	n := b.slave()
 	before := n.promise
-	text, err := n.emu.IPC().Config(pmxcfsio.CorosyncFile)
+	text, err := n.emu.IPC().Config(store.CorosyncFile)
 	require.NoError(t, err)
 	grown := strings.Replace(string(text), "nodelist {", "nodelist {\nnode {\nname: new\nnodeid: 9\n}", 1) + "totem {\ntoken_coefficient: 650\n}\n"
-	require.NoError(t, n.emu.Write(pmxcfsio.CorosyncFile, []byte(grown)))
+	require.NoError(t, n.emu.Write(store.CorosyncFile, []byte(grown)))
 	b.pass(25 * time.Second)
 	require.Greater(t, n.promise, before)
 	require.Contains(t, b.story(), fmt.Sprintf("writes can hang for %.0f s, which needs", hacfg.ParseCorosync([]byte(grown)).Hang(0).Seconds()))

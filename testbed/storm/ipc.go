@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 
+	"pveha/internal/store"
 	"pveha/node/barrier"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
@@ -78,7 +79,7 @@ func (i ipc) SetStatus(ctx context.Context, name string, value []byte) error {
 // ReadFile implements [pmxcfsio.IPC].
 func (i ipc) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	data, err := i.ask(ctx, func(n cfsemu.IPC) ([]byte, error) { return n.Config(path) })
-	i.informed = i.informed || err == nil && path == pmxcfsio.ManagerStatusFile
+	i.informed = i.informed || err == nil && path == store.ManagerStatusFile
 	return data, err
 }
 

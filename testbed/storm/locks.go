@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // locks records the locks of the cluster file system, with the time of the cluster.
@@ -30,7 +30,7 @@ type held struct {
 
 // taken is called when a process has created a directory.
 func (l *locks) taken(p *process, path string) {
-	if !strings.HasPrefix(path, pmxcfsio.LockPath("ha_")) {
+	if !strings.HasPrefix(path, store.LockPath("ha_")) {
 		return
 	}
 	if l.held == nil {
@@ -38,7 +38,7 @@ func (l *locks) taken(p *process, path string) {
 	}
 	l.noteRival(p, path)
 	l.held[path] = &held{owner: p.node, fresh: l.c.loop.Now(), by: p}
-	if path == pmxcfsio.LockPath(pmxcfsio.ManagerLock) {
+	if path == store.LockPath(store.ManagerLock) {
 		l.master = l.c.loop.Now()
 	}
 	p.log("has taken %s", path)
@@ -98,7 +98,7 @@ func (l *locks) removed(p *process, path string, lock *held) {
 		delete(l.held, path)
 	}
 	p.log("has removed %s", path)
-	if path == pmxcfsio.LockPath(pmxcfsio.ManagerLock) {
+	if path == store.LockPath(store.ManagerLock) {
 		l.c.notifier.tell(func(n *node) *daemon { return n.crm })
 	}
 }
@@ -106,7 +106,7 @@ func (l *locks) removed(p *process, path string, lock *held) {
 // agentLock returns when a node last refreshed the lock of its LRM, or false if it does
 // not hold it.
 func (l *locks) agentLock(n *node) (time.Duration, bool) {
-	h := l.held[pmxcfsio.LockPath(pmxcfsio.AgentLock(n.name))]
+	h := l.held[store.LockPath(store.AgentLock(n.name))]
 	if h == nil || h.owner != n {
 		return 0, false
 	}
@@ -115,7 +115,7 @@ func (l *locks) agentLock(n *node) (time.Duration, bool) {
 
 // holds reports whether a node holds the lock with this name in its copy of the files.
 func (l *locks) holds(n *node, name string) bool {
-	path := pmxcfsio.LockPath(name)
+	path := store.LockPath(name)
 	h, rival := l.held[path], l.rivals[path]
 	apart := h == nil || !slices.Contains(n.emu.Online(), h.owner.name)
 	return h != nil && h.owner == n || l.c.history.corosync().TwoNode && apart && rival != nil && rival.owner == n
@@ -124,7 +124,7 @@ func (l *locks) holds(n *node, name string) bool {
 // lockOf returns the path of the lock that a daemon of a node refreshes.
 func (n *node) lockOf(daemon string) string {
 	if daemon == nameCRM {
-		return pmxcfsio.LockPath(pmxcfsio.ManagerLock)
+		return store.LockPath(store.ManagerLock)
 	}
-	return pmxcfsio.LockPath(pmxcfsio.AgentLock(n.name))
+	return store.LockPath(store.AgentLock(n.name))
 }

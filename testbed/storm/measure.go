@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Measurement is what the users and the administrator of a cluster notice of a history. It is taken from the
@@ -135,7 +135,7 @@ func (m *meter) readWanted() {
 	if member == nil {
 		return
 	}
-	resources := member.emu.Disk().File(pmxcfsio.ResourcesFile)
+	resources := member.emu.Disk().File(store.ResourcesFile)
 	if !bytes.Equal(resources, m.resources) {
 		m.resources = resources
 		_, m.wanted = m.c.audit.wanted()

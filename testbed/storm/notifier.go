@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // notifier wakes daemons when a file that concerns them was written, like the watchers
@@ -83,12 +83,12 @@ func (c *Cluster) renamed(p *process, from, to string) {
 	}
 	c.audit.written(p, to, data)
 	switch {
-	case to == pmxcfsio.ManagerStatusFile:
+	case to == store.ManagerStatusFile:
 		if c.notifier.isNews(to, data) {
 			c.audit.truth.written(p, c.records.status(p.node))
 			c.notifier.tell(lrmOf)
 		}
-	case to == pmxcfsio.RollCallFile:
+	case to == store.BarrierFile:
 		c.notifier.tell(lrmOf)
 	case lrmStatus.MatchString(to):
 		if c.notifier.isNews(to, data) {

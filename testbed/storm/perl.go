@@ -38,7 +38,7 @@ func (p perlNode) SleepUntil(t ha.Epoch) (woken bool) {
 
 // take takes a lock or refreshes it.
 func (p perlNode) take(name string) bool {
-	m, path, now := mount{p.process}, pmxcfsio.LockPath(name), p.node.clocks.wall()
+	m, path, now := mount{p.process}, store.LockPath(name), p.node.clocks.wall()
 	_ = m.Mkdir("priv/lock") // it usually exists
 	if _, err := m.Lstat("priv/lock"); err != nil {
 		return false
@@ -48,7 +48,7 @@ func (p perlNode) take(name string) bool {
 		l = &perlLock{}
 		p.locks[name] = l
 	}
-	if now.Sub(l.taken) < pmxcfsio.LockLifetime {
+	if now.Sub(l.taken) < store.LockLifetime {
 		if m.Utime(path, now.Unix()) != nil {
 			return false
 		}
@@ -61,7 +61,7 @@ func (p perlNode) take(name string) bool {
 }
 
 func (p perlNode) release(name string) bool {
-	return mount{p.process}.Rmdir(pmxcfsio.LockPath(name)) == nil
+	return mount{p.process}.Rmdir(store.LockPath(name)) == nil
 }
 
 // patientEnvironment returns the settings for an environment without time limits.
@@ -71,7 +71,7 @@ func (d *daemon) patientEnvironment() hanode.Config {
 		Root: "/etc/pve", Mount: mount{d.process}, IPC: ipc{d.process}, Clock: d.clock(), Journal: "/none",
 		ReadTimeout: 24 * time.Hour, WriteTimeout: 24 * time.Hour,
 	})
-	cfg.Files, d.waker = store.Pmxcfs{FS: files}, nil
+	cfg.Files, d.waker = hanode.Pmxcfs{FS: files}, nil
 	return cfg
 }
 
@@ -84,10 +84,10 @@ func (e perlCRM) Now() ha.Epoch                      { return e.perlNode.Now() }
 func (e perlCRM) Monotonic() ha.Epoch                { return e.perlNode.Monotonic() }
 func (e perlCRM) Sleep(seconds int64)                { e.perlNode.Sleep(seconds) }
 func (e perlCRM) SleepUntil(t ha.Epoch) (woken bool) { return e.perlNode.SleepUntil(t) }
-func (e perlCRM) ManagerLock() bool                  { return e.take(pmxcfsio.ManagerLock) }
-func (e perlCRM) ReleaseManagerLock() bool           { return e.release(pmxcfsio.ManagerLock) }
+func (e perlCRM) ManagerLock() bool                  { return e.take(store.ManagerLock) }
+func (e perlCRM) ReleaseManagerLock() bool           { return e.release(store.ManagerLock) }
 func (e perlCRM) ManagerLockKept() bool              { return false }
-func (e perlCRM) AgentLock(node string) bool         { return e.take(pmxcfsio.AgentLock(node)) }
+func (e perlCRM) AgentLock(node string) bool         { return e.take(store.AgentLock(node)) }
 
 func (d *daemon) perlCRM() iterator {
 	env, err := crmpve.New(crmpve.Config{Config: d.patientEnvironment()})
@@ -109,9 +109,9 @@ func (e perlLRM) Now() ha.Epoch                      { return e.perlNode.Now() }
 func (e perlLRM) Monotonic() ha.Epoch                { return e.perlNode.Monotonic() }
 func (e perlLRM) Sleep(seconds int64)                { e.perlNode.Sleep(seconds) }
 func (e perlLRM) SleepUntil(t ha.Epoch) (woken bool) { return e.perlNode.SleepUntil(t) }
-func (e perlLRM) TakeAgentLock() bool                { return e.take(pmxcfsio.AgentLock(e.perlNode.node.name)) }
+func (e perlLRM) TakeAgentLock() bool                { return e.take(store.AgentLock(e.perlNode.node.name)) }
 
-func (e perlLRM) ReleaseAgentLock() bool                { return e.release(pmxcfsio.AgentLock(e.perlNode.node.name)) }
+func (e perlLRM) ReleaseAgentLock() bool                { return e.release(store.AgentLock(e.perlNode.node.name)) }
 func (e perlLRM) GuestAlive(ha.SID) (alive, known bool) { return false, false }
 
 func (d *daemon) perlLRM() iterator {

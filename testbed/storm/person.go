@@ -10,6 +10,7 @@ import (
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 
@@ -29,7 +30,7 @@ func (c *Cluster) person(words []string, do func(ctx context.Context, fs *pmxcfs
 	n.start(namePerson, func(p *process) {
 		fs, begun := p.client(), c.loop.Now()
 		for c.loop.Now()-begun < patience {
-			err := fs.Domain(context.Background(), pmxcfsio.HADomain, nil, func(ctx context.Context) error {
+			err := fs.Domain(context.Background(), store.HADomain, nil, func(ctx context.Context) error {
 				return do(ctx, fs, words)
 			})
 			if err == nil {
@@ -44,7 +45,7 @@ func (c *Cluster) person(words []string, do func(ctx context.Context, fs *pmxcfs
 // read returns nil for a missing file.
 func read(ctx context.Context, fs *pmxcfsio.FS, name string) ([]byte, error) {
 	data, err := fs.Read(ctx, name)
-	if errors.Is(err, pmxcfsio.ErrAbsent) {
+	if errors.Is(err, store.ErrAbsent) {
 		return nil, nil
 	}
 	return data, err
@@ -52,27 +53,27 @@ func read(ctx context.Context, fs *pmxcfsio.FS, name string) ([]byte, error) {
 
 // queueCommand queues a command for the CRM.
 func queueCommand(ctx context.Context, fs *pmxcfsio.FS, words []string) error {
-	queued, err := read(ctx, fs, pmxcfsio.CommandsFile)
+	queued, err := read(ctx, fs, store.CommandsFile)
 	if err != nil {
 		return err
 	}
-	return fs.Write(ctx, pmxcfsio.CommandsFile, append(queued, strings.Join(words, " ")+"\n"...))
+	return fs.Write(ctx, store.CommandsFile, append(queued, strings.Join(words, " ")+"\n"...))
 }
 
 // setState sets the requested state of a service.
 func setState(ctx context.Context, fs *pmxcfsio.FS, words []string) error {
-	text, err := read(ctx, fs, pmxcfsio.ResourcesFile)
+	text, err := read(ctx, fs, store.ResourcesFile)
 	if err != nil {
 		return err
 	}
-	resources, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, text)
+	resources, _ := hacfg.ParseResources(store.ResourcesFile, text)
 	if err := resources.Change(ha.SID(words[0]), cfgparse.Change{Set: map[string]string{"state": words[1]}}); err != nil {
 		return err
 	}
 	if text, err = resources.Write(); err != nil {
 		return err
 	}
-	return fs.Write(ctx, pmxcfsio.ResourcesFile, text)
+	return fs.Write(ctx, store.ResourcesFile, text)
 }
 
 // writeFile replaces a file with a quoted text.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Mode says which stacks the nodes of a cluster run.
@@ -132,7 +132,7 @@ func (p *planner) build() {
 		sid := ha.SID(kind + ":" + strconv.Itoa(101+i))
 		p.h.Guests = append(p.h.Guests, Guest{sid, p.node(), ha.RequestStarted})
 	}
-	p.h.Files = []File{{pmxcfsio.RulesFile, p.rules()}, {pmxcfsio.DatacenterFile, p.datacenter()}}
+	p.h.Files = []File{{store.RulesFile, p.rules()}, {store.DatacenterFile, p.datacenter()}}
 }
 
 // rules creates rules that give guests preferred nodes or tie them to two, keep them together or keep

@@ -7,7 +7,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // watchdogProfiles are the multiplexers that a node may have.
@@ -79,7 +79,7 @@ func (p *planner) addDevices(mode hacfg.FencingMode) {
 		delay = pick(p, "", "", "delay: 5\n", "delay: 60\n")
 	}
 	options := fmt.Sprintf("%spower-on: %d\nboot-delay: %d\n", delay, pick(p, 0, 1, 1), pick(p, 0, 300))
-	datacenter := slices.IndexFunc(p.h.Files, func(f File) bool { return f.Name == pmxcfsio.DatacenterFile })
+	datacenter := slices.IndexFunc(p.h.Files, func(f File) bool { return f.Name == store.DatacenterFile })
 	p.h.Files[datacenter].Text += "fencing: " + string(mode) + "\n"
-	p.h.Files = append(p.h.Files, File{pmxcfsio.FenceFile, b.String()}, File{pmxcfsio.FenceOptionsFile, options})
+	p.h.Files = append(p.h.Files, File{store.FenceFile, b.String()}, File{store.FenceOptionsFile, options})
 }

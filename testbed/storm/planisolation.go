@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // addIsolation adds `on-isolation: stop` to a finished history, and varies its network cuts to
@@ -14,9 +14,9 @@ import (
 // stopped, or coincide with hanging storage and failing stops.
 func (p *planner) addIsolation() {
 	p.Rand = rand.New(rand.NewPCG(p.h.Seed, 51))
-	options := slices.IndexFunc(p.h.Files, func(f File) bool { return f.Name == pmxcfsio.FenceOptionsFile })
+	options := slices.IndexFunc(p.h.Files, func(f File) bool { return f.Name == store.FenceOptionsFile })
 	if options < 0 {
-		options, p.h.Files = len(p.h.Files), append(p.h.Files, File{Name: pmxcfsio.FenceOptionsFile})
+		options, p.h.Files = len(p.h.Files), append(p.h.Files, File{Name: store.FenceOptionsFile})
 	}
 	p.h.Files[options].Text += "on-isolation: stop\n" + pick(p, "", "", "isolation-reset-minutes: 1\n")
 	if p.Benign {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pveha/internal/guest"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // addPartialFailures adds failing links and storages to a finished history, and a policy that reacts to them. It uses
@@ -21,7 +21,7 @@ func (p *planner) addPartialFailures() {
 		p.appendToFile(name, fmt.Sprintf("net0: bridge=%s\n%s: %s:disk\n", serviceBridge, disk, serviceStorage))
 	}
 	p.appendToFile("storage.cfg", "nfs: "+serviceStorage+"\n")
-	p.appendToFile(pmxcfsio.PoliciesFile, movePolicy(pick(p, "all", "all", "services "+p.sid()), 1+p.IntN(40)))
+	p.appendToFile(store.PoliciesFile, movePolicy(pick(p, "all", "all", "services "+p.sid()), 1+p.IntN(40)))
 	begin := quietStart
 	for _, e := range slices.Clone(p.h.Events) {
 		switch e.Verb {
@@ -92,7 +92,7 @@ func (p *planner) partialFailuresAlone() {
 	p.event("calm")
 	p.at += bound
 	p.event("settled")
-	p.event("write", pmxcfsio.PoliciesFile, strconv.Quote(movePolicy("all", 5)))
+	p.event("write", store.PoliciesFile, strconv.Quote(movePolicy("all", 5)))
 	p.at += time.Minute
 	p.event("evacuations-allowed", "0")
 	p.failEverywhere(pick(p, "link-down", "storage-lost"), 3*time.Minute)

@@ -10,7 +10,7 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The longest times in random policies, in seconds. With them all guests run well within the bound.
@@ -29,7 +29,7 @@ func (p *planner) addPolicies() {
 		startup := pick(p, "", "order=1,", "order=2,", "order=2,", "order=3,") + fmt.Sprintf("up=%d,down=%d", p.IntN(longestPause), p.IntN(90))
 		p.h.Files = append(p.h.Files, File{name, "agent: 1\ncores: 1\nstartup: " + startup + "\n"})
 	}
-	p.h.Files = append(p.h.Files, File{pmxcfsio.PoliciesFile, p.policies()})
+	p.h.Files = append(p.h.Files, File{store.PoliciesFile, p.policies()})
 	begin := quietStart
 	for _, e := range slices.Clone(p.h.Events) {
 		switch e.Verb {
@@ -74,7 +74,7 @@ func (p *planner) ail(calm time.Duration) {
 	case draw < 15:
 		p.event("starts-fail", p.sid(), seconds(min(p.between(time.Second, 5*time.Minute), calm-p.at)))
 	case draw < 17:
-		p.event("write", pmxcfsio.PoliciesFile, strconv.Quote(p.policies()))
+		p.event("write", store.PoliciesFile, strconv.Quote(p.policies()))
 	case draw < 19:
 		p.event("cluster-shutdown", seconds(time.Duration(30+p.IntN(200))*time.Second), pick(p, byCommand, atBoot))
 		p.eventAt(min(p.at+p.between(time.Second, 5*time.Minute), calm), "command", string(ha.CommandClusterStart), strconv.Itoa(p.IntN(startWait)))

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/replay"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // One night with every kind of policy, and a shutdown of the cluster at its end. Each is seen by the audit, and
@@ -15,7 +15,7 @@ import (
 func TestANightWithPolicies(t *testing.T) {
 	h := calm(40 * time.Minute)
 	const text = "order: db\n\tall\n\tafter vm:103\n\nhealth: alive\n\tall\n\tmax-restarts 2\n\nretry: again\n\tall\n\tpause 20\n"
-	h.Files = append(h.Files, File{pmxcfsio.PoliciesFile, text})
+	h.Files = append(h.Files, File{store.PoliciesFile, text})
 	at := func(minute int, verb string, args ...string) {
 		h.Events = append(h.Events, Event{At: time.Duration(minute) * time.Minute, Verb: verb, Args: args})
 	}

@@ -9,9 +9,9 @@ import (
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/store"
 	"pveha/internal/version"
 	"pveha/node/recorder"
-	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
 )
 
@@ -107,14 +107,14 @@ func (d *daemon) observe() {
 		return
 	}
 	for _, other := range n.c.nodes {
-		raw, _ := n.emu.IPC().Config(pmxcfsio.LRMStatusFile(other.name))
+		raw, _ := n.emu.IPC().Config(store.LRMStatusFile(other.name))
 		d.witness.ObserveLRM(other.name, raw)
 	}
 }
 
 // status returns the manager status as a node has it.
 func (r *records) status(n *node) *ha.ManagerStatus {
-	raw, err := n.emu.IPC().Config(pmxcfsio.ManagerStatusFile)
+	raw, err := n.emu.IPC().Config(store.ManagerStatusFile)
 	if err != nil {
 		return &ha.ManagerStatus{}
 	}
@@ -132,7 +132,7 @@ func (r *records) parse(raw []byte) *ha.ManagerStatus {
 		if r.parsed == nil || len(r.parsed) > keptStatuses {
 			r.parsed = map[string]*ha.ManagerStatus{}
 		}
-		status, _ = ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, raw) // audit.written reports an error
+		status, _ = ha.ParseManagerStatus(store.ManagerStatusFile, raw) // audit.written reports an error
 		r.parsed[string(raw)] = status
 	}
 	return status

@@ -16,8 +16,8 @@ import (
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/store"
 	"pveha/node/recorder"
-	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
 	"pveha/testbed/kit/sample"
 )
@@ -59,7 +59,7 @@ func night(master Stack) *History {
 	for i, sid := range []ha.SID{"vm:100", "vm:101", "vm:102", "ct:200", "ct:201"} {
 		h.Guests = append(h.Guests, Guest{sid, nodeName((i + 1) % 3), ha.RequestStarted})
 	}
-	h.Files = []File{{pmxcfsio.RulesFile, "node-affinity: home\n\tnodes node2\n\tresources vm:100\n\tcomment the password is hunter2\n"}}
+	h.Files = []File{{store.RulesFile, "node-affinity: home\n\tnodes node2\n\tresources vm:100\n\tcomment the password is hunter2\n"}}
 	h.Events = []Event{
 		{At: 4 * time.Minute, Verb: "cut", Args: []string{"2"}},
 		{At: 9 * time.Minute, Verb: "cut"},

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pveha/internal/history"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/cfsemu"
 )
 
@@ -136,12 +136,12 @@ func (c *Cluster) fill() error {
 			return fmt.Errorf("guest %s: %w", g.SID, err)
 		}
 	}
-	files := append([]File{{pmxcfsio.ResourcesFile, resources.String()}}, c.history.Files...)
+	files := append([]File{{store.ResourcesFile, resources.String()}}, c.history.Files...)
 	for _, f := range files {
 		if err := n.Write(f.Name, []byte(f.Text)); err != nil {
 			return fmt.Errorf("%s: %w", f.Name, err)
 		}
-		if f.Name == pmxcfsio.PoliciesFile {
+		if f.Name == store.PoliciesFile {
 			c.audit.policies.policiesWritten([]byte(f.Text))
 		}
 	}

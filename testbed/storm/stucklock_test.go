@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 const (
@@ -24,7 +24,7 @@ func (b fenceBed) pinConfigLock(queue string) {
 	files := b.master().emu
 	require.NoError(b.t, files.Mkdir(configLock))
 	require.NoError(b.t, files.Create(lockPin))
-	require.NoError(b.t, files.Write(pmxcfsio.CommandsFile, []byte(queue)))
+	require.NoError(b.t, files.Write(store.CommandsFile, []byte(queue)))
 }
 
 // failover cuts the power of a node, and returns how many seconds pass until one of its guests is recovered.
@@ -45,7 +45,7 @@ func TestAStuckConfigLockDelaysNoRecovery(t *testing.T) {
 			require.InDelta(t, want, b.failover(), lookInterval)
 			b.pass(5 * time.Minute)
 			require.Equal(t, 1, strings.Count(b.story(), "=> master"), "the master does not step down")
-			require.Equal(t, queue, string(b.master().emu.Disk().File(pmxcfsio.CommandsFile)))
+			require.Equal(t, queue, string(b.master().emu.Disk().File(store.CommandsFile)))
 		})
 	}
 }
@@ -72,7 +72,7 @@ func TestTheMasterRemovesAnAbandonedConfigLockThatItDoesNotNeed(t *testing.T) {
 	files := b.master().emu
 	require.NoError(t, b.slave().emu.Mkdir(configLock))
 	b.nodes[0].step(-time.Hour)
-	b.pass(pmxcfsio.LockLifetime)
+	b.pass(store.LockLifetime)
 	require.NoError(t, files.Open(configLock), "its holder may still work")
 	b.pass(time.Minute)
 	require.Error(t, files.Open(configLock))

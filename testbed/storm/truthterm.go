@@ -11,7 +11,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // term follows one master through its log, to find the true cause of each move at the moment of the decision. The
@@ -175,7 +175,7 @@ func (m *term) decided(r route) *trueMove {
 // rulesAbout reports whether a rule prefers the target of a move, and whether one ties the service to other nodes
 // or services. It also returns those services.
 func (m *term) rulesAbout(r route) (prefers, binds bool, partners []ha.SID) {
-	rules, _ := hacfg.ParseRules(pmxcfsio.RulesFile, m.node.emu.Disk().File(pmxcfsio.RulesFile)) // there may be none
+	rules, _ := hacfg.ParseRules(store.RulesFile, m.node.emu.Disk().File(store.RulesFile)) // there may be none
 	for _, rule := range rules.ByID {
 		from, allowed := rule.Nodes[r.from]
 		to, listed := rule.Nodes[r.to]

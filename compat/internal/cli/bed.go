@@ -13,6 +13,7 @@ import (
 	"pveha/hactl"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
 )
@@ -106,19 +107,19 @@ func (b *bed) addLRMs(files map[string]string) {
 		Timestamp int64             `json:"timestamp"`
 		Nodes     map[string]string `json:"node_status"`
 	}
-	if json.Unmarshal([]byte(files[pmxcfsio.ManagerStatusFile]), &manager) != nil || len(b.r.LRM) > 0 {
+	if json.Unmarshal([]byte(files[store.ManagerStatusFile]), &manager) != nil || len(b.r.LRM) > 0 {
 		return
 	}
 	for node := range manager.Nodes {
 		status := ha.LRMStatus{Mode: ha.ModeActive, State: ha.LRMActive, Timestamp: ha.Epoch(manager.Timestamp)}
-		files[pmxcfsio.LRMStatusFile(node)] = string(status.Encode())
+		files[store.LRMStatusFile(node)] = string(status.Encode())
 	}
 }
 
 // holdTime is how long another node holds the lock in one of the conditions.
 const holdTime = 3500 * time.Millisecond
 
-const domainLock = "priv/lock/domain-" + pmxcfsio.HADomain
+const domainLock = "priv/lock/domain-" + store.HADomain
 
 // prepare sets up the condition in which the recording was made.
 func (b *bed) prepare() error {
@@ -156,7 +157,7 @@ func (b *bed) env() (hactl.Env, error) {
 	if err != nil {
 		return hactl.Env{}, err
 	}
-	return hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, IPC: ipc, Node: b.r.Node, Root: b.root, Clock: b.clock}), nil
+	return hactl.NewEnv(hactl.NodeConfig{FS: node.Pmxcfs{FS: fs}, IPC: ipc, Node: b.r.Node, Root: b.root, Clock: b.clock}), nil
 }
 
 // filesAfter reads the files after the command, as its node sees them.
@@ -187,7 +188,7 @@ func (c *bedClock) Boot() time.Duration { return c.Now().Sub(c.start) + time.Hou
 // Sleep implements both clocks. The time limit for work under a lock is never reached,
 // because the work takes no time.
 func (c *bedClock) Sleep(ctx context.Context, d time.Duration) error {
-	if d >= pmxcfsio.DomainHold {
+	if d >= store.DomainHold {
 		<-ctx.Done()
 		return ctx.Err()
 	}

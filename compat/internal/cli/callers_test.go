@@ -10,7 +10,7 @@ import (
 	"pveha/compat/internal/callers"
 	"pveha/hactl"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // stranger fails the test if a call is taken for one of a newer release.
@@ -28,19 +28,19 @@ func (s stranger) Newer() string {
 func effect(t *testing.T, args []string, options bool) (file, text string) {
 	switch {
 	case args[0] == "add" || args[0] == "set":
-		return pmxcfsio.ResourcesFile, strings.Replace(args[1], ":", ": ", 1) + "\n\tstate " + args[3] + "\n"
+		return store.ResourcesFile, strings.Replace(args[1], ":", ": ", 1) + "\n\tstate " + args[3] + "\n"
 	case args[0] == "migrate" && len(args) > 3 && options:
 		var pairs []string
 		for i := 3; i < len(args); i += 2 {
 			pairs = append(pairs, fmt.Sprintf("%q:%s", args[i][2:], args[i+1]))
 		}
-		return pmxcfsio.CommandsFile, fmt.Sprintf(`{"node":%q,"options":{%s},"sid":%q,"task":"migrate"}`+"\n", args[2], strings.Join(pairs, ","), args[1])
+		return store.CommandsFile, fmt.Sprintf(`{"node":%q,"options":{%s},"sid":%q,"task":"migrate"}`+"\n", args[2], strings.Join(pairs, ","), args[1])
 	case args[0] == "migrate":
-		return pmxcfsio.CommandsFile, strings.Join(args[:3], " ") + "\n"
+		return store.CommandsFile, strings.Join(args[:3], " ") + "\n"
 	case args[1] == "stop":
-		return pmxcfsio.CommandsFile, strings.Join(args[1:], " ") + "\n"
+		return store.CommandsFile, strings.Join(args[1:], " ") + "\n"
 	case args[1] == "node-maintenance":
-		return pmxcfsio.CommandsFile, args[2] + "-node-maintenance " + args[3] + "\n"
+		return store.CommandsFile, args[2] + "-node-maintenance " + args[3] + "\n"
 	}
 	t.Fatal("say here what this call must do")
 	return "", ""
@@ -60,9 +60,9 @@ func TestEveryCallOfOtherPackages(t *testing.T) {
 					r := recording{
 						Argv: args, Node: "node1", Now: now, Needs: needsFiles,
 						Before: map[string]*string{
-							pmxcfsio.ResourcesFile: new("ct: 200\n\tstate disabled\n\nvm: 100\n\tstate disabled\n\n"), pmxcfsio.ManagerStatusFile: &manager,
+							store.ResourcesFile: new("ct: 200\n\tstate disabled\n\nvm: 100\n\tstate disabled\n\n"), store.ManagerStatusFile: &manager,
 						},
-						After: map[string]*string{pmxcfsio.ResourcesFile: nil, pmxcfsio.CommandsFile: nil}, // only the names count
+						After: map[string]*string{store.ResourcesFile: nil, store.CommandsFile: nil}, // only the names count
 						LRM:   map[string]*string{"node1": &lrm, "node2": &lrm, "node3": &lrm},
 					}
 					o, err := r.replay(t.Context())

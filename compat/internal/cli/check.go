@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Check replays the recordings in the files and reports each one with a different
@@ -122,7 +122,7 @@ func (r *recording) content(files map[string]string, name string) string {
 	if !ok {
 		return "no file"
 	}
-	if name == pmxcfsio.RulesFile && len(r.Argv) > 1 && r.Argv[0] == "rules" && r.Argv[1] == "add" {
+	if name == store.RulesFile && len(r.Argv) > 1 && r.Argv[0] == "rules" && r.Argv[1] == "add" {
 		sections := strings.SplitAfter(data, "\n\n")
 		slices.Sort(sections)
 		data = strings.Join(sections, "")

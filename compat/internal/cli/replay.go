@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"pveha/hactl"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // outcome is the result of a call.
@@ -20,7 +20,7 @@ type outcome struct {
 // The cluster on which recordings are made, unless they say otherwise.
 var (
 	clusterNodes  = []string{"node1", "node2", "node3"}
-	clusterGuests = map[string]pmxcfsio.Guest{
+	clusterGuests = map[string]store.Guest{
 		"100": {Node: "node1", Type: "qemu"},
 		"101": {Node: "node2", Type: "qemu"},
 		"102": {Node: "node3", Type: "qemu"},
@@ -40,7 +40,7 @@ func (r *recording) filesBefore() map[string]string {
 	}
 	for node, data := range r.LRM {
 		if data != nil {
-			files[pmxcfsio.LRMStatusFile(node)] = *data
+			files[store.LRMStatusFile(node)] = *data
 		}
 	}
 	return files

@@ -18,8 +18,8 @@ import (
 	"pveha/etcd/internal/etcdtest"
 	"pveha/etcd/internal/owner"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/lrm/action"
-	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/fake"
 )
@@ -216,15 +216,15 @@ func TestTheLifeOfAnAddress(t *testing.T) {
 		return m
 	}
 	n1, n2 := node("n1"), node("n2")
-	require.NoError(t, n1.cfg.Files.Write(ctx, pmxcfsio.UnitFile("n1", name), nil))
-	require.NoError(t, n1.cfg.Files.Write(ctx, pmxcfsio.ResourcesFile, []byte("ip: "+name+"\n")))
-	require.Error(t, n2.cfg.Files.Write(ctx, pmxcfsio.UnitFile("n2", name), nil), "a second owner")
+	require.NoError(t, n1.cfg.Files.Write(ctx, store.UnitFile("n1", name), nil))
+	require.NoError(t, n1.cfg.Files.Write(ctx, store.ResourcesFile, []byte("ip: "+name+"\n")))
+	require.Error(t, n2.cfg.Files.Write(ctx, store.UnitFile("n2", name), nil), "a second owner")
 	start, move := action.Command{State: ha.Started}, action.Command{State: ha.Relocate, Target: "n2"}
 
 	n1.expect(ha.ExitNotRun, start)
 	require.False(t, n1.has(), "without the lock")
 	for _, m := range []*machine{n1, n2} {
-		require.NoError(t, m.cfg.Files.NodeLock(pmxcfsio.AgentLock(m.cfg.Name)).Take(ctx))
+		require.NoError(t, m.cfg.Files.NodeLock(store.AgentLock(m.cfg.Name)).Take(ctx))
 	}
 	n2.expect(ha.ExitWrongNode, start)
 	n1.expect(ha.ExitSuccess, start)

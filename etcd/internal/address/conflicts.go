@@ -13,7 +13,7 @@ import (
 
 	"pveha/etcd/internal/owner"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The shortest prefixes that are plausible for a network in which the node has no address.
@@ -72,7 +72,7 @@ func publishedHardware(ctx context.Context, local owner.Node) (hardware, nodes [
 	}
 	for node := range members.Nodes {
 		raw, err := local.Files.Read(ctx, hardwareFile(node))
-		if errors.Is(err, pmxcfsio.ErrAbsent) {
+		if errors.Is(err, store.ErrAbsent) {
 			continue
 		}
 		if err != nil {

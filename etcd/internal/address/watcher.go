@@ -11,8 +11,8 @@ import (
 
 	"pveha/etcd/internal/owner"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/linkwatch"
-	"pveha/pmxcfsio"
 )
 
 // Times of the watcher, in seconds.
@@ -117,7 +117,7 @@ func (w *Watcher) Run(ctx context.Context) {
 	var listener sync.WaitGroup
 	defer listener.Wait()
 	listener.Go(func() { w.listen(ctx) })
-	changes := w.Files.Watch(ctx, pmxcfsio.WatchConfig{})
+	changes := w.Files.Watch(ctx, store.WatchConfig{})
 	defer changes.Close()
 	var owners map[string]string // may be stale
 	pause := firstPause * w.second

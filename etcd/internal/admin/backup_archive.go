@@ -16,7 +16,7 @@ import (
 
 	"pveha/etcd/internal/etcdstore"
 	"pveha/etcd/internal/trust"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Backup has no private key. The passwords of fence devices are among its files.
@@ -88,7 +88,7 @@ func (b *Backup) readEntry(archive *tar.Reader) error {
 	if err != nil {
 		return err
 	}
-	data, err := io.ReadAll(io.LimitReader(archive, pmxcfsio.MaxFileSize+1))
+	data, err := io.ReadAll(io.LimitReader(archive, store.MaxFileSize+1))
 	name, isFile := strings.CutPrefix(header.Name, backupDir)
 	switch {
 	case err != nil:
@@ -97,7 +97,7 @@ func (b *Backup) readEntry(archive *tar.Reader) error {
 		return json.Unmarshal(data, b)
 	case !isFile || header.Typeflag == tar.TypeDir:
 		return nil
-	case !fs.ValidPath(name) || header.Typeflag != tar.TypeReg || len(data) > pmxcfsio.MaxFileSize:
+	case !fs.ValidPath(name) || header.Typeflag != tar.TypeReg || len(data) > store.MaxFileSize:
 		return fmt.Errorf("%q cannot be a file of a cluster", header.Name)
 	}
 	b.Files[name] = data

@@ -10,7 +10,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/etcd/internal/etcdstore"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Fresh is what a new cluster begins with.
@@ -29,16 +29,16 @@ type Fresh struct {
 // its services may have been started manually on any node.
 func (b Backup) Fresh(founder string) (Fresh, error) {
 	old := &ha.ManagerStatus{}
-	if raw := b.Files[pmxcfsio.ManagerStatusFile]; len(raw) > 0 {
+	if raw := b.Files[store.ManagerStatusFile]; len(raw) > 0 {
 		var err error
-		if old, err = ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, raw); err != nil {
+		if old, err = ha.ParseManagerStatus(store.ManagerStatusFile, raw); err != nil {
 			return Fresh{}, fmt.Errorf("cannot determine whether HA was disarmed: %w", err)
 		}
 	}
 	status := &ha.ManagerStatus{Proofs: &ha.Proofs{}, NodeStatus: map[string]ha.NodeState{}, ServiceStatus: map[ha.SID]*ha.ServiceStatus{}}
 	fresh := Fresh{Files: map[string][]byte{}, Disarmed: old.Disarm != nil}
 	status.Disarm = old.Disarm
-	resources, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, b.Files[pmxcfsio.ResourcesFile]) // the master reports its problems
+	resources, _ := hacfg.ParseResources(store.ResourcesFile, b.Files[store.ResourcesFile]) // the master reports its problems
 	managed := map[string]ha.SID{}
 	for sid, r := range resources.ByID {
 		if r.State != ha.RequestIgnored {
@@ -58,12 +58,12 @@ func (b Backup) Fresh(founder string) (Fresh, error) {
 		}
 		fresh.Files[file] = data
 	}
-	fresh.Files[pmxcfsio.ManagerStatusFile], fresh.Recovered = status.Encode(), slices.Sorted(maps.Keys(status.ServiceStatus))
+	fresh.Files[store.ManagerStatusFile], fresh.Recovered = status.Encode(), slices.Sorted(maps.Keys(status.ServiceStatus))
 	return fresh, nil
 }
 
 // isTransient reports whether a file is valid only for the daemons that wrote it.
 func isTransient(file string) bool {
-	return strings.HasPrefix(file, "nodes/") || strings.HasPrefix(file, pmxcfsio.ConfirmedFile("")) ||
-		file == pmxcfsio.CommandsFile || file == pmxcfsio.RollCallFile
+	return strings.HasPrefix(file, "nodes/") || strings.HasPrefix(file, store.ConfirmedFile("")) ||
+		file == store.CommandsFile || file == store.BarrierFile
 }

@@ -20,7 +20,7 @@ import (
 	"pveha/etcd/internal/settings"
 	"pveha/etcd/internal/trust"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/await"
 )
 
@@ -37,7 +37,7 @@ func TestThreeNodes(t *testing.T) {
 
 	a.refuses("node 'b' is online", "leave", "b")
 	a.refuses("no node 'x'", "leave", "x")
-	web := pmxcfsio.UnitFile("b", "web.service")
+	web := store.UnitFile("b", "web.service")
 	require.NoError(t, a.store().Write(t.Context(), web, nil))
 	b.calls = nil
 	b.refuses("still owns unit:web.service", "leave")
@@ -234,7 +234,7 @@ func TestExistingEtcd(t *testing.T) {
 	a.refuses("needs no token", "token")
 
 	// The master gives it a service while its daemons stop.
-	web := pmxcfsio.UnitFile("b", "web.service")
+	web := store.UnitFile("b", "web.service")
 	b.before = func(call string) error {
 		if call == "stop pve-ha-lrm.service" {
 			return a.store().Write(t.Context(), web, nil)
@@ -280,7 +280,7 @@ func TestFiles(t *testing.T) {
 		assert.Equal(t, c.good, a.must("cat", "/etc/pve/"+name))
 	}
 	assert.Equal(t, "datacenter.cfg\nha/fence-options.cfg\nha/fence.cfg", a.must("ls"))
-	for _, name := range []string{pmxcfsio.ManagerStatusFile, pmxcfsio.LRMStatusFile("a"), pmxcfsio.UnitFile("a", "web.service")} {
+	for _, name := range []string{store.ManagerStatusFile, store.LRMStatusFile("a"), store.UnitFile("a", "web.service")} {
 		a.refuses("cannot be put", "put", name)
 	}
 	a.refuses("No such file", "cat", "nothing")

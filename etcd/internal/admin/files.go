@@ -14,20 +14,20 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/etcd/internal/etcdstore"
 	"pveha/hactl/cmdline"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // writable are the files that neither a daemon nor ha-manager writes, each with its check.
 var writable = map[string]func(name string, data []byte) error{
-	pmxcfsio.DatacenterFile: func(name string, data []byte) error {
+	store.DatacenterFile: func(name string, data []byte) error {
 		_, problems := hacfg.ParseDatacenter(name, data)
 		return joined(problems)
 	},
-	pmxcfsio.FenceOptionsFile: func(name string, data []byte) error {
+	store.FenceOptionsFile: func(name string, data []byte) error {
 		_, problems := hacfg.ParseFenceOptions(name, data)
 		return joined(problems)
 	},
-	pmxcfsio.FenceFile: func(name string, data []byte) error {
+	store.FenceFile: func(name string, data []byte) error {
 		_, err := hacfg.ParseFenceStrictly(name, data)
 		return err
 	},
@@ -42,43 +42,43 @@ func joined(problems []hacfg.Problem) (err error) {
 	return err
 }
 
-func (m *Machine) withStore(use func(store *etcdstore.Store) error) error {
+func (m *Machine) withStore(use func(cluster *etcdstore.Store) error) error {
 	s, err := m.Place.Joined(m.Host)
 	if err != nil {
 		return err
 	}
-	store, err := s.Open()
+	cluster, err := s.Open()
 	if err != nil {
 		return err
 	}
-	defer store.Close()
-	return use(store)
+	defer cluster.Close()
+	return use(cluster)
 }
 
 // fileName also takes the path that a file has on Proxmox VE, which messages and documents name.
 func fileName(p cmdline.Params) string { return strings.TrimPrefix(p.Get("file"), "/etc/pve/") }
 
 func (m *Machine) ls(ctx context.Context, _ cmdline.Params) error {
-	return m.withStore(func(store *etcdstore.Store) error { return list(ctx, m.Out, store, ".") })
+	return m.withStore(func(cluster *etcdstore.Store) error { return list(ctx, m.Out, cluster, ".") })
 }
 
 // list prints all files below a name. What cannot be listed is a file.
-func list(ctx context.Context, to io.Writer, store *etcdstore.Store, name string) error {
-	below, err := store.List(ctx, name)
-	if errors.Is(err, pmxcfsio.ErrAbsent) {
+func list(ctx context.Context, to io.Writer, cluster *etcdstore.Store, name string) error {
+	below, err := cluster.List(ctx, name)
+	if errors.Is(err, store.ErrAbsent) {
 		_, err = fmt.Fprintln(to, name)
 	}
 	for _, inner := range below {
 		if err == nil {
-			err = list(ctx, to, store, path.Join(name, inner))
+			err = list(ctx, to, cluster, path.Join(name, inner))
 		}
 	}
 	return err
 }
 
 func (m *Machine) cat(ctx context.Context, p cmdline.Params) error {
-	return m.withStore(func(store *etcdstore.Store) error {
-		data, err := store.Read(ctx, fileName(p))
+	return m.withStore(func(cluster *etcdstore.Store) error {
+		data, err := cluster.Read(ctx, fileName(p))
 		if err == nil {
 			_, err = m.Out.Write(data)
 		}
@@ -92,17 +92,17 @@ func (m *Machine) put(ctx context.Context, p cmdline.Params) error {
 	if check == nil {
 		return fmt.Errorf("'%s' cannot be put: only %s can", name, strings.Join(writableFiles(), ", "))
 	}
-	hasSettings := name != pmxcfsio.FenceFile // whose lines have no keys, and passwords
+	hasSettings := name != store.FenceFile // whose lines have no keys, and passwords
 	if p.Flag("merge") && !hasSettings {
 		return cmdline.Misuse("--merge does not go with " + name)
 	}
-	return m.withStore(func(store *etcdstore.Store) error {
-		data, err := io.ReadAll(io.LimitReader(m.In, pmxcfsio.MaxFileSize+1))
+	return m.withStore(func(cluster *etcdstore.Store) error {
+		data, err := io.ReadAll(io.LimitReader(m.In, store.MaxFileSize+1))
 		switch {
 		case err != nil:
 			return err
-		case len(data) > pmxcfsio.MaxFileSize:
-			return fmt.Errorf("%s: a file may have %d bytes", name, pmxcfsio.MaxFileSize)
+		case len(data) > store.MaxFileSize:
+			return fmt.Errorf("%s: a file may have %d bytes", name, store.MaxFileSize)
 		case bytes.IndexByte(data, 0) >= 0:
 			return fmt.Errorf("%s line %d: a zero byte: save the file as UTF-8", name, 1+bytes.Count(data[:bytes.IndexByte(data, 0)], []byte("\n")))
 		}
@@ -111,15 +111,15 @@ func (m *Machine) put(ctx context.Context, p cmdline.Params) error {
 			return fmt.Errorf("%w\nNothing was changed", err)
 		}
 		waiting := func(text string) { fmt.Fprintln(m.Err, text) }
-		return store.Domain(ctx, pmxcfsio.HADomain, waiting, func(ctx context.Context) error {
-			old, err := store.Read(ctx, name)
-			if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
+		return cluster.Domain(ctx, store.HADomain, waiting, func(ctx context.Context) error {
+			old, err := cluster.Read(ctx, name)
+			if err != nil && !errors.Is(err, store.ErrAbsent) {
 				return err
 			}
 			if p.Flag("merge") {
 				data = merge(old, data)
 			}
-			if err := store.Write(ctx, name, data); err != nil || !hasSettings {
+			if err := cluster.Write(ctx, name, data); err != nil || !hasSettings {
 				return err
 			}
 			reportDroppedSettings(m.Err, name, old, data)

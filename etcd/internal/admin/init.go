@@ -14,7 +14,7 @@ import (
 	"pveha/etcd/internal/settings"
 	"pveha/etcd/internal/trust"
 	"pveha/hactl/cmdline"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // wanted returns the settings that the options ask for. joinAddr is the address in the token, if there is
@@ -127,13 +127,13 @@ func (m *Machine) startAlone(ctx context.Context, s *settings.Settings, cluster 
 }
 
 func (m *Machine) furnish(ctx context.Context, s *settings.Settings, files map[string][]byte) error {
-	store, err := s.Open()
+	etcd, err := s.Open()
 	if err != nil {
 		return err
 	}
-	defer store.Close()
+	defer etcd.Close()
 	for name, data := range files {
-		if err := m.retry(ctx, func(ctx context.Context) error { return store.Furnish(ctx, name, data) }); err != nil {
+		if err := m.retry(ctx, func(ctx context.Context) error { return etcd.Furnish(ctx, name, data) }); err != nil {
 			return err
 		}
 	}
@@ -179,14 +179,14 @@ func (m *Machine) useOutside(ctx context.Context, old, s *settings.Settings, clu
 // enroll registers the node, after creating the cluster if one is given. again means that an earlier
 // attempt may already have done so.
 func (m *Machine) enroll(ctx context.Context, s *settings.Settings, cluster *etcdstore.Cluster, again bool) error {
-	store, err := s.Open()
+	etcd, err := s.Open()
 	if err != nil {
 		return err
 	}
-	defer store.Close()
+	defer etcd.Close()
 	return m.retry(ctx, func(ctx context.Context) (err error) {
-		defer func() { again = again || errors.Is(err, pmxcfsio.ErrTimeout) }()
-		members, _, err := store.Machines(ctx)
+		defer func() { again = again || errors.Is(err, store.ErrTimeout) }()
+		members, _, err := etcd.Machines(ctx)
 		if err != nil {
 			return err
 		}
@@ -194,21 +194,21 @@ func (m *Machine) enroll(ctx context.Context, s *settings.Settings, cluster *etc
 			return nil
 		}
 		if cluster != nil && (members.Cluster.Name != cluster.Name || len(members.Nodes) > 0) {
-			if err = store.Found(ctx, *cluster); errors.Is(err, pmxcfsio.ErrExists) {
+			if err = etcd.Found(ctx, *cluster); errors.Is(err, store.ErrExists) {
 				return final{fmt.Errorf("%w: use 'join', or another --prefix", err)}
 			}
 		}
 		if err == nil && s.Witness {
-			err = store.EnrollWitness(ctx, s.Node, s.Address)
+			err = etcd.EnrollWitness(ctx, s.Node, s.Address)
 		} else if err == nil {
-			err = store.Enroll(ctx, s.Node, s.Address)
+			err = etcd.Enroll(ctx, s.Node, s.Address)
 		}
 		switch {
-		case errors.Is(err, pmxcfsio.ErrExists):
+		case errors.Is(err, store.ErrExists):
 			return final{member.Taken(s.Node)}
-		case errors.Is(err, pmxcfsio.ErrAbsent):
+		case errors.Is(err, store.ErrAbsent):
 			return final{fmt.Errorf("%w: use 'init' on the first node", err)}
-		case errors.Is(err, pmxcfsio.ErrDenied):
+		case errors.Is(err, store.ErrDenied):
 			return final{err}
 		}
 		return err
@@ -230,15 +230,15 @@ func (m *Machine) finish(ctx context.Context, s *settings.Settings) error {
 	if err := removeAll(string(m.Place.Rescued())); err != nil {
 		return err
 	}
-	store, err := s.Open()
+	etcd, err := s.Open()
 	if err != nil {
 		return err
 	}
-	defer store.Close()
-	var members pmxcfsio.Members
+	defer etcd.Close()
+	var members store.Members
 	if err = m.Systemctl(ctx, "start", nodeUnit); err == nil {
 		err = m.retry(ctx, func(ctx context.Context) (err error) {
-			if members, _, err = store.Machines(ctx); err == nil && !members.Quorate() {
+			if members, _, err = etcd.Machines(ctx); err == nil && !members.Quorate() {
 				return errors.New("it is not online: see 'journalctl -u pve-ha-node'")
 			}
 			return err

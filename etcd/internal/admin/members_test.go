@@ -12,7 +12,7 @@ import (
 	"pveha/etcd/internal/settings"
 	"pveha/etcd/internal/trust"
 	"pveha/hactl/historyquery"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/await"
 )
 
@@ -23,9 +23,9 @@ func TestADeadMemberIsReportedAndItsNodeStaysOnline(t *testing.T) {
 	b.join(a)
 	w.join(a, "--witness")
 	require.NoError(t, os.WriteFile(a.Place.Hook(), []byte("#!/bin/sh\ncat >>$0.log\n"), 0o700))
-	store := a.store()
+	cluster := a.store()
 	votes := func() int {
-		description, err := store.Read(t.Context(), pmxcfsio.CorosyncFile)
+		description, err := cluster.Read(t.Context(), store.CorosyncFile)
 		require.NoError(t, err)
 		have, _ := hacfg.ParseCorosync(description).EffectiveQuorum(func(string) bool { return true }, []string{"a", "b"})
 		return have
@@ -37,7 +37,7 @@ func TestADeadMemberIsReportedAndItsNodeStaysOnline(t *testing.T) {
 		return strings.Contains(string(sent), "the etcd member on 'b' is down")
 	})
 	require.Equal(t, 2, votes())
-	require.NoError(t, b.store().NodeLock(pmxcfsio.ManagerLock).Take(t.Context()))
+	require.NoError(t, b.store().NodeLock(store.ManagerLock).Take(t.Context()))
 	b.powerOn()
 	await.True(t, "b votes again", func() bool { return votes() == 3 })
 }
@@ -53,12 +53,12 @@ func TestAMemberWithoutQuorum(t *testing.T) {
 	unrecorded.Place, unrecorded.Node = settings.Place(t.TempDir()), "c"
 	require.NoError(t, authority.Install(unrecorded))
 	await.True(t, "both certificates are recorded", func() bool { return !admitted(t, unrecorded, a.settings()) })
-	store := a.store()
+	cluster := a.store()
 	b.powerOff()
 
 	history := func(s *settings.Settings) error {
 		s.PeerPort = a.settings().PeerPort
-		_, err := manager.FetchHistory(t.Context(), s, store, historyquery.Peer{Name: "a", Address: "127.0.0.1"}, []string{"--unknown"})
+		_, err := manager.FetchHistory(t.Context(), s, cluster, historyquery.Peer{Name: "a", Address: "127.0.0.1"}, []string{"--unknown"})
 		return err
 	}
 	require.ErrorContains(t, history(unrecorded), "does not know the certificate")

@@ -20,7 +20,7 @@ import (
 	"pveha/etcd/internal/settings"
 	"pveha/etcd/internal/trust"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/await"
 )
 
@@ -40,7 +40,7 @@ func (m *machine) join(through *machine, options ...string) {
 
 // votes returns those that the cluster has after the loss of a node, and those that it needs.
 func (m *machine) votes(lost string) [2]int {
-	c := hacfg.ParseCorosync([]byte(m.must("cat", pmxcfsio.CorosyncFile)))
+	c := hacfg.ParseCorosync([]byte(m.must("cat", store.CorosyncFile)))
 	have, need := c.Quorum(func(node string) bool { return node != lost }, []string{"a", "b"})
 	return [2]int{have, need}
 }
@@ -108,24 +108,24 @@ const resources = "unit: db.service\n\nunit: web.service\n"
 
 // stock gives web.service to a node, with a lock and a command.
 func (m *machine) stock(owner string) {
-	store, ctx := m.store(), m.t.Context()
-	require.NoError(m.t, store.NodeLock(pmxcfsio.ManagerLock).Take(ctx))
+	cluster, ctx := m.store(), m.t.Context()
+	require.NoError(m.t, cluster.NodeLock(store.ManagerLock).Take(ctx))
 	for name, text := range map[string]string{
-		pmxcfsio.ResourcesFile: resources, pmxcfsio.UnitFile(owner, "web.service"): "", pmxcfsio.CommandsFile: "disarm-ha freeze\n",
+		store.ResourcesFile: resources, store.UnitFile(owner, "web.service"): "", store.CommandsFile: "disarm-ha freeze\n",
 	} {
-		require.NoError(m.t, store.Write(ctx, name, []byte(text)))
+		require.NoError(m.t, cluster.Write(ctx, name, []byte(text)))
 	}
 }
 
 // requireFresh checks a cluster that has replaced a stocked one.
 func (m *machine) requireFresh(owner string) {
 	m.t.Helper()
-	require.Equal(m.t, "ha/manager_status\nha/resources.cfg\n"+pmxcfsio.UnitFile(owner, "web.service"), m.must("ls"))
-	require.Equal(m.t, strings.TrimSpace(resources), m.must("cat", pmxcfsio.ResourcesFile))
-	status, err := ha.ParseManagerStatus("", []byte(m.must("cat", pmxcfsio.ManagerStatusFile)))
+	require.Equal(m.t, "ha/manager_status\nha/resources.cfg\n"+store.UnitFile(owner, "web.service"), m.must("ls"))
+	require.Equal(m.t, strings.TrimSpace(resources), m.must("cat", store.ResourcesFile))
+	status, err := ha.ParseManagerStatus("", []byte(m.must("cat", store.ManagerStatusFile)))
 	require.NoError(m.t, err)
 	require.Equal(m.t, ha.Recovery, status.ServiceStatus["unit:web.service"].State)
-	stamp, err := m.store().NodeLock(pmxcfsio.ManagerLock).Stamp(m.t.Context())
+	stamp, err := m.store().NodeLock(store.ManagerLock).Stamp(m.t.Context())
 	require.NoError(m.t, err)
 	require.Zero(m.t, stamp)
 	require.Equal(m.t, 1, strings.Count(m.must("status"), "line"))
@@ -200,9 +200,9 @@ func TestACorruptMemberIsLeftOut(t *testing.T) {
 	a.must("init")
 	b.join(a)
 	c.join(a)
-	store := a.store()
-	require.NoError(t, store.Write(t.Context(), pmxcfsio.RisksFile, []byte("# as it was written")))
-	c.must("cat", pmxcfsio.RisksFile)
+	cluster := a.store()
+	require.NoError(t, cluster.Write(t.Context(), store.RisksFile, []byte("# as it was written")))
+	c.must("cat", store.RisksFile)
 
 	ctx, cancel := context.WithTimeout(t.Context(), await.Limit)
 	defer cancel()
@@ -216,7 +216,7 @@ func TestACorruptMemberIsLeftOut(t *testing.T) {
 		MemberID: roster.Find(func(m *etcdserverpb.Member) bool { return m.Name == "c" }).ID,
 	})
 	require.NoError(t, err)
-	await.True(t, "the others write again", func() bool { return store.Write(ctx, pmxcfsio.RisksFile, nil) == nil })
+	await.True(t, "the others write again", func() bool { return cluster.Write(ctx, store.RisksFile, nil) == nil })
 	assert.Contains(t, member.Barred(c.settings()), "differs from that of the others")
 	status := c.must("status")
 	assert.Contains(t, status, "does not run, as the database")

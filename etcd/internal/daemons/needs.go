@@ -15,8 +15,8 @@ import (
 	"pveha/etcd/internal/owner"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/linkwatch"
-	"pveha/pmxcfsio"
 )
 
 // rereadPause is the pause after the policies could not be read.
@@ -32,13 +32,13 @@ type unitNeeds struct {
 
 // run follows the configuration until ctx ends.
 func (n unitNeeds) run(ctx context.Context) {
-	changes := n.local.Files.Watch(ctx, pmxcfsio.WatchConfig{})
+	changes := n.local.Files.Watch(ctx, store.WatchConfig{})
 	defer changes.Close()
 	retry := time.After(0)
 	for {
 		select {
 		case events := <-changes.Events():
-			ofPolicies := func(e pmxcfsio.Event) bool { return e.File == pmxcfsio.PoliciesFile }
+			ofPolicies := func(e store.Event) bool { return e.File == store.PoliciesFile }
 			if !owner.Changed(events) && !slices.ContainsFunc(events, ofPolicies) {
 				continue
 			}
@@ -53,8 +53,8 @@ func (n unitNeeds) run(ctx context.Context) {
 }
 
 func (n unitNeeds) update(ctx context.Context) error {
-	raw, err := n.local.Files.Read(ctx, pmxcfsio.PoliciesFile)
-	if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
+	raw, err := n.local.Files.Read(ctx, store.PoliciesFile)
+	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		return err
 	}
 	owners, err := n.local.Services(ctx, ha.UnitType)
@@ -65,7 +65,7 @@ func (n unitNeeds) update(ctx context.Context) error {
 	for name, node := range owners {
 		units.Services[ha.GuestlessSID(name)] = ha.ServiceConfig{Node: node}
 	}
-	file, _ := hacfg.ParsePolicies(pmxcfsio.PoliciesFile, raw) // the LRM logs the problems
+	file, _ := hacfg.ParsePolicies(store.PoliciesFile, raw) // the LRM logs the problems
 	policies := policy.Apply(file, units).Health
 	n.links.SetNeeds(neededLinks(policies))
 	n.mounts.setNeeds(neededMounts(policies, slices.Collect(maps.Keys(owners))))

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 const (
@@ -98,7 +98,7 @@ func (a *Attendant) beat(ctx context.Context) (first bool, err error) {
 	var before, online map[string]bool
 	err = a.s.transact(ctx, func(t *txn) error {
 		if !t.enrolled(local) {
-			return fail(pmxcfsio.ErrNoQuorum, "the cluster has no node '%s'", local)
+			return fail(store.ErrNoQuorum, "the cluster has no node '%s'", local)
 		}
 		now := clock.Boot()
 		before = onlineNodes(t.get(onlineKey))
@@ -116,7 +116,7 @@ func (a *Attendant) beat(ctx context.Context) (first bool, err error) {
 			t.put(publishedKeys+local, a.published)
 		}
 		t.put(beatKeys+local, "")
-		t.sweepDomains(max(now-pmxcfsio.DomainHold, a.keeper.full), online)
+		t.sweepDomains(max(now-store.DomainHold, a.keeper.full), online)
 		return nil
 	})
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // firstTry is the timeout of the first attempt of a call. A member forwards writes to its leader,
@@ -35,7 +35,7 @@ func (s *shared) call(caller context.Context, request func(ctx context.Context, 
 			return s.giveUp(caller)
 		}
 		if session == nil {
-			return s.unreachable(pmxcfsio.ErrNoQuorum, "no quorum")
+			return s.unreachable(store.ErrNoQuorum, "no quorum")
 		}
 		err := session.try(ctx, limit, request)
 		if refused := refusal(err); err == nil || refused != nil {
@@ -142,9 +142,9 @@ func (s *shared) read(ctx context.Context, look func(r *replica, current bool) e
 	case err != nil && ctx.Err() != nil:
 		return err
 	case !s.loaded():
-		err = s.unreachable(pmxcfsio.ErrNotMounted, "no member of etcd answers")
+		err = s.unreachable(store.ErrNotMounted, "no member of etcd answers")
 		if s.cfg.Advice != "" {
-			return fail(pmxcfsio.ErrNotMounted, "%v. %s", err, s.cfg.Advice)
+			return fail(store.ErrNotMounted, "%v. %s", err, s.cfg.Advice)
 		}
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Contents is the data of a cluster at one revision, excluding the locks and the set of online
@@ -33,7 +33,7 @@ func (r *replica) contents() Contents {
 func (s *Store) Contents(ctx context.Context) (c Contents, err error) {
 	err = s.read(ctx, func(r *replica, current bool) error {
 		if !current {
-			return fail(pmxcfsio.ErrNoQuorum, "no quorum")
+			return fail(store.ErrNoQuorum, "no quorum")
 		}
 		c = r.contents()
 		return nil
@@ -57,7 +57,7 @@ func ContentsOf(keys []*mvccpb.KeyValue) Contents {
 func (s *Store) Furnish(ctx context.Context, name string, data []byte) error {
 	return about("write", name, s.transact(ctx, func(t *txn) error {
 		if t.get(onlineKey).exists() {
-			return fail(pmxcfsio.ErrExists, "the cluster has nodes")
+			return fail(store.ErrExists, "the cluster has nodes")
 		}
 		t.touchOwners(name)
 		t.put(fileKeys+name, string(data))

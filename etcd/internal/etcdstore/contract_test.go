@@ -14,7 +14,6 @@ import (
 	"pveha/etcd/internal/etcdstore"
 	"pveha/internal/ha"
 	"pveha/internal/store"
-	"pveha/pmxcfsio"
 	"pveha/testbed/contract"
 	"pveha/testbed/nodes"
 )
@@ -33,8 +32,8 @@ func (w *storeWorld) Slack() int64               { return 0 }
 
 func (w *storeWorld) Names() contract.FSNames {
 	return contract.FSNames{
-		Locks: [2]string{pmxcfsio.ManagerLock, pmxcfsio.AgentLock("node2")}, Domain: pmxcfsio.HADomain,
-		File: pmxcfsio.ManagerStatusFile, Counted: pmxcfsio.ManagerStatusFile, Guest: 100, NoGuest: 4_000_000_001,
+		Locks: [2]string{store.ManagerLock, store.AgentLock("node2")}, Domain: store.HADomain,
+		File: store.ManagerStatusFile, Counted: store.ManagerStatusFile, Guest: 100, NoGuest: 4_000_000_001,
 	}
 }
 
@@ -72,7 +71,7 @@ func TestContractOfTheStore(t *testing.T) {
 		for _, node := range names {
 			w.fs[node] = contract.StoreFS(w.open(node, &w.clock))
 		}
-		require.NoError(t, w.fs["node1"].Write(bg, pmxcfsio.GuestFile("node1", pmxcfsio.GuestQemu, 100), []byte("name: one\n")))
+		require.NoError(t, w.fs["node1"].Write(bg, store.GuestFile("node1", store.GuestQemu, 100), []byte("name: one\n")))
 		return w
 	})
 }
@@ -90,9 +89,9 @@ func (w *daemonWorld) Advance(seconds int64) {
 }
 
 func (w *daemonWorld) Queue(line string) {
-	queue, err := w.person.Read(bg, pmxcfsio.CommandsFile)
-	require.True(w.cluster.t, err == nil || errors.Is(err, pmxcfsio.ErrAbsent), err)
-	require.NoError(w.cluster.t, w.person.Write(bg, pmxcfsio.CommandsFile, append(queue, line+"\n"...)))
+	queue, err := w.person.Read(bg, store.CommandsFile)
+	require.True(w.cluster.t, err == nil || errors.Is(err, store.ErrAbsent), err)
+	require.NoError(w.cluster.t, w.person.Write(bg, store.CommandsFile, append(queue, line+"\n"...)))
 }
 
 func (w *daemonWorld) Lacks() map[contract.Condition]string {
@@ -163,8 +162,8 @@ type withUsage struct{ store.Store }
 
 func (s withUsage) Under(lock string) store.Store { return withUsage{s.Store.Under(lock)} }
 
-func (withUsage) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) {
-	return map[string]pmxcfsio.UsageRow{"pve-vm-9.0/101": {"100", "web", "running"}}, nil
+func (withUsage) Usage(context.Context) (map[string]store.UsageRow, error) {
+	return map[string]store.UsageRow{"pve-vm-9.0/101": {"100", "web", "running"}}, nil
 }
 
 func newDaemonWorld(t *testing.T, server string) *daemonWorld {

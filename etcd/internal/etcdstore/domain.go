@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The delay between attempts to take a domain lock doubles from firstDomainPause up to
@@ -30,7 +30,7 @@ func (d domain) held(t *txn) bool { return string(t.get(domainKeys+d.name).value
 
 // Domain implements [store.Locks].
 func (s *Store) Domain(ctx context.Context, name string, waiting func(string), body func(context.Context) error) error {
-	return s.runInDomain(ctx, name, pmxcfsio.DomainWait, waiting, body)
+	return s.runInDomain(ctx, name, store.DomainWait, waiting, body)
 }
 
 // TryDomain implements [store.Locks].
@@ -41,18 +41,18 @@ func (s *Store) TryDomain(ctx context.Context, name string, body func(context.Co
 func (s *Store) runInDomain(ctx context.Context, name string, wait time.Duration, waiting func(string), body func(context.Context) error) error {
 	d := domain{name, s.cfg.Node + " " + rand.Text()}
 	err := s.enter(ctx, d, wait, waiting)
-	if err == nil || errors.Is(err, pmxcfsio.ErrTimeout) { // the lock may have been taken despite the timeout
+	if err == nil || errors.Is(err, store.ErrTimeout) { // the lock may have been taken despite the timeout
 		defer s.leave(context.WithoutCancel(ctx), d)
 	}
 	switch {
-	case errors.Is(err, pmxcfsio.ErrHeld):
+	case errors.Is(err, store.ErrHeld):
 		return fail(err, platform.Text("{cfs-|}lock 'domain-%s' error: got lock request timeout"), name)
-	case errors.Is(err, pmxcfsio.ErrNoQuorum):
+	case errors.Is(err, store.ErrNoQuorum):
 		return fail(err, platform.Text("{cfs-|}lock 'domain-%s' error: no quorum!"), name)
 	case err != nil:
 		return platform.Errorf("{cfs-|}lock 'domain-%s' error: %w", name, err)
 	}
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, inDomain{}, d), pmxcfsio.DomainHold)
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, inDomain{}, d), store.DomainHold)
 	defer cancel()
 	return body(ctx)
 }
@@ -63,13 +63,13 @@ func (s *Store) enter(ctx context.Context, d domain, wait time.Duration, waiting
 	for pause := firstDomainPause; ; pause = min(2*pause, lastDomainPause) {
 		err := s.asMember(ctx, func(t *txn) error {
 			if t.get(domainKeys+d.name).exists() && !d.held(t) {
-				return pmxcfsio.ErrHeld
+				return store.ErrHeld
 			}
 			t.put(domainKeys+d.name, d.holder)
 			return nil
 		})
 		waited := clock.Boot() - began
-		if !errors.Is(err, pmxcfsio.ErrHeld) || waited >= wait {
+		if !errors.Is(err, store.ErrHeld) || waited >= wait {
 			return err
 		}
 		if waiting != nil && waited >= told+time.Second {

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"regexp"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Cluster holds the settings that are fixed when a cluster is created.
@@ -22,7 +22,7 @@ var hostLabel = regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?
 // CheckName returns an error if a node or a cluster cannot have this name.
 func CheckName(name string) error {
 	if !hostLabel.MatchString(name) {
-		return fail(pmxcfsio.ErrBadName, "%q is not a name: it takes up to 63 letters, digits and inner hyphens", name)
+		return fail(store.ErrBadName, "%q is not a name: it takes up to 63 letters, digits and inner hyphens", name)
 	}
 	return nil
 }
@@ -36,7 +36,7 @@ func (s *Store) Found(ctx context.Context, c Cluster) error {
 	value, _ := json.Marshal(c) // cannot fail for a string and a bool
 	return s.transact(ctx, func(t *txn) error {
 		if t.get(clusterKey).exists() && !t.unsure {
-			return fail(pmxcfsio.ErrExists, "etcd has the cluster '%s' already", t.cluster().Name)
+			return fail(store.ErrExists, "etcd has the cluster '%s' already", t.cluster().Name)
 		}
 		t.put(clusterKey, string(value))
 		return nil
@@ -66,11 +66,11 @@ func (s *Store) enroll(ctx context.Context, keys, node string, address netip.Add
 		nodes, record := t.records(keys), nodeRecord{ID: 1, Address: address.String()}
 		switch taken := t.enrolled(node); {
 		case !t.get(clusterKey).exists():
-			return fail(pmxcfsio.ErrAbsent, "etcd has no cluster under '%s'", t.prefix)
+			return fail(store.ErrAbsent, "etcd has no cluster under '%s'", t.prefix)
 		case taken && t.unsure && nodes[node].Address == record.Address:
 			return nil
 		case taken:
-			return fail(pmxcfsio.ErrExists, "the cluster has a node '%s' already", node)
+			return fail(store.ErrExists, "the cluster has a node '%s' already", node)
 		}
 		for _, n := range nodes {
 			record.ID = max(record.ID, n.ID+1)
@@ -87,12 +87,12 @@ func (s *Store) enroll(ctx context.Context, keys, node string, address netip.Add
 func (s *Store) Dismiss(ctx context.Context, node string) error {
 	return s.transact(ctx, func(t *txn) error {
 		if !t.enrolled(node) && !t.unsure {
-			return fail(pmxcfsio.ErrAbsent, "the cluster has no node '%s'", node)
+			return fail(store.ErrAbsent, "the cluster has no node '%s'", node)
 		}
 		t.get(guestsKey)
 		for name := range t.below(fileKeys) {
 			if _, place, ok := serviceOf(name); ok && place.Node == node {
-				return fail(pmxcfsio.ErrExists, "node '%s' still owns a service: %s", node, name)
+				return fail(store.ErrExists, "node '%s' still owns a service: %s", node, name)
 			}
 		}
 		online := onlineNodes(t.get(onlineKey))

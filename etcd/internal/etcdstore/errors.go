@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // failure wraps an error kind of package pmxcfsio with a message for etcd.
@@ -23,9 +23,9 @@ func fail(kind error, format string, args ...any) error {
 }
 
 var (
-	errAbsent  = fail(pmxcfsio.ErrAbsent, "No such file or directory")
-	errTimeout = fail(pmxcfsio.ErrTimeout, "etcd does not answer")
-	errOffline = fail(pmxcfsio.ErrNoQuorum, "no quorum: this node is not an online member of the cluster")
+	errAbsent  = fail(store.ErrAbsent, "No such file or directory")
+	errTimeout = fail(store.ErrTimeout, "etcd does not answer")
+	errOffline = fail(store.ErrNoQuorum, "no quorum: this node is not an online member of the cluster")
 )
 
 // about adds the operation and the name to an error. It returns nil if err is nil.
@@ -40,13 +40,13 @@ func about(op, name string, err error) error {
 func refusal(err error) error {
 	switch {
 	case errors.Is(err, rpctypes.ErrNoSpace):
-		return fail(pmxcfsio.ErrFull, "the database of etcd is full")
+		return fail(store.ErrFull, "the database of etcd is full")
 	case errors.Is(err, rpctypes.ErrRequestTooLarge):
-		return fail(pmxcfsio.ErrTooLarge, "%v", err)
+		return fail(store.ErrTooLarge, "%v", err)
 	case errors.Is(err, rpctypes.ErrPermissionDenied), errors.Is(err, rpctypes.ErrUserEmpty):
-		return fail(pmxcfsio.ErrDenied, "%v", err)
+		return fail(store.ErrDenied, "%v", err)
 	}
 	return nil
 }
 
-func isFull(err error) bool { return errors.Is(err, pmxcfsio.ErrFull) }
+func isFull(err error) bool { return errors.Is(err, store.ErrFull) }

@@ -17,13 +17,13 @@ import (
 	"pveha/crm/fence"
 	"pveha/etcd/internal/etcdstore"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/await"
 )
 
 // What etcd guarantees beyond the contract, and its own faults.
 
-const status = pmxcfsio.ManagerStatusFile
+const status = store.ManagerStatusFile
 
 func start(t *testing.T, quota int64) (c *cluster, clock *handClock, one, two *etcdstore.Store) {
 	t.Parallel()
@@ -52,12 +52,12 @@ func TestOnlyTheMasterWrites(t *testing.T) {
 	old, next := w.World.CRM("node1"), w.World.CRM("node2")
 	refused := func() {
 		t.Helper()
-		require.ErrorIs(t, old.WriteManagerStatus(&ha.ManagerStatus{MasterNode: "node1"}), pmxcfsio.ErrHeld)
+		require.ErrorIs(t, old.WriteManagerStatus(&ha.ManagerStatus{MasterNode: "node1"}), store.ErrHeld)
 		require.ErrorContains(t, old.Steal("vm:101", "node1", "node3"), "does not hold the lock")
-		require.ErrorIs(t, old.DeleteGroups(), pmxcfsio.ErrHeld)
+		require.ErrorIs(t, old.DeleteGroups(), store.ErrHeld)
 		w.Queue("arm-ha")
 		_, err := old.TakeCommands()
-		require.ErrorIs(t, err, pmxcfsio.ErrHeld)
+		require.ErrorIs(t, err, store.ErrHeld)
 	}
 	refused()
 	require.True(t, old.ManagerLock())
@@ -71,22 +71,22 @@ func TestOnlyTheMasterWrites(t *testing.T) {
 
 func TestAWriteThatArrivesLateUndoesNothing(t *testing.T) {
 	c, clock, one, two := start(t, 0)
-	require.NoError(t, one.NodeLock(pmxcfsio.ManagerLock).Take(bg))
+	require.NoError(t, one.NodeLock(store.ManagerLock).Take(bg))
 	c.settle()
 	c.cables["node1"].Pass(false, true)
 	one.SetPatience(shortPatience)
-	require.ErrorIs(t, one.Under(pmxcfsio.ManagerLock).Write(bg, status, []byte("old master")), pmxcfsio.ErrTimeout)
-	clock.advance(pmxcfsio.LockLifetime + time.Second)
-	require.NoError(t, two.NodeLock(pmxcfsio.ManagerLock).Take(bg))
-	require.NoError(t, two.Under(pmxcfsio.ManagerLock).Write(bg, status, []byte("new master")))
+	require.ErrorIs(t, one.Under(store.ManagerLock).Write(bg, status, []byte("old master")), store.ErrTimeout)
+	clock.advance(store.LockLifetime + time.Second)
+	require.NoError(t, two.NodeLock(store.ManagerLock).Take(bg))
+	require.NoError(t, two.Under(store.ManagerLock).Write(bg, status, []byte("new master")))
 	c.mend("node1")
 	requireFile(t, one, status, "new master")
-	require.ErrorIs(t, one.NodeLock(pmxcfsio.ManagerLock).Take(bg), pmxcfsio.ErrHeld)
+	require.ErrorIs(t, one.NodeLock(store.ManagerLock).Take(bg), store.ErrHeld)
 }
 
 func TestAMoveWhoseAnswerIsLostIsRepeatedAtAnotherMember(t *testing.T) {
 	c, clock, _, two := start(t, 0)
-	from, to := pmxcfsio.UnitFile("node1", "web.service"), pmxcfsio.UnitFile("node2", "web.service")
+	from, to := store.UnitFile("node1", "web.service"), store.UnitFile("node2", "web.service")
 	require.NoError(t, two.Write(bg, from, nil))
 	s := c.open("node1", clock, c.server)
 	c.settle()
@@ -102,33 +102,33 @@ func TestAMoveWhoseAnswerIsLostIsRepeatedAtAnotherMember(t *testing.T) {
 
 func TestAUnitHasOneOwner(t *testing.T) {
 	_, _, one, two := start(t, 0)
-	file := pmxcfsio.UnitFile("node1", "web@1.service")
+	file := store.UnitFile("node1", "web@1.service")
 	require.NoError(t, one.Write(bg, file, nil))
-	require.ErrorIs(t, two.Write(bg, pmxcfsio.UnitFile("node2", "web@1.service"), nil), pmxcfsio.ErrExists)
-	require.ErrorIs(t, two.Rename(bg, file, pmxcfsio.UnitFile("node9", "web@1.service")), pmxcfsio.ErrAbsent)
-	require.ErrorIs(t, two.Dismiss(bg, "node1"), pmxcfsio.ErrExists)
-	lock := pmxcfsio.AgentLock("node1")
-	require.ErrorIs(t, one.Under(lock).Rename(bg, file, file), pmxcfsio.ErrHeld)
+	require.ErrorIs(t, two.Write(bg, store.UnitFile("node2", "web@1.service"), nil), store.ErrExists)
+	require.ErrorIs(t, two.Rename(bg, file, store.UnitFile("node9", "web@1.service")), store.ErrAbsent)
+	require.ErrorIs(t, two.Dismiss(bg, "node1"), store.ErrExists)
+	lock := store.AgentLock("node1")
+	require.ErrorIs(t, one.Under(lock).Rename(bg, file, file), store.ErrHeld)
 	require.NoError(t, one.NodeLock(lock).Take(bg))
 	require.NoError(t, one.Under(lock).Rename(bg, file, file))
 }
 
 func TestALockAgesByTheClockOfTheTaker(t *testing.T) {
 	c, _, one, _ := start(t, 0)
-	require.NoError(t, one.NodeLock(pmxcfsio.ManagerLock).Take(bg))
+	require.NoError(t, one.NodeLock(store.ManagerLock).Take(bg))
 	ahead := &handClock{}
 	ahead.advance(24 * time.Hour)
-	lock := c.open("node3", ahead).NodeLock(pmxcfsio.ManagerLock)
-	require.ErrorIs(t, lock.Take(bg), pmxcfsio.ErrHeld, "by the stamp it is a day old")
-	ahead.advance(pmxcfsio.LockLifetime)
-	require.ErrorIs(t, lock.Take(bg), pmxcfsio.ErrHeld)
+	lock := c.open("node3", ahead).NodeLock(store.ManagerLock)
+	require.ErrorIs(t, lock.Take(bg), store.ErrHeld, "by the stamp it is a day old")
+	ahead.advance(store.LockLifetime)
+	require.ErrorIs(t, lock.Take(bg), store.ErrHeld)
 	ahead.advance(time.Second)
 	require.NoError(t, lock.Take(bg))
 }
 
 func TestAStampThatComesAgainBreaksNoLock(t *testing.T) {
 	_, _, one, two := start(t, 0)
-	holder, other := one.NodeLock(pmxcfsio.ManagerLock), two.NodeLock(pmxcfsio.ManagerLock)
+	holder, other := one.NodeLock(store.ManagerLock), two.NodeLock(store.ManagerLock)
 	require.NoError(t, holder.Take(bg))
 	stamp, err := other.Stamp(bg)
 	require.NoError(t, err)
@@ -137,22 +137,22 @@ func TestAStampThatComesAgainBreaksNoLock(t *testing.T) {
 	again, err := other.Stamp(bg)
 	require.NoError(t, err)
 	require.Equal(t, stamp, again)
-	require.ErrorIs(t, other.Break(bg, stamp), pmxcfsio.ErrHeld)
+	require.ErrorIs(t, other.Break(bg, stamp), store.ErrHeld)
 }
 
 func TestANodeThatIsOfflineRefreshesNothing(t *testing.T) {
 	c, _, one, two := start(t, 0)
-	lock := one.NodeLock(pmxcfsio.AgentLock("node1"))
+	lock := one.NodeLock(store.AgentLock("node1"))
 	require.NoError(t, lock.Take(bg))
-	err := one.Domain(bg, pmxcfsio.HADomain, nil, func(ctx context.Context) error {
+	err := one.Domain(bg, store.HADomain, nil, func(ctx context.Context) error {
 		c.cutOff["node1"] = true // only its attendant stops
 		c.beat(4)
-		require.ErrorIs(t, lock.Take(bg), pmxcfsio.ErrNoQuorum)
-		require.NoError(t, two.Domain(bg, pmxcfsio.HADomain, nil, func(context.Context) error { return nil }))
+		require.ErrorIs(t, lock.Take(bg), store.ErrNoQuorum)
+		require.NoError(t, two.Domain(bg, store.HADomain, nil, func(context.Context) error { return nil }))
 		c.mend("node1")
 		return one.Write(ctx, status, nil)
 	})
-	require.ErrorIs(t, err, pmxcfsio.ErrHeld, "its domain lock was taken away")
+	require.ErrorIs(t, err, store.ErrHeld, "its domain lock was taken away")
 	require.NoError(t, lock.Take(bg))
 }
 
@@ -172,19 +172,19 @@ func TestAnElectionMakesNoNodeOffline(t *testing.T) {
 
 func TestAProcessThatMissedCompactedRevisionsReadsAgain(t *testing.T) {
 	c, _, one, two := start(t, 0)
-	require.NoError(t, two.Write(bg, pmxcfsio.RulesFile, nil))
+	require.NoError(t, two.Write(bg, store.RulesFile, nil))
 	c.settle()
-	watcher := one.Watch(t.Context(), pmxcfsio.WatchConfig{})
+	watcher := one.Watch(t.Context(), store.WatchConfig{})
 	defer watcher.Close()
 	c.cut("node1")
 	require.NoError(t, two.Write(bg, status, []byte("new")))
-	require.NoError(t, two.Remove(bg, pmxcfsio.RulesFile))
+	require.NoError(t, two.Remove(bg, store.RulesFile))
 	last, err := c.client().Put(bg, "other", "")
 	require.NoError(t, err)
 	_, err = c.client().Compact(bg, last.Header.Revision)
 	require.NoError(t, err)
 	c.mend("node1")
-	for missing := map[string]bool{status: true, pmxcfsio.RulesFile: true}; len(missing) > 0; {
+	for missing := map[string]bool{status: true, store.RulesFile: true}; len(missing) > 0; {
 		for _, e := range await.Receive(t, "a change", watcher.Events()) {
 			delete(missing, e.File)
 		}
@@ -203,7 +203,7 @@ func TestAfterARestoreALockHasItsWholeLifetime(t *testing.T) {
 			require.NoError(t, err)
 		}
 	}
-	require.NoError(t, one.NodeLock(pmxcfsio.ManagerLock).Take(bg))
+	require.NoError(t, one.NodeLock(store.ManagerLock).Take(bg))
 	copyKeys()
 	for range 100 {
 		require.NoError(t, one.Write(bg, status, []byte("lost")))
@@ -211,11 +211,11 @@ func TestAfterARestoreALockHasItsWholeLifetime(t *testing.T) {
 	s := c.open("node2", clock, restored.server)
 	before, err := s.Versions(bg)
 	require.NoError(t, err)
-	clock.advance(pmxcfsio.LockLifetime + time.Second)
+	clock.advance(store.LockLifetime + time.Second)
 	c.cables["node2"].Pass(false, false)
-	require.ErrorIs(t, s.NodeLock(pmxcfsio.ManagerLock).Take(bg), pmxcfsio.ErrHeld)
+	require.ErrorIs(t, s.NodeLock(store.ManagerLock).Take(bg), store.ErrHeld)
 	_, err = s.Read(bg, status)
-	require.ErrorIs(t, err, pmxcfsio.ErrAbsent)
+	require.ErrorIs(t, err, store.ErrAbsent)
 	after, err := s.Versions(bg)
 	require.NoError(t, err)
 	require.NotEqual(t, before.StartTime, after.StartTime)
@@ -223,35 +223,35 @@ func TestAfterARestoreALockHasItsWholeLifetime(t *testing.T) {
 
 func TestAFullDatabaseIsEmptied(t *testing.T) {
 	c, _, one, _ := start(t, 4<<20)
-	lock := one.NodeLock(pmxcfsio.ManagerLock)
+	lock := one.NodeLock(store.ManagerLock)
 	require.NoError(t, lock.Take(bg))
-	err := one.Domain(bg, pmxcfsio.HADomain, nil, func(ctx context.Context) (err error) {
+	err := one.Domain(bg, store.HADomain, nil, func(ctx context.Context) (err error) {
 		await.True(t, "the database is full", func() bool {
 			err = one.Write(ctx, status, make([]byte, 200_000))
 			return err != nil
 		})
 		return err
 	})
-	require.ErrorIs(t, err, pmxcfsio.ErrFull)
-	require.ErrorIs(t, err, pmxcfsio.ErrBusy, "it may have been written")
-	require.ErrorIs(t, lock.Take(bg), pmxcfsio.ErrFull)
+	require.ErrorIs(t, err, store.ErrFull)
+	require.ErrorIs(t, err, store.ErrBusy, "it may have been written")
+	require.ErrorIs(t, lock.Take(bg), store.ErrFull)
 	quorate, err := one.Quorate(bg)
 	require.NoError(t, err)
 	require.True(t, quorate)
-	require.ErrorIs(t, c.attendants["node2"].Step(bg), pmxcfsio.ErrFull)
-	require.ErrorIs(t, lock.Take(bg), pmxcfsio.ErrFull, "it is the turn of node1")
+	require.ErrorIs(t, c.attendants["node2"].Step(bg), store.ErrFull)
+	require.ErrorIs(t, lock.Take(bg), store.ErrFull, "it is the turn of node1")
 	c.beats.advance(2 * time.Second)
-	require.ErrorIs(t, c.attendants["node2"].Step(bg), pmxcfsio.ErrFull)
+	require.ErrorIs(t, c.attendants["node2"].Step(bg), store.ErrFull)
 	require.NoError(t, lock.Take(bg))
 	c.beat(1)
-	require.NoError(t, one.Domain(bg, pmxcfsio.HADomain, nil, func(context.Context) error { return nil }), "it could not be given back")
+	require.NoError(t, one.Domain(bg, store.HADomain, nil, func(context.Context) error { return nil }), "it could not be given back")
 }
 
 // refresh makes so many refreshes at the pace of three nodes with the fast profile, and returns the size of
 // the database.
 func refresh(t testing.TB, c *cluster, count int) (size int64) {
 	const perSecond = 2
-	lock := c.open("node1", &c.beats).NodeLock(pmxcfsio.ManagerLock)
+	lock := c.open("node1", &c.beats).NodeLock(store.ManagerLock)
 	for i := range count {
 		require.NoError(t, lock.Take(bg))
 		if i%perSecond == 0 {
@@ -286,7 +286,7 @@ func BenchmarkDatabaseAfter100000Refreshes(b *testing.B) {
 
 func TestTheStoreDescribesItsVotesAndTimes(t *testing.T) {
 	_, _, one, _ := start(t, 0)
-	raw, err := one.Read(bg, pmxcfsio.CorosyncFile)
+	raw, err := one.Read(bg, store.CorosyncFile)
 	require.NoError(t, err)
 	config := fence.Config{Corosync: hacfg.ParseCorosync(raw)}
 	require.Equal(t, ha.FastTimeouts, ha.FastTimeouts.Fit(config.Corosync.Hang(0)), "the fast profile needs no lengthening")
@@ -295,17 +295,17 @@ func TestTheStoreDescribesItsVotesAndTimes(t *testing.T) {
 	require.True(t, config.Corosync.Agreed(), "no roll call is needed")
 	_, needed := config.Corosync.Quorum(func(string) bool { return true }, names)
 	require.Equal(t, 2, needed)
-	require.ErrorIs(t, one.Write(bg, pmxcfsio.CorosyncFile, nil), pmxcfsio.ErrDenied)
+	require.ErrorIs(t, one.Write(bg, store.CorosyncFile, nil), store.ErrDenied)
 }
 
 func TestANameIsTakenOnce(t *testing.T) {
 	_, _, one, two := start(t, 0)
 	address := netip.MustParseAddr("192.0.2.9")
-	require.ErrorIs(t, one.Found(bg, etcdstore.Cluster{Name: "second"}), pmxcfsio.ErrExists)
-	require.ErrorIs(t, one.Enroll(bg, "node2", address), pmxcfsio.ErrExists)
-	require.ErrorIs(t, one.Enroll(bg, "node2/..", address), pmxcfsio.ErrBadName)
+	require.ErrorIs(t, one.Found(bg, etcdstore.Cluster{Name: "second"}), store.ErrExists)
+	require.ErrorIs(t, one.Enroll(bg, "node2", address), store.ErrExists)
+	require.ErrorIs(t, one.Enroll(bg, "node2/..", address), store.ErrBadName)
 	require.NoError(t, one.Dismiss(bg, "node2"))
-	require.ErrorIs(t, two.Write(bg, status, nil), pmxcfsio.ErrNoQuorum)
+	require.ErrorIs(t, two.Write(bg, status, nil), store.ErrNoQuorum)
 	require.NoError(t, one.Enroll(bg, "node2", address))
 }
 

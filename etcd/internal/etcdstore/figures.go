@@ -3,7 +3,7 @@ package etcdstore
 import (
 	"context"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // KV implements [store.Figures] with what the node's attendant has published.
@@ -20,7 +20,7 @@ func (s *Store) KV(ctx context.Context, node, key string) (value []byte, err err
 }
 
 // Usage implements [store.Figures]. No node publishes its load.
-func (*Store) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) { return nil, nil }
+func (*Store) Usage(context.Context) (map[string]store.UsageRow, error) { return nil, nil }
 
 // GuestProperties implements [store.Figures]. A unit has none.
 func (*Store) GuestProperties(context.Context, []string) (map[uint32]map[string]string, error) {

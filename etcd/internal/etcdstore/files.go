@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Answers implements [store.Files].
@@ -21,7 +21,7 @@ func (s *Store) Answers(ctx context.Context) error {
 func (s *Store) Read(ctx context.Context, name string) (data []byte, err error) {
 	err = s.read(ctx, func(r *replica, _ bool) error {
 		switch e := r.keys[fileKeys+name]; {
-		case name == pmxcfsio.CorosyncFile:
+		case name == store.CorosyncFile:
 			data = r.describe()
 		case !e.exists():
 			return errAbsent
@@ -36,7 +36,7 @@ func (s *Store) Read(ctx context.Context, name string) (data []byte, err error) 
 // Exists implements [store.Files].
 func (s *Store) Exists(ctx context.Context, name string) (found bool, err error) {
 	err = s.read(ctx, func(r *replica, _ bool) error {
-		found = r.keys[fileKeys+name].exists() || name == pmxcfsio.CorosyncFile || r.isDir(name)
+		found = r.keys[fileKeys+name].exists() || name == store.CorosyncFile || r.isDir(name)
 		return nil
 	})
 	return found, about("look for", name, err)
@@ -73,16 +73,16 @@ func (r *replica) isDir(name string) bool {
 func (s *Store) Mkdir(ctx context.Context, name string) error {
 	return about("mkdir", name, s.read(ctx, func(r *replica, _ bool) error {
 		if r.isDir(name) {
-			return fail(pmxcfsio.ErrExists, "File exists")
+			return fail(store.ErrExists, "File exists")
 		}
-		return fail(pmxcfsio.ErrDenied, "the directories are fixed")
+		return fail(store.ErrDenied, "the directories are fixed")
 	}))
 }
 
 // Write implements [store.Files].
 func (s *Store) Write(ctx context.Context, name string, data []byte) error {
-	if len(data) > pmxcfsio.MaxFileSize {
-		return about("write", name, fail(pmxcfsio.ErrTooLarge, "a file may have %d bytes", pmxcfsio.MaxFileSize))
+	if len(data) > store.MaxFileSize {
+		return about("write", name, fail(store.ErrTooLarge, "a file may have %d bytes", store.MaxFileSize))
 	}
 	return about("write", name, s.change(ctx, func(t *txn) error {
 		if e := t.get(fileKeys + name); t.unsure && e.exists() && bytes.Equal(e.value, data) {
@@ -97,14 +97,14 @@ func (s *Store) Write(ctx context.Context, name string, data []byte) error {
 func (t *txn) create(name, from string, data []byte) error {
 	switch {
 	case !fs.ValidPath(name) || t.isDir(name):
-		return fail(pmxcfsio.ErrBadName, "not the name of a file")
-	case name == pmxcfsio.CorosyncFile:
-		return fail(pmxcfsio.ErrDenied, "it is made from the list of nodes")
+		return fail(store.ErrBadName, "not the name of a file")
+	case name == store.CorosyncFile:
+		return fail(store.ErrDenied, "it is made from the list of nodes")
 	case !t.isDir(path.Dir(name)):
 		return errAbsent
 	}
 	if other := t.otherFile(name); other != "" && other != from {
-		return fail(pmxcfsio.ErrExists, "the service has the file '%s'", other)
+		return fail(store.ErrExists, "the service has the file '%s'", other)
 	}
 	t.put(fileKeys+name, string(data))
 	return nil

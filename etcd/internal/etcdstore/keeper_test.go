@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/await"
 )
 
@@ -49,6 +49,6 @@ func TestMembersAreDefragmentedOneAtATime(t *testing.T) {
 	}
 	attendant := c.open("node1", &c.beats, further...).Attendant(nil, c.log.Log)
 	await.True(t, "the database is full", func() bool { return one.Write(bg, status, make([]byte, 200_000)) != nil })
-	require.ErrorIs(t, attendant.Step(bg), pmxcfsio.ErrFull)
+	require.ErrorIs(t, attendant.Step(bg), store.ErrFull)
 	require.Equal(t, [2]int32{2, 0}, [2]int32{members.done.Load(), members.overlaps.Load()})
 }

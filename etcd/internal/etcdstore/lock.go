@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"pveha/internal/store"
-	"pveha/pmxcfsio"
 )
 
 // lock consists of two keys: the holder, and a stamp that each refresh rewrites.
@@ -59,7 +58,7 @@ func (l *lock) note(until, kept time.Duration) {
 }
 
 func (l *lock) expired(stamp entry) bool {
-	return l.s.cfg.Clock.Boot()-stamp.seen > pmxcfsio.LockLifetime
+	return l.s.cfg.Clock.Boot()-stamp.seen > store.LockLifetime
 }
 
 func (l *lock) Take(ctx context.Context) error { return l.take(ctx, l.expired) }
@@ -93,7 +92,7 @@ func (l *lock) take(ctx context.Context, mayTake func(stamp entry) bool) error {
 		holder, stamp = t.get(holderKeys+l.name), t.get(stampKeys+l.name)
 		if string(holder.value) != node {
 			if refreshing || holder.exists() && !mayTake(stamp) {
-				return pmxcfsio.ErrHeld
+				return store.ErrHeld
 			}
 			t.put(holderKeys+l.name, node)
 		}
@@ -103,14 +102,14 @@ func (l *lock) take(ctx context.Context, mayTake func(stamp entry) bool) error {
 	switch {
 	case err == nil:
 		l.refused = entry{}
-		l.note(began+pmxcfsio.LockLifetime, 0)
+		l.note(began+store.LockLifetime, 0)
 		if l.Left() == 0 {
 			err = errTimeout // this process was stalled for the whole lock lifetime
 		}
-	case !errors.Is(err, pmxcfsio.ErrHeld):
+	case !errors.Is(err, store.ErrHeld):
 	case holder.exists():
 		l.refused, l.refreshed = stamp, l.seenRefreshed(stamp)
-		l.note(0, stamp.seen+pmxcfsio.LockLifetime)
+		l.note(0, stamp.seen+store.LockLifetime)
 	default:
 		l.note(0, 0)
 	}
@@ -139,9 +138,9 @@ func (l *lock) Stamp(ctx context.Context) (value int64, err error) {
 
 func (l *lock) Release(ctx context.Context) error {
 	if l.Left() == 0 {
-		return about("release", l.name, pmxcfsio.ErrHeld)
+		return about("release", l.name, store.ErrHeld)
 	}
-	return l.release(ctx, pmxcfsio.ErrHeld)
+	return l.release(ctx, store.ErrHeld)
 }
 
 func (l *lock) Return(ctx context.Context) error { return l.release(ctx, nil) }
@@ -159,11 +158,11 @@ func (l *lock) release(ctx context.Context, ifFree error) error {
 		case t.unsure:
 			return nil
 		case holder.exists():
-			return pmxcfsio.ErrHeld
+			return store.ErrHeld
 		}
 		return ifFree
 	})
-	if !errors.Is(err, pmxcfsio.ErrNoQuorum) { // after a timeout the release may have succeeded, so the lock no longer counts as held
+	if !errors.Is(err, store.ErrNoQuorum) { // after a timeout the release may have succeeded, so the lock no longer counts as held
 		l.note(0, 0)
 	}
 	return about("release", l.name, err)

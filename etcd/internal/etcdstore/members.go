@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The set of online nodes is stored in one key, and every write is conditional on that key. All nodes
@@ -29,7 +29,7 @@ func (t *txn) putOnline(online map[string]bool) {
 }
 
 // Members implements [store.Membership]. A node without quorum sees only itself.
-func (s *Store) Members(ctx context.Context) (members pmxcfsio.Members, err error) {
+func (s *Store) Members(ctx context.Context) (members store.Members, err error) {
 	err = s.read(ctx, func(r *replica, current bool) error {
 		members = r.members(s.cfg.Node, current)
 		return nil
@@ -38,29 +38,29 @@ func (s *Store) Members(ctx context.Context) (members pmxcfsio.Members, err erro
 }
 
 // Machines is like [Store.Members], but includes the witnesses and also returns their names.
-func (s *Store) Machines(ctx context.Context) (all pmxcfsio.Members, witnesses map[string]bool, err error) {
+func (s *Store) Machines(ctx context.Context) (all store.Members, witnesses map[string]bool, err error) {
 	err = s.read(ctx, func(r *replica, current bool) error {
 		all, witnesses = r.members(s.cfg.Node, current), map[string]bool{}
 		for name, w := range r.records(witnessKeys) {
 			online := name == s.cfg.Node || all.Quorate() && isOnline(r.keys[onlineKey], name)
-			all.Nodes[name], witnesses[name] = pmxcfsio.Member{IP: w.Address, Online: online}, true
+			all.Nodes[name], witnesses[name] = store.Member{IP: w.Address, Online: online}, true
 		}
 		return nil
 	})
 	return all, witnesses, err
 }
 
-func (r *replica) members(local string, current bool) pmxcfsio.Members {
+func (r *replica) members(local string, current bool) store.Members {
 	list := r.keys[onlineKey]
 	online := onlineNodes(list)
 	quorate := current && online[local]
-	nodes := map[string]pmxcfsio.Member{}
+	nodes := map[string]store.Member{}
 	for name, n := range r.nodes() {
-		nodes[name] = pmxcfsio.Member{ID: n.ID, IP: n.Address, Online: name == local || quorate && online[name]}
+		nodes[name] = store.Member{ID: n.ID, IP: n.Address, Online: name == local || quorate && online[name]}
 	}
-	return pmxcfsio.Members{
+	return store.Members{
 		Node: local, Version: list.version, Nodes: nodes,
-		Cluster: &pmxcfsio.Cluster{Name: r.cluster().Name, Version: 1, Nodes: len(nodes), Quorate: quorate},
+		Cluster: &store.Cluster{Name: r.cluster().Name, Version: 1, Nodes: len(nodes), Quorate: quorate},
 	}
 }
 
@@ -74,12 +74,12 @@ func (s *Store) Quorate(ctx context.Context) (bool, error) {
 // Versions implements [store.Membership]. It fails if the replica may be stale. Time without a membership
 // change counts towards the self-fencing timeout of a lost node, so a stale counter could confirm a
 // fencing too early.
-func (s *Store) Versions(ctx context.Context) (v pmxcfsio.Versions, err error) {
+func (s *Store) Versions(ctx context.Context) (v store.Versions, err error) {
 	err = s.read(ctx, func(r *replica, current bool) error {
 		if !current {
-			return pmxcfsio.ErrNoQuorum
+			return store.ErrNoQuorum
 		}
-		v = pmxcfsio.Versions{StartTime: r.restores, Members: r.keys[onlineKey].version, Guests: r.keys[guestsKey].revision, Files: r.watchedFiles()}
+		v = store.Versions{StartTime: r.restores, Members: r.keys[onlineKey].version, Guests: r.keys[guestsKey].revision, Files: r.watchedFiles()}
 		return nil
 	})
 	return v, err

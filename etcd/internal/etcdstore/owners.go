@@ -6,12 +6,12 @@ import (
 	"strconv"
 	"strings"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // serviceDirs are the directories of a node that have files of services.
-var serviceDirs = map[string]pmxcfsio.GuestType{
-	pmxcfsio.UnitFolder: pmxcfsio.GuestUnit, "qemu-server": pmxcfsio.GuestQemu, "lxc": pmxcfsio.GuestLXC,
+var serviceDirs = map[string]store.GuestType{
+	store.UnitDir: store.GuestUnit, "qemu-server": store.GuestQemu, "lxc": store.GuestLXC,
 }
 
 // service identifies a service among those of all nodes: a unit or an address by its name, a guest by its ID.
@@ -21,17 +21,17 @@ type service struct {
 }
 
 // serviceOf returns the service that a file belongs to, and its place.
-func serviceOf(name string) (s service, place pmxcfsio.Guest, ok bool) {
+func serviceOf(name string) (s service, place store.Guest, ok bool) {
 	parts := strings.Split(name, "/")
 	if len(parts) != 4 || parts[0] != "nodes" {
 		return s, place, false
 	}
-	place = pmxcfsio.Guest{Node: parts[1], Type: serviceDirs[parts[2]]}
+	place = store.Guest{Node: parts[1], Type: serviceDirs[parts[2]]}
 	base, ok := strings.CutSuffix(parts[3], ".conf")
-	if place.Type == pmxcfsio.GuestUnit {
+	if place.Type == store.GuestUnit {
 		base = strings.ReplaceAll(base, "+", "/")
 		if strings.Contains(base, "/") {
-			place.Type = pmxcfsio.GuestIP
+			place.Type = store.GuestIP
 		}
 		return service{unit: base}, place, ok && base != ""
 	}
@@ -65,7 +65,7 @@ func (r *replica) otherFile(name string) string {
 }
 
 // Guests implements [store.Owners].
-func (s *Store) Guests(ctx context.Context) (guests pmxcfsio.Guests, err error) {
+func (s *Store) Guests(ctx context.Context) (guests store.Guests, err error) {
 	err = s.read(ctx, func(r *replica, _ bool) error {
 		if s.guests.ByID == nil || s.guests.Version != r.keys[guestsKey].revision {
 			s.guests = r.owners()
@@ -76,8 +76,8 @@ func (s *Store) Guests(ctx context.Context) (guests pmxcfsio.Guests, err error) 
 	return guests, err
 }
 
-func (r *replica) owners() pmxcfsio.Guests {
-	all := pmxcfsio.Guests{Version: r.keys[guestsKey].revision, ByID: map[uint32]pmxcfsio.Guest{}, Units: map[string]pmxcfsio.Guest{}}
+func (r *replica) owners() store.Guests {
+	all := store.Guests{Version: r.keys[guestsKey].revision, ByID: map[uint32]store.Guest{}, Units: map[string]store.Guest{}}
 	for name, e := range r.below(fileKeys) {
 		s, place, ok := serviceOf(name)
 		place.Version = e.revision

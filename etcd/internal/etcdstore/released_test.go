@@ -12,7 +12,7 @@ import (
 	"pveha/etcd/internal/etcdstore"
 	"pveha/etcd/internal/etcdtest"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/released"
 )
@@ -40,14 +40,14 @@ func TestReleasedKeys(t *testing.T) {
 		// Today's node comes online beside them, and respects their locks.
 		attendant := three.Attendant(nil, func(ha.Entry) {})
 		require.NoError(t, attendant.Step(bg))
-		for _, name := range []string{pmxcfsio.ManagerLock, pmxcfsio.AgentLock("node1"), pmxcfsio.AgentLock("node2")} {
-			require.ErrorIs(t, three.NodeLock(name).Take(bg), pmxcfsio.ErrHeld, name)
+		for _, name := range []string{store.ManagerLock, store.AgentLock("node1"), store.AgentLock("node2")} {
+			require.ErrorIs(t, three.NodeLock(name).Take(bg), store.ErrHeld, name)
 			stamp, err := three.NodeLock(name).Stamp(bg)
 			require.NoError(t, err)
 			require.Equal(t, keys["/pveha/stamp/"+name], strconv.FormatInt(stamp, 10), name)
 		}
-		require.NoError(t, one.NodeLock(pmxcfsio.ManagerLock).Take(bg))
-		require.ErrorIs(t, three.Domain(bg, pmxcfsio.HADomain, nil, func(context.Context) error { return nil }), pmxcfsio.ErrHeld)
+		require.NoError(t, one.NodeLock(store.ManagerLock).Take(bg))
+		require.ErrorIs(t, three.Domain(bg, store.HADomain, nil, func(context.Context) error { return nil }), store.ErrHeld)
 
 		// It answers their question, and finds that they beat no more.
 		ctx, cancel := context.WithTimeout(bg, await.Limit)
@@ -70,10 +70,10 @@ func requireReleasedCluster(t *testing.T, s *etcdstore.Store) {
 	require.NoError(t, err)
 	require.True(t, members.Quorate())
 	require.Equal(t, "shop", members.Cluster.Name)
-	require.Equal(t, map[string]pmxcfsio.Member{
+	require.Equal(t, map[string]store.Member{
 		"node1": {ID: 1, IP: "192.0.2.1", Online: true}, "node2": {ID: 2, IP: "192.0.2.2", Online: true}, "node3": {ID: 3, IP: "192.0.2.3"},
 	}, members.Nodes)
-	description, err := s.Read(bg, pmxcfsio.CorosyncFile)
+	description, err := s.Read(bg, store.CorosyncFile)
 	require.NoError(t, err)
 	require.Contains(t, string(description), "outside: 1")
 	guests, err := s.Guests(bg)

@@ -20,7 +20,6 @@ import (
 
 	"pveha/internal/store"
 	"pveha/internal/sys/clock"
-	"pveha/pmxcfsio"
 )
 
 // DefaultPrefix begins all keys of a cluster.
@@ -89,7 +88,7 @@ type shared struct {
 	moved   signal   // the replica or the session has changed
 	news    signal   // like moved, but not raised for heartbeats and lock refreshes
 	locks   map[string]*lock
-	guests  pmxcfsio.Guests // the cached result of Guests
+	guests  store.Guests // the cached result of Guests
 }
 
 // Open returns the store, and connects in the background.

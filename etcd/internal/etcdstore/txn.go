@@ -6,7 +6,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // txn is a transaction that is being built from the replica.
@@ -76,8 +76,8 @@ func (s *shared) transact(ctx context.Context, plan func(t *txn) error) error {
 	case err == nil:
 		return verdict
 	case unsure && isFull(err): // etcd applies the request that exceeds its quota, but still returns an error
-		return fail(errors.Join(err, pmxcfsio.ErrBusy), "%v", err)
-	case unsure && errors.Is(err, pmxcfsio.ErrNoQuorum):
+		return fail(errors.Join(err, store.ErrBusy), "%v", err)
+	case unsure && errors.Is(err, store.ErrNoQuorum):
 		return errTimeout
 	}
 	return err
@@ -98,10 +98,10 @@ func (s *shared) asMember(ctx context.Context, plan func(t *txn) error) error {
 func (s *Store) change(ctx context.Context, plan func(t *txn) error) error {
 	return s.asMember(ctx, func(t *txn) error {
 		if s.under != "" && string(t.get(holderKeys+s.under).value) != s.cfg.Node {
-			return fail(pmxcfsio.ErrHeld, "this node does not hold the lock '%s'", s.under)
+			return fail(store.ErrHeld, "this node does not hold the lock '%s'", s.under)
 		}
 		if d, inside := ctx.Value(inDomain{}).(domain); inside && !d.held(t) {
-			return fail(pmxcfsio.ErrHeld, "the lock 'domain-%s' was lost", d.name)
+			return fail(store.ErrHeld, "the lock 'domain-%s' was lost", d.name)
 		}
 		return plan(t)
 	})

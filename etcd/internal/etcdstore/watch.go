@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"pveha/internal/store"
-	"pveha/pmxcfsio"
 )
 
 // picture is a snapshot of the store. A watcher derives events by comparing two of them.
@@ -39,50 +38,50 @@ func (s *shared) picture() (picture, <-chan struct{}) {
 		members: r.keys[onlineKey].revision, guests: r.keys[guestsKey].revision, files: r.watchedFiles(), locks: map[string]bool{},
 	}
 	for name := range r.below(holderKeys) {
-		p.locks[pmxcfsio.LockPath(name)] = true
+		p.locks[store.LockPath(name)] = true
 	}
 	return p, s.news.next()
 }
 
 // since returns the events that lead from an earlier picture to this one.
-func (p picture) since(old picture, cfg pmxcfsio.WatchConfig) (events []pmxcfsio.Event) {
-	add := func(change pmxcfsio.Change, file string, happened bool) {
+func (p picture) since(old picture, cfg store.WatchConfig) (events []store.Event) {
+	add := func(change store.Change, file string, happened bool) {
 		if happened {
-			events = append(events, pmxcfsio.Event{Change: change, File: file})
+			events = append(events, store.Event{Change: change, File: file})
 		}
 	}
-	add(pmxcfsio.MountBack, "", p.loaded != old.loaded)
-	add(pmxcfsio.QuorumChanged, "", p.quorate != old.quorate)
-	add(pmxcfsio.MembersChanged, "", p.members != old.members || p.quorate != old.quorate)
-	add(pmxcfsio.GuestsChanged, "", p.guests != old.guests)
+	add(store.MountBack, "", p.loaded != old.loaded)
+	add(store.QuorumChanged, "", p.quorate != old.quorate)
+	add(store.MembersChanged, "", p.members != old.members || p.quorate != old.quorate)
+	add(store.GuestsChanged, "", p.guests != old.guests)
 	names := maps.Clone(p.files)
 	maps.Copy(names, old.files)
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		add(pmxcfsio.FileChanged, name, p.files[name] != old.files[name] && wanted(name, cfg))
+		add(store.FileChanged, name, p.files[name] != old.files[name] && wanted(name, cfg))
 	}
 	for lock := range old.locks {
-		add(pmxcfsio.FileChanged, lock, !p.locks[lock] && cfg.Awaits != nil && cfg.Awaits() == lock)
+		add(store.FileChanged, lock, !p.locks[lock] && cfg.Awaits != nil && cfg.Awaits() == lock)
 	}
 	return events
 }
 
 // wanted reports whether changes of a file are delivered. Only the LRM status files of unwatched
 // nodes are filtered out.
-func wanted(name string, cfg pmxcfsio.WatchConfig) bool {
+func wanted(name string, cfg store.WatchConfig) bool {
 	node := path.Base(path.Dir(name))
-	return name != pmxcfsio.LRMStatusFile(node) || cfg.Nodes != nil && slices.Contains(cfg.Nodes(), node)
+	return name != store.LRMStatusFile(node) || cfg.Nodes != nil && slices.Contains(cfg.Nodes(), node)
 }
 
 type watcher struct {
-	events chan []pmxcfsio.Event
+	events chan []store.Event
 	stop   context.CancelFunc
 	ended  chan struct{}
 }
 
 // Watch implements [store.Store]. It does not poll.
-func (s *Store) Watch(ctx context.Context, cfg pmxcfsio.WatchConfig) store.Watcher {
+func (s *Store) Watch(ctx context.Context, cfg store.WatchConfig) store.Watcher {
 	ctx, stop := context.WithCancel(ctx)
-	w := &watcher{events: make(chan []pmxcfsio.Event), stop: stop, ended: make(chan struct{})}
+	w := &watcher{events: make(chan []store.Event), stop: stop, ended: make(chan struct{})}
 	last, news := s.picture()
 	go func() {
 		defer close(w.ended)
@@ -107,7 +106,7 @@ func (s *Store) Watch(ctx context.Context, cfg pmxcfsio.WatchConfig) store.Watch
 	return w
 }
 
-func (w *watcher) Events() <-chan []pmxcfsio.Event { return w.events }
+func (w *watcher) Events() <-chan []store.Event { return w.events }
 
 func (w *watcher) Close() {
 	w.stop()

@@ -8,7 +8,7 @@ import (
 
 	"pveha/etcd/internal/address"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 func isAddress(name string) bool { return ha.GuestlessSID(name).Type() == ha.AddressType }
@@ -33,7 +33,7 @@ func lookForAddress(name string) finding {
 }
 
 // checkAddress refuses an address that the cluster uses already.
-func checkAddress(name string, members pmxcfsio.Members, guests pmxcfsio.Guests) error {
+func checkAddress(name string, members store.Members, guests store.Guests) error {
 	a, err := address.Parse(name)
 	if err != nil {
 		return err

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Colocate implements the Units of [hactl.Env]. The master gathers a group on the node that owns most of it,
@@ -26,7 +26,7 @@ func (o Owners) Colocate(ctx context.Context, group, adopted []string) error {
 	}
 	target, movable := gatheringNode(findings, adopted)
 	for _, name := range movable {
-		if err := o.Files.Rename(ctx, pmxcfsio.UnitFile(guests.Units[name].Node, name), pmxcfsio.UnitFile(target, name)); err != nil {
+		if err := o.Files.Rename(ctx, store.UnitFile(guests.Units[name].Node, name), store.UnitFile(target, name)); err != nil {
 			return err
 		}
 	}

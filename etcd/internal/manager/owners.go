@@ -15,7 +15,7 @@ import (
 	"pveha/etcd/internal/etcdstore"
 	"pveha/etcd/internal/unit"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // answerLimit is how long the nodes have to report the state of a unit. The master may wait meanwhile.
@@ -47,11 +47,11 @@ func look(ctx context.Context, files *etcdstore.Store, name string) finding {
 	if isAddress(name) {
 		return lookForAddress(name)
 	}
-	raw, err := files.Read(ctx, pmxcfsio.ResourcesFile)
-	if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
+	raw, err := files.Read(ctx, store.ResourcesFile)
+	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		return finding{Error: err.Error()}
 	}
-	resources, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, raw) // others report its problems
+	resources, _ := hacfg.ParseResources(store.ResourcesFile, raw) // others report its problems
 	report, err := unit.Inspect(ctx, name, func(other string) bool { return resources.ByID[ha.SID(ha.UnitType+":"+other)] != nil })
 	if err != nil {
 		return finding{Error: err.Error()}
@@ -111,13 +111,13 @@ func (o Owners) Adopt(ctx context.Context, name string, warn func(string)) error
 	case err != nil:
 		return err
 	case last == "":
-		return o.Files.Write(ctx, pmxcfsio.UnitFile(owner, name), nil)
+		return o.Files.Write(ctx, store.UnitFile(owner, name), nil)
 	}
-	return o.Files.Rename(ctx, pmxcfsio.UnitFile(last, name), pmxcfsio.UnitFile(owner, name))
+	return o.Files.Rename(ctx, store.UnitFile(last, name), store.UnitFile(owner, name))
 }
 
 // choose returns the node on which a unit runs, or else its last owner, or else one that has it.
-func choose(name, last string, members pmxcfsio.Members, answers map[string]string, warn func(string)) (string, error) {
+func choose(name, last string, members store.Members, answers map[string]string, warn func(string)) (string, error) {
 	var offline, missing, present, running []string
 	refusals, lacks := map[string][]string{}, ""
 	for _, node := range slices.Sorted(maps.Keys(members.Nodes)) {
@@ -176,7 +176,7 @@ func list(nodes []string) string { return strings.Join(nodes, ", ") }
 func (o Owners) Drop(ctx context.Context, name string) error {
 	guests, err := o.Files.Guests(ctx)
 	if owner, has := guests.Units[name]; err == nil && has {
-		return o.Files.Remove(ctx, pmxcfsio.UnitFile(owner.Node, name))
+		return o.Files.Remove(ctx, store.UnitFile(owner.Node, name))
 	}
 	return err
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 func TestTheOwnerOfAUnitThatIsAdded(t *testing.T) {
@@ -30,10 +30,10 @@ func TestTheOwnerOfAUnitThatIsAdded(t *testing.T) {
 		"systemd hangs":       {answers: [3]string{down, down, `{"error":"no answer"}`}, fault: "c cannot tell whether w runs there: no answer"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			members, answers := pmxcfsio.Members{Node: "b", Nodes: map[string]pmxcfsio.Member{}}, map[string]string{}
+			members, answers := store.Members{Node: "b", Nodes: map[string]store.Member{}}, map[string]string{}
 			for i, node := range []string{"a", "b", "c"} {
 				answer := test.answers[i]
-				members.Nodes[node] = (pmxcfsio.Member{Online: answer != offline})
+				members.Nodes[node] = (store.Member{Online: answer != offline})
 				if answer != offline && answer != silent {
 					answers[node] = answer
 				}
@@ -54,8 +54,8 @@ func TestTheOwnerOfAUnitThatIsAdded(t *testing.T) {
 
 func TestAnAddressThatCannotBeAdded(t *testing.T) {
 	const name = "192.0.2.10/24"
-	members := pmxcfsio.Members{Node: "a", Nodes: map[string]pmxcfsio.Member{"a": {Online: true, IP: "192.0.2.1"}}}
-	guests := pmxcfsio.Guests{Units: map[string]pmxcfsio.Guest{name: {}, "web.service": {}}}
+	members := store.Members{Node: "a", Nodes: map[string]store.Member{"a": {Online: true, IP: "192.0.2.1"}}}
+	guests := store.Guests{Units: map[string]store.Guest{name: {}, "web.service": {}}}
 	require.NoError(t, checkAddress(name, members, guests))
 	require.ErrorContains(t, checkAddress("192.0.2.1/24", members, guests), "is the address of node a")
 	require.ErrorContains(t, checkAddress("192.0.2.10/32%eth0", members, guests), "is a service already, as ip:"+name)

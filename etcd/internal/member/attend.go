@@ -13,7 +13,7 @@ import (
 	"pveha/etcd/internal/settings"
 	"pveha/internal/ha"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // The list of members is read again when the membership changes, every rosterPeriod, and
@@ -25,18 +25,18 @@ const (
 
 // Attend keeps the node online, and its list of members current, and reports on its member until ctx ends.
 func Attend(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
-	store, err := s.Open()
+	cluster, err := s.Open()
 	if err != nil {
 		return err
 	}
-	defer store.Close()
+	defer cluster.Close()
 	var beside sync.WaitGroup
 	defer beside.Wait()
-	beside.Go(func() { manager.Answer(ctx, store) })
-	attendant := store.Attendant(published(s), log)
+	beside.Go(func() { manager.Answer(ctx, cluster) })
+	attendant := cluster.Attendant(published(s), log)
 	if s.Embedded() {
-		beside.Go(func() { monitor(ctx, s, store, attendant, log) })
-		beside.Go(func() { followRoster(ctx, s, store, log) })
+		beside.Go(func() { monitor(ctx, s, cluster, attendant, log) })
+		beside.Go(func() { followRoster(ctx, s, cluster, log) })
 	}
 	attendant.Run(ctx)
 	return nil
@@ -56,8 +56,8 @@ func published(s *settings.Settings) map[string]string {
 	return values
 }
 
-func followRoster(ctx context.Context, s *settings.Settings, store *etcdstore.Store, log func(ha.Entry)) {
-	watcher := store.Watch(ctx, pmxcfsio.WatchConfig{})
+func followRoster(ctx context.Context, s *settings.Settings, cluster *etcdstore.Store, log func(ha.Entry)) {
+	watcher := cluster.Watch(ctx, store.WatchConfig{})
 	defer watcher.Close()
 	due := time.NewTimer(0)
 	defer due.Stop()
@@ -67,7 +67,7 @@ func followRoster(ctx context.Context, s *settings.Settings, store *etcdstore.St
 			return
 		case events := <-watcher.Events():
 			for _, e := range events {
-				if e.Change == pmxcfsio.MembersChanged {
+				if e.Change == store.MembersChanged {
 					due.Reset(0)
 				}
 			}

@@ -15,7 +15,6 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
 	"pveha/internal/store"
-	"pveha/pmxcfsio"
 )
 
 // Node is the local node.
@@ -29,19 +28,19 @@ type Node struct {
 // Owns reports whether the named service belongs to this node. Without quorum, the answer may be
 // stale.
 func (n Node) Owns(ctx context.Context, name string) (bool, error) {
-	return n.Files.Exists(ctx, pmxcfsio.UnitFile(n.Name, name))
+	return n.Files.Exists(ctx, store.UnitFile(n.Name, name))
 }
 
 // Give transfers a service to a node, provided that this node owns it and holds its agent lock. Before a
 // start, a node gives the service to itself, which makes the store confirm both conditions.
 func (n Node) Give(ctx context.Context, name, to string) error {
-	return n.Files.Under(pmxcfsio.AgentLock(n.Name)).Rename(ctx, pmxcfsio.UnitFile(n.Name, name), pmxcfsio.UnitFile(to, name))
+	return n.Files.Under(store.AgentLock(n.Name)).Rename(ctx, store.UnitFile(n.Name, name), store.UnitFile(to, name))
 }
 
 // HandOver completes a move with [Node.Give]. After a timeout the owner is unknown, and the error
 // wraps [ha.ErrNoResult].
 func (n Node) HandOver(ctx context.Context, name, to string) (moved bool, err error) {
-	if err = n.Give(ctx, name, to); errors.Is(err, pmxcfsio.ErrTimeout) {
+	if err = n.Give(ctx, name, to); errors.Is(err, store.ErrTimeout) {
 		return false, NoResult(err)
 	}
 	return err == nil, err
@@ -49,15 +48,15 @@ func (n Node) HandOver(ctx context.Context, name, to string) (moved bool, err er
 
 // Services returns the owners of the services of a type that are in resources.cfg and not ignored, by name.
 func (n Node) Services(ctx context.Context, typ string) (map[string]string, error) {
-	raw, err := n.Files.Read(ctx, pmxcfsio.ResourcesFile)
-	if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
+	raw, err := n.Files.Read(ctx, store.ResourcesFile)
+	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		return nil, err
 	}
 	guests, err := n.Files.Guests(ctx)
 	if err != nil {
 		return nil, err
 	}
-	file, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, raw) // the LRM logs the problems
+	file, _ := hacfg.ParseResources(store.ResourcesFile, raw) // the LRM logs the problems
 	owners := map[string]string{}
 	for name, place := range guests.Units {
 		if r, configured := file.ByID[ha.SID(typ+":"+name)]; configured && r.Service().State != ha.RequestIgnored {
@@ -68,9 +67,9 @@ func (n Node) Services(ctx context.Context, typ string) (map[string]string, erro
 }
 
 // Changed reports whether events may change the result of [Node.Services].
-func Changed(events []pmxcfsio.Event) bool {
+func Changed(events []store.Event) bool {
 	for _, e := range events {
-		if e.Change != pmxcfsio.FileChanged || e.File == pmxcfsio.ResourcesFile {
+		if e.Change != store.FileChanged || e.File == store.ResourcesFile {
 			return true
 		}
 	}
@@ -120,7 +119,7 @@ func (n Node) Expel(ctx context.Context, sid ha.SID, stop func() error) error {
 // Refusal returns the reason that a node has published for not starting a service, or "".
 func (n Node) Refusal(ctx context.Context, sid ha.SID, node string) string {
 	raw, err := n.Files.Read(ctx, ha.RefusalsFile(sid.Type(), node))
-	if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
+	if err != nil && !errors.Is(err, store.ErrAbsent) {
 		return "" // the target node checks again before a start
 	}
 	return ha.RefusalOf(sid, raw)

@@ -10,14 +10,14 @@ import (
 
 	"pveha/etcd/internal/owner"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/lrm/action"
-	"pveha/pmxcfsio"
 )
 
 // Agent executes one command of the master for a unit.
 type Agent struct {
 	*driver
-	owners  func() (pmxcfsio.Guests, error) // read once, at the first call
+	owners  func() (store.Guests, error) // read once, at the first call
 	order   action.Command
 	started bool // Start has succeeded
 }
@@ -27,7 +27,7 @@ var _ action.Agent = (*Agent)(nil)
 // NewAgent returns the agent for a command. The command determines how [Agent.Look] treats a unit
 // that is neither up nor down. With the zero command, such a unit counts as running.
 func NewAgent(cfg Config, o action.Command) *Agent {
-	owners := sync.OnceValues(func() (pmxcfsio.Guests, error) { return cfg.Files.Guests(context.Background()) })
+	owners := sync.OnceValues(func() (store.Guests, error) { return cfg.Files.Guests(context.Background()) })
 	isService := func(name string) bool {
 		guests, _ := owners() // on error, a stop includes all parts of the unit, and a start is refused
 		return guests.Units[name].Node != ""
@@ -143,11 +143,11 @@ func (a *Agent) tryStart(ctx context.Context, name string) error {
 
 // calledOff reports whether the master wants a service stopped or moved.
 func (a *Agent) calledOff(ctx context.Context, sid ha.SID) bool {
-	raw, err := a.Files.Read(ctx, pmxcfsio.ManagerStatusFile)
+	raw, err := a.Files.Read(ctx, store.ManagerStatusFile)
 	if err != nil {
 		return false
 	}
-	status, err := ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, raw)
+	status, err := ha.ParseManagerStatus(store.ManagerStatusFile, raw)
 	if err != nil {
 		return false
 	}

@@ -7,8 +7,8 @@ import (
 
 	"pveha/etcd/internal/unit"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/lrm/action"
-	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
 )
 
@@ -68,7 +68,7 @@ func TestAMoveChangesTheOwnerOnlyWhenNothingRuns(t *testing.T) {
 		},
 		"no lock": func(t *testing.T, etcd string) {
 			n1, _ := cluster(t, etcd, spec{})
-			require.NoError(t, n1.store.NodeLock(pmxcfsio.AgentLock("n1")).Release(t.Context()))
+			require.NoError(t, n1.store.NodeLock(store.AgentLock("n1")).Release(t.Context()))
 			n1.expect(ha.ExitNotRun, start)
 			require.Zero(t, n1.Calls("StartUnit"))
 			n1.expect(ha.ExitError, move)
@@ -157,18 +157,18 @@ func TestStartsAndStops(t *testing.T) {
 		"a start waits for a service of another node that it would bring up": func(t *testing.T, etcd string) {
 			n1, _ := cluster(t, etcd, spec{Relations: map[string][]string{"Wants": {"between.service"}}})
 			n1.Install("between.service", spec{Relations: map[string][]string{"Requires": {"srv.mount"}}})
-			n1.write(pmxcfsio.UnitFile("n2", "srv.mount"), "")
+			n1.write(store.UnitFile("n2", "srv.mount"), "")
 			out := n1.do(start)
 			require.Equal(t, ha.ExitTryAgain, out.Code)
 			require.Equal(t, "it would start unit:srv.mount of node n2", out.Lock)
 			require.Zero(t, n1.Calls("StartUnit"))
-			require.NoError(t, n1.store.Rename(t.Context(), pmxcfsio.UnitFile("n2", "srv.mount"), pmxcfsio.UnitFile("n1", "srv.mount")))
+			require.NoError(t, n1.store.Rename(t.Context(), store.UnitFile("n2", "srv.mount"), store.UnitFile("n1", "srv.mount")))
 			n1.expect(ha.ExitSuccess, start)
 		},
 		"a start outdates a move that got no answer": func(t *testing.T, etcd string) {
 			n1, _ := cluster(t, etcd, spec{})
 			revision := func() int64 { // a transaction that is under way depends on it
-				n1.write(pmxcfsio.UnitFile("n2", "other.service"), "") // makes the list anew
+				n1.write(store.UnitFile("n2", "other.service"), "") // makes the list anew
 				guests, err := n1.store.Guests(t.Context())
 				require.NoError(t, err)
 				return guests.Units[web].Version

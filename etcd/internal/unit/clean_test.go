@@ -10,8 +10,8 @@ import (
 
 	"pveha/etcd/internal/unit"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/lrm/action"
-	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
 )
 
@@ -92,7 +92,7 @@ func TestOnlyTheUnitAndTheMasterLimitAStart(t *testing.T) {
 	each(t, tests{
 		"it ends": slow(func(m *machine) { m.Install(web, spec{}) }, ha.ExitSuccess),
 		"it is called off": slow(func(m *machine) {
-			m.write(pmxcfsio.ManagerStatusFile, `{"service_status":{"unit:`+web+`":{"state":"request_stop","node":"n1","uid":"next"}}}`)
+			m.write(store.ManagerStatusFile, `{"service_status":{"unit:`+web+`":{"state":"request_stop","node":"n1","uid":"next"}}}`)
 		}, ha.ExitTryAgain),
 	})
 }
@@ -107,7 +107,7 @@ func TestWhatSystemdRelates(t *testing.T) {
 			n1.Install("nginx.service", spec{})
 			n1.Install("once.service", spec{Ends: true})
 			n1.Install("idle.service", spec{})
-			n1.write(pmxcfsio.UnitFile("n1", site.Name()), "")
+			n1.write(store.UnitFile("n1", site.Name()), "")
 			do := func() action.Outcome {
 				o := action.Command{SID: site, UID: "uid", State: ha.Started}
 				agent := unit.NewAgent(n1.cfg, o)
@@ -130,8 +130,8 @@ func TestWhatSystemdRelates(t *testing.T) {
 			n1, _ := cluster(t, etcd, after("network.target"))
 			n1.Install("late.service", after("between.service"))
 			n1.Install("between.service", after("multi-user.target"))
-			n1.write(pmxcfsio.UnitFile("n1", "late.service"), "")
-			n1.write(pmxcfsio.ResourcesFile, "unit: "+web+"\n\nunit: late.service\n")
+			n1.write(store.UnitFile("n1", "late.service"), "")
+			n1.write(store.ResourcesFile, "unit: "+web+"\n\nunit: late.service\n")
 			n1.daemon()
 			text, err := os.ReadFile(filepath.Join(n1.UnitDir, "pve-ha-lrm.service.d", "50-services.conf"))
 			require.NoError(t, err)

@@ -14,8 +14,8 @@ import (
 	"pveha/etcd/internal/etcdtest"
 	"pveha/etcd/internal/unit"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/lrm/action"
-	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/fake"
 	"pveha/testbed/kit/systemdtest"
@@ -54,15 +54,15 @@ func cluster(t *testing.T, etcd string, s spec) (n1, n2 *machine) {
 		}
 		require.NoError(t, m.store.Enroll(t.Context(), name, netip.MustParseAddr("127.0.0.1")))
 		require.NoError(t, m.store.Attendant(nil, func(ha.Entry) {}).Step(t.Context()))
-		require.NoError(t, m.store.NodeLock(pmxcfsio.AgentLock(name)).Take(t.Context()))
+		require.NoError(t, m.store.NodeLock(store.AgentLock(name)).Take(t.Context()))
 		m.cfg = unit.Config{
 			Node: name, Files: m.store, Log: m.Log, LockDir: t.TempDir(), Socket: m.Socket, UnitDir: m.UnitDir, Second: 20 * time.Millisecond,
 		}
 		m.Install(web, s)
 		nodes = append(nodes, m)
 	}
-	nodes[0].write(pmxcfsio.UnitFile("n1", web), "")
-	nodes[0].write(pmxcfsio.ResourcesFile, "unit: "+web+"\n")
+	nodes[0].write(store.UnitFile("n1", web), "")
+	nodes[0].write(store.ResourcesFile, "unit: "+web+"\n")
 	return nodes[0], nodes[1]
 }
 

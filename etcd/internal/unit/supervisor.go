@@ -9,8 +9,8 @@ import (
 
 	"pveha/etcd/internal/owner"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/lrm/pve"
-	"pveha/pmxcfsio"
 )
 
 // Times of the supervisor, in seconds.
@@ -79,7 +79,7 @@ func (w *Supervisor) expel(ctx context.Context, name string) {
 func (w *Supervisor) Run(ctx context.Context) {
 	var stops sync.WaitGroup
 	defer stops.Wait()
-	changes := w.Files.Watch(ctx, pmxcfsio.WatchConfig{})
+	changes := w.Files.Watch(ctx, store.WatchConfig{})
 	defer changes.Close()
 	var again <-chan time.Time
 	for read, review := true, true; ctx.Err() == nil; {

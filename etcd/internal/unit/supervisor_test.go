@@ -8,7 +8,7 @@ import (
 
 	"pveha/etcd/internal/unit"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 	"pveha/testbed/kit/await"
 )
 
@@ -80,13 +80,13 @@ func TestAUnitOnTheWrongNodeIsListedAndStoppedWhenTheLRMSaysSo(t *testing.T) {
 		"not while it is ignored": func(t *testing.T, etcd string) {
 			n1, n2 := cluster(t, etcd, spec{})
 			w := n2.daemon()
-			n1.write(pmxcfsio.ResourcesFile, "unit: "+web+"\n\tstate ignored\n")
+			n1.write(store.ResourcesFile, "unit: "+web+"\n\tstate ignored\n")
 			n2.Run(web)
 			await.True(t, "the next drop-in", func() bool { return n2.Calls("Reload") > 1 })
 			tries := 0
 			n2.kill(w, func() bool { tries++; return tries > 10 })
 			require.Zero(t, n2.Calls("StopUnit"))
-			n1.write(pmxcfsio.ResourcesFile, "unit: "+web+"\n")
+			n1.write(store.ResourcesFile, "unit: "+web+"\n")
 			n2.kill(w, func() bool { return !n2.Runs(web) })
 		},
 	})

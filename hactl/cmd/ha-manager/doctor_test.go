@@ -11,7 +11,7 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/internal/cli"
-	"pveha/internal/store"
+	"pveha/node"
 	"pveha/pmxcfsio"
 )
 
@@ -22,9 +22,9 @@ func TestDoctorFindsGuestsThatWouldNotBeRecovered(t *testing.T) {
 	doctor := func() string {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+		env := hactl.NewEnv(hactl.NodeConfig{FS: node.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 		env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
-			return hactl.NewPredictor(ctx, "node1", store.Pmxcfs{FS: fs})
+			return hactl.NewPredictor(ctx, "node1", node.Pmxcfs{FS: fs})
 		}
 		var out strings.Builder
 		hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: io.Discard}, []string{"doctor", "--all"})

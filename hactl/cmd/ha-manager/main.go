@@ -9,9 +9,9 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
-	"pveha/internal/store"
 	"pveha/internal/sys/daemon"
 	"pveha/internal/version"
+	hanode "pveha/node"
 	"pveha/node/counters"
 	"pveha/node/recorder"
 	"pveha/pmxcfsio"
@@ -59,7 +59,7 @@ func environment() (cli.Env, func(), error) {
 	if err != nil {
 		return cli.Env{}, nil, err
 	}
-	files := store.Pmxcfs{FS: fs}
+	files := hanode.Pmxcfs{FS: fs}
 	env := hactl.NewEnv(hactl.NodeConfig{FS: files, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
 	env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) { return hactl.NewPredictor(ctx, node, files) }
 	if root == pmxcfsio.DefaultRoot { // another mount is not that of this machine

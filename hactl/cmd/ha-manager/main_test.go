@@ -14,6 +14,7 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/store"
+	"pveha/node"
 	"pveha/pmxcfsio"
 
 	"github.com/stretchr/testify/require"
@@ -118,12 +119,12 @@ func (q *questions) Quorate(ctx context.Context) (bool, error) {
 	return q.Cluster.Quorate(ctx)
 }
 
-func (q *questions) Members(ctx context.Context) (pmxcfsio.Members, error) {
+func (q *questions) Members(ctx context.Context) (store.Members, error) {
 	q.asked++
 	return q.Cluster.Members(ctx)
 }
 
-func (q *questions) Guests(ctx context.Context) (pmxcfsio.Guests, error) {
+func (q *questions) Guests(ctx context.Context) (store.Guests, error) {
 	q.asked++
 	return q.Cluster.Guests(ctx)
 }
@@ -136,7 +137,7 @@ func statusCost(t *testing.T, guests int) (asked int, allocations float64) {
 	m.fill(t, guests)
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 	require.NoError(t, err)
-	env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+	env := hactl.NewEnv(hactl.NodeConfig{FS: node.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 	q := &questions{Cluster: env.Cluster}
 	env.Cluster = q
 	allocations = testing.AllocsPerRun(5, func() {

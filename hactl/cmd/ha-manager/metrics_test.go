@@ -12,7 +12,7 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/metrics"
-	"pveha/internal/store"
+	"pveha/node"
 	"pveha/pmxcfsio"
 )
 
@@ -62,11 +62,11 @@ func TestMetricsCostNoMorePerGuestInALargeCluster(t *testing.T) {
 		m.fill(t, guests)
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+		env := hactl.NewEnv(hactl.NodeConfig{FS: node.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 		env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
-			return hactl.NewPredictor(ctx, "node1", store.Pmxcfs{FS: fs})
+			return hactl.NewPredictor(ctx, "node1", node.Pmxcfs{FS: fs})
 		}
-		env.Exporter = unencoded{hactl.Exporter{FS: store.Pmxcfs{FS: fs}, CountsDir: m.root}, &samples}
+		env.Exporter = unencoded{hactl.Exporter{FS: node.Pmxcfs{FS: fs}, CountsDir: m.root}, &samples}
 		allocations = testing.AllocsPerRun(1, func() {
 			var errs strings.Builder
 			require.Zero(t, hactl.Run(t.Context(), env, hactl.Stdio{Out: &errs, Err: &errs}, []string{"metrics"}))

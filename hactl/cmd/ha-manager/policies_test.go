@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/policy"
+	"pveha/internal/store"
 	"pveha/internal/sys/daemon"
-	"pveha/pmxcfsio"
 )
 
 // The whole process, with policy files as large as pmxcfs allows, and 1 GiB for its data.
@@ -45,7 +45,7 @@ func BenchmarkPoliciesUnderACap(b *testing.B) {
 		for i := 0; file.Len() < 1_000_000; i++ {
 			fmt.Fprintf(&file, "order: p%d\n%s\n\n", i, shape.section(i))
 		}
-		m.write(b, pmxcfsio.PoliciesFile, file.String())
+		m.write(b, store.PoliciesFile, file.String())
 		for _, call := range []string{"policy list", "explain vm:2000", "doctor"} {
 			b.Run(shape.name+"/"+call, func(b *testing.B) {
 				debug.FreeOSMemory() // a child begins with the peak of its parent

@@ -11,7 +11,7 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/internal/cli"
-	"pveha/internal/store"
+	"pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/released"
 )
@@ -24,9 +24,9 @@ func TestReleasedExitCodes(t *testing.T) {
 	note := func(cluster string, calls ...string) {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: m.history})
+		env := hactl.NewEnv(hactl.NodeConfig{FS: node.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: m.history})
 		env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
-			return hactl.NewPredictor(ctx, "node1", store.Pmxcfs{FS: fs})
+			return hactl.NewPredictor(ctx, "node1", node.Pmxcfs{FS: fs})
 		}
 		for _, call := range calls {
 			exit := hactl.Run(t.Context(), env, hactl.Stdio{Out: io.Discard, Err: io.Discard}, strings.Fields(call))

@@ -20,8 +20,8 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
-	"pveha/internal/store"
 	"pveha/internal/sys/daemon"
+	"pveha/node"
 	"pveha/pmxcfsio"
 )
 
@@ -82,9 +82,9 @@ func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 		m.fillBusy(t, "node1", guests, 3)
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+		env := hactl.NewEnv(hactl.NodeConfig{FS: node.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 		env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
-			return hactl.NewPredictor(ctx, "node1", store.Pmxcfs{FS: fs})
+			return hactl.NewPredictor(ctx, "node1", node.Pmxcfs{FS: fs})
 		}
 		var before, after runtime.MemStats
 		var out strings.Builder

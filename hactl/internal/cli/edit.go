@@ -8,7 +8,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Edit is the environment of a command that changes files.
@@ -22,11 +22,11 @@ type Edit struct {
 // Queue appends a command for the CRM.
 func (e *Edit) Queue(ctx context.Context, command ha.Command) error {
 	err := e.Locked(ctx, "", func(ctx context.Context) error {
-		data, err := e.Read(ctx, pmxcfsio.CommandsFile)
+		data, err := e.Read(ctx, store.CommandsFile)
 		if err != nil {
 			return err
 		}
-		return e.Editor.Write(ctx, pmxcfsio.CommandsFile, append(data, command.String()+"\n"...))
+		return e.Editor.Write(ctx, store.CommandsFile, append(data, command.String()+"\n"...))
 	})
 	if err == nil && e.Record != nil {
 		e.Record(history.CommandEvent(command.String()), e.User())

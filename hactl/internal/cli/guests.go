@@ -12,7 +12,7 @@ import (
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 var (
@@ -56,7 +56,7 @@ func (q *Query) ServiceID(ctx context.Context, text string) (ServiceID, error) {
 }
 
 // Traits reads the configuration of a service's guest.
-func (q *Query) Traits(ctx context.Context, sid ha.SID, g pmxcfsio.Guest) (guest.Traits, error) {
+func (q *Query) Traits(ctx context.Context, sid ha.SID, g store.Guest) (guest.Traits, error) {
 	name, err := guest.ConfigName(ha.SID(doctor.ResourceTypes[g.Type]+":"+sid.Name()), g.Node)
 	if err != nil {
 		return guest.Traits{}, platform.Errorf("resource '%s' has no {guest}", sid)

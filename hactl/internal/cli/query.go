@@ -22,7 +22,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Reader is the action of a command that changes nothing.
@@ -132,7 +132,7 @@ func (q *Query) readFaults(ctx context.Context, s *snapshot.Snapshot, patience t
 	src := snapshot.FaultSources{Cluster: q.Source}
 	src.OutOfTime = func() bool { return q.Clock.Now().Sub(s.Now) > patience }
 	src.Read = func(name string) (data []byte, _ error) {
-		if !errors.Is(failure, pmxcfsio.ErrTimeout) { // each further call would wait as long
+		if !errors.Is(failure, store.ErrTimeout) { // each further call would wait as long
 			data, failure = q.Read(ctx, name)
 		}
 		return data, failure
@@ -141,7 +141,7 @@ func (q *Query) readFaults(ctx context.Context, s *snapshot.Snapshot, patience t
 		src.Replicas, _ = q.Machine(ctx).Replicas() // doctor reports the error
 	}
 	s.ReadFaults(ctx, src)
-	if errors.Is(failure, pmxcfsio.ErrTimeout) {
+	if errors.Is(failure, store.ErrTimeout) {
 		return failure
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/internal/perljson"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // listGroups implements "groupconfig".
@@ -74,7 +74,7 @@ func addGroup(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := checkSection(hacfg.GroupSchema(), "group", id, values); err != nil {
 		return err
 	}
-	return cli.Change(ctx, e, "create ha group failed", pmxcfsio.GroupsFile, e.Groups, func(_ context.Context, g *hacfg.Groups) error {
+	return cli.Change(ctx, e, "create ha group failed", store.GroupsFile, e.Groups, func(_ context.Context, g *hacfg.Groups) error {
 		return g.Add(id, values)
 	})
 }
@@ -84,7 +84,7 @@ func setGroup(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := requireGroups(ctx, e.Query, "cannot update group"); err != nil {
 		return err
 	}
-	return cli.Change(ctx, e, "update ha group failed", pmxcfsio.GroupsFile, e.Groups, func(_ context.Context, g *hacfg.Groups) error {
+	return cli.Change(ctx, e, "update ha group failed", store.GroupsFile, e.Groups, func(_ context.Context, g *hacfg.Groups) error {
 		if err := cli.CheckDigest(g.Digest, p); err != nil {
 			return err
 		}
@@ -100,7 +100,7 @@ func removeGroup(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := requireGroups(ctx, e.Query, "cannot delete group"); err != nil {
 		return err
 	}
-	return cli.Change(ctx, e, "delete ha group failed", pmxcfsio.GroupsFile, e.Groups, func(_ context.Context, g *hacfg.Groups) error {
+	return cli.Change(ctx, e, "delete ha group failed", store.GroupsFile, e.Groups, func(_ context.Context, g *hacfg.Groups) error {
 		resources, err := e.Resources(ctx)
 		if err != nil {
 			return err

@@ -16,7 +16,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // listResources implements "config".
@@ -110,7 +110,7 @@ func addResource(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := checkSection(hacfg.ResourceSchema(), id.Type, string(id.SID), values); err != nil {
 		return err
 	}
-	return cli.Change(ctx, e, "create resource failed", pmxcfsio.ResourcesFile, e.Resources, func(ctx context.Context, resources *hacfg.Resources) error {
+	return cli.Change(ctx, e, "create resource failed", store.ResourcesFile, e.Resources, func(ctx context.Context, resources *hacfg.Resources) error {
 		if err := resources.Add(id.SID, values); err != nil {
 			return err
 		}
@@ -166,7 +166,7 @@ func setResource(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := requireResourceKept(ctx, e.Query, p); err != nil {
 		return err
 	}
-	return cli.Change(ctx, e, "update resources config failed", pmxcfsio.ResourcesFile, e.Resources, func(ctx context.Context, resources *hacfg.Resources) error {
+	return cli.Change(ctx, e, "update resources config failed", store.ResourcesFile, e.Resources, func(ctx context.Context, resources *hacfg.Resources) error {
 		if err := cli.CheckDigest(resources.Digest, p); err != nil {
 			return err
 		}
@@ -239,7 +239,7 @@ func removeResource(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		if err != nil {
 			return err
 		}
-		if err := e.Editor.Write(ctx, pmxcfsio.ResourcesFile, kept); err != nil {
+		if err := e.Editor.Write(ctx, store.ResourcesFile, kept); err != nil {
 			return err
 		}
 		defer dropFromPolicies(ctx, e, id.SID)
@@ -247,7 +247,7 @@ func removeResource(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		if rules == nil {
 			return nil
 		}
-		return e.Editor.Write(ctx, pmxcfsio.RulesFile, rules)
+		return e.Editor.Write(ctx, store.RulesFile, rules)
 	})
 }
 

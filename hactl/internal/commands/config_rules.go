@@ -18,7 +18,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/perljson"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // rulesWithGroups returns the rules, and if there are still groups, also the rules that will
@@ -235,7 +235,7 @@ func addRule(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := checkSection(hacfg.RuleSchema(), p.Get("type"), id, values); err != nil {
 		return err
 	}
-	return cli.Change(ctx, e, "create ha rule failed", pmxcfsio.RulesFile, e.Rules, func(_ context.Context, r *hacfg.Rules) error {
+	return cli.Change(ctx, e, "create ha rule failed", store.RulesFile, e.Rules, func(_ context.Context, r *hacfg.Rules) error {
 		if r.ByID[id] == nil {
 			if err := checkRuleMembers(ctx, e.Query, values); err != nil {
 				return err
@@ -257,7 +257,7 @@ func setRule(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		return err
 	}
 	id, values := p.Get("rule"), ruleValues(p)
-	return cli.Change(ctx, e, "update HA rules failed", pmxcfsio.RulesFile, e.Rules, func(_ context.Context, r *hacfg.Rules) error {
+	return cli.Change(ctx, e, "update HA rules failed", store.RulesFile, e.Rules, func(_ context.Context, r *hacfg.Rules) error {
 		if err := cli.CheckDigest(r.Digest, p); err != nil {
 			return err
 		}
@@ -277,7 +277,7 @@ func setRule(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 
 // removeRule implements "rules remove".
 func removeRule(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
-	return cli.Change(ctx, e, "delete ha rule failed", pmxcfsio.RulesFile, e.Rules, func(_ context.Context, r *hacfg.Rules) error {
+	return cli.Change(ctx, e, "delete ha rule failed", store.RulesFile, e.Rules, func(_ context.Context, r *hacfg.Rules) error {
 		r.Remove(p.Get("rule"))
 		return nil
 	})

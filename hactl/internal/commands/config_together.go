@@ -15,7 +15,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Resources that belong together are a positive resource affinity rule, and order policies that are named after it.
@@ -95,12 +95,12 @@ func addTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 			err = e.Units.Colocate(ctx, unitNames(sids), unitNames(added))
 		}
 		// The resources come last, so that no daemon sees one of them without its order.
-		for _, name := range []string{pmxcfsio.PoliciesFile, pmxcfsio.RulesFile, pmxcfsio.ResourcesFile} {
+		for _, name := range []string{store.PoliciesFile, store.RulesFile, store.ResourcesFile} {
 			if err == nil {
 				err = e.Write(ctx, name, func() ([]byte, error) { return planned.Read(ctx, name) })
 			}
 		}
-		if err != nil && !errors.Is(err, pmxcfsio.ErrTimeout) { // after this error, the write may still succeed
+		if err != nil && !errors.Is(err, store.ErrTimeout) { // after this error, the write may still succeed
 			for _, sid := range added {
 				dropUnit(ctx, e, sid)
 			}
@@ -132,7 +132,7 @@ func planResources(ctx context.Context, e, planned *cli.Edit, sids []ha.SID) (ad
 		added = append(added, sid)
 		dropFromPolicies(ctx, planned, sid)
 	}
-	return added, planned.Write(ctx, pmxcfsio.ResourcesFile, resources.Write)
+	return added, planned.Write(ctx, store.ResourcesFile, resources.Write)
 }
 
 func unitNames(sids []ha.SID) (names []string) {
@@ -149,7 +149,7 @@ func planRule(ctx context.Context, planned *cli.Edit, id string, sids []ha.SID) 
 	for i, sid := range sids {
 		items[i] = string(sid)
 	}
-	return cli.Change(ctx, planned, "", pmxcfsio.RulesFile, planned.Rules, func(ctx context.Context, r *hacfg.Rules) error {
+	return cli.Change(ctx, planned, "", store.RulesFile, planned.Rules, func(ctx context.Context, r *hacfg.Rules) error {
 		values := map[string]string{"type": string(hacfg.ResourceAffinity), "resources": strings.Join(items, ","), "affinity": string(hacfg.Positive)}
 		if err := r.Add(id, hacfg.ResourceAffinity, values); err != nil {
 			return err
@@ -177,7 +177,7 @@ func togetherRule(ctx context.Context, q *cli.Query, id string) (*hacfg.Rules, [
 
 // setTogether implements "together set".
 func setTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
-	return cli.Change(ctx, e, "", pmxcfsio.ResourcesFile, e.Resources, func(ctx context.Context, resources *hacfg.Resources) error {
+	return cli.Change(ctx, e, "", store.ResourcesFile, e.Resources, func(ctx context.Context, resources *hacfg.Resources) error {
 		_, sids, err := togetherRule(ctx, e.Query, p.Get("rule"))
 		if err != nil {
 			return err
@@ -210,7 +210,7 @@ func removeTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		if err != nil {
 			return err
 		}
-		return e.Editor.Write(ctx, pmxcfsio.RulesFile, text)
+		return e.Editor.Write(ctx, store.RulesFile, text)
 	})
 }
 

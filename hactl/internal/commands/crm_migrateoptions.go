@@ -13,7 +13,7 @@ import (
 	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // passedOn has the options of "migrate" that go to the API of the guest, each with the types of
@@ -81,8 +81,8 @@ func queueReadable(ctx context.Context, e *cli.Edit, command ha.Command) (ha.Com
 
 // masterCompatibility returns why the master may not understand a feature, or "" if it does.
 func masterCompatibility(ctx context.Context, q *cli.Query, f release.Feature) string {
-	data, err := q.Read(ctx, pmxcfsio.ManagerStatusFile)
-	manager, unreadable := ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, data)
+	data, err := q.Read(ctx, store.ManagerStatusFile)
+	manager, unreadable := ha.ParseManagerStatus(store.ManagerStatusFile, data)
 	if err != nil || unreadable != nil || manager.MasterNode == "" || snapshot.Freshness(q.Clock.Now(), manager.Timestamp) != snapshot.FreshStatus {
 		return "there is no active master, and the next one may not know " + f.Name
 	}

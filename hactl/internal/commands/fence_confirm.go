@@ -15,8 +15,8 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/store"
 	"pveha/node/barrier"
-	"pveha/pmxcfsio"
 )
 
 // fenceConfirm implements "fence confirm".
@@ -26,7 +26,7 @@ func fenceConfirm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	corosync, err := e.Read(ctx, pmxcfsio.CorosyncFile)
+	corosync, err := e.Read(ctx, store.CorosyncFile)
 	if err != nil {
 		return err
 	}
@@ -98,16 +98,16 @@ func deliverConfirmation(ctx context.Context, e *cli.Edit, s *snapshot.Snapshot,
 // barrierRequests returns the requests of the sync barrier, or nil. It fails if neither the barrier nor a
 // master would receive a confirmation.
 func barrierRequests(ctx context.Context, q *cli.Query, s *snapshot.Snapshot) ([]byte, error) {
-	asked, err := q.Read(ctx, pmxcfsio.RollCallFile)
+	asked, err := q.Read(ctx, store.BarrierFile)
 	if err == nil && asked == nil && !takesConfirmations(s) {
-		return nil, fmt.Errorf("cannot confirm now: the nodes that wait have not written %s; see 'journalctl -u pve-ha-lrm' there", snapshot.Path(pmxcfsio.RollCallFile))
+		return nil, fmt.Errorf("cannot confirm now: the nodes that wait have not written %s; see 'journalctl -u pve-ha-lrm' there", snapshot.Path(store.BarrierFile))
 	}
 	return asked, err
 }
 
 // releaseBarrier writes a fencing confirmation for the pending requests of the sync barrier.
 func releaseBarrier(ctx context.Context, e *cli.Edit, command ha.Command, asked []byte) error {
-	name := pmxcfsio.LRMStatusFile(command.Node)
+	name := store.LRMStatusFile(command.Node)
 	text, err := e.Read(ctx, name)
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func releaseBarrier(ctx context.Context, e *cli.Edit, command ha.Command, asked 
 	if err != nil {
 		status = nil // the daemons also take a damaged status for none
 	}
-	return e.Editor.Write(ctx, pmxcfsio.ConfirmedFile(command.Node), barrier.Confirmation(command.Confirmation, command.Node, asked, status))
+	return e.Editor.Write(ctx, store.ConfirmedFile(command.Node), barrier.Confirmation(command.Confirmation, command.Node, asked, status))
 }
 
 // otherAbsentNodes names the offline nodes that need no confirmation, but may still delay the start.
@@ -162,7 +162,7 @@ func confirmable(ctx context.Context, q *cli.Query, node string) (*snapshot.Snap
 // crmMayWait reports whether a CRM has started a sync barrier on a node whose LRM is stopped or being
 // replaced. No status file shows the wait in that case.
 func crmMayWait(ctx context.Context, q *cli.Query, s *snapshot.Snapshot) bool {
-	asked, err := q.Read(ctx, pmxcfsio.RollCallFile)
+	asked, err := q.Read(ctx, store.BarrierFile)
 	if err != nil {
 		return false
 	}

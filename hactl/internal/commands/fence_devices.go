@@ -12,7 +12,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/snapshot"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // deviceReview is the configured devices, and which of them can be used with the agents of this node.
@@ -52,23 +52,23 @@ func (r deviceReview) unusable(node string) (devices []unusableDevice) {
 // readFenceConfig reads the fencing configuration. If fence.cfg is unusable, it returns the rest
 // together with a *hacfg.FenceError.
 func readFenceConfig(ctx context.Context, q *cli.Query) (c fence.Config, err error) {
-	dc, err := snapshot.ReadConfig(ctx, q.Files, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
+	dc, err := snapshot.ReadConfig(ctx, q.Files, store.DatacenterFile, hacfg.ParseDatacenter)
 	if err != nil {
 		return c, err
 	}
 	c.Mode = cmp.Or(dc.Fencing, hacfg.FencingWatchdog)
-	if c.FenceOptions, err = snapshot.ReadConfig(ctx, q.Files, pmxcfsio.FenceOptionsFile, hacfg.ParseFenceOptions); err != nil {
+	if c.FenceOptions, err = snapshot.ReadConfig(ctx, q.Files, store.FenceOptionsFile, hacfg.ParseFenceOptions); err != nil {
 		return c, err
 	}
-	data, err := q.Read(ctx, pmxcfsio.CorosyncFile)
+	data, err := q.Read(ctx, store.CorosyncFile)
 	if err != nil {
 		return c, err
 	}
 	c.Corosync = hacfg.ParseCorosync(data)
-	if data, err = q.Read(ctx, pmxcfsio.FenceFile); err != nil {
+	if data, err = q.Read(ctx, store.FenceFile); err != nil {
 		return c, err
 	}
-	c.Devices, err = hacfg.ParseFenceStrictly(snapshot.Path(pmxcfsio.FenceFile), data)
+	c.Devices, err = hacfg.ParseFenceStrictly(snapshot.Path(store.FenceFile), data)
 	return c, err
 }
 
@@ -101,7 +101,7 @@ func fenceTest(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		fmt.Fprintln(out, u)
 	}
 	if len(levels)+len(unusable) == 0 {
-		fmt.Fprintf(q.Stdio.Err, "node '%s' has no device in %s\n", node, snapshot.Path(pmxcfsio.FenceFile))
+		fmt.Fprintf(q.Stdio.Err, "node '%s' has no device in %s\n", node, snapshot.Path(store.FenceFile))
 	}
 	for _, level := range levels {
 		for _, command := range level.Commands {

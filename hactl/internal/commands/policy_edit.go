@@ -20,8 +20,8 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/platform"
+	"pveha/internal/store"
 	"pveha/node/recorder"
-	"pveha/pmxcfsio"
 )
 
 // addPolicy implements "policy add".
@@ -83,7 +83,7 @@ func editPolicies(ctx context.Context, e *cli.Edit, prefix string, p cmdline.Par
 		if err != nil {
 			return err
 		}
-		_ = planned.Editor.Write(ctx, pmxcfsio.PoliciesFile, text) // a draft does not fail
+		_ = planned.Editor.Write(ctx, store.PoliciesFile, text) // a draft does not fail
 		after := planned.Examine(ctx).Policies
 		if after.File.Lookup(p.Get("policy")) != nil { // a removal needs no check, and must work whatever else is wrong
 			if after.Err != nil {
@@ -97,12 +97,12 @@ func editPolicies(ctx context.Context, e *cli.Edit, prefix string, p cmdline.Par
 		if i := slices.IndexFunc(notes, func(n policy.Note) bool { return n.Kind == policy.Futile && n.Policy == p.Get("policy") }); i >= 0 {
 			return errors.New(notes[i].Text)
 		}
-		before, err := e.Read(ctx, pmxcfsio.PoliciesFile)
+		before, err := e.Read(ctx, store.PoliciesFile)
 		if err != nil {
 			return err
 		}
 		change = recorder.PolicyChange(p.Get("policy"), before, text)
-		return e.Editor.Write(ctx, pmxcfsio.PoliciesFile, text)
+		return e.Editor.Write(ctx, store.PoliciesFile, text)
 	})
 	if err != nil {
 		return err
@@ -133,9 +133,9 @@ func editedPolicies(ctx context.Context, q *cli.Query, p cmdline.Params, edit fu
 		return nil, err
 	}
 	text, err := file.Write()
-	if len(text) > pmxcfsio.MaxFileSize {
+	if len(text) > store.MaxFileSize {
 		return nil, platform.Errorf("%s would have %d bytes, and {pmxcfs} allows %d: use a tag in place of long lists",
-			snapshot.Path(pmxcfsio.PoliciesFile), len(text), pmxcfsio.MaxFileSize)
+			snapshot.Path(store.PoliciesFile), len(text), store.MaxFileSize)
 	}
 	return text, err
 }
@@ -251,7 +251,7 @@ func markedList(ctx context.Context, q *cli.Query, list string) (string, error) 
 // reported by "lint".
 func dropFromPolicies(ctx context.Context, e *cli.Edit, sid ha.SID) {
 	if file, err := e.Quietly().Policies(ctx); err == nil && file.Purge(sid) {
-		_ = e.Write(ctx, pmxcfsio.PoliciesFile, file.Write)
+		_ = e.Write(ctx, store.PoliciesFile, file.Write)
 	}
 }
 
@@ -274,7 +274,7 @@ func addOrderChain(ctx context.Context, planned *cli.Edit, name string, sids []h
 		before = append(before, named)
 	}
 	trial := planned.Draft()
-	if err := trial.Write(ctx, pmxcfsio.PoliciesFile, file.Write); err != nil {
+	if err := trial.Write(ctx, store.PoliciesFile, file.Write); err != nil {
 		return err
 	}
 	after := trial.Examine(ctx).Policies
@@ -284,7 +284,7 @@ func addOrderChain(ctx context.Context, planned *cli.Edit, name string, sids []h
 	if err := cmp.Or(refuseCycles(ctx, planned.Query, after.Plan.Circles), refuseExcess(ctx, planned.Query, after.Beyond)); err != nil {
 		return err
 	}
-	return planned.Write(ctx, pmxcfsio.PoliciesFile, file.Write)
+	return planned.Write(ctx, store.PoliciesFile, file.Write)
 }
 
 // removeOrderChain removes the policies of [addOrderChain].
@@ -299,5 +299,5 @@ func removeOrderChain(ctx context.Context, e *cli.Edit, name string, sids []ha.S
 			file.Remove(p.ID)
 		}
 	}
-	return e.Write(ctx, pmxcfsio.PoliciesFile, file.Write)
+	return e.Write(ctx, store.PoliciesFile, file.Write)
 }

@@ -16,7 +16,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/history"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // maxReason is the length of a reason in characters, at most.
@@ -67,7 +67,7 @@ func acceptRisk(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	e.RecordChange(history.Config{File: pmxcfsio.RisksFile, Section: describeRisks(chosen), Added: true})
+	e.RecordChange(history.Config{File: store.RisksFile, Section: describeRisks(chosen), Added: true})
 	return nil
 }
 
@@ -200,7 +200,7 @@ func removeRisk(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	e.RecordChange(history.Config{File: pmxcfsio.RisksFile, Section: describeRisks(removed), Removed: true})
+	e.RecordChange(history.Config{File: store.RisksFile, Section: describeRisks(removed), Removed: true})
 	return nil
 }
 
@@ -210,7 +210,7 @@ func editRisks(ctx context.Context, e *cli.Edit, change func(*risks.File) ([]byt
 		return err
 	}
 	return e.Locked(ctx, "", func(ctx context.Context) error {
-		raw, err := e.Read(ctx, pmxcfsio.RisksFile)
+		raw, err := e.Read(ctx, store.RisksFile)
 		if err != nil {
 			return err
 		}
@@ -218,15 +218,15 @@ func editRisks(ctx context.Context, e *cli.Edit, change func(*risks.File) ([]byt
 		if err != nil {
 			return err
 		}
-		if len(text) > pmxcfsio.MaxFileSize {
-			return platform.Errorf("%s would have %d bytes, and {pmxcfs} allows %d: give a shorter reason", snapshot.Path(pmxcfsio.RisksFile), len(text), pmxcfsio.MaxFileSize)
+		if len(text) > store.MaxFileSize {
+			return platform.Errorf("%s would have %d bytes, and {pmxcfs} allows %d: give a shorter reason", snapshot.Path(store.RisksFile), len(text), store.MaxFileSize)
 		}
-		return e.Editor.Write(ctx, pmxcfsio.RisksFile, text)
+		return e.Editor.Write(ctx, store.RisksFile, text)
 	})
 }
 
 func listRisks(ctx context.Context, q *cli.Query, p cmdline.Params) error {
-	raw, err := q.Read(ctx, pmxcfsio.RisksFile)
+	raw, err := q.Read(ctx, store.RisksFile)
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // simulateCommand describes "simulate".
@@ -75,7 +75,7 @@ func predict(ctx context.Context, q *cli.Query, option string, nodes []string) (
 	case option == "maintenance":
 		return predictor.Maintain(nodes[0])
 	}
-	dc, err := snapshot.ReadConfig(ctx, q.Files, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
+	dc, err := snapshot.ReadConfig(ctx, q.Files, store.DatacenterFile, hacfg.ParseDatacenter)
 	if err != nil {
 		return nil, err
 	}

@@ -19,7 +19,7 @@ import (
 	"pveha/internal/inert"
 	"pveha/internal/perljson"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 var checkOption = cmdline.Option{
@@ -102,7 +102,7 @@ func runStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 // printState prints the content of the status files.
 func printState(ctx context.Context, q *cli.Query) error {
 	fmt.Fprintln(q.Stdio.Out, "full cluster state:")
-	data, err := q.Read(ctx, pmxcfsio.ManagerStatusFile)
+	data, err := q.Read(ctx, store.ManagerStatusFile)
 	if err != nil {
 		return err
 	}

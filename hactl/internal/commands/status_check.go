@@ -13,7 +13,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/metrics"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // checkTimeout is the default of --timeout. It is longer than pmxcfs hangs when a node leaves, and shorter than
@@ -53,7 +53,7 @@ func checkVerdict(ctx context.Context, q *cli.Query, patience time.Duration) (me
 	switch {
 	case err == nil:
 		return cluster.Check(), nil
-	case errors.Is(err, pmxcfsio.ErrTimeout) || q.Reach(ctx) != nil: // it has gone down meanwhile
+	case errors.Is(err, store.ErrTimeout) || q.Reach(ctx) != nil: // it has gone down meanwhile
 		return metrics.Down(err.Error()), nil //nolint:nilerr // that is the verdict
 	}
 	return metrics.Verdict{}, err
@@ -65,14 +65,14 @@ func readMonitored(ctx context.Context, q *cli.Query, patience time.Duration) (*
 	if err != nil {
 		return nil, err
 	}
-	accepted, err := q.Read(ctx, pmxcfsio.RisksFile)
+	accepted, err := q.Read(ctx, store.RisksFile)
 	if err != nil {
 		return nil, err
 	}
 	if s.MembersErr != nil {
 		return nil, s.MembersErr
 	}
-	description, err := q.Read(ctx, pmxcfsio.CorosyncFile)
+	description, err := q.Read(ctx, store.CorosyncFile)
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // ConfigLockSource is a [Source] that can look at the lock of the HA configuration.
@@ -37,7 +37,7 @@ func (s *Snapshot) ReadConfigLock(ctx context.Context, source Source) {
 	held := err == nil && taken != 0
 	if held && s.Now.Unix()-int64(taken) >= stuckAfter {
 		remedy := ha.WaitConfigLock.UntilEvent().Remedy(s.Node)
-		s.StuckLock = &StuckLock{Name: pmxcfsio.DomainLock(pmxcfsio.HADomain), Since: int64(taken), Remedy: remedy}
+		s.StuckLock = &StuckLock{Name: store.DomainLock(store.HADomain), Since: int64(taken), Remedy: remedy}
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"pveha/crm/placement"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // FaultSources is what [Snapshot.ReadFaults] needs beside the snapshot.
@@ -48,7 +48,7 @@ func (s *Snapshot) ReadFaults(ctx context.Context, src FaultSources) {
 	})
 	s.Faults, s.Gaps = survey.Faults, survey.Gaps
 	if s.Faults != nil {
-		raw, _ := src.Read(pmxcfsio.RisksFile) // then nothing is accepted
+		raw, _ := src.Read(store.RisksFile) // then nothing is accepted
 		s.accepted = risks.Parse(raw)
 	}
 	s.Replicas = map[ha.SID][]feasible.Replica{}
@@ -61,10 +61,10 @@ func (s *Snapshot) ReadFaults(ctx context.Context, src FaultSources) {
 
 // compileRules returns the rules as the master applies them. Other reports name the problems of their files.
 func (s *Snapshot) compileRules(src FaultSources) *placement.Rules {
-	raw, _ := src.Read(pmxcfsio.RulesFile)
-	rules, _ := hacfg.ParseRules(pmxcfsio.RulesFile, raw)
-	raw, _ = src.Read(pmxcfsio.GroupsFile)
-	groups, _ := hacfg.ParseGroups(pmxcfsio.GroupsFile, raw)
+	raw, _ := src.Read(store.RulesFile)
+	rules, _ := hacfg.ParseRules(store.RulesFile, raw)
+	raw, _ = src.Read(store.GroupsFile)
+	groups, _ := hacfg.ParseGroups(store.GroupsFile, raw)
 	return placement.Compile(rules, groups, maps.Clone(s.Services), slices.Sorted(maps.Keys(s.Manager.NodeStatus)))
 }
 

@@ -13,7 +13,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // WaitingForProof is shown in place of the state of a service that is not watchdog-protected, and whose
@@ -80,7 +80,7 @@ func (s *Snapshot) WaitStep(node string) string {
 
 // readSplitBrainRisk finds out whether lost nodes may have quorum, as the master would.
 func readSplitBrainRisk(ctx context.Context, files Files, s *Snapshot) error {
-	data, err := files.Read(ctx, pmxcfsio.CorosyncFile)
+	data, err := files.Read(ctx, store.CorosyncFile)
 	members := fence.Members{}
 	for node, state := range s.Manager.NodeStatus {
 		members[node] = nodestate.Member{Online: state == ha.NodeOnline || state == ha.NodeMaintenance}

@@ -13,17 +13,17 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Source reads the cluster file system. *[pmxcfsio.FS] implements it.
 type Source interface {
 	Quorate(ctx context.Context) (bool, error)
 	Read(ctx context.Context, name string) ([]byte, error)
-	Members(ctx context.Context) (pmxcfsio.Members, error)
-	Guests(ctx context.Context) (pmxcfsio.Guests, error)
+	Members(ctx context.Context) (store.Members, error)
+	Guests(ctx context.Context) (store.Guests, error)
 	KV(ctx context.Context, node, key string) ([]byte, error)
-	Usage(ctx context.Context) (map[string]pmxcfsio.UsageRow, error)
+	Usage(ctx context.Context) (map[string]store.UsageRow, error)
 }
 
 // Files reads and parses single files and lists of the cluster. It caches nothing, so a command that holds
@@ -86,19 +86,19 @@ func ReadConfig[T any](ctx context.Context, files Files, name string, parse func
 
 // Resources reads resources.cfg.
 func (files Files) Resources(ctx context.Context) (*hacfg.Resources, error) {
-	return ReadConfig(ctx, files, pmxcfsio.ResourcesFile, hacfg.ParseResources)
+	return ReadConfig(ctx, files, store.ResourcesFile, hacfg.ParseResources)
 }
 
 // Groups reads groups.cfg.
 func (files Files) Groups(ctx context.Context) (*hacfg.Groups, error) {
-	return ReadConfig(ctx, files, pmxcfsio.GroupsFile, hacfg.ParseGroups)
+	return ReadConfig(ctx, files, store.GroupsFile, hacfg.ParseGroups)
 }
 
 // Rules reads the rules. It prints a warning for each rule that is not applied because
 // a part of it is not understood.
 func (files Files) Rules(ctx context.Context) (*hacfg.Rules, error) {
-	warned := files.warned[pmxcfsio.RulesFile]
-	r, err := ReadConfig(ctx, files, pmxcfsio.RulesFile, hacfg.ParseRules)
+	warned := files.warned[store.RulesFile]
+	r, err := ReadConfig(ctx, files, store.RulesFile, hacfg.ParseRules)
 	if err != nil || warned {
 		return r, err
 	}
@@ -129,11 +129,11 @@ func (r IgnoredRule) String() string {
 // IgnoredRules returns the rules that are not applied because a part of them is not
 // understood. It prints no problems.
 func (files Files) IgnoredRules(ctx context.Context) ([]IgnoredRule, error) {
-	data, err := files.Read(ctx, pmxcfsio.RulesFile)
+	data, err := files.Read(ctx, store.RulesFile)
 	if err != nil {
 		return nil, err
 	}
-	r, _ := hacfg.ParseRules(Path(pmxcfsio.RulesFile), data)
+	r, _ := hacfg.ParseRules(Path(store.RulesFile), data)
 	ignored := []IgnoredRule{}
 	for _, p := range r.NotUnderstood() {
 		ignored = append(ignored, newIgnoredRule(&p))
@@ -143,12 +143,12 @@ func (files Files) IgnoredRules(ctx context.Context) ([]IgnoredRule, error) {
 
 // Policies reads the policy file.
 func (files Files) Policies(ctx context.Context) (*hacfg.Policies, error) {
-	return ReadConfig(ctx, files, pmxcfsio.PoliciesFile, hacfg.ParsePolicies)
+	return ReadConfig(ctx, files, store.PoliciesFile, hacfg.ParsePolicies)
 }
 
 // RegisteredTags returns the tags that only an administrator may set.
 func (files Files) RegisteredTags(ctx context.Context) ([]string, error) {
-	dc, err := ReadConfig(ctx, files.quiet(), pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
+	dc, err := ReadConfig(ctx, files.quiet(), store.DatacenterFile, hacfg.ParseDatacenter)
 	if err != nil {
 		return nil, err
 	}
@@ -157,11 +157,11 @@ func (files Files) RegisteredTags(ctx context.Context) ([]string, error) {
 
 // ManagerStatus reads the status of the manager, empty if there is none.
 func (files Files) ManagerStatus(ctx context.Context) (*ha.ManagerStatus, error) {
-	data, err := files.Read(ctx, pmxcfsio.ManagerStatusFile)
+	data, err := files.Read(ctx, store.ManagerStatusFile)
 	if err != nil || len(data) == 0 {
 		return &ha.ManagerStatus{}, err
 	}
-	return orEmpty(ha.ParseManagerStatus(Path(pmxcfsio.ManagerStatusFile), data))
+	return orEmpty(ha.ParseManagerStatus(Path(store.ManagerStatusFile), data))
 }
 
 // orEmpty treats JSON without any key of a status as an empty status, like the Perl
@@ -185,15 +185,15 @@ func (files Files) LRMStatus(ctx context.Context, node string) (*ha.LRMStatus, e
 	case len(data) == 0:
 		return &ha.LRMStatus{}, nil
 	}
-	return orEmpty(ha.ParseLRMStatus(Path(pmxcfsio.LRMStatusFile(node)), data))
+	return orEmpty(ha.ParseLRMStatus(Path(store.LRMStatusFile(node)), data))
 }
 
 // ReadLRM reads the status file of a node's LRM. If it is missing, it prints a message and returns nil.
 func (files Files) ReadLRM(ctx context.Context, node string) ([]byte, error) {
-	name := pmxcfsio.LRMStatusFile(node)
+	name := store.LRMStatusFile(node)
 	data, err := files.Source.Read(ctx, name)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, pmxcfsio.ErrBadName): // a node with a bad name has no file
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, store.ErrBadName): // a node with a bad name has no file
 		fmt.Fprintf(files.Warnings, "unable to read file '%s'\n", Path(name))
 		return nil, nil
 	case err != nil:
@@ -204,7 +204,7 @@ func (files Files) ReadLRM(ctx context.Context, node string) ([]byte, error) {
 
 // PendingCommands returns the commands that the CRM has not read yet.
 func (files Files) PendingCommands(ctx context.Context) ([]string, error) {
-	data, err := files.Read(ctx, pmxcfsio.CommandsFile)
+	data, err := files.Read(ctx, store.CommandsFile)
 	return ha.CommandLines(string(data)), err
 }
 
@@ -225,7 +225,7 @@ func (files Files) Nodes(ctx context.Context) ([]string, error) {
 }
 
 // Guests returns all guests of the cluster by ID.
-func (files Files) Guests(ctx context.Context) (map[string]pmxcfsio.Guest, error) {
+func (files Files) Guests(ctx context.Context) (map[string]store.Guest, error) {
 	guests, err := files.Source.Guests(ctx)
 	return maps.Collect(guests.All()), cannot(platform.Text("list the {guests}"), err)
 }
@@ -254,7 +254,7 @@ func (files Files) Services(ctx context.Context, r *hacfg.Resources) (map[ha.SID
 }
 
 // ServicesOf fills in the defaults of each resource, and the node that has its guest.
-func ServicesOf(r *hacfg.Resources, guests map[string]pmxcfsio.Guest) map[ha.SID]ha.ServiceConfig {
+func ServicesOf(r *hacfg.Resources, guests map[string]store.Guest) map[ha.SID]ha.ServiceConfig {
 	services := make(map[ha.SID]ha.ServiceConfig, len(r.ByID))
 	for sid, resource := range r.ByID {
 		service := resource.Service()

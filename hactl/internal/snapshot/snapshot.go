@@ -16,7 +16,7 @@ import (
 	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Snapshot is the state of the cluster as one node sees it.
@@ -32,7 +32,7 @@ type Snapshot struct {
 	// Online is Members with this node, which always counts as online.
 	Online map[string]bool
 
-	Guests     map[string]pmxcfsio.Guest // by ID
+	Guests     map[string]store.Guest // by ID
 	Resources  *hacfg.Resources
 	Services   map[ha.SID]ha.ServiceConfig // the resources with their defaults and nodes
 	Datacenter *hacfg.Datacenter           // [Take] reads it only if there is a master
@@ -91,7 +91,7 @@ func Take(ctx context.Context, files Files, node string, now func() time.Time) (
 	}
 	s.Now = now()
 	if s.HasMaster() {
-		if s.Datacenter, err = ReadConfig(ctx, files, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter); err != nil {
+		if s.Datacenter, err = ReadConfig(ctx, files, store.DatacenterFile, hacfg.ParseDatacenter); err != nil {
 			return nil, err
 		}
 		if err := readSplitBrainRisk(ctx, files, s); err != nil {
@@ -176,10 +176,10 @@ func (s *Snapshot) isDamaged(name string) bool {
 }
 
 // ManagerDamaged reports whether the status of the master cannot be parsed.
-func (s *Snapshot) ManagerDamaged() bool { return s.isDamaged(pmxcfsio.ManagerStatusFile) }
+func (s *Snapshot) ManagerDamaged() bool { return s.isDamaged(store.ManagerStatusFile) }
 
 // LRMDamaged reports the same of the LRM of a node.
-func (s *Snapshot) LRMDamaged(node string) bool { return s.isDamaged(pmxcfsio.LRMStatusFile(node)) }
+func (s *Snapshot) LRMDamaged(node string) bool { return s.isDamaged(store.LRMStatusFile(node)) }
 
 // DamagedFiles returns all status files that cannot be parsed.
 func (s *Snapshot) DamagedFiles() (files []DamagedFile) {

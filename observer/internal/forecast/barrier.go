@@ -6,8 +6,8 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/barrier"
-	"pveha/pmxcfsio"
 )
 
 // filePrefix begins the names of all files of the forecast.
@@ -83,7 +83,7 @@ func (r *syncBarrier) step(s *Sample) permission {
 }
 
 // watchWithoutQuorum lets the record of contacts continue while the node has no quorum.
-func (r *syncBarrier) watchWithoutQuorum(members pmxcfsio.Members, at ha.Epoch) {
+func (r *syncBarrier) watchWithoutQuorum(members store.Members, at ha.Epoch) {
 	s := &Sample{At: at, Members: fence.Members{}, Version: fence.MembersVersion{Changes: members.Version}}
 	for node, m := range members.Nodes {
 		s.Members[node] = nodestate.Member{Online: m.Online}

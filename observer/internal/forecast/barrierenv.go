@@ -6,8 +6,8 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/node/barrier"
-	"pveha/pmxcfsio"
 )
 
 // barrierEnv shows a sync barrier the observed cluster as if all nodes ran the pve-ha-go daemons. What the sync barrier writes
@@ -40,13 +40,13 @@ func (e *barrierEnv) NewWord() string {
 	return strconv.Itoa(e.words)
 }
 
-func (e *barrierEnv) ClusterMembers() (pmxcfsio.Members, error) {
-	members := pmxcfsio.Members{Node: e.node, Version: e.sample.Version.Changes, Nodes: map[string]pmxcfsio.Member{}}
+func (e *barrierEnv) ClusterMembers() (store.Members, error) {
+	members := store.Members{Node: e.node, Version: e.sample.Version.Changes, Nodes: map[string]store.Member{}}
 	if e.noQuorum {
-		members.Cluster = &pmxcfsio.Cluster{}
+		members.Cluster = &store.Cluster{}
 	}
 	for node, member := range e.sample.Members {
-		members.Nodes[node] = pmxcfsio.Member{Online: member.Online}
+		members.Nodes[node] = store.Member{Online: member.Online}
 	}
 	return members, nil
 }
@@ -54,7 +54,7 @@ func (e *barrierEnv) ClusterMembers() (pmxcfsio.Members, error) {
 func (e *barrierEnv) Corosync() (hacfg.Corosync, error) { return e.sample.Fencing.Corosync, nil }
 
 func (e *barrierEnv) Read(name string) ([]byte, error) {
-	if name == pmxcfsio.FenceOptionsFile && e.sample.Fencing.StartAlone {
+	if name == store.FenceOptionsFile && e.sample.Fencing.StartAlone {
 		return []byte("start-alone: 1\n"), nil
 	}
 	return e.files[name], nil

@@ -14,7 +14,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // Sample is the cluster at one moment, as a node with quorum sees it.
@@ -101,7 +101,7 @@ func New(node, boot string, own *ha.LRMStatus, disk Disk, record history.Sink) *
 }
 
 // NoQuorum notes that the node has no quorum, and which members it sees at a time of the monotonic clock.
-func (f *Forecaster) NoQuorum(members pmxcfsio.Members, at ha.Epoch) {
+func (f *Forecaster) NoQuorum(members store.Members, at ha.Epoch) {
 	f.last = nil
 	f.hadNoQuorum = true
 	f.barrier.watchWithoutQuorum(members, at)

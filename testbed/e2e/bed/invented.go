@@ -11,7 +11,7 @@ import (
 	"pveha/crm"
 	crmpve "pveha/crm/pve"
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
+	"pveha/internal/store"
 )
 
 // InventedRelease is a release of pve-ha-manager that does not exist. It differs from its
@@ -108,5 +108,5 @@ func (m *inventedMaster) WriteManagerStatus(s *ha.ManagerStatus) error {
 		entries[sid] = entry.encode()
 	}
 	status["service_status"], status["calendar"] = entries.encode(), json.RawMessage(inventedCalendar)
-	return m.Files.Write(m.Context(), pmxcfsio.ManagerStatusFile, status.encode())
+	return m.Files.Write(m.Context(), store.ManagerStatusFile, status.encode())
 }

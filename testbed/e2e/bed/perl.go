@@ -11,7 +11,6 @@ import (
 
 	crmpve "pveha/crm/pve"
 	"pveha/internal/ha"
-	"pveha/internal/store"
 	"pveha/internal/sys/daemon"
 	"pveha/lrm/action"
 	"pveha/lrm/agent"
@@ -97,7 +96,7 @@ func perlEnvironment() (hanode.Config, *pmxcfsio.FS, error) {
 	}
 	fs, err := pmxcfsio.New(pmxcfsio.Config{IPC: ipcc.New(ipcc.Config{})})
 	return hanode.Config{
-		Node: node, Files: store.Pmxcfs{FS: fs}, Log: sayEntry, Waker: hanode.NewWaker(), Links: linkwatch.Config{Off: true},
+		Node: node, Files: hanode.Pmxcfs{FS: fs}, Log: sayEntry, Waker: hanode.NewWaker(), Links: linkwatch.Config{Off: true},
 		StateDir: "/run/perl-standin",
 	}, fs, err
 }
