@@ -19,7 +19,7 @@ import (
 
 // asked is a history in which the administrator calls ha-manager.
 type asked struct {
-	*Cluster
+	*simulation
 	t *testing.T
 	// prepare may change the environment of a call.
 	prepare func(env *hactl.Env, stdio *hactl.Stdio)
@@ -35,9 +35,9 @@ func newAsked(t *testing.T, text string) *asked {
 	t.Helper()
 	h, err := Decode(strings.NewReader(text))
 	require.NoError(t, err, text)
-	c, err := newCluster(h)
+	c, err := newSimulation(h)
 	require.NoError(t, err)
-	return &asked{Cluster: c, t: t, prepare: func(*hactl.Env, *hactl.Stdio) {}}
+	return &asked{simulation: c, t: t, prepare: func(*hactl.Env, *hactl.Stdio) {}}
 }
 
 // atNight is the clock of a process in a time zone in which a history begins at 03:13.

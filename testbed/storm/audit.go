@@ -38,6 +38,9 @@ const (
 // audit checks the invariants of the cluster.
 type audit struct {
 	c      *Cluster
+	vitals []*vitals // by node ID, from 1
+	meter  *meter    // nil unless the history is measured
+	calls  calls
 	found  []Violation       // the first violation of each invariant by pve-ha-go
 	status *ha.ManagerStatus // the status that was written last, or that has won a join
 	active map[ha.SID]active
@@ -62,6 +65,45 @@ type audit struct {
 
 	evacuations evacuations
 	commands    commandAudit
+}
+
+// newAudit returns the audit of a cluster that has not run yet, and makes it the observer of that cluster.
+func newAudit(c *Cluster) *audit {
+	a := &audit{c: c, failures: map[string]bool{}, reasons: newReasonAudit(), truth: newTruth(c)}
+	a.recovery.a, a.policies.a, a.evacuations.a, a.stops.audit = a, a, a, a
+	a.vouchers = vouchers{a: a, unguarded: map[ha.SID]string{}, vouched: map[ha.SID]map[*node]bool{}}
+	a.commands = newCommandAudit(a)
+	for _, n := range c.nodes {
+		a.vitals = append(a.vitals, &vitals{a: a, n: n})
+	}
+	for _, f := range c.history.Files {
+		if f.Name == store.PoliciesFile {
+			a.policies.policiesWritten([]byte(f.Text))
+		}
+	}
+	c.observer = a
+	return a
+}
+
+// of returns what the audit has noted about a node.
+func (a *audit) of(n *node) *vitals { return a.vitals[n.id-1] }
+
+// selfFenceTimeout returns the timeout that the LRM of a node has published since its boot, or 0.
+func (a *audit) selfFenceTimeout(n *node) ha.Epoch { return a.of(n).promise }
+
+// violations returns the first violation of each invariant by pve-ha-go so far.
+func (a *audit) violations() []Violation { return a.found }
+
+// everySecond does the checks that no event triggers.
+func (a *audit) everySecond() {
+	for _, v := range a.vitals {
+		v.lookForTrouble()
+		v.lookForDoubt()
+	}
+	a.look()
+	a.recovery.followRecovery()
+	a.closeCalls()
+	a.meter.sample(a.calls.open)
 }
 
 // active is the time since which the master wants a service on a node.
@@ -110,8 +152,8 @@ func protected(state ha.ServiceState) bool {
 	return false
 }
 
-// moved is called when the configuration of a guest has been moved.
-func (a *audit) moved(p *process, sid ha.SID, old, to string) {
+// Moved is called when the configuration of a guest has been moved.
+func (a *audit) Moved(p *process, sid ha.SID, old, to string) {
 	a.truth.renamed(p, sid, old, to)
 	from := a.c.byName[old]
 	if from == nil || old == to {
@@ -127,8 +169,8 @@ func (a *audit) moved(p *process, sid ha.SID, old, to string) {
 	}
 }
 
-// lockTaken is called when a process has taken a free lock.
-func (a *audit) lockTaken(p *process, path string) {
+// LockTaken is called when a process has taken a free lock.
+func (a *audit) LockTaken(p *process, path string) {
 	for _, n := range a.c.nodes {
 		if n == p.node || path != store.LockPath(store.AgentLock(n.name)) {
 			continue
@@ -153,14 +195,14 @@ func (a *audit) serviceOn(sid ha.SID, n *node) *ha.ServiceStatus {
 	return nil
 }
 
-// written is called when a file has been replaced.
-func (a *audit) written(p *process, name string, data []byte) {
+// Written is called when a file has been replaced.
+func (a *audit) Written(p *process, name string, data []byte) {
 	if p.node.emu.Muted() {
 		return // no other node has it
 	}
 	if name == store.LRMStatusFile(p.node.name) {
 		a.notePromise(p, data)
-		p.node.rollback = rollback{lastStatus: data}
+		a.of(p.node).rollback = rollback{lastStatus: data}
 	}
 	if name == store.RulesFile {
 		a.truth.rulesEditedAt = a.c.loop.Now()
@@ -191,7 +233,7 @@ func (a *audit) adopt(latest statusCopy) {
 	if a.status != nil && a.status.Disarm != nil && status.Disarm == nil {
 		a.armed = a.c.loop.Now()
 		for _, n := range a.c.nodes {
-			n.armed = a.armed + n.delay
+			a.of(n).armed = a.armed + n.delay
 		}
 	}
 	now := map[ha.SID]active{}
@@ -252,30 +294,30 @@ func (a *audit) look() {
 				continue
 			}
 			rearmed := min(since, n.guests[sid].since) <= a.armed // a command to move does not change that
-			if late > 0 || rearmed && n.vitals.trouble.begin < a.armed+rearmDelay {
-				since = max(since, n.vitals.trouble.end) // it could not take the lock, or read that the stack is armed again
+			if late > 0 || rearmed && a.of(n).trouble.begin < a.armed+rearmDelay {
+				since = max(since, a.of(n).trouble.end) // it could not take the lock, or read that the stack is armed again
 			}
 			if late > 0 {
 				since = max(since, a.expiryBegan())
 			}
 			if rearmed {
-				since = max(since, n.armed)
+				since = max(since, a.of(n).armed)
 			}
 			since = max(since, n.guests[sid].since)
 			if n.guests[sid].unchecked {
-				since = max(since, n.vitals.noLRM, n.vitals.slow)
+				since = max(since, a.of(n).noLRM, a.of(n).slow)
 			}
 			if m := n.guests[sid]; m.unmanaged { // the LRM cannot protect the guest before reading that it is managed
-				if n.ownStatus().ServiceStatus[sid] == nil {
+				if a.ownStatus(n).ServiceStatus[sid] == nil {
 					m.unlisted = now
 				}
-				since = max(since, n.vitals.trouble.end, n.vitals.noLRM, n.vitals.slow, m.unlisted)
+				since = max(since, a.of(n).trouble.end, a.of(n).noLRM, a.of(n).slow, m.unlisted)
 				m.unmanaged = now-since <= armDelay+late || !held
 			}
 			if now-since > armDelay+late && !n.mux.armed(nameLRM) && !a.exempt(n, sid) {
 				a.violated(Watched, "%s runs on %s, which no watchdog resets", sid, n.name)
 			}
-			if now-max(since, fresh) > n.resetDeadline()+late && !a.guarded(n) && !a.exempt(n, sid) {
+			if now-max(since, fresh) > resetDeadlineOf(n)+late && !a.guarded(n) && !a.exempt(n, sid) {
 				what := "is not held"
 				if held {
 					what = fmt.Sprintf("was refreshed %.0f s ago", (now - fresh).Seconds())
@@ -294,7 +336,7 @@ func (a *audit) lookForOwnLock(n *node) {
 	if !waits || a.c.loop.Now()-refreshed <= relockDelay {
 		return
 	}
-	own := n.ownStatus()
+	own := a.ownStatus(n)
 	if !n.holdsOwnLock() || own.NodeStatus[n.name] != ha.NodeOnline { // a node that is to be fenced must not get it
 		return
 	}
@@ -302,7 +344,7 @@ func (a *audit) lookForOwnLock(n *node) {
 		if s := own.ServiceStatus[sid]; a.serviceOn(sid, n) == nil || s.Node != n.name || s.State != ha.Started || n.guests[sid] != nil {
 			continue
 		}
-		since := max(refreshed, n.vitals.trouble.end, n.vitals.noLRM, n.vitals.slow, n.vitals.doubt.until, a.active[sid].since)
+		since := max(refreshed, a.of(n).trouble.end, a.of(n).noLRM, a.of(n).slow, a.of(n).doubt.until, a.active[sid].since)
 		if wait := a.c.loop.Now() - since; wait > relockDelay && !a.exempt(n, sid) {
 			a.violated(Runs, "%s waits for %s, which has not refreshed its own lock for %.0f s", sid, n.name, wait.Seconds())
 		}
@@ -318,7 +360,7 @@ func (a *audit) exempt(n *node, sid ha.SID) bool {
 		return false
 	}
 	s := status.ServiceStatus[sid]
-	return status.Disarm != nil || s != nil && s.State == ha.Freeze && a.c.byName[status.MasterNode].vitals.delayedLately()
+	return status.Disarm != nil || s != nil && s.State == ha.Freeze && a.of(a.c.byName[status.MasterNode]).delayedLately()
 }
 
 // expiryBegan returns the time since which the deciding node has measured the lifetime
@@ -327,7 +369,7 @@ func (a *audit) exempt(n *node, sid ha.SID) bool {
 func (a *audit) expiryBegan() time.Duration {
 	for _, n := range a.c.nodes {
 		if n.power && n.emu.State() == cfsemu.StateRunning {
-			return n.vitals.noFiles
+			return a.of(n).noFiles
 		}
 	}
 	return 0
@@ -378,29 +420,9 @@ func (a *audit) requestedState(n *node, sid ha.SID) ha.RequestState {
 	return resource.Service().State
 }
 
-// runsOn returns the nodes on which a guest runs.
-func (a *audit) runsOn(sid ha.SID) []string {
-	var nodes []string
-	for _, n := range a.c.nodes {
-		if n.guests[sid] != nil {
-			nodes = append(nodes, n.name)
-		}
-	}
-	return nodes
-}
-
-// filesOn returns the nodes that have a guest's configuration.
-func (a *audit) filesOn(sid ha.SID) []string {
-	var nodes []string
-	onlooker := a.c.quorate()
-	if onlooker == nil {
-		return nil
-	}
-	for _, n := range a.c.nodes {
-		folder := map[string]string{"vm": "qemu-server", "ct": "lxc"}[sid.Type()]
-		if _, err := onlooker.emu.IPC().Config("nodes/" + n.name + "/" + folder + "/" + sid.Name() + ".conf"); err == nil {
-			nodes = append(nodes, n.name)
-		}
-	}
-	return nodes
+// resetDeadlineOf returns the constant resetDeadline, extended if the node's watchdog device takes
+// longer than it reports.
+func resetDeadlineOf(n *node) time.Duration {
+	reported := max(n.watchdog.Device, ha.DefaultDeviceTimeout)
+	return resetDeadline + time.Duration(reported*(n.driver().factor-1))*time.Second
 }

@@ -20,20 +20,17 @@ type statusCopy struct {
 }
 
 // ownStatus returns the manager status in the node's own copy of the files. It is empty if there is none.
-func (n *node) ownStatus() *ha.ManagerStatus {
+func (a *audit) ownStatus(n *node) *ha.ManagerStatus {
 	text := n.emu.Disk().File(store.ManagerStatusFile)
-	if n.copy.status != nil && bytes.Equal(text, n.copy.text) {
-		return n.copy.status
+	if a.of(n).copy.status != nil && bytes.Equal(text, a.of(n).copy.text) {
+		return a.of(n).copy.status
 	}
-	n.copy = n.c.audit.latest
-	if n.copy.status == nil || !bytes.Equal(text, n.copy.text) {
-		n.copy = statusCopy{bytes.Clone(text), cmp.Or(n.c.records.parse(text), &ha.ManagerStatus{})}
+	a.of(n).copy = a.latest
+	if a.of(n).copy.status == nil || !bytes.Equal(text, a.of(n).copy.text) {
+		a.of(n).copy = statusCopy{bytes.Clone(text), cmp.Or(n.c.records.parse(text), &ha.ManagerStatus{})}
 	}
-	return n.copy.status
+	return a.of(n).copy.status
 }
-
-// holdsOwnLock reports whether the node holds its agent lock according to its own replica.
-func (n *node) holdsOwnLock() bool { return n.emu.Disk().Writer(n.lockOf(nameLRM)) == n.id }
 
 // followJoin adopts the status that has won a join, once all members have it.
 func (a *audit) followJoin() {
@@ -48,16 +45,16 @@ func (a *audit) followJoin() {
 	}
 	first := members[0]
 	for _, n := range members {
-		if n.emu.Muted() || n.vitals.delayedLately() || n.emu.Disk().Version() != first.emu.Disk().Version() {
+		if n.emu.Muted() || a.of(n).delayedLately() || n.emu.Disk().Version() != first.emu.Disk().Version() {
 			return
 		}
 	}
-	won := first.ownStatus()
-	if won.MasterNode == "" || bytes.Equal(first.copy.text, a.latest.text) || a.c.renames > 0 {
+	won := a.ownStatus(first)
+	if won.MasterNode == "" || bytes.Equal(a.of(first).copy.text, a.latest.text) || a.c.renames > 0 {
 		return
 	}
 	a.c.note("...", "the status of %s has won a join", won.MasterNode)
-	a.adopt(first.copy)
+	a.adopt(a.of(first).copy)
 }
 
 // rollback tracks whether the cluster has lost the last status that a node's LRM wrote.
@@ -71,13 +68,13 @@ type rollback struct {
 // are marked as unmanaged. The master must not assume that they are protected.
 func (a *audit) lookForRollback(n *node) {
 	member := a.c.quorate()
-	if member == nil || n.mux.armed(nameLRM) || member.vitals.delayedLately() || n.vitals.delayedLately() {
+	if member == nil || n.mux.armed(nameLRM) || a.of(member).delayedLately() || a.of(n).delayedLately() {
 		return
 	}
-	if bytes.Equal(member.emu.Disk().File(store.LRMStatusFile(n.name)), n.rollback.lastStatus) {
+	if bytes.Equal(member.emu.Disk().File(store.LRMStatusFile(n.name)), a.of(n).rollback.lastStatus) {
 		return
 	}
-	n.rollback.since = cmp.Or(n.rollback.since, a.c.loop.Now())
+	a.of(n).rollback.since = cmp.Or(a.of(n).rollback.since, a.c.loop.Now())
 	for _, m := range n.guests {
 		m.unmanaged = true
 	}
@@ -87,7 +84,7 @@ func (a *audit) lookForRollback(n *node) {
 // round since.
 func (a *audit) masterMayNotKnow(n *node) bool {
 	const round = 10 * time.Second
-	return n.rollback.since > 0 && a.wroteAt < n.rollback.since+round
+	return a.of(n).rollback.since > 0 && a.wroteAt < a.of(n).rollback.since+round
 }
 
 // lookForReturnedErrors lets the administrator clear an error once more if a stale copy still has it.
@@ -96,7 +93,7 @@ func (a *audit) lookForReturnedErrors() {
 	if member == nil || len(a.failures) == 0 {
 		return
 	}
-	for sid, s := range member.ownStatus().ServiceStatus {
+	for sid, s := range a.ownStatus(member).ServiceStatus {
 		if _, pending := a.c.mayFail[sid]; !pending && s.State == ha.Error && a.failures[s.UID] {
 			a.c.mayFail[sid] = false
 		}

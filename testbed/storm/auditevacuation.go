@@ -22,6 +22,7 @@ const reportLifetime = 90 * time.Second
 
 // evacuations is the state for checking [Evacuates].
 type evacuations struct {
+	a     *audit
 	count int // since the beginning
 	// moves counts the evacuations of each guest since limit was set. It is nil if there is no limit.
 	moves map[ha.SID]int
@@ -42,26 +43,26 @@ func (w *evacuations) logged(master *node, e ha.Entry) {
 	c := master.c
 	impaired, from := ha.SID(match[2]), c.byName[match[3]]
 	w.count++
-	optedIn := c.audit.policies.allowed(hacfg.HealthPolicy, impaired, func(p *hacfg.Policy) bool { return p.MoveAfter != nil })
+	optedIn := w.a.policies.allowed(hacfg.HealthPolicy, impaired, func(p *hacfg.Policy) bool { return p.MoveAfter != nil })
 	faultEnds := max(from.partial.link.ends, from.partial.diskTest.ends)
 	switch {
 	case !optedIn:
-		c.audit.violated(Evacuates, "%s is evacuated without a policy", impaired)
-	case faultEnds == 0, c.loop.Now()-faultEnds > reportLifetime && c.loop.Now()-master.vitals.trouble.end > reportLifetime:
-		c.audit.violated(Evacuates, "%s is evacuated from %s, which has no fault", impaired, from.name)
+		w.a.violated(Evacuates, "%s is evacuated without a policy", impaired)
+	case faultEnds == 0, c.loop.Now()-faultEnds > reportLifetime && c.loop.Now()-w.a.of(master).trouble.end > reportLifetime:
+		w.a.violated(Evacuates, "%s is evacuated from %s, which has no fault", impaired, from.name)
 	case w.moves != nil:
 		w.moves[e.SID]++
 		if w.moves[e.SID] > w.limit {
-			c.audit.violated(Evacuates, "%s is evacuated more than %d times", e.SID, w.limit)
+			w.a.violated(Evacuates, "%s is evacuated more than %d times", e.SID, w.limit)
 		}
 	}
 }
 
 // requireEmpty checks that no started guest runs on a node.
-func (*evacuations) requireEmpty(n *node) {
+func (w *evacuations) requireEmpty(n *node) {
 	for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
-		if n.c.audit.was(sid, ha.Started) {
-			n.c.audit.violated(Evacuates, "%s still runs on %s", sid, n.name)
+		if w.a.was(sid, ha.Started) {
+			w.a.violated(Evacuates, "%s still runs on %s", sid, n.name)
 		}
 	}
 }
@@ -72,23 +73,23 @@ func (a *audit) hasLasted(o outage) bool {
 	return o.lasts(now) && now-o.began > checkAge
 }
 
-// killsToMove checks [NoHarm] just before a worker kills a guest because of its storage.
-func (a *audit) killsToMove(n *node, sid ha.SID) {
+// KillsToMove checks [NoHarm] just before a worker kills a guest because of its storage.
+func (a *audit) KillsToMove(n *node, sid ha.SID) {
 	if n.disks.hangsUntil == 0 || a.c.loop.Now()-n.disks.hangsUntil > checkAge {
 		a.violated(NoHarm, "%s is killed on %s, where its disk works", sid, n.name)
 	}
-	a.stopsToHandOver(n, sid)
+	a.StopsToHandOver(n, sid)
 }
 
-// stopsToHandOver checks [NoHarm] just before a worker stops a guest that it will hand over itself.
-func (a *audit) stopsToHandOver(n *node, sid ha.SID) {
+// StopsToHandOver checks [NoHarm] just before a worker stops a guest that it will hand over itself.
+func (a *audit) StopsToHandOver(n *node, sid ha.SID) {
 	if a.hasLasted(n.partial.mount) {
 		a.violated(NoHarm, "%s is stopped on %s, where its stop cannot be verified", sid, n.name)
 	}
 }
 
-// stopsToMigrate checks [NoHarm] just before a worker has the API stop a guest and move it.
-func (a *audit) stopsToMigrate(n, to *node, sid ha.SID) {
+// StopsToMigrate checks [NoHarm] just before a worker has the API stop a guest and move it.
+func (a *audit) StopsToMigrate(n, to *node, sid ha.SID) {
 	if a.hasLasted(n.partial.ssh) || a.hasLasted(to.partial.ssh) {
 		a.violated(NoHarm, "%s is stopped on %s, which cannot reach %s by ssh", sid, n.name, to.name)
 	}

@@ -18,9 +18,9 @@ func (a *audit) notePromise(p *process, data []byte) {
 	}
 	a.vouchers.noteAnswers(p.node, status)
 	p.node.orders.noteResults(status)
-	p.node.promise = 0
+	a.of(p.node).promise = 0
 	if t := status.Promised(); t != (ha.Timeouts{}) {
-		p.node.promise = t.Promise()
+		a.of(p.node).promise = t.Promise()
 	}
 }
 
@@ -30,19 +30,19 @@ func (a *audit) notePromise(p *process, data []byte) {
 func (a *audit) lookForBrokenPromise(n *node) {
 	refreshed, held := a.c.locks.agentLock(n)
 	age := a.c.loop.Now() - refreshed
-	if !held || n.promise == 0 || age <= time.Duration(n.promise)*time.Second {
+	if !held || a.of(n).promise == 0 || age <= time.Duration(a.of(n).promise)*time.Second {
 		return
 	}
 	for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
 		if s := a.serviceOn(sid, n); s != nil && (protected(s.State) || s.State == ha.Fence) && !n.guests[sid].unmanaged && !a.exempt(n, sid) {
-			a.violated(Locked, "%s runs on %s %.1f s after the last refresh, and %d s were promised", sid, n.name, age.Seconds(), n.promise)
+			a.violated(Locked, "%s runs on %s %.1f s after the last refresh, and %d s were promised", sid, n.name, age.Seconds(), a.of(n).promise)
 		}
 	}
 }
 
-// removesLock is called when a process is about to remove a lock. A takeover must not take the
+// RemovesLock is called when a process is about to remove a lock. A takeover must not take the
 // manager lock from a CRM that still acts as master.
-func (a *audit) removesLock(p *process, path string, lock *held) {
+func (a *audit) RemovesLock(p *process, path string, lock *held) {
 	a.lookAtMargin(p, path, lock)
 	if path != store.LockPath(store.ManagerLock) || lock.owner == p.node || !a.c.locks.holds(p.node, store.TakeoverLock) {
 		return
@@ -91,8 +91,8 @@ func (a *audit) hasManagedProcess(n *node) bool {
 	return slices.ContainsFunc(sids, func(sid ha.SID) bool { return a.status == nil || a.status.ServiceStatus[sid] != nil })
 }
 
-// switchesOff is called when a CRM starts an agent to switch a node off.
-func (a *audit) switchesOff(by, target *node) {
+// SwitchesOff is called when a CRM starts an agent to switch a node off.
+func (a *audit) SwitchesOff(by, target *node) {
 	if by == target || !a.c.locks.holds(by, store.ManagerLock) && !a.c.locks.holds(by, store.TakeoverLock) {
 		a.violated(Braked, "%s switches off %s", by.name, target.name)
 	}

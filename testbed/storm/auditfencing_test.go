@@ -12,28 +12,32 @@ import (
 )
 
 // A node may report that its guests are gone while it runs one that HA does not manage.
-func TestOnlyAManagedGuestForbidsTheEarlyRemovalOfALock(t *testing.T) {
-	b := setup{"default", Native, Native, hacfg.FencingWatchdog, false}.start(t)
-	n := b.slave()
-	lrm := n.lrm.process
-	n.units.stopDaemon(nameLRM, time.Hour)
-	b.pass(time.Minute)
-	require.NotEmpty(t, n.guests)
-	require.False(t, n.mux.armed(nameLRM))
-	removeLock := func() {
-		b.audit.lookAtMargin(b.master().crm.process, n.lockOf(nameLRM), &held{owner: n, by: lrm, died: b.loop.Now()})
-	}
-
-	removeLock()
-	require.Len(t, b.audit.found, 1)
-	require.Equal(t, Margin, b.audit.found[0].Invariant)
-
-	b.audit.found = nil
-	for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
-		b.person([]string{string(sid), "ignored"}, setState)
+func TestEarlyRemovalOfLock(t *testing.T) {
+	removeLock := func(t *testing.T, managed bool) []Violation {
+		t.Helper()
+		b := setup{"default", Native, Native, hacfg.FencingWatchdog, false}.start(t)
+		n := b.slave()
+		lrm := n.lrm.process
+		n.units.stopDaemon(nameLRM, time.Hour)
 		b.pass(time.Minute)
+		if !managed {
+			for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
+				b.injector.person([]string{string(sid), "ignored"}, setState)
+				b.pass(time.Minute)
+			}
+		}
+		require.NotEmpty(t, n.guests)
+		require.False(t, n.mux.armed(nameLRM))
+		b.audit.RemovesLock(b.master().crm.process, n.lockOf(nameLRM), &held{owner: n, by: lrm, died: b.loop.Now()})
+		return b.audit.violations()
 	}
-	require.NotEmpty(t, n.guests)
-	removeLock()
-	require.Empty(t, b.audit.found)
+
+	t.Run("a managed guest forbids it", func(t *testing.T) {
+		found := removeLock(t, true)
+		require.Len(t, found, 1)
+		require.Equal(t, Margin, found[0].Invariant)
+	})
+	t.Run("a guest outside HA does not", func(t *testing.T) {
+		require.Empty(t, removeLock(t, false))
+	})
 }

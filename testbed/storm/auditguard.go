@@ -19,7 +19,7 @@ func (a *audit) lookForFalseGuard(n *node) {
 	if other != nil && a.c.history.corosync().TwoNode && !slices.Contains(other.emu.Online(), n.name) {
 		other = nil // each side has quorum and a status of its own, and the flag proves nothing there
 	}
-	if other != nil && !other.vitals.delayedLately() && a.c.records.status(other).Timestamp == a.status.Timestamp {
+	if other != nil && !a.of(other).delayedLately() && a.c.records.status(other).Timestamp == a.status.Timestamp {
 		views = append(views, other.view()) // it is not older than that of the node
 	}
 	for _, sid := range slices.Sorted(maps.Keys(n.guests)) {

@@ -59,6 +59,12 @@ func (a *audit) checkHistory() Told {
 	return told
 }
 
+// judgeTimeline returns what is wrong with the lines of a timeline.
+func (a *audit) judgeTimeline(lines []timeline.Line) []string {
+	_, problems := a.truth.check(lines)
+	return problems
+}
+
 func (t *truth) check(lines []timeline.Line) (told Told, problems []string) {
 	h := historyCheck{
 		truth:    t,

@@ -49,7 +49,7 @@ func TestTheAuditFindsAFalseHistory(t *testing.T) {
 			{history.CauseRecovery, toldAs(history.CauseFound, true), "no master has found it"},
 		},
 	} {
-		c, err := newCluster(night(master))
+		c, err := newSimulation(night(master))
 		require.NoError(t, err)
 		c.records.whole = true
 		r, err := c.play()
@@ -58,7 +58,7 @@ func TestTheAuditFindsAFalseHistory(t *testing.T) {
 		for _, test := range tests {
 			lines := timeline.Build(r.Events)
 			i := slices.IndexFunc(lines, func(l timeline.Line) bool { return l.Cause == test.cause })
-			_, problems := c.audit.truth.check(slices.Replace(lines, i, i+1, test.forge(lines[i])...))
+			problems := c.audit.judgeTimeline(slices.Replace(lines, i, i+1, test.forge(lines[i])...))
 			require.Contains(t, strings.Join(problems, "\n"), test.want, "%s master: %s", master, test.cause)
 		}
 	}

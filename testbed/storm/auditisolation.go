@@ -55,11 +55,12 @@ type stop struct {
 // waiting for them earlier, by the time that the stop needs.
 func (a *stopAudit) stopBegins(n *node) {
 	a.count.Begun++
-	now, h := a.c.loop.Now(), n.vitals.health
+	now, h := a.c.loop.Now(), a.of(n).health
 	waited := now-h.hang.begin+ha.DefaultStopTime*time.Second >= a.c.history.explained()
 	if left := !n.emu.Member() && now-h.restarted > settleTime; !left || !waited {
 		a.spares(n, "stopping its guests")
 	}
+	a.of(n).stop.unproven = true
 }
 
 // recoveredFrom is called when a master has taken a guest from a node.
@@ -72,7 +73,7 @@ func (a *stopAudit) recoveredFrom(n *node, sid ha.SID, master *process) {
 // lookForBars is called every second. It records the documented conditions that prevent a node from
 // stopping its guests.
 func (a *stopAudit) lookForBars(n *node) {
-	s, now := &n.vitals.stop, a.c.loop.Now()
+	s, now := &a.of(n).stop, a.c.loop.Now()
 	if !a.c.fencing.Isolation.Stop || n.lrm == nil {
 		s.sound = 0
 		return
@@ -94,7 +95,7 @@ func (a *stopAudit) bar(n *node) string {
 	switch {
 	case n.lrm.Frozen():
 		return "as the LRM stood still"
-	case n.vitals.stop.informed != n.lrm:
+	case a.of(n).stop.informed != n.lrm:
 		return "as the LRM had not read the setting"
 	case n.alone != nil && n.alone.ResetAt != 0 && n.clocks.up() >= time.Duration(n.alone.Uptime+a.c.fencing.Isolation.ResetAfter)*time.Second:
 		return "by isolation-reset-minutes"
@@ -117,7 +118,7 @@ func (a *stopAudit) bar(n *node) string {
 
 // expired is called when the multiplexer of a node gives up on a daemon that is silent.
 func (a *stopAudit) expired(n *node, p *process) {
-	switch s := &n.vitals.stop; {
+	switch s := &a.of(n).stop; {
 	case !a.c.fencing.Isolation.Stop || p.name != nameLRM || n.stacks[nameLRM] != Native:
 	case s.unproven:
 		a.count.Unproven++

@@ -11,9 +11,9 @@ import (
 // stopped. The other node may have lost power, which corosync must first detect.
 const newsTime = 30 * time.Second
 
-// kills checks [JustifiedKill] just before a kill. It judges by the processes that really exist,
+// Kills checks [JustifiedKill] just before a kill. It judges by the processes that really exist,
 // not by what a daemon has reported about them.
-func (a *audit) kills(n *node, sid ha.SID) {
+func (a *audit) Kills(n *node, sid ha.SID) {
 	if why := a.objection(n, sid); why != "" {
 		a.violated(JustifiedKill, "%s is killed on %s, %s", sid, n.name, why)
 	}
@@ -29,7 +29,7 @@ func (a *audit) objection(n *node, sid ha.SID) string {
 		return ""
 	case h == h.migration.receiver && h.migration.canSucceed():
 		return "and its migration is in progress"
-	case h.migration.canResume():
+	case a.canResume(h.migration):
 		return "and its source could be resumed"
 	}
 	return ""
@@ -43,22 +43,17 @@ func (a *audit) ranElsewhere(n *node, sid ha.SID) bool {
 	})
 }
 
-// canSucceed reports whether the task is at work on a member of the cluster, and has not given up.
-func (m *migration) canSucceed() bool {
-	return !m.over && !m.Dead() && m.node.emu.Member() && m.node.hasLocked(m.sid)
-}
-
 // canResume reports whether a migration has broken off with both QEMUs intact, the guest is wanted, and
 // two pve-ha-go LRMs are able to find that out.
-func (m *migration) canResume() bool {
+func (a *audit) canResume(m *migration) bool {
 	source, c := m.node.husks[m.sid], m.node.c
 	if source == nil || source.migration != m || source.stale || source.refused || m.to.husks[m.sid] != m.receiver || c.othersHadPart[m.sid] {
 		return false
 	}
-	s := m.node.ownStatus().ServiceStatus[m.sid]
+	s := a.ownStatus(m.node).ServiceStatus[m.sid]
 	wanted := s != nil && s.Node == m.node.name && (s.State == ha.Started || s.State == ha.Migrate)
 	able := func(n *node) bool {
-		return n.emu.Member() && c.loop.Now()-max(n.vitals.noLRM, n.vitals.slow, n.writesFailUntil, n.stalledUntil) > newsTime
+		return n.emu.Member() && c.loop.Now()-max(a.of(n).noLRM, a.of(n).slow, n.writesFailUntil, n.stalledUntil) > newsTime
 	}
-	return wanted && !m.paused && slices.Equal(c.audit.filesOn(m.sid), []string{m.node.name}) && able(m.node) && able(m.to)
+	return wanted && !m.paused && slices.Equal(a.c.filesOn(m.sid), []string{m.node.name}) && able(m.node) && able(m.to)
 }

@@ -25,29 +25,29 @@ const tellTime = 30 * time.Second
 func (a *audit) lookForNeed(n *node) {
 	now, member := a.c.loop.Now(), n.emu.Member()
 	ours := n.stacks[nameLRM] == Native && n.stacks[nameCRM] == Native
-	sound := member && ours && n.vitals.trouble.end < now && n.vitals.noLRM < now && n.delay == 0
+	sound := member && ours && a.of(n).trouble.end < now && a.of(n).noLRM < now && n.delay == 0
 	disarmed := a.status != nil && a.status.Disarm != nil && a.status.Disarm.State == ha.Disarmed
 	switch {
 	case !disarmed || !ours || !n.power:
-		n.vitals.need.disarmed, n.vitals.need.safe = 0, false
-	case n.vitals.need.safe && !sound && n.hasArmed():
-		n.vitals.need.disarmed, n.vitals.need.safe = 0, false
+		a.of(n).need.disarmed, a.of(n).need.safe = 0, false
+	case a.of(n).need.safe && !sound && n.hasArmed():
+		a.of(n).need.disarmed, a.of(n).need.safe = 0, false
 	case !sound || n.orders.running() != nil || n.mux.starved:
-		n.vitals.need.disarmed = 0
-	case n.vitals.need.disarmed == 0:
-		n.vitals.need.disarmed = now
-	case now-n.vitals.need.disarmed > tellTime:
-		n.vitals.need.safe = true
+		a.of(n).need.disarmed = 0
+	case a.of(n).need.disarmed == 0:
+		a.of(n).need.disarmed = now
+	case now-a.of(n).need.disarmed > tellTime:
+		a.of(n).need.safe = true
 	}
 	switch {
 	case len(n.guests)+len(n.husks) > 0 || a.status == nil || a.wantsGuests(n):
-		n.vitals.need.guests, n.vitals.need.knownEmpty = now, false
+		a.of(n).need.guests, a.of(n).need.knownEmpty = now, false
 	case sound:
-		n.vitals.need.knownEmpty = now-n.vitals.need.guests > tellTime
+		a.of(n).need.knownEmpty = now-a.of(n).need.guests > tellTime
 	case member:
-		n.vitals.need.guests = now
+		a.of(n).need.guests = now
 		if n.emu.Writable() { // it may publish a status without that report
-			n.vitals.need.knownEmpty = false
+			a.of(n).need.knownEmpty = false
 		}
 	}
 	for sid, vouched := range a.vouchers.vouched {
@@ -55,13 +55,6 @@ func (a *audit) lookForNeed(n *node) {
 			delete(vouched, n)
 		}
 	}
-}
-
-// hasArmed reports whether HA is armed according to the node's own replica. That write may not have
-// reached any other node.
-func (n *node) hasArmed() bool {
-	status := n.view()
-	return status != nil && status.Disarm == nil
 }
 
 // wantsGuests reports whether a node has a service that is unprotected, may be running, or is to be
@@ -88,7 +81,7 @@ func (a *audit) noteDisarm(p *process, status *ha.ManagerStatus) {
 		return
 	}
 	for _, n := range a.c.nodes {
-		if !n.vitals.ailedLately() && n.emu.Member() && n.mux.armed(nameLRM) && n.stacks[nameLRM] == Native {
+		if !a.of(n).ailedLately() && n.emu.Member() && n.mux.armed(nameLRM) && n.stacks[nameLRM] == Native {
 			a.violated(Unarmed, "%s writes that the stack is disarmed, and the watchdog of %s is open", p.node.name, n.name)
 		}
 	}
@@ -97,12 +90,12 @@ func (a *audit) noteDisarm(p *process, status *ha.ManagerStatus) {
 // needsPowerOff is called when the master starts an agent to switch a node off.
 func (a *audit) needsPowerOff(by, target *node) {
 	if status := a.c.records.status(by); status.Disarm == nil { // the master has not seen a disarm
-		target.vitals.need.safe = false
+		a.of(target).need.safe = false
 	}
 	if _, started := a.wanted(); slices.ContainsFunc(started, func(sid ha.SID) bool { return a.serviceOn(sid, target) != nil }) {
 		return
 	}
-	if by.crm.state() == string(ha.CRMMaster) && target.vitals.need.knownEmpty {
+	if by.crm.state() == string(ha.CRMMaster) && a.of(target).need.knownEmpty {
 		a.violated(PowerKept, "%s switches off %s", by.name, target.name)
 	}
 }

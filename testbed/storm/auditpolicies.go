@@ -148,3 +148,34 @@ func (w *policies) orderSlack(after time.Duration) time.Duration {
 	}
 	return min(time.Duration(len(w.a.c.history.Guests)-1)*(longestPause+longestTimeout)*time.Second, max(failureTime-after, 0))
 }
+
+// safe checks, at the deadline of a cluster shutdown, that no watchdog is open and no managed guest
+// runs. The cluster was settled before the shutdown.
+func (w *policies) safe() {
+	for _, n := range w.a.c.nodes {
+		if n.mux != nil && (n.mux.armed(nameLRM) || n.mux.armed(nameCRM)) {
+			w.a.violated(Parked, "the watchdog of %s is open", n.name)
+		}
+		for _, g := range w.a.c.history.Guests {
+			if n.guests[g.SID] != nil && w.a.status.ServiceStatus[g.SID] != nil { // else HA is to ignore it
+				w.a.violated(Parked, "%s runs on %s", g.SID, n.name)
+			}
+		}
+	}
+	w.parked = true
+}
+
+// back checks that the guests run again once the cluster has had time to start after a shutdown.
+// The administrator has confirmed a missing node only in a two-node cluster.
+func (w *policies) back() {
+	if w.a.c.quorate() == nil {
+		return // it needs the node that is missing
+	}
+	_, started := w.a.wanted()
+	for _, sid := range started {
+		if s := w.a.status.ServiceStatus[sid]; w.a.c.runsOn(sid) == nil && s.State != ha.Error {
+			w.a.violated(Parked, "%s does not run after the start of the cluster, its state is %s", sid, s.State)
+		}
+	}
+	w.done.Blackouts++
+}

@@ -63,13 +63,13 @@ func (r *reasonAudit) look(a *audit) {
 	}
 	var shown *delay.Cluster
 	for _, g := range c.history.Guests {
-		if a.runsOn(g.SID) != nil || a.requestedState(viewer, g.SID) != ha.RequestStarted {
+		if a.c.runsOn(g.SID) != nil || a.requestedState(viewer, g.SID) != ha.RequestStarted {
 			continue
 		}
 		if shown == nil {
-			shown = r.read(viewer)
+			shown = r.read(a, viewer)
 		}
-		facts := newReasonFacts(viewer, g.SID)
+		facts := newReasonFacts(a, viewer, g.SID)
 		r.lockSeen[heldLock{g.SID, lockIn(facts.config)}] = c.loop.Now()
 		flaw := facts.flawOf(shown)
 		if flaw == "" || facts.beyondDaemons(shown.LRMs[facts.host.name]) {
@@ -87,9 +87,9 @@ func (r *reasonAudit) look(a *audit) {
 }
 
 // read returns what a command on a member would read.
-func (r *reasonAudit) read(viewer *node) *delay.Cluster {
+func (r *reasonAudit) read(a *audit, viewer *node) *delay.Cluster {
 	shown := &delay.Cluster{
-		Now: ha.Epoch(viewer.clocks.wall().Unix()), Quorate: true, Manager: viewer.ownStatus(),
+		Now: ha.Epoch(viewer.clocks.wall().Unix()), Quorate: true, Manager: a.ownStatus(viewer),
 		Online: map[string]bool{}, LRMs: map[string]*ha.LRMStatus{},
 	}
 	online := viewer.emu.Online()

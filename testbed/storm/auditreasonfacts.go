@@ -11,6 +11,7 @@ import (
 // reasonFacts is what the simulation knows about a guest that is down, independently of the waits
 // that the daemons have published.
 type reasonFacts struct {
+	a      *audit
 	c      *Cluster
 	viewer *node // where the administrator is
 	sid    ha.SID
@@ -20,8 +21,8 @@ type reasonFacts struct {
 	config []byte           // of the guest
 }
 
-func newReasonFacts(viewer *node, sid ha.SID) reasonFacts {
-	f := reasonFacts{c: viewer.c, viewer: viewer, sid: sid, status: viewer.ownStatus(), host: viewer}
+func newReasonFacts(a *audit, viewer *node, sid ha.SID) reasonFacts {
+	f := reasonFacts{a: a, c: viewer.c, viewer: viewer, sid: sid, status: a.ownStatus(viewer), host: viewer}
 	for _, n := range f.c.nodes {
 		name, err := guest.ConfigName(sid, n.name)
 		f.c.must(err)
@@ -102,9 +103,9 @@ func (f reasonFacts) supports(w ha.Wait) bool {
 	state := f.entry.State
 	switch w.For {
 	case ha.WaitLock: // the LRM looks again only once in a minute
-		return f.c.loop.Now()-f.c.audit.reasons.lockSeen[heldLock{f.sid, w.What}] <= time.Minute
+		return f.c.loop.Now()-f.a.reasons.lockSeen[heldLock{f.sid, w.What}] <= time.Minute
 	case ha.WaitGuest:
-		return f.c.audit.policies.hasPolicies() && f.status.ServiceStatus[ha.SID(w.What)] != nil
+		return f.a.policies.hasPolicies() && f.status.ServiceStatus[ha.SID(w.What)] != nil
 	case ha.WaitNode:
 		return f.anyNamed(w, func(n *node) bool { return n.hasProcess(f.sid) || f.mayBeSilent(n) || n.worksOn(f.sid) })
 	case ha.WaitCurrent, ha.WaitLists:
@@ -124,7 +125,7 @@ func (f reasonFacts) supports(w ha.Wait) bool {
 	case ha.WaitShutdown:
 		return f.host.units.shutdown != "" || !f.lrmWorks(f.host)
 	case ha.WaitMaster:
-		writes := f.c.loop.Now()-f.c.audit.wroteAt <= 20*time.Second
+		writes := f.c.loop.Now()-f.a.wroteAt <= 20*time.Second
 		return !writes || !slices.ContainsFunc(f.c.nodes, func(n *node) bool { return f.works(n.crm, string(ha.CRMMaster)) })
 	case ha.WaitConfigLock:
 		return f.viewer.emu.Disk().Writer("priv/lock/domain-ha") != 0
@@ -151,9 +152,4 @@ func (f reasonFacts) supports(w ha.Wait) bool {
 	case ha.WaitAPI, ha.WaitQuorum: // the simulation has no API, and the viewer has quorum
 	}
 	return false
-}
-
-// worksOn reports whether a process of the node acts on a guest.
-func (n *node) worksOn(sid ha.SID) bool {
-	return slices.ContainsFunc(n.processes, func(p *process) bool { return p.guest == sid || p.moves == sid })
 }

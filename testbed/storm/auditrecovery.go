@@ -1,13 +1,11 @@
 package storm
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/internal/ha"
 	"pveha/internal/store"
@@ -32,22 +30,6 @@ type recovery struct {
 	missing time.Duration // when a wanted guest was last seen not running
 	took    []time.Duration
 }
-
-// fenceConfig returns the fencing configuration of the history.
-func (c *Cluster) fenceConfig() fence.Config {
-	text := func(name string) []byte {
-		data, _ := c.nodes[0].emu.IPC().Config(name) // it may be missing
-		return data
-	}
-	datacenter, _ := hacfg.ParseDatacenter(store.DatacenterFile, text(store.DatacenterFile))
-	config := fence.Config{Mode: cmp.Or(datacenter.Fencing, hacfg.FencingWatchdog), Corosync: hacfg.ParseCorosync(text("corosync.conf"))}
-	config.FenceOptions, _ = hacfg.ParseFenceOptions(store.FenceOptionsFile, text(store.FenceOptionsFile))
-	config.Devices, _ = hacfg.ParseFenceStrictly(store.FenceFile, text(store.FenceFile)) // nil if it is unusable
-	return config
-}
-
-// hasDevices reports whether a pve-ha-go master uses devices to fence a node.
-func (n *node) hasDevices() bool { return len(n.c.fencing.Plan(n.name, ha.Timeouts{}).Levels) > 0 }
 
 // expectRecovery is called when a node of a settled cluster is about to fail. Its guests must
 // leave it in the time that "ha-manager fence status" gives now, and then run, without help.
@@ -89,12 +71,12 @@ func (r *recovery) expectRecovery(n *node) {
 			continue
 		}
 		r.a.c.loop.After(within, func() {
-			if r.a.c.quorate() == nil || slices.Contains(r.a.filesOn(sid), n.name) {
+			if r.a.c.quorate() == nil || slices.Contains(r.a.c.filesOn(sid), n.name) {
 				r.a.violated(InTime, "%s is still on %s after %.0f s, which was to be fenced %s", sid, n.name, within.Seconds(), estimate)
 			}
 		})
-		r.a.c.loop.After(within+startSlack+r.a.c.audit.policies.orderSlack(within+startSlack), func() {
-			if r.a.runsOn(sid) == nil {
+		r.a.c.loop.After(within+startSlack+r.a.policies.orderSlack(within+startSlack), func() {
+			if r.a.c.runsOn(sid) == nil {
 				r.a.violated(InTime, "%s has left %s, and does not run", sid, n.name)
 			}
 		})
@@ -108,7 +90,7 @@ func (r *recovery) expectRecovery(n *node) {
 func (r *recovery) expectWait(n *node, sid ha.SID) {
 	failed := r.a.c.loop.Now()
 	r.a.c.loop.After(startSlack, func() {
-		if stays := slices.Contains(r.a.filesOn(sid), n.name); stays && !r.a.status.WaitsForProof(sid) || !stays && n.devices.saidOff < failed {
+		if stays := slices.Contains(r.a.c.filesOn(sid), n.name); stays && !r.a.status.WaitsForProof(sid) || !stays && n.devices.saidOff < failed {
 			r.a.violated(InTime, "%s does not wait on %s for the word of a person", sid, n.name)
 		}
 	})
@@ -167,7 +149,7 @@ func (r *recovery) followRecovery() {
 		return
 	}
 	_, started := r.a.wanted()
-	if r.a.c.quorate() == nil || slices.ContainsFunc(started, func(sid ha.SID) bool { return r.a.runsOn(sid) == nil }) {
+	if r.a.c.quorate() == nil || slices.ContainsFunc(started, func(sid ha.SID) bool { return r.a.c.runsOn(sid) == nil }) {
 		r.missing = r.a.c.loop.Now()
 	}
 }
@@ -181,7 +163,7 @@ func (r *recovery) settled() {
 	}
 	all, started := r.a.wanted()
 	for _, sid := range all {
-		if files := r.a.filesOn(sid); len(files) != 1 {
+		if files := r.a.c.filesOn(sid); len(files) != 1 {
 			r.a.violated(OnePlace, "%s is on [%s]", sid, strings.Join(files, " "))
 		}
 		r.lookForRemains(sid)
@@ -192,10 +174,22 @@ func (r *recovery) settled() {
 		if s := r.a.status.ServiceStatus[sid]; s != nil {
 			state = s.State
 		}
-		runs, files := r.a.runsOn(sid), r.a.filesOn(sid)
+		runs, files := r.a.c.runsOn(sid), r.a.c.filesOn(sid)
 		if (len(runs) != 1 || !slices.Equal(runs, files)) && !r.awaitsPerson(sid) {
 			r.a.blame(r.a.blameForUnsettled(sid), Runs, "%s runs on [%s], its configuration is on [%s], its state is %s",
 				sid, strings.Join(runs, " "), strings.Join(files, " "), state)
+		}
+	}
+}
+
+// lookForRemains checks that a settled cluster has no QEMU without a guest, and no lock without a task.
+func (r *recovery) lookForRemains(sid ha.SID) {
+	if r.a.c.othersHadPart[sid] || r.a.status.ServiceStatus[sid] == nil || r.awaitsPerson(sid) || r.a.c.migrates(sid) {
+		return
+	}
+	for _, n := range r.a.c.nodes {
+		if n.emu.Member() && n.husks[sid] != nil || n.hasLocked(sid) {
+			r.a.violated(Runs, "a migration of %s has left a QEMU or its lock on %s", sid, n.name)
 		}
 	}
 }

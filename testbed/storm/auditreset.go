@@ -3,6 +3,7 @@ package storm
 import (
 	"time"
 
+	"pveha/internal/ha"
 	"pveha/testbed/cfsemu"
 )
 
@@ -23,6 +24,7 @@ type trouble struct {
 // vitals records the faults that a node has suffered. The audit uses it to decide what can be
 // expected of the node, and which delays and resets are excused.
 type vitals struct {
+	a       *audit
 	n       *node
 	trouble trouble       // the last one
 	absence trouble       // see lookForAbsence
@@ -34,6 +36,11 @@ type vitals struct {
 	need    need
 	loss    loss
 	stop    stop
+
+	rollback rollback
+	copy     statusCopy    // see ownStatus
+	armed    time.Duration // when the status that last armed the stack reached this node
+	promise  ha.Epoch      // the self-fencing timeout that its LRM has published since the boot
 }
 
 // lookForTrouble records the periods in which a node cannot refresh its lock or
@@ -78,21 +85,24 @@ func (v *vitals) lookForAbsence() {
 	}
 }
 
-// reset is called when a node is about to be reset, or to be switched off by a device. If an LRM of the Perl stack shuts
+// Resets is called when a node is about to be reset, or to be switched off by a device. If an LRM of the Perl stack shuts
 // down and a guest has just moved away, it counts the stop of that guest as failed and
 // leaves its watchdog open (shutdown_errors in its LRM.pm).
-func (a *audit) reset(n *node, why string) {
-	a.c.meter.countReset(n)
+func (a *audit) Resets(n *node, why string) {
+	a.meter.countReset(n)
 	if a.policies.parked && a.status.Cluster().GoingDown() {
 		a.violated(Parked, "%s is %s", n.name, why)
 	}
-	if n.vitals.need.safe {
+	if a.of(n).need.safe {
 		a.violated(Unarmed, "%s is %s", n.name, why)
 	}
 	a.spares(n, why)
-	fatal := max(n.vitals.trouble.fatal, n.vitals.absence.fatal)
-	excused := n.units.leftOpen || fatal > 0 && a.c.loop.Now()-fatal < n.resetDeadline()
+	fatal := max(a.of(n).trouble.fatal, a.of(n).absence.fatal)
+	excused := n.units.leftOpen || fatal > 0 && a.c.loop.Now()-fatal < resetDeadlineOf(n)
 	if a.c.history.Benign && !excused {
 		a.blame(a.blameForReset(n), NoReset, "%s is %s", n.name, why)
 	}
 }
+
+// delayedLately reports whether delayed messages may be on their way to a node.
+func (v *vitals) delayedLately() bool { return v.slow > 0 && v.n.c.loop.Now()-v.slow <= maxLag }

@@ -1,7 +1,6 @@
 package storm
 
 import (
-	"slices"
 	"time"
 
 	"pveha/internal/ha"
@@ -28,14 +27,9 @@ type health struct {
 }
 
 // strike notes a fault of the node itself that lasts for d.
-func (v *vitals) strike(d time.Duration) *node {
+func (v *vitals) strike(d time.Duration) {
 	v.health.struck = max(v.health.struck, v.n.c.loop.Now()+d)
-	return v.n
 }
-
-// explained returns the longest hang that faults of other nodes explain: two rounds of corosync,
-// and the time in which pmxcfs does not try to join again.
-func (h *History) explained() time.Duration { return h.hang(2) + h.corosync().timing().Reconnect }
 
 // lookAtHealth is called every second.
 func (v *vitals) lookAtHealth() {
@@ -70,7 +64,7 @@ func (v *vitals) outlasts(hang time.Duration) bool {
 // still runs there, because the LRM must then let the watchdog expire. If the master changes, a
 // fencing can last longer than aftermath.
 func (v *vitals) lookAtFencing() {
-	h, status := &v.health, v.n.c.audit.status
+	h, status := &v.health, v.a.status
 	fenced := status != nil && status.NodeStatus[v.n.name] == ha.NodeFence
 	if fenced && !h.fenced {
 		h.deserved = v.ailedLately()
@@ -90,17 +84,9 @@ func (v *vitals) ailedLately() bool {
 	return v.n.c.loop.Now()-last <= aftermath
 }
 
-// hasLinkDown reports whether a node has a broken link that cannot be blamed on the other end. With
-// two_node the faulty end cannot be determined, so both nodes count.
-func (n *node) hasLinkDown() bool {
-	either := n.c.history.corosync().TwoNode
-	return n.isCutOff() || len(n.c.cut) > 0 &&
-		slices.ContainsFunc(n.c.nodes, func(m *node) bool { return (either || !m.isCutOff()) && !n.c.reaches(n, m) })
-}
-
 // spares checks a node that is about to be reset or switched off.
 func (a *audit) spares(n *node, why string) {
-	if !n.vitals.ailedLately() {
+	if !a.of(n).ailedLately() {
 		a.blame(a.blameForReset(n), Spared, "%s is %s", n.name, why)
 	}
 }

@@ -44,22 +44,9 @@ func (v *vitals) lookForDoubt() {
 // daemons.
 const answerTime = 20 * time.Second
 
-// haveQuorum reports whether nodes would have quorum without all others.
-func (c *Cluster) haveQuorum(nodes []*node) bool {
-	settings, lead := c.history.corosync(), 0
-	for _, n := range c.nodes {
-		if votes := max(settings.Votes[n.name], 1); slices.Contains(nodes, n) {
-			lead += votes
-		} else {
-			lead -= votes
-		}
-	}
-	return len(nodes) > 0 && (lead > 0 || lead == 0 && (settings.QDevice || settings.TwoNode))
-}
-
 // waitsRightly reports whether the members are waiting for a node that may have newer files, and
 // have asked the administrator for help.
 func (r *recovery) waitsRightly(absent *node) bool {
 	member := r.a.c.quorate()
-	return member != nil && member.vitals.doubt.interrupted && absent.vitals.loss.asked && !absent.confirmed
+	return member != nil && r.a.of(member).doubt.interrupted && r.a.of(absent).loss.asked && !absent.confirmed
 }

@@ -10,9 +10,9 @@ import (
 	"pveha/lrm/action"
 )
 
-// startsWorker checks [OneWorker] when an LRM asks for a worker.
-func (a *audit) startsWorker(o *orders, cmd action.Command) {
-	n := o.node
+// StartsWorker checks [OneWorker] when an LRM asks for a worker.
+func (a *audit) StartsWorker(n *node, cmd action.Command) {
+	o := n.orders
 	if n.stacks[nameLRM] == Perl {
 		return
 	}
@@ -30,9 +30,9 @@ func (a *audit) startsWorker(o *orders, cmd action.Command) {
 	}
 }
 
-// closesWatchdog checks [Watched] when a daemon disconnects from the multiplexer. A worker may start a guest at
+// ClosesWatchdog checks [Watched] when a daemon disconnects from the multiplexer. A worker may start a guest at
 // any moment.
-func (a *audit) closesWatchdog(p *process) {
+func (a *audit) ClosesWatchdog(p *process) {
 	n := p.node
 	if p.name != nameLRM || n.stacks[nameLRM] == Perl {
 		return

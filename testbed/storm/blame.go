@@ -27,15 +27,15 @@ func (a *audit) blame(stack Stack, invariant, format string, args ...any) {
 	a.c.note("...", "a Perl daemon breaks %s: %s", invariant, v.Text)
 }
 
-// runs is called when a guest begins to run on a node. A double run belongs to the master that took the
+// GuestRuns is called when a guest begins to run on a node. A double run belongs to the master that took the
 // configuration from a running guest, or else to the LRM that made the second start.
-func (a *audit) runs(second *machine) {
+func (a *audit) GuestRuns(second *machine) {
 	for _, n := range a.c.nodes {
 		first := n.guests[second.sid]
 		if first == nil || first == second {
 			continue
 		}
-		a.c.meter.countDoubleRun()
+		a.meter.countDoubleRun()
 		culprit := cmp.Or(first.culprit, second.culprit, second.node.stacks[nameLRM])
 		first.culprit, second.culprit = culprit, culprit
 		a.blame(culprit, NotTwice, "%s runs on %s and on %s", second.sid, n.name, second.node.name)
@@ -52,7 +52,7 @@ func (a *audit) takenFrom(m *machine, master *process) {
 // its configuration.
 func (a *audit) lookForRepair(m *machine) {
 	only := []string{m.node.name}
-	if m.culprit != "" && m.node.emu.Member() && slices.Equal(a.runsOn(m.sid), only) && slices.Equal(a.filesOn(m.sid), only) && !a.c.migrates(m.sid) {
+	if m.culprit != "" && m.node.emu.Member() && slices.Equal(a.c.runsOn(m.sid), only) && slices.Equal(a.c.filesOn(m.sid), only) && !a.c.migrates(m.sid) {
 		m.culprit = ""
 	}
 }
@@ -70,7 +70,7 @@ func (a *audit) blameForReset(n *node) Stack {
 func (a *audit) blameForUnsettled(sid ha.SID) Stack {
 	for _, n := range a.c.nodes {
 		m := n.guests[sid]
-		if m != nil && m.culprit == Perl && n.isolated && !slices.Contains(a.filesOn(sid), n.name) {
+		if m != nil && m.culprit == Perl && n.isolated && !slices.Contains(a.c.filesOn(sid), n.name) {
 			return Perl
 		}
 	}
@@ -93,7 +93,7 @@ func (a *audit) blameForOutage() Stack {
 		if n.stacks[nameLRM] == Perl {
 			onlyPerl++
 		}
-		status := n.ownStatus()
+		status := a.ownStatus(n)
 		if status.NodeStatus[n.name] != ha.NodeFence && ha.CountFencedServices(status.ServiceStatus, n.name) == 0 {
 			continue
 		}

@@ -5,29 +5,15 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/internal/store"
-	"pveha/testbed/cfsemu"
 )
-
-// view returns the manager status as a node reads it, or nil.
-func (n *node) view() *ha.ManagerStatus {
-	if n.emu.State() != cfsemu.StateRunning { // a call would wait
-		return nil
-	}
-	text, err := n.emu.IPC().Config(store.ManagerStatusFile)
-	if err != nil {
-		return nil
-	}
-	return n.c.records.parse(text)
-}
 
 // byHand lets the administrator act on a guest that HA leaves alone, on the node that has it. qm and pct
 // pass any other guest on to ha-manager (vm_is_ha_managed), and need quorum.
-func (c *Cluster) byHand(sid ha.SID, do func(p *process)) {
+func (c *injector) byHand(sid ha.SID, do func(p *process)) {
 	if c.quorate() == nil || c.inHand[sid] {
 		return
 	}
-	for _, name := range c.audit.filesOn(sid) {
+	for _, name := range c.filesOn(sid) {
 		n := c.byName[name]
 		status := n.view()
 		if !n.power || n.mux == nil || n.units.shutdown != "" || !n.emu.Quorate() || status == nil {
@@ -46,7 +32,7 @@ func (c *Cluster) byHand(sid ha.SID, do func(p *process)) {
 }
 
 // startByHand starts a guest without the HA stack.
-func (c *Cluster) startByHand(sid ha.SID) {
+func (c *injector) startByHand(sid ha.SID) {
 	c.byHand(sid, func(p *process) {
 		name, _ := guest.ConfigName(sid, p.node.name)
 		if text, err := p.node.emu.IPC().Config(name); err == nil && lockIn(text) == "" {
@@ -55,14 +41,8 @@ func (c *Cluster) startByHand(sid ha.SID) {
 	})
 }
 
-// has reports whether a node sees a file.
-func (n *node) has(name string) bool {
-	_, err := n.emu.IPC().Config(name)
-	return err == nil
-}
-
 // moveByHand migrates a guest without the HA stack.
-func (c *Cluster) moveByHand(sid ha.SID, to *node) {
+func (c *injector) moveByHand(sid ha.SID, to *node) {
 	c.byHand(sid, func(p *process) {
 		if p.node == to {
 			return

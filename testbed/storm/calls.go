@@ -3,62 +3,47 @@ package storm
 import (
 	"maps"
 	"strings"
-	"time"
 
 	"pveha/internal/ha"
 )
 
-// Call is a notification that asks the administrator to confirm that a node is off. Further notifications
-// about that node belong to the same call, until the node is back or has been confirmed.
-type Call struct {
-	At     time.Duration
-	Second int // as in [NodeSecond]
-	Node   string
-	Cause  string
-	// Needed means that a guest ran on the node, or that it had a newer manager status than the caller.
-	// The caller cannot know either.
-	Needed bool
-	// Down is the downtime of all guests while the call was open.
-	Down time.Duration
-}
-
 // calls are the calls for an administrator in a history.
 type calls struct {
-	open     map[*node]*Call
-	answered bool // see the event "on-call"
+	open   map[*node]*Call
+	answer func(*node) // see [audit.answerCalls]
 }
 
 // openCalls notes a call for each node that a notification wants confirmed.
-func (c *Cluster) openCalls(from *node, text string) {
-	if c.calls.open == nil {
-		c.calls.open = map[*node]*Call{}
+func (a *audit) openCalls(from *node, text string) {
+	if a.calls.open == nil {
+		a.calls.open = map[*node]*Call{}
 	}
-	for _, n := range c.nodes {
-		if c.calls.open[n] != nil || !strings.Contains(text, "'"+ha.ConfirmCommand(n.name)+"'") {
+	for _, n := range a.c.nodes {
+		if a.calls.open[n] != nil || !strings.Contains(text, "'"+ha.ConfirmCommand(n.name)+"'") {
 			continue
 		}
-		newer := n.ownStatus().Timestamp > from.ownStatus().Timestamp
-		call := &Call{At: c.loop.Now(), Node: n.name, Cause: c.causeOfCall(n, text), Needed: newer || len(n.guests) > 0}
-		c.calls.open[n] = call
-		c.meter.countCall(call)
-		if c.calls.answered && n.dead {
-			n.confirm()
+		newer := a.ownStatus(n).Timestamp > a.ownStatus(from).Timestamp
+		call := &Call{At: a.c.loop.Now(), Node: n.name, Cause: a.causeOfCall(n, text), Needed: newer || len(n.guests) > 0}
+		a.calls.open[n] = call
+		a.meter.countCall(call)
+		if a.calls.answer != nil {
+			a.calls.answer(n)
 		}
 	}
 }
 
-func (c *Cluster) causeOfCall(absent *node, text string) string {
+func (a *audit) causeOfCall(absent *node, text string) string {
 	switch {
-	case c.history.corosync().TwoNode:
+	case a.c.history.corosync().TwoNode:
 		return "two_node"
 	case strings.Contains(text, "newer files"):
 		return "possibly newer files"
 	case strings.Contains(text, "has reported"):
 		return "guest report"
 	}
-	for _, g := range c.history.Guests {
-		why := c.audit.vouchers.unguarded[g.SID]
-		if why != "" && c.audit.serviceOn(g.SID, absent) != nil {
+	for _, g := range a.c.history.Guests {
+		why := a.vouchers.unguarded[g.SID]
+		if why != "" && a.serviceOn(g.SID, absent) != nil {
 			return "unguarded: " + why
 		}
 	}
@@ -66,6 +51,12 @@ func (c *Cluster) causeOfCall(absent *node, text string) string {
 }
 
 // closeCalls ends the calls about nodes that have joined others again.
-func (c *Cluster) closeCalls() {
-	maps.DeleteFunc(c.calls.open, func(n *node, _ *Call) bool { return n.emu.Member() && len(n.emu.Online()) > 1 })
+func (a *audit) closeCalls() {
+	maps.DeleteFunc(a.calls.open, func(n *node, _ *Call) bool { return n.emu.Member() && len(n.emu.Online()) > 1 })
 }
+
+// answerCalls has answer called for each new call, with the node that it is about.
+func (a *audit) answerCalls(answer func(*node)) { a.calls.answer = answer }
+
+// closeCall ends the call about a node, because the administrator confirms that it is off.
+func (a *audit) closeCall(n *node) { delete(a.calls.open, n) }

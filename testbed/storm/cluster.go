@@ -6,18 +6,22 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"pveha/crm/fence"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/storm/internal/vtime"
 )
 
 // Cluster is a simulated cluster that runs a history.
 type Cluster struct {
-	placements []Event   // see notePlacement
-	bystander  Bystander // may be nil
+	observer       Observer
+	skipsRecorders bool      // the change recorders observe nothing, which saves time
+	hasPolicies    bool      // a policy file has been written
+	bystander      Bystander // may be nil
 
 	history *History
 	loop    *vtime.Loop
@@ -43,13 +47,8 @@ type Cluster struct {
 	cue              *cue // nil: none
 	locks            locks
 	notifier         notifier
-	audit            audit
 	journal          []Line
 	records          records
-	calls            calls
-	meter            *meter // nil unless the history is measured
-	ended            bool   // before the end of the history, see endWhenSettled
-	unfinishedEvents int    // see later
 }
 
 // Line is a line of the journal of all nodes.
@@ -116,20 +115,14 @@ func (c clusterClock) Wait(until time.Time, changed <-chan struct{}) {
 	})
 }
 
-// newCluster sets up a history. All machines are off.
+// newCluster sets up a history. All machines are off. The cluster needs an observer before it runs.
 func newCluster(h *History) (*Cluster, error) {
 	c := &Cluster{history: h, loop: &vtime.Loop{}, byName: map[string]*node{}, cut: map[[2]int]bool{}, mayFail: map[ha.SID]bool{}}
 	c.startsFail = map[ha.SID]time.Duration{}
-	c.locks.c, c.notifier.c, c.audit.c = c, c, c
-	c.audit.recovery.a, c.audit.policies.a, c.audit.vouchers.a, c.audit.stops.audit = &c.audit, &c.audit, &c.audit, &c.audit
-	c.audit.failures = map[string]bool{}
+	c.locks.c, c.notifier.c = c, c
 	c.inHand = map[ha.SID]bool{}
 	c.switchoverFaults = map[ha.SID]time.Duration{}
-	c.audit.vouchers.unguarded, c.audit.vouchers.vouched = map[ha.SID]string{}, map[ha.SID]map[*node]bool{}
 	c.paused, c.othersHadPart = map[ha.SID]bool{}, map[ha.SID]bool{}
-	c.audit.reasons = newReasonAudit()
-	c.audit.truth = newTruth(c)
-	c.audit.commands = newCommandAudit(&c.audit)
 	var err error
 	settings := h.corosync()
 	spare := h.spareNodes()
@@ -143,7 +136,7 @@ func newCluster(h *History) (*Cluster, error) {
 		dice := c.dice("clock", i)
 		n := &node{c: c, id: i + 1, name: name, emu: c.emu.Node(name), dead: slices.Contains(spare, name)}
 		n.clocks = clocks{loop: c.loop, rate: 1 + (2*dice.Float64()-1)*maxRateError}
-		n.units.n, n.cluster.n, n.devices.n, n.vitals.n, n.disks.n = n, n, n, n, n
+		n.units.n, n.cluster.n, n.devices.n, n.disks.n = n, n, n, n
 		n.watchdog, n.devices.faults = h.Watchdogs[name], map[string]string{}
 		n.stacks, n.units.stoppedUntil = map[string]Stack{nameCRM: h.CRM[i], nameLRM: h.LRM[i]}, map[string]time.Duration{}
 		n.units.installed, n.places = maps.Clone(n.stacks), map[string]string{}
@@ -161,4 +154,51 @@ func newCluster(h *History) (*Cluster, error) {
 		c.loop.After(time.Duration(c.dice("first", n.id).Int64N(int64(10*time.Second))), n.switchOn)
 	}
 	return c, nil
+}
+
+// fill writes the initial content of the cluster file system.
+func (c *Cluster) fill() error {
+	n := c.nodes[0].emu
+	var resources strings.Builder
+	for _, g := range c.history.Guests {
+		fmt.Fprintf(&resources, "%s: %s\n\tstate %s\n\n", g.SID.Type(), g.SID.Name(), g.State)
+		folder := map[string]string{"vm": "qemu-server", "ct": "lxc"}[g.SID.Type()]
+		if err := n.Write("nodes/"+g.Node+"/"+folder+"/"+g.SID.Name()+".conf", []byte("cores: 1\n")); err != nil {
+			return fmt.Errorf("guest %s: %w", g.SID, err)
+		}
+	}
+	files := append([]File{{store.ResourcesFile, resources.String()}}, c.history.Files...)
+	for _, f := range files {
+		if err := n.Write(f.Name, []byte(f.Text)); err != nil {
+			return fmt.Errorf("%s: %w", f.Name, err)
+		}
+		c.hasPolicies = c.hasPolicies || f.Name == store.PoliciesFile
+	}
+	for _, n := range c.nodes {
+		if err := n.emu.IPC().SetStatus("kv/version-info", []byte(`{"version":"9.1.6"}`+"\x00")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// presence is the state of a node as daemons see it.
+type presence struct {
+	quorate bool
+	files   cfsemu.State
+	online  int
+}
+
+// notePresence wakes the daemons if the quorum, the membership or the state of pmxcfs has changed on a node.
+func (c *Cluster) notePresence() {
+	changed := false
+	for _, n := range c.nodes {
+		present := presence{n.power && n.emu.Quorate(), n.emu.State(), len(n.emu.Online())}
+		changed = changed || present != n.present
+		n.present = present
+	}
+	if changed {
+		c.notifier.tell(crmOf)
+		c.notifier.tell(lrmOf)
+	}
 }

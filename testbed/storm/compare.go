@@ -3,11 +3,7 @@ package storm
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
-
-	"pveha/internal/ha"
-	"pveha/internal/store"
 )
 
 // A single run is not conclusive, because the seed determines which daemon acts first. If two
@@ -86,20 +82,6 @@ func isInherentInPerl(h *History, fault Violation) (bool, error) {
 	return violations >= clearMargin, nil
 }
 
-// placementLead is how long before the end of a calm period a replay moves its guests into place.
-const placementLead = 4 * time.Minute
-
-// notePlacement records the commands that put each guest where it runs now, at the end of a calm period. The
-// stacks place guests differently, and a replay proves nothing if its next fault hits an empty node.
-func (c *Cluster) notePlacement() {
-	at := max(c.loop.Now()-placementLead, 0)
-	for _, g := range c.history.Guests {
-		if nodes := c.audit.runsOn(g.SID); len(nodes) == 1 {
-			c.placements = append(c.placements, Event{at, "command", []string{"relocate", string(g.SID), nodes[0]}})
-		}
-	}
-}
-
 // compare replays a history with several seeds, as it is and all-Perl. It stops when the result is certain.
 func compare(h *History, fault Violation) (*Violation, error) {
 	mixed, perl := 0, 0
@@ -137,53 +119,14 @@ func suffers(h History, seed uint64, fault Violation) (bool, error) {
 func replayedFaults(h History, seed uint64, fault Violation) ([]Violation, error) {
 	h.Seed = seed
 	h.End = fault.At + comparedAftermath
-	c, err := newCluster(&h)
+	c, err := newSimulation(&h)
 	if err != nil {
 		return nil, err
 	}
-	c.audit.onlyCounts = true
+	c.audit.countOnly()
 	r, err := c.play()
 	if err != nil {
 		return nil, err
 	}
 	return r.PerlFaults, nil
-}
-
-func (h *History) hasOurDaemons() bool {
-	switches := slices.ContainsFunc(h.Events, func(e Event) bool { return e.Verb == "switch" })
-	return switches || slices.Contains(h.CRM, Native) || slices.Contains(h.LRM, Native)
-}
-
-// allPerl returns the history with the Perl stack on every node.
-func (h *History) allPerl() History { return h.OnStack(Perl) }
-
-// OnStack returns the history with one stack on every node. It has the default timeouts and no fence
-// devices, because the Perl stack has nothing else.
-func (h *History) OnStack(stack Stack) History {
-	other := *h
-	other.CRM = slices.Repeat([]Stack{stack}, len(h.CRM))
-	other.LRM = other.CRM
-	other.Watchdogs = map[string]ha.Timeouts{}
-	if stack == Native {
-		for _, name := range h.NodeNames() {
-			other.Watchdogs[name] = ha.DefaultTimeouts
-		}
-	}
-	other.Files = slices.Clone(h.Files)
-	for i, f := range other.Files {
-		if f.Name == store.DatacenterFile {
-			other.Files[i].Text = strings.NewReplacer("fencing: hardware\n", "", "fencing: both\n", "").Replace(f.Text)
-		}
-	}
-	other.Events = nil
-	for _, e := range h.Events {
-		switch e.Verb {
-		case "watchdog", "device":
-		case "switch":
-			other.Events = append(other.Events, Event{e.At, e.Verb, []string{e.Args[0], string(stack)}})
-		default:
-			other.Events = append(other.Events, e)
-		}
-	}
-	return other
 }

@@ -3,7 +3,6 @@ package storm
 import (
 	"encoding/base32"
 	"fmt"
-	"strings"
 	"time"
 
 	"pveha/crm"
@@ -93,15 +92,7 @@ func (d *daemon) wake() {
 
 func (d *daemon) entry(e ha.Entry) {
 	d.log("%s %s", e.Level, e.Text)
-	if truth := &d.node.c.audit.truth; strings.HasSuffix(e.Text, "=> master") {
-		truth.tookOver(d.node.view())
-	} else if d.name == nameCRM {
-		truth.logged(e)
-		d.node.c.audit.evacuations.logged(d.node, e)
-	}
-	if strings.HasPrefix(e.Text, "got crm command: disarm-ha") {
-		d.node.c.audit.vouchers.disarmedBy = d.node.name
-	}
+	d.node.c.observer.Logged(d, e)
 }
 
 // environment returns the settings for the environment of a daemon.
@@ -145,13 +136,13 @@ func (e crmEnv) StartAgent(call fence.Call) fence.AgentRun { return e.startAgent
 // Notify implements [crm.Notifier].
 func (e crmEnv) Notify(n nodestate.FenceNotification) {
 	e.log("email %s: %s", n.Prefix, n.Subject)
-	e.node.c.noteCallForHelp(e.node, n.Subject)
+	e.node.c.observer.Notified(e.node, n.Subject)
 }
 
 // Announce implements [crm.Notifier].
 func (e crmEnv) Announce(n crm.Notice) {
 	e.log("email %s", n.Subject)
-	e.node.c.noteCallForHelp(e.node, n.Text)
+	e.node.c.observer.Notified(e.node, n.Text)
 }
 
 func (d *daemon) nativeCRM() iterator {

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	"pveha/internal/ha"
 )
 
 // An administrator who cannot act yet waits. In a generated scenario, an action would otherwise be lost with one
@@ -16,7 +14,7 @@ import (
 const whenUp = "when-up"
 
 // deferredEvent returns the action of an event with the verb [whenUp].
-func (c *Cluster) deferredEvent(e Event) (func(), error) {
+func (c *injector) deferredEvent(e Event) (func(), error) {
 	if len(e.Args) < 2 {
 		return nil, fmt.Errorf("%s: too few arguments (usage: %s NODE|any EVENT)", e, whenUp)
 	}
@@ -47,14 +45,14 @@ func (c *Cluster) deferredEvent(e Event) (func(), error) {
 }
 
 // retry calls try now, and then every second until it returns true.
-func (c *Cluster) retry(try func() (over bool)) {
+func (c *injector) retry(try func() (over bool)) {
 	if !try() {
 		c.later(time.Second, func() { c.retry(try) })
 	}
 }
 
 // later schedules the remainder of an event. "end-when-running" waits for it.
-func (c *Cluster) later(d time.Duration, do func()) {
+func (c *injector) later(d time.Duration, do func()) {
 	c.unfinishedEvents++
 	c.loop.After(d, func() {
 		c.unfinishedEvents--
@@ -62,16 +60,8 @@ func (c *Cluster) later(d time.Duration, do func()) {
 	})
 }
 
-// isUp reports whether a node has booted, is in the cluster, and is not shutting down.
-func (n *node) isUp() bool {
-	booted := n.power && n.lrm != nil && n.crm != nil
-	// The two stacks reset such a node at different times, so the action would be cut short with only one of them.
-	awaitsReset := booted && n.lrm.state != nil && n.lrm.state() == string(ha.LRMLostAgentLock)
-	return booted && !awaitsReset && n.units.shutdown == "" && n.emu.Writable()
-}
-
 // endWhenRunning ends the run once the cluster has been undisturbed for the given time.
-func (c *Cluster) endWhenRunning(wanted, soFar time.Duration) {
+func (c *injector) endWhenRunning(wanted, soFar time.Duration) {
 	if !c.isUndisturbed() {
 		soFar = 0
 	}
@@ -83,7 +73,7 @@ func (c *Cluster) endWhenRunning(wanted, soFar time.Duration) {
 }
 
 // isUndisturbed reports whether all events are over, all guests run, and each node is either up or stays off.
-func (c *Cluster) isUndisturbed() bool {
+func (c *injector) isUndisturbed() bool {
 	for _, n := range c.nodes {
 		staysOff := n.dead && !n.power
 		if !staysOff && !n.isUp() {
@@ -91,7 +81,7 @@ func (c *Cluster) isUndisturbed() bool {
 		}
 	}
 	for _, g := range c.history.Guests {
-		if c.audit.runsOn(g.SID) == nil {
+		if c.runsOn(g.SID) == nil {
 			return false
 		}
 	}

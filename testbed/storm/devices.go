@@ -50,7 +50,7 @@ func (d *daemon) startAgent(call fence.Call) fence.AgentRun {
 	d.point()
 	a, target := &fenceAgent{}, d.node.c.byName[call.Node]
 	if call.Action == fence.Off {
-		d.node.c.audit.switchesOff(d.node, target)
+		d.node.c.observer.SwitchesOff(d.node, target)
 	}
 	a.process = d.node.start("agent", func(p *process) {
 		p.Pause(p.upTo(agentTime))
@@ -111,7 +111,7 @@ func (d *devices) switchDevice(kind string, action fence.AgentAction) {
 		d.n.switchOn()
 	case kind == bmc || d.cut == [2]bool{true, true}:
 		if d.n.power {
-			d.n.c.audit.reset(d.n, "switched off by a device")
+			d.n.c.observer.Resets(d.n, "switched off by a device")
 		}
 		d.n.switchOff("fenced")
 	}

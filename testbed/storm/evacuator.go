@@ -67,21 +67,21 @@ func (e evacuator) CheckHandOver(sid ha.SID, _ string, _ []string) error {
 func (e evacuator) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (bool, error) {
 	live := online && sid.Type() == "vm"
 	if to := e.node.c.byName[target]; to != nil && !live && e.node.guests[sid] != nil {
-		e.node.c.audit.stopsToMigrate(e.node, to, sid)
+		e.node.c.observer.StopsToMigrate(e.node, to, sid)
 	}
 	return e.agent.Migrate(sid, target, online, options)
 }
 
 // StopToMove implements [action.Evacuator].
 func (e evacuator) StopToMove(sid ha.SID) error {
-	e.node.c.audit.stopsToHandOver(e.node, sid)
+	e.node.c.observer.StopsToHandOver(e.node, sid)
 	return e.Shutdown(sid, "")
 }
 
 // KillToMove implements [action.Evacuator].
 func (e evacuator) KillToMove(sid ha.SID) error {
 	n := e.node
-	n.c.audit.killsToMove(n, sid)
+	n.c.observer.KillsToMove(n, sid)
 	n.kill(sid, "is killed to be moved")
 	if !n.partial.mount.lasts(n.c.loop.Now()) {
 		delete(n.disks.late, sid) // the unsent data is discarded

@@ -13,7 +13,7 @@ import (
 // verb is a kind of event: its arguments and its action.
 type verb struct {
 	usage string
-	do    func(c *Cluster, a args)
+	do    func(c *injector, a args)
 }
 
 // args are the parsed arguments of an event.
@@ -30,78 +30,78 @@ type args struct {
 // NODE/lrm), GUEST, N, SECONDS, WORD and choices such as "off|cut". After
 // "..." the action parses the arguments itself.
 var verbs = map[string]verb{
-	"cut":             {"...", func(c *Cluster, a args) { c.setLinks(a.words) }},
-	"stall":           {"NODE SECONDS", func(_ *Cluster, a args) { a.node.stall(a.d) }},
-	"lag":             {"NODE SECONDS", func(_ *Cluster, a args) { a.node.lag(a.d) }},
-	"fs-stop":         {"NODE SECONDS", func(_ *Cluster, a args) { a.node.vitals.strike(a.d).cluster.endFiles(a.d, true) }},
-	"fs-kill":         {"NODE SECONDS", func(_ *Cluster, a args) { a.node.vitals.strike(a.d).cluster.endFiles(a.d, false) }},
-	"corosync-stop":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.vitals.strike(a.d).cluster.endCorosync(a.d, c.emu.StopCorosync) }},
-	"corosync-kill":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.vitals.strike(a.d).cluster.endCorosync(a.d, c.emu.KillCorosync) }},
-	"restart-cluster": {"NODE corosync|pmxcfs|both", func(_ *Cluster, a args) { a.node.cluster.restartCluster(a.words[0]) }},
+	"cut":             {"...", func(c *injector, a args) { c.setLinks(a.words) }},
+	"stall":           {"NODE SECONDS", func(_ *injector, a args) { a.node.stall(a.d) }},
+	"lag":             {"NODE SECONDS", func(_ *injector, a args) { a.node.lag(a.d) }},
+	"fs-stop":         {"NODE SECONDS", func(c *injector, a args) { c.strike(a.node, a.d).cluster.endFiles(a.d, true) }},
+	"fs-kill":         {"NODE SECONDS", func(c *injector, a args) { c.strike(a.node, a.d).cluster.endFiles(a.d, false) }},
+	"corosync-stop":   {"NODE SECONDS", func(c *injector, a args) { c.strike(a.node, a.d).cluster.endCorosync(a.d, c.emu.StopCorosync) }},
+	"corosync-kill":   {"NODE SECONDS", func(c *injector, a args) { c.strike(a.node, a.d).cluster.endCorosync(a.d, c.emu.KillCorosync) }},
+	"restart-cluster": {"NODE corosync|pmxcfs|both", func(_ *injector, a args) { a.node.cluster.restartCluster(a.words[0]) }},
 	// The round of corosync that is under way ends without the node.
-	"overlook": {"NODE", func(c *Cluster, a args) { c.must(c.emu.Overlook(a.node.name)) }},
+	"overlook": {"NODE", func(c *injector, a args) { c.must(c.emu.Overlook(a.node.name)) }},
 	// The node cannot send until the next "cut". For SECONDS, its writes still succeed locally.
-	"mute": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.mute(a.d) }},
+	"mute": {"NODE SECONDS", func(_ *injector, a args) { a.node.mute(a.d) }},
 	// The same, from just before the daemon's next refresh of its lock.
-	"mute-at-refresh": {"DAEMON SECONDS", func(_ *Cluster, a args) { a.node.muting = muting{a.node.lockOf(a.daemon), a.d} }},
-	"step":            {"NODE SECONDS", func(_ *Cluster, a args) { a.node.step(a.d) }},
-	"off":             {"NODE SECONDS", func(_ *Cluster, a args) { a.node.cutPower(a.d) }},
-	"freeze":          {"DAEMON SECONDS", func(_ *Cluster, a args) { a.on(func(d *daemon) { d.Freeze(a.d) }) }},
-	"kill":            {"DAEMON", func(_ *Cluster, a args) { a.on(func(d *daemon) { d.crash() }) }},
-	"restart":         {"DAEMON", func(_ *Cluster, a args) { a.on((*daemon).terminate) }},
-	"crash-at": {"DAEMON N", func(_ *Cluster, a args) {
-		a.on(func(d *daemon) { d.trap(a.number, (*process).crash) })
+	"mute-at-refresh": {"DAEMON SECONDS", func(_ *injector, a args) { a.node.muteAtRefresh(a.daemon, a.d) }},
+	"step":            {"NODE SECONDS", func(_ *injector, a args) { a.node.step(a.d) }},
+	"off":             {"NODE SECONDS", func(_ *injector, a args) { a.node.cutPower(a.d) }},
+	"freeze":          {"DAEMON SECONDS", func(_ *injector, a args) { a.node.withDaemon(a.daemon, func(d *daemon) { d.Freeze(a.d) }) }},
+	"kill":            {"DAEMON", func(_ *injector, a args) { a.node.withDaemon(a.daemon, func(d *daemon) { d.crash() }) }},
+	"restart":         {"DAEMON", func(_ *injector, a args) { a.node.withDaemon(a.daemon, (*daemon).terminate) }},
+	"crash-at": {"DAEMON N", func(_ *injector, a args) {
+		a.node.withDaemon(a.daemon, func(d *daemon) { d.trap(a.number, (*process).crash) })
 	}},
-	"halt-at": {"DAEMON N SECONDS", func(_ *Cluster, a args) {
-		a.on(func(d *daemon) { d.trap(a.number, func(p *process) { p.halt(a.d) }) })
+	"halt-at": {"DAEMON N SECONDS", func(_ *injector, a args) {
+		a.node.withDaemon(a.daemon, func(d *daemon) { d.trap(a.number, func(p *process) { p.halt(a.d) }) })
 	}},
-	"off-at": {"DAEMON N SECONDS", func(_ *Cluster, a args) {
-		a.on(func(d *daemon) { d.trap(a.number, func(p *process) { p.node.cutPower(a.d) }) })
+	"off-at": {"DAEMON N SECONDS", func(_ *injector, a args) {
+		a.node.withDaemon(a.daemon, func(d *daemon) { d.trap(a.number, func(p *process) { p.node.cutPower(a.d) }) })
 	}},
 	// The words are a device and its fault, see devices.go.
-	"device": {"NODE WORD WORD", func(_ *Cluster, a args) { a.node.devices.faults[a.words[0]] = a.words[1] }},
+	"device": {"NODE WORD WORD", func(_ *injector, a args) { a.node.devices.faults[a.words[0]] = a.words[1] }},
 	// The word is one of watchdogProfiles. It applies from the next boot on.
-	"watchdog":      {"NODE WORD", func(_ *Cluster, a args) { a.node.watchdog = watchdogProfiles[a.words[0]] }},
-	"kill-workers":  {"NODE", func(_ *Cluster, a args) { a.node.killWorkers() }},
-	"reboot":        {"NODE", func(_ *Cluster, a args) { a.node.units.goDown(reboot) }},
-	"shutdown":      {"NODE", func(_ *Cluster, a args) { a.node.units.goDown(shutdown) }},
-	"command":       {"...", func(c *Cluster, a args) { c.person(a.words, queueCommand) }},
-	"set":           {"...", func(c *Cluster, a args) { c.person(a.words, setState) }},
-	"write":         {"...", func(c *Cluster, a args) { c.person(a.words, writeFile) }},
-	"stop":          {"DAEMON SECONDS", func(_ *Cluster, a args) { a.node.units.stopDaemon(a.daemon, a.d) }},
-	"switch":        {"NODE native|perl", func(_ *Cluster, a args) { a.node.units.switchStack(Stack(a.words[0])) }},
-	"stops-fail":    {"NODE SECONDS", func(c *Cluster, a args) { a.node.stopsFailUntil = c.loop.Now() + a.d }},
-	"storage-hangs": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.disks.hang(a.d) }},
-	"writes-fail":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.writesFailUntil = c.loop.Now() + a.d }},
+	"watchdog":      {"NODE WORD", func(_ *injector, a args) { a.node.watchdog = watchdogProfiles[a.words[0]] }},
+	"kill-workers":  {"NODE", func(_ *injector, a args) { a.node.killWorkers() }},
+	"reboot":        {"NODE", func(_ *injector, a args) { a.node.units.goDown(reboot) }},
+	"shutdown":      {"NODE", func(_ *injector, a args) { a.node.units.goDown(shutdown) }},
+	"command":       {"...", func(c *injector, a args) { c.person(a.words, queueCommand) }},
+	"set":           {"...", func(c *injector, a args) { c.person(a.words, setState) }},
+	"write":         {"...", func(c *injector, a args) { c.person(a.words, writeFile) }},
+	"stop":          {"DAEMON SECONDS", func(_ *injector, a args) { a.node.units.stopDaemon(a.daemon, a.d) }},
+	"switch":        {"NODE native|perl", func(_ *injector, a args) { a.node.units.switchStack(Stack(a.words[0])) }},
+	"stops-fail":    {"NODE SECONDS", func(c *injector, a args) { a.node.stopsFailUntil = c.loop.Now() + a.d }},
+	"storage-hangs": {"NODE SECONDS", func(_ *injector, a args) { a.node.disks.hang(a.d) }},
+	"writes-fail":   {"NODE SECONDS", func(c *injector, a args) { a.node.writesFailUntil = c.loop.Now() + a.d }},
 	// Neither pmxcfs nor the daemons can write to the node's disk, also after a boot. After SECONDS the
 	// administrator frees space and restarts pmxcfs.
-	"disk-full": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.vitals.strike(a.d).fillDisk(a.d) }},
+	"disk-full": {"NODE SECONDS", func(c *injector, a args) { c.strike(a.node, a.d).fillDisk(a.d) }},
 	// Space is freed before that, and pmxcfs is not restarted yet.
-	"disk-freed": {"NODE", func(_ *Cluster, a args) { a.node.setDiskFull(false) }},
+	"disk-freed": {"NODE", func(_ *injector, a args) { a.node.setDiskFull(false) }},
 	// The guests of the node lose their network, or their storage. See [partialFaults].
-	"link-down":       {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseLink(a.d, &a.node.partial.link, &a.node.partial.ssh) }},
-	"guest-link-down": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseLink(a.d, &a.node.partial.link) }},
-	"storage-lost":    {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseStorage(a.d) }},
-	"mount-lost":      {"NODE SECONDS", func(_ *Cluster, a args) { a.node.loseMount(a.d) }},
+	"link-down":       {"NODE SECONDS", func(_ *injector, a args) { a.node.loseLink(a.d, true) }},
+	"guest-link-down": {"NODE SECONDS", func(_ *injector, a args) { a.node.loseLink(a.d, false) }},
+	"storage-lost":    {"NODE SECONDS", func(_ *injector, a args) { a.node.loseStorage(a.d) }},
+	"mount-lost":      {"NODE SECONDS", func(_ *injector, a args) { a.node.loseMount(a.d) }},
 	// The storage works, but its probe fails. With the second event, so does the test of the guests' own disks.
-	"probe-wrong": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.beginStorageFault(a.d, &a.node.partial.probe) }},
-	"disk-test-wrong": {"NODE SECONDS", func(_ *Cluster, a args) {
-		a.node.beginStorageFault(a.d, &a.node.partial.probe, &a.node.partial.diskTest)
+	"probe-wrong": {"NODE SECONDS", func(_ *injector, a args) { a.node.failProbe(a.d, false) }},
+	"disk-test-wrong": {"NODE SECONDS", func(_ *injector, a args) {
+		a.node.failProbe(a.d, true)
 	}},
 	// No guest may still be on the node.
-	"evacuated": {"NODE", func(c *Cluster, a args) { c.audit.evacuations.requireEmpty(a.node) }},
+	"evacuated": {"NODE", func(c *injector, a args) { c.audit.checkEvacuated(a.node) }},
 	// From now on, each guest may be evacuated N times.
-	"evacuations-allowed": {"N", func(c *Cluster, a args) { c.audit.evacuations.allow(a.number) }},
+	"evacuations-allowed": {"N", func(c *injector, a args) { c.audit.limitEvacuations(a.number) }},
 	// SECONDS is the duration of the hook script.
-	"backup": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.backUp(a.d) }},
+	"backup": {"NODE SECONDS", func(_ *injector, a args) { a.node.backUp(a.d) }},
 	// When the guest has next been transferred, pmxcfs stops on its source.
-	"fs-stop-at-switchover": {"GUEST SECONDS", func(c *Cluster, a args) { c.switchoverFaults[a.sid] = a.d }},
-	"guest-crash": {"GUEST", func(c *Cluster, a args) {
+	"fs-stop-at-switchover": {"GUEST SECONDS", func(c *injector, a args) { c.switchoverFaults[a.sid] = a.d }},
+	"guest-crash": {"GUEST", func(c *injector, a args) {
 		for _, n := range c.nodes {
 			n.kill(a.sid, "crashes")
 		}
 	}},
-	"pause": {"GUEST", func(c *Cluster, a args) {
+	"pause": {"GUEST", func(c *injector, a args) {
 		for _, n := range c.nodes {
 			if m := n.guests[a.sid]; m != nil {
 				m.paused, c.paused[a.sid] = true, true
@@ -109,7 +109,7 @@ var verbs = map[string]verb{
 		}
 	}},
 	// The word is an ailment, see health.go.
-	"ail": {"GUEST panic|hang|agent|io-error", func(c *Cluster, a args) {
+	"ail": {"GUEST panic|hang|agent|io-error", func(c *injector, a args) {
 		for _, n := range c.nodes {
 			if m := n.guests[a.sid]; m != nil && m.ailment == "" {
 				m.ailment = ailment(a.words[0])
@@ -117,63 +117,59 @@ var verbs = map[string]verb{
 		}
 	}},
 	// The guest crashes, and its starts fail for SECONDS.
-	"starts-fail": {"GUEST SECONDS", func(c *Cluster, a args) {
+	"starts-fail": {"GUEST SECONDS", func(c *injector, a args) {
 		c.startsFail[a.sid] = c.loop.Now() + a.d
 		for _, n := range c.nodes {
 			n.kill(a.sid, "crashes")
 		}
 	}},
-	"cluster-shutdown": {"SECONDS by-command|at-boot", func(c *Cluster, a args) { c.shutDown(a.d, a.words[0]) }},
-	"safe":             {"", func(c *Cluster, _ args) { c.audit.policies.safe() }},
-	"back":             {"", func(c *Cluster, _ args) { c.audit.policies.back() }},
-	"unplug":           {"NODE", func(_ *Cluster, a args) { a.node.switchOff("unplugged") }},
-	"hand-start":       {"GUEST", func(c *Cluster, a args) { c.startByHand(a.sid) }},
-	"hand-move":        {"GUEST NODE", func(c *Cluster, a args) { c.moveByHand(a.sid, a.node) }},
-	"stop-daemons":     {"NODE SECONDS", func(_ *Cluster, a args) { a.node.units.stopDaemons(a.d) }},
-	"expected-votes":   {"NODE N", func(c *Cluster, a args) { c.must(c.emu.SetExpectedVotes(a.node.name, a.number)) }},
+	"cluster-shutdown": {"SECONDS by-command|at-boot", func(c *injector, a args) { c.shutDown(a.d, a.words[0]) }},
+	"safe":             {"", func(c *injector, _ args) { c.audit.checkShutDown() }},
+	"back":             {"", func(c *injector, _ args) { c.audit.checkStartedUp() }},
+	"unplug":           {"NODE", func(_ *injector, a args) { a.node.switchOff("unplugged") }},
+	"hand-start":       {"GUEST", func(c *injector, a args) { c.startByHand(a.sid) }},
+	"hand-move":        {"GUEST NODE", func(c *injector, a args) { c.moveByHand(a.sid, a.node) }},
+	"stop-daemons":     {"NODE SECONDS", func(_ *injector, a args) { a.node.units.stopDaemons(a.d) }},
+	"expected-votes":   {"NODE N", func(c *injector, a args) { c.must(c.emu.SetExpectedVotes(a.node.name, a.number)) }},
 	// The node loses power and stays off, SECONDS after the next live migration to it begins.
-	"leave-as-target": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.leavesAsTarget = a.d }},
+	"leave-as-target": {"NODE SECONDS", func(_ *injector, a args) { a.node.leavesAsTarget = a.d }},
 	// From now on the administrator confirms a node that stays off whenever a notification asks for that.
-	"on-call": {"", func(c *Cluster, _ args) { c.calls.answered = true }},
+	"on-call": {"", func(c *injector, _ args) { c.audit.answerCalls(c.confirmIfOff) }},
 	// The measurement starts here, and earlier events are only setup. See [Measure].
-	"measure": {"", func(c *Cluster, _ args) { c.meter.restart() }},
+	"measure": {"", func(c *injector, _ args) { c.audit.meter.restart() }},
 	// The next four take a node away until "revive". After "fail" its guests must be recovered in time.
-	"leave":    {"NODE off|cut", func(_ *Cluster, a args) { a.node.leave(a.words[0]) }},
-	"leave-at": {"NODE N off|cut|mute nothing|lrm|crm", func(_ *Cluster, a args) { a.node.leaveAt(a.number, a.words[0], a.words[1]) }},
-	"fail": {"NODE off|cut", func(c *Cluster, a args) {
-		c.audit.recovery.expectRecovery(a.node)
+	"leave":    {"NODE off|cut", func(_ *injector, a args) { a.node.leave(a.words[0]) }},
+	"leave-at": {"NODE N off|cut|mute nothing|lrm|crm", func(c *injector, a args) { c.leaveAt(a.node, a.number, a.words[0], a.words[1]) }},
+	"fail": {"NODE off|cut", func(c *injector, a args) {
+		c.audit.expectRecovery(a.node)
 		a.node.leave(a.words[0])
 	}},
-	"leave-ahead": {"NODE N", func(_ *Cluster, a args) { a.node.leaveAhead(a.number) }},
-	"revive":      {"NODE", func(_ *Cluster, a args) { a.node.revive() }},
-	"confirm":     {"NODE", func(_ *Cluster, a args) { a.node.confirm() }},
+	"leave-ahead": {"NODE N", func(c *injector, a args) { c.leaveAhead(a.node, a.number) }},
+	"revive":      {"NODE", func(_ *injector, a args) { a.node.revive() }},
+	"confirm":     {"NODE", func(c *injector, a args) { c.confirm(a.node) }},
 	// The next six may overlap, see lifecycle.go.
-	"disconnect":   {"NODE SECONDS", func(_ *Cluster, a args) { a.node.disconnect(a.d) }},
-	"lose-power":   {"NODE SECONDS", func(_ *Cluster, a args) { a.node.losePower(a.d) }},
-	"shutdown-for": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.shutDownFor(a.d) }},
-	"retire":       {"NODE", func(_ *Cluster, a args) { a.node.retire() }},
-	"add-node":     {"NODE", func(_ *Cluster, a args) { a.node.addToCluster() }},
-	"delete-node":  {"NODE", func(_ *Cluster, a args) { a.node.deleteFromCluster() }},
+	"disconnect":   {"NODE SECONDS", func(c *injector, a args) { c.disconnect(a.node, a.d) }},
+	"lose-power":   {"NODE SECONDS", func(c *injector, a args) { c.losePower(a.node, a.d) }},
+	"shutdown-for": {"NODE SECONDS", func(c *injector, a args) { c.shutDownFor(a.node, a.d) }},
+	"retire":       {"NODE", func(c *injector, a args) { c.retire(a.node) }},
+	"add-node":     {"NODE", func(c *injector, a args) { c.addToCluster(a.node) }},
+	"delete-node":  {"NODE", func(c *injector, a args) { c.deleteFromCluster(a.node) }},
 	// The run ends when all guests have run for SECONDS after the last event.
-	"end-when-running": {"SECONDS", func(c *Cluster, a args) { c.endWhenRunning(a.d, 0) }},
-	"must-run": {"GUEST", func(c *Cluster, a args) {
-		if c.audit.runsOn(a.sid) == nil {
-			c.audit.violated(Runs, "%s does not run", a.sid)
-		}
-	}},
+	"end-when-running": {"SECONDS", func(c *injector, a args) { c.endWhenRunning(a.d, 0) }},
+	"must-run":         {"GUEST", func(c *injector, a args) { c.audit.checkRuns(a.sid) }},
 	// The run ends as soon as the cluster has recovered from "leave-at", with the checks of "settled".
-	"end-when-settled": {"", func(c *Cluster, _ args) { c.endWhenSettled(0) }},
-	"recovered":        {"", func(c *Cluster, _ args) { c.audit.recovery.recovered() }},
-	"calm":             {"", func(c *Cluster, _ args) { c.calm() }},
-	"settled": {"", func(c *Cluster, _ args) {
+	"end-when-settled": {"", func(c *injector, _ args) { c.endWhenSettled(0) }},
+	"recovered":        {"", func(c *injector, _ args) { c.audit.checkRecovered() }},
+	"calm":             {"", func(c *injector, _ args) { c.calm() }},
+	"settled": {"", func(c *injector, _ args) {
 		c.isCalm = false
-		c.audit.recovery.settled()
+		c.audit.checkSettled()
 		c.notePlacement()
 	}},
 }
 
 // event returns the action of an event.
-func (c *Cluster) event(d Event) (func(), error) {
+func (c *injector) event(d Event) (func(), error) {
 	if d.Verb == whenUp {
 		return c.deferredEvent(d)
 	}
@@ -188,7 +184,7 @@ func (c *Cluster) event(d Event) (func(), error) {
 	return func() { v.do(c, a) }, nil
 }
 
-func (c *Cluster) arguments(usage string, given []string) (a args, err error) {
+func (c *injector) arguments(usage string, given []string) (a args, err error) {
 	if usage == "..." {
 		a.words = given
 		return a, nil
@@ -226,101 +222,13 @@ func (c *Cluster) arguments(usage string, given []string) (a args, err error) {
 	return a, nil
 }
 
-// on calls do with a daemon if it is running.
-func (a args) on(do func(*daemon)) {
-	d := a.node.crm
-	if a.daemon == nameLRM {
-		d = a.node.lrm
-	}
-	if d != nil && d.process != nil {
-		do(d)
-	}
-}
-
-// crash is SIGKILL.
-func (p *process) crash() {
-	p.log("crashes")
-	p.kill()
-}
-
-// halt suspends a process at a call.
-func (p *process) halt(d time.Duration) {
-	p.log("stands still at a call for %.0f s", d.Seconds())
-	p.Freeze(d)
-	p.Pause(0)
-}
-
-// stall makes pmxcfs stop answering for a while.
-func (n *node) stall(d time.Duration) { n.stalledUntil = max(n.stalledUntil, n.c.loop.Now()+d) }
-
-// lag delays all cluster messages to a node from now on.
-func (n *node) lag(d time.Duration) {
-	n.delay = d
-	n.c.must(n.c.emu.SetDelay(n.name, d))
-}
-
-// maxLag is the longest delay of messages in a random history.
-const maxLag = 20 * time.Second
-
-// delayedLately reports whether delayed messages may be on their way to a node.
-func (v *vitals) delayedLately() bool { return v.slow > 0 && v.n.c.loop.Now()-v.slow <= maxLag }
-
-// cutPower switches a node off, and on again after d.
-func (n *node) cutPower(d time.Duration) {
-	if n.power {
-		n.c.loop.After(d, n.switchOn)
-		n.switchOff("power cut")
-	}
-}
-
-func (n *node) killWorkers() {
-	for _, x := range n.orders.all {
-		if x.worker != nil {
-			x.worker.kill()
-			n.c.mayFail[x.SID] = false
-		}
-	}
-}
-
 // calm ends all faults, and starts the repairs that an administrator would do.
-func (c *Cluster) calm() {
-	c.isCalm = true
-	c.audit.recovery.calm = c.loop.Now()
-	c.setLinks(nil)
-	clear(c.switchoverFaults)
-	for _, n := range c.nodes {
-		for _, p := range n.processes {
-			p.traps = nil // they would cause new faults
-		}
-		n.stalledUntil, n.stopsFailUntil, n.writesFailUntil = 0, 0, 0
-		clear(n.units.stoppedUntil)
-		clear(n.devices.faults)
-		n.lag(0)
-		n.repairDisk()
-		if !n.power {
-			n.switchOn()
-			continue
-		}
-		if n.mux == nil {
-			continue // it is booting
-		}
-		n.cluster.fsEnds++
-		_ = c.emu.Start(n.name) // it may be running
-		c.must(c.emu.StartCorosync(n.name))
-		n.units.startDaemons()
-	}
+func (c *injector) calm() {
+	c.calmSince = c.loop.Now()
+	c.audit.beginCalm()
+	c.endFaults()
 	c.loop.After(repairDelay, func() {
-		c.resume(c.audit.recovery.calm)
-		c.repair(c.audit.recovery.calm, repairTimes)
+		c.resume(c.calmSince)
+		c.repair(c.calmSince, repairTimes)
 	})
-}
-
-// quorate returns a node with quorum, or nil.
-func (c *Cluster) quorate() *node {
-	for _, n := range c.nodes {
-		if n.emu.Member() {
-			return n
-		}
-	}
-	return nil
 }

@@ -6,22 +6,12 @@ import (
 	"strings"
 )
 
-// KnownIssue declares that a saved history shows an open fault of pve-ha-go. It exempts nothing: the
-// history must end with that violation, and any other history that has it fails.
-type KnownIssue struct {
-	Invariant string // its number, such as "I17"
-	Anchor    string // of a heading in docs/known-issues.md
-}
-
-// Link returns the place in the manual that describes the fault.
-func (k *KnownIssue) Link() string { return "docs/known-issues.md#" + k.Anchor }
-
 // Verify returns an error unless the result is what a saved history declares: its known issue or else no
 // violation by pve-ha-go, the violation by a Perl daemon that it names, and the expected log lines.
 //
 // Timings are drawn at each call, so any change in the daemons can make a history miss the case for which
 // it was saved. Without these checks it would then pass and test nothing.
-func (h *History) Verify(r *Result) error {
+func Verify(h *History, r *Result) error {
 	switch known := h.KnownIssue; {
 	case known == nil && r.Violation != nil:
 		return r.Violation
@@ -35,12 +25,12 @@ func (h *History) Verify(r *Result) error {
 	if h.Breaks != "" && !brokenByPerl {
 		return fmt.Errorf("the run has missed its case: the first violation by a Perl daemon is not %s", h.Breaks)
 	}
-	return h.verifyLog(r.Journal)
+	return verifyLog(h, r.Journal)
 }
 
 // verifyLog requires a line for each expected text, each after the previous one. A text is matched against
 // the source and the message, as in "node1/lrm: info watchdog active".
-func (h *History) verifyLog(journal []Line) error {
+func verifyLog(h *History, journal []Line) error {
 	after := ""
 	for _, text := range h.Expected {
 		i := slices.IndexFunc(journal, func(l Line) bool { return strings.Contains(l.From+": "+l.Text, text) })

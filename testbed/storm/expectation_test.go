@@ -50,7 +50,7 @@ func replayKept(t *testing.T, long bool) {
 			t.Parallel()
 			r, err := Check(h)
 			require.NoError(t, err)
-			require.NoError(t, h.Verify(r), r.Story())
+			require.NoError(t, Verify(h, r), r.Story())
 			if h.Breaks == "" && h.KnownIssue == nil {
 				require.Empty(t, r.PerlFaults, "no line 'breaks' declares this\n%s", r.Story())
 			}
@@ -68,19 +68,19 @@ func TestVerify(t *testing.T) {
 		want    string
 	}{
 		"no violation":           {},
-		"violation":              {result: Result{Violation: reset}, want: "node1 is reset"},
-		"known issue":            {history: History{KnownIssue: known}, result: Result{Violation: reset}},
+		"violation":              {result: Result{Findings: Findings{Violation: reset}}, want: "node1 is reset"},
+		"known issue":            {history: History{KnownIssue: known}, result: Result{Findings: Findings{Violation: reset}}},
 		"known issue is gone":    {history: History{KnownIssue: known}, want: "remove it here and in docs/known-issues.md#resets"},
-		"other violation":        {History{KnownIssue: known}, Result{Violation: &Violation{Invariant: NotTwice}}, "not the known issue I8"},
-		"Perl fault":             {history: History{Breaks: "I8"}, result: Result{PerlFaults: []Violation{*reset}}},
+		"other violation":        {History{KnownIssue: known}, Result{Findings: Findings{Violation: &Violation{Invariant: NotTwice}}}, "not the known issue I8"},
+		"Perl fault":             {history: History{Breaks: "I8"}, result: Result{Findings: Findings{PerlFaults: []Violation{*reset}}}},
 		"Perl fault is gone":     {history: History{Breaks: "I8"}, want: "missed its case"},
-		"Perl fault is ours":     {History{Breaks: "I8"}, Result{Violation: reset}, "node1 is reset"},
+		"Perl fault is ours":     {History{Breaks: "I8"}, Result{Findings: Findings{Violation: reset}}, "node1 is reset"},
 		"lines in order":         {history: History{Expected: []string{"lrm: active", "runs"}}, result: Result{Journal: journal}},
 		"lines in another order": {History{Expected: []string{"runs", "active"}}, Result{Journal: journal}, `no log line after 2 contains "active"`},
 		"line is needed twice":   {History{Expected: []string{"runs", "runs"}}, Result{Journal: journal}, "missed its case"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			err := test.history.Verify(&test.result)
+			err := Verify(&test.history, &test.result)
 			if test.want == "" {
 				require.NoError(t, err)
 			} else {

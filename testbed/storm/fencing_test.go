@@ -20,7 +20,7 @@ import (
 
 // fenceBed is a cluster of four nodes that a test drives by hand.
 type fenceBed struct {
-	*Cluster
+	*simulation
 	t      *testing.T
 	config fence.Config
 }
@@ -53,7 +53,7 @@ func (s setup) boot(t *testing.T) fenceBed {
 		}
 	}
 	h.Files = []File{{store.DatacenterFile, "fencing: " + string(s.mode) + "\n"}, {store.FenceFile, devices}}
-	c, err := newCluster(h)
+	c, err := newSimulation(h)
 	require.NoError(t, err)
 	t.Cleanup(c.loop.Close)
 	b := fenceBed{c, t, c.fencing}
@@ -67,7 +67,7 @@ func (b fenceBed) runFor(d time.Duration, stop func() bool) {
 	b.t.Helper()
 	b.loop.Run(b.loop.Now()+d, stop)
 	require.Nil(b.t, b.loop.Defect())
-	require.Nil(b.t, b.audit.found, b.story())
+	require.Nil(b.t, b.audit.violations(), b.story())
 }
 
 func (b fenceBed) pass(d time.Duration) { b.runFor(d, func() bool { return false }) }
@@ -86,7 +86,7 @@ func (b fenceBed) until(text string) float64 {
 	return (b.loop.Now() - begin).Seconds()
 }
 
-func (b fenceBed) master() *node   { return b.byName[b.audit.status.MasterNode] }
+func (b fenceBed) master() *node   { return b.byName[b.audit.Status().MasterNode] }
 func (b fenceBed) slave() *node    { return b.nodes[b.master().id%len(b.nodes)] }
 func (b fenceBed) isolate(n *node) { b.setLinks([]string{strconv.Itoa(n.id)}) }
 
@@ -117,7 +117,7 @@ func (b fenceBed) awaitRefresh(n *node) {
 // of the master.
 func (b fenceBed) requirePromiseProvesInTime(n *node, why string, args ...any) {
 	b.t.Helper()
-	due := b.config.Corosync.Detection(len(b.nodes)).Seconds() + float64(n.promise+fence.Margin)
+	due := b.config.Corosync.Detection(len(b.nodes)).Seconds() + float64(b.audit.selfFenceTimeout(n)+fence.Margin)
 	n.cutPower(time.Hour)
 	took := b.until(acknowledged)
 	require.True(b.t, took > due-1 && took <= due+lookInterval+1,
@@ -131,7 +131,7 @@ func (b fenceBed) prove(victim func(fenceBed) *node) string {
 	require.NoError(b.t, err)
 	status, err := ha.ParseLRMStatus("", text)
 	require.NoError(b.t, err)
-	e := b.config.Estimate(n.name, b.audit.status, status)
+	e := b.config.Estimate(n.name, b.audit.Status(), status)
 
 	b.isolate(n)
 	// The last refresh is up to a round old. The master sees it, or the free lock, up to a look late.
@@ -210,7 +210,7 @@ func TestAMasterThatIsLostInItsFirstRoundIsReplacedInTime(t *testing.T) {
 		b.until("=> master")
 		b.pass(age)
 		b.master().cutPower(time.Hour)
-		due := b.config.Corosync.Detection(len(b.nodes)).Seconds() + float64(b.audit.status.Promised().Promise()+fence.Margin)
+		due := b.config.Corosync.Detection(len(b.nodes)).Seconds() + float64(b.audit.Status().Promised().Promise()+fence.Margin)
 		require.LessOrEqual(t, b.until("=> master"), due+lookInterval, "lost after %s", age)
 	}
 }
@@ -343,7 +343,7 @@ func TestANodeIsSwitchedOnAfterItsGuestsWereTaken(t *testing.T) {
 	n := b.slave()
 	b.isolate(n)
 	b.until("bmc: switches on")
-	require.Zero(t, ha.CountActiveServices(b.audit.status.ServiceStatus, n.name))
+	require.Zero(t, ha.CountActiveServices(b.audit.Status().ServiceStatus, n.name))
 }
 
 func TestTheNextMasterAsksTheDeviceAgain(t *testing.T) {
@@ -365,10 +365,10 @@ func TestAMasterWithdrawsItsPromiseBeforeItResigns(t *testing.T) {
 			n.crm.Freeze(time.Minute)
 		}
 	}
-	require.NotZero(t, b.audit.status.Promise)
+	require.NotZero(t, b.audit.Status().Promise)
 	b.master().crm.terminate()
 	b.until("has removed priv/lock/ha_manager_lock")
-	require.Zero(t, b.audit.status.Promise)
+	require.Zero(t, b.audit.Status().Promise)
 }
 
 func TestAPromiseEndsWithItsBoot(t *testing.T) {
@@ -406,12 +406,12 @@ func TestALostMasterIsSwitchedOffOnce(t *testing.T) {
 func TestFastTimeoutsGrowWithCorosyncConf(t *testing.T) {
 	b := setup{"fast", Native, Native, hacfg.FencingWatchdog, false}.start(t)
 	n := b.slave()
-	before := n.promise
+	before := b.audit.selfFenceTimeout(n)
 	text, err := n.emu.IPC().Config(store.CorosyncFile)
 	require.NoError(t, err)
 	grown := strings.Replace(string(text), "nodelist {", "nodelist {\nnode {\nname: new\nnodeid: 9\n}", 1) + "totem {\ntoken_coefficient: 650\n}\n"
 	require.NoError(t, n.emu.Write(store.CorosyncFile, []byte(grown)))
 	b.pass(25 * time.Second)
-	require.Greater(t, n.promise, before)
+	require.Greater(t, b.audit.selfFenceTimeout(n), before)
 	require.Contains(t, b.story(), fmt.Sprintf("writes can hang for %.0f s, which needs", hacfg.ParseCorosync([]byte(grown)).Hang(0).Seconds()))
 }

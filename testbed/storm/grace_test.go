@@ -19,9 +19,9 @@ func TestGracePeriodGrowsOnlyInANewDaemon(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, n.emu.Write(store.CorosyncFile, append(text, "totem {\ntoken: 11000\n}\n"...)))
 	b.pass(time.Minute)
-	require.Equal(t, ha.Timeouts{Grace: 0, Client: 60, Device: 5}.Promise(), n.promise)
+	require.Equal(t, ha.Timeouts{Grace: 0, Client: 60, Device: 5}.Promise(), b.audit.selfFenceTimeout(n))
 
 	n.lrm.terminate()
 	b.pass(5 * time.Minute)
-	require.Equal(t, ha.Timeouts{Grace: 20, Client: 60, Device: 5}.Promise(), n.promise, b.story())
+	require.Equal(t, ha.Timeouts{Grace: 20, Client: 60, Device: 5}.Promise(), b.audit.selfFenceTimeout(n), b.story())
 }

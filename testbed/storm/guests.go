@@ -52,7 +52,7 @@ func (n *node) runAs(m *machine) {
 			h.stale = true
 		}
 	}
-	n.c.audit.runs(m)
+	n.c.observer.GuestRuns(m)
 }
 
 // hasProcess reports whether a guest has a process on the node, even a QEMU that is not running the
@@ -101,7 +101,7 @@ func (w watcher) RunState(sid ha.SID) string { return w.node.runState(sid) }
 
 // Kill implements [lrmpve.Guests].
 func (w watcher) Kill(sid ha.SID) error {
-	w.node.c.audit.kills(w.node, sid)
+	w.node.c.observer.Kills(w.node, sid)
 	w.node.kill(sid, "is killed")
 	return nil
 }
@@ -210,7 +210,7 @@ func (a agent) Shutdown(sid ha.SID, timeout string) error {
 
 func (a agent) stop(sid ha.SID, timeout string) error {
 	d := a.duration(stopTime)
-	if limit, err := strconv.Atoi(timeout); err == nil && a.node.c.audit.policies.hasPolicies() { // saved histories without policies rely on stops that ignore the timeout
+	if limit, err := strconv.Atoi(timeout); err == nil && a.node.c.hasPolicies { // saved histories without policies rely on stops that ignore the timeout
 		d = min(d, time.Duration(limit+1)*time.Second)
 	}
 	a.Pause(d)

@@ -150,5 +150,5 @@ func (e lrmEnv) Alert(subject, _ string) { e.log("email %s", subject) }
 // AlertFencing implements [lrm.HealthReports].
 func (e lrmEnv) AlertFencing(subject, text string) {
 	e.Alert(subject, text)
-	e.node.c.noteCallForHelp(e.node, text)
+	e.node.c.observer.Notified(e.node, text)
 }

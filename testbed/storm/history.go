@@ -1,10 +1,6 @@
 package storm
 
 import (
-	"bufio"
-	"fmt"
-	"io"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -97,136 +93,50 @@ func (h *History) NodeNames() []string {
 
 func nodeName(i int) string { return "node" + strconv.Itoa(i+1) }
 
-// seconds returns a duration in seconds as text.
-func seconds(d time.Duration) string {
-	return strconv.FormatFloat(d.Seconds(), 'f', -1, 64)
+// KnownIssue declares that a saved history shows an open fault of pve-ha-go. It exempts nothing: the
+// history must end with that violation, and any other history that has it fails.
+type KnownIssue struct {
+	Invariant string // its number, such as "I17"
+	Anchor    string // of a heading in docs/known-issues.md
 }
 
-// Encode writes the history as text, one item per line. Lines with "#" are comments.
-func (h *History) Encode(w io.Writer) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d\n", h.Seed)
-	for i := range h.CRM {
-		fmt.Fprintf(&b, "node %s %s %s\n", nodeName(i), h.CRM[i], h.LRM[i])
-		if t, ours := h.Watchdogs[nodeName(i)]; ours {
-			fmt.Fprintf(&b, "watchdog %s %s\n", nodeName(i), t)
-		}
-		if driver := h.Drivers[nodeName(i)]; driver != "" {
-			fmt.Fprintf(&b, "driver %s %s\n", nodeName(i), driver)
-		}
-	}
-	if h.Corosync != nil {
-		fmt.Fprintf(&b, "corosync %s\n", h.Corosync)
-	}
-	if h.Master != "" {
-		fmt.Fprintf(&b, "master %s\n", h.Master)
-	}
-	if h.Steady > 0 {
-		fmt.Fprintf(&b, "steady %s\n", seconds(h.Steady))
-	}
-	if h.Benign {
-		b.WriteString("benign\n")
-	}
-	if len(h.Ignored) > 0 {
-		fmt.Fprintf(&b, "ignore %s\n", strings.Join(h.Ignored, " "))
-	}
-	if h.Breaks != "" {
-		fmt.Fprintf(&b, "breaks %s\n", h.Breaks)
-	}
-	if known := h.KnownIssue; known != nil {
-		fmt.Fprintf(&b, "known-issue %s %s\n", known.Invariant, known.Anchor)
-	}
-	for _, g := range h.Guests {
-		fmt.Fprintf(&b, "guest %s %s %s\n", g.SID, g.Node, g.State)
-	}
-	for _, f := range h.Files {
-		fmt.Fprintf(&b, "file %s %s\n", f.Name, strconv.Quote(f.Text))
-	}
-	for _, d := range h.Events {
-		fmt.Fprintf(&b, "at %s %s\n", seconds(d.At), d)
-	}
-	fmt.Fprintf(&b, "end %s\n", seconds(h.End))
-	for _, text := range h.Expected {
-		fmt.Fprintf(&b, "expect %s\n", text)
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
-}
+// Link returns the place in the manual that describes the fault.
+func (k *KnownIssue) Link() string { return "docs/known-issues.md#" + k.Anchor }
 
-// Decode reads the output of Encode.
-func Decode(r io.Reader) (*History, error) {
-	h := &History{Watchdogs: map[string]ha.Timeouts{}, Drivers: map[string]string{}}
-	lines := bufio.NewScanner(r)
-	for number := 1; lines.Scan(); number++ {
-		text := strings.TrimSpace(lines.Text())
-		if text == "" || strings.HasPrefix(text, "#") {
+// spareNodes returns the nodes that are outside the cluster until an event adds them.
+func (h *History) spareNodes() (spare []string) {
+	seen := map[string]bool{}
+	for _, e := range h.Events {
+		changesList := e.Verb == "add-node" || e.Verb == "delete-node"
+		if !changesList || len(e.Args) != 1 || seen[e.Args[0]] {
 			continue
 		}
-		if err := h.line(text); err != nil {
-			return nil, fmt.Errorf("line %d: %w", number, err)
+		seen[e.Args[0]] = true
+		if e.Verb == "add-node" {
+			spare = append(spare, e.Args[0])
 		}
 	}
-	if err := lines.Err(); err != nil {
-		return nil, err
-	}
-	if len(h.CRM) == 0 || h.End == 0 {
-		return nil, fmt.Errorf("a history needs nodes and an end")
-	}
-	slices.SortStableFunc(h.Events, func(a, b Event) int { return int(a.At - b.At) })
-	return h, nil
+	return spare
 }
 
-func (h *History) line(text string) (err error) {
-	word, rest, _ := strings.Cut(text, " ")
-	fields := strings.Fields(rest)
-	switch {
-	case word == "seed" && len(fields) == 1:
-		h.Seed, err = strconv.ParseUint(fields[0], 10, 64)
-	case word == "node" && len(fields) == 3:
-		h.CRM, h.LRM = append(h.CRM, Stack(fields[1])), append(h.LRM, Stack(fields[2]))
-	case word == "watchdog" && len(fields) > 1:
-		h.Watchdogs[fields[0]], err = ha.ParseTimeouts(strings.Join(fields[1:], " "))
-	case word == "driver" && len(fields) == 2 && drivers[fields[1]] != driver{}:
-		h.Drivers[fields[0]] = fields[1]
-	case word == "corosync":
-		h.Corosync, err = parseCorosync(fields)
-	case word == "master" && len(fields) == 1:
-		h.Master = fields[0]
-	case word == "steady" && len(fields) == 1:
-		h.Steady, err = parseSeconds(fields[0])
-	case word == "benign":
-		h.Benign = true
-	case word == "ignore":
-		h.Ignored = fields
-		err = CheckNumbers(fields...)
-	case word == "breaks" && len(fields) == 1:
-		h.Breaks = fields[0]
-		err = CheckNumbers(h.Breaks)
-	case word == "known-issue" && len(fields) == 2:
-		h.KnownIssue = &KnownIssue{Invariant: fields[0], Anchor: fields[1]}
-		err = CheckNumbers(fields[0])
-	case word == "expect" && len(fields) > 0:
-		h.Expected = append(h.Expected, strings.TrimSpace(rest))
-	case word == "guest" && len(fields) == 3:
-		h.Guests = append(h.Guests, Guest{ha.SID(fields[0]), fields[1], ha.RequestState(fields[2])})
-	case word == "file" && len(fields) > 1:
-		name, quoted, _ := strings.Cut(rest, " ")
-		f := File{Name: name}
-		f.Text, err = strconv.Unquote(quoted)
-		h.Files = append(h.Files, f)
-	case word == "at" && len(fields) > 1:
-		d := Event{Verb: fields[1], Args: fields[2:]}
-		d.At, err = parseSeconds(fields[0])
-		h.Events = append(h.Events, d)
-	case word == "end" && len(fields) == 1:
-		h.End, err = parseSeconds(fields[0])
-	default:
-		err = fmt.Errorf("cannot understand %q", text)
-	}
-	return err
+// hasPartialFailures reports whether links or storages fail in a history. Only then do the LRMs publish conditions.
+func (h *History) hasPartialFailures() bool {
+	return slices.ContainsFunc(h.Events, func(e Event) bool { return slices.Contains(partialVerbs, e.Verb) })
 }
 
-func parseSeconds(text string) (time.Duration, error) {
-	s, err := strconv.ParseFloat(text, 64)
-	return time.Duration(math.Round(s * float64(time.Second))), err
-}
+var partialVerbs = []string{"link-down", "guest-link-down", "storage-lost", "mount-lost", "probe-wrong", "disk-test-wrong"}
+
+// failureTime is how long a node that fails in a settled cluster stays away.
+const failureTime = 9 * time.Minute
+
+// The longest times in random policies, in seconds. With them all guests run well within the bound.
+const (
+	longestPause   = 20
+	longestTimeout = 60
+)
+
+// maxLag is the longest delay of messages in a random history.
+const maxLag = 20 * time.Second
+
+// quietStart is the time in which a cluster starts. Random histories have no event before it.
+const quietStart = 3 * time.Minute

@@ -78,17 +78,16 @@ func (e isolatedEnv) AlertIsolation(subject, _ string) { e.lrm.log("email %s", s
 // Quiesce simulates package lrm/quiesce.
 func (e isolatedEnv) Quiesce(guests []ha.SID, by ha.Epoch, giveUp func() bool) ([]ha.SID, error) {
 	p, n := e.lrm.process, e.lrm.node
-	n.c.audit.stops.stopBegins(n)
+	n.c.observer.StopBegins(n)
 	s := &silence{process: p, err: errors.New("the time is over")}
 	p.Go(func() { s.run(guests) })
-	n.vitals.stop.unproven = true
 	for end := n.c.loop.Now() + n.clocks.lasts(by-e.Monotonic()-1); !s.over; {
 		if !p.Wait(min(end, n.c.loop.Now()+time.Second), func() bool { return s.over }) {
 			s.over = n.c.loop.Now() >= end || giveUp() || s.over
 		}
 	}
 	if s.err == nil {
-		n.vitals.stop.unproven = false
+		n.c.observer.StopConfirmed(n)
 		n.c.locks.silenced(n)
 	}
 	return s.ended, s.err

@@ -47,7 +47,7 @@ func (n *node) repairDisk() {
 	n.diskRepairAt = 0
 	n.setDiskFull(false)
 	if n.emu.DatabaseFailed() {
-		n.vitals.strike(restartGap)
+		n.c.observer.Suffers(n, restartGap)
 		n.cluster.endFiles(restartGap, false)
 	}
 }

@@ -42,7 +42,7 @@ func (l *locks) taken(p *process, path string) {
 		l.master = l.c.loop.Now()
 	}
 	p.log("has taken %s", path)
-	l.c.audit.lockTaken(p, path)
+	l.c.observer.LockTaken(p, path)
 }
 
 // refreshed is called when a process has set the time of a directory.

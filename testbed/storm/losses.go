@@ -56,41 +56,41 @@ func (a *audit) lookForLoss(n *node) {
 	if !n.emu.Member() {
 		return
 	}
-	if asker := n.vitals.loss.asker; asker != nil && asker.power && !asker.emu.Member() {
+	if asker := a.of(n).loss.asker; asker != nil && asker.power && !asker.emu.Member() {
 		return // it has quorum by itself, and the node that has asked still misses it
 	}
 	now := a.c.loop.Now()
-	if n.vitals.loss.services && now-n.vitals.loss.since > longAbsence {
+	if a.of(n).loss.services && now-a.of(n).loss.since > longAbsence {
 		a.losses.Nodes++
-		if n.vitals.loss.asked {
-			a.losses.add(Losses{Waiting: 1, Causes: map[string]int{n.vitals.loss.cause: 1}})
+		if a.of(n).loss.asked {
+			a.losses.add(Losses{Waiting: 1, Causes: map[string]int{a.of(n).loss.cause: 1}})
 		}
 	}
-	n.vitals.loss = loss{since: now, services: a.hasServices(n)}
+	a.of(n).loss = loss{since: now, services: a.hasServices(n)}
 }
 
 func (a *audit) hasServices(n *node) bool {
 	return slices.ContainsFunc(a.c.history.Guests, func(g Guest) bool { return a.serviceOn(g.SID, n) != nil })
 }
 
-// noteCallForHelp records a notification that asks the administrator to confirm that a node is off.
-func (c *Cluster) noteCallForHelp(from *node, line string) {
+// Notified records a notification that asks the administrator to confirm that a node is off.
+func (a *audit) Notified(from *node, line string) {
 	if !strings.Contains(line, ha.ConfirmCommand("")) {
 		return
 	}
-	c.openCalls(from, line)
-	for _, n := range c.nodes {
-		if n.vitals.loss.asked || !strings.Contains(line, "'"+ha.ConfirmCommand(n.name)+"'") {
+	a.openCalls(from, line)
+	for _, n := range a.c.nodes {
+		if a.of(n).loss.asked || !strings.Contains(line, "'"+ha.ConfirmCommand(n.name)+"'") {
 			continue
 		}
-		n.vitals.loss.asker = from
-		n.vitals.loss.asked, n.vitals.loss.cause = true, "quorum"
-		if c.history.corosync().TwoNode || strings.Contains(line, "newer files") {
+		a.of(n).loss.asker = from
+		a.of(n).loss.asked, a.of(n).loss.cause = true, "quorum"
+		if a.c.history.corosync().TwoNode || strings.Contains(line, "newer files") {
 			continue
 		}
-		for _, g := range c.history.Guests {
-			if why := c.audit.vouchers.unguarded[g.SID]; why != "" && c.audit.serviceOn(g.SID, n) != nil {
-				n.vitals.loss.cause = why
+		for _, g := range a.c.history.Guests {
+			if why := a.vouchers.unguarded[g.SID]; why != "" && a.serviceOn(g.SID, n) != nil {
+				a.of(n).loss.cause = why
 			}
 		}
 	}

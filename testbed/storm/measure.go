@@ -48,44 +48,22 @@ func (m *Measurement) TotalDown() time.Duration {
 	return total
 }
 
-// Measure plays a history to its end, whichever invariants break. The measurement begins at the event
-// "measure", or else with the first event.
-func Measure(h *History) (*Measurement, error) { return MeasureWith(h, nil) }
-
-// MeasureWith is [Measure] with a bystander on every node.
-func MeasureWith(h *History, bystander Bystander) (*Measurement, error) {
-	c, err := newCluster(h)
-	if err != nil {
-		return nil, err
-	}
-	c.audit.onlyCounts = true
-	c.bystander = bystander
-	c.meter = &meter{c: c}
-	c.meter.restart()
-	if len(h.Events) > 0 {
-		c.loop.At(h.Events[0].At, c.meter.restart)
-	}
-	for _, e := range h.Events {
-		c.loop.At(e.At, c.meter.noteEvent)
-	}
-	r, err := c.play()
-	if err != nil {
-		return nil, err
-	}
-	if r.Violation != nil { // a daemon has panicked
-		return nil, r.Violation
-	}
-	return c.meter.result, nil
-}
-
 // meter takes a measurement. A nil meter does nothing.
 type meter struct {
-	c      *Cluster
-	began  time.Duration
-	result *Measurement
+	c             *Cluster
+	startedGuests func() []ha.SID
+	began         time.Duration
+	result        *Measurement
 
 	resources []byte   // the configuration that a node with quorum had last
 	wanted    []ha.SID // the guests that it wants started
+}
+
+// newMeter begins a measurement. startedGuests returns the guests that are configured as started.
+func newMeter(c *Cluster, startedGuests func() []ha.SID) *meter {
+	m := &meter{c: c, startedGuests: startedGuests}
+	m.restart()
+	return m
 }
 
 // restart forgets what was measured so far, except for double runs.
@@ -97,14 +75,14 @@ func (m *meter) restart() {
 	if m.result != nil {
 		fresh.DoubleRuns = m.result.DoubleRuns
 	}
-	fresh.Timeline = []Moment{m.c.describe()}
+	fresh.Timeline = []Moment{momentOf(m.c)}
 	fresh.AtEvents = map[time.Duration]Moment{}
 	m.result = fresh
 	m.began = m.c.loop.Now()
 }
 
-// sample is called every second.
-func (m *meter) sample() {
+// sample is called every second, with the calls that nobody has answered yet.
+func (m *meter) sample(openCalls map[*node]*Call) {
 	if m == nil {
 		return
 	}
@@ -112,13 +90,13 @@ func (m *meter) sample() {
 	m.result.StillDown = nil
 	for _, sid := range m.wanted {
 		m.result.Wanted += time.Second
-		if m.c.audit.runsOn(sid) != nil {
+		if m.c.runsOn(sid) != nil {
 			continue
 		}
 		m.result.Down[sid] += time.Second
 		m.result.Recovered[sid] = m.c.loop.Now() - m.began
 		m.result.StillDown = append(m.result.StillDown, sid)
-		for _, call := range m.c.calls.open {
+		for _, call := range openCalls {
 			call.Down += time.Second
 		}
 	}
@@ -127,7 +105,7 @@ func (m *meter) sample() {
 			m.result.Stopping[n.name] += time.Second
 		}
 	}
-	m.result.Timeline = append(m.result.Timeline, m.c.describe())
+	m.result.Timeline = append(m.result.Timeline, momentOf(m.c))
 }
 
 func (m *meter) readWanted() {
@@ -138,11 +116,11 @@ func (m *meter) readWanted() {
 	resources := member.emu.Disk().File(store.ResourcesFile)
 	if !bytes.Equal(resources, m.resources) {
 		m.resources = resources
-		_, m.wanted = m.c.audit.wanted()
+		m.wanted = m.startedGuests()
 	}
 }
 
-func (m *meter) noteEvent() { m.result.AtEvents[m.c.loop.Now()-m.began] = m.c.describe() }
+func (m *meter) noteEvent() { m.result.AtEvents[m.c.loop.Now()-m.began] = momentOf(m.c) }
 
 func (m *meter) noteSwitch() {
 	if m != nil {
@@ -167,4 +145,18 @@ func (m *meter) countCall(call *Call) {
 		call.Second = len(m.result.Timeline)
 		m.result.Calls = append(m.result.Calls, call)
 	}
+}
+
+// Call is a notification that asks the administrator to confirm that a node is off. Further notifications
+// about that node belong to the same call, until the node is back or has been confirmed.
+type Call struct {
+	At     time.Duration
+	Second int // as in [NodeSecond]
+	Node   string
+	Cause  string
+	// Needed means that a guest ran on the node, or that it had a newer manager status than the caller.
+	// The caller cannot know either.
+	Needed bool
+	// Down is the downtime of all guests while the call was open.
+	Down time.Duration
 }

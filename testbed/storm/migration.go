@@ -3,7 +3,6 @@ package storm
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -150,7 +149,8 @@ func (m *migration) transfer(online bool) bool {
 	m.step("is transferred")
 	if lasts, planned := m.node.c.switchoverFaults[m.sid]; planned {
 		delete(m.node.c.switchoverFaults, m.sid)
-		m.node.vitals.strike(lasts).cluster.endFiles(lasts, true)
+		m.node.c.observer.Suffers(m.node, lasts)
+		m.node.cluster.endFiles(lasts, true)
 	}
 	m.Pause(m.upTo(configDelay))
 	if m.fails() && !source.paused && m.node.husks[m.sid] != nil { // as when the copy of a disk cannot be completed
@@ -185,10 +185,7 @@ func (m *migration) goOn() {
 // resume turns the paused QEMU of a migration into a running guest.
 func (n *node) resume(m *machine) {
 	h := n.husks[m.sid]
-	m.culprit = h.migration.source.culprit
-	if h.stale {
-		n.c.audit.blame(m.culprit, NotTwice, "%s is resumed on %s with a memory that is older than its disks", m.sid, n.name)
-	}
+	n.c.observer.Resumes(n, m, h)
 	delete(n.husks, m.sid)
 	n.runAs(m)
 }
@@ -219,9 +216,7 @@ func (a agent) Resume(sid ha.SID) error {
 	default:
 		m.paused = false
 	}
-	if n.c.paused[sid] && !n.c.othersHadPart[sid] {
-		n.c.audit.violated(Restrained, "%s is resumed on %s, and a person had paused it", sid, n.name)
-	}
+	n.c.observer.WorkerResumed(n, sid)
 	return nil
 }
 
@@ -237,37 +232,6 @@ func (c *Cluster) notePart(sid ha.SID, byHand bool, ends ...*node) {
 	c.othersHadPart[sid] = c.othersHadPart[sid] || byHand || perl
 }
 
-// clearRemains simulates an administrator who kills the QEMU processes and removes the locks left
-// by migrations. This help is given only for migrations that were manual or involved a Perl LRM,
-// which does not clean up. pve-ha-go must clean up its own migrations.
-func (c *Cluster) clearRemains() {
-	for _, sid := range slices.Sorted(maps.Keys(c.othersHadPart)) {
-		if !c.othersHadPart[sid] || c.migrates(sid) {
-			continue
-		}
-		for _, n := range c.nodes {
-			if n.husks[sid] != nil {
-				n.end(sid, "is ended by a person")
-			}
-			if n.hasLocked(sid) {
-				n.start(namePerson, func(p *process) { p.log("unlocks %s: %v", sid, agent{p}.writeLock(sid, "")) })
-			}
-		}
-	}
-}
-
-// lookForRemains checks that a settled cluster has no QEMU without a guest, and no lock without a task.
-func (r *recovery) lookForRemains(sid ha.SID) {
-	if r.a.c.othersHadPart[sid] || r.a.status.ServiceStatus[sid] == nil || r.awaitsPerson(sid) || r.a.c.migrates(sid) {
-		return
-	}
-	for _, n := range r.a.c.nodes {
-		if n.emu.Member() && n.husks[sid] != nil || n.hasLocked(sid) {
-			r.a.violated(Runs, "a migration of %s has left a QEMU or its lock on %s", sid, n.name)
-		}
-	}
-}
-
 // hasLocked reports whether a member has the configuration of a guest with the lock of a migration.
 func (n *node) hasLocked(sid ha.SID) bool {
 	return n.emu.Member() && n.lockOfGuest(sid) == ha.LockMigrate
@@ -276,4 +240,9 @@ func (n *node) hasLocked(sid ha.SID) bool {
 // migrates reports whether a task moves a guest.
 func (c *Cluster) migrates(sid ha.SID) bool {
 	return slices.ContainsFunc(c.nodes, func(n *node) bool { return n.tasks[sid] })
+}
+
+// canSucceed reports whether the task is at work on a member of the cluster, and has not given up.
+func (m *migration) canSucceed() bool {
+	return !m.over && !m.Dead() && m.node.emu.Member() && m.node.hasLocked(m.sid)
 }

@@ -14,11 +14,11 @@ func TestARelocationWithoutPmxcfsDoesNotCountAsDone(t *testing.T) {
 	b := setup{"default", Native, Native, hacfg.FencingWatchdog, false}.start(t)
 	source := b.slave()
 	sid := b.history.Guests[source.id-1].SID
-	b.person([]string{"relocate", string(sid), b.master().name}, queueCommand)
+	b.injector.person([]string{"relocate", string(sid), b.master().name}, queueCommand)
 	b.until("is locked")
-	source.vitals.strike(30*time.Second).cluster.endFiles(30*time.Second, true)
+	b.injector.strike(source, 30*time.Second).cluster.endFiles(30*time.Second, true)
 	b.until("could not move the configuration")
 	b.pass(5 * time.Minute)
 	require.NotContains(t, b.story(), "not on this node")
-	require.Equal(t, []string{b.audit.status.ServiceStatus[sid].Node}, b.audit.runsOn(sid))
+	require.Equal(t, []string{b.audit.Status().ServiceStatus[sid].Node}, b.runsOn(sid))
 }

@@ -26,15 +26,15 @@ type Machine struct {
 	Migrating []ha.SID // the guests that are being migrated from or to it
 }
 
-func (c *Cluster) describe() Moment {
+func momentOf(c *Cluster) Moment {
 	moment := make(Moment, len(c.nodes))
 	for i, n := range c.nodes {
-		moment[i] = n.describe()
+		moment[i] = machineOf(n)
 	}
 	return moment
 }
 
-func (n *node) describe() Machine {
+func machineOf(n *node) Machine {
 	if !n.power {
 		return Machine{Name: n.name}
 	}

@@ -161,7 +161,7 @@ func (m mount) Rmdir(name string) error {
 	return m.call(func() error {
 		lock := m.node.c.locks.held[name]
 		if lock != nil && m.node.emu.Quorate() {
-			m.node.c.audit.removesLock(m.process, name, lock)
+			m.node.c.observer.RemovesLock(m.process, name, lock)
 		}
 		err := m.node.emu.Rmdir(name)
 		if err == nil {

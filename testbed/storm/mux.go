@@ -66,7 +66,7 @@ func (m *mux) handle(e watchdogmux.Event) {
 		m.starved = true
 		if why, id := m.core.Reason(); why == expiry.Silent {
 			m.expired = m.node.stacks[m.clients[id].process.name]
-			m.node.c.audit.stops.expired(m.node, m.clients[id].process)
+			m.node.c.observer.WatchdogExpired(m.node, m.clients[id].process)
 		}
 		m.node.c.loop.After(m.node.resetTime(m.timeouts.Device), func() {
 			if m.node.mux == m && m.node.power {
@@ -127,9 +127,7 @@ func (c *muxClient) Write(b []byte) (int, error) {
 		return 0, os.ErrClosed
 	}
 	c.mux.tell(watchdogmux.Received(c.place, b)) // first, as the watchdog may just have expired
-	if c.process.name == nameLRM {
-		c.mux.node.vitals.stop.unproven = false
-	}
+	c.mux.node.c.observer.UpdatesWatchdog(c.process)
 	c.lookLater()
 	return len(b), nil
 }
@@ -155,7 +153,7 @@ func (c *muxClient) SetWriteDeadline(time.Time) error { return nil }
 // Close ends the connection.
 func (c *muxClient) Close() error {
 	if !c.process.Dead() {
-		c.mux.node.c.audit.closesWatchdog(c.process)
+		c.mux.node.c.observer.ClosesWatchdog(c.process)
 		c.hangUp()
 	}
 	return nil

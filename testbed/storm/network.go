@@ -48,7 +48,7 @@ func (c *Cluster) relink() {
 	}
 	for _, n := range c.nodes {
 		if n.hasLinkDown() {
-			n.vitals.strike(0) // it may be up again within the second
+			c.observer.Suffers(n, 0) // it may be up again within the second
 		}
 	}
 	c.flaps++
@@ -89,4 +89,12 @@ func (c *Cluster) form(flaps, first int) {
 	if partial {
 		c.loop.After(flapInterval, func() { c.form(flaps, (first+1)%len(c.nodes)) })
 	}
+}
+
+// hasLinkDown reports whether a node has a broken link that cannot be blamed on the other end. With
+// two_node the faulty end cannot be determined, so both nodes count.
+func (n *node) hasLinkDown() bool {
+	either := n.c.history.corosync().TwoNode
+	return n.isCutOff() || len(n.c.cut) > 0 &&
+		slices.ContainsFunc(n.c.nodes, func(m *node) bool { return (either || !m.isCutOff()) && !n.c.reaches(n, m) })
 }

@@ -20,20 +20,16 @@ type node struct {
 	units   units
 	cluster clusterUnits
 	devices devices
-	vitals  vitals
 	disks   disks
 
-	partial  partialFaults
-	rollback rollback
-	local    localDisk
-	copy     statusCopy    // see ownStatus
-	alone    *ha.Isolation // the isolation record in its run directory
+	partial partialFaults
+	local   localDisk
+	alone   *ha.Isolation // the isolation record in its run directory
 
 	power     bool
 	boots     int           // number of times it was switched on
 	present   presence      // at the last check
 	delay     time.Duration // of messages to this node
-	armed     time.Duration // when the status that last armed the stack reached this node
 	processes []*process
 	mux       *mux
 	orders    *orders
@@ -53,7 +49,6 @@ type node struct {
 	leavesAsTarget time.Duration // see the event "leave-as-target"
 
 	watchdog ha.Timeouts // for the next boot; zero: the multiplexer of the Perl stack
-	promise  ha.Epoch    // the self-fencing timeout that its LRM has published since the boot
 
 	stalledUntil time.Duration // pmxcfs does not answer until then
 	hangsUntil   time.Duration // when a stalled call returns, even if "calm" ends the stall earlier
@@ -98,7 +93,6 @@ func (n *node) switchOn() {
 	dice := n.c.dice("boot", n.id, n.boots)
 	n.power, n.units.shutdown, n.units.leftOpen = true, "", false
 	n.devices.cut = [2]bool{} // whoever switches it on gives it power
-	n.promise = 0
 	n.boots++
 	n.clocks.booted = n.c.loop.Now()
 	n.clocks.uptime = time.Duration(dice.IntN(60)) * time.Second
@@ -107,7 +101,7 @@ func (n *node) switchOn() {
 	n.forgetGuests()
 	n.orders = newOrders(n)
 	n.c.note(n.name, "is switched on")
-	n.c.meter.noteSwitch()
+	n.c.observer.SwitchedOn(n)
 	boots := n.boots
 	boot := bootFrom + time.Duration(dice.Int64N(int64(bootTo-bootFrom)))
 	if n.c.history.Steady > 0 {
@@ -133,7 +127,7 @@ func (n *node) forgetGuests() {
 		n.ended[sid] = n.c.loop.Now()
 	}
 	n.guests, n.husks, n.tasks = map[ha.SID]*machine{}, map[ha.SID]*husk{}, map[ha.SID]bool{}
-	n.disks.late, n.disks.killed, n.alone, n.vitals.stop = map[ha.SID]bool{}, map[ha.SID]bool{}, nil, stop{}
+	n.disks.late, n.disks.killed, n.alone = map[ha.SID]bool{}, map[ha.SID]bool{}, nil
 }
 
 // ifAlive calls what after d, unless the machine was switched off in the meantime.
@@ -153,7 +147,7 @@ func (n *node) switchOff(why string) {
 		return
 	}
 	n.c.note(n.name, "goes off: %s", why)
-	n.c.meter.noteSwitch()
+	n.c.observer.SwitchedOff(n)
 	n.c.locks.dies(n)
 	n.crm.endRecord()
 	n.lrm.endRecord()
@@ -185,7 +179,7 @@ func (n *node) switchOff(why string) {
 // reset resets the machine, like a watchdog or the reset button.
 func (n *node) reset(why string) {
 	n.c.loop.After(time.Second, n.switchOn)
-	n.c.audit.reset(n, why)
+	n.c.observer.Resets(n, why)
 	n.switchOff(why)
 }
 

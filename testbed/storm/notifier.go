@@ -70,7 +70,7 @@ func (c *Cluster) renamed(p *process, from, to string) {
 	if strings.HasPrefix(to, "nodes/") {
 		if m := guestFile.FindStringSubmatch(to); m != nil {
 			if old := guestFile.FindStringSubmatch(from); old != nil {
-				c.audit.moved(p, guestSID(m[2], m[3]), old[1], m[1])
+				c.observer.Moved(p, guestSID(m[2], m[3]), old[1], m[1])
 			}
 			c.notifier.tell(crmOf)
 			c.observeSoon()
@@ -81,11 +81,12 @@ func (c *Cluster) renamed(p *process, from, to string) {
 	if err != nil {
 		return // it has already been replaced, or pmxcfs has stopped
 	}
-	c.audit.written(p, to, data)
+	c.hasPolicies = c.hasPolicies || to == store.PoliciesFile && !p.node.emu.Muted()
+	c.observer.Written(p, to, data)
 	switch {
 	case to == store.ManagerStatusFile:
 		if c.notifier.isNews(to, data) {
-			c.audit.truth.written(p, c.records.status(p.node))
+			c.observer.StatusChanged(p, c.records.status(p.node))
 			c.notifier.tell(lrmOf)
 		}
 	case to == store.BarrierFile:

@@ -76,7 +76,7 @@ var errBusy = errors.New("another action on the guest still runs")
 
 // Start implements [lrmpve.Workers].
 func (o *orders) Start(wanted action.Command, services map[ha.SID]ha.ServiceConfig) error {
-	o.node.c.audit.startsWorker(o, wanted)
+	o.node.c.observer.StartsWorker(o.node, wanted)
 	if o.node.results.inherited[wanted.UID] {
 		delete(o.node.results.inherited, wanted.UID)
 		delete(o.reported, wanted.UID)
@@ -103,7 +103,7 @@ func (o *orders) Start(wanted action.Command, services map[ha.SID]ha.ServiceConf
 			x.outcome = action.Execute(execEnv{p}, agentOfWorker(p), wanted, cfg, configured)
 		}
 		if wanted.DeadLife != "" && x.outcome.Acted && m != nil && o.node.guests[wanted.SID] != m {
-			o.node.c.audit.policies.restarted(m)
+			o.node.c.observer.Restarted(m)
 		}
 		if x.outcome.Err != nil {
 			p.log("err %v", x.outcome.Err)

@@ -59,13 +59,6 @@ func (o *outage) condition(now, detection time.Duration) ha.Condition {
 	return ha.Condition{Fault: "it is down", Since: ha.Epoch(epoch.Add(o.began).Unix())}
 }
 
-func (n *node) loseLink(lasts time.Duration, outages ...*outage) {
-	for _, o := range outages {
-		o.extend(n.c.loop.Now(), lasts)
-	}
-	n.wakeLRMAfter(0, lasts)
-}
-
 func (n *node) loseStorage(lasts time.Duration) {
 	n.disks.hang(lasts)
 	n.beginStorageFault(lasts, &n.partial.storage, &n.partial.probe, &n.partial.diskTest)
@@ -98,13 +91,6 @@ func (n *node) wakeLRMAfter(delays ...time.Duration) {
 		})
 	}
 }
-
-// hasPartialFailures reports whether links or storages fail in a history. Only then do the LRMs publish conditions.
-func (h *History) hasPartialFailures() bool {
-	return slices.ContainsFunc(h.Events, func(e Event) bool { return slices.Contains(partialVerbs, e.Verb) })
-}
-
-var partialVerbs = []string{"link-down", "guest-link-down", "storage-lost", "mount-lost", "probe-wrong", "disk-test-wrong"}
 
 // monitor simulates the monitors of an LRM.
 type monitor struct{ node *node }

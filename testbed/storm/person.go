@@ -22,7 +22,7 @@ const (
 
 // person runs an administrator's action on a node with quorum, under the HA domain lock, and
 // retries it for a while if it fails.
-func (c *Cluster) person(words []string, do func(ctx context.Context, fs *pmxcfsio.FS, words []string) error) {
+func (c *injector) person(words []string, do func(ctx context.Context, fs *pmxcfsio.FS, words []string) error) {
 	n := c.quorate()
 	if n == nil {
 		return

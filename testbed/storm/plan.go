@@ -56,10 +56,9 @@ func (w Profile) String() string {
 
 // Times in a random history.
 const (
-	quietStart = 3 * time.Minute  // until the cluster has started
-	bound      = 15 * time.Minute // from the end of all faults until every wanted guest must run
-	longest    = time.Hour
-	shortGap   = 12 * time.Second // between faults that quickly follow each other
+	bound    = 15 * time.Minute // from the end of all faults until every wanted guest must run
+	longest  = time.Hour
+	shortGap = 12 * time.Second // between faults that quickly follow each other
 )
 
 // planner creates a random history.

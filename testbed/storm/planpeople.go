@@ -71,9 +71,6 @@ func (p *planner) cutAndMeddle(at time.Duration) {
 	p.eventAt(at+p.between(time.Minute, 300*time.Second), "cut")
 }
 
-// failureTime is how long a node that fails in a settled cluster stays away.
-const failureTime = 9 * time.Minute
-
 // settle ends a period of faults. Sometimes a node stays away through it, or fails afterwards.
 func (p *planner) settle() {
 	node, how, leaves := p.node(), pick(p, powerLoss, networkLoss), p.one(3)

@@ -13,12 +13,6 @@ import (
 	"pveha/internal/store"
 )
 
-// The longest times in random policies, in seconds. With them all guests run well within the bound.
-const (
-	longestPause   = 20
-	longestTimeout = 60
-)
-
 // addPolicies adds policies, guest failures that trigger them, and cluster shutdowns to a finished
 // history. It uses its own random number generator, so a seed has the same faults with and without
 // policies.

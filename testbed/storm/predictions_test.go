@@ -64,7 +64,7 @@ func (a *asked) places(second int) map[ha.SID]string {
 	places := map[ha.SID]string{}
 	a.at(second, func() {
 		for _, g := range a.history.Guests {
-			places[g.SID] = strings.Join(a.audit.runsOn(g.SID), " and ")
+			places[g.SID] = strings.Join(a.runsOn(g.SID), " and ")
 		}
 	})
 	return places

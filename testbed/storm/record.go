@@ -40,7 +40,7 @@ func (d *daemon) record(e history.Event) {
 	if r.seq == nil {
 		r.seq = map[history.Source]uint64{}
 	}
-	d.node.c.audit.policies.noteEvent(e)
+	d.node.c.observer.Recorded(e)
 	e.By, e.Time = d.source(), history.At(d.node.clocks.wall())
 	r.seq[e.By]++
 	e.Seq = r.seq[e.By]
@@ -77,7 +77,7 @@ func (d *daemon) endRecord() {
 // node. It does not count as a call of the daemon, so it does not affect the course of a history.
 func (d *daemon) observe() {
 	n := d.node
-	if d.witness == nil || n.c.meter != nil || !d.recording || d.Frozen() {
+	if d.witness == nil || n.c.skipsRecorders || !d.recording || d.Frozen() {
 		return
 	}
 	now := n.c.loop.Now()
@@ -99,7 +99,7 @@ func (d *daemon) observe() {
 		d.witness.ObserveFile(name, raw)
 	}
 	if status := n.c.records.status(n); status != nil && (status != d.status || d.witness.Behind()) {
-		n.c.audit.truth.read(n, status)
+		n.c.observer.StatusRead(n, status)
 		d.status, news = status, d.witness.ObserveStatus(status) || news
 	}
 	d.witness.ObserveGuests(n.placeOf)
@@ -164,14 +164,14 @@ type tape struct {
 
 // TookOver implements [crm.Observer].
 func (t tape) TookOver(status *ha.ManagerStatus) {
-	t.master.node.c.audit.truth.tookOver(status.Clone())
+	t.master.node.c.observer.TookOver(status.Clone())
 	t.Recorder.TookOver(status)
 }
 
 // Wrote implements [crm.Observer].
 func (t tape) Wrote(status *ha.ManagerStatus) {
 	t.master.wrote = append(t.master.wrote, t.master.node.c.loop.Now())
-	t.master.node.c.audit.truth.acknowledged(t.master, status.Clone())
+	t.master.node.c.observer.StatusAcknowledged(t.master, status.Clone())
 	t.Recorder.Wrote(status)
 }
 
@@ -200,3 +200,13 @@ func (c *Cluster) poll() {
 	c.observe()
 	c.loop.After(pollInterval, c.poll)
 }
+
+// wroteAfter reports whether a pve-ha-go master has learnt that a status was written after a time, and has
+// lived to record it.
+func (d *daemon) wroteAfter(at time.Duration) bool {
+	i, _ := slices.BinarySearch(d.wrote, at)
+	return i < len(d.wrote) && (d.diedAt == 0 || d.diedAt-d.wrote[i] >= unsynced)
+}
+
+// startRecorders lets the change recorders poll.
+func (c *Cluster) startRecorders() { c.loop.After(pollInterval, c.poll) }

@@ -17,10 +17,10 @@ const (
 )
 
 // resume simulates an administrator who ends every maintenance and arms HA. That needs quorum.
-func (c *Cluster) resume(begun time.Duration) {
+func (c *injector) resume(begun time.Duration) {
 	if c.quorate() == nil {
 		c.loop.After(retryDelay, func() {
-			if c.isCalm && c.audit.recovery.calm == begun {
+			if c.isCalm && c.calmSince == begun {
 				c.resume(begun)
 			}
 		})
@@ -34,8 +34,8 @@ func (c *Cluster) resume(begun time.Duration) {
 
 // repair simulates an administrator of a cluster that does not recover by itself. It
 // stops when the current period without faults ends.
-func (c *Cluster) repair(begun time.Duration, times int) {
-	if !c.isCalm || c.audit.recovery.calm != begun || times == 0 {
+func (c *injector) repair(begun time.Duration, times int) {
+	if !c.isCalm || c.calmSince != begun || times == 0 {
 		return
 	}
 	c.clearRemains()
@@ -58,30 +58,30 @@ func (c *Cluster) repair(begun time.Duration, times int) {
 
 // helpStranded simulates an administrator who finds services on a node that stays away, and
 // confirms that it is off. Under a master of the Perl stack only a repair of the node helps.
-func (c *Cluster) helpStranded(first bool) {
+func (c *injector) helpStranded(first bool) {
 	if first {
-		c.audit.recovery.recovered()
+		c.audit.checkRecovered()
 	}
 	for _, n := range c.nodes {
 		switch {
-		case !n.dead && !n.isolated || c.audit.status == nil:
-		case !c.audit.hasServices(n) && !n.vitals.loss.asked:
-		case c.audit.status.Proofs == nil:
+		case !n.dead && !n.isolated || c.audit.Status() == nil:
+		case !c.audit.needsAdministrator(n):
+		case c.audit.Status().Proofs == nil:
 			n.revive()
-			c.followReturn(c.audit.recovery.calm)
+			c.followReturn(c.calmSince)
 		default:
-			n.confirm()
+			c.confirm(n)
 		}
 	}
 }
 
 // followReturn simulates an administrator who has brought a node back, and looks at the cluster again. The
 // files of that node may win the join, and so undo the repairs.
-func (c *Cluster) followReturn(begun time.Duration) {
+func (c *injector) followReturn(begun time.Duration) {
 	const lookEvery = 30 * time.Second
 	for wait := repairDelay; wait <= 3*repairDelay; wait += lookEvery {
 		c.loop.After(wait, func() {
-			if !c.isCalm || c.audit.recovery.calm != begun {
+			if !c.isCalm || c.calmSince != begun {
 				return
 			}
 			if wait == repairDelay {
@@ -96,12 +96,12 @@ func (c *Cluster) followReturn(begun time.Duration) {
 // only for the expected errors in mayFail. For example, both stacks give up on a service whose
 // action was killed or whose stop failed. A Perl master also gives up if a node was reset before it
 // could report the end of a move (EWRONG_NODE in next_state_migrate_relocate of its Manager.pm).
-func (c *Cluster) clearErrors() {
-	if c.audit.status == nil {
+func (c *injector) clearErrors() {
+	if c.audit.Status() == nil {
 		return
 	}
 	for _, sid := range slices.Sorted(maps.Keys(c.mayFail)) {
-		s := c.audit.status.ServiceStatus[sid]
+		s := c.audit.Status().ServiceStatus[sid]
 		switch disabled := c.mayFail[sid]; {
 		case s == nil:
 		case s.State == ha.Error:
@@ -114,35 +114,32 @@ func (c *Cluster) clearErrors() {
 	}
 }
 
-// deadlocked reports whether the LRM of a node waits for the end of a move that it will
-// never begin. An LRM of the Perl stack does so if the order arrives after it was told
-// to restart: it executes no new orders, and waits until no service is active (mode
-// "restart" in work of its LRM.pm), while the master waits for the result of the move.
-// Its unit has no timeout.
-func (n *node) deadlocked() bool {
-	if n.lrm == nil || !n.lrm.stopping || n.stacks[nameLRM] != Perl || n.c.audit.status == nil {
-		return false
-	}
-	if n.orders.running() != nil {
-		return false
-	}
-	for _, s := range n.c.audit.status.ServiceStatus {
-		switch {
-		case s.Node != n.name:
-		case s.State == ha.Migrate, s.State == ha.Relocate, s.State == ha.RequestStartBalance:
-			return true
-		}
-	}
-	return false
-}
-
 // clearOrphans simulates an administrator who kills the guests that run without their configuration beside a
 // Perl LRM, which never looks at them.
-func (c *Cluster) clearOrphans() {
+func (c *injector) clearOrphans() {
 	for _, n := range c.nodes {
 		for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
-			if n.stacks[nameLRM] == Perl && n.emu.Member() && !slices.Contains(c.audit.filesOn(sid), n.name) && !c.migrates(sid) {
+			if n.stacks[nameLRM] == Perl && n.emu.Member() && !slices.Contains(c.filesOn(sid), n.name) && !c.migrates(sid) {
 				n.end(sid, "is ended by a person")
+			}
+		}
+	}
+}
+
+// clearRemains simulates an administrator who kills the QEMU processes and removes the locks left
+// by migrations. This help is given only for migrations that were manual or involved a Perl LRM,
+// which does not clean up. pve-ha-go must clean up its own migrations.
+func (c *injector) clearRemains() {
+	for _, sid := range slices.Sorted(maps.Keys(c.othersHadPart)) {
+		if !c.othersHadPart[sid] || c.migrates(sid) {
+			continue
+		}
+		for _, n := range c.nodes {
+			if n.husks[sid] != nil {
+				n.end(sid, "is ended by a person")
+			}
+			if n.hasLocked(sid) {
+				n.start(namePerson, func(p *process) { p.log("unlocks %s: %v", sid, agent{p}.writeLock(sid, "")) })
 			}
 		}
 	}

@@ -2,7 +2,6 @@ package storm
 
 import (
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -22,12 +21,12 @@ func Shrink(h *History, budget time.Duration) *History {
 	s := &shrinker{best: h, find: sameInvariant, left: budget}
 	s.try(func(h *History) { h.End = r.Violation.At + time.Second })
 	for again := true; again; {
-		before := s.best.size()
+		before := sizeOf(s.best)
 		s.dropEvents()
 		s.dropRest()
 		s.dropNodes()
 		s.shorten()
-		again = s.best.size() < before
+		again = sizeOf(s.best) < before
 	}
 	return s.best
 }
@@ -64,8 +63,8 @@ func withoutUnrelatedEvents(h *History, fault Violation, budget time.Duration) *
 	return &reduced
 }
 
-// size counts the parts of a history that can be removed.
-func (h *History) size() int { return len(h.Events) + len(h.Guests) + len(h.Files) + len(h.CRM) }
+// sizeOf counts the parts of a history that can be removed.
+func sizeOf(h *History) int { return len(h.Events) + len(h.Guests) + len(h.Files) + len(h.CRM) }
 
 type shrinker struct {
 	best  *History
@@ -175,14 +174,4 @@ func (s *shrinker) shorten() {
 			}
 		}
 	}
-}
-
-// Story returns the log of a run.
-func (r *Result) Story() string {
-	var b strings.Builder
-	for _, l := range r.Journal {
-		b.WriteString(l.String())
-		b.WriteByte('\n')
-	}
-	return b.String()
 }

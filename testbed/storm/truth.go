@@ -176,13 +176,6 @@ func (t *truth) movesOf(sid ha.SID) string {
 	return strings.Join(moves, ", ")
 }
 
-// wroteAfter reports whether a pve-ha-go master has learnt that a status was written after a time, and has
-// lived to record it.
-func (d *daemon) wroteAfter(at time.Duration) bool {
-	i, _ := slices.BinarySearch(d.wrote, at)
-	return i < len(d.wrote) && (d.diedAt == 0 || d.diedAt-d.wrote[i] >= unsynced)
-}
-
 // rulesAreNew reports whether the rules were edited within the master's last round. A move to a preferred node is
 // then caused by the rule, and is no failback, because no node has returned.
 func (t *truth) rulesAreNew() bool {

@@ -168,7 +168,7 @@ func (m *term) decided(r route) *trueMove {
 	holds(binds || move.possible == nil, history.CauseRule)
 	move.cause = move.possible[0]
 	move.inherited = obeys && s.asked.inherited
-	holds(obeys || m.truth.c.wasAsked(append(partners, r.sid), r.to), history.CauseCommand)
+	holds(obeys || wasAsked(m.truth.c, append(partners, r.sid), r.to), history.CauseCommand)
 	return move
 }
 
@@ -215,7 +215,7 @@ const commandWindow = 3 * time.Minute
 
 // wasAsked reports whether the history has a command at about this time to move one of the services to a node.
 // Each step of a clock makes "about this time" less precise.
-func (c *Cluster) wasAsked(sids []ha.SID, target string) bool {
+func wasAsked(c *Cluster, sids []ha.SID, target string) bool {
 	window := commandWindow
 	for _, e := range c.history.Events {
 		if e.Verb == "step" {

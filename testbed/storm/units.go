@@ -38,7 +38,7 @@ func (u *units) startDaemons() {
 }
 
 func (u *units) startCRM() {
-	if first := u.n.c.byName[u.n.c.history.Master]; first != nil && first != u.n && u.n.c.audit.status == nil && u.n.c.loop.Now() < quietStart {
+	if first := u.n.c.byName[u.n.c.history.Master]; first != nil && first != u.n && u.n.c.observer.Status() == nil && u.n.c.loop.Now() < quietStart {
 		u.n.ifAlive(time.Second, u.startCRM)
 		return
 	}
@@ -99,7 +99,7 @@ func (u *units) lrmEnded(d *daemon) {
 // stopDaemon stops a daemon, and starts it again after d.
 func (u *units) stopDaemon(name string, d time.Duration) {
 	u.stoppedUntil[name] = u.n.c.loop.Now() + d
-	args{node: u.n, daemon: name}.on((*daemon).terminate)
+	u.n.withDaemon(name, (*daemon).terminate)
 	u.n.ifAlive(d, u.startDaemons)
 }
 
@@ -125,7 +125,7 @@ func (u *units) switchStack(to Stack) {
 	}
 	for _, name := range []string{nameLRM, nameCRM} {
 		u.installed[name] = to
-		args{node: u.n, daemon: name}.on((*daemon).terminate)
+		u.n.withDaemon(name, (*daemon).terminate)
 	}
 }
 

@@ -61,7 +61,7 @@ func verdict(h *storm.History, r *storm.Result) (lines []string, passed bool) {
 	for _, v := range r.Violations() {
 		lines = append(lines, v.Error())
 	}
-	mismatch := h.Verify(r)
+	mismatch := storm.Verify(h, r)
 	switch {
 	case h.KnownIssue == nil && r.Violation != nil:
 		return lines, false
