@@ -17,12 +17,14 @@ import (
 	"pveha/internal/store"
 	"pveha/node"
 	"pveha/testbed/storm"
+	"pveha/testbed/storm/measure"
+	"pveha/testbed/storm/scenario"
 )
 
 // observation is what the observer of one node has recorded in a simulated cluster, and what has really happened.
 type observation struct {
 	*Report
-	measured *storm.Measurement
+	measured *measure.Measurement
 	// By the time of the simulation:
 	began   time.Duration              // the measurement
 	left    map[string][]time.Duration // when each node was seen to leave
@@ -32,7 +34,7 @@ type observation struct {
 }
 
 // observe plays a history on one stack. The observer looks when its daemon would.
-func observe(t *testing.T, h *storm.History, stack storm.Stack, on string) *observation {
+func observe(t *testing.T, h *scenario.Scenario, stack scenario.Stack, on string) *observation {
 	seen := &observation{left: map[string][]time.Duration{}}
 	var events []history.Event
 	played := h.OnStack(stack)
@@ -70,7 +72,7 @@ func observe(t *testing.T, h *storm.History, stack storm.Stack, on string) *obse
 	})
 	require.NoError(t, err)
 	seen.measured = measured
-	seen.began = h.Events[max(0, slices.IndexFunc(h.Events, func(e storm.Event) bool { return e.Verb == "measure" }))].At
+	seen.began = h.Events[max(0, slices.IndexFunc(h.Events, func(e scenario.Event) bool { return e.Verb == "measure" }))].At
 	seen.Report = NewReport(on, events, time.Time{})
 	return seen
 }
@@ -97,7 +99,7 @@ func (o *observation) noteMembers(last, members store.Members, now time.Duration
 }
 
 // loadEvent reads a history from testdata, or else one of the comparison with the Perl stack.
-func loadEvent(t *testing.T, name string) *storm.History {
+func loadEvent(t *testing.T, name string) *scenario.Scenario {
 	text, err := os.ReadFile(filepath.Join("testdata", name+".storm"))
 	if os.IsNotExist(err) {
 		text, err = os.ReadFile("../testbed/storm/availability/events/" + name + ".storm")
@@ -152,7 +154,7 @@ func TestForecastAgreesWithOurDaemons(t *testing.T) {
 	} {
 		t.Run(test.event+" "+test.observer+" "+string(test.guest), func(t *testing.T) {
 			h := loadEvent(t, test.event)
-			seen := observe(t, h, storm.Perl, test.observer)
+			seen := observe(t, h, scenario.Perl, test.observer)
 			require.Empty(t, seen.Interventions)
 			about := slices.DeleteFunc(slices.Clone(seen.Recoveries), func(r Recovery) bool { return !slices.Contains(r.SIDs, test.guest) })
 			require.Len(t, about, 1, seen.Text())
@@ -161,7 +163,7 @@ func TestForecastAgreesWithOurDaemons(t *testing.T) {
 			if test.cutOff {
 				forecast = recovery.OursAtMost
 			}
-			ours := observe(t, h, storm.Native, test.observer)
+			ours := observe(t, h, scenario.Native, test.observer)
 			require.Empty(t, ours.measured.Calls)
 			require.Empty(t, ours.Recoveries, "there is nothing to forecast under our master")
 			t.Logf("forecast %d to %d s, ours took %.0f s; Perl was seen to take %d s, and took %.0f s",
@@ -186,10 +188,10 @@ func TestForecastNamesTheCallsForAnAdministrator(t *testing.T) {
 		t.Run(event, func(t *testing.T) {
 			h := loadEvent(t, event)
 			var called []string
-			for _, call := range observe(t, h, storm.Native, "node1").measured.Calls {
+			for _, call := range observe(t, h, scenario.Native, "node1").measured.Calls {
 				called = append(called, call.Node)
 			}
-			seen := observe(t, h, storm.Perl, "node1")
+			seen := observe(t, h, scenario.Perl, "node1")
 			require.NotEmpty(t, seen.Interventions, seen.Text())
 			for _, i := range seen.Interventions {
 				require.Equal(t, cause, i.Cause)
@@ -202,14 +204,14 @@ func TestForecastNamesTheCallsForAnAdministrator(t *testing.T) {
 
 func TestForecastReportsWhereOursIsSlower(t *testing.T) {
 	const heading = "could have been slower with pve-ha-go"
-	require.Regexp(t, `(?s)`+heading+`\n- .*started again on node1.*\ss\s+later`, observe(t, loadEvent(t, "pair-survivor-off-for-long"), storm.Perl, "node1").Text())
-	require.NotContains(t, observe(t, loadEvent(t, "power-off"), storm.Perl, "node1").Text(), heading)
+	require.Regexp(t, `(?s)`+heading+`\n- .*started again on node1.*\ss\s+later`, observe(t, loadEvent(t, "pair-survivor-off-for-long"), scenario.Perl, "node1").Text())
+	require.NotContains(t, observe(t, loadEvent(t, "power-off"), scenario.Perl, "node1").Text(), heading)
 }
 
 func TestNoForecastWithoutAnOutage(t *testing.T) {
 	for _, event := range []string{"cut-20", "upgrade", "corosync-restart", "pmxcfs-restart"} {
 		for _, on := range []string{"node2", "node3"} {
-			seen := observe(t, loadEvent(t, event), storm.Perl, on)
+			seen := observe(t, loadEvent(t, event), scenario.Perl, on)
 			require.Empty(t, seen.Recoveries, event, on)
 			require.Empty(t, seen.Interventions, event, on)
 		}

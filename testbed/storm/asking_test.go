@@ -14,6 +14,7 @@ import (
 	"pveha/hactl/whatif"
 	hanode "pveha/node"
 	"pveha/node/linkwatch"
+	"pveha/testbed/storm/cluster"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -53,14 +54,14 @@ func (plainHost) WatchdogSettings() (wdconfig.Settings, error) { return wdconfig
 // manager calls ha-manager on a node at a second of the history.
 func (a *asked) manager(at int, node string, args ...string) *call {
 	result := &call{exit: -1}
-	a.loop.At(time.Duration(at)*time.Second, func() {
-		a.byName[node].start(namePerson, func(p *process) {
-			fs := p.client()
-			env := hactl.NewEnv(hactl.NodeConfig{FS: hanode.Pmxcfs{FS: fs}, Node: node, Root: true, Clock: atNight{p.clock()}})
+	a.Loop.At(time.Duration(at)*time.Second, func() {
+		a.ByName[node].Start(cluster.NameAdmin, func(p *cluster.Process) {
+			fs := p.Client()
+			env := hactl.NewEnv(hactl.NodeConfig{FS: hanode.Pmxcfs{FS: fs}, Node: node, Root: true, Clock: atNight{p.Clock()}})
 			env.Host, env.Watchdog = plainHost{env.Host}, nil
 			env.NewPredictor = func(context.Context) (hactl.Predictor, error) {
 				master, err := crmpve.New(crmpve.Config{Config: hanode.Config{
-					Node: node, Files: hanode.Pmxcfs{FS: fs}, Clock: p.clock(), StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
+					Node: node, Files: hanode.Pmxcfs{FS: fs}, Clock: p.Clock(), StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
 				}})
 				if err != nil {
 					return nil, err
@@ -78,7 +79,7 @@ func (a *asked) manager(at int, node string, args ...string) *call {
 }
 
 // at does something at a second of the history.
-func (a *asked) at(second int, do func()) { a.loop.At(time.Duration(second)*time.Second, do) }
+func (a *asked) at(second int, do func()) { a.Loop.At(time.Duration(second)*time.Second, do) }
 
 // run plays the history, which must break no invariant.
 func (a *asked) run() *Result {

@@ -9,33 +9,37 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/testbed/storm/cluster"
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/invariants"
+	"pveha/testbed/storm/scenario"
 )
 
 // A node may report that its guests are gone while it runs one that HA does not manage.
 func TestEarlyRemovalOfLock(t *testing.T) {
-	removeLock := func(t *testing.T, managed bool) []Violation {
+	removeLock := func(t *testing.T, managed bool) []invariants.Violation {
 		t.Helper()
-		b := setup{"default", Native, Native, hacfg.FencingWatchdog, false}.start(t)
-		n := b.slave()
-		lrm := n.lrm.process
-		n.units.stopDaemon(nameLRM, time.Hour)
+		b := setup{"default", scenario.Native, scenario.Native, hacfg.FencingWatchdog, false}.start(t)
+		n := b.standby()
+		lrm := n.LRM.Process
+		n.Units.StopDaemon(cluster.NameLRM, time.Hour)
 		b.pass(time.Minute)
 		if !managed {
-			for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
-				b.injector.person([]string{string(sid), "ignored"}, setState)
+			for _, sid := range slices.Sorted(maps.Keys(n.Guests)) {
+				b.injector.Administer([]string{string(sid), "ignored"}, faults.SetState)
 				b.pass(time.Minute)
 			}
 		}
-		require.NotEmpty(t, n.guests)
-		require.False(t, n.mux.armed(nameLRM))
-		b.audit.RemovesLock(b.master().crm.process, n.lockOf(nameLRM), &held{owner: n, by: lrm, died: b.loop.Now()})
-		return b.audit.violations()
+		require.NotEmpty(t, n.Guests)
+		require.False(t, n.Mux.Armed(cluster.NameLRM))
+		b.audit.RemovesLock(b.master().CRM.Process, n.LockOf(cluster.NameLRM), &cluster.HeldLock{Owner: n, By: lrm, Died: b.Loop.Now()})
+		return b.audit.Violations()
 	}
 
 	t.Run("a managed guest forbids it", func(t *testing.T) {
 		found := removeLock(t, true)
 		require.Len(t, found, 1)
-		require.Equal(t, Margin, found[0].Invariant)
+		require.Equal(t, invariants.Margin, found[0].Invariant)
 	})
 	t.Run("a guest outside HA does not", func(t *testing.T) {
 		require.Empty(t, removeLock(t, false))

@@ -10,6 +10,9 @@ import (
 	"pveha/hactl/timeline"
 	"pveha/internal/history"
 	"pveha/testbed/kit/sample"
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/invariants"
+	"pveha/testbed/storm/scenario"
 )
 
 func TestTheAuditFindsAFalseHistory(t *testing.T) {
@@ -25,12 +28,12 @@ func TestTheAuditFindsAFalseHistory(t *testing.T) {
 			return []timeline.Line{l}
 		}
 	}
-	for master, tests := range map[Stack][]struct {
+	for master, tests := range map[scenario.Stack][]struct {
 		cause history.Cause // of the first line that is forged
 		forge forgery
 		want  string
 	}{
-		Native: {
+		scenario.Native: {
 			{history.CauseMaintenance, twice, "has a line already"},
 			{history.CauseMaintenance, omitted, "is not told"},
 			{history.CauseMaintenance, toldAs(history.CauseCommand, false), "was not the cause"},
@@ -40,7 +43,7 @@ func TestTheAuditFindsAFalseHistory(t *testing.T) {
 			{history.CauseRecovery, toldAs(history.CauseRecovery, true), "not told as a fact"},
 			{history.CauseCommand, backwards, "has not come there"},
 		},
-		Perl: {
+		scenario.Perl: {
 			{history.CauseMaintenance, toldAs(history.CauseMaintenance, false), "no master of ours"},
 			{history.CauseMaintenance, toldAs(history.CauseCommand, true), "could not have been the cause"},
 			{history.CauseCommand, toldAs(history.CauseFailback, true), "could not have been the cause"},
@@ -51,14 +54,14 @@ func TestTheAuditFindsAFalseHistory(t *testing.T) {
 	} {
 		c, err := newSimulation(night(master))
 		require.NoError(t, err)
-		c.records.whole = true
+		c.Records.Complete = true
 		r, err := c.play()
 		require.NoError(t, err)
 		require.Nil(t, r.Violation)
 		for _, test := range tests {
 			lines := timeline.Build(r.Events)
 			i := slices.IndexFunc(lines, func(l timeline.Line) bool { return l.Cause == test.cause })
-			problems := c.audit.judgeTimeline(slices.Replace(lines, i, i+1, test.forge(lines[i])...))
+			problems := c.audit.JudgeTimeline(slices.Replace(lines, i, i+1, test.forge(lines[i])...))
 			require.Contains(t, strings.Join(problems, "\n"), test.want, "%s master: %s", master, test.cause)
 		}
 	}
@@ -69,10 +72,10 @@ func TestTheAuditFindsAFalseHistory(t *testing.T) {
 func TestInferredCausesAreMostlyRight(t *testing.T) {
 	var tally Tally
 	for seed := range sample.Size(uint64(60)) {
-		tally.Add(Outcome{Seed: seed, Result: run(t, Profile{Mode: PerlMasters, Benign: true}.Random(seed))})
+		tally.Add(Outcome{Seed: seed, Result: run(t, faults.Profile{Mode: faults.PerlMasters, Benign: true}.Random(seed))})
 	}
-	causes := tally.Told.Causes
-	t.Log(tally.Told)
-	require.Greater(t, causes[inferredRight], 19*causes[inferredWrong])
-	require.Greater(t, causes[inferredRight], 4*causes[history.CauseUnknown])
+	causes := tally.Timeline.Causes
+	t.Log(tally.Timeline)
+	require.Greater(t, causes[invariants.InferredRight], 19*causes[invariants.InferredWrong])
+	require.Greater(t, causes[invariants.InferredRight], 4*causes[history.CauseUnknown])
 }

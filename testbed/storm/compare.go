@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"pveha/testbed/storm/invariants"
+	"pveha/testbed/storm/scenario"
 )
 
 // A single run is not conclusive, because the seed determines which daemon acts first. If two
@@ -21,9 +24,9 @@ const (
 // harms groups the invariants by the consequence of a violation: a possible double run, a needless
 // reset, or an outage.
 var harms = [][]string{
-	{NotTwice, Locked, Watched, HolderDead, Guarded, NoLateWrite},
-	{NoReset, Spared},
-	{Runs, InTime},
+	{invariants.NotTwice, invariants.Locked, invariants.Watched, invariants.HolderDead, invariants.Protected, invariants.NoLateWrite},
+	{invariants.NoReset, invariants.Survives},
+	{invariants.Runs, invariants.InTime},
 }
 
 func harmOf(invariant string) int {
@@ -31,9 +34,9 @@ func harmOf(invariant string) int {
 }
 
 // Check runs a history, and compares the faults that it blames on Perl daemons with an all-Perl cluster.
-func Check(h *History) (*Result, error) {
+func Check(h *scenario.Scenario) (*Result, error) {
 	r, err := Run(h)
-	if err != nil || !h.hasOurDaemons() {
+	if err != nil || !h.HasNativeDaemons() {
 		return r, err
 	}
 	replay := *h
@@ -66,16 +69,16 @@ func Check(h *History) (*Result, error) {
 //
 // The replay of a whole history can miss that. An unrelated earlier event may leave a service stuck on the Perl
 // stack alone, so that the later events have no effect there.
-func isInherentInPerl(h *History, fault Violation) (bool, error) {
-	causes := withoutUnrelatedEvents(h, fault, reductionBudget).allPerl()
-	sameInvariant := func(v Violation) bool { return v.Invariant == fault.Invariant }
+func isInherentInPerl(h *scenario.Scenario, fault invariants.Violation) (bool, error) {
+	causes := withoutUnrelatedEvents(h, fault, reductionBudget).AllPerl()
+	sameInvariant := func(v invariants.Violation) bool { return v.Invariant == fault.Invariant }
 	violations := 0
 	for i := range comparedSeeds {
-		faults, err := replayedFaults(causes, h.Seed+uint64(i+1), fault)
+		found, err := replayedFaults(causes, h.Seed+uint64(i+1), fault)
 		if err != nil {
 			return false, err
 		}
-		if slices.ContainsFunc(faults, sameInvariant) {
+		if slices.ContainsFunc(found, sameInvariant) {
 			violations++
 		}
 	}
@@ -83,7 +86,7 @@ func isInherentInPerl(h *History, fault Violation) (bool, error) {
 }
 
 // compare replays a history with several seeds, as it is and all-Perl. It stops when the result is certain.
-func compare(h *History, fault Violation) (*Violation, error) {
+func compare(h *scenario.Scenario, fault invariants.Violation) (*invariants.Violation, error) {
 	mixed, perl := 0, 0
 	for i := range comparedSeeds {
 		harmed, err := suffers(*h, h.Seed+uint64(i+1), fault)
@@ -95,7 +98,7 @@ func compare(h *History, fault Violation) (*Violation, error) {
 		}
 	}
 	for i := range comparedSeeds {
-		harmed, err := suffers(h.allPerl(), h.Seed+uint64(i+1), fault)
+		harmed, err := suffers(h.AllPerl(), h.Seed+uint64(i+1), fault)
 		if harmed {
 			perl++
 		}
@@ -104,26 +107,26 @@ func compare(h *History, fault Violation) (*Violation, error) {
 		}
 	}
 	text := fmt.Sprintf("%s (%s) with %d of %d seeds, and all-Perl with %d", fault.Number(), fault.Text, mixed, comparedSeeds, perl)
-	return &Violation{NoWorse, fault.At, text}, nil
+	return &invariants.Violation{invariants.NoWorse, fault.At, text}, nil
 }
 
 // suffers replays a history with another seed, and reports whether either stack violates an
 // invariant in the same group of harms as fault.
-func suffers(h History, seed uint64, fault Violation) (bool, error) {
-	faults, err := replayedFaults(h, seed, fault)
-	return slices.ContainsFunc(faults, func(v Violation) bool { return harmOf(v.Invariant) == harmOf(fault.Invariant) }), err
+func suffers(h scenario.Scenario, seed uint64, fault invariants.Violation) (bool, error) {
+	found, err := replayedFaults(h, seed, fault)
+	return slices.ContainsFunc(found, func(v invariants.Violation) bool { return harmOf(v.Invariant) == harmOf(fault.Invariant) }), err
 }
 
 // replayedFaults replays a history with another seed until the aftermath of fault has passed, and returns the
 // violations by either stack.
-func replayedFaults(h History, seed uint64, fault Violation) ([]Violation, error) {
+func replayedFaults(h scenario.Scenario, seed uint64, fault invariants.Violation) ([]invariants.Violation, error) {
 	h.Seed = seed
 	h.End = fault.At + comparedAftermath
 	c, err := newSimulation(&h)
 	if err != nil {
 		return nil, err
 	}
-	c.audit.countOnly()
+	c.audit.CountOnly()
 	r, err := c.play()
 	if err != nil {
 		return nil, err

@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/storm/invariants"
 )
 
 // Only our daemons have a short watchdog timeout, so with it a hanging LRM harms the mixed cluster alone.
 func TestTheComparisonFailsIfOnlyTheMixedClusterIsHarmed(t *testing.T) {
-	const cluster = `seed 1
+	const view = `seed 1
 node node1 native native
 node node2 perl perl
 node node3 perl perl
@@ -21,17 +23,17 @@ guest vm:100 node1 started
 at 250 freeze node1/lrm 35
 end 300
 `
-	compareWith := func(settings string) *Violation {
-		h, err := Decode(strings.NewReader(cluster + settings))
+	compareWith := func(settings string) *invariants.Violation {
+		h, err := Decode(strings.NewReader(view + settings))
 		require.NoError(t, err)
-		violation, err := compare(h, Violation{Invariant: NoReset, At: 250 * time.Second})
+		violation, err := compare(h, invariants.Violation{Invariant: invariants.NoReset, At: 250 * time.Second})
 		require.NoError(t, err)
 		return violation
 	}
 	require.Nil(t, compareWith(""))
 	violation := compareWith("watchdog node1 grace 0 s, client 15 s, device 5 s\n")
 	require.NotNil(t, violation)
-	require.Equal(t, NoWorse, violation.Invariant)
+	require.Equal(t, invariants.NoWorse, violation.Invariant)
 	require.Contains(t, violation.Text, "with 8 of 8 seeds, and all-Perl with 0")
 }
 
@@ -56,7 +58,7 @@ func TestAFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster(t *testing.T) {
 
 	// The all-Perl cluster must break the same invariant. Another one from the same group of harms is not enough.
 	h.Events = withoutUnrelatedEvents(h, fault, reductionBudget).Events
-	inherent, err = isInherentInPerl(h, Violation{Invariant: NoLateWrite, At: fault.At})
+	inherent, err = isInherentInPerl(h, invariants.Violation{Invariant: invariants.NoLateWrite, At: fault.At})
 	require.NoError(t, err)
 	require.False(t, inherent)
 }

@@ -1,15 +1,14 @@
-// Package storm is a deterministic simulation with fault injection. It runs simulated clusters
-// through random histories: faults of the network, corosync, pmxcfs, clocks, processes and power,
-// mixed with the commands of an administrator. It checks the invariants continuously, and shrinks a
-// history that violates one to the shortest that still does. [Systematic] injects a fault at each
-// call of each operation instead.
+// Package storm is a deterministic simulation with fault injection. It runs simulated clusters through random
+// scenarios, checks the invariants continuously, and shrinks a scenario that violates one to the shortest that still
+// does. [Systematic] injects a fault at each call of each operation instead.
 //
-// The code under test is the same as on real nodes: the CRM and the LRM with their real
-// environments (packages crm/pve and lrm/pve), the clients of the cluster file system and of the
-// watchdog multiplexer, and the core of the multiplexer. This package emulates pmxcfs, the
-// machines, guests, fence devices and systemd. A process may be suspended or killed at every call
-// to them.
+// Each of the packages below it imports only earlier ones of this list:
 //
-// Nodes with the Perl stack run the daemons of testbed/perlstack, with the locks and clocks of the
-// Perl stack.
+//   - scenario: the input of a run, and its text format.
+//   - cluster: the simulated machines, on which the real daemons run.
+//   - measure: the downtime and the resets of a run.
+//   - invariants: the audit, which observes the cluster.
+//   - faults: the events of a scenario, and the generator of random ones.
+//
+// Package availability uses this package to compare pve-ha-go with the Perl stack.
 package storm

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"pveha/testbed/storm/cluster"
+	"pveha/testbed/storm/scenario"
 )
 
 // Verify returns an error unless the result is what a saved history declares: its known issue or else no
@@ -11,7 +14,7 @@ import (
 //
 // Timings are drawn at each call, so any change in the daemons can make a history miss the case for which
 // it was saved. Without these checks it would then pass and test nothing.
-func Verify(h *History, r *Result) error {
+func Verify(h *scenario.Scenario, r *Result) error {
 	switch known := h.KnownIssue; {
 	case known == nil && r.Violation != nil:
 		return r.Violation
@@ -30,14 +33,14 @@ func Verify(h *History, r *Result) error {
 
 // verifyLog requires a line for each expected text, each after the previous one. A text is matched against
 // the source and the message, as in "node1/lrm: info watchdog active".
-func verifyLog(h *History, journal []Line) error {
+func verifyLog(h *scenario.Scenario, journal []cluster.Line) error {
 	after := ""
 	for _, text := range h.Expected {
-		i := slices.IndexFunc(journal, func(l Line) bool { return strings.Contains(l.From+": "+l.Text, text) })
+		i := slices.IndexFunc(journal, func(l cluster.Line) bool { return strings.Contains(l.From+": "+l.Text, text) })
 		if i < 0 {
 			return fmt.Errorf("the run has missed its case: no log line%s contains %q", after, text)
 		}
-		after = " after " + seconds(journal[i].At.Round(logResolution))
+		after = " after " + scenario.FormatSeconds(journal[i].At.Round(cluster.LogResolution))
 		journal = journal[i+1:]
 	}
 	return nil

@@ -10,15 +10,19 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/storm/cluster"
+	"pveha/testbed/storm/invariants"
+	"pveha/testbed/storm/scenario"
 )
 
 // savedHistories returns the histories in testdata by their names.
-func savedHistories(t *testing.T) map[string]*History {
+func savedHistories(t *testing.T) map[string]*scenario.Scenario {
 	t.Helper()
 	files, err := filepath.Glob("testdata/*.storm")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
-	histories := map[string]*History{}
+	histories := map[string]*scenario.Scenario{}
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
@@ -30,7 +34,7 @@ func savedHistories(t *testing.T) map[string]*History {
 }
 
 // isLong reports whether a history takes long to check. A fault of a Perl daemon is judged by many replays.
-func isLong(h *History) bool {
+func isLong(h *scenario.Scenario) bool {
 	return h.End > 15*time.Minute || h.Breaks != "" || h.KnownIssue != nil
 }
 
@@ -50,34 +54,34 @@ func replayKept(t *testing.T, long bool) {
 			t.Parallel()
 			r, err := Check(h)
 			require.NoError(t, err)
-			require.NoError(t, Verify(h, r), r.Story())
+			require.NoError(t, Verify(h, r), r.Log())
 			if h.Breaks == "" && h.KnownIssue == nil {
-				require.Empty(t, r.PerlFaults, "no line 'breaks' declares this\n%s", r.Story())
+				require.Empty(t, r.PerlFaults, "no line 'breaks' declares this\n%s", r.Log())
 			}
 		})
 	}
 }
 
 func TestVerify(t *testing.T) {
-	reset := &Violation{Invariant: NoReset, Text: "node1 is reset"}
-	known := &KnownIssue{Invariant: "I8", Anchor: "resets"}
-	journal := []Line{{time.Second, "node1/lrm", "active"}, {2 * time.Second, "node1/guest", "vm:100 runs"}}
+	reset := &invariants.Violation{Invariant: invariants.NoReset, Text: "node1 is reset"}
+	known := &scenario.KnownIssue{Invariant: "I8", Anchor: "resets"}
+	journal := []cluster.Line{{time.Second, "node1/lrm", "active"}, {2 * time.Second, "node1/guest", "vm:100 runs"}}
 	for name, test := range map[string]struct {
-		history History
+		history scenario.Scenario
 		result  Result
 		want    string
 	}{
 		"no violation":           {},
-		"violation":              {result: Result{Findings: Findings{Violation: reset}}, want: "node1 is reset"},
-		"known issue":            {history: History{KnownIssue: known}, result: Result{Findings: Findings{Violation: reset}}},
-		"known issue is gone":    {history: History{KnownIssue: known}, want: "remove it here and in docs/known-issues.md#resets"},
-		"other violation":        {History{KnownIssue: known}, Result{Findings: Findings{Violation: &Violation{Invariant: NotTwice}}}, "not the known issue I8"},
-		"Perl fault":             {history: History{Breaks: "I8"}, result: Result{Findings: Findings{PerlFaults: []Violation{*reset}}}},
-		"Perl fault is gone":     {history: History{Breaks: "I8"}, want: "missed its case"},
-		"Perl fault is ours":     {History{Breaks: "I8"}, Result{Findings: Findings{Violation: reset}}, "node1 is reset"},
-		"lines in order":         {history: History{Expected: []string{"lrm: active", "runs"}}, result: Result{Journal: journal}},
-		"lines in another order": {History{Expected: []string{"runs", "active"}}, Result{Journal: journal}, `no log line after 2 contains "active"`},
-		"line is needed twice":   {History{Expected: []string{"runs", "runs"}}, Result{Journal: journal}, "missed its case"},
+		"violation":              {result: Result{Findings: invariants.Findings{Violation: reset}}, want: "node1 is reset"},
+		"known issue":            {history: scenario.Scenario{KnownIssue: known}, result: Result{Findings: invariants.Findings{Violation: reset}}},
+		"known issue is gone":    {history: scenario.Scenario{KnownIssue: known}, want: "remove it here and in docs/known-issues.md#resets"},
+		"other violation":        {scenario.Scenario{KnownIssue: known}, Result{Findings: invariants.Findings{Violation: &invariants.Violation{Invariant: invariants.NotTwice}}}, "not the known issue I8"},
+		"Perl fault":             {history: scenario.Scenario{Breaks: "I8"}, result: Result{Findings: invariants.Findings{PerlFaults: []invariants.Violation{*reset}}}},
+		"Perl fault is gone":     {history: scenario.Scenario{Breaks: "I8"}, want: "missed its case"},
+		"Perl fault is ours":     {scenario.Scenario{Breaks: "I8"}, Result{Findings: invariants.Findings{Violation: reset}}, "node1 is reset"},
+		"lines in order":         {history: scenario.Scenario{Expected: []string{"lrm: active", "runs"}}, result: Result{Journal: journal}},
+		"lines in another order": {scenario.Scenario{Expected: []string{"runs", "active"}}, Result{Journal: journal}, `no log line after 2 contains "active"`},
+		"line is needed twice":   {scenario.Scenario{Expected: []string{"runs", "runs"}}, Result{Journal: journal}, "missed its case"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := Verify(&test.history, &test.result)

@@ -9,19 +9,20 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/testbed/storm/scenario"
 )
 
 // A master does not anticipate a longer grace period, so a daemon that has published one keeps it.
 func TestGracePeriodGrowsOnlyInANewDaemon(t *testing.T) {
-	b := setup{"fast", Native, Native, hacfg.FencingWatchdog, false}.start(t)
-	n := b.slave()
-	text, err := n.emu.IPC().Config(store.CorosyncFile)
+	b := setup{"fast", scenario.Native, scenario.Native, hacfg.FencingWatchdog, false}.start(t)
+	n := b.standby()
+	text, err := n.Emu.IPC().Config(store.CorosyncFile)
 	require.NoError(t, err)
-	require.NoError(t, n.emu.Write(store.CorosyncFile, append(text, "totem {\ntoken: 11000\n}\n"...)))
+	require.NoError(t, n.Emu.Write(store.CorosyncFile, append(text, "totem {\ntoken: 11000\n}\n"...)))
 	b.pass(time.Minute)
-	require.Equal(t, ha.Timeouts{Grace: 0, Client: 60, Device: 5}.Promise(), b.audit.selfFenceTimeout(n))
+	require.Equal(t, ha.Timeouts{Grace: 0, Client: 60, Device: 5}.Promise(), b.audit.SelfFenceTimeout(n))
 
-	n.lrm.terminate()
+	n.LRM.Terminate()
 	b.pass(5 * time.Minute)
-	require.Equal(t, ha.Timeouts{Grace: 20, Client: 60, Device: 5}.Promise(), b.audit.selfFenceTimeout(n), b.story())
+	require.Equal(t, ha.Timeouts{Grace: 20, Client: 60, Device: 5}.Promise(), b.audit.SelfFenceTimeout(n), b.log())
 }

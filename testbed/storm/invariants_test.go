@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/storm/invariants"
 )
 
 func TestTheManualListsEveryInvariant(t *testing.T) {
@@ -16,9 +18,9 @@ func TestTheManualListsEveryInvariant(t *testing.T) {
 	require.NoError(t, err)
 	table, _, _ := strings.Cut(string(page), "\n## ")
 	rows := regexp.MustCompile(`(?m)^\| (I\d+) \|`).FindAllStringSubmatch(table, -1)
-	require.Len(t, rows, len(Invariants))
-	for i, invariant := range Invariants {
-		require.Equal(t, "I"+strconv.Itoa(i), number(invariant))
-		require.Equal(t, number(invariant), rows[i][1])
+	require.Len(t, rows, len(invariants.All))
+	for i, invariant := range invariants.All {
+		require.Equal(t, "I"+strconv.Itoa(i), invariants.Number(invariant))
+		require.Equal(t, invariants.Number(invariant), rows[i][1])
 	}
 }

@@ -15,7 +15,7 @@ func lonely(t *testing.T, options, events string) *Result {
 		"guest vm:100 node1 started\nguest vm:101 node3 started\nfile ha/fence-options.cfg %q\n%s\nend 900", "on-isolation: stop\n"+options, events)))
 	require.NoError(t, err)
 	r := run(t, h)
-	require.Nil(t, r.Violation, r.Story())
+	require.Nil(t, r.Violation, r.Log())
 	return r
 }
 
@@ -47,12 +47,12 @@ func TestIsolationSparesTheNode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := lonely(t, "", "steady 20\n"+c.events+"\nat 899 must-run vm:100")
-			require.Empty(t, r.times("goes off"), r.Story())
-			require.Len(t, r.times(isSpared), 1, r.Story())
+			require.Empty(t, r.times("goes off"), r.Log())
+			require.Len(t, r.times(isSpared), 1, r.Log())
 			require.Len(t, r.times("email node 'node1' had lost the cluster and stopped vm:100"), 1)
 			runs := r.times("vm:100 runs")
-			require.Len(t, runs, 2, r.Story())
-			require.Contains(t, r.times(c.home+"/guest: vm:100 runs"), runs[1], r.Story())
+			require.Len(t, runs, 2, r.Log())
+			require.Contains(t, r.times(c.home+"/guest: vm:100 runs"), runs[1], r.Log())
 			require.Empty(t, r.times("'error'"))
 		})
 	}
@@ -71,7 +71,7 @@ func TestIsolationWithoutProofEndsInTheSameReset(t *testing.T) {
 		"at 290 storage-hangs node3 300\nat 295 command migrate vm:101 node1": "a migration may bring vm:101 here",
 	} {
 		r := lonely(t, "", cut+events)
-		require.NotEmpty(t, r.times(why), r.Story())
+		require.NotEmpty(t, r.times(why), r.Log())
 		require.Len(t, r.times(isReset), 1, events)
 		require.Less(t, r.times(isReset)[0]-300, usual+10, "no later than by the moment of the last round")
 	}
@@ -81,23 +81,23 @@ func TestIsolationGivesUpAStopWhenTheLockIsBack(t *testing.T) {
 	const events = "at 300 cut 1 2 3\nat 300 storage-hangs node1 200\nat 899 must-run vm:100\n"
 	begun := lonely(t, "", events+"at 600 cut").times("node1/lrm: warning the watchdog runs out")[0]
 	r := lonely(t, "", fmt.Sprintf("%sat %.0f cut", events, begun+1))
-	require.Len(t, r.times("node1/lrm: notice the lock is refreshed again"), 1, r.Story())
+	require.Len(t, r.times("node1/lrm: notice the lock is refreshed again"), 1, r.Log())
 	require.Empty(t, r.times(isReset))
 }
 
 func TestIsolationResetsANodeThatStaysAlone(t *testing.T) {
 	r := lonely(t, "isolation-reset-minutes: 2\n", "at 300 cut 1\nat 400 restart node1/lrm")
-	require.Len(t, r.times(isReset), 1, r.Story())
+	require.Len(t, r.times(isReset), 1, r.Log())
 	require.Greater(t, r.times(isReset)[0], r.times(isSpared)[0]+120)
 
 	r = lonely(t, "isolation-reset-minutes: 2\n", "at 300 cut 1\nat 510 cut")
-	require.Len(t, r.times("node1 is still without quorum after 2m"), 1, r.Story())
+	require.Len(t, r.times("node1 is still without quorum after 2m"), 1, r.Log())
 	require.Empty(t, r.times(isReset), "it is back before its watchdog has run out")
 }
 
 func TestIsolationLeavesAGuestAloneThatHasLeftHA(t *testing.T) {
 	const more = "benign\nguest vm:102 node1 started\nat 250 set vm:102 ignored\n"
 	r := lonely(t, "", more+"at 300 cut 1\nat 480 cut")
-	require.Len(t, r.times(isSpared), 1, r.Story())
+	require.Len(t, r.times(isSpared), 1, r.Log())
 	require.Empty(t, r.times("vm:102 is stopped"))
 }

@@ -7,18 +7,20 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/scenario"
 )
 
 // Without pmxcfs no configuration is found on the source. That must not pass for a move.
 func TestARelocationWithoutPmxcfsDoesNotCountAsDone(t *testing.T) {
-	b := setup{"default", Native, Native, hacfg.FencingWatchdog, false}.start(t)
-	source := b.slave()
-	sid := b.history.Guests[source.id-1].SID
-	b.injector.person([]string{"relocate", string(sid), b.master().name}, queueCommand)
+	b := setup{"default", scenario.Native, scenario.Native, hacfg.FencingWatchdog, false}.start(t)
+	source := b.standby()
+	sid := b.Scenario.Guests[source.ID-1].SID
+	b.injector.Administer([]string{"relocate", string(sid), b.master().Name}, faults.QueueCommand)
 	b.until("is locked")
-	b.injector.strike(source, 30*time.Second).cluster.endFiles(30*time.Second, true)
+	b.injector.NoteFault(source, 30*time.Second).ClusterUnits.EndFiles(30*time.Second, true)
 	b.until("could not move the configuration")
 	b.pass(5 * time.Minute)
-	require.NotContains(t, b.story(), "not on this node")
-	require.Equal(t, []string{b.audit.Status().ServiceStatus[sid].Node}, b.runsOn(sid))
+	require.NotContains(t, b.log(), "not on this node")
+	require.Equal(t, []string{b.audit.Status().ServiceStatus[sid].Node}, b.RunsOn(sid))
 }

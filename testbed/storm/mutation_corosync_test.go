@@ -1,54 +1,56 @@
 package storm
 
+import "pveha/testbed/storm/invariants"
+
 // corosyncMutations are the rules that real corosync, pmxcfs and watchdog devices made necessary.
 var corosyncMutations = []mutation{
 	{
-		name: "promise counts from the last stamp", history: "unseen-refresh", breaks: []string{Margin},
+		name: "promise counts from the last stamp", scenario: "unseen-refresh", breaks: []string{invariants.Margin},
 		rule: "A promise counts from when the node left the membership.",
 		edit: fromLastStamp,
 	},
 	{
-		name: "promise of the master counts from the last stamp", history: "unseen-refresh-of-the-master", breaks: []string{Margin},
+		name: "promise of the master counts from the last stamp", scenario: "unseen-refresh-of-the-master", breaks: []string{invariants.Margin},
 		rule: "That holds for a lost master too.",
 		edit: fromLastStamp,
 	},
 	{
-		name: "changes of the membership are not counted", history: "unseen-refresh-in-a-short-return", breaks: []string{Margin, NotTwice},
+		name: "changes of the membership are not counted", scenario: "unseen-refresh-in-a-short-return", breaks: []string{invariants.Margin, invariants.NotTwice},
 		rule: "A promise counts again from a change of the membership that no look has shown.",
 		edit: edit{"crm/fence/watch.go", "case w.stable.known && look.MembersVersion == w.stable.version:", "case w.stable.known:"},
 	},
 	{
-		name: "lock is proof after a short return", history: "unseen-refresh-in-a-short-return", breaks: []string{HolderDead, NotTwice},
+		name: "lock is proof after a short return", scenario: "unseen-refresh-in-a-short-return", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "So does the time that a node needs to die before its free lock is proof.",
 		edit: edit{fenceTerm, " && !t.Detector.Watch.MayHaveRejoined(s.Node, bound)", ""},
 	},
 	{
-		name: "default delay is five seconds", history: "corosync-restarts", breaks: []string{Spared},
+		name: "default delay is five seconds", scenario: "corosync-restarts", breaks: []string{invariants.Survives},
 		rule: "The default delay of a device outlasts a restart of corosync.",
 		edit: edit{fencePlan, "delay = min(c.SafeDelay(len(members)), delay)", "delay = 5"},
 	},
 	{
-		name: "timeouts do not fit corosync", history: "fast-nodes-and-a-second-round", breaks: []string{Spared},
+		name: "timeouts do not fit corosync", scenario: "fast-nodes-and-a-second-round", breaks: []string{invariants.Survives},
 		rule: "A daemon lengthens its timeout to the hang that corosync.conf allows.",
 		edit: edit{"node/watchdog.go", "least := ha.LeastClientTimeout(w.hang)", "least := ha.FastTimeouts.Client"},
 	},
 	{
-		name: "timeouts leave out the pause of pmxcfs", history: "fast-bystander", breaks: []string{Spared},
+		name: "timeouts leave out the pause of pmxcfs", scenario: "fast-bystander", breaks: []string{invariants.Survives},
 		rule: "That hang includes the six seconds before pmxcfs joins again.",
 		edit: edit{"cfgparse/hacfg/corosync.go", "2*c.Detection(nodes) + Reconnect", "2 * c.Detection(nodes)"},
 	},
 	{
-		name: "master does not fit a promise to corosync", history: "lost-before-it-tells-longer-timeouts", breaks: []string{Margin, NotTwice},
+		name: "master does not fit a promise to corosync", scenario: "lost-before-it-tells-longer-timeouts", breaks: []string{invariants.Margin, invariants.NotTwice},
 		rule: "The master counts with the timeouts that a node may have taken for a new corosync.conf.",
 		edit: edit{fencePlan, "promised.Fit(max(c.Corosync.Hang(0), c.RecentHang)).Promise()", "promised.Promise()"},
 	},
 	{
-		name: "two_node is a quorum like any other", history: "two-node-cut", breaks: []string{Margin, NotTwice},
+		name: "two_node is a quorum like any other", scenario: "two-node-cut", breaks: []string{invariants.Margin, invariants.NotTwice},
 		rule: "Where both halves can have quorum, neither lock nor promise is proof.",
 		edit: edit{"crm/fence/quorum.go", "SplitBrainRisk(members Members) string {\n", "SplitBrainRisk(members Members) string {\n\treturn \"\"\n"},
 	},
 	{
-		name: "watchdog is believed", history: "watchdog-counts-double", breaks: []string{Locked},
+		name: "watchdog is believed", scenario: "watchdog-counts-double", breaks: []string{invariants.Locked},
 		rule: "The timeout of iTCO_wdt counts double.",
 		edit: edit{"watchdogmux/watchdog/drivers.go", `"iTCO_wdt": {Factor: 2,`, `"iTCO_wdt": {Factor: 1,`},
 	},

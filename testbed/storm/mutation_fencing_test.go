@@ -1,5 +1,7 @@
 package storm
 
+import "pveha/testbed/storm/invariants"
+
 const fenceAttempt = "crm/fence/attempt.go"
 
 // fencingMutations are the rules that keep a proof from outliving what it has shown.
@@ -20,7 +22,7 @@ var fencingMutations = []mutation{
 		edit: edit{"crm/monitor.go", "if members[node].Online {", "if false {"},
 	},
 	{
-		name: "device is used for a stopped guest", history: "device-switches-off-node-with-only-a-stopped-guest", breaks: []string{PowerKept},
+		name: "device is used for a stopped guest", scenario: "device-switches-off-node-with-only-a-stopped-guest", breaks: []string{invariants.PowerKept},
 		rule: "A device is used only if a guest of the node may run, or is to be started.",
 		edit: edit{fenceTerm, " && !t.needsOff(c, s) {", " && false {"},
 	},

@@ -1,5 +1,7 @@
 package storm
 
+import "pveha/testbed/storm/invariants"
+
 const (
 	lrmIsolation = "lrm/isolation/isolation.go"
 	lrmQuiesce   = "lrm/quiesce/quiesce.go"
@@ -9,12 +11,12 @@ const (
 // isolationMutations are the rules for a stop in place of a reset.
 var isolationMutations = []mutation{
 	{
-		name: "watchdog is closed without the proof of quiet", history: "isolation-with-storage-that-hangs", breaks: []string{HolderDead, NotTwice},
+		name: "watchdog is closed without the proof of quiet", scenario: "isolation-with-storage-that-hangs", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "The watchdog is closed in place of a reset only with the proof that the guests are quiet.",
 		edit: edit{lrmIsolation, "\tif err == nil {\n\t\terr = k.obstacle(guests, fed+timeout)\n\t}\n", "\terr = nil\n"},
 	},
 	{
-		name: "crashed guest counts as quiet", history: "isolation-after-a-crash", breaks: []string{NoLateWrite},
+		name: "crashed guest counts as quiet", scenario: "isolation-after-a-crash", breaks: []string{invariants.NoLateWrite},
 		rule: "A guest that was killed may still write.",
 		edit: edit{lrmIsolation, "&& k.env.Killed(sid) {", "&& false {"},
 	},
@@ -24,7 +26,7 @@ var isolationMutations = []mutation{
 		edit: edit{lrmIsolation, "len(coming) > 0 {", "len(coming) > 9 {"},
 	},
 	{
-		name: "stop waits for the file system", history: "isolation-by-a-file-system-that-hangs", breaks: []string{NotReset},
+		name: "stop waits for the file system", scenario: "isolation-by-a-file-system-that-hangs", breaks: []string{invariants.NotReset},
 		rule: "No call of the cluster file system outlasts the moment of the stop.",
 		edit: edit{lrmIsolation, "\t\tk.env.Limit(alarm)\n", ""},
 	},
@@ -59,12 +61,12 @@ var isolationMutations = []mutation{
 		edit: edit{lrmQuiesce, "return r.verifyVolumes()", `return "", nil`},
 	},
 	{
-		name: "backup job survives the stop", history: "backup-job-on-an-isolated-node", breaks: []string{Guarded, NotTwice},
+		name: "backup job survives the stop", scenario: "backup-job-on-an-isolated-node", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "A task that names no guest may work on any, and is ended.",
 		edit: edit{"lrm/quiesce/tasks.go", " || scope == namedGuests && len(ids) == 0", ""},
 	},
 	{
-		name: "stop spares guests beside Perl", history: "perl-master-recovers-a-guest-added-on-a-spared-node", breaks: []string{NoWorse},
+		name: "stop spares guests beside Perl", scenario: "perl-master-recovers-a-guest-added-on-a-spared-node", breaks: []string{invariants.NoWorse},
 		rule: "Beside the Perl stack, a node with a guest outside HA is reset.",
 		edit: edit{"lrm/isolation/perlmaster.go", "if k.noPerl {", "if true {"},
 	},

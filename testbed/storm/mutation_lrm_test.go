@@ -1,5 +1,7 @@
 package storm
 
+import "pveha/testbed/storm/invariants"
+
 // Files of the LRM with several rules.
 const (
 	lrmStates    = "lrm/statemachine.go"
@@ -14,7 +16,7 @@ const (
 // lrmMutations are the safety rules of the LRM.
 var lrmMutations = []mutation{
 	{
-		name: "fence is not obeyed", profile: severe, seed: 5, breaks: []string{Runs},
+		name: "fence is not obeyed", profile: severe, seed: 5, breaks: []string{invariants.Runs},
 		rule: "An LRM whose node is to be fenced refreshes neither lock nor watchdog.",
 		edit: edit{lrmServices, "return r.NodeState == ha.NodeFence || ha.CountFencedServices(r.LocalServices, r.Node) > 0", "return false"},
 	},
@@ -24,7 +26,7 @@ var lrmMutations = []mutation{
 		edit: edit{lrmStates, "\tdone := false\n\tif l.round.ActiveServices() == 0 {", "\tdone := false\n\tif true {"},
 	},
 	{
-		name: "guest moves to a node without protection", history: "status-from-before-the-reset", breaks: []string{Watched},
+		name: "guest moves to a node without protection", scenario: "status-from-before-the-reset", breaks: []string{invariants.Watched},
 		rule: "A running guest moves only to a node whose LRM has lock and watchdog.",
 		edit: edit{
 			"lrm/runner_targets.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
@@ -42,7 +44,7 @@ var lrmMutations = []mutation{
 		edit: edit{lrmStates, "if unfrozen > 0 && !l.shutdown.TickFreezeTimeout() {", "if unfrozen < 0 {"},
 	},
 	{
-		name: "watchdog is closed when the lock is lost", history: "restart-without-the-lock", breaks: []string{Guarded, NotTwice},
+		name: "watchdog is closed when the lock is lost", scenario: "restart-without-the-lock", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "An LRM that has lost its lock does not close the watchdog while guests run.",
 		edit: edit{
 			"lrm/internal/selffence/lock.go", "UpdateInGrace() { p.lease.UpdateInGrace() }",
@@ -55,12 +57,12 @@ var lrmMutations = []mutation{
 		edit: edit{lrmProtected, "return protects && s.State.KeepsWatchdog()", "return s.State.KeepsWatchdog()"},
 	},
 	{
-		name: "LRM calls a running guest stopped", history: "started-by-hand-while-disarmed", breaks: []string{Guarded, NotTwice},
+		name: "LRM calls a running guest stopped", scenario: "started-by-hand-while-disarmed", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "Without its watchdog, an LRM answers only for a guest that it has found stopped.",
 		edit: edit{lrmProtected, "p.round.IsStopped(sid) &&", "(p.round.IsStopped(sid) || p.round.IsRunning(sid)) &&"},
 	},
 	{
-		name: "LRM acts before it answers", history: "dies-with-lock-before-status", breaks: []string{Runs},
+		name: "LRM acts before it answers", scenario: "dies-with-lock-before-status", breaks: []string{invariants.Runs},
 		rule: "An LRM says that it protects a guest before it acts on it.",
 		edit: edit{"lrm/daemon.go", "if l.lock.HasUnpublishedProtection() {", "if false {"},
 	},
@@ -70,7 +72,7 @@ var lrmMutations = []mutation{
 		edit: edit{lrmProtected, " && !p.queue.Has(sid)", ""},
 	},
 	{
-		name: "watchdog is closed by a status that no other node has", history: "freeze-that-no-other-node-has", breaks: []string{Guarded, NotTwice},
+		name: "watchdog is closed by a status that no other node has", scenario: "freeze-that-no-other-node-has", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "The watchdog is closed over a guest only when other nodes are known to have the status that allows it.",
 		edit: edit{lrmDisarm, "!d.env.EnsureReplicated()", "false"},
 	},
@@ -80,7 +82,7 @@ var lrmMutations = []mutation{
 		edit: edit{lrmDisarm, `return "the master relies on the watchdog"`, `return ""`},
 	},
 	{
-		name: "guests that run are not listed", history: "qdevice-device-answers-for-the-absent-node", breaks: []string{NotTwice},
+		name: "guests that run are not listed", scenario: "qdevice-device-answers-for-the-absent-node", breaks: []string{invariants.NotTwice},
 		rule: "Each LRM lists the managed guests that have a process on its node.",
 		edit: edit{"lrm/internal/inventory/scan.go", "range sids {", "range sids[:0] {"},
 	},
@@ -100,7 +102,7 @@ var lrmMutations = []mutation{
 		edit: edit{lrmConflicts, "err = inv.env.Kill(sid)", ""},
 	},
 	{
-		name: "nothing is mended", history: "source-boots-in-a-migration", breaks: []string{Runs},
+		name: "nothing is mended", scenario: "source-boots-in-a-migration", breaks: []string{invariants.Runs},
 		rule: "The next order does what the task of a migration has left.",
 		edit: edit{"lrm/action/repair.go", "can && err == nil {", "can && false {"},
 	},

@@ -1,5 +1,7 @@
 package storm
 
+import "pveha/testbed/storm/invariants"
+
 // migrationMutations are the rules for migrations that break off.
 var migrationMutations = []mutation{
 	{
@@ -8,7 +10,7 @@ var migrationMutations = []mutation{
 		edit: edit{"crm/fence/protection_target.go", `return sid.Type() == "vm" &&`, "return false &&"},
 	},
 	{
-		name: "answer of the target does not guard", history: "target-dies-after-the-switchover", breaks: []string{NoWait},
+		name: "answer of the target does not guard", scenario: "target-dies-after-the-switchover", breaks: []string{invariants.NoWait},
 		rule: "The answer of the target guards the service there.",
 		edit: edit{crmService, "s.Guarded = guarded && err == nil", "s.Guarded = guarded && false"},
 	},
@@ -18,7 +20,7 @@ var migrationMutations = []mutation{
 		edit: edit{crmService, "fence.TargetAcknowledged(s.targetLRM(),", "fence.TargetAcknowledged(s.in.Nodes.LRMs[s.Target],"},
 	},
 	{
-		name: "shutdown acknowledges no command", history: "migration-target-is-shut-down", breaks: []string{Runs},
+		name: "shutdown acknowledges no command", scenario: "migration-target-is-shut-down", breaks: []string{invariants.Runs},
 		rule: "A node that shuts down acknowledges the command for a guest that has just arrived.",
 		edit: edit{lrmProtected, "case p.shutdown.Requested() && !p.shutdown.StopsGuests():", "case p.shutdown.Requested():"},
 	},
@@ -43,12 +45,12 @@ var migrationMutations = []mutation{
 		edit: edit{"lrm/statusfile.go", "\t\ts.Guards = s.Guards[:0]\n", ""},
 	},
 	{
-		name: "source is not resumed", history: "source-loses-pmxcfs-at-the-switchover", breaks: []string{JustifiedKill},
+		name: "source is not resumed", scenario: "source-loses-pmxcfs-at-the-switchover", breaks: []string{invariants.JustifiedKill},
 		rule: "A source whose guest has not run on the target is resumed.",
 		edit: edit{lrmJudge, "return VerdictResume, target", "return VerdictKill, target"},
 	},
 	{
-		name: "leftover needs no answer", history: "vm-is-added-during-a-migration", breaks: []string{JustifiedKill},
+		name: "leftover needs no answer", scenario: "vm-is-added-during-a-migration", breaks: []string{invariants.JustifiedKill},
 		rule: "An incoming QEMU is killed only when its source has answered.",
 		edit: edit{lrmJudge, "if !e.OwnerAnswered {", "if false {"},
 	},

@@ -1,22 +1,27 @@
 package storm
 
+import (
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/invariants"
+)
+
 // withPolicies are clusters with random policies, hung guests and shutdowns of the whole cluster.
-var withPolicies = Profile{Mode: AllNative, Benign: true, Policies: true}
+var withPolicies = faults.Profile{Mode: faults.AllNative, Benign: true, Policies: true}
 
 // policyMutations are the rules of the health policy, of a cluster shutdown and of disarming.
 var policyMutations = []mutation{
 	{
-		name: "restarts have no limit", profile: withPolicies, seed: 7, breaks: []string{Restrained},
+		name: "restarts have no limit", profile: withPolicies, seed: 7, breaks: []string{invariants.PolicyLimits},
 		rule: "A health policy restarts a guest no more often than max-restarts allows.",
 		edit: edit{"lrm/health/restart.go", "c.restartWait(sid, g.policy.MaxRestarts)", "c.restartWait(sid, 1000)"},
 	},
 	{
-		name: "cluster shutdown leaves the guests running", profile: withPolicies, seed: 2, breaks: []string{Parked},
+		name: "cluster shutdown leaves the guests running", profile: withPolicies, seed: 2, breaks: []string{invariants.CleanShutdown},
 		rule: "A cluster shutdown stops the guests before it disarms HA.",
 		edit: edit{"crm/decide/outage_down.go", "if done && !o.awaitsFencing(c) ||", "if done || true ||"},
 	},
 	{
-		name: "disarm does not wait for the LRMs", profile: severe, seed: 5, breaks: []string{Unarmed},
+		name: "disarm does not wait for the LRMs", profile: severe, seed: 5, breaks: []string{invariants.Unarmed},
 		rule: "HA counts as disarmed only when every LRM has closed its watchdog.",
 		edit: edit{"crm/decide/disarm.go", " && r.allLRMsDisarmed() {", " {"},
 	},

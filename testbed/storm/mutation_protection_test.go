@@ -1,5 +1,7 @@
 package storm
 
+import "pveha/testbed/storm/invariants"
+
 // Files with several clauses.
 const (
 	crmGuard   = "crm/fence/protection.go"
@@ -10,42 +12,42 @@ const (
 // takes to recover at all.
 var protectionMutations = []mutation{
 	{
-		name: "master never fences", history: "fast-node-fails", breaks: []string{InTime, Runs},
+		name: "master never fences", scenario: "fast-node-fails", breaks: []string{invariants.InTime, invariants.Runs},
 		rule: "The guests of a lost node are recovered.",
 		edit: edit{fenceTerm, "return t.Nodes.CheckFenceDelay(node, now) ||", "return false\n\treturn t.Nodes.CheckFenceDelay(node, now) ||"},
 	},
 	{
-		name: "promise is not used", history: "fast-node-fails", breaks: []string{InTime},
+		name: "promise is not used", scenario: "fast-node-fails", breaks: []string{invariants.InTime},
 		rule: "They are recovered in the time that 'fence status' gives.",
 		edit: edit{"crm/fence/detector.go", "if !s.lostWithLock || s.Plan.SelfFenceTime == 0 ||", "if true ||"},
 	},
 	{
-		name: "inherited fencing is not withdrawn", history: "stale-replica-shows-a-running-node-as-fenced", breaks: []string{NoReset},
+		name: "inherited fencing is not withdrawn", scenario: "stale-replica-shows-a-running-node-as-fenced", breaks: []string{invariants.NoReset},
 		rule: "A master withdraws a fencing that it has not begun, if the node is online with its guests.",
 		edit: edit{"crm/decide/withdraw.go", "if !r.announcesReset(node) {", "if true {"},
 	},
 	{
-		name: "awaited node is switched off", history: "slow-device-acts-during-a-disarm", breaks: []string{Unarmed},
+		name: "awaited node is switched off", scenario: "slow-device-acts-during-a-disarm", breaks: []string{invariants.Unarmed},
 		rule: "A CRM that may have missed a disarm does not switch off the nodes that it waits for.",
 		edit: edit{"crm/fence/takeover.go", "action.OnlyQuery = !a.suspect.lostBeforeBoot", "action.OnlyQuery = false"},
 	},
 	{
-		name: "Perl node of a pair gets the short delay", history: "mixed-pair-with-devices-loses-its-master", breaks: []string{Runs},
+		name: "Perl node of a pair gets the short delay", scenario: "mixed-pair-with-devices-loses-its-master", breaks: []string{invariants.Runs},
 		rule: "The Perl node of a pair enters state fence no sooner than under a Perl master.",
 		edit: edit{"crm/fence/detector.go", "perlNodeOfPair := d.perlPeer &&", "perlNodeOfPair := false &&"},
 	},
 	{
-		name: "new master judges an LRM by its clock", history: "next-master-finds-a-clock-that-is-behind", breaks: []string{InTime},
+		name: "new master judges an LRM by its clock", scenario: "next-master-finds-a-clock-that-is-behind", breaks: []string{invariants.InTime},
 		rule: "A CRM that replaces a lost master knows which LRMs it has seen write.",
 		edit: edit{"crm/standby.go", "\t\tto.InheritLRMs(w.tracker)\n", ""},
 	},
 	{
-		name: "guard is not checked", history: "added-on-cut-off-node", breaks: []string{NotTwice},
+		name: "guard is not checked", scenario: "added-on-cut-off-node", breaks: []string{invariants.NotTwice},
 		rule: "Only a guarded service is fenced and recovered.",
 		edit: edit{crmFencing, "case fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):", "case true:"},
 	},
 	{
-		name: "new service is guarded", history: "added-on-cut-off-node", breaks: []string{Guarded, NotTwice},
+		name: "new service is guarded", scenario: "added-on-cut-off-node", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "A new service is not guarded.",
 		edit: edit{"crm/decide/round.go", "State: state, Node: cfg.Node}", "State: state, Node: cfg.Node, Guarded: true}"},
 	},
@@ -62,7 +64,7 @@ var protectionMutations = []mutation{
 		edit: edit{crmGuard, "return !MayHaveGuest(lrm, sid)", "return true"},
 	},
 	{
-		name: "migrated service stays guarded", history: "migrated-to-perl-lrm-that-hangs", breaks: []string{Guarded, NotTwice},
+		name: "migrated service stays guarded", scenario: "migrated-to-perl-lrm-that-hangs", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "The guard of its source does not follow a guest in a live migration.",
 		edit: edit{crmService, "guarded := s.status.Disarm == nil", "guarded := s.Guarded || s.status.Disarm == nil"},
 	},
@@ -77,12 +79,12 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/decide/step_started.go", "if s.config.Node != s.Node {", "if false {"},
 	},
 	{
-		name: "disarmed service stays guarded", history: "started-by-hand-while-fenced", breaks: []string{HolderDead, NotTwice},
+		name: "disarmed service stays guarded", scenario: "started-by-hand-while-fenced", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "A disarm ends the guard.",
 		edit: edit{crmGuard, "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n", "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n\treturn\n"},
 	},
 	{
-		name: "service in a person's reach stays guarded", history: "started-by-hand-while-fenced", breaks: []string{HolderDead, NotTwice},
+		name: "service in a person's reach stays guarded", scenario: "started-by-hand-while-fenced", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "A disarm ends it even in state fence, if a person could start the guest.",
 		edit: edit{crmGuard, "&& !byHand", "&& (!byHand || true)"},
 	},
@@ -92,22 +94,22 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/decide/disarm.go", "s.Raw == nil {\n\t\t\tr.renewCommand(s)", "false {\n\t\t\tr.renewCommand(s)"},
 	},
 	{
-		name: "any answer guards", history: "added-on-cut-off-node", breaks: []string{Guarded, NotTwice},
+		name: "any answer guards", scenario: "added-on-cut-off-node", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "Only the answer to the current order counts.",
 		edit: edit{crmGuard, "if slices.Contains(lrm.Guards, s.UID) {", "if slices.Contains(lrm.Guards, s.UID) || lrm.Guards != nil {"},
 	},
 	{
-		name: "confirmation holds for ever", history: "confirmed-and-back", breaks: []string{HolderDead, NotTwice},
+		name: "confirmation holds for ever", scenario: "confirmed-and-back", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "A confirmation ends when the node is back.",
 		edit: edit{crmFencing, "return !r.confirmationHolds(node, c) })", "return false })"},
 	},
 	{
-		name: "guard is not written", profile: severe, seed: 3, breaks: []string{InTime},
+		name: "guard is not written", profile: severe, seed: 3, breaks: []string{invariants.InTime},
 		rule: "The flag is in manager_status.",
 		edit: edit{"internal/ha/statuswrite.go", "\tw.Flag(\"guarded\", s.Guarded)\n", ""},
 	},
 	{
-		name: "answer does not guard", profile: severe, seed: 3, breaks: []string{NoWait, InTime},
+		name: "answer does not guard", profile: severe, seed: 3, breaks: []string{invariants.NoWait, invariants.InTime},
 		rule: "An answer makes the service guarded.",
 		edit: edit{crmGuard, "(s.Guarded || acknowledged(", "(s.Guarded && acknowledged("},
 	},
@@ -117,22 +119,22 @@ var protectionMutations = []mutation{
 		edit: edit{crmGuard, "s.Guarded = wasProtected(", "s.Guarded = s.Guarded || wasProtected("},
 	},
 	{
-		name: "device is only for guarded services", history: "dies-while-disarmed", breaks: []string{Runs},
+		name: "device is only for guarded services", scenario: "dies-while-disarmed", breaks: []string{invariants.Runs},
 		rule: "Fence devices are used for every lost node that has services.",
 		edit: edit{"crm/fence/poweroff.go", "if a.term.devicesPaused(a.suspect.Node, a.observed.At) {", "if true {"},
 	},
 	{
-		name: "both believes a device that did nothing", history: "both-and-a-liar-after-a-disarm", breaks: []string{Guarded, NotTwice},
+		name: "both believes a device that did nothing", scenario: "both-and-a-liar-after-a-disarm", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "With 'fencing: both', a device is the only witness only if it was seen to switch.",
 		edit: edit{"crm/fence/poweroff.go", "a.suspect.Plan.NeedsBoth() && !devices.FoundOn", "false"},
 	},
 	{
-		name: "both believes a device of which one part switched", history: "both-and-one-outlet-that-lies", breaks: []string{Guarded, NotTwice},
+		name: "both believes a device of which one part switched", scenario: "both-and-one-outlet-that-lies", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "That holds for each of its parts.",
 		edit: edit{fenceJob, "j.foundOn = !slices.ContainsFunc(answers, func(a Answer) bool { return a.Off })", "j.foundOn = !answers[len(answers)-1].Off"},
 	},
 	{
-		name: "device has no delay", history: "away-for-less-than-the-delay", breaks: []string{NoReset},
+		name: "device has no delay", scenario: "away-for-less-than-the-delay", breaks: []string{invariants.NoReset},
 		rule: "A device switches a node off only when it has been away for the delay.",
 		edit: edit{"crm/fence/plan.go", "\treturn delay\n", "\treturn 0\n"},
 	},

@@ -1,19 +1,21 @@
 package storm
 
+import "pveha/testbed/storm/invariants"
+
 // reasonMutations make waits silent, or their reasons untrue.
 var reasonMutations = []mutation{
 	{
-		name: "LRM waits silently", profile: severe, seed: 1, breaks: []string{Explained},
+		name: "LRM waits silently", profile: severe, seed: 1, breaks: []string{invariants.Explained},
 		rule: "An LRM publishes why it delays a start.",
 		edit: edit{"lrm/waits.go", "{ return w.of }", "{ return nil }"},
 	},
 	{
-		name: "fencing has no deadline", profile: severe, seed: 2, breaks: []string{Explained},
+		name: "fencing has no deadline", profile: severe, seed: 2, breaks: []string{invariants.Explained},
 		rule: "The master publishes by when it expects a lost node to be fenced.",
 		edit: edit{"crm/statusfile.go", "f.withWaits(fitted)", "fitted"},
 	},
 	{
-		name: "reason is untrue", profile: severe, seed: 2, breaks: []string{Explained},
+		name: "reason is untrue", profile: severe, seed: 2, breaks: []string{invariants.Explained},
 		rule: "The reason that is shown is what really delays the guest.",
 		edit: edit{"crm/waits.go", "ha.WaitFencing.Until(", "ha.WaitMaster.Until("},
 	},

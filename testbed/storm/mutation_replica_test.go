@@ -1,61 +1,63 @@
 package storm
 
+import "pveha/testbed/storm/invariants"
+
 const barrierCore = "node/barrier/barrier.go"
 
 // replicaMutations are the rules for files that are a copy on each node.
 var replicaMutations = []mutation{
 	{
-		name: "files need no proof", history: "confirmed-node-boots-with-quorum-of-its-own", breaks: []string{NotTwice},
+		name: "files need no proof", scenario: "confirmed-node-boots-with-quorum-of-its-own", breaks: []string{invariants.NotTwice},
 		rule: "After a start or a loss of quorum no daemon acts until it has proof that its files are current.",
 		edit: edit{barrierCore, "v.alwaysConsistent() || b.establishCurrent(v)", "true || b.establishCurrent(v)"},
 	},
 	{
-		name: "unseen node is not awaited", history: "stale-copy-wins-while-the-host-is-cut-off", breaks: []string{NotTwice},
+		name: "unseen node is not awaited", scenario: "stale-copy-wins-while-the-host-is-cut-off", breaks: []string{invariants.NotTwice},
 		rule: "After a boot, starts wait until an absent node has had the time to fence itself.",
 		edit: edit{"node/barrier/lists.go", "return !b.IsDown(node)", "return false"},
 	},
 	{
-		name: "Perl node is not awaited", history: "our-lrm-starts-second-beside-a-perl-node", breaks: []string{NotTwice},
+		name: "Perl node is not awaited", scenario: "our-lrm-starts-second-beside-a-perl-node", breaks: []string{invariants.NotTwice},
 		rule: "Beside a Perl node, our LRM starts no guest sooner than the Perl LRM would.",
 		edit: edit{"node/barrier/lists.go", "return b.awaitsLegacyLRM(node)", "return false"},
 	},
 	{
-		name: "reports are not published", history: "stopped-lrm-and-returning-files-run-a-guest-twice", breaks: []string{NotTwice},
+		name: "reports are not published", scenario: "stopped-lrm-and-returning-files-run-a-guest-twice", breaks: []string{invariants.NotTwice},
 		rule: "An LRM reports the guests over which it closes its watchdog.",
 		edit: edit{"node/barrier/claims.go", "x.unprotected = slices.Clone(guests)", "x.unprotected = nil"},
 	},
 	{
-		name: "reports are not saved", history: "stale-copy-loses-a-recovery-and-a-freeze", breaks: []string{NotTwice},
+		name: "reports are not saved", scenario: "stale-copy-loses-a-recovery-and-a-freeze", breaks: []string{invariants.NotTwice},
 		rule: "Each node keeps the reports of the others across a boot.",
 		edit: edit{"node/barrier/exchange.go", "x.env.SaveLocal(reportFile(x.daemon), text)", ""},
 	},
 	{
-		name: "master ignores reports", history: "stale-copy-loses-a-freeze", breaks: []string{Guarded, NotTwice},
+		name: "master ignores reports", scenario: "stale-copy-loses-a-freeze", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "A guest in a report that the files have lost is not guarded.",
 		edit: edit{"crm/decide/round.go", "fence.RevokeProtection(r.status, r.in.Unprotected)", ""},
 	},
 	{
-		name: "unwritten list is not published", history: "stale-copy-wins-beside-an-lrm-that-cannot-write", breaks: []string{NotTwice},
+		name: "unwritten list is not published", scenario: "stale-copy-wins-beside-an-lrm-that-cannot-write", breaks: []string{invariants.NotTwice},
 		rule: "An LRM that cannot write its status publishes its list in the status store.",
 		edit: edit{"node/barrier/exchange.go", ", Unwritten: x.unwritten", ""},
 	},
 	{
-		name: "stale list is evidence", history: "stale-list-has-a-recovered-guest", breaks: []string{JustifiedKill},
+		name: "stale list is evidence", scenario: "stale-list-has-a-recovered-guest", breaks: []string{invariants.JustifiedKill},
 		rule: "A copy is killed only on a current answer of the other node.",
 		edit: edit{lrmJudge, "takesPrecedence && l.Current", "takesPrecedence"},
 	},
 	{
-		name: "paused VM is a leftover", history: "paused-vm-loses-its-configuration", breaks: []string{JustifiedKill},
+		name: "paused VM is a leftover", scenario: "paused-vm-loses-its-configuration", breaks: []string{invariants.JustifiedKill},
 		rule: "A paused VM is a leftover only if a migration has brought it.",
 		edit: edit{"lrm/internal/inventory/scan.go", " && from == received", ""},
 	},
 	{
-		name: "lock stays lost after a join", history: "old-copy-of-a-perl-node-wins", breaks: []string{Spared},
+		name: "lock stays lost after a join", scenario: "old-copy-of-a-perl-node-wins", breaks: []string{invariants.Survives},
 		rule: "An LRM takes back a lock that a join has given to another node.",
 		edit: edit{lrmStates, "l.lock.TakeBackAfterJoin()", "false"},
 	},
 	{
-		name: "ending LRM ignores arm", history: "node-shuts-down-while-ha-is-armed-again", breaks: []string{Watched},
+		name: "ending LRM ignores arm", scenario: "node-shuts-down-while-ha-is-armed-again", breaks: []string{invariants.Watched},
 		rule: "An LRM that stops its guests during a disarm notices when HA is armed.",
 		edit: edit{"lrm/daemon.go", " || l.queue.HasStops()", ""},
 	},

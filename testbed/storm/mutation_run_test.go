@@ -16,6 +16,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/invariants"
 )
 
 var first = flag.Uint64("seed", 0, "search from this seed on, and not from the one that found a mutation last")
@@ -31,7 +34,7 @@ func TestMutationIsCaught(t *testing.T) {
 			switch {
 			case m.test != "":
 				m.failTest(t)
-			case m.history != "":
+			case m.scenario != "":
 				m.replay(t)
 			default:
 				m.search(t)
@@ -57,7 +60,7 @@ var replayedViolation = regexp.MustCompile(`(?m)\.storm: at [0-9.]+: (I\d+) .*`)
 // it violates none with the rule.
 func (m mutation) replay(t *testing.T) {
 	t.Helper()
-	output, _ := exec.CommandContext(t.Context(), m.build(t), "replay", "--keep-going", m.historyFile()).CombinedOutput() // it fails
+	output, _ := exec.CommandContext(t.Context(), m.build(t), "replay", "--keep-going", m.scenarioFile()).CombinedOutput() // it fails
 	var violated []string
 	for _, match := range replayedViolation.FindAllStringSubmatch(string(output), -1) {
 		t.Log(match[0])
@@ -106,13 +109,13 @@ func (m mutation) search(t *testing.T) {
 
 func (m mutation) numbers() (numbers []string) {
 	for _, invariant := range m.breaks {
-		numbers = append(numbers, number(invariant))
+		numbers = append(numbers, invariants.Number(invariant))
 	}
 	return numbers
 }
 
 // optionsOf returns the options of pve-ha-storm that select a profile.
-func optionsOf(p Profile) []string {
+func optionsOf(p faults.Profile) []string {
 	options := []string{"--mode", string(p.Mode)}
 	for option, set := range map[string]bool{
 		"--benign": p.Benign, "--severe": !p.Benign,

@@ -1,5 +1,7 @@
 package storm
 
+import "pveha/testbed/storm/invariants"
+
 const (
 	barrierSilent   = "node/barrier/silent.go"
 	barrierSurvivor = "node/barrier/survivor.go"
@@ -8,22 +10,22 @@ const (
 // shortcutMutations are the conditions under which a wait may be left out.
 var shortcutMutations = []mutation{
 	{
-		name: "every list is intact", history: "stale-copy-wins-beside-a-witness", breaks: []string{NotTwice},
+		name: "every list is intact", scenario: "stale-copy-wins-beside-a-witness", breaks: []string{invariants.NotTwice},
 		rule: "A silent node is waited for unless its list is known to be intact.",
 		edit: edit{barrierSilent, "if !intact {", "if !intact && false {"},
 	},
 	{
-		name: "ended LRM is believed", history: "stale-copy-shows-a-stopped-lrm", breaks: []string{NotTwice},
+		name: "ended LRM is believed", scenario: "stale-copy-shows-a-stopped-lrm", breaks: []string{invariants.NotTwice},
 		rule: "A list is intact only if it has the version of the latest report.",
 		edit: edit{barrierSilent, " || status.Answer.Report != latest", ""},
 	},
 	{
-		name: "every absence is short", history: "overruled-survivor-returns-alone", breaks: []string{NotTwice},
+		name: "every absence is short", scenario: "overruled-survivor-returns-alone", breaks: []string{invariants.NotTwice},
 		rule: "After a long absence the survivor gives the other node the time to fence itself.",
 		edit: edit{barrierSurvivor, " || absence > shortAbsence", ""},
 	},
 	{
-		name: "survivor uses no device", history: "qdevice-both-have-gone-on-alone", breaks: []string{NotTwice},
+		name: "survivor uses no device", scenario: "qdevice-both-have-gone-on-alone", breaks: []string{invariants.NotTwice},
 		rule: "After a boot the survivor switches the other node off if it can.",
 		edit: edit{"crm/takeover.go", "slices.Concat(t.env.Awaited(), unverified)", "t.env.Awaited()"},
 	},

@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/invariants"
 )
 
 // root is the directory of the repository.
@@ -23,15 +26,15 @@ type mutation struct {
 	// violation, so that one invariant does not hide another.
 	breaks []string
 	// profile and seed are of a random history that violates them.
-	profile Profile
+	profile faults.Profile
 	seed    uint64
-	// history is a saved one that violates them, for a rule that chance hardly ever reaches.
-	history string
+	// scenario is a saved one that violates them, for a rule that chance hardly ever reaches.
+	scenario string
 	// test is the package and the name of a test that must fail, for a rule that no history reaches.
 	test string
 }
 
-func (m mutation) historyFile() string { return filepath.Join("testdata", m.history+".storm") }
+func (m mutation) scenarioFile() string { return filepath.Join("testdata", m.scenario+".storm") }
 
 func allMutations() []mutation {
 	return slices.Concat(
@@ -62,8 +65,8 @@ func TestMutationsFitTheCode(t *testing.T) {
 			names[m.name] = true
 			require.NotEmpty(t, m.rule)
 			require.NotEqual(t, m.test == "", m.breaks == nil, "a mutation names either a test or invariants")
-			if m.history != "" {
-				require.FileExists(t, m.historyFile())
+			if m.scenario != "" {
+				require.FileExists(t, m.scenarioFile())
 			}
 			require.NotEmpty(t, m.edit.apply(t))
 		})
@@ -76,7 +79,7 @@ func TestEveryInvariantHasAMutation(t *testing.T) {
 	for _, m := range allMutations() {
 		shown = append(shown, m.breaks...)
 	}
-	require.Subset(t, shown, Invariants)
+	require.Subset(t, shown, invariants.All)
 }
 
 // Files with several rules.
@@ -91,64 +94,64 @@ const (
 
 // severe and benign are clusters in which all nodes run our stack.
 var (
-	severe = Profile{Mode: AllNative}
-	benign = Profile{Mode: AllNative, Benign: true}
+	severe = faults.Profile{Mode: faults.AllNative}
+	benign = faults.Profile{Mode: faults.AllNative, Benign: true}
 )
 
 // mutations are the safety rules of the daemons, and how to remove each.
 var mutations = []mutation{
 	{
-		name: "watchdog is not armed", history: "fast-node-fails", breaks: []string{Guarded, NotTwice},
+		name: "watchdog is not armed", scenario: "fast-node-fails", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "A lock counts only with an armed watchdog.",
 		edit: edit{leaseLease, "err := l.protect()", "var err error"},
 	},
 	{
-		name: "watchdog is updated without the lock", history: "restart-without-the-lock", breaks: []string{Locked, NotTwice},
+		name: "watchdog is updated without the lock", scenario: "restart-without-the-lock", breaks: []string{invariants.Locked, invariants.NotTwice},
 		rule: "The watchdog is updated only while the lock is refreshed, and for 20 seconds more.",
 		edit: edit{leaseLease, "l.env.Monotonic()-l.refreshed < min(l.cfg.Grace, l.timeouts.Grace)", "l.cfg.Grace > 0"},
 	},
 	{
-		name: "silent daemon is waited for", history: "fast-node-fails", breaks: []string{Locked, NotTwice},
+		name: "silent daemon is waited for", scenario: "fast-node-fails", breaks: []string{invariants.Locked, invariants.NotTwice},
 		rule: "The multiplexer resets the node when a daemon is silent for 60 seconds.",
 		edit: edit{muxCore, "if silence <= cl.timeout {", "if silence <= 10*ClientTimeout {"},
 	},
 	{
-		name: "dead daemon is forgiven", profile: severe, seed: 3, breaks: []string{Guarded, Watched},
+		name: "dead daemon is forgiven", profile: severe, seed: 3, breaks: []string{invariants.Protected, invariants.Watched},
 		rule: "The multiplexer resets the node when a daemon ends without signing off.",
 		edit: edit{muxCore, "\t\tc.blame(expiry.Died, e.Client)\n\t\tc.stopFeeding()\n", ""},
 	},
 	{
-		name: "node gets no time to die", history: "clock-set-forward-in-a-cut", breaks: []string{HolderDead, NotTwice},
+		name: "node gets no time to die", scenario: "clock-set-forward-in-a-cut", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "A free lock proves the death of a node only when it has been away for long enough to die.",
 		edit: edit{fenceTerm, "bound := ResetBound(s.timeouts)", "bound := 0 * ResetBound(s.timeouts)"},
 	},
 	{
-		name: "services are taken before the fence", history: "restart-without-the-lock", breaks: []string{NotTwice},
+		name: "services are taken before the fence", scenario: "restart-without-the-lock", breaks: []string{invariants.NotTwice},
 		rule: "Services leave a lost node only when it is fenced.",
 		edit: edit{crmFencing, "\t\tif !fenced[s.Node] {\n\t\t\tcontinue\n\t\t}\n", ""},
 	},
 	{
-		name: "node is fenced without its lock", history: "restart-without-the-lock", breaks: []string{NotTwice},
+		name: "node is fenced without its lock", scenario: "restart-without-the-lock", breaks: []string{invariants.NotTwice},
 		rule: "A node is fenced when its agent lock was taken.",
 		edit: edit{crmFencing, "\tif used >= r.in.Results.Fenced[node] {\n", "\tif false {\n"},
 	},
 	{
-		name: "master has no lock", profile: severe, seed: 3, breaks: []string{Braked},
+		name: "master has no lock", profile: severe, seed: 3, breaks: []string{invariants.NoRoguePowerOff},
 		rule: "Master is who holds the manager lock.",
 		edit: edit{"crm/daemon.go", "\tif c.takeLock() {\n", "\tif c.takeLock() || true {\n"},
 	},
 	{
-		name: "short outage costs a node", profile: benign, seed: 2, breaks: []string{NoReset},
+		name: "short outage costs a node", profile: benign, seed: 2, breaks: []string{invariants.NoReset},
 		rule: "A node is fenced only when it has been away for a minute.",
 		edit: edit{"crm/nodestate/states.go", "\tFenceDelay = 60\n", "\tFenceDelay = 5\n"},
 	},
 	{
-		name: "old results are believed", profile: severe, seed: 3, breaks: []string{StatusIsTrue, Runs},
+		name: "old results are believed", profile: severe, seed: 3, breaks: []string{invariants.StatusIsTrue, invariants.Runs},
 		rule: "A result counts only for the order that it came of.",
 		edit: edit{"crm/decide/lifecycle.go", "s.renewCommand(s.ServiceStatus)", "s.UID = string(s.sid)"},
 	},
 	{
-		name: "lock of another node counts", profile: severe, seed: 2, breaks: []string{Locked},
+		name: "lock of another node counts", profile: severe, seed: 2, breaks: []string{invariants.Locked},
 		rule: "A lock that is there already was not taken.",
 		edit: edit{
 			pmxcfsioLock, "\terr := l.fs.mount.makeLock(l.path)\n",
@@ -156,37 +159,37 @@ var mutations = []mutation{
 		},
 	},
 	{
-		name: "promise is cut short", history: "fast-node-fails", breaks: []string{Margin, NotTwice},
+		name: "promise is cut short", scenario: "fast-node-fails", breaks: []string{invariants.Margin, invariants.NotTwice},
 		rule: "A promise proves the death of a node only when all of it has passed.",
 		edit: edit{"crm/fence/plan.go", "p.SelfFenceTime = silence", "p.SelfFenceTime = silence / 2"},
 	},
 	{
-		name: "promise leaves out the device", history: "watchdog-counts-double", breaks: []string{Locked},
+		name: "promise leaves out the device", scenario: "watchdog-counts-double", breaks: []string{invariants.Locked},
 		rule: "A promise is the sum of all timeouts.",
 		edit: edit{"internal/ha/timeouts.go", "t.Client + t.Device + resetSlack", "t.Client + resetSlack"},
 	},
 	{
-		name: "grace period is not shortened", history: "fast-node-fails", breaks: []string{Locked, NotTwice},
+		name: "grace period is not shortened", scenario: "fast-node-fails", breaks: []string{invariants.Locked, invariants.NotTwice},
 		rule: "An LRM keeps to the grace period that its promise counts with.",
 		edit: edit{leaseLease, "min(l.cfg.Grace, l.timeouts.Grace)", "l.cfg.Grace"},
 	},
 	{
-		name: "off is not confirmed", history: "device-ignores-off", breaks: []string{Margin, NotTwice},
+		name: "off is not confirmed", scenario: "device-ignores-off", breaks: []string{invariants.Margin, invariants.NotTwice},
 		rule: "Only the power state proves that a device has switched a node off.",
 		edit: edit{fenceJob, "j.start(ha.FenceConfirming, Status)", "j.enter(ha.FenceOff)"},
 	},
 	{
-		name: "one power supply is enough", history: "one-outlet-ignores-off", breaks: []string{HolderDead, NotTwice},
+		name: "one power supply is enough", scenario: "one-outlet-ignores-off", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "All parts of a device must confirm.",
 		edit: edit{fenceJob, "!slices.ContainsFunc(answers, func(a Answer) bool { return !a.Off && !a.SeemsOff })", "answers[0].Off"},
 	},
 	{
-		name: "both means hardware", history: "both-and-a-liar", breaks: []string{HolderDead, NotTwice},
+		name: "both means hardware", scenario: "both-and-a-liar", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "With 'fencing: both' a device that says off is not enough.",
 		edit: edit{"crm/fence/plan.go", "c.Mode == hacfg.FencingHardware", "c.Mode != hacfg.FencingWatchdog"},
 	},
 	{
-		name: "own lock is waited for", profile: severe, seed: 2, breaks: []string{Runs},
+		name: "own lock is waited for", profile: severe, seed: 2, breaks: []string{invariants.Runs},
 		rule: "After a reset an LRM takes over the lock that its node had.",
 		edit: edit{
 			pmxcfsioLock, "return l.take(ctx, l.refresh)",
@@ -194,7 +197,7 @@ var mutations = []mutation{
 		},
 	},
 	{
-		name: "lock of another node is removed", profile: severe, seed: 1, breaks: []string{Margin},
+		name: "lock of another node is removed", profile: severe, seed: 1, breaks: []string{invariants.Margin},
 		rule: "Only its owner gives a lock back.",
 		edit: edit{pmxcfsioLock, `		if err := l.refresh(s, now); err != nil {
 			return err

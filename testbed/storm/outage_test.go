@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/storm/scenario"
 )
 
 // How long the cluster file system may fail before a node is reset, at any time within
@@ -25,14 +27,14 @@ func TestAnOutageOfTheFileSystemCostsNoNode(t *testing.T) {
 		t.Run(outage.name, func(t *testing.T) {
 			t.Parallel()
 			for begin := 200 * time.Second; begin < 210*time.Second; begin += 700 * time.Millisecond {
-				h := calm(6 * time.Minute)
+				h := uneventful(6 * time.Minute)
 				for _, event := range outage.events {
 					verb, node, _ := strings.Cut(event, " ")
-					h.Events = append(h.Events, Event{At: begin, Verb: verb, Args: []string{node, seconds(outage.lasts)}})
+					h.Events = append(h.Events, scenario.Event{At: begin, Verb: verb, Args: []string{node, scenario.FormatSeconds(outage.lasts)}})
 				}
 				r := run(t, h)
 				require.Nil(t, r.Violation)
-				require.NotContains(t, r.Story(), "goes off", "it began at %s", begin)
+				require.NotContains(t, r.Log(), "goes off", "it began at %s", begin)
 			}
 		})
 	}

@@ -15,6 +15,8 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/sample"
+	"pveha/testbed/storm/cluster"
+	"pveha/testbed/storm/scenario"
 )
 
 // The seconds of a history at which a question is asked, the thing is done, and all has settled.
@@ -39,10 +41,10 @@ func drawCluster(seed uint64) *drawn {
 	d := &drawn{Rand: rand.New(rand.NewPCG(seed, 35)), text: fmt.Sprintf("seed %d\nbenign\n", seed)}
 	votes := "corosync"
 	for i := range 2 + d.IntN(4) {
-		d.nodes = append(d.nodes, nodeName(i))
-		d.text += fmt.Sprintf("node %[1]s native native\nwatchdog %[1]s grace 20 s, client 60 s, device 10 s\n", nodeName(i))
+		d.nodes = append(d.nodes, scenario.NodeName(i))
+		d.text += fmt.Sprintf("node %[1]s native native\nwatchdog %[1]s grace 20 s, client 60 s, device 10 s\n", scenario.NodeName(i))
 		if d.IntN(3) == 0 {
-			votes += fmt.Sprintf(" %s=%d", nodeName(i), 2+d.IntN(3))
+			votes += fmt.Sprintf(" %s=%d", scenario.NodeName(i), 2+d.IntN(3))
 		}
 	}
 	if len(d.nodes)%2 == 0 && d.IntN(2) == 0 {
@@ -63,8 +65,8 @@ func drawCluster(seed uint64) *drawn {
 func (a *asked) places(second int) map[ha.SID]string {
 	places := map[ha.SID]string{}
 	a.at(second, func() {
-		for _, g := range a.history.Guests {
-			places[g.SID] = strings.Join(a.runsOn(g.SID), " and ")
+		for _, g := range a.Scenario.Guests {
+			places[g.SID] = strings.Join(a.RunsOn(g.SID), " and ")
 		}
 	})
 	return places
@@ -97,13 +99,13 @@ func TestPredictedLossesHappen(t *testing.T) {
 			d.text += fmt.Sprintf("at %d leave %s off\n", deedAt, node)
 		}
 		a := newAsked(t, d.text+fmt.Sprintf("end %d\n", resultAt+1))
-		a.history.Ignored = []string{"I8"} // nodes that lose their quorum are reset
+		a.Scenario.Ignored = []string{"I8"} // nodes that lose their quorum are reset
 		answer := a.manager(questionAt, d.node(), "simulate", "--json", "--fail", strings.Join(lost, ","))
 		before, after := a.places(questionAt), a.places(resultAt)
 		var quorate, moves bool
-		a.at(questionAt, func() { moves = slices.ContainsFunc(a.nodes, func(n *node) bool { return len(n.tasks) > 0 }) })
+		a.at(questionAt, func() { moves = slices.ContainsFunc(a.Nodes, func(n *cluster.Node) bool { return len(n.Tasks) > 0 }) })
 		a.at(resultAt, func() {
-			quorate = slices.ContainsFunc(a.nodes, func(n *node) bool { return !slices.Contains(lost, n.name) && n.emu.Quorate() })
+			quorate = slices.ContainsFunc(a.Nodes, func(n *cluster.Node) bool { return !slices.Contains(lost, n.Name) && n.Emu.Quorate() })
 		})
 		result := a.run()
 		if moves { // nobody can know whether that migration ends before the loss
@@ -148,7 +150,7 @@ func TestPredictedRebootsHappen(t *testing.T) {
 	for i, policy := range []string{"conditional", "freeze", "failover", "migrate"} {
 		text := "seed 1\nbenign\nguest vm:100 node1 started\nguest vm:101 node2 started\nguest vm:102 node2 started\nguest vm:103 node2 stopped\n"
 		for n := range 3 {
-			text += fmt.Sprintf("node %s native native\n", nodeName(n))
+			text += fmt.Sprintf("node %s native native\n", scenario.NodeName(n))
 		}
 		text += fmt.Sprintf("file datacenter.cfg %q\n", "ha: shutdown_policy="+policy+"\n")
 		text += fmt.Sprintf("file ha/rules.cfg %q\n", "node-affinity: pin\n\tnodes node2\n\tresources vm:102\n\tstrict 1\n")
@@ -166,13 +168,13 @@ func TestPredictedRebootsHappen(t *testing.T) {
 			})
 		}
 		a.run()
-		told := map[ha.SID]bool{}
+		reported := map[ha.SID]bool{}
 		for _, p := range answer.report(t).Problems {
 			if p.Kind.Fatal() {
-				told[p.SID] = true
+				reported[p.SID] = true
 			}
 		}
-		require.Equal(t, down, told, policy)
+		require.Equal(t, down, reported, policy)
 		require.Len(t, down, []int{2, 2, 2, 1}[i], policy)
 		require.Equal(t, 1, answer.exit)
 	}
@@ -192,7 +194,7 @@ func TestPredictedChangesHappen(t *testing.T) {
 			"rules remove pair",
 		}[seed%7])
 		a := newAsked(t, d.text+fmt.Sprintf("end %d\n", resultAt+1))
-		a.history.Ignored = []string{"I14"} // the storm knows only the causes that its events give
+		a.Scenario.Ignored = []string{"I14"} // the storm knows only the causes that its events give
 		answer := a.manager(questionAt, "node1", append(args, "--dry-run", "--json")...)
 		deed := a.manager(deedAt+60, "node2", args...)
 		before, after := a.places(deedAt+60), a.places(resultAt) // what is about to happen anyway is not in the report

@@ -19,6 +19,7 @@ import (
 	"pveha/node/recorder"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/golden"
+	"pveha/testbed/storm/cluster"
 )
 
 const questionsPage = "../../docs/tasks/questions.md"
@@ -56,21 +57,21 @@ var askedAt = []int{470, 475, 600, 995, 1000, 1005, 1010, 1015, 1020, 1025}
 // pvestatd sends the size of each node and its usage data every ten seconds, in the forms of
 // pve-manager 9.2.11.
 func (a *asked) pvestatd() {
-	for second := 20; second < int(a.history.End.Seconds()); second += 10 {
-		for _, n := range a.nodes {
+	for second := 20; second < int(a.Scenario.End.Seconds()); second += 10 {
+		for _, n := range a.Nodes {
 			a.at(second, func() {
-				if !n.emu.Member() {
+				if !n.Emu.Member() {
 					return
 				}
-				n.start("pvestatd", func(*process) {
-					now := n.clocks.wall().Unix()
+				n.Start("pvestatd", func(*cluster.Process) {
+					now := n.Clocks.Wall().Unix()
 					for _, status := range [][2]string{
 						{"kv/static-info", `{"cpus":16,"memory":34359738368}`},
-						{"rrd/pve-node-9.0/" + n.name, fmt.Sprintf("%d::%d:0.1:16", second, now)},
-						{"rrd/pve-storage-9.0/" + n.name + "/ceph", fmt.Sprintf("%d:100:1", now)},
-						{"rrd/pve-storage-9.0/" + n.name + "/local-lvm", fmt.Sprintf("%d:100:1", now)},
+						{"rrd/pve-node-9.0/" + n.Name, fmt.Sprintf("%d::%d:0.1:16", second, now)},
+						{"rrd/pve-storage-9.0/" + n.Name + "/ceph", fmt.Sprintf("%d:100:1", now)},
+						{"rrd/pve-storage-9.0/" + n.Name + "/local-lvm", fmt.Sprintf("%d:100:1", now)},
 					} {
-						_ = n.emu.IPC().SetStatus(status[0], []byte(status[1]+"\x00")) // it is sent again
+						_ = n.Emu.IPC().SetStatus(status[0], []byte(status[1]+"\x00")) // it is sent again
 					}
 				})
 			})
@@ -87,7 +88,7 @@ func (a *asked) recordOf(node string) string {
 		source := history.SourceOf(node, program)
 		r := recorder.Open(recorder.Config{Dir: dir, Source: source, Now: func() time.Time { return history.Time(now.Load()).Time() }})
 		a.t.Cleanup(r.Close) // not before, as that records the end of a daemon
-		for _, e := range a.records.events {
+		for _, e := range a.Records.Events {
 			now.Store(int64(e.Time))
 			if e.By == source {
 				r.Record(e)

@@ -20,9 +20,12 @@ import (
 	"pveha/node/recorder"
 	"pveha/testbed/kit/golden"
 	"pveha/testbed/kit/sample"
+	"pveha/testbed/storm/cluster"
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/scenario"
 )
 
-func record(t testing.TB, h *History) []history.Event {
+func record(t testing.TB, h *scenario.Scenario) []history.Event {
 	t.Helper()
 	r, err := Record(h)
 	require.NoError(t, err)
@@ -34,9 +37,9 @@ func record(t testing.TB, h *History) []history.Event {
 func TestEveryRecordedRoundReplays(t *testing.T) {
 	played, skipped := 0, 0
 	for seed := range sample.Size(uint64(40)) {
-		profile := Profile{Mode: []Mode{AllNative, Mixed}[seed%2]}
+		profile := faults.Profile{Mode: []faults.Mode{faults.AllNative, faults.Mixed}[seed%2]}
 		for _, round := range replay.Play(record(t, profile.Random(seed))) {
-			require.Empty(t, round.Differences, "%s, seed %d, at %v", profile, seed, round.Time.Time().Sub(epoch))
+			require.Empty(t, round.Differences, "%s, seed %d, at %v", profile, seed, round.Time.Time().Sub(cluster.Epoch))
 			if round.Skipped != nil {
 				skipped++
 			} else {
@@ -50,17 +53,17 @@ func TestEveryRecordedRoundReplays(t *testing.T) {
 
 // night is three nodes, of which one is cut off for a while. Then the administrator moves a guest, and puts a
 // node into maintenance.
-func night(master Stack) *History {
-	h := &History{Seed: 1, End: 22 * time.Minute, Watchdogs: map[string]ha.Timeouts{}}
+func night(master scenario.Stack) *scenario.Scenario {
+	h := &scenario.Scenario{Seed: 1, End: 22 * time.Minute, Watchdogs: map[string]ha.Timeouts{}}
 	for i := range 3 {
-		h.CRM, h.LRM = append(h.CRM, master), append(h.LRM, Native)
-		h.Watchdogs[nodeName(i)] = ha.DefaultTimeouts
+		h.CRM, h.LRM = append(h.CRM, master), append(h.LRM, scenario.Native)
+		h.Watchdogs[scenario.NodeName(i)] = ha.DefaultTimeouts
 	}
 	for i, sid := range []ha.SID{"vm:100", "vm:101", "vm:102", "ct:200", "ct:201"} {
-		h.Guests = append(h.Guests, Guest{sid, nodeName((i + 1) % 3), ha.RequestStarted})
+		h.Guests = append(h.Guests, scenario.Guest{sid, scenario.NodeName((i + 1) % 3), ha.RequestStarted})
 	}
-	h.Files = []File{{store.RulesFile, "node-affinity: home\n\tnodes node2\n\tresources vm:100\n\tcomment the password is hunter2\n"}}
-	h.Events = []Event{
+	h.Files = []scenario.File{{store.RulesFile, "node-affinity: home\n\tnodes node2\n\tresources vm:100\n\tcomment the password is hunter2\n"}}
+	h.Events = []scenario.Event{
 		{At: 4 * time.Minute, Verb: "cut", Args: []string{"2"}},
 		{At: 9 * time.Minute, Verb: "cut"},
 		{At: 13 * time.Minute, Verb: "command", Args: []string{"migrate", "vm:102", "node2"}},
@@ -80,7 +83,7 @@ func told(lines []timeline.Line) string {
 }
 
 func TestANightIsTold(t *testing.T) {
-	for _, master := range []Stack{Native, Perl} {
+	for _, master := range []scenario.Stack{scenario.Native, scenario.Perl} {
 		events := record(t, night(master))
 		lines := timeline.Build(events)
 		alone := slices.DeleteFunc(slices.Clone(events), func(e history.Event) bool { return e.By.Node() != "node2" })
@@ -132,7 +135,7 @@ func stored(t testing.TB, events []history.Event) (read []history.Event, sizes m
 }
 
 func TestAStoredNightReplaysAndHasNoComment(t *testing.T) {
-	events, _ := stored(t, record(t, night(Native)))
+	events, _ := stored(t, record(t, night(scenario.Native)))
 	var export bytes.Buffer
 	require.NoError(t, recorder.Export(&export, events))
 	require.Contains(t, export.String(), "node-affinity: home")
@@ -146,34 +149,34 @@ func TestAStoredNightReplaysAndHasNoComment(t *testing.T) {
 }
 
 func since(events []history.Event, d time.Duration) []history.Event {
-	return slices.DeleteFunc(slices.Clone(events), func(e history.Event) bool { return e.Time < history.At(epoch.Add(d)) })
+	return slices.DeleteFunc(slices.Clone(events), func(e history.Event) bool { return e.Time < history.At(cluster.Epoch.Add(d)) })
 }
 
 // A master of the Perl stack renews every order in every round.
 func TestNothingIsRecordedWhileNothingChanges(t *testing.T) {
-	for _, master := range []Stack{Native, Perl} {
+	for _, master := range []scenario.Stack{scenario.Native, scenario.Perl} {
 		h := night(master)
 		h.Events, h.End, h.LRM[0] = nil, 30*time.Minute, master
 		if !testing.Short() {
-			h.End = 24*time.Hour + quietStart
+			h.End = 24*time.Hour + scenario.QuietStart
 		}
 		events := record(t, h)
 		require.NotEmpty(t, events)
-		require.Empty(t, since(events, quietStart), master)
+		require.Empty(t, since(events, scenario.QuietStart), master)
 	}
 }
 
 // BenchmarkRecordOfAFailover measures the bytes that the loss of a node with 100 of 300 guests adds.
 func BenchmarkRecordOfAFailover(b *testing.B) {
-	h := night(Native)
+	h := night(scenario.Native)
 	h.Guests, h.Files, h.Events, h.End = nil, nil, nil, 10*time.Minute
 	for i := range 300 {
-		h.Guests = append(h.Guests, Guest{ha.SID(fmt.Sprint("vm:", 100+i)), nodeName(i % 3), ha.RequestStarted})
+		h.Guests = append(h.Guests, scenario.Guest{ha.SID(fmt.Sprint("vm:", 100+i)), scenario.NodeName(i % 3), ha.RequestStarted})
 	}
 	for b.Loop() {
 		_, before := stored(b, record(b, h))
 		failed := *h
-		failed.Events, failed.End = []Event{{At: h.End, Verb: "leave", Args: []string{"node2", powerLoss}}}, 2*h.End
+		failed.Events, failed.End = []scenario.Event{{At: h.End, Verb: "leave", Args: []string{"node2", cluster.PowerLoss}}}, 2*h.End
 		events, after := stored(b, record(b, &failed))
 		require.Len(b, slices.DeleteFunc(timeline.Build(events), func(l timeline.Line) bool { return l.Cause != history.CauseRecovery }), 100)
 		one, other := after["node1"]-before["node1"], after["node3"]-before["node3"]
@@ -184,8 +187,8 @@ func BenchmarkRecordOfAFailover(b *testing.B) {
 
 // A master of the Perl stack records no refusal.
 func TestAReturnFromMaintenanceIsNotToldAsACommandThatWasRefused(t *testing.T) {
-	h := night(Perl)
-	h.Events = []Event{
+	h := night(scenario.Perl)
+	h.Events = []scenario.Event{
 		{At: 5 * time.Minute, Verb: "command", Args: []string{"enable-node-maintenance", "node3"}},
 		{At: 10 * time.Minute, Verb: "command", Args: []string{"disable-node-maintenance", "node3"}},
 		{At: 10*time.Minute + time.Second, Verb: "command", Args: []string{"migrate", "vm:101", "node3"}},
@@ -212,7 +215,7 @@ func withoutUIDs(events []history.Event, nodes []string) []history.Event {
 }
 
 func TestANightReadsTheSameWithRecordsOfOlderReleases(t *testing.T) {
-	for _, master := range []Stack{Native, Perl} {
+	for _, master := range []scenario.Stack{scenario.Native, scenario.Perl} {
 		events := record(t, night(master))
 		for _, older := range []string{"node1", "node2", "node3", "node1 node2", "node1 node3", "node2 node3", "node1 node2 node3"} {
 			require.Equal(t, told(timeline.Build(events)), told(timeline.Build(withoutUIDs(events, strings.Fields(older)))), "%s master, older: %s", master, older)

@@ -17,6 +17,6 @@ func TestReleasedHistories(t *testing.T) {
 		var again bytes.Buffer
 		require.NoError(t, h.Encode(&again))
 		require.Subset(t, released.Lines(again.Bytes()), released.Lines(stored))
-		require.Contains(t, run(t, h).Story(), h.Events[0].String())
+		require.Contains(t, run(t, h).Log(), h.Events[0].String())
 	})
 }

@@ -6,22 +6,26 @@ import (
 	"time"
 
 	"pveha/internal/history"
+	"pveha/testbed/storm/cluster"
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/invariants"
+	"pveha/testbed/storm/scenario"
 )
 
 // Result is the result of a history.
 type Result struct {
-	Findings
-	Journal []Line
+	invariants.Findings
+	Journal []cluster.Line
 	Time    time.Duration // time that passed in the cluster
 	// Events are those of all flight recorders, see [Record].
 	Events []history.Event
 
-	placements []Event // see [injector]
-	calls      []int   // see [Cluster.distinctCalls]
+	placements []scenario.Event // see [injector]
+	calls      []int            // see [Cluster.DistinctCalls]
 }
 
-// Story returns the log of a run.
-func (r *Result) Story() string {
+// Log returns the log of a run.
+func (r *Result) Log() string {
 	var b strings.Builder
 	for _, l := range r.Journal {
 		b.WriteString(l.String())
@@ -31,58 +35,60 @@ func (r *Result) Story() string {
 }
 
 // Decode reads a history from its text.
-func Decode(r io.Reader) (*History, error) { return parse(r, CheckNumbers) }
+func Decode(r io.Reader) (*scenario.Scenario, error) {
+	return scenario.Parse(r, invariants.CheckNumbers)
+}
 
 // Run runs a history until its end, or until an invariant breaks.
-func Run(h *History) (*Result, error) { return play(h, false) }
+func Run(h *scenario.Scenario) (*Result, error) { return play(h, false) }
 
 // Record is like [Run], and also returns all events that the nodes have recorded.
-func Record(h *History) (*Result, error) { return play(h, true) }
+func Record(h *scenario.Scenario) (*Result, error) { return play(h, true) }
 
-func play(h *History, whole bool) (*Result, error) {
+func play(h *scenario.Scenario, whole bool) (*Result, error) {
 	s, err := newSimulation(h)
 	if err != nil {
 		return nil, err
 	}
-	s.records.whole = whole
+	s.Records.Complete = whole
 	return s.play()
 }
 
 // simulation is a cluster with its audit and its faults.
 type simulation struct {
-	*Cluster
-	audit    *audit
-	injector *injector
+	*cluster.Cluster
+	audit    *invariants.Audit
+	injector *faults.Injector
 }
 
-func newSimulation(h *History) (*simulation, error) {
-	c, err := newCluster(h)
+func newSimulation(h *scenario.Scenario) (*simulation, error) {
+	c, err := cluster.New(h)
 	if err != nil {
 		return nil, err
 	}
-	a := newAudit(c)
-	return &simulation{Cluster: c, audit: a, injector: newInjector(c, a)}, nil
+	a := invariants.NewAudit(c)
+	return &simulation{Cluster: c, audit: a, injector: faults.NewInjector(c, a)}, nil
 }
 
 func (s *simulation) play() (*Result, error) {
-	defer s.loop.Close()
-	if err := s.injector.schedule(); err != nil {
+	defer s.Loop.Close()
+	if err := s.injector.Schedule(); err != nil {
 		return nil, err
 	}
-	s.loop.After(time.Second, s.everySecond)
-	s.startRecorders()
-	s.loop.Run(s.history.End, func() bool { return s.injector.ended || s.audit.endsRun() })
+	s.Loop.After(time.Second, s.everySecond)
+	s.StartRecorders()
+	s.Loop.Run(s.Scenario.End, func() bool { return s.injector.Ended || s.audit.EndsRun() })
 
-	r := &Result{Findings: s.audit.finish(), placements: s.injector.placements, calls: s.distinctCalls()}
-	r.Journal, r.Time = s.journal, s.loop.Now()
-	if s.records.whole {
-		r.Events = s.records.events
+	r := &Result{Findings: s.audit.Finish(), placements: s.injector.Placements, calls: s.DistinctCalls()}
+	r.Journal, r.Time = s.Journal, s.Loop.Now()
+	if s.Records.Complete {
+		r.Events = s.Records.Events
 	}
 	return r, nil
 }
 
 func (s *simulation) everySecond() {
-	s.notePresence()
-	s.audit.everySecond()
-	s.loop.After(time.Second, s.everySecond)
+	s.NotePresence()
+	s.audit.EverySecond()
+	s.Loop.After(time.Second, s.everySecond)
 }

@@ -3,23 +3,26 @@ package storm
 import (
 	"slices"
 	"time"
+
+	"pveha/testbed/storm/invariants"
+	"pveha/testbed/storm/scenario"
 )
 
 // Shrink returns the shortest history that it can find that violates the same invariant. budget
 // limits the total simulated time of its attempts.
-func Shrink(h *History, budget time.Duration) *History {
+func Shrink(h *scenario.Scenario, budget time.Duration) *scenario.Scenario {
 	r, err := Run(h)
 	if err != nil || r.Violation == nil {
 		return h
 	}
-	sameInvariant := func(other *Result) *Violation {
+	sameInvariant := func(other *Result) *invariants.Violation {
 		if other.Violation == nil || other.Violation.Invariant != r.Violation.Invariant {
 			return nil
 		}
 		return other.Violation
 	}
 	s := &shrinker{best: h, find: sameInvariant, left: budget}
-	s.try(func(h *History) { h.End = r.Violation.At + time.Second })
+	s.try(func(h *scenario.Scenario) { h.End = r.Violation.At + time.Second })
 	for again := true; again; {
 		before := sizeOf(s.best)
 		s.dropEvents()
@@ -36,8 +39,8 @@ const faultJitter = 10 * time.Second
 
 // withoutUnrelatedEvents returns the history without the events before a Perl fault that are not needed for
 // exactly that fault. The nodes, guests, files and all later events stay as they are.
-func withoutUnrelatedEvents(h *History, fault Violation, budget time.Duration) *History {
-	sameFault := func(r *Result) *Violation {
+func withoutUnrelatedEvents(h *scenario.Scenario, fault invariants.Violation, budget time.Duration) *scenario.Scenario {
+	sameFault := func(r *Result) *invariants.Violation {
 		for _, other := range r.PerlFaults {
 			// Of several guests that suffer at once, the timing decides which one is named.
 			sameMoment := (other.At - fault.At).Abs() <= faultJitter
@@ -48,7 +51,7 @@ func withoutUnrelatedEvents(h *History, fault Violation, budget time.Duration) *
 		return nil
 	}
 	s := &shrinker{best: h, find: sameFault, left: budget, slack: faultJitter}
-	if !s.try(func(h *History) { h.End = fault.At + faultJitter }) {
+	if !s.try(func(h *scenario.Scenario) { h.End = fault.At + faultJitter }) {
 		return h
 	}
 	s.dropEarlyEvents()
@@ -64,17 +67,19 @@ func withoutUnrelatedEvents(h *History, fault Violation, budget time.Duration) *
 }
 
 // sizeOf counts the parts of a history that can be removed.
-func sizeOf(h *History) int { return len(h.Events) + len(h.Guests) + len(h.Files) + len(h.CRM) }
+func sizeOf(h *scenario.Scenario) int {
+	return len(h.Events) + len(h.Guests) + len(h.Files) + len(h.CRM)
+}
 
 type shrinker struct {
-	best  *History
-	find  func(*Result) *Violation // returns the violation to preserve, or nil if the run lacks it
-	left  time.Duration            // of the budget
-	slack time.Duration            // how much later the violation may come in a changed history
+	best  *scenario.Scenario
+	find  func(*Result) *invariants.Violation // returns the violation to preserve, or nil if the run lacks it
+	left  time.Duration                       // of the budget
+	slack time.Duration                       // how much later the violation may come in a changed history
 }
 
 // try keeps a changed history if it still has the violation.
-func (s *shrinker) try(change func(*History)) bool {
+func (s *shrinker) try(change func(*scenario.Scenario)) bool {
 	if s.left <= 0 {
 		return false
 	}
@@ -92,20 +97,20 @@ func (s *shrinker) try(change func(*History)) bool {
 		return false
 	}
 	h.End = min(h.End, violation.At+max(s.slack, time.Second))
-	h.Events = slices.DeleteFunc(h.Events, func(d Event) bool { return d.At > h.End })
+	h.Events = slices.DeleteFunc(h.Events, func(d scenario.Event) bool { return d.At > h.End })
 	s.best = &h
 	return true
 }
 
 // isRequired reports whether a history without this event would prove nothing, because
 // the cluster could not recover.
-func isRequired(d Event) bool { return d.Verb == "calm" || d.Verb == "settled" }
+func isRequired(d scenario.Event) bool { return d.Verb == "calm" || d.Verb == "settled" }
 
 // dropEarlyEvents keeps only the last few events, if they are enough. Earlier ones often cancel each other out, so that
 // none of them can be removed alone.
 func (s *shrinker) dropEarlyEvents() {
 	for kept := 4; kept < len(s.best.Events); kept *= 2 {
-		if s.try(func(h *History) { h.Events = h.Events[len(h.Events)-kept:] }) {
+		if s.try(func(h *scenario.Scenario) { h.Events = h.Events[len(h.Events)-kept:] }) {
 			return
 		}
 	}
@@ -117,7 +122,7 @@ func (s *shrinker) dropEvents() {
 		for i := 0; i < len(s.best.Events); {
 			end := min(i+size, len(s.best.Events))
 			piece := s.best.Events[i:end]
-			if slices.ContainsFunc(piece, isRequired) || !s.try(func(h *History) { h.Events = slices.Delete(h.Events, i, end) }) {
+			if slices.ContainsFunc(piece, isRequired) || !s.try(func(h *scenario.Scenario) { h.Events = slices.Delete(h.Events, i, end) }) {
 				i = end
 			}
 		}
@@ -131,23 +136,23 @@ func (s *shrinker) dropSettled() {
 	for i := 0; i+1 < len(s.best.Events); i++ {
 		d := s.best.Events[i:]
 		if d[0].Verb == "calm" && d[1].Verb == "settled" {
-			s.try(func(h *History) { h.Events = slices.Delete(h.Events, i, i+2) })
+			s.try(func(h *scenario.Scenario) { h.Events = slices.Delete(h.Events, i, i+2) })
 		}
 	}
 }
 
 func (s *shrinker) dropRest() {
 	for i := len(s.best.Guests) - 1; i >= 0; i-- {
-		s.try(func(h *History) { h.Guests = slices.Delete(h.Guests, i, i+1) })
+		s.try(func(h *scenario.Scenario) { h.Guests = slices.Delete(h.Guests, i, i+1) })
 	}
 	for i := len(s.best.Files) - 1; i >= 0; i-- {
-		s.try(func(h *History) { h.Files = slices.Delete(h.Files, i, i+1) })
+		s.try(func(h *scenario.Scenario) { h.Files = slices.Delete(h.Files, i, i+1) })
 	}
 }
 
 // dropNodes removes the last nodes.
 func (s *shrinker) dropNodes() {
-	for len(s.best.CRM) > 1 && s.try(func(h *History) {
+	for len(s.best.CRM) > 1 && s.try(func(h *scenario.Scenario) {
 		last := len(h.CRM) - 1
 		h.CRM, h.LRM = h.CRM[:last], h.LRM[:last]
 	}) {
@@ -164,7 +169,7 @@ func (s *shrinker) shorten() {
 			}
 			gap := (s.best.Events[i].At - from) / 2
 			gap = gap.Truncate(time.Second)
-			if gap < 10*time.Second || isRequired(s.best.Events[i]) || !s.try(func(h *History) {
+			if gap < 10*time.Second || isRequired(s.best.Events[i]) || !s.try(func(h *scenario.Scenario) {
 				for j := i; j < len(h.Events); j++ {
 					h.Events[j].At -= gap
 				}

@@ -10,20 +10,22 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/testbed/kit/sample"
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/scenario"
 )
 
-// calm returns a history of four nodes without any events.
-func calm(d time.Duration) *History {
-	h := &History{Seed: 1, End: d, Watchdogs: map[string]ha.Timeouts{}}
+// uneventful returns a history of four nodes without any events.
+func uneventful(d time.Duration) *scenario.Scenario {
+	h := &scenario.Scenario{Seed: 1, End: d, Watchdogs: map[string]ha.Timeouts{}}
 	for i := range 4 {
-		h.CRM, h.LRM = append(h.CRM, Native), append(h.LRM, Native)
-		h.Watchdogs[nodeName(i)] = ha.DefaultTimeouts
-		h.Guests = append(h.Guests, Guest{ha.SID("vm:10" + string(rune('0'+i))), nodeName(i), ha.RequestStarted})
+		h.CRM, h.LRM = append(h.CRM, scenario.Native), append(h.LRM, scenario.Native)
+		h.Watchdogs[scenario.NodeName(i)] = ha.DefaultTimeouts
+		h.Guests = append(h.Guests, scenario.Guest{ha.SID("vm:10" + string(rune('0'+i))), scenario.NodeName(i), ha.RequestStarted})
 	}
 	return h
 }
 
-func run(t testing.TB, h *History) *Result {
+func run(t testing.TB, h *scenario.Scenario) *Result {
 	t.Helper()
 	r, err := Run(h)
 	require.NoError(t, err)
@@ -31,8 +33,8 @@ func run(t testing.TB, h *History) *Result {
 }
 
 func TestGuestsRunWhereNothingHappens(t *testing.T) {
-	h := calm(20 * time.Minute)
-	h.Events = []Event{{At: h.End - time.Second, Verb: "settled"}}
+	h := uneventful(20 * time.Minute)
+	h.Events = []scenario.Event{{At: h.End - time.Second, Verb: "settled"}}
 	r := run(t, h)
 	require.Nil(t, r.Violation)
 	require.Equal(t, h.End, r.Time)
@@ -40,18 +42,18 @@ func TestGuestsRunWhereNothingHappens(t *testing.T) {
 }
 
 func TestTheSameHistoryIsTheSameRun(t *testing.T) {
-	for _, mode := range Modes {
+	for _, mode := range faults.Modes {
 		for seed := range sample.Size(uint64(3)) {
-			h := Profile{Mode: mode}.Random(seed)
-			require.Equal(t, run(t, h).Story(), run(t, h).Story(), "%s, seed %d", mode, seed)
+			h := faults.Profile{Mode: mode}.Random(seed)
+			require.Equal(t, run(t, h).Log(), run(t, h).Log(), "%s, seed %d", mode, seed)
 		}
 	}
 }
 
 func TestHistoriesAreWrittenAndRead(t *testing.T) {
-	h := Profile{Mode: Mixed, Benign: true, Ignored: []string{"I2", "I3"}}.Random(7)
+	h := faults.Profile{Mode: faults.Mixed, Benign: true, Ignored: []string{"I2", "I3"}}.Random(7)
 	h.Breaks = "I1"
-	h.KnownIssue = &KnownIssue{Invariant: "I17", Anchor: "a-heading"}
+	h.KnownIssue = &scenario.KnownIssue{Invariant: "I17", Anchor: "a-heading"}
 	h.Expected = []string{"vm:100 runs", "changed to 'started'  (node = node1)"}
 	var text bytes.Buffer
 	require.NoError(t, h.Encode(&text))
@@ -79,9 +81,9 @@ func TestHistoriesThatMakeNoSense(t *testing.T) {
 		require.ErrorContains(t, err, want, text)
 	}
 	for _, event := range []string{"explode", "stall node9 3", "stall node1", "crash-at node1/crm x"} {
-		h := calm(time.Minute)
+		h := uneventful(time.Minute)
 		words := strings.Fields(event)
-		h.Events = []Event{{Verb: words[0], Args: words[1:]}}
+		h.Events = []scenario.Event{{Verb: words[0], Args: words[1:]}}
 		_, err := Run(h)
 		require.Error(t, err, event)
 	}
@@ -92,7 +94,7 @@ func TestHistoriesThatMakeNoSense(t *testing.T) {
 func BenchmarkStorm(b *testing.B) {
 	lived := time.Duration(0)
 	for seed := uint64(1); b.Loop(); seed++ {
-		lived += run(b, Profile{Mode: AllNative}.Random(seed)).Time
+		lived += run(b, faults.Profile{Mode: faults.AllNative}.Random(seed)).Time
 	}
 	b.ReportMetric(lived.Hours()/b.Elapsed().Minutes(), "cluster-hours/min")
 }
@@ -105,7 +107,7 @@ func TestAfterAResetOnlyThePerlLRMWaitsForItsOldLock(t *testing.T) {
 			"at 310 must-run vm:100\nend 311"))
 		require.NoError(t, err)
 		r := run(t, h)
-		require.Equal(t, waits, r.Violation != nil, r.Story())
+		require.Equal(t, waits, r.Violation != nil, r.Log())
 		h.Events[3].At, h.End = 450*time.Second, 451*time.Second
 		require.Nil(t, run(t, h).Violation)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/store"
+	"pveha/testbed/storm/scenario"
 )
 
 const (
@@ -17,11 +18,11 @@ const (
 	lockPin = configLock + "/pin"
 )
 
-var selfFencing = setup{"default", Native, Native, hacfg.FencingWatchdog, false}
+var selfFencing = setup{"default", scenario.Native, scenario.Native, hacfg.FencingWatchdog, false}
 
 // pinConfigLock leaves the lock of the configuration behind, with these commands in the queue.
 func (b fenceBed) pinConfigLock(queue string) {
-	files := b.master().emu
+	files := b.master().Emu
 	require.NoError(b.t, files.Mkdir(configLock))
 	require.NoError(b.t, files.Create(lockPin))
 	require.NoError(b.t, files.Write(store.CommandsFile, []byte(queue)))
@@ -29,7 +30,7 @@ func (b fenceBed) pinConfigLock(queue string) {
 
 // failover cuts the power of a node, and returns how many seconds pass until one of its guests is recovered.
 func (b fenceBed) failover() float64 {
-	b.slave().cutPower(time.Hour)
+	b.standby().CutPower(time.Hour)
 	return b.until("recover service")
 }
 
@@ -44,8 +45,8 @@ func TestAStuckConfigLockDelaysNoRecovery(t *testing.T) {
 			b.pass(time.Minute)
 			require.InDelta(t, want, b.failover(), lookInterval)
 			b.pass(5 * time.Minute)
-			require.Equal(t, 1, strings.Count(b.story(), "=> master"), "the master does not step down")
-			require.Equal(t, queue, string(b.master().emu.Disk().File(store.CommandsFile)))
+			require.Equal(t, 1, strings.Count(b.log(), "=> master"), "the master does not step down")
+			require.Equal(t, queue, string(b.master().Emu.Disk().File(store.CommandsFile)))
 		})
 	}
 }
@@ -54,27 +55,27 @@ func TestTheMasterWaitsOnceForAStuckConfigLock(t *testing.T) {
 	b := selfFencing.start(t)
 	b.pinConfigLock("stop vm:100 0\n")
 	b.until("commands stay queued until the lock is free")
-	waits := strings.Count(b.story(), "trying to acquire")
+	waits := strings.Count(b.log(), "trying to acquire")
 	b.pass(5 * time.Minute)
-	require.Equal(t, waits, strings.Count(b.story(), "trying to acquire"))
-	require.Equal(t, 1, strings.Count(b.story(), "commands stay queued"))
-	require.NotContains(t, b.story(), "got crm command")
+	require.Equal(t, waits, strings.Count(b.log(), "trying to acquire"))
+	require.Equal(t, 1, strings.Count(b.log(), "commands stay queued"))
+	require.NotContains(t, b.log(), "got crm command")
 
-	require.NoError(t, b.master().emu.Unlink(lockPin))
+	require.NoError(t, b.master().Emu.Unlink(lockPin))
 	b.until("lock 'domain-ha' is free again")
 	b.until("vm:100 is stopped")
-	require.Equal(t, 1, strings.Count(b.story(), "got crm command"))
+	require.Equal(t, 1, strings.Count(b.log(), "got crm command"))
 }
 
 // No command could remove this lock, because each waits for only ten seconds.
 func TestTheMasterRemovesAnAbandonedConfigLockThatItDoesNotNeed(t *testing.T) {
 	b := selfFencing.start(t)
-	files := b.master().emu
-	require.NoError(t, b.slave().emu.Mkdir(configLock))
-	b.nodes[0].step(-time.Hour)
+	files := b.master().Emu
+	require.NoError(t, b.standby().Emu.Mkdir(configLock))
+	b.Nodes[0].StepClock(-time.Hour)
 	b.pass(store.LockLifetime)
 	require.NoError(t, files.Open(configLock), "its holder may still work")
 	b.pass(time.Minute)
 	require.Error(t, files.Open(configLock))
-	require.NotContains(t, b.story(), "trying to acquire")
+	require.NotContains(t, b.log(), "trying to acquire")
 }

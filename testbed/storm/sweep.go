@@ -7,16 +7,18 @@ import (
 	"time"
 
 	"pveha/internal/history"
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/invariants"
 )
 
 // Sweep runs the random histories of one profile, one seed after the other.
 type Sweep struct {
-	Profile
+	faults.Profile
 	Seed uint64        // the first
 	Time time.Duration // total time that passes in all clusters
 	Jobs int           // histories that run in parallel; 0 means 1
 
-	KeepGoing bool // see [History]
+	KeepGoing bool // see [Scenario]
 }
 
 // Outcome is the result for a seed.
@@ -67,32 +69,32 @@ func (s Sweep) Run(each func(Outcome) (more bool)) error {
 
 // Tally has the totals of a sweep.
 type Tally struct {
-	Histories   int
+	Scenarios   int
 	Time        time.Duration
 	Recovery    []time.Duration // see [Result]
 	Broken      []Outcome
 	PerlFaults  map[string]int // histories, by the invariant that a Perl daemon has broken
-	Losses      Losses
-	Stops       Stops
-	Told        Told
-	Done        Done
+	Losses      invariants.Losses
+	Stops       invariants.Stops
+	Timeline    invariants.TimelineCounts
+	Policies    invariants.PolicyCounts
 	Evacuations int
 }
 
 // Add adds an outcome.
 func (t *Tally) Add(o Outcome) {
-	t.Histories++
-	t.Done.add(o.Done)
+	t.Scenarios++
+	t.Policies.Add(o.Policies)
 	t.Evacuations += o.Evacuations
 	t.Time += o.Time
-	t.Losses.add(o.Losses)
-	t.Stops.add(o.Stops)
-	t.Told.Moves += o.Told.Moves
-	if t.Told.Causes == nil {
-		t.Told.Causes = map[history.Cause]int{}
+	t.Losses.Add(o.Losses)
+	t.Stops.Add(o.Stops)
+	t.Timeline.Moves += o.Timeline.Moves
+	if t.Timeline.Causes == nil {
+		t.Timeline.Causes = map[history.Cause]int{}
 	}
-	for cause, n := range o.Told.Causes {
-		t.Told.Causes[cause] += n
+	for cause, n := range o.Timeline.Causes {
+		t.Timeline.Causes[cause] += n
 	}
 	t.Recovery = append(t.Recovery, o.Recovery...)
 	if t.PerlFaults == nil {

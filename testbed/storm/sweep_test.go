@@ -5,10 +5,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/storm/faults"
 )
 
 func TestASweepReportsEveryHistoryThatItHasBegun(t *testing.T) {
-	sweep := Sweep{Profile: Profile{Mode: AllNative, QDevice: true}, Seed: 1, Jobs: 2, Time: time.Second}
+	sweep := Sweep{Profile: faults.Profile{Mode: faults.AllNative, QDevice: true}, Seed: 1, Jobs: 2, Time: time.Second}
 	var seeds []uint64
 	err := sweep.Run(func(o Outcome) bool {
 		seeds = append(seeds, o.Seed)

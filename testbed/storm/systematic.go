@@ -9,6 +9,9 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/testbed/cfsemu"
+	"pveha/testbed/storm/cluster"
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/scenario"
 )
 
 // Random faults rarely hit the moment at which the responsibility for a guest changes hands. The
@@ -48,7 +51,7 @@ var operations = []operation{
 type shape struct {
 	name     string
 	nodes    int
-	corosync *Corosync
+	corosync *scenario.Corosync
 	master   string
 	pairs    [][2]string // NODE and OTHER
 }
@@ -57,25 +60,25 @@ var shapes = []shape{
 	{name: "three nodes", nodes: 3, master: "node3", pairs: [][2]string{{"node2", "node1"}, {"node3", "node1"}}},
 	{
 		name: "two nodes and a QDevice", nodes: 2, master: "node1", pairs: [][2]string{{"node2", "node1"}, {"node1", "node2"}},
-		corosync: &Corosync{Token: 3 * time.Second, Coefficient: 125 * time.Millisecond, Quorum: cfsemu.Quorum{QDevice: true}},
+		corosync: &scenario.Corosync{Token: 3 * time.Second, Coefficient: 125 * time.Millisecond, Quorum: cfsemu.Quorum{QDevice: true}},
 	},
 }
 
-// scene is an operation on a cluster, with the node that will be lost and one that stays.
-type scene struct {
+// placedOperation is an operation on a cluster, with the node that will be lost and one that stays.
+type placedOperation struct {
 	operation
 	shape       shape
 	node, other string
 	seed        uint64
 }
 
-func (s scene) String() string { return s.shape.name + ", " + s.name + ", " + s.node }
+func (s placedOperation) String() string { return s.shape.name + ", " + s.name + ", " + s.node }
 
-func scenes(seed uint64) (all []scene) {
+func placedOperations(seed uint64) (all []placedOperation) {
 	for _, shape := range shapes {
 		for _, op := range operations {
 			for _, pair := range shape.pairs {
-				all = append(all, scene{op, shape, pair[0], pair[1], seed})
+				all = append(all, placedOperation{op, shape, pair[0], pair[1], seed})
 			}
 		}
 	}
@@ -88,13 +91,13 @@ const (
 	operatedAt  = 140 * time.Second
 	operateTime = 40 * time.Second             // every operation has ended by then
 	checkedAt   = operatedAt + 330*time.Second // a lost master, a lost node and a restart of the next master
-	settledAt   = checkedAt + walkTime + 90*time.Second
+	settledAt   = checkedAt + faults.WalkTime + 90*time.Second
 )
 
 // Trial is one history of the systematic simulation.
 type Trial struct {
 	Name string
-	*History
+	*scenario.Scenario
 }
 
 // Systematic returns every trial: each operation on each shape of a cluster, on the master and on another
@@ -102,16 +105,16 @@ type Trial struct {
 // the CRM, or nothing. The seed determines the timing of the calls.
 func Systematic(seed uint64) ([]Trial, error) {
 	var trials []Trial
-	for _, s := range scenes(seed) {
+	for _, s := range placedOperations(seed) {
 		calls, err := s.calls()
 		if err != nil {
 			return nil, err
 		}
 		for _, call := range calls {
-			for _, how := range []string{networkLoss, oneWayLoss, powerLoss} {
-				for _, then := range []string{thenNothing, thenLRM, thenCRM} {
+			for _, how := range []string{cluster.NetworkLoss, cluster.OneWayLoss, cluster.PowerLoss} {
+				for _, then := range []string{faults.ThenNothing, faults.ThenLRM, faults.ThenCRM} {
 					name := fmt.Sprintf("%s %s at call %d, then %s", s, how, call, then)
-					trials = append(trials, Trial{name, s.history(strconv.Itoa(call), how, then)})
+					trials = append(trials, Trial{name, s.scenario(strconv.Itoa(call), how, then)})
 				}
 			}
 		}
@@ -120,8 +123,8 @@ func Systematic(seed uint64) ([]Trial, error) {
 }
 
 // calls runs the operation without a fault, and returns the numbers of the calls at which a fault is injected.
-func (s scene) calls() ([]int, error) {
-	h := s.history("0", networkLoss, thenNothing)
+func (s placedOperation) calls() ([]int, error) {
+	h := s.scenario("0", cluster.NetworkLoss, faults.ThenNothing)
 	h.End = operatedAt + operateTime
 	r, err := Run(h)
 	switch {
@@ -135,18 +138,18 @@ func (s scene) calls() ([]int, error) {
 	return r.calls, nil
 }
 
-// history returns the operation with a fault at a call. The node stays away. After the check
+// scenario returns the operation with a fault at a call. The node stays away. After the check
 // that protected guests have left it, the administrator confirms that it is off, and then all must run. Most
 // trials need no administrator, and end before that.
-func (s scene) history(call, how, then string) *History {
-	node, other, stacks := s.node, s.other, slices.Repeat([]Stack{Native}, s.shape.nodes)
-	h := &History{
+func (s placedOperation) scenario(call, how, then string) *scenario.Scenario {
+	node, other, stacks := s.node, s.other, slices.Repeat([]scenario.Stack{scenario.Native}, s.shape.nodes)
+	h := &scenario.Scenario{
 		Seed: s.seed, End: settledAt + time.Second, Watchdogs: map[string]ha.Timeouts{},
 		CRM: stacks, LRM: stacks, Corosync: s.shape.corosync, Master: s.shape.master,
-		Guests: []Guest{{"vm:101", node, ha.RequestStarted}, {"vm:102", other, ha.RequestStarted}, {"vm:103", node, ha.RequestStopped}},
+		Guests: []scenario.Guest{{"vm:101", node, ha.RequestStarted}, {"vm:102", other, ha.RequestStarted}, {"vm:103", node, ha.RequestStopped}},
 	}
 	if s.idle {
-		h.Guests = []Guest{{"vm:101", node, ha.RequestIgnored}, h.Guests[1]}
+		h.Guests = []scenario.Guest{{"vm:101", node, ha.RequestIgnored}, h.Guests[1]}
 	}
 	for _, name := range h.NodeNames() {
 		h.Watchdogs[name] = ha.DefaultTimeouts
@@ -155,7 +158,7 @@ func (s scene) history(call, how, then string) *History {
 		line = strings.ReplaceAll(line, "NODE", node)
 		line = strings.ReplaceAll(line, "OTHER", other)
 		if words := strings.Fields(strings.ReplaceAll(line, "MASTER", s.shape.master)); len(words) > 0 {
-			h.Events = append(h.Events, Event{At: at, Verb: words[0], Args: words[1:]})
+			h.Events = append(h.Events, scenario.Event{At: at, Verb: words[0], Args: words[1:]})
 		}
 	}
 	add(preparedAt, s.before)
@@ -164,7 +167,7 @@ func (s scene) history(call, how, then string) *History {
 	add(operatedAt, "end-when-settled")
 	add(checkedAt, "recovered")
 	add(checkedAt, "command arm-ha")
-	if how != powerLoss || then != thenLRM { // else it is back
+	if how != cluster.PowerLoss || then != faults.ThenLRM { // else it is back
 		add(checkedAt, "confirm NODE")
 	}
 	add(settledAt, "settled")

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/testbed/kit/sample"
+	"pveha/testbed/storm/cluster"
+	"pveha/testbed/storm/faults"
 )
 
 // trialStep is a prime, so that the trials that are played have every fault and what follows it.
@@ -24,17 +26,17 @@ func TestSomeSystematicTrials(t *testing.T) {
 	}
 	step := len(some) / sample.Size(len(some))
 	for i := 0; i < len(some); i += step {
-		r := run(t, some[i].History)
-		require.Nil(t, r.Violation, "%s\n%s", some[i].Name, r.Story())
-		require.Contains(t, r.Story(), "leaves at call", some[i].Name)
+		r := run(t, some[i].Scenario)
+		require.Nil(t, r.Violation, "%s\n%s", some[i].Name, r.Log())
+		require.Contains(t, r.Log(), "leaves at call", some[i].Name)
 	}
 }
 
 func TestTheSystematicStormKnowsItsMaster(t *testing.T) {
-	for _, s := range scenes(1) {
-		h := s.history("0", networkLoss, thenNothing)
+	for _, s := range placedOperations(1) {
+		h := s.scenario("0", cluster.NetworkLoss, faults.ThenNothing)
 		h.End = operatedAt - time.Second
-		story := run(t, h).Story()
+		story := run(t, h).Log()
 		require.Equal(t, 1, strings.Count(story, "=> master"), s.String())
 		require.Contains(t, story, s.shape.master+"/crm: has taken priv/lock/ha_manager_lock", s.String())
 	}

@@ -13,8 +13,8 @@ import (
 	"slices"
 	"sync"
 
-	"pveha/testbed/storm"
 	"pveha/testbed/storm/availability"
+	"pveha/testbed/storm/scenario"
 )
 
 // combinationOptions are the options of "compare --combinations".
@@ -97,7 +97,7 @@ func (o *combinationOptions) playOne(c availability.Combination, tally *combinat
 	if o.keep == "" || !listed {
 		return nil
 	}
-	for _, stack := range []storm.Stack{storm.Native, storm.Perl} {
+	for _, stack := range []scenario.Stack{scenario.Native, scenario.Perl} {
 		h, err := c.Played(stack, o.seed)
 		if err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 
 	"pveha/testbed/storm"
 	"pveha/testbed/storm/availability"
+	"pveha/testbed/storm/scenario"
 )
 
 // compareEvents prints the table of the named ordinary events, or of all, and where our daemons do worse.
@@ -64,7 +65,7 @@ func compareRandom(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.verbose, "verbose", false, "")
 	flags.StringVar(&o.stack, "stack", "", "")
 	flags.StringVar(&o.keep, "keep", "", "")
-	stacks := []storm.Stack{storm.Perl, storm.Native}
+	stacks := []scenario.Stack{scenario.Perl, scenario.Native}
 	switch err := flags.Parse(args); {
 	case err != nil:
 		return misuse(stderr, "%v", err)
@@ -72,8 +73,8 @@ func compareRandom(args []string, stdout, stderr io.Writer) int {
 		return misuse(stderr, "unexpected argument %q", flags.Arg(0))
 	case o.histories == 0:
 		return misuse(stderr, "--histories must be at least 1")
-	case slices.Contains(stacks, storm.Stack(o.stack)):
-		stacks = []storm.Stack{storm.Stack(o.stack)}
+	case slices.Contains(stacks, scenario.Stack(o.stack)):
+		stacks = []scenario.Stack{scenario.Stack(o.stack)}
 	case o.stack != "":
 		return misuse(stderr, "unknown stack %q", o.stack)
 	}
@@ -85,14 +86,14 @@ func compareRandom(args []string, stdout, stderr io.Writer) int {
 			return exitBroken
 		}
 		fmt.Fprintf(stdout, "%s: %v", stack, totals)
-		if stack == storm.Native && len(totals.DoubleRuns) > 0 {
+		if stack == scenario.Native && len(totals.DoubleRuns) > 0 {
 			status = exitBroken
 		}
 	}
 	return status
 }
 
-func (o *randomOptions) play(stack storm.Stack, stdout io.Writer) (*availability.Totals, error) {
+func (o *randomOptions) play(stack scenario.Stack, stdout io.Writer) (*availability.Totals, error) {
 	totals := &availability.Totals{}
 	for seed := o.seed; seed < o.seed+o.histories; seed++ {
 		h := availability.Random(seed, o.qdevice, stack)
@@ -118,7 +119,7 @@ func (o *randomOptions) play(stack storm.Stack, stdout io.Writer) (*availability
 	return totals, nil
 }
 
-func save(h *storm.History, name string) error {
+func save(h *scenario.Scenario, name string) error {
 	var text bytes.Buffer
 	if err := h.Encode(&text); err != nil {
 		return err

@@ -18,6 +18,7 @@ import (
 
 	"pveha/internal/version"
 	"pveha/testbed/storm"
+	"pveha/testbed/storm/faults"
 )
 
 const usage = `usage: pve-ha-storm [OPTION...]      play random histories
@@ -134,7 +135,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 		return misuse(stderr, "%v", err)
 	case flags.NArg() > 0:
 		return misuse(stderr, "unexpected argument %q", flags.Arg(0))
-	case o.mode != "" && !slices.Contains(storm.Modes, storm.Mode(o.mode)):
+	case o.mode != "" && !slices.Contains(faults.Modes, faults.Mode(o.mode)):
 		return misuse(stderr, "unknown mode %q", o.mode)
 	case o.shard.count > 1 && !o.systematic:
 		return misuse(stderr, "--shard needs --systematic")
@@ -151,14 +152,14 @@ func misuse(stderr io.Writer, format string, args ...any) int {
 }
 
 // profiles returns the profiles selected by the options.
-func (o *options) profiles() []storm.Profile {
+func (o *options) profiles() []faults.Profile {
 	ignored := strings.FieldsFunc(o.ignore, func(r rune) bool { return r == ',' })
-	var all []storm.Profile
-	for _, mode := range storm.Modes {
+	var all []faults.Profile
+	for _, mode := range faults.Modes {
 		for _, benign := range []bool{true, false} {
 			wanted := o.benign == o.severe || o.benign == benign
 			if wanted && (o.mode == "" || o.mode == string(mode)) {
-				all = append(all, storm.Profile{Mode: mode, Benign: benign, QDevice: o.qdevice, Policies: o.policies, Isolation: o.isolation, Partial: o.partial, Ignored: ignored})
+				all = append(all, faults.Profile{Mode: mode, Benign: benign, QDevice: o.qdevice, Policies: o.policies, Isolation: o.isolation, Partial: o.partial, Ignored: ignored})
 			}
 		}
 	}
@@ -187,11 +188,11 @@ func (o *options) sweep(stdout, stderr io.Writer) int {
 		took := processorTime() - begin
 		fmt.Fprintf(stdout, "%s: %.0f hours of %d clusters from seed %d on, %d broken; %.0f hours a minute of processor time; "+
 			"after trouble all guests ran within %.0f s (half), %.0f s (99 %%), %.0f s (all)\n",
-			w, t.Time.Hours(), t.Histories, o.seed, len(t.Broken), t.Time.Hours()/took.Minutes(),
+			w, t.Time.Hours(), t.Scenarios, o.seed, len(t.Broken), t.Time.Hours()/took.Minutes(),
 			t.RecoveredWithin(0.5).Seconds(), t.RecoveredWithin(0.99).Seconds(), t.RecoveredWithin(1).Seconds())
-		fmt.Fprintf(stdout, "%[1]s: %[2]v\n%[1]s: %[3]v\n", w, t.Told, t.Losses)
+		fmt.Fprintf(stdout, "%[1]s: %[2]v\n%[1]s: %[3]v\n", w, t.Timeline, t.Losses)
 		if w.Policies {
-			fmt.Fprintf(stdout, "%s: %v\n", w, t.Done)
+			fmt.Fprintf(stdout, "%s: %v\n", w, t.Policies)
 		}
 		if w.Partial {
 			fmt.Fprintf(stdout, "%s: %d evacuations\n", w, t.Evacuations)
@@ -222,7 +223,7 @@ func processorTime() time.Duration {
 }
 
 // keepShortest saves one reduced history for each broken invariant.
-func (o *options) keepShortest(w storm.Profile, broken []storm.Outcome, stdout io.Writer) error {
+func (o *options) keepShortest(w faults.Profile, broken []storm.Outcome, stdout io.Writer) error {
 	if err := os.MkdirAll(o.keep, 0o755); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"pveha/testbed/storm"
+	"pveha/testbed/storm/scenario"
 )
 
 // replay runs saved scenarios, and prints the log and the result of each.
@@ -31,7 +32,7 @@ func replay(args []string, stdout, stderr io.Writer) int {
 		if err != nil {
 			return misuse(stderr, "%s: %v", name, err)
 		}
-		fmt.Fprint(stdout, r.Story())
+		fmt.Fprint(stdout, r.Log())
 		lines, passed := verdict(h, r)
 		for _, line := range lines {
 			fmt.Fprintf(stdout, "%s: %s\n", name, line)
@@ -43,7 +44,7 @@ func replay(args []string, stdout, stderr io.Writer) int {
 	return status
 }
 
-func load(name string) (*storm.History, error) {
+func load(name string) (*scenario.Scenario, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
@@ -57,7 +58,7 @@ func load(name string) (*storm.History, error) {
 }
 
 // verdict describes the result of a scenario. A known issue does not pass.
-func verdict(h *storm.History, r *storm.Result) (lines []string, passed bool) {
+func verdict(h *scenario.Scenario, r *storm.Result) (lines []string, passed bool) {
 	for _, v := range r.Violations() {
 		lines = append(lines, v.Error())
 	}

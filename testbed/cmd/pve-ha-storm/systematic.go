@@ -64,7 +64,7 @@ func (o *options) playTrials(stdout, stderr io.Writer) int {
 	for job := range count {
 		jobs.Go(func() {
 			for i := job; i < len(trials); i += count {
-				r, err := storm.Run(trials[i].History)
+				r, err := storm.Run(trials[i].Scenario)
 				mu.Lock()
 				played++
 				if err != nil || r.Violation != nil {

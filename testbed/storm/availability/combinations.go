@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"pveha/testbed/storm"
+	"pveha/testbed/storm/scenario"
 )
 
 // A table of chosen events finds only what its author thought of. This file generates every sequence of two
@@ -172,7 +173,7 @@ func (s *script) add(delay int, format string, args ...any) {
 }
 
 // Scenario returns the combination on one stack.
-func (c Combination) Scenario(stack storm.Stack) (storm.History, error) {
+func (c Combination) Scenario(stack scenario.Stack) (scenario.Scenario, error) {
 	s := &script{nodes: c.Nodes, now: firstEventAt}
 	s.add(0, "on-call")
 	c.first.write(s, c.first.node)
@@ -195,7 +196,7 @@ func (c Combination) Scenario(stack storm.Stack) (storm.History, error) {
 	}
 	h, err := storm.Decode(strings.NewReader(text.String()))
 	if err != nil {
-		return storm.History{}, fmt.Errorf("%s: %w", c, err)
+		return scenario.Scenario{}, fmt.Errorf("%s: %w", c, err)
 	}
 	return h.OnStack(stack), nil
 }

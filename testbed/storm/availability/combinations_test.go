@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/testbed/storm"
+	"pveha/testbed/storm/scenario"
 )
 
 func combinationsByName() map[string]Combination {
@@ -41,7 +42,7 @@ func TestScenario(t *testing.T) {
 		"3-nodes-added-deleted-2-after-60":       {"node4: is added", "node4: is switched on", "node2: is deleted", "=> 'gone'"},
 		"3-nodes-blackout-2-guest-1-after-4":     {"node3: goes off", "node2: is switched on", "node3: is switched on", "node1: is switched on"},
 	} {
-		for _, stack := range []storm.Stack{storm.Native, storm.Perl} {
+		for _, stack := range []scenario.Stack{scenario.Native, scenario.Perl} {
 			t.Run(name+"/"+string(stack), func(t *testing.T) {
 				t.Parallel()
 				h, err := byName[name].Scenario(stack)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"pveha/testbed/storm"
+	"pveha/testbed/storm/scenario"
 )
 
 // tolerance is how much slower pve-ha-go may be on average.
@@ -12,7 +12,7 @@ const tolerance = 10 * time.Second
 
 // outcome is how both stacks have done in a history.
 type outcome struct {
-	history    *storm.History
+	history    *scenario.Scenario
 	perl, ours runs
 }
 
@@ -22,7 +22,7 @@ func playBoth(name string) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	perl, err := playPhases(h.OnStack(storm.Perl))
+	perl, err := playPhases(h.OnStack(scenario.Perl))
 	if err != nil {
 		return outcome{}, fmt.Errorf("%s, all-Perl: %w", name, err)
 	}

@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/testbed/storm"
+	"pveha/testbed/storm/measure"
+	"pveha/testbed/storm/scenario"
 )
 
 // equalStacks returns a comparison in which two guests are down for 100 seconds on both stacks.
@@ -19,7 +20,7 @@ func equalStacks() *Comparison {
 			Stopping:  map[string]time.Duration{},
 		}}
 	}
-	h := &storm.History{CRM: []storm.Stack{storm.Native}, Guests: []storm.Guest{{SID: "vm:101"}, {SID: "vm:102"}}}
+	h := &scenario.Scenario{CRM: []scenario.Stack{scenario.Native}, Guests: []scenario.Guest{{SID: "vm:101"}, {SID: "vm:102"}}}
 	return &Comparison{outcome: outcome{history: h, perl: one(), ours: one()}}
 }
 
@@ -28,17 +29,17 @@ func TestWhatFailsAnEvent(t *testing.T) {
 	c.ours[0].Down["vm:101"] += tolerance
 	require.Empty(t, c.Failures())
 
-	for failure, worsen := range map[string]func(*storm.Measurement){
-		"vm:101 is down for 111 s, with Perl 100 s": func(m *storm.Measurement) {
+	for failure, worsen := range map[string]func(*measure.Measurement){
+		"vm:101 is down for 111 s, with Perl 100 s": func(m *measure.Measurement) {
 			m.Down["vm:101"] = 111 * time.Second
 			m.Down["vm:102"] = 0
 		},
-		"vm:102 runs again after 111 s, with Perl 100 s":   func(m *storm.Measurement) { m.Recovered["vm:102"] = 111 * time.Second },
-		"the daemons of node1 stop in 11 s, with Perl 0 s": func(m *storm.Measurement) { m.Stopping["node1"] = 11 * time.Second },
-		"1 resets in 1 runs, with Perl 0":                  func(m *storm.Measurement) { m.Resets = []storm.NodeSecond{{}} },
-		"the administrator is called":                      func(m *storm.Measurement) { m.Calls = []*storm.Call{{}} },
-		"a guest runs twice":                               func(m *storm.Measurement) { m.DoubleRuns++ },
-		"a guest is still down at the end":                 func(m *storm.Measurement) { m.StillDown = []ha.SID{"vm:101"} },
+		"vm:102 runs again after 111 s, with Perl 100 s":   func(m *measure.Measurement) { m.Recovered["vm:102"] = 111 * time.Second },
+		"the daemons of node1 stop in 11 s, with Perl 0 s": func(m *measure.Measurement) { m.Stopping["node1"] = 11 * time.Second },
+		"1 resets in 1 runs, with Perl 0":                  func(m *measure.Measurement) { m.Resets = []measure.NodeSecond{{}} },
+		"the administrator is called":                      func(m *measure.Measurement) { m.Calls = []*measure.Call{{}} },
+		"a guest runs twice":                               func(m *measure.Measurement) { m.DoubleRuns++ },
+		"a guest is still down at the end":                 func(m *measure.Measurement) { m.StillDown = []ha.SID{"vm:101"} },
 	} {
 		c := equalStacks()
 		worsen(c.ours[0])
@@ -50,7 +51,7 @@ func TestWhatFailsAnException(t *testing.T) {
 	justified := func() *Comparison {
 		c := equalStacks()
 		c.Exception = &Exception{Hazard: "split", Calls: 1, Delay: time.Minute}
-		c.ours[0].Calls = []*storm.Call{{}}
+		c.ours[0].Calls = []*measure.Call{{}}
 		c.hazard = outcome{perl: runs{{DoubleRuns: 1}}, ours: runs{{}}}
 		return c
 	}
@@ -59,10 +60,10 @@ func TestWhatFailsAnException(t *testing.T) {
 	for failure, change := range map[string]func(*Comparison){
 		"vm:101 is down for 171 s, with Perl 100 s":                func(c *Comparison) { c.ours[0].Down["vm:101"] = 171 * time.Second },
 		"the exception is not needed":                              func(c *Comparison) { c.ours[0].Calls = nil },
-		"2 calls for an administrator, and the exception allows 1": func(c *Comparison) { c.ours[0].Calls = []*storm.Call{{}, {}} },
+		"2 calls for an administrator, and the exception allows 1": func(c *Comparison) { c.ours[0].Calls = []*measure.Call{{}, {}} },
 		"the Perl stack runs no guest twice in split":              func(c *Comparison) { c.hazard.perl[0].DoubleRuns = 0 },
 		"the wait does not prevent the double run in split":        func(c *Comparison) { c.hazard.ours[0].DoubleRuns = 1 },
-		"1 resets in 1 runs, with Perl 0":                          func(c *Comparison) { c.ours[0].Resets = []storm.NodeSecond{{}} },
+		"1 resets in 1 runs, with Perl 0":                          func(c *Comparison) { c.ours[0].Resets = []measure.NodeSecond{{}} },
 	} {
 		c := justified()
 		change(c)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pveha/testbed/storm"
+	"pveha/testbed/storm/scenario"
 )
 
 // Event is an ordinary operational event, in which pve-ha-go must not do worse than the Perl stack.
@@ -89,7 +90,7 @@ var Events = []Event{
 var histories embed.FS
 
 // load reads a history such as "events/reboot".
-func load(name string) (*storm.History, error) {
+func load(name string) (*scenario.Scenario, error) {
 	text, err := histories.ReadFile(name + ".storm")
 	if err != nil {
 		return nil, err

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
-	"pveha/testbed/storm"
+	"pveha/testbed/storm/measure"
 )
 
 // A combination may be worse than with the Perl stack only where the cluster cannot distinguish it from a hazard: a
@@ -57,32 +57,32 @@ func (e excuse) covers(sid ha.SID, second int) bool {
 }
 
 // findHazards returns the excuses for our run.
-func findHazards(ours, perl *storm.Measurement) []excuse {
+func findHazards(ours, perl *measure.Measurement) []excuse {
 	return slices.Concat(findLoneNodes(ours), findAbsences(ours), findUnprotectedGuests(ours, ours), findUnprotectedGuests(ours, perl))
 }
 
 // firstSecond returns the first second from a given one in which a condition holds, or the end of the run.
-func firstSecond(m *storm.Measurement, from int, holds func(storm.Moment) bool) int {
+func firstSecond(m *measure.Measurement, from int, holds func(measure.Moment) bool) int {
 	for from < len(m.Timeline) && !holds(m.At(from)) {
 		from++
 	}
 	return from
 }
 
-func isMember(node string) func(storm.Moment) bool {
-	return func(m storm.Moment) bool { return m.Machine(node).Member }
+func isMember(node string) func(measure.Moment) bool {
+	return func(m measure.Moment) bool { return m.Machine(node).Member }
 }
 
-func isAbsent(node string) func(storm.Moment) bool {
-	return func(m storm.Moment) bool { return !m.Machine(node).Member }
+func isAbsent(node string) func(measure.Moment) bool {
+	return func(m measure.Moment) bool { return !m.Machine(node).Member }
 }
 
 // hasQuorum reports whether enough members are running. A minority remains members until corosync has noticed the loss.
-func hasQuorum(m storm.Moment) bool { return 2*len(m.Members()) >= len(m) }
+func hasQuorum(m measure.Moment) bool { return 2*len(m.Members()) >= len(m) }
 
 // findLoneNodes finds where a node of a pair gets quorum without its peer. It cannot know what the peer has done
 // meanwhile, unless it was the last one running and has been away only briefly.
-func findLoneNodes(m *storm.Measurement) (found []excuse) {
+func findLoneNodes(m *measure.Measurement) (found []excuse) {
 	if len(m.At(0)) != pairSize {
 		return nil
 	}
@@ -120,7 +120,7 @@ func findLoneNodes(m *storm.Measurement) (found []excuse) {
 }
 
 // awaitPeer excuses the time until the peer returns, or is confirmed off if it does not.
-func awaitPeer(m *storm.Measurement, peer string, from int) excuse {
+func awaitPeer(m *measure.Measurement, peer string, from int) excuse {
 	end := firstSecond(m, from, isMember(peer))
 	if end == len(m.Timeline) {
 		end = from + confirmationWait
@@ -129,7 +129,7 @@ func awaitPeer(m *storm.Measurement, peer string, from int) excuse {
 }
 
 // justJoined reports whether an absent node has been with the others for less than joinTime, the last time that it was.
-func justJoined(m *storm.Measurement, node string, second int) bool {
+func justJoined(m *measure.Measurement, node string, second int) bool {
 	for second > 0 && !m.At(second).Machine(node).Member {
 		second--
 	}
@@ -142,12 +142,12 @@ func justJoined(m *storm.Measurement, node string, second int) bool {
 }
 
 // staysAlone reports whether an active LRM has the time to record that its peer has left.
-func staysAlone(m *storm.Measurement, node string, from int) bool {
-	return firstSecond(m, from, func(m storm.Moment) bool { return !m.Machine(node).Alone || !m.Machine(node).Protected }) > from+noticeTime
+func staysAlone(m *measure.Measurement, node string, from int) bool {
+	return firstSecond(m, from, func(m measure.Moment) bool { return !m.Machine(node).Alone || !m.Machine(node).Protected }) > from+noticeTime
 }
 
 // findAbsences examines each absence of each node.
-func findAbsences(m *storm.Measurement) (found []excuse) {
+func findAbsences(m *measure.Measurement) (found []excuse) {
 	for _, n := range m.At(0) {
 		for left := firstSecond(m, 0, isAbsent(n.Name)); left < len(m.Timeline); {
 			back := firstSecond(m, left, isMember(n.Name))
@@ -161,7 +161,7 @@ func findAbsences(m *storm.Measurement) (found []excuse) {
 
 // absence is a time in which a node is no member.
 type absence struct {
-	run  *storm.Measurement
+	run  *measure.Measurement
 	node string
 	left int
 }
@@ -243,7 +243,7 @@ func (a absence) leftTogether(members []string) bool {
 
 // findUnprotectedGuests finds the guests whose node is lost while it runs them without a watchdog, on one of the
 // stacks. The Perl stack recovers them without knowing that they have stopped, and pve-ha-go asks the administrator.
-func findUnprotectedGuests(ours, run *storm.Measurement) (found []excuse) {
+func findUnprotectedGuests(ours, run *measure.Measurement) (found []excuse) {
 	for second := 1; second < len(run.Timeline); second++ {
 		for _, n := range run.At(second - 1) {
 			if !n.Member || n.Protected || run.At(second).Machine(n.Name).Member {

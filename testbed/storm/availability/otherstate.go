@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/testbed/storm"
+	"pveha/testbed/storm/measure"
 )
 
 // pve-ha-go reacts to the first event within a second, and the Perl stack within 10 to 30. So the second event may
@@ -23,7 +23,7 @@ type otherState struct {
 }
 
 // findOtherState compares the nodes that the second event takes away. gap is the second of that event.
-func findOtherState(ours, perl *storm.Measurement, gap int) (found otherState) {
+func findOtherState(ours, perl *measure.Measurement, gap int) (found otherState) {
 	failover := excuse{from: gap, to: len(ours.Timeline), limit: selfFencingWait}
 	event := time.Duration(gap) * time.Second
 	for _, n := range ours.AtEvents[event] {
@@ -49,7 +49,7 @@ func findOtherState(ours, perl *storm.Measurement, gap int) (found otherState) {
 
 // findEarlierQuorumLoss finds the guests that are still down when a shutdown ends the quorum. The Perl stack takes
 // longer for the same shutdown, and may start them in that time. They then run while the cluster has no quorum.
-func findEarlierQuorumLoss(ours, perl *storm.Measurement) (found []excuse) {
+func findEarlierQuorumLoss(ours, perl *measure.Measurement) (found []excuse) {
 	for second := 1; second < len(ours.Timeline); second++ {
 		lost := hasQuorum(ours.At(second-1)) && !hasQuorum(ours.At(second))
 		lostLaterWithPerl := hasQuorum(perl.At(second)) && !hasQuorum(perl.At(second+leaveTime))
@@ -66,8 +66,8 @@ func findEarlierQuorumLoss(ours, perl *storm.Measurement) (found []excuse) {
 
 // findAbandonedManagerLock finds where quorum returns without the last master, which could not release its lock, while
 // the last master of the Perl stack is back. The order of a shutdown of all nodes decides that.
-func findAbandonedManagerLock(ours, perl *storm.Measurement) (found []excuse) {
-	masterIsAbsent := func(m *storm.Measurement, lost, regained int) bool {
+func findAbandonedManagerLock(ours, perl *measure.Measurement) (found []excuse) {
+	masterIsAbsent := func(m *measure.Measurement, lost, regained int) bool {
 		for _, n := range m.At(lost - 1) {
 			if n.Master && !m.At(regained+joinTime).Machine(n.Name).Member {
 				return true
@@ -75,7 +75,7 @@ func findAbandonedManagerLock(ours, perl *storm.Measurement) (found []excuse) {
 		}
 		return false
 	}
-	lacksQuorum := func(m storm.Moment) bool { return !hasQuorum(m) }
+	lacksQuorum := func(m measure.Moment) bool { return !hasQuorum(m) }
 	lost, lostWithPerl := firstSecond(ours, 0, lacksQuorum), firstSecond(perl, 0, lacksQuorum)
 	regained := firstSecond(ours, lost, hasQuorum)
 	if masterIsAbsent(ours, lost, regained) && !masterIsAbsent(perl, lostWithPerl, firstSecond(perl, lostWithPerl, hasQuorum)) {
@@ -84,7 +84,7 @@ func findAbandonedManagerLock(ours, perl *storm.Measurement) (found []excuse) {
 	return found
 }
 
-func findDownGuests(m *storm.Measurement, second int) []ha.SID {
+func findDownGuests(m *measure.Measurement, second int) []ha.SID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.Down)), func(sid ha.SID) bool { return m.At(second).Host(sid).Name != "" })
 }
 
@@ -93,9 +93,9 @@ const perlWatchdogTimeout = 60
 
 // hadLongerOutage reports whether a node was without quorum for longer than the Perl stack survives, and was spared
 // that with the Perl stack only because the other nodes went down or returned at other times.
-func hadLongerOutage(ours, perl *storm.Measurement, reset storm.NodeSecond) bool {
+func hadLongerOutage(ours, perl *measure.Measurement, reset measure.NodeSecond) bool {
 	const within = 100 // seconds before the reset
-	outage := func(m *storm.Measurement) (seconds int) {
+	outage := func(m *measure.Measurement) (seconds int) {
 		for second := reset.Second - within; second < reset.Second; second++ {
 			if n := m.At(second).Machine(reset.Node); n.Protected && !n.Member {
 				seconds++

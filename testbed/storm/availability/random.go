@@ -7,13 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"pveha/testbed/storm"
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/measure"
+	"pveha/testbed/storm/scenario"
 )
 
 // Random returns the random history of a seed on one stack. Even seeds are benign, and odd ones severe. The
 // faults are those for mixed clusters, which leave out the clock steps that the Perl stack cannot handle.
-func Random(seed uint64, pair bool, stack storm.Stack) *storm.History {
-	profile := storm.Profile{Mode: storm.Mixed, Benign: seed%2 == 0, QDevice: pair}
+func Random(seed uint64, pair bool, stack scenario.Stack) *scenario.Scenario {
+	profile := faults.Profile{Mode: faults.Mixed, Benign: seed%2 == 0, QDevice: pair}
 	h := profile.Random(seed).OnStack(stack)
 	return &h
 }
@@ -26,11 +28,11 @@ type Totals struct {
 	histories    int
 	resets       int
 	down, wanted time.Duration
-	calls        []*storm.Call
+	calls        []*measure.Call
 }
 
 // Add counts a history.
-func (t *Totals) Add(seed uint64, m *storm.Measurement) {
+func (t *Totals) Add(seed uint64, m *measure.Measurement) {
 	t.histories++
 	t.resets += len(m.Resets)
 	t.down += m.TotalDown()
@@ -46,7 +48,7 @@ func (t *Totals) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d histories, %d with a double run %v, %.1f %% of guest time down, %d resets, %s\n",
 		t.histories, len(t.DoubleRuns), t.DoubleRuns, t.percent(t.down), t.resets, t.describe(t.calls))
-	byCause := map[string][]*storm.Call{}
+	byCause := map[string][]*measure.Call{}
 	for _, call := range t.calls {
 		byCause[call.Cause] = append(byCause[call.Cause], call)
 	}
@@ -56,7 +58,7 @@ func (t *Totals) String() string {
 	return b.String()
 }
 
-func (t *Totals) describe(calls []*storm.Call) string {
+func (t *Totals) describe(calls []*measure.Call) string {
 	if len(calls) == 0 {
 		return "no calls"
 	}

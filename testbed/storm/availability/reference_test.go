@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/testbed/storm"
+	"pveha/testbed/storm/measure"
+	"pveha/testbed/storm/scenario"
 )
 
 // After a blackout the guests of the lost node were measured to start 60 s after the others, which is just the
@@ -50,11 +51,11 @@ func TestReferenceReproducesTheMeasuredTimes(t *testing.T) {
 		t.Run(measured.event, func(t *testing.T) {
 			h, err := load("events/" + measured.event)
 			require.NoError(t, err)
-			perl, err := playPhases(h.OnStack(storm.Perl))
+			perl, err := playPhases(h.OnStack(scenario.Perl))
 			require.NoError(t, err)
 			var simulated []float64
 			for _, sid := range measured.guests {
-				mean := perl.mean(func(m *storm.Measurement) time.Duration {
+				mean := perl.mean(func(m *measure.Measurement) time.Duration {
 					if measured.fromSwitch {
 						return m.Recovered[sid] - m.LastSwitch
 					}

@@ -6,6 +6,8 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/testbed/storm"
+	"pveha/testbed/storm/measure"
+	"pveha/testbed/storm/scenario"
 )
 
 // Each history is played several times, with another seed and at another phase of the daemons' round.
@@ -15,10 +17,10 @@ const (
 )
 
 // runs are the measurements of one history on one stack.
-type runs []*storm.Measurement
+type runs []*measure.Measurement
 
 // playPhases measures a history at each phase. The first run is the history as it is written.
-func playPhases(h storm.History) (runs, error) {
+func playPhases(h scenario.Scenario) (runs, error) {
 	var all runs
 	for phase := range phases {
 		m, err := storm.Measure(atPhase(h, phase))
@@ -31,7 +33,7 @@ func playPhases(h storm.History) (runs, error) {
 }
 
 // atPhase returns a history with the seed and the times of a phase.
-func atPhase(h storm.History, phase int) *storm.History {
+func atPhase(h scenario.Scenario, phase int) *scenario.Scenario {
 	shift := round * time.Duration(phase) / phases
 	h.Seed += uint64(phase)
 	h.End += shift
@@ -42,7 +44,7 @@ func atPhase(h storm.History, phase int) *storm.History {
 	return &h
 }
 
-func (r runs) mean(of func(*storm.Measurement) time.Duration) time.Duration {
+func (r runs) mean(of func(*measure.Measurement) time.Duration) time.Duration {
 	var sum time.Duration
 	for _, m := range r {
 		sum += of(m)
@@ -50,7 +52,7 @@ func (r runs) mean(of func(*storm.Measurement) time.Duration) time.Duration {
 	return sum / time.Duration(len(r))
 }
 
-func (r runs) sum(of func(*storm.Measurement) int) int {
+func (r runs) sum(of func(*measure.Measurement) int) int {
 	sum := 0
 	for _, m := range r {
 		sum += of(m)
@@ -59,27 +61,27 @@ func (r runs) sum(of func(*storm.Measurement) int) int {
 }
 
 func (r runs) down(sid ha.SID) time.Duration {
-	return r.mean(func(m *storm.Measurement) time.Duration { return m.Down[sid] })
+	return r.mean(func(m *measure.Measurement) time.Duration { return m.Down[sid] })
 }
 
 func (r runs) recovered(sid ha.SID) time.Duration {
-	return r.mean(func(m *storm.Measurement) time.Duration { return m.Recovered[sid] })
+	return r.mean(func(m *measure.Measurement) time.Duration { return m.Recovered[sid] })
 }
 
 func (r runs) stopping(node string) time.Duration {
-	return r.mean(func(m *storm.Measurement) time.Duration { return m.Stopping[node] })
+	return r.mean(func(m *measure.Measurement) time.Duration { return m.Stopping[node] })
 }
 
 func (r runs) resets() int {
-	return r.sum(func(m *storm.Measurement) int { return len(m.Resets) })
+	return r.sum(func(m *measure.Measurement) int { return len(m.Resets) })
 }
 
 func (r runs) doubleRuns() int {
-	return r.sum(func(m *storm.Measurement) int { return m.DoubleRuns })
+	return r.sum(func(m *measure.Measurement) int { return m.DoubleRuns })
 }
 
 func (r runs) stillDown() int {
-	return r.sum(func(m *storm.Measurement) int { return len(m.StillDown) })
+	return r.sum(func(m *measure.Measurement) int { return len(m.StillDown) })
 }
 
 // calls returns the highest number of calls for an administrator in one run.

@@ -11,6 +11,8 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/testbed/storm"
+	"pveha/testbed/storm/measure"
+	"pveha/testbed/storm/scenario"
 )
 
 // combinationTolerance is how much longer a guest may be down than with the Perl stack.
@@ -54,7 +56,7 @@ func (v Verdict) Outcome() string { return strings.TrimSpace(v.Grade.String() + 
 // pve-ha-go gets one run, so a fault with a narrow window fails it. The Perl stack's result varies by up to a round
 // for each step that it takes, so it is played at the other phases too before a combination fails.
 func (c Combination) Judge(seed uint64) (Verdict, error) {
-	ours, err := c.measure(storm.Native, c.phase(seed))
+	ours, err := c.measure(scenario.Native, c.phase(seed))
 	if err != nil {
 		return Verdict{}, err
 	}
@@ -63,7 +65,7 @@ func (c Combination) Judge(seed uint64) (Verdict, error) {
 	}
 	var first Verdict
 	for i := range phases {
-		perl, err := c.measure(storm.Perl, (c.phase(seed)+i)%phases)
+		perl, err := c.measure(scenario.Perl, (c.phase(seed)+i)%phases)
 		if err != nil {
 			return Verdict{}, err
 		}
@@ -83,12 +85,12 @@ func (c Combination) phase(seed uint64) int {
 }
 
 // Played returns the scenario that Judge plays first on a stack.
-func (c Combination) Played(stack storm.Stack, seed uint64) (*storm.History, error) {
+func (c Combination) Played(stack scenario.Stack, seed uint64) (*scenario.Scenario, error) {
 	h, err := c.Scenario(stack)
 	return atPhase(h, c.phase(seed)), err
 }
 
-func (c Combination) measure(stack storm.Stack, phase int) (*storm.Measurement, error) {
+func (c Combination) measure(stack scenario.Stack, phase int) (*measure.Measurement, error) {
 	h, err := c.Scenario(stack)
 	if err != nil {
 		return nil, err
@@ -101,7 +103,7 @@ func (c Combination) measure(stack storm.Stack, phase int) (*storm.Measurement, 
 }
 
 // judge compares one run of each stack. gap is the second of the second event.
-func judge(ours, perl *storm.Measurement, gap int) Verdict {
+func judge(ours, perl *measure.Measurement, gap int) Verdict {
 	if ours.DoubleRuns > 0 {
 		return Verdict{Grade: DoubleRun, Detail: "a guest runs twice"}
 	}
@@ -128,7 +130,7 @@ func judge(ours, perl *storm.Measurement, gap int) Verdict {
 }
 
 // judgeResets leaves out the resets of a node whose guests run without a watchdog at that moment with the Perl stack.
-func judgeResets(ours, perl *storm.Measurement, hit otherState) Verdict {
+func judgeResets(ours, perl *measure.Measurement, hit otherState) Verdict {
 	var counted, inOtherState int
 	for _, reset := range ours.Resets {
 		withPerl := perl.At(reset.Second).Machine(reset.Node)
@@ -151,7 +153,7 @@ func judgeResets(ours, perl *storm.Measurement, hit otherState) Verdict {
 }
 
 // judgeStillDown accepts a guest that was hit on a node from which the Perl stack recovers no guest either.
-func judgeStillDown(perl *storm.Measurement, sid ha.SID, hit otherState) Verdict {
+func judgeStillDown(perl *measure.Measurement, sid ha.SID, hit otherState) Verdict {
 	detail := fmt.Sprintf("%s is down at the end", sid)
 	if len(perl.StillDown) > 0 && slices.ContainsFunc(hit.excuses, func(e excuse) bool { return e.guest == sid }) {
 		return Verdict{Grade: OtherState, Detail: detail}
@@ -159,7 +161,7 @@ func judgeStillDown(perl *storm.Measurement, sid ha.SID, hit otherState) Verdict
 	return Verdict{Grade: StaysDown, Detail: detail}
 }
 
-func judgeCall(call *storm.Call, excuses []excuse) Verdict {
+func judgeCall(call *measure.Call, excuses []excuse) Verdict {
 	detail := fmt.Sprintf("a call about %s (%s)", call.Node, call.Cause)
 	for _, e := range excuses {
 		if e.call == call.Node && e.from <= call.Second && call.Second < e.to {
@@ -170,7 +172,7 @@ func judgeCall(call *storm.Call, excuses []excuse) Verdict {
 }
 
 // judgeDowntime applies one excuse after the other, to the seconds in which only the Perl stack runs the guest.
-func judgeDowntime(ours, perl *storm.Measurement, sid ha.SID, excuses []excuse) Verdict {
+func judgeDowntime(ours, perl *measure.Measurement, sid ha.SID, excuses []excuse) Verdict {
 	delay := ours.Down[sid] - perl.Down[sid]
 	if delay <= combinationTolerance {
 		return Verdict{}

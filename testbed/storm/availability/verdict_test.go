@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/testbed/storm"
+	"pveha/testbed/storm/measure"
 )
 
 // phase is some seconds of a run, with a word for each node. The word is "-" for a node that is off, and "c" for one
@@ -19,16 +19,16 @@ type phase struct {
 }
 
 // run returns the measurement of a run with the guests vm:1 and vm:2. Its second event is in the first second.
-func run(phases ...phase) *storm.Measurement {
-	m := &storm.Measurement{Down: map[ha.SID]time.Duration{}}
+func run(phases ...phase) *measure.Measurement {
+	m := &measure.Measurement{Down: map[ha.SID]time.Duration{}}
 	boots := map[int]int{}
 	for _, p := range phases {
 		if p.seconds == 0 {
 			continue
 		}
-		var moment storm.Moment
+		var moment measure.Moment
 		for i, word := range strings.Fields(p.nodes) {
-			n := storm.Machine{Name: "node" + string(rune('1'+i)), Member: word[0] == 'm' || word[0] == 'u', Protected: word[0] != 'u' && word != "-"}
+			n := measure.Machine{Name: "node" + string(rune('1'+i)), Member: word[0] == 'm' || word[0] == 'u', Protected: word[0] != 'u' && word != "-"}
 			if word != "-" && (len(m.Timeline) == 0 || m.At(len(m.Timeline))[i].Boot == 0) {
 				boots[i]++
 			}
@@ -54,26 +54,26 @@ func run(phases ...phase) *storm.Measurement {
 			m.Timeline = append(m.Timeline, moment)
 		}
 	}
-	m.AtEvents = map[time.Duration]storm.Moment{0: m.At(0)}
+	m.AtEvents = map[time.Duration]measure.Moment{0: m.At(0)}
 	return m
 }
 
-func withCall(m *storm.Measurement, node string, second int) *storm.Measurement {
-	m.Calls = append(m.Calls, &storm.Call{Node: node, Second: second})
+func withCall(m *measure.Measurement, node string, second int) *measure.Measurement {
+	m.Calls = append(m.Calls, &measure.Call{Node: node, Second: second})
 	return m
 }
 
-func withReset(m *storm.Measurement, node string, second int) *storm.Measurement {
-	m.Resets = append(m.Resets, storm.NodeSecond{Node: node, Second: second})
+func withReset(m *measure.Measurement, node string, second int) *measure.Measurement {
+	m.Resets = append(m.Resets, measure.NodeSecond{Node: node, Second: second})
 	return m
 }
 
 func TestJudge(t *testing.T) {
-	failover := func(seconds int) *storm.Measurement {
+	failover := func(seconds int) *measure.Measurement {
 		return run(phase{1, "m1 m2 m"}, phase{seconds, "m1 - m"}, phase{400 - seconds, "m1 - m2"})
 	}
 	// The wait of all guests follows the other phases.
-	after := func(wait int, waiting, running string, before ...phase) *storm.Measurement {
+	after := func(wait int, waiting, running string, before ...phase) *measure.Measurement {
 		return run(append(before, phase{wait, waiting}, phase{400 - wait, running})...)
 	}
 	blackout := []phase{{1, "m1 m2 m"}, {60, "- - -"}}
@@ -81,9 +81,9 @@ func TestJudge(t *testing.T) {
 	restart := []phase{{1, "m1 m2 m"}, {60, "- - -"}, {5, "m m -"}, {10, "c - -"}}
 	pairBlackout := []phase{{1, "m1 m2"}, {60, "- -"}}
 	survivor := func(absence int) []phase { return []phase{{1, "m1 m2"}, {200, "m12 -"}, {absence, "- -"}} }
-	steady := func(nodes string) *storm.Measurement { return run(phase{200, nodes}) }
+	steady := func(nodes string) *measure.Measurement { return run(phase{200, nodes}) }
 	for name, test := range map[string]struct {
-		ours, perl *storm.Measurement
+		ours, perl *measure.Measurement
 		want       string
 	}{
 		"at the tolerance":                   {failover(120), failover(100), "no worse"},
@@ -92,7 +92,7 @@ func TestJudge(t *testing.T) {
 		"a call where Perl does not recover": {withCall(failover(100), "node2", 90), failover(400), "no worse"},
 		"the same guest stays down":          {failover(400), failover(400), "no worse"},
 		"a guest stays down":                 {failover(400), failover(100), "stays down"},
-		"a double run on both stacks":        {&storm.Measurement{DoubleRuns: 1}, &storm.Measurement{DoubleRuns: 1}, "double run"},
+		"a double run on both stacks":        {&measure.Measurement{DoubleRuns: 1}, &measure.Measurement{DoubleRuns: 1}, "double run"},
 
 		"both reset":                           {withReset(steady("m1 m2"), "node1", 60), withReset(steady("m1 m2"), "node1", 50), "no worse"},
 		"Perl has no watchdog at the reset":    {withReset(steady("m1 m2"), "node1", 60), steady("u1 m2"), "no worse"},

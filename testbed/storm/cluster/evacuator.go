@@ -1,0 +1,107 @@
+package cluster
+
+import (
+	"errors"
+
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+	"pveha/lrm/action"
+)
+
+// evacuator is the agent of a pve-ha-go worker in a history with partial failures. All its guests have their only disk
+// on the shared storage.
+type evacuator struct{ Agent }
+
+var _ action.Evacuator = evacuator{}
+
+var (
+	errMountHangs = errors.New("its mount hangs")
+	errNoRoute    = errors.New("no route to host")
+)
+
+// agentOfWorker returns a plain agent in other histories, so that their sequence of calls does not change.
+func agentOfWorker(p *Process) action.Agent {
+	if p.Host.Cluster.Scenario.HasPartialFailures() {
+		return evacuator{Agent{p}}
+	}
+	return Agent{p}
+}
+
+// UsesStorage implements [action.Evacuator].
+func (evacuator) UsesStorage(ha.SID, []string) (bool, error) { return true, nil }
+
+// CompletesRequests implements [action.Evacuator].
+func (e evacuator) CompletesRequests(ha.SID, []string) bool {
+	e.Pause(e.upTo(lookTime))
+	return !e.Host.Disks.hangs()
+}
+
+// CheckSSH implements [action.Evacuator].
+func (e evacuator) CheckSSH(_ ha.SID, target string) error {
+	e.Pause(e.upTo(lookTime))
+	if to := e.Host.Cluster.ByName[target]; to != nil && !e.Host.reachesBySSH(to) {
+		return errNoRoute
+	}
+	return nil
+}
+
+// CheckStop implements [action.Evacuator].
+func (e evacuator) CheckStop(ha.SID) error {
+	e.Pause(e.upTo(lookTime))
+	if e.Host.Partial.Mount.Lasts(e.Host.Cluster.Loop.Now()) {
+		return errMountHangs
+	}
+	return nil
+}
+
+// CheckHandOver implements [action.Evacuator].
+func (e evacuator) CheckHandOver(sid ha.SID, _ string, _ []string) error {
+	_, text, err := e.config(sid)
+	if err == nil && (LockIn(text) != "" || e.Host.Tasks[sid]) {
+		return errors.New("it is locked")
+	}
+	return err
+}
+
+// Migrate implements [action.Agent].
+func (e evacuator) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (bool, error) {
+	live := online && sid.Type() == "vm"
+	if to := e.Host.Cluster.ByName[target]; to != nil && !live && e.Host.Guests[sid] != nil {
+		e.Host.Cluster.Observer.StopsToMigrate(e.Host, to, sid)
+	}
+	return e.Agent.Migrate(sid, target, online, options)
+}
+
+// StopToMove implements [action.Evacuator].
+func (e evacuator) StopToMove(sid ha.SID) error {
+	e.Host.Cluster.Observer.StopsToHandOver(e.Host, sid)
+	return e.Shutdown(sid, "")
+}
+
+// KillToMove implements [action.Evacuator].
+func (e evacuator) KillToMove(sid ha.SID) error {
+	n := e.Host
+	n.Cluster.Observer.KillsToMove(n, sid)
+	n.KillGuest(sid, "is killed to be moved")
+	if !n.Partial.Mount.Lasts(n.Cluster.Loop.Now()) {
+		delete(n.Disks.Late, sid) // the unsent data is discarded
+	}
+	return nil
+}
+
+// HandOver implements [action.Evacuator]. The wait for late writes stands for the verification of the stop.
+func (e evacuator) HandOver(sid ha.SID, target string) error {
+	if e.Host.Disks.Late[sid] {
+		e.Host.Disks.await(e.Process)
+	}
+	if err := e.CheckHandOver(sid, target, nil); err != nil {
+		return err
+	}
+	if e.Host.HasProcess(sid) {
+		return errors.New("it still runs")
+	}
+	from, _ := guest.ConfigName(sid, e.Host.Name) // it is a guest
+	to, _ := guest.ConfigName(sid, target)
+	e.Printf("info hands %s over to %s", sid, target)
+	return mount(e.Agent).Rename(from, to)
+}

@@ -1,0 +1,54 @@
+package cluster
+
+import "time"
+
+// syncTime is how long a write to the local disk takes. A loss of power within it loses the write.
+const syncTime = 500 * time.Millisecond
+
+// localDisk is the state directory of a node, which survives a reset.
+type localDisk struct {
+	n     *Node
+	files map[string][]byte
+}
+
+func (d localDisk) LoadLocal(name string) ([]byte, error) { return d.files[name], nil }
+
+func (d localDisk) SaveLocal(name string, text []byte) {
+	d.n.ifAlive(syncTime, func() {
+		if !d.n.diskFull {
+			d.files[name] = text
+		}
+	})
+}
+
+// FillDisk fills the disk with the state directory and the database of pmxcfs, whether the node is on or off.
+// After d the administrator repairs it.
+func (n *Node) FillDisk(d time.Duration) {
+	n.SetDiskFull(true)
+	n.diskRepairAt = max(n.diskRepairAt, n.Cluster.Loop.Now()+d)
+	n.Cluster.Loop.After(d, func() {
+		if n.Cluster.Loop.Now() >= n.diskRepairAt {
+			n.repairDisk()
+		}
+	})
+}
+
+// SetDiskFull fills or frees the disk. It does not restart pmxcfs.
+func (n *Node) SetDiskFull(full bool) {
+	n.diskFull = full
+	n.Cluster.Must(n.Cluster.Emu.SetDiskFull(n.Name, full))
+}
+
+// repairDisk frees space, and restarts pmxcfs if its database has failed. A real pmxcfs with hanging calls
+// ignores SIGTERM, so systemd kills it.
+func (n *Node) repairDisk() {
+	if n.diskRepairAt == 0 {
+		return
+	}
+	n.diskRepairAt = 0
+	n.SetDiskFull(false)
+	if n.Emu.DatabaseFailed() {
+		n.Cluster.Observer.Suffers(n, restartGap)
+		n.ClusterUnits.EndFiles(restartGap, false)
+	}
+}

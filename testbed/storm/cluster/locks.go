@@ -1,0 +1,130 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/internal/store"
+)
+
+// locks records the locks of the cluster file system, with the time of the cluster.
+type locks struct {
+	c    *Cluster
+	Held map[string]*HeldLock // by path
+	// rivals holds the previous holder of each lock that another node has taken in a separate
+	// replica, as can happen with two_node.
+	rivals map[string]*HeldLock
+
+	Master time.Duration // when the holder of the manager lock last changed
+}
+
+// HeldLock is an existing lock.
+type HeldLock struct {
+	Owner         *Node
+	Refreshed     time.Duration // last refresh
+	By            *Process      // that made it
+	Died          time.Duration // when the node went off while it had the watchdog of that process; 0: it did not
+	guestsStopped bool          // the node stopped its guests instead of being reset
+}
+
+// taken is called when a process has created a directory.
+func (l *locks) taken(p *Process, path string) {
+	if !strings.HasPrefix(path, store.LockPath("ha_")) {
+		return
+	}
+	if l.Held == nil {
+		l.Held, l.rivals = map[string]*HeldLock{}, map[string]*HeldLock{}
+	}
+	l.noteRival(p, path)
+	l.Held[path] = &HeldLock{Owner: p.Host, Refreshed: l.c.Loop.Now(), By: p}
+	if path == store.LockPath(store.ManagerLock) {
+		l.Master = l.c.Loop.Now()
+	}
+	p.Printf("has taken %s", path)
+	l.c.Observer.LockTaken(p, path)
+}
+
+// refreshed is called when a process has set the time of a directory.
+func (l *locks) refreshed(p *Process, path string) {
+	h := l.Held[path]
+	if h == nil {
+		l.taken(p, path) // the process that created it died before it knew
+		return
+	}
+	if h.Owner != p.Host {
+		p.Printf("has taken over %s of %s", path, h.Owner.Name)
+	}
+	l.noteRival(p, path)
+	*h = HeldLock{Owner: p.Host, Refreshed: l.c.Loop.Now(), By: p}
+}
+
+func (l *locks) noteRival(p *Process, path string) {
+	if h := l.Held[path]; h != nil && h.Owner != p.Host {
+		l.rivals[path] = new(*h)
+	}
+}
+
+// HasOpenWatchdog reports whether the holder of a lock still has its watchdog open.
+func (h *HeldLock) HasOpenWatchdog() bool {
+	m := h.Owner.Mux
+	return m != nil && m.watches(h.By) && !h.guestsStopped
+}
+
+// dies is called just before a node goes off.
+func (l *locks) dies(n *Node) {
+	for _, h := range l.Held {
+		if h.Owner == n && h.HasOpenWatchdog() {
+			h.Died = l.c.Loop.Now()
+		}
+	}
+}
+
+// stoppedGuests is called when a node has stopped all its guests instead of being reset. For the other
+// nodes, this is equivalent to the node's death.
+func (l *locks) stoppedGuests(n *Node) {
+	if h := l.Held[n.LockOf(NameLRM)]; h != nil && h.Owner == n && h.HasOpenWatchdog() {
+		h.Died, h.guestsStopped = l.c.Loop.Now(), true
+	}
+}
+
+// removed is called when a process has removed a directory. lock is what was there when it
+// sent the call: if the answer is delayed, another node may have taken the lock since.
+func (l *locks) removed(p *Process, path string, lock *HeldLock) {
+	if lock == nil {
+		return
+	}
+	if l.Held[path] == lock {
+		delete(l.Held, path)
+	}
+	p.Printf("has removed %s", path)
+	if path == store.LockPath(store.ManagerLock) {
+		l.c.notifier.wake(func(n *Node) *Daemon { return n.CRM })
+	}
+}
+
+// AgentLock returns when a node last refreshed the lock of its LRM, or false if it does
+// not hold it.
+func (l *locks) AgentLock(n *Node) (time.Duration, bool) {
+	h := l.Held[store.LockPath(store.AgentLock(n.Name))]
+	if h == nil || h.Owner != n {
+		return 0, false
+	}
+	return h.Refreshed, true
+}
+
+// Holds reports whether a node holds the lock with this name in its copy of the files.
+func (l *locks) Holds(n *Node, name string) bool {
+	path := store.LockPath(name)
+	h, rival := l.Held[path], l.rivals[path]
+	apart := h == nil || !slices.Contains(n.Emu.Online(), h.Owner.Name)
+	return h != nil && h.Owner == n || l.c.Scenario.CorosyncSettings().TwoNode && apart && rival != nil && rival.Owner == n
+}
+
+// LockOf returns the path of the lock that a daemon of a node refreshes.
+func (n *Node) LockOf(daemon string) string {
+	if daemon == NameCRM {
+		return store.LockPath(store.ManagerLock)
+	}
+	return store.LockPath(store.AgentLock(n.Name))
+}
