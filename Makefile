@@ -76,7 +76,7 @@ test long-test etcd-test race mutation: export GOFLAGS := $(sort $(GOFLAGS) -gcf
 # other programs, and the longest tests of the fault injection.
 LONG_PACKAGES := ./compat/cmd/... ./compat/scenarios ./pmxcfsio/ipcc/qb ./simulator/... \
 	./testbed/cfsemu/... ./testbed/cmd/... ./testbed/e2e/... ./testbed/kit/released ./testbed/storm/availability
-LONG_TESTS    := TestLongKeptHistories TestReleasedHistories TestTheSameHistoryIsTheSameRun TestSomeSystematicTrials \
+LONG_TESTS    := TestLongSavedScenarios TestReleasedScenarios TestTheSameHistoryIsTheSameRun TestSomeSystematicTrials \
 	TestInferredCausesAreMostlyRight TestAFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster TestSecondsToTheProof \
 	TestARefreshJustBeforeAWriteHangsIsSeenInTime TestPredictedLossesHappen TestEveryRecordedRoundReplays
 LONG          := '^($(subst $() ,|,$(LONG_TESTS)))$$'

@@ -18,7 +18,7 @@ import (
 	"pveha/watchdogmux/wdconfig"
 )
 
-// asked is a history in which the administrator calls ha-manager.
+// asked is a scenario in which the administrator calls ha-manager.
 type asked struct {
 	*simulation
 	t *testing.T
@@ -41,7 +41,7 @@ func newAsked(t *testing.T, text string) *asked {
 	return &asked{simulation: c, t: t, prepare: func(*hactl.Env, *hactl.Stdio) {}}
 }
 
-// atNight is the clock of a process in a time zone in which a history begins at 03:13.
+// atNight is the clock of a process in a time zone in which a scenario begins at 03:13.
 type atNight struct{ hactl.Clock }
 
 func (c atNight) Now() time.Time { return c.Clock.Now().In(time.FixedZone("", 5*60*60)) }
@@ -51,7 +51,7 @@ type plainHost struct{ hactl.Host }
 
 func (plainHost) WatchdogSettings() (wdconfig.Settings, error) { return wdconfig.Settings{}, nil }
 
-// manager calls ha-manager on a node at a second of the history.
+// manager calls ha-manager on a node at a second of the scenario.
 func (a *asked) manager(at int, node string, args ...string) *call {
 	result := &call{exit: -1}
 	a.Loop.At(time.Duration(at)*time.Second, func() {
@@ -78,10 +78,10 @@ func (a *asked) manager(at int, node string, args ...string) *call {
 	return result
 }
 
-// at does something at a second of the history.
+// at does something at a second of the scenario.
 func (a *asked) at(second int, do func()) { a.Loop.At(time.Duration(second)*time.Second, do) }
 
-// run plays the history, which must break no invariant.
+// run plays the scenario, which must break no invariant.
 func (a *asked) run() *Result {
 	a.t.Helper()
 	result, err := a.play()

@@ -35,20 +35,20 @@ func TestTheAuditFindsAFalseHistory(t *testing.T) {
 	}{
 		scenario.Native: {
 			{history.CauseMaintenance, twice, "has a line already"},
-			{history.CauseMaintenance, omitted, "is not told"},
+			{history.CauseMaintenance, omitted, "is not shown"},
 			{history.CauseMaintenance, toldAs(history.CauseCommand, false), "was not the cause"},
 			{history.CauseMaintenance, toldAs(history.CauseMaintenance, true), "without its recorded cause"},
 			{history.CauseMaintenance, toldAs(history.CauseUnknown, false), "without its recorded cause"},
 			{history.CauseRecovery, twice, "not so many recoveries"},
-			{history.CauseRecovery, toldAs(history.CauseRecovery, true), "not told as a fact"},
+			{history.CauseRecovery, toldAs(history.CauseRecovery, true), "not shown as a fact"},
 			{history.CauseCommand, backwards, "has not come there"},
 		},
 		scenario.Perl: {
-			{history.CauseMaintenance, toldAs(history.CauseMaintenance, false), "no master of ours"},
+			{history.CauseMaintenance, toldAs(history.CauseMaintenance, false), "no pve-ha-go master"},
 			{history.CauseMaintenance, toldAs(history.CauseCommand, true), "could not have been the cause"},
 			{history.CauseCommand, toldAs(history.CauseFailback, true), "could not have been the cause"},
 			{history.CauseRecovery, twice, "not so many recoveries"},
-			{history.CauseRecovery, toldAs(history.CauseRecovery, false), "no master of ours"},
+			{history.CauseRecovery, toldAs(history.CauseRecovery, false), "no pve-ha-go master"},
 			{history.CauseRecovery, toldAs(history.CauseFound, true), "no master has found it"},
 		},
 	} {

@@ -33,7 +33,7 @@ func harmOf(invariant string) int {
 	return slices.IndexFunc(harms, func(group []string) bool { return slices.Contains(group, invariant) })
 }
 
-// Check runs a history, and compares the faults that it blames on Perl daemons with an all-Perl cluster.
+// Check runs a scenario, and compares the faults that it blames on Perl daemons with an all-Perl cluster.
 func Check(h *scenario.Scenario) (*Result, error) {
 	r, err := Run(h)
 	if err != nil || !h.HasNativeDaemons() {
@@ -67,7 +67,7 @@ func Check(h *scenario.Scenario) (*Result, error) {
 // isInherentInPerl reports whether the events that cause a fault make an all-Perl cluster violate the same
 // invariant with at least clearMargin seeds.
 //
-// The replay of a whole history can miss that. An unrelated earlier event may leave a service stuck on the Perl
+// The replay of a whole scenario can miss that. An unrelated earlier event may leave a service stuck on the Perl
 // stack alone, so that the later events have no effect there.
 func isInherentInPerl(h *scenario.Scenario, fault invariants.Violation) (bool, error) {
 	causes := withoutUnrelatedEvents(h, fault, reductionBudget).AllPerl()
@@ -85,7 +85,7 @@ func isInherentInPerl(h *scenario.Scenario, fault invariants.Violation) (bool, e
 	return violations >= clearMargin, nil
 }
 
-// compare replays a history with several seeds, as it is and all-Perl. It stops when the result is certain.
+// compare replays a scenario with several seeds, as it is and all-Perl. It stops when the result is certain.
 func compare(h *scenario.Scenario, fault invariants.Violation) (*invariants.Violation, error) {
 	mixed, perl := 0, 0
 	for i := range comparedSeeds {
@@ -110,14 +110,14 @@ func compare(h *scenario.Scenario, fault invariants.Violation) (*invariants.Viol
 	return &invariants.Violation{invariants.NoWorse, fault.At, text}, nil
 }
 
-// suffers replays a history with another seed, and reports whether either stack violates an
+// suffers replays a scenario with another seed, and reports whether either stack violates an
 // invariant in the same group of harms as fault.
 func suffers(h scenario.Scenario, seed uint64, fault invariants.Violation) (bool, error) {
 	found, err := replayedFaults(h, seed, fault)
 	return slices.ContainsFunc(found, func(v invariants.Violation) bool { return harmOf(v.Invariant) == harmOf(fault.Invariant) }), err
 }
 
-// replayedFaults replays a history with another seed until the aftermath of fault has passed, and returns the
+// replayedFaults replays a scenario with another seed until the aftermath of fault has passed, and returns the
 // violations by either stack.
 func replayedFaults(h scenario.Scenario, seed uint64, fault invariants.Violation) ([]invariants.Violation, error) {
 	h.Seed = seed

@@ -50,7 +50,7 @@ func TestAFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster(t *testing.T) {
 
 	violation, err := compare(h, fault)
 	require.NoError(t, err)
-	require.NotNil(t, violation, "the replay of the whole history misses the fault on the Perl stack")
+	require.NotNil(t, violation, "the replay of the whole scenario misses the fault on the Perl stack")
 
 	inherent, err := isInherentInPerl(h, fault)
 	require.NoError(t, err)

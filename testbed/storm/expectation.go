@@ -9,10 +9,10 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// Verify returns an error unless the result is what a saved history declares: its known issue or else no
+// Verify returns an error unless the result is what a saved scenario declares: its known issue or else no
 // violation by pve-ha-go, the violation by a Perl daemon that it names, and the expected log lines.
 //
-// Timings are drawn at each call, so any change in the daemons can make a history miss the case for which
+// Timings are drawn at each call, so any change in the daemons can make a scenario miss the case for which
 // it was saved. Without these checks it would then pass and test nothing.
 func Verify(h *scenario.Scenario, r *Result) error {
 	switch known := h.KnownIssue; {

@@ -16,36 +16,36 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// savedHistories returns the histories in testdata by their names.
-func savedHistories(t *testing.T) map[string]*scenario.Scenario {
+// savedScenarios returns the scenarios in testdata by their names.
+func savedScenarios(t *testing.T) map[string]*scenario.Scenario {
 	t.Helper()
 	files, err := filepath.Glob("testdata/*.storm")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
-	histories := map[string]*scenario.Scenario{}
+	scenarios := map[string]*scenario.Scenario{}
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
 		h, err := Decode(bytes.NewReader(text))
 		require.NoError(t, err, file)
-		histories[strings.TrimSuffix(filepath.Base(file), ".storm")] = h
+		scenarios[strings.TrimSuffix(filepath.Base(file), ".storm")] = h
 	}
-	return histories
+	return scenarios
 }
 
-// isLong reports whether a history takes long to check. A fault of a Perl daemon is judged by many replays.
+// isLong reports whether a scenario takes long to check. A fault of a Perl daemon is judged by many replays.
 func isLong(h *scenario.Scenario) bool {
 	return h.End > 15*time.Minute || h.Breaks != "" || h.KnownIssue != nil
 }
 
-// Each saved history once violated an invariant.
-func TestKeptHistories(t *testing.T) { replayKept(t, false) }
+// Each saved scenario once violated an invariant.
+func TestSavedScenarios(t *testing.T) { replayKept(t, false) }
 
-func TestLongKeptHistories(t *testing.T) { replayKept(t, true) }
+func TestLongSavedScenarios(t *testing.T) { replayKept(t, true) }
 
 func replayKept(t *testing.T, long bool) {
 	t.Helper()
-	for name, h := range savedHistories(t) {
+	for name, h := range savedScenarios(t) {
 		require.NotEmpty(t, h.Expected, "%s must say with 'expect' what it has to reach", name)
 		if isLong(h) != long {
 			continue
@@ -67,24 +67,24 @@ func TestVerify(t *testing.T) {
 	known := &scenario.KnownIssue{Invariant: "I8", Anchor: "resets"}
 	journal := []cluster.Line{{time.Second, "node1/lrm", "active"}, {2 * time.Second, "node1/guest", "vm:100 runs"}}
 	for name, test := range map[string]struct {
-		history scenario.Scenario
-		result  Result
-		want    string
+		scenario scenario.Scenario
+		result   Result
+		want     string
 	}{
 		"no violation":           {},
 		"violation":              {result: Result{Findings: invariants.Findings{Violation: reset}}, want: "node1 is reset"},
-		"known issue":            {history: scenario.Scenario{KnownIssue: known}, result: Result{Findings: invariants.Findings{Violation: reset}}},
-		"known issue is gone":    {history: scenario.Scenario{KnownIssue: known}, want: "remove it here and in docs/known-issues.md#resets"},
+		"known issue":            {scenario: scenario.Scenario{KnownIssue: known}, result: Result{Findings: invariants.Findings{Violation: reset}}},
+		"known issue is gone":    {scenario: scenario.Scenario{KnownIssue: known}, want: "remove it here and in docs/known-issues.md#resets"},
 		"other violation":        {scenario.Scenario{KnownIssue: known}, Result{Findings: invariants.Findings{Violation: &invariants.Violation{Invariant: invariants.NotTwice}}}, "not the known issue I8"},
-		"Perl fault":             {history: scenario.Scenario{Breaks: "I8"}, result: Result{Findings: invariants.Findings{PerlFaults: []invariants.Violation{*reset}}}},
-		"Perl fault is gone":     {history: scenario.Scenario{Breaks: "I8"}, want: "missed its case"},
+		"Perl fault":             {scenario: scenario.Scenario{Breaks: "I8"}, result: Result{Findings: invariants.Findings{PerlFaults: []invariants.Violation{*reset}}}},
+		"Perl fault is gone":     {scenario: scenario.Scenario{Breaks: "I8"}, want: "missed its case"},
 		"Perl fault is ours":     {scenario.Scenario{Breaks: "I8"}, Result{Findings: invariants.Findings{Violation: reset}}, "node1 is reset"},
-		"lines in order":         {history: scenario.Scenario{Expected: []string{"lrm: active", "runs"}}, result: Result{Journal: journal}},
+		"lines in order":         {scenario: scenario.Scenario{Expected: []string{"lrm: active", "runs"}}, result: Result{Journal: journal}},
 		"lines in another order": {scenario.Scenario{Expected: []string{"runs", "active"}}, Result{Journal: journal}, `no log line after 2 contains "active"`},
 		"line is needed twice":   {scenario.Scenario{Expected: []string{"runs", "runs"}}, Result{Journal: journal}, "missed its case"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			err := Verify(&test.history, &test.result)
+			err := Verify(&test.scenario, &test.result)
 			if test.want == "" {
 				require.NoError(t, err)
 			} else {
@@ -96,12 +96,12 @@ func TestVerify(t *testing.T) {
 
 var replayCommand = regexp.MustCompile("`bin/pve-ha-storm replay testbed/storm/testdata/([a-z-]+)\\.storm`")
 
-// Together with TestLongKeptHistories, this checks that each command on the page shows its fault.
+// Together with TestLongSavedScenarios, this checks that each command on the page shows its fault.
 func TestKnownIssuesHaveTheirScenarios(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root, "docs", "known-issues.md"))
 	require.NoError(t, err)
-	require.NotContains(t, string(page), "fault-injection", "the history of a seed changes with the generator: save it as a scenario")
-	histories := savedHistories(t)
+	require.NotContains(t, string(page), "fault-injection", "the scenario of a seed changes with the generator: save it as a scenario")
+	scenarios := savedScenarios(t)
 	anchor := ""
 	for line := range strings.Lines(string(page)) {
 		if strings.HasPrefix(line, "#") {
@@ -112,16 +112,16 @@ func TestKnownIssuesHaveTheirScenarios(t *testing.T) {
 			require.NotContains(t, line, "pve-ha-storm")
 			continue
 		}
-		h := histories[match[1]]
+		h := scenarios[match[1]]
 		require.NotNil(t, h, match[1])
 		if h.KnownIssue == nil {
 			require.NotEmpty(t, h.Breaks, "%s shows no fault", match[1])
 		} else {
 			require.Equal(t, anchor, h.KnownIssue.Anchor, match[1])
 		}
-		delete(histories, match[1])
+		delete(scenarios, match[1])
 	}
-	for name, h := range histories {
+	for name, h := range scenarios {
 		require.Nil(t, h.KnownIssue, "the page does not mention %s", name)
 	}
 }

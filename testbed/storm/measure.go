@@ -6,7 +6,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// Measure plays a history to its end, whichever invariants break. The measurement begins at the event
+// Measure plays a scenario to its end, whichever invariants break. The measurement begins at the event
 // "measure", or else with the first event.
 func Measure(h *scenario.Scenario) (*measure.Measurement, error) { return MeasureWith(h, nil) }
 

@@ -52,7 +52,7 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/decide/round.go", "State: state, Node: cfg.Node}", "State: state, Node: cfg.Node, Guarded: true}"},
 	},
 	{
-		// No history shows harm from this alone: UpdateProtection clears the flag one round later, and
+		// No scenario shows harm from this alone: UpdateProtection clears the flag one round later, and
 		// the LRM keeps its watchdog open until then.
 		name: "frozen service stays guarded", test: "./crm TestWhatEndsAGuard",
 		rule: "State freeze ends the guard.",

@@ -23,7 +23,7 @@ import (
 
 var first = flag.Uint64("seed", 0, "search from this seed on, and not from the one that found a mutation last")
 
-// mutationHours is the simulated time within which random histories must find a mutation.
+// mutationHours is the simulated time within which random scenarios must find a mutation.
 const mutationHours = "100"
 
 // If a safety rule is removed from the daemons, the test or the invariants that its mutation names must notice.
@@ -56,7 +56,7 @@ func (m mutation) failTest(t *testing.T) {
 // replayedViolation matches a violation in the output of "pve-ha-storm replay".
 var replayedViolation = regexp.MustCompile(`(?m)\.storm: at [0-9.]+: (I\d+) .*`)
 
-// replay requires that the saved history of a mutation violates its invariants. TestKeptHistories checks that
+// replay requires that the saved scenario of a mutation violates its invariants. TestSavedScenarios checks that
 // it violates none with the rule.
 func (m mutation) replay(t *testing.T) {
 	t.Helper()
@@ -69,10 +69,10 @@ func (m mutation) replay(t *testing.T) {
 	require.Subset(t, violated, m.numbers())
 }
 
-// sweptViolation matches a violation in a random history.
+// sweptViolation matches a violation in a random scenario.
 var sweptViolation = regexp.MustCompile(`^[^:]* seed (\d+): at [0-9.]+: (I\d+) `)
 
-// search plays random histories without the rule until each invariant of the mutation was violated in one
+// search plays random scenarios without the rule until each invariant of the mutation was violated in one
 // that passes with the rule.
 func (m mutation) search(t *testing.T) {
 	t.Helper()
@@ -87,7 +87,7 @@ func (m mutation) search(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, storm.Start())
 	defer func() {
-		_ = storm.Process.Kill() // otherwise it would continue with other histories
+		_ = storm.Process.Kill() // otherwise it would continue with other scenarios
 		_ = storm.Wait()         // it was killed
 	}()
 	missing := m.numbers()
@@ -104,7 +104,7 @@ func (m mutation) search(t *testing.T) {
 			missing = slices.Delete(missing, i, i+1)
 		}
 	}
-	require.Empty(t, missing, "no history has violated these")
+	require.Empty(t, missing, "no scenario has violated these")
 }
 
 func (m mutation) numbers() (numbers []string) {

@@ -17,7 +17,7 @@ import (
 const root = "../.."
 
 // mutation removes a safety rule from the daemons, and names the check that must notice that. It has either
-// a test, or invariants together with a saved history or a profile.
+// a test, or invariants together with a saved scenario or a profile.
 type mutation struct {
 	name string
 	rule string
@@ -25,12 +25,12 @@ type mutation struct {
 	// breaks has the invariants that must each be violated without the rule. The run continues after a
 	// violation, so that one invariant does not hide another.
 	breaks []string
-	// profile and seed are of a random history that violates them.
+	// profile and seed are of a random scenario that violates them.
 	profile faults.Profile
 	seed    uint64
 	// scenario is a saved one that violates them, for a rule that chance hardly ever reaches.
 	scenario string
-	// test is the package and the name of a test that must fail, for a rule that no history reaches.
+	// test is the package and the name of a test that must fail, for a rule that no scenario reaches.
 	test string
 }
 

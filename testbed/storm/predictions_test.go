@@ -19,7 +19,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// The seconds of a history at which a question is asked, the thing is done, and all has settled.
+// The seconds of a scenario at which a question is asked, the thing is done, and all has settled.
 const (
 	questionAt = 200
 	deedAt     = 205

@@ -9,8 +9,8 @@ import (
 	"pveha/testbed/kit/released"
 )
 
-// Whether a history breaks an invariant depends on today's daemons, and is no self-fencing timeout.
-func TestReleasedHistories(t *testing.T) {
+// Whether a scenario breaks an invariant depends on today's daemons, and is no self-fencing timeout.
+func TestReleasedScenarios(t *testing.T) {
 	released.Files(t, "storm/*.storm", func(t *testing.T, stored []byte) {
 		h, err := Decode(bytes.NewReader(stored))
 		require.NoError(t, err)

@@ -12,7 +12,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// Result is the result of a history.
+// Result is the result of a scenario.
 type Result struct {
 	invariants.Findings
 	Journal []cluster.Line
@@ -34,12 +34,12 @@ func (r *Result) Log() string {
 	return b.String()
 }
 
-// Decode reads a history from its text.
+// Decode reads a scenario from its text.
 func Decode(r io.Reader) (*scenario.Scenario, error) {
 	return scenario.Parse(r, invariants.CheckNumbers)
 }
 
-// Run runs a history until its end, or until an invariant breaks.
+// Run runs a scenario until its end, or until an invariant breaks.
 func Run(h *scenario.Scenario) (*Result, error) { return play(h, false) }
 
 // Record is like [Run], and also returns all events that the nodes have recorded.

@@ -8,7 +8,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// Shrink returns the shortest history that it can find that violates the same invariant. budget
+// Shrink returns the shortest scenario that it can find that violates the same invariant. budget
 // limits the total simulated time of its attempts.
 func Shrink(h *scenario.Scenario, budget time.Duration) *scenario.Scenario {
 	r, err := Run(h)
@@ -37,7 +37,7 @@ func Shrink(h *scenario.Scenario, budget time.Duration) *scenario.Scenario {
 // faultJitter is by how much the time of a fault varies with the phase of the daemons.
 const faultJitter = 10 * time.Second
 
-// withoutUnrelatedEvents returns the history without the events before a Perl fault that are not needed for
+// withoutUnrelatedEvents returns the scenario without the events before a Perl fault that are not needed for
 // exactly that fault. The nodes, guests, files and all later events stay as they are.
 func withoutUnrelatedEvents(h *scenario.Scenario, fault invariants.Violation, budget time.Duration) *scenario.Scenario {
 	sameFault := func(r *Result) *invariants.Violation {
@@ -66,7 +66,7 @@ func withoutUnrelatedEvents(h *scenario.Scenario, fault invariants.Violation, bu
 	return &reduced
 }
 
-// sizeOf counts the parts of a history that can be removed.
+// sizeOf counts the parts of a scenario that can be removed.
 func sizeOf(h *scenario.Scenario) int {
 	return len(h.Events) + len(h.Guests) + len(h.Files) + len(h.CRM)
 }
@@ -75,10 +75,10 @@ type shrinker struct {
 	best  *scenario.Scenario
 	find  func(*Result) *invariants.Violation // returns the violation to preserve, or nil if the run lacks it
 	left  time.Duration                       // of the budget
-	slack time.Duration                       // how much later the violation may come in a changed history
+	slack time.Duration                       // how much later the violation may come in a changed scenario
 }
 
-// try keeps a changed history if it still has the violation.
+// try keeps a changed scenario if it still has the violation.
 func (s *shrinker) try(change func(*scenario.Scenario)) bool {
 	if s.left <= 0 {
 		return false
@@ -102,7 +102,7 @@ func (s *shrinker) try(change func(*scenario.Scenario)) bool {
 	return true
 }
 
-// isRequired reports whether a history without this event would prove nothing, because
+// isRequired reports whether a scenario without this event would prove nothing, because
 // the cluster could not recover.
 func isRequired(d scenario.Event) bool { return d.Verb == "calm" || d.Verb == "settled" }
 

@@ -14,7 +14,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// uneventful returns a history of four nodes without any events.
+// uneventful returns a scenario of four nodes without any events.
 func uneventful(d time.Duration) *scenario.Scenario {
 	h := &scenario.Scenario{Seed: 1, End: d, Watchdogs: map[string]ha.Timeouts{}}
 	for i := range 4 {
@@ -50,7 +50,7 @@ func TestTheSameHistoryIsTheSameRun(t *testing.T) {
 	}
 }
 
-func TestHistoriesAreWrittenAndRead(t *testing.T) {
+func TestScenariosAreWrittenAndRead(t *testing.T) {
 	h := faults.Profile{Mode: faults.Mixed, Benign: true, Ignored: []string{"I2", "I3"}}.Random(7)
 	h.Breaks = "I1"
 	h.KnownIssue = &scenario.KnownIssue{Invariant: "I17", Anchor: "a-heading"}
@@ -67,7 +67,7 @@ func TestHistoriesAreWrittenAndRead(t *testing.T) {
 	require.Equal(t, h, again)
 }
 
-func TestHistoriesThatMakeNoSense(t *testing.T) {
+func TestScenariosThatMakeNoSense(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                          "needs nodes and an end",
 		"node node1 native":         `line 1: cannot understand "node node1 native"`,

@@ -11,12 +11,12 @@ import (
 	"pveha/testbed/storm/invariants"
 )
 
-// Sweep runs the random histories of one profile, one seed after the other.
+// Sweep runs the random scenarios of one profile, one seed after the other.
 type Sweep struct {
 	faults.Profile
 	Seed uint64        // the first
 	Time time.Duration // total time that passes in all clusters
-	Jobs int           // histories that run in parallel; 0 means 1
+	Jobs int           // scenarios that run in parallel; 0 means 1
 
 	KeepGoing bool // see [Scenario]
 }
@@ -27,7 +27,7 @@ type Outcome struct {
 	*Result
 }
 
-// Run runs histories until the total time is reached, and calls each with every
+// Run runs scenarios until the total time is reached, and calls each with every
 // outcome. It ends at the first error, or when each returns false.
 func (s Sweep) Run(each func(Outcome) (more bool)) error {
 	var (
@@ -55,7 +55,7 @@ func (s Sweep) Run(each func(Outcome) (more bool)) error {
 						failed, over = err, true
 					}
 				}
-				end := over || lived >= s.Time // histories that have begun still count
+				end := over || lived >= s.Time // scenarios that have begun still count
 				mu.Unlock()
 				if end {
 					return
@@ -73,7 +73,7 @@ type Tally struct {
 	Time        time.Duration
 	Recovery    []time.Duration // see [Result]
 	Broken      []Outcome
-	PerlFaults  map[string]int // histories, by the invariant that a Perl daemon has broken
+	PerlFaults  map[string]int // scenarios, by the invariant that a Perl daemon has broken
 	Losses      invariants.Losses
 	Stops       invariants.Stops
 	Timeline    invariants.TimelineCounts

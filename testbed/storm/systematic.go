@@ -18,7 +18,7 @@ import (
 // systematic simulation therefore runs each operation once for every call that the operation makes,
 // and injects a fault at that call.
 
-// operation is something that the administrator does. Its events are lines of a history without their
+// operation is something that the administrator does. Its events are lines of a scenario without their
 // time. NODE is the node that will be lost, and OTHER one that stays. vm:101 runs on NODE,
 // vm:102 on OTHER, and vm:103 is stopped on NODE.
 type operation struct {
@@ -85,7 +85,7 @@ func placedOperations(seed uint64) (all []placedOperation) {
 	return all
 }
 
-// The times of a systematic history.
+// The times of a systematic scenario.
 const (
 	preparedAt  = 100 * time.Second
 	operatedAt  = 140 * time.Second
@@ -94,7 +94,7 @@ const (
 	settledAt   = checkedAt + faults.WalkTime + 90*time.Second
 )
 
-// Trial is one history of the systematic simulation.
+// Trial is one scenario of the systematic simulation.
 type Trial struct {
 	Name string
 	*scenario.Scenario

@@ -49,17 +49,18 @@ func compareEvents(names []string, stdout, stderr io.Writer) int {
 
 // randomOptions are the options of compare-random.
 type randomOptions struct {
-	histories, seed  uint64
+	scenarios, seed  uint64
 	qdevice, verbose bool
 	stack, keep      string
 }
 
-// compareRandom plays the same random histories on each stack, and prints the totals.
+// compareRandom plays the same random scenarios on each stack, and prints the totals.
 func compareRandom(args []string, stdout, stderr io.Writer) int {
 	var o randomOptions
 	flags := flag.NewFlagSet("compare-random", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
-	flags.Uint64Var(&o.histories, "histories", 200, "")
+	flags.Uint64Var(&o.scenarios, "scenarios", 200, "")
+	flags.Uint64Var(&o.scenarios, "histories", 200, "") // the former name
 	flags.Uint64Var(&o.seed, "seed", 1, "")
 	flags.BoolVar(&o.qdevice, "qdevice", false, "")
 	flags.BoolVar(&o.verbose, "verbose", false, "")
@@ -71,8 +72,8 @@ func compareRandom(args []string, stdout, stderr io.Writer) int {
 		return misuse(stderr, "%v", err)
 	case flags.NArg() > 0:
 		return misuse(stderr, "unexpected argument %q", flags.Arg(0))
-	case o.histories == 0:
-		return misuse(stderr, "--histories must be at least 1")
+	case o.scenarios == 0:
+		return misuse(stderr, "--scenarios must be at least 1")
 	case slices.Contains(stacks, scenario.Stack(o.stack)):
 		stacks = []scenario.Stack{scenario.Stack(o.stack)}
 	case o.stack != "":
@@ -95,7 +96,7 @@ func compareRandom(args []string, stdout, stderr io.Writer) int {
 
 func (o *randomOptions) play(stack scenario.Stack, stdout io.Writer) (*availability.Totals, error) {
 	totals := &availability.Totals{}
-	for seed := o.seed; seed < o.seed+o.histories; seed++ {
+	for seed := o.seed; seed < o.seed+o.scenarios; seed++ {
 		h := availability.Random(seed, o.qdevice, stack)
 		if o.keep != "" {
 			if err := save(h, filepath.Join(o.keep, fmt.Sprintf("%s-%d.storm", stack, seed))); err != nil {

@@ -14,7 +14,7 @@ func TestCompareRejectsWrongUsage(t *testing.T) {
 		{"compare", "--combinations", "--match", "("},
 		{"compare", "--combinations", "more"},
 		{"compare-random", "--stack", "other"},
-		{"compare-random", "--histories", "0"},
+		{"compare-random", "--scenarios", "0"},
 		{"compare-random", "more"},
 	} {
 		status, _, stderr := command(args...)
@@ -34,8 +34,8 @@ func TestCompareRandomPlaysBothStacks(t *testing.T) {
 	dir := t.TempDir()
 	status, stdout, stderr := command("compare-random", "--histories", "1", "--qdevice", "--keep", dir)
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "perl: 1 histories")
-	require.Contains(t, stdout, "native: 1 histories, 0 with a double run")
+	require.Contains(t, stdout, "perl: 1 scenarios")
+	require.Contains(t, stdout, "native: 1 scenarios, 0 with a double run")
 	require.FileExists(t, filepath.Join(dir, "native-1.storm"))
 }
 

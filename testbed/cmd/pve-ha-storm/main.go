@@ -1,4 +1,4 @@
-// Command pve-ha-storm runs random histories of faults on simulated clusters that run
+// Command pve-ha-storm runs random scenarios of faults on simulated clusters that run
 // the daemons of real nodes, and checks whether an invariant breaks.
 package main
 
@@ -21,7 +21,7 @@ import (
 	"pveha/testbed/storm/faults"
 )
 
-const usage = `usage: pve-ha-storm [OPTION...]      play random histories
+const usage = `usage: pve-ha-storm [OPTION...]      play random scenarios
        pve-ha-storm --systematic [--shard I/N] [--seed N] [--jobs N]
                                      play each operation with a fault at each call
        pve-ha-storm replay [--keep-going] FILE...
@@ -31,9 +31,9 @@ const usage = `usage: pve-ha-storm [OPTION...]      play random histories
        pve-ha-storm compare --combinations [--match REGEXP] [--sample N]
                     [--seed N] [--jobs N] [--keep DIR] [--verbose]
                                      the same for any two such events in a row
-       pve-ha-storm compare-random [--histories N] [--seed N] [--qdevice]
+       pve-ha-storm compare-random [--scenarios N] [--seed N] [--qdevice]
                     [--stack native|perl] [--keep DIR] [--verbose]
-                                     compare N random histories (200) with it
+                                     compare N random scenarios (200) with it
        pve-ha-storm --version
 
 Options:
@@ -46,12 +46,12 @@ Options:
   --policies    add random policies, sick guests and shutdowns of the cluster
   --isolation   set 'on-isolation: stop', and add storage that hangs
   --partial     add nodes that lose a link or storage, and the policy that moves their guests
-  --jobs N      histories that are played at once (1)
+  --jobs N      scenarios that are played at once (1)
   --ignore I2,I3  invariants to look past
   --keep-going  continue after a violation, and report each violated invariant
   --shard I/N   play only the I-th of N equal parts of the systematic trials
-  --keep DIR    folder for the shortest history of each broken invariant (.)
-  --shrink N    hours that the search for each such history may play (20)
+  --keep DIR    folder for the shortest scenario of each broken invariant (.)
+  --shrink N    hours that the search for each such scenario may play (20)
 
 Modes: native is ours on all nodes. In mixed some nodes have the Perl stack. In
 masters all CRMs are the Perl stack's and most LRMs are ours.
@@ -222,7 +222,7 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// keepShortest saves one reduced history for each broken invariant.
+// keepShortest saves one reduced scenario for each broken invariant.
 func (o *options) keepShortest(w faults.Profile, broken []storm.Outcome, stdout io.Writer) error {
 	if err := os.MkdirAll(o.keep, 0o755); err != nil {
 		return err
@@ -242,7 +242,7 @@ func (o *options) keepShortest(w faults.Profile, broken []storm.Outcome, stdout 
 		if err := os.WriteFile(name, []byte(text.String()), 0o644); err != nil {
 			return err
 		}
-		fmt.Fprintf(stdout, "the shortest history that breaks %s: pve-ha-storm replay %s\n", invariant, name)
+		fmt.Fprintf(stdout, "the shortest scenario that breaks %s: pve-ha-storm replay %s\n", invariant, name)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func (s shard) of(all []storm.Trial) (trials []storm.Trial) {
 // progressLines is how often the progress is printed.
 const progressLines = 10
 
-// playTrials plays the systematic storm, and keeps the first history that breaks each invariant.
+// playTrials plays the systematic storm, and keeps the first scenario that breaks each invariant.
 func (o *options) playTrials(stdout, stderr io.Writer) int {
 	all, err := storm.Systematic(o.seed)
 	if err != nil {
@@ -85,7 +85,7 @@ func (o *options) playTrials(stdout, stderr io.Writer) int {
 		})
 	}
 	jobs.Wait()
-	fmt.Fprintf(stdout, "systematic: %d histories, %d broken; %.0f s of processor time\n", len(trials), broken, processorTime().Seconds())
+	fmt.Fprintf(stdout, "systematic: %d scenarios, %d broken; %.0f s of processor time\n", len(trials), broken, processorTime().Seconds())
 	if broken > 0 {
 		return exitBroken
 	}

@@ -10,13 +10,13 @@ import (
 // tolerance is how much slower pve-ha-go may be on average.
 const tolerance = 10 * time.Second
 
-// outcome is how both stacks have done in a history.
+// outcome is how both stacks have done in a scenario.
 type outcome struct {
-	history    *scenario.Scenario
+	scenario   *scenario.Scenario
 	perl, ours runs
 }
 
-// playBoth plays a history all-Perl, and with the stacks that it names.
+// playBoth plays a scenario all-Perl, and with the stacks that it names.
 func playBoth(name string) (outcome, error) {
 	h, err := load(name)
 	if err != nil {
@@ -30,7 +30,7 @@ func playBoth(name string) (outcome, error) {
 	if err != nil {
 		return outcome{}, fmt.Errorf("%s: %w", name, err)
 	}
-	return outcome{history: h, perl: perl, ours: ours}, nil
+	return outcome{scenario: h, perl: perl, ours: ours}, nil
 }
 
 // Comparison is how both stacks have done in an event.
@@ -83,7 +83,7 @@ func (o outcome) delays(allowed time.Duration) []string {
 			delays = append(delays, fmt.Sprintf("%s %.0f s, with Perl %.0f s", what, ours.Seconds(), perl.Seconds()))
 		}
 	}
-	for _, g := range o.history.Guests {
+	for _, g := range o.scenario.Guests {
 		check(string(g.SID)+" is down for", o.ours.down(g.SID), o.perl.down(g.SID))
 		// A guest on a node that is cut off runs until the reset, but may be of no use. So a later reset
 		// does not make up for a later recovery.
@@ -91,7 +91,7 @@ func (o outcome) delays(allowed time.Duration) []string {
 			check(string(g.SID)+" runs again after", o.ours.recovered(g.SID), o.perl.recovered(g.SID))
 		}
 	}
-	for _, node := range o.history.NodeNames() {
+	for _, node := range o.scenario.NodeNames() {
 		check("the daemons of "+node+" stop in", o.ours.stopping(node), o.perl.stopping(node))
 	}
 	return delays

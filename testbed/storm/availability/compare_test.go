@@ -21,7 +21,7 @@ func equalStacks() *Comparison {
 		}}
 	}
 	h := &scenario.Scenario{CRM: []scenario.Stack{scenario.Native}, Guests: []scenario.Guest{{SID: "vm:101"}, {SID: "vm:102"}}}
-	return &Comparison{outcome: outcome{history: h, perl: one(), ours: one()}}
+	return &Comparison{outcome: outcome{scenario: h, perl: one(), ours: one()}}
 }
 
 func TestWhatFailsAnEvent(t *testing.T) {

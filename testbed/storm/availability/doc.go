@@ -3,7 +3,7 @@
 // the product's rules for waiting, so an unnecessary wait fails the comparison even if it is
 // intended.
 //
-// The directory "events" has a history for each ordinary event. The directory "hazards" has the
-// histories that justify the exceptions. "pve-ha-storm replay" shows any of them.
+// The directory "events" has a scenario for each ordinary event. The directory "hazards" has the
+// scenarios that justify the exceptions. "pve-ha-storm replay" shows any of them.
 // [Combinations] generates further scenarios, each with two events in a row.
 package availability

@@ -12,15 +12,15 @@ import (
 
 // Event is an ordinary operational event, in which pve-ha-go must not do worse than the Perl stack.
 type Event struct {
-	Name      string // of its history in the directory events
+	Name      string // of its scenario in the directory events
 	Title     string
 	Exception *Exception
 }
 
 // Exception allows pve-ha-go to wait in an event. It never allows a reset.
 type Exception struct {
-	// Hazard names a history in the directory "hazards" that the waiting node cannot distinguish
-	// from the event. In that history the Perl stack must run a guest twice, and pve-ha-go must
+	// Hazard names a scenario in the directory "hazards" that the waiting node cannot distinguish
+	// from the event. In that scenario the Perl stack must run a guest twice, and pve-ha-go must
 	// not.
 	Hazard string
 	// Calls is how often the administrator may be called in one run.
@@ -87,11 +87,11 @@ var Events = []Event{
 }
 
 //go:embed events hazards
-var histories embed.FS
+var scenarios embed.FS
 
-// load reads a history such as "events/reboot".
+// load reads a scenario such as "events/reboot".
 func load(name string) (*scenario.Scenario, error) {
-	text, err := histories.ReadFile(name + ".storm")
+	text, err := scenarios.ReadFile(name + ".storm")
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ func TestEveryHistoryIsPlayed(t *testing.T) {
 	for _, name := range combinationHazards {
 		played = append(played, "hazards/"+name+".storm")
 	}
-	files, err := fs.Glob(histories, "*/*")
+	files, err := fs.Glob(scenarios, "*/*")
 	require.NoError(t, err)
 	require.Subset(t, played, files)
 }

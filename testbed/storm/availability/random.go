@@ -12,7 +12,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// Random returns the random history of a seed on one stack. Even seeds are benign, and odd ones severe. The
+// Random returns the random scenario of a seed on one stack. Even seeds are benign, and odd ones severe. The
 // faults are those for mixed clusters, which leave out the clock steps that the Perl stack cannot handle.
 func Random(seed uint64, pair bool, stack scenario.Stack) *scenario.Scenario {
 	profile := faults.Profile{Mode: faults.Mixed, Benign: seed%2 == 0, QDevice: pair}
@@ -20,20 +20,20 @@ func Random(seed uint64, pair bool, stack scenario.Stack) *scenario.Scenario {
 	return &h
 }
 
-// Totals sums up the measurements of many histories on one stack.
+// Totals sums up the measurements of many scenarios on one stack.
 type Totals struct {
-	// DoubleRuns are the seeds of the histories in which a guest ran twice.
+	// DoubleRuns are the seeds of the scenarios in which a guest ran twice.
 	DoubleRuns []uint64
 
-	histories    int
+	scenarios    int
 	resets       int
 	down, wanted time.Duration
 	calls        []*measure.Call
 }
 
-// Add counts a history.
+// Add counts a scenario.
 func (t *Totals) Add(seed uint64, m *measure.Measurement) {
-	t.histories++
+	t.scenarios++
 	t.resets += len(m.Resets)
 	t.down += m.TotalDown()
 	t.wanted += m.Wanted
@@ -46,8 +46,8 @@ func (t *Totals) Add(seed uint64, m *measure.Measurement) {
 // String returns a summary line, and a line for each cause of calls.
 func (t *Totals) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d histories, %d with a double run %v, %.1f %% of guest time down, %d resets, %s\n",
-		t.histories, len(t.DoubleRuns), t.DoubleRuns, t.percent(t.down), t.resets, t.describe(t.calls))
+	fmt.Fprintf(&b, "%d scenarios, %d with a double run %v, %.1f %% of guest time down, %d resets, %s\n",
+		t.scenarios, len(t.DoubleRuns), t.DoubleRuns, t.percent(t.down), t.resets, t.describe(t.calls))
 	byCause := map[string][]*measure.Call{}
 	for _, call := range t.calls {
 		byCause[call.Cause] = append(byCause[call.Cause], call)

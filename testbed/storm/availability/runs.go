@@ -10,16 +10,16 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// Each history is played several times, with another seed and at another phase of the daemons' round.
+// Each scenario is played several times, with another seed and at another phase of the daemons' round.
 const (
 	phases = 4
 	round  = 10 * time.Second
 )
 
-// runs are the measurements of one history on one stack.
+// runs are the measurements of one scenario on one stack.
 type runs []*measure.Measurement
 
-// playPhases measures a history at each phase. The first run is the history as it is written.
+// playPhases measures a scenario at each phase. The first run is the scenario as it is written.
 func playPhases(h scenario.Scenario) (runs, error) {
 	var all runs
 	for phase := range phases {
@@ -32,7 +32,7 @@ func playPhases(h scenario.Scenario) (runs, error) {
 	return all, nil
 }
 
-// atPhase returns a history with the seed and the times of a phase.
+// atPhase returns a scenario with the seed and the times of a phase.
 func atPhase(h scenario.Scenario, phase int) *scenario.Scenario {
 	shift := round * time.Duration(phase) / phases
 	h.Seed += uint64(phase)

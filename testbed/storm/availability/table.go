@@ -29,7 +29,7 @@ func Table(comparisons []*Comparison) string {
 // span returns the lowest and the highest number of seconds among the guests that were affected.
 func (o outcome) span(of func(ha.SID) time.Duration) string {
 	var seconds []float64
-	for _, g := range o.history.Guests {
+	for _, g := range o.scenario.Guests {
 		if d := of(g.SID); d > 0 {
 			seconds = append(seconds, d.Round(time.Second).Seconds())
 		}

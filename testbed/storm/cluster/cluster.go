@@ -17,7 +17,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// Cluster is a simulated cluster that runs a history.
+// Cluster is a simulated cluster that runs a scenario.
 type Cluster struct {
 	Observer       Observer
 	SkipsRecorders bool      // the change recorders observe nothing, which saves time
@@ -83,7 +83,7 @@ func (c *Cluster) Must(err error) {
 }
 
 // random returns a separate random number generator for each purpose, so that removing one event from
-// a history does not change the random choices of the others.
+// a scenario does not change the random choices of the others.
 func (c *Cluster) random(purpose string, numbers ...int) *rand.Rand {
 	h := fnv.New64a()
 	_, _ = fmt.Fprint(h, purpose, numbers) // never fails
@@ -117,7 +117,7 @@ func (c clusterClock) Wait(until time.Time, changed <-chan struct{}) {
 	})
 }
 
-// New sets up a history. All machines are off. The cluster needs an observer before it runs.
+// New sets up a scenario. All machines are off. The cluster needs an observer before it runs.
 func New(h *scenario.Scenario) (*Cluster, error) {
 	c := &Cluster{Scenario: h, Loop: &vtime.Loop{}, ByName: map[string]*Node{}, cut: map[[2]int]bool{}, MayFail: map[ha.SID]bool{}}
 	c.StartsFail = map[ha.SID]time.Duration{}

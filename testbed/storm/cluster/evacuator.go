@@ -8,7 +8,7 @@ import (
 	"pveha/lrm/action"
 )
 
-// evacuator is the agent of a pve-ha-go worker in a history with partial failures. All its guests have their only disk
+// evacuator is the agent of a pve-ha-go worker in a scenario with partial failures. All its guests have their only disk
 // on the shared storage.
 type evacuator struct{ Agent }
 
@@ -19,7 +19,7 @@ var (
 	errNoRoute    = errors.New("no route to host")
 )
 
-// agentOfWorker returns a plain agent in other histories, so that their sequence of calls does not change.
+// agentOfWorker returns a plain agent in other scenarios, so that their sequence of calls does not change.
 func agentOfWorker(p *Process) action.Agent {
 	if p.Host.Cluster.Scenario.HasPartialFailures() {
 		return evacuator{Agent{p}}

@@ -59,7 +59,7 @@ type isolatedEnv struct {
 }
 
 // isolation returns the isolation environment of an LRM. It is nil without `on-isolation: stop`, so
-// that the sequence of calls in older histories does not change.
+// that the sequence of calls in older scenarios does not change.
 func (d *Daemon) isolation(env *lrmpve.LRM) isolation.Env {
 	if !d.Host.Cluster.Fencing.Isolation.Stop {
 		return nil

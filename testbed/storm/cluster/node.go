@@ -66,7 +66,7 @@ type Node struct {
 const (
 	bootFrom, bootTo   = 15 * time.Second, 70 * time.Second // from power on until pmxcfs runs
 	serviceDelay       = 8 * time.Second                    // from then until the daemons start, at most
-	steadyServiceDelay = 2 * time.Second                    // the same in a steady history
+	steadyServiceDelay = 2 * time.Second                    // the same in a steady scenario
 	powerOffDelay      = 10 * time.Second                   // from the end of the daemons, at most
 	crmStopTimeout     = 65 * time.Second                   // TimeoutStopSec of its unit
 	restartDelay       = 2 * time.Second                    // RestartSec of the units

@@ -10,7 +10,7 @@ import (
 
 // Partial failures leave a node in the cluster, but take away the link or the storage of its guests.
 
-// The bridge and the storage that the guests use in such histories.
+// The bridge and the storage that the guests use in such scenarios.
 const (
 	ServiceBridge  = "vmbr1"
 	ServiceStorage = "nas"

@@ -80,7 +80,7 @@ func (n *Node) has(name string) bool {
 	return err == nil
 }
 
-// fenceConfig returns the fencing configuration of the history.
+// fenceConfig returns the fencing configuration of the scenario.
 func (c *Cluster) fenceConfig() fence.Config {
 	text := func(name string) []byte {
 		data, _ := c.Nodes[0].Emu.IPC().Config(name) // it may be missing

@@ -74,7 +74,7 @@ func (d *Daemon) endRecord() {
 }
 
 // observe passes the node's view to the LRM's change recorder, as the file watcher does on a real
-// node. It does not count as a call of the daemon, so it does not affect the course of a history.
+// node. It does not count as a call of the daemon, so it does not affect the course of a scenario.
 func (d *Daemon) observe() {
 	n := d.Host
 	if d.changes == nil || n.Cluster.SkipsRecorders || !d.recording || d.Frozen() {

@@ -12,8 +12,8 @@ import (
 )
 
 // uncounted runs calls that only policies and placement preferences need. These calls are neither
-// counted nor interrupted, so that the faults of a saved history still hit the same calls as when
-// the history was found.
+// counted nor interrupted, so that the faults of a saved scenario still hit the same calls as when
+// the scenario was found.
 func uncounted[T any](p *Process, calls func() T) T {
 	was := p.uncounted
 	p.uncounted = true
@@ -78,7 +78,7 @@ var (
 
 // withoutReasons removes the parts of a status that only explain waits to the administrator. A
 // change in these parts gives a daemon nothing to do, but waking the daemon would consume random
-// numbers and so alter saved histories.
+// numbers and so alter saved scenarios.
 func withoutReasons(status string) string {
 	if !strings.Contains(status, `"for":`) {
 		return status

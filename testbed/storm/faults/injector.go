@@ -8,7 +8,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// Injector carries out the events of a history in a cluster.
+// Injector carries out the events of a scenario in a cluster.
 type Injector struct {
 	*cluster.Cluster
 	audit *invariants.Audit
@@ -16,7 +16,7 @@ type Injector struct {
 	faultsEndedAt    time.Duration // when the last period without faults began
 	unfinishedEvents int           // see later
 	trialFaultsOver  bool          // the fault of "leave-at" and what follows it have happened
-	// Ended means that an event has ended the run before the end of the history.
+	// Ended means that an event has ended the run before the end of the scenario.
 	Ended bool
 	// Placements are the commands that put the guests where they ran at the end of each period without faults.
 	Placements []scenario.Event
@@ -27,7 +27,7 @@ func NewInjector(c *cluster.Cluster, a *invariants.Audit) *Injector {
 	return &Injector{Cluster: c, audit: a}
 }
 
-// Schedule arranges for all events of the history to happen.
+// Schedule arranges for all events of the scenario to happen.
 func (in *Injector) Schedule() error {
 	for _, e := range in.Scenario.Events {
 		do, err := in.event(e)

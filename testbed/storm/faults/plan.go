@@ -27,7 +27,7 @@ const (
 // Modes are all modes.
 var Modes = []Mode{AllNative, Mixed, PerlMasters}
 
-// Profile describes a kind of random histories.
+// Profile describes a kind of random scenarios.
 type Profile struct {
 	Mode   Mode
 	Benign bool // no event may cause the reset of a node
@@ -55,14 +55,14 @@ func (w Profile) String() string {
 	return text
 }
 
-// Times in a random history.
+// Times in a random scenario.
 const (
 	bound    = 15 * time.Minute // from the end of all faults until every wanted guest must run
 	longest  = time.Hour
 	shortGap = 12 * time.Second // between faults that quickly follow each other
 )
 
-// planner creates a random history.
+// planner creates a random scenario.
 type planner struct {
 	randomArgs
 	at time.Duration
@@ -70,7 +70,7 @@ type planner struct {
 	latestFault time.Duration
 }
 
-// Random returns the history of a seed. It alternates between a period of faults, and a
+// Random returns the scenario of a seed. It alternates between a period of faults, and a
 // period without faults at whose end everything must have recovered, for about an hour.
 func (w Profile) Random(seed uint64) *scenario.Scenario {
 	p := &planner{randomArgs: randomArgs{Rand: rand.New(rand.NewPCG(seed, 16)), Profile: w, h: &scenario.Scenario{Seed: seed, Benign: w.Benign, Ignored: w.Ignored, Drivers: map[string]string{}}}}

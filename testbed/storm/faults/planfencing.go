@@ -23,8 +23,8 @@ var WatchdogProfiles = map[string]ha.Timeouts{
 
 func pick[T any](p *planner, from ...T) T { return from[p.IntN(len(from))] }
 
-// addFencing adds watchdog timeouts, fence devices and device faults to a finished history. Benign
-// histories get no short timeouts, which would reset a node after a brief outage.
+// addFencing adds watchdog timeouts, fence devices and device faults to a finished scenario. Benign
+// scenarios get no short timeouts, which would reset a node after a brief outage.
 func (p *planner) addFencing() {
 	profiles := []string{"perl", "default", "default", "slow"}
 	if !p.Benign && p.one(2) {

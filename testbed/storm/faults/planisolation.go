@@ -10,7 +10,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// addIsolation adds `on-isolation: stop` to a finished history, and varies its network cuts to
+// addIsolation adds `on-isolation: stop` to a finished scenario, and varies its network cuts to
 // exercise that setting. A cut may take all links down, end at about the time when the guests are
 // stopped, or coincide with hanging storage and failing stops.
 func (p *planner) addIsolation() {

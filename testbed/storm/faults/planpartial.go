@@ -13,7 +13,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// addPartialFailures adds failing links and storages to a finished history, and a policy that reacts to them. It uses
+// addPartialFailures adds failing links and storages to a finished scenario, and a policy that reacts to them. It uses
 // its own random number generator, so a seed keeps its other faults.
 func (p *planner) addPartialFailures() {
 	p.Rand = rand.New(rand.NewPCG(p.h.Seed, 68))
@@ -87,7 +87,7 @@ func (p *planner) flap(node string, until time.Duration) {
 	}
 }
 
-// partialFailuresAlone ends a history with partial failures in a settled cluster, where the exact reaction is known. A
+// partialFailuresAlone ends a scenario with partial failures in a settled cluster, where the exact reaction is known. A
 // fault of all nodes moves nothing, and neither does a wrong probe or a hung mount. Flapping links move a guest only a
 // few times, and any other fault of one node empties it.
 func (p *planner) partialFailuresAlone() {

@@ -16,7 +16,7 @@ import (
 )
 
 // addPolicies adds policies, guest failures that trigger them, and cluster shutdowns to a finished
-// history. It uses its own random number generator, so a seed has the same faults with and without
+// scenario. It uses its own random number generator, so a seed has the same faults with and without
 // policies.
 func (p *planner) addPolicies() {
 	p.Rand = rand.New(rand.NewPCG(p.h.Seed, 36))
@@ -81,7 +81,7 @@ func (p *planner) addPolicyEvent(faultsEnd time.Duration) {
 	}
 }
 
-// blackout ends a history: the settled cluster is shut down, its nodes go off in any order, and most come back.
+// blackout ends a scenario: the settled cluster is shut down, its nodes go off in any order, and most come back.
 func (p *planner) blackout() {
 	p.event("calm")
 	p.at += bound

@@ -8,7 +8,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// addTasks adds two coincidences to a finished history that random timing would rarely produce:
+// addTasks adds two coincidences to a finished scenario that random timing would rarely produce:
 // backup jobs that are in their hook script when a link fails, and migrations whose source loses
 // pmxcfs at the switch-over.
 func (p *planner) addTasks() {

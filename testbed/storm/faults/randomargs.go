@@ -9,7 +9,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// randomArgs draws the arguments of events: nodes, guests and times that fit a history and its profile.
+// randomArgs draws the arguments of events: nodes, guests and times that fit a scenario and its profile.
 type randomArgs struct {
 	*rand.Rand
 	Profile

@@ -49,7 +49,7 @@ func (in *Injector) repair(begun time.Duration, times int) {
 	}
 	for _, n := range in.Nodes {
 		if n.Power && n.Deadlocked() {
-			in.Logf(n.Name, "its LRM never ends: a person switches it off")
+			in.Logf(n.Name, "its LRM never ends: the administrator switches it off")
 			n.CutPower(time.Second)
 		}
 		n.ClearBackupLocks()
@@ -122,7 +122,7 @@ func (in *Injector) clearOrphans() {
 	for _, n := range in.Nodes {
 		for _, sid := range slices.Sorted(maps.Keys(n.Guests)) {
 			if n.Stacks[cluster.NameLRM] == scenario.Perl && n.Emu.Member() && !slices.Contains(in.FilesOn(sid), n.Name) && !in.Migrates(sid) {
-				n.EndGuest(sid, "is ended by a person")
+				n.EndGuest(sid, "is ended by the administrator")
 			}
 		}
 	}
@@ -138,7 +138,7 @@ func (in *Injector) clearMigrationLeftovers() {
 		}
 		for _, n := range in.Nodes {
 			if n.IdleQEMUs[sid] != nil {
-				n.EndGuest(sid, "is ended by a person")
+				n.EndGuest(sid, "is ended by the administrator")
 			}
 			if n.HasLocked(sid) {
 				n.Start(cluster.NameAdmin, func(p *cluster.Process) { p.Printf("unlocks %s: %v", sid, cluster.Agent{p}.WriteLock(sid, "")) })

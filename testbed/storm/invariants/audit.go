@@ -42,7 +42,7 @@ const (
 type Audit struct {
 	c       *cluster.Cluster
 	records []*nodeRecord  // by node ID, from 1
-	Meter   *measure.Meter // nil unless the history is measured
+	Meter   *measure.Meter // nil unless the scenario is measured
 	calls   calls
 	found   []Violation       // the first violation of each invariant by pve-ha-go
 	status  *ha.ManagerStatus // the status that was written last, or that has won a join

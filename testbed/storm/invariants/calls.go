@@ -9,7 +9,7 @@ import (
 	"pveha/testbed/storm/measure"
 )
 
-// calls are the calls for an administrator in a history.
+// calls are the calls for an administrator in a scenario.
 type calls struct {
 	open   map[*cluster.Node]*measure.Call
 	answer func(*cluster.Node) // see [audit.AnswerCalls]
@@ -46,7 +46,7 @@ func (a *Audit) causeOfCall(absent *cluster.Node, text string) string {
 	for _, g := range a.c.Scenario.Guests {
 		why := a.acks.unprotected[g.SID]
 		if why != "" && a.serviceOn(g.SID, absent) != nil {
-			return "unguarded: " + why
+			return "unprotected: " + why
 		}
 	}
 	return "other"

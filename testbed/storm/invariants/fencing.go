@@ -36,7 +36,7 @@ func (a *Audit) lookForMissedTimeout(n *cluster.Node) {
 	}
 	for _, sid := range slices.Sorted(maps.Keys(n.Guests)) {
 		if s := a.serviceOn(sid, n); s != nil && (protected(s.State) || s.State == ha.Fence) && !n.Guests[sid].Unmanaged && !a.exempt(n, sid) {
-			a.violated(Locked, "%s runs on %s %.1f s after the last refresh, and %d s were promised", sid, n.Name, age.Seconds(), a.of(n).selfFenceTimeout)
+			a.violated(Locked, "%s runs on %s %.1f s after the last refresh, and its self-fencing timeout is %d s", sid, n.Name, age.Seconds(), a.of(n).selfFenceTimeout)
 		}
 	}
 }

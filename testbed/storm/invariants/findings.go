@@ -12,7 +12,7 @@ import (
 // Findings is what the audit of a run has found.
 type Findings struct {
 	Violation *Violation // nil if pve-ha-go has violated no invariant
-	// Later has the first violation of each other invariant, if the history keeps going.
+	// Later has the first violation of each other invariant, if the scenario keeps going.
 	Later []Violation
 	// PerlFaults has the first violation of each invariant that is blamed on a Perl daemon.
 	PerlFaults []Violation

@@ -31,7 +31,7 @@ func (s *Stops) Add(o Stops) {
 
 // String returns the counts in one line.
 func (s Stops) String() string {
-	text := fmt.Sprintf("%d stops in place of a reset; resets: %d after a stop without proof", s.Begun, s.Unconfirmed)
+	text := fmt.Sprintf("%d stops in place of a reset; resets: %d after an unconfirmed stop", s.Begun, s.Unconfirmed)
 	for _, why := range slices.Sorted(maps.Keys(s.Prevented)) {
 		text += fmt.Sprintf(", %d %s", s.Prevented[why], why)
 	}

@@ -35,7 +35,7 @@ func (l *Losses) Add(o Losses) {
 
 // String returns the counts in one line.
 func (l Losses) String() string {
-	text := fmt.Sprintf("%d of %d lost nodes with services waited for a person", l.Waiting, l.Nodes)
+	text := fmt.Sprintf("%d of %d lost nodes with services waited for the administrator", l.Waiting, l.Nodes)
 	for _, cause := range slices.Sorted(maps.Keys(l.Causes)) {
 		text += fmt.Sprintf("; %s %d", cause, l.Causes[cause])
 	}

@@ -215,13 +215,13 @@ func (m *term) order(r route) *trueMove {
 // recorder to see the command or the move.
 const commandWindow = 3 * time.Minute
 
-// wasAsked reports whether the history has a command at about this time to move one of the services to a node.
+// wasAsked reports whether the scenario has a command at about this time to move one of the services to a node.
 // Each step of a clock makes "about this time" less precise.
 func wasAsked(c *cluster.Cluster, sids []ha.SID, target string) bool {
 	window := commandWindow
 	for _, e := range c.Scenario.Events {
 		if e.Verb == "step" {
-			seconds, _ := strconv.ParseFloat(e.Args[1], 64) // checked when the history began
+			seconds, _ := strconv.ParseFloat(e.Args[1], 64) // checked when the scenario began
 			window += time.Duration(seconds * float64(time.Second)).Abs()
 		}
 	}

@@ -74,7 +74,7 @@ func (a *Audit) Resumes(n *cluster.Node, m *cluster.Instance, qemu *cluster.Idle
 // WorkerResumed implements [ClusterUnits.GuestObserver].
 func (a *Audit) WorkerResumed(n *cluster.Node, sid ha.SID) {
 	if a.c.Paused[sid] && !a.c.ForeignMigration[sid] {
-		a.violated(PolicyLimits, "%s is resumed on %s, and a person had paused it", sid, n.Name)
+		a.violated(PolicyLimits, "%s is resumed on %s, and the administrator had paused it", sid, n.Name)
 	}
 }
 

@@ -66,7 +66,7 @@ func (r *recovery) expectRecovery(n *cluster.Node) {
 			continue
 		}
 		if r.a.status.Proofs != nil && !r.a.status.Guarded(sid) {
-			r.a.violated(InTime, "%s runs on %s of a settled cluster, and is not guarded", sid, n.Name)
+			r.a.violated(InTime, "%s runs on %s of a settled cluster, and is not protected", sid, n.Name)
 		}
 		if estimate.Seconds == 0 || estimate.Fallback == 0 && estimate.Method == fence.ByBoth {
 			r.expectWait(n, sid)
@@ -93,7 +93,7 @@ func (r *recovery) expectWait(n *cluster.Node, sid ha.SID) {
 	failed := r.a.c.Loop.Now()
 	r.a.c.Loop.After(startSlack, func() {
 		if stays := slices.Contains(r.a.c.FilesOn(sid), n.Name); stays && !r.a.status.WaitsForProof(sid) || !stays && n.Devices.ReportedOff < failed {
-			r.a.violated(InTime, "%s does not wait on %s for the word of a person", sid, n.Name)
+			r.a.violated(InTime, "%s does not wait on %s for a confirmation", sid, n.Name)
 		}
 	})
 }

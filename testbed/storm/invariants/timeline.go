@@ -24,7 +24,7 @@ func (t TimelineCounts) String() string {
 	for _, cause := range slices.Sorted(maps.Keys(t.Causes)) {
 		parts = append(parts, fmt.Sprint(t.Causes[cause], " ", cause))
 	}
-	return fmt.Sprintf("of %d moves the history tells: %s", t.Moves, strings.Join(parts, ", "))
+	return fmt.Sprintf("of %d moves the history shows: %s", t.Moves, strings.Join(parts, ", "))
 }
 
 // The keys of [Timeline.Causes] for lines that say "probably".
@@ -77,7 +77,7 @@ func (t *moveLog) check(lines []timeline.Line) (counts TimelineCounts, problems 
 	}
 	for _, line := range lines {
 		if fault := h.faultOf(line); fault != "" {
-			problems = append(problems, fmt.Sprintf("%s tells at %.2f: %s (%s), but %s; the moves were %s",
+			problems = append(problems, fmt.Sprintf("%s shows at %.2f: %s (%s), but %s; the moves were %s",
 				line.By, line.Time.Sub(cluster.Epoch).Seconds(), line.Text, line.Cause, fault, t.movesOf(line.SID)))
 		}
 	}
@@ -148,7 +148,7 @@ func faultOfCause(line timeline.Line, m *trueMove) string {
 	case line.Cause == history.CauseUnknown:
 		return ""
 	case !line.Probably && !m.native:
-		return "no master of ours has recorded that"
+		return "no pve-ha-go master has recorded that"
 	case !line.Probably && line.Cause != m.cause:
 		return "that was not the cause"
 	case !slices.Contains(m.possible, line.Cause):
@@ -172,7 +172,7 @@ func (h *timelineCheck) faultOfRecovery(line timeline.Line, r route) string {
 		return "there were not so many recoveries"
 	}
 	if h.stated[r] > h.nativeRecoveries[r] {
-		return "no master of ours has recorded that"
+		return "no pve-ha-go master has recorded that"
 	}
 	return ""
 }
@@ -197,16 +197,16 @@ func (h *timelineCheck) omissionOf(m *trueMove) string {
 	if m.cause == history.CauseRecovery {
 		h.stated[m.route]--
 		if h.stated[m.route] < 0 {
-			return "is not told as a fact"
+			return "is not shown as a fact"
 		}
 		return ""
 	}
 	line, shown := h.begun[m]
 	switch {
 	case !shown:
-		return "is not told"
+		return "is not shown"
 	case m.hasRecordedCause() && (line.Probably || line.Cause != m.cause):
-		return "is told without its recorded cause: " + line.Text
+		return "is shown without its recorded cause: " + line.Text
 	}
 	return ""
 }

@@ -9,7 +9,7 @@ import (
 	"pveha/testbed/storm/cluster"
 )
 
-// Measurement is what the users and the administrator of a cluster notice of a history. It is taken from the
+// Measurement is what the users and the administrator of a cluster notice of a scenario. It is taken from the
 // simulated machines once a second, not from the status of any daemon.
 type Measurement struct {
 	// Wanted is for how long guests were configured as started, summed over all guests.

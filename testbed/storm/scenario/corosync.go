@@ -17,7 +17,7 @@ type Corosync struct {
 	cfsemu.Quorum
 }
 
-// CorosyncSettings returns the settings of a history. Without any, a round takes 8 seconds with any
+// CorosyncSettings returns the settings of a scenario. Without any, a round takes 8 seconds with any
 // number of nodes.
 func (h *Scenario) CorosyncSettings() Corosync {
 	if h.Corosync == nil {

@@ -18,7 +18,7 @@ const (
 	Perl   Stack = "perl"   // the reference, which decides as the Perl stack does
 )
 
-// Scenario has everything that determines a run: the same history always gives the same
+// Scenario has everything that determines a run: the same scenario always gives the same
 // run.
 type Scenario struct {
 	// Seed determines everything that the events leave open, such as how long a guest
@@ -32,7 +32,7 @@ type Scenario struct {
 	Watchdogs map[string]ha.Timeouts
 	// Drivers are those of the watchdog devices, by node, see driver.go.
 	Drivers map[string]string
-	// Corosync holds the corosync settings. It is nil in older histories, which have none.
+	// Corosync holds the corosync settings. It is nil in older scenarios, which have none.
 	Corosync *Corosync
 	// Master is the node whose CRM gets a head start at the first boot, or "" to leave that to chance.
 	Master string
@@ -46,12 +46,12 @@ type Scenario struct {
 	// Ignored has the numbers ("I3") of invariants that do not end the run when they
 	// break, because others may break later.
 	Ignored []string
-	// Breaks is the first invariant that a Perl daemon is known to break in this history, or "".
+	// Breaks is the first invariant that a Perl daemon is known to break in this scenario, or "".
 	Breaks string
-	// KnownIssue is the open fault of pve-ha-go that this history shows, or nil.
+	// KnownIssue is the open fault of pve-ha-go that this scenario shows, or nil.
 	KnownIssue *KnownIssue
 	// Expected has texts that the log must contain in this order. They show that the run has reached the
-	// case for which the history was saved.
+	// case for which the scenario was saved.
 	Expected []string
 	// KeepGoing means that no violation ends the run. It is an option of the run, and is not saved.
 	KeepGoing bool
@@ -79,7 +79,7 @@ type Event struct {
 	Args []string
 }
 
-// String returns the event as a line of a history, without its time.
+// String returns the event as a line of a scenario, without its time.
 func (d Event) String() string { return strings.Join(append([]string{d.Verb}, d.Args...), " ") }
 
 // NodeNames returns the names of the nodes, sorted by ID.
@@ -94,8 +94,8 @@ func (h *Scenario) NodeNames() []string {
 // NodeName returns the name of the node with an index, counted from 0.
 func NodeName(i int) string { return "node" + strconv.Itoa(i+1) }
 
-// KnownIssue declares that a saved history shows an open fault of pve-ha-go. It exempts nothing: the
-// history must end with that violation, and any other history that has it fails.
+// KnownIssue declares that a saved scenario shows an open fault of pve-ha-go. It exempts nothing: the
+// scenario must end with that violation, and any other scenario that has it fails.
 type KnownIssue struct {
 	Invariant string // its number, such as "I17"
 	Anchor    string // of a heading in docs/known-issues.md
@@ -120,7 +120,7 @@ func (h *Scenario) SpareNodes() (spare []string) {
 	return spare
 }
 
-// HasPartialFailures reports whether links or storages fail in a history. Only then do the LRMs publish conditions.
+// HasPartialFailures reports whether links or storages fail in a scenario. Only then do the LRMs publish conditions.
 func (h *Scenario) HasPartialFailures() bool {
 	return slices.ContainsFunc(h.Events, func(e Event) bool { return slices.Contains(PartialVerbs, e.Verb) })
 }
@@ -137,8 +137,8 @@ const (
 	LongestTimeout = 60
 )
 
-// MaxLag is the longest delay of messages in a random history.
+// MaxLag is the longest delay of messages in a random scenario.
 const MaxLag = 20 * time.Second
 
-// QuietStart is the time in which a cluster starts. Random histories have no event before it.
+// QuietStart is the time in which a cluster starts. Random scenarios have no event before it.
 const QuietStart = 3 * time.Minute

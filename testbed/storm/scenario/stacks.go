@@ -14,10 +14,10 @@ func (h *Scenario) HasNativeDaemons() bool {
 	return switches || slices.Contains(h.CRM, Native) || slices.Contains(h.LRM, Native)
 }
 
-// AllPerl returns the history with the Perl stack on every node.
+// AllPerl returns the scenario with the Perl stack on every node.
 func (h *Scenario) AllPerl() Scenario { return h.OnStack(Perl) }
 
-// OnStack returns the history with one stack on every node. It has the default timeouts and no fence
+// OnStack returns the scenario with one stack on every node. It has the default timeouts and no fence
 // devices, because the Perl stack has nothing else.
 func (h *Scenario) OnStack(stack Stack) Scenario {
 	other := *h

@@ -18,7 +18,7 @@ func FormatSeconds(d time.Duration) string {
 	return strconv.FormatFloat(d.Seconds(), 'f', -1, 64)
 }
 
-// Encode writes the history as text, one item per line. Lines with "#" are comments.
+// Encode writes the scenario as text, one item per line. Lines with "#" are comments.
 func (h *Scenario) Encode(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d\n", h.Seed)
@@ -86,7 +86,7 @@ func Parse(r io.Reader, checkInvariants func(numbers ...string) error) (*Scenari
 		return nil, err
 	}
 	if len(h.CRM) == 0 || h.End == 0 {
-		return nil, fmt.Errorf("a history needs nodes and an end")
+		return nil, fmt.Errorf("a scenario needs nodes and an end")
 	}
 	slices.SortStableFunc(h.Events, func(a, b Event) int { return int(a.At - b.At) })
 	return h, nil
