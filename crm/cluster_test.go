@@ -24,7 +24,7 @@ func shutDown(t *testing.T) (*fake, *Manager) {
 	f.rounds(t, m, 1)
 	require.Equal(t, &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed}, f.manager.Disarm)
 	require.Equal(t, ha.Stopped, f.manager.ServiceStatus["vm:100"].State)
-	require.True(t, f.manager.Guarded("vm:100"))
+	require.True(t, f.manager.IsProtected("vm:100"))
 	require.Equal(t, ha.RequestStarted, f.services["vm:100"].State)
 	return f, m
 }
@@ -53,7 +53,7 @@ func TestAMasterThatForgetsTheShutdownLosesNoGuestAndNoProofIsLeft(t *testing.T)
 		f.manager.Proofs = left
 		m := f.master(t)
 		f.rounds(t, m, 1)
-		require.False(t, f.manager.Guarded("vm:100"))
+		require.False(t, f.manager.IsProtected("vm:100"))
 		for node := range f.lrms {
 			f.setMode(node, ha.ModeActive)
 		}
@@ -68,7 +68,7 @@ func TestAPersonWhoDisarmsEndsTheShutdownAndItsProofs(t *testing.T) {
 	f.commands = "arm-ha\ndisarm-ha ignore"
 	f.rounds(t, m, 1)
 	require.Nil(t, f.manager.Cluster())
-	require.False(t, f.manager.Guarded("vm:100"))
+	require.False(t, f.manager.IsProtected("vm:100"))
 }
 
 func TestNoGuestIsMovedWhileTheClusterShutsDown(t *testing.T) {

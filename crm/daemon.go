@@ -20,11 +20,11 @@ const (
 	// fenced, so that the master gets its lock soon after it expires. The Perl stack
 	// has no such rounds.
 	fencingRoundTime = 2
-	// slaveRoundTime is the least time between two full rounds of any other CRM.
-	slaveRoundTime = 5
+	// standbyRoundTime is the least time between two full rounds of any other CRM.
+	standbyRoundTime = 5
 	// eventWait is the pause without quorum or work, in seconds. An event ends it.
 	eventWait = 10
-	// retryWait is the pause of a slave while the manager lock may expire, in seconds.
+	// retryWait is the pause of a standby CRM while the manager lock may expire, in seconds.
 	retryWait = 1
 	// idleRounds is after how many full rounds without a configured service the master
 	// releases lock and watchdog: a quarter of an hour. The LRM waits for less, so no
@@ -190,7 +190,7 @@ func (c *CRM) roundTime() ha.Epoch {
 	if c.state == ha.CRMMaster {
 		return masterRoundTime
 	}
-	return slaveRoundTime
+	return standbyRoundTime
 }
 
 func (c *CRM) changeState() {
@@ -227,15 +227,15 @@ func (c *CRM) becomeMasterOr(other ha.CRMState) {
 }
 
 func (c *CRM) stayMaster() {
-	rival := c.refreshed && !c.stopping && c.manager != nil && c.manager.file.writtenByOtherMaster()
-	if !c.full && !c.stopping && !rival && c.env.EnsureCurrent() {
+	otherHolder := c.refreshed && !c.stopping && c.manager != nil && c.manager.file.writtenByOtherMaster()
+	if !c.full && !c.stopping && !otherHolder && c.env.EnsureCurrent() {
 		return // the lock was taken less than ten seconds ago, and lives for 120
 	}
 	if !c.takeLock() {
 		c.enter(ha.CRMLostManagerLock)
 		return
 	}
-	if rival {
+	if otherHolder {
 		c.reloadStatus()
 	}
 	if !c.full {

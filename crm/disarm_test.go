@@ -10,8 +10,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// calmServices returns a service in each state that a disarm does not wait for.
-func calmServices() map[ha.SID]*ha.ServiceStatus {
+// settledServices returns a service in each state that a disarm does not wait for.
+func settledServices() map[ha.SID]*ha.ServiceStatus {
 	services := map[ha.SID]*ha.ServiceStatus{}
 	for _, state := range []ha.ServiceState{
 		ha.Stopped, ha.RequestStop, ha.RequestStart, ha.RequestStartBalance, ha.Started, ha.Freeze, ha.Error,
@@ -27,7 +27,7 @@ func calmServices() map[ha.SID]*ha.ServiceStatus {
 }
 
 func TestDisarmFreezesServices(t *testing.T) {
-	services := calmServices()
+	services := settledServices()
 	f, m := managing(t, services)
 	f.commands = "disarm-ha freeze"
 	require.Equal(t, []string{
@@ -51,7 +51,7 @@ func TestDisarmFreezesServices(t *testing.T) {
 }
 
 func TestDisarmIgnoreLeavesServicesAsTheyAreButForgetsWhatWentOn(t *testing.T) {
-	f, m := managing(t, calmServices())
+	f, m := managing(t, settledServices())
 	f.commands = "disarm-ha ignore"
 	log := f.rounds(t, m, 1)
 	require.Equal(t, "info: got crm command: disarm-ha ignore", log[0])

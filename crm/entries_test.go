@@ -36,7 +36,7 @@ func placer(t testing.TB, m *Manager) *placement.Placer {
 	return rationale.New(rationale.Cluster{Inputs: in, Advisor: m.env.Advisor()}).Placer
 }
 
-// trustLocks makes a free lock proof at once, as if the nodes that are offline had been so for long.
+// trustLocks lets a free lock confirm the fencing at once, as if the nodes that are offline had been so for long.
 func (f *fake) trustLocks(m *Manager) {
 	longAgo := nodestate.LastSeen{}
 	for node := range f.members {

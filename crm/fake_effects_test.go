@@ -159,7 +159,7 @@ func (f *fake) DynamicNodes() (map[string]usage.NodeStats, error) {
 
 func (f *fake) Notify(n nodestate.FenceNotification) { f.note("notify: %s: %s", n.Prefix, n.Subject) }
 
-// BreakAgentLock is for the word of the administrator, the only early proof that this cluster has.
+// BreakAgentLock is for the word of the administrator, the only early confirmation in this cluster.
 func (f *fake) BreakAgentLock(node string, _ ha.Epoch) bool {
 	if _, confirmed := f.manager.Proofs.Confirmed[node]; !confirmed {
 		panic("no proof")
@@ -167,7 +167,7 @@ func (f *fake) BreakAgentLock(node string, _ ha.Epoch) bool {
 	return f.AgentLock(node)
 }
 
-// Promises and fence devices need a whole cluster. They are tested in testbed/storm.
+// Self-fencing timeouts and fence devices need a whole cluster. They are tested in testbed/storm.
 
 func (*fakeWatchdog) Negotiate() (ha.Timeouts, bool)        { return ha.Timeouts{}, false }
 func (w *fakeWatchdog) Fed() ha.Epoch                       { return w.fed }

@@ -143,7 +143,7 @@ func (f *fencer) needsOff(node string) bool {
 // timeouts itself, which distinguishes it from a Perl master.
 func (f *fencer) publish(status *ha.ManagerStatus, own ha.Timeouts) {
 	for node, record := range f.monitor.devices.TakeRecords() {
-		// This node may have made the record long ago, as a slave.
+		// This node may have made the record long ago, as a standby CRM.
 		if last := f.records[node]; last.By == record.By || last.Time <= record.Time || record.Step.UnderWay() {
 			decide.Set(&f.records, node, record)
 		}
@@ -153,12 +153,12 @@ func (f *fencer) publish(status *ha.ManagerStatus, own ha.Timeouts) {
 	if status.Disarm != nil { // a disarmed master closes its watchdog
 		return
 	}
-	status.Promise = ha.PromiseKey(own)
+	status.Promise = ha.LegacyTimeoutKey(own)
 	status.Watchdog = own
 	if f.monitor.Config().Mode.UsesDevices() {
 		status.Promise = ha.LockLifetime
 	}
 	for _, lrm := range f.in.Nodes.Read() {
-		status.Promise = max(status.Promise, ha.PromiseKey(lrm.Promised()))
+		status.Promise = max(status.Promise, ha.LegacyTimeoutKey(lrm.PublishedTimeouts()))
 	}
 }

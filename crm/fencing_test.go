@@ -67,7 +67,7 @@ func TestServicesOfALostNodeAreRecoveredOnceItsLockIsHad(t *testing.T) {
 
 func TestANodeThatReturnsWhileARoundHangsIsNotFenced(t *testing.T) {
 	for _, returns := range []bool{false, true} {
-		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node3")})
+		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node3")})
 		f.members["node3"] = false
 		f.rounds(t, m, 4)
 		f.takes = func(call string) {
@@ -222,8 +222,8 @@ func TestGuestThatIsElsewhereAlreadyIsNotTakenOver(t *testing.T) {
 // The next pass of the round marks the service for fencing again.
 func TestNodeThatDiesInMaintenanceIsFenced(t *testing.T) {
 	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{
-		"vm:1": guardedOn("node3"), "vm:2": {State: ha.Started, Node: "node3", UID: "o", Guarded: true},
-		"vm:3": guardedOn("node3"), "vm:4": {State: ha.Stopped, Node: "node3", Guarded: true},
+		"vm:1": protectedOn("node3"), "vm:2": {State: ha.Started, Node: "node3", UID: "o", Guarded: true},
+		"vm:3": protectedOn("node3"), "vm:4": {State: ha.Stopped, Node: "node3", Guarded: true},
 	})
 	f.rules = "node-affinity: home\n\tresources vm:1,vm:2,vm:3\n\tnodes node3\n\tstrict 1\n"
 	f.want("vm:4", ha.RequestStopped)

@@ -21,8 +21,8 @@ func keeping(t *testing.T, services map[ha.SID]*ha.ServiceStatus) (*fake, *Manag
 	return f, m
 }
 
-// guardedOn returns a started service that is protected.
-func guardedOn(node string) *ha.ServiceStatus {
+// protectedOn returns a started service that is protected.
+func protectedOn(node string) *ha.ServiceStatus {
 	return &ha.ServiceStatus{State: ha.Started, Node: node, UID: "g", Running: true, Guarded: true}
 }
 
@@ -30,10 +30,10 @@ func TestOnlyTheLRMOfItsNodeGuardsAService(t *testing.T) {
 	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Migrate, Node: "node2", Target: "node3", UID: "o"}})
 	f.lrms["node3"].Guards = []string{"o"}
 	f.rounds(t, m, 1)
-	require.False(t, f.manager.Guarded("vm:1"))
+	require.False(t, f.manager.IsProtected("vm:1"))
 	f.lrms["node2"].Guards = []string{"o"}
 	f.rounds(t, m, 1)
-	require.True(t, f.manager.Guarded("vm:1"))
+	require.True(t, f.manager.IsProtected("vm:1"))
 }
 
 func TestWhatEndsAGuard(t *testing.T) {
@@ -66,10 +66,10 @@ func TestWhatEndsAGuard(t *testing.T) {
 			f.commands, f.lrms["node2"].Guards = "arm-ha\n", []string{"g"}
 		}, false},
 	} {
-		f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")})
+		f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node2")})
 		c.do(f, m)
 		f.rounds(t, m, 1)
-		require.Equal(t, c.stays, f.manager.Guarded("vm:1"), name)
+		require.Equal(t, c.stays, f.manager.IsProtected("vm:1"), name)
 	}
 }
 
@@ -107,18 +107,18 @@ func TestEntriesOfOtherMasters(t *testing.T) {
 		f.silent = map[string]bool{"node2": c.lrm == nil}
 		f.rounds(t, m, 30)
 		require.Equal(t, c.recovered, f.services["vm:1"].Node != "node2", "case %d", i)
-		require.Equal(t, !c.recovered, f.manager.WaitsForProof("vm:1"), "case %d", i)
+		require.Equal(t, !c.recovered, f.manager.AwaitsConfirmation("vm:1"), "case %d", i)
 	}
 }
 
 // A Perl LRM takes no lock for stopped services alone, and so leaves a guest running that the administrator has started.
 func TestAStoppedServiceOfAnotherMasterIsNotGuardedOnANodeThatCanBeAsked(t *testing.T) {
-	for state, guarded := range map[ha.LRMState]bool{ha.LRMActive: true, ha.LRMWaitForAgentLock: false} {
+	for state, isProtected := range map[ha.LRMState]bool{ha.LRMActive: true, ha.LRMWaitForAgentLock: false} {
 		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node2", UID: "old"}})
 		f.want("vm:1", ha.RequestStopped)
 		f.lrms["node2"].State = state
 		f.rounds(t, m, 1)
-		require.Equal(t, guarded, f.manager.Guarded("vm:1"), state)
+		require.Equal(t, isProtected, f.manager.IsProtected("vm:1"), state)
 	}
 }
 
@@ -132,7 +132,7 @@ func TestAServiceInRecoveryThatIsNotGuardedStaysWhenItsNodeIsBack(t *testing.T) 
 // which was protected.
 func stranded(t *testing.T) (*fake, *Manager) {
 	t.Helper()
-	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": started("node2"), "vm:2": guardedOn("node2")})
+	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": started("node2"), "vm:2": protectedOn("node2")})
 	f.members["node2"] = false
 	f.rounds(t, m, 30)
 	return f, m
@@ -151,15 +151,15 @@ func TestAServiceThatWaitsHoldsUpNoOther(t *testing.T) {
 
 func TestANewMasterGoesOnWaitingAndDoesNotSayItAgain(t *testing.T) {
 	f, _ := stranded(t)
-	delete(f.lrms, "node2") // a missing file is no proof
+	delete(f.lrms, "node2") // a missing file confirms nothing
 	m := f.master(t)
 	for range 30 {
 		require.Empty(t, about(f.rounds(t, m, 1), "node2"))
-		require.True(t, f.manager.WaitsForProof("vm:1"))
+		require.True(t, f.manager.AwaitsConfirmation("vm:1"))
 	}
 	f.members["node2"] = true
 	f.rounds(t, m, 1)
-	require.False(t, f.manager.WaitsForProof("vm:1"))
+	require.False(t, f.manager.AwaitsConfirmation("vm:1"))
 	require.Equal(t, "node2", f.services["vm:1"].Node)
 }
 
@@ -167,8 +167,8 @@ func TestAServiceThatWaitsFollowsItsConfiguration(t *testing.T) {
 	f, m := stranded(t)
 	f.guest("vm:1", "node3", ha.RequestStarted)
 	require.Equal(t, []string{"info: fixup service 'vm:1' location (node2 => node3)"}, f.rounds(t, m, 1))
-	require.False(t, f.manager.WaitsForProof("vm:1"))
-	require.False(t, f.manager.Guarded("vm:1"))
+	require.False(t, f.manager.AwaitsConfirmation("vm:1"))
+	require.False(t, f.manager.IsProtected("vm:1"))
 }
 
 func TestAConfirmationRecovers(t *testing.T) {
@@ -187,7 +187,7 @@ func TestAConfirmationRecovers(t *testing.T) {
 	f.members["node2"] = false
 	f.guest("vm:4", "node2", ha.RequestStarted)
 	f.rounds(t, m, 30)
-	require.True(t, f.manager.WaitsForProof("vm:4"), "the node was seen again")
+	require.True(t, f.manager.AwaitsConfirmation("vm:4"), "the node was seen again")
 }
 
 func TestAConfirmationRecoversWhatWasFrozenForAReboot(t *testing.T) {
@@ -225,24 +225,24 @@ func TestExplainSaysThatAServiceWaitsForProof(t *testing.T) {
 	f, _ := stranded(t)
 	e, err := rationale.Explain(f, "vm:1")
 	require.NoError(t, err)
-	require.True(t, e.WaitingForProof)
+	require.True(t, e.AwaitsConfirmation)
 	require.Equal(t, []string{"'node2' is lost, and the guest may still run there without a watchdog: it waits for proof that the node is off"}, e.Because)
 	require.Equal(t, "'ha-manager fence confirm node2', once that node is off", e.Moves[0])
 	require.Nil(t, e.Fencing)
 
 	e, err = rationale.Explain(f, "vm:2")
 	require.NoError(t, err)
-	require.False(t, e.WaitingForProof)
-	require.False(t, e.Unguarded)
+	require.False(t, e.AwaitsConfirmation)
+	require.False(t, e.Unprotected)
 }
 
 // A live migration was reported as failed, but had moved the guest.
 func TestAGuestIsNotRelocatedToWhereItRuns(t *testing.T) {
-	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")})
+	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node2")})
 	f.guest("vm:1", "node3", ha.RequestStarted)
 	f.commands = "relocate vm:1 node3\n"
 	require.Len(t, about(f.rounds(t, m, 1), "already on node 'node3'"), 1)
-	require.False(t, f.manager.Guarded("vm:1"))
+	require.False(t, f.manager.IsProtected("vm:1"))
 }
 
 func TestAMasterThatHasLostItsLockTakesNoGuest(t *testing.T) {

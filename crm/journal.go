@@ -71,9 +71,9 @@ func (j *journal) logRepeated(e ha.Entry) {
 
 // noteProblem records that a problem persists, and reports whether it is new and has to be logged.
 func (j *journal) noteProblem(problem string) bool {
-	_, told := j.problems[problem]
+	_, reported := j.problems[problem]
 	j.problems[problem] = true
-	return !told
+	return !reported
 }
 
 func (j *journal) problem(e ha.Entry) {

@@ -39,7 +39,7 @@ func TestNoServiceMovesToANodeWhoseLRMIsSilent(t *testing.T) {
 
 func TestAnLRMThatWritesAgainTakesServices(t *testing.T) {
 	f, c := silentLRM(t)
-	f.lrms["node2"].Timestamp++ // its clock is far behind ours
+	f.lrms["node2"].Timestamp++ // its clock is far behind that of this node
 	mustIterate(t, c)
 	f.commands = "migrate vm:1 node2\n"
 	mustIterate(t, c)
@@ -81,7 +81,7 @@ func TestTheLockOfANodeWhoseLRMDiedWithoutItProvesNothing(t *testing.T) {
 		f.guest("vm:1", "node2", ha.RequestStarted)
 		f.manager = &ha.ManagerStatus{
 			NodeStatus:    map[string]ha.NodeState{"node2": ha.NodeOnline},
-			ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")},
+			ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node2")},
 		}
 		f.agentLock = func(string) bool { return true }
 		c := New(f, f.config())
@@ -130,7 +130,7 @@ func TestAGuestThatMayRunWithoutAWatchdogIsNotRecovered(t *testing.T) {
 	}
 }
 
-// Nothing tells that node from one that is cut off and runs the guest.
+// Nothing reports that node from one that is cut off and runs the guest.
 func TestAGuestThatIsAddedOnALostNodeNeedsAConfirmation(t *testing.T) {
 	f, m := managing(t, nil)
 	f.agentLock = func(string) bool { return true }
@@ -145,7 +145,7 @@ func TestAGuestThatIsAddedOnALostNodeNeedsAConfirmation(t *testing.T) {
 
 // A file that cannot be read says nothing about the lock, so the last known status counts.
 func TestANodeThatDiesWithAnUnreadableStatusIsFenced(t *testing.T) {
-	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")})
+	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node2")})
 	f.agentLock = func(string) bool { return true }
 	f.rounds(t, m, 1)
 	f.unreadable = brokenStatus()

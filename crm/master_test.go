@@ -46,7 +46,7 @@ func TestResignGoesOnWhenAPartOfItFails(t *testing.T) {
 	}, f.taken()[3:])
 }
 
-// The Perl daemon exits if the watchdog cannot be opened. Ours continues, but
+// The Perl daemon exits if the watchdog cannot be opened. pve-ha-go continues, but
 // it must leave the lock to a node that can work.
 func TestMasterWithoutAWatchdogLeavesTheLockToOthers(t *testing.T) {
 	f := newFake("node1")

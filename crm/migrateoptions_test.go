@@ -47,7 +47,7 @@ func TestAWaitingMoveIsWrittenAsEveryNodeCanReadIt(t *testing.T) {
 		{Manager: "8.4.14"}:                         three,
 		{Manager: "8.4.14", Daemons: release.Equal}: three,
 		{Manager: "9.3.1", Daemons: "5.2.5"}:        two,
-		{Manager: "9.3.1", MayBeOurs: true}:         two,
+		{Manager: "9.3.1", MayBeNative: true}:       two,
 	} {
 		f := inheriting(t, "", `{"node":"node1","state":"migrate","target":"node3","uid":"u"}`)
 		m, err := newMaster(releases{f, node3}, f.config())

@@ -21,10 +21,10 @@ func migrating(t *testing.T) (*fake, *Manager) {
 	return f, m
 }
 
-func requireService(t *testing.T, f *fake, state ha.ServiceState, node string, guarded bool) {
+func requireService(t *testing.T, f *fake, state ha.ServiceState, node string, isProtected bool) {
 	t.Helper()
 	s := f.manager.ServiceStatus["vm:1"]
-	require.Equal(t, ha.ServiceStatus{State: state, Node: node, Guarded: guarded}, ha.ServiceStatus{State: s.State, Node: s.Node, Guarded: f.manager.Guarded("vm:1")})
+	require.Equal(t, ha.ServiceStatus{State: state, Node: node, Guarded: isProtected}, ha.ServiceStatus{State: s.State, Node: s.Node, Guarded: f.manager.IsProtected("vm:1")})
 }
 
 func TestAVMWhoseSourceIsLostGoesToItsTarget(t *testing.T) {

@@ -143,5 +143,5 @@ func (m *monitor) tendDevices(needsOff func(node string) bool) {
 
 // fencedEvent is the record that a node is fenced.
 func fencedEvent(kind history.Kind, node string, by fence.Method) history.Event {
-	return history.Event{Kind: kind, Node: node, Fence: &history.Fence{Proof: string(by)}}
+	return history.Event{Kind: kind, Node: node, Fence: &history.Fence{Method: string(by)}}
 }

@@ -13,13 +13,13 @@ import (
 )
 
 // failover returns how long after a node was last seen its guest is recovered, if its lock is free.
-func failover(t *testing.T, farewell ha.Farewell, age ha.Epoch) ha.Epoch {
+func failover(t *testing.T, goingDown ha.Farewell, age ha.Epoch) ha.Epoch {
 	t.Helper()
 	r := newRack(t, fence.Config{FenceOptions: hacfg.DefaultFenceOptions()})
 	seen := r.now - masterRoundTime
 	r.now++
 	r.agentLock = func(string) bool { return true }
-	r.lrms["node3"] = &ha.LRMStatus{Mode: ha.ModeShutdown, Guests: guestList{}, WatchdogClosed: true, Farewell: farewell}
+	r.lrms["node3"] = &ha.LRMStatus{Mode: ha.ModeShutdown, Guests: guestList{}, WatchdogClosed: true, Farewell: goingDown}
 	r.setOnline(false)
 	r.lrms["node3"].Timestamp -= age
 	r.until(r.recovered("vm:1"))
@@ -36,21 +36,21 @@ func TestANodeThatHasSaidFarewellNeedsNoTimeToDie(t *testing.T) {
 
 func TestAServiceInErrorIsGuardedWhileItsGuestIsKnownToBeStopped(t *testing.T) {
 	for name, c := range map[string]struct {
-		guests  guestList
-		guarded bool
+		guests    guestList
+		protected bool
 	}{"not listed": {guestList{}, true}, "listed": {guestList{"vm:1": {}}, false}, "no list": {nil, false}} {
 		t.Run(name, func(t *testing.T) {
-			f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")})
+			f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node2")})
 			f.report("node2", "g", ha.ExitUnknownService)
 			f.lrms["node2"].Guests = c.guests
 			f.rounds(t, m, 2)
-			requireService(t, f, ha.Error, "node2", c.guarded)
+			requireService(t, f, ha.Error, "node2", c.protected)
 		})
 	}
 }
 
 func TestAShutdownOfTheClusterProvesADeathWhileThereIsTime(t *testing.T) {
-	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")})
+	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node2")})
 	f.members["node2"] = false
 	f.rounds(t, m, 3)
 	f.commands = fmt.Sprint("cluster-shutdown ", f.Now()+300)
@@ -60,7 +60,7 @@ func TestAShutdownOfTheClusterProvesADeathWhileThereIsTime(t *testing.T) {
 }
 
 func TestAGuestThatNoNodeCanTakeDefersNoDisarm(t *testing.T) {
-	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")})
+	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node2")})
 	f.rules = "node-affinity: pin\n\tresources vm:1\n\tnodes node2\n\tstrict 1\n"
 	f.members["node2"] = false
 	f.rounds(t, m, 30)
@@ -73,12 +73,12 @@ func TestAGuestThatNoNodeCanTakeDefersNoDisarm(t *testing.T) {
 }
 
 func TestAStoppedServiceOfAnAbsentNodeStaysGuardedOnlyIfItIsFrozen(t *testing.T) {
-	for mode, guarded := range map[string]bool{"freeze": true, "ignore": false} {
+	for mode, isProtected := range map[string]bool{"freeze": true, "ignore": false} {
 		f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node2", UID: "g", Guarded: true}})
 		f.want("vm:1", ha.RequestStopped)
 		f.members["node2"], f.commands = false, "disarm-ha "+mode
 		f.rounds(t, m, 2)
-		require.Equal(t, guarded, f.manager.Guarded("vm:1"), mode)
+		require.Equal(t, isProtected, f.manager.IsProtected("vm:1"), mode)
 	}
 }
 
@@ -120,7 +120,7 @@ func TestNoDeviceIsUsedForAStoppedGuestUntilItIsWanted(t *testing.T) {
 }
 
 func TestACommandWaitsForTheLRMOfANodeThatHasJustJoined(t *testing.T) {
-	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")})
+	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node2")})
 	f.members["node3"], f.silent = false, map[string]bool{"node3": true}
 	f.rounds(t, m, 20)
 	f.members["node3"], f.commands = true, "migrate vm:1 node3"

@@ -11,7 +11,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// following returns a slave in a cluster of three nodes that has seen all
+// following returns a standby CRM in a cluster of three nodes that has seen all
 // members. node2 is the master.
 func following(t *testing.T) (*fake, *CRM) {
 	t.Helper()
@@ -20,7 +20,7 @@ func following(t *testing.T) (*fake, *CRM) {
 	f.manager = &ha.ManagerStatus{
 		MasterNode:    "node2",
 		NodeStatus:    map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeOnline, "node3": ha.NodeOnline},
-		ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node3")},
+		ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node3")},
 	}
 	f.managerLock = func() bool { return false }
 	cfg := f.config()
@@ -62,7 +62,7 @@ func TestNextMasterKnowsWhoIsAwayForLong(t *testing.T) {
 	require.LessOrEqual(t, f.now-begin, ha.Epoch(120+10))
 }
 
-// While another node is known to hold the lock, a slave tries only once per
+// While another node is known to hold the lock, a standby CRM tries only once per
 // round. Otherwise it tries every second.
 func TestSlaveTriesOnceWhileAnotherNodeKeepsTheLock(t *testing.T) {
 	f, c := following(t)
@@ -114,7 +114,7 @@ func TestMasterResignsWhenItsStatusHasSettled(t *testing.T) {
 	require.Equal(t, written, f.manager, "it decides nothing any more")
 }
 
-// A slave that was cut off could not see the other nodes, so it gives each of
+// A standby CRM that was cut off could not see the other nodes, so it gives each of
 // them the full fence delay.
 func TestSlaveForgetsWhatItSawBeforeItWasCutOff(t *testing.T) {
 	for name, cut := range map[string]func(f *fake, off bool){

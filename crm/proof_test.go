@@ -58,7 +58,7 @@ func (r *rack) BreakAgentLock(string, ha.Epoch) bool {
 // newRack returns a rack whose master has seen all nodes.
 func newRack(t *testing.T, config fence.Config) *rack {
 	t.Helper()
-	f, _ := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node3")})
+	f, _ := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node3")})
 	f.fencing, f.agentLock = config, func(string) bool { return false }
 	r := &rack{fake: f, t: t, on: true}
 	r.crm = New(r, f.config())
@@ -66,7 +66,7 @@ func newRack(t *testing.T, config fence.Config) *rack {
 	return r
 }
 
-// withDevice returns a configuration in which a BMC is the only early proof.
+// withDevice returns a configuration in which a BMC is the only early confirmation.
 func withDevice(t *testing.T) fence.Config {
 	t.Helper()
 	devices, err := hacfg.ParseFenceStrictly("", []byte("device bmc bmc x=1\nconnect bmc node=node3 x=1\n"))
@@ -111,8 +111,8 @@ func (r *rack) failing(call string, when func() bool) {
 // refresh its lock unseen.
 func TestAReturnDuringTheAnnouncementBeginsThePromiseAnew(t *testing.T) {
 	r := newRack(t, fence.Config{FenceOptions: hacfg.DefaultFenceOptions()})
-	promised := ha.Timeouts{Grace: 0, Client: 15, Device: 5}
-	r.lrms["node3"].Promise, r.lrms["node3"].Watchdog = ha.PromiseKey(promised), promised
+	published := ha.Timeouts{Grace: 0, Client: 15, Device: 5}
+	r.lrms["node3"].Promise, r.lrms["node3"].Watchdog = ha.LegacyTimeoutKey(published), published
 	r.setOnline(false)
 	var returned ha.Epoch
 	r.onWrite = func(s *ha.ManagerStatus) {
@@ -123,7 +123,7 @@ func TestAReturnDuringTheAnnouncementBeginsThePromiseAnew(t *testing.T) {
 	}
 	r.onSteal = func(ha.SID, string) {
 		require.NotZero(t, returned)
-		require.Greater(t, r.now, returned+promised.Promise(), "the node may still run")
+		require.Greater(t, r.now, returned+published.SelfFenceTimeout(), "the node may still run")
 	}
 	r.until(r.recovered("vm:1"))
 }

@@ -49,7 +49,7 @@ func (r *recordedRun) record(e history.Event) {
 		text := fmt.Sprintf("%s %s>%s %s %s %s %s", e.SID, why.From, e.Node, why.Cause, why.Choice, strings.Join(why.Rules, ","), why.Leader)
 		r.events = append(r.events, strings.Join(strings.Fields(text), " "))
 	case e.Fence != nil:
-		r.events = append(r.events, e.Node+" fenced by "+e.Fence.Proof)
+		r.events = append(r.events, e.Node+" fenced by "+e.Fence.Method)
 	case e.Command != nil:
 		r.events = append(r.events, e.Command.Line+e.Command.Refusal)
 	}

@@ -33,7 +33,7 @@ func TestANodeThatReturnsWithoutItsGuestsIsFencedAtOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r, order := backInStateFence(t)
 			r.rolledBack = tc.rolledBack
-			r.lrms["node3"].Answer.Fence = ha.FenceAck{Order: order + tc.orderSuffix, ResetIn: tc.resetIn}
+			r.lrms["node3"].Answer.Fence = ha.FenceAck{Command: order + tc.orderSuffix, ResetIn: tc.resetIn}
 			end := r.now + 30
 			r.until(func() bool { return r.now > end })
 			require.Equal(t, tc.broken, r.broken)
@@ -44,7 +44,7 @@ func TestANodeThatReturnsWithoutItsGuestsIsFencedAtOnce(t *testing.T) {
 
 func TestAnAnnouncedResetLetsTheFreeLockCount(t *testing.T) {
 	r, order := backInStateFence(t)
-	r.lrms["node3"].Answer.Fence = ha.FenceAck{Order: order, ResetIn: 30}
+	r.lrms["node3"].Answer.Fence = ha.FenceAck{Command: order, ResetIn: 30}
 	r.setOnline(false) // before it could answer a sync barrier
 	r.rolledBack = true
 	announced := r.now

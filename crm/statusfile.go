@@ -52,7 +52,7 @@ func (f *statusFile) write() error {
 	if f.lock.Lapsed() || !f.env.EnsureCurrent() {
 		return errLockLost // another master may have written a newer one
 	}
-	f.publish(f.status, f.lock.Promise())
+	f.publish(f.status, f.lock.PublishedTimeouts())
 	defer f.hideWaitingOptions()()
 	imbalance := f.status.Imbalance
 	f.status.Timestamp, f.status.Imbalance = 0, nil // they are no reason to write
@@ -120,7 +120,7 @@ func (f *statusFile) retryFailedWrite() bool {
 }
 
 // hideWaitingOptions takes the options of waiting moves out of the status while a node may run one of
-// our releases that cannot read them. For that node the whole entry would be unreadable, and its
+// pve-ha-go releases that cannot read them. For that node the whole entry would be unreadable, and its
 // guest without a watchdog. The master keeps them in memory: restore puts them back.
 func (f *statusFile) hideWaitingOptions() (restore func()) {
 	waiting := map[*ha.ServiceStatus]ha.MigrateOptions{}
@@ -145,7 +145,7 @@ func (f *statusFile) hideWaitingOptions() (restore func()) {
 // release of the Perl stack can.
 func (f *statusFile) mayNotParseOptions(node string) bool {
 	packages, err := f.env.NodeRelease(node)
-	if err != nil || packages.MayBeOurs {
+	if err != nil || packages.MayBeNative {
 		return true
 	}
 	knows, _ := packages.Knows(release.MigrateOptions)

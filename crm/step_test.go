@@ -394,6 +394,6 @@ func TestServicesOfANodeThatWasCutOffBeforeItsLRMHadItsLockAreNotRecovered(t *te
 		f.members["node2"], f.lrms["node2"].State = false, state
 		f.rounds(t, m, 30)
 		require.Equal(t, "node2", f.services["vm:1"].Node, state)
-		require.True(t, f.manager.WaitsForProof("vm:1"), state)
+		require.True(t, f.manager.AwaitsConfirmation("vm:1"), state)
 	}
 }

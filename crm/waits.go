@@ -39,7 +39,7 @@ func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, trace *decide.Trace,
 			continue
 		}
 		if s.State != ha.Fence && offline && (!s.Guarded || in.SplitBrainRisk != "") {
-			waits[sid] = ha.WaitProof.UntilEvent(s.Node) // a fence device may still confirm the power-off
+			waits[sid] = ha.WaitConfirmation.UntilEvent(s.Node) // a fence device may still confirm the power-off
 			continue
 		}
 		if !byNode[s.Node].Holds() {

@@ -11,7 +11,7 @@ import (
 const fencingRemedy = "It ends by itself. If it does not, see 'journalctl -u pve-ha-crm' on the master"
 
 func TestTheMasterPublishesWhyARecoveryWaits(t *testing.T) {
-	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node3"), "vm:2": guardedOn("node1")})
+	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node3"), "vm:2": protectedOn("node1")})
 	f.rules = "node-affinity: home\n\tresources vm:1\n\tnodes node3\n\tstrict 1\n"
 	f.rounds(t, m, 1)
 	require.Empty(t, f.manager.Proofs.Waits)

@@ -83,7 +83,7 @@ func clockAhead(c watched) { c.lrm["node2"].Timestamp += 9 }
 
 func missingGuest(c watched) { c.Files[store.ResourcesFile] += "vm: 999\n" }
 
-func unguardedGuest(c watched) { c.manager.ServiceStatus["ct:200"].Guarded = false }
+func unprotectedGuest(c watched) { c.manager.ServiceStatus["ct:200"].Guarded = false }
 
 func deadInside(c watched) {
 	c.lrm["node2"].Health = map[ha.SID]ha.GuestHealth{"ct:200": {Verdict: ha.VerdictDead}}
@@ -95,7 +95,7 @@ func TestAnAcceptedWarningHidesNoOther(t *testing.T) {
 		"CRITICAL - offline: node2": accepting("node-offline node2", offline("node2")),
 		"WARNING - not protected by the watchdog: ct:200; health check fails (accepted): ct:200": accepting("ailing ct:200", func(c watched) {
 			deadInside(c)
-			unguardedGuest(c)
+			unprotectedGuest(c)
 		}),
 	} {
 		text, _, _ := strings.Cut(watchedLab(change).call("status", "--check").stdout, " | ")

@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	rollCall  = "node1 crm a\nnode1 lrm b\n"
-	qdevice   = "quorum {\n device {\n model: net\n }\n}\n"
-	awayText  = "no guest is started while node 'node2' is away, which may have continued alone and have newer files. "
-	waitText  = awayText + "Bring it back. If it stays off, run 'ha-manager fence confirm node2'"
-	keepItOff = "Keep node 'node2' off until it can reach this node again."
+	barrierFile = "node1 crm a\nnode1 lrm b\n"
+	qdevice     = "quorum {\n device {\n model: net\n }\n}\n"
+	awayText    = "no guest is started while node 'node2' is away, which may have continued alone and have newer files. "
+	waitText    = awayText + "Bring it back. If it stays off, run 'ha-manager fence confirm node2'"
+	keepItOff   = "Keep node 'node2' off until it can reach this node again."
 )
 
 // pair makes it two nodes with a QDevice, of which node2 is offline.
@@ -35,7 +35,7 @@ func pair(c watched) {
 // bootedAlone is that pair after a power cut. node1 has waited for ten minutes.
 func bootedAlone(c watched) {
 	pair(c)
-	c.Files[store.BarrierFile], c.manager.Timestamp, c.lrm["node2"].Timestamp = rollCall, c.manager.Timestamp-900, c.manager.Timestamp-900
+	c.Files[store.BarrierFile], c.manager.Timestamp, c.lrm["node2"].Timestamp = barrierFile, c.manager.Timestamp-900, c.manager.Timestamp-900
 	own := c.lrm["node1"]
 	own.State, own.Timestamp, own.Answer.Awaits = ha.LRMWaitForAgentLock, own.Timestamp-600, []string{"node2"}
 }
@@ -207,7 +207,7 @@ func TestConfirmAnswersTheRollCall(t *testing.T) {
 		m               *Memory
 		written, queued bool
 	}{
-		"with a master":           {watchedLab(func(c watched) { pair(c); c.Files[store.BarrierFile] = rollCall }), true, true},
+		"with a master":           {watchedLab(func(c watched) { pair(c); c.Files[store.BarrierFile] = barrierFile }), true, true},
 		"without a roll call":     {watchedLab(pair), false, true},
 		"without a master":        {aloneLab(), true, true},
 		"before the first master": {aloneLab(neverAMaster), true, true},
@@ -219,7 +219,7 @@ func TestConfirmAnswersTheRollCall(t *testing.T) {
 		require.Equal(t, test.m.LockErr == nil && (test.written || test.queued), a.exit == 0, name)
 		lrm, err := ha.ParseLRMStatus("lrm_status", []byte(test.m.Files[store.LRMStatusFile("node2")]))
 		require.NoError(t, err)
-		want := barrier.Confirmation(given, "node2", []byte(rollCall), lrm)
+		want := barrier.Confirmation(given, "node2", []byte(barrierFile), lrm)
 		require.Equal(t, test.written, test.m.Files[store.ConfirmedFile("node2")] == string(want), name)
 		require.Equal(t, test.written, test.m.Files[store.ConfirmedFile("node2")] != "", name)
 		require.Equal(t, test.queued, test.m.Files[commandsFile] != "", name)
@@ -249,7 +249,7 @@ func TestConfirmSaysWhenANodeMustStayOff(t *testing.T) {
 
 func TestConfirmWaitsWithoutAMaster(t *testing.T) {
 	recovers := func(c watched) { c.manager.ServiceStatus["ct:200"].Node = "node1" }
-	doubts := func(c watched) { c.manager.Proofs.Waiting = []ha.SID{"ct:200"} }
+	uncertainties := func(c watched) { c.manager.Proofs.Waiting = []ha.SID{"ct:200"} }
 	for name, test := range map[string]struct {
 		before, master func(watched) // without the second, none comes
 		deaf           bool
@@ -257,7 +257,7 @@ func TestConfirmWaitsWithoutAMaster(t *testing.T) {
 	}{
 		"recovered":                   {before: timed, master: recovers},
 		"after a Perl master":         {before: perlMaster, master: recovers},
-		"the new master needs it too": {before: perlMaster, master: doubts, failure: "run 'ha-manager fence confirm node2' once more"},
+		"the new master needs it too": {before: perlMaster, master: uncertainties, failure: "run 'ha-manager fence confirm node2' once more"},
 		"no master is needed":         {before: withoutServices},
 		"no master comes":             {before: timed, failure: "- waiting for a master"},
 		"the LRM does not read it":    {before: timed, deaf: true, failure: "the wait for node 'node2' has not ended"},

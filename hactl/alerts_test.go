@@ -124,7 +124,7 @@ var troubles = []trouble{
 	{name: "accepted for another clock", change: accepting("clocks node3", clockAhead), alerts: []string{"ClocksDiffer"}},
 	{name: "no guest", change: missingGuest, alerts: []string{"ServiceStuck qemu/999"}},
 	{name: "accepted: no guest", change: accepting("no-guest vm:999", missingGuest)},
-	{name: "accepted: unguarded", change: accepting("unguarded node2", unguardedGuest)},
+	{name: "accepted: unguarded", change: accepting("unguarded node2", unprotectedGuest)},
 	{name: "accepted: a loss", change: accepting("quorum-margin node2", func(c watched) { c.Exports.Fatal = "node2" })},
 	{name: "no link", change: linkDown("node2"), alerts: []string{"NodeCannotServe node2"}},
 	{name: "no link on a standby node", change: linkDown("node3"), alerts: []string{"NodeDegraded node3"}},
@@ -210,9 +210,9 @@ func TestPrometheusFiresEachAlert(t *testing.T) {
 		input = append(input, troubles[0].scrapes("other", "node1")...)
 		want := []object{}
 		for _, alert := range tr.alerts {
-			name, which, told := strings.Cut(alert, " ")
+			name, which, reported := strings.Cut(alert, " ")
 			labels := `alertname="PveHa` + name + `",cluster="lab"`
-			if told {
+			if reported {
 				labels += `,which="` + which + `"`
 			}
 			want, fired = append(want, object{"labels": "{" + labels + "}", "value": 1}), append(fired, "PveHa"+name)

@@ -36,7 +36,7 @@ type site struct {
 	offline string
 	usage   string
 	memory  map[string]map[string]string
-	record  string // folder of the history
+	record  string // directory of the history
 	machine func(context.Context) *doctor.Machine
 }
 
@@ -47,7 +47,7 @@ func newSite(t *testing.T) *site {
 	s := &site{t: t, now: now, lrms: map[string]*ha.LRMStatus{}, memory: map[string]map[string]string{}, record: t.TempDir()}
 	s.files = map[string]string{"storage.cfg": "rbd: ceph\n\nlvmthin: thin\n\nzfspool: tank\n\nnfs: nas\n\tnodes node2,node3\n"}
 	s.status = &ha.ManagerStatus{
-		MasterNode: "node1", Timestamp: ha.Epoch(now.Unix()), Proofs: &ha.Proofs{}, Promise: ha.PromiseKey(ha.DefaultTimeouts), Watchdog: ha.DefaultTimeouts,
+		MasterNode: "node1", Timestamp: ha.Epoch(now.Unix()), Proofs: &ha.Proofs{}, Promise: ha.LegacyTimeoutKey(ha.DefaultTimeouts), Watchdog: ha.DefaultTimeouts,
 		NodeStatus: map[string]ha.NodeState{}, ServiceStatus: map[ha.SID]*ha.ServiceStatus{},
 	}
 	for _, node := range siteNodes {
@@ -66,12 +66,12 @@ func newSite(t *testing.T) *site {
 
 // guest adds a running guest that is not under HA.
 func (s *site) guest(sid ha.SID, node, config string) {
-	kind, folder := "qemu", "qemu-server"
+	kind, dir := "qemu", "qemu-server"
 	if sid.Type() == "ct" {
-		kind, folder = "lxc", "lxc"
+		kind, dir = "lxc", "lxc"
 	}
 	s.guests = append(s.guests, sid.Name()+" "+kind+" "+node)
-	s.files["nodes/"+node+"/"+folder+"/"+sid.Name()+".conf"] = config + "\n"
+	s.files["nodes/"+node+"/"+dir+"/"+sid.Name()+".conf"] = config + "\n"
 	s.usage += fmt.Sprintf("pve-vm-9.0/%s:100:name:running:0:%d\n", sid.Name(), s.now.Unix())
 	if memory, given := strings.CutPrefix(config, "memory: "); given {
 		s.memory[sid.Name()] = map[string]string{"memory": memory}

@@ -14,7 +14,7 @@ import (
 	"pveha/internal/store"
 )
 
-// outageLab is a cluster under a master of ours, with vm:100 on node1 and vm:101 on node2.
+// outageLab is a cluster under a pve-ha-go master, with vm:100 on node1 and vm:101 on node2.
 type outageLab struct {
 	*Memory
 	status ha.ManagerStatus
@@ -64,9 +64,9 @@ func (o *outageLab) write() {
 	o.Files[store.ManagerStatusFile] = string(o.status.Encode())
 }
 
-func (o *outageLab) play(story map[int]func()) {
+func (o *outageLab) play(journal map[int]func()) {
 	o.OnSleep = func() {
-		if change := story[int(o.Time.Sub(testTime).Seconds())]; change != nil {
+		if change := journal[int(o.Time.Sub(testTime).Seconds())]; change != nil {
 			change()
 		}
 		o.write()
@@ -110,8 +110,8 @@ The nodes can be switched off in any order;
 
 func TestClusterShutdownSaysWhatWentWrong(t *testing.T) {
 	for want, test := range map[string]struct {
-		exit  int
-		story func(o *outageLab) map[int]func()
+		exit     int
+		scenario func(o *outageLab) map[int]func()
 	}{
 		"not done after 60 s; the request stays active\n- 2 of 2 guests stopped\n- the watchdog is still open on node1, node2\n": {
 			cli.ExitProblem, func(o *outageLab) map[int]func() {
@@ -129,7 +129,7 @@ func TestClusterShutdownSaysWhatWentWrong(t *testing.T) {
 		}},
 	} {
 		o := newOutageLab()
-		o.play(test.story(o))
+		o.play(test.scenario(o))
 		a := o.call("cluster", "shutdown", "--timeout", "60")
 		require.Contains(t, a.stderr, want)
 		require.Equal(t, test.exit, a.exit, want)

@@ -110,7 +110,7 @@ func TestBashAsksTheCommand(t *testing.T) {
 	path, asked := shellCommand(t)
 	file := filepath.Join(t.TempDir(), "ha-manager.bash")
 	require.NoError(t, os.WriteFile(file, []byte(BashCompletion()), 0o600))
-	// Two tabs in an interactive shell, as a person would press them.
+	// Two tabs in an interactive shell, as the administrator would press them.
 	cmd := exec.Command("bash", "--norc", "--noprofile", "-i")
 	cmd.Env = []string{"PATH=" + path, "TERM=dumb", "HOME=/nonexistent", "INPUTRC=/dev/null"}
 	cmd.Stdin = strings.NewReader(". " + file + "\nha-manager stat\t\nha-manager set vm:1\t\nexit\n")

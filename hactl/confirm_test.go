@@ -15,7 +15,7 @@ import (
 
 const commandsFile = "ha/crm_commands"
 
-// waitingLab returns a cluster that has lost node2, where vm:101 waits for proof. change may
+// waitingLab returns a cluster that has lost node2, where vm:101 waits for a confirmation. change may
 // edit the status of the master.
 func waitingLab(change func(*ha.ManagerStatus)) *Memory {
 	m, now := lab(), ha.Epoch(testTime.Unix())
@@ -65,7 +65,7 @@ func TestConfirmAsks(t *testing.T) {
 	}
 }
 
-// typing is a person at whose answer something happens.
+// typing is the administrator at whose answer something happens.
 type typing func() string
 
 func (do typing) Read(b []byte) (int, error) { return copy(b, do()), io.EOF }

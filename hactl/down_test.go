@@ -15,10 +15,10 @@ import (
 	"pveha/hactl/internal/cli"
 )
 
-// waysDown has the two ways in which pmxcfs is down, with what the Perl command and ours say then.
+// waysDown has the two ways in which pmxcfs is down, with what the Perl command and pve-ha-go say then.
 var waysDown = []struct {
-	err        error
-	perl, ours string
+	err          error
+	perl, native string
 }{
 	{
 		fmt.Errorf("%w: %w", cli.ErrUnreachable, syscall.ECONNREFUSED),
@@ -80,7 +80,7 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 			a := callWithout(t, down.err, args...)
 			require.NotContains(t, a.stdout+a.stderr, down.perl, args)
 			if a.exit != cli.ExitOK {
-				require.Contains(t, a.stdout+a.stderr, down.ours, args)
+				require.Contains(t, a.stdout+a.stderr, down.native, args)
 			}
 		}
 		for i := range program.Commands {
@@ -91,7 +91,7 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 				standalone(args)
 				continue
 			case c.New:
-				require.Equal(t, answer{stderr: down.ours, exit: cli.ExitFailed}, callWithout(t, down.err, args...), args)
+				require.Equal(t, answer{stderr: down.native, exit: cli.ExitFailed}, callWithout(t, down.err, args...), args)
 			default:
 				require.Equal(t, answer{stderr: down.perl, exit: cli.ExitFailed}, callWithout(t, down.err, args...), args)
 			}
@@ -102,7 +102,7 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 					require.Equal(t, cmdline.Boolean, o.Kind, with)
 					standalone(with)
 				case o.New && o.Needs == "":
-					require.Equal(t, answer{stderr: down.ours, exit: cli.ExitFailed}, callWithout(t, down.err, with...), with)
+					require.Equal(t, answer{stderr: down.native, exit: cli.ExitFailed}, callWithout(t, down.err, with...), with)
 				}
 			}
 		}
@@ -129,7 +129,7 @@ func TestStandaloneOptionCountsOnlyWhenItIsOn(t *testing.T) {
 	for _, down := range waysDown {
 		err := cli.NewQuery(cli.ReadEnv{Cluster: &Memory{AccessErr: down.err}}, Stdio{}).Reach(t.Context())
 		require.ErrorIs(t, err, down.err)
-		require.Equal(t, down.ours, cli.ErrorText(err))
+		require.Equal(t, down.native, cli.ErrorText(err))
 	}
 	require.NoError(t, cli.NewQuery(cli.ReadEnv{Cluster: lab()}, Stdio{}).Reach(t.Context()))
 }

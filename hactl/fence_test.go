@@ -36,8 +36,8 @@ connect pdu:2 node=node2 plug=off
 		},
 		Fencing: map[string]ha.FenceRecord{"node2": {By: "node1", Device: "pdu", Step: ha.FenceConfirming, Time: now, Error: "no answer"}},
 	}).Encode())
-	for node, promise := range map[string]ha.Timeouts{"node1": ha.DefaultTimeouts, "node2": {Client: 26, Device: 5}, "node3": {}} {
-		status := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Promise: ha.PromiseKey(promise), Watchdog: promise}
+	for node, selfFenceTimeout := range map[string]ha.Timeouts{"node1": ha.DefaultTimeouts, "node2": {Client: 26, Device: 5}, "node3": {}} {
+		status := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Promise: ha.LegacyTimeoutKey(selfFenceTimeout), Watchdog: selfFenceTimeout}
 		status.HardwareFencing = status.Promise > 0
 		m.Files["nodes/"+node+"/lrm_status"] = string(status.Encode())
 	}

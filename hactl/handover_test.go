@@ -34,7 +34,7 @@ func (p *perlCommand) Exec(args []string) error {
 var callsOfTomorrow = []string{
 	"drain node1", // a command
 	"--help",      // or an option in its place
-	"group list",  // that is the beginning of several of ours
+	"group list",  // that is the beginning of several of pve-ha-go
 	"expl",        // or of one that has no short form
 	"rules check", // a subcommand
 	"ru check",    // of a shortened command
@@ -42,7 +42,7 @@ var callsOfTomorrow = []string{
 	"migrate vm:100 node2 --bwlimit 100", // an option
 	"crm mig vm:100 node2 -bwlimit=100",
 	"migrate vm:100 node2 --with-conntrack-state 1 --bwlimit 100",
-	"relocate vm:100 node2 --skip-config-check 1",   // that ours has for another command
+	"relocate vm:100 node2 --skip-config-check 1",   // that pve-ha-go has for another command
 	"migrate ct:200 node2 --with-conntrack-state 1", // or another type
 	"migrate vm:100 node2 --timeout 30",             // or only together with --wait
 	"set vm:100 --max 3",                            // or that is the beginning of several
@@ -75,7 +75,7 @@ func TestUnknownCallsGoToANewerPerlCommand(t *testing.T) {
 	}
 }
 
-// What is handed over is nothing that ours would have done.
+// What is handed over is nothing that pve-ha-go would have done.
 func TestOursRefusesWhatItHandsOver(t *testing.T) {
 	for _, call := range callsOfTomorrow {
 		m := lab()
@@ -92,7 +92,7 @@ func TestKnownCallsDoNotLookForThePerlCommand(t *testing.T) {
 		"migrate 100 node2 --with 0 -skip", "migrate vm:100 node2 --wait --timeout 5", "set vm:100 --delete comment,max_restart",
 		"rules set node-affinity r1 --delete strict", "remove vm:999", "add vm:102 --comment pod:7",
 		"set vm:100 --comment " + strings.Repeat("é", program.Lookup("add").Option("comment").MaxChars),
-		"explain", "lint --all", "fence test node1 node2", // mistakes in commands that only ours has
+		"explain", "lint --all", "fence test node1 node2", // mistakes in commands that only pve-ha-go has
 	} {
 		perl := &perlCommand{version: "5.9"}
 		require.Empty(t, HandOver(perl, strings.Fields(call)), call)
@@ -102,7 +102,7 @@ func TestKnownCallsDoNotLookForThePerlCommand(t *testing.T) {
 
 // The Perl command would complain of our option, and without it the call would mean something else.
 func TestCallWithAPartOfOursIsNotHandedOver(t *testing.T) {
-	for call, ours := range map[string]string{
+	for call, native := range map[string]string{
 		"migrate vm:100 node2 --wait --bwlimit 100":             "--wait",
 		"migrate vm:100 node2 --bwlimit 100 --timeout 9 --wait": "--wait",
 		"status --json --all":                                   "--json",
@@ -110,7 +110,7 @@ func TestCallWithAPartOfOursIsNotHandedOver(t *testing.T) {
 		"help watchdog feed":                                    "watchdog",
 	} {
 		perl := &perlCommand{version: "5.9"}
-		require.Equal(t, "pve-ha-manager 5.9 is installed and may know more, but a call with '"+ours+"' is not handed to it; its command is /perl",
+		require.Equal(t, "pve-ha-manager 5.9 is installed and may know more, but a call with '"+native+"' is not handed to it; its command is /perl",
 			HandOver(perl, strings.Fields(call)))
 		require.Empty(t, perl.calls, call)
 		require.Empty(t, HandOver(&perlCommand{}, strings.Fields(call)), call)

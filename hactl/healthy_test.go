@@ -12,7 +12,7 @@ import (
 )
 
 // Scripts search the status for words such as master, fence and error. So a healthy cluster has the
-// lines of the Perl command and no others, with every combination of what only our stack has.
+// lines of the Perl command and no others, with every combination of what only pve-ha-go has.
 func TestHealthyClusterHasTheLinesOfThePerlCommand(t *testing.T) {
 	const want = `quorum OK
 master node1 (active, Sat Nov 21 21:29:09 2026)
@@ -41,7 +41,7 @@ service vm:100 (node1, started)
 		{func(c cluster) { c.Watchdog = wdconfig.Settings{wdconfig.Profile: "fast"} }},
 		{func(c cluster) { c.lrm.HardwareFencing, c.lrm.Release, c.lrm.Guards = true, "5.2.8", []string{"a"} }},
 		{func(c cluster) {
-			c.lrm.Promise, c.lrm.Watchdog, c.manager.Promise, c.manager.Watchdog = ha.PromiseKey(fast), fast, ha.PromiseKey(fast), fast
+			c.lrm.Promise, c.lrm.Watchdog, c.manager.Promise, c.manager.Watchdog = ha.LegacyTimeoutKey(fast), fast, ha.LegacyTimeoutKey(fast), fast
 		}},
 		{
 			func(c cluster) { c.manager.Proofs = &ha.Proofs{} },

@@ -64,7 +64,7 @@ var hostileFiles = map[string][]string{
 	},
 }
 
-// hostileCluster is a folder that looks like the mount of a cluster, whose fence agent fails with a text.
+// hostileCluster is a directory that looks like the mount of a cluster, whose fence agent fails with a text.
 type hostileCluster struct {
 	t    *testing.T
 	root string

@@ -62,9 +62,9 @@ func marked(text string) []string {
 func TestListsNameRulesThatAreNotUnderstood(t *testing.T) {
 	m := lab()
 	m.Files["ha/rules.cfg"] = "node-affinity: r1\n\tnodes node1\n\tresources vm:100\n\tzzz 1\n\nnode-affinity: r2\n\tnodes node1\n\tresources vm:101\n\n"
-	const told = "rule 'r1' is not applied: unknown property 'zzz' (/etc/pve/ha/rules.cfg line 4)\n"
+	const reported = "rule 'r1' is not applied: unknown property 'zzz' (/etc/pve/ha/rules.cfg line 4)\n"
 	for _, args := range []string{"rules list", "rules config", "status"} {
-		require.Contains(t, m.call(strings.Fields(args)...).stderr, told, args)
+		require.Contains(t, m.call(strings.Fields(args)...).stderr, reported, args)
 	}
 	a := m.call("rules", "config", "--noborder", "--noheader")
 	require.Equal(t, "1       ignored (not understood) r1   node-affinity vm:100    \n"+

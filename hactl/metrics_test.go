@@ -68,12 +68,12 @@ func (m *Memory) metrics(args ...string) answer {
 	return answer{out.String(), problems.String(), exit}
 }
 
-// counting gives a cluster daemons that promise, and have counted nothing yet.
+// counting gives a cluster daemons that publish their timeouts, and have counted nothing yet.
 func counting(c watched) {
 	c.Exports.Daemons = map[history.Program]*counters.Counts{history.CRM: counters.NewCounts(), history.LRM: counters.NewCounts()}
 	fast := ha.Timeouts{Client: 26, Device: 5}
-	c.manager.Promise, c.manager.Watchdog = ha.PromiseKey(fast), fast
-	c.lrm["node2"].Promise, c.lrm["node2"].Watchdog = ha.PromiseKey(fast), fast
+	c.manager.Promise, c.manager.Watchdog = ha.LegacyTimeoutKey(fast), fast
+	c.lrm["node2"].Promise, c.lrm["node2"].Watchdog = ha.LegacyTimeoutKey(fast), fast
 }
 
 // eventful is a cluster in which every metric has a sample.

@@ -21,7 +21,7 @@ func TestAnAcceptedWarningQuietsTheCheck(t *testing.T) {
 		"rules-file":          func(c watched) { c.Files[store.RulesFile] = "newer-type: pin\n\tresources vm:100\n" },
 		"clocks":              clockAhead,
 		"no-guest":            missingGuest,
-		"unguarded":           unguardedGuest,
+		"unguarded":           unprotectedGuest,
 		"ailing":              deadInside,
 		"node-awaited-timed": func(c watched) {
 			bootedAlone(c)

@@ -86,7 +86,7 @@ func TestEveryOptionOfAMigrationIsPassedOnAndDocumented(t *testing.T) {
 	}
 }
 
-// The files of the masters differ as in their sources. Ours sort the keys; with "promises: 0" our
+// The files of the masters differ as in their sources. Those of pve-ha-go sort the keys; with "promises: 0" our
 // release 0.9.0 writes none of its own.
 func TestCommandHasAFormThatTheMasterCanRead(t *testing.T) {
 	const (
@@ -96,8 +96,8 @@ func TestCommandHasAFormThatTheMasterCanRead(t *testing.T) {
 		now      = `"timestamp":1795296549`
 		perl     = `{` + entry + nodes + now + `}`
 		silent   = `{` + nodes + entry + now + `}`
-		promises = `{` + nodes + `"promise":92,` + entry + now + `}`
-		proofs   = `{` + nodes + `"proofs":{},` + entry + now + `}`
+		timeouts = `{` + nodes + `"promise":92,` + entry + now + `}`
+		records  = `{` + nodes + `"proofs":{},` + entry + now + `}`
 
 		earlier = "the master on node 'node2' runs a release of pve-ha-go that does not know options of a migration"
 		nobody  = "there is no active master, and the next one may not know options of a migration"
@@ -106,27 +106,27 @@ func TestCommandHasAFormThatTheMasterCanRead(t *testing.T) {
 	for name, test := range map[string]struct {
 		manager, lrm, version string
 		age                   time.Duration
-		doubt                 string
+		uncertainty           string
 	}{
 		"Perl 9.3":                         {manager: perl, version: "9.3.1"},
 		"the first Perl that can":          {manager: perl, version: "9.2.31"},
-		"the last Perl that cannot":        {manager: perl, version: "9.2.30", doubt: older},
-		"Perl, release unknown":            {manager: perl, doubt: "the release of the master on node 'node2' is not known"},
-		"old Perl beside our LRM":          {manager: perl, lrm: `"release":"5.2.8",`, version: "9.2.30", doubt: older},
-		"ours on 9.3":                      {manager: proofs, lrm: `"release":"5.2.8",`, version: "9.3.1"},
-		"ours on 8":                        {manager: proofs, lrm: `"release":"5.2.8",`, version: "8.4.1"},
-		"ours, packages unknown":           {manager: proofs, lrm: `"release":"5.2.8",`},
-		"a later one of ours":              {manager: proofs, lrm: `"release":"5.10.0",`, version: "9.3.1"},
-		"ours beside the Perl LRM":         {manager: proofs, version: "9.3.1", doubt: earlier},
-		"0.9 on 8":                         {manager: promises, lrm: `"release":"5.2.5",`, version: "8.4.1", doubt: earlier},
-		"0.9":                              {manager: promises, lrm: `"promise":92,`, version: "9.3.1", doubt: earlier},
-		"0.9 with an idle LRM":             {manager: promises, version: "9.3.1", doubt: earlier},
-		"0.9 without promises":             {manager: silent, version: "9.3.1", doubt: earlier},
-		"0.9 with an entry that it copies": {manager: `{` + nodes + copied + now + `}`, version: "9.3.1", doubt: earlier},
+		"the last Perl that cannot":        {manager: perl, version: "9.2.30", uncertainty: older},
+		"Perl, release unknown":            {manager: perl, uncertainty: "the release of the master on node 'node2' is not known"},
+		"old Perl beside our LRM":          {manager: perl, lrm: `"release":"5.2.8",`, version: "9.2.30", uncertainty: older},
+		"ours on 9.3":                      {manager: records, lrm: `"release":"5.2.8",`, version: "9.3.1"},
+		"ours on 8":                        {manager: records, lrm: `"release":"5.2.8",`, version: "8.4.1"},
+		"ours, packages unknown":           {manager: records, lrm: `"release":"5.2.8",`},
+		"a later one of ours":              {manager: records, lrm: `"release":"5.10.0",`, version: "9.3.1"},
+		"ours beside the Perl LRM":         {manager: records, version: "9.3.1", uncertainty: earlier},
+		"0.9 on 8":                         {manager: timeouts, lrm: `"release":"5.2.5",`, version: "8.4.1", uncertainty: earlier},
+		"0.9":                              {manager: timeouts, lrm: `"promise":92,`, version: "9.3.1", uncertainty: earlier},
+		"0.9 with an idle LRM":             {manager: timeouts, version: "9.3.1", uncertainty: earlier},
+		"0.9 without promises":             {manager: silent, version: "9.3.1", uncertainty: earlier},
+		"0.9 with an entry that it copies": {manager: `{` + nodes + copied + now + `}`, version: "9.3.1", uncertainty: earlier},
 		"Perl with such an entry":          {manager: `{` + copied + nodes + now + `}`, version: "9.3.1"},
-		"no status":                        {version: "9.3.1", doubt: nobody},
-		"no master":                        {manager: `{}`, version: "9.3.1", doubt: nobody},
-		"a dead master":                    {manager: perl, version: "9.3.1", age: time.Minute, doubt: nobody},
+		"no status":                        {version: "9.3.1", uncertainty: nobody},
+		"no master":                        {manager: `{}`, version: "9.3.1", uncertainty: nobody},
+		"a dead master":                    {manager: perl, version: "9.3.1", age: time.Minute, uncertainty: nobody},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := labOf93() // the other nodes do not count
@@ -134,8 +134,8 @@ func TestCommandHasAFormThatTheMasterCanRead(t *testing.T) {
 			m.Files[store.ManagerStatusFile] = test.manager
 			m.Files[store.LRMStatusFile("node2")] = `{` + test.lrm + `"mode":"active","results":{},"state":"active",` + now + `}`
 			want, queued := answer{}, withOptions("vm:100", `"skip-config-check":0,"with-conntrack-state":1`)
-			if test.doubt != "" {
-				want.stderr = "migration requested without skip-config-check=0, with-conntrack-state=1: " + test.doubt + "\n"
+			if test.uncertainty != "" {
+				want.stderr = "migration requested without skip-config-check=0, with-conntrack-state=1: " + test.uncertainty + "\n"
 				queued = "migrate vm:100 node2\n"
 			}
 			require.Equal(t, want, m.call("migrate", "vm:100", "node2", "--skip-config-check", "0", "--with-conntrack-state", "1"))

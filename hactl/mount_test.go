@@ -197,11 +197,11 @@ func TestNothingIsLeftBehindOnTheMount(t *testing.T) {
 	m.write("ha/resources.cfg", twoResources)
 	_, stderr, err := m.run("node1", "", "set", "vm:100", "--state", "stopped")
 	require.NoError(t, err, stderr)
-	for _, folder := range []string{"ha", "priv/lock"} {
-		entries, err := os.ReadDir(filepath.Join(m.mounts.Path("node1"), folder))
+	for _, dir := range []string{"ha", "priv/lock"} {
+		entries, err := os.ReadDir(filepath.Join(m.mounts.Path("node1"), dir))
 		require.NoError(t, err)
 		for _, e := range entries {
-			require.Equal(t, "resources.cfg", e.Name(), "in %s", folder)
+			require.Equal(t, "resources.cfg", e.Name(), "in %s", dir)
 		}
 	}
 }

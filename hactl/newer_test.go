@@ -80,7 +80,7 @@ func TestValueOfAnUnknownShapeCostsOnlyItsField(t *testing.T) {
 	}
 }
 
-// A state that ours does not know may be a step of the move, however long it lasts.
+// A state that pve-ha-go does not know may be a step of the move, however long it lasts.
 func TestWaitFollowsAMoveOfANewerMaster(t *testing.T) {
 	for _, field := range []string{
 		`"cmd":["migrate","node3",{}]`, `"migrate-options":{"a":1}`, `"cmd":{"task":"migrate"}`, `"target":["node2"]`, `"state":{"is":"migrate"}`, `"state":"precopy"`,

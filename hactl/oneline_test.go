@@ -120,12 +120,12 @@ func PrintingLab(command string) cli.Env {
 
 func TestCommandThatChangesSomethingAnswersAProgram(t *testing.T) {
 	m := watchedLab(func(c watched) { c.Offline = []string{"node2"} })
-	forPeople := watchedLab(func(c watched) { c.Offline = []string{"node2"} }).must(t, "fence confirm node2 --yes").stdout
+	asText := watchedLab(func(c watched) { c.Offline = []string{"node2"} }).must(t, "fence confirm node2 --yes").stdout
 	a := m.must(t, "fence confirm node2 --yes --json")
 	var got cli.Outcome
 	require.NoError(t, json.Unmarshal([]byte(a.stdout), &got))
-	require.Equal(t, cli.Outcome{Done: true, Messages: strings.FieldsFunc(forPeople, func(r rune) bool { return r == '\n' })}, got)
-	require.Equal(t, forPeople, a.stderr, "a person who is asked sees why")
+	require.Equal(t, cli.Outcome{Done: true, Messages: strings.FieldsFunc(asText, func(r rune) bool { return r == '\n' })}, got)
+	require.Equal(t, asText, a.stderr, "a person who is asked sees why")
 
 	a = m.call("migrate", "vm:100", "node3", "--wait", "--timeout", "1", "--output-format", "json")
 	require.Equal(t, cli.ExitProblem, a.exit)

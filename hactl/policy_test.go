@@ -25,7 +25,7 @@ const (
 	database   = "nodes/node1/qemu-server/100.conf"
 )
 
-// policyLab is lab with the configurations of the guests, and a master of ours.
+// policyLab is lab with the configurations of the guests, and a pve-ha-go master.
 func policyLab() *Memory {
 	m := lab()
 	maps.Copy(m.Files, map[string]string{

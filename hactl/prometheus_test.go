@@ -201,7 +201,7 @@ func TestPrometheusScrapesAndAnswersTheDashboard(t *testing.T) {
 	comes("count(count_over_time(pveha_up[1h]) > 1)", "4")
 	comes("node_textfile_scrape_error", "0")
 	comes(`count(ALERTS{alertname="PveHaServiceInError",id="lxc/200"})`, "2")
-	// All series of each format have arrived, each under a name of ours.
+	// All series of each format have arrived, each under a name with the prefix of pve-ha-go.
 	comes(`count(count_values("n", count by (instance) ({__name__=~"pveha_.*",__name__!~"pveha_(restarts|failed_starts)_total"})))`, "1")
 
 	want := map[string][]string{"Check": {"2"}, "Spare votes": {"1"}, "Services down": {"1"}, "Unguarded": {"0"}, "Online": {"1", "1", "1"}}

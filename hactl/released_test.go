@@ -169,7 +169,7 @@ func TestReleasedRisksStayAccepted(t *testing.T) {
 // The daemons that wait for a confirmation may be of the release, so it must have all that they read.
 func TestReleasedRollCallIsConfirmed(t *testing.T) {
 	const questionsFile, confirmationFile = "ha/go-roll-call", "ha/go-confirmed-node2"
-	released.Folders(t, "roll-call", func(t *testing.T, dir string) {
+	released.Dirs(t, "roll-call", func(t *testing.T, dir string) {
 		questions, err := os.ReadFile(filepath.Join(dir, questionsFile))
 		require.NoError(t, err)
 		stored, err := os.ReadFile(filepath.Join(dir, confirmationFile))

@@ -165,7 +165,7 @@ func (hanging) Quorate(ctx context.Context) (bool, error) {
 func TestCheckWithoutPmxcfsIsCritical(t *testing.T) {
 	for _, down := range waysDown {
 		m := watchedLab(func(c watched) { c.AccessErr = down.err })
-		require.Equal(t, answer{stdout: "HA CRITICAL - " + down.ours, exit: 2}, m.call("status", "--check"))
+		require.Equal(t, answer{stdout: "HA CRITICAL - " + down.native, exit: 2}, m.call("status", "--check"))
 	}
 	for timeout, seconds := range map[string]int{"": 30, "--timeout 5": 5, "--timeout 1m": 60} {
 		synctest.Test(t, func(t *testing.T) {
@@ -291,7 +291,7 @@ func TestWatchAsJSON(t *testing.T) {
 	env, out := m.Env(), &strings.Builder{}
 	env.Cluster = s
 	Run(t.Context(), env, Stdio{Out: out, Err: io.Discard}, []string{"status", "--watch", "--json"})
-	var told []string
+	var reported []string
 	for line := range strings.Lines(out.String()) {
 		var r struct {
 			commands.StatusReport
@@ -301,9 +301,9 @@ func TestWatchAsJSON(t *testing.T) {
 		if r.Error == "" {
 			r.Error = fmt.Sprint(r.Services[0].State, " ", len(r.DamagedFiles))
 		}
-		told = append(told, fmt.Sprint(r.Time-testTime.Unix(), " ", r.Error))
+		reported = append(reported, fmt.Sprint(r.Time-testTime.Unix(), " ", r.Error))
 	}
 	require.Equal(t, []string{
 		"1 started 0", "3 error 0", "4 unknown 1", "5 started 0", "5 pmxcfs does not answer; see 'systemctl status pve-cluster'", "6 started 0",
-	}, told)
+	}, reported)
 }

@@ -13,11 +13,11 @@ import (
 	"pveha/hactl/internal/cli"
 )
 
-// play changes the cluster while the command waits: story has a function for each
+// play changes the cluster while the command waits: journal has a function for each
 // second.
-func (m *Memory) play(story map[int]func()) *Memory {
+func (m *Memory) play(journal map[int]func()) *Memory {
 	m.OnSleep = func() {
-		if change := story[int(m.Time.Sub(testTime).Seconds())]; change != nil {
+		if change := journal[int(m.Time.Sub(testTime).Seconds())]; change != nil {
 			change()
 		}
 		status := m.Files["ha/manager_status"]
@@ -61,10 +61,10 @@ func TestMigrateWaitsUntilTheServiceIsThere(t *testing.T) {
 func TestMigrateTellsWhyItFailed(t *testing.T) {
 	taken := func(m *Memory) func() { return func() { m.Files["ha/crm_commands"] = "" } }
 	for name, test := range map[string]struct {
-		story func(m *Memory) map[int]func()
-		args  []string
-		want  string
-		exit  int
+		scenario func(m *Memory) map[int]func()
+		args     []string
+		want     string
+		exit     int
 	}{
 		"migration fails": {
 			func(m *Memory) map[int]func() {
@@ -98,7 +98,7 @@ func TestMigrateTellsWhyItFailed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := lab()
-			m.play(test.story(m))
+			m.play(test.scenario(m))
 			a := m.call(append([]string{"relocate", "vm:100", "node2", "--wait"}, test.args...)...)
 			require.Equal(t, test.exit, a.exit)
 			require.True(t, strings.HasSuffix(a.stderr, test.want), a.stderr)

@@ -83,7 +83,7 @@ func TestWatchdogCommands(t *testing.T) {
 	golden.Golden(t, "testdata/watchdog.txt", []byte(session.String()))
 }
 
-// onRead is a person who says yes after something has happened.
+// onRead is the administrator who says yes after something has happened.
 type onRead func()
 
 func (happen onRead) Read(p []byte) (int, error) {

@@ -63,6 +63,6 @@ func TestAnLRMWithGuestsAnswersTheFencingWithTheTimeOfItsReset(t *testing.T) {
 	answered := w.now
 	w.rounds(l, 2)
 	ack := w.written.Answer.Fence
-	require.Equal(t, "fence-order", ack.Order)
+	require.Equal(t, "fence-order", ack.Command)
 	require.InDelta(t, float64(s.fed+resetBy+2), float64(answered+ack.ResetIn), 1)
 }

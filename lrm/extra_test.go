@@ -12,9 +12,9 @@ import (
 	"pveha/lrm/action"
 )
 
-// guarded returns an active LRM whose guest vm:100 is known to run. If the guest dies, that
+// protected returns an active LRM whose guest vm:100 is known to run. If the guest dies, that
 // causes an event, so it needs no checks.
-func guarded(t *testing.T) (*world, *lrm.LRM) {
+func protected(t *testing.T) (*world, *lrm.LRM) {
 	w := newWorld(t)
 	w.workers, w.watched = 4, true
 	l := w.active()
@@ -25,7 +25,7 @@ func guarded(t *testing.T) (*world, *lrm.LRM) {
 }
 
 func TestAnEventIsActedOnAtOnce(t *testing.T) {
-	w, l := guarded(t)
+	w, l := protected(t)
 	w.wake = 3
 	w.round(l)
 	w.assign("vm:101", ha.Started, "b")
@@ -60,7 +60,7 @@ func TestExtraRoundsNeitherCountNorRefresh(t *testing.T) {
 // If the death of a guest causes an event, no worker needs to check the guest. When it
 // dies, it is started at once, because its order has no result yet.
 func TestAGuestThatIsWatchedIsLeftAloneUntilItDies(t *testing.T) {
-	w, l := guarded(t)
+	w, l := protected(t)
 	for range 10 {
 		w.round(l)
 	}
@@ -81,7 +81,7 @@ func TestAGuestThatIsWatchedIsLeftAloneUntilItDies(t *testing.T) {
 
 // A start must be reported if the master does not know about it yet.
 func TestAWatchedGuestIsReportedToAMasterThatDoesNotKnow(t *testing.T) {
-	w, l := guarded(t)
+	w, l := protected(t)
 	w.assign("vm:100", ha.Started, "after a freeze")
 	w.round(l)
 	require.Equal(t, []string{"worker vm:100 started after a freeze"}, w.only("worker"))
@@ -91,7 +91,7 @@ func TestAWatchedGuestIsReportedToAMasterThatDoesNotKnow(t *testing.T) {
 // stack, however often the LRM is woken.
 func TestAGuestThatIsNotWatchedIsLookedAfterEveryTenSeconds(t *testing.T) {
 	for _, wake := range []ha.Epoch{0, 1, 4} {
-		w, l := guarded(t)
+		w, l := protected(t)
 		w.watched, w.wake = false, wake
 		looked := 0
 		w.onStart = func(o action.Command) {
@@ -117,7 +117,7 @@ func TestAStoppedServiceIsStoppedAgainInFullRoundsOnly(t *testing.T) {
 		"watched, and started by a person": {true, true, 10},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, l := guarded(t)
+			w, l := protected(t)
 			w.watched, w.wake = test.watched, 1
 			w.assign("vm:101", ha.Stopped, "s")
 			if test.runs {
@@ -143,7 +143,7 @@ func TestAStoppedServiceIsStoppedAgainInFullRoundsOnly(t *testing.T) {
 // repeated many times per second.
 func TestWhatFailedIsLeftAloneForAWhile(t *testing.T) {
 	for state, pause := range map[ha.ServiceState]ha.Epoch{ha.Started: 10, ha.Migrate: 5, ha.Relocate: 5} {
-		w, l := guarded(t)
+		w, l := protected(t)
 		w.wake = 1
 		tries := []ha.Epoch{}
 		w.onStart = func(o action.Command) {
@@ -165,7 +165,7 @@ func TestWhatFailedIsLeftAloneForAWhile(t *testing.T) {
 }
 
 func TestAStopIsNotPutOffByAStartThatFailed(t *testing.T) {
-	w, l := guarded(t)
+	w, l := protected(t)
 	w.wake = 1
 	w.onStart = func(o action.Command) { w.end(o.SID, ha.ExitError) }
 	w.assign("vm:101", ha.Started, "b")
@@ -184,7 +184,7 @@ func TestAnActiveNodeWaitsForTheFullRoundWithoutQuorumOrAFreshView(t *testing.T)
 		"fresh view": func(w *world, on bool) { w.refresh = !on },
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, l := guarded(t)
+			w, l := protected(t)
 			w.wake = 2
 			w.round(l)
 			fail(w, true)
@@ -204,7 +204,7 @@ func TestAnActiveNodeWaitsForTheFullRoundWithoutQuorumOrAFreshView(t *testing.T)
 }
 
 func TestAWorkerThatEndsEndsTheWaitForWorkers(t *testing.T) {
-	w, l := guarded(t)
+	w, l := protected(t)
 	w.assign("vm:101", ha.Started, "b")
 	w.assign("vm:102", ha.Migrate, "c").Target = elsewhere
 	w.onStart = func(o action.Command) {
@@ -226,7 +226,7 @@ func TestAWorkerThatEndsEndsTheWaitForWorkers(t *testing.T) {
 }
 
 func TestADaemonThatIsToEndDoesSoInAnExtraRound(t *testing.T) {
-	w, l := guarded(t)
+	w, l := protected(t)
 	w.wake = 1
 	w.round(l)
 	l.RequestShutdown()

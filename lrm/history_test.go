@@ -27,24 +27,24 @@ func TestOnlyActionsAndNewFailuresAreRecorded(t *testing.T) {
 		return actions
 	}
 	w.assign("vm:100", ha.Started, "first")
-	require.Equal(t, []history.Action{{Order: ha.Started}}, after(3))
+	require.Equal(t, []history.Action{{Command: ha.Started}}, after(3))
 
 	w.assign("vm:100", ha.Started, "renewed").Running = true
 	require.Empty(t, after(3))
 
 	w.guests.running["vm:100"] = false
 	w.assign("vm:100", ha.Started, "again").Running = true
-	require.Equal(t, []history.Action{{Order: ha.Started, Again: true}}, after(3))
+	require.Equal(t, []history.Action{{Command: ha.Started, Again: true}}, after(3))
 
 	w.guests.locks["vm:100"] = "backup"
 	w.assign("vm:100", ha.RequestStop, "stop")
-	require.Equal(t, []history.Action{{Order: ha.RequestStop, Code: ha.ExitTryAgain, Lock: "backup"}}, after(60))
+	require.Equal(t, []history.Action{{Command: ha.RequestStop, Code: ha.ExitTryAgain, Lock: "backup"}}, after(60))
 	delete(w.guests.locks, "vm:100")
-	require.Equal(t, []history.Action{{Order: ha.RequestStop}}, after(10))
+	require.Equal(t, []history.Action{{Command: ha.RequestStop}}, after(10))
 
 	w.guests.refuse = true
 	w.assign("vm:100", ha.Started, "fails")
-	failed := history.Action{Order: ha.Started, Code: ha.ExitError}
+	failed := history.Action{Command: ha.Started, Code: ha.ExitError}
 	require.Equal(t, []history.Action{failed, failed}, after(10), "the start and one restart")
 
 	w.shutdown, w.reboot = true, true

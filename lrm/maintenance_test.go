@@ -348,7 +348,7 @@ func TestADaemonInMaintenanceModeHandsOverBeforeItEnds(t *testing.T) {
 	}
 }
 
-// The door alone would let the watchdog close, as no guest runs.
+// CloseWatchdog alone would let the watchdog close, as no guest runs.
 func TestMaintenanceKeepsTheLockForAGuestThatIsDown(t *testing.T) {
 	w := newWorld(t)
 	l := w.active()

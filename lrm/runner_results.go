@@ -99,7 +99,7 @@ func (r *actionRecorder) record(cmd action.Command, out action.Outcome) {
 	if r.sink == nil {
 		return
 	}
-	act := history.Action{Order: cmd.State, Target: cmd.Target, Code: out.Code, Lock: out.Lock, Again: cmd.Ended, Own: cmd.UID == ""}
+	act := history.Action{Command: cmd.State, Target: cmd.Target, Code: out.Code, Lock: out.Lock, Again: cmd.Ended, Own: cmd.UID == ""}
 	act.Remains = out.Remains
 	last, failed := r.failures[cmd.SID]
 	delete(r.failures, cmd.SID)

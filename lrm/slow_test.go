@@ -81,7 +81,7 @@ func TestARoundThatHangsDoesNotFeedTheWatchdog(t *testing.T) {
 }
 
 // After the grace period the watchdog is not updated if the lock could not be refreshed: the master
-// may already have the lock, as proof that the node is dead.
+// may already have the lock, which it takes to mean that the node is dead.
 func TestASlowRoundThatLosesItsLockDoesNotFeedTheWatchdog(t *testing.T) {
 	w := newWorld(t)
 	l := w.active()

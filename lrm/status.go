@@ -77,7 +77,7 @@ func (l *LRM) collectStatus() *ha.LRMStatus {
 		State: l.State(), Mode: l.Mode(), Boot: l.cfg.Boot,
 		Release: release.Equal, // the packages of the node may be older or newer
 		Version: version.Number,
-		Promise: ha.PromiseKey(timeouts), Watchdog: timeouts, Guards: l.lock.ProtectedCommands(), WatchdogClosed: !l.lock.Armed(),
+		Promise: ha.LegacyTimeoutKey(timeouts), Watchdog: timeouts, Guards: l.lock.ProtectedCommands(), WatchdogClosed: !l.lock.Armed(),
 		Results: l.queue.Results(), Guests: l.inventory.Guests(), Answer: l.file.answer, Migrations: l.migrations.All(),
 		Waits: l.waits.guests(), NodeWait: l.waits.node, Order: l.startOrder.Unready(), Health: l.health.CollectStatus(),
 		Conditions: l.env.Conditions(),

@@ -37,7 +37,7 @@ func TestAnLRMTakesOverItsLockAfterTheMasterHasWrittenItsStatus(t *testing.T) {
 }
 
 // A Perl master migrates a VM here as soon as the node is online. If the node went offline
-// again within a minute, the master would take the lock that it still has for proof that
+// again within a minute, the master would take the lock that it still has to mean that
 // the node is dead.
 func TestAnLRMTakesOverItsLockAtOnceForALiveMigration(t *testing.T) {
 	for state, claims := range map[ha.NodeState]bool{ha.NodeOnline: true, ha.NodeUnknown: false, ha.NodeFence: false} {
@@ -144,7 +144,7 @@ func TestADisarmEndsTheWatchdogOfAGuestWithoutTheLock(t *testing.T) {
 	require.Equal(t, []string{"watchdog close"}, w.only("watchdog"))
 }
 
-// If the master does not know about the restart, it would take the free lock for proof that
+// If the master does not know about the restart, it would take the free lock to mean that
 // the node is dead.
 func TestALRMThatEndsGetsTheLockForWhatItGuardsFirst(t *testing.T) {
 	w, l := returned(t)

@@ -138,7 +138,7 @@ func TestAStatusThatDidNotChangeIsNotParsedAgain(t *testing.T) {
 	require.Same(t, one, two)
 }
 
-// The status that was corrupt may have ended a guard.
+// The status that was corrupt may have ended the protection of a service.
 func TestTheGuardsOfAPreviousStatusDoNotCount(t *testing.T) {
 	const file, good = "ha/manager_status", `{"proofs":{},"service_status":{"vm:1":{"guarded":1,"node":"node2"}}}`
 	ipc := &nodes.Answers{Members: nodes.ThreeMembers, Files: map[string]string{}}
@@ -147,6 +147,6 @@ func TestTheGuardsOfAPreviousStatusDoNotCount(t *testing.T) {
 		ipc.Files[file] = content
 		s, err := n.ReadManagerStatus()
 		require.NoError(t, err)
-		require.Equal(t, content == good, s.Guarded("vm:1"), content)
+		require.Equal(t, content == good, s.IsProtected("vm:1"), content)
 	}
 }

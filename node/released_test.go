@@ -56,7 +56,7 @@ func (f releasedFiles) boot(members string) *node.Node {
 
 // A daemon of the release accepts an answer only if it has the digest that the daemon computes itself.
 func TestReleasedBarrierIsAnswered(t *testing.T) {
-	released.Folders(t, "roll-call", func(t *testing.T, dir string) {
+	released.Dirs(t, "roll-call", func(t *testing.T, dir string) {
 		n := releasedFiles{t, dir}.boot(`"node1":{"id":1,"online":1}`) // a single node adds no question
 		stored, err := n.ReadLRMStatus("node1")
 		require.NoError(t, err)
@@ -68,7 +68,7 @@ func TestReleasedBarrierIsAnswered(t *testing.T) {
 }
 
 func TestReleasedConfirmationIsAccepted(t *testing.T) {
-	released.Folders(t, "roll-call", func(t *testing.T, dir string) {
+	released.Dirs(t, "roll-call", func(t *testing.T, dir string) {
 		f := releasedFiles{t, dir}
 		before, confirmation := f.read(releasedQuestions), f.read(releasedConfirmation)
 		n := f.boot(`"node1":{"id":1,"online":1},"node2":{"id":2,"online":0}`)

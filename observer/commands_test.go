@@ -20,8 +20,8 @@ var perlCommands = strings.Fields("add config crm-command groupadd groupconfig g
 // Every quoted command in the sources of the borrowed commands is one that the node has, or says where it is.
 func TestAdviceNamesCommandsOfTheNode(t *testing.T) {
 	quoted, count := regexp.MustCompile(`'(ha-manager|pve-ha-switch|pve-ha-observer) ([a-z-]+)[^'\n]*'( \(on a node with pve-ha-go\))?`), 0
-	for _, folder := range []string{"doctor", "whatif", "internal", "../packaging/switchover"} {
-		require.NoError(t, filepath.WalkDir("../hactl/"+folder, func(name string, _ fs.DirEntry, err error) error {
+	for _, dir := range []string{"doctor", "whatif", "internal", "../packaging/switchover"} {
+		require.NoError(t, filepath.WalkDir("../hactl/"+dir, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 				return err
 			}

@@ -114,7 +114,7 @@ func loadEvent(t *testing.T, name string) *scenario.Scenario {
 // expire may also have been refreshed at another time of the 10 s round.
 const forecastTolerance = 15
 
-// The forecast from a run of the Perl stack is compared with what the guests experience under our daemons.
+// The forecast from a run of the Perl stack is compared with what the guests experience under pve-ha-go daemons.
 func TestForecastAgreesWithOurDaemons(t *testing.T) {
 	for _, test := range []struct {
 		event, observer string
@@ -159,16 +159,16 @@ func TestForecastAgreesWithOurDaemons(t *testing.T) {
 			about := slices.DeleteFunc(slices.Clone(seen.Recoveries), func(r Recovery) bool { return !slices.Contains(r.SIDs, test.guest) })
 			require.Len(t, about, 1, seen.Text())
 			recovery := about[0]
-			forecast := recovery.Ours
+			forecast := recovery.Native
 			if test.cutOff {
-				forecast = recovery.OursAtMost
+				forecast = recovery.NativeAtMost
 			}
-			ours := observe(t, h, scenario.Native, test.observer)
-			require.Empty(t, ours.measured.Calls)
-			require.Empty(t, ours.Recoveries, "there is nothing to forecast under our master")
+			native := observe(t, h, scenario.Native, test.observer)
+			require.Empty(t, native.measured.Calls)
+			require.Empty(t, native.Recoveries, "there is nothing to forecast under our master")
 			t.Logf("forecast %d to %d s, ours took %.0f s; Perl was seen to take %d s, and took %.0f s",
-				recovery.Ours, recovery.OursAtMost, ours.took(test.guest, recovery), recovery.Perl, seen.took(test.guest, recovery))
-			assert.InDelta(t, ours.took(test.guest, recovery), float64(forecast), forecastTolerance)
+				recovery.Native, recovery.NativeAtMost, native.took(test.guest, recovery), recovery.Perl, seen.took(test.guest, recovery))
+			assert.InDelta(t, native.took(test.guest, recovery), float64(forecast), forecastTolerance)
 			assert.InDelta(t, seen.took(test.guest, recovery), float64(recovery.Perl), forecastTolerance)
 			ran := seen.origin.Add(seen.began + seen.measured.Recovered[test.guest])
 			assert.WithinDuration(t, ran, recovery.Time, forecastTolerance*time.Second, "it is dated by what has happened")
@@ -182,7 +182,7 @@ func TestForecastNamesTheCallsForAnAdministrator(t *testing.T) {
 		"pair-loser-boots-alone":       history.AbsentNodes,
 		"pair-blackout-after-a-return": history.AbsentNodes,
 		"expected-1-of-three":          history.AbsentNodes,
-		"lost-while-disarmed":          history.Unguarded,
+		"lost-while-disarmed":          history.Unprotected,
 		"two-node-power-cut":           history.TwoQuorums,
 	} {
 		t.Run(event, func(t *testing.T) {

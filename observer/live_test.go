@@ -58,7 +58,7 @@ func live(t *testing.T, name string) (changes []change) {
 	return changes
 }
 
-// stage is a folder in the place of /etc/pve, and the clock of the recording.
+// stage is a directory in the place of /etc/pve, and the clock of the recording.
 type stage struct {
 	clock.System
 	*testing.T
@@ -200,7 +200,7 @@ func TestReportFindsAForgedDecision(t *testing.T) {
 	r := newStage(t).play(edited(t, live(t, "live-1"), 31, 32, `"target":"node2"`, `"target":"node3"`))
 	require.NotEmpty(t, r.Findings)
 	require.Equal(t, history.Difference{
-		Subject: "vm:100", Before: "started on node1, running", Perl: "migrate on node1 to node3", Ours: "migrate on node1 to node2",
+		Subject: "vm:100", Before: "started on node1, running", Perl: "migrate on node1 to node3", Native: "migrate on node1 to node2",
 	}, r.Findings[0].Difference)
 	require.Contains(t, r.Text(), "pve-ha-observer history --local --export findings.history --since 2026-11-21T21:56:57Z")
 }
@@ -208,7 +208,7 @@ func TestReportFindsAForgedDecision(t *testing.T) {
 func TestRecoveriesAreTimed(t *testing.T) {
 	var got []string
 	for _, c := range newStage(t).play(live(t, "live-2")).Recoveries {
-		got = append(got, fmt.Sprint(c.Node, c.SIDs, c.Perl, c.Ours))
+		got = append(got, fmt.Sprint(c.Node, c.SIDs, c.Perl, c.Native))
 	}
 	// The third node was reset before it left, and its lock was that much older.
 	require.Equal(t, []string{"node2[vm:100 vm:101] 174 98", "node1[ct:200 vm:100 vm:101] 166 98", "node2[ct:200 vm:100 vm:101] 57 98"}, got)

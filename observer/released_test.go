@@ -83,7 +83,7 @@ func TestReleasedExitCodes(t *testing.T) {
 		"lint", "lint --json", "status --check", "status --json", "metrics", "explain vm:100", "simulate --fail node9")
 	n.Root = t.TempDir()
 	note("without pmxcfs", n, "status --check", "doctor", "metrics")
-	released.Folders(t, "history-observer", func(t *testing.T, dir string) {
+	released.Dirs(t, "history-observer", func(t *testing.T, dir string) {
 		note("with findings", observedNode(t, dir), "report", "report --json", "history --local", "history --local --json")
 	})
 	released.Offered(t, "observer-exits.txt", today)
@@ -91,7 +91,7 @@ func TestReleasedExitCodes(t *testing.T) {
 
 // The figures are those that the release reported for its record.
 func TestReleasedRecordIsReported(t *testing.T) {
-	released.Folders(t, "history-observer", func(t *testing.T, dir string) {
+	released.Dirs(t, "history-observer", func(t *testing.T, dir string) {
 		events, err := recorder.Read(dir, recorder.Filter{NoReplay: true})
 		require.NoError(t, err)
 		require.NotEmpty(t, events)

@@ -150,7 +150,7 @@ func listDifferences(p *cmdline.Page, title string, all []Difference) {
 	for _, d := range all {
 		p.Item("- ", fmt.Sprintf("%s %s, which was: %s", d.Time.Format(time.DateTime), d.Subject, d.Before))
 		p.Item("    Perl:      ", d.Perl)
-		p.Item("    pve-ha-go: ", d.Ours)
+		p.Item("    pve-ha-go: ", d.Native)
 		if d.Kind != "" {
 			p.Item("    Reason:    ", d.Why+" ("+d.Kind+")")
 		}

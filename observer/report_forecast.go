@@ -22,7 +22,7 @@ const precision = 3
 
 // causes say why an administrator would have been needed.
 var causes = map[history.InterventionCause]string{
-	history.Unguarded:   "no watchdog was known to protect the guests",
+	history.Unprotected: "no watchdog was known to protect the guests",
 	history.TwoQuorums:  "the lost node may have had quorum too",
 	history.AbsentNodes: "an offline node may have had newer files (see 'start-alone')",
 }
@@ -51,19 +51,19 @@ func (i Intervention) text() string {
 }
 
 // latest returns the upper end of the forecast. A record of 0.18 has none.
-func (c Recovery) latest() ha.Epoch { return max(c.Ours, c.OursAtMost) }
+func (c Recovery) latest() ha.Epoch { return max(c.Native, c.NativeAtMost) }
 
 func (c Recovery) text() string {
 	done := "recovered"
 	if c.Restarted {
 		done = "started again on " + c.Node
 	}
-	ours := difference(c.Ours, c.Perl)
-	if c.latest() > c.Ours+precision {
-		ours += fmt.Sprintf(" if %s had crashed, and %s if it was cut off", c.Node, difference(c.latest(), c.Perl))
+	native := difference(c.Native, c.Perl)
+	if c.latest() > c.Native+precision {
+		native += fmt.Sprintf(" if %s had crashed, and %s if it was cut off", c.Node, difference(c.latest(), c.Perl))
 	}
 	return fmt.Sprintf("%s %s: %s %d s after %s. With pve-ha-go on all nodes: %s.",
-		c.Time.Format(time.DateTime), whatif.SomeOf(c.SIDs), done, c.Perl, beginning(c.Node, c.SinceQuorum), ours)
+		c.Time.Format(time.DateTime), whatif.SomeOf(c.SIDs), done, c.Perl, beginning(c.Node, c.SinceQuorum), native)
 }
 
 // beginning names the moment from which the times of an outage count.
@@ -74,12 +74,12 @@ func beginning(node string, sinceQuorum bool) string {
 	return node + " had left"
 }
 
-func difference(ours, perl ha.Epoch) string {
+func difference(native, perl ha.Epoch) string {
 	switch {
-	case ours > perl+precision:
-		return fmt.Sprintf("about %d s later", ours-perl)
-	case ours < perl-precision:
-		return fmt.Sprintf("about %d s sooner", perl-ours)
+	case native > perl+precision:
+		return fmt.Sprintf("about %d s later", native-perl)
+	case native < perl-precision:
+		return fmt.Sprintf("about %d s sooner", perl-native)
 	}
 	return "about the same"
 }

@@ -86,7 +86,7 @@ func signal(c chan<- struct{}) {
 }
 
 func (cfg WatchConfig) compare(ctx context.Context, c *observer, changed, queued <-chan struct{}) {
-	due, told := time.NewTimer(0), ""
+	due, reported := time.NewTimer(0), ""
 	defer due.Stop()
 	for installed := time.Now(); time.Since(installed) < Linger; {
 		select {
@@ -101,10 +101,10 @@ func (cfg WatchConfig) compare(ctx context.Context, c *observer, changed, queued
 		next, err := c.Look()
 		due.Reset(time.Duration(next) * time.Second)
 		if err == nil {
-			told = ""
-		} else if err.Error() != told {
-			told = err.Error()
-			cfg.Log(ha.Entry{Level: ha.LevelWarning, Text: "decisions are not compared while the cluster cannot be read: " + told})
+			reported = ""
+		} else if err.Error() != reported {
+			reported = err.Error()
+			cfg.Log(ha.Entry{Level: ha.LevelWarning, Text: "decisions are not compared while the cluster cannot be read: " + reported})
 		}
 		if _, err := os.Stat(cfg.Program); err == nil {
 			installed = time.Now()

@@ -67,8 +67,8 @@ func TestNothingCanBeChanged(t *testing.T) {
 	} {
 		require.Error(t, err)
 	}
-	for folder, want := range map[string]string{"ha": "rules.cfg", "priv/lock": "other"} {
-		names, err := files.List(ctx, folder)
+	for dir, want := range map[string]string{"ha": "rules.cfg", "priv/lock": "other"} {
+		names, err := files.List(ctx, dir)
 		require.NoError(t, err)
 		require.Equal(t, []string{want}, names)
 	}

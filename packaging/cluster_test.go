@@ -54,8 +54,8 @@ func newClusterWith(t *testing.T, perl, manager string, nodes []string, places m
 	var resources strings.Builder
 	for guest, node := range places {
 		kind, id, _ := strings.Cut(guest, ":")
-		folder := map[string]string{"vm": "qemu-server", "ct": "lxc"}[kind]
-		require.NoError(t, files.Write(fmt.Sprintf("nodes/%s/%s/%s.conf", node, folder, id), []byte("name: x\n")))
+		dir := map[string]string{"vm": "qemu-server", "ct": "lxc"}[kind]
+		require.NoError(t, files.Write(fmt.Sprintf("nodes/%s/%s/%s.conf", node, dir, id), []byte("name: x\n")))
 		fmt.Fprintf(&resources, "%s: %s\n\tstate started\n\n", kind, id)
 	}
 	if err := files.Mkdir("ha"); err != nil {

@@ -42,21 +42,21 @@ func TestTwoBuildsAreEqual(t *testing.T) {
 	first, second := t.TempDir(), t.TempDir()
 	t.Setenv("SOURCE_DATE_EPOCH", "1795295841") // there may be a new commit between the builds
 	t.Setenv("MAINTAINER", "Jane Doe <jane@example.org>")
-	require.NoError(t, buildOurs(first, firstOurs, "amd64", "arm64"))
+	require.NoError(t, buildNative(first, firstNative, "amd64", "arm64"))
 	later := time.Now().Add(-1000 * time.Hour)
 	for _, name := range []string{"units/pve-ha-lrm.service.conf", "completions/pve-ha-switch", "changelog", "../web/perl/PVEHAGo/Web"} {
 		require.NoError(t, os.Chtimes(name, later, later))
 	}
-	require.NoError(t, buildOurs(second, firstOurs, "arm64", "amd64"))
+	require.NoError(t, buildNative(second, firstNative, "arm64", "amd64"))
 	for architecture := range machines {
 		for pkg, has := range packages {
-			name := pkg + "_" + firstOurs + "_" + architecture + ".deb"
+			name := pkg + "_" + firstNative + "_" + architecture + ".deb"
 			checkEqual(t, first, second, name)
 			checkPrograms(t, filepath.Join(first, name), architecture, has.programs)
 			checkContents(t, filepath.Join(first, name), has.golden+architecture)
 		}
 	}
-	web := filepath.Base(webFile(firstOurs))
+	web := filepath.Base(webFile(firstNative))
 	checkEqual(t, first, second, web)
 	checkContents(t, filepath.Join(first, web), "contents-web-all")
 }
@@ -106,7 +106,7 @@ func checkProgram(t *testing.T, path, architecture string) {
 }
 
 // checkContents compares the list of files, with their modes, and the metadata of the
-// package. The manual is compared with its folder here, so that a new page changes no list.
+// package. The manual is compared with its directory here, so that a new page changes no list.
 func checkContents(t *testing.T, deb, name string) {
 	t.Helper()
 	out, err := exec.Command("dpkg-deb", "-c", deb).Output()
@@ -131,7 +131,7 @@ func checkContents(t *testing.T, deb, name string) {
 
 const manualInside = "./usr/share/doc/pve-ha-go/docs/"
 
-// manual lists the folder docs as a package has to have it.
+// manual lists the directory docs as a package has to have it.
 func manual(t *testing.T) (entries []string) {
 	t.Helper()
 	require.NoError(t, fs.WalkDir(os.DirFS("../docs"), ".", func(name string, entry fs.DirEntry, err error) error {

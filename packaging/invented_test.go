@@ -22,8 +22,8 @@ import (
 // The nodes of a cluster with the invented release.
 const (
 	perlNode = "n1" // runs the daemons of that release, and is the master at first
-	running  = "n2" // runs ours, since before the status has anything new
-	starting = "n3" // runs ours, and its LRM is started when the status has
+	running  = "n2" // runs pve-ha-go, since before the status has anything new
+	starting = "n3" // runs pve-ha-go, and its LRM is started when the status has
 )
 
 const (
@@ -148,19 +148,19 @@ func (c *cluster) checkpoint(node, guest, label string) {
 }
 
 // newInventedCluster upgrades pve-ha-manager to the invented release on a cluster in which two of
-// three nodes run ours. It returns when the master of that release has written all that is new,
-// and one of our LRMs has been started since.
+// three nodes run pve-ha-go. It returns when the master of that release has written all that is new,
+// and one of pve-ha-go LRMs has been started since.
 func newInventedCluster(t *testing.T) *cluster {
 	t.Helper()
 	places := map[string]string{"vm:100": perlNode, "ct:200": perlNode}
 	for guest, node := range marked {
 		places[guest] = node
 	}
-	ours := []string{running, starting}
+	native := []string{running, starting}
 	c := newCluster(t, []string{perlNode, running, starting}, places)
-	c.each(ours, "dpkg", "-i", oursFile(firstOurs))
+	c.each(native, "dpkg", "-i", nativeFile(firstNative))
 	c.settle()
-	for _, out := range c.each(append(ours, perlNode), "dpkg", "-i", perlFile(perlInvented))[:len(ours)] {
+	for _, out := range c.each(append(native, perlNode), "dpkg", "-i", perlFile(perlInvented))[:len(native)] {
 		require.Contains(t, out, "pve-ha-go: pve-ha-manager "+perlInvented+" is newer than "+firstPerl)
 		require.Contains(t, out, "go to the Perl program")
 	}
@@ -183,7 +183,7 @@ func newInventedCluster(t *testing.T) *cluster {
 	return c
 }
 
-// protects waits until each of our LRMs has refreshed its lock, which it does after it has read the
+// protects waits until each of pve-ha-go LRMs has refreshed its lock, which it does after it has read the
 // status, and checks that it is a client of the multiplexer. The one that was running must have
 // been that all the time.
 func (c *cluster) protects() {
@@ -207,7 +207,7 @@ func (c *cluster) protects() {
 	require.NotContains(c.t, journal, "active =>")
 }
 
-// With a release of pve-ha-manager that is newer than ours, what other packages and people call
+// With a release of pve-ha-manager that is newer than pve-ha-go, what other packages and people call
 // succeeds, no guest loses its watchdog, and nothing is lost from a file.
 func TestInventedRelease(t *testing.T) {
 	t.Parallel()
@@ -216,7 +216,7 @@ func TestInventedRelease(t *testing.T) {
 	written, err := c.unknown()
 	require.NoError(t, err)
 
-	// What fails there fails here, and the part that ours knows is not done either.
+	// What fails there fails here, and the part that pve-ha-go knows is not done either.
 	before := c.run(running, "cat", "/etc/pve/ha/resources.cfg")
 	c.handsOver(running, result{err: "no such resource 'vm:999'\n", status: "2"}, "crm-command", "checkpoint", "vm:999", "")
 	c.handsOver(running, result{err: "400 Parameter verification failed.\nnot-before: type check ('integer') failed - got 'noon'\n", status: "255"},
@@ -229,7 +229,7 @@ func TestInventedRelease(t *testing.T) {
 
 	c.run(running, "sh", "-c", `printf '#!/bin/sh\n{ cat; echo; } >>`+notifications+`\n' >`+notify.DefaultProgram)
 	c.makeMaster(running)
-	c.awaitGuards()
+	c.awaitProtection()
 
 	before = c.run(starting, "cat", "/etc/pve/ha/resources.cfg")
 	require.Contains(t, before, "vm: 101\n\tstart-delay 30\n")
@@ -250,7 +250,7 @@ func TestInventedRelease(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, written, kept)
 
-	// An option that neither our master nor the API knows does not prevent the move.
+	// An option that neither pve-ha-go master nor the API knows does not prevent the move.
 	c.handsOver(starting, result{status: "0"}, "migrate", "vm:100", starting, "--not-before", notBefore)
 	c.arrives("vm:100", starting)
 	c.handsOver(starting, result{status: "0"}, "crm-command", "migrate", "vm:100", perlNode, "--not-before", notBefore, "--with-conntrack-state", "1")
@@ -283,7 +283,7 @@ func (c *cluster) notified() []string {
 	return slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return line == "" })
 }
 
-// reports waits until our master has named a command that it cannot read, once in each place and
+// reports waits until pve-ha-go master has named a command that it cannot read, once in each place and
 // with the release that wrote it.
 func (c *cluster) reports(command string) {
 	c.t.Helper()
@@ -310,7 +310,7 @@ func (c *cluster) reports(command string) {
 	require.True(c.t, json.Valid([]byte(log)), log)
 }
 
-// Every call that qemu-server, pve-container and pve-manager make has its effect on a node of ours
+// Every call that qemu-server, pve-container and pve-manager make has its effect on a pve-ha-go node
 // with the invented release, under the master of that release.
 func TestInventedReleaseServesOtherPackages(t *testing.T) {
 	t.Parallel()
@@ -370,7 +370,7 @@ func TestInventedReleaseServesOtherPackages(t *testing.T) {
 	require.Empty(t, screams)
 }
 
-// A node of ours that loses the cluster is reset before the master of the invented release recovers
+// A pve-ha-go node that loses the cluster is reset before the master of the invented release recovers
 // its guest, whether its LRM was running when the status became strange or was started later.
 func TestInventedReleaseFencesOurs(t *testing.T) {
 	t.Parallel()

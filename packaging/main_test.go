@@ -19,19 +19,19 @@ var lab = bed.Lab{Target: "package-test", Variables: []string{lastReleaseVariabl
 
 func TestMain(m *testing.M) { lab.Main(m.Run) }
 
-// The packages are visible in this folder on the nodes.
+// The packages are visible in this directory on the nodes.
 const debsInside = "/srv/debs"
 
 const (
-	firstOurs  = "0.9.0"
-	secondOurs = "0.9.1"
-	firstPerl  = release.Equal
-	secondPerl = release.Equal + ".1"
+	firstNative  = "0.9.0"
+	secondNative = "0.9.1"
+	firstPerl    = release.Equal
+	secondPerl   = release.Equal + ".1"
 	// firstManager is the pve-manager that came with firstPerl.
 	firstManager = "9.3.1"
 )
 
-func oursFile(version string) string {
+func nativeFile(version string) string {
 	return fmt.Sprintf("%s/pve-ha-go_%s_%s.deb", debsInside, version, architecture())
 }
 
@@ -61,14 +61,14 @@ func furnish(machine *bed.Layer) error {
 		// Remove the rules that exclude manual pages.
 		machine.Write("etc/dpkg/dpkg.cfg.d/99mmdebstrap", "", 0o644),
 		machine.Perl(),
-		buildOurs(debs, firstOurs, architecture()), buildOurs(debs, secondOurs, architecture()),
+		buildNative(debs, firstNative, architecture()), buildNative(debs, secondNative, architecture()),
 		buildPerl(debs, firstPerl), buildPerl(debs, secondPerl), buildPerl(debs, perlOf8), buildPerl(debs, perlOfTomorrow),
 		buildPerl(debs, perlInvented),
 	)
 }
 
-// buildOurs builds our package with a given version.
-func buildOurs(dir, version string, architectures ...string) error {
+// buildNative builds our package with a given version.
+func buildNative(dir, version string, architectures ...string) error {
 	cmd := exec.Command("./build.sh", architectures...)
 	cmd.Env = append(os.Environ(), "OUT="+dir, "VERSION="+version)
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -66,7 +66,7 @@ func TestTimerExportsAFailover(t *testing.T) {
 	nodes := []string{"n1", "n2", "n3"}
 	c := newCluster(t, nodes, map[string]string{"vm:101": "n1", "vm:102": "n2", "vm:103": "n3"})
 	for _, n := range nodes {
-		c.run(n, "dpkg", "-i", oursFile(firstOurs))
+		c.run(n, "dpkg", "-i", nativeFile(firstNative))
 		c.run(n, "cp", "/usr/lib/standin", "/usr/libexec/pveha/guest-action") // there is no API for guests
 		c.settle()
 	}
@@ -120,7 +120,7 @@ func TestTimerExportsAFailover(t *testing.T) {
 		return err == nil, err
 	})
 	c.run(n, "dpkg", "-r", "pve-ha-go")
-	c.run(n, "dpkg", "-i", oursFile(firstOurs))
+	c.run(n, "dpkg", "-i", nativeFile(firstNative))
 	require.Equal(t, "ActiveState=active\nUnitFileState=enabled\n",
 		c.run(n, "systemctl", "show", "-p", "ActiveState", "-p", "UnitFileState", "pve-ha-metrics.timer"), "a removal forgets no choice")
 	c.run(n, "dpkg", "-P", "pve-ha-go")

@@ -35,13 +35,13 @@ func TestLifeOfThePackage(t *testing.T) {
 		name string
 		args []string
 	}{
-		{"1-installed", []string{"dpkg", "-i", oursFile(firstOurs)}},
-		{"2-installed-again", []string{"dpkg", "-i", oursFile(firstOurs)}},
-		{"3-upgraded", []string{"dpkg", "-i", oursFile(secondOurs)}},
+		{"1-installed", []string{"dpkg", "-i", nativeFile(firstNative)}},
+		{"2-installed-again", []string{"dpkg", "-i", nativeFile(firstNative)}},
+		{"3-upgraded", []string{"dpkg", "-i", nativeFile(secondNative)}},
 		{"4-perl-upgraded", []string{"dpkg", "-i", perlFile(secondPerl)}},
 		{"5-perl-triggered", []string{"dpkg-trigger", "--by-package=dpkg", "pve-api-updates"}},
 		{"6-perl-chosen", []string{"pve-ha-switch", "perl"}},
-		{"7-upgraded-on-perl", []string{"dpkg", "-i", oursFile(firstOurs)}},
+		{"7-upgraded-on-perl", []string{"dpkg", "-i", nativeFile(firstNative)}},
 		{"8-go-chosen", []string{"pve-ha-switch", "go"}},
 		{"9-removed", []string{"dpkg", "-r", "pve-ha-go"}},
 		{"10-purged", []string{"dpkg", "-P", "pve-ha-go"}},
@@ -69,11 +69,11 @@ func TestLifeOfThePackage(t *testing.T) {
 func TestBothPackagesAtOnce(t *testing.T) {
 	t.Parallel()
 	c, n := oneNode(t)
-	c.run(n, "dpkg", "-i", oursFile(firstOurs), perlFile(secondPerl))
+	c.run(n, "dpkg", "-i", nativeFile(firstNative), perlFile(secondPerl))
 	c.settle()
 	require.Contains(t, c.run(n, "pve-ha-switch", "status"), "files                go\n")
 	require.Contains(t, c.run(n, "sh", "/usr/sbin/ha-manager.pve-perl"), secondPerl)
-	c.run(n, "dpkg", "-i", perlFile(firstPerl), oursFile(secondOurs))
+	c.run(n, "dpkg", "-i", perlFile(firstPerl), nativeFile(secondNative))
 	c.settle()
 	require.Contains(t, c.run(n, "pve-ha-switch", "status"), "files                go\n")
 	require.Contains(t, c.run(n, "sh", "/usr/sbin/ha-manager.pve-perl"), firstPerl)
@@ -83,11 +83,11 @@ func TestBothPackagesAtOnce(t *testing.T) {
 	require.Empty(t, c.shell(n, `dpkg-divert --list | grep -e ha- -e watchdog || true`))
 }
 
-// After the next boot the multiplexer is ours, and the daemons are its clients.
+// After the next boot the multiplexer is pve-ha-go, and the daemons are its clients.
 func TestBoot(t *testing.T) {
 	t.Parallel()
 	c, n := oneNode(t)
-	c.run(n, "dpkg", "-i", oursFile(firstOurs))
+	c.run(n, "dpkg", "-i", nativeFile(firstNative))
 	require.Contains(t, c.run(n, "pve-ha-switch", "status"), "go after the next boot")
 	doctor := func() string { return c.shell(n, "ha-manager doctor --all || true") }
 	require.Contains(t, doctor(), "note old-multiplexer: the watchdog-mux that runs on this node is of the Perl stack")
@@ -119,7 +119,7 @@ func TestBoot(t *testing.T) {
 func TestKilledChange(t *testing.T) {
 	t.Parallel()
 	c, n := oneNode(t)
-	c.run(n, "dpkg", "--unpack", oursFile(firstOurs))
+	c.run(n, "dpkg", "--unpack", nativeFile(firstNative))
 	// The master does not answer, so the LRM has to wait for it.
 	c.shell(n, "pkill -STOP perl-crm")
 	c.shell(n, "nohup pve-ha-switch go >/tmp/change 2>&1 &")
@@ -149,7 +149,7 @@ func TestKilledChange(t *testing.T) {
 func TestKilledAmidTheFiles(t *testing.T) {
 	t.Parallel()
 	c, n := oneNode(t)
-	c.run(n, "dpkg", "-i", oursFile(firstOurs))
+	c.run(n, "dpkg", "-i", nativeFile(firstNative))
 	c.settle()
 	for _, moment := range []struct{ name, to, condition string }{
 		{"the LRM has ended", "perl", "! pidof -q pve-ha-lrm"},
@@ -197,7 +197,7 @@ func TestRefusedChange(t *testing.T) {
 	c, n := oneNode(t)
 	c.shell(n, "pkill -STOP perl-crm")
 	c.missMaster()
-	out := c.run(n, "dpkg", "-i", oursFile(firstOurs))
+	out := c.run(n, "dpkg", "-i", nativeFile(firstNative))
 	require.Regexp(t, noMaster, out)
 	require.Contains(t, out, "pve-ha-go: the HA stack of this node stays as it is.")
 	c.shell(n, "pkill -CONT perl-crm")
@@ -226,7 +226,7 @@ func TestRefusedChange(t *testing.T) {
 func TestHardeningReport(t *testing.T) {
 	t.Parallel()
 	c, n := oneNode(t)
-	c.run(n, "dpkg", "-i", oursFile(firstOurs))
+	c.run(n, "dpkg", "-i", nativeFile(firstNative))
 	for _, unit := range []string{"pve-ha-crm", "pve-ha-lrm", "watchdog-mux"} {
 		out := c.run(n, "env", "LC_ALL=C", "SYSTEMD_EMOJI=0", "SYSTEMD_COLORS=0", "systemd-analyze", "--no-pager", "security", unit+".service")
 		golden.Golden(t, filepath.Join("testdata", "security", unit+".golden"), []byte(strings.TrimRight(out, "\n")+"\n"))

@@ -28,7 +28,7 @@ import (
 const observerUnit = "pve-ha-observer.service"
 
 func observerFile() string {
-	return fmt.Sprintf("%s/pve-ha-go-observer_%s_%s.deb", debsInside, firstOurs, architecture())
+	return fmt.Sprintf("%s/pve-ha-go-observer_%s_%s.deb", debsInside, firstNative, architecture())
 }
 
 func (c *cluster) observerPID(node string) string {
@@ -127,13 +127,13 @@ func eventfulNight(t *testing.T, observed bool) (states []string) {
 	meddle("n2", "systemctl kill -s CONT "+observerUnit)
 	step()
 
-	const folder = "/var/lib/private/pve-ha-observer"
-	meddle("n2", "mount -t tmpfs -o size=4k full "+folder+" && head -c 4096 /dev/zero >"+folder+"/full && systemctl restart "+observerUnit)
+	const dir = "/var/lib/private/pve-ha-observer"
+	meddle("n2", "mount -t tmpfs -o size=4k full "+dir+" && head -c 4096 /dev/zero >"+dir+"/full && systemctl restart "+observerUnit)
 	c.change("ha/rules.cfg", "node-affinity: east\n\tresources vm:103\n\tnodes n3\n", "vm:103", "n3")
 	step()
 	if observed {
 		require.Contains(t, c.run("n2", "journalctl", "-u", observerUnit), "o space left on device")
-		c.shell("n2", "systemctl is-active "+observerUnit+" && umount -l "+folder)
+		c.shell("n2", "systemctl is-active "+observerUnit+" && umount -l "+dir)
 		c.checkNight()
 		c.checkAnswers("n1")
 		trace.check()
@@ -180,15 +180,15 @@ func (c *cluster) checkNight() {
 	require.GreaterOrEqual(t, whole.Same, 12)
 	require.Len(t, whole.Recoveries, 1)
 	require.Equal(t, []ha.SID{"vm:103"}, whole.Recoveries[0].SIDs)
-	require.Greater(t, whole.Recoveries[0].Perl, whole.Recoveries[0].Ours)
+	require.Greater(t, whole.Recoveries[0].Perl, whole.Recoveries[0].Native)
 	require.Positive(t, disturbed.Blind, "n3 was off")
 	require.Less(t, disturbed.Same, whole.Same)
 	t.Log(c.run("n3", "pve-ha-observer", "report"))
-	told := c.run("n1", "pve-ha-observer", "history", "--local")
+	reported := c.run("n1", "pve-ha-observer", "history", "--local")
 	for _, line := range []string{"n3 lost", "vm:103 was probably recovered from n3 to n1", "enable-node-maintenance n2", "rules.cfg: east added"} {
-		require.Contains(t, told, line)
+		require.Contains(t, reported, line)
 	}
-	t.Log(told)
+	t.Log(reported)
 }
 
 // checkAnswers runs each command under strace. Like every command of Proxmox VE, they map the rings of pmxcfs's IPC.
@@ -245,7 +245,7 @@ func (tr *tracer) stop() {
 	_ = tr.cmd.Wait()
 }
 
-// check ends the trace. The daemon has made no socket, and has changed files only in its folder.
+// check ends the trace. The daemon has made no socket, and has changed files only in its directory.
 func (tr *tracer) check() {
 	tr.stop()
 	log, err := os.ReadFile(tr.log)
@@ -266,7 +266,7 @@ func (tr *tracer) check() {
 	tr.Logf("MEASURED %d calls of the daemon name a file, %d to change one, all in its folder", calls, writes)
 }
 
-// On Proxmox VE 8, a move under the observer and one under our LRM are in one history without a gap.
+// On Proxmox VE 8, a move under the observer and one under pve-ha-go LRM are in one history without a gap.
 func TestObserverIsReplaced(t *testing.T) {
 	t.Parallel()
 	c := newClusterWith(t, perlOf8, "8.4.1", []string{"n1", "n2", "n3"}, map[string]string{"vm:101": "n1", "vm:102": "n2"})
@@ -276,15 +276,15 @@ func TestObserverIsReplaced(t *testing.T) {
 	c.change("ha/crm_commands", "migrate vm:101 n3\n", "vm:101", "n3")
 	require.Positive(t, c.report("n2").Same)
 
-	t.Log(c.shell("n2", "apt-get install -y "+oursFile(firstOurs)))
+	t.Log(c.shell("n2", "apt-get install -y "+nativeFile(firstNative)))
 	c.shell("n2", "! pgrep pve-ha-observer && ! test -e /usr/sbin/pve-ha-observer && dpkg -P pve-ha-go-observer")
 	c.settle()
 	c.change("ha/crm_commands", "migrate vm:101 n1\n", "vm:101", "n1")
 	t.Log(c.run("n2", "ha-manager", "history", "--local"))
-	var told historyquery.Report
-	require.NoError(t, json.Unmarshal([]byte(c.run("n2", "ha-manager", "history", "--local", "--json")), &told))
+	var reported historyquery.Report
+	require.NoError(t, json.Unmarshal([]byte(c.run("n2", "ha-manager", "history", "--local", "--json")), &reported))
 	var got []string
-	for _, line := range told.Lines {
+	for _, line := range reported.Lines {
 		if slices.Contains([]timeline.What{timeline.Begin, timeline.Gap, timeline.Moving, timeline.Frozen, timeline.Thawed}, line.What) {
 			got = append(got, strings.TrimSpace(fmt.Sprint(line.What, " ", line.SID)))
 		}

@@ -57,7 +57,7 @@ const (
 	perlOfTomorrow = "5.3.0"
 	ruleOfTomorrow = "/usr/share/perl5/PVE/HA/Rules/Storage.pm"
 	// perlInvented has a new option, new commands and a new property, and its master writes
-	// what ours does not know.
+	// what pve-ha-go does not know.
 	perlInvented = bed.InventedRelease
 )
 

@@ -47,9 +47,9 @@ func TestStackPackageObeysPolicyRC(t *testing.T) {
 		return c.run(node, "systemctl", "show", "-p", "InvocationID", "pve-ha-crm", "pve-ha-lrm")
 	}
 	// The first round installs the package, and the second upgrades it.
-	for _, version := range []string{firstOurs, secondOurs} {
+	for _, version := range []string{firstNative, secondNative} {
 		before := daemons()
-		said := c.run(node, "dpkg", "-i", oursFile(version))
+		said := c.run(node, "dpkg", "-i", nativeFile(version))
 		require.Contains(t, said, "policy-rc.d does not allow a restart")
 		require.Equal(t, before, daemons())
 		c.settle()

@@ -18,7 +18,7 @@ func TestProxmoxVE8(t *testing.T) {
 	// This simulates that API modules were upgraded in the same call. The trigger must
 	// be configured too.
 	c.run(n, "dpkg-trigger", "--by-package=dpkg", "pve-api-updates")
-	out := c.run(n, "dpkg", "-i", oursFile(firstOurs))
+	out := c.run(n, "dpkg", "-i", nativeFile(firstNative))
 	require.Contains(t, out, "ok    package      pve-ha-manager "+perlOf8+"\n")
 	c.settle()
 	require.Contains(t, c.run(n, "pve-ha-switch", "status"), "files                go\n")
@@ -26,7 +26,7 @@ func TestProxmoxVE8(t *testing.T) {
 	c.settle()
 	require.Equal(t, before, c.everything(n))
 
-	c.run(n, "dpkg", "-i", oursFile(firstOurs))
+	c.run(n, "dpkg", "-i", nativeFile(firstNative))
 	c.settle()
 	// This release has groups and no rules.
 	c.run(n, "ha-manager", "groupadd", "home", "--nodes", n)
@@ -43,7 +43,7 @@ func TestProxmoxVE8(t *testing.T) {
 }
 
 // If the Perl package has new modules, the node keeps the Perl stack until the
-// administrator forces the switch. If ours is already running, an upgrade to such a
+// administrator forces the switch. If pve-ha-go is already running, an upgrade to such a
 // release causes a warning.
 func TestPerlPackageOfTomorrow(t *testing.T) {
 	t.Parallel()
@@ -51,7 +51,7 @@ func TestPerlPackageOfTomorrow(t *testing.T) {
 	c, n := oneNode(t)
 	c.run(n, "dpkg", "-i", perlFile(perlOfTomorrow))
 	c.settle()
-	out := c.run(n, "dpkg", "-i", oursFile(firstOurs))
+	out := c.run(n, "dpkg", "-i", nativeFile(firstNative))
 	require.Contains(t, out, "no    package      "+outgrown+", and this package may lack the features of its new files: "+ruleOfTomorrow)
 	require.Contains(t, out, "pve-ha-go: the HA stack of this node stays as it is.")
 	_, err := c.Node(n).Run("pve-ha-switch", "check")
@@ -68,7 +68,7 @@ func TestPerlPackageOfTomorrow(t *testing.T) {
 	c.settle()
 	require.Contains(t, c.run(n, "dpkg", "-i", perlFile(perlOfTomorrow)), "pve-ha-go: "+outgrown)
 	c.settle()
-	c.run(n, "dpkg", "-i", oursFile(secondOurs))
+	c.run(n, "dpkg", "-i", nativeFile(secondNative))
 	c.settle()
 	require.Contains(t, c.run(n, "pve-ha-switch", "status"), "files                go\n", "an upgrade keeps the choice")
 	c.run(n, "dpkg", "-P", "pve-ha-go")

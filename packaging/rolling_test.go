@@ -101,7 +101,7 @@ func (c *cluster) foreignLocks() (taken int, foreign []string) {
 	return taken, foreign
 }
 
-// The nodes switch one after the other from the stand-in for the Perl stack to ours and
+// The nodes switch one after the other from the stand-in for the Perl stack to pve-ha-go and
 // back, in different ways. No guest may be affected, and no node may take the lock of
 // another.
 func TestRollingChangeAndBack(t *testing.T) {
@@ -113,7 +113,7 @@ func TestRollingChangeAndBack(t *testing.T) {
 	w := watch(c)
 	for _, n := range nodes {
 		begun := time.Now()
-		c.run(n, "dpkg", "-i", oursFile(firstOurs))
+		c.run(n, "dpkg", "-i", nativeFile(firstNative))
 		t.Logf("MEASURED %s changes to the Go stack: %.1f s", n, time.Since(begun).Seconds())
 		require.Contains(t, c.run(n, "pve-ha-switch", "status"), "files                go\n")
 		c.settle()

@@ -41,8 +41,8 @@ func plainDebian(t *testing.T) *cluster {
 func TestSimulatorPackage(t *testing.T) {
 	t.Parallel()
 	c := plainDebian(t)
-	c.run("n1", "dpkg", "-i", fmt.Sprintf("%s/pve-ha-go-simulator_%s_%s.deb", debsInside, firstOurs, architecture()))
-	c.useSimulator("/usr", firstOurs)
+	c.run("n1", "dpkg", "-i", fmt.Sprintf("%s/pve-ha-go-simulator_%s_%s.deb", debsInside, firstNative, architecture()))
+	c.useSimulator("/usr", firstNative)
 	c.shell("n1", originalSimulator)
 	c.run("n1", "dpkg", "-P", "pve-ha-go-simulator")
 	require.Equal(t, "original\n", c.shell("n1", "cat /usr/bin/pve-ha-*"))

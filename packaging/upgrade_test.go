@@ -34,7 +34,7 @@ func buildRelease(t *testing.T, commit string) []byte {
 	cmd.Env = append(os.Environ(), "OUT="+out, "VERSION="+releaseVersion)
 	said, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", said)
-	deb, err := os.ReadFile(filepath.Join(out, filepath.Base(oursFile(releaseVersion))))
+	deb, err := os.ReadFile(filepath.Join(out, filepath.Base(nativeFile(releaseVersion))))
 	require.NoError(t, err)
 	return deb
 }
@@ -45,7 +45,7 @@ func TestRollingUpgrade(t *testing.T) {
 	})
 }
 
-// The oldest release knows neither proofs nor the options of a move.
+// The oldest release knows neither the key "proofs" nor the options of a move.
 func TestUpgradeFromTheOldestRelease(t *testing.T) {
 	rollingUpgrade(t, os.Getenv(oldestReleaseVariable), func(c *cluster, old string, upgraded []string, newMaster bool) {
 		require.Equal(c.t, newMaster, c.activeMaster().Proofs != nil)
@@ -80,7 +80,7 @@ func rollingUpgrade(t *testing.T, commit string, move func(c *cluster, old strin
 			old := c.activeMaster().MasterNode
 			upgraded := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return n == old })
 			for _, n := range upgraded {
-				c.run(n, "dpkg", "-i", oursFile(secondOurs))
+				c.run(n, "dpkg", "-i", nativeFile(secondNative))
 				c.settle()
 			}
 			victim := upgraded[0]
@@ -93,7 +93,7 @@ func rollingUpgrade(t *testing.T, commit string, move func(c *cluster, old strin
 					status, err := c.status()
 					return err == nil && status.MasterNode != old, err
 				})
-				c.awaitGuards()
+				c.awaitProtection()
 				c.run(old, "systemctl", "start", "pve-ha-crm")
 			}
 			require.Equal(t, test.newMaster, c.activeMaster().MasterNode != old)
@@ -103,9 +103,9 @@ func rollingUpgrade(t *testing.T, commit string, move func(c *cluster, old strin
 			c.judge()
 
 			c.loses(victim)
-			c.run(old, "dpkg", "-i", oursFile(secondOurs))
+			c.run(old, "dpkg", "-i", nativeFile(secondNative))
 			c.settle()
-			c.awaitGuards()
+			c.awaitProtection()
 		})
 	}
 }
@@ -126,13 +126,13 @@ func (c *cluster) activeMaster() (status *ha.ManagerStatus) {
 	return status
 }
 
-// awaitGuards waits until a master of this release has every service guarded.
-func (c *cluster) awaitGuards() {
+// awaitProtection waits until a master of this release has every service protected.
+func (c *cluster) awaitProtection() {
 	c.t.Helper()
 	c.eventually("guarded services", func() (bool, error) {
 		status, err := c.status()
-		unguarded := func(guest string) bool { return !status.Guarded(ha.SID(guest)) }
-		return err == nil && !slices.ContainsFunc(slices.Collect(maps.Keys(c.places)), unguarded), err
+		unprotected := func(guest string) bool { return !status.IsProtected(ha.SID(guest)) }
+		return err == nil && !slices.ContainsFunc(slices.Collect(maps.Keys(c.places)), unprotected), err
 	})
 }
 
@@ -174,7 +174,7 @@ func (c *cluster) movesWithOption(node, old string) {
 		c.arrives(guest, target)
 		require.Len(c.t, c.optionsUsed(), i+1)
 	}
-	c.awaitGuards()
+	c.awaitProtection()
 }
 
 // movesWithoutOption moves the guest of an upgraded node as the web interface does, and back. The
@@ -224,7 +224,7 @@ func (c *cluster) movesAndWaits(old, first, second string) {
 	c.arrives(guest, first) // a change of state drops the waiting command
 	c.run(first, "ha-manager", "migrate", guest, old, "--with-conntrack-state", "1")
 	c.arrives(guest, old)
-	c.awaitGuards()
+	c.awaitProtection()
 }
 
 // loses cuts a node off until its guests run elsewhere, and then brings it back.

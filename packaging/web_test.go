@@ -22,7 +22,7 @@ func TestWebPackage(t *testing.T) {
 	page, disk, running := n.content("/"), n.everything("n1"), n.sh(processes)
 
 	t.Log("installation next to the observer")
-	n.reloadedBy("dpkg -i " + webFile(firstOurs))
+	n.reloadedBy("dpkg -i " + webFile(firstNative))
 	n.requireActive("observer")
 	require.Contains(t, n.content("/pve2/js/pve-ha-go.js"), "PVEHAGo")
 
@@ -45,8 +45,8 @@ func TestWebPackage(t *testing.T) {
 	require.Equal(t, running, n.sh(processes))
 
 	t.Log("pve-ha-go replaces the observer")
-	n.reloadedBy("dpkg -i " + webFile(firstOurs))
-	n.sh("apt-get install -y " + oursFile(firstOurs))
+	n.reloadedBy("dpkg -i " + webFile(firstNative))
+	n.sh("apt-get install -y " + nativeFile(firstNative))
 	n.settle()
 	n.requireActive("pve-ha-go")
 	require.NotContains(t, n.sh("pve-ha-switch status; pve-ha-switch compare"), "HAConfig")
@@ -59,7 +59,7 @@ func TestWebPackage(t *testing.T) {
 	t.Log("an upgrade")
 	cached := regexp.MustCompile(`pve-ha-go\.\w+\?ver=\d+"`).FindAllString(n.content("/"), -1)
 	require.Len(t, cached, 2)
-	n.reloadedBy("dpkg -i " + oursFile(secondOurs) + " " + webFile(secondOurs))
+	n.reloadedBy("dpkg -i " + nativeFile(secondNative) + " " + webFile(secondNative))
 	n.requireActive("pve-ha-go")
 	for _, url := range cached {
 		require.NotContains(t, n.content("/"), url)
@@ -80,7 +80,7 @@ func TestWebFailuresAreContained(t *testing.T) {
 	t.Parallel()
 	n := newWebNode(t)
 	page := n.content("/")
-	n.reloadedBy("dpkg -i " + webFile(firstOurs))
+	n.reloadedBy("dpkg -i " + webFile(firstNative))
 	const undivert = "dpkg-divert --remove --no-rename " + divertedModule
 	for _, fault := range []struct{ script, finding string }{
 		{"echo '1 1;' >>Web.pm", "cannot load it: syntax error"},
@@ -95,7 +95,7 @@ func TestWebFailuresAreContained(t *testing.T) {
 		n.requireProxmoxWorks()
 		require.Equal(t, page, n.content("/"))
 		require.Contains(t, n.finding(), fault.finding)
-		n.reloadedBy("dpkg -i " + webFile(firstOurs))
+		n.reloadedBy("dpkg -i " + webFile(firstNative))
 		n.requireActive("observer")
 	}
 
@@ -110,7 +110,7 @@ func TestWebFailuresAreContained(t *testing.T) {
 	n.requireActive("observer")
 
 	t.Log("a shim without its diversion is not mistaken for Proxmox's module")
-	n.reloadedBy(undivert + "; dpkg -i " + webFile(firstOurs))
+	n.reloadedBy(undivert + "; dpkg -i " + webFile(firstNative))
 	n.requireActive("observer")
 
 	t.Log("a boot")
@@ -125,7 +125,7 @@ func TestWebFailuresAreContained(t *testing.T) {
 func TestWebWithIncompatibleManager(t *testing.T) {
 	t.Parallel()
 	n := newWebNode(t)
-	n.reloadedBy("dpkg -i " + webFile(firstOurs))
+	n.reloadedBy("dpkg -i " + webFile(firstNative))
 	const rename = "cp API2/HAConfig.pm API2/HA.pm; sed -i s/HAConfig/HA/ API2.pm API2/HA.pm"
 	for _, change := range []struct{ script, finding string }{
 		{"sed -i s/get_index/render_index/ Service/pveproxy.pm", "has no function get_index"},
@@ -144,7 +144,7 @@ func TestWebWithIncompatibleManager(t *testing.T) {
 	const leftovers = "find /usr/share/perl5 -name 'HAConfig*'; dpkg-divert --list '*HAConfig*'"
 	n.reloadedBy("dpkg --purge pve-ha-go-web")
 	require.Empty(t, n.sh(leftovers))
-	require.Contains(t, n.reloadedBy("dpkg -i "+webFile(firstOurs)), "stays inactive")
+	require.Contains(t, n.reloadedBy("dpkg -i "+webFile(firstNative)), "stays inactive")
 	require.Empty(t, n.sh(leftovers))
 	n.requireProxmoxWorks()
 }
@@ -166,7 +166,7 @@ func TestWebInterruptedInstallation(t *testing.T) {
 	n := newWebNode(t)
 	require.NoError(t, os.WriteFile(n.Node("n1").Disk("/srv/interrupter"), []byte(interrupter), 0o755))
 	n.sh("systemctl stop pvedaemon pveproxy; mkdir /srv/bin; for name in cp mv rm dpkg-divert dpkg-trigger; do ln -s ../interrupter /srv/bin/$name; done")
-	install, purge := "dpkg -i "+webFile(firstOurs), "dpkg --purge pve-ha-go-web"
+	install, purge := "dpkg -i "+webFile(firstNative), "dpkg --purge pve-ha-go-web"
 
 	for _, operation := range []struct{ before, interrupted string }{{purge, install}, {install, install}, {install, purge}} {
 		for _, next := range []string{install, purge} {
@@ -190,11 +190,11 @@ func TestWebInterruptedInstallation(t *testing.T) {
 
 	t.Log("an upgrade that fails while it is unpacked")
 	n.sh(install)
-	n.sh("head -c -2000 " + webFile(secondOurs) + " >/srv/truncated.deb; ! dpkg -i /srv/truncated.deb")
+	n.sh("head -c -2000 " + webFile(secondNative) + " >/srv/truncated.deb; ! dpkg -i /srv/truncated.deb")
 	n.sh("pvesh get " + webRoutes)
 
 	t.Log("an upgrade that is never configured")
-	n.sh("dpkg --unpack " + webFile(secondOurs) + "; pvesh get " + webRoutes + "; " + purge)
+	n.sh("dpkg --unpack " + webFile(secondNative) + "; pvesh get " + webRoutes + "; " + purge)
 	n.requireRestored()
 
 	t.Log("another package has diverted the module")

@@ -30,8 +30,8 @@ type bed struct {
 	mounts  *fusemount.Mounts
 	clock   cfsemu.Clock
 	name    string
-	runtime string // folder of the restart flags
-	journal string // folder with one of each node's journal
+	runtime string // directory of the restart flags
+	journal string // directory with one of each node's journal
 	gate    sync.RWMutex
 	asked   atomic.Int32 // how often a process asked whether a name is there
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Stamp returns the time of the lock's folder in seconds since 1970, or 0 if the lock is
+// Stamp returns the time of the lock's directory in seconds since 1970, or 0 if the lock is
 // free. Every refresh that reaches this node changes it. It comes from the wall clock of the
 // holder, so it does not tell how old the lock is.
 func (l *Lock) Stamp(ctx context.Context) (int64, error) {
@@ -33,8 +33,8 @@ const breakWindow = time.Second
 // Break takes the lock before it has expired, if it still has this [Lock.Stamp]. Otherwise
 // it returns [ErrHeld].
 //
-// The caller must have proof that the holder is dead, and no other node may break or take the
-// lock meanwhile. After it got the proof, it must have refreshed a lock of its own: messages
+// The caller must know that the holder is dead, and no other node may break or take the
+// lock meanwhile. After it learned that, it must have refreshed a lock of its own: messages
 // of the cluster arrive in order, so this node has then received every earlier refresh.
 func (l *Lock) Break(ctx context.Context, stamp int64) error {
 	if err := checkLock(l.path); err != nil {

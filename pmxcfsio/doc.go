@@ -4,7 +4,7 @@
 // Reads use the IPC of pmxcfs if they can. A file that is being replaced is missing on every
 // node for some milliseconds, for the IPC too, if a process of the writing node has it open.
 // So the mount is used to write, lock and list, and to read only when the IPC does not answer
-// or misses a file. No call keeps a descriptor or a working folder inside the mount, as
+// or misses a file. No call keeps a descriptor or a working directory inside the mount, as
 // pmxcfs could then not restart after a crash.
 //
 // No call blocks longer than its context or the limits of [Config] allow, even if the mount

@@ -52,7 +52,7 @@ type domain struct {
 	waiting func(string)
 }
 
-func (d domain) path() string { return lockFolder + "/" + d.id }
+func (d domain) path() string { return lockDir + "/" + d.id }
 
 // take tries to take the lock, more often as the time runs out, and returns when it began
 // to hold it, on the Boot clock.

@@ -12,7 +12,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-const domainFolder = "priv/lock/domain-ha"
+const domainDir = "priv/lock/domain-ha"
 
 // noWork is a body that must not run.
 func noWork(t testing.TB) func(context.Context) error {
@@ -34,13 +34,13 @@ func TestDomainLockIsHeldAroundTheWork(t *testing.T) {
 	var said []string
 	for _, want := range []error{nil, wrong} {
 		err := f.Domain(ctx, "ha", messages(&said), func(context.Context) error {
-			_, err := e.Node("node2").Stat(domainFolder)
+			_, err := e.Node("node2").Stat(domainDir)
 			require.NoError(t, err)
-			require.ErrorIs(t, e.Node("node2").Mkdir(domainFolder), syscall.EEXIST)
+			require.ErrorIs(t, e.Node("node2").Mkdir(domainDir), syscall.EEXIST)
 			return want
 		})
 		require.Equal(t, want, err)
-		_, err = e.Node("node2").Stat(domainFolder)
+		_, err = e.Node("node2").Stat(domainDir)
 		require.ErrorIs(t, err, syscall.ENOENT)
 	}
 	require.Empty(t, said)
@@ -64,13 +64,13 @@ func TestDomainLockIsWaitedForAsThePerlStackDoes(t *testing.T) {
 			f, clock := e.inline("node1")
 			other := e.Node("node2")
 			require.NoError(t, other.Mkdir("priv/lock"))
-			require.NoError(t, other.Mkdir(domainFolder))
+			require.NoError(t, other.Mkdir(domainDir))
 			start := clock.Boot()
 			clock.sleep = func(d time.Duration) {
 				e.clock.Advance(d)
 				if test.free > 0 && clock.Boot()-start >= test.free {
 					test.free = 0
-					require.NoError(t, other.Rmdir(domainFolder))
+					require.NoError(t, other.Rmdir(domainDir))
 				}
 			}
 			var said []string
@@ -85,7 +85,7 @@ func TestDomainLockIsWaitedForAsThePerlStackDoes(t *testing.T) {
 			if test.fails {
 				require.EqualError(t, err, "cfs-lock 'domain-ha' error: got lock request timeout")
 				require.ErrorIs(t, err, pmxcfsio.ErrHeld)
-				_, err := other.Stat(domainFolder)
+				_, err := other.Stat(domainDir)
 				require.NoError(t, err, "the other's lock is untouched")
 			}
 		})
@@ -96,7 +96,7 @@ func TestDomainLockOfADeadHolderIsTakenOver(t *testing.T) {
 	e := newEmu(t, "node1", "node2")
 	f, _ := e.inline("node1")
 	require.NoError(t, e.Node("node2").Mkdir("priv/lock"))
-	require.NoError(t, e.Node("node2").Mkdir(domainFolder))
+	require.NoError(t, e.Node("node2").Mkdir(domainDir))
 	e.clock.Advance(lifetime + 2*time.Second)
 	ran := false
 	require.NoError(t, f.Domain(ctx, "ha", nil, func(context.Context) error { ran = true; return nil }))
@@ -132,7 +132,7 @@ func TestDomainLockEndsWithItsContext(t *testing.T) {
 	e := newEmu(t, "node1", "node2")
 	f, clock := e.inline("node1")
 	require.NoError(t, e.Node("node2").Mkdir("priv/lock"))
-	require.NoError(t, e.Node("node2").Mkdir(domainFolder))
+	require.NoError(t, e.Node("node2").Mkdir(domainDir))
 	limited, cancel := context.WithCancel(ctx)
 	clock.sleep = func(time.Duration) { cancel() }
 	err := f.Domain(limited, "ha", nil, noWork(t))
@@ -159,7 +159,7 @@ func TestWorkUnderADomainLockIsEndedAfterAMinute(t *testing.T) {
 	})
 	require.EqualError(t, err, "'domain-ha'-locked command timed out - aborting")
 	require.ErrorIs(t, err, pmxcfsio.ErrTimeout)
-	_, err = e.Node("node1").Stat(domainFolder)
+	_, err = e.Node("node1").Stat(domainDir)
 	require.ErrorIs(t, err, syscall.ENOENT, "it is released")
 	require.NoError(t, f.Domain(ctx, "ha", nil, func(ctx context.Context) error {
 		<-ctx.Done()
@@ -174,7 +174,7 @@ func TestDomainLockThatMayHaveExpiredIsNotRemoved(t *testing.T) {
 		e.clock.Advance(lifetime)
 		return nil
 	}))
-	_, err := e.Node("node1").Stat(domainFolder)
+	_, err := e.Node("node1").Stat(domainDir)
 	require.NoError(t, err)
 }
 
@@ -184,17 +184,17 @@ func TestDomainLockIsReleasedWhenTheWorkPanics(t *testing.T) {
 	require.Panics(t, func() {
 		_ = f.Domain(ctx, "ha", nil, func(context.Context) error { panic("oops") })
 	})
-	_, err := e.Node("node1").Stat(domainFolder)
+	_, err := e.Node("node1").Stat(domainDir)
 	require.ErrorIs(t, err, syscall.ENOENT)
 }
 
 func TestDomainLockThatComesTooLateIsGivenBack(t *testing.T) {
 	e, f, m := faulty(t)
-	stuck, release := m.hangs(t, "mkdir", domainFolder)
+	stuck, release := m.hangs(t, "mkdir", domainDir)
 	err := f.Domain(stuck, "ha", nil, noWork(t))
 	require.ErrorIs(t, err, pmxcfsio.ErrTimeout)
 	release()
 	requireIdle(t, f)
-	_, err = e.Node("node2").Stat(domainFolder)
+	_, err = e.Node("node2").Stat(domainDir)
 	require.ErrorIs(t, err, syscall.ENOENT)
 }

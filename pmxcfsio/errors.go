@@ -16,7 +16,7 @@ var (
 	// ErrExists: the file exists already, or it is the configuration of a guest whose ID is
 	// used on any node.
 	ErrExists = store.ErrExists
-	// ErrNotMounted: pmxcfs is not mounted; the root is an ordinary folder.
+	// ErrNotMounted: pmxcfs is not mounted; the root is an ordinary directory.
 	ErrNotMounted = store.ErrNotMounted
 	// ErrStaleMount: pmxcfs died and left its mount behind.
 	ErrStaleMount = store.ErrStaleMount

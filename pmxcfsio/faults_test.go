@@ -234,16 +234,16 @@ func everyUse(f *pmxcfsio.FS) map[string]func(context.Context) error {
 	}
 }
 
-// plainFolder is the mount point without a mount: an ordinary folder.
-type plainFolder struct{ pmxcfsio.Mount }
+// plainDir is the mount point without a mount: an ordinary directory.
+type plainDir struct{ pmxcfsio.Mount }
 
-func (plainFolder) Lstat(name string) (pmxcfsio.Info, error) {
+func (plainDir) Lstat(name string) (pmxcfsio.Info, error) {
 	return pmxcfsio.Info{}, syscall.ENOENT
 }
 
 func TestNothingIsWrittenBelowARootWithoutMount(t *testing.T) {
 	e, f, m := faulty(t)
-	m.Mount = plainFolder{m.Mount}
+	m.Mount = plainDir{m.Mount}
 	for name, use := range everyUse(f) {
 		require.ErrorIs(t, use(ctx), pmxcfsio.ErrNotMounted, name)
 	}

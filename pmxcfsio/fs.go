@@ -68,7 +68,7 @@ type FS struct {
 	pollInterval time.Duration // of watchers while the journal tells them of changes
 }
 
-// ipcState tells whether the IPC is not used for now because it did not answer.
+// ipcState reports whether the IPC is not used for now because it did not answer.
 type ipcState struct {
 	sync.Mutex
 	failed bool

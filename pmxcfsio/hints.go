@@ -52,19 +52,19 @@ type hints struct {
 	paused  bool              // the journal is not watched until the next poll
 	missed  int               // changes in a row without a write to the journal
 	renewed time.Time
-	missing bool // not every folder could be watched
+	missing bool // not every directory could be watched
 }
 
 // maxMissed is how many changes in a row the journal may miss, as its event may come after
 // the poll that found the change.
 const maxMissed = 1
 
-// renewPause is the time between tries to watch folders that could not be watched.
+// renewPause is the time between tries to watch directories that could not be watched.
 const renewPause = 5 * time.Second
 
 func newHints(f *FS) *hints {
 	h := &hints{fs: f, watched: map[string]hint{}}
-	for _, name := range append([]string{haFolder, localName + "/" + lrmStatus}, countedFiles...) {
+	for _, name := range append([]string{haDir, localName + "/" + lrmStatus}, countedFiles...) {
 		h.watched[filepath.Join(f.cfg.Root, name)] = localHint
 	}
 	if f.cfg.Journal != "" {
@@ -86,7 +86,7 @@ func (h *hints) close() {
 	}
 }
 
-// renew watches all folders again, as the kernel drops the watches when pmxcfs is
+// renew watches all directories again, as the kernel drops the watches when pmxcfs is
 // unmounted.
 func (h *hints) renew(ctx context.Context) {
 	h.close()
@@ -98,9 +98,9 @@ func (h *hints) renew(ctx context.Context) {
 	}
 	notify, m, root := h.notify, h.fs.mount, h.fs.cfg.Root
 	h.missing = false
-	for _, folder := range []string{root, filepath.Join(root, haFolder), filepath.Join(root, localName)} {
+	for _, dir := range []string{root, filepath.Join(root, haDir), filepath.Join(root, localName)} {
 		// To look up the path may hang.
-		_, err := query(ctx, m, func() (struct{}, error) { return struct{}{}, notify.Add(folder) })
+		_, err := query(ctx, m, func() (struct{}, error) { return struct{}{}, notify.Add(dir) })
 		h.missing = h.missing || err != nil
 	}
 	if h.fs.cfg.Journal != "" {
@@ -155,7 +155,7 @@ func (h *hints) classify(ctx context.Context, ev fsnotify.Event, open bool) hint
 		h.renew(ctx)
 		return localHint | journalHint
 	}
-	if ev.Has(fsnotify.Create) && ev.Name == filepath.Join(h.fs.cfg.Root, haFolder) {
+	if ev.Has(fsnotify.Create) && ev.Name == filepath.Join(h.fs.cfg.Root, haDir) {
 		h.renew(ctx)
 	}
 	return h.watched[ev.Name]

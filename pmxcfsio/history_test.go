@@ -33,7 +33,7 @@ type history struct {
 	last   [24]record
 	n      int
 	claims map[int]record // by node: the last holderUntil
-	owner  int            // the node whose folder it is; -1: none
+	owner  int            // the node whose directory it is; -1: none
 	fresh  time.Duration  // when the owner made or refreshed it last
 	count  map[lockEvent]int
 	stolen int // takeovers of expired locks

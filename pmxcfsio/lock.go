@@ -13,18 +13,18 @@ import (
 	"pveha/internal/store"
 )
 
-// How a lock of pmxcfs works. A lock is a folder in priv/lock.
+// How a lock of pmxcfs works. A lock is a directory in priv/lock.
 //
-//   - mkdir takes the lock. The node that made the folder is the holder.
+//   - mkdir takes the lock. The node that made the directory is the holder.
 //   - utime with a newer time refreshes it. pmxcfs refuses that to all other nodes.
 //   - rmdir gives it back. pmxcfs lets any node do that.
 //   - utime with time 0 asks pmxcfs to expire the lock. This call always fails with EACCES.
 //     The node with the lowest ID in the partition decides: if its own wall clock says that
-//     the last refresh was more than 120 seconds ago, the folder is gone on all nodes some
+//     the last refresh was more than 120 seconds ago, the directory is gone on all nodes some
 //     milliseconds later. Without such a request a lock never expires.
 
-// lockFolder has a folder for each lock.
-const lockFolder = store.LockDir
+// lockDir has a directory for each lock.
+const lockDir = store.LockDir
 
 // Lock is a lock that a daemon holds for long: that of the master, or that of a node's
 // LRM. The holder is the node, not the process. So only one process of a node may use a
@@ -49,7 +49,7 @@ type leaseState struct {
 	held      bool          // taken, and not given back since
 	refreshed time.Duration // just before the last successful mkdir or utime was sent
 	lost      bool          // pmxcfs said that another node is the holder
-	mtime     int64         // of the folder, in seconds since 1970
+	mtime     int64         // of the directory, in seconds since 1970
 	elsewhere time.Duration // another node is known to hold the lock until then
 }
 
@@ -61,9 +61,9 @@ func (s leaseState) left(now time.Duration) time.Duration {
 	return max(0, s.refreshed+LockLifetime-now)
 }
 
-// checkLock refuses names of folders that pmxcfs does not treat as locks.
+// checkLock refuses names of directories that pmxcfs does not treat as locks.
 func checkLock(name string) error {
-	if path.Dir(name) != lockFolder {
+	if path.Dir(name) != lockDir {
 		return &Error{Op: "lock", Name: name, Kind: ErrBadName}
 	}
 	return checkName("lock", name)
@@ -90,7 +90,7 @@ func (l *Lock) Left() time.Duration {
 
 // HeldElsewhere reports whether another node is known to hold the lock: the last Take saw
 // that it was refreshed less than [LockLifetime] ago. Until then the lock becomes free only
-// if its folder is removed, which [WatchConfig.Awaits] notices.
+// if its directory is removed, which [WatchConfig.Awaits] notices.
 func (l *Lock) HeldElsewhere() bool {
 	return l.fs.clock.Boot() < l.load().elsewhere
 }
@@ -150,7 +150,7 @@ func (l *Lock) takeFailure(ctx context.Context, refreshing bool, err error) erro
 	}
 	switch {
 	case errors.Is(e.Kind, ErrNotMounted):
-		e.text = "can't create '" + path.Join(l.fs.cfg.Root, lockFolder) + platform.Text("' ({pmxcfs} not mounted?)")
+		e.text = "can't create '" + path.Join(l.fs.cfg.Root, lockDir) + platform.Text("' ({pmxcfs} not mounted?)")
 	case refreshing:
 		e.text = platform.Text("{cfs |}lock update failed - ") + errno.Text(e.cause())
 	default:
@@ -199,7 +199,7 @@ func (l *Lock) release(ctx context.Context, check lockCall) error {
 			return err
 		}
 		// pmxcfs lets any node remove any lock, but only the holder refresh it. So a
-		// refresh proves that the lock is ours, and keeps it so until the folder is gone.
+		// refresh proves that this node holds the lock, and keeps it so until the directory is gone.
 		if err := l.refresh(s, now); err != nil {
 			return err
 		}
@@ -216,7 +216,7 @@ func (l *Lock) release(ctx context.Context, check lockCall) error {
 	return l.fs.refusal(ctx, "release", l.path, err)
 }
 
-// lockCall uses the folder of a lock and updates the state. now is the time on the Boot
+// lockCall uses the directory of a lock and updates the state. now is the time on the Boot
 // clock before the call.
 type lockCall func(s *leaseState, now time.Duration) error
 
@@ -257,12 +257,12 @@ func (l *Lock) store(s leaseState) {
 	l.lease = s
 }
 
-// wallTime is the time for a folder, in seconds since 1970. It is never 0, which would ask
+// wallTime is the time for a directory, in seconds since 1970. It is never 0, which would ask
 // pmxcfs to remove the lock.
 func (l *Lock) wallTime() int64 { return max(1, l.fs.clock.Now().Unix()) }
 
 // refresh makes the lock last for its whole lifetime again. pmxcfs refuses a time older
-// than the folder's, which may be in the future if the wall clock was set back. Each
+// than the directory's, which may be in the future if the wall clock was set back. Each
 // refresh sets a newer time than the last, as other nodes notice it by that.
 func (l *Lock) refresh(s *leaseState, now time.Duration) error {
 	m := l.fs.mount
@@ -340,14 +340,14 @@ func (l *Lock) retry(s *leaseState) error {
 	return err
 }
 
-// makeLock makes the folder of a lock. The first lock of a cluster also needs the folder
+// makeLock makes the directory of a lock. The first lock of a cluster also needs the directory
 // of all locks.
 func (b *bounded) makeLock(name string) error {
 	err := b.Mkdir(name)
 	if !errors.Is(err, syscall.ENOENT) {
 		return err
 	}
-	if err := b.Mkdir(lockFolder); err != nil && !errors.Is(err, syscall.EEXIST) {
+	if err := b.Mkdir(lockDir); err != nil && !errors.Is(err, syscall.EEXIST) {
 		return err
 	}
 	return b.Mkdir(name)

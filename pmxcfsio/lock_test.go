@@ -148,7 +148,7 @@ func TestLockSurvivesStepsOfTheWallClock(t *testing.T) {
 
 func TestLockIsRefreshedThoughItsFolderIsAheadOfTheClock(t *testing.T) {
 	e, one, two, clock := twoLocks(t)
-	require.NoError(t, e.StepClock("node1", 30*time.Second)) // the folder is made with this time
+	require.NoError(t, e.StepClock("node1", 30*time.Second)) // the directory is made with this time
 	require.NoError(t, one.Take(ctx))
 	require.NoError(t, e.StepClock("node1", -30*time.Second))
 	clock.set(-30 * time.Second)

@@ -21,12 +21,12 @@ type Mount interface {
 	// replaced meanwhile, the data may be parts of both, but the first 124 KiB are from
 	// one.
 	ReadFile(name string) ([]byte, error)
-	// ReadDir returns the names in a folder, in any order.
+	// ReadDir returns the names in a directory, in any order.
 	ReadDir(name string) ([]string, error)
 	// Create makes and writes a new file. After an error it may exist incompletely.
 	Create(name string, data []byte) error
 	Rename(from, to string) error
-	// Unlink removes a file, Rmdir an empty folder.
+	// Unlink removes a file, Rmdir an empty directory.
 	Unlink(name string) error
 	Mkdir(name string) error
 	Rmdir(name string) error
@@ -42,10 +42,10 @@ type Info struct {
 	ModTime int64 // seconds since 1970
 }
 
-// fileMode and folderMode are the modes that pmxcfs gives to all files and folders.
+// fileMode and dirMode are the modes that pmxcfs gives to all files and directories.
 const (
-	fileMode   = 0o640
-	folderMode = 0o755
+	fileMode = 0o640
+	dirMode  = 0o755
 )
 
 // systemMount makes system calls below a root. It does not use package os, which asks the
@@ -183,7 +183,7 @@ func (m systemMount) Unlink(name string) error {
 }
 
 // Mkdir is not repeated after a signal, as the interrupted call may have taken the lock.
-func (m systemMount) Mkdir(name string) error { return unix.Mkdir(m.path(name), folderMode) }
+func (m systemMount) Mkdir(name string) error { return unix.Mkdir(m.path(name), dirMode) }
 
 func (m systemMount) Rmdir(name string) error {
 	return againOnly(func() error { return unix.Rmdir(m.path(name)) })

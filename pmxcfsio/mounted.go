@@ -25,7 +25,7 @@ func (e *kindError) Error() string   { return e.kind.Error() }
 func (e *kindError) Unwrap() []error { return (&Error{Kind: e.kind, Err: e.err}).Unwrap() }
 
 // checkMounted checks that pmxcfs is mounted. After a clean stop its root is an ordinary
-// folder, and writes there would succeed.
+// directory, and writes there would succeed.
 func (b *bounded) checkMounted() (Info, error) {
 	info, err := b.Lstat(localName)
 	switch {

@@ -22,9 +22,9 @@ const (
 	CorosyncFile      = store.CorosyncFile      // corosync.conf
 )
 
-// haFolder has most of these files. lrmStatus is in the directory of each node.
+// haDir has most of these files. lrmStatus is in the directory of each node.
 const (
-	haFolder  = "ha"
+	haDir     = "ha"
 	lrmStatus = "lrm_status"
 )
 

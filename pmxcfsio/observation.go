@@ -6,15 +6,15 @@ import (
 )
 
 // observation is what this node has seen of the refreshes of another holder: each gives the
-// folder of the lock a new time. All times but mtime are on the Boot clock.
+// directory of the lock a new time. All times but mtime are on the Boot clock.
 //
 // While a holder is seen to refresh its lock, pmxcfs is not asked to remove it. Every such
 // request goes to all nodes. And the node that decides goes by its wall clock: if that is
 // set forward, it would remove a lock that is in use.
 type observation struct {
-	seen       bool          // the folder was looked at before
+	seen       bool          // the directory was looked at before
 	at         time.Duration // start of the last look
-	mtime      int64         // time of the folder then
+	mtime      int64         // time of the directory then
 	unchanged  time.Duration // end of the first look that showed this time
 	validUntil time.Duration // the lock cannot expire before; 0 until a refresh was seen
 }
@@ -28,7 +28,7 @@ const (
 	maxLookGap = 30 * time.Second
 )
 
-// observe looks at the folder, and reports whether the lock is known to be valid. A new
+// observe looks at the directory, and reports whether the lock is known to be valid. A new
 // time proves a refresh since the look before, so the lifetime counts from there.
 func (l *Lock) observe(stat func(name string) (Info, error)) (valid bool, err error) {
 	o, start := &l.holder, l.fs.clock.Boot()

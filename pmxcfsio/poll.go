@@ -78,7 +78,7 @@ func (l *poller) poll(ctx context.Context, why hint) []Event {
 	return append(changes, l.pollStatuses(ctx, why)...)
 }
 
-// pollAwaited returns the folder of [WatchConfig.Awaits], and whether it was removed.
+// pollAwaited returns the directory of [WatchConfig.Awaits], and whether it was removed.
 func (l *poller) pollAwaited(ctx context.Context) (name string, gone bool) {
 	name = l.awaits()
 	if name == "" {

@@ -142,14 +142,14 @@ func (f *FS) readWhole(ctx context.Context, name string) ([]byte, error) {
 // mayAppear reports whether a missing file is perhaps just being replaced. If it is late for
 // that, what a crash or a reader may have left behind does not count.
 func (f *FS) mayAppear(ctx context.Context, name string, late bool) (bool, error) {
-	folder, base := path.Dir(name), path.Base(name)
-	names, err := query(ctx, f.mount, func() ([]string, error) { return f.mount.ReadDir(folder) })
+	dir, base := path.Dir(name), path.Base(name)
+	names, err := query(ctx, f.mount, func() ([]string, error) { return f.mount.ReadDir(dir) })
 	if isKind(err, ErrAbsent) {
 		return false, nil
 	}
 	return slices.ContainsFunc(names, func(n string) bool {
 		if strings.HasPrefix(n, base+tmpMark) {
-			return !late || !f.abandoned(ctx, path.Join(folder, n))
+			return !late || !f.abandoned(ctx, path.Join(dir, n))
 		}
 		return n == base || !late && strings.HasPrefix(n, hiddenPrefix)
 	}), err
@@ -163,14 +163,14 @@ func (f *FS) abandoned(ctx context.Context, name string) bool {
 	return err == nil && max(age, -age) > abandonedAfter
 }
 
-// Exists reports whether a file or folder exists. It does not use the kernel's cache, and waits
+// Exists reports whether a file or directory exists. It does not use the kernel's cache, and waits
 // for a replacement as [FS.Read] does.
 func (f *FS) Exists(ctx context.Context, name string) (bool, error) {
 	if err := checkName("find", name); err != nil {
 		return false, err
 	}
 	_, err := f.ask(ctx, func(ctx context.Context) ([]byte, error) { return f.cfg.IPC.ReadFile(ctx, name) })
-	if errors.Is(err, errUnanswered) || isKind(err, ErrAbsent) { // the answer for a folder, too
+	if errors.Is(err, errUnanswered) || isKind(err, ErrAbsent) { // the answer for a directory, too
 		err = f.find(ctx, name)
 	}
 	if isKind(err, ErrAbsent) && !f.looks.wasAbsent(name) && !f.guestIsElsewhere(ctx, name) {
@@ -191,7 +191,7 @@ func (f *FS) find(ctx context.Context, name string) error {
 
 // guestIsElsewhere reports whether a file is the configuration of a guest that was on another node
 // within the last second. pmxcfs allows a guest only one, so this one was absent then. A listing would
-// cost as much as the folder has guests, for each guest that is recovered to it.
+// cost as much as the directory has guests, for each guest that is recovered to it.
 func (f *FS) guestIsElsewhere(ctx context.Context, name string) bool {
 	other := f.looks.lastGuest()
 	if !isGuestFile(name) || other == name || path.Base(other) != path.Base(name) {
@@ -201,7 +201,7 @@ func (f *FS) guestIsElsewhere(ctx context.Context, name string) bool {
 	return err == nil
 }
 
-// Stat returns the attributes of a file or folder, up to a second old.
+// Stat returns the attributes of a file or directory, up to a second old.
 func (f *FS) Stat(ctx context.Context, name string) (Info, error) {
 	if err := checkName("look at", name); err != nil {
 		return Info{}, err
@@ -210,7 +210,7 @@ func (f *FS) Stat(ctx context.Context, name string) (Info, error) {
 	return info, failure("look at", name, err)
 }
 
-// List returns the sorted names in a folder, without removed files that are still open.
+// List returns the sorted names in a directory, without removed files that are still open.
 func (f *FS) List(ctx context.Context, name string) ([]string, error) {
 	if err := checkName("list", name); err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ import (
 	"pveha/testbed/kit/await"
 )
 
-// realMounts is the variable with the folders, separated by commas, where the
+// realMounts is the variable with the directories, separated by commas, where the
 // nodes of a real cluster are mounted. The suite takes locks and makes files
 // and two guests of its own there, and removes them. It takes an hour.
 const realMounts = "PVEHA_REAL_PMXCFS"
@@ -29,16 +29,16 @@ type realWorld struct {
 
 // Names that only this test uses.
 const (
-	ownFolder         = "pveha-contract"
+	ownDir            = "pveha-contract"
 	ownCounted        = "sdn/pve-ipam-state.json"
 	ownGuest, ownFree = 4_000_000_000, 4_000_000_001
 )
 
-func newRealWorld(t *testing.T, folders []string) *realWorld {
+func newRealWorld(t *testing.T, dirs []string) *realWorld {
 	t.Helper()
 	w := &realWorld{fs: map[string]*pmxcfsio.FS{}}
-	for _, folder := range folders {
-		f, err := pmxcfsio.New(pmxcfsio.Config{Root: folder})
+	for _, dir := range dirs {
+		f, err := pmxcfsio.New(pmxcfsio.Config{Root: dir})
 		require.NoError(t, err)
 		m, err := f.Members(ctx)
 		require.NoError(t, err)
@@ -51,8 +51,8 @@ func newRealWorld(t *testing.T, folders []string) *realWorld {
 	w.tidy(t)
 	t.Cleanup(func() { w.tidy(t) })
 	f := w.fs[w.nodes[0]]
-	for _, folder := range []string{ownFolder, "sdn"} {
-		if err := f.Mkdir(ctx, folder); err != nil {
+	for _, dir := range []string{ownDir, "sdn"} {
+		if err := f.Mkdir(ctx, dir); err != nil {
 			require.ErrorIs(t, err, pmxcfsio.ErrExists)
 		}
 	}
@@ -69,7 +69,7 @@ func (w *realWorld) tidy(t testing.TB) {
 	names := w.Names()
 	left := []string{
 		"priv/lock/" + names.Locks[0], "priv/lock/" + names.Locks[1], "priv/lock/domain-" + names.Domain,
-		names.File, ownFolder, names.Counted,
+		names.File, ownDir, names.Counted,
 	}
 	for _, node := range w.nodes {
 		for _, id := range []uint32{ownGuest, ownFree} {
@@ -78,7 +78,7 @@ func (w *realWorld) tidy(t testing.TB) {
 	}
 	for _, name := range left {
 		// What FUSE puts aside for readers goes a moment later, and with it the
-		// folder.
+		// directory.
 		await.True(t, name+" is gone", func() bool { return os.RemoveAll(filepath.Join(root, name)) == nil })
 	}
 }
@@ -91,7 +91,7 @@ func (w *realWorld) Advance(seconds int64)      { time.Sleep(time.Duration(secon
 func (w *realWorld) Names() contract.FSNames {
 	return contract.FSNames{
 		Locks: [2]string{"pveha-contract-one", "pveha-contract-two"}, Domain: "pveha-contract",
-		File: ownFolder + "/status", Counted: ownCounted, Guest: ownGuest, NoGuest: ownFree,
+		File: ownDir + "/status", Counted: ownCounted, Guest: ownGuest, NoGuest: ownFree,
 	}
 }
 
@@ -104,28 +104,28 @@ func (w *realWorld) Lacks() map[contract.Condition]string {
 
 // TestContractOnRealMounts needs a real cluster, and does nothing without one.
 func TestContractOnRealMounts(t *testing.T) {
-	folders := os.Getenv(realMounts)
-	if folders == "" {
+	dirs := os.Getenv(realMounts)
+	if dirs == "" {
 		t.Log("no real cluster: " + realMounts + " is not set")
 		return
 	}
-	contract.RunFS(t, func(t *testing.T) contract.FSWorld { return newRealWorld(t, strings.Split(folders, ",")) })
+	contract.RunFS(t, func(t *testing.T) contract.FSWorld { return newRealWorld(t, strings.Split(dirs, ",")) })
 }
 
 // TestRealMountsAreTidied runs what takes no time of the suite for real mounts
 // on emulated ones.
 func TestRealMountsAreTidied(t *testing.T) {
 	b := newBed(t, realClock, 0)
-	var folders []string
+	var dirs []string
 	for _, n := range b.Nodes() {
-		folders = append(folders, b.mounts.Path(n.Name()))
+		dirs = append(dirs, b.mounts.Path(n.Name()))
 	}
 	for _, c := range contract.FSContract() {
 		switch c.Name {
 		case "one node holds a lock", "a removed file is absent", "an ID that is taken is taken on every node, for every type",
 			"any node moves a guest, and every node sees it", "a change of a file is counted on every node, and of others it is not",
 			"readers see the old file or the new one", "locks of different names are different locks":
-			t.Run(c.Name, func(t *testing.T) { c.Check(t, newRealWorld(t, folders)) })
+			t.Run(c.Name, func(t *testing.T) { c.Check(t, newRealWorld(t, dirs)) })
 		}
 	}
 }

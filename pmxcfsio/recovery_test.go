@@ -35,8 +35,8 @@ func (m countedMount) ReadDir(name string) ([]string, error) {
 func withGuests(t testing.TB, lost, others int) *bed {
 	b := newBed(t, cfsemu.NewManualClock(time.Unix(1_800_000_000, 0)), time.Second)
 	node := b.Node("node2")
-	for _, folder := range []string{"nodes", "nodes/node1", "nodes/node3", "nodes/node1/qemu-server", "nodes/node3/qemu-server"} {
-		_ = node.Mkdir(folder) // it may exist
+	for _, dir := range []string{"nodes", "nodes/node1", "nodes/node3", "nodes/node1/qemu-server", "nodes/node3/qemu-server"} {
+		_ = node.Mkdir(dir) // it may exist
 	}
 	for i := range lost + others {
 		on := "node1"
@@ -72,7 +72,7 @@ func TestRecoveryCostsTheSameAmongManyGuests(t *testing.T) {
 			recoverGuests(t, f, lost, "node3", "node1")
 			require.LessOrEqual(t, names.Load(), int64(2*lost))
 
-			// The kernel still has the names of both folders when another node moves the guest back.
+			// The kernel still has the names of both directories when another node moves the guest back.
 			require.NoError(t, b.Node("node1").Rename("nodes/node1/qemu-server/100.conf", "nodes/node3/qemu-server/100.conf"))
 			for on, want := range map[string]bool{"node1": false, "node3": true} {
 				there, err := f.Exists(t.Context(), "nodes/"+on+"/qemu-server/100.conf")

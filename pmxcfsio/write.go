@@ -23,7 +23,7 @@ type tmpNames struct {
 // tmpMark separates the name of a file from the ID of the process that replaces it.
 const tmpMark = ".tmp."
 
-// take returns a free name in the folder of the file. The Perl stack uses FILE.tmp.PID.
+// take returns a free name in the directory of the file. The Perl stack uses FILE.tmp.PID.
 func (t *tmpNames) take(name string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -209,7 +209,7 @@ func (f *FS) Rename(ctx context.Context, from, to string) error {
 	return f.change(ctx, "rename", from, func() error { return f.mount.Rename(from, to) })
 }
 
-// Mkdir makes a folder.
+// Mkdir makes a directory.
 func (f *FS) Mkdir(ctx context.Context, name string) error {
 	return f.change(ctx, "make", name, func() error { return f.mount.Mkdir(name) })
 }

@@ -14,7 +14,7 @@ func TestPowerBoards(t *testing.T) {
 		boardLies:  {"but the node is still on", "stopped by poweroff (watchdog)", "confirms that node 'node3' is off"},
 		boardNone:  {"stopped by poweroff (watchdog)", "(proof: promise)"},
 	} {
-		s, err := folder{
+		s, err := dir{
 			fileServices:   `{"vm:103": {"node": "node3", "state": "started"}}`,
 			fileDatacenter: `{"fencing": "hardware"}`,
 			fileCommands:   `[["power node1 on", "power node2 on", "power node3 on", "board node3 ` + state + `"], ["network node3 off"]]`,

@@ -15,7 +15,7 @@ func TestRulesThatFailedTheirChecksStayAsTheyAre(t *testing.T) {
 		rules  = "# mine\nnode-affinity: broken\n\tnodes node1\n\nnode-affinity: good\n  nodes node2\n  resources vm:101\n"
 		groups = "group: g1\n\tnodes node1:2,node2\n"
 	)
-	files := folder{
+	files := dir{
 		fileRules: rules, fileGroups: groups,
 		fileHardware: strings.ReplaceAll(`{"node1": X, "node2": X, "node3": X}`, "X",
 			`{"power": "off", "network": "off", "pve-manager-version": "9.0.3"}`),

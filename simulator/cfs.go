@@ -145,7 +145,7 @@ func (m mount) WriteManagerStatus(s *ha.ManagerStatus) error {
 		return err
 	}
 	f := m.cfs
-	defer m.tellLRMs(f.manager)
+	defer m.wakeLRMs(f.manager)
 	if !f.wire {
 		f.manager = s.Clone()
 		return nil
@@ -176,7 +176,7 @@ func (m mount) WriteLRMStatus(s *ha.LRMStatus) error {
 		return err
 	}
 	f := m.cfs
-	m.tellOfLRM(m.node.name, f.lrms[m.node.name], s)
+	m.wakeForLRMStatus(m.node.name, f.lrms[m.node.name], s)
 	if !f.wire {
 		f.lrms[m.node.name] = s.Clone()
 		return nil

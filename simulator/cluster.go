@@ -80,7 +80,7 @@ func New(s *Scenario, opts Options) (*Cluster, error) {
 		daemons.startLRM(n)
 	}
 	for _, name := range hw.names {
-		n := &node{name: name, nodeSetup: s.nodes[name], running: maps.Clone(s.running[name]), started: map[ha.SID]ha.Epoch{}, husks: map[ha.SID]*husk{}}
+		n := &node{name: name, nodeSetup: s.nodes[name], running: maps.Clone(s.running[name]), started: map[ha.SID]ha.Epoch{}, idleQEMUs: map[ha.SID]*idleQEMU{}}
 		n.board = newBoard(s.fenceDevices, name)
 		n.crmEnv, n.lrmEnv = daemons.newEnv(n, daemonCRM, 0), daemons.newEnv(n, daemonLRM, 0)
 		hw.nodes[name] = n

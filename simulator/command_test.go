@@ -88,7 +88,7 @@ func TestParseCommandErrors(t *testing.T) {
 }
 
 func TestPower(t *testing.T) {
-	c := newLab(t, folder{})
+	c := newLab(t, dir{})
 	require.Equal(t, NodeView{Name: "node1", State: ha.NodeUnknown}, c.node("node1"))
 	c.do(allOn...)
 	require.Equal(t, NodeView{
@@ -106,7 +106,7 @@ func TestPower(t *testing.T) {
 }
 
 func TestNetwork(t *testing.T) {
-	c := newRunningLab(t, folder{})
+	c := newRunningLab(t, dir{})
 	c.do("network node2 off")
 	require.True(t, c.node("node2").Power)
 	require.False(t, c.node("node2").Network)
@@ -118,7 +118,7 @@ func TestNetwork(t *testing.T) {
 }
 
 func TestBrokenFileSystem(t *testing.T) {
-	c := newRunningLab(t, folder{fileServices: `{"vm:101": {"node": "node1", "state": "started"}}`})
+	c := newRunningLab(t, dir{fileServices: `{"vm:101": {"node": "node1", "state": "started"}}`})
 	c.do("cfs node1 rw fail")
 	c.until("node1/crm: could not read manager status: cfs connection refused - not mounted?")
 	c.requireLog("node1/lrm: updating service status from manager failed: cfs connection refused - not mounted?")
@@ -130,7 +130,7 @@ func TestBrokenFileSystem(t *testing.T) {
 }
 
 func TestStaleFileSystem(t *testing.T) {
-	c := newRunningLab(t, folder{fileServices: `{"vm:101": {"node": "node2", "state": "started"}}`})
+	c := newRunningLab(t, dir{fileServices: `{"vm:101": {"node": "node2", "state": "started"}}`})
 	c.do("cfs node1 update fail", "cfs node2 update fail")
 	c.until("node1/crm: temporary inconsistent cluster state (cfs restart?), skip round")
 	c.requireLog("node2/lrm: temporary inconsistent cluster state (cfs restart?), skip round")
@@ -142,14 +142,14 @@ func TestStaleFileSystem(t *testing.T) {
 }
 
 func TestPowerOnMendsTheFileSystem(t *testing.T) {
-	c := newRunningLab(t, folder{})
+	c := newRunningLab(t, dir{})
 	c.do("cfs node3 rw fail", "cfs node3 update fail", "power node3 off", "power node3 on")
 	require.True(t, c.nodes["node3"].cfsRW)
 	require.True(t, c.nodes["node3"].cfsUpdate)
 }
 
 func TestVersion(t *testing.T) {
-	c := newRunningLab(t, folder{})
+	c := newRunningLab(t, dir{})
 	c.do("pve-manager-version node2 set 9.1.2")
 	for node, want := range map[string]string{"node1": "9.0.0~2", "node2": "9.1.2"} {
 		packages, err := c.nodes["node1"].crmEnv.NodeRelease(node)
@@ -161,7 +161,7 @@ func TestVersion(t *testing.T) {
 func TestRebootAndShutdown(t *testing.T) {
 	for verb, back := range map[string]bool{"reboot": true, "shutdown": false} {
 		t.Run(verb, func(t *testing.T) {
-			c := newRunningLab(t, folder{fileServices: `{"vm:101": {"node": "node2", "state": "started"}}`})
+			c := newRunningLab(t, dir{fileServices: `{"vm:101": {"node": "node2", "state": "started"}}`})
 			c.do(verb + " node2")
 			c.until("execute crm node2 stop")
 			require.Equal(t, ha.LRMState(""), c.node("node2").LRM, "the LRM ends before the CRM")
@@ -176,7 +176,7 @@ func TestRebootAndShutdown(t *testing.T) {
 }
 
 func TestRestartLRM(t *testing.T) {
-	c := newRunningLab(t, folder{fileServices: `{"vm:101": {"node": "node1", "state": "started"}}`})
+	c := newRunningLab(t, dir{fileServices: `{"vm:101": {"node": "node1", "state": "started"}}`})
 	c.do("restart-lrm node1")
 	c.until("node1/lrm: status change startup => wait_for_agent_lock")
 	c.requireLog("node1/lrm: restart LRM, freeze all services", "node1/lrm: exit (loop end)")
@@ -186,7 +186,7 @@ func TestRestartLRM(t *testing.T) {
 }
 
 func TestCRMStopAndStart(t *testing.T) {
-	c := newRunningLab(t, folder{})
+	c := newRunningLab(t, dir{})
 	require.Equal(t, "node1", c.View().Master)
 	c.do("crm node1 stop")
 	c.until("node1/crm: exit (loop end)")
@@ -200,7 +200,7 @@ func TestCRMStopAndStart(t *testing.T) {
 }
 
 func TestMaintenanceAndDisarm(t *testing.T) {
-	c := newRunningLab(t, folder{fileServices: `{"vm:101": {"node": "node3", "state": "started"}}`})
+	c := newRunningLab(t, dir{fileServices: `{"vm:101": {"node": "node3", "state": "started"}}`})
 	c.do("crm node3 enable-node-maintenance")
 	c.until("status change active => maintenance")
 	require.Equal(t, ha.ModeMaintenance, c.node("node3").Mode)
@@ -216,7 +216,7 @@ func TestMaintenanceAndDisarm(t *testing.T) {
 }
 
 func TestCommandsToTheCRMAreQueuedInOrder(t *testing.T) {
-	c := newLab(t, folder{})
+	c := newLab(t, dir{})
 	c.do("service vm:101 migrate node2", "crm node1 enable-node-maintenance", "service vm:102 stop 10",
 		"crm node3 disarm-ha ignore", "service vm:103 relocate nowhere", "crm node3 arm-ha", "crm node1 disable-node-maintenance")
 	require.Equal(t, "migrate vm:101 node2\nenable-node-maintenance node1\nstop vm:102 10\n"+
@@ -224,7 +224,7 @@ func TestCommandsToTheCRMAreQueuedInOrder(t *testing.T) {
 }
 
 func TestServiceStates(t *testing.T) {
-	c := newRunningLab(t, folder{fileServices: `{"vm:101": {"node": "node1", "state": "stopped"}}`})
+	c := newRunningLab(t, dir{fileServices: `{"vm:101": {"node": "node1", "state": "stopped"}}`})
 	for _, step := range []struct {
 		state string
 		want  GuestView
@@ -243,7 +243,7 @@ func TestServiceStates(t *testing.T) {
 }
 
 func TestMigrateAndRelocate(t *testing.T) {
-	c := newRunningLab(t, folder{fileServices: `{"vm:101": {"node": "node1", "state": "started"}, "ct:102": {"node": "node1", "state": "started"}}`})
+	c := newRunningLab(t, dir{fileServices: `{"vm:101": {"node": "node1", "state": "started"}, "ct:102": {"node": "node1", "state": "started"}}`})
 	c.do("service vm:101 migrate node2")
 	c.until("node1/lrm: service vm:101 - end migrate to node 'node2'")
 	c.requireNotInLog("stopping service vm:101")
@@ -260,7 +260,7 @@ func TestMigrateAndRelocate(t *testing.T) {
 }
 
 func TestStopCommand(t *testing.T) {
-	c := newRunningLab(t, folder{fileServices: `{"vm:101": {"node": "node1", "state": "started"}}`})
+	c := newRunningLab(t, dir{fileServices: `{"vm:101": {"node": "node1", "state": "started"}}`})
 	c.do("service vm:101 stop 17")
 	c.until("stopping service vm:101 (timeout=17)")
 	c.loops(3)
@@ -268,7 +268,7 @@ func TestStopCommand(t *testing.T) {
 }
 
 func TestAddAndDelete(t *testing.T) {
-	c := newRunningLab(t, folder{fileServices: "{}"})
+	c := newRunningLab(t, dir{fileServices: "{}"})
 	c.do("service vm:1 add node2", "service vm:2 add node3 stopped", "service vm:3 add node1 started 1")
 	require.Equal(t, GuestView{SID: "vm:1", Wanted: ha.RequestStarted, Node: "node2"}, c.guest("vm:1"))
 	require.Equal(t, GuestView{SID: "vm:2", Wanted: ha.RequestStopped, Node: "node3"}, c.guest("vm:2"))
@@ -282,7 +282,7 @@ func TestAddAndDelete(t *testing.T) {
 }
 
 func TestLockAndUnlock(t *testing.T) {
-	c := newRunningLab(t, folder{fileServices: `{"vm:101": {"node": "node1", "state": "stopped"}}`})
+	c := newRunningLab(t, dir{fileServices: `{"vm:101": {"node": "node1", "state": "stopped"}}`})
 	lock := func() string { return c.cfs.guests["vm:101"].lock }
 	c.do("service vm:101 lock")
 	require.Equal(t, "backup", lock())
@@ -304,7 +304,7 @@ func TestLockAndUnlock(t *testing.T) {
 }
 
 func TestManualMigrate(t *testing.T) {
-	c := newRunningLab(t, folder{fileServices: `{"vm:101": {"node": "node1", "state": "started"}}`})
+	c := newRunningLab(t, dir{fileServices: `{"vm:101": {"node": "node1", "state": "started"}}`})
 	move, err := ParseCommand("service vm:101 manual-migrate node2")
 	require.NoError(t, err)
 	require.EqualError(t, c.Execute(move, logCommands),
@@ -319,7 +319,7 @@ func TestManualMigrate(t *testing.T) {
 }
 
 func TestStatistics(t *testing.T) {
-	c := newRunningLab(t, folder{})
+	c := newRunningLab(t, dir{})
 	c.do("service vm:101 set-static-stats maxcpu 9.5", "service vm:101 set-dynamic-stats mem 256 cpu 1.5")
 	services, err := c.nodes["node1"].crmEnv.DynamicServices()
 	require.NoError(t, err)
@@ -331,7 +331,7 @@ func TestStatistics(t *testing.T) {
 
 // A command that cannot be executed ends the scenario with an error that explains why.
 func TestExecuteErrors(t *testing.T) {
-	c := newLab(t, folder{})
+	c := newLab(t, dir{})
 	for text, want := range map[string]string{
 		"power node9 on":                           "no such node 'node9'",
 		"service vm:999 started":                   "no such service 'vm:999'",

@@ -118,7 +118,7 @@ func (w *world) Set(c contract.Condition, node string, on bool) error {
 		n.shutdown = string(VerbShutdown)
 	case contract.Rebooting:
 		n.shutdown = string(VerbReboot)
-	case contract.Reset, contract.DeadMount, contract.Domains, contract.Folders, contract.Counters, contract.GuestFiles, contract.WholeStore:
+	case contract.Reset, contract.DeadMount, contract.Domains, contract.Dirs, contract.Counters, contract.GuestFiles, contract.WholeStore:
 		return errors.ErrUnsupported
 	}
 	return nil

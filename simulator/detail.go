@@ -70,7 +70,7 @@ type NodeDetail struct {
 	Lock        *LockDetail  `json:"lock"`        // of its LRM
 	Watchdog    *ha.Epoch    `json:"watchdog"`    // last update of the oldest client of its watchdog; nil: none
 	Running     int          `json:"running"`     // guests
-	Orders      int          `json:"orders"`      // orders that its LRM is executing
+	Commands    int          `json:"orders"`      // orders that its LRM is executing
 	CPU         float64      `json:"cpu"`         // cores used by the running guests
 	MaxCPU      float64      `json:"maxcpu"`
 	Mem         float64      `json:"mem"` // bytes
@@ -79,27 +79,27 @@ type NodeDetail struct {
 
 // GuestDetail is one configured service with its guest.
 type GuestDetail struct {
-	SID           ha.SID          `json:"sid"`
-	Wanted        ha.RequestState `json:"wanted"`
-	State         ha.ServiceState `json:"state"`  // "" if no master has seen it yet
-	Node          string          `json:"node"`   // where its configuration is
-	Target        string          `json:"target"` // node to which it is being moved
-	Runs          []string        `json:"runs"`   // nodes on which it runs: never more than one if all is well
-	Failed        []string        `json:"failed"` // nodes on which the start failed
-	Home          string          `json:"home"`   // node to return to after its maintenance
-	Command       string          `json:"command"`
-	Lock          string          `json:"lock"`
-	Fail          map[string]int  `json:"fail"` // number of tries that will fail, by action; -1: all
-	Group         string          `json:"group"`
-	Failback      bool            `json:"failback"`
-	AutoRebalance bool            `json:"autoRebalance"`
-	MaxRestart    int             `json:"maxRestart"`
-	MaxRelocate   int             `json:"maxRelocate"`
-	CPU           float64         `json:"cpu"`
-	MaxCPU        float64         `json:"maxcpu"`
-	Mem           float64         `json:"mem"`
-	MaxMem        float64         `json:"maxmem"`
-	WaitsForProof bool            `json:"waitsForProof,omitempty"` // that its lost node is off
+	SID                ha.SID          `json:"sid"`
+	Wanted             ha.RequestState `json:"wanted"`
+	State              ha.ServiceState `json:"state"`  // "" if no master has seen it yet
+	Node               string          `json:"node"`   // where its configuration is
+	Target             string          `json:"target"` // node to which it is being moved
+	Runs               []string        `json:"runs"`   // nodes on which it runs: never more than one if all is well
+	Failed             []string        `json:"failed"` // nodes on which the start failed
+	Home               string          `json:"home"`   // node to return to after its maintenance
+	Command            string          `json:"command"`
+	Lock               string          `json:"lock"`
+	Fail               map[string]int  `json:"fail"` // number of tries that will fail, by action; -1: all
+	Group              string          `json:"group"`
+	Failback           bool            `json:"failback"`
+	AutoRebalance      bool            `json:"autoRebalance"`
+	MaxRestart         int             `json:"maxRestart"`
+	MaxRelocate        int             `json:"maxRelocate"`
+	CPU                float64         `json:"cpu"`
+	MaxCPU             float64         `json:"maxcpu"`
+	Mem                float64         `json:"mem"`
+	MaxMem             float64         `json:"maxmem"`
+	AwaitsConfirmation bool            `json:"waitsForProof,omitempty"` // that its lost node is off
 	// Options has those of [hacfg.ResourceOptions] that differ from their defaults, by name. The four
 	// that also have a field above keep it for existing clients.
 	Options map[string]int `json:"options,omitempty"`
@@ -146,7 +146,7 @@ func (c *Cluster) nodeDetail(n *node) NodeDetail {
 		Name: n.name, Power: n.power, Network: n.network, Version: n.version, Shutdown: n.shutdown,
 		CFSRW: n.cfsRW, CFSUpdate: n.cfsUpdate, Board: n.board.state,
 		State: ms.NodeStatus[n.name], Maintenance: ms.NodeRequest[n.name].Maintenance,
-		Lock: c.cfs.lockDetail(agentLock(n.name)), Orders: len(n.workers),
+		Lock: c.cfs.lockDetail(agentLock(n.name)), Commands: len(n.workers),
 		MaxCPU: defaultNodeCPU, MaxMem: defaultNodeMem,
 	}
 	if d.Version == "" {
@@ -215,7 +215,7 @@ func (c *Cluster) guestDetail(sid ha.SID) GuestDetail {
 	}
 	if s := c.cfs.manager.ServiceStatus[sid]; s != nil {
 		d.State, d.Target, d.Home = s.State, s.Target, s.MaintenanceNode
-		d.WaitsForProof = c.cfs.manager.WaitsForProof(sid)
+		d.AwaitsConfirmation = c.cfs.manager.AwaitsConfirmation(sid)
 		d.Failed, d.Command = slices.Clone(s.FailedNodes), strings.Join(s.Cmd, " ")
 	}
 	for _, name := range c.names {

@@ -10,7 +10,7 @@ import (
 // node loses its network. When the cluster is armed again, the node's guests are
 // started on other nodes while they still run.
 func TestGuestOfADisarmedNodeIsNotStartedTwice(t *testing.T) {
-	files := folder{
+	files := dir{
 		fileServices: `{"vm:101": {"node": "node2", "state": "started"}}`,
 		fileCommands: `[["power node1 on", "power node2 on", "power node3 on"],
 			["crm node1 disarm-ha ignore"], ["network node2 off"], ["crm node1 arm-ha"]]`,

@@ -88,8 +88,8 @@ func (n *node) workEnds(limit ha.Epoch) ha.Epoch {
 	return limit
 }
 
-// tellLRMs wakes the LRMs for a manager status that was not only written again.
-func (m mount) tellLRMs(before *ha.ManagerStatus) {
+// wakeLRMs wakes the LRMs for a manager status that was not only written again.
+func (m mount) wakeLRMs(before *ha.ManagerStatus) {
 	if !m.hw.byEvents {
 		return
 	}
@@ -100,9 +100,9 @@ func (m mount) tellLRMs(before *ha.ManagerStatus) {
 	}
 }
 
-// tellOfLRM wakes the master for the status of an LRM that was not only written again, and the LRMs
+// wakeForLRMStatus wakes the master for the status of an LRM that was not only written again, and the LRMs
 // that wait to send a guest to its node.
-func (m mount) tellOfLRM(node string, before, after *ha.LRMStatus) {
+func (m mount) wakeForLRMStatus(node string, before, after *ha.LRMStatus) {
 	master := m.hw.nodes[m.cfs.manager.MasterNode]
 	if !m.hw.byEvents || master == nil {
 		return

@@ -78,13 +78,13 @@ func TestTimesAreChecked(t *testing.T) {
 		`[["end", "power node1 on"]]`:   `cmdlist: step 1: command "end": commands follow the end`,
 		`[["end"], ["power node1 on"]]`: `cmdlist: step 1: command "end": commands follow the end`,
 	} {
-		_, err := folder{fileCommands: list}.parse()
+		_, err := dir{fileCommands: list}.parse()
 		require.EqualError(t, err, want)
 	}
 }
 
 // logOf runs a scenario to its end.
-func logOf(t *testing.T, f folder) string {
+func logOf(t *testing.T, f dir) string {
 	t.Helper()
 	s, err := f.parse()
 	require.NoError(t, err)
@@ -97,7 +97,7 @@ func logOf(t *testing.T, f folder) string {
 
 // A step with a time ends the round early, but every daemon still gets its turn.
 func TestStepsAtTheirTimes(t *testing.T) {
-	log := logOf(t, folder{fileCommands: `[
+	log := logOf(t, dir{fileCommands: `[
 		["at 0", "power node1 on", "power node2 on", "power node3 on"],
 		["at 7", "delay 100"],
 		["at 8", "skip-round crm"],
@@ -115,7 +115,7 @@ func TestStepsAtTheirTimes(t *testing.T) {
 // Commands given step by step, and then written down with their times, give the same
 // log.
 func TestDrivenByHandIsTheSameAsByTimes(t *testing.T) {
-	s, err := folder{}.parse()
+	s, err := dir{}.parse()
 	require.NoError(t, err)
 	var log bytes.Buffer
 	var steps []string
@@ -146,12 +146,12 @@ func TestDrivenByHandIsTheSameAsByTimes(t *testing.T) {
 	require.EqualValues(t, 156, c.now, "three nodes take their turns from 150 on")
 	require.EqualValues(t, 170, c.RoundEnd())
 
-	require.Equal(t, log.String(), logOf(t, folder{fileCommands: `[["at 3", "power node1 on"], ["at 4", "power node2 on"],
+	require.Equal(t, log.String(), logOf(t, dir{fileCommands: `[["at 3", "power node1 on"], ["at 4", "power node2 on"],
 		["at 11", "power node3 on"], ["at 150", "service vm:101 started"], ["at ` + fmt.Sprint(end) + `", "end"]]`}))
 }
 
 func TestConfigCommands(t *testing.T) {
-	l := newRunningLab(t, folder{})
+	l := newRunningLab(t, dir{})
 	l.do("rule add node-affinity home nodes=node2:2,node3 resources=vm:101 strict=1",
 		"rule add resource-affinity apart affinity=negative resources=vm:101,vm:102",
 		"rule set home strict= nodes=node2",
@@ -178,7 +178,7 @@ func TestConfigCommands(t *testing.T) {
 }
 
 func TestCheckRefusesWhatCannotBeDone(t *testing.T) {
-	l := newRunningLab(t, folder{fileRules: "node-affinity: home\n\tnodes node1\n\tresources vm:101\n\n"})
+	l := newRunningLab(t, dir{fileRules: "node-affinity: home\n\tnodes node1\n\tresources vm:101\n\n"})
 	l.do("power node3 off", "restart-lrm node1", "reboot node2")
 	for text, want := range map[string]string{
 		"power node9 on":                      "no such node 'node9'",
@@ -208,7 +208,7 @@ func TestCheckRefusesWhatCannotBeDone(t *testing.T) {
 }
 
 func TestFailOnDemand(t *testing.T) {
-	l := newRunningLab(t, folder{})
+	l := newRunningLab(t, dir{})
 	l.do("service vm:101 fail start 1", "service vm:101 started")
 	l.until("unable to start service vm:101")
 	l.until("service status vm:101 started")
@@ -229,7 +229,7 @@ func TestWorkersTakeTheirTime(t *testing.T) {
 	}
 	services = services[:len(services)-1] + `}`
 	most := 0
-	l := newLab(t, folder{fileServices: services, fileDatacenter: `{"max_workers": 1}`})
+	l := newLab(t, dir{fileServices: services, fileDatacenter: `{"max_workers": 1}`})
 	l.do(allOn...)
 	started := 0
 	for range 20 {
@@ -241,11 +241,11 @@ func TestWorkersTakeTheirTime(t *testing.T) {
 	require.Equal(t, 12, started)
 	require.Less(t, most, 12, "not all in one round")
 	l.do("power node1 off")
-	require.Zero(t, l.Detail().Nodes[0].Orders)
+	require.Zero(t, l.Detail().Nodes[0].Commands)
 }
 
 func TestExplainIsQuiet(t *testing.T) {
-	l := newRunningLab(t, folder{
+	l := newRunningLab(t, dir{
 		fileDatacenter: `{"crs": {"ha": "dynamic"}}`,
 		fileDynamicStats: `{"vm:101": {"cpu": 99, "mem": 1}, "vm:102": {"cpu": 1, "mem": 1}, "vm:103": {"cpu": 1, "mem": 1},
 			"vm:104": {"cpu": 1, "mem": 1}, "vm:105": {"cpu": 1, "mem": 1}, "vm:106": {"cpu": 1, "mem": 1}}`,
@@ -264,7 +264,7 @@ func TestExplainIsQuiet(t *testing.T) {
 
 // A guest that is added on a lost node waits, and says so, until the administrator confirms.
 func TestAConfirmationEndsTheWaitForProof(t *testing.T) {
-	s, err := folder{fileCommands: `[
+	s, err := dir{fileCommands: `[
 		["at 0", "power node1 on", "power node2 on", "power node3 on"],
 		["at 100", "power node3 off", "service vm:900 add node3 started"],
 		["at 400", "crm node3 fence-confirm"],
@@ -280,8 +280,8 @@ func TestAConfirmationEndsTheWaitForProof(t *testing.T) {
 		}
 		return c.guestDetail("vm:900")
 	}
-	require.True(t, guest(350).WaitsForProof)
+	require.True(t, guest(350).AwaitsConfirmation)
 	require.Empty(t, guest(350).Runs)
-	require.False(t, guest(470).WaitsForProof)
+	require.False(t, guest(470).AwaitsConfirmation)
 	require.Len(t, guest(470).Runs, 1)
 }

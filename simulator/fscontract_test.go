@@ -51,7 +51,7 @@ func (w fsWorld) Lacks() map[contract.Condition]string {
 	return map[contract.Condition]string{
 		contract.DeadMount:  "the simulated file system is there or not there",
 		contract.Domains:    "simulated daemons take turns, so they never have to wait",
-		contract.Folders:    "the simulation has the files of the HA stack alone",
+		contract.Dirs:       "the simulation has the files of the HA stack alone",
 		contract.Counters:   "every simulated node sees a change at once",
 		contract.GuestFiles: "guests are part of a scenario",
 		contract.WholeStore: "the simulator is an environment, and no store",

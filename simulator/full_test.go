@@ -24,7 +24,7 @@ func crowd(t *testing.T, guests int, managerStatus string) *lab {
 	for i := range guests {
 		services = append(services, fmt.Sprintf(`"vm:%d": {"node": "node%d", "state": "started"}`, 10000+i, i%3+1))
 	}
-	f := folder{fileServices: "{" + strings.Join(services, ",") + "}"}
+	f := dir{fileServices: "{" + strings.Join(services, ",") + "}"}
 	if managerStatus != "" {
 		f[fileManagerStatus] = managerStatus
 	}
@@ -79,7 +79,7 @@ func TestMoreServicesThanFit(t *testing.T) {
 	require.NotContains(t, l.cfs.manager.ServiceStatus, ha.SID(fmt.Sprint("vm:", 10001+limit)))
 }
 
-// The Perl stack has filled the file to the last entry, without the flag that ours adds to each.
+// The Perl stack has filled the file to the last entry, without the flag that pve-ha-go adds to each.
 func TestTakeoverOfAFullStatus(t *testing.T) {
 	old := &ha.ManagerStatus{
 		MasterNode: "node1", Timestamp: 1, ServiceStatus: map[ha.SID]*ha.ServiceStatus{},

@@ -23,13 +23,13 @@ type generator struct {
 }
 
 // generate returns the files of the scenario of a seed.
-func generate(seed uint64) folder {
+func generate(seed uint64) dir {
 	g := &generator{
 		Rand:   rand.New(rand.NewPCG(seed, 1)),
 		guests: map[ha.SID]string{},
 		busy:   map[string]bool{},
 	}
-	files := folder{fileHardware: g.hardware(), fileServices: g.services()}
+	files := dir{fileHardware: g.hardware(), fileServices: g.services()}
 	if g.chance(50) {
 		files[fileRules] = g.rules()
 	}

@@ -60,12 +60,12 @@ func (g *guest) set(cmd Command) error {
 const failAlways = "always"
 
 // checkFail checks the words of "service SID fail ACTION TRIES|always". The action may be one of
-// the ailments.
+// the faults of guests.
 func checkFail(c Command) error {
 	if err := c.wants([]string{"action", "tries"}, 0); err != nil {
 		return err
 	}
-	if err := oneOf("action", c.Args[0], append([]string{"start", "stop", "migrate"}, ailments...)...); err != nil {
+	if err := oneOf("action", c.Args[0], append([]string{"start", "stop", "migrate"}, guestFaults...)...); err != nil {
 		return err
 	}
 	if c.Args[1] == failAlways {

@@ -14,7 +14,7 @@ import (
 // failing returns a lab with one service whose actions fail.
 func failing(t *testing.T, sid, settings string) *lab {
 	t.Helper()
-	return newLab(t, folder{fileServices: fmt.Sprintf(`{%q: {"node": "node2", "state": "started"%s}}`, sid, settings)})
+	return newLab(t, dir{fileServices: fmt.Sprintf(`{%q: {"node": "node2", "state": "started"%s}}`, sid, settings)})
 }
 
 func TestBehaviourOfDigits(t *testing.T) {
@@ -94,7 +94,7 @@ func TestGuestThatCannotStop(t *testing.T) {
 }
 
 func TestActionOnAGuestThatIsGone(t *testing.T) {
-	c := newLab(t, folder{})
+	c := newLab(t, dir{})
 	a := agent{c.nodes["node1"].lrmEnv}
 	require.EqualError(t, a.Start("vm:999", false), "no such service 'vm:999'")
 	require.EqualError(t, a.Shutdown("vm:999", ""), "no such service 'vm:999'")
@@ -107,7 +107,7 @@ func TestActionOnAGuestThatIsGone(t *testing.T) {
 }
 
 func TestOvercommit(t *testing.T) {
-	c := newLab(t, folder{
+	c := newLab(t, dir{
 		fileHardware: `{"node1": {"power": "off", "network": "off", "maxcpu": 4, "maxmem": 1000},
 			"node2": {"power": "off", "network": "off", "maxcpu": 4, "maxmem": 1000}}`,
 		fileServices:           `{"vm:1": {"node": "node1"}, "vm:2": {"node": "node1"}, "vm:3": {"node": "node2"}}`,
@@ -129,7 +129,7 @@ func TestOvercommit(t *testing.T) {
 }
 
 func TestMissingFigures(t *testing.T) {
-	c := newLab(t, folder{
+	c := newLab(t, dir{
 		fileServices:     `{"vm:1": {"node": "node1"}}`,
 		fileHardware:     `{"node1": {"power": "off", "network": "off"}}`,
 		fileDynamicStats: `{"vm:1": {"cpu": 1}}`,
@@ -145,7 +145,7 @@ func TestMissingFigures(t *testing.T) {
 }
 
 func TestDebugMessagesAreNotLogged(t *testing.T) {
-	c := newLab(t, folder{})
+	c := newLab(t, dir{})
 	e := c.nodes["node1"].crmEnv
 	e.Log(ha.Entry{Level: ha.LevelDebug, Text: "whatever"})
 	e.Log(ha.Entry{Level: ha.LevelNotice, Text: "line\n"})

@@ -25,7 +25,7 @@ type node struct {
 	nodeSetup
 	running   map[ha.SID]bool     // guests and whether they run; a guest that moved away has no entry
 	started   map[ha.SID]ha.Epoch // the start of a guest; one that ran when the scenario began has no entry
-	husks     map[ha.SID]*husk
+	idleQEMUs map[ha.SID]*idleQEMU
 	watchdogs []*watchdog
 	workers   []worker
 	board     board
@@ -90,7 +90,7 @@ func (h *hardware) powerOff(n *node) {
 			n.lrm, n.lrmRestart = nil, false
 		}
 		n.watchdogs, n.workers, n.isolated = nil, nil, nil
-		n.running, n.husks = map[ha.SID]bool{}, map[ha.SID]*husk{}
+		n.running, n.idleQEMUs = map[ha.SID]bool{}, map[ha.SID]*idleQEMU{}
 	}
 	n.power, n.shutdown = false, ""
 	h.connect(n, false)
@@ -123,7 +123,7 @@ func (h *hardware) wake(daemons ...string) {
 // imageLocked reports whether a QEMU that has got the whole guest holds its disks.
 func (h *hardware) imageLocked(sid ha.SID) bool {
 	return slices.ContainsFunc(h.names, func(name string) bool {
-		h := h.nodes[name].husks[sid]
+		h := h.nodes[name].idleQEMUs[sid]
 		return h != nil && h.state == ha.RunStatePaused
 	})
 }
@@ -135,7 +135,7 @@ func (h *hardware) carry(sid ha.SID, to string) {
 	for _, n := range h.nodes {
 		runs = runs || n.running[sid]
 		delete(n.running, sid)
-		delete(n.husks, sid)
+		delete(n.idleQEMUs, sid)
 	}
 	if n := h.nodes[to]; n != nil && n.power && runs {
 		n.running[sid] = true

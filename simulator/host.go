@@ -22,15 +22,15 @@ func (h host) GuestAlive(sid ha.SID) (alive, known bool) {
 // Processes returns the guests that have one on the node.
 func (h host) Processes() ([]ha.SID, error) {
 	sids := slices.DeleteFunc(slices.Collect(maps.Keys(h.node.running)), func(sid ha.SID) bool { return !h.node.running[sid] })
-	sids = slices.AppendSeq(sids, maps.Keys(h.node.husks))
+	sids = slices.AppendSeq(sids, maps.Keys(h.node.idleQEMUs))
 	slices.Sort(sids)
 	return sids, nil
 }
 
 // RunState returns the state of a guest's process. Only a live migration gives it another than "running".
 func (h host) RunState(sid ha.SID) string {
-	if husk := h.node.husks[sid]; husk != nil {
-		return husk.state
+	if qemu := h.node.idleQEMUs[sid]; qemu != nil {
+		return qemu.state
 	}
 	return ha.RunStateRunning
 }
@@ -38,6 +38,6 @@ func (h host) RunState(sid ha.SID) string {
 // Kill ends a guest.
 func (h host) Kill(sid ha.SID) error {
 	delete(h.node.running, sid)
-	delete(h.node.husks, sid)
+	delete(h.node.idleQEMUs, sid)
 	return nil
 }

@@ -14,16 +14,16 @@ const (
 	wellSeconds = 60
 )
 
-// The ailments of "service SID fail AILMENT LIVES|always". One holds from now on, and for as many lives
-// of the guest as are given: each stop ends one. In a container, all but ailIOError make its command fail.
+// The faults of "service SID fail AILMENT LIVES|always". One holds from now on, and for as many lives
+// of the guest as are given: each stop ends one. In a container, all but faultIOError make its command fail.
 const (
-	ailPanic   = "panic"    // QEMU reports that the guest has panicked
-	ailHang    = "hang"     // its agent is silent, and it does no disk I/O
-	ailAgent   = "agent"    // its agent is silent from its start on, and it is busy
-	ailIOError = "io-error" // QEMU has paused it
+	faultPanic   = "panic"    // QEMU reports that the guest has panicked
+	faultHang    = "hang"     // its agent is silent, and it does no disk I/O
+	faultAgent   = "agent"    // its agent is silent from its start on, and it is busy
+	faultIOError = "io-error" // QEMU has paused it
 )
 
-var ailments = []string{ailPanic, ailHang, ailAgent, ailIOError}
+var guestFaults = []string{faultPanic, faultHang, faultAgent, faultIOError}
 
 // insides is what the LRM of a node can see of its guests.
 type insides struct {
@@ -35,12 +35,12 @@ type insides struct {
 // endLife stops a guest.
 func (a agent) endLife(sid ha.SID) {
 	if g := a.cfs.guests[sid]; g != nil && a.node.running[sid] {
-		for _, ailment := range ailments {
-			g.failsNow(ailment)
+		for _, fault := range guestFaults {
+			g.failsNow(fault)
 		}
 	}
 	a.node.running[sid] = false
-	delete(a.node.husks, sid)
+	delete(a.node.idleQEMUs, sid)
 }
 
 // isYounger reports whether a guest was started less than some seconds ago.
@@ -71,8 +71,8 @@ func (in *insides) observe(r health.Request) health.Observation {
 	if g == nil || o.Life == "" {
 		return o
 	}
-	has := func(ailment string) bool {
-		return g.failures[ailment] != 0 && (ailment == ailAgent || !in.isYounger(r.SID, wellSeconds))
+	has := func(fault string) bool {
+		return g.failures[fault] != 0 && (fault == faultAgent || !in.isYounger(r.SID, wellSeconds))
 	}
 	o.State = health.Running
 	if g.lock != "" {
@@ -80,21 +80,21 @@ func (in *insides) observe(r health.Request) health.Observation {
 	}
 	vm := r.SID.Type() != "ct"
 	switch {
-	case vm && has(ailIOError):
+	case vm && has(faultIOError):
 		o.State = health.IOError
-	case vm && has(ailPanic):
+	case vm && has(faultPanic):
 		o.State = health.Panicked
 	case vm && (!in.cfs.Traits(r.SID).Agent || in.isYounger(r.SID, bootSeconds)):
 		o.Answer = health.NoAgent
 	case !r.Ask || o.Hold != "":
-	case has(ailPanic) || has(ailHang) || has(ailAgent) || in.isYounger(r.SID, bootSeconds):
+	case has(faultPanic) || has(faultHang) || has(faultAgent) || in.isYounger(r.SID, bootSeconds):
 		o.Answer, o.Trouble = health.Silent, "exit status 1"
 	default:
 		o.Answer = health.Answered
 	}
 	if vm {
 		o.DiskRequests = 1
-		if !has(ailHang) {
+		if !has(faultHang) {
 			o.DiskRequests += uint64(in.lrm.Now())
 		}
 	}
@@ -118,7 +118,7 @@ func (in *insides) TakeObservations() []health.Observation {
 // PollAgent implements [lrm.HealthProber].
 func (in *insides) PollAgent(sid ha.SID) bool {
 	g := in.cfs.guests[sid]
-	if g == nil || !in.lrm.node.running[sid] || sid.Type() != "vm" || !in.cfs.Traits(sid).Agent || g.failures[ailAgent] != 0 {
+	if g == nil || !in.lrm.node.running[sid] || sid.Type() != "vm" || !in.cfs.Traits(sid).Agent || g.failures[faultAgent] != 0 {
 		return false
 	}
 	if in.isYounger(sid, bootSeconds) {

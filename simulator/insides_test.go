@@ -10,10 +10,10 @@ import (
 	"pveha/internal/ha"
 )
 
-// ailing plays a scenario in both ways in which daemons run. Its guests have a health policy, and the
+// failingGuest plays a scenario in both ways in which daemons run. Its guests have a health policy, and the
 // commands come after 200 seconds.
-func ailing(t *testing.T, end int, check func(t *testing.T, log string), steps ...string) {
-	for name, more := range map[string]folder{"in turns": {}, "by events": {FileDaemons: ByEvents}} {
+func failingGuest(t *testing.T, end int, check func(t *testing.T, log string), steps ...string) {
+	for name, more := range map[string]dir{"in turns": {}, "by events": {FileDaemons: ByEvents}} {
 		t.Run(name, func(t *testing.T) {
 			more[fileServices] = `{"vm:100": {"node": "node2", "state": "started", "max_restart": 0, "max_relocate": 0}, "ct:200": {"node": "node2", "state": "started"}}`
 			more[filePolicies] = "health: alive\n\tall 1\n\tcommand true\n"
@@ -42,18 +42,18 @@ func TestADeadGuestIsRestarted(t *testing.T) {
 		"service ct:200 fail hang 1":  "its command has failed for 120 s",
 	} {
 		sid := strings.Fields(command)[1]
-		ailing(t, 900, counts(map[string]int{"is dead and is restarted: " + reason: 1, "service status " + sid + " started": 2, "\nemai": 1}), command)
+		failingGuest(t, 900, counts(map[string]int{"is dead and is restarted: " + reason: 1, "service status " + sid + " started": 2, "\nemai": 1}), command)
 	}
 }
 
 func TestAGuestThatIsNotDeadIsLeftAlone(t *testing.T) {
-	ailing(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 0}), "service vm:100 fail agent always")
-	ailing(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 1, "is paused by an I/O error": 1}), "service vm:100 fail io-error always")
-	ailing(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 0}), `service vm:100 lock", "service vm:100 fail panic 1`)
-	ailing(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 0}), "crm node1 disarm-ha freeze", `at 300", "service vm:100 fail panic 1`)
+	failingGuest(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 0}), "service vm:100 fail agent always")
+	failingGuest(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 1, "is paused by an I/O error": 1}), "service vm:100 fail io-error always")
+	failingGuest(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 0}), `service vm:100 lock", "service vm:100 fail panic 1`)
+	failingGuest(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 0}), "crm node1 disarm-ha freeze", `at 300", "service vm:100 fail panic 1`)
 }
 
 func TestTheLimitOfRestartsOutlastsTheLRMAndAMove(t *testing.T) {
-	ailing(t, 3500, counts(map[string]int{"node2 is dead and is restarted:": 3, "node3 is dead and is restarted": 0, "node3 is dead and is not restarted": 1}),
+	failingGuest(t, 3500, counts(map[string]int{"node2 is dead and is restarted:": 3, "node3 is dead and is restarted": 0, "node3 is dead and is not restarted": 1}),
 		"service vm:100 fail panic always", `at 900", "restart-lrm node2`, `at 1500", "service vm:100 relocate node3`)
 }

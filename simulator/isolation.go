@@ -44,7 +44,7 @@ func (i isolator) Quiesce(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID,
 	ended := slices.DeleteFunc(slices.Clone(guests), func(sid ha.SID) bool { return !i.node.hasProcess(sid) })
 	for _, sid := range ended {
 		delete(i.node.running, sid)
-		delete(i.node.husks, sid)
+		delete(i.node.idleQEMUs, sid)
 	}
 	return ended, nil
 }

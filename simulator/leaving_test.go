@@ -13,7 +13,7 @@ func TestNoGuestIsSentBackToANodeThatGoesDown(t *testing.T) {
 	for _, verb := range []string{"shutdown", "reboot"} {
 		for _, byHand := range []string{"", `["crm node3 enable-node-maintenance"],`} {
 			for _, rule := range []string{"", "node-affinity: home\n\tnodes node3\n\tresources vm:101,ct:104\n"} {
-				s, err := folder{
+				s, err := dir{
 					fileServices: `{"vm:101": {"node": "node3", "state": "started"}, "vm:103": {"node": "node3", "state": "started"},
 						"ct:104": {"node": "node3", "state": "started"}}`,
 					"rules_config":   "node-affinity: gpu\n\tnodes node3\n\tresources vm:103\n\tstrict 1\n\n" + rule,

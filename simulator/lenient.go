@@ -87,8 +87,8 @@ func (p *parser) count(file, what string, v lenient, without int) int {
 	return int(*n)
 }
 
-// truth reads a boolean: true and false, 1 and 0, "1", "0" and "".
-func (p *parser) truth(file, what string, v lenient, without bool) bool {
+// boolean reads a boolean: true and false, 1 and 0, "1", "0" and "".
+func (p *parser) boolean(file, what string, v lenient, without bool) bool {
 	if absent(v) {
 		return without
 	}

@@ -32,7 +32,7 @@ func (m membership) Members() (map[string]nodestate.Member, error) {
 }
 
 // NodeRelease returns the version of a node's pve-manager from the scenario. All nodes
-// run our daemons.
+// run pve-ha-go daemons.
 func (m membership) NodeRelease(name string) (release.Node, error) {
 	packages := release.Node{Manager: defaultVersion, Daemons: release.Equal}
 	if n := m.hw.nodes[name]; n != nil && n.version != "" {

@@ -19,7 +19,7 @@ const (
 	fileReplication = "replication.cfg"
 )
 
-// inventory tells what the nodes have, and what the guests need.
+// inventory reports what the nodes have, and what the guests need.
 type inventory struct {
 	mount
 	ha.Clock

@@ -22,7 +22,7 @@ const storages = "nfs: san\n\tnodes node1,node3\n\nnfs: own\n\tnodes node3\n\nnf
 // So load speaks for node2. At the end of the test all its rounds have to replay.
 func needy(t *testing.T, commands ...string) *lab {
 	t.Helper()
-	s, err := folder{
+	s, err := dir{
 		fileServices: `{"vm:101": {"node": "node3", "state": "started"}, "vm:102": {"node": "node3", "state": "stopped"},
 			"ct:103": {"node": "node3", "state": "stopped"}, "vm:104": {"node": "node1", "state": "started"},
 			"vm:105": {"node": "node1", "state": "started"}}`,
@@ -287,7 +287,7 @@ func TestNoTryWhereTheGuestMayRun(t *testing.T) {
 }
 
 func TestAPolicyCommandIsCheckedWithoutEffect(t *testing.T) {
-	l := newLab(t, folder{})
+	l := newLab(t, dir{})
 	add, err := ParseCommand("policy add retry again all=1")
 	require.NoError(t, err)
 	require.NoError(t, l.Check(add))

@@ -44,7 +44,7 @@ func playShop(t *testing.T, policies string, steps ...string) night {
 	}
 	commands, err := json.Marshal(list)
 	require.NoError(t, err)
-	s, err := folder{
+	s, err := dir{
 		fileServices: shop, fileCommands: string(commands), filePolicies: policies, FileDaemons: ByEvents, fileDatacenter: `{"max_workers": 4}`,
 	}.parse()
 	require.NoError(t, err)

@@ -38,19 +38,19 @@ func TestRandomScenarios(t *testing.T) {
 	}
 }
 
-// playWatched runs a scenario and checks it with a guard.
-func playWatched(f folder, opts Options) (log string, err error) {
+// playWatched runs a scenario and checks it with the safety checks.
+func playWatched(f dir, opts Options) (log string, err error) {
 	return playWoken(f, opts, func(*Cluster) error { return nil })
 }
 
 // playWoken does the same, with events after each loop.
-func playWoken(f folder, opts Options, events func(*Cluster) error) (log string, err error) {
+func playWoken(f dir, opts Options, events func(*Cluster) error) (log string, err error) {
 	s, err := f.parse()
 	if err != nil {
 		return "", err
 	}
 	var b strings.Builder
-	g := &guard{cut: map[string]bool{}}
+	g := &protectedEntry{cut: map[string]bool{}}
 	opts.Log, opts.OnLine = &b, g.line
 	g.Cluster, err = New(s, opts)
 	if err != nil {
@@ -90,26 +90,26 @@ const (
 	patience = 60
 )
 
-// guard checks that certain things never happen in a cluster.
-type guard struct {
+// protectedEntry checks that certain things never happen in a cluster.
+type protectedEntry struct {
 	*Cluster
 	cut   map[string]bool   // nodes without a network that may still run guests
 	home  map[ha.SID]string // node of each guest at the last check
 	wrong []error
 }
 
-func (g *guard) complain(format string, args ...any) {
+func (g *protectedEntry) complain(format string, args ...any) {
 	g.wrong = append(g.wrong, fmt.Errorf("at %d: "+format, append([]any{g.now}, args...)...))
 }
 
 var (
-	switched = regexp.MustCompile(`^execute (power|network) (\S+) (on|off)$`)
-	proof    = regexp.MustCompile(`^fencing: acknowledged - got agent lock for node '(\S+)'$`)
+	switched   = regexp.MustCompile(`^execute (power|network) (\S+) (on|off)$`)
+	fencedLine = regexp.MustCompile(`^fencing: acknowledged - got agent lock for node '(\S+)'$`)
 )
 
 // line follows the log and checks the cluster after every line, to see guests that move
 // within a round.
-func (g *guard) line(l Line) {
+func (g *protectedEntry) line(l Line) {
 	if g.Cluster == nil {
 		return
 	}
@@ -118,7 +118,7 @@ func (g *guard) line(l Line) {
 		// Switching the power off has the same effect as the reset.
 		g.cut[m[2]] = m[1] == "network" && m[3] == "off" && g.nodes[m[2]].power
 	}
-	if m := proof.FindStringSubmatch(l.Text); m != nil {
+	if m := fencedLine.FindStringSubmatch(l.Text); m != nil {
 		if len(g.runsOn(m[1])) > 0 {
 			g.complain("%s has the lock of %s, which still runs %v", l.From, m[1], g.runsOn(m[1]))
 		}
@@ -126,7 +126,7 @@ func (g *guard) line(l Line) {
 	}
 }
 
-func (g *guard) runsOn(node string) []ha.SID {
+func (g *protectedEntry) runsOn(node string) []ha.SID {
 	var all []ha.SID
 	if g.nodes[node] == nil {
 		return nil // a node with an unknown name
@@ -140,7 +140,7 @@ func (g *guard) runsOn(node string) []ha.SID {
 }
 
 // look checks what must always be true.
-func (g *guard) look() {
+func (g *protectedEntry) look() {
 	home := map[ha.SID]string{}
 	for sid, guest := range g.cfs.guests {
 		home[sid] = guest.Node
@@ -161,7 +161,7 @@ func (g *guard) look() {
 }
 
 // lookAtTheEnd checks what must be true after everything was repaired.
-func (g *guard) lookAtTheEnd() {
+func (g *protectedEntry) lookAtTheEnd() {
 	v := g.View()
 	for _, n := range v.Nodes {
 		if n.State != ha.NodeOnline || n.CRM != ha.CRMMaster && n.CRM != ha.CRMSlave && len(v.Guests) > 0 {
@@ -183,35 +183,35 @@ func (g *guard) lookAtTheEnd() {
 	}
 }
 
-// The guard must detect the errors that it is meant for.
+// The checks must detect the errors that it is meant for.
 func TestGuardNotices(t *testing.T) {
 	for name, test := range map[string]struct {
-		harm func(g *guard)
+		harm func(g *protectedEntry)
 		want string
 	}{
-		"nothing":        {func(*guard) {}, ""},
-		"a second start": {func(g *guard) { g.nodes["node3"].running["vm:101"] = true }, "vm:101 runs on [node1 node3]"},
-		"a stolen guest": {func(g *guard) {
+		"nothing":        {func(*protectedEntry) {}, ""},
+		"a second start": {func(g *protectedEntry) { g.nodes["node3"].running["vm:101"] = true }, "vm:101 runs on [node1 node3]"},
+		"a stolen guest": {func(g *protectedEntry) {
 			g.line(Line{Text: "execute network node1 off"})
 			g.cfs.guests["vm:101"].Node = "node2"
 		}, "vm:101 is taken from node1, which is cut off and was not seen dead"},
-		"a guest of a node that was reset": {func(g *guard) {
+		"a guest of a node that was reset": {func(g *protectedEntry) {
 			g.line(Line{Text: "execute network node1 off"})
 			g.line(Line{From: "watchdog", Text: "execute power node1 off"})
 			g.cfs.guests["vm:101"].Node = "node2"
 			g.nodes["node1"].running, g.nodes["node2"].running = nil, map[ha.SID]bool{"vm:101": true}
 		}, ""},
-		"a lock that proves nothing": {func(g *guard) {
+		"a lock that proves nothing": {func(g *protectedEntry) {
 			g.line(Line{From: "node2/crm", Text: "fencing: acknowledged - got agent lock for node 'node1'"})
 		}, "node2/crm has the lock of node1, which still runs [vm:101]"},
-		"a lost guest":     {func(g *guard) { g.nodes["node1"].running["vm:101"] = false }, "vm:101 is wanted, but"},
-		"a guest at large": {func(g *guard) { g.nodes["node2"].running["vm:102"] = true }, "vm:102 is not wanted, but"},
-		"a node away":      {func(g *guard) { g.cfs.manager.NodeStatus["node2"] = ha.NodeUnknown }, "node2 is healed, but"},
+		"a lost guest":     {func(g *protectedEntry) { g.nodes["node1"].running["vm:101"] = false }, "vm:101 is wanted, but"},
+		"a guest at large": {func(g *protectedEntry) { g.nodes["node2"].running["vm:102"] = true }, "vm:102 is not wanted, but"},
+		"a node away":      {func(g *protectedEntry) { g.cfs.manager.NodeStatus["node2"] = ha.NodeUnknown }, "node2 is healed, but"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newRunningLab(t, folder{fileServices: `{"vm:101": {"node": "node1", "state": "started"},
+			l := newRunningLab(t, dir{fileServices: `{"vm:101": {"node": "node1", "state": "started"},
 				"vm:102": {"node": "node2", "state": "stopped"}}`})
-			g := &guard{Cluster: l.Cluster, cut: map[string]bool{}}
+			g := &protectedEntry{Cluster: l.Cluster, cut: map[string]bool{}}
 			g.look()
 			test.harm(g)
 			g.look()

@@ -41,12 +41,12 @@ func TestRecordingsKeepGuestsSafe(t *testing.T) {
 	t.Logf("%d of %d recordings are unsafe with the Perl stack", unsafe.Load(), len(cases))
 }
 
-// wrongIn runs a scenario with a guard and returns the first error.
+// wrongIn runs a scenario with the safety checks and returns the first error.
 func wrongIn(t *testing.T, name string, f map[string][]byte, perl func() Daemons) error {
 	t.Helper()
 	s, err := Parse(name, f)
 	require.NoError(t, err)
-	g := &guard{cut: map[string]bool{}}
+	g := &protectedEntry{cut: map[string]bool{}}
 	g.Cluster, err = New(s, Options{Perl: perl, OnLine: g.line})
 	require.NoError(t, err)
 	for done := false; !done; {

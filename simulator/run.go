@@ -62,8 +62,8 @@ func (c *Cluster) Round() error {
 	c.roundStart = c.now
 	c.daemons.stepMigrations()
 	if !c.daemons.asPerl() {
-		// Time has jumped since the last round, and no node may outlive its promise.
-		c.checkWatchdogs(ha.DefaultTimeouts.Promise() - ha.DefaultTimeouts.FeedLimit())
+		// Time has jumped since the last round, and no node may outlive its self-fencing timeout.
+		c.checkWatchdogs(ha.DefaultTimeouts.SelfFenceTimeout() - ha.DefaultTimeouts.FeedLimit())
 	}
 	if c.byEvents {
 		return c.daemons.eventRound()

@@ -164,8 +164,8 @@ func (p *parser) hardware() error {
 			maxCPU:  p.number(fileHardware, of+"maxcpu", h.MaxCPU),
 			maxMem:  p.number(fileHardware, of+"maxmem", h.MaxMem),
 			version: h.Version, shutdown: h.Shutdown,
-			cfsRW:     p.truth(fileHardware, of+"cfs rw", h.CFS.RW, true),
-			cfsUpdate: p.truth(fileHardware, of+"cfs update", h.CFS.Update, true),
+			cfsRW:     p.boolean(fileHardware, of+"cfs rw", h.CFS.RW, true),
+			cfsUpdate: p.boolean(fileHardware, of+"cfs update", h.CFS.Update, true),
 		}
 	}
 	return nil
@@ -213,7 +213,7 @@ func (p *parser) guests() error {
 			return err
 		}
 		for _, sid := range slices.Sorted(maps.Keys(raw)) {
-			p.s.running[node][sid] = p.truth(name, string(sid), raw[sid], false)
+			p.s.running[node][sid] = p.boolean(name, string(sid), raw[sid], false)
 		}
 	}
 	return nil
@@ -291,8 +291,8 @@ func (p *parser) datacenter() error {
 		sched.Mode = placement.SchedulerMode(*crs.Mode)
 	}
 	auto := &sched.AutoRebalance
-	sched.RebalanceOnStart = p.truth(fileDatacenter, "ha-rebalance-on-start", crs.RebalanceOnStart, false)
-	auto.Enabled = p.truth(fileDatacenter, "ha-auto-rebalance", crs.AutoRebalance, false)
+	sched.RebalanceOnStart = p.boolean(fileDatacenter, "ha-rebalance-on-start", crs.RebalanceOnStart, false)
+	auto.Enabled = p.boolean(fileDatacenter, "ha-auto-rebalance", crs.AutoRebalance, false)
 	if n := p.number(fileDatacenter, "ha-auto-rebalance-threshold", crs.Threshold); n != nil {
 		auto.Threshold = *n
 	}

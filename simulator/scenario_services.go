@@ -67,7 +67,7 @@ func (p *parser) option(sid ha.SID, option hacfg.ResourceOption, value lenient) 
 	switch {
 	case !option.IsBoolean():
 		return p.count(fileServices, what, value, option.Default)
-	case p.truth(fileServices, what, value, option.Default != 0):
+	case p.boolean(fileServices, what, value, option.Default != 0):
 		return 1
 	}
 	return 0

@@ -15,55 +15,55 @@ import (
 // An error in a scenario is reported in one line with the file and the position.
 func TestParseErrors(t *testing.T) {
 	for name, test := range map[string]struct {
-		files folder
+		files dir
 		want  string
 	}{
-		"commands: not JSON":            {folder{fileCommands: "[\n  [\"power node1 on\",]\n]"}, `cmdlist:2:21: invalid character ']' looking for beginning of value`},
-		"commands: stops short":         {folder{fileCommands: "[\n[\"power node1 on\"]\n"}, `cmdlist:2:19: unexpected end of JSON input`},
-		"commands: empty":               {folder{fileCommands: ""}, `cmdlist:1:1: unexpected end of JSON input`},
-		"commands: line break in text":  {folder{fileCommands: "[[\"power\nnode1 on\"]]"}, `cmdlist:1:9: invalid character '\n' in string literal`},
-		"commands: more behind":         {folder{fileCommands: "[]\n[]"}, `cmdlist:2:1: invalid character '[' after top-level value`},
-		"commands: an object":           {folder{fileCommands: `{}`}, `cmdlist:1:1: object, want array`},
-		"commands: no list in the list": {folder{fileCommands: "[[],\n \"power node1 on\"]"}, `cmdlist:2:17: string, want array`},
-		"commands: a number":            {folder{fileCommands: "[[],\n [\n 7]]"}, `cmdlist:3:2: number, want string`},
-		"commands: no words":            {folder{fileCommands: `[[""]]`}, `cmdlist: step 1: command "": a command needs a verb and what it is for`},
-		"commands: unknown verb":        {folder{fileCommands: `[[],["power node1 on","powr node1 on"]]`}, `cmdlist: step 2: command "powr node1 on": unknown verb "powr"`},
-		"commands: unknown node":        {folder{fileCommands: `[["power node9 on"]]`}, `cmdlist: step 1: command "power node9 on": no such node "node9" (there are ["node1" "node2" "node3"])`},
-		"commands: unknown service":     {folder{fileCommands: `[["service vm:999 started"]]`}, `cmdlist: step 1: command "service vm:999 started": no such service vm:999 at this point`},
-		"commands: deleted service":     {folder{fileCommands: `[["service vm:101 delete"],["service vm:101 lock"]]`}, `cmdlist: step 2: command "service vm:101 lock": no such service vm:101 at this point`},
-		"commands: service not yet":     {folder{fileCommands: `[["service vm:1 started"],["service vm:1 add node1"]]`}, `cmdlist: step 1: command "service vm:1 started": no such service vm:1 at this point`},
-		"commands: added twice":         {folder{fileCommands: `[["service vm:101 add node1"]]`}, `cmdlist: step 1: command "service vm:101 add node1": service vm:101 exists already`},
-		"commands: added to no node":    {folder{fileCommands: `[["service vm:1 add node9"]]`}, `cmdlist: step 1: command "service vm:1 add node9": no such node "node9" (there are ["node1" "node2" "node3"])`},
-		"commands: no agent for it":     {folder{fileCommands: `[["service dummy:1 add node1"]]`}, `cmdlist: step 1: command "service dummy:1 add node1": service "dummy:1": the simulator has vm:ID, ct:ID and fa:ID`},
-		"commands: moved to no node":    {folder{fileCommands: `[["service vm:101 manual-migrate node9"]]`}, `cmdlist: step 1: command "service vm:101 manual-migrate node9": no such node "node9" (there are ["node1" "node2" "node3"])`},
+		"commands: not JSON":            {dir{fileCommands: "[\n  [\"power node1 on\",]\n]"}, `cmdlist:2:21: invalid character ']' looking for beginning of value`},
+		"commands: stops short":         {dir{fileCommands: "[\n[\"power node1 on\"]\n"}, `cmdlist:2:19: unexpected end of JSON input`},
+		"commands: empty":               {dir{fileCommands: ""}, `cmdlist:1:1: unexpected end of JSON input`},
+		"commands: line break in text":  {dir{fileCommands: "[[\"power\nnode1 on\"]]"}, `cmdlist:1:9: invalid character '\n' in string literal`},
+		"commands: more behind":         {dir{fileCommands: "[]\n[]"}, `cmdlist:2:1: invalid character '[' after top-level value`},
+		"commands: an object":           {dir{fileCommands: `{}`}, `cmdlist:1:1: object, want array`},
+		"commands: no list in the list": {dir{fileCommands: "[[],\n \"power node1 on\"]"}, `cmdlist:2:17: string, want array`},
+		"commands: a number":            {dir{fileCommands: "[[],\n [\n 7]]"}, `cmdlist:3:2: number, want string`},
+		"commands: no words":            {dir{fileCommands: `[[""]]`}, `cmdlist: step 1: command "": a command needs a verb and what it is for`},
+		"commands: unknown verb":        {dir{fileCommands: `[[],["power node1 on","powr node1 on"]]`}, `cmdlist: step 2: command "powr node1 on": unknown verb "powr"`},
+		"commands: unknown node":        {dir{fileCommands: `[["power node9 on"]]`}, `cmdlist: step 1: command "power node9 on": no such node "node9" (there are ["node1" "node2" "node3"])`},
+		"commands: unknown service":     {dir{fileCommands: `[["service vm:999 started"]]`}, `cmdlist: step 1: command "service vm:999 started": no such service vm:999 at this point`},
+		"commands: deleted service":     {dir{fileCommands: `[["service vm:101 delete"],["service vm:101 lock"]]`}, `cmdlist: step 2: command "service vm:101 lock": no such service vm:101 at this point`},
+		"commands: service not yet":     {dir{fileCommands: `[["service vm:1 started"],["service vm:1 add node1"]]`}, `cmdlist: step 1: command "service vm:1 started": no such service vm:1 at this point`},
+		"commands: added twice":         {dir{fileCommands: `[["service vm:101 add node1"]]`}, `cmdlist: step 1: command "service vm:101 add node1": service vm:101 exists already`},
+		"commands: added to no node":    {dir{fileCommands: `[["service vm:1 add node9"]]`}, `cmdlist: step 1: command "service vm:1 add node9": no such node "node9" (there are ["node1" "node2" "node3"])`},
+		"commands: no agent for it":     {dir{fileCommands: `[["service dummy:1 add node1"]]`}, `cmdlist: step 1: command "service dummy:1 add node1": service "dummy:1": the simulator has vm:ID, ct:ID and fa:ID`},
+		"commands: moved to no node":    {dir{fileCommands: `[["service vm:101 manual-migrate node9"]]`}, `cmdlist: step 1: command "service vm:101 manual-migrate node9": no such node "node9" (there are ["node1" "node2" "node3"])`},
 
-		"hardware: not JSON":        {folder{fileHardware: "{\n\t\"node1\": {power: 1}}"}, `hardware_status:2:12: invalid character 'p' looking for beginning of object key string`},
-		"hardware: a list":          {folder{fileHardware: "[]"}, `hardware_status:1:1: array, want object`},
-		"hardware: no nodes":        {folder{fileHardware: "{}"}, `hardware_status: no node in it`},
-		"hardware: node is text":    {folder{fileHardware: `{"node1": "on"}`}, `hardware_status:1:14: string, want object`},
-		"hardware: power a number":  {folder{fileHardware: "{\"node1\": {\"power\": 1}}"}, `hardware_status:1:21: number for power, want string`},
-		"hardware: power missing":   {folder{fileHardware: `{"b": {}, "a": {"network": "on"}}`}, `hardware_status: node a: power is "", want on, off`},
-		"hardware: network unknown": {folder{fileHardware: `{"a": {"power": "on", "network": "On"}}`}, `hardware_status: node a: network is "On", want on, off`},
-		"hardware: shutdown":        {folder{fileHardware: `{"a": {"power": "on", "network": "on", "shutdown": "halt"}}`}, `hardware_status: node a: shutdown is "halt", want reboot, shutdown`},
-		"hardware: cores":           {folder{fileHardware: `{"a": {"power": "on", "network": "on", "maxcpu": "many"}}`}, `hardware_status: node a: maxcpu is "many", want a number`},
-		"hardware: memory":          {folder{fileHardware: `{"a": {"power": "on", "network": "on", "maxmem": -1}}`}, `hardware_status: node a: maxmem is -1, want a number`},
-		"hardware: file system":     {folder{fileHardware: `{"a": {"power": "on", "network": "on", "cfs": {"rw": "no"}}}`}, `hardware_status: node a: cfs rw is "no", want true or false`},
+		"hardware: not JSON":        {dir{fileHardware: "{\n\t\"node1\": {power: 1}}"}, `hardware_status:2:12: invalid character 'p' looking for beginning of object key string`},
+		"hardware: a list":          {dir{fileHardware: "[]"}, `hardware_status:1:1: array, want object`},
+		"hardware: no nodes":        {dir{fileHardware: "{}"}, `hardware_status: no node in it`},
+		"hardware: node is text":    {dir{fileHardware: `{"node1": "on"}`}, `hardware_status:1:14: string, want object`},
+		"hardware: power a number":  {dir{fileHardware: "{\"node1\": {\"power\": 1}}"}, `hardware_status:1:21: number for power, want string`},
+		"hardware: power missing":   {dir{fileHardware: `{"b": {}, "a": {"network": "on"}}`}, `hardware_status: node a: power is "", want on, off`},
+		"hardware: network unknown": {dir{fileHardware: `{"a": {"power": "on", "network": "On"}}`}, `hardware_status: node a: network is "On", want on, off`},
+		"hardware: shutdown":        {dir{fileHardware: `{"a": {"power": "on", "network": "on", "shutdown": "halt"}}`}, `hardware_status: node a: shutdown is "halt", want reboot, shutdown`},
+		"hardware: cores":           {dir{fileHardware: `{"a": {"power": "on", "network": "on", "maxcpu": "many"}}`}, `hardware_status: node a: maxcpu is "many", want a number`},
+		"hardware: memory":          {dir{fileHardware: `{"a": {"power": "on", "network": "on", "maxmem": -1}}`}, `hardware_status: node a: maxmem is -1, want a number`},
+		"hardware: file system":     {dir{fileHardware: `{"a": {"power": "on", "network": "on", "cfs": {"rw": "no"}}}`}, `hardware_status: node a: cfs rw is "no", want true or false`},
 
-		"services: not JSON":        {folder{fileServices: `{"vm:101" {}}`}, `service_config:1:11: invalid character '{' after object key`},
-		"services: type":            {folder{fileServices: `{"vm:1": {"node": "node1"}, "qm:1": {"node": "node1"}}`}, `service_config: service "qm:1": the simulator has vm:ID, ct:ID and fa:ID`},
-		"services: no node":         {folder{fileServices: `{"vm:1": {}}`}, `service_config: service vm:1 has no node`},
-		"services: restarts":        {folder{fileServices: `{"vm:1": {"node": "node1", "max_restart": 1.5}}`}, `service_config: vm:1: max_restart is 1.5, want a whole number`},
-		"services: relocates":       {folder{fileServices: `{"vm:1": {"node": "node1", "max_relocate": {"a": 1,` + "\n" + ` "b": 2}}}`}, `service_config: vm:1: max_relocate is {"a": 1, "b": 2}, want a number`},
-		"services: failback":        {folder{fileServices: `{"vm:1": {"node": "node1", "failback": "maybe"}}`}, `service_config: vm:1: failback is "maybe", want true or false`},
-		"running guests: not JSON":  {folder{"service_status_node2": `{`}, `service_status_node2:1:1: unexpected end of JSON input`},
-		"running guests: no truth":  {folder{"service_status_node2": `{"vm:1": 2}`}, `service_status_node2: vm:1 is 2, want true or false`},
-		"statistics: not JSON":      {folder{fileStaticStats: `nothing`}, `static_service_stats:1:2: invalid character 'o' in literal null (expecting 'u')`},
-		"statistics: no number":     {folder{fileDynamicStats: `{"vm:1": {"cpu": "1", "mem": "lots"}}`}, `dynamic_service_stats: vm:1: mem is "lots", want a number`},
-		"datacenter: not JSON":      {folder{fileDatacenter: "ha: shutdown_policy=freeze\n"}, `datacenter.cfg:1:1: invalid character 'h' looking for beginning of value`},
-		"datacenter: policy":        {folder{fileDatacenter: `{"ha": {"shutdown_policy": 3}}`}, `datacenter.cfg:1:28: number for ha.shutdown_policy, want string`},
-		"datacenter: threshold":     {folder{fileDatacenter: `{"crs": {"ha-auto-rebalance-threshold": "high"}}`}, `datacenter.cfg: ha-auto-rebalance-threshold is "high", want a number`},
-		"manager status: not JSON":  {folder{fileManagerStatus: "{\n  \"master_node\": }"}, `cannot read manager_status: at byte 19: expected the name of the master node`},
-		"manager status: of an LRM": {folder{fileManagerStatus: `{"mode": "active"}`}, `manager_status`},
+		"services: not JSON":        {dir{fileServices: `{"vm:101" {}}`}, `service_config:1:11: invalid character '{' after object key`},
+		"services: type":            {dir{fileServices: `{"vm:1": {"node": "node1"}, "qm:1": {"node": "node1"}}`}, `service_config: service "qm:1": the simulator has vm:ID, ct:ID and fa:ID`},
+		"services: no node":         {dir{fileServices: `{"vm:1": {}}`}, `service_config: service vm:1 has no node`},
+		"services: restarts":        {dir{fileServices: `{"vm:1": {"node": "node1", "max_restart": 1.5}}`}, `service_config: vm:1: max_restart is 1.5, want a whole number`},
+		"services: relocates":       {dir{fileServices: `{"vm:1": {"node": "node1", "max_relocate": {"a": 1,` + "\n" + ` "b": 2}}}`}, `service_config: vm:1: max_relocate is {"a": 1, "b": 2}, want a number`},
+		"services: failback":        {dir{fileServices: `{"vm:1": {"node": "node1", "failback": "maybe"}}`}, `service_config: vm:1: failback is "maybe", want true or false`},
+		"running guests: not JSON":  {dir{"service_status_node2": `{`}, `service_status_node2:1:1: unexpected end of JSON input`},
+		"running guests: no truth":  {dir{"service_status_node2": `{"vm:1": 2}`}, `service_status_node2: vm:1 is 2, want true or false`},
+		"statistics: not JSON":      {dir{fileStaticStats: `nothing`}, `static_service_stats:1:2: invalid character 'o' in literal null (expecting 'u')`},
+		"statistics: no number":     {dir{fileDynamicStats: `{"vm:1": {"cpu": "1", "mem": "lots"}}`}, `dynamic_service_stats: vm:1: mem is "lots", want a number`},
+		"datacenter: not JSON":      {dir{fileDatacenter: "ha: shutdown_policy=freeze\n"}, `datacenter.cfg:1:1: invalid character 'h' looking for beginning of value`},
+		"datacenter: policy":        {dir{fileDatacenter: `{"ha": {"shutdown_policy": 3}}`}, `datacenter.cfg:1:28: number for ha.shutdown_policy, want string`},
+		"datacenter: threshold":     {dir{fileDatacenter: `{"crs": {"ha-auto-rebalance-threshold": "high"}}`}, `datacenter.cfg: ha-auto-rebalance-threshold is "high", want a number`},
+		"manager status: not JSON":  {dir{fileManagerStatus: "{\n  \"master_node\": }"}, `cannot read manager_status: at byte 19: expected the name of the master node`},
+		"manager status: of an LRM": {dir{fileManagerStatus: `{"mode": "active"}`}, `manager_status`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := test.files.parse()
@@ -85,7 +85,7 @@ func TestParseWantsCommands(t *testing.T) {
 
 // The reported error is always the same, although the order of Go's maps is random.
 func TestParseErrorsRepeat(t *testing.T) {
-	bad := folder{
+	bad := dir{
 		fileHardware: `{"a": {}, "b": {}, "c": {}, "d": {}}`,
 		fileServices: `{"x:1": {}, "x:2": {}, "x:3": {}}`,
 	}
@@ -96,7 +96,7 @@ func TestParseErrorsRepeat(t *testing.T) {
 }
 
 func TestDefaultsForMissingFiles(t *testing.T) {
-	c := newLab(t, folder{})
+	c := newLab(t, dir{})
 	require.Equal(t, []string{"node1", "node2", "node3"}, c.scenario.Nodes())
 	v := c.View()
 	for _, n := range v.Nodes {
@@ -131,7 +131,7 @@ func TestDefaultsForMissingFiles(t *testing.T) {
 
 // Perl programs write the same value in several ways.
 func TestLenientValues(t *testing.T) {
-	c := newLab(t, folder{
+	c := newLab(t, dir{
 		fileHardware: `{
 			"a": {"power": "on", "network": "off", "maxcpu": "12", "maxmem": 1e9, "shutdown": null,
 			      "cfs": {"rw": "", "update": "0"}, "pve-manager-version": "9.1.0", "comment": "unknown key"},
@@ -166,7 +166,7 @@ func TestLenientValues(t *testing.T) {
 }
 
 func TestManagerStatusOfTheStart(t *testing.T) {
-	c := newLab(t, folder{fileManagerStatus: `{"master_node": "node2", "node_status": {"node1": "maintenance"},
+	c := newLab(t, dir{fileManagerStatus: `{"master_node": "node2", "node_status": {"node1": "maintenance"},
 		"service_status": {"vm:101": {"state": "migrate", "node": "node1", "target": "node3", "uid": "x"}}}`})
 	v := c.View()
 	require.Equal(t, "node2", v.Master)
@@ -176,7 +176,7 @@ func TestManagerStatusOfTheStart(t *testing.T) {
 
 // Running a scenario does not change it, so it can run again.
 func TestPlayingDoesNotChangeTheScenario(t *testing.T) {
-	s, err := folder{fileCommands: `[["power node1 on", "power node2 on", "power node3 on"],
+	s, err := dir{fileCommands: `[["power node1 on", "power node2 on", "power node3 on"],
 		["service vm:101 started", "service vm:102 lock", "service vm:103 set-static-stats maxcpu 9", "service vm:104 delete"],
 		["network node3 off", "service ct:1 add node1 started 1", "crm node1 disarm-ha freeze"]]`}.parse()
 	require.NoError(t, err)
@@ -195,7 +195,7 @@ func TestTooManyNodes(t *testing.T) {
 		for i := range n {
 			nodes = append(nodes, `"n`+strings.Repeat("x", i)+`": {"power": "off", "network": "off"}`)
 		}
-		s, err := folder{fileHardware: "{" + strings.Join(nodes, ",") + "}", fileServices: "{}"}.parse()
+		s, err := dir{fileHardware: "{" + strings.Join(nodes, ",") + "}", fileServices: "{}"}.parse()
 		require.NoError(t, err)
 		return New(s, Options{Log: io.Discard})
 	}
@@ -207,7 +207,7 @@ func TestTooManyNodes(t *testing.T) {
 }
 
 func TestOptionsOfAServiceMayHaveAnyLetterCase(t *testing.T) {
-	s, err := folder{fileCommands: `[]`, fileServices: `{"vm:101": {"Node": "node1", "Max_Restart": 7, "FAILBACK": 0}}`}.parse()
+	s, err := dir{fileCommands: `[]`, fileServices: `{"vm:101": {"Node": "node1", "Max_Restart": 7, "FAILBACK": 0}}`}.parse()
 	require.NoError(t, err)
 	require.Equal(t, 7, s.services["vm:101"].MaxRestart)
 	require.False(t, s.services["vm:101"].Failback)

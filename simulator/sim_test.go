@@ -12,9 +12,9 @@ import (
 
 // directory is a short form of a scenario directory. If it has no cmdlist, there are no
 // commands.
-type folder map[string]string
+type dir map[string]string
 
-func (f folder) parse() (*Scenario, error) {
+func (f dir) parse() (*Scenario, error) {
 	files := map[string][]byte{}
 	for name, text := range f {
 		files[name] = []byte(text)
@@ -33,13 +33,13 @@ type lab struct {
 }
 
 // newLab returns the cluster of a directory before its first round.
-func newLab(t testing.TB, f folder) *lab {
+func newLab(t testing.TB, f dir) *lab {
 	t.Helper()
 	return newLabOf(t, nil, f)
 }
 
 // newLabOf does the same with [Options.Perl].
-func newLabOf(t testing.TB, perl func() Daemons, f folder) *lab {
+func newLabOf(t testing.TB, perl func() Daemons, f dir) *lab {
 	t.Helper()
 	s, err := f.parse()
 	require.NoError(t, err)
@@ -53,7 +53,7 @@ func newLabOf(t testing.TB, perl func() Daemons, f folder) *lab {
 var allOn = []string{"power node1 on", "power node2 on", "power node3 on"}
 
 // newRunningLab returns a cluster of three nodes that has settled.
-func newRunningLab(t testing.TB, f folder) *lab {
+func newRunningLab(t testing.TB, f dir) *lab {
 	t.Helper()
 	l := newLab(t, f)
 	l.do(allOn...)

@@ -36,7 +36,7 @@ func TestExpiredLockCountsAsReleased(t *testing.T) {
 
 // Getting a lock is logged, refreshing it is not. Every try takes a second.
 func TestLockLogAndCost(t *testing.T) {
-	l := newLab(t, folder{fileHardware: `{"a": {"power": "on", "network": "on"}}`, fileServices: "{}"})
+	l := newLab(t, dir{fileHardware: `{"a": {"power": "on", "network": "on"}}`, fileServices: "{}"})
 	e := l.nodes["a"].lrmEnv
 	require.True(t, e.TakeAgentLock())
 	require.True(t, e.TakeAgentLock())
@@ -76,7 +76,7 @@ func TestExpiredWatchdogBeforeTheNextCheck(t *testing.T) {
 // A node that loses its network is reset by its watchdog before its lock can be taken.
 // Only then does its guest start on another node.
 func TestFencingInOrder(t *testing.T) {
-	c := newRunningLab(t, folder{fileServices: `{"vm:101": {"node": "node3", "state": "started"}}`})
+	c := newRunningLab(t, dir{fileServices: `{"vm:101": {"node": "node3", "state": "started"}}`})
 	c.do("network node3 off")
 	c.until("service status vm:101 started")
 	c.requireLog(
@@ -94,7 +94,7 @@ func TestFencingInOrder(t *testing.T) {
 }
 
 func TestSkipRound(t *testing.T) {
-	c := newRunningLab(t, folder{})
+	c := newRunningLab(t, dir{})
 	c.do("skip-round crm 2", "skip-round lrm")
 	timestamp := func() ha.Epoch { return c.cfs.manager.Timestamp }
 	before := timestamp()
@@ -109,7 +109,7 @@ func TestSkipRound(t *testing.T) {
 
 // The steps are five rounds apart, and a round takes twenty seconds.
 func TestStepsAndDelay(t *testing.T) {
-	c := newLab(t, folder{fileCommands: `[["power node1 on"], [], ["delay 130", "network node1 off"], ["network node1 on"]]`})
+	c := newLab(t, dir{fileCommands: `[["power node1 on"], [], ["delay 130", "network node1 off"], ["network node1 on"]]`})
 	require.NoError(t, c.Run())
 	c.requireLog(
 		"info      0     hardware: starting simulation",
@@ -127,14 +127,14 @@ func TestManyNodesTakeLonger(t *testing.T) {
 	for i := range cap(nodes) {
 		nodes = append(nodes, fmt.Sprintf(`"node%02d": {"power": "off", "network": "off"}`, i))
 	}
-	c := newLab(t, folder{fileHardware: "{" + strings.Join(nodes, ",") + "}", fileServices: "{}"})
+	c := newLab(t, dir{fileHardware: "{" + strings.Join(nodes, ",") + "}", fileServices: "{}"})
 	c.loops(1)
 	require.EqualValues(t, 30, c.Now())
 }
 
 func TestSimulationEnds(t *testing.T) {
 	t.Run("after the maximum time", func(t *testing.T) {
-		c := newLab(t, folder{fileCommands: `[["delay 20000"], ["power node1 on"]]`})
+		c := newLab(t, dir{fileCommands: `[["delay 20000"], ["power node1 on"]]`})
 		require.EqualError(t, c.Run(), "simulation exceeded maximum time (10000) - force end")
 		require.Contains(t, c.log[len(c.log)-1], "hardware: exit simulation - simulation exceeded maximum time")
 		require.LessOrEqual(t, c.Now(), ha.Epoch(10020))
@@ -145,23 +145,23 @@ func TestSimulationEnds(t *testing.T) {
 		for i := range cap(services) {
 			services = append(services, fmt.Sprintf(`"vm:%d": {"node": "node2", "state": "started"}`, 100+i))
 		}
-		c := newLabOf(t, reference, folder{fileServices: "{" + strings.Join(services, ",") + "}", fileCommands: `[["power node1 on", "power node2 on", "power node3 on"]]`})
+		c := newLabOf(t, reference, dir{fileServices: "{" + strings.Join(services, ",") + "}", fileCommands: `[["power node1 on", "power node2 on", "power node3 on"]]`})
 		err := c.Run()
 		require.ErrorContains(t, err, "loop took too long (3")
 		require.Contains(t, c.log[len(c.log)-1], "exit simulation - loop took too long")
 	})
 	t.Run("when a command cannot be carried out", func(t *testing.T) {
-		c := newLab(t, folder{fileCommands: `[["service vm:101 manual-migrate node2"]]`})
+		c := newLab(t, dir{fileCommands: `[["service vm:101 manual-migrate node2"]]`})
 		require.ErrorContains(t, c.Run(), "manual-migrate requires")
 	})
 	t.Run("when an LRM restarts while its node goes down", func(t *testing.T) {
-		c := newLabOf(t, reference, folder{fileCommands: `[["power node1 on", "power node2 on"], ["restart-lrm node1", "reboot node1"]]`})
+		c := newLabOf(t, reference, dir{fileCommands: `[["power node1 on", "power node2 on"], ["restart-lrm node1", "reboot node1"]]`})
 		require.ErrorContains(t, c.Run(), "told to restart its LRM and to go down")
 	})
 }
 
 func TestViewShowsWhatRunsWhere(t *testing.T) {
-	c := newLab(t, folder{
+	c := newLab(t, dir{
 		fileServices:           `{"vm:1": {"node": "node1"}, "vm:2": {"node": "node3"}}`,
 		prefixGuests + "node1": `{"vm:1": 1}`,
 		prefixGuests + "node3": `{"vm:1": 1, "vm:2": 0}`,

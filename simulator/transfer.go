@@ -15,12 +15,12 @@ import (
 type transfer struct {
 	sid      ha.SID
 	from, to *node
-	receiver *husk // the QEMU that it has started on the target
-	next     int   // in transferSteps
+	receiver *idleQEMU // the QEMU that it has started on the target
+	next     int       // in transferSteps
 }
 
-// husk is a QEMU that does not run its guest.
-type husk struct{ state string }
+// idleQEMU is a QEMU that does not run its guest.
+type idleQEMU struct{ state string }
 
 // transferSteps has each step with the seconds before it. One that returns false ends the task as failed.
 var transferSteps = []struct {
@@ -69,14 +69,14 @@ func (n *node) migrates(sid ha.SID) bool {
 	return slices.ContainsFunc(n.workers, func(w worker) bool { return w.task != nil && w.SID == sid })
 }
 
-// hasProcess is true for a husk too, which the API takes for the guest.
-func (n *node) hasProcess(sid ha.SID) bool { return n.running[sid] || n.husks[sid] != nil }
+// hasProcess is true for an idle QEMU too, which the API takes for the guest.
+func (n *node) hasProcess(sid ha.SID) bool { return n.running[sid] || n.idleQEMUs[sid] != nil }
 
 // connected reports whether the source can run a command on the target.
 func (t *transfer) connected() bool { return t.from.network && t.to.network && t.to.power }
 
 // received reports whether it can reach its QEMU there.
-func (t *transfer) received() bool { return t.connected() && t.to.husks[t.sid] == t.receiver }
+func (t *transfer) received() bool { return t.connected() && t.to.idleQEMUs[t.sid] == t.receiver }
 
 func (t *transfer) say(source agent, text string) {
 	source.logf(ha.LevelInfo, "service %s migration - %s", t.sid, text)
@@ -88,8 +88,8 @@ func (t *transfer) prepare(source agent) bool {
 	if g == nil || !t.connected() || source.writable() != nil || t.to.hasProcess(t.sid) {
 		return false
 	}
-	g.lock, t.receiver = ha.LockMigrate, &husk{ha.RunStateEmpty}
-	t.to.husks[t.sid] = t.receiver
+	g.lock, t.receiver = ha.LockMigrate, &idleQEMU{ha.RunStateEmpty}
+	t.to.idleQEMUs[t.sid] = t.receiver
 	t.say(source, "locked, and its target waits")
 	return true
 }
@@ -99,12 +99,12 @@ func (t *transfer) handOver(source agent) bool {
 	if !t.received() || !t.from.running[t.sid] || source.cfs.guests[t.sid] == nil {
 		_ = source.Unlock(t.sid) // it fails without quorum
 		if t.received() {
-			delete(t.to.husks, t.sid)
+			delete(t.to.idleQEMUs, t.sid)
 		}
 		return false
 	}
 	delete(t.from.running, t.sid)
-	t.from.husks[t.sid], t.receiver.state = &husk{ha.RunStateHanded}, ha.RunStatePaused
+	t.from.idleQEMUs[t.sid], t.receiver.state = &idleQEMU{ha.RunStateHanded}, ha.RunStatePaused
 	t.say(source, "transferred")
 	return true
 }
@@ -129,7 +129,7 @@ func (t *transfer) resume(source agent) bool {
 
 // cleanUp ends the QEMU of the source whatever has become of the target, and unlocks the guest there.
 func (t *transfer) cleanUp(source agent) bool {
-	delete(t.from.husks, t.sid)
+	delete(t.from.idleQEMUs, t.sid)
 	if t.connected() {
 		_ = agent{t.to.lrmEnv}.Unlock(t.sid) // then the lock stays
 	}
@@ -137,9 +137,9 @@ func (t *transfer) cleanUp(source agent) bool {
 	return true
 }
 
-// resume lets a husk run. Its guest does not boot.
+// resume lets an idle QEMU run. Its guest does not boot.
 func (n *node) resume(sid ha.SID) {
-	delete(n.husks, sid)
+	delete(n.idleQEMUs, sid)
 	delete(n.started, sid)
 	n.running[sid] = true
 }

@@ -16,7 +16,7 @@ const migrant = ha.SID("vm:101")
 // migrating returns a cluster whose master is node1, at the start of a live migration.
 func migrating(t *testing.T, from, to string, daemons ...string) *lab {
 	t.Helper()
-	f := folder{
+	f := dir{
 		fileServices:   fmt.Sprintf(`{"vm:101": {"node": %q, "state": "started"}}`, from),
 		fileDatacenter: `{"max_workers": 4}`,
 	}

@@ -28,13 +28,13 @@ type NodeView struct {
 
 // GuestView is one configured service.
 type GuestView struct {
-	SID           ha.SID
-	Wanted        ha.RequestState
-	State         ha.ServiceState // as decided by the master; "" if it has not seen the service yet
-	Node          string          // where its configuration is
-	Target        string          // node to which it is being moved
-	Runs          []string        // nodes on which it runs: never more than one if all is well
-	WaitsForProof bool            // that its lost node is off
+	SID                ha.SID
+	Wanted             ha.RequestState
+	State              ha.ServiceState // as decided by the master; "" if it has not seen the service yet
+	Node               string          // where its configuration is
+	Target             string          // node to which it is being moved
+	Runs               []string        // nodes on which it runs: never more than one if all is well
+	AwaitsConfirmation bool            // that its lost node is off
 }
 
 // View returns the state of the cluster.
@@ -59,7 +59,7 @@ func (c *Cluster) View() View {
 		g := c.cfs.guests[sid]
 		gv := GuestView{SID: sid, Wanted: g.State, Node: g.Node}
 		if s := ms.ServiceStatus[sid]; s != nil {
-			gv.State, gv.Target, gv.WaitsForProof = s.State, s.Target, ms.WaitsForProof(sid)
+			gv.State, gv.Target, gv.AwaitsConfirmation = s.State, s.Target, ms.AwaitsConfirmation(sid)
 		}
 		for _, name := range c.names {
 			if c.nodes[name].running[sid] {

@@ -86,7 +86,7 @@ func (d *Daemon) setTimeout(device Device, wanted ha.Epoch) (ha.Epoch, error) {
 }
 
 // believe returns the worst that the table of drivers and the drills say of a device. The error
-// is for one that never resets the machine: with it, not even the lock is proof.
+// is for one that never resets the machine: with it, not even the lock confirms the fencing.
 func (d *Daemon) believe(info watchdog.Info, timeout ha.Epoch) (drill.Armed, error) {
 	driver := info.Driver()
 	armed := drill.Armed{Driver: info.Identity, Timeout: timeout, Reset: timeout * ha.Epoch(driver.Factor), Why: driver.Why}

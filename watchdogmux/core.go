@@ -19,14 +19,14 @@ const (
 
 // client is a slot for a client.
 type client struct {
-	used       bool
-	warned     bool     // its expiry was announced in the log
-	magic      bool     // the last byte was magicByte
-	halfClosed bool     // it can send no more
-	told       ha.Epoch // the client timeout in the last answer; 0: it has got none
-	pid        int32
-	lastByte   time.Duration // time of its last byte, or of the connection
-	timeout    time.Duration // how long it may be silent
+	used            bool
+	warned          bool     // its expiry was announced in the log
+	magic           bool     // the last byte was magicByte
+	halfClosed      bool     // it can send no more
+	answeredTimeout ha.Epoch // the client timeout in the last answer; 0: it has got none
+	pid             int32
+	lastByte        time.Duration // time of its last byte, or of the connection
+	timeout         time.Duration // how long it may be silent
 }
 
 // warnAfter returns the silence after which a warning is logged: 50 of 60 seconds, as in
@@ -39,11 +39,11 @@ func (cl *client) warnAfter() time.Duration { return cl.timeout * 5 / 6 }
 // silent for more than its timeout, a client disconnected without signing off, or the
 // daemon was told to stop while it had clients.
 type Core struct {
-	clients  []client
-	active   int
-	phase    phase
-	config   CoreConfig
-	promised bool // a client was told the timeouts
+	clients     []client
+	active      int
+	phase       phase
+	config      CoreConfig
+	hasAnswered bool // a client was told the timeouts
 	// why and culprit are the first reason to stop feeding. No decision depends on them.
 	why     expiry.Why
 	culprit ClientID
@@ -113,11 +113,11 @@ func (c *Core) Handle(e Event) []Action {
 		c.bytes(e)
 	case HalfClose:
 		c.halfClose(e)
-	case HangUp:
-		c.hangUp(e)
+	case Disconnect:
+		c.disconnect(e)
 	case Tick:
 		c.tick()
-	case Hangup:
+	case HangupSignal:
 		c.log(textHangup)
 	case Terminate:
 		c.terminate()
@@ -125,8 +125,8 @@ func (c *Core) Handle(e Event) []Action {
 	return c.actions
 }
 
-func (c *Core) order(kind ActionKind) { c.actions = append(c.actions, Action{Kind: kind}) }
-func (c *Core) orderFor(kind ActionKind, e Event) {
+func (c *Core) emit(kind ActionKind) { c.actions = append(c.actions, Action{Kind: kind}) }
+func (c *Core) emitFor(kind ActionKind, e Event) {
 	c.actions = append(c.actions, Action{Kind: kind, Client: e.Client})
 }
 
@@ -146,16 +146,16 @@ func (c *Core) connect(e Event) {
 	switch {
 	case e.UID != c.config.UID:
 		c.logRefusal(textNotRoot, e.PID)
-		c.orderFor(RefuseClient, e)
+		c.emitFor(RefuseClient, e)
 		return
 	case cl == nil || used || c.phase != watching:
 		c.logRefusal(textFull, e.PID)
-		c.orderFor(RefuseClient, e)
+		c.emitFor(RefuseClient, e)
 		return
 	}
 	*cl = client{used: true, pid: e.PID, lastByte: c.now, timeout: ClientTimeout}
 	c.active++
-	c.order(MarkActive)
+	c.emit(MarkActive)
 	c.logClient(textConnected, cl)
 }
 
@@ -189,16 +189,16 @@ func (c *Core) bytes(e Event) {
 // answer applies the timeouts of the node to a client, and tells it. Clients that do not
 // ask keep their minute, because daemons of the Perl stack send too rarely for less. One that
 // asks again can only get more. With a device that stops when this daemon crashes, the node
-// must not promise anything.
+// must not publish a timeout.
 func (c *Core) answer(e Event, cl *client) {
 	t := c.config.Timeouts
 	t.Client = max(t.Client, min(ha.Epoch(e.Least), ha.DefaultClientTimeout))
-	if t.Client <= cl.told || c.config.Timeouts == (ha.Timeouts{}) || c.config.StopsOnClose {
+	if t.Client <= cl.answeredTimeout || c.config.Timeouts == (ha.Timeouts{}) || c.config.StopsOnClose {
 		return
 	}
-	cl.told, cl.timeout = t.Client, time.Duration(t.Client)*time.Second
+	cl.answeredTimeout, cl.timeout = t.Client, time.Duration(t.Client)*time.Second
 	c.actions = append(c.actions, Action{Kind: Answer, Client: e.Client, Text: t.String() + "\n"})
-	c.promised = true
+	c.hasAnswered = true
 }
 
 // clearWarning logs that a client is alive again after a warning.
@@ -223,7 +223,7 @@ func (c *Core) halfClose(e Event) {
 	}
 }
 
-func (c *Core) hangUp(e Event) {
+func (c *Core) disconnect(e Event) {
 	cl, used := c.place(e.Client)
 	switch {
 	case !used:
@@ -233,7 +233,7 @@ func (c *Core) hangUp(e Event) {
 		// The client stays active, so the marker stays, and the log can still show its
 		// PID.
 		c.logClient(textBroken, cl)
-		c.orderFor(CloseClient, e)
+		c.emitFor(CloseClient, e)
 		cl.used = false
 		c.blame(expiry.Died, e.Client)
 		c.stopFeeding()
@@ -243,7 +243,7 @@ func (c *Core) hangUp(e Event) {
 // leave removes a client that has signed off.
 func (c *Core) leave(e Event, cl *client) {
 	c.logClient(textClean, cl)
-	c.orderFor(CloseClient, e)
+	c.emitFor(CloseClient, e)
 	*cl = client{}
 	if c.phase != watching {
 		return // the marker must stay after this daemon has ended
@@ -251,7 +251,7 @@ func (c *Core) leave(e Event, cl *client) {
 	c.active--
 	if c.active == 0 {
 		c.log(textAllGone)
-		c.order(UnmarkActive)
+		c.emit(UnmarkActive)
 	}
 }
 
@@ -259,9 +259,9 @@ func (c *Core) leave(e Event, cl *client) {
 func (c *Core) stopFeeding() {
 	if c.phase == watching {
 		c.phase = resetting
-		c.order(StopListening)
+		c.emit(StopListening)
 	}
-	c.order(SyncJournal)
+	c.emit(SyncJournal)
 }
 
 // tick checks for silent clients, and feeds the device if there are none.
@@ -281,7 +281,7 @@ func (c *Core) tick() {
 	// one and a half intervals.
 	if c.phase == watching && (!c.everFed || c.now-c.fed >= feedInterval-TickInterval/2) {
 		c.everFed, c.fed = true, c.now
-		c.order(Feed)
+		c.emit(Feed)
 	}
 }
 
@@ -291,7 +291,7 @@ func (c *Core) silent(cl *client) bool {
 	if silence > cl.warnAfter() && !cl.warned {
 		cl.warned = true
 		c.logClient(textWarned, cl)
-		c.order(SyncJournal)
+		c.emit(SyncJournal)
 	}
 	if silence <= cl.timeout {
 		return false
@@ -305,13 +305,13 @@ func (c *Core) terminate() {
 	c.log(textTerminate)
 	if c.active == 0 && c.phase == watching {
 		c.phase = ended
-		c.order(StopListening)
+		c.emit(StopListening)
 		c.log(textExitClean)
-		c.order(Disarm)
-		c.order(Exit)
+		c.emit(Disarm)
+		c.emit(Exit)
 		return
 	}
-	if c.phase == resetting && c.promised {
+	if c.phase == resetting && c.hasAnswered {
 		// The kernel feeds a device once more when it is closed.
 		c.log("an exit would delay the reset beyond the promised time - staying until the machine is reset")
 		return
@@ -324,5 +324,5 @@ func (c *Core) terminate() {
 		return
 	}
 	c.phase = ended
-	c.order(Exit)
+	c.emit(Exit)
 }

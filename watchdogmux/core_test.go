@@ -24,7 +24,7 @@ var actionNames = map[ActionKind]string{
 	RefuseClient: "refuse", StopListening: "stop-listening", Disarm: "disarm", Exit: "exit",
 }
 
-func (s *script) tell(e Event) string {
+func (s *script) dispatch(e Event) string {
 	e.At = s.now
 	var words []string
 	for _, a := range s.core.Handle(e) {
@@ -39,7 +39,7 @@ func (s *script) tell(e Event) string {
 func (s *script) ticks(d time.Duration) (fed int, other string) {
 	for end := s.now + d; s.now < end; {
 		s.now += TickInterval
-		for _, word := range strings.Fields(s.tell(Event{Kind: Tick})) {
+		for _, word := range strings.Fields(s.dispatch(Event{Kind: Tick})) {
 			if word == "feed" {
 				fed++
 			} else {
@@ -52,7 +52,7 @@ func (s *script) ticks(d time.Duration) (fed int, other string) {
 
 func TestCoreFeedsEverySecond(t *testing.T) {
 	s := newScript(t, CoreConfig{MaxClients: 1})
-	require.Equal(t, "feed", s.tell(Event{Kind: Tick}), "the first tick feeds")
+	require.Equal(t, "feed", s.dispatch(Event{Kind: Tick}), "the first tick feeds")
 	fed, other := s.ticks(time.Hour)
 	require.Equal(t, 3600, fed)
 	require.Empty(t, other)
@@ -60,13 +60,13 @@ func TestCoreFeedsEverySecond(t *testing.T) {
 
 func TestCoreExpiresAfterSixtySecondsAndNotAt(t *testing.T) {
 	s := newScript(t, CoreConfig{MaxClients: 1})
-	require.Equal(t, "mark", s.tell(Event{Kind: Connect}))
+	require.Equal(t, "mark", s.dispatch(Event{Kind: Connect}))
 	fed, other := s.ticks(60 * time.Second)
 	require.Equal(t, 60, fed)
 	require.Equal(t, "sync", other, "the warning")
 	require.False(t, s.core.Resetting())
 	s.now++
-	require.Equal(t, "stop-listening sync", s.tell(Event{Kind: Tick}))
+	require.Equal(t, "stop-listening sync", s.dispatch(Event{Kind: Tick}))
 	require.True(t, s.core.Resetting())
 	fed, other = s.ticks(time.Minute)
 	require.Zero(t, fed)
@@ -75,28 +75,28 @@ func TestCoreExpiresAfterSixtySecondsAndNotAt(t *testing.T) {
 
 func TestCoreStaysDoomed(t *testing.T) {
 	s := newScript(t, CoreConfig{MaxClients: 3})
-	s.tell(Event{Kind: Connect, Client: 0})
-	s.tell(Event{Kind: Connect, Client: 1})
-	require.Equal(t, "close stop-listening sync", s.tell(Event{Kind: HangUp, Client: 0}))
-	require.Equal(t, "refuse", s.tell(Event{Kind: Connect, Client: 2}))
-	require.Empty(t, s.tell(Event{Kind: Bytes, Client: 1, Last: magicByte}))
-	require.Equal(t, "close", s.tell(Event{Kind: HangUp, Client: 1}), "the marker stays")
+	s.dispatch(Event{Kind: Connect, Client: 0})
+	s.dispatch(Event{Kind: Connect, Client: 1})
+	require.Equal(t, "close stop-listening sync", s.dispatch(Event{Kind: Disconnect, Client: 0}))
+	require.Equal(t, "refuse", s.dispatch(Event{Kind: Connect, Client: 2}))
+	require.Empty(t, s.dispatch(Event{Kind: Bytes, Client: 1, Last: magicByte}))
+	require.Equal(t, "close", s.dispatch(Event{Kind: Disconnect, Client: 1}), "the marker stays")
 	fed, _ := s.ticks(time.Hour)
 	require.Zero(t, fed)
-	require.Equal(t, "sync exit", s.tell(Event{Kind: Terminate}))
-	require.Empty(t, s.tell(Event{Kind: Tick}), "nothing after the end")
+	require.Equal(t, "sync exit", s.dispatch(Event{Kind: Terminate}))
+	require.Empty(t, s.dispatch(Event{Kind: Tick}), "nothing after the end")
 }
 
 // A device without magic close stops with the daemon, so there would be no reset.
 func TestCoreStaysWithADeviceThatStopsOnClose(t *testing.T) {
 	s := newScript(t, CoreConfig{MaxClients: 1, StopsOnClose: true})
-	s.tell(Event{Kind: Connect})
-	require.Equal(t, "stop-listening sync", s.tell(Event{Kind: Terminate}))
+	s.dispatch(Event{Kind: Connect})
+	require.Equal(t, "stop-listening sync", s.dispatch(Event{Kind: Terminate}))
 	fed, _ := s.ticks(time.Minute)
 	require.Zero(t, fed)
 
 	s = newScript(t, CoreConfig{MaxClients: 1, StopsOnClose: true})
-	require.Equal(t, "stop-listening disarm exit", s.tell(Event{Kind: Terminate}), "without clients it ends")
+	require.Equal(t, "stop-listening disarm exit", s.dispatch(Event{Kind: Terminate}), "without clients it ends")
 }
 
 func TestCoreDoesNotLetOldBytesBuyTime(t *testing.T) {
@@ -109,11 +109,11 @@ func TestCoreDoesNotLetOldBytesBuyTime(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScript(t, CoreConfig{MaxClients: 1})
-			s.tell(Event{Kind: Connect})
+			s.dispatch(Event{Kind: Connect})
 			s.ticks(20 * time.Second)
 			s.now += test.gap
-			s.tell(Event{Kind: Bytes, Last: 0})
-			s.tell(Event{Kind: Tick})
+			s.dispatch(Event{Kind: Bytes, Last: 0})
+			s.dispatch(Event{Kind: Tick})
 			require.Equal(t, test.resetting, s.core.Resetting())
 		})
 	}
@@ -122,13 +122,13 @@ func TestCoreDoesNotLetOldBytesBuyTime(t *testing.T) {
 func TestCoreIgnoresWhatMakesNoSense(t *testing.T) {
 	s := newScript(t, CoreConfig{MaxClients: 1})
 	for _, id := range []ClientID{-1, 0, 1, 99} {
-		for _, kind := range []EventKind{Bytes, HalfClose, HangUp, 0, 200} {
-			require.Empty(t, s.tell(Event{Kind: kind, Client: id}))
+		for _, kind := range []EventKind{Bytes, HalfClose, Disconnect, 0, 200} {
+			require.Empty(t, s.dispatch(Event{Kind: kind, Client: id}))
 		}
 	}
-	require.Equal(t, "refuse", s.tell(Event{Kind: Connect, Client: 1}))
-	require.Equal(t, "mark", s.tell(Event{Kind: Connect, Client: 0}))
-	require.Equal(t, "refuse", s.tell(Event{Kind: Connect, Client: 0}), "the place is taken")
+	require.Equal(t, "refuse", s.dispatch(Event{Kind: Connect, Client: 1}))
+	require.Equal(t, "mark", s.dispatch(Event{Kind: Connect, Client: 0}))
+	require.Equal(t, "refuse", s.dispatch(Event{Kind: Connect, Client: 0}), "the place is taken")
 	s.now -= time.Hour
 	fed, other := s.ticks(time.Minute)
 	require.Equal(t, 1, fed, "a clock that stands feeds once")

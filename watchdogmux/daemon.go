@@ -191,7 +191,7 @@ func (d *Daemon) serve(server *Server) {
 				return
 			case sig := <-d.Signals:
 				if sig == unix.SIGHUP {
-					server.Signal(Hangup)
+					server.Signal(HangupSignal)
 				} else {
 					server.Signal(Terminate)
 				}

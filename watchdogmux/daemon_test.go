@@ -54,7 +54,7 @@ func softwareWatchdog() *armedDevice {
 	}}
 }
 
-// testDaemon is a daemon with its own folder.
+// testDaemon is a daemon with its own directory.
 type testDaemon struct {
 	Daemon
 	dir    string

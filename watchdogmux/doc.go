@@ -13,7 +13,7 @@
 //
 // The socket is a stream socket at /run/watchdog-mux.sock. Only root may connect to it.
 // A client is active as soon as it connects, and every byte restarts its 60 seconds. To
-// sign off, it sends a 'V' as the last byte before it closes the connection. The folder
+// sign off, it sends a 'V' as the last byte before it closes the connection. The directory
 // /run/watchdog-mux.active exists while a client is active. It stays after a client has
 // expired, and the daemon does not start while it exists.
 //

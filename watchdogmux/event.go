@@ -38,7 +38,7 @@ const magicByte = 'V'
 // askByte, plus a number of seconds, is sent by a client that wants the timeouts of the node
 // with a client timeout of at least that number. The answer is one line. The question is
 // no keep-alive, as it may come long after the refresh of a lock. The '?' of releases before
-// 0.17 is only a keep-alive: their masters count a promise from too early a time.
+// 0.17 is only a keep-alive: their masters count the self-fencing timeout from too early a time.
 const askByte = 0x80
 
 // Received returns the event for bytes from a client. There must be at least one.
@@ -59,14 +59,14 @@ type EventKind uint8
 
 // The events.
 const (
-	Connect   EventKind = iota + 1 // a client connected: Client (a free slot), PID, UID
-	Refuse                         // a client was refused because there was no room: PID
-	Bytes                          // a client sent bytes: Client, Last, Asks, Least, OnlyAsks
-	HalfClose                      // a client will send no more, but is still connected: Client
-	HangUp                         // the connection of a client ended, for any reason: Client
-	Tick                           // TickInterval has passed
-	Hangup                         // signal SIGHUP
-	Terminate                      // signal SIGTERM or SIGINT
+	Connect      EventKind = iota + 1 // a client connected: Client (a free slot), PID, UID
+	Refuse                            // a client was refused because there was no room: PID
+	Bytes                             // a client sent bytes: Client, Last, Asks, Least, OnlyAsks
+	HalfClose                         // a client will send no more, but is still connected: Client
+	Disconnect                        // the connection of a client ended, for any reason: Client
+	Tick                              // TickInterval has passed
+	HangupSignal                      // signal SIGHUP
+	Terminate                         // signal SIGTERM or SIGINT
 )
 
 // Event is something that happened. All events of one round of the server have the same

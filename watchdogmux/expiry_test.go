@@ -27,23 +27,23 @@ func TestServerTellsTheFirstReasonToStop(t *testing.T) {
 			require.NoError(b, conn.Close())
 		},
 	} {
-		b, told := newBench(t, 2), ""
-		b.Expired = func(why expiry.Why, program string) { told += string(why) + " " + program }
+		b, reported := newBench(t, 2), ""
+		b.Expired = func(why expiry.Why, program string) { reported += string(why) + " " + program }
 		end(b, b.connect())
 		b.Signal(Terminate)
 		b.Server.Run()
-		require.Equal(t, want, strings.TrimSpace(told))
+		require.Equal(t, want, strings.TrimSpace(reported))
 	}
 }
 
 func TestCoreNamesTheClientThatExpired(t *testing.T) {
 	s := newScript(t, CoreConfig{MaxClients: 3})
-	s.tell(Event{Kind: Connect, Client: 1})
+	s.dispatch(Event{Kind: Connect, Client: 1})
 	s.ticks(30 * time.Second)
-	s.tell(Event{Kind: Connect, Client: 0})
-	s.tell(Event{Kind: Connect, Client: 2})
+	s.dispatch(Event{Kind: Connect, Client: 0})
+	s.dispatch(Event{Kind: Connect, Client: 2})
 	s.ticks(31 * time.Second)
-	s.tell(Event{Kind: HangUp, Client: 2})
+	s.dispatch(Event{Kind: Disconnect, Client: 2})
 	why, id := s.core.Reason()
 	require.Equal(t, expiry.Silent, why)
 	require.Equal(t, ClientID(1), id)

@@ -132,7 +132,7 @@ func (s *Server) take(now time.Duration, fd int) {
 	place := slices.Index(s.clients, noDescriptor)
 	if place < 0 {
 		_ = unix.Close(fd)
-		s.tell(Event{Kind: Refuse, At: now, PID: pid})
+		s.dispatch(Event{Kind: Refuse, At: now, PID: pid})
 		return
 	}
 	if err := s.watch(fd, int32(place)); err != nil {
@@ -141,7 +141,7 @@ func (s *Server) take(now time.Duration, fd int) {
 		return
 	}
 	s.clients[place], s.programs[place] = int32(fd), expiry.Program(pid)
-	s.tell(Event{Kind: Connect, At: now, Client: ClientID(place), PID: pid, UID: uid})
+	s.dispatch(Event{Kind: Connect, At: now, Client: ClientID(place), PID: pid, UID: uid})
 }
 
 // peer returns the process and user of a connection. If they are unknown, the user is
@@ -167,7 +167,7 @@ func (s *Server) refuseOne(now time.Duration) bool {
 	if err == nil {
 		pid, _ := peer(fd)
 		_ = unix.Close(fd)
-		s.tell(Event{Kind: Refuse, At: now, PID: pid})
+		s.dispatch(Event{Kind: Refuse, At: now, PID: pid})
 	}
 	s.openReserve()
 	return err == nil

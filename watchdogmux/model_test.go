@@ -42,17 +42,17 @@ type world struct {
 // modelClient is the real state of a client. The core learns about it in the next
 // round.
 type modelClient struct {
-	connected bool
-	known     bool          // the server has accepted it
-	sent      time.Duration // when it last sent a byte, or was accepted
-	unread    int           // bytes
-	last      byte
-	half      bool
-	halfTold  bool
-	closed    bool
-	silent    bool // it has stopped sending
-	slow      bool // it sends as late as allowed
-	excuse    time.Duration
+	connected  bool
+	known      bool          // the server has accepted it
+	sent       time.Duration // when it last sent a byte, or was accepted
+	unread     int           // bytes
+	last       byte
+	half       bool
+	halfWarned bool
+	closed     bool
+	silent     bool // it has stopped sending
+	slow       bool // it sends as late as allowed
+	excuse     time.Duration
 }
 
 const modelRoom = 6
@@ -269,22 +269,22 @@ func (w *world) round() {
 	for i := range w.clients {
 		if c := &w.clients[i]; c.connected && !c.known && !w.core.Resetting() {
 			c.known, c.sent = true, max(c.sent, w.now)
-			w.tell(Event{Kind: Connect, Client: ClientID(i), PID: int32(i)})
+			w.dispatch(Event{Kind: Connect, Client: ClientID(i), PID: int32(i)})
 		}
 	}
 	if w.chance(5000) {
-		w.tell(Event{Kind: Hangup})
+		w.dispatch(Event{Kind: HangupSignal})
 	}
 	if w.chance(100000) {
 		w.terminate()
 	}
 	if w.chance(1000) {
-		w.tell(Event{Kind: Connect, Client: ClientID(w.random.IntN(modelRoom + 1)), UID: 1})
-		w.tell(Event{Kind: Refuse})
+		w.dispatch(Event{Kind: Connect, Client: ClientID(w.random.IntN(modelRoom + 1)), UID: 1})
+		w.dispatch(Event{Kind: Refuse})
 	}
 	if w.now >= w.nextTick {
 		w.nextTick = w.now + TickInterval
-		w.tell(Event{Kind: Tick})
+		w.dispatch(Event{Kind: Tick})
 	}
 }
 
@@ -295,7 +295,7 @@ func (w *world) terminate() {
 			break
 		}
 	}
-	w.tell(Event{Kind: Terminate})
+	w.dispatch(Event{Kind: Terminate})
 }
 
 // read passes the actions of a client to the core in the order of a stream: first
@@ -310,15 +310,15 @@ func (w *world) read(id ClientID) {
 	}
 	if c.unread > 0 {
 		c.unread = 0
-		w.tell(Event{Kind: Bytes, Client: id, Last: c.last})
+		w.dispatch(Event{Kind: Bytes, Client: id, Last: c.last})
 	}
 	switch {
 	case c.closed:
-		w.tell(Event{Kind: HangUp, Client: id})
+		w.dispatch(Event{Kind: Disconnect, Client: id})
 		w.forget(c)
-	case c.half && !c.halfTold:
-		c.halfTold = true
-		w.tell(Event{Kind: HalfClose, Client: id})
+	case c.half && !c.halfWarned:
+		c.halfWarned = true
+		w.dispatch(Event{Kind: HalfClose, Client: id})
 		if c.last == magicByte {
 			w.forget(c)
 		}
@@ -333,8 +333,8 @@ func (w *world) forget(c *modelClient) {
 	}
 }
 
-// tell passes an event to the core and carries out the actions.
-func (w *world) tell(e Event) {
+// dispatch passes an event to the core and carries out the actions.
+func (w *world) dispatch(e Event) {
 	if w.exited {
 		return
 	}
@@ -415,7 +415,7 @@ func TestModelFindsDamage(t *testing.T) {
 		"never marks":          without(MarkActive),
 		"never unmarks":        without(UnmarkActive),
 		"ignores bytes":        ignoring(Bytes),
-		"ignores hang-ups":     ignoring(HangUp),
+		"ignores hang-ups":     ignoring(Disconnect),
 		"ignores half-close":   ignoring(HalfClose),
 		"ignores connects":     ignoring(Connect),
 		"every byte signs off": rewritten(func(e *Event) { e.Last = magicByte }),

@@ -54,7 +54,7 @@ type ServerConfig struct {
 	MaxClients int // the same as in the core
 	Device     Feeder
 	Listener   *Listener // nil: no clients are accepted, but the device is still fed
-	Marker     string    // folder that exists while a client is active
+	Marker     string    // directory that exists while a client is active
 	Journal    *journal.Journal
 	Notify     *sdnotify.Notifier
 	Clock      func() time.Duration // since boot, suspend included
@@ -135,7 +135,7 @@ func (s *Server) Signal(kind EventKind) {
 }
 
 func signalIndex(kind EventKind) int {
-	if kind == Hangup {
+	if kind == HangupSignal {
 		return 0
 	}
 	return 1
@@ -183,7 +183,7 @@ func (s *Server) round() {
 	s.takeSignals(now)
 	if now >= s.nextTick {
 		s.nextTick = now + TickInterval
-		s.tell(Event{Kind: Tick, At: now})
+		s.dispatch(Event{Kind: Tick, At: now})
 	}
 	if n > 0 && !s.exit {
 		pause := unix.NsecToTimespec(int64(pace))
@@ -194,10 +194,10 @@ func (s *Server) round() {
 // takeSignals passes a signal to the core one round after it was received. By then the
 // core has seen a client that connected, signed off and left before the signal.
 func (s *Server) takeSignals(now time.Duration) {
-	for _, kind := range [...]EventKind{Hangup, Terminate} {
+	for _, kind := range [...]EventKind{HangupSignal, Terminate} {
 		i := signalIndex(kind)
 		if s.due[i] {
-			s.tell(Event{Kind: kind, At: now})
+			s.dispatch(Event{Kind: kind, At: now})
 		}
 		s.due[i] = s.signals[i].Swap(false)
 	}
@@ -222,22 +222,22 @@ func (s *Server) readOnce(now time.Duration, id ClientID, fd int, gone bool) boo
 	case n > 0:
 		e := Received(id, s.buffer[:n])
 		e.At = now
-		s.tell(e)
+		s.dispatch(e)
 		return true
 	case errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EINTR):
 	case err != nil || gone:
-		s.tell(Event{Kind: HangUp, At: now, Client: id})
+		s.dispatch(Event{Kind: Disconnect, At: now, Client: id})
 	default:
 		// The client has closed its sending side, but is still connected. There is
 		// nothing left to read, and its hang-up is reported anyway.
 		_ = unix.EpollCtl(s.epoll, unix.EPOLL_CTL_MOD, fd, &unix.EpollEvent{Fd: int32(id)})
-		s.tell(Event{Kind: HalfClose, At: now, Client: id})
+		s.dispatch(Event{Kind: HalfClose, At: now, Client: id})
 	}
 	return false
 }
 
-// tell passes an event to the core and carries out the actions.
-func (s *Server) tell(e Event) {
+// dispatch passes an event to the core and carries out the actions.
+func (s *Server) dispatch(e Event) {
 	for _, a := range s.Core.Handle(e) {
 		s.do(e.At, a)
 	}
@@ -270,7 +270,7 @@ func (s *Server) do(now time.Duration, a Action) {
 		s.drop(a.Client)
 	case StopListening:
 		s.stopListening()
-		s.tellReason()
+		s.reportReason()
 	case Disarm:
 		if err := s.Device.Disarm(); err != nil {
 			s.Journal.Log(err.Error())
@@ -281,8 +281,8 @@ func (s *Server) do(now time.Duration, a Action) {
 	}
 }
 
-// tellReason passes on why the device is no longer fed, if that is so.
-func (s *Server) tellReason() {
+// reportReason passes on why the device is no longer fed, if that is so.
+func (s *Server) reportReason() {
 	switch why, id := s.Core.Reason(); {
 	case why == "" || s.Expired == nil:
 	case id < 0:

@@ -136,7 +136,7 @@ func TestServerLogsAsTheOriginalDoes(t *testing.T) {
 	require.NoError(t, first.Close())
 	b.round()
 	require.True(t, b.active())
-	b.Signal(Hangup)
+	b.Signal(HangupSignal)
 	b.round()
 	b.round()
 	b.send(second, "V")

@@ -16,7 +16,7 @@ type FenceOptions struct {
 	Retries   int      // how often the devices of a node are tried again after all have failed
 	PowerOn   bool     // switch a node on again once it is fenced
 	BootDelay ha.Epoch // for this long after its start, a CRM holds back with devices
-	Promises  bool     // take the promise of a node's watchdog as proof
+	Promises  bool     // the option "promises": a node counts as fenced after its self-fencing timeout
 	// StartAlone lets nodes go on without those that may have newer files, once these have had the time to die.
 	StartAlone bool
 	Isolation  ha.IsolationPolicy

@@ -41,10 +41,10 @@ func only(sids []ha.SID, keep func(ha.SID) bool) []ha.SID {
 	return slices.DeleteFunc(slices.Clone(sids), func(sid ha.SID) bool { return !keep(sid) })
 }
 
-// Review returns what else a person should know about the policies that were applied, in the order of
+// Review returns what else the administrator should know about the policies that were applied, in the order of
 // the file. The daemons do not need it, and it asks for more traits than [Apply].
 func (a *Applied) Review(file *hacfg.Policies, c Cluster) []Note {
-	r := reviewer{Applied: a, Cluster: c, told: map[ha.SID]bool{}}
+	r := reviewer{Applied: a, Cluster: c, reported: map[ha.SID]bool{}}
 	for _, p := range file.List {
 		if _, applied := a.Members[p.ID]; !applied {
 			continue
@@ -68,9 +68,9 @@ func (a *Applied) Review(file *hacfg.Policies, c Cluster) []Note {
 type reviewer struct {
 	*Applied
 	Cluster
-	policy *hacfg.Policy
-	found  []Note
-	told   map[ha.SID]bool // their invalid "startup"
+	policy   *hacfg.Policy
+	found    []Note
+	reported map[ha.SID]bool // their invalid "startup"
 	// spelled has the services by the lower case of their tags, and then by their spelling. It is nil until it is needed.
 	spelled map[string]map[string][]ha.SID
 }
@@ -123,14 +123,14 @@ func (r *reviewer) lists() {
 
 // reach is about services for which another policy counts. That a narrower one does is no surprise.
 func (r *reviewer) reach(served []ha.SID) {
-	p, rivals := r.policy, map[string][]ha.SID{}
+	p, others := r.policy, map[string][]ha.SID{}
 	for _, sid := range r.Members[p.ID] {
 		if other := r.Of(p.Type)[sid]; !r.Counts(p, sid) && (len(served) == 0 || breadth(other) == breadth(p)) {
-			rivals[other.ID] = append(rivals[other.ID], sid)
+			others[other.ID] = append(others[other.ID], sid)
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(rivals)) {
-		r.about(Idle, rivals[id], "gives way to policy '"+id+"' for %s")
+	for _, id := range slices.Sorted(maps.Keys(others)) {
+		r.about(Idle, others[id], "gives way to policy '"+id+"' for %s")
 	}
 	if len(r.Members[p.ID]) == 0 && slices.Contains(r.RegisteredTags, p.Tag) {
 		r.idle("applies to nothing: no HA resource has the tag '" + p.Tag + "'")
@@ -176,8 +176,8 @@ func (r *reviewer) order(served []ha.SID) {
 	p := r.policy
 	first := r.configured(p.After)
 	for _, sid := range slices.Concat(served, first) {
-		if bad := r.Traits(sid).BadStartup; bad != "" && !r.told[sid] {
-			r.told[sid] = true
+		if bad := r.Traits(sid).BadStartup; bad != "" && !r.reported[sid] {
+			r.reported[sid] = true
 			r.found = append(r.found, newNote(BadStartup, p, sid, "goes by 'startup' of %s, which is invalid and counts as absent: '%s'", sid, bad))
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// together tells which services the rules keep on one node. Each leads to another of them, and the last to none.
+// together reports which services the rules keep on one node. Each leads to another of them, and the last to none.
 type together map[ha.SID]ha.SID
 
 func newTogether(rules *hacfg.Rules) together {

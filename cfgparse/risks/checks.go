@@ -9,7 +9,7 @@ const (
 	Disarmed          = "disarmed"
 	Clocks            = "clocks"
 	HealthFails       = "ailing"
-	Unguarded         = "unguarded"
+	Unprotected       = "unguarded"
 	NoGuest           = "no-guest"
 	RuleNotUnderstood = "rule-not-understood"
 	RulesFile         = "rules-file"

@@ -20,16 +20,16 @@ import (
 // kind is one way in which the decisions of a real node differ from those of the Perl
 // stack.
 type kind struct {
-	name string
-	ours string // what ours does differently
-	why  string
+	name    string
+	product string // what pve-ha-go does differently
+	why     string
 	// The first difference between the logs of a recording must match one of these
 	// patterns: a line that only the Perl stack writes, or writes earlier; or a line
-	// that only ours writes, or writes earlier.
+	// that only pve-ha-go writes, or writes earlier.
 	perl, native string
 	// after is a text that both logs must have before that difference; "" for none.
 	after string
-	// words matches log texts that only ours has for this kind.
+	// words matches log texts that only pve-ha-go has for this kind.
 	words string
 
 	perlRE, nativeRE, wordsRE *regexp.Regexp
@@ -54,8 +54,8 @@ func TestRecordingsPlayedNatively(t *testing.T) {
 	parallel(len(cases), func(i int) {
 		perl, native := runs[cases[i].Path].perl(), runs[cases[i].Path].native() // an error of the first is in its log
 		assert.NoError(t, native.err, cases[i].Name)
-		ours := withoutDelays(native.log)
-		logs[i] = played{perl.log, ours, wordings(perl.log), wordings(ours)}
+		product := withoutDelays(native.log)
+		logs[i] = played{perl.log, product, wordings(perl.log), wordings(product)}
 	})
 	known := map[string]string{}
 	for _, l := range logs {
@@ -212,7 +212,7 @@ func TestNativeKindsAreDocumented(t *testing.T) {
 	var b strings.Builder
 	for _, k := range nativeKinds {
 		title := strings.ToUpper(k.name[:1]) + k.name[1:]
-		fmt.Fprintf(&b, "- **%s.**\n  %s\n  %s\n", title, k.ours, k.why)
+		fmt.Fprintf(&b, "- **%s.**\n  %s\n  %s\n", title, k.product, k.why)
 	}
 	golden.Section(t, "../../docs/reference/differences.md", "native", b.String())
 }

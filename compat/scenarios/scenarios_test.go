@@ -64,7 +64,7 @@ func TestRunsRepeatAndTakeEveryEdge(t *testing.T) {
 	}
 	for _, e := range decide.Lifecycle {
 		if e.From == ha.Freeze && e.To == ha.Fence {
-			continue // the Perl stack has no proof for a frozen service
+			continue // the Perl stack cannot confirm the fencing of a frozen service
 		}
 		if e.From == ha.Error && e.To == ha.RequestStart {
 			continue // nor does it have policies
@@ -155,7 +155,7 @@ const (
 	reason  = "why"
 )
 
-// If ours intentionally behaves differently from the Perl stack, the scenario has both
+// If pve-ha-go intentionally behaves differently from the Perl stack, the scenario has both
 // logs and the reason. If they become equal, the exception must be removed.
 func TestKnownDifferences(t *testing.T) {
 	for _, c := range golden.Cases(t, testdata+"/differs") {

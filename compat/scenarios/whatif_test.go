@@ -80,7 +80,7 @@ func compareFailure(c corpus.Case) (compared bool, difference string) {
 			return false, ""
 		}
 	}
-	if !rest(cluster, settleRounds) || !calm(cluster, loss.Node) {
+	if !rest(cluster, settleRounds) || !uneventful(cluster, loss.Node) {
 		return false, ""
 	}
 	report, err := ask(cluster, loss.Node)
@@ -126,9 +126,9 @@ func rest(c *simulator.Cluster, rounds int) bool {
 	return true
 }
 
-// calm reports whether the cluster is settled, the node is online, and another node
+// uneventful reports whether the cluster is settled, the node is online, and another node
 // runs a CRM that will notice its loss.
-func calm(c *simulator.Cluster, node string) bool {
+func uneventful(c *simulator.Cluster, node string) bool {
 	view := c.View()
 	online, noticed := false, false
 	for _, n := range view.Nodes {
@@ -168,7 +168,7 @@ func ask(c *simulator.Cluster, lost string) (*whatif.Report, error) {
 func misplaced(c *simulator.Cluster, view simulator.View) string {
 	var differences []string
 	for _, g := range view.Guests {
-		if g.State != ha.Started || g.WaitsForProof { // that one does not rest, but cannot leave
+		if g.State != ha.Started || g.AwaitsConfirmation { // that one does not rest, but cannot leave
 			continue
 		}
 		env, err := c.CRMEnv(view.Master)
@@ -308,7 +308,7 @@ func askBeforeMoves(t *testing.T, c corpus.Case) (answers []answer) {
 func wouldRefuse(c *simulator.Cluster, move simulator.Command) (refused, known bool) {
 	view := c.View()
 	env, err := c.CRMEnv(view.Master)
-	if err != nil || !calm(c, view.Master) {
+	if err != nil || !uneventful(c, view.Master) {
 		return false, false
 	}
 	e, err := rationale.Explain(env, move.SID)

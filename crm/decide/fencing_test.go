@@ -20,10 +20,10 @@ func mustDecide(t *testing.T, in *Inputs, reader Reader) *Plan {
 }
 
 // lostNode returns a cluster in which node3 is lost with two started services.
-func lostNode(guarded bool) (*Inputs, *Facts) {
+func lostNode(isProtected bool) (*Inputs, *Facts) {
 	in := cluster(map[ha.SID]*ha.ServiceStatus{
-		"vm:1": {State: ha.Started, Node: "node3", UID: "a", Guarded: guarded},
-		"vm:2": {State: ha.Started, Node: "node3", UID: "b", Guarded: guarded},
+		"vm:1": {State: ha.Started, Node: "node3", UID: "a", Guarded: isProtected},
+		"vm:2": {State: ha.Started, Node: "node3", UID: "b", Guarded: isProtected},
 	})
 	leave(in, "node3")
 	return in, &Facts{Lost: map[string]bool{"node3": true}, LRMs: in.Nodes.LRMs}

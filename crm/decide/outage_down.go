@@ -63,8 +63,8 @@ func (o *clusterOutage) awaitsFencing(c *ha.Cluster) bool {
 			return false
 		}
 		need := ha.Epoch(ha.LockLifetime)
-		if promise := o.in.Nodes.SelfFencingTimeouts(s.Node); promise != (ha.Timeouts{}) {
-			need = promise.Promise() + fence.Margin
+		if selfFenceTimeout := o.in.Nodes.SelfFencingTimeouts(s.Node); selfFenceTimeout != (ha.Timeouts{}) {
+			need = selfFenceTimeout.SelfFenceTimeout() + fence.Margin
 		}
 		return o.in.Nodes.Away[s.Node]+c.DisarmAt()-o.in.Now > need
 	})

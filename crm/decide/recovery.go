@@ -32,7 +32,7 @@ func (s *service) stepRecovery() error {
 			return s.move(s.wanted()) // the guest may run there, so it stays
 		}
 		if !fenceable {
-			return s.delay(ha.WaitProof.UntilEvent(fenced))
+			return s.delay(ha.WaitConfirmation.UntilEvent(fenced))
 		}
 		return s.delay(ha.WaitFencing.UntilEvent(fenced))
 	}

@@ -99,9 +99,9 @@ func (s *service) targetLRM() *ha.LRMStatus {
 // source with an older release may have sent the guest to a node that has rebooted since that
 // acknowledgement.
 func (s *service) arrive(state ha.ServiceState, params ...param) error {
-	guarded := s.status.Disarm == nil && fence.ListsGuests(s.in.Nodes.LRMs[s.Node]) && fence.TargetAcknowledged(s.targetLRM(), s.UID)
+	isProtected := s.status.Disarm == nil && fence.ListsGuests(s.in.Nodes.LRMs[s.Node]) && fence.TargetAcknowledged(s.targetLRM(), s.UID)
 	err := s.move(state, append([]param{onNode(s.Target)}, params...)...)
-	s.Guarded = guarded && err == nil
+	s.Guarded = isProtected && err == nil
 	return err
 }
 

@@ -21,7 +21,7 @@ func inheritedFencing() *Inputs {
 }
 
 func announceReset(in *Inputs) {
-	in.Nodes.LRMs["node3"].Answer.Fence = ha.FenceAck{Order: "a", ResetIn: 70}
+	in.Nodes.LRMs["node3"].Answer.Fence = ha.FenceAck{Command: "a", ResetIn: 70}
 }
 
 func requireStillFencing(t *testing.T, plan *Plan) {

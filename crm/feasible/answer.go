@@ -131,7 +131,7 @@ func (c *Cluster) Ask(q Question) Answer {
 	}
 	k := c.check(q)
 	if k.guest.err != nil {
-		k.doubt(Setting, "its configuration cannot be read: %v", k.guest.err)
+		k.addUnknown(Setting, "its configuration cannot be read: %v", k.guest.err)
 		return k.answer()
 	}
 	k.settings()
@@ -203,8 +203,8 @@ func (k *check) caveat(subject Subject, format string, args ...any) {
 	k.add(Reason{Verdict: Yes, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// doubt adds an [Unknown] reason for something that cannot be determined from the files.
-func (k *check) doubt(subject Subject, format string, args ...any) {
+// addUnknown adds an [Unknown] reason for something that cannot be determined from the files.
+func (k *check) addUnknown(subject Subject, format string, args ...any) {
 	k.add(Reason{Verdict: Unknown, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
@@ -218,6 +218,6 @@ func (k *check) risk(subject Subject, format string, args ...any) {
 // have.
 func (k *check) local(subject Subject, format string, args ...any) {
 	if !k.atHome() {
-		k.doubt(subject, format, args...)
+		k.addUnknown(subject, format, args...)
 	}
 }

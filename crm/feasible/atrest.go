@@ -11,7 +11,7 @@ var guestRow = rowKind{[2]string{"pve-vm-9.0/", "pve2.3-vm/"}, 4}
 const guestStatus = 2
 
 // Unrest returns "" if a guest is known to be stopped with no task working on it, and otherwise the
-// reason for doubt. It requires a recent pvestatd report that is newer than since, and an unlocked
+// reason to suspect a guest. It requires a recent pvestatd report that is newer than since, and an unlocked
 // configuration on the node.
 func (c *Cluster) Unrest(sid ha.SID, node string, since ha.Epoch) string {
 	if sid.Guestless() {

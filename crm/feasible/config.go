@@ -126,7 +126,7 @@ var portable = map[string][]string{
 // settings checks every setting with which the guest would run.
 func (k *check) settings() {
 	if odd := k.guest.odd; odd != nil {
-		k.doubt(Setting, "line %d of its configuration is not understood", odd[0])
+		k.addUnknown(Setting, "line %d of its configuration is not understood", odd[0])
 	}
 	kind := k.SID.Type()
 	for _, key := range slices.Sorted(maps.Keys(k.values)) {

@@ -75,23 +75,23 @@ func TestAReplicatedGuestLacksAReplicaWhereNoJobRuns(t *testing.T) {
 }
 
 func TestOnlyANewReportShowsAGuestAtRest(t *testing.T) {
-	const silent, ours, old = "pvestatd has not reported that its guest is stopped", "pve-vm-9.0/100", "pve2.3-vm/100"
+	const silent, native, old = "pvestatd has not reported that its guest is stopped", "pve-vm-9.0/100", "pve2.3-vm/100"
 	row := func(status string, age int) []string { return []string{"0", "db", status, "0", ago(age), "2"} }
 	for name, c := range map[string]struct {
 		rows         map[string][]string
 		config, want string
 		since        ha.Epoch
 	}{
-		"stopped":             {rows: map[string][]string{ours: row("stopped", 5)}},
-		"on Proxmox VE 8":     {rows: map[string][]string{old: row("stopped", 5), ours: row("running", 200)}},
+		"stopped":             {rows: map[string][]string{native: row("stopped", 5)}},
+		"on Proxmox VE 8":     {rows: map[string][]string{old: row("stopped", 5), native: row("running", 200)}},
 		"no report":           {want: silent},
-		"a short line":        {rows: map[string][]string{ours: {"0", "db", "stopped"}}, want: silent},
-		"an old report":       {rows: map[string][]string{ours: row("stopped", 61)}, want: silent},
-		"from before":         {rows: map[string][]string{ours: row("stopped", 5)}, since: now - 5, want: silent},
-		"started by hand":     {rows: map[string][]string{ours: row("running", 5), old: row("stopped", 15)}, want: `pvestatd reports its guest as "running"`},
-		"in a backup":         {rows: map[string][]string{ours: row("prelaunch", 5)}, want: `pvestatd reports its guest as "prelaunch"`},
-		"locked":              {rows: map[string][]string{ours: row("stopped", 5)}, config: "lock: rollback\n", want: "its guest is locked (rollback)"},
-		"without its setting": {rows: map[string][]string{ours: row("stopped", 5)}, config: unreadable, want: "the configuration of its guest cannot be read: timeout"},
+		"a short line":        {rows: map[string][]string{native: {"0", "db", "stopped"}}, want: silent},
+		"an old report":       {rows: map[string][]string{native: row("stopped", 61)}, want: silent},
+		"from before":         {rows: map[string][]string{native: row("stopped", 5)}, since: now - 5, want: silent},
+		"started by hand":     {rows: map[string][]string{native: row("running", 5), old: row("stopped", 15)}, want: `pvestatd reports its guest as "running"`},
+		"in a backup":         {rows: map[string][]string{native: row("prelaunch", 5)}, want: `pvestatd reports its guest as "prelaunch"`},
+		"locked":              {rows: map[string][]string{native: row("stopped", 5)}, config: "lock: rollback\n", want: "its guest is locked (rollback)"},
+		"without its setting": {rows: map[string][]string{native: row("stopped", 5)}, config: unreadable, want: "the configuration of its guest cannot be read: timeout"},
 	} {
 		src := lab()
 		src.rows, src.files["nodes/node1/qemu-server/100.conf"] = c.rows, c.config

@@ -17,7 +17,7 @@ var commonModels = strings.Fields("kvm32 kvm64 qemu32 qemu64 x86-64-v2 x86-64-v2
 func (k *check) processor() {
 	from, to := k.host(k.From), k.host(k.To)
 	if from.cpus > 0 && to.cpus > 0 && from.arch != to.arch {
-		k.doubt(CPU, "that node has another architecture")
+		k.addUnknown(CPU, "that node has another architecture")
 	}
 	if !k.isVM() {
 		return
@@ -28,7 +28,7 @@ func (k *check) processor() {
 	cores, err2 := strconv.ParseUint(cmp.Or(values["cores"], "1"), 10, 16)
 	switch cpus := int(sockets) * int(cores); {
 	case err1 != nil || err2 != nil:
-		k.doubt(CPU, "the number of its CPUs is not understood")
+		k.addUnknown(CPU, "the number of its CPUs is not understood")
 	case cpus <= 1:
 	case to.cpus == 0:
 		k.local(CPU, "that node has not published the number of its CPUs")
@@ -59,7 +59,7 @@ func (k *check) emulator(from, to *host) {
 	}
 	older := to.release != "" && from.release != "" && !release.AtLeast(to.release+".0", from.release+".0")
 	if older && (k.live() || pinnedMachine.MatchString(k.values["machine"])) {
-		k.doubt(CPU, "that node has Proxmox VE %s, whose QEMU may be too old for its machine version", to.release)
+		k.addUnknown(CPU, "that node has Proxmox VE %s, whose QEMU may be too old for its machine version", to.release)
 	}
 }
 

@@ -107,7 +107,7 @@ func (k *check) startsFromReplica(v volume) {
 	case r.Problem != "":
 		k.risk(Storage, "its replica there is %s old: the replication job %s %s", age, r.Job, r.Problem)
 	case r.Unchecked != "":
-		k.doubt(Storage, "its replica there is %s old, which may be too old: %s", age, r.Unchecked)
+		k.addUnknown(Storage, "its replica there is %s old, which may be too old: %s", age, r.Unchecked)
 	default:
 		k.caveat(Storage, "it starts from its replica on storage '%s', which is %s old: later writes are lost", v.storage, age)
 	}

@@ -32,9 +32,9 @@ type Job struct {
 
 // SharedFile is an ISO image or a snippet on a shared storage, without which a guest does not start.
 type SharedFile struct {
-	SID          ha.SID
-	Volume       string
-	Folder, Path string // on every node; the directory is there while the storage is mounted
+	SID       ha.SID
+	Volume    string
+	Dir, Path string // on every node; the directory is there while the storage is mounted
 }
 
 // Review holds the problems found in the configuration of some guests, and the jobs, files and
@@ -107,8 +107,8 @@ func (k *check) oddLines() (problems []Problem) {
 	return problems
 }
 
-// contentFolders are where a storage keeps files, unless it has "content-dirs" (pve-storage, Storage/Plugin.pm).
-var contentFolders = map[string]string{"iso": "template/iso", "snippets": "snippets"}
+// contentDirs are where a storage keeps files, unless it has "content-dirs" (pve-storage, Storage/Plugin.pm).
+var contentDirs = map[string]string{"iso": "template/iso", "snippets": "snippets"}
 
 // startVolumes returns the storage volumes that the guest needs in order to start.
 func (k *check) startVolumes() []volume {
@@ -127,11 +127,11 @@ func (k *check) sharedFiles() (files []SharedFile) {
 	for _, v := range k.startVolumes() {
 		kind, name, _ := strings.Cut(v.file, "/")
 		s := k.storage(v.storage)
-		if s == nil || s.shared() != Yes || s.get("path") == "" || contentFolders[kind] == "" || strings.Contains(name, "/") {
+		if s == nil || s.shared() != Yes || s.get("path") == "" || contentDirs[kind] == "" || strings.Contains(name, "/") {
 			continue
 		}
-		folder := path.Join(s.get("path"), cmp.Or(parts(s.get("content-dirs"))[kind], contentFolders[kind]))
-		files = append(files, SharedFile{k.SID, v.id, folder, folder + "/" + name})
+		dir := path.Join(s.get("path"), cmp.Or(parts(s.get("content-dirs"))[kind], contentDirs[kind]))
+		files = append(files, SharedFile{k.SID, v.id, dir, dir + "/" + name})
 	}
 	return files
 }

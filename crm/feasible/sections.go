@@ -61,7 +61,7 @@ func (k *check) known(subject Subject, f *sectionFile, s *section, name string) 
 	odd := 0
 	switch {
 	case f.err != nil:
-		k.doubt(subject, "%v", f.err)
+		k.addUnknown(subject, "%v", f.err)
 		return false
 	case s == nil:
 		if i := slices.IndexFunc(f.strays, func(s stray) bool { return strings.Contains(s.text, name) }); i >= 0 {
@@ -74,7 +74,7 @@ func (k *check) known(subject Subject, f *sectionFile, s *section, name string) 
 		}
 	}
 	if odd != 0 {
-		k.doubt(subject, "line %d of %s is not understood", odd, f.name)
+		k.addUnknown(subject, "line %d of %s is not understood", odd, f.name)
 	}
 	return odd == 0
 }

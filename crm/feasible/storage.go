@@ -47,7 +47,7 @@ func (k *check) holds(s *section, v volume) bool {
 		return true
 	}
 	if word := unknownContent(s.get("content")); word != "" {
-		k.doubt(Storage, "storage '%s' has the content type '%s', which is not known", s.id, word)
+		k.addUnknown(Storage, "storage '%s' has the content type '%s', which is not known", s.id, word)
 		return true
 	}
 	k.refuse(wrongContent, s.id, wanted[0])
@@ -74,7 +74,7 @@ func (s *section) shared() Verdict {
 }
 
 func (k *check) unknownType(s *section) {
-	k.doubt(Storage, "storage '%s' is of type '%s', which may or may not be shared", s.id, s.kind)
+	k.addUnknown(Storage, "storage '%s' is of type '%s', which may or may not be shared", s.id, s.kind)
 }
 
 // storage returns the section of a storage, nil if there is none. "local" always exists, as a directory of each
@@ -132,7 +132,7 @@ func (k *check) active(s *section) bool {
 		return false
 	case h.reported == 0:
 		k.inactive = append(k.inactive, s.id)
-		k.doubt(Storage, "pvestatd does not report there which storage is active")
+		k.addUnknown(Storage, "pvestatd does not report there which storage is active")
 	}
 	return true
 }

@@ -85,7 +85,7 @@ func (k *check) attached(v volume) {
 	case v.name() == "unused", v.id == "none":
 		return
 	case v.id == "":
-		k.doubt(Setting, "its setting '%s' is not understood", v.key)
+		k.addUnknown(Setting, "its setting '%s' is not understood", v.key)
 		return
 	case v.isPath():
 		if !v.shared {
@@ -97,9 +97,9 @@ func (k *check) attached(v volume) {
 	if s != nil && s.kind == "zfspool" && v.isDisk() && v.replicate && !k.atHome() {
 		k.noReplica = k.replicatedElsewhere()
 	}
-	mountsFolder := !k.isVM() && strings.Contains(v.file, "subvol-") // a start does not check its content type
+	mountsDir := !k.isVM() && strings.Contains(v.file, "subvol-") // a start does not check its content type
 	switch {
-	case !usable, !mountsFolder && !k.holds(s, v), v.isCloudInit(), k.atHome():
+	case !usable, !mountsDir && !k.holds(s, v), v.isCloudInit(), k.atHome():
 	case v.cd:
 		k.sameFile(s, v)
 	case s.id == "local" && s.flag("shared"):
@@ -154,7 +154,7 @@ func snippetsOf(value string) (ids []string) {
 
 func (k *check) snippet(key, id string) {
 	if v := volumeOf(setting{key: key, value: id}); v.storage == "" {
-		k.doubt(Setting, "its setting '%s' is not understood", key)
+		k.addUnknown(Setting, "its setting '%s' is not understood", key)
 	} else if s, usable := k.usable(v.storage); usable {
 		k.sameFile(s, v)
 	}

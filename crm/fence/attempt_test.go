@@ -66,7 +66,7 @@ var (
 )
 
 func TestTakingTheAgentLock(t *testing.T) {
-	rejoined := Suspect{online: true, ack: ha.FenceAck{Order: "uid"}}
+	rejoined := Suspect{online: true, ack: ha.FenceAck{Command: "uid"}}
 	for name, c := range map[string]fencingCase{
 		"a free lock does not count before the reset": {
 			away:    MinAbsence - 1,
@@ -130,7 +130,7 @@ func TestTakingTheAgentLock(t *testing.T) {
 			actions: []ActionKind{StopDevices, CheckFresh},
 		},
 		"an announced reset breaks no lock": {
-			suspect: Suspect{online: true, ack: ha.FenceAck{Order: "uid", ResetIn: 5}},
+			suspect: Suspect{online: true, ack: ha.FenceAck{Command: "uid", ResetIn: 5}},
 			actions: []ActionKind{StopDevices, CheckFresh},
 		},
 	} {

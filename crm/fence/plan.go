@@ -25,7 +25,9 @@ const Margin = 6
 const MinAbsence = 100
 
 // ResetBound returns that time for a node that has published these timeouts; zero for none.
-func ResetBound(promised ha.Timeouts) ha.Epoch { return max(MinAbsence, promised.Promise()+Margin) }
+func ResetBound(published ha.Timeouts) ha.Epoch {
+	return max(MinAbsence, published.SelfFenceTimeout()+Margin)
+}
 
 // Method is how a fencing was confirmed. The values appear in JSON output and in the history.
 type Method string
@@ -56,14 +58,14 @@ type Plan struct {
 // Plan returns the plan for a node that has published these timeouts, which are zero if it has not.
 // The node may have lengthened them for a new corosync.conf, and been lost before it could publish
 // that. With "fencing: both", a node that has devices is never fenced before its lock expires.
-func (c Config) Plan(node string, promised ha.Timeouts) Plan {
+func (c Config) Plan(node string, published ha.Timeouts) Plan {
 	var p Plan
 	if c.Mode.UsesDevices() {
 		p.Levels = c.Levels(node)
 	}
 	p.OffSuffices = len(p.Levels) > 0 && c.Mode == hacfg.FencingHardware
-	silence := promised.Fit(max(c.Corosync.Hang(0), c.RecentHang)).Promise() + Margin
-	if c.Promises && promised != (ha.Timeouts{}) && silence < ha.LockLifetime && !p.NeedsBoth() {
+	silence := published.Fit(max(c.Corosync.Hang(0), c.RecentHang)).SelfFenceTimeout() + Margin
+	if c.Promises && published != (ha.Timeouts{}) && silence < ha.LockLifetime && !p.NeedsBoth() {
 		p.SelfFenceTime = silence
 	}
 	return p
@@ -149,9 +151,9 @@ func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatu
 	e := Estimate{Node: node, Method: ByLock, Seconds: ha.LockLifetime, Fallback: ha.LockLifetime}
 	members := after(master, node)
 	detection := ha.Epoch(c.Corosync.Detection(len(members)).Round(time.Second).Seconds())
-	p, isMaster := c.Plan(node, lrm.Promised()), node == master.MasterNode
+	p, isMaster := c.Plan(node, lrm.PublishedTimeouts()), node == master.MasterNode
 	silence := p.SelfFenceTime
-	if own := c.Plan(node, master.Promised()).SelfFenceTime; isMaster && silence > 0 {
+	if own := c.Plan(node, master.PublishedTimeouts()).SelfFenceTime; isMaster && silence > 0 {
 		silence = max(silence, cmp.Or(own, ha.LockLifetime)) // both of its locks must be taken
 	}
 	switch {
@@ -163,7 +165,7 @@ func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatu
 	case silence > 0 && master.Promise != 0 && detection+silence < ha.LockLifetime:
 		e.Method, e.Seconds, e.Fallback = BySelfFencing, detection+silence, detection+silence
 	default:
-		e.Seconds = max(e.Seconds, detection+ResetBound(lrm.Promised()))
+		e.Seconds = max(e.Seconds, detection+ResetBound(lrm.PublishedTimeouts()))
 		e.Fallback = e.Seconds
 	}
 	if master.Promise == 0 || c.QuorumInhibit(members) != "" || master.Proofs == nil && c.SplitBrainRisk(members) != "" {

@@ -31,7 +31,7 @@ func voting(votes, quorum string) (Config, Members) {
 func TestWhatTheVotesAllow(t *testing.T) {
 	for _, c := range []struct {
 		votes, quorum string
-		lock          bool     // is proof
+		lock          bool     // confirms the fencing
 		delay         ha.Epoch // before a device switches; 0: it never does
 	}{
 		{"1 1 1-", "", true, 15},
@@ -95,12 +95,12 @@ func TestThePerlNodeOfAPairGetsTheLongDelay(t *testing.T) {
 		NodeStatus: map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeOnline},
 	}
 	perl := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: 1}
-	ours := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: 1, Guards: []string{}}
+	native := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: 1, Guards: []string{}}
 	require.Greater(t, c.Estimate("node2", master, perl).Seconds, LongDelay)
-	require.Less(t, c.Estimate("node2", master, ours).Seconds, LongDelay)
+	require.Less(t, c.Estimate("node2", master, native).Seconds, LongDelay)
 	require.False(t, IsPerlNodeOfPair(perl, 3))
 
-	for lrm, want := range map[*ha.LRMStatus]deviceReadiness{perl: devicesDelayed, ours: devicesDue} {
+	for lrm, want := range map[*ha.LRMStatus]deviceReadiness{perl: devicesDelayed, native: devicesDue} {
 		d := NewDetector("node1", 0, nil)
 		d.Configure(c, 0)
 		d.Observe(Sample{Members: Members{"node1": {Online: true}, "node2": {}}})

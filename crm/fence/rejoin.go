@@ -16,11 +16,11 @@ type announcedReset struct {
 
 // acknowledges reports whether an acknowledgement belongs to the current fencing of a node.
 func acknowledges(status *ha.ManagerStatus, node string, ack ha.FenceAck) bool {
-	if ack.Order == "" {
+	if ack.Command == "" {
 		return false
 	}
 	for _, s := range status.ServiceStatus {
-		if s.UID == ack.Order && s.Node == node && s.State == ha.Fence {
+		if s.UID == ack.Command && s.Node == node && s.State == ha.Fence {
 			return true
 		}
 	}
@@ -36,7 +36,7 @@ func (a *Attempt) tryRejoined() Action {
 	ack := a.suspect.ack
 	_, beganHere := a.term.fencingSince[a.suspect.Node]
 	switch {
-	case ack.Order == "":
+	case ack.Command == "":
 	case ack.ResetIn > 0 && beganHere:
 		return a.acceptAck()
 	case a.suspect.online:

@@ -20,7 +20,7 @@ const (
 func (d *Detector) SuspectMaster(status *ha.ManagerStatus) (master Suspect, lost bool) {
 	master = Suspect{
 		Node:    status.MasterNode,
-		Plan:    d.config.Plan(status.MasterNode, status.Promised()),
+		Plan:    d.config.Plan(status.MasterNode, status.PublishedTimeouts()),
 		Records: status.Fencing,
 	}
 	master.Lock, master.lostWithLock = d.Watch.ManagerLock(status)

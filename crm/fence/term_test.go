@@ -14,7 +14,7 @@ import (
 func TestHadTimeToReset(t *testing.T) {
 	const written = 1005 // after node b was seen to join
 	guests := map[ha.SID]ha.Presence{}
-	ours := &ha.LRMStatus{Timestamp: written, Guests: guests, Answer: ha.Answer{Report: 1}}
+	native := &ha.LRMStatus{Timestamp: written, Guests: guests, Answer: ha.Answer{Report: 1}}
 	perl := &ha.LRMStatus{Timestamp: written}
 	lockLifetime := strings.Repeat(" wait", 11) + " blink"
 	for name, tc := range map[string]struct {
@@ -23,10 +23,10 @@ func TestHadTimeToReset(t *testing.T) {
 		down  bool
 		want  bool
 	}{
-		"nothing is known":                            {steps: "leave", lrm: ours},
-		"the sync barrier knows it is down":           {steps: "leave", lrm: ours, down: true, want: true},
+		"nothing is known":                            {steps: "leave", lrm: native},
+		"the sync barrier knows it is down":           {steps: "leave", lrm: native, down: true, want: true},
 		"but it runs the Perl LRM":                    {steps: "leave", lrm: perl, down: true},
-		"its lock expires, but it may have been back": {steps: "join leave" + lockLifetime, lrm: ours},
+		"its lock expires, but it may have been back": {steps: "join leave" + lockLifetime, lrm: native},
 	} {
 		t.Run(name, func(t *testing.T) {
 			watch, w := watched(tc.steps)

@@ -84,9 +84,9 @@ func TestAPromiseCountsFromTheLastChangeOfTheMembers(t *testing.T) {
 }
 
 func TestWhoseManagerLockItIs(t *testing.T) {
-	lostWith := func(steps, master string, written, promise ha.Epoch) bool {
+	lostWith := func(steps, master string, written, selfFenceTimeout ha.Epoch) bool {
 		watch, _ := watched(steps)
-		_, lost := watch.ManagerLock(&ha.ManagerStatus{MasterNode: master, Timestamp: written, Promise: promise})
+		_, lost := watch.ManagerLock(&ha.ManagerStatus{MasterNode: master, Timestamp: written, Promise: selfFenceTimeout})
 		return lost
 	}
 	require.True(t, lostWith("join refresh leave", "b", 1020, 25))
@@ -102,10 +102,10 @@ func TestWhoseManagerLockItIs(t *testing.T) {
 
 func TestHowLongAPromiseTakes(t *testing.T) {
 	c := configWith("totem {\n token: 1000\n}\n")
-	for promised, want := range map[ha.Timeouts]ha.Epoch{
+	for published, want := range map[ha.Timeouts]ha.Epoch{
 		{}: 0, ha.FastTimeouts: 31, ha.DefaultTimeouts: 98, {Grace: 20, Client: 60, Device: 20}: 108, {Grace: 20, Client: 60, Device: 40}: 0,
 	} {
-		require.Equal(t, want, c.Plan("b", promised).SelfFenceTime, promised)
+		require.Equal(t, want, c.Plan("b", published).SelfFenceTime, published)
 	}
 	c.RecentHang = 22 * time.Second
 	require.EqualValues(t, 44, c.Plan("b", ha.FastTimeouts).SelfFenceTime, "it may still have the timeouts for the old settings")

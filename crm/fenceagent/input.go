@@ -21,7 +21,7 @@ type input struct {
 	// See hideSecrets.
 	files    []*os.File
 	wrappers map[helper]int // the descriptors of the scripts
-	folder   string         // a temporary directory that close removes; "" for none
+	dir      string         // a temporary directory that close removes; "" for none
 }
 
 var (
@@ -132,5 +132,5 @@ func (in *input) close() {
 	for _, f := range in.files {
 		_ = f.Close() // it exists only in memory
 	}
-	_ = os.RemoveAll(in.folder) // it has only a link
+	_ = os.RemoveAll(in.dir) // it has only a link
 }

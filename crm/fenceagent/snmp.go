@@ -55,16 +55,16 @@ func (in *input) wrapSNMPTools(ctx context.Context) (err error) {
 		}
 	}
 	// The directory is in memory, so that a full disk does not prevent fencing.
-	if in.folder, err = os.MkdirTemp("/dev/shm", "pve-ha-fence-"); err != nil {
+	if in.dir, err = os.MkdirTemp("/dev/shm", "pve-ha-fence-"); err != nil {
 		return err
 	}
 	wrap := func(parameter, script string) error {
 		// These agents resolve the links in the path of a program, which fails for a file in memory.
 		h := helper{parameter: parameter, pkg: "snmp", prefix: "/bin/sh "}
-		return in.wrap(h, fmt.Sprintf(snmpPrologue, in.folder)+script, config.String())
+		return in.wrap(h, fmt.Sprintf(snmpPrologue, in.dir)+script, config.String())
 	}
 	return cmp.Or(
-		os.Symlink("/proc/self/fd/9", filepath.Join(in.folder, "snmp.conf")),
+		os.Symlink("/proc/self/fd/9", filepath.Join(in.dir, "snmp.conf")),
 		wrap(snmpgetPath, snmpGet), wrap("snmpset_path", snmpRun), wrap("snmpwalk_path", snmpRun),
 	)
 }

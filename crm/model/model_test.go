@@ -47,7 +47,7 @@ var models = []model{{
 		"runs==(":  "a second copy of the guest is not stopped",
 	},
 }, {
-	file:     "guard.pml",
+	file:     "protection.pml",
 	searches: []search{{"our LRM", nil}, {"Perl LRM", []string{"PERL"}}},
 	with:     map[string]string{"NO_ERROR": "PERL", "NO_FREEZE": "PERL"},
 	properties: map[string]string{

@@ -59,7 +59,7 @@ func (v *View) Read() map[string]*ha.LRMStatus {
 // SelfFencingTimeouts returns the timeouts that the LRM of a node keeps to, zero if that is not known.
 func (v *View) SelfFencingTimeouts(node string) ha.Timeouts {
 	if lrm := v.LRMs[node]; lrm != nil {
-		return lrm.Promised()
+		return lrm.PublishedTimeouts()
 	}
 	return ha.Timeouts{}
 }

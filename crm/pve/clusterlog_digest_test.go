@@ -17,7 +17,7 @@ import (
 func vm(id int) ha.SID { return ha.SID(fmt.Sprintf("vm:%d", id)) }
 
 func fenced(node string) history.Event {
-	return history.Event{Kind: history.KindFence, Node: node, Fence: &history.Fence{Proof: "promise"}}
+	return history.Event{Kind: history.KindFence, Node: node, Fence: &history.Fence{Method: "promise"}}
 }
 
 func moved(id int, to string, cause history.Cause) history.Event {
@@ -52,7 +52,7 @@ func (p *play) pass(d time.Duration, events ...history.Event) {
 func TestFewEventsHaveALineEach(t *testing.T) {
 	var p play
 	p.pass(batchDelay,
-		history.Event{Kind: history.KindTakeover, Node: "n2", Fence: &history.Fence{Proof: "device"}},
+		history.Event{Kind: history.KindTakeover, Node: "n2", Fence: &history.Fence{Method: "device"}},
 		fenced("n2"), moved(100, "n1", history.CauseRecovery), moved(101, "n3", history.CauseRecovery),
 		changed(102, ha.Started, ha.Error), history.Event{Kind: history.KindWaiting, SID: vm(103), Node: "n2"},
 		// These are not for the cluster log.

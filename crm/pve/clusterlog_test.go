@@ -20,7 +20,7 @@ func TestAClusterLogThatHangsHoldsNothingUp(t *testing.T) {
 			sent <- e.Text
 			return <-answer
 		}, func(e ha.Entry) { logged <- e.Text })
-		w.Record(history.Event{Kind: history.KindFence, Node: "n2", Fence: &history.Fence{Proof: "promise"}})
+		w.Record(history.Event{Kind: history.KindFence, Node: "n2", Fence: &history.Fence{Method: "promise"}})
 		require.Equal(t, "fenced node 'n2' (proof: promise)", <-sent)
 		for range 10000 {
 			w.Record(history.Event{Kind: history.KindDecision, SID: "vm:100", Node: "n1", Reason: &history.Reason{Cause: history.CauseRecovery}})

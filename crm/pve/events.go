@@ -45,7 +45,7 @@ func (c *CRM) Run(ctx context.Context) {
 
 var isLRMStatus = regexp.MustCompile(`^nodes/[^/]+/lrm_status$`)
 
-// awaitedLock returns the manager lock while another node holds it. A slave waits for
+// awaitedLock returns the manager lock while another node holds it. A standby CRM waits for
 // nothing else.
 func (c *CRM) awaitedLock() string {
 	if !c.manager.Kept() {
@@ -55,7 +55,7 @@ func (c *CRM) awaitedLock() string {
 }
 
 // watchedNodes returns the nodes whose LRM status is watched: all for the master, none for
-// a slave.
+// a standby CRM.
 func (c *CRM) watchedNodes() []string {
 	if !c.manager.Held() {
 		return nil

@@ -50,18 +50,18 @@ func TestWhatWakesACRM(t *testing.T) {
 
 func TestALockThatIsGivenBackWakesTheSlaves(t *testing.T) {
 	w := nodes.New(t)
-	master, slave := w.CRM("node1"), w.Machines["node2"].CRM
+	master, standby := w.CRM("node1"), w.Machines["node2"].CRM
 	for range 2 {
 		require.True(t, master.ManagerLock())
-		require.False(t, slave.ManagerLock())
+		require.False(t, standby.ManagerLock())
 		w.Advance(10)
 	}
-	require.True(t, slave.ManagerLockKept())
-	nodes.Run(t, slave.Run)
-	wakes := w.Wakes("node2", slave.Waker)
+	require.True(t, standby.ManagerLockKept())
+	nodes.Run(t, standby.Run)
+	wakes := w.Wakes("node2", standby.Waker)
 	wakes.Settle(t, func() { require.NoError(t, w.Cluster.Node("node1").Touch(store.ResourcesFile)) })
 	require.True(t, master.ReleaseManagerLock())
 	wakes.RequireWoken(t, "a lock that is free")
-	require.True(t, slave.ManagerLock())
-	require.False(t, slave.ManagerLockKept())
+	require.True(t, standby.ManagerLock())
+	require.False(t, standby.ManagerLockKept())
 }

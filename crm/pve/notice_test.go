@@ -34,7 +34,7 @@ func TestTheTemplatesOfANoticeUseItsValues(t *testing.T) {
 func TestAnEarlierReleaseOfOursIsToldFromThePerlStack(t *testing.T) {
 	for status, want := range map[string]release.Node{
 		`{"state":"active","mode":"active","results":{},"timestamp":1}`:                  {},
-		`{"mode":"active","results":{},"state":"wait_for_agent_lock","timestamp":1}`:     {MayBeOurs: true},
+		`{"mode":"active","results":{},"state":"wait_for_agent_lock","timestamp":1}`:     {MayBeNative: true},
 		`{"mode":"active","promise":92,"results":{},"state":"active","timestamp":1}`:     {Daemons: "5.2.5"},
 		`{"guards":[],"mode":"active","results":{},"state":"active","timestamp":1}`:      {Daemons: "5.2.5"},
 		`{"guards":[],"mode":"active","release":"5.2.8","state":"active","timestamp":1}`: {Daemons: "5.2.8"},

@@ -15,7 +15,7 @@ func (c *CRM) NodeRelease(node string) (release.Node, error) {
 	packages, err := c.Packages(node, lrm.Daemons())
 	if err == nil && packages.Daemons == "" && lrm.Timestamp != 0 {
 		raw, unread := c.Read(store.LRMStatusFile(node))
-		packages.MayBeOurs = unread != nil || ha.InOurForm(raw)
+		packages.MayBeNative = unread != nil || ha.InOurForm(raw)
 	}
 	return packages, err
 }

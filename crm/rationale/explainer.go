@@ -121,7 +121,7 @@ func (x *Explainer) Explain(sid ha.SID) (*Explanation, error) {
 	e := one.explain()
 	e.Notes, e.Fencing = slices.Concat(x.notes, x.dropped[sid], x.dropped[""]), EstimateFencing(x.cluster.Fencing, x.Status, x.Nodes.Read()[e.Node], e.Node)
 	one.explainRetry(e)
-	one.explainGuard(e)
+	one.explainProtection(e)
 	return e, nil
 }
 

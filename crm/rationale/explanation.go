@@ -33,11 +33,11 @@ type Explanation struct {
 	Notes     []string                `json:"notes"`   // warnings of the scheduler, and rules in conflict
 	// Fencing is how Node would be fenced. It is nil if that is unknown or the stack is disarmed.
 	Fencing *fence.Estimate `json:"fencing"`
-	// Unguarded means that the service is not watchdog-protected, so its recovery needs a fencing
-	// confirmation from a device or the administrator. WaitingForProof means that Node is lost and
+	// Unprotected means that the service is not watchdog-protected, so its recovery needs a fencing
+	// confirmation from a device or the administrator. AwaitsConfirmation means that Node is lost and
 	// the service is waiting for that confirmation.
-	Unguarded       bool `json:"unguarded,omitempty"`
-	WaitingForProof bool `json:"waiting_for_proof,omitempty"`
+	Unprotected        bool `json:"unguarded,omitempty"`
+	AwaitsConfirmation bool `json:"waiting_for_proof,omitempty"`
 	// Since is when the service got this state on this node, in seconds since 1970. Only the
 	// history knows that, so it is for the caller to fill in.
 	Since ha.Epoch `json:"since,omitempty"`

@@ -84,16 +84,16 @@ func (x *service) explainRetry(e *Explanation) {
 	e.Because = append(e.Because, fmt.Sprintf("policy '%s' starts it again %s (%s)", c.Policy.ID, when, try))
 }
 
-// explainGuard corrects the explanation of a service that is not protected.
-func (x *service) explainGuard(e *Explanation) {
-	if x.Status.Proofs == nil || x.Guarded && !x.Status.WaitsForProof(x.sid) {
+// explainProtection corrects the explanation of a service that is not protected.
+func (x *service) explainProtection(e *Explanation) {
+	if x.Status.Proofs == nil || x.Guarded && !x.Status.AwaitsConfirmation(x.sid) {
 		return
 	}
-	e.Unguarded = true
+	e.Unprotected = true
 	confirm := fmt.Sprintf("'%s', once that node is off", ha.ConfirmCommand(e.Node))
-	e.WaitingForProof = x.Status.WaitsForProof(x.sid)
+	e.AwaitsConfirmation = x.Status.AwaitsConfirmation(x.sid)
 	switch {
-	case e.WaitingForProof:
+	case e.AwaitsConfirmation:
 		e.Because = []string{platform.Sprintf("'%s' is lost, and the {guest} may still run there without a watchdog: it waits for proof that the node is off", e.Node)}
 		e.Moves, e.Fencing = []string{confirm, "a fence device that confirms that the node is off"}, nil
 	case e.State == ha.Freeze && !x.states.Online(e.Node):

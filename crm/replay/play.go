@@ -104,7 +104,7 @@ func (rec recorded) decide() (*ha.ManagerStatus, error) {
 func states(status *ha.ManagerStatus) map[string]string {
 	all := Describe(status)
 	for sid := range status.ServiceStatus {
-		all[string(sid)] += given(", unguarded", !status.Guarded(sid))
+		all[string(sid)] += given(", unguarded", !status.IsProtected(sid))
 	}
 	return all
 }

@@ -34,7 +34,7 @@ func (r *reasons) follow(effect decide.Effect) {
 // complete adds what only the master knows to a change that it has written: whether a new UID begins a move or
 // only renews its command, and why the move begins.
 func (r *reasons) complete(sid ha.SID, change *history.ServiceChange) {
-	if !change.OrdersMove() {
+	if !change.CommandsMove() {
 		return
 	}
 	decision, begun := r.begun[sid]

@@ -51,7 +51,7 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 		return rec, err
 	}
 	in := &decide.Inputs{
-		Status: new(*rec.before), Now: r.Now, Extra: r.Extra, SplitBrainRisk: set.Doubt, Revived: r.Revived, Unprotected: r.Unprotected,
+		Status: new(*rec.before), Now: r.Now, Extra: r.Extra, SplitBrainRisk: set.Uncertainty, Revived: r.Revived, Unprotected: r.Unprotected,
 		Confirmed:  r.Confirmed,
 		Stalled:    r.Stalled,
 		Impaired:   r.Impaired,

@@ -60,7 +60,7 @@ type round struct {
 type settings struct {
 	Master           string                  `json:"master"`
 	Nodes            map[string]member       `json:"nodes"`
-	Doubt            string                  `json:"doubt,omitempty"`
+	Uncertainty      string                  `json:"doubt,omitempty"`
 	Scheduler        placement.SchedulerMode `json:"scheduler"`
 	RebalanceOnStart bool                    `json:"rebalance_on_start,omitempty"`
 	AutoRebalance    autoRebalance           `json:"auto_rebalance"`
@@ -115,9 +115,9 @@ type (
 		Method    usage.Method `json:"method"`
 	}
 	nodeRelease struct {
-		Manager   string `json:"manager,omitempty"`
-		Daemons   string `json:"daemons,omitempty"`
-		MayBeOurs bool   `json:"may_be_ours,omitempty"`
+		Manager     string `json:"manager,omitempty"`
+		Daemons     string `json:"daemons,omitempty"`
+		MayBeNative bool   `json:"may_be_ours,omitempty"`
 	}
 )
 
@@ -190,7 +190,7 @@ func bare(source string, write func() ([]byte, error)) (string, error) {
 
 func settingsOf(in *decide.Inputs, facts *decide.Facts) settings {
 	s := settings{
-		Master: in.Status.MasterNode, Doubt: in.SplitBrainRisk, Nodes: map[string]member{}, Outage: facts.Outage, Awaits: facts.Blockers,
+		Master: in.Status.MasterNode, Uncertainty: in.SplitBrainRisk, Nodes: map[string]member{}, Outage: facts.Outage, Awaits: facts.Blockers,
 		Scheduler: in.Scheduling.Mode, RebalanceOnStart: in.Scheduling.RebalanceOnStart, AutoRebalance: autoRebalance(in.Scheduling.AutoRebalance),
 	}
 	v, read, releases := in.Nodes, in.Nodes.Read(), cmp.Or(facts.Releases, &decide.Releases{}).Nodes

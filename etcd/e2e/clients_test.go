@@ -142,7 +142,7 @@ func (s *served) sample() {
 	}
 }
 
-// settled waits until all services run and are guarded, and the client has answers. It returns the node of the first.
+// settled waits until all services run and are protected, and the client has answers. It returns the node of the first.
 func (s *served) settled() (node string) {
 	for i, g := range slices.Backward(s.groups) {
 		s.eventually(fmt.Sprint(g.sids, " run on one node, and answer"), func() bool {
@@ -153,9 +153,9 @@ func (s *served) settled() (node string) {
 			time.Sleep(20 * sampleTime)
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			return s.answers[i].last.After(asked) && status.Promised() != ha.Timeouts{} && !slices.ContainsFunc(g.sids, func(sid ha.SID) bool {
+			return s.answers[i].last.After(asked) && status.PublishedTimeouts() != ha.Timeouts{} && !slices.ContainsFunc(g.sids, func(sid ha.SID) bool {
 				e := status.ServiceStatus[sid]
-				return e == nil || e.Node != node || e.State != ha.Started || !e.Running || !status.Guarded(sid)
+				return e == nil || e.Node != node || e.State != ha.Started || !e.Running || !status.IsProtected(sid)
 			})
 		})
 	}

@@ -86,13 +86,13 @@ func serving(t runner, onMaster bool) (c *cluster, victim string) {
 
 func (c *cluster) serve(onMaster bool) (victim string) {
 	c.run(names[0], "ha-manager add unit:"+db)
-	c.guarded(db)
+	c.protected(db)
 	victim = c.master()
 	if !onMaster {
 		victim = c.other(victim)
 	}
 	c.run(victim, "ha-manager add unit:"+web)
-	require.Equal(c.t, victim, c.guarded(web))
+	require.Equal(c.t, victim, c.protected(web))
 	return victim
 }
 
@@ -180,8 +180,8 @@ func (c *cluster) starts(unit string) int {
 	return count
 }
 
-// guarded waits until a unit runs and would be recovered by a promise, and returns its node.
-func (c *cluster) guarded(unit string) (node string) {
+// protected waits until a unit runs and would be recovered after the self-fencing timeout, and returns its node.
+func (c *cluster) protected(unit string) (node string) {
 	c.eventually(unit+" runs, and is guarded", func() bool {
 		node = c.place(unit)
 		if node == "" {
@@ -190,8 +190,8 @@ func (c *cluster) guarded(unit string) (node string) {
 		sid, status := ha.SID("unit:"+unit), c.status()
 		service, listed := status.ServiceStatus[sid]
 		lrm, err := ha.ParseLRMStatus("", []byte(c.anywhere("pve-ha-etcd cat "+store.LRMStatusFile(node))))
-		return listed && service.Node == node && service.State == ha.Started && status.Guarded(sid) &&
-			status.Promised() != ha.Timeouts{} && err == nil && lrm.Promised() != ha.Timeouts{}
+		return listed && service.Node == node && service.State == ha.Started && status.IsProtected(sid) &&
+			status.PublishedTimeouts() != ha.Timeouts{} && err == nil && lrm.PublishedTimeouts() != ha.Timeouts{}
 	})
 	return node
 }
@@ -250,7 +250,7 @@ func (c *cluster) returns(node string) {
 func (c *cluster) moves(node string) {
 	c.run(node, "ha-manager relocate unit:"+web+" "+node)
 	c.eventually(web+" is on "+node, func() bool { return c.place(web) == node })
-	c.guarded(web)
+	c.protected(web)
 }
 
 func powerCut(c *cluster, node string) error {

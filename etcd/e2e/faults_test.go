@@ -27,7 +27,7 @@ func failover(t *testing.T, harm func(*cluster, string) error, reset bool, mend 
 				require.True(t, !fired.IsZero() && fired.Before(c.noted(web, "started")), "its watchdog has reset it before")
 			}
 			require.True(t, c.loggedAnywhere("took the lock of node '"+node+"' before it expired (proof: promise)"))
-			require.NotEqual(t, node, c.guarded(db))
+			require.NotEqual(t, node, c.protected(db))
 			require.Contains(t, c.run(c.master(), "ha-manager history --why unit:"+web), "unit:"+web+" recovered from "+node)
 			require.NoError(t, mend(c, node))
 			c.returns(node)
@@ -48,7 +48,7 @@ func TestOneWayCut(t *testing.T) {
 func (c *cluster) outlast() {
 	first := c.status().Timestamp
 	require.NotZero(c.t, first)
-	c.eventually("the master goes on", func() bool { return c.status().Timestamp > first+ha.FastTimeouts.Promise() })
+	c.eventually("the master goes on", func() bool { return c.status().Timestamp > first+ha.FastTimeouts.SelfFenceTimeout() })
 }
 
 // The leader's node runs web, so it has to outlive its own member.
@@ -64,8 +64,8 @@ func TestAChangeOfLeaderResetsNoNode(t *testing.T) {
 			leader := c.leader()
 			c.run(leader, "ha-manager add unit:"+web)
 			c.run(c.other(leader), "ha-manager add unit:"+db)
-			c.guarded(web)
-			c.guarded(db)
+			c.protected(web)
+			c.protected(db)
 			master := c.master()
 			c.run(leader, test.harm)
 			c.outlast()
@@ -88,8 +88,8 @@ func TestAllNodesRestart(t *testing.T) {
 			n.PowerCut()
 		}
 		require.NoError(t, c.PowerOn())
-		require.Equal(t, node, c.guarded(web))
-		c.guarded(db)
+		require.Equal(t, node, c.protected(web))
+		c.protected(db)
 		c.moves(c.other(node))
 	})
 	t.Run("by a reboot", func(t *testing.T) {
@@ -97,9 +97,9 @@ func TestAllNodesRestart(t *testing.T) {
 		c, _ := serving(t, false)
 		c.everywhere("systemd-run --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot")
 		c.eventually("both units were started again", func() bool { return c.starts(web) > 1 && c.starts(db) > 1 })
-		c.guarded(db)
+		c.protected(db)
 		c.eventually("all nodes are online", func() bool { return strings.Count(c.anywhere("pve-ha-etcd status"), " online\n") == len(names) })
-		c.moves(c.other(c.guarded(web)))
+		c.moves(c.other(c.protected(web)))
 	})
 }
 
@@ -130,13 +130,13 @@ func TestAFullQuotaResetsNoNode(t *testing.T) {
 	c.moves(c.other(node))
 }
 
-// Both slaves are suspended and lose their connections. When they go on, their watches ask for revisions
+// Both standby CRMs are suspended and lose their connections. When they go on, their watches ask for revisions
 // that are gone. One of them then has to replace the master, with what it has missed.
 func TestACompactedWatch(t *testing.T) {
 	t.Parallel()
 	c := bare(t).found(smallQuota)
 	c.run(names[0], "ha-manager add unit:"+db)
-	c.guarded(db)
+	c.protected(db)
 	master := c.master()
 	slaves := func(line string) {
 		for _, node := range names {
@@ -147,12 +147,12 @@ func TestACompactedWatch(t *testing.T) {
 	}
 	slaves("systemctl kill -s STOP pve-ha-crm; systemctl restart pve-ha-member")
 	c.run(master, "ha-manager add unit:"+web)
-	c.guarded(web)
+	c.protected(web)
 	c.fill()
 	slaves("systemctl kill -s CONT pve-ha-crm")
 	c.outlast()
 	c.recovers(master, powerCut)
-	c.guarded(db)
+	c.protected(db)
 }
 
 func TestAPersonConfirmsADeath(t *testing.T) {
@@ -180,7 +180,7 @@ func TestADeviceFencesAHungNode(t *testing.T) {
 		devices += fmt.Sprintf("connect ipmi node=%s ipport=%d\n", node, bmc.Port)
 	}
 	c.put(store.FenceFile, devices)
-	c.put(store.FenceOptionsFile, "power-on: 0\npromises: 0\n") // a hung kernel keeps no promise
+	c.put(store.FenceOptionsFile, "power-on: 0\npromises: 0\n") // a hung kernel does not reset its node
 	c.put(store.DatacenterFile, "fencing: hardware\n")
 	node := c.serve(false)
 	c.recovers(node, func(c *cluster, node string) error { return c.Node(node).Hang() })

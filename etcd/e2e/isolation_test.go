@@ -17,7 +17,7 @@ func TestIsolationStopsUnitsAndSparesTheNode(t *testing.T) {
 	node := c.serve(false)
 	c.everywhere("printf '[Service]\\nExecStart=sleep inf\\n' >/etc/systemd/system/app.service")
 	c.run(node, "systemctl start app; ha-manager add unit:app.service")
-	c.eventually("app is managed", func() bool { return c.status().Guarded("unit:app.service") })
+	c.eventually("app is managed", func() bool { return c.status().IsProtected("unit:app.service") })
 	c.run(node, "ha-manager remove unit:app.service")
 	c.outlast() // the LRM has read the setting, and has seen the removal
 	c.recovers(node, networkCut)

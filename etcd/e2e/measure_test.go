@@ -125,8 +125,8 @@ func switchOutages(b *testing.B, cut, mend func(c *cluster, node string) error) 
 			require.NoError(b, mend(c, node))
 		}
 		mended := time.Now()
-		c.guarded(web)
-		c.guarded(db)
+		c.protected(web)
+		c.protected(db)
 		times = append(times, c.noted(web, "started").Sub(mended))
 	}
 	report(b, "resumption", times)

@@ -24,7 +24,7 @@ func TestAMemberOnAFullDisk(t *testing.T) {
 	c.run("node3", "mount --mkdir -t tmpfs -o size=500M,mode=700 tmpfs "+data)
 	c.found("")
 	c.run("node3", "ha-manager add unit:"+web)
-	c.guarded(web)
+	c.protected(web)
 	c.checkSays("HA OK")
 
 	c.run("node3", "fallocate -l 200M "+data+"/large")

@@ -51,7 +51,7 @@ var prompt = regexp.MustCompile(`(?m)^    (all|node[0-9])# (.*)$`)
 
 // follow types the commands of a recipe in docs/etcd.md, and returns how many lines these are. TOKEN stands for the
 // last that was printed.
-func (c *cluster) follow(heading string, tell func(format string, args ...any)) int {
+func (c *cluster) follow(heading string, report func(format string, args ...any)) int {
 	page, err := os.ReadFile("../../docs/etcd.md")
 	require.NoError(c.t, err)
 	_, text, _ := strings.Cut(string(page), "\n## "+heading+"\n")
@@ -61,7 +61,7 @@ func (c *cluster) follow(heading string, tell func(format string, args ...any)) 
 	c.everywhere(mirror)
 	token := ""
 	for _, m := range commands {
-		tell("%s# %s\n", m[1], m[2])
+		report("%s# %s\n", m[1], m[2])
 		line := "cd /root; " + strings.ReplaceAll(m[2], "TOKEN", token)
 		if m[1] == "all" {
 			c.everywhere(line)

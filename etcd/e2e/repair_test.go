@@ -62,8 +62,8 @@ func TestTwoNodesAndAWitness(t *testing.T) {
 	require.Contains(t, c.refused("node3", "ha-manager status"), "witness")
 	require.Equal(t, "inactive\ninactive\ninactive\n", c.run("node3", "test ! -e /etc/pve-ha-etcd/ca.key; systemctl is-active pve-ha-crm pve-ha-lrm watchdog-mux || true"))
 	c.run("node1", "ha-manager add unit:"+web+"; ha-manager add unit:"+db)
-	c.guarded(db)
-	require.Equal(t, "node1", c.guarded(web))
+	c.protected(db)
+	require.Equal(t, "node1", c.protected(web))
 	require.Contains(t, c.refused("node1", "ha-manager relocate unit:"+web+" node3 --wait"), "node3")
 	require.Contains(t, c.run("node1", "ha-manager simulate --each"), "node1: survived, with 2 recovered")
 
@@ -75,14 +75,14 @@ func TestTwoNodesAndAWitness(t *testing.T) {
 	c.online("node1", 3)
 
 	c.recovers("node1", networkCut)
-	require.Equal(t, "node2", c.guarded(db))
+	require.Equal(t, "node2", c.protected(db))
 	require.NoError(t, c.Mend("node1"))
 	require.NoError(t, c.Boot("node1"))
 	c.gone["node1"] = false
 	c.online("node2", 3)
 	c.eventually("node1 takes services", func() bool { return c.status().NodeStatus["node1"] == ha.NodeOnline })
 	c.recovers("node2", powerCut)
-	require.Equal(t, "node1", c.guarded(db))
+	require.Equal(t, "node1", c.protected(db))
 	c.returns("node2")
 
 	// Nobody has set a shutdown policy, or ssh.
@@ -91,10 +91,10 @@ func TestTwoNodesAndAWitness(t *testing.T) {
 	c.eventually("web has run on node1, and is back", func() bool {
 		return c.Node("node2").Leader() != first && c.starts(web) == before+2 && c.place(web) == "node2"
 	})
-	c.guarded(web)
-	told := c.run("node1", "ha-manager history 2>&1")
-	require.NotContains(t, told, "is missing")
-	require.Contains(t, told, "shutdown policy", "only node2 has recorded that")
+	c.protected(web)
+	reported := c.run("node1", "ha-manager history 2>&1")
+	require.NotContains(t, reported, "is missing")
+	require.Contains(t, reported, "shutdown policy", "only node2 has recorded that")
 	require.NotContains(t, c.run("node1", "ha-manager history --local"), "shutdown policy")
 	c.speaksOfEtcd("node1")
 }
@@ -107,7 +107,7 @@ func TestABackupIsRestoredOnFreshMachines(t *testing.T) {
 		c.run("node1", "ha-manager rules add node-affinity home --strict 1 --nodes node3 --resources unit:"+db)
 		c.put("datacenter.cfg", "max_workers: 2\n")
 		c.eventually("the rule holds", func() bool { return c.place(db) == "node3" })
-		c.guarded(db)
+		c.protected(db)
 		c.moves("node2")
 		c.run("node2", "pve-ha-etcd backup /root/backup")
 		var err error
@@ -121,13 +121,13 @@ func TestABackupIsRestoredOnFreshMachines(t *testing.T) {
 	}
 	c.gone["node2"], c.gone["node3"] = true, true
 	require.Contains(t, c.run("node1", "echo yes | pve-ha-etcd restore /root/backup"), "unit:"+web)
-	require.Equal(t, "node1", c.guarded(web))
+	require.Equal(t, "node1", c.protected(web))
 	require.Zero(t, c.starts(db), "its rule is kept")
 	require.Contains(t, c.refused("node2", "pve-ha-etcd restore --yes /root/backup"), "'join' here")
 	c.join("node2", "node1", "")
 	c.join("node3", "node2", "")
 	clear(c.gone)
-	require.Equal(t, "node3", c.guarded(db))
+	require.Equal(t, "node3", c.protected(db))
 	require.Equal(t, "max_workers: 2\n", c.run("node3", "pve-ha-etcd cat datacenter.cfg"))
 	c.recovers("node1", powerCut)
 }
@@ -138,8 +138,8 @@ func TestOneSurvivorGoesOn(t *testing.T) {
 	c := bare(t).found("")
 	c.run("node1", "ha-manager add unit:"+db)
 	c.run("node2", "ha-manager add unit:"+web)
-	c.guarded(db)
-	c.guarded(web)
+	c.protected(db)
+	c.protected(web)
 	c.gone["node1"], c.gone["node2"], c.gone["node3"] = false, true, true
 	c.Node("node2").PowerCut()
 	require.Contains(t, c.refused("node1", "pve-ha-etcd recover --yes"), "has its quorum")
@@ -148,8 +148,8 @@ func TestOneSurvivorGoesOn(t *testing.T) {
 	require.NoError(t, c.Boot("node1"))
 	require.Contains(t, c.refused("node1", "pve-ha-etcd recover </dev/null"), "Have you made sure that the old 'node2', 'node3' are off?")
 	c.run("node1", "echo yes | pve-ha-etcd recover")
-	require.Equal(t, "node1", c.guarded(web))
-	require.Equal(t, "node1", c.guarded(db))
+	require.Equal(t, "node1", c.protected(web))
+	require.Equal(t, "node1", c.protected(db))
 
 	starts := c.starts(web) + c.starts(db)
 	require.NoError(t, c.PowerOn())

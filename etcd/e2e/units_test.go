@@ -24,12 +24,12 @@ func TestUnitsThatSystemdOrPeopleStart(t *testing.T) {
 	require.Contains(t, c.refused("node1", "ha-manager add unit:"+web), "on node3, web.service is enabled at boot: run 'systemctl disable web.service'")
 	c.run("node3", "systemctl disable "+web)
 	c.run("node1", "ha-manager add unit:"+web)
-	require.Equal(t, "node3", c.guarded(web), "it stays where it runs")
+	require.Equal(t, "node3", c.protected(web), "it stays where it runs")
 	require.Equal(t, 1, c.starts(web))
 
 	c.run("node3", "systemctl kill -s KILL "+web)
 	c.eventually("it is restarted", func() bool { return c.starts(web) == 2 })
-	c.guarded(web)
+	c.protected(web)
 
 	c.run("node1", "ha-manager set unit:"+web+" --state stopped")
 	c.eventually("it is stopped", func() bool { return c.status().ServiceStatus["unit:"+web].State == ha.Stopped })
@@ -80,8 +80,8 @@ func TestCommands(t *testing.T) {
 	c.eventually("both are stopped", func() bool { return c.place(web)+c.place(db) == "" })
 	c.everywhere("mkdir /etc/systemd/system/db@.service.d; printf '[Service]\\nExecStartPre=sleep 5\\n' >/etc/systemd/system/db@.service.d/slow.conf; systemctl daemon-reload")
 	c.run(node, "ha-manager set unit:"+db+" --state started; ha-manager set "+sid+" --state started")
-	c.guarded(web)
-	c.guarded(db)
+	c.protected(web)
+	c.protected(db)
 	require.True(t, c.noted(web, "started").After(c.noted(db, "started").Add(-time.Second)), "web waits for the slow one")
 }
 
@@ -92,7 +92,7 @@ func TestAShutdownMovesTheUnitsAway(t *testing.T) {
 	c.run(node, "systemd-run --on-active=1 --timer-property=AccuracySec=10ms systemctl poweroff")
 	require.NoError(t, c.Node(node).WaitOff(lab.Patience()))
 	c.gone[node] = true
-	require.NotEqual(t, node, c.guarded(web))
+	require.NotEqual(t, node, c.protected(web))
 	require.Zero(t, c.Node(node).WatchdogFired())
 	require.False(t, c.loggedAnywhere("(proof: "), "nothing had to be fenced")
 }
@@ -103,7 +103,7 @@ func TestARebootWithEachPolicy(t *testing.T) {
 	c, _ := serving(t, false)
 	for _, policy := range []string{"conditional", "freeze", "failover", "migrate"} {
 		c.put(store.DatacenterFile, "ha: shutdown_policy="+policy+"\n")
-		node, before := c.guarded(web), c.starts(web)
+		node, before := c.protected(web), c.starts(web)
 		first := c.Node(node).Leader()
 		c.run(node, "systemd-run --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot")
 		c.eventually(node+" has rebooted, and web was started again", func() bool {
@@ -113,10 +113,10 @@ func TestARebootWithEachPolicy(t *testing.T) {
 		if policy == "migrate" {
 			c.eventually("web returns", func() bool { return c.place(web) == node })
 		}
-		if now := c.guarded(web); policy != "failover" {
+		if now := c.protected(web); policy != "failover" {
 			require.Equal(t, node, now, policy)
 		}
-		c.guarded(db)
+		c.protected(db)
 	}
 	require.False(t, c.loggedAnywhere("unable to start service"))
 }
@@ -131,7 +131,7 @@ func TestAnUpgradeAndALeaveStopNothing(t *testing.T) {
 	require.Equal(t, 2, c.starts(web)+c.starts(db))
 
 	require.Contains(t, c.refused(node, "pve-ha-etcd leave"), web)
-	c.moves(c.guarded(db))
+	c.moves(c.protected(db))
 	require.Contains(t, c.refused(node, "systemctl restart watchdog-mux"), "Operation refused")
 	c.run(node, "pve-ha-etcd leave")
 	c.eventually("watchdog-mux has ended in good order", func() bool {

@@ -121,8 +121,8 @@ func (s service) handledByGoStack() bool {
 	if s.Manager.Proofs != nil || s.lrm.Guests != nil {
 		return true
 	}
-	isOurs := func(lrm *ha.LRMStatus) bool { return lrm.Guests != nil }
-	return s.Manager.MasterNode == "" && slices.ContainsFunc(slices.Collect(maps.Values(s.LRMs)), isOurs)
+	isNative := func(lrm *ha.LRMStatus) bool { return lrm.Guests != nil }
+	return s.Manager.MasterNode == "" && slices.ContainsFunc(slices.Collect(maps.Values(s.LRMs)), isNative)
 }
 
 // publishedByLRM returns the wait that the LRM of the service has published, unless it is out of date.
@@ -131,7 +131,7 @@ func (s service) publishedByLRM() ha.Wait {
 	switch {
 	case !s.Quorate || !s.isOnline(s.Node) || s.age(s.Node, s.lrm.Timestamp) > maxStatusAge:
 		return ha.Wait{}
-	case !s.hasOrder() || s.suspension().Holds():
+	case !s.hasCommand() || s.suspension().Holds():
 		return ha.Wait{}
 	case wait.For.PerGuest() && s.State == ha.RequestStop:
 		return ha.Wait{} // it is about the start before
@@ -143,8 +143,8 @@ func (s service) publishedByLRM() ha.Wait {
 	return wait
 }
 
-// hasOrder reports whether the state of the service is one in which its LRM has to act.
-func (s service) hasOrder() bool { return s.State.KeepsWatchdog() }
+// hasCommand reports whether the state of the service is one in which its LRM has to act.
+func (s service) hasCommand() bool { return s.State.KeepsWatchdog() }
 
 // mayRun reports whether the files give no reason to think that the guest is down.
 func (s service) mayRun() bool {
@@ -173,7 +173,7 @@ func (s service) derive() ha.Wait {
 	if wait := s.suspension(); wait.Holds() {
 		return wait
 	}
-	if s.hasOrder() && s.isOnline(s.Node) {
+	if s.hasCommand() && s.isOnline(s.Node) {
 		if wait := s.absentLRM(); wait.Holds() {
 			return wait
 		}
@@ -278,8 +278,8 @@ func (c *Cluster) absentMaster() ha.Wait {
 func (s service) heldByMaster() ha.Wait {
 	published, outage := s.Manager.WaitOf(s.sid), s.Manager.Cluster()
 	switch {
-	case s.Manager.WaitsForProof(s.sid):
-		wait := ha.WaitProof.UntilAdminActs(s.Node)
+	case s.Manager.AwaitsConfirmation(s.sid):
+		wait := ha.WaitConfirmation.UntilAdminActs(s.Node)
 		wait.Since = published.Since
 		return wait
 	case outage != nil && outage.Phase == ha.ClusterWaiting:

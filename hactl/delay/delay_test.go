@@ -79,7 +79,7 @@ func TestReasons(t *testing.T) {
 		"no proof": {func(c *cluster) {
 			c.fence()
 			c.Manager.Proofs.Waiting = []ha.SID{sid}
-		}, ha.WaitProof.UntilAdminActs("node2")},
+		}, ha.WaitConfirmation.UntilAdminActs("node2")},
 		"a node that waits for files writes nothing": {func(c *cluster) {
 			c.lrm.Timestamp = now - 100
 			c.lrm.Answer = ha.Answer{Awaits: []string{"node3"}, Timed: true}

@@ -44,7 +44,7 @@ func Groups(delays map[ha.SID]Delay, test func(Delay) bool) (groups []Group) {
 // running, or if the summary shows the cause and the remedy anyway.
 func (d Delay) NeedsLine() bool {
 	shownAnyway := []ha.WaitKind{ha.WaitError, ha.WaitDisarmed, ha.WaitClusterOff, ha.WaitClusterStart}
-	asksForConfirmation := d.Admin && (d.For == ha.WaitProof || d.For == ha.WaitCurrent)
+	asksForConfirmation := d.Admin && (d.For == ha.WaitConfirmation || d.For == ha.WaitCurrent)
 	ordinaryMove := d.For == ha.WaitTask && d.Since == 0
 	return !d.IfDown && !ordinaryMove && !asksForConfirmation && !slices.Contains(shownAnyway, d.For)
 }

@@ -144,8 +144,8 @@ func LossAccepted(r *whatif.Report, manager *ha.ManagerStatus, accepted *risks.F
 // warningOf returns the check that warns of a fatal problem, or "" if the problem is critical.
 func warningOf(p whatif.Problem, manager *ha.ManagerStatus) string {
 	switch {
-	case p.Kind == whatif.NoProof && manager.Proofs != nil && !manager.Guarded(p.SID):
-		return risks.Unguarded
+	case p.Kind == whatif.NeedsConfirmation && manager.Proofs != nil && !manager.IsProtected(p.SID):
+		return risks.Unprotected
 	case slices.Contains(reportedElsewhere, p.Kind):
 		return lossWarnings[p.Kind]
 	}

@@ -18,7 +18,7 @@ func (w *world) alarms(check string) []Finding {
 }
 
 func TestOnlyWarningsAndMissingLinksCanBeAccepted(t *testing.T) {
-	for _, s := range stories {
+	for _, s := range checkCases {
 		if s.check == "risks-file" || s.check == "policy-names" { // their harms are that file, and a guest that does not exist
 			continue
 		}
@@ -72,7 +72,7 @@ func TestALineWithTheWrongTypeOfGuestIsNamed(t *testing.T) {
 }
 
 func TestALossIsAcceptedWithTheWarningsAboutIt(t *testing.T) {
-	for _, kind := range []whatif.Kind{whatif.NoNode, whatif.NoProof, whatif.CannotStart, whatif.NoStorage, whatif.AtRisk, whatif.Memory} {
+	for _, kind := range []whatif.Kind{whatif.NoNode, whatif.NeedsConfirmation, whatif.CannotStart, whatif.NoStorage, whatif.AtRisk, whatif.Memory} {
 		w := healthy(t)
 		w.problems = []whatif.Problem{{Kind: kind, SID: "vm:102", Text: "it fails"}}
 		accepted := risks.Parse(risks.Parse(nil).With(w.report().Findings[0].Risks(), "Known."))
@@ -86,7 +86,7 @@ func TestALossIsAcceptedWithTheWarningsAboutIt(t *testing.T) {
 }
 
 func TestWhatIsAcceptedOnOneNodeIsReportedOnTheNext(t *testing.T) {
-	for _, s := range stories {
+	for _, s := range checkCases {
 		if s.check != checkUnitRefused && s.check != checkUnitOutdated {
 			continue
 		}

@@ -15,7 +15,7 @@ import (
 )
 
 // A deed is what an administrator does who reads an advice with these words. It gets the finding, and
-// the cure of its story for an advice that leaves the right value to the reader.
+// the repair of its test case for an advice that leaves the right value to the reader.
 type deed struct {
 	words string
 	do    func(w *world, f Finding, cure func(*world))
@@ -127,7 +127,7 @@ func aboutLosses(w *world) bool { return w.problems != nil }
 
 func TestWhoFollowsAnAdviceIsRidOfTheFinding(t *testing.T) {
 	used := map[string]bool{}
-	for _, s := range stories {
+	for _, s := range checkCases {
 		w := healthy(t)
 		s.harm(w)
 		if aboutLosses(w) {

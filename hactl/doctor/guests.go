@@ -67,10 +67,10 @@ func (m *Machine) sharedFiles(f *Facts) {
 		for _, file := range files {
 			switch _, err := os.Stat(m.Root + file.Path); {
 			case !errors.Is(err, fs.ErrNotExist):
-			case m.there(file.Folder):
+			case m.there(file.Dir):
 				r.missing = append(r.missing, file)
 			default:
-				r.err = fmt.Errorf("%s %w on this node", file.Folder, errMissing)
+				r.err = fmt.Errorf("%s %w on this node", file.Dir, errMissing)
 			}
 		}
 		done <- r

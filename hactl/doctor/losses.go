@@ -66,18 +66,18 @@ func (x *exam) reportProblems(event string, r *whatif.Report, counts func(whatif
 // notEmptied leaves out the guests that would not survive the loss of their node either, and the nodes whose
 // LRM is silent. Both have findings of their own.
 func notEmptied(x *exam) {
-	told := map[whatif.Problem]bool{}
+	reported := map[whatif.Problem]bool{}
 	for _, r := range x.losses {
 		node := r.Failed[0]
 		if r.Event != whatif.Maintenance {
 			for _, p := range r.Problems {
 				if p.Kind == whatif.CannotStart || p.Kind == whatif.AtRisk {
-					told[whatif.Problem{SID: p.SID, Node: node}] = true
+					reported[whatif.Problem{SID: p.SID, Node: node}] = true
 				}
 			}
 		} else if lrm := x.LRMs[node]; lrm != nil && x.StatusAge(node, lrm.Timestamp) <= int64(nodestate.SilentAfter) {
 			x.reportProblems("maintenance would not empty "+node, r, func(p whatif.Problem) bool {
-				return (p.Kind == whatif.CannotMove || p.Kind == whatif.CannotStart) && !told[whatif.Problem{SID: p.SID, Node: node}]
+				return (p.Kind == whatif.CannotMove || p.Kind == whatif.CannotStart) && !reported[whatif.Problem{SID: p.SID, Node: node}]
 			})
 		}
 	}
@@ -93,8 +93,8 @@ var reportedElsewhere = []whatif.Kind{whatif.NoQuorum, whatif.NoMaster, whatif.D
 
 func notSurvived(x *exam) {
 	x.loss(func(p whatif.Problem) bool {
-		if split, _ := x.fencing.Corosync.Split(); p.Kind == whatif.NoProof && (split != "" || x.Manager.Proofs != nil && !x.Manager.Guarded(p.SID)) {
-			return false // see twoQuorums and unguarded
+		if split, _ := x.fencing.Corosync.Split(); p.Kind == whatif.NeedsConfirmation && (split != "" || x.Manager.Proofs != nil && !x.Manager.IsProtected(p.SID)) {
+			return false // see twoQuorums and unprotected
 		}
 		return p.Kind.Fatal() && !p.Bound && !slices.Contains(reportedElsewhere, p.Kind)
 	})

@@ -53,9 +53,9 @@ func ThisMachine(ctx context.Context) *Machine {
 	run := func(name string, args ...string) (string, error) {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
-		for _, folder := range []string{"/usr/sbin/", "/usr/bin/"} { // cron has a short PATH
+		for _, dir := range []string{"/usr/sbin/", "/usr/bin/"} { // cron has a short PATH
 			if _, err := exec.LookPath(name); err != nil {
-				name = folder + filepath.Base(name)
+				name = dir + filepath.Base(name)
 			}
 		}
 		return Output(ctx, name, args...)

@@ -239,7 +239,7 @@ var Checks = []Check{
 		Finds: "{guests} of a fenced node have no recovery node",
 	},
 	{
-		Name: risks.Unguarded, Severity: Warning, By: Doctor, Needs: Quorum, run: unprotectedServices,
+		Name: risks.Unprotected, Severity: Warning, By: Doctor, Needs: Quorum, run: unprotectedServices,
 		Finds:  "started or frozen {guests} are not known to run under an active watchdog",
 		Advice: "This is normal for a few seconds after a change; if it persists, see 'journalctl -u pve-ha-lrm' there",
 	},

@@ -21,8 +21,8 @@ import (
 	"pveha/watchdogmux/drill"
 )
 
-// story makes the finding of a check appear, and then vanish by the nearest change that is right.
-type story struct {
+// checkCase makes the finding of a check appear, and then vanish by the nearest change that is right.
+type checkCase struct {
 	check      string
 	harm, cure func(*world)
 }
@@ -203,7 +203,7 @@ func listsGuests(w *world) {
 // harmless is a problem of a loss that is no finding.
 var harmless = problem(whatif.Outside, "vm:900", "not under HA")
 
-var stories = []story{
+var checkCases = []checkCase{
 	{"unreadable", func(w *world) { w.fails[store.RulesFile] = syscall.EIO }, func(w *world) { clear(w.fails) }},
 	{"quorum", func(w *world) { w.quorate = false }, func(w *world) { w.quorate = true }},
 	{"isolated", func(w *world) {
@@ -314,7 +314,7 @@ var stories = []story{
 	{"not-checked", file("replication.cfg", "local: 102-0\n\ttarget node3\n"), file("replication.cfg", "")},
 	{"no-memory", problem(whatif.Memory, "", "node1 would need 9 GiB and has 8"), harmless},
 	{"not-survived", problem(whatif.NoNode, "vm:102", "cannot be recovered: no other node is allowed"), harmless},
-	{"not-survived", problem(whatif.NoProof, "vm:102", "frozen"), func(w *world) { w.service().Guarded = false }},
+	{"not-survived", problem(whatif.NeedsConfirmation, "vm:102", "frozen"), func(w *world) { w.service().Guarded = false }},
 	{"start-unknown", problem(whatif.Unsure, "vm:102", "might not start on node1"), harmless},
 	{"replica", problem(whatif.Replica, "vm:102", "on node1 it starts from a replica"), harmless},
 	{"resources-file", resource("\tmax_restarts 2"), resource("\tmax_restart 2")},
@@ -434,8 +434,8 @@ func softdogRuns(w *world) { w.armed.Driver = SoftdogIdentity }
 func TestEachFindingAppearsAndVanishes(t *testing.T) {
 	require.Empty(t, healthy(t).found())
 	var all strings.Builder
-	told := map[string]bool{}
-	for _, s := range stories {
+	reported := map[string]bool{}
+	for _, s := range checkCases {
 		w := healthy(t)
 		s.harm(w)
 		require.Contains(t, w.found(), s.check)
@@ -445,11 +445,11 @@ func TestEachFindingAppearsAndVanishes(t *testing.T) {
 		}
 		s.cure(w)
 		require.NotContains(t, w.found(), s.check)
-		told[s.check] = true
+		reported[s.check] = true
 	}
 	for _, c := range Checks {
-		require.True(t, told[c.Name], "check %s has no story, or its name stands twice", c.Name)
-		delete(told, c.Name)
+		require.True(t, reported[c.Name], "check %s has no story, or its name stands twice", c.Name)
+		delete(reported, c.Name)
 	}
 	require.NotContains(t, all.String(), "secret")
 	golden.Golden(t, "testdata/findings.txt", []byte(all.String()))

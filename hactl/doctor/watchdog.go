@@ -26,7 +26,7 @@ func tokenTimeout(x *exam) {
 	hang := x.fencing.Corosync.Hang(len(x.Nodes))
 	var used ha.Timeouts
 	if lrm := x.LRMs[x.Node]; lrm != nil {
-		used = lrm.Promised()
+		used = lrm.PublishedTimeouts()
 	}
 	t.Device = cmp.Or(used.Device, t.Device) // the driver may take longer than is set
 	switch fitted := t.Fit(hang).FitGrace(hang); {
@@ -55,7 +55,7 @@ func tokenTimeoutElsewhere(x *exam) {
 		if lrm.Daemons() == "" {
 			return !perlTimeouts.Outlasts(hang)
 		}
-		return lrm != x.LRMs[x.Node] && lrm.Promised() != (ha.Timeouts{}) && !lrm.Promised().Fit(hang).Outlasts(hang)
+		return lrm != x.LRMs[x.Node] && lrm.PublishedTimeouts() != (ha.Timeouts{}) && !lrm.PublishedTimeouts().Fit(hang).Outlasts(hang)
 	})
 	if nodes != nil {
 		x.say("writes can hang for %.0f s when a node fails, which can reset %s", hang.Seconds(), whatif.SomeOf(nodes)).on(nodes...)
@@ -113,18 +113,18 @@ func failedDrill(x *exam) {
 func pendingTimeouts(x *exam) {
 	set, err := x.watchdog.settings.Timeouts()
 	lrm := x.LRMs[x.Node]
-	if err != nil || x.watchdog.settingsErr != nil || lrm == nil || lrm.Promised() == (ha.Timeouts{}) {
+	if err != nil || x.watchdog.settingsErr != nil || lrm == nil || lrm.PublishedTimeouts() == (ha.Timeouts{}) {
 		return
 	}
 	set = set.FitGrace(x.fencing.Corosync.Hang(len(x.Nodes)))
-	if used := lrm.Promised(); used.Grace > set.Grace || used.Client < set.Client {
+	if used := lrm.PublishedTimeouts(); used.Grace > set.Grace || used.Client < set.Client {
 		x.at(wdconfig.File, 0, "its timeouts are not in use yet; the LRM has %s", used).on(x.Node)
 	}
 }
 
 func noSelfFenceTimeout(x *exam) {
 	nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool {
-		return lrm.Daemons() != "" && lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive && lrm.Promised() == ha.Timeouts{}
+		return lrm.Daemons() != "" && lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive && lrm.PublishedTimeouts() == ha.Timeouts{}
 	})
 	if nodes != nil && x.fencing.Promises {
 		x.say("it is not known how soon the watchdog of %s resets its node, so a recovery waits %d s for the node's lock to expire", whatif.SomeOf(nodes), ha.LockLifetime).on(nodes...)

@@ -34,7 +34,7 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 	if r.Since.IsZero() {
 		r.Since = m.Clock.Now().Add(-window)
 	}
-	told := printed{}
+	reported := printed{}
 	var stamp string
 	var due time.Time
 	var missing []Unasked
@@ -61,12 +61,12 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 			if young := slices.IndexFunc(lines, func(l timeline.Line) bool { return now.Sub(l.Time).Abs() < ripe }); young >= 0 {
 				lines, due = lines[:young], now.Add(ripe)
 			}
-			if err := p.lines(told.add(lines)); err != nil {
+			if err := p.lines(reported.add(lines)); err != nil {
 				return err
 			}
 			if start := now.Add(-window); start.After(r.Since) {
 				r.Since = start
-				told.forget(TimeRange{Since: start.Add(-shift)})
+				reported.forget(TimeRange{Since: start.Add(-shift)})
 			}
 		}
 		if m.Clock.Sleep(ctx, look) != nil {

@@ -48,7 +48,7 @@ type bed struct {
 	now     time.Time
 	onSleep func() error
 	machine Machine
-	ssh     string // the folder of fakeSSH
+	ssh     string // the directory of fakeSSH
 	lrm     *recorder.Recorder
 	events  int
 	peers   []Peer
@@ -370,16 +370,16 @@ func TestFollow(t *testing.T) {
 		return nil
 	}
 	out, notes := b.run(Request{Follow: true, JSON: true})
-	var told []string
+	var reported []string
 	for text := range strings.Lines(out) {
 		var l timeline.Line
 		require.NoError(t, json.Unmarshal([]byte(text), &l))
-		told = append(told, strings.TrimSpace(fmt.Sprint(l.Time.Format(time.TimeOnly), " ", l.What, " ", l.Node, " ", l.Issuer)))
+		reported = append(reported, strings.TrimSpace(fmt.Sprint(l.Time.Format(time.TimeOnly), " ", l.What, " ", l.Node, " ", l.Issuer)))
 	}
 	require.Equal(t, []string{
 		"08:00:00 master node3", "08:30:01 command node2 alice@pve on node2", "08:30:10 master node1", "08:30:20 link node2",
 		"08:31:30 link node1", "08:31:31 link node1", "08:31:39 gap node1",
-	}, told)
+	}, reported)
 	require.Equal(t, "the record of node2 is missing: refused\n", notes)
 }
 

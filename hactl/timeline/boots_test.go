@@ -24,7 +24,7 @@ func TestABootIsListedBeforeItsJoin(t *testing.T) {
 				bootsAt(0, "first", nil, nil), on("n2/lrm", test.lastSign, all), bootsAt(200, "second", nil, nil),
 			}
 			var got []What
-			for _, l := range tellAll(events...) {
+			for _, l := range renderAll(events...) {
 				if l.What == Lost || l.What == Down || l.What == Joined {
 					got = append(got, l.What)
 				}

@@ -48,11 +48,11 @@ func TestAMoveIsToldOnceAtTheTimeOfTheMaster(t *testing.T) {
 
 func TestOtherLinesKeepTheTimeOfAWrongClock(t *testing.T) {
 	link := history.Event{Kind: history.KindLink, Link: &history.Link{Name: "eth0"}}
-	lines := tellAll(migration("n1/crm", 0, 0), on("n2/lrm", -3650, link), migration("n2/lrm", -3600, 0))
+	lines := renderAll(migration("n1/crm", 0, 0), on("n2/lrm", -3650, link), migration("n2/lrm", -3600, 0))
 	require.Equal(t, []int{-3650}, timesOf(lines, Link))
 }
 
 func TestAStatusThatComesLateShowsNoWrongClock(t *testing.T) {
-	lines := tellAll(migration("n1/crm", 0, 0)[:2], migration("n2/lrm", 300, 0)[:1], migration("n3/lrm", 300, 0)[:1])
+	lines := renderAll(migration("n1/crm", 0, 0)[:2], migration("n2/lrm", 300, 0)[:1], migration("n3/lrm", 300, 0)[:1])
 	require.Equal(t, []int{0}, timesOf(lines, Moving))
 }

@@ -40,13 +40,13 @@ func stepsAt(seconds int, steps ...ha.FenceStep) (events []history.Event) {
 	return events
 }
 
-func downsOf(events ...[]history.Event) (told []string) {
+func downsOf(events ...[]history.Event) (reported []string) {
 	for _, l := range Build(slices.Concat(events...)) {
 		if l.What == Down {
-			told = append(told, string(l.Cause)+": "+l.Text[len("n2 has booted; it had "):])
+			reported = append(reported, string(l.Cause)+": "+l.Text[len("n2 has booted; it had "):])
 		}
 	}
-	return told
+	return reported
 }
 
 var switchedOff = []ha.FenceStep{ha.FenceAsking, ha.FenceSwitchingOff, ha.FenceConfirming, ha.FenceOff, ha.FenceSwitchingOn}
@@ -117,7 +117,7 @@ func TestAStepOfATakeoverIsToldOnce(t *testing.T) {
 }
 
 func TestANodeThatBootsHasNotLostItsQuorum(t *testing.T) {
-	lines := tellAll(bootsAt(0, "a", nil, nil), on("n2/lrm", 5, sees("n1", "n2")), bootsAt(100, "b", nil, nil), on("n2/lrm", 102, sees(), sees("n1", "n2"), sees()))
+	lines := renderAll(bootsAt(0, "a", nil, nil), on("n2/lrm", 5, sees("n1", "n2")), bootsAt(100, "b", nil, nil), on("n2/lrm", 102, sees(), sees("n1", "n2"), sees()))
 	lines = slices.DeleteFunc(lines, func(l Line) bool { return l.What != Quorum })
 	require.Equal(t, []string{"n2 has quorum, without n3", "n2 has no quorum: it does not see n1, n3"}, texts(lines))
 }
@@ -139,7 +139,7 @@ func TestADeadCRMDoesNotMakeAShutdownACrash(t *testing.T) {
 func TestARestartOfPmxcfsIsNoLossOfTheNode(t *testing.T) {
 	all, away := sees("n1", "n2", "n3"), history.Event{Kind: history.KindView, View: &history.View{}}
 	lost := func(own ...[]history.Event) string {
-		lines := tellAll(on("n1/lrm", 0, all), on("n1/lrm", 100, sees("n1", "n3")), on("n1/lrm", 103, all),
+		lines := renderAll(on("n1/lrm", 0, all), on("n1/lrm", 100, sees("n1", "n3")), on("n1/lrm", 103, all),
 			bootsAt(0, "a", nil, nil), on("n2/lrm", 2, all), slices.Concat(own...))
 		l := lines[slices.IndexFunc(lines, func(l Line) bool { return l.What == Lost })]
 		return string(l.Cause) + ": " + l.Text
@@ -154,9 +154,9 @@ func TestARestartOfPmxcfsIsNoLossOfTheNode(t *testing.T) {
 }
 
 func TestAStartAfterABlackoutIsNoRestart(t *testing.T) {
-	start := history.Event{Kind: history.KindAction, SID: "vm:100", Action: &history.Action{Order: ha.Started, Again: true}}
+	start := history.Event{Kind: history.KindAction, SID: "vm:100", Action: &history.Action{Command: ha.Started, Again: true}}
 	starts := func(before ...[]history.Event) []string {
-		lines := tellAll(slices.Concat(before...), on("n2/lrm", 200, start), on("n2/lrm", 300, start))
+		lines := renderAll(slices.Concat(before...), on("n2/lrm", 200, start), on("n2/lrm", 300, start))
 		return texts(slices.DeleteFunc(lines, func(l Line) bool { return l.What != Started && l.What != Restarted }))
 	}
 	const booted, again = "vm:100 started on n2, which has booted", "vm:100 had ended on n2, and was started again"

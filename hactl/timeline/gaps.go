@@ -137,7 +137,7 @@ const shortGap = 10 * second
 func (g gap) counts() bool { return g.loss || g.until == 0 || g.until-g.from > shortGap }
 
 // gaps returns an account for each gap of each source.
-func gaps(sources []*reader, accounts []*account) (told []*account) {
+func gaps(sources []*reader, accounts []*account) (reported []*account) {
 	lost := map[string][]history.Time{}
 	for _, a := range accounts {
 		if a.What == Lost {
@@ -157,15 +157,15 @@ func gaps(sources []*reader, accounts []*account) (told []*account) {
 	handOver(sources)
 	for _, s := range sources {
 		if f := s.first; f.Kind == history.KindStart && f.Seq <= 1 && s.by.Program().IsWitness() && !takesOver(s, sources) {
-			told = append(told, &account{Line: Line{What: Begin, Node: s.by.Node(), By: s.by, Text: "the record of " + s.by.Node() + " begins"}, at: f.Time})
+			reported = append(reported, &account{Line: Line{What: Begin, Node: s.by.Node(), By: s.by, Text: "the record of " + s.by.Node() + " begins"}, at: f.Time})
 		}
 		for _, g := range s.gaps {
 			if g.counts() {
-				told = append(told, gapAccount(s, g, sources))
+				reported = append(reported, gapAccount(s, g, sources))
 			}
 		}
 	}
-	return told
+	return reported
 }
 
 // observerOf returns the source of the observer on the same node as an LRM, or nil.

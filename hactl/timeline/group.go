@@ -9,9 +9,9 @@ import (
 
 // group collects the accounts that describe the same occurrence.
 type group struct {
-	accounts []*account
-	best     *account // the account that is reported
-	order    string   // the first non-empty [Line.Order] among the accounts
+	accounts   []*account
+	best       *account // the account that is reported
+	commandUID string   // the first non-empty [Line.CommandUID] among the accounts
 	// dated means that some account identifies the two manager statuses between which the
 	// occurrence lies.
 	dated bool
@@ -22,11 +22,11 @@ type group struct {
 
 func newGroup(a *account) *group {
 	return &group{
-		accounts: []*account{a},
-		best:     a,
-		order:    a.Order,
-		dated:    a.event.Previous != 0 && a.event.Previous <= a.event.Stamp,
-		inSync:   a.inSync(),
+		accounts:   []*account{a},
+		best:       a,
+		commandUID: a.CommandUID,
+		dated:      a.event.Previous != 0 && a.event.Previous <= a.event.Stamp,
+		inSync:     a.inSync(),
 	}
 }
 
@@ -48,8 +48,8 @@ func (g *group) accepts(other *group) bool {
 	switch {
 	case g == other:
 		return false
-	case g.best.What == Moving && g.order != "" && other.order != "":
-		return g.order == other.order
+	case g.best.What == Moving && g.commandUID != "" && other.commandUID != "":
+		return g.commandUID == other.commandUID
 	case g.best.isRecordedRecovery() && other.best.isRecordedRecovery():
 		return false
 	}
@@ -70,7 +70,7 @@ func (g *group) absorb(other *group) {
 		a.group = g
 	}
 	g.accounts = append(g.accounts, other.accounts...)
-	g.order = cmp.Or(g.order, other.order)
+	g.commandUID = cmp.Or(g.commandUID, other.commandUID)
 	g.dated = g.dated || other.dated
 	g.inSync = g.inSync || other.inSync
 	if other.best.certainty > g.best.certainty || other.best.isRecordedRecovery() {
@@ -92,10 +92,10 @@ func (g *group) takesPlaceOf(a *account) bool {
 
 // summary returns the account that is reported for the group.
 func (g *group) summary(at history.Time) *account {
-	told := g.best
-	told.at = at
-	if told.What != Moved || told.endsMove() {
-		told.Order = cmp.Or(told.Order, g.order)
+	reported := g.best
+	reported.at = at
+	if reported.What != Moved || reported.endsMove() {
+		reported.CommandUID = cmp.Or(reported.CommandUID, g.commandUID)
 	}
-	return told
+	return reported
 }

@@ -87,8 +87,8 @@ type Line struct {
 	// Probably means that the cause was inferred, because no record states it.
 	Probably bool   `json:"probably,omitempty"`
 	Issuer   string `json:"issuer,omitempty"` // who issued the command or made the change, if known
-	// Order is the UID of the move command that the line begins or ends, if it was recorded.
-	Order string `json:"order,omitempty"`
+	// CommandUID is the UID of the move command that the line begins or ends, if it was recorded.
+	CommandUID string `json:"order,omitempty"`
 	// Text is the full description without the time. It is not sanitized, and may contain any
 	// character from a file or a command.
 	Text string `json:"text"`

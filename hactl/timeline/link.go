@@ -67,7 +67,7 @@ func link(accounts []*account, events []history.Event) {
 			l.follow(a)
 		}
 	}
-	linkOrders(accounts)
+	linkCommands(accounts)
 }
 
 func (l *linker) follow(a *account) {
@@ -162,13 +162,13 @@ func (l *linker) borrowReason(a *account, fits func(history.Cause) bool) {
 
 func (l *linker) begins(a *account) {
 	if a.renews != "" {
-		return // see linkOrders
+		return // see linkCommands
 	}
 	if a.reason == nil {
 		l.borrowReason(a, func(cause history.Cause) bool { return cause != history.CauseRecovery && cause != history.CauseFound })
 	}
 	l.findCommand(a)
-	a.Text = orderText(a)
+	a.Text = commandText(a)
 	if a.Cause == history.CauseUnknown && l.change != nil && a.at-l.change.at <= queued {
 		a.Text += fmt.Sprintf(", %s after this: %s", span(a.at-l.change.at), l.change.Text)
 	}
@@ -222,9 +222,9 @@ func (l *linker) ends(a *account) {
 	l.running[a.SID] = from.State == ha.Migrate && from.Target == a.Node
 	if a.endsMove() {
 		a.Text = fmt.Sprintf("%s has moved from %s to %s; cause unknown", a.SID, a.From, a.Node)
-		// Without UIDs, the arrival is matched with the last move that began. With UIDs, linkOrders
+		// Without UIDs, the arrival is matched with the last move that began. With UIDs, linkCommands
 		// matches them.
-		if begin != nil && (begin.Order == "" || a.Order == "") && begin.Node == a.Node && begin.From == a.From {
+		if begin != nil && (begin.CommandUID == "" || a.CommandUID == "") && begin.Node == a.Node && begin.From == a.From {
 			completeArrival(a, begin)
 		}
 		return

@@ -35,9 +35,9 @@ func merge(accounts []*account) []*account {
 	stamped := slices.DeleteFunc(slices.Clone(timely), func(a *account) bool { return a.event.Stamp == 0 })
 	slices.SortStableFunc(stamped, func(a, b *account) int { return cmp.Compare(a.event.Stamp, b.event.Stamp) })
 
-	pairByUID(stamped, newOrder)
+	pairByUID(stamped, newCommand)
 	pairByStamp(stamped)
-	pairByUID(stamped, endedOrder)
+	pairByUID(stamped, endedCommand)
 	pairByTime(timely)
 	pairBySequence(timely)
 
@@ -52,18 +52,18 @@ func merge(accounts []*account) []*account {
 	return merged
 }
 
-// newOrder returns the UID that a service got with a step of a move, or "".
-func newOrder(a *account) string {
+// newCommand returns the UID that a service got with a step of a move, or "".
+func newCommand(a *account) string {
 	if a.event.ServiceChange == nil || !slices.Contains(moveSteps, a.What) {
 		return ""
 	}
 	return a.event.ServiceChange.ToUID
 }
 
-// endedOrder returns the UID that a service had before its move succeeded or failed, or "". This is
+// endedCommand returns the UID that a service had before its move succeeded or failed, or "". This is
 // weaker evidence than the new UID: a stale replica may bring a command back, which then ends a
 // second time.
-func endedOrder(a *account) string {
+func endedCommand(a *account) string {
 	if a.event.ServiceChange == nil || a.What != Moved && a.What != MoveFailed {
 		return ""
 	}

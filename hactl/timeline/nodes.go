@@ -130,25 +130,25 @@ var fencingMethods = map[fence.Method]string{
 	fence.ByAdministrator: "by hand, with 'fence confirm'",
 }
 
-func (r *reader) proven(e *history.Event) {
-	proof, known := fencingMethods[fence.Method(e.Fence.Proof)]
-	proof = platform.Text(proof)
+func (r *reader) lockBroken(e *history.Event) {
+	method, known := fencingMethods[fence.Method(e.Fence.Method)]
+	method = platform.Text(method)
 	if !known {
-		proof = fmt.Sprintf("by the fencing method %.40q", e.Fence.Proof)
+		method = fmt.Sprintf("by the fencing method %.40q", e.Fence.Method)
 	}
 	var a *account
 	if e.Kind == history.KindTakeover {
-		a = r.report(e, Takeover, "%s replaces the lost master %s, which is dead %s", r.by.Node(), e.Node, proof)
+		a = r.report(e, Takeover, "%s replaces the lost master %s, which is dead %s", r.by.Node(), e.Node, method)
 	} else {
-		a = r.report(e, Fenced, "%s fenced %s", e.Node, proof)
+		a = r.report(e, Fenced, "%s fenced %s", e.Node, method)
 	}
-	a.Cause, a.certainty = history.Cause(e.Fence.Proof), done
+	a.Cause, a.certainty = history.Cause(e.Fence.Method), done
 }
 
 func (r *reader) deviceStep(e *history.Event) {
 	d := e.Device
 	if r.steps[e.Node] == *d {
-		return // a CRM has recorded it as a slave, and again in its first status
+		return // a CRM has recorded it as a standby CRM, and again in its first status
 	}
 	r.steps[e.Node] = *d
 	if d.Step == ha.FenceAsking || d.Step == ha.FenceConfirming || d.Step == ha.FenceSwitchingOn {

@@ -12,9 +12,9 @@ import (
 func TestNodeRemovedDuringItsFencing(t *testing.T) {
 	deleted := sees("n1", "n3")
 	delete(deleted.View.Nodes, "n2")
-	fenced := history.Event{Kind: history.KindFence, Node: "n2", Fence: &history.Fence{Proof: "device"}}
+	fenced := history.Event{Kind: history.KindFence, Node: "n2", Fence: &history.Fence{Method: "device"}}
 	gone := history.Event{Kind: history.KindNode, Node: "n2", NodeChange: &history.NodeChange{From: ha.NodeUnknown, To: ha.NodeGone}}
-	lines := tellAll(
+	lines := renderAll(
 		on("n1/crm", 0, sees("n1", "n3")), on("n1/crm", 12, deleted), on("n1/crm", 117, fenced, gone),
 		on("n3/lrm", 0, sees("n1", "n3")), on("n3/lrm", 13, deleted), on("n3/lrm", 118, gone),
 	)
@@ -23,6 +23,6 @@ func TestNodeRemovedDuringItsFencing(t *testing.T) {
 
 func TestNodeInLocalMode(t *testing.T) {
 	local := history.Event{Kind: history.KindView, View: &history.View{Files: true, Quorate: true}}
-	lines := tellAll(on("n1/lrm", 0, sees("n1", "n2", "n3")), on("n1/lrm", 5, local))
+	lines := renderAll(on("n1/lrm", 0, sees("n1", "n2", "n3")), on("n1/lrm", 5, local))
 	require.Empty(t, texts(lines), "no node was removed")
 }

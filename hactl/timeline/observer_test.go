@@ -14,7 +14,7 @@ func TestAnLRMGoesOnWithTheRecordOfAnObserver(t *testing.T) {
 	}
 	observed := append(begins("n1/observer", 0), on("n1/observer", 100, history.Event{Kind: history.KindStop})...)
 	const first = "the record of n1 begins"
-	require.Equal(t, []string{first, "gap in the record of n1, from here on: its observer had stopped"}, texts(tellAll(observed)))
-	require.Equal(t, []string{first}, texts(tellAll(begins("n1/lrm", 95), observed)))
-	require.Equal(t, []string{first, "gap in the record of n1, of 50s: its observer had stopped"}, texts(tellAll(begins("n1/lrm", 150), observed)))
+	require.Equal(t, []string{first, "gap in the record of n1, from here on: its observer had stopped"}, texts(renderAll(observed)))
+	require.Equal(t, []string{first}, texts(renderAll(begins("n1/lrm", 95), observed)))
+	require.Equal(t, []string{first, "gap in the record of n1, of 50s: its observer had stopped"}, texts(renderAll(begins("n1/lrm", 150), observed)))
 }

@@ -113,7 +113,7 @@ func (r *reader) read(e *history.Event) {
 	case k == history.KindDecision && e.Reason != nil:
 		r.decided(e)
 	case (k == history.KindFence || k == history.KindTakeover) && e.Fence != nil:
-		r.proven(e)
+		r.lockBroken(e)
 	case k == history.KindAction && e.Action != nil:
 		r.acted(e)
 	case k == history.KindShutdown && e.Shutdown != nil:

@@ -77,11 +77,11 @@ func (r *reader) serviceChanged(e *history.Event) {
 	case from.Moving() && !goesOn && to.State != ha.Error && from.Target != "" && from.Target != to.Node:
 		a := r.service(e, MoveFailed, from.Target, "was not moved to %s, and stays on %s", from.Target, to.Node)
 		a.From = to.Node
-		a.Order = e.ServiceChange.FromUID
+		a.CommandUID = e.ServiceChange.FromUID
 	}
 	switch {
 	case to.Moving() && to.Target == to.Node: // the master found the guest already on the target
-	case to.Moving() && !goesOn, e.ServiceChange.OrdersMove():
+	case to.Moving() && !goesOn, e.ServiceChange.CommandsMove():
 		r.leaves(e)
 	case to.State == from.State && !arrived:
 	case to.State == ha.Error:
@@ -128,7 +128,7 @@ func (r *reader) arrived(e *history.Event) {
 	a.From, a.Cause = c.From.Node, history.CauseUnknown
 	switch {
 	case a.endsMove():
-		a.Order = c.FromUID
+		a.CommandUID = c.FromUID
 		a.certainty = inferred // the cause is copied from the beginning of the move
 	case found:
 		a.state(&history.Reason{Cause: history.CauseFound})
@@ -151,14 +151,14 @@ func (r *reader) leaves(e *history.Event) {
 	c := e.ServiceChange
 	a := r.service(e, Moving, c.To.Target, "moves")
 	a.From, a.detail = c.To.Node, c.To.Node
-	a.Order = c.ToUID
+	a.CommandUID = c.ToUID
 	if reason := r.reasonFor(e); reason != nil {
 		a.state(reason)
 		return
 	}
-	if c.OrdersMove() && !c.Again && c.From.State == c.To.State && c.From.Target == c.To.Target {
+	if c.CommandsMove() && !c.Again && c.From.State == c.To.State && c.From.Target == c.To.Target {
 		a.renews = c.FromUID
-		a.Cause = history.CauseUnknown // until linkOrders finds the first command
+		a.Cause = history.CauseUnknown // until linkCommands finds the first command
 		if r.by.Program() == history.CRM {
 			a.certainty = done
 		}
@@ -214,8 +214,8 @@ func (r *reader) comparePlaces(e *history.Event) {
 // status shows them.
 func (r *reader) acted(e *history.Event) {
 	act, node := e.Action, r.by.Node()
-	ok, move := act.Code == ha.ExitSuccess, history.Entry{State: act.Order}.Moving()
-	start, stop := act.Order == ha.Started, act.Order == ha.RequestStop || act.Order == ha.Stopped
+	ok, move := act.Code == ha.ExitSuccess, history.Entry{State: act.Command}.Moving()
+	start, stop := act.Command == ha.Started, act.Command == ha.RequestStop || act.Command == ha.Stopped
 	var a *account
 	switch {
 	case act.Remains != "":

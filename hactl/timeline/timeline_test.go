@@ -28,14 +28,14 @@ func on(by history.Source, seconds int, events ...history.Event) []history.Event
 	return events
 }
 
-func texts(lines []Line) (told []string) {
+func texts(lines []Line) (reported []string) {
 	for _, l := range lines {
-		told = append(told, l.Text)
+		reported = append(reported, l.Text)
 	}
-	return told
+	return reported
 }
 
-func tellAll(events ...[]history.Event) []Line { return Build(slices.Concat(events...)) }
+func renderAll(events ...[]history.Event) []Line { return Build(slices.Concat(events...)) }
 
 func changes(from, to history.Entry) history.Event {
 	return history.Event{Kind: history.KindService, SID: "vm:100", ServiceChange: &history.ServiceChange{From: from, To: to, Master: "n1"}}
@@ -61,12 +61,12 @@ var (
 )
 
 func TestANodeFencedTwiceWithinAMinuteShowsTwice(t *testing.T) {
-	proof := history.Event{Kind: history.KindFence, Node: "n2", Fence: &history.Fence{Proof: "device"}}
+	method := history.Event{Kind: history.KindFence, Node: "n2", Fence: &history.Fence{Method: "device"}}
 	over := history.Event{Kind: history.KindNode, Node: "n2", NodeChange: &history.NodeChange{From: ha.NodeFence, To: ha.NodeUnknown}}
-	require.Equal(t, []string{"n2 fenced by its fence device", "n2 fenced by its fence device"}, texts(tellAll(
-		on("n3/lrm", 1, over), on("n3/lrm", 21, over), on("n1/crm", 0, proof, over), on("n1/crm", 20, proof, over), on("n1/lrm", 2, over), on("n1/lrm", 22, over),
+	require.Equal(t, []string{"n2 fenced by its fence device", "n2 fenced by its fence device"}, texts(renderAll(
+		on("n3/lrm", 1, over), on("n3/lrm", 21, over), on("n1/crm", 0, method, over), on("n1/crm", 20, method, over), on("n1/lrm", 2, over), on("n1/lrm", 22, over),
 	)))
-	require.Equal(t, []string{"n2 fenced; the fencing method is not known"}, texts(tellAll(on("n3/lrm", 1, over), on("n1/lrm", 2, over))))
+	require.Equal(t, []string{"n2 fenced; the fencing method is not known"}, texts(renderAll(on("n3/lrm", 1, over), on("n1/lrm", 2, over))))
 }
 
 func TestAWrongClockTellsNothingTwice(t *testing.T) {
@@ -75,7 +75,7 @@ func TestAWrongClockTellsNothingTwice(t *testing.T) {
 	require.Equal(t, []string{
 		"the clock of n3 is 2h0m0s behind the time in the master's status, so its lines may be out of order",
 		"vm:100 migrates from n2 to n3, for balance",
-	}, texts(tellAll(on("n1/crm", 0, decides(history.CauseBalance), move), on("n3/lrm", -7200, move))))
+	}, texts(renderAll(on("n1/crm", 0, decides(history.CauseBalance), move), on("n3/lrm", -7200, move))))
 }
 
 func TestTheCauseOfAMove(t *testing.T) {
@@ -102,21 +102,21 @@ func TestTheCauseOfAMove(t *testing.T) {
 			on("n1/crm", 0, recovery), on("n3/crm", 200, decides(history.CauseFound), lostNode),
 		},
 		"vm:100 was probably recovered from n2 to n3": {on("n3/lrm", 60, history.Event{Kind: history.KindGuest, SID: "vm:100", Node: "n3"}, lostNode)},
-		// A person has moved it while the master waited for the lock.
+		// The administrator has moved it while the master waited for the lock.
 		"vm:100 is on n3 instead of n2; cause unknown": {
 			on("n3/lrm", 0, history.Event{Kind: history.KindGuest, SID: "vm:100", Node: "n3"}), on("n3/lrm", 60, lostNode),
 		},
 	} {
-		lines := tellAll(events...)
+		lines := renderAll(events...)
 		last := lines[len(lines)-1]
 		require.Equal(t, want, last.Text)
 		require.Equal(t, strings.Contains(want, "probably"), last.Probably, want)
 	}
 	elsewhere := history.Entry{State: ha.Migrate, Node: "n1", Target: "n2"}
-	told := texts(tellAll(on("n3/lrm", 0, asked), on("n3/lrm", 5, changes(history.Entry{State: ha.Started, Node: "n1"}, elsewhere)),
+	reported := texts(renderAll(on("n3/lrm", 0, asked), on("n3/lrm", 5, changes(history.Entry{State: ha.Started, Node: "n1"}, elsewhere)),
 		on("n3/lrm", 15, changes(elsewhere, onN2)), on("n3/lrm", 25, move)))
-	require.Equal(t, "vm:100 migrates from n2 to n3; cause unknown", told[len(told)-1], "another move has ended the command")
-	require.Empty(t, tellAll(on("n1/crm", 0, decides(history.CauseBalance))), "a decision that was never written")
+	require.Equal(t, "vm:100 migrates from n2 to n3; cause unknown", reported[len(reported)-1], "another move has ended the command")
+	require.Empty(t, renderAll(on("n1/crm", 0, decides(history.CauseBalance))), "a decision that was never written")
 }
 
 func TestMaintenanceIsNoCauseForAServiceThatRestedDuringIt(t *testing.T) {
@@ -126,7 +126,7 @@ func TestMaintenanceIsNoCauseForAServiceThatRestedDuringIt(t *testing.T) {
 	} {
 		move := changes(was, leaving)
 		move.ServiceChange.To.MaintenanceNode, move.ServiceChange.Host = "n2", ha.NodeMaintenance
-		require.Equal(t, want, tellAll(on("n3/lrm", 0, move))[0].Cause)
+		require.Equal(t, want, renderAll(on("n3/lrm", 0, move))[0].Cause)
 	}
 }
 
@@ -140,16 +140,16 @@ func TestAGapIsNamedAndFilled(t *testing.T) {
 	other := slices.Concat(on("n3/lrm", 0, starts, sees("n1", "n2", "n3")), on("n3/lrm", 200, changes(history.Entry{State: ha.Fence, Node: "n2"}, onN3)))
 	require.Equal(t, []string{
 		"gap in the record of n2, of 5m0s: it had no quorum", "vm:100 is on n3, and was on n2 before the gap; cause unknown",
-	}, texts(About(tellAll(cut), "vm:100")))
-	require.Equal(t, []string{"vm:100 was probably recovered from n2 to n3"}, texts(About(tellAll(cut, other), "vm:100")))
-	require.Contains(t, texts(tellAll(cut, other)), "gap in the record of n2, of 5m0s: it had no quorum; filled from n3")
-	require.Empty(t, About(tellAll(cut), "vm:999"))
+	}, texts(About(renderAll(cut), "vm:100")))
+	require.Equal(t, []string{"vm:100 was probably recovered from n2 to n3"}, texts(About(renderAll(cut, other), "vm:100")))
+	require.Contains(t, texts(renderAll(cut, other)), "gap in the record of n2, of 5m0s: it had no quorum; filled from n3")
+	require.Empty(t, About(renderAll(cut), "vm:999"))
 }
 
 func TestWhyNamesWhatMayHideALaterMove(t *testing.T) {
 	loss := history.Event{Kind: history.KindLoss, Loss: &history.Loss{Kind: history.LossDamaged, Events: 3, Since: noon(50), Detail: "lrm-1.rec, byte 80"}}
 	back := history.Entry{State: ha.Migrate, Node: "n3", Target: "n2"}
-	lines := tellAll(
+	lines := renderAll(
 		on("n3/lrm", 0, changes(onN2, leaving)), on("n3/lrm", 43, changes(leaving, onN3)), on("n3/lrm", 44, changes(onN3, back)),
 		on("n3/lrm", 45, changes(back, onN3)), on("n3/lrm", 60, loss),
 	)
@@ -163,17 +163,17 @@ func TestWhyNamesWhatMayHideALaterMove(t *testing.T) {
 func TestANodeThatShutsDownIsNotLost(t *testing.T) {
 	mode := history.Event{Kind: history.KindMode, Node: "n2", Mode: ha.ModeShutdown}
 	leaves := slices.Concat(on("n1/lrm", 0, sees("n1", "n2", "n3")), on("n1/lrm", 50, sees("n1", "n3")))
-	require.Equal(t, []string{"n2 lost"}, texts(tellAll(leaves)))
-	require.Equal(t, []string{"n2 has left, as it announced"}, texts(tellAll(leaves, on("n1/lrm", 51, mode))))
+	require.Equal(t, []string{"n2 lost"}, texts(renderAll(leaves)))
+	require.Equal(t, []string{"n2 has left, as it announced"}, texts(renderAll(leaves, on("n1/lrm", 51, mode))))
 	own := on("n2/lrm", 5, history.Event{Kind: history.KindShutdown, Shutdown: &history.Shutdown{Reboot: true, Policy: ha.PolicyMigrate}})
-	require.Equal(t, []string{"n2 reboots, with the shutdown policy 'migrate'", "n2 has left, as it announced"}, texts(tellAll(leaves, own, on("n1/lrm", 51, mode))))
+	require.Equal(t, []string{"n2 reboots, with the shutdown policy 'migrate'", "n2 has left, as it announced"}, texts(renderAll(leaves, own, on("n1/lrm", 51, mode))))
 }
 
 func TestEventsOfANewerRelease(t *testing.T) {
 	require.Equal(t, []string{`n1 has recorded an event that only a newer release knows: "weather"`, `vm:100 migrates from n2 to n3, with the cause "health"`},
-		texts(tellAll(on("n1/crm", 0, history.Event{Kind: "weather"}, decides("health"), changes(onN2, leaving)))))
+		texts(renderAll(on("n1/crm", 0, history.Event{Kind: "weather"}, decides("health"), changes(onN2, leaving)))))
 	for _, kind := range history.Kinds {
-		require.NotPanics(t, func() { tellAll(on("n1/lrm", 0, history.Event{Kind: kind}, history.Event{Kind: kind})) }, "without its part")
+		require.NotPanics(t, func() { renderAll(on("n1/lrm", 0, history.Event{Kind: kind}, history.Event{Kind: kind})) }, "without its part")
 	}
 }
 
@@ -202,7 +202,7 @@ func FuzzTell(f *testing.F) {
 
 func TestADaemonThatStoodStillTellsNothingAsNew(t *testing.T) {
 	pause := history.Event{Kind: history.KindLoss, Loss: &history.Loss{Kind: history.LossPaused, Since: noon(10)}}
-	require.Equal(t, []string{"gap in the record of n3, of 1m50s: its LRM stood still; filled from n1", "n2 lost"}, texts(tellAll(
+	require.Equal(t, []string{"gap in the record of n3, of 1m50s: its LRM stood still; filled from n1", "n2 lost"}, texts(renderAll(
 		on("n1/lrm", 0, sees("n1", "n2", "n3")), on("n1/lrm", 20, sees("n1", "n3")),
 		on("n3/lrm", 0, sees("n1", "n2", "n3")), on("n3/lrm", 120, pause, sees("n1", "n3")),
 	)))
@@ -248,8 +248,8 @@ func TestTheRulesTellWhyAPerlMasterMoves(t *testing.T) {
 		move := changes(onN2, leaving)
 		move.ServiceChange.Resource = map[string]string{"state": "started"}
 		maps.Copy(move.ServiceChange.Resource, test.resource)
-		told := texts(tellAll(on("n3/lrm", 0, test.before...), on("n3/lrm", 5, rules, move)))
-		require.Equal(t, "vm:100 migrates from n2 to n3"+test.want, told[len(told)-1], name)
+		reported := texts(renderAll(on("n3/lrm", 0, test.before...), on("n3/lrm", 5, rules, move)))
+		require.Equal(t, "vm:100 migrates from n2 to n3"+test.want, reported[len(reported)-1], name)
 	}
 }
 
@@ -257,9 +257,9 @@ func TestTheRulesTellWhyAPerlMasterMoves(t *testing.T) {
 func TestARecoveryWithinOneRound(t *testing.T) {
 	move := changes(onN2, onN3)
 	move.Stamp, move.ServiceChange.Host, move.ServiceChange.ByLock = ha.Epoch(noon(0)/second), ha.NodeUnknown, true
-	require.Equal(t, []string{"n2 was probably fenced by its lock, which was free", "vm:100 was probably recovered from n2 to n3"}, texts(tellAll(on("n3/lrm", 0, move))))
+	require.Equal(t, []string{"n2 was probably fenced by its lock, which was free", "vm:100 was probably recovered from n2 to n3"}, texts(renderAll(on("n3/lrm", 0, move))))
 	require.Equal(t, []string{"n1 is the master", "vm:100 is on n3 instead of n2; cause unknown"},
-		texts(tellAll(on("n3/lrm", 0, history.Event{Kind: history.KindMaster, Node: "n1", Stamp: move.Stamp}, move))))
+		texts(renderAll(on("n3/lrm", 0, history.Event{Kind: history.KindMaster, Node: "n1", Stamp: move.Stamp}, move))))
 }
 
 func TestAMoveThatFailsAndIsOrderedAgainInOneRound(t *testing.T) {
@@ -269,7 +269,7 @@ func TestAMoveThatFailsAndIsOrderedAgainInOneRound(t *testing.T) {
 	again.ServiceChange.Again = true
 	require.Equal(t, []string{
 		"vm:100 migrates from n2 to n3, probably by a command", "vm:100 was not moved to n3, and stays on n2", "vm:100 migrates from n2 to n3; cause unknown",
-	}, texts(tellAll(on("n3/lrm", 0, changes(waiting, leaving)), on("n3/lrm", 5, changes(leaving, queued)), on("n3/lrm", 10, again))))
+	}, texts(renderAll(on("n3/lrm", 0, changes(waiting, leaving)), on("n3/lrm", 5, changes(leaving, queued)), on("n3/lrm", 10, again))))
 }
 
 // When a whole cluster boots, no node sees another join.
@@ -279,10 +279,10 @@ func TestAnAnnouncementIsForOneShutdown(t *testing.T) {
 	lostAt := func(seconds int) []history.Event {
 		return slices.Concat(on("n1/lrm", 220, sees("n1", "n2", "n3")), on("n1/lrm", seconds, sees("n1", "n3")))
 	}
-	require.Contains(t, texts(tellAll(own, back, lostAt(600))), "n2 lost", "it has had quorum since")
-	require.Contains(t, texts(tellAll(own, lostAt(86400))), "n2 lost", "a day later")
+	require.Contains(t, texts(renderAll(own, back, lostAt(600))), "n2 lost", "it has had quorum since")
+	require.Contains(t, texts(renderAll(own, lostAt(86400))), "n2 lost", "a day later")
 	later := on("n1/lrm", 86400, history.Event{Kind: history.KindMode, Node: "n2", Mode: ha.ModeShutdown})
-	require.Equal(t, []string{"n2 lost", "n2 shuts down"}, texts(tellAll(lostAt(600), later)))
+	require.Equal(t, []string{"n2 lost", "n2 shuts down"}, texts(renderAll(lostAt(600), later)))
 }
 
 func TestAMoveNamesTheNodesThatWerePassedOver(t *testing.T) {

@@ -37,8 +37,8 @@ func (m *master) execute(plan *decide.Plan) (results decide.Results) {
 		m.applyEffect(effect)
 	}
 	plan.AssignUIDs(func(ha.ServiceState) string {
-		m.orders++
-		return fmt.Sprintf("whatif-%d-%d", m.now, m.orders)
+		m.issued++
+		return fmt.Sprintf("whatif-%d-%d", m.now, m.issued)
 	})
 	for _, request := range plan.Fencing {
 		verdict := m.term.Start(request, m.fencingView(plan.Status), m.clock).Run(m.executeFencing)

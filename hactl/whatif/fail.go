@@ -33,17 +33,17 @@ func (s *Snapshot) Fail(nodes ...string) (*Report, error) {
 		return nil, err
 	}
 	w := newWorld(s)
-	var proven ha.Epoch // seconds until fencing is confirmed for all failed nodes
+	var confirmed ha.Epoch // seconds until fencing is confirmed for all failed nodes
 	for _, node := range r.Failed {
 		if e := rationale.EstimateFencing(&s.fenceConfig, s.status, s.lrms[node], node); e != nil && r.Quorate {
-			r.Fencing, proven = append(r.Fencing, *e), max(proven, cmp.Or(e.Seconds, ha.LockLifetime))
+			r.Fencing, confirmed = append(r.Fencing, *e), max(confirmed, cmp.Or(e.Seconds, ha.LockLifetime))
 		}
 	}
 	for _, node := range r.Failed {
 		w.down[node] = true
 	}
 	if r.Quorate {
-		took, err := w.run(cmp.Or(proven, ha.LockLifetime))
+		took, err := w.run(cmp.Or(confirmed, ha.LockLifetime))
 		if err != nil {
 			return nil, err
 		}

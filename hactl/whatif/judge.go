@@ -120,7 +120,7 @@ func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 		text := "cannot be recovered: no other node is allowed" + byReason(c.Blocked)
 		j.Problems = append(j.Problems, Problem{Kind: NoNode, SID: c.SID, Text: text, Bound: j.isBound(c)})
 	case c.To == "":
-		j.note(NoProof, c.SID, after.Node, strings.Join(c.Blocked, "; "))
+		j.note(NeedsConfirmation, c.SID, after.Node, strings.Join(c.Blocked, "; "))
 	case hindered && c.Lost:
 		j.note(CannotStart, c.SID, o.node, fmt.Sprintf("cannot start on %s: %s", o.node, why))
 	case hindered && c.From == c.To:
@@ -182,7 +182,7 @@ func (j *judgement) blocked(sid ha.SID, s *ha.ServiceStatus) (blocked []string) 
 		return []string{"HA is disarmed"}
 	case j.status.ServiceStatus[sid] == nil || s.Raw != nil:
 		return []string{"the master does not manage it"}
-	case s.State == ha.Freeze && !j.status.WaitsForProof(sid):
+	case s.State == ha.Freeze && !j.status.AwaitsConfirmation(sid):
 		return []string{fmt.Sprintf("frozen: it waits for the LRM of %s, or for '%s'", s.Node, ha.ConfirmCommand(s.Node))}
 	case s.State != ha.Recovery && !j.isUp(s.Node):
 		why := cmp.Or(j.fenceConfig.SplitBrainRisk(j.remaining()), "it may run without an active watchdog, so its node may not have been reset")

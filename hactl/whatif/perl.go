@@ -27,21 +27,21 @@ func (w *world) staysPlain() bool { return w.fenceConfig.OnlyPerl || w.isUp(w.pl
 
 // switched returns the snapshot after all nodes have switched to pve-ha-go.
 func (s *Snapshot) switched() *Snapshot {
-	ours, key := *s, ha.PromiseKey(ha.DefaultTimeouts)
-	ours.plainMaster, ours.fenceConfig.OnlyPerl, ours.status, ours.lrms = "", false, s.status.Clone(), map[string]*ha.LRMStatus{}
-	fence.AdoptProtection(ours.status, &nodestate.View{Members: s.members, LRMs: s.lrms})
-	ours.status.Promise, ours.status.Watchdog = key, ha.DefaultTimeouts
+	native, key := *s, ha.LegacyTimeoutKey(ha.DefaultTimeouts)
+	native.plainMaster, native.fenceConfig.OnlyPerl, native.status, native.lrms = "", false, s.status.Clone(), map[string]*ha.LRMStatus{}
+	fence.AdoptProtection(native.status, &nodestate.View{Members: s.members, LRMs: s.lrms})
+	native.status.Promise, native.status.Watchdog = key, ha.DefaultTimeouts
 	for node, lrm := range s.lrms {
-		ours.lrms[node] = new(*lrm)
-		ours.lrms[node].Promise, ours.lrms[node].Watchdog = key, ha.DefaultTimeouts
+		native.lrms[node] = new(*lrm)
+		native.lrms[node].Promise, native.lrms[node].Watchdog = key, ha.DefaultTimeouts
 	}
-	return &ours
+	return &native
 }
 
 // byPerl adjusts the duration in a failure report for a Perl master, and notes where pve-ha-go
 // would do better.
 func (s *Snapshot) byPerl(r *Report) error {
-	ours, err := s.switched().Fail(r.Failed...)
+	native, err := s.switched().Fail(r.Failed...)
 	if err != nil || len(r.Services) == 0 {
 		return err
 	}
@@ -49,13 +49,13 @@ func (s *Snapshot) byPerl(r *Report) error {
 	troubled := func(r *Report, sid ha.SID) bool {
 		return slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.SID == sid && (p.Kind.Fatal() || p.Kind == Detour) })
 	}
-	for _, c := range ours.Services {
-		if troubled(r, c.SID) && !troubled(ours, c.SID) && !c.Lost {
+	for _, c := range native.Services {
+		if troubled(r, c.SID) && !troubled(native, c.SID) && !c.Lost {
 			r.note(Better, c.SID, c.To, "only a master of pve-ha-go would choose "+c.To+", where it can start")
 		}
 	}
-	if ours.Survived() && ours.Seconds < r.Seconds {
-		r.note(Better, "", "", fmt.Sprintf("with pve-ha-go on all nodes, the recovery would be over after %d s", ours.Seconds))
+	if native.Survived() && native.Seconds < r.Seconds {
+		r.note(Better, "", "", fmt.Sprintf("with pve-ha-go on all nodes, the recovery would be over after %d s", native.Seconds))
 	}
 	return nil
 }

@@ -70,19 +70,19 @@ type Kind string
 
 // The fatal kinds, which mean that the cluster does not survive the event.
 const (
-	NoQuorum    Kind = "no-quorum"
-	NoMaster    Kind = "no-master"
-	Disarmed    Kind = "disarmed"
-	NoNode      Kind = "no-node"      // rules and node states leave no node for the service
-	NoProof     Kind = "no-proof"     // only the administrator can confirm that the guest has stopped
-	CannotStart Kind = "cannot-start" // the chosen node lacks something that the guest needs
-	CannotMove  Kind = "cannot-move"  // the move would fail, so the guest stays where it is
-	NoStorage   Kind = "no-storage"   // the guest's storage fails together with the node
-	AtRisk      Kind = "at-risk"      // the configuration suggests that the start or the data is at risk on the new node
-	Interrupted Kind = "interrupted"  // the guest is down while its node reboots
-	Memory      Kind = "memory"
-	Conflict    Kind = "conflict" // a rule would no longer be applied after the change
-	Exposed     Kind = "exposed"  // after a change, the loss of a node is worse than before
+	NoQuorum          Kind = "no-quorum"
+	NoMaster          Kind = "no-master"
+	Disarmed          Kind = "disarmed"
+	NoNode            Kind = "no-node"      // rules and node states leave no node for the service
+	NeedsConfirmation Kind = "no-proof"     // only the administrator can confirm that the guest has stopped
+	CannotStart       Kind = "cannot-start" // the chosen node lacks something that the guest needs
+	CannotMove        Kind = "cannot-move"  // the move would fail, so the guest stays where it is
+	NoStorage         Kind = "no-storage"   // the guest's storage fails together with the node
+	AtRisk            Kind = "at-risk"      // the configuration suggests that the start or the data is at risk on the new node
+	Interrupted       Kind = "interrupted"  // the guest is down while its node reboots
+	Memory            Kind = "memory"
+	Conflict          Kind = "conflict" // a rule would no longer be applied after the change
+	Exposed           Kind = "exposed"  // after a change, the loss of a node is worse than before
 )
 
 // The other kinds.

@@ -35,14 +35,14 @@ type master struct {
 	pace     ha.Pace
 	memory   decide.Memory
 	commands string   // for the next round
-	orders   int      // the number of commands issued, for generating UIDs
+	issued   int      // the number of commands issued, for generating UIDs
 	changed  ha.Epoch // when the last round began in which a service changed its state; 0: never
 }
 
 // run simulates a master until nothing changes any more, and returns how many seconds that takes.
 // The wait for the fencing of lost nodes is skipped; the argument proven gives its duration in
 // seconds.
-func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
+func (w *world) run(confirmed ha.Epoch) (ha.Epoch, error) {
 	if w.status.Extra["disarm"] != nil { // no pve-ha-go master would take over
 		return 0, nil
 	}
@@ -79,7 +79,7 @@ func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
 	if m.changed == before {
 		return max(m.changed-w.now, 0), nil
 	}
-	return proven + fencingRound + max(took, 0), nil
+	return confirmed + fencingRound + max(took, 0), nil
 }
 
 // settle runs at least the given number of rounds, and continues until a round changes nothing or
@@ -143,7 +143,7 @@ func (w *world) waitsForLostNode() bool {
 
 func (w *world) longestSelfFenceTimeout() (longest ha.Timeouts) {
 	for _, lrm := range w.lrms {
-		if t := lrm.Promised(); t.Promise() > longest.Promise() {
+		if t := lrm.PublishedTimeouts(); t.SelfFenceTimeout() > longest.SelfFenceTimeout() {
 			longest = t
 		}
 	}

@@ -222,7 +222,7 @@ func TestFailOfANodeWithStoppedServices(t *testing.T) {
 	require.Empty(t, r.Services)
 }
 
-// exposed is a cluster in which vm:103 is not guarded.
+// exposed is a cluster in which vm:103 is not protected.
 type exposed struct {
 	whatif.Source
 	devices    string

@@ -13,21 +13,21 @@ import (
 // kind describes a type of guest.
 type kind struct {
 	serviceType string // "vm" of "vm:100"
-	folder      string // of the configuration, below nodes/NODE
+	dir         string // of the configuration, below nodes/NODE
 	section     *regexp.Regexp
 }
 
 // kinds are the types of services that have guests.
 var kinds = []kind{
 	// In the configuration of a VM, every line in brackets begins a section.
-	{serviceType: "vm", folder: "qemu-server", section: regexp.MustCompile(`^\[[^\]]*\]\s*$`)},
+	{serviceType: "vm", dir: "qemu-server", section: regexp.MustCompile(`^\[[^\]]*\]\s*$`)},
 	// In that of a container, only certain names do. Other lines in brackets belong to
 	// the section before them.
-	{serviceType: "ct", folder: "lxc", section: regexp.MustCompile(`(?i)^\[(pve:pending|[a-z][a-z0-9_-]+)\]\s*$`)},
+	{serviceType: "ct", dir: "lxc", section: regexp.MustCompile(`(?i)^\[(pve:pending|[a-z][a-z0-9_-]+)\]\s*$`)},
 }
 
 // unitKind is for units and addresses. They are no guests, but have a file that tells their owner. That is empty.
-var unitKind = kind{serviceType: ha.UnitType, folder: "units", section: kinds[0].section}
+var unitKind = kind{serviceType: ha.UnitType, dir: "units", section: kinds[0].section}
 
 func kindOf(serviceType string) (kind, error) {
 	if serviceType == ha.UnitType || serviceType == ha.AddressType {
@@ -58,5 +58,5 @@ func ConfigName(sid ha.SID, node string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("nodes/%s/%s/%s.conf", node, k.folder, strings.ReplaceAll(sid.Name(), "/", "+")), nil
+	return fmt.Sprintf("nodes/%s/%s/%s.conf", node, k.dir, strings.ReplaceAll(sid.Name(), "/", "+")), nil
 }

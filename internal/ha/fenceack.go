@@ -4,9 +4,9 @@ package ha
 // node. Without an acknowledgement, the master must assume that the LRM has updated its watchdog
 // again.
 type FenceAck struct {
-	// Order is the UID of a service in state fence. It ties the acknowledgement to one fencing
+	// Command is the UID of a service in state fence. It ties the acknowledgement to one fencing
 	// operation.
-	Order string `json:"order"`
+	Command string `json:"order"`
 	// ResetIn is the number of seconds within which the watchdog resets the node. Zero means that
 	// the guests are already gone, because the node has rebooted or has stopped them to avoid a
 	// reset.

@@ -12,15 +12,15 @@ type Verdict string
 
 // The verdicts. Only [VerdictDead] leads to a restart.
 const (
-	VerdictWell     Verdict = "well"     // its agent answers, or its command succeeds
-	VerdictUnproven Verdict = "unproven" // it runs but has never answered, so silence is not a failure
-	VerdictHeld     Verdict = "held"     // it is paused, locked, frozen or replicated
-	VerdictSilent   Verdict = "silent"   // it had answered, and does not now
-	VerdictUnsure   Verdict = "unsure"   // it seems dead, but may be frozen
-	VerdictIOError  Verdict = "io-error" // QEMU has paused it for an error of its storage
-	VerdictDead     Verdict = "dead"
-	VerdictLimit    Verdict = "limit"   // it is dead, and was restarted as often as its policy allows
-	VerdictUnknown  Verdict = "unknown" // it cannot be examined
+	VerdictWell        Verdict = "well"     // its agent answers, or its command succeeds
+	VerdictUnconfirmed Verdict = "unproven" // it runs but has never answered, so silence is not a failure
+	VerdictHeld        Verdict = "held"     // it is paused, locked, frozen or replicated
+	VerdictSilent      Verdict = "silent"   // it had answered, and does not now
+	VerdictUnsure      Verdict = "unsure"   // it seems dead, but may be frozen
+	VerdictIOError     Verdict = "io-error" // QEMU has paused it for an error of its storage
+	VerdictDead        Verdict = "dead"
+	VerdictLimit       Verdict = "limit"   // it is dead, and was restarted as often as its policy allows
+	VerdictUnknown     Verdict = "unknown" // it cannot be examined
 )
 
 // GuestHealth is what an LRM publishes about a guest with a health policy. It changes only when the
@@ -68,7 +68,7 @@ func (h GuestHealth) Describe(now Epoch) string {
 		text = "not checked now"
 	case VerdictWell:
 		text = "well"
-	case VerdictUnproven:
+	case VerdictUnconfirmed:
 		text = "running"
 	case VerdictHeld:
 		text = "left alone"

@@ -20,7 +20,7 @@ type ManagerStatus struct {
 	// 5.2.0.
 	Imbalance *float64
 	// Promise is zero if the master goes by the lock alone, or has released its own. Watchdog is
-	// read with [ManagerStatus.Promised].
+	// read with [ManagerStatus.PublishedTimeouts].
 	Promise  Epoch
 	Watchdog Timeouts
 	// Fencing has a record for each node whose fence devices were used. A master of the

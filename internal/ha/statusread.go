@@ -128,13 +128,13 @@ func (p *statusParser) managerKey(m *ManagerStatus, key string) bool {
 	case "imbalance":
 		p.imbalance(m, key)
 	case "promise":
-		m.Promise = p.promise()
+		m.Promise = p.legacyTimeout()
 		return false
 	case "watchdog":
 		m.Watchdog = p.watchdog()
 		return false
 	case "proofs":
-		m.Proofs = p.proofs()
+		m.Proofs = p.masterRecords()
 		return false
 	case "fenced":
 		m.Fenced = ownMap[string, Fenced](p, key)
@@ -162,8 +162,8 @@ func (p *statusParser) imbalance(m *ManagerStatus, key string) {
 	}
 }
 
-// promise reads a self-fencing timeout in seconds. Any other value counts as missing.
-func (p *statusParser) promise() (seconds Epoch) {
+// legacyTimeout reads a self-fencing timeout in seconds. Any other value counts as missing.
+func (p *statusParser) legacyTimeout() (seconds Epoch) {
 	if p.Attempt(func() { seconds = Epoch(p.Int("a time in seconds")) }) != nil {
 		return 0
 	}
@@ -181,20 +181,20 @@ func (p *statusParser) fenceRecords() (records map[string]FenceRecord) {
 	return records
 }
 
-// proofs reads the key "proofs". A value of an unknown form is treated as missing.
-func (p *statusParser) proofs() (proofs *Proofs) {
+// masterRecords reads the key "proofs". A value of an unknown form is treated as missing.
+func (p *statusParser) masterRecords() (records *Proofs) {
 	var raw map[string]json.RawMessage
 	p.Extra(&raw, "proofs")
-	if json.Unmarshal(raw["proofs"], &proofs) != nil || proofs == nil {
+	if json.Unmarshal(raw["proofs"], &records) != nil || records == nil {
 		return nil
 	}
-	if len(proofs.Confirmed) == 0 {
-		proofs.Confirmed = nil
+	if len(records.Confirmed) == 0 {
+		records.Confirmed = nil
 	}
-	if len(proofs.Waiting) == 0 {
-		proofs.Waiting = nil
+	if len(records.Waiting) == 0 {
+		records.Waiting = nil
 	}
-	return proofs
+	return records
 }
 
 func (p *statusParser) nodeStatus(what string) map[string]NodeState {
@@ -268,7 +268,7 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	case "mode":
 		l.Mode = LRMMode(field(p, &l.Extra, key, "a mode of the LRM", p.Scalar))
 	case "promise":
-		l.Promise = p.promise()
+		l.Promise = p.legacyTimeout()
 		return false
 	case "watchdog":
 		l.Watchdog = p.watchdog()

@@ -59,10 +59,15 @@ func (t Timeouts) FeedLimit() Epoch { return max(t.Grace, minFeedLimit) }
 // Period returns the time between two refreshes of a lock.
 func (t Timeouts) Period() Epoch { return t.Client / refreshesPerTimeout }
 
-// Promise returns the self-fencing timeout: the longest time from the start of a node's last
+// SelfFenceTimeout returns the longest time from the start of a node's last
 // successful lock refresh until its reset. Other nodes may not have seen that refresh, but no
 // refresh succeeds after they have seen the node leave, so they count from then.
-func (t Timeouts) Promise() Epoch { return t.FeedLimit() + t.Client + t.Device + resetSlack }
+func (t Timeouts) SelfFenceTimeout() Epoch { return t.FeedLimit() + t.Client + t.Device + resetSlack }
+
+// Promise is the former name of [Timeouts.SelfFenceTimeout]. The API of package watchdogmux includes it.
+//
+// Deprecated: Use SelfFenceTimeout.
+func (t Timeouts) Promise() Epoch { return t.SelfFenceTimeout() }
 
 // Outlasts reports whether a node survives if it cannot refresh its lock for so long.
 func (t Timeouts) Outlasts(hang time.Duration) bool {
@@ -108,7 +113,7 @@ func (t Timeouts) FitGrace(hang time.Duration) Timeouts {
 // worst case: the last refresh succeeded only on this node, and the client has the longest timeout.
 func (t Timeouts) LockOverrun() Epoch {
 	t.Client = DefaultClientTimeout
-	return max(0, t.Period()+t.Promise()-lockBudget)
+	return max(0, t.Period()+t.SelfFenceTimeout()-lockBudget)
 }
 
 // FitLock shortens the grace period by [Timeouts.LockOverrun], to compensate for a slow watchdog

@@ -91,8 +91,8 @@ func (m *ManagerStatus) WithWaits(waits map[SID]Wait) *ManagerStatus {
 	if m.Proofs == nil {
 		return m
 	}
-	status, proofs := *m, *m.Proofs
-	proofs.Waits = waits
-	status.Proofs = &proofs
+	status, records := *m, *m.Proofs
+	records.Waits = waits
+	status.Proofs = &records
 	return &status
 }

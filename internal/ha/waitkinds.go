@@ -35,7 +35,7 @@ const (
 	WaitFencing       WaitKind = "fencing"        // its node is lost
 	WaitFenceLock     WaitKind = "fence-lock"     // the lost node's lock takes longer to expire than expected
 	WaitFenceDevice   WaitKind = "fence-device"   // the lost node's fence agent takes longer than expected
-	WaitProof         WaitKind = "proof"          // its node is lost, and the guest is not watchdog-protected
+	WaitConfirmation  WaitKind = "proof"          // its node is lost, and the guest is not watchdog-protected
 	WaitStalled       WaitKind = "stalled"        // its node has booted and is a member, but its LRM does not work
 	WaitRecoveryNode  WaitKind = "recovery-node"  // no node can take it
 	WaitRecoveryError WaitKind = "recovery-error" // its configuration could not be moved
@@ -157,7 +157,7 @@ var waitTexts = map[WaitKind]waitText{
 		remedy:     "See 'ha-manager fence status'. If the node is off, run {confirm}",
 		ownMessage: true,
 	},
-	WaitProof: {
+	WaitConfirmation: {
 		reason:     "for proof that {nodes} is off",
 		remedy:     returnOrConfirm,
 		ownMessage: true,

@@ -19,7 +19,7 @@ type Difference struct {
 	Subject string `json:"subject"`
 	Before  string `json:"before"`
 	Perl    string `json:"perl"`
-	Ours    string `json:"ours"`
+	Native  string `json:"ours"`
 	// Kind and Why are "" for a difference of no listed kind.
 	Kind string `json:"kind,omitempty"`
 	Why  string `json:"why,omitempty"`
@@ -30,14 +30,14 @@ type Recovery struct {
 	Node string   `json:"node"`
 	SIDs []ha.SID `json:"resources"`
 	Perl ha.Epoch `json:"perl_seconds"`
-	// Ours is the estimated recovery time if all nodes ran pve-ha-go.
-	Ours ha.Epoch `json:"our_seconds"`
-	// OursAtMost is the estimate for the case that a node that rebooted had been cut off rather
+	// Native is the estimated recovery time if all nodes ran pve-ha-go.
+	Native ha.Epoch `json:"our_seconds"`
+	// NativeAtMost is the estimate for the case that a node that rebooted had been cut off rather
 	// than crashed. Release 0.18 does not record it.
-	OursAtMost ha.Epoch `json:"our_seconds_at_most,omitempty"`
-	// Proof is the fencing method that a pve-ha-go master would have used. It is "" if the node
+	NativeAtMost ha.Epoch `json:"our_seconds_at_most,omitempty"`
+	// Method is the fencing method that a pve-ha-go master would have used. It is "" if the node
 	// would have restarted the guests itself.
-	Proof string `json:"our_proof,omitempty"`
+	Method string `json:"our_proof,omitempty"`
 	// Restarted means that the Perl stack has started the guests on the same node again.
 	Restarted bool `json:"restarted,omitempty"`
 	// SinceQuorum means that the times count from when the observer's node got quorum.
@@ -64,7 +64,7 @@ type InterventionCause string
 
 // The causes.
 const (
-	Unguarded   InterventionCause = "unguarded"    // a guest may have run without a watchdog
+	Unprotected InterventionCause = "unguarded"    // a guest may have run without a watchdog
 	TwoQuorums  InterventionCause = "two-quorums"  // the lost node may have had quorum too
 	AbsentNodes InterventionCause = "node-awaited" // offline nodes may have had newer files
 )

@@ -63,17 +63,17 @@ type Passed struct {
 
 // Fence records how the fencing of a node was confirmed.
 type Fence struct {
-	Proof string `json:"proof"` // a fence.Method
+	Method string `json:"proof"` // a fence.Method
 }
 
 // Action is the result of a command that an LRM executed for a guest.
 type Action struct {
-	Order  ha.ServiceState `json:"order"`
-	Target string          `json:"target,omitempty"`
-	Code   ha.ExitCode     `json:"code"`
-	Lock   string          `json:"lock,omitempty"`  // of the guest, if that prevented the command
-	Again  bool            `json:"again,omitempty"` // a restart of a guest that had been running
-	Own    bool            `json:"own,omitempty"`   // issued by the LRM itself because its node is shutting down
+	Command ha.ServiceState `json:"order"`
+	Target  string          `json:"target,omitempty"`
+	Code    ha.ExitCode     `json:"code"`
+	Lock    string          `json:"lock,omitempty"`  // of the guest, if that prevented the command
+	Again   bool            `json:"again,omitempty"` // a restart of a guest that had been running
+	Own     bool            `json:"own,omitempty"`   // issued by the LRM itself because its node is shutting down
 	// Remains says why the service could still write after its stop, if that prevented the command.
 	Remains string `json:"remains,omitempty"`
 }

@@ -53,8 +53,8 @@ type ServiceChange struct {
 	Resource map[string]string `json:"resource,omitempty"`
 }
 
-// OrdersMove reports whether To is a move with a UID that From does not have.
-func (c *ServiceChange) OrdersMove() bool { return c.To.Moving() && c.ToUID != c.FromUID }
+// CommandsMove reports whether To is a move with a UID that From does not have.
+func (c *ServiceChange) CommandsMove() bool { return c.To.Moving() && c.ToUID != c.FromUID }
 
 // Rules holds the placement rules and the node states to which they were applied.
 type Rules struct {

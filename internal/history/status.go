@@ -31,7 +31,7 @@ func Changes(before, after *ha.ManagerStatus) []Event {
 	}
 	armed := before.Disarm != nil && after.Disarm == nil
 	byLock := after.Proofs == nil && after.Promise == 0
-	was, is := proofsOf(before), proofsOf(after)
+	was, is := masterRecordsOf(before), masterRecordsOf(after)
 	for _, node := range differing(was.Confirmed, is.Confirmed) {
 		if c, given := is.Confirmed[node]; given {
 			events = append(events, Event{Kind: KindConfirm, Node: node, Confirmation: &c})
@@ -52,7 +52,7 @@ func Changes(before, after *ha.ManagerStatus) []Event {
 			continue // HA was armed and disarmed again, which has only renewed the UID
 		}
 		change.Master = after.MasterNode
-		change.Again = !armed && change.From.Moving() && change.OrdersMove() // arming renews all commands
+		change.Again = !armed && change.From.Moving() && change.CommandsMove() // arming renews all commands
 		if host := after.NodeStatus[change.From.Node]; host != ha.NodeOnline {
 			change.Host, change.ByLock = host, byLock
 		}
@@ -102,7 +102,7 @@ func disarmOf(status *ha.ManagerStatus) Disarm {
 	return Disarm{State: status.Disarm.State, Mode: status.Disarm.Mode}
 }
 
-func proofsOf(status *ha.ManagerStatus) ha.Proofs {
+func masterRecordsOf(status *ha.ManagerStatus) ha.Proofs {
 	if status.Proofs == nil {
 		return ha.Proofs{}
 	}

@@ -107,7 +107,7 @@ func (l *Lease) Fed() (at, timeout ha.Epoch, armed bool) {
 
 // ResetBy returns when the node is reset at the latest, if the open watchdog is not updated again.
 func (l *Lease) ResetBy() ha.Epoch {
-	return l.lastUpdate() + l.timeouts.Promise() - l.timeouts.FeedLimit()
+	return l.lastUpdate() + l.timeouts.SelfFenceTimeout() - l.timeouts.FeedLimit()
 }
 
 // lastUpdate returns when the open watchdog was last updated, or may have been.
@@ -128,9 +128,9 @@ func (l *Lease) expired() bool {
 // Lapsed reports whether the last refresh within a round has failed.
 func (l *Lease) Lapsed() bool { return l.lapsed }
 
-// Promise returns the self-fencing timeouts that the daemon may publish. They are zero if no
+// PublishedTimeouts returns the self-fencing timeouts that the daemon may publish. They are zero if no
 // watchdog is open, or the multiplexer has not reported its timeouts.
-func (l *Lease) Promise() ha.Timeouts {
+func (l *Lease) PublishedTimeouts() ha.Timeouts {
 	if !l.negotiated {
 		return ha.Timeouts{}
 	}
@@ -215,7 +215,7 @@ func (l *Lease) refresh(begin ha.Epoch) bool {
 // stack would not notice. The caller therefore repeats such a refresh. A node that cannot send does
 // not get the corosync token again, so its second refresh fails.
 func (l *Lease) mustBeSeen(begin ha.Epoch) bool {
-	return l.cfg.Grace > 0 && l.kept && l.Armed() && begin+l.timeouts.Promise() > l.refreshed+ha.LockLifetime
+	return l.cfg.Grace > 0 && l.kept && l.Armed() && begin+l.timeouts.SelfFenceTimeout() > l.refreshed+ha.LockLifetime
 }
 
 // Progress refreshes the lock and updates the watchdog within a long round. A round calls

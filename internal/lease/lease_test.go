@@ -26,7 +26,7 @@ const period = 10
 type world struct {
 	*rand.Rand
 	now       ha.Epoch
-	calm      bool     // everything works at once
+	steady    bool     // everything works at once
 	refreshed ha.Epoch // when the server heard of the last refresh
 	armed     bool
 	fed       ha.Epoch
@@ -57,7 +57,7 @@ func (w *world) pass(d ha.Epoch) {
 // dawdle lets a call take a random time.
 func (w *world) dawdle() {
 	switch {
-	case w.calm:
+	case w.steady:
 	case w.IntN(20) == 0:
 		w.pass(ha.Epoch(w.IntN(150)))
 	case w.IntN(4) == 0:
@@ -67,7 +67,7 @@ func (w *world) dawdle() {
 
 func (w *world) refresh() bool {
 	w.dawdle()
-	if !w.calm && w.IntN(3) == 0 {
+	if !w.steady && w.IntN(3) == 0 {
 		return false
 	}
 	w.refreshed = w.now
@@ -81,7 +81,7 @@ func (w *world) feed() {
 }
 
 func (w *world) OpenWatchdog() (ha.Watchdog, error) {
-	if !w.calm && w.IntN(5) == 0 {
+	if !w.steady && w.IntN(5) == 0 {
 		return nil, errors.New("no watchdog")
 	}
 	w.armed = true
@@ -92,7 +92,7 @@ func (w *world) OpenWatchdog() (ha.Watchdog, error) {
 type watchdog struct{ w *world }
 
 func (d watchdog) Update() error {
-	if !d.w.calm && d.w.IntN(10) == 0 {
+	if !d.w.steady && d.w.IntN(10) == 0 {
 		return errors.New("watchdog has gone")
 	}
 	d.w.updates++
@@ -121,7 +121,7 @@ func TestTheMachineIsDeadBeforeTheLockIsFree(t *testing.T) {
 			Complain: func(string, ...any) {},
 		})
 		for range 60 {
-			w.calm = w.IntN(3) == 0
+			w.steady = w.IntN(3) == 0
 			switch w.IntN(8) {
 			case 0, 1, 2:
 				if l.Take() == nil {
@@ -150,7 +150,7 @@ func TestTheMachineIsDeadBeforeTheLockIsFree(t *testing.T) {
 // A round that gets on keeps its machine alive, however long it takes.
 func TestALongRoundKeepsLockAndWatchdog(t *testing.T) {
 	for seed := range uint64(200) {
-		w := &world{Rand: rand.New(rand.NewPCG(seed, 2)), calm: true}
+		w := &world{Rand: rand.New(rand.NewPCG(seed, 2)), steady: true}
 		l := lease.New(w, lease.Config{Refresh: w.refresh})
 		require.NoError(t, l.Take())
 		for w.now < 3600 {
@@ -166,7 +166,7 @@ func TestALongRoundKeepsLockAndWatchdog(t *testing.T) {
 // The cluster file system may be away for as long as the grace period.
 func TestTheWatchdogIsUpdatedInTheGracePeriod(t *testing.T) {
 	for _, grace := range []ha.Epoch{0, ha.DefaultGrace} {
-		w, there := &world{Rand: rand.New(rand.NewPCG(1, 3)), calm: true}, true
+		w, there := &world{Rand: rand.New(rand.NewPCG(1, 3)), steady: true}, true
 		l := lease.New(w, lease.Config{Refresh: func() bool { return there && w.refresh() }, Grace: grace})
 		require.NoError(t, l.Take())
 		there = false
@@ -185,7 +185,7 @@ func TestTheWatchdogIsUpdatedInTheGracePeriod(t *testing.T) {
 // A try may hang for almost as long as the multiplexer waits. The watchdog is updated
 // before it, and not once more when the lock comes at once.
 func TestTheWatchdogIsUpdatedBeforeATryThatMayHang(t *testing.T) {
-	w, hang := &world{Rand: rand.New(rand.NewPCG(1, 5)), calm: true}, ha.Epoch(0)
+	w, hang := &world{Rand: rand.New(rand.NewPCG(1, 5)), steady: true}, ha.Epoch(0)
 	l := lease.New(w, lease.Config{Grace: ha.DefaultGrace, Refresh: func() bool {
 		if hang > 0 {
 			require.Equal(t, w.now, w.fed, "updated before")
@@ -208,7 +208,7 @@ func TestTheWatchdogIsUpdatedBeforeATryThatMayHang(t *testing.T) {
 }
 
 func TestALockThatNeedsNoWatchdog(t *testing.T) {
-	w := &world{Rand: rand.New(rand.NewPCG(1, 4)), calm: true}
+	w := &world{Rand: rand.New(rand.NewPCG(1, 4)), steady: true}
 	exempt := true
 	l := lease.New(w, lease.Config{Refresh: w.refresh, Exempt: func() bool { return exempt }})
 	require.NoError(t, l.Take())
@@ -220,8 +220,8 @@ func TestALockThatNeedsNoWatchdog(t *testing.T) {
 
 func negotiated(t *testing.T, w *world) *lease.Lease {
 	l := lease.New(w, lease.Config{Refresh: w.refresh, Grace: ha.DefaultGrace, Complain: func(string, ...any) {}})
-	require.Zero(t, l.Promise(), "without a watchdog")
-	w.calm = true
+	require.Zero(t, l.PublishedTimeouts(), "without a watchdog")
+	w.steady = true
 	require.NoError(t, l.Take())
 	return l
 }
@@ -231,12 +231,12 @@ func TestThePromiseIsKept(t *testing.T) {
 		w := &world{Rand: rand.New(rand.NewPCG(seed, 2)), timeouts: []ha.Timeouts{ha.FastTimeouts, ha.DefaultTimeouts}[seed%2]}
 		l := negotiated(t, w)
 		for range 60 {
-			w.calm = w.IntN(3) == 0
+			w.steady = w.IntN(3) == 0
 			[]func(){l.Progress, l.UpdateInGrace, func() { l.Confirm() }, func() { l.SleepUntil(w.now + 7) }}[w.IntN(4)]()
-			require.Less(t, w.fed+w.timeouts.Client+w.timeouts.Device, w.refreshed+l.Promise().Promise(), "seed %d", seed)
+			require.Less(t, w.fed+w.timeouts.Client+w.timeouts.Device, w.refreshed+l.PublishedTimeouts().SelfFenceTimeout(), "seed %d", seed)
 		}
 		require.NoError(t, l.Disarm())
-		require.Zero(t, l.Promise())
+		require.Zero(t, l.PublishedTimeouts())
 	}
 }
 
@@ -246,13 +246,13 @@ func TestOnlyShortTimeoutsRefreshDuringASleep(t *testing.T) {
 		l := negotiated(t, w)
 		l.SleepUntil(10)
 		require.Equal(t, updates, w.updates, timeouts)
-		require.Equal(t, timeouts.Client == 0, l.Promise() == ha.Timeouts{}, timeouts)
+		require.Equal(t, timeouts.Client == 0, l.PublishedTimeouts() == ha.Timeouts{}, timeouts)
 	}
 }
 
 func TestALateRefreshCountsOnlyWhenItIsRepeated(t *testing.T) {
 	for pause, want := range map[ha.Epoch]bool{10: true, 28: true, 29: false} {
-		w, answers := &world{timeouts: ha.DefaultTimeouts, calm: true}, 2
+		w, answers := &world{timeouts: ha.DefaultTimeouts, steady: true}, 2
 		l := lease.New(w, lease.Config{Refresh: func() bool { answers--; return answers >= 0 }, Grace: ha.DefaultGrace})
 		require.NoError(t, l.Take())
 		w.now += pause
@@ -274,6 +274,6 @@ func TestALateAnswerIsReadBeforeTheNextFullRound(t *testing.T) {
 			wait(w, l)
 			require.LessOrEqual(t, w.now-w.fed, ha.FastTimeouts.Period(), name)
 		}
-		require.Equal(t, ha.FastTimeouts, l.Promise(), name)
+		require.Equal(t, ha.FastTimeouts, l.PublishedTimeouts(), name)
 	}
 }

@@ -57,7 +57,7 @@ var texts = []string{
 }
 
 // UnknownFiles returns, sorted, the files of a pve-ha-manager package that were added
-// after [Equal]. A new module may be a new kind of rule or resource that our daemons
+// after [Equal]. A new module may be a new kind of rule or resource that pve-ha-go daemons
 // would ignore. The paths are those that dpkg lists, including directories. Documentation
 // does not count.
 func UnknownFiles(paths []string) []string {
@@ -74,7 +74,7 @@ func UnknownFiles(paths []string) []string {
 	slices.Sort(all)
 	var unknown []string
 	for _, path := range slices.Compact(all) {
-		if !slices.Contains(Files, path) && !isText(path) && !isFolder(path, all) {
+		if !slices.Contains(Files, path) && !isText(path) && !isDir(path, all) {
 			unknown = append(unknown, path)
 		}
 	}
@@ -82,11 +82,11 @@ func UnknownFiles(paths []string) []string {
 }
 
 func isText(path string) bool {
-	return slices.ContainsFunc(texts, func(folder string) bool { return strings.HasPrefix(path+"/", folder) })
+	return slices.ContainsFunc(texts, func(dir string) bool { return strings.HasPrefix(path+"/", dir) })
 }
 
-// isFolder reports whether path contains any of the others; a package lists its directories
+// isDir reports whether path contains any of the others; a package lists its directories
 // too.
-func isFolder(path string, all []string) bool {
+func isDir(path string, all []string) bool {
 	return slices.ContainsFunc(all, func(other string) bool { return strings.HasPrefix(other, path+"/") })
 }

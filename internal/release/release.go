@@ -35,11 +35,11 @@ type Node struct {
 	// Manager is the version of pve-manager.
 	Manager string
 	// Daemons is the release of pve-ha-manager that the HA daemons are equal to, if
-	// they report it, as ours do.
+	// they report it, as those of pve-ha-go do.
 	Daemons string
-	// MayBeOurs means that the status of its LRM has no release, but the form in which our
+	// MayBeNative means that the status of its LRM has no release, but the form in which our
 	// earlier releases wrote it. One of the Perl stack has that form by chance at times.
-	MayBeOurs bool
+	MayBeNative bool
 }
 
 // Of returns a node from what it publishes: the value "version-info", and the release
@@ -109,7 +109,7 @@ var (
 
 // Knows reports whether the node understands a feature, and whether that can be
 // told at all.
-func (n Node) Knows(f Feature) (knows, told bool) {
+func (n Node) Knows(f Feature) (knows, reported bool) {
 	if f.Daemons != "" && n.Daemons != "" {
 		return AtLeast(n.Daemons, f.Daemons), true
 	}
@@ -132,7 +132,7 @@ func (c Cluster) Know(f Feature) bool {
 
 // Lack returns the nodes, sorted, that are known to be too old for a feature.
 func (c Cluster) Lack(f Feature) []string {
-	return c.where(f, func(knows, told bool) bool { return told && !knows })
+	return c.where(f, func(knows, reported bool) bool { return reported && !knows })
 }
 
 // Unsupported returns a message that names the nodes that may not understand a feature,
@@ -162,7 +162,7 @@ func (c Cluster) Warning(f Feature) string {
 	return reason + ": " + platform.Text(f.Older)
 }
 
-func (c Cluster) where(f Feature, is func(knows, told bool) bool) []string {
+func (c Cluster) where(f Feature, is func(knows, reported bool) bool) []string {
 	var found []string
 	for _, name := range slices.Sorted(maps.Keys(c)) {
 		if is(c[name].Knows(f)) {

@@ -46,7 +46,7 @@ func TestNodeByWhatItPublishes(t *testing.T) {
 	}
 }
 
-// These files name the release that ours is equal to.
+// These files name the release that pve-ha-go is equal to.
 func TestDocumentsNameTheRelease(t *testing.T) {
 	for _, name := range []string{"README.md", "ARCHITECTURE.md", "docs/tasks/upgrade.md", "docs/reference/differences.md", "packaging/man/pve-ha-switch.8"} {
 		raw, err := os.ReadFile("../../" + name)

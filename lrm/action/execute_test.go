@@ -28,136 +28,136 @@ func TestExecute(t *testing.T) {
 	byLock := action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}
 
 	for name, test := range map[string]struct {
-		order action.Command
-		guest []func(*agent)
-		out   action.Outcome
-		want  []string
+		command action.Command
+		guest   []func(*agent)
+		out     action.Outcome
+		want    []string
 	}{
 		"start": {
-			order: start,
-			want:  []string{"info: starting service vm:100", "agent start vm:100", "info: service status vm:100 started"},
+			command: start,
+			want:    []string{"info: starting service vm:100", "agent start vm:100", "info: service status vm:100 started"},
 		},
-		"start, runs already": {order: start, guest: []func(*agent){running}},
+		"start, runs already": {command: start, guest: []func(*agent){running}},
 		"start, refused": {
-			order: start, guest: []func(*agent){fails}, out: failed,
+			command: start, guest: []func(*agent){fails}, out: failed,
 			want: []string{
 				"info: starting service vm:100", "agent start vm:100", "err: cfs connection refused", "warning: unable to start service vm:100",
 			},
 		},
 		"start, fails behind the start of its task": {
-			order: start, guest: []func(*agent){late},
+			command: start, guest: []func(*agent){late},
 			want: []string{
 				"info: starting service vm:100", "agent start vm:100", "info: rename of the task list failed", "info: service status vm:100 started",
 			},
 		},
 		"start, cancelled by the master": {
-			order: start, guest: []func(*agent){func(a *agent) { a.startErr = action.ErrCancelled }},
+			command: start, guest: []func(*agent){func(a *agent) { a.startErr = action.ErrCancelled }},
 			out:  action.Outcome{Code: ha.ExitTryAgain},
 			want: []string{"info: starting service vm:100", "agent start vm:100", "info: the master has given another command"},
 		},
 		"start, locked": {
-			order: start, guest: []func(*agent){locked}, out: byLock,
+			command: start, guest: []func(*agent){locked}, out: byLock,
 			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"start, still locked": {
-			order: with(start, func(o *action.Command) { o.Lock = "backup" }), guest: []func(*agent){locked}, out: byLock,
+			command: with(start, func(o *action.Command) { o.Lock = "backup" }), guest: []func(*agent){locked}, out: byLock,
 		},
 		"start, locked by another one now": {
-			order: with(start, func(o *action.Command) { o.Lock = "snapshot" }), guest: []func(*agent){locked}, out: byLock,
+			command: with(start, func(o *action.Command) { o.Lock = "snapshot" }), guest: []func(*agent){locked}, out: byLock,
 			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"start, whose worker was killed": {
-			order: with(start, func(o *action.Command) { o.Lost = true }), out: failed,
+			command: with(start, func(o *action.Command) { o.Lost = true }), out: failed,
 			want: []string{"warning: unable to start service vm:100"},
 		},
 		"start, whose worker was killed behind it": {
-			order: with(start, func(o *action.Command) { o.Lost = true }), guest: []func(*agent){running},
+			command: with(start, func(o *action.Command) { o.Lost = true }), guest: []func(*agent){running},
 		},
 		"stop": {
-			order: stop, guest: []func(*agent){running},
+			command: stop, guest: []func(*agent){running},
 			want: []string{"info: stopping service vm:100", "agent shutdown vm:100 ", "info: service status vm:100 stopped"},
 		},
-		"stop, does not run": {order: stop},
+		"stop, does not run": {command: stop},
 		"stop, ended by itself": {
-			order: stop, guest: []func(*agent){running, late},
+			command: stop, guest: []func(*agent){running, late},
 			want: []string{
 				"info: stopping service vm:100", "agent shutdown vm:100 ", "info: rename of the task list failed", "info: service status vm:100 stopped",
 			},
 		},
 		"stop, whose worker was killed": {
-			order: with(stop, func(o *action.Command) { o.Lost = true }), guest: []func(*agent){running},
+			command: with(stop, func(o *action.Command) { o.Lost = true }), guest: []func(*agent){running},
 			want: []string{"info: stopping service vm:100", "agent shutdown vm:100 ", "info: service status vm:100 stopped"},
 		},
 		"stop, refused": {
-			order: stop, guest: []func(*agent){running, fails}, out: failed,
+			command: stop, guest: []func(*agent){running, fails}, out: failed,
 			want: []string{
 				"info: stopping service vm:100", "agent shutdown vm:100 ", "err: cfs connection refused",
 				"info: unable to stop service vm:100 (still running)",
 			},
 		},
 		"stop, whose program was killed": {
-			order: stop, guest: []func(*agent){running, func(a *agent) { a.shutdownErr = ha.ErrNoResult }},
+			command: stop, guest: []func(*agent){running, func(a *agent) { a.shutdownErr = ha.ErrNoResult }},
 			out:  action.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoResult},
 			want: []string{"info: stopping service vm:100", "agent shutdown vm:100 "},
 		},
 		"stop, locked": {
-			order: stop, guest: []func(*agent){running, locked}, out: byLock,
+			command: stop, guest: []func(*agent){running, locked}, out: byLock,
 			want: []string{"info: stopping service vm:100", "agent shutdown vm:100 "},
 		},
 		"stop by force, locked": {
-			order: with(stop, func(o *action.Command) { o.Force = true }), guest: []func(*agent){running, locked},
+			command: with(stop, func(o *action.Command) { o.Force = true }), guest: []func(*agent){running, locked},
 			want: []string{"info: stopping service vm:100", "agent halt vm:100", "info: service status vm:100 stopped"},
 		},
-		"migrate": {order: move(ha.Migrate), guest: []func(*agent){running}, want: []string{"agent migrate vm:100 node2"}},
+		"migrate": {command: move(ha.Migrate), guest: []func(*agent){running}, want: []string{"agent migrate vm:100 node2"}},
 		"relocate, fails behind the start of its task": {
-			order: move(ha.Relocate), guest: []func(*agent){late},
+			command: move(ha.Relocate), guest: []func(*agent){late},
 			want: []string{"agent relocate vm:100 node2", "info: rename of the task list failed"},
 		},
 		"migrate, refused": {
-			order: move(ha.Migrate), guest: []func(*agent){running, fails}, out: failed,
+			command: move(ha.Migrate), guest: []func(*agent){running, fails}, out: failed,
 			want: []string{
 				"agent migrate vm:100 node2", "err: cfs connection refused", "err: service vm:100 not moved (migration error)",
 			},
 		},
 		"migrate with options": {
-			order: with(move(ha.Migrate), func(o *action.Command) { o.Options = `{"a":1}` }), want: []string{`agent migrate vm:100 node2{"a":1}`},
+			command: with(move(ha.Migrate), func(o *action.Command) { o.Options = `{"a":1}` }), want: []string{`agent migrate vm:100 node2{"a":1}`},
 		},
-		"migrate, target refused":  {order: move(ha.Migrate), guest: []func(*agent){running, refuses}, out: failed, want: notMoved},
-		"relocate, target refused": {order: move(ha.Relocate), guest: []func(*agent){running, refuses}, out: failed, want: notMoved},
-		"balance, target refused":  {order: move(ha.RequestStartBalance), guest: []func(*agent){refuses}, out: failed, want: notMoved},
+		"migrate, target refused":  {command: move(ha.Migrate), guest: []func(*agent){running, refuses}, out: failed, want: notMoved},
+		"relocate, target refused": {command: move(ha.Relocate), guest: []func(*agent){running, refuses}, out: failed, want: notMoved},
+		"balance, target refused":  {command: move(ha.RequestStartBalance), guest: []func(*agent){refuses}, out: failed, want: notMoved},
 		"migrate, target not checked": {
-			order: move(ha.Migrate), guest: []func(*agent){running, func(a *agent) { a.checkErr = ha.ErrNoAPI }},
+			command: move(ha.Migrate), guest: []func(*agent){running, func(a *agent) { a.checkErr = ha.ErrNoAPI }},
 			out: action.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoAPI},
 		},
 		"start without the API": {
-			order: start, guest: []func(*agent){func(a *agent) { a.startErr = ha.ErrNoAPI }},
+			command: start, guest: []func(*agent){func(a *agent) { a.startErr = ha.ErrNoAPI }},
 			out:  action.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoAPI},
 			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"migrate to nowhere": {
-			order: action.Command{State: ha.Migrate}, out: failed,
+			command: action.Command{State: ha.Migrate}, out: failed,
 			want: []string{"err: migrate 'vm:100' failed - missing target", "err: service vm:100 not moved (migration error)"},
 		},
 		"balance, runs": {
-			order: move(ha.RequestStartBalance), guest: []func(*agent){running}, out: action.Outcome{Code: ha.ExitIgnored},
+			command: move(ha.RequestStartBalance), guest: []func(*agent){running}, out: action.Outcome{Code: ha.ExitIgnored},
 			want: []string{"info: ignoring rebalance-on-start for service vm:100 - already running"},
 		},
 		"nobody can tell": {
-			order: start, guest: []func(*agent){func(a *agent) { a.runningErr = errBroken }},
+			command: start, guest: []func(*agent){func(a *agent) { a.runningErr = errBroken }},
 			out: action.Outcome{Code: ha.ExitNotRun, Err: errBroken},
 		},
 		"nobody can tell afterwards": {
-			order: start, guest: []func(*agent){func(a *agent) { a.laterErr = errBroken }},
+			command: start, guest: []func(*agent){func(a *agent) { a.laterErr = errBroken }},
 			out:  action.Outcome{Code: ha.ExitNotRun, Err: errBroken},
 			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"error": {
-			order: action.Command{State: ha.Error},
+			command: action.Command{State: ha.Error},
 			want: []string{"err: service vm:100 is in an error state and needs manual intervention." +
 				" Look up 'ERROR RECOVERY' in the documentation."},
 		},
 		"a state of a newer stack": {
-			order: action.Command{State: "dance"}, out: action.Outcome{Code: ha.ExitUnknownCommand}, want: []string{"err: implement me (cmd 'dance')"},
+			command: action.Command{State: "dance"}, out: action.Outcome{Code: ha.ExitUnknownCommand}, want: []string{"err: implement me (cmd 'dance')"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -166,11 +166,11 @@ func TestExecute(t *testing.T) {
 			for _, set := range test.guest {
 				set(&w.guests)
 			}
-			test.order.SID = sid
+			test.command.SID = sid
 			test.out.Acted = slices.ContainsFunc(test.want, func(line string) bool {
 				return strings.HasPrefix(line, "agent ") || strings.Contains(line, "missing target")
 			}) && test.out.Err == nil
-			require.Equal(t, test.out, action.Execute(w, &w.guests, test.order, w.services[sid], true))
+			require.Equal(t, test.out, action.Execute(w, &w.guests, test.command, w.services[sid], true))
 			require.Equal(t, test.want, w.take())
 		})
 	}

@@ -76,7 +76,7 @@ func TestTheSourceOfAMigrationIsJudgedByTheEvidence(t *testing.T) {
 	paused := ha.Presence{Role: ha.RoleIncoming, State: ha.RunStatePaused}
 	intact := &action.Evidence{Listings: []action.Listing{{Presence: paused, Node: elsewhere, Online: true, Current: true, Void: true}}}
 	for name, c := range map[string]struct {
-		order     ha.ServiceState
+		command   ha.ServiceState
 		evidence  *action.Evidence
 		resumeErr error
 		code      ha.ExitCode
@@ -94,7 +94,7 @@ func TestTheSourceOfAMigrationIsJudgedByTheEvidence(t *testing.T) {
 		w.services[sid] = ha.ServiceConfig{Node: here}
 		w.guests.running[sid] = true
 		vm := &repairer{agent: &w.guests, state: ha.RunStateHanded, resumeErr: c.resumeErr}
-		order := action.Command{SID: sid, UID: "uid", State: c.order, Migration: ha.Migration{From: here}, Evidence: c.evidence}
+		order := action.Command{SID: sid, UID: "uid", State: c.command, Migration: ha.Migration{From: here}, Evidence: c.evidence}
 		out := action.Execute(w, vm, order, w.services[sid], true)
 		require.ElementsMatch(t, c.want, w.acts(), name)
 		require.Equal(t, c.code, out.Code, name)

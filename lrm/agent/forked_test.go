@@ -238,18 +238,18 @@ func TestActionIsExecutedWhereTheForkServerFails(t *testing.T) {
 	for name, answer := range map[string]func(t *testing.T, c net.Conn){
 		"says nothing":         func(_ *testing.T, c net.Conn) { _, _ = io.Copy(io.Discard, c) },
 		"hangs up":             func(*testing.T, net.Conn) {},
-		"is none":              func(t *testing.T, c net.Conn) { tell(t, c, "220 hello\n") },
-		"names no process":     func(t *testing.T, c net.Conn) { tell(t, c, "pid 0\n") },
-		"names everybody":      func(t *testing.T, c net.Conn) { tell(t, c, "pid 1\n") },
-		"names a dead process": func(t *testing.T, c net.Conn) { tell(t, c, "pid 2147483000\n") },
-		"hangs up after pid":   func(t *testing.T, c net.Conn) { tell(t, c, fmt.Sprintf("pid %d\n", os.Getpid())) },
+		"is none":              func(t *testing.T, c net.Conn) { send(t, c, "220 hello\n") },
+		"names no process":     func(t *testing.T, c net.Conn) { send(t, c, "pid 0\n") },
+		"names everybody":      func(t *testing.T, c net.Conn) { send(t, c, "pid 1\n") },
+		"names a dead process": func(t *testing.T, c net.Conn) { send(t, c, "pid 2147483000\n") },
+		"hangs up after pid":   func(t *testing.T, c net.Conn) { send(t, c, fmt.Sprintf("pid %d\n", os.Getpid())) },
 		"hangs after pid": func(t *testing.T, c net.Conn) {
-			tell(t, c, fmt.Sprintf("pid %d\n", os.Getpid()))
+			send(t, c, fmt.Sprintf("pid %d\n", os.Getpid()))
 			_, _ = io.Copy(io.Discard, c)
 		},
-		"refuses": func(t *testing.T, c net.Conn) { tell(t, c, fmt.Sprintf("pid %d\nno\n", os.Getpid())) },
+		"refuses": func(t *testing.T, c net.Conn) { send(t, c, fmt.Sprintf("pid %d\nno\n", os.Getpid())) },
 		"does not wait for word": func(t *testing.T, c net.Conn) {
-			tell(t, c, fmt.Sprintf("pid %d\nread", os.Getpid()))
+			send(t, c, fmt.Sprintf("pid %d\nread", os.Getpid()))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -277,7 +277,7 @@ func TestActionIsExecutedWhereTheForkServerFails(t *testing.T) {
 	}
 }
 
-func tell(t *testing.T, c net.Conn, text string) {
+func send(t *testing.T, c net.Conn, text string) {
 	t.Helper()
 	_, err := io.WriteString(c, text)
 	require.NoError(t, err)
@@ -298,7 +298,7 @@ func TestActionIsNotRepeatedAfterTheWordGo(t *testing.T) {
 			return
 		}
 		defer conn.Close()
-		tell(t, conn, fmt.Sprintf("pid %d\nready\n", idler.Process.Pid))
+		send(t, conn, fmt.Sprintf("pid %d\nready\n", idler.Process.Pid))
 		for said, one := "", make([]byte, 1); !strings.HasSuffix(said, "\x00go\n"); said += string(one) {
 			if _, err := conn.Read(one); err != nil {
 				break

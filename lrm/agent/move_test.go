@@ -28,7 +28,7 @@ func TestOptionsReachTheAPIIfThePluginKnowsThem(t *testing.T) {
 	const (
 		both   = `{"skip-config-check":0,"with-conntrack-state":true}`
 		plain  = "Qemu migrate_vm force=1 node=node1 online=1 target=node-2 vmid=100 with-local-disks=1"
-		ours   = "the HA stack sets it"
+		native = "the HA stack sets it"
 		absent = "this node does not know it"
 	)
 	leftOut := func(why string, names ...string) (lines []string) {
@@ -60,7 +60,7 @@ func TestOptionsReachTheAPIIfThePluginKnowsThem(t *testing.T) {
 		"our own parameters, even if the plugin has them": {
 			sid: "vm:100", env: map[string]string{"MORE_OPTIONS": "force,lock,online,skiplock,target,vmid"}, call: plain,
 			options: `{"force":0,"lock":"/x","node":"node3","online":0,"sid":"vm:1","skiplock":1,"target":"node3","vmid":101}`,
-			said:    leftOut(ours, "force", "lock", "node", "online", "sid", "skiplock", "target", "vmid"),
+			said:    leftOut(native, "force", "lock", "node", "online", "sid", "skiplock", "target", "vmid"),
 		},
 		"any text": {
 			sid: "vm:100", env: map[string]string{"MORE_OPTIONS": "a=ü &"},

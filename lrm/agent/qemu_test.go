@@ -41,16 +41,16 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 	require.NoError(t, err)
 	b.progress()
 	if paused {
-		b.tell(source, "stop", "{}")
+		b.send(source, "stop", "{}")
 	}
 	b.files.Set(sourceConfig, "lock: migrate\n"+plainConfig)
 	target, err := b.start(b.paths.Run, "-incoming", "unix:/run/qemu-server/100.migrate", "-S")
 	require.NoError(t, err)
 
 	if when == inTransfer {
-		b.tell(source, "migrate-set-parameters", `{"max-bandwidth":65536}`)
+		b.send(source, "migrate-set-parameters", `{"max-bandwidth":65536}`)
 		require.NoError(t, await.Receive(t, "a part of the memory", b.migrate(source, target, 64<<10)))
-		require.Equal(t, "active", b.tell(source, "query-migrate", "{}"))
+		require.Equal(t, "active", b.send(source, "query-migrate", "{}"))
 	} else {
 		b.migrate(source, target, math.MaxInt64)
 		await.True(t, "the end of the transfer", func() bool {
@@ -61,7 +61,7 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 		require.NoError(t, b.files.Rename(t.Context(), sourceConfig, vmConfig))
 	}
 	if when >= afterResume {
-		b.tell(target, "cont", "{}")
+		b.send(target, "cont", "{}")
 	}
 	source.kill()
 
@@ -74,8 +74,8 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 	return target, ha.Migration{From: sourceNode, Paused: paused, Void: when < afterHandover}
 }
 
-// order executes the master's command to start the service, and repeats it as the LRM does.
-func (b *bed) order(record ha.Migration) {
+// command executes the master's command to start the service, and repeats it as the LRM does.
+func (b *bed) command(record ha.Migration) {
 	o := action.Command{SID: theVM, UID: "uid", State: ha.Started, Migration: record}
 	await.True(b.t, "the end of the order", func() bool {
 		out := action.Execute(b, b.agent, o, ha.ServiceConfig{Node: b.NodeName()}, true)
@@ -130,7 +130,7 @@ func TestQemuRunsOnce(t *testing.T) {
 			require.Equal(t, c.left, b.state(left))
 			// The LRM may still have its record when it checks the guest again.
 			for range 2 {
-				b.order(record)
+				b.command(record)
 				q := b.theOne(c.tasks...)
 				require.Equal(t, c.boots == 1, q == left, "whether it is the process that has arrived")
 				require.Equal(t, ha.RunStateRunning, b.state(q))
@@ -146,7 +146,7 @@ func TestQemuStaysPaused(t *testing.T) {
 			b := newBed(t)
 			left, record := b.breakOff(when, true)
 			before := b.counters()
-			b.order(record)
+			b.command(record)
 			require.Same(t, left, b.theOne())
 			require.Equal(t, ha.RunStatePaused, b.state(left))
 			require.Equal(t, before, b.counters())

@@ -297,14 +297,14 @@ func (q *qemu) result(command, arguments string) (string, error) {
 	}
 }
 
-func (b *bed) tell(q *qemu, command, arguments string) string {
+func (b *bed) send(q *qemu, command, arguments string) string {
 	b.t.Helper()
 	status, err := q.ask(command, arguments)
 	require.NoError(b.t, err, command)
 	return status
 }
 
-func (b *bed) state(q *qemu) string { return b.tell(q, "query-status", "{}") }
+func (b *bed) state(q *qemu) string { return b.send(q, "query-status", "{}") }
 
 // migrate begins a migration through a relay, which passes on at most size bytes and then says so.
 // The relay never closes its connection to the target: a source that loses its power sends no FIN.
@@ -325,6 +325,6 @@ func (b *bed) migrate(source, target *qemu, size int64) <-chan error {
 		<-over
 	}()
 	b.t.Cleanup(func() { relay.Close() })
-	b.tell(source, "migrate", `{"uri":"unix:/run/qemu-server/100.migrate"}`)
+	b.send(source, "migrate", `{"uri":"unix:/run/qemu-server/100.migrate"}`)
 	return passed
 }

@@ -155,13 +155,13 @@ func TestQemuIsRecordedAgainWhenItsFilesChange(t *testing.T) {
 		return bytes.Contains(text, []byte(path))
 	}
 
-	b.tell(vm, "blockdev-add", `{"driver":"file","node-name":"second","locking":"off","filename":"`+image+`"}`)
-	b.tell(vm, "device_add", `{"driver":"virtio-blk-pci","id":"virtio1","drive":"second"}`)
+	b.send(vm, "blockdev-add", `{"driver":"file","node-name":"second","locking":"off","filename":"`+image+`"}`)
+	b.send(vm, "device_add", `{"driver":"virtio-blk-pci","id":"virtio1","drive":"second"}`)
 	openFiles := w.recordChanged(nil)
 	require.True(t, isRecorded(image))
 
-	b.tell(vm, "device_del", `{"id":"virtio1"}`)
-	b.tell(vm, "system_reset", "{}") // this guest does not release a device by itself
+	b.send(vm, "device_del", `{"id":"virtio1"}`)
+	b.send(vm, "system_reset", "{}") // this guest does not release a device by itself
 	await.True(t, "the unplug", func() bool {
 		_, err := vm.result("blockdev-del", `{"node-name":"second"}`)
 		return err == nil

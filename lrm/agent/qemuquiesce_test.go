@@ -172,7 +172,7 @@ func TestQemuWithAStalledDiskKeepsTheWatchdogOpen(t *testing.T) {
 	require.Contains(t, strings.Join(l.log.text(), "\n"), "is reset if its watchdog runs out: vm:100 has not flushed its disks and exited; its storage may hang")
 }
 
-// This is why the end of a process is no proof.
+// This is why the end of a process is not enough.
 func TestQemuThatWasKilledStillWritesAndKeepsTheWatchdogOpen(t *testing.T) {
 	l := newLonely(t)
 	stalled := l.stall()

@@ -67,9 +67,9 @@ func newSwitchOver(t *testing.T, attach func(string) []string, disk diskMove) *s
 		return s.state(s.source) == ha.RunStateHanded && s.state(s.target) == ha.RunStatePaused
 	})
 	if disk == mirrorEnded {
-		s.tell(s.source, "block-job-cancel", `{"device":"mirror-virtio0"}`)
+		s.send(s.source, "block-job-cancel", `{"device":"mirror-virtio0"}`)
 		s.awaitMirror("concluded")
-		s.tell(s.source, "job-dismiss", `{"id":"mirror-virtio0"}`)
+		s.send(s.source, "job-dismiss", `{"id":"mirror-virtio0"}`)
 	}
 	return s
 }
@@ -77,10 +77,10 @@ func newSwitchOver(t *testing.T, attach func(string) []string, disk diskMove) *s
 // startMirror copies the disk to the target. The disk gets the bitmap of a replicated one, but is copied in full: only
 // Proxmox's QEMU can mirror by a bitmap.
 func (s *switchOver) startMirror() {
-	s.tell(s.source, "block-dirty-bitmap-add", addBitmap)
-	s.tell(s.target, "nbd-server-start", `{"addr":{"type":"unix","data":{"path":"/run/nbd"}}}`)
-	s.tell(s.target, "nbd-server-add", `{"device":"drive-virtio0","writable":true}`)
-	s.tell(s.source, "drive-mirror", fmt.Sprintf(`{"job-id":"mirror-virtio0","device":"drive-virtio0","sync":"full","mode":"existing",`+
+	s.send(s.source, "block-dirty-bitmap-add", addBitmap)
+	s.send(s.target, "nbd-server-start", `{"addr":{"type":"unix","data":{"path":"/run/nbd"}}}`)
+	s.send(s.target, "nbd-server-add", `{"device":"drive-virtio0","writable":true}`)
+	s.send(s.source, "drive-mirror", fmt.Sprintf(`{"job-id":"mirror-virtio0","device":"drive-virtio0","sync":"full","mode":"existing",`+
 		`"format":"nbd","target":"nbd:unix:%s/nbd:exportname=drive-virtio0","copy-mode":"write-blocking","auto-dismiss":false}`, s.otherRun))
 	s.awaitMirror("ready")
 }
@@ -149,7 +149,7 @@ func TestQemuSourceKeepsMemory(t *testing.T) {
 				require.Equal(t, uint32(1), s.progress().Boots)
 				require.Equal(t, []*qemu{s.source}, s.living())
 				require.Equal(t, map[string]string{vmConfig: diskConfig}, s.files.Text)
-				s.tell(s.source, "block-dirty-bitmap-add", addBitmap) // as the next migration does
+				s.send(s.source, "block-dirty-bitmap-add", addBitmap) // as the next migration does
 			})
 		}
 	}
@@ -178,9 +178,9 @@ func TestQemuSourceIsRefused(t *testing.T) {
 // This is why the caller of Resume has to know what has become of the target.
 func TestQemuSourceCannotTellThatTheTargetRuns(t *testing.T) {
 	s := newSwitchOver(t, asDrive, sharedDisk)
-	s.tell(s.target, "cont", "{}")
+	s.send(s.target, "cont", "{}")
 	s.progress()
-	s.tell(s.source, "cont", "{}")
+	s.send(s.source, "cont", "{}")
 	require.Equal(t, ha.RunStateRunning, s.state(s.source))
 	require.Equal(t, ha.RunStateRunning, s.state(s.target))
 }

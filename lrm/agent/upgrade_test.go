@@ -116,11 +116,11 @@ func TestTheServerGoesOnUntilItsSuccessorHasLoaded(t *testing.T) {
 }
 
 func TestTheServerFindsANewStoragePlugin(t *testing.T) {
-	for name, c := range map[string]struct{ folder, broken bool }{
-		"the first one": {}, "in an empty folder": {folder: true}, "repaired in place": {folder: true, broken: true},
+	for name, c := range map[string]struct{ dir, broken bool }{
+		"the first one": {}, "in an empty folder": {dir: true}, "repaired in place": {dir: true, broken: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			in := install(t, c.folder)
+			in := install(t, c.dir)
 			plugin := filepath.Join(in.lib, "PVE", "Storage", "Custom", "AcmePlugin.pm")
 			if c.broken {
 				put(t, "die;", plugin)

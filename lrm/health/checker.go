@@ -173,7 +173,7 @@ func (c *Checker) noteFinding(sid ha.SID, g *checked) {
 	g.finding = f
 	var subject, text string
 	switch f.Verdict {
-	case ha.VerdictWell, ha.VerdictUnproven:
+	case ha.VerdictWell, ha.VerdictUnconfirmed:
 		g.reported = ""
 	case ha.VerdictIOError:
 		subject, text = "is paused by an I/O error", "is paused and is not restarted: "+f.Reason+platform.Text(". Repair the storage, then resume the {guest}")

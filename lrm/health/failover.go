@@ -54,11 +54,11 @@ func (c *Checker) shareSuccess(sid ha.SID, g *checked) {
 	case w.agent.answered:
 		record.passed = c.digest(sid, g)
 		c.records[sid] = record
-	case !w.proven && w.agent.misses > 0 && c.env.Monotonic() >= g.nextLookup:
+	case !w.hasSucceeded && w.agent.misses > 0 && c.env.Monotonic() >= g.nextLookup:
 		g.nextLookup = c.env.Monotonic() + lookupPause
 		digest := c.digest(sid, g)
 		others, _ := c.publishedByOthers(sid) // after an error, the next lookup tries again
-		w.proven = record.passed == digest || slices.ContainsFunc(others, func(h ha.GuestHealth) bool { return h.Passed == digest })
+		w.hasSucceeded = record.passed == digest || slices.ContainsFunc(others, func(h ha.GuestHealth) bool { return h.Passed == digest })
 	}
 }
 

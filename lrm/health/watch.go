@@ -59,9 +59,9 @@ type Watch struct {
 	confirmedDead bool     // the last observation shows that the guest is dead
 	notBefore     ha.Epoch // no restart before
 
-	// proven means that the rule's commands have succeeded in some run of the service, here or on another node.
+	// hasSucceeded means that the rule's commands have succeeded in some run of the service, here or on another node.
 	// Their failure then counts even in a run in which they have not succeeded yet.
-	proven bool
+	hasSucceeded bool
 
 	agent agent
 }
@@ -97,7 +97,7 @@ func (w *Watch) Apply(rule Rule) {
 	}
 	if rule.checks() != w.rule.checks() {
 		w.agent = agent{}
-		w.proven = false
+		w.hasSucceeded = false
 	}
 	if rule != w.rule {
 		w.finding, w.confirmedDead, w.agent.silence = Finding{}, false, nil
@@ -154,7 +154,7 @@ func (w *Watch) Observe(o Observation, now ha.Epoch) {
 	w.seen, w.trouble = o.At, ""
 	if o.State == Running {
 		w.agent.observe(o)
-		w.proven = w.proven || w.container() && w.agent.answered
+		w.hasSucceeded = w.hasSucceeded || w.container() && w.agent.answered
 		w.finding = w.judgeRunning(o, now)
 		return
 	}
@@ -200,15 +200,15 @@ func (w *Watch) judgeRunning(o Observation, now ha.Epoch) Finding {
 	}
 	if w.sid.Guestless() {
 		words = reasons{"its check succeeds", "its check has not succeeded since its start", "its check fails", "its check has failed for %d s"}
-		words.unproven, words.silent = fmt.Sprintf("%s (%.60s)", words.unproven, o.Trouble), fmt.Sprintf("%s (%.60s)", words.silent, o.Trouble)
+		words.unconfirmed, words.silent = fmt.Sprintf("%s (%.60s)", words.unconfirmed, o.Trouble), fmt.Sprintf("%s (%.60s)", words.silent, o.Trouble)
 	}
 	switch {
 	case o.Hold != "":
 		return Finding{ha.VerdictHeld, o.Hold}
 	case o.Answer == Occupied:
 		return Finding{ha.VerdictHeld, "its agent serves another client"}
-	case !a.answered && !w.proven:
-		return Finding{ha.VerdictUnproven, words.unproven}
+	case !a.answered && !w.hasSucceeded:
+		return Finding{ha.VerdictUnconfirmed, words.unconfirmed}
 	}
 	if a.misses > 0 {
 		w.count(o, now)
@@ -224,7 +224,7 @@ func (w *Watch) judgeRunning(o Observation, now ha.Epoch) Finding {
 		w.confirmedDead = o.Answer == Silent
 		return Finding{ha.VerdictDead, fmt.Sprintf(words.dead, w.rule.Silence)}
 	case !a.answered:
-		return Finding{ha.VerdictUnproven, words.unproven}
+		return Finding{ha.VerdictUnconfirmed, words.unconfirmed}
 	case a.frozen:
 		return Finding{ha.VerdictHeld, "its file systems are frozen"}
 	case a.misses >= sureMisses: // a single miss does not justify a status write
@@ -251,15 +251,15 @@ func (w *Watch) count(o Observation, now ha.Epoch) {
 }
 
 // reasons has the reasons for one kind of guest.
-type reasons struct{ well, unproven, silent, dead string }
+type reasons struct{ well, unconfirmed, silent, dead string }
 
 var (
 	agentWords = reasons{
-		well: "its agent answers", unproven: "no agent has answered, so only QEMU's state is checked",
+		well: "its agent answers", unconfirmed: "no agent has answered, so only QEMU's state is checked",
 		silent: "its agent does not answer", dead: "its agent was silent for %d s, without any disk I/O",
 	}
 	commandWords = reasons{
-		well: "its command succeeds", unproven: "its command has not succeeded yet",
+		well: "its command succeeds", unconfirmed: "its command has not succeeded yet",
 		silent: "its command fails", dead: "its command has failed for %d s",
 	}
 )
@@ -270,7 +270,7 @@ func (w *Watch) Finding(now ha.Epoch) Finding {
 	case w.sid.Type() == ha.AddressType || w.sid.Guestless() && w.rule.empty():
 		return Finding{}
 	case w.container() && w.rule.empty():
-		return Finding{ha.VerdictUnproven, "the policy has no command, so nothing is checked"}
+		return Finding{ha.VerdictUnconfirmed, "the policy has no command, so nothing is checked"}
 	case now-w.seen > MaxGap:
 		return Finding{ha.VerdictUnknown, fmt.Sprintf("%.120s", w.trouble)}
 	}

@@ -112,10 +112,10 @@ func TestSilenceThatIsNoProof(t *testing.T) {
 		"it is busy":             {func(g *watched) { g.busy = true }, ha.VerdictSilent},
 		"no counters":            {func(g *watched) { g.is.DiskRequests = 0 }, ha.VerdictSilent},
 		"its agent is slow":      {func(g *watched) { g.is.Answer = health.Late }, ha.VerdictWell},
-		"its agent was ended":    {func(g *watched) { g.is.Answer = health.NoAgent }, ha.VerdictUnproven},
-		"it reboots":             {func(g *watched) { g.once(func(o *o) { o.Answer = health.NoAgent }) }, ha.VerdictUnproven},
-		"it has slept":           {func(g *watched) { g.once(func(o *o) { o.State = "suspended" }) }, ha.VerdictUnproven},
-		"it was started again":   {func(g *watched) { g.is.Life = "2" }, ha.VerdictUnproven},
+		"its agent was ended":    {func(g *watched) { g.is.Answer = health.NoAgent }, ha.VerdictUnconfirmed},
+		"it reboots":             {func(g *watched) { g.once(func(o *o) { o.Answer = health.NoAgent }) }, ha.VerdictUnconfirmed},
+		"it has slept":           {func(g *watched) { g.once(func(o *o) { o.State = "suspended" }) }, ha.VerdictUnconfirmed},
+		"it was started again":   {func(g *watched) { g.is.Life = "2" }, ha.VerdictUnconfirmed},
 		"it is locked":           {func(g *watched) { g.is.Hold = "it is locked (backup)" }, ha.VerdictHeld},
 		"a freeze runs":          {func(g *watched) { g.is.Answer = health.Occupied }, ha.VerdictHeld},
 		"it was frozen":          {func(g *watched) { g.once(func(o *o) { o.Answer = health.Frozen }) }, ha.VerdictUnsure},
@@ -168,7 +168,7 @@ func TestACommandHasToSucceedFirst(t *testing.T) {
 	g := newGuest("ct:200")
 	g.Apply(health.Rule{Silence: silence, Command: "chekc"})
 	require.Zero(t, g.play(3600))
-	require.Equal(t, ha.VerdictUnproven, g.verdict())
+	require.Equal(t, ha.VerdictUnconfirmed, g.verdict())
 
 	g.Apply(health.Rule{Silence: silence})
 	_, needed := g.Request(g.now)

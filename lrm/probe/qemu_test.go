@@ -178,7 +178,7 @@ func TestQemuIdleGuestIsNotRestarted(t *testing.T) {
 	require.Equal(t, ha.VerdictWell, m.spared().Verdict)
 
 	m.do("killall qemu-ga; wait")
-	require.Equal(t, ha.VerdictUnproven, m.spared().Verdict, "its agent was ended on purpose")
+	require.Equal(t, ha.VerdictUnconfirmed, m.spared().Verdict, "its agent was ended on purpose")
 	require.Equal(t, before, requests(), "it was idle")
 }
 
@@ -193,7 +193,7 @@ func TestQemuStoppedAgentOnBusyGuestIsNotRestarted(t *testing.T) {
 	m.until(ha.VerdictWell)
 
 	m.do("killall qemu-ga")
-	require.Equal(t, ha.VerdictUnproven, m.spared().Verdict)
+	require.Equal(t, ha.VerdictUnconfirmed, m.spared().Verdict)
 }
 
 func TestQemuLongFreezeIsNotRestarted(t *testing.T) {

@@ -29,7 +29,7 @@ func (c ProgramConfig) runWorker(openStore func() (launch.Cluster, error), args 
 			return action.Outcome{Code: ha.ExitNotRun, Err: err}
 		}
 		defer cluster.Close()
-		return action.Execute(workerEnv{cluster.Node, log.Log}, c.Agent(cluster, job.Order, log.Log), job.Order, job.Service, job.Configured)
+		return action.Execute(workerEnv{cluster.Node, log.Log}, c.Agent(cluster, job.Command, log.Log), job.Command, job.Service, job.Configured)
 	}, log.Log)
 }
 

@@ -49,5 +49,5 @@ var _ Workers = PoolWorkers{}
 // Start starts a command and passes the configuration of the service to its child.
 func (p PoolWorkers) Start(o action.Command, services map[ha.SID]ha.ServiceConfig) error {
 	service, configured := services[o.SID]
-	return p.Pool.Start(worker.Job{Order: o, Service: service, Configured: configured})
+	return p.Pool.Start(worker.Job{Command: o, Service: service, Configured: configured})
 }

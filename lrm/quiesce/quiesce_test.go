@@ -100,7 +100,7 @@ func (n *node) silence(ctx context.Context) ([]ha.SID, error) {
 	return Quiescer{Guests: n, Action: action, Proc: n.proc, Sync: n.synced}.Quiesce(ctx, []ha.SID{"vm:100", "ct:200", "vm:101", "vm:102"})
 }
 
-// refusal returns why there is no proof.
+// refusal returns why the stop cannot be confirmed.
 func (n *node) refusal() string {
 	ctx, cancel := context.WithTimeout(n.t.Context(), time.Second)
 	defer cancel()

@@ -25,7 +25,7 @@ func restoreColons(t *testing.T, dir string) {
 // The records are below /run, so they outlast an upgrade. vm:100 was killed, ct:200 runs, and vm:101 was started
 // outside HA before its previous stop had been verified. None of their processes and devices exists.
 func TestReleasedRecords(t *testing.T) {
-	released.Folders(t, "remains", func(t *testing.T, dir string) {
+	released.Dirs(t, "remains", func(t *testing.T, dir string) {
 		restoreColons(t, dir)
 		tracker := &Tracker{Dir: dir}
 		for _, sid := range []ha.SID{"vm:100", "vm:101", "ct:200"} {

@@ -25,7 +25,7 @@ const (
 )
 
 func (o *entry) describe() string {
-	return fmt.Sprintf("%s of '%s'", o.record.Order.State, o.record.Order.SID)
+	return fmt.Sprintf("%s of '%s'", o.record.Command.State, o.record.Command.SID)
 }
 
 // adopt takes over the records in the directory.
@@ -58,13 +58,13 @@ func (p *Pool) adopt() error {
 // adoptOne keeps a command if it is the newest of its guest. Older ones have ended or are
 // obsolete.
 func (p *Pool) adoptOne(o *entry) {
-	other := p.entries[o.record.Order.SID]
+	other := p.entries[o.record.Command.SID]
 	switch {
 	case other == nil:
-		p.entries[o.record.Order.SID] = o
+		p.entries[o.record.Command.SID] = o
 	case other.number < o.number:
 		p.drop(other)
-		p.entries[o.record.Order.SID] = o
+		p.entries[o.record.Command.SID] = o
 	default:
 		p.drop(o)
 	}
@@ -74,17 +74,17 @@ func (p *Pool) adoptOne(o *entry) {
 // does no harm.
 func (p *Pool) drop(o *entry) {
 	if err := removeRecord(p.cfg.Dir, o.number); err != nil {
-		p.log(o.record.Order.SID, "%v", err)
+		p.log(o.record.Command.SID, "%v", err)
 	}
-	if p.entries[o.record.Order.SID] == o {
-		delete(p.entries, o.record.Order.SID)
+	if p.entries[o.record.Command.SID] == o {
+		delete(p.entries, o.record.Command.SID)
 	}
 }
 
 // takeOver finds out whether the child of an adopted command still runs, and how it has
 // ended.
 func (p *Pool) takeOver(o *entry) error {
-	running, err := isLocked(p.cfg.Dir, o.record.Order.SID)
+	running, err := isLocked(p.cfg.Dir, o.record.Command.SID)
 	if err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (p *Pool) takeOver(o *entry) error {
 func (p *Pool) follow(o *entry) {
 	for {
 		// Check the lock before the record: a child writes its result before it ends.
-		running, err := isLocked(p.cfg.Dir, o.record.Order.SID)
+		running, err := isLocked(p.cfg.Dir, o.record.Command.SID)
 		if err == nil && !running {
 			p.finish(o, nil)
 			return
@@ -175,7 +175,7 @@ func (p *Pool) finish(o *entry, waited error) {
 	if r, err := readRecord(recordFile(p.cfg.Dir, o.number)); err == nil {
 		o.record = r
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		p.log(o.record.Order.SID, "%v", err)
+		p.log(o.record.Command.SID, "%v", err)
 	}
 	if o.record.Result == nil && o.spare != nil {
 		if r, err := readSpare(o.spare); err == nil {
@@ -207,7 +207,7 @@ func (p *Pool) outcome(o *entry, waited error) action.Outcome {
 	if waited != nil {
 		err = fmt.Errorf("%w: %w", err, waited)
 	}
-	p.log(o.record.Order.SID, "%v", err)
+	p.log(o.record.Command.SID, "%v", err)
 	return action.Outcome{Code: ha.ExitNotRun, Err: err}
 }
 
@@ -230,10 +230,10 @@ func (p *Pool) logCrash(o *entry) {
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxCrash))
 	if err != nil {
-		p.log(o.record.Order.SID, "%v", err)
+		p.log(o.record.Command.SID, "%v", err)
 	}
 	for line := range strings.Lines(string(text)) {
-		p.log(o.record.Order.SID, "worker for %s: %s", o.describe(), strings.TrimSuffix(line, "\n"))
+		p.log(o.record.Command.SID, "worker for %s: %s", o.describe(), strings.TrimSuffix(line, "\n"))
 	}
 }
 

@@ -43,7 +43,7 @@ func TestRunningWorkerIsAdopted(t *testing.T) {
 	killedDaemon(t, dir, j)
 
 	p, _ := open(t, dir)
-	require.Equal(t, []action.Command{j.Order}, p.ClaimAdopted())
+	require.Equal(t, []action.Command{j.Command}, p.ClaimAdopted())
 	require.Empty(t, p.ClaimAdopted(), "asked for once")
 	require.Equal(t, 1, p.Running())
 	require.ErrorIs(t, p.Start(job("vm:100", "u2", "succeed")), ErrBusy)
@@ -86,7 +86,7 @@ func TestResultOutlivesTheDaemon(t *testing.T) {
 			for range 2 {
 				p, err := Open(config(dir, nil))
 				require.NoError(t, err)
-				require.Equal(t, []action.Command{j.Order}, p.ClaimAdopted())
+				require.Equal(t, []action.Command{j.Command}, p.ClaimAdopted())
 				require.Equal(t, []action.Finished{{SID: "vm:100", Result: c.want}}, finished(t, p))
 				require.NoError(t, p.Close())
 			}
@@ -162,7 +162,7 @@ func TestDirectoryOfManyShapes(t *testing.T) {
 	require.Equal(t, action.Outcome{Code: ha.ExitError}, got[1].Result)
 	require.Len(t, log.all(), 3)
 	require.NoError(t, p.Start(job("vm:103", "next", "succeed")))
-	require.Equal(t, "next", begun(t, dir, 13).Order.UID)
+	require.Equal(t, "next", begun(t, dir, 13).Command.UID)
 	finished(t, p)
 }
 

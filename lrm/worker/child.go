@@ -38,21 +38,21 @@ func Child(recordFile string, run func(Job) action.Outcome, log func(ha.Entry)) 
 	defer signal.Stop(ignored)
 
 	job := r.Job
-	if r.Unfiled != "" && job.Order.State == ha.Started {
+	if r.Unfiled != "" && job.Command.State == ha.Started {
 		// Do not start a guest while /run is full. Without its PID file, a running guest would look stopped.
-		job.Order.Lost = true
+		job.Command.Lost = true
 	}
 	outcome := run(job)
 	if r.Unfiled != "" && (outcome.Acted || outcome.Code != ha.ExitSuccess) {
-		log(ha.Entry{Level: ha.LevelErr, SID: r.Order.SID, Text: platform.Text("no {guest} is started on this node while its run directory is full - ") + r.Unfiled})
+		log(ha.Entry{Level: ha.LevelErr, SID: r.Command.SID, Text: platform.Text("no {guest} is started on this node while its run directory is full - ") + r.Unfiled})
 	}
 	r.Result = &result{Code: outcome.Code, Lock: outcome.Lock, Acted: outcome.Acted, Remains: outcome.Remains}
 	if outcome.Err != nil {
-		log(ha.Entry{Level: ha.LevelErr, SID: r.Order.SID, Text: outcome.Err.Error()})
+		log(ha.Entry{Level: ha.LevelErr, SID: r.Command.SID, Text: outcome.Err.Error()})
 		r.Result.Error, r.Result.NoAPI = outcome.Err.Error(), errors.Is(outcome.Err, ha.ErrNoAPI)
 	}
 	if err := r.store(recordFile, spare); err != nil {
-		fmt.Fprintf(os.Stderr, "result %d of '%s' is lost: %v\n", outcome.Code, r.Order.SID, err)
+		fmt.Fprintf(os.Stderr, "result %d of '%s' is lost: %v\n", outcome.Code, r.Command.SID, err)
 		return 1
 	}
 	return 0
@@ -70,9 +70,9 @@ func begin(recordFile string, spare *os.File) (r record, lock *os.File, err erro
 		return record{}, nil, err
 	}
 	dir := filepath.Dir(filepath.Dir(recordFile))
-	lock, err = inheritLock(lockDescriptor, dir, r.Order.SID)
+	lock, err = inheritLock(lockDescriptor, dir, r.Command.SID)
 	if err != nil {
-		return record{}, nil, fmt.Errorf("'%s': %w", r.Order.SID, err)
+		return record{}, nil, fmt.Errorf("'%s': %w", r.Command.SID, err)
 	}
 	if r.PID != 0 || r.Result != nil {
 		return record{}, nil, fmt.Errorf("%s: process %d has taken this command", recordFile, r.PID)

@@ -34,12 +34,12 @@ func appendLine(file, line string) error {
 
 // alone acts on a guest for a moment, and fails if another process does so too.
 func alone(j Job, place string) error {
-	if err := appendLine(filepath.Join(place, "ran"), j.Order.UID); err != nil {
+	if err := appendLine(filepath.Join(place, "ran"), j.Command.UID); err != nil {
 		return err
 	}
-	mark := filepath.Join(place, "mark-"+j.Order.SID.Name())
+	mark := filepath.Join(place, "mark-"+j.Command.SID.Name())
 	if err := os.Mkdir(mark, 0o700); err != nil {
-		_ = appendLine(filepath.Join(place, "together"), j.Order.UID)
+		_ = appendLine(filepath.Join(place, "together"), j.Command.UID)
 		return err
 	}
 	time.Sleep(time.Duration(rand.N(8)) * time.Millisecond)

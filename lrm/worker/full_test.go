@@ -63,7 +63,7 @@ func TestCommandsInAFullDirectory(t *testing.T) {
 				ha.Relocate:    {Code: ha.ExitSuccess, Acted: true},
 			} {
 				j := job("vm:100", "a", "act")
-				j.Order.State = state
+				j.Command.State = state
 				require.NoError(t, p.Start(j))
 				require.Equal(t, []action.Finished{{SID: "vm:100", Result: want}}, finished(t, p), "%s, %d pages", state, pagesLeft)
 				require.NoError(t, p.Acknowledge())

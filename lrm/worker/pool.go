@@ -31,7 +31,7 @@ type Config struct {
 
 // Job is a command and the configuration of its service.
 type Job struct {
-	Order      action.Command
+	Command    action.Command `json:"Order"`
 	Service    ha.ServiceConfig
 	Configured bool // whether the service has a configuration
 }
@@ -95,7 +95,7 @@ func (p *Pool) ClaimAdopted() []action.Command {
 	for _, o := range p.sorted() {
 		if !o.claimed {
 			p.claim(o)
-			adopted = append(adopted, o.record.Order)
+			adopted = append(adopted, o.record.Command)
 		}
 	}
 	return adopted
@@ -110,9 +110,9 @@ func (p *Pool) Start(j Job) error {
 	if p.closed {
 		return errors.New("closed")
 	}
-	if o := p.entries[j.Order.SID]; o != nil {
+	if o := p.entries[j.Command.SID]; o != nil {
 		switch {
-		case !o.claimed && o.record.Order.Same(j.Order):
+		case !o.claimed && o.record.Command.Same(j.Command):
 			p.claim(o)
 			return nil
 		case o.running || o.claimed:
@@ -129,7 +129,7 @@ func (p *Pool) Start(j Job) error {
 
 // launch makes the record of a job, and starts its child. The caller holds p.mu.
 func (p *Pool) launch(j Job) error {
-	lock, err := lockGuest(p.cfg.Dir, j.Order.SID)
+	lock, err := lockGuest(p.cfg.Dir, j.Command.SID)
 	if err != nil {
 		return err
 	}
@@ -149,7 +149,7 @@ func (p *Pool) launch(j Job) error {
 	if err := p.spawn(o, lock); err != nil {
 		return errors.Join(err, o.spare.Close(), removeRecord(p.cfg.Dir, o.number))
 	}
-	p.entries[j.Order.SID] = o
+	p.entries[j.Command.SID] = o
 	return nil
 }
 
@@ -206,9 +206,9 @@ func (p *Pool) TakeFinished() []action.Finished {
 		if o.running || !o.claimed {
 			continue
 		}
-		finished = append(finished, action.Finished{SID: o.record.Order.SID, Result: o.outcome})
+		finished = append(finished, action.Finished{SID: o.record.Command.SID, Result: o.outcome})
 		p.returned = append(p.returned, o.number)
-		delete(p.entries, o.record.Order.SID)
+		delete(p.entries, o.record.Command.SID)
 	}
 	return finished
 }

@@ -147,7 +147,7 @@ func parseRecord(file string, data []byte) (record, error) {
 	if err := json.Unmarshal(data, &r); err != nil {
 		return record{}, fmt.Errorf("%s: %w", file, err)
 	}
-	if r.Order.SID == "" {
+	if r.Command.SID == "" {
 		return record{}, fmt.Errorf("%s: no service", file)
 	}
 	return r, nil

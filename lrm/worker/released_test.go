@@ -14,7 +14,7 @@ import (
 
 // After an upgrade, the daemon finds the records of the release before.
 func TestReleasedRecords(t *testing.T) {
-	released.Folders(t, "workers", func(t *testing.T, dir string) {
+	released.Dirs(t, "workers", func(t *testing.T, dir string) {
 		stored := records(t, dir)
 		for _, number := range stored {
 			data, err := os.ReadFile(recordFile(dir, number))

@@ -55,7 +55,7 @@ func play(j Job) action.Outcome {
 	switch what {
 	case "succeed":
 	case "act": // as action.Execute does, for a guest that is not as ordered
-		if j.Order.Lost && j.Order.State == ha.Started {
+		if j.Command.Lost && j.Command.State == ha.Started {
 			return action.Outcome{Code: ha.ExitError}
 		}
 		return action.Outcome{Acted: true}
@@ -66,7 +66,7 @@ func play(j Job) action.Outcome {
 	case "fail":
 		return action.Outcome{Code: ha.ExitNotRun, Err: errors.New("it did not go well")}
 	case "upgrade": // and names the options
-		return action.Outcome{Code: ha.ExitNotRun, Err: fmt.Errorf("%s: %w", j.Order.Options, ha.ErrNoAPI)}
+		return action.Outcome{Code: ha.ExitNotRun, Err: fmt.Errorf("%s: %w", j.Command.Options, ha.ErrNoAPI)}
 	case "wait": // for data in the pipe
 		file, err := os.Open(place)
 		if err == nil {
@@ -124,7 +124,7 @@ func open(t *testing.T, dir string) (*Pool, journal) {
 
 func job(sid ha.SID, uid, play string) Job {
 	return Job{
-		Order:      action.Command{SID: sid, UID: uid, State: ha.Started},
+		Command:    action.Command{SID: sid, UID: uid, State: ha.Started},
 		Service:    ha.ServiceConfig{Node: "node1", State: ha.RequestStarted, Group: play},
 		Configured: true,
 	}
@@ -354,9 +354,9 @@ func TestOptionsAndAMissingAPIGoThroughTheRecord(t *testing.T) {
 	require.NoError(t, err)
 	require.NotRegexp(t, "Options|NoAPI", string(plain), "as earlier releases write it")
 
-	j.Order.Options = `{"a":"<é\n\"\u0000>"}`
+	j.Command.Options = `{"a":"<é\n\"\u0000>"}`
 	require.NoError(t, p.Start(j))
 	err = finished(t, p)[0].Result.Err
 	require.ErrorIs(t, err, ha.ErrNoAPI)
-	require.EqualError(t, err, string(j.Order.Options)+": "+ha.ErrNoAPI.Error())
+	require.EqualError(t, err, string(j.Command.Options)+": "+ha.ErrNoAPI.Error())
 }

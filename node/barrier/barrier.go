@@ -232,9 +232,9 @@ func (b *Barrier) establishCurrent(v view) bool {
 	}
 	heard := b.acknowledged(v, 1)
 	rest := func(node string) bool { return !heard(node) && !b.hasNothingNewer(v, node) }
-	vouches := func(node string) bool { return b.request.answered[node] != nil && b.request.answered[node].Current }
+	acknowledges := func(node string) bool { return b.request.answered[node] != nil && b.request.answered[node].Current }
 	switch {
-	case !v.canHaveQuorum(rest), len(v.nodes(vouches)) > 0, b.request.writes[b.node] >= 2:
+	case !v.canHaveQuorum(rest), len(v.nodes(acknowledges)) > 0, b.request.writes[b.node] >= 2:
 	case len(b.awaits) == 0 && slices.Equal(v.nodes(rest), absent):
 		b.setLeft(absent)
 	default:

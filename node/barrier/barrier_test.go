@@ -237,13 +237,13 @@ func TestTheProofEndsWhenTooFewNodesHaveTheFiles(t *testing.T) {
 }
 
 func TestOurMasterOnTheSameNodeVouchesForTheFiles(t *testing.T) {
-	for _, proofs := range []*ha.Proofs{nil, {}} {
+	for _, records := range []*ha.Proofs{nil, {}} {
 		c, n := alone(t)
 		for range 2 {
 			c.run(10)
 			require.False(t, n[0].EnsureCurrent())
-			c.manager = ha.ManagerStatus{MasterNode: "n1", Timestamp: c.now, Proofs: proofs}
+			c.manager = ha.ManagerStatus{MasterNode: "n1", Timestamp: c.now, Proofs: records}
 		}
-		require.Equal(t, proofs != nil, n[0].EnsureCurrent())
+		require.Equal(t, records != nil, n[0].EnsureCurrent())
 	}
 }

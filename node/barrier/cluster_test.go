@@ -70,7 +70,7 @@ func newCluster(t *testing.T, size int, quorum string) (*cluster, []*node) {
 	return c, c.nodes
 }
 
-// running returns a cluster in which all nodes have the proof.
+// running returns a cluster in which all nodes have passed the barrier.
 func running(t *testing.T, size int, quorum string) (*cluster, []*node) {
 	c, nodes := newCluster(t, size, quorum)
 	c.run(3)

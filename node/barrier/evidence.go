@@ -72,7 +72,7 @@ func (b *Barrier) hasLastReport(node string) bool {
 }
 
 // noteRollback is called at a join. If the own status no longer has the absence of a returning node, the
-// copy of that node has won. This daemon then vouches for no lost node, whose last report may have been
+// copy of that node has won. This daemon then is a witness for no lost node, whose last report may have been
 // sent when it could no longer reach the others.
 func (b *Barrier) noteRollback(v view) {
 	returned := slices.DeleteFunc(slices.Clone(b.missed), v.isOffline)
@@ -180,13 +180,13 @@ func (b *Barrier) membersRecord(v view, node string, wanted ha.Evidence) bool {
 		a := absences[member]
 		return a.Report == latest && (a.Evidence == wanted || a.Evidence == ha.EvidenceDown)
 	}
-	vouches := func(member string) bool {
+	acknowledges := func(member string) bool {
 		return recorded(member) || slices.ContainsFunc(absences[member].Witnesses, recorded)
 	}
 	if latest != b.reports.table[node].Version && wanted == ha.EvidenceWatched {
 		return false // the caller compares the files with the table
 	}
-	return recorded(b.node) && b.heldQuorumSinceContact(node) || v.excludeQuorum(vouches)
+	return recorded(b.node) && b.heldQuorumSinceContact(node) || v.excludeQuorum(acknowledges)
 }
 
 // heldQuorumSinceContact reports whether a node can have started no guest since this one last met it, whatever other
@@ -205,9 +205,9 @@ func (b *Barrier) membersOutlast(v view, node string) bool {
 	if err != nil {
 		return false
 	}
-	promise := cmp.Or(status.Promised(), ha.DefaultTimeouts).Fit(v.corosync.Hang(len(v.online))).Promise()
+	selfFenceTimeout := cmp.Or(status.PublishedTimeouts(), ha.DefaultTimeouts).Fit(v.corosync.Hang(len(v.online))).SelfFenceTimeout()
 	outlasts := func(member string) bool {
-		wasOff := b.refreshed-b.contacts.Nodes[member].Since >= max(SelfFenceTimeout, promise+v.maxHang())
+		wasOff := b.refreshed-b.contacts.Nodes[member].Since >= max(SelfFenceTimeout, selfFenceTimeout+v.maxHang())
 		return absences[member].Expired || wasOff && member != b.node && slices.Contains(absences[member].Witnesses, b.node)
 	}
 	return absences[b.node].Expired && v.excludeQuorum(outlasts)

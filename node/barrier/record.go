@@ -51,8 +51,8 @@ func (b *Barrier) wasResetWithGuests(own *ha.LRMStatus) bool {
 		return false
 	}
 	// Without a fence device, no master recovers a guest before the self-fencing timeout of its node has run out.
-	promise := cmp.Or(own.Promised(), ha.DefaultTimeouts).Promise()
-	if absence := b.env.Now() - own.Timestamp; absence >= 0 && absence < promise && !own.HardwareFencing {
+	selfFenceTimeout := cmp.Or(own.PublishedTimeouts(), ha.DefaultTimeouts).SelfFenceTimeout()
+	if absence := b.env.Now() - own.Timestamp; absence >= 0 && absence < selfFenceTimeout && !own.HardwareFencing {
 		return false
 	}
 	status, err := b.env.ReadManagerStatus()

@@ -41,13 +41,13 @@ func bootReleased(t *testing.T, dir, quorum string) *node {
 }
 
 func TestReleasedSurvivorContinuesAtOnce(t *testing.T) {
-	released.Folders(t, "survivor", func(t *testing.T, dir string) {
+	released.Dirs(t, "survivor", func(t *testing.T, dir string) {
 		require.Zero(t, bootReleased(t, dir, qdevice).secondsUntilStart())
 	})
 }
 
 func TestReleasedConfirmationStillStands(t *testing.T) {
-	released.Folders(t, "standing-confirmation", func(t *testing.T, dir string) {
+	released.Dirs(t, "standing-confirmation", func(t *testing.T, dir string) {
 		n := bootReleased(t, dir, twoNode)
 		require.EqualValues(t, barrier.SelfFenceTimeout+1, n.secondsUntilStart())
 		given, stands := n.StandingConfirmation("n2")

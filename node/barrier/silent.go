@@ -11,7 +11,7 @@ import (
 // nothing back, and the version of the node's guest report shows that: an LRM issues a new version before
 // it takes on a guest, and the versions are kept outside the files. If the status in the files has the
 // latest version, the node has no guest that the files do not show. Then only the guests on its list are in
-// doubt, and all others start at once.
+// uncertainty, and all others start at once.
 //
 // This needs a reason to believe that the latest version is known. Either the records of the members
 // show that (evidence.go), or the node's LRM had ended. A new LRM issues a new version and then starts a barrier, which makes

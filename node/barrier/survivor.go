@@ -15,7 +15,7 @@ import (
 // [ha.Answer.Left], as a Galera node does with safe_to_bootstrap. It is the last survivor.
 //
 // The record is in the node's own copy of the files. So it survives a boot, and it is lost together with
-// the data that it vouches for if a join replaces the copy. It ends when the other half returns. A node
+// the data that it describes if a join replaces the copy. It ends when the other half returns. A node
 // writes a request before it does anything else, so the copy shows the return even if no daemon was running
 // here to see it: the fingerprint of those nodes has changed.
 //

@@ -220,7 +220,7 @@ func TestAMasterWhoseLRMWasStoppedIsTheSurvivorOnlyWithItsOwnDisk(t *testing.T) 
 }
 
 func TestANodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor(t *testing.T) {
-	farewell := func(n *node) {
+	goingDown := func(n *node) {
 		status, err := n.ReadLRMStatus(n.name)
 		require.NoError(n.c.t, err)
 		status.Mode, status.Farewell = ha.ModeShutdown, ha.FarewellOff
@@ -233,7 +233,7 @@ func TestANodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor(t *testing.T) {
 	}{
 		"after a short absence": {absence: 30, want: 5},
 		"after a long absence":  {absence: 200, want: barrier.SelfFenceTimeout + 1},
-		"both have shut down":   {absence: 30, want: forever, before: func(_ *cluster, n []*node) { farewell(n[0]) }},
+		"both have shut down":   {absence: 30, want: forever, before: func(_ *cluster, n []*node) { goingDown(n[0]) }},
 		"the replica has lost the return of the peer": {absence: 30, want: forever, before: func(c *cluster, n []*node) {
 			synced := maps.Clone(n[0].files)
 			n[1].boot()
@@ -246,7 +246,7 @@ func TestANodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, n := running(t, 2, qdevice)
-			farewell(n[1])
+			goingDown(n[1])
 			if tc.before != nil {
 				tc.before(c, n)
 			}

@@ -71,10 +71,10 @@ func TestRecoveryIsCountedOnceWhereItEnds(t *testing.T) {
 }
 
 func start(sid ha.SID, code ha.ExitCode, again bool) history.Event {
-	return history.Event{Kind: history.KindAction, SID: sid, Action: &history.Action{Order: ha.Started, Code: code, Again: again}}
+	return history.Event{Kind: history.KindAction, SID: sid, Action: &history.Action{Command: ha.Started, Code: code, Again: again}}
 }
 
-var fenced = history.Event{Kind: history.KindFence, Node: "node3", Fence: &history.Fence{Proof: "lock"}}
+var fenced = history.Event{Kind: history.KindFence, Node: "node3", Fence: &history.Fence{Method: "lock"}}
 
 func read(t *testing.T, dir string) *Counts {
 	t.Helper()

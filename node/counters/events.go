@@ -34,12 +34,12 @@ func (c *counter) count(e history.Event, now time.Duration) bool {
 		if c.Fences[e.Node] == nil {
 			c.Fences[e.Node] = map[string]uint64{}
 		}
-		c.Fences[e.Node][e.Fence.Proof]++
+		c.Fences[e.Node][e.Fence.Method]++
 		return true
 	case e.Kind == history.KindDecision && e.Reason != nil && e.Reason.Cause != history.CauseFound:
 		c.Moves[e.Reason.Cause]++
 		return true
-	case e.Kind == history.KindAction && e.Action != nil && e.Action.Order == ha.Started:
+	case e.Kind == history.KindAction && e.Action != nil && e.Action.Command == ha.Started:
 		restarted := e.Action.Again && e.Action.Code != ha.ExitTryAgain && countGuest(c.Restarts, e.SID)
 		failed := e.Action.Code == ha.ExitError && countGuest(c.FailedStarts, e.SID)
 		return restarted || failed

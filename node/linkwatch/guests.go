@@ -24,10 +24,10 @@ var guestPath = regexp.MustCompile(`^(?:tap|veth|fwln|fwpr)([0-9]+)[iop]([0-9]+)
 
 // guestLink is the state of a guest's network device, or of the bridge of a tag.
 type guestLink struct {
-	fault      string
-	faultBegan time.Time
-	unproven   bool // it is a device that has not been connected since it was created
-	lasts      bool
+	fault          string
+	faultBegan     time.Time
+	neverConnected bool // it is a device that has not been connected since it was created
+	lasts          bool
 }
 
 // guestLinks is indexed by the keys of [ha.Conditions.Links]. It is nil before the first evaluation.
@@ -44,14 +44,14 @@ func (links guestLinks) next(e evaluation, now time.Time) (current guestLinks, d
 			return
 		}
 		if l.fault == "" {
-			l = guestLink{faultBegan: now, unproven: isDevice && !existed && links != nil}
+			l = guestLink{faultBegan: now, neverConnected: isDevice && !existed && links != nil}
 		}
 		l.fault = fault
 		reportAt := l.faultBegan.Add(changeTime)
-		if l.unproven {
+		if l.neverConnected {
 			reportAt = l.faultBegan.Add(firstPlugTime)
 		}
-		explained := isDevice && !l.unproven && bridgeDeleted
+		explained := isDevice && !l.neverConnected && bridgeDeleted
 		l.lasts = l.lasts || explained || !now.Before(reportAt)
 		if !l.lasts {
 			due = earlier(due, reportAt)

@@ -228,7 +228,7 @@ func parseAddr(data []byte) (addr netip.Addr, index int, err error) {
 	}
 	for ad.Next() {
 		// On a point-to-point link, ADDRESS is the address of the other end and LOCAL
-		// is ours. IPv6 has LOCAL only there.
+		// is the local address. IPv6 has LOCAL only there.
 		t := ad.Type()
 		if t != unix.IFA_LOCAL && (t != unix.IFA_ADDRESS || addr.IsValid()) {
 			continue

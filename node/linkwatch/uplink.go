@@ -131,8 +131,8 @@ func (t topology) below(l link, path []int) uplink {
 			return l.carrier()
 		}
 		best := t.bestPort(l, path) // without link monitoring, a bond never loses its carrier
-		if slave := t.byIndex[l.fixedSlave]; best.reach == working && slave.master == l.Index {
-			return t.followFixedSlave(slave, l, path)
+		if standby := t.byIndex[l.fixedSlave]; best.reach == working && standby.master == l.Index {
+			return t.followFixedSlave(standby, l, path)
 		}
 		return best
 	case "vlan", "macvlan", "ipvlan":
@@ -153,8 +153,8 @@ func (t topology) below(l link, path []int) uplink {
 	return uplink{reach: unknown}
 }
 
-func (t topology) followFixedSlave(slave, bond link, path []int) uplink {
-	found := t.follow(slave, path)
+func (t topology) followFixedSlave(standby, bond link, path []int) uplink {
+	found := t.follow(standby, path)
 	if found.reach == broken {
 		found.fault += ", and " + bond.Name + " does not fail over without miimon"
 	}

@@ -120,7 +120,7 @@ func TestModesAndGuests(t *testing.T) {
 
 func TestChangesOfPoliciesAreRecordedWithoutCommands(t *testing.T) {
 	b := newChangesBed()
-	var told []history.Config
+	var reported []history.Config
 	for _, text := range []string{
 		"health: alive\n\tservices ct:200@0123abcd\n\tcommand check hunter2\n",
 		"\ufeff# hunter2\r\nhealth: alive\r\n\tcomment hunter2\r\n\tservices ct:200@0123abcd\r\n\tcommand check hunter2\r\n",
@@ -137,14 +137,14 @@ func TestChangesOfPoliciesAreRecordedWithoutCommands(t *testing.T) {
 	for _, e := range b.take() {
 		require.Equal(t, PoliciesFile, e.Config.File)
 		e.Config.File = ""
-		told = append(told, *e.Config)
+		reported = append(reported, *e.Config)
 	}
 	require.Equal(t, []history.Config{
 		{Section: "alive", Added: true, Set: map[string]string{"type": "health", "services": "ct:200", "command": "(not recorded)"}},
 		{Section: "alive", Set: map[string]string{"silence": "200", "command": "(not recorded)"}},
 		{Section: "alive", Set: map[string]string{"all": "1", "error": "that keeps it from being applied"}, Unset: []string{"command", "services", "silence"}},
 		{Section: "alive", Removed: true},
-	}, told)
+	}, reported)
 }
 
 func TestObserveFileOnAnEmptyNode(t *testing.T) {

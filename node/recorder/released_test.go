@@ -29,7 +29,7 @@ func requireWhole(t *testing.T, stored []byte, events []history.Event) {
 }
 
 func TestReleasedRecord(t *testing.T) {
-	released.Folders(t, "history*", func(t *testing.T, dir string) {
+	released.Dirs(t, "history*", func(t *testing.T, dir string) {
 		names, err := filepath.Glob(dir + "/*.rec")
 		require.NoError(t, err)
 		var stored []byte

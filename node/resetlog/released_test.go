@@ -17,7 +17,7 @@ func TestReleasedRecords(t *testing.T) {
 		require.NoError(t, json.Unmarshal(stored, &r))
 		released.Again(t, stored, r)
 	})
-	released.Folders(t, "resets", func(t *testing.T, dir string) {
+	released.Dirs(t, "resets", func(t *testing.T, dir string) {
 		causes := []string{"link 'eno1' down", "file system lost", "quorum lost at 2026-11-22 03:12:04", "lock 'ha_agent_node2_lock' lost", "Broken pipe"}
 		if _, err := os.Stat(filepath.Join(dir, "drill-fence.json")); err == nil {
 			causes = append(causes, "drill of 2026-11-22 03:12:00", "read ha/manager_status")

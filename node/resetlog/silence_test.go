@@ -16,9 +16,9 @@ import (
 
 const noProblem = unknown
 
-// reason plays a story that begins at 00:00:00 with a watchdog and ends with the end of the
+// reason plays a log that begins at 00:00:00 with a watchdog and ends with the end of the
 // machine. It returns what the next boot says.
-func reason(t *testing.T, timeout ha.Epoch, story func(*Log)) (text string) {
+func reason(t *testing.T, timeout ha.Epoch, journal func(*Log)) (text string) {
 	t.Helper()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
@@ -26,7 +26,7 @@ func reason(t *testing.T, timeout ha.Epoch, story func(*Log)) (text string) {
 		l.config.Now = func() time.Time { return time.Now().UTC() }
 		l.SetArmed(true)
 		l.SetTimeout(timeout)
-		story(l)
+		journal(l)
 		synctest.Wait()
 		_, lines := start(t, dir, "second", nil)
 		require.Len(t, lines.Texts(), 1)

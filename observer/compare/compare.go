@@ -59,7 +59,7 @@ type verdicts struct {
 	*round
 	history.Compared
 	before, perl map[string]string
-	ours         []outcome // the decision of pve-ha-go for each sample
+	native       []outcome // the decision of pve-ha-go for each sample
 	balanced     bool      // rebalancing was enabled for at least one sample
 	trials       []trial
 	lasting      map[history.Difference]bool
@@ -98,21 +98,21 @@ func (v *verdicts) judge() {
 		o := v.decide(v.inputs(l, balance))
 		o.words = words(o.status)
 		o.inputs = func() *inputs { return v.inputs(l, balance) }
-		v.ours, all = append(v.ours, o), append(all, o.words)
+		v.native, all = append(v.native, o), append(all, o.words)
 	}
 	found := false
 	for _, subject := range v.changed(all...) {
 		found = v.judgeOne(subject) || found
 	}
 	if found {
-		before := new(*v.ours[0].trace.Inputs.Status)
+		before := new(*v.native[0].trace.Inputs.Status)
 		before.NodeStatus = v.round.before.NodeStatus
 		after := v.after.Clone() // add the fields that only pve-ha-go sets, so that a replay shows no difference in them
 		after.Proofs = &ha.Proofs{}
 		for sid, s := range after.ServiceStatus {
-			s.Guarded = v.ours[0].status.Guarded(sid)
+			s.Guarded = v.native[0].status.IsProtected(sid)
 		}
-		for _, e := range replay.Store(before, after, v.ours[0].trace) {
+		for _, e := range replay.Store(before, after, v.native[0].trace) {
 			v.record(e)
 		}
 	}
@@ -132,11 +132,11 @@ func (v *verdicts) balances(l *look) bool {
 // judgeOne adds the verdict on one subject, and reports whether it is a finding, that is, an
 // unexplained difference.
 func (v *verdicts) judgeOne(subject string) (found bool) {
-	perl, ours := v.perl[subject], v.ours[0].words[subject]
+	perl, native := v.perl[subject], v.native[0].words[subject]
 	agrees := func(o outcome) bool { return o.words[subject] == perl }
 	sid := ha.SID(subject)
 	_, timed := v.nodes.counted[v.source(sid)]
-	switch same := slices.ContainsFunc(v.ours, agrees); {
+	switch same := slices.ContainsFunc(v.native, agrees); {
 	case same && perl == v.before[subject]:
 		return false // neither stack needed to act yet; a later round decides
 	case same && !timed && v.takenAway(sid), v.before[subject] == string(ha.NodeGone) && !same:
@@ -150,7 +150,7 @@ func (v *verdicts) judgeOne(subject string) (found bool) {
 		return false
 	}
 	const none = "not in the status"
-	d := history.Difference{Subject: subject, Before: cmp.Or(v.before[subject], none), Perl: cmp.Or(perl, none), Ours: cmp.Or(ours, none)}
+	d := history.Difference{Subject: subject, Before: cmp.Or(v.before[subject], none), Perl: cmp.Or(perl, none), Native: cmp.Or(native, none)}
 	if k := v.kindOf(subject); k != nil {
 		d.Kind, d.Why = k.Name, k.Why
 	}
@@ -159,7 +159,7 @@ func (v *verdicts) judgeOne(subject string) (found bool) {
 	case v.Comparer.lasting[d]: // the same difference was already counted for the previous status
 	case d.Kind == "" && v.queue.missed():
 		v.unseen(unseenCommand)
-	case d.Kind == "" && slices.ContainsFunc(v.ours, func(o outcome) bool { return o.words[subject] != ours }),
+	case d.Kind == "" && slices.ContainsFunc(v.native, func(o outcome) bool { return o.words[subject] != native }),
 		d.Kind == "" && v.takenAway(sid) && v.home(sid) != v.looks[0].in.Services[sid].Node:
 		v.unseen(unseenChange)
 	case d.Kind == "" && v.byLoad(sid):
@@ -178,10 +178,10 @@ func (v *verdicts) byLoad(sid ha.SID) bool {
 	if s.Mode != placement.SchedulerDynamic && v.load.Err == nil {
 		return false
 	}
-	was, perl, ours := history.EntryOf(v.round.before.ServiceStatus[sid]), history.EntryOf(v.after.ServiceStatus[sid]), history.EntryOf(v.ours[0].status.ServiceStatus[sid])
+	was, perl, native := history.EntryOf(v.round.before.ServiceStatus[sid]), history.EntryOf(v.after.ServiceStatus[sid]), history.EntryOf(v.native[0].status.ServiceStatus[sid])
 	moves := func(e history.Entry) bool {
 		return e.Moving() && !was.Moving() || v.takenAway(sid) && e.Node != was.Node
 	}
-	return moves(perl) && (moves(ours) || s.AutoRebalance.Enabled && perl.Moving()) ||
-		s.RebalanceOnStart && (perl.State == ha.RequestStartBalance || ours.State == ha.RequestStartBalance)
+	return moves(perl) && (moves(native) || s.AutoRebalance.Enabled && perl.Moving()) ||
+		s.RebalanceOnStart && (perl.State == ha.RequestStartBalance || native.State == ha.RequestStartBalance)
 }

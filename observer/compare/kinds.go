@@ -20,7 +20,7 @@ type Kind struct {
 	// decided entry, given the Perl master's entries for that service and for those with positive affinity
 	// to it. Either may be nil.
 	without func(in *inputs)
-	undo    func(in *inputs, ours, perl *ha.ServiceStatus, partners []*ha.ServiceStatus)
+	undo    func(in *inputs, native, perl *ha.ServiceStatus, partners []*ha.ServiceStatus)
 }
 
 // Kinds are all intended differences that one round can show.
@@ -72,18 +72,18 @@ var Kinds = []Kind{
 	{Name: "answer from before a disarm", Why: "when HA is armed again, pve-ha-go asks the LRMs again whether the guests run", without: armedAlready},
 	{
 		Name: "stopped service in a disarm", Why: "a service that runs nowhere stays stopped, so that it does not hold up the disarm and can be recovered",
-		undo: func(in *inputs, ours, perl *ha.ServiceStatus, _ []*ha.ServiceStatus) {
-			parked := perl.State == ha.Freeze && !in.Nodes.Members[ours.Node].Online
-			if disarms := in.Status.Disarm != nil || strings.Contains(in.Commands, string(ha.CommandDisarm)); disarms && ours.State == ha.Stopped && (parked || perl.State == ha.Recovery) {
-				ours.State, ours.FailedNodes = perl.State, perl.FailedNodes
+		undo: func(in *inputs, native, perl *ha.ServiceStatus, _ []*ha.ServiceStatus) {
+			parked := perl.State == ha.Freeze && !in.Nodes.Members[native.Node].Online
+			if disarms := in.Status.Disarm != nil || strings.Contains(in.Commands, string(ha.CommandDisarm)); disarms && native.State == ha.Stopped && (parked || perl.State == ha.Recovery) {
+				native.State, native.FailedNodes = perl.State, perl.FailedNodes
 			}
 		},
 	},
 	{
 		Name: "move without a target", Why: "pve-ha-go starts the guest where it is, and the Perl stack first orders a move to no node",
-		undo: func(_ *inputs, ours, perl *ha.ServiceStatus, _ []*ha.ServiceStatus) {
-			if ours.State == ha.Started && perl.State == ha.RequestStartBalance && perl.Target == "" {
-				ours.State = perl.State
+		undo: func(_ *inputs, native, perl *ha.ServiceStatus, _ []*ha.ServiceStatus) {
+			if native.State == ha.Started && perl.State == ha.RequestStartBalance && perl.Target == "" {
+				native.State = perl.State
 			}
 		},
 	},
@@ -91,12 +91,12 @@ var Kinds = []Kind{
 }
 
 // leaveBehind cancels the move of a service that merely follows a partner whose start has failed.
-func leaveBehind(_ *inputs, ours, perl *ha.ServiceStatus, partners []*ha.ServiceStatus) {
+func leaveBehind(_ *inputs, native, perl *ha.ServiceStatus, partners []*ha.ServiceStatus) {
 	leads := func(s *ha.ServiceStatus) bool {
-		return s != nil && moving(s) && s.Target == ours.Target && slices.Contains(s.FailedNodes, s.Node)
+		return s != nil && moving(s) && s.Target == native.Target && slices.Contains(s.FailedNodes, s.Node)
 	}
-	if moving(ours) && perl.State == ha.Started && slices.ContainsFunc(partners, leads) {
-		ours.State, ours.Target, ours.Running = ha.Started, "", perl.Running
+	if moving(native) && perl.State == ha.Started && slices.ContainsFunc(partners, leads) {
+		native.State, native.Target, native.Running = ha.Started, "", perl.Running
 	}
 }
 
@@ -225,7 +225,7 @@ func (v *verdicts) kindOf(subject string) *Kind {
 	if v.trials == nil {
 		for distance := range Kinds { // distance 0 tries each kind alone; the others try pairs
 			for i := range Kinds[distance:] {
-				for _, o := range v.ours {
+				for _, o := range v.native {
 					v.trials = append(v.trials, trial{&Kinds[i], sync.OnceValue(func() map[string]string {
 						return words(v.without(o.inputs(), &Kinds[i], &Kinds[i+distance]))
 					})})

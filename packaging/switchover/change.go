@@ -67,7 +67,7 @@ func (n *Node) Installed() (Stack, error) {
 		}
 	}
 	switch {
-	case counts[stateOurs] == len(replacements) && links == len(units):
+	case counts[stateNative] == len(replacements) && links == len(units):
 		return Go, nil
 	case counts[stateTheirs] == len(replacements) && links == 0:
 		return Perl, nil

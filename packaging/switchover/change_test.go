@@ -138,7 +138,7 @@ func TestBrokenOffBetweenTwoFiles(t *testing.T) {
 		"the new link is not in place yet": func(w *world) {
 			w.diversions[r.path] = packageName
 			require.NoError(t, os.Link(w.node.at(r.path), w.node.at(r.aside)))
-			require.NoError(t, os.Symlink(r.ours, w.node.at(r.path)+".pve-ha-new"))
+			require.NoError(t, os.Symlink(r.native, w.node.at(r.path)+".pve-ha-new"))
 		},
 		"brought back, and still diverted; then upgraded": func(w *world) {
 			w.diversions[r.path] = packageName

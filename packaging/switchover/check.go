@@ -62,8 +62,8 @@ func (n *Node) checkFiles() finding {
 			return found(harmful, subject, "%v", err)
 		case state == stateForeign:
 			return found(harmful, subject, "%s is diverted by another package", r.path)
-		case !n.Ahead && !n.there(r.ours) && strings.HasPrefix(r.ours, programs):
-			return found(harmful, subject, "%s is missing: reinstall %s", r.ours, packageName)
+		case !n.Ahead && !n.there(r.native) && strings.HasPrefix(r.native, programs):
+			return found(harmful, subject, "%s is missing: reinstall %s", r.native, packageName)
 		}
 	}
 	return found(fine, subject, "all there")

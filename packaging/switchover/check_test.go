@@ -130,17 +130,17 @@ func TestNewerPerlPackage(t *testing.T) {
 
 	// From then on there is a warning, but nothing is prevented.
 	w.node.Force = false
-	const told = news + ", and has new files: /usr/share/perl5/PVE/HA/Rules/Storage.pm\n"
+	const reported = news + ", and has new files: /usr/share/perl5/PVE/HA/Rules/Storage.pm\n"
 	w.out.Reset()
 	require.NoError(t, w.node.Compare())
-	require.Equal(t, "pve-ha-go: "+told+
+	require.Equal(t, "pve-ha-go: "+reported+
 		"pve-ha-go: commands and options that the ha-manager of pve-ha-go does not know go to the Perl program\n"+
 		"pve-ha-go: unknown settings and status fields are passed on, but have no effect in the daemons of pve-ha-go\n"+
 		"pve-ha-go: a pve-ha-go master reports a command that it cannot read, and does not carry it out\n", w.out.String())
 	whole, err := w.node.Status()
 	require.NoError(t, err)
 	require.True(t, whole)
-	require.Contains(t, w.out.String(), "package              "+told+"package              commands and options ")
+	require.Contains(t, w.out.String(), "package              "+reported+"package              commands and options ")
 
 	// An older or broken package has nothing new to hand over to.
 	for installed, lines := range map[string]int{"installed 5.2.5": 0, "installed " + release.Equal: 0, "half-configured 5.3.0": 1} {

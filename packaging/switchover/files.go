@@ -25,9 +25,9 @@ const (
 
 // replacement is a file of the Perl package that is replaced by a link to a file of pve-ha-go.
 type replacement struct {
-	path  string // of the Perl package
-	ours  string
-	aside string // where the file of the Perl package is moved to
+	path   string // of the Perl package
+	native string
+	aside  string // where the file of the Perl package is moved to
 }
 
 // replacements are the replaced files, programs first.
@@ -42,20 +42,20 @@ var replacements = []replacement{
 
 func program(name string) replacement {
 	path := "/usr/sbin/" + name
-	return replacement{path: path, ours: programs + name, aside: path + ".pve-perl"}
+	return replacement{path: path, native: programs + name, aside: path + ".pve-perl"}
 }
 
 // document returns the replacement for a file that other programs find by listing its directory.
 // The Perl package's file must therefore be moved to a different directory.
-func document(folder, name, ours string) replacement {
-	return replacement{path: folder + name, ours: shared + "docs/" + ours, aside: shared + "perl/" + name}
+func document(dir, name, native string) replacement {
+	return replacement{path: dir + name, native: shared + "docs/" + native, aside: shared + "perl/" + name}
 }
 
 // fileState says which package the current file belongs to.
 type fileState string
 
 const (
-	stateOurs    fileState = "ours"
+	stateNative  fileState = "ours"
 	stateTheirs  fileState = "theirs"
 	stateHalfway fileState = "halfway"
 	stateForeign fileState = "diverted by another package"
@@ -76,12 +76,12 @@ func (d diversions) inspect(r replacement) (fileState, error) {
 	if err != nil {
 		return "", err
 	}
-	linked := d.linked(r.ours, r.path)
+	linked := d.linked(r.native, r.path)
 	switch {
 	case owner != "" && owner != packageName:
 		return stateForeign, nil
 	case owner == packageName && linked:
-		return stateOurs, nil
+		return stateNative, nil
 	case owner == "" && !linked && !d.there(r.aside):
 		return stateTheirs, nil
 	}
@@ -105,14 +105,14 @@ func (d diversions) replace(r replacement) error {
 		return err
 	case state == stateForeign:
 		return fmt.Errorf("%s is diverted by another package: see dpkg-divert --list", r.path)
-	case state == stateOurs:
+	case state == stateNative:
 		return nil
 	}
 	// Without --rename, because that would leave no file in place for a moment.
 	if _, err := d.run("dpkg-divert", "--quiet", "--package", packageName, "--add", "--no-rename", "--divert", r.aside, r.path); err != nil {
 		return fmt.Errorf("cannot divert %s: %w", r.path, err)
 	}
-	if !d.linked(r.ours, r.path) && d.there(r.path) && !d.there(r.aside) {
+	if !d.linked(r.native, r.path) && d.there(r.path) && !d.there(r.aside) {
 		err := os.MkdirAll(filepath.Dir(d.at(r.aside)), 0o755)
 		if err == nil {
 			err = os.Link(d.at(r.path), d.at(r.aside))
@@ -121,7 +121,7 @@ func (d diversions) replace(r replacement) error {
 			return fmt.Errorf("cannot keep %s: %w", r.path, err)
 		}
 	}
-	return d.link(r.ours, r.path)
+	return d.link(r.native, r.path)
 }
 
 // restore puts the file of the Perl package back. It works in any state.
@@ -149,7 +149,7 @@ func (d diversions) restore(r replacement) error {
 func (d diversions) bringBack(r replacement) error {
 	aside, err := os.Lstat(d.at(r.aside))
 	if errors.Is(err, fs.ErrNotExist) {
-		if d.linked(r.ours, r.path) {
+		if d.linked(r.native, r.path) {
 			return os.Remove(d.at(r.path)) // the Perl package has no such file
 		}
 		return nil

@@ -68,7 +68,7 @@ func newWorld(t *testing.T) *world {
 	}
 	for _, r := range replacements {
 		w.write(r.path, "perl's "+r.path)
-		w.write(r.ours, "ours")
+		w.write(r.native, "ours")
 	}
 	w.write("/usr/sbin/corosync-cfgtool", "")
 	w.write("/run/systemd/system/x", "")

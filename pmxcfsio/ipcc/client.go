@@ -212,7 +212,7 @@ func (c *Client) Status(ctx context.Context, node, name string) ([]byte, error) 
 }
 
 // ReadFile returns the content of a file by its path below /etc/pve. The error is ENOENT if
-// it does not exist, and also for folders, links and virtual files such as .version.
+// it does not exist, and also for directories, links and virtual files such as .version.
 func (c *Client) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	payload, err := putPath(path)
 	return c.ask(ctx, "read "+path, getConfig, payload, err)

@@ -139,7 +139,7 @@ func within(t testing.TB, limit time.Duration) context.Context {
 	return ctx
 }
 
-// leavesNothing fails the test if it leaves descriptors, mapped rings or their folders behind.
+// leavesNothing fails the test if it leaves descriptors, mapped rings or their directories behind.
 // Call it first, so that its check runs last.
 func leavesNothing(t *testing.T) {
 	t.Helper()
@@ -162,9 +162,9 @@ func leavesNothing(t *testing.T) {
 		maps, err := os.ReadFile("/proc/self/maps")
 		require.NoError(t, err)
 		require.NotContains(t, string(maps), "/qb-", "memory maps")
-		folders, err := filepath.Glob(fmt.Sprintf("%s/qb-*-%d-*", qb.DefaultShmDir, os.Getpid()))
+		dirs, err := filepath.Glob(fmt.Sprintf("%s/qb-*-%d-*", qb.DefaultShmDir, os.Getpid()))
 		require.NoError(t, err)
-		require.Empty(t, folders)
+		require.Empty(t, dirs)
 	})
 }
 

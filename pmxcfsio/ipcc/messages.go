@@ -247,8 +247,8 @@ func private(path string) bool {
 	return found && hasRest && below(rest, "priv")
 }
 
-// below reports whether a path is a folder or inside of it.
-func below(path, folder string) bool {
-	rest, found := strings.CutPrefix(path, folder)
+// below reports whether a path is a directory or inside of it.
+func below(path, dir string) bool {
+	rest, found := strings.CutPrefix(path, dir)
 	return found && (rest == "" || rest[0] == '/')
 }

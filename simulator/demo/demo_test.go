@@ -87,9 +87,9 @@ func parse(t *testing.T, files map[string][]byte) *simulator.Scenario {
 	return s
 }
 
-// story returns the scenario of a seed.
-func story(t *testing.T, seed uint64) (string, *simulator.Scenario) {
-	title, files := Story(seed)
+// generated returns the scenario of a seed.
+func generated(t *testing.T, seed uint64) (string, *simulator.Scenario) {
+	title, files := Scenario(seed)
 	return title, parse(t, files)
 }
 
@@ -99,7 +99,7 @@ func TestPictures(t *testing.T) {
 		name := fmt.Sprintf("%dx%d", size.width, size.height)
 		t.Run(name, func(t *testing.T) {
 			x := newTerminal(t, size.width, size.height)
-			title, s := story(t, 1)
+			title, s := generated(t, 1)
 			dramatic := ""
 			require.NoError(t, Run(Config{
 				Title: title, Scenario: s, Out: x, Width: size.width, Height: size.height,
@@ -119,7 +119,7 @@ func TestPictures(t *testing.T) {
 // The last picture must match byte for byte, including colours.
 func TestLastPictureInColour(t *testing.T) {
 	x := newTerminal(t, 80, 24)
-	title, s := story(t, 1)
+	title, s := generated(t, 1)
 	require.NoError(t, Run(Config{
 		Title: title, Scenario: s, Out: x, Width: 80, Height: 24, Colour: true, Sleep: func(time.Duration) {},
 	}))
@@ -142,7 +142,7 @@ func TestPauses(t *testing.T) {
 			long++
 		}
 	}
-	title, s := story(t, 1)
+	title, s := generated(t, 1)
 	require.NoError(t, Run(Config{Title: title, Scenario: s, Out: newTerminal(t, 80, 24), Width: 80, Height: 24, Sleep: count}))
 	require.Greater(t, long, 8)
 	require.Greater(t, short, 25)
@@ -158,7 +158,7 @@ func TestPauses(t *testing.T) {
 // Without a terminal, the output has plain lines and no pauses.
 func TestPlainOutput(t *testing.T) {
 	var out strings.Builder
-	title, s := story(t, 1)
+	title, s := generated(t, 1)
 	require.NoError(t, Run(Config{Title: title, Scenario: s, Out: &out}))
 	require.NotContains(t, out.String(), "\x1b")
 	require.True(t, strings.HasPrefix(out.String(), title+"\ninfo     20      cmdlist: execute power node1 on\n"))
@@ -210,7 +210,7 @@ func TestBigCluster(t *testing.T) {
 func TestTinyTerminalGetsPlainLines(t *testing.T) {
 	for _, size := range []struct{ width, height int }{{29, 40}, {200, 7}, {1, 1}} {
 		var out strings.Builder
-		title, s := story(t, 1)
+		title, s := generated(t, 1)
 		require.NoError(t, Run(Config{Title: title, Scenario: s, Out: &out, Width: size.width, Height: size.height}))
 		require.NotContains(t, out.String(), "\x1b")
 	}

@@ -128,7 +128,7 @@ func (s *screen) table(v simulator.View, news string) []row {
 			colour = ansiAmber
 		}
 		state := orDash(string(g.State))
-		if g.WaitsForProof {
+		if g.AwaitsConfirmation {
 			state = "waiting for proof"
 		}
 		if g.Target != "" {

@@ -16,7 +16,7 @@ type outage struct {
 	cut      ha.Epoch // command that disconnected it
 	detected ha.Epoch // the master no longer sees the node
 	reset    ha.Epoch // reset by its own watchdog
-	fenced   ha.Epoch // the master has proof that it is dead
+	fenced   ha.Epoch // the master knows that it is dead
 	returned ha.Epoch // the master sees it again, or never lost it
 	waiting  map[string]bool
 	back     []recovery

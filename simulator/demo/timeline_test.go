@@ -116,8 +116,8 @@ func TestShutdownIsNoOutage(t *testing.T) {
 func TestStoryRepeats(t *testing.T) {
 	victims := map[string]bool{}
 	for seed := range uint64(50) {
-		name, files := Story(seed)
-		again, filesAgain := Story(seed)
+		name, files := Scenario(seed)
+		again, filesAgain := Scenario(seed)
 		require.Equal(t, name, again)
 		require.Equal(t, files, filesAgain)
 		victims[strings.Fields(name)[2]] = true

@@ -16,8 +16,8 @@ import (
 var start = time.Unix(1_795_295_841, 0)
 
 const (
-	noError    = syscall.Errno(0)
-	lockFolder = "priv/lock"
+	noError = syscall.Errno(0)
+	lockDir = "priv/lock"
 )
 
 // bed is a cluster of three nodes whose clock is controlled by the test.

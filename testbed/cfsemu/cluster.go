@@ -16,7 +16,7 @@ type Cluster struct {
 	net    network
 	faults faults
 
-	telling sync.WaitGroup // front ends are being notified of a crash
+	notifying sync.WaitGroup // front ends are being notified of a crash
 }
 
 // New creates a cluster. All its nodes but the spare ones are running, are in one ring, and have quorum.
@@ -63,12 +63,12 @@ func (c *Cluster) firstTree() *tree {
 	if c.cfg.Bare {
 		return t
 	}
-	folders := []string{"priv", "ha", "nodes"}
+	dirs := []string{"priv", "ha", "nodes"}
 	for _, n := range c.nodes {
-		folder := "nodes/" + n.name
-		folders = append(folders, folder, folder+"/qemu-server", folder+"/lxc", folder+"/openvz", folder+"/priv")
+		dir := "nodes/" + n.name
+		dirs = append(dirs, dir, dir+"/qemu-server", dir+"/lxc", dir+"/openvz", dir+"/priv")
 	}
-	for _, name := range folders {
+	for _, name := range dirs {
 		_, _ = t.mkdir(name, 0, mtime)
 	}
 	return t
@@ -86,7 +86,7 @@ func (c *Cluster) Close() error {
 		n.frontends = nil
 	}
 	c.mu.Unlock()
-	c.telling.Wait()
+	c.notifying.Wait()
 	var first error
 	for _, f := range ends {
 		if err := f.Stopped(true); err != nil && first == nil {

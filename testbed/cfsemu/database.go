@@ -57,7 +57,7 @@ func (db *database) apply(m *message) syscall.Errno {
 		if errno != 0 {
 			return errno
 		}
-		if dir, _ := splitPath(m.path); dir == lockFolder {
+		if dir, _ := splitPath(m.path); dir == lockDir {
 			db.startLock(m.path, e)
 		}
 	case msgDelete:
@@ -100,7 +100,7 @@ func (db *database) applyDelete(name string, writer int, mtime uint32) syscall.E
 	if errno != 0 {
 		return errno
 	}
-	if e.folder {
+	if e.isDir {
 		delete(db.locks, name)
 	}
 	db.record(name)
@@ -117,10 +117,10 @@ func (db *database) applyRename(m *message, writer int) syscall.Errno {
 	}
 	fromID, _, fromGuest := guestAt(m.path)
 	toID, at, toGuest := guestAt(m.to)
-	if !e.folder && toGuest && db.guests.elsewhere(toID, at) && (!fromGuest || fromID != toID) {
+	if !e.isDir && toGuest && db.guests.elsewhere(toID, at) && (!fromGuest || fromID != toID) {
 		return syscall.EEXIST
 	}
-	if e.folder && mayBeLock(m.path) {
+	if e.isDir && mayBeLock(m.path) {
 		return syscall.EACCES
 	}
 	moved, errno := db.tree.rename(m.path, m.to, writer, m.sent)
@@ -129,7 +129,7 @@ func (db *database) applyRename(m *message, writer int) syscall.Errno {
 	}
 	db.record(m.path)
 	db.record(m.to)
-	if moved.folder {
+	if moved.isDir {
 		return 0
 	}
 	if fromGuest {

@@ -109,13 +109,13 @@ func (f *Fault) matches(node string, op Op, name string) bool {
 	if f.Path == "" {
 		return true
 	}
-	if folder, below := strings.CutSuffix(f.Path, "/**"); below {
-		parts := strings.Count(folder, "/") + 1
+	if dir, below := strings.CutSuffix(f.Path, "/**"); below {
+		parts := strings.Count(dir, "/") + 1
 		elements := strings.Split(name, "/")
 		if len(elements) <= parts {
 			return false
 		}
-		ok, _ := path.Match(folder, strings.Join(elements[:parts], "/"))
+		ok, _ := path.Match(dir, strings.Join(elements[:parts], "/"))
 		return ok
 	}
 	ok, _ := path.Match(f.Path, name)

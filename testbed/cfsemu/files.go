@@ -47,7 +47,7 @@ func (v *vfs) attr(name string) (Attr, syscall.Errno) {
 		return Attr{Mode: syscall.S_IFDIR | 0o755, Nlink: 2, Mtime: time.Unix(0, 0)}, 0
 	}
 	a := Attr{Mode: syscall.S_IFREG | 0o440, Size: e.size, Nlink: 1, Mtime: time.Unix(int64(e.mtime), 0)}
-	if e.folder {
+	if e.isDir {
 		a.Mode, a.Nlink = syscall.S_IFDIR|0o555, 2
 	}
 	if v.pmxcfs.quorate {
@@ -108,7 +108,7 @@ func (n *Node) Entries(name string) ([]Entry, error) {
 			return syscall.ENOTDIR
 		case e == nil:
 			return syscall.ENOENT
-		case !e.folder:
+		case !e.isDir:
 			return syscall.ENOTDIR
 		}
 		found = e.list(name == "")
@@ -127,7 +127,7 @@ func (e *entry) list(top bool) []Entry {
 	for name, child := range e.entries {
 		switch {
 		case top && special(name):
-		case child.folder:
+		case child.isDir:
 			found = append(found, Entry{name, syscall.S_IFDIR})
 		default:
 			found = append(found, Entry{name, syscall.S_IFREG})
@@ -194,7 +194,7 @@ func (v *vfs) content(name string) ([]byte, syscall.Errno) {
 	switch {
 	case e == nil:
 		return nil, syscall.ENOENT
-	case e.folder:
+	case e.isDir:
 		return nil, syscall.EISDIR
 	case e.poisoned():
 		return nil, 0

@@ -17,7 +17,7 @@ const (
 	GuestOpenVZ GuestType = "openvz"
 )
 
-func (t GuestType) folder() string {
+func (t GuestType) typeDir() string {
 	if t == GuestQEMU {
 		return "qemu-server"
 	}
@@ -46,12 +46,12 @@ func guestAt(name string) (id uint32, at place, ok bool) {
 	if !ok {
 		return 0, place{}, false
 	}
-	node, folder, ok := strings.Cut(rest, "/")
+	node, typeDir, ok := strings.Cut(rest, "/")
 	if !ok || !validNodeName(node) {
 		return 0, place{}, false
 	}
 	for _, kind := range []GuestType{GuestQEMU, GuestOpenVZ, GuestLXC} {
-		if folder == kind.folder() {
+		if typeDir == kind.typeDir() {
 			return id, place{node, kind}, true
 		}
 	}
@@ -106,13 +106,13 @@ func (l *guestList) rebuild(t *tree) {
 	}
 	for _, node := range slices.Sorted(maps.Keys(nodes.entries)) {
 		for _, kind := range []GuestType{GuestQEMU, GuestOpenVZ, GuestLXC} {
-			folder := nodes.entries[node].entries[kind.folder()]
-			if folder == nil || !validNodeName(node) {
+			typeDir := nodes.entries[node].entries[kind.typeDir()]
+			if typeDir == nil || !validNodeName(node) {
 				continue
 			}
-			for _, name := range slices.Sorted(maps.Keys(folder.entries)) {
+			for _, name := range slices.Sorted(maps.Keys(typeDir.entries)) {
 				id, ok := guestID(name)
-				if _, taken := l.ids[id]; ok && !taken && !folder.entries[name].folder {
+				if _, taken := l.ids[id]; ok && !taken && !typeDir.entries[name].isDir {
 					l.put(id, place{node, kind})
 				}
 			}
@@ -124,5 +124,5 @@ func (l *guestList) sorted() []uint32 { return slices.Sorted(maps.Keys(l.ids)) }
 
 // confPath returns the path of a guest's configuration.
 func (g guest) confPath(id uint32) string {
-	return "nodes/" + g.node + "/" + g.kind.folder() + "/" + strconv.FormatUint(uint64(id), 10) + ".conf"
+	return "nodes/" + g.node + "/" + g.kind.typeDir() + "/" + strconv.FormatUint(uint64(id), 10) + ".conf"
 }

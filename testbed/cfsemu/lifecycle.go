@@ -46,7 +46,7 @@ func (c *Cluster) Start(name string) error {
 	if err != nil {
 		return err
 	}
-	c.telling.Wait()
+	c.notifying.Wait()
 	c.mu.Lock()
 	c.settle()
 	before := n.pmxcfs.state
@@ -75,7 +75,7 @@ func (c *Cluster) Start(name string) error {
 	c.settle()
 	if state := n.pmxcfs.state; n.pmxcfs.run != run {
 		c.mu.Unlock()
-		_ = n.tellStopped(state) // front ends notified before they had started
+		_ = n.notifyStopped(state) // front ends notified before they had started
 		return fmt.Errorf("cfsemu: pmxcfs on %s was ended while it started", name)
 	}
 	defer c.mu.Unlock()
@@ -103,17 +103,17 @@ func (c *Cluster) end(name string, state State) error {
 	}
 	n.pmxcfs.leave(state)
 	c.mu.Unlock()
-	return n.tellStopped(state)
+	return n.notifyStopped(state)
 }
 
 // crash is called for a call that crashes pmxcfs. The front ends are notified in the
 // background, because the call came through one of them.
 func (n *Node) crash() {
 	n.pmxcfs.leave(StateCrashed)
-	n.c.telling.Go(func() { _ = n.tellStopped(StateCrashed) }) // the caller sees the errno
+	n.c.notifying.Go(func() { _ = n.notifyStopped(StateCrashed) }) // the caller sees the errno
 }
 
-func (n *Node) tellStopped(state State) error {
+func (n *Node) notifyStopped(state State) error {
 	n.c.mu.Lock()
 	ends := slices.Clone(n.frontends)
 	n.c.mu.Unlock()

@@ -31,13 +31,13 @@ func (db *database) expired(name string, is stamp) bool {
 // up under the wrong name.
 func (db *database) restartLocks() {
 	db.locks = map[string]lockTimer{}
-	folder := db.tree.lookup(lockFolder)
-	if folder == nil {
+	dir := db.tree.lookup(lockDir)
+	if dir == nil {
 		return
 	}
-	for name, e := range folder.entries {
-		if e.folder {
-			db.startLock(lockFolder+"/"+name, e)
+	for name, e := range dir.entries {
+		if e.isDir {
+			db.startLock(lockDir+"/"+name, e)
 		}
 	}
 }
@@ -46,7 +46,7 @@ func (db *database) restartLocks() {
 // ID in the group decides about the request. All nodes execute the unlock that follows.
 func (p *pmxcfs) applyUnlock(m *message, writer int) {
 	e := p.db.tree.lookup(m.path)
-	if e == nil || !e.folder || !mayBeLock(m.path) || e.stamp() != m.lock {
+	if e == nil || !e.isDir || !mayBeLock(m.path) || e.stamp() != m.lock {
 		return
 	}
 	if m.kind == msgUnlock {
@@ -74,7 +74,7 @@ func (p *pmxcfs) applyUnlock(m *message, writer int) {
 // fails for a lock.
 func (p *pmxcfs) utime(name string, mtime uint32) syscall.Errno {
 	e := p.db.tree.lookup(name)
-	unlock := e != nil && e.folder && mtime == 0 && mayBeLock(name)
+	unlock := e != nil && e.isDir && mtime == 0 && mayBeLock(name)
 	if unlock && p.net.cfg.Local && p.db.expired(name, e.stamp()) {
 		return p.db.applyDelete(name, p.writer(), p.wall())
 	}

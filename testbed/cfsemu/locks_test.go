@@ -10,12 +10,12 @@ import (
 	"pveha/testbed/cfsemu"
 )
 
-const lock = lockFolder + "/ha_manager_lock"
+const lock = lockDir + "/ha_manager_lock"
 
 // held creates a lock held by node 1.
 func (b *bed) held() {
 	b.t.Helper()
-	require.NoError(b.t, b.n1.Mkdir(lockFolder))
+	require.NoError(b.t, b.n1.Mkdir(lockDir))
 	require.NoError(b.t, b.n1.Mkdir(lock))
 }
 
@@ -42,7 +42,7 @@ func TestLockRules(t *testing.T) {
 		"utime 0, younger than 120 s": {120, func(n *cfsemu.Node) error { return n.Utime(lock, unlock) }, result{syscall.EACCES, syscall.EACCES}},
 		"utime 0, expired":            {121, func(n *cfsemu.Node) error { return n.Utime(lock, unlock) }, result{syscall.EACCES, syscall.EACCES}},
 		"rmdir, held":                 {0, func(n *cfsemu.Node) error { return n.Rmdir(lock) }, result{noError, noError}},
-		"rename":                      {0, func(n *cfsemu.Node) error { return n.Rename(lock, lockFolder+"/b") }, result{syscall.EACCES, syscall.EACCES}},
+		"rename":                      {0, func(n *cfsemu.Node) error { return n.Rename(lock, lockDir+"/b") }, result{syscall.EACCES, syscall.EACCES}},
 		"a file inside":               {0, func(n *cfsemu.Node) error { return n.Create(lock + "/f") }, result{noError, noError}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -93,18 +93,18 @@ func TestLockWithAFileInItNeverGoes(t *testing.T) {
 func TestLocksAreFoldersRightThere(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
 	b.held()
-	require.NoError(t, b.n1.Create(lockFolder+"/file"))
-	require.NoError(t, b.n2.Utime(lockFolder+"/file", b.now()), "a file is no lock")
+	require.NoError(t, b.n1.Create(lockDir+"/file"))
+	require.NoError(t, b.n2.Utime(lockDir+"/file", b.now()), "a file is no lock")
 	require.NoError(t, b.n1.Mkdir(lock+"/deeper"))
 	require.NoError(t, b.n2.Utime(lock+"/deeper", b.now()), "a deeper folder is no lock")
-	require.NoError(t, b.n2.Utime(lockFolder, b.now()))
+	require.NoError(t, b.n2.Utime(lockDir, b.now()))
 }
 
 // Facts 4.1: local mode behaves the same, except that the only node removes an expired
 // lock before it answers.
 func TestLockInLocalMode(t *testing.T) {
 	n, clock := local(t)
-	require.NoError(t, n.Mkdir(lockFolder))
+	require.NoError(t, n.Mkdir(lockDir))
 	require.NoError(t, n.Mkdir(lock))
 	errno(t, syscall.EEXIST, n.Mkdir(lock))
 	clock.Advance(120 * time.Second)
@@ -200,7 +200,7 @@ func TestLockAndRestarts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBed(t, cfsemu.Timing{})
-			require.NoError(t, b.n2.Mkdir(lockFolder))
+			require.NoError(t, b.n2.Mkdir(lockDir))
 			require.NoError(t, b.n2.Mkdir(lock))
 			require.Equal(t, test.want, b.expiry(b.n3, func(second int) {
 				if second == 60 {
@@ -226,7 +226,7 @@ func TestLockOfAPartitionedHolder(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newBed(t, cfsemu.MeasuredTiming())
 			h, other := b.Nodes()[holder-1], b.n2
-			require.NoError(t, h.Mkdir(lockFolder))
+			require.NoError(t, h.Mkdir(lockDir))
 			require.NoError(t, h.Mkdir(lock))
 			b.seconds(10)
 			require.NoError(t, h.Touch(lock))
@@ -255,7 +255,7 @@ func TestLockOfAPartitionedHolder(t *testing.T) {
 // Facts 7.1: a lock that is not older than 120 s survives a partition.
 func TestLockSurvivesAShortPartition(t *testing.T) {
 	b := newBed(t, cfsemu.MeasuredTiming())
-	require.NoError(t, b.n3.Mkdir(lockFolder))
+	require.NoError(t, b.n3.Mkdir(lockDir))
 	require.NoError(t, b.n3.Mkdir(lock))
 	require.NoError(t, b.Partition("node3"))
 	b.seconds(60)

@@ -242,7 +242,7 @@ func TestCorosyncCountsForTheQuorum(t *testing.T) {
 // A node that loses power sends nothing, not even that its pmxcfs has ended.
 func TestPowerOff(t *testing.T) {
 	b := newBed(t, cfsemu.MeasuredTiming())
-	require.NoError(t, b.n3.Mkdir(lockFolder))
+	require.NoError(t, b.n3.Mkdir(lockDir))
 	require.NoError(t, b.n3.Mkdir(lock))
 	require.NoError(t, b.PowerOff("node3"))
 	waits := b.waits(func() error { return b.n1.Create("f") })

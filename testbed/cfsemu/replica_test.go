@@ -16,7 +16,7 @@ func (t *tree) picture() []string {
 	var lines []string
 	var walk func(path string, e *entry)
 	walk = func(path string, e *entry) {
-		lines = append(lines, fmt.Sprintf("%s %v %d %d %d %d %d %q", path, e.folder, e.inode, e.version, e.writer, e.mtime, e.size, e.data))
+		lines = append(lines, fmt.Sprintf("%s %v %d %d %d %d %d %q", path, e.isDir, e.inode, e.version, e.writer, e.mtime, e.size, e.data))
 		for _, child := range e.entries {
 			walk(path+"/"+child.name, child)
 		}
@@ -150,16 +150,16 @@ func TestReplicasAgreeAfterPartitions(t *testing.T) {
 // Every node writes its database for each change that takes effect there, and for no
 // other.
 func TestJournalTellsOfChangesOnEveryNode(t *testing.T) {
-	var told []string
+	var reported []string
 	c, err := New(Config{
 		Nodes: []string{"node1", "node2"}, Clock: NewManualClock(time.Unix(1e9, 0)),
-		Journal: func(node string) { told = append(told, node) },
+		Journal: func(node string) { reported = append(reported, node) },
 	})
 	require.NoError(t, err)
 	defer c.Close()
 	taken := func() []string {
-		all := told
-		told = nil
+		all := reported
+		reported = nil
 		slices.Sort(all)
 		return slices.Compact(all)
 	}

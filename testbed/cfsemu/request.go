@@ -87,7 +87,7 @@ func (i IPC) Config(name string) ([]byte, error) {
 	return i.request("get_config", name, func() ([]byte, syscall.Errno) {
 		e := i.node.pmxcfs.db.tree.lookup(name)
 		switch {
-		case e == nil, e.folder:
+		case e == nil, e.isDir:
 			return nil, syscall.ENOENT
 		case e.poisoned():
 			i.node.crash()
@@ -154,7 +154,7 @@ func (db *database) guestProperties(only uint32, properties []string) ([]byte, s
 	first := true
 	for _, id := range ids {
 		e := db.tree.lookup(db.guests.ids[id].confPath(id))
-		if e == nil || e.folder || e.data == nil {
+		if e == nil || e.isDir || e.data == nil {
 			if only > 0 {
 				return nil, syscall.EIO
 			}

@@ -43,9 +43,9 @@ func TestCorosyncConfTellsHowLongARoundIs(t *testing.T) {
 	for _, timing := range []cfsemu.Timing{cfsemu.MeasuredTiming(), fast} {
 		for nodes := 3; nodes <= 16; nodes++ {
 			b := newBedOf(t, nodes, timing, cfsemu.Quorum{})
-			told := hacfg.ParseCorosync([]byte(read(t, b.n1, "corosync.conf"))).Detection(nodes)
+			reported := hacfg.ParseCorosync([]byte(read(t, b.n1, "corosync.conf"))).Detection(nodes)
 			require.NoError(t, b.PowerOff("node2"))
-			require.InDelta(t, told.Seconds(), b.writableAt(b.n1), 0.06, "%d nodes", nodes)
+			require.InDelta(t, reported.Seconds(), b.writableAt(b.n1), 0.06, "%d nodes", nodes)
 			require.Len(t, b.n1.Online(), nodes-1)
 		}
 	}

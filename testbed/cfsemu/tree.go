@@ -11,7 +11,7 @@ import (
 // changed in place, so copies share it.
 type entry struct {
 	name    string
-	folder  bool
+	isDir   bool
 	entries map[string]*entry // for a directory
 	inode   uint64            // version of the tree when the entry was created
 	version uint64            // version of the tree at the last change
@@ -32,11 +32,11 @@ type stamp struct {
 
 func (e *entry) stamp() stamp { return stamp{e.inode, e.version, e.writer, e.mtime} }
 
-func (e *entry) poisoned() bool { return !e.folder && e.size > 0 && e.data == nil }
+func (e *entry) poisoned() bool { return !e.isDir && e.size > 0 && e.data == nil }
 
 func (e *entry) clone() *entry {
 	c := *e
-	if e.folder {
+	if e.isDir {
 		c.entries = make(map[string]*entry, len(e.entries))
 		for name, child := range e.entries {
 			c.entries[name] = child.clone()
@@ -52,8 +52,8 @@ func (e *entry) walk(visit func(*entry)) {
 	}
 }
 
-func newFolder(name string) *entry {
-	return &entry{name: name, folder: true, entries: map[string]*entry{}}
+func newDir(name string) *entry {
+	return &entry{name: name, isDir: true, entries: map[string]*entry{}}
 }
 
 // tree is one copy of the files.
@@ -61,7 +61,7 @@ type tree struct {
 	root *entry // its version, mtime and writer are those of the last change
 }
 
-func newTree() *tree { return &tree{root: newFolder("")} }
+func newTree() *tree { return &tree{root: newDir("")} }
 
 func (t *tree) clone() *tree { return &tree{root: t.root.clone()} }
 
@@ -90,7 +90,7 @@ func (t *tree) lookup(name string) *entry {
 	return e
 }
 
-func splitPath(name string) (folder, base string) {
+func splitPath(name string) (dir, base string) {
 	if i := strings.LastIndexByte(name, '/'); i >= 0 {
 		return name[:i], name[i+1:]
 	}
@@ -98,18 +98,18 @@ func splitPath(name string) (folder, base string) {
 }
 
 // parent returns the directory for name, whether or not name exists.
-func (t *tree) parent(name string) (folder *entry, base string, errno syscall.Errno) {
+func (t *tree) parent(name string) (parent *entry, base string, errno syscall.Errno) {
 	dir, base := splitPath(name)
-	folder = t.lookup(dir)
+	parent = t.lookup(dir)
 	switch {
-	case folder == nil:
+	case parent == nil:
 		return nil, "", syscall.ENOENT
-	case !folder.folder:
+	case !parent.isDir:
 		return nil, "", syscall.ENOTDIR
 	case base == "", base == ".", base == "..":
 		return nil, "", syscall.EACCES
 	}
-	return folder, base, 0
+	return parent, base, 0
 }
 
 // touch increments the version of the tree and records the writer.
@@ -124,28 +124,28 @@ func (t *tree) sign(e *entry, mtime uint32) {
 }
 
 func (t *tree) mkdir(name string, writer int, mtime uint32) (*entry, syscall.Errno) {
-	folder, base, errno := t.parent(name)
+	parent, base, errno := t.parent(name)
 	if errno != 0 {
 		return nil, errno
 	}
-	if folder.entries[base] != nil {
+	if parent.entries[base] != nil {
 		return nil, syscall.EEXIST
 	}
 	t.touch(writer, mtime)
-	e := newFolder(base)
+	e := newDir(base)
 	e.inode = t.root.version
 	t.sign(e, mtime)
-	folder.entries[base] = e
+	parent.entries[base] = e
 	return e, 0
 }
 
 func (t *tree) create(name string, writer int, mtime uint32) syscall.Errno {
-	folder, base, errno := t.parent(name)
+	parent, base, errno := t.parent(name)
 	if errno != 0 {
 		return errno
 	}
-	if e := folder.entries[base]; e != nil {
-		if e.folder {
+	if e := parent.entries[base]; e != nil {
+		if e.isDir {
 			return syscall.ENOTDIR
 		}
 		return syscall.EEXIST
@@ -153,7 +153,7 @@ func (t *tree) create(name string, writer int, mtime uint32) syscall.Errno {
 	t.touch(writer, mtime)
 	e := &entry{name: base, inode: t.root.version}
 	t.sign(e, mtime)
-	folder.entries[base] = e
+	parent.entries[base] = e
 	return 0
 }
 
@@ -162,15 +162,15 @@ func (t *tree) write(name string, writer int, mtime uint32, data []byte, offset 
 	if int64(offset)+int64(len(data)) > MaxFileSize {
 		return syscall.EFBIG
 	}
-	folder, base, errno := t.parent(name)
+	parent, base, errno := t.parent(name)
 	if errno != 0 {
 		return errno
 	}
-	e := folder.entries[base]
+	e := parent.entries[base]
 	switch {
 	case e == nil:
 		return syscall.ENOENT
-	case e.folder:
+	case e.isDir:
 		return syscall.ENOTDIR
 	}
 	t.touch(writer, mtime)
@@ -194,11 +194,11 @@ func (t *tree) write(name string, writer int, mtime uint32, data []byte, offset 
 }
 
 func (t *tree) utime(name string, writer int, mtime uint32) (*entry, syscall.Errno) {
-	folder, base, errno := t.parent(name)
+	parent, base, errno := t.parent(name)
 	if errno != 0 {
 		return nil, errno
 	}
-	e := folder.entries[base]
+	e := parent.entries[base]
 	if e == nil {
 		return nil, syscall.ENOENT
 	}
@@ -211,20 +211,20 @@ func (t *tree) utime(name string, writer int, mtime uint32) (*entry, syscall.Err
 }
 
 func (t *tree) remove(name string, writer int, mtime uint32) (*entry, syscall.Errno) {
-	folder, base := t.lookupParent(name)
-	if folder == nil || folder.entries[base] == nil {
+	parent, base := t.lookupParent(name)
+	if parent == nil || parent.entries[base] == nil {
 		return nil, syscall.ENOENT
 	}
-	e := folder.entries[base]
+	e := parent.entries[base]
 	if len(e.entries) > 0 {
 		return nil, syscall.ENOTEMPTY
 	}
 	t.touch(writer, mtime)
-	delete(folder.entries, base)
+	delete(parent.entries, base)
 	return e, 0
 }
 
-func (t *tree) lookupParent(name string) (folder *entry, base string) {
+func (t *tree) lookupParent(name string) (parent *entry, base string) {
 	dir, base := splitPath(name)
 	return t.lookup(dir), base
 }
@@ -268,19 +268,19 @@ func (t *tree) usage() (files int, bytes int64) {
 	return files, bytes
 }
 
-const lockFolder = "priv/lock"
+const lockDir = "priv/lock"
 
 // isLock reports whether e, at name, is a lock: a directory directly inside the directory for
 // locks.
 func isLock(name string, e *entry) bool {
 	dir, _ := splitPath(name)
-	return dir == lockFolder && e.folder
+	return dir == lockDir && e.isDir
 }
 
 // mayBeLock reports whether renames and unlock requests treat the directory at name as a
 // lock. This includes deeper directories.
 func mayBeLock(name string) bool {
-	return strings.HasPrefix(name, lockFolder+"/") && len(name) > len(lockFolder)+1
+	return strings.HasPrefix(name, lockDir+"/") && len(name) > len(lockDir)+1
 }
 
 // private reports whether only root may read a path.

@@ -27,7 +27,7 @@ func Run(t *testing.T, newWorld func(t *testing.T) World) {
 		t.Run(c.Name, func(t *testing.T) {
 			w := newWorld(t)
 			if missing := lacking(w.Lacks(), c.Needs); len(missing) > 0 {
-				t.Run("cannot be checked here", func(t *testing.T) { prove(t, w, missing) })
+				t.Run("cannot be checked here", func(t *testing.T) { requireUnsupported(t, w, missing) })
 				return
 			}
 			c.Check(t, w)
@@ -50,9 +50,9 @@ func lacking(lacks map[Condition]string, needs []Condition) []Condition {
 	})
 }
 
-// prove checks that the world really does not support these conditions. Otherwise the
+// requireUnsupported checks that the world really does not support these conditions. Otherwise the
 // clause must not be skipped.
-func prove(t testing.TB, w World, missing []Condition) {
+func requireUnsupported(t testing.TB, w World, missing []Condition) {
 	t.Helper()
 	for _, c := range missing {
 		var err error

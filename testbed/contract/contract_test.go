@@ -11,15 +11,15 @@ import (
 // stub is a world that supports nothing except Lacks.
 type stub struct {
 	World
-	lacks map[Condition]string
-	set   error
-	tell  error
+	lacks  map[Condition]string
+	set    error
+	report error
 }
 
 func (s stub) Nodes() []string                   { return []string{"node1", "node2", "node3"} }
 func (s stub) Lacks() map[Condition]string       { return s.lacks }
 func (s stub) Set(Condition, string, bool) error { return s.set }
-func (s stub) Resets(string) (int, error)        { return 0, s.tell }
+func (s stub) Resets(string) (int, error)        { return 0, s.report }
 
 // recorder records failures instead of failing.
 type recorder struct {
@@ -42,16 +42,16 @@ func TestClauseIsLeftOutOnlyForWhatIsTrulyLacking(t *testing.T) {
 		failures int
 	}{
 		"nothing lacking":          {world: stub{}},
-		"both lacking":             {world: stub{lacks: lacks, set: unsupported, tell: unsupported}, missing: []Condition{CutOff, Reset}},
-		"it could be set":          {world: stub{lacks: lacks, tell: unsupported}, missing: []Condition{CutOff, Reset}, failures: 1},
+		"both lacking":             {world: stub{lacks: lacks, set: unsupported, report: unsupported}, missing: []Condition{CutOff, Reset}},
+		"it could be set":          {world: stub{lacks: lacks, report: unsupported}, missing: []Condition{CutOff, Reset}, failures: 1},
 		"it could tell":            {world: stub{lacks: lacks, set: unsupported}, missing: []Condition{CutOff, Reset}, failures: 1},
-		"an error of another kind": {world: stub{lacks: lacks, set: errors.New("busy"), tell: unsupported}, missing: []Condition{CutOff, Reset}, failures: 1},
+		"an error of another kind": {world: stub{lacks: lacks, set: errors.New("busy"), report: unsupported}, missing: []Condition{CutOff, Reset}, failures: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			missing := lacking(test.world.Lacks(), needs.Needs)
 			require.ElementsMatch(t, test.missing, missing)
 			r := &recorder{TB: t}
-			prove(r, test.world, missing)
+			requireUnsupported(r, test.world, missing)
 			require.Len(t, r.failures, test.failures)
 		})
 	}

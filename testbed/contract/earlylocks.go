@@ -39,9 +39,9 @@ var earlyLockClauses = []Clause{
 			func(stamp ha.Epoch) bool { return master.BreakAgentLock(node, stamp) })
 	}},
 	{Name: "the manager lock is broken only with its last stamp", Check: func(t testing.TB, w World) {
-		slave := w.CRM(w.Nodes()[1])
-		breaks(t, w, w.CRM(w.Nodes()[0]).ManagerLock, slave.ManagerLockStamp, slave.BreakManagerLock)
-		require.True(t, slave.ManagerLock())
+		standby := w.CRM(w.Nodes()[1])
+		breaks(t, w, w.CRM(w.Nodes()[0]).ManagerLock, standby.ManagerLockStamp, standby.BreakManagerLock)
+		require.True(t, standby.ManagerLock())
 	}},
 	{Name: "the version of the members shows a return that nobody saw", Needs: []Condition{CutOff}, Check: func(t testing.TB, w World) {
 		env, node := w.CRM(w.Nodes()[0]), w.Nodes()[2]

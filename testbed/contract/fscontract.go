@@ -32,7 +32,7 @@ func RunFS(t *testing.T, newWorld func(t *testing.T) FSWorld) {
 		t.Run(c.Name, func(t *testing.T) {
 			w := newWorld(t)
 			if missing := lacking(w.Lacks(), c.Needs); len(missing) > 0 {
-				t.Run("cannot be checked here", func(t *testing.T) { proveFS(t, w, missing) })
+				t.Run("cannot be checked here", func(t *testing.T) { requireUnsupportedByFS(t, w, missing) })
 				return
 			}
 			c.Check(t, w)
@@ -51,7 +51,7 @@ var fsProbes = map[Condition]func(w FSWorld, f FS) error{
 	Domains: func(w FSWorld, f FS) error {
 		return f.Domain(bg, w.Names().Domain, nil, func(context.Context) error { return nil })
 	},
-	Folders: func(_ FSWorld, f FS) error {
+	Dirs: func(_ FSWorld, f FS) error {
 		_, err := f.List(bg, ".")
 		return err
 	},
@@ -70,8 +70,8 @@ var fsProbes = map[Condition]func(w FSWorld, f FS) error{
 	},
 }
 
-// proveFS checks that the world really does not support these conditions.
-func proveFS(t testing.TB, w FSWorld, missing []Condition) {
+// requireUnsupportedByFS checks that the world really does not support these conditions.
+func requireUnsupportedByFS(t testing.TB, w FSWorld, missing []Condition) {
 	t.Helper()
 	node := w.Nodes()[0]
 	for _, c := range missing {

@@ -62,7 +62,7 @@ var fsFileClauses = []FSClause{
 			requireEverywhere(t, w, w.Names().File, data)
 		}
 	}},
-	{Name: "a removed file is absent", Needs: []Condition{Folders}, Check: func(t testing.TB, w FSWorld) {
+	{Name: "a removed file is absent", Needs: []Condition{Dirs}, Check: func(t testing.TB, w FSWorld) {
 		n, file := w.Nodes(), w.Names().File
 		require.NoError(t, w.FS(n[0]).Write(bg, file, content(1)))
 		require.NoError(t, w.FS(n[1]).Remove(bg, file))
@@ -73,7 +73,7 @@ var fsFileClauses = []FSClause{
 			require.NoError(t, w.FS(node).Remove(bg, file))
 		}
 	}},
-	{Name: "a file in a folder that is not there is absent, and cannot be made", Needs: []Condition{Folders}, Check: func(t testing.TB, w FSWorld) {
+	{Name: "a file in a directory that is not there is absent, and cannot be made", Needs: []Condition{Dirs}, Check: func(t testing.TB, w FSWorld) {
 		name := w.Names().File + ".d/file"
 		requireAbsent(t, w, name)
 		f := w.FS(w.Nodes()[0])
@@ -81,11 +81,11 @@ var fsFileClauses = []FSClause{
 		_, err := f.List(bg, path.Dir(name))
 		require.ErrorIs(t, err, store.ErrAbsent)
 	}},
-	{Name: "an empty file is there", Needs: []Condition{Folders}, Check: func(t testing.TB, w FSWorld) {
+	{Name: "an empty file is there", Needs: []Condition{Dirs}, Check: func(t testing.TB, w FSWorld) {
 		require.NoError(t, w.FS(w.Nodes()[0]).Write(bg, w.Names().File, nil))
 		requireEverywhere(t, w, w.Names().File, nil)
 	}},
-	{Name: "a writer leaves nothing but its file", Needs: []Condition{Folders}, Check: func(t testing.TB, w FSWorld) {
+	{Name: "a writer leaves nothing but its file", Needs: []Condition{Dirs}, Check: func(t testing.TB, w FSWorld) {
 		file := w.Names().File
 		require.NoError(t, w.FS(w.Nodes()[0]).Write(bg, file, content(3)))
 		for _, node := range w.Nodes() {
@@ -97,7 +97,7 @@ var fsFileClauses = []FSClause{
 			}
 		}
 	}},
-	{Name: "a file is as large as it may be, and no larger", Needs: []Condition{Folders}, Check: func(t testing.TB, w FSWorld) {
+	{Name: "a file is as large as it may be, and no larger", Needs: []Condition{Dirs}, Check: func(t testing.TB, w FSWorld) {
 		f, file := w.FS(w.Nodes()[0]), w.Names().File
 		whole := bytes.Repeat([]byte("0123456789abcdef"), store.MaxFileSize/16)
 		require.NoError(t, f.Write(bg, file, whole))
@@ -107,7 +107,7 @@ var fsFileClauses = []FSClause{
 	{Name: "readers see the old file or the new one", Check: func(t testing.TB, w FSWorld) {
 		replacedWhole(t, w, content(40), content(9))
 	}},
-	{Name: "readers see a large file whole", Needs: []Condition{Folders}, Check: func(t testing.TB, w FSWorld) {
+	{Name: "readers see a large file whole", Needs: []Condition{Dirs}, Check: func(t testing.TB, w FSWorld) {
 		replacedWhole(t, w, bytes.Repeat([]byte("one"), 100_000), bytes.Repeat([]byte("another"), 60_000))
 	}},
 }

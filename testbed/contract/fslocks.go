@@ -17,10 +17,10 @@ func takes(t testing.TB, l FSLock, why string) {
 	require.NoError(t, l.Take(bg), why)
 }
 
-// takesOnceTold is takes for a lock that another node has just released. In real time,
+// takesOnceNotified is takes for a lock that another node has just released. In real time,
 // it takes some milliseconds until this node knows. A lock that was not released stays
 // refused for much longer than this function waits.
-func takesOnceTold(t testing.TB, w FSWorld, l FSLock, why string) {
+func takesOnceNotified(t testing.TB, w FSWorld, l FSLock, why string) {
 	t.Helper()
 	if w.Slack() == 0 {
 		takes(t, l, why)
@@ -94,7 +94,7 @@ var fsLockClauses = []FSClause{
 	{Name: "a lock given back is free at once", Check: func(t testing.TB, w FSWorld) {
 		takes(t, fsLock(w, 0), "it is free")
 		require.NoError(t, fsLock(w, 0).Release(bg))
-		takesOnceTold(t, w, fsLock(w, 1), "it was given back")
+		takesOnceNotified(t, w, fsLock(w, 1), "it was given back")
 		refused(t, fsLock(w, 0), "it is the other's")
 	}},
 	{Name: "a lock is given back by its holder alone, and once", Check: func(t testing.TB, w FSWorld) {

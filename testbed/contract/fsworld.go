@@ -96,8 +96,8 @@ const (
 	DeadMount Condition = "dead mount"
 	// Domains: domain locks. This condition and the following ones cannot be set.
 	Domains Condition = "domain locks"
-	// Folders: files of any name, and lists of them.
-	Folders Condition = "folders"
+	// Dirs: files of any name, and lists of them.
+	Dirs Condition = "directories"
 	// Counters: change counters.
 	Counters Condition = "change counters"
 	// GuestFiles: files of guests that can be created and removed.
@@ -106,4 +106,4 @@ const (
 	WholeStore Condition = "whole store"
 )
 
-var fsConditions = []Condition{CutOff, NoFiles, DeadMount, Domains, Folders, Counters, GuestFiles, WholeStore}
+var fsConditions = []Condition{CutOff, NoFiles, DeadMount, Domains, Dirs, Counters, GuestFiles, WholeStore}

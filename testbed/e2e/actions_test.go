@@ -75,8 +75,8 @@ func TestAStopMeetsAReboot(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"ct:200": "n1", "ct:201": "n1"})
 	for _, guest := range c.guests {
-		require.NoError(t, c.Ledger.Order(guest, "linger"))
-		tell("INT")(c, "n1", guest)
+		require.NoError(t, c.Ledger.SetBehaviour(guest, "linger"))
+		send("INT")(c, "n1", guest)
 	}
 	c.run("n1", "ha-manager", "set", "ct:200", "--state", "stopped")
 	c.run("n1", "ha-manager", "relocate", "ct:201", "n2")
@@ -93,13 +93,13 @@ func TestActionsWhilePackagesChange(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"vm:100": "n1", "vm:101": "n1"})
 	c.run("n1", "ha-manager", "set", "vm:100", "--max_restart", "0", "--max_relocate", "0")
-	crash := happening{guest: "vm:100", begin: tell("KILL")}
+	crash := happening{guest: "vm:100", begin: send("KILL")}
 	serves := func() bool { _, err := c.Node("n1").Run("pgrep", "-f", "guest-action serve"); return err == nil }
 	gone := func() { c.eventually("the server has ended", func() (bool, error) { return !serves(), nil }) }
 	reload := func() { c.run("n1", "systemctl", "kill", "--kill-whom=main", "--signal=HUP", "pve-ha-lrm") }
 	require.True(t, serves())
 	require.NoError(t, c.Ledger.Set(bed.SettingStorage, "acme"))
-	require.NoError(t, c.Ledger.Order("vm:100", "storage acme"))
+	require.NoError(t, c.Ledger.SetBehaviour("vm:100", "storage acme"))
 	reload()
 	c.logged("n1", "received signal HUP")
 	c.comesBack("n1", crash)

@@ -40,7 +40,7 @@ func (c *cluster) returns(guest, node string, since time.Time) time.Time {
 
 // cutAgain disconnects a node to which a guest has just returned. The guest must not
 // run on another node before that node is dead. If the cut comes before the LRM has answered,
-// the guest is not protected yet, and our master waits for the administrator.
+// the guest is not protected yet, and pve-ha-go master waits for the administrator.
 func (c *cluster) cutAgain(guest, node string) {
 	c.t.Helper()
 	cut := time.Now()
@@ -48,9 +48,9 @@ func (c *cluster) cutAgain(guest, node string) {
 	c.eventually("the reset of "+node, func() (bool, error) { return !c.Node(node).On(), nil })
 	c.awaitStatus("a recovery, or the wait for proof", func(s *ha.ManagerStatus) bool {
 		place := c.place(guest)
-		return s.WaitsForProof(ha.SID(guest)) || place != "" && place != node
+		return s.AwaitsConfirmation(ha.SID(guest)) || place != "" && place != node
 	})
-	if status, err := c.status(); err == nil && status.WaitsForProof(ha.SID(guest)) {
+	if status, err := c.status(); err == nil && status.AwaitsConfirmation(ha.SID(guest)) {
 		c.run(c.master(), "ha-manager", "fence", "confirm", node, "--yes")
 	}
 	again := c.elsewhere(guest, node, cut)
@@ -61,7 +61,7 @@ func (c *cluster) cutAgain(guest, node string) {
 
 // protected returns the first time after since at which the LRM of a node had both its
 // lock and its watchdog.
-func (c *cluster) guarded(node string, since time.Time) (at time.Time) {
+func (c *cluster) protected(node string, since time.Time) (at time.Time) {
 	c.t.Helper()
 	for _, text := range []string{"successfully acquired lock 'ha_agent_" + node + "_lock'", "watchdog active"} {
 		c.eventually(node+" says: "+text, func() (bool, error) {
@@ -92,12 +92,12 @@ func TestNodeBackAfterLongProtectsItsGuest(t *testing.T) {
 	back := c.returns("vm:100", "n1", booted)
 	c.cutAgain("vm:100", "n1")
 
-	guarded := c.guarded("n1", booted)
-	require.True(t, guarded.Before(back), "the guest came at %v, lock and watchdog at %v", back, guarded)
-	require.Less(t, guarded.Sub(booted)-c.Late(booted, guarded), store.LockLifetime, "the LRM waited for the end of its old lock")
+	isProtected := c.protected("n1", booted)
+	require.True(t, isProtected.Before(back), "the guest came at %v, lock and watchdog at %v", back, isProtected)
+	require.Less(t, isProtected.Sub(booted)-c.Late(booted, isProtected), store.LockLifetime, "the LRM waited for the end of its old lock")
 }
 
-// perlUnit makes systemd start a daemon of the Perl stack instead of ours.
+// perlUnit makes systemd start a daemon of the Perl stack instead of pve-ha-go.
 const perlUnit = `[Service]
 Type=simple
 PIDFile=
@@ -146,8 +146,8 @@ func TestNodeFencedByAPerlMasterGuardsItsGuest(t *testing.T) {
 			back := c.returns("vm:100", "n1", booted)
 			c.cutAgain("vm:100", "n1")
 			if !perlSource {
-				guarded := c.guarded("n1", booted)
-				require.True(t, guarded.Before(back), "the guest came at %v, lock and watchdog at %v", back, guarded)
+				isProtected := c.protected("n1", booted)
+				require.True(t, isProtected.Before(back), "the guest came at %v, lock and watchdog at %v", back, isProtected)
 			}
 		})
 	}

@@ -19,8 +19,8 @@ const (
 	// samples is how often a reaction time is measured.
 	samples = 10
 	// window is how long the daemons are measured after the cluster has settled.
-	window = time.Minute
-	calm   = 20 * time.Second
+	window    = time.Minute
+	quietTime = 20 * time.Second
 	// loadGuests is the number of additional guests under load, and loadPause the time
 	// between two orders. Each guest gets two orders: to stop and to start.
 	loadGuests = 30
@@ -116,7 +116,7 @@ func (c *cluster) crashes(b *testing.B) {
 		name := names[i%len(names)]
 		guest := guestOn(name)
 		began := time.Now()
-		tell("KILL")(c, name, guest)
+		send("KILL")(c, name, guest)
 		took = append(took, c.next(guest, "started", began))
 	}
 	report(b, took)
@@ -128,7 +128,7 @@ func (c *cluster) crashLoop(b *testing.B) {
 	var took []time.Duration
 	for range samples {
 		began := time.Now()
-		tell("KILL")(c, "n1", "vm:100")
+		send("KILL")(c, "n1", "vm:100")
 		took = append(took, c.next("vm:100", "started", began))
 	}
 	report(b, took)
@@ -156,7 +156,7 @@ func (c *cluster) memory(b *testing.B) {
 
 // cores reports the CPU usage of each idle daemon, on the node where it is highest.
 func (c *cluster) cores(b *testing.B) {
-	time.Sleep(calm)
+	time.Sleep(quietTime)
 	before, began := c.times(), time.Now()
 	time.Sleep(window)
 	after, passed := c.times(), time.Since(began)
@@ -174,7 +174,7 @@ func (c *cluster) cores(b *testing.B) {
 // stopped and started one after the other. Child processes are not included, because
 // here they have little in common with the work on a real hypervisor.
 func (c *cluster) load(b *testing.B) {
-	time.Sleep(calm)
+	time.Sleep(quietTime)
 	before, began := c.times(), time.Now()
 	time.Sleep(window / 2)
 	rest := total(before, c.times()).Seconds() / time.Since(began).Seconds()

@@ -16,11 +16,11 @@ import (
 	"pveha/testbed/e2e/bed"
 )
 
-// resetPromise is how long a node that cannot refresh its lock may live: 20 seconds in
+// resetTimeout is how long a node that cannot refresh its lock may live: 20 seconds in
 // which its LRM still feeds the watchdog, the client timeout of a minute, the device
 // timeout of ten seconds, and two seconds because some checks run only once a second.
 // See lrm.Config.
-const resetPromise = 92 * time.Second
+const resetTimeout = 92 * time.Second
 
 var names = []string{"n1", "n2", "n3"}
 
@@ -93,8 +93,8 @@ func (c *cluster) start(places map[string]string) {
 // configOf returns the path of a guest's configuration.
 func configOf(node, guest string) string {
 	kind, id, _ := strings.Cut(guest, ":")
-	folder := map[string]string{"vm": "qemu-server", "ct": "lxc"}[kind]
-	return fmt.Sprintf("nodes/%s/%s/%s.conf", node, folder, id)
+	dir := map[string]string{"vm": "qemu-server", "ct": "lxc"}[kind]
+	return fmt.Sprintf("nodes/%s/%s/%s.conf", node, dir, id)
 }
 
 // run runs a command on a node. The command must succeed.

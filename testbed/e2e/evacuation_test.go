@@ -58,7 +58,7 @@ func TestEvacuationLosesANode(t *testing.T) {
 			cut := time.Now()
 			c.Node(e.victim).PowerCut()
 			for guest := range flights {
-				require.NoError(t, c.Ledger.Order(guest, ""))
+				require.NoError(t, c.Ledger.SetBehaviour(guest, ""))
 			}
 			c.awaitTidy("all run on the remaining nodes", func(place string) bool { return place != emptied && place != e.victim })
 			t.Logf("MEASURED power cut of %s to ten running VMs and no remains: %.1f s", name, time.Since(cut).Seconds())
@@ -69,7 +69,7 @@ func TestEvacuationLosesANode(t *testing.T) {
 					require.Equal(t, 1, count, "starts of %s", guest)
 				}
 			}
-			c.neverTells(bystander, timeline.Error)
+			c.neverShows(bystander, timeline.Error)
 
 			// Nothing is left that would keep a guest from another migration.
 			require.NoError(t, c.Boot(e.victim))
@@ -113,7 +113,7 @@ func fullNode(t *testing.T, master string) *cluster {
 // evacuateHalfway begins to empty the node, and returns when the migrations stand as flights has them.
 func (c *cluster) evacuateHalfway() {
 	for guest, f := range flights {
-		require.NoError(c.t, c.Ledger.Order(guest, bed.HaltAt(f.step)))
+		require.NoError(c.t, c.Ledger.SetBehaviour(guest, bed.HaltAt(f.step)))
 	}
 	c.run(bystander, "ha-manager", "crm-command", "node-maintenance", "enable", emptied)
 	for guest, f := range flights {

@@ -63,14 +63,14 @@ func TestPowerCut(t *testing.T) {
 			c.Node(node).PowerCut()
 			t.Logf("MEASURED power cut %s to restart elsewhere: %.1f s", name, c.elsewhere(guestOn(node), node, cut).Sub(cut).Seconds())
 			c.settle()
-			c.tellsFailover(node, c.proofOf(node))
+			c.showsFailover(node, c.fencingMethodOf(node))
 			if !c.crmSaid("took the manager lock from lost master").IsZero() {
-				c.tells(c.master(), node, "takeover "+node+" (promise)")
+				c.historyShows(c.master(), node, "takeover "+node+" (promise)")
 				c.logs(c.master(), "4 took over from the lost master '%s' (proof: promise)", node)
 			}
 			require.NoError(t, c.Boot(node))
 			c.settle()
-			c.tellsDown(node, history.CauseUnknown)
+			c.showsDown(node, history.CauseUnknown)
 		})
 	}
 }
@@ -92,12 +92,12 @@ func TestNetworkCut(t *testing.T) {
 			t.Logf("MEASURED network cut %s to restart elsewhere: %.1f s", name, started.Sub(cut).Seconds())
 			require.True(t, c.wasReset(node, cut).Before(started), "the node was dead before")
 			c.settle()
-			c.tellsFailover(node, c.proofOf(node))
+			c.showsFailover(node, c.fencingMethodOf(node))
 			c.diagnoses(c.master(), "node-offline", "quorum-margin")
 			require.NoError(t, c.Mend(node))
 			require.NoError(t, c.Boot(node))
 			c.settle()
-			require.Contains(t, c.tellsDown(node, timeline.CauseWatchdog), "quorum")
+			require.Contains(t, c.showsDown(node, timeline.CauseWatchdog), "quorum")
 		})
 	}
 }
@@ -109,7 +109,7 @@ func (c *cluster) wasReset(node string, since time.Time) (fired time.Time) {
 	fired = c.Node(node).WatchdogFired()
 	require.True(c.t, fired.After(since), "the watchdog of %s did not fire: %v", node, fired)
 	late := c.Late(since, fired)
-	require.LessOrEqual(c.t, fired.Sub(since)-late, resetPromise, "%s too late, without the %s that the machine was late", node, late)
+	require.LessOrEqual(c.t, fired.Sub(since)-late, resetTimeout, "%s too late, without the %s that the machine was late", node, late)
 	require.False(c.t, c.Node(node).On())
 	return fired
 }
@@ -131,9 +131,9 @@ func TestKilledDaemon(t *testing.T) {
 			require.NoError(t, c.Boot(node))
 			c.settle()
 			if daemon == "watchdog-mux" { // it cannot leave a record
-				c.tellsDown(node, history.CauseUnknown)
+				c.showsDown(node, history.CauseUnknown)
 			} else {
-				require.Contains(t, c.tellsDown(node, timeline.CauseWatchdog), daemon+" had died")
+				require.Contains(t, c.showsDown(node, timeline.CauseWatchdog), daemon+" had died")
 			}
 		})
 	}
@@ -151,7 +151,7 @@ func TestKilledSlave(t *testing.T) {
 	require.True(t, c.Node(node).On())
 	c.settle()
 	require.Equal(t, before, c.starts())
-	c.neverTells(node, timeline.Down, timeline.Fenced, timeline.Moved)
+	c.neverShows(node, timeline.Down, timeline.Fenced, timeline.Moved)
 }
 
 // starts returns how often each guest was started.
@@ -174,7 +174,7 @@ func TestPowerCutDuringMigration(t *testing.T) {
 			c := newCluster(t, spread)
 			source := c.victim(false)
 			target, guest := other(source, c.master()), guestOn(source)
-			require.NoError(t, c.Ledger.Order(guest, "slow 8"))
+			require.NoError(t, c.Ledger.SetBehaviour(guest, "slow 8"))
 			c.run(source, "ha-manager", "migrate", guest, target)
 			c.eventually("migration", func() (bool, error) {
 				_, err := c.Node(source).Run("pgrep", "-f", "guest-action migrate")
@@ -182,7 +182,7 @@ func TestPowerCutDuringMigration(t *testing.T) {
 			})
 			node := map[string]string{"source": source, "target": target}[side]
 			c.Node(node).PowerCut()
-			require.NoError(t, c.Ledger.Order(guest, ""))
+			require.NoError(t, c.Ledger.SetBehaviour(guest, ""))
 			c.settle()
 			require.NoError(t, c.Boot(node))
 			c.settle()
@@ -214,7 +214,7 @@ func TestPowerCutDuringRecovery(t *testing.T) {
 	c := newCluster(t, spread)
 	node := c.victim(false)
 	guest := guestOn(node)
-	require.NoError(t, c.Ledger.Order(guest, "slow 60"))
+	require.NoError(t, c.Ledger.SetBehaviour(guest, "slow 60"))
 	c.Node(node).PowerCut()
 	second := ""
 	c.eventually("recovery", func() (bool, error) {
@@ -230,7 +230,7 @@ func TestPowerCutDuringRecovery(t *testing.T) {
 	require.NoError(t, c.Boot(node)) // otherwise the remaining node has no quorum
 	c.eventually("a second node with quorum", func() (bool, error) { return c.Files.Node(node).Quorate(), nil })
 	c.Node(second).PowerCut()
-	require.NoError(t, c.Ledger.Order(guest, ""))
+	require.NoError(t, c.Ledger.SetBehaviour(guest, ""))
 	c.settle()
 	require.NoError(t, c.Boot(second))
 	c.settle()

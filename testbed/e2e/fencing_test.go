@@ -101,21 +101,21 @@ func (c *cluster) awaitCRM(format string, args ...any) time.Time {
 	return c.crmSaid(text)
 }
 
-// recovers lets a node fail, and checks that its VM runs elsewhere after the given proof. It
+// recovers lets a node fail, and checks that its VM runs elsewhere with the given fencing method. It
 // returns how long that took.
-func (c *cluster) recovers(node string, fail func(*cluster, string) error, proof fence.Method) time.Duration {
+func (c *cluster) recovers(node string, fail func(*cluster, string) error, method fence.Method) time.Duration {
 	c.t.Helper()
 	failed := time.Now()
 	require.NoError(c.t, fail(c, node))
 	took := c.elsewhere(guestOn(node), node, failed).Sub(failed)
-	c.t.Logf("MEASURED failure to restart elsewhere, by %s: %.1f s", proof, took.Seconds())
+	c.t.Logf("MEASURED failure to restart elsewhere, by %s: %.1f s", method, took.Seconds())
 	c.awaitCRM("fencing: acknowledged - got agent lock for node '%s'", node)
 	for _, early := range []fence.Method{fence.ByDevice, fence.BySelfFencing} {
 		said := c.crmSaid(fmt.Sprintf("took the lock of node '%s' before it expired (proof: %s)", node, early))
-		require.Equal(c.t, early == proof, !said.IsZero(), "proof by %s", early)
+		require.Equal(c.t, early == method, !said.IsZero(), "proof by %s", early)
 	}
 	c.judge()
-	c.tellsFailover(node, proof)
+	c.showsFailover(node, method)
 	return took
 }
 
@@ -150,7 +150,7 @@ func TestDeviceFences(t *testing.T) {
 			c.recovers(node, test.fail, fence.ByDevice)
 			c.settle()
 			if test.master {
-				c.tells(c.master(), node, "takeover "+node+" (device)")
+				c.historyShows(c.master(), node, "takeover "+node+" (device)")
 			}
 			require.Equal(t, test.offs, c.bmcs[node].Offs.Load())
 			for _, name := range names {
@@ -161,7 +161,7 @@ func TestDeviceFences(t *testing.T) {
 			require.NoError(t, c.Mend(node))
 			require.NoError(t, c.Boot(node))
 			c.connectSSH() // only the others have seen what the device did
-			c.tellsDown(node, []history.Cause{history.CauseUnknown, timeline.CauseDevice}[test.offs])
+			c.showsDown(node, []history.Cause{history.CauseUnknown, timeline.CauseDevice}[test.offs])
 		})
 	}
 }
@@ -263,7 +263,7 @@ func TestDeviceNodeComesBack(t *testing.T) {
 	c.settle()
 	require.NoError(t, c.Boot(node))
 	c.connectSSH()
-	c.tellsDown(node, timeline.CauseWatchdog) // and not the device, which did nothing
+	c.showsDown(node, timeline.CauseWatchdog) // and not the device, which did nothing
 }
 
 // The master's node boots again, so that there is quorum for the next master.
@@ -297,7 +297,7 @@ func TestFastProfile(t *testing.T) {
 	node, cut := c.master(), time.Now()
 	status, err := c.status()
 	require.NoError(t, err)
-	require.Equal(t, ha.Timeouts{Client: 29, Device: 5}, status.Promised(), "what three nodes with the defaults of corosync allow")
+	require.Equal(t, ha.Timeouts{Client: 29, Device: 5}, status.PublishedTimeouts(), "what three nodes with the defaults of corosync allow")
 	took := c.recovers(node, (*cluster).Cut, fence.BySelfFencing)
 	require.True(t, c.wasReset(node, cut).Before(cut.Add(took)), "the node was dead before")
 	c.settle()

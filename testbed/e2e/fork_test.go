@@ -22,7 +22,7 @@ func TestManyActionsAreForked(t *testing.T) {
 	c := newCluster(t, places)
 	wanted := slices.Clone(c.guests)
 	for _, guest := range wanted {
-		require.NoError(t, c.Ledger.Order(guest, "slow 10"))
+		require.NoError(t, c.Ledger.SetBehaviour(guest, "slow 10"))
 		c.run("n1", "ha-manager", "set", guest, "--state", "stopped")
 	}
 	server := ""
@@ -36,7 +36,7 @@ func TestManyActionsAreForked(t *testing.T) {
 	})
 	c.run("n1", "kill", "-KILL", server)
 	for _, guest := range wanted {
-		require.NoError(t, c.Ledger.Order(guest, ""))
+		require.NoError(t, c.Ledger.SetBehaviour(guest, ""))
 	}
 	c.eventually("all are stopped", func() (bool, error) {
 		for _, guest := range wanted {

@@ -13,7 +13,7 @@ func TestFullRunFolder(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"vm:100": "n1", "vm:101": "n1", "vm:102": "n2"})
 	c.run("n1", "sh", "-c", "cd /run/pve-ha-lrm && mount -t tmpfs -o size=4k none orders && head -c 4096 /dev/zero >orders/filler")
-	tell("KILL")(c, "n1", "vm:100")
+	send("KILL")(c, "n1", "vm:100")
 	c.awaitStatus("the guest that died runs elsewhere", func(s *ha.ManagerStatus) bool {
 		died, other := s.ServiceStatus["vm:100"], s.ServiceStatus["vm:101"]
 		return died.Node != "n1" && died.Running && other.Node == "n1" && other.Running

@@ -41,8 +41,8 @@ type happening struct {
 	begin func(c *cluster, node, guest string)
 }
 
-// tell sends a signal to the process in a guest.
-func tell(signal string) func(c *cluster, node, guest string) {
+// send sends a signal to the process in a guest.
+func send(signal string) func(c *cluster, node, guest string) {
 	return func(c *cluster, node, guest string) {
 		c.t.Helper()
 		c.run(node, "kill", "-"+signal, strconv.Itoa(c.process(guest)))
@@ -74,13 +74,13 @@ func stopAnd(end func(c *cluster, node, guest string)) func(c *cluster, node, gu
 
 var happenings = map[string]happening{
 	"a container is rebooted":          {guest: "ct:200", begin: command("pct", "reboot")},
-	"a container reboots":              {guest: "ct:201", begin: tell("INT")},
-	"a container powers off":           {guest: "ct:202", begin: tell("TERM")},
-	"a container crashes":              {guest: "ct:203", begin: tell("KILL")},
+	"a container reboots":              {guest: "ct:201", begin: send("INT")},
+	"a container powers off":           {guest: "ct:202", begin: send("TERM")},
+	"a container crashes":              {guest: "ct:203", begin: send("KILL")},
 	"a container ends as it is to end": {guest: "ct:204", begin: stopAnd(func(*cluster, string, string) {})},
 	"a VM is rebooted":                 {guest: "vm:100", begin: command("qm", "reboot")},
-	"a VM powers off":                  {guest: "vm:101", begin: tell("INT")},
-	"a VM crashes":                     {guest: "vm:102", begin: tell("KILL")},
+	"a VM powers off":                  {guest: "vm:101", begin: send("INT")},
+	"a VM crashes":                     {guest: "vm:102", begin: send("KILL")},
 	"a VM ends as it is to end":        {guest: "vm:103", begin: stopAnd(func(*cluster, string, string) {})},
 }
 
@@ -177,15 +177,15 @@ func requireLives(t *testing.T, notes []bed.Note, guest string) {
 	follows := map[string][]string{
 		"pre-start": {"", "post-stop"}, "post-start": {"pre-start"}, "pre-stop": {"post-start"}, "post-stop": {"post-start", "pre-stop"},
 	}
-	last, told := "", []string{}
+	last, reported := "", []string{}
 	for _, n := range notes {
 		if n.Guest != guest {
 			continue
 		}
-		told = append(told, fmt.Sprintf("%s %s", n.At.Format("15:04:05.000"), n.What))
-		require.NotEqual(t, bed.NoteAborted, n.What, "%s: %v", guest, told)
+		reported = append(reported, fmt.Sprintf("%s %s", n.At.Format("15:04:05.000"), n.What))
+		require.NotEqual(t, bed.NoteAborted, n.What, "%s: %v", guest, reported)
 		if before, hook := follows[n.What]; hook {
-			require.Contains(t, before, last, "%s: %s behind %q: %v", guest, n.What, last, told)
+			require.Contains(t, before, last, "%s: %s behind %q: %v", guest, n.What, last, reported)
 			last = n.What
 		}
 	}

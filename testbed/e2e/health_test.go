@@ -32,7 +32,7 @@ func TestDeadGuestsAreRestarted(t *testing.T) {
 		return strings.Contains(c.run("n2", "cat", "/etc/pve/nodes/n1/lrm_status"), "its command succeeds"), nil
 	})
 
-	tell("USR1")(c, "n1", "vm:100") // its kernel panics
+	send("USR1")(c, "n1", "vm:100") // its kernel panics
 	c.run("n1", "touch", "/run/broken")
 	for _, guest := range []string{"vm:100", "ct:200"} {
 		c.eventually(guest+" is restarted", func() (bool, error) {
@@ -41,8 +41,8 @@ func TestDeadGuestsAreRestarted(t *testing.T) {
 		})
 	}
 	c.settle()
-	c.tells("n1", "vm:100", "health vm:100")
-	c.tells("n1", "ct:200", "health ct:200")
+	c.historyShows("n1", "vm:100", "health vm:100")
+	c.historyShows("n1", "ct:200", "health ct:200")
 	notified := c.run("n1", "cat", "/run/notified")
 	require.Contains(t, notified, "vm:100 on n1 is dead and is restarted: QEMU reports the state 'guest-panicked'.")
 	require.Contains(t, notified, "ct:200 on n1 is dead and is restarted: its command has failed for 120 s (exit status 1).")

@@ -51,18 +51,18 @@ func TestHistoryOfAFailover(t *testing.T) {
 	require.NoError(t, c.Boot(node))
 	c.settle()
 
-	require.Contains(t, c.tellsDown(node, timeline.CauseWatchdog), "eth0")
-	c.neverTells(node, timeline.Fenced)
+	require.Contains(t, c.showsDown(node, timeline.CauseWatchdog), "eth0")
+	c.neverShows(node, timeline.Fenced)
 	require.True(t, slices.ContainsFunc(c.history(node), func(l timeline.Line) bool {
 		return l.What == timeline.Gap && l.Time.Before(reset) && l.Until.After(booted) && l.FilledBy == nil
 	}), "no gap is named:\n%s", c.run(node, "ha-manager", "history"))
 
 	c.connectSSH()
 	for _, name := range names {
-		c.tells(name, node, "lost "+node+" (unknown)", "fenced "+node+" (promise)", "down "+node+" (watchdog)", "joined "+node)
-		c.tells(name, guest, fmt.Sprintf("moved %s %s>%s (recovery)", guest, node, target))
+		c.historyShows(name, node, "lost "+node+" (unknown)", "fenced "+node+" (promise)", "down "+node+" (watchdog)", "joined "+node)
+		c.historyShows(name, guest, fmt.Sprintf("moved %s %s>%s (recovery)", guest, node, target))
 	}
-	require.Equal(t, slices.Sorted(slices.Values([]string{master, other(master, node)})), c.tells(node, node, "gap "+node)[0].FilledBy)
+	require.Equal(t, slices.Sorted(slices.Values([]string{master, other(master, node)})), c.historyShows(node, node, "gap "+node)[0].FilledBy)
 	why := c.history(node, "--why", guest)
 	require.True(t, slices.ContainsFunc(why, func(l timeline.Line) bool { return l.What == timeline.Fenced }), "%v", why)
 	t.Logf("%s tells:\n%s", node, c.run(node, "ha-manager", "history"))
@@ -78,7 +78,7 @@ func TestHistoryOfAFailover(t *testing.T) {
 	replays(t, exported)
 
 	require.NoError(t, c.Files.Stop(node))
-	c.tellsDown(node, timeline.CauseWatchdog) // without pmxcfs
+	c.showsDown(node, timeline.CauseWatchdog) // without pmxcfs
 }
 
 // A link that is down has nothing to do with the reset that follows the death of an LRM.
@@ -87,7 +87,7 @@ func TestHistoryOfAKilledLRMWithADeadLink(t *testing.T) {
 	c := newCluster(t, spread)
 	node := c.victim(false)
 	require.NoError(t, c.Node(node).Link(false)) // corosync has another
-	c.tells(node, node, "link "+node)
+	c.historyShows(node, node, "link "+node)
 	killed := time.Now()
 	c.run(node, "systemctl", "kill", "-s", "KILL", "--kill-who=main", "pve-ha-lrm")
 	c.run(node, "systemctl", "restart", "--no-block", "pve-ha-lrm") // too late
@@ -96,7 +96,7 @@ func TestHistoryOfAKilledLRMWithADeadLink(t *testing.T) {
 	require.NoError(t, c.Node(node).Link(true))
 	require.NoError(t, c.Boot(node))
 
-	text := c.tellsDown(node, timeline.CauseWatchdog)
+	text := c.showsDown(node, timeline.CauseWatchdog)
 	require.Contains(t, text, "pve-ha-lrm had died")
 	require.NotContains(t, text, "eth0")
 	c.eventually("the line in the journal", func() (bool, error) {
@@ -121,13 +121,13 @@ func TestHistoryOfANodeFencedTwice(t *testing.T) {
 		c.settle()
 	}
 	down, fenced := "down "+node+" (unknown)", "fenced "+node+" (device)"
-	lines := c.tells(master, node, fenced, down, fenced, down)
+	lines := c.historyShows(master, node, fenced, down, fenced, down)
 	t.Logf("MEASURED from fence to fence: %.0f s", lines[2].Time.Sub(lines[0].Time).Seconds())
 	away, back := fmt.Sprintf("moved %s %s>%s (recovery)", guest, node, master), fmt.Sprintf("moved %s %s>%s (failback)", guest, master, node)
-	c.tells(master, guest, away, back, away, back)
+	c.historyShows(master, guest, away, back, away, back)
 }
 
-// An LRM of the Perl stack promises nothing and records nothing.
+// An LRM of the Perl stack publishes no timeout and records nothing.
 func TestHistoryOfAFenceByLock(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, nil)
@@ -153,8 +153,8 @@ func TestHistoryUnderAPerlMaster(t *testing.T) {
 	c.Node(node).PowerCut()
 	c.elsewhere(guest, node, cut)
 	c.settle()
-	c.tells(third, node, "lost "+node+" (unknown)", "fenced "+node+" (lock)")
-	c.tells(third, guest,
+	c.historyShows(third, node, "lost "+node+" (unknown)", "fenced "+node+" (lock)")
+	c.historyShows(third, guest,
 		fmt.Sprintf("moved %s %s>%s (command by root on %s)", guest, master, node, third),
 		fmt.Sprintf("moved %s %s>%s (recovery)", guest, node, c.place(guest)))
 }
@@ -181,7 +181,7 @@ func TestHistoryOfMoves(t *testing.T) {
 	c.moves("vm:100", "n3", "n1", "rules", "add", "node-affinity", "home", "--resources", "vm:100", "--nodes", "n3")
 	c.moves("vm:100", "n2", "n1", "rules", "set", "node-affinity", "home", "--nodes", "n2", "--strict", "1")
 	for _, name := range names {
-		c.tells(name, "vm:100",
+		c.historyShows(name, "vm:100",
 			"moved vm:100 n1>n3 (command by root on n2)", "moved vm:100 n3>n1 (command by root on n3)",
 			"moved vm:100 n1>n3 (maintenance)", "moved vm:100 n3>n1 (return)",
 			"moved vm:100 n1>n3 (rule)", "moved vm:100 n3>n2 (rule)")
@@ -192,11 +192,11 @@ func TestHistoryOfFailedStarts(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"vm:100": "n1", "vm:101": "n2"})
 	c.connectSSH()
-	require.NoError(t, c.Ledger.Order("vm:100", "fail start"))
+	require.NoError(t, c.Ledger.SetBehaviour("vm:100", "fail start"))
 	c.run("n1", "ha-manager", "set", "vm:100", "--max_restart", "0")
-	tell("KILL")(c, "n1", "vm:100")
+	send("KILL")(c, "n1", "vm:100")
 	c.awaitStatus("the error", func(s *ha.ManagerStatus) bool { return s.ServiceStatus["vm:100"].State == ha.Error })
-	c.tells("n2", "vm:100", "start-failed vm:100 n1", "moved vm:100 n1>n3 (failed-start)", "start-failed vm:100 n3", "error vm:100 n3")
+	c.historyShows("n2", "vm:100", "start-failed vm:100 n1", "moved vm:100 n1>n3 (failed-start)", "start-failed vm:100 n3", "error vm:100 n3")
 	c.logs("n2", "3 service 'vm:100' went into state error on node 'n3': see 'ha-manager history vm:100'")
 }
 
@@ -215,7 +215,7 @@ func TestHistoryOfABalance(t *testing.T) {
 	settings("ha-rebalance-on-start=1")
 	c.awaitCRM("switching scheduler mode from 'basic' to 'static'")
 	c.moves("vm:102", "n3", "n1", "set", "vm:102", "--state", "started")
-	c.tells(c.master(), "vm:102", "moved vm:102 n2>n3 (start)")
+	c.historyShows(c.master(), "vm:102", "moved vm:102 n2>n3 (start)")
 
 	c.moves("vm:102", "n2", "n1", "migrate", "vm:102", "n2")
 	settings("ha-auto-rebalance=1,ha-auto-rebalance-hold-duration=1")

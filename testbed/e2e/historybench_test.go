@@ -58,7 +58,7 @@ func BenchmarkRest(b *testing.B) {
 		c.start(spread)
 		clusters[name] = c
 	}
-	time.Sleep(calm)
+	time.Sleep(quietTime)
 	sizes, began := clusters["after"].recorded(), time.Now()
 	first := map[string]map[string]time.Duration{"before": clusters["before"].times(), "after": clusters["after"].times()}
 	time.Sleep(quietWindow)
@@ -106,7 +106,7 @@ func BenchmarkRecordOfAFailover(b *testing.B) {
 	c.Node(lost).PowerCut()
 	c.awaitCRM("fencing: acknowledged")
 	c.settle()
-	time.Sleep(calm)
+	time.Sleep(quietTime)
 	after, third := c.recorded(), other(master, lost)
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(float64(after[master]-before[master]), "bytes-master")

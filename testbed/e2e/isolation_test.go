@@ -81,7 +81,7 @@ func TestLostNetworkStopsGuestsAndNoNode(t *testing.T) {
 	c.start(map[string]string{"vm:100": "n1", "ct:200": "n1", "vm:101": "n2", "vm:900": "n1"})
 	c.release("vm:900")
 	require.NoError(t, c.Node("n1").Files().Write(configOf("n2", "vm:101"), []byte("lock: backup\nname: vm101\n")))
-	require.NoError(t, c.Ledger.Order("vm:102", "slow 100")) // a task that would start it after the stop
+	require.NoError(t, c.Ledger.SetBehaviour("vm:102", "slow 100")) // a task that would start it after the stop
 	c.add("vm:102", "n1")
 	c.startTask("n2", "vzdump")
 	c.startTask("n2", "vncshell")
@@ -109,7 +109,7 @@ func TestLostNetworkStopsGuestsAndNoNode(t *testing.T) {
 	require.Contains(t, report, "this node has lost the cluster, and stopped")
 	c.run("n2", "systemctl", "restart", "pve-ha-lrm") // the next one knows of the stop
 
-	require.NoError(t, c.Ledger.Order("vm:102", ""))
+	require.NoError(t, c.Ledger.SetBehaviour("vm:102", ""))
 	for _, node := range names {
 		require.NoError(t, c.Mend(node))
 	}
@@ -122,14 +122,14 @@ func TestLostNetworkStopsGuestsAndNoNode(t *testing.T) {
 	c.notifiedOfReturn("n1")
 	c.notifiedOfReturn("n2")
 	require.Contains(t, c.run("n3", "cat", "/etc/pve/.clusterlog"), "node 'n1' had lost the cluster and stopped ct:200, vm:100, vm:102, and is back after")
-	told := c.run("n1", "ha-manager", "history", "--local")
-	require.Contains(t, told, "n1 could not refresh its lock, has stopped ct:200, vm:100, vm:102, and is not reset")
-	require.Contains(t, told, "n1 is back in the cluster")
+	reported := c.run("n1", "ha-manager", "history", "--local")
+	require.Contains(t, reported, "n1 could not refresh its lock, has stopped ct:200, vm:100, vm:102, and is not reset")
+	require.Contains(t, reported, "n1 is back in the cluster")
 	for _, n := range c.Nodes() {
 		require.Zero(t, n.WatchdogFired(), n.Name)
 		reopened, err := n.Said("pve-ha-lrm", "runs here without the agent lock", cut)
 		require.NoError(t, err)
 		require.Zero(t, reopened, "%s has opened its watchdog for a guest that it had stopped", n.Name)
 	}
-	t.Log(told)
+	t.Log(reported)
 }

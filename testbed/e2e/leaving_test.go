@@ -35,7 +35,7 @@ var departures = map[string]leaving{
 	"that has just left": {
 		policy: "failover", verb: "reboot",
 		begin: func(c *cluster) {
-			require.NoError(c.t, c.Ledger.Order("vm:100", "tail 3"))
+			require.NoError(c.t, c.Ledger.SetBehaviour("vm:100", "tail 3"))
 			c.run("n1", "ha-manager", "migrate", "vm:100", "n2")
 			c.eventually("the guest has left", func() (bool, error) {
 				place, err := c.Ledger.Place("vm:100")
@@ -112,7 +112,7 @@ func TestANodeGoesDownWithAGuest(t *testing.T) {
 func TestMigrationThatEndsSlowly(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"vm:100": "n1"})
-	require.NoError(t, c.Ledger.Order("vm:100", "tail 20"))
+	require.NoError(t, c.Ledger.SetBehaviour("vm:100", "tail 20"))
 	c.run("n1", "ha-manager", "migrate", "vm:100", "n2")
 	c.eventually("the guest runs on n2", func() (bool, error) {
 		place, err := c.Ledger.Place("vm:100")

@@ -94,7 +94,7 @@ func TestAClusterIsShutDownAndComesBackWithoutANode(t *testing.T) {
 	for _, node := range names {
 		require.NoError(t, c.Cut(node))
 	}
-	time.Sleep(resetPromise)
+	time.Sleep(resetTimeout)
 	for _, n := range c.Nodes() {
 		require.True(t, n.On(), n.Name)
 		n.PowerCut()

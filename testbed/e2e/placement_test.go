@@ -31,6 +31,6 @@ func TestAGuestAvoidsTheNodeWithoutItsStorage(t *testing.T) {
 	for _, n := range notes {
 		require.NotEqual(t, "n2", n.Node, n)
 	}
-	told := c.tells("n3", "vm:100", "moved vm:100 n1>n3 (recovery)")
-	require.Contains(t, told[0].Text, "n2 was passed over: storage 'san' is not enabled there")
+	reported := c.historyShows("n3", "vm:100", "moved vm:100 n1>n3 (recovery)")
+	require.Contains(t, reported[0].Text, "n2 was passed over: storage 'san' is not enabled there")
 }

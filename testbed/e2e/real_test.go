@@ -84,11 +84,11 @@ func (c *cluster) populate() {
 	c.awaitRefreshes()
 }
 
-// awaitGuarded waits until guests are started, and recorded as under their node's watchdog.
-func (c *cluster) awaitGuarded(guests ...string) {
+// awaitProtected waits until guests are started, and recorded as under their node's watchdog.
+func (c *cluster) awaitProtected(guests ...string) {
 	c.awaitStatus("guarded services", func(s *ha.ManagerStatus) bool {
 		return !slices.ContainsFunc(guests, func(guest string) bool {
-			return !s.Guarded(ha.SID(guest)) || s.ServiceStatus[ha.SID(guest)].State != ha.Started
+			return !s.IsProtected(ha.SID(guest)) || s.ServiceStatus[ha.SID(guest)].State != ha.Started
 		})
 	})
 }

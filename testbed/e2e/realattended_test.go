@@ -172,10 +172,10 @@ func (c *attended) awaitOff(node string) {
 // beginMigration returns while the guest of a node is being transferred. The transfer lasts until finish is called.
 func (c *attended) beginMigration(source, target string) (finish func()) {
 	guest := c.guestsOn(source)[0]
-	require.NoError(c.t, c.Ledger.Order(guest, bed.HaltAt(bed.StepTransfer)))
+	require.NoError(c.t, c.Ledger.SetBehaviour(guest, bed.HaltAt(bed.StepTransfer)))
 	c.run(source, "ha-manager", "migrate", guest, target)
 	c.attendUntil("the transfer of "+guest, func() bool { return c.Ledger.Step(guest) == bed.StepTransfer })
-	return func() { require.NoError(c.t, c.Ledger.Order(guest, "")) }
+	return func() { require.NoError(c.t, c.Ledger.SetBehaviour(guest, "")) }
 }
 
 // powerOn boots nodes at the same time.

@@ -20,12 +20,12 @@ func TestRealFullDisk(t *testing.T) {
 	c := newReal(t, bed.Real{Nodes: names, SmallDisks: names})
 	healthy, full := c.Node(c.master()), c.Node(c.pick(false, 0))
 	guests := c.guestsOn(full.Name)
-	c.awaitGuarded(guests...)
+	c.awaitProtected(guests...)
 
 	filled := time.Now()
 	require.NoError(t, full.FillDisk())
 	c.writeUntilDatabaseFails(healthy, full, filled)
-	require.NoError(t, full.WaitOff(resetPromise+lab.Patience()))
+	require.NoError(t, full.WaitOff(resetTimeout+lab.Patience()))
 	require.True(t, full.WatchdogFired().After(filled), "its watchdog has reset it")
 
 	booted := time.Now()

@@ -62,14 +62,14 @@ func withOldFiles(t *testing.T, setup bed.Real, test func(c *outdated)) {
 
 // outdate cuts the power of a node, waits until its guest is recovered, and writes on.
 func (c *outdated) outdate(node string) {
-	c.awaitGuarded(c.guests...)
+	c.awaitProtected(c.guests...)
 	master := c.master()
 	c.old, c.guest = c.Node(node), c.guestsOn(node)[0]
 	c.old.PowerCut()
 	c.lost = time.Now()
 	c.elsewhere(c.guest, node, c.lost)
 	c.settle()
-	c.awaitGuarded(c.guests...)
+	c.awaitProtected(c.guests...)
 	c.holder = c.Node(c.place(c.guest))
 	for _, n := range c.Nodes() {
 		if n != c.old && n != c.holder {

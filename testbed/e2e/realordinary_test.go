@@ -104,12 +104,12 @@ var ordinaryEvents = []ordinaryEvent{
 	}},
 	{name: "migration-target-shuts-down", play: func(c *attended) {
 		own := c.guestsOn("n3")[0]
-		require.NoError(c.t, c.Ledger.Order(own, "slow 20"))
+		require.NoError(c.t, c.Ledger.SetBehaviour(own, "slow 20"))
 		finish := c.beginMigration("n2", "n3")
 		c.powerOffSoon("n3")
 		c.attendFor(6 * time.Second)
 		finish()
-		require.NoError(c.t, c.Ledger.Order(own, ""))
+		require.NoError(c.t, c.Ledger.SetBehaviour(own, ""))
 		c.awaitOff("n3")
 	}},
 	{name: "migration-target-shuts-down-first", play: func(c *attended) {

@@ -50,7 +50,7 @@ func newRollback(t *testing.T, firstNode string) *rollback {
 	c.systemctlOn("stop", "pve-ha-crm", staleNode, guestNode)
 	c.start(map[string]string{c.guest: firstNode})
 	c.systemctlOn("start", "pve-ha-crm", staleNode, guestNode)
-	c.awaitGuarded(c.guest)
+	c.awaitProtected(c.guest)
 
 	// corosync keeps voting on the other nodes, so the stale node has quorum for writes that only it gets.
 	c.systemctlOn("stop", "pve-cluster", masterNode, guestNode)
@@ -67,7 +67,7 @@ func newRollback(t *testing.T, firstNode string) *rollback {
 		c.elsewhere(c.guest, masterNode, ordered)
 		c.settle()
 	}
-	c.awaitGuarded(c.guest)
+	c.awaitProtected(c.guest)
 	require.Equal(t, masterNode, c.master())
 	files := c.Node(masterNode).Files()
 	require.NoError(t, files.Write(news, nil))

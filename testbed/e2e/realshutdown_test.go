@@ -28,7 +28,7 @@ func TestRealOrderlyPowerOff(t *testing.T) {
 	}
 }
 
-// leaves powers a node off, checks that its shutdown is the proof of its death, and brings it back.
+// leaves powers a node off, checks that its shutdown completes its fencing, and brings it back.
 func (c *cluster) leaves(node, policy string) {
 	guests, began := c.guestsOn(node), time.Now()
 	c.powerOffSoon(node)

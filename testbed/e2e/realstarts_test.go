@@ -38,7 +38,7 @@ func TestTimeToBoot(t *testing.T) {
 				t.Parallel()
 				c := newReal(t, setup)
 				for range 3 {
-					c.awaitGuarded(c.guests...)
+					c.awaitProtected(c.guests...)
 					began := time.Now()
 					down(c)
 					time.Sleep(dark)
@@ -102,7 +102,7 @@ func TestTimeToUpgrade(t *testing.T) {
 		t.Run(strconv.Itoa(turn+1), func(t *testing.T) {
 			t.Parallel()
 			c := newReal(t, bed.Real{Nodes: names, Programs: from})
-			c.awaitGuarded(c.guests...)
+			c.awaitProtected(c.guests...)
 			began, before := time.Now(), c.starts()
 			var total time.Duration
 			var steps []string
@@ -140,6 +140,6 @@ func (c *cluster) upgrade(n *bed.Node) time.Duration {
 		status, err := ha.ParseLRMStatus(file, data)
 		return err == nil && status.Mode == ha.ModeActive && status.State == ha.LRMActive, err
 	})
-	c.awaitGuarded(guests...)
+	c.awaitProtected(guests...)
 	return time.Since(began)
 }

@@ -25,7 +25,7 @@ func TestRealStuckLock(t *testing.T) {
 	c := newReal(t, bed.Real{Nodes: names})
 	master, lost := c.master(), c.pick(false, 0)
 	queued, recovered := c.guestsOn(master)[0], c.guestsOn(lost)
-	c.awaitGuarded(recovered...)
+	c.awaitProtected(recovered...)
 
 	// pmxcfs lets no directory with a file in it expire, so the lock stays for as long as the test needs it.
 	const lock, pin = "/etc/pve/priv/lock/domain-ha", "/etc/pve/priv/lock/domain-ha/pin"

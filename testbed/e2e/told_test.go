@@ -52,9 +52,9 @@ func brief(l timeline.Line) string {
 	return text
 }
 
-// tells waits until a node tells just these lines about a node or service, among those of the same
+// historyShows waits until a node tells just these lines about a node or service, among those of the same
 // kinds, and returns them. It has to wait because each recorder writes in its own time.
-func (c *cluster) tells(node, subject string, want ...string) (lines []timeline.Line) {
+func (c *cluster) historyShows(node, subject string, want ...string) (lines []timeline.Line) {
 	c.t.Helper()
 	c.eventually(fmt.Sprintf("%s tells %q", node, want), func() (bool, error) {
 		var got, all []string
@@ -75,18 +75,18 @@ func (c *cluster) tells(node, subject string, want ...string) (lines []timeline.
 	return lines
 }
 
-// tellsFailover checks that the master tells one fence of a node, and the recovery of its VM.
-func (c *cluster) tellsFailover(node string, proof fence.Method) {
+// showsFailover checks that the master tells one fence of a node, and the recovery of its VM.
+func (c *cluster) showsFailover(node string, method fence.Method) {
 	c.t.Helper()
 	master, guest := c.master(), guestOn(node)
-	fenced := c.tells(master, node, fmt.Sprintf("fenced %s (%s)", node, proof))
-	moved := c.tells(master, guest, fmt.Sprintf("moved %s %s>%s (recovery)", guest, node, c.place(guest)))
+	fenced := c.historyShows(master, node, fmt.Sprintf("fenced %s (%s)", node, method))
+	moved := c.historyShows(master, guest, fmt.Sprintf("moved %s %s>%s (recovery)", guest, node, c.place(guest)))
 	require.False(c.t, moved[0].Time.Before(fenced[0].Time))
 }
 
-// proofOf returns the proof of a fence by the journal. Without devices it depends on whether the
+// fencingMethodOf returns the method of a fencing by the journal. Without devices it depends on whether the
 // master had yet seen the node keep its lock.
-func (c *cluster) proofOf(node string) fence.Method {
+func (c *cluster) fencingMethodOf(node string) fence.Method {
 	c.awaitCRM("acknowledged - got agent lock for node '%s'", node) // the copy of the journal may be late
 	if c.crmSaid(fmt.Sprintf("took the lock of node '%s' before it expired (proof: %s)", node, fence.BySelfFencing)).IsZero() {
 		return fence.ByLock
@@ -94,14 +94,14 @@ func (c *cluster) proofOf(node string) fence.Method {
 	return fence.BySelfFencing
 }
 
-// tellsDown checks that a node tells that it went down once, and returns its words.
-func (c *cluster) tellsDown(node string, cause history.Cause) string {
+// showsDown checks that a node tells that it went down once, and returns its words.
+func (c *cluster) showsDown(node string, cause history.Cause) string {
 	c.t.Helper()
-	return c.tells(node, node, fmt.Sprintf("down %s (%s)", node, cause))[0].Text
+	return c.historyShows(node, node, fmt.Sprintf("down %s (%s)", node, cause))[0].Text
 }
 
-// neverTells checks that a node has no line of these kinds.
-func (c *cluster) neverTells(node string, kinds ...timeline.What) {
+// neverShows checks that a node has no line of these kinds.
+func (c *cluster) neverShows(node string, kinds ...timeline.What) {
 	c.t.Helper()
 	for _, l := range c.history(node) {
 		require.NotContains(c.t, kinds, l.What, l.Text)

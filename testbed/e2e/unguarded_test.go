@@ -22,10 +22,10 @@ func (c *cluster) awaitStatus(what string, wanted func(*ha.ManagerStatus) bool) 
 	})
 }
 
-// awaitsProof waits until a guest waits for a fencing confirmation, and checks that the commands say so.
-func (c *cluster) awaitsProof(guest, node string) {
+// awaitsConfirmation waits until a guest waits for a fencing confirmation, and checks that the commands say so.
+func (c *cluster) awaitsConfirmation(guest, node string) {
 	c.t.Helper()
-	c.awaitStatus(guest+" waits for proof", func(s *ha.ManagerStatus) bool { return s.WaitsForProof(ha.SID(guest)) })
+	c.awaitStatus(guest+" waits for proof", func(s *ha.ManagerStatus) bool { return s.AwaitsConfirmation(ha.SID(guest)) })
 	for _, call := range []string{"status", "status --json", "fence status", "explain " + guest} {
 		out := c.run(c.master(), append([]string{"ha-manager"}, strings.Fields(call)...)...)
 		require.Contains(c.t, out, "waiting for proof", call)
@@ -64,13 +64,13 @@ func TestLRMRestartOnANodeThatIsCutOffBeforeItsGuestIsAdded(t *testing.T) {
 	c.awaitStatus("the loss of the node", func(s *ha.ManagerStatus) bool { return s.NodeStatus[node] != ha.NodeOnline })
 	c.run(master, "ha-manager", "set", guest, "--state", "started")
 	c.run(node, "systemctl", "restart", "pve-ha-lrm")
-	c.awaitsProof(guest, node)
+	c.awaitsConfirmation(guest, node)
 
 	c.run(master, "systemctl", "restart", "pve-ha-crm")
 	first, err := c.status()
 	require.NoError(t, err)
 	c.awaitStatus("the lifetime of a lock", func(s *ha.ManagerStatus) bool { return s.Timestamp > first.Timestamp+ha.LockLifetime })
-	c.awaitsProof(guest, node)
+	c.awaitsConfirmation(guest, node)
 	require.True(t, c.Node(node).On())
 
 	require.NoError(t, c.Mend(node))
@@ -108,7 +108,7 @@ func TestDeathWhileDisarmedIsProven(t *testing.T) {
 			c := newCluster(t, spread)
 			node, died := c.diesDisarmed(mode)
 			master := c.master()
-			c.awaitsProof(guestOn(node), node)
+			c.awaitsConfirmation(guestOn(node), node)
 			_, err := c.Node(master).Run("ha-manager", "fence", "confirm", other(master, node), "--yes")
 			require.ErrorContains(t, err, "is a member of the cluster")
 			_, err = c.Node(master).Run("sh", "-c", "echo no | "+ha.ConfirmCommand(node))
@@ -119,9 +119,9 @@ func TestDeathWhileDisarmedIsProven(t *testing.T) {
 			t.Log(c.run(master, "sh", "-c", "echo yes | "+ha.ConfirmCommand(node)+" --wait"))
 			t.Logf("MEASURED confirmation to restart elsewhere: %.1f s", c.elsewhere(guestOn(node), node, died).Sub(confirmed).Seconds())
 			c.awaitCRM("fencing: root@%s confirms that node '%s' is off", master, node)
-			c.tellsFailover(node, fence.ByAdministrator)
-			c.tells(master, guestOn(node), "waiting "+guestOn(node)+" "+node)
-			c.tells(master, node, "confirmed "+node+" (by root@"+master+")")
+			c.showsFailover(node, fence.ByAdministrator)
+			c.historyShows(master, guestOn(node), "waiting "+guestOn(node)+" "+node)
+			c.historyShows(master, node, "confirmed "+node+" (by root@"+master+")")
 			c.logs(master, "3 service '%s' waits for proof that node '%s' is off: if it is, run '%s'", guestOn(node), node, ha.ConfirmCommand(node))
 			c.logs(master, "4 fenced node '%s' (proof: person)", node)
 			require.NoError(t, c.Boot(node))

@@ -59,8 +59,8 @@ func TestRebootOfEveryNode(t *testing.T) {
 					c.settle()
 				}
 				require.True(t, c.Node(name).WatchdogFired().IsZero(), "%s was reset", name)
-				c.tells(name, name, "shutdown "+name+" (shutdown)")
-				c.neverTells(name, timeline.Down, timeline.Daemon)
+				c.historyShows(name, name, "shutdown "+name+" (shutdown)")
+				c.neverShows(name, timeline.Down, timeline.Daemon)
 			}
 		})
 	}
@@ -95,7 +95,7 @@ func TestRestartOfTheDaemonsUnderLoad(t *testing.T) {
 	}
 	c := newCluster(t, places)
 	// Some guests are busy; the others must not be affected.
-	require.NoError(t, c.Ledger.Order("vm:100", "slow 5"))
+	require.NoError(t, c.Ledger.SetBehaviour("vm:100", "slow 5"))
 	before := c.starts()
 	for i, name := range names {
 		c.run(name, "ha-manager", "migrate", "vm:100", names[(i+1)%3])

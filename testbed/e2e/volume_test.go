@@ -84,8 +84,8 @@ func (v *volume) showBackup(pid string) {
 	v.show(pid, "/system.slice/pvescheduler.service", "task UPID:n1:0000A1B2:0001C3D4:6950AA00:vzdump::root@pam:")
 }
 
-// requireProof wants the stop to succeed, and the kernel to have released the volume by then.
-func (v *volume) requireProof() {
+// requireConfirmation wants the stop to succeed, and the kernel to have released the volume by then.
+func (v *volume) requireConfirmation() {
 	ctx, cancel := context.WithDeadline(v.t.Context(), await.Deadline())
 	defer cancel()
 	_, err := v.silencer.Quiesce(ctx, []ha.SID{"ct:200"})
@@ -105,7 +105,7 @@ func TestAContainerIsNotQuietWhileItsVolumeIsMountedAnywhere(t *testing.T) {
 	t.Parallel()
 	v := newVolume(t)
 	v.showContainer(v.mount("root"))
-	v.requireProof() // its namespace ends with it
+	v.requireConfirmation() // its namespace ends with it
 
 	v.mount("root")
 	v.showContainer(v.mount("root"))
@@ -117,7 +117,7 @@ func TestTheBackupOfAStoppedContainerReleasesItsVolume(t *testing.T) {
 	t.Parallel()
 	v := newVolume(t)
 	v.showBackup(v.mount("vzsnap0"))
-	v.requireProof()
+	v.requireConfirmation()
 
 	v.mount("root")
 	v.showBackup(v.mount("vzsnap0"))
@@ -131,5 +131,5 @@ func TestTheBackupOfARunningContainerReleasesItsVolume(t *testing.T) {
 	container := v.mount("root")
 	v.showContainer(container)
 	v.showBackup(v.start("exec 3</proc/" + container + "/root/mnt/root"))
-	v.requireProof()
+	v.requireConfirmation()
 }

@@ -15,15 +15,15 @@ import (
 
 // moment is the time at which the worker of an order is killed.
 type moment struct {
-	told  string // order in the ledger that makes the moment last longer
-	comes string // shell condition that is true at that moment; $ID is the guest's
+	notified string // order in the ledger that makes the moment last longer
+	comes    string // shell condition that is true at that moment; $ID is the guest's
 }
 
 var moments = map[string]moment{
 	"before the call":          {comes: `grep -ls '"vm:'$ID'"' /run/pve-ha-lrm/orders/*.json`},
-	"in the call":              {told: "hang", comes: `pgrep -f "^guest-action [a-z]+ vm $ID "`},
-	"when the task runs":       {told: "slow 5", comes: `pgrep -f "^guest-action-task task [a-z]+ vm $ID "`},
-	"when the call has failed": {told: "late", comes: `pgrep -f "^guest-action-task task [a-z]+ vm $ID "`},
+	"in the call":              {notified: "hang", comes: `pgrep -f "^guest-action [a-z]+ vm $ID "`},
+	"when the task runs":       {notified: "slow 5", comes: `pgrep -f "^guest-action-task task [a-z]+ vm $ID "`},
+	"when the call has failed": {notified: "late", comes: `pgrep -f "^guest-action-task task [a-z]+ vm $ID "`},
 	"when the task has ended":  {comes: `[ $(grep -cs "$WANTED vm:$ID " /srv/shared/notes) -gt $BEFORE ]`},
 }
 
@@ -82,12 +82,12 @@ func (c *cluster) killed(node, guest string, m moment, kill, wanted string) {
 			before++
 		}
 	}
-	require.NoError(c.t, c.Ledger.Order(guest, m.told))
+	require.NoError(c.t, c.Ledger.SetBehaviour(guest, m.notified))
 	c.run(node, "ha-manager", "set", guest, "--state", wanted)
 	// On a busy machine this may be too late; then nothing was killed.
 	_, _ = c.Node(node).Run("sh", "-c", fmt.Sprintf("ID=%s WANTED=%s BEFORE=%d; for i in $(seq 300); do if %s; then %s; exit; fi; sleep 0.02; done",
 		id, wanted, before, m.comes, kill))
-	require.NoError(c.t, c.Ledger.Order(guest, ""))
+	require.NoError(c.t, c.Ledger.SetBehaviour(guest, ""))
 	c.eventually(guest+" is "+wanted, func() (bool, error) {
 		state, err := c.state(guest)
 		running, err2 := c.Ledger.Running(guest)

@@ -74,7 +74,7 @@ func newReference(files []file, sources []source, manual string) *reference {
 	}
 	for _, s := range sources {
 		for _, f := range s.functions {
-			r.functions[s.folder()] = append(r.functions[s.folder()], f.name)
+			r.functions[s.dir()] = append(r.functions[s.dir()], f.name)
 		}
 	}
 	for _, section := range strings.Split(strings.ReplaceAll(manual, `\-`, "-"), "\n.SS \"ha-manager ")[1:] {
@@ -296,7 +296,7 @@ func (r *reference) checkManager(words []string) string {
 
 // checkGoTest checks that the tests or benchmarks in a command line exist.
 func (r *reference) checkGoTest(words []string) string {
-	folder, ok := strings.CutPrefix(words[len(words)-1], "./")
+	dir, ok := strings.CutPrefix(words[len(words)-1], "./")
 	for i, word := range words[:len(words)-1] {
 		kind := map[string]string{"-run": "Test", "-bench": "Benchmark"}[word]
 		name := strings.Trim(words[i+1], "'")
@@ -304,12 +304,12 @@ func (r *reference) checkGoTest(words []string) string {
 			continue
 		}
 		wanted := regexp.MustCompile(name)
-		functions := r.functions[folder]
-		if folder == "..." {
+		functions := r.functions[dir]
+		if dir == "..." {
 			functions = slices.Concat(slices.Collect(maps.Values(r.functions))...)
 		}
 		if !slices.ContainsFunc(functions, func(f string) bool { return strings.HasPrefix(f, kind) && wanted.MatchString(f) }) {
-			return fmt.Sprintf("no %s of %s matches '%s'", strings.ToLower(kind), folder, name)
+			return fmt.Sprintf("no %s of %s matches '%s'", strings.ToLower(kind), dir, name)
 		}
 	}
 	return ""

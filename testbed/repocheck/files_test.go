@@ -28,8 +28,8 @@ type wait struct {
 
 type function struct{ name string }
 
-func (s source) folder() string { return path.Dir(s.path) }
-func (s source) test() bool     { return strings.HasSuffix(s.path, "_test.go") }
+func (s source) dir() string { return path.Dir(s.path) }
+func (s source) test() bool  { return strings.HasSuffix(s.path, "_test.go") }
 
 func parseSource(name string, data []byte) (source, error) {
 	fset := token.NewFileSet()
@@ -92,7 +92,7 @@ func findWaits(fset *token.FileSet, tree *ast.File) (waits []wait) {
 func checkWaits(sources []source, excepted []pattern) []string {
 	var findings []string
 	for _, s := range sources {
-		if slices.ContainsFunc(excepted, func(p pattern) bool { return p.matches(s.folder()) }) {
+		if slices.ContainsFunc(excepted, func(p pattern) bool { return p.matches(s.dir()) }) {
 			continue
 		}
 		for _, w := range s.waits {

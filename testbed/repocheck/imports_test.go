@@ -33,7 +33,7 @@ func matchesAny(patterns []pattern, pkg string) bool {
 }
 
 // own returns the directory of a package of this module.
-func own(importPath string) (folder string, ok bool) {
+func own(importPath string) (dir string, ok bool) {
 	if importPath == modulePath {
 		return ".", true
 	}
@@ -42,8 +42,8 @@ func own(importPath string) (folder string, ok bool) {
 
 // place returns the name of an imported package as used in patterns.
 func place(importPath string) string {
-	if folder, ok := own(importPath); ok {
-		return folder
+	if dir, ok := own(importPath); ok {
+		return dir
 	}
 	return importPath
 }
@@ -53,11 +53,11 @@ func checkBans(sources []source, bans []ban) []string {
 	var findings []string
 	edges := importEdges(sources)
 	for _, b := range bans {
-		applies := func(folder string) bool {
-			return matchesAny(b.from, folder) && !matchesAny(b.except, folder)
+		applies := func(dir string) bool {
+			return matchesAny(b.from, dir) && !matchesAny(b.except, dir)
 		}
 		for _, s := range sources {
-			if !applies(s.folder()) || s.test() && !b.tests {
+			if !applies(s.dir()) || s.test() && !b.tests {
 				continue
 			}
 			for _, imp := range s.imports {
@@ -66,11 +66,11 @@ func checkBans(sources []source, bans []ban) []string {
 				}
 			}
 		}
-		for _, folder := range slices.Sorted(maps.Keys(edges)) {
-			if !applies(folder) {
+		for _, dir := range slices.Sorted(maps.Keys(edges)) {
+			if !applies(dir) {
 				continue
 			}
-			if chain := reach(edges, folder, b.to); len(chain) > 2 {
+			if chain := reach(edges, dir, b.to); len(chain) > 2 {
 				findings = append(findings, fmt.Sprintf("%s: %s", strings.Join(chain, " imports "), b.why))
 			}
 		}
@@ -83,8 +83,8 @@ func importEdges(sources []source) map[string][]string {
 	edges := map[string][]string{}
 	for _, s := range sources {
 		for _, imp := range s.imports {
-			if folder, ours := own(imp); ours && !s.test() {
-				edges[s.folder()] = append(edges[s.folder()], folder)
+			if dir, native := own(imp); native && !s.test() {
+				edges[s.dir()] = append(edges[s.dir()], dir)
 			}
 		}
 	}
@@ -122,7 +122,7 @@ func programList(sources []source, programs []string) string {
 	for _, s := range sources {
 		for _, imp := range s.imports {
 			if first, _, _ := strings.Cut(imp, "/"); !s.test() && (first == modulePath || strings.Contains(first, ".")) {
-				edges[s.folder()] = append(edges[s.folder()], place(imp))
+				edges[s.dir()] = append(edges[s.dir()], place(imp))
 			}
 		}
 	}
@@ -155,7 +155,7 @@ func checkHomes(sources []source, homes []home) []string {
 			switch {
 			case i < 0:
 				findings = append(findings, fmt.Sprintf("%s imports %s, which has no home: name one in rules_test.go", s.path, imp))
-			case !matchesAny(homes[i].packages, s.folder()):
+			case !matchesAny(homes[i].packages, s.dir()):
 				findings = append(findings, fmt.Sprintf("%s imports %s, whose home is %s: %s", s.path, imp, homes[i].packages, homes[i].why))
 			}
 		}

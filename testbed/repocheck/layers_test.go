@@ -41,8 +41,8 @@ func layerUses(sources []source) uses {
 	return all
 }
 
-func layerOf(folder string) string {
-	layer, _, _ := strings.Cut(folder, "/")
+func layerOf(dir string) string {
+	layer, _, _ := strings.Cut(dir, "/")
 	return layer
 }
 

@@ -22,11 +22,11 @@ var layers = [][]string{
 	{"fuzz"},
 }
 
-// referenceFolder is the directory of the daemons that decide as the Perl stack does.
-const referenceFolder = "testbed/perlstack"
+// referenceDir is the directory of the daemons that decide as the Perl stack does.
+const referenceDir = "testbed/perlstack"
 
 // sharedWithReference are the packages that the reference may use as a whole: formats, rules and scores.
-var sharedWithReference = []pattern{referenceFolder + "/...", "internal/ha", "internal/release", "cfgparse/hacfg", "crm/rules", "crm/usage"}
+var sharedWithReference = []pattern{referenceDir + "/...", "internal/ha", "internal/release", "cfgparse/hacfg", "crm/rules", "crm/usage"}
 
 // valuesOfEnvironments are the only names that the reference may use of any other package. They are plain
 // data, which the environments take and return.
@@ -103,7 +103,7 @@ var bans = []ban{
 	},
 	{
 		from: []pattern{"..."}, except: []pattern{"compat/...", "testbed/..."},
-		to:  []pattern{referenceFolder + "/..."},
+		to:  []pattern{referenceDir + "/..."},
 		why: "the reference can run a guest twice: no program for a node links it, nor the simulator",
 	},
 	{

@@ -22,7 +22,7 @@ func TestTheAuditFindsAFalseHistory(t *testing.T) {
 	var backwards forgery = func(l timeline.Line) []timeline.Line {
 		return []timeline.Line{l, {What: timeline.Moved, SID: l.SID, From: l.Node, Node: l.From, Cause: history.CauseUnknown}}
 	}
-	toldAs := func(cause history.Cause, probably bool) forgery {
+	shownAs := func(cause history.Cause, probably bool) forgery {
 		return func(l timeline.Line) []timeline.Line {
 			l.Cause, l.Probably = cause, probably
 			return []timeline.Line{l}
@@ -36,20 +36,20 @@ func TestTheAuditFindsAFalseHistory(t *testing.T) {
 		scenario.Native: {
 			{history.CauseMaintenance, twice, "has a line already"},
 			{history.CauseMaintenance, omitted, "is not shown"},
-			{history.CauseMaintenance, toldAs(history.CauseCommand, false), "was not the cause"},
-			{history.CauseMaintenance, toldAs(history.CauseMaintenance, true), "without its recorded cause"},
-			{history.CauseMaintenance, toldAs(history.CauseUnknown, false), "without its recorded cause"},
+			{history.CauseMaintenance, shownAs(history.CauseCommand, false), "was not the cause"},
+			{history.CauseMaintenance, shownAs(history.CauseMaintenance, true), "without its recorded cause"},
+			{history.CauseMaintenance, shownAs(history.CauseUnknown, false), "without its recorded cause"},
 			{history.CauseRecovery, twice, "not so many recoveries"},
-			{history.CauseRecovery, toldAs(history.CauseRecovery, true), "not shown as a fact"},
+			{history.CauseRecovery, shownAs(history.CauseRecovery, true), "not shown as a fact"},
 			{history.CauseCommand, backwards, "has not come there"},
 		},
 		scenario.Perl: {
-			{history.CauseMaintenance, toldAs(history.CauseMaintenance, false), "no pve-ha-go master"},
-			{history.CauseMaintenance, toldAs(history.CauseCommand, true), "could not have been the cause"},
-			{history.CauseCommand, toldAs(history.CauseFailback, true), "could not have been the cause"},
+			{history.CauseMaintenance, shownAs(history.CauseMaintenance, false), "no pve-ha-go master"},
+			{history.CauseMaintenance, shownAs(history.CauseCommand, true), "could not have been the cause"},
+			{history.CauseCommand, shownAs(history.CauseFailback, true), "could not have been the cause"},
 			{history.CauseRecovery, twice, "not so many recoveries"},
-			{history.CauseRecovery, toldAs(history.CauseRecovery, false), "no pve-ha-go master"},
-			{history.CauseRecovery, toldAs(history.CauseFound, true), "no master has found it"},
+			{history.CauseRecovery, shownAs(history.CauseRecovery, false), "no pve-ha-go master"},
+			{history.CauseRecovery, shownAs(history.CauseFound, true), "no master has found it"},
 		},
 	} {
 		c, err := newSimulation(night(master))

@@ -11,7 +11,7 @@ import (
 	"pveha/testbed/storm/invariants"
 )
 
-// Only our daemons have a short watchdog timeout, so with it a hanging LRM harms the mixed cluster alone.
+// Only pve-ha-go daemons have a short watchdog timeout, so with it a hanging LRM harms the mixed cluster alone.
 func TestTheComparisonFailsIfOnlyTheMixedClusterIsHarmed(t *testing.T) {
 	const view = `seed 1
 node node1 native native

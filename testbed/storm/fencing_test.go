@@ -127,8 +127,8 @@ func (b fenceBed) requireFencedByTimeout(n *cluster.Node, why string, args ...an
 		"%s: fenced after %.1f s, due after %.1f\n%s", fmt.Sprintf(why, args...), took, due, b.log())
 }
 
-// prove cuts a node off, and checks the estimate against what the daemons then do.
-func (b fenceBed) prove(victim func(fenceBed) *cluster.Node) string {
+// fenceAndCompare cuts a node off, and checks the estimate against what the daemons then do.
+func (b fenceBed) fenceAndCompare(victim func(fenceBed) *cluster.Node) string {
 	n := victim(b)
 	text, err := n.Emu.IPC().Config(store.LRMStatusFile(n.Name))
 	require.NoError(b.t, err)
@@ -148,12 +148,12 @@ func (b fenceBed) prove(victim func(fenceBed) *cluster.Node) string {
 	if e.Method == fence.ByDevice || e.Method == fence.ByBoth {
 		later = 2 + 4*2*cluster.AgentTime.Seconds() // four calls for a lost master
 	}
-	took, story := b.until(acknowledged), b.log()
-	require.True(b.t, took >= float64(e.Seconds)-sooner && took <= float64(e.Seconds)+later, "%s, and it took %.1f s\n%s", e, took, story)
+	took, journal := b.until(acknowledged), b.log()
+	require.True(b.t, took >= float64(e.Seconds)-sooner && took <= float64(e.Seconds)+later, "%s, and it took %.1f s\n%s", e, took, journal)
 	for _, early := range []fence.Method{fence.BySelfFencing, fence.ByDevice} {
-		require.Equal(b.t, e.Method == early, strings.Contains(story, fmt.Sprintf("node '%s' before it expired (proof: %s)", n.Name, early)), story)
+		require.Equal(b.t, e.Method == early, strings.Contains(journal, fmt.Sprintf("node '%s' before it expired (proof: %s)", n.Name, early)), journal)
 	}
-	require.Equal(b.t, e.Method == fence.ByDevice || e.Method == fence.ByBoth, strings.Contains(story, "confirms that node"), story)
+	require.Equal(b.t, e.Method == fence.ByDevice || e.Method == fence.ByBoth, strings.Contains(journal, "confirms that node"), journal)
 	if e.Fallback != e.Seconds {
 		return fmt.Sprintf("%d %s (%d)", e.Seconds, e.Method, e.Fallback)
 	}
@@ -171,13 +171,13 @@ func TestSecondsToTheProof(t *testing.T) {
 				for _, lrm := range []scenario.Stack{scenario.Native, scenario.Perl} {
 					native, perl := setup{profile, scenario.Native, lrm, mode, device}, setup{profile, scenario.Perl, lrm, mode, device}
 					t.Run(fmt.Sprint(native), func(t *testing.T) {
-						row := native.start(t).prove(fenceBed.standby)
-						require.Equal(t, row, native.start(t).prove(fenceBed.master), "our master is the lost node")
-						require.Equal(t, "120 lock", perl.start(t).prove(fenceBed.standby), "under a Perl master")
-						if name := native.proofCase(); cells[name] == "" {
+						row := native.start(t).fenceAndCompare(fenceBed.standby)
+						require.Equal(t, row, native.start(t).fenceAndCompare(fenceBed.master), "our master is the lost node")
+						require.Equal(t, "120 lock", perl.start(t).fenceAndCompare(fenceBed.standby), "under a Perl master")
+						if name := native.fencingCase(); cells[name] == "" {
 							cases, cells[name] = append(cases, name), row
 						}
-						require.Equal(t, cells[native.proofCase()], row)
+						require.Equal(t, cells[native.fencingCase()], row)
 					})
 				}
 			}
@@ -190,8 +190,8 @@ func TestSecondsToTheProof(t *testing.T) {
 	golden.Section(t, "../../docs/reference/fencing.md", "proofs", table)
 }
 
-// proofCase returns the first two cells of the row for a setup.
-func (s setup) proofCase() string {
+// fencingCase returns the first two cells of the row for a setup.
+func (s setup) fencingCase() string {
 	timeout := s.profile + " timeouts"
 	if s.profile == "perl" || s.lrm == scenario.Perl {
 		timeout = "none"
@@ -205,7 +205,7 @@ func (s setup) proofCase() string {
 	return "`fencing: hardware` | " + timeout
 }
 
-// A slave that has not yet seen a refresh tries for the manager lock every second. It must
+// A standby CRM that has not yet seen a refresh tries for the manager lock every second. It must
 // keep watching meanwhile.
 func TestAMasterThatIsLostInItsFirstRoundIsReplacedInTime(t *testing.T) {
 	for age := time.Second; age < 9*time.Second; age += 700 * time.Millisecond {
@@ -213,13 +213,13 @@ func TestAMasterThatIsLostInItsFirstRoundIsReplacedInTime(t *testing.T) {
 		b.until("=> master")
 		b.pass(age)
 		b.master().CutPower(time.Hour)
-		due := b.config.Corosync.Detection(len(b.Nodes)).Seconds() + float64(b.audit.Status().Promised().Promise()+fence.Margin)
+		due := b.config.Corosync.Detection(len(b.Nodes)).Seconds() + float64(b.audit.Status().PublishedTimeouts().SelfFenceTimeout()+fence.Margin)
 		require.LessOrEqual(t, b.until("=> master"), due+lookInterval, "lost after %s", age)
 	}
 }
 
 // A node may refresh its lock and die right after the master has looked. The master's next
-// write then hangs until corosync has dropped the node, which must not delay the proof. Here it
+// write then hangs until corosync has dropped the node, which must not delay the fencing. Here it
 // happens at each call of a round in turn.
 func TestARefreshJustBeforeAWriteHangsIsSeenInTime(t *testing.T) {
 	for call := 1; call <= cluster.TrapInterval; call++ {

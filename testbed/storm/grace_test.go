@@ -20,9 +20,9 @@ func TestGracePeriodGrowsOnlyInANewDaemon(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, n.Emu.Write(store.CorosyncFile, append(text, "totem {\ntoken: 11000\n}\n"...)))
 	b.pass(time.Minute)
-	require.Equal(t, ha.Timeouts{Grace: 0, Client: 60, Device: 5}.Promise(), b.audit.SelfFenceTimeout(n))
+	require.Equal(t, ha.Timeouts{Grace: 0, Client: 60, Device: 5}.SelfFenceTimeout(), b.audit.SelfFenceTimeout(n))
 
 	n.LRM.Terminate()
 	b.pass(5 * time.Minute)
-	require.Equal(t, ha.Timeouts{Grace: 20, Client: 60, Device: 5}.Promise(), b.audit.SelfFenceTimeout(n), b.log())
+	require.Equal(t, ha.Timeouts{Grace: 20, Client: 60, Device: 5}.SelfFenceTimeout(), b.audit.SelfFenceTimeout(n), b.log())
 }

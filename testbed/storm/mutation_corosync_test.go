@@ -42,7 +42,7 @@ var corosyncMutations = []mutation{
 	{
 		name: "master does not fit a promise to corosync", scenario: "lost-before-it-tells-longer-timeouts", breaks: []string{invariants.Margin, invariants.NotTwice},
 		rule: "The master counts with the timeouts that a node may have taken for a new corosync.conf.",
-		edit: edit{fencePlan, "promised.Fit(max(c.Corosync.Hang(0), c.RecentHang)).Promise()", "promised.Promise()"},
+		edit: edit{fencePlan, "published.Fit(max(c.Corosync.Hang(0), c.RecentHang)).SelfFenceTimeout()", "published.SelfFenceTimeout()"},
 	},
 	{
 		name: "two_node is a quorum like any other", scenario: "two-node-cut", breaks: []string{invariants.Margin, invariants.NotTwice},

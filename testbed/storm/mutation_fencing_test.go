@@ -4,7 +4,7 @@ import "pveha/testbed/storm/invariants"
 
 const fenceAttempt = "crm/fence/attempt.go"
 
-// fencingMutations are the rules that keep a proof from outliving what it has shown.
+// fencingMutations are the rules that keep a fencing confirmation from outliving what it has shown.
 var fencingMutations = []mutation{
 	{
 		name: "lock is broken after a change of the membership", test: "./crm TestAReturnDuringTheAnnouncementBeginsThePromiseAnew",

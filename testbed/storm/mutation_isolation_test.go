@@ -5,7 +5,7 @@ import "pveha/testbed/storm/invariants"
 const (
 	lrmIsolation = "lrm/isolation/isolation.go"
 	lrmQuiesce   = "lrm/quiesce/quiesce.go"
-	noProof      = "./testbed/storm TestIsolationWithoutProofEndsInTheSameReset"
+	noFencing    = "./testbed/storm TestIsolationWithoutProofEndsInTheSameReset"
 )
 
 // isolationMutations are the rules for a stop in place of a reset.
@@ -21,7 +21,7 @@ var isolationMutations = []mutation{
 		edit: edit{lrmIsolation, "&& k.env.Killed(sid) {", "&& false {"},
 	},
 	{
-		name: "guests are stopped while one may come", test: noProof,
+		name: "guests are stopped while one may come", test: noFencing,
 		rule: "A node that has answered a migration stops nothing, and is reset.",
 		edit: edit{lrmIsolation, "len(coming) > 0 {", "len(coming) > 9 {"},
 	},

@@ -12,7 +12,7 @@ var migrationMutations = []mutation{
 	{
 		name: "answer of the target does not guard", scenario: "target-dies-after-the-switchover", breaks: []string{invariants.NoWait},
 		rule: "The answer of the target guards the service there.",
-		edit: edit{crmService, "s.Guarded = guarded && err == nil", "s.Guarded = guarded && false"},
+		edit: edit{crmService, "s.Guarded = isProtected && err == nil", "s.Guarded = isProtected && false"},
 	},
 	{
 		name: "old answer of the target guards", test: "./crm TestAnAnswerThatIsWithdrawnDuringTheRoundDoesNotGuard",

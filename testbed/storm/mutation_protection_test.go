@@ -4,8 +4,8 @@ import "pveha/testbed/storm/invariants"
 
 // Files with several clauses.
 const (
-	crmGuard   = "crm/fence/protection.go"
-	crmService = "crm/decide/service.go"
+	crmProtection = "crm/fence/protection.go"
+	crmService    = "crm/decide/service.go"
 )
 
 // protectionMutations are the clauses of the rule for protected services, as in crm/model, and what it
@@ -56,17 +56,17 @@ var protectionMutations = []mutation{
 		// the LRM keeps its watchdog open until then.
 		name: "frozen service stays guarded", test: "./crm TestWhatEndsAGuard",
 		rule: "State freeze ends the guard.",
-		edit: edit{crmGuard, " && next.State != ha.Freeze", ""},
+		edit: edit{crmProtection, " && next.State != ha.Freeze", ""},
 	},
 	{
 		name: "failed service stays guarded", test: "./crm TestWhatEndsAGuard",
 		rule: "State error ends the guard, unless the guest is known to be stopped.",
-		edit: edit{crmGuard, "return !MayHaveGuest(lrm, sid)", "return true"},
+		edit: edit{crmProtection, "return !MayHaveGuest(lrm, sid)", "return true"},
 	},
 	{
 		name: "migrated service stays guarded", scenario: "migrated-to-perl-lrm-that-hangs", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "The guard of its source does not follow a guest in a live migration.",
-		edit: edit{crmService, "guarded := s.status.Disarm == nil", "guarded := s.Guarded || s.status.Disarm == nil"},
+		edit: edit{crmService, "isProtected := s.status.Disarm == nil", "isProtected := s.Guarded || s.status.Disarm == nil"},
 	},
 	{
 		name: "service that is elsewhere stays guarded", test: "./crm TestWhatEndsAGuard",
@@ -81,12 +81,12 @@ var protectionMutations = []mutation{
 	{
 		name: "disarmed service stays guarded", scenario: "started-by-hand-while-fenced", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "A disarm ends the guard.",
-		edit: edit{crmGuard, "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n", "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n\treturn\n"},
+		edit: edit{crmProtection, "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n", "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n\treturn\n"},
 	},
 	{
 		name: "service in a person's reach stays guarded", scenario: "started-by-hand-while-fenced", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "A disarm ends it even in state fence, if a person could start the guest.",
-		edit: edit{crmGuard, "&& !byHand", "&& (!byHand || true)"},
+		edit: edit{crmProtection, "&& !byHand", "&& (!byHand || true)"},
 	},
 	{
 		name: "arming keeps the orders", test: "./crm TestWhatEndsAGuard",
@@ -96,7 +96,7 @@ var protectionMutations = []mutation{
 	{
 		name: "any answer guards", scenario: "added-on-cut-off-node", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "Only the answer to the current order counts.",
-		edit: edit{crmGuard, "if slices.Contains(lrm.Guards, s.UID) {", "if slices.Contains(lrm.Guards, s.UID) || lrm.Guards != nil {"},
+		edit: edit{crmProtection, "if slices.Contains(lrm.Guards, s.UID) {", "if slices.Contains(lrm.Guards, s.UID) || lrm.Guards != nil {"},
 	},
 	{
 		name: "confirmation holds for ever", scenario: "confirmed-and-back", breaks: []string{invariants.HolderDead, invariants.NotTwice},
@@ -111,12 +111,12 @@ var protectionMutations = []mutation{
 	{
 		name: "answer does not guard", profile: severe, seed: 3, breaks: []string{invariants.NoWait, invariants.InTime},
 		rule: "An answer makes the service guarded.",
-		edit: edit{crmGuard, "(s.Guarded || acknowledged(", "(s.Guarded && acknowledged("},
+		edit: edit{crmProtection, "(s.Guarded || acknowledged(", "(s.Guarded && acknowledged("},
 	},
 	{
 		name: "flags of another master are believed", test: "./crm TestEntriesOfOtherMasters",
 		rule: "A flag counts only if the last master has kept it.",
-		edit: edit{crmGuard, "s.Guarded = wasProtected(", "s.Guarded = s.Guarded || wasProtected("},
+		edit: edit{crmProtection, "s.Guarded = wasProtected(", "s.Guarded = s.Guarded || wasProtected("},
 	},
 	{
 		name: "device is only for guarded services", scenario: "dies-while-disarmed", breaks: []string{invariants.Runs},

@@ -74,7 +74,7 @@ func night(master scenario.Stack) *scenario.Scenario {
 	return h
 }
 
-func told(lines []timeline.Line) string {
+func historyOf(lines []timeline.Line) string {
 	var text strings.Builder
 	for _, l := range lines {
 		fmt.Fprintf(&text, "%s %s\n", l.Time.UTC().Format(time.TimeOnly), l.Text)
@@ -87,9 +87,9 @@ func TestANightIsTold(t *testing.T) {
 		events := record(t, night(master))
 		lines := timeline.Build(events)
 		alone := slices.DeleteFunc(slices.Clone(events), func(e history.Event) bool { return e.By.Node() != "node2" })
-		golden.Golden(t, "testdata/night-"+string(master)+".golden", []byte(told(lines)+
-			"\nwhy ct:200\n"+told(timeline.Why(lines, "ct:200"))+"\nwhy vm:100\n"+told(timeline.Why(lines, "vm:100"))+
-			"\nvm:100, as node2 alone has it\n"+told(timeline.About(timeline.Build(alone), "vm:100"))))
+		golden.Golden(t, "testdata/night-"+string(master)+".golden", []byte(historyOf(lines)+
+			"\nwhy ct:200\n"+historyOf(timeline.Why(lines, "ct:200"))+"\nwhy vm:100\n"+historyOf(timeline.Why(lines, "vm:100"))+
+			"\nvm:100, as node2 alone has it\n"+historyOf(timeline.About(timeline.Build(alone), "vm:100"))))
 	}
 }
 
@@ -193,7 +193,7 @@ func TestAReturnFromMaintenanceIsNotToldAsACommandThatWasRefused(t *testing.T) {
 		{At: 10 * time.Minute, Verb: "command", Args: []string{"disable-node-maintenance", "node3"}},
 		{At: 10*time.Minute + time.Second, Verb: "command", Args: []string{"migrate", "vm:101", "node3"}},
 	}
-	require.Regexp(t, `vm:101 migrates from node\d to node3, probably because node3 is back from maintenance`, told(timeline.Build(record(t, h))))
+	require.Regexp(t, `vm:101 migrates from node\d to node3, probably because node3 is back from maintenance`, historyOf(timeline.Build(record(t, h))))
 }
 
 // withoutUIDs returns the events as they are if some nodes have a release before 0.19.
@@ -218,7 +218,7 @@ func TestANightReadsTheSameWithRecordsOfOlderReleases(t *testing.T) {
 	for _, master := range []scenario.Stack{scenario.Native, scenario.Perl} {
 		events := record(t, night(master))
 		for _, older := range []string{"node1", "node2", "node3", "node1 node2", "node1 node3", "node2 node3", "node1 node2 node3"} {
-			require.Equal(t, told(timeline.Build(events)), told(timeline.Build(withoutUIDs(events, strings.Fields(older)))), "%s master, older: %s", master, older)
+			require.Equal(t, historyOf(timeline.Build(events)), historyOf(timeline.Build(withoutUIDs(events, strings.Fields(older)))), "%s master, older: %s", master, older)
 		}
 	}
 }

@@ -36,8 +36,8 @@ func TestTheSystematicStormKnowsItsMaster(t *testing.T) {
 	for _, s := range placedOperations(1) {
 		h := s.scenario("0", cluster.NetworkLoss, faults.ThenNothing)
 		h.End = operatedAt - time.Second
-		story := run(t, h).Log()
-		require.Equal(t, 1, strings.Count(story, "=> master"), s.String())
-		require.Contains(t, story, s.shape.master+"/crm: has taken priv/lock/ha_manager_lock", s.String())
+		journal := run(t, h).Log()
+		require.Equal(t, 1, strings.Count(journal, "=> master"), s.String())
+		require.Contains(t, journal, s.shape.master+"/crm: has taken priv/lock/ha_manager_lock", s.String())
 	}
 }

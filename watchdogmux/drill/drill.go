@@ -29,7 +29,7 @@ const (
 type Machine struct {
 	Files
 	Marker string // exists while the multiplexer has clients
-	Proc   string // folder of the processes
+	Proc   string // directory of the processes
 	// Connect makes a client of the multiplexer. Closing it lets the watchdog expire.
 	Connect func() (io.Closer, error)
 	Now     func() time.Time
@@ -108,8 +108,8 @@ func (m Machine) Run() (Result, error) {
 	fed, stopped := began-feedGap, false
 	for last := began; !r.Survived; {
 		m.Sleep(signInterval)
-		if told, err := m.Device(); err == nil && told.LastFed > 0 && told.LastFed >= fed {
-			fed, stopped = told.LastFed, true
+		if reported, err := m.Device(); err == nil && reported.LastFed > 0 && reported.LastFed >= fed {
+			fed, stopped = reported.LastFed, true
 		}
 		now := m.Boot()
 		// The next sign begins a step later, and is on the disk within another.

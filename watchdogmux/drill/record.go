@@ -76,7 +76,7 @@ func store[T record | Armed](path string, content T) error {
 	return ownfile.WriteSynced(path, append(data, '\n'))
 }
 
-// tolerance is the part of a promise's slack that is left for the device, in seconds.
+// tolerance is the part of the slack of the self-fencing timeout that is left for the device, in seconds.
 // Without it the steps between the signs of life would make every exact device a slow one.
 const tolerance = 0.5
 

@@ -15,7 +15,7 @@ import (
 	"pveha/internal/sys/ownfile"
 )
 
-// File is the name of the record in the state folder of a node, and DefaultPath where that is.
+// File is the name of the record in the state directory of a node, and DefaultPath where that is.
 const (
 	File        = "watchdog-expired.json"
 	DefaultPath = "/var/lib/pve-ha/" + File

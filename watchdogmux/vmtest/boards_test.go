@@ -54,22 +54,22 @@ var (
 	slowITCO = ha.Timeouts{Grace: 20, Client: 60, Device: 20}
 )
 
-// promised is the time from a client's last update to the reset. The lower limit shows that
+// expectedTimeout is the time from a client's last update to the reset. The lower limit shows that
 // the device really takes most of its time.
-func promised(t ha.Timeouts) *within {
-	return &within{float64(t.Client) + 0.9*float64(t.Device) - 1.5, float64(t.Promise() - t.FeedLimit())}
+func expectedTimeout(t ha.Timeouts) *within {
+	return &within{float64(t.Client) + 0.9*float64(t.Device) - 1.5, float64(t.SelfFenceTimeout() - t.FeedLimit())}
 }
 
 var boardCases = []boardCase{
-	{vmCase: vmCase{name: "iTCO keeps its promise", dog: "iTCO_wdt", reset: promised(slowITCO), play: fallSilent("", slowITCO)}},
+	{vmCase: vmCase{name: "iTCO keeps its promise", dog: "iTCO_wdt", reset: expectedTimeout(slowITCO), play: fallSilent("", slowITCO)}},
 	{vmCase: vmCase{
-		name: "iTCO keeps a fast promise", dog: "iTCO_wdt", reset: promised(fastITCO),
+		name: "iTCO keeps a fast promise", dog: "iTCO_wdt", reset: expectedTimeout(fastITCO),
 		play: fallSilent("WATCHDOG_PROFILE=fast # soon\r\nexport WATCHDOG_GRACE=5\r\n", fastITCO), says: []string{wdconfig.File + ":2: the line is ignored"},
 	}},
-	{vmCase: vmCase{name: "IPMI keeps its promise", dog: "ipmi_watchdog", reset: promised(ha.DefaultTimeouts), play: fallSilent("", ha.DefaultTimeouts)}},
+	{vmCase: vmCase{name: "IPMI keeps its promise", dog: "ipmi_watchdog", reset: expectedTimeout(ha.DefaultTimeouts), play: fallSilent("", ha.DefaultTimeouts)}},
 	{vmCase: vmCase{
 		name: "IPMI keeps a fast promise without its pretimeout", dog: "ipmi_watchdog", options: "pretimeout=9 preaction=pre_int preop=preop_panic",
-		reset: promised(fast), play: fallSilent("WATCHDOG_PROFILE=fast", fast), says: []string{"switched off the pretimeout of 9 s"},
+		reset: expectedTimeout(fast), play: fallSilent("WATCHDOG_PROFILE=fast", fast), says: []string{"switched off the pretimeout of 9 s"},
 	}},
 	{vmCase: vmCase{name: "IPMI outlives the daemon", dog: "ipmi_watchdog", reset: afterDevice, play: func(g *guest) {
 		g.startMux(nil)
@@ -115,15 +115,15 @@ func allCases() []vmCase {
 var keptClient *wdclient.Client
 
 // negotiate connects a client, and returns the answer of the daemon or zero.
-func negotiate() (told ha.Timeouts) {
+func negotiate() (reported ha.Timeouts) {
 	var err error
 	keptClient, err = wdclient.Open(wdclient.Config{})
 	must(err, "connect")
 	for range 2 { // the second call takes a late answer
-		told, _ = keptClient.Negotiate(0)
+		reported, _ = keptClient.Negotiate(0)
 		settles()
 	}
-	return told
+	return reported
 }
 
 // fallSilent plays a client that gets the timeouts, updates for a while, and stops.
@@ -132,8 +132,8 @@ func fallSilent(settings string, want ha.Timeouts) func(*guest) {
 		must(os.MkdirAll(filepath.Dir(wdconfig.File), 0o755), "mkdir")
 		must(os.WriteFile(wdconfig.File, []byte(settings), 0o644), "write the settings")
 		g.startMux(nil)
-		told := negotiate()
-		check(told == want, "the timeouts are %s", told)
+		reported := negotiate()
+		check(reported == want, "the timeouts are %s", reported)
 		for range 5 {
 			time.Sleep(wdclient.MinInterval + time.Second)
 			must(keptClient.Update(), "update")
@@ -163,8 +163,8 @@ func playDrill(least, most float64, want ha.Timeouts) func(*guest) {
 		check(len(results) == 1 && r.Gone >= least && r.Alive <= most, "%+v", results)
 		g.mux.said("last drill: " + r.String())
 		want.Device = max(want.Device, r.Reset(r.Timeout)) // a slow disk of the host blurs the result
-		told := negotiate()
-		check(told.Device == want.Device, "the timeouts are %s", told)
+		reported := negotiate()
+		check(reported.Device == want.Device, "the timeouts are %s", reported)
 	}
 }
 

@@ -38,11 +38,11 @@ func (r *initrd) pad() {
 	}
 }
 
-func (r *initrd) folder(name string) {
+func (r *initrd) dir(name string) {
 	if name == "/" || name == "." || r.seen[name] {
 		return
 	}
-	r.folder(path.Dir(name))
+	r.dir(path.Dir(name))
 	r.seen[name] = true
 	r.entry(name, 0o040755, [2]int{}, nil)
 }
@@ -50,12 +50,12 @@ func (r *initrd) folder(name string) {
 func (r *initrd) file(t *testing.T, name, from string) {
 	data, err := os.ReadFile(from)
 	require.NoError(t, err)
-	r.folder(path.Dir(name))
+	r.dir(path.Dir(name))
 	r.entry(name, 0o100755, [2]int{}, data)
 }
 
 func (r *initrd) link(name, target string) {
-	r.folder(path.Dir(name))
+	r.dir(path.Dir(name))
 	r.entry(name, 0o120777, [2]int{}, []byte(target))
 }
 
@@ -79,10 +79,10 @@ func newInitrd(t *testing.T, kernelDir, mux string, modules ...string) *initrd {
 	r := &initrd{seen: map[string]bool{}}
 	self, err := os.Executable()
 	require.NoError(t, err)
-	r.folder("/dev")
+	r.dir("/dev")
 	r.entry("/dev/console", 0o020600, [2]int{5, 1}, nil)
 	for _, dir := range []string{"/proc", "/sys", "/run", "/tmp"} {
-		r.folder(dir)
+		r.dir(dir)
 	}
 	r.file(t, "/init", self)
 	r.file(t, "/usr/sbin/watchdog-mux", mux)

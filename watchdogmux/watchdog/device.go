@@ -16,9 +16,9 @@ const DefaultPath = "/dev/watchdog"
 // fields mean the real locations.
 type Config struct {
 	Path  string // of the device, DefaultPath
-	Sysfs string // folder of the watchdog class, /sys/class/watchdog
-	Proc  string // folder of the processes, /proc
-	// Modules is the folder of the kernel's modules, /sys/module.
+	Sysfs string // directory of the watchdog class, /sys/class/watchdog
+	Proc  string // directory of the processes, /proc
+	// Modules is the directory of the kernel's modules, /sys/module.
 	Modules string
 }
 

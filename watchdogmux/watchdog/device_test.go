@@ -117,7 +117,7 @@ func (k *fakeKernel) close(int) error {
 	return nil
 }
 
-// machine creates the folders of sysfs and of the processes.
+// machine creates the directories of sysfs and of the processes.
 func machine(t *testing.T, k *fakeKernel) Config {
 	config := Config{Path: "/dev/watchdog", Sysfs: t.TempDir(), Proc: t.TempDir(), Modules: t.TempDir()}
 	write := func(name, text string) {

@@ -19,7 +19,7 @@ type Driver struct {
 const ipmiIdentity = "IPMI"
 
 // drivers are the known drivers by identity. The sources are files of Linux 6.12, in
-// drivers/watchdog unless a folder is given.
+// drivers/watchdog unless a directory is given.
 var drivers = map[string]Driver{
 	// softdog.c, softdog_ping. Its option soft_noboot is not in sysfs: only a drill finds it.
 	"Software Watchdog": {Factor: 1, Why: "softdog is a timer of the kernel"},

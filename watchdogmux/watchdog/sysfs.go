@@ -60,7 +60,7 @@ func Holders(config Config) []Holder {
 	if className(config.Path) == "watchdog0" {
 		names = append(names, filepath.Join(filepath.Dir(config.Path), "watchdog"))
 	}
-	// The folder disappears with its process: if it cannot be read, the process is
+	// The directory disappears with its process: if it cannot be read, the process is
 	// gone.
 	links, _ := filepath.Glob(filepath.Join(config.Proc, "[0-9]*", "fd", "*"))
 	var holders []Holder
@@ -69,13 +69,13 @@ func Holders(config Config) []Holder {
 		if err != nil || !slices.Contains(names, target) {
 			continue
 		}
-		folder := filepath.Dir(filepath.Dir(link))
-		pid, err := strconv.Atoi(filepath.Base(folder))
+		dir := filepath.Dir(filepath.Dir(link))
+		pid, err := strconv.Atoi(filepath.Base(dir))
 		if err != nil {
 			continue
 		}
 		name := "unknown"
-		if data, err := os.ReadFile(filepath.Join(folder, "comm")); err == nil {
+		if data, err := os.ReadFile(filepath.Join(dir, "comm")); err == nil {
 			name = strings.TrimSpace(string(data))
 		}
 		if h := (Holder{PID: pid, Name: name}); !slices.Contains(holders, h) {

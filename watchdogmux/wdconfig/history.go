@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// HistorySize is the size of the flight recorder's folder. It is the one setting of the file that is not
+// HistorySize is the size of the flight recorder's directory. It is the one setting of the file that is not
 // about the watchdog.
 const HistorySize = "HISTORY_MAX_SIZE"
 
-// Sizes of the folder, in bytes.
+// Sizes of the directory, in bytes.
 const (
 	DefaultHistoryBytes = 64 << 20
 	minHistoryBytes     = 1 << 20
@@ -21,7 +21,7 @@ const (
 
 var sizeWithUnit = regexp.MustCompile(`^(?i)(\d+(?:\.\d+)?) ?([KMG])(?:i?B)?$`)
 
-// HistoryBytes returns the size of the flight recorder's folder; 0 switches it off. For an invalid
+// HistoryBytes returns the size of the flight recorder's directory; 0 switches it off. For an invalid
 // value it returns the default with the error.
 func (s Settings) HistoryBytes() (int64, error) {
 	value := s[HistorySize]

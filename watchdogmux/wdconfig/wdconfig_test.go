@@ -44,7 +44,7 @@ func TestModule(t *testing.T) {
 }
 
 func TestTimeouts(t *testing.T) {
-	for promise, s := range map[ha.Epoch]Settings{
+	for selfFenceTimeout, s := range map[ha.Epoch]Settings{
 		92: nil,
 		25: {Profile: "fast"},
 		30: {Profile: "fast", ClientTimeout: "20"},
@@ -52,7 +52,7 @@ func TestTimeouts(t *testing.T) {
 	} {
 		got, err := s.Timeouts()
 		require.NoError(t, err)
-		require.Equal(t, promise, got.Promise(), s)
+		require.Equal(t, selfFenceTimeout, got.SelfFenceTimeout(), s)
 	}
 }
 

@@ -176,11 +176,11 @@ func (c *cluster) addStoppedGuests(count int) {
 // the web node is made to win: the loss of another node then does not wait for a new master.
 func (c *cluster) addResources(guests map[string]string, state ha.ServiceState) {
 	c.t.Helper()
-	var rivals []string
+	var others []string
 	if c.master() == "" {
-		rivals = nodeNames[1:]
+		others = nodeNames[1:]
 	}
-	for _, node := range rivals {
+	for _, node := range others {
 		c.run(node, "systemctl", "stop", "pve-ha-crm")
 	}
 
@@ -193,7 +193,7 @@ func (c *cluster) addResources(guests map[string]string, state ha.ServiceState) 
 	require.NoError(c.t, files.Write("ha/resources.cfg", resources))
 
 	c.awaitStatus("a master", func(s *ha.ManagerStatus) bool { return s.MasterNode != "" })
-	for _, node := range rivals {
+	for _, node := range others {
 		c.run(node, "systemctl", "start", "pve-ha-crm")
 	}
 }
@@ -232,7 +232,7 @@ func (c *cluster) loseNode(node string) {
 	c.run(webNode, "ha-manager", "crm-command", "arm-ha")
 	c.awaitStatus("a guest waits for a fencing confirmation", func(s *ha.ManagerStatus) bool {
 		for sid, service := range s.ServiceStatus {
-			if service.Node == node && s.WaitsForProof(sid) {
+			if service.Node == node && s.AwaitsConfirmation(sid) {
 				return true
 			}
 		}

@@ -32,7 +32,7 @@ func runDemo(args []string, stdout, stderr io.Writer) int {
 	case flags.NArg() == 1 && flags.NFlag() > 0:
 		return misuse(stderr, "demo: a seed makes up a story, a scenario is one already")
 	}
-	title, files := demo.Story(*seed)
+	title, files := demo.Scenario(*seed)
 	if path := flags.Arg(0); path != "" {
 		c, err := corpus.Load(path)
 		if err != nil {

@@ -25,7 +25,7 @@ func TestReplay(t *testing.T) {
 	require.Equal(t, "rounds played: 25, not played: 0; decisions: 43, different: 0\n", stdout+stderr)
 	require.Equal(t, exitOK, status)
 
-	// As if the master had recovered the guests without the proof.
+	// As if the master had recovered the guests without fencing.
 	events, err := readExport(failover)
 	require.NoError(t, err)
 	for i := range events {

@@ -52,19 +52,19 @@ func (b *bed) close() error { return b.cluster.Close() }
 func (b *bed) fill() error {
 	first := b.cluster.Node(clusterNodes[0])
 	write := func(name, data string) error {
-		if folder, _, ok := cutLast(name); ok {
-			if err := makeAll(first, folder); err != nil {
+		if dir, _, ok := cutLast(name); ok {
+			if err := makeAll(first, dir); err != nil {
 				return err
 			}
 		}
 		return first.Write(name, []byte(data))
 	}
 	for id, guest := range clusterGuests {
-		folder := guest.Type
-		if folder == "qemu" {
-			folder = "qemu-server"
+		dir := guest.Type
+		if dir == "qemu" {
+			dir = "qemu-server"
 		}
-		if err := write(fmt.Sprintf("nodes/%s/%s/%s.conf", guest.Node, folder, id), "name: guest\n"); err != nil {
+		if err := write(fmt.Sprintf("nodes/%s/%s/%s.conf", guest.Node, dir, id), "name: guest\n"); err != nil {
 			return err
 		}
 	}
@@ -80,7 +80,7 @@ func (b *bed) fill() error {
 	return nil
 }
 
-func cutLast(name string) (folder, file string, ok bool) {
+func cutLast(name string) (dir, file string, ok bool) {
 	at := strings.LastIndexByte(name, '/')
 	if at < 0 {
 		return "", name, false
@@ -88,12 +88,12 @@ func cutLast(name string) (folder, file string, ok bool) {
 	return name[:at], name[at+1:], true
 }
 
-func makeAll(node *cfsemu.Node, folder string) error {
-	for at := range len(folder) + 1 {
-		if at < len(folder) && folder[at] != '/' {
+func makeAll(node *cfsemu.Node, dir string) error {
+	for at := range len(dir) + 1 {
+		if at < len(dir) && dir[at] != '/' {
 			continue
 		}
-		if err := node.Mkdir(folder[:at]); err != nil && !errors.Is(err, syscall.EEXIST) {
+		if err := node.Mkdir(dir[:at]); err != nil && !errors.Is(err, syscall.EEXIST) {
 			return err
 		}
 	}

@@ -38,7 +38,7 @@ func TestRecordingsOfThePerlCommand(t *testing.T) {
 	}
 }
 
-// Every difference of ours must be in the list, including exit statuses that differ
+// Every difference of pve-ha-go must be in the list, including exit statuses that differ
 // only in the leftover error number, and nothing else.
 func TestEveryExceptionIsListedAndNeeded(t *testing.T) {
 	list, err := loadExceptions()

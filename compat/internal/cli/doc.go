@@ -16,8 +16,8 @@
 //
 // Three kinds of differences are removed before the comparison (kinds.go): output that
 // releases after 5.2.0 added, lines of a configuration file that the Perl command loses
-// and ours keeps, and our messages about rules that are not applied. A call is not
-// compared if the recorded release rejected an option that was added later, or if ours
+// and pve-ha-go keeps, and our messages about rules that are not applied. A call is not
+// compared if the recorded release rejected an option that was added later, or if pve-ha-go
 // refuses to edit a file because the Perl command would lose a section.
 //
 // All other differences must be in the list of exceptions, once and with a reason, and

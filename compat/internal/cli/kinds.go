@@ -10,7 +10,7 @@ import (
 )
 
 // Some differences affect many calls: output that later releases of the Perl command
-// added, and intended changes of ours. They are removed from the result, so that
+// added, and intended changes of pve-ha-go. They are removed from the result, so that
 // everything else about the call is still compared.
 
 // withoutNewer removes from the output what was added after pve-ha-manager 5.2.0 and is
@@ -73,13 +73,13 @@ func (r *recording) refusedNewer() bool {
 		slices.Contains(r.Argv, "node-affinity") && strings.Contains(r.Stderr, "affinity: property is not defined in schema")
 }
 
-// refusedToTangle reports whether ours refused to edit a file with two sections that
+// refusedToTangle reports whether pve-ha-go refused to edit a file with two sections that
 // are not separated by an empty line. The Perl command loses the second one.
 func (o *outcome) refusedToTangle() bool {
 	return strings.Contains(o.stderr, "because no empty line stands between them")
 }
 
-// withoutKept removes from a configuration file what the Perl command loses and ours
+// withoutKept removes from a configuration file what the Perl command loses and pve-ha-go
 // keeps: comments, and lines that are not understood.
 func withoutKept(name, want, got string) string {
 	if canonical, err := formats.Canonical(name, []byte(got)); err == nil && want != got {
@@ -97,7 +97,7 @@ func withoutIgnoredRules(stderr string) string {
 	}), "")
 }
 
-// damagePrefix is what ours puts before the message of the Perl command about a status file that is no JSON.
+// damagePrefix is what pve-ha-go puts before the message of the Perl command about a status file that is no JSON.
 var damagePrefix = regexp.MustCompile(`(?m)^cannot read /etc/pve/(ha/manager|nodes/[^/]+/lrm)_status line [0-9]+: `)
 
 // withoutDamageReport removes the name of a damaged status file from the error, and the rest of the
@@ -110,7 +110,7 @@ func withoutDamageReport(r *recording, o outcome) outcome {
 	o.stderr = damagePrefix.ReplaceAllString(o.stderr, "")
 	if r.Stdout == "" && strings.Contains(o.stdout, "\ndamaged /etc/pve/") {
 		o.stdout = ""
-		// Ours has continued to read files to which the Perl command did not get.
+		// pve-ha-go has continued to read files to which the Perl command did not get.
 		o.stderr = o.stderr[max(0, strings.LastIndex(o.stderr, r.Stderr)):]
 	}
 	return o

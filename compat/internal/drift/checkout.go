@@ -140,8 +140,8 @@ var published = map[string]struct {
 
 func (c *checkout) readConfigs(dir string) error {
 	return fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
-		folder := path.Base(path.Dir(name))
-		as, ok := published[folder]
+		subdir := path.Base(path.Dir(name))
+		as, ok := published[subdir]
 		if err != nil || !ok || path.Ext(name) != ".cfg" || e.IsDir() {
 			return err
 		}
@@ -154,7 +154,7 @@ func (c *checkout) readConfigs(dir string) error {
 			return err
 		}
 		t := test{item: item{as.kind, strings.TrimSuffix(path.Base(name), ".cfg")}}
-		got, err := as.print(folder+"/"+path.Base(name), raw)
+		got, err := as.print(subdir+"/"+path.Base(name), raw)
 		switch {
 		case err != nil:
 			t.difference = fmt.Sprintf("%s: %v\n", name, err)

@@ -74,7 +74,7 @@ func TestFieldsWithoutAnOrderAreComparedAsSets(t *testing.T) {
 	require.Equal(t, 2, passed, out.String())
 }
 
-// Before a comparison, the tester removes intended differences: ours keeps lines that
+// Before a comparison, the tester removes intended differences: pve-ha-go keeps lines that
 // the Perl stack loses, and does not apply rules that it does not understand.
 func TestMeantDifferencesAreUndone(t *testing.T) {
 	const input = "# top\nnode-affinity: r1\n\tresources vm:1\n\tnodes node1\n\tzzz 1\n\n"

@@ -15,7 +15,7 @@ import (
 const fieldLost = "lost"
 
 // writeKept writes a file that has a source, because it has comments or lines that are
-// not understood. The Perl stack loses these; ours keeps them, so a file without edits
+// not understood. The Perl stack loses these; pve-ha-go keeps them, so a file without edits
 // must be written unchanged. Then the canonical format is compared.
 func (o outcome) writeKept(name, input, source string, write func() ([]byte, error)) {
 	written, err := write()
@@ -56,7 +56,7 @@ func Canonical(name string, raw []byte) ([]byte, error) {
 }
 
 // understandAll makes all rules apply, as in the Perl stack, which drops lines that it
-// does not understand and applies the rest. Ours does not apply such a rule at all.
+// does not understand and applies the rest. pve-ha-go does not apply such a rule at all.
 func understandAll(r *hacfg.Rules) {
 	for _, rule := range r.ByID {
 		rule.Unknown = nil
@@ -64,7 +64,7 @@ func understandAll(r *hacfg.Rules) {
 }
 
 // dropPartlyUnknown drops each setting of datacenter.cfg that has a part with an
-// unknown name, like the Perl stack. Ours uses the other parts.
+// unknown name, like the Perl stack. pve-ha-go uses the other parts.
 func dropPartlyUnknown(parsed map[string]any, problems []hacfg.Problem) {
 	for i := range problems {
 		if p := &problems[i]; p.UnknownParts() != nil {

@@ -13,15 +13,15 @@ import (
 )
 
 func TestPublishedExpectations(t *testing.T) {
-	for folder, print := range map[string]func(name string, raw []byte) (string, error){
+	for dir, print := range map[string]func(name string, raw []byte) (string, error){
 		golden.Shared(t, "golden", "upstream-newer", "rules_cfgs"): PublishedRules,
 		golden.Shared(t, "golden", "upstream", "fence_cfgs"):       PublishedFence,
 	} {
-		configs, err := filepath.Glob(filepath.Join(folder, "*.cfg"))
+		configs, err := filepath.Glob(filepath.Join(dir, "*.cfg"))
 		require.NoError(t, err)
 		require.NotEmpty(t, configs)
 		for _, path := range configs {
-			name := filepath.Join(filepath.Base(folder), filepath.Base(path))
+			name := filepath.Join(filepath.Base(dir), filepath.Base(path))
 			t.Run(name, func(t *testing.T) {
 				raw, err := os.ReadFile(path)
 				require.NoError(t, err)

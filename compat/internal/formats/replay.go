@@ -94,11 +94,11 @@ func setText(properties map[string]any, key, value string) {
 
 func setFlag(properties map[string]any, key string, value *bool) {
 	if value != nil {
-		properties[key] = truth(*value)
+		properties[key] = asInt(*value)
 	}
 }
 
-func truth(b bool) int {
+func asInt(b bool) int {
 	if b {
 		return 1
 	}
@@ -151,7 +151,7 @@ func replayGroups(input string) outcome {
 
 func replayVersion(input string) outcome {
 	version, min, _ := strings.Cut(input, " ")
-	return outcome{"parsed": truth(release.AtLeast(version, min)), "warnings": []any{}}
+	return outcome{"parsed": asInt(release.AtLeast(version, min)), "warnings": []any{}}
 }
 
 func replayNodePriority(input string) outcome {

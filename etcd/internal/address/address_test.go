@@ -176,7 +176,7 @@ func (m *machine) has() bool {
 func (m *machine) expect(code ha.ExitCode, o action.Command) {
 	m.t.Helper()
 	o.SID, o.UID = sid, "uid"
-	out := action.Execute(m, address.Agent{Config: m.cfg, Order: o}, o, ha.ServiceConfig{Node: "n1"}, true)
+	out := action.Execute(m, address.Agent{Config: m.cfg, Command: o}, o, ha.ServiceConfig{Node: "n1"}, true)
 	require.Equal(m.t, code, out.Code, "%v\n%q", out.Err, m.Texts())
 }
 

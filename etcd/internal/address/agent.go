@@ -13,7 +13,7 @@ import (
 // Agent executes one command of the master for an address.
 type Agent struct {
 	Config
-	Order action.Command
+	Command action.Command
 }
 
 var _ action.Agent = Agent{}
@@ -29,7 +29,7 @@ func (g Agent) Look(sid ha.SID) (ha.Guest, error) {
 	}
 	a, bad := Parse(sid.Name())
 	found := ha.Guest{Runs: bad == nil && links.Has(a), Here: true}
-	if g.Order.State != ha.RequestStop && g.Order.State != ha.Stopped { // a stop needs no owner, and no quorum
+	if g.Command.State != ha.RequestStop && g.Command.State != ha.Stopped { // a stop needs no owner, and no quorum
 		found.Here, err = g.Owns(context.Background(), sid.Name())
 	}
 	return found, err

@@ -91,7 +91,7 @@ func Conflicts(ctx context.Context, local owner.Node) (map[ha.SID][]string, erro
 	if err != nil {
 		return nil, err
 	}
-	ours, nodes, err := publishedHardware(ctx, local)
+	native, nodes, err := publishedHardware(ctx, local)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ func Conflicts(ctx context.Context, local owner.Node) (map[ha.SID][]string, erro
 		}
 		probes.Go(func() {
 			claimants, err := Probe(links, a)
-			claimants = slices.DeleteFunc(claimants, func(hardware string) bool { return slices.Contains(ours, hardware) })
+			claimants = slices.DeleteFunc(claimants, func(hardware string) bool { return slices.Contains(native, hardware) })
 			mu.Lock()
 			defer mu.Unlock()
 			failure = cmp.Or(failure, err)

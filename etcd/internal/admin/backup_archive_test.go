@@ -42,7 +42,7 @@ func TestNothingOfTheOldDaemonsIsCarriedOver(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []ha.SID{"unit:web.service"}, slices.Collect(maps.Keys(status.ServiceStatus)))
 	require.Equal(t, ha.Recovery, status.ServiceStatus["unit:web.service"].State)
-	require.True(t, status.Guarded("unit:web.service"))
+	require.True(t, status.IsProtected("unit:web.service"))
 	require.NotRegexp(t, "promise|maintenance|root@b|master_node", string(fresh.Files["ha/manager_status"]))
 }
 

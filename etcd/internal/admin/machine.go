@@ -76,12 +76,12 @@ func (m *Machine) lock() (unlock func(), err error) {
 	if err := os.MkdirAll(m.Place.Data(), 0o700); err != nil {
 		return nil, err
 	}
-	folder, err := os.Open(m.Place.Data())
+	dir, err := os.Open(m.Place.Data())
 	if err != nil {
 		return nil, err
 	}
-	unlock = func() { _ = folder.Close() } // nothing was written
-	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	unlock = func() { _ = dir.Close() } // nothing was written
+	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		unlock()
 		return nil, fmt.Errorf("another init, join, leave, restore or recover runs on this machine: %w", err)
 	}

@@ -156,8 +156,8 @@ func (m *machine) store() *etcdstore.Store {
 
 // files returns what is left on the disk.
 func (m *machine) files() (names []string) {
-	for _, folder := range []string{m.Place.Config(), m.Place.Data()} {
-		entries, _ := os.ReadDir(folder)
+	for _, dir := range []string{m.Place.Config(), m.Place.Data()} {
+		entries, _ := os.ReadDir(dir)
 		for _, e := range entries {
 			names = append(names, e.Name())
 		}

@@ -63,7 +63,7 @@ func readFile(t *testing.T, name string) []byte {
 }
 
 func TestReleasedSettings(t *testing.T) {
-	released.Folders(t, "etcd/*", func(t *testing.T, dir string) {
+	released.Dirs(t, "etcd/*", func(t *testing.T, dir string) {
 		place, kind := settings.Place(dir), filepath.Base(t.Name())
 		stored := readFile(t, place.File())
 		host := cmp.Or(map[string]string{"replaced": "node2", "witness": "node3"}[kind], "node1")
@@ -81,7 +81,7 @@ func TestReleasedSettings(t *testing.T) {
 
 // A token that was made before an upgrade lets a machine join after it, with the stored certificates.
 func TestReleasedToken(t *testing.T) {
-	released.Folders(t, "etcd/member", func(t *testing.T, dir string) {
+	released.Dirs(t, "etcd/member", func(t *testing.T, dir string) {
 		s, err := settings.Place(dir).Joined("node1")
 		require.NoError(t, err)
 		_, err = s.TLS()

@@ -19,7 +19,7 @@ var _ action.Agent = agent{}
 
 func newAgent(units unit.Config, o action.Command) agent {
 	units.Remains = &remains.Tracker{Dir: units.LockDir}
-	return agent{ha.UnitType: unit.NewAgent(units, o), ha.AddressType: address.Agent{Config: addressesOf(units), Order: o}}
+	return agent{ha.UnitType: unit.NewAgent(units, o), ha.AddressType: address.Agent{Config: addressesOf(units), Command: o}}
 }
 
 func addressesOf(c unit.Config) address.Config {

@@ -69,7 +69,7 @@ func openUnits(cfg *pve.Config) (pve.Services, error) {
 		Agent: newAgent(units, action.Command{}),
 		Quiescer: silencer{workersIn(pve.RunDir).end, func(sid ha.SID) (stopper, func()) {
 			if sid.Type() == ha.AddressType {
-				return address.Agent{Config: addressesOf(units), Order: action.OwnStop(sid)}, func() {}
+				return address.Agent{Config: addressesOf(units), Command: action.OwnStop(sid)}, func() {}
 			}
 			agent := unit.NewAgent(units, action.OwnStop(sid))
 			return agent, agent.Close

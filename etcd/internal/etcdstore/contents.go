@@ -45,7 +45,7 @@ func (s *Store) Contents(ctx context.Context) (c Contents, err error) {
 func ContentsOf(keys []*mvccpb.KeyValue) Contents {
 	r := replica{keys: map[string]entry{}}
 	for _, kv := range keys {
-		if name, ours := strings.CutPrefix(string(kv.Key), DefaultPrefix); ours {
+		if name, native := strings.CutPrefix(string(kv.Key), DefaultPrefix); native {
 			r.keys[name] = entry{value: kv.Value, revision: kv.ModRevision}
 		}
 	}

@@ -80,7 +80,7 @@ func TestContractOfTheStore(t *testing.T) {
 type daemonWorld struct {
 	*nodes.World
 	cluster *cluster
-	person  *etcdstore.Store
+	admin   *etcdstore.Store
 }
 
 func (w *daemonWorld) Advance(seconds int64) {
@@ -89,9 +89,9 @@ func (w *daemonWorld) Advance(seconds int64) {
 }
 
 func (w *daemonWorld) Queue(line string) {
-	queue, err := w.person.Read(bg, store.CommandsFile)
+	queue, err := w.admin.Read(bg, store.CommandsFile)
 	require.True(w.cluster.t, err == nil || errors.Is(err, store.ErrAbsent), err)
-	require.NoError(w.cluster.t, w.person.Write(bg, store.CommandsFile, append(queue, line+"\n"...)))
+	require.NoError(w.cluster.t, w.admin.Write(bg, store.CommandsFile, append(queue, line+"\n"...)))
 }
 
 func (w *daemonWorld) Lacks() map[contract.Condition]string {
@@ -168,8 +168,8 @@ func (withUsage) Usage(context.Context) (map[string]store.UsageRow, error) {
 
 func newDaemonWorld(t *testing.T, server string) *daemonWorld {
 	w := &daemonWorld{World: nodes.Empty(t), cluster: newCluster(t, server)}
-	w.person = w.cluster.open("node3", w.ProcessClock())
-	w.WriteFiles(func(name, text string) { require.NoError(t, w.person.Write(bg, name, []byte(text))) })
+	w.admin = w.cluster.open("node3", w.ProcessClock())
+	w.WriteFiles(func(name, text string) { require.NoError(t, w.admin.Write(bg, name, []byte(text))) })
 	w.Boot(func(node string) store.Store { return withUsage{w.cluster.open(node, w.ProcessClock())} })
 	return w
 }

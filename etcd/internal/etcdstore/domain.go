@@ -59,7 +59,7 @@ func (s *Store) runInDomain(ctx context.Context, name string, wait time.Duration
 
 func (s *Store) enter(ctx context.Context, d domain, wait time.Duration, waiting func(string)) error {
 	clock := s.cfg.Clock
-	began, told := clock.Boot(), time.Duration(0)
+	began, reported := clock.Boot(), time.Duration(0)
 	for pause := firstDomainPause; ; pause = min(2*pause, lastDomainPause) {
 		err := s.asMember(ctx, func(t *txn) error {
 			if t.get(domainKeys+d.name).exists() && !d.held(t) {
@@ -72,8 +72,8 @@ func (s *Store) enter(ctx context.Context, d domain, wait time.Duration, waiting
 		if !errors.Is(err, store.ErrHeld) || waited >= wait {
 			return err
 		}
-		if waiting != nil && waited >= told+time.Second {
-			told += time.Second
+		if waiting != nil && waited >= reported+time.Second {
+			reported += time.Second
 			waiting(platform.Sprintf("trying to acquire {cfs |}lock 'domain-%s' ...", d.name))
 		}
 		if err := clock.Sleep(ctx, pause); err != nil {

@@ -25,12 +25,12 @@ func Stored(ctx context.Context, s *settings.Settings) (c etcdstore.Contents, er
 	if err != nil {
 		return c, err
 	}
-	folder, err := os.MkdirTemp(s.Place.Database(), "copy")
+	dir, err := os.MkdirTemp(s.Place.Database(), "copy")
 	if err != nil {
 		return c, err
 	}
-	defer func() { _ = os.RemoveAll(folder) }() // a leftover copy is removed together with the database
-	if err := os.WriteFile(filepath.Join(folder, "db"), data, 0o600); err != nil {
+	defer func() { _ = os.RemoveAll(dir) }() // a leftover copy is removed together with the database
+	if err := os.WriteFile(filepath.Join(dir, "db"), data, 0o600); err != nil {
 		return c, err
 	}
 	defer func() { // etcd panics on a corrupt file
@@ -39,7 +39,7 @@ func Stored(ctx context.Context, s *settings.Settings) (c etcdstore.Contents, er
 		}
 	}()
 	quiet := zap.New(zapcore.NewNopCore(), zap.WithFatalHook(zapcore.WriteThenPanic))
-	disk := backend.NewDefaultBackend(quiet, filepath.Join(folder, "db"))
+	disk := backend.NewDefaultBackend(quiet, filepath.Join(dir, "db"))
 	defer disk.Close()
 	keys := mvcc.NewStore(quiet, disk, &lease.FakeLessor{}, mvcc.StoreConfig{})
 	defer keys.Close()

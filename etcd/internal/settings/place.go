@@ -97,11 +97,11 @@ func (p Place) Joined(host string) (*Settings, error) {
 // Write replaces a file that only its owner may read. After a power cut, the file has either the old or
 // the new content.
 func Write(name string, data []byte) error {
-	folder := filepath.Dir(name)
-	if err := os.MkdirAll(folder, 0o700); err != nil {
+	dir := filepath.Dir(name)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(folder, ".new-")
+	f, err := os.CreateTemp(dir, ".new-")
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func Write(name string, data []byte) error {
 		_ = os.Remove(f.Name()) // the first error counts
 		return fmt.Errorf("cannot write %s: %w", name, err)
 	}
-	return syncDir(folder)
+	return syncDir(dir)
 }
 
 // Remove removes a file durably, so that it does not reappear after a power cut.
@@ -125,9 +125,9 @@ func Remove(name string) error {
 }
 
 func syncDir(name string) error {
-	folder, err := os.Open(name)
+	dir, err := os.Open(name)
 	if err != nil {
 		return err
 	}
-	return errors.Join(folder.Sync(), folder.Close())
+	return errors.Join(dir.Sync(), dir.Close())
 }

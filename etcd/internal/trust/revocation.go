@@ -43,7 +43,7 @@ func (a Authority) Revocations() ([]Revocation, error) {
 	}
 	revocations := revocationsOf(cert)
 	if pair, err := tls.X509KeyPair(a.Cert, a.Key); err == nil {
-		if key, ours := pair.PrivateKey.(*ecdsa.PrivateKey); ours {
+		if key, native := pair.PrivateKey.(*ecdsa.PrivateKey); native {
 			own, err := ecdsa.SignASN1(rand.Reader, key, statement[:])
 			return append([]Revocation{own}, revocations[:min(len(revocations), maxRevocations-1)]...), err
 		}
@@ -112,11 +112,11 @@ func (a Authority) look(ctx context.Context, address string) ProbeResult {
 		return Nothing
 	}
 	shown := conn.ConnectionState().PeerCertificates[0]
-	key, ours := own.PublicKey.(*ecdsa.PublicKey)
+	key, native := own.PublicKey.(*ecdsa.PublicKey)
 	switch {
 	case shown.CheckSignatureFrom(own) == nil:
 		return SameCluster
-	case ours && slices.ContainsFunc(revocationsOf(shown), func(w Revocation) bool { return ecdsa.VerifyASN1(key, statement[:], w) }):
+	case native && slices.ContainsFunc(revocationsOf(shown), func(w Revocation) bool { return ecdsa.VerifyASN1(key, statement[:], w) }):
 		return Successor
 	}
 	return Nothing

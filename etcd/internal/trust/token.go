@@ -61,10 +61,10 @@ func (t Token) String() string {
 // ParseToken parses the result of [Token.String]. A checksum distinguishes a copying mistake from a token
 // that the cluster refuses.
 func ParseToken(word string) (t Token, err error) {
-	letters, ours := strings.CutPrefix(strings.Trim(word, "\ufeff \t\r\n"), tokenPrefix)
+	letters, native := strings.CutPrefix(strings.Trim(word, "\ufeff \t\r\n"), tokenPrefix)
 	raw, err := tokenLetters.DecodeString(letters)
 	joinAddr, end := len(t.Secret)+len(t.Pin), len(raw)-crc32.Size
-	if !ours || err != nil || end < joinAddr || binary.BigEndian.Uint32(raw[end:]) != crc32.ChecksumIEEE(raw[:end]) ||
+	if !native || err != nil || end < joinAddr || binary.BigEndian.Uint32(raw[end:]) != crc32.ChecksumIEEE(raw[:end]) ||
 		t.JoinAddr.UnmarshalBinary(raw[joinAddr:end]) != nil {
 		return t, errors.New("this is not a whole token: copy the word that 'pve-ha-etcd token' prints")
 	}

@@ -18,7 +18,7 @@ import (
 type Agent struct {
 	*driver
 	owners  func() (store.Guests, error) // read once, at the first call
-	order   action.Command
+	command action.Command
 	started bool // Start has succeeded
 }
 
@@ -32,7 +32,7 @@ func NewAgent(cfg Config, o action.Command) *Agent {
 		guests, _ := owners() // on error, a stop includes all parts of the unit, and a start is refused
 		return guests.Units[name].Node != ""
 	}
-	return &Agent{driver: newDriver(&cfg, isService), owners: owners, order: o}
+	return &Agent{driver: newDriver(&cfg, isService), owners: owners, command: o}
 }
 
 // Close ends the connection to systemd.
@@ -49,10 +49,10 @@ func (a *Agent) Look(sid ha.SID) (ha.Guest, error) {
 		return ha.Guest{}, err
 	}
 	g := ha.Guest{Runs: s.runs(), Here: true}
-	if a.order.State == ha.RequestStop || a.order.State == ha.Stopped {
+	if a.command.State == ha.RequestStop || a.command.State == ha.Stopped {
 		return g, nil // a stop needs neither ownership nor quorum
 	}
-	if g.Here, err = a.local().Owns(ctx, name); err != nil || a.order.State != ha.Started || s.up() {
+	if g.Here, err = a.local().Owns(ctx, name); err != nil || a.command.State != ha.Started || s.up() {
 		return g, err
 	}
 	if a.started { // the unit was started and is no longer up, so clean up
@@ -62,7 +62,7 @@ func (a *Agent) Look(sid ha.SID) (ha.Guest, error) {
 	}
 	// A partly running unit is reported as stopped, so that Start either brings it up or cleans up.
 	// After a lost worker no Start follows, so the unit must then count as running.
-	g.Runs = g.Runs && a.order.Lost
+	g.Runs = g.Runs && a.command.Lost
 	g.Lock, _, err = a.obstacle(ctx, name)
 	return g, err
 }
@@ -175,7 +175,7 @@ func (a *Agent) Shutdown(sid ha.SID, timeout string) error {
 	if err != nil || seconds < 0 {
 		seconds = ownTimeouts
 	}
-	if a.order.DeadLife != "" {
+	if a.command.DeadLife != "" {
 		seconds, a.crashed = deadSeconds, true
 	}
 	err = a.stop(context.Background(), sid.Name(), int(seconds))
@@ -216,7 +216,7 @@ func (a *Agent) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) 
 	if release, err := a.local().Exclude(context.Background(), sid.Name()); err == nil {
 		defer release()
 	}
-	if err := a.Shutdown(sid, moveTimeout(a.order)); err != nil {
+	if err := a.Shutdown(sid, moveTimeout(a.command)); err != nil {
 		return false, err
 	}
 	if err := a.flushMounts(sid); err != nil {

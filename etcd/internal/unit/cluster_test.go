@@ -104,7 +104,7 @@ func (m *machine) said(part string) {
 	await.True(m.t, "the line: "+part, func() bool { return m.Has(part) })
 }
 
-// daemon runs the watcher and the warden, and returns when they know web.
+// daemon runs the watcher and the supervisor, and returns when they know web.
 func (m *machine) daemon() *unit.Supervisor {
 	w := unit.NewSupervisor(unit.NewWatcher(m.cfg))
 	ctx, cancel := context.WithCancel(m.t.Context())

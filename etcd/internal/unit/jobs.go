@@ -145,7 +145,7 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 		timeout = queueSeconds
 	}
 	var refused error
-	told := map[string]string{} // the mode of the last stop job, by unit
+	reported := map[string]string{} // the mode of the last stop job, by unit
 	killed := map[string]bool{}
 	for rising := true; ; d.pause(ctx) {
 		s, err := d.state(ctx, name)
@@ -164,8 +164,8 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 			rising, begun = false, time.Now()
 		}
 		overdue := time.Since(begun) - d.seconds(timeout)
-		if len(told) > 0 && !ending && !slices.ContainsFunc(s, func(p properties) bool { return p.job != 0 || p.left }) {
-			clear(told)
+		if len(reported) > 0 && !ending && !slices.ContainsFunc(s, func(p properties) bool { return p.job != 0 || p.left }) {
+			clear(reported)
 			tries++
 		}
 		if overdue > d.seconds(2*killSeconds) {
@@ -184,17 +184,17 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 			return err
 		}
 		mode := "replace"
-		if ends || overdue > 0 && len(told) > 0 {
+		if ends || overdue > 0 && len(reported) > 0 {
 			mode = "ignore-dependencies" // also applies to an already queued job, which then waits for no other job
 		}
 		for _, p := range s { // write all markers first, because stopping a unit also stops its parts
-			if !d.crashed && told[p.id] == "" {
+			if !d.crashed && reported[p.id] == "" {
 				d.bus.marks.set(p)
 			}
 		}
 		for _, p := range s {
-			if p.busy() && told[p.id] != mode {
-				told[p.id] = mode
+			if p.busy() && reported[p.id] != mode {
+				reported[p.id] = mode
 				refused = cmp.Or(d.bus.manage(ctx, "StopUnit", p.id, mode), refused)
 				poke(d.news)
 			} else if whom := victims(p, overdue, d.seconds(killSeconds)); whom != "" {

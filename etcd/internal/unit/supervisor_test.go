@@ -12,7 +12,7 @@ import (
 	"pveha/testbed/kit/await"
 )
 
-// lists waits until the warden says whether web runs.
+// lists waits until the supervisor says whether web runs.
 func (m *machine) lists(w *unit.Supervisor, runs bool) {
 	m.t.Helper()
 	await.True(m.t, "the list of units", func() bool {
@@ -27,7 +27,7 @@ func (m *machine) kill(w *unit.Supervisor, until func() bool) {
 	await.True(m.t, "the end of the stops", func() bool { return w.Kill(webSID) == nil && until() })
 }
 
-// listsAndStops checks that web is listed until it is stopped. Use it once for each warden: a stop that is
+// listsAndStops checks that web is listed until it is stopped. Use it once for each supervisor: a stop that is
 // still in progress afterwards would end a new start of the unit before the test has seen it in the list.
 func (m *machine) listsAndStops(w *unit.Supervisor) {
 	m.t.Helper()

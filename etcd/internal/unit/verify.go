@@ -66,14 +66,14 @@ func (d *driver) requireVerified(ctx context.Context, name string, s state) erro
 
 // checkStop returns an error if a unit runs, and its mounts could not be flushed after a stop. It could then not move.
 func (a *Agent) checkStop(sid ha.SID) error {
-	if a.Remains == nil || len(a.order.Mounts) == 0 {
+	if a.Remains == nil || len(a.command.Mounts) == 0 {
 		return nil
 	}
 	s, err := a.state(context.Background(), sid.Name())
 	if err != nil || !s.up() {
 		return err
 	}
-	instance, err := remains.OfMountPoints(a.order.Mounts)
+	instance, err := remains.OfMountPoints(a.command.Mounts)
 	if err != nil {
 		return err
 	}
@@ -82,10 +82,10 @@ func (a *Agent) checkStop(sid ha.SID) error {
 
 // flushMounts returns nil once the kernel has no more writes for the mounts of a stopped unit.
 func (a *Agent) flushMounts(sid ha.SID) error {
-	if a.Remains == nil || len(a.order.Mounts) == 0 {
+	if a.Remains == nil || len(a.command.Mounts) == 0 {
 		return nil
 	}
-	instance, err := remains.OfMountPoints(a.order.Mounts)
+	instance, err := remains.OfMountPoints(a.command.Mounts)
 	if err != nil {
 		return err
 	}

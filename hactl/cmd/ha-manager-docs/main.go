@@ -30,13 +30,13 @@ func main() {
 // readable is the mode of files that everyone may read.
 const readable = 0o644
 
-func write(folder string) error {
+func write(dir string) error {
 	for name, text := range map[string]string{
 		"ha-manager.1":    hactl.ManPage(),
 		"ha-manager.bash": hactl.BashCompletion(),
 		"_ha-manager":     hactl.ZshCompletion(),
 	} {
-		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), readable); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), readable); err != nil {
 			return err
 		}
 	}

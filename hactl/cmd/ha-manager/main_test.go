@@ -21,7 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// machine is the compiled command, with a folder that looks like the mount of a
+// machine is the compiled command, with a directory that looks like the mount of a
 // cluster.
 type machine struct{ program, root, perl, history string }
 
@@ -173,12 +173,12 @@ func BenchmarkStatus(b *testing.B) {
 }
 
 // pty opens a pseudo terminal of 30 lines with 100 columns.
-func pty(t *testing.T) (person, shell *os.File) {
+func pty(t *testing.T) (admin, shell *os.File) {
 	t.Helper()
 	fd, err := unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_CLOEXEC, 0)
 	require.NoError(t, err)
-	person = os.NewFile(uintptr(fd), "ptmx")
-	t.Cleanup(func() { _ = person.Close() })
+	admin = os.NewFile(uintptr(fd), "ptmx")
+	t.Cleanup(func() { _ = admin.Close() })
 	require.NoError(t, unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0))
 	number, err := unix.IoctlGetInt(fd, unix.TIOCGPTN)
 	require.NoError(t, err)
@@ -186,16 +186,16 @@ func pty(t *testing.T) (person, shell *os.File) {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = shell.Close() })
 	require.NoError(t, unix.IoctlSetWinsize(fd, unix.TIOCSWINSZ, &unix.Winsize{Row: 30, Col: 100}))
-	return person, shell
+	return admin, shell
 }
 
 // expect reads from the terminal until it shows a text.
-func expect(t *testing.T, person *os.File, want string) {
+func expect(t *testing.T, admin *os.File, want string) {
 	t.Helper()
 	var seen strings.Builder
 	buffer := make([]byte, 4096)
 	for !strings.Contains(seen.String(), want) {
-		n, err := person.Read(buffer)
+		n, err := admin.Read(buffer)
 		require.NoError(t, err, "waiting for %q, seen %q", want, seen.String())
 		seen.Write(buffer[:n])
 	}
@@ -205,18 +205,18 @@ func TestWatchOnATerminal(t *testing.T) {
 	m := build(t)
 	for name, key := range map[string]string{"q": "q", "^C": "\x03"} {
 		t.Run(name, func(t *testing.T) {
-			person, shell := pty(t)
+			admin, shell := pty(t)
 			before, err := unix.IoctlGetTermios(int(shell.Fd()), unix.TCGETS)
 			require.NoError(t, err)
 			cmd := exec.Command(m.program, "status", "--watch")
 			cmd.Stdin, cmd.Stdout, cmd.Stderr = shell, shell, shell
 			cmd.Env = []string{"LC_ALL=C.UTF-8"}
 			require.NoError(t, cmd.Start())
-			expect(t, person, "\x1b[?1049h")
-			expect(t, person, "│ node1 │ online │ active │ active   │ 334      │")
-			_, err = person.WriteString(key)
+			expect(t, admin, "\x1b[?1049h")
+			expect(t, admin, "│ node1 │ online │ active │ active   │ 334      │")
+			_, err = admin.WriteString(key)
 			require.NoError(t, err)
-			expect(t, person, "\x1b[?1049l")
+			expect(t, admin, "\x1b[?1049l")
 			require.NoError(t, cmd.Wait())
 			after, err := unix.IoctlGetTermios(int(shell.Fd()), unix.TCGETS)
 			require.NoError(t, err)

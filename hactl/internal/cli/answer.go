@@ -66,11 +66,11 @@ func (q *Query) Narrated(run func() error) error {
 	if q.Answer.Format == cmdline.Text {
 		return run()
 	}
-	var told bytes.Buffer
-	q.Stdio.Out = io.MultiWriter(q.Stdio.Err, &told)
+	var reported bytes.Buffer
+	q.Stdio.Out = io.MultiWriter(q.Stdio.Err, &reported)
 	err := run()
 	if exit, ended := errors.AsType[ExitError](err); !q.Answer.printed && (err == nil || ended && exit != ExitFailed) {
-		lines := strings.FieldsFunc(told.String(), func(r rune) bool { return r == '\n' })
+		lines := strings.FieldsFunc(reported.String(), func(r rune) bool { return r == '\n' })
 		if failed := q.Answer.Print(Outcome{Done: err == nil, Messages: lines, Warnings: q.Answer.warnings}); err == nil {
 			err = failed
 		}

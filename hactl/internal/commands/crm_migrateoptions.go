@@ -63,8 +63,8 @@ func queueReadable(ctx context.Context, e *cli.Edit, command ha.Command) (ha.Com
 	if command.Options == "" {
 		return command, e.Queue(ctx, command)
 	}
-	doubt := masterCompatibility(ctx, e.Query, release.MigrateOptions)
-	if doubt == "" {
+	uncertainty := masterCompatibility(ctx, e.Query, release.MigrateOptions)
+	if uncertainty == "" {
 		return command, e.Queue(ctx, command)
 	}
 	var options []string
@@ -75,7 +75,7 @@ func queueReadable(ctx context.Context, e *cli.Edit, command ha.Command) (ha.Com
 	if err := e.Queue(ctx, command); err != nil {
 		return command, err
 	}
-	fmt.Fprintf(e.Stdio.Err, "migration requested without %s: %s\n", strings.Join(options, ", "), doubt)
+	fmt.Fprintf(e.Stdio.Err, "migration requested without %s: %s\n", strings.Join(options, ", "), uncertainty)
 	return command, nil
 }
 
@@ -87,11 +87,11 @@ func masterCompatibility(ctx context.Context, q *cli.Query, f release.Feature) s
 		return "there is no active master, and the next one may not know " + f.Name
 	}
 	master := fmt.Sprintf("the master on node '%s'", manager.MasterNode)
-	node, ours := q.ReleaseOf(ctx, manager.MasterNode), writtenByGoStack(manager, data)
+	node, native := q.ReleaseOf(ctx, manager.MasterNode), writtenByGoStack(manager, data)
 	switch {
-	case node.Daemons != "" && !release.AtLeast(node.Daemons, f.Daemons), node.Daemons == "" && ours:
+	case node.Daemons != "" && !release.AtLeast(node.Daemons, f.Daemons), node.Daemons == "" && native:
 		return fmt.Sprintf("%s runs a release of pve-ha-go that does not know %s", master, f.Name)
-	case ours:
+	case native:
 		return ""
 	case node.Manager != "" && !release.AtLeast(node.Manager, f.Manager):
 		// Its LRM may be from pve-ha-go already, in the middle of a switch.

@@ -45,7 +45,7 @@ func runExplain(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 			return err
 		}
 	case q.History == nil:
-	case e.WaitingForProof:
+	case e.AwaitsConfirmation:
 		e.Since = q.History.WaitsSince(e.SID, e.Node)
 	default:
 		e.Since = q.History.Since(e.SID, e.State, e.Node)
@@ -101,8 +101,8 @@ func explainUnmanaged(ctx context.Context, q *cli.Query, id cli.ServiceID, cause
 func (e *ExplainReport) text(now time.Time) string {
 	var p cmdline.Page
 	state, began := string(e.State), e.Since
-	if e.WaitingForProof {
-		state = snapshot.WaitingForProof
+	if e.AwaitsConfirmation {
+		state = snapshot.AwaitsConfirmation
 	} else if e.Down != nil {
 		state, began = "down", ha.Epoch(e.Down.Since)
 	}
@@ -123,7 +123,7 @@ func (e *ExplainReport) text(now time.Time) string {
 	}
 	if e.Fencing != nil {
 		p.Say("if %s fails: fenced %s", e.Node, e.Fencing)
-		if e.Unguarded {
+		if e.Unprotected {
 			p.Say("it is not protected by the watchdog: its recovery would wait for a fence device, or for 'fence confirm'")
 		}
 	}

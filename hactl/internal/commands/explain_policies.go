@@ -45,7 +45,7 @@ type explainedPolicy struct {
 	ID       string            `json:"policy"`
 	Type     hacfg.PolicyType  `json:"type"`
 	Settings map[string]string `json:"settings"`        // with the defaults
-	Rests    string            `json:"rests,omitempty"` // why the policy currently has no effect
+	Inactive string            `json:"rests,omitempty"` // why the policy currently has no effect
 
 	settings []hacfg.Setting
 }
@@ -115,7 +115,7 @@ func (e *ExplainReport) addPolicies(facts *doctor.Facts) {
 		if !counts[p.ID] {
 			continue
 		}
-		one := explainedPolicy{ID: p.ID, Type: p.Type, Settings: map[string]string{}, Rests: facts.InactiveReason(p.Type, e.SID), settings: p.Settings()}
+		one := explainedPolicy{ID: p.ID, Type: p.Type, Settings: map[string]string{}, Inactive: facts.InactiveReason(p.Type, e.SID), settings: p.Settings()}
 		if all.Of(p.Type)[e.SID] != p { // the timeout is that of the other
 			one.settings = slices.DeleteFunc(one.settings, func(s hacfg.Setting) bool { return s.Key == "timeout" })
 		}
@@ -176,8 +176,8 @@ func (e *ExplainReport) policyLines() (lines []string) {
 			settings[i] = settingText(s)
 		}
 		line := fmt.Sprintf("%s policy '%s': %s", p.Type, p.ID, strings.Join(settings, "; "))
-		if p.Rests != "" {
-			line += ". It has no effect while " + p.Rests
+		if p.Inactive != "" {
+			line += ". It has no effect while " + p.Inactive
 		}
 		lines = append(lines, line)
 	}

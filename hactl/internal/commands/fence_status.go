@@ -31,20 +31,20 @@ type FenceStatusReport struct {
 // FenceNodeReport is one node of a [FenceStatusReport].
 type FenceNodeReport struct {
 	fence.Estimate
-	Online   bool     `json:"online"`             // it is a member of the cluster, as this node sees it
-	Promise  ha.Epoch `json:"promise"`            // the self-fencing timeout in seconds, or 0
-	Timeouts string   `json:"timeouts,omitempty"` // the watchdog timeouts that determine it
+	Online           bool     `json:"online"`             // it is a member of the cluster, as this node sees it
+	SelfFenceTimeout ha.Epoch `json:"promise"`            // the self-fencing timeout in seconds, or 0
+	Timeouts         string   `json:"timeouts,omitempty"` // the watchdog timeouts that determine it
 	// Survives is the longest outage, in seconds, that stops no guest with `on-isolation: stop`.
 	Survives *ha.Epoch        `json:"outage_survived,omitempty"`
 	Devices  []string         `json:"devices"` // by priority
 	Unusable []unusableDevice `json:"unusable_devices,omitempty"`
 	Step     string           `json:"step,omitempty"`
 	Last     *ha.FenceRecord  `json:"last,omitempty"`
-	// Unguarded lists the services that are not watchdog-protected, so that their recovery needs a fence
+	// Unprotected lists the services that are not watchdog-protected, so that their recovery needs a fence
 	// device or the administrator. Waiting lists those of them whose node is lost.
-	Unguarded []ha.SID         `json:"unguarded,omitempty"`
-	Waiting   []ha.SID         `json:"waiting_for_proof,omitempty"`
-	Confirmed *ha.Confirmation `json:"confirmed,omitempty"`
+	Unprotected []ha.SID         `json:"unguarded,omitempty"`
+	Waiting     []ha.SID         `json:"waiting_for_proof,omitempty"`
+	Confirmed   *ha.Confirmation `json:"confirmed,omitempty"`
 }
 
 // fenceStatus implements "fence status".
@@ -78,15 +78,15 @@ func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 // fenceNodeReport returns the method by which a node would be fenced, and the progress of its fencing.
 func fenceNodeReport(s *snapshot.Snapshot, c fence.Config, node string) FenceNodeReport {
 	lrm := cmp.Or(s.LRMs[node], &ha.LRMStatus{})
-	n := FenceNodeReport{Estimate: c.Estimate(node, s.Manager, lrm), Online: s.Online[node], Promise: lrm.Promise, Step: s.FenceStep(node)}
+	n := FenceNodeReport{Estimate: c.Estimate(node, s.Manager, lrm), Online: s.Online[node], SelfFenceTimeout: lrm.Promise, Step: s.FenceStep(node)}
 	if s.ManagerDamaged() || s.LRMDamaged(node) {
 		n.Estimate = fence.Estimate{Node: node, Method: snapshot.Unknown}
 	}
-	if t := lrm.Promised(); t != (ha.Timeouts{}) {
-		n.Promise, n.Timeouts = t.Promise(), t.String()
+	if t := lrm.PublishedTimeouts(); t != (ha.Timeouts{}) {
+		n.SelfFenceTimeout, n.Timeouts = t.SelfFenceTimeout(), t.String()
 	}
 	if c.Isolation.Stop && doctor.StopsOnIsolation(lrm) {
-		survived, _ := c.Isolation.Outage(cmp.Or(lrm.Promised(), ha.DefaultTimeouts))
+		survived, _ := c.Isolation.Outage(cmp.Or(lrm.PublishedTimeouts(), ha.DefaultTimeouts))
 		n.Survives = &survived
 	}
 	for _, level := range c.Levels(node) {
@@ -99,7 +99,7 @@ func fenceNodeReport(s *snapshot.Snapshot, c fence.Config, node string) FenceNod
 	if record, ok := s.Manager.Fencing[node]; ok {
 		n.Last = &record
 	}
-	n.Unguarded, n.Waiting, n.Confirmed = s.Unprotected(node), s.WaitingByNode()[node], s.Confirmation(node)
+	n.Unprotected, n.Waiting, n.Confirmed = s.Unprotected(node), s.WaitingByNode()[node], s.Confirmation(node)
 	return n
 }
 
@@ -158,7 +158,7 @@ func timeoutNotes(s *snapshot.Snapshot, c fence.Config) (notes []string) {
 	hang := c.Corosync.Hang(0)
 	least := ha.LeastClientTimeout(hang)
 	if slices.ContainsFunc(s.ManagedNodes(), func(node string) bool {
-		t := s.LRMs[node].Promised()
+		t := s.LRMs[node].PublishedTimeouts()
 		return t.Client == least && t.Grace < ha.DefaultGrace
 	}) {
 		notes = append(notes, platform.Sprintf("watchdog-mux waits at least %d s for a silent daemon: {by corosync.conf,|on etcd,} writes can hang for %.0f s", least, hang.Seconds()))
@@ -175,7 +175,7 @@ func isolationNotes(s *snapshot.Snapshot, c fence.Config) (notes []string) {
 	for _, node := range s.ManagedNodes() {
 		text := "the LRM does not know it, so the node is reset"
 		if lrm := s.LRMs[node]; doctor.StopsOnIsolation(lrm) {
-			survived, stopped := c.Isolation.Outage(cmp.Or(lrm.Promised(), ha.DefaultTimeouts))
+			survived, stopped := c.Isolation.Outage(cmp.Or(lrm.PublishedTimeouts(), ha.DefaultTimeouts))
 			text = fmt.Sprintf("the resources survive an outage of about %d s; after %d s at most they are stopped, and the node stays up", survived, stopped)
 		}
 		nodes[text] = append(nodes[text], node)
@@ -228,8 +228,8 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 		}
 		if s.LRMDamaged(n.Node) {
 			row["watchdog"] = snapshot.Unknown
-		} else if n.Promise != 0 {
-			row["watchdog"] = fmt.Sprintf("%d s", n.Promise)
+		} else if n.SelfFenceTimeout != 0 {
+			row["watchdog"] = fmt.Sprintf("%d s", n.SelfFenceTimeout)
 		}
 		rows = append(rows, row)
 		for _, u := range n.Unusable {
@@ -238,8 +238,8 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 		if n.Step != "" {
 			steps = append(steps, n.Node+": "+n.Step)
 		}
-		if len(n.Unguarded) > 0 && !s.IsDisarmed() {
-			exposed = append(exposed, n.Node+": "+whatif.SomeOf(n.Unguarded))
+		if len(n.Unprotected) > 0 && !s.IsDisarmed() {
+			exposed = append(exposed, n.Node+": "+whatif.SomeOf(n.Unprotected))
 		}
 		if last := n.Last; last != nil {
 			results = append(results, fmt.Sprintf("%s: %s ('%s', by %s, %s)", n.Node, last.Step, last.Device, last.By, s.Time(last.Time)))

@@ -11,12 +11,12 @@ import (
 )
 
 func TestStatusSaysWhichOutageTheGuestsSurvive(t *testing.T) {
-	ours := func(t ha.Timeouts) *ha.LRMStatus {
-		return &ha.LRMStatus{Guests: map[ha.SID]ha.Presence{}, Watchdog: t, Promise: ha.PromiseKey(t)}
+	native := func(t ha.Timeouts) *ha.LRMStatus {
+		return &ha.LRMStatus{Guests: map[ha.SID]ha.Presence{}, Watchdog: t, Promise: ha.LegacyTimeoutKey(t)}
 	}
 	s := &snapshot.Snapshot{
 		Manager: &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"n1": ha.NodeOnline, "n2": ha.NodeOnline, "n3": ha.NodeOnline}},
-		LRMs:    map[string]*ha.LRMStatus{"n1": ours(ha.DefaultTimeouts), "n2": ours(ha.Timeouts{Client: 29, Device: 5}), "n3": {}},
+		LRMs:    map[string]*ha.LRMStatus{"n1": native(ha.DefaultTimeouts), "n2": native(ha.Timeouts{Client: 29, Device: 5}), "n3": {}},
 	}
 	var c fence.Config
 	require.Empty(t, isolationNotes(s, c))

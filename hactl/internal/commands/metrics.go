@@ -136,7 +136,7 @@ func readFencing(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *met
 	for _, node := range s.ManagedNodes() {
 		if !s.LRMDamaged(node) {
 			n := fenceNodeReport(s, c, node)
-			r.Estimates = append(r.Estimates, metrics.FenceEstimate{Estimate: n.Estimate, SelfFenceTimeout: n.Promise})
+			r.Estimates = append(r.Estimates, metrics.FenceEstimate{Estimate: n.Estimate, SelfFenceTimeout: n.SelfFenceTimeout})
 		}
 	}
 	return nil

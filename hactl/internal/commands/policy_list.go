@@ -48,7 +48,7 @@ func listPolicies(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	if all.Err != nil {
 		return all.Err
 	}
-	forPeople := p.Format() == cmdline.Text
+	asText := p.Format() == cmdline.Text
 	var rows []cmdline.Row
 	var notes []string
 	findings := map[string][]policy.Note{}
@@ -60,13 +60,13 @@ func listPolicies(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 			continue
 		}
 		listed := newListedPolicy(one, all.Served(one), findings[one.ID])
-		if forPeople {
+		if asText {
 			rows, notes = append(rows, listed.cells()), append(notes, listed.notes...)
 		} else {
 			rows = append(rows, listed.row(all.File.Digest))
 		}
 	}
-	if err := q.PrintRows([]string{"policy", "type", "settings", "applies to"}, rows, p); err != nil || p.Flag("quiet") || !forPeople {
+	if err := q.PrintRows([]string{"policy", "type", "settings", "applies to"}, rows, p); err != nil || p.Flag("quiet") || !asText {
 		return err
 	}
 	var below cmdline.Page

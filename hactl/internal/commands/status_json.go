@@ -87,26 +87,26 @@ type NodeReport struct {
 
 // ServiceReport describes a service.
 type ServiceReport struct {
-	SID             ha.SID               `json:"sid" doc:"ID of the service."`
-	Node            string               `json:"node,omitempty" doc:"Node of the service; absent if unknown."`
-	State           string               `json:"state" doc:"State as in the plain status."`
-	CRMState        string               `json:"crm_state,omitempty" doc:"State in the manager's status; absent if the manager does not know it yet."`
-	RequestState    string               `json:"request_state,omitempty" doc:"Requested state; absent if the service is no longer configured."`
-	Running         bool                 `json:"running" doc:"Whether its LRM reported that it is running, and does not say that it is down."`
-	Target          string               `json:"target,omitempty" doc:"Node to which it is being moved."`
-	FailedNodes     []string             `json:"failed_nodes,omitempty" doc:"Nodes on which its start failed, in order."`
-	MaintenanceNode string               `json:"maintenance_node,omitempty" doc:"Node to return to after its maintenance."`
-	Group           string               `json:"group,omitempty" doc:"Its group."`
-	Failback        bool                 `json:"failback" doc:"Whether it returns to a preferred node."`
-	AutoRebalance   bool                 `json:"auto_rebalance" doc:"Whether automatic balancing may move it."`
-	MaxRestart      int                  `json:"max_restart" doc:"Number of tries to start it again on a node."`
-	MaxRelocate     int                  `json:"max_relocate" doc:"Number of other nodes to try after that."`
-	Comment         string               `json:"comment,omitempty" doc:"Its comment."`
-	Guarded         *bool                `json:"guarded,omitempty" doc:"Whether it is watchdog-protected, so that its recovery needs neither a fence device nor the administrator; absent if the master does not track this."`
-	WaitingForProof bool                 `json:"waiting_for_proof,omitempty" doc:"True if it is not watchdog-protected and its node is lost; otherwise absent."`
-	ConfirmCommand  string               `json:"confirm_command,omitempty" doc:"The command that ends this wait, to be run once the node is off."`
-	Down            *snapshot.DownReport `json:"down,omitempty" doc:"Present while the service is started and its LRM reports that the {guest} is down and waits. The state is then starting."`
-	Delay           *delay.Report        `json:"delay,omitempty" doc:"Present while its start, move or recovery is delayed, for any reason."`
+	SID                ha.SID               `json:"sid" doc:"ID of the service."`
+	Node               string               `json:"node,omitempty" doc:"Node of the service; absent if unknown."`
+	State              string               `json:"state" doc:"State as in the plain status."`
+	CRMState           string               `json:"crm_state,omitempty" doc:"State in the manager's status; absent if the manager does not know it yet."`
+	RequestState       string               `json:"request_state,omitempty" doc:"Requested state; absent if the service is no longer configured."`
+	Running            bool                 `json:"running" doc:"Whether its LRM reported that it is running, and does not say that it is down."`
+	Target             string               `json:"target,omitempty" doc:"Node to which it is being moved."`
+	FailedNodes        []string             `json:"failed_nodes,omitempty" doc:"Nodes on which its start failed, in order."`
+	MaintenanceNode    string               `json:"maintenance_node,omitempty" doc:"Node to return to after its maintenance."`
+	Group              string               `json:"group,omitempty" doc:"Its group."`
+	Failback           bool                 `json:"failback" doc:"Whether it returns to a preferred node."`
+	AutoRebalance      bool                 `json:"auto_rebalance" doc:"Whether automatic balancing may move it."`
+	MaxRestart         int                  `json:"max_restart" doc:"Number of tries to start it again on a node."`
+	MaxRelocate        int                  `json:"max_relocate" doc:"Number of other nodes to try after that."`
+	Comment            string               `json:"comment,omitempty" doc:"Its comment."`
+	Protected          *bool                `json:"guarded,omitempty" doc:"Whether it is watchdog-protected, so that its recovery needs neither a fence device nor the administrator; absent if the master does not track this."`
+	AwaitsConfirmation bool                 `json:"waiting_for_proof,omitempty" doc:"True if it is not watchdog-protected and its node is lost; otherwise absent."`
+	ConfirmCommand     string               `json:"confirm_command,omitempty" doc:"The command that ends this wait, to be run once the node is off."`
+	Down               *snapshot.DownReport `json:"down,omitempty" doc:"Present while the service is started and its LRM reports that the {guest} is down and waits. The state is then starting."`
+	Delay              *delay.Report        `json:"delay,omitempty" doc:"Present while its start, move or recovery is delayed, for any reason."`
 }
 
 // statusJSON is "status --json".
@@ -174,7 +174,7 @@ func newStatusReport(s *snapshot.Snapshot) *StatusReport {
 	for _, line := range s.ServiceList() {
 		service := serviceReport(line, s.Resources.ByID[line.SID])
 		if s.Manager.Proofs != nil {
-			service.Guarded = new(s.Manager.Guarded(line.SID))
+			service.Protected = new(s.Manager.IsProtected(line.SID))
 		}
 		r.Services = append(r.Services, service)
 	}
@@ -223,7 +223,7 @@ func serviceReport(l snapshot.Service, resource *hacfg.Resource) ServiceReport {
 		r.MaxRestart, r.MaxRelocate = l.Config.MaxRestart, l.Config.MaxRelocate
 	}
 	if l.Waits {
-		r.WaitingForProof, r.ConfirmCommand = true, ha.ConfirmCommand(l.Node)
+		r.AwaitsConfirmation, r.ConfirmCommand = true, ha.ConfirmCommand(l.Node)
 	}
 	if resource != nil {
 		r.Comment = resource.Comment

@@ -62,8 +62,8 @@ func acceptedRisks(r *Reading, out *samples) {
 		if s.State == notFound && c.accepts(risks.NoGuest, string(s.SID)) {
 			out.add(1, risks.NoGuest, guestID(s.SID))
 		}
-		if c.accepts(risks.Unguarded, string(s.SID), s.Node) {
-			out.add(1, risks.Unguarded, guestID(s.SID))
+		if c.accepts(risks.Unprotected, string(s.SID), s.Node) {
+			out.add(1, risks.Unprotected, guestID(s.SID))
 		}
 	}
 }

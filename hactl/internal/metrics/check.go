@@ -213,7 +213,7 @@ func (c *Cluster) checkRunning(list *findings, s snapshot.Service) {
 		list.warn(c.accepts(risks.HealthFails, sid, s.Node), "health check fails", sid)
 	}
 	if c.runsUnprotected(s) {
-		list.warn(c.accepts(risks.Unguarded, sid, s.Node), "not protected by the watchdog", sid)
+		list.warn(c.accepts(risks.Unprotected, sid, s.Node), "not protected by the watchdog", sid)
 	}
 }
 

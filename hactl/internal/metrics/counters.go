@@ -39,8 +39,8 @@ var daemonMetrics = []metric{
 }
 
 var (
-	proofs = []string{string(fence.ByLock), string(fence.BySelfFencing), string(fence.ByDevice), string(fence.ByBoth), string(fence.ByAdministrator), string(fence.ByShutdown), string(fence.ByReturn)}
-	causes = []history.Cause{
+	fencingMethods = []string{string(fence.ByLock), string(fence.BySelfFencing), string(fence.ByDevice), string(fence.ByBoth), string(fence.ByAdministrator), string(fence.ByShutdown), string(fence.ByReturn)}
+	causes         = []history.Cause{
 		history.CauseRecovery, history.CauseCommand, history.CauseBalance, history.CauseStart, history.CauseFailedStart,
 		history.CauseMaintenance, history.CauseReturn, history.CauseRule, history.CauseFailback, history.CauseFault,
 	}
@@ -69,8 +69,8 @@ func collectFences(r *Reading, c *counters.Counts, out *samples) {
 		}
 	}
 	for _, node := range withKeys(nodes, c.Fences) {
-		for _, proof := range withKeys(proofs, c.Fences[node]) {
-			out.add(float64(c.Fences[node][proof]), nodeID(node), word(proof))
+		for _, method := range withKeys(fencingMethods, c.Fences[node]) {
+			out.add(float64(c.Fences[node][method]), nodeID(node), word(method))
 		}
 	}
 }

@@ -123,7 +123,7 @@ func (s *Snapshot) unhealthy() map[ha.SID]Unhealthy {
 			entry := s.Manager.ServiceStatus[sid]
 			// A VM may work although its agent is silent.
 			fails := slices.Contains([]ha.Verdict{ha.VerdictDead, ha.VerdictLimit}, h.Verdict) ||
-				sid.Guestless() && (h.Verdict == ha.VerdictSilent || h.Verdict == ha.VerdictUnproven)
+				sid.Guestless() && (h.Verdict == ha.VerdictSilent || h.Verdict == ha.VerdictUnconfirmed)
 			if fails && s.Online[node] && !s.silent(node) && entry != nil && entry.Node == node && entry.State == ha.Started {
 				all[sid] = Unhealthy{h, node}
 			}

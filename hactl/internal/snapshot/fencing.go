@@ -16,9 +16,9 @@ import (
 	"pveha/internal/store"
 )
 
-// WaitingForProof is shown in place of the state of a service that is not watchdog-protected, and whose
+// AwaitsConfirmation is shown in place of the state of a service that is not watchdog-protected, and whose
 // node is lost.
-const WaitingForProof = "waiting for proof"
+const AwaitsConfirmation = "waiting for proof"
 
 // Unprotected returns the services of a node that are not watchdog-protected, sorted. It returns nil if
 // the master does not track protection.
@@ -73,7 +73,7 @@ func (s *Snapshot) WaitStep(node string) string {
 		return fmt.Sprintf("confirmed off by %q, %s", c.By, s.Time(c.Time))
 	}
 	if sids := s.WaitingByNode()[node]; sids != nil {
-		return fmt.Sprintf("%s: %s may still run there; switch the node off, then run '%s'", WaitingForProof, whatif.SomeOf(sids), ha.ConfirmCommand(node))
+		return fmt.Sprintf("%s: %s may still run there; switch the node off, then run '%s'", AwaitsConfirmation, whatif.SomeOf(sids), ha.ConfirmCommand(node))
 	}
 	return ""
 }

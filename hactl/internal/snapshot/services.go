@@ -70,9 +70,9 @@ func (s *Snapshot) Service(sid ha.SID) Service {
 	if s.IsDisarmed() && s.Manager.Disarm.Mode == ha.DisarmIgnore {
 		line.State = "ignore"
 	}
-	line.Waits = s.Manager.WaitsForProof(sid)
+	line.Waits = s.Manager.AwaitsConfirmation(sid)
 	if line.Waits {
-		line.State = WaitingForProof
+		line.State = AwaitsConfirmation
 	}
 	return line
 }

@@ -83,12 +83,12 @@ func takeBackground(getenv func(string) string) *inherited {
 // becomeDaemon runs the daemon in the background process.
 func (c *command) becomeDaemon(files *inherited) int {
 	defer files.lock.Close()
-	told := false
+	reported := false
 	ready := func(err error) {
-		if told {
+		if reported {
 			return
 		}
-		told = true
+		reported = true
 		text := started
 		if err != nil {
 			text = err.Error()

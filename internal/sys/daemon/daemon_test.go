@@ -171,11 +171,11 @@ func TestSystemdIsToldHowTheDaemonFares(t *testing.T) {
 	require.Equal(t, fmt.Sprintf("%d\n", cmd.Process.Pid), l.read(filepath.Join(l.dir, "pid")), "it stays the process that was started")
 
 	require.NoError(t, cmd.Process.Signal(unix.SIGHUP))
-	var told []string
-	for len(told) == 0 || told[len(told)-1] != "READY=1" {
-		told = append(told, next())
+	var reported []string
+	for len(reported) == 0 || reported[len(reported)-1] != "READY=1" {
+		reported = append(reported, next())
 	}
-	require.Equal(t, "RELOADING=1", told[len(told)-2])
+	require.Equal(t, "RELOADING=1", reported[len(reported)-2])
 	require.Contains(t, l.log(), "info: received signal HUP\ninfo: reloaded\n")
 
 	require.NoError(t, cmd.Process.Signal(unix.SIGTERM))

@@ -20,10 +20,10 @@ import (
 
 // If this variable is set, the test binary runs as the daemon, in the directory that it
 // names.
-const testFolder = "PVE_HA_TEST_FOLDER"
+const testDir = "PVE_HA_TEST_FOLDER"
 
 func TestMain(m *testing.M) {
-	if dir := os.Getenv(testFolder); dir != "" {
+	if dir := os.Getenv(testDir); dir != "" {
 		os.Exit(testProgram(dir).Main(testMachine(), os.Args[1:]))
 	}
 	os.Exit(m.Run())
@@ -171,7 +171,7 @@ func newLab(t *testing.T, behaviour string) *lab {
 
 func (l *lab) command(env []string, args ...string) *exec.Cmd {
 	cmd := exec.Command(os.Args[0], args...)
-	cmd.Env = append(append(os.Environ(), testFolder+"="+l.dir), env...)
+	cmd.Env = append(append(os.Environ(), testDir+"="+l.dir), env...)
 	return cmd
 }
 

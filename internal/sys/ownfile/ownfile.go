@@ -63,8 +63,8 @@ func Clear(name string) {
 
 // WriteSynced replaces a file. Once it returns, the new content survives a reset.
 func WriteSynced(path string, data []byte) error {
-	folder := filepath.Dir(path)
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	parent := filepath.Dir(path)
+	if err := os.MkdirAll(parent, 0o755); err != nil {
 		return err
 	}
 	tmp := path + ".tmp"
@@ -82,7 +82,7 @@ func WriteSynced(path string, data []byte) error {
 	if err := os.Rename(tmp, path); err != nil {
 		return err
 	}
-	dir, err := os.Open(folder)
+	dir, err := os.Open(parent)
 	if err != nil {
 		return err
 	}

@@ -49,13 +49,13 @@ func TestOrdersThatActAreAnnounced(t *testing.T) {
 		"start without a worker":          {state: ha.Started, guests: dead, err: failed, want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			told := false
-			a := announced{workers{err: c.err}, c.guests, func() { told = true }, map[ha.SID]bool{}}
+			reported := false
+			a := announced{workers{err: c.err}, c.guests, func() { reported = true }, map[ha.SID]bool{}}
 			require.Equal(t, c.err, a.Start(action.Command{SID: "vm:100", State: c.state}, nil))
-			require.True(t, told, "it is the first")
-			told = false
+			require.True(t, reported, "it is the first")
+			reported = false
 			require.Equal(t, c.err, a.Start(action.Command{SID: "vm:100", State: c.state}, nil))
-			require.Equal(t, c.want, told)
+			require.Equal(t, c.want, reported)
 		})
 	}
 }

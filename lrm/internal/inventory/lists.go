@@ -68,7 +68,7 @@ func (all *listings) of(sid ha.SID) []action.Listing {
 	return found
 }
 
-// collectListings reads the guest lists and the guest reports of the other nodes. current holds the nodes that have
+// collectListings reads the guest lists and the guest reports the other nodes. current holds the nodes that have
 // answered the latest barrier.
 func (inv *Inventory) collectListings(current map[string]bool) (*listings, error) {
 	nodes, err := inv.env.Online()

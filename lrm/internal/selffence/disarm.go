@@ -173,7 +173,7 @@ func needsWatchdog(status *ha.ManagerStatus, sid ha.SID, node string) bool {
 	switch s := status.ServiceStatus[sid]; {
 	case s == nil:
 		return false
-	case s.Node == node && status.Guarded(sid):
+	case s.Node == node && status.IsProtected(sid):
 		return true
 	default:
 		return status.Disarm == nil && (s.Node == node || s.Target == node) && s.State.Active()

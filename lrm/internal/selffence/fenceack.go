@@ -19,12 +19,12 @@ func (p *Lock) AcknowledgeFence(vacant bool) ha.FenceAck {
 		if !vacant {
 			return ha.FenceAck{}
 		}
-		return ha.FenceAck{Order: uid}
+		return ha.FenceAck{Command: uid}
 	}
 	// The remaining time is not counted down, because each change would cause another status write.
-	if resetBy := p.lease.ResetBy(); uid != p.fenceAck.Order || resetBy != p.resetBy {
+	if resetBy := p.lease.ResetBy(); uid != p.fenceAck.Command || resetBy != p.resetBy {
 		p.resetBy = resetBy
-		p.fenceAck = ha.FenceAck{Order: uid, ResetIn: max(resetBy-p.env.Monotonic(), 1)}
+		p.fenceAck = ha.FenceAck{Command: uid, ResetIn: max(resetBy-p.env.Monotonic(), 1)}
 	}
 	return p.fenceAck
 }

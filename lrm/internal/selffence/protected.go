@@ -14,7 +14,7 @@ func (p *Lock) SelfFenceTimeouts() ha.Timeouts {
 	if !p.HoldsLock() || p.shutdown.Mode() != ha.ModeActive && p.shutdown.Mode() != ha.ModeMaintenance {
 		return ha.Timeouts{}
 	}
-	return p.lease.Promise()
+	return p.lease.PublishedTimeouts()
 }
 
 // ProtectedCommands returns the sorted UIDs of the commands whose guest is either stopped or protected by the

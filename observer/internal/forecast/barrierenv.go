@@ -74,7 +74,7 @@ func (e *barrierEnv) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 		return e.own, nil
 	}
 	perl := e.sample.lrm(node)
-	status := ourStatus(perl, e.sample.Policy)
+	status := nativeStatus(perl, e.sample.Policy)
 	status.WatchdogClosed = !keptLock(perl)
 	isRunning := !hasEnded(perl) && e.sample.Wall-perl.Timestamp <= recentStatus
 	if e.sample.online(node) && (isRunning || e.sample.Status.NodeStatus[node] == ha.NodeFence) {

@@ -188,8 +188,8 @@ func (f *Forecaster) conclude(s *Sample) {
 		case o.absent != nil:
 			result.Interventions = append(result.Interventions, o.intervention(history.AbsentNodes, o.absent, s.At))
 		case o.joinedLate && o.end == moved:
-		case soonest.unproven != "" && o.end == moved:
-			result.Interventions = append(result.Interventions, o.intervention(soonest.unproven, []string{node}, s.At))
+		case soonest.unconfirmed != "" && o.end == moved:
+			result.Interventions = append(result.Interventions, o.intervention(soonest.unconfirmed, []string{node}, s.At))
 		case soonest.done && latest.done:
 			result.Recoveries = append(result.Recoveries, o.recovery(soonest, latest, s.At))
 		default:

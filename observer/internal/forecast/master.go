@@ -28,10 +28,10 @@ type master struct {
 
 // recovery is how far the pve-ha-go daemons have got with an outage.
 type recovery struct {
-	status   *ha.ManagerStatus         // with the services of that node
-	order    string                    // the UID of a service in state fence; "": the node is not being fenced
-	ack      ha.FenceAck               // the reset that its LRM has announced
-	unproven history.InterventionCause // why some of its services wait for an administrator
+	status      *ha.ManagerStatus         // with the services of that node
+	fenceUID    string                    // the UID of a service in state fence; "": the node is not being fenced
+	ack         ha.FenceAck               // the reset that its LRM has announced
+	unconfirmed history.InterventionCause // why some of its services wait for an administrator
 
 	method fence.Method // "": the node is not fenced
 	done   bool         // the guests may start
@@ -59,7 +59,7 @@ func (m *master) step(s *Sample, outages map[string]*outage, allowed permission)
 		if hasMaster && r.method == "" {
 			m.fence(o, r, s, in, allowed.down)
 		}
-		restarts := r.order == "" && o.booted && s.online(o.node)
+		restarts := r.fenceUID == "" && o.booted && s.online(o.node)
 		if (restarts || r.method != "") && allowed.start {
 			r.done = true
 			r.at = s.At
@@ -81,7 +81,7 @@ func (m *master) observe(s *Sample, outages map[string]*outage) *decide.Inputs {
 	}
 	readings := map[string]nodestate.Reading{}
 	for node, o := range outages {
-		readings[node] = nodestate.Reading{Status: ourStatus(o.before, s.Policy), At: s.At, Wall: s.Wall}
+		readings[node] = nodestate.Reading{Status: nativeStatus(o.before, s.Policy), At: s.At, Wall: s.Wall}
 		if keptLock(o.before) {
 			look.Agents[node] = o.before.Timestamp
 		}
@@ -92,19 +92,19 @@ func (m *master) observe(s *Sample, outages map[string]*outage) *decide.Inputs {
 	return in
 }
 
-// ourStatus returns what a pve-ha-go LRM would have written in place of a Perl LRM.
-func ourStatus(perl *ha.LRMStatus, policy ha.ShutdownPolicy) *ha.LRMStatus {
-	ours := &ha.LRMStatus{State: perl.State, Mode: perl.Mode, Timestamp: perl.Timestamp, Promise: ha.PromiseKey(timeouts), Watchdog: timeouts}
-	ours.Guests = noGuests
-	ours.Answer.Report = reportVersion
+// nativeStatus returns what a pve-ha-go LRM would have written in place of a Perl LRM.
+func nativeStatus(perl *ha.LRMStatus, policy ha.ShutdownPolicy) *ha.LRMStatus {
+	native := &ha.LRMStatus{State: perl.State, Mode: perl.Mode, Timestamp: perl.Timestamp, Promise: ha.LegacyTimeoutKey(timeouts), Watchdog: timeouts}
+	native.Guests = noGuests
+	native.Answer.Report = reportVersion
 	switch {
 	case perl.Mode != ha.ModeShutdown:
 	case policy == ha.PolicyFailover: // a reboot has the same mode, and is the slower case
-		ours.Farewell = ha.FarewellReboot
+		native.Farewell = ha.FarewellReboot
 	default:
-		ours.Farewell = ha.FarewellOff
+		native.Farewell = ha.FarewellOff
 	}
-	return ours
+	return native
 }
 
 // keptLock reports whether an LRM has left its lock behind.
@@ -114,7 +114,7 @@ func keptLock(lrm *ha.LRMStatus) bool { return lrm.State != ha.LRMWaitForAgentLo
 func (m *master) hasManagerLock(s *Sample) bool {
 	node, written := s.Status.MasterNode, s.Status.Timestamp
 	if m.lost == nil && !s.online(node) && !hasEnded(s.lrm(node)) && written != m.replaced {
-		m.lost = &ha.ManagerStatus{MasterNode: node, Timestamp: written, Promise: ha.PromiseKey(timeouts), Watchdog: timeouts}
+		m.lost = &ha.ManagerStatus{MasterNode: node, Timestamp: written, Promise: ha.LegacyTimeoutKey(timeouts), Watchdog: timeouts}
 	}
 	if m.lost == nil {
 		return true
@@ -140,9 +140,9 @@ func (m *master) track(o *outage, s *Sample, view *nodestate.View) *recovery {
 	maps.DeleteFunc(r.status.ServiceStatus, func(sid ha.SID, _ *ha.ServiceStatus) bool { return o.services[sid] == nil })
 	for sid, entry := range o.services {
 		if r.status.ServiceStatus[sid] == nil {
-			ours := entry.Clone()
-			ours.Running = true // the Perl master takes two rounds to learn what the pve-ha-go LRM reports before it acts
-			r.status.ServiceStatus[sid] = ours
+			native := entry.Clone()
+			native.Running = true // the Perl master takes two rounds to learn what the pve-ha-go LRM reports before it acts
+			r.status.ServiceStatus[sid] = native
 		}
 	}
 	if isNew {
@@ -155,12 +155,12 @@ func (m *master) track(o *outage, s *Sample, view *nodestate.View) *recovery {
 
 // fence runs the fencing state machine for a node. Every action succeeds, except taking a lock that has not expired.
 func (m *master) fence(o *outage, r *recovery, s *Sample, in *decide.Inputs, down map[string]bool) {
-	request := fence.Request{Node: o.node, Goal: fence.GoalAgentLock, Began: r.order == ""}
+	request := fence.Request{Node: o.node, Goal: fence.GoalAgentLock, Began: r.fenceUID == ""}
 	cluster := fence.Cluster{Status: r.status, Nodes: in.Nodes, Services: in.Services, Down: down}
 	if request.Began && !s.online(o.node) && m.term.CheckLost(cluster, o.node, s.At) {
 		r.markForFencing(o, in)
 	}
-	if r.order == "" {
+	if r.fenceUID == "" {
 		return
 	}
 	if lrm := in.Nodes.LRMs[o.node]; lrm != nil && s.online(o.node) {
@@ -181,11 +181,11 @@ func (r *recovery) markForFencing(o *outage, in *decide.Inputs) {
 		case o.before.Mode == ha.ModeRestart && o.end != moved:
 		case fence.LockSuffices(entry, in.SplitBrainRisk):
 			entry.State = ha.Fence
-			r.order = entry.UID
+			r.fenceUID = entry.UID
 		case in.SplitBrainRisk != "":
-			r.unproven = history.TwoQuorums
+			r.unconfirmed = history.TwoQuorums
 		default:
-			r.unproven = history.Unguarded
+			r.unconfirmed = history.Unprotected
 		}
 	}
 }
@@ -194,10 +194,10 @@ func (r *recovery) markForFencing(o *outage, in *decide.Inputs) {
 // booted, and otherwise its watchdog is running out.
 func (m *master) acknowledge(o *outage, r *recovery, s *Sample) ha.FenceAck {
 	if o.booted && s.At >= o.bootedAt+m.resetDelay {
-		return ha.FenceAck{Order: r.order}
+		return ha.FenceAck{Command: r.fenceUID}
 	}
-	if r.ack.Order == "" {
-		r.ack = ha.FenceAck{Order: r.order, ResetIn: max(1, o.written+timeouts.Promise()-s.At)}
+	if r.ack.Command == "" {
+		r.ack = ha.FenceAck{Command: r.fenceUID, ResetIn: max(1, o.written+timeouts.SelfFenceTimeout()-s.At)}
 	}
 	return r.ack
 }

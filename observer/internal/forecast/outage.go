@@ -122,7 +122,7 @@ func (o *outage) finish(end ending, sids []ha.SID, s *Sample) {
 func (o *outage) recovery(soonest, latest *recovery, now ha.Epoch) history.Recovery {
 	return history.Recovery{
 		Node: o.node, SIDs: o.sids, Perl: o.ended - o.began, Restarted: o.end == restarted, SinceQuorum: o.sinceQuorum,
-		Ours: soonest.at - o.began, OursAtMost: max(soonest.at, latest.at) - o.began, Proof: string(soonest.method),
+		Native: soonest.at - o.began, NativeAtMost: max(soonest.at, latest.at) - o.began, Method: string(soonest.method),
 		Ago: now - o.ended,
 	}
 }

@@ -58,7 +58,7 @@ func main() {
 // Commands for the maintainer scripts. configure activates the stack that the
 // administrator chose last, with the programs that are installed now. retire activates
 // the Perl stack, without recording this as a choice of the administrator. compare
-// reports whether an upgrade of the Perl package has added something that ours does not
+// reports whether an upgrade of the Perl package has added something that pve-ha-go does not
 // support.
 const (
 	verbStatus    = "status"

@@ -20,7 +20,7 @@ type DialConfig struct {
 	// Name is the name of the server's socket in the abstract namespace. Each network
 	// namespace has its own.
 	Name string
-	// ShmDir is the folder of the server's files; empty: DefaultShmDir.
+	// ShmDir is the directory of the server's files; empty: DefaultShmDir.
 	ShmDir string
 	// MaxMessage is the size of the largest message in bytes; 0: DefaultMaxMessage.
 	MaxMessage int
@@ -35,7 +35,7 @@ type Conn struct {
 	shmDir   string
 	socket   clientSocket
 	server   Peer
-	folder   string
+	dir      string
 	request  *ring
 	response *ring
 	largest  int // request, header included
@@ -119,8 +119,8 @@ func (c *Conn) connect(ctx context.Context, config DialConfig) error {
 // openRings maps the rings of requests and responses. The third ring is for events of the
 // server, which this client does not read.
 func (c *Conn) openRings(w welcome) error {
-	if folder := filepath.Dir(w.names[0]); strings.HasPrefix(filepath.Base(folder), "qb-") {
-		c.folder = folder
+	if dir := filepath.Dir(w.names[0]); strings.HasPrefix(filepath.Base(dir), "qb-") {
+		c.dir = dir
 	}
 	c.largest = int(w.maxMessage)
 	var err error
@@ -149,7 +149,7 @@ func (c *Conn) Call(ctx context.Context, id int32, payload ...[]byte) (Response,
 		return Response{}, fmt.Errorf("request %d to %s: %w", id, c.name, explain(err))
 	}
 	var response Response
-	err = guard(func() error {
+	err = catchFault(func() error {
 		err := c.send(ctx, id, payload)
 		if err == nil {
 			response, err = c.receive(ctx, id)
@@ -266,13 +266,13 @@ func (c *Conn) abandon() error {
 	errs := []error{c.socket.close()}
 	for _, r := range []*ring{c.request, c.response} {
 		if r != nil {
-			_ = guard(func() error { r.leave(); return nil })
+			_ = catchFault(func() error { r.leave(); return nil })
 			errs = append(errs, r.unmap())
 		}
 	}
 	switch {
-	case c.folder != "":
-		removeFolder(c.folder, c.name)
+	case c.dir != "":
+		removeDir(c.dir, c.name)
 	case c.server.PID > 0 && died(c.server.PID, deathGrace):
 		removeOrphans(c.shmDir, int(c.server.PID), c.name)
 	}

@@ -35,7 +35,7 @@ func scribbler(t testing.TB, scribble func(c *session)) string {
 			c := &session{server: server, socket: socket}
 			if c.greet() == nil {
 				_, _ = socket.Read(make([]byte, 1))
-				_ = guard(func() error { scribble(c); return nil })
+				_ = catchFault(func() error { scribble(c); return nil })
 				_, _ = socket.Read(make([]byte, 1)) // until the client has gone
 			}
 			c.close()
@@ -85,11 +85,11 @@ func TestClientDistrustsTheMemoryItShares(t *testing.T) {
 			_ = c.response.write(proper(echo))
 		},
 		"the answers cut off": func(c *session) {
-			require.NoError(t, os.Truncate(filepath.Join(c.folder, "qb-response-"+c.server.config.Name+dataSuffix), 0))
+			require.NoError(t, os.Truncate(filepath.Join(c.dir, "qb-response-"+c.server.config.Name+dataSuffix), 0))
 			_ = c.response.messages.post()
 		},
 		"the header cut off": func(c *session) {
-			require.NoError(t, os.Truncate(filepath.Join(c.folder, "qb-response-"+c.server.config.Name+headSuffix), 0))
+			require.NoError(t, os.Truncate(filepath.Join(c.dir, "qb-response-"+c.server.config.Name+headSuffix), 0))
 			_ = unix.Shutdown(socketOf(c), unix.SHUT_RDWR) // which wakes the client up
 		},
 	} {
@@ -186,10 +186,10 @@ func TestClientDistrustsTheFilesItIsGiven(t *testing.T) {
 }
 
 func TestClientDistrustsTheWelcome(t *testing.T) {
-	folder := DefaultShmDir + "/qb-1-2-3-x/"
+	dir := DefaultShmDir + "/qb-1-2-3-x/"
 	good := welcome{
 		transport: shmTransport, maxMessage: 20000, number: 7,
-		names: [3]string{folder + "a", folder + "b", folder + "c"},
+		names: [3]string{dir + "a", dir + "b", dir + "c"},
 	}
 	require.NoError(t, good.check(DefaultShmDir, 20000))
 	for name, test := range map[string]struct {

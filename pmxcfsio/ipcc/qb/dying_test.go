@@ -53,7 +53,7 @@ func runDyingServer(phase, name string) {
 	asked, _ := parseGreeting(message)
 	answer := welcome{transport: shmTransport, maxMessage: asked}
 	if phase == "folder made" {
-		_, _ = createFolder(DefaultShmDir, os.Getpid(), c.peer, 9)
+		_, _ = createDir(DefaultShmDir, os.Getpid(), c.peer, 9)
 	}
 	die("folder made")
 	if c.createRings(&answer) != nil {

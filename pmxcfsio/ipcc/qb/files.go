@@ -18,10 +18,10 @@ const (
 	dataSuffix = "-data"
 )
 
-// ringName returns the path of a ring in the folder of its connection, without the suffixes
+// ringName returns the path of a ring in the directory of its connection, without the suffixes
 // of its two files.
-func ringName(folder, direction, service string) string {
-	return filepath.Join(folder, "qb-"+direction+"-"+service)
+func ringName(dir, direction, service string) string {
+	return filepath.Join(dir, "qb-"+direction+"-"+service)
 }
 
 // createRing makes the two files of a ring for a client, and maps them.
@@ -42,7 +42,7 @@ func createRing(name string, maxMessage int, client Peer) (*ring, error) {
 
 // mapNew makes a file that belongs to the client, and maps it. It allocates all of its
 // memory, so that a later write cannot fail. After an error the caller removes the whole
-// folder.
+// directory.
 func mapNew(path string, size int, client Peer) ([]byte, error) {
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -85,7 +85,7 @@ func openRing(name string, maxMessage int) (*ring, error) {
 		return nil, err
 	}
 	r := newRing(header, data)
-	if err := guard(r.join); err != nil {
+	if err := catchFault(r.join); err != nil {
 		_ = r.unmap()
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
@@ -123,41 +123,41 @@ func (r *ring) unmap() error {
 	return err
 }
 
-// createFolder makes the folder of a connection. It belongs to the client.
-func createFolder(shmDir string, server int, client Peer, socket int) (string, error) {
-	folder, err := os.MkdirTemp(shmDir, fmt.Sprintf("%s%d-", folderPrefix(server, int(client.PID)), socket))
+// createDir makes the directory of a connection. It belongs to the client.
+func createDir(shmDir string, server int, client Peer, socket int) (string, error) {
+	dir, err := os.MkdirTemp(shmDir, fmt.Sprintf("%s%d-", dirPrefix(server, int(client.PID)), socket))
 	if err != nil {
 		return "", err
 	}
-	chown := func(uid, gid int) error { return os.Lchown(folder, uid, gid) }
+	chown := func(uid, gid int) error { return os.Lchown(dir, uid, gid) }
 	if err := giveTo(chown, client); err != nil {
-		_ = os.Remove(folder)
+		_ = os.Remove(dir)
 		return "", err
 	}
-	if err := os.Chmod(folder, 0o770); err != nil {
-		_ = os.Remove(folder)
+	if err := os.Chmod(dir, 0o770); err != nil {
+		_ = os.Remove(dir)
 		return "", err
 	}
-	return folder, nil
+	return dir, nil
 }
 
-// folderPrefix begins the names of all folders that a server makes for one client.
-func folderPrefix(server, client int) string { return fmt.Sprintf("qb-%d-%d-", server, client) }
+// dirPrefix begins the names of all directories that a server makes for one client.
+func dirPrefix(server, client int) string { return fmt.Sprintf("qb-%d-%d-", server, client) }
 
-// removeFolder removes the folder of a connection. The other end may have removed all or a
+// removeDir removes the directory of a connection. The other end may have removed all or a
 // part of it already. The client can write to it, so symlinks are not followed.
-func removeFolder(folder, service string) {
-	fd, err := unix.Open(folder, unix.O_PATH|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
+func removeDir(dir, service string) {
+	fd, err := unix.Open(dir, unix.O_PATH|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return
 	}
 	defer func() { _ = unix.Close(fd) }()
 	for _, direction := range directions {
 		for _, suffix := range []string{headSuffix, dataSuffix} {
-			_ = unix.Unlinkat(fd, filepath.Base(ringName(folder, direction, service)+suffix), 0)
+			_ = unix.Unlinkat(fd, filepath.Base(ringName(dir, direction, service)+suffix), 0)
 		}
 	}
-	_ = unix.Rmdir(folder)
+	_ = unix.Rmdir(dir)
 }
 
 // removeOrphans removes files that a dead server left from connections with this process.
@@ -167,8 +167,8 @@ func removeOrphans(shmDir string, server int, service string) {
 		return
 	}
 	for _, entry := range entries {
-		if entry.IsDir() && strings.HasPrefix(entry.Name(), folderPrefix(server, os.Getpid())) {
-			removeFolder(filepath.Join(shmDir, entry.Name()), service)
+		if entry.IsDir() && strings.HasPrefix(entry.Name(), dirPrefix(server, os.Getpid())) {
+			removeDir(filepath.Join(shmDir, entry.Name()), service)
 		}
 	}
 }

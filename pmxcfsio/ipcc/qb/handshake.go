@@ -134,7 +134,7 @@ func (w welcome) check(shmDir string, asked int) error {
 }
 
 // shmName returns the path of a ring from its name in the handshake. As in libqb, a name
-// without a slash is a file in the default folder.
+// without a slash is a file in the default directory.
 func shmName(shmDir, name string) string {
 	if strings.Contains(name, "/") {
 		return name

@@ -25,17 +25,17 @@ func TestMain(m *testing.M) {
 		runDyingServer(phase, os.Getenv(dyingServerVariable+"_NAME"))
 	}
 	code := m.Run()
-	if programs.folder != "" {
-		_ = os.RemoveAll(programs.folder)
+	if programs.dir != "" {
+		_ = os.RemoveAll(programs.dir)
 	}
 	os.Exit(code)
 }
 
 // programs are the peers on the real libqb, compiled once.
 var programs struct {
-	once   sync.Once
-	folder string
-	err    error
+	once sync.Once
+	dir  string
+	err  error
 }
 
 var errNoLibqb = errors.New("gcc or libqb-dev is not installed")
@@ -54,12 +54,12 @@ func libqbProgram(t testing.TB, name string) string {
 			programs.err = errNoLibqb
 			return
 		}
-		programs.folder, programs.err = os.MkdirTemp("", "libqb-*")
+		programs.dir, programs.err = os.MkdirTemp("", "libqb-*")
 		for _, program := range []string{"server", "client"} {
 			if programs.err != nil {
 				return
 			}
-			output, err := exec.Command("gcc", "-Wall", "-O1", "-o", filepath.Join(programs.folder, program),
+			output, err := exec.Command("gcc", "-Wall", "-O1", "-o", filepath.Join(programs.dir, program),
 				filepath.Join("testdata", program+".c"), "-lqb").CombinedOutput()
 			if err != nil {
 				programs.err = fmt.Errorf("%w: %s", err, output)
@@ -72,7 +72,7 @@ func libqbProgram(t testing.TB, name string) string {
 	case programs.err != nil:
 		t.Fatal(programs.err)
 	}
-	return filepath.Join(programs.folder, name)
+	return filepath.Join(programs.dir, name)
 }
 
 var nameCount atomic.Int32
@@ -148,8 +148,8 @@ func dial(t testing.TB, name string) *Conn {
 }
 
 // holdings is what this process holds that must be given back: descriptors,
-// mapped rings and folders of rings.
-func holdings(t testing.TB) (descriptors, maps, folders []string) {
+// mapped rings and directories of rings.
+func holdings(t testing.TB) (descriptors, maps, dirs []string) {
 	t.Helper()
 	entries, err := os.ReadDir("/proc/self/fd")
 	require.NoError(t, err)
@@ -169,10 +169,10 @@ func holdings(t testing.TB) (descriptors, maps, folders []string) {
 	require.NoError(t, err)
 	for _, entry := range shared {
 		if strings.HasPrefix(entry.Name(), "qb-") && strings.Contains(entry.Name(), fmt.Sprintf("-%d-", os.Getpid())) {
-			folders = append(folders, entry.Name())
+			dirs = append(dirs, entry.Name())
 		}
 	}
-	return descriptors, maps, folders
+	return descriptors, maps, dirs
 }
 
 // leavesNothing fails the test if it leaves something behind. Call it first, so that its check
@@ -183,13 +183,13 @@ func leavesNothing(t testing.TB) {
 	if _, err := Dial(await.Context(t), DialConfig{Name: newName()}); err == nil {
 		t.Fatal("somebody listens on a new name")
 	}
-	before, mapsBefore, foldersBefore := holdings(t)
+	before, mapsBefore, dirsBefore := holdings(t)
 	require.Empty(t, mapsBefore)
-	require.Empty(t, foldersBefore)
+	require.Empty(t, dirsBefore)
 	t.Cleanup(func() {
-		after, maps, folders := holdings(t)
+		after, maps, dirs := holdings(t)
 		require.Empty(t, maps, "memory maps")
-		require.Empty(t, folders, "folders in shared memory")
+		require.Empty(t, dirs, "folders in shared memory")
 		require.ElementsMatch(t, before, after, "descriptors")
 	})
 }

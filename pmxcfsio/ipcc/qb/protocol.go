@@ -9,7 +9,7 @@ import (
 // another one.
 const DefaultMaxMessage = 8192 * 128
 
-// DefaultShmDir is the folder where libqb keeps the files of its rings.
+// DefaultShmDir is the directory where libqb keeps the files of its rings.
 const DefaultShmDir = "/dev/shm"
 
 // Errors of a connection, for errors.Is. It also finds the errno, if there is one.

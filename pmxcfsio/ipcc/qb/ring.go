@@ -220,9 +220,9 @@ func (r *ring) read() ([]byte, error) {
 	return message, nil
 }
 
-// guard runs code that uses shared memory. If the other end has truncated the file, the
+// catchFault runs code that uses shared memory. If the other end has truncated the file, the
 // page fault becomes an error.
-func guard(touch func() error) (err error) {
+func catchFault(touch func() error) (err error) {
 	old := debug.SetPanicOnFault(true)
 	defer func() {
 		debug.SetPanicOnFault(old)

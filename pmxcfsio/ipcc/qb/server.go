@@ -30,7 +30,7 @@ type Handler interface {
 type ServerConfig struct {
 	// Name is the name of the socket in the abstract namespace.
 	Name string
-	// ShmDir is the folder for the files of the rings; empty: DefaultShmDir.
+	// ShmDir is the directory for the files of the rings; empty: DefaultShmDir.
 	ShmDir string
 	// MaxMessage is the largest size of messages in bytes that a client may ask for; 0: 64
 	// MiB.

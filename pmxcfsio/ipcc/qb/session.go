@@ -18,7 +18,7 @@ type session struct {
 	server   *Server
 	socket   *net.UnixConn
 	peer     Peer
-	folder   string
+	dir      string
 	request  *ring
 	response *ring
 	event    *ring
@@ -124,14 +124,14 @@ func (c *session) createRings(answer *welcome) error {
 	err = control(socket, func(fd int) error {
 		answer.number = uint64(fd)
 		var err error
-		c.folder, err = createFolder(c.server.config.ShmDir, os.Getpid(), c.peer, fd)
+		c.dir, err = createDir(c.server.config.ShmDir, os.Getpid(), c.peer, fd)
 		return err
 	})
 	if err != nil {
 		return err
 	}
 	for i, r := range []**ring{&c.request, &c.response, &c.event} {
-		answer.names[i] = ringName(c.folder, directions[i], c.server.config.Name)
+		answer.names[i] = ringName(c.dir, directions[i], c.server.config.Name)
 		if len(answer.names[i])+len(headSuffix) >= pathSize {
 			return unix.ENAMETOOLONG
 		}
@@ -161,7 +161,7 @@ func (c *session) listen() {
 func (c *session) answerAll(ctx context.Context) error {
 	for {
 		var message []byte
-		err := guard(func() error {
+		err := catchFault(func() error {
 			var err error
 			if c.request.messages.tryWait() {
 				message, err = c.request.read()
@@ -198,7 +198,7 @@ func (c *session) answer(ctx context.Context, message []byte) error {
 func (c *session) respond(id int32, response Response) error {
 	var header [responseHeaderSize]byte
 	putResponseHeader(header[:0], id, responseHeaderSize+len(response.Data), response.Error)
-	return guard(func() error { return c.response.write(header[:], response.Data) })
+	return catchFault(func() error { return c.response.write(header[:], response.Data) })
 }
 
 // close releases everything that the connection uses.
@@ -206,11 +206,11 @@ func (c *session) close() {
 	_ = c.socket.Close()
 	for _, r := range []*ring{c.request, c.response, c.event} {
 		if r != nil {
-			_ = guard(func() error { r.leave(); return nil })
+			_ = catchFault(func() error { r.leave(); return nil })
 			_ = r.unmap()
 		}
 	}
-	if c.folder != "" {
-		removeFolder(c.folder, c.server.config.Name)
+	if c.dir != "" {
+		removeDir(c.dir, c.server.config.Name)
 	}
 }

@@ -27,9 +27,9 @@ var name = "pve-ha-simulator"
 
 const usage = `usage: %s [--history FILE] [--listen ADDRESS] [--no-browser] [DIR]
 
-Shows a simulated cluster in the browser. DIR is a scenario, a working folder of
-the original's simulator, or the folder of an earlier session; it is made when it
-is not there, and everything that happens is kept in it. Without it a new folder
+Shows a simulated cluster in the browser. DIR is a scenario, a working directory of
+the original's simulator, or the directory of an earlier session; it is made when it
+is not there, and everything that happens is kept in it. Without it a new directory
 is made for a fresh cluster of three nodes and six guests.
 
   --history FILE     show what happened in a real cluster, from a file of
@@ -96,31 +96,31 @@ func parse(args []string) (options, error) {
 	})
 	quiet := flags.Bool("no-browser", false, "")
 	// Options may also follow the directory.
-	var folders []string
+	var dirs []string
 	for len(args) > 0 {
 		if err := flags.Parse(args); err != nil {
 			return options{}, err
 		}
 		args = flags.Args()
 		if len(args) > 0 {
-			folders, args = append(folders, args[0]), args[1:]
+			dirs, args = append(dirs, args[0]), args[1:]
 		}
 	}
-	if len(folders) > 1 {
-		return options{}, fmt.Errorf("one folder holds the session, not %d", len(folders))
+	if len(dirs) > 1 {
+		return options{}, fmt.Errorf("one directory holds the session, not %d", len(dirs))
 	}
 	if _, _, err := net.SplitHostPort(*listen); err != nil {
 		return options{}, fmt.Errorf("--listen wants HOST:PORT: %w", err)
 	}
 	opts := options{listen: *listen, history: history, browser: !*quiet}
-	if len(folders) == 1 {
-		opts.dir = folders[0]
+	if len(dirs) == 1 {
+		opts.dir = dirs[0]
 	}
 	return opts, nil
 }
 
 // directory returns the directory of the session, and creates it if necessary.
-func folder(opts options) (string, error) {
+func clusterDir(opts options) (string, error) {
 	if opts.dir != "" {
 		return opts.dir, os.MkdirAll(opts.dir, 0o755)
 	}
@@ -128,7 +128,7 @@ func folder(opts options) (string, error) {
 	if parent == "" {
 		home, err := os.UserHomeDir()
 		if err != nil {
-			return "", fmt.Errorf("no place for a new session: %w; name a folder", err)
+			return "", fmt.Errorf("no place for a new session: %w; name a directory", err)
 		}
 		parent = filepath.Join(home, ".local", "state")
 	}
@@ -143,7 +143,7 @@ func open(opts options) (session *playground.Session, dir string, err error) {
 			return nil, "", err
 		}
 	}
-	if dir, err = folder(opts); err != nil {
+	if dir, err = clusterDir(opts); err != nil {
 		return nil, "", err
 	}
 	if session, err = playground.Open(dir); err == nil && record != nil {

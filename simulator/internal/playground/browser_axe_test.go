@@ -12,7 +12,7 @@ import (
 )
 
 // axe returns what axe-core finds with the page as it is, with all its rules that are not experimental.
-func (p *person) axe() []string {
+func (p *user) axe() []string {
 	p.t.Helper()
 	if !value[bool](p, `'axe' in window`) {
 		script, err := os.ReadFile(os.Getenv("PVEHA_AXE"))
@@ -24,12 +24,12 @@ func (p *person) axe() []string {
 }
 
 // show closes all dialogs and clicks an element.
-func (p *person) show(selector string) {
+func (p *user) show(selector string) {
 	p.t.Helper()
 	value[bool](p, fmt.Sprintf(`(document.querySelectorAll('dialog[open]').forEach(d => d.close()), document.querySelector(%q).click(), true)`, selector))
 }
 
-func (p *person) scrubTo(frame int) {
+func (p *user) scrubTo(frame int) {
 	p.t.Helper()
 	value[bool](p, fmt.Sprintf(`{ const s = document.querySelector('#scrub'); s.value = %d; s.dispatchEvent(new Event('input')) }`, frame))
 }

@@ -19,7 +19,7 @@ import (
 
 // visitLarge opens the page of a cluster with 20 nodes and 1,000 guests, which all have
 // been started.
-func visitLarge(t testing.TB) (*served, *person) {
+func visitLarge(t testing.TB) (*served, *user) {
 	t.Helper()
 	browser := newBrowser(t)
 	s := serve(t, t.TempDir())
@@ -94,7 +94,7 @@ func used(t testing.TB) time.Duration {
 
 // delay changes some guests and measures how long it takes until the change is visible
 // in the page, in real time. The page marks its body after every update.
-func (p *person) delay(s *served, sids []ha.SID, turn int) time.Duration {
+func (p *user) delay(s *served, sids []ha.SID, turn int) time.Duration {
 	p.t.Helper()
 	state := []string{"stopped", "started"}[turn%2]
 	commands := []string{}

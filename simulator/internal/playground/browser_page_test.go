@@ -15,13 +15,13 @@ import (
 )
 
 // focused describes the element that has the focus.
-func (p *person) focused() string {
+func (p *user) focused() string {
 	p.t.Helper()
 	return value[string](p, `(e => e.getAttribute('aria-label') || e.id || e.textContent.trim())(document.activeElement)`)
 }
 
 // tabTo presses Tab until the given element has the focus.
-func (p *person) tabTo(want string) {
+func (p *user) tabTo(want string) {
 	p.t.Helper()
 	for range 120 {
 		p.keys(kb.Tab)
@@ -205,7 +205,7 @@ const barScript = `(async () => {
 	return bad;
 })()`
 
-func (p *person) scheme(name string) {
+func (p *user) scheme(name string) {
 	p.t.Helper()
 	p.run(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 		_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{

@@ -20,13 +20,13 @@ import (
 )
 
 // speed sets the speed of the simulation on the page.
-func (p *person) speed(times string) {
+func (p *user) speed(times string) {
 	p.t.Helper()
 	p.choose("#speed", times)
 }
 
 // choose selects an option of a list.
-func (p *person) choose(selector, option string) {
+func (p *user) choose(selector, option string) {
 	p.t.Helper()
 	p.waitFor(fmt.Sprintf(`document.querySelector(%q) !== null`, selector))
 	value[bool](p, fmt.Sprintf(`(list => { list.value = %q; return list.dispatchEvent(new Event('change')); })(document.querySelector(%q))`, option, selector))
@@ -116,7 +116,7 @@ func TestPersonPlays(t *testing.T) {
 }
 
 // addRule saves a rule with the page's form.
-func (p *person) addRule(name, kind string, guests ...string) {
+func (p *user) addRule(name, kind string, guests ...string) {
 	p.t.Helper()
 	p.openRule(name, kind, guests...)
 	p.waitFor(`document.querySelector('#preview').innerText.includes('Nothing speaks against it')`)
@@ -124,7 +124,7 @@ func (p *person) addRule(name, kind string, guests ...string) {
 	p.waitFor(`!document.querySelector('#form').open`)
 }
 
-func (p *person) openRule(name, kind string, guests ...string) {
+func (p *user) openRule(name, kind string, guests ...string) {
 	p.t.Helper()
 	p.click("#tab-rules")
 	p.click("#addrule")
@@ -259,7 +259,7 @@ func TestPersonMakesAPowerBoardLie(t *testing.T) {
 
 func TestThePageNamesASessionOfAnEarlierRelease(t *testing.T) {
 	browser := newBrowser(t)
-	released.Folders(t, "simulator/decided-otherwise", func(t *testing.T, dir string) {
+	released.Dirs(t, "simulator/decided-otherwise", func(t *testing.T, dir string) {
 		s := serve(t, dir)
 		p := browser.visit(t, s.address, 1280, 720)
 		p.waitFor(`document.body.innerText.includes('begun with an earlier release')`)

@@ -4,7 +4,7 @@ package playground
 
 import "testing"
 
-// A guest becomes a service again on a node that is off. It waits until the person confirms that.
+// A guest becomes a service again on a node that is off. It waits until the administrator confirms that.
 func TestPersonConfirmsADeath(t *testing.T) {
 	browser := newBrowser(t)
 	p := browser.visit(t, serve(t, t.TempDir()).address, 1280, 720)

@@ -15,15 +15,15 @@ import (
 )
 
 // visitRecord opens the page of a record.
-func visitRecord(t *testing.T, path string) (*served, *person) {
+func visitRecord(t *testing.T, path string) (*served, *user) {
 	t.Helper()
 	browser := newBrowser(t)
 	s := serve(t, t.TempDir(), openRecord(t, path))
 	return s, browser.visit(t, s.address, 1280, 720)
 }
 
-// read clicks the first line of the story that has a text.
-func (p *person) read(text string) {
+// read clicks the first line of the log that has a text.
+func (p *user) read(text string) {
 	p.t.Helper()
 	value[bool](p, fmt.Sprintf(`([...document.querySelectorAll('#log button')].find(b => b.textContent.includes(%q)).click(), true)`, text))
 	value[bool](p, `new Promise(done => requestAnimationFrame(() => done(true)))`)

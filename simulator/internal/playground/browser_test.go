@@ -99,24 +99,24 @@ func serve(t testing.TB, dir string, record ...*Record) *served {
 	return &served{s, dir, "http://" + listener.Addr().String() + pages.Path()}
 }
 
-// person simulates a user of a page.
-type person struct {
+// user simulates a user of a page.
+type user struct {
 	t   testing.TB
 	tab context.Context
 }
 
 // step returns a context for a single action or check.
-func (p *person) step() (context.Context, context.CancelFunc) {
+func (p *user) step() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(p.tab, await.Limit)
 }
 
 // visit opens a page in a window of the given size.
-func (b *browser) visit(t testing.TB, address string, width, height int64) *person {
+func (b *browser) visit(t testing.TB, address string, width, height int64) *user {
 	t.Helper()
 	tab, cancel := chromedp.NewContext(b.ctx)
 	t.Cleanup(cancel)
 	require.NoError(t, chromedp.Do(tab)) // the tab lives as long as the context of its first use
-	p := &person{t, tab}
+	p := &user{t, tab}
 	p.watchConsole()
 	p.run(chromedp.EmulateViewport(width, height), chromedp.Navigate(address))
 	p.waitFor(`document.querySelectorAll('.card').length > 0`)
@@ -125,7 +125,7 @@ func (b *browser) visit(t testing.TB, address string, width, height int64) *pers
 
 // watchConsole fails the test if the browser or the script prints anything to the
 // console.
-func (p *person) watchConsole() {
+func (p *user) watchConsole() {
 	require.NoError(p.t, chromedp.Listen(p.tab, func(ev any) {
 		switch e := ev.(type) {
 		case *runtime.EventExceptionThrown:
@@ -141,7 +141,7 @@ func (p *person) watchConsole() {
 	}))
 }
 
-func (p *person) run(actions ...chromedp.Action[chromedp.Void]) {
+func (p *user) run(actions ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
 	ctx, cancel := p.step()
 	defer cancel()
@@ -149,7 +149,7 @@ func (p *person) run(actions ...chromedp.Action[chromedp.Void]) {
 }
 
 // value evaluates an expression in the page.
-func value[T any](p *person, expression string) T {
+func value[T any](p *user, expression string) T {
 	p.t.Helper()
 	ctx, cancel := p.step()
 	defer cancel()
@@ -160,7 +160,7 @@ func value[T any](p *person, expression string) T {
 
 // waitFor waits until an expression is true in the page. If something is true only for
 // a short simulated time, a busy browser may miss it: use stepUntil for that.
-func (p *person) waitFor(expression string) {
+func (p *user) waitFor(expression string) {
 	p.t.Helper()
 	_, err := chromedp.Run(p.tab, chromedp.Poll[bool](expression, chromedp.WithPollingTimeout(await.Limit)))
 	if err != nil {
@@ -170,7 +170,7 @@ func (p *person) waitFor(expression string) {
 }
 
 // awaitPage is waitFor while the browser goes to another page.
-func (p *person) awaitPage(expression string) {
+func (p *user) awaitPage(expression string) {
 	p.t.Helper()
 	await.True(p.t, expression, func() bool {
 		ctx, cancel := p.step()
@@ -181,7 +181,7 @@ func (p *person) awaitPage(expression string) {
 }
 
 // picture saves a screenshot of the window.
-func (p *person) picture(name string) string {
+func (p *user) picture(name string) string {
 	p.t.Helper()
 	ctx, cancel := p.step()
 	defer cancel()
@@ -193,10 +193,10 @@ func (p *person) picture(name string) string {
 	return path
 }
 
-func (p *person) click(selector string) { p.t.Helper(); p.run(chromedp.Click(chromedp.CSS(selector))) }
+func (p *user) click(selector string) { p.t.Helper(); p.run(chromedp.Click(chromedp.CSS(selector))) }
 
 // keys presses keys one after the other.
-func (p *person) keys(keys ...string) {
+func (p *user) keys(keys ...string) {
 	p.t.Helper()
 	for _, k := range keys {
 		p.run(chromedp.KeyEvent(k))
@@ -204,7 +204,7 @@ func (p *person) keys(keys ...string) {
 }
 
 // pause pauses the simulation, if it is running.
-func (p *person) pause() {
+func (p *user) pause() {
 	p.t.Helper()
 	value[bool](p, `(b => (b.innerText.trim() === 'Pause' && b.click(), true))(document.querySelector('#pause'))`)
 	p.waitFor(`document.querySelector('#pause').innerText.trim() === 'Go on'`)
@@ -212,7 +212,7 @@ func (p *person) pause() {
 
 // stepUntil runs the simulation round by round until an expression is true. It waits
 // until the page has shown each round.
-func (p *person) stepUntil(expression string) {
+func (p *user) stepUntil(expression string) {
 	p.t.Helper()
 	const most = 100 // rounds; a failover takes 20
 	for range most {
@@ -232,12 +232,12 @@ func button(in, label string) string {
 }
 
 // press clicks the button with the given label.
-func (p *person) press(in, label string) {
+func (p *user) press(in, label string) {
 	p.t.Helper()
 	value[bool](p, "("+button(in, label)+".click(), true)")
 }
 
-func (p *person) text(selector string) string {
+func (p *user) text(selector string) string {
 	p.t.Helper()
 	return strings.TrimSpace(value[string](p, fmt.Sprintf(`document.querySelector(%q).innerText`, selector)))
 }

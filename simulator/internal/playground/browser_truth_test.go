@@ -22,7 +22,7 @@ func reads(text string) string {
 }
 
 // caughtUp waits until the page shows the last round of a paused session.
-func (p *person) caughtUp(s *served) {
+func (p *user) caughtUp(s *served) {
 	p.t.Helper()
 	p.waitFor(fmt.Sprintf(`document.body.dataset.round === '%d'`, s.play.rounds))
 }
@@ -133,7 +133,7 @@ func TestNodesTimelineAndGuestsFit(t *testing.T) {
 }
 
 // heap returns the bytes that the script of the page uses.
-func (p *person) heap() (used float64) {
+func (p *user) heap() (used float64) {
 	p.t.Helper()
 	p.run(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 		if _, err := chromedp.Call(ctx, heapprofiler.CollectGarbage, struct{}{}); err != nil {

@@ -182,11 +182,11 @@ func (im *importer) members(data []byte) error {
 }
 
 // guest records the node and the size of a guest.
-func (im *importer) guest(folder, id, node string, data []byte) {
-	kind := map[string]string{"qemu-server": "vm", "lxc": "ct"}[folder]
+func (im *importer) guest(dir, id, node string, data []byte) {
+	kind := map[string]string{"qemu-server": "vm", "lxc": "ct"}[dir]
 	sid, err := ha.ParseSID(kind + ":" + id)
 	if kind == "" || err != nil {
-		im.note("%s/%s.conf on %s is not the configuration of a guest", folder, id, node)
+		im.note("%s/%s.conf on %s is not the configuration of a guest", dir, id, node)
 		return
 	}
 	im.nodes[node] = true

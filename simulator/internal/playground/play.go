@@ -236,8 +236,8 @@ func (p *play) recording(now ha.Epoch) (Files, error) {
 	if err := again.Run(); err != nil {
 		return nil, err
 	}
-	ours := log.Bytes()[:bytes.LastIndexByte(bytes.TrimSuffix(log.Bytes(), []byte("\n")), '\n')+1]
-	if sum := sha256.Sum256(ours); !bytes.Equal(sum[:], p.log.Sum(nil)) {
+	native := log.Bytes()[:bytes.LastIndexByte(bytes.TrimSuffix(log.Bytes(), []byte("\n")), '\n')+1]
+	if sum := sha256.Sum256(native); !bytes.Equal(sum[:], p.log.Sum(nil)) {
 		return nil, errors.New("the recording does not repeat what happened; please report this with the session's directory")
 	}
 	files[fileLog] = log.Bytes()

@@ -161,8 +161,8 @@ func (r *Record) explain(at recorded.Time, sid ha.SID) (*pastExplanation, error)
 		return nil, err
 	}
 	e.Fencing = nil // neither devices nor timeouts are recorded
-	told := slices.DeleteFunc(slices.Clone(r.recording.Lines), func(l timeline.Line) bool { return recorded.At(l.Time) > at || !possible(l) })
-	return &pastExplanation{e, notes, timeline.Why(told, sid)}, nil
+	reported := slices.DeleteFunc(slices.Clone(r.recording.Lines), func(l timeline.Line) bool { return recorded.At(l.Time) > at || !possible(l) })
+	return &pastExplanation{e, notes, timeline.Why(reported, sid)}, nil
 }
 
 // pastEnv is a simulated cluster that has not booted, with the members and the LRMs of a moment.

@@ -25,7 +25,7 @@ func TestReleasedRoutes(t *testing.T) {
 			path, body, _ := strings.Cut(rest, " ")
 			r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
 			r.Header.Set("Content-Type", "application/json")
-			r.AddCookie(&http.Cookie{Name: v.guard.cookie(r), Value: v.guard.token})
+			r.AddCookie(&http.Cookie{Name: v.originCheck.cookie(r), Value: v.originCheck.token})
 			answer := httptest.NewRecorder()
 			v.ServeHTTP(answer, r)
 			require.Equal(t, http.StatusOK, answer.Code, "%s\n%s", line, answer.Body)
@@ -56,7 +56,7 @@ func TestReleasedExports(t *testing.T) {
 
 // In the directory decided-otherwise, today's rounds do not end when those of its release did.
 func TestReleasedFolders(t *testing.T) {
-	released.Folders(t, "simulator/*", func(t *testing.T, dir string) {
+	released.Dirs(t, "simulator/*", func(t *testing.T, dir string) {
 		before := tree(t, dir)
 		stored, err := parseJournal([]byte(before["session/journal"]))
 		require.NoError(t, err)

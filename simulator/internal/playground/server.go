@@ -27,17 +27,17 @@ const (
 
 // Server is the web server of a session: it serves the page and its requests.
 type Server struct {
-	session *Session
-	guard   guard
-	mux     *http.ServeMux
-	done    chan struct{}
+	session     *Session
+	originCheck originCheck
+	mux         *http.ServeMux
+	done        chan struct{}
 }
 
 // NewServer returns the server of a session, with a new token. names are the host names
 // that are accepted in addition to IP addresses and localhost.
 func NewServer(s *Session, names ...string) *Server {
 	v := &Server{
-		session: s, guard: guard{token: rand.Text(), names: names},
+		session: s, originCheck: originCheck{token: rand.Text(), names: names},
 		mux: http.NewServeMux(), done: make(chan struct{}),
 	}
 	files, err := fs.Sub(web, "web")
@@ -66,9 +66,9 @@ func NewServer(s *Session, names ...string) *Server {
 // the session has one.
 func (v *Server) Path() string {
 	if v.session.record != nil {
-		return "/?token=" + v.guard.token + "#history"
+		return "/?token=" + v.originCheck.token + "#history"
 	}
-	return "/?token=" + v.guard.token
+	return "/?token=" + v.originCheck.token
 }
 
 // Close ends the event streams, which would otherwise never end.
@@ -76,7 +76,7 @@ func (v *Server) Close() { close(v.done) }
 
 // ServeHTTP handles a request, if it is allowed.
 func (v *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !v.guard.admit(w, r) {
+	if !v.originCheck.admit(w, r) {
 		return
 	}
 	v.mux.ServeHTTP(w, r)

@@ -38,7 +38,7 @@ func (d *desk) request(method, path, body string, change func(*http.Request)) (i
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("Origin", d.http.URL)
 	r.Header.Set("Sec-Fetch-Site", "same-origin")
-	r.AddCookie(&http.Cookie{Name: d.server.guard.cookie(&http.Request{Host: r.URL.Host}), Value: d.server.guard.token})
+	r.AddCookie(&http.Cookie{Name: d.server.originCheck.cookie(&http.Request{Host: r.URL.Host}), Value: d.server.originCheck.token})
 	if change != nil {
 		change(r)
 	}
@@ -82,7 +82,7 @@ func TestOnlyThePageMayCome(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	g := guard{names: []string{"simulator.example.org"}}
+	g := originCheck{names: []string{"simulator.example.org"}}
 	for _, host := range []string{
 		"127.0.0.1:80", "[::1]:8080", "localhost", "LOCALHOST:1", "192.0.2.7:99", "simulator.example.org:8", "localhost.:8",
 	} {
@@ -117,7 +117,7 @@ func TestTheKeyOpensThePage(t *testing.T) {
 	require.Equal(t, http.StatusOK, open(d.server.Path(), "cross-site", "navigate").StatusCode, "from a link in a mail")
 	require.Equal(t, http.StatusForbidden, open(d.server.Path(), "cross-site", "no-cors").StatusCode)
 	require.Equal(t, http.StatusUnauthorized, open("/?token=guess", "none", "navigate").StatusCode)
-	require.Equal(t, http.StatusUnauthorized, open("/app.js?token="+d.server.guard.token, "none", "navigate").StatusCode)
+	require.Equal(t, http.StatusUnauthorized, open("/app.js?token="+d.server.originCheck.token, "none", "navigate").StatusCode)
 }
 
 func TestInputIsChecked(t *testing.T) {
@@ -198,7 +198,7 @@ func TestEvents(t *testing.T) {
 	require.NoError(t, d.lab.Step(8))
 	r, err := http.NewRequestWithContext(t.Context(), "GET", d.http.URL+"/api/events", nil)
 	require.NoError(t, err)
-	r.AddCookie(&http.Cookie{Name: d.server.guard.cookie(&http.Request{Host: r.URL.Host}), Value: d.server.guard.token})
+	r.AddCookie(&http.Cookie{Name: d.server.originCheck.cookie(&http.Request{Host: r.URL.Host}), Value: d.server.originCheck.token})
 	answer, err := http.DefaultTransport.RoundTrip(r)
 	require.NoError(t, err)
 	defer answer.Body.Close()

@@ -85,11 +85,11 @@ func (l *lab) checkRecording() {
 	require.Equal(l.t, []int{1, 0}, []int{passed, failed}, report.String())
 
 	// Our parser for archives and that of pve-ha-tester must agree.
-	ours, err := ParseArchive(data)
+	native, err := ParseArchive(data)
 	require.NoError(l.t, err)
 	c, err := corpus.Load(path)
 	require.NoError(l.t, err)
-	require.Equal(l.t, c.Files, map[string][]byte(ours))
+	require.Equal(l.t, c.Files, map[string][]byte(native))
 }
 
 func TestFreshClusterComesUp(t *testing.T) {

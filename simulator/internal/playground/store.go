@@ -85,11 +85,11 @@ type kept struct {
 
 // read reads the session in the directory.
 func (s *store) read() (k kept, err error) {
-	folder := dirSession
-	if _, err := s.root.Stat(folder); errors.Is(err, fs.ErrNotExist) {
-		folder = dirNew // a new session was about to be renamed
+	dir := dirSession
+	if _, err := s.root.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		dir = dirNew // a new session was about to be renamed
 	}
-	data, err := s.root.ReadFile(folder + "/" + nameStart)
+	data, err := s.root.ReadFile(dir + "/" + nameStart)
 	if errors.Is(err, fs.ErrNotExist) {
 		return k, nil
 	}
@@ -97,25 +97,25 @@ func (s *store) read() (k kept, err error) {
 		return k, err
 	}
 	if k.start, err = ParseArchive(data); err != nil {
-		return k, fmt.Errorf("%s/%s: %w", folder, nameStart, err)
+		return k, fmt.Errorf("%s/%s: %w", dir, nameStart, err)
 	}
-	if data, err = s.root.ReadFile(folder + "/" + nameJournal); err != nil {
+	if data, err = s.root.ReadFile(dir + "/" + nameJournal); err != nil {
 		return k, err
 	}
 	if k.actions, err = parseJournal(data); err != nil {
-		return k, fmt.Errorf("%s/%s: %w", folder, nameJournal, err)
+		return k, fmt.Errorf("%s/%s: %w", dir, nameJournal, err)
 	}
 	k.journal = int64(bytes.LastIndexByte(data, '\n') + 1)
-	if data, err = s.root.ReadFile(folder + "/" + nameClock); err != nil {
+	if data, err = s.root.ReadFile(dir + "/" + nameClock); err != nil {
 		return k, err
 	}
 	if err = strict(data, &k.at); err == nil {
 		err = k.at.check()
 	}
 	if err != nil {
-		return k, fmt.Errorf("%s/%s: %w", folder, nameClock, err)
+		return k, fmt.Errorf("%s/%s: %w", dir, nameClock, err)
 	}
-	if data, err = s.root.ReadFile(folder + "/" + nameRelease); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if data, err = s.root.ReadFile(dir + "/" + nameRelease); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return k, err
 	}
 	k.release = string(bytes.TrimSpace(data))

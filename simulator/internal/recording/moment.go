@@ -110,7 +110,7 @@ func (m Moment) guests(status *ha.ManagerStatus) []simulator.GuestDetail {
 	for sid, s := range status.ServiceStatus {
 		g := simulator.GuestDetail{
 			SID: sid, State: s.State, Node: s.Node, Target: s.Target, Home: s.MaintenanceNode, Failed: s.FailedNodes,
-			Command: strings.Join(s.Cmd, " "), WaitsForProof: status.WaitsForProof(sid),
+			Command: strings.Join(s.Cmd, " "), AwaitsConfirmation: status.AwaitsConfirmation(sid),
 		}
 		if (s.State == ha.Started && s.Running || s.State == ha.Migrate) && m.View.Nodes[s.Node].Online {
 			g.Runs = []string{s.Node}

@@ -250,7 +250,7 @@ func (c *Console) expose(args []string) (string, error) {
 		return "", errUsage{}
 	}
 	process := "/proc/" + args[1] + "/ns/"
-	place := fusemount.Place{Namespace: process + "mnt", Target: "/etc/pve", Folders: c.Folders}
+	place := fusemount.Place{Namespace: process + "mnt", Target: "/etc/pve", Dirs: c.Dirs}
 	if len(args) == 3 {
 		place.Target = args[2]
 	}

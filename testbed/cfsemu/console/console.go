@@ -21,7 +21,7 @@ type Console struct {
 	Mounts  *fusemount.Mounts   // nil: commands about mounts are rejected
 	Servers *ipcserve.Servers   // nil: there is no IPC
 	Clock   *cfsemu.ManualClock // nil: the clock cannot be advanced
-	Folders []string            // also mounted in containers
+	Dirs    []string            // also mounted in containers
 }
 
 // Run executes the commands from in until the input ends, the context is done, or the

@@ -30,8 +30,8 @@ func newConsole(t *testing.T) *console.Console {
 	return &console.Console{Cluster: c, Clock: clock}
 }
 
-// tell runs commands and returns the answers.
-func tell(t *testing.T, c *console.Console, lines ...string) []string {
+// send runs commands and returns the answers.
+func send(t *testing.T, c *console.Console, lines ...string) []string {
 	t.Helper()
 	var out strings.Builder
 	require.NoError(t, c.Run(context.Background(), strings.NewReader(strings.Join(lines, "\n")), &out))
@@ -82,7 +82,7 @@ func TestEveryLineIsAnsweredByOne(t *testing.T) {
 			want = append(want, s.want)
 		}
 	}
-	require.Equal(t, want, tell(t, c, lines...))
+	require.Equal(t, want, send(t, c, lines...))
 	value, err := c.Cluster.Node("node3").IPC().Status("node1", "version-info")
 	require.NoError(t, err)
 	require.Equal(t, `{"version": "9.0.1"}`, string(value))
@@ -90,7 +90,7 @@ func TestEveryLineIsAnsweredByOne(t *testing.T) {
 }
 
 func TestHelpNamesEveryCommandOnOneLine(t *testing.T) {
-	answer := tell(t, newConsole(t), "help")
+	answer := send(t, newConsole(t), "help")
 	require.Len(t, answer, 1)
 	for _, name := range strings.Fields("partition heal stop start crash fault kv clock state quit expose") {
 		require.Contains(t, answer[0], name)
@@ -132,13 +132,13 @@ func TestWrongCommandsAreExplained(t *testing.T) {
 		"fault truncate many":     "error: strconv.ParseInt",
 		"fault hang skip=several": "error: strconv.Atoi",
 	} {
-		answer := tell(t, newConsole(t), line)
+		answer := send(t, newConsole(t), line)
 		require.Len(t, answer, 1, line)
 		require.True(t, strings.HasPrefix(answer[0], want), "%s: %s", line, answer[0])
 	}
 	c := newConsole(t)
 	c.Clock = nil
-	require.Equal(t, []string{"error: the clock is the machine's: start with a clock of its own"}, tell(t, c, "clock advance 1s"))
+	require.Equal(t, []string{"error: the clock is the machine's: start with a clock of its own"}, send(t, c, "clock advance 1s"))
 }
 
 // broken is an output on which every write fails.
@@ -188,7 +188,7 @@ func TestAnExposedNodeIsSeenInItsNamespaceAlone(t *testing.T) {
 		name, err := os.ReadFile("/proc/" + pid + "/comm")
 		return err == nil && string(name) == "sleep\n"
 	})
-	require.Equal(t, []string{"ok"}, tell(t, c, "expose node1 "+pid+" "+target))
+	require.Equal(t, []string{"ok"}, send(t, c, "expose node1 "+pid+" "+target))
 	require.FileExists(t, "/proc/"+pid+"/root"+target+"/.version")
 	require.NoFileExists(t, target+"/.version")
 	requireSocket := func(want bool) {
@@ -198,14 +198,14 @@ func TestAnExposedNodeIsSeenInItsNamespaceAlone(t *testing.T) {
 		require.Equal(t, want, strings.Contains(string(sockets), "@pve2@"))
 	}
 	requireSocket(true)
-	require.Equal(t, []string{"ok"}, tell(t, c, "withdraw node1"))
+	require.Equal(t, []string{"ok"}, send(t, c, "withdraw node1"))
 	require.NoFileExists(t, "/proc/"+pid+"/root"+target+"/.version")
 	requireSocket(false)
 
-	require.Equal(t, []string{"ok"}, tell(t, c, "expose node1 "+strconv.Itoa(os.Getpid())+" "+target), "our own namespaces will do")
+	require.Equal(t, []string{"ok"}, send(t, c, "expose node1 "+strconv.Itoa(os.Getpid())+" "+target), "our own namespaces will do")
 	require.FileExists(t, target+"/.version")
-	require.Contains(t, tell(t, c, "expose node1 0")[0], "error: mount namespace of node1")
-	require.Contains(t, tell(t, c, "expose node1 x")[0], "error: use: expose")
-	require.Contains(t, tell(t, c, "withdraw node9")[0], "error: no node")
-	require.Contains(t, tell(t, c, "withdraw")[0], "error: use: withdraw")
+	require.Contains(t, send(t, c, "expose node1 0")[0], "error: mount namespace of node1")
+	require.Contains(t, send(t, c, "expose node1 x")[0], "error: use: expose")
+	require.Contains(t, send(t, c, "withdraw node9")[0], "error: no node")
+	require.Contains(t, send(t, c, "withdraw")[0], "error: use: withdraw")
 }

@@ -14,7 +14,7 @@ import (
 type Place struct {
 	Namespace string   // such as /proc/PID/ns/mnt of a container's first process
 	Target    string   // the mount point there, such as /etc/pve
-	Folders   []string // directories that are also mounted there, under the same path; they are created if missing
+	Dirs      []string // directories that are also mounted there, under the same path; they are created if missing
 }
 
 // exposure is a Place with its open namespace.
@@ -40,7 +40,7 @@ func (m *Mounts) Expose(node string, place Place) error {
 	defer n.mu.Unlock()
 	n.withdraw()
 	n.exposed = &exposure{place, file}
-	err = n.exposed.showFolders()
+	err = n.exposed.showDirs()
 	if err == nil && n.mounted {
 		err = n.exposed.show(n.dir, place.Target)
 	}
@@ -67,19 +67,19 @@ func (m *nodeMount) withdraw() {
 	if m.exposed == nil {
 		return
 	}
-	for _, target := range append([]string{m.exposed.Target}, m.exposed.Folders...) {
+	for _, target := range append([]string{m.exposed.Target}, m.exposed.Dirs...) {
 		_ = m.exposed.hide(target, unix.MNT_DETACH) // it may never have been there, or no longer exist
 	}
 	_ = m.exposed.namespace.Close()
 	m.exposed = nil
 }
 
-// showFolders mounts the additional directories.
-func (e *exposure) showFolders() error {
-	for _, folder := range e.Folders {
-		err := e.inside(func() error { return os.MkdirAll(folder, 0o755) })
+// showDirs mounts the additional directories.
+func (e *exposure) showDirs() error {
+	for _, dir := range e.Dirs {
+		err := e.inside(func() error { return os.MkdirAll(dir, 0o755) })
 		if err == nil {
-			err = e.show(folder, folder)
+			err = e.show(dir, dir)
 		}
 		if err != nil {
 			return err

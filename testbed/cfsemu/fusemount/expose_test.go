@@ -90,7 +90,7 @@ func TestExposedInAnotherNamespace(t *testing.T) {
 	require.Empty(t, another.run("mount -t tmpfs none "+private))
 	require.NoError(t, os.Mkdir(filepath.Join(private, "s"), 0o755))
 	require.NoError(t, os.WriteFile(filepath.Join(private, "s", "f"), []byte("shared"), 0o600))
-	place := fusemount.Place{Namespace: another.namespace(), Target: target, Folders: []string{filepath.Join(private, "s")}}
+	place := fusemount.Place{Namespace: another.namespace(), Target: target, Dirs: []string{filepath.Join(private, "s")}}
 	require.NoError(t, b.mounts.Expose("node1", place))
 	require.Equal(t, "shared", another.run("cat "+private+"/s/f"))
 	require.NoError(t, b.mounts.Withdraw("node1"))

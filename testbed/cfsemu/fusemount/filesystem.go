@@ -24,14 +24,14 @@ type filesystem struct {
 	paths *paths
 
 	mu      sync.Mutex
-	folders map[uint64][]cfsemu.Entry // open directories, by handle
+	dirs    map[uint64][]cfsemu.Entry // open directories, by handle
 	handles uint64
 }
 
 func newFilesystem(node *cfsemu.Node, cache time.Duration) *filesystem {
 	return &filesystem{
 		RawFileSystem: fuse.NewDefaultRawFileSystem(),
-		node:          node, cache: cache, paths: newPaths(), folders: map[uint64][]cfsemu.Entry{},
+		node:          node, cache: cache, paths: newPaths(), dirs: map[uint64][]cfsemu.Entry{},
 	}
 }
 
@@ -187,7 +187,7 @@ func (f *filesystem) OpenDir(_ <-chan struct{}, _ *fuse.OpenIn, out *fuse.OpenOu
 	defer f.mu.Unlock()
 	f.handles++
 	out.Fh = f.handles
-	f.folders[out.Fh] = nil
+	f.dirs[out.Fh] = nil
 	return fuse.OK
 }
 
@@ -199,7 +199,7 @@ func (f *filesystem) ReadDir(_ <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEn
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			dots := []cfsemu.Entry{{Name: ".", Mode: syscall.S_IFDIR}, {Name: "..", Mode: syscall.S_IFDIR}}
-			f.folders[in.Fh] = append(dots, entries...)
+			f.dirs[in.Fh] = append(dots, entries...)
 			return err
 		})
 		if !code.Ok() {
@@ -208,7 +208,7 @@ func (f *filesystem) ReadDir(_ <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEn
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	entries := f.folders[in.Fh]
+	entries := f.dirs[in.Fh]
 	for i := in.Offset; i < uint64(len(entries)); i++ {
 		if !out.AddDirEntry(fuse.DirEntry{Name: entries[i].Name, Mode: entries[i].Mode, Off: i + 1}) {
 			break
@@ -221,5 +221,5 @@ func (f *filesystem) ReadDir(_ <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEn
 func (f *filesystem) ReleaseDir(in *fuse.ReleaseIn) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	delete(f.folders, in.Fh)
+	delete(f.dirs, in.Fh)
 }

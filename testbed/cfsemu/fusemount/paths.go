@@ -57,11 +57,11 @@ func (p *paths) path(id uint64) (string, bool) {
 func (p *paths) child(parent uint64, name string) (string, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	folder, ok := pathOf(p.byID[parent])
-	if folder != "" {
-		folder += "/"
+	dir, ok := pathOf(p.byID[parent])
+	if dir != "" {
+		dir += "/"
 	}
-	return folder + name, ok
+	return dir + name, ok
 }
 
 func pathOf(n *inode) (string, bool) {
@@ -85,8 +85,8 @@ func pathOf(n *inode) (string, bool) {
 func (p *paths) lookup(parent uint64, name string) (uint64, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	folder := p.byID[parent]
-	if folder == nil {
+	dir := p.byID[parent]
+	if dir == nil {
 		return 0, false
 	}
 	n := p.byName[place{parent, name}]
@@ -94,16 +94,16 @@ func (p *paths) lookup(parent uint64, name string) (uint64, bool) {
 		p.last++
 		n = &inode{id: p.last}
 		p.byID[n.id] = n
-		p.put(n, folder, name)
+		p.put(n, dir, name)
 	}
 	n.lookups++
 	return n.id, true
 }
 
-func (p *paths) put(n, folder *inode, name string) {
-	n.parent, n.name = folder, name
-	folder.children++
-	p.byName[place{folder.id, name}] = n
+func (p *paths) put(n, dir *inode, name string) {
+	n.parent, n.name = dir, name
+	dir.children++
+	p.byName[place{dir.id, name}] = n
 }
 
 // take removes an inode from its name.
@@ -170,14 +170,14 @@ func (p *paths) rename(from, to place, hide bool) {
 	if old := p.byName[to]; old != nil {
 		p.take(old)
 	}
-	n, folder := p.byName[from], p.byID[to.parent]
-	if n == nil || folder == nil {
+	n, dir := p.byName[from], p.byID[to.parent]
+	if n == nil || dir == nil {
 		return
 	}
-	folder.children++ // so that it is not removed in the meantime
+	dir.children++ // so that it is not removed in the meantime
 	p.take(n)
-	folder.children--
-	p.put(n, folder, to.name)
+	dir.children--
+	p.put(n, dir, to.name)
 	n.hidden = n.hidden || hide
 }
 

@@ -35,14 +35,14 @@ line, "ok ..." or "error: ...". DIR must exist.
   --ip NODE=ADDRESS     the address a node announces
   --name NAME           the cluster's name, "lab" unless given
   --stopped NODE        pmxcfs of this node is not started; may be given again
-  --bare                without the folders Proxmox VE makes in a new cluster
+  --bare                without the directories Proxmox VE makes in a new cluster
   --instant             nothing takes time, where a real cluster takes seconds
   --cache DURATION      how long the kernel keeps names and attributes; 1s unless given
   --manual-clock        a clock that stands until "clock advance"
   --ipc PATTERN         names of the IPC's abstract sockets, "pve2-{node}" unless given;
                         empty for none
   --netns NODE=PATH     serve the IPC of this node in that network namespace, as pve2
-  --shm DIR             folder of the IPC's shared memory, /dev/shm unless given;
+  --shm DIR             directory of the IPC's shared memory, /dev/shm unless given;
                         made if missing, and shown to containers by "expose"
   --restart-flag PATH   file that a clean stop leaves for IPC clients, with {node}
   --version             print the version
@@ -113,7 +113,7 @@ func parse(args []string) (o options, err error) {
 	case err != nil:
 		return o, err
 	case flags.NArg() != 1:
-		return o, fmt.Errorf("one folder for the mounts is needed, not %d", flags.NArg())
+		return o, fmt.Errorf("one directory for the mounts is needed, not %d", flags.NArg())
 	case o.nodes != 0 && len(o.names) > 0:
 		return o, errors.New("give --nodes or --node, not both")
 	case o.nodes < 0:
@@ -207,7 +207,7 @@ func (o *options) serve(ctx context.Context, cfg cfsemu.Config, clock *cfsemu.Ma
 		}
 		defer func() { err = errors.Join(err, cluster.Close(), c.Servers.Close()) }()
 		if o.shm != "" {
-			c.Folders = []string{o.shm}
+			c.Dirs = []string{o.shm}
 		}
 	}
 	if c.Mounts, err = fusemount.Mount(cluster, fusemount.Config{Dir: o.directory, Cache: o.cache}); err != nil {

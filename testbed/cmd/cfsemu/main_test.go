@@ -54,7 +54,7 @@ func (p *process) line() string {
 	return p.out.Text()
 }
 
-func (p *process) tell(command string) string {
+func (p *process) send(command string) string {
 	p.t.Helper()
 	_, err := fmt.Fprintln(p.in, command)
 	require.NoError(p.t, err)
@@ -80,14 +80,14 @@ func TestSession(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(p.dir, "node1", "f"), []byte("a"), 0o600))
 	require.FileExists(t, filepath.Join(p.dir, "node2", "f"))
 	require.NoDirExists(t, filepath.Join(p.dir, "node3"))
-	require.Equal(t, "ok", p.tell("start node3"))
+	require.Equal(t, "ok", p.send("start node3"))
 	require.FileExists(t, filepath.Join(p.dir, "node3", "f"))
 	members, err := os.ReadFile(filepath.Join(p.dir, "node3", ".members"))
 	require.NoError(t, err)
 	require.Contains(t, string(members), `"node1": { "id": 1, "online": 1, "ip": "192.0.2.1"}`)
 	require.Contains(t, string(members), `{ "name": "test",`)
-	require.Equal(t, "ok", p.tell("crash node2"))
-	require.True(t, strings.HasPrefix(p.tell("clock advance 1s"), "ok 20"))
+	require.Equal(t, "ok", p.send("crash node2"))
+	require.True(t, strings.HasPrefix(p.send("clock advance 1s"), "ok 20"))
 	require.NoError(t, p.in.Close())
 	p.gone()
 }
@@ -96,7 +96,7 @@ func TestSignalEndsIt(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	p := launch(ctx, t, "--node", "only")
 	require.Equal(t, "ready "+p.dir+"/only", p.line())
-	require.Equal(t, "ok", p.tell("stop only"))
+	require.Equal(t, "ok", p.send("stop only"))
 	cancel()
 	p.gone()
 	require.NoError(t, p.in.Close())
@@ -108,12 +108,12 @@ func TestUsage(t *testing.T) {
 	require.True(t, strings.HasPrefix(out.String(), "usage: cfsemu [OPTION...] DIR\n"))
 	require.Empty(t, complaint.String())
 	for want, args := range map[string]string{
-		"one folder for the mounts is needed, not 0": "",
-		"one folder for the mounts is needed, not 2": "a b",
-		"give --nodes or --node, not both":           "--nodes 2 --node a d",
-		"-1 nodes make no cluster":                   "--nodes -1 d",
-		"flag provided but not defined: -fly":        "--fly d",
-		"--ip node1: ParseAddr":                      "--ip node1=x d",
+		"one directory for the mounts is needed, not 0": "",
+		"one directory for the mounts is needed, not 2": "a b",
+		"give --nodes or --node, not both":              "--nodes 2 --node a d",
+		"-1 nodes make no cluster":                      "--nodes -1 d",
+		"flag provided but not defined: -fly":           "--fly d",
+		"--ip node1: ParseAddr":                         "--ip node1=x d",
 	} {
 		complaint.Reset()
 		require.Equal(t, exitUsage, run(context.Background(), strings.Fields(args), nil, &out, &complaint), args)

@@ -14,7 +14,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// compareEvents prints the table of the named ordinary events, or of all, and where our daemons do worse.
+// compareEvents prints the table of the named ordinary events, or of all, and where pve-ha-go daemons do worse.
 func compareEvents(names []string, stdout, stderr io.Writer) int {
 	var events []availability.Event
 	for _, name := range names {

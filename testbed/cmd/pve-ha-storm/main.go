@@ -50,7 +50,7 @@ Options:
   --ignore I2,I3  invariants to look past
   --keep-going  continue after a violation, and report each violated invariant
   --shard I/N   play only the I-th of N equal parts of the systematic trials
-  --keep DIR    folder for the shortest scenario of each broken invariant (.)
+  --keep DIR    directory for the shortest scenario of each broken invariant (.)
   --shrink N    hours that the search for each such scenario may play (20)
 
 Modes: native is ours on all nodes. In mixed some nodes have the Perl stack. In

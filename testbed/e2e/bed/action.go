@@ -20,18 +20,18 @@ import (
 // refuses a call, it returns an error without a task. Everything else happens in a
 // task, which is a process that continues whatever happens to the caller.
 
-// order is one call of guest-action.
-type order struct {
+// actionCall is one call of guest-action.
+type actionCall struct {
 	action string
 	guest  guestName
 	params map[string]string
 }
 
-func parseOrder(args []string) (order, error) {
+func parseActionCall(args []string) (actionCall, error) {
 	if len(args) < 3 {
-		return order{}, errors.New("usage: guest-action ACTION TYPE ID KEY=VALUE ...")
+		return actionCall{}, errors.New("usage: guest-action ACTION TYPE ID KEY=VALUE ...")
 	}
-	o := order{action: args[0], guest: guestName{args[1], args[2]}, params: map[string]string{}}
+	o := actionCall{action: args[0], guest: guestName{args[1], args[2]}, params: map[string]string{}}
 	for _, arg := range args[3:] {
 		key, value, _ := strings.Cut(arg, "=")
 		o.params[key] = value
@@ -71,7 +71,7 @@ func endWithCaller(fd int) {
 }
 
 func runAction(args []string) int {
-	o, err := parseOrder(args)
+	o, err := parseActionCall(args)
 	if err != nil {
 		return complain("%v", err)
 	}
@@ -96,7 +96,7 @@ func runAction(args []string) int {
 	if err == nil {
 		task, err = o.fork(args, lock)
 	}
-	if err == nil && o.told() == "late" {
+	if err == nil && o.behaviour() == "late" {
 		// If the task is already running, the call fails because another one renames
 		// the list of tasks at the same time: RESTEnvironment.pm, active_workers.
 		err = errors.New("rename '/var/log/pve/tasks/active' failed: No such file or directory")
@@ -120,7 +120,7 @@ func answerWithoutTask(err error) int {
 }
 
 // lock prevents a second action on the guest until the task has ended.
-func (o order) lock() (*os.File, error) {
+func (o actionCall) lock() (*os.File, error) {
 	name := o.params["lock"]
 	if name == "" {
 		name = os.DevNull
@@ -132,15 +132,15 @@ func (o order) lock() (*os.File, error) {
 	return f, unix.Flock(int(f.Fd()), unix.LOCK_EX)
 }
 
-// told returns the behaviour that the ledger orders for this guest.
-func (o order) told() string {
-	text, _ := os.ReadFile((&Ledger{dir: sharedInside}).orderFile(o.guest.String())) // it may not exist
+// behaviour returns the behaviour that the ledger orders for this guest.
+func (o actionCall) behaviour() string {
+	text, _ := os.ReadFile((&Ledger{dir: sharedInside}).behaviourFile(o.guest.String())) // it may not exist
 	return strings.TrimSpace(string(text))
 }
 
 // call is the part of the API before the task.
-func (o order) call() error {
-	switch o.told() {
+func (o actionCall) call() error {
+	switch o.behaviour() {
 	case "fail", "fail " + o.action:
 		return errors.New("it was told to fail")
 	case "hang":
@@ -176,7 +176,7 @@ func quorate() bool {
 }
 
 // fork starts the task of an action. The task inherits the lock.
-func (o order) fork(args []string, lock *os.File) (upid string, err error) {
+func (o actionCall) fork(args []string, lock *os.File) (upid string, err error) {
 	log, err := openNodeLog()
 	if err != nil {
 		return "", err

@@ -110,7 +110,7 @@ func runCT(args []string) int {
 		return complain("%s: %v", g, err)
 	}
 	reboots := <-signals == unix.SIGINT // as init interprets it
-	if reboots && (order{guest: g}).told() == "linger" {
+	if reboots && (actionCall{guest: g}).behaviour() == "linger" {
 		// A stop that comes while it goes down does not undo the reboot; seen with LXC 5.0.2.
 		<-signals
 	}

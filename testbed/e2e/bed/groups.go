@@ -93,7 +93,7 @@ func removeGroups(dir string) error {
 type controlGroup string
 
 // directories returns its directory in each hierarchy.
-func (g controlGroup) folders() (dirs []string) {
+func (g controlGroup) dirs() (dirs []string) {
 	for _, dir := range controllers() {
 		dirs = append(dirs, filepath.Join(dir, string(g)))
 	}
@@ -101,7 +101,7 @@ func (g controlGroup) folders() (dirs []string) {
 }
 
 func (g controlGroup) freeze(frozen bool) error {
-	dirs, value := g.folders(), "0" // the last one is the unified hierarchy
+	dirs, value := g.dirs(), "0" // the last one is the unified hierarchy
 	if frozen {
 		value = "1"
 	}
@@ -110,7 +110,7 @@ func (g controlGroup) freeze(frozen bool) error {
 
 // processes returns the processes of the node, with their IDs outside it.
 func (g controlGroup) processes() []int {
-	all, _ := processesIn(g.folders()[0]) // those that it has found are enough
+	all, _ := processesIn(g.dirs()[0]) // those that it has found are enough
 	return all
 }
 

@@ -32,12 +32,12 @@ const leftoverPrefix = "pveha-bed-"
 // process was killed.
 func isolate() int {
 	removeLeftovers()
-	folder, err := os.MkdirTemp("", leftoverPrefix)
+	dir, err := os.MkdirTemp("", leftoverPrefix)
 	if err != nil {
 		return complain("%v", err)
 	}
-	run := strings.TrimPrefix(filepath.Base(folder), leftoverPrefix)
-	alive, err := lockFolder(folder)
+	run := strings.TrimPrefix(filepath.Base(dir), leftoverPrefix)
+	alive, err := lockDir(dir)
 	if err != nil {
 		return complain("%v", err)
 	}
@@ -121,33 +121,33 @@ func catchesInterrupt(file string) bool {
 
 // enter prepares the namespaces of a run from inside. It returns a directory in memory
 // that is removed with them.
-func enter(run string) (folder string, err error) {
+func enter(run string) (dir string, err error) {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return "", fmt.Errorf("keep mounts to ourselves: %w", err)
 	}
 	if err := unix.Mount("proc", "/proc", "proc", 0, ""); err != nil {
 		return "", fmt.Errorf("mount /proc: %w", err)
 	}
-	folder = runFolder(run)
+	dir = runDir(run)
 	// /run has the network namespaces of ip(8) and the state of systemd-nspawn,
 	// /dev/shm the shared memory of the cluster file system.
-	for _, dir := range []string{"/run", "/dev/shm", folder} {
+	for _, dir := range []string{"/run", "/dev/shm", dir} {
 		if err := unix.Mount("pveha-bed", dir, "tmpfs", 0, ""); err != nil {
 			return "", fmt.Errorf("mount %s: %w", dir, err)
 		}
 	}
-	return folder, ip("link set lo up")
+	return dir, ip("link set lo up")
 }
 
-func runFolder(run string) string { return filepath.Join(os.TempDir(), leftoverPrefix+run) }
+func runDir(run string) string { return filepath.Join(os.TempDir(), leftoverPrefix+run) }
 
 // groupOf returns the name of a control group of a run.
 func groupOf(run, name string) string { return leftoverPrefix + run + "-" + name }
 
-// lockFolder takes the lock of a run, which lasts as long as the process. A process ID
+// lockDir takes the lock of a run, which lasts as long as the process. A process ID
 // would not show whether a run is active, because other namespaces have their own IDs.
-func lockFolder(folder string) (*os.File, error) {
-	f, err := os.Open(folder)
+func lockDir(dir string) (*os.File, error) {
+	f, err := os.Open(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -159,10 +159,10 @@ func lockFolder(folder string) (*os.File, error) {
 
 // removeLeftovers removes what earlier runs could not remove.
 func removeLeftovers() {
-	folders, _ := filepath.Glob(runFolder("*")) // the pattern is valid
-	for _, folder := range folders {
-		if lock, err := lockFolder(folder); err == nil {
-			removeRun(strings.TrimPrefix(filepath.Base(folder), leftoverPrefix))
+	dirs, _ := filepath.Glob(runDir("*")) // the pattern is valid
+	for _, dir := range dirs {
+		if lock, err := lockDir(dir); err == nil {
+			removeRun(strings.TrimPrefix(filepath.Base(dir), leftoverPrefix))
 			_ = lock.Close() // the directory no longer exists
 		}
 	}
@@ -180,7 +180,7 @@ func removeRun(run string) {
 			}
 		}
 	}
-	if err := os.Remove(runFolder(run)); err != nil {
+	if err := os.Remove(runDir(run)); err != nil {
 		complain("left behind: %v", err)
 	}
 }

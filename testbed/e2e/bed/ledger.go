@@ -51,11 +51,11 @@ type Note struct {
 	PID   int
 }
 
-func (l *Ledger) notesFile() string             { return filepath.Join(l.dir, "notes") }
-func (l *Ledger) lockFile(guest string) string  { return filepath.Join(l.dir, "guests", guest) }
-func (l *Ledger) orderFile(guest string) string { return filepath.Join(l.dir, "orders", guest) }
-func (l *Ledger) diskFile(guest string) string  { return l.lockFile(guest) + ".disk" }
-func (l *Ledger) stepFile(guest string) string  { return l.lockFile(guest) + ".step" }
+func (l *Ledger) notesFile() string                 { return filepath.Join(l.dir, "notes") }
+func (l *Ledger) lockFile(guest string) string      { return filepath.Join(l.dir, "guests", guest) }
+func (l *Ledger) behaviourFile(guest string) string { return filepath.Join(l.dir, "orders", guest) }
+func (l *Ledger) diskFile(guest string) string      { return l.lockFile(guest) + ".disk" }
+func (l *Ledger) stepFile(guest string) string      { return l.lockFile(guest) + ".step" }
 func (l *Ledger) beatFile(guest string) string {
 	return filepath.Join(l.dir, "guests", guest+".beat")
 }
@@ -172,12 +172,12 @@ func (l *Ledger) Beats(guest string) (count int, longest time.Duration, err erro
 	return count, longest, nil
 }
 
-// Order sets the behaviour of the next actions on a guest. "fail" and "hang" affect the
+// SetBehaviour sets the behaviour of the next actions on a guest. "fail" and "hang" affect the
 // API call, and "late" makes it fail when the task is already running. "slow SECONDS"
 // makes an action take longer, "tail SECONDS" the end of a live migration. With "linger"
 // a container that reboots goes down only when a stop comes. With "storage NAME" a VM needs that
 // storage plugin. "fail ACTION" fails only that one. An empty order restores the normal behaviour.
-func (l *Ledger) Order(guest, order string) error { return put(l.orderFile(guest), order) }
+func (l *Ledger) SetBehaviour(guest, order string) error { return put(l.behaviourFile(guest), order) }
 
 // HaltAt returns the order that keeps a migration at a step, until there is another order.
 func HaltAt(step Step) string { return "halt at " + string(step) }

@@ -34,14 +34,14 @@ const (
 
 // migration is the task of one.
 type migration struct {
-	order
+	actionCall
 	ledger         *Ledger
 	source, target string
 }
 
 // migrate has two flocks from beginning to end: GuestHelpers.pm, guest_migration_lock, and
 // AbstractMigrate.pm, migrate.
-func (o order) migrate() error {
+func (o actionCall) migrate() error {
 	releaseGuest, err := lockWithin("/run/lock/pve-manager/pve-migrate-"+o.guest.id, configWait)
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func (m migration) reach(step Step) {
 	if err := put(m.ledger.stepFile(m.guest.String()), string(step)); err != nil {
 		complain("%s: %v", m.guest, err)
 	}
-	for m.told() == HaltAt(step) {
+	for m.behaviour() == HaltAt(step) {
 		time.Sleep(100 * time.Millisecond)
 	}
 }
@@ -136,7 +136,7 @@ func (m migration) switchOver() error {
 	time.Sleep(resumeDelay)
 	silent := m.qm(qmTunnel, "cont")
 	m.reach(StepResumed)
-	if seconds, err := strconv.Atoi(strings.TrimPrefix(m.told(), "tail ")); err == nil {
+	if seconds, err := strconv.Atoi(strings.TrimPrefix(m.behaviour(), "tail ")); err == nil {
 		time.Sleep(time.Duration(seconds) * time.Second)
 	}
 	err := errors.Join(silent, quitVM(m.guest), tidyVM(m.guest, false))

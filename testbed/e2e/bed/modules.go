@@ -38,8 +38,8 @@ func loadAPI() error {
 
 // checkStorage fails if the guest needs a storage plugin that is not loaded; seen with
 // pve-storage 9.1.7.
-func (o order) checkStorage() error {
-	if plugin, needs := strings.CutPrefix(o.told(), "storage "); needs && plugin != os.Getenv(loadedStorage) {
+func (o actionCall) checkStorage() error {
+	if plugin, needs := strings.CutPrefix(o.behaviour(), "storage "); needs && plugin != os.Getenv(loadedStorage) {
 		return fmt.Errorf("storage '%s' does not exist", plugin)
 	}
 	return nil
@@ -51,7 +51,7 @@ func newPlugins() bool { return setting(SettingVersion) == "" }
 
 // checkTarget refuses a node that would drop the identity of a guest: GuestIdentity.pm. The
 // plugin asks that, and so does the API, when a container has been stopped already.
-func (o order) checkTarget() error {
+func (o actionCall) checkTarget() error {
 	if target := o.params["target"]; newPlugins() && target == setting(SettingOldNode) {
 		return fmt.Errorf("node '%s' runs Proxmox VE 9.2.1, keeping the guest identity requires 9.2.33 or newer"+
 			" - upgrade the node first", target)
@@ -61,7 +61,7 @@ func (o order) checkTarget() error {
 
 // knownOptions returns the options of a migration: API2/Qemu.pm and API2/LXC.pm,
 // ha_migrate_json_properties.
-func (o order) knownOptions() []string {
+func (o actionCall) knownOptions() []string {
 	switch {
 	case !newPlugins():
 		return nil
@@ -74,7 +74,7 @@ func (o order) knownOptions() []string {
 // callMigrate is the beginning of the API's migration. The program leaves out the options that
 // the plugin does not know. The API refuses other parameters than its own, and other truth
 // values than 0 and 1: JSONSchema.pm. What it has taken is noted in the ledger.
-func (o order) callMigrate() error {
+func (o actionCall) callMigrate() error {
 	for name := range o.params {
 		if !slices.Contains([]string{"node", "target", "online", "lock", "options"}, name) {
 			return fmt.Errorf("%s: property is not defined in schema", name)

@@ -154,7 +154,7 @@ func (n *Node) PowerOn() error {
 
 func (n *Node) start() (*machine, error) {
 	enter := ""
-	for _, group := range n.group().folders() {
+	for _, group := range n.group().dirs() {
 		if err := os.MkdirAll(group, 0o755); err != nil {
 			return nil, err
 		}
@@ -303,7 +303,7 @@ func (n *Node) PowerCut() {
 		return
 	}
 	// The first process may survive the systemd-nspawn that has just created it.
-	for _, dir := range n.group().folders() {
+	for _, dir := range n.group().dirs() {
 		if err := emptyGroup(dir); err != nil {
 			n.cluster.problem(fmt.Errorf("%s has no power: %w", n.Name, err))
 		}
@@ -409,7 +409,7 @@ func (n *Node) remove() error {
 		problems = append(problems, fmt.Errorf("disk of %s: %w", n.Name, err))
 	}
 	problems = append(problems, ip("netns del "+n.scope()))
-	for _, dir := range n.group().folders() {
+	for _, dir := range n.group().dirs() {
 		problems = append(problems, removeGroup(dir))
 	}
 	return errors.Join(problems...)

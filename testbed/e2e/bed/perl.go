@@ -153,7 +153,7 @@ func carryOutAsPerl(job worker.Job) action.Outcome {
 	if err != nil {
 		return action.Outcome{Code: ha.ExitNotRun, Err: err}
 	}
-	return perllrm.Execute(place{cfg}, perlAgent(cfg, fs), job.Order, job.Service, job.Configured)
+	return perllrm.Execute(place{cfg}, perlAgent(cfg, fs), job.Command, job.Service, job.Configured)
 }
 
 // place is the environment in which an order is executed.

@@ -22,8 +22,8 @@ type guestName struct{ kind, id string } // "vm" or "ct", and the number
 func (g guestName) String() string { return g.kind + ":" + g.id }
 
 func (g guestName) config(node string) string {
-	folder := map[string]string{"vm": "qemu-server", "ct": "lxc"}[g.kind]
-	return fmt.Sprintf("/etc/pve/nodes/%s/%s/%s.conf", node, folder, g.id)
+	dir := map[string]string{"vm": "qemu-server", "ct": "lxc"}[g.kind]
+	return fmt.Sprintf("/etc/pve/nodes/%s/%s/%s.conf", node, dir, g.id)
 }
 
 // here reports whether the configuration of the guest is on this node.

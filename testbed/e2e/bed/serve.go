@@ -132,13 +132,13 @@ func attend() int {
 }
 
 // takePipe duplicates a file descriptor of the caller into this process.
-func takePipe(pid int32, theirs string, ours int) error {
+func takePipe(pid int32, theirs string, native int) error {
 	fd, err := unix.Open(fmt.Sprintf("/proc/%d/fd/%s", pid, theirs), unix.O_WRONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return err
 	}
 	defer unix.Close(fd) //nolint:errcheck // a duplicate stays open
-	return unix.Dup3(fd, ours, 0)
+	return unix.Dup3(fd, native, 0)
 }
 
 // runServed executes the action after attend.

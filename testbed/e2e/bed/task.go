@@ -21,7 +21,7 @@ const taskVerb = "task"
 // runTask runs a task of the API and records its status. The caller may be gone.
 func runTask(args []string) int {
 	unix.CloseOnExec(3) // guests must not inherit the lock of the action
-	o, err := parseOrder(args)
+	o, err := parseActionCall(args)
 	if err != nil {
 		return complain("%v", err)
 	}
@@ -37,8 +37,8 @@ func runTask(args []string) int {
 	return 0
 }
 
-func (o order) carryOut() error {
-	if seconds, slow := strings.CutPrefix(o.told(), "slow "); slow {
+func (o actionCall) carryOut() error {
+	if seconds, slow := strings.CutPrefix(o.behaviour(), "slow "); slow {
 		n, err := strconv.Atoi(seconds)
 		if err != nil {
 			return err
@@ -74,7 +74,7 @@ func (o order) carryOut() error {
 }
 
 // startVM is vm_start of QemuServer.pm.
-func (o order) startVM() error {
+func (o actionCall) startVM() error {
 	if vmProcess(o.guest.id) != 0 {
 		return fmt.Errorf("VM %s already running", o.guest.id)
 	}

@@ -56,12 +56,12 @@ func runVM(args []string) int {
 	if err == nil {
 		defer events.Close()
 	}
-	tell := func(text string) {
+	report := func(text string) {
 		if events != nil {
 			_, _ = io.WriteString(events, text+"\n") // qmeventd may have ended
 		}
 	}
-	tell(g.id)
+	report(g.id)
 	q := &qemu{payload: &payload{guest: g, ledger: &Ledger{dir: sharedInside}}, state: stateWaiting}
 	if args[len(args)-1] != "-incoming" {
 		if err := q.boot(); err != nil {
@@ -81,10 +81,10 @@ func runVM(args []string) int {
 		case vmPanic:
 			q.halt(statePanicked)
 		case vmPowerOff:
-			tell("SHUTDOWN guest")
+			report("SHUTDOWN guest")
 			return q.payload.end(vmFile(g.id, "pid"))
 		case vmQuit:
-			tell("SHUTDOWN")
+			report("SHUTDOWN")
 			return q.payload.end(vmFile(g.id, "pid"))
 		}
 		q.mu.Unlock()

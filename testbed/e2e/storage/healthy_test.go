@@ -34,14 +34,14 @@ func (c *cluster) requireNoAction(guests ...*guest) {
 	}
 }
 
-// watchCalm checks that nothing is done and nothing is reported. It goes on after a false alarm, to show what
+// requireUndisturbed checks that nothing is done and nothing is reported. It goes on after a false alarm, to show what
 // comes of it.
-func (c *cluster) watchCalm() {
+func (c *cluster) requireUndisturbed() {
 	c.t.Helper()
-	calm := true
+	quiet := true
 	watch(func() {
 		c.requireNoAction(c.guests...)
-		calm = calm && assert.Empty(c.t, c.alarms(), "false alarms")
+		quiet = quiet && assert.Empty(c.t, c.alarms(), "false alarms")
 	})
 	assert.Empty(c.t, c.notifications())
 }
@@ -50,7 +50,7 @@ func TestAStoppedPvestatdIsNoFault(t *testing.T) {
 	t.Parallel()
 	c := cephCluster(t)
 	c.run(victim, "systemctl", "stop", "pvestatd")
-	c.watchCalm()
+	c.requireUndisturbed()
 	c.awaitWorking(victim, librbd)
 	c.awaitLife(c.guests...)
 	c.requireUntouched(c.guests...)
@@ -60,7 +60,7 @@ func TestAnUnrelatedNASIsNoFault(t *testing.T) {
 	t.Parallel()
 	c := cephCluster(t, nfs, backupNFS)
 	c.silence(victim, nasAddress)
-	c.watchCalm()
+	c.requireUndisturbed()
 	c.awaitWorking(victim, librbd) // so pvestatd was late, and the LRM had to probe
 	c.awaitLife(c.guests...)
 	c.requireUntouched(c.guests...)
@@ -78,7 +78,7 @@ func TestAPausedCephMovesNothing(t *testing.T) {
 			}
 			c.serve("ceph", "osd", "pause")
 			beatsBefore, requestsBefore := c.guests[0].totals()
-			c.watchCalm()
+			c.requireUndisturbed()
 			beats, requests := c.guests[0].totals()
 			// A working guest completes a request for every second heartbeat.
 			require.Less(t, requests-requestsBefore, (beats-beatsBefore)/10, "the busy VM was not stalled")

@@ -59,7 +59,7 @@ func (c *cluster) outlastLostStorage(storages ...storage) {
 	for _, g := range c.guests {
 		c.eventually(g.sid()+" runs elsewhere, or a notification says that it is not moved", func() (bool, error) {
 			runs, _ := g.history()
-			return len(runs) > 1 || c.toldNotMoved(g), nil
+			return len(runs) > 1 || c.notifiedNotMoved(g), nil
 		})
 	}
 	c.measure(cut, time.Now(), "from the cut until the administrator is told")

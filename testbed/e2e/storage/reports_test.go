@@ -136,11 +136,11 @@ func (c *cluster) awaitNotMoved(g *guest) {
 	c.t.Helper()
 	c.eventually("a notification says that "+g.sid()+" is not moved", func() (bool, error) {
 		c.requireUntouched(g)
-		return c.toldNotMoved(g), nil
+		return c.notifiedNotMoved(g), nil
 	})
 }
 
-func (c *cluster) toldNotMoved(g *guest) bool {
+func (c *cluster) notifiedNotMoved(g *guest) bool {
 	return slices.ContainsFunc(c.notifications(), func(text string) bool {
 		return strings.Contains(text, g.sid()) && strings.Contains(text, notMoved)
 	})

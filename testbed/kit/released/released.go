@@ -29,13 +29,13 @@ import (
 var data embed.FS
 
 // each runs a subtest for every file, or every directory, that matches the pattern in any version.
-func each(t *testing.T, pattern string, folders bool, test func(t *testing.T, name string)) {
+func each(t *testing.T, pattern string, dirs bool, test func(t *testing.T, name string)) {
 	t.Helper()
 	names, err := fs.Glob(data, path.Join("testdata", "*", pattern))
 	require.NoError(t, err)
 	names = slices.DeleteFunc(names, func(name string) bool {
 		info, err := fs.Stat(data, name)
-		return err == nil && info.IsDir() != folders
+		return err == nil && info.IsDir() != dirs
 	})
 	require.NotEmpty(t, names, "no release has %s", pattern)
 	for _, name := range names {
@@ -53,14 +53,14 @@ func Files(t *testing.T, pattern string, test func(t *testing.T, stored []byte))
 	})
 }
 
-// Folders runs a subtest with a copy of each directory that matches the pattern.
-func Folders(t *testing.T, pattern string, test func(t *testing.T, dir string)) {
+// Dirs runs a subtest with a copy of each directory that matches the pattern.
+func Dirs(t *testing.T, pattern string, test func(t *testing.T, dir string)) {
 	t.Helper()
 	each(t, pattern, true, func(t *testing.T, name string) {
-		folder, err := fs.Sub(data, name)
+		files, err := fs.Sub(data, name)
 		require.NoError(t, err)
 		dir := t.TempDir()
-		require.NoError(t, os.CopyFS(dir, folder))
+		require.NoError(t, os.CopyFS(dir, files))
 		test(t, dir)
 	})
 }

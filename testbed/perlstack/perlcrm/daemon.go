@@ -111,7 +111,7 @@ func (c *CRM) Iterate() (alive bool, err error) {
 			return false, nil
 		}
 		c.enter(ha.CRMWaitForQuorum)
-	case c.state == ha.CRMWaitForQuorum && !c.stopping: // the pause of a slave is its tries for the lock
+	case c.state == ha.CRMWaitForQuorum && !c.stopping: // the pause of a standby CRM is its tries for the lock
 		c.env.SleepUntil(c.env.Monotonic() + quorumWait)
 		return true, nil
 	}

@@ -139,7 +139,7 @@ func (n *nodeStates) move(node string, to ha.NodeState) {
 	n.states[node] = to
 }
 
-// fence takes the next step to fence a node, and reports whether it is fenced. Its agent lock is the only proof.
+// fence takes the next step to fence a node, and reports whether it is fenced. Its agent lock is the only confirmation.
 func (n *nodeStates) fence(node string) bool {
 	if n.state(node) != ha.NodeFence {
 		n.move(node, ha.NodeFence)

@@ -12,8 +12,8 @@ const tolerance = 10 * time.Second
 
 // outcome is how both stacks have done in a scenario.
 type outcome struct {
-	scenario   *scenario.Scenario
-	perl, ours runs
+	scenario     *scenario.Scenario
+	perl, native runs
 }
 
 // playBoth plays a scenario all-Perl, and with the stacks that it names.
@@ -26,11 +26,11 @@ func playBoth(name string) (outcome, error) {
 	if err != nil {
 		return outcome{}, fmt.Errorf("%s, all-Perl: %w", name, err)
 	}
-	ours, err := playPhases(*h)
+	native, err := playPhases(*h)
 	if err != nil {
 		return outcome{}, fmt.Errorf("%s: %w", name, err)
 	}
-	return outcome{scenario: h, perl: perl, ours: ours}, nil
+	return outcome{scenario: h, perl: perl, native: native}, nil
 }
 
 // Comparison is how both stacks have done in an event.
@@ -56,19 +56,19 @@ func Compare(e Event) (*Comparison, error) {
 // Failures lists the ways in which pve-ha-go does worse than the comparison allows.
 func (c *Comparison) Failures() []string {
 	var failures []string
-	if c.ours.doubleRuns() > 0 {
+	if c.native.doubleRuns() > 0 {
 		failures = append(failures, "a guest runs twice")
 	}
-	if c.ours.stillDown() > 0 {
+	if c.native.stillDown() > 0 {
 		failures = append(failures, "a guest is still down at the end")
 	}
-	if c.ours.resets() > c.perl.resets() {
-		failures = append(failures, fmt.Sprintf("%d resets in %d runs, with Perl %d", c.ours.resets(), len(c.ours), c.perl.resets()))
+	if c.native.resets() > c.perl.resets() {
+		failures = append(failures, fmt.Sprintf("%d resets in %d runs, with Perl %d", c.native.resets(), len(c.native), c.perl.resets()))
 	}
 	if c.Exception != nil {
 		return append(failures, c.exceptionFailures()...)
 	}
-	if c.ours.calls() > 0 {
+	if c.native.calls() > 0 {
 		failures = append(failures, "the administrator is called")
 	}
 	return append(failures, c.delays(tolerance)...)
@@ -78,21 +78,21 @@ func (c *Comparison) Failures() []string {
 // one does not hide the wait of another.
 func (o outcome) delays(allowed time.Duration) []string {
 	var delays []string
-	check := func(what string, ours, perl time.Duration) {
-		if ours > perl+allowed {
-			delays = append(delays, fmt.Sprintf("%s %.0f s, with Perl %.0f s", what, ours.Seconds(), perl.Seconds()))
+	check := func(what string, native, perl time.Duration) {
+		if native > perl+allowed {
+			delays = append(delays, fmt.Sprintf("%s %.0f s, with Perl %.0f s", what, native.Seconds(), perl.Seconds()))
 		}
 	}
 	for _, g := range o.scenario.Guests {
-		check(string(g.SID)+" is down for", o.ours.down(g.SID), o.perl.down(g.SID))
+		check(string(g.SID)+" is down for", o.native.down(g.SID), o.perl.down(g.SID))
 		// A guest on a node that is cut off runs until the reset, but may be of no use. So a later reset
 		// does not make up for a later recovery.
 		if o.perl.down(g.SID) > 0 {
-			check(string(g.SID)+" runs again after", o.ours.recovered(g.SID), o.perl.recovered(g.SID))
+			check(string(g.SID)+" runs again after", o.native.recovered(g.SID), o.perl.recovered(g.SID))
 		}
 	}
 	for _, node := range o.scenario.NodeNames() {
-		check("the daemons of "+node+" stop in", o.ours.stopping(node), o.perl.stopping(node))
+		check("the daemons of "+node+" stop in", o.native.stopping(node), o.perl.stopping(node))
 	}
 	return delays
 }
@@ -100,16 +100,16 @@ func (o outcome) delays(allowed time.Duration) []string {
 // exceptionFailures checks that the exception is needed, justified and not exceeded.
 func (c *Comparison) exceptionFailures() []string {
 	failures := c.delays(tolerance + c.Exception.Delay)
-	if c.ours.calls() == 0 && len(c.delays(tolerance)) == 0 {
+	if c.native.calls() == 0 && len(c.delays(tolerance)) == 0 {
 		failures = append(failures, "the exception is not needed")
 	}
-	if c.ours.calls() > c.Exception.Calls {
-		failures = append(failures, fmt.Sprintf("%d calls for an administrator, and the exception allows %d", c.ours.calls(), c.Exception.Calls))
+	if c.native.calls() > c.Exception.Calls {
+		failures = append(failures, fmt.Sprintf("%d calls for an administrator, and the exception allows %d", c.native.calls(), c.Exception.Calls))
 	}
 	if c.hazard.perl.doubleRuns() == 0 {
 		failures = append(failures, "the Perl stack runs no guest twice in "+c.Exception.Hazard)
 	}
-	if c.hazard.ours.doubleRuns() > 0 {
+	if c.hazard.native.doubleRuns() > 0 {
 		failures = append(failures, "the wait does not prevent the double run in "+c.Exception.Hazard)
 	}
 	return failures

@@ -21,12 +21,12 @@ func equalStacks() *Comparison {
 		}}
 	}
 	h := &scenario.Scenario{CRM: []scenario.Stack{scenario.Native}, Guests: []scenario.Guest{{SID: "vm:101"}, {SID: "vm:102"}}}
-	return &Comparison{outcome: outcome{scenario: h, perl: one(), ours: one()}}
+	return &Comparison{outcome: outcome{scenario: h, perl: one(), native: one()}}
 }
 
 func TestWhatFailsAnEvent(t *testing.T) {
 	c := equalStacks()
-	c.ours[0].Down["vm:101"] += tolerance
+	c.native[0].Down["vm:101"] += tolerance
 	require.Empty(t, c.Failures())
 
 	for failure, worsen := range map[string]func(*measure.Measurement){
@@ -42,7 +42,7 @@ func TestWhatFailsAnEvent(t *testing.T) {
 		"a guest is still down at the end":                 func(m *measure.Measurement) { m.StillDown = []ha.SID{"vm:101"} },
 	} {
 		c := equalStacks()
-		worsen(c.ours[0])
+		worsen(c.native[0])
 		require.Equal(t, []string{failure}, c.Failures())
 	}
 }
@@ -51,19 +51,19 @@ func TestWhatFailsAnException(t *testing.T) {
 	justified := func() *Comparison {
 		c := equalStacks()
 		c.Exception = &Exception{Hazard: "split", Calls: 1, Delay: time.Minute}
-		c.ours[0].Calls = []*measure.Call{{}}
-		c.hazard = outcome{perl: runs{{DoubleRuns: 1}}, ours: runs{{}}}
+		c.native[0].Calls = []*measure.Call{{}}
+		c.hazard = outcome{perl: runs{{DoubleRuns: 1}}, native: runs{{}}}
 		return c
 	}
 	require.Empty(t, justified().Failures())
 
 	for failure, change := range map[string]func(*Comparison){
-		"vm:101 is down for 171 s, with Perl 100 s":                func(c *Comparison) { c.ours[0].Down["vm:101"] = 171 * time.Second },
-		"the exception is not needed":                              func(c *Comparison) { c.ours[0].Calls = nil },
-		"2 calls for an administrator, and the exception allows 1": func(c *Comparison) { c.ours[0].Calls = []*measure.Call{{}, {}} },
+		"vm:101 is down for 171 s, with Perl 100 s":                func(c *Comparison) { c.native[0].Down["vm:101"] = 171 * time.Second },
+		"the exception is not needed":                              func(c *Comparison) { c.native[0].Calls = nil },
+		"2 calls for an administrator, and the exception allows 1": func(c *Comparison) { c.native[0].Calls = []*measure.Call{{}, {}} },
 		"the Perl stack runs no guest twice in split":              func(c *Comparison) { c.hazard.perl[0].DoubleRuns = 0 },
-		"the wait does not prevent the double run in split":        func(c *Comparison) { c.hazard.ours[0].DoubleRuns = 1 },
-		"1 resets in 1 runs, with Perl 0":                          func(c *Comparison) { c.ours[0].Resets = []measure.NodeSecond{{}} },
+		"the wait does not prevent the double run in split":        func(c *Comparison) { c.hazard.native[0].DoubleRuns = 1 },
+		"1 resets in 1 runs, with Perl 0":                          func(c *Comparison) { c.native[0].Resets = []measure.NodeSecond{{}} },
 	} {
 		c := justified()
 		change(c)

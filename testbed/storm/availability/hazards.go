@@ -57,8 +57,8 @@ func (e excuse) covers(sid ha.SID, second int) bool {
 }
 
 // findHazards returns the excuses for our run.
-func findHazards(ours, perl *measure.Measurement) []excuse {
-	return slices.Concat(findLoneNodes(ours), findAbsences(ours), findUnprotectedGuests(ours, ours), findUnprotectedGuests(ours, perl))
+func findHazards(native, perl *measure.Measurement) []excuse {
+	return slices.Concat(findLoneNodes(native), findAbsences(native), findUnprotectedGuests(native, native), findUnprotectedGuests(native, perl))
 }
 
 // firstSecond returns the first second from a given one in which a condition holds, or the end of the run.
@@ -152,7 +152,7 @@ func findAbsences(m *measure.Measurement) (found []excuse) {
 		for left := firstSecond(m, 0, isAbsent(n.Name)); left < len(m.Timeline); {
 			back := firstSecond(m, left, isMember(n.Name))
 			a := absence{m, n.Name, left}
-			found = slices.Concat(found, a.findDoubts(back), a.findBlurredChanges(back))
+			found = slices.Concat(found, a.findUncertainties(back), a.findBlurredChanges(back))
 			left = firstSecond(m, back, isAbsent(n.Name))
 		}
 	}
@@ -166,9 +166,9 @@ type absence struct {
 	left int
 }
 
-// findDoubts finds where the cluster regains quorum while the node may still be running, and a member may have given
-// it quorum in the meantime. There is no doubt left once the cluster has had quorum for the self-fencing timeout.
-func (a absence) findDoubts(back int) (found []excuse) {
+// findUncertainties finds where the cluster regains quorum while the node may still be running, and a member may have given
+// it quorum in the meantime. There is no uncertainty left once the cluster has had quorum for the self-fencing timeout.
+func (a absence) findUncertainties(back int) (found []excuse) {
 	hasVoted := map[string]bool{} // since the node has left
 	quorate := 1                  // the seconds for which the cluster has had quorum
 	for second := a.left; second < back && quorate < selfFencingWait+detectionTime; second++ {
@@ -243,15 +243,15 @@ func (a absence) leftTogether(members []string) bool {
 
 // findUnprotectedGuests finds the guests whose node is lost while it runs them without a watchdog, on one of the
 // stacks. The Perl stack recovers them without knowing that they have stopped, and pve-ha-go asks the administrator.
-func findUnprotectedGuests(ours, run *measure.Measurement) (found []excuse) {
+func findUnprotectedGuests(native, run *measure.Measurement) (found []excuse) {
 	for second := 1; second < len(run.Timeline); second++ {
 		for _, n := range run.At(second - 1) {
 			if !n.Member || n.Protected || run.At(second).Machine(n.Name).Member {
 				continue
 			}
-			back := firstSecond(ours, second+noticeTime, isMember(n.Name))
+			back := firstSecond(native, second+noticeTime, isMember(n.Name))
 			wait := excuse{hazard: unprotectedGuest, from: second, to: back + noticeTime, limit: confirmationWait}
-			if run == ours {
+			if run == native {
 				wait.call = n.Name
 			}
 			for _, wait.guest = range n.Guests {

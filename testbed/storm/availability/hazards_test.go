@@ -13,7 +13,7 @@ func TestOnlyThePerlStackRunsAGuestTwiceInAHazard(t *testing.T) {
 			played, err := playBoth("hazards/" + name)
 			require.NoError(t, err)
 			require.Positive(t, played.perl.doubleRuns())
-			require.Zero(t, played.ours.doubleRuns())
+			require.Zero(t, played.native.doubleRuns())
 		})
 	}
 }

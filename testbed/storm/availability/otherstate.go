@@ -23,11 +23,11 @@ type otherState struct {
 }
 
 // findOtherState compares the nodes that the second event takes away. gap is the second of that event.
-func findOtherState(ours, perl *measure.Measurement, gap int) (found otherState) {
-	failover := excuse{from: gap, to: len(ours.Timeline), limit: selfFencingWait}
+func findOtherState(native, perl *measure.Measurement, gap int) (found otherState) {
+	failover := excuse{from: gap, to: len(native.Timeline), limit: selfFencingWait}
 	event := time.Duration(gap) * time.Second
-	for _, n := range ours.AtEvents[event] {
-		if !n.Member || firstSecond(ours, gap, isAbsent(n.Name)) > gap+leaveTime {
+	for _, n := range native.AtEvents[event] {
+		if !n.Member || firstSecond(native, gap, isAbsent(n.Name)) > gap+leaveTime {
 			continue
 		}
 		withPerl := perl.AtEvents[event].Machine(n.Name)
@@ -36,7 +36,7 @@ func findOtherState(ours, perl *measure.Measurement, gap int) (found otherState)
 		}
 		if n.Master && !withPerl.Master {
 			found.excuses = append(found.excuses, excuse{from: gap, to: gap + leaveTime + selfFencingWait, limit: selfFencingWait})
-			for _, failover.guest = range findDownGuests(ours, gap) { // the recovery that this master had begun
+			for _, failover.guest = range findDownGuests(native, gap) { // the recovery that this master had begun
 				found.excuses = append(found.excuses, failover)
 			}
 		}
@@ -49,15 +49,15 @@ func findOtherState(ours, perl *measure.Measurement, gap int) (found otherState)
 
 // findEarlierQuorumLoss finds the guests that are still down when a shutdown ends the quorum. The Perl stack takes
 // longer for the same shutdown, and may start them in that time. They then run while the cluster has no quorum.
-func findEarlierQuorumLoss(ours, perl *measure.Measurement) (found []excuse) {
-	for second := 1; second < len(ours.Timeline); second++ {
-		lost := hasQuorum(ours.At(second-1)) && !hasQuorum(ours.At(second))
+func findEarlierQuorumLoss(native, perl *measure.Measurement) (found []excuse) {
+	for second := 1; second < len(native.Timeline); second++ {
+		lost := hasQuorum(native.At(second-1)) && !hasQuorum(native.At(second))
 		lostLaterWithPerl := hasQuorum(perl.At(second)) && !hasQuorum(perl.At(second+leaveTime))
 		if !lost || !lostLaterWithPerl {
 			continue
 		}
-		outage := excuse{from: second, to: firstSecond(ours, second, hasQuorum)}
-		for _, outage.guest = range findDownGuests(ours, second-1) {
+		outage := excuse{from: second, to: firstSecond(native, second, hasQuorum)}
+		for _, outage.guest = range findDownGuests(native, second-1) {
 			found = append(found, outage)
 		}
 	}
@@ -66,7 +66,7 @@ func findEarlierQuorumLoss(ours, perl *measure.Measurement) (found []excuse) {
 
 // findAbandonedManagerLock finds where quorum returns without the last master, which could not release its lock, while
 // the last master of the Perl stack is back. The order of a shutdown of all nodes decides that.
-func findAbandonedManagerLock(ours, perl *measure.Measurement) (found []excuse) {
+func findAbandonedManagerLock(native, perl *measure.Measurement) (found []excuse) {
 	masterIsAbsent := func(m *measure.Measurement, lost, regained int) bool {
 		for _, n := range m.At(lost - 1) {
 			if n.Master && !m.At(regained+joinTime).Machine(n.Name).Member {
@@ -76,9 +76,9 @@ func findAbandonedManagerLock(ours, perl *measure.Measurement) (found []excuse) 
 		return false
 	}
 	lacksQuorum := func(m measure.Moment) bool { return !hasQuorum(m) }
-	lost, lostWithPerl := firstSecond(ours, 0, lacksQuorum), firstSecond(perl, 0, lacksQuorum)
-	regained := firstSecond(ours, lost, hasQuorum)
-	if masterIsAbsent(ours, lost, regained) && !masterIsAbsent(perl, lostWithPerl, firstSecond(perl, lostWithPerl, hasQuorum)) {
+	lost, lostWithPerl := firstSecond(native, 0, lacksQuorum), firstSecond(perl, 0, lacksQuorum)
+	regained := firstSecond(native, lost, hasQuorum)
+	if masterIsAbsent(native, lost, regained) && !masterIsAbsent(perl, lostWithPerl, firstSecond(perl, lostWithPerl, hasQuorum)) {
 		found = append(found, excuse{from: regained, to: regained + selfFencingWait})
 	}
 	return found
@@ -93,7 +93,7 @@ const perlWatchdogTimeout = 60
 
 // hadLongerOutage reports whether a node was without quorum for longer than the Perl stack survives, and was spared
 // that with the Perl stack only because the other nodes went down or returned at other times.
-func hadLongerOutage(ours, perl *measure.Measurement, reset measure.NodeSecond) bool {
+func hadLongerOutage(native, perl *measure.Measurement, reset measure.NodeSecond) bool {
 	const within = 100 // seconds before the reset
 	outage := func(m *measure.Measurement) (seconds int) {
 		for second := reset.Second - within; second < reset.Second; second++ {
@@ -104,7 +104,7 @@ func hadLongerOutage(ours, perl *measure.Measurement, reset measure.NodeSecond) 
 		return seconds
 	}
 	withPerl := outage(perl)
-	return outage(ours) > perlWatchdogTimeout && 0 < withPerl && withPerl < perlWatchdogTimeout
+	return outage(native) > perlWatchdogTimeout && 0 < withPerl && withPerl < perlWatchdogTimeout
 }
 
 func without(guests, others []ha.SID) []ha.SID {

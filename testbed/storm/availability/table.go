@@ -20,8 +20,8 @@ func Table(comparisons []*Comparison) string {
 			hazard = c.Exception.Hazard
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %d | %d | %d | %s |\n", c.Title,
-			c.span(c.perl.down), c.span(c.ours.down), c.span(c.perl.recovered), c.span(c.ours.recovered),
-			c.perl.resets(), c.ours.resets(), c.ours.calls(), hazard)
+			c.span(c.perl.down), c.span(c.native.down), c.span(c.perl.recovered), c.span(c.native.recovered),
+			c.perl.resets(), c.native.resets(), c.native.calls(), hazard)
 	}
 	return b.String()
 }

@@ -56,11 +56,11 @@ func (v Verdict) Outcome() string { return strings.TrimSpace(v.Grade.String() + 
 // pve-ha-go gets one run, so a fault with a narrow window fails it. The Perl stack's result varies by up to a round
 // for each step that it takes, so it is played at the other phases too before a combination fails.
 func (c Combination) Judge(seed uint64) (Verdict, error) {
-	ours, err := c.measure(scenario.Native, c.phase(seed))
+	native, err := c.measure(scenario.Native, c.phase(seed))
 	if err != nil {
 		return Verdict{}, err
 	}
-	if ours.TotalDown() <= combinationTolerance && len(ours.Resets)+len(ours.Calls)+len(ours.StillDown)+ours.DoubleRuns == 0 {
+	if native.TotalDown() <= combinationTolerance && len(native.Resets)+len(native.Calls)+len(native.StillDown)+native.DoubleRuns == 0 {
 		return Verdict{}, nil // no result of the Perl stack can change that
 	}
 	var first Verdict
@@ -69,7 +69,7 @@ func (c Combination) Judge(seed uint64) (Verdict, error) {
 		if err != nil {
 			return Verdict{}, err
 		}
-		v := judge(ours, perl, c.gap)
+		v := judge(native, perl, c.gap)
 		if !v.Grade.Fails() {
 			return v, nil
 		}
@@ -103,42 +103,42 @@ func (c Combination) measure(stack scenario.Stack, phase int) (*measure.Measurem
 }
 
 // judge compares one run of each stack. gap is the second of the second event.
-func judge(ours, perl *measure.Measurement, gap int) Verdict {
-	if ours.DoubleRuns > 0 {
+func judge(native, perl *measure.Measurement, gap int) Verdict {
+	if native.DoubleRuns > 0 {
 		return Verdict{Grade: DoubleRun, Detail: "a guest runs twice"}
 	}
-	hit := findOtherState(ours, perl, gap)
-	excuses := slices.Concat(hit.excuses, findEarlierQuorumLoss(ours, perl), findAbandonedManagerLock(ours, perl), findHazards(ours, perl))
-	verdicts := []Verdict{judgeResets(ours, perl, hit)}
-	for _, sid := range ours.StillDown {
+	hit := findOtherState(native, perl, gap)
+	excuses := slices.Concat(hit.excuses, findEarlierQuorumLoss(native, perl), findAbandonedManagerLock(native, perl), findHazards(native, perl))
+	verdicts := []Verdict{judgeResets(native, perl, hit)}
+	for _, sid := range native.StillDown {
 		if !slices.Contains(perl.StillDown, sid) {
 			verdicts = append(verdicts, judgeStillDown(perl, sid, hit))
 		}
 	}
 	// If the Perl stack leaves a guest down, it needs an administrator too, although it calls none.
 	if len(perl.StillDown) == 0 {
-		for _, call := range ours.Calls {
+		for _, call := range native.Calls {
 			verdicts = append(verdicts, judgeCall(call, excuses))
 		}
 	}
-	for _, sid := range slices.Sorted(maps.Keys(ours.Down)) {
-		if !slices.Contains(perl.StillDown, sid) && !slices.Contains(ours.StillDown, sid) {
-			verdicts = append(verdicts, judgeDowntime(ours, perl, sid, excuses))
+	for _, sid := range slices.Sorted(maps.Keys(native.Down)) {
+		if !slices.Contains(perl.StillDown, sid) && !slices.Contains(native.StillDown, sid) {
+			verdicts = append(verdicts, judgeDowntime(native, perl, sid, excuses))
 		}
 	}
 	return slices.MaxFunc(verdicts, func(a, b Verdict) int { return cmp.Compare(a.Grade, b.Grade) })
 }
 
 // judgeResets leaves out the resets of a node whose guests run without a watchdog at that moment with the Perl stack.
-func judgeResets(ours, perl *measure.Measurement, hit otherState) Verdict {
+func judgeResets(native, perl *measure.Measurement, hit otherState) Verdict {
 	var counted, inOtherState int
-	for _, reset := range ours.Resets {
+	for _, reset := range native.Resets {
 		withPerl := perl.At(reset.Second).Machine(reset.Node)
 		if len(withPerl.Guests) > 0 && !withPerl.Protected {
 			continue
 		}
 		counted++
-		if !withPerl.Protected && slices.Contains(hit.armed, reset.Node) || hadLongerOutage(ours, perl, reset) {
+		if !withPerl.Protected && slices.Contains(hit.armed, reset.Node) || hadLongerOutage(native, perl, reset) {
 			inOtherState++
 		}
 	}
@@ -172,14 +172,14 @@ func judgeCall(call *measure.Call, excuses []excuse) Verdict {
 }
 
 // judgeDowntime applies one excuse after the other, to the seconds in which only the Perl stack runs the guest.
-func judgeDowntime(ours, perl *measure.Measurement, sid ha.SID, excuses []excuse) Verdict {
-	delay := ours.Down[sid] - perl.Down[sid]
+func judgeDowntime(native, perl *measure.Measurement, sid ha.SID, excuses []excuse) Verdict {
+	delay := native.Down[sid] - perl.Down[sid]
 	if delay <= combinationTolerance {
 		return Verdict{}
 	}
-	v := Verdict{Grade: OtherState, Detail: fmt.Sprintf("%s is down for %.0f s, with Perl %.0f s", sid, ours.Down[sid].Seconds(), perl.Down[sid].Seconds())}
+	v := Verdict{Grade: OtherState, Detail: fmt.Sprintf("%s is down for %.0f s, with Perl %.0f s", sid, native.Down[sid].Seconds(), perl.Down[sid].Seconds())}
 	var open []int
-	for second, moment := range ours.Timeline {
+	for second, moment := range native.Timeline {
 		if moment.Host(sid).Name == "" && perl.At(second).Host(sid).Name != "" {
 			open = append(open, second)
 		}

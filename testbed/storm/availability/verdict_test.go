@@ -83,8 +83,8 @@ func TestJudge(t *testing.T) {
 	survivor := func(absence int) []phase { return []phase{{1, "m1 m2"}, {200, "m12 -"}, {absence, "- -"}} }
 	steady := func(nodes string) *measure.Measurement { return run(phase{200, nodes}) }
 	for name, test := range map[string]struct {
-		ours, perl *measure.Measurement
-		want       string
+		native, perl *measure.Measurement
+		want         string
 	}{
 		"at the tolerance":                   {failover(120), failover(100), "no worse"},
 		"beyond the tolerance":               {failover(121), failover(100), "slower"},
@@ -142,7 +142,7 @@ func TestJudge(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.Equal(t, test.want, judge(test.ours, test.perl, 0).Outcome())
+			require.Equal(t, test.want, judge(test.native, test.perl, 0).Outcome())
 		})
 	}
 }

@@ -89,7 +89,7 @@ func (u *clusterUnits) EndFiles(d time.Duration, cleanly bool) {
 	ends := u.fsEnds
 	u.n.ifAlive(d, func() {
 		if u.fsEnds == ends {
-			_ = u.n.Cluster.Emu.Start(u.n.Name) // calm may have started it
+			_ = u.n.Cluster.Emu.Start(u.n.Name) // the event "calm" may have started it
 		}
 	})
 }

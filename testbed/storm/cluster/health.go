@@ -11,10 +11,10 @@ import (
 )
 
 // GuestFault is a failure inside a running guest. It lasts until the guest stops. In a container,
-// every ailment except IOError makes the health command fail.
+// every fault except IOError makes the health command fail.
 type GuestFault string
 
-// The ailments.
+// The faults.
 const (
 	Panicked  GuestFault = "panic"    // QEMU reports it
 	Hung      GuestFault = "hang"     // its agent is silent, and it does no disk I/O

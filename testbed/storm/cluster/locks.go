@@ -12,9 +12,9 @@ import (
 type locks struct {
 	c    *Cluster
 	Held map[string]*HeldLock // by path
-	// rivals holds the previous holder of each lock that another node has taken in a separate
+	// otherHolders holds the previous holder of each lock that another node has taken in a separate
 	// replica, as can happen with two_node.
-	rivals map[string]*HeldLock
+	otherHolders map[string]*HeldLock
 
 	Master time.Duration // when the holder of the manager lock last changed
 }
@@ -34,9 +34,9 @@ func (l *locks) taken(p *Process, path string) {
 		return
 	}
 	if l.Held == nil {
-		l.Held, l.rivals = map[string]*HeldLock{}, map[string]*HeldLock{}
+		l.Held, l.otherHolders = map[string]*HeldLock{}, map[string]*HeldLock{}
 	}
-	l.noteRival(p, path)
+	l.noteOtherHolder(p, path)
 	l.Held[path] = &HeldLock{Owner: p.Host, Refreshed: l.c.Loop.Now(), By: p}
 	if path == store.LockPath(store.ManagerLock) {
 		l.Master = l.c.Loop.Now()
@@ -55,13 +55,13 @@ func (l *locks) refreshed(p *Process, path string) {
 	if h.Owner != p.Host {
 		p.Printf("has taken over %s of %s", path, h.Owner.Name)
 	}
-	l.noteRival(p, path)
+	l.noteOtherHolder(p, path)
 	*h = HeldLock{Owner: p.Host, Refreshed: l.c.Loop.Now(), By: p}
 }
 
-func (l *locks) noteRival(p *Process, path string) {
+func (l *locks) noteOtherHolder(p *Process, path string) {
 	if h := l.Held[path]; h != nil && h.Owner != p.Host {
-		l.rivals[path] = new(*h)
+		l.otherHolders[path] = new(*h)
 	}
 }
 
@@ -116,9 +116,9 @@ func (l *locks) AgentLock(n *Node) (time.Duration, bool) {
 // Holds reports whether a node holds the lock with this name in its copy of the files.
 func (l *locks) Holds(n *Node, name string) bool {
 	path := store.LockPath(name)
-	h, rival := l.Held[path], l.rivals[path]
+	h, otherHolder := l.Held[path], l.otherHolders[path]
 	apart := h == nil || !slices.Contains(n.Emu.Online(), h.Owner.Name)
-	return h != nil && h.Owner == n || l.c.Scenario.CorosyncSettings().TwoNode && apart && rival != nil && rival.Owner == n
+	return h != nil && h.Owner == n || l.c.Scenario.CorosyncSettings().TwoNode && apart && otherHolder != nil && otherHolder.Owner == n
 }
 
 // LockOf returns the path of the lock that a daemon of a node refreshes.

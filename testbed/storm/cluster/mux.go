@@ -110,7 +110,7 @@ func (m *mux) dial(p *Process) (net.Conn, error) {
 		m.clients[place] = c
 		m.send(watchdogmux.Event{Kind: watchdogmux.Connect, Client: c.place, PID: int32(100*m.node.ID + place)})
 		c.lookLater()
-		p.Closers = append(p.Closers, c.hangUp)
+		p.Closers = append(p.Closers, c.disconnect)
 		return c, nil
 	}
 	return nil, errors.New("too many clients")
@@ -155,16 +155,16 @@ func (c *muxClient) SetWriteDeadline(time.Time) error { return nil }
 func (c *muxClient) Close() error {
 	if !c.process.Dead() {
 		c.mux.node.Cluster.Observer.ClosesWatchdog(c.process)
-		c.hangUp()
+		c.disconnect()
 	}
 	return nil
 }
 
-// hangUp closes the connection when the process has ended, like the kernel.
-func (c *muxClient) hangUp() {
+// disconnect closes the connection when the process has ended, like the kernel.
+func (c *muxClient) disconnect() {
 	if c.open {
 		c.open = false
-		c.mux.send(watchdogmux.Event{Kind: watchdogmux.HangUp, Client: c.place})
+		c.mux.send(watchdogmux.Event{Kind: watchdogmux.Disconnect, Client: c.place})
 	}
 }
 

@@ -102,7 +102,7 @@ func (d *Daemon) perlCRM() iterator {
 type perlLRM struct {
 	lrmEnv
 	perlNode
-	orders *Workers
+	workers *Workers
 }
 
 func (e perlLRM) Now() ha.Epoch                      { return e.perlNode.Now() }

@@ -114,7 +114,7 @@ var verbs = map[string]verb{
 			}
 		}
 	}},
-	// The word is an ailment, see health.go.
+	// The word is a [cluster.GuestFault].
 	"ail": {"GUEST panic|hang|agent|io-error", func(in *Injector, a args) {
 		for _, n := range in.Nodes {
 			if m := n.Guests[a.sid]; m != nil && m.Fault == "" {

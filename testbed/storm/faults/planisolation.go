@@ -35,7 +35,7 @@ func (p *planner) addIsolation() {
 	}
 }
 
-// isolate adds faults that end no later than calm.
+// isolate adds faults that end no later than faultsEnd.
 func (p *planner) isolate(faultsEnd time.Duration) {
 	within := func(d time.Duration) time.Duration { return min(p.at+p.between(0, d), faultsEnd) }
 	lasting := func(at time.Duration) string {

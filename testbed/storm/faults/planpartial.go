@@ -53,7 +53,7 @@ func (p *planner) appendToFile(name, text string) {
 	p.h.Files = append(p.h.Files, scenario.File{name, text})
 }
 
-// failPartly adds a fault of one node or of all, or a flapping link. It is over by the time calm.
+// failPartly adds a fault of one node or of all, or a flapping link. It is over by faultsEnd.
 func (p *planner) failPartly(faultsEnd time.Duration) {
 	verb, lasts := pick(p, scenario.PartialVerbs...), min(p.between(time.Second, 6*time.Minute), faultsEnd-p.at)
 	switch p.IntN(6) {

@@ -60,7 +60,7 @@ func (p *planner) policies() string {
 	return b.String()
 }
 
-// addPolicyEvent adds an event that exercises a policy. The event is over by the time calm.
+// addPolicyEvent adds an event that exercises a policy. The event is over by faultsEnd.
 func (p *planner) addPolicyEvent(faultsEnd time.Duration) {
 	switch draw := p.IntN(20); {
 	case draw < 11:

@@ -103,10 +103,10 @@ func (in *Injector) isInRequestedState(sid ha.SID, s *ha.ServiceStatus) bool {
 	return s.State == ha.Stopped
 }
 
-// placementLead is how long before the end of a calm period a replay moves its guests into place.
+// placementLead is how long before the end of a period without faults a replay moves its guests into place.
 const placementLead = 4 * time.Minute
 
-// notePlacement records the commands that put each guest where it runs now, at the end of a calm period. The
+// notePlacement records the commands that put each guest where it runs now, at the end of a period without faults. The
 // stacks place guests differently, and a replay proves nothing if its next fault hits an empty node.
 func (in *Injector) notePlacement() {
 	at := max(in.Loop.Now()-placementLead, 0)

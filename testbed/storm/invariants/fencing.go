@@ -20,8 +20,8 @@ func (a *Audit) noteLRMStatus(p *cluster.Process, data []byte) {
 	a.acks.noteAnswers(p.Host, status)
 	p.Host.Workers.NoteResults(status)
 	a.of(p.Host).selfFenceTimeout = 0
-	if t := status.Promised(); t != (ha.Timeouts{}) {
-		a.of(p.Host).selfFenceTimeout = t.Promise()
+	if t := status.PublishedTimeouts(); t != (ha.Timeouts{}) {
+		a.of(p.Host).selfFenceTimeout = t.SelfFenceTimeout()
 	}
 }
 

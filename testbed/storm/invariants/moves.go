@@ -149,7 +149,7 @@ func (t *moveLog) noteCommands(writer *term, status *ha.ManagerStatus) {
 		if s.Target == "" && status.Disarm != nil && status.Disarm.Mode == ha.DisarmIgnore {
 			continue // suspended, and no command
 		}
-		m := writer.order(route{sid, s.Node, s.Target})
+		m := writer.command(route{sid, s.Node, s.Target})
 		t.commands[s.UID] = m
 		t.moves = append(t.moves, m)
 	}

@@ -195,8 +195,8 @@ func (m *term) rulesAbout(r route) (prefers, binds bool, partners []ha.SID) {
 	return prefers, binds, partners
 }
 
-// order returns the move for a UID that a status of this master has for the first time.
-func (m *term) order(r route) *trueMove {
+// command returns the move for a UID that a status of this master has for the first time.
+func (m *term) command(r route) *trueMove {
 	s := m.service(r.sid)
 	order := &trueMove{cause: history.CauseUnknown, inherited: true}
 	if s.move != nil {

@@ -65,7 +65,7 @@ func (a *Audit) wantsGuests(n *cluster.Node) bool {
 	for sid, s := range a.status.ServiceStatus {
 		switch {
 		case s.Node != n.Name && s.Target != n.Name:
-		case s.State != ha.Stopped && s.State != ha.Fence, !a.status.Guarded(sid), a.c.Scenario.CorosyncSettings().TwoNode:
+		case s.State != ha.Stopped && s.State != ha.Fence, !a.status.IsProtected(sid), a.c.Scenario.CorosyncSettings().TwoNode:
 			return true
 		case s.State == ha.Fence:
 			if _, started := a.wanted(); slices.Contains(started, sid) {
@@ -146,7 +146,7 @@ func (v *acknowledgements) noteProtection(status *ha.ManagerStatus) {
 		why, rightly := v.whyUnprotected(sid, s, status)
 		switch {
 		case n == nil:
-		case status.Guarded(sid):
+		case status.IsProtected(sid):
 			v.acknowledge(sid, n, true)
 			delete(v.unprotected, sid)
 		case rightly:
@@ -156,7 +156,7 @@ func (v *acknowledgements) noteProtection(status *ha.ManagerStatus) {
 			if v.unprotected[sid] == "" {
 				v.unprotected[sid] = why
 			}
-			if v.acknowledged[sid][n] && status.WaitsForProof(sid) {
+			if v.acknowledged[sid][n] && status.AwaitsConfirmation(sid) {
 				v.a.violated(NoWait, "%s waits for %s in state %s", sid, n.Name, s.State)
 			}
 		}
@@ -177,7 +177,7 @@ func (v *acknowledgements) whyUnprotected(sid ha.SID, s *ha.ServiceStatus, statu
 	case s.State == ha.Freeze:
 		return "freeze", true
 	case s.State == ha.Error:
-		// A new master may have files from before the node vouched.
+		// A new master may have files from before the node acknowledged the service.
 		was := v.a.status.ServiceStatus[sid]
 		otherFiles := v.a.status.MasterNode != status.MasterNode && (was == nil || was.UID != s.UID)
 		return "error", otherFiles || n.Guests[sid] != nil || v.a.c.Loop.Now()-n.Ended[sid] < publishTime

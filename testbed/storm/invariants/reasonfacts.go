@@ -138,7 +138,7 @@ func (f reasonFacts) supports(w ha.Wait) bool {
 		return f.status.NodeStatus[f.host.Name] == ha.NodeFence && f.viewer.Emu.Disk().Writer(f.host.LockOf(cluster.NameLRM)) != 0
 	case ha.WaitFenceDevice:
 		return f.status.NodeStatus[f.host.Name] == ha.NodeFence && f.host.HasDevices()
-	case ha.WaitProof:
+	case ha.WaitConfirmation:
 		return !f.present(f.host)
 	case ha.WaitRecoveryNode, ha.WaitRecoveryError:
 		return state == ha.Recovery

@@ -65,7 +65,7 @@ func (r *recovery) expectRecovery(n *cluster.Node) {
 		if s := r.a.serviceOn(sid, n); s == nil || s.State != ha.Started || !s.Running {
 			continue
 		}
-		if r.a.status.Proofs != nil && !r.a.status.Guarded(sid) {
+		if r.a.status.Proofs != nil && !r.a.status.IsProtected(sid) {
 			r.a.violated(InTime, "%s runs on %s of a settled cluster, and is not protected", sid, n.Name)
 		}
 		if estimate.Seconds == 0 || estimate.Fallback == 0 && estimate.Method == fence.ByBoth {
@@ -92,7 +92,7 @@ func (r *recovery) expectRecovery(n *cluster.Node) {
 func (r *recovery) expectWait(n *cluster.Node, sid ha.SID) {
 	failed := r.a.c.Loop.Now()
 	r.a.c.Loop.After(startSlack, func() {
-		if stays := slices.Contains(r.a.c.FilesOn(sid), n.Name); stays && !r.a.status.WaitsForProof(sid) || !stays && n.Devices.ReportedOff < failed {
+		if stays := slices.Contains(r.a.c.FilesOn(sid), n.Name); stays && !r.a.status.AwaitsConfirmation(sid) || !stays && n.Devices.ReportedOff < failed {
 			r.a.violated(InTime, "%s does not wait on %s for a confirmation", sid, n.Name)
 		}
 	})
@@ -130,7 +130,7 @@ func (r *recovery) recovered() {
 		case n == nil || !n.StaysOff && !n.StaysCutOff, s.State == ha.Stopped, s.State == ha.Freeze, s.State == ha.Error, r.waitsRightly(n):
 		case r.a.status.Proofs == nil || s.Guarded && !r.a.c.Scenario.CorosyncSettings().TwoNode: // with two_node, a lock does not confirm fencing
 			r.a.blame(r.a.blameForOutage(), InTime, "%s is still on %s, in state %s", sid, n.Name, s.State)
-		case !r.a.status.WaitsForProof(sid):
+		case !r.a.status.AwaitsConfirmation(sid):
 			r.a.blame(r.a.blameForOutage(), InTime, "%s waits for %s in state %s, and the status does not say so", sid, n.Name, s.State)
 		}
 	}
@@ -138,7 +138,7 @@ func (r *recovery) recovered() {
 
 // awaitsConfirmation reports whether a service rightly waits for a confirmation that was not given.
 func (r *recovery) awaitsConfirmation(sid ha.SID) bool {
-	if !r.a.status.WaitsForProof(sid) {
+	if !r.a.status.AwaitsConfirmation(sid) {
 		return false
 	}
 	n := r.a.c.ByName[r.a.status.ServiceStatus[sid].Node]

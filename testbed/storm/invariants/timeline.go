@@ -94,7 +94,7 @@ func (h *timelineCheck) faultOf(line timeline.Line) string {
 	r, target := route{line.SID, line.From, line.Node}, location{line.SID, line.Node}
 	switch {
 	case line.What == timeline.Moving:
-		return h.faultOfOrder(line, r)
+		return h.faultOfCommand(line, r)
 	case line.What != timeline.Moved:
 		return ""
 	case line.Cause == history.CauseRecovery:
@@ -106,7 +106,7 @@ func (h *timelineCheck) faultOf(line timeline.Line) string {
 	case line.Cause == history.CauseFound || line.Cause == history.CauseUnknown:
 		return ""
 	}
-	m := h.commands[line.Order]
+	m := h.commands[line.CommandUID]
 	if m == nil || m.sid != r.sid || m.to != r.to {
 		return "there was no such order"
 	}
@@ -130,8 +130,8 @@ func (h *timelineCheck) shownEarly(target location) int {
 	return h.places.reverted[target]
 }
 
-func (h *timelineCheck) faultOfOrder(line timeline.Line, r route) string {
-	m := h.commands[line.Order]
+func (h *timelineCheck) faultOfCommand(line timeline.Line, r route) string {
+	m := h.commands[line.CommandUID]
 	if m == nil || m.route != r {
 		return "there was no such order"
 	}

@@ -9,10 +9,10 @@ import (
 
 func TestAPromiseIsWrittenSoThatEarlierMastersWaitForTheLock(t *testing.T) {
 	const text = `{"promise":120,"results":{},"watchdog":{"client":15,"device":5,"grace":0}}`
-	require.Equal(t, text, string((&LRMStatus{Promise: PromiseKey(FastTimeouts), Watchdog: FastTimeouts}).Encode())) //nolint:testifylint // byte for byte
+	require.Equal(t, text, string((&LRMStatus{Promise: LegacyTimeoutKey(FastTimeouts), Watchdog: FastTimeouts}).Encode())) //nolint:testifylint // byte for byte
 	status, err := ParseLRMStatus("", []byte(text))
 	require.NoError(t, err)
-	require.Equal(t, FastTimeouts, status.Promised())
+	require.Equal(t, FastTimeouts, status.PublishedTimeouts())
 }
 
 func TestWhatIsNoPromise(t *testing.T) {
@@ -28,10 +28,10 @@ func TestWhatIsNoPromise(t *testing.T) {
 	} {
 		lrm, err := ParseLRMStatus("", []byte(`{"mode":"active",`+keys+`}`))
 		require.NoError(t, err, why)
-		require.Zero(t, lrm.Promised(), why)
+		require.Zero(t, lrm.PublishedTimeouts(), why)
 		manager, err := ParseManagerStatus("", []byte(`{"master_node":"a",`+keys+`}`))
 		require.NoError(t, err, why)
-		require.Zero(t, manager.Promised(), why)
+		require.Zero(t, manager.PublishedTimeouts(), why)
 	}
 }
 
@@ -55,7 +55,7 @@ func TestShortTimeoutsOutlastEveryHangThatTheDefaultsDo(t *testing.T) {
 			started := running.FitGrace(hang)
 			defaults := Timeouts{Grace: DefaultGrace, Client: DefaultClientTimeout, Device: device}.FitLock()
 			require.Equal(t, defaults.Outlasts(hang), started.Outlasts(hang), "%s for %s", started, hang)
-			require.LessOrEqual(t, 10+started.Promise(), Epoch(115), "the reset comes before the lock expires: %s", started)
+			require.LessOrEqual(t, 10+started.SelfFenceTimeout(), Epoch(115), "the reset comes before the lock expires: %s", started)
 			if running.Outlasts(hang) {
 				require.Equal(t, running, started)
 			}

@@ -12,8 +12,8 @@ func TestGuardsAndProofsAreWrittenAsTheyAreRead(t *testing.T) {
 	m, err := ParseManagerStatus("m", []byte(manager))
 	require.NoError(t, err)
 	require.Equal(t, manager, string(m.Clone().Encode()))
-	require.Equal(t, []bool{true, false, false}, []bool{m.Guarded("vm:1"), m.Guarded("vm:2"), m.Guarded("vm:3")})
-	require.Equal(t, []bool{false, true}, []bool{m.WaitsForProof("vm:1"), m.WaitsForProof("vm:2")})
+	require.Equal(t, []bool{true, false, false}, []bool{m.IsProtected("vm:1"), m.IsProtected("vm:2"), m.IsProtected("vm:3")})
+	require.Equal(t, []bool{false, true}, []bool{m.AwaitsConfirmation("vm:1"), m.AwaitsConfirmation("vm:2")})
 
 	for _, lrm := range []string{`{"guards":[],"results":{}}`, `{"guards":["a","b"],"results":{}}`, `{"results":{}}`} {
 		l, err := ParseLRMStatus("l", []byte(lrm))
@@ -22,14 +22,14 @@ func TestGuardsAndProofsAreWrittenAsTheyAreRead(t *testing.T) {
 	}
 }
 
-// A form that this version does not know costs the guard, and not the entry.
+// A form that this version does not know costs the protection, and not the entry.
 func TestAGuardOfAnotherFormIsNone(t *testing.T) {
 	for _, c := range []struct{ proofs, flag string }{
 		{`{}`, `0`}, {`{}`, `"n1"`}, {`{}`, `{"by":"n1"}`}, {`{}`, `null`}, {`null`, `1`}, {`[]`, `1`}, {`{"waiting":7}`, `1`},
 	} {
 		m, err := ParseManagerStatus("m", []byte(`{"proofs":`+c.proofs+`,"service_status":{"vm:1":{"guarded":`+c.flag+`,"node":"n1"}}}`))
 		require.NoError(t, err, c)
-		require.False(t, m.Guarded("vm:1"), c)
+		require.False(t, m.IsProtected("vm:1"), c)
 		require.Equal(t, "n1", m.ServiceStatus["vm:1"].Node, c)
 	}
 	l, err := ParseLRMStatus("l", []byte(`{"guards":["a",{}],"state":"active"}`))

@@ -6,35 +6,35 @@ import (
 	"pveha/internal/ha"
 )
 
-// orders indexes the [Moving] accounts by service and command UID.
-type orders map[orderID]*account
+// moveCommands indexes the [Moving] accounts by service and command UID.
+type moveCommands map[commandID]*account
 
-type orderID struct {
+type commandID struct {
 	sid ha.SID
 	uid string
 }
 
-// linkOrders copies the cause of each move to the renewals of its command and to its arrival. It
+// linkCommands copies the cause of each move to the renewals of its command and to its arrival. It
 // matches only by UID, so it also works if a wrong clock has placed the end of a move before its
 // beginning.
-func linkOrders(accounts []*account) {
-	all, renewed := orders{}, map[orderID]bool{}
+func linkCommands(accounts []*account) {
+	all, renewed := moveCommands{}, map[commandID]bool{}
 	for _, a := range accounts {
-		if a.What == Moving && a.Order != "" {
-			all[orderID{a.SID, a.Order}] = a
+		if a.What == Moving && a.CommandUID != "" {
+			all[commandID{a.SID, a.CommandUID}] = a
 		}
 		if a.renews != "" && a.certainty == done {
-			renewed[orderID{a.SID, a.renews}] = true
+			renewed[commandID{a.SID, a.renews}] = true
 		}
 	}
 	for _, a := range accounts {
 		if a.renews != "" {
 			all.inherit(a)
-			a.Text = orderText(a)
+			a.Text = commandText(a)
 		}
 	}
 	for _, a := range accounts {
-		switch id := (orderID{a.SID, a.Order}); {
+		switch id := (commandID{a.SID, a.CommandUID}); {
 		case a.endsMove() && all[id] != nil:
 			completeArrival(a, all[id])
 		case a.What == MoveFailed && a.certainty != done && renewed[id]:
@@ -50,11 +50,11 @@ const maxRenewals = 20
 // inherit gives a renewed command the cause of the first command of its move. Only the master knows
 // for certain that a new UID is a renewal, so the cause is marked as inferred unless every renewal
 // comes from the master's record.
-func (o orders) inherit(renewal *account) {
+func (o moveCommands) inherit(renewal *account) {
 	first, recorded := renewal, true
 	for steps := 0; first.renews != ""; steps++ {
 		recorded = recorded && first.certainty == done
-		first = o[orderID{first.SID, first.renews}]
+		first = o[commandID{first.SID, first.renews}]
 		if first == nil || steps == maxRenewals {
 			return
 		}
@@ -66,8 +66,8 @@ func (o orders) inherit(renewal *account) {
 	}
 }
 
-// orderText returns the text of a [Moving] account.
-func orderText(a *account) string {
+// commandText returns the text of a [Moving] account.
+func commandText(a *account) string {
 	if a.Node == "" {
 		return fmt.Sprintf("%s is to start on the best node, and no node can take it", a.SID)
 	}

@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// guard accepts only clients that know the address with the token, and only requests
+// originCheck accepts only clients that know the address with the token, and only requests
 // that come from the page itself.
-type guard struct {
+type originCheck struct {
 	token string
 	names []string
 }
@@ -21,7 +21,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 	" connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 // admit returns false, and answers the request, if the request is not allowed.
-func (g *guard) admit(w http.ResponseWriter, r *http.Request) bool {
+func (g *originCheck) admit(w http.ResponseWriter, r *http.Request) bool {
 	h := w.Header()
 	h.Set("Content-Security-Policy", policy)
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -51,13 +51,13 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	return false
 }
 
-func (g *guard) matches(token string) bool {
+func (g *originCheck) matches(token string) bool {
 	return subtle.ConstantTimeCompare([]byte(token), []byte(g.token)) == 1
 }
 
 // cookie returns the name of the cookie for this port, because cookies do not
 // distinguish the ports of a host.
-func (g *guard) cookie(r *http.Request) string {
+func (g *originCheck) cookie(r *http.Request) string {
 	_, port, err := net.SplitHostPort(r.Host)
 	if err != nil {
 		port = "80"
@@ -67,7 +67,7 @@ func (g *guard) cookie(r *http.Request) string {
 
 // knows reports whether the host of a request is accepted. Rejecting unknown names prevents DNS
 // rebinding.
-func (g *guard) knows(hostport string) bool {
+func (g *originCheck) knows(hostport string) bool {
 	host, _, err := net.SplitHostPort(hostport)
 	if err != nil {
 		host = hostport
@@ -81,7 +81,7 @@ func (g *guard) knows(hostport string) bool {
 
 // sameOrigin reports whether, according to the browser, the request comes from the page itself, or the
 // user opened the address.
-func (g *guard) sameOrigin(r *http.Request) bool {
+func (g *originCheck) sameOrigin(r *http.Request) bool {
 	switch r.Header.Get("Sec-Fetch-Site") {
 	case "same-origin":
 	case "none", "": // typed in, or the client does not send this header

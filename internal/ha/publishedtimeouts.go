@@ -11,21 +11,21 @@ import (
 // refresh that they have seen. A refresh can go unseen, so the only safe value is the lifetime of
 // the lock. Those releases withdraw the timeout by removing "promise" alone.
 
-// PromiseKey returns the value of "promise" that goes with these timeouts, which may be zero.
-func PromiseKey(t Timeouts) Epoch {
+// LegacyTimeoutKey returns the value of "promise" that goes with these timeouts, which may be zero.
+func LegacyTimeoutKey(t Timeouts) Epoch {
 	if t == (Timeouts{}) {
 		return 0
 	}
 	return LockLifetime
 }
 
-// Promised returns the timeouts of the watchdog that protects the agent lock; zero for none.
-func (l *LRMStatus) Promised() Timeouts { return promised(l.Promise, l.Watchdog) }
+// PublishedTimeouts returns the timeouts of the watchdog that protects the agent lock; zero for none.
+func (l *LRMStatus) PublishedTimeouts() Timeouts { return publishedTimeouts(l.Promise, l.Watchdog) }
 
-// Promised returns the timeouts after which the master is dead or has stepped down; zero for none.
-func (m *ManagerStatus) Promised() Timeouts { return promised(m.Promise, m.Watchdog) }
+// PublishedTimeouts returns the timeouts after which the master is dead or has stepped down; zero for none.
+func (m *ManagerStatus) PublishedTimeouts() Timeouts { return publishedTimeouts(m.Promise, m.Watchdog) }
 
-func promised(key Epoch, t Timeouts) Timeouts {
+func publishedTimeouts(key Epoch, t Timeouts) Timeouts {
 	if key == 0 || !t.plausible() {
 		return Timeouts{}
 	}

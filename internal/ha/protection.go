@@ -24,15 +24,15 @@ type Confirmation struct {
 	Time Epoch  `json:"time"` // by the wall clock of that node
 }
 
-// Guarded reports whether a service is watchdog-protected. If Proofs is missing, the last master
+// IsProtected reports whether a service is watchdog-protected. If Proofs is missing, the last master
 // did not maintain the flags, and none of them counts.
-func (m *ManagerStatus) Guarded(sid SID) bool {
+func (m *ManagerStatus) IsProtected(sid SID) bool {
 	return m.Proofs != nil && m.ServiceStatus[sid] != nil && m.ServiceStatus[sid].Guarded
 }
 
-// WaitsForProof reports whether a service stays on its lost node until the node returns, or until a
+// AwaitsConfirmation reports whether a service stays on its lost node until the node returns, or until a
 // fence device or the administrator confirms that it is off.
-func (m *ManagerStatus) WaitsForProof(sid SID) bool {
+func (m *ManagerStatus) AwaitsConfirmation(sid SID) bool {
 	return m.Proofs != nil && slices.Contains(m.Proofs.Waiting, sid)
 }
 

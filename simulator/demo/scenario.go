@@ -7,28 +7,28 @@ import (
 	"strings"
 )
 
-// storyNodes are the nodes of a random scenario.
-var storyNodes = []string{"node1", "node2", "node3"}
+// demoNodes are the nodes of a random scenario.
+var demoNodes = []string{"node1", "node2", "node3"}
 
-const storyGuests = 6
+const demoGuests = 6
 
-// Story creates a random scenario from a seed. Three nodes and six guests start; one
+// Scenario creates a random scenario from a seed. Three nodes and six guests start; one
 // node loses its network and is fenced; its guests are recovered on other nodes; then
 // the node returns. The seed determines which node it is, the types of the guests,
 // where they start, and whether they prefer a node.
-func Story(seed uint64) (name string, files map[string][]byte) {
+func Scenario(seed uint64) (name string, files map[string][]byte) {
 	r := rand.New(rand.NewPCG(seed, 0))
-	victim := storyNodes[r.IntN(len(storyNodes))]
+	victim := demoNodes[r.IntN(len(demoNodes))]
 
 	services := map[string]map[string]string{}
 	var rules strings.Builder
-	for i, slot := range r.Perm(storyGuests) {
+	for i, slot := range r.Perm(demoGuests) {
 		kind := "vm"
 		if r.IntN(3) == 0 {
 			kind = "ct"
 		}
 		sid := fmt.Sprintf("%s:%d", kind, 101+i)
-		node := storyNodes[slot%len(storyNodes)]
+		node := demoNodes[slot%len(demoNodes)]
 		services[sid] = map[string]string{"node": node, "state": "started"}
 		if r.IntN(2) == 0 {
 			fmt.Fprintf(&rules, "node-affinity: home-of-%s-%d\n\tnodes %s\n\tresources %s\n\n", kind, 101+i, node, sid)

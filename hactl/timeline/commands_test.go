@@ -34,7 +34,7 @@ func orderedFor(cause history.Cause, before, after version) history.Event {
 }
 
 func moveLines(events ...[]history.Event) []Line {
-	return slices.DeleteFunc(tellAll(events...), func(l Line) bool { return !slices.Contains(moveSteps, l.What) })
+	return slices.DeleteFunc(renderAll(events...), func(l Line) bool { return !slices.Contains(moveSteps, l.What) })
 }
 
 var (
@@ -46,7 +46,7 @@ func TestAnOrderHasOneLineWheneverItIsSeen(t *testing.T) {
 	late := compared(version{800, onN2, "other"}, version{900, leaving, "move"})
 	lines := moveLines(on("n1/crm", 0, orderedFor(history.CauseBalance, atRest, ordered)), on("n2/lrm", 1, compared(atRest, ordered)), on("n2/lrm", 900, late))
 	require.Equal(t, []string{"vm:100 migrates from n2 to n3, for balance"}, texts(lines))
-	require.Equal(t, "move", lines[0].Order)
+	require.Equal(t, "move", lines[0].CommandUID)
 }
 
 func TestTwoOrdersStayTwoHoweverCloseTheyAre(t *testing.T) {
@@ -97,8 +97,8 @@ func TestAnOrderThatADisarmHasSuspendedIsNoNewMove(t *testing.T) {
 
 func TestACommandForARemovedServiceIsNoFailure(t *testing.T) {
 	lines := func(order ha.ServiceState, code ha.ExitCode) string {
-		event := history.Event{Kind: history.KindAction, SID: "ip:192.0.2.1/24", Action: &history.Action{Order: order, Code: code}}
-		return strings.Join(texts(tellAll(on("n2/lrm", 0, event))), "\n")
+		event := history.Event{Kind: history.KindAction, SID: "ip:192.0.2.1/24", Action: &history.Action{Command: order, Code: code}}
+		return strings.Join(texts(renderAll(on("n2/lrm", 0, event))), "\n")
 	}
 	for _, order := range []ha.ServiceState{ha.Stopped, ha.RequestStop, ha.Started} {
 		require.Contains(t, lines(order, ha.ExitError), "failed to")

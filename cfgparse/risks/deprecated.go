@@ -1,0 +1,6 @@
+package risks
+
+// Unguarded is the former name of [Unprotected].
+//
+// Deprecated: Use Unprotected.
+const Unguarded = Unprotected
