@@ -250,7 +250,7 @@ func TestInventedRelease(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, written, kept)
 
-	// An option that neither pve-ha-go master nor the API knows does not prevent the move.
+	// An option that neither the pve-ha-go master nor the API knows does not prevent the move.
 	c.handsOver(starting, result{status: "0"}, "migrate", "vm:100", starting, "--not-before", notBefore)
 	c.arrives("vm:100", starting)
 	c.handsOver(starting, result{status: "0"}, "crm-command", "migrate", "vm:100", perlNode, "--not-before", notBefore, "--with-conntrack-state", "1")
@@ -283,7 +283,7 @@ func (c *cluster) notified() []string {
 	return slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return line == "" })
 }
 
-// reports waits until pve-ha-go master has named a command that it cannot read, once in each place and
+// reports waits until the pve-ha-go master has named a command that it cannot read, once in each place and
 // with the release that wrote it.
 func (c *cluster) reports(command string) {
 	c.t.Helper()

@@ -266,7 +266,7 @@ func (tr *tracer) check() {
 	tr.Logf("MEASURED %d calls of the daemon name a file, %d to change one, all in its folder", calls, writes)
 }
 
-// On Proxmox VE 8, a move under the observer and one under pve-ha-go LRM are in one history without a gap.
+// On Proxmox VE 8, a move under the observer and one under the pve-ha-go LRM are in one history without a gap.
 func TestObserverIsReplaced(t *testing.T) {
 	t.Parallel()
 	c := newClusterWith(t, perlOf8, "8.4.1", []string{"n1", "n2", "n3"}, map[string]string{"vm:101": "n1", "vm:102": "n2"})

@@ -1,6 +1,6 @@
 package scenarios
 
-// waits matches what pve-ha-go master says about a service that is not protected.
+// waits matches what the pve-ha-go master says about a service that is not protected.
 const waits = "guests may still run there without a watchdog|state changed from 'recovery' to '(started|request_stop)'\\s*$"
 
 // nativeKinds are all kinds of decisions that differ between a real node and the Perl

@@ -102,7 +102,7 @@ func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {
 
 // MissesDisarm reports whether a protected service may stay so through a disarm, because its node was already lost.
 // The watchdog of that node resets it as usual, so the service can be recovered once HA is armed again. If the
-// node returns, pve-ha-go LRM keeps its watchdog open until the master has cleared the flag. This holds only
+// node returns, the pve-ha-go LRM keeps its watchdog open until the master has cleared the flag. This holds only
 // in the mode freeze: with ignore, the node may boot and an administrator may start the guest there.
 func MissesDisarm(s *ha.ServiceStatus, v *nodestate.View) bool {
 	lrm := v.LRMs[s.Node]

@@ -40,7 +40,7 @@ func (c *cluster) returns(guest, node string, since time.Time) time.Time {
 
 // cutAgain disconnects a node to which a guest has just returned. The guest must not
 // run on another node before that node is dead. If the cut comes before the LRM has answered,
-// the guest is not protected yet, and pve-ha-go master waits for the administrator.
+// the guest is not protected yet, and the pve-ha-go master waits for the administrator.
 func (c *cluster) cutAgain(guest, node string) {
 	c.t.Helper()
 	cut := time.Now()
