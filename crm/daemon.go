@@ -145,17 +145,18 @@ func (c *CRM) Iterate() (alive bool, err error) {
 		clear(c.repeats)
 	}
 	c.watchNodes()
-	if len(c.seen) > 0 && (c.full || c.state != ha.CRMMaster) {
+	extraRoundOfMaster := c.state == ha.CRMMaster && !c.full
+	if len(c.seen) > 0 && !extraRoundOfMaster {
 		c.monitor.readConfig()
 	}
-	if c.state == ha.CRMMaster && !c.full && !c.stopping && (!c.refreshed || !c.env.Quorate()) {
+	if extraRoundOfMaster && !c.stopping && !c.clusterAnswers() {
 		// Only a full round decides whether quorum is lost: an event must not make the
 		// master give up sooner than it would without.
 		c.endRound()
 		return true, nil
 	}
 	c.changeState()
-	if c.stopping && (c.state == ha.CRMWaitForQuorum || c.state == ha.CRMSlave) {
+	if c.stopping && c.isStandby() {
 		return false, nil
 	}
 	switch c.state {
@@ -227,15 +228,17 @@ func (c *CRM) becomeMasterOr(other ha.CRMState) {
 }
 
 func (c *CRM) stayMaster() {
-	otherHolder := c.refreshed && !c.stopping && c.manager != nil && c.manager.file.writtenByOtherMaster()
-	if !c.full && !c.stopping && !otherHolder && c.env.EnsureCurrent() {
+	managing := !c.stopping && c.manager != nil
+	otherMaster := c.refreshed && managing && c.manager.file.writtenByOtherMaster()
+	refreshDue := c.full || c.stopping || otherMaster
+	if !refreshDue && c.env.EnsureCurrent() {
 		return // the lock was taken less than ten seconds ago, and lives for 120
 	}
 	if !c.takeLock() {
 		c.enter(ha.CRMLostManagerLock)
 		return
 	}
-	if otherHolder {
+	if otherMaster {
 		c.reloadStatus()
 	}
 	if !c.full {
@@ -306,3 +309,9 @@ func (c *CRM) logRepeated(level ha.Level, text string) {
 func (c *CRM) log(level ha.Level, text string) {
 	c.env.Log(ha.Entry{Level: level, Text: text})
 }
+
+// clusterAnswers reports whether the cluster file system works on this node, and has quorum.
+func (c *CRM) clusterAnswers() bool { return c.refreshed && c.env.Quorate() }
+
+// isStandby reports whether this CRM neither is the master nor has just been.
+func (c *CRM) isStandby() bool { return c.state == ha.CRMWaitForQuorum || c.state == ha.CRMSlave }

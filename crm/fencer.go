@@ -8,6 +8,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 )
 
 // fencer connects a master to the fencing state machine of package fence, and executes its actions.
@@ -45,7 +46,7 @@ func (f *fencer) beginRound(in *decide.Inputs) {
 	f.down = nil
 	for node := range in.Status.NodeStatus { // it includes nodes that were deleted from the cluster
 		if !in.Nodes.Members[node].Online && f.env.IsDown(node) {
-			decide.Set(&f.down, node, true)
+			lazymap.Set(&f.down, node, true)
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(in.Nodes.Members)) {
@@ -53,7 +54,7 @@ func (f *fencer) beginRound(in *decide.Inputs) {
 			continue
 		}
 		if c, stands := f.env.StandingConfirmation(node); stands {
-			decide.Set(&in.Confirmed, node, c)
+			lazymap.Set(&in.Confirmed, node, c)
 		}
 	}
 	f.stalled.update(in)
@@ -66,7 +67,7 @@ func (f *fencer) readClaims(in *decide.Inputs) error {
 	claims, err := f.env.CollectClaims()
 	for _, claim := range claims {
 		if s := in.Status.ServiceStatus[claim.SID]; claim.Unprotected && s != nil && s.Node == claim.Node {
-			decide.Set(&in.Unprotected, claim.SID, true)
+			lazymap.Set(&in.Unprotected, claim.SID, true)
 		}
 	}
 	return err
@@ -145,7 +146,7 @@ func (f *fencer) publish(status *ha.ManagerStatus, own ha.Timeouts) {
 	for node, record := range f.monitor.devices.TakeRecords() {
 		// This node may have made the record long ago, as a standby CRM.
 		if last := f.records[node]; last.By == record.By || last.Time <= record.Time || record.Step.UnderWay() {
-			decide.Set(&f.records, node, record)
+			lazymap.Set(&f.records, node, record)
 		}
 	}
 	maps.DeleteFunc(f.records, func(node string, _ ha.FenceRecord) bool { return status.NodeStatus[node] == "" })

@@ -5,11 +5,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm/decide"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
 	"pveha/crm/rationale"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // silentLRM returns a cluster whose master has a service on node1. The LRM of node2 stopped
@@ -113,7 +113,7 @@ func TestAGuestThatMayRunWithoutAWatchdogIsNotRecovered(t *testing.T) {
 			f.agentLock = func(string) bool { return true }
 			f.guest("vm:1", "node2", ha.RequestStarted)
 			if test.service != nil {
-				decide.Set(&m.file.status.ServiceStatus, "vm:1", new(*test.service))
+				lazymap.Set(&m.file.status.ServiceStatus, "vm:1", new(*test.service))
 				m.entries()["vm:1"].UID = "o"
 			}
 			f.lrms["node2"] = &ha.LRMStatus{Mode: test.mode, State: waits.State}

@@ -118,7 +118,7 @@ const yieldTime = 5
 // oneTryIsEnough reports whether a round gives up on the lock after the first refusal. A CRM
 // that waits for the lock tries again in its next round, and watches the master in between.
 func (c *CRM) oneTryIsEnough() bool {
-	return c.state == ha.CRMWaitForQuorum || c.state == ha.CRMSlave || c.env.ManagerLockKept() || c.watchdogIsDue()
+	return c.isStandby() || c.env.ManagerLockKept() || c.watchdogIsDue()
 }
 
 // stepDownTime is how many seconds before the end of its watchdog a master stops trying for its lock.
@@ -186,7 +186,8 @@ func (c *CRM) reloadStatus() {
 	}
 	c.log(ha.LevelWarning, "another master has written the manager status, reading it again")
 	for sid, s := range m.file.status.ServiceStatus {
-		if s.Guarded && (own[sid] == nil || !own[sid].Guarded || own[sid].Node != s.Node) {
+		protectedInOwn := own[sid] != nil && own[sid].Guarded && own[sid].Node == s.Node
+		if s.Guarded && !protectedInOwn {
 			s.Guarded, s.UID = false, c.cfg.NewUID(s.State)
 		}
 	}

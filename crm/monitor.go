@@ -3,10 +3,10 @@ package crm
 import (
 	"slices"
 
-	"pveha/crm/decide"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 )
 
 // monitor feeds the failure detector with samples of the members and locks, and runs the fence devices. It lives
@@ -47,7 +47,7 @@ func (m *monitor) observe(members map[string]nodestate.Member) (changed bool) {
 	slices.Sort(offline)
 	for _, node := range offline {
 		if stamp, err := m.env.AgentLockStamp(node); err == nil {
-			decide.Set(&sample.Agents, node, stamp)
+			lazymap.Set(&sample.Agents, node, stamp)
 		}
 	}
 	if offline != nil {

@@ -8,6 +8,7 @@ import (
 	"pveha/crm/decide"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 	"pveha/internal/platform"
 )
 
@@ -55,13 +56,14 @@ func (m *stalledMembers) update(in *decide.Inputs) {
 			continue
 		}
 		s := earlier[node]
-		if s == nil || s.booted != booted || stamp != 0 && stamp != s.stamp {
+		refreshedLock := s != nil && stamp != 0 && stamp != s.stamp
+		if s == nil || s.booted != booted || refreshedLock {
 			s = &silentMember{since: now, booted: booted, stamp: stamp, notified: s != nil && s.notified}
 		}
-		decide.Set(&m.silences, node, s)
+		lazymap.Set(&m.silences, node, s)
 		switch silence := now - s.since; {
 		case booted && silence >= nodestate.FenceDelay:
-			decide.Set(&in.Stalled, node, true)
+			lazymap.Set(&in.Stalled, node, true)
 			m.notify(node, s)
 		case silence >= silenceNoticeDelay:
 			m.notify(node, s)
@@ -76,7 +78,9 @@ func awaitsLRM(status *ha.ManagerStatus, node string, booted bool) bool {
 		return false
 	}
 	for _, s := range status.ServiceStatus {
-		if s.Node == node && (s.State.KeepsWatchdog() || s.State == ha.Fence || s.State == ha.Freeze && booted) {
+		frozenThroughBoot := s.State == ha.Freeze && booted
+		needsLRM := s.State.KeepsWatchdog() || s.State == ha.Fence || frozenThroughBoot
+		if s.Node == node && needsLRM {
 			return true
 		}
 	}
@@ -89,7 +93,8 @@ func (m *stalledMembers) addWaits(waits map[ha.SID]ha.Wait, status *ha.ManagerSt
 		return
 	}
 	for sid, s := range status.ServiceStatus {
-		if m.hasBooted(s.Node) && s.State != ha.Error && services[sid].State == ha.RequestStarted && !waits[sid].Holds() {
+		wanted := s.State != ha.Error && services[sid].State == ha.RequestStarted
+		if wanted && m.hasBooted(s.Node) && !waits[sid].Holds() {
 			waits[sid] = ha.WaitStalled.UntilEvent(s.Node)
 		}
 	}

@@ -66,7 +66,7 @@ func (m *Manager) fencingWait(node string, now ha.Epoch) ha.Wait {
 // withWaits returns a copy of a status with the waits, or the status itself if there is no room for them.
 // Waits are no reason to write and no input of a round, so only the file has them.
 func (f *statusFile) withWaits(status *ha.ManagerStatus) *ha.ManagerStatus {
-	if len(f.waits) == 0 || status.Proofs == nil {
+	if len(f.waits) == 0 || !status.TracksProtection() {
 		return status
 	}
 	full := status.WithWaits(f.waits)

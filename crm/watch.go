@@ -61,7 +61,10 @@ func (c *CRM) forgetNodes() {
 // proceed. Meanwhile it samples the members and locks, and the master refreshes its own lock.
 func (c *CRM) sleepUntil(end ha.Epoch) {
 	c.monitor.tendDevices(func(node string) bool {
-		return node == c.takeover.target || c.manager != nil && c.manager.fencer.needsOff(node)
+		if node == c.takeover.target {
+			return true
+		}
+		return c.manager != nil && c.manager.fencer.needsOff(node)
 	})
 	c.takeover.end()
 	end = c.monitor.TakeDeadline(end)

@@ -114,7 +114,8 @@ func (l *LRM) Iterate() (alive bool, err error) {
 	l.round.Begin(l.pace.Full(l.env.Monotonic(), l.roundTime()), consistent)
 	// If the cluster file system does not answer, the next call may hang until the watchdog expires. The update
 	// that the grace period allows therefore comes first.
-	if l.round.Full && !consistent && l.lock.HoldsLock() && !l.round.FenceRequested() {
+	keepsLock := l.lock.HoldsLock() && !l.round.FenceRequested()
+	if l.round.Full && !consistent && keepsLock {
 		l.lock.UpdateInGrace()
 	}
 	l.isolation.Update()
@@ -136,8 +137,10 @@ func (l *LRM) readManager() bool {
 	if !l.round.Reload() {
 		return false
 	}
-	if l.Mode() == ha.ModeDisarm && l.round.Mode != ha.ModeDisarm && (l.lock.HoldsLock() || l.queue.HasStops()) {
-		l.beginShutdown() // HA was armed again while the LRM was exiting, so decide anew how to exit
+	armedWhileExiting := l.Mode() == ha.ModeDisarm && l.round.Mode != ha.ModeDisarm
+	mayHaveGuests := l.lock.HoldsLock() || l.queue.HasStops()
+	if armedWhileExiting && mayHaveGuests {
+		l.beginShutdown() // decide anew how to exit
 	}
 	return true
 }
@@ -154,6 +157,9 @@ func (l *LRM) roundTime() ha.Epoch {
 	}
 }
 
+// onlyAwaitsReset reports whether an LRM that has lost its lock can neither get it back nor acknowledge its fencing.
+func (l *LRM) onlyAwaitsReset() bool { return l.round.FenceRequested() && !l.env.JoinedLately() }
+
 // endRound sleeps until the next full round, the next retry or an event. It always returns true and no error.
 func (l *LRM) endRound() (alive bool, err error) {
 	l.shutdown.LogBlockers()
@@ -162,7 +168,7 @@ func (l *LRM) endRound() (alive bool, err error) {
 	if l.round.Full && !l.lock.HoldsLock() && l.State() != ha.LRMMaintenance {
 		until = now + l.roundTime() // the attempts to take the lock may have used up the interval
 	}
-	if l.State() == ha.LRMLostAgentLock && (!l.round.FenceRequested() || l.env.JoinedLately()) {
+	if l.State() == ha.LRMLostAgentLock && !l.onlyAwaitsReset() {
 		until = min(until, now+1) // the watchdog is about to expire, and a master may be waiting for a reply
 	}
 	if l.inventory.HasConflicts() {

@@ -76,7 +76,10 @@ func (r *runner) queueCommands(disarmed bool) {
 		}
 		cmd := r.retries.prepareCommand(sid, s)
 		r.reopenForLostAddress(cmd)
-		if r.startOrder.Held()[sid] == "" && r.isDue(cmd, s.Running) && !r.targets.failIfRefused(cmd) && r.targets.admit(cmd) {
+		if r.startOrder.Held()[sid] != "" || !r.isDue(cmd, s.Running) {
+			continue
+		}
+		if !r.targets.failIfRefused(cmd) && r.targets.admit(cmd) {
 			r.queue.Add(cmd)
 		}
 	}
@@ -151,13 +154,17 @@ func (r *runner) isDue(cmd action.Command, running bool) bool {
 	if r.retries.isUnverified(cmd.SID) {
 		return true
 	}
-	routine := cmd.State == ha.Started && running || cmd.State == ha.Stopped && r.queue.HasResult(cmd)
+	routine := running // the command has been executed, and is only checked again
+	if cmd.State == ha.Stopped {
+		routine = r.queue.HasResult(cmd)
+	}
+	inTurn := r.round.Full || !routine
 	alive, known := r.env.GuestAlive(cmd.SID)
 	switch {
 	case !known:
-		return r.round.Full || !routine
+		return inTurn
 	case cmd.State == ha.Stopped:
-		return alive && (r.round.Full || !routine)
+		return alive && inTurn
 	default:
 		return !alive || !routine
 	}

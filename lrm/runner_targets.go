@@ -1,8 +1,6 @@
 package lrm
 
 import (
-	"slices"
-
 	"pveha/internal/ha"
 	"pveha/lrm/action"
 	"pveha/lrm/internal/queue"
@@ -59,7 +57,7 @@ func (t *targets) refusal(cmd action.Command, status *ha.LRMStatus) string {
 	if online, err := t.env.Online(); err == nil && !online[cmd.Target] {
 		return "is offline"
 	}
-	perlMaster := t.round.Manager.Proofs == nil
+	perlMaster := !t.round.Manager.TracksProtection()
 	if perlMaster && status.Version == "" {
 		return "" // see restartTimeout
 	}
@@ -74,8 +72,8 @@ func (t *targets) refusal(cmd action.Command, status *ha.LRMStatus) string {
 func withholdsAcknowledgement(status *ha.LRMStatus, cmd action.Command) bool {
 	exited := status.State != ha.LRMActive || status.WatchdogClosed
 	_, listed := status.Guests[cmd.SID]
-	unread := status.Guests != nil && !listed
-	return !exited && !unread && !slices.Contains(status.Guards, cmd.UID)
+	unread := status.ListsGuests() && !listed
+	return !exited && !unread && !status.HasAcknowledged(cmd.UID)
 }
 
 // targetTimeout is how many seconds a migration waits for the LRM of its target. If another node holds the target's
@@ -149,16 +147,20 @@ func (t *targets) admit(cmd action.Command) (ready bool) {
 	}
 	t.moves[cmd.UID] = move
 	age := t.env.Now() - status.Timestamp
-	acknowledged := slices.Contains(status.Guards, cmd.UID)
-	stays := status.Mode != ha.ModeShutdown && (status.Mode != ha.ModeRestart || acknowledged)
-	runs := stays && (max(age, -age) <= maxStatusAge || status.Timestamp != move.firstStatus)
-	if status.Guards != nil {
+	acknowledged := status.HasAcknowledged(cmd.UID)
+	exitsWithoutGuest := status.Mode == ha.ModeRestart && !acknowledged
+	stays := status.Mode != ha.ModeShutdown && !exitsWithoutGuest
+	alive := max(age, -age) <= maxStatusAge || status.Timestamp != move.firstStatus
+	runs := stays && alive
+	if status.AcknowledgesCommands() {
 		runs = runs && acknowledged && t.env.EnsureGuestLists()
 	}
-	restarts := status.Mode == ha.ModeRestart && status.Version == "" && status.State == ha.LRMActive && now-move.changedAt <= maxStatusAge
+	holdsLock := status.State == ha.LRMActive || status.State == ha.LRMMaintenance
+	olderLRMExits := status.Mode == ha.ModeRestart && status.Version == "" && status.State == ha.LRMActive
+	restarts := olderLRMExits && now-move.changedAt <= maxStatusAge
+	deadlocked := restarts && now-move.since >= restartTimeout && move.changedAt == now
 	switch {
-	case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),
-		restarts && now-move.since >= restartTimeout && move.changedAt == now:
+	case runs && holdsLock, deadlocked:
 		delete(t.moves, cmd.UID)
 		return true
 	case now-move.since >= targetTimeout && !restarts:

@@ -78,7 +78,7 @@ func (l *LRM) runRound() (alive bool, err error) {
 	if !l.readManager() {
 		l.armIfCutOff() // a guest may have come while the read hung
 	}
-	if !l.round.Full && l.lock.HoldsLock() && (!l.round.Consistent || !l.env.Quorate()) {
+	if !l.round.Full && l.lock.HoldsLock() && !l.clusterAnswers() {
 		// Only a full round may decide that the lock is lost. An event must not make the
 		// node give up earlier.
 		return l.endRound()
@@ -103,6 +103,9 @@ func (l *LRM) runRound() (alive bool, err error) {
 	}
 	return true, fmt.Errorf("got unexpected status '%s'", l.state)
 }
+
+// clusterAnswers reports whether the cluster file system works on this node, and has quorum.
+func (l *LRM) clusterAnswers() bool { return l.round.Consistent && l.env.Quorate() }
 
 // Transitions.
 
@@ -290,7 +293,8 @@ func (l *LRM) activate() {
 
 // keepLock refreshes the lock of a node in maintenance, or takes it again if it was released.
 func (l *LRM) keepLock() {
-	if (l.round.Full || !l.lock.Armed()) && !l.lock.Take() {
+	due := l.round.Full || !l.lock.Armed()
+	if due && !l.lock.Take() {
 		l.loseLock()
 	}
 }
@@ -351,13 +355,16 @@ func (l *LRM) armIfCutOff() {
 	switch {
 	case l.state == ha.LRMWaitForAgentLock && l.lock.ViewMayBeStale():
 		l.lock.ArmForGuests()
-	case l.releasedForMaintenance() && (l.lock.ViewMayBeStale() || !l.env.Quorate()):
+	case l.releasedForMaintenance() && l.mayBeCutOff():
 		l.lock.ArmForGuests()
 		if l.lock.Armed() {
 			l.enter(ha.LRMWaitForAgentLock) // in maintenance, an open watchdog would imply that the lock is held
 		}
 	}
 }
+
+// mayBeCutOff reports whether other nodes may have written something that this one has not seen.
+func (l *LRM) mayBeCutOff() bool { return l.lock.ViewMayBeStale() || !l.env.Quorate() }
 
 // releasedForMaintenance reports whether an LRM in maintenance has released its lock and closed its watchdog.
 // A VM may still arrive: a Perl master considers a returning node online until its next round, and sends the
@@ -369,12 +376,18 @@ func (l *LRM) releasedForMaintenance() bool {
 // needsLock reports whether the node must hold the lock and the watchdog, either for its services or for a guest
 // that runs here without its configuration.
 func (l *LRM) needsLock() bool {
-	return l.servicesNeedLock() || !l.disarmed() && l.inventory.HasStrays()
+	if l.servicesNeedLock() {
+		return true
+	}
+	return !l.disarmed() && l.inventory.HasStrays()
 }
 
 // servicesNeedLock reports whether the manager status has a service for which this node must hold the lock.
 func (l *LRM) servicesNeedLock() bool {
-	return !l.disarmed() && (l.round.ActiveServices() > 0 || l.lock.FrozenWithoutLock())
+	if l.disarmed() {
+		return false
+	}
+	return l.round.ActiveServices() > 0 || l.lock.FrozenWithoutLock()
 }
 
 // disarmed reports whether HA is disarmed and no service of this node delays that.
@@ -468,7 +481,8 @@ func (l *LRM) workMaintenance() (alive bool, err error) {
 		}
 	}
 	// A service that came after the lock was released has to wait for the lock.
-	if !done && (l.lock.Armed() || l.round.ActiveServices() == 0) {
+	awaitsLock := !l.lock.Armed() && l.round.ActiveServices() > 0
+	if !done && !awaitsLock {
 		if err := l.manageServices(); err != nil {
 			return true, err
 		}
@@ -483,7 +497,7 @@ func (l *LRM) workMaintenance() (alive bool, err error) {
 // workLost waits until the lock can be taken again, or the watchdog resets the node.
 func (l *LRM) workLost() (alive bool, err error) {
 	// Keep answering sync barriers. Other nodes wait for the answer, and one of them may have to release the lock.
-	if l.round.Consistent && l.env.Quorate() && l.prepareStatus() && l.file.writeAnswer(l.inventory.Guests()) {
+	if l.clusterAnswers() && l.prepareStatus() && l.file.writeAnswer(l.inventory.Guests()) {
 		l.inventory.ResolveConflicts()
 	}
 	if l.shutdown.OfNode() {
@@ -491,7 +505,7 @@ func (l *LRM) workLost() (alive bool, err error) {
 	}
 	if l.shutdown.Requested() {
 		n := l.round.ActiveServices()
-		if n == 0 && l.runner.collectResults() == 0 && (!l.lock.MayBeUnfrozen() || l.publish()) {
+		if n == 0 && l.runner.collectResults() == 0 && l.ensureStaysFrozen() {
 			if closed, err := l.lock.CloseWatchdog(); closed {
 				return false, err
 			}
@@ -508,6 +522,10 @@ func (l *LRM) workLost() (alive bool, err error) {
 	}
 	return l.endRound()
 }
+
+// ensureStaysFrozen reports whether the master will leave the frozen services of this node frozen. If necessary, it
+// publishes the mode of the LRM for that.
+func (l *LRM) ensureStaysFrozen() bool { return !l.lock.MayBeUnfrozen() || l.publish() }
 
 // The exit paths.
 
@@ -581,7 +599,8 @@ func (l *LRM) shutDownAfterLoss() (alive bool, err error) {
 	if err != nil {
 		l.round.LogProblem(ha.LevelErr, "", "got unexpected error - %v", err)
 	}
-	if err == nil && working == 0 && !l.shutdown.Failed() && !l.shutdown.StopArrived() {
+	allStopped := err == nil && working == 0 && !l.shutdown.Failed()
+	if allStopped && !l.shutdown.StopArrived() {
 		if closed, err := l.lock.CloseWatchdog(); closed {
 			return false, err
 		}
@@ -604,7 +623,13 @@ func (l *LRM) exitWithoutLock() (alive bool, err error) {
 	if !l.lock.Armed() || l.shutdown.Failed() {
 		return false, nil // an open watchdog stays open, because guests may still be running
 	}
-	if !l.shutdown.OfNode() && len(l.round.Guests(true)) == 0 || l.shutdown.OfNode() && !l.shutdown.StopArrived() {
+	var guestsRemain bool
+	if l.shutdown.OfNode() {
+		guestsRemain = l.shutdown.StopArrived()
+	} else {
+		guestsRemain = len(l.round.Guests(true)) > 0
+	}
+	if !guestsRemain {
 		if closed, err := l.lock.CloseWatchdog(); closed {
 			return false, err
 		}

@@ -60,7 +60,9 @@ func (l *LRM) prepareStatus() bool {
 	l.migrations.Update()
 	l.updateWaits()
 	listed := l.inventory.Scan()
-	vacant := listed && l.cleanStart && len(l.inventory.Guests()) == 0 && l.queue.Len() == 0
+	noGuests := listed && len(l.inventory.Guests()) == 0
+	noTasks := l.cleanStart && l.queue.Len() == 0
+	vacant := noGuests && noTasks
 	l.file.setFence(l.lock.AcknowledgeFence(vacant))
 	l.file.setReport(l.lock.ReportUnprotected(l.inventory.Guests()))
 	l.waits.alertOfAbsent(l.file.answer)

@@ -83,7 +83,9 @@ func (f *statusFile) outdated(current func() *ha.LRMStatus, roundTime ha.Epoch) 
 		max(step, -step) > view.ClockSlack // with the old timestamp the LRM would seem dead
 	// A node that is waiting for a newer replica skips the periodic write. In a join the replica with the most
 	// writes wins, so each write would favour its stale one.
-	return changed || f.round.Full && now+roundTime-f.at > maxUnchangedAge && (f.answer.Awaits == nil || f.lock.HoldsLock())
+	awaitsReplica := f.answer.Awaits != nil && !f.lock.HoldsLock()
+	periodicWriteDue := f.round.Full && now+roundTime-f.at > maxUnchangedAge && !awaitsReplica
+	return changed || periodicWriteDue
 }
 
 // significant returns those parts of a status whose change is a reason to write it.
@@ -148,7 +150,7 @@ func (f *statusFile) write(s *ha.LRMStatus) bool {
 // ones. amend returns false if they may still be there.
 func (f *statusFile) amend(guests map[ha.SID]ha.Presence) bool {
 	old, err := f.env.ReadLRMStatus(f.round.Node)
-	if err == nil && (old.Promise != 0 || old.Farewell != "" || !f.answeredIn(old, guests)) {
+	if err == nil && f.needsAmendment(old, guests) {
 		s := old.Clone()
 		s.Promise, s.Watchdog, s.Answer, s.Guests, s.Farewell = 0, ha.Timeouts{}, f.answer, guests, ""
 		s.NodeWait = f.wait
@@ -187,7 +189,13 @@ func (f *statusFile) writeAnswer(guests map[ha.SID]ha.Presence) bool {
 
 // answeredIn reports whether a status has the current answer, and no outdated list.
 func (f *statusFile) answeredIn(s *ha.LRMStatus, guests map[ha.SID]ha.Presence) bool {
-	return s.Answer.Equal(f.answer) && (s.Guests == nil || maps.Equal(s.Guests, guests))
+	listIsOutdated := s.ListsGuests() && !maps.Equal(s.Guests, guests)
+	return s.Answer.Equal(f.answer) && !listIsOutdated
+}
+
+// needsAmendment reports whether the status of the previous process says something that no longer holds.
+func (f *statusFile) needsAmendment(old *ha.LRMStatus, guests map[ha.SID]ha.Presence) bool {
+	return old.Promise != 0 || old.Farewell != "" || !f.answeredIn(old, guests)
 }
 
 func (f *statusFile) logWriteError(err error) {

@@ -48,7 +48,7 @@ func TestRollingUpgrade(t *testing.T) {
 // The oldest release knows neither the key "proofs" nor the options of a move.
 func TestUpgradeFromTheOldestRelease(t *testing.T) {
 	rollingUpgrade(t, os.Getenv(oldestReleaseVariable), func(c *cluster, old string, upgraded []string, newMaster bool) {
-		require.Equal(c.t, newMaster, c.activeMaster().Proofs != nil)
+		require.Equal(c.t, newMaster, c.activeMaster().TracksProtection())
 		if newMaster {
 			c.movesAndWaits(old, upgraded[0], upgraded[1])
 		} else {

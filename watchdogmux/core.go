@@ -279,7 +279,8 @@ func (c *Core) tick() {
 	// The first tick feeds. Half a tick is subtracted, because otherwise a tick that
 	// comes slightly early would skip a turn, and the device would be fed only after
 	// one and a half intervals.
-	if c.phase == watching && (!c.everFed || c.now-c.fed >= feedInterval-TickInterval/2) {
+	due := !c.everFed || c.now-c.fed >= feedInterval-TickInterval/2
+	if c.phase == watching && due {
 		c.everFed, c.fed = true, c.now
 		c.emit(Feed)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 )
 
 // takeCommands carries out the CRM commands. Those for nodes and for the stack take effect here. Those for
@@ -97,5 +98,5 @@ func (r *round) disableMaintenance(node string) {
 func (r *round) requestMaintenance(node string, on bool) {
 	req := r.status.NodeRequest[node]
 	req.Maintenance, req.Raw = on, nil
-	Set(&r.status.NodeRequest, node, req)
+	lazymap.Set(&r.status.NodeRequest, node, req)
 }

@@ -93,7 +93,8 @@ func (r *round) followManualMoves() {
 	for _, sid := range r.sids() {
 		s := r.services[sid]
 		cfg, ok := r.config(sid)
-		if !ok || s.Raw != nil || cfg.Node == s.Node || s.State == ha.Fence || s.State == ha.Recovery {
+		moved := ok && s.Raw == nil && cfg.Node != s.Node
+		if !moved || s.State.BeingFenced() {
 			continue
 		}
 		r.log(ha.LevelInfo, sid, "service '%s': updating node '%s' => '%s' (changed while disarmed)",
@@ -120,7 +121,8 @@ func (r *round) disarm() (busy []ha.SID, err error) {
 			return nil, err
 		}
 	}
-	if busy == nil && d.State != ha.Disarmed && len(r.memory.Recovered) == 0 && r.allLRMsDisarmed() {
+	allSuspended := busy == nil && len(r.memory.Recovered) == 0
+	if allSuspended && d.State != ha.Disarmed && r.allLRMsDisarmed() {
 		r.log(ha.LevelInfo, "", "all LRMs disarmed, HA stack is now fully disarmed")
 		d.State = ha.Disarmed
 	}
@@ -185,7 +187,7 @@ func (s *service) suspend(mode ha.DisarmMode) error {
 func (r *round) allLRMsDisarmed() bool {
 	for _, node := range r.states.Nodes() {
 		if r.isMember(node) && !closedWatchdog(r.in.Nodes.LRMs[node], ha.CountActiveServices(r.services, node)) {
-			if r.in.Nodes.Modes[node] == ha.ModeMaintenance && !fence.ListsGuests(r.in.Nodes.LRMs[node]) {
+			if r.in.Nodes.Modes[node] == ha.ModeMaintenance && !r.in.Nodes.LRMs[node].ListsGuests() {
 				r.logRepeated(ha.LevelWarning, "", "deferring disarm - node '%s' is in maintenance, and its LRM keeps the watchdog open for its services", node)
 			}
 			return false
@@ -198,9 +200,11 @@ func (r *round) allLRMsDisarmed() bool {
 // its active services.
 func closedWatchdog(lrm *ha.LRMStatus, active int) bool {
 	switch {
-	case lrm == nil || lrm.Mode != ha.ModeDisarm && lrm.Mode != ha.ModeMaintenance:
+	case lrm == nil:
 		return false
-	case lrm.Guests != nil:
+	case lrm.Mode != ha.ModeDisarm && lrm.Mode != ha.ModeMaintenance: // it has not read the request yet
+		return false
+	case lrm.ListsGuests():
 		return lrm.WatchdogClosed
 	case lrm.Mode == ha.ModeMaintenance:
 		return active == 0

@@ -9,6 +9,7 @@ import (
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 )
 
 // An evacuation moves a service away from a node that is alive but has lost the service's network link or storage. It
@@ -65,7 +66,7 @@ func (r *round) evacuate() error {
 		}
 		repeated := record.Setback.Is(ha.SetbackFailed, impairment.Since)
 		if s.State.Moves() && !repeated {
-			Set(&s.Evacuated, s.Node, ha.Evacuation{Count: record.Count + 1, Time: r.in.Now})
+			lazymap.Set(&s.Evacuated, s.Node, ha.Evacuation{Count: record.Count + 1, Time: r.in.Now})
 			lines = append(lines, fmt.Sprintf("%s moves from %s to %s: %s.", sid, s.Node, target, impairment.Fault))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 	"pveha/internal/platform"
 )
 
@@ -20,7 +21,7 @@ import (
 func (r *round) request(node string, goal fence.Goal) {
 	request := fence.Request{Node: node, Goal: goal}
 	if !r.progress.requested[request] {
-		Set(&r.progress.requested, request, true)
+		lazymap.Set(&r.progress.requested, request, true)
 		r.requests = append(r.requests, request)
 	}
 }
@@ -70,7 +71,7 @@ func (s *service) ensureFenceable() bool {
 		s.Guarded = true
 		return true
 	case fence.Failed:
-		Set(&s.unconfirmed, s.sid, true)
+		lazymap.Set(&s.unconfirmed, s.sid, true)
 	case fence.Pending:
 		s.request(s.Node, fence.GoalPowerOff)
 	}
@@ -118,7 +119,7 @@ func (r *round) fenceNode(node string) (fenced bool) {
 	if r.states[node] != ha.NodeFence {
 		r.emit(Log(r.states.Move(node, ha.NodeFence)))
 		r.emit(Notify{Prefix: nodestate.PrefixStart, FailedNode: node, Subject: fmt.Sprintf("Try to fence node '%s'", node)})
-		Set(&r.progress.requested, fence.Request{Node: node, Goal: fence.GoalAgentLock}, true)
+		lazymap.Set(&r.progress.requested, fence.Request{Node: node, Goal: fence.GoalAgentLock}, true)
 		r.requests = append(r.requests, fence.Request{Node: node, Goal: fence.GoalAgentLock, Began: true})
 	}
 	used := r.progress.fencings[node]
@@ -126,7 +127,7 @@ func (r *round) fenceNode(node string) (fenced bool) {
 		r.request(node, fence.GoalAgentLock)
 		return false
 	}
-	Set(&r.progress.fencings, node, used+1)
+	lazymap.Set(&r.progress.fencings, node, used+1)
 	text := fmt.Sprintf("fencing: acknowledged - got agent lock for node '%s'", node)
 	r.emit(Log{Level: ha.LevelInfo, Node: node, Text: text})
 	r.emit(Log(r.states.Move(node, ha.NodeUnknown)))
@@ -141,7 +142,7 @@ func (r *round) countFencing(node string) {
 	if was.Away {
 		return
 	}
-	Set(&r.status.Fenced, node, placement.CountFencing(was, r.in.Now))
+	lazymap.Set(&r.status.Fenced, node, placement.CountFencing(was, r.in.Now))
 	if left := r.placer.AvoidedFor(node); left > 0 {
 		text := platform.Sprintf("node '%s' was fenced %d times within an hour: for %v it gets only {guests} that no other node suits", node, placement.FlappingFences, left)
 		r.remark("", history.Remark{Subject: history.SubjectPlacement, Text: text})
@@ -155,7 +156,7 @@ func (r *round) expireFenceRecords() {
 	maps.DeleteFunc(r.status.Proofs.Confirmed, func(node string, c ha.Confirmation) bool { return !r.confirmationHolds(node, c) })
 	for node, c := range r.in.Confirmed {
 		if !r.status.Confirmed(node) && !r.isMember(node) {
-			Set(&r.status.Proofs.Confirmed, node, c)
+			lazymap.Set(&r.status.Proofs.Confirmed, node, c)
 		}
 	}
 	for node, fences := range r.status.Fenced {
@@ -174,7 +175,11 @@ const confirmationSlack = 5
 // confirmationHolds reports whether a node has been away all the time since a confirmation.
 func (r *round) confirmationHolds(node string, c ha.Confirmation) bool {
 	_, stands := r.in.Confirmed[node]
-	return !r.isMember(node) && (stands || r.in.Now-c.Time <= r.in.Nodes.Away[node]+confirmationSlack)
+	if r.isMember(node) {
+		return false
+	}
+	givenWhileAway := r.in.Now-c.Time <= r.in.Nodes.Away[node]+confirmationSlack
+	return stands || givenWhileAway
 }
 
 // confirmOff carries out the command with which the administrator states that a node is off.
@@ -185,7 +190,7 @@ func (r *round) confirmOff(node string, c ha.Confirmation, line string) {
 	case !r.confirmationHolds(node, c):
 		r.recordRefusal(Log{Level: ha.LevelErr, Node: node, Text: "crm command error - node may have been back since, or the clocks differ: " + line})
 	default:
-		Set(&r.status.Proofs.Confirmed, node, c)
+		lazymap.Set(&r.status.Proofs.Confirmed, node, c)
 		r.emit(Log{Level: ha.LevelWarning, Node: node, Text: fmt.Sprintf("fencing: %s confirms that node '%s' is off (given at %s)",
 			c.By, node, time.Unix(int64(c.Time), 0).UTC().Format(time.RFC3339))})
 	}

@@ -6,6 +6,7 @@ import (
 
 	"pveha/crm/fence"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // Results are the outcomes of executing a plan that call for more decisions.
@@ -28,11 +29,11 @@ const AlwaysFenced = maxPasses
 func (r *Results) Add(request fence.Request, outcome fence.Outcome) {
 	switch {
 	case request.Goal == fence.GoalPowerOff && outcome != fence.Pending:
-		Set(&r.Off, request.Node, outcome)
+		lazymap.Set(&r.Off, request.Node, outcome)
 	case request.Goal == fence.GoalLost && outcome == fence.Confirmed:
-		Set(&r.Lost, request.Node, true)
+		lazymap.Set(&r.Lost, request.Node, true)
 	case request.Goal == fence.GoalAgentLock && outcome == fence.Confirmed:
-		Set(&r.Fenced, request.Node, 1)
+		lazymap.Set(&r.Fenced, request.Node, 1)
 	}
 }
 
@@ -95,7 +96,7 @@ func (in *Inputs) FollowUp(plan *Plan, results Results) *Inputs {
 	})
 	for sid := range results.Failed {
 		if othersChanged && !plan.progress.retried[sid] {
-			Set(&next.followUp.progress.retried, sid, true)
+			lazymap.Set(&next.followUp.progress.retried, sid, true)
 			delete(next.Results.Failed, sid)
 		}
 	}

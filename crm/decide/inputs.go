@@ -79,11 +79,3 @@ func (in *Inputs) Config(sid ha.SID, s *ha.ServiceStatus) (ha.ServiceConfig, boo
 	}
 	return config, configured
 }
-
-// Set sets a value in a map that may be nil.
-func Set[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
-	if *m == nil {
-		*m = M{}
-	}
-	(*m)[key] = value
-}

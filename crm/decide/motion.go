@@ -44,13 +44,15 @@ func (r *round) queueMotion(cmd ha.Command, line string, why history.Reason) {
 	}
 }
 
+func isMoveTask(task string) bool { return task == taskMigrate || task == taskRelocate }
+
 // anyMotion reports whether any service moves or is about to.
 func (r *round) anyMotion() bool {
 	for _, s := range r.services {
 		if s.State == ha.Migrate || s.State == ha.Relocate {
 			return true
 		}
-		if len(s.Cmd) > 0 && (s.Cmd[0] == taskMigrate || s.Cmd[0] == taskRelocate) {
+		if len(s.Cmd) > 0 && isMoveTask(s.Cmd[0]) {
 			return true
 		}
 	}
@@ -74,8 +76,11 @@ func (r *round) optionsAlong(cmd ha.Command, other ha.SID) ha.MigrateOptions {
 // enough, and the migration improves that enough.
 func (r *round) balance() {
 	opts := r.in.Scheduling.AutoRebalance
-	if !opts.Enabled || r.in.Extra || r.status.Cluster() != nil || r.anyMotion() {
+	if !opts.Enabled || r.in.Extra {
 		return // extra rounds do not count: a hold of one means ten seconds
+	}
+	if r.status.Cluster() != nil || r.anyMotion() {
+		return // the load is about to change
 	}
 	if mode := r.in.Scheduling.Mode; mode != placement.SchedulerStatic && mode != placement.SchedulerDynamic {
 		return

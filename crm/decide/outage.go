@@ -7,6 +7,7 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 )
 
 // clusterOutage shuts down and restarts the whole cluster. It does not edit resources.cfg, but
@@ -51,7 +52,7 @@ func (o *clusterOutage) shutDown(cmd ha.Command, line string) {
 	}
 	for node, status := range o.in.Nodes.LRMs {
 		if c.AtBoot && c.Boots[node] == "" && status.Boot != "" {
-			Set(&c.Boots, node, status.Boot)
+			lazymap.Set(&c.Boots, node, status.Boot)
 		}
 	}
 	o.status.Proofs.Cluster = c
@@ -146,12 +147,19 @@ func hasBooted(c *ha.Cluster, node string, v *nodestate.View) bool {
 	return status != nil && status.Boot != "" && status.Boot != c.Boots[node]
 }
 
+// takesCommands reports whether a service has an entry that the master understands, and is not in state error.
+func takesCommands(s *ha.ServiceStatus) bool { return s != nil && s.Raw == nil && s.State != ha.Error }
+
 // hold treats services as if their requested state were stopped in this round. A service that may
 // already be running is held only during a shutdown.
 func (o *clusterOutage) hold(sids []ha.SID) {
 	for _, sid := range sids {
-		if s := o.services[sid]; s != nil && (o.status.Cluster().GoingDown() || isAtRest(s.State)) {
-			Set(&o.progress.held, sid, true)
+		s := o.services[sid]
+		if s == nil {
+			continue
+		}
+		if o.status.Cluster().GoingDown() || isAtRest(s.State) {
+			lazymap.Set(&o.progress.held, sid, true)
 		}
 	}
 }

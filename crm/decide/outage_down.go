@@ -22,7 +22,7 @@ func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
 	plan := o.reader.OutagePlan(o.status)
 	state := func(sid ha.SID) WaveState {
 		switch s := o.services[sid]; {
-		case s == nil || s.Raw != nil || s.State == ha.Error || !o.isMember(s.Node):
+		case !takesCommands(s) || !o.isMember(s.Node):
 			return WaveSkipped
 		case s.State != ha.Stopped:
 			return WaveChanging
@@ -32,7 +32,8 @@ func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
 		return WaveSkipped
 	}
 	spared, done := plan.Stop(c, o.in.Now, state)
-	if done && !o.awaitsFencing(c) || o.in.Now >= c.DisarmAt() {
+	allStopped := done && !o.awaitsFencing(c)
+	if allStopped || o.in.Now >= c.DisarmAt() {
 		o.endStopping()
 		return nil
 	}
@@ -45,7 +46,8 @@ func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
 	for _, sid := range o.sids() {
 		s := o.service(sid)
 		next := ha.ServiceStatus{State: ha.RequestStop, Timeout: strconv.FormatInt(int64(plan.Timeout(c, o.in.Now, sid)), 10)}
-		if o.progress.held[sid] && s.State == ha.Started && o.isMember(s.Node) && s.reserveSpace(next) {
+		runsOnMember := s.State == ha.Started && o.isMember(s.Node)
+		if o.progress.held[sid] && runsOnMember && s.reserveSpace(next) {
 			if err := s.move(ha.RequestStop, withTimeout(next.Timeout)); err != nil {
 				return err
 			}
@@ -59,12 +61,13 @@ func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
 func (o *clusterOutage) awaitsFencing(c *ha.Cluster) bool {
 	return slices.ContainsFunc(o.sids(), func(sid ha.SID) bool {
 		s := o.services[sid]
-		if o.isMember(s.Node) || s.State == ha.Stopped || s.State == ha.Error || !fence.LockSuffices(s, o.in.SplitBrainRisk) {
+		needsNoStop := s.State == ha.Stopped || s.State == ha.Error
+		if o.isMember(s.Node) || needsNoStop || !fence.LockSuffices(s, o.in.SplitBrainRisk) {
 			return false
 		}
 		need := ha.Epoch(ha.LockLifetime)
-		if selfFenceTimeout := o.in.Nodes.SelfFencingTimeouts(s.Node); selfFenceTimeout != (ha.Timeouts{}) {
-			need = selfFenceTimeout.SelfFenceTimeout() + fence.Margin
+		if timeouts := o.in.Nodes.SelfFencingTimeouts(s.Node); timeouts != (ha.Timeouts{}) {
+			need = timeouts.SelfFenceTimeout() + fence.Margin
 		}
 		return o.in.Nodes.Away[s.Node]+c.DisarmAt()-o.in.Now > need
 	})
@@ -77,8 +80,12 @@ func (o *clusterOutage) escalateStop(s *service) bool {
 	if !c.Stopping() || s.Timeout == "0" {
 		return false
 	}
-	failed, overdue := s.result != nil && s.result.ExitCode != ha.ExitSuccess, s.result == nil && s.in.Now >= c.GentleUntil()
-	if !failed && !overdue || s.Timeout == "" && !s.reserveSpace(ha.ServiceStatus{State: ha.RequestStop, Timeout: "0"}) {
+	failed := s.result != nil && s.result.ExitCode != ha.ExitSuccess
+	overdue := s.result == nil && s.in.Now >= c.GentleUntil()
+	if !failed && !overdue {
+		return false
+	}
+	if s.Timeout == "" && !s.reserveSpace(ha.ServiceStatus{State: ha.RequestStop, Timeout: "0"}) {
 		return false
 	}
 	text := fmt.Sprintf("%s has not shut down in time, and is stopped by force", s.sid)

@@ -57,9 +57,11 @@ func Awaited(in *Inputs, status *ha.ManagerStatus, inactive func(sid ha.SID, nod
 func (o *clusterOutage) startGuests(c *ha.Cluster) {
 	held, late, done := o.reader.OutagePlan(o.status).Start(c, o.in.Now, func(sid ha.SID) WaveState {
 		switch s := o.services[sid]; {
-		case s == nil || s.Raw != nil || s.State == ha.Error || !o.wantedStarted(sid) || o.status.AwaitsConfirmation(sid):
+		case !takesCommands(s) || !o.wantedStarted(sid) || o.status.AwaitsConfirmation(sid):
 			return WaveSkipped
-		case s.State == ha.Started && (s.Running || o.succeeded(s)) && o.isMember(s.Node):
+		case s.State != ha.Started || !o.isMember(s.Node):
+			return WaveChanging
+		case s.Running || o.succeeded(s):
 			return WaveUp
 		}
 		return WaveChanging

@@ -6,6 +6,7 @@ import (
 
 	"pveha/crm/fence"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // Plan is the result of a round. Its caller executes it in this order: [Plan.Apply], [Plan.AssignUIDs], and then
@@ -59,7 +60,7 @@ func (p *Plan) Apply(apply func(Effect) error) (failed map[ha.SID]error) {
 		}
 		err := apply(effect)
 		if f, canFail := p.fallbacks[i]; canFail && err != nil {
-			Set(&failed, sid, err)
+			lazymap.Set(&failed, sid, err)
 			p.restore(sid, f)
 			_ = apply(f.logLine(sid, err)) // logging cannot fail
 		}
@@ -78,11 +79,11 @@ func (p *Plan) restore(sid ha.SID, f fallback) {
 	if i, open := slices.BinarySearch(p.progress.open, sid); !open {
 		p.progress.open = slices.Insert(p.progress.open, i, sid)
 	}
-	Set(&p.progress.stolen, sid, f.configNode)
+	lazymap.Set(&p.progress.stolen, sid, f.configNode)
 	delete(p.Memory.Recovered, sid)
 	delete(p.Waits, sid)
 	if f.wait.Holds() {
-		Set(&p.Waits, sid, f.wait)
+		lazymap.Set(&p.Waits, sid, f.wait)
 	}
 }
 

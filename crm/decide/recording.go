@@ -4,6 +4,7 @@ import (
 	"pveha/crm/feasible"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // recordingReader keeps what it reads, and reads each fact only once. So a round sees one consistent value even
@@ -18,7 +19,7 @@ func readOnce[K comparable, V any](recorded *map[K]V, key K, read func() V) V {
 	value, known := (*recorded)[key]
 	if !known {
 		value = read()
-		Set(recorded, key, value)
+		lazymap.Set(recorded, key, value)
 	}
 	return value
 }

@@ -9,6 +9,7 @@ import (
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 )
 
 // removableLocks are the guest locks that the reset of a node makes void: the
@@ -70,13 +71,13 @@ func (s *service) stepRecovery() error {
 		s.reportReplica(node)
 	}
 	if s.status.Disarm != nil {
-		Set(&s.memory.Recovered, s.sid, true)
+		lazymap.Set(&s.memory.Recovered, s.sid, true)
 	}
-	Set(&s.progress.stolen, s.sid, node)
+	lazymap.Set(&s.progress.stolen, s.sid, node)
 	switch {
 	case !migrated:
 		return s.place(node)
-	case fence.ListsGuests(s.in.Nodes.LRMs[node]):
+	case s.in.Nodes.LRMs[node].ListsGuests():
 		return s.arrive(s.wanted())
 	}
 	return s.arrive(ha.RequestStop, withTimeout("0")) // that LRM would mistake an empty QEMU process for the guest
@@ -86,7 +87,7 @@ func (s *service) stepRecovery() error {
 // migration completed and the result was lost, or an earlier master moved it and then failed.
 func (s *service) recoverInPlace() error {
 	node := s.config.Node
-	if !fence.ListsGuests(s.in.Nodes.LRMs[node]) { // else its LRM needs the lock to tell that the guest has arrived
+	if !s.in.Nodes.LRMs[node].ListsGuests() { // else its LRM needs the lock to tell that the guest has arrived
 		s.emit(Unlock{SID: s.sid, From: s.Node, Node: node})
 	}
 	s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, node)

@@ -291,5 +291,12 @@ func (r *round) reportQueued(queued []ha.SID, managed int) {
 // sooner than the next full one.
 func NeedsEarlyRound(status *ha.ManagerStatus, m Memory) bool {
 	c := status.Cluster()
-	return nodestate.States(status.NodeStatus).AnyInFence() || c != nil && (c.Phase != ha.ClusterOff || !m.Disarmed)
+	switch {
+	case nodestate.States(status.NodeStatus).AnyInFence():
+		return true
+	case c == nil:
+		return false
+	}
+	shutdownIsComplete := c.Phase == ha.ClusterOff && m.Disarmed
+	return !shutdownIsComplete
 }

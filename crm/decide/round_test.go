@@ -15,6 +15,7 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 var nodes = []string{"node1", "node2", "node3"}
@@ -30,14 +31,14 @@ func cluster(services map[ha.SID]*ha.ServiceStatus) *Inputs {
 		Scheduling: placement.DefaultScheduling(), Rules: placement.Compile(&hacfg.Rules{}, &hacfg.Groups{}, nil, nodes),
 	}
 	for _, node := range nodes {
-		Set(&in.Status.NodeStatus, node, ha.NodeOnline)
-		Set(&in.Nodes.Members, node, nodestate.Member{Online: true})
-		Set(&in.Nodes.LRMs, node, &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive})
-		Set(&in.Nodes.Modes, node, ha.ModeActive)
-		Set(&in.Nodes.Heard, node, true)
+		lazymap.Set(&in.Status.NodeStatus, node, ha.NodeOnline)
+		lazymap.Set(&in.Nodes.Members, node, nodestate.Member{Online: true})
+		lazymap.Set(&in.Nodes.LRMs, node, &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive})
+		lazymap.Set(&in.Nodes.Modes, node, ha.ModeActive)
+		lazymap.Set(&in.Nodes.Heard, node, true)
 	}
 	for sid, s := range services {
-		Set(&in.Services, sid, configured(s.Node, ha.RequestStarted))
+		lazymap.Set(&in.Services, sid, configured(s.Node, ha.RequestStarted))
 	}
 	return in
 }
@@ -83,7 +84,7 @@ func randomCluster(random *rand.Rand) *Inputs {
 		lrm := in.Nodes.LRMs[services[ha.SID(fmt.Sprint("vm:", i))].Node]
 		lrm.Guests = map[ha.SID]ha.Presence{}
 		if random.IntN(2) == 0 {
-			Set(&lrm.Results, fmt.Sprint(i), ha.Result{ExitCode: ha.ExitCode(random.IntN(2))})
+			lazymap.Set(&lrm.Results, fmt.Sprint(i), ha.Result{ExitCode: ha.ExitCode(random.IntN(2))})
 		}
 	}
 	in.Nodes.Results = nodestate.Results(in.Nodes.LRMs)
@@ -106,10 +107,10 @@ func (x *randomExecutor) apply(effect Effect) error {
 	switch e := effect.(type) {
 	case Steal:
 		if x.random.IntN(4) == 0 {
-			Set(&x.failed, e.SID, true)
+			lazymap.Set(&x.failed, e.SID, true)
 			return errors.ErrUnsupported
 		}
-		Set(&x.stolen, e.SID, e.To)
+		lazymap.Set(&x.stolen, e.SID, e.To)
 	case RequestStop:
 		if x.random.IntN(4) == 0 {
 			return errors.ErrUnsupported
@@ -134,7 +135,7 @@ func (x *randomExecutor) execute(plan *Plan) Results {
 func randomFacts(in *Inputs, random *rand.Rand) *Facts {
 	facts := &Facts{Releases: &Releases{}, LRMs: in.Nodes.LRMs}
 	for _, node := range nodes {
-		Set(&facts.Lost, node, random.IntN(4) > 0)
+		lazymap.Set(&facts.Lost, node, random.IntN(4) > 0)
 	}
 	return facts
 }

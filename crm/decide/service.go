@@ -5,6 +5,7 @@ import (
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 )
 
 // service is one service in a round.
@@ -44,7 +45,7 @@ func (s *service) noteHoldReason(text string) bool {
 	if s.memory.HoldReasons[s.sid] == text {
 		return false
 	}
-	Set(&s.memory.HoldReasons, s.sid, text)
+	lazymap.Set(&s.memory.HoldReasons, s.sid, text)
 	return true
 }
 
@@ -75,7 +76,7 @@ func (s *service) planChange(change Effect, otherwise fallback) bool {
 	}
 	otherwise.configNode = s.config.Node
 	otherwise.commands = len(s.commands)
-	Set(&s.fallbacks, len(s.effects), otherwise)
+	lazymap.Set(&s.fallbacks, len(s.effects), otherwise)
 	s.emit(change)
 	return true
 }
@@ -85,7 +86,7 @@ func (s *service) fallBack(f fallback, err error) {
 	*s.ServiceStatus = *f.entry
 	s.emit(f.logLine(s.sid, err))
 	if f.wait.Holds() {
-		Set(&s.waits, s.sid, f.wait)
+		lazymap.Set(&s.waits, s.sid, f.wait)
 	}
 }
 
@@ -99,7 +100,7 @@ func (s *service) targetLRM() *ha.LRMStatus {
 // source with an older release may have sent the guest to a node that has rebooted since that
 // acknowledgement.
 func (s *service) arrive(state ha.ServiceState, params ...param) error {
-	isProtected := s.status.Disarm == nil && fence.ListsGuests(s.in.Nodes.LRMs[s.Node]) && fence.TargetAcknowledged(s.targetLRM(), s.UID)
+	isProtected := s.status.Disarm == nil && s.in.Nodes.LRMs[s.Node].ListsGuests() && fence.TargetAcknowledged(s.targetLRM(), s.UID)
 	err := s.move(state, append([]param{onNode(s.Target)}, params...)...)
 	s.Guarded = isProtected && err == nil
 	return err

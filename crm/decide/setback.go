@@ -6,6 +6,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/inert"
+	"pveha/internal/lazymap"
 )
 
 // An evacuation must not make an outage worse. The master therefore does not begin one that is known not to finish, and
@@ -76,7 +77,7 @@ func (s *service) recordSetback(member ha.SID, kind ha.SetbackKind) {
 	record := entry.Evacuated[s.Node]
 	record.Time = s.in.Now
 	record.Setback = ha.Setback{Kind: kind, NewestFault: s.conditionsOf(s.Node).NewestFault()}
-	Set(&entry.Evacuated, s.Node, record)
+	lazymap.Set(&entry.Evacuated, s.Node, record)
 }
 
 // announceSetbacks sends one notification for all setbacks of the round.

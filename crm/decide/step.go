@@ -3,9 +3,9 @@ package decide
 import (
 	"fmt"
 
-	"pveha/crm/fence"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // advance takes a service through one pass of a round.
@@ -151,7 +151,8 @@ func (s *service) stepRequestStart() error {
 	}
 	choice := s.placer.Choose(s.sid, placement.Best)
 	node := choice.Node
-	if node == "" || node != s.Node && !s.reserveSpace(ha.ServiceStatus{State: ha.RequestStartBalance, Target: node}) {
+	elsewhere := node != "" && node != s.Node
+	if !elsewhere || !s.reserveSpace(ha.ServiceStatus{State: ha.RequestStartBalance, Target: node}) {
 		node = s.Node // the start waits neither for an allowed node nor for space in the status
 	}
 	which := "new"
@@ -195,7 +196,7 @@ func (s *service) stepMoving() error {
 	}
 	// A source that has handed the guest over need not be fenced. The target completes the
 	// migration.
-	if s.ArrivesAt(s.config.Node) && !s.isMember(s.Node) && fence.ListsGuests(s.in.Nodes.LRMs[s.Target]) {
+	if s.ArrivesAt(s.config.Node) && !s.isMember(s.Node) && s.in.Nodes.LRMs[s.Target].ListsGuests() {
 		return s.arrive(s.wanted())
 	}
 	return s.fenceIfLost()
@@ -227,7 +228,7 @@ func (s *service) moveFailed() error {
 	} else {
 		s.reportStuckGroup(target)
 	}
-	Set(&s.FailedMoves, target, ha.FailedMove{Count: s.FailedMoves[target].Count + 1, Time: s.in.Now})
+	lazymap.Set(&s.FailedMoves, target, ha.FailedMove{Count: s.FailedMoves[target].Count + 1, Time: s.in.Now})
 	return nil
 }
 
@@ -268,12 +269,14 @@ func (s *service) fenceIfLost() error {
 // stepFreeze thaws a service when its LRM is active. A node that announced a restart or
 // maintenance is waited for, unless the administrator says that it is off.
 func (s *service) stepFreeze() error {
-	switch mode := s.in.Nodes.Modes[s.Node]; {
+	mode := s.in.Nodes.Modes[s.Node]
+	expectedBack := mode == ha.ModeRestart || mode == ha.ModeMaintenance
+	switch {
 	case mode == ha.ModeActive:
 		return s.move(s.wanted())
 	case s.isMember(s.Node):
 		return nil
-	case (mode == ha.ModeRestart || mode == ha.ModeMaintenance) && !s.status.Confirmed(s.Node):
+	case expectedBack && !s.status.Confirmed(s.Node):
 		return nil
 	}
 	return s.fenceIfLost()

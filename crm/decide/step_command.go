@@ -22,13 +22,13 @@ func (s *service) runCommand() (moved bool, err error) {
 	var command [2]string
 	copy(command[:], s.Cmd)
 	task, arg, options := command[0], command[1], s.CmdOptions
-	if (task == taskMigrate || task == taskRelocate) && s.in.Nodes.Silent(arg) && s.in.Nodes.Booting[arg] {
+	if isMoveTask(task) && s.in.Nodes.Silent(arg) && s.in.Nodes.Booting[arg] {
 		return false, nil // the command waits until that LRM has written a status
 	}
 	s.Cmd, s.CmdOptions = nil, ""
 	stopped := s.State == ha.Stopped
 	switch {
-	case task == taskMigrate || task == taskRelocate:
+	case isMoveTask(task):
 		if !s.admitMove(task, arg, options) {
 			return false, nil
 		}

@@ -131,8 +131,7 @@ func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 	}
 	choice := s.placer.Choose(s.sid, pref)
 	node := choice.Node
-	if node != "" && node != s.Node && !s.status.Cluster().GoingDown() && (pref == placement.Another || s.placer.PauseLeft(s.sid, node) == 0) &&
-		s.reserveSpace(ha.ServiceStatus{State: ha.Relocate, Target: node}) {
+	if s.mayMoveTo(node, pref) && s.reserveSpace(ha.ServiceStatus{State: ha.Relocate, Target: node}) {
 		s.recordChoice(choice)
 		s.dropMaintenanceNode(node)
 		task, text := ha.Relocate, fmt.Sprintf("relocate service '%s' to node '%s'", s.sid, node)
@@ -196,4 +195,17 @@ func (s *service) reportHeld(c placement.Choice) {
 		s.log(ha.LevelInfo, "service '%s' %s", s.sid, text)
 		s.remark(s.sid, history.Remark{Subject: history.SubjectPlacement, Text: fmt.Sprintf("%s %s", s.sid, text)})
 	}
+}
+
+// mayMoveTo reports whether a started service may move now to the node that placement has chosen, which may be "".
+func (s *service) mayMoveTo(node string, pref placement.Preference) bool {
+	switch {
+	case node == "" || node == s.Node:
+		return false
+	case s.status.Cluster().GoingDown():
+		return false
+	case pref == placement.Another: // its start has failed here, so the pause after a failed move does not apply
+		return true
+	}
+	return s.placer.PauseLeft(s.sid, node) == 0
 }

@@ -14,7 +14,8 @@ import (
 func (s *service) takeAlong(node string) {
 	for _, sid := range s.placer.Motion(s.sid, node).Along {
 		other, task := s.services[sid], taskRelocate
-		if other.Raw != nil || other.Cmd != nil || other.Node == node || other.State != ha.Started {
+		runsUndisturbed := other.Raw == nil && other.State == ha.Started && other.Cmd == nil
+		if !runsUndisturbed || other.Node == node {
 			continue // one that does not run follows when it does
 		}
 		if sid.Type() == "vm" {

@@ -2,11 +2,12 @@ package decide
 
 import (
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // delay ends the step of a service that has to stay as it is for now, and records why.
 func (s *service) delay(reason ha.Wait) error {
-	Set(&s.waits, s.sid, reason)
+	lazymap.Set(&s.waits, s.sid, reason)
 	return nil
 }
 

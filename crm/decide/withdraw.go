@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 	"pveha/internal/platform"
 )
 
@@ -31,7 +32,7 @@ func (r *round) withdrawFencings() (withdrawn map[string]bool) {
 		}
 		r.emit(Log(r.states.Move(node, state)))
 		delete(r.memory.InheritedFencings, node)
-		Set(&withdrawn, node, true)
+		lazymap.Set(&withdrawn, node, true)
 	}
 	return withdrawn
 }
@@ -41,7 +42,7 @@ func (r *round) updateInheritedFencings() {
 	inherited := maps.Clone(r.memory.InheritedFencings)
 	for node, state := range r.states {
 		if state == ha.NodeFence && !r.memory.Established {
-			Set(&inherited, node, true)
+			lazymap.Set(&inherited, node, true)
 		}
 	}
 	maps.DeleteFunc(inherited, func(node string, _ bool) bool { return r.states[node] != ha.NodeFence })

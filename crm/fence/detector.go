@@ -169,7 +169,8 @@ func (d *Detector) checkDevices(s Suspect, now ha.Epoch) deviceReadiness {
 
 // mayQuery reports whether the devices are asked for the power state before their delay is over.
 func (d *Detector) mayQuery(s Suspect, now ha.Epoch) bool {
-	return s.Plan.OffSuffices && s.lostWithLock && s.Active && d.config.Inhibit(s.Node, d.Watch, s.Records, now) == ""
+	lostWhileActive := s.lostWithLock && s.Active
+	return s.Plan.OffSuffices && lostWhileActive && d.config.Inhibit(s.Node, d.Watch, s.Records, now) == ""
 }
 
 // checkPowerOffDue reports whether the delay of the devices is over, and nothing inhibits them.

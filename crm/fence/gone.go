@@ -30,7 +30,8 @@ func (w *Watch) countChanges(now ha.Epoch) {
 	if !maps.Equal(t.members, w.members) {
 		expected.Changes++
 	}
-	if t.gone == nil || w.stable.version != expected && w.stable.version != t.version {
+	unseenChange := w.stable.version != expected && w.stable.version != t.version
+	if t.gone == nil || unseenChange {
 		t.gone = map[string]ha.Epoch{}
 	}
 	for node := range w.away {

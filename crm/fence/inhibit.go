@@ -31,7 +31,8 @@ func (c Config) Inhibit(node string, w *Watch, records map[string]ha.FenceRecord
 func fencedInTurn(self string, records map[string]ha.FenceRecord) bool {
 	own, fenced := records[self]
 	for _, r := range records {
-		if fenced && r.By == self && r.Time <= own.Time && own.Time-r.Time <= retaliationWindow {
+		shortlyBefore := r.Time <= own.Time && own.Time-r.Time <= retaliationWindow
+		if fenced && r.By == self && shortlyBefore {
 			return true
 		}
 	}

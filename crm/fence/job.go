@@ -129,7 +129,8 @@ func (j *job) noteSwitched(states []Answer) {
 	}
 	level := hacfg.FenceLevel{Device: j.device.Device}
 	for i, state := range states {
-		if !state.Fabric && (!state.Off || !j.planned) {
+		shutDownOnPurpose := state.Off && j.planned
+		if !state.Fabric && !shutDownOnPurpose {
 			level.Commands = append(level.Commands, j.device.Commands[i])
 		}
 	}

@@ -65,7 +65,12 @@ func (c Config) Plan(node string, published ha.Timeouts) Plan {
 	}
 	p.OffSuffices = len(p.Levels) > 0 && c.Mode == hacfg.FencingHardware
 	silence := published.Fit(max(c.Corosync.Hang(0), c.RecentHang)).SelfFenceTimeout() + Margin
-	if c.Promises && published != (ha.Timeouts{}) && silence < ha.LockLifetime && !p.NeedsBoth() {
+	switch {
+	case !c.Promises: // the administrator has turned this method off
+	case published == ha.Timeouts{}:
+	case silence >= ha.LockLifetime: // the lock expires sooner
+	case p.NeedsBoth():
+	default:
 		p.SelfFenceTime = silence
 	}
 	return p
@@ -105,7 +110,10 @@ const PairSize = 2
 // no sooner than under a Perl master.
 func IsPerlNodeOfPair(lrm *ha.LRMStatus, nodes int) bool {
 	written := lrm != nil && lrm.Timestamp != 0
-	return nodes == PairSize && written && lrm.Guards == nil && lrm.Promise == 0
+	if nodes != PairSize || !written {
+		return false
+	}
+	return !lrm.AcknowledgesCommands() && lrm.Promise == 0
 }
 
 // SafeDelay returns for how many seconds a healthy node may be offline: while its corosync
@@ -157,9 +165,9 @@ func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatu
 		silence = max(silence, cmp.Or(own, ha.LockLifetime)) // both of its locks must be taken
 	}
 	switch {
-	case master.Proofs == nil && isMaster && c.OnlyPerl: // the next one begins its fence delay when it has the manager lock
+	case !master.TracksProtection() && isMaster && c.OnlyPerl: // the next one begins its fence delay when it has the manager lock
 		e.Seconds, e.Fallback = ha.LockLifetime+LongDelay, ha.LockLifetime+LongDelay
-	case master.Proofs == nil: // a master of the Perl stack, or of an earlier release
+	case !master.TracksProtection(): // a master of the Perl stack, or of an earlier release
 	case c.SplitBrainRisk(members) != "":
 		e.Method, e.Seconds, e.Fallback = ByAdministrator, 0, 0
 	case silence > 0 && master.Promise != 0 && detection+silence < ha.LockLifetime:
@@ -168,18 +176,33 @@ func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatu
 		e.Seconds = max(e.Seconds, detection+ResetBound(lrm.PublishedTimeouts()))
 		e.Fallback = e.Seconds
 	}
-	if master.Promise == 0 || c.QuorumInhibit(members) != "" || master.Proofs == nil && c.SplitBrainRisk(members) != "" {
+	if !c.masterUsesDevices(master, members) {
 		return e
 	}
 	active := lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive
 	off := detection + c.DeviceDelay(active && !IsPerlNodeOfPair(lrm, len(members)), members)
+	deviceIsFaster := off < e.Seconds || e.Method == ByAdministrator
+	maySwitchOff := !isMaster || MasterNeedsOff(master)
 	switch {
 	case p.NeedsBoth():
 		e.Method, e.Seconds = ByBoth, max(e.Seconds, ha.LockLifetime)
-	case p.OffSuffices && (off < e.Seconds || e.Method == ByAdministrator) && (!isMaster || MasterNeedsOff(master)):
+	case p.OffSuffices && deviceIsFaster && maySwitchOff:
 		e.Method, e.Seconds = ByDevice, off
 	}
 	return e
+}
+
+// masterUsesDevices reports whether the master that has written a status would use fence devices on the offline members.
+func (c Config) masterUsesDevices(master *ha.ManagerStatus, members Members) bool {
+	switch {
+	case master.Promise == 0: // it goes by the lock alone
+		return false
+	case c.QuorumInhibit(members) != "":
+		return false
+	case !master.TracksProtection(): // a release before 0.17
+		return c.SplitBrainRisk(members) == ""
+	}
+	return true
 }
 
 // after returns the members after the loss of a node, beside those that the master misses already.
@@ -187,7 +210,8 @@ func after(master *ha.ManagerStatus, lost string) Members {
 	members := Members{}
 	for node, state := range master.NodeStatus {
 		if state != ha.NodeGone {
-			members[node] = nodestate.Member{Online: node != lost && (state == ha.NodeOnline || state == ha.NodeMaintenance)}
+			isMember := state == ha.NodeOnline || state == ha.NodeMaintenance
+			members[node] = nodestate.Member{Online: isMember && node != lost}
 		}
 	}
 	return members

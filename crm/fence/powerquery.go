@@ -32,7 +32,7 @@ func (s *Controller) QueryPower(node string, cfg Config) bool {
 	}
 	for _, q := range questions {
 		answers, ended := collect(q.runs)
-		if ended && !slices.ContainsFunc(answers, func(a Answer) bool { return a.Err != nil || a.Fabric || !a.Off }) {
+		if ended && allPoweredOff(answers) {
 			s.Begin(node, cfg, false)
 			j := s.jobs[node]
 			j.device, j.step = q.device, ha.FenceAsking
@@ -40,6 +40,11 @@ func (s *Controller) QueryPower(node string, cfg Config) bool {
 		}
 	}
 	return false
+}
+
+// allPoweredOff reports whether every part of a device says that it has cut the node's power.
+func allPoweredOff(answers []Answer) bool {
+	return !slices.ContainsFunc(answers, func(a Answer) bool { return a.Err != nil || a.Fabric || !a.Off })
 }
 
 // CancelQueries drops the queries of all nodes but those to keep.

@@ -1,8 +1,6 @@
 package fence
 
 import (
-	"slices"
-
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
@@ -33,9 +31,13 @@ func UpdateProtection(status *ha.ManagerStatus, v *nodestate.View) {
 	}
 	for sid, s := range status.ServiceStatus {
 		lrm := v.LRMs[s.Node]
-		s.Guarded = (s.Guarded || acknowledged(lrm, s)) && (s.State != ha.Error || FoundStopped(lrm, sid))
-		if s.State == ha.Freeze && !MissesDisarm(s, v) {
+		switch {
+		case s.State == ha.Error && !FoundStopped(lrm, sid): // the LRM may close its watchdog while the guest runs
 			s.Guarded = false
+		case s.State == ha.Freeze && !MissesDisarm(s, v): // the same
+			s.Guarded = false
+		case !s.Guarded:
+			s.Guarded = acknowledged(lrm, s)
 		}
 	}
 }
@@ -57,13 +59,16 @@ func acknowledged(lrm *ha.LRMStatus, s *ha.ServiceStatus) bool {
 	if lrm == nil || s.UID == "" {
 		return false
 	}
-	if slices.Contains(lrm.Guards, s.UID) {
+	if lrm.HasAcknowledged(s.UID) {
 		return true
 	}
 	// Other masters keep the UID across a disarm, so the result may be older than the disarm.
 	result, answered := lrm.Results[s.UID]
+	if !answered || !hadLock(lrm) {
+		return false
+	}
 	stopped := s.State == ha.Stopped && result.ExitCode == ha.ExitSuccess
-	return answered && hadLock(lrm) && (s.State.KeepsWatchdog() || stopped)
+	return s.State.KeepsWatchdog() || stopped
 }
 
 // hadLock reports whether an LRM had taken its lock and not been disarmed when it last wrote
@@ -79,25 +84,46 @@ func FoundStopped(lrm *ha.LRMStatus, sid ha.SID) bool { return !MayHaveGuest(lrm
 // StaysProtected reports whether a service remains protected when its entry is replaced by next. An
 // LRM may close its watchdog while the guest of a frozen or failed service runs.
 func StaysProtected(sid ha.SID, s, next *ha.ServiceStatus, v *nodestate.View) bool {
-	return s.Guarded && next.Node == s.Node && next.State != ha.Freeze &&
-		(next.State != ha.Error || FoundStopped(v.LRMs[s.Node], sid))
+	switch {
+	case next.Node != s.Node: // the LRM of the new node has not acknowledged it yet
+		return false
+	case next.State == ha.Freeze:
+		return false
+	case next.State == ha.Error && !FoundStopped(v.LRMs[s.Node], sid):
+		return false
+	}
+	return s.Guarded
 }
 
-// DropProtection clears the flags while HA is disarmed, because LRMs then close their watchdogs. A
-// service remains protected in three cases:
-//   - It is being fenced or recovered, and the administrator cannot start its guest on that node.
-//   - It stays stopped throughout the disarm; see [StaysStopped].
-//   - Its node was lost before the disarm; see [MissesDisarm].
+// DropProtection clears the flags while HA is disarmed, because LRMs then close their watchdogs.
 func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {
 	for sid, s := range status.ServiceStatus {
-		// A backup job can start a stopped guest again.
-		if lrm := v.LRMs[s.Node]; s.State == ha.Stopped && ListsGuests(lrm) && lrm.WatchdogClosed && MayHaveGuest(lrm, sid) {
-			s.Guarded = false
-		}
-		byHand := status.Disarm.Mode != ha.DisarmFreeze && v.Members[s.Node].Online
-		missed := status.Disarm.Mode == ha.DisarmFreeze && MissesDisarm(s, v)
-		s.Guarded = s.Guarded && (StaysStopped(status, s, v) || missed || (s.State == ha.Fence || s.State == ha.Recovery) && !byHand)
+		s.Guarded = s.Guarded && survivesDisarm(status, sid, v)
 	}
+}
+
+// survivesDisarm reports whether a protected service remains so while HA is disarmed.
+func survivesDisarm(status *ha.ManagerStatus, sid ha.SID, v *nodestate.View) bool {
+	s := status.ServiceStatus[sid]
+	frozen := status.Disarm.Mode == ha.DisarmFreeze
+	lostBeforeDisarm := frozen && MissesDisarm(s, v)
+	adminCanStart := !frozen && v.Members[s.Node].Online
+	switch {
+	case s.State == ha.Stopped && runsWithoutWatchdog(v.LRMs[s.Node], sid): // a backup job has started it again
+		return false
+	case StaysStopped(status, s, v):
+		return true
+	case lostBeforeDisarm:
+		return true
+	case s.State.BeingFenced():
+		return !adminCanStart
+	}
+	return false
+}
+
+// runsWithoutWatchdog reports whether an LRM lists a guest while its watchdog is closed.
+func runsWithoutWatchdog(lrm *ha.LRMStatus, sid ha.SID) bool {
+	return lrm.ListsGuests() && lrm.WatchdogClosed && MayHaveGuest(lrm, sid)
 }
 
 // MissesDisarm reports whether a protected service may stay so through a disarm, because its node was already lost.
@@ -106,14 +132,25 @@ func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {
 // in the mode freeze: with ignore, the node may boot and an administrator may start the guest there.
 func MissesDisarm(s *ha.ServiceStatus, v *nodestate.View) bool {
 	lrm := v.LRMs[s.Node]
-	return !v.Members[s.Node].Online && !s.State.Moves() && ListsGuests(lrm) && lrm.Mode == ha.ModeActive
+	switch {
+	case v.Members[s.Node].Online:
+		return false
+	case s.State.Moves(): // the guest may be on the target
+		return false
+	}
+	return lrm.ListsGuests() && lrm.Mode == ha.ModeActive
 }
 
 // StaysStopped reports whether a service stays stopped through a disarm: after a shutdown of the cluster, or while
 // its node is away. It is not frozen, and keeps its flag: its guest does not run, and only a command to an
 // LRM starts it. So it can be recovered if its node does not come back.
 func StaysStopped(status *ha.ManagerStatus, s *ha.ServiceStatus, v *nodestate.View) bool {
-	return s.State == ha.Stopped && status.Disarm.Mode == ha.DisarmFreeze && (status.Cluster() != nil || s.Guarded && !v.Members[s.Node].Online)
+	if s.State != ha.Stopped || status.Disarm.Mode != ha.DisarmFreeze {
+		return false
+	}
+	clusterIsShutDown := status.Cluster() != nil
+	nodeIsAway := s.Guarded && !v.Members[s.Node].Online
+	return clusterIsShutDown || nodeIsAway
 }
 
 // LockSuffices reports whether taking the agent lock of its node shows that a guest has stopped. It
@@ -121,21 +158,28 @@ func StaysStopped(status *ha.ManagerStatus, s *ha.ServiceStatus, v *nodestate.Vi
 // updating its watchdog. A fencing that has already begun continues: it was confirmed by another
 // method, or began before the risk arose.
 func LockSuffices(s *ha.ServiceStatus, splitBrainRisk string) bool {
-	return s.Guarded && (splitBrainRisk == "" || s.State == ha.Fence || s.State == ha.Recovery)
+	if !s.Guarded {
+		return false
+	}
+	return splitBrainRisk == "" || s.State.BeingFenced()
 }
 
 // AdoptProtection works out the flags once if the last master did not keep them: one of the Perl
 // stack, or of a release before 0.17.
 func AdoptProtection(status *ha.ManagerStatus, v *nodestate.View) {
-	if status.Proofs != nil {
+	if status.TracksProtection() {
 		return
 	}
 	status.Proofs = &ha.Proofs{}
 	for _, s := range status.ServiceStatus {
 		lrm := v.LRMs[s.Node]
+		if !wasProtected(lrm, s) {
+			s.Guarded = false
+			continue
+		}
 		// An LRM without its lock does not stop a guest that the administrator started while HA was disarmed. If its
 		// node is there, it can still be asked.
-		s.Guarded = wasProtected(lrm, s) && (hadLock(lrm) || !v.Members[s.Node].Online)
+		s.Guarded = hadLock(lrm) || !v.Members[s.Node].Online
 	}
 }
 

@@ -59,7 +59,8 @@ func (c Config) SplitBrainRisk(members Members) string {
 		return platform.Sprintf("with '%s' in {corosync.conf}, two parts of the cluster can have quorum", setting)
 	}
 	online, offline := c.votes(members)
-	if offline > online || offline == online && offline > 0 && !c.Corosync.BreaksTies() {
+	unbrokenTie := offline == online && offline > 0 && !c.Corosync.BreaksTies()
+	if offline > online || unbrokenTie {
 		return fmt.Sprintf("the offline nodes have %d of %d votes, which is not a minority", offline, online+offline)
 	}
 	return ""

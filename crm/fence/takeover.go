@@ -100,8 +100,9 @@ func (a *Attempt) mayBreakManagerLock() bool {
 // concludeAbsentOff trusts the devices as far as [Attempt.concludePowerOff] does.
 func (a *Attempt) concludeAbsentOff(outcome Outcome) Action {
 	devices := a.observed.Devices
+	trusted := a.suspect.Plan.OffSuffices || devices.FoundOn
 	switch {
-	case outcome == Confirmed && (a.suspect.Plan.OffSuffices || devices.FoundOn):
+	case outcome == Confirmed && trusted:
 		return a.enter(publishingOff, PublishOff)
 	case outcome == Confirmed || devices.Exhausted:
 		return a.pauseAbsentOff()

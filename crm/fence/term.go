@@ -73,7 +73,10 @@ func (t *Term) Revived(c Cluster, now ha.Epoch) map[ha.SID]bool {
 		if !t.inherited[s.UID] || !MayHaveGuest(lrm, sid) {
 			continue
 		}
-		if c.Nodes.Members[s.Node].Online || ListsGuests(lrm) && !t.hadTimeToReset(t.suspect(c, s.Node), now) {
+		switch {
+		case c.Nodes.Members[s.Node].Online:
+			revived[sid] = true
+		case lrm.ListsGuests() && !t.hadTimeToReset(t.suspect(c, s.Node), now): // it was back, and has left again
 			revived[sid] = true
 		}
 	}
@@ -87,16 +90,29 @@ func (t *Term) Revived(c Cluster, now ha.Epoch) map[ha.SID]bool {
 func (t *Term) CheckLost(c Cluster, node string, now ha.Epoch) bool {
 	s := t.suspect(c, node)
 	if cluster := c.Status.Cluster(); cluster.GoingDown() {
-		// A fencing defers the disarm of a cluster shutdown, so it begins only when it can end at once.
-		expired := t.Nodes.Away(node, now) > ha.LockLifetime && t.hadTimeToReset(s, now)
-		return cluster.Stopping() && (s.Confirmed || s.cleanShutdown != "" || t.Detector.CheckSelfFenced(s, now) || expired)
+		return cluster.Stopping() && t.checkFencedAtOnce(s, now)
 	}
-	return t.Nodes.CheckFenceDelay(node, now) ||
-		s.Confirmed ||
-		s.down && s.Active && t.Detector.risk == "" || // a node that was shutting down may be down after seconds
-		s.cleanShutdown == ha.FarewellOff && !t.riskMayPass(node, now) ||
-		t.Detector.CheckSelfFenced(s, now) ||
-		t.Detector.checkPowerOffDue(s, now)
+	switch {
+	case t.Nodes.CheckFenceDelay(node, now):
+		return true
+	case s.Confirmed:
+		return true
+	case s.down && s.Active && t.Detector.risk == "": // a node that was rebooting may be down after seconds
+		return true
+	case s.cleanShutdown == ha.FarewellOff && !t.riskMayPass(node, now): // it will not come back by itself
+		return true
+	case t.Detector.CheckSelfFenced(s, now):
+		return true
+	}
+	return t.Detector.checkPowerOffDue(s, now)
+}
+
+// checkFencedAtOnce reports whether a fencing that begins now would end in the same round. No other one begins during
+// a cluster shutdown, because it would defer the disarm.
+func (t *Term) checkFencedAtOnce(s Suspect, now ha.Epoch) bool {
+	lockHasExpired := t.Nodes.Away(s.Node, now) > ha.LockLifetime && t.hadTimeToReset(s, now)
+	knownToBeOff := s.Confirmed || s.cleanShutdown != ""
+	return knownToBeOff || t.Detector.CheckSelfFenced(s, now) || lockHasExpired
 }
 
 // riskSettleTime is for how many seconds pmxcfs may show a node as offline that has just brought its vote.
@@ -137,7 +153,7 @@ func (t *Term) suspect(c Cluster, node string) Suspect {
 	s.Lock, s.lostWithLock = watch.AgentLock(node, t.Nodes.Written(node))
 	lrm := c.Nodes.LRMs[node]
 	// A Perl LRM starts guests without the sync barrier, so a return of a moment could be enough for that.
-	s.down = c.Down[node] && ListsGuests(lrm)
+	s.down = c.Down[node] && lrm.ListsGuests()
 	if lrm != nil && watch.LeftAfter(node, lrm.Timestamp) {
 		s.cleanShutdown = lrm.Farewell
 	}
@@ -162,7 +178,8 @@ func (t *Term) needsOff(c Cluster, suspect Suspect) bool {
 		if s.Node != suspect.Node {
 			continue
 		}
-		mayRun := lrm == nil || lrm.State != ha.LRMWaitForAgentLock && !FoundStopped(lrm, sid)
+		lrmWasIdle := lrm != nil && lrm.State == ha.LRMWaitForAgentLock
+		mayRun := !lrmWasIdle && !FoundStopped(lrm, sid)
 		wanted := c.Services[sid].State == ha.RequestStarted && suspect.cleanShutdown == ""
 		if mayRun || wanted || !LockSuffices(s, t.Detector.risk) {
 			return true
@@ -189,7 +206,9 @@ func (t *Term) hadTimeToReset(s Suspect, now ha.Epoch) bool {
 	}
 	bound := ResetBound(s.timeouts)
 	stayedAway := t.Nodes.Away(s.Node, now) >= bound && !t.Detector.Watch.MayHaveRejoined(s.Node, bound)
-	return s.cleanShutdown != "" || s.down || stayedAway || now-since >= minFencing
+	knownToBeDown := s.cleanShutdown != "" || s.down
+	fencedForLong := now-since >= minFencing
+	return knownToBeDown || stayedAway || fencedForLong
 }
 
 // devicesPaused reports whether the devices of a node are in their [deviceRetryPause].

@@ -73,7 +73,11 @@ type LockHistory struct {
 }
 
 func (s *LockHistory) note(stamp ha.Epoch) {
-	s.Stamp, s.known, s.changed = stamp, true, s.changed || s.known && stamp != s.Stamp
+	if s.known && stamp != s.Stamp {
+		s.changed = true
+	}
+	s.Stamp = stamp
+	s.known = true
 }
 
 // managerLock is the last sample at the manager lock that succeeded.
@@ -139,7 +143,7 @@ func (w *Watch) Update(look Sample) (changed bool) {
 // two samples.
 func (w *Watch) noteDeleted(members Members) {
 	for node, last := range w.members {
-		w.deleted[node] = last.Online || w.away[node] != nil && w.away[node].lost
+		w.deleted[node] = last.Online || w.wasLost(node)
 	}
 	maps.DeleteFunc(w.deleted, func(node string, _ bool) bool {
 		_, configured := members[node]
@@ -194,11 +198,13 @@ func (w *Watch) Absent(node string) (since ha.Epoch, absent bool) {
 	return 0, false
 }
 
+// wasLost reports whether an offline node was online before.
+func (w *Watch) wasLost(node string) bool { return w.away[node] != nil && w.away[node].lost }
+
 // LeftAfter reports whether a node was seen to leave, and wrote a status with this time since it had last
 // joined. An older one may be from before a boot.
 func (w *Watch) LeftAfter(node string, written ha.Epoch) bool {
-	a := w.away[node]
-	seenToLeave := a != nil && a.lost || w.deleted[node]
+	seenToLeave := w.wasLost(node) || w.deleted[node]
 	return seenToLeave && written > w.joinedAt[node]
 }
 
@@ -235,5 +241,7 @@ func (w *Watch) ManagerLock(status *ha.ManagerStatus) (s LockHistory, lostWith b
 // lostWith reports whether the node was seen to leave, and a lock is as it was then. A node that
 // is shown as offline and still refreshes it has not really left.
 func (a *absence) lostWith(lock LockHistory, written, lag ha.Epoch) bool {
-	return a.lost && lock.Stamp != 0 && !lock.changed && max(lock.Stamp-written, written-lock.Stamp) <= lag
+	heldSinceThen := lock.Stamp != 0 && !lock.changed
+	bySameDaemon := max(lock.Stamp-written, written-lock.Stamp) <= lag
+	return a.lost && heldSinceThen && bySameDaemon
 }

@@ -8,6 +8,7 @@ import (
 	"pveha/crm/decide"
 	"pveha/crm/feasible"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // maxRoundGap is the longest time between two rounds, in seconds, that counts as continuous observation.
@@ -75,7 +76,7 @@ func (t *Impairments) Update(g *Guests, now ha.Epoch) (impaired map[ha.SID]decid
 				impairment.Targets = append(impairment.Targets, node)
 			}
 		}
-		decide.Set(&impaired, sid, impairment)
+		lazymap.Set(&impaired, sid, impairment)
 	}
 	return impaired
 }
@@ -86,7 +87,7 @@ func (t *Impairments) advance(previous map[delayKey]ha.Epoch, key delayKey, dela
 	if !running {
 		began = t.lastRound
 	}
-	decide.Set(&t.began, key, began)
+	lazymap.Set(&t.began, key, began)
 	due := began + delay + 1 // the clock has whole seconds, and the first one may have been almost over
 	if due > t.lastRound && (t.nextDue == 0 || due < t.nextDue) {
 		t.nextDue = due
@@ -123,12 +124,12 @@ func reportedFaults(lrms map[string]*ha.LRMStatus) (faults map[nodeFault]bool) {
 	for node, lrm := range lrms {
 		for name, link := range lrm.Conditions.Links {
 			if link.Fault != "" {
-				decide.Set(&faults, nodeFault{node: node, link: name}, true)
+				lazymap.Set(&faults, nodeFault{node: node, link: name}, true)
 			}
 		}
 		for name, storage := range lrm.Conditions.Storages {
 			if storage.Fault != "" {
-				decide.Set(&faults, nodeFault{node: node, storage: name}, true)
+				lazymap.Set(&faults, nodeFault{node: node, storage: name}, true)
 			}
 		}
 	}
@@ -162,7 +163,7 @@ func (g *Guests) failedDependencies(sid ha.SID, home string) []feasible.Dependen
 	}
 	failed := slices.DeleteFunc(g.dependencies(q), func(d feasible.Dependency) bool { return d.State != feasible.Failed })
 	if len(failed) == 0 && cacheable(q) && !g.advise().Spent() {
-		decide.Set(&g.unaffected, q, true)
+		lazymap.Set(&g.unaffected, q, true)
 	}
 	return failed
 }

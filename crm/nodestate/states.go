@@ -100,7 +100,9 @@ func (v *View) nextState(node string, state ha.NodeState) (next ha.NodeState, va
 	switch state {
 	case ha.NodeOnline, ha.NodeMaintenance:
 		switch {
-		case asks && (member.Online || state == ha.NodeMaintenance): // then it may reboot without being fenced
+		case asks && member.Online:
+			return ha.NodeMaintenance, true
+		case asks && state == ha.NodeMaintenance: // it may reboot without being fenced
 			return ha.NodeMaintenance, true
 		case member.Online:
 			return ha.NodeOnline, true

@@ -86,7 +86,7 @@ func (x *service) explainRetry(e *Explanation) {
 
 // explainProtection corrects the explanation of a service that is not protected.
 func (x *service) explainProtection(e *Explanation) {
-	if x.Status.Proofs == nil || x.Guarded && !x.Status.AwaitsConfirmation(x.sid) {
+	if !x.Status.TracksProtection() || x.Guarded && !x.Status.AwaitsConfirmation(x.sid) {
 		return
 	}
 	e.Unprotected = true

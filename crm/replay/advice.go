@@ -10,6 +10,7 @@ import (
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 )
 
 // fileAdvice has what a round has learnt of guests and their policies. Most rounds have none.
@@ -54,7 +55,7 @@ func adviceText(facts *decide.Facts) string {
 			of(q.SID).Flaws[key] = flaws[fit.Flaw]
 		}
 		if fit.ReplicaLag > 0 {
-			decide.Set(&of(q.SID).Lags, key, fit.ReplicaLag)
+			lazymap.Set(&of(q.SID).Lags, key, fit.ReplicaLag)
 		}
 	}
 	for sid, p := range facts.Retry {
@@ -88,13 +89,13 @@ func restoreAdvice(facts *decide.Facts, text string) error {
 			if !knownWay || !knownFlaw {
 				return fmt.Errorf("the answer %.40q to %.100q is of a newer release", word, key)
 			}
-			decide.Set(&facts.Fits, feasible.Question{SID: sid, From: from, To: to, Way: way}, placement.Fit{Flaw: flaw, ReplicaLag: a.Lags[key]})
+			lazymap.Set(&facts.Fits, feasible.Question{SID: sid, From: from, To: to, Way: way}, placement.Fit{Flaw: flaw, ReplicaLag: a.Lags[key]})
 		}
 		if a.Retry != nil {
-			decide.Set(&facts.Retry, sid, decide.RetryPolicy(*a.Retry))
+			lazymap.Set(&facts.Retry, sid, decide.RetryPolicy(*a.Retry))
 		}
 		if a.AtRest {
-			decide.Set(&facts.NotStopped, sid, "")
+			lazymap.Set(&facts.NotStopped, sid, "")
 		}
 	}
 	return nil

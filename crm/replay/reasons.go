@@ -4,6 +4,7 @@ import (
 	"pveha/crm/decide"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 )
 
 // reasons carries the reason of a move from the decision to the status that orders the move, so that reason and
@@ -21,11 +22,11 @@ func (r *reasons) follow(effect decide.Effect) {
 	switch e := effect.(type) {
 	case decide.Record:
 		if e.Kind == history.KindDecision && e.Reason.Cause != history.CauseFound {
-			decide.Set(&r.decided, e.SID, e)
+			lazymap.Set(&r.decided, e.SID, e)
 		}
 	case decide.Change:
 		if (history.Entry{State: e.To}).Moving() {
-			decide.Set(&r.begun, e.SID, r.decided[e.SID])
+			lazymap.Set(&r.begun, e.SID, r.decided[e.SID])
 		}
 		delete(r.decided, e.SID)
 	}

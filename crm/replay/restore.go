@@ -14,6 +14,7 @@ import (
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 	"pveha/internal/release"
 )
 
@@ -91,13 +92,13 @@ func (rec *recorded) restoreNodes(nodes map[string]member, files history.Files) 
 	var releases release.Cluster
 	for node, m := range nodes {
 		if m.Online != nil {
-			decide.Set(&v.Members, node, nodestate.Member{Online: *m.Online})
+			lazymap.Set(&v.Members, node, nodestate.Member{Online: *m.Online})
 		}
 		if m.Load != nil {
-			decide.Set(&in.Load.Nodes, node, usage.NodeStats(*m.Load))
+			lazymap.Set(&in.Load.Nodes, node, usage.NodeStats(*m.Load))
 		}
 		if m.Release != nil {
-			decide.Set(&releases, node, release.Node(*m.Release))
+			lazymap.Set(&releases, node, release.Node(*m.Release))
 			rec.facts.Releases = &decide.Releases{Nodes: releases}
 		}
 		if !m.Read {

@@ -6,6 +6,7 @@ import (
 	"pveha/crm/decide"
 	"pveha/crm/fence"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // results is the stored form of [decide.Results].
@@ -41,7 +42,7 @@ func (r results) restore(fencings int) decide.Results {
 	}
 	for node, dead := range r.Dead {
 		if dead {
-			decide.Set(&restored.Fenced, node, fencings)
+			lazymap.Set(&restored.Fenced, node, fencings)
 		}
 	}
 	return restored

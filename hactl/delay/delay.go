@@ -43,7 +43,7 @@ type Cluster struct {
 func (c *Cluster) MasterIsBlocked() bool {
 	m := c.Manager
 	lrm := c.LRMs[m.MasterNode]
-	needsLock := m.Proofs == nil || lrm != nil && lrm.Version == ""
+	needsLock := !m.TracksProtection() || lrm != nil && lrm.Version == ""
 	silent := c.isOnline(m.MasterNode) && !c.isRecent(m.MasterNode, m.Timestamp)
 	return c.StuckSince != 0 && needsLock && silent
 }
@@ -118,10 +118,10 @@ func (s service) isStillStalled() bool {
 
 // handledByGoStack reports whether the files show that a pve-ha-go daemon handles the service, or will do so.
 func (s service) handledByGoStack() bool {
-	if s.Manager.Proofs != nil || s.lrm.Guests != nil {
+	if s.Manager.TracksProtection() || s.lrm.ListsGuests() {
 		return true
 	}
-	isNative := func(lrm *ha.LRMStatus) bool { return lrm.Guests != nil }
+	isNative := func(lrm *ha.LRMStatus) bool { return lrm.ListsGuests() }
 	return s.Manager.MasterNode == "" && slices.ContainsFunc(slices.Collect(maps.Values(s.LRMs)), isNative)
 }
 
@@ -151,11 +151,11 @@ func (s service) mayRun() bool {
 	switch {
 	case !s.Quorate:
 		return true
-	case !s.isOnline(s.Node) || s.State == ha.Fence || s.State == ha.Recovery || s.State == ha.Stopped:
+	case !s.isOnline(s.Node) || s.State.BeingFenced() || s.State == ha.Stopped:
 		return false
 	case s.State == "": // LRMs list only managed guests
 		return true
-	case s.lrm.Guests == nil:
+	case !s.lrm.ListsGuests():
 		return s.Running || s.State == ha.Freeze || s.State == ha.Migrate
 	}
 	p, listed := s.lrm.Guests[s.sid]

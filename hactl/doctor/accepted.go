@@ -144,7 +144,7 @@ func LossAccepted(r *whatif.Report, manager *ha.ManagerStatus, accepted *risks.F
 // warningOf returns the check that warns of a fatal problem, or "" if the problem is critical.
 func warningOf(p whatif.Problem, manager *ha.ManagerStatus) string {
 	switch {
-	case p.Kind == whatif.NeedsConfirmation && manager.Proofs != nil && !manager.IsProtected(p.SID):
+	case p.Kind == whatif.NeedsConfirmation && manager.TracksProtection() && !manager.IsProtected(p.SID):
 		return risks.Unprotected
 	case slices.Contains(reportedElsewhere, p.Kind):
 		return lossWarnings[p.Kind]

@@ -33,7 +33,7 @@ func IsolationText(i *ha.Isolation, now time.Time) string {
 }
 
 // StopsOnIsolation reports whether the LRM that has written a status knows the setting.
-func StopsOnIsolation(lrm *ha.LRMStatus) bool { return lrm != nil && lrm.Guests != nil }
+func StopsOnIsolation(lrm *ha.LRMStatus) bool { return lrm.ListsGuests() }
 
 func isolated(x *exam) {
 	if i := x.local.isolation; i != nil {
@@ -64,7 +64,7 @@ func isolationLimits(x *exam) {
 			do("The setting then helps only when no part of the cluster has quorum")
 	}
 	perl := x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Release == "" })
-	if m := x.Manager; m.MasterNode != "" && m.Proofs == nil && !slices.Contains(perl, m.MasterNode) {
+	if m := x.Manager; m.MasterNode != "" && !m.TracksProtection() && !slices.Contains(perl, m.MasterNode) {
 		perl = append(perl, m.MasterNode)
 	}
 	if perl != nil {

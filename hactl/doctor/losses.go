@@ -93,7 +93,7 @@ var reportedElsewhere = []whatif.Kind{whatif.NoQuorum, whatif.NoMaster, whatif.D
 
 func notSurvived(x *exam) {
 	x.loss(func(p whatif.Problem) bool {
-		if split, _ := x.fencing.Corosync.Split(); p.Kind == whatif.NeedsConfirmation && (split != "" || x.Manager.Proofs != nil && !x.Manager.IsProtected(p.SID)) {
+		if split, _ := x.fencing.Corosync.Split(); p.Kind == whatif.NeedsConfirmation && (split != "" || x.Manager.TracksProtection() && !x.Manager.IsProtected(p.SID)) {
 			return false // see twoQuorums and unprotected
 		}
 		return p.Kind.Fatal() && !p.Bound && !slices.Contains(reportedElsewhere, p.Kind)

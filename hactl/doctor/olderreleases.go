@@ -42,7 +42,7 @@ func shownRelease(lrm *ha.LRMStatus) string {
 		return lrm.Version
 	case !lrm.Conditions.Empty():
 		return release019
-	case lrm.Guests != nil:
+	case lrm.ListsGuests():
 		return release018
 	case lrm.Boot != "":
 		return release017

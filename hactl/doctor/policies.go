@@ -84,7 +84,7 @@ func (f *Facts) otherStack(node string) string {
 func (f *Facts) otherMaster() string {
 	ms := f.Manager
 	stack := f.otherStack(ms.MasterNode)
-	if stack == "" && ms.MasterNode != "" && ms.Proofs == nil {
+	if stack == "" && ms.MasterNode != "" && !ms.TracksProtection() {
 		stack = "the Perl stack"
 	}
 	if stack == "" {

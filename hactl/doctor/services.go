@@ -33,7 +33,7 @@ func (f *Facts) byNode(has func(ha.SID, *ha.ServiceStatus) bool, report func(nod
 }
 
 func awaitingConfirmation(x *exam) {
-	if x.Manager.Proofs == nil {
+	if !x.Manager.TracksProtection() {
 		return
 	}
 	waiting := slices.Sorted(slices.Values(x.Manager.Proofs.Waiting))
@@ -56,7 +56,7 @@ func strandedServices(x *exam) {
 // unprotectedServices finds services without watchdog protection. It skips the state error, and the transient states
 // in which that is normal.
 func unprotectedServices(x *exam) {
-	if x.Manager.Proofs == nil || x.Manager.Disarm != nil {
+	if !x.Manager.TracksProtection() || x.Manager.Disarm != nil {
 		return
 	}
 	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool {

@@ -95,7 +95,7 @@ func livesOf(events []history.Event) (map[bootOf]*life, map[string][]ha.FenceRec
 	return lives, steps
 }
 
-// joined merges two reports the same reset. a may be nil.
+// joined merges two reports of the same reset. a may be nil.
 func joined(a, b *history.Reset) *history.Reset {
 	if a == nil {
 		return b

@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/crm/decide"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // Most services are bystanders to a simulated event: they run on a preferred node that stays
@@ -33,7 +33,7 @@ func (w *world) isBystander(sid ha.SID, s *ha.ServiceStatus, cfg ha.ServiceConfi
 func (w *world) withoutBystanders() (load placement.Load, restore func()) {
 	status, services, nodes := w.status, w.services, w.nodes()
 	load = w.load
-	if status.Disarm != nil || status.Proofs == nil || status.Cluster() != nil || !w.hasSpaceForAll() {
+	if status.Disarm != nil || !status.TracksProtection() || status.Cluster() != nil || !w.hasSpaceForAll() {
 		return load, func() {}
 	}
 	w.status, w.services = new(*status), map[ha.SID]ha.ServiceConfig{}
@@ -42,7 +42,7 @@ func (w *world) withoutBystanders() (load placement.Load, restore func()) {
 	for sid, s := range status.ServiceStatus {
 		if g := load.Guests[sid]; w.isBystander(sid, s, services[sid], nodes) {
 			g.Node, g.State, g.Running = s.Node, ha.RequestStarted, true
-			decide.Set(&load.Guests, sid, g)
+			lazymap.Set(&load.Guests, sid, g)
 			all[sid] = s
 		} else {
 			w.status.ServiceStatus[sid] = s

@@ -154,12 +154,12 @@ func (w *world) longestSelfFenceTimeout() (longest ha.Timeouts) {
 // administrator: from a fence device, or from a master that treats every free lock as a confirmation. It
 // reports whether it has supplied one.
 func (m *master) confirmFencing() bool {
-	if m.status.Proofs == nil {
+	if !m.status.TracksProtection() {
 		return false
 	}
 	members := m.remaining()
 	now, c := m.Snapshot.status, m.fenceConfig
-	trusts := now.Proofs == nil && (m.isUp(now.MasterNode) || c.OnlyPerl)
+	trusts := !now.TracksProtection() && (m.isUp(now.MasterNode) || c.OnlyPerl)
 	asked := map[string]bool{}
 	for _, sid := range m.status.Proofs.Waiting {
 		s := m.status.ServiceStatus[sid]
@@ -168,7 +168,7 @@ func (m *master) confirmFencing() bool {
 		}
 		node := s.Node
 		asked[node] = true
-		switches := now.Proofs != nil && now.Promise != 0 && c.Plan(node, ha.Timeouts{}).OffSuffices && c.QuorumInhibit(members) == ""
+		switches := now.TracksProtection() && now.Promise != 0 && c.Plan(node, ha.Timeouts{}).OffSuffices && c.QuorumInhibit(members) == ""
 		if m.down[node] && (trusts || switches) { // for a node that was already lost in the snapshot, these methods have evidently failed
 			m.commands += ha.Command{Kind: ha.CommandConfirm, Node: node, Confirmation: ha.Confirmation{By: "whatif", Time: m.clock}}.String() + "\n"
 		}

@@ -117,7 +117,7 @@ func Take(src Source) (*Snapshot, error) {
 		s.served = sync.OnceValue(func() []served { return s.findServed(src) })
 		s.faults = sync.OnceValue(func() []feasible.Fault { return s.findFaults(files) })
 	}
-	if status.Proofs == nil && s.hasMaster() {
+	if !status.TracksProtection() && s.hasMaster() {
 		s.plainMaster = status.MasterNode
 	}
 	s.policies, s.traits = func() *policy.Applied { return &policy.Applied{} }, func(ha.SID) guest.Traits { return guest.Traits{} }

@@ -31,7 +31,7 @@ type Cluster struct {
 
 // Cluster returns the record of a shutdown of the cluster, nil if there is none.
 func (m *ManagerStatus) Cluster() *Cluster {
-	if m.Proofs == nil {
+	if !m.TracksProtection() {
 		return nil
 	}
 	return m.Proofs.Cluster

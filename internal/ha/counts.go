@@ -32,3 +32,6 @@ func (s ServiceState) Active() bool {
 
 // Moves reports whether a service in this state is to be moved.
 func (s ServiceState) Moves() bool { return s == Migrate || s == Relocate || s == RequestStartBalance }
+
+// BeingFenced reports whether the node of a service is being fenced, or has been and the service awaits its recovery.
+func (s ServiceState) BeingFenced() bool { return s == Fence || s == Recovery }

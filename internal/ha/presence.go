@@ -52,6 +52,10 @@ func (a Answer) Equal(b Answer) bool {
 		slices.Equal(a.Awaits, b.Awaits) && slices.Equal(a.Left, b.Left) && slices.Equal(a.Lost, b.Lost)
 }
 
+// ListsGuests reports whether there is a status, and it has a guest list. A pve-ha-go LRM publishes one since release
+// 0.18. Such an LRM also answers the sync barrier, and cleans up after an interrupted migration.
+func (l *LRMStatus) ListsGuests() bool { return l != nil && l.Guests != nil }
+
 // Presence is what an LRM reports about a managed guest on its node. The zero value is the normal
 // case: both the guest's process and its configuration are on the node.
 type Presence struct {

@@ -24,21 +24,32 @@ type Confirmation struct {
 	Time Epoch  `json:"time"` // by the wall clock of that node
 }
 
+// TracksProtection reports whether the master that wrote the status keeps track of which services are protected.
+// A pve-ha-go master does so since release 0.17, and a Perl master does not.
+func (m *ManagerStatus) TracksProtection() bool { return m.Proofs != nil }
+
+// AcknowledgesCommands reports whether the LRM publishes which commands it protects. A pve-ha-go LRM does so since
+// release 0.17, and a Perl LRM does not.
+func (l *LRMStatus) AcknowledgesCommands() bool { return l.Guards != nil }
+
+// HasAcknowledged reports whether the LRM has published that it protects the guest of a command.
+func (l *LRMStatus) HasAcknowledged(uid string) bool { return slices.Contains(l.Guards, uid) }
+
 // IsProtected reports whether a service is watchdog-protected. If Proofs is missing, the last master
 // did not maintain the flags, and none of them counts.
 func (m *ManagerStatus) IsProtected(sid SID) bool {
-	return m.Proofs != nil && m.ServiceStatus[sid] != nil && m.ServiceStatus[sid].Guarded
+	return m.TracksProtection() && m.ServiceStatus[sid] != nil && m.ServiceStatus[sid].Guarded
 }
 
 // AwaitsConfirmation reports whether a service stays on its lost node until the node returns, or until a
 // fence device or the administrator confirms that it is off.
 func (m *ManagerStatus) AwaitsConfirmation(sid SID) bool {
-	return m.Proofs != nil && slices.Contains(m.Proofs.Waiting, sid)
+	return m.TracksProtection() && slices.Contains(m.Proofs.Waiting, sid)
 }
 
 // Confirmed reports whether the administrator has stated that a node is off.
 func (m *ManagerStatus) Confirmed(node string) bool {
-	if m.Proofs == nil {
+	if !m.TracksProtection() {
 		return false
 	}
 	_, confirmed := m.Proofs.Confirmed[node]

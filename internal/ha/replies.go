@@ -11,7 +11,7 @@ type Replies struct {
 }
 
 // Claim says that a guest may run on a node, although the cluster files do not show that. It comes
-// from the guest reports package node/barrier, which a join cannot roll back.
+// from the guest reports of package node/barrier, which a join cannot roll back.
 type Claim struct {
 	SID  SID
 	Node string

@@ -39,7 +39,7 @@ func (m *ManagerStatus) Encode() []byte {
 	w.Key("node_status")
 	perljson.Map(w, m.NodeStatus, func(state NodeState) { w.Text(string(state)) })
 	writeSeconds(w, "promise", m.Promise)
-	if m.Proofs != nil {
+	if m.TracksProtection() {
 		w.Key("proofs")
 		m.Proofs.write(w)
 	}

@@ -80,7 +80,7 @@ func (l *LRMStatus) WaitOf(sid SID, s *ServiceStatus) (w Wait, waits bool) {
 
 // WaitOf returns why the master delays a service, if it has published that.
 func (m *ManagerStatus) WaitOf(sid SID) Wait {
-	if m.Proofs == nil {
+	if !m.TracksProtection() {
 		return Wait{}
 	}
 	return m.Proofs.Waits[sid]
@@ -88,7 +88,7 @@ func (m *ManagerStatus) WaitOf(sid SID) Wait {
 
 // WithWaits returns the status with other waits. It shares everything else with m.
 func (m *ManagerStatus) WithWaits(waits map[SID]Wait) *ManagerStatus {
-	if m.Proofs == nil {
+	if !m.TracksProtection() {
 		return m
 	}
 	status, records := *m, *m.Proofs

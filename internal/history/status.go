@@ -30,7 +30,7 @@ func Changes(before, after *ha.ManagerStatus) []Event {
 		events = append(events, Event{Kind: KindDisarm, Disarm: new(now)})
 	}
 	armed := before.Disarm != nil && after.Disarm == nil
-	byLock := after.Proofs == nil && after.Promise == 0
+	byLock := !after.TracksProtection() && after.Promise == 0
 	was, is := masterRecordsOf(before), masterRecordsOf(after)
 	for _, node := range differing(was.Confirmed, is.Confirmed) {
 		if c, given := is.Confirmed[node]; given {
@@ -103,7 +103,7 @@ func disarmOf(status *ha.ManagerStatus) Disarm {
 }
 
 func masterRecordsOf(status *ha.ManagerStatus) ha.Proofs {
-	if status.Proofs == nil {
+	if !status.TracksProtection() {
 		return ha.Proofs{}
 	}
 	return *status.Proofs

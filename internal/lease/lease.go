@@ -215,7 +215,9 @@ func (l *Lease) refresh(begin ha.Epoch) bool {
 // stack would not notice. The caller therefore repeats such a refresh. A node that cannot send does
 // not get the corosync token again, so its second refresh fails.
 func (l *Lease) mustBeSeen(begin ha.Epoch) bool {
-	return l.cfg.Grace > 0 && l.kept && l.Armed() && begin+l.timeouts.SelfFenceTimeout() > l.refreshed+ha.LockLifetime
+	protectsLock := l.kept && l.Armed()
+	resetAfterExpiry := begin+l.timeouts.SelfFenceTimeout() > l.refreshed+ha.LockLifetime
+	return l.cfg.Grace > 0 && protectsLock && resetAfterExpiry
 }
 
 // Progress refreshes the lock and updates the watchdog within a long round. A round calls

@@ -213,8 +213,9 @@ func (x *execution) stopDead() Outcome {
 			return Outcome{Code: ha.ExitNotRun, Err: err}
 		}
 		acted := try > 0
+		replaced := acted && life != x.DeadLife
 		switch {
-		case !g.Runs || acted && life != x.DeadLife:
+		case !g.Runs || replaced:
 			return Outcome{Code: ha.ExitSuccess, Acted: acted}
 		case try == len(timeouts):
 			x.log(ha.LevelErr, "unable to stop service %s (still running)", x.SID)

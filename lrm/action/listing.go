@@ -30,7 +30,17 @@ type Listing struct {
 // can only have left because the node was fenced or moved the guest itself.
 func (l Listing) mayRun() bool {
 	own := l.Role == ha.RoleOwn || l.Role == ha.RoleStarting
-	return l.Claimed || !l.Silent && (l.Online || !own) && (l.Role == ha.RoleIncoming || !l.Hollow())
+	switch {
+	case l.Claimed:
+		return true
+	case l.Silent:
+		return false
+	case own && !l.Online:
+		return false
+	case l.Role == ha.RoleIncoming: // the guest may arrive at any moment
+		return true
+	}
+	return !l.Hollow()
 }
 
 // Holder returns a node whose listing forbids starting the guest, or "". wanted is when the start was first
@@ -38,7 +48,8 @@ func (l Listing) mayRun() bool {
 // received the guest in the meantime.
 func Holder(others []Listing, wanted ha.Epoch) string {
 	holds := func(l Listing) bool {
-		return l.mayRun() || !l.Silent && l.State == ha.RunStateEmpty && l.Seen <= wanted
+		mayHaveReceived := !l.Silent && l.State == ha.RunStateEmpty && l.Seen <= wanted
+		return l.mayRun() || mayHaveReceived
 	}
 	if i := slices.IndexFunc(others, holds); i >= 0 {
 		return others[i].Node

@@ -90,7 +90,10 @@ func (m mover) moveStopped() error {
 	if err != nil {
 		return err
 	}
-	apiFails := lost || m.Evacuation != "" && m.CheckSSH(m.SID, m.Target) != nil
+	apiFails := lost
+	if !lost && m.Evacuation != "" {
+		apiFails = m.CheckSSH(m.SID, m.Target) != nil
+	}
 	if apiFails && m.CheckHandOver(m.SID, m.Target, m.LostStorages) == nil {
 		return m.HandOver(m.SID, m.Target)
 	}

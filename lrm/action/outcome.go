@@ -19,7 +19,11 @@ func outcomeOf(cmd Command, node, listed string, g ha.Guest) Outcome {
 			return Outcome{Code: ha.ExitTryAgain} // a migration is about to stop the local process
 		}
 	case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
-		if cmd.Target != "" && (!g.Here && listed == cmd.Target || g.Here && node == cmd.Target) {
+		owner := listed
+		if g.Here {
+			owner = node
+		}
+		if cmd.Target != "" && owner == cmd.Target {
 			return Outcome{Code: ha.ExitSuccess}
 		}
 		if cmd.State == ha.RequestStartBalance && g.Here && g.Runs {

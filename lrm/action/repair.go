@@ -44,7 +44,8 @@ func (x *execution) inspectAndRepair() (g ha.Guest, out *Outcome) {
 func (x *execution) repair(repairer Repairer, g ha.Guest) (after ha.Guest, out *Outcome, err error) {
 	here := x.env.NodeName()
 	locked := g.Lock == ha.LockMigrate
-	if x.Migration.From == "" || !locked && !g.Runs {
+	hasRemains := locked || g.Runs
+	if x.Migration.From == "" || !hasRemains {
 		return g, nil, nil
 	}
 	state, known := x.stateAfterTask(repairer, g)
@@ -65,13 +66,14 @@ func (x *execution) repair(repairer Repairer, g ha.Guest) (after ha.Guest, out *
 		x.log(ha.LevelWarning, "removed leftover lock '%s' from service '%s', whose migration was interrupted", g.Lock, x.SID)
 		g.Lock = ""
 	}
+	guestHasLeft := ha.Presence{State: state}.Hollow() || !g.Runs
 	switch {
 	case verdict == VerdictWait:
 		if locked {
 			x.log(ha.LevelWarning, "service '%s' stays paused until the target of its migration has answered, or has fenced itself", x.SID)
 		}
 		out = &Outcome{Code: ha.ExitTryAgain}
-	case x.State == ha.Migrate && x.Migration.From == here && (ha.Presence{State: state}.Hollow() || !g.Runs):
+	case x.State == ha.Migrate && x.Migration.From == here && guestHasLeft:
 		out = &Outcome{Code: ha.ExitError} // the target may still have a QEMU, which a Perl LRM would take for the guest
 	case verdict == VerdictKill:
 		out = &Outcome{Code: ha.ExitTryAgain} // the command was admitted as a check, but a start must pass duplicate detection

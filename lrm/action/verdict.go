@@ -52,8 +52,9 @@ const (
 //     has fenced the source can cause;
 //   - a request to stop the guest.
 func JudgeCopy(c GuestCopy, e Evidence) (verdict Verdict, other string) {
+	needsNoShutdown := c.Forced || ha.Presence{State: c.State}.Hollow()
 	switch {
-	case c.Stopping && (c.Forced || ha.Presence{State: c.State}.Hollow()):
+	case c.Stopping && needsNoShutdown:
 		return VerdictKill, ""
 	case c.Owner != c.Here && c.Leftover:
 		return judgeLeftover(c, e)
@@ -73,7 +74,9 @@ func judgeStray(c GuestCopy, e Evidence) (Verdict, string) {
 	awaited := ""
 	for _, l := range e.Listings {
 		onOwner := l.Node == c.Owner && !l.Hollow()
-		takesPrecedence := onOwner && l.Role == ha.RoleOwn || l.Role == ha.RoleStray && l.Node < c.Here
+		hasConfiguration := onOwner && l.Role == ha.RoleOwn
+		earlierStray := l.Role == ha.RoleStray && l.Node < c.Here
+		takesPrecedence := hasConfiguration || earlierStray
 		if takesPrecedence && l.Current {
 			return VerdictKill, l.Node
 		}
@@ -126,12 +129,15 @@ func judgeSource(c GuestCopy, e Evidence) (Verdict, string) {
 	}
 	target := ""
 	for _, l := range e.Listings {
+		neverResumed := l.Void && l.State == ha.RunStatePaused && l.Role != ha.RoleStray
+		stateUnknown := l.Void && l.State == ""
+		answerIsMissing := !l.Current || stateUnknown
 		switch {
-		case l.Current && l.Void && l.State == ha.RunStatePaused && l.Role != ha.RoleStray:
+		case l.Current && neverResumed:
 			target = l.Node
 		case l.Current && l.State == ha.RunStateRunning:
 			return VerdictKill, l.Node
-		case l.mayRun() && (!l.Current || l.Void && l.State == ""):
+		case l.mayRun() && answerIsMissing:
 			return VerdictWait, l.Node
 		}
 	}

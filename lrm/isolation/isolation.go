@@ -101,7 +101,10 @@ func (k *Handler) Update() {
 	if k.env == nil {
 		return
 	}
-	if _, _, armed := k.watchdog.Fed(); k.round.Consistent && (!k.policyRead || armed && k.round.Full) {
+	_, _, armed := k.watchdog.Fed()
+	mayBeNeeded := armed && k.round.Full
+	readDue := !k.policyRead || mayBeNeeded
+	if k.round.Consistent && readDue {
 		if policy, least, err := k.env.IsolationPolicy(); err == nil {
 			k.policy, k.minTimeout, k.policyRead = policy, least, true
 		}
@@ -164,7 +167,10 @@ const regainTime = clusterCheckTime + 1
 
 // StopDueWithin reports whether the stop has begun or is due within the given number of seconds.
 func (k *Handler) StopDueWithin(seconds ha.Epoch) bool {
-	return k.stopping || k.alarm != 0 && k.env.Monotonic()+seconds >= k.alarm
+	if k.stopping {
+		return true
+	}
+	return k.alarm != 0 && k.env.Monotonic()+seconds >= k.alarm
 }
 
 // StopGuests tries to quiesce the guests and close the watchdog. If it returns true, the LRM must start over.

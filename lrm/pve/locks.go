@@ -36,7 +36,7 @@ func (l *LRM) HasPerlDaemons() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if status.MasterNode != "" && status.Proofs == nil {
+	if status.MasterNode != "" && !status.TracksProtection() {
 		return true, nil
 	}
 	for _, node := range slices.Sorted(maps.Keys(status.NodeStatus)) {

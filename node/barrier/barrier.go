@@ -147,7 +147,8 @@ func (b *Barrier) refresh() (v view, quorate bool) {
 		b.stableSince = now
 		b.reports.next = now
 	}
-	if (startOver || v.joinedSince(b.last)) && !v.alwaysConsistent() {
+	filesMayBeReplaced := startOver || v.joinedSince(b.last)
+	if filesMayBeReplaced && !v.alwaysConsistent() {
 		b.RestartBarrier()
 		b.joinEnds = now + ha.LockLifetime
 		b.listed = false
@@ -186,7 +187,9 @@ func (b *Barrier) acknowledged(v view, writes int) func(node string) bool {
 	stayed := b.env.Monotonic()-max(req.sent, b.stableSince) > v.maxHang()+slack
 	return func(node string) bool {
 		switch {
-		case node == b.node || stayed && v.online[node]:
+		case node == b.node:
+			return true
+		case stayed && v.online[node]:
 			return true
 		case req.continuedAlone[node]:
 			return req.writes[node] >= 2
@@ -232,9 +235,11 @@ func (b *Barrier) establishCurrent(v view) bool {
 	}
 	heard := b.acknowledged(v, 1)
 	rest := func(node string) bool { return !heard(node) && !b.hasNothingNewer(v, node) }
-	acknowledges := func(node string) bool { return b.request.answered[node] != nil && b.request.answered[node].Current }
+	isCurrent := func(node string) bool { return b.request.answered[node] != nil && b.request.answered[node].Current }
 	switch {
-	case !v.canHaveQuorum(rest), len(v.nodes(acknowledges)) > 0, b.request.writes[b.node] >= 2:
+	case !v.canHaveQuorum(rest):
+	case len(v.nodes(isCurrent)) > 0:
+	case b.request.writes[b.node] >= 2: // the master on this node is current, see observeLocalMaster
 	case len(b.awaits) == 0 && slices.Equal(v.nodes(rest), absent):
 		b.setLeft(absent)
 	default:
@@ -293,7 +298,7 @@ func (b *Barrier) Awaited() []string {
 // that the request has arrived.
 func (b *Barrier) EnsureReplicated(writer string) bool {
 	v, quorate := b.refresh()
-	if b.last.corosync.Agreed() || b.last.online != nil && !b.last.canHaveQuorum(func(node string) bool { return node != b.node && node != writer }) {
+	if b.last.corosync.Agreed() || b.everyQuorumHasWrite(writer) {
 		return true
 	}
 	if !quorate || !b.pollUnless(b.collectAnswers(v)) {
@@ -306,6 +311,12 @@ func (b *Barrier) EnsureReplicated(writer string) bool {
 	return b.pollUnless(false)
 }
 
+// everyQuorumHasWrite reports whether no quorum is possible without this node or the writer.
+func (b *Barrier) everyQuorumHasWrite(writer string) bool {
+	hasWrite := func(node string) bool { return node == b.node || node == writer }
+	return b.last.online != nil && b.last.excludeQuorum(hasWrite)
+}
+
 func (b *Barrier) isReplicated(v view, writer string) bool {
 	own, err := b.env.ReadLRMStatus(b.node)
 	heard := b.acknowledged(v, 2)
@@ -313,7 +324,10 @@ func (b *Barrier) isReplicated(v view, writer string) bool {
 	free := func(node string) bool { // the node would not wait for this one
 		return v.online[node] || !slices.Contains(own.Answer.Left, node) || b.hasReturned(own.Answer)
 	}
-	return !v.canHaveQuorum(rest) || err == nil && !slices.ContainsFunc(v.nodes(rest), free)
+	if !v.canHaveQuorum(rest) {
+		return true
+	}
+	return err == nil && !slices.ContainsFunc(v.nodes(rest), free)
 }
 
 // JoinedLately reports whether a join may have replaced the files within the lifetime of a lock.

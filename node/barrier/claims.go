@@ -101,6 +101,9 @@ func (b *Barrier) ListIsVoid(node string, status *ha.LRMStatus) bool {
 // the node cannot write to the files.
 func (b *Barrier) HasBootedSince(node string, status *ha.LRMStatus) bool {
 	report := b.reports.table[node]
+	if status.Answer.Report == 0 { // its LRM issues no reports
+		return false
+	}
 	fromLaterBoot := report.Version > status.Answer.Report && report.Boot != status.Boot
-	return status.Answer.Report != 0 && (fromLaterBoot || b.ListIsVoid(node, status))
+	return fromLaterBoot || b.ListIsVoid(node, status)
 }

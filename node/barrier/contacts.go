@@ -96,7 +96,8 @@ func (c *contacts) observe(members store.Members, now ha.Epoch) {
 	for node, m := range members.Nodes {
 		next, known := c.Nodes[node]
 		left := next.Online && !m.Online
-		mayHaveLeftUnseen := missedChange && (m.IP != "" || restarted)
+		mayHaveBeenMet := m.IP != "" || restarted
+		mayHaveLeftUnseen := missedChange && mayHaveBeenMet
 		if !known || left || mayHaveLeftUnseen {
 			next.Since = now
 		}

@@ -138,7 +138,7 @@ func (b *Barrier) concludeDown(v view) {
 // endedWithoutGuests reports whether the last thing that an offline node did was to end its LRM, with no guest left.
 func (b *Barrier) endedWithoutGuests(v view, node string) bool {
 	status, err := b.readStatus(node)
-	if err != nil || !hasEnded(status) || status.Guests == nil {
+	if err != nil || !hasEnded(status) || !status.ListsGuests() {
 		return false
 	}
 	noGuests := len(status.Guests) == 0 || status.Farewell != "" // the list may have a guest that was only expected
@@ -178,21 +178,24 @@ func (b *Barrier) membersRecord(v view, node string, wanted ha.Evidence) bool {
 	}
 	recorded := func(member string) bool {
 		a := absences[member]
-		return a.Report == latest && (a.Evidence == wanted || a.Evidence == ha.EvidenceDown)
+		strongEnough := a.Evidence == wanted || a.Evidence == ha.EvidenceDown
+		return a.Report == latest && strongEnough
 	}
-	acknowledges := func(member string) bool {
+	hasEvidence := func(member string) bool {
 		return recorded(member) || slices.ContainsFunc(absences[member].Witnesses, recorded)
 	}
 	if latest != b.reports.table[node].Version && wanted == ha.EvidenceWatched {
 		return false // the caller compares the files with the table
 	}
-	return recorded(b.node) && b.heldQuorumSinceContact(node) || v.excludeQuorum(acknowledges)
+	ownRecordSuffices := recorded(b.node) && b.heldQuorumSinceContact(node)
+	return ownRecordSuffices || v.excludeQuorum(hasEvidence)
 }
 
 // heldQuorumSinceContact reports whether a node can have started no guest since this one last met it, whatever other
 // nodes know. That is so if this node has had quorum ever since, or is the survivor.
 func (b *Barrier) heldQuorumSinceContact(node string) bool {
-	return b.isSurvivorOf(node) || b.sawLeave(node) && !b.last.allowsSplitBrain()
+	hadOnlyQuorum := b.sawLeave(node) && !b.last.allowsSplitBrain()
+	return b.isSurvivorOf(node) || hadOnlyQuorum
 }
 
 // membersOutlast reports whether enough members have not met an absent node for the self-fencing timeout.
@@ -208,7 +211,9 @@ func (b *Barrier) membersOutlast(v view, node string) bool {
 	selfFenceTimeout := cmp.Or(status.PublishedTimeouts(), ha.DefaultTimeouts).Fit(v.corosync.Hang(len(v.online))).SelfFenceTimeout()
 	outlasts := func(member string) bool {
 		wasOff := b.refreshed-b.contacts.Nodes[member].Since >= max(SelfFenceTimeout, selfFenceTimeout+v.maxHang())
-		return absences[member].Expired || wasOff && member != b.node && slices.Contains(absences[member].Witnesses, b.node)
+		witnessedHere := member != b.node && slices.Contains(absences[member].Witnesses, b.node)
+		knownToHaveBeenOff := wasOff && witnessedHere
+		return absences[member].Expired || knownToHaveBeenOff
 	}
 	return absences[b.node].Expired && v.excludeQuorum(outlasts)
 }

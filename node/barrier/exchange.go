@@ -183,7 +183,8 @@ func (x *exchange) updateOwn() {
 	if last.Boot != x.boot {
 		x.table.void(x.node)
 	}
-	accurate := x.upToDate && known && !last.Void && last.Boot == x.boot && slices.Equal(last.Guests, x.unprotected)
+	ofThisBoot := known && !last.Void && last.Boot == x.boot
+	accurate := x.upToDate && ofThisBoot && slices.Equal(last.Guests, x.unprotected)
 	if !x.issues || accurate {
 		return
 	}

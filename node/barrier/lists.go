@@ -88,6 +88,8 @@ func (b *Barrier) awaitsLegacyLRM(node string) bool {
 	if !b.rejoined || req.stamps[node].lrm == 0 || req.off[node] {
 		return false
 	}
-	canGoOnAlone := b.last.canHaveQuorum(func(other string) bool { return other != b.node && (req.legacy[other] || b.last.isOffline(other)) })
-	return b.crashed || canGoOnAlone && req.statusWrites[node] < 2
+	ignoresBarrier := func(other string) bool { return req.legacy[other] || b.last.isOffline(other) }
+	canContinueAlone := b.last.canHaveQuorum(func(other string) bool { return other != b.node && ignoresBarrier(other) })
+	mayAwaitReset := canContinueAlone && req.statusWrites[node] < 2
+	return b.crashed || mayAwaitReset
 }

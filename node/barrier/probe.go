@@ -58,5 +58,6 @@ func (b *Barrier) hasNothingNewer(v view, node string) bool {
 // stayedAfterProbe reports whether a node whose LRM has ended is still online after the probe. pmxcfs needs
 // a moment to show a new membership.
 func (b *Barrier) stayedAfterProbe(v view, node string) bool {
-	return b.request.ended[node] && v.online[node] && b.request.probed != 0 && b.refreshed > b.request.probed+1
+	membersReadAfterProbe := b.request.probed != 0 && b.refreshed > b.request.probed+1
+	return b.request.ended[node] && v.online[node] && membersReadAfterProbe
 }

@@ -21,14 +21,15 @@ func (b *Barrier) restoreRecord(v view) error {
 		return err
 	}
 	last := own.Answer
-	if last.Boot == b.boot || v.quorumAlternates() && b.belongsToDisk(last) {
+	if b.recordIsValid(v, last) {
 		b.record = ha.Answer{Boot: last.Boot, Left: slices.Clone(last.Left), Fingerprint: last.Fingerprint}
 	}
 	if err := b.dropOutdatedRecord(); err != nil {
 		return err
 	}
 	age := b.env.Now() - own.Timestamp
-	b.record.Current = last.Boot == b.boot && last.Current && max(age, -age) < minRejoinTime || b.wasAwayBriefly(v, own)
+	wasCurrentJustNow := last.Boot == b.boot && last.Current && max(age, -age) < minRejoinTime
+	b.record.Current = wasCurrentJustNow || b.wasAwayBriefly(v, own)
 	clear(b.down)
 	if b.record.Current {
 		for _, node := range last.Down {
@@ -42,6 +43,14 @@ func (b *Barrier) restoreRecord(v view) error {
 		return nil
 	}
 	return b.restoreFromFiles(v, own)
+}
+
+// recordIsValid reports whether the last answer of this node still counts. Only that of a survivor outlasts a boot.
+func (b *Barrier) recordIsValid(v view, last ha.Answer) bool {
+	if last.Boot == b.boot {
+		return true
+	}
+	return v.quorumAlternates() && b.belongsToDisk(last)
 }
 
 // wasResetWithGuests reports whether an earlier boot has ended while guests ran here, and the files say
@@ -109,7 +118,8 @@ func (b *Barrier) PrepareAnswer() (ha.Answer, bool) {
 // lost reports whether a node is offline, and was seen so recently that it may still run guests.
 func (b *Barrier) lost(node string) bool {
 	at, met := b.lastOnline[node]
-	return met && b.last.isOffline(node) && !b.last.alwaysConsistent() && b.refreshed-at < SelfFenceTimeout
+	seenRecently := met && b.refreshed-at < SelfFenceTimeout
+	return seenRecently && b.last.isOffline(node) && !b.last.alwaysConsistent()
 }
 
 // collectDeparted returns the offline nodes without which this one has continued. The minority of a partition
@@ -117,8 +127,9 @@ func (b *Barrier) lost(node string) bool {
 // successfully written that the node is lost.
 func (b *Barrier) collectDeparted(v view) []string {
 	own, err := b.env.ReadLRMStatus(b.node)
-	return v.nodes(func(node string) bool {
-		return v.isOffline(node) && b.pollUnless(!b.lost(node) || slices.Contains(b.record.Left, node) ||
-			err == nil && slices.Contains(own.Answer.Lost, node) && b.refreshed > b.stableSince+1)
-	})
+	counts := func(node string) bool {
+		lossIsWritten := err == nil && slices.Contains(own.Answer.Lost, node) && b.refreshed > b.stableSince+1
+		return !b.lost(node) || slices.Contains(b.record.Left, node) || lossIsWritten
+	}
+	return v.nodes(func(node string) bool { return v.isOffline(node) && b.pollUnless(counts(node)) })
 }

@@ -88,7 +88,7 @@ func (m reportMessage) encode() []byte {
 	return text
 }
 
-// encodeToFit leaves out reports other nodes until the message fits into the status store. Those
+// encodeToFit leaves out reports of other nodes until the message fits into the status store. Those
 // of online nodes go first, because these nodes publish their own.
 func (m reportMessage) encodeToFit(local string, online map[string]bool) []byte {
 	text := m.encode()

@@ -64,10 +64,11 @@ func (q requestFile) with(node, daemon, nonce string, members map[string]bool) r
 	lines := []string{fmt.Sprintf("%s %s %s\n", node, daemon, nonce)}
 	for line := range strings.Lines(string(q)) {
 		f := strings.Fields(line)
-		if len(f) != 3 || f[0] == node && f[1] == daemon {
+		if len(f) != 3 {
 			continue
 		}
-		if _, member := members[f[0]]; member {
+		replaced := f[0] == node && f[1] == daemon
+		if _, member := members[f[0]]; member && !replaced {
 			lines = append(lines, strings.Join(f, " ")+"\n")
 		}
 	}
@@ -131,7 +132,7 @@ func (b *Barrier) observeNode(node, echo string, master *ha.ManagerStatus) {
 		return
 	}
 	req.continuedAlone[node] = slices.Contains(status.Answer.Left, b.node)
-	req.legacy[node] = status.Guests == nil
+	req.legacy[node] = !status.ListsGuests()
 	req.lost[node] = slices.DeleteFunc(slices.Clone(status.Answer.Lost), func(lost string) bool { return slices.Contains(status.Answer.Down, lost) })
 	last, known := req.stamps[node]
 	rewritten := known && last.lrm != status.Timestamp
@@ -177,7 +178,8 @@ func (b *Barrier) observeNode(node, echo string, master *ha.ManagerStatus) {
 func (b *Barrier) observeLocalMaster(master *ha.ManagerStatus) {
 	req := &b.request
 	last, known := req.stamps[b.node]
-	if known && last.master != master.Timestamp && master.MasterNode == b.node && master.Proofs != nil {
+	rewritten := known && last.master != master.Timestamp
+	if rewritten && master.MasterNode == b.node && master.TracksProtection() {
 		req.writes[b.node]++
 	}
 	req.stamps[b.node] = writeStamps{master: master.Timestamp}

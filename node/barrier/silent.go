@@ -11,7 +11,7 @@ import (
 // nothing back, and the version of the node's guest report shows that: an LRM issues a new version before
 // it takes on a guest, and the versions are kept outside the files. If the status in the files has the
 // latest version, the node has no guest that the files do not show. Then only the guests on its list are in
-// uncertainty, and all others start at once.
+// question, and all others start at once.
 //
 // This needs a reason to believe that the latest version is known. Either the records of the members
 // show that (evidence.go), or the node's LRM had ended. A new LRM issues a new version and then starts a barrier, which makes
@@ -42,7 +42,7 @@ type silence struct {
 // checkListIntact reports whether the files show all guests that a silent node may run under its watchdog.
 func (b *Barrier) checkListIntact(v view, node string) bool {
 	status, err := b.readStatus(node)
-	if err != nil || status.Guests == nil || b.reports.failed {
+	if err != nil || !status.ListsGuests() || b.reports.failed {
 		return false
 	}
 	latest := b.reports.table[node].Version
@@ -58,8 +58,11 @@ func (b *Barrier) checkListIntact(v view, node string) bool {
 		// An LRM that has not exited answers soon, or its node is reset. If the silent nodes could
 		// have quorum, the version must come from the node itself.
 		alone := v.canHaveQuorum(func(other string) bool { return other != b.node && b.request.answered[other] == nil })
-		return hasEnded(status) && (!alone || b.reports.firstHand[node] == latest)
-	case hasEnded(status) && (!v.canHaveQuorum(v.isOffline) || b.isSurvivorOf(node)):
+		versionIsCertain := !alone || b.reports.firstHand[node] == latest
+		return hasEnded(status) && versionIsCertain
+	case hasEnded(status) && !v.canHaveQuorum(v.isOffline): // a new LRM there cannot have passed the barrier
+		return true
+	case hasEnded(status) && b.isSurvivorOf(node): // the same
 		return true
 	}
 	return b.membersRecord(v, node, ha.EvidenceWatched)

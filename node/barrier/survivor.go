@@ -241,9 +241,10 @@ func (b *Barrier) restoreFromMaster(v view, own *ha.LRMStatus) error {
 	if err != nil || master.MasterNode != b.node {
 		return err
 	}
-	upgraded := own.Guests == nil && own.Timestamp != 0
+	upgraded := !own.ListsGuests() && own.Timestamp != 0
 	age := b.env.Now() - master.Timestamp
-	justUpgraded := upgraded && max(age, -age) < minRejoinTime && (own.Boot == "" || own.Boot == b.boot)
+	mayBeSameBoot := own.Boot == "" || own.Boot == b.boot
+	justUpgraded := upgraded && max(age, -age) < minRejoinTime && mayBeSameBoot
 	if !justUpgraded && !v.quorumAlternates() {
 		return nil
 	}
@@ -253,7 +254,8 @@ func (b *Barrier) restoreFromMaster(v view, own *ha.LRMStatus) error {
 		if err != nil {
 			return err
 		}
-		if !outlived(master, node, status) || !upgraded && !master.Fenced[node].Away {
+		departureIsKnown := upgraded || master.Fenced[node].Away
+		if !outlived(master, node, status) || !departureIsKnown {
 			return nil
 		}
 	}

@@ -33,7 +33,10 @@ func (v view) allowsSplitBrain() bool {
 // that a QDevice votes for them.
 func (v view) canHaveQuorum(part func(node string) bool) bool {
 	votes, needed := v.corosync.Quorum(part, slices.Collect(maps.Keys(v.online)))
-	return votes >= needed || votes > 0 && v.allowsSplitBrain()
+	if votes >= needed {
+		return true
+	}
+	return votes > 0 && v.allowsSplitBrain()
 }
 
 // excludeQuorum reports whether every possible quorum includes one of the selected nodes.
@@ -49,10 +52,17 @@ func (v view) alwaysConsistent() bool { return len(v.online) <= 1 || v.corosync.
 func (v view) joinedSince(earlier view) bool {
 	left, came := false, false
 	for node, online := range v.online {
-		left, came = left || !online && earlier.online[node], came || online && !earlier.online[node]
+		switch wasOnline := earlier.online[node]; {
+		case wasOnline && !online:
+			left = true
+		case online && !wasOnline:
+			came = true
+		}
 	}
 	changes := v.version - earlier.version
-	return came || changes != 0 && (changes != 1 || !left)
+	onlyDeparture := changes == 1 && left
+	unexplainedChange := changes != 0 && !onlyDeparture
+	return came || unexplainedChange
 }
 
 // maxHang returns for how long corosync may hold writes, or show a node as online that is not.

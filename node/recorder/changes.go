@@ -93,7 +93,7 @@ func (w *ChangeRecorder) ObserveStatus(status *ha.ManagerStatus) (changed bool) 
 	}
 	w.status, w.behind = status, w.behind && (age == 0 || w.view == nil || !w.view.Quorate)
 	for _, e := range events {
-		if e.ServiceChange != nil && e.ServiceChange.To.Moving() && status.Proofs == nil {
+		if e.ServiceChange != nil && e.ServiceChange.To.Moving() && !status.TracksProtection() {
 			w.addRules(&e)
 		}
 		w.sink(e)

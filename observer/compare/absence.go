@@ -1,9 +1,9 @@
 package compare
 
 import (
-	"pveha/crm/decide"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // absences tracks since when each node is offline, on the monotonic clock. It omits nodes whose departure
@@ -18,7 +18,7 @@ type absences struct {
 func (a *absences) noteStatus(l *look) {
 	for node, m := range l.in.Nodes.Members {
 		if m.Online {
-			decide.Set(&a.counted, node, l.at)
+			lazymap.Set(&a.counted, node, l.at)
 		}
 	}
 	if !a.continues(l) || l.status.Disarm != nil {

@@ -10,6 +10,7 @@ import (
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 )
 
 // The reasons why a decision is not compared. These texts are stored in the history, and are
@@ -87,7 +88,7 @@ func (v *verdicts) skip(why string) {
 	}
 }
 
-func (v *verdicts) unseen(why string) { decide.Set(&v.Unseen, why, v.Unseen[why]+1) }
+func (v *verdicts) unseen(why string) { lazymap.Set(&v.Unseen, why, v.Unseen[why]+1) }
 
 func (v *verdicts) judge() {
 	v.readGuests()

@@ -9,6 +9,7 @@ import (
 	"pveha/crm/decide"
 	"pveha/crm/fence"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // Kind is an intended difference between the stacks. A decision is classified as this kind only if
@@ -33,7 +34,7 @@ var Kinds = []Kind{
 		Name: "guest that is not guarded", Why: "the guest may run without a watchdog, so pve-ha-go waits for a fence device or the administrator",
 		without: func(in *inputs) {
 			for node := range in.facts.Lost {
-				decide.Set(&in.Results.Off, node, fence.Confirmed)
+				lazymap.Set(&in.Results.Off, node, fence.Confirmed)
 			}
 		},
 	},
@@ -64,7 +65,7 @@ var Kinds = []Kind{
 		without: func(in *inputs) {
 			for sid := range in.Services {
 				for node := range in.Nodes.Members {
-					decide.Set(&in.facts.Targets, decide.Target{SID: sid, Node: node, Fenced: true}, &ha.LRMStatus{Guests: map[ha.SID]ha.Presence{}})
+					lazymap.Set(&in.facts.Targets, decide.Target{SID: sid, Node: node, Fenced: true}, &ha.LRMStatus{Guests: map[ha.SID]ha.Presence{}})
 				}
 			}
 		},

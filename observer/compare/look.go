@@ -107,7 +107,7 @@ func (c *Comparer) Look() (next ha.Epoch, err error) {
 		return meanwhile, nil
 	}
 	late := max(now.in.Now-now.status.Timestamp, now.status.Timestamp-now.in.Now) > maxAge
-	if c.last != nil && now.status.Proofs == nil {
+	if c.last != nil && !now.status.TracksProtection() {
 		c.compare(now, late)
 	}
 	c.nodes.noteStatus(now)

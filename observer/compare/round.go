@@ -14,6 +14,7 @@ import (
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/lazymap"
 )
 
 // round is one round of the Perl master, which pve-ha-go decides again.
@@ -61,7 +62,7 @@ func (r *round) inputs(l *look, balance bool) *inputs {
 	in.Status.MasterNode, in.Memory.Established = r.after.MasterNode, true
 	fence.AdoptProtection(in.Status, in.Nodes)
 	for _, s := range in.Status.ServiceStatus { // missing protection was already reported when the fencing began
-		s.Guarded = s.Guarded || s.State == ha.Fence || s.State == ha.Recovery
+		s.Guarded = s.Guarded || s.State.BeingFenced()
 	}
 	in.SplitBrainRisk, in.Services = r.fencing.SplitBrainRisk(in.Nodes.Members), maps.Clone(in.Services)
 	// Only the master knows how long the load has been uneven.
@@ -78,13 +79,13 @@ func (r *round) inputs(l *look, balance bool) *inputs {
 	}
 	for _, node := range slices.AppendSeq(slices.Collect(maps.Keys(r.after.NodeStatus)), maps.Keys(in.Nodes.Members)) {
 		if !in.Nodes.Members[node].Online {
-			decide.Set(&in.facts.Lost, node, r.nodes.lost(node, r.now, r.fenced(node)))
+			lazymap.Set(&in.facts.Lost, node, r.nodes.lost(node, r.now, r.fenced(node)))
 		}
-		decide.Set(&in.Results.Off, node, fence.Failed)
+		lazymap.Set(&in.Results.Off, node, fence.Failed)
 	}
 	for _, node := range slices.AppendSeq(slices.Collect(maps.Keys(r.before.NodeStatus)), maps.Keys(in.Results.Off)) {
 		if r.completedFencing(node) {
-			decide.Set(&in.Results.Fenced, node, decide.AlwaysFenced)
+			lazymap.Set(&in.Results.Fenced, node, decide.AlwaysFenced)
 		}
 	}
 	return &in
@@ -140,7 +141,7 @@ func (r *round) completedFencing(node string) bool {
 // recovery, which only the pve-ha-go master keeps.
 func words(status *ha.ManagerStatus) map[string]string {
 	for _, s := range status.ServiceStatus {
-		if s.State == ha.Fence || s.State == ha.Recovery {
+		if s.State.BeingFenced() {
 			s.Target = ""
 		}
 	}

@@ -62,7 +62,7 @@ var absentMutations = []mutation{
 	{
 		name: "Perl node is down by the record", test: "./crm/fence TestHadTimeToReset",
 		rule: "The master does not use the record for a node with the Perl LRM.",
-		edit: edit{fenceTerm, "c.Down[node] && ListsGuests(lrm)", "c.Down[node]"},
+		edit: edit{fenceTerm, "c.Down[node] && lrm.ListsGuests()", "c.Down[node]"},
 	},
 	{
 		name: "silent member is stalled", test: "./crm TestStalledMember",

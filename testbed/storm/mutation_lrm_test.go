@@ -28,10 +28,7 @@ var lrmMutations = []mutation{
 	{
 		name: "guest moves to a node without protection", scenario: "status-from-before-the-reset", breaks: []string{invariants.Watched},
 		rule: "A running guest moves only to a node whose LRM has lock and watchdog.",
-		edit: edit{
-			"lrm/runner_targets.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
-			`case runs || status.State != "",`,
-		},
+		edit: edit{"lrm/runner_targets.go", "case runs && holdsLock,", `case runs || holdsLock || status.State != "",`},
 	},
 	{
 		name: "node with services rests", test: "./lrm TestCountsTheRoundsWithoutAServiceAnew",

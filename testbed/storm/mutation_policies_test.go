@@ -18,7 +18,7 @@ var policyMutations = []mutation{
 	{
 		name: "cluster shutdown leaves the guests running", profile: withPolicies, seed: 2, breaks: []string{invariants.CleanShutdown},
 		rule: "A cluster shutdown stops the guests before it disarms HA.",
-		edit: edit{"crm/decide/outage_down.go", "if done && !o.awaitsFencing(c) ||", "if done || true ||"},
+		edit: edit{"crm/decide/outage_down.go", "allStopped := done && !o.awaitsFencing(c)", "allStopped := done || true"},
 	},
 	{
 		name: "disarm does not wait for the LRMs", profile: severe, seed: 5, breaks: []string{invariants.Unarmed},

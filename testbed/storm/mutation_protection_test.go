@@ -14,7 +14,7 @@ var protectionMutations = []mutation{
 	{
 		name: "master never fences", scenario: "fast-node-fails", breaks: []string{invariants.InTime, invariants.Runs},
 		rule: "The guests of a lost node are recovered.",
-		edit: edit{fenceTerm, "return t.Nodes.CheckFenceDelay(node, now) ||", "return false\n\treturn t.Nodes.CheckFenceDelay(node, now) ||"},
+		edit: edit{fenceTerm, "\tswitch {\n\tcase t.Nodes.CheckFenceDelay(node, now):", "\tswitch {\n\tcase true:\n\t\treturn false\n\tcase t.Nodes.CheckFenceDelay(node, now):"},
 	},
 	{
 		name: "promise is not used", scenario: "fast-node-fails", breaks: []string{invariants.InTime},
@@ -56,7 +56,7 @@ var protectionMutations = []mutation{
 		// the LRM keeps its watchdog open until then.
 		name: "frozen service stays guarded", test: "./crm TestWhatEndsAGuard",
 		rule: "State freeze ends the guard.",
-		edit: edit{crmProtection, " && next.State != ha.Freeze", ""},
+		edit: edit{crmProtection, "\tcase next.State == ha.Freeze:\n\t\treturn false\n", ""},
 	},
 	{
 		name: "failed service stays guarded", test: "./crm TestWhatEndsAGuard",
@@ -86,7 +86,7 @@ var protectionMutations = []mutation{
 	{
 		name: "service in a person's reach stays guarded", scenario: "started-by-hand-while-fenced", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "A disarm ends it even in state fence, if a person could start the guest.",
-		edit: edit{crmProtection, "&& !byHand", "&& (!byHand || true)"},
+		edit: edit{crmProtection, "return !adminCanStart", "return !adminCanStart || true"},
 	},
 	{
 		name: "arming keeps the orders", test: "./crm TestWhatEndsAGuard",
@@ -96,7 +96,7 @@ var protectionMutations = []mutation{
 	{
 		name: "any answer guards", scenario: "added-on-cut-off-node", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "Only the answer to the current order counts.",
-		edit: edit{crmProtection, "if slices.Contains(lrm.Guards, s.UID) {", "if slices.Contains(lrm.Guards, s.UID) || lrm.Guards != nil {"},
+		edit: edit{crmProtection, "if lrm.HasAcknowledged(s.UID) {", "if lrm.HasAcknowledged(s.UID) || lrm.AcknowledgesCommands() {"},
 	},
 	{
 		name: "confirmation holds for ever", scenario: "confirmed-and-back", breaks: []string{invariants.HolderDead, invariants.NotTwice},
@@ -111,12 +111,12 @@ var protectionMutations = []mutation{
 	{
 		name: "answer does not guard", profile: severe, seed: 3, breaks: []string{invariants.NoWait, invariants.InTime},
 		rule: "An answer makes the service guarded.",
-		edit: edit{crmProtection, "(s.Guarded || acknowledged(", "(s.Guarded && acknowledged("},
+		edit: edit{crmProtection, "s.Guarded = acknowledged(lrm, s)", "s.Guarded = false"},
 	},
 	{
 		name: "flags of another master are believed", test: "./crm TestEntriesOfOtherMasters",
 		rule: "A flag counts only if the last master has kept it.",
-		edit: edit{crmProtection, "s.Guarded = wasProtected(", "s.Guarded = s.Guarded || wasProtected("},
+		edit: edit{crmProtection, "\t\tif !wasProtected(lrm, s) {", "\t\tif s.Guarded {\n\t\t\tcontinue\n\t\t}\n\t\tif !wasProtected(lrm, s) {"},
 	},
 	{
 		name: "device is only for guarded services", scenario: "dies-while-disarmed", breaks: []string{invariants.Runs},

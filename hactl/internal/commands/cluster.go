@@ -144,7 +144,7 @@ func shutdownRefusal(s *snapshot.Snapshot) error {
 		return errors.New(s.NoManager())
 	case s.IsDisarmed() && s.Manager.Cluster() == nil:
 		return platform.NewError("HA is disarmed and stops no {guest}; the nodes can be shut down as they are")
-	case s.IsManaged() && s.Manager.Proofs == nil:
+	case s.IsManaged() && !s.Manager.TracksProtection():
 		return platform.Errorf("the master on %s runs the Perl stack; after '%s crm-command disarm-ha ignore' each node stops its {guests} when it shuts down",
 			s.Manager.MasterNode, cli.Program)
 	}

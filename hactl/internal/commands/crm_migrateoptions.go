@@ -109,7 +109,7 @@ func masterCompatibility(ctx context.Context, q *cli.Query, f release.Feature) s
 // of PVE::HA::Config). If that order happens to be sorted, the caller merely chooses the more conservative
 // command format.
 func writtenByGoStack(m *ha.ManagerStatus, data []byte) bool {
-	if m.Promise != 0 || m.Proofs != nil {
+	if m.Promise != 0 || m.TracksProtection() {
 		return true
 	}
 	var file struct {

@@ -58,7 +58,9 @@ func fenceConfirm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 }
 
 // takesConfirmations is false if the current or last master does not know the command.
-func takesConfirmations(s *snapshot.Snapshot) bool { return s.Manager.Proofs != nil || !s.HasMaster() }
+func takesConfirmations(s *snapshot.Snapshot) bool {
+	return s.Manager.TracksProtection() || !s.HasMaster()
+}
 
 // deliverConfirmation gives a confirmation to the nodes that may wait for it, and then to the master.
 func deliverConfirmation(ctx context.Context, e *cli.Edit, s *snapshot.Snapshot, command ha.Command) error {
@@ -152,7 +154,7 @@ func confirmable(ctx context.Context, q *cli.Query, node string) (*snapshot.Snap
 	case s.Quorate && !s.IsManaged() && crmMayWait(ctx, q, s):
 	case !s.Quorate || !s.IsManaged():
 		return nil, fmt.Errorf("cannot confirm now: %s", s.NoManager())
-	case s.Manager.Proofs == nil:
+	case !s.Manager.TracksProtection():
 		return nil, platform.Errorf("a confirmation has no effect: the master on %s runs {the Perl stack or an older pve-ha-go|an older release}, and"+
 			" relies on the lock of node '%s'", s.Manager.MasterNode, node)
 	}
@@ -210,7 +212,7 @@ func waitForRecovery(ctx context.Context, e *cli.Edit, command ha.Command, queue
 	return waitUntil(ctx, e.Query, p, func(s *snapshot.Snapshot, waited time.Duration) Progress {
 		var v Progress
 		switch {
-		case s.Manager.Proofs != nil && s.Manager.Proofs.Confirmed[node] == command.Confirmation:
+		case s.Manager.TracksProtection() && s.Manager.Proofs.Confirmed[node] == command.Confirmation:
 			accepted = true
 		case !queued && s.IsManaged(), !s.IsManaged() && len(s.Services)+len(stuckOn(s, node)) == 0: // no master will take it
 			accepted = true

@@ -189,7 +189,7 @@ func isolationNotes(s *snapshot.Snapshot, c fence.Config) (notes []string) {
 // runsGoStack reports whether the LRM of a node writes any key that the Perl stack does not have.
 func runsGoStack(s *snapshot.Snapshot, node string) bool {
 	lrm := s.LRMs[node]
-	return lrm.Guards != nil || lrm.Promise != 0 || lrm.HardwareFencing
+	return lrm.AcknowledgesCommands() || lrm.Promise != 0 || lrm.HardwareFencing
 }
 
 // methodLabel is the name of a fencing method in the table, with its line in the legend.

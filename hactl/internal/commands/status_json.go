@@ -173,7 +173,7 @@ func newStatusReport(s *snapshot.Snapshot) *StatusReport {
 	}
 	for _, line := range s.ServiceList() {
 		service := serviceReport(line, s.Resources.ByID[line.SID])
-		if s.Manager.Proofs != nil {
+		if s.Manager.TracksProtection() {
 			service.Protected = new(s.Manager.IsProtected(line.SID))
 		}
 		r.Services = append(r.Services, service)

@@ -62,7 +62,7 @@ func (c *Cluster) masterHeartbeat() heartbeat {
 }
 
 // tracksProtection reports whether the master records which services are watchdog-protected.
-func (c *Cluster) tracksProtection() bool { return c.Manager.Proofs != nil }
+func (c *Cluster) tracksProtection() bool { return c.Manager.TracksProtection() }
 
 // misplaced describes the guests that run twice, and those that run once on a node without their configuration.
 func (c *Cluster) misplaced() (twice, strays []string) {

@@ -23,7 +23,7 @@ const AwaitsConfirmation = "waiting for proof"
 // Unprotected returns the services of a node that are not watchdog-protected, sorted. It returns nil if
 // the master does not track protection.
 func (s *Snapshot) Unprotected(node string) (sids []ha.SID) {
-	if s.Manager.Proofs == nil {
+	if !s.Manager.TracksProtection() {
 		return nil
 	}
 	for _, sid := range slices.Sorted(maps.Keys(s.Manager.ServiceStatus)) {
@@ -37,7 +37,7 @@ func (s *Snapshot) Unprotected(node string) (sids []ha.SID) {
 // WaitingByNode returns the services that wait for a fencing confirmation.
 func (s *Snapshot) WaitingByNode() map[string][]ha.SID {
 	waiting := map[string][]ha.SID{}
-	if s.Manager.Proofs == nil {
+	if !s.Manager.TracksProtection() {
 		return waiting
 	}
 	for _, sid := range s.Manager.Proofs.Waiting {
@@ -57,7 +57,7 @@ func (s *Snapshot) WithWaiting(nodes []string) []string {
 
 // Confirmation returns the administrator's confirmation that a node is off, or nil.
 func (s *Snapshot) Confirmation(node string) *ha.Confirmation {
-	if s.Manager.Proofs == nil {
+	if !s.Manager.TracksProtection() {
 		return nil
 	}
 	if c, given := s.Manager.Proofs.Confirmed[node]; given {
@@ -85,7 +85,7 @@ func readSplitBrainRisk(ctx context.Context, files Files, s *Snapshot) error {
 	for node, state := range s.Manager.NodeStatus {
 		members[node] = nodestate.Member{Online: state == ha.NodeOnline || state == ha.NodeMaintenance}
 	}
-	if s.Manager.Proofs == nil || len(s.Manager.Proofs.Waiting) == 0 {
+	if !s.Manager.TracksProtection() || len(s.Manager.Proofs.Waiting) == 0 {
 		clear(members) // the states may be old, or list deleted nodes
 	}
 	s.corosync = hacfg.ParseCorosync(data)
@@ -95,7 +95,7 @@ func readSplitBrainRisk(ctx context.Context, files Files, s *Snapshot) error {
 
 // SplitBrainNote says what follows if lost nodes may have quorum.
 func (s *Snapshot) SplitBrainNote() string {
-	if s.Manager.Proofs == nil {
+	if !s.Manager.TracksProtection() {
 		return "unsafe (" + s.SplitBrainRisk + platform.Text(", and this master would run {guests} twice)")
 	}
 	return "only by a device or the administrator (" + s.SplitBrainRisk + ")"

@@ -73,7 +73,8 @@ func (inv *Inventory) abandonedTargets() []ha.SID {
 	for sid := range inv.owners {
 		managed := inv.round.Manager.ServiceStatus[sid] != nil
 		p := inv.guests[sid]
-		if managed && p.Role == ha.RoleMoving && p.State == ha.RunStatePaused && inv.origins[sid] == received {
+		neverResumed := p.State == ha.RunStatePaused && inv.origins[sid] == received
+		if managed && p.Role == ha.RoleMoving && neverResumed {
 			targets = append(targets, sid)
 		}
 	}

@@ -50,6 +50,20 @@ type guestList struct {
 	unprotected bool // its watchdog may be closed
 }
 
+// isSilent reports whether an entry of the list is too old to count, see [action.Listing.Silent].
+func (list guestList) isSilent(p ha.Presence) bool {
+	onlyExpected := p.Role == ha.RoleIncoming && p.State == ""
+	switch {
+	case list.dead:
+		return true
+	case !list.expired:
+		return false
+	case list.base.Online && list.unprotected: // its LRM has stopped, and no watchdog has ended its guests
+		return onlyExpected
+	}
+	return true
+}
+
 // of returns what the other nodes have published about one guest.
 func (all *listings) of(sid ha.SID) []action.Listing {
 	found := slices.Clone(all.claims[sid])
@@ -60,15 +74,14 @@ func (all *listings) of(sid ha.SID) []action.Listing {
 		}
 		l := list.base
 		l.Presence = p
-		onlyExpected := p.Role == ha.RoleIncoming && p.State == ""
-		l.Silent = list.dead || list.expired && (!l.Online || !list.unprotected || onlyExpected)
+		l.Silent = list.isSilent(p)
 		l.Void = list.migrations[sid].Void && list.migrations[sid].From == all.here
 		found = append(found, l)
 	}
 	return found
 }
 
-// collectListings reads the guest lists and the guest reports the other nodes. current holds the nodes that have
+// collectListings reads the guest lists and the guest reports of the other nodes. current holds the nodes that have
 // answered the latest barrier.
 func (inv *Inventory) collectListings(current map[string]bool) (*listings, error) {
 	nodes, err := inv.env.Online()
@@ -81,7 +94,7 @@ func (inv *Inventory) collectListings(current map[string]bool) (*listings, error
 	}
 	all := &listings{here: inv.round.Node, claims: map[ha.SID][]action.Listing{}}
 	for _, claim := range claims {
-		if claim.Node != inv.round.Node && (claim.Unprotected || nodes[claim.Node] || !inv.fencedSinceItsList(claim.Node)) {
+		if claim.Node != inv.round.Node && inv.claimStands(claim, nodes[claim.Node]) {
 			l := action.Listing{Node: claim.Node, Online: nodes[claim.Node], Claimed: true, Unprotected: claim.Unprotected}
 			all.claims[claim.SID] = append(all.claims[claim.SID], l)
 		}
@@ -97,6 +110,17 @@ func (inv *Inventory) collectListings(current map[string]bool) (*listings, error
 	return all, nil
 }
 
+// claimStands reports whether a guest may still run on the node that has claimed it. Only a fencing ends a claim, and
+// not that of a guest without a watchdog.
+func (inv *Inventory) claimStands(claim ha.Claim, online bool) bool {
+	return claim.Unprotected || online || !inv.fencedSinceItsList(claim.Node)
+}
+
+// isDead reports whether an offline node is known to run no guest under its watchdog.
+func (inv *Inventory) isDead(node string) bool {
+	return inv.env.IsDown(node) || inv.fencedSinceItsList(node)
+}
+
 // addList adds the guests from the status of one node. base has the fields that all its listings share.
 func (inv *Inventory) addList(all *listings, base action.Listing) error {
 	lrm, age, err := inv.observeStatus(base.Node)
@@ -104,7 +128,7 @@ func (inv *Inventory) addList(all *listings, base action.Listing) error {
 		return err
 	}
 	base.Seen = inv.statuses[base.Node].since
-	if lrm.Guests == nil {
+	if !lrm.ListsGuests() {
 		inv.addInferred(all, base, lrm)
 		return nil
 	}
@@ -115,7 +139,7 @@ func (inv *Inventory) addList(all *listings, base action.Listing) error {
 		base:       base,
 		guests:     lrm.Guests,
 		migrations: lrm.Migrations,
-		dead:       !base.Online && (inv.env.IsDown(base.Node) || inv.fencedSinceItsList(base.Node)),
+		dead:       !base.Online && inv.isDead(base.Node),
 		expired:    age > ha.LockLifetime,
 		// A restarting LRM may exit before it has published that its watchdog is closed.
 		unprotected: lrm.WatchdogClosed || lrm.Mode == ha.ModeRestart,
@@ -150,12 +174,14 @@ func (inv *Inventory) addInferred(all *listings, base action.Listing, lrm *ha.LR
 	guests := map[ha.SID]ha.Presence{}
 	for sid, owner := range inv.owners {
 		s := inv.round.Manager.ServiceStatus[sid]
-		if owner != base.Node || s == nil || s.Node != owner || s.State == ha.Stopped {
+		assignedToOwner := s != nil && s.Node == owner
+		if owner != base.Node || !assignedToOwner || s.State == ha.Stopped {
 			continue
 		}
 		guests[sid] = ha.Presence{Role: ha.RoleStarting}
 		for _, result := range lrm.Results {
-			if result.SID == sid && s.State == ha.Started && result.State == ha.Started && result.ExitCode == ha.ExitSuccess {
+			startSucceeded := result.State == ha.Started && result.ExitCode == ha.ExitSuccess
+			if result.SID == sid && s.State == ha.Started && startSucceeded {
 				guests[sid] = ha.Presence{Role: ha.RoleOwn}
 			}
 		}

@@ -57,9 +57,10 @@ func (m *Migrations) Update() (changed bool) {
 	}
 	before, commanded := maps.Clone(m.open), map[ha.SID]bool{}
 	for sid, s := range m.round.LocalEntries {
-		if s.State.Moves() && (s.Node == here || s.Target == here) || s.ArrivesAt(here) {
+		if s.State.Moves() || s.ArrivesAt(here) {
 			record, has := m.open[sid]
-			if !has && s.Node == here && m.seenAtRest[sid] && m.lockedBefore(sid) {
+			notBegunHere := !has && s.Node == here && m.seenAtRest[sid]
+			if notBegunHere && m.lockedBefore(sid) { // the lock belongs to the administrator
 				continue
 			}
 			if has && s.Node == here && m.awaitsRepair(sid, record) {
@@ -103,7 +104,8 @@ func (m *Migrations) awaitsRepair(sid ha.SID, record ha.Migration) bool {
 	if alive && record.From != m.round.Node {
 		state = m.env.RunState(sid)
 	}
-	return ha.Presence{State: state}.Hollow() || state == ha.RunStatePaused && !record.Paused
+	notResumed := state == ha.RunStatePaused && !record.Paused
+	return ha.Presence{State: state}.Hollow() || notResumed
 }
 
 // review updates or drops one record. owner is the node with the configuration, or "" if the service is gone.
@@ -130,7 +132,9 @@ func (m *Migrations) review(sid ha.SID, owner string, commanded, sourceOnline bo
 		// Only the source moves the configuration with the lock in it. A master that recovers the guest removes the
 		// lock first.
 		handedOver := owner == here && lock == ha.LockMigrate
-		record.Void = record.Void || !sourceOnline && !handedOver || !commanded && owner != here
+		sourceLostEarly := !sourceOnline && !handedOver
+		withdrawn := !commanded && owner != here
+		record.Void = record.Void || sourceLostEarly || withdrawn
 		if source, err := m.env.ReadLRMStatus(record.From); err == nil && source.Migrations[sid].From != "" {
 			record.Paused = source.Migrations[sid].Paused
 			// If the source has abandoned the migration, it resumes its own copy once this one is marked as void.
@@ -139,11 +143,26 @@ func (m *Migrations) review(sid ha.SID, owner string, commanded, sourceOnline bo
 		}
 	}
 	m.open[sid] = record
-	waits := !record.Paused && (record.Void || state == ha.RunStatePaused) // the source may unlock after a resume that was lost
-	unclear := alive && (state == "" || ha.Presence{State: state}.Hollow() || waits)
-	if !commanded && !m.hasMoveJob(sid) && lock != ha.LockMigrate && !unclear {
+	switch {
+	case commanded, m.hasMoveJob(sid): // the migration is not over
+	case lock == ha.LockMigrate:
+	case alive && needsVerdict(record, state):
+	default:
 		delete(m.open, sid)
 	}
+}
+
+// needsVerdict reports whether a process in this run state may be what a migration has left behind.
+func needsVerdict(record ha.Migration, state string) bool {
+	switch {
+	case state == "": // QEMU has not answered yet
+		return true
+	case ha.Presence{State: state}.Hollow():
+		return true
+	case record.Paused: // by the administrator
+		return false
+	}
+	return record.Void || state == ha.RunStatePaused // the source may unlock after a resume that was lost
 }
 
 // hasMoveJob reports whether a job is going to move a guest. It may lock the guest after the master has withdrawn

@@ -40,7 +40,9 @@ func (inv *Inventory) Scan() bool {
 	status := inv.round.Manager
 	here, entries := inv.round.Node, status.ServiceStatus
 	for _, node := range slices.Sorted(maps.Keys(status.NodeStatus)) {
-		if state := status.NodeStatus[node]; node != here && (state == ha.NodeUnknown || state == ha.NodeFence) {
+		state := status.NodeStatus[node]
+		lost := state == ha.NodeUnknown || state == ha.NodeFence
+		if lost && node != here {
 			_, _, _ = inv.observeStatus(node) // start timing its silence now, not when its guests are recovered
 		}
 	}
@@ -134,7 +136,11 @@ func (inv *Inventory) classifyForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.Se
 	case s.ArrivesAt(here):
 		p.Role = ha.RoleIncoming
 		return p, from
-	case p.State == "", inv.round.ManuallyControlled(cfg), s.State.Moves() && s.Node == here, job.Running && job.Command.State.Moves():
+	case p.State == "": // QEMU has not answered yet
+		return p, from
+	case inv.round.ManuallyControlled(cfg):
+		return p, from
+	case s.State.Moves() && s.Node == here, job.Running && job.Command.State.Moves(): // this node is sending it away
 		return p, from
 	}
 	if p.State != ha.RunStateRunning {
@@ -142,11 +148,15 @@ func (inv *Inventory) classifyForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.Se
 		if lock == ha.LockMigrate && from == unknownOrigin {
 			from = received
 		}
-		if err != nil || lock == ha.LockMigrate && inv.migrates(sid, cfg.Node) {
+		if err != nil {
+			return p, from
+		}
+		if lock == ha.LockMigrate && inv.migrates(sid, cfg.Node) { // the task on the owner may still need this process
 			return p, from
 		}
 	}
-	if p.Hollow() || p.State == ha.RunStatePaused && from == received {
+	neverResumed := p.State == ha.RunStatePaused && from == received
+	if p.Hollow() || neverResumed {
 		inv.conflicts[sid] = conflict{leftover, cfg.Node}
 		return p, from
 	}
@@ -173,7 +183,7 @@ func (inv *Inventory) originOf(sid ha.SID, state string) origin {
 // migrates reports whether a node that has the locked configuration of a guest may be migrating it.
 func (inv *Inventory) migrates(sid ha.SID, owner string) bool {
 	lrm, err := inv.env.ReadLRMStatus(owner)
-	if err != nil || lrm.Guests == nil {
+	if err != nil || !lrm.ListsGuests() {
 		return true
 	}
 	p, listed := lrm.Guests[sid] // the lock alone is not enough, because it survives a reboot

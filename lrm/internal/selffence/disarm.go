@@ -76,7 +76,8 @@ func (d *disarmCheck) run() bool {
 		all = maps.Keys(configured)
 		managed = func(sid ha.SID) bool {
 			cfg, is := configured[sid]
-			return err != nil || is && cfg.State != ha.RequestIgnored
+			underHA := is && cfg.State != ha.RequestIgnored
+			return err != nil || underHA
 		}
 	}
 	guests := slices.DeleteFunc(d.round.Processes(managed, all), d.stopped)
@@ -152,7 +153,9 @@ func (d *disarmCheck) hasStray(status *ha.ManagerStatus, guests []ha.SID) bool {
 	return err != nil || slices.ContainsFunc(guests, func(sid ha.SID) bool {
 		cfg, is := configured[sid]
 		s, here := status.ServiceStatus[sid], d.round.Node
-		elsewhere := is && cfg.Node != here || s != nil && s.Node != here
+		configuredElsewhere := is && cfg.Node != here
+		assignedElsewhere := s != nil && s.Node != here
+		elsewhere := configuredElsewhere || assignedElsewhere
 		return elsewhere && !d.round.ManuallyControlled(cfg) && !ha.Presence{State: d.env.RunState(sid)}.Hollow()
 	})
 }
@@ -175,7 +178,10 @@ func needsWatchdog(status *ha.ManagerStatus, sid ha.SID, node string) bool {
 		return false
 	case s.Node == node && status.IsProtected(sid):
 		return true
-	default:
-		return status.Disarm == nil && (s.Node == node || s.Target == node) && s.State.Active()
+	case status.Disarm != nil:
+		return false
+	default: // a master that keeps no flags relies on it for every active service
+		concernsNode := s.Node == node || s.Target == node
+		return concernsNode && s.State.Active()
 	}
 }

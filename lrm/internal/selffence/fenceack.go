@@ -35,7 +35,10 @@ func (p *Lock) fenceCommand() (uid string) {
 		return ""
 	}
 	for _, s := range p.round.LocalServices {
-		if s.Node == p.round.Node && s.State == ha.Fence && (uid == "" || s.UID < uid) {
+		if s.Node != p.round.Node || s.State != ha.Fence {
+			continue
+		}
+		if uid == "" || s.UID < uid {
 			uid = s.UID
 		}
 	}
@@ -45,7 +48,8 @@ func (p *Lock) fenceCommand() (uid string) {
 // CloseIfVacant closes the watchdog of a node that has rejoined, is to be fenced and has no guests. A reset would
 // stop nothing there, and the acknowledgement lets the master recover the services at once.
 func (p *Lock) CloseIfVacant() (closed bool, err error) {
-	if !p.env.Quorate() || !p.env.JoinedLately() || p.queue.Len() > 0 || len(p.round.Guests(true)) > 0 {
+	rejoined := p.env.Quorate() && p.env.JoinedLately()
+	if !rejoined || p.queue.Len() > 0 || len(p.round.Guests(true)) > 0 {
 		return false, nil
 	}
 	if !p.PrepareClose() || len(p.disarm.running) > 0 {

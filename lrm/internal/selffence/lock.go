@@ -91,7 +91,10 @@ func (p *Lock) Armed() bool { return p.lease.Armed() }
 
 // HoldsLock reports whether the LRM held the agent lock at the last refresh.
 func (p *Lock) HoldsLock() bool {
-	return p.state() == ha.LRMActive || p.state() == ha.LRMMaintenance && p.lease.Armed()
+	if p.state() == ha.LRMMaintenance {
+		return p.lease.Armed() // it releases the lock together with the watchdog
+	}
+	return p.state() == ha.LRMActive
 }
 
 // Steady reports whether the LRM is active, with no maintenance, disarm or shutdown requested.

@@ -23,7 +23,8 @@ func (p *Lock) FrozenWithoutLock() bool {
 // possible until the LRM has published its current mode: as long as its status says "active", the master unfreezes
 // services even if the LRM has lost its lock.
 func (p *Lock) MayBeUnfrozen() bool {
-	return p.round.HasFrozen() && (p.published == nil || p.published.mode != p.shutdown.Mode())
+	modeIsPublished := p.published != nil && p.published.mode == p.shutdown.Mode()
+	return p.round.HasFrozen() && !modeIsPublished
 }
 
 // ProtectGuests opens or updates the watchdog if guests run here without the lock, or if a live migration may bring
@@ -32,8 +33,7 @@ func (p *Lock) MayBeUnfrozen() bool {
 //
 // It must only be called while the node has quorum and is not to be fenced.
 func (p *Lock) ProtectGuests() {
-	expects := p.round.ExpectsRunningVM() && (p.lease.Armed() || p.env.EnsureCurrent())
-	if !expects && len(p.round.Guests(p.lease.Armed())) == 0 {
+	if !p.expectsGuest() && len(p.round.Guests(p.lease.Armed())) == 0 {
 		closed, err := p.CloseWatchdog()
 		if err != nil {
 			p.round.LogProblem(ha.LevelErr, "", "watchdog close failed - %v", err)
@@ -45,6 +45,14 @@ func (p *Lock) ProtectGuests() {
 	if err := p.lease.UpdateWithoutLock(); err != nil {
 		p.round.LogProblem(ha.LevelErr, "", "services run here without the agent lock, and without a watchdog - %v", err)
 	}
+}
+
+// expectsGuest reports whether a live migration may bring a guest. A stale replica is no reason to open the watchdog.
+func (p *Lock) expectsGuest() bool {
+	if !p.round.ExpectsRunningVM() {
+		return false
+	}
+	return p.lease.Armed() || p.env.EnsureCurrent()
 }
 
 // ViewMayBeStale reports whether this node may have missed writes of other nodes, because its view of the cluster

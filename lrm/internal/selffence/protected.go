@@ -11,7 +11,8 @@ import (
 // LRM publishes them, and the master may break the lock once they have passed. They are zero for an LRM that is
 // exiting or disarming, because it may close its watchdog while guests run.
 func (p *Lock) SelfFenceTimeouts() ha.Timeouts {
-	if !p.HoldsLock() || p.shutdown.Mode() != ha.ModeActive && p.shutdown.Mode() != ha.ModeMaintenance {
+	keepsWatchdog := p.shutdown.Mode() == ha.ModeActive || p.shutdown.Mode() == ha.ModeMaintenance
+	if !p.HoldsLock() || !keepsWatchdog {
 		return ha.Timeouts{}
 	}
 	return p.lease.PublishedTimeouts()
@@ -34,6 +35,7 @@ func (p *Lock) ProtectedCommands() []string {
 // protects reports whether the command of a service belongs in ProtectedCommands.
 func (p *Lock) protects(sid ha.SID, s *ha.ServiceStatus) bool {
 	here, protects := p.round.Node, p.HoldsLock() && p.lease.Armed()
+	notToRun := s.State == ha.Stopped || s.State == ha.Error
 	switch {
 	case s.ArrivesAt(here):
 		return protects && p.shutdown.AcceptsGuests() // the LRM of the source waits for this
@@ -41,7 +43,7 @@ func (p *Lock) protects(sid ha.SID, s *ha.ServiceStatus) bool {
 		return false
 	case p.shutdown.Requested() && !p.shutdown.StopsGuests(): // the service is about to be frozen or moved away
 		return false
-	case (s.State == ha.Stopped || s.State == ha.Error) && p.round.Manager.Proofs != nil: // other masters would ignore the result
+	case notToRun && p.round.Manager.TracksProtection(): // other masters would ignore the result
 		return p.staysStopped(sid)
 	case p.shutdown.StopsGuests() && p.staysStopped(sid): // this holds in the last status too, after the watchdog is closed
 		return s.State.KeepsWatchdog()
@@ -106,7 +108,13 @@ func (p *Lock) ReportUnprotected(listed map[ha.SID]ha.Presence) (version int64) 
 		guests = slices.AppendSeq(guests, maps.Keys(listed))
 	}
 	return p.report(slices.DeleteFunc(guests, func(sid ha.SID) bool {
-		return listed[sid].Hollow() || listed[sid].Role != ha.RoleStarting && p.round.IsStopped(sid)
+		switch guest := listed[sid]; {
+		case guest.Hollow():
+			return true
+		case guest.Role == ha.RoleStarting: // it may run at any moment
+			return false
+		}
+		return p.round.IsStopped(sid)
 	}))
 }
 

@@ -56,7 +56,9 @@ func (p *Lock) pollTakeOver() bool {
 	if !p.round.Reload() || p.round.FenceRequested() {
 		return false
 	}
-	return p.refusedWith != written || p.round.NodeState == ha.NodeOnline && p.round.ExpectsRunningVM()
+	masterHasMovedOn := p.refusedWith != written
+	migrationCannotWait := p.round.NodeState == ha.NodeOnline && p.round.ExpectsRunningVM()
+	return masterHasMovedOn || migrationCannotWait
 }
 
 // TakeBackAfterJoin takes the lock from another node, for an LRM that has lost it while its watchdog stayed open.
@@ -69,7 +71,10 @@ func (p *Lock) TakeBackAfterJoin() bool {
 	if p.watchdogFailed {
 		return false
 	}
-	if !p.lease.Armed() || !p.round.Consistent || !p.env.EnsureCurrent() || !p.env.JoinedLately() {
+	if !p.lease.Armed() { // the node may have been fenced
+		return false
+	}
+	if !p.round.Consistent || !p.env.EnsureCurrent() || !p.env.JoinedLately() {
 		return false
 	}
 	if !p.round.Reload() || p.round.FenceRequested() {

@@ -90,7 +90,9 @@ func (s *Shutdown) HasStopped(sid ha.SID) bool {
 // the services are to stay on this node.
 func (s *Shutdown) CleanMarker() ha.Farewell {
 	switch {
-	case s.node == nil || s.mode != ha.ModeShutdown || s.queue.Len() > 0 || s.Failed():
+	case s.node == nil || s.mode != ha.ModeShutdown:
+		return ""
+	case s.queue.Len() > 0 || s.Failed(): // a guest may still run
 		return ""
 	case s.node.reboot:
 		return ha.FarewellReboot

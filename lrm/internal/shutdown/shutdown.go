@@ -173,7 +173,10 @@ func (s *Shutdown) queueStops() {
 func (s *Shutdown) StopArrived() bool {
 	suspects := s.round.Guests(true)
 	guests := s.round.Processes(func(sid ha.SID) bool {
-		return slices.Contains(suspects, sid) && (s.round.IsRunning(sid) || !s.HasStopped(sid))
+		if !slices.Contains(suspects, sid) {
+			return false
+		}
+		return s.round.IsRunning(sid) || !s.HasStopped(sid)
 	}, slices.Values(suspects))
 	for _, sid := range guests {
 		s.queue.Add(action.OwnStop(sid))

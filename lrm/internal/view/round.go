@@ -123,7 +123,9 @@ func (r *Round) indexEntries() {
 		if r.concerns(s) {
 			r.LocalEntries[sid] = s
 		}
-		if s.Node == "" && s.State != ha.Stopped || s.Extra["target"] != nil && s.Node != r.Node {
+		nodeUnclear := s.Node == "" && s.State != ha.Stopped
+		targetUnclear := s.Extra["target"] != nil && s.Node != r.Node
+		if nodeUnclear || targetUnclear {
 			r.unclear = append(r.unclear, sid)
 		}
 	}
@@ -144,7 +146,8 @@ func (r *Round) updateServices() {
 	r.LocalServices = maps.Clone(r.LocalServices)
 	for _, sid := range r.unclear {
 		last := previous[sid]
-		if configured[sid].Node == r.Node || err != nil && last != nil && last.Node == r.Node {
+		mayStillBeHere := err != nil && last != nil && last.Node == r.Node
+		if configured[sid].Node == r.Node || mayStillBeHere {
 			placeholder := &ha.ServiceStatus{Node: r.Node}
 			r.Services[sid] = placeholder
 			r.LocalServices[sid] = placeholder

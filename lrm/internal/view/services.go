@@ -52,7 +52,10 @@ func (r *Round) has(such func(*ha.ServiceStatus) bool) bool {
 func (r *Round) Guests(unknown bool) []ha.SID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.LocalServices)), func(sid ha.SID) bool {
 		alive, known := r.env.GuestAlive(sid)
-		return known && !alive || !known && !unknown
+		if !known {
+			return !unknown
+		}
+		return !alive
 	})
 }
 
@@ -80,5 +83,6 @@ func (r *Round) Processes(managed func(ha.SID) bool, all iter.Seq[ha.SID]) []ha.
 
 // ManuallyControlled reports whether HA ignores a guest, so that the administrator may start it on any node.
 func (r *Round) ManuallyControlled(cfg ha.ServiceConfig) bool {
-	return cfg.State == ha.RequestIgnored || r.Manager.Disarm != nil && r.Manager.Disarm.Mode == ha.DisarmIgnore
+	allIgnored := r.Manager.Disarm != nil && r.Manager.Disarm.Mode == ha.DisarmIgnore
+	return cfg.State == ha.RequestIgnored || allIgnored
 }

@@ -197,7 +197,7 @@ func (f *Forecaster) conclude(s *Sample) {
 		}
 		delete(f.outages, node)
 	}
-	if len(result.Recoveries)+len(result.Interventions) > 0 && s.Status.Proofs == nil {
+	if len(result.Recoveries)+len(result.Interventions) > 0 && !s.Status.TracksProtection() {
 		f.record(history.Event{Kind: history.KindCompared, Compared: &result})
 	}
 }

@@ -311,7 +311,7 @@ func (im *importer) hardware() {
 // them. A pve-ha-go master would derive them from the LRM statuses, but the simulated LRMs start
 // afresh. Services on a node that stays off count as protected, because no guest runs there.
 func (im *importer) assumeProtection() {
-	if im.manager.Proofs != nil {
+	if im.manager.TracksProtection() {
 		return
 	}
 	im.manager.Proofs = &ha.Proofs{}

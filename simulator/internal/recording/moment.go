@@ -196,7 +196,7 @@ func revive(status *ha.ManagerStatus, node string) {
 			p.Waiting = slices.DeleteFunc(p.Waiting, func(waits ha.SID) bool { return waits == sid })
 		}
 	}
-	if status.Proofs != nil {
+	if status.TracksProtection() {
 		delete(status.Proofs.Confirmed, node)
 	}
 }

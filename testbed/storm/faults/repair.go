@@ -68,7 +68,7 @@ func (in *Injector) helpStranded(first bool) {
 		switch {
 		case !n.StaysOff && !n.StaysCutOff || in.audit.Status() == nil:
 		case !in.audit.NeedsAdministrator(n):
-		case in.audit.Status().Proofs == nil:
+		case !in.audit.Status().TracksProtection():
 			n.Revive()
 			in.followReturn(in.faultsEndedAt)
 		default:

@@ -241,7 +241,7 @@ func (a *Audit) adopt(latest statusCopy) {
 	}
 	now := map[ha.SID]active{}
 	for sid, s := range status.ServiceStatus {
-		if s.State == ha.Error && !a.was(sid, ha.Error) && status.Proofs == nil {
+		if s.State == ha.Error && !a.was(sid, ha.Error) && !status.TracksProtection() {
 			a.c.MayFail[sid] = false
 		}
 		// A join may bring this error back after the administrator has cleared it, see lookForReturnedErrors.

@@ -107,7 +107,7 @@ func (w *commandAudit) lookForIgnoredStop(sid ha.SID) {
 		return
 	}
 	host := w.a.c.ByName[s.Node]
-	if host == nil || !host.Emu.Member() || host.Stacks[cluster.NameLRM] == scenario.Perl || w.a.status.Proofs == nil {
+	if host == nil || !host.Emu.Member() || host.Stacks[cluster.NameLRM] == scenario.Perl || !w.a.status.TracksProtection() {
 		return
 	}
 	if host.Guests[sid] != nil {

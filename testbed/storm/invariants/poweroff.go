@@ -117,7 +117,7 @@ type acknowledgements struct {
 // command by listing its UID. The acknowledgement counts only if the source runs pve-ha-go, because
 // a Perl LRM sends the VM without waiting for one.
 func (v *acknowledgements) noteAnswers(n *cluster.Node, lrm *ha.LRMStatus) {
-	if v.a.status == nil || v.a.status.Disarm != nil || v.a.status.Proofs == nil {
+	if v.a.status == nil || v.a.status.Disarm != nil || !v.a.status.TracksProtection() {
 		return
 	}
 	for sid, s := range v.a.status.ServiceStatus {
@@ -170,7 +170,7 @@ func (v *acknowledgements) noteProtection(status *ha.ManagerStatus) {
 func (v *acknowledgements) whyUnprotected(sid ha.SID, s *ha.ServiceStatus, status *ha.ManagerStatus) (why string, rightly bool) {
 	n := v.a.c.ByName[s.Node]
 	switch {
-	case status.Proofs == nil || v.a.status == nil || v.a.status.Proofs == nil || n == nil || n.Stacks[cluster.NameLRM] == scenario.Perl:
+	case !status.TracksProtection() || v.a.status == nil || !v.a.status.TracksProtection() || n == nil || n.Stacks[cluster.NameLRM] == scenario.Perl:
 		return "perl", true
 	case status.Disarm != nil || v.a.status.Disarm != nil || v.disarmedBy == status.MasterNode:
 		return "disarm", true

@@ -50,7 +50,7 @@ func (a *Audit) countsLockAsFencing(p *cluster.Process, sid ha.SID, s *ha.Servic
 	switch {
 	case p.Host.Stacks[cluster.NameCRM] == scenario.Perl:
 		return s.State != ha.Freeze && s.State != ha.Error
-	case a.status.Proofs == nil: // it has just taken over
+	case !a.status.TracksProtection(): // it has just taken over
 		return s.Running
 	}
 	return s.Guarded

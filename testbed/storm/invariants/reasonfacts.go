@@ -54,7 +54,7 @@ func (f reasonFacts) beyondDaemons(lrm *ha.LRMStatus) bool {
 		return true
 	case f.host.LRM != nil && f.host.LRM.Frozen() && f.isTurnOfLRM() && ha.Epoch(f.viewer.Clocks.Wall().Unix())-lrm.Timestamp <= 22:
 		return true // it is suspended, and its next status is not due yet
-	case f.status.Proofs == nil && (perlLRM || lrm.Guests == nil || turnOfMaster):
+	case !f.status.TracksProtection() && (perlLRM || !lrm.ListsGuests() || turnOfMaster):
 		return true
 	}
 	return !f.viewer.Emu.Writable() || f.skewed(f.host) || master != nil && f.skewed(master)
@@ -133,7 +133,7 @@ func (f reasonFacts) supports(w ha.Wait) bool {
 		return f.viewer.Emu.Disk().Writer("priv/lock/domain-ha") != 0
 	case ha.WaitFencing: // a pve-ha-go master must publish a deadline
 		lost := !f.present(f.host) || f.status.NodeStatus[f.host.Name] == ha.NodeFence
-		return lost && (w.Deadline != 0 || f.status.Proofs == nil)
+		return lost && (w.Deadline != 0 || !f.status.TracksProtection())
 	case ha.WaitFenceLock:
 		return f.status.NodeStatus[f.host.Name] == ha.NodeFence && f.viewer.Emu.Disk().Writer(f.host.LockOf(cluster.NameLRM)) != 0
 	case ha.WaitFenceDevice:

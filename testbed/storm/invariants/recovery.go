@@ -65,7 +65,7 @@ func (r *recovery) expectRecovery(n *cluster.Node) {
 		if s := r.a.serviceOn(sid, n); s == nil || s.State != ha.Started || !s.Running {
 			continue
 		}
-		if r.a.status.Proofs != nil && !r.a.status.IsProtected(sid) {
+		if r.a.status.TracksProtection() && !r.a.status.IsProtected(sid) {
 			r.a.violated(InTime, "%s runs on %s of a settled cluster, and is not protected", sid, n.Name)
 		}
 		if estimate.Seconds == 0 || estimate.Fallback == 0 && estimate.Method == fence.ByBoth {
@@ -128,7 +128,7 @@ func (r *recovery) recovered() {
 		n := r.a.c.ByName[s.Node]
 		switch {
 		case n == nil || !n.StaysOff && !n.StaysCutOff, s.State == ha.Stopped, s.State == ha.Freeze, s.State == ha.Error, r.waitsRightly(n):
-		case r.a.status.Proofs == nil || s.Guarded && !r.a.c.Scenario.CorosyncSettings().TwoNode: // with two_node, a lock does not confirm fencing
+		case !r.a.status.TracksProtection() || s.Guarded && !r.a.c.Scenario.CorosyncSettings().TwoNode: // with two_node, a lock does not confirm fencing
 			r.a.blame(r.a.blameForOutage(), InTime, "%s is still on %s, in state %s", sid, n.Name, s.State)
 		case !r.a.status.AwaitsConfirmation(sid):
 			r.a.blame(r.a.blameForOutage(), InTime, "%s waits for %s in state %s, and the status does not say so", sid, n.Name, s.State)
