@@ -199,3 +199,25 @@ func TestAGuestReturnsOnlyToANodeThatHasLeftMaintenance(t *testing.T) {
 		require.Equal(t, want, mustDecide(t, in, &Facts{}).Status.ServiceStatus["vm:1"].State, mode)
 	}
 }
+
+func TestNeedsEarlyRound(t *testing.T) {
+	for name, c := range map[string]struct {
+		node     ha.NodeState
+		cluster  *ha.Cluster
+		disarmed bool
+		want     bool
+	}{
+		"steady cluster":       {node: ha.NodeOnline},
+		"node is offline":      {node: ha.NodeUnknown},
+		"node is being fenced": {node: ha.NodeFence, want: true},
+		"guests are stopping":  {cluster: &ha.Cluster{Phase: ha.ClusterStopping}, want: true},
+		"disarm is pending":    {cluster: &ha.Cluster{Phase: ha.ClusterOff}, want: true},
+		"cluster is shut down": {cluster: &ha.Cluster{Phase: ha.ClusterOff}, disarmed: true},
+		"cluster is starting":  {cluster: &ha.Cluster{Phase: ha.ClusterWaiting}, disarmed: true, want: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			status := &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"node1": c.node}, Proofs: &ha.Proofs{Cluster: c.cluster}}
+			require.Equal(t, c.want, NeedsEarlyRound(status, Memory{Disarmed: c.disarmed}))
+		})
+	}
+}

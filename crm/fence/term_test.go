@@ -41,8 +41,49 @@ func TestHadTimeToReset(t *testing.T) {
 	}
 }
 
+// A master has just taken over, so the fence delay of node b has only begun.
+func TestCheckLost(t *testing.T) {
+	for name, tc := range map[string]struct {
+		mode      ha.LRMMode
+		farewell  ha.Farewell
+		down      bool
+		confirmed bool
+		cluster   ha.ClusterPhase // "": there is no cluster shutdown
+		want      bool
+	}{
+		"nothing is known":             {mode: ha.ModeActive},
+		"down":                         {mode: ha.ModeActive, down: true, want: true},
+		"down in a shutdown":           {mode: ha.ModeShutdown, down: true},
+		"confirmed":                    {mode: ha.ModeActive, confirmed: true, want: true},
+		"powered off":                  {mode: ha.ModeShutdown, farewell: ha.FarewellOff, want: true},
+		"rebooting":                    {mode: ha.ModeShutdown, farewell: ha.FarewellReboot},
+		"cluster stopping, down":       {cluster: ha.ClusterStopping, mode: ha.ModeActive, down: true},
+		"cluster stopping, confirmed":  {cluster: ha.ClusterStopping, mode: ha.ModeActive, confirmed: true, want: true},
+		"cluster stopping, rebooting":  {cluster: ha.ClusterStopping, mode: ha.ModeShutdown, farewell: ha.FarewellReboot, want: true},
+		"cluster shut down, confirmed": {cluster: ha.ClusterOff, mode: ha.ModeActive, confirmed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			watch, w := watched("join leave")
+			detector := NewDetector("a", w.now, nil)
+			detector.Watch = watch
+			status := &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"b": ha.NodeUnknown}, Proofs: &ha.Proofs{}}
+			if tc.confirmed {
+				status.Proofs.Confirmed = map[string]ha.Confirmation{"b": {}}
+			}
+			if tc.cluster != "" {
+				status.Proofs.Cluster = &ha.Cluster{Phase: tc.cluster}
+			}
+			term := NewTerm(detector, status, nil, w.now)
+			lrm := &ha.LRMStatus{Timestamp: 1015, Mode: tc.mode, Farewell: tc.farewell, Guests: map[ha.SID]ha.Presence{}}
+			readings := map[string]nodestate.Reading{"b": {Status: lrm, At: w.now, Wall: w.now}}
+			c := Cluster{Status: status, Nodes: term.Nodes.View(status.NodeStatus, members("b"), readings, w.now), Down: map[string]bool{"b": tc.down}}
+			require.Equal(t, tc.want, term.CheckLost(c, "b", w.now))
+		})
+	}
+}
+
 // A master has just taken over, and has never seen the node.
-func TestANodeThatIsDownGetsNoNewFenceDelay(t *testing.T) {
+func TestCheckLostOfUnseenNode(t *testing.T) {
 	for name, tc := range map[string]struct {
 		mode       ha.LRMMode
 		down, want bool
