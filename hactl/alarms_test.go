@@ -12,6 +12,7 @@ import (
 
 	"pveha/crm/rationale"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/node/barrier"
@@ -184,7 +185,7 @@ func (terse) Explain(sid ha.SID) (*rationale.Explanation, error) {
 func TestOtherCommandsNameTheAlarms(t *testing.T) {
 	m := aloneLab(listing(ha.RoleStray))
 	env, out := m.Env(), &strings.Builder{}
-	env.NewPredictor = func(context.Context) (cli.Predictor, error) { return terse{}, nil }
+	env.NewPredictor = func(context.Context, *snapshot.Snapshot) (cli.Predictor, error) { return terse{}, nil }
 	require.Zero(t, Run(t.Context(), env, Stdio{Out: out, Err: out}, []string{"explain", "vm:100", "--json"}))
 	require.Contains(t, out.String(), waitText)
 	require.Contains(t, out.String(), "vm:100 runs on node1, but")

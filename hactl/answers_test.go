@@ -18,7 +18,8 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
+	"pveha/hactl/whatif/whatiftest"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/node/recorder"
@@ -114,12 +115,13 @@ func (s *site) run(words string) (string, int) {
 	env := hactl.NewEnv(hactl.NodeConfig{FS: cfg.Files, Node: "node1", Root: true, Clock: clock})
 	env.Cluster, env.Editor = reachable{env.Cluster}, nil // a write would panic
 	env.Watchdog, env.Machine = nil, s.machine
+	env.Exporter = textExporter{hactl.Exporter{FS: cfg.Files, Node: "node1", CountsDir: s.record}}
 	env.History = &historyquery.Machine{Node: "node1", Dir: s.record, Clock: clock}
-	env.NewPredictor = func(context.Context) (cli.Predictor, error) {
+	env.NewPredictor = func(context.Context, *snapshot.Snapshot) (cli.Predictor, error) {
 		master, err := pve.New(pve.Config{Config: cfg, OnlyKnownAgents: true})
 		require.NoError(s.t, err)
 		s.t.Cleanup(master.Close)
-		return whatif.Take(master)
+		return whatiftest.Take(master)
 	}
 	var out strings.Builder
 	got := hactl.Run(context.Background(), env, hactl.Stdio{Out: &out, Err: &out}, strings.Fields(words))

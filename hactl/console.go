@@ -12,6 +12,7 @@ import (
 
 	"pveha/crm/pve"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/store"
@@ -54,15 +55,15 @@ func WithConsole(call func(context.Context, Stdio) int) int {
 	return call(ctx, stdio)
 }
 
-// NewPredictor takes a snapshot of the cluster through the environment of the master, which
+// NewPredictor adds the other inputs of a master to a snapshot. It gets them from the environment of a CRM, which
 // is only read. That stays open until ctx ends, for the files of the guests.
-func NewPredictor(ctx context.Context, node string, files store.Store) (cli.Predictor, error) {
-	master, err := pve.New(pve.Config{Config: hanode.Config{Node: node, Files: files}, OnlyKnownAgents: true})
+func NewPredictor(ctx context.Context, s *snapshot.Snapshot, files store.Store) (cli.Predictor, error) {
+	master, err := pve.New(pve.Config{Config: hanode.Config{Node: s.Node, Files: files}, OnlyKnownAgents: true})
 	if err != nil {
 		return nil, err
 	}
 	context.AfterFunc(ctx, master.Close)
-	return whatif.Take(withLocalReplicas{master})
+	return whatif.New(s, withLocalReplicas{master})
 }
 
 // withLocalReplicas adds this node's replication state to a prediction, because a Perl LRM does not publish it.

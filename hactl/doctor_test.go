@@ -13,6 +13,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/testbed/kit/golden"
@@ -59,7 +60,9 @@ func TestDoctorSession(t *testing.T) {
 
 func TestDoctorGivesNoAllClearWithoutTheSimulation(t *testing.T) {
 	env := soundLab().Env()
-	env.NewPredictor = func(context.Context) (cli.Predictor, error) { return nil, errors.New("no statistics") }
+	env.NewPredictor = func(context.Context, *snapshot.Snapshot) (cli.Predictor, error) {
+		return nil, errors.New("no statistics")
+	}
 	var out strings.Builder
 	require.Equal(t, 3, Run(t.Context(), env, Stdio{Out: &out, Err: io.Discard}, []string{"doctor"}))
 	require.Regexp(t, `^unknown no-answer: it is not known what the loss of a node would bring: .*no statistics.*\n$`, out.String())

@@ -14,7 +14,8 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
+	"pveha/hactl/whatif/whatiftest"
 	"pveha/internal/history"
 	"pveha/node/recorder"
 )
@@ -30,11 +31,11 @@ func TestEveryCommandPrintsJSONWithoutANullList(t *testing.T) {
 	call := func(args []string, format ...string) (stdout, stderr string, exit int) {
 		env := hactl.PrintingLab(args[0])
 		env.History = &historyquery.Machine{Node: "node1", Dir: s.record, Clock: clock, Peers: func(context.Context) ([]historyquery.Peer, error) { return nil, nil }}
-		env.NewPredictor = func(context.Context) (cli.Predictor, error) {
+		env.NewPredictor = func(context.Context, *snapshot.Snapshot) (cli.Predictor, error) {
 			master, err := pve.New(pve.Config{Config: cfg, OnlyKnownAgents: true})
 			require.NoError(t, err)
 			t.Cleanup(master.Close)
-			return whatif.Take(master)
+			return whatiftest.Take(master)
 		}
 		var out, problems strings.Builder
 		exit = hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: &problems}, slices.Concat(args, format))

@@ -20,6 +20,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/metrics"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/history"
 	"pveha/internal/inert"
@@ -87,13 +88,13 @@ func newHostileCluster(t *testing.T, text string) *hostileCluster {
 	c.env = NewEnv(NodeConfig{FS: node.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: t.TempDir()})
 	c.env.Agents, c.env.Watchdog = &fenceagent.Runner{Dirs: []string{agents}}, &idleDog{settings: "WATCHDOG_MODULE=" + text}
 	c.env.Exporter = plainExporter{}
-	c.env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
+	c.env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (cli.Predictor, error) {
 		master, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: node.Pmxcfs{FS: fs}}})
 		if err != nil {
 			return nil, err
 		}
 		context.AfterFunc(ctx, master.Close)
-		return whatif.Take(master)
+		return whatif.New(s, master)
 	}
 	return c
 }

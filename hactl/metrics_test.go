@@ -23,6 +23,7 @@ import (
 	"pveha/hactl/exposition"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/metrics"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -62,7 +63,7 @@ func (l losses) Each() (reports []*whatif.Report, err error) {
 func (m *Memory) metrics(args ...string) answer {
 	env := m.Env()
 	env.Exporter = encoding{m.Exports}
-	env.NewPredictor = func(context.Context) (cli.Predictor, error) { return losses{m: m}, nil }
+	env.NewPredictor = func(context.Context, *snapshot.Snapshot) (cli.Predictor, error) { return losses{m: m}, nil }
 	var out, problems strings.Builder
 	exit := Run(context.Background(), env, Stdio{Out: &out, Err: &problems}, append([]string{"metrics"}, args...))
 	return answer{out.String(), problems.String(), exit}

@@ -195,7 +195,7 @@ func runCheck(ctx context.Context, env Env, stdio Stdio, args []string) int {
 		fmt.Fprint(stdio.Out, line.String())
 		return status
 	}
-	reason, _, _ := strings.Cut(failure.String(), cli.Program+" status ") // the synopsis follows a misuse
+	reason, _, _ := strings.Cut(failure.String(), program.Name+" status ") // the synopsis follows a misuse
 	verdict := metrics.Failed(strings.TrimPrefix(reason, "400 "))
 	fmt.Fprintln(stdio.Out, verdict)
 	return int(verdict.Level)

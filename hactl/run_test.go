@@ -14,6 +14,7 @@ import (
 	"pveha/crm/rationale"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/golden"
@@ -117,7 +118,7 @@ func (s fakePredictor) Fail(nodes ...string) (*whatif.Report, error) {
 // ask makes a call with a snapshot.
 func ask(s fakePredictor, args ...string) answer {
 	env := lab().Env()
-	env.NewPredictor = func(context.Context) (cli.Predictor, error) { return s, nil }
+	env.NewPredictor = func(context.Context, *snapshot.Snapshot) (cli.Predictor, error) { return s, nil }
 	var out, problems strings.Builder
 	exit := Run(context.Background(), env, Stdio{Out: &out, Err: &problems}, args)
 	return answer{out.String(), problems.String(), exit}

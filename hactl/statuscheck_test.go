@@ -15,7 +15,7 @@ import (
 
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/commands"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 )

@@ -45,3 +45,10 @@ func UseEtcd() {
 	AllowUnits()
 	platform.UseEtcd()
 }
+
+// UseObserver makes the usage texts and the advice name the commands of a node with pve-ha-observer and the Perl
+// stack. A program calls it once, before [Run].
+func UseObserver() {
+	program.Name = "pve-ha-observer"
+	platform.UseObserver()
+}

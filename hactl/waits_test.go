@@ -10,6 +10,7 @@ import (
 
 	"pveha/crm/rationale"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/testbed/kit/golden"
@@ -32,7 +33,7 @@ func (onNode2) Explain(sid ha.SID) (*rationale.Explanation, error) {
 
 func (m *Memory) explanation(args ...string) string {
 	env, out := m.Env(), &strings.Builder{}
-	env.NewPredictor = func(context.Context) (cli.Predictor, error) { return onNode2{}, nil }
+	env.NewPredictor = func(context.Context, *snapshot.Snapshot) (cli.Predictor, error) { return onNode2{}, nil }
 	Run(context.Background(), env, Stdio{Out: out, Err: out}, append([]string{"explain"}, args...))
 	return out.String()
 }

@@ -12,8 +12,10 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/doctor"
 	"pveha/hactl/exposition"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/inert"
+	"pveha/internal/platform"
 	"pveha/node"
 	"pveha/node/counters"
 	"pveha/node/recorder"
@@ -38,7 +40,7 @@ None of them changes anything in the cluster.
 `
 
 // Borrowed are the commands of ha-manager.
-var Borrowed = []string{"doctor", "simulate", "explain", "lint", "history", "metrics", "status"}
+var Borrowed = platform.ObserverCommands
 
 // The exit statuses beside those of the borrowed commands.
 const (
@@ -56,7 +58,7 @@ type Node struct {
 	Machine func(context.Context) *doctor.Machine
 }
 
-// Run executes a call, and returns its exit status.
+// Run executes a call, and returns its exit status. The program has called [hactl.UseObserver].
 func (n Node) Run(ctx context.Context, stdio hactl.Stdio, args []string) int {
 	fs, err := pmxcfsio.NewReadOnly(n.Root, n.IPC)
 	if err != nil {
@@ -64,10 +66,6 @@ func (n Node) Run(ctx context.Context, stdio hactl.Stdio, args []string) int {
 		return hactl.ExitFailed
 	}
 	call, helps := append(slices.Clone(args), "", ""), len(args) > 0 && slices.Contains([]string{"help", "--help", "-h"}, args[0])
-	if call[0] != "history" || slices.Contains(args, "--help") { // an export has checksums
-		stdio.Out = rewording{stdio.Out}
-	}
-	stdio.Err = rewording{stdio.Err}
 	switch {
 	case slices.Contains(Borrowed, call[0]), helps && slices.Contains(Borrowed, call[1]):
 		return hactl.Run(ctx, hactl.Env{ReadEnv: n.environment(node.Pmxcfs{FS: fs})}, stdio, args)
@@ -87,10 +85,10 @@ func (n Node) environment(files node.Pmxcfs) hactl.ReadEnv {
 	env := hactl.NewEnv(hactl.NodeConfig{FS: files, IPC: n.IPC, Node: n.Name, Root: os.Geteuid() == 0, HistoryDir: n.Dir}).ReadEnv
 	env.Watchdog, env.Machine = nil, n.Machine
 	env.Exporter = exporter{hactl.Exporter{FS: files, Node: n.Name, CountsDir: counters.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}}
-	env.NewPredictor = func(ctx context.Context) (hactl.Predictor, error) {
-		snapshot, err := hactl.NewPredictor(ctx, n.Name, files)
-		if s, ok := snapshot.(*whatif.Snapshot); ok && err == nil {
-			return s.WithPerlMasters(), nil
+	env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (hactl.Predictor, error) {
+		predictor, err := hactl.NewPredictor(ctx, s, files)
+		if model, ok := predictor.(*whatif.Model); ok && err == nil {
+			return model.WithPerlMasters(), nil
 		}
 		return nil, err
 	}

@@ -1,7 +1,9 @@
 package observer
 
 import (
-	"io/fs"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -9,30 +11,58 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/internal/platform"
 )
+
+func TestMain(m *testing.M) {
+	hactl.UseObserver()
+	os.Exit(m.Run())
+}
 
 // perlCommands are those of ha-manager in pve-ha-manager 5.2.8.
 var perlCommands = strings.Fields("add config crm-command groupadd groupconfig groupremove groupset migrate relocate remove rules set status")
 
+// adviceSources returns the source files whose texts the borrowed commands print.
+func adviceSources(t *testing.T) []string {
+	patterns := []string{
+		"hactl/doctor/*", "hactl/snapshot/*", "hactl/whatif/*", "hactl/internal/metrics/*", "hactl/internal/cli/*",
+		"crm/feasible/*", "crm/rationale/*", "internal/ha/*", "packaging/switchover/verdicts",
+	}
+	for _, command := range []string{"doctor", "simulate", "explain", "history", "metrics", "status"} { // lint is with doctor
+		patterns = append(patterns, "hactl/internal/commands/"+command+"*")
+	}
+	var files []string
+	for _, pattern := range patterns {
+		found, err := filepath.Glob("../" + pattern + ".go")
+		require.NoError(t, err)
+		require.NotEmpty(t, found, pattern)
+		files = append(files, found...)
+	}
+	return slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
+}
+
 // Every quoted command in the sources of the borrowed commands is one that the node has, or says where it is.
 func TestAdviceNamesCommandsOfTheNode(t *testing.T) {
-	quoted, count := regexp.MustCompile(`'(ha-manager|pve-ha-switch|pve-ha-observer) ([a-z-]+)[^'\n]*'( \(on a node with pve-ha-go\))?`), 0
-	for _, dir := range []string{"doctor", "whatif", "internal", "../packaging/switchover"} {
-		require.NoError(t, filepath.WalkDir("../hactl/"+dir, func(name string, _ fs.DirEntry, err error) error {
-			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
-				return err
+	quoted := regexp.MustCompile(`'(ha-manager|pve-ha-switch|pve-ha-observer) ([a-z-]+)[^'\n]*'( \(on a node with pve-ha-go\))?`)
+	commands := map[string][]string{"ha-manager": perlCommands, "pve-ha-observer": append([]string{"report"}, Borrowed...)}
+	count := 0
+	for _, name := range adviceSources(t) {
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
+		require.NoError(t, err)
+		for node := range ast.Preorder(file) {
+			literal, isLiteral := node.(*ast.BasicLit)
+			if !isLiteral {
+				continue
 			}
-			source, err := os.ReadFile(name)
-			for _, m := range quoted.FindAllStringSubmatch(Reword(string(source)), -1) {
-				has := map[string][]string{"ha-manager": perlCommands, "pve-ha-observer": append([]string{"report"}, Borrowed...)}[m[1]]
-				require.True(t, slices.Contains(has, m[2]) || m[3] != "", "%s: %s", name, m[0])
+			for _, m := range quoted.FindAllStringSubmatch(platform.Text(literal.Value), -1) {
+				assert.True(t, slices.Contains(commands[m[1]], m[2]) || m[3] != "", "%s: %s", name, m[0])
 				count++
 			}
-			return err
-		}))
+		}
 	}
 	require.Greater(t, count, 30)
 }

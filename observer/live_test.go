@@ -14,6 +14,7 @@ import (
 
 	"pveha/crm/pve"
 	"pveha/hactl/whatif"
+	"pveha/hactl/whatif/whatiftest"
 	"pveha/internal/history"
 	"pveha/internal/store"
 	"pveha/internal/sys/clock"
@@ -261,7 +262,7 @@ func TestPredictionGoesByThePerlMaster(t *testing.T) {
 	s.guest = "scsi0: tank:100/vm-100-disk-0.qcow2\n"
 	s.write("storage.cfg", onTwoNodes)
 	s.play(slices.DeleteFunc(changes, func(c change) bool { return c.T > 1795299366+14 }))
-	snapshot, err := whatif.Take(s.master)
+	snapshot, err := whatiftest.Take(s.master)
 	require.NoError(t, err)
 	r, err := snapshot.WithPerlMasters().Fail("node2")
 	require.NoError(t, err)

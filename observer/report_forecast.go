@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pveha/hactl/cmdline"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -47,7 +47,7 @@ func (r *Report) forecast(p *cmdline.Page) {
 
 func (i Intervention) text() string {
 	return fmt.Sprintf("%s %s: started %d s after %s. pve-ha-go would have waited for %s to return or to be confirmed off, because %s.",
-		i.Time.Format(time.DateTime), whatif.SomeOf(i.SIDs), i.Perl, beginning(i.Node, i.SinceQuorum), strings.Join(i.Confirm, " and "), causes[i.Cause])
+		i.Time.Format(time.DateTime), snapshot.SomeOf(i.SIDs), i.Perl, beginning(i.Node, i.SinceQuorum), strings.Join(i.Confirm, " and "), causes[i.Cause])
 }
 
 // latest returns the upper end of the forecast. A record of 0.18 has none.
@@ -63,7 +63,7 @@ func (c Recovery) text() string {
 		native += fmt.Sprintf(" if %s had crashed, and %s if it was cut off", c.Node, difference(c.latest(), c.Perl))
 	}
 	return fmt.Sprintf("%s %s: %s %d s after %s. With pve-ha-go on all nodes: %s.",
-		c.Time.Format(time.DateTime), whatif.SomeOf(c.SIDs), done, c.Perl, beginning(c.Node, c.SinceQuorum), native)
+		c.Time.Format(time.DateTime), snapshot.SomeOf(c.SIDs), done, c.Perl, beginning(c.Node, c.SinceQuorum), native)
 }
 
 // beginning names the moment from which the times of an outage count.

@@ -12,6 +12,7 @@ import (
 	"pveha/crm/rationale"
 	"pveha/crm/replay"
 	"pveha/hactl/whatif"
+	"pveha/hactl/whatif/whatiftest"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -66,7 +67,7 @@ func TestAGuestLeavesItsNodeForOneThatSuitsIt(t *testing.T) {
 	for lines, want := range map[string]string{"name=plain": "node2", "scsi0=san:disk": "node1", "scsi0=tank:disk": "node1", "args=-x": "node2"} {
 		for _, leave := range []string{"power node3 off", "crm node3 enable-node-maintenance"} {
 			l := needy(t, "service vm:101 configure "+lines)
-			snapshot, err := whatif.Take(l.nodes["node1"].crmEnv)
+			snapshot, err := whatiftest.Take(l.nodes["node1"].crmEnv)
 			require.NoError(t, err)
 			report, err := snapshot.Maintain("node3")
 			if strings.HasPrefix(leave, "power") {

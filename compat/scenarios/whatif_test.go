@@ -13,6 +13,7 @@ import (
 
 	"pveha/crm/rationale"
 	"pveha/hactl/whatif"
+	"pveha/hactl/whatif/whatiftest"
 	"pveha/internal/ha"
 	"pveha/simulator"
 	"pveha/testbed/kit/corpus"
@@ -154,7 +155,7 @@ func ask(c *simulator.Cluster, lost string) (*whatif.Report, error) {
 		if err != nil {
 			return nil, err
 		}
-		picture, err := whatif.Take(env)
+		picture, err := whatiftest.Take(env)
 		if err != nil {
 			return nil, err
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Scope says what a [Survey] covers.
@@ -121,7 +122,7 @@ func (s *survey) examineStandbyNodes(started []Question) {
 			}
 			if !s.isLoaded(q.SID) {
 				if !s.Thorough && sampled >= StandbySample || s.outOfTime() {
-					s.noteGap(q.SID, Gap{Kind: UnreadStandby, Node: node, Why: "only 'ha-manager doctor' reads the files of so many"})
+					s.noteGap(q.SID, Gap{Kind: UnreadStandby, Node: node, Why: platform.Text("only {'ha-manager doctor'} reads the files of so many")})
 					continue
 				}
 				sampled++

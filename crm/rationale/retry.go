@@ -90,7 +90,7 @@ func (x *service) explainProtection(e *Explanation) {
 		return
 	}
 	e.Unprotected = true
-	confirm := fmt.Sprintf("'%s', once that node is off", ha.ConfirmCommand(e.Node))
+	confirm := platform.Command(ha.ConfirmCommand(e.Node)) + ", once that node is off"
 	e.AwaitsConfirmation = x.Status.AwaitsConfirmation(x.sid)
 	switch {
 	case e.AwaitsConfirmation:

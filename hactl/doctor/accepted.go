@@ -7,6 +7,7 @@ import (
 
 	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -225,7 +226,7 @@ func (f *Facts) unknownSubject(subject string) string {
 func (f *Facts) unknownResource(sid ha.SID) string {
 	guestType := f.guestType(sid.Name())
 	isGuest := guestType != "" && guestType == sid.Type()
-	if isGuest || f.Resources.ByID[sid] != nil || !f.read(store.ResourcesFile, guestList) {
+	if isGuest || f.Resources.ByID[sid] != nil || !f.read(store.ResourcesFile, snapshot.GuestList) {
 		return ""
 	}
 	return platform.Text("there is no {guest or |}resource '") + string(sid) + "'" + f.suggestGuest(sid.Name())

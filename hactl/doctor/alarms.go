@@ -1,8 +1,7 @@
 package doctor
 
 import (
-	"pveha/hactl/delay"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
 
@@ -12,7 +11,7 @@ import (
 func waitingNodes(timed bool) func(*exam) {
 	return func(x *exam) {
 		if a := x.Alarms; a.Waiting != nil && a.Answer.Timed == timed {
-			x.say("on %s %s", whatif.SomeOf(a.Waiting), a.Answer.Wait()).on(a.Waiting...)
+			x.say("on %s %s", snapshot.SomeOf(a.Waiting), a.Answer.Wait()).on(a.Waiting...)
 		}
 	}
 }
@@ -38,7 +37,7 @@ func unhealthyServices(x *exam) {
 
 func waitingGuests(long bool) func(*exam) {
 	return func(x *exam) {
-		for _, g := range delay.Groups(x.Alarms.Delays, func(d delay.Delay) bool { return d.Down }) {
+		for _, g := range snapshot.GroupDelays(x.Alarms.Delays, func(d snapshot.Delay) bool { return d.Down }) {
 			if g.Long() == long {
 				sayDelay(x, g, "down")
 			}
@@ -47,12 +46,12 @@ func waitingGuests(long bool) func(*exam) {
 }
 
 func delayedServices(x *exam) {
-	for _, g := range delay.Groups(x.Alarms.Delays, func(d delay.Delay) bool { return !d.Down && d.NeedsLine() }) {
+	for _, g := range snapshot.GroupDelays(x.Alarms.Delays, func(d snapshot.Delay) bool { return !d.Down && d.NeedsLine() }) {
 		sayDelay(x, g, "delayed")
 	}
 }
 
-func sayDelay(x *exam, g delay.Group, condition string) {
+func sayDelay(x *exam, g snapshot.DelayGroup, condition string) {
 	is, waits := "is", "waits"
 	if len(g.SIDs) > 1 {
 		is, waits = "are", "each waits"
@@ -61,6 +60,6 @@ func sayDelay(x *exam, g delay.Group, condition string) {
 	if g.Since != 0 {
 		lasted = "; the wait has lasted " + span(g.Seconds)
 	}
-	x.say("%s %s %s on %s, and %s %s%s (%s)", whatif.SomeOf(g.SIDs), is, condition, g.Node, waits, g.Wait, lasted, g.Outlook(x.Now)).
+	x.say("%s %s %s on %s, and %s %s%s (%s)", snapshot.SomeOf(g.SIDs), is, condition, g.Node, waits, g.Wait, lasted, g.Outlook(x.Now)).
 		on(g.Node).about(g.SIDs).do(g.Remedy(g.Node))
 }

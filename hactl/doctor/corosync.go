@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/platform"
 	"pveha/internal/store"
 )
@@ -27,13 +27,13 @@ func quorum(x *exam) {
 func twoQuorums(x *exam) {
 	if setting, line := x.fencing.Corosync.Split(); setting != "" && len(x.sections[store.ResourcesFile]) > 0 {
 		x.at(store.CorosyncFile, line, "with '%s', two parts of the cluster can have quorum, and no watchdog resets either. {Guests} are recovered"+
-			" only after a fence device or 'ha-manager fence confirm'; a master of the Perl stack runs them twice. Use a QDevice instead", setting)
+			" only after a fence device or {'ha-manager fence confirm'}; a master of the Perl stack runs them twice. Use a QDevice instead", setting)
 	}
 }
 
 // unlisted returns the members that corosync.conf does not have, if there is such a file.
 func (f *Facts) unlisted() []string {
-	if f.files[store.CorosyncFile] == nil {
+	if f.Contents[store.CorosyncFile] == nil {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(f.Nodes), f.fencing.Corosync.Lists)
@@ -41,14 +41,14 @@ func (f *Facts) unlisted() []string {
 
 func damagedCorosync(x *exam) {
 	if nodes := x.unlisted(); len(nodes) > 0 {
-		x.at(store.CorosyncFile, 0, "it is damaged, or its nodelist lacks %s: votes, links and timeouts are not known", whatif.SomeOf(nodes)).on(nodes...)
+		x.at(store.CorosyncFile, 0, "it is damaged, or its nodelist lacks %s: votes, links and timeouts are not known", snapshot.SomeOf(nodes)).on(nodes...)
 	}
 }
 
 // countable reports whether the votes are known, and only a majority of them has quorum.
 func (f *Facts) countable() bool {
 	setting, _ := f.fencing.Corosync.Split()
-	return setting == "" && f.read(store.CorosyncFile, memberList) && len(f.unlisted()) == 0
+	return setting == "" && f.read(store.CorosyncFile, snapshot.MemberList) && len(f.unlisted()) == 0
 }
 
 func minority(x *exam) {
@@ -91,7 +91,7 @@ func quorumMargin(x *exam) {
 	case len(x.Nodes) == 1:
 		x.say("this is the only node, so no {guest} can be recovered").on(nodes...).do(platform.Text("HA needs three nodes, or two and a {QDevice}"))
 	default:
-		which := "one of " + whatif.SomeOf(nodes)
+		which := "one of " + snapshot.SomeOf(nodes)
 		if len(nodes) == 1 {
 			which = nodes[0]
 		}
@@ -131,7 +131,7 @@ func evenVotes(x *exam) {
 func oneLink(x *exam) {
 	if nodes := x.fencing.Corosync.SingleLinked(); nodes != nil && len(x.Nodes) > 1 && !x.fencing.Corosync.Agreed() {
 		x.at(store.CorosyncFile, 0, "{corosync} has only one link to %s: if that network fails for a minute, those with HA {guests} are reset",
-			whatif.SomeOf(nodes)).on(nodes...)
+			snapshot.SomeOf(nodes)).on(nodes...)
 	}
 }
 
@@ -147,6 +147,6 @@ func linksDown(x *exam) {
 		}
 	}
 	for _, number := range sorted(nodes) {
-		x.say("link %s of {corosync} is down from this node to %s", number, whatif.SomeOf(nodes[number])).on(x.Node)
+		x.say("link %s of {corosync} is down from this node to %s", number, snapshot.SomeOf(nodes[number])).on(x.Node)
 	}
 }

@@ -3,9 +3,9 @@ package doctor
 import (
 	"slices"
 
-	"pveha/hactl/internal/snapshot"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/store"
 )
 
@@ -17,7 +17,7 @@ const MaxStatusAge = snapshot.MaxStatusAge
 func offlineNodes(x *exam) {
 	for _, node := range x.Nodes {
 		if !x.online(node) {
-			x.say("%s is offline", node).on(node).do("Bring it back; 'ha-manager history " + node + "' shows what happened")
+			x.say("%s is offline", node).on(node).do(platform.Sprintf("Bring it back; {'ha-manager history %s'} shows what happened", node))
 		}
 	}
 }
@@ -83,7 +83,7 @@ func silentLRMs(x *exam) {
 		}
 	}
 	if never != nil {
-		x.say("no LRM has ever run on %s, so no {guest} can be started there", whatif.SomeOf(never)).on(never...)
+		x.say("no LRM has ever run on %s, so no {guest} can be started there", snapshot.SomeOf(never)).on(never...)
 	}
 }
 
@@ -96,7 +96,7 @@ func lostLocks(x *exam) {
 func leavingLRMs(x *exam) {
 	for _, mode := range []ha.LRMMode{ha.ModeRestart, ha.ModeShutdown} {
 		if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Mode == mode && x.age(lrm.Timestamp) <= MaxStatusAge }); nodes != nil {
-			x.say("the LRM is in the mode '%s' on %s", mode, whatif.SomeOf(nodes)).on(nodes...)
+			x.say("the LRM is in the mode '%s' on %s", mode, snapshot.SomeOf(nodes)).on(nodes...)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func clocks(x *exam) {
 func clocksBehind(x *exam) {
 	for _, node := range sorted(x.Lags) {
 		if behind := x.Lags[node].Clock(); behind > 0 {
-			x.say("the clock of %s is about %s behind this node's, so 'ha-manager status' shows its daemons as dead", node, span(int64(behind))).on(node)
+			x.say("the clock of %s is about %s behind this node's, so tools that compare times show its daemons as dead", node, span(int64(behind))).on(node)
 		}
 	}
 }
@@ -138,13 +138,14 @@ func clocksAhead(x *exam) {
 			most = max(most, ahead[node])
 		}
 		x.say("the status of %s is dated up to %s ahead of this node's clock, so a dead daemon can look alive, and a live one dead",
-			whatif.SomeOf(nodes), span(most)).on(nodes...)
+			snapshot.SomeOf(nodes), span(most)).on(nodes...)
 	}
 }
 
 func disarmed(x *exam) {
 	if x.Manager.Cluster().GoingDown() {
-		x.say("'ha-manager cluster shutdown' was run: the {guests} are stopped, and none is recovered").do("'ha-manager cluster start' brings them back")
+		x.say("{'ha-manager cluster shutdown'} was run: the {guests} are stopped, and none is recovered").
+			do(platform.Text("{'ha-manager cluster start'} brings them back"))
 	} else if d := x.Manager.Disarm; d != nil {
 		x.say("HA is %s (resource mode %s): no node is fenced, and no {guest} recovered", d.State, d.Mode)
 	}

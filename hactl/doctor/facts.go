@@ -9,7 +9,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
 	"pveha/crm/nodestate"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
@@ -18,30 +18,21 @@ import (
 	"pveha/watchdogmux/wdconfig"
 )
 
-// Facts is what the checks know. It is made by [Gather], and does not change.
+// Facts is a snapshot of the cluster with what only the checks need. It is made by [Gather], and does not change.
 type Facts struct {
-	// Unlike [snapshot.Take], Gather continues after an error, and reads the LRM of every member. A missing or
-	// damaged status leaves Manager empty, or has no entry in LRMs.
-	snapshot.Snapshot
+	*snapshot.Snapshot
+	Nodes []string // sorted, with this one
 
-	QuorumErr error
-	Nodes     []string // sorted, with this one
-	// Unread lists what could not be read, in the order of the attempts. The checks treat it as empty.
-	Unread   []Unread
 	Policies Policies
 
 	releases release.Cluster
 	sids     []ha.SID // in the manager status, sorted
 
 	// By the name of a file:
-	files    map[string][]byte
-	damaged  map[string]error // of status files
-	problems map[string][]hacfg.Problem
 	trees    map[string]*cfgparse.Tree
 	sections map[string]map[string]int // the line of each header, by the ID of its section
 
 	groups   *hacfg.Groups
-	rules    *hacfg.Rules
 	fencing  fence.Config // with the unusable devices
 	fenceErr error
 	agents   map[string]description
@@ -54,18 +45,6 @@ type Facts struct {
 	losses    []*whatif.Report // see [Predict]
 	lossesErr error
 }
-
-// Unread is a file or a list of pmxcfs that could not be read.
-type Unread struct {
-	Name string // of the file in the cluster file system
-	Err  error  // its text has the name
-}
-
-// The names of the lists.
-const (
-	guestList  = ".vmlist"
-	memberList = ".members"
-)
 
 type description struct {
 	meta *fenceagent.Metadata
@@ -83,31 +62,18 @@ type watchdogFacts struct {
 
 // read reports whether all these files could be read.
 func (f *Facts) read(names ...string) bool {
-	return !slices.ContainsFunc(f.Unread, func(u Unread) bool { return slices.Contains(names, u.Name) })
-}
-
-// Fault returns why a file cannot be read or parsed, or nil.
-func (f *Facts) Fault(name string) error {
-	for _, u := range f.Unread {
-		if u.Name == name {
-			return u.Err
-		}
-	}
-	return f.damaged[name]
+	return !slices.ContainsFunc(f.Unread, func(u snapshot.Unread) bool { return slices.Contains(names, u.Name) })
 }
 
 // guestType returns the resource type of the guest with an ID, or "".
 func (f *Facts) guestType(id string) string { return ResourceTypes[f.Guests[id].Type] }
-
-// home returns the node that has the configuration of a guest, or "".
-func (f *Facts) home(sid ha.SID) string { return f.Guests[sid.Name()].Node }
 
 func (f *Facts) online(node string) bool { return f.Online[node] }
 
 // unknownNode reports whether a node is known not to be in the cluster.
 func (f *Facts) unknownNode(node string) bool {
 	_, member := f.Online[node]
-	return !member && f.read(memberList)
+	return !member && f.read(snapshot.MemberList)
 }
 
 // without returns the members after the loss of a node.

@@ -9,8 +9,7 @@ import (
 
 	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
-	"pveha/hactl/internal/snapshot"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/node/replication"
@@ -69,7 +68,7 @@ func faultsOf(kind feasible.FaultKind) func(*exam) {
 }
 
 func describeFault(g snapshot.GroupedFaults) string {
-	sids := whatif.SomeOf(g.SIDs)
+	sids := snapshot.SomeOf(g.SIDs)
 	switch {
 	case g.Kind == feasible.Replication: // its text names the guest
 		return g.Text
@@ -101,7 +100,7 @@ func (x *exam) faultAdvice(g snapshot.GroupedFaults) string {
 	case f.Detached:
 		return platform.Text("Disconnect the device in the settings of the {guest} and connect it again, or migrate the {guest}")
 	case f.Everywhere:
-		return "Check the switch and the cables. If the bridge needs no link, run 'ha-manager risk accept " + x.check + " --reason TEXT'"
+		return platform.Sprintf("Check the switch and the cables. If the bridge needs no link, run {'ha-manager risk accept %s --reason TEXT'}", x.check)
 	case g.Kind == feasible.NoLink:
 		return "Check the cable and the switch port, or move it to another node" + x.moveAfterAdvice(g, feasible.Network)
 	case g.Kind == feasible.StorageFailed:
@@ -122,7 +121,7 @@ func (x *exam) moveAfterAdvice(g snapshot.GroupedFaults, lost feasible.Subject) 
 	if len(helped) == 0 {
 		return ""
 	}
-	return ". A health policy with 'move-after' would move " + whatif.SomeOf(helped) + " automatically"
+	return ". A health policy with 'move-after' would move " + snapshot.SomeOf(helped) + " automatically"
 }
 
 // gapAdvice says how to get what was not checked.
@@ -130,7 +129,7 @@ var gapAdvice = map[feasible.GapKind]string{
 	feasible.UnknownLinks:       "Unless the bridge is internal, monitor its link by other means",
 	feasible.UnknownStorages:    "See 'pvesm status' and 'systemctl status pvestatd' there",
 	feasible.UnknownRunState:    "See 'qm list --full' and 'systemctl status pvestatd' there",
-	feasible.UnknownReplication: "Run 'ha-manager doctor' there too",
+	feasible.UnknownReplication: "Run {'ha-manager doctor'} there too",
 	feasible.UnknownSchedule:    "See 'pvesr status' there",
 }
 
@@ -143,7 +142,8 @@ func unknownFaults(x *exam) {
 	}
 	for _, kind := range sorted(nodes) {
 		where := distinct(nodes[kind])
-		x.say(notKnown+"%s: %s", kind.Question(whatif.SomeOf(where)), whatif.SomeOf(distinct(reasons[kind]))).on(where...).do(gapAdvice[kind])
+		x.say(notKnown+"%s: %s", kind.Question(snapshot.SomeOf(where)), snapshot.SomeOf(distinct(reasons[kind]))).on(where...).
+			do(platform.Text(gapAdvice[kind]))
 	}
 }
 

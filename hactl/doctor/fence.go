@@ -10,6 +10,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/store"
@@ -35,7 +36,7 @@ func fenceDelay(x *exam) {
 func fenceCoverage(x *exam) {
 	const file = store.FenceFile
 	c := x.fencing
-	if c.Devices == nil || !x.read(file, store.DatacenterFile, store.CorosyncFile, memberList) {
+	if c.Devices == nil || !x.read(file, store.DatacenterFile, store.CorosyncFile, snapshot.MemberList) {
 		return
 	}
 	switch devices := len(c.Devices.Devices) > 0; {
@@ -131,7 +132,7 @@ func failedDevices(x *exam) {
 	for _, node := range sorted(x.Manager.Fencing) {
 		if r := x.Manager.Fencing[node]; r.Step == ha.FenceFailed {
 			x.say("device '%s' failed when it was last used for %s, %s ago", r.Device, node, span(x.age(r.Time))).on(node).
-				do("Run 'ha-manager fence test " + node + "'; 'ha-manager fence status' has the error")
+				do(platform.Sprintf("Run {'ha-manager fence test %s'}; {'ha-manager fence status'} has the error", node))
 		}
 	}
 }

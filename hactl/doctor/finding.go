@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"pveha/cfgparse/risks"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/store"

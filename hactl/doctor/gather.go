@@ -3,11 +3,6 @@ package doctor
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"io"
-	"io/fs"
-	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +10,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/risks"
 	"pveha/crm/fenceagent"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
@@ -51,29 +46,23 @@ type Sources struct {
 	Watchdog Watchdog
 	Machine  *Machine
 	// Losses reports what the loss and the maintenance of each node would bring: [Predict].
-	Losses func() ([]*whatif.Report, error)
+	Losses func(*snapshot.Snapshot) ([]*whatif.Report, error)
 	// Guests says to read the configuration of every HA guest, and the files of Proxmox VE that it names.
 	Guests bool
 }
 
 // Gather reads the facts.
 func Gather(ctx context.Context, src Sources) *Facts {
-	g := gatherer{src, &Facts{
-		Snapshot: snapshot.Snapshot{Node: src.Node, Manager: &ha.ManagerStatus{}, LRMs: map[string]*ha.LRMStatus{}},
+	f := &Facts{
+		Snapshot: snapshot.Read(ctx, src.Cluster, src.Node, src.Now),
 		releases: release.Cluster{}, agents: map[string]description{},
-		files: map[string][]byte{}, damaged: map[string]error{}, problems: map[string][]hacfg.Problem{},
 		trees: map[string]*cfgparse.Tree{}, sections: map[string]map[string]int{},
-	}}
-	f := g.facts
-	g.lists(ctx)
-	g.configuration(ctx)
-	g.statuses(ctx)
-	f.Now = src.Now()
-	if !g.timedOut() {
-		f.ReadConfigLock(ctx, src.Cluster)
-		f.ReadLags(ctx, src.Cluster)
 	}
-	f.Alarms = f.FindAlarms(f.home)
+	f.Nodes = sorted(f.Online)
+	f.sids = sorted(f.Manager.ServiceStatus)
+	g := gatherer{src, f}
+	g.configuration(ctx)
+	g.releases(ctx)
 	read := g.cachedReader(ctx)
 	g.policies(read)
 	g.devices(ctx)
@@ -97,7 +86,7 @@ func Gather(ctx context.Context, src Sources) *Facts {
 		g.faults(ctx, read)
 	}
 	if src.Losses != nil && f.Quorate && f.hasResources() && !f.Manager.Cluster().GoingDown() {
-		f.losses, f.lossesErr = src.Losses()
+		f.losses, f.lossesErr = src.Losses(f.Snapshot)
 	}
 	return f
 }
@@ -107,76 +96,31 @@ type gatherer struct {
 	facts *Facts
 }
 
-func (g gatherer) fail(name, what string, err error) {
-	if err != nil {
-		g.facts.Unread = append(g.facts.Unread, Unread{name, fmt.Errorf("cannot %s: %w", what, err)})
-	}
-}
-
-// timedOut reports whether a call has timed out. Each further call would wait as long.
-func (g gatherer) timedOut() bool {
-	return slices.ContainsFunc(g.facts.Unread, func(u Unread) bool { return errors.Is(u.Err, store.ErrTimeout) })
-}
-
 // read returns the content of a file, nil if it is missing.
 func (g gatherer) read(ctx context.Context, name string) []byte {
-	if g.timedOut() {
-		g.fail(name, "read "+path(name), store.ErrTimeout)
-		return nil
-	}
-	data, err := g.Cluster.Read(ctx, name)
-	if err == nil {
-		g.facts.files[name] = append([]byte{}, data...) // not nil
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		g.fail(name, "read "+path(name), err)
-	}
-	return g.facts.files[name]
+	return g.facts.ReadFile(ctx, g.Cluster, name)
 }
 
 // ResourceTypes has the type of the resource for each type of guest that can be one.
 var ResourceTypes = map[store.GuestType]string{store.GuestQemu: "vm", store.GuestLXC: "ct", store.GuestUnit: ha.UnitType, store.GuestIP: ha.AddressType}
 
-func (g gatherer) lists(ctx context.Context) {
-	f, lists := g.facts, snapshot.NewFiles(g.Cluster, io.Discard)
-	f.Quorate, f.QuorumErr = g.Cluster.Quorate(ctx)
-	var err error
-	if f.Guests, err = lists.Guests(ctx); err != nil {
-		f.Unread = append(f.Unread, Unread{guestList, err})
-	}
-	f.ReadMembers(ctx, lists)
-	if f.MembersErr != nil {
-		f.Unread = append(f.Unread, Unread{memberList, f.MembersErr})
-	}
-	for node := range f.Members {
-		f.releases[node] = release.Node{}
-	}
-	f.Nodes = sorted(f.Online)
-}
-
+// configuration reads the files that the snapshot lacks.
 func (g gatherer) configuration(ctx context.Context) {
 	f := g.facts
-	f.Resources = config(ctx, g, store.ResourcesFile, hacfg.ParseResources)
-	f.Services = snapshot.ServicesOf(f.Resources, f.Guests)
-	f.groups = config(ctx, g, store.GroupsFile, hacfg.ParseGroups)
-	f.rules = config(ctx, g, store.RulesFile, hacfg.ParseRules)
+	f.groups = snapshot.Parse(ctx, f.Snapshot, g.Cluster, store.GroupsFile, hacfg.ParseGroups)
 	f.fencing.Devices, f.fenceErr = hacfg.ParseFenceStrictly(path(store.FenceFile), g.read(ctx, store.FenceFile))
-	f.Datacenter = config(ctx, g, store.DatacenterFile, hacfg.ParseDatacenter)
 	f.fencing.Mode = cmp.Or(f.Datacenter.Fencing, hacfg.FencingWatchdog)
-	f.fencing.FenceOptions = config(ctx, g, store.FenceOptionsFile, hacfg.ParseFenceOptions)
-	f.fencing.Corosync = hacfg.ParseCorosync(g.read(ctx, store.CorosyncFile))
-	f.Policies.File = config(ctx, g, store.PoliciesFile, hacfg.ParsePolicies)
+	f.fencing.FenceOptions = snapshot.Parse(ctx, f.Snapshot, g.Cluster, store.FenceOptionsFile, hacfg.ParseFenceOptions)
+	f.fencing.Corosync = f.Corosync
+	f.Policies.File = snapshot.Parse(ctx, f.Snapshot, g.Cluster, store.PoliciesFile, hacfg.ParsePolicies)
 	f.accepted = risks.Parse(g.read(ctx, store.RisksFile))
+	g.read(ctx, store.CommandsFile)
 	for file, schema := range schemas {
-		f.trees[file], f.sections[file] = schema.Parse(f.files[file]), map[string]int{}
+		f.trees[file], f.sections[file] = schema.Parse(f.Contents[file]), map[string]int{}
 		for _, section := range f.trees[file].Sections {
 			f.sections[file][sectionID(file, section)] = section.Header
 		}
 	}
-}
-
-func config[T any](ctx context.Context, g gatherer, file string, parse func(string, []byte) (T, []hacfg.Problem)) (parsed T) {
-	parsed, g.facts.problems[file] = parse(path(file), g.read(ctx, file))
-	return parsed
 }
 
 func sectionID(file string, s cfgparse.Section) string {
@@ -186,35 +130,12 @@ func sectionID(file string, s cfgparse.Section) string {
 	return s.ID
 }
 
-func (g gatherer) statuses(ctx context.Context) {
+func (g gatherer) releases(ctx context.Context) {
 	f := g.facts
-	f.Manager = cmp.Or(status(ctx, g, store.ManagerStatusFile, ha.ParseManagerStatus), f.Manager)
-	f.sids = sorted(f.Manager.ServiceStatus)
-	g.read(ctx, store.CommandsFile)
-	for _, node := range f.Nodes {
-		daemons := ""
-		if lrm := status(ctx, g, store.LRMStatusFile(node), ha.ParseLRMStatus); lrm != nil {
-			f.LRMs[node], daemons = lrm, lrm.Daemons()
-		}
-		if _, listed := f.releases[node]; listed {
-			info, _ := g.Cluster.KV(ctx, node, "version-info") // then the release is not known
-			f.releases[node] = release.Of(info, daemons)
-		}
+	for _, node := range sorted(f.Members) {
+		info, _ := g.Cluster.KV(ctx, node, "version-info") // then the release is not known
+		f.releases[node] = release.Of(info, f.LRM(node).Daemons())
 	}
-}
-
-// status returns nil for a file that is damaged, and for that of a daemon that has never run.
-func status[T any](ctx context.Context, g gatherer, file string, parse func(string, []byte) (*T, error)) *T {
-	data := g.read(ctx, file)
-	if len(data) == 0 {
-		return nil
-	}
-	parsed, err := parse(path(file), data)
-	if err != nil {
-		g.facts.damaged[file] = err
-		return nil
-	}
-	return parsed
 }
 
 func (g gatherer) devices(ctx context.Context) {

@@ -26,7 +26,7 @@ func (g gatherer) guests(read func(name string) ([]byte, error)) {
 	f, homes := g.facts, map[ha.SID]string{}
 	for sid, resource := range f.Resources.ByID {
 		if resource.State != ha.RequestIgnored && !sid.Guestless() && f.guestType(sid.Name()) == sid.Type() {
-			homes[sid] = f.home(sid)
+			homes[sid] = f.Home(sid)
 		}
 	}
 	if len(homes) == 0 {
@@ -42,7 +42,7 @@ func (g gatherer) guests(read func(name string) ([]byte, error)) {
 func (g gatherer) cachedReader(ctx context.Context) func(name string) ([]byte, error) {
 	missing := map[string]bool{}
 	return func(name string) ([]byte, error) {
-		if data := g.facts.files[name]; data != nil || missing[name] || !g.facts.read(name) {
+		if data := g.facts.Contents[name]; data != nil || missing[name] || !g.facts.read(name) {
 			return data, nil
 		}
 		data := g.read(ctx, name)

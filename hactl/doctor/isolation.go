@@ -6,8 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/store"
 )
 
@@ -51,7 +52,7 @@ func resetsOnIsolation(x *exam) {
 func isolationIgnored(x *exam) {
 	const file = store.FenceOptionsFile
 	if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return !StopsOnIsolation(lrm) }); x.fencing.Isolation.Stop && nodes != nil {
-		x.at(file, 0, "'on-isolation: stop' has no effect on %s, whose LRM does not know it", whatif.SomeOf(nodes)).on(nodes...)
+		x.at(file, 0, "'on-isolation: stop' has no effect on %s, whose LRM does not know it", snapshot.SomeOf(nodes)).on(nodes...)
 	}
 }
 
@@ -68,12 +69,12 @@ func isolationLimits(x *exam) {
 		perl = append(perl, m.MasterNode)
 	}
 	if perl != nil {
-		x.say("with 'on-isolation: stop', a node is reset all the same if it runs a {guest} outside of HA, because a master on %s could start that {guest} a second time", whatif.SomeOf(perl)).
-			on(perl...).do("Upgrade pve-ha-go there, or run 'pve-ha-switch go'")
+		x.say("with 'on-isolation: stop', a node is reset all the same if it runs a {guest} outside of HA, because a master on %s could start that {guest} a second time", snapshot.SomeOf(perl)).
+			on(perl...).do(platform.Text(upgradeThere))
 	}
 	for _, storage := range sorted(x.needs.Shared) {
 		sids := slices.Compact(x.needs.Shared[storage])
 		x.say("with 'on-isolation: stop', a node is reset all the same if storage '%s' fails with the network, so that the writes of %s hang",
-			storage, whatif.SomeOf(sids)).about(sids)
+			storage, snapshot.SomeOf(sids)).about(sids)
 	}
 }

@@ -11,8 +11,8 @@ import (
 const nearPercent = 80
 
 func largeFiles(x *exam) {
-	for _, file := range sorted(x.files) {
-		if percent := 100 * len(x.files[file]) / store.MaxFileSize; percent >= nearPercent {
+	for _, file := range sorted(x.Contents) {
+		if percent := 100 * len(x.Contents[file]) / store.MaxFileSize; percent >= nearPercent {
 			x.at(file, 0, "it has %d %% of the 1 MiB that {pmxcfs} allows, beyond which it cannot be written", percent)
 		}
 	}

@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"pveha/crm/nodestate"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 )
 
 // The checks of what the loss and the maintenance of each node would bring.
 
-// Predictor is a *[whatif.Snapshot].
+// Predictor is a *[whatif.Model].
 type Predictor interface {
 	Each() ([]*whatif.Report, error)
 	Maintain(node string) (*whatif.Report, error)
@@ -59,7 +60,7 @@ func (x *exam) reportProblems(event string, r *whatif.Report, counts func(whatif
 		if slices.ContainsFunc(part, func(sid ha.SID) bool { return why[sid] != text }) {
 			text = fmt.Sprintf("for example, %s: %s", part[0], text)
 		}
-		x.say("%s: %s: %s", event, whatif.SomeOf(part), text).on(node).about(part)
+		x.say("%s: %s: %s", event, snapshot.SomeOf(part), text).on(node).about(part)
 	}
 }
 

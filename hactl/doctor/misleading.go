@@ -64,7 +64,7 @@ func misleading(x *exam) {
 	x.misleadingSettings(store.FenceOptionsFile, hacfg.FenceOptionsSchema())
 	x.failbackOfGroups()
 	x.misleadingRules()
-	for _, slip := range hacfg.FenceSlips(x.files[store.FenceFile]) {
+	for _, slip := range hacfg.FenceSlips(x.Contents[store.FenceFile]) {
 		x.at(store.FenceFile, slip.Line, "%s", slip.Err)
 	}
 }
@@ -86,12 +86,12 @@ func (f *Facts) property(file string, header int, key string, valid func(line in
 // ignoredProperties reports the ignored lines of sections that say something else than what applies.
 func (x *exam) ignoredProperties(file string) {
 	ignored := map[int]bool{}
-	for _, p := range x.problems[file] {
+	for _, p := range x.Problems[file] {
 		ignored[p.Line()] = true
 	}
 	type setting struct{ section, key string }
 	applied := map[setting]string{} // so that a section is searched once for each key
-	for _, p := range x.problems[file] {
+	for _, p := range x.Problems[file] {
 		header := x.sections[file][p.Section()]
 		if p.Kind != cfgparse.BadValue && p.Kind != cfgparse.IgnoredLine || header == 0 || p.Line() < header {
 			continue
@@ -117,10 +117,10 @@ func (x *exam) ignoredProperties(file string) {
 // misleadingSettings does the same for a file with lines "KEY: VALUE", where of two lines the last counts.
 func (x *exam) misleadingSettings(file string, properties cfgparse.PropertyString) {
 	ignored, last := map[int]bool{}, map[string]int{}
-	for _, p := range x.problems[file] {
+	for _, p := range x.Problems[file] {
 		ignored[p.Line()] = p.UnknownParts() == nil // else the rest of it is used
 	}
-	lines := strings.Split(string(x.files[file]), "\n")
+	lines := strings.Split(string(x.Contents[file]), "\n")
 	for i, line := range lines {
 		if key, _, found := strings.Cut(strings.TrimSpace(line), ":"); found && slices.Contains(properties.Names(), key) {
 			if last[key] != 0 {
@@ -154,8 +154,8 @@ func (x *exam) failbackOfGroups() {
 
 func (x *exam) misleadingRules() {
 	const file = store.RulesFile
-	for _, id := range sorted(x.rules.ByID) {
-		if rule := x.rules.ByID[id]; rule.Disable != nil && !*rule.Disable {
+	for _, id := range sorted(x.Rules.ByID) {
+		if rule := x.Rules.ByID[id]; rule.Disable != nil && !*rule.Disable {
 			line, _ := x.property(file, x.sections[file][id], "disable", nil)
 			x.at(file, line, "'disable 0' disables rule '%s'{, as in the Perl stack|}: any such line does", id).do("Remove the line")
 		}

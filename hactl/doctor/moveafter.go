@@ -6,7 +6,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
 	"pveha/crm/feasible"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 )
@@ -23,7 +23,7 @@ type LimitedMove struct {
 
 // Describe returns the limit as a sentence about some of its guests.
 func (l LimitedMove) Describe(sids ...ha.SID) string {
-	return "'move-after' of policy '" + l.Policy.ID + "': " + l.Text(whatif.SomeOf(sids))
+	return "'move-after' of policy '" + l.Policy.ID + "': " + l.Text(snapshot.SomeOf(sids))
 }
 
 // limitedMoves returns the limits of all policies with move-after, in the order of their first guest.
@@ -31,7 +31,7 @@ func (f *Facts) limitedMoves(read func(name string) ([]byte, error)) (all []Limi
 	homes := map[ha.SID]string{}
 	for sid, p := range f.Policies.Health {
 		if p.MoveDelay(sid) > 0 {
-			homes[sid] = f.home(sid)
+			homes[sid] = f.Home(sid)
 		}
 	}
 	type groupKey struct {

@@ -6,7 +6,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/release"
 	"pveha/internal/store"
@@ -64,7 +64,7 @@ func (f *Facts) olderNodes(needed string) (nodes []string) {
 
 // seemOlder returns a clause that names the result of olderNodes.
 func seemOlder(nodes []string, needed string) string {
-	return fmt.Sprintf("pve-ha-go on %s seems to be older than %s", whatif.SomeOf(nodes), strings.TrimSuffix(needed, ".0"))
+	return fmt.Sprintf("pve-ha-go on %s seems to be older than %s", snapshot.SomeOf(nodes), strings.TrimSuffix(needed, ".0"))
 }
 
 // IgnoreNewRisks returns a warning if nodes cannot read a risk for which IsNew holds, and otherwise "".

@@ -7,7 +7,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
 	"pveha/cfgparse/risks"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/store"
@@ -33,7 +33,7 @@ func (g gatherer) policies(read func(name string) ([]byte, error)) {
 	f := g.facts
 	p := &f.Policies
 	p.Applied = &policy.Applied{}
-	for _, name := range []string{store.PoliciesFile, store.ResourcesFile, store.DatacenterFile, guestList} {
+	for _, name := range []string{store.PoliciesFile, store.ResourcesFile, store.DatacenterFile, snapshot.GuestList} {
 		p.Err = f.Fault(name)
 		if p.Err != nil || len(p.File.List) == 0 {
 			return
@@ -50,7 +50,7 @@ func (g gatherer) policies(read func(name string) ([]byte, error)) {
 		t, asked := known[sid]
 		if !asked {
 			t.Unread = true // also if the guest has just moved
-			if name, err := guest.ConfigName(ha.SID(f.guestType(sid.Name())+":"+sid.Name()), f.home(sid)); err == nil {
+			if name, err := guest.ConfigName(ha.SID(f.guestType(sid.Name())+":"+sid.Name()), f.Home(sid)); err == nil {
 				if raw, _ := read(name); raw != nil {
 					t = guest.ParseTraits(raw)
 				}
@@ -99,7 +99,7 @@ func (f *Facts) InactiveReason(typ hacfg.PolicyType, sid ha.SID) string {
 	if typ == hacfg.RetryPolicy {
 		return f.otherMaster()
 	}
-	node := f.home(sid)
+	node := f.Home(sid)
 	if stack := f.otherStack(node); stack != "" {
 		return node + " runs " + stack
 	}
@@ -127,11 +127,11 @@ func (f *Facts) restingNotes() (notes []restingNote) {
 			note(f.Manager.MasterNode, fmt.Sprintf("'move-after' of policy '%s' has no effect while %s", p.ID, why))
 		}
 		for _, why := range sorted(byCause) {
-			node := f.home(byCause[why][0])
+			node := f.Home(byCause[why][0])
 			if p.Type == hacfg.RetryPolicy {
 				node = f.Manager.MasterNode
 			}
-			note(node, fmt.Sprintf("policy '%s' has no effect on %s while %s", p.ID, whatif.SomeOf(byCause[why]), why))
+			note(node, fmt.Sprintf("policy '%s' has no effect on %s while %s", p.ID, snapshot.SomeOf(byCause[why]), why))
 		}
 	}
 	return notes
@@ -168,7 +168,7 @@ var policyAdvice = map[policy.NoteKind]string{
 // In a cluster without any policy, the check "other-stack" covers this.
 func masterWithoutPolicies(x *exam) {
 	if why := x.otherMaster(); why != "" && len(x.Policies.Members) > 0 {
-		x.say("nodes are chosen without a look at what a {guest} needs, and 'ha-manager cluster shutdown' does not work, while %s", why).on(x.Manager.MasterNode)
+		x.say("nodes are chosen without a look at what a {guest} needs, and {'ha-manager cluster shutdown'} does not work, while %s", why).on(x.Manager.MasterNode)
 	}
 }
 

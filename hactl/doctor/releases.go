@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/release"
@@ -27,10 +27,10 @@ func oldNodeSettings(x *exam) {
 			note(store.ResourcesFile, string(sid), release.Exemption).of(sid, "", ": "+nodes.Warning(release.Exemption))
 		}
 	}
-	if len(x.rules.ByID) > 0 {
+	if len(x.Rules.ByID) > 0 {
 		note(store.RulesFile, "", release.Placement)
 	}
-	for id, rule := range x.rules.ByID {
+	for id, rule := range x.Rules.ByID {
 		if rule.Type == hacfg.NodeAffinity && rule.Affinity == hacfg.Negative {
 			note(store.RulesFile, id, release.Avoidance)
 		}
@@ -82,13 +82,13 @@ func otherStacks(x *exam) {
 		if x.fencing.Mode.UsesDevices() {
 			text += ", and uses no fence device"
 		}
-		x.say(text, whatif.SomeOf(nodes)).on(nodes...)
+		x.say(text, snapshot.SomeOf(nodes)).on(nodes...)
 	}
 	older := x.nodesWith(func(lrm *ha.LRMStatus) bool {
 		return lrm.Daemons() != "" && !release.AtLeast(lrm.Daemons(), release.Equal)
 	})
 	if older != nil {
-		x.say("an older release of pve-ha-go runs on %s", whatif.SomeOf(older)).on(older...).do("Upgrade it there")
+		x.say("an older release of pve-ha-go runs on %s", snapshot.SomeOf(older)).on(older...).do("Upgrade it there")
 	}
 }
 

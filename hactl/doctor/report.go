@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/inert"
 	"pveha/internal/store"
 )
@@ -78,7 +78,7 @@ func sumUp(all []Finding) []Finding {
 	for i, f := range summed {
 		if f.many != [2]string{} && len(f.SIDs) > 1 {
 			sids := slices.Compact(slices.Sorted(slices.Values(f.SIDs)))
-			summed[i].SIDs, summed[i].Line, summed[i].Text = sids, 0, f.many[0]+whatif.SomeOf(sids)+f.many[1]
+			summed[i].SIDs, summed[i].Line, summed[i].Text = sids, 0, f.many[0]+snapshot.SomeOf(sids)+f.many[1]
 			slices.Sort(f.Subjects)
 			summed[i].Subjects = slices.Compact(f.Subjects)
 		}

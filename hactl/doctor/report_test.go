@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/store"
@@ -181,7 +182,7 @@ func TestEachNodeMayHaveADeviceOfItsOwn(t *testing.T) {
 }
 
 func TestWhatCannotBeReadCostsOnlyItsChecks(t *testing.T) {
-	for _, name := range append(sorted(readBy(t)), guestList, memberList) {
+	for _, name := range append(sorted(readBy(t)), snapshot.GuestList, snapshot.MemberList) {
 		w := healthy(t)
 		both(devices(""), rule("\tnodes node2"), group("\tnodes node3"), resource("\tgroup old"), softdogRuns)(w)
 		w.fails[name] = syscall.EIO
@@ -206,7 +207,7 @@ func TestEverythingIsReadOnce(t *testing.T) {
 	}
 
 	clear(w.reads)
-	w.fails[store.ResourcesFile] = store.ErrTimeout
+	w.fails[store.ManagerStatusFile] = store.ErrTimeout // the file that is read first
 	require.Equal(t, Critical, w.report().Result)
 	require.Len(t, w.reads, 1, "a pmxcfs that hangs is not asked again")
 }

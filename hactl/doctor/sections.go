@@ -6,6 +6,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/rules"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/store"
@@ -15,7 +16,7 @@ import (
 
 func missingGuests(x *exam) {
 	const file = store.ResourcesFile
-	if !x.read(guestList) {
+	if !x.read(snapshot.GuestList) {
 		return
 	}
 	for _, sid := range sorted(x.Resources.ByID) {
@@ -54,8 +55,8 @@ func groupNames(x *exam) {
 
 func ruleNames(x *exam) {
 	const file = store.RulesFile
-	for _, id := range sorted(x.rules.ByID) {
-		rule, line := x.rules.ByID[id], x.sections[file][id]
+	for _, id := range sorted(x.Rules.ByID) {
+		rule, line := x.Rules.ByID[id], x.sections[file][id]
 		for _, sid := range sorted(rule.Resources) {
 			if x.Resources.ByID[sid] == nil && x.read(store.ResourcesFile) {
 				x.at(file, line, "rule '%s' names resource '%s', which is not managed by HA", id, sid).
@@ -72,8 +73,8 @@ func ruleNames(x *exam) {
 
 func ruleNotUnderstood(x *exam) {
 	const file = store.RulesFile
-	for _, id := range sorted(x.rules.ByID) {
-		if unknown := x.rules.ByID[id].NotUnderstood(); unknown != nil {
+	for _, id := range sorted(x.Rules.ByID) {
+		if unknown := x.Rules.ByID[id].NotUnderstood(); unknown != nil {
 			x.at(file, x.sections[file][id], "rule '%s' is not applied, because line %d is not understood;"+
 				" a Perl master that does not know it either applies the rule without that line", id, unknown.Line())
 		}
@@ -86,13 +87,13 @@ func ruleConflicts(x *exam) {
 	for sid, resource := range x.Resources.ByID {
 		services[sid] = resource.Service()
 	}
-	all := *x.rules
+	all := *x.Rules
 	all.ByID, all.Broken = maps.Clone(all.ByID), maps.Clone(all.Broken)
 	rules.MigrateGroups(&all, x.groups, services)
 	nodes := sorted(x.Manager.NodeStatus)
 	if len(nodes) == 0 { // the status is damaged, or the cluster is new
 		nodes = x.Nodes
-		if !x.read(memberList) {
+		if !x.read(snapshot.MemberList) {
 			return
 		}
 	}

@@ -3,8 +3,9 @@ package doctor
 import (
 	"slices"
 
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/store"
 )
 
@@ -41,15 +42,15 @@ func awaitingConfirmation(x *exam) {
 		_, waits := slices.BinarySearch(waiting, sid)
 		return waits
 	}, func(node string, sids []ha.SID) {
-		x.say("%s may still run on the lost node %s, and cannot be recovered until it is certain that the node is off", whatif.SomeOf(sids), node).on(node).about(sids).
-			do("Switch the node off, then run '" + ha.ConfirmCommand(node) + "'")
+		x.say("%s may still run on the lost node %s, and cannot be recovered until it is certain that the node is off", snapshot.SomeOf(sids), node).on(node).about(sids).
+			do("Switch the node off, then run " + platform.Command(ha.ConfirmCommand(node)))
 	})
 }
 
 func strandedServices(x *exam) {
 	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool { return s.State == ha.Recovery }, func(node string, sids []ha.SID) {
-		x.say("%s was fenced, and no other node has been found for %s", node, whatif.SomeOf(sids)).on(node).about(sids).
-			do("'ha-manager explain " + string(sids[0]) + "' says why")
+		x.say("%s was fenced, and no other node has been found for %s", node, snapshot.SomeOf(sids)).on(node).about(sids).
+			do(platform.Sprintf("{'ha-manager explain %s'} says why", sids[0]))
 	})
 }
 
@@ -62,7 +63,7 @@ func unprotectedServices(x *exam) {
 	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool {
 		return !s.Guarded && x.online(s.Node) && (s.State == ha.Started || s.State == ha.Freeze)
 	}, func(node string, sids []ha.SID) {
-		x.say("on %s, %s may run without an active watchdog: if the node fails now, only a fence device or the administrator can start the recovery", node, whatif.SomeOf(sids)).
+		x.say("on %s, %s may run without an active watchdog: if the node fails now, only a fence device or the administrator can start the recovery", node, snapshot.SomeOf(sids)).
 			on(node).about(sids)
 	})
 }

@@ -17,13 +17,13 @@ const startAloneRisk = "it may use stale files, lose changes, and start a {guest
 // reasonable, it asks for the choice until the file has one.
 func startAlone(x *exam) {
 	waits := platform.Text("a node that boots alone and was not the last one running, as after a blackout, starts no {guest} until the other node is back," +
-		" a fence device has found that one off, or you run 'ha-manager fence confirm'")
+		" a fence device has found that one off, or you run {'ha-manager fence confirm'}")
 	c := x.fencing.Corosync
 	switch split, _ := c.Split(); {
 	case c.Agreed() || x.fencing.StartAlone && split != "":
 	case x.fencing.StartAlone:
 		x.at(store.FenceOptionsFile, 0, "with 'start-alone: 1', a node that boots alone continues after %d s, as the Perl stack does: %s."+
-			" With 0 it waits for the other node, a fence device or 'ha-manager fence confirm'", ha.LockLifetime, platform.Text(startAloneRisk))
+			" With 0 it waits for the other node, a fence device or {'ha-manager fence confirm'}", ha.LockLifetime, platform.Text(startAloneRisk))
 	case c.WaitForAll() || split == "" && !x.eitherPartMayHaveQuorum():
 	case split != "" || x.fencing.StartAloneGiven || !x.read(store.FenceOptionsFile):
 		x.say("%s", waits)

@@ -64,7 +64,7 @@ func damagedManager(x *exam) { x.damage(store.ManagerStatusFile) }
 
 // damage reports a status file that cannot be parsed, with the line.
 func (x *exam) damage(file string, nodes ...string) {
-	err, data, line := x.damaged[file], x.files[file], 0
+	err, data, line := x.ParseErrs[file], x.Contents[file], 0
 	if status, ok := errors.AsType[*ha.StatusError](err); ok {
 		line = bytes.Count(data[:min(status.Offset, len(data))], []byte("\n")) + 1
 	}
@@ -74,7 +74,7 @@ func (x *exam) damage(file string, nodes ...string) {
 }
 
 func queuedCommands(x *exam) {
-	for i, line := range ha.CommandLines(string(x.files[store.CommandsFile])) {
+	for i, line := range ha.CommandLines(string(x.Contents[store.CommandsFile])) {
 		if _, err := ha.ParseCommand(line); err != nil {
 			x.at(store.CommandsFile, i+1, "%s", err)
 		}

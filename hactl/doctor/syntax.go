@@ -17,8 +17,8 @@ const byteOrderMark = "\ufeff"
 func syntax(file string) func(*exam) {
 	return func(x *exam) {
 		x.text(file)
-		for i := range x.problems[file] {
-			x.problem(file, &x.problems[file][i])
+		for i := range x.Problems[file] {
+			x.problem(file, &x.Problems[file][i])
 		}
 		if x.trees[file] == nil {
 			return
@@ -39,7 +39,7 @@ func (x *exam) text(file string) {
 	if schema := schemas[file]; schema != nil && schema.Lenient {
 		return
 	}
-	if bytes.HasPrefix(x.files[file], []byte(byteOrderMark)) {
+	if bytes.HasPrefix(x.Contents[file], []byte(byteOrderMark)) {
 		x.at(file, 1, "the file begins with a byte-order mark, so its first line is not understood: remove it")
 	}
 	if _, sections := schemas[file]; sections {
@@ -48,7 +48,7 @@ func (x *exam) text(file string) {
 }
 
 func (x *exam) lineEnds(file, effect string) {
-	if before, _, found := bytes.Cut(x.files[file], []byte("\r\n")); found {
+	if before, _, found := bytes.Cut(x.Contents[file], []byte("\r\n")); found {
 		x.at(file, bytes.Count(before, []byte("\n"))+1,
 			"lines end as on Windows, with CR and LF%s: convert the file, such as with 'dos2unix'", effect)
 	}

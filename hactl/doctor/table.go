@@ -68,13 +68,14 @@ const (
 )
 
 const (
-	files     = Doctor | Lint
-	shared    = Doctor | Switch
-	editLine  = "Correct or remove it"
-	simulate  = "'ha-manager simulate --each' has the details"
-	fewer     = "Remove those that need no HA, or set them to 'ignored'"
-	listAnew  = "Set the list again with 'ha-manager policy set'"
-	otherData = "If a node has a newer release, upgrade {pve-ha-go}"
+	files        = Doctor | Lint
+	shared       = Doctor | Switch
+	editLine     = "Correct or remove it"
+	simulate     = "{'ha-manager simulate --each'} has the details"
+	fewer        = "Remove those that need no HA, or set them to 'ignored'"
+	upgradeThere = "{Upgrade pve-ha-go there, or run 'pve-ha-switch go'|Upgrade pve-ha-go-etcd there|Install or upgrade pve-ha-go there}"
+	listAnew     = "Set the list again with {'ha-manager policy set'}"
+	otherData    = "If a node has a newer release, upgrade {pve-ha-go}"
 )
 
 // Checks lists all checks. Their order determines the order of the output of lint.
@@ -135,7 +136,7 @@ var Checks = []Check{
 	{
 		Name: NodeFenced, Severity: Critical, By: shared, Needs: Quorum, run: fencedNodes,
 		Finds:  "a node is being fenced",
-		Advice: "'ha-manager fence status' shows how far that is",
+		Advice: "{'ha-manager fence status'|'ha-manager fence status'|'ha-manager status'} shows how far that is",
 	},
 	{
 		Name: NodeOffline, Severity: Warning, By: shared, run: offlineNodes,
@@ -189,7 +190,7 @@ var Checks = []Check{
 	{
 		Name: risks.HealthFails, Severity: Warning, By: Doctor, Needs: Quorum, run: unhealthyServices,
 		Finds:  "a unit or a {guest} fails the check of its health policy",
-		Advice: "'ha-manager explain' shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does",
+		Advice: "{'ha-manager explain'} shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does",
 	},
 	{
 		Name: string(feasible.Halted), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.Halted),
@@ -301,7 +302,7 @@ var Checks = []Check{
 	{
 		Name: "isolation-ignored", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: isolationIgnored,
 		Finds:  "an LRM does not support `on-isolation: stop`",
-		Advice: "Upgrade pve-ha-go there, or run 'pve-ha-switch go'",
+		Advice: upgradeThere,
 	},
 	{
 		Name: "isolation-limit", Severity: Note, By: Doctor, run: isolationLimits,
@@ -337,7 +338,7 @@ var Checks = []Check{
 	{
 		Name: "cannot-move", Severity: Warning, By: Doctor, run: notEmptied,
 		Finds:  "a {guest} could not leave its node for maintenance",
-		Advice: "Remove what is named, such as the CD image or the snapshot; 'ha-manager simulate --maintenance NODE' has the details",
+		Advice: "Remove what is named, such as the CD image or the snapshot; {'ha-manager simulate --maintenance NODE'} has the details",
 	},
 	{
 		Name: string(feasible.Replication), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.Replication),
@@ -356,7 +357,7 @@ var Checks = []Check{
 	{
 		Name: checkNotSurvived, Severity: Warning, By: Doctor, run: notSurvived,
 		Finds:  "a {guest} would not be recovered for another reason, such as a strict rule",
-		Advice: "If a rule forbids the other nodes, allow one more in it; 'ha-manager explain SID' shows the rules of a {guest}",
+		Advice: "If a rule forbids the other nodes, allow one more in it; {'ha-manager explain SID'} shows the rules of a {guest}",
 	},
 	{
 		Name: "bound", Severity: Note, By: Doctor, run: boundGuests,
@@ -449,7 +450,7 @@ var Checks = []Check{
 	{
 		Name: "policy-rests", Severity: Warning, By: Doctor, Needs: Quorum, run: restingPolicies,
 		Finds:  "an LRM or the master does not support policies, or a node is too old for a setting of one",
-		Advice: "Upgrade pve-ha-go there, or run 'pve-ha-switch go'",
+		Advice: upgradeThere,
 	},
 	{
 		Name: risks.MoveAfterLimited, Severity: Warning, By: Doctor, run: moveAfterLimits(feasible.No),
@@ -505,17 +506,17 @@ var Checks = []Check{
 	{
 		Name: "fence-coverage", Severity: Warning, By: files, run: fenceCoverage,
 		Finds:  "the devices do not fit the fencing mode, the votes or the nodes",
-		Advice: "'ha-manager fence status' shows how each node would be fenced",
+		Advice: "{'ha-manager fence status'} shows how each node would be fenced",
 	},
 	{
 		Name: "fence-unusable", Severity: Warning, By: files, run: unusableDevices,
 		Finds:  "a fence device cannot be used",
-		Advice: "Correct it, then run 'ha-manager fence test'",
+		Advice: "Correct it, then run {'ha-manager fence test'}",
 	},
 	{
 		Name: "fence-device", Severity: Warning, By: files, run: oddDevices,
 		Finds:  "a usable device has a suspicious argument or node",
-		Advice: "Correct it, then run 'ha-manager fence test'",
+		Advice: "Correct it, then run {'ha-manager fence test'}",
 	},
 	{
 		Name: "fence-failed", Severity: Note, By: Doctor, run: failedDevices,
@@ -589,7 +590,7 @@ var Checks = []Check{
 	{
 		Name: "watchdog-promise", Severity: Warning, By: files, run: unreliableWatchdog,
 		Finds:  "this node's watchdog cannot be relied on",
-		Advice: "See 'ha-manager watchdog status'",
+		Advice: "See {'ha-manager watchdog status'}",
 	},
 	{
 		Name: "watchdog-drill", Severity: Critical, By: Doctor, run: failedDrill,
@@ -614,7 +615,7 @@ var Checks = []Check{
 	{
 		Name: "no-promise", Severity: Note, By: Doctor, Needs: Quorum, run: noSelfFenceTimeout,
 		Finds:  "an active pve-ha-go LRM publishes no self-fencing timeout",
-		Advice: "See 'ha-manager watchdog status' there",
+		Advice: "See {'ha-manager watchdog status'} there",
 	},
 
 	{
@@ -641,7 +642,7 @@ var Checks = []Check{
 	{
 		Name: "old-daemon", Severity: Warning, By: Doctor, run: oldDaemons,
 		Finds:  "the running CRM or LRM is not the installed one",
-		Advice: "{Run 'pve-ha-switch go', which restarts it|Restart it with systemctl}; {guests} keep running",
+		Advice: "{Run 'pve-ha-switch go', which restarts it|Restart it with systemctl|Restart it with systemctl}; {guests} keep running",
 	},
 	{
 		Name: "old-multiplexer", Severity: Note, By: Doctor, run: oldMultiplexer,
@@ -651,12 +652,12 @@ var Checks = []Check{
 	{
 		Name: "other-stack", Severity: Note, By: Doctor, run: otherStacks,
 		Finds:  "nodes run {the Perl stack, or an older release of pve-ha-go|an older release}",
-		Advice: "{'pve-ha-switch go' switches a node|Upgrade pve-ha-go-etcd there}",
+		Advice: "{'pve-ha-switch go' switches a node|Upgrade pve-ha-go-etcd there|'pve-ha-observer report' shows whether this node could switch}",
 	},
 	{
 		Name: "newer-package", Severity: Warning, By: Doctor, run: newerPackage,
 		Finds:  "pve-ha-manager is newer than the release that pve-ha-go is compatible with",
-		Advice: "Upgrade pve-ha-go; 'pve-ha-switch status' has the details",
+		Advice: "Upgrade {pve-ha-go; 'pve-ha-switch status' has the details|pve-ha-go-etcd|pve-ha-go-observer}",
 	},
 	{
 		Name: "web-not-loaded", Severity: Warning, By: Doctor, run: webNotLoaded,
@@ -705,6 +706,6 @@ var Checks = []Check{
 	{
 		Name: checkNotChecked, Severity: Note, By: Doctor, run: notChecked,
 		Finds:  "the machine lacks systemd, a tool of {corosync} or a mount, only another node has the answer, or the state of a link, a storage, a {VM} or a replication job is unknown",
-		Advice: "Run 'ha-manager doctor' on a node that has it",
+		Advice: "Run {'ha-manager doctor'} on a node that has it",
 	},
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 )
@@ -43,17 +43,17 @@ func unchecked(findings []Finding) string {
 	}
 	slices.Sort(sids)
 	if sids != nil {
-		open = append(open, "whether "+whatif.SomeOf(slices.Compact(sids))+" would start on another node")
+		open = append(open, "whether "+snapshot.SomeOf(slices.Compact(sids))+" would start on another node")
 	}
 	if nodes != nil {
-		open = append(open, platform.Text("whether the other nodes could take the {guests} of ")+whatif.SomeOf(slices.Compact(nodes)))
+		open = append(open, platform.Text("whether the other nodes could take the {guests} of ")+snapshot.SomeOf(slices.Compact(nodes)))
 	}
 	if moved != nil {
 		slices.Sort(moved)
-		open = append(open, "whether 'move-after' can move "+whatif.SomeOf(slices.Compact(moved)))
+		open = append(open, "whether 'move-after' can move "+snapshot.SomeOf(slices.Compact(moved)))
 	}
 	if lines > 0 {
-		open = append(open, count(lines, "line")+" that 'ha-manager lint' names")
+		open = append(open, count(lines, "line")+platform.Text(" that {'ha-manager lint'} names"))
 	}
 	if open == nil {
 		return ""

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
@@ -58,7 +58,7 @@ func tokenTimeoutElsewhere(x *exam) {
 		return lrm != x.LRMs[x.Node] && lrm.PublishedTimeouts() != (ha.Timeouts{}) && !lrm.PublishedTimeouts().Fit(hang).Outlasts(hang)
 	})
 	if nodes != nil {
-		x.say("writes can hang for %.0f s when a node fails, which can reset %s", hang.Seconds(), whatif.SomeOf(nodes)).on(nodes...)
+		x.say("writes can hang for %.0f s when a node fails, which can reset %s", hang.Seconds(), snapshot.SomeOf(nodes)).on(nodes...)
 	}
 }
 
@@ -104,7 +104,7 @@ func watchdogModule(x *exam) {
 
 func failedDrill(x *exam) {
 	if slices.ContainsFunc(x.watchdog.drills, func(r drill.Result) bool { return r.Survived && r.Driver == x.driver() }) {
-		x.say("in 'ha-manager watchdog drill' the watchdog %q has not reset this node, so its {guests} can run twice", x.driver()).on(x.Node)
+		x.say("in {'ha-manager watchdog drill'} the watchdog %q has not reset this node, so its {guests} can run twice", x.driver()).on(x.Node)
 	}
 }
 
@@ -127,6 +127,6 @@ func noSelfFenceTimeout(x *exam) {
 		return lrm.Daemons() != "" && lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive && lrm.PublishedTimeouts() == ha.Timeouts{}
 	})
 	if nodes != nil && x.fencing.Promises {
-		x.say("it is not known how soon the watchdog of %s resets its node, so a recovery waits %d s for the node's lock to expire", whatif.SomeOf(nodes), ha.LockLifetime).on(nodes...)
+		x.say("it is not known how soon the watchdog of %s resets its node, so a recovery waits %d s for the node's lock to expire", snapshot.SomeOf(nodes), ha.LockLifetime).on(nodes...)
 	}
 }

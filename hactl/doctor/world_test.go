@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/fenceagent"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
@@ -196,7 +197,7 @@ func (w *world) Read(_ context.Context, name string) ([]byte, error) {
 
 func (w *world) Members(context.Context) (store.Members, error) {
 	members := store.Members{Nodes: map[string]store.Member{}}
-	if err := w.fails[memberList]; err != nil {
+	if err := w.fails[snapshot.MemberList]; err != nil {
 		return members, err
 	}
 	for node, online := range w.online {
@@ -206,7 +207,7 @@ func (w *world) Members(context.Context) (store.Members, error) {
 }
 
 func (w *world) Guests(context.Context) (store.Guests, error) {
-	if err := w.fails[guestList]; err != nil {
+	if err := w.fails[snapshot.GuestList]; err != nil {
 		return store.Guests{}, err
 	}
 	return store.Guests{ByID: w.guests}, nil
@@ -271,7 +272,7 @@ func (w *world) facts() *Facts {
 			Refusal:          func(string) (string, error) { return w.refusal, nil },
 			DeletedPrograms:  func(string) ([]string, error) { return w.deleted, nil },
 		},
-		Losses: func() ([]*whatif.Report, error) {
+		Losses: func(*snapshot.Snapshot) ([]*whatif.Report, error) {
 			return []*whatif.Report{{Event: w.event, Failed: []string{"node2"}, Quorate: true, Problems: w.problems}}, w.fails["simulation"]
 		},
 	})

@@ -20,7 +20,7 @@ type Config struct {
 
 // Change computes what would happen if the cluster got another configuration now. What is about to
 // happen anyway is left out.
-func (s *Snapshot) Change(c Config) (*Report, error) {
+func (s *Model) Change(c Config) (*Report, error) {
 	r, err := s.report(Edit)
 	if err != nil || !r.Quorate {
 		return r, err
@@ -61,8 +61,8 @@ func (s *Snapshot) Change(c Config) (*Report, error) {
 }
 
 // snapshot returns the state that a world has reached.
-func (w *world) snapshot() *Snapshot {
-	s := *w.Snapshot
+func (w *world) snapshot() *Model {
+	s := *w.Model
 	s.now, s.status, s.services, s.lrms = w.clock, w.status, w.services, map[string]*ha.LRMStatus{}
 	for node := range w.lrms {
 		s.lrms[node] = w.lrm(node)
@@ -97,7 +97,7 @@ func differences(before, after *ha.ManagerStatus, judged []Change) (changes []Ch
 }
 
 // conflicts returns why rules are not applied.
-func (s *Snapshot) conflicts() (texts []string) {
+func (s *Model) conflicts() (texts []string) {
 	all := cloneRules(s.rules)
 	rules.MigrateGroups(all, cloneGroups(s.groups), maps.Clone(s.services))
 	for _, c := range rules.Check(all, s.nodes()) {
@@ -108,7 +108,7 @@ func (s *Snapshot) conflicts() (texts []string) {
 
 // exposed reports the fatal problems that the loss of a single node would cause after a change, but
 // not before it.
-func exposed(r *Report, before, after *Snapshot) error {
+func exposed(r *Report, before, after *Model) error {
 	old, err := before.Each()
 	if err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 )
 
 // Explain explains why a service is where it is, and on which nodes its guest could start.
-func (s *Snapshot) Explain(sid ha.SID) (*rationale.Explanation, error) {
+func (s *Model) Explain(sid ha.SID) (*rationale.Explanation, error) {
 	e, err := newWorld(s).explainer().Explain(sid)
 	if err != nil || s.needs == nil {
 		return e, err

@@ -7,12 +7,13 @@ import (
 	"slices"
 
 	"pveha/crm/rationale"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 )
 
 // Each computes what would happen if one node failed, for each node that is online.
-func (s *Snapshot) Each() (reports []*Report, err error) {
+func (s *Model) Each() (reports []*Report, err error) {
 	for _, node := range slices.Sorted(maps.Keys(s.members)) {
 		if !s.members[node].Online {
 			continue
@@ -27,7 +28,7 @@ func (s *Snapshot) Each() (reports []*Report, err error) {
 }
 
 // Fail computes what would happen to the services if the nodes failed now, all at once.
-func (s *Snapshot) Fail(nodes ...string) (*Report, error) {
+func (s *Model) Fail(nodes ...string) (*Report, error) {
 	r, err := s.report(Failure, nodes...)
 	if err != nil {
 		return nil, err
@@ -57,7 +58,7 @@ func (s *Snapshot) Fail(nodes ...string) (*Report, error) {
 }
 
 // report creates a report, and determines whether the remaining nodes have quorum.
-func (s *Snapshot) report(event Event, nodes ...string) (*Report, error) {
+func (s *Model) report(event Event, nodes ...string) (*Report, error) {
 	r := &Report{Event: event, Failed: append([]string{}, slices.Compact(slices.Sorted(slices.Values(nodes)))...), Problems: []Problem{}}
 	for _, node := range r.Failed {
 		if _, ok := s.members[node]; !ok {
@@ -70,7 +71,7 @@ func (s *Snapshot) report(event Event, nodes ...string) (*Report, error) {
 	r.Votes, r.VotesNeeded = s.fenceConfig.Corosync.EffectiveQuorum(stays, slices.Collect(maps.Keys(s.members)))
 	why := ""
 	if machines := s.fenceConfig.Corosync.NotVoting(stays); machines != nil {
-		why = ", as the etcd member is down on " + SomeOf(machines)
+		why = ", as the etcd member is down on " + snapshot.SomeOf(machines)
 	}
 	if s.silentQDevice {
 		own := 0

@@ -109,7 +109,7 @@ func (w *world) places(sid ha.SID, guest usage.Service) (before, after string) {
 	if guest.Running || guest.State == ha.RequestStarted {
 		before = guest.Node
 	}
-	if s := w.Snapshot.status.ServiceStatus[sid]; s != nil {
+	if s := w.Model.status.ServiceStatus[sid]; s != nil {
 		before = runsOn(s)
 	}
 	if s := w.status.ServiceStatus[sid]; s != nil {

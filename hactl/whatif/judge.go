@@ -27,13 +27,13 @@ const noMaster = "there is no active master: nothing happens until one takes ove
 func (w *world) judge(r *Report) {
 	j := &judgement{world: w, Report: r}
 	wanted := false
-	for _, sid := range slices.Sorted(maps.Keys(w.Snapshot.services)) {
+	for _, sid := range slices.Sorted(maps.Keys(w.Model.services)) {
 		j.service(sid)
 		wanted = wanted || w.wanted(sid)
 	}
 	switch {
 	case !r.Quorate:
-	case w.Snapshot.status.Disarm != nil && j.stranded:
+	case w.Model.status.Disarm != nil && j.stranded:
 		r.note(Disarmed, "", "", platform.Text("HA is disarmed: no {guest} is moved or recovered until 'ha-manager crm-command arm-ha'"))
 	case !w.hasMaster() && wanted:
 		r.note(NoMaster, "", "", noMaster)
@@ -51,17 +51,17 @@ func (w *world) judge(r *Report) {
 	w.weigh(r)
 }
 
-func (w *world) wanted(sid ha.SID) bool { return w.Snapshot.services[sid].State == ha.RequestStarted }
+func (w *world) wanted(sid ha.SID) bool { return w.Model.services[sid].State == ha.RequestStarted }
 
 func (j *judgement) leaves(node string) bool { return slices.Contains(j.Failed, node) }
 
 // service adds the change and the problems of one configured service to the report.
 func (j *judgement) service(sid ha.SID) {
-	cfg := j.Snapshot.services[sid]
+	cfg := j.Model.services[sid]
 	if cfg.State == ha.RequestIgnored {
 		return
 	}
-	before := cmp.Or(j.Snapshot.status.ServiceStatus[sid], &ha.ServiceStatus{Node: cfg.Node})
+	before := cmp.Or(j.Model.status.ServiceStatus[sid], &ha.ServiceStatus{Node: cfg.Node})
 	after := cmp.Or(j.status.ServiceStatus[sid], before)
 	c := Change{SID: sid, From: before.Node, To: after.Node, State: after.State}
 	if j.nowhere(after) {
@@ -114,8 +114,8 @@ func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 	why := strings.Join(o.answer.Why(), ", and ")
 	j.stranded = j.stranded || c.To == "" || stays
 	switch {
-	case (c.To == "" || stays) && (!j.Quorate || j.Snapshot.status.Disarm != nil): // reported once for the whole cluster
-	case c.To == "" && !j.hasMaster() && j.Snapshot.status.ServiceStatus[c.SID] == nil: // also reported once for the whole cluster
+	case (c.To == "" || stays) && (!j.Quorate || j.Model.status.Disarm != nil): // reported once for the whole cluster
+	case c.To == "" && !j.hasMaster() && j.Model.status.ServiceStatus[c.SID] == nil: // also reported once for the whole cluster
 	case c.To == "" && after.State == ha.Recovery:
 		text := "cannot be recovered: no other node is allowed" + byReason(c.Blocked)
 		j.Problems = append(j.Problems, Problem{Kind: NoNode, SID: c.SID, Text: text, Bound: j.isBound(c)})
@@ -178,15 +178,15 @@ func (w *world) nowhere(s *ha.ServiceStatus) bool {
 // that exclude each remaining node.
 func (j *judgement) blocked(sid ha.SID, s *ha.ServiceStatus) (blocked []string) {
 	switch {
-	case j.Snapshot.status.Disarm != nil:
+	case j.Model.status.Disarm != nil:
 		return []string{"HA is disarmed"}
 	case j.status.ServiceStatus[sid] == nil || s.Raw != nil:
 		return []string{"the master does not manage it"}
 	case s.State == ha.Freeze && !j.status.AwaitsConfirmation(sid):
-		return []string{fmt.Sprintf("frozen: it waits for the LRM of %s, or for '%s'", s.Node, ha.ConfirmCommand(s.Node))}
+		return []string{fmt.Sprintf("frozen: it waits for the LRM of %s, or for %s", s.Node, platform.Command(ha.ConfirmCommand(s.Node)))}
 	case s.State != ha.Recovery && !j.isUp(s.Node):
 		why := cmp.Or(j.fenceConfig.SplitBrainRisk(j.remaining()), "it may run without an active watchdog, so its node may not have been reset")
-		return []string{fmt.Sprintf("waits for '%s': %s", ha.ConfirmCommand(s.Node), why)}
+		return []string{fmt.Sprintf("waits for %s: %s", platform.Command(ha.ConfirmCommand(s.Node)), why)}
 	}
 	if j.reasons == nil {
 		j.reasons = j.explainer()
@@ -210,7 +210,7 @@ func (j *judgement) outside() {
 	}
 	var sids []ha.SID
 	for sid, guest := range j.load.Guests {
-		if cfg, managed := j.Snapshot.services[sid]; (!managed || cfg.State == ha.RequestIgnored) && guest.Running && j.leaves(guest.Node) {
+		if cfg, managed := j.Model.services[sid]; (!managed || cfg.State == ha.RequestIgnored) && guest.Running && j.leaves(guest.Node) {
 			sids = append(sids, sid)
 		}
 	}

@@ -60,8 +60,8 @@ func (w *world) work() (busy bool) {
 // ask reports whether a guest would start on a node after being moved in the given way. A recovered
 // guest is always checked as a recovery, because its local disks have stayed behind.
 func (w *world) ask(sid ha.SID, node string, way feasible.Way) feasible.Answer {
-	home := w.Snapshot.services[sid].Node
-	if before := w.Snapshot.status.ServiceStatus[sid]; w.needs == nil || node == home && before != nil && before.Running {
+	home := w.Model.services[sid].Node
+	if before := w.Model.status.ServiceStatus[sid]; w.needs == nil || node == home && before != nil && before.Running {
 		return feasible.Answer{Verdict: feasible.Yes}
 	}
 	if w.stolen[sid] {
@@ -96,7 +96,7 @@ func (w *world) runningOn(node string) iter.Seq2[ha.SID, string] {
 func (w *world) start(sid ha.SID, node string) bool {
 	answer := w.ask(sid, node, feasible.Relocation)
 	if w.needs != nil && answer.Verdict != feasible.No {
-		answer = w.needs.Startable(sid, cmp.Or(w.homes[sid].Node, w.Snapshot.services[sid].Node))
+		answer = w.needs.Startable(sid, cmp.Or(w.homes[sid].Node, w.Model.services[sid].Node))
 	}
 	if answer.Verdict == feasible.No {
 		return w.fail(sid, node, answer)

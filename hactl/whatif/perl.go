@@ -12,7 +12,7 @@ import (
 // WithPerlMasters returns a snapshot that assumes that a Perl master is succeeded by another Perl
 // master, unless some node runs the pve-ha-go daemons. Its failure reports also say what pve-ha-go
 // would do better.
-func (s *Snapshot) WithPerlMasters() *Snapshot {
+func (s *Model) WithPerlMasters() *Model {
 	perl := *s
 	perl.fenceConfig.OnlyPerl = s.plainMaster != ""
 	for _, lrm := range s.lrms {
@@ -26,7 +26,7 @@ func (s *Snapshot) WithPerlMasters() *Snapshot {
 func (w *world) staysPlain() bool { return w.fenceConfig.OnlyPerl || w.isUp(w.plainMaster) }
 
 // switched returns the snapshot after all nodes have switched to pve-ha-go.
-func (s *Snapshot) switched() *Snapshot {
+func (s *Model) switched() *Model {
 	native, key := *s, ha.LegacyTimeoutKey(ha.DefaultTimeouts)
 	native.plainMaster, native.fenceConfig.OnlyPerl, native.status, native.lrms = "", false, s.status.Clone(), map[string]*ha.LRMStatus{}
 	fence.AdoptProtection(native.status, &nodestate.View{Members: s.members, LRMs: s.lrms})
@@ -40,7 +40,7 @@ func (s *Snapshot) switched() *Snapshot {
 
 // byPerl adjusts the duration in a failure report for a Perl master, and notes where pve-ha-go
 // would do better.
-func (s *Snapshot) byPerl(r *Report) error {
+func (s *Model) byPerl(r *Report) error {
 	native, err := s.switched().Fail(r.Failed...)
 	if err != nil || len(r.Services) == 0 {
 		return err

@@ -10,10 +10,10 @@ import (
 )
 
 // Maintain computes what would happen if a node went into maintenance now.
-func (s *Snapshot) Maintain(node string) (*Report, error) { return s.evacuate(Maintenance, node) }
+func (s *Model) Maintain(node string) (*Report, error) { return s.evacuate(Maintenance, node) }
 
 // evacuate simulates the LRM of a node requesting maintenance mode.
-func (s *Snapshot) evacuate(event Event, node string) (*Report, error) {
+func (s *Model) evacuate(event Event, node string) (*Report, error) {
 	r, err := s.report(event, node)
 	if err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (s *Snapshot) evacuate(event Event, node string) (*Report, error) {
 }
 
 // Reboot computes what would happen if a node rebooted now, under the cluster's shutdown policy.
-func (s *Snapshot) Reboot(node string, policy ha.ShutdownPolicy) (r *Report, err error) {
+func (s *Model) Reboot(node string, policy ha.ShutdownPolicy) (r *Report, err error) {
 	effect := fmt.Sprintf("stopped until %s is back, by the shutdown policy '%s'", node, policy)
 	switch policy {
 	case ha.PolicyMigrate:

@@ -158,7 +158,7 @@ func (m *master) confirmFencing() bool {
 		return false
 	}
 	members := m.remaining()
-	now, c := m.Snapshot.status, m.fenceConfig
+	now, c := m.Model.status, m.fenceConfig
 	trusts := !now.TracksProtection() && (m.isUp(now.MasterNode) || c.OnlyPerl)
 	asked := map[string]bool{}
 	for _, sid := range m.status.Proofs.Waiting {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
 
@@ -35,7 +36,7 @@ func (s served) works(isUp func(node string) bool) bool {
 }
 
 // nodeOf returns the node with the given host name or address, or "". It does not use DNS.
-func (s *Snapshot) nodeOf(host string, joined map[string]string) string {
+func (s *Model) nodeOf(host string, joined map[string]string) string {
 	address, err := netip.ParseAddr(host)
 	name, _, _ := strings.Cut(host, ".")
 	for _, node := range slices.Sorted(maps.Keys(s.members)) {
@@ -53,7 +54,7 @@ func (s *Snapshot) nodeOf(host string, joined map[string]string) string {
 }
 
 // findServed returns the storages that depend on a node of the cluster.
-func (s *Snapshot) findServed(src Source) (all []served) {
+func (s *Model) findServed(src Source) (all []served) {
 	var joined map[string]string
 	storages := s.needs.Servers()
 	if a, ok := src.(Addresser); ok && storages != nil {
@@ -79,16 +80,16 @@ func (s *Snapshot) findServed(src Source) (all []served) {
 
 // lostStorages returns the storages that work now but would not without the failed nodes, each with
 // the reason.
-func (s *Snapshot) lostStorages(failed []string) map[string]string {
+func (s *Model) lostStorages(failed []string) map[string]string {
 	lost := map[string]string{}
 	online := func(node string) bool { return s.members[node].Online }
 	for _, storage := range s.served() {
 		switch {
 		case !storage.works(online), storage.works(func(node string) bool { return online(node) && !slices.Contains(failed, node) }):
 		case storage.monitors:
-			lost[storage.storage] = fmt.Sprintf("Ceph needs more than half of its monitors, and has %d: on %s", storage.others+len(storage.nodes), SomeOf(storage.nodes))
+			lost[storage.storage] = fmt.Sprintf("Ceph needs more than half of its monitors, and has %d: on %s", storage.others+len(storage.nodes), snapshot.SomeOf(storage.nodes))
 		default:
-			lost[storage.storage] = "its server is " + SomeOf(storage.nodes)
+			lost[storage.storage] = "its server is " + snapshot.SomeOf(storage.nodes)
 		}
 	}
 	return lost
@@ -105,8 +106,8 @@ func (w *world) noteStorages(r *Report) {
 	for _, c := range r.Services {
 		changes[c.SID] = c
 	}
-	for _, sid := range slices.Sorted(maps.Keys(w.Snapshot.services)) {
-		home := w.Snapshot.services[sid].Node
+	for _, sid := range slices.Sorted(maps.Keys(w.Model.services)) {
+		home := w.Model.services[sid].Node
 		c, changed := changes[sid]
 		if !w.wanted(sid) || !w.members[home].Online {
 			continue

@@ -3,14 +3,9 @@ package whatif
 import (
 	"strings"
 
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
-
-// maxNamed is how many services or nodes a line names.
-const maxNamed = 5
-
-// SomeOf returns "vm:1, vm:2 and 7 more" and the like.
-func SomeOf[S ~string](sids []S) string { return ha.Some(sids, maxNamed) }
 
 // Summarize groups the problems that keep selects by their text, and returns one line per text with
 // the affected services.
@@ -31,7 +26,7 @@ func Summarize(problems []Problem, keep func(Kind) bool) (lines []string) {
 	}
 	for i, text := range lines {
 		if sids := services[text]; len(sids) > 0 {
-			lines[i] = SomeOf(sids) + ": " + text
+			lines[i] = snapshot.SomeOf(sids) + ": " + text
 		}
 	}
 	return lines
@@ -52,7 +47,7 @@ func byReason(lines []string) string {
 		nodes[reason] = append(nodes[reason], node)
 	}
 	for i, reason := range reasons {
-		reasons[i] = strings.TrimSuffix(SomeOf(nodes[reason])+": "+reason, ": ")
+		reasons[i] = strings.TrimSuffix(snapshot.SomeOf(nodes[reason])+": "+reason, ": ")
 	}
 	return " (" + strings.Join(reasons, "; ") + ")"
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/whatif"
+	"pveha/hactl/whatif/whatiftest"
 	"pveha/internal/ha"
 	"pveha/simulator"
 )
@@ -63,7 +64,7 @@ func (c *underWay) pass(seconds ha.Epoch) {
 func (c *underWay) fails(node string) (predicted *whatif.Report, to string, runs []string) {
 	env, err := c.CRMEnv("node1")
 	require.NoError(c.t, err)
-	s, err := whatif.Take(env)
+	s, err := whatiftest.Take(env)
 	require.NoError(c.t, err)
 	predicted, err = s.Fail(node)
 	require.NoError(c.t, err)
@@ -103,10 +104,10 @@ func TestNothingIsRecoveredFromTheStartOfADisarm(t *testing.T) {
 }
 
 // fencing is a cluster whose node1 came back while it was to be fenced.
-type fencing struct{ whatif.Source }
+type fencing struct{ whatiftest.Env }
 
 func (f fencing) ReadManagerStatus() (*ha.ManagerStatus, error) {
-	status, err := f.Source.ReadManagerStatus()
+	status, err := f.Env.ReadManagerStatus()
 	status = status.Clone()
 	status.NodeStatus["node1"] = ha.NodeFence
 	return status, err
@@ -116,7 +117,7 @@ func (f fencing) ReadManagerStatus() (*ha.ManagerStatus, error) {
 func TestAPredictionHasAMasterThoughTheFirstNodeIsBeingFenced(t *testing.T) {
 	env, err := after(t, "service vm:106 add node3", "adding new service").CRMEnv("node3")
 	require.NoError(t, err)
-	s, err := whatif.Take(fencing{env})
+	s, err := whatiftest.Take(fencing{env})
 	require.NoError(t, err)
 	r, err := s.Fail("node2")
 	require.NoError(t, err)

@@ -11,21 +11,22 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/hactl/whatif"
+	"pveha/hactl/whatif/whatiftest"
 	"pveha/internal/ha"
 	"pveha/simulator"
 )
 
 // snapshot starts a simulated cluster, waits until it has settled, and takes a snapshot
 // from its first node.
-func snapshot(t *testing.T, files map[string]string) *whatif.Snapshot {
+func snapshot(t *testing.T, files map[string]string) *whatif.Model {
 	t.Helper()
-	s, err := whatif.Take(cluster(t, files))
+	s, err := whatiftest.Take(cluster(t, files))
 	require.NoError(t, err)
 	return s
 }
 
 // cluster returns the source of the snapshot.
-func cluster(t *testing.T, files map[string]string) whatif.Source {
+func cluster(t *testing.T, files map[string]string) whatiftest.Env {
 	t.Helper()
 	raw := map[string][]byte{}
 	for name, text := range files {
@@ -45,10 +46,10 @@ func cluster(t *testing.T, files map[string]string) whatif.Source {
 }
 
 // hung is a cluster in which the LRM of node1 has not written its status for a while.
-type hung struct{ whatif.Source }
+type hung struct{ whatiftest.Env }
 
 func (h hung) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
-	s, err := h.Source.ReadLRMStatus(node)
+	s, err := h.Env.ReadLRMStatus(node)
 	if err != nil || node != "node1" {
 		return s, err
 	}
@@ -58,7 +59,7 @@ func (h hung) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 }
 
 func TestANodeWhoseLRMIsSilentTakesNoServices(t *testing.T) {
-	s, err := whatif.Take(hung{cluster(t, threeNodes())})
+	s, err := whatiftest.Take(hung{cluster(t, threeNodes())})
 	require.NoError(t, err)
 	r, err := s.Fail("node3")
 	require.NoError(t, err)
@@ -69,26 +70,26 @@ func TestANodeWhoseLRMIsSilentTakesNoServices(t *testing.T) {
 // behind is a cluster whose clocks are a year behind the local one, which only node1 proves. Its LRM wrote its status some seconds before
 // its pvestatd last sent data.
 type behind struct {
-	whatif.Source
+	whatiftest.Env
 	silence ha.Epoch
 }
 
 const year = 365 * 24 * 3600
 
 func (b behind) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
-	s, err := b.Source.ReadLRMStatus(node)
+	s, err := b.Env.ReadLRMStatus(node)
 	if err != nil || node != "node1" {
 		return s, err
 	}
 	s = s.Clone()
-	s.Timestamp = b.Source.Now() - b.silence
+	s.Timestamp = b.Env.Now() - b.silence
 	return s, nil
 }
 
-func (b behind) Now() ha.Epoch { return b.Source.Now() + year }
+func (b behind) Now() ha.Epoch { return b.Env.Now() + year }
 
 func (b behind) UsageRows() (map[string][]string, error) {
-	row := []string{"3600", "", fmt.Sprint(int64(b.Source.Now()))}
+	row := []string{"3600", "", fmt.Sprint(int64(b.Env.Now()))}
 	return map[string][]string{"pve-node-9.0/node1": row}, nil
 }
 
@@ -97,7 +98,7 @@ func (behind) Published(string, string) ([]byte, error) { return nil, nil }
 
 func TestANodeWhoseClockIsBehindTakesServicesWhileItsLRMWorks(t *testing.T) {
 	for silence, takes := range map[ha.Epoch]bool{5: true, 90: false} {
-		s, err := whatif.Take(behind{cluster(t, threeNodes()), silence})
+		s, err := whatiftest.Take(behind{cluster(t, threeNodes()), silence})
 		require.NoError(t, err)
 		r, err := s.Fail("node3")
 		require.NoError(t, err)
@@ -224,13 +225,13 @@ func TestFailOfANodeWithStoppedServices(t *testing.T) {
 
 // exposed is a cluster in which vm:103 is not protected.
 type exposed struct {
-	whatif.Source
+	whatiftest.Env
 	devices    string
 	perlMaster string
 }
 
 func (e exposed) ReadManagerStatus() (*ha.ManagerStatus, error) {
-	s, err := e.Source.ReadManagerStatus()
+	s, err := e.Env.ReadManagerStatus()
 	if err != nil {
 		return nil, err
 	}
@@ -244,7 +245,7 @@ func (e exposed) ReadManagerStatus() (*ha.ManagerStatus, error) {
 }
 
 func (e exposed) Fencing() (fence.Config, error) {
-	c, err := e.Source.Fencing()
+	c, err := e.Env.Fencing()
 	if err == nil && e.devices != "" {
 		c.Mode = hacfg.FencingHardware
 		c.Devices, err = hacfg.ParseFenceStrictly("fence.cfg", []byte(e.devices))
@@ -259,7 +260,7 @@ func TestWhoRecoversAGuestThatIsNotGuarded(t *testing.T) {
 		{src, "", ""}: false, {src, device + "node3 ip=192.0.2.1", ""}: true, {src, device + "node2 ip=192.0.2.1", ""}: false,
 		{src, "", "node1"}: true, {src, "", "node3"}: false, // who follows a lost master is not known
 	} {
-		s, err := whatif.Take(e)
+		s, err := whatiftest.Take(e)
 		require.NoError(t, err)
 		r, err := s.Fail("node3")
 		require.NoError(t, err)

@@ -14,7 +14,7 @@ import (
 // world is the mutable state of a simulation that starts from a snapshot. Its LRMs execute commands
 // instantly, and an action fails only if something that the guest requires is missing.
 type world struct {
-	*Snapshot
+	*Model
 	clock ha.Epoch
 
 	status   *ha.ManagerStatus
@@ -28,9 +28,9 @@ type world struct {
 	runs      map[ha.SID]string   // the node of each guest that was started, moved or stopped; "": it does not run
 }
 
-func newWorld(s *Snapshot) *world {
+func newWorld(s *Model) *world {
 	w := &world{
-		Snapshot: s,
+		Model:    s,
 		clock:    s.now,
 		status:   s.status,
 		services: maps.Clone(s.services),

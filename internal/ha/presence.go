@@ -99,7 +99,7 @@ func (a Answer) Wait() string {
 	}
 	var commands []string
 	for _, node := range a.Awaits {
-		commands = append(commands, "'"+ConfirmCommand(node)+"'")
+		commands = append(commands, platform.Command(ConfirmCommand(node)))
 	}
 	text := platform.Sprintf("no {guest} is started while node '%s' is away, which may have continued alone and have newer files", a.Awaits[0])
 	then := "Bring it back. If it stays off, run "

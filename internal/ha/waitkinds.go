@@ -90,7 +90,7 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitGuest: {
 		reason: "until {what} is ready",
-		remedy: "'ha-manager explain' says why that {guest} is not ready. The wait ends with the timeout of the order policy, " +
+		remedy: "{'ha-manager explain'} says why that {guest} is not ready. The wait ends with the timeout of the order policy, " +
 			"unless a unit or an address needs the other on its own node",
 		ownMessage: true,
 	},
@@ -154,7 +154,7 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitFenceDevice: {
 		reason:     "for the fence device of {nodes}",
-		remedy:     "See 'ha-manager fence status'. If the node is off, run {confirm}",
+		remedy:     "See {'ha-manager fence status'}. If the node is off, run {confirm}",
 		ownMessage: true,
 	},
 	WaitConfirmation: {
@@ -170,7 +170,7 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitRecoveryNode: {
 		reason:     "for a node to be recovered to",
-		remedy:     "'ha-manager explain' says what excludes each node",
+		remedy:     "{'ha-manager explain'} says what excludes each node",
 		ownMessage: true,
 	},
 	WaitRecoveryError: {
@@ -224,7 +224,7 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitClusterOff: {
 		reason: "until the cluster is started",
-		remedy: "Run 'ha-manager cluster start'",
+		remedy: "Run {'ha-manager cluster start'}",
 	},
 }
 
@@ -259,7 +259,7 @@ func (w Wait) expand(text, here string) string {
 	var quoted, commands []string
 	for _, name := range names[:min(len(names), mostNodes)] {
 		quoted = append(quoted, fmt.Sprintf("'%.64s'", name))
-		commands = append(commands, fmt.Sprintf("'%.100s'", ConfirmCommand(name)))
+		commands = append(commands, platform.Command(fmt.Sprintf("%.100s", ConfirmCommand(name))))
 	}
 	nodes := "the other nodes"
 	if len(quoted) == 1 {

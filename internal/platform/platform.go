@@ -1,4 +1,5 @@
-// Package platform supplies the nouns that differ between Proxmox VE and a cluster on etcd.
+// Package platform supplies the words that differ between Proxmox VE, a cluster on etcd, and the observer, which runs
+// on Proxmox VE beside the Perl stack.
 //
 // A message that is shown on both platforms is a template with parameters in braces. Each parameter
 // is named after its value on Proxmox VE, so the source reads like the output:
@@ -6,7 +7,8 @@
 //	platform.Sprintf("no {guest} is started on %s", node)
 //
 // On etcd this prints "no service is started on node1". A phrase that only one message needs is
-// written in place, as {on Proxmox VE|on etcd}. Either side may be empty.
+// written in place, as {on Proxmox VE|on etcd}. Either side may be empty. A third alternative is for the
+// observer, which otherwise uses the first. A parameter in quotes, such as {'ha-manager doctor'}, is a [Command].
 //
 // Only templates are expanded, never arguments or finished output, so names and comments that an
 // administrator has written stay as they are. Package-level tables are initialized before [UseEtcd]
@@ -15,13 +17,55 @@ package platform
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
-var onEtcd bool
+var onEtcd, inObserver bool
 
 // UseEtcd selects the nouns of a cluster on etcd. A program calls it before it starts any goroutine.
 func UseEtcd() { onEtcd = true }
+
+// Name identifies a platform.
+type Name string
+
+// The platforms.
+const (
+	Proxmox Name = "Proxmox VE"
+	Etcd    Name = "etcd"
+)
+
+// Current returns the platform of this program.
+func Current() Name {
+	if onEtcd {
+		return Etcd
+	}
+	return Proxmox
+}
+
+// UseObserver selects the commands of a node that has the observer and the Perl stack. A program calls it before it
+// starts any goroutine.
+func UseObserver() { inObserver = true }
+
+// InObserver reports whether [UseObserver] was called.
+func InObserver() bool { return inObserver }
+
+// ObserverCommands are the commands of ha-manager that pve-ha-observer has too.
+var ObserverCommands = []string{"doctor", "simulate", "explain", "lint", "history", "metrics", "status"}
+
+// Command quotes a command that the Perl ha-manager lacks, for advice. In the observer it names the command that the
+// node has, or says where to run it.
+func Command(command string) string {
+	if !inObserver {
+		return "'" + command + "'"
+	}
+	args, isManager := strings.CutPrefix(command, "ha-manager ")
+	first, _, _ := strings.Cut(args, " ")
+	if isManager && slices.Contains(ObserverCommands, first) {
+		return "'pve-ha-observer " + args + "'"
+	}
+	return "'" + command + "' (on a node with pve-ha-go)"
+}
 
 // etcdNouns maps each parameter to its value on etcd.
 var etcdNouns = map[string]string{
@@ -65,17 +109,24 @@ func Text(template string) string {
 }
 
 func valueOf(parameter string) string {
-	pve, etcd, known := strings.Cut(parameter, "|")
-	if !known {
-		etcd, known = etcdNouns[parameter]
-	}
+	pve, others, hasAlternatives := strings.Cut(parameter, "|")
+	etcd, observer, hasObserver := strings.Cut(others, "|")
+	noun, isNoun := etcdNouns[parameter]
 	switch {
-	case !known:
-		return "{" + parameter + "}"
-	case onEtcd:
+	case hasAlternatives && onEtcd:
 		return etcd
+	case hasObserver && inObserver:
+		return observer
+	case hasAlternatives:
+		return pve
+	case isNoun && onEtcd:
+		return noun
+	case isNoun:
+		return parameter
+	case strings.HasPrefix(parameter, "'"):
+		return Command(strings.Trim(parameter, "'"))
 	}
-	return pve
+	return "{" + parameter + "}"
 }
 
 // Sprintf is [fmt.Sprintf] with a template as its format.

@@ -35,6 +35,16 @@ func TestOnlyParametersAreExpanded(t *testing.T) {
 	assert.ErrorIs(t, wrapped, fs.ErrNotExist)
 }
 
+func TestCommand(t *testing.T) {
+	const template = "{'ha-manager explain %s'}, {'ha-manager fence test'}, {a|b|c}, {d|e}"
+	assert.Equal(t, "'ha-manager explain vm:100', 'ha-manager fence test', a, d", Sprintf(template, "vm:100"))
+
+	UseObserver()
+	t.Cleanup(func() { inObserver = false })
+	assert.Equal(t, "'pve-ha-observer explain vm:100', 'ha-manager fence test' (on a node with pve-ha-go), c, d", Sprintf(template, "vm:100"))
+	assert.Equal(t, "comment 'ha-manager doctor'", Sprintf("comment %s", "'ha-manager doctor'"), "an argument is not changed")
+}
+
 // etcdSources parses the packages of this repository that pve-ha-etcd links, except this one and
 // the IPC client of pmxcfs, which it never calls.
 func etcdSources(t *testing.T) map[string]*ast.File {

@@ -10,6 +10,7 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/hactl/doctor"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/store"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
@@ -189,15 +190,16 @@ func (e examination) formats() finding {
 	if err := e.Fault(store.ResourcesFile); err != nil {
 		return found(harmful, subject, "%v", err)
 	}
+	lint := platform.Command("ha-manager lint")
 	if len(e.Unread) > 0 {
-		return found(careful, subject, "'ha-manager lint' reports: %v", e.Unread[0].Err)
+		return found(careful, subject, "%s reports: %v", lint, e.Unread[0].Err)
 	}
 	findings := e.Run(doctor.Lint)
 	if problems := doctor.Problems(findings); len(problems) > 0 {
-		return found(careful, subject, "'ha-manager lint' reports: %s", problems[0])
+		return found(careful, subject, "%s reports: %s", lint, problems[0])
 	}
 	if len(findings) > 0 {
-		return found(fine, subject, "all files can be read; 'ha-manager lint' has only notes")
+		return found(fine, subject, "all files can be read; %s has only notes", lint)
 	}
 	return found(fine, subject, "all files can be read, and nothing in them is ignored")
 }

@@ -11,6 +11,7 @@ import (
 
 	crmpve "pveha/crm/pve"
 	"pveha/hactl"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	hanode "pveha/node"
 	"pveha/node/linkwatch"
@@ -59,14 +60,14 @@ func (a *asked) manager(at int, node string, args ...string) *call {
 			fs := p.Client()
 			env := hactl.NewEnv(hactl.NodeConfig{FS: hanode.Pmxcfs{FS: fs}, Node: node, Root: true, Clock: atNight{p.Clock()}})
 			env.Host, env.Watchdog = plainHost{env.Host}, nil
-			env.NewPredictor = func(context.Context) (hactl.Predictor, error) {
+			env.NewPredictor = func(_ context.Context, s *snapshot.Snapshot) (hactl.Predictor, error) {
 				master, err := crmpve.New(crmpve.Config{Config: hanode.Config{
 					Node: node, Files: hanode.Pmxcfs{FS: fs}, Clock: p.Clock(), StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
 				}})
 				if err != nil {
 					return nil, err
 				}
-				return whatif.Take(master)
+				return whatif.New(s, master)
 			}
 			var out strings.Builder
 			stdio := hactl.Stdio{Out: &out, Err: &out}

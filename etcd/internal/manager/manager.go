@@ -14,6 +14,7 @@ import (
 	"pveha/etcd/internal/unit"
 	"pveha/hactl"
 	"pveha/hactl/doctor"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/sys/daemon"
 	"pveha/internal/version"
@@ -43,7 +44,9 @@ func environment() (hactl.Env, func(), error) {
 	}
 	env := hactl.NewEnv(hactl.NodeConfig{FS: files, Node: node, Root: os.Geteuid() == 0, HistoryDir: recorder.DefaultDir, Settings: wdconfig.File, Fetch: HistoryFetcher(files)})
 	env.Units = Owners{files}
-	env.NewPredictor = func(ctx context.Context) (hactl.Predictor, error) { return hactl.NewPredictor(ctx, node, files) }
+	env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (hactl.Predictor, error) {
+		return hactl.NewPredictor(ctx, s, files)
+	}
 	env.Exporter = hactl.Exporter{FS: files, Node: node, CountsDir: counters.DefaultDir}
 	env.Machine = func(ctx context.Context) *doctor.Machine {
 		m := doctor.ThisMachine(ctx)

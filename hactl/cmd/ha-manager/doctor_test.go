@@ -11,6 +11,7 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
 	"pveha/node"
 	"pveha/pmxcfsio"
 )
@@ -23,8 +24,8 @@ func TestDoctorFindsGuestsThatWouldNotBeRecovered(t *testing.T) {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
 		env := hactl.NewEnv(hactl.NodeConfig{FS: node.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-		env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
-			return hactl.NewPredictor(ctx, "node1", node.Pmxcfs{FS: fs})
+		env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (cli.Predictor, error) {
+			return hactl.NewPredictor(ctx, s, node.Pmxcfs{FS: fs})
 		}
 		var out strings.Builder
 		hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: io.Discard}, []string{"doctor", "--all"})

@@ -9,6 +9,7 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
 	"pveha/internal/sys/daemon"
 	"pveha/internal/version"
 	hanode "pveha/node"
@@ -61,7 +62,9 @@ func environment() (cli.Env, func(), error) {
 	}
 	files := hanode.Pmxcfs{FS: fs}
 	env := hactl.NewEnv(hactl.NodeConfig{FS: files, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
-	env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) { return hactl.NewPredictor(ctx, node, files) }
+	env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (cli.Predictor, error) {
+		return hactl.NewPredictor(ctx, s, files)
+	}
 	if root == pmxcfsio.DefaultRoot { // another mount is not that of this machine
 		env.Machine = doctor.ThisMachine
 	}

@@ -12,6 +12,7 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/metrics"
+	"pveha/hactl/snapshot"
 	"pveha/node"
 	"pveha/pmxcfsio"
 )
@@ -63,8 +64,8 @@ func TestMetricsCostNoMorePerGuestInALargeCluster(t *testing.T) {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
 		env := hactl.NewEnv(hactl.NodeConfig{FS: node.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-		env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
-			return hactl.NewPredictor(ctx, "node1", node.Pmxcfs{FS: fs})
+		env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (cli.Predictor, error) {
+			return hactl.NewPredictor(ctx, s, node.Pmxcfs{FS: fs})
 		}
 		env.Exporter = unencoded{hactl.Exporter{FS: node.Pmxcfs{FS: fs}, CountsDir: m.root}, &samples}
 		allocations = testing.AllocsPerRun(1, func() {

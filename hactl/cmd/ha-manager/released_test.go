@@ -11,6 +11,7 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
 	"pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/released"
@@ -25,8 +26,8 @@ func TestReleasedExitCodes(t *testing.T) {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
 		env := hactl.NewEnv(hactl.NodeConfig{FS: node.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: m.history})
-		env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
-			return hactl.NewPredictor(ctx, "node1", node.Pmxcfs{FS: fs})
+		env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (cli.Predictor, error) {
+			return hactl.NewPredictor(ctx, s, node.Pmxcfs{FS: fs})
 		}
 		for _, call := range calls {
 			exit := hactl.Run(t.Context(), env, hactl.Stdio{Out: io.Discard, Err: io.Discard}, strings.Fields(call))

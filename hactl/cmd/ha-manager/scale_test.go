@@ -19,6 +19,7 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/sys/daemon"
 	"pveha/node"
@@ -83,8 +84,8 @@ func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
 		env := hactl.NewEnv(hactl.NodeConfig{FS: node.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-		env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
-			return hactl.NewPredictor(ctx, "node1", node.Pmxcfs{FS: fs})
+		env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (cli.Predictor, error) {
+			return hactl.NewPredictor(ctx, s, node.Pmxcfs{FS: fs})
 		}
 		var before, after runtime.MemStats
 		var out strings.Builder

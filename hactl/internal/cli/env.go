@@ -9,7 +9,7 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/metrics"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -38,9 +38,9 @@ type ReadEnv struct {
 	Agents  Agents
 	// Watchdog is that of this node. If it is nil, the commands "watchdog" do not work.
 	Watchdog Watchdog
-	// NewPredictor takes a snapshot of the cluster for "explain" and "simulate". If it is
+	// NewPredictor turns a snapshot into the model for "explain" and "simulate". If it is
 	// nil, these commands do not work.
-	NewPredictor func(ctx context.Context) (Predictor, error)
+	NewPredictor func(ctx context.Context, s *snapshot.Snapshot) (Predictor, error)
 	// Machine gives "doctor" the units, corosync and packages of this node. It may be nil.
 	Machine func(ctx context.Context) *doctor.Machine
 	// History is the record of this node. If it is nil, the command "history" does not work.
@@ -49,7 +49,7 @@ type ReadEnv struct {
 	Exporter Exporter
 }
 
-// Predictor runs the master's decision code on a copy of the cluster. *whatif.Snapshot implements it.
+// Predictor runs the master's decision code on a copy of the cluster. *whatif.Model implements it.
 type Predictor interface {
 	Explain(sid ha.SID) (*rationale.Explanation, error)
 	Fail(nodes ...string) (*whatif.Report, error)

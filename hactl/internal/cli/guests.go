@@ -8,7 +8,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/doctor"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/platform"

@@ -18,7 +18,7 @@ import (
 
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
@@ -163,15 +163,20 @@ var errNoSnapshot = errors.New("not possible here: there is no snapshot of the c
 
 // Predictor reads the inputs of a master, for a prediction.
 func (q *Query) Predictor(ctx context.Context) (Predictor, error) {
+	return q.PredictorOf(ctx, snapshot.Read(ctx, q.Cluster, q.Host.Node(), q.Clock.Now))
+}
+
+// PredictorOf is Predictor for a command that has a snapshot already.
+func (q *Query) PredictorOf(ctx context.Context, s *snapshot.Snapshot) (Predictor, error) {
 	if q.NewPredictor == nil {
 		return nil, errNoSnapshot
 	}
-	predictor, err := q.NewPredictor(ctx)
+	predictor, err := q.NewPredictor(ctx, s)
 	if err != nil {
 		return nil, fmt.Errorf("cannot take a snapshot of the cluster: %w", err)
 	}
-	if s, ok := predictor.(*whatif.Snapshot); ok && q.Machine != nil {
-		return s.WithQDevice(q.Machine(ctx).QDeviceSilent), nil
+	if model, ok := predictor.(*whatif.Model); ok && q.Machine != nil {
+		return model.WithQDevice(q.Machine(ctx).QDeviceSilent), nil
 	}
 	return predictor, nil
 }
@@ -216,8 +221,8 @@ func (q *Query) ExamineAll(ctx context.Context) *doctor.Facts {
 		src.Machine = q.Machine(ctx)
 	}
 	if q.NewPredictor != nil {
-		src.Losses = func() ([]*whatif.Report, error) {
-			predictor, err := q.Predictor(ctx)
+		src.Losses = func(s *snapshot.Snapshot) ([]*whatif.Report, error) {
+			predictor, err := q.PredictorOf(ctx, s)
 			if err != nil {
 				return nil, err
 			}

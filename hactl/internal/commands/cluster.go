@@ -10,7 +10,7 @@ import (
 
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/release"

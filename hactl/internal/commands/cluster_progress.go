@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 )
@@ -54,7 +53,7 @@ func (w *clusterWatch) shutdown(ctx context.Context, s *snapshot.Snapshot, waite
 	if c.Phase == ha.ClusterOff {
 		armed := w.armedNodes(ctx, s)
 		if armed != nil {
-			v.Lines = append(v.Lines, "the watchdog is still open on "+whatif.SomeOf(armed))
+			v.Lines = append(v.Lines, "the watchdog is still open on "+snapshot.SomeOf(armed))
 		}
 		// The master closes its own watchdog after it has written the status.
 		v.Done, w.safe = w.safe && armed == nil, armed == nil
@@ -67,7 +66,7 @@ func (w *clusterWatch) shutdown(ctx context.Context, s *snapshot.Snapshot, waite
 func (w *clusterWatch) armedNodes(ctx context.Context, s *snapshot.Snapshot) (nodes []string) {
 	members, err := w.Members(ctx)
 	for _, node := range s.ManagedNodes() {
-		lrm := s.LRMs[node]
+		lrm := s.LRM(node)
 		// An LRM publishes its mode before it closes its watchdog.
 		closed := lrm.State == "" || lrm.State == ha.LRMWaitForAgentLock || lrm.State == ha.LRMMaintenance && s.ActiveServices(node) == 0
 		if node == s.Manager.MasterNode && (!s.IsDisarmed() || s.Manager.Disarm.State != ha.Disarmed) {
@@ -113,7 +112,7 @@ func clusterProgress(s *snapshot.Snapshot, through string, isThrough func(snapsh
 	}
 	lines := []string{platform.Sprintf("%d of %d {guests} %s", done, wanted, through)}
 	if busy != nil {
-		lines = append(lines, doing+" "+whatif.SomeOf(busy))
+		lines = append(lines, doing+" "+snapshot.SomeOf(busy))
 	}
 	return lines
 }

@@ -13,7 +13,7 @@ import (
 	"pveha/crm/rules"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
 

@@ -24,7 +24,7 @@ var doctorCommand = cmdline.Command{
 		{Name: "all", Kind: cmdline.Boolean, Help: "Also print the notes, and every finding of a check that has many."},
 		{
 			Name: "skip", Kind: cmdline.String, TypeText: "<check>{,<check>}*", List: true, Check: validateCheckName,
-			Help: "Skip these checks in this call. 'risk accept' accepts a warning permanently.",
+			Help: "Skip these checks in this call.{ 'risk accept' accepts a warning permanently.| 'risk accept' accepts a warning permanently.|}",
 		},
 	},
 }
@@ -70,7 +70,7 @@ func printFindings(q *cli.Query, r *doctor.Report, all bool) {
 		out = q.Stdio.Out
 	}
 	if r.Result == doctor.Warning {
-		fmt.Fprintln(out, platform.Text("To live with a warning: ha-manager risk accept CHECK [{GUEST|SID}|NODE] --reason TEXT"))
+		fmt.Fprintln(out, silenceHint())
 	}
 	if columns := q.Columns(); columns > 0 {
 		fmt.Fprint(out, cmdline.Fill("", strings.Repeat(" ", 9), r.Summary(all), columns))
@@ -123,4 +123,12 @@ var lintCommand = cmdline.Command{
 	Brief: "mistakes in the HA files, with their lines",
 	Help: "Check all files of the HA stack and list every problem with its file and line. Exit status 1 means that there are" +
 		" problems. Notes and accepted warnings are listed too, but they do not affect the exit status of the command.",
+}
+
+// silenceHint says how to stop a warning from being reported. The observer cannot accept a risk, as it writes nothing.
+func silenceHint() string {
+	if platform.InObserver() {
+		return "To leave a check out: pve-ha-observer doctor --skip CHECK"
+	}
+	return platform.Text("To live with a warning: ha-manager risk accept CHECK [{GUEST|SID}|NODE] --reason TEXT")
 }

@@ -14,7 +14,7 @@ import (
 	"pveha/crm/rationale"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/inert"
 	"pveha/internal/platform"

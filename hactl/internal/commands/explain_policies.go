@@ -11,10 +11,9 @@ import (
 	"pveha/cfgparse/policy"
 	"pveha/crm/rationale"
 	"pveha/hactl/cmdline"
-	"pveha/hactl/delay"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -34,7 +33,7 @@ type ExplainReport struct {
 	Turn    *ha.Turn              `json:"turn,omitempty"`   // as its LRM has published it
 	Health  *ha.GuestHealth       `json:"health,omitempty"` // as its LRM has published it
 	Down    *snapshot.DownReport  `json:"down,omitempty"`
-	Delay   *delay.Report         `json:"delay,omitempty"`
+	Delay   *snapshot.DelayReport `json:"delay,omitempty"`
 	Faults  []snapshot.FaultGroup `json:"faults,omitempty"`
 
 	now     ha.Epoch
@@ -88,7 +87,7 @@ func explainPolicies(ctx context.Context, q *cli.Query, base *rationale.Explanat
 	}
 	e.addPolicies(facts)
 	e.addWaits(facts.Policies.Applied)
-	if lrm := facts.LRMs[e.Node]; lrm != nil && facts.Now.Unix()-int64(lrm.Timestamp) <= snapshot.MaxStatusAge {
+	if lrm := facts.LRMs[e.Node]; lrm != nil && facts.Freshness(e.Node, lrm.Timestamp) != snapshot.OldStatus {
 		e.addPublished(lrm)
 	}
 	return e

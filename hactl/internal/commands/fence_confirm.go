@@ -11,8 +11,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/store"
@@ -75,7 +74,7 @@ func deliverConfirmation(ctx context.Context, e *cli.Edit, s *snapshot.Snapshot,
 		}
 	}
 	if asked != nil && s.Awaited(node) {
-		fmt.Fprintf(e.Stdio.Out, "Passed to the nodes that wait (%s), in the name of %s.\n", whatif.SomeOf(s.Alarms.Waiting), given.By)
+		fmt.Fprintf(e.Stdio.Out, "Passed to the nodes that wait (%s), in the name of %s.\n", snapshot.SomeOf(s.Alarms.Waiting), given.By)
 	}
 	if !takesConfirmations(s) {
 		fmt.Fprintf(e.Stdio.Out, platform.Text("The last master ran {the Perl stack or an older pve-ha-go|an older release}, which take none.\n"+
@@ -169,7 +168,7 @@ func crmMayWait(ctx context.Context, q *cli.Query, s *snapshot.Snapshot) bool {
 		return false
 	}
 	for node, lrm := range s.LRMs {
-		ending := lrm != nil && lrm.Mode == ha.ModeRestart
+		ending := lrm.Mode == ha.ModeRestart
 		if s.Online[node] && ending && barrier.HasAsked(asked, node, "crm") {
 			return true
 		}
@@ -180,7 +179,7 @@ func crmMayWait(ctx context.Context, q *cli.Query, s *snapshot.Snapshot) bool {
 // heldBy returns the services that an LRM does not start because their guests may run on a node.
 func heldBy(s *snapshot.Snapshot, node string) []snapshot.Service {
 	return slices.DeleteFunc(s.ServiceList(), func(l snapshot.Service) bool {
-		wait, _ := s.LRMs[l.Status.Node].WaitOf(l.SID, &l.Status)
+		wait, _ := s.LRM(l.Status.Node).WaitOf(l.SID, &l.Status)
 		return wait.For != ha.WaitNode || wait.What != node
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/store"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 )

@@ -14,8 +14,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 )
@@ -77,7 +76,7 @@ func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 
 // fenceNodeReport returns the method by which a node would be fenced, and the progress of its fencing.
 func fenceNodeReport(s *snapshot.Snapshot, c fence.Config, node string) FenceNodeReport {
-	lrm := cmp.Or(s.LRMs[node], &ha.LRMStatus{})
+	lrm := s.LRM(node)
 	n := FenceNodeReport{Estimate: c.Estimate(node, s.Manager, lrm), Online: s.Online[node], SelfFenceTimeout: lrm.Promise, Step: s.FenceStep(node)}
 	if s.ManagerDamaged() || s.LRMDamaged(node) {
 		n.Estimate = fence.Estimate{Node: node, Method: snapshot.Unknown}
@@ -145,7 +144,7 @@ func mixedPairNotes(s *snapshot.Snapshot, c fence.Config) (notes []string) {
 		return nil
 	}
 	for _, node := range nodes {
-		if len(c.Levels(node)) > 0 && fence.IsPerlNodeOfPair(s.LRMs[node], len(nodes)) {
+		if len(c.Levels(node)) > 0 && fence.IsPerlNodeOfPair(s.LRM(node), len(nodes)) {
 			notes = append(notes, fmt.Sprintf("%s runs the Perl stack, which cannot take over while it is being fenced: "+
 				"it is powered off only after %d s, whatever 'delay' says", node, fence.LongDelay))
 		}
@@ -158,7 +157,7 @@ func timeoutNotes(s *snapshot.Snapshot, c fence.Config) (notes []string) {
 	hang := c.Corosync.Hang(0)
 	least := ha.LeastClientTimeout(hang)
 	if slices.ContainsFunc(s.ManagedNodes(), func(node string) bool {
-		t := s.LRMs[node].PublishedTimeouts()
+		t := s.LRM(node).PublishedTimeouts()
 		return t.Client == least && t.Grace < ha.DefaultGrace
 	}) {
 		notes = append(notes, platform.Sprintf("watchdog-mux waits at least %d s for a silent daemon: {by corosync.conf,|on etcd,} writes can hang for %.0f s", least, hang.Seconds()))
@@ -174,21 +173,21 @@ func isolationNotes(s *snapshot.Snapshot, c fence.Config) (notes []string) {
 	nodes := map[string][]string{}
 	for _, node := range s.ManagedNodes() {
 		text := "the LRM does not know it, so the node is reset"
-		if lrm := s.LRMs[node]; doctor.StopsOnIsolation(lrm) {
+		if lrm := s.LRM(node); doctor.StopsOnIsolation(lrm) {
 			survived, stopped := c.Isolation.Outage(cmp.Or(lrm.PublishedTimeouts(), ha.DefaultTimeouts))
 			text = fmt.Sprintf("the resources survive an outage of about %d s; after %d s at most they are stopped, and the node stays up", survived, stopped)
 		}
 		nodes[text] = append(nodes[text], node)
 	}
 	for _, text := range slices.Sorted(maps.Keys(nodes)) {
-		notes = append(notes, fmt.Sprintf("'on-isolation: stop' on %s: %s", whatif.SomeOf(nodes[text]), text))
+		notes = append(notes, fmt.Sprintf("'on-isolation: stop' on %s: %s", snapshot.SomeOf(nodes[text]), text))
 	}
 	return notes
 }
 
 // runsGoStack reports whether the LRM of a node writes any key that the Perl stack does not have.
 func runsGoStack(s *snapshot.Snapshot, node string) bool {
-	lrm := s.LRMs[node]
+	lrm := s.LRM(node)
 	return lrm.AcknowledgesCommands() || lrm.Promise != 0 || lrm.HardwareFencing
 }
 
@@ -239,7 +238,7 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 			steps = append(steps, n.Node+": "+n.Step)
 		}
 		if len(n.Unprotected) > 0 && !s.IsDisarmed() {
-			exposed = append(exposed, n.Node+": "+whatif.SomeOf(n.Unprotected))
+			exposed = append(exposed, n.Node+": "+snapshot.SomeOf(n.Unprotected))
 		}
 		if last := n.Last; last != nil {
 			results = append(results, fmt.Sprintf("%s: %s ('%s', by %s, %s)", n.Node, last.Step, last.Device, last.By, s.Time(last.Time)))
@@ -276,7 +275,7 @@ func secondsOrManual(seconds ha.Epoch) string {
 func hardwareMasters(s *snapshot.Snapshot) string {
 	var able, unable []string
 	for _, node := range s.ManagedNodes() {
-		if s.LRMs[node].HardwareFencing {
+		if s.LRM(node).HardwareFencing {
 			able = append(able, node)
 		} else if !s.LRMDamaged(node) {
 			unable = append(unable, node)

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/fence"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
 

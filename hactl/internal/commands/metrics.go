@@ -14,7 +14,7 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/metrics"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/errno"
 	"pveha/internal/history"
 	"pveha/internal/version"
@@ -144,7 +144,7 @@ func readFencing(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *met
 
 // readLosses adds what "simulate --each" reports.
 func readLosses(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *metrics.Reading) error {
-	predictor, err := q.Predictor(ctx)
+	predictor, err := q.PredictorOf(ctx, s)
 	if err != nil {
 		return err
 	}

@@ -12,8 +12,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/history"
 	"pveha/internal/platform"
 	"pveha/internal/store"
@@ -77,7 +76,7 @@ func describeRisks(all []risks.Risk) string {
 	if len(subjects) == 0 {
 		return all[0].Check
 	}
-	return all[0].Check + " for " + whatif.SomeOf(subjects)
+	return all[0].Check + " for " + snapshot.SomeOf(subjects)
 }
 
 // chooseRisks returns the risks that a call accepts. A subject need not have the warning now: it may
@@ -142,7 +141,7 @@ func narrowed(facts *doctor.Facts, r risks.Risk) (all []risks.Risk) {
 // noEffect returns the notice for risks of one check that silence nothing now, such as one that names a
 // guest for a check of nodes.
 func noEffect(facts *doctor.Facts, idle []risks.Risk) string {
-	check, subjects := idle[0].Check, cmp.Or(whatif.SomeOf(doctor.Subjects(idle)), risks.NoSubject)
+	check, subjects := idle[0].Check, cmp.Or(snapshot.SomeOf(doctor.Subjects(idle)), risks.NoSubject)
 	text := fmt.Sprintf("'doctor' has no warning '%s' about '%s' on this node now", check, subjects)
 	if warnedOf(facts, check) != nil {
 		text += ": to accept the one that it has, leave out '" + subjects + "'"

@@ -12,7 +12,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -184,15 +184,15 @@ func unchecked(reports ...*whatif.Report) string {
 	}
 	slices.Sort(sids)
 	if sids != nil {
-		open = append(open, "whether "+whatif.SomeOf(slices.Compact(sids))+" would start")
+		open = append(open, "whether "+snapshot.SomeOf(slices.Compact(sids))+" would start")
 	}
 	slices.Sort(replicated)
 	if replicated != nil {
-		open = append(open, "whether the replication of "+whatif.SomeOf(slices.Compact(replicated))+" works (see 'ha-manager doctor')")
+		open = append(open, "whether the replication of "+snapshot.SomeOf(slices.Compact(replicated))+platform.Text(" works (see {'ha-manager doctor'})"))
 	}
 	slices.Sort(nodes)
 	if nodes != nil {
-		open = append(open, "whether "+whatif.SomeOf(slices.Compact(nodes))+platform.Text(" could take more {guests}"))
+		open = append(open, "whether "+snapshot.SomeOf(slices.Compact(nodes))+platform.Text(" could take more {guests}"))
 	}
 	return strings.Join(open, ", and ")
 }
@@ -261,7 +261,8 @@ func newEachReport(losses []*whatif.Report) EachReport {
 	case !losses[0].AllRun():
 		r.Summary = "Resources are down already. What runs now would survive the loss of any one node."
 	case isDegraded(losses[0]):
-		r.Summary = "A service, link or storage has a fault already (see 'ha-manager doctor'). No loss of one node is known to do further harm."
+		r.Summary = platform.Text("A service, link or storage has a fault already (see {'ha-manager doctor'}). " +
+			"No loss of one node is known to do further harm.")
 	case open != "":
 		r.Summary = "No loss of one node is known to do harm."
 	default:
@@ -332,6 +333,6 @@ func someOf(p *cmdline.Page, mark string, lines []string, node string) {
 		p.Item(mark, text)
 	}
 	if len(lines) > most {
-		p.Item(mark, fmt.Sprintf("and %d more: see 'ha-manager simulate --fail %s'", len(lines)-most, node))
+		p.Item(mark, platform.Sprintf("and %d more: see {'ha-manager simulate --fail %s'}", len(lines)-most, node))
 	}
 }

@@ -10,11 +10,9 @@ import (
 	"strings"
 
 	"pveha/hactl/cmdline"
-	"pveha/hactl/delay"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
-	"pveha/hactl/whatif"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/inert"
 	"pveha/internal/perljson"
@@ -90,7 +88,7 @@ func runStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		b.WriteString(line.kind + " " + inert.Line(line.text) + "\n")
 	}
 	fmt.Fprint(q.Stdio.Out, b.String())
-	for _, rule := range s.IgnoredRules {
+	for _, rule := range s.IgnoredRules() {
 		fmt.Fprintln(q.Stdio.Err, rule) // not on standard output, whose format scripts know
 	}
 	if err := failIfDamaged(q, s); err != nil || !p.Flag("verbose") {
@@ -199,7 +197,7 @@ func fencingText(s *snapshot.Snapshot) string {
 
 // lrmText returns the text about the LRM of a node.
 func lrmText(s *snapshot.Snapshot, node string) string {
-	lrm := s.LRMs[node]
+	lrm := s.LRM(node)
 	if lrm.Timestamp == 0 {
 		return node + " (unable to read lrm status)"
 	}
@@ -216,18 +214,18 @@ func alarmLines(s *snapshot.Snapshot) (lines []statusLine) {
 		lines = append(lines, statusLine{"lock", lock.Name + " (" + s.StuckLockText() + ")"}, statusLine{"remedy", lock.Remedy})
 	}
 	for _, text := range s.WithWait() {
-		lines = append(lines, statusLine{"waiting", whatif.SomeOf(s.Alarms.Waiting) + " (" + text + ")"})
+		lines = append(lines, statusLine{"waiting", snapshot.SomeOf(s.Alarms.Waiting) + " (" + text + ")"})
 	}
 	for _, m := range s.Alarms.Misplaced {
 		lines = append(lines, statusLine{"misplaced", m.String()})
 	}
-	for _, g := range delay.Groups(s.Alarms.Delays, delay.Delay.NeedsLine) {
+	for _, g := range snapshot.GroupDelays(s.Alarms.Delays, snapshot.Delay.NeedsLine) {
 		kind := "delayed"
 		if g.Down {
 			kind = "down"
 		}
 		lines = append(lines,
-			statusLine{kind, fmt.Sprintf("%s (%s, waiting %s)", whatif.SomeOf(g.SIDs), g.Node, g.Wait)},
+			statusLine{kind, fmt.Sprintf("%s (%s, waiting %s)", snapshot.SomeOf(g.SIDs), g.Node, g.Wait)},
 			statusLine{"remedy", fmt.Sprintf("%s (%s)", g.Remedy(g.Node), g.Outlook(s.Now))})
 	}
 	return lines

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/risks"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
@@ -60,7 +59,7 @@ func checkVerdict(ctx context.Context, q *cli.Query, patience time.Duration) (me
 }
 
 // readMonitored reads a snapshot and the accepted risks. Unlike "status", it needs the list of members.
-func readMonitored(ctx context.Context, q *cli.Query, patience time.Duration) (*metrics.Cluster, error) {
+func readMonitored(ctx context.Context, q *cli.Query, patience time.Duration) (*metrics.Monitor, error) {
 	s, err := q.SnapshotWithFaults(ctx, patience)
 	if err != nil {
 		return nil, err
@@ -72,11 +71,8 @@ func readMonitored(ctx context.Context, q *cli.Query, patience time.Duration) (*
 	if s.MembersErr != nil {
 		return nil, s.MembersErr
 	}
-	description, err := q.Read(ctx, store.CorosyncFile)
-	if err != nil {
+	if err := s.ReadErr(store.CorosyncFile); err != nil {
 		return nil, err
 	}
-	cluster := metrics.NewCluster(s, risks.Parse(accepted))
-	cluster.StoreMembers = hacfg.ParseCorosync(description).StoreMembers()
-	return cluster, nil
+	return metrics.NewMonitor(s, risks.Parse(accepted)), nil
 }

@@ -7,9 +7,8 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/feasible"
-	"pveha/hactl/delay"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
 
@@ -87,26 +86,26 @@ type NodeReport struct {
 
 // ServiceReport describes a service.
 type ServiceReport struct {
-	SID                ha.SID               `json:"sid" doc:"ID of the service."`
-	Node               string               `json:"node,omitempty" doc:"Node of the service; absent if unknown."`
-	State              string               `json:"state" doc:"State as in the plain status."`
-	CRMState           string               `json:"crm_state,omitempty" doc:"State in the manager's status; absent if the manager does not know it yet."`
-	RequestState       string               `json:"request_state,omitempty" doc:"Requested state; absent if the service is no longer configured."`
-	Running            bool                 `json:"running" doc:"Whether its LRM reported that it is running, and does not say that it is down."`
-	Target             string               `json:"target,omitempty" doc:"Node to which it is being moved."`
-	FailedNodes        []string             `json:"failed_nodes,omitempty" doc:"Nodes on which its start failed, in order."`
-	MaintenanceNode    string               `json:"maintenance_node,omitempty" doc:"Node to return to after its maintenance."`
-	Group              string               `json:"group,omitempty" doc:"Its group."`
-	Failback           bool                 `json:"failback" doc:"Whether it returns to a preferred node."`
-	AutoRebalance      bool                 `json:"auto_rebalance" doc:"Whether automatic balancing may move it."`
-	MaxRestart         int                  `json:"max_restart" doc:"Number of tries to start it again on a node."`
-	MaxRelocate        int                  `json:"max_relocate" doc:"Number of other nodes to try after that."`
-	Comment            string               `json:"comment,omitempty" doc:"Its comment."`
-	Protected          *bool                `json:"guarded,omitempty" doc:"Whether it is watchdog-protected, so that its recovery needs neither a fence device nor the administrator; absent if the master does not track this."`
-	AwaitsConfirmation bool                 `json:"waiting_for_proof,omitempty" doc:"True if it is not watchdog-protected and its node is lost; otherwise absent."`
-	ConfirmCommand     string               `json:"confirm_command,omitempty" doc:"The command that ends this wait, to be run once the node is off."`
-	Down               *snapshot.DownReport `json:"down,omitempty" doc:"Present while the service is started and its LRM reports that the {guest} is down and waits. The state is then starting."`
-	Delay              *delay.Report        `json:"delay,omitempty" doc:"Present while its start, move or recovery is delayed, for any reason."`
+	SID                ha.SID                `json:"sid" doc:"ID of the service."`
+	Node               string                `json:"node,omitempty" doc:"Node of the service; absent if unknown."`
+	State              string                `json:"state" doc:"State as in the plain status."`
+	CRMState           string                `json:"crm_state,omitempty" doc:"State in the manager's status; absent if the manager does not know it yet."`
+	RequestState       string                `json:"request_state,omitempty" doc:"Requested state; absent if the service is no longer configured."`
+	Running            bool                  `json:"running" doc:"Whether its LRM reported that it is running, and does not say that it is down."`
+	Target             string                `json:"target,omitempty" doc:"Node to which it is being moved."`
+	FailedNodes        []string              `json:"failed_nodes,omitempty" doc:"Nodes on which its start failed, in order."`
+	MaintenanceNode    string                `json:"maintenance_node,omitempty" doc:"Node to return to after its maintenance."`
+	Group              string                `json:"group,omitempty" doc:"Its group."`
+	Failback           bool                  `json:"failback" doc:"Whether it returns to a preferred node."`
+	AutoRebalance      bool                  `json:"auto_rebalance" doc:"Whether automatic balancing may move it."`
+	MaxRestart         int                   `json:"max_restart" doc:"Number of tries to start it again on a node."`
+	MaxRelocate        int                   `json:"max_relocate" doc:"Number of other nodes to try after that."`
+	Comment            string                `json:"comment,omitempty" doc:"Its comment."`
+	Protected          *bool                 `json:"guarded,omitempty" doc:"Whether it is watchdog-protected, so that its recovery needs neither a fence device nor the administrator; absent if the master does not track this."`
+	AwaitsConfirmation bool                  `json:"waiting_for_proof,omitempty" doc:"True if it is not watchdog-protected and its node is lost; otherwise absent."`
+	ConfirmCommand     string                `json:"confirm_command,omitempty" doc:"The command that ends this wait, to be run once the node is off."`
+	Down               *snapshot.DownReport  `json:"down,omitempty" doc:"Present while the service is started and its LRM reports that the {guest} is down and waits. The state is then starting."`
+	Delay              *snapshot.DelayReport `json:"delay,omitempty" doc:"Present while its start, move or recovery is delayed, for any reason."`
 }
 
 // statusJSON is "status --json".
@@ -146,7 +145,7 @@ func statusReport(ctx context.Context, q *cli.Query) (*snapshot.Snapshot, *Statu
 // newStatusReport returns the status for programs.
 func newStatusReport(s *snapshot.Snapshot) *StatusReport {
 	r := &StatusReport{
-		Version: StatusVersion, Node: s.Node, Time: s.Now.Unix(), Quorate: s.Quorate, IgnoredRules: s.IgnoredRules,
+		Version: StatusVersion, Node: s.Node, Time: s.Now.Unix(), Quorate: s.Quorate, IgnoredRules: s.IgnoredRules(),
 		Fencing:      fencingReport(s),
 		DamagedFiles: s.DamagedFiles(), Misplaced: s.Alarms.Misplaced, Isolation: s.Isolation, Faults: s.FaultGroups(),
 		NotChecked: s.Gaps, StuckLock: s.StuckLock,
@@ -199,7 +198,7 @@ func fencingReport(s *snapshot.Snapshot) FencingReport {
 }
 
 func nodeReport(s *snapshot.Snapshot, node string) NodeReport {
-	lrm := s.LRMs[node]
+	lrm := s.LRM(node)
 	r := NodeReport{
 		Node: node, State: string(s.Manager.NodeStatus[node]),
 		LRMState: string(lrm.State), LRMMode: string(lrm.Mode), Timestamp: int64(lrm.Timestamp),

@@ -11,7 +11,7 @@ import (
 
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/inert"
 	"pveha/internal/platform"
 )
@@ -155,7 +155,7 @@ func watchLines(ctx context.Context, q *cli.Query) []string {
 	for _, line := range statusLines(s) {
 		lines = append(lines, line.kind+" "+withoutTime(line))
 	}
-	for _, rule := range s.IgnoredRules {
+	for _, rule := range s.IgnoredRules() {
 		lines = append(lines, rule.String())
 	}
 	return lines
@@ -221,7 +221,7 @@ func display(s *snapshot.Snapshot, o cmdline.TableOptions) []string {
 			lines = append(lines, line.kind+": "+line.text)
 		}
 	}
-	for _, rule := range s.IgnoredRules {
+	for _, rule := range s.IgnoredRules() {
 		lines = append(lines, rule.String())
 	}
 	var nodes, services []cmdline.Row

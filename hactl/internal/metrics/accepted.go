@@ -10,23 +10,23 @@ import (
 // checks of "doctor", and are accepted for the same subjects as there.
 
 // accepts reports whether the warning of a check is accepted for one of the subjects.
-func (c *Cluster) accepts(check string, subjects ...string) bool {
+func (c *Monitor) accepts(check string, subjects ...string) bool {
 	return c.Risks.Accepts(check, subjects...)
 }
 
 // acceptsOffline reports whether a node may be offline. It may not while services depend on it.
-func (c *Cluster) acceptsOffline(n node) bool {
+func (c *Monitor) acceptsOffline(n node) bool {
 	return !c.dependsOn(n) && c.accepts(risks.NodeOffline, n.Name)
 }
 
 // acceptsTimedWait reports whether the wait for offline nodes is accepted for every node that waits.
-func (c *Cluster) acceptsTimedWait() bool {
+func (c *Monitor) acceptsTimedWait() bool {
 	return !slices.ContainsFunc(c.Alarms.Waiting, func(node string) bool { return !c.accepts(risks.TimedWait, node) })
 }
 
 // acceptsIgnoredRules reports whether rules may be ignored. For a rule whose header is not understood, "doctor"
 // warns only of the line.
-func (c *Cluster) acceptsIgnoredRules() bool {
+func (c *Monitor) acceptsIgnoredRules() bool {
 	return c.accepts(risks.RuleNotUnderstood, risks.NoSubject) || c.accepts(risks.RulesFile, risks.NoSubject)
 }
 

@@ -8,7 +8,7 @@ import (
 	"unicode"
 
 	"pveha/cfgparse/risks"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
 
@@ -86,7 +86,7 @@ func (list *findings) add(level Level, text string, subjects ...string) {
 }
 
 // Check evaluates the cluster. The most severe finding comes first in the output.
-func (c *Cluster) Check() Verdict {
+func (c *Monitor) Check() Verdict {
 	var list findings
 	if c.Quorate {
 		c.checkAlarms(&list)
@@ -117,7 +117,7 @@ func (c *Cluster) Check() Verdict {
 	return v
 }
 
-func (c *Cluster) checkAlarms(list *findings) {
+func (c *Monitor) checkAlarms(list *findings) {
 	if c.ClusterText() != "" {
 		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "the cluster "+c.ClusterText())
 	}
@@ -140,7 +140,7 @@ func (c *Cluster) checkAlarms(list *findings) {
 	}
 }
 
-func (c *Cluster) checkMaster(list *findings) {
+func (c *Monitor) checkMaster(list *findings) {
 	switch {
 	case c.ManagerDamaged():
 	case c.FencingState() == "unknown":
@@ -155,12 +155,12 @@ func (c *Cluster) checkMaster(list *findings) {
 	case c.masterHeartbeat().Early:
 		list.warn(c.accepts(risks.Clocks, c.masterNode()), "clock is ahead", c.masterNode())
 	}
-	if len(c.IgnoredRules) > 0 {
-		list.warn(c.acceptsIgnoredRules(), fmt.Sprintf("rules that are not applied: %d", len(c.IgnoredRules)))
+	if len(c.IgnoredRules()) > 0 {
+		list.warn(c.acceptsIgnoredRules(), fmt.Sprintf("rules that are not applied: %d", len(c.IgnoredRules())))
 	}
 }
 
-func (c *Cluster) checkNodes(list *findings) {
+func (c *Monitor) checkNodes(list *findings) {
 	inUse := c.inUse()
 	for _, n := range c.nodes {
 		level := Warning
@@ -182,13 +182,15 @@ func (c *Cluster) checkNodes(list *findings) {
 			list.add(Critical, "LRM has lost its lock", n.Name)
 		case lrm.heartbeat.Early && (n.Name != c.masterNode() || !c.masterHeartbeat().Early):
 			list.warn(c.accepts(risks.Clocks, n.Name), "clock is ahead", n.Name)
+		case c.Lags[n.Name].Clock() > 0:
+			list.warn(c.accepts(risks.Clocks, n.Name), "clock is behind", n.Name)
 		case n.State == ha.NodeMaintenance:
 			list.add(OK, "in maintenance", n.Name)
 		}
 	}
 }
 
-func (c *Cluster) checkServices(list *findings) {
+func (c *Monitor) checkServices(list *findings) {
 	for _, s := range c.services {
 		switch level, known := serviceStates[s.State]; {
 		case c.ManagerDamaged() && level == Unknown, c.disarmed() && s.State == string(ha.Freeze): // reported with their cause
@@ -207,7 +209,7 @@ func (c *Cluster) checkServices(list *findings) {
 }
 
 // checkRunning adds each warning about a service in a good state, so that an accepted one hides no other.
-func (c *Cluster) checkRunning(list *findings, s snapshot.Service) {
+func (c *Monitor) checkRunning(list *findings, s snapshot.Service) {
 	sid := string(s.SID)
 	if _, unhealthy := c.Alarms.Unhealthy[s.SID]; unhealthy {
 		list.warn(c.accepts(risks.HealthFails, sid, s.Node), "health check fails", sid)
@@ -217,7 +219,7 @@ func (c *Cluster) checkRunning(list *findings, s snapshot.Service) {
 	}
 }
 
-func (c *Cluster) summary() string {
+func (c *Monitor) summary() string {
 	text := fmt.Sprintf("%d of %d nodes online", c.online(), len(c.nodes))
 	if !c.inUse() {
 		return text + ", no resources to manage"
@@ -226,7 +228,7 @@ func (c *Cluster) summary() string {
 	return fmt.Sprintf("%s, master %s, %d of %d services started", text, c.masterNode(), started, len(c.services))
 }
 
-func (c *Cluster) online() (online int) {
+func (c *Monitor) online() (online int) {
 	for _, n := range c.nodes {
 		if n.Online {
 			online++
@@ -235,7 +237,7 @@ func (c *Cluster) online() (online int) {
 	return online
 }
 
-func (c *Cluster) count(is func(snapshot.Service) bool) (n int) {
+func (c *Monitor) count(is func(snapshot.Service) bool) (n int) {
 	for _, s := range c.services {
 		if is(s) {
 			n++
@@ -246,7 +248,7 @@ func (c *Cluster) count(is func(snapshot.Service) bool) (n int) {
 
 // performanceData always has the same labels in the same order, as graphing tools need it. U is a
 // value that is not known.
-func (c *Cluster) performanceData() []string {
+func (c *Monitor) performanceData() []string {
 	current := c.Quorate && !c.ManagerDamaged()
 	services := func(label string, known bool, is func(snapshot.Service) bool) string {
 		if !known {
@@ -263,7 +265,7 @@ func (c *Cluster) performanceData() []string {
 		services("started", current, func(s snapshot.Service) bool { return s.State == "started" }),
 		services("error", current, func(s snapshot.Service) bool { return s.State == "error" }),
 		services("recovering", current, func(s snapshot.Service) bool { return serviceStates[s.State] == Critical && s.State != "error" }),
-		services("unguarded", current && c.tracksProtection(), c.runsUnprotected),
+		services("unguarded", current && c.Manager.TracksProtection(), c.runsUnprotected),
 		age,
 	}
 }

@@ -6,66 +6,62 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/risks"
-	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
 
-// Cluster evaluates a snapshot for monitoring.
-type Cluster struct {
+// Monitor evaluates a snapshot for monitoring.
+type Monitor struct {
 	*snapshot.Snapshot
-	Risks        *risks.File // the accepted warnings
-	StoreMembers []hacfg.StoreMember
+	Risks *risks.File // the accepted warnings
 
 	nodes    []node
 	services []snapshot.Service
 }
 
-// NewCluster evaluates the members of the cluster, and the nodes that only the master still knows.
-func NewCluster(s *snapshot.Snapshot, accepted *risks.File) *Cluster {
-	c := &Cluster{Snapshot: s, Risks: accepted, services: s.ServiceList()}
+// NewMonitor evaluates the members of the cluster, and the nodes that only the master still knows.
+func NewMonitor(s *snapshot.Snapshot, accepted *risks.File) *Monitor {
+	c := &Monitor{Snapshot: s, Risks: accepted, services: s.ServiceList()}
 	for _, name := range s.WithWaiting(slices.AppendSeq(s.ManagedNodes(), maps.Keys(s.Online))) {
 		n := node{Name: name, Online: s.Online[name], State: s.Manager.NodeStatus[name], Services: s.ActiveServices(name)}
 		if _, listed := s.Members[name]; len(s.Members) > 0 && !listed && n.Services == 0 {
 			continue // the node was deleted, but an idle master never removes it from its status
 		}
-		if lrm := s.LRMs[name]; lrm != nil {
-			n.LRM = &lrmStatus{LRMStatus: lrm, heartbeat: c.heartbeatAt(lrm.Timestamp), Damaged: s.LRMDamaged(name)}
+		if _, managed := s.Manager.NodeStatus[name]; managed {
+			lrm := s.LRM(name)
+			n.LRM = &lrmStatus{LRMStatus: lrm, heartbeat: c.heartbeatAt(name, lrm.Timestamp), Damaged: s.LRMDamaged(name)}
 		}
 		c.nodes = append(c.nodes, n)
 	}
 	return c
 }
 
-func (c *Cluster) heartbeatAt(written ha.Epoch) heartbeat {
+func (c *Monitor) heartbeatAt(node string, written ha.Epoch) heartbeat {
 	if written == 0 {
 		return heartbeat{}
 	}
-	age := snapshot.Freshness(c.Now, written)
-	return heartbeat{Given: true, Age: c.Now.Unix() - int64(written), Old: age == snapshot.OldStatus, Early: age == snapshot.DriftStatus}
+	age := c.Freshness(node, written)
+	return heartbeat{Given: true, Age: c.StatusAge(node, written), Old: age == snapshot.OldStatus, Early: age == snapshot.DriftStatus}
 }
 
 // masterNode returns the current or the last master, or "" if there has been none.
-func (c *Cluster) masterNode() string {
+func (c *Monitor) masterNode() string {
 	if !c.HasMaster() {
 		return ""
 	}
 	return c.Manager.MasterNode
 }
 
-func (c *Cluster) masterHeartbeat() heartbeat {
+func (c *Monitor) masterHeartbeat() heartbeat {
 	if !c.HasMaster() {
 		return heartbeat{}
 	}
-	return c.heartbeatAt(c.Manager.Timestamp)
+	return c.heartbeatAt(c.Manager.MasterNode, c.Manager.Timestamp)
 }
 
-// tracksProtection reports whether the master records which services are watchdog-protected.
-func (c *Cluster) tracksProtection() bool { return c.Manager.TracksProtection() }
-
 // misplaced describes the guests that run twice, and those that run once on a node without their configuration.
-func (c *Cluster) misplaced() (twice, strays []string) {
+func (c *Monitor) misplaced() (twice, strays []string) {
 	for _, m := range c.Alarms.Misplaced {
 		if m.Twice {
 			twice = append(twice, m.Where())
@@ -121,20 +117,20 @@ var serviceStates = map[string]Level{
 }
 
 // inUse reports whether there is a service that needs a master. Without one the daemons may be idle.
-func (c *Cluster) inUse() bool {
+func (c *Monitor) inUse() bool {
 	return slices.ContainsFunc(c.services, func(s snapshot.Service) bool { return s.State != "ignored" && s.State != notFound })
 }
 
-func (c *Cluster) disarmed() bool {
+func (c *Monitor) disarmed() bool {
 	return c.FencingState() == string(ha.Disarming) || c.FencingState() == string(ha.Disarmed)
 }
 
 // dependsOn reports whether a node has services that HA is to keep running.
-func (c *Cluster) dependsOn(n node) bool { return n.Services > 0 && !c.disarmed() }
+func (c *Monitor) dependsOn(n node) bool { return n.Services > 0 && !c.disarmed() }
 
 // runsUnprotected reports whether a service runs without watchdog protection, so that its recovery would
 // need a fence device or the administrator. It excludes the expected cases: a service that is still
 // starting, and a disarmed stack.
-func (c *Cluster) runsUnprotected(s snapshot.Service) bool {
-	return c.tracksProtection() && s.Status.State != "" && !s.Status.Guarded && s.State == "started" && !c.disarmed()
+func (c *Monitor) runsUnprotected(s snapshot.Service) bool {
+	return c.Manager.TracksProtection() && s.Status.State != "" && !s.Status.Guarded && s.State == "started" && !c.disarmed()
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // checkFaults adds the faults of links, storages, VMs and replication jobs, with the severities that "doctor" gives them.
-func (c *Cluster) checkFaults(list *findings) {
+func (c *Monitor) checkFaults(list *findings) {
 	for _, f := range c.Faults {
 		switch text, accepted := "on "+f.Node+" "+f.Text, c.acceptsFault(f); {
 		case f.Kind.Critical() && !accepted:
@@ -26,7 +26,7 @@ func (c *Cluster) checkFaults(list *findings) {
 
 // checkGaps adds what was not checked. That raises the level only if services may be down because of a known fault.
 // An alarm mentions no gap but those in its own list of services.
-func (c *Cluster) checkGaps(list *findings) {
+func (c *Monitor) checkGaps(list *findings) {
 	alarm := slices.ContainsFunc(*list, func(f finding) bool { return f.level != OK })
 	nodes := map[feasible.GapKind][]string{}
 	for _, gap := range c.Gaps {
@@ -45,7 +45,7 @@ func (c *Cluster) checkGaps(list *findings) {
 	}
 }
 
-func (c *Cluster) acceptsFault(f feasible.Fault) bool {
+func (c *Monitor) acceptsFault(f feasible.Fault) bool {
 	_, accepted := f.AcceptedBy(c.Risks)
 	return accepted
 }
@@ -71,7 +71,7 @@ func serviceFaults(r *Reading, out *samples) {
 }
 
 // acceptedFaults collects the kinds of faults that are accepted for a service on every node that has them.
-func acceptedFaults(c *Cluster, out *samples) {
+func acceptedFaults(c *Monitor, out *samples) {
 	standing := map[feasible.Fault]bool{}
 	for _, f := range c.Faults {
 		if !c.acceptsFault(f) {

@@ -9,14 +9,14 @@ import (
 
 var memberMetrics = []metric{
 	{"member_up", Gauge, "id", quorum, "On etcd, 1 if the member of an online node or of a witness votes.", func(r *Reading, out *samples) {
-		for _, m := range r.Cluster.StoreMembers {
+		for _, m := range r.Cluster.Corosync.StoreMembers() {
 			if m.State != "" {
 				out.flag(!m.Failed(), nodeID(m.Name))
 			}
 		}
 	}},
 	{"member_disk_low", Gauge, "id", quorum, "On etcd, 1 if the disk of a member is full or nearly full.", func(r *Reading, out *samples) {
-		for _, m := range r.Cluster.StoreMembers {
+		for _, m := range r.Cluster.Corosync.StoreMembers() {
 			if m.Disk != "" {
 				out.flag(m.LacksSpace(), nodeID(m.Name))
 			}
@@ -24,8 +24,8 @@ var memberMetrics = []metric{
 	}},
 }
 
-func (c *Cluster) checkMembers(list *findings) {
-	for _, m := range c.StoreMembers {
+func (c *Monitor) checkMembers(list *findings) {
+	for _, m := range c.Corosync.StoreMembers() {
 		if m.Failed() {
 			list.warn(c.acceptsForMember(risks.MemberDown, m), "etcd member is "+string(m.State), m.Name)
 		}
@@ -35,15 +35,15 @@ func (c *Cluster) checkMembers(list *findings) {
 	}
 }
 
-func (c *Cluster) acceptsForMember(check string, m hacfg.StoreMember) bool {
+func (c *Monitor) acceptsForMember(check string, m hacfg.StoreMember) bool {
 	if m.Witness {
 		return c.accepts(check, risks.NoSubject)
 	}
 	return c.accepts(check, m.Name)
 }
 
-func (c *Cluster) acceptedMemberRisks(out *samples) {
-	for _, m := range c.StoreMembers {
+func (c *Monitor) acceptedMemberRisks(out *samples) {
+	for _, m := range c.Corosync.StoreMembers() {
 		for _, check := range []string{risks.MemberDown, risks.MemberDisk} {
 			if c.acceptsForMember(check, m) {
 				out.add(1, check, nodeID(m.Name))

@@ -62,7 +62,7 @@ var clusterMetrics = []metric{
 		out.add(1, r.Cluster.FencingState())
 	}},
 	{"ignored_rules", Gauge, "", quorum, "Rules that are not applied, as they are not understood.", func(r *Reading, out *samples) {
-		out.add(float64(len(r.Cluster.IgnoredRules)))
+		out.add(float64(len(r.Cluster.IgnoredRules())))
 	}},
 	{"guests_running_twice", Gauge, "", quorum, "{Guests} that run on more than one online node.", func(r *Reading, out *samples) {
 		twice, _ := r.Cluster.misplaced()
@@ -181,7 +181,7 @@ var serviceMetrics = []metric{
 	{"replica_age_seconds", Gauge, "id target", manager, "Age of the {guest}'s replica on the target node.", replicaAges},
 	{"service_unguarded", Gauge, "id", manager, "1 if the service runs without watchdog protection, so that its recovery needs a fence device or the administrator.", func(r *Reading, out *samples) {
 		for _, s := range r.Cluster.services {
-			if r.Cluster.tracksProtection() {
+			if r.Cluster.Manager.TracksProtection() {
 				out.flag(r.Cluster.runsUnprotected(s), guestID(s.SID))
 			}
 		}

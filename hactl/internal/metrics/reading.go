@@ -22,7 +22,7 @@ type Reading struct {
 	Counts  map[history.Program]*counters.Counts // of the daemons of this node
 	Failed  []Part
 
-	Cluster   *Cluster // nil: it cannot be read
+	Cluster   *Monitor // nil: it cannot be read
 	Down      bool     // that is because its file system does not answer
 	Votes     *Votes
 	Estimates []FenceEstimate

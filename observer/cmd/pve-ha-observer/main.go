@@ -30,6 +30,7 @@ func run(args []string) int {
 	switch {
 	case err != nil:
 	case len(args) != 1 || args[0] != "daemon":
+		hactl.UseObserver()
 		ipc := ipcc.New(ipcc.Config{})
 		defer func() { _ = ipc.Close() }() // the process ends
 		node := observer.Node{Name: name, IPC: ipc, Dir: observer.Dir, Machine: doctor.ThisMachine}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pveha/crm/feasible"
-	"pveha/hactl/delay"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/testbed/storm/cluster"
@@ -62,7 +62,7 @@ func (r *reasonAudit) look(a *Audit) {
 	if viewer == nil {
 		return
 	}
-	var shown *delay.Cluster
+	var shown *snapshot.Snapshot
 	for _, g := range c.Scenario.Guests {
 		if a.c.RunsOn(g.SID) != nil || a.RequestedState(viewer, g.SID) != ha.RequestStarted {
 			continue
@@ -88,9 +88,9 @@ func (r *reasonAudit) look(a *Audit) {
 }
 
 // read returns what a command on a member would read.
-func (r *reasonAudit) read(a *Audit, viewer *cluster.Node) *delay.Cluster {
-	shown := &delay.Cluster{
-		Now: ha.Epoch(viewer.Clocks.Wall().Unix()), Quorate: true, Manager: a.ownStatus(viewer),
+func (r *reasonAudit) read(a *Audit, viewer *cluster.Node) *snapshot.Snapshot {
+	shown := &snapshot.Snapshot{
+		Now: viewer.Clocks.Wall(), Quorate: true, Manager: a.ownStatus(viewer),
 		Online: map[string]bool{}, LRMs: map[string]*ha.LRMStatus{},
 	}
 	online := viewer.Emu.Online()
@@ -113,14 +113,14 @@ func (r *reasonAudit) read(a *Audit, viewer *cluster.Node) *delay.Cluster {
 }
 
 // flawOf returns what is wrong with the reason that is shown, or "".
-func (f reasonFacts) flawOf(shown *delay.Cluster) string {
-	d, delayed := shown.Of(f.sid, f.host.Name)
+func (f reasonFacts) flawOf(shown *snapshot.Snapshot) string {
+	d, delayed := shown.DelayOf(f.sid, f.host.Name)
 	switch {
 	case f.isShownAsPaused():
 	case !delayed:
 		return "no reason"
-	case d.Deadline != 0 && shown.Now-d.Deadline > overdueLimit:
-		return fmt.Sprintf("a wait %s that is %s", d.Wait, d.Ending(shown.Now))
+	case d.Deadline != 0 && shown.Epoch()-d.Deadline > overdueLimit:
+		return fmt.Sprintf("a wait %s that is %s", d.Wait, d.Ending(shown.Epoch()))
 	case !f.supports(d.Wait):
 		return fmt.Sprintf("a wait %s, which is not true", d.Wait)
 	}

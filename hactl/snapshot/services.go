@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/hactl/delay"
 	"pveha/internal/ha"
 )
 
@@ -14,7 +13,7 @@ type Service struct {
 	Node   string // "" if unknown
 	State  string
 	Waits  bool             // it waits for a fencing confirmation
-	Delay  delay.Delay      // zero unless it is known to be delayed
+	Delay  Delay            // zero unless it is known to be delayed
 	Status ha.ServiceStatus // record of the manager, empty if there is none; not running while it is down
 	Config *ha.ServiceConfig
 }
@@ -135,3 +134,9 @@ func startingIn(c *ha.Cluster, state ha.ServiceState) string {
 	}
 	return "starting"
 }
+
+// maxNamed is how many services or nodes a sentence names.
+const maxNamed = 5
+
+// SomeOf returns "vm:1, vm:2 and 7 more" and the like.
+func SomeOf[S ~string](sids []S) string { return ha.Some(sids, maxNamed) }

@@ -16,32 +16,27 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
 	"pveha/crm/usage"
+	"pveha/hactl/snapshot"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/release"
 	"pveha/internal/store"
 )
 
-// Source is a cluster from which a snapshot is taken. It can only be read.
+// Source has the inputs of a master that a snapshot lacks. It is the environment of a CRM, and is only read.
 type Source interface {
 	gather.Stats
 	Scheduling() (placement.Scheduling, error)
 	Fencing() (fence.Config, error)
-	Now() ha.Epoch
-	NodeName() string
-	Quorate() bool
-	Members() (map[string]nodestate.Member, error)
 	NodeRelease(node string) (release.Node, error)
-	ReadManagerStatus() (*ha.ManagerStatus, error)
-	ReadLRMStatus(node string) (*ha.LRMStatus, error)
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	Rules() (*hacfg.Rules, error)
 	Groups() (*hacfg.Groups, error)
 }
 
-// Snapshot is the state of a cluster at one moment. It never changes: every question
+// Model is a snapshot of the cluster in the form of a master's inputs. It never changes: every question
 // works on a copy.
-type Snapshot struct {
+type Model struct {
 	now      ha.Epoch
 	node     string
 	quorate  bool
@@ -77,31 +72,14 @@ type Snapshot struct {
 	traits   func(sid ha.SID) guest.Traits
 }
 
-// Take takes a snapshot. If src is also a [feasible.Source], predictions take into account what
+// New returns the model of a cluster. If src is also a [feasible.Source], predictions take into account what
 // guests require of a node. Those requirements are read on demand, so src must stay usable.
-func Take(src Source) (*Snapshot, error) {
-	s := &Snapshot{now: src.Now(), node: src.NodeName(), quorate: src.Quorate(), releases: release.Cluster{}, lrms: map[string]*ha.LRMStatus{}, unread: map[string]error{}}
-	members, err := src.Members()
-	if err != nil {
-		return nil, fmt.Errorf("read the members of the cluster: %w", err)
+func New(cluster *snapshot.Snapshot, src Source) (*Model, error) {
+	s := &Model{now: cluster.Epoch(), node: cluster.Node, quorate: cluster.Quorate, releases: release.Cluster{}}
+	if err := s.takeState(cluster); err != nil {
+		return nil, err
 	}
-	s.members = maps.Clone(members)
-	status, err := src.ReadManagerStatus()
-	if err != nil {
-		return nil, fmt.Errorf("read the manager status: %w", err)
-	}
-	s.status = status.Clone()
 	for _, node := range s.nodes() {
-		lrm, err := src.ReadLRMStatus(node)
-		var file *ha.StatusError
-		switch {
-		case errors.As(err, &file):
-			s.unread[node] = err // the master continues in this case too
-		case err != nil:
-			return nil, fmt.Errorf("read the LRM status of node '%s': %w", node, err)
-		default:
-			s.lrms[node] = lrm.Clone()
-		}
 		// The error is ignored: an unknown release only keeps the master from migrating groups to
 		// rules.
 		s.releases[node], _ = src.NodeRelease(node)
@@ -113,12 +91,11 @@ func Take(src Source) (*Snapshot, error) {
 	s.faults = func() []feasible.Fault { return nil }
 	if files, ok := src.(feasible.Source); ok {
 		s.needs, s.homes = feasible.New(files), s.services
-		s.allowForClocks()
 		s.served = sync.OnceValue(func() []served { return s.findServed(src) })
 		s.faults = sync.OnceValue(func() []feasible.Fault { return s.findFaults(files) })
 	}
-	if !status.TracksProtection() && s.hasMaster() {
-		s.plainMaster = status.MasterNode
+	if !s.status.TracksProtection() && s.hasMaster() {
+		s.plainMaster = s.status.MasterNode
 	}
 	s.policies, s.traits = func() *policy.Applied { return &policy.Applied{} }, func(ha.SID) guest.Traits { return guest.Traits{} }
 	if source, ok := src.(policy.Source); ok {
@@ -131,27 +108,47 @@ func Take(src Source) (*Snapshot, error) {
 	return s, nil
 }
 
-// allowForClocks converts the times of old statuses to the local clock, if their node's clock is known to be behind.
-// The master sees these times change, and so knows that the daemons work.
-func (s *Snapshot) allowForClocks() {
+// takeState copies the members and the statuses.
+func (s *Model) takeState(cluster *snapshot.Snapshot) error {
+	if cluster.MembersErr != nil {
+		return cluster.MembersErr
+	}
+	if err := cluster.Fault(store.ManagerStatusFile); err != nil {
+		return fmt.Errorf("read the manager status: %w", err)
+	}
+	s.members = map[string]nodestate.Member{}
+	for node, online := range cluster.Online {
+		s.members[node] = nodestate.Member{Online: online}
+	}
+	// A master sees the times change, and so knows that the daemons work even if their clock is behind.
 	local := func(node string, written ha.Epoch) ha.Epoch {
-		if !s.members[node].Online || s.now-written <= nodestate.SilentAfter {
-			return written
-		}
-		return written + s.needs.Lag(node).Clock()
+		return s.now - ha.Epoch(cluster.StatusAge(node, written))
 	}
+	s.status = cluster.Manager.Clone()
 	s.status.Timestamp = local(s.status.MasterNode, s.status.Timestamp)
-	for node, lrm := range s.lrms {
-		lrm.Timestamp = local(node, lrm.Timestamp)
+	s.lrms, s.unread = map[string]*ha.LRMStatus{}, map[string]error{}
+	for _, node := range cluster.KnownNodes() {
+		switch err := cluster.Fault(store.LRMStatusFile(node)); {
+		case errors.Is(err, store.ErrTimeout):
+			return err
+		case err != nil:
+			s.unread[node] = err // the master continues in this case too
+		case cluster.LRMs[node] == nil:
+			s.lrms[node] = &ha.LRMStatus{}
+		default:
+			s.lrms[node] = cluster.LRMs[node].Clone()
+			s.lrms[node].Timestamp = local(node, s.lrms[node].Timestamp)
+		}
 	}
+	return nil
 }
 
 // findFaults returns the faults that the administrator has not accepted.
-func (s *Snapshot) findFaults(files feasible.Source) []feasible.Fault {
+func (s *Model) findFaults(files feasible.Source) []feasible.Fault {
 	survey := s.needs.Survey(feasible.Scope{
 		Status:  s.status,
 		Online:  func(node string) bool { return s.members[node].Online },
-		Allowed: func(sid ha.SID, node string) bool { return RulesAllow(s.compiled, sid, node) },
+		Allowed: func(sid ha.SID, node string) bool { return snapshot.RulesAllow(s.compiled, sid, node) },
 	})
 	if survey.Faults == nil {
 		return nil
@@ -164,13 +161,7 @@ func (s *Snapshot) findFaults(files feasible.Source) []feasible.Fault {
 	})
 }
 
-// RulesAllow reports whether the node affinity rules and the groups let a service run on a node.
-func RulesAllow(rules *placement.Rules, sid ha.SID, node string) bool {
-	allowed, _ := rules.NodeAffinity(sid, []string{node})
-	return len(allowed) > 0
-}
-
-func (s *Snapshot) takeConfig(src Source) error {
+func (s *Model) takeConfig(src Source) error {
 	services, _, err := src.Services()
 	if err != nil {
 		return fmt.Errorf("read the services: %w", err)
@@ -194,7 +185,7 @@ func (s *Snapshot) takeConfig(src Source) error {
 }
 
 // configure gives a new snapshot its configuration.
-func (s *Snapshot) configure(c Config) {
+func (s *Model) configure(c Config) {
 	groups := cloneGroups(c.Groups)
 	s.services, s.rules, s.groups = placement.WithGroups(c.Services, groups), c.Rules, c.Groups
 	nodes := slices.DeleteFunc(s.nodes(), func(node string) bool { return s.status.NodeStatus[node] == "" && !s.members[node].Online })
@@ -203,20 +194,20 @@ func (s *Snapshot) configure(c Config) {
 
 // WithQDevice returns a snapshot that counts the votes of a QDevice only if it is actually voting.
 // No file shows that, so silent is called if a QDevice is configured.
-func (s *Snapshot) WithQDevice(silent func() bool) *Snapshot {
+func (s *Model) WithQDevice(silent func() bool) *Model {
 	asked := *s
 	asked.silentQDevice = s.fenceConfig.Corosync.QDevice && silent()
 	return &asked
 }
 
 // Policies implements [policy.Source].
-func (s *Snapshot) Policies() *policy.Applied { return s.policies() }
+func (s *Model) Policies() *policy.Applied { return s.policies() }
 
 // Traits implements [policy.Source].
-func (s *Snapshot) Traits(sid ha.SID) guest.Traits { return s.traits(sid) }
+func (s *Model) Traits(sid ha.SID) guest.Traits { return s.traits(sid) }
 
 // nodes returns every node that is a member or that the master knows, sorted.
-func (s *Snapshot) nodes() []string {
+func (s *Model) nodes() []string {
 	all := map[string]bool{}
 	for node := range s.members {
 		all[node] = true
@@ -229,14 +220,14 @@ func (s *Snapshot) nodes() []string {
 
 // Imbalance returns how unevenly the nodes are loaded, from 0 to 1. It is not known with the basic
 // scheduler, or without a master that reports it.
-func (s *Snapshot) Imbalance() (imbalance float64, known bool) {
+func (s *Model) Imbalance() (imbalance float64, known bool) {
 	if s.status.Imbalance == nil || s.scheduling.Mode == placement.SchedulerBasic || !s.hasMaster() {
 		return 0, false
 	}
 	return *s.status.Imbalance, true
 }
 
-func (s *Snapshot) hasMaster() bool {
+func (s *Model) hasMaster() bool {
 	return s.status.MasterNode != "" && s.now-s.status.Timestamp <= nodestate.SilentAfter
 }
 

@@ -1,9 +1,4 @@
-// Package delay says why a service that is to run is delayed. "status", "explain", "doctor" and the metrics all
-// show the result of [Cluster.Of].
-//
-// The reason is what a daemon has published, as long as that daemon is alive. A daemon that is stopped, dead or
-// without quorum cannot publish, and neither does a Perl daemon. Then the reason is derived from the files.
-package delay
+package snapshot
 
 import (
 	"cmp"
@@ -13,10 +8,12 @@ import (
 	"pveha/internal/ha"
 )
 
+// This file says why a service that is to run is delayed. The reason is what a daemon has published, as long as that
+// daemon is alive. A daemon that is stopped, dead or without quorum cannot publish, and neither does a Perl daemon.
+// Then the reason is derived from the files.
+
 // Times, in seconds.
 const (
-	// maxStatusAge is how long a published wait is believed. "status" then shows its daemon as dead.
-	maxStatusAge = 30
 	// lateAfter is the age from which a status is late: an LRM writes at least every 22 seconds.
 	lateAfter = 25
 	// moment is how long a hold may last in normal operation without being shown.
@@ -25,46 +22,29 @@ const (
 	takeoverTime = ha.LockLifetime + 10
 )
 
-// Cluster is the cluster as one node sees it.
-type Cluster struct {
-	Now     ha.Epoch
-	Quorate bool
-	Online  map[string]bool // of all members
-	Manager *ha.ManagerStatus
-	LRMs    map[string]*ha.LRMStatus
-	// StuckSince is when the lock of the configuration was taken, or 0 if it is not stuck.
-	StuckSince ha.Epoch
-	// Behind has the seconds by which the clocks of nodes are known to be behind.
-	Behind map[string]ha.Epoch
-}
-
 // MasterIsBlocked reports whether the master is silent because the lock of the configuration is stuck. The Perl
 // stack takes that lock in every round, and so do the releases before 0.20, whose LRMs publish no version.
-func (c *Cluster) MasterIsBlocked() bool {
-	m := c.Manager
-	lrm := c.LRMs[m.MasterNode]
-	needsLock := !m.TracksProtection() || lrm != nil && lrm.Version == ""
-	silent := c.isOnline(m.MasterNode) && !c.isRecent(m.MasterNode, m.Timestamp)
-	return c.StuckSince != 0 && needsLock && silent
+func (s *Snapshot) MasterIsBlocked() bool {
+	m := s.Manager
+	lrm := s.LRMs[m.MasterNode]
+	olderRelease := lrm != nil && lrm.Version == ""
+	needsLock := !m.TracksProtection() || olderRelease
+	silent := s.isOnline(m.MasterNode) && !s.isRecent(m.MasterNode, m.Timestamp)
+	return s.StuckLock != nil && needsLock && silent
 }
 
 // isOnline relies on the master for a node that is not listed, as when the members could not be read.
-func (c *Cluster) isOnline(node string) bool {
-	if online, listed := c.Online[node]; listed {
+func (s *Snapshot) isOnline(node string) bool {
+	if online, listed := s.Online[node]; listed {
 		return online
 	}
-	state := c.Manager.NodeStatus[node]
+	state := s.Manager.NodeStatus[node]
 	return state == ha.NodeOnline || state == ha.NodeMaintenance
 }
 
 // isRecent reports whether the time of a status shows that its daemon is active. One in the future does not.
-func (c *Cluster) isRecent(node string, written ha.Epoch) bool {
-	return c.age(node, written) <= lateAfter && written-c.Now <= moment
-}
-
-// age returns how long ago a node wrote a status.
-func (c *Cluster) age(node string, written ha.Epoch) ha.Epoch {
-	return c.Now - c.Behind[node] - written
+func (s *Snapshot) isRecent(node string, written ha.Epoch) bool {
+	return s.StatusAge(node, written) <= lateAfter && written-s.Epoch() <= moment
 }
 
 // Delay is the wait of a service.
@@ -84,36 +64,41 @@ func (d Delay) Long() bool { return d.Seconds >= ha.LongWait }
 
 // service is one service of the cluster.
 type service struct {
-	*Cluster
+	*Snapshot
 	*ha.ServiceStatus
-	sid ha.SID
-	lrm *ha.LRMStatus
+	sid  ha.SID
+	node string // that the service is on
+	lrm  *ha.LRMStatus
 }
 
-// Of returns the delay of a service whose requested state is started, if it has one. home is the node that
+// DelayOf returns the delay of a service whose requested state is started, if it has one. home is the node that
 // has the configuration of its guest. A service that only Perl daemons deal with has none.
-func (c *Cluster) Of(sid ha.SID, home string) (Delay, bool) {
-	s := service{Cluster: c, sid: sid, ServiceStatus: cmp.Or(c.Manager.ServiceStatus[sid], &ha.ServiceStatus{Node: home})}
-	s.lrm = cmp.Or(c.LRMs[s.Node], &ha.LRMStatus{})
+func (s *Snapshot) DelayOf(sid ha.SID, home string) (Delay, bool) {
+	entry := cmp.Or(s.Manager.ServiceStatus[sid], &ha.ServiceStatus{Node: home})
+	return service{Snapshot: s, ServiceStatus: entry, sid: sid, node: entry.Node, lrm: cmp.Or(s.LRMs[entry.Node], &ha.LRMStatus{})}.delay()
+}
+
+func (s service) delay() (Delay, bool) {
+	sid := s.sid
 	if wait := s.publishedByLRM(); wait.Holds() {
 		seconds := max(0, s.lrm.Timestamp-cmp.Or(wait.Since, s.lrm.Timestamp))
 		down := s.State == ha.Started && wait.For.Alerts() || wait.For == ha.WaitStop
-		return Delay{Wait: wait, Node: s.Node, Seconds: int64(seconds), Down: down}, true
+		return Delay{Wait: wait, Node: s.node, Seconds: int64(seconds), Down: down}, true
 	}
-	if s.Node == "" || !s.handledByGoStack() {
+	if s.node == "" || !s.handledByGoStack() {
 		return Delay{}, false
 	}
 	if wait := s.Manager.WaitOf(sid); wait.For == ha.WaitStalled && s.isStillStalled() {
-		return Delay{Wait: wait, Node: s.Node, Seconds: int64(max(0, c.Now-cmp.Or(wait.Since, c.Now))), Down: true}, true
+		return Delay{Wait: wait, Node: s.node, Seconds: int64(max(0, s.Epoch()-cmp.Or(wait.Since, s.Epoch()))), Down: true}, true
 	}
 	wait := s.derive()
-	seconds := max(0, c.Now-cmp.Or(wait.Since, c.Now))
-	return Delay{Wait: wait, Node: s.Node, Seconds: int64(seconds), IfDown: s.mayRun()}, wait.Holds()
+	seconds := max(0, s.Epoch()-cmp.Or(wait.Since, s.Epoch()))
+	return Delay{Wait: wait, Node: s.node, Seconds: int64(seconds), IfDown: s.mayRun()}, wait.Holds()
 }
 
 // isStillStalled reports whether nothing has changed since the master found the node of the service stalled.
 func (s service) isStillStalled() bool {
-	return s.Quorate && s.isOnline(s.Node) && !s.isRecent(s.Node, s.lrm.Timestamp) && !s.absentMaster().Holds()
+	return s.Quorate && s.isOnline(s.node) && !s.isRecent(s.node, s.lrm.Timestamp) && !s.absentMaster().Holds()
 }
 
 // handledByGoStack reports whether the files show that a pve-ha-go daemon handles the service, or will do so.
@@ -121,23 +106,22 @@ func (s service) handledByGoStack() bool {
 	if s.Manager.TracksProtection() || s.lrm.ListsGuests() {
 		return true
 	}
-	isNative := func(lrm *ha.LRMStatus) bool { return lrm.ListsGuests() }
-	return s.Manager.MasterNode == "" && slices.ContainsFunc(slices.Collect(maps.Values(s.LRMs)), isNative)
+	return s.Manager.MasterNode == "" && slices.ContainsFunc(slices.Collect(maps.Values(s.LRMs)), (*ha.LRMStatus).ListsGuests)
 }
 
 // publishedByLRM returns the wait that the LRM of the service has published, unless it is out of date.
 func (s service) publishedByLRM() ha.Wait {
 	wait := s.lrm.Waits[s.sid]
 	switch {
-	case !s.Quorate || !s.isOnline(s.Node) || s.age(s.Node, s.lrm.Timestamp) > maxStatusAge:
+	case !s.Quorate || !s.isOnline(s.node) || s.StatusAge(s.node, s.lrm.Timestamp) > MaxStatusAge:
 		return ha.Wait{}
 	case !s.hasCommand() || s.suspension().Holds():
 		return ha.Wait{}
 	case wait.For.PerGuest() && s.State == ha.RequestStop:
 		return ha.Wait{} // it is about the start before
-	case !wait.For.Alerts() && s.age(s.Node, s.lrm.Timestamp) > lateAfter:
+	case !wait.For.Alerts() && s.StatusAge(s.node, s.lrm.Timestamp) > lateAfter:
 		return ha.Wait{} // a short wait that is probably over
-	case !wait.For.PerGuest() && max(s.Now, s.lrm.Timestamp)-wait.Since < moment:
+	case !wait.For.PerGuest() && max(s.Epoch(), s.lrm.Timestamp)-wait.Since < moment:
 		return ha.Wait{}
 	}
 	return wait
@@ -151,7 +135,7 @@ func (s service) mayRun() bool {
 	switch {
 	case !s.Quorate:
 		return true
-	case !s.isOnline(s.Node) || s.State.BeingFenced() || s.State == ha.Stopped:
+	case !s.isOnline(s.node) || s.State.BeingFenced() || s.State == ha.Stopped:
 		return false
 	case s.State == "": // LRMs list only managed guests
 		return true
@@ -167,13 +151,13 @@ func (s service) derive() ha.Wait {
 	if !s.Quorate {
 		return ha.WaitQuorum.UntilEvent()
 	}
-	if wait := s.staleFiles(s.Node); wait.Holds() {
+	if wait := s.staleFiles(s.node); wait.Holds() {
 		return wait
 	}
 	if wait := s.suspension(); wait.Holds() {
 		return wait
 	}
-	if s.hasCommand() && s.isOnline(s.Node) {
+	if s.hasCommand() && s.isOnline(s.node) {
 		if wait := s.absentLRM(); wait.Holds() {
 			return wait
 		}
@@ -195,13 +179,13 @@ func (s service) offlineMove() ha.Wait {
 
 // staleFiles returns the wait of an online node for offline ones. Its LRM does not write while it waits, so
 // the age of the status does not matter.
-func (c *Cluster) staleFiles(node string) ha.Wait {
-	lrm := c.LRMs[node]
-	if lrm == nil || !c.Online[node] {
+func (s *Snapshot) staleFiles(node string) ha.Wait {
+	lrm := s.LRMs[node]
+	if lrm == nil || !s.Online[node] {
 		return ha.Wait{}
 	}
 	awaits := slices.DeleteFunc(slices.Clone(lrm.Answer.Awaits), func(other string) bool {
-		online, member := c.Online[other]
+		online, member := s.Online[other]
 		return online || !member
 	})
 	if len(awaits) == 0 {
@@ -214,7 +198,7 @@ func (c *Cluster) staleFiles(node string) ha.Wait {
 	if lrm.NodeWait.For == ha.WaitCurrent {
 		wait.Since, wait.Deadline = lrm.NodeWait.Since, lrm.NodeWait.Deadline
 	}
-	if wait.Deadline != 0 && c.Now-wait.Deadline > lateAfter {
+	if wait.Deadline != 0 && s.Epoch()-wait.Deadline > lateAfter {
 		return ha.Wait{} // an LRM that is active would have written by now
 	}
 	return wait
@@ -234,40 +218,40 @@ func (s service) suspension() ha.Wait {
 	return ha.Wait{}
 }
 
-// absentLRM returns the wait for an LRM that carries out no orders although its node is online.
+// absentLRM returns the wait for an LRM that carries out no commands although its node is online.
 func (s service) absentLRM() ha.Wait {
 	switch {
-	case !s.isRecent(s.Node, s.lrm.Timestamp), s.lrm.Mode == ha.ModeRestart:
-		wait := ha.WaitLRM.UntilEvent(s.Node)
+	case !s.isRecent(s.node, s.lrm.Timestamp), s.lrm.Mode == ha.ModeRestart:
+		wait := ha.WaitLRM.UntilEvent(s.node)
 		wait.Since = s.lrm.Timestamp
 		return wait
 	case s.lrm.Mode == ha.ModeShutdown:
-		return ha.WaitShutdown.UntilEvent(s.Node)
+		return ha.WaitShutdown.UntilEvent(s.node)
 	}
 	return ha.Wait{}
 }
 
 // absentMaster returns the wait for a master if there is none, or the reason why there can be none.
-func (c *Cluster) absentMaster() ha.Wait {
-	m := c.Manager
-	if wait := c.staleFiles(m.MasterNode); wait.Holds() { // that master has stepped down, however recent its status is
+func (s *Snapshot) absentMaster() ha.Wait {
+	m := s.Manager
+	if wait := s.staleFiles(m.MasterNode); wait.Holds() { // that master has stepped down, however recent its status is
 		return wait
 	}
-	if c.isOnline(m.MasterNode) && c.isRecent(m.MasterNode, m.Timestamp) {
+	if s.isOnline(m.MasterNode) && s.isRecent(m.MasterNode, m.Timestamp) {
 		return ha.Wait{}
 	}
-	for _, node := range slices.Sorted(maps.Keys(c.LRMs)) {
-		if wait := c.staleFiles(node); wait.Holds() {
+	for _, node := range slices.Sorted(maps.Keys(s.LRMs)) {
+		if wait := s.staleFiles(node); wait.Holds() {
 			return wait
 		}
 	}
-	if c.MasterIsBlocked() {
+	if s.MasterIsBlocked() {
 		wait := ha.WaitConfigLock.UntilEvent()
-		wait.Since = c.StuckSince
+		wait.Since = ha.Epoch(s.StuckLock.Since)
 		return wait
 	}
 	wait := ha.WaitMaster.UntilEvent()
-	if age := c.Now - m.Timestamp; age >= -moment && age <= takeoverTime { // otherwise the files do not show when the lock expires
+	if age := s.Epoch() - m.Timestamp; age >= -moment && age <= takeoverTime { // otherwise the files do not show when the lock expires
 		wait = ha.WaitMaster.Until(m.Timestamp + takeoverTime)
 	}
 	wait.Since = m.Timestamp
@@ -279,7 +263,7 @@ func (s service) heldByMaster() ha.Wait {
 	published, outage := s.Manager.WaitOf(s.sid), s.Manager.Cluster()
 	switch {
 	case s.Manager.AwaitsConfirmation(s.sid):
-		wait := ha.WaitConfirmation.UntilAdminActs(s.Node)
+		wait := ha.WaitConfirmation.UntilAdminActs(s.node)
 		wait.Since = published.Since
 		return wait
 	case outage != nil && outage.Phase == ha.ClusterWaiting:
@@ -291,12 +275,12 @@ func (s service) heldByMaster() ha.Wait {
 	case s.State == ha.Error:
 		return ha.WaitError.UntilAdminActs()
 	case s.State == ha.Freeze:
-		return ha.WaitFrozen.UntilEvent(s.Node)
+		return ha.WaitFrozen.UntilEvent(s.node)
 	// The rest is for a master that publishes no waits, or has not written since the node has left.
 	case s.State == ha.Recovery:
 		return ha.WaitRecoveryNode.UntilEvent()
-	case s.State == ha.Fence, !s.isOnline(s.Node), s.Manager.NodeStatus[s.Node] == ha.NodeFence:
-		return ha.WaitFencing.UntilEvent(s.Node)
+	case s.State == ha.Fence, !s.isOnline(s.node), s.Manager.NodeStatus[s.node] == ha.NodeFence:
+		return ha.WaitFencing.UntilEvent(s.node)
 	}
 	return ha.Wait{}
 }

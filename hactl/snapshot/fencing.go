@@ -2,18 +2,14 @@ package snapshot
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 
-	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
-	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/internal/store"
 )
 
 // AwaitsConfirmation is shown in place of the state of a service that is not watchdog-protected, and whose
@@ -73,14 +69,14 @@ func (s *Snapshot) WaitStep(node string) string {
 		return fmt.Sprintf("confirmed off by %q, %s", c.By, s.Time(c.Time))
 	}
 	if sids := s.WaitingByNode()[node]; sids != nil {
-		return fmt.Sprintf("%s: %s may still run there; switch the node off, then run '%s'", AwaitsConfirmation, whatif.SomeOf(sids), ha.ConfirmCommand(node))
+		return fmt.Sprintf("%s: %s may still run there; switch the node off, then run %s",
+			AwaitsConfirmation, SomeOf(sids), platform.Command(ha.ConfirmCommand(node)))
 	}
 	return ""
 }
 
-// readSplitBrainRisk finds out whether lost nodes may have quorum, as the master would.
-func readSplitBrainRisk(ctx context.Context, files Files, s *Snapshot) error {
-	data, err := files.Read(ctx, store.CorosyncFile)
+// findSplitBrainRisk finds out whether lost nodes may have quorum, as the master would.
+func (s *Snapshot) findSplitBrainRisk() string {
 	members := fence.Members{}
 	for node, state := range s.Manager.NodeStatus {
 		members[node] = nodestate.Member{Online: state == ha.NodeOnline || state == ha.NodeMaintenance}
@@ -88,9 +84,7 @@ func readSplitBrainRisk(ctx context.Context, files Files, s *Snapshot) error {
 	if !s.Manager.TracksProtection() || len(s.Manager.Proofs.Waiting) == 0 {
 		clear(members) // the states may be old, or list deleted nodes
 	}
-	s.corosync = hacfg.ParseCorosync(data)
-	s.SplitBrainRisk = fence.Config{Corosync: s.corosync}.SplitBrainRisk(members)
-	return err
+	return fence.Config{Corosync: s.Corosync}.SplitBrainRisk(members)
 }
 
 // SplitBrainNote says what follows if lost nodes may have quorum.
@@ -110,7 +104,7 @@ func (s *Snapshot) FenceStep(node string) string {
 		return s.WaitStep(node)
 	case s.Manager.NodeStatus[node] != ha.NodeFence:
 		return ""
-	case record.Time > s.LRMs[node].Timestamp: // not from an earlier fencing
+	case record.Time > s.LRM(node).Timestamp: // not from an earlier fencing
 		return fmt.Sprintf("device '%s': %s, waiting for its lock", record.Device, record.Step)
 	}
 	return "waiting for its lock"

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/hactl/delay"
 	"pveha/internal/ha"
 )
 
@@ -37,7 +36,7 @@ type Alarms struct {
 	// Answer has the nodes that any of them awaits, and is timed if all their waits are.
 	Answer    ha.Answer
 	Misplaced []Misplaced // sorted
-	Delays    map[ha.SID]delay.Delay
+	Delays    map[ha.SID]Delay
 	Unhealthy map[ha.SID]Unhealthy
 }
 
@@ -61,8 +60,8 @@ func (m Misplaced) String() string {
 	return fmt.Sprintf("%s runs on %s, but its configuration is on another node", m.SID, m.nodes())
 }
 
-// FindAlarms summarizes the statuses of the LRMs. home returns the node that has the configuration of a guest.
-func (s *Snapshot) FindAlarms(home func(ha.SID) string) (a Alarms) {
+// findAlarms summarizes the statuses of the LRMs.
+func (s *Snapshot) findAlarms() (a Alarms) {
 	runs, strays := map[ha.SID][]string{}, map[ha.SID][]string{}
 	for _, node := range slices.Sorted(maps.Keys(s.LRMs)) {
 		lrm := s.LRMs[node]
@@ -81,7 +80,7 @@ func (s *Snapshot) FindAlarms(home func(ha.SID) string) (a Alarms) {
 			if p.Role == ha.RoleStray {
 				strays[sid] = append(strays[sid], node)
 			}
-			if p.Role == ha.RoleStray || p.Role == ha.RoleOwn && !s.hasLeft(sid, node, home(sid)) {
+			if p.Role == ha.RoleStray || p.Role == ha.RoleOwn && !s.hasLeft(sid, node, s.Home(sid)) {
 				runs[sid] = append(runs[sid], node)
 			}
 		}
@@ -132,27 +131,14 @@ func (s *Snapshot) unhealthy() map[ha.SID]Unhealthy {
 	return all
 }
 
-func (s *Snapshot) delayCluster() *delay.Cluster {
-	cluster := &delay.Cluster{Now: ha.Epoch(s.Now.Unix()), Quorate: s.Quorate, Online: s.Online, Manager: s.Manager, LRMs: s.LRMs}
-	cluster.Behind = map[string]ha.Epoch{}
-	for node, lag := range s.Lags {
-		cluster.Behind[node] = lag.Clock()
-	}
-	if s.StuckLock != nil {
-		cluster.StuckSince = ha.Epoch(s.StuckLock.Since)
-	}
-	return cluster
-}
-
 // delays returns the delay of each wanted service that has one.
-func (s *Snapshot) delays() map[ha.SID]delay.Delay {
-	cluster := s.delayCluster()
-	all := map[ha.SID]delay.Delay{}
+func (s *Snapshot) delays() map[ha.SID]Delay {
+	all := map[ha.SID]Delay{}
 	for sid, config := range s.Services {
 		if config.State != ha.RequestStarted {
 			continue
 		}
-		if d, delayed := cluster.Of(sid, config.Node); delayed {
+		if d, delayed := s.DelayOf(sid, config.Node); delayed {
 			all[sid] = d
 		}
 	}
@@ -160,5 +146,5 @@ func (s *Snapshot) delays() map[ha.SID]delay.Delay {
 }
 
 func (s *Snapshot) silent(node string) bool {
-	return s.StatusAge(node, s.LRMs[node].Timestamp) > MaxStatusAge
+	return s.StatusAge(node, s.LRM(node).Timestamp) > MaxStatusAge
 }

@@ -26,9 +26,13 @@ const (
 	DriftStatus = "detected time drift!"
 )
 
-// Freshness says what the age of a status means.
+// Freshness is [Snapshot.Freshness] for a command that has read only one status, and knows nothing about clocks.
 func Freshness(now time.Time, written ha.Epoch) string {
-	switch age := now.Unix() - int64(written); {
+	return freshnessOf(now.Unix() - int64(written))
+}
+
+func freshnessOf(age int64) string {
+	switch {
 	case age > MaxStatusAge:
 		return OldStatus
 	case age < -MaxStatusDrift:
@@ -41,7 +45,7 @@ func Freshness(now time.Time, written ha.Epoch) string {
 // an hour. On etcd, where that machine may be a witness by now, it is left out unless it has services.
 func (s *Snapshot) ManagedNodes() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Manager.NodeStatus)), func(node string) bool {
-		return s.corosync.Agreed() && !s.corosync.Lists(node) && s.ActiveServices(node) == 0
+		return s.Corosync.Agreed() && !s.Corosync.Lists(node) && s.ActiveServices(node) == 0
 	})
 }
 
@@ -76,7 +80,7 @@ func (s *Snapshot) Master() string {
 // MasterState returns the state of the master. A master without services does not
 // update its status, so an old one means "idle".
 func (s *Snapshot) MasterState() string {
-	state := Freshness(s.Now, s.Manager.Timestamp)
+	state := s.Freshness(s.Manager.MasterNode, s.Manager.Timestamp)
 	if s.Quorate && state != FreshStatus && len(s.Services) == 0 {
 		return "idle"
 	}
@@ -85,16 +89,16 @@ func (s *Snapshot) MasterState() string {
 
 // IsManaged reports whether there is an active master. It holds a watchdog.
 func (s *Snapshot) IsManaged() bool {
-	return s.HasMaster() && Freshness(s.Now, s.Manager.Timestamp) == FreshStatus
+	return s.HasMaster() && s.Freshness(s.Manager.MasterNode, s.Manager.Timestamp) == FreshStatus
 }
 
 // LRMState returns the states of a node's LRM and of its watchdog.
 func (s *Snapshot) LRMState(node string) (state, watchdog string) {
-	lrm := s.LRMs[node]
+	lrm := s.LRM(node)
 	if lrm.Timestamp == 0 {
 		return Unknown, ""
 	}
-	age := Freshness(s.Now, lrm.Timestamp)
+	age := s.Freshness(node, lrm.Timestamp)
 	mode, inner := lrm.Mode, cmp.Or(lrm.State, "unknown")
 	holds := inner == ha.LRMActive || inner == ha.LRMMaintenance
 	switch {
@@ -157,7 +161,7 @@ func (s *Snapshot) ClusterText() string {
 		if c.AtBoot {
 			return "is shut down, and starts after the next boot"
 		}
-		return "is shut down: 'ha-manager cluster start' starts it"
+		return platform.Text("is shut down: {'ha-manager cluster start'} starts it")
 	case ha.ClusterWaiting:
 		return fmt.Sprintf("is to start, and waits for %s until %s", strings.Join(c.Awaits, ", "), s.Time(c.Since+c.Wait))
 	case ha.ClusterStarting:

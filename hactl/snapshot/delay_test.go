@@ -1,4 +1,4 @@
-package delay_test
+package snapshot_test
 
 import (
 	"os"
@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/delay"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
 
@@ -18,7 +18,7 @@ const (
 
 // cluster has the master on node1, and a service on node2 whose guest is down.
 type cluster struct {
-	delay.Cluster
+	snapshot.Snapshot
 	entry *ha.ServiceStatus
 	lrm   *ha.LRMStatus
 }
@@ -28,8 +28,8 @@ func newCluster() *cluster {
 		entry: &ha.ServiceStatus{State: ha.Started, Node: "node2", Running: true},
 		lrm:   &ha.LRMStatus{Timestamp: now - 2, Guests: map[ha.SID]ha.Presence{}},
 	}
-	c.Cluster = delay.Cluster{
-		Now: now, Quorate: true, Online: map[string]bool{"node1": true, "node2": true, "node3": false},
+	c.Snapshot = snapshot.Snapshot{
+		Now: time.Unix(int64(now), 0), Quorate: true, Online: map[string]bool{"node1": true, "node2": true, "node3": false},
 		LRMs: map[string]*ha.LRMStatus{"node2": c.lrm},
 		Manager: &ha.ManagerStatus{
 			MasterNode: "node1", Timestamp: now - 5, Proofs: &ha.Proofs{}, ServiceStatus: map[ha.SID]*ha.ServiceStatus{sid: c.entry},
@@ -110,7 +110,7 @@ func TestReasons(t *testing.T) {
 	} {
 		c := newCluster()
 		test.change(c)
-		d, delayed := c.Of(sid, "node2")
+		d, delayed := c.DelayOf(sid, "node2")
 		d.Since = 0
 		require.Equal(t, test.want, d.Wait, name)
 		require.Equal(t, test.want.Holds(), delayed, name)
@@ -120,17 +120,17 @@ func TestReasons(t *testing.T) {
 func TestAGuestThatRanLastIsNotCalledDelayed(t *testing.T) {
 	c := newCluster()
 	c.entry.State = ha.Freeze
-	d, _ := c.Of(sid, "node2")
+	d, _ := c.DelayOf(sid, "node2")
 	require.True(t, d.NeedsLine())
 
 	c.lrm.Guests[sid] = ha.Presence{}
-	d, _ = c.Of(sid, "node2")
+	d, _ = c.DelayOf(sid, "node2")
 	require.True(t, d.IfDown)
 	require.False(t, d.NeedsLine())
 }
 
 func TestAMissedDeadlineIsShown(t *testing.T) {
-	d := delay.Delay{Wait: ha.WaitFencing.Until(60, "node2")}
+	d := snapshot.Delay{Wait: ha.WaitFencing.Until(60, "node2")}
 	require.Equal(t, "expected to end by 00:01:00", d.Outlook(time.Unix(60, 0).UTC()))
 	require.Equal(t, "overdue since 00:01:00", d.Outlook(time.Unix(61, 0).UTC()))
 }

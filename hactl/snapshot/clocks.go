@@ -7,12 +7,12 @@ import (
 	"pveha/internal/ha"
 )
 
-// ReadLags sets Lags for the online nodes that have an old status. It needs Now and the statuses. If the usage data
+// readLags sets Lags for the online nodes that have an old status. It needs Now and the statuses. If the usage data
 // cannot be read, no clock is known to be behind.
-func (s *Snapshot) ReadLags(ctx context.Context, source Source) {
+func (s *Snapshot) readLags(ctx context.Context, source Source) {
 	var late []string
 	for node, online := range s.Online {
-		if online && s.hasOldStatus(node) {
+		if online && s.HasOldStatus(node) {
 			late = append(late, node)
 		}
 	}
@@ -31,15 +31,27 @@ func (s *Snapshot) ReadLags(ctx context.Context, source Source) {
 	}
 }
 
-func (s *Snapshot) hasOldStatus(node string) bool {
+// HasOldStatus reports whether a daemon of a node seems dead by the time in its status alone.
+func (s *Snapshot) HasOldStatus(node string) bool {
 	isOld := func(written ha.Epoch) bool { return Freshness(s.Now, written) == OldStatus }
 	lrm := s.LRMs[node]
-	return lrm != nil && isOld(lrm.Timestamp) || s.Manager.MasterNode == node && isOld(s.Manager.Timestamp)
+	oldLRM := lrm != nil && isOld(lrm.Timestamp)
+	oldMaster := s.Manager.MasterNode == node && isOld(s.Manager.Timestamp)
+	return oldLRM || oldMaster
+}
+
+// Freshness says what the age of a node's status means. It allows for a clock that is known to be behind.
+func (s *Snapshot) Freshness(node string, written ha.Epoch) string {
+	return freshnessOf(s.StatusAge(node, written))
 }
 
 // StatusAge returns how many seconds ago a node wrote a status, and allows for a clock that is known to be behind.
 func (s *Snapshot) StatusAge(node string, written ha.Epoch) int64 {
-	return s.Now.Unix() - int64(written+s.Lags[node].Clock())
+	age := s.Now.Unix() - int64(written)
+	if behind := s.Lags[node].Clock(); behind > 0 {
+		return max(0, age-int64(behind)) // the lag includes the age of the usage data
+	}
+	return age
 }
 
 // MayBeBehind reports whether a clock that is behind would explain an old status just as well as a silent daemon.

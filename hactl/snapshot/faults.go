@@ -11,7 +11,6 @@ import (
 	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
 	"pveha/crm/placement"
-	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 )
@@ -44,7 +43,7 @@ func (s *Snapshot) ReadFaults(ctx context.Context, src FaultSources) {
 	survey := cluster.Survey(feasible.Scope{
 		Status: s.Manager, Thorough: src.Thorough, OutOfTime: src.OutOfTime,
 		Online:  func(node string) bool { return s.Online[node] },
-		Allowed: func(sid ha.SID, node string) bool { return whatif.RulesAllow(rules(), sid, node) },
+		Allowed: func(sid ha.SID, node string) bool { return RulesAllow(rules(), sid, node) },
 	})
 	s.Faults, s.Gaps = survey.Faults, survey.Gaps
 	if s.Faults != nil {
@@ -61,9 +60,8 @@ func (s *Snapshot) ReadFaults(ctx context.Context, src FaultSources) {
 
 // compileRules returns the rules as the master applies them. Other reports name the problems of their files.
 func (s *Snapshot) compileRules(src FaultSources) *placement.Rules {
-	raw, _ := src.Read(store.RulesFile)
-	rules, _ := hacfg.ParseRules(store.RulesFile, raw)
-	raw, _ = src.Read(store.GroupsFile)
+	rules, _ := hacfg.ParseRules(store.RulesFile, s.Contents[store.RulesFile]) // compiling changes them
+	raw, _ := src.Read(store.GroupsFile)
 	groups, _ := hacfg.ParseGroups(store.GroupsFile, raw)
 	return placement.Compile(rules, groups, maps.Clone(s.Services), slices.Sorted(maps.Keys(s.Manager.NodeStatus)))
 }
@@ -145,4 +143,10 @@ func (s *Snapshot) GroupFaults() (groups []GroupedFaults) {
 		group.Faults = append(group.Faults, f)
 	}
 	return groups
+}
+
+// RulesAllow reports whether the node affinity rules and the groups let a service run on a node.
+func RulesAllow(rules *placement.Rules, sid ha.SID, node string) bool {
+	allowed, _ := rules.NodeAffinity(sid, []string{node})
+	return len(allowed) > 0
 }

@@ -1,4 +1,4 @@
-package delay
+package snapshot
 
 import (
 	"time"
@@ -6,8 +6,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// Report is a delay in JSON.
-type Report struct {
+// DelayReport is a delay in JSON.
+type DelayReport struct {
 	Reason   ha.WaitKind `json:"reason" doc:"What it waits for, as one of the words in the manual. A later release may add others."`
 	What     string      `json:"what,omitempty" doc:"The lock, {guest}, task or policy, or the nodes separated by commas."`
 	Since    int64       `json:"since,omitempty" doc:"When it began to wait, in seconds since 1970; absent if unknown."`
@@ -18,11 +18,11 @@ type Report struct {
 }
 
 // Report returns the JSON form, or nil for the zero value.
-func (d Delay) Report() *Report {
+func (d Delay) Report() *DelayReport {
 	if !d.Holds() {
 		return nil
 	}
-	return &Report{
+	return &DelayReport{
 		Reason: d.For, What: d.What, Since: int64(d.Since), Ends: d.Ends(), Deadline: int64(d.Deadline),
 		Text: "it waits " + d.String(), Remedy: d.Remedy(d.Node),
 	}

@@ -1,4 +1,4 @@
-package delay
+package snapshot
 
 import (
 	"maps"
@@ -7,14 +7,14 @@ import (
 	"pveha/internal/ha"
 )
 
-// Group is the services of a node that wait for the same.
-type Group struct {
+// DelayGroup is the services of a node that wait for the same.
+type DelayGroup struct {
 	Delay // of the one that has waited longest
 	SIDs  []ha.SID
 }
 
-// Groups sums up the delays that pass a test. The groups are sorted by their first service.
-func Groups(delays map[ha.SID]Delay, test func(Delay) bool) (groups []Group) {
+// GroupDelays sums up the delays that pass a test. The groups are sorted by their first service.
+func GroupDelays(delays map[ha.SID]Delay, test func(Delay) bool) (groups []DelayGroup) {
 	type key struct {
 		node, what  string
 		kind        ha.WaitKind
@@ -29,7 +29,7 @@ func Groups(delays map[ha.SID]Delay, test func(Delay) bool) (groups []Group) {
 		k := key{d.Node, d.What, d.For, d.Admin, d.Down}
 		if _, known := index[k]; !known {
 			index[k] = len(groups)
-			groups = append(groups, Group{Delay: d})
+			groups = append(groups, DelayGroup{Delay: d})
 		}
 		g := &groups[index[k]]
 		g.SIDs = append(g.SIDs, sid)

@@ -26,8 +26,8 @@ type StuckLock struct {
 	Remedy string `json:"remedy" doc:"What the administrator can do."`
 }
 
-// ReadConfigLock sets StuckLock and ConfigLockErr. It needs Now and Quorate.
-func (s *Snapshot) ReadConfigLock(ctx context.Context, source Source) {
+// readConfigLock sets StuckLock and ConfigLockErr. It needs Now and Quorate.
+func (s *Snapshot) readConfigLock(ctx context.Context, source Source) {
 	locks, visible := source.(ConfigLockSource)
 	if !visible || !s.Quorate {
 		return
@@ -54,6 +54,3 @@ func (s *Snapshot) StuckLockText() string {
 func (s *Snapshot) StuckLockSentence() string {
 	return fmt.Sprintf("the lock '%s' has been %s", s.StuckLock.Name, s.StuckLockText())
 }
-
-// MasterIsBlocked reports whether the master is silent because it waits for the stuck lock.
-func (s *Snapshot) MasterIsBlocked() bool { return s.delayCluster().MasterIsBlocked() }

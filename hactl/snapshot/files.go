@@ -16,7 +16,7 @@ import (
 	"pveha/internal/store"
 )
 
-// Source reads the cluster file system. *[pmxcfsio.FS] implements it.
+// Source reads the cluster file system. Every [store.Store] implements it.
 type Source interface {
 	Quorate(ctx context.Context) (bool, error)
 	Read(ctx context.Context, name string) ([]byte, error)
@@ -70,6 +70,10 @@ func (files Files) warn(name string, problems []hacfg.Problem) {
 	for i := range problems {
 		fmt.Fprint(files.Warnings, problems[i].Warning())
 	}
+}
+
+func (files Files) warnOfMissing(name string) {
+	fmt.Fprintf(files.Warnings, "unable to read file '%s'\n", Path(name))
 }
 
 // ReadConfig reads a configuration file and prints its problems.
@@ -126,19 +130,13 @@ func (r IgnoredRule) String() string {
 	return fmt.Sprintf("rule '%s' is not applied: %s (%s line %d)", r.Rule, r.Reason, r.File, r.Line)
 }
 
-// IgnoredRules returns the rules that are not applied because a part of them is not
-// understood. It prints no problems.
-func (files Files) IgnoredRules(ctx context.Context) ([]IgnoredRule, error) {
-	data, err := files.Read(ctx, store.RulesFile)
-	if err != nil {
-		return nil, err
-	}
-	r, _ := hacfg.ParseRules(Path(store.RulesFile), data)
+// IgnoredRules returns the rules that are not applied because a part of them is not understood.
+func (s *Snapshot) IgnoredRules() []IgnoredRule {
 	ignored := []IgnoredRule{}
-	for _, p := range r.NotUnderstood() {
+	for _, p := range s.Rules.NotUnderstood() {
 		ignored = append(ignored, newIgnoredRule(&p))
 	}
-	return ignored, nil
+	return ignored
 }
 
 // Policies reads the policy file.
@@ -194,7 +192,7 @@ func (files Files) ReadLRM(ctx context.Context, node string) ([]byte, error) {
 	data, err := files.Source.Read(ctx, name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, store.ErrBadName): // a node with a bad name has no file
-		fmt.Fprintf(files.Warnings, "unable to read file '%s'\n", Path(name))
+		files.warnOfMissing(name)
 		return nil, nil
 	case err != nil:
 		return nil, fmt.Errorf("cannot read %s: %w", Path(name), err)
