@@ -162,7 +162,7 @@ func TestSimulateCountsWhatIsDownOrUnprotected(t *testing.T) {
 	s.says(1, failNode3, "vm:100 node3 nowhere", "vm:100: waits for 'ha-manager fence confirm node3': it may run without an active watchdog")
 	s.says(1, "simulate --each", "node3: NOT survived", "would not survive the loss of node3.")
 	s.files["datacenter.cfg"], s.files["ha/fence.cfg"] = "fencing: hardware\n", "device bmc fence_absent lanplus=1\nconnect bmc node=node3 ip=192.0.2.3\n"
-	s.says(1, failNode3, "fenced by its watchdog after 106 s", "vm:100 node3 nowhere")
+	s.says(1, failNode3, "fenced by self-fencing timeout after 106 s", "vm:100 node3 nowhere")
 
 	entry.State, entry.Running = ha.Error, false
 	s.says(1, failNode3, "Down already - vm:100: in state error", "vm:100 node3 node3 error")

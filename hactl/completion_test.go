@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/cmdline"
+	"pveha/internal/platform"
 )
 
 // complete returns the proposals for the end of a line.
@@ -154,7 +155,7 @@ func TestManPage(t *testing.T) {
 	for _, c := range program.Commands {
 		require.Contains(t, page, "\n.SS \"ha\\-manager "+cmdline.Roff(c.Words), c.Words)
 		for _, name := range c.OptionNames() {
-			if !slices.Contains(c.Args, name) {
+			if !slices.Contains(c.Args, name) && c.Option(name).OnlyOn != platform.Etcd {
 				require.Contains(t, page, `\-\-`+cmdline.Roff(name), "%s --%s", c.Words, name)
 			}
 		}

@@ -128,7 +128,7 @@ func TestTwoQuorumsAreNamedEverywhere(t *testing.T) {
 		m.Files["corosync.conf"] = "nodelist {\n node {\n name: node1\n }\n node {\n name: node2\n }\n}\nquorum {\n " + setting + "\n}\n"
 		require.Contains(t, m.call("lint").stdout, "/etc/pve/corosync.conf:10: with '"+setting+"'")
 		require.Contains(t, m.call("status").stdout, "fence only by a device or the administrator (with '"+setting+"'")
-		require.Regexp(t, `node3 .* hand .* by hand`, m.call("fence", "status").stdout)
+		require.Regexp(t, `node3 .* manual confirmation .* manual`, m.call("fence", "status").stdout)
 
 		m.Files["ha/manager_status"] = strings.Replace(m.Files["ha/manager_status"], `"proofs":{},`, "", 1)
 		require.Contains(t, m.call("status").stdout, "this master would run guests twice")

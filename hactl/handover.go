@@ -54,6 +54,8 @@ func unknownCall(args []string) (unknown bool, extension string) {
 	}
 	r := program.Read(args)
 	switch {
+	case cmdline.AsksForOverview(args):
+		return false, ""
 	case r.Command == nil:
 		return r.Unknown, r.New
 	case r.Command.New:

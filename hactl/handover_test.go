@@ -33,7 +33,7 @@ func (p *perlCommand) Exec(args []string) error {
 // callsOfTomorrow are calls that a newer release may have.
 var callsOfTomorrow = []string{
 	"drain node1", // a command
-	"--help",      // or an option in its place
+	"--usage",     // or an option in its place
 	"group list",  // that is the beginning of several of pve-ha-go
 	"expl",        // or of one that has no short form
 	"rules check", // a subcommand

@@ -19,7 +19,7 @@ var examples = []example{
 	{"Keep two {guests} on different nodes:", "ha-manager rules add resource-affinity apart --resources {vm:100},{vm:101} --affinity negative"},
 	{"See what a rule would do, before you add it:", "ha-manager rules add node-affinity pin --resources {vm:100} --nodes node2 --dry-run"},
 	{"Start two applications {only when the guest agent of their database answers|after their database}:", "ha-manager policy add order shop --resources {vm:101},{vm:102} --after {vm:100}{ --ready agent|}"},
-	{"Restart {VMs} with a registered tag when they stop responding, and retry failed starts of all resources:", "ha-manager policy add health alive --tag prod\nha-manager policy add retry again --all\nha-manager policy list"},
+	{"Restart {VMs with a registered tag|all services} when they stop responding, and retry failed starts of all resources:", "ha-manager policy add health alive {--tag prod|--all}\nha-manager policy add retry again --all\nha-manager policy list"},
 	{"Find out whether the cluster survives the loss of any one node:", "ha-manager simulate --each"},
 	{"Migrate a running {VM}, and wait until it has moved:", "ha-manager migrate {vm:100} node2 --wait"},
 	{"Check whether the other nodes can take the load of node2, and then empty it:", "ha-manager simulate --maintenance node2\nha-manager crm-command node-maintenance enable node2 --wait"},

@@ -14,16 +14,66 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/store"
 )
 
 func TestHelpLeadsToEveryCommand(t *testing.T) {
-	for _, call := range []string{"", "help", "help --verbose 0", "--help", "dance"} {
+	for _, call := range []string{"", "help", "help --verbose 0", "dance"} {
 		a := lab().call(strings.Fields(call)...)
 		for _, c := range program.Commands {
 			require.Contains(t, a.stdout+a.stderr, "ha-manager "+c.Words+" ", call)
 		}
 	}
+}
+
+func TestOverview(t *testing.T) {
+	overview := callWithout(t, cli.ErrNotMounted, "--help")
+	require.Zero(t, overview.exit)
+	require.Empty(t, overview.stderr)
+	require.Equal(t, overview, lab().call("-h"))
+	require.Equal(t, lab().call("help", "rules"), lab().call("--help", "rules"))
+
+	t.Run("fits one screen", func(t *testing.T) {
+		require.Less(t, strings.Count(overview.stdout, "\n"), 24)
+		for line := range strings.Lines(overview.stdout) {
+			require.LessOrEqual(t, len(line), 80, line)
+		}
+	})
+	t.Run("has every command once", func(t *testing.T) {
+		var listed, all []string
+		for _, task := range program.Tasks {
+			for _, entry := range task.Commands {
+				require.Contains(t, overview.stdout, entry)
+				words := strings.Fields(entry)
+				group, alternatives := words[:len(words)-1], words[len(words)-1]
+				for word := range strings.SplitSeq(alternatives, "|") {
+					command := program.Match(append(slices.Clone(group), word)).Command
+					require.NotNil(t, command, entry)
+					listed = append(listed, command.Words)
+				}
+			}
+		}
+		for _, c := range program.Commands {
+			all = append(all, c.Words)
+		}
+		require.ElementsMatch(t, all, listed)
+	})
+	t.Run("is not handed to a newer Perl command", func(t *testing.T) {
+		perl := &perlCommand{version: "9.9.9"}
+		require.Empty(t, HandOver(perl, []string{"--help"}))
+		require.Empty(t, perl.calls)
+	})
+}
+
+func TestHelpShowsOptionsOfThePlatform(t *testing.T) {
+	for _, call := range []string{"policy add --help", "policy set --help", "help new"} {
+		help := lab().must(t, call).stdout
+		require.Contains(t, help, "--silence", call)
+		require.NotRegexp(t, "--(tcp|http|mounts|interfaces)", help, call)
+	}
+	accepted := program.Read(strings.Fields("policy add health alive --all --tcp 80"))
+	require.False(t, accepted.Unknown, "a script may pass the option")
 }
 
 func TestEveryCommandAnswersHelp(t *testing.T) {
@@ -32,7 +82,7 @@ func TestEveryCommandAnswersHelp(t *testing.T) {
 		words := strings.Fields(c.Words)
 		help := lab().must(t, "help "+c.Words)
 		for _, o := range c.Options {
-			if c.New || o.New {
+			if (c.New || o.New) && o.OnlyOn != platform.Etcd {
 				require.Regexp(t, "(--|<)"+o.Name, help.stdout, c.Words)
 			}
 		}

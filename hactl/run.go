@@ -66,6 +66,10 @@ func runCall(ctx context.Context, env Env, stdio Stdio, args []string) int {
 
 // run executes a call. Run prints its error.
 func run(ctx context.Context, q *cli.Query, edit *cli.Edit, args []string) error {
+	if cmdline.AsksForOverview(args) {
+		fmt.Fprint(q.Stdio.Out, program.Overview())
+		return nil
+	}
 	m := program.Match(args)
 	if m.First == "" || m.First == "0" {
 		return misused(q, "no command specified", nil)
@@ -74,7 +78,7 @@ func run(ctx context.Context, q *cli.Query, edit *cli.Edit, args []string) error
 		return nil // tests verify the table
 	}
 	call := program.Read(args)
-	if call.Standalone || program.InNewGroup(m) || m.First == "--help" || m.First == "-h" {
+	if call.Standalone || program.InNewGroup(m) {
 		if !q.Host.IsRoot() {
 			return errNotRoot
 		}

@@ -15,11 +15,29 @@ import (
 var program = cmdline.Program{
 	Name:     cli.Program,
 	Commands: commands.All(),
+	Tasks:    tasks,
 	Aliases: map[string]string{
 		"migrate":  "crm-command migrate",
 		"relocate": "crm-command relocate",
 	},
 	NewMark: "{ (not in the Perl command)|}",
+}
+
+// tasks is the content of "ha-manager --help".
+var tasks = []cmdline.Task{
+	{Title: "See the state", Commands: []string{"status", "doctor", "metrics"}},
+	{Title: "Find out why", Commands: []string{"explain", "history"}},
+	{Title: "Check in advance", Commands: []string{"simulate", "lint"}},
+	{Title: "Put {guests} under HA", Commands: []string{"add", "set", "remove", "config"}},
+	{Title: "Move or stop one", Commands: []string{"migrate", "relocate", "crm-command stop"}},
+	{Title: "Say where they run", Commands: []string{"rules add|set|remove|list|config", "together add|set|remove|list"}},
+	{Title: "Order, check, retry", Commands: []string{"policy add|set|remove|list|config"}},
+	{Title: "Maintain a node", Commands: []string{"crm-command node-maintenance enable|disable"}},
+	{Title: "Maintain the cluster", Commands: []string{"crm-command disarm-ha|arm-ha", "cluster shutdown|start"}},
+	{Title: "Fence a node", Commands: []string{"fence status|test|confirm", "watchdog status|drill"}},
+	{Title: "Accept a warning", Commands: []string{"risk accept|remove|list"}},
+	{Title: "Groups (deprecated)", Commands: []string{"groupadd", "groupset", "groupremove", "groupconfig"}},
+	{Title: "List all options", Commands: []string{"help"}},
 }
 
 // BashCompletion returns the completion file for bash.

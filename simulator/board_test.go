@@ -9,10 +9,10 @@ import (
 
 func TestPowerBoards(t *testing.T) {
 	for state, want := range map[string][]string{
-		boardWorks: {"board: execute power node3 off", "(proof: device)", "board: execute power node3 on"},
-		boardHangs: {"no answer within 30 s", "(proof: promise)"},
+		boardWorks: {"board: execute power node3 off", "(by fence device)", "board: execute power node3 on"},
+		boardHangs: {"no answer within 30 s", "(by self-fencing timeout)"},
 		boardLies:  {"but the node is still on", "stopped by poweroff (watchdog)", "confirms that node 'node3' is off"},
-		boardNone:  {"stopped by poweroff (watchdog)", "(proof: promise)"},
+		boardNone:  {"stopped by poweroff (watchdog)", "(by self-fencing timeout)"},
 	} {
 		s, err := dir{
 			fileServices:   `{"vm:103": {"node": "node3", "state": "started"}}`,

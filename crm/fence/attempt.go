@@ -171,7 +171,7 @@ func (a *Attempt) stepBreak() Action {
 		return a.enter(breakingLock, BreakAgentLock)
 	case a.state == breakingLock && a.observed.OK:
 		node := a.suspect.Node
-		a.detector.logf(ha.LevelInfo, node, "fencing: took the lock of node '%s' before it expired (proof: %s)", node, a.breakBy)
+		a.detector.logf(ha.LevelInfo, node, "fencing: took the lock of node '%s' before it expired (by %s)", node, a.breakBy.Name())
 		return a.confirm(a.breakBy)
 	}
 	return a.tryFreeLock()

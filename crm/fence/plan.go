@@ -9,6 +9,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Margin is added to a self-fencing timeout, in seconds. One second covers the master's rounding,
@@ -42,6 +43,25 @@ const (
 	ByAdministrator Method = "person"          // the administrator has stated that it is off
 	ByReturn        Method = "return"          // it has rejoined, and its LRM reports that its guests are gone
 )
+
+// methodNames are the names in all text for people: the commands, the logs, the web interface and the manual.
+var methodNames = map[Method]string{
+	ByLock:          "lock expiry",
+	BySelfFencing:   "self-fencing timeout",
+	ByDevice:        "fence device",
+	ByBoth:          "fence device and lock expiry",
+	ByShutdown:      "orderly shutdown",
+	ByAdministrator: "manual confirmation",
+	ByReturn:        "rejoin without {guests}",
+}
+
+// Name returns the name of the method for people. That of a method of a later release is its value, in quotes.
+func (m Method) Name() string {
+	if name, known := methodNames[m]; known {
+		return platform.Text(name)
+	}
+	return fmt.Sprintf("%.40q", string(m))
+}
 
 // Plan has the methods that can fence the holder of a lock before the lock expires.
 type Plan struct {
@@ -134,19 +154,14 @@ type Estimate struct {
 	Fallback ha.Epoch `json:"fallback_seconds"`
 }
 
-// methodTexts describes the methods in the words of Proxmox's manual.
-var methodTexts = map[Method]string{
-	ByLock: "the expiry of its lock", BySelfFencing: "its watchdog", ByDevice: "its fence device", ByBoth: "its fence device and the expiry of its lock",
-}
-
-// String returns "by its watchdog after 106 s" and the like.
+// String returns "by self-fencing timeout after 106 s" and the like.
 func (e Estimate) String() string {
-	text := fmt.Sprintf("by %s after %d s", cmp.Or(methodTexts[e.Method], string(e.Method)), e.Seconds)
+	text := fmt.Sprintf("by %s after %d s", e.Method.Name(), e.Seconds)
 	switch {
 	case e.Method == ByAdministrator:
-		return "only by hand, with 'fence confirm'"
+		return "only by " + ByAdministrator.Name()
 	case e.Fallback == 0:
-		return text + " (by hand if the devices fail)"
+		return text + " (by " + ByAdministrator.Name() + " if the devices fail)"
 	case e.Fallback != e.Seconds:
 		return text + fmt.Sprintf(" (%d s if the devices fail)", e.Fallback)
 	}

@@ -75,13 +75,13 @@ func TestEstimateWithTwoNodes(t *testing.T) {
 		NodeStatus: map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeOnline},
 	}
 	lrm := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Promise: ha.LockLifetime, Watchdog: ha.DefaultTimeouts}
-	require.Equal(t, "only by hand, with 'fence confirm'", c.Estimate("node2", master, lrm).String())
+	require.Equal(t, "only by manual confirmation", c.Estimate("node2", master, lrm).String())
 
 	var err error
 	c.Mode = hacfg.FencingHardware
 	c.Devices, err = hacfg.ParseFenceStrictly("fence.cfg", []byte("device bmc fence_ipmilan lanplus\nconnect bmc node=node2 ip=192.0.2.2\n"))
 	require.NoError(t, err)
-	require.Equal(t, "by its fence device after 22 s (by hand if the devices fail)", c.Estimate("node2", master, lrm).String())
+	require.Equal(t, "by fence device after 22 s (by manual confirmation if the devices fail)", c.Estimate("node2", master, lrm).String())
 }
 
 func TestThePerlNodeOfAPairGetsTheLongDelay(t *testing.T) {

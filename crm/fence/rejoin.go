@@ -73,6 +73,6 @@ func (a *Attempt) stepRejoined() Action {
 		return action
 	}
 	node := a.suspect.Node
-	a.detector.logf(ha.LevelInfo, node, platform.Text("fencing: node '%s' is back, and reports that its {guests} are gone (proof: %s)"), node, ByReturn)
+	a.detector.logf(ha.LevelInfo, node, platform.Text("fencing: node '%s' is back, and reports that its {guests} are gone"), node)
 	return a.confirm(ByReturn)
 }

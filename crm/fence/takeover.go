@@ -79,7 +79,7 @@ func (a *Attempt) stepTakeover() Action {
 	case a.state == checkingTakeover && a.detector.Watch.ConfirmStable(a.observed.Version):
 		return a.enter(breakingManagerLock, BreakManagerLock)
 	case a.state == breakingManagerLock && ok:
-		a.detector.logf(ha.LevelNotice, "", "took the manager lock from lost master '%s' before it expired (proof: %s)", a.suspect.Node, a.breakBy)
+		a.detector.logf(ha.LevelNotice, "", "took the manager lock from lost master '%s' before it expired (by %s)", a.suspect.Node, a.breakBy.Name())
 		a.verdict.Method = a.breakBy
 		return a.finish(Confirmed)
 	}

@@ -60,8 +60,8 @@ func TestFewEventsHaveALineEach(t *testing.T) {
 		history.Event{Kind: history.KindFence}, history.Event{Kind: history.KindView},
 	)
 	require.Equal(t, []string{
-		"warning took over from the lost master 'n2' (proof: device)",
-		"warning fenced node 'n2' (proof: promise)",
+		"warning took over from the lost master 'n2' (by fence device)",
+		"warning fenced node 'n2' (by self-fencing timeout)",
 		"notice recovered service 'vm:100' from node 'n2' to node 'n1'",
 		"notice recovered service 'vm:101' from node 'n2' to node 'n3'",
 		"err service 'vm:102' went into state error on node 'n1': see 'ha-manager history vm:102'",
@@ -79,7 +79,7 @@ func TestAFailoverOfManyTakesTwoLines(t *testing.T) {
 	}
 	p.pass(time.Hour)
 	require.Equal(t, []string{
-		"warning fenced node 'n2' (proof: promise)",
+		"warning fenced node 'n2' (by self-fencing timeout)",
 		"notice recovered 100 services: 50 from node 'n2' to node 'n1' (vm:100, vm:102, vm:104, vm:106, vm:108, ...); " +
 			"50 from node 'n2' to node 'n3' (vm:101, vm:103, vm:105, vm:107, vm:109, ...) - see 'ha-manager history'",
 	}, p.lines)

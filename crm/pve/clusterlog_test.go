@@ -21,13 +21,13 @@ func TestAClusterLogThatHangsHoldsNothingUp(t *testing.T) {
 			return <-answer
 		}, func(e ha.Entry) { logged <- e.Text })
 		w.Record(history.Event{Kind: history.KindFence, Node: "n2", Fence: &history.Fence{Method: "promise"}})
-		require.Equal(t, "fenced node 'n2' (proof: promise)", <-sent)
+		require.Equal(t, "fenced node 'n2' (by self-fencing timeout)", <-sent)
 		for range 10000 {
 			w.Record(history.Event{Kind: history.KindDecision, SID: "vm:100", Node: "n1", Reason: &history.Reason{Cause: history.CauseRecovery}})
 		}
 		w.Close(time.Millisecond)
 		answer <- errors.New("no answer")
-		require.Equal(t, "no answer - not written: fenced node 'n2' (proof: promise)", <-logged)
+		require.Equal(t, "no answer - not written: fenced node 'n2' (by self-fencing timeout)", <-logged)
 		require.Contains(t, <-sent, "recovered 10000 services", "what waits is written at the end")
 		answer <- nil
 	})

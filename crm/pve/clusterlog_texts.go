@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/crm/fence"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -49,9 +50,11 @@ func itemOf(e history.Event) (item, bool) {
 	case e.Remark != nil && e.Remark.Subject == history.SubjectCluster && e.SID == "":
 		return item{outages, e.Remark.Text, "in all", e.Remark.Text}, true
 	case e.Kind == history.KindTakeover && e.Fence != nil:
-		return item{takeovers, fmt.Sprintf("took over from the lost master '%s' (proof: %s)", e.Node, e.Fence.Method), "by " + e.Fence.Method, e.Node}, true
+		by := "by " + fence.Method(e.Fence.Method).Name()
+		return item{takeovers, fmt.Sprintf("took over from the lost master '%s' (%s)", e.Node, by), by, e.Node}, true
 	case e.Kind == history.KindFence && e.Fence != nil:
-		return item{fences, fmt.Sprintf("fenced node '%s' (proof: %s)", e.Node, e.Fence.Method), "by " + e.Fence.Method, e.Node}, true
+		by := "by " + fence.Method(e.Fence.Method).Name()
+		return item{fences, fmt.Sprintf("fenced node '%s' (%s)", e.Node, by), by, e.Node}, true
 	case e.Kind == history.KindDecision && e.Reason != nil && e.Reason.Cause == history.CauseRecovery:
 		way := fmt.Sprintf("from node '%s' to node '%s'", e.Reason.From, e.Node)
 		return item{recoveries, fmt.Sprintf("recovered service '%s' %s", sid, way), way, sid}, true

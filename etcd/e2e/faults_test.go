@@ -26,7 +26,7 @@ func failover(t *testing.T, harm func(*cluster, string) error, reset bool, mend 
 			if fired := c.Node(node).WatchdogFired(); reset {
 				require.True(t, !fired.IsZero() && fired.Before(c.noted(web, "started")), "its watchdog has reset it before")
 			}
-			require.True(t, c.loggedAnywhere("took the lock of node '"+node+"' before it expired (proof: promise)"))
+			require.True(t, c.loggedAnywhere("took the lock of node '"+node+"' before it expired (by self-fencing timeout)"))
 			require.NotEqual(t, node, c.protected(db))
 			require.Contains(t, c.run(c.master(), "ha-manager history --why unit:"+web), "unit:"+web+" recovered from "+node)
 			require.NoError(t, mend(c, node))
@@ -166,7 +166,7 @@ func TestAPersonConfirmsADeath(t *testing.T) {
 		c.run(c.master(), "ha-manager fence confirm --yes "+node)
 		return nil
 	})
-	require.True(t, c.loggedAnywhere("(proof: person)"))
+	require.True(t, c.loggedAnywhere("(by manual confirmation)"))
 }
 
 func TestADeviceFencesAHungNode(t *testing.T) {
@@ -184,7 +184,7 @@ func TestADeviceFencesAHungNode(t *testing.T) {
 	c.put(store.DatacenterFile, "fencing: hardware\n")
 	node := c.serve(false)
 	c.recovers(node, func(c *cluster, node string) error { return c.Node(node).Hang() })
-	require.True(t, c.loggedAnywhere("(proof: device)"))
+	require.True(t, c.loggedAnywhere("(by fence device)"))
 	require.False(t, c.Node(node).On())
 	require.False(t, c.loggedAnywhere(password))
 }

@@ -57,7 +57,7 @@ func TestCommands(t *testing.T) {
 		"config --type unit":   sid,
 		"explain " + sid:       node,
 		"simulate --each":      node + ": survived, with 1 recovered",
-		"fence status":         "fenced by watchdog",
+		"fence status":         "self-fencing timeout: the master",
 		"history --local":      sid,
 		"metrics":              `id="unit/` + web + `"`,
 		"doctor; echo exit $?": "exit 0",
@@ -94,7 +94,7 @@ func TestAShutdownMovesTheUnitsAway(t *testing.T) {
 	c.gone[node] = true
 	require.NotEqual(t, node, c.protected(web))
 	require.Zero(t, c.Node(node).WatchdogFired())
-	require.False(t, c.loggedAnywhere("(proof: "), "nothing had to be fenced")
+	require.False(t, c.loggedAnywhere("before it expired (by "), "nothing had to be fenced")
 }
 
 // No policy lets a unit fail or the node be reset. With "freeze" it waits for its node.

@@ -77,14 +77,18 @@ func optionLines(commands []Command) string {
 	return b.String()
 }
 
-// AsHelp returns "help COMMAND" for a call of a command or a group with --help or -h, and any other call as it is.
+// AsHelp returns "help COMMAND" for a call of a command or a group with --help or -h before or after it, and any
+// other call as it is.
 func (p *Program) AsHelp(args []string) []string {
+	if len(args) > 1 && isHelpOption(args[0]) {
+		return append([]string{"help"}, args[1:]...)
+	}
 	m := p.Match(args)
 	if m.Command != nil {
 		if g, _ := m.Command.scan(m.Args, func(string) {}); g.help {
 			return append([]string{"help"}, args[:len(args)-len(m.Args)]...)
 		}
-	} else if words := strings.Fields(m.words); m.stray && len(words) > 0 && isOption(args[len(words)]) && isHelp(strings.TrimLeft(args[len(words)], "-")) {
+	} else if words := strings.Fields(m.words); m.stray && len(words) > 0 && isHelpOption(args[len(words)]) {
 		return append([]string{"help"}, words...)
 	}
 	return args

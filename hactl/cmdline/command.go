@@ -9,6 +9,7 @@ import (
 type Program struct {
 	Name     string
 	Commands []Command
+	Tasks    []Task
 	Aliases  map[string]string // alternative words for commands
 	NewMark  string            // help shows it after the description of a new command or option
 }

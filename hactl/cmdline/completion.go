@@ -85,7 +85,7 @@ func (c completer) ofCommand(m Match) []string {
 	}
 	var options []string
 	for _, name := range m.Command.OptionNames() {
-		if !m.Command.isArg(name) {
+		if !m.Command.isArg(name) && m.Command.Option(name).applies() {
 			options = append(options, "--"+name)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"pveha/cfgparse"
+	"pveha/internal/platform"
 )
 
 // Kind is the type of an option's value.
@@ -42,9 +43,15 @@ type Option struct {
 	Complete string // what completion proposes: see Program.Complete
 	Needs    string // a boolean option that must be on if this one is given
 	New      bool   // not in the Perl command, or added to a new one later: it has no short form
+	// OnlyOn is the platform on which the option has an effect, or "" for all. Elsewhere it is accepted, but neither
+	// help nor completion shows it.
+	OnlyOn platform.Name
 	// Standalone makes a call standalone in which this boolean option is on: see [Command].
 	Standalone bool
 }
+
+// applies reports whether the option has an effect on this platform.
+func (o *Option) applies() bool { return o.OnlyOn == "" || o.OnlyOn == platform.Current() }
 
 // ExtraArgs is the name of the option that takes all remaining arguments.
 const ExtraArgs = "extra-args"

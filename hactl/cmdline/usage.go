@@ -42,7 +42,8 @@ func (o *Option) describe(shown string) string {
 func shown(options []Option, skip func(string) bool, withNew bool) []Option {
 	var list []Option
 	for _, o := range options {
-		if !skip(o.Name) && (withNew || !o.New) {
+		wanted := withNew || !o.New
+		if wanted && o.applies() && !skip(o.Name) {
 			list = append(list, o)
 		}
 	}

@@ -92,6 +92,13 @@ func (s *Snapshot) IsManaged() bool {
 	return s.HasMaster() && s.Freshness(s.Manager.MasterNode, s.Manager.Timestamp) == FreshStatus
 }
 
+// The states of an LRM's watchdog.
+const (
+	WatchdogActive   = "active"
+	WatchdogReleased = "released" // for a disarm
+	WatchdogStandby  = "standby"
+)
+
 // LRMState returns the states of a node's LRM and of its watchdog.
 func (s *Snapshot) LRMState(node string) (state, watchdog string) {
 	lrm := s.LRM(node)
@@ -103,11 +110,11 @@ func (s *Snapshot) LRMState(node string) (state, watchdog string) {
 	holds := inner == ha.LRMActive || inner == ha.LRMMaintenance
 	switch {
 	case age == FreshStatus && holds:
-		watchdog = "active"
+		watchdog = WatchdogActive
 	case mode == ha.ModeDisarm:
-		watchdog = "released"
+		watchdog = WatchdogReleased
 	default:
-		watchdog = "standby"
+		watchdog = WatchdogStandby
 	}
 	switch {
 	case s.waits(node):

@@ -100,7 +100,7 @@ func (r *reader) nodeChanged(e *history.Event) {
 	c := e.NodeChange
 	switch {
 	case c.From == ha.NodeFence && c.ByLock:
-		a := r.report(e, Fenced, "%s fenced %s", e.Node, fencingMethods[fence.ByLock])
+		a := r.report(e, Fenced, "%s fenced by %s", e.Node, fence.ByLock.Name())
 		a.Cause, a.certainty = history.Cause(fence.ByLock), inferred
 	case c.From == ha.NodeFence && (c.To == ha.NodeOnline || c.To == ha.NodeMaintenance):
 		// The fencing was withdrawn, or this source has missed its end, which a pve-ha-go master records itself.
@@ -120,25 +120,11 @@ func (r *reader) nodeChanged(e *history.Event) {
 	}
 }
 
-var fencingMethods = map[fence.Method]string{
-	fence.ByLock:          "by its lock, which was free",
-	fence.BySelfFencing:   "by its watchdog, whose time has run out",
-	fence.ByDevice:        "by its fence device",
-	fence.ByBoth:          "by its fence device and its lock",
-	fence.ByShutdown:      "by its orderly shutdown",
-	fence.ByReturn:        "by its return without its {guests}",
-	fence.ByAdministrator: "by hand, with 'fence confirm'",
-}
-
 func (r *reader) lockBroken(e *history.Event) {
-	method, known := fencingMethods[fence.Method(e.Fence.Method)]
-	method = platform.Text(method)
-	if !known {
-		method = fmt.Sprintf("by the fencing method %.40q", e.Fence.Method)
-	}
+	method := "by " + fence.Method(e.Fence.Method).Name()
 	var a *account
 	if e.Kind == history.KindTakeover {
-		a = r.report(e, Takeover, "%s replaces the lost master %s, which is dead %s", r.by.Node(), e.Node, method)
+		a = r.report(e, Takeover, "%s replaces the lost master %s, which is fenced %s", r.by.Node(), e.Node, method)
 	} else {
 		a = r.report(e, Fenced, "%s fenced %s", e.Node, method)
 	}
@@ -190,7 +176,7 @@ func (r *reader) fencedUnseen(e *history.Event) {
 		return
 	}
 	r.fenced[node] = e.Stamp
-	a := r.report(e, Fenced, "%s was probably fenced %s", node, fencingMethods[fence.ByLock])
+	a := r.report(e, Fenced, "%s was probably fenced by %s", node, fence.ByLock.Name())
 	a.SID, a.Node = "", node
 	a.infer(history.Cause(fence.ByLock))
 }

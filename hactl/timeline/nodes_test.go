@@ -18,7 +18,7 @@ func TestNodeRemovedDuringItsFencing(t *testing.T) {
 		on("n1/crm", 0, sees("n1", "n3")), on("n1/crm", 12, deleted), on("n1/crm", 117, fenced, gone),
 		on("n3/lrm", 0, sees("n1", "n3")), on("n3/lrm", 13, deleted), on("n3/lrm", 118, gone),
 	)
-	require.Equal(t, []string{"n2 was removed from the cluster", "n2 fenced by its fence device"}, texts(lines))
+	require.Equal(t, []string{"n2 was removed from the cluster", "n2 fenced by fence device"}, texts(lines))
 }
 
 func TestNodeInLocalMode(t *testing.T) {

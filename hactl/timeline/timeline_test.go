@@ -63,7 +63,7 @@ var (
 func TestANodeFencedTwiceWithinAMinuteShowsTwice(t *testing.T) {
 	method := history.Event{Kind: history.KindFence, Node: "n2", Fence: &history.Fence{Method: "device"}}
 	over := history.Event{Kind: history.KindNode, Node: "n2", NodeChange: &history.NodeChange{From: ha.NodeFence, To: ha.NodeUnknown}}
-	require.Equal(t, []string{"n2 fenced by its fence device", "n2 fenced by its fence device"}, texts(renderAll(
+	require.Equal(t, []string{"n2 fenced by fence device", "n2 fenced by fence device"}, texts(renderAll(
 		on("n3/lrm", 1, over), on("n3/lrm", 21, over), on("n1/crm", 0, method, over), on("n1/crm", 20, method, over), on("n1/lrm", 2, over), on("n1/lrm", 22, over),
 	)))
 	require.Equal(t, []string{"n2 fenced; the fencing method is not known"}, texts(renderAll(on("n3/lrm", 1, over), on("n1/lrm", 2, over))))
@@ -257,7 +257,7 @@ func TestTheRulesTellWhyAPerlMasterMoves(t *testing.T) {
 func TestARecoveryWithinOneRound(t *testing.T) {
 	move := changes(onN2, onN3)
 	move.Stamp, move.ServiceChange.Host, move.ServiceChange.ByLock = ha.Epoch(noon(0)/second), ha.NodeUnknown, true
-	require.Equal(t, []string{"n2 was probably fenced by its lock, which was free", "vm:100 was probably recovered from n2 to n3"}, texts(renderAll(on("n3/lrm", 0, move))))
+	require.Equal(t, []string{"n2 was probably fenced by lock expiry", "vm:100 was probably recovered from n2 to n3"}, texts(renderAll(on("n3/lrm", 0, move))))
 	require.Equal(t, []string{"n1 is the master", "vm:100 is on n3 instead of n2; cause unknown"},
 		texts(renderAll(on("n3/lrm", 0, history.Event{Kind: history.KindMaster, Node: "n1", Stamp: move.Stamp}, move))))
 }

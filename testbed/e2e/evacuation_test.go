@@ -74,7 +74,7 @@ func TestEvacuationLosesANode(t *testing.T) {
 			// Nothing is left that would keep a guest from another migration.
 			require.NoError(t, c.Boot(e.victim))
 			fired := map[string]time.Time{e.victim: c.Node(e.victim).WatchdogFired()} // its board ran out while it was off
-			c.run(bystander, "ha-manager", "crm-command", "node-maintenance", "disable", emptied)
+			c.run(bystander, "ha-manager", "crm-command", "node-maintenance", "disable", emptied, "--wait", "--timeout", "3m")
 			c.awaitTidy("all are back", func(place string) bool { return place == emptied })
 			c.settle()
 			require.Equal(t, starts, c.starts())

@@ -66,7 +66,7 @@ func TestPowerCut(t *testing.T) {
 			c.showsFailover(node, c.fencingMethodOf(node))
 			if !c.crmSaid("took the manager lock from lost master").IsZero() {
 				c.historyShows(c.master(), node, "takeover "+node+" (promise)")
-				c.logs(c.master(), "4 took over from the lost master '%s' (proof: promise)", node)
+				c.logs(c.master(), "4 took over from the lost master '%s' (by self-fencing timeout)", node)
 			}
 			require.NoError(t, c.Boot(node))
 			c.settle()

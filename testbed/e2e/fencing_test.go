@@ -111,7 +111,7 @@ func (c *cluster) recovers(node string, fail func(*cluster, string) error, metho
 	c.t.Logf("MEASURED failure to restart elsewhere, by %s: %.1f s", method, took.Seconds())
 	c.awaitCRM("fencing: acknowledged - got agent lock for node '%s'", node)
 	for _, early := range []fence.Method{fence.ByDevice, fence.BySelfFencing} {
-		said := c.crmSaid(fmt.Sprintf("took the lock of node '%s' before it expired (proof: %s)", node, early))
+		said := c.crmSaid(fmt.Sprintf("took the lock of node '%s' before it expired (by %s)", node, early.Name()))
 		require.Equal(c.t, early == method, !said.IsZero(), "proof by %s", early)
 	}
 	c.judge()
@@ -174,8 +174,8 @@ func TestDeviceSwitchesOn(t *testing.T) {
 	require.Equal(t, "ipmi: on\n", c.run(master, "ha-manager", "fence", "test", node))
 	require.Zero(t, c.bmcs[node].Offs.Load())
 	require.Contains(t, c.run(master, "ha-manager", "fence", "status"), "every node can use devices as master")
-	require.Contains(t, c.run(master, "ha-manager", "explain", guestOn(node)), "fenced by its fence device after 23 s (106 s if the devices fail)")
-	require.Contains(t, c.run(master, "ha-manager", "simulate", "--fail", node), "fenced by its fence device after 23 s")
+	require.Contains(t, c.run(master, "ha-manager", "explain", guestOn(node)), "fenced by fence device after 23 s (106 s if the devices fail)")
+	require.Contains(t, c.run(master, "ha-manager", "simulate", "--fail", node), "fenced by fence device after 23 s")
 
 	c.recovers(node, losePower, fence.ByDevice)
 	c.eventually("the result in the status", func() (bool, error) {

@@ -43,7 +43,7 @@ func TestHistoryOfAFailover(t *testing.T) {
 	c.recovers(node, (*cluster).Cut, fence.BySelfFencing)
 	c.settle()
 	target, reset := c.place(guest), c.Node(node).WatchdogFired()
-	c.logs(other(master, node), "4 fenced node '%s' (proof: promise)", node)
+	c.logs(other(master, node), "4 fenced node '%s' (by self-fencing timeout)", node)
 	c.logs(other(master, node), "5 recovered service '%s' from node '%s' to node '%s'", guest, node, target)
 	require.Len(t, c.clusterLog(master), 3)
 	require.NoError(t, c.Mend(node))

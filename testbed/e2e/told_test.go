@@ -88,7 +88,7 @@ func (c *cluster) showsFailover(node string, method fence.Method) {
 // master had yet seen the node keep its lock.
 func (c *cluster) fencingMethodOf(node string) fence.Method {
 	c.awaitCRM("acknowledged - got agent lock for node '%s'", node) // the copy of the journal may be late
-	if c.crmSaid(fmt.Sprintf("took the lock of node '%s' before it expired (proof: %s)", node, fence.BySelfFencing)).IsZero() {
+	if c.crmSaid(fmt.Sprintf("took the lock of node '%s' before it expired (by %s)", node, fence.BySelfFencing.Name())).IsZero() {
 		return fence.ByLock
 	}
 	return fence.BySelfFencing

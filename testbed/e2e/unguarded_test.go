@@ -82,12 +82,12 @@ func TestLRMRestartOnANodeThatIsCutOffBeforeItsGuestIsAdded(t *testing.T) {
 func (c *cluster) diesDisarmed(mode ha.DisarmMode) (node string, died time.Time) {
 	c.t.Helper()
 	master, node := c.master(), c.victim(false)
-	c.run(master, "ha-manager", "crm-command", "disarm-ha", string(mode))
-	c.awaitStatus("the disarm", func(s *ha.ManagerStatus) bool { return s.Disarm != nil && s.Disarm.State == ha.Disarmed })
+	c.run(master, "ha-manager", "crm-command", "disarm-ha", string(mode), "--wait", "--timeout", "2m")
+	require.Contains(c.t, c.run(master, "ha-manager", "status"), "fencing disarmed")
 	died = time.Now()
 	c.Node(node).PowerCut()
 	c.awaitStatus("the loss of the node", func(s *ha.ManagerStatus) bool { return s.NodeStatus[node] != ha.NodeOnline })
-	c.run(master, "ha-manager", "crm-command", "arm-ha")
+	c.run(master, "ha-manager", "crm-command", "arm-ha", "--wait", "--timeout", "2m")
 	return node, died
 }
 
@@ -99,7 +99,7 @@ func TestDeathWhileDisarmedIsProven(t *testing.T) {
 			c := newFenced(t, "hardware", leaveOff, oneBMC)
 			node, died := c.diesDisarmed(mode)
 			t.Logf("MEASURED death to restart elsewhere: %.1f s", c.elsewhere(guestOn(node), node, died).Sub(died).Seconds())
-			c.awaitCRM("took the lock of node '%s' before it expired (proof: %s)", node, fence.ByDevice)
+			c.awaitCRM("took the lock of node '%s' before it expired (by %s)", node, fence.ByDevice.Name())
 			require.Zero(t, c.crmSaid(ha.ConfirmCommand(node)), "nobody was called")
 			c.settle()
 		})
@@ -123,7 +123,7 @@ func TestDeathWhileDisarmedIsProven(t *testing.T) {
 			c.historyShows(master, guestOn(node), "waiting "+guestOn(node)+" "+node)
 			c.historyShows(master, node, "confirmed "+node+" (by root@"+master+")")
 			c.logs(master, "3 service '%s' waits for proof that node '%s' is off: if it is, run '%s'", guestOn(node), node, ha.ConfirmCommand(node))
-			c.logs(master, "4 fenced node '%s' (proof: person)", node)
+			c.logs(master, "4 fenced node '%s' (by manual confirmation)", node)
 			require.NoError(t, c.Boot(node))
 			c.settle()
 			c.awaitStatus("the end of the confirmation", func(s *ha.ManagerStatus) bool { return len(s.Proofs.Confirmed) == 0 })

@@ -151,7 +151,7 @@ func (b fenceBed) fenceAndCompare(victim func(fenceBed) *cluster.Node) string {
 	took, journal := b.until(acknowledged), b.log()
 	require.True(b.t, took >= float64(e.Seconds)-sooner && took <= float64(e.Seconds)+later, "%s, and it took %.1f s\n%s", e, took, journal)
 	for _, early := range []fence.Method{fence.BySelfFencing, fence.ByDevice} {
-		require.Equal(b.t, e.Method == early, strings.Contains(journal, fmt.Sprintf("node '%s' before it expired (proof: %s)", n.Name, early)), journal)
+		require.Equal(b.t, e.Method == early, strings.Contains(journal, fmt.Sprintf("node '%s' before it expired (by %s)", n.Name, early.Name())), journal)
 	}
 	require.Equal(b.t, e.Method == fence.ByDevice || e.Method == fence.ByBoth, strings.Contains(journal, "confirms that node"), journal)
 	if e.Fallback != e.Seconds {

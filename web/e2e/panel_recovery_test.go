@@ -17,7 +17,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 	b.selectDatacenter()
 
 	b.open("ha-fencing")
-	b.click(rows("nodes", "node2", "Online", "Watchdog"))
+	b.click(rows("nodes", "node2", "Online", "Self-fencing timeout"))
 	require.Regexp(t, `Watchdog\s+\d+ s`, b.text(rows("nodes", "node2")))
 	require.True(t, b.isDisabled(button("Confirm node is off")), "an online node")
 

@@ -1,13 +1,13 @@
 // Plain-text forms of the values that several panels show.
 {
     const fencingMethods = {
-        promise: 'Watchdog',
+        promise: 'Self-fencing timeout',
         lock: 'Lock expiry',
         device: 'Fence device',
         'device and lock': 'Fence device and lock expiry',
         person: 'Manual confirmation',
-        shutdown: 'Clean shutdown',
-        return: 'Node rejoined',
+        shutdown: 'Orderly shutdown',
+        return: 'Rejoin without guests',
     };
 
     const resourceTypes = { qemu: 'vm', lxc: 'ct' };

@@ -9,7 +9,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
-	"pveha/internal/release"
+	"pveha/internal/platform"
 )
 
 // crmCommands are the subcommands of "crm-command".
@@ -42,24 +42,26 @@ var crmCommands = []cmdline.Command{
 	{
 		Words: "crm-command node-maintenance disable", Family: cli.FamilyOwn,
 		Help: "Change the node-maintenance request state.",
-		Args: []string{"node"}, Options: []cmdline.Option{cli.NodeArg(cli.NodeHelp, cli.CompleteNode)}, Action: cli.Writer(disableMaintenance),
+		Args: []string{"node"}, Action: cli.Writer(disableMaintenance),
+		Options: slices.Concat([]cmdline.Option{cli.NodeArg(cli.NodeHelp, cli.CompleteNode)}, waitOptions),
 	},
 	{
 		Words: "crm-command disarm-ha", Family: cli.FamilyStatus,
 		Help: "Request disarming the HA stack, releasing all watchdogs cluster-wide.",
 		Args: []string{"resource-mode"}, Action: cli.Writer(requestDisarm),
-		Options: []cmdline.Option{{
+		Options: slices.Concat([]cmdline.Option{{
 			Name: "resource-mode", Kind: cmdline.String, Required: true, Enum: []string{"freeze", "ignore"},
 			Help: "Controls how HA managed resources are handled while disarmed." +
 				" The current state of resources is not affected." +
 				" 'freeze': new commands and state changes are not applied." +
 				" 'ignore': resources are removed from HA tracking and can be" +
 				" managed as if they were not HA managed.",
-		}},
+		}}, waitOptions),
 	},
 	{
 		Words: "crm-command arm-ha", Family: cli.FamilyStatus,
-		Help: "Request re-arming the HA stack after it was disarmed.", Action: cli.Writer(requestArm),
+		Help:    "Request re-arming the HA stack after it was disarmed.",
+		Options: slices.Clone(waitOptions), Action: cli.Writer(requestArm),
 	},
 }
 
@@ -68,9 +70,14 @@ var motionOptions = slices.Concat([]cmdline.Option{movedArg(), cli.NodeArg("Targ
 // migrateOptions are those that "migrate" has and "relocate" has not.
 var migrateOptions = []cmdline.Option{
 	{Name: "resource-type", Kind: cmdline.String, Enum: cli.ResourceTypes, Help: "Type of the resource. It follows from the ID, and must agree with it."},
-	cli.BoolOption("skip-config-check", "{Migrate even if the target cannot parse the configuration of the guest.|It has no effect on etcd.}"+
-		" An older target may then drop settings.", "0"),
-	cli.BoolOption("with-conntrack-state", "{Take the conntrack entries of a running VM along. Not for containers.|It has no effect on etcd.}", "0"),
+	{
+		Name: "skip-config-check", Kind: cmdline.Boolean, Default: "0", OnlyOn: platform.Proxmox,
+		Help: "Migrate even if the target cannot parse the configuration of the {guest}. An older target may then drop settings.",
+	},
+	{
+		Name: "with-conntrack-state", Kind: cmdline.Boolean, Default: "0", OnlyOn: platform.Proxmox,
+		Help: "Take the conntrack entries of a running VM along. Not for containers.",
+	},
 }
 
 // serviceForCommand returns the service of a call, and checks that the CRM accepts
@@ -96,23 +103,14 @@ func requestStop(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	return e.Queue(ctx, ha.Command{Kind: ha.CommandStop, SID: sid, Timeout: p.Get("timeout")})
 }
 
-// requestDisarm implements "crm-command disarm-ha".
-func requestDisarm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
-	if err := e.RequireFeature(ctx, release.Disarm); err != nil {
-		return fmt.Errorf("cannot disarm: %w", err)
-	}
-	return e.Queue(ctx, ha.Command{Kind: ha.CommandDisarm, Mode: ha.DisarmMode(p.Get("resource-mode"))})
-}
-
-// requestArm implements "crm-command arm-ha".
-func requestArm(ctx context.Context, e *cli.Edit, _ cmdline.Params) error {
-	return e.Queue(ctx, ha.Command{Kind: ha.CommandArm})
-}
-
 // stillQueued returns the lines about a command that the CRM has not read yet, or nil.
 func stillQueued(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, command ha.Command) []string {
 	if !isPending(ctx, q, command) {
 		return nil
+	}
+	aboutArming := command.Kind == ha.CommandArm || command.Kind == ha.CommandDisarm
+	if aboutArming && s.Quorate && s.IsManaged() { // a disarmed master takes these
+		return []string{commandPending}
 	}
 	if reason := s.NoManager(); reason != "" {
 		return []string{commandPending, reason}

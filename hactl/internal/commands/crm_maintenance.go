@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -33,10 +34,54 @@ func enableMaintenance(ctx context.Context, e *cli.Edit, p cmdline.Params) error
 
 // disableMaintenance implements "crm-command node-maintenance disable".
 func disableMaintenance(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
-	if err := e.CheckNode(ctx, p.Get("node")); err != nil {
+	node := p.Get("node")
+	if err := e.CheckNode(ctx, node); err != nil {
 		return err
 	}
-	return e.Queue(ctx, ha.Command{Kind: ha.CommandDisableMaintenance, Node: p.Get("node")})
+	back := maintenanceEnd{node: node, expected: map[ha.SID]bool{}}
+	return queueAndWait(ctx, e, p, ha.Command{Kind: ha.CommandDisableMaintenance, Node: node}, back.progress)
+}
+
+// maintenanceEnd follows a node out of maintenance.
+type maintenanceEnd struct {
+	node     string
+	expected map[ha.SID]bool // the services that have left the node for its maintenance
+	lastBusy time.Duration   // when the node was last seen in maintenance, or a service on its way to it
+}
+
+// progress is done when the node is online and no service is on its way back. A rule can keep a service from returning,
+// and the status does not show that. So a service that has not set out within commandGrace is reported as staying.
+func (m *maintenanceEnd) progress(s *snapshot.Snapshot, sinceTaken time.Duration) Progress {
+	var moving, staying []string
+	mayStillLeave := false
+	for _, service := range s.ServiceList() {
+		status := service.Status
+		comesBack := status.State.Moves() && status.Target == m.node
+		if comesBack || status.MaintenanceNode == m.node {
+			m.expected[service.SID] = true
+		}
+		switch {
+		case comesBack:
+			moving = append(moving, fmt.Sprintf("%s: %s from %s", service.SID, service.State, service.Node))
+		case m.expected[service.SID] && service.Node != m.node:
+			staying = append(staying, fmt.Sprintf("%s: %s, stays on %s", service.SID, service.State, service.Node))
+			mayStillLeave = mayStillLeave || status.MaintenanceNode == m.node
+		}
+	}
+	state := s.Manager.NodeStatus[m.node]
+	online := fmt.Sprintf("node %s is online", m.node)
+	switch {
+	case state != ha.NodeOnline || s.Manager.NodeRequest[m.node].Maintenance:
+		m.lastBusy = sinceTaken
+		lrm, _ := s.LRMState(m.node)
+		return waitingFor(fmt.Sprintf("node %s is in state %s, its LRM: %s", m.node, cmp.Or(state, ha.NodeUnknown), lrm))
+	case moving != nil:
+		m.lastBusy = sinceTaken
+		return waitingFor(append([]string{online}, moving...)...)
+	case mayStillLeave && sinceTaken-m.lastBusy < commandGrace:
+		return waitingFor(online)
+	}
+	return Progress{Lines: append(staying, fmt.Sprintf("node %s has left maintenance", m.node)), Done: true}
 }
 
 // checkMaintenance fails if the master would ignore a request for the maintenance of a node. It checks

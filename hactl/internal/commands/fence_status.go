@@ -191,17 +191,13 @@ func runsGoStack(s *snapshot.Snapshot, node string) bool {
 	return lrm.AcknowledgesCommands() || lrm.Promise != 0 || lrm.HardwareFencing
 }
 
-// methodLabel is the name of a fencing method in the table, with its line in the legend.
-type methodLabel struct{ word, meaning string }
-
-func (w methodLabel) String() string { return "fenced by " + w.word + ": " + w.meaning }
-
-var methodLabels = map[fence.Method]methodLabel{
-	fence.BySelfFencing:   {"watchdog", "the master waits until it must have reset the node"},
-	fence.ByLock:          {"lock", "the master waits until the lock of the node has expired"},
-	fence.ByDevice:        {"device", "a fence device switches the node off"},
-	fence.ByBoth:          {"device, lock", "a fence device switches the node off, and its lock has to expire"},
-	fence.ByAdministrator: {"hand", "you switch the node off, and run 'ha-manager fence confirm'"},
+// methodMeanings has the lines of the legend.
+var methodMeanings = map[fence.Method]string{
+	fence.BySelfFencing:   "the master waits until the watchdog must have reset the node",
+	fence.ByLock:          "the master waits until the lock of the node has expired",
+	fence.ByDevice:        "a fence device switches the node off",
+	fence.ByBoth:          "a fence device switches the node off, and its lock has to expire",
+	fence.ByAdministrator: "you switch the node off, and run 'ha-manager fence confirm'",
 }
 
 const fallbackColumn = "if devices fail"
@@ -217,13 +213,14 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 	for _, n := range r.Nodes {
 		row := cmdline.Row{
 			"node": n.Node, "watchdog": "-", "devices": cmp.Or(strings.Join(n.Devices, "\n"), "none"),
-			"fenced by": cmp.Or(methodLabels[n.Method].word, string(n.Method)), "after": secondsOrManual(n.Seconds), fallbackColumn: secondsOrManual(n.Fallback),
+			"fenced by": n.Method.Name(), "after": secondsOrManual(n.Seconds), fallbackColumn: secondsOrManual(n.Fallback),
 		}
-		if way, known := methodLabels[n.Method]; known && !slices.Contains(legend, way.String()) {
-			legend = append(legend, way.String())
+		meaning, known := methodMeanings[n.Method]
+		if line := n.Method.Name() + ": " + meaning; known && !slices.Contains(legend, line) {
+			legend = append(legend, line)
 		}
 		if n.Method == snapshot.Unknown {
-			row["after"], row[fallbackColumn] = snapshot.Unknown, snapshot.Unknown
+			row["fenced by"], row["after"], row[fallbackColumn] = snapshot.Unknown, snapshot.Unknown, snapshot.Unknown
 		}
 		if s.LRMDamaged(n.Node) {
 			row["watchdog"] = snapshot.Unknown
@@ -266,7 +263,7 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 // secondsOrManual formats a time of an estimate.
 func secondsOrManual(seconds ha.Epoch) string {
 	if seconds == 0 {
-		return "by hand"
+		return "manual"
 	}
 	return fmt.Sprintf("%d s", seconds)
 }

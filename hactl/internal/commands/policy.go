@@ -9,9 +9,12 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
+	"pveha/internal/platform"
 )
 
 const (
+	addPolicyHelp  = "Create a policy. It needs one of --resources{, --tag|} and --all."
+	setPolicyHelp  = "Change a policy. One of --resources{, --tag|} and --all replaces the others."
 	resourcesHelp  = "The resources to which it applies{, bound to the guests that have these IDs now (example: vm:100,101)| (example: unit:db.service,unit:web.service)}."
 	policyTypeHelp = "order: {guests} start and stop one after the other. health: a {guest} that fails its health check is restarted." +
 		" retry: a resource whose starts failed leaves the state error automatically."
@@ -29,13 +32,13 @@ var policyHelp = map[string]struct{ text, preset string }{
 	"ready":   {"When a {VM} in --after is ready: when it runs, or when its {guest |}agent answers.", "running"},
 	"timeout": {"How long to wait for one {guest}.", strconv.Itoa(hacfg.DefaultOrderTimeout)},
 
-	"silence":      {"How long a {guest} must be unresponsive before it is restarted: at least 120 seconds. In a policy for units the default is 15.", strconv.Itoa(hacfg.DefaultSilence)},
+	"silence":      {"How long a {guest} must be unresponsive before it is restarted: {at least 120 seconds|for units the default is 15 seconds}.", strconv.Itoa(hacfg.DefaultSilence)},
 	"max-restarts": {"How often a {guest} is restarted within an hour.", strconv.Itoa(hacfg.DefaultMaxRestarts)},
-	"command":      {text: "One line that is run in a container to check it, or for a unit on its node.{ The web server can read it, so do not put a password in it.|}"},
+	"command":      {text: "One line that is run {in a container to check it|on the node of a unit to check it}.{ The web server can read it, so do not put a password in it.|}"},
 	"tcp":          {text: "A port or HOST:PORT at which a unit has to accept connections. The default host is localhost."},
 	"http":         {text: "An address at which a unit has to answer with a status below 400."},
-	"max-crashes":  {text: "After so many crashes within an hour a resource moves to another node; 0: never. The default is 3 for a unit, and else 0."},
-	"move-after":   {text: "How long a node may lack the network link or the storage of a resource before the resource moves to a node that has them; 0: never. The default is 1 second for an address, and else 0."},
+	"max-crashes":  {text: "After so many crashes within an hour a resource moves to another node; 0: never. The default is {0|3}."},
+	"move-after":   {text: "How long a node may lack the network link or the storage of a resource before the resource moves to a node that has them; 0: never. The default is {0|1 second for an address, and else 0}."},
 	"interfaces":   {text: "The network interfaces whose link a unit needs, separated by commas."},
 	"mounts":       {text: "The mount points that a unit needs and that every node has mounted, separated by commas."},
 
@@ -55,7 +58,11 @@ func policyOption(p cfgparse.Property) cmdline.Option {
 	case "services", "after":
 		o.TypeText, o.List, o.Check, o.Complete = "<sid>{,<sid>}*", true, cli.CheckSIDOrVMID, cli.CompleteSID
 	case "tag":
-		o.Complete = cli.CompleteTag
+		o.Complete, o.OnlyOn = cli.CompleteTag, platform.Proxmox
+	case "ready":
+		o.OnlyOn = platform.Proxmox
+	case "tcp", "http", "interfaces", "mounts":
+		o.OnlyOn = platform.Etcd
 	case "command":
 		o.Path = true // a shell gets these bytes, whatever the locale of this call
 	}
@@ -120,14 +127,14 @@ func policyCommands() []cmdline.Command {
 		{
 			Words: "policy add", Family: cli.FamilyOwn, New: true, Action: cli.Writer(addPolicy), Args: []string{"type", "policy"},
 			Brief:   "add a start order, a health check or retries",
-			Help:    "Create a policy. It needs one of --resources, --tag and --all.",
+			Help:    addPolicyHelp,
 			Options: slices.Concat([]cmdline.Option{cli.TypeOption(policyTypeHelp, types, true), id, dryRun}, common),
 			ByType:  variants,
 		},
 		{
 			Words: "policy set", Family: cli.FamilyOwn, New: true, Action: cli.Writer(setPolicy), Lead: "type", Args: []string{"policy"},
 			Brief:   "change a policy",
-			Help:    "Change a policy. One of --resources, --tag and --all replaces the others.",
+			Help:    setPolicyHelp,
 			Options: slices.Concat([]cmdline.Option{ownType, known, dryRun}, common, typed, cli.EditOptions),
 		},
 		{

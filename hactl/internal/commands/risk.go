@@ -33,6 +33,7 @@ var (
 var riskCommands = []cmdline.Command{
 	{
 		Words: "risk accept", Family: cli.FamilyOwn, New: true, Action: cli.Writer(acceptRisk), Args: []string{"check", "subject"},
+		Brief: "make a warning count as a note",
 		Help: "Accept a warning of 'doctor' for resources or nodes, so that it counts as a note on all nodes. Without a subject" +
 			" it is accepted only for what 'doctor' currently reports.",
 		Options: []cmdline.Option{
@@ -42,10 +43,12 @@ var riskCommands = []cmdline.Command{
 	},
 	{
 		Words: "risk list", Family: cli.FamilyOwn, New: true, Tabular: true, Action: cli.Reader(listRisks),
-		Help: "List the accepted warnings with their reasons.",
+		Brief: "the accepted warnings, with their reasons",
+		Help:  "List the accepted warnings with their reasons.",
 	},
 	{
 		Words: "risk remove", Family: cli.FamilyOwn, New: true, Action: cli.Writer(removeRisk), Args: []string{"check", "subject"},
+		Brief:   "withdraw the acceptance of a warning",
 		Help:    "Withdraw the acceptance of a warning. Without a subject, this applies to all resources and nodes for which the check was accepted.",
 		Options: []cmdline.Option{checkArg, subjectArg},
 	},

@@ -31,6 +31,30 @@ type Progress struct {
 	Blockers []string
 }
 
+// waitingFor is the progress of a request that is not done, for the given reasons.
+func waitingFor(reasons ...string) Progress { return Progress{Lines: reasons, Blockers: reasons} }
+
+// queueAndWait queues a command. With --wait it waits until the master has taken it, and then until check is done.
+func queueAndWait(ctx context.Context, e *cli.Edit, p cmdline.Params, command ha.Command,
+	check func(s *snapshot.Snapshot, sinceTaken time.Duration) Progress,
+) error {
+	if err := e.Queue(ctx, command); err != nil || !p.Flag("wait") {
+		return err
+	}
+	var lastPending time.Duration
+	return waitUntil(ctx, e.Query, p, func(s *snapshot.Snapshot, waited time.Duration) Progress {
+		if lines := stillQueued(ctx, e.Query, s, command); lines != nil {
+			lastPending = waited
+			return waitingFor(lines...)
+		}
+		if !s.Quorate { // the files may be stale
+			lastPending = waited
+			return waitingFor(s.NoManager())
+		}
+		return check(s, waited-lastPending)
+	})
+}
+
 // waitUntil calls check once a second until the request is done or has failed, or until the
 // timeout. It prints the progress with the seconds passed. It keeps trying if the
 // cluster cannot be read for a while.

@@ -1,0 +1,44 @@
+package cmdline
+
+import (
+	"fmt"
+	"strings"
+
+	"pveha/internal/platform"
+)
+
+// Task is a purpose for which the overview lists commands.
+type Task struct {
+	Title string // a template
+	// Commands has an entry for each command or alias. The last word may have alternatives, as in "fence status|test".
+	Commands []string
+}
+
+// Overview returns one screen with all commands, grouped by task.
+func (p *Program) Overview() string {
+	width := 0
+	for _, task := range p.Tasks {
+		width = max(width, len(platform.Text(task.Title)))
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", p.Name)
+	for _, task := range p.Tasks {
+		line := fmt.Sprintf("%-*s  %s", width, platform.Text(task.Title), task.Commands[0])
+		for _, command := range task.Commands[1:] {
+			if len(line+", "+command+",") <= Columns {
+				line += ", " + command
+				continue
+			}
+			b.WriteString(line + ",\n")
+			line = fmt.Sprintf("%-*s  %s", width, "", command)
+		}
+		b.WriteString(line + "\n")
+	}
+	fmt.Fprintf(&b, "\n'%s <COMMAND> --help' describes one. 'man %[1]s' has examples.\n", p.Name)
+	return b.String()
+}
+
+// AsksForOverview reports whether a call consists of --help or -h.
+func AsksForOverview(args []string) bool { return len(args) == 1 && isHelpOption(args[0]) }
+
+func isHelpOption(arg string) bool { return isOption(arg) && isHelp(strings.TrimLeft(arg, "-")) }
