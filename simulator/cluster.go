@@ -28,6 +28,9 @@ type Options struct {
 	// Endless lets the simulation continue as long as the caller runs it, even after a
 	// failed round of a daemon. Scenarios with our own commands always do this.
 	Endless bool
+	// RealDelays makes a lost node stay a member until corosync would drop it, and lets the watchdog device take its
+	// time to reset a node. It applies only to a scenario whose daemons run [ByEvents].
+	RealDelays bool
 	// Wire encodes and decodes every status file, as on a real cluster, instead of
 	// passing on the value.
 	Wire bool
@@ -64,7 +67,8 @@ type Cluster struct {
 // New returns the cluster at the start of a scenario. It does not change the scenario.
 func New(s *Scenario, opts Options) (*Cluster, error) {
 	hw := &hardware{
-		log: &journal{text: opts.Log, onLine: opts.OnLine}, nodes: map[string]*node{}, names: s.Nodes(), byEvents: s.byEvents, attempts: map[attempt]int{},
+		log: &journal{text: opts.Log, onLine: opts.OnLine}, nodes: map[string]*node{}, names: s.Nodes(),
+		byEvents: s.byEvents, realDelays: s.byEvents && opts.RealDelays, attempts: map[attempt]int{},
 	}
 	if n := len(hw.names); loopTime(n) >= maxLoopTime {
 		return nil, fmt.Errorf("unable to simulate %d nodes: a round of all would take longer than"+

@@ -30,6 +30,7 @@ func (p *parser) daemons() error {
 // eventRound runs the daemons that were woken, or all if a full round is due. It takes one second, so
 // that the time of a command says whether it came before or after it.
 func (s *supervisor) eventRound() error {
+	s.hw.dropSilentMembers()
 	s.full = s.hw.now >= s.nextFull
 	if s.full {
 		s.nextFull = s.hw.now + fullRoundTime
@@ -51,7 +52,7 @@ func (s *supervisor) eventRound() error {
 			}
 		}
 	}
-	s.hw.checkWatchdogs(watchdogTimeout)
+	s.hw.checkWatchdogs(s.hw.resetAfter())
 	if s.full {
 		s.countSkips()
 	}
@@ -63,6 +64,9 @@ func (s *supervisor) eventRound() error {
 			s.nextEvent = s.hw.now
 		}
 		s.nextEvent = n.workEnds(s.nextEvent)
+	}
+	if s.hw.realDelays { // no second is skipped, so that each delay ends on time
+		s.nextEvent = s.hw.now
 	}
 	return nil
 }

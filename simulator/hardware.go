@@ -9,28 +9,30 @@ import (
 
 // hardware is the machines of a cluster and their network, in virtual time.
 type hardware struct {
-	log      *journal
-	now      ha.Epoch
-	nodes    map[string]*node
-	names    []string        // of the nodes, sorted
-	changes  int64           // of the membership
-	byEvents bool            // events wake the daemons, see [FileDaemons]
-	attempts map[attempt]int // of guests with actions that fail
-	boot     func(n *node)   // starts the daemons of a node
+	log        *journal
+	now        ha.Epoch
+	nodes      map[string]*node
+	names      []string        // of the nodes, sorted
+	changes    int64           // of the membership
+	byEvents   bool            // events wake the daemons, see [FileDaemons]
+	realDelays bool            // see [Options.RealDelays]
+	attempts   map[attempt]int // of guests with actions that fail
+	boot       func(n *node)   // starts the daemons of a node
 }
 
 // node is the hardware of a node with its daemons.
 type node struct {
 	name string
 	nodeSetup
-	running   map[ha.SID]bool     // guests and whether they run; a guest that moved away has no entry
-	started   map[ha.SID]ha.Epoch // the start of a guest; one that ran when the scenario began has no entry
-	idleQEMUs map[ha.SID]*idleQEMU
-	watchdogs []*watchdog
-	workers   []worker
-	board     board
-	booted    ha.Epoch
-	isolated  *ha.Isolation
+	running     map[ha.SID]bool     // guests and whether they run; a guest that moved away has no entry
+	started     map[ha.SID]ha.Epoch // the start of a guest; one that ran when the scenario began has no entry
+	idleQEMUs   map[ha.SID]*idleQEMU
+	watchdogs   []*watchdog
+	workers     []worker
+	board       board
+	booted      ha.Epoch
+	memberUntil ha.Epoch // while it is not zero, the others have not noticed that the network is off
+	isolated    *ha.Isolation
 
 	crm        CRM // nil: not running
 	lrm        LRM
@@ -62,6 +64,7 @@ func (h *hardware) connect(n *node, on bool) {
 	if n.network != on {
 		n.network = on
 		h.changes++
+		h.noteNetworkChange(n)
 		h.wake(daemonCRM, daemonLRM)
 	}
 }

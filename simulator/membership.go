@@ -26,7 +26,7 @@ func (m membership) Members() (map[string]nodestate.Member, error) {
 	online, _ := m.hw.online()
 	members := make(map[string]nodestate.Member, len(m.hw.names))
 	for _, name := range m.hw.names {
-		members[name] = nodestate.Member{Online: online[name]}
+		members[name] = nodestate.Member{Online: online[name] || m.hw.nodes[name].memberUntil != 0}
 	}
 	return members, nil
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"pveha/internal/ha"
 	"pveha/simulator"
 )
 
@@ -13,6 +14,8 @@ const (
 	// happened, and one in which nothing did.
 	busyPause  = 600 * time.Millisecond
 	quietPause = 100 * time.Millisecond
+	// quietStep is the simulated time between two pictures while nothing happens, in seconds.
+	quietStep = 20
 	// maxPauses limits the total time of all pauses.
 	maxPauses = 45 * time.Second
 )
@@ -35,7 +38,7 @@ func Run(cfg Config) error {
 	p := player{Config: cfg, live: cfg.Width >= leastWidth && cfg.Height >= leastHeight}
 	p.screen = &screen{title: cfg.Title, width: cfg.Width, height: cfg.Height, colour: cfg.Colour}
 	var err error
-	if p.cluster, err = simulator.New(cfg.Scenario, simulator.Options{OnLine: p.line}); err != nil {
+	if p.cluster, err = simulator.New(cfg.Scenario, simulator.Options{OnLine: p.line, RealDelays: true}); err != nil {
 		return err
 	}
 	if p.live {
@@ -80,24 +83,33 @@ func (p *player) line(l simulator.Line) {
 
 func (p *player) play() error {
 	var paused time.Duration
+	var shown ha.Epoch // the simulated time of the last picture
 	for {
 		before := p.lines
 		done, err := p.cluster.Loop()
 		if err != nil {
 			return err
 		}
-		if p.live {
-			v := p.cluster.View()
-			fmt.Fprint(p.Out, p.screen.frame(v, p.times.news(v.Now), done))
+		if !p.live {
+			if done {
+				return nil
+			}
+			continue
 		}
+		v := p.cluster.View()
+		pause := quietPause
+		switch {
+		case p.lines > before:
+			pause = busyPause
+		case !done && v.Now-shown < quietStep:
+			continue
+		}
+		shown = v.Now
+		fmt.Fprint(p.Out, p.screen.frame(v, p.times.news(v.Now), done))
 		if done {
 			return nil
 		}
-		pause := quietPause
-		if p.lines > before {
-			pause = busyPause
-		}
-		if p.live && paused < maxPauses {
+		if paused < maxPauses {
 			paused += pause
 			p.Sleep(pause)
 		}

@@ -3,6 +3,8 @@ package demo
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -105,7 +107,7 @@ func TestPictures(t *testing.T) {
 				Title: title, Scenario: s, Out: x, Width: size.width, Height: size.height,
 				Sleep: func(time.Duration) {
 					require.Zero(t, x.scrolled, "a picture is no higher than the terminal")
-					if strings.Contains(x.picture(), "not proven yet") && dramatic == "" {
+					if strings.Contains(x.picture(), "not fenced yet") && dramatic == "" {
 						dramatic = x.picture()
 					}
 				},
@@ -155,13 +157,34 @@ func TestPauses(t *testing.T) {
 	require.Less(t, sum, maxPauses+busyPause)
 }
 
+// The demo must not contradict docs/reference/measurements.md and fencing.md. The times are simulated.
+func TestTimesAgreeWithMeasurements(t *testing.T) {
+	const alwaysSurvived, selfFenceTimeout, measuredFailover, round = 50, 92, 106, 10
+	for seed := range uint64(6) {
+		var out strings.Builder
+		title, s := generated(t, seed)
+		require.NoError(t, Run(Config{Title: title, Scenario: s, Out: &out}))
+		sinceCut := func(event string) int {
+			match := regexp.MustCompile(`\+(\d+)  ` + event).FindStringSubmatch(out.String())
+			require.NotNil(t, match, event)
+			seconds, err := strconv.Atoi(match[1])
+			require.NoError(t, err)
+			return seconds
+		}
+		require.Greater(t, sinceCut("reset by"), alwaysSurvived)
+		require.LessOrEqual(t, sinceCut("reset by"), selfFenceTimeout)
+		require.GreaterOrEqual(t, sinceCut("recovered"), measuredFailover)
+		require.Less(t, sinceCut("recovered"), measuredFailover+round)
+	}
+}
+
 // Without a terminal, the output has plain lines and no pauses.
 func TestPlainOutput(t *testing.T) {
 	var out strings.Builder
 	title, s := generated(t, 1)
 	require.NoError(t, Run(Config{Title: title, Scenario: s, Out: &out}))
 	require.NotContains(t, out.String(), "\x1b")
-	require.True(t, strings.HasPrefix(out.String(), title+"\ninfo     20      cmdlist: execute power node1 on\n"))
+	require.True(t, strings.HasPrefix(out.String(), title+"\ninfo      1      cmdlist: execute power node1 on\n"))
 }
 
 func TestSimulationThatFails(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+
+	"pveha/simulator"
 )
 
 // demoNodes are the nodes of a random scenario.
@@ -41,10 +43,11 @@ func Scenario(seed uint64) (name string, files map[string][]byte) {
 		{"delay 200"},
 		{"power " + victim + " on"},
 	}
-	return fmt.Sprintf("story %d: %s loses its network", seed, victim), map[string][]byte{
-		"cmdlist":        encode(steps),
-		"service_config": encode(services),
-		"rules_config":   []byte(rules.String()),
+	return fmt.Sprintf("scenario %d: %s loses its network", seed, victim), map[string][]byte{
+		"cmdlist":             encode(steps),
+		"service_config":      encode(services),
+		simulator.FileDaemons: []byte(simulator.ByEvents),
+		"rules_config":        []byte(rules.String()),
 	}
 }
 

@@ -1,9 +1,11 @@
 package demo
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 
 	"pveha/internal/ha"
 	"pveha/simulator"
@@ -139,11 +141,16 @@ func (t *timeline) news(now ha.Epoch) string {
 	case o.fenced != 0:
 		what = "fenced, its guests recover"
 	case o.reset != 0:
-		what = "reset by its watchdog, not proven yet"
+		what = "reset by its watchdog, not fenced yet"
 	case o.detected != 0:
 		what = "the master no longer sees it"
 	}
 	return fmt.Sprintf("%s lost for %d s: %s", o.node, now-o.cut, what)
+}
+
+type timelineRow struct {
+	at   ha.Epoch
+	what string
 }
 
 // print writes the timeline of every outage, in simulated seconds.
@@ -153,9 +160,10 @@ func (t *timeline) print(w io.Writer) {
 	}
 	for _, o := range t.outages {
 		fmt.Fprintf(w, "Timeline of %s (simulated seconds, and since the cut)\n", o.node)
+		var rows []timelineRow
 		row := func(at ha.Epoch, what string) {
 			if at != 0 {
-				fmt.Fprintf(w, "  %6d  %+5d  %s\n", at, at-o.cut, what)
+				rows = append(rows, timelineRow{at, what})
 			}
 		}
 		row(o.cut, "cut off")
@@ -169,6 +177,11 @@ func (t *timeline) print(w io.Writer) {
 			row(o.returned, "returned, before the master noticed")
 		} else {
 			row(o.returned, "returned")
+		}
+		// A lost master is reset before its successor sees that it is gone.
+		slices.SortStableFunc(rows, func(a, b timelineRow) int { return cmp.Compare(a.at, b.at) })
+		for _, r := range rows {
+			fmt.Fprintf(w, "  %6d  %+5d  %s\n", r.at, r.at-o.cut, r.what)
 		}
 	}
 }

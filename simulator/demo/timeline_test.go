@@ -54,7 +54,7 @@ func TestNews(t *testing.T) {
 		"node2 lost for 400 s: not detected yet",
 		"node2 lost for 400 s: the master no longer sees it",
 		"node2 lost for 400 s: the master no longer sees it",
-		"node2 lost for 400 s: reset by its watchdog, not proven yet",
+		"node2 lost for 400 s: reset by its watchdog, not fenced yet",
 		"node2 lost for 400 s: fenced, its guests recover",
 		"node2 lost for 400 s: fenced, its guests recover",
 		"node2 lost for 400 s: its guests run on other nodes",
@@ -122,5 +122,5 @@ func TestStoryRepeats(t *testing.T) {
 		require.Equal(t, files, filesAgain)
 		victims[strings.Fields(name)[2]] = true
 	}
-	require.Len(t, victims, 3, "every node is lost in some story")
+	require.Len(t, victims, 3, "every node is lost in some scenario")
 }

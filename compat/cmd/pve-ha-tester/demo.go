@@ -20,7 +20,7 @@ import (
 func runDemo(args []string, stdout, stderr io.Writer) int {
 	flags := flag.NewFlagSet("pve-ha-tester demo", flag.ContinueOnError)
 	flags.SetOutput(io.Discard) // it would print more than one line
-	seed := flags.Uint64("seed", 1, "number from which the story is made up")
+	seed := flags.Uint64("seed", 1, "number from which the scenario is generated")
 	switch err := flags.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		fmt.Fprint(stdout, usage)
@@ -30,7 +30,7 @@ func runDemo(args []string, stdout, stderr io.Writer) int {
 	case flags.NArg() > 1:
 		return misuse(stderr, "demo shows one scenario, not %d", flags.NArg())
 	case flags.NArg() == 1 && flags.NFlag() > 0:
-		return misuse(stderr, "demo: a seed makes up a story, a scenario is one already")
+		return misuse(stderr, "demo: give either a seed or a scenario")
 	}
 	title, files := demo.Scenario(*seed)
 	if path := flags.Arg(0); path != "" {

@@ -99,7 +99,7 @@ func TestMisuse(t *testing.T) {
 		"demo: no seed":                 {[]string{"demo", "--seed"}, "demo: flag needs an argument: -seed" + help},
 		"demo: unknown option":          {[]string{"demo", "--loud"}, "demo: flag provided but not defined: -loud" + help},
 		"demo: two scenarios":           {[]string{"demo", "a", "b"}, "demo shows one scenario, not 2" + help},
-		"demo: seed and scenario":       {[]string{"demo", "--seed", "1", "a"}, "demo: a seed makes up a story, a scenario is one already" + help},
+		"demo: seed and scenario":       {[]string{"demo", "--seed", "1", "a"}, "demo: give either a seed or a scenario" + help},
 		"demo: no such scenario":        {[]string{"demo", dir + "/gone"}, "cannot load scenario: stat DIR/gone: no such file or directory"},
 		"demo: scenario has a bad word": {[]string{"demo", dir + "/bad-word"}, `DIR/bad-word: cmdlist: step 1: command "power node1 up": state is "up", want on, off`},
 		"demo: scenario is too big":     {[]string{"demo", dir + "/too-big"}, "DIR/too-big: unable to simulate 30 nodes: a round of all would take longer than watchdogs and locks allow (at most 29)"},
