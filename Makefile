@@ -76,9 +76,9 @@ test long-test etcd-test race mutation: export GOFLAGS := $(sort $(GOFLAGS) -gcf
 # other programs, and the longest tests of the fault injection.
 LONG_PACKAGES := ./compat/cmd/... ./compat/scenarios ./pmxcfsio/ipcc/qb ./simulator/... \
 	./testbed/cfsemu/... ./testbed/cmd/... ./testbed/e2e/... ./testbed/kit/released ./testbed/storm/availability
-LONG_TESTS    := TestLongSavedScenarios TestReleasedScenarios TestTheSameHistoryIsTheSameRun TestSomeSystematicTrials \
-	TestInferredCausesAreMostlyRight TestAFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster TestSecondsToTheProof \
-	TestARefreshJustBeforeAWriteHangsIsSeenInTime TestPredictedLossesHappen TestEveryRecordedRoundReplays
+LONG_TESTS    := TestLongSavedScenarios TestReleasedScenarios TestRunIsDeterministic TestSystematicSample \
+	TestInferredCausesAreMostlyRight TestFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster TestSecondsUntilFenced \
+	TestRefreshJustBeforeAWriteHangsIsSeenInTime TestPredictedLossesHappen TestRecordedRoundsReplay
 LONG          := '^($(subst $() ,|,$(LONG_TESTS)))$$'
 
 ##@ Test with Go alone

@@ -51,7 +51,7 @@ run_section() {
         SUITE=trixie tests package-test TestRollingChangeAndBack TestWebPackage TestAptInstallsTheObserverFromARelease
         ;;
     web) sampled web-test TestAPIPermissions TestPanelsRecoverAWaitingGuest ;;
-    etcd-e2e) sampled etcd-e2e TestNetworkCut TestAServiceLinkFails ;;
+    etcd-e2e) sampled etcd-e2e TestNetworkCut TestServiceLinkFails ;;
     storage) tests storage-test ;;
     storage-trixie) SUITE=trixie tests storage-test ;;
     cluster) make etcd-demo ;;

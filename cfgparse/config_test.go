@@ -44,7 +44,7 @@ func warnings(problems []Problem) []string {
 	return list
 }
 
-func TestEverythingWrongIsReportedInOrder(t *testing.T) {
+func TestProblemsAreReportedInOrder(t *testing.T) {
 	_, problems := shelves.Read("f", []byte(`junk
 shelf: a
 	wood oak
@@ -99,7 +99,7 @@ Shelf: bad
 	}, warnings(problems))
 }
 
-func TestProblemsTellTheirPlace(t *testing.T) {
+func TestProblemsNameTheirLine(t *testing.T) {
 	_, problems := shelves.Read("f", []byte("shelf: a\n\n\njunk\nshelf: b\n\twood oak\n\tbooks none\n"))
 	require.Len(t, problems, 3)
 	broken, ignored, value := problems[0], problems[1], problems[2]
@@ -159,7 +159,7 @@ func TestBrokenSectionForbidsToWrite(t *testing.T) {
 	require.Equal(t, "unknown section type ''\n", Reason(err))
 }
 
-func TestWhatCannotBeWrittenIsRefused(t *testing.T) {
+func TestWriteRefusesUnwritableValues(t *testing.T) {
 	c := NewConfig()
 	entry := &Entry{Type: "shelf", ID: "a"}
 	c.Sections = []*Entry{entry}

@@ -24,7 +24,7 @@ func TestPropertyStringsAreTakenApart(t *testing.T) {
 	}
 }
 
-func TestFailuresInPropertyStringsAreTold(t *testing.T) {
+func TestFailuresInPropertyStringsAreReported(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                     "format error\nlamp.colour: property is missing and it is not optional\n",
 		"blue":                 "format error\nlamp.colour: value 'blue' does not have a value in the enumeration 'red, green'\n",

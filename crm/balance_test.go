@@ -119,7 +119,7 @@ func TestBalancingWithoutAnyLimitIsOff(t *testing.T) {
 	require.Contains(t, f.rounds(t, m, 1)[0], "auto rebalance - migrate vm:1 to node2")
 }
 
-func TestTheStatusTellsTheImbalance(t *testing.T) {
+func TestStatusHasImbalance(t *testing.T) {
 	f, m := uneven(t, "vm")
 	f.scheduling.AutoRebalance.Enabled = false
 	f.rounds(t, m, 1)
@@ -162,7 +162,7 @@ func TestBalancingAtItsLimits(t *testing.T) {
 
 // A service without figures cannot be scored, and prevents the choice among the
 // others.
-func TestBalancingTellsWhatIsMissing(t *testing.T) {
+func TestBalancingReportsWhatIsMissing(t *testing.T) {
 	f, m := uneven(t, "vm")
 	delete(f.figures, "vm:1")
 	f.scheduling.AutoRebalance.Hold = 1

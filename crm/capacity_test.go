@@ -205,7 +205,7 @@ func TestMasterThatCannotWriteGivesWay(t *testing.T) {
 }
 
 // The node has been fenced, and its services wait for a node that the rules allow.
-func TestNoGuestIsTakenWhileTheStatusCannotBeWritten(t *testing.T) {
+func TestRecoveryWaitsForWritableStatus(t *testing.T) {
 	c := newCrowded(t)
 	c.rules = "node-affinity: home\n\tresources vm:102\n\tnodes n3\n\tstrict 1\n"
 	c.rounds(t, 3)

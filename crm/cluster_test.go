@@ -29,82 +29,84 @@ func shutDown(t *testing.T) (*fake, *Manager) {
 	return f, m
 }
 
-func TestTheStartOfTheClusterWaitsForNodesAndStorage(t *testing.T) {
-	f, m := shutDown(t)
-	f.members["node3"], f.advisor.inactive = false, []string{"ceph"}
-	f.commands = "cluster-start 300"
-	f.rounds(t, m, 5)
-	require.Equal(t, []string{"node node3", "storage ceph on node2"}, f.manager.Cluster().Awaits)
-	f.members["node3"] = true
-	f.rounds(t, m, 5)
-	require.Equal(t, []string{"storage ceph on node2"}, f.manager.Cluster().Awaits)
-	require.NotNil(t, f.manager.Disarm)
+func TestClusterOutage(t *testing.T) {
+	t.Run("start of the cluster waits for nodes and storage", func(t *testing.T) {
+		f, m := shutDown(t)
+		f.members["node3"], f.advisor.inactive = false, []string{"ceph"}
+		f.commands = "cluster-start 300"
+		f.rounds(t, m, 5)
+		require.Equal(t, []string{"node node3", "storage ceph on node2"}, f.manager.Cluster().Awaits)
+		f.members["node3"] = true
+		f.rounds(t, m, 5)
+		require.Equal(t, []string{"storage ceph on node2"}, f.manager.Cluster().Awaits)
+		require.NotNil(t, f.manager.Disarm)
 
-	f.advisor.inactive = nil
-	require.NotContains(t, strings.Join(f.rounds(t, m, 1), "\n"), "without")
-	require.Nil(t, f.manager.Disarm)
-	require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:100"].State)
-}
-
-// A master of the Perl stack drops the key "proofs", and one of an older release what it does not know in it.
-func TestAMasterThatForgetsTheShutdownLosesNoGuestAndNoProofIsLeft(t *testing.T) {
-	for _, left := range []*ha.Proofs{nil, {}} {
-		f, _ := shutDown(t)
-		f.manager.Proofs = left
-		m := f.master(t)
-		f.rounds(t, m, 1)
-		require.False(t, f.manager.IsProtected("vm:100"))
-		for node := range f.lrms {
-			f.setMode(node, ha.ModeActive)
-		}
-		f.commands = "arm-ha"
-		f.rounds(t, m, 1)
+		f.advisor.inactive = nil
+		require.NotContains(t, strings.Join(f.rounds(t, m, 1), "\n"), "without")
+		require.Nil(t, f.manager.Disarm)
 		require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:100"].State)
-	}
-}
-
-func TestAPersonWhoDisarmsEndsTheShutdownAndItsProofs(t *testing.T) {
-	f, m := shutDown(t)
-	f.commands = "arm-ha\ndisarm-ha ignore"
-	f.rounds(t, m, 1)
-	require.Nil(t, f.manager.Cluster())
-	require.False(t, f.manager.IsProtected("vm:100"))
-}
-
-func TestNoGuestIsMovedWhileTheClusterShutsDown(t *testing.T) {
-	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{
-		"vm:100": {State: ha.Started, Node: "node2", UID: "a", Running: true}, "vm:101": {State: ha.Started, Node: "node3", UID: "b", Running: true},
 	})
-	f.guestConfigs = map[ha.SID]string{"vm:100": "startup: 1\n"}
-	f.setMode("node2", ha.ModeMaintenance)
-	f.commands = fmt.Sprintf("cluster-shutdown %d\nmigrate vm:100 node1", f.Now()+300)
-	require.Contains(t, f.rounds(t, m, 3), "err: ignore service 'vm:100' migrate request - the cluster shuts down")
-	require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:100"].State)
-	require.Equal(t, ha.RequestStop, f.manager.ServiceStatus["vm:101"].State)
-}
 
-func TestAShutdownOfTheClusterThatIsRefused(t *testing.T) {
-	for why, before := range map[string]func(f *fake){
-		"the HA stack is disarmed": func(f *fake) { f.commands = "disarm-ha freeze\n" },
-		"its time is over":         func(f *fake) { f.now += 300 },
-		"node3":                    func(f *fake) { f.version["node3"] = "8.4.1" },
-	} {
-		f, m := managing(t, nil)
-		line := fmt.Sprint("cluster-shutdown ", f.Now()+300)
-		before(f)
-		f.commands += line
-		require.Regexp(t, "crm command '"+line+"' error - .*"+why, strings.Join(f.rounds(t, m, 1), "\n"))
+	// A master of the Perl stack drops the key "proofs", and one of an older release what it does not know in it.
+	t.Run("master that forgets the shutdown loses no guest and no protection is left", func(t *testing.T) {
+		for _, left := range []*ha.Proofs{nil, {}} {
+			f, _ := shutDown(t)
+			f.manager.Proofs = left
+			m := f.master(t)
+			f.rounds(t, m, 1)
+			require.False(t, f.manager.IsProtected("vm:100"))
+			for node := range f.lrms {
+				f.setMode(node, ha.ModeActive)
+			}
+			f.commands = "arm-ha"
+			f.rounds(t, m, 1)
+			require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:100"].State)
+		}
+	})
+
+	t.Run("disarm by the administrator ends the shutdown and its protection", func(t *testing.T) {
+		f, m := shutDown(t)
+		f.commands = "arm-ha\ndisarm-ha ignore"
+		f.rounds(t, m, 1)
 		require.Nil(t, f.manager.Cluster())
-	}
-}
+		require.False(t, f.manager.IsProtected("vm:100"))
+	})
 
-func TestAfterAnotherPowerCutTheWaitForNodesBeginsAnew(t *testing.T) {
-	f, m := shutDown(t)
-	f.members["node3"], f.commands = false, "cluster-start 300"
-	f.rounds(t, m, 1)
-	f.now += 3600
-	m = f.master(t)
-	f.rounds(t, m, 30)
-	require.Equal(t, ha.ClusterWaiting, f.manager.Cluster().Phase)
-	require.Contains(t, f.rounds(t, m, 1), "warning: the cluster starts without node node3")
+	t.Run("no guest is moved while the cluster shuts down", func(t *testing.T) {
+		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{
+			"vm:100": {State: ha.Started, Node: "node2", UID: "a", Running: true}, "vm:101": {State: ha.Started, Node: "node3", UID: "b", Running: true},
+		})
+		f.guestConfigs = map[ha.SID]string{"vm:100": "startup: 1\n"}
+		f.setMode("node2", ha.ModeMaintenance)
+		f.commands = fmt.Sprintf("cluster-shutdown %d\nmigrate vm:100 node1", f.Now()+300)
+		require.Contains(t, f.rounds(t, m, 3), "err: ignore service 'vm:100' migrate request - the cluster shuts down")
+		require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:100"].State)
+		require.Equal(t, ha.RequestStop, f.manager.ServiceStatus["vm:101"].State)
+	})
+
+	t.Run("shutdown of the cluster that is refused", func(t *testing.T) {
+		for why, before := range map[string]func(f *fake){
+			"the HA stack is disarmed": func(f *fake) { f.commands = "disarm-ha freeze\n" },
+			"its time is over":         func(f *fake) { f.now += 300 },
+			"node3":                    func(f *fake) { f.version["node3"] = "8.4.1" },
+		} {
+			f, m := managing(t, nil)
+			line := fmt.Sprint("cluster-shutdown ", f.Now()+300)
+			before(f)
+			f.commands += line
+			require.Regexp(t, "crm command '"+line+"' error - .*"+why, strings.Join(f.rounds(t, m, 1), "\n"))
+			require.Nil(t, f.manager.Cluster())
+		}
+	})
+
+	t.Run("after another power cut the wait for nodes begins anew", func(t *testing.T) {
+		f, m := shutDown(t)
+		f.members["node3"], f.commands = false, "cluster-start 300"
+		f.rounds(t, m, 1)
+		f.now += 3600
+		m = f.master(t)
+		f.rounds(t, m, 30)
+		require.Equal(t, ha.ClusterWaiting, f.manager.Cluster().Phase)
+		require.Contains(t, f.rounds(t, m, 1), "warning: the cluster starts without node node3")
+	})
 }

@@ -113,7 +113,7 @@ func TestMasterTriesItsLockSixTimesASecondApart(t *testing.T) {
 	require.Equal(t, 12, tries)
 }
 
-func TestAMasterStopsTryingBeforeItsWatchdogExpires(t *testing.T) {
+func TestMasterStopsTryingBeforeItsWatchdogExpires(t *testing.T) {
 	f := newFake("node1")
 	c := New(f, f.config())
 	c.state = ha.CRMMaster

@@ -158,85 +158,118 @@ func TestServicesLeaveANodeWithoutALinkAfterTheDelay(t *testing.T) {
 	require.Empty(t, s.pass(100))
 }
 
-func TestWhereAnImpairedServiceGoes(t *testing.T) {
-	for name, c := range map[string]struct {
-		prepare func(s *site)
-		want    string
-	}{
-		"no policy":            {func(s *site) { s.policyFile = "" }, ""},
-		"a plain policy":       {func(s *site) { s.policyFile = "health: alive\n\tall 1\n" }, ""},
-		"another bridge":       {func(s *site) { s.config = "net0: bridge=vmbr1\n" }, ""},
-		"a disconnected NIC":   {func(s *site) { s.config = "net0: bridge=vmbr0,link_down=1\n" }, ""},
-		"a disarmed stack":     {func(s *site) { s.commands = "disarm-ha freeze" }, ""},
-		"a strict rule":        {func(s *site) { s.rules = "node-affinity: home\n\tresources vm:1\n\tnodes node1\n\tstrict 1\n" }, ""},
-		"priorities":           {func(s *site) { s.rules = "node-affinity: home\n\tresources vm:1\n\tnodes node1:2,node3:1\n" }, "migrate vm:1 node3"},
-		"the same fault":       {func(s *site) { s.link("node2", "down") }, "migrate vm:1 node3"},
-		"another fault":        {func(s *site) { s.loseStorage("node2", "nas") }, "migrate vm:1 node3"},
-		"an unknown link":      {func(s *site) { s.conditions["node2"].Links = nil }, "migrate vm:1 node3"},
-		"maintenance":          {func(s *site) { s.commands = "enable-node-maintenance node2" }, "migrate vm:1 node3"},
-		"a PCI device":         {func(s *site) { s.config += "hostpci0: 0000:01:00\n" }, "relocate vm:1 node2"},
-		"lost storage as well": {func(s *site) { s.loseStorage("node1", "nas") }, "relocate vm:1 node2"},
-	} {
+func TestEvacuate(t *testing.T) {
+	t.Run("where an impaired service goes", func(t *testing.T) {
+		for name, c := range map[string]struct {
+			prepare func(s *site)
+			want    string
+		}{
+			"no policy":            {func(s *site) { s.policyFile = "" }, ""},
+			"a plain policy":       {func(s *site) { s.policyFile = "health: alive\n\tall 1\n" }, ""},
+			"another bridge":       {func(s *site) { s.config = "net0: bridge=vmbr1\n" }, ""},
+			"a disconnected NIC":   {func(s *site) { s.config = "net0: bridge=vmbr0,link_down=1\n" }, ""},
+			"a disarmed stack":     {func(s *site) { s.commands = "disarm-ha freeze" }, ""},
+			"a strict rule":        {func(s *site) { s.rules = "node-affinity: home\n\tresources vm:1\n\tnodes node1\n\tstrict 1\n" }, ""},
+			"priorities":           {func(s *site) { s.rules = "node-affinity: home\n\tresources vm:1\n\tnodes node1:2,node3:1\n" }, "migrate vm:1 node3"},
+			"the same fault":       {func(s *site) { s.link("node2", "down") }, "migrate vm:1 node3"},
+			"another fault":        {func(s *site) { s.loseStorage("node2", "nas") }, "migrate vm:1 node3"},
+			"an unknown link":      {func(s *site) { s.conditions["node2"].Links = nil }, "migrate vm:1 node3"},
+			"maintenance":          {func(s *site) { s.commands = "enable-node-maintenance node2" }, "migrate vm:1 node3"},
+			"a PCI device":         {func(s *site) { s.config += "hostpci0: 0000:01:00\n" }, "relocate vm:1 node2"},
+			"lost storage as well": {func(s *site) { s.loseStorage("node1", "nas") }, "relocate vm:1 node2"},
+		} {
+			s := newSite(t, "vm:1")
+			c.prepare(s)
+			s.link("node1", "down")
+			require.Equal(t, c.want, strings.Join(s.pass(200), ", "), name)
+		}
+	})
+
+	t.Run("fault of all nodes moves nothing", func(t *testing.T) {
 		s := newSite(t, "vm:1")
-		c.prepare(s)
+		for _, node := range siteNodes {
+			s.link(node, "down")
+			require.Empty(t, s.pass(4))
+		}
+		require.Empty(t, s.pass(100))
+		for _, node := range slices.Backward(siteNodes) {
+			s.link(node, "")
+			require.Empty(t, s.pass(4), "the node of the service recovers last")
+		}
+
+		for _, node := range siteNodes {
+			s.unreported[node] = s.Now()
+		}
+		s.loseStorage("node1", "nas")
+		require.Empty(t, s.pass(100), "the last reports of the other nodes are from before the fault")
+		delete(s.unreported, "node2")
+		require.Empty(t, s.pass(30))
+		require.Equal(t, []string{"relocate vm:1 node2"}, s.pass(5))
+	})
+
+	t.Run("which storage faults move nothing", func(t *testing.T) {
+		s := newSite(t, "vm:1")
+		s.unreported["node1"] = s.Now()
+		require.Empty(t, s.pass(300), "only pvestatd suggests it")
+		s.config = "scsi0: tank:disk\nide2: nas:iso/a.iso,media=cdrom\n"
+		s.loseStorage("node1", "nas")
+		require.Empty(t, s.pass(100), "it has only a CD image")
+		s.loseStorage("node1", "tank")
+		require.Empty(t, s.pass(100), "no other node has the data")
+	})
+
+	t.Run("address follows the link by default with its group", func(t *testing.T) {
+		group := []ha.SID{floating, "unit:a.mount", "unit:db.service"}
+		s := newSite(t, group...)
+		s.policyFile = ""
+		s.keepTogether(group...)
+		s.rules += "node-affinity: home\n\tresources unit:db.service\n\tnodes node1\n"
 		s.link("node1", "down")
-		require.Equal(t, c.want, strings.Join(s.pass(200), ", "), name)
-	}
-}
+		require.Len(t, s.pass(4), 3)
+		require.Empty(t, s.pass(700))
+		s.requireStartedOn("node2")
 
-func TestAFaultOfAllNodesMovesNothing(t *testing.T) {
-	s := newSite(t, "vm:1")
-	for _, node := range siteNodes {
-		s.link(node, "down")
-		require.Empty(t, s.pass(4))
-	}
-	require.Empty(t, s.pass(100))
-	for _, node := range slices.Backward(siteNodes) {
-		s.link(node, "")
-		require.Empty(t, s.pass(4), "the node of the service recovers last")
-	}
+		s.link("node1", "")
+		s.m = s.master(t)
+		require.Empty(t, s.pass(580), "failback waits until the link is stable, also under a new master")
+		require.Len(t, s.pass(30), 3)
+		s.requireStartedOn("node1")
 
-	for _, node := range siteNodes {
-		s.unreported[node] = s.Now()
-	}
-	s.loseStorage("node1", "nas")
-	require.Empty(t, s.pass(100), "the last reports of the other nodes are from before the fault")
-	delete(s.unreported, "node2")
-	require.Empty(t, s.pass(30))
-	require.Equal(t, []string{"relocate vm:1 node2"}, s.pass(5))
-}
+		s.policyFile = "health: stay\n\tall 1\n\tmove-after 0\n"
+		s.link("node1", "down")
+		require.Empty(t, s.pass(100))
+	})
 
-func TestWhichStorageFaultsMoveNothing(t *testing.T) {
-	s := newSite(t, "vm:1")
-	s.unreported["node1"] = s.Now()
-	require.Empty(t, s.pass(300), "only pvestatd suggests it")
-	s.config = "scsi0: tank:disk\nide2: nas:iso/a.iso,media=cdrom\n"
-	s.loseStorage("node1", "nas")
-	require.Empty(t, s.pass(100), "it has only a CD image")
-	s.loseStorage("node1", "tank")
-	require.Empty(t, s.pass(100), "no other node has the data")
-}
+	t.Run("link that returns between two rounds restarts the delay", func(t *testing.T) {
+		s := newSite(t, "vm:1")
+		for range 10 {
+			s.link("node1", "down")
+			require.Empty(t, s.pass(8))
+		}
+	})
 
-func TestAnAddressFollowsTheLinkByDefaultWithItsGroup(t *testing.T) {
-	group := []ha.SID{floating, "unit:a.mount", "unit:db.service"}
-	s := newSite(t, group...)
-	s.policyFile = ""
-	s.keepTogether(group...)
-	s.rules += "node-affinity: home\n\tresources unit:db.service\n\tnodes node1\n"
-	s.link("node1", "down")
-	require.Len(t, s.pass(4), 3)
-	require.Empty(t, s.pass(700))
-	s.requireStartedOn("node2")
-
-	s.link("node1", "")
-	s.m = s.master(t)
-	require.Empty(t, s.pass(580), "failback waits until the link is stable, also under a new master")
-	require.Len(t, s.pass(30), 3)
-	s.requireStartedOn("node1")
-
-	s.policyFile = "health: stay\n\tall 1\n\tmove-after 0\n"
-	s.link("node1", "down")
-	require.Empty(t, s.pass(100))
+	t.Run("recovery prefers the newest replica", func(t *testing.T) {
+		for name, c := range map[string]struct {
+			older ha.Epoch // the replica on node2
+			want  string
+		}{
+			"the same run": {20, "node2"},
+			"an older run": {900, "node3"},
+		} {
+			s := newSite(t, "vm:1")
+			s.wallStep = 1_000_000
+			s.config = "scsi0: tank:vm-1-disk-0\n"
+			s.jobs = "local: 1-0\n\ttarget node2\n\nlocal: 1-1\n\ttarget node3\n"
+			synced := s.Now() - 3*24*3600
+			s.conditions["node1"].Replicas = map[string]map[string]ha.Replica{"1": {"node2": {LastSync: synced - c.older}, "node3": {LastSync: synced}}}
+			s.node = "node2"
+			s.members["node1"] = false
+			s.m.file.status.NodeStatus["node1"] = ha.NodeUnknown
+			s.m.entries()["vm:1"].State = ha.Recovery
+			s.pass(1)
+			require.Contains(t, s.logged(), "warning: service 'vm:1' starts on node '"+c.want+"' from a replica that is 3 days old; later writes are lost", name)
+		}
+	})
 }
 
 func TestFlappingLinksStopMovingAService(t *testing.T) {
@@ -257,35 +290,4 @@ func TestFlappingLinksStopMovingAService(t *testing.T) {
 	require.Contains(t, strings.Join(s.logged(), "\n"), "has recently had a fault too")
 	s.link(s.m.entries()["vm:1"].Node, "down")
 	require.Len(t, s.pass(300), 1, "a lasting fault still moves it")
-}
-
-func TestALinkThatReturnsBetweenTwoRoundsRestartsTheDelay(t *testing.T) {
-	s := newSite(t, "vm:1")
-	for range 10 {
-		s.link("node1", "down")
-		require.Empty(t, s.pass(8))
-	}
-}
-
-func TestARecoveryPrefersTheNewestReplica(t *testing.T) {
-	for name, c := range map[string]struct {
-		older ha.Epoch // the replica on node2
-		want  string
-	}{
-		"the same run": {20, "node2"},
-		"an older run": {900, "node3"},
-	} {
-		s := newSite(t, "vm:1")
-		s.wallStep = 1_000_000
-		s.config = "scsi0: tank:vm-1-disk-0\n"
-		s.jobs = "local: 1-0\n\ttarget node2\n\nlocal: 1-1\n\ttarget node3\n"
-		synced := s.Now() - 3*24*3600
-		s.conditions["node1"].Replicas = map[string]map[string]ha.Replica{"1": {"node2": {LastSync: synced - c.older}, "node3": {LastSync: synced}}}
-		s.node = "node2"
-		s.members["node1"] = false
-		s.m.file.status.NodeStatus["node1"] = ha.NodeUnknown
-		s.m.entries()["vm:1"].State = ha.Recovery
-		s.pass(1)
-		require.Contains(t, s.logged(), "warning: service 'vm:1' starts on node '"+c.want+"' from a replica that is 3 days old; later writes are lost", name)
-	}
 }

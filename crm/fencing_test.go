@@ -65,19 +65,60 @@ func TestServicesOfALostNodeAreRecoveredOnceItsLockIsHad(t *testing.T) {
 	require.Equal(t, ha.Freeze, f.manager.ServiceStatus["vm:5"].State, "frozen ones stay")
 }
 
-func TestANodeThatReturnsWhileARoundHangsIsNotFenced(t *testing.T) {
-	for _, returns := range []bool{false, true} {
-		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node3")})
-		f.members["node3"] = false
-		f.rounds(t, m, 4)
-		f.takes = func(call string) {
-			if call == "Services" { // after the members were read
-				f.now, f.members["node3"] = f.now+30, returns
+func TestNodeFencing(t *testing.T) {
+	t.Run("node that returns while a round hangs is not fenced", func(t *testing.T) {
+		for _, returns := range []bool{false, true} {
+			f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node3")})
+			f.members["node3"] = false
+			f.rounds(t, m, 4)
+			f.takes = func(call string) {
+				if call == "Services" { // after the members were read
+					f.now, f.members["node3"] = f.now+30, returns
+				}
 			}
+			f.rounds(t, m, 1)
+			require.Equal(t, !returns, f.manager.NodeStatus["node3"] == ha.NodeFence)
 		}
+	})
+
+	// The state may come from a stale copy of the files, and the Perl LRM does not say what it runs.
+	t.Run("inherited recovery stays on an online node without a guest list", func(t *testing.T) {
+		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node3"}})
 		f.rounds(t, m, 1)
-		require.Equal(t, !returns, f.manager.NodeStatus["node3"] == ha.NodeFence)
-	}
+		require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:1"].State)
+		require.Equal(t, "node3", f.manager.ServiceStatus["vm:1"].Node)
+	})
+
+	t.Run("node is fenced from any state and notified once", func(t *testing.T) {
+		for _, state := range []ha.NodeState{ha.NodeOnline, ha.NodeMaintenance, ha.NodeUnknown} {
+			f, _ := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Fence, Node: "node2"}})
+			f.manager.NodeStatus["node2"], f.members["node2"] = state, state == ha.NodeOnline
+			if state == ha.NodeMaintenance {
+				f.setMode("node2", ha.ModeMaintenance)
+			}
+			m := f.master(t)
+			require.NoError(t, m.Round())
+			require.Subset(t, f.taken(), []string{
+				"info: node 'node2': state changed from '" + string(state) + "' => 'fence'", "notify: FENCE: Try to fence node 'node2'",
+			})
+			f.members["node2"] = true
+			require.NoError(t, m.Round())
+			require.Equal(t, []string{"write manager status"}, f.taken())
+			require.Equal(t, ha.NodeFence, f.manager.NodeStatus["node2"], "to be online is no way out")
+		}
+	})
+
+	t.Run("fencing is notified without the status", func(t *testing.T) {
+		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Fence, Node: "node2"}})
+		f.trustLocks(m)
+		f.members["node2"], f.agentLock, f.fault = false, func(string) bool { return true }, f.failing("ReadManagerStatus")
+		require.NoError(t, m.Round())
+		require.Subset(t, f.taken(), []string{
+			"warning: notification about fencing node 'node2' lacks the state of the cluster - connection refused",
+			"notify: SUCCEED: fencing: acknowledged - got agent lock for node 'node2'",
+		})
+		require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:1"].State, "a lost notification must not hold up the recovery")
+	})
 }
 
 func TestLockOfANodeIsAskedForOnceForAllItsServices(t *testing.T) {
@@ -119,14 +160,6 @@ func TestNodeInStateFenceWithoutServicesIsFencedAllTheSame(t *testing.T) {
 	f.now += ha.LockLifetime
 	f.rounds(t, m, 1)
 	require.Equal(t, ha.NodeUnknown, f.manager.NodeStatus["node3"])
-}
-
-// The state may come from a stale copy of the files, and the Perl LRM does not say what it runs.
-func TestAnInheritedRecoveryStaysOnAnOnlineNodeWithoutAGuestList(t *testing.T) {
-	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node3"}})
-	f.rounds(t, m, 1)
-	require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:1"].State)
-	require.Equal(t, "node3", f.manager.ServiceStatus["vm:1"].Node)
 }
 
 func TestRecoveryWaitsForANode(t *testing.T) {
@@ -264,7 +297,7 @@ func TestNodeThatDiesInMaintenanceIsFenced(t *testing.T) {
 	require.Equal(t, ha.Error, f.manager.ServiceStatus["vm:2"].State)
 }
 
-func TestNotificationTellsWhatWasWrittenLast(t *testing.T) {
+func TestNotificationReportsWhatWasWrittenLast(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Fence, Node: "node3"}})
 	f.members["node3"] = false
 	f.fault = f.failing("ReadManagerStatus")
@@ -277,7 +310,7 @@ func TestNotificationTellsWhatWasWrittenLast(t *testing.T) {
 // No watchdog resets a disarmed node, so a free lock does not prove that it is
 // dead, and its guests must not be started elsewhere. (The Perl stack does
 // that.)
-func TestLockOfADisarmedNodeProvesNothing(t *testing.T) {
+func TestLockOfDisarmedNodeIsNoEvidence(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{
 		"vm:1": {State: ha.Started, Node: "node3", UID: "a", Running: true},
 		"vm:2": {State: ha.Migrate, Node: "node3", Target: "node1", UID: "b"},
@@ -298,7 +331,7 @@ func TestLockOfADisarmedNodeProvesNothing(t *testing.T) {
 	require.Equal(t, []string{"info: node 'node3': state changed from 'unknown' => 'online'"}, f.rounds(t, m, 2))
 }
 
-func TestLostDisarmedNodeIsToldOnce(t *testing.T) {
+func TestLostDisarmedNodeIsReportedOnce(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": started("node3"), "vm:2": started("node3")})
 	f.setMode("node3", ha.ModeDisarm)
 	f.members["node3"] = false
@@ -306,35 +339,4 @@ func TestLostDisarmedNodeIsToldOnce(t *testing.T) {
 		"info: node 'node3': state changed from 'online' => 'unknown'",
 		node3Waits,
 	}, f.rounds(t, m, 20))
-}
-
-func TestANodeIsFencedFromAnyStateAndPeopleAreToldOnce(t *testing.T) {
-	for _, state := range []ha.NodeState{ha.NodeOnline, ha.NodeMaintenance, ha.NodeUnknown} {
-		f, _ := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Fence, Node: "node2"}})
-		f.manager.NodeStatus["node2"], f.members["node2"] = state, state == ha.NodeOnline
-		if state == ha.NodeMaintenance {
-			f.setMode("node2", ha.ModeMaintenance)
-		}
-		m := f.master(t)
-		require.NoError(t, m.Round())
-		require.Subset(t, f.taken(), []string{
-			"info: node 'node2': state changed from '" + string(state) + "' => 'fence'", "notify: FENCE: Try to fence node 'node2'",
-		})
-		f.members["node2"] = true
-		require.NoError(t, m.Round())
-		require.Equal(t, []string{"write manager status"}, f.taken())
-		require.Equal(t, ha.NodeFence, f.manager.NodeStatus["node2"], "to be online is no way out")
-	}
-}
-
-func TestAFencingIsToldWithoutTheStatus(t *testing.T) {
-	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Fence, Node: "node2"}})
-	f.trustLocks(m)
-	f.members["node2"], f.agentLock, f.fault = false, func(string) bool { return true }, f.failing("ReadManagerStatus")
-	require.NoError(t, m.Round())
-	require.Subset(t, f.taken(), []string{
-		"warning: notification about fencing node 'node2' lacks the state of the cluster - connection refused",
-		"notify: SUCCEED: fencing: acknowledged - got agent lock for node 'node2'",
-	})
-	require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:1"].State, "a lost notification must not hold up the recovery")
 }

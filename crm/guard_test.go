@@ -26,17 +26,44 @@ func protectedOn(node string) *ha.ServiceStatus {
 	return &ha.ServiceStatus{State: ha.Started, Node: node, UID: "g", Running: true, Guarded: true}
 }
 
-func TestOnlyTheLRMOfItsNodeGuardsAService(t *testing.T) {
-	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Migrate, Node: "node2", Target: "node3", UID: "o"}})
-	f.lrms["node3"].Guards = []string{"o"}
-	f.rounds(t, m, 1)
-	require.False(t, f.manager.IsProtected("vm:1"))
-	f.lrms["node2"].Guards = []string{"o"}
-	f.rounds(t, m, 1)
-	require.True(t, f.manager.IsProtected("vm:1"))
+func TestProtection(t *testing.T) {
+	t.Run("only the LRM of its node protects a service", func(t *testing.T) {
+		f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Migrate, Node: "node2", Target: "node3", UID: "o"}})
+		f.lrms["node3"].Guards = []string{"o"}
+		f.rounds(t, m, 1)
+		require.False(t, f.manager.IsProtected("vm:1"))
+		f.lrms["node2"].Guards = []string{"o"}
+		f.rounds(t, m, 1)
+		require.True(t, f.manager.IsProtected("vm:1"))
+	})
+
+	// A Perl LRM takes no lock for stopped services alone, and so leaves a guest running that the administrator has started.
+	t.Run("stopped service of another master is not protected on a node that can be asked", func(t *testing.T) {
+		for state, isProtected := range map[ha.LRMState]bool{ha.LRMActive: true, ha.LRMWaitForAgentLock: false} {
+			f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node2", UID: "old"}})
+			f.want("vm:1", ha.RequestStopped)
+			f.lrms["node2"].State = state
+			f.rounds(t, m, 1)
+			require.Equal(t, isProtected, f.manager.IsProtected("vm:1"), state)
+		}
+	})
+
+	t.Run("service in recovery that is not protected stays when its node is back", func(t *testing.T) {
+		f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node2"}})
+		require.Equal(t, []string{"info: service 'vm:1': state changed from 'recovery' to 'started'"}, f.rounds(t, m, 1))
+		require.Equal(t, "node2", f.services["vm:1"].Node)
+	})
+
+	t.Run("master that has lost its lock takes no guest", func(t *testing.T) {
+		f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node2", Guarded: true}})
+		f.members["node2"] = false
+		*m.lock = *lease.New(f, lease.Config{Refresh: func() bool { return false }})
+		require.ErrorIs(t, m.Round(), errLockLost)
+		require.Equal(t, "node2", f.services["vm:1"].Node)
+	})
 }
 
-func TestWhatEndsAGuard(t *testing.T) {
+func TestProtectionWhatEndsIt(t *testing.T) {
 	moved := func(task string) func(*fake, *Manager) {
 		return func(f *fake, m *Manager) {
 			f.commands = task + " vm:1 node3\n"
@@ -111,23 +138,6 @@ func TestEntriesOfOtherMasters(t *testing.T) {
 	}
 }
 
-// A Perl LRM takes no lock for stopped services alone, and so leaves a guest running that the administrator has started.
-func TestAStoppedServiceOfAnotherMasterIsNotGuardedOnANodeThatCanBeAsked(t *testing.T) {
-	for state, isProtected := range map[ha.LRMState]bool{ha.LRMActive: true, ha.LRMWaitForAgentLock: false} {
-		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node2", UID: "old"}})
-		f.want("vm:1", ha.RequestStopped)
-		f.lrms["node2"].State = state
-		f.rounds(t, m, 1)
-		require.Equal(t, isProtected, f.manager.IsProtected("vm:1"), state)
-	}
-}
-
-func TestAServiceInRecoveryThatIsNotGuardedStaysWhenItsNodeIsBack(t *testing.T) {
-	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node2"}})
-	require.Equal(t, []string{"info: service 'vm:1': state changed from 'recovery' to 'started'"}, f.rounds(t, m, 1))
-	require.Equal(t, "node2", f.services["vm:1"].Node)
-}
-
 // stranded returns a cluster that has lost node2 with vm:1, which waits for a fencing confirmation, and vm:2,
 // which was protected.
 func stranded(t *testing.T) (*fake, *Manager) {
@@ -142,65 +152,69 @@ func (f *fake) confirm(node string) {
 	f.commands = fmt.Sprintf("fence-confirm %s root@node3 %d\n", node, f.Now())
 }
 
-func TestAServiceThatWaitsHoldsUpNoOther(t *testing.T) {
-	f, _ := stranded(t)
-	require.Equal(t, "node2", f.services["vm:1"].Node)
-	require.NotEqual(t, "node2", f.services["vm:2"].Node)
-	require.Equal(t, []ha.SID{"vm:1"}, f.manager.Proofs.Waiting)
+func TestWaitForConfirmation(t *testing.T) {
+	t.Run("service that waits holds up no other", func(t *testing.T) {
+		f, _ := stranded(t)
+		require.Equal(t, "node2", f.services["vm:1"].Node)
+		require.NotEqual(t, "node2", f.services["vm:2"].Node)
+		require.Equal(t, []ha.SID{"vm:1"}, f.manager.Proofs.Waiting)
+	})
+
+	t.Run("new master goes on waiting and does not say it again", func(t *testing.T) {
+		f, _ := stranded(t)
+		delete(f.lrms, "node2") // a missing file confirms nothing
+		m := f.master(t)
+		for range 30 {
+			require.Empty(t, about(f.rounds(t, m, 1), "node2"))
+			require.True(t, f.manager.AwaitsConfirmation("vm:1"))
+		}
+		f.members["node2"] = true
+		f.rounds(t, m, 1)
+		require.False(t, f.manager.AwaitsConfirmation("vm:1"))
+		require.Equal(t, "node2", f.services["vm:1"].Node)
+	})
+
+	t.Run("service that waits follows its configuration", func(t *testing.T) {
+		f, m := stranded(t)
+		f.guest("vm:1", "node3", ha.RequestStarted)
+		require.Equal(t, []string{"info: fixup service 'vm:1' location (node2 => node3)"}, f.rounds(t, m, 1))
+		require.False(t, f.manager.AwaitsConfirmation("vm:1"))
+		require.False(t, f.manager.IsProtected("vm:1"))
+	})
 }
 
-func TestANewMasterGoesOnWaitingAndDoesNotSayItAgain(t *testing.T) {
-	f, _ := stranded(t)
-	delete(f.lrms, "node2") // a missing file confirms nothing
-	m := f.master(t)
-	for range 30 {
-		require.Empty(t, about(f.rounds(t, m, 1), "node2"))
-		require.True(t, f.manager.AwaitsConfirmation("vm:1"))
-	}
-	f.members["node2"] = true
-	f.rounds(t, m, 1)
-	require.False(t, f.manager.AwaitsConfirmation("vm:1"))
-	require.Equal(t, "node2", f.services["vm:1"].Node)
-}
+func TestConfirmation(t *testing.T) {
+	t.Run("confirmation recovers", func(t *testing.T) {
+		f, m := stranded(t)
+		f.confirm("node2")
+		require.Len(t, about(f.rounds(t, m, 1), "warning: fencing: root@node3 confirms that node 'node2' is off"), 1)
+		require.NotEqual(t, "node2", f.services["vm:1"].Node)
+		require.Empty(t, f.manager.Proofs.Waiting)
 
-func TestAServiceThatWaitsFollowsItsConfiguration(t *testing.T) {
-	f, m := stranded(t)
-	f.guest("vm:1", "node3", ha.RequestStarted)
-	require.Equal(t, []string{"info: fixup service 'vm:1' location (node2 => node3)"}, f.rounds(t, m, 1))
-	require.False(t, f.manager.AwaitsConfirmation("vm:1"))
-	require.False(t, f.manager.IsProtected("vm:1"))
-}
+		f.guest("vm:3", "node2", ha.RequestStarted)
+		f.rounds(t, m, 2)
+		require.NotEqual(t, "node2", f.services["vm:3"].Node, "it still holds")
 
-func TestAConfirmationRecovers(t *testing.T) {
-	f, m := stranded(t)
-	f.confirm("node2")
-	require.Len(t, about(f.rounds(t, m, 1), "warning: fencing: root@node3 confirms that node 'node2' is off"), 1)
-	require.NotEqual(t, "node2", f.services["vm:1"].Node)
-	require.Empty(t, f.manager.Proofs.Waiting)
+		f.members["node2"] = true
+		f.rounds(t, m, 1)
+		f.members["node2"] = false
+		f.guest("vm:4", "node2", ha.RequestStarted)
+		f.rounds(t, m, 30)
+		require.True(t, f.manager.AwaitsConfirmation("vm:4"), "the node was seen again")
+	})
 
-	f.guest("vm:3", "node2", ha.RequestStarted)
-	f.rounds(t, m, 2)
-	require.NotEqual(t, "node2", f.services["vm:3"].Node, "it still holds")
-
-	f.members["node2"] = true
-	f.rounds(t, m, 1)
-	f.members["node2"] = false
-	f.guest("vm:4", "node2", ha.RequestStarted)
-	f.rounds(t, m, 30)
-	require.True(t, f.manager.AwaitsConfirmation("vm:4"), "the node was seen again")
-}
-
-func TestAConfirmationRecoversWhatWasFrozenForAReboot(t *testing.T) {
-	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Freeze, Node: "node2"}})
-	f.setMode("node2", ha.ModeRestart)
-	f.members["node2"] = false
-	require.Empty(t, about(f.rounds(t, m, 30), "fence"))
-	members, err := f.Members()
-	require.NoError(t, err)
-	m.fencer.monitor.observe(members) // as the daemon does before each round
-	f.confirm("node2")
-	log := f.rounds(t, m, 1)
-	require.NotEqual(t, "node2", f.services["vm:1"].Node, log)
+	t.Run("confirmation recovers what was frozen for a reboot", func(t *testing.T) {
+		f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Freeze, Node: "node2"}})
+		f.setMode("node2", ha.ModeRestart)
+		f.members["node2"] = false
+		require.Empty(t, about(f.rounds(t, m, 30), "fence"))
+		members, err := f.Members()
+		require.NoError(t, err)
+		m.fencer.monitor.observe(members) // as the daemon does before each round
+		f.confirm("node2")
+		log := f.rounds(t, m, 1)
+		require.NotEqual(t, "node2", f.services["vm:1"].Node, log)
+	})
 }
 
 func TestConfirmationsThatDoNotCount(t *testing.T) {
@@ -221,7 +235,7 @@ func TestConfirmationsThatDoNotCount(t *testing.T) {
 	require.Equal(t, "node2", f.services["vm:1"].Node)
 }
 
-func TestExplainSaysThatAServiceWaitsForProof(t *testing.T) {
+func TestExplainNamesWaitForConfirmation(t *testing.T) {
 	f, _ := stranded(t)
 	e, err := rationale.Explain(f, "vm:1")
 	require.NoError(t, err)
@@ -237,18 +251,10 @@ func TestExplainSaysThatAServiceWaitsForProof(t *testing.T) {
 }
 
 // A live migration was reported as failed, but had moved the guest.
-func TestAGuestIsNotRelocatedToWhereItRuns(t *testing.T) {
+func TestGuestIsNotRelocatedToWhereItRuns(t *testing.T) {
 	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node2")})
 	f.guest("vm:1", "node3", ha.RequestStarted)
 	f.commands = "relocate vm:1 node3\n"
 	require.Len(t, about(f.rounds(t, m, 1), "already on node 'node3'"), 1)
 	require.False(t, f.manager.IsProtected("vm:1"))
-}
-
-func TestAMasterThatHasLostItsLockTakesNoGuest(t *testing.T) {
-	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node2", Guarded: true}})
-	f.members["node2"] = false
-	*m.lock = *lease.New(f, lease.Config{Refresh: func() bool { return false }})
-	require.ErrorIs(t, m.Round(), errLockLost)
-	require.Equal(t, "node2", f.services["vm:1"].Node)
 }

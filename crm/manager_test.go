@@ -58,7 +58,7 @@ func TestNodeStateThatIsNotKnownEndsNoRound(t *testing.T) {
 	require.Equal(t, ha.NodeState("levitating"), f.manager.NodeStatus["node2"])
 }
 
-func TestEverythingOfAServiceButWhatIsNamedIsForgottenWhenItsStateChanges(t *testing.T) {
+func TestStateChangeResetsServiceFields(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {
 		State: ha.RequestStop, Node: "node1", UID: "o", Timeout: "9", Running: true, Target: "node9",
 		Cmd: []string{"migrate", "node2"}, FailedNodes: []string{"node3"}, MaintenanceNode: "node2",
@@ -105,7 +105,7 @@ func TestConfigurationIsNotChangedInPlace(t *testing.T) {
 	require.True(t, cfg.Failback)
 }
 
-func TestNoConfigurationIsNoService(t *testing.T) {
+func TestMissingConfigurationMeansNoService(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": started("node1")})
 	f.services = nil
 	require.Equal(t, []string{"info: removing stale service 'vm:1' (no config)"}, f.rounds(t, m, 1))

@@ -40,30 +40,32 @@ func (r releases) NodeRelease(node string) (release.Node, error) {
 	return release.Node{Daemons: release.Equal}, nil
 }
 
-func TestAWaitingMoveIsWrittenAsEveryNodeCanReadIt(t *testing.T) {
-	const three, two = `"cmd":["migrate","node2",` + string(bothOptions) + `]`, `"cmd":["migrate","node2"]`
-	for node3, want := range map[release.Node]string{
-		{Manager: "9.3.1"}:                          three,
-		{Manager: "8.4.14"}:                         three,
-		{Manager: "8.4.14", Daemons: release.Equal}: three,
-		{Manager: "9.3.1", Daemons: "5.2.5"}:        two,
-		{Manager: "9.3.1", MayBeNative: true}:       two,
-	} {
-		f := inheriting(t, "", `{"node":"node1","state":"migrate","target":"node3","uid":"u"}`)
-		m, err := newMaster(releases{f, node3}, f.config())
-		require.NoError(t, err)
-		f.commands = moveWithBoth
-		f.rounds(t, m, 2)
-		require.Contains(t, string(f.manager.Encode()), want, node3)
-		require.Equal(t, bothOptions, m.entries()["vm:1"].CmdOptions, "the master has them in any case")
-	}
-}
+func TestWaitingMove(t *testing.T) {
+	t.Run("waiting move is written as every node can read it", func(t *testing.T) {
+		const three, two = `"cmd":["migrate","node2",` + string(bothOptions) + `]`, `"cmd":["migrate","node2"]`
+		for node3, want := range map[release.Node]string{
+			{Manager: "9.3.1"}:                          three,
+			{Manager: "8.4.14"}:                         three,
+			{Manager: "8.4.14", Daemons: release.Equal}: three,
+			{Manager: "9.3.1", Daemons: "5.2.5"}:        two,
+			{Manager: "9.3.1", MayBeNative: true}:       two,
+		} {
+			f := inheriting(t, "", `{"node":"node1","state":"migrate","target":"node3","uid":"u"}`)
+			m, err := newMaster(releases{f, node3}, f.config())
+			require.NoError(t, err)
+			f.commands = moveWithBoth
+			f.rounds(t, m, 2)
+			require.Contains(t, string(f.manager.Encode()), want, node3)
+			require.Equal(t, bothOptions, m.entries()["vm:1"].CmdOptions, "the master has them in any case")
+		}
+	})
 
-func TestAWaitingMoveOfAnotherMasterIsCarriedOut(t *testing.T) {
-	for third, want := range map[string]ha.MigrateOptions{"": "", ",{}": "", ",null": "", "," + string(bothOptions): bothOptions} {
-		f := inheriting(t, "", `{"node":"node1","state":"started","uid":"u","cmd":["migrate","node2"`+third+`]}`)
-		f.rounds(t, f.master(t), 1)
-		s := f.manager.ServiceStatus["vm:1"]
-		require.Equal(t, &ha.ServiceStatus{State: ha.Migrate, Node: "node1", Target: "node2", UID: s.UID, MigrateOptions: want}, s)
-	}
+	t.Run("waiting move of another master is carried out", func(t *testing.T) {
+		for third, want := range map[string]ha.MigrateOptions{"": "", ",{}": "", ",null": "", "," + string(bothOptions): bothOptions} {
+			f := inheriting(t, "", `{"node":"node1","state":"started","uid":"u","cmd":["migrate","node2"`+third+`]}`)
+			f.rounds(t, f.master(t), 1)
+			s := f.manager.ServiceStatus["vm:1"]
+			require.Equal(t, &ha.ServiceStatus{State: ha.Migrate, Node: "node1", Target: "node2", UID: s.UID, MigrateOptions: want}, s)
+		}
+	})
 }

@@ -233,43 +233,45 @@ func TestSlaveThatStoodStillForgetsWhatItSaw(t *testing.T) {
 	}
 }
 
-// A lock can expire too early if the clock of the node that measures its age is
-// set.
-func TestAFreeLockIsNoProofBeforeTheNodeCanBeDead(t *testing.T) {
-	f, c := following(t)
-	f.managerLock = func() bool { return true }
-	f.agentLock = func(string) bool { return true }
-	for range 3 {
-		mustIterate(t, c)
-	}
-	died := f.now
-	f.members["node3"] = false
-	for f.manager.ServiceStatus["vm:1"].Node == "node3" {
-		mustIterate(t, c)
-	}
-	require.InDelta(t, int64(died+fence.MinAbsence), int64(f.now), masterRoundTime)
-	require.GreaterOrEqual(t, f.now-died+masterRoundTime, ha.Epoch(fence.MinAbsence), "since it was seen last")
-}
+func TestFenceDelayOfLostNode(t *testing.T) {
+	// A lock can expire too early if the clock of the node that measures its age is
+	// set.
+	t.Run("free lock is no evidence before the node can be dead", func(t *testing.T) {
+		f, c := following(t)
+		f.managerLock = func() bool { return true }
+		f.agentLock = func(string) bool { return true }
+		for range 3 {
+			mustIterate(t, c)
+		}
+		died := f.now
+		f.members["node3"] = false
+		for f.manager.ServiceStatus["vm:1"].Node == "node3" {
+			mustIterate(t, c)
+		}
+		require.InDelta(t, int64(died+fence.MinAbsence), int64(f.now), masterRoundTime)
+		require.GreaterOrEqual(t, f.now-died+masterRoundTime, ha.Epoch(fence.MinAbsence), "since it was seen last")
+	})
 
-// The time offline does not count for a node that is back. But once the node
-// knows that it will be fenced, it lets its watchdog expire.
-func TestANodeThatIsBackBeforeItIsFencedIsFencedAllTheSame(t *testing.T) {
-	f, c := following(t)
-	f.managerLock = func() bool { return true }
-	free := ha.Epoch(0)
-	f.agentLock = func(string) bool { return free > 0 && f.now >= free }
-	mustIterate(t, c)
-	f.members["node3"] = false
-	for f.manager.NodeStatus["node3"] != ha.NodeFence {
+	// The time offline does not count for a node that is back. But once the node
+	// knows that it will be fenced, it lets its watchdog expire.
+	t.Run("node that is back before it is fenced is fenced all the same", func(t *testing.T) {
+		f, c := following(t)
+		f.managerLock = func() bool { return true }
+		free := ha.Epoch(0)
+		f.agentLock = func(string) bool { return free > 0 && f.now >= free }
 		mustIterate(t, c)
-	}
-	f.members["node3"] = true
-	begin := f.now
-	free = begin + 120
-	for f.manager.ServiceStatus["vm:1"].State != ha.Started || f.manager.NodeStatus["node3"] == ha.NodeFence {
-		mustIterate(t, c)
-		require.Less(t, f.now, begin+140)
-	}
+		f.members["node3"] = false
+		for f.manager.NodeStatus["node3"] != ha.NodeFence {
+			mustIterate(t, c)
+		}
+		f.members["node3"] = true
+		begin := f.now
+		free = begin + 120
+		for f.manager.ServiceStatus["vm:1"].State != ha.Started || f.manager.NodeStatus["node3"] == ha.NodeFence {
+			mustIterate(t, c)
+			require.Less(t, f.now, begin+140)
+		}
+	})
 }
 
 // Without work, the CRM polls rarely, because any new work causes an event.

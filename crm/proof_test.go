@@ -109,7 +109,7 @@ func (r *rack) failing(call string, when func() bool) {
 
 // A node that returns just before the master writes "fence" may read the status from before, and
 // refresh its lock unseen.
-func TestAReturnDuringTheAnnouncementBeginsThePromiseAnew(t *testing.T) {
+func TestReturnDuringTheAnnouncementRestartsTheSelfFencingTimeout(t *testing.T) {
 	r := newRack(t, fence.Config{FenceOptions: hacfg.DefaultFenceOptions()})
 	published := ha.Timeouts{Grace: 0, Client: 15, Device: 5}
 	r.lrms["node3"].Promise, r.lrms["node3"].Watchdog = ha.LegacyTimeoutKey(published), published
@@ -130,7 +130,7 @@ func TestAReturnDuringTheAnnouncementBeginsThePromiseAnew(t *testing.T) {
 
 // A round that cannot write leaves the node in state fence for the cluster, and so does not end
 // the work of its devices.
-func TestAnOffProvesOneFencingOnly(t *testing.T) {
+func TestPowerOffIsNotReused(t *testing.T) {
 	r := newRack(t, withDevice(t))
 	r.onSteal = func(sid ha.SID, _ string) { require.False(t, r.on, "%s may still run", sid) }
 	r.failing("WriteManagerStatus", func() bool { return r.broken > 0 })

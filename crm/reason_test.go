@@ -71,7 +71,7 @@ func (r *recordedRun) lose(node string) {
 	r.rounds(14)
 }
 
-func TestTheReasonOfEachMove(t *testing.T) {
+func TestReasonOfEachMove(t *testing.T) {
 	const fenced = "node1 fenced by lock"
 	home := func(rest string) string { return "node-affinity: home\n\tresources vm:101\n\tnodes " + rest + "\n\n" }
 	pair := func(affinity, others string) string {

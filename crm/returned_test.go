@@ -18,7 +18,7 @@ func backInStateFence(t *testing.T) (r *rack, order string) {
 	return r, r.manager.ServiceStatus["vm:1"].UID
 }
 
-func TestANodeThatReturnsWithoutItsGuestsIsFencedAtOnce(t *testing.T) {
+func TestNodeThatReturnsWithoutItsGuestsIsFencedAtOnce(t *testing.T) {
 	for name, tc := range map[string]struct {
 		orderSuffix string
 		resetIn     ha.Epoch
@@ -42,26 +42,28 @@ func TestANodeThatReturnsWithoutItsGuestsIsFencedAtOnce(t *testing.T) {
 	}
 }
 
-func TestAnAnnouncedResetLetsTheFreeLockCount(t *testing.T) {
-	r, order := backInStateFence(t)
-	r.lrms["node3"].Answer.Fence = ha.FenceAck{Command: order, ResetIn: 30}
-	r.setOnline(false) // before it could answer a sync barrier
-	r.rolledBack = true
-	announced := r.now
-	var taken ha.Epoch
-	r.agentLock = func(string) bool {
-		taken = r.now
-		return true
-	}
-	r.until(func() bool { return taken != 0 })
-	require.GreaterOrEqual(t, taken-announced, ha.Epoch(30+fence.Margin))
-	require.Less(t, taken-announced, ha.Epoch(50))
-}
+func TestReturnedNode(t *testing.T) {
+	t.Run("announced reset lets the free lock count", func(t *testing.T) {
+		r, order := backInStateFence(t)
+		r.lrms["node3"].Answer.Fence = ha.FenceAck{Command: order, ResetIn: 30}
+		r.setOnline(false) // before it could answer a sync barrier
+		r.rolledBack = true
+		announced := r.now
+		var taken ha.Epoch
+		r.agentLock = func(string) bool {
+			taken = r.now
+			return true
+		}
+		r.until(func() bool { return taken != 0 })
+		require.GreaterOrEqual(t, taken-announced, ha.Epoch(30+fence.Margin))
+		require.Less(t, taken-announced, ha.Epoch(50))
+	})
 
-func TestANewMasterAdoptsAStandingConfirmation(t *testing.T) {
-	r := newRack(t, fence.Config{})
-	r.setOnline(false)
-	r.standing = map[string]ha.Confirmation{"node3": {By: "root@node1", Time: r.Now() - 900}}
-	r.until(r.recovered("vm:1"))
-	require.Equal(t, r.standing, r.manager.Proofs.Confirmed)
+	t.Run("new master adopts a standing confirmation", func(t *testing.T) {
+		r := newRack(t, fence.Config{})
+		r.setOnline(false)
+		r.standing = map[string]ha.Confirmation{"node3": {By: "root@node1", Time: r.Now() - 900}}
+		r.until(r.recovered("vm:1"))
+		require.Equal(t, r.standing, r.manager.Proofs.Confirmed)
+	})
 }

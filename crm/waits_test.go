@@ -10,7 +10,7 @@ import (
 
 const fencingRemedy = "It ends by itself. If it does not, see 'journalctl -u pve-ha-crm' on the master"
 
-func TestTheMasterPublishesWhyARecoveryWaits(t *testing.T) {
+func TestMasterPublishesWhyARecoveryWaits(t *testing.T) {
 	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": protectedOn("node3"), "vm:2": protectedOn("node1")})
 	f.rules = "node-affinity: home\n\tresources vm:1\n\tnodes node3\n\tstrict 1\n"
 	f.rounds(t, m, 1)

@@ -11,7 +11,7 @@ import (
 
 // Go reports the end of the fuzzing time as a failure. run.sh must ignore this failure
 // and no others. Both outputs are from Go 1.26.
-func TestRunTellsTheEndOfTheTimeFromAFailure(t *testing.T) {
+func TestRunDistinguishesTimeLimitFromFailure(t *testing.T) {
 	for name, c := range map[string]struct {
 		output string
 		passes bool

@@ -37,28 +37,44 @@ func TestAcceptingWarnings(t *testing.T) {
 	require.Equal(t, "# by hand\r\n", m.Files[store.RisksFile])
 }
 
-func TestTheSubjectsOfAFindingAcceptAndWithdrawIt(t *testing.T) {
-	m := soundLab()
-	m.Files[store.ResourcesFile] = "vm: 100\n\tgroup old\n\nvm: 101\n\tgroup old\n"
-	subjects := func(want doctor.Severity) string {
-		var report doctor.Report
-		require.NoError(t, json.Unmarshal([]byte(m.call("doctor", "--json").stdout), &report))
-		require.Equal(t, want, report.Result)
-		var all []string
-		for _, f := range report.Findings {
-			require.Equal(t, f.Check == "group-names", f.Subjects != nil, f.Check)
-			all = append(all, f.Subjects...)
+func TestAcceptRisk(t *testing.T) {
+	t.Run("subjects of a finding accept and withdraw it", func(t *testing.T) {
+		m := soundLab()
+		m.Files[store.ResourcesFile] = "vm: 100\n\tgroup old\n\nvm: 101\n\tgroup old\n"
+		subjects := func(want doctor.Severity) string {
+			var report doctor.Report
+			require.NoError(t, json.Unmarshal([]byte(m.call("doctor", "--json").stdout), &report))
+			require.Equal(t, want, report.Result)
+			var all []string
+			for _, f := range report.Findings {
+				require.Equal(t, f.Check == "group-names", f.Subjects != nil, f.Check)
+				all = append(all, f.Subjects...)
+			}
+			return strings.Join(all, ",")
 		}
-		return strings.Join(all, ",")
-	}
-	require.Equal(t, answer{}, m.call("risk", "accept", "group-names", subjects(doctor.Warning), "--reason", "Later."))
-	require.Equal(t, answer{}, m.call("risk", "remove", "group-names", subjects(doctor.Healthy)))
-	require.Equal(t, "vm:100,vm:101", subjects(doctor.Warning))
+		require.Equal(t, answer{}, m.call("risk", "accept", "group-names", subjects(doctor.Warning), "--reason", "Later."))
+		require.Equal(t, answer{}, m.call("risk", "remove", "group-names", subjects(doctor.Healthy)))
+		require.Equal(t, "vm:100,vm:101", subjects(doctor.Warning))
 
-	require.NotZero(t, m.call("risk", "accept", "group-names", "vm:100,vm:9", "--reason", "x").exit)
-	require.Empty(t, m.Files[store.RisksFile], "one unknown subject refuses the whole list")
-	a := m.call("risk", "accept", "group-names", "vm:100,node1", "--reason", "x", "--output-format", "json")
-	require.Contains(t, a.stdout, `"warnings":["'doctor' has no warning 'group-names' about 'node1'`)
+		require.NotZero(t, m.call("risk", "accept", "group-names", "vm:100,vm:9", "--reason", "x").exit)
+		require.Empty(t, m.Files[store.RisksFile], "one unknown subject refuses the whole list")
+		a := m.call("risk", "accept", "group-names", "vm:100,node1", "--reason", "x", "--output-format", "json")
+		require.Contains(t, a.stdout, `"warnings":["'doctor' has no warning 'group-names' about 'node1'`)
+	})
+
+	t.Run("accepted warning hides no other", func(t *testing.T) {
+		for want, change := range map[string]func(watched){
+			"WARNING - offline: node3":  accepting("node-offline node2", offline("node3")),
+			"CRITICAL - offline: node2": accepting("node-offline node2", offline("node2")),
+			"WARNING - not protected by the watchdog: ct:200; health check fails (accepted): ct:200": accepting("ailing ct:200", func(c watched) {
+				deadInside(c)
+				unprotectedGuest(c)
+			}),
+		} {
+			text, _, _ := strings.Cut(watchedLab(change).call("status", "--check").stdout, " | ")
+			require.Equal(t, "HA "+want, text)
+		}
+	})
 }
 
 // accepting returns a change after which a risk, given as its check and subject, is accepted.
@@ -87,20 +103,6 @@ func unprotectedGuest(c watched) { c.manager.ServiceStatus["ct:200"].Guarded = f
 
 func deadInside(c watched) {
 	c.lrm["node2"].Health = map[ha.SID]ha.GuestHealth{"ct:200": {Verdict: ha.VerdictDead}}
-}
-
-func TestAnAcceptedWarningHidesNoOther(t *testing.T) {
-	for want, change := range map[string]func(watched){
-		"WARNING - offline: node3":  accepting("node-offline node2", offline("node3")),
-		"CRITICAL - offline: node2": accepting("node-offline node2", offline("node2")),
-		"WARNING - not protected by the watchdog: ct:200; health check fails (accepted): ct:200": accepting("ailing ct:200", func(c watched) {
-			deadInside(c)
-			unprotectedGuest(c)
-		}),
-	} {
-		text, _, _ := strings.Cut(watchedLab(change).call("status", "--check").stdout, " | ")
-		require.Equal(t, "HA "+want, text)
-	}
 }
 
 // After a public report: three voters, and two nodes without a vote that are off to save power.

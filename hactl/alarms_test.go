@@ -92,72 +92,74 @@ func TestAlarmsAreShown(t *testing.T) {
 	golden.Golden(t, "testdata/alarms.txt", []byte(session.String()))
 }
 
-func TestWhichWaitIsBelieved(t *testing.T) {
-	const silent = "CRITICAL - master node1 is silent for 903 s; LRM is silent: node1"
-	both := func(c watched) {
-		c.NodeNames = append(c.NodeNames, "node3")
-		c.lrm["node3"].Answer = ha.Answer{Awaits: []string{"node2"}, Timed: true}
-	}
-	for name, test := range map[string]struct {
-		m     *Memory
-		want  string
-		shown bool
-	}{
-		"for a person":            {aloneLab(), "CRITICAL - " + waitText, true},
-		"timed":                   {aloneLab(timed), "WARNING - " + awayText + "The wait ends by itself after 120 seconds", true},
-		"timed on one of two":     {aloneLab(both), "CRITICAL - " + waitText, true},
-		"before the first master": {aloneLab(neverAMaster), "CRITICAL - " + waitText, true},
-		"without services":        {aloneLab(withoutServices), "WARNING - offline: node2", true},
-		"without quorum":          {aloneLab(func(c watched) { c.HasQuorum = false }), "CRITICAL - no quorum on node1", false},
-		"the node is back":        {aloneLab(func(c watched) { c.Offline = nil }), silent + ", node2", false},
-		"for a deleted node":      {aloneLab(func(c watched) { c.lrm["node1"].Answer.Awaits = []string{"node9"} }), silent + "; offline: node2", false},
-		"of an offline node": {
-			aloneLab(both, func(c watched) { c.Offline, c.lrm["node1"].Answer = c.NodeNames[1:], ha.Answer{} }), silent + "; offline: node2; offline: node3", false,
-		},
-	} {
-		require.Equal(t, test.want, test.m.verdict(), name)
-		require.Equal(t, test.shown, test.m.statusOf("waiting") != "", name)
-		require.Equal(t, test.shown, test.m.call("fence", "confirm", "node2", "--yes").exit == 0, name)
-		require.Equal(t, test.shown, test.m.Files[store.ConfirmedFile("node2")] != "", name)
-	}
-}
+func TestAlarmSources(t *testing.T) {
+	t.Run("which wait is believed", func(t *testing.T) {
+		const silent = "CRITICAL - master node1 is silent for 903 s; LRM is silent: node1"
+		both := func(c watched) {
+			c.NodeNames = append(c.NodeNames, "node3")
+			c.lrm["node3"].Answer = ha.Answer{Awaits: []string{"node2"}, Timed: true}
+		}
+		for name, test := range map[string]struct {
+			m     *Memory
+			want  string
+			shown bool
+		}{
+			"for a person":            {aloneLab(), "CRITICAL - " + waitText, true},
+			"timed":                   {aloneLab(timed), "WARNING - " + awayText + "The wait ends by itself after 120 seconds", true},
+			"timed on one of two":     {aloneLab(both), "CRITICAL - " + waitText, true},
+			"before the first master": {aloneLab(neverAMaster), "CRITICAL - " + waitText, true},
+			"without services":        {aloneLab(withoutServices), "WARNING - offline: node2", true},
+			"without quorum":          {aloneLab(func(c watched) { c.HasQuorum = false }), "CRITICAL - no quorum on node1", false},
+			"the node is back":        {aloneLab(func(c watched) { c.Offline = nil }), silent + ", node2", false},
+			"for a deleted node":      {aloneLab(func(c watched) { c.lrm["node1"].Answer.Awaits = []string{"node9"} }), silent + "; offline: node2", false},
+			"of an offline node": {
+				aloneLab(both, func(c watched) { c.Offline, c.lrm["node1"].Answer = c.NodeNames[1:], ha.Answer{} }), silent + "; offline: node2; offline: node3", false,
+			},
+		} {
+			require.Equal(t, test.want, test.m.verdict(), name)
+			require.Equal(t, test.shown, test.m.statusOf("waiting") != "", name)
+			require.Equal(t, test.shown, test.m.call("fence", "confirm", "node2", "--yes").exit == 0, name)
+			require.Equal(t, test.shown, test.m.Files[store.ConfirmedFile("node2")] != "", name)
+		}
+	})
 
-func TestWhichGuestIsMisplaced(t *testing.T) {
-	const stray, twice = "CRITICAL - runs without its configuration: vm:100 on node2", "CRITICAL - runs twice: vm:100 on node1 and node2"
-	own := listing(ha.RoleOwn, ha.RoleOwn)
-	old := func(node string) func(watched) { return func(c watched) { c.lrm[node].Timestamp -= 31 } }
-	moves := func(c watched) {
-		c.manager.ServiceStatus["vm:100"] = &ha.ServiceStatus{State: ha.Migrate, Node: "node2", Target: "node1"}
-	}
-	byHand := func(c watched) { c.manager.Disarm = &ha.Disarm{Mode: ha.DisarmIgnore, State: ha.Disarmed} }
-	for name, test := range map[string]struct {
-		changes []func(watched)
-		want    string // "": it is not
-	}{
-		"at home":                       {[]func(watched){listing(ha.RoleOwn)}, ""},
-		"a stray":                       {[]func(watched){listing("-", ha.RoleStray)}, stray},
-		"a stray whose start is held":   {[]func(watched){listing(ha.RoleStarting, ha.RoleStray)}, stray},
-		"a stray in an old list":        {[]func(watched){listing("-", ha.RoleStray), old("node2")}, stray},
-		"a stray of an offline node":    {[]func(watched){listing(ha.RoleOwn, ha.RoleStray), func(c watched) { c.Offline = []string{"node2"} }}, ""},
-		"at home and as a stray":        {[]func(watched){listing(ha.RoleOwn, ha.RoleStray), old("node1"), moves}, twice},
-		"two strays":                    {[]func(watched){listing("-", ha.RoleStray, ha.RoleStray)}, "CRITICAL - runs twice: vm:100 on node2 and node3"},
-		"two nodes call it their own":   {[]func(watched){own}, twice},
-		"a fenced node has just booted": {[]func(watched){own, old("node2")}, ""},
-		"the ends of a migration":       {[]func(watched){listing(ha.RoleOwn, ha.RoleIncoming, ha.RoleMoving)}, ""},
-		"its source has not written":    {[]func(watched){own, moves}, ""},
-		"the same, moved by a person":   {[]func(watched){own, byHand}, ""},
-		"a role of a newer release":     {[]func(watched){listing(ha.RoleOwn, "new")}, ""},
-	} {
-		m := watchedLab(func(c watched) {
-			for _, change := range test.changes {
-				change(c)
-			}
-		})
-		require.True(t, strings.HasPrefix(m.verdict(), test.want), "%s: %s", name, m.verdict())
-		require.Equal(t, test.want != "", strings.Contains(m.verdict(), "vm:100 on"), name)
-		require.Equal(t, test.want != "", m.statusOf("misplaced") != "", name)
-		require.Equal(t, test.want != "", strings.Contains(m.call("doctor").stdout, "vm:100 runs"), name)
-	}
+	t.Run("which guest is misplaced", func(t *testing.T) {
+		const stray, twice = "CRITICAL - runs without its configuration: vm:100 on node2", "CRITICAL - runs twice: vm:100 on node1 and node2"
+		own := listing(ha.RoleOwn, ha.RoleOwn)
+		old := func(node string) func(watched) { return func(c watched) { c.lrm[node].Timestamp -= 31 } }
+		moves := func(c watched) {
+			c.manager.ServiceStatus["vm:100"] = &ha.ServiceStatus{State: ha.Migrate, Node: "node2", Target: "node1"}
+		}
+		byHand := func(c watched) { c.manager.Disarm = &ha.Disarm{Mode: ha.DisarmIgnore, State: ha.Disarmed} }
+		for name, test := range map[string]struct {
+			changes []func(watched)
+			want    string // "": it is not
+		}{
+			"at home":                       {[]func(watched){listing(ha.RoleOwn)}, ""},
+			"a stray":                       {[]func(watched){listing("-", ha.RoleStray)}, stray},
+			"a stray whose start is held":   {[]func(watched){listing(ha.RoleStarting, ha.RoleStray)}, stray},
+			"a stray in an old list":        {[]func(watched){listing("-", ha.RoleStray), old("node2")}, stray},
+			"a stray of an offline node":    {[]func(watched){listing(ha.RoleOwn, ha.RoleStray), func(c watched) { c.Offline = []string{"node2"} }}, ""},
+			"at home and as a stray":        {[]func(watched){listing(ha.RoleOwn, ha.RoleStray), old("node1"), moves}, twice},
+			"two strays":                    {[]func(watched){listing("-", ha.RoleStray, ha.RoleStray)}, "CRITICAL - runs twice: vm:100 on node2 and node3"},
+			"two nodes call it their own":   {[]func(watched){own}, twice},
+			"a fenced node has just booted": {[]func(watched){own, old("node2")}, ""},
+			"the ends of a migration":       {[]func(watched){listing(ha.RoleOwn, ha.RoleIncoming, ha.RoleMoving)}, ""},
+			"its source has not written":    {[]func(watched){own, moves}, ""},
+			"the same, moved by a person":   {[]func(watched){own, byHand}, ""},
+			"a role of a newer release":     {[]func(watched){listing(ha.RoleOwn, "new")}, ""},
+		} {
+			m := watchedLab(func(c watched) {
+				for _, change := range test.changes {
+					change(c)
+				}
+			})
+			require.True(t, strings.HasPrefix(m.verdict(), test.want), "%s: %s", name, m.verdict())
+			require.Equal(t, test.want != "", strings.Contains(m.verdict(), "vm:100 on"), name)
+			require.Equal(t, test.want != "", m.statusOf("misplaced") != "", name)
+			require.Equal(t, test.want != "", strings.Contains(m.call("doctor").stdout, "vm:100 runs"), name)
+		}
+	})
 }
 
 // unlisted is a cluster whose members cannot be read.
@@ -201,7 +203,7 @@ func TestOtherCommandsNameTheAlarms(t *testing.T) {
 	require.Contains(t, m.callIn(ctx, Stdio{}, "cluster", "start").stdout, waitText)
 }
 
-func TestConfirmAnswersTheRollCall(t *testing.T) {
+func TestConfirmAnswersBarrierQuestion(t *testing.T) {
 	given := ha.Confirmation{By: "root@node1", Time: ha.Epoch(testTime.Unix())}
 	unasked := func(c watched) { delete(c.Files, store.BarrierFile) }
 	for name, test := range map[string]struct {

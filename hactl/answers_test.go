@@ -271,7 +271,7 @@ func TestDryRun(t *testing.T) {
 }
 
 // Without resources no node is master.
-func TestTheFirstResource(t *testing.T) {
+func TestFirstResource(t *testing.T) {
 	s := newSite(t)
 	s.guest("vm:100", "node1", "")
 	s.status = &ha.ManagerStatus{}

@@ -40,7 +40,7 @@ func waitingLab(change func(*ha.ManagerStatus)) *Memory {
 	return m
 }
 
-func TestAServiceThatWaitsForProofIsShown(t *testing.T) {
+func TestWaitForConfirmationIsShown(t *testing.T) {
 	var session strings.Builder
 	run := func(m *Memory, calls ...string) {
 		for _, call := range calls {

@@ -73,7 +73,7 @@ func callWithout(t *testing.T, access error, args ...string) answer {
 	return answer{out.String(), problems.String(), exit}
 }
 
-func TestEveryCommandWithoutPmxcfs(t *testing.T) {
+func TestCommandsWithoutPmxcfs(t *testing.T) {
 	for _, down := range waysDown {
 		// A standalone call that needs pmxcfs words the answer itself.
 		standalone := func(args []string) {

@@ -38,7 +38,7 @@ func TestExplainNamesPoliciesAndWaits(t *testing.T) {
 	s.says(0, "explain 101", "timeout 300 s. It has no effect while node2 runs the Perl stack", "tries 2 - startup")
 }
 
-func TestExplainTellsHealthAndAShutdownOfTheCluster(t *testing.T) {
+func TestExplainShowsHealthAndClusterShutdown(t *testing.T) {
 	s := newSite(t)
 	s.service("vm:100", "node1", "agent: 1")
 	s.files["ha/go-policies.cfg"] = "health: alive\n\tall\n"

@@ -9,7 +9,7 @@ import (
 	"pveha/hactl/doctor"
 )
 
-func TestAContainerOfRelease93RaisesNoAlarm(t *testing.T) {
+func TestContainerOfRelease93RaisesNoAlarm(t *testing.T) {
 	archive, err := txtar.ParseFile("testdata/container-of-9-3.txtar")
 	require.NoError(t, err)
 	s := soundSite(t)

@@ -121,7 +121,7 @@ func TestFenceStatusExplainsTheDelayInAMixedPair(t *testing.T) {
 	require.Contains(t, m.call("fence", "status").stdout, note)
 }
 
-func TestTwoQuorumsAreNamedEverywhere(t *testing.T) {
+func TestSplitBrainRiskIsNamedEverywhere(t *testing.T) {
 	for _, setting := range []string{"two_node: 1", "expected_votes: 1"} {
 		m := fencedLab(t)
 		m.Files["ha/resources.cfg"] = "vm: 100\n"

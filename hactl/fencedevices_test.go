@@ -9,7 +9,7 @@ import (
 	"pveha/hactl/internal/cli"
 )
 
-func TestNoCommandCountsOnAnUnusableDevice(t *testing.T) {
+func TestCommandsIgnoreUnusableDevices(t *testing.T) {
 	for line, want := range map[string]string{
 		"connect a node=node1 plug=on # upper rack":                                                  "",
 		"connect a node=node1 -n on -p secret":                                                       "without dashes",

@@ -22,7 +22,7 @@ import (
 
 var patternNull = regexp.MustCompile(`(?:"([^"]*)":)?null\b`)
 
-func TestEveryCommandPrintsJSONWithoutANullList(t *testing.T) {
+func TestCommandsPrintNoNullLists(t *testing.T) {
 	s := newSite(t)
 	s.service("vm:100", "node1", "scsi0: ceph:a")
 	s.service("ct:200", "node2", "rootfs: ceph:b")

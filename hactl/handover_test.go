@@ -76,7 +76,7 @@ func TestUnknownCallsGoToANewerPerlCommand(t *testing.T) {
 }
 
 // What is handed over is nothing that pve-ha-go would have done.
-func TestOursRefusesWhatItHandsOver(t *testing.T) {
+func TestHandedOverCallsAreRefusedByGoCommand(t *testing.T) {
 	for _, call := range callsOfTomorrow {
 		m := lab()
 		a := m.call(strings.Fields(call)...)
@@ -101,7 +101,7 @@ func TestKnownCallsDoNotLookForThePerlCommand(t *testing.T) {
 }
 
 // The Perl command would complain of our option, and without it the call would mean something else.
-func TestCallWithAPartOfOursIsNotHandedOver(t *testing.T) {
+func TestCallWithExtensionIsNotHandedOver(t *testing.T) {
 	for call, native := range map[string]string{
 		"migrate vm:100 node2 --wait --bwlimit 100":             "--wait",
 		"migrate vm:100 node2 --bwlimit 100 --timeout 9 --wait": "--wait",

@@ -31,7 +31,7 @@ func (m *Memory) withRecord(t *testing.T) func(args ...string) answer {
 	}
 }
 
-func TestHistoryTellsWhoGaveACommand(t *testing.T) {
+func TestHistoryNamesIssuerOfCommand(t *testing.T) {
 	m := lab()
 	call := m.withRecord(t)
 	for _, queued := range []string{"migrate 100 node2", "crm-command stop vm:101 0", "crm-command node-maintenance disable node3", "crm-command arm-ha"} {

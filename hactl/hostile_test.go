@@ -185,7 +185,7 @@ func requireInert(t *testing.T, text string, about ...any) {
 	require.True(t, utf8.ValidString(text) && !strings.ContainsFunc(text, inert.Active), "%v: %q", about, text)
 }
 
-func TestNoTextActsOnTheTerminal(t *testing.T) {
+func TestUserTextIsInertInTerminal(t *testing.T) {
 	c, shown := newHostileCluster(t, "\xff\x9b"+hostile), map[string]bool{}
 	c.each(func(file string) {
 		for _, args := range readingCalls() {

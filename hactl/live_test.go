@@ -42,17 +42,28 @@ func TestLiveEnvironment(t *testing.T) {
 	require.NoError(t, env.Editor.MakeDir(ctx, "ha"), "it is there already")
 }
 
-func TestTheFirstFileOfHAMayBeThePolicies(t *testing.T) {
-	m := mountCluster(t)
-	_, problems, err := m.run("node1", "", "policy", "add", "retry", "again", "--all", "--comment", "für alle")
-	require.NoError(t, err, problems)
-	require.Equal(t, "retry: again\n\tcomment f%C3%BCr alle\n\tall 1\n\n", m.read(store.PoliciesFile))
-	list, _, err := m.run("node2", "", "policy", "list")
-	require.NoError(t, err)
-	require.Contains(t, list, "comment für alle")
-	_, problems, err = m.run("node2", "", "policy", "remove", "again")
-	require.NoError(t, err, problems)
-	require.Empty(t, m.read(store.PoliciesFile))
+func TestLiveCluster(t *testing.T) {
+	t.Run("first file of HA may be the policies", func(t *testing.T) {
+		m := mountCluster(t)
+		_, problems, err := m.run("node1", "", "policy", "add", "retry", "again", "--all", "--comment", "für alle")
+		require.NoError(t, err, problems)
+		require.Equal(t, "retry: again\n\tcomment f%C3%BCr alle\n\tall 1\n\n", m.read(store.PoliciesFile))
+		list, _, err := m.run("node2", "", "policy", "list")
+		require.NoError(t, err)
+		require.Contains(t, list, "comment für alle")
+		_, problems, err = m.run("node2", "", "policy", "remove", "again")
+		require.NoError(t, err, problems)
+		require.Empty(t, m.read(store.PoliciesFile))
+	})
+
+	t.Run("without a mount nothing answers", func(t *testing.T) {
+		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: filepath.Join(t.TempDir(), "nothing")})
+		require.NoError(t, err)
+		env := hactl.NewEnv(hactl.NodeConfig{FS: hanode.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+		err = env.Cluster.Access(t.Context())
+		require.ErrorIs(t, err, cli.ErrUnreachable)
+		require.ErrorContains(t, err, "cluster file system does not answer")
+	})
 }
 
 func TestWatchEndsWithItsContext(t *testing.T) {
@@ -66,15 +77,6 @@ func TestWatchEndsWithItsContext(t *testing.T) {
 	cancel()
 	for range changes { // ends because the channel is closed
 	}
-}
-
-func TestWithoutAMountNothingAnswers(t *testing.T) {
-	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: filepath.Join(t.TempDir(), "nothing")})
-	require.NoError(t, err)
-	env := hactl.NewEnv(hactl.NodeConfig{FS: hanode.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-	err = env.Cluster.Access(t.Context())
-	require.ErrorIs(t, err, cli.ErrUnreachable)
-	require.ErrorContains(t, err, "cluster file system does not answer")
 }
 
 func TestHostnameIsShort(t *testing.T) {

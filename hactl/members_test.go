@@ -18,7 +18,7 @@ func etcdMember(state, disk string) func(watched) {
 	}
 }
 
-func TestTheCheckAndTheMetricsReportMembers(t *testing.T) {
+func TestCheckAndTheMetricsReportMembers(t *testing.T) {
 	for _, test := range []struct {
 		change                func(watched)
 		check, up, low, votes string

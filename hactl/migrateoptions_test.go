@@ -70,7 +70,7 @@ func TestOptionsOfAMigrationThatAreRefused(t *testing.T) {
 	}
 }
 
-func TestEveryOptionOfAMigrationIsPassedOnAndDocumented(t *testing.T) {
+func TestMigrateOptionsArePassedOnAndDocumented(t *testing.T) {
 	help, man := lab().call("help", "migrate").stdout, strings.ReplaceAll(ManPage(), `\-`, "-")
 	line := "ha-manager migrate vm:100 node2 --"
 	env := map[string]string{"COMP_LINE": line, "COMP_POINT": "99"}

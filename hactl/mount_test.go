@@ -68,22 +68,38 @@ func (m *mounted) run(node, kill string, args ...string) (stdout, stderr string,
 
 const twoResources = "vm: 100\n\nvm: 101\n\n"
 
-// Two commands run on two nodes at the same time, up to a hundred times. Afterwards every
-// change and every command for the CRM must be there.
-func TestTwoAtOnceLoseNothing(t *testing.T) {
-	const clusters = 10
-	rounds := 2 * sample.Size(5) // each kind of edit at least once
-	var all sync.WaitGroup
-	for range clusters {
+func TestEditOnMount(t *testing.T) {
+	// Two commands run on two nodes at the same time, up to a hundred times. Afterwards every
+	// change and every command for the CRM must be there.
+	t.Run("two at once lose nothing", func(t *testing.T) {
+		const clusters = 10
+		rounds := 2 * sample.Size(5) // each kind of edit at least once
+		var all sync.WaitGroup
+		for range clusters {
+			m := mountCluster(t)
+			m.write("ha/resources.cfg", twoResources)
+			all.Go(func() {
+				if err := m.fight(rounds); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		all.Wait()
+	})
+
+	t.Run("nothing is left behind on the mount", func(t *testing.T) {
 		m := mountCluster(t)
 		m.write("ha/resources.cfg", twoResources)
-		all.Go(func() {
-			if err := m.fight(rounds); err != nil {
-				t.Error(err)
+		_, stderr, err := m.run("node1", "", "set", "vm:100", "--state", "stopped")
+		require.NoError(t, err, stderr)
+		for _, dir := range []string{"ha", "priv/lock"} {
+			entries, err := os.ReadDir(filepath.Join(m.mounts.Path("node1"), dir))
+			require.NoError(t, err)
+			for _, e := range entries {
+				require.Equal(t, "resources.cfg", e.Name(), "in %s", dir)
 			}
-		})
-	}
-	all.Wait()
+		}
+	})
 }
 
 // fight makes two nodes edit at the same time, alternating between the configuration
@@ -190,18 +206,4 @@ func (m *mounted) killedAt(point string) (found string, killed bool) {
 	require.NoError(t, err, "after a kill at %s: %s", point, stderr)
 	require.Contains(t, m.read("ha/resources.cfg"), "vm: 101\n\tcomment after\n")
 	return found, true
-}
-
-func TestNothingIsLeftBehindOnTheMount(t *testing.T) {
-	m := mountCluster(t)
-	m.write("ha/resources.cfg", twoResources)
-	_, stderr, err := m.run("node1", "", "set", "vm:100", "--state", "stopped")
-	require.NoError(t, err, stderr)
-	for _, dir := range []string{"ha", "priv/lock"} {
-		entries, err := os.ReadDir(filepath.Join(m.mounts.Path("node1"), dir))
-		require.NoError(t, err)
-		for _, e := range entries {
-			require.Equal(t, "resources.cfg", e.Name(), "in %s", dir)
-		}
-	}
 }

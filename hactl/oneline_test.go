@@ -76,28 +76,49 @@ func TestHelpShowsOptionsOfThePlatform(t *testing.T) {
 	require.False(t, accepted.Unknown, "a script may pass the option")
 }
 
-func TestEveryCommandAnswersHelp(t *testing.T) {
-	for i := range program.Commands {
-		c := &program.Commands[i]
-		words := strings.Fields(c.Words)
-		help := lab().must(t, "help "+c.Words)
-		for _, o := range c.Options {
-			if (c.New || o.New) && o.OnlyOn != platform.Etcd {
-				require.Regexp(t, "(--|<)"+o.Name, help.stdout, c.Words)
+func TestAllCommands(t *testing.T) {
+	t.Run("every command answers help", func(t *testing.T) {
+		for i := range program.Commands {
+			c := &program.Commands[i]
+			words := strings.Fields(c.Words)
+			help := lab().must(t, "help "+c.Words)
+			for _, o := range c.Options {
+				if (c.New || o.New) && o.OnlyOn != platform.Etcd {
+					require.Regexp(t, "(--|<)"+o.Name, help.stdout, c.Words)
+				}
+			}
+			for _, call := range [][]string{words, callOf(c)} {
+				require.Equal(t, help, callWithout(t, cli.ErrNotMounted, append(slices.Clone(call), "--help")...), call)
+			}
+			for n := 1; n < len(words); n++ {
+				group := strings.Join(words[:n], " ")
+				require.Contains(t, lab().must(t, group+" --help").stdout, "ha-manager "+c.Words+" ")
+				require.Contains(t, lab().call(append(words[:n:n], "dance")...).stderr, "ha-manager "+c.Words+" ", "after a mistyped word")
 			}
 		}
-		for _, call := range [][]string{words, callOf(c)} {
-			require.Equal(t, help, callWithout(t, cli.ErrNotMounted, append(slices.Clone(call), "--help")...), call)
+		m := lab()
+		m.must(t, "set vm:100 --comment --help")
+		require.Contains(t, m.Files[store.ResourcesFile], "comment --help", "a value is no option")
+	})
+
+	// What the Perl commands changed in silence, they still do. Nothing else prints without the two options.
+	t.Run("every command that prints has the formats", func(t *testing.T) {
+		for i := range program.Commands {
+			if c := &program.Commands[i]; c.Option("json") == nil || c.Option("output-format") == nil {
+				require.True(t, c.Words == "help" || lab().call(callOf(c)...).stdout == "", c.Words)
+			}
 		}
-		for n := 1; n < len(words); n++ {
-			group := strings.Join(words[:n], " ")
-			require.Contains(t, lab().must(t, group+" --help").stdout, "ha-manager "+c.Words+" ")
-			require.Contains(t, lab().call(append(words[:n:n], "dance")...).stderr, "ha-manager "+c.Words+" ", "after a mistyped word")
+	})
+
+	t.Run("every new option for a time takes units", func(t *testing.T) {
+		for _, c := range program.Commands {
+			for _, name := range c.OptionNames() {
+				if o := c.Option(name); (c.New || o.New) && o.Kind == cmdline.Integer && !slices.Contains([]string{"tries", "limit", "max-restarts", "max-crashes"}, name) {
+					require.NotNil(t, o.Normal, "%s --%s is neither a duration nor a known count", c.Words, name)
+				}
+			}
 		}
-	}
-	m := lab()
-	m.must(t, "set vm:100 --comment --help")
-	require.Contains(t, m.Files[store.ResourcesFile], "comment --help", "a value is no option")
+	})
 }
 
 // Case 77 of the public reports.
@@ -105,15 +126,6 @@ func TestMistypedPolicyCommandShowsTheOthers(t *testing.T) {
 	a := callWithout(t, cli.ErrUnreachable, "policy", "delete", "shop")
 	require.Equal(t, cli.ExitFailed, a.exit)
 	require.Contains(t, a.stderr, "ha-manager policy remove <policy>")
-}
-
-// What the Perl commands changed in silence, they still do. Nothing else prints without the two options.
-func TestEveryCommandThatPrintsHasTheFormats(t *testing.T) {
-	for i := range program.Commands {
-		if c := &program.Commands[i]; c.Option("json") == nil || c.Option("output-format") == nil {
-			require.True(t, c.Words == "help" || lab().call(callOf(c)...).stdout == "", c.Words)
-		}
-	}
 }
 
 // printingCalls has a call that succeeds, for the commands whose call without options does not.
@@ -215,16 +227,6 @@ func TestPolicyFileNamesGuestsByTheirNumbers(t *testing.T) {
 	require.Equal(t, map[string]string{"shop": "ct:200 vm:101"}, m.appliesTo(t, ""))
 	m.must(t, "remove vm:101")
 	require.Equal(t, "order: shop\n\tafter 100\n\tservices 200\n\n", m.Files[policyFile])
-}
-
-func TestEveryNewOptionForATimeTakesUnits(t *testing.T) {
-	for _, c := range program.Commands {
-		for _, name := range c.OptionNames() {
-			if o := c.Option(name); (c.New || o.New) && o.Kind == cmdline.Integer && !slices.Contains([]string{"tries", "limit", "max-restarts", "max-crashes"}, name) {
-				require.NotNil(t, o.Normal, "%s --%s is neither a duration nor a known count", c.Words, name)
-			}
-		}
-	}
 }
 
 func TestClusterShutdownDryRun(t *testing.T) {

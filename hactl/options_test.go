@@ -12,7 +12,7 @@ import (
 	"pveha/cfgparse/hacfg"
 )
 
-func TestEveryResourceOptionIsStoredAndShown(t *testing.T) {
+func TestResourceOptionsAreStoredAndShown(t *testing.T) {
 	for option := range hacfg.ResourceOptions() {
 		value, inJSON := option.Default+7, strconv.Itoa(option.Default+7)
 		if option.IsBoolean() {

@@ -135,38 +135,86 @@ func TestPolicyRefusals(t *testing.T) {
 	require.Contains(t, m.call("policy", "remove", "again").stderr, cli.ErrNoQuorum.Error())
 }
 
-func TestACircleOfAnEditorCanBeUndoneStepByStep(t *testing.T) {
-	m := policyLab()
-	m.Files[policyFile] = "order: aa\n\tservices vm:100\n\tafter vm:101,ct:200\n\norder: bb\n\tservices vm:101,ct:200\n\tafter vm:100\n"
-	require.Contains(t, m.must(t, "policy set aa --after 101").stderr, "circle")
-	require.Contains(t, m.call("policy", "set", "aa", "--after", "101,200").stderr, "would be a circle: ct:200, vm:100, vm:101")
-	require.NotContains(t, m.must(t, "policy set aa --delete after").stderr, "circle")
-}
+func TestPolicyEdits(t *testing.T) {
+	t.Run("circle of an editor can be undone step by step", func(t *testing.T) {
+		m := policyLab()
+		m.Files[policyFile] = "order: aa\n\tservices vm:100\n\tafter vm:101,ct:200\n\norder: bb\n\tservices vm:101,ct:200\n\tafter vm:100\n"
+		require.Contains(t, m.must(t, "policy set aa --after 101").stderr, "circle")
+		require.Contains(t, m.call("policy", "set", "aa", "--after", "101,200").stderr, "would be a circle: ct:200, vm:100, vm:101")
+		require.NotContains(t, m.must(t, "policy set aa --delete after").stderr, "circle")
+	})
 
-func TestANewGuestInheritsNothing(t *testing.T) {
-	m := policyLab()
-	m.must(t, "policy add retry again --services 100,101,200")
-	m.must(t, "policy add health alive --services 200 --command true")
-	m.must(t, "policy add order shop --all --after 200")
+	t.Run("new guest inherits nothing", func(t *testing.T) {
+		m := policyLab()
+		m.must(t, "policy add retry again --services 100,101,200")
+		m.must(t, "policy add health alive --services 200 --command true")
+		m.must(t, "policy add order shop --all --after 200")
 
-	m.Files[database] = "smbios1: uuid=new\n"
-	require.Equal(t, "ct:200 vm:101", m.appliesTo(t, "")["again"])
-	require.Contains(t, m.call("lint").stdout, "/etc/pve/ha/go-policies.cfg:1: policy 'again' names vm:100, but the guest with that ID is another")
-	m.must(t, "policy set again --tries 2")
-	require.Equal(t, "ct:200 vm:101", m.appliesTo(t, "")["again"], "only a new list binds anew")
-	m.must(t, "policy set again --services 100,101,200")
-	require.Equal(t, "ct:200 vm:100 vm:101", m.appliesTo(t, "")["again"])
+		m.Files[database] = "smbios1: uuid=new\n"
+		require.Equal(t, "ct:200 vm:101", m.appliesTo(t, "")["again"])
+		require.Contains(t, m.call("lint").stdout, "/etc/pve/ha/go-policies.cfg:1: policy 'again' names vm:100, but the guest with that ID is another")
+		m.must(t, "policy set again --tries 2")
+		require.Equal(t, "ct:200 vm:101", m.appliesTo(t, "")["again"], "only a new list binds anew")
+		m.must(t, "policy set again --services 100,101,200")
+		require.Equal(t, "ct:200 vm:100 vm:101", m.appliesTo(t, "")["again"])
 
-	before := m.Files[policyFile]
-	require.Equal(t, cli.ExitFailed, m.call("add", "ct:200").exit)
-	require.Equal(t, before, m.Files[policyFile], "it was refused")
-	require.Equal(t, answer{}, m.call("remove", "vm:101", "--purge", "0"))
-	require.NotContains(t, m.Files[policyFile], "vm:101")
+		before := m.Files[policyFile]
+		require.Equal(t, cli.ExitFailed, m.call("add", "ct:200").exit)
+		require.Equal(t, before, m.Files[policyFile], "it was refused")
+		require.Equal(t, answer{}, m.call("remove", "vm:101", "--purge", "0"))
+		require.NotContains(t, m.Files[policyFile], "vm:101")
 
-	m.Files["ha/resources.cfg"] = "vm: 100\n" // as the web interface leaves it
-	require.Equal(t, answer{}, m.call("add", "ct:200"))
-	mark := guest.ParseTraits([]byte(m.Files[database])).Mark
-	require.Equal(t, "retry: again\n\tservices vm:100@"+mark+"\n\ttries 2\n\norder: shop\n\tall 1\n\n", m.Files[policyFile])
+		m.Files["ha/resources.cfg"] = "vm: 100\n" // as the web interface leaves it
+		require.Equal(t, answer{}, m.call("add", "ct:200"))
+		mark := guest.ParseTraits([]byte(m.Files[database])).Mark
+		require.Equal(t, "retry: again\n\tservices vm:100@"+mark+"\n\ttries 2\n\norder: shop\n\tall 1\n\n", m.Files[policyFile])
+	})
+
+	t.Run("command of a policy stays as it is", func(t *testing.T) {
+		const command = `test "$(date +%s)" != '%41' && grep -q größe /etc/x # ` + "\x1b[2J"
+		m := policyLab() // its locale is C
+		m.must(t, "policy add health alive --services 200 --command", command)
+		file, problems := hacfg.ParsePolicies("", []byte(m.Files[policyFile]))
+		require.Empty(t, problems)
+		require.Equal(t, command, file.List[0].Command)
+		var rows []struct{ Command string }
+		require.NoError(t, json.Unmarshal([]byte(m.must(t, "policy list --output-format json").stdout), &rows))
+		require.Equal(t, command, rows[0].Command)
+		require.NotContains(t, m.must(t, "policy list").stdout, "\x1b")
+		require.Contains(t, m.call("policy", "set", "alive", "--command", "true\n\tall 1").stderr, "'command' has to be one line")
+	})
+
+	t.Run("no call about policies goes to the Perl command", func(t *testing.T) {
+		for _, call := range []string{"policy", "policy show", "policy add probe web --all", "policy set web --port 80", "help policy", "help policy show"} {
+			newer := &perlCommand{version: "5.9"}
+			HandOver(newer, strings.Fields(call))
+			require.Empty(t, newer.calls, call)
+		}
+	})
+
+	t.Run("change of a policy warns of old nodes and of guests that cannot move", func(t *testing.T) {
+		m := watchedLab(func(c watched) {
+			c.Files["storage.cfg"] = "nfs: nas\n"
+			c.Files["nodes/node1/qemu-server/100.conf"] = "scsi0: nas:100/vm-100-disk-0.raw\n"
+			c.Files["nodes/node2/lxc/200.conf"] = "arch: amd64\n"
+			for _, lrm := range c.lrm {
+				lrm.Boot = "b"
+			}
+			c.lrm["node3"].Conditions = ha.Conditions{}
+			c.lrm["node3"].Guests = map[ha.SID]ha.Presence{}
+		})
+		said := func(call string) string {
+			a := m.call(strings.Fields(call)...)
+			require.Zero(t, a.exit, a.stderr)
+			return strings.Join(strings.Fields(a.stdout+a.stderr), " ")
+		}
+		require.NotRegexp(t, "older|moved", said("policy add health alive --all"))
+		for _, call := range []string{"policy set alive --move-after 30", "policy list"} {
+			text := said(call)
+			require.Contains(t, text, "pve-ha-go on node3 seems to be older than 0.19, and ignores the whole policy 'alive' because of 'move-after'")
+			require.Contains(t, text, "vm:100 cannot be moved after the loss of storage 'nas': the stop cannot be verified while a hard NFS mount hangs")
+		}
+	})
 }
 
 // spoiled is a cluster whose policy file cannot be read, or cannot be written.
@@ -204,50 +252,4 @@ func TestAddAndRemoveDoNotDependOnThePolicyFile(t *testing.T) {
 	m := policyLab()
 	m.must(t, "remove 100")
 	require.NotContains(t, m.Files, policyFile)
-}
-
-func TestTheCommandOfAPolicyStaysAsItIs(t *testing.T) {
-	const command = `test "$(date +%s)" != '%41' && grep -q größe /etc/x # ` + "\x1b[2J"
-	m := policyLab() // its locale is C
-	m.must(t, "policy add health alive --services 200 --command", command)
-	file, problems := hacfg.ParsePolicies("", []byte(m.Files[policyFile]))
-	require.Empty(t, problems)
-	require.Equal(t, command, file.List[0].Command)
-	var rows []struct{ Command string }
-	require.NoError(t, json.Unmarshal([]byte(m.must(t, "policy list --output-format json").stdout), &rows))
-	require.Equal(t, command, rows[0].Command)
-	require.NotContains(t, m.must(t, "policy list").stdout, "\x1b")
-	require.Contains(t, m.call("policy", "set", "alive", "--command", "true\n\tall 1").stderr, "'command' has to be one line")
-}
-
-func TestNoCallAboutPoliciesGoesToThePerlCommand(t *testing.T) {
-	for _, call := range []string{"policy", "policy show", "policy add probe web --all", "policy set web --port 80", "help policy", "help policy show"} {
-		newer := &perlCommand{version: "5.9"}
-		HandOver(newer, strings.Fields(call))
-		require.Empty(t, newer.calls, call)
-	}
-}
-
-func TestAChangeOfAPolicyWarnsOfOldNodesAndOfGuestsThatCannotMove(t *testing.T) {
-	m := watchedLab(func(c watched) {
-		c.Files["storage.cfg"] = "nfs: nas\n"
-		c.Files["nodes/node1/qemu-server/100.conf"] = "scsi0: nas:100/vm-100-disk-0.raw\n"
-		c.Files["nodes/node2/lxc/200.conf"] = "arch: amd64\n"
-		for _, lrm := range c.lrm {
-			lrm.Boot = "b"
-		}
-		c.lrm["node3"].Conditions = ha.Conditions{}
-		c.lrm["node3"].Guests = map[ha.SID]ha.Presence{}
-	})
-	said := func(call string) string {
-		a := m.call(strings.Fields(call)...)
-		require.Zero(t, a.exit, a.stderr)
-		return strings.Join(strings.Fields(a.stdout+a.stderr), " ")
-	}
-	require.NotRegexp(t, "older|moved", said("policy add health alive --all"))
-	for _, call := range []string{"policy set alive --move-after 30", "policy list"} {
-		text := said(call)
-		require.Contains(t, text, "pve-ha-go on node3 seems to be older than 0.19, and ignores the whole policy 'alive' because of 'move-after'")
-		require.Contains(t, text, "vm:100 cannot be moved after the loss of storage 'nas': the stop cannot be verified while a hard NFS mount hangs")
-	}
 }

@@ -80,7 +80,7 @@ func TestRefusals(t *testing.T) {
 }
 
 // The command is queued anyway, because the CRM rejects it, too.
-func TestMoveThatRulesForbidIsTold(t *testing.T) {
+func TestMoveThatRulesForbidIsReported(t *testing.T) {
 	m := troubled()
 	a := m.call("relocate", "100", "node3")
 	require.Equal(t, answer{exit: cli.ExitFailed, stderr: `cannot relocate resource 'vm:100' to node 'node3':

@@ -167,7 +167,7 @@ func TestReleasedRisksStayAccepted(t *testing.T) {
 }
 
 // The daemons that wait for a confirmation may be of the release, so it must have all that they read.
-func TestReleasedRollCallIsConfirmed(t *testing.T) {
+func TestReleasedBarrierQuestionIsConfirmed(t *testing.T) {
 	const questionsFile, confirmationFile = "ha/go-roll-call", "ha/go-confirmed-node2"
 	released.Dirs(t, "roll-call", func(t *testing.T, dir string) {
 		questions, err := os.ReadFile(filepath.Join(dir, questionsFile))

@@ -11,7 +11,7 @@ import (
 
 // A node that is too old for a setting removes it with its next edit, or does the
 // opposite as master. So settings that a node does not support are rejected.
-func TestWhatANodeIsTooOldForIsRefused(t *testing.T) {
+func TestCommandsRefuseFeaturesOfNewerNodes(t *testing.T) {
 	for args, since := range map[string]string{
 		"crm-command disarm-ha freeze":           "9.1.7",
 		"add vm:102 --auto-rebalance 0":          "9.1.14",

@@ -117,7 +117,7 @@ func TestRoutesOfferEveryPolicySetting(t *testing.T) {
 	}
 }
 
-func TestTheManualListsEveryRouteWithItsParameters(t *testing.T) {
+func TestManualListsEveryRouteWithItsParameters(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/api.md")
 	require.NoError(t, err)
 	routes := apiRoutes(t)

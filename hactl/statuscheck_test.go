@@ -230,7 +230,7 @@ service vm:100 (node1, unknown)
 	require.Contains(t, m.statusOf("damaged"), "manager_status line 1 (at byte 18: expected an object with service states, found '[')")
 }
 
-func TestNothingIsDecidedByADamagedStatus(t *testing.T) {
+func TestCheckIgnoresDamagedStatus(t *testing.T) {
 	for _, damage := range []func(watched){damageManager, damageLRM} {
 		m := watchedLab(func(c watched) { damage(c); c.NodeName, c.Offline = "node3", []string{"node2"} })
 		a := m.call("fence", "confirm", "node2", "--yes")

@@ -43,28 +43,30 @@ func (m *mounted) printed(args ...string) string {
 	return stdout
 }
 
-func TestAStuckLockIsNamedWithItsTimeAndARemedy(t *testing.T) {
-	m, taken := withLockedConfig(t, 10*time.Minute, version.Number)
-	status := m.printed("status")
-	require.Regexp(t, `(?m)^lock domain-ha \(held since .*`+taken.Format(time.TimeOnly)+`.*\nremedy .*-mmin \+2 -delete`, status)
-	require.NotContains(t, status, "neither fences", "this master has another reason to be silent")
-	require.Contains(t, m.printed("status", "--check"), "lock is stuck: domain-ha")
+func TestStuckLockReport(t *testing.T) {
+	t.Run("stuck lock is named with its time and a remedy", func(t *testing.T) {
+		m, taken := withLockedConfig(t, 10*time.Minute, version.Number)
+		status := m.printed("status")
+		require.Regexp(t, `(?m)^lock domain-ha \(held since .*`+taken.Format(time.TimeOnly)+`.*\nremedy .*-mmin \+2 -delete`, status)
+		require.NotContains(t, status, "neither fences", "this master has another reason to be silent")
+		require.Contains(t, m.printed("status", "--check"), "lock is stuck: domain-ha")
 
-	var report commands.StatusReport
-	require.NoError(t, json.Unmarshal([]byte(m.printed("status", "--json")), &report))
-	require.Equal(t, taken.Unix(), report.StuckLock.Since)
-	require.Equal(t, ha.WaitMaster, report.Services[0].Delay.Reason)
-}
+		var report commands.StatusReport
+		require.NoError(t, json.Unmarshal([]byte(m.printed("status", "--json")), &report))
+		require.Equal(t, taken.Unix(), report.StuckLock.Since)
+		require.Equal(t, ha.WaitMaster, report.Services[0].Delay.Reason)
+	})
 
-func TestAnOlderMasterIsSaidToWaitForAStuckLock(t *testing.T) {
-	m, _ := withLockedConfig(t, 10*time.Minute, "")
-	status := m.printed("status")
-	require.Contains(t, status, "the master on node1 neither fences nor recovers")
-	require.Contains(t, status, "delayed vm:100 (node2, waiting for the lock 'domain-ha'")
-	require.NotContains(t, status, "clocks")
-}
+	t.Run("older master is said to wait for a stuck lock", func(t *testing.T) {
+		m, _ := withLockedConfig(t, 10*time.Minute, "")
+		status := m.printed("status")
+		require.Contains(t, status, "the master on node1 neither fences nor recovers")
+		require.Contains(t, status, "delayed vm:100 (node2, waiting for the lock 'domain-ha'")
+		require.NotContains(t, status, "clocks")
+	})
 
-func TestALockInUseIsNotNamed(t *testing.T) {
-	m, _ := withLockedConfig(t, -time.Hour, "") // so that a slow machine does not let it age
-	require.NotContains(t, m.printed("status"), "domain-ha")
+	t.Run("lock in use is not named", func(t *testing.T) {
+		m, _ := withLockedConfig(t, -time.Hour, "") // so that a slow machine does not let it age
+		require.NotContains(t, m.printed("status"), "domain-ha")
+	})
 }

@@ -10,7 +10,7 @@ import (
 	"pveha/hactl/internal/cli"
 )
 
-func TestEveryPrefixOfACommandIsTheCommandOrAmbiguous(t *testing.T) {
+func TestPrefixesAreUniqueOrAmbiguous(t *testing.T) {
 	for i := range program.Commands {
 		c := &program.Commands[i]
 		words := strings.Fields(c.Words)

@@ -41,7 +41,7 @@ func TestResourcesThatBelongTogether(t *testing.T) {
 	require.Equal(t, before[store.RulesFile], m.Files[store.RulesFile])
 }
 
-func TestAGroupIsListedAndMovedByItsName(t *testing.T) {
+func TestGroupIsListedAndMovedByItsName(t *testing.T) {
 	m := watchedLab(nil)
 	m.Files["nodes/node1/qemu-server/100.conf"] = "name: db\n"
 	m.Files["nodes/node2/lxc/200.conf"] = "hostname: web\n"

@@ -58,7 +58,7 @@ func TestMigrateWaitsUntilTheServiceIsThere(t *testing.T) {
 `}, a)
 }
 
-func TestMigrateTellsWhyItFailed(t *testing.T) {
+func TestMigrateReportsWhyItFailed(t *testing.T) {
 	taken := func(m *Memory) func() { return func() { m.Files["ha/crm_commands"] = "" } }
 	for name, test := range map[string]struct {
 		scenario func(m *Memory) map[int]func()
@@ -150,7 +150,7 @@ func TestMaintenanceWaitsUntilTheNodeIsEmpty(t *testing.T) {
 `}, a)
 }
 
-func TestMaintenanceTellsWhatBlocksAndWhy(t *testing.T) {
+func TestMaintenanceReportsWhatBlocksAndWhy(t *testing.T) {
 	const stuck = vm100Started + `,"vm:101":{"node":"node1","state":"started","running":1,"uid":"x"},"vm:102":{"node":"node2","state":"started","running":1,"uid":"y"},"ct:200":{"node":"node3","state":"started","running":1,"uid":"z"}`
 	m := lab()
 	m.Files["ha/resources.cfg"] += "vm: 102\n\n"

@@ -91,7 +91,7 @@ func (happen onRead) Read(p []byte) (int, error) {
 	return copy(p, "yes\n"), io.EOF
 }
 
-func TestNoDrillThatWouldHarm(t *testing.T) {
+func TestDrillIsRefusedIfHarmful(t *testing.T) {
 	for want, change := range map[string]func(*Memory, *idleDog){
 		"guests run":              func(_ *Memory, d *idleDog) { d.readyErr = errors.New("guests run") },
 		"are on this node":        func(m *Memory, _ *idleDog) { m.place("node1", "") },

@@ -9,7 +9,7 @@ import (
 	"pveha/lrm/health"
 )
 
-func TestAGuestThatKeepsCrashingMovesOn(t *testing.T) {
+func TestGuestThatKeepsCrashingMovesOn(t *testing.T) {
 	const limited = "health: alive\n\tall 1\n\tmax-crashes 3\n"
 	ok, fails := ha.ExitSuccess, ha.ExitError
 	for name, test := range map[string]struct {

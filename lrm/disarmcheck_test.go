@@ -39,53 +39,66 @@ var exits = map[string]func(*world, *lrm.LRM){
 	},
 }
 
-func TestTheWatchdogClosesOverAGuestOnlyWhenOthersHaveTheStatus(t *testing.T) {
-	for name, exit := range exits {
-		t.Run(name, func(t *testing.T) {
+func TestWatchdogAtDisarm(t *testing.T) {
+	t.Run("watchdog closes over a guest only when others have the status", func(t *testing.T) {
+		for name, exit := range exits {
+			t.Run(name, func(t *testing.T) {
+				w := newWorld(t)
+				l := w.active()
+				w.unspread = true
+				exit(w, l)
+				rounds := 3
+				if name == "removed from HA" {
+					rounds = 100 // it takes that long to go idle
+				}
+				require.False(t, w.closes(l, rounds))
+				require.NotZero(t, w.asks, "the proof must be newer than the status")
+				w.unspread = false
+				require.True(t, w.closes(l, rounds))
+			})
+		}
+	})
+
+	t.Run("without a guest the watchdog closes without evidence", func(t *testing.T) {
+		for name, exit := range exits {
 			w := newWorld(t)
 			l := w.active()
 			w.unspread = true
+			clear(w.guests.running)
 			exit(w, l)
-			rounds := 3
-			if name == "removed from HA" {
-				rounds = 100 // it takes that long to go idle
-			}
-			require.False(t, w.closes(l, rounds))
-			require.NotZero(t, w.asks, "the proof must be newer than the status")
-			w.unspread = false
-			require.True(t, w.closes(l, rounds))
-		})
-	}
-}
-
-func TestWithoutAGuestTheWatchdogClosesWithoutProof(t *testing.T) {
-	for name, exit := range exits {
-		w := newWorld(t)
-		l := w.active()
-		w.unspread = true
-		clear(w.guests.running)
-		exit(w, l)
-		require.True(t, w.closes(l, 100), name)
-	}
-}
-
-func TestAStatusThatIsMissingOrUnreadableAllowsNothing(t *testing.T) {
-	for name, exit := range exits {
-		for fault, damage := range map[string]func(*world){
-			"missing":    func(w *world) { w.manager = ha.ManagerStatus{} },
-			"unreadable": func(w *world) { w.readErr = errBroken },
-		} {
-			w := newWorld(t)
-			l := w.active()
-			exit(w, l)
-			damage(w)
-			require.False(t, w.closes(l, 100), "%s, %s", name, fault)
+			require.True(t, w.closes(l, 100), name)
 		}
-	}
+	})
+
+	t.Run("status that is missing or unreadable allows nothing", func(t *testing.T) {
+		for name, exit := range exits {
+			for fault, damage := range map[string]func(*world){
+				"missing":    func(w *world) { w.manager = ha.ManagerStatus{} },
+				"unreadable": func(w *world) { w.readErr = errBroken },
+			} {
+				w := newWorld(t)
+				l := w.active()
+				exit(w, l)
+				damage(w)
+				require.False(t, w.closes(l, 100), "%s, %s", name, fault)
+			}
+		}
+	})
+
+	t.Run("watchdog stays open over a guest without its configuration", func(t *testing.T) {
+		w, l := astray(t)
+		w.unlisted = true
+		l.RequestShutdown()
+		w.rounds(l, 60)
+		require.Equal(t, []string{"warning: the watchdog stays open while vm:100 runs here: a guest may run without its configuration"},
+			w.only("warning: the watchdog", "watchdog close"))
+		w.runState = ha.RunStateHanded
+		require.True(t, w.closes(l, 2))
+	})
 }
 
 // A reboot with the policy "freeze" stops the guests, and waits in vain for a master to freeze them.
-func TestTheWatchdogStaysOpenOverAGuestWhoseStopHasFailed(t *testing.T) {
+func TestWatchdogStaysOpenOverAGuestWhoseStopHasFailed(t *testing.T) {
 	for _, fails := range []bool{false, true} {
 		w := newWorld(t)
 		l := w.active()
@@ -94,15 +107,4 @@ func TestTheWatchdogStaysOpenOverAGuestWhoseStopHasFailed(t *testing.T) {
 		require.Equal(t, !fails, w.closes(l, 1000))
 		require.Equal(t, fails, w.guests.running["vm:100"])
 	}
-}
-
-func TestTheWatchdogStaysOpenOverAGuestWithoutItsConfiguration(t *testing.T) {
-	w, l := astray(t)
-	w.unlisted = true
-	l.RequestShutdown()
-	w.rounds(l, 60)
-	require.Equal(t, []string{"warning: the watchdog stays open while vm:100 runs here: a guest may run without its configuration"},
-		w.only("warning: the watchdog", "watchdog close"))
-	w.runState = ha.RunStateHanded
-	require.True(t, w.closes(l, 2))
 }

@@ -49,64 +49,66 @@ func (w *world) checkGives(l *lrm.LRM, answer health.Answer, seconds ha.Epoch) (
 	return reactions
 }
 
-func TestACheckThatKeepsFailingEndsInAFailover(t *testing.T) {
-	for name, c := range map[string]struct {
-		settings    string
-		maxRelocate int
-		want        []string
-	}{
-		"by default":          {"", 1, []string{"restart", "failover", "restart", "restart"}},
-		"with one restart":    {"\tmax-restarts 1\n", 1, []string{"restart", "failover"}},
-		"with max_relocate 0": {"", 0, []string{"restart", "restart", "restart"}},
-		"with max-crashes 0":  {"\tmax-crashes 0\n", 1, []string{"restart", "restart", "restart"}},
-	} {
-		w, l := checkingContainer(t, commandPolicy+c.settings, c.maxRelocate)
-		require.Empty(t, w.checkGives(l, health.Answered, 30), name)
-		require.Equal(t, c.want, w.checkGives(l, health.Silent, 3000), name)
-	}
-}
+func TestHealthFailover(t *testing.T) {
+	t.Run("check that keeps failing ends in a failover", func(t *testing.T) {
+		for name, c := range map[string]struct {
+			settings    string
+			maxRelocate int
+			want        []string
+		}{
+			"by default":          {"", 1, []string{"restart", "failover", "restart", "restart"}},
+			"with one restart":    {"\tmax-restarts 1\n", 1, []string{"restart", "failover"}},
+			"with max_relocate 0": {"", 0, []string{"restart", "restart", "restart"}},
+			"with max-crashes 0":  {"\tmax-crashes 0\n", 1, []string{"restart", "restart", "restart"}},
+		} {
+			w, l := checkingContainer(t, commandPolicy+c.settings, c.maxRelocate)
+			require.Empty(t, w.checkGives(l, health.Answered, 30), name)
+			require.Equal(t, c.want, w.checkGives(l, health.Silent, 3000), name)
+		}
+	})
 
-func TestASlowStartGetsMoreTime(t *testing.T) {
-	w, l := checkingContainer(t, commandPolicy+"\tmax-restarts 1\n", 1)
-	w.checkGives(l, health.Answered, 30)
-	require.Equal(t, []string{"restart"}, w.checkGives(l, health.Silent, 120+4*120))
-	require.Empty(t, w.checkGives(l, health.Answered, 600))
-	require.Equal(t, []string{"failover"}, w.checkGives(l, health.Silent, 160), "its restarts are used up")
-}
+	t.Run("slow start gets more time", func(t *testing.T) {
+		w, l := checkingContainer(t, commandPolicy+"\tmax-restarts 1\n", 1)
+		w.checkGives(l, health.Answered, 30)
+		require.Equal(t, []string{"restart"}, w.checkGives(l, health.Silent, 120+4*120))
+		require.Empty(t, w.checkGives(l, health.Answered, 600))
+		require.Equal(t, []string{"failover"}, w.checkGives(l, health.Silent, 160), "its restarts are used up")
+	})
 
-func TestOnlyACheckThatHasSucceededSomewhereCounts(t *testing.T) {
-	w, l := checkingContainer(t, commandPolicy, 1)
-	w.checkGives(l, health.Answered, 30)
-	passed := w.written.Health[checkedContainer]
-	failedOver := passed
-	failedOver.Failover = w.now
+	t.Run("only a check that has succeeded somewhere counts", func(t *testing.T) {
+		w, l := checkingContainer(t, commandPolicy, 1)
+		w.checkGives(l, health.Answered, 30)
+		passed := w.written.Health[checkedContainer]
+		failedOver := passed
+		failedOver.Failover = w.now
 
-	for name, c := range map[string]struct {
-		policy    string
-		elsewhere ha.GuestHealth
-		want      []string
-	}{
-		"nowhere":               {commandPolicy, ha.GuestHealth{}, nil},
-		"on another node":       {commandPolicy, passed, []string{"failover"}},
-		"with another command":  {"health: alive\n\tall 1\n\tcommand typo\n", passed, nil},
-		"failovers are used up": {commandPolicy + "\tmax-restarts 1\n", failedOver, []string{"restart"}},
-	} {
-		w, l := checkingContainer(t, c.policy, 1)
-		w.healthOf = map[string]map[ha.SID]ha.GuestHealth{elsewhere: {checkedContainer: c.elsewhere}}
-		require.Equal(t, c.want, w.checkGives(l, health.Silent, 540), name)
-	}
-}
+		for name, c := range map[string]struct {
+			policy    string
+			elsewhere ha.GuestHealth
+			want      []string
+		}{
+			"nowhere":               {commandPolicy, ha.GuestHealth{}, nil},
+			"on another node":       {commandPolicy, passed, []string{"failover"}},
+			"with another command":  {"health: alive\n\tall 1\n\tcommand typo\n", passed, nil},
+			"failovers are used up": {commandPolicy + "\tmax-restarts 1\n", failedOver, []string{"restart"}},
+		} {
+			w, l := checkingContainer(t, c.policy, 1)
+			w.healthOf = map[string]map[ha.SID]ha.GuestHealth{elsewhere: {checkedContainer: c.elsewhere}}
+			require.Equal(t, c.want, w.checkGives(l, health.Silent, 540), name)
+		}
+	})
 
-func TestAFaultIsPublishedAtOnceAndAReplicaWithTheNextWrite(t *testing.T) {
-	w, l := checking(t)
-	for _, fault := range []string{"down", "", "down"} {
-		w.conditions.Links = map[string]ha.Condition{"vmbr0": {Fault: fault}}
+	t.Run("fault is published at once and a replica with the next write", func(t *testing.T) {
+		w, l := checking(t)
+		for _, fault := range []string{"down", "", "down"} {
+			w.conditions.Links = map[string]ha.Condition{"vmbr0": {Fault: fault}}
+			w.round(l)
+			require.Equal(t, w.conditions, w.written.Conditions)
+		}
+		w.conditions.Replicas = map[string]map[string]ha.Replica{"100": {elsewhere: {LastSync: w.now}}}
+		w.round(l)
+		require.Empty(t, w.written.Conditions.Replicas)
 		w.round(l)
 		require.Equal(t, w.conditions, w.written.Conditions)
-	}
-	w.conditions.Replicas = map[string]map[string]ha.Replica{"100": {elsewhere: {LastSync: w.now}}}
-	w.round(l)
-	require.Empty(t, w.written.Conditions.Replicas)
-	w.round(l)
-	require.Equal(t, w.conditions, w.written.Conditions)
+	})
 }

@@ -32,85 +32,87 @@ func outage(t *testing.T, after, seconds ha.Epoch, lose func(w *world, lost bool
 	return s, l, w
 }
 
-// The file system daemon may be down for a minute, starting at any time in a
-// round. The node is not reset because of it, and continues.
-func TestAMinuteWithoutTheFileSystemCostsNoNode(t *testing.T) {
-	for name, lose := range map[string]func(w *world, lost bool){
-		"the lock cannot be refreshed": func(w *world, lost bool) { w.lockTaken = !lost },
-		"nothing can be read": func(w *world, lost bool) {
-			w.lockTaken, w.quorate, w.refresh, w.readErr, w.confErr, w.writeErr = !lost, !lost, !lost, nil, nil, nil
-			if lost {
-				w.readErr, w.confErr, w.writeErr = errBroken, errBroken, errBroken
-			}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			for after := ha.Epoch(100); after < 110; after++ {
-				s, l, w := outage(t, after, 60, lose)
-				require.Less(t, s.worst, ha.Epoch(clientTimeout))
-				require.Empty(t, s.unsafe)
-				require.Equal(t, ha.LRMActive, l.State())
-				require.True(t, w.guests.running["vm:100"])
-			}
-		})
-	}
-}
+func TestGracePeriod(t *testing.T) {
+	// The file system daemon may be down for a minute, starting at any time in a
+	// round. The node is not reset because of it, and continues.
+	t.Run("minute without the file system costs no node", func(t *testing.T) {
+		for name, lose := range map[string]func(w *world, lost bool){
+			"the lock cannot be refreshed": func(w *world, lost bool) { w.lockTaken = !lost },
+			"nothing can be read": func(w *world, lost bool) {
+				w.lockTaken, w.quorate, w.refresh, w.readErr, w.confErr, w.writeErr = !lost, !lost, !lost, nil, nil, nil
+				if lost {
+					w.readErr, w.confErr, w.writeErr = errBroken, errBroken, errBroken
+				}
+			},
+		} {
+			t.Run(name, func(t *testing.T) {
+				for after := ha.Epoch(100); after < 110; after++ {
+					s, l, w := outage(t, after, 60, lose)
+					require.Less(t, s.worst, ha.Epoch(clientTimeout))
+					require.Empty(t, s.unsafe)
+					require.Equal(t, ha.LRMActive, l.State())
+					require.True(t, w.guests.running["vm:100"])
+				}
+			})
+		}
+	})
 
-// In a longer outage, the node must be dead before another node can get its
-// lock.
-func TestTheGracePeriodOfTheWatchdogIsShort(t *testing.T) {
-	s, l, _ := outage(t, 100, 300, func(w *world, lost bool) { w.lockTaken, w.quorate = !lost, !lost })
-	require.Empty(t, s.unsafe)
-	require.Less(t, s.fed-s.locked, ha.Epoch(ha.DefaultGrace))
-	require.Equal(t, ha.LRMLostAgentLock, l.State(), "its watchdog has expired, so it does not take the lock again")
-}
+	// In a longer outage, the node must be dead before another node can get its
+	// lock.
+	t.Run("grace period of the watchdog is short", func(t *testing.T) {
+		s, l, _ := outage(t, 100, 300, func(w *world, lost bool) { w.lockTaken, w.quorate = !lost, !lost })
+		require.Empty(t, s.unsafe)
+		require.Less(t, s.fed-s.locked, ha.Epoch(ha.DefaultGrace))
+		require.Equal(t, ha.LRMLostAgentLock, l.State(), "its watchdog has expired, so it does not take the lock again")
+	})
 
-func TestANodeThatIsToBeFencedHasNoGracePeriod(t *testing.T) {
-	w := newWorld(t)
-	w.assign("vm:100", ha.Started, "a")
-	w.guests.running["vm:100"] = true
-	l := w.lrm()
-	w.round(l)
-	w.manager.NodeStatus[here] = ha.NodeFence
-	w.take()
-	for range 3 {
+	t.Run("node that is to be fenced has no grace period", func(t *testing.T) {
+		w := newWorld(t)
+		w.assign("vm:100", ha.Started, "a")
+		w.guests.running["vm:100"] = true
+		l := w.lrm()
 		w.round(l)
-	}
-	require.Empty(t, w.only("watchdog"))
-	w.quorate = false
-	w.round(l)
-	require.Empty(t, w.only("watchdog"))
-}
+		w.manager.NodeStatus[here] = ha.NodeFence
+		w.take()
+		for range 3 {
+			w.round(l)
+		}
+		require.Empty(t, w.only("watchdog"))
+		w.quorate = false
+		w.round(l)
+		require.Empty(t, w.only("watchdog"))
+	})
 
-// If the file system does not answer, each further call may hang for longer
-// than the rest of the grace period.
-func TestTheWatchdogIsUpdatedBeforeACallThatMayHang(t *testing.T) {
-	w := newWorld(t)
-	w.assign("vm:100", ha.Started, "a")
-	w.guests.running["vm:100"] = true
-	l := w.lrm()
-	w.round(l)
-	w.refresh, w.readErr, w.lockTaken = false, errBroken, false
-	w.take()
-	fed := 0
-	w.onRead = func() {
-		w.onRead = nil
-		fed = len(w.only("watchdog"))
-	}
-	w.round(l)
-	require.Equal(t, 1, fed)
-}
+	// If the file system does not answer, each further call may hang for longer
+	// than the rest of the grace period.
+	t.Run("watchdog is updated before a call that may hang", func(t *testing.T) {
+		w := newWorld(t)
+		w.assign("vm:100", ha.Started, "a")
+		w.guests.running["vm:100"] = true
+		l := w.lrm()
+		w.round(l)
+		w.refresh, w.readErr, w.lockTaken = false, errBroken, false
+		w.take()
+		fed := 0
+		w.onRead = func() {
+			w.onRead = nil
+			fed = len(w.only("watchdog"))
+		}
+		w.round(l)
+		require.Equal(t, 1, fed)
+	})
 
-func TestALostLockIsTriedAgainEverySecond(t *testing.T) {
-	w := newWorld(t)
-	l := w.active()
-	w.lockTaken, w.quorate = false, false
-	w.round(l)
-	require.Equal(t, ha.LRMLostAgentLock, l.State())
-	before := w.now
-	w.round(l)
-	require.Equal(t, ha.Epoch(1), w.now-before)
-	w.lockTaken, w.quorate = true, true
-	w.round(l)
-	require.Equal(t, ha.LRMActive, l.State())
+	t.Run("lost lock is tried again every second", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.active()
+		w.lockTaken, w.quorate = false, false
+		w.round(l)
+		require.Equal(t, ha.LRMLostAgentLock, l.State())
+		before := w.now
+		w.round(l)
+		require.Equal(t, ha.Epoch(1), w.now-before)
+		w.lockTaken, w.quorate = true, true
+		w.round(l)
+		require.Equal(t, ha.LRMActive, l.State())
+	})
 }

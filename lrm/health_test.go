@@ -57,76 +57,98 @@ func (w *world) keepDying(l *lrm.LRM, seconds ha.Epoch) (stops []ha.Epoch) {
 	return stops
 }
 
-func TestADeadGuestIsCountedThenEndedThenStarted(t *testing.T) {
-	w, _ := checking(t)
-	var remarks []history.Remark
-	l := lrm.New(w, &w.guests, lrm.Config{Record: func(e history.Event) {
-		if e.Remark != nil {
-			remarks = append(remarks, *e.Remark)
-		}
-	}})
-	w.workers = 4
-	w.round(l)
-	w.take()
-	w.setState(health.Panicked)
-	w.onStart = func(o action.Command) {
-		require.Equal(t, action.Command{SID: "vm:100", State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, o)
-		require.Equal(t, []ha.Epoch{w.now}, w.written.Health["vm:100"].Restarts)
-	}
-	w.round(l)
-	require.Equal(t, []string{"lock", "write active active", "lock", "worker vm:100 request_stop "}, w.only("lock", "write", "worker")[:4])
-	require.Equal(t, []string{restarted}, w.alerts)
-	require.Equal(t, []history.Remark{{Subject: history.SubjectHealth, Policy: "alive", Text: restarted + ": QEMU reports the state 'guest-panicked'"}}, remarks)
-
-	for range 20 {
-		w.round(l)
-	}
-	require.Empty(t, w.only("worker"), "one worker at a time")
-	w.onStart, w.guests.running["vm:100"] = nil, false
-	w.setState("")
-	w.end("vm:100", ha.ExitSuccess)
-	w.round(l)
-	w.round(l)
-	require.Equal(t, []string{"worker vm:100 started uid100+"}, w.only("worker"))
-}
-
-func TestADeadGuestIsLeftAlone(t *testing.T) {
-	for name, change := range map[string]func(*world, *lrm.LRM){
-		"without a policy":       func(w *world, _ *lrm.LRM) { w.setPolicies("") },
-		"while HA is disarmed":   func(w *world, _ *lrm.LRM) { w.disarm(true) },
-		"in maintenance":         func(w *world, _ *lrm.LRM) { w.maintenance(true) },
-		"while the LRM restarts": func(_ *world, l *lrm.LRM) { l.RequestShutdown() },
-		"while it is frozen":     func(w *world, _ *lrm.LRM) { w.manager.ServiceStatus["vm:100"].State = ha.Freeze },
-		"in the state error":     func(w *world, _ *lrm.LRM) { w.manager.ServiceStatus["vm:100"].State = ha.Error },
-		"if it is to be ignored": func(w *world, _ *lrm.LRM) {
-			w.services["vm:100"] = ha.ServiceConfig{Node: here, State: ha.RequestIgnored}
-		},
-		"without the lock":         func(w *world, _ *lrm.LRM) { w.lockTaken = false },
-		"if it cannot be counted":  func(w *world, _ *lrm.LRM) { w.writeErr = errBroken },
-		"if others cannot be read": func(w *world, _ *lrm.LRM) { w.healthErr = errBroken },
-		"if the lock is lost in the last moment": func(w *world, _ *lrm.LRM) {
-			w.onLock = func() { w.lockTaken = len(w.written.Health["vm:100"].Restarts) == 0 }
-		},
-		"if the node is fenced in the last moment": func(w *world, _ *lrm.LRM) {
-			w.onRead = func() {
-				if len(w.written.Health["vm:100"].Restarts) > 0 {
-					w.manager.NodeStatus[here] = ha.NodeFence
-				}
+func TestHealthRestart(t *testing.T) {
+	t.Run("dead guest is counted then ended then started", func(t *testing.T) {
+		w, _ := checking(t)
+		var remarks []history.Remark
+		l := lrm.New(w, &w.guests, lrm.Config{Record: func(e history.Event) {
+			if e.Remark != nil {
+				remarks = append(remarks, *e.Remark)
 			}
-		},
-		"if the calls take long": func(w *world, _ *lrm.LRM) { w.lockTime = 16 },
-	} {
-		t.Run(name, func(t *testing.T) {
-			w, l := checking(t)
-			w.setState(health.Panicked)
-			change(w, l)
-			for range 5 {
+		}})
+		w.workers = 4
+		w.round(l)
+		w.take()
+		w.setState(health.Panicked)
+		w.onStart = func(o action.Command) {
+			require.Equal(t, action.Command{SID: "vm:100", State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, o)
+			require.Equal(t, []ha.Epoch{w.now}, w.written.Health["vm:100"].Restarts)
+		}
+		w.round(l)
+		require.Equal(t, []string{"lock", "write active active", "lock", "worker vm:100 request_stop "}, w.only("lock", "write", "worker")[:4])
+		require.Equal(t, []string{restarted}, w.alerts)
+		require.Equal(t, []history.Remark{{Subject: history.SubjectHealth, Policy: "alive", Text: restarted + ": QEMU reports the state 'guest-panicked'"}}, remarks)
+
+		for range 20 {
+			w.round(l)
+		}
+		require.Empty(t, w.only("worker"), "one worker at a time")
+		w.onStart, w.guests.running["vm:100"] = nil, false
+		w.setState("")
+		w.end("vm:100", ha.ExitSuccess)
+		w.round(l)
+		w.round(l)
+		require.Equal(t, []string{"worker vm:100 started uid100+"}, w.only("worker"))
+	})
+
+	t.Run("dead guest is left alone", func(t *testing.T) {
+		for name, change := range map[string]func(*world, *lrm.LRM){
+			"without a policy":       func(w *world, _ *lrm.LRM) { w.setPolicies("") },
+			"while HA is disarmed":   func(w *world, _ *lrm.LRM) { w.disarm(true) },
+			"in maintenance":         func(w *world, _ *lrm.LRM) { w.maintenance(true) },
+			"while the LRM restarts": func(_ *world, l *lrm.LRM) { l.RequestShutdown() },
+			"while it is frozen":     func(w *world, _ *lrm.LRM) { w.manager.ServiceStatus["vm:100"].State = ha.Freeze },
+			"in the state error":     func(w *world, _ *lrm.LRM) { w.manager.ServiceStatus["vm:100"].State = ha.Error },
+			"if it is to be ignored": func(w *world, _ *lrm.LRM) {
+				w.services["vm:100"] = ha.ServiceConfig{Node: here, State: ha.RequestIgnored}
+			},
+			"without the lock":         func(w *world, _ *lrm.LRM) { w.lockTaken = false },
+			"if it cannot be counted":  func(w *world, _ *lrm.LRM) { w.writeErr = errBroken },
+			"if others cannot be read": func(w *world, _ *lrm.LRM) { w.healthErr = errBroken },
+			"if the lock is lost in the last moment": func(w *world, _ *lrm.LRM) {
+				w.onLock = func() { w.lockTaken = len(w.written.Health["vm:100"].Restarts) == 0 }
+			},
+			"if the node is fenced in the last moment": func(w *world, _ *lrm.LRM) {
+				w.onRead = func() {
+					if len(w.written.Health["vm:100"].Restarts) > 0 {
+						w.manager.NodeStatus[here] = ha.NodeFence
+					}
+				}
+			},
+			"if the calls take long": func(w *world, _ *lrm.LRM) { w.lockTime = 16 },
+		} {
+			t.Run(name, func(t *testing.T) {
+				w, l := checking(t)
+				w.setState(health.Panicked)
+				change(w, l)
+				for range 5 {
+					w.round(l)
+				}
+				require.Empty(t, w.only("agent"))
+				require.Empty(t, w.alerts)
+			})
+		}
+	})
+
+	t.Run("failed stop is reported and is no error of the service", func(t *testing.T) {
+		w, l := checking(t)
+		w.guests.refuse = true
+		require.Len(t, w.keepDying(l, 50), 1)
+		require.Equal(t, []string{restarted, "vm:100 on node1 could not be restarted"}, w.alerts)
+		require.Len(t, w.keepDying(l, 3000), 2)
+	})
+
+	t.Run("IO error is reported once", func(t *testing.T) {
+		w, l := checking(t)
+		for _, state := range []health.RunState{health.IOError, health.Running, health.IOError} {
+			w.setState(state)
+			for range 10 {
 				w.round(l)
 			}
-			require.Empty(t, w.only("agent"))
-			require.Empty(t, w.alerts)
-		})
-	}
+		}
+		require.Equal(t, []string{"vm:100 on node1 is paused by an I/O error"}, w.alerts)
+		require.Empty(t, w.only("agent"))
+	})
 }
 
 func TestRestartsAreLimited(t *testing.T) {
@@ -171,26 +193,6 @@ func TestRestartsThatWereOverwrittenUnreadCountAsAll(t *testing.T) {
 	w.healthErr = nil
 	require.Empty(t, w.keepDying(l, 3500))
 	require.NotEmpty(t, w.keepDying(l, 200))
-}
-
-func TestAFailedStopIsToldAndIsNoErrorOfTheService(t *testing.T) {
-	w, l := checking(t)
-	w.guests.refuse = true
-	require.Len(t, w.keepDying(l, 50), 1)
-	require.Equal(t, []string{restarted, "vm:100 on node1 could not be restarted"}, w.alerts)
-	require.Len(t, w.keepDying(l, 3000), 2)
-}
-
-func TestAnIOErrorIsToldOnce(t *testing.T) {
-	w, l := checking(t)
-	for _, state := range []health.RunState{health.IOError, health.Running, health.IOError} {
-		w.setState(state)
-		for range 10 {
-			w.round(l)
-		}
-	}
-	require.Equal(t, []string{"vm:100 on node1 is paused by an I/O error"}, w.alerts)
-	require.Empty(t, w.only("agent"))
 }
 
 func TestChecksCostNoWriteOfTheStatus(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 )
 
 // Without a watcher of guests, a worker checks each of them in every round.
-func TestOnlyActionsAndNewFailuresAreRecorded(t *testing.T) {
+func TestHistoryHasOnlyActionsAndNewFailures(t *testing.T) {
 	w := newWorld(t)
 	var events []history.Event
 	l := lrm.New(w, &w.guests, lrm.Config{Record: func(e history.Event) { events = append(events, e) }})

@@ -32,21 +32,66 @@ func astray(t *testing.T) (*world, *lrm.LRM) {
 	return w, l
 }
 
-func TestWithoutProofNoLockIsTakenAndPeopleAreToldOnce(t *testing.T) {
-	w := newWorld(t)
-	w.assign("vm:100", ha.Started, "uid")
-	w.awaits = []string{elsewhere}
-	l := w.lrm()
-	w.rounds(l, 200)
-	require.Empty(t, w.only("lock", "watchdog", "agent"))
-	require.Equal(t, []string{elsewhere}, w.written.Answer.Awaits)
-	require.Equal(t, []string{"HA needs the administrator: node 'node1' starts no guest while 'node2' is away"}, w.alerts)
-	w.awaits = nil
-	w.round(l)
-	require.True(t, w.guests.running["vm:100"])
+func TestGuestInventory(t *testing.T) {
+	t.Run("without current files no lock is taken and the administrator is notified once", func(t *testing.T) {
+		w := newWorld(t)
+		w.assign("vm:100", ha.Started, "uid")
+		w.awaits = []string{elsewhere}
+		l := w.lrm()
+		w.rounds(l, 200)
+		require.Empty(t, w.only("lock", "watchdog", "agent"))
+		require.Equal(t, []string{elsewhere}, w.written.Answer.Awaits)
+		require.Equal(t, []string{"HA needs the administrator: node 'node1' starts no guest while 'node2' is away"}, w.alerts)
+		w.awaits = nil
+		w.round(l)
+		require.True(t, w.guests.running["vm:100"])
+	})
+
+	t.Run("only managed guests are listed", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.active()
+		w.guests.running["vm:999"] = true
+		w.round(l)
+		require.Equal(t, listed{"vm:100": {}}, w.written.Guests)
+	})
+
+	t.Run("what is no stray", func(t *testing.T) {
+		for name, change := range map[string]func(*world){
+			"the target of a migration": func(w *world) { w.runState, w.migrates = ha.RunStateEmpty, true },
+			"the source of one":         func(w *world) { w.runState, w.migrates = ha.RunStateHanded, true },
+			"one that waits to resume":  func(w *world) { w.runState, w.migrates = "paused", true },
+			"a migration by HA": func(w *world) {
+				s := w.manager.ServiceStatus["vm:100"]
+				s.State, s.Target = ha.Migrate, here
+			},
+			"an ignored guest": func(w *world) { w.services["vm:100"] = ha.ServiceConfig{Node: elsewhere, State: ha.RequestIgnored} },
+			"HA is disarmed":   func(w *world) { w.manager.Disarm = &ha.Disarm{Mode: ha.DisarmIgnore, State: ha.Disarming} },
+		} {
+			w, l := astray(t)
+			w.lists(listed{"vm:100": {}})
+			change(w)
+			w.rounds(l, 3)
+			require.Contains(t, w.written.Guests, ha.SID("vm:100"), name)
+			require.Empty(t, w.only("reclaim", "kill"), name)
+			require.Empty(t, w.alerts, name)
+		}
+	})
+
+	t.Run("empty QEMU holds a start until it is listed again", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.active()
+		empty := listed{"vm:101": {Role: ha.RoleMoving, State: ha.RunStateEmpty}}
+		w.lists(empty)
+		w.assign("vm:101", ha.Started, "uid")
+		w.rounds(l, 5)
+		require.False(t, w.guests.running["vm:101"])
+		w.lists(empty)
+		w.round(l)
+		require.True(t, w.guests.running["vm:101"])
+	})
 }
 
-func TestAStartIsHeldBack(t *testing.T) {
+func TestStartIsHeldBack(t *testing.T) {
 	for name, hold := range map[string]func(w *world, on bool){
 		"without proof": func(w *world, on bool) {
 			w.awaits = nil
@@ -75,15 +120,7 @@ func TestAStartIsHeldBack(t *testing.T) {
 	}
 }
 
-func TestOnlyManagedGuestsAreListed(t *testing.T) {
-	w := newWorld(t)
-	l := w.active()
-	w.guests.running["vm:999"] = true
-	w.round(l)
-	require.Equal(t, listed{"vm:100": {}}, w.written.Guests)
-}
-
-func TestTheOnlyCopyGetsItsConfigurationBack(t *testing.T) {
+func TestGuestInventoryOnlyCopyGetsItsConfigurationBack(t *testing.T) {
 	w, l := astray(t)
 	w.unlisted = true
 	w.rounds(l, 3)
@@ -95,7 +132,7 @@ func TestTheOnlyCopyGetsItsConfigurationBack(t *testing.T) {
 	require.Equal(t, []string{"vm:100 runs on node 'node1' but belongs to node 'node2': moving its configuration here"}, w.alerts)
 }
 
-func TestTheSecondCopyIsStopped(t *testing.T) {
+func TestSecondCopyIsStopped(t *testing.T) {
 	for name, guests := range map[string]listed{"the owner lists it": {"vm:100": {}}, "a Perl LRM has started it": nil} {
 		w, l := astray(t)
 		w.lists(guests)
@@ -104,39 +141,4 @@ func TestTheSecondCopyIsStopped(t *testing.T) {
 		require.Equal(t, []string{"kill vm:100"}, w.only("reclaim", "kill"), name)
 		require.Equal(t, []string{"vm:100 runs on node 'node1' but belongs to node 'node2': stopping it here"}, w.alerts, name)
 	}
-}
-
-func TestWhatIsNoStray(t *testing.T) {
-	for name, change := range map[string]func(*world){
-		"the target of a migration": func(w *world) { w.runState, w.migrates = ha.RunStateEmpty, true },
-		"the source of one":         func(w *world) { w.runState, w.migrates = ha.RunStateHanded, true },
-		"one that waits to resume":  func(w *world) { w.runState, w.migrates = "paused", true },
-		"a migration by HA": func(w *world) {
-			s := w.manager.ServiceStatus["vm:100"]
-			s.State, s.Target = ha.Migrate, here
-		},
-		"an ignored guest": func(w *world) { w.services["vm:100"] = ha.ServiceConfig{Node: elsewhere, State: ha.RequestIgnored} },
-		"HA is disarmed":   func(w *world) { w.manager.Disarm = &ha.Disarm{Mode: ha.DisarmIgnore, State: ha.Disarming} },
-	} {
-		w, l := astray(t)
-		w.lists(listed{"vm:100": {}})
-		change(w)
-		w.rounds(l, 3)
-		require.Contains(t, w.written.Guests, ha.SID("vm:100"), name)
-		require.Empty(t, w.only("reclaim", "kill"), name)
-		require.Empty(t, w.alerts, name)
-	}
-}
-
-func TestAnEmptyQEMUHoldsAStartUntilItIsListedAgain(t *testing.T) {
-	w := newWorld(t)
-	l := w.active()
-	empty := listed{"vm:101": {Role: ha.RoleMoving, State: ha.RunStateEmpty}}
-	w.lists(empty)
-	w.assign("vm:101", ha.Started, "uid")
-	w.rounds(l, 5)
-	require.False(t, w.guests.running["vm:101"])
-	w.lists(empty)
-	w.round(l)
-	require.True(t, w.guests.running["vm:101"])
 }

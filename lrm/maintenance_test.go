@@ -148,68 +148,142 @@ func TestMaintenanceKeepsStoppedServicesStopped(t *testing.T) {
 	require.Equal(t, []string{"agent shutdown vm:101 "}, w.only("agent"))
 }
 
-func TestTheEndOfMaintenance(t *testing.T) {
-	w := newWorld(t)
-	l := w.inMaintenance()
-	w.drop("vm:100")
-	w.round(l)
-	w.maintenance(false)
-	w.take()
-	w.round(l)
-	require.Equal(t, []string{
-		"lock", "watchdog open", "info: status change maintenance => active", "write active active", "sleep until 1030",
-	}, w.take())
-}
+func TestMaintenanceMode(t *testing.T) {
+	t.Run("end of maintenance", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.inMaintenance()
+		w.drop("vm:100")
+		w.round(l)
+		w.maintenance(false)
+		w.take()
+		w.round(l)
+		require.Equal(t, []string{
+			"lock", "watchdog open", "info: status change maintenance => active", "write active active", "sleep until 1030",
+		}, w.take())
+	})
 
-func TestTheEndOfMaintenanceWithoutTheLock(t *testing.T) {
-	w := newWorld(t)
-	l := w.inMaintenance()
-	w.drop("vm:100")
-	w.round(l)
-	w.maintenance(false)
-	w.lockTaken = false
-	w.round(l)
-	require.Equal(t, ha.LRMWaitForAgentLock, l.State(), "it had no lock to lose")
-}
+	t.Run("end of maintenance without the lock", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.inMaintenance()
+		w.drop("vm:100")
+		w.round(l)
+		w.maintenance(false)
+		w.lockTaken = false
+		w.round(l)
+		require.Equal(t, ha.LRMWaitForAgentLock, l.State(), "it had no lock to lose")
+	})
 
-// An LRM of the Perl stack sends a running VM whether or not the target has its lock.
-func TestAVMThatComesToAnEmptyNodeInMaintenanceIsGuarded(t *testing.T) {
-	for name, trouble := range map[string]func(*world){
-		"the lock is refused":   func(w *world) { w.assign("vm:100", ha.Started, "c") },
-		"the maintenance ends":  func(w *world) { w.maintenance(false) },
-		"the node is fenced":    func(w *world) { w.assign("vm:100", ha.Fence, "c") },
-		"the quorum is lost":    func(w *world) { w.quorate = false },
-		"the file system hangs": func(w *world) { w.readErr, w.refresh = errBroken, false },
-	} {
-		t.Run(name, func(t *testing.T) {
+	// An LRM of the Perl stack sends a running VM whether or not the target has its lock.
+	t.Run("VM that comes to an empty node in maintenance is protected", func(t *testing.T) {
+		for name, trouble := range map[string]func(*world){
+			"the lock is refused":   func(w *world) { w.assign("vm:100", ha.Started, "c") },
+			"the maintenance ends":  func(w *world) { w.maintenance(false) },
+			"the node is fenced":    func(w *world) { w.assign("vm:100", ha.Fence, "c") },
+			"the quorum is lost":    func(w *world) { w.quorate = false },
+			"the file system hangs": func(w *world) { w.readErr, w.refresh = errBroken, false },
+		} {
+			t.Run(name, func(t *testing.T) {
+				w := newWorld(t)
+				w.watched = true
+				l := w.inMaintenance()
+				w.assign("vm:100", ha.Started, "b").Node = elsewhere
+				delete(w.guests.running, "vm:100")
+				w.round(l)
+				require.Contains(t, w.take(), "watchdog close")
+
+				w.guests.running["vm:100"], w.lockTaken = true, false
+				trouble(w)
+				w.round(l)
+				require.Equal(t, []string{"watchdog open"}, w.only("watchdog"))
+				require.Equal(t, ha.LRMWaitForAgentLock, l.State())
+			})
+		}
+	})
+
+	// Services that cannot move to any other node would keep the node in
+	// maintenance forever.
+	t.Run("end of maintenance does not wait for services", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.inMaintenance()
+		w.maintenance(false)
+		w.take()
+		w.round(l)
+		require.Equal(t, ha.LRMActive, l.State())
+		require.Equal(t, []string{"watchdog update", "lock"}, w.only("lock", "watchdog"), "it is guarded all the time")
+		require.Equal(t, ha.ModeActive, w.written.Mode)
+	})
+
+	t.Run("daemon in maintenance ends when the node is empty", func(t *testing.T) {
+		for _, e := range []ending{restart, poweroff, reboot} {
 			w := newWorld(t)
-			w.watched = true
+			w.policy = ha.PolicyMigrate
 			l := w.inMaintenance()
-			w.assign("vm:100", ha.Started, "b").Node = elsewhere
-			delete(w.guests.running, "vm:100")
+			w.request(l, e)
 			w.round(l)
-			require.Contains(t, w.take(), "watchdog close")
-
-			w.guests.running["vm:100"], w.lockTaken = true, false
-			trouble(w)
 			w.round(l)
-			require.Equal(t, []string{"watchdog open"}, w.only("watchdog"))
-			require.Equal(t, ha.LRMWaitForAgentLock, l.State())
-		})
-	}
-}
+			require.True(t, w.guests.running["vm:100"])
+			w.assign("vm:100", ha.Migrate, "b").Target = elsewhere
+			w.round(l)
+			w.drop("vm:100")
+			w.take()
+			w.lastRound(l)
+			require.Equal(t, []string{"watchdog close", "release lock", "write maintenance maintenance"}, w.take())
+		}
+	})
 
-// Services that cannot move to any other node would keep the node in
-// maintenance forever.
-func TestTheEndOfMaintenanceDoesNotWaitForServices(t *testing.T) {
-	w := newWorld(t)
-	l := w.inMaintenance()
-	w.maintenance(false)
-	w.take()
-	w.round(l)
-	require.Equal(t, ha.LRMActive, l.State())
-	require.Equal(t, []string{"watchdog update", "lock"}, w.only("lock", "watchdog"), "it is guarded all the time")
-	require.Equal(t, ha.ModeActive, w.written.Mode)
+	// The policy migrate starts maintenance without a request.
+	t.Run("shutdown by migration", func(t *testing.T) {
+		w := newWorld(t)
+		w.policy = ha.PolicyMigrate
+		l := w.active()
+		w.request(l, poweroff)
+		w.round(l)
+		require.Equal(t, ha.LRMMaintenance, l.State(), "the manager status does not have to say so")
+		w.drop("vm:100")
+		w.lastRound(l)
+	})
+
+	// The LRM is in maintenance mode, has been asked to end, and then gets the
+	// lock. In the Perl stack, it closes the watchdog and ends at once, and leaves
+	// behind the guests that it should have moved away.
+	t.Run("daemon in maintenance mode hands over before it ends", func(t *testing.T) {
+		for name, before := range map[string]func(*world) *lrm.LRM{
+			"the lock was lost": func(w *world) *lrm.LRM {
+				l := w.inMaintenance()
+				w.lockTaken = false
+				w.round(l)
+				return l
+			},
+			"the lock was never held": func(w *world) *lrm.LRM {
+				w.assign("vm:100", ha.Started, "a")
+				w.guests.running["vm:100"] = true
+				w.lockTaken = false
+				l := w.lrm()
+				w.round(l)
+				return l
+			},
+		} {
+			for _, e := range []ending{restart, poweroff} {
+				t.Run(name+", "+string(e), func(t *testing.T) {
+					w := newWorld(t)
+					w.policy = ha.PolicyMigrate
+					l := before(w)
+					w.maintenance(true)
+					w.round(l)
+					w.request(l, e)
+					w.lockTaken = true
+					w.round(l)
+					require.Equal(t, ha.LRMActive, l.State())
+					w.round(l)
+					require.Equal(t, ha.LRMMaintenance, l.State())
+					require.Empty(t, w.only("watchdog close", "release"))
+					require.True(t, w.guests.running["vm:100"])
+					w.drop("vm:100")
+					w.lastRound(l)
+				})
+			}
+		}
+	})
 }
 
 // The Perl LRM ends here without a request, and the guests have no LRM until
@@ -274,78 +348,6 @@ func TestMaintenanceWithAWatchdogThatWillNotClose(t *testing.T) {
 	w.take()
 	w.round(l)
 	require.Equal(t, []string{"release lock"}, w.only("watchdog", "release"))
-}
-
-func TestADaemonInMaintenanceEndsWhenTheNodeIsEmpty(t *testing.T) {
-	for _, e := range []ending{restart, poweroff, reboot} {
-		w := newWorld(t)
-		w.policy = ha.PolicyMigrate
-		l := w.inMaintenance()
-		w.request(l, e)
-		w.round(l)
-		w.round(l)
-		require.True(t, w.guests.running["vm:100"])
-		w.assign("vm:100", ha.Migrate, "b").Target = elsewhere
-		w.round(l)
-		w.drop("vm:100")
-		w.take()
-		w.lastRound(l)
-		require.Equal(t, []string{"watchdog close", "release lock", "write maintenance maintenance"}, w.take())
-	}
-}
-
-// The policy migrate starts maintenance without a request.
-func TestAShutdownByMigration(t *testing.T) {
-	w := newWorld(t)
-	w.policy = ha.PolicyMigrate
-	l := w.active()
-	w.request(l, poweroff)
-	w.round(l)
-	require.Equal(t, ha.LRMMaintenance, l.State(), "the manager status does not have to say so")
-	w.drop("vm:100")
-	w.lastRound(l)
-}
-
-// The LRM is in maintenance mode, has been asked to end, and then gets the
-// lock. In the Perl stack, it closes the watchdog and ends at once, and leaves
-// behind the guests that it should have moved away.
-func TestADaemonInMaintenanceModeHandsOverBeforeItEnds(t *testing.T) {
-	for name, before := range map[string]func(*world) *lrm.LRM{
-		"the lock was lost": func(w *world) *lrm.LRM {
-			l := w.inMaintenance()
-			w.lockTaken = false
-			w.round(l)
-			return l
-		},
-		"the lock was never held": func(w *world) *lrm.LRM {
-			w.assign("vm:100", ha.Started, "a")
-			w.guests.running["vm:100"] = true
-			w.lockTaken = false
-			l := w.lrm()
-			w.round(l)
-			return l
-		},
-	} {
-		for _, e := range []ending{restart, poweroff} {
-			t.Run(name+", "+string(e), func(t *testing.T) {
-				w := newWorld(t)
-				w.policy = ha.PolicyMigrate
-				l := before(w)
-				w.maintenance(true)
-				w.round(l)
-				w.request(l, e)
-				w.lockTaken = true
-				w.round(l)
-				require.Equal(t, ha.LRMActive, l.State())
-				w.round(l)
-				require.Equal(t, ha.LRMMaintenance, l.State())
-				require.Empty(t, w.only("watchdog close", "release"))
-				require.True(t, w.guests.running["vm:100"])
-				w.drop("vm:100")
-				w.lastRound(l)
-			})
-		}
-	}
 }
 
 // CloseWatchdog alone would let the watchdog close, as no guest runs.

@@ -69,83 +69,126 @@ func (w *world) leftNothing() {
 	require.Contains(w.t, w.record, "watchdog close")
 }
 
-func TestANodeGoesDownAtOnce(t *testing.T) {
-	for _, policy := range []ha.ShutdownPolicy{ha.PolicyConditional, ha.PolicyFreeze, ha.PolicyFailover} {
-		for _, e := range []ending{poweroff, reboot} {
-			for name, prepare := range map[string]func(*world){
-				"with a guest":                 nil,
-				"with one that has just ended": func(w *world) { delete(w.guests.running, "vm:100") },
-				"with one that has just left": func(w *world) { // its result is not reported yet; once caused needless resets
-					delete(w.guests.running, "vm:100")
-					w.services["vm:100"] = ha.ServiceConfig{Node: elsewhere}
-				},
-			} {
-				t.Run(string(policy)+", "+string(e)+" "+name, func(t *testing.T) {
-					w, l := goingDown(t, policy, e, prepare)
-					require.LessOrEqual(t, w.downIn(l, 300, true), ha.Epoch(20))
-					w.leftNothing()
-					require.Empty(t, w.named())
-				})
+func TestNodeShutdown(t *testing.T) {
+	t.Run("node goes down at once", func(t *testing.T) {
+		for _, policy := range []ha.ShutdownPolicy{ha.PolicyConditional, ha.PolicyFreeze, ha.PolicyFailover} {
+			for _, e := range []ending{poweroff, reboot} {
+				for name, prepare := range map[string]func(*world){
+					"with a guest":                 nil,
+					"with one that has just ended": func(w *world) { delete(w.guests.running, "vm:100") },
+					"with one that has just left": func(w *world) { // its result is not reported yet; once caused needless resets
+						delete(w.guests.running, "vm:100")
+						w.services["vm:100"] = ha.ServiceConfig{Node: elsewhere}
+					},
+				} {
+					t.Run(string(policy)+", "+string(e)+" "+name, func(t *testing.T) {
+						w, l := goingDown(t, policy, e, prepare)
+						require.LessOrEqual(t, w.downIn(l, 300, true), ha.Epoch(20))
+						w.leftNothing()
+						require.Empty(t, w.named())
+					})
+				}
 			}
 		}
-	}
-}
-
-func TestALockedGuestIsStoppedInTheEnd(t *testing.T) {
-	w, l := goingDown(t, ha.PolicyFailover, poweroff, func(w *world) { w.guests.locks["vm:100"] = "backup" })
-	took := w.downIn(l, 600, true)
-	require.GreaterOrEqual(t, took, ha.Epoch(120), "the lock had time to go")
-	w.leftNothing()
-	require.Contains(t, w.record, "agent halt vm:100")
-	said := w.named()
-	require.GreaterOrEqual(t, len(said), 3)
-	require.Regexp(t, `^'vm:100': it is locked \(backup\), and is stopped by force in 1m`, said[0])
-
-	w, l = goingDown(t, ha.PolicyFailover, poweroff, func(w *world) { w.guests.locks["vm:100"] = "backup" })
-	w.round(l)
-	delete(w.guests.locks, "vm:100")
-	require.LessOrEqual(t, w.downIn(l, 600, true), ha.Epoch(20))
-	w.leftNothing()
-	require.NotContains(t, w.record, "agent halt vm:100", "and not by force when the lock goes")
-}
-
-func TestAGuestThatCannotBeStoppedKeepsTheWatchdog(t *testing.T) {
-	w, l := goingDown(t, ha.PolicyFailover, poweroff, func(w *world) { w.guests.refuse = true })
-	w.downIn(l, 600, true)
-	require.NotContains(t, w.record, "watchdog close")
-	require.NotContains(t, w.record, "release lock")
-	require.Contains(t, w.record, "err: service 'vm:100' cannot be stopped: the watchdog of this node stays open")
-	require.Contains(t, w.record, "agent halt vm:100")
-}
-
-// The policy is to migrate the guests, but no other node may run this one.
-func TestAGuestWithoutAnotherNodeIsStoppedHere(t *testing.T) {
-	for e, mode := range map[ending]ha.LRMMode{reboot: ha.ModeRestart, poweroff: ha.ModeShutdown} {
-		t.Run(string(e), func(t *testing.T) {
-			w, l := goingDown(t, ha.PolicyMigrate, e, nil)
-			took := w.downIn(l, 900, true)
-			require.GreaterOrEqual(t, took, ha.Epoch(300), "another node may come back")
-			w.leftNothing()
-			require.Equal(t, mode, l.Mode())
-			require.Contains(t, w.record, "warning: service 'vm:100' found no other node for 5m, stopping it here")
-			said := w.named()
-			require.InDelta(t, 9, len(said), 2, "every 30 seconds")
-			require.Regexp(t, `^'vm:100': no other node can take it so far, it is stopped here in \dm\d+s \(see ha-manager explain vm:100\)`, said[0])
-		})
-	}
-}
-
-func TestAUnitWithoutAnotherNodeHoldsNoRebootUp(t *testing.T) {
-	const unit = ha.SID("unit:web.service")
-	w, l := goingDown(t, ha.PolicyMigrate, reboot, func(w *world) {
-		delete(w.manager.ServiceStatus, "vm:100")
-		delete(w.guests.running, "vm:100")
-		w.assign(unit, ha.Started, "u")
-		w.guests.running[unit] = true
 	})
-	require.GreaterOrEqual(t, w.downIn(l, 90, true), ha.Epoch(30))
-	w.leftNothing()
-	require.Contains(t, w.record, "warning: service 'unit:web.service' found no other node for 30s, stopping it here")
+
+	t.Run("locked guest is stopped in the end", func(t *testing.T) {
+		w, l := goingDown(t, ha.PolicyFailover, poweroff, func(w *world) { w.guests.locks["vm:100"] = "backup" })
+		took := w.downIn(l, 600, true)
+		require.GreaterOrEqual(t, took, ha.Epoch(120), "the lock had time to go")
+		w.leftNothing()
+		require.Contains(t, w.record, "agent halt vm:100")
+		said := w.named()
+		require.GreaterOrEqual(t, len(said), 3)
+		require.Regexp(t, `^'vm:100': it is locked \(backup\), and is stopped by force in 1m`, said[0])
+
+		w, l = goingDown(t, ha.PolicyFailover, poweroff, func(w *world) { w.guests.locks["vm:100"] = "backup" })
+		w.round(l)
+		delete(w.guests.locks, "vm:100")
+		require.LessOrEqual(t, w.downIn(l, 600, true), ha.Epoch(20))
+		w.leftNothing()
+		require.NotContains(t, w.record, "agent halt vm:100", "and not by force when the lock goes")
+	})
+
+	t.Run("guest that cannot be stopped keeps the watchdog", func(t *testing.T) {
+		w, l := goingDown(t, ha.PolicyFailover, poweroff, func(w *world) { w.guests.refuse = true })
+		w.downIn(l, 600, true)
+		require.NotContains(t, w.record, "watchdog close")
+		require.NotContains(t, w.record, "release lock")
+		require.Contains(t, w.record, "err: service 'vm:100' cannot be stopped: the watchdog of this node stays open")
+		require.Contains(t, w.record, "agent halt vm:100")
+	})
+
+	// The policy is to migrate the guests, but no other node may run this one.
+	t.Run("guest without another node is stopped here", func(t *testing.T) {
+		for e, mode := range map[ending]ha.LRMMode{reboot: ha.ModeRestart, poweroff: ha.ModeShutdown} {
+			t.Run(string(e), func(t *testing.T) {
+				w, l := goingDown(t, ha.PolicyMigrate, e, nil)
+				took := w.downIn(l, 900, true)
+				require.GreaterOrEqual(t, took, ha.Epoch(300), "another node may come back")
+				w.leftNothing()
+				require.Equal(t, mode, l.Mode())
+				require.Contains(t, w.record, "warning: service 'vm:100' found no other node for 5m, stopping it here")
+				said := w.named()
+				require.InDelta(t, 9, len(said), 2, "every 30 seconds")
+				require.Regexp(t, `^'vm:100': no other node can take it so far, it is stopped here in \dm\d+s \(see ha-manager explain vm:100\)`, said[0])
+			})
+		}
+	})
+
+	t.Run("unit without another node holds no reboot up", func(t *testing.T) {
+		const unit = ha.SID("unit:web.service")
+		w, l := goingDown(t, ha.PolicyMigrate, reboot, func(w *world) {
+			delete(w.manager.ServiceStatus, "vm:100")
+			delete(w.guests.running, "vm:100")
+			w.assign(unit, ha.Started, "u")
+			w.guests.running[unit] = true
+		})
+		require.GreaterOrEqual(t, w.downIn(l, 90, true), ha.Epoch(30))
+		w.leftNothing()
+		require.Contains(t, w.record, "warning: service 'unit:web.service' found no other node for 30s, stopping it here")
+	})
+
+	t.Run("locked guest is stopped before the reset", func(t *testing.T) {
+		w, l := goingDown(t, ha.PolicyFailover, poweroff, func(w *world) { w.guests.locks["vm:100"] = "backup" })
+		w.quorate, w.lockTaken = false, false
+		require.Less(t, w.downIn(l, 300, false), ha.DefaultTimeouts.Client)
+		w.leftNothing()
+		require.Contains(t, w.record, "agent halt vm:100")
+	})
+
+	// A guest has just arrived, but in the last status of the master it is still
+	// moving.
+	t.Run("guest that has just come is stopped without quorum", func(t *testing.T) {
+		w, l := goingDown(t, ha.PolicyMigrate, reboot, func(w *world) {
+			s := w.assign("vm:200", ha.Migrate, "b")
+			s.Node, s.Target = elsewhere, here
+			w.guests.running["vm:200"], w.watched = true, true
+		})
+		w.quorate, w.lockTaken = false, false
+		w.downIn(l, 300, false)
+		require.False(t, w.guests.running["vm:200"])
+	})
+
+	// If the node is not going down, a lost lock is a reason not to touch the
+	// guests.
+	t.Run("restart without quorum stops nothing", func(t *testing.T) {
+		w, l := goingDown(t, ha.PolicyFailover, restart, nil)
+		w.quorate, w.lockTaken = false, false
+		for range 5 {
+			w.round(l)
+		}
+		require.True(t, w.guests.running["vm:100"])
+	})
+
+	// There is no master that could freeze the stopped guests.
+	t.Run("node does not wait for a master without end", func(t *testing.T) {
+		w, l := goingDown(t, ha.PolicyFreeze, reboot, nil)
+		took := w.downIn(l, 600, false)
+		require.GreaterOrEqual(t, took, ha.Epoch(120))
+		w.leftNothing()
+		require.Equal(t, "'vm:100': it is stopped, and the master has not taken note of that yet", w.named()[0])
+	})
 }
 
 // As long as guests are leaving, the others wait for their turn.
@@ -190,45 +233,4 @@ func TestGuestsAreStoppedWithoutQuorum(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestALockedGuestIsStoppedBeforeTheReset(t *testing.T) {
-	w, l := goingDown(t, ha.PolicyFailover, poweroff, func(w *world) { w.guests.locks["vm:100"] = "backup" })
-	w.quorate, w.lockTaken = false, false
-	require.Less(t, w.downIn(l, 300, false), ha.DefaultTimeouts.Client)
-	w.leftNothing()
-	require.Contains(t, w.record, "agent halt vm:100")
-}
-
-// A guest has just arrived, but in the last status of the master it is still
-// moving.
-func TestAGuestThatHasJustComeIsStoppedWithoutQuorum(t *testing.T) {
-	w, l := goingDown(t, ha.PolicyMigrate, reboot, func(w *world) {
-		s := w.assign("vm:200", ha.Migrate, "b")
-		s.Node, s.Target = elsewhere, here
-		w.guests.running["vm:200"], w.watched = true, true
-	})
-	w.quorate, w.lockTaken = false, false
-	w.downIn(l, 300, false)
-	require.False(t, w.guests.running["vm:200"])
-}
-
-// If the node is not going down, a lost lock is a reason not to touch the
-// guests.
-func TestARestartWithoutQuorumStopsNothing(t *testing.T) {
-	w, l := goingDown(t, ha.PolicyFailover, restart, nil)
-	w.quorate, w.lockTaken = false, false
-	for range 5 {
-		w.round(l)
-	}
-	require.True(t, w.guests.running["vm:100"])
-}
-
-// There is no master that could freeze the stopped guests.
-func TestANodeDoesNotWaitForAMasterWithoutEnd(t *testing.T) {
-	w, l := goingDown(t, ha.PolicyFreeze, reboot, nil)
-	took := w.downIn(l, 600, false)
-	require.GreaterOrEqual(t, took, ha.Epoch(120))
-	w.leftNothing()
-	require.Equal(t, "'vm:100': it is stopped, and the master has not taken note of that yet", w.named()[0])
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // A stopped guest needs no watchdog. But one that a worker is starting only looks stopped.
-func TestAStoppedGuestIsNotVouchedForWhileItHasAnOrder(t *testing.T) {
+func TestStoppedGuestIsNotAcknowledgedWhileItHasACommand(t *testing.T) {
 	w := newWorld(t)
 	w.watched, w.workers, w.manager.Proofs = true, 1, &ha.Proofs{}
 	w.assign("vm:100", ha.Started, "a")

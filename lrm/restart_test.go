@@ -29,31 +29,61 @@ func (w *world) try(l *lrm.LRM) {
 	w.now += 10
 }
 
-func TestAFailedStartIsTriedAgainAsOftenAsConfigured(t *testing.T) {
-	for maxRestart, want := range map[int][]string{
-		0: {"err: unable to start service vm:101 on local node after 0 retries"},
-		1: {
-			"warning: restart policy: retry number 1 for service 'vm:101'",
-			"err: unable to start service vm:101 on local node after 1 retries",
-		},
-		2: {
-			"warning: restart policy: retry number 1 for service 'vm:101'",
-			"warning: restart policy: retry number 2 for service 'vm:101'",
-			"err: unable to start service vm:101 on local node after 2 retries",
-		},
-	} {
-		code := ha.ExitError
-		w, l := starting(t, maxRestart, &code)
-		for range maxRestart {
+func TestRestartOfFailedStart(t *testing.T) {
+	t.Run("failed start is tried again as often as configured", func(t *testing.T) {
+		for maxRestart, want := range map[int][]string{
+			0: {"err: unable to start service vm:101 on local node after 0 retries"},
+			1: {
+				"warning: restart policy: retry number 1 for service 'vm:101'",
+				"err: unable to start service vm:101 on local node after 1 retries",
+			},
+			2: {
+				"warning: restart policy: retry number 1 for service 'vm:101'",
+				"warning: restart policy: retry number 2 for service 'vm:101'",
+				"err: unable to start service vm:101 on local node after 2 retries",
+			},
+		} {
+			code := ha.ExitError
+			w, l := starting(t, maxRestart, &code)
+			for range maxRestart {
+				w.try(l)
+				require.NotContains(t, w.written.Results, "b", "the master is not told of a try")
+			}
 			w.try(l)
-			require.NotContains(t, w.written.Results, "b", "the master is not told of a try")
+			w.round(l)
+			require.Equal(t, ha.Result{SID: "vm:101", State: ha.Started, ExitCode: ha.ExitError}, w.written.Results["b"])
+			w.round(l)
+			require.Equal(t, want, w.only("warning", "err"))
 		}
+	})
+
+	t.Run("only a failed start is tried again", func(t *testing.T) {
+		for _, code := range []ha.ExitCode{
+			ha.ExitNotRun, ha.ExitWrongNode, ha.ExitUnknownServiceType, ha.ExitUnknownCommand,
+			ha.ExitInvalidParameter, ha.ExitUnknownService, ha.ExitIgnored, 255,
+		} {
+			w, l := starting(t, 5, &code)
+			w.try(l)
+			w.round(l)
+			require.Equal(t, code, w.written.Results["b"].ExitCode)
+		}
+		for _, state := range []ha.ServiceState{ha.RequestStop, ha.Migrate, ha.Relocate, ha.RequestStartBalance} {
+			code := ha.ExitError
+			w, l := starting(t, 5, &code)
+			w.assign("vm:101", state, "c")
+			w.round(l)
+			require.Equal(t, ha.ExitError, w.written.Results["c"].ExitCode, state)
+		}
+	})
+
+	t.Run("service that is no longer configured is not started again", func(t *testing.T) {
+		code := ha.ExitError
+		w, l := starting(t, 5, &code)
+		delete(w.services, "vm:101")
 		w.try(l)
 		w.round(l)
-		require.Equal(t, ha.Result{SID: "vm:101", State: ha.Started, ExitCode: ha.ExitError}, w.written.Results["b"])
-		w.round(l)
-		require.Equal(t, want, w.only("warning", "err"))
-	}
+		require.Equal(t, ha.ExitError, w.written.Results["b"].ExitCode)
+	})
 }
 
 func TestTriesAreCountedAnew(t *testing.T) {
@@ -98,32 +128,4 @@ func TestTriesAreCountedOnAcrossOrders(t *testing.T) {
 	w.take()
 	w.round(l)
 	require.Equal(t, []string{"warning: restart policy: retry number 2 for service 'vm:101'"}, w.only("warning"))
-}
-
-func TestOnlyAFailedStartIsTriedAgain(t *testing.T) {
-	for _, code := range []ha.ExitCode{
-		ha.ExitNotRun, ha.ExitWrongNode, ha.ExitUnknownServiceType, ha.ExitUnknownCommand,
-		ha.ExitInvalidParameter, ha.ExitUnknownService, ha.ExitIgnored, 255,
-	} {
-		w, l := starting(t, 5, &code)
-		w.try(l)
-		w.round(l)
-		require.Equal(t, code, w.written.Results["b"].ExitCode)
-	}
-	for _, state := range []ha.ServiceState{ha.RequestStop, ha.Migrate, ha.Relocate, ha.RequestStartBalance} {
-		code := ha.ExitError
-		w, l := starting(t, 5, &code)
-		w.assign("vm:101", state, "c")
-		w.round(l)
-		require.Equal(t, ha.ExitError, w.written.Results["c"].ExitCode, state)
-	}
-}
-
-func TestAServiceThatIsNoLongerConfiguredIsNotStartedAgain(t *testing.T) {
-	code := ha.ExitError
-	w, l := starting(t, 5, &code)
-	delete(w.services, "vm:101")
-	w.try(l)
-	w.round(l)
-	require.Equal(t, ha.ExitError, w.written.Results["b"].ExitCode)
 }

@@ -48,42 +48,44 @@ func (w *world) waitingApp() *lrm.LRM {
 	return l
 }
 
-// An LRM of the Perl stack publishes nothing, so the word of the master has to do.
-func TestAGuestOfAPerlNodeIsReadyWhenTheMasterSaysThatItRuns(t *testing.T) {
-	w := newWorld(t)
-	l := w.waitingApp()
-	w.manager.ServiceStatus["vm:100"].Running = true
-	w.target = &ha.LRMStatus{State: ha.LRMActive, Timestamp: 999} // from before a power cut
-	w.round(l)
-	require.Empty(t, w.only("agent"))
-	w.target = nil
-	w.round(l)
-	require.Equal(t, []string{"agent start vm:101"}, w.only("agent"))
-}
-
-func TestAGuestThatWaitsIsGuardedAndHoldsNoDisarmUp(t *testing.T) {
-	w := newWorld(t)
-	l := w.waitingApp()
-	require.Equal(t, []string{"uid101"}, w.written.Guards)
-	w.disarm(true)
-	w.manager.ServiceStatus["vm:101"].State = ha.Freeze
-	w.round(l)
-	require.Equal(t, []string{"watchdog close"}, w.only("agent", "watchdog close"))
-	require.Empty(t, w.written.Order)
-}
-
-func TestAStopThatHasWaitedForAWorkerGetsOnlyTheTimeThatIsLeft(t *testing.T) {
-	w := newWorld(t)
-	w.byStartup(ha.RequestStop)
-	w.manager.Proofs = &ha.Proofs{Cluster: &ha.Cluster{Phase: ha.ClusterStopping, Since: 900, Deadline: 1090}}
-	w.workers, w.manager.Timestamp, w.wallStep = 1, 1000, 7200 // the clock of this node is wrong
-	var timeouts []string
-	w.onStart = func(o action.Command) {
-		timeouts, w.now = append(timeouts, o.Timeout), w.now+19 // and a second until the LRM looks
-		w.end(o.SID, ha.ExitSuccess)
-	}
-	for l := w.lrm(); len(timeouts) < 4; {
+func TestStartSequence(t *testing.T) {
+	// An LRM of the Perl stack publishes nothing, so the word of the master has to do.
+	t.Run("guest of a Perl node is ready when the master says that it runs", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.waitingApp()
+		w.manager.ServiceStatus["vm:100"].Running = true
+		w.target = &ha.LRMStatus{State: ha.LRMActive, Timestamp: 999} // from before a power cut
 		w.round(l)
-	}
-	require.Equal(t, []string{"50", "30", "10", "0"}, timeouts)
+		require.Empty(t, w.only("agent"))
+		w.target = nil
+		w.round(l)
+		require.Equal(t, []string{"agent start vm:101"}, w.only("agent"))
+	})
+
+	t.Run("guest that waits is protected and holds no disarm up", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.waitingApp()
+		require.Equal(t, []string{"uid101"}, w.written.Guards)
+		w.disarm(true)
+		w.manager.ServiceStatus["vm:101"].State = ha.Freeze
+		w.round(l)
+		require.Equal(t, []string{"watchdog close"}, w.only("agent", "watchdog close"))
+		require.Empty(t, w.written.Order)
+	})
+
+	t.Run("stop that has waited for a worker gets only the time that is left", func(t *testing.T) {
+		w := newWorld(t)
+		w.byStartup(ha.RequestStop)
+		w.manager.Proofs = &ha.Proofs{Cluster: &ha.Cluster{Phase: ha.ClusterStopping, Since: 900, Deadline: 1090}}
+		w.workers, w.manager.Timestamp, w.wallStep = 1, 1000, 7200 // the clock of this node is wrong
+		var timeouts []string
+		w.onStart = func(o action.Command) {
+			timeouts, w.now = append(timeouts, o.Timeout), w.now+19 // and a second until the LRM looks
+			w.end(o.SID, ha.ExitSuccess)
+		}
+		for l := w.lrm(); len(timeouts) < 4; {
+			w.round(l)
+		}
+		require.Equal(t, []string{"50", "30", "10", "0"}, timeouts)
+	})
 }

@@ -22,7 +22,7 @@ func (w *world) expectGuest() {
 	w.manager.ServiceStatus[incoming] = &ha.ServiceStatus{State: ha.Migrate, Node: elsewhere, Target: here, UID: incomingUID}
 }
 
-func TestOnlyAnLRMThatKeepsItsWatchdogAcknowledgesAMigration(t *testing.T) {
+func TestMigrationDuringShutdownOnlyAnLRMThatKeepsItsWatchdogAcknowledgesAMigration(t *testing.T) {
 	for _, c := range []struct {
 		policy       ha.ShutdownPolicy
 		ending       ending
@@ -46,19 +46,86 @@ func TestOnlyAnLRMThatKeepsItsWatchdogAcknowledgesAMigration(t *testing.T) {
 	}
 }
 
-func TestAGuestThatArrivesDuringAShutdownIsStoppedAndAcknowledged(t *testing.T) {
-	w, l := goingDown(t, ha.PolicyConditional, poweroff, (*world).expectGuest)
-	w.round(l)
-	require.NotContains(t, w.record, "watchdog close", "the guest may still arrive")
-	w.assign(incoming, ha.Started, "arrived")
-	w.guests.running[incoming] = true
-	w.downIn(l, 300, true)
-	w.leftNothing()
-	require.Contains(t, w.written.Guards, "arrived")
-	require.Equal(t, ha.FarewellOff, w.written.Farewell)
+func TestMigrationDuringShutdown(t *testing.T) {
+	t.Run("guest that arrives during a shutdown is stopped and acknowledged", func(t *testing.T) {
+		w, l := goingDown(t, ha.PolicyConditional, poweroff, (*world).expectGuest)
+		w.round(l)
+		require.NotContains(t, w.record, "watchdog close", "the guest may still arrive")
+		w.assign(incoming, ha.Started, "arrived")
+		w.guests.running[incoming] = true
+		w.downIn(l, 300, true)
+		w.leftNothing()
+		require.Contains(t, w.written.Guards, "arrived")
+		require.Equal(t, ha.FarewellOff, w.written.Farewell)
+	})
+
+	t.Run("reboot gives up on a migration before it gives up on the master", func(t *testing.T) {
+		w, l := goingDown(t, ha.PolicyConditional, reboot, (*world).expectGuest)
+		forMigration := w.downIn(l, 600, true)
+		w.leftNothing()
+		w, l = goingDown(t, ha.PolicyConditional, reboot, nil)
+		require.Less(t, forMigration, w.downIn(l, 600, false))
+	})
+
+	t.Run("reboot stops a guest that has arrived and is frozen", func(t *testing.T) {
+		w, l := goingDown(t, ha.PolicyConditional, reboot, (*world).expectGuest)
+		w.round(l)
+		w.assign(incoming, ha.Freeze, "arrived")
+		w.guests.running[incoming] = true
+		w.downIn(l, 300, true)
+		w.leftNothing()
+	})
+
+	t.Run("migration to an LRM in mode restart", func(t *testing.T) {
+		const waits = ha.ExitNotRun
+		listed := map[ha.SID]ha.Presence{"vm:100": {Role: ha.RoleIncoming}}
+		unlisted := map[ha.SID]ha.Presence{}
+		for name, c := range map[string]struct {
+			target              ha.LRMStatus
+			perlMaster, offline bool
+			want                ha.ExitCode
+		}{
+			"acknowledged":                 {target: ha.LRMStatus{Version: "0.20.0", Guests: listed, Guards: []string{"b"}}, want: ha.ExitSuccess},
+			"refused":                      {target: ha.LRMStatus{Version: "0.20.0", Guests: listed, Guards: []string{}}, want: ha.ExitError},
+			"refused under a Perl master":  {target: ha.LRMStatus{Version: "0.20.0", Guests: listed, Guards: []string{}}, perlMaster: true, want: ha.ExitError},
+			"not read yet":                 {target: ha.LRMStatus{Version: "0.20.0", Guests: unlisted, Guards: []string{}}, want: waits},
+			"exited":                       {target: ha.LRMStatus{Version: "0.20.0", Guests: listed, Guards: []string{}, WatchdogClosed: true}, want: waits},
+			"offline":                      {target: ha.LRMStatus{Version: "0.20.0", Guests: unlisted, Guards: []string{}}, offline: true, want: ha.ExitError},
+			"0.19":                         {target: ha.LRMStatus{Guests: listed, Guards: []string{}}, want: ha.ExitError},
+			"Perl LRM":                     {want: ha.ExitError},
+			"Perl LRM under a Perl master": {perlMaster: true, want: waits},
+		} {
+			t.Run(name, func(t *testing.T) {
+				w, l := moving(t)
+				if !c.perlMaster {
+					w.manager.Proofs = &ha.Proofs{}
+				}
+				w.offline = c.offline
+				w.target = &c.target
+				w.target.State, w.target.Mode, w.target.Timestamp = ha.LRMActive, ha.ModeRestart, w.now
+				w.round(l)
+				result, ended := w.written.Results["b"]
+				require.Equal(t, c.want != waits, ended)
+				if ended {
+					require.Equal(t, c.want, result.ExitCode)
+				}
+			})
+		}
+	})
+
+	t.Run("source that goes down fails a migration that its target refuses", func(t *testing.T) {
+		for _, e := range []ending{poweroff, reboot} {
+			w, l := moving(t)
+			w.round(l)
+			w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeShutdown, Timestamp: w.now}
+			w.request(l, e)
+			w.downIn(l, 300, true)
+			require.Equal(t, ha.ExitError, w.written.Results["b"].ExitCode, e)
+		}
+	})
 }
 
-func TestAGuestThatRunsIsNotAcknowledgedWithoutTheWatchdog(t *testing.T) {
+func TestGuestThatRunsIsNotAcknowledgedWithoutTheWatchdog(t *testing.T) {
 	w := newWorld(t)
 	w.watched, w.lockTaken, w.openErr = true, false, errBroken
 	w.guests.refuse = true
@@ -71,7 +138,7 @@ func TestAGuestThatRunsIsNotAcknowledgedWithoutTheWatchdog(t *testing.T) {
 	require.Empty(t, w.written.Guards)
 }
 
-func TestAShutdownGivesUpOnAMigrationThatDoesNotEnd(t *testing.T) {
+func TestShutdownGivesUpOnAMigrationThatDoesNotEnd(t *testing.T) {
 	w, l := goingDown(t, ha.PolicyConditional, poweroff, (*world).expectGuest)
 	w.downIn(l, 100, true)
 	w.leftNothing()
@@ -80,24 +147,7 @@ func TestAShutdownGivesUpOnAMigrationThatDoesNotEnd(t *testing.T) {
 	require.NotContains(t, w.written.Guards, incomingUID)
 }
 
-func TestARebootGivesUpOnAMigrationBeforeItGivesUpOnTheMaster(t *testing.T) {
-	w, l := goingDown(t, ha.PolicyConditional, reboot, (*world).expectGuest)
-	forMigration := w.downIn(l, 600, true)
-	w.leftNothing()
-	w, l = goingDown(t, ha.PolicyConditional, reboot, nil)
-	require.Less(t, forMigration, w.downIn(l, 600, false))
-}
-
-func TestARebootStopsAGuestThatHasArrivedAndIsFrozen(t *testing.T) {
-	w, l := goingDown(t, ha.PolicyConditional, reboot, (*world).expectGuest)
-	w.round(l)
-	w.assign(incoming, ha.Freeze, "arrived")
-	w.guests.running[incoming] = true
-	w.downIn(l, 300, true)
-	w.leftNothing()
-}
-
-func TestAnAmendedStatusAcknowledgesNothing(t *testing.T) {
+func TestAmendedStatusAcknowledgesNothing(t *testing.T) {
 	w := newWorld(t)
 	w.lockTaken = false
 	w.assign("vm:100", ha.Freeze, "a")
@@ -105,52 +155,4 @@ func TestAnAmendedStatusAcknowledgesNothing(t *testing.T) {
 	w.round(w.lrm())
 	require.Equal(t, ha.ModeRestart, w.written.Mode)
 	require.Equal(t, []string{}, w.written.Guards)
-}
-
-func TestAMigrationToAnLRMInModeRestart(t *testing.T) {
-	const waits = ha.ExitNotRun
-	listed := map[ha.SID]ha.Presence{"vm:100": {Role: ha.RoleIncoming}}
-	unlisted := map[ha.SID]ha.Presence{}
-	for name, c := range map[string]struct {
-		target              ha.LRMStatus
-		perlMaster, offline bool
-		want                ha.ExitCode
-	}{
-		"acknowledged":                 {target: ha.LRMStatus{Version: "0.20.0", Guests: listed, Guards: []string{"b"}}, want: ha.ExitSuccess},
-		"refused":                      {target: ha.LRMStatus{Version: "0.20.0", Guests: listed, Guards: []string{}}, want: ha.ExitError},
-		"refused under a Perl master":  {target: ha.LRMStatus{Version: "0.20.0", Guests: listed, Guards: []string{}}, perlMaster: true, want: ha.ExitError},
-		"not read yet":                 {target: ha.LRMStatus{Version: "0.20.0", Guests: unlisted, Guards: []string{}}, want: waits},
-		"exited":                       {target: ha.LRMStatus{Version: "0.20.0", Guests: listed, Guards: []string{}, WatchdogClosed: true}, want: waits},
-		"offline":                      {target: ha.LRMStatus{Version: "0.20.0", Guests: unlisted, Guards: []string{}}, offline: true, want: ha.ExitError},
-		"0.19":                         {target: ha.LRMStatus{Guests: listed, Guards: []string{}}, want: ha.ExitError},
-		"Perl LRM":                     {want: ha.ExitError},
-		"Perl LRM under a Perl master": {perlMaster: true, want: waits},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w, l := moving(t)
-			if !c.perlMaster {
-				w.manager.Proofs = &ha.Proofs{}
-			}
-			w.offline = c.offline
-			w.target = &c.target
-			w.target.State, w.target.Mode, w.target.Timestamp = ha.LRMActive, ha.ModeRestart, w.now
-			w.round(l)
-			result, ended := w.written.Results["b"]
-			require.Equal(t, c.want != waits, ended)
-			if ended {
-				require.Equal(t, c.want, result.ExitCode)
-			}
-		})
-	}
-}
-
-func TestASourceThatGoesDownFailsAMigrationThatItsTargetRefuses(t *testing.T) {
-	for _, e := range []ending{poweroff, reboot} {
-		w, l := moving(t)
-		w.round(l)
-		w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeShutdown, Timestamp: w.now}
-		w.request(l, e)
-		w.downIn(l, 300, true)
-		require.Equal(t, ha.ExitError, w.written.Results["b"].ExitCode, e)
-	}
 }

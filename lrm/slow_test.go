@@ -43,127 +43,129 @@ func (w *world) follow() *silence {
 	return s
 }
 
-// A thousand guests are started one after the other, and each takes some time.
-func TestASlowRoundThatGetsOnKeepsItsWatchdog(t *testing.T) {
-	for name, prepare := range map[string]func(*world){
-		"in workers":       func(w *world) { w.workers, w.startTime = 1000, 1 },
-		"within the round": func(w *world) { w.guests.startTime = 1 },
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			l := w.active()
-			prepare(w)
-			for i := range 1000 {
-				w.assign(ha.SID(fmt.Sprintf("vm:%d", 1000+i)), ha.Started, fmt.Sprint(i))
-			}
-			s := w.follow()
-			begin := w.now
-			w.round(l)
-			require.Greater(t, w.now-begin, ha.Epoch(999))
-			require.Less(t, s.worst, ha.Epoch(20))
-			require.Empty(t, s.unsafe)
-			require.Equal(t, ha.LRMActive, l.State())
-		})
-	}
-}
-
-func TestARoundThatHangsDoesNotFeedTheWatchdog(t *testing.T) {
-	w := newWorld(t)
-	l := w.active()
-	w.guests.startTime = 300
-	w.assign("vm:101", ha.Started, "b")
-	s := w.follow()
-	w.round(l)
-	w.round(l)
-	require.GreaterOrEqual(t, w.now-s.fed, ha.Epoch(300))
-	require.GreaterOrEqual(t, w.now-s.locked, ha.Epoch(300), "nor is the lock refreshed after the watchdog has expired")
-	require.Empty(t, s.unsafe)
-}
-
-// After the grace period the watchdog is not updated if the lock could not be refreshed: the master
-// may already have the lock, which it takes to mean that the node is dead.
-func TestASlowRoundThatLosesItsLockDoesNotFeedTheWatchdog(t *testing.T) {
-	w := newWorld(t)
-	l := w.active()
-	w.guests.startTime = 15
-	for i := range 10 {
-		w.assign(ha.SID(fmt.Sprintf("vm:%d", 1000+i)), ha.Started, fmt.Sprint(i))
-	}
-	s := w.follow()
-	tries := 0
-	follow := w.onLock
-	w.onLock = func() {
-		w.lockTaken = tries == 0
-		tries++
-		follow()
-	}
-	begin := w.now
-	w.round(l)
-	fed := s.fed
-	require.Less(t, fed-begin, ha.Epoch(ha.DefaultGrace))
-	require.Greater(t, tries, 5)
-	w.round(l)
-	require.Equal(t, ha.LRMLostAgentLock, l.State())
-	require.Equal(t, fed, s.fed)
-}
-
-// After a restart, the multiplexer no longer knows its clients. As long as
-// nothing here needs protection, that is no reason for a reset.
-func TestALostWatchdogIsOpenedAnewWhileNothingNeedsIt(t *testing.T) {
-	w := newWorld(t)
-	l := w.active()
-	w.drop("vm:100")
-	w.updateErr, w.closeErr = errBroken, errBroken
-	w.round(l)
-	require.Equal(t, []string{
-		"err: watchdog update failed - cfs connection refused", "lock", "watchdog close",
-		"err: watchdog close failed - cfs connection refused", "watchdog open",
-	}, w.only("lock", "err", "watchdog"))
-	require.Equal(t, ha.LRMActive, l.State())
-
-	w.openErr = errBroken
-	w.round(l)
-	require.Equal(t, ha.LRMLostAgentLock, l.State(), "it is gone for longer")
-	for range 50 {
-		w.round(l)
-	}
-	w.openErr, w.updateErr = nil, nil
-	w.round(l)
-	require.Equal(t, ha.LRMActive, l.State(), "and comes back")
-}
-
-// The lifetime of the lock starts when it is refreshed, however long the answer
-// takes or the process is stopped after it. The watchdog is only updated if the
-// lock is fresh.
-func TestALongRefreshIsFollowedByAnother(t *testing.T) {
-	for name, slow := range map[string]func(w *world, l *lrm.LRM, s *silence){
-		"as the round begins": func(w *world, l *lrm.LRM, _ *silence) { w.round(l) },
-		"in a long round": func(w *world, l *lrm.LRM, _ *silence) {
-			w.guests.startTime = 12
-			w.assign("vm:101", ha.Started, "b")
-			w.assign("vm:102", ha.Started, "c")
-			w.round(l)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			l := w.active()
-			s := w.follow()
-			follow, tries := w.onLock, 0
-			w.onLock = func() {
-				tries++
-				follow()
-				w.lockTime = 0
-				if tries == 1 { // after a second one the watchdog would have expired
-					w.lockTime = 55
+func TestSlowRound(t *testing.T) {
+	// A thousand guests are started one after the other, and each takes some time.
+	t.Run("slow round that gets on keeps its watchdog", func(t *testing.T) {
+		for name, prepare := range map[string]func(*world){
+			"in workers":       func(w *world) { w.workers, w.startTime = 1000, 1 },
+			"within the round": func(w *world) { w.guests.startTime = 1 },
+		} {
+			t.Run(name, func(t *testing.T) {
+				w := newWorld(t)
+				l := w.active()
+				prepare(w)
+				for i := range 1000 {
+					w.assign(ha.SID(fmt.Sprintf("vm:%d", 1000+i)), ha.Started, fmt.Sprint(i))
 				}
-			}
-			slow(w, l, s)
-			require.Empty(t, s.unsafe)
-			require.Greater(t, tries, 1)
-			require.Equal(t, ha.LRMActive, l.State())
-		})
-	}
+				s := w.follow()
+				begin := w.now
+				w.round(l)
+				require.Greater(t, w.now-begin, ha.Epoch(999))
+				require.Less(t, s.worst, ha.Epoch(20))
+				require.Empty(t, s.unsafe)
+				require.Equal(t, ha.LRMActive, l.State())
+			})
+		}
+	})
+
+	t.Run("round that hangs does not feed the watchdog", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.active()
+		w.guests.startTime = 300
+		w.assign("vm:101", ha.Started, "b")
+		s := w.follow()
+		w.round(l)
+		w.round(l)
+		require.GreaterOrEqual(t, w.now-s.fed, ha.Epoch(300))
+		require.GreaterOrEqual(t, w.now-s.locked, ha.Epoch(300), "nor is the lock refreshed after the watchdog has expired")
+		require.Empty(t, s.unsafe)
+	})
+
+	// After the grace period the watchdog is not updated if the lock could not be refreshed: the master
+	// may already have the lock, which it takes to mean that the node is dead.
+	t.Run("slow round that loses its lock does not feed the watchdog", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.active()
+		w.guests.startTime = 15
+		for i := range 10 {
+			w.assign(ha.SID(fmt.Sprintf("vm:%d", 1000+i)), ha.Started, fmt.Sprint(i))
+		}
+		s := w.follow()
+		tries := 0
+		follow := w.onLock
+		w.onLock = func() {
+			w.lockTaken = tries == 0
+			tries++
+			follow()
+		}
+		begin := w.now
+		w.round(l)
+		fed := s.fed
+		require.Less(t, fed-begin, ha.Epoch(ha.DefaultGrace))
+		require.Greater(t, tries, 5)
+		w.round(l)
+		require.Equal(t, ha.LRMLostAgentLock, l.State())
+		require.Equal(t, fed, s.fed)
+	})
+
+	// After a restart, the multiplexer no longer knows its clients. As long as
+	// nothing here needs protection, that is no reason for a reset.
+	t.Run("lost watchdog is opened anew while nothing needs it", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.active()
+		w.drop("vm:100")
+		w.updateErr, w.closeErr = errBroken, errBroken
+		w.round(l)
+		require.Equal(t, []string{
+			"err: watchdog update failed - cfs connection refused", "lock", "watchdog close",
+			"err: watchdog close failed - cfs connection refused", "watchdog open",
+		}, w.only("lock", "err", "watchdog"))
+		require.Equal(t, ha.LRMActive, l.State())
+
+		w.openErr = errBroken
+		w.round(l)
+		require.Equal(t, ha.LRMLostAgentLock, l.State(), "it is gone for longer")
+		for range 50 {
+			w.round(l)
+		}
+		w.openErr, w.updateErr = nil, nil
+		w.round(l)
+		require.Equal(t, ha.LRMActive, l.State(), "and comes back")
+	})
+
+	// The lifetime of the lock starts when it is refreshed, however long the answer
+	// takes or the process is stopped after it. The watchdog is only updated if the
+	// lock is fresh.
+	t.Run("long refresh is followed by another", func(t *testing.T) {
+		for name, slow := range map[string]func(w *world, l *lrm.LRM, s *silence){
+			"as the round begins": func(w *world, l *lrm.LRM, _ *silence) { w.round(l) },
+			"in a long round": func(w *world, l *lrm.LRM, _ *silence) {
+				w.guests.startTime = 12
+				w.assign("vm:101", ha.Started, "b")
+				w.assign("vm:102", ha.Started, "c")
+				w.round(l)
+			},
+		} {
+			t.Run(name, func(t *testing.T) {
+				w := newWorld(t)
+				l := w.active()
+				s := w.follow()
+				follow, tries := w.onLock, 0
+				w.onLock = func() {
+					tries++
+					follow()
+					w.lockTime = 0
+					if tries == 1 { // after a second one the watchdog would have expired
+						w.lockTime = 55
+					}
+				}
+				slow(w, l, s)
+				require.Empty(t, s.unsafe)
+				require.Greater(t, tries, 1)
+				require.Equal(t, ha.LRMActive, l.State())
+			})
+		}
+	})
 }
 
 // If every answer is that late, the watchdog cannot be updated in time.

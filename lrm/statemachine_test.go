@@ -20,29 +20,31 @@ func protecting(t *testing.T) (*testNode, *LRM) {
 	return n, l
 }
 
-func TestALostLockEndsTheUpdatesAfterTheGracePeriod(t *testing.T) {
-	n, l := protecting(t)
-	refreshed := n.Time
-	for n.refused = true; n.Time < refreshed+100; n.Time++ {
-		require.NoError(t, l.changeState())
-		require.False(t, l.lock.HoldsLock())
-	}
-	require.Equal(t, ha.LRMLostAgentLock, l.State())
-	require.Equal(t, refreshed+ha.DefaultGrace-1, n.fed)
-	require.True(t, n.open)
-	require.Zero(t, l.lock.SelfFenceTimeouts())
-}
+func TestWatchdogUpdates(t *testing.T) {
+	t.Run("lost lock ends the updates after the grace period", func(t *testing.T) {
+		n, l := protecting(t)
+		refreshed := n.Time
+		for n.refused = true; n.Time < refreshed+100; n.Time++ {
+			require.NoError(t, l.changeState())
+			require.False(t, l.lock.HoldsLock())
+		}
+		require.Equal(t, ha.LRMLostAgentLock, l.State())
+		require.Equal(t, refreshed+ha.DefaultGrace-1, n.fed)
+		require.True(t, n.open)
+		require.Zero(t, l.lock.SelfFenceTimeouts())
+	})
 
-func TestANodeThatIsToBeFencedUpdatesNothing(t *testing.T) {
-	n, l := protecting(t)
-	n.Assign("vm:100", ha.Fence, "b")
-	for range 3 {
-		n.Time++
-		require.NoError(t, l.changeState())
-		require.False(t, l.lock.Confirm())
-	}
-	require.Equal(t, ha.LRMLostAgentLock, l.State())
-	require.Zero(t, n.fed)
+	t.Run("node that is to be fenced updates nothing", func(t *testing.T) {
+		n, l := protecting(t)
+		n.Assign("vm:100", ha.Fence, "b")
+		for range 3 {
+			n.Time++
+			require.NoError(t, l.changeState())
+			require.False(t, l.lock.Confirm())
+		}
+		require.Equal(t, ha.LRMLostAgentLock, l.State())
+		require.Zero(t, n.fed)
+	})
 }
 
 // The cases are the rows of the table of transitions in statemachine.go that depend on the lock and the master alone.

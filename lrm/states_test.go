@@ -163,22 +163,61 @@ func TestDoesNotUpdateTheWatchdogWithoutTheLock(t *testing.T) {
 	require.Equal(t, []string{"watchdog update"}, w.only("watchdog"), "the same watchdog as before")
 }
 
-func TestALockWithoutAWatchdogIsNone(t *testing.T) {
-	w := newWorld(t)
-	w.assign("vm:100", ha.Started, "a")
-	w.openErr = errBroken
-	l := w.lrm()
-	w.take()
-	w.round(l)
-	require.Equal(t, []string{
-		"write wait_for_agent_lock active",
-		"lock", "err: cfs connection refused",
-		"sleep until 1005",
-	}, w.take())
+func TestStateFailures(t *testing.T) {
+	t.Run("lock without a watchdog is none", func(t *testing.T) {
+		w := newWorld(t)
+		w.assign("vm:100", ha.Started, "a")
+		w.openErr = errBroken
+		l := w.lrm()
+		w.take()
+		w.round(l)
+		require.Equal(t, []string{
+			"write wait_for_agent_lock active",
+			"lock", "err: cfs connection refused",
+			"sleep until 1005",
+		}, w.take())
 
-	w.openErr = nil
-	w.round(l)
-	require.Equal(t, ha.LRMActive, l.State())
+		w.openErr = nil
+		w.round(l)
+		require.Equal(t, ha.LRMActive, l.State())
+	})
+
+	t.Run("round that cannot go on keeps the watchdog", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.active()
+		w.confErr = errBroken
+		w.round(l)
+		require.Equal(t, []string{
+			"watchdog update", "lock",
+			"err: got unexpected error - cfs connection refused",
+			"sleep until 1020",
+		}, w.take(), "with services")
+
+		w.confErr, w.workersErr = nil, errBroken
+		w.round(l)
+		require.Equal(t, []string{"err: got unexpected error - cfs connection refused"}, w.only("err"))
+
+		w.drop("vm:100")
+		require.ErrorIs(t, w.failedRound(l), errBroken, "without services")
+		require.Equal(t, []string{"watchdog update", "lock"}, w.take())
+		require.Equal(t, ha.LRMActive, l.State())
+	})
+
+	t.Run("watchdog that will not close is opened again", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.active()
+		w.drop("vm:100")
+		for range 60 {
+			w.round(l)
+		}
+		w.closeErr = errBroken
+		w.take()
+		require.ErrorIs(t, w.failedRound(l), errBroken)
+		require.Equal(t, ha.LRMActive, l.State())
+		w.closeErr = nil
+		w.round(l)
+		require.Equal(t, []string{"watchdog update", "watchdog close", "watchdog open"}, w.only("watchdog"))
+	})
 }
 
 // If there is no watchdog, an LRM that is only waiting must still be able to end. Otherwise
@@ -371,41 +410,4 @@ func TestDoesNothingActiveWithoutItsOrders(t *testing.T) {
 		"err: updating service status from manager failed: cfs connection refused",
 		"sleep until 1020",
 	}, w.take())
-}
-
-func TestARoundThatCannotGoOnKeepsTheWatchdog(t *testing.T) {
-	w := newWorld(t)
-	l := w.active()
-	w.confErr = errBroken
-	w.round(l)
-	require.Equal(t, []string{
-		"watchdog update", "lock",
-		"err: got unexpected error - cfs connection refused",
-		"sleep until 1020",
-	}, w.take(), "with services")
-
-	w.confErr, w.workersErr = nil, errBroken
-	w.round(l)
-	require.Equal(t, []string{"err: got unexpected error - cfs connection refused"}, w.only("err"))
-
-	w.drop("vm:100")
-	require.ErrorIs(t, w.failedRound(l), errBroken, "without services")
-	require.Equal(t, []string{"watchdog update", "lock"}, w.take())
-	require.Equal(t, ha.LRMActive, l.State())
-}
-
-func TestAWatchdogThatWillNotCloseIsOpenedAgain(t *testing.T) {
-	w := newWorld(t)
-	l := w.active()
-	w.drop("vm:100")
-	for range 60 {
-		w.round(l)
-	}
-	w.closeErr = errBroken
-	w.take()
-	require.ErrorIs(t, w.failedRound(l), errBroken)
-	require.Equal(t, ha.LRMActive, l.State())
-	w.closeErr = nil
-	w.round(l)
-	require.Equal(t, []string{"watchdog update", "watchdog close", "watchdog open"}, w.only("watchdog"))
 }

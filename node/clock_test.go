@@ -44,36 +44,95 @@ func TestSleepUntilCountsFullSeconds(t *testing.T) {
 	})
 }
 
-func TestAnEventEndsAWait(t *testing.T) {
-	inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
-		time.AfterFunc(4*time.Second, k.waker.Wake)
-		require.True(t, k.SleepUntil(1010))
-		require.Equal(t, 4*time.Second, at())
+func TestClock(t *testing.T) {
+	t.Run("event ends a wait", func(t *testing.T) {
+		inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
+			time.AfterFunc(4*time.Second, k.waker.Wake)
+			require.True(t, k.SleepUntil(1010))
+			require.Equal(t, 4*time.Second, at())
+		})
 	})
-}
 
-// An event during a round must not be missed, and must be remembered until the next
-// round.
-func TestAnEventDuringARoundEndsTheNextWait(t *testing.T) {
-	inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
-		k.begin()
-		time.Sleep(time.Second)
-		k.waker.Wake()
-		require.True(t, k.SleepUntil(1010))
-		require.True(t, k.SleepUntil(1010), "no round has begun")
-		require.Equal(t, time.Second, at())
-		k.begin()
-		require.False(t, k.SleepUntil(1005))
+	// An event during a round must not be missed, and must be remembered until the next
+	// round.
+	t.Run("event during a round ends the next wait", func(t *testing.T) {
+		inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
+			k.begin()
+			time.Sleep(time.Second)
+			k.waker.Wake()
+			require.True(t, k.SleepUntil(1010))
+			require.True(t, k.SleepUntil(1010), "no round has begun")
+			require.Equal(t, time.Second, at())
+			k.begin()
+			require.False(t, k.SleepUntil(1005))
+		})
 	})
-}
 
-func TestAnEventDoesNotCutASleep(t *testing.T) {
-	inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
-		time.AfterFunc(time.Second, k.waker.Wake)
-		k.Sleep(5)
-		require.Equal(t, 5*time.Second, at())
-		require.True(t, k.SleepUntil(1010))
-		require.Equal(t, 5*time.Second, at())
+	t.Run("event does not cut a sleep", func(t *testing.T) {
+		inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
+			time.AfterFunc(time.Second, k.waker.Wake)
+			k.Sleep(5)
+			require.Equal(t, 5*time.Second, at())
+			require.True(t, k.SleepUntil(1010))
+			require.Equal(t, 5*time.Second, at())
+		})
+	})
+
+	t.Run("end of a wait is not put off", func(t *testing.T) {
+		inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
+			time.Sleep(500 * time.Millisecond) // 1000.9
+			k.begin()
+			time.AfterFunc(50*time.Millisecond, k.waker.Wake)
+			k.SleepUntil(1001)
+			require.Equal(t, 600*time.Millisecond, at(), "the rounds would be 250 ms apart")
+		})
+	})
+
+	// A change of the wall clock affects the times in files, but no delays.
+	t.Run("step of the wall clock changes no delay", func(t *testing.T) {
+		inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
+			var step time.Duration
+			k.clock = steppedClock{k.clock, &step}
+			before, own := k.Now(), k.Monotonic()
+			step = -time.Hour
+			require.Equal(t, before-3600, k.Now())
+			require.Equal(t, own, k.Monotonic())
+			require.False(t, k.SleepUntil(own+3))
+			require.Equal(t, 2600*time.Millisecond, at())
+		})
+	})
+
+	t.Run("each round is measured once without its waits", func(t *testing.T) {
+		inBubble(t, func(t *testing.T, k *timekeeper, _ func() time.Duration) {
+			var took []time.Duration
+			k.measure = func(d time.Duration) { took = append(took, d) }
+			untilLater := func() { k.SleepUntil(k.Monotonic() + 2) }
+			for i, wait := range []func(){untilLater, func() { k.Sleep(5) }, func() {}, untilLater} {
+				k.begin()
+				time.Sleep(time.Duration(i+1) * time.Millisecond)
+				wait()
+				wait()
+			}
+			require.Equal(t, []time.Duration{time.Millisecond, 2 * time.Millisecond, 3 * time.Millisecond, 4 * time.Millisecond}, took)
+		})
+	})
+
+	t.Run("brisk daemon is quick only for a while", func(t *testing.T) {
+		inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
+			k.hasten()
+			rounds := func(n int) time.Duration {
+				began := at()
+				for range n {
+					k.begin()
+					k.waker.Wake()
+					require.True(t, k.SleepUntil(k.Monotonic()+10))
+				}
+				return at() - began
+			}
+			require.Equal(t, briskBurst*briskRound, rounds(briskBurst))
+			rounds(briskBurst)
+			require.InDelta(t, 10*minRound, rounds(10), float64(time.Millisecond))
+		})
 	})
 }
 
@@ -126,16 +185,6 @@ func TestRoundsThatTakeLongAreFarApartInTheLongRun(t *testing.T) {
 	}
 }
 
-func TestTheEndOfAWaitIsNotPutOff(t *testing.T) {
-	inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
-		time.Sleep(500 * time.Millisecond) // 1000.9
-		k.begin()
-		time.AfterFunc(50*time.Millisecond, k.waker.Wake)
-		k.SleepUntil(1001)
-		require.Equal(t, 600*time.Millisecond, at(), "the rounds would be 250 ms apart")
-	})
-}
-
 func TestCloseEndsEveryWait(t *testing.T) {
 	inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -147,20 +196,6 @@ func TestCloseEndsEveryWait(t *testing.T) {
 	})
 }
 
-// A change of the wall clock affects the times in files, but no delays.
-func TestAStepOfTheWallClockChangesNoDelay(t *testing.T) {
-	inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
-		var step time.Duration
-		k.clock = steppedClock{k.clock, &step}
-		before, own := k.Now(), k.Monotonic()
-		step = -time.Hour
-		require.Equal(t, before-3600, k.Now())
-		require.Equal(t, own, k.Monotonic())
-		require.False(t, k.SleepUntil(own+3))
-		require.Equal(t, 2600*time.Millisecond, at())
-	})
-}
-
 // steppedClock is a clock whose wall clock was changed.
 type steppedClock struct {
 	clock.Clock
@@ -168,36 +203,3 @@ type steppedClock struct {
 }
 
 func (c steppedClock) Now() time.Time { return c.Clock.Now().Add(*c.step) }
-
-func TestEachRoundIsMeasuredOnceWithoutItsWaits(t *testing.T) {
-	inBubble(t, func(t *testing.T, k *timekeeper, _ func() time.Duration) {
-		var took []time.Duration
-		k.measure = func(d time.Duration) { took = append(took, d) }
-		untilLater := func() { k.SleepUntil(k.Monotonic() + 2) }
-		for i, wait := range []func(){untilLater, func() { k.Sleep(5) }, func() {}, untilLater} {
-			k.begin()
-			time.Sleep(time.Duration(i+1) * time.Millisecond)
-			wait()
-			wait()
-		}
-		require.Equal(t, []time.Duration{time.Millisecond, 2 * time.Millisecond, 3 * time.Millisecond, 4 * time.Millisecond}, took)
-	})
-}
-
-func TestABriskDaemonIsQuickOnlyForAWhile(t *testing.T) {
-	inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
-		k.hasten()
-		rounds := func(n int) time.Duration {
-			began := at()
-			for range n {
-				k.begin()
-				k.waker.Wake()
-				require.True(t, k.SleepUntil(k.Monotonic()+10))
-			}
-			return at() - began
-		}
-		require.Equal(t, briskBurst*briskRound, rounds(briskBurst))
-		rounds(briskBurst)
-		require.InDelta(t, 10*minRound, rounds(10), float64(time.Millisecond))
-	})
-}

@@ -9,7 +9,7 @@ import (
 	"pveha/internal/store"
 )
 
-func TestAStatusIsNewsWhenMoreThanItsFiguresHaveChanged(t *testing.T) {
+func TestStatusIsNewsWhenMoreThanItsFiguresHaveChanged(t *testing.T) {
 	lrm := store.LRMStatusFile("node1")
 	var text string
 	var fail error

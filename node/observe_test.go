@@ -15,7 +15,7 @@ import (
 	"pveha/testbed/nodes"
 )
 
-func TestTheLRMRecordsWhatChangesInTheCluster(t *testing.T) {
+func TestLRMRecordsWhatChangesInTheCluster(t *testing.T) {
 	w := nodes.New(t)
 	var mu sync.Mutex
 	var events []history.Event

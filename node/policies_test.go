@@ -54,7 +54,7 @@ func TestPoliciesFollowTheFileAndTheGuests(t *testing.T) {
 }
 
 // An LRM reads the services only for an order, or when it knows that there are policies.
-func TestANewPolicyFileIsAppliedToTheServicesOfNow(t *testing.T) {
+func TestNewPolicyFileIsAppliedToTheServicesOfNow(t *testing.T) {
 	ipc := &nodes.Answers{Members: nodes.ThreeMembers, Guests: nodes.GuestList("100 qemu node1", "101 qemu node1"), Files: map[string]string{}}
 	n, lines := answering(t, ipc)
 	for _, id := range []string{"100", "101"} {

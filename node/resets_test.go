@@ -17,7 +17,7 @@ import (
 	"pveha/testbed/nodes"
 )
 
-func TestWhatTheLRMMeetsIsToldAfterAReset(t *testing.T) {
+func TestLRMProblemsAreReportedAfterReset(t *testing.T) {
 	slow := func(w *nodes.World, op cfsemu.Op) {
 		_, err := w.Cluster.Inject(cfsemu.Fault{Node: "node1", Op: op, Kind: cfsemu.FaultDelay, Delay: 4 * time.Second})
 		require.NoError(t, err)

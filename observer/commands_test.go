@@ -67,7 +67,7 @@ func TestAdviceNamesCommandsOfTheNode(t *testing.T) {
 	require.Greater(t, count, 30)
 }
 
-func TestOnlyCommandsThatReadAreKnown(t *testing.T) {
+func TestRunKnowsOnlyCommandsThatRead(t *testing.T) {
 	run := func(call string) (status int, out, problems string) {
 		var stdout, stderr strings.Builder
 		status = Node{Name: "n1", Root: t.TempDir(), Dir: t.TempDir()}.Run(t.Context(), hactl.Stdio{Out: &stdout, Err: &stderr}, strings.Fields(call))

@@ -202,13 +202,13 @@ func TestForecastNamesTheCallsForAnAdministrator(t *testing.T) {
 	}
 }
 
-func TestForecastReportsWhereOursIsSlower(t *testing.T) {
+func TestForecastReportsWhereGoStackIsSlower(t *testing.T) {
 	const heading = "could have been slower with pve-ha-go"
 	require.Regexp(t, `(?s)`+heading+`\n- .*started again on node1.*\ss\s+later`, observe(t, loadEvent(t, "pair-survivor-off-for-long"), scenario.Perl, "node1").Text())
 	require.NotContains(t, observe(t, loadEvent(t, "power-off"), scenario.Perl, "node1").Text(), heading)
 }
 
-func TestNoForecastWithoutAnOutage(t *testing.T) {
+func TestForecastNeedsOutage(t *testing.T) {
 	for _, event := range []string{"cut-20", "upgrade", "corosync-restart", "pmxcfs-restart"} {
 		for _, on := range []string{"node2", "node3"} {
 			seen := observe(t, loadEvent(t, event), scenario.Perl, on)

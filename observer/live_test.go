@@ -215,7 +215,7 @@ func TestRecoveriesAreTimed(t *testing.T) {
 	require.Equal(t, []string{"node2[vm:100 vm:101] 174 98", "node1[ct:200 vm:100 vm:101] 166 98", "node2[ct:200 vm:100 vm:101] 57 98"}, got)
 }
 
-func TestWhatWasNotSeenIsNotCompared(t *testing.T) {
+func TestUnseenDecisionsAreNotCompared(t *testing.T) {
 	whole := newStage(t).play(live(t, "live-1"))
 	for why, sleep := range map[string][2]float64{
 		"a status of the master may have been missed": {25, 52}, // a migration from its command to its end

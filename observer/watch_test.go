@@ -37,7 +37,7 @@ func TestDaemonRecordsFromItsStartToItsEnd(t *testing.T) {
 	require.Equal(t, []history.Kind{history.KindStart, history.KindView, history.KindPlaces, history.KindStop}, kinds())
 }
 
-func TestTheForecastKeepsItsStateBesideTheRecord(t *testing.T) {
+func TestForecastKeepsItsStateBesideTheRecord(t *testing.T) {
 	s := newStage(t)
 	s.apply(change{File: "guests", Data: new("")})
 	s.write(store.ManagerStatusFile, `{"master_node":"node1","timestamp":1}`)
@@ -56,7 +56,7 @@ func TestTheForecastKeepsItsStateBesideTheRecord(t *testing.T) {
 	require.Equal(t, history.KindStop, events[len(events)-1].Kind)
 }
 
-func TestNothingCanBeChanged(t *testing.T) {
+func TestObserverChangesNothing(t *testing.T) {
 	s := newStage(t)
 	s.write("priv/lock/other/x", "")
 	s.write("ha/rules.cfg", "")

@@ -20,7 +20,7 @@ func common(t *testing.T, command string) (string, error) {
 	return string(out), err
 }
 
-func TestTheMaintainerSignsTheChangelog(t *testing.T) {
+func TestMaintainerSignsTheChangelog(t *testing.T) {
 	text, err := common(t, "changelog other")
 	require.NoError(t, err, text)
 	entries := regexp.MustCompile(`(?m)^other \(`).FindAllString(text, -1)

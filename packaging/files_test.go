@@ -38,7 +38,7 @@ var machines = map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AA
 
 // Two builds give the same bytes, at any time and from any copy of the files. The same
 // is true for the other architecture.
-func TestTwoBuildsAreEqual(t *testing.T) {
+func TestBuildIsReproducible(t *testing.T) {
 	first, second := t.TempDir(), t.TempDir()
 	t.Setenv("SOURCE_DATE_EPOCH", "1795295841") // there may be a new commit between the builds
 	t.Setenv("MAINTAINER", "Jane Doe <jane@example.org>")

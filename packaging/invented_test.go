@@ -372,7 +372,7 @@ func TestInventedReleaseServesOtherPackages(t *testing.T) {
 
 // A pve-ha-go node that loses the cluster is reset before the master of the invented release recovers
 // its guest, whether its LRM was running when the status became strange or was started later.
-func TestInventedReleaseFencesOurs(t *testing.T) {
+func TestInventedReleaseFencesGoNode(t *testing.T) {
 	t.Parallel()
 	for name, node := range map[string]string{"running": running, "starting": starting} {
 		t.Run(name, func(t *testing.T) {

@@ -66,7 +66,7 @@ func TestLifeOfThePackage(t *testing.T) {
 }
 
 // Both packages can be installed, and removed, by one call in any order.
-func TestBothPackagesAtOnce(t *testing.T) {
+func TestInstallBothPackagesAtOnce(t *testing.T) {
 	t.Parallel()
 	c, n := oneNode(t)
 	c.run(n, "dpkg", "-i", nativeFile(firstNative), perlFile(secondPerl))

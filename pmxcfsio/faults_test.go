@@ -241,55 +241,57 @@ func (plainDir) Lstat(name string) (pmxcfsio.Info, error) {
 	return pmxcfsio.Info{}, syscall.ENOENT
 }
 
-func TestNothingIsWrittenBelowARootWithoutMount(t *testing.T) {
-	e, f, m := faulty(t)
-	m.Mount = plainDir{m.Mount}
-	for name, use := range everyUse(f) {
-		require.ErrorIs(t, use(ctx), pmxcfsio.ErrNotMounted, name)
-	}
-	names, err := e.Node("node1").List("ha")
-	require.NoError(t, err)
-	require.Empty(t, names)
-}
-
-func TestWithoutQuorumNothingIsWritten(t *testing.T) {
-	e, f, _ := faulty(t)
-	require.NoError(t, f.Write(ctx, statusFile, []byte("old")))
-	require.NoError(t, e.Partition("node1"))
-	for name, use := range everyUse(f) {
-		switch name {
-		case "write", "remove", "rename", "mkdir", "domain":
-			requireFailed(t, use(ctx), pmxcfsio.ErrNoQuorum, syscall.EACCES)
-		case "move":
-			require.ErrorIs(t, use(ctx), pmxcfsio.ErrAbsent)
-		case "take":
-			require.Error(t, use(ctx))
-		default:
-			require.NoError(t, use(ctx), name)
+func TestFileFaults(t *testing.T) {
+	t.Run("nothing is written below a root without mount", func(t *testing.T) {
+		e, f, m := faulty(t)
+		m.Mount = plainDir{m.Mount}
+		for name, use := range everyUse(f) {
+			require.ErrorIs(t, use(ctx), pmxcfsio.ErrNotMounted, name)
 		}
-	}
-	quorate, err := f.Quorate(ctx)
-	require.NoError(t, err)
-	require.False(t, quorate)
-	require.NoError(t, e.Heal())
-	requireContent(t, e, statusFile, "old")
-	requireNoTemporary(t, e)
-}
+		names, err := e.Node("node1").List("ha")
+		require.NoError(t, err)
+		require.Empty(t, names)
+	})
 
-func TestNoCallHangsLongerThanItsContext(t *testing.T) {
-	for name := range everyUse(nil) {
-		t.Run(name, func(t *testing.T) {
-			e, f, m := faulty(t)
-			require.NoError(t, e.Node("node1").Write(statusFile, []byte("old")))
-			stuck, release := m.hangs(t, "lstat", "local")
-			err := everyUse(f)[name](stuck)
-			require.ErrorIs(t, err, pmxcfsio.ErrTimeout)
-			require.ErrorIs(t, err, context.Canceled)
-			require.NotZero(t, f.Hanging())
-			release()
-			requireIdle(t, f)
-		})
-	}
+	t.Run("without quorum nothing is written", func(t *testing.T) {
+		e, f, _ := faulty(t)
+		require.NoError(t, f.Write(ctx, statusFile, []byte("old")))
+		require.NoError(t, e.Partition("node1"))
+		for name, use := range everyUse(f) {
+			switch name {
+			case "write", "remove", "rename", "mkdir", "domain":
+				requireFailed(t, use(ctx), pmxcfsio.ErrNoQuorum, syscall.EACCES)
+			case "move":
+				require.ErrorIs(t, use(ctx), pmxcfsio.ErrAbsent)
+			case "take":
+				require.Error(t, use(ctx))
+			default:
+				require.NoError(t, use(ctx), name)
+			}
+		}
+		quorate, err := f.Quorate(ctx)
+		require.NoError(t, err)
+		require.False(t, quorate)
+		require.NoError(t, e.Heal())
+		requireContent(t, e, statusFile, "old")
+		requireNoTemporary(t, e)
+	})
+
+	t.Run("no call hangs longer than its context", func(t *testing.T) {
+		for name := range everyUse(nil) {
+			t.Run(name, func(t *testing.T) {
+				e, f, m := faulty(t)
+				require.NoError(t, e.Node("node1").Write(statusFile, []byte("old")))
+				stuck, release := m.hangs(t, "lstat", "local")
+				err := everyUse(f)[name](stuck)
+				require.ErrorIs(t, err, pmxcfsio.ErrTimeout)
+				require.ErrorIs(t, err, context.Canceled)
+				require.NotZero(t, f.Hanging())
+				release()
+				requireIdle(t, f)
+			})
+		}
+	})
 }
 
 func TestHangingCallsDoNotPileUp(t *testing.T) {

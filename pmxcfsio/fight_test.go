@@ -389,7 +389,7 @@ func fightOps(t testing.TB) int {
 	return max(sample.Size(defaultFightOps), 50_000) // fewer meet too few faults
 }
 
-func TestNodesThatFightForALockNeverBothHoldIt(t *testing.T) {
+func TestLockContention(t *testing.T) {
 	const runs = 8
 	ops := fightOps(t) / runs
 	for seed := range uint64(runs) {
@@ -465,7 +465,7 @@ func (m forgivingMount) Utime(name string, mtime int64) error {
 	return err
 }
 
-func TestFightFindsWhatIsWrong(t *testing.T) {
+func TestLockContentionTestFindsFaults(t *testing.T) {
 	for name, test := range map[string]struct {
 		config fightConfig
 		found  string

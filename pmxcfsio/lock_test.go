@@ -146,7 +146,7 @@ func TestLockSurvivesStepsOfTheWallClock(t *testing.T) {
 	}
 }
 
-func TestLockIsRefreshedThoughItsFolderIsAheadOfTheClock(t *testing.T) {
+func TestLockIsRefreshedThoughItsDirectoryIsAheadOfTheClock(t *testing.T) {
 	e, one, two, clock := twoLocks(t)
 	require.NoError(t, e.StepClock("node1", 30*time.Second)) // the directory is made with this time
 	require.NoError(t, one.Take(ctx))
@@ -180,32 +180,46 @@ func (m countingMount) Utime(name string, mtime int64) error {
 	return m.emuMount.Utime(name, mtime)
 }
 
-func TestALockThatIsSeenToBeRefreshedIsNotAskedToExpire(t *testing.T) {
-	e := newEmu(t, "node1", "node2", "node3")
-	holder, _ := e.inline("node1")
-	drops := 0
-	f, _ := e.processOn(countingMount{emuMount{e.Node("node2")}, &drops}, nil)
-	f.Inline()
-	one, two := holder.NodeLock("x"), f.NodeLock("x")
-	for i := range 600 {
-		if i%10 == 0 {
-			require.NoError(t, one.Take(ctx))
+func TestLockUse(t *testing.T) {
+	t.Run("lock that is seen to be refreshed is not asked to expire", func(t *testing.T) {
+		e := newEmu(t, "node1", "node2", "node3")
+		holder, _ := e.inline("node1")
+		drops := 0
+		f, _ := e.processOn(countingMount{emuMount{e.Node("node2")}, &drops}, nil)
+		f.Inline()
+		one, two := holder.NodeLock("x"), f.NodeLock("x")
+		for i := range 600 {
+			if i%10 == 0 {
+				require.NoError(t, one.Take(ctx))
+			}
+			if i == 300 {
+				require.NoError(t, e.StepClock("node1", time.Hour)) // the node that decides
+			}
+			e.clock.Advance(time.Second)
+			require.ErrorIs(t, two.Take(ctx), pmxcfsio.ErrHeld)
 		}
-		if i == 300 {
-			require.NoError(t, e.StepClock("node1", time.Hour)) // the node that decides
-		}
-		e.clock.Advance(time.Second)
-		require.ErrorIs(t, two.Take(ctx), pmxcfsio.ErrHeld)
-	}
-	require.LessOrEqual(t, drops, 10, "until the first refresh was seen")
+		require.LessOrEqual(t, drops, 10, "until the first refresh was seen")
 
-	quiet := 0
-	for two.Take(ctx) != nil {
-		e.clock.Advance(time.Second)
-		quiet++
-		require.Less(t, quiet, 125)
-	}
-	require.Greater(t, quiet, 105)
+		quiet := 0
+		for two.Take(ctx) != nil {
+			e.clock.Advance(time.Second)
+			quiet++
+			require.Less(t, quiet, 125)
+		}
+		require.Greater(t, quiet, 105)
+	})
+
+	t.Run("one lock per name and bad names", func(t *testing.T) {
+		f, _ := newEmu(t, "node1").inline("node1")
+		require.Same(t, f.NodeLock("a"), f.NodeLock("a"))
+		require.NotSame(t, f.NodeLock("a"), f.NodeLock("b"))
+		for _, name := range []string{"", ".", "..", "../../etc", "a/b", "a\x00b"} {
+			err := f.NodeLock(name).Take(ctx)
+			require.ErrorIs(t, err, pmxcfsio.ErrBadName, name)
+			require.ErrorAs(t, err, new(*pmxcfsio.Error))
+			require.ErrorIs(t, f.Domain(ctx, name+"/", nil, nil), pmxcfsio.ErrBadName, name)
+		}
+	})
 }
 
 func TestLockIsKeptWhileAnotherNodeIsSeenToRefreshIt(t *testing.T) {
@@ -236,7 +250,7 @@ func TestLockIsKeptWhileAnotherNodeIsSeenToRefreshIt(t *testing.T) {
 	require.Fail(t, "the lock is not to be had")
 }
 
-func TestLockFolderIsMadeForTheFirstLock(t *testing.T) {
+func TestLockDirectoryIsMadeForTheFirstLock(t *testing.T) {
 	e, one, _, _ := twoLocks(t)
 	_, err := e.Node("node1").Stat("priv/lock")
 	require.ErrorIs(t, err, syscall.ENOENT)
@@ -263,17 +277,5 @@ func TestLockOfANodeWithoutMount(t *testing.T) {
 		require.ErrorIs(t, two.Take(ctx), pmxcfsio.ErrHeld)
 		require.NoError(t, e.Start("node1"))
 		require.NoError(t, one.Take(ctx), "pmxcfs came back in time")
-	}
-}
-
-func TestOneLockPerNameAndBadNames(t *testing.T) {
-	f, _ := newEmu(t, "node1").inline("node1")
-	require.Same(t, f.NodeLock("a"), f.NodeLock("a"))
-	require.NotSame(t, f.NodeLock("a"), f.NodeLock("b"))
-	for _, name := range []string{"", ".", "..", "../../etc", "a/b", "a\x00b"} {
-		err := f.NodeLock(name).Take(ctx)
-		require.ErrorIs(t, err, pmxcfsio.ErrBadName, name)
-		require.ErrorAs(t, err, new(*pmxcfsio.Error))
-		require.ErrorIs(t, f.Domain(ctx, name+"/", nil, nil), pmxcfsio.ErrBadName, name)
 	}
 }

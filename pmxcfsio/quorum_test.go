@@ -7,7 +7,7 @@ import (
 )
 
 // Such a node lists its members as one that stands alone, but cannot write.
-func TestAPmxcfsWithoutCorosyncHasNoQuorum(t *testing.T) {
+func TestPmxcfsWithoutCorosyncHasNoQuorum(t *testing.T) {
 	e, _, _ := faulty(t)
 	require.NoError(t, e.StopCorosync("node2"))
 	require.NoError(t, e.Stop("node2"))

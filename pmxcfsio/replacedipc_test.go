@@ -153,16 +153,34 @@ func TestAbsenceEndsWhenTheFileIsSeenOrMade(t *testing.T) {
 	})
 }
 
-// Writes that hang make a replacement long, and can keep a listing from being made.
-func TestNoAbsenceBeginsWithoutAListing(t *testing.T) {
-	eachLook(t, func(t *testing.T, r *reader) {
-		r.requireFound(pmxcfsio.GroupsFile, false)
-		r.mount.err = pmxcfsio.ErrTimeout
-		for range 2 {
-			_, err := r.finds(statusFile)
-			require.ErrorIs(t, err, pmxcfsio.ErrTimeout)
-		}
-		r.requireFound(pmxcfsio.GroupsFile, false)
+func TestReplacedConfiguration(t *testing.T) {
+	// Writes that hang make a replacement long, and can keep a listing from being made.
+	t.Run("no absence begins without a listing", func(t *testing.T) {
+		eachLook(t, func(t *testing.T, r *reader) {
+			r.requireFound(pmxcfsio.GroupsFile, false)
+			r.mount.err = pmxcfsio.ErrTimeout
+			for range 2 {
+				_, err := r.finds(statusFile)
+				require.ErrorIs(t, err, pmxcfsio.ErrTimeout)
+			}
+			r.requireFound(pmxcfsio.GroupsFile, false)
+		})
+	})
+
+	t.Run("guest stays in the list while its configuration is replaced", func(t *testing.T) {
+		eachLook(t, func(t *testing.T, r *reader) {
+			listed := func() bool {
+				guests, err := r.Guests(ctx)
+				require.NoError(t, err)
+				return guests.ByID[100].Node == "node1"
+			}
+			require.NoError(t, r.node.Write(guestFile, []byte("old")))
+			require.True(t, listed())
+			r.beginReplacing(guestFile, 3)
+			require.True(t, listed())
+			require.NoError(t, r.node.Unlink(guestFile))
+			require.False(t, listed())
+		})
 	})
 }
 
@@ -174,21 +192,5 @@ func TestGuestThatWasFoundElsewhereMayHaveMoved(t *testing.T) {
 		require.NoError(t, r.node.Rename(before, guestFile))
 		r.beginReplacing(guestFile, 1)
 		r.requireFound(guestFile, true)
-	})
-}
-
-func TestAGuestStaysInTheListWhileItsConfigurationIsReplaced(t *testing.T) {
-	eachLook(t, func(t *testing.T, r *reader) {
-		listed := func() bool {
-			guests, err := r.Guests(ctx)
-			require.NoError(t, err)
-			return guests.ByID[100].Node == "node1"
-		}
-		require.NoError(t, r.node.Write(guestFile, []byte("old")))
-		require.True(t, listed())
-		r.beginReplacing(guestFile, 3)
-		require.True(t, listed())
-		require.NoError(t, r.node.Unlink(guestFile))
-		require.False(t, listed())
 	})
 }

@@ -137,7 +137,7 @@ func TestTextsThatMakeNoSense(t *testing.T) {
 	}
 }
 
-func TestIPCAndMountTellTheSame(t *testing.T) {
+func TestIPCAndMountAgree(t *testing.T) {
 	b := newBed(t, realClock, 0)
 	one, two := b.fs(t, "node1", nil), b.fs(t, "node1", b.client(t, "node1"))
 	require.NoError(t, two.Write(ctx, statusFile, []byte("status")))
@@ -254,7 +254,7 @@ func (i *oversizedIPC) Usage(context.Context) ([]byte, error) {
 
 func (i *oversizedIPC) ReadFile(ctx context.Context, _ string) ([]byte, error) { return i.Usage(ctx) }
 
-func TestAnAnswerThatIsTooLargeIsReadFromTheMount(t *testing.T) {
+func TestAnswerThatIsTooLargeIsReadFromTheMount(t *testing.T) {
 	const storages = 40000
 	var text strings.Builder
 	for i := range storages {

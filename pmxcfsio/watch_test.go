@@ -68,7 +68,7 @@ func eachWay(t *testing.T, test func(t *testing.T, b *bed, f *pmxcfsio.FS)) {
 	}
 }
 
-func TestWatcherTellsWhichFileChanged(t *testing.T) {
+func TestWatcherReportsWhichFileChanged(t *testing.T) {
 	eachWay(t, func(t *testing.T, b *bed, f *pmxcfsio.FS) {
 		w := watching(t, f)
 		for _, name := range []string{
@@ -87,7 +87,7 @@ func TestWatcherTellsWhichFileChanged(t *testing.T) {
 	})
 }
 
-func TestWatcherTellsOfGuestsMembersAndQuorum(t *testing.T) {
+func TestWatcherReportsGuestsMembersAndQuorum(t *testing.T) {
 	eachWay(t, func(t *testing.T, b *bed, f *pmxcfsio.FS) {
 		w := watching(t, f)
 		require.NoError(t, b.Node("node2").Create("nodes/node2/qemu-server/100.conf"))
@@ -119,7 +119,7 @@ func TestWatcherSurvivesTheEndOfPmxcfs(t *testing.T) {
 	})
 }
 
-func TestWatcherTellsWhatHappenedWhileItWasLost(t *testing.T) {
+func TestWatcherReportsWhatHappenedWhileItWasLost(t *testing.T) {
 	eachWay(t, func(t *testing.T, b *bed, f *pmxcfsio.FS) {
 		status := pmxcfsio.LRMStatusFile("node2")
 		require.NoError(t, b.Node("node2").Replace(status, []byte("before")))
@@ -176,9 +176,9 @@ func TestWatcherLooksWhenTheJournalIsWritten(t *testing.T) {
 	}
 }
 
-// TestWatcherTellsThatALockIsGone has regular polls an hour apart, and a kernel that caches
+// TestWatcherReportsThatALockIsGone has regular polls an hour apart, and a kernel that caches
 // attributes for as long.
-func TestWatcherTellsThatALockIsGone(t *testing.T) {
+func TestWatcherReportsThatALockIsGone(t *testing.T) {
 	lock := pmxcfsio.LockPath(pmxcfsio.ManagerLock)
 	b := newBed(t, realClock, time.Hour)
 	holder := b.Node("node2")

@@ -263,7 +263,7 @@ func TestExplainIsQuiet(t *testing.T) {
 }
 
 // A guest that is added on a lost node waits, and says so, until the administrator confirms.
-func TestAConfirmationEndsTheWaitForProof(t *testing.T) {
+func TestConfirmationEndsTheWait(t *testing.T) {
 	s, err := dir{fileCommands: `[
 		["at 0", "power node1 on", "power node2 on", "power node3 on"],
 		["at 100", "power node3 off", "service vm:900 add node3 started"],

@@ -35,25 +35,27 @@ func counts(want map[string]int) func(*testing.T, string) {
 	}
 }
 
-func TestADeadGuestIsRestarted(t *testing.T) {
-	for command, reason := range map[string]string{
-		"service vm:100 fail panic 1": "QEMU reports the state 'guest-panicked'",
-		"service vm:100 fail hang 1":  "its agent was silent for 120 s, without any disk I/O",
-		"service ct:200 fail hang 1":  "its command has failed for 120 s",
-	} {
-		sid := strings.Fields(command)[1]
-		failingGuest(t, 900, counts(map[string]int{"is dead and is restarted: " + reason: 1, "service status " + sid + " started": 2, "\nemai": 1}), command)
-	}
-}
+func TestHealthChecks(t *testing.T) {
+	t.Run("dead guest is restarted", func(t *testing.T) {
+		for command, reason := range map[string]string{
+			"service vm:100 fail panic 1": "QEMU reports the state 'guest-panicked'",
+			"service vm:100 fail hang 1":  "its agent was silent for 120 s, without any disk I/O",
+			"service ct:200 fail hang 1":  "its command has failed for 120 s",
+		} {
+			sid := strings.Fields(command)[1]
+			failingGuest(t, 900, counts(map[string]int{"is dead and is restarted: " + reason: 1, "service status " + sid + " started": 2, "\nemai": 1}), command)
+		}
+	})
 
-func TestAGuestThatIsNotDeadIsLeftAlone(t *testing.T) {
-	failingGuest(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 0}), "service vm:100 fail agent always")
-	failingGuest(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 1, "is paused by an I/O error": 1}), "service vm:100 fail io-error always")
-	failingGuest(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 0}), `service vm:100 lock", "service vm:100 fail panic 1`)
-	failingGuest(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 0}), "crm node1 disarm-ha freeze", `at 300", "service vm:100 fail panic 1`)
-}
+	t.Run("guest that is not dead is left alone", func(t *testing.T) {
+		failingGuest(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 0}), "service vm:100 fail agent always")
+		failingGuest(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 1, "is paused by an I/O error": 1}), "service vm:100 fail io-error always")
+		failingGuest(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 0}), `service vm:100 lock", "service vm:100 fail panic 1`)
+		failingGuest(t, 900, counts(map[string]int{"stopping": 0, "\nemai": 0}), "crm node1 disarm-ha freeze", `at 300", "service vm:100 fail panic 1`)
+	})
 
-func TestTheLimitOfRestartsOutlastsTheLRMAndAMove(t *testing.T) {
-	failingGuest(t, 3500, counts(map[string]int{"node2 is dead and is restarted:": 3, "node3 is dead and is restarted": 0, "node3 is dead and is not restarted": 1}),
-		"service vm:100 fail panic always", `at 900", "restart-lrm node2`, `at 1500", "service vm:100 relocate node3`)
+	t.Run("limit of restarts outlasts the LRM and a move", func(t *testing.T) {
+		failingGuest(t, 3500, counts(map[string]int{"node2 is dead and is restarted:": 3, "node3 is dead and is restarted": 0, "node3 is dead and is not restarted": 1}),
+			"service vm:100 fail panic always", `at 900", "restart-lrm node2`, `at 1500", "service vm:100 relocate node3`)
+	})
 }

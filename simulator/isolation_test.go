@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestALostNetworkStopsGuestsAndTheyStartAgainInOrder(t *testing.T) {
+func TestLostNetworkStopsGuestsAndTheyStartAgainInOrder(t *testing.T) {
 	n := playShop(t, orderAll, "999; datacenter set on-isolation=stop",
 		"1100; network node1 off; network node2 off; network node3 off", "1300; network node1 on; network node2 on; network node3 on")
 	n.noHarm()

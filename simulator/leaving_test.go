@@ -9,7 +9,7 @@ import (
 
 // A node in maintenance gives up on a pinned guest after five minutes, and leaves maintenance to stop
 // it. The master then sees it online, for as long as it takes to go down.
-func TestNoGuestIsSentBackToANodeThatGoesDown(t *testing.T) {
+func TestGuestIsNotSentBackToNodeThatGoesDown(t *testing.T) {
 	for _, verb := range []string{"shutdown", "reboot"} {
 		for _, byHand := range []string{"", `["crm node3 enable-node-maintenance"],`} {
 			for _, rule := range []string{"", "node-affinity: home\n\tnodes node3\n\tresources vm:101,ct:104\n"} {

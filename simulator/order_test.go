@@ -107,10 +107,52 @@ var wholeShop = []string{app2, proxy, app1, database}
 func starting(sid string) string { return "starting service " + sid }
 func stopping(sid string) string { return "stopping service " + sid }
 
-func TestWithoutAPolicyNoGuestWaits(t *testing.T) {
-	n := playShop(t, "", "1000; power node3 off")
-	n.gap(starting(database), starting(proxy), 0, 0)
-	n.never("order:")
+func TestStartOrder(t *testing.T) {
+	t.Run("without a policy no guest waits", func(t *testing.T) {
+		n := playShop(t, "", "1000; power node3 off")
+		n.gap(starting(database), starting(proxy), 0, 0)
+		n.never("order:")
+	})
+
+	t.Run("after waits for the agent", func(t *testing.T) {
+		const after = "order: apps\n\tservices ct:103\n\tafter vm:104\n\ttimeout 100\n"
+		const noPause = "1000; service vm:104 configure startup=; "
+		n := playShop(t, after, noPause+"power node3 off")
+		n.gap(starting(database), starting(app2), actionSeconds, actionSeconds+3)
+		n.gap(starting(database), starting(proxy), 0, 0)
+
+		n = playShop(t, after+"\tready agent\n", noPause+"power node3 off")
+		n.gap(starting(database), starting(app2), actionSeconds+bootSeconds, actionSeconds+bootSeconds+3)
+
+		n = playShop(t, after+"\tready agent\n", noPause+"service vm:104 fail agent always; power node3 off")
+		n.gap(starting(database), starting(app2), 100, 104)
+		n.at("ct:103 waits no longer for vm:104, and starts")
+	})
+
+	t.Run("broken guest keeps no other down", func(t *testing.T) {
+		t.Run("it ends in error", func(t *testing.T) {
+			n := playShop(t, orderAll, "1000; service vm:104 fail start always; power node3 off")
+			n.gap("'vm:104': state changed from 'started' to 'error'", starting(app2), 0, 2)
+			require.Equal(t, wholeShop[:3], n.running())
+		})
+		t.Run("it finds no node", func(t *testing.T) {
+			n := playShop(t, orderAll, "1000; rule add node-affinity pin resources=vm:104 nodes=node3 strict=1", "1020; power node3 off")
+			n.gap("recover service 'ct:103'", starting(app2), 300, 303)
+			n.gap(starting(app2), starting(proxy), actionSeconds, actionSeconds+4) // the rest keeps its order
+		})
+		t.Run("it is not to run", func(t *testing.T) {
+			n := playShop(t, orderAll, "1000; service vm:104 stopped", "1100; power node3 off")
+			n.gap("recover service 'ct:103'", starting(app2), 0, 2)
+		})
+	})
+
+	t.Run("node that goes down stops its guests in reverse", func(t *testing.T) {
+		n := playShop(t, orderAll, "1000; shutdown node3")
+		n.gap(stopping(proxy), stopping(app2), actionSeconds, actionSeconds+2)
+		n.gap(stopping(app2), stopping(database)+" (timeout=90)", actionSeconds, actionSeconds+2)
+		n.never("watchdog)")
+		require.Equal(t, wholeShop, n.running())
+	})
 }
 
 func TestOrderAndPauseHoldAcrossNodesAfterAFailover(t *testing.T) {
@@ -130,38 +172,6 @@ func TestOrderHoldsAfterAPowerCut(t *testing.T) {
 	require.Equal(t, wholeShop, n.running())
 }
 
-func TestAfterWaitsForTheAgent(t *testing.T) {
-	const after = "order: apps\n\tservices ct:103\n\tafter vm:104\n\ttimeout 100\n"
-	const noPause = "1000; service vm:104 configure startup=; "
-	n := playShop(t, after, noPause+"power node3 off")
-	n.gap(starting(database), starting(app2), actionSeconds, actionSeconds+3)
-	n.gap(starting(database), starting(proxy), 0, 0)
-
-	n = playShop(t, after+"\tready agent\n", noPause+"power node3 off")
-	n.gap(starting(database), starting(app2), actionSeconds+bootSeconds, actionSeconds+bootSeconds+3)
-
-	n = playShop(t, after+"\tready agent\n", noPause+"service vm:104 fail agent always; power node3 off")
-	n.gap(starting(database), starting(app2), 100, 104)
-	n.at("ct:103 waits no longer for vm:104, and starts")
-}
-
-func TestABrokenGuestKeepsNoOtherDown(t *testing.T) {
-	t.Run("it ends in error", func(t *testing.T) {
-		n := playShop(t, orderAll, "1000; service vm:104 fail start always; power node3 off")
-		n.gap("'vm:104': state changed from 'started' to 'error'", starting(app2), 0, 2)
-		require.Equal(t, wholeShop[:3], n.running())
-	})
-	t.Run("it finds no node", func(t *testing.T) {
-		n := playShop(t, orderAll, "1000; rule add node-affinity pin resources=vm:104 nodes=node3 strict=1", "1020; power node3 off")
-		n.gap("recover service 'ct:103'", starting(app2), 300, 303)
-		n.gap(starting(app2), starting(proxy), actionSeconds, actionSeconds+4) // the rest keeps its order
-	})
-	t.Run("it is not to run", func(t *testing.T) {
-		n := playShop(t, orderAll, "1000; service vm:104 stopped", "1100; power node3 off")
-		n.gap("recover service 'ct:103'", starting(app2), 0, 2)
-	})
-}
-
 func TestStopsGoInReverseWithTheirTimeouts(t *testing.T) {
 	const stopAll = "1000; service vm:104 stopped; service ct:103 stopped; service vm:102 stopped; service vm:101 stopped"
 	n := playShop(t, orderAll, stopAll)
@@ -179,12 +189,4 @@ func TestStopsGoInReverseWithTheirTimeouts(t *testing.T) {
 
 	n = playShop(t, orderAll, "1000; service vm:101 lock; service vm:101 stopped; service vm:104 stop 0")
 	n.gap("'vm:104': state changed", stopping(database), 0, 2)
-}
-
-func TestANodeThatGoesDownStopsItsGuestsInReverse(t *testing.T) {
-	n := playShop(t, orderAll, "1000; shutdown node3")
-	n.gap(stopping(proxy), stopping(app2), actionSeconds, actionSeconds+2)
-	n.gap(stopping(app2), stopping(database)+" (timeout=90)", actionSeconds, actionSeconds+2)
-	n.never("watchdog)")
-	require.Equal(t, wholeShop, n.running())
 }

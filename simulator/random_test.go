@@ -184,7 +184,7 @@ func (g *protectedEntry) lookAtTheEnd() {
 }
 
 // The checks must detect the errors that it is meant for.
-func TestGuardNotices(t *testing.T) {
+func TestRandomTesterNoticesFaults(t *testing.T) {
 	for name, test := range map[string]struct {
 		harm func(g *protectedEntry)
 		want string

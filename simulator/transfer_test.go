@@ -88,87 +88,89 @@ func (l *lab) requireOneVM() {
 	l.requireNotInLog("fence confirm")
 }
 
-func TestALiveMigrationTakesItsSteps(t *testing.T) {
-	l := migrating(t, "node2", "node3", ByEvents)
-	for _, state := range []string{inTransfer, transferred, configMoved, resumed, arrived} {
-		l.reach(state)
-	}
-	l.pass(60)
-	l.requireOneVM()
-	l.requireNotInLog("starting service")
-	l.requireNotInLog("was interrupted")
+func TestLiveMigration(t *testing.T) {
+	t.Run("live migration takes its steps", func(t *testing.T) {
+		l := migrating(t, "node2", "node3", ByEvents)
+		for _, state := range []string{inTransfer, transferred, configMoved, resumed, arrived} {
+			l.reach(state)
+		}
+		l.pass(60)
+		l.requireOneVM()
+		l.requireNotInLog("starting service")
+		l.requireNotInLog("was interrupted")
 
-	l = migrating(t, "node2", "node3")
-	l.pass(100)
-	require.Equal(t, arrived, l.remains(), "with daemons that take turns")
-}
+		l = migrating(t, "node2", "node3")
+		l.pass(100)
+		require.Equal(t, arrived, l.remains(), "with daemons that take turns")
+	})
 
-func TestAPowerCutInAMigrationEndsWithOneVM(t *testing.T) {
-	const restart = "starting service vm:101"
-	for _, test := range []struct {
-		at, node string
-		log      []string // without restart, the guest continues
-	}{
-		{inTransfer, "node2", []string{"killing the QEMU that it has left here (inmigrate)", restart}},
-		{transferred, "node2", []string{"killing the QEMU that it has left here (paused)", restart}},
-		{configMoved, "node2", []string{"resuming it", "removed leftover lock 'migrate'"}},
-		{resumed, "node2", []string{"removed leftover lock 'migrate'"}},
-		{inTransfer, "node3", []string{"not moved (migration error)"}},
-		{transferred, "node3", []string{"configuration moved", "got agent lock for node 'node3'", restart}},
-		{configMoved, "node3", []string{"got agent lock for node 'node3'", restart}},
-		{resumed, "node3", []string{"got agent lock for node 'node3'", restart}},
-	} {
-		t.Run(test.node+" at "+test.at, func(t *testing.T) {
-			l := migrating(t, "node2", "node3", ByEvents)
-			l.reach(test.at)
-			l.do("power " + test.node + " off")
-			l.pass(400)
-			l.requireLog(test.log...)
-			if test.log[len(test.log)-1] != restart {
-				l.requireNotInLog(restart)
-			}
-			l.requireOneVM()
-			l.do("power " + test.node + " on")
-			l.pass(200)
-			l.requireOneVM()
-		})
-	}
-}
+	t.Run("power cut in a migration ends with one VM", func(t *testing.T) {
+		const restart = "starting service vm:101"
+		for _, test := range []struct {
+			at, node string
+			log      []string // without restart, the guest continues
+		}{
+			{inTransfer, "node2", []string{"killing the QEMU that it has left here (inmigrate)", restart}},
+			{transferred, "node2", []string{"killing the QEMU that it has left here (paused)", restart}},
+			{configMoved, "node2", []string{"resuming it", "removed leftover lock 'migrate'"}},
+			{resumed, "node2", []string{"removed leftover lock 'migrate'"}},
+			{inTransfer, "node3", []string{"not moved (migration error)"}},
+			{transferred, "node3", []string{"configuration moved", "got agent lock for node 'node3'", restart}},
+			{configMoved, "node3", []string{"got agent lock for node 'node3'", restart}},
+			{resumed, "node3", []string{"got agent lock for node 'node3'", restart}},
+		} {
+			t.Run(test.node+" at "+test.at, func(t *testing.T) {
+				l := migrating(t, "node2", "node3", ByEvents)
+				l.reach(test.at)
+				l.do("power " + test.node + " off")
+				l.pass(400)
+				l.requireLog(test.log...)
+				if test.log[len(test.log)-1] != restart {
+					l.requireNotInLog(restart)
+				}
+				l.requireOneVM()
+				l.do("power " + test.node + " on")
+				l.pass(200)
+				l.requireOneVM()
+			})
+		}
+	})
 
-func TestEveryFaultAtEverySecondOfAMigration(t *testing.T) {
-	faults := [][2]string{
-		{"power %s off", "power %s on"}, {"network %s off", "power %s on"}, {"restart-lrm %s", "power %s on"}, {"reboot %s", "power %s on"},
-	}
-	ways := [][2]string{{"node2", "node3"}, {"node1", "node3"}, {"node2", "node1"}}
-	for _, ends := range ways[:sample.Size(len(ways))] {
-		for _, node := range ends {
-			for _, fault := range faults {
-				for second := range ha.Epoch(11) {
-					for _, away := range []ha.Epoch{3, 400} {
-						t.Run(fmt.Sprintf("%v %s at %d for %d", ends, fmt.Sprintf(fault[0], node), second, away), func(t *testing.T) {
-							l := migrating(t, ends[0], ends[1], ByEvents)
-							l.pass(second)
-							l.do(fmt.Sprintf(fault[0], node))
-							l.pass(away)
-							if l.nodes[node].shutdown == "" {
-								l.do(fmt.Sprintf(fault[1], node))
-							}
-							l.pass(400)
-							l.requireOneVM()
-						})
+	t.Run("every fault at every second of a migration", func(t *testing.T) {
+		faults := [][2]string{
+			{"power %s off", "power %s on"}, {"network %s off", "power %s on"}, {"restart-lrm %s", "power %s on"}, {"reboot %s", "power %s on"},
+		}
+		ways := [][2]string{{"node2", "node3"}, {"node1", "node3"}, {"node2", "node1"}}
+		for _, ends := range ways[:sample.Size(len(ways))] {
+			for _, node := range ends {
+				for _, fault := range faults {
+					for second := range ha.Epoch(11) {
+						for _, away := range []ha.Epoch{3, 400} {
+							t.Run(fmt.Sprintf("%v %s at %d for %d", ends, fmt.Sprintf(fault[0], node), second, away), func(t *testing.T) {
+								l := migrating(t, ends[0], ends[1], ByEvents)
+								l.pass(second)
+								l.do(fmt.Sprintf(fault[0], node))
+								l.pass(away)
+								if l.nodes[node].shutdown == "" {
+									l.do(fmt.Sprintf(fault[1], node))
+								}
+								l.pass(400)
+								l.requireOneVM()
+							})
+						}
 					}
 				}
 			}
 		}
-	}
-}
+	})
 
-func TestOnlyAPausedQEMUHoldsTheDisks(t *testing.T) {
-	for at, starts := range map[string]bool{inTransfer: true, transferred: false} {
-		l := migrating(t, "node2", "node3", ByEvents)
-		l.reach(at)
-		l.do("power node2 off", "service vm:101 unlock")
-		require.NoError(t, agent{l.nodes["node1"].lrmEnv}.Start(migrant, false))
-		require.Equal(t, starts, l.nodes["node1"].running[migrant], at)
-	}
+	t.Run("only a paused QEMU holds the disks", func(t *testing.T) {
+		for at, starts := range map[string]bool{inTransfer: true, transferred: false} {
+			l := migrating(t, "node2", "node3", ByEvents)
+			l.reach(at)
+			l.do("power node2 off", "service vm:101 unlock")
+			require.NoError(t, agent{l.nodes["node1"].lrmEnv}.Start(migrant, false))
+			require.Equal(t, starts, l.nodes["node1"].running[migrant], at)
+		}
+	})
 }

@@ -15,7 +15,7 @@ import (
 	"pveha/watchdogmux/expiry"
 )
 
-func TestServerTellsTheFirstReasonToStop(t *testing.T) {
+func TestServerReportsTheFirstReasonToStop(t *testing.T) {
 	self := expiry.Program(int32(os.Getpid()))
 	require.NotEmpty(t, self)
 	for want, end := range map[string]func(*bench, *net.UnixConn){

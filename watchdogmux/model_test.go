@@ -356,9 +356,9 @@ func (w *world) dispatch(e Event) {
 	}
 }
 
-// TestCoreKeepsItsPromise simulates machines for millions of steps. A machine must be
+// TestCoreKeepsSelfFenceTimeout simulates machines for millions of steps. A machine must be
 // reset in time if a client has expired, and must not be reset otherwise.
-func TestCoreKeepsItsPromise(t *testing.T) {
+func TestCoreKeepsSelfFenceTimeout(t *testing.T) {
 	steps, machines, resets, seed := 0, 0, 0, uint64(0)
 	for ; steps < modelSteps; seed++ {
 		w := newWorld(seed, nil)

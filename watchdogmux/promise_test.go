@@ -24,26 +24,59 @@ func asked(config CoreConfig, asks bool) (*Core, []Action) {
 	return c, actions
 }
 
-func TestOnlyAClientThatAsksGetsTheShortTimeout(t *testing.T) {
-	for asks, timeout := range map[bool]time.Duration{true: 15 * time.Second, false: time.Minute} {
-		c, actions := asked(CoreConfig{}, asks)
-		require.Equal(t, asks, slices.Contains(actions, Action{Kind: Answer, Text: "grace 0 s, client 15 s, device 5 s\n"}))
-		c.Handle(Event{Kind: Tick, At: timeout})
-		require.False(t, c.Resetting())
-		c.Handle(Event{Kind: Tick, At: timeout + TickInterval})
-		require.True(t, c.Resetting())
-	}
-}
+func TestNegotiation(t *testing.T) {
+	t.Run("only a client that asks gets the short timeout", func(t *testing.T) {
+		for asks, timeout := range map[bool]time.Duration{true: 15 * time.Second, false: time.Minute} {
+			c, actions := asked(CoreConfig{}, asks)
+			require.Equal(t, asks, slices.Contains(actions, Action{Kind: Answer, Text: "grace 0 s, client 15 s, device 5 s\n"}))
+			c.Handle(Event{Kind: Tick, At: timeout})
+			require.False(t, c.Resetting())
+			c.Handle(Event{Kind: Tick, At: timeout + TickInterval})
+			require.True(t, c.Resetting())
+		}
+	})
 
-func TestNoPromiseWithADeviceThatStopsOnClose(t *testing.T) {
-	_, actions := asked(CoreConfig{StopsOnClose: true}, true)
-	require.Empty(t, actions)
-}
+	t.Run("no timeout is guaranteed with a device that stops on close", func(t *testing.T) {
+		_, actions := asked(CoreConfig{StopsOnClose: true}, true)
+		require.Empty(t, actions)
+	})
 
-func TestAStopDoesNotDelayAPromisedReset(t *testing.T) {
-	c, _ := asked(CoreConfig{}, true)
-	c.Handle(Event{Kind: Tick, At: 16 * time.Second})
-	require.NotContains(t, c.Handle(Event{Kind: Terminate, At: 20 * time.Second}), Action{Kind: Exit})
+	t.Run("stop does not delay a guaranteed reset", func(t *testing.T) {
+		c, _ := asked(CoreConfig{}, true)
+		c.Handle(Event{Kind: Tick, At: 16 * time.Second})
+		require.NotContains(t, c.Handle(Event{Kind: Terminate, At: 20 * time.Second}), Action{Kind: Exit})
+	})
+
+	t.Run("client gets at least what it asks for", func(t *testing.T) {
+		c, _ := asked(CoreConfig{}, false)
+		for _, step := range []struct {
+			least  byte
+			answer ha.Epoch // 0: none
+		}{{3, 15}, {29, 29}, {29, 0}, {20, 0}, {127, 60}} {
+			var want []Action
+			if step.answer != 0 {
+				want = []Action{{Kind: Answer, Text: ha.Timeouts{Client: step.answer, Device: 5}.String() + "\n"}}
+			}
+			require.ElementsMatch(t, want, c.Handle(Received(0, []byte{askByte + step.least})), step)
+		}
+	})
+
+	t.Run("question is no keep alive", func(t *testing.T) {
+		for data, expires := range map[string]bool{"\x94": true, "\x00\x94": false} {
+			c, _ := asked(CoreConfig{}, true)
+			c.Handle(Event{Kind: Tick, At: 10 * time.Second})
+			e := Received(0, []byte(data))
+			e.At = 10*time.Second + TickInterval
+			c.Handle(e)
+			c.Handle(Event{Kind: Tick, At: 21 * time.Second})
+			require.Equal(t, expires, c.Resetting(), "%q", data)
+		}
+	})
+
+	t.Run("earlier release gets no guarantee", func(t *testing.T) {
+		c, _ := asked(CoreConfig{}, false)
+		require.Empty(t, c.Handle(Received(0, []byte("?"))))
+	})
 }
 
 // The client learns what really applies, not what was configured.
@@ -72,35 +105,4 @@ func TestTimeoutsAreReadBack(t *testing.T) {
 		require.Zero(t, <-exit)
 		require.Equal(t, profile == "typo", strings.Contains(d.said()[0], "timeouts refused"))
 	}
-}
-
-func TestAClientGetsAtLeastWhatItAsksFor(t *testing.T) {
-	c, _ := asked(CoreConfig{}, false)
-	for _, step := range []struct {
-		least  byte
-		answer ha.Epoch // 0: none
-	}{{3, 15}, {29, 29}, {29, 0}, {20, 0}, {127, 60}} {
-		var want []Action
-		if step.answer != 0 {
-			want = []Action{{Kind: Answer, Text: ha.Timeouts{Client: step.answer, Device: 5}.String() + "\n"}}
-		}
-		require.ElementsMatch(t, want, c.Handle(Received(0, []byte{askByte + step.least})), step)
-	}
-}
-
-func TestAQuestionIsNoKeepAlive(t *testing.T) {
-	for data, expires := range map[string]bool{"\x94": true, "\x00\x94": false} {
-		c, _ := asked(CoreConfig{}, true)
-		c.Handle(Event{Kind: Tick, At: 10 * time.Second})
-		e := Received(0, []byte(data))
-		e.At = 10*time.Second + TickInterval
-		c.Handle(e)
-		c.Handle(Event{Kind: Tick, At: 21 * time.Second})
-		require.Equal(t, expires, c.Resetting(), "%q", data)
-	}
-}
-
-func TestAnEarlierReleaseGetsNoPromise(t *testing.T) {
-	c, _ := asked(CoreConfig{}, false)
-	require.Empty(t, c.Handle(Received(0, []byte("?"))))
 }

@@ -92,7 +92,7 @@ func TestPoliciesAsPeopleTypeThem(t *testing.T) {
 	}
 }
 
-func TestWhatANewerReleaseWroteIsKeptAndNotApplied(t *testing.T) {
+func TestPoliciesOfNewerReleaseAreKeptUnapplied(t *testing.T) {
 	const text = "probe: web\n\tservices vm:100\n\nhealth: alive\n\tall 1\n\texcept vm:100\n\norder: up\n\tready port\n\tall\n\nretry: again\n\tall 1\n"
 	file := policiesOf(t, text)
 	require.Equal(t, []string{"again all 1", "again pause 60", "again max-pause 3600"}, meaningOf(file))

@@ -32,7 +32,7 @@ func TestUnitsAreKnownOnlyWhereTheyAreAllowed(t *testing.T) {
 	require.Error(t, resources.Add("vm:web.service", nil))
 }
 
-func TestAnInstanceInAPolicyHasNoMark(t *testing.T) {
+func TestInstanceInAPolicyHasNoMark(t *testing.T) {
 	file, problems := ParsePolicies("go-policies.cfg", []byte("order: shop\n\tservices unit:db@deadbeef.service\n"))
 	require.Empty(t, problems)
 	require.Equal(t, []Named{{SID: "unit:db@deadbeef.service"}}, file.List[0].Services)

@@ -12,7 +12,7 @@ import (
 	"pveha/internal/ha"
 )
 
-func TestAHealthPolicyThatCanDoNothing(t *testing.T) {
+func TestHealthPolicyThatCanDoNothing(t *testing.T) {
 	c := policy.Cluster{
 		Services: map[ha.SID]ha.ServiceConfig{"vm:1": {}, "ct:2": {}, "unit:a.service": {MaxRelocate: 1}, "ip:192.0.2.1/24%eth0": {}},
 		Traits:   func(ha.SID) guest.Traits { return guest.Traits{} },

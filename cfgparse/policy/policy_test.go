@@ -58,52 +58,54 @@ func texts(notes []Note) (all []string) {
 	return all
 }
 
-func TestTheNarrowestPolicyCounts(t *testing.T) {
-	l := applied(t, "retry: wide; all | retry: off; services ct:3; disable | retry: tagged; tag db | retry: listed; services vm:2,vm:4 | retry: late; services vm:2")
-	require.Equal(t, map[ha.SID]string{"vm:1": "tagged", "vm:2": "listed", "ct:3": "wide", "vm:5": "wide"}, ids(l.Retry))
-	require.Equal(t, []ha.SID{"vm:1", "vm:2"}, l.Members["tagged"], "not another spelling, which anybody may set")
-	require.Equal(t, []ha.SID{"vm:1"}, l.Served(l.file.Lookup("tagged")))
-	require.Empty(t, l.Health)
-	require.Empty(t, l.Notes)
-	require.Zero(t, applied(t, "retry: wide; all | health: one; services vm:1").asked)
-}
+func TestResolve(t *testing.T) {
+	t.Run("narrowest policy counts", func(t *testing.T) {
+		l := applied(t, "retry: wide; all | retry: off; services ct:3; disable | retry: tagged; tag db | retry: listed; services vm:2,vm:4 | retry: late; services vm:2")
+		require.Equal(t, map[ha.SID]string{"vm:1": "tagged", "vm:2": "listed", "ct:3": "wide", "vm:5": "wide"}, ids(l.Retry))
+		require.Equal(t, []ha.SID{"vm:1", "vm:2"}, l.Members["tagged"], "not another spelling, which anybody may set")
+		require.Equal(t, []ha.SID{"vm:1"}, l.Served(l.file.Lookup("tagged")))
+		require.Empty(t, l.Health)
+		require.Empty(t, l.Notes)
+		require.Zero(t, applied(t, "retry: wide; all | health: one; services vm:1").asked)
+	})
 
-func TestWhatIsNotApplied(t *testing.T) {
-	l := applied(t, "health: free; tag free | health: newer; all; except vm:1 | health: none | health: named; services vm:1@00000001,vm:2@00000009,ct:3@00000003,vm:5@00000005,vm:6")
-	require.Equal(t, map[ha.SID]string{"vm:1": "named"}, ids(l.Health))
-	require.Equal(t, []string{
-		"unregistered: policy 'free' is not applied: 'free' is not among the registered-tags of datacenter.cfg, so anybody who may edit a guest can set it",
-		"unusable: policy 'newer' is not applied: unknown property 'except'",
-		"unusable: policy 'none' is not applied: it needs exactly one of 'services', 'tag' and 'all'",
-		"replaced: policy 'named' names vm:2, but the guest with that ID is another one now, or has another UUID",
-		"replaced: policy 'named' names ct:3, but the guest with that ID is another one now, or has another MAC address on net0",
-		"missing: policy 'named' names vm:6, which is no HA resource or has no guest",
-	}, texts(l.Notes))
-	require.Equal(t, 6, l.Notes[1].Line)
-}
+	t.Run("what is not applied", func(t *testing.T) {
+		l := applied(t, "health: free; tag free | health: newer; all; except vm:1 | health: none | health: named; services vm:1@00000001,vm:2@00000009,ct:3@00000003,vm:5@00000005,vm:6")
+		require.Equal(t, map[ha.SID]string{"vm:1": "named"}, ids(l.Health))
+		require.Equal(t, []string{
+			"unregistered: policy 'free' is not applied: 'free' is not among the registered-tags of datacenter.cfg, so anybody who may edit a guest can set it",
+			"unusable: policy 'newer' is not applied: unknown property 'except'",
+			"unusable: policy 'none' is not applied: it needs exactly one of 'services', 'tag' and 'all'",
+			"replaced: policy 'named' names vm:2, but the guest with that ID is another one now, or has another UUID",
+			"replaced: policy 'named' names ct:3, but the guest with that ID is another one now, or has another MAC address on net0",
+			"missing: policy 'named' names vm:6, which is no HA resource or has no guest",
+		}, texts(l.Notes))
+		require.Equal(t, 6, l.Notes[1].Line)
+	})
 
-func TestThePlanHasTheNamesOfAllPolicies(t *testing.T) {
-	l := applied(t, "order: wide; all; after vm:1,vm:2,vm:4; ready agent | order: own; services ct:3; after vm:5; timeout 9")
-	g, _ := l.Plan.Guest("ct:3")
-	require.Equal(t, order.Guest{Ranked: true, Timeout: 9, After: []order.Need{{SID: "vm:1", Agent: true}, {SID: "vm:2"}, {SID: "vm:5"}}}, g)
-	require.Equal(t, [][]ha.SID{{"vm:1"}, {"vm:2"}, {"vm:5"}, {"ct:3"}}, l.Plan.Waves())
-	require.Empty(t, l.Notes, "'all' does not make vm:1 wait for itself")
+	t.Run("plan has the names of all policies", func(t *testing.T) {
+		l := applied(t, "order: wide; all; after vm:1,vm:2,vm:4; ready agent | order: own; services ct:3; after vm:5; timeout 9")
+		g, _ := l.Plan.Guest("ct:3")
+		require.Equal(t, order.Guest{Ranked: true, Timeout: 9, After: []order.Need{{SID: "vm:1", Agent: true}, {SID: "vm:2"}, {SID: "vm:5"}}}, g)
+		require.Equal(t, [][]ha.SID{{"vm:1"}, {"vm:2"}, {"vm:5"}, {"ct:3"}}, l.Plan.Waves())
+		require.Empty(t, l.Notes, "'all' does not make vm:1 wait for itself")
 
-	l = applied(t, "order: own; services ct:3; after vm:1")
-	g, planned := l.Plan.Guest("vm:1")
-	require.True(t, planned)
-	require.False(t, g.Ranked)
-	require.Equal(t, 5, g.Rank())
-}
+		l = applied(t, "order: own; services ct:3; after vm:1")
+		g, planned := l.Plan.Guest("vm:1")
+		require.True(t, planned)
+		require.False(t, g.Ranked)
+		require.Equal(t, 5, g.Rank())
+	})
 
-func TestEachPolicyOfACircleIsNamed(t *testing.T) {
-	l := applied(t, "order: aa; services vm:1; after vm:2 | order: bb; services vm:2; after vm:1,ct:3 | order: cc; services vm:5; after vm:1")
-	require.Equal(t, []string{
-		"circle: policy 'aa' is part of a circle of waits, which is not applied: vm:1, vm:2",
-		"circle: policy 'bb' is part of a circle of waits, which is not applied: vm:1, vm:2",
-	}, texts(l.Notes))
-	g, _ := l.Plan.Guest("vm:2")
-	require.Equal(t, []order.Need{{SID: "ct:3"}}, g.After)
+	t.Run("each policy of a circle is named", func(t *testing.T) {
+		l := applied(t, "order: aa; services vm:1; after vm:2 | order: bb; services vm:2; after vm:1,ct:3 | order: cc; services vm:5; after vm:1")
+		require.Equal(t, []string{
+			"circle: policy 'aa' is part of a circle of waits, which is not applied: vm:1, vm:2",
+			"circle: policy 'bb' is part of a circle of waits, which is not applied: vm:1, vm:2",
+		}, texts(l.Notes))
+		g, _ := l.Plan.Guest("vm:2")
+		require.Equal(t, []order.Need{{SID: "ct:3"}}, g.After)
+	})
 }
 
 func TestReview(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 )
 
 // The scenarios have every scheduler, rules, groups and balancing.
-func TestEveryRecordedRoundReplays(t *testing.T) {
+func TestRecordedRoundsReplay(t *testing.T) {
 	all, _ := recordings(t)
 	cases := sample.Of(all)
 	var played, skipped atomic.Int64

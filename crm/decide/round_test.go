@@ -140,64 +140,66 @@ func randomFacts(in *Inputs, random *rand.Rand) *Facts {
 	return facts
 }
 
-func TestARoundIsAFunctionOfItsInputs(t *testing.T) {
-	followUps := 0
-	for seed := range uint64(200) {
-		random := rand.New(rand.NewPCG(seed, 0))
-		in := randomCluster(random)
-		facts := randomFacts(in, random)
-		executor := &randomExecutor{random: random}
-		for {
-			status := in.Status.Clone()
-			services := maps.Clone(in.Services)
-			plan := mustDecide(t, in, facts)
-			require.Equal(t, plan, mustDecide(t, in, facts), seed)
-			results := executor.execute(plan)
-			require.Equal(t, status, in.Status, seed)
-			require.Equal(t, services, in.Services, seed)
-			if results.empty() {
-				break
+func TestRoundResult(t *testing.T) {
+	t.Run("round is a function of its inputs", func(t *testing.T) {
+		followUps := 0
+		for seed := range uint64(200) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			in := randomCluster(random)
+			facts := randomFacts(in, random)
+			executor := &randomExecutor{random: random}
+			for {
+				status := in.Status.Clone()
+				services := maps.Clone(in.Services)
+				plan := mustDecide(t, in, facts)
+				require.Equal(t, plan, mustDecide(t, in, facts), seed)
+				results := executor.execute(plan)
+				require.Equal(t, status, in.Status, seed)
+				require.Equal(t, services, in.Services, seed)
+				if results.empty() {
+					break
+				}
+				in = in.FollowUp(plan, results)
+				followUps++
 			}
-			in = in.FollowUp(plan, results)
-			followUps++
 		}
-	}
-	require.Greater(t, followUps, 100)
-}
+		require.Greater(t, followUps, 100)
+	})
 
-func TestTheStatusAgreesWithWhatWasExecuted(t *testing.T) {
-	failures := 0
-	for seed := range uint64(1000) {
-		random := rand.New(rand.NewPCG(seed, 1))
-		in := randomCluster(random)
-		executor := &randomExecutor{random: random}
-		plan, _, err := Run(in, randomFacts(in, random), executor.execute)
-		require.NoError(t, err, seed)
-		for sid, s := range plan.Status.ServiceStatus {
-			require.NotEmpty(t, s.UID, seed)
-			if executor.failed[sid] || executor.stolen[sid] != "" {
-				require.Equal(t, cmp.Or(executor.stolen[sid], in.Services[sid].Node), s.Node, seed)
+	t.Run("status agrees with what was executed", func(t *testing.T) {
+		failures := 0
+		for seed := range uint64(1000) {
+			random := rand.New(rand.NewPCG(seed, 1))
+			in := randomCluster(random)
+			executor := &randomExecutor{random: random}
+			plan, _, err := Run(in, randomFacts(in, random), executor.execute)
+			require.NoError(t, err, seed)
+			for sid, s := range plan.Status.ServiceStatus {
+				require.NotEmpty(t, s.UID, seed)
+				if executor.failed[sid] || executor.stolen[sid] != "" {
+					require.Equal(t, cmp.Or(executor.stolen[sid], in.Services[sid].Node), s.Node, seed)
+				}
 			}
-		}
-		for i, request := range executor.requests {
-			if !request.Began {
-				require.NotContains(t, executor.requests[:i], request, seed)
+			for i, request := range executor.requests {
+				if !request.Began {
+					require.NotContains(t, executor.requests[:i], request, seed)
+				}
 			}
+			failures += len(executor.failed)
 		}
-		failures += len(executor.failed)
-	}
-	require.Greater(t, failures, 100)
-}
+		require.Greater(t, failures, 100)
+	})
 
-// A node in maintenance that returns is in state online for one round.
-func TestAGuestReturnsOnlyToANodeThatHasLeftMaintenance(t *testing.T) {
-	for mode, want := range map[ha.LRMMode]ha.ServiceState{ha.ModeActive: ha.Migrate, ha.ModeMaintenance: ha.Started} {
-		in := cluster(map[ha.SID]*ha.ServiceStatus{
-			"vm:1": {State: ha.Started, Node: "node1", UID: "a", Running: true, MaintenanceNode: "node2"},
-		})
-		in.Nodes.Modes["node2"] = mode
-		require.Equal(t, want, mustDecide(t, in, &Facts{}).Status.ServiceStatus["vm:1"].State, mode)
-	}
+	// A node in maintenance that returns is in state online for one round.
+	t.Run("guest returns only to a node that has left maintenance", func(t *testing.T) {
+		for mode, want := range map[ha.LRMMode]ha.ServiceState{ha.ModeActive: ha.Migrate, ha.ModeMaintenance: ha.Started} {
+			in := cluster(map[ha.SID]*ha.ServiceStatus{
+				"vm:1": {State: ha.Started, Node: "node1", UID: "a", Running: true, MaintenanceNode: "node2"},
+			})
+			in.Nodes.Modes["node2"] = mode
+			require.Equal(t, want, mustDecide(t, in, &Facts{}).Status.ServiceStatus["vm:1"].State, mode)
+		}
+	})
 }
 
 func TestNeedsEarlyRound(t *testing.T) {

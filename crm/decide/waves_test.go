@@ -25,70 +25,72 @@ func row(startups ...string) (*decide.Waves, []ha.SID) {
 	return decide.NewWaves(guests), sids
 }
 
-// Even if no guest ever stops, each is told to in reverse order, and with time to shut down.
-func TestEveryGuestGetsItsTurnInTime(t *testing.T) {
-	for seed := range uint64(100) {
-		rnd := rand.New(rand.NewPCG(seed, 2))
-		startups := make([]string, 1+rnd.IntN(30))
-		for i := range startups {
-			startups[i] = fmt.Sprint("down=", 1+rnd.IntN(200))
-		}
-		p, sids := row(startups...)
-		c := &ha.Cluster{Since: 1000, Deadline: ha.Epoch(1030 + rnd.IntN(600))}
-		reported := map[ha.SID]ha.Epoch{}
-		for now := c.Since; now < c.GentleUntil(); now++ {
-			spared, done := p.Stop(c, now, func(ha.SID) decide.WaveState { return decide.WaveChanging })
-			require.False(t, done)
-			for _, sid := range sids {
-				if reported[sid] == 0 && !slices.Contains(spared, sid) {
-					reported[sid] = now
+func TestWaves(t *testing.T) {
+	// Even if no guest ever stops, each is told to in reverse order, and with time to shut down.
+	t.Run("every guest gets its turn in time", func(t *testing.T) {
+		for seed := range uint64(100) {
+			rnd := rand.New(rand.NewPCG(seed, 2))
+			startups := make([]string, 1+rnd.IntN(30))
+			for i := range startups {
+				startups[i] = fmt.Sprint("down=", 1+rnd.IntN(200))
+			}
+			p, sids := row(startups...)
+			c := &ha.Cluster{Since: 1000, Deadline: ha.Epoch(1030 + rnd.IntN(600))}
+			reported := map[ha.SID]ha.Epoch{}
+			for now := c.Since; now < c.GentleUntil(); now++ {
+				spared, done := p.Stop(c, now, func(ha.SID) decide.WaveState { return decide.WaveChanging })
+				require.False(t, done)
+				for _, sid := range sids {
+					if reported[sid] == 0 && !slices.Contains(spared, sid) {
+						reported[sid] = now
+					}
 				}
 			}
+			for i, sid := range sids {
+				require.GreaterOrEqual(t, p.Timeout(c, reported[sid], sid), min(p.Down[sid], p.Down[sids[0]], (c.GentleUntil()-c.Since)/2), "seed %d", seed)
+				require.True(t, reported[sid] != 0 && (i == 0 || reported[sid] <= reported[sids[i-1]]), "seed %d", seed)
+			}
 		}
-		for i, sid := range sids {
-			require.GreaterOrEqual(t, p.Timeout(c, reported[sid], sid), min(p.Down[sid], p.Down[sids[0]], (c.GentleUntil()-c.Since)/2), "seed %d", seed)
-			require.True(t, reported[sid] != 0 && (i == 0 || reported[sid] <= reported[sids[i-1]]), "seed %d", seed)
+	})
+
+	t.Run("with time to spare a wave waits for the one before", func(t *testing.T) {
+		p, sids := row("", "", "", "")
+		c := &ha.Cluster{Since: 1000, Deadline: 2000}
+		states := map[ha.SID]decide.WaveState{sids[0]: decide.WaveChanging, sids[1]: decide.WaveSkipped, sids[2]: decide.WaveChanging, sids[3]: decide.WaveChanging}
+		stop := func() ([]ha.SID, bool) {
+			return p.Stop(c, 1500, func(sid ha.SID) decide.WaveState { return states[sid] })
 		}
-	}
-}
+		spared, _ := stop()
+		require.Equal(t, []ha.SID{sids[2], sids[0]}, spared)
+		states[sids[3]], states[sids[2]] = decide.WaveDown, decide.WaveDown
+		spared, done := stop()
+		require.True(t, spared == nil && !done)
+		states[sids[0]] = decide.WaveDown
+		_, done = stop()
+		require.True(t, done)
+	})
 
-func TestWithTimeToSpareAWaveWaitsForTheOneBefore(t *testing.T) {
-	p, sids := row("", "", "", "")
-	c := &ha.Cluster{Since: 1000, Deadline: 2000}
-	states := map[ha.SID]decide.WaveState{sids[0]: decide.WaveChanging, sids[1]: decide.WaveSkipped, sids[2]: decide.WaveChanging, sids[3]: decide.WaveChanging}
-	stop := func() ([]ha.SID, bool) {
-		return p.Stop(c, 1500, func(sid ha.SID) decide.WaveState { return states[sid] })
-	}
-	spared, _ := stop()
-	require.Equal(t, []ha.SID{sids[2], sids[0]}, spared)
-	states[sids[3]], states[sids[2]] = decide.WaveDown, decide.WaveDown
-	spared, done := stop()
-	require.True(t, spared == nil && !done)
-	states[sids[0]] = decide.WaveDown
-	_, done = stop()
-	require.True(t, done)
-}
-
-func TestTheStartWaitsForEachWaveButNotForEver(t *testing.T) {
-	p, sids := row("up=20", "up=500", "up=500", "up=500")
-	states := map[ha.SID]decide.WaveState{sids[0]: decide.WaveChanging, sids[1]: decide.WaveSkipped, sids[2]: decide.WaveChanging, sids[3]: decide.WaveChanging}
-	c := &ha.Cluster{Since: 1000}
-	check := func(now ha.Epoch, held, late []ha.SID, done bool) {
-		t.Helper()
-		gotHeld, gotLate, gotDone := p.Start(c, now, func(sid ha.SID) decide.WaveState { return states[sid] })
-		require.ElementsMatch(t, held, gotHeld)
-		require.Equal(t, late, gotLate)
-		require.Equal(t, done, gotDone)
-	}
-	check(1000, sids[1:], nil, false)
-	states[sids[0]] = decide.WaveUp
-	check(1005, sids[1:], nil, false)
-	check(1024, sids[1:], nil, false)
-	check(1025, sids[3:], nil, false) // a guest that is not to run has no pause
-	check(1324, sids[3:], nil, false)
-	check(1325, nil, sids[2:3], false)
-	states[sids[3]] = decide.WaveUp
-	check(1326, nil, nil, true) // nor has the last
+	t.Run("start waits for each wave but not for ever", func(t *testing.T) {
+		p, sids := row("up=20", "up=500", "up=500", "up=500")
+		states := map[ha.SID]decide.WaveState{sids[0]: decide.WaveChanging, sids[1]: decide.WaveSkipped, sids[2]: decide.WaveChanging, sids[3]: decide.WaveChanging}
+		c := &ha.Cluster{Since: 1000}
+		check := func(now ha.Epoch, held, late []ha.SID, done bool) {
+			t.Helper()
+			gotHeld, gotLate, gotDone := p.Start(c, now, func(sid ha.SID) decide.WaveState { return states[sid] })
+			require.ElementsMatch(t, held, gotHeld)
+			require.Equal(t, late, gotLate)
+			require.Equal(t, done, gotDone)
+		}
+		check(1000, sids[1:], nil, false)
+		states[sids[0]] = decide.WaveUp
+		check(1005, sids[1:], nil, false)
+		check(1024, sids[1:], nil, false)
+		check(1025, sids[3:], nil, false) // a guest that is not to run has no pause
+		check(1324, sids[3:], nil, false)
+		check(1325, nil, sids[2:3], false)
+		states[sids[3]] = decide.WaveUp
+		check(1326, nil, nil, true) // nor has the last
+	})
 }
 
 func TestContainersShareOneAllowance(t *testing.T) {

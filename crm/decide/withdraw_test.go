@@ -31,7 +31,7 @@ func requireStillFencing(t *testing.T, plan *Plan) {
 	require.Equal(t, []fence.Request{{Node: "node3", Goal: fence.GoalAgentLock}}, plan.Fencing)
 }
 
-func TestAnInheritedFencingOfARunningNodeIsWithdrawn(t *testing.T) {
+func TestInheritedFencingOfARunningNodeIsWithdrawn(t *testing.T) {
 	in := inheritedFencing()
 	plan := mustDecide(t, in, &Facts{})
 	requireStillFencing(t, plan)

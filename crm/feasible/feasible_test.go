@@ -242,138 +242,140 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-func TestWhatTheClusterSays(t *testing.T) {
-	const disk, replicated, bridged = "scsi0: ceph:vm-100-disk-0", "scsi0: tank:vm-100-disk-0", "net0: virtio,bridge="
-	const silent = "unknown: pvestatd does not report there which storage is active"
-	file := func(name, text string) func(*cluster) { return func(c *cluster) { c.files[name] = text } }
-	withoutKVM := func(c *cluster) { c.published["node2/cpuflags-kvm"], c.published["node2/cpuflags-tcg"] = "", "sse2" }
-	upgrading := func(c *cluster) {
-		c.published["node1/version-info"], c.published["node2/version-info"] = `{"release":"9.1"}`, `{"release":"9.0"}`
-	}
-	for name, test := range map[string]struct {
-		config string
-		change func(*cluster)
-		want   string
-	}{
-		"the last line of an inactive storage stays": {
-			disk, func(c *cluster) { c.rows["pve-storage-9.0/node2/ceph"][0] = ago(200) }, "no: storage 'ceph' is not active there",
-		},
-		"and then goes": {disk, func(c *cluster) { delete(c.rows, "pve-storage-9.0/node2/ceph") }, "no: storage 'ceph' is not active there"},
-		"a node of release 8": {disk, func(c *cluster) {
-			for key, row := range maps.Clone(c.rows) {
-				delete(c.rows, key)
-				c.rows[strings.NewReplacer("pve-node-9.0", "pve2-node", "pve-storage-9.0", "pve2-storage").Replace(key)] = row
-			}
-		}, "yes"},
-		"a storage that hangs makes all lines old": {disk, func(c *cluster) {
-			c.rows["pve-node-9.0/node2"][2], c.rows["pve-storage-9.0/node2/ceph"][0] = ago(100), ago(200)
-		}, silent},
-		"pvestatd has not come to the storages yet": {disk, func(c *cluster) {
-			maps.DeleteFunc(c.rows, func(key string, _ []string) bool { return strings.Contains(key, "/node2/") })
-		}, silent},
-		"storage.cfg cannot be read": {disk, file("storage.cfg", unreadable), "unknown: storage.cfg cannot be read: timeout"},
-		"Windows line ends": {
-			disk, file("storage.cfg", strings.ReplaceAll(storages, "\n", "\r\n")), "unknown: Proxmox VE does not see the section 'ceph' in line 21 of storage.cfg",
-		},
-		"a byte-order mark": {
-			disk, file("storage.cfg", "\ufeffrbd: ceph\n"), "unknown: Proxmox VE does not see the section 'ceph' in line 1 of storage.cfg",
-		},
-		"which spares the other sections": {disk, file("storage.cfg", "\ufeff"+storages), "yes"},
-		"as a bad section does": {
-			disk, file("storage.cfg", "nfs isos\n\tcontent iso\n\nrbd: ceph\n\tnodes node1\n"), "no: storage 'ceph' is not enabled there",
-		},
-		"a bad header of its own":  {disk, file("storage.cfg", "rbd ceph\n"), "unknown: line 1 of storage.cfg is not understood"},
-		"a bad line of its own":    {disk, file("storage.cfg", "rbd: ceph\n\tdisable yes\n\tnodes node1\n"), "unknown: line 2 of storage.cfg is not understood"},
-		"the first of a key twice": {disk, file("storage.cfg", "rbd: ceph\n\tnodes node2\n\tnodes node1\n"), "yes"},
-		"not the last":             {disk, file("storage.cfg", "rbd: ceph\n\tnodes node1\n\tnodes node2\n"), "no: storage 'ceph' is not enabled there"},
-		"a content type of 9.3":    {disk, file("storage.cfg", "rbd: ceph\n\tcontent vm-vol\n"), "yes"},
-		"one for containers":       {disk, file("storage.cfg", "rbd: ceph\n\tcontent ct-vol,vm-state\n"), "no: storage 'ceph' does not allow the content 'images'"},
-		"a storage type of 9.3":    {disk, file("storage.cfg", "nvmeof: ceph\n"), "yes"},
-		"a later content type": {
-			disk, file("storage.cfg", "rbd: ceph\n\tcontent vm-disk\n"), "unknown: storage 'ceph' has the content type 'vm-disk', which is not known",
-		},
-		"storages that were slow to answer": {disk, func(c *cluster) {
-			for key, row := range c.rows {
-				if strings.HasPrefix(key, "pve-storage") {
-					row[0] = ago(250)
+func TestClusterFacts(t *testing.T) {
+	t.Run("what the cluster says", func(t *testing.T) {
+		const disk, replicated, bridged = "scsi0: ceph:vm-100-disk-0", "scsi0: tank:vm-100-disk-0", "net0: virtio,bridge="
+		const silent = "unknown: pvestatd does not report there which storage is active"
+		file := func(name, text string) func(*cluster) { return func(c *cluster) { c.files[name] = text } }
+		withoutKVM := func(c *cluster) { c.published["node2/cpuflags-kvm"], c.published["node2/cpuflags-tcg"] = "", "sse2" }
+		upgrading := func(c *cluster) {
+			c.published["node1/version-info"], c.published["node2/version-info"] = `{"release":"9.1"}`, `{"release":"9.0"}`
+		}
+		for name, test := range map[string]struct {
+			config string
+			change func(*cluster)
+			want   string
+		}{
+			"the last line of an inactive storage stays": {
+				disk, func(c *cluster) { c.rows["pve-storage-9.0/node2/ceph"][0] = ago(200) }, "no: storage 'ceph' is not active there",
+			},
+			"and then goes": {disk, func(c *cluster) { delete(c.rows, "pve-storage-9.0/node2/ceph") }, "no: storage 'ceph' is not active there"},
+			"a node of release 8": {disk, func(c *cluster) {
+				for key, row := range maps.Clone(c.rows) {
+					delete(c.rows, key)
+					c.rows[strings.NewReplacer("pve-node-9.0", "pve2-node", "pve-storage-9.0", "pve2-storage").Replace(key)] = row
 				}
+			}, "yes"},
+			"a storage that hangs makes all lines old": {disk, func(c *cluster) {
+				c.rows["pve-node-9.0/node2"][2], c.rows["pve-storage-9.0/node2/ceph"][0] = ago(100), ago(200)
+			}, silent},
+			"pvestatd has not come to the storages yet": {disk, func(c *cluster) {
+				maps.DeleteFunc(c.rows, func(key string, _ []string) bool { return strings.Contains(key, "/node2/") })
+			}, silent},
+			"storage.cfg cannot be read": {disk, file("storage.cfg", unreadable), "unknown: storage.cfg cannot be read: timeout"},
+			"Windows line ends": {
+				disk, file("storage.cfg", strings.ReplaceAll(storages, "\n", "\r\n")), "unknown: Proxmox VE does not see the section 'ceph' in line 21 of storage.cfg",
+			},
+			"a byte-order mark": {
+				disk, file("storage.cfg", "\ufeffrbd: ceph\n"), "unknown: Proxmox VE does not see the section 'ceph' in line 1 of storage.cfg",
+			},
+			"which spares the other sections": {disk, file("storage.cfg", "\ufeff"+storages), "yes"},
+			"as a bad section does": {
+				disk, file("storage.cfg", "nfs isos\n\tcontent iso\n\nrbd: ceph\n\tnodes node1\n"), "no: storage 'ceph' is not enabled there",
+			},
+			"a bad header of its own":  {disk, file("storage.cfg", "rbd ceph\n"), "unknown: line 1 of storage.cfg is not understood"},
+			"a bad line of its own":    {disk, file("storage.cfg", "rbd: ceph\n\tdisable yes\n\tnodes node1\n"), "unknown: line 2 of storage.cfg is not understood"},
+			"the first of a key twice": {disk, file("storage.cfg", "rbd: ceph\n\tnodes node2\n\tnodes node1\n"), "yes"},
+			"not the last":             {disk, file("storage.cfg", "rbd: ceph\n\tnodes node1\n\tnodes node2\n"), "no: storage 'ceph' is not enabled there"},
+			"a content type of 9.3":    {disk, file("storage.cfg", "rbd: ceph\n\tcontent vm-vol\n"), "yes"},
+			"one for containers":       {disk, file("storage.cfg", "rbd: ceph\n\tcontent ct-vol,vm-state\n"), "no: storage 'ceph' does not allow the content 'images'"},
+			"a storage type of 9.3":    {disk, file("storage.cfg", "nvmeof: ceph\n"), "yes"},
+			"a later content type": {
+				disk, file("storage.cfg", "rbd: ceph\n\tcontent vm-disk\n"), "unknown: storage 'ceph' has the content type 'vm-disk', which is not known",
+			},
+			"storages that were slow to answer": {disk, func(c *cluster) {
+				for key, row := range c.rows {
+					if strings.HasPrefix(key, "pve-storage") {
+						row[0] = ago(250)
+					}
+				}
+			}, "yes"},
+			"a local that is marked as shared": {
+				"scsi0: local:100/vm-100-disk-0.raw", file("storage.cfg", "dir: local\n\tshared 1\n"),
+				"unknown: storage 'local' is marked as shared, but /var/lib/vz is a directory of each node",
+			},
+			"a node without KVM": {"", withoutKVM, "unknown: it needs KVM, and that node reports CPU flags only for emulation"},
+			"a VM without it":    {"kvm: 0", withoutKVM, "yes"},
+			"a machine version in a rolling upgrade": {
+				"machine: pc-q35-10.1", upgrading, "unknown: that node has Proxmox VE 9.0, whose QEMU may be too old for its machine version",
+			},
+			"a machine without a version": {"machine: q35", upgrading, "yes"},
+			"no line end at the end":      {disk, file("storage.cfg", "rbd: ceph\n  nodes node1"), "no: storage 'ceph' is not enabled there"},
+			"local without a file":        {"ide0: local:vm-100-cloudinit", file("storage.cfg", ""), "yes"},
+			"a job of another guest": {
+				replicated, file("replication.cfg", "local: 1000-0\n\ttarget node2\n"), "no: its disk on storage 'tank' is local, and has no replica there",
+			},
+			"a disabled job": {
+				replicated, file("replication.cfg", "local: 100-0\n\ttarget node2\n\tdisable 1\n"),
+				"unknown: its replica there is old or missing: the replication job 100-0 is disabled",
+			},
+			"a job that removes the replica": {
+				replicated, file("replication.cfg", "local: 100-0\n\ttarget node2\n\tremove_job full\n"),
+				"no: its disk on storage 'tank' is local, and has no replica there",
+			},
+			"a job that has not been turned round yet": {
+				replicated, file("replication.cfg", "local: 100-0\n\ttarget node1\n\tsource node2\n"),
+				"yes: it starts from its replica on storage 'tank', if the job has run: later writes are lost",
+			},
+			"an LRM of the Perl stack": {
+				bridged + "vmbr9", func(c *cluster) { delete(c.lrms, "node2") }, "unknown: the LRM there does not tell whether it has bridge 'vmbr9'",
+			},
+			"an LRM that has ended": {
+				bridged + "vmbr9", func(c *cluster) { c.lrms["node2"].Timestamp -= 600 }, "unknown: the LRM there does not tell whether it has bridge 'vmbr9'",
+			},
+			"a zone that a Perl node has set up": {bridged + "vnet8", func(c *cluster) {
+				delete(c.lrms, "node2")
+				c.published["node2/sdn"] = `{"z2":{"status":"available"}}`
+			}, "yes"},
+			"nodes of a zone in a new form": {
+				bridged + "vmbr0", file("sdn/.running-config", `{"zones":{"ids":{"z1":{"nodes":"node1"}}}}`), "unknown: sdn/.running-config is not understood",
+			},
+			"CPUs that are not published": {
+				"cores: 2", func(c *cluster) { clear(c.published) }, "unknown: that node has not published the number of its CPUs",
+			},
+			"another architecture": {
+				"cores: 2", func(c *cluster) { c.published["node2/static-info"] = `{"cpus":8,"host-arch":"aarch64"}` }, "unknown: that node has another architecture",
+			},
+			"a configuration that cannot be read": {unreadable, func(*cluster) {}, "unknown: its configuration cannot be read: timeout"},
+			"no is worse than unknown":            {"args: -x\n" + bridged + "vmbr9", func(*cluster) {}, "no: there is no bridge 'vmbr9'"},
+		} {
+			c := lab()
+			test.change(c)
+			got, _, _ := strings.Cut(short(c.ask("vm:100", test.config, "node2", feasible.Recovery)), ": json")
+			assert.Equal(t, test.want, got, name)
+		}
+	})
+
+	t.Run("each file is read once", func(t *testing.T) {
+		src := lab()
+		c := feasible.New(src)
+		for id := 100; id < 110; id++ {
+			src.files[fmt.Sprintf("nodes/node1/qemu-server/%d.conf", id)] = "scsi0: tank:a\nhostpci0: mapping=gpu\nnet0: virtio,bridge=vnet7\nlock: backup"
+			for _, node := range []string{"node2", "node3"} {
+				c.Ask(feasible.Question{SID: ha.SID(fmt.Sprint("vm:", id)), From: "node1", To: node})
 			}
-		}, "yes"},
-		"a local that is marked as shared": {
-			"scsi0: local:100/vm-100-disk-0.raw", file("storage.cfg", "dir: local\n\tshared 1\n"),
-			"unknown: storage 'local' is marked as shared, but /var/lib/vz is a directory of each node",
-		},
-		"a node without KVM": {"", withoutKVM, "unknown: it needs KVM, and that node reports CPU flags only for emulation"},
-		"a VM without it":    {"kvm: 0", withoutKVM, "yes"},
-		"a machine version in a rolling upgrade": {
-			"machine: pc-q35-10.1", upgrading, "unknown: that node has Proxmox VE 9.0, whose QEMU may be too old for its machine version",
-		},
-		"a machine without a version": {"machine: q35", upgrading, "yes"},
-		"no line end at the end":      {disk, file("storage.cfg", "rbd: ceph\n  nodes node1"), "no: storage 'ceph' is not enabled there"},
-		"local without a file":        {"ide0: local:vm-100-cloudinit", file("storage.cfg", ""), "yes"},
-		"a job of another guest": {
-			replicated, file("replication.cfg", "local: 1000-0\n\ttarget node2\n"), "no: its disk on storage 'tank' is local, and has no replica there",
-		},
-		"a disabled job": {
-			replicated, file("replication.cfg", "local: 100-0\n\ttarget node2\n\tdisable 1\n"),
-			"unknown: its replica there is old or missing: the replication job 100-0 is disabled",
-		},
-		"a job that removes the replica": {
-			replicated, file("replication.cfg", "local: 100-0\n\ttarget node2\n\tremove_job full\n"),
-			"no: its disk on storage 'tank' is local, and has no replica there",
-		},
-		"a job that has not been turned round yet": {
-			replicated, file("replication.cfg", "local: 100-0\n\ttarget node1\n\tsource node2\n"),
-			"yes: it starts from its replica on storage 'tank', if the job has run: later writes are lost",
-		},
-		"an LRM of the Perl stack": {
-			bridged + "vmbr9", func(c *cluster) { delete(c.lrms, "node2") }, "unknown: the LRM there does not tell whether it has bridge 'vmbr9'",
-		},
-		"an LRM that has ended": {
-			bridged + "vmbr9", func(c *cluster) { c.lrms["node2"].Timestamp -= 600 }, "unknown: the LRM there does not tell whether it has bridge 'vmbr9'",
-		},
-		"a zone that a Perl node has set up": {bridged + "vnet8", func(c *cluster) {
-			delete(c.lrms, "node2")
-			c.published["node2/sdn"] = `{"z2":{"status":"available"}}`
-		}, "yes"},
-		"nodes of a zone in a new form": {
-			bridged + "vmbr0", file("sdn/.running-config", `{"zones":{"ids":{"z1":{"nodes":"node1"}}}}`), "unknown: sdn/.running-config is not understood",
-		},
-		"CPUs that are not published": {
-			"cores: 2", func(c *cluster) { clear(c.published) }, "unknown: that node has not published the number of its CPUs",
-		},
-		"another architecture": {
-			"cores: 2", func(c *cluster) { c.published["node2/static-info"] = `{"cpus":8,"host-arch":"aarch64"}` }, "unknown: that node has another architecture",
-		},
-		"a configuration that cannot be read": {unreadable, func(*cluster) {}, "unknown: its configuration cannot be read: timeout"},
-		"no is worse than unknown":            {"args: -x\n" + bridged + "vmbr9", func(*cluster) {}, "no: there is no bridge 'vmbr9'"},
-	} {
-		c := lab()
-		test.change(c)
-		got, _, _ := strings.Cut(short(c.ask("vm:100", test.config, "node2", feasible.Recovery)), ": json")
-		assert.Equal(t, test.want, got, name)
-	}
+		}
+		require.Equal(t, "backup", c.Lock("vm:100", "node1"))
+		require.Len(t, src.reads, 14)
+		for name, count := range src.reads {
+			require.Equal(t, 1, count, name)
+		}
+	})
 }
 
 func TestOtherServicesAreUnknown(t *testing.T) {
 	for _, sid := range []ha.SID{"fa:100", "vm:7"} {
 		require.Equal(t, feasible.Unknown, lab().ask(sid, "", "node2", feasible.Recovery).Verdict)
-	}
-}
-
-func TestEachFileIsReadOnce(t *testing.T) {
-	src := lab()
-	c := feasible.New(src)
-	for id := 100; id < 110; id++ {
-		src.files[fmt.Sprintf("nodes/node1/qemu-server/%d.conf", id)] = "scsi0: tank:a\nhostpci0: mapping=gpu\nnet0: virtio,bridge=vnet7\nlock: backup"
-		for _, node := range []string{"node2", "node3"} {
-			c.Ask(feasible.Question{SID: ha.SID(fmt.Sprint("vm:", id)), From: "node1", To: node})
-		}
-	}
-	require.Equal(t, "backup", c.Lock("vm:100", "node1"))
-	require.Len(t, src.reads, 14)
-	for name, count := range src.reads {
-		require.Equal(t, 1, count, name)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"pveha/crm/feasible"
 )
 
-func TestOnlyAStorageThatMayStillComeIsInactive(t *testing.T) {
+func TestInactiveStorage(t *testing.T) {
 	c := lab()
 	c.files["nodes/node1/qemu-server/100.conf"] = "scsi0: ceph:vm-100-disk-0\nscsi1: tank:vm-100-disk-1\nscsi2: nosuch:vm-100-disk-2\n"
 	inactive := func() []string { return feasible.New(c).Inactive("vm:100", "node1") }

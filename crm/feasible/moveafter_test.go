@@ -45,7 +45,7 @@ acme: unmarked
 zfspool: tank
 `
 
-func TestTheLimitsOfMoveAfter(t *testing.T) {
+func TestLimitsOfMoveAfter(t *testing.T) {
 	const net = "\nnet0: virtio,bridge=vmbr0"
 	for config, want := range map[string]string{
 		"scsi0: ceph:a\nefidisk0: ceph:b\nide2: none,media=cdrom" + net:  "",

@@ -31,35 +31,37 @@ func replicaOf(t *testing.T, c *cluster) feasible.Replica {
 	return all[0]
 }
 
-func TestAJobIsOverdueByItsOwnSchedule(t *testing.T) {
-	for schedule, limit := range map[string]ha.Epoch{
-		"": 2 * hour, "*/30": 2 * hour, "*/2:00": 3.5 * hour, "2,22:30": 26 * hour, "daily": 31 * hour,
-		"mon..fri": 91 * hour, "sun 01:00": 211 * hour, "monthly": 931 * hour,
-	} {
-		problem := func(age ha.Epoch, running bool) string {
-			return replicaOf(t, replicating(schedule, ha.Replica{LastSync: now - age, Running: running})).Problem
+func TestReplicationJob(t *testing.T) {
+	t.Run("job is overdue by its own schedule", func(t *testing.T) {
+		for schedule, limit := range map[string]ha.Epoch{
+			"": 2 * hour, "*/30": 2 * hour, "*/2:00": 3.5 * hour, "2,22:30": 26 * hour, "daily": 31 * hour,
+			"mon..fri": 91 * hour, "sun 01:00": 211 * hour, "monthly": 931 * hour,
+		} {
+			problem := func(age ha.Epoch, running bool) string {
+				return replicaOf(t, replicating(schedule, ha.Replica{LastSync: now - age, Running: running})).Problem
+			}
+			assert.Empty(t, problem(limit, false), schedule)
+			assert.Equal(t, "is overdue", problem(limit+1, false), schedule)
+			assert.Empty(t, problem(limit+24*hour, true), schedule)
+			assert.Equal(t, "is overdue, and its current run has not finished", problem(limit+24*hour+1, true), schedule)
 		}
-		assert.Empty(t, problem(limit, false), schedule)
-		assert.Equal(t, "is overdue", problem(limit+1, false), schedule)
-		assert.Empty(t, problem(limit+24*hour, true), schedule)
-		assert.Equal(t, "is overdue, and its current run has not finished", problem(limit+24*hour+1, true), schedule)
-	}
-	assert.Equal(t, "is not scheduled to run again", replicaOf(t, replicating("2015-10-21", ha.Replica{LastSync: now})).Problem)
-}
+		assert.Equal(t, "is not scheduled to run again", replicaOf(t, replicating("2015-10-21", ha.Replica{LastSync: now})).Problem)
+	})
 
-func TestAScheduleThatIsNotUnderstoodIsNotChecked(t *testing.T) {
-	c := replicating("*-*~1", ha.Replica{LastSync: now - 720*hour})
-	r := replicaOf(t, c)
-	require.Empty(t, r.Problem)
-	require.Contains(t, r.Unchecked, "the schedule '*-*~1' is not understood")
-	require.Equal(t, feasible.Unknown, c.ask("vm:100", "scsi0: tank:disk\n", "node2", feasible.Recovery).Verdict)
-}
+	t.Run("schedule that is not understood is not checked", func(t *testing.T) {
+		c := replicating("*-*~1", ha.Replica{LastSync: now - 720*hour})
+		r := replicaOf(t, c)
+		require.Empty(t, r.Problem)
+		require.Contains(t, r.Unchecked, "the schedule '*-*~1' is not understood")
+		require.Equal(t, feasible.Unknown, c.ask("vm:100", "scsi0: tank:disk\n", "node2", feasible.Recovery).Verdict)
+	})
 
-func TestNoJobRunsWithADamagedStateFile(t *testing.T) {
-	c := replicating("", ha.Replica{})
-	c.lrms["node1"].Conditions = ha.Conditions{ReplicationFault: "the file is damaged"}
-	require.Equal(t, "cannot run (the file is damaged)", replicaOf(t, c).Problem)
-	answer := c.ask("vm:100", "scsi0: tank:disk\n", "node2", feasible.Recovery)
-	require.True(t, answer.Reasons[0].Risk)
-	require.Contains(t, answer.Reasons[0].Text, "old or missing")
+	t.Run("no job runs with a damaged state file", func(t *testing.T) {
+		c := replicating("", ha.Replica{})
+		c.lrms["node1"].Conditions = ha.Conditions{ReplicationFault: "the file is damaged"}
+		require.Equal(t, "cannot run (the file is damaged)", replicaOf(t, c).Problem)
+		answer := c.ask("vm:100", "scsi0: tank:disk\n", "node2", feasible.Recovery)
+		require.True(t, answer.Reasons[0].Risk)
+		require.Contains(t, answer.Reasons[0].Text, "old or missing")
+	})
 }

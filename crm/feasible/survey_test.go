@@ -53,39 +53,41 @@ func kindsOf(s feasible.Survey) map[string]int {
 	return counts
 }
 
-func TestALostBackupStorageCausesNoReads(t *testing.T) {
-	c, scope := crowded()
-	require.Zero(t, feasible.New(c).Survey(scope))
-	require.Zero(t, c.guestFilesRead())
-}
+func TestSurvey(t *testing.T) {
+	t.Run("lost backup storage causes no reads", func(t *testing.T) {
+		c, scope := crowded()
+		require.Zero(t, feasible.New(c).Survey(scope))
+		require.Zero(t, c.guestFilesRead())
+	})
 
-func TestAStatusReadsTheGuestsOfTheFaultyNodeAndASample(t *testing.T) {
-	c, scope := crowded()
-	c.lrms["node3"].Conditions.Links["vmbr0"] = ha.Condition{Fault: "it is down"}
-	require.Equal(t,
-		map[string]int{"no-link": guestsPerNode, "standby-no-link": feasible.StandbySample, "not checked: standby": 2*guestsPerNode - feasible.StandbySample},
-		kindsOf(feasible.New(c).Survey(scope)))
-	require.Equal(t, guestsPerNode+feasible.StandbySample, c.guestFilesRead())
+	t.Run("status reads the guests of the faulty node and a sample", func(t *testing.T) {
+		c, scope := crowded()
+		c.lrms["node3"].Conditions.Links["vmbr0"] = ha.Condition{Fault: "it is down"}
+		require.Equal(t,
+			map[string]int{"no-link": guestsPerNode, "standby-no-link": feasible.StandbySample, "not checked: standby": 2*guestsPerNode - feasible.StandbySample},
+			kindsOf(feasible.New(c).Survey(scope)))
+		require.Equal(t, guestsPerNode+feasible.StandbySample, c.guestFilesRead())
 
-	scope.Thorough = true
-	require.Equal(t, map[string]int{"no-link": guestsPerNode, "standby-no-link": 2 * guestsPerNode}, kindsOf(feasible.New(c).Survey(scope)))
-}
+		scope.Thorough = true
+		require.Equal(t, map[string]int{"no-link": guestsPerNode, "standby-no-link": 2 * guestsPerNode}, kindsOf(feasible.New(c).Survey(scope)))
+	})
 
-func TestASurveyWithoutTimeKeepsWhatItHasFound(t *testing.T) {
-	c, scope := crowded()
-	c.lrms["node3"].Conditions.Links["vmbr0"] = ha.Condition{Fault: "it is down"}
-	scope.OutOfTime = func() bool { return c.guestFilesRead() >= 100 }
-	require.Equal(t,
-		map[string]int{"no-link": 100, "not checked: services": guestsPerNode - 100, "not checked: standby": 2 * guestsPerNode},
-		kindsOf(feasible.New(c).Survey(scope)))
-}
+	t.Run("survey without time keeps what it has found", func(t *testing.T) {
+		c, scope := crowded()
+		c.lrms["node3"].Conditions.Links["vmbr0"] = ha.Condition{Fault: "it is down"}
+		scope.OutOfTime = func() bool { return c.guestFilesRead() >= 100 }
+		require.Equal(t,
+			map[string]int{"no-link": 100, "not checked: services": guestsPerNode - 100, "not checked: standby": 2 * guestsPerNode},
+			kindsOf(feasible.New(c).Survey(scope)))
+	})
 
-func TestADetachedGuestWouldWorkOnAnotherNode(t *testing.T) {
-	c, _ := crowded()
-	c.lrms["node1"].Conditions.Links[ha.GuestLinkKey("10000", "net0")] = ha.Condition{Fault: "veth10000i0 is on no bridge"}
-	on := func(node string) []feasible.Dependency {
-		return feasible.New(c).Dependencies(feasible.Question{SID: "ct:10000", From: "node1", To: node})
-	}
-	require.Equal(t, feasible.Failed, on("node1")[0].State)
-	require.True(t, feasible.Restores(on("node1"), on("node2")))
+	t.Run("detached guest would work on another node", func(t *testing.T) {
+		c, _ := crowded()
+		c.lrms["node1"].Conditions.Links[ha.GuestLinkKey("10000", "net0")] = ha.Condition{Fault: "veth10000i0 is on no bridge"}
+		on := func(node string) []feasible.Dependency {
+			return feasible.New(c).Dependencies(feasible.Question{SID: "ct:10000", From: "node1", To: node})
+		}
+		require.Equal(t, feasible.Failed, on("node1")[0].State)
+		require.True(t, feasible.Restores(on("node1"), on("node2")))
+	})
 }

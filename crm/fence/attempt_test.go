@@ -197,7 +197,7 @@ func TestBreakingTheManagerLock(t *testing.T) {
 	}
 }
 
-func TestAnAbsentNodeIsSwitchedOffOnlyByTheLastSurvivor(t *testing.T) {
+func TestAbsentNodeIsSwitchedOffOnlyByTheLastSurvivor(t *testing.T) {
 	for _, survivor := range []bool{false, true} {
 		attempt := NewDetector("a", 0, nil).PowerOffAbsent("b", survivor)
 		attempt.state = lockingForPowerOff

@@ -46,33 +46,75 @@ func (b bench) after(call string, a Answer, want Outcome) {
 	require.Equal(b.t, want, b.PowerOff("b"))
 }
 
-func TestOnlyThePowerStateConfirms(t *testing.T) {
-	b := begin(t, withBMC, false)
-	b.after("bmc status", isOn, Pending)
-	b.after("bmc off", isOff, Pending)
-	b.after("bmc status", isOn, Failed)
-	require.Contains(t, b.TakeRecords()["b"].Error, "still on")
-}
+func TestControllerSafety(t *testing.T) {
+	t.Run("only the power state confirms", func(t *testing.T) {
+		b := begin(t, withBMC, false)
+		b.after("bmc status", isOn, Pending)
+		b.after("bmc off", isOff, Pending)
+		b.after("bmc status", isOn, Failed)
+		require.Contains(t, b.TakeRecords()["b"].Error, "still on")
+	})
 
-func TestTheNextDeviceNeedsAllItsParts(t *testing.T) {
-	b := begin(t, withBMC+withPDU, false)
-	b.after("bmc status", isOn, Pending)
-	b.after("bmc off", broken, Pending)
-	b.after("left status", isOff, Pending)
-	b.after("right status", isOn, Pending)
-	b.after("left off", ok, Pending)
-	require.Len(t, b.running, 1, "no part is asked before all are switched")
-	b.after("right off", ok, Pending)
-	b.after("left status", isOff, Pending)
-	b.after("right status", isOff, Confirmed)
+	t.Run("next device needs all its parts", func(t *testing.T) {
+		b := begin(t, withBMC+withPDU, false)
+		b.after("bmc status", isOn, Pending)
+		b.after("bmc off", broken, Pending)
+		b.after("left status", isOff, Pending)
+		b.after("right status", isOn, Pending)
+		b.after("left off", ok, Pending)
+		require.Len(t, b.running, 1, "no part is asked before all are switched")
+		b.after("right off", ok, Pending)
+		b.after("left status", isOff, Pending)
+		b.after("right status", isOff, Confirmed)
 
-	for _, call := range []string{"left on", "right on", "bmc on"} {
+		for _, call := range []string{"left on", "right on", "bmc on"} {
+			b.End("b")
+			b.answer(t, call, ok)
+		}
 		b.End("b")
-		b.answer(t, call, ok)
-	}
-	b.End("b")
-	require.Empty(t, b.Nodes())
-	require.Equal(t, ha.FenceOnAgain, b.TakeRecords()["b"].Step)
+		require.Empty(t, b.Nodes())
+		require.Equal(t, ha.FenceOnAgain, b.TakeRecords()["b"].Step)
+	})
+
+	t.Run("no answer counts after a halt", func(t *testing.T) {
+		b := begin(t, withBMC, false)
+		b.Stop("b")
+		require.True(t, b.running[0].cancelled)
+		b.Begin("b", b.config, false)
+		b.after("bmc status", isOff, Pending) // the answer of the old agent
+		b.after("bmc status", isOff, Confirmed)
+	})
+
+	t.Run("planned shutdown is not undone", func(t *testing.T) {
+		b := begin(t, withBMC, true)
+		b.after("bmc status", isOff, Confirmed)
+		b.End("b")
+		require.Empty(t, b.running)
+	})
+
+	t.Run("fabric device must be seen to act and stays off", func(t *testing.T) {
+		begin(t, withBMC, false).after("bmc status", Answer{Fabric: true, Off: true}, Failed)
+
+		b := begin(t, withBMC, false)
+		b.after("bmc status", Answer{Fabric: true}, Pending)
+		b.after("bmc off", ok, Pending)
+		b.after("bmc status", Answer{Fabric: true, Off: true}, Confirmed)
+		b.End("b")
+		require.Empty(t, b.running)
+	})
+
+	t.Run("device that may not switch only confirms a node that is off", func(t *testing.T) {
+		b := begin(t, withPDU, false)
+		b.ForbidSwitching("b")
+		b.after("left status", isOff, Pending)
+		b.after("right status", isOn, Failed)
+		b.End("b")
+		require.Empty(t, b.running, "it switches neither off nor on")
+
+		b = begin(t, withBMC, false)
+		b.ForbidSwitching("b")
+		b.after("bmc status", isOff, Confirmed)
+	})
 }
 
 func TestRetriesPauseAndEnd(t *testing.T) {
@@ -97,44 +139,4 @@ func TestSwitchingOnIsRetried(t *testing.T) {
 	}
 	require.Empty(t, b.Nodes())
 	require.Equal(t, ha.FenceFailed, b.TakeRecords()["b"].Step)
-}
-
-func TestNoAnswerCountsAfterAHalt(t *testing.T) {
-	b := begin(t, withBMC, false)
-	b.Stop("b")
-	require.True(t, b.running[0].cancelled)
-	b.Begin("b", b.config, false)
-	b.after("bmc status", isOff, Pending) // the answer of the old agent
-	b.after("bmc status", isOff, Confirmed)
-}
-
-func TestAPlannedShutdownIsNotUndone(t *testing.T) {
-	b := begin(t, withBMC, true)
-	b.after("bmc status", isOff, Confirmed)
-	b.End("b")
-	require.Empty(t, b.running)
-}
-
-func TestAFabricDeviceMustBeSeenToActAndStaysOff(t *testing.T) {
-	begin(t, withBMC, false).after("bmc status", Answer{Fabric: true, Off: true}, Failed)
-
-	b := begin(t, withBMC, false)
-	b.after("bmc status", Answer{Fabric: true}, Pending)
-	b.after("bmc off", ok, Pending)
-	b.after("bmc status", Answer{Fabric: true, Off: true}, Confirmed)
-	b.End("b")
-	require.Empty(t, b.running)
-}
-
-func TestADeviceThatMayNotSwitchOnlyConfirmsANodeThatIsOff(t *testing.T) {
-	b := begin(t, withPDU, false)
-	b.ForbidSwitching("b")
-	b.after("left status", isOff, Pending)
-	b.after("right status", isOn, Failed)
-	b.End("b")
-	require.Empty(t, b.running, "it switches neither off nor on")
-
-	b = begin(t, withBMC, false)
-	b.ForbidSwitching("b")
-	b.after("bmc status", isOff, Confirmed)
 }

@@ -10,7 +10,7 @@ import (
 	"pveha/internal/ha"
 )
 
-func TestTheLongestHangIsKeptForTheLifeOfALock(t *testing.T) {
+func TestLongestHangIsKeptForTheLifeOfALock(t *testing.T) {
 	now := ha.Epoch(1000)
 	p := NewDetector("node1", now, nil)
 	hangWith := func(token string) time.Duration {

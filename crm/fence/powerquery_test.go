@@ -18,39 +18,41 @@ func inquire(t *testing.T) bench {
 	return b
 }
 
-func TestOneDeviceThatFindsTheNodeOffIsEnough(t *testing.T) {
-	b := inquire(t)
-	bmc := b.running[0] // it has lost its power too
-	b.running = b.running[1:]
-	b.answer(t, "left status", isOff)
-	require.False(t, b.QueryPower("b", b.config), "one of two power supplies")
-	b.answer(t, "right status", isOff)
-	require.True(t, b.QueryPower("b", b.config))
-	require.Equal(t, Confirmed, b.PowerOff("b"))
-	require.True(t, bmc.cancelled)
-	require.Empty(t, b.running)
-	b.End("b")
-	b.answer(t, "left on", ok)
-}
-
-func TestAnInquiryHarmsNobody(t *testing.T) {
-	for _, answer := range []Answer{isOn, broken, {Off: true, Fabric: true}} {
+func TestPowerQuery(t *testing.T) {
+	t.Run("one device that finds the node off is enough", func(t *testing.T) {
 		b := inquire(t)
-		b.answer(t, "bmc status", answer)
+		bmc := b.running[0] // it has lost its power too
+		b.running = b.running[1:]
 		b.answer(t, "left status", isOff)
-		b.answer(t, "right status", answer)
-		require.False(t, b.QueryPower("b", b.config))
-		require.Empty(t, b.running, "it is asked once")
-		require.Empty(t, b.Nodes())
-		require.Empty(t, b.TakeRecords())
-	}
-}
+		require.False(t, b.QueryPower("b", b.config), "one of two power supplies")
+		b.answer(t, "right status", isOff)
+		require.True(t, b.QueryPower("b", b.config))
+		require.Equal(t, Confirmed, b.PowerOff("b"))
+		require.True(t, bmc.cancelled)
+		require.Empty(t, b.running)
+		b.End("b")
+		b.answer(t, "left on", ok)
+	})
 
-func TestAnAnswerIsForOneAbsence(t *testing.T) {
-	b := inquire(t)
-	b.answer(t, "bmc status", isOff)
-	left := b.running[0]
-	b.CancelQueries(func(string) bool { return false })
-	require.True(t, left.cancelled)
-	require.False(t, b.QueryPower("b", b.config))
+	t.Run("inquiry harms nobody", func(t *testing.T) {
+		for _, answer := range []Answer{isOn, broken, {Off: true, Fabric: true}} {
+			b := inquire(t)
+			b.answer(t, "bmc status", answer)
+			b.answer(t, "left status", isOff)
+			b.answer(t, "right status", answer)
+			require.False(t, b.QueryPower("b", b.config))
+			require.Empty(t, b.running, "it is asked once")
+			require.Empty(t, b.Nodes())
+			require.Empty(t, b.TakeRecords())
+		}
+	})
+
+	t.Run("answer is for one absence", func(t *testing.T) {
+		b := inquire(t)
+		b.answer(t, "bmc status", isOff)
+		left := b.running[0]
+		b.CancelQueries(func(string) bool { return false })
+		require.True(t, left.cancelled)
+		require.False(t, b.QueryPower("b", b.config))
+	})
 }

@@ -9,7 +9,7 @@ import (
 	"pveha/internal/ha"
 )
 
-func TestWhatGuardsAService(t *testing.T) {
+func TestProtectionOfService(t *testing.T) {
 	result := func(code ha.ExitCode) map[string]ha.Result { return map[string]ha.Result{"o": {ExitCode: code}} }
 	active := func(results map[string]ha.Result) ha.LRMStatus {
 		return ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Results: results}

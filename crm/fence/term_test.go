@@ -106,7 +106,7 @@ func TestCheckLostOfUnseenNode(t *testing.T) {
 	}
 }
 
-func TestAShutdownBesideAPassingRiskDoesNotEndTheFenceDelay(t *testing.T) {
+func TestShutdownBesideAPassingRiskDoesNotEndTheFenceDelay(t *testing.T) {
 	watch, w := watched("join leave")
 	detector := NewDetector("a", w.now, nil)
 	detector.Watch = watch

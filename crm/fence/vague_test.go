@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAVagueOffIsProofOnlyAfterOn(t *testing.T) {
+func TestVagueOffIsEvidenceOnlyAfterOn(t *testing.T) {
 	vague := Answer{SeemsOff: true}
 	begin(t, withBMC, false).after("bmc status", vague, Failed)
 

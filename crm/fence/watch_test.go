@@ -44,43 +44,71 @@ func watched(steps string) (*Watch, *world) {
 	return watch, w
 }
 
-func TestWhenAPromiseHolds(t *testing.T) {
-	for steps, want := range map[string]bool{
-		"join refresh leave":                    true,
-		"join refresh leave join refresh leave": true,
-		"join refresh leave join leave":         true,
-		"join refresh":                          false,
-		"leave":                                 false, // it may be slow to boot
-		"join refresh release leave":            false,
-		"join refresh leave refresh":            false, // it has not really left, or another node has the lock
-		"join refresh leave forget":             false,
-	} {
-		watch, w := watched(steps)
-		_, holds := watch.AgentLock("b", w.stamps["b"])
-		require.Equal(t, want, holds, steps)
-		_, holds = watch.AgentLock("b", w.stamps["b"]-60)
-		require.False(t, holds, "the status is from an earlier LRM")
-	}
-}
+func TestSelfFenceTimeout(t *testing.T) {
+	t.Run("when it applies", func(t *testing.T) {
+		for steps, want := range map[string]bool{
+			"join refresh leave":                    true,
+			"join refresh leave join refresh leave": true,
+			"join refresh leave join leave":         true,
+			"join refresh":                          false,
+			"leave":                                 false, // it may be slow to boot
+			"join refresh release leave":            false,
+			"join refresh leave refresh":            false, // it has not really left, or another node has the lock
+			"join refresh leave forget":             false,
+		} {
+			watch, w := watched(steps)
+			_, holds := watch.AgentLock("b", w.stamps["b"])
+			require.Equal(t, want, holds, steps)
+			_, holds = watch.AgentLock("b", w.stamps["b"]-60)
+			require.False(t, holds, "the status is from an earlier LRM")
+		}
+	})
 
-func TestAPromiseCountsFromTheLastChangeOfTheMembers(t *testing.T) {
-	for steps, want := range map[string]ha.Epoch{
-		"join refresh wait wait leave":         0, // a later refresh may have gone unseen
-		"join refresh leave wait wait":         20,
-		"join refresh leave wait blink wait":   10,
-		"join refresh leave wait restart wait": 10,
-		"join refresh leave wait forget wait":  10,
-		"join refresh leave wait blind wait":   10,
-		"join refresh blind leave wait wait":   0,
-	} {
-		watch, w := watched(steps)
-		from, until := watch.StableInterval(w.now)
-		require.Equal(t, want, until-from, steps)
-	}
-	watch, w := watched("join leave wait")
-	require.True(t, watch.ConfirmStable(w.versionLook()))
-	w.version.Changes += 2
-	require.False(t, watch.ConfirmStable(w.versionLook()))
+	t.Run("counts from the last change of the members", func(t *testing.T) {
+		for steps, want := range map[string]ha.Epoch{
+			"join refresh wait wait leave":         0, // a later refresh may have gone unseen
+			"join refresh leave wait wait":         20,
+			"join refresh leave wait blink wait":   10,
+			"join refresh leave wait restart wait": 10,
+			"join refresh leave wait forget wait":  10,
+			"join refresh leave wait blind wait":   10,
+			"join refresh blind leave wait wait":   0,
+		} {
+			watch, w := watched(steps)
+			from, until := watch.StableInterval(w.now)
+			require.Equal(t, want, until-from, steps)
+		}
+		watch, w := watched("join leave wait")
+		require.True(t, watch.ConfirmStable(w.versionLook()))
+		w.version.Changes += 2
+		require.False(t, watch.ConfirmStable(w.versionLook()))
+	})
+
+	t.Run("how long it takes", func(t *testing.T) {
+		c := configWith("totem {\n token: 1000\n}\n")
+		for published, want := range map[ha.Timeouts]ha.Epoch{
+			{}: 0, ha.FastTimeouts: 31, ha.DefaultTimeouts: 98, {Grace: 20, Client: 60, Device: 20}: 108, {Grace: 20, Client: 60, Device: 40}: 0,
+		} {
+			require.Equal(t, want, c.Plan("b", published).SelfFenceTime, published)
+		}
+		c.RecentHang = 22 * time.Second
+		require.EqualValues(t, 44, c.Plan("b", ha.FastTimeouts).SelfFenceTime, "it may still have the timeouts for the old settings")
+		require.EqualValues(t, 76, configWith("totem {\n token: 20000\n}\n").Plan("b", ha.FastTimeouts).SelfFenceTime, "it may have those for the new ones")
+		c.Promises = false
+		require.Zero(t, c.Plan("b", ha.DefaultTimeouts).SelfFenceTime)
+	})
+
+	t.Run("deleted node was still seen to leave", func(t *testing.T) {
+		for steps, want := range map[string]bool{"join": true, "join leave": true, "leave": false, "join leave forget": false} {
+			watch, w := watched(steps)
+			for range 2 {
+				look := w.look()
+				delete(look.Members, "b")
+				watch.Update(look)
+			}
+			require.Equal(t, want, watch.LeftAfter("b", w.now+1), steps)
+		}
+	})
 }
 
 func TestWhoseManagerLockItIs(t *testing.T) {
@@ -100,21 +128,7 @@ func TestWhoseManagerLockItIs(t *testing.T) {
 	require.EqualValues(t, 1010+ha.LockLifetime, lock.Expires, "from the last look before the refresh")
 }
 
-func TestHowLongAPromiseTakes(t *testing.T) {
-	c := configWith("totem {\n token: 1000\n}\n")
-	for published, want := range map[ha.Timeouts]ha.Epoch{
-		{}: 0, ha.FastTimeouts: 31, ha.DefaultTimeouts: 98, {Grace: 20, Client: 60, Device: 20}: 108, {Grace: 20, Client: 60, Device: 40}: 0,
-	} {
-		require.Equal(t, want, c.Plan("b", published).SelfFenceTime, published)
-	}
-	c.RecentHang = 22 * time.Second
-	require.EqualValues(t, 44, c.Plan("b", ha.FastTimeouts).SelfFenceTime, "it may still have the timeouts for the old settings")
-	require.EqualValues(t, 76, configWith("totem {\n token: 20000\n}\n").Plan("b", ha.FastTimeouts).SelfFenceTime, "it may have those for the new ones")
-	c.Promises = false
-	require.Zero(t, c.Plan("b", ha.DefaultTimeouts).SelfFenceTime)
-}
-
-func TestBrakes(t *testing.T) {
+func TestLimitsOnFencing(t *testing.T) {
 	c := Config{FenceOptions: hacfg.DefaultFenceOptions()}
 	fight := map[string]ha.FenceRecord{"b": {By: "a", Time: 100}, "a": {By: "b", Time: 400}}
 	watch, w := watched("join leave")
@@ -134,16 +148,4 @@ func TestBrakes(t *testing.T) {
 	require.Contains(t, c.Inhibit("b", watch, nil, w.now), "not seen it online")
 	w.now += c.BootDelay
 	require.Empty(t, c.Inhibit("b", watch, nil, w.now))
-}
-
-func TestADeletedNodeWasStillSeenToLeave(t *testing.T) {
-	for steps, want := range map[string]bool{"join": true, "join leave": true, "leave": false, "join leave forget": false} {
-		watch, w := watched(steps)
-		for range 2 {
-			look := w.look()
-			delete(look.Members, "b")
-			watch.Update(look)
-		}
-		require.Equal(t, want, watch.LeftAfter("b", w.now+1), steps)
-	}
 }

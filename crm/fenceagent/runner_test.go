@@ -26,41 +26,54 @@ func call(action fence.AgentAction, args ...string) fence.Call {
 	return fence.Call{FenceCommand: hacfg.FenceCommand{Agent: "fence_test", Args: args}, Action: action, Timeout: 600}
 }
 
-func TestOnlyAClearOffIsOff(t *testing.T) {
-	r := runner(t)
-	require.Equal(t, fence.Answer{}, r.Run(t.Context(), call(fence.Status, "plug=on")))
-	require.Equal(t, fence.Answer{Off: true}, r.Run(t.Context(), call(fence.Status, "plug=off")))
-	for _, c := range []fence.Call{call(fence.Status, "plug=misuse"), call(fence.Status, "plug=crash"), call(fence.Off, "plug=off")} {
-		answer := r.Run(t.Context(), c)
-		require.Error(t, answer.Err, c)
-		require.False(t, answer.Off, c)
-	}
+func TestAgentRun(t *testing.T) {
+	t.Run("only a clear off is off", func(t *testing.T) {
+		r := runner(t)
+		require.Equal(t, fence.Answer{}, r.Run(t.Context(), call(fence.Status, "plug=on")))
+		require.Equal(t, fence.Answer{Off: true}, r.Run(t.Context(), call(fence.Status, "plug=off")))
+		for _, c := range []fence.Call{call(fence.Status, "plug=misuse"), call(fence.Status, "plug=crash"), call(fence.Off, "plug=off")} {
+			answer := r.Run(t.Context(), c)
+			require.Error(t, answer.Err, c)
+			require.False(t, answer.Off, c)
+		}
+	})
+
+	t.Run("what is not understood is not run", func(t *testing.T) {
+		for arg, want := range map[string]string{
+			"plg=secret": "unknown parameter 'plg'", "secret": "needs quotes", "password": "needs a value", "p=secret\naction=off": "line break",
+		} {
+			err := runner(t).Run(t.Context(), call(fence.Status, "plug=off", arg)).Err
+			require.ErrorContains(t, err, want)
+			require.NotContains(t, err.Error(), "secret")
+		}
+		for agent, want := range map[string]string{"/bin/true": "not the name", "fence_/../fence_test": "not the name", "fence_none": "not installed"} {
+			_, err := runner(t).Describe(t.Context(), agent)
+			require.ErrorContains(t, err, want)
+		}
+	})
+
+	t.Run("agent that hangs has failed", func(t *testing.T) {
+		c := call(fence.Status, "plug=hang", "ip=/dev/null")
+		c.Timeout = 1
+		require.ErrorContains(t, runner(t).Run(t.Context(), c).Err, "no answer within 1 s")
+	})
+
+	t.Run("secret that cannot be hidden is refused", func(t *testing.T) {
+		meta := &Metadata{Name: "fence_vmware", Parameters: []Parameter{{Name: "password"}, {Name: bmcKey}}}
+		for arg, want := range map[string]string{
+			"password=1234": "use fence_vmware_rest", "hexadecimal_kg=12340056": "another key", "hexadecimal_kg=12345": "pairs",
+		} {
+			_, _, err := meta.Option(arg)
+			require.ErrorContains(t, err, want)
+			require.NotContains(t, err.Error(), "1234")
+		}
+	})
 }
 
 func TestOptionsGoToStandardInput(t *testing.T) {
 	c := call(fence.Status, "o=reboot", "ipaddr=old", "a=x=y", "x", "v", "power-wait=1", "passwd= top secret", "n=echo")
 	require.EqualError(t, runner(t).Run(t.Context(), c).Err,
 		`fence_test: 0 arguments: action=status ip=x=y password="***" plug=echo power_wait=1 ssh=1 (exit status 1)`)
-}
-
-func TestWhatIsNotUnderstoodIsNotRun(t *testing.T) {
-	for arg, want := range map[string]string{
-		"plg=secret": "unknown parameter 'plg'", "secret": "needs quotes", "password": "needs a value", "p=secret\naction=off": "line break",
-	} {
-		err := runner(t).Run(t.Context(), call(fence.Status, "plug=off", arg)).Err
-		require.ErrorContains(t, err, want)
-		require.NotContains(t, err.Error(), "secret")
-	}
-	for agent, want := range map[string]string{"/bin/true": "not the name", "fence_/../fence_test": "not the name", "fence_none": "not installed"} {
-		_, err := runner(t).Describe(t.Context(), agent)
-		require.ErrorContains(t, err, want)
-	}
-}
-
-func TestAnAgentThatHangsHasFailed(t *testing.T) {
-	c := call(fence.Status, "plug=hang", "ip=/dev/null")
-	c.Timeout = 1
-	require.ErrorContains(t, runner(t).Run(t.Context(), c).Err, "no answer within 1 s")
 }
 
 func TestCancelKillsTheChildrenToo(t *testing.T) {
@@ -121,15 +134,4 @@ func throughIPMITool(t *testing.T, in *input, command string) string {
 	require.NoError(t, err)
 	require.Empty(t, result.stderr)
 	return result.stdout
-}
-
-func TestASecretThatCannotBeHiddenIsRefused(t *testing.T) {
-	meta := &Metadata{Name: "fence_vmware", Parameters: []Parameter{{Name: "password"}, {Name: bmcKey}}}
-	for arg, want := range map[string]string{
-		"password=1234": "use fence_vmware_rest", "hexadecimal_kg=12340056": "another key", "hexadecimal_kg=12345": "pairs",
-	} {
-		_, _, err := meta.Option(arg)
-		require.ErrorContains(t, err, want)
-		require.NotContains(t, err.Error(), "1234")
-	}
 }

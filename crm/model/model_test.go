@@ -125,7 +125,7 @@ func (m model) check(t *testing.T, optimize string, switches ...string) verdict 
 	return v
 }
 
-func TestTheRulesHold(t *testing.T) {
+func TestModelsHold(t *testing.T) {
 	t.Parallel()
 	for _, m := range models {
 		for _, s := range m.searches {
@@ -140,7 +140,7 @@ func TestTheRulesHold(t *testing.T) {
 }
 
 // The counterexamples are golden files; -update writes them.
-func TestEveryClauseIsNeeded(t *testing.T) {
+func TestModelsNeedEveryClause(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("README.md")
 	require.NoError(t, err)

@@ -9,7 +9,7 @@ import (
 	"pveha/internal/ha"
 )
 
-func TestAnInheritedChangeCountsWhateverTheClockOfTheNodeSays(t *testing.T) {
+func TestInheritedChangeCountsWhateverTheClockOfTheNodeSays(t *testing.T) {
 	const wall = 10_000
 	silent := func(tracker *nodestate.Tracker, written, now ha.Epoch) bool {
 		readings := map[string]nodestate.Reading{"a": {Status: &ha.LRMStatus{Timestamp: written}, At: now, Wall: wall + now}}

@@ -125,7 +125,7 @@ func TestCandidatesForBalancing(t *testing.T) {
 	}, now.candidates())
 }
 
-func TestTheBalancerKeepsThePause(t *testing.T) {
+func TestBalancerKeepsThePause(t *testing.T) {
 	s, all := started("node1"), []string{"node1", "node2", "node3"}
 	p := movable(placing(compile(t, "", all...), usage.NewBasic(all), map[ha.SID]*ha.ServiceStatus{"vm:1": s}, nil))
 	p.Now = 1000

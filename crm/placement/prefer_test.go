@@ -10,41 +10,43 @@ import (
 	"pveha/internal/ha"
 )
 
-func TestTheFirstOfTheLeastBadNodesIsChosen(t *testing.T) {
-	for name, c := range map[string]struct {
-		flaws         map[string][]Flaw // one for each guest
-		want          string
-		passed, asked int
-	}{
-		"the first suits":     {map[string][]Flaw{"b": {CannotStart}}, "a", 0, 1},
-		"the second suits":    {map[string][]Flaw{"a": {NoReplica}}, "b", 1, 2},
-		"all are alike":       {map[string][]Flaw{"a": {CannotStart}, "b": {CannotStart}, "c": {CannotStart}}, "a", 0, 3},
-		"a lesser flaw":       {map[string][]Flaw{"a": {CannotStart}, "b": {NoReplica}, "c": {Flapping}}, "c", 2, 3},
-		"the first of those":  {map[string][]Flaw{"a": {CannotStart}, "b": {Flapping}, "c": {Flapping}}, "b", 1, 3},
-		"fewer guests fail":   {map[string][]Flaw{"a": {CannotStart, CannotStart}, "b": {CannotStart, NoReplica}, "c": {NoFlaw, CannotStart}}, "c", 2, 3},
-		"one failure is much": {map[string][]Flaw{"a": {CannotStart}, "b": {NoReplica, NoReplica}, "c": {CannotStart}}, "b", 1, 3},
-	} {
-		nodes, asked := []string{"a", "b", "c", ""}, 0
-		next := func(without []string) string {
-			return nodes[slices.IndexFunc(nodes, func(n string) bool { return !slices.Contains(without, n) })]
-		}
-		got, passed := ChooseFeasible("a", next, func(node string) (g Grade) {
-			asked++
-			for _, flaw := range c.flaws[node] {
-				g.Add(Fit{Flaw: flaw})
+func TestPrefer(t *testing.T) {
+	t.Run("first of the least bad nodes is chosen", func(t *testing.T) {
+		for name, c := range map[string]struct {
+			flaws         map[string][]Flaw // one for each guest
+			want          string
+			passed, asked int
+		}{
+			"the first suits":     {map[string][]Flaw{"b": {CannotStart}}, "a", 0, 1},
+			"the second suits":    {map[string][]Flaw{"a": {NoReplica}}, "b", 1, 2},
+			"all are alike":       {map[string][]Flaw{"a": {CannotStart}, "b": {CannotStart}, "c": {CannotStart}}, "a", 0, 3},
+			"a lesser flaw":       {map[string][]Flaw{"a": {CannotStart}, "b": {NoReplica}, "c": {Flapping}}, "c", 2, 3},
+			"the first of those":  {map[string][]Flaw{"a": {CannotStart}, "b": {Flapping}, "c": {Flapping}}, "b", 1, 3},
+			"fewer guests fail":   {map[string][]Flaw{"a": {CannotStart, CannotStart}, "b": {CannotStart, NoReplica}, "c": {NoFlaw, CannotStart}}, "c", 2, 3},
+			"one failure is much": {map[string][]Flaw{"a": {CannotStart}, "b": {NoReplica, NoReplica}, "c": {CannotStart}}, "b", 1, 3},
+		} {
+			nodes, asked := []string{"a", "b", "c", ""}, 0
+			next := func(without []string) string {
+				return nodes[slices.IndexFunc(nodes, func(n string) bool { return !slices.Contains(without, n) })]
 			}
-			return g
-		})
-		require.Equal(t, c.want, got, name)
-		require.Len(t, passed, c.passed, name)
-		require.Equal(t, c.asked, asked, name)
-	}
-}
+			got, passed := ChooseFeasible("a", next, func(node string) (g Grade) {
+				asked++
+				for _, flaw := range c.flaws[node] {
+					g.Add(Fit{Flaw: flaw})
+				}
+				return g
+			})
+			require.Equal(t, c.want, got, name)
+			require.Len(t, passed, c.passed, name)
+			require.Equal(t, c.asked, asked, name)
+		}
+	})
 
-func TestWhatIsUnknownIsNoFlaw(t *testing.T) {
-	require.Zero(t, FitOf(feasible.Answer{Verdict: feasible.Unknown}))
-	require.Equal(t, NoReplica, FitOf(feasible.Answer{Verdict: feasible.Unknown, NoReplica: true}).Flaw)
-	require.Equal(t, CannotStart, FitOf(feasible.Answer{Verdict: feasible.No, NoReplica: true}).Flaw)
+	t.Run("what is unknown is no flaw", func(t *testing.T) {
+		require.Zero(t, FitOf(feasible.Answer{Verdict: feasible.Unknown}))
+		require.Equal(t, NoReplica, FitOf(feasible.Answer{Verdict: feasible.Unknown, NoReplica: true}).Flaw)
+		require.Equal(t, CannotStart, FitOf(feasible.Answer{Verdict: feasible.No, NoReplica: true}).Flaw)
+	})
 }
 
 func TestThreeFencesWithinAnHourCountForAnHour(t *testing.T) {

@@ -71,18 +71,45 @@ func TestFewEventsHaveALineEach(t *testing.T) {
 	require.False(t, waits)
 }
 
-func TestAFailoverOfManyTakesTwoLines(t *testing.T) {
-	var p play
-	p.pass(0, fenced("n2"))
-	for i := range 100 {
-		p.pass(5*time.Millisecond, moved(100+i, []string{"n1", "n3"}[i%2], history.CauseRecovery))
-	}
-	p.pass(time.Hour)
-	require.Equal(t, []string{
-		"warning fenced node 'n2' (by self-fencing timeout)",
-		"notice recovered 100 services: 50 from node 'n2' to node 'n1' (vm:100, vm:102, vm:104, vm:106, vm:108, ...); " +
-			"50 from node 'n2' to node 'n3' (vm:101, vm:103, vm:105, vm:107, vm:109, ...) - see 'ha-manager history'",
-	}, p.lines)
+func TestClusterLogDigest(t *testing.T) {
+	t.Run("failover of many takes two lines", func(t *testing.T) {
+		var p play
+		p.pass(0, fenced("n2"))
+		for i := range 100 {
+			p.pass(5*time.Millisecond, moved(100+i, []string{"n1", "n3"}[i%2], history.CauseRecovery))
+		}
+		p.pass(time.Hour)
+		require.Equal(t, []string{
+			"warning fenced node 'n2' (by self-fencing timeout)",
+			"notice recovered 100 services: 50 from node 'n2' to node 'n1' (vm:100, vm:102, vm:104, vm:106, vm:108, ...); " +
+				"50 from node 'n2' to node 'n3' (vm:101, vm:103, vm:105, vm:107, vm:109, ...) - see 'ha-manager history'",
+		}, p.lines)
+	})
+
+	t.Run("every event is counted once in short lines", func(t *testing.T) {
+		summary := regexp.MustCompile(`^notice recovered (\d+) services`)
+		for seed := range uint64(50) {
+			random, events := rand.New(rand.NewPCG(seed, 0)), 0
+			var p play
+			for range 200 {
+				for range 1 + random.IntN(1+int(seed)) {
+					p.pass(0, moved(events, fmt.Sprint("node", random.IntN(32)), history.CauseRecovery))
+					events++
+				}
+				p.pass(time.Duration(random.Int64N(int64(time.Second << (seed % 12)))))
+			}
+			p.pass(longestPause)
+			for _, line := range p.lines {
+				require.Less(t, len(line), 1000)
+				count := 1
+				if m := summary.FindStringSubmatch(line); m != nil {
+					count, _ = strconv.Atoi(m[1])
+				}
+				events -= count
+			}
+			require.Zero(t, events, "seed %d", seed)
+		}
+	})
 }
 
 func TestErrorsThatTrickleInTakeFewLinesAndHideNoFence(t *testing.T) {
@@ -99,29 +126,4 @@ func TestErrorsThatTrickleInTakeFewLinesAndHideNoFence(t *testing.T) {
 	p.lines = nil
 	p.pass(batchDelay, changed(300, ha.Started, ha.Error), changed(301, ha.Started, ha.Error))
 	require.Len(t, p.lines, 2, "after a calm each has its line again")
-}
-
-func TestEveryEventIsCountedOnceInShortLines(t *testing.T) {
-	summary := regexp.MustCompile(`^notice recovered (\d+) services`)
-	for seed := range uint64(50) {
-		random, events := rand.New(rand.NewPCG(seed, 0)), 0
-		var p play
-		for range 200 {
-			for range 1 + random.IntN(1+int(seed)) {
-				p.pass(0, moved(events, fmt.Sprint("node", random.IntN(32)), history.CauseRecovery))
-				events++
-			}
-			p.pass(time.Duration(random.Int64N(int64(time.Second << (seed % 12)))))
-		}
-		p.pass(longestPause)
-		for _, line := range p.lines {
-			require.Less(t, len(line), 1000)
-			count := 1
-			if m := summary.FindStringSubmatch(line); m != nil {
-				count, _ = strconv.Atoi(m[1])
-			}
-			events -= count
-		}
-		require.Zero(t, events, "seed %d", seed)
-	}
 }

@@ -13,7 +13,7 @@ import (
 	"pveha/internal/history"
 )
 
-func TestAClusterLogThatHangsHoldsNothingUp(t *testing.T) {
+func TestClusterLogThatHangsHoldsNothingUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		answer, sent, logged := make(chan error), make(chan string, 9), make(chan string, 9)
 		w := pve.StartClusterLog(func(e ha.Entry) error {

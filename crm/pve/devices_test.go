@@ -15,7 +15,7 @@ import (
 	"pveha/testbed/nodes"
 )
 
-func TestTheMasterLeavesOutUnusableDevices(t *testing.T) {
+func TestMasterLeavesOutUnusableDevices(t *testing.T) {
 	w := nodes.New(t)
 	master := w.Machines["node1"].CRM
 	agents, err := filepath.Abs("../fenceagent/testdata")

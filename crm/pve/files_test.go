@@ -35,17 +35,68 @@ func answering(t *testing.T, ipc *nodes.Answers) (*pve.CRM, *nodes.TickClock, *f
 	return env, clock, lines
 }
 
-func TestAnEmptyQueueIsNotWritten(t *testing.T) {
-	w := nodes.New(t)
-	n := w.Cluster.Node("node1")
-	require.NoError(t, n.Replace(store.CommandsFile, nil))
-	require.NoError(t, n.Utime(store.CommandsFile, time.Unix(1000, 0)))
-	content, err := w.CRM("node1").TakeCommands()
-	require.NoError(t, err)
-	require.Empty(t, content)
-	a, err := n.Stat(store.CommandsFile)
-	require.NoError(t, err)
-	require.Equal(t, int64(1000), a.Mtime.Unix())
+func TestPmxcfsFiles(t *testing.T) {
+	t.Run("empty queue is not written", func(t *testing.T) {
+		w := nodes.New(t)
+		n := w.Cluster.Node("node1")
+		require.NoError(t, n.Replace(store.CommandsFile, nil))
+		require.NoError(t, n.Utime(store.CommandsFile, time.Unix(1000, 0)))
+		content, err := w.CRM("node1").TakeCommands()
+		require.NoError(t, err)
+		require.Empty(t, content)
+		a, err := n.Stat(store.CommandsFile)
+		require.NoError(t, err)
+		require.Equal(t, int64(1000), a.Mtime.Unix())
+	})
+
+	// If the file system hangs, every call of the daemon returns an error in the end.
+	t.Run("file system that hangs fails every call", func(t *testing.T) {
+		w := nodes.New(t)
+		fs, err := pmxcfsio.New(pmxcfsio.Config{
+			Root: w.Mounts.Path("node1"), ReadTimeout: 200 * time.Millisecond, WriteTimeout: 400 * time.Millisecond,
+		})
+		require.NoError(t, err)
+		var lines fake.Journal
+		c, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: node.Pmxcfs{FS: fs}, Log: lines.Log, StateDir: t.TempDir(), Links: linkwatch.Config{Off: true}}})
+		require.NoError(t, err)
+		t.Cleanup(c.Close)
+		_, err = w.Cluster.Inject(cfsemu.Fault{Node: "node1", Kind: cfsemu.FaultHang})
+		require.NoError(t, err)
+		defer w.Cluster.ClearFaults()
+		require.False(t, c.Refresh())
+		require.False(t, c.Quorate())
+		require.False(t, c.ManagerLock())
+		for name, call := range map[string]func() error{
+			"read status":  func() error { _, err := c.ReadManagerStatus(); return err },
+			"write status": func() error { return c.WriteManagerStatus(&ha.ManagerStatus{}) },
+			"services":     func() error { _, _, err := c.Services(); return err },
+			"members":      func() error { _, err := c.Members(); return err },
+			"steal":        func() error { return c.Steal("vm:101", "node1", "node2") },
+			"commands":     func() error { _, err := c.TakeCommands(); return err },
+		} {
+			err := call()
+			require.Error(t, err, name)
+			require.True(t, errors.Is(err, store.ErrTimeout) || errors.Is(err, context.DeadlineExceeded), "%s: %v", name, err)
+		}
+	})
+
+	// Commands open the environment of a master to view the cluster. They must leave the fence
+	// record to the daemon.
+	t.Run("environment that is opened changes nothing", func(t *testing.T) {
+		dir := t.TempDir()
+		record := filepath.Join(dir, "crm-fence.json")
+		require.NoError(t, os.WriteFile(record, []byte(`{"boot":"another","armed":"2026-11-22T10:00:00Z"}`), 0o600))
+		cfg, _, lines := (&nodes.Answers{}).Config(t)
+		cfg.StateDir = dir
+		c, err := pve.New(pve.Config{Config: cfg})
+		require.NoError(t, err)
+		defer c.Close()
+		require.FileExists(t, record)
+		require.Empty(t, lines.Texts())
+		c.ReportReset()
+		require.NoFileExists(t, record)
+		require.True(t, lines.Has("this node went down while its watchdog was active"))
+	})
 }
 
 // A write may time out and still succeed. In that case, commands must neither be lost nor
@@ -112,55 +163,6 @@ func TestCommandsAreForgottenWithTheLock(t *testing.T) {
 	require.Equal(t, "arm-ha\n", take(t, w.CRM("node2")))
 	require.NoError(t, w.Cluster.Heal("node1"))
 	require.Empty(t, take(t, env))
-}
-
-// If the file system hangs, every call of the daemon returns an error in the end.
-func TestAFileSystemThatHangsFailsEveryCall(t *testing.T) {
-	w := nodes.New(t)
-	fs, err := pmxcfsio.New(pmxcfsio.Config{
-		Root: w.Mounts.Path("node1"), ReadTimeout: 200 * time.Millisecond, WriteTimeout: 400 * time.Millisecond,
-	})
-	require.NoError(t, err)
-	var lines fake.Journal
-	c, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: node.Pmxcfs{FS: fs}, Log: lines.Log, StateDir: t.TempDir(), Links: linkwatch.Config{Off: true}}})
-	require.NoError(t, err)
-	t.Cleanup(c.Close)
-	_, err = w.Cluster.Inject(cfsemu.Fault{Node: "node1", Kind: cfsemu.FaultHang})
-	require.NoError(t, err)
-	defer w.Cluster.ClearFaults()
-	require.False(t, c.Refresh())
-	require.False(t, c.Quorate())
-	require.False(t, c.ManagerLock())
-	for name, call := range map[string]func() error{
-		"read status":  func() error { _, err := c.ReadManagerStatus(); return err },
-		"write status": func() error { return c.WriteManagerStatus(&ha.ManagerStatus{}) },
-		"services":     func() error { _, _, err := c.Services(); return err },
-		"members":      func() error { _, err := c.Members(); return err },
-		"steal":        func() error { return c.Steal("vm:101", "node1", "node2") },
-		"commands":     func() error { _, err := c.TakeCommands(); return err },
-	} {
-		err := call()
-		require.Error(t, err, name)
-		require.True(t, errors.Is(err, store.ErrTimeout) || errors.Is(err, context.DeadlineExceeded), "%s: %v", name, err)
-	}
-}
-
-// Commands open the environment of a master to view the cluster. They must leave the fence
-// record to the daemon.
-func TestAnEnvironmentThatIsOpenedChangesNothing(t *testing.T) {
-	dir := t.TempDir()
-	record := filepath.Join(dir, "crm-fence.json")
-	require.NoError(t, os.WriteFile(record, []byte(`{"boot":"another","armed":"2026-11-22T10:00:00Z"}`), 0o600))
-	cfg, _, lines := (&nodes.Answers{}).Config(t)
-	cfg.StateDir = dir
-	c, err := pve.New(pve.Config{Config: cfg})
-	require.NoError(t, err)
-	defer c.Close()
-	require.FileExists(t, record)
-	require.Empty(t, lines.Texts())
-	c.ReportReset()
-	require.NoFileExists(t, record)
-	require.True(t, lines.Has("this node went down while its watchdog was active"))
 }
 
 func TestSchedulingIsReadFromTheDatacenterFile(t *testing.T) {

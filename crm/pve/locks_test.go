@@ -35,7 +35,7 @@ func TestLockOfAFencedNodeIsGivenBackWhenTheNodeIsBack(t *testing.T) {
 	require.False(t, master.AgentLock("node3"))
 }
 
-func TestLocksTellTheirFate(t *testing.T) {
+func TestLocksLogTheirChanges(t *testing.T) {
 	w := nodes.New(t)
 	require.True(t, w.CRM("node1").ManagerLock())
 	require.True(t, w.CRM("node1").ManagerLock())

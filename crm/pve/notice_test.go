@@ -14,7 +14,7 @@ import (
 )
 
 // The notification system looks for these three files, and leaves out a value that it does not have.
-func TestTheTemplatesOfANoticeUseItsValues(t *testing.T) {
+func TestTemplatesOfANoticeUseItsValues(t *testing.T) {
 	data, err := json.Marshal(crm.Notice{})
 	require.NoError(t, err)
 	values := map[string]string{"cluster-name": "added by the helper"}
@@ -31,7 +31,7 @@ func TestTheTemplatesOfANoticeUseItsValues(t *testing.T) {
 }
 
 // An idle LRM of release 0.9 writes no key of its own.
-func TestAnEarlierReleaseOfOursIsToldFromThePerlStack(t *testing.T) {
+func TestEarlierReleaseIsDistinguishedFromPerlStack(t *testing.T) {
 	for status, want := range map[string]release.Node{
 		`{"state":"active","mode":"active","results":{},"timestamp":1}`:                  {},
 		`{"mode":"active","results":{},"state":"wait_for_agent_lock","timestamp":1}`:     {MayBeNative: true},

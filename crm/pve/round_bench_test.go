@@ -198,7 +198,7 @@ func (noWatchdog) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false 
 func (noWatchdog) Fed() ha.Epoch                  { return 0 }
 func (noWatchdog) Close() error                   { return nil }
 
-func TestOnlyGuestsThatMoveAreRead(t *testing.T) {
+func TestRoundReadsOnlyGuestsThatMove(t *testing.T) {
 	l := newLarge(t, 4*largeNodes, true)
 	l.round()
 	require.Zero(t, l.reads)

@@ -8,7 +8,7 @@ import (
 	"pveha/internal/ha"
 )
 
-func TestEveryStateHasItsText(t *testing.T) {
+func TestStatesHaveTexts(t *testing.T) {
 	for _, state := range ha.ServiceStates {
 		require.NotEmpty(t, stateReasons[state], state)
 	}

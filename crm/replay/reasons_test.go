@@ -10,7 +10,7 @@ import (
 	"pveha/internal/history"
 )
 
-func TestAnOrderIsRecordedWithTheDecisionBehindIt(t *testing.T) {
+func TestCommandIsRecordedWithItsDecision(t *testing.T) {
 	decision := func(cause history.Cause) decide.Record {
 		return decide.Record{Kind: history.KindDecision, SID: "vm:100", Node: "n2", Reason: &history.Reason{Cause: cause}}
 	}

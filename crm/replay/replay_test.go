@@ -28,15 +28,32 @@ func failover(t *testing.T) []history.Event {
 	return events
 }
 
-func TestAReleasedFailoverReplaysToTheSameDecisions(t *testing.T) {
-	rounds, decisions := Play(failover(t)), 0
-	for _, r := range rounds {
-		require.NoError(t, r.Skipped)
-		require.Empty(t, r.Differences)
-		decisions += r.Decisions
-	}
-	require.Len(t, rounds, 25)
-	require.Equal(t, 43, decisions)
+func TestReplayOfRecord(t *testing.T) {
+	t.Run("released failover replays to the same decisions", func(t *testing.T) {
+		rounds, decisions := Play(failover(t)), 0
+		for _, r := range rounds {
+			require.NoError(t, r.Skipped)
+			require.Empty(t, r.Differences)
+			decisions += r.Decisions
+		}
+		require.Len(t, rounds, 25)
+		require.Equal(t, 43, decisions)
+	})
+
+	// A round with a wrong input could show a difference that the core is not to blame for.
+	t.Run("round that lacks an input is not played", func(t *testing.T) {
+		events, tried := failover(t), 0
+		for i, e := range events {
+			if e.File == nil || !strings.HasPrefix(e.File.Name, "round/") || e.File.Text+e.File.Name == fileGroups || i%4 != 0 {
+				continue
+			}
+			rounds := Play(slices.Delete(slices.Clone(events), i, i+1))
+			require.True(t, slices.ContainsFunc(rounds, func(r Round) bool { return r.Skipped != nil }), "event %d", i)
+			require.False(t, slices.ContainsFunc(rounds, func(r Round) bool { return r.Differences != nil }), "event %d", i)
+			tried++
+		}
+		require.Greater(t, tried, 10)
+	})
 }
 
 // A master that had ignored the rule would have recorded the same inputs, and other decisions.
@@ -59,21 +76,6 @@ func TestAnotherDecisionIsShown(t *testing.T) {
 	require.Equal(t, []Difference{{
 		Subject: "vm:100", Before: "started on node1, running", Recorded: "migrate on node1 to node2", Replayed: "started on node1, running",
 	}}, found)
-}
-
-// A round with a wrong input could show a difference that the core is not to blame for.
-func TestARoundThatLacksAnInputIsNotPlayed(t *testing.T) {
-	events, tried := failover(t), 0
-	for i, e := range events {
-		if e.File == nil || !strings.HasPrefix(e.File.Name, "round/") || e.File.Text+e.File.Name == fileGroups || i%4 != 0 {
-			continue
-		}
-		rounds := Play(slices.Delete(slices.Clone(events), i, i+1))
-		require.True(t, slices.ContainsFunc(rounds, func(r Round) bool { return r.Skipped != nil }), "event %d", i)
-		require.False(t, slices.ContainsFunc(rounds, func(r Round) bool { return r.Differences != nil }), "event %d", i)
-		tried++
-	}
-	require.Greater(t, tried, 10)
 }
 
 // After an error the master continues from its memory, of which the record knows nothing.

@@ -213,7 +213,7 @@ func TestAvoidingNodesIsWantingTheOthers(t *testing.T) {
 
 // A rule with a line that is not understood affects neither the placement nor
 // other rules.
-func TestWhatIsNotUnderstoodIsNotApplied(t *testing.T) {
+func TestUnknownRulesAreNotApplied(t *testing.T) {
 	forRandomRules(t, func(t *testing.T, rnd *rand.Rand, rules []string) {
 		at := rnd.IntN(len(rules))
 		with, without := config(t, rules...), config(t, rules...)

@@ -98,7 +98,7 @@ func staticCluster(t *testing.T, service *ServiceStats, sizes ...NodeStats) *Wei
 	return w
 }
 
-func TestOneServiceAfterTheOther(t *testing.T) {
+func TestScoreOfSuccessiveServices(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		sizes   []NodeStats

@@ -52,7 +52,7 @@ func (c *cluster) outlast() {
 }
 
 // The leader's node runs web, so it has to outlive its own member.
-func TestAChangeOfLeaderResetsNoNode(t *testing.T) {
+func TestChangeOfLeaderResetsNoNode(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ harm, mend string }{
 		"lost":   {"systemctl mask --runtime pve-ha-member; systemctl kill -s KILL pve-ha-member; systemctl stop pve-ha-member", "systemctl unmask --runtime pve-ha-member; systemctl start pve-ha-member"},
@@ -79,7 +79,7 @@ func TestAChangeOfLeaderResetsNoNode(t *testing.T) {
 	}
 }
 
-func TestAllNodesRestart(t *testing.T) {
+func TestRestartOfAllNodes(t *testing.T) {
 	t.Parallel()
 	t.Run("after a power cut", func(t *testing.T) {
 		t.Parallel()
@@ -120,7 +120,7 @@ func (c *cluster) fill() {
 	})
 }
 
-func TestAFullQuotaResetsNoNode(t *testing.T) {
+func TestFullQuotaResetsNoNode(t *testing.T) {
 	t.Parallel()
 	c := bare(t).found(smallQuota)
 	node := c.serve(false)
@@ -132,7 +132,7 @@ func TestAFullQuotaResetsNoNode(t *testing.T) {
 
 // Both standby CRMs are suspended and lose their connections. When they go on, their watches ask for revisions
 // that are gone. One of them then has to replace the master, with what it has missed.
-func TestACompactedWatch(t *testing.T) {
+func TestCompactedWatch(t *testing.T) {
 	t.Parallel()
 	c := bare(t).found(smallQuota)
 	c.run(names[0], "ha-manager add unit:"+db)
@@ -155,7 +155,7 @@ func TestACompactedWatch(t *testing.T) {
 	c.protected(db)
 }
 
-func TestAPersonConfirmsADeath(t *testing.T) {
+func TestManualConfirmation(t *testing.T) {
 	t.Parallel()
 	c, node := serving(t, false)
 	c.put(store.FenceOptionsFile, "promises: 0\n")
@@ -169,7 +169,7 @@ func TestAPersonConfirmsADeath(t *testing.T) {
 	require.True(t, c.loggedAnywhere("(by manual confirmation)"))
 }
 
-func TestADeviceFencesAHungNode(t *testing.T) {
+func TestDeviceFencesAHungNode(t *testing.T) {
 	t.Parallel()
 	const password = "not-in-any-log"
 	c := bare(t).found("")

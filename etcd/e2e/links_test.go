@@ -82,7 +82,7 @@ func (s *served) onClient(command string) string {
 	return out
 }
 
-func TestAServiceLinkFails(t *testing.T) {
+func TestServiceLinkFails(t *testing.T) {
 	t.Parallel()
 	s := onServiceNetwork(t)
 	first := s.servesBoth()
@@ -132,7 +132,7 @@ func TestAServiceLinkFails(t *testing.T) {
 	require.False(t, s.loggedAnywhere("unable to start service"))
 }
 
-func TestAUnitLeavesANodeThatLacksWhatItNeeds(t *testing.T) {
+func TestUnitLeavesANodeThatLacksWhatItNeeds(t *testing.T) {
 	t.Parallel()
 	s := bare(t).found("").watch()
 	require.NoError(t, s.AddServiceNetwork())

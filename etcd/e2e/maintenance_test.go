@@ -46,7 +46,7 @@ func TestMaintenanceOfGroups(t *testing.T) {
 	s.on("back after the second maintenance", home)
 }
 
-func TestAGroupFormsWhereItsUnitRuns(t *testing.T) {
+func TestGroupFormsWhereItsUnitRuns(t *testing.T) {
 	t.Parallel()
 	const address = "ip:10.99.0.100/24"
 	c := bare(t).found("")

@@ -17,7 +17,7 @@ func (c *cluster) checkSays(text string) {
 }
 
 // node3 runs web, which must not notice what happens to the member.
-func TestAMemberOnAFullDisk(t *testing.T) {
+func TestMemberOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	const data = "/var/lib/pve-ha-etcd"
 	c := bare(t)

@@ -15,7 +15,7 @@ import (
 )
 
 // All faults are in the life of one cluster. Its watch fails the test if an address or the disk is ever on two nodes.
-func TestTheRecipesOutliveEveryFault(t *testing.T) {
+func TestRecipesOutliveEveryFault(t *testing.T) {
 	t.Parallel()
 	c := machines(t)
 	require.NoError(t, c.AddDisk(256<<20))
@@ -91,7 +91,7 @@ func TestTheRecipesOutliveEveryFault(t *testing.T) {
 }
 
 // A restart does not help, because the pages are gone on that node.
-func TestALastingHealthFailureEndsInAFailover(t *testing.T) {
+func TestLastingHealthFailureEndsInAFailover(t *testing.T) {
 	t.Parallel()
 	c := machines(t)
 	c.follow(webRecipe, t.Logf)

@@ -52,7 +52,7 @@ func (c *cluster) speaksOfEtcd(node string) {
 }
 
 // node3 is the witness. Each machine is lost in turn, and at last a node reboots.
-func TestTwoNodesAndAWitness(t *testing.T) {
+func TestPairWithWitness(t *testing.T) {
 	t.Parallel()
 	c := bare(t)
 	c.run("node1", "pve-ha-etcd init")
@@ -99,7 +99,7 @@ func TestTwoNodesAndAWitness(t *testing.T) {
 	c.speaksOfEtcd("node1")
 }
 
-func TestABackupIsRestoredOnFreshMachines(t *testing.T) {
+func TestBackupIsRestoredOnFreshMachines(t *testing.T) {
 	t.Parallel()
 	var data []byte
 	require.True(t, t.Run("old", func(t *testing.T) {
@@ -133,7 +133,7 @@ func TestABackupIsRestoredOnFreshMachines(t *testing.T) {
 }
 
 // The survivor runs a unit too, so its watchdog resets it. Later both others come back with their old data.
-func TestOneSurvivorGoesOn(t *testing.T) {
+func TestSingleSurvivorContinues(t *testing.T) {
 	t.Parallel()
 	c := bare(t).found("")
 	c.run("node1", "ha-manager add unit:"+db)

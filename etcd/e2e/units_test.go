@@ -85,7 +85,7 @@ func TestCommands(t *testing.T) {
 	require.True(t, c.noted(web, "started").After(c.noted(db, "started").Add(-time.Second)), "web waits for the slow one")
 }
 
-func TestAShutdownMovesTheUnitsAway(t *testing.T) {
+func TestShutdownMovesTheUnitsAway(t *testing.T) {
 	t.Parallel()
 	c, node := serving(t, false)
 	c.put(store.DatacenterFile, "ha: shutdown_policy=migrate\n")
@@ -98,7 +98,7 @@ func TestAShutdownMovesTheUnitsAway(t *testing.T) {
 }
 
 // No policy lets a unit fail or the node be reset. With "freeze" it waits for its node.
-func TestARebootWithEachPolicy(t *testing.T) {
+func TestRebootWithEachPolicy(t *testing.T) {
 	t.Parallel()
 	c, _ := serving(t, false)
 	for _, policy := range []string{"conditional", "freeze", "failover", "migrate"} {
@@ -121,7 +121,7 @@ func TestARebootWithEachPolicy(t *testing.T) {
 	require.False(t, c.loggedAnywhere("unable to start service"))
 }
 
-func TestAnUpgradeAndALeaveStopNothing(t *testing.T) {
+func TestUpgradeAndALeaveStopNothing(t *testing.T) {
 	t.Parallel()
 	c, node := serving(t, false)
 	for _, name := range names {
@@ -145,7 +145,7 @@ func TestAnUpgradeAndALeaveStopNothing(t *testing.T) {
 	require.NotContains(t, c.anywhere("pve-ha-etcd status"), node)
 }
 
-func TestAClientWithoutACertificateIsRefused(t *testing.T) {
+func TestClientWithoutACertificateIsRefused(t *testing.T) {
 	t.Parallel()
 	c := bare(t).found("")
 	var ports []string

@@ -26,7 +26,7 @@ func values(t *testing.T, unit, key string) (words []string) {
 	return words
 }
 
-func TestNoUnitTakesWhatTheDaemonsNeed(t *testing.T) {
+func TestUnitsLeaveDaemonsTheirDependencies(t *testing.T) {
 	needs := []string{"watchdog-mux.service", "pve-ha-node.service", "pve-ha-member.service", "dbus.service", "network.target"}
 	assert.Subset(t, values(t, "pve-ha-crm", "After"), needs)
 	assert.Subset(t, values(t, "pve-ha-lrm", "After"), append(needs, "pve-ha-crm.service"))

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestNoListIsNullHoweverDeep(t *testing.T) {
+func TestJSONHasNoNullLists(t *testing.T) {
 	type inner struct {
 		List []string `json:"list"`
 	}

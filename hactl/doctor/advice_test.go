@@ -125,7 +125,7 @@ var deeds = []deed{
 // The losses of this world are made up, and no advice changes them. Package hactl follows theirs on real files.
 func aboutLosses(w *world) bool { return w.problems != nil }
 
-func TestWhoFollowsAnAdviceIsRidOfTheFinding(t *testing.T) {
+func TestAdviceRemovesFinding(t *testing.T) {
 	used := map[string]bool{}
 	for _, s := range checkCases {
 		w := healthy(t)

@@ -39,68 +39,107 @@ func TestUsualClustersAreHealthy(t *testing.T) {
 	}
 }
 
-func TestTheChoiceOfStartAloneIsShownUntilItIsMade(t *testing.T) {
-	for name, test := range map[string]struct {
-		prepare func(*world)
-		shown   bool
-	}{
-		"a pair with a QDevice":       {qdevice, true},
-		"four nodes with one":         {func(w *world) { w.qdevice(4, "ffsplit") }, true},
-		"last man standing":           {func(w *world) { w.qdevice(3, "lms") }, true},
-		"another setting":             {both(qdevice, options("promises: 1")), true},
-		"a comment":                   {both(qdevice, options("# start-alone: 0")), true},
-		"an invalid value":            {both(qdevice, options("start-alone: maybe")), true},
-		"chosen: 0":                   {both(qdevice, options("start-alone: 0")), false},
-		"chosen: no":                  {both(qdevice, options("start-alone: no # we are on call\r\n")), false},
-		"chosen: 1":                   {both(qdevice, options("start-alone: 1")), false},
-		"three nodes":                 {both(), false},
-		"four nodes":                  {nodes(4, ""), false},
-		"two_node, where 1 is unsafe": {nodes(2, "two_node: 1\nwait_for_all: 0"), false},
-	} {
+func TestReport(t *testing.T) {
+	t.Run("choice of start alone is shown until it is made", func(t *testing.T) {
+		for name, test := range map[string]struct {
+			prepare func(*world)
+			shown   bool
+		}{
+			"a pair with a QDevice":       {qdevice, true},
+			"four nodes with one":         {func(w *world) { w.qdevice(4, "ffsplit") }, true},
+			"last man standing":           {func(w *world) { w.qdevice(3, "lms") }, true},
+			"another setting":             {both(qdevice, options("promises: 1")), true},
+			"a comment":                   {both(qdevice, options("# start-alone: 0")), true},
+			"an invalid value":            {both(qdevice, options("start-alone: maybe")), true},
+			"chosen: 0":                   {both(qdevice, options("start-alone: 0")), false},
+			"chosen: no":                  {both(qdevice, options("start-alone: no # we are on call\r\n")), false},
+			"chosen: 1":                   {both(qdevice, options("start-alone: 1")), false},
+			"three nodes":                 {both(), false},
+			"four nodes":                  {nodes(4, ""), false},
+			"two_node, where 1 is unsafe": {nodes(2, "two_node: 1\nwait_for_all: 0"), false},
+		} {
+			w := healthy(t)
+			test.prepare(w)
+			lines := strings.Join(w.report().Lines(false), "\n")
+			require.Equal(t, test.shown, strings.Contains(lines, "note start-alone: "), name)
+		}
 		w := healthy(t)
-		test.prepare(w)
-		lines := strings.Join(w.report().Lines(false), "\n")
-		require.Equal(t, test.shown, strings.Contains(lines, "note start-alone: "), name)
-	}
-	w := healthy(t)
-	qdevice(w)
-	require.Equal(t, Healthy, w.report().Result)
+		qdevice(w)
+		require.Equal(t, Healthy, w.report().Result)
+	})
+
+	// The files are in the forms of public guides, and of clusters that people have shown.
+	t.Run("no false alarm on clusters of the field", func(t *testing.T) {
+		for name, want := range map[string][]string{
+			"letters.cfg": nil, "quotes-tabs.cfg": nil, "crlf.cfg": nil,
+			"old-names.cfg": {"warning fence-device: /etc/pve/ha/fence.cfg:1: device 'bmc': 'delay', 'login_timeout', 'power_wait' and 'power_timeout' add up to 40 s," +
+				" but the agent is killed after 30 s: raise 'timeout' in fence-options.cfg. Correct it, then run 'ha-manager fence test'."},
+		} {
+			for _, mark := range []string{"", byteOrderMark} {
+				w := healthy(t)
+				w.devices("")
+				w.files[store.FenceFile] = mark + read(t, "guides/"+name)
+				require.Equal(t, want, w.report().Lines(false), name)
+			}
+		}
+
+		w := healthy(t)
+		w.devices("lanplus username=fence password=not-real")
+		rule("\tnodes node1\n\tstrict yes")(w)
+		require.Equal(t, []string{"rule-not-understood", "rules-file"}, w.found(), "only 'strict yes' is wrong")
+
+		for _, end := range []string{"\n", "\r\n"} {
+			w := healthy(t)
+			w.settings, w.lrms["node1"].Watchdog = "WATCHDOG_PROFILE=fast\n", ha.Timeouts{Client: 26, Device: 5}
+			w.files[store.CorosyncFile] = strings.ReplaceAll(read(t, "two-links.conf"), "\n", end)
+			require.Empty(t, w.found())
+			w.replace(store.CorosyncFile, "token_coefficient: 125", "token: 10000")
+			require.Equal(t, []string{"token-timeout"}, w.found())
+		}
+	})
+
+	t.Run("comment behind an option is a comment", func(t *testing.T) {
+		w := healthy(t)
+		options("# ours\npromises: 0 # note\r\n")(w)
+		require.False(t, w.facts().fencing.Promises)
+		require.Empty(t, w.report().Lines(false))
+	})
+
+	t.Run("each node may have a device of its own", func(t *testing.T) {
+		w := healthy(t)
+		w.devices("")
+		w.files[store.FenceFile] = ""
+		for i := 1; i <= 3; i++ {
+			w.files[store.FenceFile] += fmt.Sprintf("device bmc%d fence_ipmilan ip=192.0.2.%[1]d\nconnect bmc%[1]d node=node%[1]d # rack\n", i)
+		}
+		require.Empty(t, w.found())
+		require.Equal(t, []string{"ip=192.0.2.2"}, w.facts().review.Usable.Commands("node2", 0)[0].Args)
+
+		w.replace(store.FenceFile, "connect bmc2", "connect bmc1")
+		require.Empty(t, w.facts().review.Usable.Levels("node2"), "that would switch off node1")
+	})
+
+	t.Run("what cannot be read costs only its checks", func(t *testing.T) {
+		for _, name := range append(sorted(readBy(t)), snapshot.GuestList, snapshot.MemberList) {
+			w := healthy(t)
+			both(devices(""), rule("\tnodes node2"), group("\tnodes node3"), resource("\tgroup old"), softdogRuns)(w)
+			w.fails[name] = syscall.EIO
+			require.Equal(t, []string{"softdog", "unreadable"}, w.found(), name)
+		}
+	})
+
+	t.Run("without quorum old news are not blamed", func(t *testing.T) {
+		w := healthy(t)
+		both(offline("node2", "node3"), rule("\tnodes node9"))(w)
+		w.quorate, w.manager.Timestamp, w.lrms["node1"].Timestamp = false, now-100, now-100
+		require.Equal(t, []string{"node-offline", "quorum", "rule-names"}, w.found())
+	})
 }
 
 func read(t *testing.T, name string) string {
 	data, err := os.ReadFile("testdata/" + name)
 	require.NoError(t, err)
 	return string(data)
-}
-
-// The files are in the forms of public guides, and of clusters that people have shown.
-func TestNoFalseAlarmOnClustersOfTheField(t *testing.T) {
-	for name, want := range map[string][]string{
-		"letters.cfg": nil, "quotes-tabs.cfg": nil, "crlf.cfg": nil,
-		"old-names.cfg": {"warning fence-device: /etc/pve/ha/fence.cfg:1: device 'bmc': 'delay', 'login_timeout', 'power_wait' and 'power_timeout' add up to 40 s," +
-			" but the agent is killed after 30 s: raise 'timeout' in fence-options.cfg. Correct it, then run 'ha-manager fence test'."},
-	} {
-		for _, mark := range []string{"", byteOrderMark} {
-			w := healthy(t)
-			w.devices("")
-			w.files[store.FenceFile] = mark + read(t, "guides/"+name)
-			require.Equal(t, want, w.report().Lines(false), name)
-		}
-	}
-
-	w := healthy(t)
-	w.devices("lanplus username=fence password=not-real")
-	rule("\tnodes node1\n\tstrict yes")(w)
-	require.Equal(t, []string{"rule-not-understood", "rules-file"}, w.found(), "only 'strict yes' is wrong")
-
-	for _, end := range []string{"\n", "\r\n"} {
-		w := healthy(t)
-		w.settings, w.lrms["node1"].Watchdog = "WATCHDOG_PROFILE=fast\n", ha.Timeouts{Client: 26, Device: 5}
-		w.files[store.CorosyncFile] = strings.ReplaceAll(read(t, "two-links.conf"), "\n", end)
-		require.Empty(t, w.found())
-		w.replace(store.CorosyncFile, "token_coefficient: 125", "token: 10000")
-		require.Equal(t, []string{"token-timeout"}, w.found())
-	}
 }
 
 func TestMisleadingLines(t *testing.T) {
@@ -160,36 +199,6 @@ func TestMisleadingLines(t *testing.T) {
 	}
 }
 
-func TestACommentBehindAnOptionIsAComment(t *testing.T) {
-	w := healthy(t)
-	options("# ours\npromises: 0 # note\r\n")(w)
-	require.False(t, w.facts().fencing.Promises)
-	require.Empty(t, w.report().Lines(false))
-}
-
-func TestEachNodeMayHaveADeviceOfItsOwn(t *testing.T) {
-	w := healthy(t)
-	w.devices("")
-	w.files[store.FenceFile] = ""
-	for i := 1; i <= 3; i++ {
-		w.files[store.FenceFile] += fmt.Sprintf("device bmc%d fence_ipmilan ip=192.0.2.%[1]d\nconnect bmc%[1]d node=node%[1]d # rack\n", i)
-	}
-	require.Empty(t, w.found())
-	require.Equal(t, []string{"ip=192.0.2.2"}, w.facts().review.Usable.Commands("node2", 0)[0].Args)
-
-	w.replace(store.FenceFile, "connect bmc2", "connect bmc1")
-	require.Empty(t, w.facts().review.Usable.Levels("node2"), "that would switch off node1")
-}
-
-func TestWhatCannotBeReadCostsOnlyItsChecks(t *testing.T) {
-	for _, name := range append(sorted(readBy(t)), snapshot.GuestList, snapshot.MemberList) {
-		w := healthy(t)
-		both(devices(""), rule("\tnodes node2"), group("\tnodes node3"), resource("\tgroup old"), softdogRuns)(w)
-		w.fails[name] = syscall.EIO
-		require.Equal(t, []string{"softdog", "unreadable"}, w.found(), name)
-	}
-}
-
 // readBy returns how often each file is read.
 func readBy(t *testing.T) map[string]int {
 	w := healthy(t)
@@ -197,7 +206,7 @@ func readBy(t *testing.T) map[string]int {
 	return w.reads
 }
 
-func TestEverythingIsReadOnce(t *testing.T) {
+func TestReportReadsEverythingOnce(t *testing.T) {
 	w := healthy(t)
 	w.devices("")
 	w.files[store.FenceFile] += "device a fence_none\ndevice b fence_none\ndevice c fence_ipmilan\n"
@@ -210,13 +219,6 @@ func TestEverythingIsReadOnce(t *testing.T) {
 	w.fails[store.ManagerStatusFile] = store.ErrTimeout // the file that is read first
 	require.Equal(t, Critical, w.report().Result)
 	require.Len(t, w.reads, 1, "a pmxcfs that hangs is not asked again")
-}
-
-func TestWithoutQuorumOldNewsAreNotBlamed(t *testing.T) {
-	w := healthy(t)
-	both(offline("node2", "node3"), rule("\tnodes node9"))(w)
-	w.quorate, w.manager.Timestamp, w.lrms["node1"].Timestamp = false, now-100, now-100
-	require.Equal(t, []string{"node-offline", "quorum", "rule-names"}, w.found())
 }
 
 // troubled returns a cluster in which so many guests have each kind of trouble.

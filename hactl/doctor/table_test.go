@@ -431,7 +431,7 @@ func share(percent int) func(*world) {
 func softdogRuns(w *world) { w.armed.Driver = SoftdogIdentity }
 
 // The golden file has all that each harm brings, so it also shows that nothing else is blamed.
-func TestEachFindingAppearsAndVanishes(t *testing.T) {
+func TestFindingsAppearAndVanish(t *testing.T) {
 	require.Empty(t, healthy(t).found())
 	var all strings.Builder
 	reported := map[string]bool{}
@@ -455,7 +455,7 @@ func TestEachFindingAppearsAndVanishes(t *testing.T) {
 	golden.Golden(t, "testdata/findings.txt", []byte(all.String()))
 }
 
-func TestTheManualHasTheTable(t *testing.T) {
+func TestManualHasTheTable(t *testing.T) {
 	const page, begin, end = "../../docs/reference/doctor.md", "<!-- checks:begin -->\n", "<!-- checks:end -->"
 	table := "| check | severity | also in | finds that |\n|---|---|---|---|\n"
 	for _, c := range Checks {

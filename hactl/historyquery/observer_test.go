@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestANodeWithThePerlStackIsAskedForItsObserver(t *testing.T) {
+func TestNodeWithThePerlStackIsAskedForItsObserver(t *testing.T) {
 	b := night(t)
 	b.peers = append(b.peers, peer(2))
 	b.has(2, link("eno1"))

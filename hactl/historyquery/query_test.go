@@ -409,34 +409,36 @@ func TestIssuer(t *testing.T) {
 	await.True(t, "the title", func() bool { return taskUser("/proc", task.Process.Pid) == "carol@pve" })
 }
 
-func TestTheTimeoutOfARequestAppliesToOtherNodes(t *testing.T) {
-	b := newBed(t)
-	b.peers = []Peer{peer(2)}
-	b.answers(2, "exec sleep 600")
-	unasked := b.report(Request{Timeout: 20 * time.Millisecond}).Unasked
-	require.Len(t, unasked, 1)
-	require.Contains(t, unasked[0].Reason, "has not answered within 20ms")
-}
-
-func TestAPolicyEditAppearsOnceWithItsIssuer(t *testing.T) {
-	b := newBed(t)
-	before, after := []byte("health: alive\n\tall 1\n"), []byte("health: alive\n\tall 1\n\tcommand true\n")
-	lrm := recorder.NewChangeRecorder(func(e history.Event) {
-		if e.Kind == history.KindConfig {
-			b.record(e)
-		}
+func TestQueryOfNodes(t *testing.T) {
+	t.Run("timeout of a request applies to other nodes", func(t *testing.T) {
+		b := newBed(t)
+		b.peers = []Peer{peer(2)}
+		b.answers(2, "exec sleep 600")
+		unasked := b.report(Request{Timeout: 20 * time.Millisecond}).Unasked
+		require.Len(t, unasked, 1)
+		require.Contains(t, unasked[0].Reason, "has not answered within 20ms")
 	})
-	lrm.ObserveFile(recorder.PoliciesFile, before)
-	lrm.ObserveFile(recorder.PoliciesFile, after)
-	change := recorder.PolicyChange("alive", before, after)
-	cfg := recorder.Config{Dir: b.machine.Dir, Source: history.SourceOf("node1", history.Manager), Now: b.Now, Patience: await.Limit}
-	Record(cfg, history.Event{Kind: history.KindConfig, Config: &change}, "a@pve!tok")
 
-	var issuers []string
-	for _, l := range b.report(Request{}).Lines {
-		if l.What == timeline.Config {
-			issuers = append(issuers, l.Issuer)
+	t.Run("policy edit appears once with its issuer", func(t *testing.T) {
+		b := newBed(t)
+		before, after := []byte("health: alive\n\tall 1\n"), []byte("health: alive\n\tall 1\n\tcommand true\n")
+		lrm := recorder.NewChangeRecorder(func(e history.Event) {
+			if e.Kind == history.KindConfig {
+				b.record(e)
+			}
+		})
+		lrm.ObserveFile(recorder.PoliciesFile, before)
+		lrm.ObserveFile(recorder.PoliciesFile, after)
+		change := recorder.PolicyChange("alive", before, after)
+		cfg := recorder.Config{Dir: b.machine.Dir, Source: history.SourceOf("node1", history.Manager), Now: b.Now, Patience: await.Limit}
+		Record(cfg, history.Event{Kind: history.KindConfig, Config: &change}, "a@pve!tok")
+
+		var issuers []string
+		for _, l := range b.report(Request{}).Lines {
+			if l.What == timeline.Config {
+				issuers = append(issuers, l.Issuer)
+			}
 		}
-	}
-	require.Equal(t, []string{"a@pve!tok on node1"}, issuers)
+		require.Equal(t, []string{"a@pve!tok on node1"}, issuers)
+	})
 }

@@ -117,32 +117,34 @@ func TestReasons(t *testing.T) {
 	}
 }
 
-func TestAGuestThatRanLastIsNotCalledDelayed(t *testing.T) {
-	c := newCluster()
-	c.entry.State = ha.Freeze
-	d, _ := c.DelayOf(sid, "node2")
-	require.True(t, d.NeedsLine())
+func TestDelayOf(t *testing.T) {
+	t.Run("guest that ran last is not called delayed", func(t *testing.T) {
+		c := newCluster()
+		c.entry.State = ha.Freeze
+		d, _ := c.DelayOf(sid, "node2")
+		require.True(t, d.NeedsLine())
 
-	c.lrm.Guests[sid] = ha.Presence{}
-	d, _ = c.DelayOf(sid, "node2")
-	require.True(t, d.IfDown)
-	require.False(t, d.NeedsLine())
-}
+		c.lrm.Guests[sid] = ha.Presence{}
+		d, _ = c.DelayOf(sid, "node2")
+		require.True(t, d.IfDown)
+		require.False(t, d.NeedsLine())
+	})
 
-func TestAMissedDeadlineIsShown(t *testing.T) {
-	d := snapshot.Delay{Wait: ha.WaitFencing.Until(60, "node2")}
-	require.Equal(t, "expected to end by 00:01:00", d.Outlook(time.Unix(60, 0).UTC()))
-	require.Equal(t, "overdue since 00:01:00", d.Outlook(time.Unix(61, 0).UTC()))
-}
+	t.Run("missed deadline is shown", func(t *testing.T) {
+		d := snapshot.Delay{Wait: ha.WaitFencing.Until(60, "node2")}
+		require.Equal(t, "expected to end by 00:01:00", d.Outlook(time.Unix(60, 0).UTC()))
+		require.Equal(t, "overdue since 00:01:00", d.Outlook(time.Unix(61, 0).UTC()))
+	})
 
-func TestEveryReasonHasARemedyAndIsInTheManual(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/tasks/troubleshooting.md")
-	require.NoError(t, err)
-	for _, kind := range ha.WaitKinds {
-		require.Contains(t, string(manual), "\n| `"+string(kind)+"` |")
-		for _, wait := range []ha.Wait{kind.UntilEvent("a"), kind.UntilAdminActs("a", "b")} {
-			require.Regexp(t, `^[^{}]+$`, wait.String(), kind)
-			require.Regexp(t, `^[^{}]+$`, wait.Remedy("node1"), kind)
+	t.Run("every reason has a remedy and is in the manual", func(t *testing.T) {
+		manual, err := os.ReadFile("../../docs/tasks/troubleshooting.md")
+		require.NoError(t, err)
+		for _, kind := range ha.WaitKinds {
+			require.Contains(t, string(manual), "\n| `"+string(kind)+"` |")
+			for _, wait := range []ha.Wait{kind.UntilEvent("a"), kind.UntilAdminActs("a", "b")} {
+				require.Regexp(t, `^[^{}]+$`, wait.String(), kind)
+				require.Regexp(t, `^[^{}]+$`, wait.Remedy("node1"), kind)
+			}
 		}
-	}
+	})
 }

@@ -8,7 +8,7 @@ import (
 	"pveha/internal/history"
 )
 
-func TestABootIsListedBeforeItsJoin(t *testing.T) {
+func TestBootIsListedBeforeItsJoin(t *testing.T) {
 	all, without := sees("n1", "n2", "n3"), sees("n1", "n3")
 	for name, test := range map[string]struct {
 		lastSign, join int // the last event of the boot that ended, and when n1 sees n2 join

@@ -31,28 +31,30 @@ func timesOf(lines []Line, what ...What) (times []int) {
 	return times
 }
 
-func TestAMoveIsToldOnceAtTheTimeOfTheMaster(t *testing.T) {
-	for name, ahead := range map[string][3]int{
-		"the master is behind": {-3600, 0, 0}, "the master is ahead": {3600, 0, 0},
-		"another is behind": {0, -3600, 0}, "another is ahead": {0, 3600, 0},
-	} {
-		events := slices.Concat(migration("n1/crm", ahead[0], ahead[0]), migration("n2/lrm", ahead[1], ahead[0]), migration("n3/lrm", ahead[2], ahead[0]))
-		recorded := slices.Clone(events)
-		lines := Build(events)
-		require.Equal(t, []int{ahead[0], ahead[0] + 20}, timesOf(lines, Moving, Moved), name)
-		require.Contains(t, texts(lines), "vm:100 migrates from n2 to n3, for balance", name)
-		require.NotEmpty(t, timesOf(lines, Clock), name)
-		require.Equal(t, recorded, events, name)
-	}
+func TestClockDifferences(t *testing.T) {
+	t.Run("move is reported once at the time of the master", func(t *testing.T) {
+		for name, ahead := range map[string][3]int{
+			"the master is behind": {-3600, 0, 0}, "the master is ahead": {3600, 0, 0},
+			"another is behind": {0, -3600, 0}, "another is ahead": {0, 3600, 0},
+		} {
+			events := slices.Concat(migration("n1/crm", ahead[0], ahead[0]), migration("n2/lrm", ahead[1], ahead[0]), migration("n3/lrm", ahead[2], ahead[0]))
+			recorded := slices.Clone(events)
+			lines := Build(events)
+			require.Equal(t, []int{ahead[0], ahead[0] + 20}, timesOf(lines, Moving, Moved), name)
+			require.Contains(t, texts(lines), "vm:100 migrates from n2 to n3, for balance", name)
+			require.NotEmpty(t, timesOf(lines, Clock), name)
+			require.Equal(t, recorded, events, name)
+		}
+	})
+
+	t.Run("status that comes late shows no wrong clock", func(t *testing.T) {
+		lines := renderAll(migration("n1/crm", 0, 0)[:2], migration("n2/lrm", 300, 0)[:1], migration("n3/lrm", 300, 0)[:1])
+		require.Equal(t, []int{0}, timesOf(lines, Moving))
+	})
 }
 
 func TestOtherLinesKeepTheTimeOfAWrongClock(t *testing.T) {
 	link := history.Event{Kind: history.KindLink, Link: &history.Link{Name: "eth0"}}
 	lines := renderAll(migration("n1/crm", 0, 0), on("n2/lrm", -3650, link), migration("n2/lrm", -3600, 0))
 	require.Equal(t, []int{-3650}, timesOf(lines, Link))
-}
-
-func TestAStatusThatComesLateShowsNoWrongClock(t *testing.T) {
-	lines := renderAll(migration("n1/crm", 0, 0)[:2], migration("n2/lrm", 300, 0)[:1], migration("n3/lrm", 300, 0)[:1])
-	require.Equal(t, []int{0}, timesOf(lines, Moving))
 }

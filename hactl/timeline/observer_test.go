@@ -8,7 +8,7 @@ import (
 	"pveha/internal/history"
 )
 
-func TestAnLRMGoesOnWithTheRecordOfAnObserver(t *testing.T) {
+func TestLRMGoesOnWithTheRecordOfAnObserver(t *testing.T) {
 	begins := func(by history.Source, at int) []history.Event {
 		return on(by, at, history.Event{Kind: history.KindStart, Seq: 1, Start: &history.Start{}}, sees("n1", "n2", "n3"))
 	}

@@ -79,28 +79,42 @@ func (c *underWay) fails(node string) (predicted *whatif.Report, to string, runs
 	return predicted, to, c.View().Guests[1].Runs
 }
 
-func TestTheLossOfASourceIsPredicted(t *testing.T) {
-	for _, step := range []string{"its target waits", "transferred", "configuration moved", "resumed"} {
-		_, to, runs := after(t, "service vm:102 migrate node3", step).fails("node2")
-		require.Equal(t, []string{to}, runs, step)
-	}
-}
+func TestPredictionUnderWay(t *testing.T) {
+	t.Run("loss of a source is predicted", func(t *testing.T) {
+		for _, step := range []string{"its target waits", "transferred", "configuration moved", "resumed"} {
+			_, to, runs := after(t, "service vm:102 migrate node3", step).fails("node2")
+			require.Equal(t, []string{to}, runs, step)
+		}
+	})
 
-// The files do not show that the guest is transferred, so for that second it is predicted to stay.
-func TestTheLossOfATargetIsPredicted(t *testing.T) {
-	for _, step := range []string{"its target waits", "configuration moved", "resumed"} {
-		_, to, runs := after(t, "service vm:102 migrate node3", step).fails("node3")
-		require.Equal(t, []string{to}, runs, step)
-	}
-}
+	// The files do not show that the guest is transferred, so for that second it is predicted to stay.
+	t.Run("loss of a target is predicted", func(t *testing.T) {
+		for _, step := range []string{"its target waits", "configuration moved", "resumed"} {
+			_, to, runs := after(t, "service vm:102 migrate node3", step).fails("node3")
+			require.Equal(t, []string{to}, runs, step)
+		}
+	})
 
-func TestNothingIsRecoveredFromTheStartOfADisarm(t *testing.T) {
-	for _, step := range []string{"got crm command", "fully disarmed"} {
-		r, to, runs := after(t, "crm node1 disarm-ha freeze", step).fails("node2")
-		require.Equal(t, whatif.Disarmed, r.Problems[0].Kind, step)
-		require.Empty(t, to, step)
-		require.Empty(t, runs, step)
-	}
+	t.Run("nothing is recovered from the start of a disarm", func(t *testing.T) {
+		for _, step := range []string{"got crm command", "fully disarmed"} {
+			r, to, runs := after(t, "crm node1 disarm-ha freeze", step).fails("node2")
+			require.Equal(t, whatif.Disarmed, r.Problems[0].Kind, step)
+			require.Empty(t, to, step)
+			require.Empty(t, runs, step)
+		}
+	})
+
+	// Another node than the first one that is left may become master.
+	t.Run("prediction has a master though the first node is being fenced", func(t *testing.T) {
+		env, err := after(t, "service vm:106 add node3", "adding new service").CRMEnv("node3")
+		require.NoError(t, err)
+		s, err := whatiftest.Take(fencing{env})
+		require.NoError(t, err)
+		r, err := s.Fail("node2")
+		require.NoError(t, err)
+		i := slices.IndexFunc(r.Services, func(c whatif.Change) bool { return c.SID == "vm:102" })
+		require.False(t, r.Services[i].Lost, r.Services[i])
+	})
 }
 
 // fencing is a cluster whose node1 came back while it was to be fenced.
@@ -111,16 +125,4 @@ func (f fencing) ReadManagerStatus() (*ha.ManagerStatus, error) {
 	status = status.Clone()
 	status.NodeStatus["node1"] = ha.NodeFence
 	return status, err
-}
-
-// Another node than the first one that is left may become master.
-func TestAPredictionHasAMasterThoughTheFirstNodeIsBeingFenced(t *testing.T) {
-	env, err := after(t, "service vm:106 add node3", "adding new service").CRMEnv("node3")
-	require.NoError(t, err)
-	s, err := whatiftest.Take(fencing{env})
-	require.NoError(t, err)
-	r, err := s.Fail("node2")
-	require.NoError(t, err)
-	i := slices.IndexFunc(r.Services, func(c whatif.Change) bool { return c.SID == "vm:102" })
-	require.False(t, r.Services[i].Lost, r.Services[i])
 }

@@ -58,13 +58,42 @@ func (h hung) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 	return s, nil
 }
 
-func TestANodeWhoseLRMIsSilentTakesNoServices(t *testing.T) {
-	s, err := whatiftest.Take(hung{cluster(t, threeNodes())})
-	require.NoError(t, err)
-	r, err := s.Fail("node3")
-	require.NoError(t, err)
-	require.Equal(t, []whatif.Change{{SID: "vm:103", From: "node3", To: "node2", State: ha.Started}}, r.Services,
-		"and not to node1, as it would otherwise")
+func TestFail(t *testing.T) {
+	t.Run("node whose LRM is silent takes no services", func(t *testing.T) {
+		s, err := whatiftest.Take(hung{cluster(t, threeNodes())})
+		require.NoError(t, err)
+		r, err := s.Fail("node3")
+		require.NoError(t, err)
+		require.Equal(t, []whatif.Change{{SID: "vm:103", From: "node3", To: "node2", State: ha.Started}}, r.Services,
+			"and not to node1, as it would otherwise")
+	})
+
+	t.Run("node whose clock is behind takes services while its LRM works", func(t *testing.T) {
+		for silence, takes := range map[ha.Epoch]bool{5: true, 90: false} {
+			s, err := whatiftest.Take(behind{cluster(t, threeNodes()), silence})
+			require.NoError(t, err)
+			r, err := s.Fail("node3")
+			require.NoError(t, err)
+			toNode1 := func(c whatif.Change) bool { return c.SID == "vm:103" && c.To == "node1" }
+			require.Equal(t, takes, slices.ContainsFunc(r.Services, toNode1), "%+v", r.Services)
+		}
+	})
+
+	t.Run("who recovers a guest that is not protected", func(t *testing.T) {
+		const device = "device bmc fence_ipmilan lanplus=1\nconnect bmc node="
+		src := cluster(t, threeNodes())
+		for e, recovered := range map[exposed]bool{
+			{src, "", ""}: false, {src, device + "node3 ip=192.0.2.1", ""}: true, {src, device + "node2 ip=192.0.2.1", ""}: false,
+			{src, "", "node1"}: true, {src, "", "node3"}: false, // who follows a lost master is not known
+		} {
+			s, err := whatiftest.Take(e)
+			require.NoError(t, err)
+			r, err := s.Fail("node3")
+			require.NoError(t, err)
+			require.Equal(t, recovered, r.Survived(), "%q %q: %+v", e.devices, e.perlMaster, r)
+			require.Equal(t, recovered, r.Services[0].To == "node1")
+		}
+	})
 }
 
 // behind is a cluster whose clocks are a year behind the local one, which only node1 proves. Its LRM wrote its status some seconds before
@@ -95,17 +124,6 @@ func (b behind) UsageRows() (map[string][]string, error) {
 
 func (behind) Read(string) ([]byte, error)              { return nil, nil }
 func (behind) Published(string, string) ([]byte, error) { return nil, nil }
-
-func TestANodeWhoseClockIsBehindTakesServicesWhileItsLRMWorks(t *testing.T) {
-	for silence, takes := range map[ha.Epoch]bool{5: true, 90: false} {
-		s, err := whatiftest.Take(behind{cluster(t, threeNodes()), silence})
-		require.NoError(t, err)
-		r, err := s.Fail("node3")
-		require.NoError(t, err)
-		toNode1 := func(c whatif.Change) bool { return c.SID == "vm:103" && c.To == "node1" }
-		require.Equal(t, takes, slices.ContainsFunc(r.Services, toNode1), "%+v", r.Services)
-	}
-}
 
 // threeNodes returns nodes with 8 GiB each, of which the guests may use 4 and 3.
 func threeNodes() map[string]string {
@@ -253,23 +271,7 @@ func (e exposed) Fencing() (fence.Config, error) {
 	return c, err
 }
 
-func TestWhoRecoversAGuestThatIsNotGuarded(t *testing.T) {
-	const device = "device bmc fence_ipmilan lanplus=1\nconnect bmc node="
-	src := cluster(t, threeNodes())
-	for e, recovered := range map[exposed]bool{
-		{src, "", ""}: false, {src, device + "node3 ip=192.0.2.1", ""}: true, {src, device + "node2 ip=192.0.2.1", ""}: false,
-		{src, "", "node1"}: true, {src, "", "node3"}: false, // who follows a lost master is not known
-	} {
-		s, err := whatiftest.Take(e)
-		require.NoError(t, err)
-		r, err := s.Fail("node3")
-		require.NoError(t, err)
-		require.Equal(t, recovered, r.Survived(), "%q %q: %+v", e.devices, e.perlMaster, r)
-		require.Equal(t, recovered, r.Services[0].To == "node1")
-	}
-}
-
-func TestEachAsksAboutEveryNodeThatIsOnline(t *testing.T) {
+func TestEachCoversOnlineNodes(t *testing.T) {
 	reports, err := snapshot(t, threeNodes()).Each()
 	require.NoError(t, err)
 	require.Len(t, reports, 3)

@@ -27,7 +27,7 @@ func TestCommandsForTheCluster(t *testing.T) {
 	}
 }
 
-func TestTheKeysOfOrderAndShutdownAreWrittenAsTheyWereRead(t *testing.T) {
+func TestKeysOfOrderAndShutdownAreWrittenAsTheyWereRead(t *testing.T) {
 	const manager = `{"node_status":{},"proofs":{"cluster":{"at_boot":true,"awaits":["node n3"],"boots":{"n1":"1a2b3c4d"},"deadline":9,"next":2,` +
 		`"phase":"waiting","ready":8,"since":7,"wait":300}},"service_status":{}}`
 	m, err := ha.ParseManagerStatus("", []byte(manager))

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPromisesAndRecordsOnTheWire(t *testing.T) {
+func TestSelfFenceTimeoutsAndRecordsOnTheWire(t *testing.T) {
 	const manager = `{"fencing":{"b":{"by":"a","device":"ipmi","error":"x","step":"failed","time":7}},"node_status":{},"promise":92,"service_status":{}}`
 	m, err := ParseManagerStatus("", []byte(manager))
 	require.NoError(t, err)
@@ -20,7 +20,7 @@ func TestPromisesAndRecordsOnTheWire(t *testing.T) {
 	require.Equal(t, lrm, string(l.Encode()))
 }
 
-func TestAnOddPromiseIsNone(t *testing.T) {
+func TestMalformedTimeoutIsIgnored(t *testing.T) {
 	for _, value := range []string{`"soon"`, `-3`, `[25]`, `{"a":25}`, `null`} {
 		m, err := ParseManagerStatus("", []byte(`{"promise":`+value+`,"fencing":`+value+`,"master_node":"a"}`))
 		require.NoError(t, err)

@@ -18,62 +18,64 @@ func entryOf(t *testing.T, entry string) (*ManagerStatus, *ServiceStatus) {
 	return m, m.ServiceStatus["vm:1"]
 }
 
-func TestBothFormsOfAWaitingMove(t *testing.T) {
-	for cmd, want := range map[string]struct {
-		options MigrateOptions
-		written string
-	}{
-		`["migrate","b"]`:                  {"", `["migrate","b"]`},
-		`["migrate","b",{}]`:               {"", `["migrate","b"]`},
-		`["migrate","b",null]`:             {"", `["migrate","b"]`},
-		`["migrate","b",{"z":true,"a":1}]`: {`{"a":1,"z":true}`, `["migrate","b",{"a":1,"z":true}]`},
-	} {
-		m, s := entryOf(t, `{"cmd":`+cmd+`,"migrate-options":{"y":"1","x":0}}`)
-		require.Equal(t, &ServiceStatus{Cmd: []string{"migrate", "b"}, CmdOptions: want.options, MigrateOptions: `{"x":0,"y":"1"}`}, s, cmd)
-		require.Contains(t, string(m.Encode()), `{"cmd":`+want.written+`,"migrate-options":{"x":0,"y":"1"}}`)
-	}
-	for _, cmd := range []string{`["migrate","b",{},1]`, `["migrate","b","fast"]`, `["migrate",["b"]]`, `{"task":"migrate"}`, `"migrate b"`} {
-		m, s := entryOf(t, `{"cmd":`+cmd+`}`)
-		require.Nil(t, s.Cmd, "no part of %s is carried out", cmd)
-		require.Contains(t, string(m.Encode()), `{"cmd":`+cmd+`}`)
-	}
-}
-
-func TestAFieldOfAnUnknownShapeCostsOnlyThatField(t *testing.T) {
-	keys := []string{
-		"state", "uid", "target", "cmd", "migrate-options", "running", "failed_nodes", "failed_moves", "maintenance_node", "timeout", "new",
-	}
-	for _, key := range keys {
-		kept := 0
-		for _, value := range sample.JSONValues(1, 60) {
-			m, s := entryOf(t, fmt.Sprintf(`{"node":"a","state":"started","uid":"u",%q:%s}`, key, value))
-			require.Equal(t, "a", s.Node, "%s: %s", key, value)
-			require.True(t, key == "state" || s.State == Started, "%s: %s", key, value)
-			require.True(t, key == "uid" || s.UID == "u", "%s: %s", key, value)
-			if s.Extra[key] != nil {
-				kept++
-				require.Contains(t, string(m.Clone().Encode()), fmt.Sprintf("%q:%s", key, value))
-			}
-			require.True(t, json.Valid(m.Encode()))
+func TestParseNewerStatus(t *testing.T) {
+	t.Run("both forms of a waiting move", func(t *testing.T) {
+		for cmd, want := range map[string]struct {
+			options MigrateOptions
+			written string
+		}{
+			`["migrate","b"]`:                  {"", `["migrate","b"]`},
+			`["migrate","b",{}]`:               {"", `["migrate","b"]`},
+			`["migrate","b",null]`:             {"", `["migrate","b"]`},
+			`["migrate","b",{"z":true,"a":1}]`: {`{"a":1,"z":true}`, `["migrate","b",{"a":1,"z":true}]`},
+		} {
+			m, s := entryOf(t, `{"cmd":`+cmd+`,"migrate-options":{"y":"1","x":0}}`)
+			require.Equal(t, &ServiceStatus{Cmd: []string{"migrate", "b"}, CmdOptions: want.options, MigrateOptions: `{"x":0,"y":"1"}`}, s, cmd)
+			require.Contains(t, string(m.Encode()), `{"cmd":`+want.written+`,"migrate-options":{"x":0,"y":"1"}}`)
 		}
-		require.Greater(t, kept, 20, key)
-	}
-}
+		for _, cmd := range []string{`["migrate","b",{},1]`, `["migrate","b","fast"]`, `["migrate",["b"]]`, `{"task":"migrate"}`, `"migrate b"`} {
+			m, s := entryOf(t, `{"cmd":`+cmd+`}`)
+			require.Nil(t, s.Cmd, "no part of %s is carried out", cmd)
+			require.Contains(t, string(m.Encode()), `{"cmd":`+cmd+`}`)
+		}
+	})
 
-func TestAKeyOfAFileInAnUnknownShapeCostsOnlyThatKey(t *testing.T) {
-	const value = `[{"z":1,"a":2}]`
-	for _, key := range []string{"master_node", "timestamp", "node_request", "disarm", "imbalance", "new"} {
-		m, err := ParseManagerStatus("f", fmt.Appendf(nil, `{%q:%s,"service_status":{"vm:1":{"node":"a"}}}`, key, value))
-		require.NoError(t, err, key)
-		require.Equal(t, "a", m.ServiceStatus["vm:1"].Node)
-		require.Contains(t, string(m.Encode()), fmt.Sprintf("%q:%s", key, value))
-	}
-	for _, key := range []string{"state", "mode", "release", "timestamp", "new"} {
-		l, err := ParseLRMStatus("f", fmt.Appendf(nil, `{%q:%s,"results":{"u":{"exit_code":1,"state":%[2]s}}}`, key, value))
-		require.NoError(t, err, key)
-		require.Equal(t, ExitError, l.Results["u"].ExitCode)
-		require.Contains(t, string(l.Encode()), fmt.Sprintf("%q:%s", key, value))
-	}
+	t.Run("field of an unknown shape costs only that field", func(t *testing.T) {
+		keys := []string{
+			"state", "uid", "target", "cmd", "migrate-options", "running", "failed_nodes", "failed_moves", "maintenance_node", "timeout", "new",
+		}
+		for _, key := range keys {
+			kept := 0
+			for _, value := range sample.JSONValues(1, 60) {
+				m, s := entryOf(t, fmt.Sprintf(`{"node":"a","state":"started","uid":"u",%q:%s}`, key, value))
+				require.Equal(t, "a", s.Node, "%s: %s", key, value)
+				require.True(t, key == "state" || s.State == Started, "%s: %s", key, value)
+				require.True(t, key == "uid" || s.UID == "u", "%s: %s", key, value)
+				if s.Extra[key] != nil {
+					kept++
+					require.Contains(t, string(m.Clone().Encode()), fmt.Sprintf("%q:%s", key, value))
+				}
+				require.True(t, json.Valid(m.Encode()))
+			}
+			require.Greater(t, kept, 20, key)
+		}
+	})
+
+	t.Run("key of a file in an unknown shape costs only that key", func(t *testing.T) {
+		const value = `[{"z":1,"a":2}]`
+		for _, key := range []string{"master_node", "timestamp", "node_request", "disarm", "imbalance", "new"} {
+			m, err := ParseManagerStatus("f", fmt.Appendf(nil, `{%q:%s,"service_status":{"vm:1":{"node":"a"}}}`, key, value))
+			require.NoError(t, err, key)
+			require.Equal(t, "a", m.ServiceStatus["vm:1"].Node)
+			require.Contains(t, string(m.Encode()), fmt.Sprintf("%q:%s", key, value))
+		}
+		for _, key := range []string{"state", "mode", "release", "timestamp", "new"} {
+			l, err := ParseLRMStatus("f", fmt.Appendf(nil, `{%q:%s,"results":{"u":{"exit_code":1,"state":%[2]s}}}`, key, value))
+			require.NoError(t, err, key)
+			require.Equal(t, ExitError, l.Results["u"].ExitCode)
+			require.Contains(t, string(l.Encode()), fmt.Sprintf("%q:%s", key, value))
+		}
+	})
 }
 
 func TestOptionsAsText(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestGuardsAndProofsAreWrittenAsTheyAreRead(t *testing.T) {
+func TestProtectionKeysRoundTrip(t *testing.T) {
 	const manager = `{"node_status":{},"proofs":{"confirmed":{"n2":{"by":"root@n1","time":7}},"waiting":["vm:2"]},` +
 		`"service_status":{"vm:1":{"guarded":1,"node":"n1","state":"started"},"vm:2":{"node":"n2","state":"started"}}}`
 	m, err := ParseManagerStatus("m", []byte(manager))
@@ -23,7 +23,7 @@ func TestGuardsAndProofsAreWrittenAsTheyAreRead(t *testing.T) {
 }
 
 // A form that this version does not know costs the protection, and not the entry.
-func TestAGuardOfAnotherFormIsNone(t *testing.T) {
+func TestMalformedProtectionIsIgnored(t *testing.T) {
 	for _, c := range []struct{ proofs, flag string }{
 		{`{}`, `0`}, {`{}`, `"n1"`}, {`{}`, `{"by":"n1"}`}, {`{}`, `null`}, {`null`, `1`}, {`[]`, `1`}, {`{"waiting":7}`, `1`},
 	} {
@@ -37,7 +37,7 @@ func TestAGuardOfAnotherFormIsNone(t *testing.T) {
 	require.Equal(t, &LRMStatus{State: LRMActive}, l)
 }
 
-func TestTheCommandOfAConfirmation(t *testing.T) {
+func TestConfirmCommand(t *testing.T) {
 	want := Command{Kind: CommandConfirm, Node: "n2", Confirmation: Confirmation{By: "root@n1", Time: 7}}
 	got, err := ParseCommand(want.String())
 	require.NoError(t, err)

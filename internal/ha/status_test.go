@@ -79,20 +79,34 @@ func TestLRMStatusIsWrittenInOneForm(t *testing.T) {
 	require.Equal(t, `{"results":{}}`, string((&LRMStatus{}).Encode()))
 }
 
-func TestAnEmptyListOfGuestsDiffersFromNone(t *testing.T) {
-	for want, l := range map[string]*LRMStatus{
-		`{"results":{}}`:             {},
-		`{"guests":{},"results":{}}`: {Guests: map[SID]Presence{}},
-		`{"guests":{"vm:1":{},"vm:2":{"role":"stray","state":"paused"}},"results":{},"roll_call":{"awaits":["n2"],"echo":"ab"}}`: {
-			Guests: map[SID]Presence{"vm:1": {}, "vm:2": {Role: RoleStray, State: "paused"}}, Answer: Answer{Awaits: []string{"n2"}, Echo: "ab"},
-		},
-	} {
-		require.Equal(t, want, string(l.Encode()))
-		back, err := ParseLRMStatus("lrm_status", l.Encode())
-		require.NoError(t, err)
-		require.Equal(t, l.Guests, back.Clone().Guests)
-		require.Equal(t, l.Answer, back.Clone().Answer)
-	}
+func TestParseStatus(t *testing.T) {
+	t.Run("empty list of guests differs from none", func(t *testing.T) {
+		for want, l := range map[string]*LRMStatus{
+			`{"results":{}}`:             {},
+			`{"guests":{},"results":{}}`: {Guests: map[SID]Presence{}},
+			`{"guests":{"vm:1":{},"vm:2":{"role":"stray","state":"paused"}},"results":{},"roll_call":{"awaits":["n2"],"echo":"ab"}}`: {
+				Guests: map[SID]Presence{"vm:1": {}, "vm:2": {Role: RoleStray, State: "paused"}}, Answer: Answer{Awaits: []string{"n2"}, Echo: "ab"},
+			},
+		} {
+			require.Equal(t, want, string(l.Encode()))
+			back, err := ParseLRMStatus("lrm_status", l.Encode())
+			require.NoError(t, err)
+			require.Equal(t, l.Guests, back.Clone().Guests)
+			require.Equal(t, l.Answer, back.Clone().Answer)
+		}
+	})
+
+	// Every incomplete status is an error.
+	t.Run("every truncation is an error", func(t *testing.T) {
+		data := bigStatus(3).Encode()
+		for n := range len(data) {
+			_, err := ParseManagerStatus("f", data[:n])
+			require.Error(t, err, "first %d bytes", n)
+			var status *StatusError
+			require.True(t, errors.As(err, &status))
+			require.LessOrEqual(t, status.Offset, n)
+		}
+	})
 }
 
 func TestValuesOfAnyShapeAreRead(t *testing.T) {
@@ -168,7 +182,7 @@ func TestUnusableStatusFilesAreErrors(t *testing.T) {
 	}
 }
 
-func TestEmptyStatusFileIsTold(t *testing.T) {
+func TestEmptyStatusFileIsReported(t *testing.T) {
 	_, err := ParseManagerStatus("ha/manager_status", nil)
 	require.ErrorIs(t, err, ErrEmptyStatus)
 	require.EqualError(t, err, "cannot read ha/manager_status: the file is empty")
@@ -177,18 +191,6 @@ func TestEmptyStatusFileIsTold(t *testing.T) {
 	m, err := ParseManagerStatus("ha/manager_status", []byte("{}"))
 	require.NoError(t, err)
 	require.Equal(t, &ManagerStatus{}, m)
-}
-
-// Every incomplete status is an error.
-func TestEveryTruncationIsAnError(t *testing.T) {
-	data := bigStatus(3).Encode()
-	for n := range len(data) {
-		_, err := ParseManagerStatus("f", data[:n])
-		require.Error(t, err, "first %d bytes", n)
-		var status *StatusError
-		require.True(t, errors.As(err, &status))
-		require.LessOrEqual(t, status.Offset, n)
-	}
 }
 
 func bigStatus(services int) *ManagerStatus {

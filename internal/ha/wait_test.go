@@ -10,45 +10,47 @@ import (
 	"pveha/internal/ha"
 )
 
-func TestAWaitOfManyGuestsIsStoredOnce(t *testing.T) {
-	waits := map[ha.SID]ha.Wait{"ct:100": ha.WaitLock.Until(900, "backup")}
-	for id := range 3000 {
-		waits[ha.SID(fmt.Sprint("vm:", 1000+id))] = ha.WaitLists.Until(500, "node2", "node3")
-	}
-	text := (&ha.LRMStatus{State: ha.LRMActive, Waits: waits}).Encode()
-	require.Equal(t, 1, strings.Count(string(text), "node2,node3"))
-	require.Less(t, len(text), 11*len(waits))
-	require.Contains(t, string(text), `"waits":{"ct:100":{"deadline":900,"for":"lock","since":0,"what":"backup"}}`, "where 0.18 reads it")
-	lrm, err := ha.ParseLRMStatus("", text)
-	require.NoError(t, err)
-	require.Equal(t, waits, lrm.Waits)
+func TestWaitStorage(t *testing.T) {
+	t.Run("wait of many guests is stored once", func(t *testing.T) {
+		waits := map[ha.SID]ha.Wait{"ct:100": ha.WaitLock.Until(900, "backup")}
+		for id := range 3000 {
+			waits[ha.SID(fmt.Sprint("vm:", 1000+id))] = ha.WaitLists.Until(500, "node2", "node3")
+		}
+		text := (&ha.LRMStatus{State: ha.LRMActive, Waits: waits}).Encode()
+		require.Equal(t, 1, strings.Count(string(text), "node2,node3"))
+		require.Less(t, len(text), 11*len(waits))
+		require.Contains(t, string(text), `"waits":{"ct:100":{"deadline":900,"for":"lock","since":0,"what":"backup"}}`, "where 0.18 reads it")
+		lrm, err := ha.ParseLRMStatus("", text)
+		require.NoError(t, err)
+		require.Equal(t, waits, lrm.Waits)
 
-	manager, err := ha.ParseManagerStatus("", (&ha.ManagerStatus{Proofs: &ha.Proofs{Waits: waits}}).Encode())
-	require.NoError(t, err)
-	require.Equal(t, ha.GroupedWaits(waits), manager.Proofs.Waits)
+		manager, err := ha.ParseManagerStatus("", (&ha.ManagerStatus{Proofs: &ha.Proofs{Waits: waits}}).Encode())
+		require.NoError(t, err)
+		require.Equal(t, ha.GroupedWaits(waits), manager.Proofs.Waits)
+	})
+
+	t.Run("wait is logged once and only if it lasts", func(t *testing.T) {
+		var tracker ha.WaitTracker
+		var lines []string
+		lists := ha.WaitLists.Until(120, "node2")
+		for now := range ha.Epoch(100) {
+			waits := map[ha.SID]ha.Wait{"vm:1": lists, "vm:2": lists}
+			if now%10 != 0 {
+				waits["vm:3"] = ha.WaitWorker.UntilEvent()
+			}
+			tracker.Update(waits, 5000+now, now)
+			lines = append(lines, tracker.TakeLines("node1")...)
+		}
+		require.Equal(t, []string{
+			"delayed: vm:1, vm:2, waiting for the guest list of node 'node2' (up to 105 s more). Bring node 'node2' online, with pve-ha-lrm running",
+		}, lines)
+	})
 }
 
-func TestWaitsInAnUnknownFormLeaveTheProofsValid(t *testing.T) {
+func TestWaitsInUnknownFormLeaveProtectionValid(t *testing.T) {
 	manager, err := ha.ParseManagerStatus("", []byte(`{"proofs":{"wait_groups":7,"waiting":["vm:1"]},"service_status":{}}`))
 	require.NoError(t, err)
 	require.Equal(t, &ha.Proofs{Waiting: []ha.SID{"vm:1"}}, manager.Proofs)
-}
-
-func TestAWaitIsLoggedOnceAndOnlyIfItLasts(t *testing.T) {
-	var tracker ha.WaitTracker
-	var lines []string
-	lists := ha.WaitLists.Until(120, "node2")
-	for now := range ha.Epoch(100) {
-		waits := map[ha.SID]ha.Wait{"vm:1": lists, "vm:2": lists}
-		if now%10 != 0 {
-			waits["vm:3"] = ha.WaitWorker.UntilEvent()
-		}
-		tracker.Update(waits, 5000+now, now)
-		lines = append(lines, tracker.TakeLines("node1")...)
-	}
-	require.Equal(t, []string{
-		"delayed: vm:1, vm:2, waiting for the guest list of node 'node2' (up to 105 s more). Bring node 'node2' online, with pve-ha-lrm running",
-	}, lines)
 }
 
 func TestPublishedTimesFollowTheWallClockButNotItsRounding(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 )
 
 // A master renews the UID of a suspended move if it reads "arm-ha" and "disarm-ha ignore" in one round.
-func TestANewUIDOfASuspendedMoveIsNoChange(t *testing.T) {
+func TestNewUIDOfASuspendedMoveIsNoChange(t *testing.T) {
 	status := func(uid, target string, disarm *ha.Disarm) *ha.ManagerStatus {
 		entry := &ha.ServiceStatus{State: ha.RequestStartBalance, Node: "n1", Target: target, UID: uid}
 		return &ha.ManagerStatus{Disarm: disarm, ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:100": entry}}

@@ -108,114 +108,168 @@ func (d watchdog) Close() error {
 	return nil
 }
 
-// No node can take the lock before this machine is dead, whatever fails and however long it
-// takes.
-func TestTheMachineIsDeadBeforeTheLockIsFree(t *testing.T) {
-	for seed := range uint64(3000) {
-		w := &world{Rand: rand.New(rand.NewPCG(seed, 1))}
-		l := lease.New(w, lease.Config{
-			Refresh:  w.refresh,
-			Grace:    ha.Epoch(w.IntN(2)) * ha.DefaultGrace,
-			InUse:    func() bool { return w.IntN(2) == 0 },
-			Hopeless: func() bool { return w.IntN(4) == 0 },
-			Complain: func(string, ...any) {},
-		})
-		for range 60 {
-			w.steady = w.IntN(3) == 0
-			switch w.IntN(8) {
-			case 0, 1, 2:
-				if l.Take() == nil {
-					require.True(t, l.Armed())
+func TestLease(t *testing.T) {
+	// No node can take the lock before this machine is dead, whatever fails and however long it
+	// takes.
+	t.Run("machine is dead before the lock is free", func(t *testing.T) {
+		for seed := range uint64(3000) {
+			w := &world{Rand: rand.New(rand.NewPCG(seed, 1))}
+			l := lease.New(w, lease.Config{
+				Refresh:  w.refresh,
+				Grace:    ha.Epoch(w.IntN(2)) * ha.DefaultGrace,
+				InUse:    func() bool { return w.IntN(2) == 0 },
+				Hopeless: func() bool { return w.IntN(4) == 0 },
+				Complain: func(string, ...any) {},
+			})
+			for range 60 {
+				w.steady = w.IntN(3) == 0
+				switch w.IntN(8) {
+				case 0, 1, 2:
+					if l.Take() == nil {
+						require.True(t, l.Armed())
+					}
+				case 3, 4:
+					l.Progress()
+				case 5:
+					l.UpdateInGrace()
+				case 6:
+					w.pass(ha.Epoch(w.IntN(30)))
+				case 7:
+					if w.IntN(4) == 0 {
+						require.NoError(t, l.Disarm())
+					}
 				}
-			case 3, 4:
+				require.Equal(t, w.armed, l.Armed())
+				if w.armed && w.now >= w.fed+resetTime {
+					break // the machine is dead
+				}
+				require.NoError(t, w.failed, "seed %d", seed)
+			}
+		}
+	})
+
+	// A round that gets on keeps its machine alive, however long it takes.
+	t.Run("long round keeps lock and watchdog", func(t *testing.T) {
+		for seed := range uint64(200) {
+			w := &world{Rand: rand.New(rand.NewPCG(seed, 2)), steady: true}
+			l := lease.New(w, lease.Config{Refresh: w.refresh})
+			require.NoError(t, l.Take())
+			for w.now < 3600 {
+				w.pass(ha.Epoch(w.IntN(period)))
 				l.Progress()
-			case 5:
-				l.UpdateInGrace()
-			case 6:
-				w.pass(ha.Epoch(w.IntN(30)))
-			case 7:
-				if w.IntN(4) == 0 {
-					require.NoError(t, l.Disarm())
-				}
+				require.Less(t, w.now-w.fed, ha.Epoch(2*period))
+				require.Less(t, w.now-w.refreshed, ha.Epoch(2*period))
 			}
-			require.Equal(t, w.armed, l.Armed())
-			if w.armed && w.now >= w.fed+resetTime {
-				break // the machine is dead
+			require.False(t, l.Lapsed())
+		}
+	})
+
+	// The cluster file system may be away for as long as the grace period.
+	t.Run("watchdog is updated in the grace period", func(t *testing.T) {
+		for _, grace := range []ha.Epoch{0, ha.DefaultGrace} {
+			w, there := &world{Rand: rand.New(rand.NewPCG(1, 3)), steady: true}, true
+			l := lease.New(w, lease.Config{Refresh: func() bool { return there && w.refresh() }, Grace: grace})
+			require.NoError(t, l.Take())
+			there = false
+			for range 30 {
+				w.pass(1)
+				require.ErrorIs(t, l.Take(), lease.ErrRefused)
 			}
-			require.NoError(t, w.failed, "seed %d", seed)
+			require.True(t, l.Lapsed())
+			require.LessOrEqual(t, w.fed, grace)
+			if grace > 0 {
+				require.GreaterOrEqual(t, w.fed, grace-2, "a second passes between two tries")
+			}
 		}
-	}
-}
+	})
 
-// A round that gets on keeps its machine alive, however long it takes.
-func TestALongRoundKeepsLockAndWatchdog(t *testing.T) {
-	for seed := range uint64(200) {
-		w := &world{Rand: rand.New(rand.NewPCG(seed, 2)), steady: true}
-		l := lease.New(w, lease.Config{Refresh: w.refresh})
+	// A try may hang for almost as long as the multiplexer waits. The watchdog is updated
+	// before it, and not once more when the lock comes at once.
+	t.Run("watchdog is updated before a try that may hang", func(t *testing.T) {
+		w, hang := &world{Rand: rand.New(rand.NewPCG(1, 5)), steady: true}, ha.Epoch(0)
+		l := lease.New(w, lease.Config{Grace: ha.DefaultGrace, Refresh: func() bool {
+			if hang > 0 {
+				require.Equal(t, w.now, w.fed, "updated before")
+			}
+			w.pass(hang)
+			hang = 0
+			return w.refresh()
+		}})
 		require.NoError(t, l.Take())
-		for w.now < 3600 {
-			w.pass(ha.Epoch(w.IntN(period)))
-			l.Progress()
-			require.Less(t, w.now-w.fed, ha.Epoch(2*period))
-			require.Less(t, w.now-w.refreshed, ha.Epoch(2*period))
+		for range 10 {
+			w.pass(period)
+			before := w.updates
+			require.NoError(t, l.Take())
+			require.Equal(t, before+1, w.updates)
 		}
-		require.False(t, l.Lapsed())
-	}
-}
-
-// The cluster file system may be away for as long as the grace period.
-func TestTheWatchdogIsUpdatedInTheGracePeriod(t *testing.T) {
-	for _, grace := range []ha.Epoch{0, ha.DefaultGrace} {
-		w, there := &world{Rand: rand.New(rand.NewPCG(1, 3)), steady: true}, true
-		l := lease.New(w, lease.Config{Refresh: func() bool { return there && w.refresh() }, Grace: grace})
-		require.NoError(t, l.Take())
-		there = false
-		for range 30 {
-			w.pass(1)
-			require.ErrorIs(t, l.Take(), lease.ErrRefused)
-		}
-		require.True(t, l.Lapsed())
-		require.LessOrEqual(t, w.fed, grace)
-		if grace > 0 {
-			require.GreaterOrEqual(t, w.fed, grace-2, "a second passes between two tries")
-		}
-	}
-}
-
-// A try may hang for almost as long as the multiplexer waits. The watchdog is updated
-// before it, and not once more when the lock comes at once.
-func TestTheWatchdogIsUpdatedBeforeATryThatMayHang(t *testing.T) {
-	w, hang := &world{Rand: rand.New(rand.NewPCG(1, 5)), steady: true}, ha.Epoch(0)
-	l := lease.New(w, lease.Config{Grace: ha.DefaultGrace, Refresh: func() bool {
-		if hang > 0 {
-			require.Equal(t, w.now, w.fed, "updated before")
-		}
-		w.pass(hang)
-		hang = 0
-		return w.refresh()
-	}})
-	require.NoError(t, l.Take())
-	for range 10 {
+		hang = 55
 		w.pass(period)
-		before := w.updates
 		require.NoError(t, l.Take())
-		require.Equal(t, before+1, w.updates)
-	}
-	hang = 55
-	w.pass(period)
-	require.NoError(t, l.Take())
-	require.Equal(t, w.now, w.fed, "and after one that took long")
-}
+		require.Equal(t, w.now, w.fed, "and after one that took long")
+	})
 
-func TestALockThatNeedsNoWatchdog(t *testing.T) {
-	w := &world{Rand: rand.New(rand.NewPCG(1, 4)), steady: true}
-	exempt := true
-	l := lease.New(w, lease.Config{Refresh: w.refresh, Exempt: func() bool { return exempt }})
-	require.NoError(t, l.Take())
-	require.False(t, l.Armed())
-	exempt = false
-	require.NoError(t, l.Take())
-	require.True(t, l.Armed())
+	t.Run("lock that needs no watchdog", func(t *testing.T) {
+		w := &world{Rand: rand.New(rand.NewPCG(1, 4)), steady: true}
+		exempt := true
+		l := lease.New(w, lease.Config{Refresh: w.refresh, Exempt: func() bool { return exempt }})
+		require.NoError(t, l.Take())
+		require.False(t, l.Armed())
+		exempt = false
+		require.NoError(t, l.Take())
+		require.True(t, l.Armed())
+	})
+
+	t.Run("self-fencing timeout is kept", func(t *testing.T) {
+		for seed := range uint64(1000) {
+			w := &world{Rand: rand.New(rand.NewPCG(seed, 2)), timeouts: []ha.Timeouts{ha.FastTimeouts, ha.DefaultTimeouts}[seed%2]}
+			l := negotiated(t, w)
+			for range 60 {
+				w.steady = w.IntN(3) == 0
+				[]func(){l.Progress, l.UpdateInGrace, func() { l.Confirm() }, func() { l.SleepUntil(w.now + 7) }}[w.IntN(4)]()
+				require.Less(t, w.fed+w.timeouts.Client+w.timeouts.Device, w.refreshed+l.PublishedTimeouts().SelfFenceTimeout(), "seed %d", seed)
+			}
+			require.NoError(t, l.Disarm())
+			require.Zero(t, l.PublishedTimeouts())
+		}
+	})
+
+	t.Run("only short timeouts refresh during a sleep", func(t *testing.T) {
+		for timeouts, updates := range map[ha.Timeouts]int{{}: 0, ha.DefaultTimeouts: 0, ha.FastTimeouts: 4} {
+			w := &world{timeouts: timeouts}
+			l := negotiated(t, w)
+			l.SleepUntil(10)
+			require.Equal(t, updates, w.updates, timeouts)
+			require.Equal(t, timeouts.Client == 0, l.PublishedTimeouts() == ha.Timeouts{}, timeouts)
+		}
+	})
+
+	t.Run("late refresh counts only when it is repeated", func(t *testing.T) {
+		for pause, want := range map[ha.Epoch]bool{10: true, 28: true, 29: false} {
+			w, answers := &world{timeouts: ha.DefaultTimeouts, steady: true}, 2
+			l := lease.New(w, lease.Config{Refresh: func() bool { answers--; return answers >= 0 }, Grace: ha.DefaultGrace})
+			require.NoError(t, l.Take())
+			w.now += pause
+			require.Equal(t, want, l.Confirm(), pause)
+			require.Equal(t, want, w.fed >= pause, pause)
+		}
+	})
+
+	// The multiplexer applies a short timeout when it is asked, whether or not its answer is in time.
+	t.Run("late answer is read before the next full round", func(t *testing.T) {
+		for name, wait := range map[string]func(*world, *lease.Lease){
+			"sleep": func(w *world, l *lease.Lease) { l.SleepUntil(w.now + 1) },
+			"work":  func(w *world, l *lease.Lease) { w.pass(1); l.Progress() },
+		} {
+			w := &world{}
+			l := negotiated(t, w)
+			w.timeouts = ha.FastTimeouts
+			for range 2 * period {
+				wait(w, l)
+				require.LessOrEqual(t, w.now-w.fed, ha.FastTimeouts.Period(), name)
+			}
+			require.Equal(t, ha.FastTimeouts, l.PublishedTimeouts(), name)
+		}
+	})
 }
 
 func negotiated(t *testing.T, w *world) *lease.Lease {
@@ -224,56 +278,4 @@ func negotiated(t *testing.T, w *world) *lease.Lease {
 	w.steady = true
 	require.NoError(t, l.Take())
 	return l
-}
-
-func TestThePromiseIsKept(t *testing.T) {
-	for seed := range uint64(1000) {
-		w := &world{Rand: rand.New(rand.NewPCG(seed, 2)), timeouts: []ha.Timeouts{ha.FastTimeouts, ha.DefaultTimeouts}[seed%2]}
-		l := negotiated(t, w)
-		for range 60 {
-			w.steady = w.IntN(3) == 0
-			[]func(){l.Progress, l.UpdateInGrace, func() { l.Confirm() }, func() { l.SleepUntil(w.now + 7) }}[w.IntN(4)]()
-			require.Less(t, w.fed+w.timeouts.Client+w.timeouts.Device, w.refreshed+l.PublishedTimeouts().SelfFenceTimeout(), "seed %d", seed)
-		}
-		require.NoError(t, l.Disarm())
-		require.Zero(t, l.PublishedTimeouts())
-	}
-}
-
-func TestOnlyShortTimeoutsRefreshDuringASleep(t *testing.T) {
-	for timeouts, updates := range map[ha.Timeouts]int{{}: 0, ha.DefaultTimeouts: 0, ha.FastTimeouts: 4} {
-		w := &world{timeouts: timeouts}
-		l := negotiated(t, w)
-		l.SleepUntil(10)
-		require.Equal(t, updates, w.updates, timeouts)
-		require.Equal(t, timeouts.Client == 0, l.PublishedTimeouts() == ha.Timeouts{}, timeouts)
-	}
-}
-
-func TestALateRefreshCountsOnlyWhenItIsRepeated(t *testing.T) {
-	for pause, want := range map[ha.Epoch]bool{10: true, 28: true, 29: false} {
-		w, answers := &world{timeouts: ha.DefaultTimeouts, steady: true}, 2
-		l := lease.New(w, lease.Config{Refresh: func() bool { answers--; return answers >= 0 }, Grace: ha.DefaultGrace})
-		require.NoError(t, l.Take())
-		w.now += pause
-		require.Equal(t, want, l.Confirm(), pause)
-		require.Equal(t, want, w.fed >= pause, pause)
-	}
-}
-
-// The multiplexer applies a short timeout when it is asked, whether or not its answer is in time.
-func TestALateAnswerIsReadBeforeTheNextFullRound(t *testing.T) {
-	for name, wait := range map[string]func(*world, *lease.Lease){
-		"sleep": func(w *world, l *lease.Lease) { l.SleepUntil(w.now + 1) },
-		"work":  func(w *world, l *lease.Lease) { w.pass(1); l.Progress() },
-	} {
-		w := &world{}
-		l := negotiated(t, w)
-		w.timeouts = ha.FastTimeouts
-		for range 2 * period {
-			wait(w, l)
-			require.LessOrEqual(t, w.now-w.fed, ha.FastTimeouts.Period(), name)
-		}
-		require.Equal(t, ha.FastTimeouts, l.PublishedTimeouts(), name)
-	}
 }

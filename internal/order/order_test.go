@@ -34,12 +34,64 @@ func TestWaves(t *testing.T) {
 	require.Empty(t, p.Circles)
 }
 
-func TestOnlyTheNamesWithinACircleAreDropped(t *testing.T) {
-	p := order.New(map[ha.SID]order.Guest{
-		"a": ranked(0, "b", "first"), "b": ranked(0, "c"), "c": ranked(0, "a"), "self": ranked(0, "self"), "first": ranked(0), "last": ranked(0, "a"),
+func TestPlan(t *testing.T) {
+	t.Run("only the names within a circle are dropped", func(t *testing.T) {
+		p := order.New(map[ha.SID]order.Guest{
+			"a": ranked(0, "b", "first"), "b": ranked(0, "c"), "c": ranked(0, "a"), "self": ranked(0, "self"), "first": ranked(0), "last": ranked(0, "a"),
+		})
+		require.ElementsMatch(t, [][]ha.SID{{"a", "b", "c"}, {"self"}}, p.Circles)
+		require.Equal(t, [][]ha.SID{{"b", "c", "first", "self"}, {"a"}, {"last"}}, p.Waves())
 	})
-	require.ElementsMatch(t, [][]ha.SID{{"a", "b", "c"}, {"self"}}, p.Circles)
-	require.Equal(t, [][]ha.SID{{"b", "c", "first", "self"}, {"a"}, {"last"}}, p.Waves())
+
+	t.Run("every guest goes and none too early", func(t *testing.T) {
+		for seed := range uint64(200) {
+			rnd := rand.New(rand.NewPCG(seed, 1))
+			name := func(i int) ha.SID { return ha.SID(fmt.Sprint("vm:", 100+i)) }
+			guests, broken := map[ha.SID]order.Guest{}, map[ha.SID]bool{}
+			for i := range 8 {
+				g := ranked(rnd.IntN(4), []ha.SID{name(rnd.IntN(8)), name(rnd.IntN(8))}[:rnd.IntN(3)]...)
+				g.Up = ha.Epoch(rnd.IntN(2) * 2 * timeout) // a pause is no reason to give up
+				guests[name(i)] = g
+				if rnd.IntN(8) == 0 {
+					broken[name(i)] = true
+				}
+			}
+			p := order.New(guests)
+			for _, way := range []order.Way{order.Up, order.Down} {
+				went, through := row(t, &p, way, broken)
+				for _, late := range p.SIDs() {
+					g, _ := p.Guest(late)
+					for _, early := range p.SIDs() {
+						if p.Rank(early) >= p.Rank(late) && !slices.Contains(g.After, order.Need{SID: early}) {
+							continue
+						}
+						first, then := early, late
+						if way == order.Down {
+							first, then = late, early
+						}
+						if broken[first] {
+							through[first] = went[first] + timeout
+						}
+						require.GreaterOrEqual(t, went[then], through[first], "seed %d, way %d: %s before %s", seed, way, then, first)
+					}
+				}
+			}
+		}
+	})
+
+	t.Run("broken guest costs those behind it one timeout", func(t *testing.T) {
+		p := order.New(map[ha.SID]order.Guest{"a": ranked(1), "b": ranked(2), "c": ranked(3, "a")})
+		went, _ := row(t, &p, order.Up, map[ha.SID]bool{"a": true})
+		require.Equal(t, map[ha.SID]ha.Epoch{"a": 1, "b": 1 + timeout, "c": 3 + timeout}, went)
+	})
+
+	t.Run("no guest waits longer than the limit", func(t *testing.T) {
+		slow := ranked(1)
+		slow.Startup = guest.Startup{Order: slow.Order, Up: 10 * order.MaxWait}
+		p := order.New(map[ha.SID]order.Guest{"a": slow, "b": ranked(2)})
+		went, _ := row(t, &p, order.Up, nil)
+		require.EqualValues(t, 1+order.MaxWait, went["b"])
+	})
 }
 
 // row plays all guests of a plan on their way. Each takes two seconds, and then has its pause; a broken one
@@ -68,54 +120,4 @@ func row(t *testing.T, p *order.Plan, way order.Way, broken map[ha.SID]bool) (we
 		}
 	}
 	return went, through
-}
-
-func TestEveryGuestGoesAndNoneTooEarly(t *testing.T) {
-	for seed := range uint64(200) {
-		rnd := rand.New(rand.NewPCG(seed, 1))
-		name := func(i int) ha.SID { return ha.SID(fmt.Sprint("vm:", 100+i)) }
-		guests, broken := map[ha.SID]order.Guest{}, map[ha.SID]bool{}
-		for i := range 8 {
-			g := ranked(rnd.IntN(4), []ha.SID{name(rnd.IntN(8)), name(rnd.IntN(8))}[:rnd.IntN(3)]...)
-			g.Up = ha.Epoch(rnd.IntN(2) * 2 * timeout) // a pause is no reason to give up
-			guests[name(i)] = g
-			if rnd.IntN(8) == 0 {
-				broken[name(i)] = true
-			}
-		}
-		p := order.New(guests)
-		for _, way := range []order.Way{order.Up, order.Down} {
-			went, through := row(t, &p, way, broken)
-			for _, late := range p.SIDs() {
-				g, _ := p.Guest(late)
-				for _, early := range p.SIDs() {
-					if p.Rank(early) >= p.Rank(late) && !slices.Contains(g.After, order.Need{SID: early}) {
-						continue
-					}
-					first, then := early, late
-					if way == order.Down {
-						first, then = late, early
-					}
-					if broken[first] {
-						through[first] = went[first] + timeout
-					}
-					require.GreaterOrEqual(t, went[then], through[first], "seed %d, way %d: %s before %s", seed, way, then, first)
-				}
-			}
-		}
-	}
-}
-
-func TestABrokenGuestCostsThoseBehindItOneTimeout(t *testing.T) {
-	p := order.New(map[ha.SID]order.Guest{"a": ranked(1), "b": ranked(2), "c": ranked(3, "a")})
-	went, _ := row(t, &p, order.Up, map[ha.SID]bool{"a": true})
-	require.Equal(t, map[ha.SID]ha.Epoch{"a": 1, "b": 1 + timeout, "c": 3 + timeout}, went)
-}
-
-func TestNoGuestWaitsLongerThanTheLimit(t *testing.T) {
-	slow := ranked(1)
-	slow.Startup = guest.Startup{Order: slow.Order, Up: 10 * order.MaxWait}
-	p := order.New(map[ha.SID]order.Guest{"a": slow, "b": ranked(2)})
-	went, _ := row(t, &p, order.Up, nil)
-	require.EqualValues(t, 1+order.MaxWait, went["b"])
 }

@@ -21,7 +21,7 @@ func useEtcd(t *testing.T) {
 	t.Cleanup(func() { onEtcd = false })
 }
 
-func TestOnlyParametersAreExpanded(t *testing.T) {
+func TestTextExpandsOnlyParameters(t *testing.T) {
 	const template = "{Guests} on {here} wait{ for ssh|}: see {/etc/pve/}%s or a guest {"
 	early := NewError("{pmxcfs} is slow")
 	assert.Equal(t, "Guests on {here} wait for ssh: see /etc/pve/{guest} or a guest {", Sprintf(template, "{guest}"))
@@ -86,7 +86,7 @@ func literal(n ast.Node) (text string, ok bool) {
 }
 
 // The test reads the source, so it also covers the messages that no other test provokes.
-func TestNoProxmoxNounAppearsOnEtcd(t *testing.T) {
+func TestEtcdMessagesHaveNoProxmoxNoun(t *testing.T) {
 	useEtcd(t)
 	noun := regexp.MustCompile(`(?i)(^|[^\w/.-])(guests?|corosync|pmxcfs|the cluster file system|pvecm status)($|[^\w-])|/etc/pve\b($|[^-])|\b(vm|ct):\d`)
 	for path, file := range etcdSources(t) {

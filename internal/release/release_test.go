@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWhatNodesKnow(t *testing.T) {
+func TestFeaturesOfNodes(t *testing.T) {
 	c := Cluster{
 		"old": {Manager: "8.4.14"}, "ours": {Manager: "8.4.14", Daemons: "5.2.5"},
 		"mid": {Manager: "9.1.14"}, "new": {Manager: "9.2.11"}, "mute": {},

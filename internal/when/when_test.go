@@ -62,52 +62,54 @@ func TestTimesAsPeopleTypeThem(t *testing.T) {
 	}
 }
 
-func TestBothEnds(t *testing.T) {
-	now := inBerlin(t, "2026-07-02 03:30:00")
-	for ends, want := range map[[2]string]string{
-		{"22:00", "03:00"}: "07-01 22:00:00 CEST to 07-02 03:00:59 CEST",
-		{"03:00", "04:00"}: "07-02 03:00:00 CEST to 07-02 04:00:59 CEST",
-		{"22:00", "06:00"}: "07-01 22:00:00 CEST to 07-02 06:00:59 CEST",
-	} {
-		s, err := ParseStretch(ends[0], ends[1], now)
-		require.NoError(t, err)
-		require.Equal(t, want, s.text())
-	}
-	_, err := ParseStretch("1h", "2h", now)
-	require.EqualError(t, err, "--until (2026-07-02 01:30:00) is before --since (2026-07-02 02:30:00)")
-}
-
-func TestEveryTimeThatIsPrintedIsRead(t *testing.T) {
-	now := inBerlin(t, "2026-12-28 09:30:00")
-	for _, wall := range []string{"2026-12-05 03:04:05", "2026-07-21 23:59:59", "2026-01-01 00:00:00"} {
-		at := inBerlin(t, wall)
-		printed := []string{strconv.FormatInt(at.Unix(), 10), at.UTC().Format(time.RFC3339), at.UTC().Format(time.DateTime + " MST")}
-		for _, layout := range []string{
-			time.ANSIC, time.DateTime, time.RFC3339, "2006-01-02T15:04:05.000Z07:00", // status, explain, JSON
-			"Jan 02 15:04:05", time.StampMicro, "2006-01-02T15:04:05-0700", "Mon 2006-01-02 15:04:05 MST", // journalctl, systemctl
-			time.UnixDate, time.RFC1123Z, "02.01.2006 15:04:05", "2006-01-02 3:04:05 PM",
+func TestTimes(t *testing.T) {
+	t.Run("both ends", func(t *testing.T) {
+		now := inBerlin(t, "2026-07-02 03:30:00")
+		for ends, want := range map[[2]string]string{
+			{"22:00", "03:00"}: "07-01 22:00:00 CEST to 07-02 03:00:59 CEST",
+			{"03:00", "04:00"}: "07-02 03:00:00 CEST to 07-02 04:00:59 CEST",
+			{"22:00", "06:00"}: "07-01 22:00:00 CEST to 07-02 06:00:59 CEST",
 		} {
-			printed = append(printed, at.Format(layout))
+			s, err := ParseStretch(ends[0], ends[1], now)
+			require.NoError(t, err)
+			require.Equal(t, want, s.text())
 		}
-		for _, text := range printed {
-			s, err := ParseStretch(text, "", now)
-			require.NoError(t, err, text)
-			require.True(t, at.Equal(s.Since), "%s is read as %s", text, s.Since)
+		_, err := ParseStretch("1h", "2h", now)
+		require.EqualError(t, err, "--until (2026-07-02 01:30:00) is before --since (2026-07-02 02:30:00)")
+	})
+
+	t.Run("every time that is printed is read", func(t *testing.T) {
+		now := inBerlin(t, "2026-12-28 09:30:00")
+		for _, wall := range []string{"2026-12-05 03:04:05", "2026-07-21 23:59:59", "2026-01-01 00:00:00"} {
+			at := inBerlin(t, wall)
+			printed := []string{strconv.FormatInt(at.Unix(), 10), at.UTC().Format(time.RFC3339), at.UTC().Format(time.DateTime + " MST")}
+			for _, layout := range []string{
+				time.ANSIC, time.DateTime, time.RFC3339, "2006-01-02T15:04:05.000Z07:00", // status, explain, JSON
+				"Jan 02 15:04:05", time.StampMicro, "2006-01-02T15:04:05-0700", "Mon 2006-01-02 15:04:05 MST", // journalctl, systemctl
+				time.UnixDate, time.RFC1123Z, "02.01.2006 15:04:05", "2006-01-02 3:04:05 PM",
+			} {
+				printed = append(printed, at.Format(layout))
+			}
+			for _, text := range printed {
+				s, err := ParseStretch(text, "", now)
+				require.NoError(t, err, text)
+				require.True(t, at.Equal(s.Since), "%s is read as %s", text, s.Since)
+			}
 		}
-	}
-	for typed, want := range map[string]string{
-		"3am": "2026-12-28 03:00:00", "3 pm": "2026-12-27 15:00:00", "12am": "2026-12-28 00:00:00", "26.12.2026": "2026-12-26 00:00:00",
-		"03:00 UTC": "2026-12-28 04:00:00", "Dec 30 10:00": "2025-12-30 10:00:00", "5 minutes ago": "2026-12-28 09:25:00", "92 s ago": "2026-12-28 09:28:28",
-		"Sat 2026-12-26 CET": "2026-12-26 00:00:00",
-	} {
-		s, err := ParseStretch(typed, "", now)
-		require.NoError(t, err, typed)
-		require.Equal(t, want, s.Since.Format(time.DateTime), typed)
-	}
-	for typed, want := range map[string]string{"13pm": "1 to 12", "Mon Dec 26 2026": "is a Saturday", "12.26.2026": "day, month, year", "03:00 EST": "is no time"} {
-		_, err := ParseStretch(typed, "", now)
-		require.ErrorContains(t, err, want, typed)
-	}
+		for typed, want := range map[string]string{
+			"3am": "2026-12-28 03:00:00", "3 pm": "2026-12-27 15:00:00", "12am": "2026-12-28 00:00:00", "26.12.2026": "2026-12-26 00:00:00",
+			"03:00 UTC": "2026-12-28 04:00:00", "Dec 30 10:00": "2025-12-30 10:00:00", "5 minutes ago": "2026-12-28 09:25:00", "92 s ago": "2026-12-28 09:28:28",
+			"Sat 2026-12-26 CET": "2026-12-26 00:00:00",
+		} {
+			s, err := ParseStretch(typed, "", now)
+			require.NoError(t, err, typed)
+			require.Equal(t, want, s.Since.Format(time.DateTime), typed)
+		}
+		for typed, want := range map[string]string{"13pm": "1 to 12", "Mon Dec 26 2026": "is a Saturday", "12.26.2026": "day, month, year", "03:00 EST": "is no time"} {
+			_, err := ParseStretch(typed, "", now)
+			require.ErrorContains(t, err, want, typed)
+		}
+	})
 }
 
 func TestSeconds(t *testing.T) {

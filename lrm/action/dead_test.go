@@ -9,7 +9,7 @@ import (
 	"pveha/lrm/action"
 )
 
-func TestTheWorkerLooksAgainBeforeItEndsAGuest(t *testing.T) {
+func TestWorkerLooksAgainBeforeItEndsAGuest(t *testing.T) {
 	for name, c := range map[string]struct {
 		sid    ha.SID
 		change func(*world)

@@ -17,7 +17,7 @@ func offline(node string, role ha.Role, silent bool) action.Listing {
 	return action.Listing{Presence: ha.Presence{Role: role}, Node: node, Silent: silent}
 }
 
-func TestWhichListingHoldsBackAStart(t *testing.T) {
+func TestListingHoldsBackStart(t *testing.T) {
 	for name, c := range map[string]struct {
 		listing action.Listing
 		holds   bool

@@ -93,7 +93,7 @@ func TestMove(t *testing.T) {
 	}
 }
 
-func TestAGuestIsNotHandedOverAfterAFailedStop(t *testing.T) {
+func TestGuestIsNotHandedOverAfterAFailedStop(t *testing.T) {
 	for _, cmd := range []action.Command{
 		{State: ha.Migrate, Evacuation: ha.LostLink},
 		{State: ha.Relocate, Evacuation: ha.LostStorage, DiskFault: ha.Disk{Fault: "it hangs"}},

@@ -35,68 +35,70 @@ func (m *repairer) Unlock(sid ha.SID) error {
 	return m.act("unlock vm:100", nil, func() {})
 }
 
-func TestACommandRepairsWhatAMigrationHasLeft(t *testing.T) {
-	const sid, done, again = ha.SID("vm:100"), ha.ExitSuccess, ha.ExitTryAgain
-	came, void := ha.Migration{From: elsewhere}, ha.Migration{From: elsewhere, Void: true}
-	for name, c := range map[string]struct {
-		vm     repairer
-		lock   string
-		record ha.Migration
-		code   ha.ExitCode
-		want   []string
-	}{
-		"an empty QEMU":             {repairer{state: ha.RunStateEmpty}, "", void, again, []string{"kill"}},
-		"a copy that may be old":    {repairer{state: ha.RunStatePaused}, "", void, again, []string{"kill"}},
-		"a guest that has arrived":  {repairer{state: ha.RunStatePaused}, ha.LockMigrate, came, done, []string{"resume", "unlock"}},
-		"one that does not resume":  {repairer{state: ha.RunStatePaused, resumeErr: errBroken}, ha.LockMigrate, came, again, []string{"resume", "kill", "unlock"}},
-		"one that was paused":       {repairer{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{From: elsewhere, Paused: true}, done, []string{"unlock"}},
-		"one whose resume was lost": {repairer{state: ha.RunStatePaused}, "", came, done, []string{"resume"}},
-		"one that runs":             {repairer{state: ha.RunStateRunning}, ha.LockMigrate, came, done, []string{"unlock"}},
-		"no QEMU":                   {repairer{}, ha.LockMigrate, came, done, []string{"unlock", "start"}},
-		"a source that has sent it": {repairer{state: ha.RunStateHanded}, ha.LockMigrate, ha.Migration{From: here}, again, []string{"unlock"}},
-		"a task that is at work":    {repairer{state: ha.RunStateHanded, task: "qmigrate"}, ha.LockMigrate, ha.Migration{From: here}, again, nil},
-		"the lock of a person":      {repairer{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{}, done, nil},
-	} {
-		w := newWorld()
-		w.services[sid] = ha.ServiceConfig{Node: here}
-		c.vm.agent = &w.guests
-		w.guests.running[sid], w.guests.locks[sid] = c.vm.state != "", c.lock
-		out := action.Execute(w, &c.vm, action.Command{SID: sid, UID: "uid", State: ha.Started, Migration: c.record}, w.services[sid], true)
-		var want []string
-		for _, act := range c.want {
-			want = append(want, "agent "+act+" vm:100")
+func TestRepair(t *testing.T) {
+	t.Run("command repairs what a migration has left", func(t *testing.T) {
+		const sid, done, again = ha.SID("vm:100"), ha.ExitSuccess, ha.ExitTryAgain
+		came, void := ha.Migration{From: elsewhere}, ha.Migration{From: elsewhere, Void: true}
+		for name, c := range map[string]struct {
+			vm     repairer
+			lock   string
+			record ha.Migration
+			code   ha.ExitCode
+			want   []string
+		}{
+			"an empty QEMU":             {repairer{state: ha.RunStateEmpty}, "", void, again, []string{"kill"}},
+			"a copy that may be old":    {repairer{state: ha.RunStatePaused}, "", void, again, []string{"kill"}},
+			"a guest that has arrived":  {repairer{state: ha.RunStatePaused}, ha.LockMigrate, came, done, []string{"resume", "unlock"}},
+			"one that does not resume":  {repairer{state: ha.RunStatePaused, resumeErr: errBroken}, ha.LockMigrate, came, again, []string{"resume", "kill", "unlock"}},
+			"one that was paused":       {repairer{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{From: elsewhere, Paused: true}, done, []string{"unlock"}},
+			"one whose resume was lost": {repairer{state: ha.RunStatePaused}, "", came, done, []string{"resume"}},
+			"one that runs":             {repairer{state: ha.RunStateRunning}, ha.LockMigrate, came, done, []string{"unlock"}},
+			"no QEMU":                   {repairer{}, ha.LockMigrate, came, done, []string{"unlock", "start"}},
+			"a source that has sent it": {repairer{state: ha.RunStateHanded}, ha.LockMigrate, ha.Migration{From: here}, again, []string{"unlock"}},
+			"a task that is at work":    {repairer{state: ha.RunStateHanded, task: "qmigrate"}, ha.LockMigrate, ha.Migration{From: here}, again, nil},
+			"the lock of a person":      {repairer{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{}, done, nil},
+		} {
+			w := newWorld()
+			w.services[sid] = ha.ServiceConfig{Node: here}
+			c.vm.agent = &w.guests
+			w.guests.running[sid], w.guests.locks[sid] = c.vm.state != "", c.lock
+			out := action.Execute(w, &c.vm, action.Command{SID: sid, UID: "uid", State: ha.Started, Migration: c.record}, w.services[sid], true)
+			var want []string
+			for _, act := range c.want {
+				want = append(want, "agent "+act+" vm:100")
+			}
+			require.ElementsMatch(t, want, w.acts(), name)
+			require.Equal(t, c.code, out.Code, name)
 		}
-		require.ElementsMatch(t, want, w.acts(), name)
-		require.Equal(t, c.code, out.Code, name)
-	}
-}
+	})
 
-func TestTheSourceOfAMigrationIsJudgedByTheEvidence(t *testing.T) {
-	const sid = ha.SID("vm:100")
-	paused := ha.Presence{Role: ha.RoleIncoming, State: ha.RunStatePaused}
-	intact := &action.Evidence{Listings: []action.Listing{{Presence: paused, Node: elsewhere, Online: true, Current: true, Void: true}}}
-	for name, c := range map[string]struct {
-		command   ha.ServiceState
-		evidence  *action.Evidence
-		resumeErr error
-		code      ha.ExitCode
-		want      []string
-	}{
-		"no answer yet":           {ha.Migrate, nil, nil, ha.ExitTryAgain, nil},
-		"the move fails":          {ha.Migrate, intact, nil, ha.ExitError, []string{"agent resume vm:100"}},
-		"a start succeeds":        {ha.Started, intact, nil, ha.ExitSuccess, []string{"agent resume vm:100"}},
-		"the resume is refused":   {ha.Started, intact, errBroken, ha.ExitTryAgain, []string{"agent resume vm:100", "agent kill vm:100"}},
-		"the API does not answer": {ha.Started, intact, ha.ErrNoResult, ha.ExitNotRun, []string{"agent resume vm:100"}},
-		"the target may have run": {ha.Started, &action.Evidence{Complete: true}, nil, ha.ExitTryAgain, []string{"agent kill vm:100"}},
-		"it is to be stopped":     {ha.RequestStop, nil, nil, ha.ExitTryAgain, []string{"agent kill vm:100"}},
-	} {
-		w := newWorld()
-		w.services[sid] = ha.ServiceConfig{Node: here}
-		w.guests.running[sid] = true
-		vm := &repairer{agent: &w.guests, state: ha.RunStateHanded, resumeErr: c.resumeErr}
-		order := action.Command{SID: sid, UID: "uid", State: c.command, Migration: ha.Migration{From: here}, Evidence: c.evidence}
-		out := action.Execute(w, vm, order, w.services[sid], true)
-		require.ElementsMatch(t, c.want, w.acts(), name)
-		require.Equal(t, c.code, out.Code, name)
-	}
+	t.Run("source of a migration is judged by the evidence", func(t *testing.T) {
+		const sid = ha.SID("vm:100")
+		paused := ha.Presence{Role: ha.RoleIncoming, State: ha.RunStatePaused}
+		intact := &action.Evidence{Listings: []action.Listing{{Presence: paused, Node: elsewhere, Online: true, Current: true, Void: true}}}
+		for name, c := range map[string]struct {
+			command   ha.ServiceState
+			evidence  *action.Evidence
+			resumeErr error
+			code      ha.ExitCode
+			want      []string
+		}{
+			"no answer yet":           {ha.Migrate, nil, nil, ha.ExitTryAgain, nil},
+			"the move fails":          {ha.Migrate, intact, nil, ha.ExitError, []string{"agent resume vm:100"}},
+			"a start succeeds":        {ha.Started, intact, nil, ha.ExitSuccess, []string{"agent resume vm:100"}},
+			"the resume is refused":   {ha.Started, intact, errBroken, ha.ExitTryAgain, []string{"agent resume vm:100", "agent kill vm:100"}},
+			"the API does not answer": {ha.Started, intact, ha.ErrNoResult, ha.ExitNotRun, []string{"agent resume vm:100"}},
+			"the target may have run": {ha.Started, &action.Evidence{Complete: true}, nil, ha.ExitTryAgain, []string{"agent kill vm:100"}},
+			"it is to be stopped":     {ha.RequestStop, nil, nil, ha.ExitTryAgain, []string{"agent kill vm:100"}},
+		} {
+			w := newWorld()
+			w.services[sid] = ha.ServiceConfig{Node: here}
+			w.guests.running[sid] = true
+			vm := &repairer{agent: &w.guests, state: ha.RunStateHanded, resumeErr: c.resumeErr}
+			order := action.Command{SID: sid, UID: "uid", State: c.command, Migration: ha.Migration{From: here}, Evidence: c.evidence}
+			out := action.Execute(w, vm, order, w.services[sid], true)
+			require.ElementsMatch(t, c.want, w.acts(), name)
+			require.Equal(t, c.code, out.Code, name)
+		}
+	})
 }

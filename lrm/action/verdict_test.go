@@ -74,7 +74,7 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-func TestNoStaleListingLeadsToAKillOrAResume(t *testing.T) {
+func TestStaleListingLeadsToNoKillOrResume(t *testing.T) {
 	roles := []ha.Role{ha.RoleOwn, ha.RoleStarting, ha.RoleIncoming, ha.RoleMoving, ha.RoleStray}
 	states := []string{"", ha.RunStateRunning, ha.RunStatePaused, ha.RunStateEmpty, ha.RunStateHanded}
 	for _, c := range []action.GuestCopy{running, empty, received, source} {

@@ -169,7 +169,7 @@ func TestAPIRefuses(t *testing.T) {
 	})
 }
 
-func TestFailedTaskIsForTheGuestToTell(t *testing.T) {
+func TestFailedTaskIsJudgedByGuestState(t *testing.T) {
 	ways(t, func(t *testing.T, w way) {
 		a := newAPI(t, w, map[string]string{"STATUS": "command failed: exit code 1"})
 		require.NoError(t, a.agent.Start("vm:100", false))

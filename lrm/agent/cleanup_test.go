@@ -96,93 +96,149 @@ func resting(t *testing.T) *machine {
 	return m
 }
 
-func TestAGuestMayFinishDying(t *testing.T) {
-	for name, s := range signs {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				m := resting(t)
-				end := s.begin(t, m)
-				began := time.Now()
-				time.AfterFunc(7*time.Second-time.Millisecond, end)
-				runs, err := m.agent.awaitCleanup(s.sid, 0)
-				require.NoError(t, err)
-				require.False(t, runs)
-				require.Equal(t, 7*time.Second, time.Since(began), "it goes on at once")
-				require.Empty(t, m.log.text())
+func TestCleanupWait(t *testing.T) {
+	t.Run("guest may finish dying", func(t *testing.T) {
+		for name, s := range signs {
+			t.Run(name, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					m := resting(t)
+					end := s.begin(t, m)
+					began := time.Now()
+					time.AfterFunc(7*time.Second-time.Millisecond, end)
+					runs, err := m.agent.awaitCleanup(s.sid, 0)
+					require.NoError(t, err)
+					require.False(t, runs)
+					require.Equal(t, 7*time.Second, time.Since(began), "it goes on at once")
+					require.Empty(t, m.log.text())
+				})
 			})
-		})
-	}
-}
+		}
+	})
 
-func TestASignThatStaysIsGivenUp(t *testing.T) {
-	for name, s := range signs {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+	t.Run("sign that stays is given up", func(t *testing.T) {
+		for name, s := range signs {
+			t.Run(name, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					m := resting(t)
+					s.begin(t, m)
+					began := time.Now()
+					runs, err := m.agent.awaitCleanup(s.sid, 0)
+					require.NoError(t, err)
+					require.False(t, runs)
+					require.Equal(t, s.given, time.Since(began))
+					require.Equal(t, []string{"warning service " + string(s.sid) + ": " + s.said + " has not ended for " + s.given.String() +
+						", not waiting any longer"}, m.log.text())
+				})
+			})
+		}
+	})
+
+	t.Run("sign of another guest is none", func(t *testing.T) {
+		for name, s := range signs {
+			t.Run(name, func(t *testing.T) {
 				m := resting(t)
 				s.begin(t, m)
-				began := time.Now()
-				runs, err := m.agent.awaitCleanup(s.sid, 0)
+				m.files.Set("nodes/node1/qemu-server/1001.conf", "")
+				m.files.Set("nodes/node1/lxc/2001.conf", "")
+				e, err := m.agent.findCleanup(s.sid + "1")
 				require.NoError(t, err)
-				require.False(t, runs)
-				require.Equal(t, s.given, time.Since(began))
-				require.Equal(t, []string{"warning service " + string(s.sid) + ": " + s.said + " has not ended for " + s.given.String() +
-					", not waiting any longer"}, m.log.text())
+				require.Empty(t, e)
 			})
-		})
-	}
-}
+		}
+	})
 
-func TestASignOfAnotherGuestIsNone(t *testing.T) {
-	for name, s := range signs {
-		t.Run(name, func(t *testing.T) {
+	// Before Proxmox VE 9.2 nothing is to be seen between the end of QEMU and the
+	// start of `qm cleanup`.
+	t.Run("first sign may be late", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			m := resting(t)
-			s.begin(t, m)
-			m.files.Set("nodes/node1/qemu-server/1001.conf", "")
-			m.files.Set("nodes/node1/lxc/2001.conf", "")
-			e, err := m.agent.findCleanup(s.sid + "1")
+			began := time.Now()
+			time.AfterFunc(firstSign-pollInterval, func() {
+				release := hold(t, m.paths.Lock, "qemu-server", "lock-100.conf")
+				time.AfterFunc(3*time.Second-time.Millisecond, release)
+			})
+			_, err := m.agent.awaitCleanup("vm:100", firstSign)
 			require.NoError(t, err)
-			require.Empty(t, e)
-		})
-	}
-}
+			require.Equal(t, 3*time.Second+firstSign-pollInterval, time.Since(began))
 
-// Before Proxmox VE 9.2 nothing is to be seen between the end of QEMU and the
-// start of `qm cleanup`.
-func TestTheFirstSignMayBeLate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+			began = time.Now()
+			_, err = m.agent.awaitCleanup("vm:100", firstSign)
+			require.NoError(t, err)
+			require.Equal(t, firstSign, time.Since(began), "there may be none")
+		})
+	})
+
+	// A container that reboots is not found dead.
+	t.Run("container comes back", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			m := resting(t)
+			end := signs["the unit of a container that ends or starts"].begin(t, m)
+			time.AfterFunc(time.Second, func() {
+				put(t, sockets, m.paths.Proc, "net", "unix")
+				end()
+			})
+			g, err := m.agent.Look("ct:200")
+			require.NoError(t, err)
+			require.Equal(t, ha.Guest{Runs: true, Here: true}, g)
+		})
+	})
+
+	// vzdump starts QEMU for the backup of a stopped VM, and that makes the flag for the clean-up
+	// (QemuServer.pm, vm_start_nolock).
+	t.Run("flag of a VM that exists is no sign", func(t *testing.T) {
 		m := resting(t)
-		began := time.Now()
-		time.AfterFunc(firstSign-pollInterval, func() {
-			release := hold(t, m.paths.Lock, "qemu-server", "lock-100.conf")
-			time.AfterFunc(3*time.Second-time.Millisecond, release)
-		})
-		_, err := m.agent.awaitCleanup("vm:100", firstSign)
+		m.process(t, 77, "S", "kvm", "-pidfile", "/var/run/qemu-server/100.pid")
+		put(t, "77\n", m.paths.Run, "qemu-server", "100.pid")
+		put(t, "1", m.paths.Run, "qemu-server", "100.cleanup")
+		e, err := m.agent.findCleanup("vm:100")
 		require.NoError(t, err)
-		require.Equal(t, 3*time.Second+firstSign-pollInterval, time.Since(began))
+		require.Empty(t, e)
 
-		began = time.Now()
-		_, err = m.agent.awaitCleanup("vm:100", firstSign)
+		require.NoError(t, os.RemoveAll(filepath.Join(m.paths.Proc, "77")))
+		e, err = m.agent.findCleanup("vm:100")
 		require.NoError(t, err)
-		require.Equal(t, firstSign, time.Since(began), "there may be none")
+		require.Equal(t, "its clean-up", e.what)
+	})
+
+	// A file stays if `qm cleanup` has died. Each try has a worker of its own.
+	t.Run("stale file is waited for once", func(t *testing.T) {
+		for file, sid := range map[string]ha.SID{"run/qemu-server/100.cleanup": "vm:100", "run/qemu-server/100.reboot": "vm:100", "lxc/200/reboot": "ct:200"} {
+			synctest.Test(t, func(t *testing.T) {
+				m := resting(t)
+				m.agent.cfg.LockDir = t.TempDir()
+				waits := func() time.Duration {
+					began := time.Now()
+					_, err := New(m.agent.cfg).awaitCleanup(sid, 0)
+					require.NoError(t, err)
+					return time.Since(began)
+				}
+				name := put(t, "", filepath.Dir(m.paths.Run), file)
+				require.Equal(t, flagWait, waits(), file)
+				require.Zero(t, waits(), file)
+				require.NoError(t, os.Chtimes(name, time.Now(), time.Now()))
+				require.Equal(t, flagWait, waits(), "%s of the next end", file)
+			})
+		}
+	})
+
+	// A start follows a look at the guest, and both wait for its end.
+	t.Run("command waits once for a unit that hangs", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			m := resting(t)
+			signs["the unit of a container that ends or starts"].begin(t, m)
+			for range 2 {
+				began := time.Now()
+				_, err := m.agent.Look("ct:200")
+				require.NoError(t, err)
+				require.EqualError(t, m.agent.Start("ct:200", true), "start ct:200: no program is set for actions")
+				require.Equal(t, workWait, time.Since(began))
+				time.Sleep(10 * time.Second)
+			}
+		})
 	})
 }
 
-// A container that reboots is not found dead.
-func TestAContainerComesBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := resting(t)
-		end := signs["the unit of a container that ends or starts"].begin(t, m)
-		time.AfterFunc(time.Second, func() {
-			put(t, sockets, m.paths.Proc, "net", "unix")
-			end()
-		})
-		g, err := m.agent.Look("ct:200")
-		require.NoError(t, err)
-		require.Equal(t, ha.Guest{Runs: true, Here: true}, g)
-	})
-}
-
-func TestSystemdThatCannotTellIsNoSign(t *testing.T) {
+func TestSystemdWithoutAnswerIsNoSign(t *testing.T) {
 	m := resting(t)
 	m.agent.cfg.Units = func(context.Context, ...string) (bool, error) { return false, errors.New("no bus") }
 	g, err := m.agent.Look("ct:200")
@@ -191,7 +247,7 @@ func TestSystemdThatCannotTellIsNoSign(t *testing.T) {
 	require.Equal(t, []string{"warning is service ct:200 just being restarted? no bus"}, m.log.text())
 }
 
-func TestLookTellsWhatIsTrue(t *testing.T) {
+func TestLookReportsWhatIsTrue(t *testing.T) {
 	m := resting(t)
 	m.files.Set("nodes/node1/qemu-server/100.conf", "lock: migrate\n")
 	g, err := m.agent.Look("vm:100")
@@ -225,59 +281,5 @@ func TestLookWaitsForTheActionOfAnother(t *testing.T) {
 		require.Equal(t, 70*time.Second, time.Since(began))
 		require.Len(t, m.log.text(), 3)
 		require.FileExists(t, filepath.Join(m.agent.cfg.LockDir, "vm-100.action"))
-	})
-}
-
-// vzdump starts QEMU for the backup of a stopped VM, and that makes the flag for the clean-up
-// (QemuServer.pm, vm_start_nolock).
-func TestTheFlagOfAVMThatExistsIsNoSign(t *testing.T) {
-	m := resting(t)
-	m.process(t, 77, "S", "kvm", "-pidfile", "/var/run/qemu-server/100.pid")
-	put(t, "77\n", m.paths.Run, "qemu-server", "100.pid")
-	put(t, "1", m.paths.Run, "qemu-server", "100.cleanup")
-	e, err := m.agent.findCleanup("vm:100")
-	require.NoError(t, err)
-	require.Empty(t, e)
-
-	require.NoError(t, os.RemoveAll(filepath.Join(m.paths.Proc, "77")))
-	e, err = m.agent.findCleanup("vm:100")
-	require.NoError(t, err)
-	require.Equal(t, "its clean-up", e.what)
-}
-
-// A file stays if `qm cleanup` has died. Each try has a worker of its own.
-func TestAStaleFileIsWaitedForOnce(t *testing.T) {
-	for file, sid := range map[string]ha.SID{"run/qemu-server/100.cleanup": "vm:100", "run/qemu-server/100.reboot": "vm:100", "lxc/200/reboot": "ct:200"} {
-		synctest.Test(t, func(t *testing.T) {
-			m := resting(t)
-			m.agent.cfg.LockDir = t.TempDir()
-			waits := func() time.Duration {
-				began := time.Now()
-				_, err := New(m.agent.cfg).awaitCleanup(sid, 0)
-				require.NoError(t, err)
-				return time.Since(began)
-			}
-			name := put(t, "", filepath.Dir(m.paths.Run), file)
-			require.Equal(t, flagWait, waits(), file)
-			require.Zero(t, waits(), file)
-			require.NoError(t, os.Chtimes(name, time.Now(), time.Now()))
-			require.Equal(t, flagWait, waits(), "%s of the next end", file)
-		})
-	}
-}
-
-// A start follows a look at the guest, and both wait for its end.
-func TestAnOrderWaitsOnceForAUnitThatHangs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := resting(t)
-		signs["the unit of a container that ends or starts"].begin(t, m)
-		for range 2 {
-			began := time.Now()
-			_, err := m.agent.Look("ct:200")
-			require.NoError(t, err)
-			require.EqualError(t, m.agent.Start("ct:200", true), "start ct:200: no program is set for actions")
-			require.Equal(t, workWait, time.Since(began))
-			time.Sleep(10 * time.Second)
-		}
 	})
 }

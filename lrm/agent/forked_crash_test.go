@@ -61,7 +61,7 @@ func (k *killer) killOne(server int) {
 
 // Whatever dies, and in whatever moment: no action is done twice, and one that
 // was successful was done.
-func TestNoActionIsDoneTwice(t *testing.T) {
+func TestActionIsNotRepeatedAfterCrash(t *testing.T) {
 	a := newAPI(t, executing, nil)
 	a.agent.cfg.ForkServer = socketName(t)
 	k := &killer{program: a.program, socket: a.agent.cfg.ForkServer, over: make(chan struct{})}

@@ -113,55 +113,57 @@ func (c *call) request() string {
 	return string(request([]string{"start", "vm", "100", "node=node1"}, c.theirs, c.theirs))
 }
 
-func TestNothingIsDoneBeforeTheWordGo(t *testing.T) {
-	a := newAPI(t, executing, nil)
-	s := serve(t, a.program)
-	for name, c := range map[string]struct {
-		speak func(*call)
-		stay  bool // instead of going away
-		late  bool // the time is up: the test sends the signal of the alarm
-	}{
-		"leaves at once":           {speak: func(*call) {}},
-		"leaves in the request":    {speak: func(c *call) { c.say(t, strings.TrimSuffix(c.request(), "\x00")) }},
-		"leaves after the request": {speak: func(c *call) { c.say(t, c.request()) }},
-		"leaves when all is ready": {speak: func(c *call) { ready(t, c) }},
-		"leaves in the word":       {speak: func(c *call) { ready(t, c); c.say(t, "go") }},
-		"says another word":        {speak: func(c *call) { ready(t, c); c.say(t, "gone\n") }, stay: true},
-		"has no pipes":             {speak: func(c *call) { c.say(t, "out=1000\x00err=1000\x00arg=start\x00\x00") }, stay: true},
-		"names no pipes":           {speak: func(c *call) { c.say(t, "out=/x\x00err=1000\x00arg=start\x00\x00") }, stay: true},
-		"says nothing":             {speak: func(*call) {}, late: true},
-		"says less than all":       {speak: func(c *call) { c.say(t, "out=1\x00") }, late: true},
-		"does not say the word":    {speak: func(c *call) { ready(t, c) }, late: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			call := dial(t, s)
-			c.speak(call)
-			switch {
-			case c.late:
-				require.NoError(t, syscall.Kill(call.pid, syscall.SIGALRM))
-			case !c.stay:
-				require.NoError(t, call.Close())
-			}
-			require.NoError(t, call.child.Wait())
-			require.NoError(t, call.theirs.Close())
-			said, err := io.ReadAll(call.output)
-			require.NoError(t, err)
-			require.Empty(t, said)
-			require.NoFileExists(t, a.record)
-		})
-	}
-	// And the server goes on.
-	a.agent.cfg.Action, a.agent.cfg.ForkServer = []string{"false"}, s.socket
-	require.NoError(t, a.agent.Start("vm:100", false))
-}
+func TestForkedProgram(t *testing.T) {
+	t.Run("nothing is done before the word go", func(t *testing.T) {
+		a := newAPI(t, executing, nil)
+		s := serve(t, a.program)
+		for name, c := range map[string]struct {
+			speak func(*call)
+			stay  bool // instead of going away
+			late  bool // the time is up: the test sends the signal of the alarm
+		}{
+			"leaves at once":           {speak: func(*call) {}},
+			"leaves in the request":    {speak: func(c *call) { c.say(t, strings.TrimSuffix(c.request(), "\x00")) }},
+			"leaves after the request": {speak: func(c *call) { c.say(t, c.request()) }},
+			"leaves when all is ready": {speak: func(c *call) { ready(t, c) }},
+			"leaves in the word":       {speak: func(c *call) { ready(t, c); c.say(t, "go") }},
+			"says another word":        {speak: func(c *call) { ready(t, c); c.say(t, "gone\n") }, stay: true},
+			"has no pipes":             {speak: func(c *call) { c.say(t, "out=1000\x00err=1000\x00arg=start\x00\x00") }, stay: true},
+			"names no pipes":           {speak: func(c *call) { c.say(t, "out=/x\x00err=1000\x00arg=start\x00\x00") }, stay: true},
+			"says nothing":             {speak: func(*call) {}, late: true},
+			"says less than all":       {speak: func(c *call) { c.say(t, "out=1\x00") }, late: true},
+			"does not say the word":    {speak: func(c *call) { ready(t, c) }, late: true},
+		} {
+			t.Run(name, func(t *testing.T) {
+				call := dial(t, s)
+				c.speak(call)
+				switch {
+				case c.late:
+					require.NoError(t, syscall.Kill(call.pid, syscall.SIGALRM))
+				case !c.stay:
+					require.NoError(t, call.Close())
+				}
+				require.NoError(t, call.child.Wait())
+				require.NoError(t, call.theirs.Close())
+				said, err := io.ReadAll(call.output)
+				require.NoError(t, err)
+				require.Empty(t, said)
+				require.NoFileExists(t, a.record)
+			})
+		}
+		// And the server goes on.
+		a.agent.cfg.Action, a.agent.cfg.ForkServer = []string{"false"}, s.socket
+		require.NoError(t, a.agent.Start("vm:100", false))
+	})
 
-func TestWhatWasForkedDoesNotWaitForEver(t *testing.T) {
-	a := newAPI(t, executing, nil)
-	conn, err := net.Dial("unix", serve(t, a.program, "wait=1").socket)
-	require.NoError(t, err)
-	defer conn.Close()
-	_, err = io.Copy(io.Discard, conn) // until it ends
-	require.NoError(t, err)
+	t.Run("what was forked does not wait for ever", func(t *testing.T) {
+		a := newAPI(t, executing, nil)
+		conn, err := net.Dial("unix", serve(t, a.program, "wait=1").socket)
+		require.NoError(t, err)
+		defer conn.Close()
+		_, err = io.Copy(io.Discard, conn) // until it ends
+		require.NoError(t, err)
+	})
 }
 
 func ready(t *testing.T, c *call) {
@@ -172,7 +174,7 @@ func ready(t *testing.T, c *call) {
 	require.Equal(t, "ready\n", line)
 }
 
-func TestForkedProgramTellsItsExitCode(t *testing.T) {
+func TestForkedProgramReportsItsExitCode(t *testing.T) {
 	a := newAPI(t, executing, nil)
 	s := serve(t, a.program)
 	for args, want := range map[string]struct{ code, said string }{

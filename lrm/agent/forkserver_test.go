@@ -105,36 +105,38 @@ func TestForkServerThatFailsIsLeftAlone(t *testing.T) {
 	require.Len(t, b.log.text(), 1)
 }
 
-// An action that comes while the API is loaded waits for that, and does not load
-// it once more.
-func TestAnActionWaitsForTheForkServerToLoad(t *testing.T) {
-	a := newAPI(t, executing, nil)
-	b := newBursts(t, "")
-	gate := fifo(t)
-	b.cfg.Action = []string{"sh", "-c", "read x <" + gate + "; exec " + strings.Join(a.program, " ") + ` "$@"`, "guest-action"}
-	b.Announce()
-	a.agent.cfg.Action, a.agent.cfg.ForkServer = []string{"false"}, b.cfg.Socket
-	result := make(chan error, 1)
-	go func() { result <- a.agent.Start("vm:100", false) }()
-	open(t, gate)
-	require.NoError(t, <-result)
-	require.NoError(t, os.Remove(b.cfg.Socket)) // it ends
-}
+func TestForkServerLoading(t *testing.T) {
+	// An action that comes while the API is loaded waits for that, and does not load
+	// it once more.
+	t.Run("action waits for the fork server to load", func(t *testing.T) {
+		a := newAPI(t, executing, nil)
+		b := newBursts(t, "")
+		gate := fifo(t)
+		b.cfg.Action = []string{"sh", "-c", "read x <" + gate + "; exec " + strings.Join(a.program, " ") + ` "$@"`, "guest-action"}
+		b.Announce()
+		a.agent.cfg.Action, a.agent.cfg.ForkServer = []string{"false"}, b.cfg.Socket
+		result := make(chan error, 1)
+		go func() { result <- a.agent.Start("vm:100", false) }()
+		open(t, gate)
+		require.NoError(t, <-result)
+		require.NoError(t, os.Remove(b.cfg.Socket)) // it ends
+	})
 
-// No action waits for a server that cannot load the API.
-func TestAnActionIsExecutedWhenTheForkServerFailsToLoad(t *testing.T) {
-	a := newAPI(t, executing, nil)
-	b := newBursts(t, "")
-	gate := fifo(t)
-	b.cfg.Action = []string{"sh", "-c", "read x <" + gate + "; exit 3"}
-	b.Announce()
-	a.agent.cfg.ForkServer = b.cfg.Socket
-	result := make(chan error, 1)
-	go func() { result <- a.agent.Start("vm:100", false) }()
-	open(t, gate)
-	require.NoError(t, <-result)
-	require.Equal(t, []string{"Qemu vm_start node=node1 vmid=100"}, a.calls(t))
-	b.settle(t)
+	// No action waits for a server that cannot load the API.
+	t.Run("action is executed when the fork server fails to load", func(t *testing.T) {
+		a := newAPI(t, executing, nil)
+		b := newBursts(t, "")
+		gate := fifo(t)
+		b.cfg.Action = []string{"sh", "-c", "read x <" + gate + "; exit 3"}
+		b.Announce()
+		a.agent.cfg.ForkServer = b.cfg.Socket
+		result := make(chan error, 1)
+		go func() { result <- a.agent.Start("vm:100", false) }()
+		open(t, gate)
+		require.NoError(t, <-result)
+		require.Equal(t, []string{"Qemu vm_start node=node1 vmid=100"}, a.calls(t))
+		b.settle(t)
+	})
 }
 
 func TestForkServerWithALotToSay(t *testing.T) {

@@ -64,7 +64,7 @@ const (
 	running   = `{"return": {"status": "running", "running": true}, "id": "$ID"}` + "\r\n"
 )
 
-func TestMonitorTellsTheState(t *testing.T) {
+func TestMonitorReportsTheState(t *testing.T) {
 	for name, c := range map[string]struct {
 		hello   string
 		answers []string

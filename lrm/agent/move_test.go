@@ -86,60 +86,62 @@ func TestOptionsReachTheAPIIfThePluginKnowsThem(t *testing.T) {
 	}
 }
 
-func TestThePluginChecksTheTarget(t *testing.T) {
-	ways(t, func(t *testing.T, w way) {
-		a := newAPI(t, w, map[string]string{"OLD_NODE": "node3", "WARN": "no monitor"})
-		require.NoError(t, a.agent.CheckTarget("vm:100", "node-2", true))
-		require.Contains(t, a.recorded(t), "plugin vm on node1 checks 100 node-2 1")
-		require.Equal(t, []string{"warning no monitor"}, a.log.text())
+func TestMoveCheck(t *testing.T) {
+	t.Run("plugin checks the target", func(t *testing.T) {
+		ways(t, func(t *testing.T, w way) {
+			a := newAPI(t, w, map[string]string{"OLD_NODE": "node3", "WARN": "no monitor"})
+			require.NoError(t, a.agent.CheckTarget("vm:100", "node-2", true))
+			require.Contains(t, a.recorded(t), "plugin vm on node1 checks 100 node-2 1")
+			require.Equal(t, []string{"warning no monitor"}, a.log.text())
 
-		err := a.agent.CheckTarget("ct:200", "node3", false)
-		require.EqualError(t, err, "node 'node3' runs Proxmox VE 9.2.1, keeping the guest identity requires 9.2.33 or newer - upgrade the node first")
-		require.NotErrorIs(t, err, ha.ErrNoResult)
-		require.Contains(t, a.recorded(t), "plugin ct on node1 checks 200 node3 0")
+			err := a.agent.CheckTarget("ct:200", "node3", false)
+			require.EqualError(t, err, "node 'node3' runs Proxmox VE 9.2.1, keeping the guest identity requires 9.2.33 or newer - upgrade the node first")
+			require.NotErrorIs(t, err, ha.ErrNoResult)
+			require.Contains(t, a.recorded(t), "plugin ct on node1 checks 200 node3 0")
 
-		t.Setenv("MISFIT", "1")
-		require.ErrorIs(t, a.agent.CheckTarget("vm:100", "node3", true), ha.ErrNoAPI, "no refusal")
-		require.Empty(t, a.calls(t))
+			t.Setenv("MISFIT", "1")
+			require.ErrorIs(t, a.agent.CheckTarget("vm:100", "node3", true), ha.ErrNoAPI, "no refusal")
+			require.Empty(t, a.calls(t))
 
-		a = newAPI(t, w, map[string]string{"OLD_PLUGINS": "1"})
-		require.NoError(t, a.agent.CheckTarget("ct:200", "node3", false))
-		require.Empty(t, a.log.text())
+			a = newAPI(t, w, map[string]string{"OLD_PLUGINS": "1"})
+			require.NoError(t, a.agent.CheckTarget("ct:200", "node3", false))
+			require.Empty(t, a.log.text())
+		})
 	})
-}
 
-func TestACheckThatWasNotMadeIsNoRefusal(t *testing.T) {
-	for script, want := range map[string]error{
-		"kill -9 $$":                       ha.ErrNoResult,
-		"exit 0":                           ha.ErrNoResult,
-		"echo error no module; exit 3":     ha.ErrNoAPI,
-		"echo task x; echo done something": nil,
-	} {
-		m := newMachine(t, func(cfg *Config) { cfg.Action = []string{"sh", "-c", script} })
-		err := m.agent.CheckTarget("vm:100", "node2", true)
-		require.ErrorIs(t, err, want, script)
-		require.Equal(t, errors.Is(want, ha.ErrNoAPI), errors.Is(err, ha.ErrNoAPI), script)
-	}
-}
+	t.Run("check that was not made is no refusal", func(t *testing.T) {
+		for script, want := range map[string]error{
+			"kill -9 $$":                       ha.ErrNoResult,
+			"exit 0":                           ha.ErrNoResult,
+			"echo error no module; exit 3":     ha.ErrNoAPI,
+			"echo task x; echo done something": nil,
+		} {
+			m := newMachine(t, func(cfg *Config) { cfg.Action = []string{"sh", "-c", script} })
+			err := m.agent.CheckTarget("vm:100", "node2", true)
+			require.ErrorIs(t, err, want, script)
+			require.Equal(t, errors.Is(want, ha.ErrNoAPI), errors.Is(err, ha.ErrNoAPI), script)
+		}
+	})
 
-// dpkg replaces the files of the package one after the other. The program of a release before 0.17 answers so.
-func TestAMoveWithTheProgramOfAnEarlierRelease(t *testing.T) {
-	calls := filepath.Join(t.TempDir(), "calls")
-	m := newMachine(t, func(cfg *Config) {
-		cfg.Action = []string{"sh", "-c", `case "$*" in
+	// dpkg replaces the files of the package one after the other. The program of a release before 0.17 answers so.
+	t.Run("move with the program of an earlier release", func(t *testing.T) {
+		calls := filepath.Join(t.TempDir(), "calls")
+		m := newMachine(t, func(cfg *Config) {
+			cfg.Action = []string{"sh", "-c", `case "$*" in
 			check-target*) echo "error unknown action '$1'"; exit 2;;
 			*options=*) echo "error unknown parameter '$7' of migrate"; exit 2;;
 			esac; echo "$*" >>` + calls + `; echo done OK`, "guest-action"}
+		})
+		require.NoError(t, m.agent.CheckTarget("vm:100", "node2", true))
+		moved, err := m.agent.Migrate("vm:100", "node2", true, `{"with-conntrack-state":1}`)
+		require.NoError(t, err)
+		require.True(t, moved)
+		text, err := os.ReadFile(calls)
+		require.NoError(t, err)
+		require.Equal(t, "migrate vm 100 node=node1 target=node2 online=1\n", string(text))
+		require.Equal(t, []string{
+			"service vm:100: node 'node2' is not checked before the move - unknown action 'check-target'",
+			"migration options 'with-conntrack-state=1' are left out - the program for actions is too old",
+		}, m.log.warnings())
 	})
-	require.NoError(t, m.agent.CheckTarget("vm:100", "node2", true))
-	moved, err := m.agent.Migrate("vm:100", "node2", true, `{"with-conntrack-state":1}`)
-	require.NoError(t, err)
-	require.True(t, moved)
-	text, err := os.ReadFile(calls)
-	require.NoError(t, err)
-	require.Equal(t, "migrate vm 100 node=node1 target=node2 online=1\n", string(text))
-	require.Equal(t, []string{
-		"service vm:100: node 'node2' is not checked before the move - unknown action 'check-target'",
-		"migration options 'with-conntrack-state=1' are left out - the program for actions is too old",
-	}, m.log.warnings())
 }

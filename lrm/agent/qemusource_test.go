@@ -176,7 +176,7 @@ func TestQemuSourceIsRefused(t *testing.T) {
 }
 
 // This is why the caller of Resume has to know what has become of the target.
-func TestQemuSourceCannotTellThatTheTargetRuns(t *testing.T) {
+func TestQemuSourceCannotKnowThatTargetRuns(t *testing.T) {
 	s := newSwitchOver(t, asDrive, sharedDisk)
 	s.send(s.target, "cont", "{}")
 	s.progress()

@@ -143,42 +143,44 @@ func TestResumeOfASource(t *testing.T) {
 	}
 }
 
-func TestTheConfigurationOfASourceMustNameItsOpenVolumes(t *testing.T) {
-	images := map[string]string{"scsi0": "/dev/pve/vm-100-disk-10", "efidisk0": "rbd:pool/vm-100-disk-1:conf=/etc/pve/ceph.conf", "ide2": ""}
-	for config, matches := range map[string]bool{
-		"efidisk0: ceph:base-9-disk-0/vm-100-disk-1\nscsi0: lvm:vm-100-disk-10,size=1G\n": true,
-		"ide2: none,media=cdrom\nunused0: lvm:vm-100-disk-3\n":                            true,
-		"scsi0: lvm:vm-100-disk-1,size=1G\n":                                              false,
-		"efidisk0: lvm:vm-100-disk-10\n":                                                  false,
-	} {
-		require.Equal(t, matches, checkVolumes(config, images) == nil, config)
-	}
-}
+func TestRepairOfVM(t *testing.T) {
+	t.Run("configuration of a source must name its open volumes", func(t *testing.T) {
+		images := map[string]string{"scsi0": "/dev/pve/vm-100-disk-10", "efidisk0": "rbd:pool/vm-100-disk-1:conf=/etc/pve/ceph.conf", "ide2": ""}
+		for config, matches := range map[string]bool{
+			"efidisk0: ceph:base-9-disk-0/vm-100-disk-1\nscsi0: lvm:vm-100-disk-10,size=1G\n": true,
+			"ide2: none,media=cdrom\nunused0: lvm:vm-100-disk-3\n":                            true,
+			"scsi0: lvm:vm-100-disk-1,size=1G\n":                                              false,
+			"efidisk0: lvm:vm-100-disk-10\n":                                                  false,
+		} {
+			require.Equal(t, matches, checkVolumes(config, images) == nil, config)
+		}
+	})
 
-// A process that ends loses its command line first, then its memory, and then its locks. So its files in
-// /proc do not tell when it is over, and here they do not change at all.
-func TestAKilledVMHasLetGoOfItsImage(t *testing.T) {
-	m := newMachine(t, nil)
-	image := put(t, "", t.TempDir(), "image")
-	vm := exec.Command("perl", "-e", `open(F, shift) && flock(F, 2) or die; $memory = 'x'; $memory x= 1 << 26; syswrite(STDOUT, 'up'); <STDIN>`, image)
-	_, err := vm.StdinPipe()
-	require.NoError(t, err)
-	out, err := vm.StdoutPipe()
-	require.NoError(t, err)
-	require.NoError(t, vm.Start())
-	t.Cleanup(func() { _ = vm.Process.Kill(); _ = vm.Wait() })
-	_, err = io.ReadFull(out, make([]byte, 2))
-	require.NoError(t, err)
-	put(t, fmt.Sprintln(vm.Process.Pid), m.paths.vmFile("vm:100", "pid"))
-	m.process(t, vm.Process.Pid, "S", "kvm", "-pidfile", "/run/qemu-server/100.pid")
-	flag := put(t, "", m.paths.vmFile("vm:100", "cleanup"))
+	// A process that ends loses its command line first, then its memory, and then its locks. So its files in
+	// /proc do not tell when it is over, and here they do not change at all.
+	t.Run("killed VM has let go of its image", func(t *testing.T) {
+		m := newMachine(t, nil)
+		image := put(t, "", t.TempDir(), "image")
+		vm := exec.Command("perl", "-e", `open(F, shift) && flock(F, 2) or die; $memory = 'x'; $memory x= 1 << 26; syswrite(STDOUT, 'up'); <STDIN>`, image)
+		_, err := vm.StdinPipe()
+		require.NoError(t, err)
+		out, err := vm.StdoutPipe()
+		require.NoError(t, err)
+		require.NoError(t, vm.Start())
+		t.Cleanup(func() { _ = vm.Process.Kill(); _ = vm.Wait() })
+		_, err = io.ReadFull(out, make([]byte, 2))
+		require.NoError(t, err)
+		put(t, fmt.Sprintln(vm.Process.Pid), m.paths.vmFile("vm:100", "pid"))
+		m.process(t, vm.Process.Pid, "S", "kvm", "-pidfile", "/run/qemu-server/100.pid")
+		flag := put(t, "", m.paths.vmFile("vm:100", "cleanup"))
 
-	require.NoError(t, m.agent.Kill("vm:100"))
-	held, err := locked(image)
-	require.NoError(t, err)
-	require.False(t, held)
-	require.FileExists(t, flag, "the next start is to wait for the clean-up")
-	require.ErrorContains(t, vm.Wait(), "killed")
+		require.NoError(t, m.agent.Kill("vm:100"))
+		held, err := locked(image)
+		require.NoError(t, err)
+		require.False(t, held)
+		require.FileExists(t, flag, "the next start is to wait for the clean-up")
+		require.ErrorContains(t, vm.Wait(), "killed")
+	})
 }
 
 func TestKillSparesTheProcessOfAStalePidFile(t *testing.T) {

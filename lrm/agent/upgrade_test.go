@@ -94,82 +94,84 @@ func TestModulesThatDoNotLoadAreNoRefusal(t *testing.T) {
 	require.ErrorIs(t, acts["stop"](in.agent), ha.ErrNoAPI)
 }
 
-func TestTheServerGoesOnUntilItsSuccessorHasLoaded(t *testing.T) {
-	in := install(t, false)
-	s := in.serve(t)
-	finish := in.halfUnpack(t)
-	require.NoError(t, in.agent.Start("vm:100", false))
-	require.Empty(t, s.ended)
-	require.Len(t, in.log.warnings(), 1)
-	require.Contains(t, in.log.warnings()[0], "using the modules from before the last change of packages - Can't locate PVE/NotYetUnpacked.pm")
+func TestForkServerUpgrade(t *testing.T) {
+	t.Run("server goes on until its successor has loaded", func(t *testing.T) {
+		in := install(t, false)
+		s := in.serve(t)
+		finish := in.halfUnpack(t)
+		require.NoError(t, in.agent.Start("vm:100", false))
+		require.Empty(t, s.ended)
+		require.Len(t, in.log.warnings(), 1)
+		require.Contains(t, in.log.warnings()[0], "using the modules from before the last change of packages - Can't locate PVE/NotYetUnpacked.pm")
 
-	finish()
-	time.Sleep(1100 * time.Millisecond) // its pause after a successor that has failed
-	require.NoError(t, in.agent.Start("vm:101", false))
-	require.NoError(t, <-s.ended)
-	require.Equal(t, []string{"Qemu vm_start node=node1 vmid=100", "Qemu new vm_start node=node1 vmid=101"}, in.calls(t))
-	require.Len(t, in.log.warnings(), 1)
+		finish()
+		time.Sleep(1100 * time.Millisecond) // its pause after a successor that has failed
+		require.NoError(t, in.agent.Start("vm:101", false))
+		require.NoError(t, <-s.ended)
+		require.Equal(t, []string{"Qemu vm_start node=node1 vmid=100", "Qemu new vm_start node=node1 vmid=101"}, in.calls(t))
+		require.Len(t, in.log.warnings(), 1)
 
-	in.unpack(t, "libexec/guest-action", "initlog('pve-ha-lrm')", "initlog('the third')")
-	require.NoError(t, in.agent.Start("vm:102", false))
-	require.Contains(t, in.recorded(t), "initlog the third", "the program counts too, and a successor has one")
-}
+		in.unpack(t, "libexec/guest-action", "initlog('pve-ha-lrm')", "initlog('the third')")
+		require.NoError(t, in.agent.Start("vm:102", false))
+		require.Contains(t, in.recorded(t), "initlog the third", "the program counts too, and a successor has one")
+	})
 
-func TestTheServerFindsANewStoragePlugin(t *testing.T) {
-	for name, c := range map[string]struct{ dir, broken bool }{
-		"the first one": {}, "in an empty folder": {dir: true}, "repaired in place": {dir: true, broken: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			in := install(t, c.dir)
-			plugin := filepath.Join(in.lib, "PVE", "Storage", "Custom", "AcmePlugin.pm")
-			if c.broken {
-				put(t, "die;", plugin)
-			}
-			in.serve(t)
-			t.Setenv("STORAGE", "AcmePlugin")
-			require.EqualError(t, in.agent.Start("vm:100", false), "storage 'two' does not exist")
-			put(t, "1;", plugin)
-			require.NoError(t, in.agent.Start("vm:100", false))
-		})
-	}
-}
+	t.Run("server finds a new storage plugin", func(t *testing.T) {
+		for name, c := range map[string]struct{ dir, broken bool }{
+			"the first one": {}, "in an empty folder": {dir: true}, "repaired in place": {dir: true, broken: true},
+		} {
+			t.Run(name, func(t *testing.T) {
+				in := install(t, c.dir)
+				plugin := filepath.Join(in.lib, "PVE", "Storage", "Custom", "AcmePlugin.pm")
+				if c.broken {
+					put(t, "die;", plugin)
+				}
+				in.serve(t)
+				t.Setenv("STORAGE", "AcmePlugin")
+				require.EqualError(t, in.agent.Start("vm:100", false), "storage 'two' does not exist")
+				put(t, "1;", plugin)
+				require.NoError(t, in.agent.Start("vm:100", false))
+			})
+		}
+	})
 
-// The server of any daemon ends, long before its next look, and its actions go on.
-func TestARetiredServerEnds(t *testing.T) {
-	for name, retire := range map[string]func(*ForkServer){"reload": (*ForkServer).Retire, "stop": (*ForkServer).Close} {
-		t.Run(name, func(t *testing.T) {
-			gate := fifo(t)
-			a := newAPI(t, executing, map[string]string{"TASK_FIFO": gate})
-			s := serve(t, a.program, "look=1000")
-			a.agent.cfg.Action, a.agent.cfg.ForkServer = []string{"false"}, s.socket
-			a.log.seen = make(chan string, 10)
-			result := make(chan error, 1)
-			go func() { result <- a.agent.Start("vm:100", false) }()
-			require.Contains(t, <-a.log.seen, "still active, waiting")
+	// The server of any daemon ends, long before its next look, and its actions go on.
+	t.Run("retired server ends", func(t *testing.T) {
+		for name, retire := range map[string]func(*ForkServer){"reload": (*ForkServer).Retire, "stop": (*ForkServer).Close} {
+			t.Run(name, func(t *testing.T) {
+				gate := fifo(t)
+				a := newAPI(t, executing, map[string]string{"TASK_FIFO": gate})
+				s := serve(t, a.program, "look=1000")
+				a.agent.cfg.Action, a.agent.cfg.ForkServer = []string{"false"}, s.socket
+				a.log.seen = make(chan string, 10)
+				result := make(chan error, 1)
+				go func() { result <- a.agent.Start("vm:100", false) }()
+				require.Contains(t, <-a.log.seen, "still active, waiting")
 
-			b := newBursts(t, "exit 0")
-			b.cfg.Socket = s.socket
-			retire(b.ForkServer)
-			left := s.left(t)
-			open(t, gate)
-			require.NoError(t, <-result)
-			require.Empty(t, left)
-			require.NoError(t, <-s.ended)
-			require.Equal(t, map[string]int{"reload": 1, "stop": 0}[name], b.announce(t, 0), "new servers")
-		})
-	}
-}
+				b := newBursts(t, "exit 0")
+				b.cfg.Socket = s.socket
+				retire(b.ForkServer)
+				left := s.left(t)
+				open(t, gate)
+				require.NoError(t, <-result)
+				require.Empty(t, left)
+				require.NoError(t, <-s.ended)
+				require.Equal(t, map[string]int{"reload": 1, "stop": 0}[name], b.announce(t, 0), "new servers")
+			})
+		}
+	})
 
-// The daemon ignores them, and QEMU would inherit that.
-func TestTheProgramIgnoresNoSignalOfTheDaemon(t *testing.T) {
-	in := install(t, false)
-	in.unpack(t, "PVE/Cluster.pm", "'cfs_update'", "`grep SigIgn /proc/self/status`")
-	ignored := func(trap string) string {
-		require.NoError(t, os.RemoveAll(in.record))
-		cmd := exec.Command("sh", "-c", trap+strings.Join(in.program, " ")+" start vm 100 node=n")
-		require.NoError(t, cmd.Run())
-		return in.recorded(t)[6]
-	}
-	require.Contains(t, ignored(""), "SigIgn")
-	require.Equal(t, ignored(""), ignored("trap '' ALRM USR1 USR2 VTALRM; "))
+	// The daemon ignores them, and QEMU would inherit that.
+	t.Run("program ignores no signal of the daemon", func(t *testing.T) {
+		in := install(t, false)
+		in.unpack(t, "PVE/Cluster.pm", "'cfs_update'", "`grep SigIgn /proc/self/status`")
+		ignored := func(trap string) string {
+			require.NoError(t, os.RemoveAll(in.record))
+			cmd := exec.Command("sh", "-c", trap+strings.Join(in.program, " ")+" start vm 100 node=n")
+			require.NoError(t, cmd.Run())
+			return in.recorded(t)[6]
+		}
+		require.Contains(t, ignored(""), "SigIgn")
+		require.Equal(t, ignored(""), ignored("trap '' ALRM USR1 USR2 VTALRM; "))
+	})
 }

@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func TestAContainerWithProcessesButNoMonitorIsNotStopped(t *testing.T) {
+func TestContainerWithProcessesButNoMonitorIsNotStopped(t *testing.T) {
 	a := newAPI(t, executing, nil)
 	a.agent.cfg.Remains = &remains.Tracker{Dir: a.locks, Patience: time.Millisecond}
 	payload := exec.Command("sleep", "600")

@@ -73,7 +73,7 @@ func changed(t *testing.T, w *Watcher) {
 	await.Receive(t, "a guest has ended", w.Changed())
 }
 
-func TestEndOfAVMIsToldUnasked(t *testing.T) {
+func TestEndOfVMIsReportedUnasked(t *testing.T) {
 	m, w := newWatcher(t, nil)
 	requireGone(t, w, "vm:100") // it has no process
 	one, two := m.vmProcess(t, "vm:100"), m.vmProcess(t, "vm:101")
@@ -153,44 +153,46 @@ func TestRecheckDoesNotWaitForTheControlGroup(t *testing.T) {
 	require.Equal(t, []ha.SID{"ct:200"}, w.TakeEnded())
 }
 
-// The first call waits for checkWait, and the others do not. The second may wait if an earlier
-// check was just about to end.
-func TestOnlyTheFirstQuestionWaitsForAFileSystemThatHangs(t *testing.T) {
-	m, w := newWatcher(t, nil)
-	m.vmProcess(t, "vm:100")
-	m.vmProcess(t, "vm:101")
-	await.True(t, "taken up", isAlive(w, "vm:101"))
-	resume := m.files.Hang()
-	waits := 0
-	for range 50 {
-		for _, sid := range []ha.SID{"vm:100", "vm:102"} { // the second was never looked for
-			w.mu.Lock()
-			if !w.slow {
-				waits++
+func TestWatcherLimits(t *testing.T) {
+	// The first call waits for checkWait, and the others do not. The second may wait if an earlier
+	// check was just about to end.
+	t.Run("only the first question waits for a file system that hangs", func(t *testing.T) {
+		m, w := newWatcher(t, nil)
+		m.vmProcess(t, "vm:100")
+		m.vmProcess(t, "vm:101")
+		await.True(t, "taken up", isAlive(w, "vm:101"))
+		resume := m.files.Hang()
+		waits := 0
+		for range 50 {
+			for _, sid := range []ha.SID{"vm:100", "vm:102"} { // the second was never looked for
+				w.mu.Lock()
+				if !w.slow {
+					waits++
+				}
+				w.mu.Unlock()
+				_, known := w.Alive(sid)
+				require.False(t, known, sid)
 			}
-			w.mu.Unlock()
-			_, known := w.Alive(sid)
-			require.False(t, known, sid)
+			require.True(t, isAlive(w, "vm:101")(), "watched before")
 		}
-		require.True(t, isAlive(w, "vm:101")(), "watched before")
-	}
-	require.LessOrEqual(t, waits, 2, "of a hundred questions")
-	resume()
-	await.True(t, "taken up when it is back", isAlive(w, "vm:100"))
-	requireGone(t, w, "vm:102")
-}
+		require.LessOrEqual(t, waits, 2, "of a hundred questions")
+		resume()
+		await.True(t, "taken up when it is back", isAlive(w, "vm:100"))
+		requireGone(t, w, "vm:102")
+	})
 
-func TestAClosedWatcherKnowsNothing(t *testing.T) {
-	m, w := newWatcher(t, nil)
-	m.vmProcess(t, "vm:100")
-	await.True(t, "taken up", isAlive(w, "vm:100"))
-	_, known := w.Alive("fa:1")
-	require.False(t, known, "it is no guest")
-	open := descriptors(t)
-	require.NoError(t, w.Close())
-	_, known = w.Alive("vm:100")
-	require.False(t, known)
-	await.True(t, "the descriptor of the VM is closed", func() bool { return len(descriptors(t)) < len(open) })
+	t.Run("closed watcher knows nothing", func(t *testing.T) {
+		m, w := newWatcher(t, nil)
+		m.vmProcess(t, "vm:100")
+		await.True(t, "taken up", isAlive(w, "vm:100"))
+		_, known := w.Alive("fa:1")
+		require.False(t, known, "it is no guest")
+		open := descriptors(t)
+		require.NoError(t, w.Close())
+		_, known = w.Alive("vm:100")
+		require.False(t, known)
+		await.True(t, "the descriptor of the VM is closed", func() bool { return len(descriptors(t)) < len(open) })
+	})
 }
 
 // descriptors are what this process has open.
@@ -238,7 +240,7 @@ func emulated(t *testing.T) (*machine, *Watcher) {
 	return m, w
 }
 
-func TestEndOfAContainerIsToldUnasked(t *testing.T) {
+func TestEndOfContainerIsReportedUnasked(t *testing.T) {
 	m, w := emulated(t)
 	await.True(t, "taken up", isAlive(w, "ct:200"))
 
@@ -331,7 +333,7 @@ func cgroup2(t *testing.T) string {
 	return ""
 }
 
-func TestEndOfAContainerIsToldByItsControlGroup(t *testing.T) {
+func TestEndOfAContainerIsReportedByItsControlGroup(t *testing.T) {
 	dir := cgroup2(t)
 	proc := t.TempDir()
 	put(t, sockets, proc, "net", "unix")

@@ -70,21 +70,23 @@ func (n *node) check() *health.Checker {
 	return c
 }
 
-func TestADeadGuestIsEndedAfterItsRestartIsPublished(t *testing.T) {
-	n := &node{}
-	n.check()
-	require.Equal(t, []action.Command{{SID: "vm:100", State: ha.RequestStop, Timeout: "0", DeadLife: "1"}}, n.begun)
-	require.Len(t, n.published["vm:100"].Restarts, 1)
-	require.Equal(t, []string{"vm:100 on node1 is dead and is restarted"}, n.Alerts)
-}
+func TestChecker(t *testing.T) {
+	t.Run("dead guest is ended after its restart is published", func(t *testing.T) {
+		n := &node{}
+		n.check()
+		require.Equal(t, []action.Command{{SID: "vm:100", State: ha.RequestStop, Timeout: "0", DeadLife: "1"}}, n.begun)
+		require.Len(t, n.published["vm:100"].Restarts, 1)
+		require.Equal(t, []string{"vm:100 on node1 is dead and is restarted"}, n.Alerts)
+	})
 
-func TestWithoutTheLockOrTheStatusNothingIsEndedOrCounted(t *testing.T) {
-	for _, n := range []*node{{lockLost: true}, {writeFails: true}} {
-		h := n.check().CollectStatus()["vm:100"]
-		require.Empty(t, n.begun)
-		require.Equal(t, ha.VerdictDead, h.Verdict)
-		require.Empty(t, h.Restarts)
-	}
+	t.Run("without the lock or the status nothing is ended or counted", func(t *testing.T) {
+		for _, n := range []*node{{lockLost: true}, {writeFails: true}} {
+			h := n.check().CollectStatus()["vm:100"]
+			require.Empty(t, n.begun)
+			require.Equal(t, ha.VerdictDead, h.Verdict)
+			require.Empty(t, h.Restarts)
+		}
+	})
 }
 
 func (*node) Traits(ha.SID) guest.Traits { return guest.Traits{} }

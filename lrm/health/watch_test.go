@@ -86,24 +86,106 @@ func TestSilenceWithoutDiskIOIsDeath(t *testing.T) {
 	}
 }
 
-func TestTheStatesOfQemu(t *testing.T) {
-	want := map[health.RunState]ha.Verdict{"internal-error": ha.VerdictDead, "guest-panicked": ha.VerdictDead, "io-error": ha.VerdictIOError}
-	for _, state := range []health.RunState{
-		"watchdog", "shutdown", "paused", "suspended", "prelaunch", "inmigrate", "finish-migrate", "postmigrate", "save-vm", "restore-vm", "debug", "new",
-	} {
-		want[state] = ha.VerdictHeld
-	}
-	for state, verdict := range want {
-		g := newGuest("vm:100")
-		g.is.State, g.is.Hold = state, "it is locked (backup)"
-		require.Zero(t, g.play(3600), state)
-		g.is.Hold = ""
-		require.Equal(t, verdict == ha.VerdictDead, g.play(3600) > 0, state)
-		require.Equal(t, verdict, g.verdict(), state)
-	}
+func TestHealthWatch(t *testing.T) {
+	t.Run("states of qemu", func(t *testing.T) {
+		want := map[health.RunState]ha.Verdict{"internal-error": ha.VerdictDead, "guest-panicked": ha.VerdictDead, "io-error": ha.VerdictIOError}
+		for _, state := range []health.RunState{
+			"watchdog", "shutdown", "paused", "suspended", "prelaunch", "inmigrate", "finish-migrate", "postmigrate", "save-vm", "restore-vm", "debug", "new",
+		} {
+			want[state] = ha.VerdictHeld
+		}
+		for state, verdict := range want {
+			g := newGuest("vm:100")
+			g.is.State, g.is.Hold = state, "it is locked (backup)"
+			require.Zero(t, g.play(3600), state)
+			g.is.Hold = ""
+			require.Equal(t, verdict == ha.VerdictDead, g.play(3600) > 0, state)
+			require.Equal(t, verdict, g.verdict(), state)
+		}
+	})
+
+	t.Run("count begins anew", func(t *testing.T) {
+		type o = health.Observation
+		for name, interrupt := range map[string]func(*watched){
+			"disk I/O":         func(g *watched) { g.is.DiskRequests++ },
+			"a replication":    func(g *watched) { g.once(func(o *o) { o.Hold = "it is replicated" }) },
+			"another client":   func(g *watched) { g.once(func(o *o) { o.Answer = health.Occupied }) },
+			"unknown counters": func(g *watched) { g.once(func(o *o) { o.DiskRequests = 0 }) },
+			"nothing is known": func(g *watched) { g.once(func(o *o) { o.State = "" }) },
+			"we stall":         func(g *watched) { g.now += health.MaxGap },
+		} {
+			g := newGuest("vm:100")
+			require.Zero(t, g.play(silence-10))
+			interrupt(g)
+			after := g.play(day)
+			require.Greater(t, after, ha.Epoch(silence), name)
+			require.LessOrEqual(t, after, ha.Epoch(silence+30), name)
+		}
+	})
+
+	t.Run("observation that comes late is no evidence", func(t *testing.T) {
+		w := health.NewWatch("vm:100", 0)
+		for _, late := range []ha.Epoch{20, 100} {
+			w.Observe(health.Observation{Request: health.Request{At: 10}, Life: "1", State: health.Panicked}, 10+late)
+			_, due := w.Due(10 + late)
+			require.False(t, due)
+		}
+	})
+
+	t.Run("command has to succeed first", func(t *testing.T) {
+		g := newGuest("ct:200")
+		g.Apply(health.Rule{Silence: silence, Command: "chekc"})
+		require.Zero(t, g.play(3600))
+		require.Equal(t, ha.VerdictUnconfirmed, g.verdict())
+
+		g.Apply(health.Rule{Silence: silence})
+		_, needed := g.Request(g.now)
+		require.False(t, needed)
+	})
+
+	// Whatever happens in which order, a restart for silence has all of that time behind it.
+	t.Run("every restart has its evidence", func(t *testing.T) {
+		restarts := 0
+		for seed := range uint64(200) {
+			rnd := rand.New(rand.NewPCG(seed, 0))
+			g := newGuest("vm:100")
+			dead, since, answered := g.is, g.now, true
+			for range 300 {
+				if rnd.IntN(12) > 0 {
+					if g.play(10) > 0 {
+						restarts++
+						require.True(t, answered, seed)
+						require.GreaterOrEqual(t, g.now-since, ha.Epoch(silence), seed)
+					}
+					continue
+				}
+				switch rnd.IntN(7) {
+				case 0, 1:
+					for g.is.Answer = health.Answered; g.verdict() != ha.VerdictWell; {
+						g.play(10)
+					}
+					answered = true
+				case 2:
+					g.is.Answer, answered = health.NoAgent, false
+				case 3:
+					g.is.State, answered = health.Paused, false
+				case 4:
+					g.is.Hold = "it is locked"
+				case 5:
+					dead.DiskRequests++
+					g.is = dead
+				case 6:
+					g.now += health.MaxGap
+				}
+				require.Zero(t, g.play(10), seed)
+				g.is, since = dead, g.now
+			}
+		}
+		require.Greater(t, restarts, 200)
+	})
 }
 
-func TestSilenceThatIsNoProof(t *testing.T) {
+func TestSilenceThatIsNoEvidence(t *testing.T) {
 	type o = health.Observation
 	for name, c := range map[string]struct {
 		begin func(*watched)
@@ -134,86 +216,6 @@ func TestSilenceThatIsNoProof(t *testing.T) {
 		g.is.Answer = health.Silent
 		require.Equal(t, ha.Epoch(silence+10), g.play(day), "%s: after an answer all counts again", name)
 	}
-}
-
-func TestTheCountBeginsAnew(t *testing.T) {
-	type o = health.Observation
-	for name, interrupt := range map[string]func(*watched){
-		"disk I/O":         func(g *watched) { g.is.DiskRequests++ },
-		"a replication":    func(g *watched) { g.once(func(o *o) { o.Hold = "it is replicated" }) },
-		"another client":   func(g *watched) { g.once(func(o *o) { o.Answer = health.Occupied }) },
-		"unknown counters": func(g *watched) { g.once(func(o *o) { o.DiskRequests = 0 }) },
-		"nothing is known": func(g *watched) { g.once(func(o *o) { o.State = "" }) },
-		"we stall":         func(g *watched) { g.now += health.MaxGap },
-	} {
-		g := newGuest("vm:100")
-		require.Zero(t, g.play(silence-10))
-		interrupt(g)
-		after := g.play(day)
-		require.Greater(t, after, ha.Epoch(silence), name)
-		require.LessOrEqual(t, after, ha.Epoch(silence+30), name)
-	}
-}
-
-func TestAnObservationThatComesLateIsNoProof(t *testing.T) {
-	w := health.NewWatch("vm:100", 0)
-	for _, late := range []ha.Epoch{20, 100} {
-		w.Observe(health.Observation{Request: health.Request{At: 10}, Life: "1", State: health.Panicked}, 10+late)
-		_, due := w.Due(10 + late)
-		require.False(t, due)
-	}
-}
-
-func TestACommandHasToSucceedFirst(t *testing.T) {
-	g := newGuest("ct:200")
-	g.Apply(health.Rule{Silence: silence, Command: "chekc"})
-	require.Zero(t, g.play(3600))
-	require.Equal(t, ha.VerdictUnconfirmed, g.verdict())
-
-	g.Apply(health.Rule{Silence: silence})
-	_, needed := g.Request(g.now)
-	require.False(t, needed)
-}
-
-// Whatever happens in which order, a restart for silence has all of that time behind it.
-func TestEveryRestartHasItsProof(t *testing.T) {
-	restarts := 0
-	for seed := range uint64(200) {
-		rnd := rand.New(rand.NewPCG(seed, 0))
-		g := newGuest("vm:100")
-		dead, since, answered := g.is, g.now, true
-		for range 300 {
-			if rnd.IntN(12) > 0 {
-				if g.play(10) > 0 {
-					restarts++
-					require.True(t, answered, seed)
-					require.GreaterOrEqual(t, g.now-since, ha.Epoch(silence), seed)
-				}
-				continue
-			}
-			switch rnd.IntN(7) {
-			case 0, 1:
-				for g.is.Answer = health.Answered; g.verdict() != ha.VerdictWell; {
-					g.play(10)
-				}
-				answered = true
-			case 2:
-				g.is.Answer, answered = health.NoAgent, false
-			case 3:
-				g.is.State, answered = health.Paused, false
-			case 4:
-				g.is.Hold = "it is locked"
-			case 5:
-				dead.DiskRequests++
-				g.is = dead
-			case 6:
-				g.now += health.MaxGap
-			}
-			require.Zero(t, g.play(10), seed)
-			g.is, since = dead, g.now
-		}
-	}
-	require.Greater(t, restarts, 200)
 }
 
 func TestAllowedFrom(t *testing.T) {

@@ -51,7 +51,7 @@ func (n *node) CloseAfterQuiesce([]ha.SID) error {
 	return nil
 }
 
-func TestTheStoreCanBeCalledAgainAfterAStopAtAnyMoment(t *testing.T) {
+func TestStoreCanBeCalledAgainAfterAStopAtAnyMoment(t *testing.T) {
 	for begin := ha.Epoch(1010); begin < 1014; begin++ {
 		n, round := &node{time: 1000}, lrmtest.New().Round
 		round.Begin(true, true)

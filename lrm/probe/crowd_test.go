@@ -74,7 +74,7 @@ func (c *crowd) play(limit ha.Epoch) {
 	}
 }
 
-func TestAllOfManyContainersThatHangAreRestarted(t *testing.T) {
+func TestManyHungContainersAreRestarted(t *testing.T) {
 	for _, count := range []int{5, 41, 90, 200} {
 		synctest.Test(t, func(t *testing.T) {
 			c := crowd{Probe: New(Config{}), t: t, began: time.Now(), watches: map[ha.SID]*health.Watch{}, looking: map[ha.SID]bool{}, seen: make(chan health.Observation, count)}

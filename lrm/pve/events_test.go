@@ -11,7 +11,7 @@ import (
 	"pveha/testbed/nodes"
 )
 
-func TestWhatWakesAnLRM(t *testing.T) {
+func TestEventsWakeLRM(t *testing.T) {
 	w := nodes.New(t)
 	workers := &fakeWorkers{changed: make(chan struct{}, 1)}
 	guests := &fakeGuests{changed: make(chan struct{}, 1)}

@@ -156,16 +156,34 @@ func TestEndsAllThatBelongsToTheGuestsAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestAVMThatDoesNotFlushIsNeitherKilledNorQuiesced(t *testing.T) {
+func TestQuiesce(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	vm, tpm := n.startVM("100"), n.start("/qemu.slice/100.scope", "swtpm")
-	n.quit = func(int) error { return errors.New("got timeout") }
-	require.Equal(t, "vm:100 has not flushed its disks and exited; its storage may hang", n.refusal())
-	require.True(t, lives(t, vm) && lives(t, tpm))
+	t.Run("VM that does not flush is neither killed nor quiesced", func(t *testing.T) {
+		t.Parallel()
+		n := newNode(t)
+		vm, tpm := n.startVM("100"), n.start("/qemu.slice/100.scope", "swtpm")
+		n.quit = func(int) error { return errors.New("got timeout") }
+		require.Equal(t, "vm:100 has not flushed its disks and exited; its storage may hang", n.refusal())
+		require.True(t, lives(t, vm) && lives(t, tpm))
+	})
+
+	t.Run("only the volumes of a container must be free", func(t *testing.T) {
+		t.Parallel()
+		n := newNode(t)
+		first := n.start("/lxc/200/ns", "/sbin/init")
+		n.put(first, "mountinfo", "1 0 252:0 / / rw - ext4 /dev/rbd0 rw\n2 1 253:1 /srv /srv rw - ext4 /dev/mapper/pve-root rw\n3 1 0:40 / /proc rw - proc proc rw\n")
+		var v volumes
+		table := process.Table{Root: n.proc}
+		require.NoError(t, v.note(table, first, "ct:200"))
+		host, err := table.Mounts(1)
+		require.NoError(t, err)
+		devices := v.ofContainers(host)
+		require.Len(t, devices, 1)
+		require.Equal(t, "a volume of ct:200, device 252:0, is still mounted", devices[0].describe("is still mounted"))
+	})
 }
 
-func TestAVMThatDiesInItsStopIsNotQuiesced(t *testing.T) {
+func TestVMThatDiesInItsStopIsNotQuiesced(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
 	n.startVM("100")
@@ -177,31 +195,16 @@ func TestAVMThatDiesInItsStopIsNotQuiesced(t *testing.T) {
 	require.EqualError(t, err, "vm:100 has ended before its disks were flushed - client closed connection")
 }
 
-func TestACacheThatIsNotWrittenIsNoProof(t *testing.T) {
+func TestCacheThatIsNotWrittenIsNoEvidence(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
 	n.synced = func() { <-t.Context().Done() }
 	require.Equal(t, "the kernel has not written its cache to the storage", n.refusal())
 }
 
-func TestAContainerThatIsMountedByHandIsNotQuiesced(t *testing.T) {
+func TestContainerThatIsMountedByHandIsNotQuiesced(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
 	n.put(1, "mountinfo", ownMount+"90 25 252:0 / /var/lib/lxc/200/rootfs rw - ext4 /dev/rbd0 rw\n")
 	require.Equal(t, "ct:200 is mounted on /var/lib/lxc/200/rootfs", n.refusal())
-}
-
-func TestOnlyTheVolumesOfAContainerMustBeFree(t *testing.T) {
-	t.Parallel()
-	n := newNode(t)
-	first := n.start("/lxc/200/ns", "/sbin/init")
-	n.put(first, "mountinfo", "1 0 252:0 / / rw - ext4 /dev/rbd0 rw\n2 1 253:1 /srv /srv rw - ext4 /dev/mapper/pve-root rw\n3 1 0:40 / /proc rw - proc proc rw\n")
-	var v volumes
-	table := process.Table{Root: n.proc}
-	require.NoError(t, v.note(table, first, "ct:200"))
-	host, err := table.Mounts(1)
-	require.NoError(t, err)
-	devices := v.ofContainers(host)
-	require.Len(t, devices, 1)
-	require.Equal(t, "a volume of ct:200, device 252:0, is still mounted", devices[0].describe("is still mounted"))
 }

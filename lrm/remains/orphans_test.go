@@ -43,7 +43,7 @@ func TestDiscardOrphans(t *testing.T) {
 	}
 }
 
-func TestWhichKernelsCanDestroyOrphans(t *testing.T) {
+func TestKernelsThatDestroyOrphans(t *testing.T) {
 	for release, want := range map[string]bool{"6.8.12-9-pve": false, "6.14.8-2-pve": true, "7.0.2-1-pve": true, "": false} {
 		require.Equal(t, want, canDestroyOrphans(release), release)
 	}

@@ -71,7 +71,7 @@ func TestHelpersAreEndedOnlyAfterTheMainProcess(t *testing.T) {
 	awaitVerified(t, tracker.Dir)
 }
 
-func TestHungFlushIsNotRepeatedAndAnErrorIsNoProof(t *testing.T) {
+func TestHungFlushIsNotRepeatedAndAnErrorIsNoEvidence(t *testing.T) {
 	tracker := &remains.Tracker{Dir: t.TempDir()}
 	mount := stallfs.New(t, t.TempDir())
 	main, kill := spawn(t, 0, `exec 5>"$0/a disk"`, mount.Path)

@@ -39,40 +39,42 @@ func changingVM(t *testing.T, tracker *remains.Tracker, first, second string, is
 	return kill
 }
 
-func TestTheOldStorageOfAMovedDisk(t *testing.T) {
-	for name, isServing := range map[string]bool{"is dropped": true, "is kept if QEMU may be exiting": false} {
-		t.Run(name, func(t *testing.T) {
-			tracker := &remains.Tracker{Dir: t.TempDir()}
-			old, current := stallfs.New(t, t.TempDir()), stallfs.New(t, t.TempDir())
-			kill := changingVM(t, tracker, "exec 5>"+old.Path+"/disk", "exec 5>"+current.Path+"/disk", isServing)
-			kill()
-			old.Stall()
-			current.Stall()
-			if !isServing {
-				require.Contains(t, verify(t, tracker.Dir), old.Path)
-				old.Resume()
-			}
-			await.True(t, "the flush of the new disk", func() bool { return verify(t, tracker.Dir) != "" && current.Waiting() > 0 })
-			current.Resume()
-			awaitVerified(t, tracker.Dir)
-		})
-	}
-}
+func TestUnusedStorage(t *testing.T) {
+	t.Run("old storage of a moved disk", func(t *testing.T) {
+		for name, isServing := range map[string]bool{"is dropped": true, "is kept if QEMU may be exiting": false} {
+			t.Run(name, func(t *testing.T) {
+				tracker := &remains.Tracker{Dir: t.TempDir()}
+				old, current := stallfs.New(t, t.TempDir()), stallfs.New(t, t.TempDir())
+				kill := changingVM(t, tracker, "exec 5>"+old.Path+"/disk", "exec 5>"+current.Path+"/disk", isServing)
+				kill()
+				old.Stall()
+				current.Stall()
+				if !isServing {
+					require.Contains(t, verify(t, tracker.Dir), old.Path)
+					old.Resume()
+				}
+				await.True(t, "the flush of the new disk", func() bool { return verify(t, tracker.Dir) != "" && current.Waiting() > 0 })
+				current.Resume()
+				awaitVerified(t, tracker.Dir)
+			})
+		}
+	})
 
-func TestAClosedConnectionIsDropped(t *testing.T) {
-	server, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	require.NoError(t, err)
-	defer server.Close()
-	for _, isServing := range []bool{true, false} {
-		tracker := &remains.Tracker{Dir: t.TempDir()}
-		address := server.Addr().String()
-		_, port, err := net.SplitHostPort(address)
+	t.Run("closed connection is dropped", func(t *testing.T) {
+		server, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 		require.NoError(t, err)
-		kill := changingVM(t, tracker, "exec 5<>/dev/tcp/127.0.0.1/"+port, "exec 5>&-", isServing)
-		kill()
-		leaveUnsentData(t, address)
-		require.Equal(t, isServing, verify(t, tracker.Dir) == "")
-	}
+		defer server.Close()
+		for _, isServing := range []bool{true, false} {
+			tracker := &remains.Tracker{Dir: t.TempDir()}
+			address := server.Addr().String()
+			_, port, err := net.SplitHostPort(address)
+			require.NoError(t, err)
+			kill := changingVM(t, tracker, "exec 5<>/dev/tcp/127.0.0.1/"+port, "exec 5>&-", isServing)
+			kill()
+			leaveUnsentData(t, address)
+			require.Equal(t, isServing, verify(t, tracker.Dir) == "")
+		}
+	})
 }
 
 // leaveUnsentData closes a connection with more data than a server that does not read accepts.

@@ -100,7 +100,7 @@ func TestMountIsProbedOnlyWithoutFreshFigures(t *testing.T) {
 	require.Empty(t, n.probes)
 }
 
-func TestWhatCountsAsAFault(t *testing.T) {
+func TestMonitorFaults(t *testing.T) {
 	for _, c := range []struct{ section, answer, unused, inUse string }{
 		{"rbd: a", "done active", "works", "works"},
 		{"rbd: a", "done failed", "its status query fails", "its status query fails"},

@@ -8,7 +8,7 @@ import (
 	"pveha/testbed/kit/fake"
 )
 
-func TestTheNextCheckSeesADiskThatWasMoved(t *testing.T) {
+func TestNextCheckSeesADiskThatWasMoved(t *testing.T) {
 	n := newTestNode(t, "rbd: a\n\nrbd: b", "done active")
 	n.tick()
 	require.Contains(t, n.probes, "a")

@@ -113,17 +113,49 @@ func waitForLock(t *testing.T, dir string, sid ha.SID) (lock *os.File) {
 	return lock
 }
 
-// A daemon that does not ask what was left finds out when it starts the same.
-func TestTheSameOrderIsNotRunAgain(t *testing.T) {
-	dir, gate := t.TempDir(), gate(t)
-	j := job("vm:100", "u1", "wait "+gate)
-	killedDaemon(t, dir, j)
-	p, _ := open(t, dir)
-	require.NoError(t, p.Start(j))
-	require.Equal(t, []int{1}, records(t, dir), "no second child")
-	require.ErrorIs(t, p.Start(j), ErrBusy)
-	pass(t, gate)
-	require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p))
+func TestAdopt(t *testing.T) {
+	// A daemon that does not ask what was left finds out when it starts the same.
+	t.Run("same command is not run again", func(t *testing.T) {
+		dir, gate := t.TempDir(), gate(t)
+		j := job("vm:100", "u1", "wait "+gate)
+		killedDaemon(t, dir, j)
+		p, _ := open(t, dir)
+		require.NoError(t, p.Start(j))
+		require.Equal(t, []int{1}, records(t, dir), "no second child")
+		require.ErrorIs(t, p.Start(j), ErrBusy)
+		pass(t, gate)
+		require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p))
+	})
+
+	// Whatever lies in the directory, the LRM starts and names it.
+	t.Run("what is no record stops nobody", func(t *testing.T) {
+		dir := t.TempDir()
+		p, _ := open(t, dir)
+		require.NoError(t, p.Close())
+		for number, put := range map[int]func(name string) error{
+			1: func(name string) error { return syscall.Mkfifo(name, 0o600) },
+			2: func(name string) error { return os.Symlink("/dev/zero", name) },
+			3: func(name string) error { return os.MkdirAll(name+"/full", 0o700) },
+		} {
+			require.NoError(t, put(recordFile(dir, number)))
+			require.NoError(t, put(sibling(recordFile(dir, number+3), pendingExt)))
+		}
+		require.NoError(t, syscall.Mkfifo(sibling(recordFile(dir, 4), crashExt), 0o600))
+		require.NoError(t, syscall.Mkfifo(LockFile(dir, "vm:100"), 0o600))
+		r := record{Job: job("vm:101", "died", ""), PID: os.Getpid(), Start: 1}
+		require.NoError(t, r.write(recordFile(dir, 9)))
+		require.NoError(t, os.MkdirAll(LockFile(dir, "vm:101")+"/full", 0o700))
+
+		p, log := open(t, dir)
+		said := strings.Join(log.all(), "\n")
+		for _, name := range []string{"1.json", "2.json", "3.json"} {
+			require.Contains(t, said, name)
+		}
+		require.Len(t, p.ClaimAdopted(), 1)
+		require.Error(t, finished(t, p)[0].Result.Err, "nobody knows what became of it")
+		require.NoError(t, p.Start(job("vm:100", "next", "succeed")))
+		require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p))
+	})
 }
 
 func TestResultThatNobodyWantsIsDropped(t *testing.T) {
@@ -164,36 +196,6 @@ func TestDirectoryOfManyShapes(t *testing.T) {
 	require.NoError(t, p.Start(job("vm:103", "next", "succeed")))
 	require.Equal(t, "next", begun(t, dir, 13).Command.UID)
 	finished(t, p)
-}
-
-// Whatever lies in the directory, the LRM starts and names it.
-func TestWhatIsNoRecordStopsNobody(t *testing.T) {
-	dir := t.TempDir()
-	p, _ := open(t, dir)
-	require.NoError(t, p.Close())
-	for number, put := range map[int]func(name string) error{
-		1: func(name string) error { return syscall.Mkfifo(name, 0o600) },
-		2: func(name string) error { return os.Symlink("/dev/zero", name) },
-		3: func(name string) error { return os.MkdirAll(name+"/full", 0o700) },
-	} {
-		require.NoError(t, put(recordFile(dir, number)))
-		require.NoError(t, put(sibling(recordFile(dir, number+3), pendingExt)))
-	}
-	require.NoError(t, syscall.Mkfifo(sibling(recordFile(dir, 4), crashExt), 0o600))
-	require.NoError(t, syscall.Mkfifo(LockFile(dir, "vm:100"), 0o600))
-	r := record{Job: job("vm:101", "died", ""), PID: os.Getpid(), Start: 1}
-	require.NoError(t, r.write(recordFile(dir, 9)))
-	require.NoError(t, os.MkdirAll(LockFile(dir, "vm:101")+"/full", 0o700))
-
-	p, log := open(t, dir)
-	said := strings.Join(log.all(), "\n")
-	for _, name := range []string{"1.json", "2.json", "3.json"} {
-		require.Contains(t, said, name)
-	}
-	require.Len(t, p.ClaimAdopted(), 1)
-	require.Error(t, finished(t, p)[0].Result.Err, "nobody knows what became of it")
-	require.NoError(t, p.Start(job("vm:100", "next", "succeed")))
-	require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p))
 }
 
 func TestCloseLeavesNothingAndChildrenGoOn(t *testing.T) {

@@ -108,7 +108,7 @@ func TestOrderWithoutAFileStillLocksItsGuest(t *testing.T) {
 	})
 }
 
-func TestNoWorkerWithoutAnInodeForItsLock(t *testing.T) {
+func TestWorkerNeedsInodeForItsLock(t *testing.T) {
 	onTmpfs(t, func(dir string) {
 		p, _ := open(t, dir)
 		require.NoError(t, p.Start(job("vm:100", "a", "succeed")))

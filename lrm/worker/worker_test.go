@@ -175,51 +175,75 @@ func records(t *testing.T, dir string) []int {
 	return found
 }
 
-func TestEveryEndOfAWorkerGivesAResult(t *testing.T) {
-	for name, c := range map[string]struct {
-		play string
-		want action.Outcome
-		log  []string // a part of each line
-	}{
-		"success":      {play: "succeed", want: action.Outcome{Code: ha.ExitSuccess}},
-		"an exit code": {play: "code", want: action.Outcome{Code: ha.ExitError}},
-		"a lock":       {play: "lock", want: action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}},
-		"an error":     {play: "fail", want: action.Outcome{Code: ha.ExitNotRun, Err: errors.New("it did not go well")}},
-		"a panic": {
-			play: "panic", want: action.Outcome{Code: ha.ExitNotRun, Err: errors.New("worker for started of 'vm:100' ended without a result: exit status 2")},
-			log: []string{"worker for started of 'vm:100': panic: at the disco"},
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			dir := t.TempDir()
-			p, log := open(t, dir)
-			require.NoError(t, p.Start(job("vm:100", "u1", c.play)))
-			got := finished(t, p)
-			require.Len(t, got, 1)
-			require.Equal(t, ha.SID("vm:100"), got[0].SID)
-			require.Equal(t, c.want.Code, got[0].Result.Code)
-			require.Equal(t, c.want.Lock, got[0].Result.Lock)
-			require.Zero(t, got[0].Result.Signal)
-			lines := log.all()
-			if c.want.Err == nil {
-				require.NoError(t, got[0].Result.Err)
-				require.Empty(t, lines)
-			} else {
-				require.EqualError(t, got[0].Result.Err, c.want.Err.Error())
-			}
-			if c.log != nil {
-				require.Equal(t, c.want.Err.Error(), lines[len(lines)-1])
-			}
-			for i, part := range c.log {
-				require.Contains(t, lines[i], part)
-			}
-			require.Empty(t, p.TakeFinished())
-			require.NoError(t, p.Acknowledge())
-			left, err := os.ReadDir(recordsDir(dir))
-			require.NoError(t, err)
-			require.Empty(t, left)
-		})
-	}
+func TestWorkerLifetime(t *testing.T) {
+	t.Run("every end of a worker gives a result", func(t *testing.T) {
+		for name, c := range map[string]struct {
+			play string
+			want action.Outcome
+			log  []string // a part of each line
+		}{
+			"success":      {play: "succeed", want: action.Outcome{Code: ha.ExitSuccess}},
+			"an exit code": {play: "code", want: action.Outcome{Code: ha.ExitError}},
+			"a lock":       {play: "lock", want: action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}},
+			"an error":     {play: "fail", want: action.Outcome{Code: ha.ExitNotRun, Err: errors.New("it did not go well")}},
+			"a panic": {
+				play: "panic", want: action.Outcome{Code: ha.ExitNotRun, Err: errors.New("worker for started of 'vm:100' ended without a result: exit status 2")},
+				log: []string{"worker for started of 'vm:100': panic: at the disco"},
+			},
+		} {
+			t.Run(name, func(t *testing.T) {
+				dir := t.TempDir()
+				p, log := open(t, dir)
+				require.NoError(t, p.Start(job("vm:100", "u1", c.play)))
+				got := finished(t, p)
+				require.Len(t, got, 1)
+				require.Equal(t, ha.SID("vm:100"), got[0].SID)
+				require.Equal(t, c.want.Code, got[0].Result.Code)
+				require.Equal(t, c.want.Lock, got[0].Result.Lock)
+				require.Zero(t, got[0].Result.Signal)
+				lines := log.all()
+				if c.want.Err == nil {
+					require.NoError(t, got[0].Result.Err)
+					require.Empty(t, lines)
+				} else {
+					require.EqualError(t, got[0].Result.Err, c.want.Err.Error())
+				}
+				if c.log != nil {
+					require.Equal(t, c.want.Err.Error(), lines[len(lines)-1])
+				}
+				for i, part := range c.log {
+					require.Contains(t, lines[i], part)
+				}
+				require.Empty(t, p.TakeFinished())
+				require.NoError(t, p.Acknowledge())
+				left, err := os.ReadDir(recordsDir(dir))
+				require.NoError(t, err)
+				require.Empty(t, left)
+			})
+		}
+	})
+
+	t.Run("one action per guest", func(t *testing.T) {
+		dir, gate := t.TempDir(), gate(t)
+		p, _ := open(t, dir)
+		require.NoError(t, p.Start(job("vm:100", "u1", "wait "+gate)))
+		require.NoError(t, p.Start(job("vm:101", "u2", "succeed")), "another guest")
+		err := p.Start(job("vm:100", "u3", "succeed"))
+		require.ErrorIs(t, err, ErrBusy)
+		require.ErrorContains(t, err, "started of 'vm:100'")
+		require.ErrorIs(t, p.Start(job("vm:100", "u1", "succeed")), ErrBusy, "not even the same")
+
+		// Neither can another daemon that knows nothing of this one.
+		confused, _ := open(t, t.TempDir())
+		confused.cfg.Dir = dir
+		require.ErrorIs(t, confused.Start(job("vm:100", "u4", "succeed")), ErrBusy)
+
+		require.Equal(t, ha.SID("vm:101"), finished(t, p)[0].SID)
+		pass(t, gate)
+		require.Equal(t, ha.SID("vm:100"), finished(t, p)[0].SID)
+		require.NoError(t, p.Start(job("vm:100", "u3", "succeed")))
+		require.Equal(t, ha.SID("vm:100"), finished(t, p)[0].SID)
+	})
 }
 
 // What ran when the package was updated has a result of the old form.
@@ -261,28 +285,6 @@ func TestWorkerHasItsOwnSession(t *testing.T) {
 	require.NoError(t, err)
 	pid := begun(t, dir, 1).PID
 	require.Equal(t, fmt.Sprint(pid, " ", pid, " "), string(data))
-}
-
-func TestOneActionPerGuest(t *testing.T) {
-	dir, gate := t.TempDir(), gate(t)
-	p, _ := open(t, dir)
-	require.NoError(t, p.Start(job("vm:100", "u1", "wait "+gate)))
-	require.NoError(t, p.Start(job("vm:101", "u2", "succeed")), "another guest")
-	err := p.Start(job("vm:100", "u3", "succeed"))
-	require.ErrorIs(t, err, ErrBusy)
-	require.ErrorContains(t, err, "started of 'vm:100'")
-	require.ErrorIs(t, p.Start(job("vm:100", "u1", "succeed")), ErrBusy, "not even the same")
-
-	// Neither can another daemon that knows nothing of this one.
-	confused, _ := open(t, t.TempDir())
-	confused.cfg.Dir = dir
-	require.ErrorIs(t, confused.Start(job("vm:100", "u4", "succeed")), ErrBusy)
-
-	require.Equal(t, ha.SID("vm:101"), finished(t, p)[0].SID)
-	pass(t, gate)
-	require.Equal(t, ha.SID("vm:100"), finished(t, p)[0].SID)
-	require.NoError(t, p.Start(job("vm:100", "u3", "succeed")))
-	require.Equal(t, ha.SID("vm:100"), finished(t, p)[0].SID)
 }
 
 func TestChildRefusesWhatIsNotItsOrder(t *testing.T) {

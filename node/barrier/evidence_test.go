@@ -92,7 +92,7 @@ func TestColdStartBesideAnAbsentNode(t *testing.T) {
 	}
 }
 
-func TestANodeThatPmxcfsMetBeforeTheLRMStartedIsAwaited(t *testing.T) {
+func TestNodeThatPmxcfsMetBeforeTheLRMStartedIsAwaited(t *testing.T) {
 	c, n := withLostNode(t, longAgo)
 	c.powerCut()
 	c.returnUnrecorded()
@@ -101,27 +101,73 @@ func TestANodeThatPmxcfsMetBeforeTheLRMStartedIsAwaited(t *testing.T) {
 	require.Equal(t, fullWait, n[0].secondsUntilStart())
 }
 
-func TestARestoredDatabaseChangesNoEvidence(t *testing.T) {
-	for name, tc := range map[string]struct {
-		lostFor ha.Epoch
-		want    ha.Epoch
-	}{
-		"the absent node is down":        {lostFor: longAgo, want: atOnce},
-		"its last guest list is missing": {lostFor: 20, want: fullWait},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c, n := running(t, 3, plain)
-			backup := maps.Clone(n[0].files)
-			n[2].start("vm:100")
-			c.run(10)
-			c.form(n[0], n[1])
-			c.run(tc.lostFor)
-			c.powerCut()
-			n[0].files = backup
-			c.form(n[0], n[1])
-			require.InDelta(t, int(tc.want), int(n[0].secondsUntilStart()), float64(atOnce))
-		})
-	}
+func TestAbsenceEvidence(t *testing.T) {
+	t.Run("restored database changes no evidence", func(t *testing.T) {
+		for name, tc := range map[string]struct {
+			lostFor ha.Epoch
+			want    ha.Epoch
+		}{
+			"the absent node is down":        {lostFor: longAgo, want: atOnce},
+			"its last guest list is missing": {lostFor: 20, want: fullWait},
+		} {
+			t.Run(name, func(t *testing.T) {
+				c, n := running(t, 3, plain)
+				backup := maps.Clone(n[0].files)
+				n[2].start("vm:100")
+				c.run(10)
+				c.form(n[0], n[1])
+				c.run(tc.lostFor)
+				c.powerCut()
+				n[0].files = backup
+				c.form(n[0], n[1])
+				require.InDelta(t, int(tc.want), int(n[0].secondsUntilStart()), float64(atOnce))
+			})
+		}
+	})
+
+	t.Run("member that reboots relies on its witness", func(t *testing.T) {
+		for name, legacy := range map[string]bool{"of this release": false, "of release 0.19": true} {
+			t.Run(name, func(t *testing.T) {
+				c, n := running(t, 3, plain)
+				n[1].legacy = legacy
+				n[0].boot()
+				n[0].idle = true
+				c.form(n[1], n[2])
+				c.run(10)
+				n[0].idle, n[2].idle = false, true
+				c.form(n[1], n[0])
+				require.LessOrEqual(t, n[0].secondsUntilStart(), atOnce)
+				require.False(t, n[0].IsDown("n3"))
+			})
+		}
+	})
+
+	t.Run("survivor of a pair keeps its evidence", func(t *testing.T) {
+		for name, tc := range map[string]struct{ absence, want ha.Epoch }{
+			"after a short absence": {absence: 30, want: atOnce},
+			"after a long absence":  {absence: 200, want: fullWait},
+		} {
+			t.Run(name, func(t *testing.T) {
+				c, n := running(t, 2, qdevice)
+				c.run(10)
+				c.form(n[0])
+				c.run(30)
+				c.bootAlone(n[0], tc.absence)
+				require.InDelta(t, int(tc.want), int(n[0].secondsUntilStart()), float64(atOnce))
+			})
+		}
+	})
+
+	t.Run("record is written only when the members change", func(t *testing.T) {
+		c, n := withLostNode(t, longAgo)
+		delete(n[0].disk, "contacts.json")
+		require.NoError(t, n[1].Write(store.BarrierFile, nil))
+		c.run(longAgo)
+		require.NotContains(t, n[0].disk, "contacts.json")
+		c.form(n...)
+		c.run(1)
+		require.Contains(t, n[0].disk, "contacts.json")
+	})
 }
 
 // The first node is up alone for a while before the second boots. The third stays off.
@@ -154,40 +200,7 @@ func TestStaggeredReturnAfterABlackout(t *testing.T) {
 	}
 }
 
-func TestAMemberThatRebootsReliesOnItsWitness(t *testing.T) {
-	for name, legacy := range map[string]bool{"of this release": false, "of release 0.19": true} {
-		t.Run(name, func(t *testing.T) {
-			c, n := running(t, 3, plain)
-			n[1].legacy = legacy
-			n[0].boot()
-			n[0].idle = true
-			c.form(n[1], n[2])
-			c.run(10)
-			n[0].idle, n[2].idle = false, true
-			c.form(n[1], n[0])
-			require.LessOrEqual(t, n[0].secondsUntilStart(), atOnce)
-			require.False(t, n[0].IsDown("n3"))
-		})
-	}
-}
-
-func TestTheSurvivorOfAPairKeepsItsEvidence(t *testing.T) {
-	for name, tc := range map[string]struct{ absence, want ha.Epoch }{
-		"after a short absence": {absence: 30, want: atOnce},
-		"after a long absence":  {absence: 200, want: fullWait},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c, n := running(t, 2, qdevice)
-			c.run(10)
-			c.form(n[0])
-			c.run(30)
-			c.bootAlone(n[0], tc.absence)
-			require.InDelta(t, int(tc.want), int(n[0].secondsUntilStart()), float64(atOnce))
-		})
-	}
-}
-
-func TestTheTimeOfAnAbsence(t *testing.T) {
+func TestTimeOfAnAbsence(t *testing.T) {
 	const before = 90
 	for name, tc := range map[string]struct {
 		event  func(c *cluster, n []*node)
@@ -227,7 +240,7 @@ func TestTheTimeOfAnAbsence(t *testing.T) {
 	}
 }
 
-func TestANodeThatEndedWithoutGuestsIsDown(t *testing.T) {
+func TestNodeThatEndedWithoutGuestsIsDown(t *testing.T) {
 	for name, tc := range map[string]struct {
 		guests map[ha.SID]ha.Presence
 		down   bool
@@ -268,15 +281,4 @@ func TestHasBootedSince(t *testing.T) {
 	c.run(atOnce)
 	require.True(t, n[0].HasBootedSince("n3", status), "its CRM shows the boot")
 	require.False(t, n[0].HasBootedSince("n3", &ha.LRMStatus{}), "a Perl LRM issues no reports")
-}
-
-func TestTheRecordIsWrittenOnlyWhenTheMembersChange(t *testing.T) {
-	c, n := withLostNode(t, longAgo)
-	delete(n[0].disk, "contacts.json")
-	require.NoError(t, n[1].Write(store.BarrierFile, nil))
-	c.run(longAgo)
-	require.NotContains(t, n[0].disk, "contacts.json")
-	c.form(n...)
-	c.run(1)
-	require.Contains(t, n[0].disk, "contacts.json")
 }

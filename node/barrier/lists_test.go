@@ -9,49 +9,51 @@ import (
 	"pveha/node/barrier"
 )
 
-func TestAfterABootStartsWaitForANodeThatNobodyHasSeen(t *testing.T) {
-	for name, end := range map[string]func(*cluster, []*node){
-		"it has fenced itself": func(c *cluster, _ []*node) { c.run(10) },
-		"it joins":             func(c *cluster, n []*node) { c.form(n...) },
-		"it is confirmed off":  func(_ *cluster, n []*node) { require.NoError(t, n[0].Confirm("n3", ha.Confirmation{})) },
-	} {
-		c, n := running(t, 3, plain)
-		c.powerCut()
-		c.form(n[0], n[1])
-		c.run(barrier.SelfFenceTimeout - 10)
-		require.False(t, n[0].EnsureGuestLists(), name)
-		end(c, n)
+func TestEnsureGuestLists(t *testing.T) {
+	t.Run("after a boot starts wait for a node that nobody has seen", func(t *testing.T) {
+		for name, end := range map[string]func(*cluster, []*node){
+			"it has fenced itself": func(c *cluster, _ []*node) { c.run(10) },
+			"it joins":             func(c *cluster, n []*node) { c.form(n...) },
+			"it is confirmed off":  func(_ *cluster, n []*node) { require.NoError(t, n[0].Confirm("n3", ha.Confirmation{})) },
+		} {
+			c, n := running(t, 3, plain)
+			c.powerCut()
+			c.form(n[0], n[1])
+			c.run(barrier.SelfFenceTimeout - 10)
+			require.False(t, n[0].EnsureGuestLists(), name)
+			end(c, n)
+			c.run(3)
+			require.True(t, n[0].EnsureGuestLists(), name)
+		}
+	})
+
+	t.Run("node that is known to be down delays no start", func(t *testing.T) {
+		c, n := running(t, 5, plain)
+		c.form(n[:4]...)
+		c.run(forever)
+		n[0].boot()
+		c.form(n[1], n[0], n[2], n[3])
 		c.run(3)
-		require.True(t, n[0].EnsureGuestLists(), name)
-	}
-}
+		require.True(t, n[0].EnsureGuestLists(), "the others vouch for it")
 
-func TestANodeThatIsKnownToBeDownDelaysNoStart(t *testing.T) {
-	c, n := running(t, 5, plain)
-	c.form(n[:4]...)
-	c.run(forever)
-	n[0].boot()
-	c.form(n[1], n[0], n[2], n[3])
-	c.run(3)
-	require.True(t, n[0].EnsureGuestLists(), "the others vouch for it")
+		c, n = running(t, 2, qdevice)
+		c.form(n[0])
+		c.run(forever)
+		n[0].restart()
+		require.True(t, n[0].EnsureGuestLists(), "the last process does")
+	})
 
-	c, n = running(t, 2, qdevice)
-	c.form(n[0])
-	c.run(forever)
-	n[0].restart()
-	require.True(t, n[0].EnsureGuestLists(), "the last process does")
-}
-
-func TestARollCallWithoutAJoinDelaysNoStart(t *testing.T) {
-	c, n := running(t, 3, plain)
-	n[2].idle = true
-	n[0].RestartBarrier()
-	c.run(3)
-	require.True(t, n[0].EnsureGuestLists())
-	require.Equal(t, ha.Replies{Current: map[string]bool{"n2": true}}, n[0].CollectReplies())
-	n[1].idle = true
-	c.run(barrier.SelfFenceTimeout)
-	require.Equal(t, ha.Replies{Current: map[string]bool{"n2": false}, Complete: true}, n[0].CollectReplies())
+	t.Run("question without a join delays no start", func(t *testing.T) {
+		c, n := running(t, 3, plain)
+		n[2].idle = true
+		n[0].RestartBarrier()
+		c.run(3)
+		require.True(t, n[0].EnsureGuestLists())
+		require.Equal(t, ha.Replies{Current: map[string]bool{"n2": true}}, n[0].CollectReplies())
+		n[1].idle = true
+		c.run(barrier.SelfFenceTimeout)
+		require.Equal(t, ha.Replies{Current: map[string]bool{"n2": false}, Complete: true}, n[0].CollectReplies())
+	})
 }
 
 func TestStartsBesideAPerlNodeThatMayHaveGoneOnAlone(t *testing.T) {

@@ -46,46 +46,140 @@ func (n *node) confirmOff(other *node) {
 	require.NoError(n.c.t, n.Write(store.ConfirmedFile(other.name), text))
 }
 
-func TestTheSurvivorContinuesAfterABoot(t *testing.T) {
-	const timed = barrier.SelfFenceTimeout + 1
-	for name, tc := range map[string]struct {
-		quorum        string
-		absence, want ha.Epoch
-	}{
-		"after a short absence":        {quorum: qdevice, absence: 100},
-		"after a long absence":         {quorum: qdevice, absence: 111, want: timed},
-		"with a clock that went back":  {quorum: qdevice, absence: -20, want: timed},
-		"where both can have a quorum": {quorum: twoNode, absence: 10, want: forever},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c, n := survivor(t, tc.quorum)
-			c.bootAlone(n[0], tc.absence)
-			require.Equal(t, tc.want, n[0].secondsUntilStart())
-		})
-	}
+func TestSurvivor(t *testing.T) {
+	t.Run("survivor continues after a boot", func(t *testing.T) {
+		const timed = barrier.SelfFenceTimeout + 1
+		for name, tc := range map[string]struct {
+			quorum        string
+			absence, want ha.Epoch
+		}{
+			"after a short absence":        {quorum: qdevice, absence: 100},
+			"after a long absence":         {quorum: qdevice, absence: 111, want: timed},
+			"with a clock that went back":  {quorum: qdevice, absence: -20, want: timed},
+			"where both can have a quorum": {quorum: twoNode, absence: 10, want: forever},
+		} {
+			t.Run(name, func(t *testing.T) {
+				c, n := survivor(t, tc.quorum)
+				c.bootAlone(n[0], tc.absence)
+				require.Equal(t, tc.want, n[0].secondsUntilStart())
+			})
+		}
+	})
+
+	t.Run("survivor of a Perl node always waits after a boot", func(t *testing.T) {
+		c, n := running(t, 2, qdevice)
+		n[1].publish(ha.LRMStatus{})
+		c.form(n[0])
+		c.run(2 * barrier.SelfFenceTimeout)
+		c.bootAlone(n[0], 10)
+		require.False(t, n[0].EnsureCurrent())
+		require.Equal(t, []string{"n2"}, n[0].Unverified())
+		require.EqualValues(t, barrier.SelfFenceTimeout+1, n[0].secondsUntilStart())
+	})
+
+	t.Run("confirmed node may still return as the survivor", func(t *testing.T) {
+		c, n := survivor(t, qdevice)
+		c.bootAlone(n[1], 0)
+		c.run(10)
+		n[1].confirmOff(n[0])
+		require.True(t, n[1].EnsureCurrent())
+		require.EqualValues(t, barrier.SelfFenceTimeout-10, n[1].secondsUntilStart())
+	})
+
+	t.Run("manager status shows a survivor too", func(t *testing.T) {
+		for name, tc := range map[string]struct {
+			master       string
+			silence, age ha.Epoch
+			current      bool
+			awaited      []string
+		}{
+			"upgraded while it runs":     {master: "n1", silence: 500, current: true},
+			"upgraded while it was down": {master: "n1", silence: 500, age: 500},
+			"the loser of a cut":         {master: "n1", silence: 20, awaited: []string{"n2"}},
+			"the other node was master":  {master: "n2", silence: 500, awaited: []string{"n2"}},
+		} {
+			t.Run(name, func(t *testing.T) {
+				c, n := newCluster(t, 2, qdevice)
+				n[1].publish(ha.LRMStatus{})
+				c.form(n[0])
+				c.now += tc.silence
+				n[0].publish(ha.LRMStatus{})
+				c.manager = ha.ManagerStatus{MasterNode: tc.master, Timestamp: c.now, NodeStatus: map[string]ha.NodeState{"n2": ha.NodeUnknown}}
+				c.now += tc.age
+				require.Equal(t, tc.current, n[0].EnsureCurrent())
+				require.Equal(t, tc.awaited, n[0].Awaited())
+			})
+		}
+	})
+
+	t.Run("confirmation stands until the node is seen", func(t *testing.T) {
+		for name, idle := range map[string]int{"by its writes": 0, "as a member": 1} {
+			t.Run(name, func(t *testing.T) {
+				c, n := running(t, 2, twoNode)
+				c.bootAlone(n[0], 0)
+				c.run(1)
+				n[0].confirmOff(n[1])
+				for range 2 {
+					c.bootAlone(n[0], 0)
+					require.EqualValues(t, barrier.SelfFenceTimeout+1, n[0].secondsUntilStart())
+				}
+
+				n[idle].idle = true
+				c.form(n...)
+				c.run(3)
+				n[idle].idle = false
+				c.bootAlone(n[0], 0)
+				require.Equal(t, forever, n[0].secondsUntilStart())
+			})
+		}
+	})
+
+	t.Run("node that was lost earlier needs no confirmation", func(t *testing.T) {
+		c, n := running(t, 3, plain)
+		c.form(n[0], n[1])
+		c.run(200)
+		c.manager = ha.ManagerStatus{Timestamp: c.now, NodeStatus: map[string]ha.NodeState{"n2": ha.NodeOnline, "n3": ha.NodeUnknown}}
+		c.bootAlone(n[0], 0) // with "pvecm expected 1"
+		c.run(200)
+		require.Equal(t, []string{"n2"}, n[0].Awaited())
+		n[0].confirmOff(n[1])
+		require.EqualValues(t, barrier.SelfFenceTimeout+1, n[0].secondsUntilStart(), "the two may have had quorum until now")
+	})
+
+	t.Run("crash of pmxcfs does not bring the record back", func(t *testing.T) {
+		c, n := survivor(t, qdevice)
+		synced := maps.Clone(n[0].files)
+		c.form(n...)
+		c.run(10)
+		n[0].files = synced
+		c.bootAlone(n[0], 10)
+		require.Equal(t, forever, n[0].secondsUntilStart())
+	})
+
+	t.Run("master whose LRM was stopped is the survivor only with its own disk", func(t *testing.T) {
+		for name, tc := range map[string]struct {
+			reinstalled bool
+			want        ha.Epoch
+		}{
+			"rebooted":    {want: barrier.SelfFenceTimeout + 1},
+			"reinstalled": {reinstalled: true, want: forever},
+		} {
+			t.Run(name, func(t *testing.T) {
+				c, n := running(t, 2, qdevice)
+				c.form(n[0])
+				c.now += 500
+				c.continuedAsMaster()
+				if tc.reinstalled {
+					clear(n[0].disk)
+				}
+				c.bootAlone(n[0], 10)
+				require.Equal(t, tc.want, n[0].secondsUntilStart())
+			})
+		}
+	})
 }
 
-func TestTheSurvivorOfAPerlNodeAlwaysWaitsAfterABoot(t *testing.T) {
-	c, n := running(t, 2, qdevice)
-	n[1].publish(ha.LRMStatus{})
-	c.form(n[0])
-	c.run(2 * barrier.SelfFenceTimeout)
-	c.bootAlone(n[0], 10)
-	require.False(t, n[0].EnsureCurrent())
-	require.Equal(t, []string{"n2"}, n[0].Unverified())
-	require.EqualValues(t, barrier.SelfFenceTimeout+1, n[0].secondsUntilStart())
-}
-
-func TestAConfirmedNodeMayStillReturnAsTheSurvivor(t *testing.T) {
-	c, n := survivor(t, qdevice)
-	c.bootAlone(n[1], 0)
-	c.run(10)
-	n[1].confirmOff(n[0])
-	require.True(t, n[1].EnsureCurrent())
-	require.EqualValues(t, barrier.SelfFenceTimeout-10, n[1].secondsUntilStart())
-}
-
-func TestTheRecordEndsEvenIfNoDaemonSeesTheReturn(t *testing.T) {
+func TestRecordEndsEvenIfNoDaemonSeesTheReturn(t *testing.T) {
 	c, n := survivor(t, qdevice)
 	n[0].idle = true
 	c.form(n...)
@@ -93,76 +187,6 @@ func TestTheRecordEndsEvenIfNoDaemonSeesTheReturn(t *testing.T) {
 
 	n[0].idle = false
 	c.bootAlone(n[0], 0)
-	require.Equal(t, forever, n[0].secondsUntilStart())
-}
-
-func TestTheManagerStatusShowsASurvivorToo(t *testing.T) {
-	for name, tc := range map[string]struct {
-		master       string
-		silence, age ha.Epoch
-		current      bool
-		awaited      []string
-	}{
-		"upgraded while it runs":     {master: "n1", silence: 500, current: true},
-		"upgraded while it was down": {master: "n1", silence: 500, age: 500},
-		"the loser of a cut":         {master: "n1", silence: 20, awaited: []string{"n2"}},
-		"the other node was master":  {master: "n2", silence: 500, awaited: []string{"n2"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c, n := newCluster(t, 2, qdevice)
-			n[1].publish(ha.LRMStatus{})
-			c.form(n[0])
-			c.now += tc.silence
-			n[0].publish(ha.LRMStatus{})
-			c.manager = ha.ManagerStatus{MasterNode: tc.master, Timestamp: c.now, NodeStatus: map[string]ha.NodeState{"n2": ha.NodeUnknown}}
-			c.now += tc.age
-			require.Equal(t, tc.current, n[0].EnsureCurrent())
-			require.Equal(t, tc.awaited, n[0].Awaited())
-		})
-	}
-}
-
-func TestAConfirmationStandsUntilTheNodeIsSeen(t *testing.T) {
-	for name, idle := range map[string]int{"by its writes": 0, "as a member": 1} {
-		t.Run(name, func(t *testing.T) {
-			c, n := running(t, 2, twoNode)
-			c.bootAlone(n[0], 0)
-			c.run(1)
-			n[0].confirmOff(n[1])
-			for range 2 {
-				c.bootAlone(n[0], 0)
-				require.EqualValues(t, barrier.SelfFenceTimeout+1, n[0].secondsUntilStart())
-			}
-
-			n[idle].idle = true
-			c.form(n...)
-			c.run(3)
-			n[idle].idle = false
-			c.bootAlone(n[0], 0)
-			require.Equal(t, forever, n[0].secondsUntilStart())
-		})
-	}
-}
-
-func TestANodeThatWasLostEarlierNeedsNoConfirmation(t *testing.T) {
-	c, n := running(t, 3, plain)
-	c.form(n[0], n[1])
-	c.run(200)
-	c.manager = ha.ManagerStatus{Timestamp: c.now, NodeStatus: map[string]ha.NodeState{"n2": ha.NodeOnline, "n3": ha.NodeUnknown}}
-	c.bootAlone(n[0], 0) // with "pvecm expected 1"
-	c.run(200)
-	require.Equal(t, []string{"n2"}, n[0].Awaited())
-	n[0].confirmOff(n[1])
-	require.EqualValues(t, barrier.SelfFenceTimeout+1, n[0].secondsUntilStart(), "the two may have had quorum until now")
-}
-
-func TestACrashOfPmxcfsDoesNotBringTheRecordBack(t *testing.T) {
-	c, n := survivor(t, qdevice)
-	synced := maps.Clone(n[0].files)
-	c.form(n...)
-	c.run(10)
-	n[0].files = synced
-	c.bootAlone(n[0], 10)
 	require.Equal(t, forever, n[0].secondsUntilStart())
 }
 
@@ -175,7 +199,7 @@ func (c *cluster) continuedAsMaster() {
 }
 
 // The copy dates from a time when the node was the survivor. Its peer may have continued alone since.
-func TestARestoredDatabaseMakesNoSurvivor(t *testing.T) {
+func TestRestoredDatabaseMakesNoSurvivor(t *testing.T) {
 	for name, disk := range map[string]map[string][]byte{
 		"on a reinstalled node":       {},
 		"after the record has ended":  {"survivor": []byte("none")},
@@ -197,29 +221,7 @@ func TestARestoredDatabaseMakesNoSurvivor(t *testing.T) {
 	}
 }
 
-func TestAMasterWhoseLRMWasStoppedIsTheSurvivorOnlyWithItsOwnDisk(t *testing.T) {
-	for name, tc := range map[string]struct {
-		reinstalled bool
-		want        ha.Epoch
-	}{
-		"rebooted":    {want: barrier.SelfFenceTimeout + 1},
-		"reinstalled": {reinstalled: true, want: forever},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c, n := running(t, 2, qdevice)
-			c.form(n[0])
-			c.now += 500
-			c.continuedAsMaster()
-			if tc.reinstalled {
-				clear(n[0].disk)
-			}
-			c.bootAlone(n[0], 10)
-			require.Equal(t, tc.want, n[0].secondsUntilStart())
-		})
-	}
-}
-
-func TestANodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor(t *testing.T) {
+func TestNodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor(t *testing.T) {
 	goingDown := func(n *node) {
 		status, err := n.ReadLRMStatus(n.name)
 		require.NoError(n.c.t, err)

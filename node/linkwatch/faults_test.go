@@ -51,79 +51,102 @@ func (n *changingNode) change(index int, edit func(*link)) {
 
 func detach(l *link) { l.master = 0 }
 
-func TestADetachedGuestIsReportedWhenThatLasts(t *testing.T) {
-	for index, want := range map[int]faults{
-		5: {"100/net0": "tap100i0 is on no bridge"},
-		6: {"200/net0": "veth200i0 is on no bridge"},
-		7: {"101/net0": "fwpr101p0 is on no bridge"},
-	} {
+func TestLinkFaults(t *testing.T) {
+	t.Run("detached guest is reported when that lasts", func(t *testing.T) {
+		for index, want := range map[int]faults{
+			5: {"100/net0": "tap100i0 is on no bridge"},
+			6: {"200/net0": "veth200i0 is on no bridge"},
+			7: {"101/net0": "fwpr101p0 is on no bridge"},
+		} {
+			n := newChangingNode("")
+			n.change(index, detach)
+			require.Empty(t, n.after(time.Second))
+			require.Equal(t, n.now.Add(changeTime), n.due)
+			require.Equal(t, want, n.after(changeTime))
+			n.devices = proxmoxNode()
+			require.Empty(t, n.after(time.Second))
+			require.Zero(t, n.due)
+		}
+	})
+
+	t.Run("starting guest has time to be connected", func(t *testing.T) {
 		n := newChangingNode("")
-		n.change(index, detach)
-		require.Empty(t, n.after(time.Second))
-		require.Equal(t, n.now.Add(changeTime), n.due)
-		require.Equal(t, want, n.after(changeTime))
-		n.devices = proxmoxNode()
-		require.Empty(t, n.after(time.Second))
-		require.Zero(t, n.due)
-	}
-}
+		n.devices[30] = link{Index: 30, Name: "tap300i1", Kind: "tun"}
+		require.Empty(t, n.after(0))
+		require.Empty(t, n.after(firstPlugTime-time.Second))
+		require.Equal(t, faults{"300/net1": "tap300i1 is on no bridge"}, n.after(time.Second))
+	})
 
-func TestAStartingGuestHasTimeToBeConnected(t *testing.T) {
-	n := newChangingNode("")
-	n.devices[30] = link{Index: 30, Name: "tap300i1", Kind: "tun"}
-	require.Empty(t, n.after(0))
-	require.Empty(t, n.after(firstPlugTime-time.Second))
-	require.Equal(t, faults{"300/net1": "tap300i1 is on no bridge"}, n.after(time.Second))
-}
+	t.Run("alarm outlasts a bridge that is made again", func(t *testing.T) {
+		n := newChangingNode("")
+		bridge := n.devices[4]
+		delete(n.devices, 4)
+		n.change(5, detach)
+		require.Contains(t, n.after(time.Second), "vmbr0")
+		n.devices[4] = bridge
+		require.Equal(t, faults{"100/net0": "tap100i0 is on no bridge"}, n.after(time.Second))
+	})
 
-func TestTheAlarmOutlastsABridgeThatIsMadeAgain(t *testing.T) {
-	n := newChangingNode("")
-	bridge := n.devices[4]
-	delete(n.devices, 4)
-	n.change(5, detach)
-	require.Contains(t, n.after(time.Second), "vmbr0")
-	n.devices[4] = bridge
-	require.Equal(t, faults{"100/net0": "tap100i0 is on no bridge"}, n.after(time.Second))
-}
+	t.Run("bridge of a tag is reported for its own faults", func(t *testing.T) {
+		n := newChangingNode("")
+		n.change(12, func(l *link) { l.Up, l.disabled = false, true })
+		require.NotContains(t, n.after(0), "vmbr0v6")
+		require.Equal(t, "bond0.6 is down", n.after(changeTime)["vmbr0v6"])
 
-func TestTheBridgeOfATagIsReportedForItsOwnFaults(t *testing.T) {
-	n := newChangingNode("")
-	n.change(12, func(l *link) { l.Up, l.disabled = false, true })
-	require.NotContains(t, n.after(0), "vmbr0v6")
-	require.Equal(t, "bond0.6 is down", n.after(changeTime)["vmbr0v6"])
+		n.devices = proxmoxNode("bond0")
+		n.after(time.Second)
+		found := n.after(changeTime)
+		require.Contains(t, found, "vmbr0")
+		require.NotContains(t, found, "vmbr0v6")
+	})
 
-	n.devices = proxmoxNode("bond0")
-	n.after(time.Second)
-	found := n.after(changeTime)
-	require.Contains(t, found, "vmbr0")
-	require.NotContains(t, found, "vmbr0v6")
-}
+	t.Run("bridge lacks the port that its configuration names", func(t *testing.T) {
+		dir := t.TempDir()
+		write := func(name, text string) {
+			require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		}
+		write("interfaces", "iface vmbr0 inet static\n\tbridge-ports bond0 eno9\n\nsource interfaces.d/*\nsource interfaces\n")
+		n := newChangingNode(filepath.Join(dir, "interfaces"))
+		for stanza, want := range map[string]faults{
+			"bridge-ports enp4s0":           {"nat": "nat lacks its port enp4s0"},
+			"bridge_ports \\\n\tenp4s0 # x": {"nat": "nat lacks its port enp4s0"},
+			"bridge-ports none":             {},
+			"#bridge-ports enp4s0":          {},
+			"bridge-ports regex enp.*":      {},
+			"bridge-ports tap100i1":         {},
+		} {
+			write("interfaces.d/sdn", "auto nat\niface nat inet manual\n\t"+stanza+"\n")
+			require.Equal(t, want, n.after(rereadTime), stanza)
+			require.Equal(t, len(want) == 0, n.due.IsZero(), "an edit of the file may end the fault")
+		}
 
-func TestABridgeLacksThePortThatItsConfigurationNames(t *testing.T) {
-	dir := t.TempDir()
-	write := func(name, text string) {
-		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
-	}
-	write("interfaces", "iface vmbr0 inet static\n\tbridge-ports bond0 eno9\n\nsource interfaces.d/*\nsource interfaces\n")
-	n := newChangingNode(filepath.Join(dir, "interfaces"))
-	for stanza, want := range map[string]faults{
-		"bridge-ports enp4s0":           {"nat": "nat lacks its port enp4s0"},
-		"bridge_ports \\\n\tenp4s0 # x": {"nat": "nat lacks its port enp4s0"},
-		"bridge-ports none":             {},
-		"#bridge-ports enp4s0":          {},
-		"bridge-ports regex enp.*":      {},
-		"bridge-ports tap100i1":         {},
-	} {
-		write("interfaces.d/sdn", "auto nat\niface nat inet manual\n\t"+stanza+"\n")
-		require.Equal(t, want, n.after(rereadTime), stanza)
-		require.Equal(t, len(want) == 0, n.due.IsZero(), "an edit of the file may end the fault")
-	}
+		write("interfaces", "iface vmbr0 inet static\n\tbridge-ports none\n")
+		n.after(time.Minute)
+		n.change(3, detach)
+		require.NotContains(t, n.after(time.Minute), "vmbr0", "the port was removed on purpose")
+	})
 
-	write("interfaces", "iface vmbr0 inet static\n\tbridge-ports none\n")
-	n.after(time.Minute)
-	n.change(3, detach)
-	require.NotContains(t, n.after(time.Minute), "vmbr0", "the port was removed on purpose")
+	t.Run("bond without monitoring depends on its active slave", func(t *testing.T) {
+		const adaptive = 6
+		for name, test := range map[string]struct {
+			message    []byte
+			dead, want string
+		}{
+			"the active slave": {bondMessage(t, activeBackup, 0, 0), "eno1", "eno1 has no carrier, and bond0 does not fail over without miimon"},
+			"the other slave":  {bondMessage(t, activeBackup, 0, 0), "eno2", ""},
+			"miimon":           {bondMessage(t, activeBackup, 100, 0), "eno1", ""},
+			"the ARP monitor":  {bondMessage(t, activeBackup, 0, 500), "eno1", ""},
+			"another mode":     {bondMessage(t, adaptive, 0, 0), "eno1", ""},
+		} {
+			bond, err := parseLink(test.message)
+			require.NoError(t, err)
+			n := newChangingNode("")
+			n.devices = proxmoxNode(test.dead)
+			n.change(3, func(l *link) { l.fixedSlave = bond.fixedSlave })
+			require.Equal(t, test.want, n.after(time.Second)["vmbr0"], name)
+		}
+	})
 }
 
 // bondMessage returns RTM_NEWLINK for bond0, with the attributes of bond_fill_info in the kernel's bond_netlink.c.
@@ -145,27 +168,6 @@ func bondMessage(t *testing.T, mode uint8, miimon, arpInterval uint32) []byte {
 	encoded, err := attributes.Encode()
 	require.NoError(t, err)
 	return append(make([]byte, linkHeader), encoded...)
-}
-
-func TestABondWithoutMonitoringDependsOnItsActiveSlave(t *testing.T) {
-	const adaptive = 6
-	for name, test := range map[string]struct {
-		message    []byte
-		dead, want string
-	}{
-		"the active slave": {bondMessage(t, activeBackup, 0, 0), "eno1", "eno1 has no carrier, and bond0 does not fail over without miimon"},
-		"the other slave":  {bondMessage(t, activeBackup, 0, 0), "eno2", ""},
-		"miimon":           {bondMessage(t, activeBackup, 100, 0), "eno1", ""},
-		"the ARP monitor":  {bondMessage(t, activeBackup, 0, 500), "eno1", ""},
-		"another mode":     {bondMessage(t, adaptive, 0, 0), "eno1", ""},
-	} {
-		bond, err := parseLink(test.message)
-		require.NoError(t, err)
-		n := newChangingNode("")
-		n.devices = proxmoxNode(test.dead)
-		n.change(3, func(l *link) { l.fixedSlave = bond.fixedSlave })
-		require.Equal(t, test.want, n.after(time.Second)["vmbr0"], name)
-	}
 }
 
 // While the reader is held, so many devices go down and up that the kernel drops the later messages.

@@ -104,82 +104,131 @@ func known(w *Watch) int {
 	return len(w.known)
 }
 
-func TestALostCarrierIsTold(t *testing.T) {
-	fd, run := namespace(t, cableCommands...)
-	awaitLink(t, fd, "near", true)
-	w, lines, changes := watchLinks(t, fd, "10.99.0.1", "10.99.7.7")
-	await.True(t, "the watch began", func() bool { return known(w) == 1 })
-	require.Empty(t, w.Down())
+func TestWatchLinks(t *testing.T) {
+	t.Run("lost carrier is reported", func(t *testing.T) {
+		fd, run := namespace(t, cableCommands...)
+		awaitLink(t, fd, "near", true)
+		w, lines, changes := watchLinks(t, fd, "10.99.0.1", "10.99.7.7")
+		await.True(t, "the watch began", func() bool { return known(w) == 1 })
+		require.Empty(t, w.Down())
 
-	before := time.Now()
-	run("link set far down")
-	await.True(t, "the loss is told", func() bool { return lines.Has("cluster network link 'near' lost its carrier") })
-	require.Len(t, w.Down(), 1)
-	since := w.Down()["near"]
-	require.False(t, since.Before(before) || since.After(time.Now()), "down since %v", since)
-	await.True(t, "and wakes the daemon", func() bool { return changes() == 1 })
+		before := time.Now()
+		run("link set far down")
+		await.True(t, "the loss is told", func() bool { return lines.Has("cluster network link 'near' lost its carrier") })
+		require.Len(t, w.Down(), 1)
+		since := w.Down()["near"]
+		require.False(t, since.Before(before) || since.After(time.Now()), "down since %v", since)
+		await.True(t, "and wakes the daemon", func() bool { return changes() == 1 })
 
-	run("link set far up")
-	await.True(t, "the return is told", func() bool { return lines.Has("cluster network link 'near' is back after ") })
-	require.Empty(t, w.Down())
+		run("link set far up")
+		await.True(t, "the return is told", func() bool { return lines.Has("cluster network link 'near' is back after ") })
+		require.Empty(t, w.Down())
 
-	run("link set other down")
-	run("link del near") // the kernel may report this in two steps
-	await.True(t, "the removal is told", func() bool { return len(w.Down()) == 1 })
-	await.True(t, "the removal is told", func() bool { return len(lines.Texts()) >= 3 })
-	require.Len(t, lines.Texts(), 3, "no word of links that carry no traffic of the cluster: %q", lines.Texts())
-	require.Equal(t, ha.LevelWarning, lines.Entries()[0].Level)
-}
+		run("link set other down")
+		run("link del near") // the kernel may report this in two steps
+		await.True(t, "the removal is told", func() bool { return len(w.Down()) == 1 })
+		await.True(t, "the removal is told", func() bool { return len(lines.Texts()) >= 3 })
+		require.Len(t, lines.Texts(), 3, "no word of links that carry no traffic of the cluster: %q", lines.Texts())
+		require.Equal(t, ha.LevelWarning, lines.Entries()[0].Level)
+	})
 
-func TestALinkThatIsDownAtTheStartIsTold(t *testing.T) {
-	fd, run := namespace(t, cableCommands...)
-	run("link set far down")
-	awaitLink(t, fd, "near", false)
-	w, lines, _ := watchLinks(t, fd, "10.99.0.1")
-	await.True(t, "it is told", func() bool { return lines.Has("cluster network link 'near' has no carrier") })
-	require.Equal(t, map[string]time.Time{"near": {}}, w.Down())
-	run("link set far up")
-	await.True(t, "the return is told", func() bool { return lines.Has("cluster network link 'near' is back") })
-}
+	t.Run("link that is down at the start is reported", func(t *testing.T) {
+		fd, run := namespace(t, cableCommands...)
+		run("link set far down")
+		awaitLink(t, fd, "near", false)
+		w, lines, _ := watchLinks(t, fd, "10.99.0.1")
+		await.True(t, "it is told", func() bool { return lines.Has("cluster network link 'near' has no carrier") })
+		require.Equal(t, map[string]time.Time{"near": {}}, w.Down())
+		run("link set far up")
+		await.True(t, "the return is told", func() bool { return lines.Has("cluster network link 'near' is back") })
+	})
 
-// The cluster's address is often on a bridge. Its carrier is that of the cable, unless
-// a guest's device on the bridge hides it.
-func TestABridgeIsWatched(t *testing.T) {
-	fd, run := namespace(t,
-		"link add cable type veth peer name far", "link add vmbr0 type bridge", "link set cable master vmbr0",
-		"link set far up", "link set cable up", "link set vmbr0 up", "addr add fd99::1/64 dev vmbr0")
-	awaitLink(t, fd, "cable", true)
-	awaitLink(t, fd, "vmbr0", true)
-	w, lines, _ := watchLinks(t, fd, "fd99::1")
-	await.True(t, "the watch began", func() bool { return known(w) == 1 })
-	run("link set far down")
-	await.True(t, "the loss is told", func() bool { return lines.Has("cluster network link 'vmbr0' lost its carrier") })
-}
+	// The cluster's address is often on a bridge. Its carrier is that of the cable, unless
+	// a guest's device on the bridge hides it.
+	t.Run("bridge is watched", func(t *testing.T) {
+		fd, run := namespace(t,
+			"link add cable type veth peer name far", "link add vmbr0 type bridge", "link set cable master vmbr0",
+			"link set far up", "link set cable up", "link set vmbr0 up", "addr add fd99::1/64 dev vmbr0")
+		awaitLink(t, fd, "cable", true)
+		awaitLink(t, fd, "vmbr0", true)
+		w, lines, _ := watchLinks(t, fd, "fd99::1")
+		await.True(t, "the watch began", func() bool { return known(w) == 1 })
+		run("link set far down")
+		await.True(t, "the loss is told", func() bool { return lines.Has("cluster network link 'vmbr0' lost its carrier") })
+	})
 
-// A guest's device on the bridge would hide that the cable is unplugged.
-func TestWhatCarriesABridgeIsWatched(t *testing.T) {
-	address := netip.MustParseAddr("10.0.0.1")
-	table := tableOf(
-		link{Index: 2, Name: "eno1", ether: true, master: 4}, link{Index: 3, Name: "eno2", ether: true, master: 4},
-		link{Index: 4, Name: "bond0", ether: true, Kind: "bond"},
-		link{Index: 5, Name: "bond0.5", ether: true, Kind: "vlan", lower: 4, master: 6},
-		link{Index: 6, Name: "vmbr0", ether: true, Kind: "bridge", Up: true},
-		link{Index: 7, Name: "tap100i0", ether: true, Kind: "tun", master: 6, Up: true},
-		link{Index: 8, Name: "eno3", ether: true}, link{Index: 9, Name: "veth200i0", ether: true, Kind: "veth", lower: 8, master: 6},
-	)
-	table.addrs[address] = 6
-	links, exact := table.cluster([]netip.Addr{address})
-	require.True(t, exact)
-	var names []string
-	for _, l := range links {
-		names = append(names, l.Name)
-	}
-	require.Equal(t, []string{"bond0", "bond0.5", "eno1", "eno2", "vmbr0"}, names)
-}
+	// A guest's device on the bridge would hide that the cable is unplugged.
+	t.Run("what carries a bridge is watched", func(t *testing.T) {
+		address := netip.MustParseAddr("10.0.0.1")
+		table := tableOf(
+			link{Index: 2, Name: "eno1", ether: true, master: 4}, link{Index: 3, Name: "eno2", ether: true, master: 4},
+			link{Index: 4, Name: "bond0", ether: true, Kind: "bond"},
+			link{Index: 5, Name: "bond0.5", ether: true, Kind: "vlan", lower: 4, master: 6},
+			link{Index: 6, Name: "vmbr0", ether: true, Kind: "bridge", Up: true},
+			link{Index: 7, Name: "tap100i0", ether: true, Kind: "tun", master: 6, Up: true},
+			link{Index: 8, Name: "eno3", ether: true}, link{Index: 9, Name: "veth200i0", ether: true, Kind: "veth", lower: 8, master: 6},
+		)
+		table.addrs[address] = 6
+		links, exact := table.cluster([]netip.Addr{address})
+		require.True(t, exact)
+		var names []string
+		for _, l := range links {
+			names = append(names, l.Name)
+		}
+		require.Equal(t, []string{"bond0", "bond0.5", "eno1", "eno2", "vmbr0"}, names)
+	})
 
-func TestAWatchThatCannotBeginSaysSo(t *testing.T) {
-	_, lines, _ := watchLinks(t, 1<<20)
-	await.True(t, "it is told", func() bool { return lines.Has("network links cannot be watched - ") })
+	t.Run("watch that cannot begin says so", func(t *testing.T) {
+		_, lines, _ := watchLinks(t, 1<<20)
+		await.True(t, "it is told", func() bool { return lines.Has("network links cannot be watched - ") })
+	})
+
+	t.Run("without an address the network cards are watched", func(t *testing.T) {
+		table := tableOf(
+			link{Index: 1, Name: "lo"}, link{Index: 2, Name: "eno2", ether: true}, link{Index: 3, Name: "eno1", ether: true, Up: true},
+			link{Index: 4, Name: "vmbr0", ether: true, Kind: "bridge"})
+		links, exact := table.cluster(nil)
+		require.False(t, exact)
+		require.Equal(t, []string{"eno1", "eno2"}, []string{links[0].Name, links[1].Name})
+
+		var lines fake.Journal
+		w := New(Config{}, time.Now, lines.Log, func() {})
+		w.compare(table)
+		require.Empty(t, lines.Texts(), "a card without a cable is nothing to be told")
+		table.links[3] = link{Index: 3, Name: "eno1", ether: true}
+		w.compare(table)
+		require.Equal(t, []string{"cluster network link 'eno1' lost its carrier"}, lines.Texts())
+	})
+
+	// If the device with the cluster's address is removed, network cards that are not
+	// connected must not be reported.
+	t.Run("watch stays with the links of the cluster", func(t *testing.T) {
+		address := netip.MustParseAddr("10.0.0.1")
+		var lines fake.Journal
+		var recorded []history.Link
+		record := func(e history.Event) { recorded = append(recorded, *e.Link) }
+		w := New(Config{Addresses: func() []netip.Addr { return []netip.Addr{address} }, Record: record}, time.Now, lines.Log, func() {})
+		table := tableOf(link{Index: 2, Name: "eno2", ether: true}, link{Index: 3, Name: "eno1", ether: true, Up: true})
+		table.addrs[address] = 3
+		w.compare(table)
+		delete(table.addrs, address)
+		w.compare(table)
+		require.Empty(t, lines.Texts(), "the link itself works")
+		delete(table.links, 3)
+		w.compare(table)
+		w.compare(table)
+		require.Equal(t, []string{"cluster network link 'eno1' was removed"}, lines.Texts())
+		table.links[3] = link{Index: 3, Name: "eno1", ether: true, Up: true}
+		table.addrs[address] = 2
+		w.compare(table)
+		w.compare(table)
+		require.Equal(t, []string{
+			"cluster network link 'eno1' was removed", "cluster network link 'eno2' has no carrier",
+		}, lines.Texts(), "the address has moved")
+		table.links[2] = link{Index: 2, Name: "eno2", ether: true, Up: true}
+		w.compare(table)
+		require.Equal(t, []history.Link{{Name: "eno1"}, {Name: "eno2"}, {Name: "eno2", Up: true}}, recorded)
+	})
 }
 
 // records returns the kernel's messages in testdata/netlink.txt by part: "list" is the
@@ -315,51 +364,4 @@ func tableOf(links ...link) *linkTable {
 		t.links[l.Index] = l
 	}
 	return t
-}
-
-func TestWithoutAnAddressTheNetworkCardsAreWatched(t *testing.T) {
-	table := tableOf(
-		link{Index: 1, Name: "lo"}, link{Index: 2, Name: "eno2", ether: true}, link{Index: 3, Name: "eno1", ether: true, Up: true},
-		link{Index: 4, Name: "vmbr0", ether: true, Kind: "bridge"})
-	links, exact := table.cluster(nil)
-	require.False(t, exact)
-	require.Equal(t, []string{"eno1", "eno2"}, []string{links[0].Name, links[1].Name})
-
-	var lines fake.Journal
-	w := New(Config{}, time.Now, lines.Log, func() {})
-	w.compare(table)
-	require.Empty(t, lines.Texts(), "a card without a cable is nothing to be told")
-	table.links[3] = link{Index: 3, Name: "eno1", ether: true}
-	w.compare(table)
-	require.Equal(t, []string{"cluster network link 'eno1' lost its carrier"}, lines.Texts())
-}
-
-// If the device with the cluster's address is removed, network cards that are not
-// connected must not be reported.
-func TestTheWatchStaysWithTheLinksOfTheCluster(t *testing.T) {
-	address := netip.MustParseAddr("10.0.0.1")
-	var lines fake.Journal
-	var recorded []history.Link
-	record := func(e history.Event) { recorded = append(recorded, *e.Link) }
-	w := New(Config{Addresses: func() []netip.Addr { return []netip.Addr{address} }, Record: record}, time.Now, lines.Log, func() {})
-	table := tableOf(link{Index: 2, Name: "eno2", ether: true}, link{Index: 3, Name: "eno1", ether: true, Up: true})
-	table.addrs[address] = 3
-	w.compare(table)
-	delete(table.addrs, address)
-	w.compare(table)
-	require.Empty(t, lines.Texts(), "the link itself works")
-	delete(table.links, 3)
-	w.compare(table)
-	w.compare(table)
-	require.Equal(t, []string{"cluster network link 'eno1' was removed"}, lines.Texts())
-	table.links[3] = link{Index: 3, Name: "eno1", ether: true, Up: true}
-	table.addrs[address] = 2
-	w.compare(table)
-	w.compare(table)
-	require.Equal(t, []string{
-		"cluster network link 'eno1' was removed", "cluster network link 'eno2' has no carrier",
-	}, lines.Texts(), "the address has moved")
-	table.links[2] = link{Index: 2, Name: "eno2", ether: true, Up: true}
-	w.compare(table)
-	require.Equal(t, []history.Link{{Name: "eno1"}, {Name: "eno2"}, {Name: "eno2", Up: true}}, recorded)
 }

@@ -59,43 +59,45 @@ func proxmoxNode(dead ...string) map[int]link {
 	return devices
 }
 
-func TestTheLinksOfBridges(t *testing.T) {
-	all := func(fault string) faults { return faults{"vmbr0": fault, "aware": fault, "paired": fault} }
-	for name, test := range map[string]struct {
-		dead []string
-		want faults
-	}{
-		"healthy":                            {nil, all("")},
-		"one slave":                          {[]string{"eno1"}, all("")},
-		"both slaves of an unmonitored bond": {[]string{"eno1", "eno2"}, all("eno1 has no carrier")},
-		"too few slaves":                     {[]string{"eno1", "bond0"}, all("bond0 has no carrier")},
-		"one VLAN":                           {[]string{"bond0.6"}, faults{"vmbr0": "", "aware": "", "paired": "bond0.6 has no carrier", "vmbr0v6": "bond0.6 has no carrier"}},
-		"what has no known uplink":           {[]string{"nat", "overlay", "vxlan_overlay", "tap100i0"}, all("")},
-	} {
-		m := NewMonitor(MonitorConfig{Bridges: true})
-		m.setDevices(proxmoxNode(test.dead...))
-		now := time.Now()
-		m.update(now)
-		require.Zero(t, m.update(now.Add(changeTime)), "no further timer is needed")
-		require.Equal(t, test.want, faultsOf(m), name)
-	}
-}
-
-func TestAServiceNeedsAllItsInterfaces(t *testing.T) {
-	m := NewMonitor(MonitorConfig{})
-	m.SetNeeds(map[string]Need{
-		"works":   {Interfaces: []string{"vmbr0.5", "eno2"}},
-		"unknown": {Interfaces: []string{"overlay", "eno2"}},
-		"dead":    {Interfaces: []string{"overlay", "eno1", "nat"}, Fault: "no address"},
-		"missing": {Interfaces: []string{"eth9"}},
-		"other":   {Interfaces: []string{"eno2"}, Fault: "no address"},
+func TestMonitor(t *testing.T) {
+	t.Run("links of bridges", func(t *testing.T) {
+		all := func(fault string) faults { return faults{"vmbr0": fault, "aware": fault, "paired": fault} }
+		for name, test := range map[string]struct {
+			dead []string
+			want faults
+		}{
+			"healthy":                            {nil, all("")},
+			"one slave":                          {[]string{"eno1"}, all("")},
+			"both slaves of an unmonitored bond": {[]string{"eno1", "eno2"}, all("eno1 has no carrier")},
+			"too few slaves":                     {[]string{"eno1", "bond0"}, all("bond0 has no carrier")},
+			"one VLAN":                           {[]string{"bond0.6"}, faults{"vmbr0": "", "aware": "", "paired": "bond0.6 has no carrier", "vmbr0v6": "bond0.6 has no carrier"}},
+			"what has no known uplink":           {[]string{"nat", "overlay", "vxlan_overlay", "tap100i0"}, all("")},
+		} {
+			m := NewMonitor(MonitorConfig{Bridges: true})
+			m.setDevices(proxmoxNode(test.dead...))
+			now := time.Now()
+			m.update(now)
+			require.Zero(t, m.update(now.Add(changeTime)), "no further timer is needed")
+			require.Equal(t, test.want, faultsOf(m), name)
+		}
 	})
-	m.setDevices(proxmoxNode("eno1"))
-	m.update(time.Now())
-	require.Equal(t, faults{"works": "", "dead": "eno1 has no carrier", "missing": "eth9 does not exist", "other": "no address"}, faultsOf(m))
-	m.setDevices(nil)
-	m.update(time.Now())
-	require.Empty(t, faultsOf(m), "nothing is known without netlink")
+
+	t.Run("service needs all its interfaces", func(t *testing.T) {
+		m := NewMonitor(MonitorConfig{})
+		m.SetNeeds(map[string]Need{
+			"works":   {Interfaces: []string{"vmbr0.5", "eno2"}},
+			"unknown": {Interfaces: []string{"overlay", "eno2"}},
+			"dead":    {Interfaces: []string{"overlay", "eno1", "nat"}, Fault: "no address"},
+			"missing": {Interfaces: []string{"eth9"}},
+			"other":   {Interfaces: []string{"eno2"}, Fault: "no address"},
+		})
+		m.setDevices(proxmoxNode("eno1"))
+		m.update(time.Now())
+		require.Equal(t, faults{"works": "", "dead": "eno1 has no carrier", "missing": "eth9 does not exist", "other": "no address"}, faultsOf(m))
+		m.setDevices(nil)
+		m.update(time.Now())
+		require.Empty(t, faultsOf(m), "nothing is known without netlink")
+	})
 }
 
 func TestGuestsAndFlappingLinksCauseFewReports(t *testing.T) {

@@ -80,84 +80,108 @@ func TestHelperIsPerl(t *testing.T) {
 	require.Contains(t, string(out), "syntax OK")
 }
 
-// The notification system receives the same as from the Perl stack: the data for the
-// template, including those of the cluster, and the fields for the rules.
-func TestANotificationReachesTheNotificationSystem(t *testing.T) {
-	var lines fake.Journal
-	q, out := queueFor(t, &lines, "")
-	q.Send(sample)
-	done := fencing
-	done.Prefix, done.Success = "SUCCEED", true
-	done.Nodes, done.Resources = []nodestate.NodeEntry{}, []nodestate.ServiceEntry{}
-	q.Send(message(done))
-	sent(t, q)
-	require.Empty(t, lines.Entries())
-	got, err := os.ReadFile(out)
-	require.NoError(t, err)
-	golden.Golden(t, "testdata/notification.golden", got)
-}
-
-func TestANotificationThatFailsIsAWarning(t *testing.T) {
-	var lines fake.Journal
-	q, _ := queueFor(t, &lines, "fail")
-	q.Send(sample)
-	sent(t, q)
-	require.Equal(t, []ha.Entry{{
-		Level: ha.LevelWarning, Node: "node3",
-		Text: "could not notify: target 'mail' failed:; connection refused (FENCE: Try to fence node 'node3')",
-	}}, lines.Entries())
-}
-
-func TestANotificationThatHangsIsEndedWithItsChildren(t *testing.T) {
-	var lines fake.Journal
-	seconds := strconv.Itoa(600_000 + os.Getpid()) // identifies the child process
-	q, _ := queueFor(t, &lines, "hang for "+seconds+" s")
-	hangs := func() bool {
-		commands, err := filepath.Glob("/proc/[0-9]*/cmdline")
+func TestNotify(t *testing.T) {
+	// The notification system receives the same as from the Perl stack: the data for the
+	// template, including those of the cluster, and the fields for the rules.
+	t.Run("notification reaches the notification system", func(t *testing.T) {
+		var lines fake.Journal
+		q, out := queueFor(t, &lines, "")
+		q.Send(sample)
+		done := fencing
+		done.Prefix, done.Success = "SUCCEED", true
+		done.Nodes, done.Resources = []nodestate.NodeEntry{}, []nodestate.ServiceEntry{}
+		q.Send(message(done))
+		sent(t, q)
+		require.Empty(t, lines.Entries())
+		got, err := os.ReadFile(out)
 		require.NoError(t, err)
-		return slices.ContainsFunc(commands, func(name string) bool {
-			args, _ := os.ReadFile(name)
-			return string(args) == "sleep\x00"+seconds+"\x00"
-		})
-	}
-	q.Send(sample)
-	await.True(t, "the program hangs", hangs)
-	require.Empty(t, lines.Entries(), "the master has not waited for it")
-	q.cancel()
-	sent(t, q)
-	require.True(t, lines.Has("could not notify: the notification system had not answered when the daemon ended"), lines.Texts())
-	await.True(t, "the child of the program is gone", func() bool { return !hangs() })
-}
+		golden.Golden(t, "testdata/notification.golden", got)
+	})
 
-func TestANotificationThatTakesTooLongIsAWarning(t *testing.T) {
-	var lines fake.Journal
-	q := New(Config{Program: []string{"sleep", "1000"}, Timeout: 10 * time.Millisecond}, lines.Log)
-	t.Cleanup(q.Close)
-	q.Send(sample)
-	sent(t, q)
-	require.True(t, lines.Has("could not notify: the notification system did not answer within 10ms"), lines.Texts())
-}
+	t.Run("notification that fails is a warning", func(t *testing.T) {
+		var lines fake.Journal
+		q, _ := queueFor(t, &lines, "fail")
+		q.Send(sample)
+		sent(t, q)
+		require.Equal(t, []ha.Entry{{
+			Level: ha.LevelWarning, Node: "node3",
+			Text: "could not notify: target 'mail' failed:; connection refused (FENCE: Try to fence node 'node3')",
+		}}, lines.Entries())
+	})
 
-func TestAMissingNotificationProgramIsAWarning(t *testing.T) {
-	var lines fake.Journal
-	q := New(Config{Program: []string{"/nowhere/notify"}}, lines.Log)
-	q.Send(sample)
-	q.Close()
-	require.True(t, lines.Has("could not notify: the program '/nowhere/notify' is missing, so fenced nodes are not reported"), lines.Texts())
-	require.Equal(t, DefaultProgram, New(Config{}, lines.Log).config.Program[0])
-}
+	t.Run("notification that hangs is ended with its children", func(t *testing.T) {
+		var lines fake.Journal
+		seconds := strconv.Itoa(600_000 + os.Getpid()) // identifies the child process
+		q, _ := queueFor(t, &lines, "hang for "+seconds+" s")
+		hangs := func() bool {
+			commands, err := filepath.Glob("/proc/[0-9]*/cmdline")
+			require.NoError(t, err)
+			return slices.ContainsFunc(commands, func(name string) bool {
+				args, _ := os.ReadFile(name)
+				return string(args) == "sleep\x00"+seconds+"\x00"
+			})
+		}
+		q.Send(sample)
+		await.True(t, "the program hangs", hangs)
+		require.Empty(t, lines.Entries(), "the master has not waited for it")
+		q.cancel()
+		sent(t, q)
+		require.True(t, lines.Has("could not notify: the notification system had not answered when the daemon ended"), lines.Texts())
+		await.True(t, "the child of the program is gone", func() bool { return !hangs() })
+	})
 
-func TestAMissingNotificationSystemIsAWarning(t *testing.T) {
-	program := helperProgram(t)
-	if exec.Command("perl", "-MPVE::Notify", "-e", "1").Run() == nil {
-		t.Skip("there is a notification system here")
-	}
-	var lines fake.Journal
-	q := New(Config{Program: []string{"perl", program}}, lines.Log)
-	t.Cleanup(q.Close)
-	q.Send(sample)
-	sent(t, q)
-	require.True(t, lines.Has("could not notify: notification system of Proxmox VE cannot be loaded: Can't locate PVE/Cluster.pm"), lines.Texts())
+	t.Run("notification that takes too long is a warning", func(t *testing.T) {
+		var lines fake.Journal
+		q := New(Config{Program: []string{"sleep", "1000"}, Timeout: 10 * time.Millisecond}, lines.Log)
+		t.Cleanup(q.Close)
+		q.Send(sample)
+		sent(t, q)
+		require.True(t, lines.Has("could not notify: the notification system did not answer within 10ms"), lines.Texts())
+	})
+
+	t.Run("missing notification program is a warning", func(t *testing.T) {
+		var lines fake.Journal
+		q := New(Config{Program: []string{"/nowhere/notify"}}, lines.Log)
+		q.Send(sample)
+		q.Close()
+		require.True(t, lines.Has("could not notify: the program '/nowhere/notify' is missing, so fenced nodes are not reported"), lines.Texts())
+		require.Equal(t, DefaultProgram, New(Config{}, lines.Log).config.Program[0])
+	})
+
+	t.Run("missing notification system is a warning", func(t *testing.T) {
+		program := helperProgram(t)
+		if exec.Command("perl", "-MPVE::Notify", "-e", "1").Run() == nil {
+			t.Skip("there is a notification system here")
+		}
+		var lines fake.Journal
+		q := New(Config{Program: []string{"perl", program}}, lines.Log)
+		t.Cleanup(q.Close)
+		q.Send(sample)
+		sent(t, q)
+		require.True(t, lines.Has("could not notify: notification system of Proxmox VE cannot be loaded: Can't locate PVE/Cluster.pm"), lines.Texts())
+	})
+
+	t.Run("hook is optional", func(t *testing.T) {
+		hook := filepath.Join(t.TempDir(), "hook")
+		send := func() {
+			var lines fake.Journal
+			q := New(Config{Program: []string{hook}, Optional: true}, lines.Log)
+			q.Send(sample)
+			await.True(t, "the end of the work", func() bool {
+				q.mu.Lock()
+				defer q.mu.Unlock()
+				return !q.working
+			})
+			q.Close()
+			require.Equal(t, []string{"notification: FENCE: Try to fence node 'node3'"}, lines.Texts())
+		}
+		send()
+		require.NoError(t, os.WriteFile(hook, []byte("#!/bin/sh\ncat >\"$0.got\"\n"), 0o700))
+		send()
+		got, err := os.ReadFile(hook + ".got")
+		require.NoError(t, err)
+		require.Contains(t, string(got), `"severity":"error"`)
+	})
 }
 
 func TestHelperRefusesWhatIsNoMessage(t *testing.T) {
@@ -189,26 +213,4 @@ func TestNotificationsBeyondTheQueueAreDropped(t *testing.T) {
 	q.Close()
 	q.Send(sample)
 	require.True(t, lines.Has("too many"), "after the end")
-}
-
-func TestAHookIsOptional(t *testing.T) {
-	hook := filepath.Join(t.TempDir(), "hook")
-	send := func() {
-		var lines fake.Journal
-		q := New(Config{Program: []string{hook}, Optional: true}, lines.Log)
-		q.Send(sample)
-		await.True(t, "the end of the work", func() bool {
-			q.mu.Lock()
-			defer q.mu.Unlock()
-			return !q.working
-		})
-		q.Close()
-		require.Equal(t, []string{"notification: FENCE: Try to fence node 'node3'"}, lines.Texts())
-	}
-	send()
-	require.NoError(t, os.WriteFile(hook, []byte("#!/bin/sh\ncat >\"$0.got\"\n"), 0o700))
-	send()
-	got, err := os.ReadFile(hook + ".got")
-	require.NoError(t, err)
-	require.Contains(t, string(got), `"severity":"error"`)
 }

@@ -96,40 +96,98 @@ func most(t testing.TB, piece func(int) string, memory int64) int {
 	return count + count*sort.Search(7, func(i int) bool { return refused(count + count*(i+1)/8) })/8
 }
 
-func TestAnExportTakesNoMoreMemoryThanItMay(t *testing.T) {
-	const memory = 4 << 20
-	heap := func() int64 {
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&stats)
-		return int64(stats.HeapAlloc)
-	}
-	for name, piece := range bulky {
-		count := most(t, piece, memory)
-		before := heap()
-		events, _ := decodeIn(memoryBudget{least: memory, most: memory}, exportOf(piece, count), Filter{})
-		files := map[history.Source]history.Files{}
-		for _, e := range events {
-			if e.File != nil {
-				if files[e.By] == nil {
-					files[e.By] = history.Files{}
+func TestExportBudget(t *testing.T) {
+	t.Run("export takes no more memory than it may", func(t *testing.T) {
+		const memory = 4 << 20
+		heap := func() int64 {
+			var stats runtime.MemStats
+			runtime.GC()
+			runtime.ReadMemStats(&stats)
+			return int64(stats.HeapAlloc)
+		}
+		for name, piece := range bulky {
+			count := most(t, piece, memory)
+			before := heap()
+			events, _ := decodeIn(memoryBudget{least: memory, most: memory}, exportOf(piece, count), Filter{})
+			files := map[history.Source]history.Files{}
+			for _, e := range events {
+				if e.File != nil {
+					if files[e.By] == nil {
+						files[e.By] = history.Files{}
+					}
+					_ = files[e.By].Apply(*e.File)
 				}
-				_ = files[e.By].Apply(*e.File)
+			}
+			require.Less(t, heap()-before, int64(memory/2), "%s: the garbage needs as much again", name)
+			runtime.KeepAlive(events)
+			runtime.KeepAlive(files)
+		}
+	})
+
+	t.Run("endless export is refused with advice", func(t *testing.T) {
+		_, err := decodeIn(memoryBudget{least: 8 << 20, most: math.MaxInt64}, exportOf(bulky["one line"], 1<<40), Filter{})
+		require.EqualError(t, err, "the export is too large for 8 MiB of memory: export a shorter time with --since and --until, "+
+			"or allow more with GOMEMLIMIT=32MiB in the environment")
+
+		defer debug.SetMemoryLimit(debug.SetMemoryLimit(3 << 30))
+		require.EqualValues(t, 3<<30, processBudget().least)
+	})
+
+	// 0.17.0 exports up to 1 GiB of its node and 256 MiB of each other. So these have to open by their size alone:
+	// the room that every export has is made small here.
+	t.Run("released export opens at any size", func(t *testing.T) {
+		memory := memoryBudget{least: minBudget >> 8, most: math.MaxInt64}
+		night, err := os.Open("../../testbed/e2e/testdata/failover.history")
+		require.NoError(t, err)
+		defer night.Close()
+		failover, err := Decode(night, Filter{})
+		require.NoError(t, err)
+		for name, again := range map[string][]history.Event{"failovers": failover, "the smallest events": {{Kind: history.KindStop, By: "n/lrm"}}} {
+			events := slices.Repeat(again, 3000/len(again))
+			for i := range events {
+				events[i].Seq, events[i].Time = uint64(i+1), 1795295841000+history.Time(i)
+			}
+			var export bytes.Buffer
+			require.NoError(t, Export(&export, events))
+			_, err := decodeIn(memoryBudget{most: memory.least, least: memory.least}, bytes.NewReader(export.Bytes()), Filter{})
+			require.ErrorIs(t, err, ErrTooLarge, "%s under a cap", name)
+			for _, file := range []io.Reader{packed(t, bytes.NewReader(export.Bytes())), &export} {
+				read, err := decodeIn(memory, file, Filter{})
+				require.NoError(t, err, name)
+				require.Len(t, read, len(events), name)
 			}
 		}
-		require.Less(t, heap()-before, int64(memory/2), "%s: the garbage needs as much again", name)
-		runtime.KeepAlive(events)
-		runtime.KeepAlive(files)
-	}
-}
+	})
 
-func TestAnEndlessExportIsRefusedWithAdvice(t *testing.T) {
-	_, err := decodeIn(memoryBudget{least: 8 << 20, most: math.MaxInt64}, exportOf(bulky["one line"], 1<<40), Filter{})
-	require.EqualError(t, err, "the export is too large for 8 MiB of memory: export a shorter time with --since and --until, "+
-		"or allow more with GOMEMLIMIT=32MiB in the environment")
+	t.Run("export that swells gets no more room", func(t *testing.T) {
+		const least = 4 << 20
+		for name, piece := range bulky {
+			_, err := decodeIn(memoryBudget{least: least, most: math.MaxInt64}, packed(t, exportOf(piece, 4*most(t, piece, least))), Filter{})
+			require.ErrorIs(t, err, ErrTooLarge, name)
+		}
+	})
 
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(3 << 30))
-	require.EqualValues(t, 3<<30, processBudget().least)
+	t.Run("cap of a control group is found", func(t *testing.T) {
+		text := func(s string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(s + "\n")} }
+		for groups, want := range map[string]int64{"0::/a/b": 1000, "4:memory:/c\n0::/": 2000} {
+			require.Equal(t, want, memoryCap(fstest.MapFS{
+				"proc/self/cgroup": text(groups), "sys/fs/cgroup/a/b/memory.max": text("max"), "sys/fs/cgroup/a/memory.max": text("1000"),
+				"sys/fs/cgroup/memory/c/memory.limit_in_bytes": text("2000"),
+			}), groups)
+		}
+	})
+
+	t.Run("long line is searched once", func(t *testing.T) {
+		var s splitter
+		line := bytes.Repeat([]byte("x"), 2000)
+		advance, _, _ := s.split(line[:1000], false)
+		require.Zero(t, advance)
+		line[500], line[1000] = '\n', separator // a second search would find the first
+		advance, _, _ = s.split(line, false)
+		require.Equal(t, 1000, advance)
+		advance, _, _ = s.split(line, false)
+		require.Equal(t, 501, advance, "the next piece is searched from its start")
+	})
 }
 
 func packed(t testing.TB, export io.Reader) *bytes.Buffer {
@@ -138,62 +196,6 @@ func packed(t testing.TB, export io.Reader) *bytes.Buffer {
 	_, err := io.Copy(packer, export)
 	require.NoError(t, errors.Join(err, packer.Close()))
 	return &out
-}
-
-// 0.17.0 exports up to 1 GiB of its node and 256 MiB of each other. So these have to open by their size alone:
-// the room that every export has is made small here.
-func TestAReleasedExportOpensAtAnySize(t *testing.T) {
-	memory := memoryBudget{least: minBudget >> 8, most: math.MaxInt64}
-	night, err := os.Open("../../testbed/e2e/testdata/failover.history")
-	require.NoError(t, err)
-	defer night.Close()
-	failover, err := Decode(night, Filter{})
-	require.NoError(t, err)
-	for name, again := range map[string][]history.Event{"failovers": failover, "the smallest events": {{Kind: history.KindStop, By: "n/lrm"}}} {
-		events := slices.Repeat(again, 3000/len(again))
-		for i := range events {
-			events[i].Seq, events[i].Time = uint64(i+1), 1795295841000+history.Time(i)
-		}
-		var export bytes.Buffer
-		require.NoError(t, Export(&export, events))
-		_, err := decodeIn(memoryBudget{most: memory.least, least: memory.least}, bytes.NewReader(export.Bytes()), Filter{})
-		require.ErrorIs(t, err, ErrTooLarge, "%s under a cap", name)
-		for _, file := range []io.Reader{packed(t, bytes.NewReader(export.Bytes())), &export} {
-			read, err := decodeIn(memory, file, Filter{})
-			require.NoError(t, err, name)
-			require.Len(t, read, len(events), name)
-		}
-	}
-}
-
-func TestAnExportThatSwellsGetsNoMoreRoom(t *testing.T) {
-	const least = 4 << 20
-	for name, piece := range bulky {
-		_, err := decodeIn(memoryBudget{least: least, most: math.MaxInt64}, packed(t, exportOf(piece, 4*most(t, piece, least))), Filter{})
-		require.ErrorIs(t, err, ErrTooLarge, name)
-	}
-}
-
-func TestTheCapOfAControlGroupIsFound(t *testing.T) {
-	text := func(s string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(s + "\n")} }
-	for groups, want := range map[string]int64{"0::/a/b": 1000, "4:memory:/c\n0::/": 2000} {
-		require.Equal(t, want, memoryCap(fstest.MapFS{
-			"proc/self/cgroup": text(groups), "sys/fs/cgroup/a/b/memory.max": text("max"), "sys/fs/cgroup/a/memory.max": text("1000"),
-			"sys/fs/cgroup/memory/c/memory.limit_in_bytes": text("2000"),
-		}), groups)
-	}
-}
-
-func TestALongLineIsSearchedOnce(t *testing.T) {
-	var s splitter
-	line := bytes.Repeat([]byte("x"), 2000)
-	advance, _, _ := s.split(line[:1000], false)
-	require.Zero(t, advance)
-	line[500], line[1000] = '\n', separator // a second search would find the first
-	advance, _, _ = s.split(line, false)
-	require.Equal(t, 1000, advance)
-	advance, _, _ = s.split(line, false)
-	require.Equal(t, 501, advance, "the next piece is searched from its start")
 }
 
 func TestUTF16KeepsItsPairsAcrossBuffers(t *testing.T) {

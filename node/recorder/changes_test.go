@@ -45,22 +45,50 @@ func (b *changesBed) take() (events []history.Event) {
 	return events
 }
 
-func TestAfterAGapOnlyThePlacesAreRecorded(t *testing.T) {
-	for name, test := range map[string]struct {
-		next ha.Epoch
-		want history.Kind
-	}{"the next status": {130, history.KindService}, "a later one": {400, history.KindPlaces}} {
+func TestRecordedChanges(t *testing.T) {
+	t.Run("after a gap only the places are recorded", func(t *testing.T) {
+		for name, test := range map[string]struct {
+			next ha.Epoch
+			want history.Kind
+		}{"the next status": {130, history.KindService}, "a later one": {400, history.KindPlaces}} {
+			b := newChangesBed()
+			b.ObserveView(history.View{Files: true})
+			b.ObserveStatus(status(120, "n1"))
+			b.ObserveView(history.View{Files: true, Quorate: true})
+			b.ObserveStatus(status(120, "n1")) // pmxcfs has not caught up
+			require.Len(t, b.take(), 2, name)
+			require.True(t, b.Behind(), name)
+			require.True(t, b.ObserveStatus(status(test.next, "n2")), name)
+			require.Equal(t, test.want, b.take()[0].Kind, name)
+			require.False(t, b.Behind(), name)
+		}
+	})
+
+	t.Run("no password is recorded", func(t *testing.T) {
 		b := newChangesBed()
-		b.ObserveView(history.View{Files: true})
-		b.ObserveStatus(status(120, "n1"))
-		b.ObserveView(history.View{Files: true, Quorate: true})
-		b.ObserveStatus(status(120, "n1")) // pmxcfs has not caught up
-		require.Len(t, b.take(), 2, name)
-		require.True(t, b.Behind(), name)
-		require.True(t, b.ObserveStatus(status(test.next, "n2")), name)
-		require.Equal(t, test.want, b.take()[0].Kind, name)
-		require.False(t, b.Behind(), name)
-	}
+		b.ObserveFile("ha/fence.cfg", []byte("device bmc fence_ipmilan password=hunter2\n"))
+		b.ObserveFile(datacenterFile, []byte("# hunter2\nhttp_proxy: http://me:hunter2@proxy\ncrs: ha=static\n"))
+		for _, name := range []string{resourcesFile, rulesFile, groupsFile} {
+			b.ObserveFile(name, []byte("# hunter2\nhunter2 \nvm: 100\n\tcomment hunter2\n  # hunter2\nhunter2 again\n\tstate started\n"))
+		}
+		text, err := json.Marshal(b.events)
+		require.NoError(t, err)
+		require.NotContains(t, string(text), "hunter2")
+		require.Contains(t, string(text), `"crs":"ha=static"`)
+		require.Len(t, b.take(), 5, "one change for each file")
+	})
+
+	t.Run("command is recorded once", func(t *testing.T) {
+		b := newChangesBed()
+		for _, queue := range []string{"arm-ha\n", "arm-ha\n", "arm-ha\nmigrate vm:100 n2\n", "", "arm-ha\n"} {
+			b.ObserveFile(commandsFile, []byte(queue))
+		}
+		var lines []string
+		for _, e := range b.take() {
+			lines = append(lines, e.Command.Line)
+		}
+		require.Equal(t, "arm-ha, migrate vm:100 n2, arm-ha", strings.Join(lines, ", "))
+	})
 }
 
 func TestChangesOfTheConfiguration(t *testing.T) {
@@ -76,32 +104,6 @@ func TestChangesOfTheConfiguration(t *testing.T) {
 			File: resourcesFile, Section: "vm:100", Set: map[string]string{"state": "stopped"}, Unset: []string{"group"},
 		}},
 	}, b.take())
-}
-
-func TestNoPasswordIsRecorded(t *testing.T) {
-	b := newChangesBed()
-	b.ObserveFile("ha/fence.cfg", []byte("device bmc fence_ipmilan password=hunter2\n"))
-	b.ObserveFile(datacenterFile, []byte("# hunter2\nhttp_proxy: http://me:hunter2@proxy\ncrs: ha=static\n"))
-	for _, name := range []string{resourcesFile, rulesFile, groupsFile} {
-		b.ObserveFile(name, []byte("# hunter2\nhunter2 \nvm: 100\n\tcomment hunter2\n  # hunter2\nhunter2 again\n\tstate started\n"))
-	}
-	text, err := json.Marshal(b.events)
-	require.NoError(t, err)
-	require.NotContains(t, string(text), "hunter2")
-	require.Contains(t, string(text), `"crs":"ha=static"`)
-	require.Len(t, b.take(), 5, "one change for each file")
-}
-
-func TestACommandIsRecordedOnce(t *testing.T) {
-	b := newChangesBed()
-	for _, queue := range []string{"arm-ha\n", "arm-ha\n", "arm-ha\nmigrate vm:100 n2\n", "", "arm-ha\n"} {
-		b.ObserveFile(commandsFile, []byte(queue))
-	}
-	var lines []string
-	for _, e := range b.take() {
-		lines = append(lines, e.Command.Line)
-	}
-	require.Equal(t, "arm-ha, migrate vm:100 n2, arm-ha", strings.Join(lines, ", "))
 }
 
 func TestModesAndGuests(t *testing.T) {

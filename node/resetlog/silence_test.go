@@ -49,89 +49,91 @@ func healthy(l *Log, seconds int) {
 	}
 }
 
-func TestAProblemThatIsOverIsKeptWhileItMayResetTheNode(t *testing.T) {
-	var linkDown atomic.Bool
-	for want, problem := range map[string]func(l *Log, wrong bool){
-		"quorum lost":              func(l *Log, wrong bool) { l.RecordQuorum(!wrong) },
-		"cluster file system lost": func(l *Log, wrong bool) { l.RecordFiles(!wrong) },
-		"lock 'x' lost":            func(l *Log, wrong bool) { l.RecordLock("x", wrong, !wrong) },
-		"the master asked for this node to be fenced": (*Log).RecordFence,
-		"network link 'eno1' down": func(l *Log, wrong bool) {
-			linkDown.Store(wrong)
-			l.LinksChanged()
-		},
-	} {
-		outage := func(timeout ha.Epoch, lasts, asleep, after int) string {
-			return reason(t, timeout, func(l *Log) {
+func TestSilenceRecord(t *testing.T) {
+	t.Run("problem that is over is kept while it may reset the node", func(t *testing.T) {
+		var linkDown atomic.Bool
+		for want, problem := range map[string]func(l *Log, wrong bool){
+			"quorum lost":              func(l *Log, wrong bool) { l.RecordQuorum(!wrong) },
+			"cluster file system lost": func(l *Log, wrong bool) { l.RecordFiles(!wrong) },
+			"lock 'x' lost":            func(l *Log, wrong bool) { l.RecordLock("x", wrong, !wrong) },
+			"the master asked for this node to be fenced": (*Log).RecordFence,
+			"network link 'eno1' down": func(l *Log, wrong bool) {
+				linkDown.Store(wrong)
+				l.LinksChanged()
+			},
+		} {
+			outage := func(timeout ha.Epoch, lasts, asleep, after int) string {
+				return reason(t, timeout, func(l *Log) {
+					pass(1)
+					l.config.LinksDown = func() map[string]time.Time {
+						return map[bool]map[string]time.Time{true: {"eno1": l.config.Now()}}[linkDown.Load()]
+					}
+					problem(l, true)
+					pass(lasts)
+					problem(l, false)
+					pass(asleep)
+					healthy(l, after)
+				})
+			}
+			want += " at 00:01, watchdog last updated at 00:00"
+			require.Equal(t, want, outage(15, 16, 0, 4), "over after the watchdog has expired")
+			require.Equal(t, want, outage(15, 11, 6, 4), "over before, but the update came late")
+			require.Equal(t, want, outage(15, 11, 9, 0), "over before, and no update came")
+			require.Equal(t, want, outage(0, 61, 0, 40), "the slowest device")
+			require.Equal(t, noProblem, outage(15, 8, 0, 4), "over in time")
+			require.Equal(t, noProblem, outage(0, 16, 0, 4), "in time for the default timeout")
+			require.Equal(t, noProblem, outage(15, 13, 0, 70), "close, but the node has outlived it")
+		}
+	})
+
+	t.Run("call that hangs is named", func(t *testing.T) {
+		const want = "a write began to hang at 00:03, watchdog last updated at 00:02"
+		hangs := func(seconds int, then func(l *Log, done func())) string {
+			return reason(t, 15, func(l *Log) {
+				pass(2)
+				l.BeginCall("a quick write")()
+				l.RecordUpdate(nil)
 				pass(1)
-				l.config.LinksDown = func() map[string]time.Time {
-					return map[bool]map[string]time.Time{true: {"eno1": l.config.Now()}}[linkDown.Load()]
-				}
-				problem(l, true)
-				pass(lasts)
-				problem(l, false)
-				pass(asleep)
-				healthy(l, after)
+				done := l.BeginCall("a write")
+				pass(seconds)
+				then(l, done)
 			})
 		}
-		want += " at 00:01, watchdog last updated at 00:00"
-		require.Equal(t, want, outage(15, 16, 0, 4), "over after the watchdog has expired")
-		require.Equal(t, want, outage(15, 11, 6, 4), "over before, but the update came late")
-		require.Equal(t, want, outage(15, 11, 9, 0), "over before, and no update came")
-		require.Equal(t, want, outage(0, 61, 0, 40), "the slowest device")
-		require.Equal(t, noProblem, outage(15, 8, 0, 4), "over in time")
-		require.Equal(t, noProblem, outage(0, 16, 0, 4), "in time for the default timeout")
-		require.Equal(t, noProblem, outage(15, 13, 0, 70), "close, but the node has outlived it")
-	}
-}
+		returns := func(l *Log, done func()) {
+			done()
+			healthy(l, 4)
+		}
+		require.Equal(t, want, hangs(14, func(*Log, func()) {}), "it never returns")
+		require.Equal(t, want, hangs(16, returns))
+		require.Equal(t, noProblem, hangs(8, returns))
+	})
 
-func TestACallThatHangsIsNamed(t *testing.T) {
-	const want = "a write began to hang at 00:03, watchdog last updated at 00:02"
-	hangs := func(seconds int, then func(l *Log, done func())) string {
-		return reason(t, 15, func(l *Log) {
-			pass(2)
-			l.BeginCall("a quick write")()
-			l.RecordUpdate(nil)
-			pass(1)
-			done := l.BeginCall("a write")
-			pass(seconds)
-			then(l, done)
-		})
-	}
-	returns := func(l *Log, done func()) {
-		done()
-		healthy(l, 4)
-	}
-	require.Equal(t, want, hangs(14, func(*Log, func()) {}), "it never returns")
-	require.Equal(t, want, hangs(16, returns))
-	require.Equal(t, noProblem, hangs(8, returns))
-}
+	t.Run("daemon that hangs is distinguished from a power cut", func(t *testing.T) {
+		require.Equal(t, "the daemon hung or stopped updating its watchdog, watchdog last updated at 00:00", reason(t, 15, func(*Log) { pass(15) }))
+		require.Equal(t, noProblem, reason(t, 15, func(l *Log) { healthy(l, 100) }))
+	})
 
-func TestADaemonThatHangsIsToldFromAPowerCut(t *testing.T) {
-	require.Equal(t, "the daemon hung or stopped updating its watchdog, watchdog last updated at 00:00", reason(t, 15, func(*Log) { pass(15) }))
-	require.Equal(t, noProblem, reason(t, 15, func(l *Log) { healthy(l, 100) }))
-}
+	t.Run("broken connection is kept although a new one works", func(t *testing.T) {
+		require.Contains(t, reason(t, 0, func(l *Log) {
+			l.RecordUpdate(os.ErrClosed)
+			healthy(l, 8)
+		}), os.ErrClosed.Error())
+	})
 
-func TestABrokenConnectionIsKeptAlthoughANewOneWorks(t *testing.T) {
-	require.Contains(t, reason(t, 0, func(l *Log) {
-		l.RecordUpdate(os.ErrClosed)
-		healthy(l, 8)
-	}), os.ErrClosed.Error())
-}
+	t.Run("drill is a reason", func(t *testing.T) {
+		dir := t.TempDir()
+		forget, err := Drill(dir, at("10:00:00"))
+		require.NoError(t, err)
+		require.NoError(t, forget())
+		_, lines := start(t, dir, "second", nil)
+		require.Empty(t, lines.Texts())
 
-func TestADrillIsAReason(t *testing.T) {
-	dir := t.TempDir()
-	forget, err := Drill(dir, at("10:00:00"))
-	require.NoError(t, err)
-	require.NoError(t, forget())
-	_, lines := start(t, dir, "second", nil)
-	require.Empty(t, lines.Texts())
-
-	_, err = Drill(dir, at("10:00:00"))
-	require.NoError(t, err)
-	l, lines := start(t, dir, "second", nil)
-	require.Equal(t, []string{"this node went down in the watchdog drill of 2026-11-22 10:00:00: see 'ha-manager watchdog status'"}, lines.Texts())
-	l.Wait(await.Limit)
-	_, lines = start(t, dir, "third", nil)
-	require.Empty(t, lines.Texts(), "it is told once")
+		_, err = Drill(dir, at("10:00:00"))
+		require.NoError(t, err)
+		l, lines := start(t, dir, "second", nil)
+		require.Equal(t, []string{"this node went down in the watchdog drill of 2026-11-22 10:00:00: see 'ha-manager watchdog status'"}, lines.Texts())
+		l.Wait(await.Limit)
+		_, lines = start(t, dir, "third", nil)
+		require.Empty(t, lines.Texts(), "it is told once")
+	})
 }

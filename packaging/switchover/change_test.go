@@ -214,7 +214,7 @@ func TestChoiceOutlivesUpgrades(t *testing.T) {
 	require.False(t, w.node.there("/var/lib/pve-ha-go"))
 }
 
-func TestServicesThatStayFrozenAreTold(t *testing.T) {
+func TestServicesThatStayFrozenAreReported(t *testing.T) {
 	w := newWorld(t)
 	w.writeManager(ha.Freeze)
 	_, err := w.change(Go)
@@ -224,7 +224,7 @@ func TestServicesThatStayFrozenAreTold(t *testing.T) {
 	require.Equal(t, Go, have)
 }
 
-func TestWithoutSystemdOnlyFilesChange(t *testing.T) {
+func TestSwitchWithoutSystemdChangesOnlyFiles(t *testing.T) {
 	w := newWorld(t)
 	require.NoError(t, os.RemoveAll(w.node.at("/run/systemd")))
 	for _, to := range []Stack{Go, Perl} {
@@ -237,7 +237,7 @@ func TestWithoutSystemdOnlyFilesChange(t *testing.T) {
 	}
 }
 
-func TestStatusTellsFilesFromProcesses(t *testing.T) {
+func TestStatusDistinguishesFilesFromProcesses(t *testing.T) {
 	w := newWorld(t)
 	whole, err := w.node.Status()
 	require.NoError(t, err)
@@ -262,7 +262,7 @@ $`, w.out.String())
 	require.Contains(t, w.out.String(), "a switch of the stack was interrupted: complete it with pve-ha-switch go, or perl\n")
 }
 
-func TestTheWayBackNamesThePoliciesThatWillRest(t *testing.T) {
+func TestWayBackNamesThePoliciesThatWillRest(t *testing.T) {
 	w := newWorld(t)
 	_, err := w.change(Go)
 	require.NoError(t, err)

@@ -188,7 +188,7 @@ func TestWayBackAsksForLess(t *testing.T) {
 	w.requireStack(Perl, "back")
 }
 
-func TestTheChoiceOfStartAloneIsNamedUntilItIsMade(t *testing.T) {
+func TestChoiceOfStartAloneIsNamedUntilItIsMade(t *testing.T) {
 	for options, named := range map[string]bool{"": true, "start-alone: 0\n": false, "start-alone: 1\n": false} {
 		w := newWorld(t)
 		w.files[store.CorosyncFile] = "nodelist {\nnode {\nname: n1\n}\nnode {\nname: n2\n}\n}\nquorum {\ndevice {\nmodel: net\nvotes: 1\n}\n}\n"

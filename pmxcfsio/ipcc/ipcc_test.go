@@ -168,35 +168,114 @@ func leavesNothing(t *testing.T) {
 	})
 }
 
-func TestEveryRequestReachesItsMethod(t *testing.T) {
-	leavesNothing(t)
-	name := newName()
-	serve(t, name, &recorder{})
-	c := client(t, Config{Name: name})
-	ctx := await.Context(t)
-	for want, ask := range map[string]func() ([]byte, error){
-		"versions":                               func() ([]byte, error) { return c.Versions(ctx) },
-		"info":                                   func() ([]byte, error) { return c.ClusterInfo(ctx) },
-		"guests":                                 func() ([]byte, error) { return c.GuestList(ctx) },
-		fmt.Sprintf("usage for %d", os.Getpid()): func() ([]byte, error) { return c.Usage(ctx) },
-		"kv/x of node2":                          func() ([]byte, error) { return c.Status(ctx, "node2", "kv/x") },
-		"file ha/resources.cfg":                  func() ([]byte, error) { return c.ReadFile(ctx, "ha/resources.cfg") },
-		`50 for ""`:                              func() ([]byte, error) { return c.ClusterLog(ctx, "", 0) },
-		`3 for "root@pam"`:                       func() ([]byte, error) { return c.ClusterLog(ctx, "root@pam", 3) },
-		"lock of 100":                            func() ([]byte, error) { return c.GuestProperty(ctx, 100, "lock") },
-		"[a b] of 0":                             func() ([]byte, error) { return c.GuestProperties(ctx, 0, []string{"a", "b"}) },
-	} {
-		answer, err := ask()
-		require.NoError(t, err, want)
-		require.Equal(t, want, string(answer))
-	}
-	require.NoError(t, c.Log(ctx, LogEntry{6, "root@pam", "test", "hello"}))
-	empty, err := c.ReadFile(ctx, "empty")
-	require.NoError(t, err)
-	require.Empty(t, empty)
-	large, err := c.ReadFile(ctx, "large")
-	require.NoError(t, err)
-	require.Len(t, large, 1<<20)
+func TestRequests(t *testing.T) {
+	t.Run("every request reaches its method", func(t *testing.T) {
+		leavesNothing(t)
+		name := newName()
+		serve(t, name, &recorder{})
+		c := client(t, Config{Name: name})
+		ctx := await.Context(t)
+		for want, ask := range map[string]func() ([]byte, error){
+			"versions":                               func() ([]byte, error) { return c.Versions(ctx) },
+			"info":                                   func() ([]byte, error) { return c.ClusterInfo(ctx) },
+			"guests":                                 func() ([]byte, error) { return c.GuestList(ctx) },
+			fmt.Sprintf("usage for %d", os.Getpid()): func() ([]byte, error) { return c.Usage(ctx) },
+			"kv/x of node2":                          func() ([]byte, error) { return c.Status(ctx, "node2", "kv/x") },
+			"file ha/resources.cfg":                  func() ([]byte, error) { return c.ReadFile(ctx, "ha/resources.cfg") },
+			`50 for ""`:                              func() ([]byte, error) { return c.ClusterLog(ctx, "", 0) },
+			`3 for "root@pam"`:                       func() ([]byte, error) { return c.ClusterLog(ctx, "root@pam", 3) },
+			"lock of 100":                            func() ([]byte, error) { return c.GuestProperty(ctx, 100, "lock") },
+			"[a b] of 0":                             func() ([]byte, error) { return c.GuestProperties(ctx, 0, []string{"a", "b"}) },
+		} {
+			answer, err := ask()
+			require.NoError(t, err, want)
+			require.Equal(t, want, string(answer))
+		}
+		require.NoError(t, c.Log(ctx, LogEntry{6, "root@pam", "test", "hello"}))
+		empty, err := c.ReadFile(ctx, "empty")
+		require.NoError(t, err)
+		require.Empty(t, empty)
+		large, err := c.ReadFile(ctx, "large")
+		require.NoError(t, err)
+		require.Len(t, large, 1<<20)
+	})
+
+	t.Run("who is served", func(t *testing.T) {
+		d := &dispatcher{handler: &recorder{}, readers: 33}
+		uid, gid := uint32(os.Geteuid()), uint32(os.Getegid())
+		require.Zero(t, d.accept(qb.Peer{UID: uid, GID: gid}))
+		require.Zero(t, d.accept(qb.Peer{UID: 33, GID: 33}))
+		require.EqualValues(t, refused, d.accept(qb.Peer{UID: uid, GID: gid + 1}))
+		require.EqualValues(t, refused, d.accept(qb.Peer{UID: uid + 1, GID: gid}))
+
+		reader := qb.Peer{UID: 33, GID: 33}
+		ask := func(id int32, payload []byte) int32 {
+			response, err := d.ServeRequest(context.Background(), qb.Request{Peer: reader, ID: id, Payload: payload})
+			require.NoError(t, err)
+			return response.Error
+		}
+		require.Zero(t, ask(getVersions, nil))
+		require.Zero(t, ask(getConfig, []byte("ha/rules.cfg\x00")))
+		eperm := -int32(syscall.EPERM)
+		require.Equal(t, eperm, ask(getConfig, []byte("priv/token.cfg\x00")))
+		require.Equal(t, eperm, ask(setStatus, nil), "right comes before form")
+		require.Equal(t, eperm, ask(logMessage, nil))
+	})
+
+	t.Run("request is sent twice and no more", func(t *testing.T) {
+		leavesNothing(t)
+		name := newName()
+		r := &recorder{}
+		r.drop.Store(true)
+		serve(t, name, r)
+		_, err := client(t, Config{Name: name}).Versions(await.Context(t))
+		require.ErrorIs(t, err, ErrUnreachable)
+		require.EqualValues(t, 2, r.asked.Load())
+	})
+
+	t.Run("request ends with its time", func(t *testing.T) {
+		leavesNothing(t)
+		name := newName()
+		r := &recorder{}
+		r.hang.Store(true)
+		serve(t, name, r)
+		c := client(t, Config{Name: name})
+		gone, cancel := context.WithCancel(context.Background())
+		cancel()
+		_, err := c.Versions(gone)
+		require.ErrorIs(t, err, context.Canceled)
+		require.Zero(t, r.asked.Load(), "no request after its time")
+
+		_, err = client(t, Config{Name: name, Timeout: 100 * time.Millisecond}).Versions(context.Background())
+		require.ErrorIs(t, err, ErrTimeout, "by the client's own limit")
+		_, err = c.Versions(within(t, 100*time.Millisecond))
+		require.ErrorIs(t, err, ErrTimeout)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		r.hang.Store(false)
+		_, err = c.Versions(await.Context(t))
+		require.NoError(t, err, "a late answer is not the next request's")
+	})
+
+	// While one request hangs, the time of those behind it runs too.
+	t.Run("request ends with its time in the queue too", func(t *testing.T) {
+		leavesNothing(t)
+		name := newName()
+		r := &recorder{}
+		r.hang.Store(true)
+		serve(t, name, r)
+		c := client(t, Config{Name: name})
+		ctx := within(t, 50*time.Millisecond)
+		failed := make(chan error)
+		for range 5 {
+			go func() {
+				_, err := c.Versions(ctx)
+				failed <- err
+			}()
+		}
+		for range 5 {
+			require.ErrorIs(t, <-failed, ErrTimeout)
+		}
+	})
 }
 
 func TestErrorsArePassedOn(t *testing.T) {
@@ -232,28 +311,6 @@ func TestErrorsArePassedOn(t *testing.T) {
 	require.ErrorIs(t, err, syscall.EINVAL, "refused before it is sent")
 }
 
-func TestWhoIsServed(t *testing.T) {
-	d := &dispatcher{handler: &recorder{}, readers: 33}
-	uid, gid := uint32(os.Geteuid()), uint32(os.Getegid())
-	require.Zero(t, d.accept(qb.Peer{UID: uid, GID: gid}))
-	require.Zero(t, d.accept(qb.Peer{UID: 33, GID: 33}))
-	require.EqualValues(t, refused, d.accept(qb.Peer{UID: uid, GID: gid + 1}))
-	require.EqualValues(t, refused, d.accept(qb.Peer{UID: uid + 1, GID: gid}))
-
-	reader := qb.Peer{UID: 33, GID: 33}
-	ask := func(id int32, payload []byte) int32 {
-		response, err := d.ServeRequest(context.Background(), qb.Request{Peer: reader, ID: id, Payload: payload})
-		require.NoError(t, err)
-		return response.Error
-	}
-	require.Zero(t, ask(getVersions, nil))
-	require.Zero(t, ask(getConfig, []byte("ha/rules.cfg\x00")))
-	eperm := -int32(syscall.EPERM)
-	require.Equal(t, eperm, ask(getConfig, []byte("priv/token.cfg\x00")))
-	require.Equal(t, eperm, ask(setStatus, nil), "right comes before form")
-	require.Equal(t, eperm, ask(logMessage, nil))
-}
-
 func TestClientReconnects(t *testing.T) {
 	leavesNothing(t)
 	name := newName()
@@ -272,61 +329,6 @@ func TestClientReconnects(t *testing.T) {
 	serve(t, name, &recorder{})
 	_, err = c.Versions(await.Context(t))
 	require.NoError(t, err, "a restart between two requests goes unnoticed")
-}
-
-func TestARequestIsSentTwiceAndNoMore(t *testing.T) {
-	leavesNothing(t)
-	name := newName()
-	r := &recorder{}
-	r.drop.Store(true)
-	serve(t, name, r)
-	_, err := client(t, Config{Name: name}).Versions(await.Context(t))
-	require.ErrorIs(t, err, ErrUnreachable)
-	require.EqualValues(t, 2, r.asked.Load())
-}
-
-func TestARequestEndsWithItsTime(t *testing.T) {
-	leavesNothing(t)
-	name := newName()
-	r := &recorder{}
-	r.hang.Store(true)
-	serve(t, name, r)
-	c := client(t, Config{Name: name})
-	gone, cancel := context.WithCancel(context.Background())
-	cancel()
-	_, err := c.Versions(gone)
-	require.ErrorIs(t, err, context.Canceled)
-	require.Zero(t, r.asked.Load(), "no request after its time")
-
-	_, err = client(t, Config{Name: name, Timeout: 100 * time.Millisecond}).Versions(context.Background())
-	require.ErrorIs(t, err, ErrTimeout, "by the client's own limit")
-	_, err = c.Versions(within(t, 100*time.Millisecond))
-	require.ErrorIs(t, err, ErrTimeout)
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-	r.hang.Store(false)
-	_, err = c.Versions(await.Context(t))
-	require.NoError(t, err, "a late answer is not the next request's")
-}
-
-// While one request hangs, the time of those behind it runs too.
-func TestARequestEndsWithItsTimeInTheQueueToo(t *testing.T) {
-	leavesNothing(t)
-	name := newName()
-	r := &recorder{}
-	r.hang.Store(true)
-	serve(t, name, r)
-	c := client(t, Config{Name: name})
-	ctx := within(t, 50*time.Millisecond)
-	failed := make(chan error)
-	for range 5 {
-		go func() {
-			_, err := c.Versions(ctx)
-			failed <- err
-		}()
-	}
-	for range 5 {
-		require.ErrorIs(t, <-failed, ErrTimeout)
-	}
 }
 
 func TestCloseEndsARequest(t *testing.T) {

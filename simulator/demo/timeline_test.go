@@ -113,7 +113,7 @@ func TestShutdownIsNoOutage(t *testing.T) {
 	)))
 }
 
-func TestStoryRepeats(t *testing.T) {
+func TestScenarioRepeats(t *testing.T) {
 	victims := map[string]bool{}
 	for seed := range uint64(50) {
 		name, files := Scenario(seed)

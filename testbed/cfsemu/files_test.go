@@ -71,7 +71,7 @@ func TestLayoutOfABareCluster(t *testing.T) {
 }
 
 // Facts 2: the write bit of the link shows whether there is quorum.
-func TestLayoutLinkTellsOfQuorum(t *testing.T) {
+func TestLayoutLinkShowsQuorum(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
 	writable := func(n *cfsemu.Node) bool {
 		a, err := n.Stat("local")
@@ -319,7 +319,7 @@ func TestGuestNames(t *testing.T) {
 }
 
 // Facts 6.4: the bug with a directory that has the name of a guest.
-func TestGuestVanishesWithAFolderOfItsName(t *testing.T) {
+func TestGuestVanishesWithADirectoryOfItsName(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
 	require.NoError(t, b.n1.Create("nodes/node1/qemu-server/100.conf"))
 	require.NoError(t, b.n2.Mkdir("nodes/node2/qemu-server/100.conf"))

@@ -57,7 +57,7 @@ func (b *bed) requireOnlyTheFilesAreCutOff(file string) {
 	}
 }
 
-func TestAFullDiskHaltsARunningPmxcfs(t *testing.T) {
+func TestFullDiskHaltsARunningPmxcfs(t *testing.T) {
 	b := withFailedDatabase(t)
 	b.requireOnlyTheFilesAreCutOff("second")
 	hangs := b.createOnNode3("own")
@@ -72,7 +72,7 @@ func TestAFullDiskHaltsARunningPmxcfs(t *testing.T) {
 	require.NoError(t, b.n3.Create("own"))
 }
 
-func TestTheChangeThatFindsTheDiskFullTakesEffectElsewhere(t *testing.T) {
+func TestChangeThatFindsTheDiskFullTakesEffectElsewhere(t *testing.T) {
 	b := newBed(t, cfsemu.MeasuredTiming())
 	require.NoError(t, b.SetDiskFull("node3", true))
 	errno(t, syscall.EIO, b.n3.Create("own"))
@@ -82,7 +82,7 @@ func TestTheChangeThatFindsTheDiskFullTakesEffectElsewhere(t *testing.T) {
 	errno(t, syscall.ENOENT, b.n3.Open("own"), "it is not on the disk")
 }
 
-func TestAPmxcfsThatStartsOnAFullDiskTriesToJoinEveryTwelveSeconds(t *testing.T) {
+func TestPmxcfsThatStartsOnAFullDiskTriesToJoinEveryTwelveSeconds(t *testing.T) {
 	b := withFailedDatabase(t)
 	b.restartNode3()
 	require.Zero(t, counted(t, b.n1, "clinfo", func() {
@@ -114,7 +114,7 @@ func TestFreeSpaceBringsOneUpdateAndNoRepair(t *testing.T) {
 	require.False(t, b.n3.DatabaseFailed())
 }
 
-func TestAHaltedPmxcfsOutlastsARestartOfCorosync(t *testing.T) {
+func TestHaltedPmxcfsOutlastsARestartOfCorosync(t *testing.T) {
 	b := withFailedDatabase(t)
 	require.NoError(t, b.SetDiskFull("node3", false))
 	require.NoError(t, b.StopCorosync("node3"))

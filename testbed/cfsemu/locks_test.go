@@ -90,7 +90,7 @@ func TestLockWithAFileInItNeverGoes(t *testing.T) {
 	require.NoError(t, b.n2.Mkdir(lock))
 }
 
-func TestLocksAreFoldersRightThere(t *testing.T) {
+func TestLocksAreDirectoriesRightThere(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
 	b.held()
 	require.NoError(t, b.n1.Create(lockDir+"/file"))

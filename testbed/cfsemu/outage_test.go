@@ -66,7 +66,7 @@ func TestPartitionBlocksChangesOnBothSides(t *testing.T) {
 }
 
 // Facts 7.1: operations that work without quorum.
-func TestWithoutQuorum(t *testing.T) {
+func TestNodeWithoutQuorum(t *testing.T) {
 	for _, test := range []struct {
 		what string
 		call func(n *cfsemu.Node) error

@@ -149,7 +149,7 @@ func TestReplicasAgreeAfterPartitions(t *testing.T) {
 
 // Every node writes its database for each change that takes effect there, and for no
 // other.
-func TestJournalTellsOfChangesOnEveryNode(t *testing.T) {
+func TestJournalReportsChangesOnEveryNode(t *testing.T) {
 	var reported []string
 	c, err := New(Config{
 		Nodes: []string{"node1", "node2"}, Clock: NewManualClock(time.Unix(1e9, 0)),

@@ -37,7 +37,7 @@ func (b *bed) writableAt(n *cfsemu.Node) float64 {
 	return b.now().Sub(start).Seconds()
 }
 
-func TestCorosyncConfTellsHowLongARoundIs(t *testing.T) {
+func TestCorosyncConfSetsLengthOfRound(t *testing.T) {
 	fast := cfsemu.MeasuredTiming()
 	fast.Token, fast.TokenCoefficient = time.Second, 0
 	for _, timing := range []cfsemu.Timing{cfsemu.MeasuredTiming(), fast} {
@@ -52,7 +52,7 @@ func TestCorosyncConfTellsHowLongARoundIs(t *testing.T) {
 }
 
 // Five nodes wait 4.95 s for the token, and 5.94 s for the consensus.
-func TestASecondRound(t *testing.T) {
+func TestSecondRound(t *testing.T) {
 	returns := func(b *bed) error { return b.Heal() }
 	dies := func(b *bed) error { return b.PowerOff("node4") }
 	for _, test := range []struct {
@@ -82,7 +82,7 @@ func TestASecondRound(t *testing.T) {
 	}
 }
 
-func TestAWriteUnderWayCostsSixSeconds(t *testing.T) {
+func TestWriteUnderWayCostsSixSeconds(t *testing.T) {
 	b := newBed(t, cfsemu.MeasuredTiming())
 	require.NoError(t, b.Partition("node3"))
 	waits := b.waits(func() error { return b.n3.Create("f") })
@@ -99,7 +99,7 @@ func TestAWriteUnderWayCostsSixSeconds(t *testing.T) {
 	require.NoError(t, b.n3.Open("g"))
 }
 
-func TestARestartOfCorosyncTakesSevenSeconds(t *testing.T) {
+func TestRestartOfCorosyncTakesSevenSeconds(t *testing.T) {
 	b := newBed(t, cfsemu.MeasuredTiming())
 	require.NoError(t, b.StopCorosync("node3"))
 	b.seconds(0.9)
@@ -110,7 +110,7 @@ func TestARestartOfCorosyncTakesSevenSeconds(t *testing.T) {
 	requireMembers(t, b.n1, "123", true)
 }
 
-func TestAKilledCorosyncIsMissedThoughItStartsAtOnce(t *testing.T) {
+func TestKilledCorosyncIsMissedThoughItStartsAtOnce(t *testing.T) {
 	b := newBed(t, cfsemu.MeasuredTiming())
 	require.Equal(t, 2, counted(t, b.n1, "clinfo", func() {
 		require.NoError(t, b.KillCorosync("node3"))
@@ -119,7 +119,7 @@ func TestAKilledCorosyncIsMissedThoughItStartsAtOnce(t *testing.T) {
 	}))
 }
 
-func TestABystanderIsOverlooked(t *testing.T) {
+func TestBystanderIsOverlooked(t *testing.T) {
 	b := newBedOf(t, 4, cfsemu.MeasuredTiming(), cfsemu.Quorum{})
 	require.NoError(t, b.Overlook("node2"), "there is no round")
 	require.NoError(t, b.Partition("node4"))
@@ -156,7 +156,7 @@ func TestChangesOfAMutedNodeSucceedThereAlone(t *testing.T) {
 	}
 }
 
-func TestNoChangeSucceedsAfterAMutedNodeWasDropped(t *testing.T) {
+func TestCorosyncRoundNoChangeSucceedsAfterAMutedNodeWasDropped(t *testing.T) {
 	b := newBed(t, cfsemu.MeasuredTiming())
 	require.NoError(t, b.n3.Create("f"))
 	require.NoError(t, b.Mute("node3", 25*time.Second))
@@ -196,7 +196,7 @@ func (b *bed) quorate() (ids []int) {
 	return ids
 }
 
-func TestWhoHasQuorum(t *testing.T) {
+func TestCorosyncRoundWhoHasQuorum(t *testing.T) {
 	halves := [][]string{{"node1", "node2"}, {"node3", "node4"}}
 	for name, test := range map[string]struct {
 		nodes  int
@@ -226,7 +226,7 @@ func TestWhoHasQuorum(t *testing.T) {
 	}
 }
 
-func TestAQDeviceVotesLateAndKeepsToItsHalf(t *testing.T) {
+func TestQDeviceVotesLateAndKeepsToItsHalf(t *testing.T) {
 	b := newBedOf(t, 2, cfsemu.MeasuredTiming(), cfsemu.Quorum{QDevice: true})
 	require.NoError(t, b.Partition("node1"))
 	require.InDelta(t, 12, b.writableAt(b.n2), 0.02)

@@ -40,7 +40,7 @@ func (c *cluster) arrives(guest, node string) {
 	c.settle()
 }
 
-func TestAMoveHasOptionsAndACheckedTarget(t *testing.T) {
+func TestMoveHasOptionsAndACheckedTarget(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"vm:100": "n1", "ct:200": "n1"})
 	options := func() (taken []string) {
@@ -71,7 +71,7 @@ func TestAMoveHasOptionsAndACheckedTarget(t *testing.T) {
 	require.Len(t, options(), 1)
 }
 
-func TestAStopMeetsAReboot(t *testing.T) {
+func TestStopMeetsAReboot(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"ct:200": "n1", "ct:201": "n1"})
 	for _, guest := range c.guests {

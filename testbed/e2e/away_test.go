@@ -121,7 +121,7 @@ func (c *cluster) usePerl(node, daemon string) {
 // A master of the Perl stack keeps the lock of a node that it has fenced, and moves
 // services there as soon as the node is back. From an LRM of the Perl stack they arrive
 // at once.
-func TestNodeFencedByAPerlMasterGuardsItsGuest(t *testing.T) {
+func TestNodeFencedByAPerlMasterProtectsItsGuest(t *testing.T) {
 	t.Parallel()
 	for name, perlSource := range map[string]bool{"from a Perl LRM": true, "from one of ours": false} {
 		t.Run(name, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 // All other tests rely on this: a guest that runs twice is detected, and a node whose
 // watchdog is not fed is reset.
-func TestTheBedNotices(t *testing.T) {
+func TestBedNotices(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"vm:100": "n1"})
 	_, err := c.Node("n2").Run("sh", "-c", "setsid /usr/bin/qemu-system-standin -id 100 -pidfile /run/elsewhere.pid >/dev/null 2>&1 &")
@@ -32,7 +32,7 @@ func TestTheBedNotices(t *testing.T) {
 
 // After a power cut at any moment of a boot, no process is left. The check at the end
 // of the test would find it.
-func TestTheBedCutsABoot(t *testing.T) {
+func TestBedCutsABoot(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"vm:100": "n1"})
 	node := c.Node("n3")
@@ -47,7 +47,7 @@ func TestTheBedCutsABoot(t *testing.T) {
 }
 
 // A report must come, and tell the cause, also from nodes that are off or hang.
-func TestTheBedTellsWhyATestHangs(t *testing.T) {
+func TestBedReportsWhyTestHangs(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"vm:100": "n1"})
 	c.Node("n3").PowerCut()

@@ -237,7 +237,7 @@ func TestPowerCutDuringRecovery(t *testing.T) {
 }
 
 // A single remaining node has no quorum, and resets itself.
-func TestTwoNodesLost(t *testing.T) {
+func TestLossOfTwoNodes(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, spread)
 	last := c.master()
@@ -255,7 +255,7 @@ func TestTwoNodesLost(t *testing.T) {
 
 // If quorum returns before the watchdog expires, only the guests of the dead nodes are
 // affected.
-func TestTwoNodesLostForASecond(t *testing.T) {
+func TestLossOfTwoNodesForASecond(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, spread)
 	last := c.master()

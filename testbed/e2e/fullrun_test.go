@@ -9,7 +9,7 @@ import (
 )
 
 // Only the directory of the orders is full, as the stand-ins of the guests need the rest of /run.
-func TestFullRunFolder(t *testing.T) {
+func TestFullRunDirectory(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"vm:100": "n1", "vm:101": "n1", "vm:102": "n2"})
 	c.run("n1", "sh", "-c", "cd /run/pve-ha-lrm && mount -t tmpfs -o size=4k none orders && head -c 4096 /dev/zero >orders/filler")

@@ -70,7 +70,7 @@ func (c *cluster) setLock(node, guest, line string) error {
 
 // A node shuts down completely, whatever its guest does. The watchdog must not be
 // needed, and the guest was shut down.
-func TestANodeGoesDownWithAGuest(t *testing.T) {
+func TestNodeGoesDownWithAGuest(t *testing.T) {
 	t.Parallel()
 	for name, d := range departures {
 		t.Run(name, func(t *testing.T) {

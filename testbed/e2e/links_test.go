@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAGuestIsMigratedWhenItsBridgeLosesItsUplink(t *testing.T) {
+func TestGuestIsMigratedWhenItsBridgeLosesItsUplink(t *testing.T) {
 	t.Parallel()
 	c := bootCluster(t)
 	require.NoError(t, c.AddServiceNetwork())

@@ -43,7 +43,7 @@ func (c *cluster) lastNotes(what string) (guests []string, notes map[string]bed.
 	return guests, notes
 }
 
-func TestADatabaseAndTwoApplicationsFailOverInOrder(t *testing.T) {
+func TestDatabaseAndTwoApplicationsFailOverInOrder(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{frontEnd: "n3", shop: "n3", database: "n3"})
 	c.setStartup(database, "up=4")
@@ -70,7 +70,7 @@ func TestADatabaseAndTwoApplicationsFailOverInOrder(t *testing.T) {
 	c.judge()
 }
 
-func TestAClusterIsShutDownAndComesBackWithoutANode(t *testing.T) {
+func TestClusterIsShutDownAndComesBackWithoutANode(t *testing.T) {
 	t.Parallel()
 	const spare = "vm:103"
 	c := newCluster(t, map[string]string{frontEnd: "n1", shop: "n2", database: "n3", spare: "n1"}, "ha: shutdown_policy=migrate")

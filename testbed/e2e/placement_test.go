@@ -10,7 +10,7 @@ import (
 )
 
 // By load the guest would go to the node without guests.
-func TestAGuestAvoidsTheNodeWithoutItsStorage(t *testing.T) {
+func TestGuestAvoidsTheNodeWithoutItsStorage(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"vm:100": "n1", "vm:101": "n3", "vm:102": "n3"})
 	c.connectSSH()

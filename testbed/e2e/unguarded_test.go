@@ -91,7 +91,7 @@ func (c *cluster) diesDisarmed(mode ha.DisarmMode) (node string, died time.Time)
 	return node, died
 }
 
-func TestDeathWhileDisarmedIsProven(t *testing.T) {
+func TestLossWhileDisarmedIsConfirmed(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []ha.DisarmMode{ha.DisarmFreeze, ha.DisarmIgnore} {
 		t.Run(string(mode)+" and BMC", func(t *testing.T) {

@@ -276,7 +276,7 @@ func TestOutageOfTheNotificationStack(t *testing.T) {
 
 // Without services no watchdog is active, so the multiplexer may stop and start. Later,
 // services must be protected again.
-func TestOutageOfTheWatchdogWhileNothingIsGuarded(t *testing.T) {
+func TestOutageOfTheWatchdogWhileNothingIsProtected(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, nil)
 	pids := c.pids()

@@ -148,7 +148,7 @@ func (c *cluster) returnsWithThePower() {
 	c.settle()
 }
 
-func TestOneUPSForAllNodes(t *testing.T) {
+func TestSharedUPS(t *testing.T) {
 	t.Parallel()
 	c := newOrdered(t)
 	scripts := nutLines(t, "One UPS for all nodes")
@@ -162,7 +162,7 @@ func TestOneUPSForAllNodes(t *testing.T) {
 	c.returnsWithThePower()
 }
 
-func TestOneUPSForEachNode(t *testing.T) {
+func TestUPSPerNode(t *testing.T) {
 	t.Parallel()
 	c := newOrdered(t)
 	c.connectSSH()

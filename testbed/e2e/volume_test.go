@@ -101,7 +101,7 @@ func (v *volume) requireRefusal(owner string) {
 	require.DirExists(v.t, "/proc/fs/ext4/"+filepath.Base(v.loop))
 }
 
-func TestAContainerIsNotQuietWhileItsVolumeIsMountedAnywhere(t *testing.T) {
+func TestContainerIsNotQuietWhileItsVolumeIsMountedAnywhere(t *testing.T) {
 	t.Parallel()
 	v := newVolume(t)
 	v.showContainer(v.mount("root"))
@@ -113,7 +113,7 @@ func TestAContainerIsNotQuietWhileItsVolumeIsMountedAnywhere(t *testing.T) {
 }
 
 // vzdump mounts a stopped container read-write, in a namespace of its own (VZDump/LXC.pm, prepare and archive).
-func TestTheBackupOfAStoppedContainerReleasesItsVolume(t *testing.T) {
+func TestBackupOfAStoppedContainerReleasesItsVolume(t *testing.T) {
 	t.Parallel()
 	v := newVolume(t)
 	v.showBackup(v.mount("vzsnap0"))
@@ -125,7 +125,7 @@ func TestTheBackupOfAStoppedContainerReleasesItsVolume(t *testing.T) {
 }
 
 // In the mode suspend, vzdump reads through /proc/PID/root. That keeps the file system after the container has ended.
-func TestTheBackupOfARunningContainerReleasesItsVolume(t *testing.T) {
+func TestBackupOfARunningContainerReleasesItsVolume(t *testing.T) {
 	t.Parallel()
 	v := newVolume(t)
 	container := v.mount("root")

@@ -32,7 +32,7 @@ func (m *machine) refresh() bool {
 	return !m.refused
 }
 
-func TestTheWatchdogFollowsTheLock(t *testing.T) {
+func TestWatchdogFollowsTheLock(t *testing.T) {
 	broken := errors.New("broken")
 	for name, test := range map[string]struct {
 		next machine

@@ -44,11 +44,11 @@ func TestThirdPartyCodeNeedsNoC(t *testing.T) {
 	report(t, checkCgo(listPackages(t, "CGO_ENABLED=1")))
 }
 
-func TestNoTestAssertsATime(t *testing.T) {
+func TestTestsAssertNoDuration(t *testing.T) {
 	report(t, checkWaits(goSources(t), inRealTime))
 }
 
-func TestNoBinaryIsCommitted(t *testing.T) {
+func TestRepositoryHasNoBinary(t *testing.T) {
 	for _, f := range repositoryFiles(t) {
 		report(t, checkArtefact(f))
 	}

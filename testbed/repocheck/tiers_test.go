@@ -150,7 +150,7 @@ func TestCIRun(t *testing.T) {
 }
 
 // The page has a row for each section, and its cell for a tier is empty unless the tier runs that section.
-func TestTheManualListsTheSectionsOfEachTier(t *testing.T) {
+func TestManualListsTheSectionsOfEachTier(t *testing.T) {
 	page, err := os.ReadFile(root + "/docs/development/testing.md")
 	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(page), "| Section |")

@@ -14,7 +14,7 @@ import (
 const hostedJobLimit = 6 * time.Hour
 
 // A test that reaches its own timeout prints where it hangs. A job that is cancelled does not.
-func TestTheTimeoutsOfTestsFitIntoAJobOfTheWorkflow(t *testing.T) {
+func TestTimeoutsOfTestsFitIntoAJobOfTheWorkflow(t *testing.T) {
 	workflow, err := os.ReadFile(root + "/.github/workflows/ci.yml")
 	require.NoError(t, err)
 	var limits []time.Duration

@@ -15,7 +15,7 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-func TestTheAuditFindsAFalseHistory(t *testing.T) {
+func TestAuditFindsFalseHistory(t *testing.T) {
 	type forgery func(timeline.Line) []timeline.Line
 	var twice forgery = func(l timeline.Line) []timeline.Line { return []timeline.Line{l, l} }
 	var omitted forgery = func(timeline.Line) []timeline.Line { return nil }

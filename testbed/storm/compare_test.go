@@ -12,7 +12,7 @@ import (
 )
 
 // Only pve-ha-go daemons have a short watchdog timeout, so with it a hanging LRM harms the mixed cluster alone.
-func TestTheComparisonFailsIfOnlyTheMixedClusterIsHarmed(t *testing.T) {
+func TestComparisonFailsIfOnlyTheMixedClusterIsHarmed(t *testing.T) {
 	const view = `seed 1
 node node1 native native
 node node2 perl perl
@@ -37,7 +37,7 @@ end 300
 	require.Contains(t, violation.Text, "with 8 of 8 seeds, and all-Perl with 0")
 }
 
-func TestAFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster(t *testing.T) {
+func TestFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster(t *testing.T) {
 	file, err := os.Open("testdata/perl-relocation-hangs-before-a-disarm.storm")
 	require.NoError(t, err)
 	defer file.Close()

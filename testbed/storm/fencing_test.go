@@ -162,7 +162,7 @@ func (b fenceBed) fenceAndCompare(victim func(fenceBed) *cluster.Node) string {
 
 // The table in docs/reference/fencing.md has the estimate for each case; -update writes it. Every
 // combination is played on a cluster, in simulated time, and must give the cells of its case.
-func TestSecondsToTheProof(t *testing.T) {
+func TestSecondsUntilFenced(t *testing.T) {
 	var cases []string
 	cells := map[string]string{}
 	for _, mode := range []hacfg.FencingMode{hacfg.FencingWatchdog, hacfg.FencingHardware, hacfg.FencingBoth} {
@@ -207,7 +207,7 @@ func (s setup) fencingCase() string {
 
 // A standby CRM that has not yet seen a refresh tries for the manager lock every second. It must
 // keep watching meanwhile.
-func TestAMasterThatIsLostInItsFirstRoundIsReplacedInTime(t *testing.T) {
+func TestMasterThatIsLostInItsFirstRoundIsReplacedInTime(t *testing.T) {
 	for age := time.Second; age < 9*time.Second; age += 700 * time.Millisecond {
 		b := setup{"default", scenario.Native, scenario.Native, hacfg.FencingWatchdog, false}.boot(t)
 		b.until("=> master")
@@ -221,7 +221,7 @@ func TestAMasterThatIsLostInItsFirstRoundIsReplacedInTime(t *testing.T) {
 // A node may refresh its lock and die right after the master has looked. The master's next
 // write then hangs until corosync has dropped the node, which must not delay the fencing. Here it
 // happens at each call of a round in turn.
-func TestARefreshJustBeforeAWriteHangsIsSeenInTime(t *testing.T) {
+func TestRefreshJustBeforeAWriteHangsIsSeenInTime(t *testing.T) {
 	for call := 1; call <= cluster.TrapInterval; call++ {
 		b := setup{"default", scenario.Native, scenario.Native, hacfg.FencingWatchdog, false}.start(t)
 		n, master := b.standby(), b.master().CRM
@@ -240,7 +240,7 @@ func TestARefreshJustBeforeAWriteHangsIsSeenInTime(t *testing.T) {
 }
 
 // The time of the last refresh makes no difference.
-func TestAFastNodeIsFencedInTime(t *testing.T) {
+func TestFastNodeIsFencedInTime(t *testing.T) {
 	for _, victim := range []func(fenceBed) *cluster.Node{fenceBed.standby, fenceBed.master} {
 		for offset := time.Duration(0); offset < 10*time.Second; offset += 700 * time.Millisecond {
 			b := setup{"fast", scenario.Native, scenario.Native, hacfg.FencingWatchdog, false}.start(t)
@@ -252,7 +252,7 @@ func TestAFastNodeIsFencedInTime(t *testing.T) {
 }
 
 // In both cases another node might take the lock between the check and the removal.
-func TestTheManagerLockIsLeftToExpire(t *testing.T) {
+func TestManagerLockIsLeftToExpire(t *testing.T) {
 	for name, test := range map[string]struct {
 		device  bool
 		after   time.Duration // the last refresh
@@ -301,7 +301,7 @@ func TestFastNodesSurviveAHangOfTwelveSeconds(t *testing.T) {
 }
 
 // The master has to wait for the lock of the configuration until it expires.
-func TestAFastMasterSurvivesACommandThatDiedWithItsLock(t *testing.T) {
+func TestFastMasterSurvivesACommandThatDiedWithItsLock(t *testing.T) {
 	b := setup{"fast", scenario.Native, scenario.Native, hacfg.FencingWatchdog, false}.start(t)
 	n := b.standby()
 	require.NoError(t, n.Emu.Mkdir(store.LockPath("domain-ha")))
@@ -312,7 +312,7 @@ func TestAFastMasterSurvivesACommandThatDiedWithItsLock(t *testing.T) {
 
 // pmxcfs lets a lock expire by the wall clock of the first node. A master that waits for the
 // lock of the configuration fences no node.
-func TestTheLockOfACommandEndsThoughTheClockIsSetBack(t *testing.T) {
+func TestLockOfACommandEndsThoughTheClockIsSetBack(t *testing.T) {
 	b := withBMCs.start(t)
 	n := b.standby()
 	require.NoError(t, n.Emu.Mkdir(store.LockPath("domain-ha")))
@@ -322,7 +322,7 @@ func TestTheLockOfACommandEndsThoughTheClockIsSetBack(t *testing.T) {
 	require.Greater(t, 10+b.until("got crm command"), float64(ha.LockLifetime))
 }
 
-func TestARestartOfPmxcfsIsNotFenced(t *testing.T) {
+func TestRestartOfPmxcfsIsNotFenced(t *testing.T) {
 	b := withBMCs.start(t)
 	b.standby().ClusterUnits.EndFiles(2*time.Second, true)
 	b.pass(time.Minute)
@@ -331,7 +331,7 @@ func TestARestartOfPmxcfsIsNotFenced(t *testing.T) {
 	require.NotContains(t, b.log(), "fencing:")
 }
 
-func TestANodeThatWasShutDownStaysOff(t *testing.T) {
+func TestNodeThatWasShutDownStaysOff(t *testing.T) {
 	b := withBMCs.start(t)
 	n := b.standby()
 	n.Units.GoDown(cluster.Shutdown)
@@ -341,7 +341,7 @@ func TestANodeThatWasShutDownStaysOff(t *testing.T) {
 	require.False(t, n.Power)
 }
 
-func TestANodeIsSwitchedOnAfterItsGuestsWereTaken(t *testing.T) {
+func TestNodeIsSwitchedOnAfterItsGuestsWereTaken(t *testing.T) {
 	b := withBMCs.start(t)
 	n := b.standby()
 	b.isolate(n)
@@ -349,7 +349,7 @@ func TestANodeIsSwitchedOnAfterItsGuestsWereTaken(t *testing.T) {
 	require.Zero(t, ha.CountActiveServices(b.audit.Status().ServiceStatus, n.Name))
 }
 
-func TestTheNextMasterAsksTheDeviceAgain(t *testing.T) {
+func TestNextMasterAsksTheDeviceAgain(t *testing.T) {
 	b := withBMCs.start(t)
 	n, first := b.standby(), b.master()
 	b.isolate(n)
@@ -361,7 +361,7 @@ func TestTheNextMasterAsksTheDeviceAgain(t *testing.T) {
 }
 
 // The next holder of the manager lock may have longer timeouts, or be of the Perl stack.
-func TestAMasterWithdrawsItsPromiseBeforeItResigns(t *testing.T) {
+func TestMasterWithdrawsItsSelfFenceTimeoutBeforeItResigns(t *testing.T) {
 	b := withBMCs.start(t)
 	for _, n := range b.Nodes {
 		if n != b.master() {
@@ -374,7 +374,7 @@ func TestAMasterWithdrawsItsPromiseBeforeItResigns(t *testing.T) {
 	require.Zero(t, b.audit.Status().Promise)
 }
 
-func TestAPromiseEndsWithItsBoot(t *testing.T) {
+func TestSelfFenceTimeoutEndsWithItsBoot(t *testing.T) {
 	b := setup{"fast", scenario.Native, scenario.Native, hacfg.FencingWatchdog, false}.start(t)
 	n := b.standby()
 	n.Watchdog = faults.WatchdogProfiles["perl"]
@@ -386,7 +386,7 @@ func TestAPromiseEndsWithItsBoot(t *testing.T) {
 	require.NotContains(t, b.log(), "before it expired")
 }
 
-func TestANodeThatIsOffNeedsNoDelay(t *testing.T) {
+func TestNodeThatIsOffNeedsNoDelay(t *testing.T) {
 	for _, victim := range []func(fenceBed) *cluster.Node{fenceBed.standby, fenceBed.master} {
 		b := withBMCs.start(t)
 		victim(b).CutPower(time.Hour)
@@ -397,7 +397,7 @@ func TestANodeThatIsOffNeedsNoDelay(t *testing.T) {
 	}
 }
 
-func TestALostMasterIsSwitchedOffOnce(t *testing.T) {
+func TestLostMasterIsSwitchedOffOnce(t *testing.T) {
 	b := withBMCs.start(t)
 	b.isolate(b.master())
 	b.until("on again")

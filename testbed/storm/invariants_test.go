@@ -13,7 +13,7 @@ import (
 	"pveha/testbed/storm/invariants"
 )
 
-func TestTheManualListsEveryInvariant(t *testing.T) {
+func TestManualListsEveryInvariant(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root, "docs", "development", "invariants.md"))
 	require.NoError(t, err)
 	table, _, _ := strings.Cut(string(page), "\n## ")

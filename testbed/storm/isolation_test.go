@@ -58,7 +58,7 @@ func TestIsolationSparesTheNode(t *testing.T) {
 	}
 }
 
-func TestIsolationWithoutProofEndsInTheSameReset(t *testing.T) {
+func TestUnverifiedIsolationEndsInTheSameReset(t *testing.T) {
 	const cut = "at 300 cut 1\nat 700 cut\n"
 	h, err := Decode(strings.NewReader("seed 2\nnode node1 native native\nnode node2 native native\nnode node3 native native\nmaster node2\n" +
 		"guest vm:100 node1 started\nguest vm:101 node3 started\n" + cut + "end 500"))

@@ -12,7 +12,7 @@ import (
 )
 
 // Without pmxcfs no configuration is found on the source. That must not pass for a move.
-func TestARelocationWithoutPmxcfsDoesNotCountAsDone(t *testing.T) {
+func TestRelocationWithoutPmxcfsDoesNotCountAsDone(t *testing.T) {
 	b := setup{"default", scenario.Native, scenario.Native, hacfg.FencingWatchdog, false}.start(t)
 	source := b.standby()
 	sid := b.Scenario.Guests[source.ID-1].SID

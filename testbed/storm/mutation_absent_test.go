@@ -4,7 +4,7 @@ const (
 	barrierEvidence = "node/barrier/evidence.go"
 	barrierContacts = "node/barrier/contacts.go"
 	coldStartTest   = "./node/barrier TestColdStartBesideAnAbsentNode"
-	absenceTimeTest = "./node/barrier TestTheTimeOfAnAbsence"
+	absenceTimeTest = "./node/barrier TestTimeOfAnAbsence"
 )
 
 // absentMutations are the conditions under which an absent node counts as down.
@@ -35,7 +35,7 @@ var absentMutations = []mutation{
 		edit: edit{barrierContacts, "if sameBoot || stopped {", "if sameBoot {"},
 	},
 	{
-		name: "early contact is ignored", test: "./node/barrier TestANodeThatPmxcfsMetBeforeTheLRMStartedIsAwaited",
+		name: "early contact is ignored", test: "./node/barrier TestNodeThatPmxcfsMetBeforeTheLRMStartedIsAwaited",
 		rule: "It is void for a node that pmxcfs met before the LRM started.",
 		edit: edit{barrierContacts, "known && !next.Met {", "known {"},
 	},
@@ -50,12 +50,12 @@ var absentMutations = []mutation{
 		edit: edit{barrierEvidence, "max(c.Since, b.contacts.QuorateSince)", "c.Since"},
 	},
 	{
-		name: "ended LRM has no guests", test: "./node/barrier TestANodeThatEndedWithoutGuestsIsDown",
+		name: "ended LRM has no guests", test: "./node/barrier TestNodeThatEndedWithoutGuestsIsDown",
 		rule: "A node whose LRM has ended is down only if it had no guest left.",
 		edit: edit{barrierEvidence, "return noGuests && ", "return (noGuests || true) && "},
 	},
 	{
-		name: "old farewell makes a survivor", test: "./node/barrier TestANodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor",
+		name: "old farewell makes a survivor", test: "./node/barrier TestNodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor",
 		rule: "The shutdown of the peer counts only if it has issued no report since.",
 		edit: edit{barrierSurvivor, " || status.Answer.Report != b.reports.latest(node)", ""},
 	},

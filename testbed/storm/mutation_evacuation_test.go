@@ -40,7 +40,7 @@ var evacuationMutations = []mutation{
 		edit: edit{actionMove, "if err := m.CheckSSH(m.SID, m.Target); err != nil {", "if err := error(nil); err != nil {"},
 	},
 	{
-		name: "failed evacuation is repeated", test: "./crm TestAnEvacuationThatInterruptedAServiceIsNotRepeated",
+		name: "failed evacuation is repeated", test: "./crm TestEvacuationThatInterruptedAServiceIsNotRepeated",
 		rule: "An evacuation that has interrupted a service is not repeated during the same fault.",
 		edit: edit{"crm/decide/evacuate.go", "record.Setback.Is(ha.SetbackAbandoned, impairment.Since)", "false"},
 	},

@@ -7,12 +7,12 @@ const fenceAttempt = "crm/fence/attempt.go"
 // fencingMutations are the rules that keep a fencing confirmation from outliving what it has shown.
 var fencingMutations = []mutation{
 	{
-		name: "lock is broken after a change of the membership", test: "./crm TestAReturnDuringTheAnnouncementBeginsThePromiseAnew",
+		name: "lock is broken after a change of the membership", test: "./crm TestReturnDuringTheAnnouncementRestartsTheSelfFencingTimeout",
 		rule: "The master checks the membership again after it has written the state fence.",
 		edit: edit{fenceAttempt, " && a.detector.Watch.ConfirmStable(a.observed.Version)", ""},
 	},
 	{
-		name: "off outlives its fencing", test: "./crm TestAnOffProvesOneFencingOnly",
+		name: "off outlives its fencing", test: "./crm TestPowerOffIsNotReused",
 		rule: "The next fencing of a node needs its own confirmation.",
 		edit: edit{fenceAttempt, "a.enter(releasingDevices, StopDevices)", "a.finish(Confirmed)"},
 	},

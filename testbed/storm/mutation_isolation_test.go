@@ -5,7 +5,7 @@ import "pveha/testbed/storm/invariants"
 const (
 	lrmIsolation = "lrm/isolation/isolation.go"
 	lrmQuiesce   = "lrm/quiesce/quiesce.go"
-	noFencing    = "./testbed/storm TestIsolationWithoutProofEndsInTheSameReset"
+	noFencing    = "./testbed/storm TestUnverifiedIsolationEndsInTheSameReset"
 )
 
 // isolationMutations are the rules for a stop in place of a reset.
@@ -36,7 +36,7 @@ var isolationMutations = []mutation{
 		edit: edit{lrmIsolation, "\t\tk.watchdog.Confirm()\n", ""},
 	},
 	{
-		name: "guest is forgotten before others know", test: "./lrm/internal/selffence TestAGuestStaysManagedUntilOthersKnow",
+		name: "guest is forgotten before others know", test: "./lrm/internal/selffence TestGuestStaysManagedUntilOthersKnow",
 		rule: "A guest that has left the status is stopped too, until enough nodes have that status.",
 		edit: edit{"lrm/internal/selffence/alarm.go", "case d.env.EnsureReplicated():", "default:"},
 	},
@@ -46,17 +46,17 @@ var isolationMutations = []mutation{
 		edit: edit{"lrm/quiesce/members.go", "m.role == 0 || m.role == roleSpared ||", "m.role == 0 || m.role >= roleActor ||"},
 	},
 	{
-		name: "end of a QEMU counts as its flush", test: "./lrm/quiesce TestAVMThatDiesInItsStopIsNotQuiesced",
+		name: "end of a QEMU counts as its flush", test: "./lrm/quiesce TestVMThatDiesInItsStopIsNotQuiesced",
 		rule: "A QEMU has to flush its disks before it ends.",
 		edit: edit{lrmQuiesce, "r.quits[sid].err != nil {", "false {"},
 	},
 	{
-		name: "page cache is not written", test: "./lrm/quiesce TestACacheThatIsNotWrittenIsNoProof",
+		name: "page cache is not written", test: "./lrm/quiesce TestCacheThatIsNotWrittenIsNoEvidence",
 		rule: "The kernel has to write its cache before the watchdog is closed.",
 		edit: edit{lrmQuiesce, "\tr.Sync()\n", ""},
 	},
 	{
-		name: "mounted volume counts as quiet", test: "./lrm/quiesce TestAContainerThatIsMountedByHandIsNotQuiesced",
+		name: "mounted volume counts as quiet", test: "./lrm/quiesce TestContainerThatIsMountedByHandIsNotQuiesced",
 		rule: "No volume of a container may be mounted.",
 		edit: edit{lrmQuiesce, "return r.verifyVolumes()", `return "", nil`},
 	},

@@ -36,7 +36,7 @@ var lrmMutations = []mutation{
 		edit: edit{lrmServices, "return len(r.LocalServices) > 0", "return false"},
 	},
 	{
-		name: "restart does not wait for the master", test: "./lrm TestARestartCarriesOutTheMovesThatTheMasterWaitsFor",
+		name: "restart does not wait for the master", test: "./lrm TestRestartCarriesOutTheMovesThatTheMasterWaitsFor",
 		rule: "An LRM that restarts keeps lock and watchdog until the master has frozen its services.",
 		edit: edit{lrmStates, "if unfrozen > 0 && !l.shutdown.TickFreezeTimeout() {", "if unfrozen < 0 {"},
 	},
@@ -49,7 +49,7 @@ var lrmMutations = []mutation{
 		},
 	},
 	{
-		name: "LRM answers without its watchdog", test: "./lrm TestWithoutALockOnlyStoppedGuestsAreVouchedFor",
+		name: "LRM answers without its watchdog", test: "./lrm TestAcknowledgementWithoutALockOnlyStoppedGuestsAreAcknowledged",
 		rule: "An LRM answers only with its watchdog open.",
 		edit: edit{lrmProtected, "return protects && s.State.KeepsWatchdog()", "return s.State.KeepsWatchdog()"},
 	},
@@ -64,7 +64,7 @@ var lrmMutations = []mutation{
 		edit: edit{"lrm/daemon.go", "if l.lock.HasUnpublishedProtection() {", "if false {"},
 	},
 	{
-		name: "stopped guest with an order is vouched for", test: "./lrm TestAStoppedGuestIsNotVouchedForWhileItHasAnOrder",
+		name: "stopped guest with an order is vouched for", test: "./lrm TestStoppedGuestIsNotAcknowledgedWhileItHasACommand",
 		rule: "A guest does not count as stopped while an order for it waits or runs.",
 		edit: edit{lrmProtected, " && !p.queue.Has(sid)", ""},
 	},
@@ -74,7 +74,7 @@ var lrmMutations = []mutation{
 		edit: edit{lrmDisarm, "!d.env.EnsureReplicated()", "false"},
 	},
 	{
-		name: "watchdog is closed although a stop has failed", test: "./lrm TestTheWatchdogStaysOpenOverAGuestWhoseStopHasFailed",
+		name: "watchdog is closed although a stop has failed", test: "./lrm TestWatchdogStaysOpenOverAGuestWhoseStopHasFailed",
 		rule: "The watchdog stays open over a guest that the master counts as guarded.",
 		edit: edit{lrmDisarm, `return "the master relies on the watchdog"`, `return ""`},
 	},
@@ -84,17 +84,17 @@ var lrmMutations = []mutation{
 		edit: edit{"lrm/internal/inventory/scan.go", "range sids {", "range sids[:0] {"},
 	},
 	{
-		name: "guest that another node lists is started", test: "./lrm TestAStartIsHeldBack",
+		name: "guest that another node lists is started", test: "./lrm TestStartIsHeldBack",
 		rule: "No LRM starts a guest that another lists.",
 		edit: edit{lrmInventory, `if holder == "" {`, "if true {"},
 	},
 	{
-		name: "stray keeps no configuration", test: "./lrm TestTheOnlyCopyGetsItsConfigurationBack",
+		name: "stray keeps no configuration", test: "./lrm TestGuestInventoryOnlyCopyGetsItsConfigurationBack",
 		rule: "The only copy of a guest gets its configuration back.",
 		edit: edit{lrmConflicts, "err = inv.env.Reclaim(sid, c.Owner)", ""},
 	},
 	{
-		name: "second copy runs on", test: "./lrm TestTheSecondCopyIsStopped",
+		name: "second copy runs on", test: "./lrm TestSecondCopyIsStopped",
 		rule: "Of two copies of a guest, that without the configuration is stopped.",
 		edit: edit{lrmConflicts, "err = inv.env.Kill(sid)", ""},
 	},
@@ -104,7 +104,7 @@ var lrmMutations = []mutation{
 		edit: edit{"lrm/action/repair.go", "can && err == nil {", "can && false {"},
 	},
 	{
-		name: "empty QEMU is migrated", test: "./lrm/internal/inventory TestAGuestThatHasComeKeepsItsRecordUntilItIsRepaired",
+		name: "empty QEMU is migrated", test: "./lrm/internal/inventory TestGuestThatHasComeKeepsItsRecordUntilItIsRepaired",
 		rule: "What has come by a migration is mended before it moves on.",
 		edit: edit{"lrm/internal/inventory/migrations.go", "if has && s.Node == here &&", "if false &&"},
 	},

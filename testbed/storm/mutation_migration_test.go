@@ -5,7 +5,7 @@ import "pveha/testbed/storm/invariants"
 // migrationMutations are the rules for migrations that break off.
 var migrationMutations = []mutation{
 	{
-		name: "target of a lost source is forgotten", test: "./crm TestAVMWhoseSourceIsLostGoesToItsTarget",
+		name: "target of a lost source is forgotten", test: "./crm TestVMWhoseSourceIsLostGoesToItsTarget",
 		rule: "A VM whose source is lost goes to its target.",
 		edit: edit{"crm/fence/protection_target.go", `return sid.Type() == "vm" &&`, "return false &&"},
 	},
@@ -15,7 +15,7 @@ var migrationMutations = []mutation{
 		edit: edit{crmService, "s.Guarded = isProtected && err == nil", "s.Guarded = isProtected && false"},
 	},
 	{
-		name: "old answer of the target guards", test: "./crm TestAnAnswerThatIsWithdrawnDuringTheRoundDoesNotGuard",
+		name: "old answer of the target guards", test: "./crm TestAnswerThatIsWithdrawnDuringTheRoundDoesNotProtect",
 		rule: "That answer is read after the source has ended.",
 		edit: edit{crmService, "fence.TargetAcknowledged(s.targetLRM(),", "fence.TargetAcknowledged(s.in.Nodes.LRMs[s.Target],"},
 	},
@@ -25,22 +25,22 @@ var migrationMutations = []mutation{
 		edit: edit{lrmProtected, "case p.shutdown.Requested() && !p.shutdown.StopsGuests():", "case p.shutdown.Requested():"},
 	},
 	{
-		name: "shutdown acknowledges a running guest", test: "./lrm TestAGuestThatRunsIsNotAcknowledgedWithoutTheWatchdog",
+		name: "shutdown acknowledges a running guest", test: "./lrm TestGuestThatRunsIsNotAcknowledgedWithoutTheWatchdog",
 		rule: "Without its lock and watchdog, it does so only for a guest that it has found stopped.",
 		edit: edit{lrmProtected, "p.shutdown.StopsGuests() && p.staysStopped(sid):", "p.shutdown.StopsGuests():"},
 	},
 	{
-		name: "shutdown accepts a migration", test: "./lrm TestOnlyAnLRMThatKeepsItsWatchdogAcknowledgesAMigration",
+		name: "shutdown accepts a migration", test: "./lrm TestMigrationDuringShutdownOnlyAnLRMThatKeepsItsWatchdogAcknowledgesAMigration",
 		rule: "A node that stops its guests acknowledges no incoming migration.",
 		edit: edit{lrmProtected, "return protects && p.shutdown.AcceptsGuests()", "return protects"},
 	},
 	{
-		name: "expected guest is not listed after a shutdown", test: "./lrm TestAShutdownGivesUpOnAMigrationThatDoesNotEnd",
+		name: "expected guest is not listed after a shutdown", test: "./lrm TestShutdownGivesUpOnAMigrationThatDoesNotEnd",
 		rule: "An incoming guest stays listed unless its target process was ended.",
 		edit: edit{"lrm/internal/shutdown/arrivals.go", " && s.HasStopped(sid) && ", " && "},
 	},
 	{
-		name: "acknowledgement outlives a boot", test: "./lrm TestAnAmendedStatusAcknowledgesNothing",
+		name: "acknowledgement outlives a boot", test: "./lrm TestAmendedStatusAcknowledgesNothing",
 		rule: "An LRM that amends the status of its predecessor withdraws the acknowledgements in it.",
 		edit: edit{"lrm/statusfile.go", "\t\ts.Guards = s.Guards[:0]\n", ""},
 	},

@@ -54,12 +54,12 @@ var protectionMutations = []mutation{
 	{
 		// No scenario shows harm from this alone: UpdateProtection clears the flag one round later, and
 		// the LRM keeps its watchdog open until then.
-		name: "frozen service stays guarded", test: "./crm TestWhatEndsAGuard",
+		name: "frozen service stays guarded", test: "./crm TestProtectionWhatEndsIt",
 		rule: "State freeze ends the guard.",
 		edit: edit{crmProtection, "\tcase next.State == ha.Freeze:\n\t\treturn false\n", ""},
 	},
 	{
-		name: "failed service stays guarded", test: "./crm TestWhatEndsAGuard",
+		name: "failed service stays guarded", test: "./crm TestProtectionWhatEndsIt",
 		rule: "State error ends the guard, unless the guest is known to be stopped.",
 		edit: edit{crmProtection, "return !MayHaveGuest(lrm, sid)", "return true"},
 	},
@@ -69,12 +69,12 @@ var protectionMutations = []mutation{
 		edit: edit{crmService, "isProtected := s.status.Disarm == nil", "isProtected := s.Guarded || s.status.Disarm == nil"},
 	},
 	{
-		name: "service that is elsewhere stays guarded", test: "./crm TestWhatEndsAGuard",
+		name: "service that is elsewhere stays guarded", test: "./crm TestProtectionWhatEndsIt",
 		rule: "A guest that is found on another node is not guarded there.",
 		edit: edit{crmService, "s.Node, s.Guarded, s.Running = s.config.Node, false, false", "s.Node, s.Running = s.config.Node, false"},
 	},
 	{
-		name: "guest is relocated to where it runs", test: "./crm TestAGuestIsNotRelocatedToWhereItRuns",
+		name: "guest is relocated to where it runs", test: "./crm TestGuestIsNotRelocatedToWhereItRuns",
 		rule: "A relocation is ordered only from the node that has the guest.",
 		edit: edit{"crm/decide/step_started.go", "if s.config.Node != s.Node {", "if false {"},
 	},
@@ -89,7 +89,7 @@ var protectionMutations = []mutation{
 		edit: edit{crmProtection, "return !adminCanStart", "return !adminCanStart || true"},
 	},
 	{
-		name: "arming keeps the orders", test: "./crm TestWhatEndsAGuard",
+		name: "arming keeps the orders", test: "./crm TestProtectionWhatEndsIt",
 		rule: "Arming renews every order.",
 		edit: edit{"crm/decide/disarm.go", "s.Raw == nil {\n\t\t\tr.renewCommand(s)", "false {\n\t\t\tr.renewCommand(s)"},
 	},

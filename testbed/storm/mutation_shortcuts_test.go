@@ -30,22 +30,22 @@ var shortcutMutations = []mutation{
 		edit: edit{"crm/takeover.go", "slices.Concat(t.env.Awaited(), unverified)", "t.env.Awaited()"},
 	},
 	{
-		name: "record outlasts a return", test: "./node/barrier TestTheRecordEndsEvenIfNoDaemonSeesTheReturn",
+		name: "record outlasts a return", test: "./node/barrier TestRecordEndsEvenIfNoDaemonSeesTheReturn",
 		rule: "The record of a survivor ends when the other node has written again.",
 		edit: edit{barrierSurvivor, "err == nil && current != b.record.Fingerprint", "err == nil && current == \"\""},
 	},
 	{
-		name: "restored record counts", test: "./node/barrier TestARestoredDatabaseMakesNoSurvivor",
+		name: "restored record counts", test: "./node/barrier TestRestoredDatabaseMakesNoSurvivor",
 		rule: "The record of an earlier boot counts only if the local disk has it too.",
 		edit: edit{barrierSurvivor, "last.Boot == b.boot || keptNoFile", "true || keptNoFile"},
 	},
 	{
-		name: "refused record returns", test: "./node/barrier TestARestoredDatabaseMakesNoSurvivor",
+		name: "refused record returns", test: "./node/barrier TestRestoredDatabaseMakesNoSurvivor",
 		rule: "The manager status does not replace a record that the LRM has refused.",
 		edit: edit{barrierSurvivor, "if refused || ", "if refused && false || "},
 	},
 	{
-		name: "announced reset is a return", test: "./crm TestANodeThatReturnsWithoutItsGuestsIsFencedAtOnce",
+		name: "announced reset is a return", test: "./crm TestNodeThatReturnsWithoutItsGuestsIsFencedAtOnce",
 		rule: "The lock of a returned node is broken only if its guests are gone.",
 		edit: edit{"crm/fence/rejoin.go", "ack.ResetIn == 0", "ack.ResetIn >= 0"},
 	},

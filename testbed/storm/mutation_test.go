@@ -74,7 +74,7 @@ func TestMutationsFitTheCode(t *testing.T) {
 }
 
 // An exemption that disables an invariant fails the mutation for that invariant.
-func TestEveryInvariantHasAMutation(t *testing.T) {
+func TestInvariantsHaveMutations(t *testing.T) {
 	var shown []string
 	for _, m := range allMutations() {
 		shown = append(shown, m.breaks...)

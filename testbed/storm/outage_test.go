@@ -12,7 +12,7 @@ import (
 
 // How long the cluster file system may fail before a node is reset, at any time within
 // a round. These numbers are in docs/reference/behaviour.md.
-func TestAnOutageOfTheFileSystemCostsNoNode(t *testing.T) {
+func TestOutageOfTheFileSystemCostsNoNode(t *testing.T) {
 	for _, outage := range []struct {
 		name   string
 		events []string

@@ -16,7 +16,7 @@ import (
 
 // One night with every kind of policy, and a shutdown of the cluster at its end. Each is seen by the audit, and
 // every round of the master replays.
-func TestANightWithPolicies(t *testing.T) {
+func TestNightWithPolicies(t *testing.T) {
 	h := uneventful(40 * time.Minute)
 	const text = "order: db\n\tall\n\tafter vm:103\n\nhealth: alive\n\tall\n\tmax-restarts 2\n\nretry: again\n\tall\n\tpause 20\n"
 	h.Files = append(h.Files, scenario.File{store.PoliciesFile, text})

@@ -34,7 +34,7 @@ func record(t testing.TB, h *scenario.Scenario) []history.Event {
 }
 
 // Whatever happens to a cluster, the inputs that its masters record lead to their decisions again.
-func TestEveryRecordedRoundReplays(t *testing.T) {
+func TestRecordedRoundsReplay(t *testing.T) {
 	played, skipped := 0, 0
 	for seed := range sample.Size(uint64(40)) {
 		profile := faults.Profile{Mode: []faults.Mode{faults.AllNative, faults.Mixed}[seed%2]}
@@ -82,7 +82,7 @@ func historyOf(lines []timeline.Line) string {
 	return text.String()
 }
 
-func TestANightIsTold(t *testing.T) {
+func TestHistoryOfNight(t *testing.T) {
 	for _, master := range []scenario.Stack{scenario.Native, scenario.Perl} {
 		events := record(t, night(master))
 		lines := timeline.Build(events)
@@ -134,7 +134,7 @@ func stored(t testing.TB, events []history.Event) (read []history.Event, sizes m
 	return read, sizes
 }
 
-func TestAStoredNightReplaysAndHasNoComment(t *testing.T) {
+func TestStoredNightReplaysAndHasNoComment(t *testing.T) {
 	events, _ := stored(t, record(t, night(scenario.Native)))
 	var export bytes.Buffer
 	require.NoError(t, recorder.Export(&export, events))
@@ -153,7 +153,7 @@ func since(events []history.Event, d time.Duration) []history.Event {
 }
 
 // A master of the Perl stack renews every order in every round.
-func TestNothingIsRecordedWhileNothingChanges(t *testing.T) {
+func TestIdleClusterRecordsNothing(t *testing.T) {
 	for _, master := range []scenario.Stack{scenario.Native, scenario.Perl} {
 		h := night(master)
 		h.Events, h.End, h.LRM[0] = nil, 30*time.Minute, master
@@ -186,7 +186,7 @@ func BenchmarkRecordOfAFailover(b *testing.B) {
 }
 
 // A master of the Perl stack records no refusal.
-func TestAReturnFromMaintenanceIsNotToldAsACommandThatWasRefused(t *testing.T) {
+func TestReturnFromMaintenanceIsNotReportedAsACommandThatWasRefused(t *testing.T) {
 	h := night(scenario.Perl)
 	h.Events = []scenario.Event{
 		{At: 5 * time.Minute, Verb: "command", Args: []string{"enable-node-maintenance", "node3"}},
@@ -214,7 +214,7 @@ func withoutUIDs(events []history.Event, nodes []string) []history.Event {
 	return events
 }
 
-func TestANightReadsTheSameWithRecordsOfOlderReleases(t *testing.T) {
+func TestNightReadsTheSameWithRecordsOfOlderReleases(t *testing.T) {
 	for _, master := range []scenario.Stack{scenario.Native, scenario.Perl} {
 		events := record(t, night(master))
 		for _, older := range []string{"node1", "node2", "node3", "node1 node2", "node1 node3", "node2 node3", "node1 node2 node3"} {

@@ -41,7 +41,7 @@ func TestGuestsRunWhereNothingHappens(t *testing.T) {
 	require.Len(t, r.Recovery, 1)
 }
 
-func TestTheSameHistoryIsTheSameRun(t *testing.T) {
+func TestRunIsDeterministic(t *testing.T) {
 	for _, mode := range faults.Modes {
 		for seed := range sample.Size(uint64(3)) {
 			h := faults.Profile{Mode: mode}.Random(seed)
@@ -100,7 +100,7 @@ func BenchmarkStorm(b *testing.B) {
 }
 
 // The real one cannot tell its own old lock from that of another process, and waits until it expires.
-func TestAfterAResetOnlyThePerlLRMWaitsForItsOldLock(t *testing.T) {
+func TestResetMakesOnlyPerlLRMWaitForItsOldLock(t *testing.T) {
 	for stack, waits := range map[string]bool{"perl": true, "native": false} {
 		h, err := Decode(strings.NewReader("node node1 native " + stack + "\nnode node2 native native\nnode node3 native native\n" +
 			"guest vm:100 node1 started\nat 200 off node1 1\nat 200 off node2 1\nat 200 off node3 1\n" +

@@ -34,7 +34,7 @@ func (b fenceBed) failover() float64 {
 	return b.until("recover service")
 }
 
-func TestAStuckConfigLockDelaysNoRecovery(t *testing.T) {
+func TestStuckConfigLockDelaysNoRecovery(t *testing.T) {
 	usual := selfFencing.start(t)
 	usual.pass(time.Minute)
 	want := usual.failover()
@@ -51,7 +51,7 @@ func TestAStuckConfigLockDelaysNoRecovery(t *testing.T) {
 	}
 }
 
-func TestTheMasterWaitsOnceForAStuckConfigLock(t *testing.T) {
+func TestMasterWaitsOnceForAStuckConfigLock(t *testing.T) {
 	b := selfFencing.start(t)
 	b.pinConfigLock("stop vm:100 0\n")
 	b.until("commands stay queued until the lock is free")
@@ -68,7 +68,7 @@ func TestTheMasterWaitsOnceForAStuckConfigLock(t *testing.T) {
 }
 
 // No command could remove this lock, because each waits for only ten seconds.
-func TestTheMasterRemovesAnAbandonedConfigLockThatItDoesNotNeed(t *testing.T) {
+func TestMasterRemovesAnAbandonedConfigLockThatItDoesNotNeed(t *testing.T) {
 	b := selfFencing.start(t)
 	files := b.master().Emu
 	require.NoError(t, b.standby().Emu.Mkdir(configLock))

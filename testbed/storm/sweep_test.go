@@ -9,7 +9,7 @@ import (
 	"pveha/testbed/storm/faults"
 )
 
-func TestASweepReportsEveryHistoryThatItHasBegun(t *testing.T) {
+func TestSweepReportsEveryScenarioThatItHasBegun(t *testing.T) {
 	sweep := Sweep{Profile: faults.Profile{Mode: faults.AllNative, QDevice: true}, Seed: 1, Jobs: 2, Time: time.Second}
 	var seeds []uint64
 	err := sweep.Run(func(o Outcome) bool {

@@ -16,7 +16,7 @@ import (
 const trialStep = 41
 
 // "make systematic" plays all of them.
-func TestSomeSystematicTrials(t *testing.T) {
+func TestSystematicSample(t *testing.T) {
 	t.Parallel()
 	trials, err := Systematic(1)
 	require.NoError(t, err)
@@ -32,7 +32,7 @@ func TestSomeSystematicTrials(t *testing.T) {
 	}
 }
 
-func TestTheSystematicStormKnowsItsMaster(t *testing.T) {
+func TestSystematicStormKnowsItsMaster(t *testing.T) {
 	for _, s := range placedOperations(1) {
 		h := s.scenario("0", cluster.NetworkLoss, faults.ThenNothing)
 		h.End = operatedAt - time.Second

@@ -84,73 +84,75 @@ func (b *bench) run() (results []Result, err error) {
 	return results, err
 }
 
-func TestADrillMeasuresFromTheLastKeepAlive(t *testing.T) {
-	dir, drills := t.TempDir(), 0
-	for takes, counts := range map[time.Duration]ha.Epoch{3 * time.Second: 3, 5760 * time.Millisecond: 6} {
-		for _, wait := range []time.Duration{0, 950 * time.Millisecond} {
+func TestDrill(t *testing.T) {
+	t.Run("drill measures from the last keep alive", func(t *testing.T) {
+		dir, drills := t.TempDir(), 0
+		for takes, counts := range map[time.Duration]ha.Epoch{3 * time.Second: 3, 5760 * time.Millisecond: 6} {
+			for _, wait := range []time.Duration{0, 950 * time.Millisecond} {
+				synctest.Test(t, func(t *testing.T) {
+					b := newBench(t, dir, takes)
+					b.wait = wait
+					results, err := b.run()
+					require.NoError(t, err)
+					drills++
+					require.Len(t, results, drills, "earlier results are kept")
+					r := results[drills-1]
+					require.True(t, r.Alive <= takes.Seconds() && takes.Seconds() <= r.Gone && !r.Survived, "%s: %+v", takes, r)
+					require.Equal(t, counts, r.Reset(10))
+				})
+			}
+		}
+	})
+
+	t.Run("no reset is a result", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			results, err := newBench(t, t.TempDir(), time.Hour).run()
+			require.NoError(t, err)
+			require.Len(t, results, 1)
+			require.Contains(t, results[0].String(), "NO RESET within 120 s")
+		})
+	})
+
+	t.Run("drill that cannot begin leaves nothing", func(t *testing.T) {
+		for want, change := range map[string]func(*testing.T, *bench){
+			`"kvm" (PID 812)`:           func(t *testing.T, b *bench) { b.process(t, "812", "kvm") },
+			`"qemu-system-x86" (PID 9)`: func(t *testing.T, b *bench) { b.process(t, "9", "qemu-system-x86") },
+			`"lxc-start" (PID 9)`:       func(t *testing.T, b *bench) { b.process(t, "9", "lxc-start") },
+			"cannot tell whether guest": func(_ *testing.T, b *bench) { b.Proc += "/none" },
+			"in use":                    func(t *testing.T, b *bench) { require.NoError(t, os.Mkdir(b.Marker, 0o700)) },
+			"does not run":              func(_ *testing.T, b *bench) { b.witness.Close() },
+			"could not be recorded":     func(t *testing.T, b *bench) { require.NoError(t, os.MkdirAll(b.Record+".tmp", 0o700)) },
+			"has not let":               func(_ *testing.T, b *bench) { b.deaf = true },
+			"cannot reach": func(_ *testing.T, b *bench) {
+				b.Connect = func() (io.Closer, error) { return nil, errors.New("connection refused") }
+			},
+		} {
 			synctest.Test(t, func(t *testing.T) {
-				b := newBench(t, dir, takes)
-				b.wait = wait
-				results, err := b.run()
-				require.NoError(t, err)
-				drills++
-				require.Len(t, results, drills, "earlier results are kept")
-				r := results[drills-1]
-				require.True(t, r.Alive <= takes.Seconds() && takes.Seconds() <= r.Gone && !r.Survived, "%s: %+v", takes, r)
-				require.Equal(t, counts, r.Reset(10))
+				b := newBench(t, t.TempDir(), time.Second)
+				change(t, b)
+				_, err := b.run()
+				require.ErrorContains(t, err, want)
+				require.False(t, b.hungUp, want)
+				require.NoFileExists(t, b.Record, want)
 			})
 		}
-	}
-}
-
-func TestNoResetIsAResult(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		results, err := newBench(t, t.TempDir(), time.Hour).run()
-		require.NoError(t, err)
-		require.Len(t, results, 1)
-		require.Contains(t, results[0].String(), "NO RESET within 120 s")
 	})
-}
 
-func TestADrillThatCannotBeginLeavesNothing(t *testing.T) {
-	for want, change := range map[string]func(*testing.T, *bench){
-		`"kvm" (PID 812)`:           func(t *testing.T, b *bench) { b.process(t, "812", "kvm") },
-		`"qemu-system-x86" (PID 9)`: func(t *testing.T, b *bench) { b.process(t, "9", "qemu-system-x86") },
-		`"lxc-start" (PID 9)`:       func(t *testing.T, b *bench) { b.process(t, "9", "lxc-start") },
-		"cannot tell whether guest": func(_ *testing.T, b *bench) { b.Proc += "/none" },
-		"in use":                    func(t *testing.T, b *bench) { require.NoError(t, os.Mkdir(b.Marker, 0o700)) },
-		"does not run":              func(_ *testing.T, b *bench) { b.witness.Close() },
-		"could not be recorded":     func(t *testing.T, b *bench) { require.NoError(t, os.MkdirAll(b.Record+".tmp", 0o700)) },
-		"has not let":               func(_ *testing.T, b *bench) { b.deaf = true },
-		"cannot reach": func(_ *testing.T, b *bench) {
-			b.Connect = func() (io.Closer, error) { return nil, errors.New("connection refused") }
-		},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			b := newBench(t, t.TempDir(), time.Second)
-			change(t, b)
-			_, err := b.run()
-			require.ErrorContains(t, err, want)
-			require.False(t, b.hungUp, want)
-			require.NoFileExists(t, b.Record, want)
-		})
-	}
-}
-
-func TestADamagedRecordIsNamed(t *testing.T) {
-	const good = `{"drills":[{"began":"2026-11-22T03:12:04Z","driver":"dog","timeout":10,"alive":19.1,"gone":19.3}]}`
-	files := Files{Record: filepath.Join(t.TempDir(), "drills")}
-	damaged := []string{"null", "{}", `{"drills":[{}]}`, `{"drills":[{"began":"2026-11-22T03:12:04Z","timeout":10,"alive":1,"gone":1e300}]}`}
-	for i := range good {
-		damaged = append(damaged, good[:i])
-	}
-	for _, text := range damaged {
-		require.NoError(t, os.WriteFile(files.Record, []byte(text), 0o600))
-		_, err := files.Results()
-		require.ErrorContains(t, err, "remove "+files.Record, text)
-	}
-	require.NoError(t, os.WriteFile(files.Record, []byte(good), 0o600))
-	results, err := files.Results()
-	require.NoError(t, err)
-	require.Equal(t, `2026-11-22 03:12:04, "dog" with a timeout of 10 s: reset after 19.1 to 19.3 s`, results[0].String())
+	t.Run("damaged record is named", func(t *testing.T) {
+		const good = `{"drills":[{"began":"2026-11-22T03:12:04Z","driver":"dog","timeout":10,"alive":19.1,"gone":19.3}]}`
+		files := Files{Record: filepath.Join(t.TempDir(), "drills")}
+		damaged := []string{"null", "{}", `{"drills":[{}]}`, `{"drills":[{"began":"2026-11-22T03:12:04Z","timeout":10,"alive":1,"gone":1e300}]}`}
+		for i := range good {
+			damaged = append(damaged, good[:i])
+		}
+		for _, text := range damaged {
+			require.NoError(t, os.WriteFile(files.Record, []byte(text), 0o600))
+			_, err := files.Results()
+			require.ErrorContains(t, err, "remove "+files.Record, text)
+		}
+		require.NoError(t, os.WriteFile(files.Record, []byte(good), 0o600))
+		results, err := files.Results()
+		require.NoError(t, err)
+		require.Equal(t, `2026-11-22 03:12:04, "dog" with a timeout of 10 s: reset after 19.1 to 19.3 s`, results[0].String())
+	})
 }

@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 
 var dogs = []string{"softdog", "i6300esb"}
 
-func TestMachineIsResetWhenPromisedAndOnlyThen(t *testing.T) {
+func TestMachineIsResetInTimeAndOnlyThen(t *testing.T) {
 	kernel, err := kernelDir()
 	require.NoError(t, err)
 	mux := buildMux(t)

@@ -175,7 +175,7 @@ func TestDeviceIsDescribed(t *testing.T) {
 	}
 }
 
-func TestNoWayOutIsUnknownWithoutSysfs(t *testing.T) {
+func TestNowayoutIsUnknownWithoutSysfs(t *testing.T) {
 	k := softdog()
 	config := machine(t, k)
 	d, err := open(Config{Path: config.Path, Sysfs: t.TempDir(), Proc: config.Proc}, k)

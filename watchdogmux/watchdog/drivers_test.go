@@ -31,7 +31,7 @@ func TestIPMIIsKnownByTheParametersOfItsModule(t *testing.T) {
 	}
 }
 
-func TestAPretimeoutIsSwitchedOffAndReadBack(t *testing.T) {
+func TestPretimeoutIsSwitchedOffAndReadBack(t *testing.T) {
 	for name, test := range map[string]struct {
 		set  func(*fakeKernel) error
 		left time.Duration

@@ -92,7 +92,7 @@ func pending(t *testing.T, raw syscall.RawConn) int {
 	return max(n, 0)
 }
 
-func TestClientTellsThatTheMultiplexerIsGone(t *testing.T) {
+func TestClientReportsThatTheMultiplexerIsGone(t *testing.T) {
 	path, take := listen(t)
 	now := time.Duration(0)
 	c, err := Open(Config{Path: path, Clock: func() time.Duration { return now }})

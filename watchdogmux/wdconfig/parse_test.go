@@ -83,26 +83,28 @@ func TestUTF16IsNamed(t *testing.T) {
 	}
 }
 
-// Whatever stands around a setting that is not commented out, it is never lost in silence.
-func TestASettingIsReadOrNamed(t *testing.T) {
-	random := rand.New(rand.NewPCG(57, 0))
-	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
-	for range 5000 {
-		key := pick(keys...)
-		quote := pick("", "", `"`, "'", "`")
-		text := fill(pick("", "\ufeff")+pick("", shipped, shipped+"\n", shipped+"\r\n", "A=b")+pick("", "", " ", "export ", "set ")+
-			pick("<K>", "<K>", "<k>", "<K-1>")+pick("=", "=", " = ", "==", ":=")+quote+"<V>"+pick(quote, quote, "")+
-			pick("", "", " # a", ";", ",", "\u00a0")+pick("", "\n", "\r\n"), key)
-		settings, problems := Parse([]byte(text))
-		require.True(t, settings[key] == examples[key] || len(problems) > 0, "%q", text)
-	}
-}
+func TestParseSettings(t *testing.T) {
+	// Whatever stands around a setting that is not commented out, it is never lost in silence.
+	t.Run("setting is read or named", func(t *testing.T) {
+		random := rand.New(rand.NewPCG(57, 0))
+		pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+		for range 5000 {
+			key := pick(keys...)
+			quote := pick("", "", `"`, "'", "`")
+			text := fill(pick("", "\ufeff")+pick("", shipped, shipped+"\n", shipped+"\r\n", "A=b")+pick("", "", " ", "export ", "set ")+
+				pick("<K>", "<K>", "<k>", "<K-1>")+pick("=", "=", " = ", "==", ":=")+quote+"<V>"+pick(quote, quote, "")+
+				pick("", "", " # a", ";", ",", "\u00a0")+pick("", "\n", "\r\n"), key)
+			settings, problems := Parse([]byte(text))
+			require.True(t, settings[key] == examples[key] || len(problems) > 0, "%q", text)
+		}
+	})
 
-// systemd keeps a comment after a value, and drops the blanks after a closing quote.
-func TestACommentDoesNotComeBackThroughTheEnvironment(t *testing.T) {
-	for _, value := range []string{"fast # why not", "fast# why not"} {
-		settings, err := Read(func(key string) string { return Settings{Profile: value}[key] }, t.TempDir()+"/none")
-		require.NoError(t, err)
-		require.Equal(t, Settings{Profile: "fast"}, settings)
-	}
+	// systemd keeps a comment after a value, and drops the blanks after a closing quote.
+	t.Run("comment does not come back through the environment", func(t *testing.T) {
+		for _, value := range []string{"fast # why not", "fast# why not"} {
+			settings, err := Read(func(key string) string { return Settings{Profile: value}[key] }, t.TempDir()+"/none")
+			require.NoError(t, err)
+			require.Equal(t, Settings{Profile: "fast"}, settings)
+		}
+	})
 }

@@ -279,7 +279,7 @@ func TestDemoOfEverySeed(t *testing.T) {
 	}
 }
 
-func TestDemoWithoutSeedIsTheFirstStory(t *testing.T) {
+func TestDemoDefaultsToFirstSeed(t *testing.T) {
 	_, first, _ := invoke("demo", "--seed", "1")
 	_, without, _ := invoke("demo")
 	require.Equal(t, first, without)

@@ -23,7 +23,7 @@ func method(name, code string) string {
 	return "__PACKAGE__->register_method({\n    name => '" + name + "',\n    code => sub {\n" + code + "\n    },\n});\n"
 }
 
-func TestWhatIsNewInACall(t *testing.T) {
+func TestCallersNewArguments(t *testing.T) {
 	// qemu-server of Proxmox VE 9.3 makes the options of a migration from the keys of a hash.
 	const loop = `my $argv = ['ha-manager', 'migrate', "vm:$id", $to];
 		for my $key (sort keys $handed_on->%*) { push($argv->@*, "--$key", $param->{$key}); }`

@@ -47,7 +47,7 @@ func effect(t *testing.T, args []string, options bool) (file, text string) {
 }
 
 // A status other than 0 fails the task of the caller, under whichever master.
-func TestEveryCallOfOtherPackages(t *testing.T) {
+func TestCallsOfOtherPackages(t *testing.T) {
 	const now = 1795296549
 	manager := fmt.Sprintf(`{"master_node":"node1","node_status":{"node1":"online","node2":"online","node3":"online"},"proofs":{},"service_status":{`+
 		`"ct:200":{"node":"node3","state":"stopped","uid":"a"},"vm:100":{"node":"node1","state":"stopped","uid":"b"}},"timestamp":%d}`, now)

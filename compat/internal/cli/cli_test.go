@@ -40,7 +40,7 @@ func TestRecordingsOfThePerlCommand(t *testing.T) {
 
 // Every difference of pve-ha-go must be in the list, including exit statuses that differ
 // only in the leftover error number, and nothing else.
-func TestEveryExceptionIsListedAndNeeded(t *testing.T) {
+func TestExceptionsAreListedAndNeeded(t *testing.T) {
 	list, err := loadExceptions()
 	require.NoError(t, err)
 	for file := range recordedFiles() {

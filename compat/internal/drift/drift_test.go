@@ -127,7 +127,7 @@ Its package has new files, and beside it pve-ha-switch keeps the Perl stack:
 `, table)
 }
 
-func TestFoldersThatAreNoCheckout(t *testing.T) {
+func TestDirectoriesThatAreNoCheckout(t *testing.T) {
 	dir := t.TempDir()
 	_, err := Check(dir, &bytes.Buffer{})
 	require.ErrorContains(t, err, "no scenario in "+dir)

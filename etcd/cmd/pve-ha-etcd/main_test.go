@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestItTellsItsVersionUnderEachName(t *testing.T) {
+func TestVersionUnderEachName(t *testing.T) {
 	self, err := os.Executable()
 	require.NoError(t, err)
 	for _, name := range []string{"pve-ha-etcd", "pve-ha-crm", "pve-ha-lrm", "ha-manager"} {
@@ -35,7 +35,7 @@ func TestItTellsItsVersionUnderEachName(t *testing.T) {
 	}
 }
 
-func TestNoHelpSpeaksOfProxmox(t *testing.T) {
+func TestHelpDoesNotMentionProxmox(t *testing.T) {
 	self, err := os.Executable()
 	require.NoError(t, err)
 	help := func(name string, args ...string) string {

@@ -26,34 +26,124 @@ import (
 
 func init() { hacfg.AllowUnits() }
 
-func TestAnAddressHasOneSpelling(t *testing.T) {
-	for name, want := range map[string]string{
-		"192.0.2.10/24": "", "192.0.2.10/32%eth0.5": "", "192.0.2.0/31": "", "2001:db8::10/64": "", "fd00::1/128%br-lan": "",
-		"192.0.2.10":          "with the length of its prefix",
-		"192.0.2.300/24":      "with the length of its prefix",
-		"192.0.2.10/33":       "with the length of its prefix",
-		"192.0.2.10/24%":      "not the name of an interface",
-		"192.0.2.0/24":        "whole network",
-		"192.0.2.255/24":      "whole network",
-		"127.0.0.2/8":         "cannot move",
-		"fe80::1/64":          "cannot move",
-		"224.0.0.1/24":        "cannot move",
-		"::ffff:10.0.0.1/120": "cannot move",
-		"2001:DB8:0::10/64":   "as 2001:db8::10/64",
-	} {
-		a, err := address.Parse(name)
-		if want != "" {
-			require.ErrorContains(t, err, want, name)
-			continue
+func TestAddress(t *testing.T) {
+	t.Run("address has one spelling", func(t *testing.T) {
+		for name, want := range map[string]string{
+			"192.0.2.10/24": "", "192.0.2.10/32%eth0.5": "", "192.0.2.0/31": "", "2001:db8::10/64": "", "fd00::1/128%br-lan": "",
+			"192.0.2.10":          "with the length of its prefix",
+			"192.0.2.300/24":      "with the length of its prefix",
+			"192.0.2.10/33":       "with the length of its prefix",
+			"192.0.2.10/24%":      "not the name of an interface",
+			"192.0.2.0/24":        "whole network",
+			"192.0.2.255/24":      "whole network",
+			"127.0.0.2/8":         "cannot move",
+			"fe80::1/64":          "cannot move",
+			"224.0.0.1/24":        "cannot move",
+			"::ffff:10.0.0.1/120": "cannot move",
+			"2001:DB8:0::10/64":   "as 2001:db8::10/64",
+		} {
+			a, err := address.Parse(name)
+			if want != "" {
+				require.ErrorContains(t, err, want, name)
+				continue
+			}
+			require.NoError(t, err)
+			require.Equal(t, name, a.String())
+			file, problems := hacfg.ParseResources("", []byte("ip: "+name+"\n"))
+			require.Empty(t, problems)
+			text, err := file.Write()
+			require.NoError(t, err)
+			require.Equal(t, "ip: "+name+"\n\n", string(text))
 		}
-		require.NoError(t, err)
-		require.Equal(t, name, a.String())
-		file, problems := hacfg.ParseResources("", []byte("ip: "+name+"\n"))
-		require.Empty(t, problems)
-		text, err := file.Write()
-		require.NoError(t, err)
-		require.Equal(t, "ip: "+name+"\n\n", string(text))
-	}
+	})
+
+	t.Run("interface of an address", func(t *testing.T) {
+		links := address.Links{
+			link(1, "wide", net.FlagUp, "10.0.0.1/8", "198.51.100.7/24"), link(2, "narrow", net.FlagUp, "10.1.0.1/24"), link(3, "off", 0, "192.0.2.1/24"),
+		}
+		for name, want := range map[string]string{
+			"10.1.0.9/24": "narrow", "10.1.0.9/32": "narrow", "10.2.0.9/8": "wide", "10.1.0.9/24%wide": "wide",
+			"192.0.2.9/24":     "192.0.2.9/24 needs the interface off, which is down: run 'ip link set off up'",
+			"10.1.0.9/24%eth7": "10.1.0.9/24%eth7 needs the interface eth7, which does not exist",
+			"198.51.100.7/24":  "198.51.100.7/24 is in the network of no interface: give one an address there, or name it, as in ip:198.51.100.7/24%eth0",
+		} {
+			a, err := address.Parse(name)
+			require.NoError(t, err)
+			place, got := links.Place(a)
+			if got == "" {
+				got = place.Name
+			}
+			require.Equal(t, want, got)
+		}
+	})
+
+	t.Run("life of an address", func(t *testing.T) {
+		etcd, ctx := etcdtest.Embedded(t, 0), t.Context()
+		node := func(name string) *machine {
+			store := etcdstore.Open(etcdstore.Config{Node: name, Prefix: "/t/", Endpoints: func() []string { return []string{etcd} }})
+			t.Cleanup(store.Close)
+			if name == "n1" {
+				require.NoError(t, store.Found(ctx, etcdstore.Cluster{Name: "test"}))
+			}
+			require.NoError(t, store.Enroll(ctx, name, netip.MustParseAddr("127.0.0.1")))
+			require.NoError(t, store.Attendant(nil, func(ha.Entry) {}).Step(ctx))
+			m := &machine{Journal: &fake.Journal{}, t: t, eth: link(2, "eth0", net.FlagUp, "192.0.2.1/24"), changed: func() {}}
+			m.cfg = address.Config{Node: owner.Node{Name: name, Files: store, LockDir: t.TempDir()}, Log: m.Log, Network: m}
+			m.cfg.InterfacesFile = filepath.Join(t.TempDir(), "interfaces")
+			return m
+		}
+		n1, n2 := node("n1"), node("n2")
+		require.NoError(t, n1.cfg.Files.Write(ctx, store.UnitFile("n1", name), nil))
+		require.NoError(t, n1.cfg.Files.Write(ctx, store.ResourcesFile, []byte("ip: "+name+"\n")))
+		require.Error(t, n2.cfg.Files.Write(ctx, store.UnitFile("n2", name), nil), "a second owner")
+		start, move := action.Command{State: ha.Started}, action.Command{State: ha.Relocate, Target: "n2"}
+
+		n1.expect(ha.ExitNotRun, start)
+		require.False(t, n1.has(), "without the lock")
+		for _, m := range []*machine{n1, n2} {
+			require.NoError(t, m.cfg.Files.NodeLock(store.AgentLock(m.cfg.Name)).Take(ctx))
+		}
+		n2.expect(ha.ExitWrongNode, start)
+		n1.expect(ha.ExitSuccess, start)
+		_, announced := n1.look()
+		require.Equal(t, 1, announced)
+		n1.expect(ha.ExitError, move)
+		require.True(t, n1.has() && n1.Has("the LRM does not know those"), "it is not given to an older release")
+
+		// A crash has left it on the wrong node, with another prefix.
+		require.NoError(t, n2.Add(n2.eth, netip.MustParsePrefix("192.0.2.10/32")))
+		w1, w2 := n1.watcher(), n2.watcher()
+		n2.lists(w2, true)
+		w1.Kill(sid)
+		await.True(t, "more announcements", func() bool { _, n := n1.look(); return n > 3 })
+		_, announced = n2.look()
+		require.Zero(t, announced)
+		w2.Kill(sid)
+		n2.lists(w2, false)
+		require.True(t, n1.has(), "its owner keeps it")
+
+		require.NoError(t, n1.Remove(n1.eth, netip.MustParsePrefix(name)))
+		n1.lists(w1, false)
+		require.Equal(t, []ha.SID{sid}, w1.TakeEnded())
+		n1.expect(ha.ExitSuccess, start)
+
+		refused := func(want bool) {
+			await.True(t, "the refusals", func() bool { return (n1.cfg.Refusal(ctx, sid, "n2") != "") == want })
+		}
+		refused(false)
+		require.NoError(t, n2.edit(func() { n2.eth.Flags = 0 }))
+		refused(true)
+		n1.expect(ha.ExitError, move)
+		require.True(t, n1.has())
+		require.NoError(t, n2.edit(func() { n2.eth.Flags = net.FlagUp }))
+		refused(false)
+		n1.expect(ha.ExitSuccess, move)
+		await.True(t, "the new owner", func() bool { owns, _ := n2.cfg.Owns(ctx, name); return owns })
+		n2.expect(ha.ExitSuccess, start)
+		require.Equal(t, []bool{false, true}, []bool{n1.has(), n2.has()})
+		require.NoError(t, address.Agent{Config: n1.cfg}.Stopped(sid))
+		require.Error(t, address.Agent{Config: n2.cfg}.Stopped(sid))
+	})
 }
 
 func link(index int, name string, flags net.Flags, addresses ...string) address.Link {
@@ -62,26 +152,6 @@ func link(index int, name string, flags net.Flags, addresses ...string) address.
 		l.Addresses = append(l.Addresses, netip.MustParsePrefix(a))
 	}
 	return l
-}
-
-func TestTheInterfaceOfAnAddress(t *testing.T) {
-	links := address.Links{
-		link(1, "wide", net.FlagUp, "10.0.0.1/8", "198.51.100.7/24"), link(2, "narrow", net.FlagUp, "10.1.0.1/24"), link(3, "off", 0, "192.0.2.1/24"),
-	}
-	for name, want := range map[string]string{
-		"10.1.0.9/24": "narrow", "10.1.0.9/32": "narrow", "10.2.0.9/8": "wide", "10.1.0.9/24%wide": "wide",
-		"192.0.2.9/24":     "192.0.2.9/24 needs the interface off, which is down: run 'ip link set off up'",
-		"10.1.0.9/24%eth7": "10.1.0.9/24%eth7 needs the interface eth7, which does not exist",
-		"198.51.100.7/24":  "198.51.100.7/24 is in the network of no interface: give one an address there, or name it, as in ip:198.51.100.7/24%eth0",
-	} {
-		a, err := address.Parse(name)
-		require.NoError(t, err)
-		place, got := links.Place(a)
-		if got == "" {
-			got = place.Name
-		}
-		require.Equal(t, want, got)
-	}
 }
 
 func TestObjectionsToANewAddress(t *testing.T) {
@@ -198,72 +268,4 @@ func (m *machine) lists(w *address.Watcher, runs bool) {
 		sids, err := w.Processes()
 		return err == nil && slices.Contains(sids, sid) == runs
 	})
-}
-
-func TestTheLifeOfAnAddress(t *testing.T) {
-	etcd, ctx := etcdtest.Embedded(t, 0), t.Context()
-	node := func(name string) *machine {
-		store := etcdstore.Open(etcdstore.Config{Node: name, Prefix: "/t/", Endpoints: func() []string { return []string{etcd} }})
-		t.Cleanup(store.Close)
-		if name == "n1" {
-			require.NoError(t, store.Found(ctx, etcdstore.Cluster{Name: "test"}))
-		}
-		require.NoError(t, store.Enroll(ctx, name, netip.MustParseAddr("127.0.0.1")))
-		require.NoError(t, store.Attendant(nil, func(ha.Entry) {}).Step(ctx))
-		m := &machine{Journal: &fake.Journal{}, t: t, eth: link(2, "eth0", net.FlagUp, "192.0.2.1/24"), changed: func() {}}
-		m.cfg = address.Config{Node: owner.Node{Name: name, Files: store, LockDir: t.TempDir()}, Log: m.Log, Network: m}
-		m.cfg.InterfacesFile = filepath.Join(t.TempDir(), "interfaces")
-		return m
-	}
-	n1, n2 := node("n1"), node("n2")
-	require.NoError(t, n1.cfg.Files.Write(ctx, store.UnitFile("n1", name), nil))
-	require.NoError(t, n1.cfg.Files.Write(ctx, store.ResourcesFile, []byte("ip: "+name+"\n")))
-	require.Error(t, n2.cfg.Files.Write(ctx, store.UnitFile("n2", name), nil), "a second owner")
-	start, move := action.Command{State: ha.Started}, action.Command{State: ha.Relocate, Target: "n2"}
-
-	n1.expect(ha.ExitNotRun, start)
-	require.False(t, n1.has(), "without the lock")
-	for _, m := range []*machine{n1, n2} {
-		require.NoError(t, m.cfg.Files.NodeLock(store.AgentLock(m.cfg.Name)).Take(ctx))
-	}
-	n2.expect(ha.ExitWrongNode, start)
-	n1.expect(ha.ExitSuccess, start)
-	_, announced := n1.look()
-	require.Equal(t, 1, announced)
-	n1.expect(ha.ExitError, move)
-	require.True(t, n1.has() && n1.Has("the LRM does not know those"), "it is not given to an older release")
-
-	// A crash has left it on the wrong node, with another prefix.
-	require.NoError(t, n2.Add(n2.eth, netip.MustParsePrefix("192.0.2.10/32")))
-	w1, w2 := n1.watcher(), n2.watcher()
-	n2.lists(w2, true)
-	w1.Kill(sid)
-	await.True(t, "more announcements", func() bool { _, n := n1.look(); return n > 3 })
-	_, announced = n2.look()
-	require.Zero(t, announced)
-	w2.Kill(sid)
-	n2.lists(w2, false)
-	require.True(t, n1.has(), "its owner keeps it")
-
-	require.NoError(t, n1.Remove(n1.eth, netip.MustParsePrefix(name)))
-	n1.lists(w1, false)
-	require.Equal(t, []ha.SID{sid}, w1.TakeEnded())
-	n1.expect(ha.ExitSuccess, start)
-
-	refused := func(want bool) {
-		await.True(t, "the refusals", func() bool { return (n1.cfg.Refusal(ctx, sid, "n2") != "") == want })
-	}
-	refused(false)
-	require.NoError(t, n2.edit(func() { n2.eth.Flags = 0 }))
-	refused(true)
-	n1.expect(ha.ExitError, move)
-	require.True(t, n1.has())
-	require.NoError(t, n2.edit(func() { n2.eth.Flags = net.FlagUp }))
-	refused(false)
-	n1.expect(ha.ExitSuccess, move)
-	await.True(t, "the new owner", func() bool { owns, _ := n2.cfg.Owns(ctx, name); return owns })
-	n2.expect(ha.ExitSuccess, start)
-	require.Equal(t, []bool{false, true}, []bool{n1.has(), n2.has()})
-	require.NoError(t, address.Agent{Config: n1.cfg}.Stopped(sid))
-	require.Error(t, address.Agent{Config: n2.cfg}.Stopped(sid))
 }

@@ -83,7 +83,7 @@ func answers(t *testing.T, url string, secure *tls.Config) bool {
 	return n > 0
 }
 
-func TestOnlyNodesAreAnswered(t *testing.T) {
+func TestServerAnswersOnlyNodes(t *testing.T) {
 	t.Parallel()
 	a, stranger := newMachine(t, "a"), newMachine(t, "a")
 	a.must("init")

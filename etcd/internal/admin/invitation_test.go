@@ -41,32 +41,56 @@ func expireInvitation(t *testing.T, roster *member.Roster, node string) {
 	require.NoError(t, err)
 }
 
-func TestTheInvitationOfABrokenJoinExpires(t *testing.T) {
+func TestInvitation(t *testing.T) {
 	t.Parallel()
-	a, b := newMachine(t, "a"), newMachine(t, "b")
-	a.must("init")
-	token := a.must("token")
-	b.cutAt("enable --now", "join", token)
-	invited := b.settings()
-	require.True(t, admitted(t, invited, a.settings()))
+	t.Run("invitation of a broken join expires", func(t *testing.T) {
+		t.Parallel()
+		a, b := newMachine(t, "a"), newMachine(t, "b")
+		a.must("init")
+		token := a.must("token")
+		b.cutAt("enable --now", "join", token)
+		invited := b.settings()
+		require.True(t, admitted(t, invited, a.settings()))
 
-	expireInvitation(t, a.roster(), "b")
-	await.True(t, "the certificate is refused", func() bool { return !admitted(t, invited, a.settings()) })
+		expireInvitation(t, a.roster(), "b")
+		await.True(t, "the certificate is refused", func() bool { return !admitted(t, invited, a.settings()) })
 
-	b.refuses("get a new one", "join", token)
-	b.must("join", a.must("token"))
-	require.NotContains(t, b.must("status"), "joining")
-}
+		b.refuses("get a new one", "join", token)
+		b.must("join", a.must("token"))
+		require.NotContains(t, b.must("status"), "joining")
+	})
 
-func TestAnInvitationOfAnEarlierReleaseExpiresToo(t *testing.T) {
-	t.Parallel()
-	a := newMachine(t, "a")
-	a.must("init")
-	roster := a.roster()
-	_, err := roster.Put(t.Context(), invitationKey("b"), "")
-	require.NoError(t, err)
-	expireInvitation(t, roster, "b")
-	a.refuses("has no node 'b'", "leave", "b")
+	t.Run("invitation of an earlier release expires too", func(t *testing.T) {
+		t.Parallel()
+		a := newMachine(t, "a")
+		a.must("init")
+		roster := a.roster()
+		_, err := roster.Put(t.Context(), invitationKey("b"), "")
+		require.NoError(t, err)
+		expireInvitation(t, roster, "b")
+		a.refuses("has no node 'b'", "leave", "b")
+	})
+
+	// No lease expires without quorum.
+	t.Run("invitation does not count without quorum", func(t *testing.T) {
+		t.Parallel()
+		a, b, c := newMachine(t, "a"), newMachine(t, "b"), newMachine(t, "c")
+		a.must("init")
+		b.join(a)
+		c.cutAt("enable --now", "join", a.must("token"))
+		require.NotEqual(t, http.StatusUnauthorized, historyStatus(t, c.settings(), a.settings()))
+
+		stranger := c.settings()
+		stranger.Place = settings.Place(t.TempDir())
+		stranger.Node = "stranger"
+		authority, err := trust.LoadAuthority(a.Place)
+		require.NoError(t, err)
+		require.NoError(t, authority.Install(stranger))
+		await.True(t, "all voters have recorded their certificates", func() bool { return !admitted(t, stranger, a.settings()) })
+
+		b.powerOff()
+		await.True(t, "the history is refused", func() bool { return historyStatus(t, c.settings(), a.settings()) == http.StatusUnauthorized })
+	})
 }
 
 // historyStatus returns the HTTP status of a request for the history. Its wrong option fails only after admission.
@@ -78,25 +102,4 @@ func historyStatus(t *testing.T, guest, host *settings.Settings) int {
 	require.NoError(t, err)
 	require.NoError(t, answer.Body.Close())
 	return answer.StatusCode
-}
-
-// No lease expires without quorum.
-func TestAnInvitationDoesNotCountWithoutQuorum(t *testing.T) {
-	t.Parallel()
-	a, b, c := newMachine(t, "a"), newMachine(t, "b"), newMachine(t, "c")
-	a.must("init")
-	b.join(a)
-	c.cutAt("enable --now", "join", a.must("token"))
-	require.NotEqual(t, http.StatusUnauthorized, historyStatus(t, c.settings(), a.settings()))
-
-	stranger := c.settings()
-	stranger.Place = settings.Place(t.TempDir())
-	stranger.Node = "stranger"
-	authority, err := trust.LoadAuthority(a.Place)
-	require.NoError(t, err)
-	require.NoError(t, authority.Install(stranger))
-	await.True(t, "all voters have recorded their certificates", func() bool { return !admitted(t, stranger, a.settings()) })
-
-	b.powerOff()
-	await.True(t, "the history is refused", func() bool { return historyStatus(t, c.settings(), a.settings()) == http.StatusUnauthorized })
 }

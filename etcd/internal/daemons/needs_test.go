@@ -9,7 +9,7 @@ import (
 	"pveha/internal/ha"
 )
 
-func TestAMountThatIsAServiceIsNotProbed(t *testing.T) {
+func TestMountThatIsAServiceIsNotProbed(t *testing.T) {
 	policies := map[ha.SID]*hacfg.Policy{
 		"unit:db.service":  {Mounts: []string{"/srv/db/"}},
 		"unit:web.service": {Mounts: []string{"/srv/web-data", "/srv/web/data"}},

@@ -63,7 +63,7 @@ func TestSilenceTriesUntilAllUnitsAreDownAndThenFlushes(t *testing.T) {
 	require.True(t, m.flushed)
 }
 
-func TestAUnitThatHasNotStoppedCleanlyIsNoProof(t *testing.T) {
+func TestUncleanStopIsNoEvidence(t *testing.T) {
 	m := machine{unclean: "unit:db.service"}
 	_, err := m.silence(t)
 	require.EqualError(t, err, "unit:db.service has not stopped - it is not clean")

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyNewStoppedServicesJoinThoseThatRun(t *testing.T) {
+func TestColocateMovesOnlyNewStoppedServices(t *testing.T) {
 	stopped, runs := finding{Exists: true}, finding{Exists: true, Runs: true}
 	target, movable := gatheringNode(map[string]map[string]finding{
 		"web":       {"a": stopped, "b": runs},

@@ -12,7 +12,7 @@ import (
 )
 
 // Ask sends its request to all members, and cancels the others when the first one answers.
-func TestACancelledRequestDoesNotLockItsNodeOut(t *testing.T) {
+func TestCancelledRequestDoesNotLockItsNodeOut(t *testing.T) {
 	server := etcdtest.EmbeddedServer(t, 0).Server
 	cert := &x509.Certificate{Raw: []byte("the certificate of a node")}
 	_, err := server.Put(t.Context(), &etcdserverpb.PutRequest{

@@ -14,95 +14,97 @@ import (
 
 type tests = map[string]func(t *testing.T, etcd string)
 
-func TestAStartThatFailsLeavesNothingBehind(t *testing.T) {
-	fails := func(s spec, line string) func(*testing.T, string) {
-		return func(t *testing.T, etcd string) {
-			n1, _ := cluster(t, etcd, s)
-			n1.expect(ha.ExitError, start)
-			require.True(t, n1.Has(line), "%q", n1.Texts())
-			require.False(t, n1.Runs(web))
+func TestAgentActions(t *testing.T) {
+	t.Run("start that fails leaves nothing behind", func(t *testing.T) {
+		fails := func(s spec, line string) func(*testing.T, string) {
+			return func(t *testing.T, etcd string) {
+				n1, _ := cluster(t, etcd, s)
+				n1.expect(ha.ExitError, start)
+				require.True(t, n1.Has(line), "%q", n1.Texts())
+				require.False(t, n1.Runs(web))
+			}
 		}
-	}
-	each(t, tests{
-		"failed":    fails(spec{Fails: true}, "web@1.service is failed after its start (job: failed): see 'journalctl -u web@1.service'"),
-		"restarts":  fails(spec{Fails: true, Restart: true}, "is activating after its start"),
-		"crashes":   fails(spec{Crashes: true, Restart: true, Leaves: true}, "has left processes behind"),
-		"oneshot":   fails(spec{Ends: true}, "lacks RemainAfterExit=yes"),
-		"enabled":   fails(spec{FileState: "enabled"}, "refusing to start unit:web@1.service on node 'n1' - web@1.service is enabled at boot: run 'systemctl disable web@1.service'"),
-		"not-found": fails(spec{Load: "not-found"}, "does not exist"),
+		each(t, tests{
+			"failed":    fails(spec{Fails: true}, "web@1.service is failed after its start (job: failed): see 'journalctl -u web@1.service'"),
+			"restarts":  fails(spec{Fails: true, Restart: true}, "is activating after its start"),
+			"crashes":   fails(spec{Crashes: true, Restart: true, Leaves: true}, "has left processes behind"),
+			"oneshot":   fails(spec{Ends: true}, "lacks RemainAfterExit=yes"),
+			"enabled":   fails(spec{FileState: "enabled"}, "refusing to start unit:web@1.service on node 'n1' - web@1.service is enabled at boot: run 'systemctl disable web@1.service'"),
+			"not-found": fails(spec{Load: "not-found"}, "does not exist"),
+		})
 	})
-}
 
-func TestAMoveChangesTheOwnerOnlyWhenNothingRuns(t *testing.T) {
-	moves := func(s spec, moved bool) func(*testing.T, string) {
-		return func(t *testing.T, etcd string) {
-			n1, n2 := cluster(t, etcd, s)
-			n1.expect(ha.ExitSuccess, start)
-			n2.expect(ha.ExitWrongNode, start)
-			if !moved {
+	t.Run("move changes the owner only when nothing runs", func(t *testing.T) {
+		moves := func(s spec, moved bool) func(*testing.T, string) {
+			return func(t *testing.T, etcd string) {
+				n1, n2 := cluster(t, etcd, s)
+				n1.expect(ha.ExitSuccess, start)
+				n2.expect(ha.ExitWrongNode, start)
+				if !moved {
+					n1.expect(ha.ExitError, move)
+					require.Equal(t, "n1", n1.owner())
+					return
+				}
+				n1.expect(ha.ExitSuccess, move)
+				require.False(t, n1.Runs(web))
+				n2.expect(ha.ExitSuccess, start)
+				require.True(t, n2.Runs(web))
+			}
+		}
+		each(t, tests{
+			"plain": moves(spec{}, true), "children": moves(spec{Leaves: true}, true), "busy": moves(spec{Busy: true}, false),
+			"parts": func(t *testing.T, etcd string) {
+				n1, _ := cluster(t, etcd, spec{Relations: map[string][]string{"ConsistsOf": {"db.service"}}})
+				n1.Install("db.service", spec{Ignores: true})
+				n1.Run(web)
+				n1.Run("db.service")
+				done := make(chan action.Outcome)
+				go func() { done <- n1.do(move) }()
+				await.True(t, "the end of the unit", func() bool { return !n1.Runs(web) })
+				looks := n1.Calls("GetAll")
+				await.True(t, "more looks", func() bool { return n1.Calls("GetAll") > looks+10 })
+				require.Equal(t, "n1", n1.owner())
+				n1.Install("db.service", spec{})
+				require.Equal(t, ha.ExitSuccess, await.Receive(t, "the move", done).Code)
+			},
+			"no lock": func(t *testing.T, etcd string) {
+				n1, _ := cluster(t, etcd, spec{})
+				require.NoError(t, n1.store.NodeLock(store.AgentLock("n1")).Release(t.Context()))
+				n1.expect(ha.ExitNotRun, start)
+				require.Zero(t, n1.Calls("StartUnit"))
 				n1.expect(ha.ExitError, move)
 				require.Equal(t, "n1", n1.owner())
-				return
-			}
-			n1.expect(ha.ExitSuccess, move)
-			require.False(t, n1.Runs(web))
-			n2.expect(ha.ExitSuccess, start)
-			require.True(t, n2.Runs(web))
-		}
-	}
-	each(t, tests{
-		"plain": moves(spec{}, true), "children": moves(spec{Leaves: true}, true), "busy": moves(spec{Busy: true}, false),
-		"parts": func(t *testing.T, etcd string) {
-			n1, _ := cluster(t, etcd, spec{Relations: map[string][]string{"ConsistsOf": {"db.service"}}})
-			n1.Install("db.service", spec{Ignores: true})
-			n1.Run(web)
-			n1.Run("db.service")
-			done := make(chan action.Outcome)
-			go func() { done <- n1.do(move) }()
-			await.True(t, "the end of the unit", func() bool { return !n1.Runs(web) })
-			looks := n1.Calls("GetAll")
-			await.True(t, "more looks", func() bool { return n1.Calls("GetAll") > looks+10 })
-			require.Equal(t, "n1", n1.owner())
-			n1.Install("db.service", spec{})
-			require.Equal(t, ha.ExitSuccess, await.Receive(t, "the move", done).Code)
-		},
-		"no lock": func(t *testing.T, etcd string) {
-			n1, _ := cluster(t, etcd, spec{})
-			require.NoError(t, n1.store.NodeLock(store.AgentLock("n1")).Release(t.Context()))
-			n1.expect(ha.ExitNotRun, start)
-			require.Zero(t, n1.Calls("StartUnit"))
-			n1.expect(ha.ExitError, move)
-			require.Equal(t, "n1", n1.owner())
-		},
-		"frozen": func(t *testing.T, etcd string) {
-			n1, _ := cluster(t, etcd, spec{})
-			n1.cfg.Patience = n1.cfg.Second
-			n1.Freeze(true)
-			n1.expect(ha.ExitNotRun, move)
-			n1.expect(ha.ExitNotRun, stop)
-			require.Equal(t, "n1", n1.owner())
-		},
-		"refused by the target": func(t *testing.T, etcd string) {
-			n1, n2 := cluster(t, etcd, spec{})
-			n1.Run(web)
-			n2.Install(web, spec{FileState: "enabled"})
-			n2.daemon()
-			published := func() string {
-				text, _ := n1.store.Read(t.Context(), "nodes/n2/unit_refusals")
-				return string(text)
-			}
-			await.True(t, "the refusal", func() bool { return len(published()) > len("{}") })
-			n1.expect(ha.ExitError, move)
-			require.Zero(t, n1.Calls("StopUnit"))
-			n1.said("service unit:web@1.service not moved - on node 'n2', web@1.service is enabled at boot")
-			n2.Install(web, spec{})
-			await.True(t, "its end", func() bool { return published() == "{}" })
-			n1.expect(ha.ExitSuccess, move)
-			require.Equal(t, []string{
-				"unit:web@1.service will not be started on node 'n2' - web@1.service is enabled at boot: run 'systemctl disable web@1.service'",
-				"unit:web@1.service can be started on node 'n2' again",
-			}, n2.Texts())
-		},
+			},
+			"frozen": func(t *testing.T, etcd string) {
+				n1, _ := cluster(t, etcd, spec{})
+				n1.cfg.Patience = n1.cfg.Second
+				n1.Freeze(true)
+				n1.expect(ha.ExitNotRun, move)
+				n1.expect(ha.ExitNotRun, stop)
+				require.Equal(t, "n1", n1.owner())
+			},
+			"refused by the target": func(t *testing.T, etcd string) {
+				n1, n2 := cluster(t, etcd, spec{})
+				n1.Run(web)
+				n2.Install(web, spec{FileState: "enabled"})
+				n2.daemon()
+				published := func() string {
+					text, _ := n1.store.Read(t.Context(), "nodes/n2/unit_refusals")
+					return string(text)
+				}
+				await.True(t, "the refusal", func() bool { return len(published()) > len("{}") })
+				n1.expect(ha.ExitError, move)
+				require.Zero(t, n1.Calls("StopUnit"))
+				n1.said("service unit:web@1.service not moved - on node 'n2', web@1.service is enabled at boot")
+				n2.Install(web, spec{})
+				await.True(t, "its end", func() bool { return published() == "{}" })
+				n1.expect(ha.ExitSuccess, move)
+				require.Equal(t, []string{
+					"unit:web@1.service will not be started on node 'n2' - web@1.service is enabled at boot: run 'systemctl disable web@1.service'",
+					"unit:web@1.service can be started on node 'n2' again",
+				}, n2.Texts())
+			},
+		})
 	})
 }
 

@@ -23,7 +23,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-func TestWhySystemdWouldStartAUnitItself(t *testing.T) {
+func TestInspectFindsAutomaticStarts(t *testing.T) {
 	with := func(relation string, names ...string) spec {
 		return spec{Relations: map[string][]string{relation: names}}
 	}

@@ -38,7 +38,7 @@ func (m *machine) listsAndStops(w *unit.Supervisor) {
 	require.Empty(m.t, w.RunState(webSID))
 }
 
-func TestAUnitOnTheWrongNodeIsListedAndStoppedWhenTheLRMSaysSo(t *testing.T) {
+func TestUnitOnTheWrongNodeIsListedAndStoppedWhenTheLRMSaysSo(t *testing.T) {
 	each(t, tests{
 		"at the start": func(t *testing.T, etcd string) {
 			_, n2 := cluster(t, etcd, spec{Ignores: true})

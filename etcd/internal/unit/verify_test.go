@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func TestAUnitStaysWhileItCanWrite(t *testing.T) {
+func TestUnitStaysWhileItCanWrite(t *testing.T) {
 	held := func(hungProcess bool, reason string) func(*testing.T, string) {
 		return func(t *testing.T, etcd string) {
 			mount := stallfs.New(t, t.TempDir())

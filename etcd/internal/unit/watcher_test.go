@@ -25,7 +25,7 @@ func sees(t *testing.T, w *unit.Watcher, alive, known bool) {
 	})
 }
 
-func TestTheWatcher(t *testing.T) {
+func TestWatcher(t *testing.T) {
 	each(t, tests{
 		"hears of a death, also after a daemon-reexec, and does not poll": func(t *testing.T, etcd string) {
 			n1, _ := cluster(t, etcd, spec{})

@@ -77,7 +77,7 @@ func (m machine) fillBusy(t testing.TB, here string, guests, nodes int) {
 }
 
 // The bytes that are allocated stand for the work, on any machine.
-func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
+func TestSimulateScalesWithGuests(t *testing.T) {
 	cost := func(guests int) float64 {
 		m := machine{root: t.TempDir()}
 		m.fillBusy(t, "node1", guests, 3)

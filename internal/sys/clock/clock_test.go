@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheTimeSinceBootGoesOn(t *testing.T) {
+func TestTimeSinceBootGoesOn(t *testing.T) {
 	before := System{}.Boot()
 	require.Positive(t, before)
 	require.LessOrEqual(t, before, System{}.Boot())

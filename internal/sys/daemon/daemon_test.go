@@ -52,7 +52,7 @@ func TestSecondStartIsRefused(t *testing.T) {
 	require.Equal(t, fmt.Sprintf("%d\n", pid), l.read(filepath.Join(l.dir, "pid")))
 }
 
-func TestStartTellsWhyItFailed(t *testing.T) {
+func TestStartReportsWhyItFailed(t *testing.T) {
 	l := newLab(t, "fails to open")
 	require.Equal(t, answer{code: 255, stderr: "start failed - there is no cluster\n"}, l.run(nil, "start"))
 	require.Equal(t, "info: starting server\nerr: start failed - there is no cluster\n", l.log())
@@ -126,7 +126,7 @@ func TestChildrenDoNotInheritTheLock(t *testing.T) {
 	require.NotEqual(t, pid, l.started())
 }
 
-func TestAPipeInPlaceOfThePidFileStopsNoProcess(t *testing.T) {
+func TestPipeInPlaceOfThePidFileStopsNoProcess(t *testing.T) {
 	l := newLab(t, "")
 	for _, name := range []string{"pid", "pid.lock"} {
 		require.NoError(t, unix.Mkfifo(filepath.Join(l.dir, name), 0o600))
@@ -163,7 +163,7 @@ func (l *lab) begin(env []string, args ...string) (cmd *exec.Cmd, stderr *bytes.
 	}
 }
 
-func TestSystemdIsToldHowTheDaemonFares(t *testing.T) {
+func TestSystemdIsNotified(t *testing.T) {
 	l := newLab(t, "")
 	path, next := l.systemd()
 	cmd, _, end := l.begin([]string{"NOTIFY_SOCKET=" + path, "WATCHDOG_USEC=60000000"}, "start")
@@ -242,7 +242,7 @@ func TestSecondInterruptEndsADaemonThatDoesNot(t *testing.T) {
 }
 
 // A round that fails must not end the daemon, because the node would be reset.
-func TestRoundThatFailsIsToldAndTheNextFollows(t *testing.T) {
+func TestRoundThatFailsIsReportedAndTheNextFollows(t *testing.T) {
 	l := newLab(t, "fails a round")
 	cmd, _, end := l.begin(nil, "start", "--debug")
 	await.True(t, "it has failed", func() bool { return strings.Contains(l.log(), "err: got unexpected error - no files\n") })
@@ -251,7 +251,7 @@ func TestRoundThatFailsIsToldAndTheNextFollows(t *testing.T) {
 }
 
 // Neither must a bug in the daemon.
-func TestRoundThatPanicsIsToldAndTheNextFollows(t *testing.T) {
+func TestRoundThatPanicsIsReportedAndTheNextFollows(t *testing.T) {
 	l := newLab(t, "crashes in a round")
 	cmd, _, end := l.begin(nil, "start", "--debug")
 	await.True(t, "it has failed", func() bool { return strings.Contains(l.log(), "err: got unexpected error - a defect\n") })
@@ -261,7 +261,7 @@ func TestRoundThatPanicsIsToldAndTheNextFollows(t *testing.T) {
 	require.NoError(t, end(), "and it still ends as it should")
 }
 
-func TestCommandsOfAPersonGoToSystemd(t *testing.T) {
+func TestInteractiveCommandsGoToSystemd(t *testing.T) {
 	l := newLab(t, "")
 	for _, verb := range []string{"start", "stop", "restart"} {
 		require.Equal(t, answer{stdout: "systemctl [" + verb + " test-daemon]\n"}, l.run([]string{"BY_PERSON=1"}, verb))

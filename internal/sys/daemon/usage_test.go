@@ -47,7 +47,7 @@ func TestCommandLines(t *testing.T) {
 	}
 }
 
-func TestHelpTellsOfEveryCommand(t *testing.T) {
+func TestHelpListsEveryCommand(t *testing.T) {
 	var out bytes.Buffer
 	m := testMachine()
 	m.Stdout = &out

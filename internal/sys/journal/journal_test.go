@@ -81,41 +81,83 @@ func TestJournalEntriesHaveFields(t *testing.T) {
 	j.Close(time.Second)
 }
 
-func TestWithoutAJournalLinesGoToSyslogAndThenToTheFallback(t *testing.T) {
-	const dir = "." // a short path, as sockets need
-	t.Chdir(t.TempDir())
-	syslog := listenDatagrams(t, dir+"/log")
-	var fallback syncBuffer
-	j := Open(Config{Outputs: []Output{
-		Journald(dir+"/none", "pve-ha-lrm"), Syslog(dir+"/log", "pve-ha-lrm"), PriorityLines(&fallback),
-	}})
-	j.Write(Entry{Priority: Warning, Text: "to syslog"})
-	require.Regexp(t, `^<28>\w{3} [ \d]\d \d\d:\d\d:\d\d pve-ha-lrm\[\d+\]: to syslog$`, receive(t, syslog))
-	require.NoError(t, syslog.Close())
-	require.NoError(t, os.RemoveAll(dir+"/log"))
-	j.Write(Entry{Priority: Err, Text: "to the\nfallback"})
-	socket := func() *net.UnixConn {
-		await.True(t, "the fallback gets the lines", func() bool { return fallback.String() != "" })
-		return listenDatagrams(t, dir+"/none")
-	}()
-	j.Log("to the journal that came")
-	require.Contains(t, receive(t, socket), "MESSAGE=to the journal that came\n")
-	j.Close(await.Limit)
-	require.Equal(t, "<3>to the\n<3>fallback\n", fallback.String())
-}
+func TestJournal(t *testing.T) {
+	t.Run("without a journal lines go to syslog and then to the fallback", func(t *testing.T) {
+		const dir = "." // a short path, as sockets need
+		t.Chdir(t.TempDir())
+		syslog := listenDatagrams(t, dir+"/log")
+		var fallback syncBuffer
+		j := Open(Config{Outputs: []Output{
+			Journald(dir+"/none", "pve-ha-lrm"), Syslog(dir+"/log", "pve-ha-lrm"), PriorityLines(&fallback),
+		}})
+		j.Write(Entry{Priority: Warning, Text: "to syslog"})
+		require.Regexp(t, `^<28>\w{3} [ \d]\d \d\d:\d\d:\d\d pve-ha-lrm\[\d+\]: to syslog$`, receive(t, syslog))
+		require.NoError(t, syslog.Close())
+		require.NoError(t, os.RemoveAll(dir+"/log"))
+		j.Write(Entry{Priority: Err, Text: "to the\nfallback"})
+		socket := func() *net.UnixConn {
+			await.True(t, "the fallback gets the lines", func() bool { return fallback.String() != "" })
+			return listenDatagrams(t, dir+"/none")
+		}()
+		j.Log("to the journal that came")
+		require.Contains(t, receive(t, socket), "MESSAGE=to the journal that came\n")
+		j.Close(await.Limit)
+		require.Equal(t, "<3>to the\n<3>fallback\n", fallback.String())
+	})
 
-func TestAJournalThatHangsDoesNotBlockTheDaemon(t *testing.T) {
-	const dir = "." // a short path, as sockets need
-	t.Chdir(t.TempDir())
-	socket := listenDatagrams(t, dir+"/journal")
-	j := Open(Config{Outputs: []Output{Journald(dir+"/journal", "x"), Syslog(dir+"/none", "x")}})
-	for i := range 3 * maxQueue { // each could wait for a second
-		j.Log(fmt.Sprint("line ", i))
-	}
-	j.Close(100 * time.Millisecond)
-	require.Contains(t, receive(t, socket), "MESSAGE=line 0\n")
-	require.NoError(t, socket.Close())
-	<-j.written
+	t.Run("journal that hangs does not block the daemon", func(t *testing.T) {
+		const dir = "." // a short path, as sockets need
+		t.Chdir(t.TempDir())
+		socket := listenDatagrams(t, dir+"/journal")
+		j := Open(Config{Outputs: []Output{Journald(dir+"/journal", "x"), Syslog(dir+"/none", "x")}})
+		for i := range 3 * maxQueue { // each could wait for a second
+			j.Log(fmt.Sprint("line ", i))
+		}
+		j.Close(100 * time.Millisecond)
+		require.Contains(t, receive(t, socket), "MESSAGE=line 0\n")
+		require.NoError(t, socket.Close())
+		<-j.written
+	})
+
+	t.Run("entry fits into a datagram", func(t *testing.T) {
+		const dir = "." // a short path, as sockets need
+		t.Chdir(t.TempDir())
+		socket := listenDatagrams(t, dir+"/journal")
+		j := Open(Config{Outputs: []Output{Journald(dir+"/journal", "x"), Syslog(dir+"/none", "x")}})
+		j.Log(strings.Repeat("x", 1<<20))
+		require.Len(t, fields(t, receive(t, socket))["MESSAGE"], maxText+len("..."))
+		j.Close(await.Limit)
+	})
+
+	t.Run("writer that blocks does not block the daemon", func(t *testing.T) {
+		r, w, err := os.Pipe() // without a reader
+		require.NoError(t, err)
+		j := Open(Config{Outputs: []Output{Lines(w)}})
+		line := strings.Repeat("x", 1023)
+		for range 2 * maxQueue {
+			j.Log(line)
+		}
+		j.Close(10 * time.Millisecond)
+		got := make(chan string)
+		go func() {
+			all, _ := io.ReadAll(r)
+			got <- string(all)
+		}()
+		<-j.written
+		require.NoError(t, w.Close())
+		require.Contains(t, <-got, " messages were left out\n")
+	})
+
+	t.Run("writer that fails is replaced and sync comes after the lines", func(t *testing.T) {
+		var next syncBuffer
+		at := ""
+		failing := writerFunc(func([]byte) (int, error) { return 0, unix.EPIPE })
+		j := Open(Config{Outputs: []Output{Lines(failing), Lines(&next)}, Sync: func() { at = next.String() }})
+		j.Log("last words")
+		j.Sync()
+		j.Close(await.Limit)
+		require.Equal(t, "last words\n", at)
+	})
 }
 
 func TestLinesThatWereLeftOutAreCounted(t *testing.T) {
@@ -143,16 +185,6 @@ func TestLinesThatWereLeftOutAreCounted(t *testing.T) {
 	require.Equal(t, 1, strings.Count(text, "left out"))
 }
 
-func TestAnEntryFitsIntoADatagram(t *testing.T) {
-	const dir = "." // a short path, as sockets need
-	t.Chdir(t.TempDir())
-	socket := listenDatagrams(t, dir+"/journal")
-	j := Open(Config{Outputs: []Output{Journald(dir+"/journal", "x"), Syslog(dir+"/none", "x")}})
-	j.Log(strings.Repeat("x", 1<<20))
-	require.Len(t, fields(t, receive(t, socket))["MESSAGE"], maxText+len("..."))
-	j.Close(await.Limit)
-}
-
 func TestEntriesHaveNoControlCharacters(t *testing.T) {
 	var out, copied strings.Builder
 	j := Open(Config{Outputs: []Output{PriorityLines(&out)}, Copy: &copied})
@@ -160,36 +192,6 @@ func TestEntriesHaveNoControlCharacters(t *testing.T) {
 	j.Close(await.Limit)
 	require.Equal(t, "<6>agent says \\u001b[2J\\u000d\ufffd\n<6>and more\n", out.String())
 	require.NotContains(t, copied.String(), "\x1b")
-}
-
-func TestAWriterThatBlocksDoesNotBlockTheDaemon(t *testing.T) {
-	r, w, err := os.Pipe() // without a reader
-	require.NoError(t, err)
-	j := Open(Config{Outputs: []Output{Lines(w)}})
-	line := strings.Repeat("x", 1023)
-	for range 2 * maxQueue {
-		j.Log(line)
-	}
-	j.Close(10 * time.Millisecond)
-	got := make(chan string)
-	go func() {
-		all, _ := io.ReadAll(r)
-		got <- string(all)
-	}()
-	<-j.written
-	require.NoError(t, w.Close())
-	require.Contains(t, <-got, " messages were left out\n")
-}
-
-func TestAWriterThatFailsIsReplacedAndSyncComesAfterTheLines(t *testing.T) {
-	var next syncBuffer
-	at := ""
-	failing := writerFunc(func([]byte) (int, error) { return 0, unix.EPIPE })
-	j := Open(Config{Outputs: []Output{Lines(failing), Lines(&next)}, Sync: func() { at = next.String() }})
-	j.Log("last words")
-	j.Sync()
-	j.Close(await.Limit)
-	require.Equal(t, "last words\n", at)
 }
 
 type syncBuffer struct {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyRegularFilesAreRead(t *testing.T) {
+func TestReadRefusesSpecialFiles(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "state")
 	_, err := Read(name)
 	require.ErrorIs(t, err, fs.ErrNotExist)

@@ -102,22 +102,24 @@ func TestFinding(t *testing.T) {
 	}
 }
 
-func TestAHungDiskGetsOneTestAndOneAnswerEndsTheFault(t *testing.T) {
-	v := newVM()
-	began, hung := v.now, map[string]disk{"a": {behaviour: hangs}}
-	require.Equal(t, began, v.run(time.Hour, hung).Since)
-	require.Equal(t, 1, v.tests)
+func TestDiskState(t *testing.T) {
+	t.Run("hung disk gets one test and one answer ends the fault", func(t *testing.T) {
+		v := newVM()
+		began, hung := v.now, map[string]disk{"a": {behaviour: hangs}}
+		require.Equal(t, began, v.run(time.Hour, hung).Since)
+		require.Equal(t, 1, v.tests)
 
-	v.request("a", disk{})
-	require.Equal(t, diskstate.Finding{Works: true}, v.run(time.Second, hung))
-	require.True(t, v.run(time.Minute, hung).Since.After(began), "this is another fault")
-}
+		v.request("a", disk{})
+		require.Equal(t, diskstate.Finding{Works: true}, v.run(time.Second, hung))
+		require.True(t, v.run(time.Minute, hung).Since.After(began), "this is another fault")
+	})
 
-func TestADiskThatWasPluggedInAgainStartsOver(t *testing.T) {
-	v := newVM()
-	v.run(time.Minute, map[string]disk{"a": {busy: true}})
-	hung := map[string]disk{"a": {behaviour: hangs}}
-	require.NotEmpty(t, v.run(time.Minute, hung).Fault)
-	clear(v.counters)
-	require.Zero(t, v.run(time.Second, hung))
+	t.Run("disk that was plugged in again starts over", func(t *testing.T) {
+		v := newVM()
+		v.run(time.Minute, map[string]disk{"a": {busy: true}})
+		hung := map[string]disk{"a": {behaviour: hangs}}
+		require.NotEmpty(t, v.run(time.Minute, hung).Fault)
+		clear(v.counters)
+		require.Zero(t, v.run(time.Second, hung))
+	})
 }

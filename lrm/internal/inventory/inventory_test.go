@@ -33,25 +33,27 @@ func newNode(listed map[ha.SID]ha.Presence) (*node, *inventory.Inventory) {
 	return n, inventory.New(n, n.Round, queue.New(nil), inventory.NewMigrations(n, n.Round), nil)
 }
 
-func TestAStartIsHeldWhileAnotherNodeListsTheGuest(t *testing.T) {
-	start := action.Command{SID: "vm:100", UID: "a", State: ha.Started}
-	listed := map[ha.SID]ha.Presence{"vm:100": {}}
-	_, w := newNode(listed)
-	hold := queue.Hold{Command: start, Wait: ha.WaitNode.UntilEvent(lrmtest.Elsewhere)}
-	require.Equal(t, []queue.Hold{hold}, w.HoldBack([]action.Command{start, action.OwnStop("vm:101")}))
-	clear(listed)
-	require.Empty(t, w.HoldBack([]action.Command{start}))
-}
+func TestInventory(t *testing.T) {
+	t.Run("start is held while another node lists the guest", func(t *testing.T) {
+		start := action.Command{SID: "vm:100", UID: "a", State: ha.Started}
+		listed := map[ha.SID]ha.Presence{"vm:100": {}}
+		_, w := newNode(listed)
+		hold := queue.Hold{Command: start, Wait: ha.WaitNode.UntilEvent(lrmtest.Elsewhere)}
+		require.Equal(t, []queue.Hold{hold}, w.HoldBack([]action.Command{start, action.OwnStop("vm:101")}))
+		clear(listed)
+		require.Empty(t, w.HoldBack([]action.Command{start}))
+	})
 
-func TestAStrayIsReclaimedUnlessItIsTheSecondCopy(t *testing.T) {
-	for want, listed := range map[string]map[ha.SID]ha.Presence{"reclaim": {}, "kill": {"vm:100": {}}} {
-		n, w := newNode(listed)
-		n.Runs["vm:100"], n.Configs["vm:100"] = true, ha.ServiceConfig{Node: lrmtest.Elsewhere}
-		w.Scan()
-		require.Equal(t, ha.RoleStray, w.Guests()["vm:100"].Role)
-		require.Empty(t, n.done, "it is published first")
-		w.ResolveConflicts()
-		require.True(t, w.HasStrays())
-		require.Equal(t, []string{want}, n.done)
-	}
+	t.Run("stray is reclaimed unless it is the second copy", func(t *testing.T) {
+		for want, listed := range map[string]map[ha.SID]ha.Presence{"reclaim": {}, "kill": {"vm:100": {}}} {
+			n, w := newNode(listed)
+			n.Runs["vm:100"], n.Configs["vm:100"] = true, ha.ServiceConfig{Node: lrmtest.Elsewhere}
+			w.Scan()
+			require.Equal(t, ha.RoleStray, w.Guests()["vm:100"].Role)
+			require.Empty(t, n.done, "it is published first")
+			w.ResolveConflicts()
+			require.True(t, w.HasStrays())
+			require.Equal(t, []string{want}, n.done)
+		}
+	})
 }

@@ -11,7 +11,7 @@ import (
 	"pveha/lrm/internal/queue"
 )
 
-func TestAStopReplacesAWaitingOrderAndFollowsARunningOne(t *testing.T) {
+func TestStopReplacesWaitingCommandAndFollowsRunningOne(t *testing.T) {
 	running := action.Command{SID: "vm:100", UID: "a", State: ha.Started}
 	q := queue.New([]action.Command{running})
 	q.Add(action.Command{SID: "vm:101", UID: "b", State: ha.Started})

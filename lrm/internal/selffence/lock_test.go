@@ -61,23 +61,39 @@ func TestProtectionIsUnpublishedUntilItIsWritten(t *testing.T) {
 	require.False(t, p.HasUnpublishedProtection())
 }
 
-func TestTheWatchdogClosesOnlyOnAStatusThatOtherNodesHave(t *testing.T) {
-	n, p := active(t)
-	closes := func() bool {
-		closed, err := p.CloseWatchdog()
-		require.NoError(t, err)
-		require.Equal(t, !closed, n.open)
-		return closed
-	}
-	require.False(t, closes(), "the master counts on the watchdog")
-	n.Assign("vm:100", ha.Freeze, "b")
-	n.unreplicated = true
-	require.False(t, closes())
-	n.unreplicated = false
-	require.True(t, closes())
+func TestCloseWatchdog(t *testing.T) {
+	t.Run("watchdog closes only on a status that other nodes have", func(t *testing.T) {
+		n, p := active(t)
+		closes := func() bool {
+			closed, err := p.CloseWatchdog()
+			require.NoError(t, err)
+			require.Equal(t, !closed, n.open)
+			return closed
+		}
+		require.False(t, closes(), "the master counts on the watchdog")
+		n.Assign("vm:100", ha.Freeze, "b")
+		n.unreplicated = true
+		require.False(t, closes())
+		n.unreplicated = false
+		require.True(t, closes())
+	})
+
+	t.Run("removed service is forgotten even if no process of it is listed", func(t *testing.T) {
+		n, p := active(t)
+		delete(n.Round.Manager.ServiceStatus, "vm:100")
+		delete(n.Runs, "vm:100")
+		n.unreplicated = true
+		for range 3 {
+			p.ForgetUnmanaged()
+		}
+		require.Equal(t, []ha.SID{"vm:100"}, p.Managed())
+		n.unreplicated = false
+		p.ForgetUnmanaged()
+		require.Empty(t, p.Managed())
+	})
 }
 
-func TestAGuestStaysManagedUntilOthersKnow(t *testing.T) {
+func TestGuestStaysManagedUntilOthersKnow(t *testing.T) {
 	n, p := active(t)
 	delete(n.Round.Manager.ServiceStatus, "vm:100")
 	n.unreplicated = true
@@ -87,20 +103,6 @@ func TestAGuestStaysManagedUntilOthersKnow(t *testing.T) {
 	require.Equal(t, []ha.SID{"vm:100"}, p.Managed())
 	require.Error(t, p.CloseAfterQuiesce(nil))
 	require.True(t, n.open)
-	n.unreplicated = false
-	p.ForgetUnmanaged()
-	require.Empty(t, p.Managed())
-}
-
-func TestARemovedServiceIsForgottenEvenIfNoProcessOfItIsListed(t *testing.T) {
-	n, p := active(t)
-	delete(n.Round.Manager.ServiceStatus, "vm:100")
-	delete(n.Runs, "vm:100")
-	n.unreplicated = true
-	for range 3 {
-		p.ForgetUnmanaged()
-	}
-	require.Equal(t, []ha.SID{"vm:100"}, p.Managed())
 	n.unreplicated = false
 	p.ForgetUnmanaged()
 	require.Empty(t, p.Managed())

@@ -37,37 +37,39 @@ func (n *node) begin(t *testing.T) (*shutdown.Shutdown, *queue.Queue) {
 	return s, q
 }
 
-func TestThePolicyGivesTheModeAndTheStops(t *testing.T) {
-	for _, c := range []struct {
-		node  node
-		mode  ha.LRMMode
-		stops bool
-	}{
-		{node{policy: ha.PolicyFailover}, ha.ModeRestart, false},
-		{node{down: true, policy: ha.PolicyConditional}, ha.ModeShutdown, true},
-		{node{down: true, reboot: true, policy: ha.PolicyConditional}, ha.ModeRestart, true},
-		{node{down: true, reboot: true, policy: ha.PolicyFailover}, ha.ModeShutdown, true},
-		{node{down: true, policy: ha.PolicyFreeze}, ha.ModeRestart, true},
-		{node{down: true, policy: ha.PolicyMigrate}, ha.ModeMaintenance, false},
-	} {
-		s, q := c.node.begin(t)
-		require.Equal(t, c.mode, s.Mode(), c.node.Lines)
-		require.Equal(t, c.stops, q.HasStops(), c.node.Lines)
-		require.Equal(t, c.node.down, s.OfNode())
-	}
-}
+func TestShutdownStops(t *testing.T) {
+	t.Run("policy gives the mode and the stops", func(t *testing.T) {
+		for _, c := range []struct {
+			node  node
+			mode  ha.LRMMode
+			stops bool
+		}{
+			{node{policy: ha.PolicyFailover}, ha.ModeRestart, false},
+			{node{down: true, policy: ha.PolicyConditional}, ha.ModeShutdown, true},
+			{node{down: true, reboot: true, policy: ha.PolicyConditional}, ha.ModeRestart, true},
+			{node{down: true, reboot: true, policy: ha.PolicyFailover}, ha.ModeShutdown, true},
+			{node{down: true, policy: ha.PolicyFreeze}, ha.ModeRestart, true},
+			{node{down: true, policy: ha.PolicyMigrate}, ha.ModeMaintenance, false},
+		} {
+			s, q := c.node.begin(t)
+			require.Equal(t, c.mode, s.Mode(), c.node.Lines)
+			require.Equal(t, c.stops, q.HasStops(), c.node.Lines)
+			require.Equal(t, c.node.down, s.OfNode())
+		}
+	})
 
-func TestAFailedStopIsForcedThreeTimes(t *testing.T) {
-	s, q := (&node{down: true, policy: ha.PolicyFailover}).begin(t)
-	for try := range 4 {
-		require.False(t, s.Failed())
-		j, _ := q.Job("vm:100")
-		require.Equal(t, try > 0, j.Command.Force)
-		s.HandleStopOutcome(j.Command, action.Outcome{Code: ha.ExitError})
-	}
-	require.True(t, s.Failed())
-	require.False(t, s.HasStopped("vm:100"))
-	require.Empty(t, s.CleanMarker())
+	t.Run("failed stop is forced three times", func(t *testing.T) {
+		s, q := (&node{down: true, policy: ha.PolicyFailover}).begin(t)
+		for try := range 4 {
+			require.False(t, s.Failed())
+			j, _ := q.Job("vm:100")
+			require.Equal(t, try > 0, j.Command.Force)
+			s.HandleStopOutcome(j.Command, action.Outcome{Code: ha.ExitError})
+		}
+		require.True(t, s.Failed())
+		require.False(t, s.HasStopped("vm:100"))
+		require.Empty(t, s.CleanMarker())
+	})
 }
 
 func TestGuestsThatFindNoOtherNodeAreStopped(t *testing.T) {

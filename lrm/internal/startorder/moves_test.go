@@ -65,7 +65,7 @@ func TestOrderHoldsInAMove(t *testing.T) {
 	require.Empty(t, live.held())
 }
 
-func TestOneThatStaysWithAnotherNeedsItOnItsOwnNode(t *testing.T) {
+func TestPartnerIsNeededOnSameNode(t *testing.T) {
 	elsewhere := func(first, next ha.SID, together bool) pair {
 		p := newPair(t, first, next, ha.Started, together)
 		p.first.Node, p.first.Running = lrmtest.Elsewhere, true

@@ -23,7 +23,7 @@ func busOnly(address string) *Manager {
 	return s
 }
 
-func TestSystemdTellsOfAShutdown(t *testing.T) {
+func TestSystemdReportsShutdown(t *testing.T) {
 	b := systemdtest.Start(t)
 	for _, c := range []struct {
 		units            []string
@@ -43,15 +43,56 @@ func TestSystemdTellsOfAShutdown(t *testing.T) {
 	}
 }
 
-func TestTheBusIsFoundByItsVariable(t *testing.T) {
-	b := systemdtest.Start(t)
-	b.SetJobs("shutdown.target")
-	t.Setenv(busVariable, "tcp:host=nowhere;unix:path=/nowhere/bus;"+b.Address+",guid=0")
-	shutdown, _, err := New("", nil).Shutdown(t.Context())
-	require.NoError(t, err)
-	require.True(t, shutdown)
-	t.Setenv(busVariable, "")
-	require.Equal(t, busAddress, New("", nil).address)
+func TestSystemBus(t *testing.T) {
+	t.Run("bus is found by its variable", func(t *testing.T) {
+		b := systemdtest.Start(t)
+		b.SetJobs("shutdown.target")
+		t.Setenv(busVariable, "tcp:host=nowhere;unix:path=/nowhere/bus;"+b.Address+",guid=0")
+		shutdown, _, err := New("", nil).Shutdown(t.Context())
+		require.NoError(t, err)
+		require.True(t, shutdown)
+		t.Setenv(busVariable, "")
+		require.Equal(t, busAddress, New("", nil).address)
+	})
+
+	t.Run("lost bus is a typed error", func(t *testing.T) {
+		_, _, err := busOnly("unix:path=/nowhere/bus").Shutdown(t.Context())
+		var typed *Error
+		require.ErrorAs(t, err, &typed)
+		require.ErrorIs(t, err, os.ErrNotExist)
+		require.NotContains(t, err.Error(), "\n")
+	})
+
+	// Early in a shutdown the bus may be gone before the LRM is told to stop.
+	t.Run("without a bus systemctl is asked", func(t *testing.T) {
+		const poweroff = ` JOB UNIT                        TYPE  STATE
+  83 systemd-poweroff.service    start waiting
+  82 poweroff.target             start waiting
+ 101 shutdown.target             start waiting
+
+3 jobs listed.
+`
+		for output, want := range map[string][2]bool{
+			"No jobs running.\n": {}, "": {}, poweroff: {true, false},
+			strings.ReplaceAll(poweroff, "poweroff", "reboot"):               {true, true},
+			strings.ReplaceAll(poweroff, "shutdown.target", "notify.target"): {},
+		} {
+			var lines fake.Journal
+			s := New("unix:path=/nowhere/bus", lines.Log)
+			s.systemctl = []string{"printf", "%s", output}
+			shutdown, reboot, err := s.Shutdown(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, want, [2]bool{shutdown, reboot}, output)
+			require.Len(t, lines.Entries(), 1)
+			require.Equal(t, ha.LevelWarning, lines.Entries()[0].Level)
+			require.Contains(t, lines.Texts()[0], "/nowhere/bus': ")
+			require.Contains(t, lines.Texts()[0], "; asked printf instead")
+		}
+		s := New("unix:path=/nowhere/bus", nil)
+		s.systemctl, s.timeout = []string{"sleep", "60"}, 100*time.Millisecond
+		_, _, err := s.Shutdown(t.Context())
+		require.ErrorContains(t, err, "signal: killed", "systemctl is ended when its time is over")
+	})
 }
 
 func TestUnixPath(t *testing.T) {
@@ -101,43 +142,4 @@ func TestSystemdThatCannotBeAsked(t *testing.T) {
 	_, _, err = s.Shutdown(t.Context())
 	// The deadline of the connection and that of the call are the same.
 	require.True(t, errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded), err)
-}
-
-func TestALostBusIsATypedError(t *testing.T) {
-	_, _, err := busOnly("unix:path=/nowhere/bus").Shutdown(t.Context())
-	var typed *Error
-	require.ErrorAs(t, err, &typed)
-	require.ErrorIs(t, err, os.ErrNotExist)
-	require.NotContains(t, err.Error(), "\n")
-}
-
-// Early in a shutdown the bus may be gone before the LRM is told to stop.
-func TestWithoutABusSystemctlIsAsked(t *testing.T) {
-	const poweroff = ` JOB UNIT                        TYPE  STATE
-  83 systemd-poweroff.service    start waiting
-  82 poweroff.target             start waiting
- 101 shutdown.target             start waiting
-
-3 jobs listed.
-`
-	for output, want := range map[string][2]bool{
-		"No jobs running.\n": {}, "": {}, poweroff: {true, false},
-		strings.ReplaceAll(poweroff, "poweroff", "reboot"):               {true, true},
-		strings.ReplaceAll(poweroff, "shutdown.target", "notify.target"): {},
-	} {
-		var lines fake.Journal
-		s := New("unix:path=/nowhere/bus", lines.Log)
-		s.systemctl = []string{"printf", "%s", output}
-		shutdown, reboot, err := s.Shutdown(t.Context())
-		require.NoError(t, err)
-		require.Equal(t, want, [2]bool{shutdown, reboot}, output)
-		require.Len(t, lines.Entries(), 1)
-		require.Equal(t, ha.LevelWarning, lines.Entries()[0].Level)
-		require.Contains(t, lines.Texts()[0], "/nowhere/bus': ")
-		require.Contains(t, lines.Texts()[0], "; asked printf instead")
-	}
-	s := New("unix:path=/nowhere/bus", nil)
-	s.systemctl, s.timeout = []string{"sleep", "60"}, 100*time.Millisecond
-	_, _, err := s.Shutdown(t.Context())
-	require.ErrorContains(t, err, "signal: killed", "systemctl is ended when its time is over")
 }

@@ -27,45 +27,47 @@ func twoEnds(t *testing.T) (writer, reader *ring) {
 	return writer, reader
 }
 
-// Some servers refuse a request unless a zero byte follows it, which is not a part of the
-// request. Old bytes of the ring must not be there.
-func TestAZeroByteFollowsEveryMessage(t *testing.T) {
-	writer, reader := twoEnds(t)
-	copy(writer.data, bytes.Repeat([]byte{0xFF}, len(writer.data)))
-	for size := range 3000 {
-		begin := int(writer.position+chunkHeader) * wordSize
-		require.NoError(t, writer.write(bytes.Repeat([]byte{0xFF}, size)))
-		require.Zero(t, writer.data[(begin+size)%len(writer.data)], "%d bytes", size)
-		require.True(t, reader.messages.tryWait())
-		message, err := reader.read()
-		require.NoError(t, err)
-		require.Len(t, message, size)
-	}
-}
-
-func TestARingIsFullAndThenIsNot(t *testing.T) {
-	writer, reader := twoEnds(t)
-	message := pattern(700)
-	for range 50 {
-		held := 0
-		for {
-			err := writer.write(message[:100], message[100:])
-			if err != nil {
-				require.ErrorIs(t, err, errRingFull)
-				break
-			}
-			held++
-		}
-		require.Equal(t, (len(writer.data)-wordSize)/708, held)
-		require.EqualValues(t, held, reader.messages.value())
-		for range held {
+func TestRing(t *testing.T) {
+	// Some servers refuse a request unless a zero byte follows it, which is not a part of the
+	// request. Old bytes of the ring must not be there.
+	t.Run("zero byte follows every message", func(t *testing.T) {
+		writer, reader := twoEnds(t)
+		copy(writer.data, bytes.Repeat([]byte{0xFF}, len(writer.data)))
+		for size := range 3000 {
+			begin := int(writer.position+chunkHeader) * wordSize
+			require.NoError(t, writer.write(bytes.Repeat([]byte{0xFF}, size)))
+			require.Zero(t, writer.data[(begin+size)%len(writer.data)], "%d bytes", size)
 			require.True(t, reader.messages.tryWait())
-			got, err := reader.read()
+			message, err := reader.read()
 			require.NoError(t, err)
-			require.Equal(t, message, got)
+			require.Len(t, message, size)
 		}
-		require.False(t, reader.messages.tryWait())
-	}
+	})
+
+	t.Run("ring is full and then is not", func(t *testing.T) {
+		writer, reader := twoEnds(t)
+		message := pattern(700)
+		for range 50 {
+			held := 0
+			for {
+				err := writer.write(message[:100], message[100:])
+				if err != nil {
+					require.ErrorIs(t, err, errRingFull)
+					break
+				}
+				held++
+			}
+			require.Equal(t, (len(writer.data)-wordSize)/708, held)
+			require.EqualValues(t, held, reader.messages.value())
+			for range held {
+				require.True(t, reader.messages.tryWait())
+				got, err := reader.read()
+				require.NoError(t, err)
+				require.Equal(t, message, got)
+			}
+			require.False(t, reader.messages.tryWait())
+		}
+	})
 }
 
 func TestServerSaysThatItHasNoRoom(t *testing.T) {
@@ -77,7 +79,7 @@ func TestServerSaysThatItHasNoRoom(t *testing.T) {
 	require.ErrorIs(t, err, unix.ENOENT)
 }
 
-func TestFoldersOfDeadServersAreToldApart(t *testing.T) {
+func TestDirectoriesOfDeadServersAreDistinguished(t *testing.T) {
 	dir := t.TempDir()
 	me := Peer{PID: int32(os.Getpid()), UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
 	native, err := createDir(dir, 1000, me, 7)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAHistoryIsServed(t *testing.T) {
+func TestHistoryIsServed(t *testing.T) {
 	p := start(t, "--history", "../../../crm/replay/testdata/failover.history", t.TempDir())
 	answer, err := p.http.Get(p.base + "/api/history")
 	require.NoError(t, err)
@@ -21,7 +21,7 @@ func TestAHistoryIsServed(t *testing.T) {
 	require.Contains(t, string(body), "node2 lost")
 }
 
-func TestAWrongHistoryLeavesNoFolder(t *testing.T) {
+func TestWrongHistoryLeavesNoDirectory(t *testing.T) {
 	for file, want := range map[string]string{
 		"main.go": "main.go: not a file from 'ha-manager history --export'",
 		"missing": "open missing: no such file",

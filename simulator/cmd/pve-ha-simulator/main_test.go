@@ -112,7 +112,7 @@ func (p *process) end(signal syscall.Signal) {
 
 // Everything that a page has received is still there after the process has ended, even
 // if it was killed during its work.
-func TestNothingIsLost(t *testing.T) {
+func TestRestartLosesNothing(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "cluster")
 	p := start(t, "--no-browser", dir)
 	p.post("step", `{"rounds": 8}`)
@@ -149,7 +149,7 @@ func TestNothingIsLost(t *testing.T) {
 	p.end(syscall.SIGINT)
 }
 
-func TestBrokenFolder(t *testing.T) {
+func TestBrokenDirectory(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(dir+"/hardware_status", []byte("{"), 0o644))
 	var stdout, stderr bytes.Buffer
@@ -198,7 +198,7 @@ func TestLoopback(t *testing.T) {
 	require.Equal(t, "[::1]:80", address("::1", &net.TCPAddr{Port: 80}))
 }
 
-func TestNewFolderInTheStateOfTheUser(t *testing.T) {
+func TestNewDirectoryInTheStateOfTheUser(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	a, err := clusterDir(options{})
 	require.NoError(t, err)

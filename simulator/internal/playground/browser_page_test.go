@@ -33,7 +33,7 @@ func (p *user) tabTo(want string) {
 }
 
 // Everything can be done without a mouse.
-func TestEverythingIsDoneWithTheKeyboard(t *testing.T) {
+func TestPageWorksWithKeyboard(t *testing.T) {
 	browser := newBrowser(t)
 	s := serve(t, t.TempDir())
 	p := browser.visit(t, s.address, 1280, 720)
@@ -120,7 +120,7 @@ func busy(t testing.TB, s *served) {
 
 // Nothing is wider than the window except for elements that scroll, and every control
 // is large enough and has a name.
-func TestThePageFitsEveryWindow(t *testing.T) {
+func TestPageFitsEveryWindow(t *testing.T) {
 	browser := newBrowser(t)
 	s := serve(t, t.TempDir())
 	busy(t, s)
@@ -149,7 +149,7 @@ func TestThePageFitsEveryWindow(t *testing.T) {
 	}
 }
 
-func TestEverythingHasAName(t *testing.T) {
+func TestPageElementsHaveNames(t *testing.T) {
 	browser := newBrowser(t)
 	s := serve(t, t.TempDir())
 	busy(t, s)

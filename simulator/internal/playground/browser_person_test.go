@@ -48,7 +48,7 @@ var allRun = rowsSay(`r.children[2].innerText === 'started'`)
 // A typical session: disconnect a node, watch it being fenced and its guests being
 // recovered, and power it on again; add a rule that conflicts and read why; save a
 // recording and replay it.
-func TestPersonPlays(t *testing.T) {
+func TestUserPlays(t *testing.T) {
 	browser := newBrowser(t)
 	s := serve(t, t.TempDir())
 	p := browser.visit(t, s.address, 1280, 720)
@@ -150,7 +150,7 @@ func replayed(t *testing.T, recording []byte) {
 
 // When a recording is opened, it runs to its end. The slider shows any moment of it,
 // and the session can continue from there.
-func TestPersonScrubs(t *testing.T) {
+func TestUserScrubs(t *testing.T) {
 	browser := newBrowser(t)
 	s := serve(t, t.TempDir())
 	require.NoError(t, s.Step(10))
@@ -197,7 +197,7 @@ func TestPersonScrubs(t *testing.T) {
 }
 
 // Copies of a real cluster's files become a simulated cluster.
-func TestPersonImports(t *testing.T) {
+func TestUserImports(t *testing.T) {
 	browser := newBrowser(t)
 	s := serve(t, t.TempDir())
 	files := map[string]string{}
@@ -221,7 +221,7 @@ func TestPersonImports(t *testing.T) {
 }
 
 // Two open pages show the same.
-func TestTwoPagesShowTheSame(t *testing.T) {
+func TestPagesShowTheSame(t *testing.T) {
 	browser := newBrowser(t)
 	s := serve(t, t.TempDir())
 	a, b := browser.visit(t, s.address, 1280, 720), browser.visit(t, s.address, 390, 844)
@@ -240,7 +240,7 @@ func TestTwoPagesShowTheSame(t *testing.T) {
 	require.Equal(t, strings.ReplaceAll(want, "\\t", ""), strings.ReplaceAll(got, "\\t", ""))
 }
 
-func TestPersonMakesAPowerBoardLie(t *testing.T) {
+func TestUserMakesPowerBoardLie(t *testing.T) {
 	p := newBrowser(t).visit(t, serve(t, t.TempDir()).address, 1280, 720)
 	p.speed("100")
 	p.waitFor(allRun)
@@ -257,7 +257,7 @@ func TestPersonMakesAPowerBoardLie(t *testing.T) {
 	p.stepUntil(`document.querySelector('#log').innerText.includes('but the node is still on')`)
 }
 
-func TestThePageNamesASessionOfAnEarlierRelease(t *testing.T) {
+func TestPageNamesASessionOfAnEarlierRelease(t *testing.T) {
 	browser := newBrowser(t)
 	released.Dirs(t, "simulator/decided-otherwise", func(t *testing.T, dir string) {
 		s := serve(t, dir)
@@ -269,7 +269,7 @@ func TestThePageNamesASessionOfAnEarlierRelease(t *testing.T) {
 	})
 }
 
-func TestTheDialogChangesEveryResourceOption(t *testing.T) {
+func TestDialogChangesEveryResourceOption(t *testing.T) {
 	p := newBrowser(t).visit(t, serve(t, t.TempDir()).address, 1400, 900)
 	p.waitFor(`!!document.querySelector('#guestrows tr')`)
 	for option := range hacfg.ResourceOptions() {

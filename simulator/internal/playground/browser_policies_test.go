@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPersonAddsChangesAndRemovesAPolicy(t *testing.T) {
+func TestUserAddsChangesAndRemovesPolicy(t *testing.T) {
 	p := newBrowser(t).visit(t, serve(t, t.TempDir()).address, 1280, 900)
 	const (
 		card = `#rules [aria-label="Policy shop"]`
@@ -40,7 +40,7 @@ func TestPersonAddsChangesAndRemovesAPolicy(t *testing.T) {
 	p.waitFor(text + ` === ''`)
 }
 
-func TestPersonLetsAGuestPanicAndTakesTheClusterDownAndUp(t *testing.T) {
+func TestUserCrashesGuestAndRestartsCluster(t *testing.T) {
 	s := serve(t, t.TempDir())
 	require.NoError(t, s.Do([]string{"policy add health alive all=1"}))
 	p := newBrowser(t).visit(t, s.address, 1280, 900)

@@ -5,7 +5,7 @@ package playground
 import "testing"
 
 // A guest becomes a service again on a node that is off. It waits until the administrator confirms that.
-func TestPersonConfirmsADeath(t *testing.T) {
+func TestUserConfirmsFencing(t *testing.T) {
 	browser := newBrowser(t)
 	p := browser.visit(t, serve(t, t.TempDir()).address, 1280, 720)
 	const (

@@ -30,7 +30,7 @@ func (p *user) read(text string) {
 }
 
 // The administrator reads how a node was lost, asks why a guest went where it did, and tries the night with that node up.
-func TestPersonReadsARecord(t *testing.T) {
+func TestUserReadsRecord(t *testing.T) {
 	s, p := visitRecord(t, failover)
 	const row = `#guestrows [data-sid="vm:100"]`
 	p.read("node2 is to be fenced")
@@ -67,7 +67,7 @@ func TestPersonReadsARecord(t *testing.T) {
 }
 
 // The picture in docs/tasks/history.md. Its record is from a cluster of containers.
-func TestARecordedFailoverIsShown(t *testing.T) {
+func TestRecordedFailoverIsShown(t *testing.T) {
 	_, p := visitRecord(t, "../../../testbed/e2e/testdata/failover.history")
 	p.read("vm:100 recovered")
 	require.Contains(t, p.text("#card-n1"), "lost")
@@ -76,7 +76,7 @@ func TestARecordedFailoverIsShown(t *testing.T) {
 	p.picture("history")
 }
 
-func TestAGapIsShownAsAGap(t *testing.T) {
+func TestGapIsShownAsAGap(t *testing.T) {
 	const odd = `<img src=x onerror=alert(1)>`
 	_, p := visitRecord(t, changedRecord(t, func(events []recorded.Event) []recorded.Event {
 		events = slices.DeleteFunc(events, func(e recorded.Event) bool { return e.By != "node2/lrm" })

@@ -60,7 +60,7 @@ func TestMessagesAreNeverLost(t *testing.T) {
 	p.waitFor(`(f => f.open && f.innerText.includes('it is put on pve1') && f.innerText.includes('dump is too large'))(document.querySelector('#form'))`)
 }
 
-func TestADeadClusterIsCalledDead(t *testing.T) {
+func TestDeadClusterIsCalledDead(t *testing.T) {
 	s := serve(t, t.TempDir())
 	s.playFor(t, 60)
 	require.NoError(t, s.Do([]string{"power node1 off", "network node2 off"}))
@@ -74,7 +74,7 @@ func TestADeadClusterIsCalledDead(t *testing.T) {
 	require.True(t, value[bool](p, rowsSay(`r.children[2].innerText === 'down'`)))
 }
 
-func TestTheLockOfAnIdleLRMIsNotRed(t *testing.T) {
+func TestLockOfAnIdleLRMIsNotRed(t *testing.T) {
 	s := serve(t, t.TempDir())
 	s.playFor(t, 60)
 	require.NoError(t, s.Do([]string{"power node3 off"}))
@@ -90,7 +90,7 @@ func TestTheLockOfAnIdleLRMIsNotRed(t *testing.T) {
 	require.Contains(t, p.text("#card-node3"), "idle")
 }
 
-func TestEveryNodeHasItsOwnColour(t *testing.T) {
+func TestNodesHaveDistinctColours(t *testing.T) {
 	s := serve(t, t.TempDir())
 	files, err := Fresh(maxNodes, maxNodes)
 	require.NoError(t, err)
@@ -146,7 +146,7 @@ func (p *user) heap() (used float64) {
 	return used
 }
 
-func TestThePageDoesNotGrowWithHours(t *testing.T) {
+func TestPageDoesNotGrowWithHours(t *testing.T) {
 	s := serve(t, t.TempDir())
 	p := newBrowser(t).visit(t, s.address, 1280, 720)
 	after := func(hours int) float64 {

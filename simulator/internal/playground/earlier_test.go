@@ -9,8 +9,23 @@ import (
 	"pveha/internal/version"
 )
 
-func TestNoNoteForASessionOfThisRelease(t *testing.T) {
-	require.Empty(t, openLab(t, write(t, t.TempDir(), good(t))).notes)
+func TestEarlierSession(t *testing.T) {
+	t.Run("no note for a session of this release", func(t *testing.T) {
+		require.Empty(t, openLab(t, write(t, t.TempDir(), good(t))).notes)
+	})
+
+	t.Run("broken journal of another release is refused", func(t *testing.T) {
+		for journal, want := range map[string]string{
+			`{"rounds":9,"at":170,"commands":["dance node1"]}`:                                                                   `unknown verb "dance"`,
+			`{"rounds":9,"at":170,"commands":["power node3 off"]}` + "\n" + `{"rounds":3,"at":70,"commands":["power node3 on"]}`: "round 3 comes after round 9",
+		} {
+			files := good(t)
+			files["session/journal"] = journal + "\n"
+			delete(files, "session/release")
+			_, err := Open(write(t, t.TempDir(), files))
+			require.ErrorContains(t, err, want)
+		}
+	})
 }
 
 func TestCommandsOfAnotherReleaseThatAreNotPossibleAreNamed(t *testing.T) {
@@ -32,17 +47,4 @@ func TestCommandsOfAnotherReleaseThatAreNotPossibleAreNamed(t *testing.T) {
 	require.Empty(t, l.notes)
 	die(t, l)
 	require.Empty(t, openLab(t, dir).notes)
-}
-
-func TestABrokenJournalOfAnotherReleaseIsRefused(t *testing.T) {
-	for journal, want := range map[string]string{
-		`{"rounds":9,"at":170,"commands":["dance node1"]}`:                                                                   `unknown verb "dance"`,
-		`{"rounds":9,"at":170,"commands":["power node3 off"]}` + "\n" + `{"rounds":3,"at":70,"commands":["power node3 on"]}`: "round 3 comes after round 9",
-	} {
-		files := good(t)
-		files["session/journal"] = journal + "\n"
-		delete(files, "session/release")
-		_, err := Open(write(t, t.TempDir(), files))
-		require.ErrorContains(t, err, want)
-	}
 }

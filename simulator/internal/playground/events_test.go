@@ -35,36 +35,38 @@ func runsOn(sid ha.SID, node string) func(*state) bool {
 	}
 }
 
-// The guest needs ten simulated seconds to move. Daemons that take turns need two or three rounds of 20.
-func TestAMigrationWaitsForNoRound(t *testing.T) {
-	imported, _, err := Import(Files{
-		"resources.cfg": []byte("vm: 101\n"), ".members": []byte(`{"nodelist": {"node1": {}, "node2": {}, "node3": {}}}`),
-	})
-	require.NoError(t, err)
-	fresh, err := Fresh(12, 24)
-	require.NoError(t, err)
-	for _, start := range []Files{fresh, imported} {
-		l := openLab(t, t.TempDir())
-		require.NoError(t, l.Begin(start))
-		l.playFor(t, 100)
-		for _, node := range []string{"node3", "node2", "node1"} {
-			l.do("service vm:101 migrate " + node)
-			require.LessOrEqual(t, l.until(t, runsOn("vm:101", node)), ha.Epoch(13))
-			l.playFor(t, 13)
+func TestRoundsByEvents(t *testing.T) {
+	// The guest needs ten simulated seconds to move. Daemons that take turns need two or three rounds of 20.
+	t.Run("migration waits for no round", func(t *testing.T) {
+		imported, _, err := Import(Files{
+			"resources.cfg": []byte("vm: 101\n"), ".members": []byte(`{"nodelist": {"node1": {}, "node2": {}, "node3": {}}}`),
+		})
+		require.NoError(t, err)
+		fresh, err := Fresh(12, 24)
+		require.NoError(t, err)
+		for _, start := range []Files{fresh, imported} {
+			l := openLab(t, t.TempDir())
+			require.NoError(t, l.Begin(start))
+			l.playFor(t, 100)
+			for _, node := range []string{"node3", "node2", "node1"} {
+				l.do("service vm:101 migrate " + node)
+				require.LessOrEqual(t, l.until(t, runsOn("vm:101", node)), ha.Epoch(13))
+				l.playFor(t, 13)
+			}
+			l.checkRecording()
 		}
-		l.checkRecording()
-	}
-}
+	})
 
-// A status that is only written again wakes nobody, or the daemons would never rest.
-func TestAQuietClusterHasOnlyFullRounds(t *testing.T) {
-	l := openLab(t, t.TempDir())
-	l.playFor(t, 100)
-	l.do("service vm:101 stopped", "power node3 off")
-	l.playFor(t, 1000)
-	before := l.play.rounds
-	l.playFor(t, 1000)
-	require.InDelta(t, 100, l.play.rounds-before, 1)
+	// A status that is only written again wakes nobody, or the daemons would never rest.
+	t.Run("quiet cluster has only full rounds", func(t *testing.T) {
+		l := openLab(t, t.TempDir())
+		l.playFor(t, 100)
+		l.do("service vm:101 stopped", "power node3 off")
+		l.playFor(t, 1000)
+		before := l.play.rounds
+		l.playFor(t, 1000)
+		require.InDelta(t, 100, l.play.rounds-before, 1)
+	})
 }
 
 func heap() int64 {

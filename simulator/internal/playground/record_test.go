@@ -76,55 +76,85 @@ func underPerl(t testing.TB) func([]recorded.Event) []recorded.Event {
 	}
 }
 
-func TestAMomentIsExplained(t *testing.T) {
-	for master, path := range map[string]string{"ours": failover, "Perl": changedRecord(t, underPerl(t))} {
-		r := openRecord(t, path)
-		e, err := r.explain(r.after(t, timeline.Lost)-10000, "vm:100")
-		require.NoError(t, err, master)
-		require.Equal(t, []string{"node2", "node2"}, []string{e.Node, e.Choice}, master)
-		require.Contains(t, strings.Join(e.Nodes[0].Says, " "), "home", "its rule")
-		require.Empty(t, e.LastMove, master)
-		require.Equal(t, []string{assumed}, e.Assumed)
+func TestRecordedSession(t *testing.T) {
+	t.Run("moment is explained", func(t *testing.T) {
+		for master, path := range map[string]string{"ours": failover, "Perl": changedRecord(t, underPerl(t))} {
+			r := openRecord(t, path)
+			e, err := r.explain(r.after(t, timeline.Lost)-10000, "vm:100")
+			require.NoError(t, err, master)
+			require.Equal(t, []string{"node2", "node2"}, []string{e.Node, e.Choice}, master)
+			require.Contains(t, strings.Join(e.Nodes[0].Says, " "), "home", "its rule")
+			require.Empty(t, e.LastMove, master)
+			require.Equal(t, []string{assumed}, e.Assumed)
 
-		e, err = r.explain(r.after(t, timeline.Fenced), "vm:100")
-		require.NoError(t, err, master)
-		require.Equal(t, "node1", e.Node)
-		usable := map[string]bool{}
-		for _, v := range e.Nodes {
-			usable[v.Node] = v.Usable
+			e, err = r.explain(r.after(t, timeline.Fenced), "vm:100")
+			require.NoError(t, err, master)
+			require.Equal(t, "node1", e.Node)
+			usable := map[string]bool{}
+			for _, v := range e.Nodes {
+				usable[v.Node] = v.Usable
+			}
+			require.Equal(t, map[string]bool{"node1": true, "node2": false, "node3": true}, usable, master)
+			require.Equal(t, recorded.CauseRecovery, e.LastMove[len(e.LastMove)-1].Cause, master)
 		}
-		require.Equal(t, map[string]bool{"node1": true, "node2": false, "node3": true}, usable, master)
-		require.Equal(t, recorded.CauseRecovery, e.LastMove[len(e.LastMove)-1].Cause, master)
-	}
-}
+	})
 
-func TestABranchTakesItsOwnCourse(t *testing.T) {
-	for master, path := range map[string]string{"ours": failover, "Perl": changedRecord(t, underPerl(t))} {
-		r, dir := openRecord(t, path), t.TempDir()
+	t.Run("branch takes its own course", func(t *testing.T) {
+		for master, path := range map[string]string{"ours": failover, "Perl": changedRecord(t, underPerl(t))} {
+			r, dir := openRecord(t, path), t.TempDir()
+			l := openLab(t, dir)
+			l.playFor(t, 60)
+			l.do("service vm:104 stopped")
+			at := r.after(t, timeline.Fencing)
+
+			require.NoError(t, l.branch(r, at, []string{"node1", "node3"}))
+			require.Contains(t, tree(t, dir)["recordings/1.txtar"], "service vm:104 stopped", "the session is not lost")
+			l.until(t, runsOn("vm:100", "node1"))
+
+			require.NoError(t, l.branch(r, at, []string{"node1", "node2", "node3"}))
+			require.Contains(t, l.notes[0], assumed)
+			for range 30 {
+				require.NoError(t, l.Step(1))
+				require.True(t, runsOn("ct:200", "node2")(&l.play.history.now), "%s: node2 was never lost", master)
+			}
+			l.checkRecording()
+
+			require.NoError(t, l.branch(r, at, []string{"node1", "node2"}))
+			l.until(t, func(s *state) bool { return len(s.guests["vm:101"].Runs) == 1 })
+			require.NotEqual(t, "node3", l.play.history.now.guests["vm:101"].Node)
+			want := l.shown()
+			die(t, l)
+			require.Equal(t, want, openLab(t, dir).shown(), "it is an ordinary session")
+		}
+	})
+
+	t.Run("failed session is put aside too", func(t *testing.T) {
+		dir := t.TempDir()
 		l := openLab(t, dir)
-		l.playFor(t, 60)
+		l.playFor(t, 30)
 		l.do("service vm:104 stopped")
-		at := r.after(t, timeline.Fencing)
+		l.play.halted = "a fault of the simulator"
+		r := openRecord(t, failover)
+		require.NoError(t, l.branch(r, r.after(t, timeline.Lost), nil))
+		require.Contains(t, tree(t, dir)["recordings/1.txtar"], "service vm:104 stopped")
+	})
 
-		require.NoError(t, l.branch(r, at, []string{"node1", "node3"}))
-		require.Contains(t, tree(t, dir)["recordings/1.txtar"], "service vm:104 stopped", "the session is not lost")
-		l.until(t, runsOn("vm:100", "node1"))
-
-		require.NoError(t, l.branch(r, at, []string{"node1", "node2", "node3"}))
-		require.Contains(t, l.notes[0], assumed)
-		for range 30 {
-			require.NoError(t, l.Step(1))
-			require.True(t, runsOn("ct:200", "node2")(&l.play.history.now), "%s: node2 was never lost", master)
+	t.Run("what a record lacks is said", func(t *testing.T) {
+		notesOf := func(path string) string {
+			var v recordView
+			require.NoError(t, json.Unmarshal(openRecord(t, path).view, &v))
+			require.NotEmpty(t, v.Frames[0].Nodes)
+			return strings.Join(v.Notes, " ")
 		}
-		l.checkRecording()
-
-		require.NoError(t, l.branch(r, at, []string{"node1", "node2"}))
-		l.until(t, func(s *state) bool { return len(s.guests["vm:101"].Runs) == 1 })
-		require.NotEqual(t, "node3", l.play.history.now.guests["vm:101"].Node)
-		want := l.shown()
-		die(t, l)
-		require.Equal(t, want, openLab(t, dir).shown(), "it is an ordinary session")
-	}
+		require.Empty(t, notesOf(failover))
+		data, err := os.ReadFile(failover)
+		require.NoError(t, err)
+		require.Contains(t, notesOf(write(t, t.TempDir(), map[string]string{"cut": string(data[:len(data)/3])})+"/cut"), "Parts are missing")
+		require.Contains(t, notesOf(changedRecord(t, func(events []recorded.Event) []recorded.Event {
+			events[len(events)-1].Time = 1 << 60
+			return slices.DeleteFunc(events, func(e recorded.Event) bool { return e.Kind == recorded.KindFile })
+		})), "only the timeline")
+	})
 }
 
 // The rounds are those of a simulated master whose scheduler uses figures.
@@ -162,34 +192,6 @@ func TestRecordedSizesAreUsed(t *testing.T) {
 		require.NoError(t, l.branch(r, at-1, nil))
 		require.Contains(t, l.notes[0], assumed, "before the first round")
 	}
-}
-
-func TestAFailedSessionIsPutAsideToo(t *testing.T) {
-	dir := t.TempDir()
-	l := openLab(t, dir)
-	l.playFor(t, 30)
-	l.do("service vm:104 stopped")
-	l.play.halted = "a fault of the simulator"
-	r := openRecord(t, failover)
-	require.NoError(t, l.branch(r, r.after(t, timeline.Lost), nil))
-	require.Contains(t, tree(t, dir)["recordings/1.txtar"], "service vm:104 stopped")
-}
-
-func TestWhatARecordLacksIsSaid(t *testing.T) {
-	notesOf := func(path string) string {
-		var v recordView
-		require.NoError(t, json.Unmarshal(openRecord(t, path).view, &v))
-		require.NotEmpty(t, v.Frames[0].Nodes)
-		return strings.Join(v.Notes, " ")
-	}
-	require.Empty(t, notesOf(failover))
-	data, err := os.ReadFile(failover)
-	require.NoError(t, err)
-	require.Contains(t, notesOf(write(t, t.TempDir(), map[string]string{"cut": string(data[:len(data)/3])})+"/cut"), "Parts are missing")
-	require.Contains(t, notesOf(changedRecord(t, func(events []recorded.Event) []recorded.Event {
-		events[len(events)-1].Time = 1 << 60
-		return slices.DeleteFunc(events, func(e recorded.Event) bool { return e.Kind == recorded.KindFile })
-	})), "only the timeline")
 }
 
 func TestRequestsAboutARecordAreChecked(t *testing.T) {

@@ -55,7 +55,7 @@ func TestReleasedExports(t *testing.T) {
 }
 
 // In the directory decided-otherwise, today's rounds do not end when those of its release did.
-func TestReleasedFolders(t *testing.T) {
+func TestReleasedDirectories(t *testing.T) {
 	released.Dirs(t, "simulator/*", func(t *testing.T, dir string) {
 		before := tree(t, dir)
 		stored, err := parseJournal([]byte(before["session/journal"]))

@@ -51,34 +51,63 @@ func (d *desk) request(method, path, body string, change func(*http.Request)) (i
 	return answer.StatusCode, string(data)
 }
 
-func TestOnlyThePageMayCome(t *testing.T) {
-	d := newDesk(t)
-	for name, test := range map[string]struct {
-		change func(*http.Request)
-		want   int
-	}{
-		"the page itself":              {nil, http.StatusOK},
-		"a program that has the key":   {func(r *http.Request) { r.Header.Del("Origin"); r.Header.Del("Sec-Fetch-Site") }, http.StatusOK},
-		"without the key":              {func(r *http.Request) { r.Header.Del("Cookie") }, http.StatusUnauthorized},
-		"with another key":             {func(r *http.Request) { r.Header.Set("Cookie", "pve-ha-simulator=guess") }, http.StatusUnauthorized},
-		"a page elsewhere":             {func(r *http.Request) { r.Header.Set("Origin", "https://evil.example.org") }, http.StatusForbidden},
-		"a page on another port":       {func(r *http.Request) { r.Header.Set("Origin", "http://127.0.0.1:1") }, http.StatusForbidden},
-		"a page without an origin":     {func(r *http.Request) { r.Header.Set("Origin", "null") }, http.StatusForbidden},
-		"what the browser calls cross": {func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", "cross-site") }, http.StatusForbidden},
-		"what the browser calls near":  {func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", "same-site") }, http.StatusForbidden},
-		"a name pointed at us":         {func(r *http.Request) { r.Host = "evil.example.org" }, http.StatusMisdirectedRequest},
-		"a name that begins like us":   {func(r *http.Request) { r.Host = "localhost.evil.example.org" }, http.StatusMisdirectedRequest},
-	} {
-		t.Run(name, func(t *testing.T) {
-			before := d.lab.clock.Speed
-			status, body := d.request("POST", "/api/clock", `{"speed": 3}`, test.change)
-			require.Equal(t, test.want, status, body)
-			if test.want != http.StatusOK {
-				require.Equal(t, before, d.lab.clock.Speed, "and nothing happened")
-			}
-			d.lab.clock.Speed = defaultSpeed
-		})
-	}
+func TestPageAccess(t *testing.T) {
+	t.Run("only the page may come", func(t *testing.T) {
+		d := newDesk(t)
+		for name, test := range map[string]struct {
+			change func(*http.Request)
+			want   int
+		}{
+			"the page itself":              {nil, http.StatusOK},
+			"a program that has the key":   {func(r *http.Request) { r.Header.Del("Origin"); r.Header.Del("Sec-Fetch-Site") }, http.StatusOK},
+			"without the key":              {func(r *http.Request) { r.Header.Del("Cookie") }, http.StatusUnauthorized},
+			"with another key":             {func(r *http.Request) { r.Header.Set("Cookie", "pve-ha-simulator=guess") }, http.StatusUnauthorized},
+			"a page elsewhere":             {func(r *http.Request) { r.Header.Set("Origin", "https://evil.example.org") }, http.StatusForbidden},
+			"a page on another port":       {func(r *http.Request) { r.Header.Set("Origin", "http://127.0.0.1:1") }, http.StatusForbidden},
+			"a page without an origin":     {func(r *http.Request) { r.Header.Set("Origin", "null") }, http.StatusForbidden},
+			"what the browser calls cross": {func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", "cross-site") }, http.StatusForbidden},
+			"what the browser calls near":  {func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", "same-site") }, http.StatusForbidden},
+			"a name pointed at us":         {func(r *http.Request) { r.Host = "evil.example.org" }, http.StatusMisdirectedRequest},
+			"a name that begins like us":   {func(r *http.Request) { r.Host = "localhost.evil.example.org" }, http.StatusMisdirectedRequest},
+		} {
+			t.Run(name, func(t *testing.T) {
+				before := d.lab.clock.Speed
+				status, body := d.request("POST", "/api/clock", `{"speed": 3}`, test.change)
+				require.Equal(t, test.want, status, body)
+				if test.want != http.StatusOK {
+					require.Equal(t, before, d.lab.clock.Speed, "and nothing happened")
+				}
+				d.lab.clock.Speed = defaultSpeed
+			})
+		}
+	})
+
+	// The printed address opens the page and sets a cookie for this port.
+	t.Run("key opens the page", func(t *testing.T) {
+		d := newDesk(t)
+		open := func(path, site, mode string) *http.Response {
+			r, err := http.NewRequestWithContext(t.Context(), "GET", d.http.URL+path, nil)
+			require.NoError(t, err)
+			r.Header.Set("Sec-Fetch-Site", site)
+			r.Header.Set("Sec-Fetch-Mode", mode)
+			answer, err := http.DefaultTransport.RoundTrip(r)
+			require.NoError(t, err)
+			answer.Body.Close()
+			return answer
+		}
+		answer := open(d.server.Path(), "none", "navigate")
+		require.Equal(t, http.StatusOK, answer.StatusCode)
+		require.Len(t, answer.Cookies(), 1)
+		c := answer.Cookies()[0]
+		require.Regexp(t, `^pve-ha-simulator-[0-9]+$`, c.Name)
+		require.True(t, c.HttpOnly)
+		require.Equal(t, http.SameSiteStrictMode, c.SameSite)
+
+		require.Equal(t, http.StatusOK, open(d.server.Path(), "cross-site", "navigate").StatusCode, "from a link in a mail")
+		require.Equal(t, http.StatusForbidden, open(d.server.Path(), "cross-site", "no-cors").StatusCode)
+		require.Equal(t, http.StatusUnauthorized, open("/?token=guess", "none", "navigate").StatusCode)
+		require.Equal(t, http.StatusUnauthorized, open("/app.js?token="+d.server.originCheck.token, "none", "navigate").StatusCode)
+	})
 }
 
 func TestNames(t *testing.T) {
@@ -91,33 +120,6 @@ func TestNames(t *testing.T) {
 	for _, host := range []string{"", "example.org", "evil.org:80", "127.0.0.1.evil.org", "localhost.evil.org"} {
 		require.False(t, g.knows(host), host)
 	}
-}
-
-// The printed address opens the page and sets a cookie for this port.
-func TestTheKeyOpensThePage(t *testing.T) {
-	d := newDesk(t)
-	open := func(path, site, mode string) *http.Response {
-		r, err := http.NewRequestWithContext(t.Context(), "GET", d.http.URL+path, nil)
-		require.NoError(t, err)
-		r.Header.Set("Sec-Fetch-Site", site)
-		r.Header.Set("Sec-Fetch-Mode", mode)
-		answer, err := http.DefaultTransport.RoundTrip(r)
-		require.NoError(t, err)
-		answer.Body.Close()
-		return answer
-	}
-	answer := open(d.server.Path(), "none", "navigate")
-	require.Equal(t, http.StatusOK, answer.StatusCode)
-	require.Len(t, answer.Cookies(), 1)
-	c := answer.Cookies()[0]
-	require.Regexp(t, `^pve-ha-simulator-[0-9]+$`, c.Name)
-	require.True(t, c.HttpOnly)
-	require.Equal(t, http.SameSiteStrictMode, c.SameSite)
-
-	require.Equal(t, http.StatusOK, open(d.server.Path(), "cross-site", "navigate").StatusCode, "from a link in a mail")
-	require.Equal(t, http.StatusForbidden, open(d.server.Path(), "cross-site", "no-cors").StatusCode)
-	require.Equal(t, http.StatusUnauthorized, open("/?token=guess", "none", "navigate").StatusCode)
-	require.Equal(t, http.StatusUnauthorized, open("/app.js?token="+d.server.originCheck.token, "none", "navigate").StatusCode)
 }
 
 func TestInputIsChecked(t *testing.T) {

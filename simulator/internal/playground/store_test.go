@@ -58,7 +58,7 @@ func good(t *testing.T) map[string]string {
 
 // An invalid directory is rejected with a message that says what is wrong and where, and
 // is not changed.
-func TestBrokenFoldersAreRefusedAndLeft(t *testing.T) {
+func TestBrokenDirectoriesAreRefusedAndLeft(t *testing.T) {
 	const start, journal, clock = "session/start.txtar", "session/journal", "session/clock"
 	for name, test := range map[string]struct {
 		files map[string]string // replace files of a valid session
@@ -144,14 +144,14 @@ func TestFullDiskIsSaid(t *testing.T) {
 	require.Equal(t, before, l.shown(), "what cannot be put aside is not thrown away")
 }
 
-func TestFolderIsUsedOnce(t *testing.T) {
+func TestDirectoryIsUsedOnce(t *testing.T) {
 	dir := t.TempDir()
 	openLab(t, dir)
 	_, err := Open(dir)
 	require.ErrorContains(t, err, "is in use by another simulator")
 }
 
-func TestNothingOutsideIsTouched(t *testing.T) {
+func TestStoreTouchesNothingOutside(t *testing.T) {
 	outside := write(t, t.TempDir(), map[string]string{"secret": "{}"})
 	dir := t.TempDir()
 	require.NoError(t, os.Symlink(outside+"/secret", dir+"/hardware_status"))
@@ -167,7 +167,7 @@ func TestNothingOutsideIsTouched(t *testing.T) {
 
 // The commands of a scenario are executed at their times; a directory of the Perl stack
 // simulator has no commands. The existing files do not change.
-func TestScenarioFolder(t *testing.T) {
+func TestScenarioDirectory(t *testing.T) {
 	dir := write(t, t.TempDir(), map[string]string{
 		"cmdlist":        `[["power node1 on", "power node2 on", "power node3 on"], ["network node3 off"]]`,
 		"service_config": `{"vm:1": {"node": "node3", "state": "started"}}`,
@@ -195,7 +195,7 @@ func TestScenarioFolder(t *testing.T) {
 }
 
 // Every recorded scenario can be opened, runs to its end, and can be recorded again.
-func TestEveryScenarioLoads(t *testing.T) {
+func TestScenariosLoad(t *testing.T) {
 	l := openLab(t, t.TempDir())
 	for i, c := range golden.Cases(t, "../../../compat/testdata/recorded", "../../../compat/testdata/differs") {
 		if i%10 != 0 {

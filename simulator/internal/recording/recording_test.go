@@ -67,36 +67,54 @@ func way(n *Recording, sid ha.SID) (steps []string) {
 
 var failover = []string{"started node2", "fence node2", "started node1", "migrate node1", "started node2"}
 
-func TestTheRecordedStatesAreShown(t *testing.T) {
-	n := only(t, recorder.Filter{}, all)
-	require.Empty(t, n.Damage)
-	require.Equal(t, failover, way(n, "vm:100"))
-	for m := range n.Moments() {
-		require.Equal(t, m, n.At(m.Time))
-	}
-	m := n.At(when(t, n, timeline.Lost) + 5000)
-	require.NotEqual(t, "node2", m.By, "it has no quorum")
-	require.False(t, m.Detail().Nodes[1].Power)
-	require.Empty(t, guest(m, "vm:100").Runs, "nobody knows that it runs")
-	require.Equal(t, []string{"node3"}, guest(m, "vm:101").Runs)
-	require.Empty(t, n.At(n.Until+1).By)
-}
+func TestRecording(t *testing.T) {
+	t.Run("recorded states are shown", func(t *testing.T) {
+		n := only(t, recorder.Filter{}, all)
+		require.Empty(t, n.Damage)
+		require.Equal(t, failover, way(n, "vm:100"))
+		for m := range n.Moments() {
+			require.Equal(t, m, n.At(m.Time))
+		}
+		m := n.At(when(t, n, timeline.Lost) + 5000)
+		require.NotEqual(t, "node2", m.By, "it has no quorum")
+		require.False(t, m.Detail().Nodes[1].Power)
+		require.Empty(t, guest(m, "vm:100").Runs, "nobody knows that it runs")
+		require.Equal(t, []string{"node3"}, guest(m, "vm:101").Runs)
+		require.Empty(t, n.At(n.Until+1).By)
+	})
 
-// Under a master of the Perl stack only the LRMs record.
-func TestNoMasterOfOursIsNeeded(t *testing.T) {
-	n := only(t, recorder.Filter{}, func(e history.Event) bool { return e.By.Program() == history.LRM })
-	require.Equal(t, failover, way(n, "vm:100"))
-}
+	// Under a master of the Perl stack only the LRMs record.
+	t.Run("no pve-ha-go master is needed", func(t *testing.T) {
+		n := only(t, recorder.Filter{}, func(e history.Event) bool { return e.By.Program() == history.LRM })
+		require.Equal(t, failover, way(n, "vm:100"))
+	})
 
-// The node boots with its old status, in which vm:100 was never recovered.
-func TestANodeWithoutQuorumIsNoWitness(t *testing.T) {
-	lost := when(t, only(t, recorder.Filter{}, all), timeline.Lost)
-	n := only(t, recorder.Filter{}, func(e history.Event) bool { return e.By.Node() == "node2" })
-	require.Equal(t, []string{"started node2", "gap", "started node1", "migrate node1", "started node2"}, way(n, "vm:100"))
-	m := n.At(lost + 5000)
-	require.EqualValues(t, Unrecorded, m.Detail().Nodes[0].State)
-	_, _, err := m.Copies()
-	require.ErrorIs(t, err, ErrGap)
+	// The node boots with its old status, in which vm:100 was never recovered.
+	t.Run("node without quorum is no witness", func(t *testing.T) {
+		lost := when(t, only(t, recorder.Filter{}, all), timeline.Lost)
+		n := only(t, recorder.Filter{}, func(e history.Event) bool { return e.By.Node() == "node2" })
+		require.Equal(t, []string{"started node2", "gap", "started node1", "migrate node1", "started node2"}, way(n, "vm:100"))
+		m := n.At(lost + 5000)
+		require.EqualValues(t, Unrecorded, m.Detail().Nodes[0].State)
+		_, _, err := m.Copies()
+		require.ErrorIs(t, err, ErrGap)
+	})
+
+	t.Run("stretch stands alone", func(t *testing.T) {
+		fencing := when(t, only(t, recorder.Filter{}, all), timeline.Fencing)
+		n := only(t, recorder.Filter{Since: fencing + 5000}, all)
+		require.Equal(t, failover[1:], way(n, "vm:100"))
+		_, notes, err := n.At(fencing + 6000).Copies()
+		require.NoError(t, err)
+		require.Empty(t, notes)
+	})
+
+	t.Run("what is no export is refused", func(t *testing.T) {
+		_, err := Read(strings.NewReader("vm: 100\n"))
+		require.ErrorIs(t, err, recorder.ErrNoExport)
+		_, err = Read(bytes.NewReader(export(t)[:60]))
+		require.ErrorIs(t, err, ErrEmpty)
+	})
 }
 
 // A node that loses power records nothing, and its last view has quorum.
@@ -106,15 +124,6 @@ func TestAnotherNodeGoesOnWhereARecordEnds(t *testing.T) {
 		n := only(t, recorder.Filter{}, func(e history.Event) bool { return e.By.Node() != node || e.Time < lost-5000 })
 		require.Equal(t, failover, way(n, "vm:100"), node)
 	}
-}
-
-func TestAStretchStandsAlone(t *testing.T) {
-	fencing := when(t, only(t, recorder.Filter{}, all), timeline.Fencing)
-	n := only(t, recorder.Filter{Since: fencing + 5000}, all)
-	require.Equal(t, failover[1:], way(n, "vm:100"))
-	_, notes, err := n.At(fencing + 6000).Copies()
-	require.NoError(t, err)
-	require.Empty(t, notes)
 }
 
 // Whatever is missing, a state that is shown is one that the whole record of that node has at that time.
@@ -139,13 +148,6 @@ func TestDamageShowsNoWrongState(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestWhatIsNoExportIsRefused(t *testing.T) {
-	_, err := Read(strings.NewReader("vm: 100\n"))
-	require.ErrorIs(t, err, recorder.ErrNoExport)
-	_, err = Read(bytes.NewReader(export(t)[:60]))
-	require.ErrorIs(t, err, ErrEmpty)
 }
 
 func TestOtherNodesAreUp(t *testing.T) {

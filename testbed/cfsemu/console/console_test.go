@@ -38,55 +38,106 @@ func send(t *testing.T, c *console.Console, lines ...string) []string {
 	return strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
 }
 
-func TestEveryLineIsAnsweredByOne(t *testing.T) {
-	c := newConsole(t)
-	script := []struct{ line, want string }{
-		{"state", "ok node1=running,quorate,online:node1+node2+node3 node2=running,quorate,online:node1+node2+node3 node3=running,quorate,online:node1+node2+node3"},
-		{"  partition   node3  ", "ok"},
-		{"crash node2", "ok"},
-		{"state", "ok node1=running,quorate,online:node1 node2=crashed,quorate,online:node1+node2 node3=running,no-quorum,online:node3"},
-		{"crash node2", "error: pmxcfs on node2 is not running: it is crashed"},
-		{"start node2", "ok"},
-		{"heal", "ok"},
-		{"corosync kill node1", "ok"},
-		{"corosync start node1", "ok"},
-		{"corosync stop node1", "ok"},
-		{"corosync start node1", "ok"},
-		{"poweroff node2", "ok"},
-		{"poweron node2", "ok"},
-		{"stop node3", "ok"},
-		{"start node3", "ok"},
-		{"fault error EIO node=node1 op=read path=ha/* skip=1 count=2 after", "ok 1"},
-		{"fault delay 30s op=stat path=ha/x", "ok 2"},
-		{"fault hang op=rmdir", "ok 3"},
-		{"fault truncate 10 path=ha/y", "ok 4"},
-		{"hits 1", "ok 0"},
-		{"unfault 2", "ok"},
-		{"unfault 2", "error: there is no fault 2"},
-		{"unfault all", "ok"},
-		{"kv node1 version-info {\"version\": \"9.0.1\"}", "ok"},
-		{"usage node1 pve-vm-9.0/100 0:vm100:running", "ok"},
-		{"log node1 hello there", "ok"},
-		{"delay node3 1s", "ok"},
-		{"delay node3 0s", "ok"},
-		{"clock", "ok 2026-11-21T21:17:21Z"},
-		{"clock advance 5m", "ok 2026-11-21T21:22:21Z"},
-		{"clock step node2 -1h", "ok 2026-11-21T21:22:21Z"},
-		{"quit", "ok"},
-		{"state", ""},
-	}
-	var lines, want []string
-	for _, s := range script {
-		lines = append(lines, s.line, "") // empty lines get no answer
-		if s.want != "" {
-			want = append(want, s.want)
+func TestConsole(t *testing.T) {
+	t.Run("every line is answered by one", func(t *testing.T) {
+		c := newConsole(t)
+		script := []struct{ line, want string }{
+			{"state", "ok node1=running,quorate,online:node1+node2+node3 node2=running,quorate,online:node1+node2+node3 node3=running,quorate,online:node1+node2+node3"},
+			{"  partition   node3  ", "ok"},
+			{"crash node2", "ok"},
+			{"state", "ok node1=running,quorate,online:node1 node2=crashed,quorate,online:node1+node2 node3=running,no-quorum,online:node3"},
+			{"crash node2", "error: pmxcfs on node2 is not running: it is crashed"},
+			{"start node2", "ok"},
+			{"heal", "ok"},
+			{"corosync kill node1", "ok"},
+			{"corosync start node1", "ok"},
+			{"corosync stop node1", "ok"},
+			{"corosync start node1", "ok"},
+			{"poweroff node2", "ok"},
+			{"poweron node2", "ok"},
+			{"stop node3", "ok"},
+			{"start node3", "ok"},
+			{"fault error EIO node=node1 op=read path=ha/* skip=1 count=2 after", "ok 1"},
+			{"fault delay 30s op=stat path=ha/x", "ok 2"},
+			{"fault hang op=rmdir", "ok 3"},
+			{"fault truncate 10 path=ha/y", "ok 4"},
+			{"hits 1", "ok 0"},
+			{"unfault 2", "ok"},
+			{"unfault 2", "error: there is no fault 2"},
+			{"unfault all", "ok"},
+			{"kv node1 version-info {\"version\": \"9.0.1\"}", "ok"},
+			{"usage node1 pve-vm-9.0/100 0:vm100:running", "ok"},
+			{"log node1 hello there", "ok"},
+			{"delay node3 1s", "ok"},
+			{"delay node3 0s", "ok"},
+			{"clock", "ok 2026-11-21T21:17:21Z"},
+			{"clock advance 5m", "ok 2026-11-21T21:22:21Z"},
+			{"clock step node2 -1h", "ok 2026-11-21T21:22:21Z"},
+			{"quit", "ok"},
+			{"state", ""},
 		}
-	}
-	require.Equal(t, want, send(t, c, lines...))
-	value, err := c.Cluster.Node("node3").IPC().Status("node1", "version-info")
-	require.NoError(t, err)
-	require.Equal(t, `{"version": "9.0.1"}`, string(value))
-	require.Equal(t, int64(1_795_295_841+300-3600), c.Cluster.Node("node2").Now())
+		var lines, want []string
+		for _, s := range script {
+			lines = append(lines, s.line, "") // empty lines get no answer
+			if s.want != "" {
+				want = append(want, s.want)
+			}
+		}
+		require.Equal(t, want, send(t, c, lines...))
+		value, err := c.Cluster.Node("node3").IPC().Status("node1", "version-info")
+		require.NoError(t, err)
+		require.Equal(t, `{"version": "9.0.1"}`, string(value))
+		require.Equal(t, int64(1_795_295_841+300-3600), c.Cluster.Node("node2").Now())
+	})
+
+	t.Run("exposed node is seen in its namespace alone", func(t *testing.T) {
+		if err := fusemount.Available(); err != nil {
+			t.Skip(err)
+		}
+		c := newConsole(t)
+		var err error
+		c.Servers, err = ipcserve.Serve(c.Cluster, ipcserve.Config{Name: "pve2-console-" + strconv.Itoa(os.Getpid()) + ipcserve.NodeMark})
+		require.NoError(t, err)
+		c.Mounts, err = fusemount.Mount(c.Cluster, fusemount.Config{Dir: t.TempDir()})
+		require.NoError(t, err)
+		defer func() {
+			require.NoError(t, c.Mounts.Close())
+			require.NoError(t, c.Servers.Close())
+		}()
+		attr := &os.ProcAttr{Sys: &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET}}
+		process, err := os.StartProcess("/bin/sleep", []string{"sleep", "1000"}, attr)
+		require.NoError(t, err)
+		defer func() {
+			require.NoError(t, process.Kill())
+			_, err := process.Wait()
+			require.NoError(t, err)
+		}()
+		pid, target := strconv.Itoa(process.Pid), t.TempDir()
+		await.True(t, "it has made its namespaces and runs", func() bool {
+			name, err := os.ReadFile("/proc/" + pid + "/comm")
+			return err == nil && string(name) == "sleep\n"
+		})
+		require.Equal(t, []string{"ok"}, send(t, c, "expose node1 "+pid+" "+target))
+		require.FileExists(t, "/proc/"+pid+"/root"+target+"/.version")
+		require.NoFileExists(t, target+"/.version")
+		requireSocket := func(want bool) {
+			t.Helper()
+			sockets, err := os.ReadFile("/proc/" + pid + "/net/unix")
+			require.NoError(t, err)
+			require.Equal(t, want, strings.Contains(string(sockets), "@pve2@"))
+		}
+		requireSocket(true)
+		require.Equal(t, []string{"ok"}, send(t, c, "withdraw node1"))
+		require.NoFileExists(t, "/proc/"+pid+"/root"+target+"/.version")
+		requireSocket(false)
+
+		require.Equal(t, []string{"ok"}, send(t, c, "expose node1 "+strconv.Itoa(os.Getpid())+" "+target), "our own namespaces will do")
+		require.FileExists(t, target+"/.version")
+		require.Contains(t, send(t, c, "expose node1 0")[0], "error: mount namespace of node1")
+		require.Contains(t, send(t, c, "expose node1 x")[0], "error: use: expose")
+		require.Contains(t, send(t, c, "withdraw node9")[0], "error: no node")
+		require.Contains(t, send(t, c, "withdraw")[0], "error: use: withdraw")
+	})
 }
 
 func TestHelpNamesEveryCommandOnOneLine(t *testing.T) {
@@ -159,53 +210,4 @@ func TestRunEndsWithItsContextItsInputAndItsOutput(t *testing.T) {
 	require.ErrorContains(t, c.Run(context.Background(), strings.NewReader("state\nstate\n"), broken{}), "gone")
 	require.NoError(t, c.Run(context.Background(), strings.NewReader(""), broken{}))
 	await.True(t, "no goroutine is left", func() bool { return runtime.NumGoroutine() <= goroutines+1 })
-}
-
-func TestAnExposedNodeIsSeenInItsNamespaceAlone(t *testing.T) {
-	if err := fusemount.Available(); err != nil {
-		t.Skip(err)
-	}
-	c := newConsole(t)
-	var err error
-	c.Servers, err = ipcserve.Serve(c.Cluster, ipcserve.Config{Name: "pve2-console-" + strconv.Itoa(os.Getpid()) + ipcserve.NodeMark})
-	require.NoError(t, err)
-	c.Mounts, err = fusemount.Mount(c.Cluster, fusemount.Config{Dir: t.TempDir()})
-	require.NoError(t, err)
-	defer func() {
-		require.NoError(t, c.Mounts.Close())
-		require.NoError(t, c.Servers.Close())
-	}()
-	attr := &os.ProcAttr{Sys: &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET}}
-	process, err := os.StartProcess("/bin/sleep", []string{"sleep", "1000"}, attr)
-	require.NoError(t, err)
-	defer func() {
-		require.NoError(t, process.Kill())
-		_, err := process.Wait()
-		require.NoError(t, err)
-	}()
-	pid, target := strconv.Itoa(process.Pid), t.TempDir()
-	await.True(t, "it has made its namespaces and runs", func() bool {
-		name, err := os.ReadFile("/proc/" + pid + "/comm")
-		return err == nil && string(name) == "sleep\n"
-	})
-	require.Equal(t, []string{"ok"}, send(t, c, "expose node1 "+pid+" "+target))
-	require.FileExists(t, "/proc/"+pid+"/root"+target+"/.version")
-	require.NoFileExists(t, target+"/.version")
-	requireSocket := func(want bool) {
-		t.Helper()
-		sockets, err := os.ReadFile("/proc/" + pid + "/net/unix")
-		require.NoError(t, err)
-		require.Equal(t, want, strings.Contains(string(sockets), "@pve2@"))
-	}
-	requireSocket(true)
-	require.Equal(t, []string{"ok"}, send(t, c, "withdraw node1"))
-	require.NoFileExists(t, "/proc/"+pid+"/root"+target+"/.version")
-	requireSocket(false)
-
-	require.Equal(t, []string{"ok"}, send(t, c, "expose node1 "+strconv.Itoa(os.Getpid())+" "+target), "our own namespaces will do")
-	require.FileExists(t, target+"/.version")
-	require.Contains(t, send(t, c, "expose node1 0")[0], "error: mount namespace of node1")
-	require.Contains(t, send(t, c, "expose node1 x")[0], "error: use: expose")
-	require.Contains(t, send(t, c, "withdraw node9")[0], "error: no node")
-	require.Contains(t, send(t, c, "withdraw")[0], "error: use: withdraw")
 }

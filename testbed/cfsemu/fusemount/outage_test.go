@@ -105,7 +105,7 @@ func TestDeadMountThatSomebodyHolds(t *testing.T) {
 
 // Facts 7.3 and 1.13: after a clean stop the mount point is an ordinary directory. Files
 // that were open can never be used again.
-func TestStopLeavesAnOrdinaryFolder(t *testing.T) {
+func TestStopLeavesAnOrdinaryDirectory(t *testing.T) {
 	b := newBed(t, 0, cfsemu.MeasuredTiming())
 	fd, err := unix.Open(b.path(1, "corosync.conf"), unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	require.NoError(t, err)

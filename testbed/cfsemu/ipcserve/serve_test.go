@@ -173,7 +173,7 @@ func TestFaultsHitRequests(t *testing.T) {
 
 // Facts 6.5: reading an empty file that was extended crashes pmxcfs, also through the
 // IPC.
-func TestAReadThatKills(t *testing.T) {
+func TestReadThatKills(t *testing.T) {
 	b, ctx := newBed(t), context.Background()
 	n := b.cluster.Node("node1")
 	require.NoError(t, n.Create("f"))

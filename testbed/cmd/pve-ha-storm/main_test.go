@@ -26,7 +26,7 @@ func TestWrongUsage(t *testing.T) {
 	require.Equal(t, usage, stdout)
 }
 
-func TestReplayTellsTheStory(t *testing.T) {
+func TestReplayPrintsEvents(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "one.storm")
 	require.NoError(t, os.WriteFile(name, []byte("node node1 native native\nguest vm:100 node1 started\nend 120\n"), 0o600))
 	status, stdout, stderr := command("replay", name)

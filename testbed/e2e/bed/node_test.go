@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWhenAProgramSaidSomething(t *testing.T) {
+func TestTimeOfProgramOutput(t *testing.T) {
 	const log = `Welcome to Debian GNU/Linux 12 (bookworm)!
 
 2026-12-21T05:00:01.000001+0000 n1 pve-ha-crm[9]: watchdog active

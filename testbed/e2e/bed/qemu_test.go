@@ -33,7 +33,7 @@ func screamsOf(t *testing.T, l *Ledger) (all []string) {
 	return all
 }
 
-func TestOnlyAQemuThatExecutesCounts(t *testing.T) {
+func TestQemuCountsOnlyWhileItExecutes(t *testing.T) {
 	l, source, target, _ := transferred(t)
 	running, err := l.Running("vm:100")
 	require.NoError(t, err)

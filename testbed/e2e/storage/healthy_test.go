@@ -46,7 +46,7 @@ func (c *cluster) requireUndisturbed() {
 	assert.Empty(c.t, c.notifications())
 }
 
-func TestAStoppedPvestatdIsNoFault(t *testing.T) {
+func TestStoppedPvestatdIsNoFault(t *testing.T) {
 	t.Parallel()
 	c := cephCluster(t)
 	c.run(victim, "systemctl", "stop", "pvestatd")
@@ -56,7 +56,7 @@ func TestAStoppedPvestatdIsNoFault(t *testing.T) {
 	c.requireUntouched(c.guests...)
 }
 
-func TestAnUnrelatedNASIsNoFault(t *testing.T) {
+func TestUnrelatedNASIsNoFault(t *testing.T) {
 	t.Parallel()
 	c := cephCluster(t, nfs, backupNFS)
 	c.silence(victim, nasAddress)
@@ -67,7 +67,7 @@ func TestAnUnrelatedNASIsNoFault(t *testing.T) {
 }
 
 // No node is better off than another, and the guests continue afterwards.
-func TestAPausedCephMovesNothing(t *testing.T) {
+func TestPausedCephMovesNothing(t *testing.T) {
 	t.Parallel()
 	for name, probes := range map[string]bool{"with pvestatd": false, "without pvestatd": true} {
 		t.Run(name, func(t *testing.T) {

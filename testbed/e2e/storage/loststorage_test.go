@@ -49,7 +49,7 @@ func TestVMsLeaveANodeWithoutItsStorageNetwork(t *testing.T) {
 	c.awaitAllClear()
 }
 
-func TestAStandbyNodeWithoutCephIsReported(t *testing.T) {
+func TestStandbyNodeWithoutCephIsReported(t *testing.T) {
 	t.Parallel()
 	const standby = "n2"
 	c := cephCluster(t)
@@ -77,7 +77,7 @@ func TestAStandbyNodeWithoutCephIsReported(t *testing.T) {
 }
 
 // The other tests rely on this: a second copy of a VM shows in its heartbeats and on its disk.
-func TestASecondCopyIsNoticed(t *testing.T) {
+func TestSecondCopyIsNoticed(t *testing.T) {
 	t.Parallel()
 	vm := &guest{id: 100, storage: sharedDir, busy: true}
 	c := newCluster(t, setup{storages: []storage{sharedDir}, guests: []*guest{vm}})

@@ -77,7 +77,7 @@ func TestProbesOfQEMUsOwnClients(t *testing.T) {
 
 // On an overloaded node, or during an upgrade, the status query may end without a result. That must not end a fault
 // that the guests' own disks show.
-func TestAFaultOutlastsAProbeWithoutAResult(t *testing.T) {
+func TestFaultOutlastsAProbeWithoutAResult(t *testing.T) {
 	t.Parallel()
 	vm := &guest{id: 100, storage: librbd, busy: true}
 	c := newCluster(t, setup{storages: []storage{librbd}, guests: []*guest{vm}})

@@ -41,7 +41,7 @@ func (c *cluster) checkSSH(kind, id string) (string, error) {
 }
 
 // The check must agree with the migration that it predicts.
-func TestTheSSHCheck(t *testing.T) {
+func TestSSHCheck(t *testing.T) {
 	t.Parallel()
 	vm := &guest{id: 100, storage: sharedDir, busy: true}
 	container := &guest{id: 200, storage: sharedDir, container: true}

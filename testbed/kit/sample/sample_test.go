@@ -27,7 +27,7 @@ func thousand() []corpus.Case {
 	return cases
 }
 
-func TestWithoutShortEverythingIsPlayed(t *testing.T) {
+func TestSampleIsCompleteWithoutShort(t *testing.T) {
 	setShort(t, false)
 	require.Equal(t, thousand(), Of(thousand()))
 	require.Equal(t, 1000, Size(1000))

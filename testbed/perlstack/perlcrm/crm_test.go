@@ -30,7 +30,7 @@ func (d damaged) ReadManagerStatus() (*ha.ManagerStatus, error) {
 	return &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"node1": d.state}}, nil
 }
 
-func TestOneDamagedFileEndsEveryRound(t *testing.T) {
+func TestDamagedFileEndsEveryRound(t *testing.T) {
 	for want, env := range map[string]damaged{
 		"detected unknown node state 'levitating' of node 'node1'": {state: "levitating"},
 		"not JSON": {state: ha.NodeOnline, lrmErr: &ha.StatusError{File: "lrm_status", Err: errors.New("not JSON")}},

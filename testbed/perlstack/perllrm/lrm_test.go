@@ -88,55 +88,57 @@ func active(t *testing.T) (*node, *LRM) {
 	return n, l
 }
 
-func TestAWorkerWithoutAResult(t *testing.T) {
-	for want, out := range map[string]outcome{"failed to execute": {Err: errBroken}, "got signal 9": {Signal: 9}} {
-		n, l := active(t)
-		n.out, n.entry.UID = out, "b"
-		n.rounds(t, l, 2)
-		require.Equal(t, []string{"worker started", "resource agent vm:100 finished - " + want}, n.said)
-		require.Equal(t, ha.ExitNotRun, n.written.Results["b"].ExitCode)
-	}
-}
+func TestPerlLRM(t *testing.T) {
+	t.Run("worker without a result", func(t *testing.T) {
+		for want, out := range map[string]outcome{"failed to execute": {Err: errBroken}, "got signal 9": {Signal: 9}} {
+			n, l := active(t)
+			n.out, n.entry.UID = out, "b"
+			n.rounds(t, l, 2)
+			require.Equal(t, []string{"worker started", "resource agent vm:100 finished - " + want}, n.said)
+			require.Equal(t, ha.ExitNotRun, n.written.Results["b"].ExitCode)
+		}
+	})
 
-func TestAFailedStartIsRepeatedAfterAPause(t *testing.T) {
-	n, l := active(t)
-	n.out, n.entry.UID = outcome{Code: ha.ExitError}, "b"
-	begin := n.now
-	n.rounds(t, l, 1)
-	require.Empty(t, n.written.Results)
-	require.Equal(t, begin+1+retryPause, n.now)
-	n.rounds(t, l, 1)
-	require.Equal(t, ha.ExitError, n.written.Results["b"].ExitCode)
-}
-
-func TestAfterAFailedStopTheWatchdogStaysOpen(t *testing.T) {
-	for _, out := range []outcome{{}, {Code: ha.ExitError}, {Err: errBroken}, {Signal: 15}} {
+	t.Run("failed start is repeated after a pause", func(t *testing.T) {
 		n, l := active(t)
-		n.out, n.down = out, true
+		n.out, n.entry.UID = outcome{Code: ha.ExitError}, "b"
+		begin := n.now
+		n.rounds(t, l, 1)
+		require.Empty(t, n.written.Results)
+		require.Equal(t, begin+1+retryPause, n.now)
+		n.rounds(t, l, 1)
+		require.Equal(t, ha.ExitError, n.written.Results["b"].ExitCode)
+	})
+
+	t.Run("after a failed stop the watchdog stays open", func(t *testing.T) {
+		for _, out := range []outcome{{}, {Code: ha.ExitError}, {Err: errBroken}, {Signal: 15}} {
+			n, l := active(t)
+			n.out, n.down = out, true
+			l.RequestShutdown()
+			require.False(t, n.rounds(t, l, 1))
+			require.Equal(t, out == outcome{}, slices.Contains(n.said, "close"), out)
+		}
+	})
+
+	t.Run("restart carries out no new command", func(t *testing.T) {
+		n, l := active(t)
 		l.RequestShutdown()
+		n.entry = ha.ServiceStatus{State: ha.Migrate, Node: "node1", Target: "node2", UID: "b"}
+		require.True(t, n.rounds(t, l, 100))
+		require.Empty(t, n.said)
+	})
+
+	t.Run("shutdown waits for a lost lock", func(t *testing.T) {
+		n, l := active(t)
+		n.locked, n.down = false, true
+		n.rounds(t, l, 1)
+		l.RequestShutdown()
+		require.True(t, n.rounds(t, l, 100))
+		require.Equal(t, []string{"got shutdown request in state 'lost_agent_lock' - detected 1 running services"}, slices.Compact(n.said))
+		n.locked = true
 		require.False(t, n.rounds(t, l, 1))
-		require.Equal(t, out == outcome{}, slices.Contains(n.said, "close"), out)
-	}
-}
-
-func TestARestartCarriesOutNoNewOrder(t *testing.T) {
-	n, l := active(t)
-	l.RequestShutdown()
-	n.entry = ha.ServiceStatus{State: ha.Migrate, Node: "node1", Target: "node2", UID: "b"}
-	require.True(t, n.rounds(t, l, 100))
-	require.Empty(t, n.said)
-}
-
-func TestAShutdownWaitsForALostLock(t *testing.T) {
-	n, l := active(t)
-	n.locked, n.down = false, true
-	n.rounds(t, l, 1)
-	l.RequestShutdown()
-	require.True(t, n.rounds(t, l, 100))
-	require.Equal(t, []string{"got shutdown request in state 'lost_agent_lock' - detected 1 running services"}, slices.Compact(n.said))
-	n.locked = true
-	require.False(t, n.rounds(t, l, 1))
-	require.Equal(t, []string{"status change lost_agent_lock => active", "worker request_stop", "close", "release"}, n.said)
+		require.Equal(t, []string{"status change lost_agent_lock => active", "worker request_stop", "close", "release"}, n.said)
+	})
 }
 
 // deadAPI is an agent whose actions die.

@@ -24,7 +24,7 @@ func equalStacks() *Comparison {
 	return &Comparison{outcome: outcome{scenario: h, perl: one(), native: one()}}
 }
 
-func TestWhatFailsAnEvent(t *testing.T) {
+func TestVerdictOnEvent(t *testing.T) {
 	c := equalStacks()
 	c.native[0].Down["vm:101"] += tolerance
 	require.Empty(t, c.Failures())
@@ -47,7 +47,7 @@ func TestWhatFailsAnEvent(t *testing.T) {
 	}
 }
 
-func TestWhatFailsAnException(t *testing.T) {
+func TestVerdictOnException(t *testing.T) {
 	justified := func() *Comparison {
 		c := equalStacks()
 		c.Exception = &Exception{Hazard: "split", Calls: 1, Delay: time.Minute}

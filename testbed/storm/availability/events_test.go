@@ -46,7 +46,7 @@ func TestOrdinaryEventsBreakNoInvariant(t *testing.T) {
 	}
 }
 
-func TestEveryHistoryIsPlayed(t *testing.T) {
+func TestEventFilesAreAllPlayed(t *testing.T) {
 	var played []string
 	for _, e := range Events {
 		played = append(played, "events/"+e.Name+".storm")

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyThePerlStackRunsAGuestTwiceInAHazard(t *testing.T) {
+func TestHazardsRunGuestTwiceOnlyWithPerl(t *testing.T) {
 	for _, name := range combinationHazards {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -44,18 +44,67 @@ func TestTimeJumpsToTheNextEvent(t *testing.T) {
 	d.Close()
 }
 
-func TestAConditionEndsAWait(t *testing.T) {
-	d := &diary{Loop: &vtime.Loop{}}
-	open := false
-	var p *vtime.Process
-	p = d.Start("p", func() {
-		d.note("%v", p.Wait(5*time.Second, func() bool { return open }))
-		d.note("%v", p.Wait(vtime.Never, func() bool { return open }))
+func TestScheduler(t *testing.T) {
+	t.Run("condition ends a wait", func(t *testing.T) {
+		d := &diary{Loop: &vtime.Loop{}}
+		open := false
+		var p *vtime.Process
+		p = d.Start("p", func() {
+			d.note("%v", p.Wait(5*time.Second, func() bool { return open }))
+			d.note("%v", p.Wait(vtime.Never, func() bool { return open }))
+		})
+		d.At(8*time.Second, func() { open = true })
+		d.Run(time.Hour, never)
+		require.Equal(t, []string{"5 false", "8 true"}, d.lines)
+		d.Close()
 	})
-	d.At(8*time.Second, func() { open = true })
-	d.Run(time.Hour, never)
-	require.Equal(t, []string{"5 false", "8 true"}, d.lines)
-	d.Close()
+
+	t.Run("frozen process stands still", func(t *testing.T) {
+		d := &diary{Loop: &vtime.Loop{}}
+		var p *vtime.Process
+		p = d.Start("p", func() {
+			for range 3 {
+				p.Pause(10 * time.Second)
+				d.note("p")
+			}
+		})
+		d.At(15*time.Second, func() { p.Freeze(30 * time.Second) })
+		d.Run(time.Hour, never)
+		require.Equal(t, []string{"10 p", "45 p", "55 p"}, d.lines)
+		d.Close()
+	})
+
+	t.Run("killed process does nothing more", func(t *testing.T) {
+		d := &diary{Loop: &vtime.Loop{}}
+		var p, q *vtime.Process
+		p = d.Start("p", func() {
+			defer func() { d.note("deferred, dead: %v", p.Dead()) }()
+			p.Go(func() {
+				p.Pause(time.Minute)
+				d.note("never")
+			})
+			p.Pause(time.Minute)
+			d.note("never")
+		})
+		q = d.Start("q", func() {
+			q.Go(func() { q.Kill() })
+			d.note("never")
+		})
+		d.At(time.Second, p.Kill)
+		d.Run(time.Hour, never)
+		require.Equal(t, []string{"1 deferred, dead: true"}, d.lines)
+		require.Nil(t, d.Defect())
+		d.Close()
+	})
+
+	t.Run("panic is a defect", func(t *testing.T) {
+		l := &vtime.Loop{}
+		l.Start("p", func() { panic("oops") })
+		l.Run(time.Hour, never)
+		require.Equal(t, "oops", l.Defect().Value)
+		require.Equal(t, "p", l.Defect().Process)
+		l.Close()
+	})
 }
 
 func TestWorkBesideACallerRunsUntilItWaits(t *testing.T) {
@@ -72,53 +121,6 @@ func TestWorkBesideACallerRunsUntilItWaits(t *testing.T) {
 	d.Run(time.Minute, never)
 	require.Equal(t, []string{"0 work", "0 caller", "1 more work"}, d.lines)
 	d.Close()
-}
-
-func TestAFrozenProcessStandsStill(t *testing.T) {
-	d := &diary{Loop: &vtime.Loop{}}
-	var p *vtime.Process
-	p = d.Start("p", func() {
-		for range 3 {
-			p.Pause(10 * time.Second)
-			d.note("p")
-		}
-	})
-	d.At(15*time.Second, func() { p.Freeze(30 * time.Second) })
-	d.Run(time.Hour, never)
-	require.Equal(t, []string{"10 p", "45 p", "55 p"}, d.lines)
-	d.Close()
-}
-
-func TestAKilledProcessDoesNothingMore(t *testing.T) {
-	d := &diary{Loop: &vtime.Loop{}}
-	var p, q *vtime.Process
-	p = d.Start("p", func() {
-		defer func() { d.note("deferred, dead: %v", p.Dead()) }()
-		p.Go(func() {
-			p.Pause(time.Minute)
-			d.note("never")
-		})
-		p.Pause(time.Minute)
-		d.note("never")
-	})
-	q = d.Start("q", func() {
-		q.Go(func() { q.Kill() })
-		d.note("never")
-	})
-	d.At(time.Second, p.Kill)
-	d.Run(time.Hour, never)
-	require.Equal(t, []string{"1 deferred, dead: true"}, d.lines)
-	require.Nil(t, d.Defect())
-	d.Close()
-}
-
-func TestAPanicIsADefect(t *testing.T) {
-	l := &vtime.Loop{}
-	l.Start("p", func() { panic("oops") })
-	l.Run(time.Hour, never)
-	require.Equal(t, "oops", l.Defect().Value)
-	require.Equal(t, "p", l.Defect().Process)
-	l.Close()
 }
 
 func TestCloseEndsProcessesThatWait(t *testing.T) {
