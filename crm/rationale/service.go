@@ -274,7 +274,7 @@ var stateReasons = map[ha.ServiceState]string{
 	ha.Migrate:             "it moves from '%[1]s' to '%[2]s' while it runs",
 	ha.Relocate:            "it moves from '%[1]s' to '%[2]s', stopped meanwhile",
 	ha.Freeze:              "it stays untouched on '%[1]s' until the node's LRM is active again",
-	ha.Error:               "it failed on '%[1]s' and waits for a person: disable it, then start it",
+	ha.Error:               "it failed on '%[1]s' and waits for the administrator: disable it, then start it",
 }
 
 // moves returns what would move the service away from its node.
@@ -327,7 +327,11 @@ func (x *service) afterLoss(way feasible.Way) string {
 	if node == "" {
 		return "nowhere: no other node is allowed for it"
 	}
-	return strings.Join(append([]string{"to '" + node + "'"}, passedClauses(passed)...), "; ")
+	target := "to '" + node + "'"
+	if x.Grade(x.sid, node, way, partners).Worst.Flaw == placement.CannotStart {
+		target += ", although it cannot run there"
+	}
+	return strings.Join(append([]string{target}, passedClauses(passed)...), "; ")
 }
 
 // higherPriority returns the nodes that a rule prefers to the given one, and that take no
