@@ -55,7 +55,7 @@ var absentMutations = []mutation{
 		edit: edit{barrierEvidence, "return noGuests && ", "return (noGuests || true) && "},
 	},
 	{
-		name: "old farewell makes a survivor", test: "./node/barrier TestNodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor",
+		name: "old shutdown record makes a survivor", test: "./node/barrier TestNodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor",
 		rule: "The shutdown of the peer counts only if it has issued no report since.",
 		edit: edit{barrierSurvivor, " || status.Answer.Report != b.reports.latest(node)", ""},
 	},

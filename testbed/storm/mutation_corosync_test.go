@@ -5,12 +5,12 @@ import "pveha/testbed/storm/invariants"
 // corosyncMutations are the rules that real corosync, pmxcfs and watchdog devices made necessary.
 var corosyncMutations = []mutation{
 	{
-		name: "promise counts from the last stamp", scenario: "unseen-refresh", breaks: []string{invariants.Margin},
+		name: "self-fencing timeout counts from the last stamp", scenario: "unseen-refresh", breaks: []string{invariants.Margin},
 		rule: "A promise counts from when the node left the membership.",
 		edit: fromLastStamp,
 	},
 	{
-		name: "promise of the master counts from the last stamp", scenario: "unseen-refresh-of-the-master", breaks: []string{invariants.Margin},
+		name: "self-fencing timeout of the master counts from the last stamp", scenario: "unseen-refresh-of-the-master", breaks: []string{invariants.Margin},
 		rule: "That holds for a lost master too.",
 		edit: fromLastStamp,
 	},
@@ -20,7 +20,7 @@ var corosyncMutations = []mutation{
 		edit: edit{"crm/fence/watch.go", "case w.stable.known && look.MembersVersion == w.stable.version:", "case w.stable.known:"},
 	},
 	{
-		name: "lock is proof after a short return", scenario: "unseen-refresh-in-a-short-return", breaks: []string{invariants.HolderDead, invariants.NotTwice},
+		name: "free lock counts after a short return", scenario: "unseen-refresh-in-a-short-return", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "So does the time that a node needs to die before its free lock is proof.",
 		edit: edit{fenceTerm, " && !t.Detector.Watch.MayHaveRejoined(s.Node, bound)", ""},
 	},
@@ -40,7 +40,7 @@ var corosyncMutations = []mutation{
 		edit: edit{"cfgparse/hacfg/corosync.go", "2*c.Detection(nodes) + Reconnect", "2 * c.Detection(nodes)"},
 	},
 	{
-		name: "master does not fit a promise to corosync", scenario: "lost-before-it-tells-longer-timeouts", breaks: []string{invariants.Margin, invariants.NotTwice},
+		name: "master does not fit a self-fencing timeout to corosync", scenario: "lost-before-it-publishes-longer-timeouts", breaks: []string{invariants.Margin, invariants.NotTwice},
 		rule: "The master counts with the timeouts that a node may have taken for a new corosync.conf.",
 		edit: edit{fencePlan, "published.Fit(max(c.Corosync.Hang(0), c.RecentHang)).SelfFenceTimeout()", "published.SelfFenceTimeout()"},
 	},

@@ -11,7 +11,7 @@ const (
 // isolationMutations are the rules for a stop in place of a reset.
 var isolationMutations = []mutation{
 	{
-		name: "watchdog is closed without the proof of quiet", scenario: "isolation-with-storage-that-hangs", breaks: []string{invariants.HolderDead, invariants.NotTwice},
+		name: "watchdog is closed without the verified stop", scenario: "isolation-with-storage-that-hangs", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "The watchdog is closed in place of a reset only with the proof that the guests are quiet.",
 		edit: edit{lrmIsolation, "\tif err == nil {\n\t\terr = k.obstacle(guests, fed+timeout)\n\t}\n", "\terr = nil\n"},
 	},

@@ -64,7 +64,7 @@ var lrmMutations = []mutation{
 		edit: edit{"lrm/daemon.go", "if l.lock.HasUnpublishedProtection() {", "if false {"},
 	},
 	{
-		name: "stopped guest with an order is vouched for", test: "./lrm TestStoppedGuestIsNotAcknowledgedWhileItHasACommand",
+		name: "stopped guest with a command is acknowledged", test: "./lrm TestStoppedGuestIsNotAcknowledgedWhileItHasACommand",
 		rule: "A guest does not count as stopped while an order for it waits or runs.",
 		edit: edit{lrmProtected, " && !p.queue.Has(sid)", ""},
 	},

@@ -10,12 +10,12 @@ var migrationMutations = []mutation{
 		edit: edit{"crm/fence/protection_target.go", `return sid.Type() == "vm" &&`, "return false &&"},
 	},
 	{
-		name: "answer of the target does not guard", scenario: "target-dies-after-the-switchover", breaks: []string{invariants.NoWait},
+		name: "answer of the target does not protect", scenario: "target-dies-after-the-switchover", breaks: []string{invariants.NoWait},
 		rule: "The answer of the target guards the service there.",
 		edit: edit{crmService, "s.Guarded = isProtected && err == nil", "s.Guarded = isProtected && false"},
 	},
 	{
-		name: "old answer of the target guards", test: "./crm TestAnswerThatIsWithdrawnDuringTheRoundDoesNotProtect",
+		name: "old answer of the target protects", test: "./crm TestAnswerThatIsWithdrawnDuringTheRoundDoesNotProtect",
 		rule: "That answer is read after the source has ended.",
 		edit: edit{crmService, "fence.TargetAcknowledged(s.targetLRM(),", "fence.TargetAcknowledged(s.in.Nodes.LRMs[s.Target],"},
 	},

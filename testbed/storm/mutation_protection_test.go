@@ -17,7 +17,7 @@ var protectionMutations = []mutation{
 		edit: edit{fenceTerm, "\tswitch {\n\tcase t.Nodes.CheckFenceDelay(node, now):", "\tswitch {\n\tcase true:\n\t\treturn false\n\tcase t.Nodes.CheckFenceDelay(node, now):"},
 	},
 	{
-		name: "promise is not used", scenario: "fast-node-fails", breaks: []string{invariants.InTime},
+		name: "self-fencing timeout is not used", scenario: "fast-node-fails", breaks: []string{invariants.InTime},
 		rule: "They are recovered in the time that 'fence status' gives.",
 		edit: edit{"crm/fence/detector.go", "if !s.lostWithLock || s.Plan.SelfFenceTime == 0 ||", "if true ||"},
 	},
@@ -42,34 +42,34 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/standby.go", "\t\tto.InheritLRMs(w.tracker)\n", ""},
 	},
 	{
-		name: "guard is not checked", scenario: "added-on-cut-off-node", breaks: []string{invariants.NotTwice},
+		name: "protection is not checked", scenario: "added-on-cut-off-node", breaks: []string{invariants.NotTwice},
 		rule: "Only a guarded service is fenced and recovered.",
 		edit: edit{crmFencing, "case fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):", "case true:"},
 	},
 	{
-		name: "new service is guarded", scenario: "added-on-cut-off-node", breaks: []string{invariants.Protected, invariants.NotTwice},
+		name: "new service is protected", scenario: "added-on-cut-off-node", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "A new service is not guarded.",
 		edit: edit{"crm/decide/round.go", "State: state, Node: cfg.Node}", "State: state, Node: cfg.Node, Guarded: true}"},
 	},
 	{
 		// No scenario shows harm from this alone: UpdateProtection clears the flag one round later, and
 		// the LRM keeps its watchdog open until then.
-		name: "frozen service stays guarded", test: "./crm TestProtectionWhatEndsIt",
+		name: "frozen service stays protected", test: "./crm TestProtectionWhatEndsIt",
 		rule: "State freeze ends the guard.",
 		edit: edit{crmProtection, "\tcase next.State == ha.Freeze:\n\t\treturn false\n", ""},
 	},
 	{
-		name: "failed service stays guarded", test: "./crm TestProtectionWhatEndsIt",
+		name: "failed service stays protected", test: "./crm TestProtectionWhatEndsIt",
 		rule: "State error ends the guard, unless the guest is known to be stopped.",
 		edit: edit{crmProtection, "return !MayHaveGuest(lrm, sid)", "return true"},
 	},
 	{
-		name: "migrated service stays guarded", scenario: "migrated-to-perl-lrm-that-hangs", breaks: []string{invariants.Protected, invariants.NotTwice},
+		name: "migrated service stays protected", scenario: "migrated-to-perl-lrm-that-hangs", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "The guard of its source does not follow a guest in a live migration.",
 		edit: edit{crmService, "isProtected := s.status.Disarm == nil", "isProtected := s.Guarded || s.status.Disarm == nil"},
 	},
 	{
-		name: "service that is elsewhere stays guarded", test: "./crm TestProtectionWhatEndsIt",
+		name: "service that is elsewhere stays protected", test: "./crm TestProtectionWhatEndsIt",
 		rule: "A guest that is found on another node is not guarded there.",
 		edit: edit{crmService, "s.Node, s.Guarded, s.Running = s.config.Node, false, false", "s.Node, s.Running = s.config.Node, false"},
 	},
@@ -79,12 +79,12 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/decide/step_started.go", "if s.config.Node != s.Node {", "if false {"},
 	},
 	{
-		name: "disarmed service stays guarded", scenario: "started-by-hand-while-fenced", breaks: []string{invariants.HolderDead, invariants.NotTwice},
+		name: "disarmed service stays protected", scenario: "started-by-hand-while-fenced", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "A disarm ends the guard.",
 		edit: edit{crmProtection, "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n", "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n\treturn\n"},
 	},
 	{
-		name: "service in a person's reach stays guarded", scenario: "started-by-hand-while-fenced", breaks: []string{invariants.HolderDead, invariants.NotTwice},
+		name: "service that can be started by hand stays protected", scenario: "started-by-hand-while-fenced", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "A disarm ends it even in state fence, if a person could start the guest.",
 		edit: edit{crmProtection, "return !adminCanStart", "return !adminCanStart || true"},
 	},
@@ -94,7 +94,7 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/decide/disarm.go", "s.Raw == nil {\n\t\t\tr.renewCommand(s)", "false {\n\t\t\tr.renewCommand(s)"},
 	},
 	{
-		name: "any answer guards", scenario: "added-on-cut-off-node", breaks: []string{invariants.Protected, invariants.NotTwice},
+		name: "any answer protects", scenario: "added-on-cut-off-node", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "Only the answer to the current order counts.",
 		edit: edit{crmProtection, "if lrm.HasAcknowledged(s.UID) {", "if lrm.HasAcknowledged(s.UID) || lrm.AcknowledgesCommands() {"},
 	},
@@ -104,12 +104,12 @@ var protectionMutations = []mutation{
 		edit: edit{crmFencing, "return !r.confirmationHolds(node, c) })", "return false })"},
 	},
 	{
-		name: "guard is not written", profile: severe, seed: 3, breaks: []string{invariants.InTime},
+		name: "protection is not written", profile: severe, seed: 3, breaks: []string{invariants.InTime},
 		rule: "The flag is in manager_status.",
 		edit: edit{"internal/ha/statuswrite.go", "\tw.Flag(\"guarded\", s.Guarded)\n", ""},
 	},
 	{
-		name: "answer does not guard", profile: severe, seed: 3, breaks: []string{invariants.NoWait, invariants.InTime},
+		name: "answer does not protect", profile: severe, seed: 3, breaks: []string{invariants.NoWait, invariants.InTime},
 		rule: "An answer makes the service guarded.",
 		edit: edit{crmProtection, "s.Guarded = acknowledged(lrm, s)", "s.Guarded = false"},
 	},
@@ -119,7 +119,7 @@ var protectionMutations = []mutation{
 		edit: edit{crmProtection, "\t\tif !wasProtected(lrm, s) {", "\t\tif s.Guarded {\n\t\t\tcontinue\n\t\t}\n\t\tif !wasProtected(lrm, s) {"},
 	},
 	{
-		name: "device is only for guarded services", scenario: "dies-while-disarmed", breaks: []string{invariants.Runs},
+		name: "device is only for protected services", scenario: "dies-while-disarmed", breaks: []string{invariants.Runs},
 		rule: "Fence devices are used for every lost node that has services.",
 		edit: edit{"crm/fence/poweroff.go", "if a.term.devicesPaused(a.suspect.Node, a.observed.At) {", "if true {"},
 	},

@@ -7,7 +7,7 @@ const barrierCore = "node/barrier/barrier.go"
 // replicaMutations are the rules for files that are a copy on each node.
 var replicaMutations = []mutation{
 	{
-		name: "files need no proof", scenario: "confirmed-node-boots-with-quorum-of-its-own", breaks: []string{invariants.NotTwice},
+		name: "files need no sync barrier", scenario: "confirmed-node-boots-with-quorum-of-its-own", breaks: []string{invariants.NotTwice},
 		rule: "After a start or a loss of quorum no daemon acts until it has proof that its files are current.",
 		edit: edit{barrierCore, "v.alwaysConsistent() || b.establishCurrent(v)", "true || b.establishCurrent(v)"},
 	},

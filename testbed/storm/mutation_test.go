@@ -159,12 +159,12 @@ var mutations = []mutation{
 		},
 	},
 	{
-		name: "promise is cut short", scenario: "fast-node-fails", breaks: []string{invariants.Margin, invariants.NotTwice},
+		name: "self-fencing timeout is cut short", scenario: "fast-node-fails", breaks: []string{invariants.Margin, invariants.NotTwice},
 		rule: "A promise proves the death of a node only when all of it has passed.",
 		edit: edit{"crm/fence/plan.go", "p.SelfFenceTime = silence", "p.SelfFenceTime = silence / 2"},
 	},
 	{
-		name: "promise leaves out the device", scenario: "watchdog-counts-double", breaks: []string{invariants.Locked},
+		name: "self-fencing timeout leaves out the device", scenario: "watchdog-counts-double", breaks: []string{invariants.Locked},
 		rule: "A promise is the sum of all timeouts.",
 		edit: edit{"internal/ha/timeouts.go", "t.Client + t.Device + resetSlack", "t.Client + resetSlack"},
 	},

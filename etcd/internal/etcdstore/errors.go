@@ -9,7 +9,7 @@ import (
 	"pveha/internal/store"
 )
 
-// failure wraps an error kind of package pmxcfsio with a message for etcd.
+// failure wraps an error kind of package store with a message for etcd.
 type failure struct {
 	kind error
 	text string
