@@ -71,7 +71,7 @@ A boolean option without a value is on; its values are 1, on, yes, true and 0, o
 An argument that begins with a dash must follow
 .BR \-\- .
 .PP
-Every command answers \-\-help.
+Every command answers \-\-help. Without a command, that option lists all commands by task.
 Every command that prints, except help, takes \-\-json and \-\-output\-format; a list is then never null.
 The terms that the manual of Proxmox VE does not have are explained in docs/reference/glossary.md of the source of pve\-ha\-go.
 .PP

@@ -275,6 +275,9 @@ func (r *reference) check(code string) string {
 
 // checkManager checks a command of ha-manager and its options against the manual.
 func (r *reference) checkManager(words []string) string {
+	if slices.Equal(words, []string{"--help"}) {
+		return ""
+	}
 	for n := len(words); n > 0; n-- {
 		section, ok := r.manual[strings.Join(words[:n], " ")]
 		if !ok {
