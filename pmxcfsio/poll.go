@@ -67,12 +67,12 @@ func (l *poller) poll(ctx context.Context, why hint) []Event {
 		changes = append(changes, Event{Change: QuorumChanged})
 	}
 	if gone {
-		changes = append(changes, Event{FileChanged, awaited})
+		changes = append(changes, Event{Change: FileChanged, File: awaited})
 	}
 	l.lost, l.garbled, l.quorate, l.text, l.versions = false, 0, quorate, text, v
 	for _, name := range l.files {
 		if l.changed(ctx, name) {
-			changes = append(changes, Event{FileChanged, name})
+			changes = append(changes, Event{Change: FileChanged, File: name})
 		}
 	}
 	return append(changes, l.pollStatuses(ctx, why)...)
@@ -169,7 +169,7 @@ func (l *poller) compare(ctx context.Context, v Versions) []Event {
 	}
 	for _, name := range countedFiles {
 		if anew || v.Files[name] != l.versions.Files[name] {
-			changes = append(changes, Event{FileChanged, name})
+			changes = append(changes, Event{Change: FileChanged, File: name})
 		}
 	}
 	return changes
@@ -204,7 +204,7 @@ func (l *poller) pollStatuses(ctx context.Context, why hint) []Event {
 	var changes []Event
 	for _, node := range chosen {
 		if l.changed(ctx, LRMStatusFile(node)) {
-			changes = append(changes, Event{FileChanged, LRMStatusFile(node)})
+			changes = append(changes, Event{Change: FileChanged, File: LRMStatusFile(node)})
 		}
 	}
 	return changes

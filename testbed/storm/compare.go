@@ -107,7 +107,7 @@ func compare(h *scenario.Scenario, fault invariants.Violation) (*invariants.Viol
 		}
 	}
 	text := fmt.Sprintf("%s (%s) with %d of %d seeds, and all-Perl with %d", fault.Number(), fault.Text, mixed, comparedSeeds, perl)
-	return &invariants.Violation{invariants.NoWorse, fault.At, text}, nil
+	return &invariants.Violation{Invariant: invariants.NoWorse, At: fault.At, Text: text}, nil
 }
 
 // suffers replays a scenario with another seed, and reports whether either stack violates an

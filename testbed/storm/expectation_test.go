@@ -65,7 +65,7 @@ func replayKept(t *testing.T, long bool) {
 func TestVerify(t *testing.T) {
 	reset := &invariants.Violation{Invariant: invariants.NoReset, Text: "node1 is reset"}
 	known := &scenario.KnownIssue{Invariant: "I8", Anchor: "resets"}
-	journal := []cluster.Line{{time.Second, "node1/lrm", "active"}, {2 * time.Second, "node1/guest", "vm:100 runs"}}
+	journal := []cluster.Line{{At: time.Second, From: "node1/lrm", Text: "active"}, {At: 2 * time.Second, From: "node1/guest", Text: "vm:100 runs"}}
 	for name, test := range map[string]struct {
 		scenario scenario.Scenario
 		result   Result

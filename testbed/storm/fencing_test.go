@@ -55,7 +55,7 @@ func (s setup) boot(t *testing.T) fenceBed {
 			devices += "connect bmc node=" + node + " plug=1\n"
 		}
 	}
-	h.Files = []scenario.File{{store.DatacenterFile, "fencing: " + string(s.mode) + "\n"}, {store.FenceFile, devices}}
+	h.Files = []scenario.File{{Name: store.DatacenterFile, Text: "fencing: " + string(s.mode) + "\n"}, {Name: store.FenceFile, Text: devices}}
 	c, err := newSimulation(h)
 	require.NoError(t, err)
 	t.Cleanup(c.Loop.Close)

@@ -19,7 +19,7 @@ import (
 func TestNightWithPolicies(t *testing.T) {
 	h := uneventful(40 * time.Minute)
 	const text = "order: db\n\tall\n\tafter vm:103\n\nhealth: alive\n\tall\n\tmax-restarts 2\n\nretry: again\n\tall\n\tpause 20\n"
-	h.Files = append(h.Files, scenario.File{store.PoliciesFile, text})
+	h.Files = append(h.Files, scenario.File{Name: store.PoliciesFile, Text: text})
 	at := func(minute int, verb string, args ...string) {
 		h.Events = append(h.Events, scenario.Event{At: time.Duration(minute) * time.Minute, Verb: verb, Args: args})
 	}

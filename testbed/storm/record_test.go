@@ -60,9 +60,9 @@ func night(master scenario.Stack) *scenario.Scenario {
 		h.Watchdogs[scenario.NodeName(i)] = ha.DefaultTimeouts
 	}
 	for i, sid := range []ha.SID{"vm:100", "vm:101", "vm:102", "ct:200", "ct:201"} {
-		h.Guests = append(h.Guests, scenario.Guest{sid, scenario.NodeName((i + 1) % 3), ha.RequestStarted})
+		h.Guests = append(h.Guests, scenario.Guest{SID: sid, Node: scenario.NodeName((i + 1) % 3), State: ha.RequestStarted})
 	}
-	h.Files = []scenario.File{{store.RulesFile, "node-affinity: home\n\tnodes node2\n\tresources vm:100\n\tcomment the password is hunter2\n"}}
+	h.Files = []scenario.File{{Name: store.RulesFile, Text: "node-affinity: home\n\tnodes node2\n\tresources vm:100\n\tcomment the password is hunter2\n"}}
 	h.Events = []scenario.Event{
 		{At: 4 * time.Minute, Verb: "cut", Args: []string{"2"}},
 		{At: 9 * time.Minute, Verb: "cut"},
@@ -171,7 +171,7 @@ func BenchmarkRecordOfAFailover(b *testing.B) {
 	h := night(scenario.Native)
 	h.Guests, h.Files, h.Events, h.End = nil, nil, nil, 10*time.Minute
 	for i := range 300 {
-		h.Guests = append(h.Guests, scenario.Guest{ha.SID(fmt.Sprint("vm:", 100+i)), scenario.NodeName(i % 3), ha.RequestStarted})
+		h.Guests = append(h.Guests, scenario.Guest{SID: ha.SID(fmt.Sprint("vm:", 100+i)), Node: scenario.NodeName(i % 3), State: ha.RequestStarted})
 	}
 	for b.Loop() {
 		_, before := stored(b, record(b, h))

@@ -20,7 +20,7 @@ func uneventful(d time.Duration) *scenario.Scenario {
 	for i := range 4 {
 		h.CRM, h.LRM = append(h.CRM, scenario.Native), append(h.LRM, scenario.Native)
 		h.Watchdogs[scenario.NodeName(i)] = ha.DefaultTimeouts
-		h.Guests = append(h.Guests, scenario.Guest{ha.SID("vm:10" + string(rune('0'+i))), scenario.NodeName(i), ha.RequestStarted})
+		h.Guests = append(h.Guests, scenario.Guest{SID: ha.SID("vm:10" + string(rune('0'+i))), Node: scenario.NodeName(i), State: ha.RequestStarted})
 	}
 	return h
 }

@@ -146,10 +146,10 @@ func (s placedOperation) scenario(call, how, then string) *scenario.Scenario {
 	h := &scenario.Scenario{
 		Seed: s.seed, End: settledAt + time.Second, Watchdogs: map[string]ha.Timeouts{},
 		CRM: stacks, LRM: stacks, Corosync: s.shape.corosync, Master: s.shape.master,
-		Guests: []scenario.Guest{{"vm:101", node, ha.RequestStarted}, {"vm:102", other, ha.RequestStarted}, {"vm:103", node, ha.RequestStopped}},
+		Guests: []scenario.Guest{{SID: "vm:101", Node: node, State: ha.RequestStarted}, {SID: "vm:102", Node: other, State: ha.RequestStarted}, {SID: "vm:103", Node: node, State: ha.RequestStopped}},
 	}
 	if s.idle {
-		h.Guests = []scenario.Guest{{"vm:101", node, ha.RequestIgnored}, h.Guests[1]}
+		h.Guests = []scenario.Guest{{SID: "vm:101", Node: node, State: ha.RequestIgnored}, h.Guests[1]}
 	}
 	for _, name := range h.NodeNames() {
 		h.Watchdogs[name] = ha.DefaultTimeouts

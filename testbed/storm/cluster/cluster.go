@@ -169,7 +169,7 @@ func (c *Cluster) fill() error {
 			return fmt.Errorf("guest %s: %w", g.SID, err)
 		}
 	}
-	files := append([]scenario.File{{store.ResourcesFile, resources.String()}}, c.Scenario.Files...)
+	files := append([]scenario.File{{Name: store.ResourcesFile, Text: resources.String()}}, c.Scenario.Files...)
 	for _, f := range files {
 		if err := n.Write(f.Name, []byte(f.Text)); err != nil {
 			return fmt.Errorf("%s: %w", f.Name, err)

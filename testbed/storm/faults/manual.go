@@ -48,7 +48,7 @@ func (in *Injector) moveByHand(sid ha.SID, to *cluster.Node) {
 		if p.Host == to {
 			return
 		}
-		in.MayFail[sid] = false                                 // an LRM of the Perl stack gives up on a guest that leaves while it is added
-		_, _ = cluster.Agent{p}.Migrate(sid, to.Name, true, "") // it has logged an error
+		in.MayFail[sid] = false                                          // an LRM of the Perl stack gives up on a guest that leaves while it is added
+		_, _ = cluster.Agent{Process: p}.Migrate(sid, to.Name, true, "") // it has logged an error
 	})
 }

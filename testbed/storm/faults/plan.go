@@ -130,9 +130,9 @@ func (p *planner) build() {
 			kind = "ct"
 		}
 		sid := ha.SID(kind + ":" + strconv.Itoa(101+i))
-		p.h.Guests = append(p.h.Guests, scenario.Guest{sid, p.node(), ha.RequestStarted})
+		p.h.Guests = append(p.h.Guests, scenario.Guest{SID: sid, Node: p.node(), State: ha.RequestStarted})
 	}
-	p.h.Files = []scenario.File{{store.RulesFile, p.rules()}, {store.DatacenterFile, p.datacenter()}}
+	p.h.Files = []scenario.File{{Name: store.RulesFile, Text: p.rules()}, {Name: store.DatacenterFile, Text: p.datacenter()}}
 }
 
 // rules creates rules that give guests preferred nodes or tie them to two, keep them together or keep

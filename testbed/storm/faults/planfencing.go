@@ -83,5 +83,5 @@ func (p *planner) addDevices(mode hacfg.FencingMode) {
 	options := fmt.Sprintf("%spower-on: %d\nboot-delay: %d\n", delay, pick(p, 0, 1, 1), pick(p, 0, 300))
 	datacenter := slices.IndexFunc(p.h.Files, func(f scenario.File) bool { return f.Name == store.DatacenterFile })
 	p.h.Files[datacenter].Text += "fencing: " + string(mode) + "\n"
-	p.h.Files = append(p.h.Files, scenario.File{store.FenceFile, b.String()}, scenario.File{store.FenceOptionsFile, options})
+	p.h.Files = append(p.h.Files, scenario.File{Name: store.FenceFile, Text: b.String()}, scenario.File{Name: store.FenceOptionsFile, Text: options})
 }

@@ -50,7 +50,7 @@ func (p *planner) appendToFile(name, text string) {
 		p.h.Files[i].Text += text
 		return
 	}
-	p.h.Files = append(p.h.Files, scenario.File{name, text})
+	p.h.Files = append(p.h.Files, scenario.File{Name: name, Text: text})
 }
 
 // failPartly adds a fault of one node or of all, or a flapping link. It is over by faultsEnd.

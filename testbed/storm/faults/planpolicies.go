@@ -23,9 +23,9 @@ func (p *planner) addPolicies() {
 	for _, g := range p.h.Guests {
 		name, _ := guest.ConfigName(g.SID, g.Node)
 		startup := pick(p, "", "order=1,", "order=2,", "order=2,", "order=3,") + fmt.Sprintf("up=%d,down=%d", p.IntN(scenario.LongestPause), p.IntN(90))
-		p.h.Files = append(p.h.Files, scenario.File{name, "agent: 1\ncores: 1\nstartup: " + startup + "\n"})
+		p.h.Files = append(p.h.Files, scenario.File{Name: name, Text: "agent: 1\ncores: 1\nstartup: " + startup + "\n"})
 	}
-	p.h.Files = append(p.h.Files, scenario.File{store.PoliciesFile, p.policies()})
+	p.h.Files = append(p.h.Files, scenario.File{Name: store.PoliciesFile, Text: p.policies()})
 	begin := scenario.QuietStart
 	for _, e := range slices.Clone(p.h.Events) {
 		switch e.Verb {

@@ -141,7 +141,9 @@ func (in *Injector) clearMigrationLeftovers() {
 				n.EndGuest(sid, "is ended by the administrator")
 			}
 			if n.HasLocked(sid) {
-				n.Start(cluster.NameAdmin, func(p *cluster.Process) { p.Printf("unlocks %s: %v", sid, cluster.Agent{p}.WriteLock(sid, "")) })
+				n.Start(cluster.NameAdmin, func(p *cluster.Process) {
+					p.Printf("unlocks %s: %v", sid, cluster.Agent{Process: p}.WriteLock(sid, ""))
+				})
 			}
 		}
 	}

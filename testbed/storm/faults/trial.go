@@ -112,7 +112,7 @@ func (in *Injector) notePlacement() {
 	at := max(in.Loop.Now()-placementLead, 0)
 	for _, g := range in.Scenario.Guests {
 		if nodes := in.RunsOn(g.SID); len(nodes) == 1 {
-			in.Placements = append(in.Placements, scenario.Event{at, "command", []string{"relocate", string(g.SID), nodes[0]}})
+			in.Placements = append(in.Placements, scenario.Event{At: at, Verb: "command", Args: []string{"relocate", string(g.SID), nodes[0]}})
 		}
 	}
 }
