@@ -128,12 +128,12 @@ func TestDisarmedMeansThatNoWatchdogIsOpen(t *testing.T) {
 		lrm    ha.LRMStatus
 		closed bool
 	}{
-		"ours has closed it":          {ha.LRMStatus{Mode: ha.ModeDisarm, Guests: guestList{}, WatchdogClosed: true}, true},
-		"ours has only announced it":  {ha.LRMStatus{Mode: ha.ModeDisarm, Guests: guestList{}}, false},
-		"ours in maintenance, closed": {ha.LRMStatus{Mode: ha.ModeMaintenance, Guests: guestList{}, WatchdogClosed: true}, true},
-		"ours in maintenance, open":   {ha.LRMStatus{Mode: ha.ModeMaintenance, Guests: guestList{}}, false},
-		"Perl has closed it":          {ha.LRMStatus{Mode: ha.ModeDisarm, State: ha.LRMWaitForAgentLock}, true},
-		"Perl is still active":        {ha.LRMStatus{Mode: ha.ModeDisarm, State: ha.LRMActive}, false},
+		"pve-ha-go has closed it":         {ha.LRMStatus{Mode: ha.ModeDisarm, Guests: guestList{}, WatchdogClosed: true}, true},
+		"pve-ha-go has only announced it": {ha.LRMStatus{Mode: ha.ModeDisarm, Guests: guestList{}}, false},
+		"ours in maintenance, closed":     {ha.LRMStatus{Mode: ha.ModeMaintenance, Guests: guestList{}, WatchdogClosed: true}, true},
+		"ours in maintenance, open":       {ha.LRMStatus{Mode: ha.ModeMaintenance, Guests: guestList{}}, false},
+		"Perl has closed it":              {ha.LRMStatus{Mode: ha.ModeDisarm, State: ha.LRMWaitForAgentLock}, true},
+		"Perl is still active":            {ha.LRMStatus{Mode: ha.ModeDisarm, State: ha.LRMActive}, false},
 	} {
 		f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{})
 		f.setMode("node1", ha.ModeDisarm)

@@ -40,7 +40,7 @@ func TestSplitBrainRisk(t *testing.T) {
 
 				f.commands = fmt.Sprintf("fence-confirm node2 root@node1 %d\n", f.Now())
 				f.runFor(t, c, 200)
-				require.NotEqual(t, "node2", f.manager.ServiceStatus["vm:1"].Node, "a person is proof")
+				require.NotEqual(t, "node2", f.manager.ServiceStatus["vm:1"].Node, "a confirmation counts")
 			})
 		}
 	})

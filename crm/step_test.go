@@ -244,7 +244,7 @@ func TestRelocationPolicy(t *testing.T) {
 	f.want("ct:1", ha.RequestDisabled)
 	f.rounds(t, m, 1)
 	require.Equal(t, ha.Stopped, f.manager.ServiceStatus["ct:1"].State)
-	require.Nil(t, f.manager.ServiceStatus["ct:1"].FailedNodes, "a person looked at it")
+	require.Nil(t, f.manager.ServiceStatus["ct:1"].FailedNodes, "an administrator looked at it")
 }
 
 func TestRelocationThatSucceedsForgetsTheFailures(t *testing.T) {

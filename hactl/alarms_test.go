@@ -104,7 +104,7 @@ func TestAlarmSources(t *testing.T) {
 			want  string
 			shown bool
 		}{
-			"for a person":            {aloneLab(), "CRITICAL - " + waitText, true},
+			"for an administrator":    {aloneLab(), "CRITICAL - " + waitText, true},
 			"timed":                   {aloneLab(timed), "WARNING - " + awayText + "The wait ends by itself after 120 seconds", true},
 			"timed on one of two":     {aloneLab(both), "CRITICAL - " + waitText, true},
 			"before the first master": {aloneLab(neverAMaster), "CRITICAL - " + waitText, true},
@@ -135,19 +135,19 @@ func TestAlarmSources(t *testing.T) {
 			changes []func(watched)
 			want    string // "": it is not
 		}{
-			"at home":                       {[]func(watched){listing(ha.RoleOwn)}, ""},
-			"a stray":                       {[]func(watched){listing("-", ha.RoleStray)}, stray},
-			"a stray whose start is held":   {[]func(watched){listing(ha.RoleStarting, ha.RoleStray)}, stray},
-			"a stray in an old list":        {[]func(watched){listing("-", ha.RoleStray), old("node2")}, stray},
-			"a stray of an offline node":    {[]func(watched){listing(ha.RoleOwn, ha.RoleStray), func(c watched) { c.Offline = []string{"node2"} }}, ""},
-			"at home and as a stray":        {[]func(watched){listing(ha.RoleOwn, ha.RoleStray), old("node1"), moves}, twice},
-			"two strays":                    {[]func(watched){listing("-", ha.RoleStray, ha.RoleStray)}, "CRITICAL - runs twice: vm:100 on node2 and node3"},
-			"two nodes call it their own":   {[]func(watched){own}, twice},
-			"a fenced node has just booted": {[]func(watched){own, old("node2")}, ""},
-			"the ends of a migration":       {[]func(watched){listing(ha.RoleOwn, ha.RoleIncoming, ha.RoleMoving)}, ""},
-			"its source has not written":    {[]func(watched){own, moves}, ""},
-			"the same, moved by a person":   {[]func(watched){own, byHand}, ""},
-			"a role of a newer release":     {[]func(watched){listing(ha.RoleOwn, "new")}, ""},
+			"at home":                             {[]func(watched){listing(ha.RoleOwn)}, ""},
+			"a stray":                             {[]func(watched){listing("-", ha.RoleStray)}, stray},
+			"a stray whose start is held":         {[]func(watched){listing(ha.RoleStarting, ha.RoleStray)}, stray},
+			"a stray in an old list":              {[]func(watched){listing("-", ha.RoleStray), old("node2")}, stray},
+			"a stray of an offline node":          {[]func(watched){listing(ha.RoleOwn, ha.RoleStray), func(c watched) { c.Offline = []string{"node2"} }}, ""},
+			"at home and as a stray":              {[]func(watched){listing(ha.RoleOwn, ha.RoleStray), old("node1"), moves}, twice},
+			"two strays":                          {[]func(watched){listing("-", ha.RoleStray, ha.RoleStray)}, "CRITICAL - runs twice: vm:100 on node2 and node3"},
+			"two nodes call it their own":         {[]func(watched){own}, twice},
+			"a fenced node has just booted":       {[]func(watched){own, old("node2")}, ""},
+			"the ends of a migration":             {[]func(watched){listing(ha.RoleOwn, ha.RoleIncoming, ha.RoleMoving)}, ""},
+			"its source has not written":          {[]func(watched){own, moves}, ""},
+			"the same, moved by an administrator": {[]func(watched){own, byHand}, ""},
+			"a role of a newer release":           {[]func(watched){listing(ha.RoleOwn, "new")}, ""},
 		} {
 			m := watchedLab(func(c watched) {
 				for _, change := range test.changes {

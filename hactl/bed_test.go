@@ -62,7 +62,7 @@ func (m *Memory) callIn(ctx context.Context, stdio Stdio, args ...string) answer
 type noWriter struct{ t *testing.T }
 
 func (w noWriter) MakeDir(context.Context, string) error {
-	w.t.Error("a folder was made")
+	w.t.Error("a directory was made")
 	return nil
 }
 

@@ -187,7 +187,7 @@ func TestCommandThatChangesSomethingAnswersAProgram(t *testing.T) {
 	var got cli.Outcome
 	require.NoError(t, json.Unmarshal([]byte(a.stdout), &got))
 	require.Equal(t, cli.Outcome{Done: true, Messages: strings.FieldsFunc(asText, func(r rune) bool { return r == '\n' })}, got)
-	require.Equal(t, asText, a.stderr, "a person who is asked sees why")
+	require.Equal(t, asText, a.stderr, "an administrator who is asked sees why")
 
 	a = m.call("migrate", "vm:100", "node3", "--wait", "--timeout", "1", "--output-format", "json")
 	require.Equal(t, cli.ExitProblem, a.exit)

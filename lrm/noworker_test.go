@@ -16,15 +16,15 @@ func TestOrdersForWhichNoWorkerCanBeStarted(t *testing.T) {
 		runs, unwatched, moved bool
 		fails                  bool
 	}{
-		"start":                             {state: ha.Started, fails: true},
-		"check of a guest that runs":        {state: ha.Started, runs: true},
-		"start of a guest that may run":     {state: ha.Started, unwatched: true},
-		"migration":                         {state: ha.Migrate, runs: true, fails: true},
-		"relocation":                        {state: ha.Relocate, fails: true},
-		"relocation whose result was lost":  {state: ha.Relocate, moved: true},
-		"stop":                              {state: ha.RequestStop, runs: true},
-		"stop of a guest that may run":      {state: ha.RequestStop, unwatched: true},
-		"stopped guest that a person began": {state: ha.Stopped, runs: true},
+		"start":                            {state: ha.Started, fails: true},
+		"check of a guest that runs":       {state: ha.Started, runs: true},
+		"start of a guest that may run":    {state: ha.Started, unwatched: true},
+		"migration":                        {state: ha.Migrate, runs: true, fails: true},
+		"relocation":                       {state: ha.Relocate, fails: true},
+		"relocation whose result was lost": {state: ha.Relocate, moved: true},
+		"stop":                             {state: ha.RequestStop, runs: true},
+		"stop of a guest that may run":     {state: ha.RequestStop, unwatched: true},
+		"stopped guest that an administrator began": {state: ha.Stopped, runs: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, l := heeding(t, c.state)

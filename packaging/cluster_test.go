@@ -59,7 +59,7 @@ func newClusterWith(t *testing.T, perl, manager string, nodes []string, places m
 		fmt.Fprintf(&resources, "%s: %s\n\tstate started\n\n", kind, id)
 	}
 	if err := files.Mkdir("ha"); err != nil {
-		t.Log("the folder ha: ", err) // it already exists
+		t.Log("the directory ha: ", err) // it already exists
 	}
 	require.NoError(t, files.Write("ha/resources.cfg", []byte(resources.String())))
 	for _, n := range nodes {

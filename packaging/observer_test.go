@@ -263,7 +263,7 @@ func (tr *tracer) check() {
 		}
 	}
 	require.Positive(tr, writes)
-	tr.Logf("MEASURED %d calls of the daemon name a file, %d to change one, all in its folder", calls, writes)
+	tr.Logf("MEASURED %d calls of the daemon name a file, %d to change one, all in its directory", calls, writes)
 }
 
 // On Proxmox VE 8, a move under the observer and one under the pve-ha-go LRM are in one history without a gap.

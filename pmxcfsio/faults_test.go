@@ -415,7 +415,7 @@ func TestLockIsNotRemovedByAProcessThatStoodStill(t *testing.T) {
 			e.clock.Advance(lifetime/2 + time.Second)
 		}
 		if op == "rmdir" {
-			t.Error("the folder may be another node's by now")
+			t.Error("the directory may be another node's by now")
 		}
 		return nil
 	})

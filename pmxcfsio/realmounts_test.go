@@ -42,7 +42,7 @@ func newRealWorld(t *testing.T, dirs []string) *realWorld {
 		require.NoError(t, err)
 		m, err := f.Members(ctx)
 		require.NoError(t, err)
-		require.NotContains(t, w.nodes, m.Node, "two folders are of one node")
+		require.NotContains(t, w.nodes, m.Node, "two directories are of one node")
 		w.nodes = append(w.nodes, m.Node)
 		w.fs[m.Node] = f
 	}

@@ -173,7 +173,7 @@ func TestIPCAndMountAgree(t *testing.T) {
 		_, err = f.Read(ctx, "ha/nothing")
 		requireFailed(t, err, pmxcfsio.ErrAbsent, syscall.ENOENT)
 		_, err = f.Read(ctx, "ha")
-		require.Error(t, err, "a folder")
+		require.Error(t, err, "a directory")
 	}
 }
 

@@ -248,7 +248,7 @@ func TestRetryPolicy(t *testing.T) {
 
 		l.do("service vm:102 disabled")
 		l.loops(3)
-		require.Zero(t, l.cfs.manager.ServiceStatus["vm:102"].Retry, "a person has taken over")
+		require.Zero(t, l.cfs.manager.ServiceStatus["vm:102"].Retry, "an administrator has taken over")
 	})
 
 	t.Run("tries of a service that runs are forgotten", func(t *testing.T) {

@@ -125,5 +125,5 @@ func TestErrorsThatTrickleInTakeFewLinesAndHideNoFence(t *testing.T) {
 	require.Len(t, p.lines, 12, "the fence, and eleven for the errors")
 	p.lines = nil
 	p.pass(batchDelay, changed(300, ha.Started, ha.Error), changed(301, ha.Started, ha.Error))
-	require.Len(t, p.lines, 2, "after a calm each has its line again")
+	require.Len(t, p.lines, 2, "after a quiet period each has its line again")
 }

@@ -46,17 +46,17 @@ func TestRepair(t *testing.T) {
 			code   ha.ExitCode
 			want   []string
 		}{
-			"an empty QEMU":             {repairer{state: ha.RunStateEmpty}, "", void, again, []string{"kill"}},
-			"a copy that may be old":    {repairer{state: ha.RunStatePaused}, "", void, again, []string{"kill"}},
-			"a guest that has arrived":  {repairer{state: ha.RunStatePaused}, ha.LockMigrate, came, done, []string{"resume", "unlock"}},
-			"one that does not resume":  {repairer{state: ha.RunStatePaused, resumeErr: errBroken}, ha.LockMigrate, came, again, []string{"resume", "kill", "unlock"}},
-			"one that was paused":       {repairer{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{From: elsewhere, Paused: true}, done, []string{"unlock"}},
-			"one whose resume was lost": {repairer{state: ha.RunStatePaused}, "", came, done, []string{"resume"}},
-			"one that runs":             {repairer{state: ha.RunStateRunning}, ha.LockMigrate, came, done, []string{"unlock"}},
-			"no QEMU":                   {repairer{}, ha.LockMigrate, came, done, []string{"unlock", "start"}},
-			"a source that has sent it": {repairer{state: ha.RunStateHanded}, ha.LockMigrate, ha.Migration{From: here}, again, []string{"unlock"}},
-			"a task that is at work":    {repairer{state: ha.RunStateHanded, task: "qmigrate"}, ha.LockMigrate, ha.Migration{From: here}, again, nil},
-			"the lock of a person":      {repairer{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{}, done, nil},
+			"an empty QEMU":                {repairer{state: ha.RunStateEmpty}, "", void, again, []string{"kill"}},
+			"a copy that may be old":       {repairer{state: ha.RunStatePaused}, "", void, again, []string{"kill"}},
+			"a guest that has arrived":     {repairer{state: ha.RunStatePaused}, ha.LockMigrate, came, done, []string{"resume", "unlock"}},
+			"one that does not resume":     {repairer{state: ha.RunStatePaused, resumeErr: errBroken}, ha.LockMigrate, came, again, []string{"resume", "kill", "unlock"}},
+			"one that was paused":          {repairer{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{From: elsewhere, Paused: true}, done, []string{"unlock"}},
+			"one whose resume was lost":    {repairer{state: ha.RunStatePaused}, "", came, done, []string{"resume"}},
+			"one that runs":                {repairer{state: ha.RunStateRunning}, ha.LockMigrate, came, done, []string{"unlock"}},
+			"no QEMU":                      {repairer{}, ha.LockMigrate, came, done, []string{"unlock", "start"}},
+			"a source that has sent it":    {repairer{state: ha.RunStateHanded}, ha.LockMigrate, ha.Migration{From: here}, again, []string{"unlock"}},
+			"a task that is at work":       {repairer{state: ha.RunStateHanded, task: "qmigrate"}, ha.LockMigrate, ha.Migration{From: here}, again, nil},
+			"the lock of an administrator": {repairer{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{}, done, nil},
 		} {
 			w := newWorld()
 			w.services[sid] = ha.ServiceConfig{Node: here}

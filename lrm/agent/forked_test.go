@@ -346,7 +346,7 @@ func TestForkServerEndsByItself(t *testing.T) {
 			put(t, "", filepath.Dir(s.socket), "new")
 			require.NoError(t, os.Rename(filepath.Join(filepath.Dir(s.socket), "new"), s.socket))
 		}},
-		"its folder is removed": {do: func(s *server) {
+		"its directory is removed": {do: func(s *server) {
 			require.NoError(t, os.RemoveAll(filepath.Dir(s.socket)))
 			require.NoError(t, os.Mkdir(filepath.Dir(s.socket), 0o700))
 		}},

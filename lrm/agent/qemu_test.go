@@ -151,7 +151,7 @@ func TestQemuStaysPaused(t *testing.T) {
 			require.Equal(t, ha.RunStatePaused, b.state(left))
 			require.Equal(t, before, b.counters())
 
-			require.NoError(t, b.task("vm_resume", false), "a person can resume it")
+			require.NoError(t, b.task("vm_resume", false), "an administrator can resume it")
 			require.Equal(t, before.Boots, b.progress().Boots)
 		})
 	}

@@ -54,7 +54,7 @@ func TestRunning(t *testing.T) {
 			"the first of two":          {pidFile: "77\n", args: []string{"kvm", "-pidfile", own, "-pidfile", "/x"}},
 			"no value":                  {pidFile: "77\n", args: []string{"kvm", "-pidfile"}},
 			"an editor":                 {pidFile: "77\n", args: []string{"vi", "-pidfile", own}},
-			"a folder of qemu-":         {pidFile: "77\n", args: []string{"/opt/qemu-9/x", "-pidfile", own}},
+			"a directory of qemu-":      {pidFile: "77\n", args: []string{"/opt/qemu-9/x", "-pidfile", own}},
 			"a zombie":                  {pidFile: "77\n", args: []string{"kvm", "-pidfile", own}, state: "Z"},
 			"another process":           {pidFile: "78\n", args: []string{"kvm", "-pidfile", own}},
 			"a pid file without number": {pidFile: "x\n", args: []string{"kvm", "-pidfile", own}},

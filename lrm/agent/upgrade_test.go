@@ -118,7 +118,7 @@ func TestForkServerUpgrade(t *testing.T) {
 
 	t.Run("server finds a new storage plugin", func(t *testing.T) {
 		for name, c := range map[string]struct{ dir, broken bool }{
-			"the first one": {}, "in an empty folder": {dir: true}, "repaired in place": {dir: true, broken: true},
+			"the first one": {}, "in an empty directory": {dir: true}, "repaired in place": {dir: true, broken: true},
 		} {
 			t.Run(name, func(t *testing.T) {
 				in := install(t, c.dir)

@@ -213,7 +213,7 @@ func TestStartAloneLeavesTheTimeToDie(t *testing.T) {
 	n[0].files[store.FenceOptionsFile] = []byte("start-alone: 1\n")
 	c.run(barrier.SelfFenceTimeout)
 	require.False(t, n[0].EnsureCurrent())
-	require.Empty(t, n[0].Awaited(), "no person is needed")
+	require.Empty(t, n[0].Awaited(), "no administrator is needed")
 	c.run(2)
 	require.True(t, n[0].EnsureCurrent())
 }

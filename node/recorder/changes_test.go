@@ -96,7 +96,7 @@ func TestChangesOfTheConfiguration(t *testing.T) {
 	b.ObserveFile(resourcesFile, []byte("vm: 100\n\tstate started\n\tgroup a\n\nct: 200\n"))
 	require.Len(t, b.take(), 2)
 	b.ObserveFile(resourcesFile, []byte("# mine\r\nvm: 100\r\n\tgroup a\r\n\tstate started\r\n\tcomment new\r\n\nct: 200\r\n"))
-	require.Empty(t, b.take(), "the same, as a person has saved it")
+	require.Empty(t, b.take(), "the same, as an administrator has saved it")
 	b.ObserveFile(resourcesFile, []byte("vm: 100\n\tstate stopped\n"))
 	require.Equal(t, []history.Event{
 		{Kind: history.KindConfig, SID: "ct:200", Config: &history.Config{File: resourcesFile, Section: "ct:200", Removed: true}},

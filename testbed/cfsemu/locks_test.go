@@ -58,7 +58,7 @@ func TestLockRules(t *testing.T) {
 
 func TestLockFreeMkdirTakesIt(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
-	errno(t, syscall.ENOENT, b.n2.Mkdir(lock), "no folder for locks yet")
+	errno(t, syscall.ENOENT, b.n2.Mkdir(lock), "no directory for locks yet")
 	b.held()
 	require.NoError(t, b.n3.Rmdir(lock))
 	errno(t, syscall.ENOENT, b.n1.Touch(lock), "vanished")
@@ -96,7 +96,7 @@ func TestLocksAreDirectoriesRightThere(t *testing.T) {
 	require.NoError(t, b.n1.Create(lockDir+"/file"))
 	require.NoError(t, b.n2.Utime(lockDir+"/file", b.now()), "a file is no lock")
 	require.NoError(t, b.n1.Mkdir(lock+"/deeper"))
-	require.NoError(t, b.n2.Utime(lock+"/deeper", b.now()), "a deeper folder is no lock")
+	require.NoError(t, b.n2.Utime(lock+"/deeper", b.now()), "a deeper directory is no lock")
 	require.NoError(t, b.n2.Utime(lockDir, b.now()))
 }
 

@@ -123,7 +123,7 @@ func (c *cluster) usePerl(node, daemon string) {
 // at once.
 func TestNodeFencedByAPerlMasterProtectsItsGuest(t *testing.T) {
 	t.Parallel()
-	for name, perlSource := range map[string]bool{"from a Perl LRM": true, "from one of ours": false} {
+	for name, perlSource := range map[string]bool{"from a Perl LRM": true, "from a pve-ha-go LRM": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, nil)

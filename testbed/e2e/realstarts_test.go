@@ -96,7 +96,7 @@ func TestTimeToUpgrade(t *testing.T) {
 	t.Parallel()
 	from := os.Getenv(fromVariable)
 	if from == "" {
-		t.Skip(fromVariable + " must name the folder with the commands to upgrade from")
+		t.Skip(fromVariable + " must name the directory with the commands to upgrade from")
 	}
 	for turn := range 3 {
 		t.Run(strconv.Itoa(turn+1), func(t *testing.T) {

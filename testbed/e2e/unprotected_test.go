@@ -103,7 +103,7 @@ func TestLossWhileDisarmedIsConfirmed(t *testing.T) {
 			require.Zero(t, c.crmSaid(ha.ConfirmCommand(node)), "nobody was called")
 			c.settle()
 		})
-		t.Run(string(mode)+" and person", func(t *testing.T) {
+		t.Run(string(mode)+" and confirmation", func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, spread)
 			node, died := c.diesDisarmed(mode)

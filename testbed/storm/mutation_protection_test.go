@@ -85,7 +85,7 @@ var protectionMutations = []mutation{
 	},
 	{
 		name: "service that can be started by hand stays protected", scenario: "started-by-hand-while-fenced", breaks: []string{invariants.HolderDead, invariants.NotTwice},
-		rule: "A disarm ends it even in state fence, if a person could start the guest.",
+		rule: "A disarm ends it even in state fence, if an administrator could start the guest.",
 		edit: edit{crmProtection, "return !adminCanStart", "return !adminCanStart || true"},
 	},
 	{

@@ -163,7 +163,7 @@ func addPerl(t *testing.T, r *initrd) {
 	inc, err := exec.Command(perl, "-e", `print "$_\n" for grep { m!/perl-base$! } @INC`).Output()
 	require.NoError(t, err)
 	base := strings.TrimSpace(string(inc))
-	require.NotEmpty(t, base, "no folder of the base package among perl's modules")
+	require.NotEmpty(t, base, "no directory of the base package among perl's modules")
 	for _, library := range regexp.MustCompile(`/\S+`).FindAllString(string(libraries), -1) {
 		r.file(t, library, library)
 	}

@@ -40,7 +40,7 @@ func TestModule(t *testing.T) {
 	require.Equal(t, "from_systemd", got[Module])
 
 	_, err = Read(environment(""), t.TempDir())
-	require.Error(t, err, "a folder in place of the file")
+	require.Error(t, err, "a directory in place of the file")
 }
 
 func TestTimeouts(t *testing.T) {

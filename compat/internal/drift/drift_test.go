@@ -82,7 +82,7 @@ func TestNextRelease(t *testing.T) {
 	require.NoError(t, err)
 	equal, text := compare(t, was.items, dir)
 	require.True(t, equal, text)
-	require.Equal(t, "This is pve-ha-manager "+release.Equal+". Ours equals "+release.Equal+", as compared in "+release.Compared+
+	require.Equal(t, "This is pve-ha-manager "+release.Equal+". pve-ha-go equals "+release.Equal+", as compared in "+release.Compared+
 		".\n\n4 published tests are equal, 0 differ\n", text)
 
 	write(t, dir, "debian/changelog", "pve-ha-manager (99.0.0) forky; urgency=medium\n\n  * new\n\n"+
@@ -100,7 +100,7 @@ func TestNextRelease(t *testing.T) {
 	require.False(t, equal)
 	head, rest, found := strings.Cut(text, "\ndiff ")
 	require.True(t, found, text)
-	require.Equal(t, `This is pve-ha-manager 99.0.0. Ours equals `+release.Equal+`, as compared in `+release.Compared+`.
+	require.Equal(t, `This is pve-ha-manager 99.0.0. pve-ha-go equals `+release.Equal+`, as compared in `+release.Compared+`.
 
 pve-ha-manager (99.0.0) forky; urgency=medium
 

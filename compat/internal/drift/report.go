@@ -55,7 +55,7 @@ func news(was, is index, i item) string {
 func (c *checkout) report(was index, out io.Writer) (same bool) {
 	same = true
 	if c.version != "" {
-		fmt.Fprintf(out, "This is pve-ha-manager %s. Ours equals %s, as compared in %s.\n", c.version, release.Equal, release.Compared)
+		fmt.Fprintf(out, "This is pve-ha-manager %s. pve-ha-go equals %s, as compared in %s.\n", c.version, release.Equal, release.Compared)
 		if c.changelog != "" {
 			fmt.Fprintf(out, "\n%s\n", c.changelog)
 			same = false

@@ -296,7 +296,7 @@ func TestStoreDescribesVotesAndTimes(t *testing.T) {
 	require.Equal(t, ha.FastTimeouts, ha.FastTimeouts.Fit(config.Corosync.Hang(0)), "the fast profile needs no lengthening")
 	alone := fence.Members{"node1": {Online: true}, "node2": {}, "node3": {}}
 	require.Empty(t, config.SplitBrainRisk(alone), "an offline node has no quorum")
-	require.True(t, config.Corosync.Agreed(), "no roll call is needed")
+	require.True(t, config.Corosync.Agreed(), "no sync barrier is needed")
 	_, needed := config.Corosync.Quorum(func(string) bool { return true }, names)
 	require.Equal(t, 2, needed)
 	require.ErrorIs(t, one.Write(bg, store.CorosyncFile, nil), store.ErrDenied)

@@ -44,7 +44,7 @@ func TestUnitOnTheWrongNodeIsListedAndStoppedWhenTheLRMSaysSo(t *testing.T) {
 			_, n2 := cluster(t, etcd, spec{Ignores: true})
 			n2.Run(web)
 			_, err := unit.NewSupervisor(unit.NewWatcher(n2.cfg)).Processes()
-			require.Error(t, err, "a warden that has not read the services knows nothing")
+			require.Error(t, err, "a supervisor that has not read the services knows nothing")
 			n2.listsAndStops(n2.daemon())
 		},
 		"by signal": func(t *testing.T, etcd string) {

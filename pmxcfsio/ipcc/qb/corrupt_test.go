@@ -205,7 +205,7 @@ func TestClientDistrustsTheWelcome(t *testing.T) {
 		"a file elsewhere":        {func(w *welcome) { w.names[1] = "/etc/passwd" }, ErrProtocol},
 		"a file above":            {func(w *welcome) { w.names[0] = DefaultShmDir + "/../../etc/passwd" }, ErrProtocol},
 		"a relative file":         {func(w *welcome) { w.names[2] = "./a" }, ErrProtocol},
-		"the folder itself":       {func(w *welcome) { w.names[2] = DefaultShmDir + "/" }, ErrProtocol},
+		"the directory itself":    {func(w *welcome) { w.names[2] = DefaultShmDir + "/" }, ErrProtocol},
 		"a name with a dot in it": {func(w *welcome) { w.names[2] = DefaultShmDir + "/./a" }, ErrProtocol},
 	} {
 		t.Run(name, func(t *testing.T) {

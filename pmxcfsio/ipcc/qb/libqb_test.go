@@ -189,7 +189,7 @@ func leavesNothing(t testing.TB) {
 	t.Cleanup(func() {
 		after, maps, dirs := holdings(t)
 		require.Empty(t, maps, "memory maps")
-		require.Empty(t, dirs, "folders in shared memory")
+		require.Empty(t, dirs, "directories in shared memory")
 		require.ElementsMatch(t, before, after, "descriptors")
 	})
 }

@@ -346,13 +346,13 @@ func TestFileOperationsThroughTheKernel(t *testing.T) {
 		{"unlink of .version", func() error { return unix.Unlink(b.path(1, ".version")) }, []syscall.Errno{syscall.EACCES}},
 		{"rename over .version", func() error { return unix.Rename(f, b.path(1, ".version")) }, []syscall.Errno{syscall.EACCES}},
 		{"rename across nodes", func() error { return unix.Rename(f, b.path(2, "f")) }, []syscall.Errno{syscall.EXDEV}},
-		{"rename of a file over a folder", func() error { return unix.Rename(f, b.path(1, "ha")) }, []syscall.Errno{syscall.EISDIR}},
-		{"rename of a folder over a file", func() error { return unix.Rename(b.path(1, "ha"), f) }, []syscall.Errno{syscall.ENOTDIR}},
-		{"rename of a full folder", func() error { return unix.Rename(b.path(1, "nodes/node1"), b.path(1, "x")) }, []syscall.Errno{syscall.ENOTEMPTY}},
+		{"rename of a file over a directory", func() error { return unix.Rename(f, b.path(1, "ha")) }, []syscall.Errno{syscall.EISDIR}},
+		{"rename of a directory over a file", func() error { return unix.Rename(b.path(1, "ha"), f) }, []syscall.Errno{syscall.ENOTDIR}},
+		{"rename of a full directory", func() error { return unix.Rename(b.path(1, "nodes/node1"), b.path(1, "x")) }, []syscall.Errno{syscall.ENOTEMPTY}},
 		{"exchange", func() error {
 			return unix.Renameat2(unix.AT_FDCWD, f, unix.AT_FDCWD, b.path(1, "n"), unix.RENAME_EXCHANGE)
 		}, []syscall.Errno{syscall.EINVAL}},
-		{"rmdir of a full folder", func() error { return unix.Rmdir(b.path(1, "nodes")) }, []syscall.Errno{syscall.ENOTEMPTY}},
+		{"rmdir of a full directory", func() error { return unix.Rmdir(b.path(1, "nodes")) }, []syscall.Errno{syscall.ENOTEMPTY}},
 		{"truncate beyond 1 MiB", func() error { return unix.Truncate(f, cfsemu.MaxFileSize+1) }, []syscall.Errno{syscall.EFBIG}},
 		{"a name of 300 bytes", func() error { return os.Mkdir(b.path(1, strings.Repeat("x", 300)), 0o755) }, []syscall.Errno{noError}},
 		{"socket", func() error { return bindSocket(b.path(1, "s")) }, []syscall.Errno{syscall.ENOSYS}},

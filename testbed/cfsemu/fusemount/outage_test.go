@@ -68,7 +68,7 @@ func TestDeadMountThatSomebodyHolds(t *testing.T) {
 		name  string
 		flags int
 	}{
-		"a file": {"corosync.conf", unix.O_RDONLY}, "a path": {"", unix.O_PATH}, "a folder": {"ha", unix.O_DIRECTORY},
+		"a file": {"corosync.conf", unix.O_RDONLY}, "a path": {"", unix.O_PATH}, "a directory": {"ha", unix.O_DIRECTORY},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBed(t, 0, cfsemu.Timing{})

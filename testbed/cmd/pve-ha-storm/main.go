@@ -53,8 +53,8 @@ Options:
   --keep DIR    directory for the shortest scenario of each broken invariant (.)
   --shrink N    hours that the search for each such scenario may play (20)
 
-Modes: native is ours on all nodes. In mixed some nodes have the Perl stack. In
-masters all CRMs are the Perl stack's and most LRMs are ours.
+Modes: native is pve-ha-go on all nodes. In mixed some nodes have the Perl stack. In
+masters all CRMs are the Perl stack's and most LRMs are native.
 
 A fault of a Perl daemon is counted. It fails the run only if replays show it
 clearly more often beside our daemons than in an all-Perl cluster.
