@@ -102,7 +102,7 @@ SEQUENTIAL := cfgparse.* compat/.* fuzz packaging/switchover simulator simulator
 	crm crm/(decide|feasible|fence|nodestate|placement|rationale|replay|rules|usage) \
 	lrm lrm/(action|health|isolation) lrm/internal/(inventory|queue|selffence|shutdown|startorder|view) \
 	hactl/(doctor|timeline|whatif) testbed/(perlstack.*|repocheck|storm|storm/availability|cmd/pve-ha-storm) testbed/kit/(corpus|golden|released|sample) \
-	internal/(budget|errno|guest|ha|history|order|perljson|release|store) internal/sys/(ownfile|sdnotify)
+	internal/(budget|errno|guest|ha|history|order|perljson|release|store|ownfile|sdnotify)
 
 .PHONY: race
 race: export CGO_ENABLED = 1

@@ -15,8 +15,8 @@ import (
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/process"
 	"pveha/internal/store"
-	"pveha/internal/sys/process"
 	hanode "pveha/node"
 	"pveha/node/replication"
 )

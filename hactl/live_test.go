@@ -10,8 +10,8 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/internal/cli"
+	"pveha/internal/daemon"
 	"pveha/internal/store"
-	"pveha/internal/sys/daemon"
 	hanode "pveha/node"
 	"pveha/pmxcfsio"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"pveha/internal/budget"
+	"pveha/internal/clock"
 	"pveha/internal/ha"
-	"pveha/internal/sys/clock"
 )
 
 // minRound is the shortest time between the starts of two rounds when events wake the

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/internal/clock"
 	"pveha/internal/ha"
-	"pveha/internal/sys/clock"
 )
 
 // bubbleClock is the clock of a synctest bubble, which advances when all goroutines are

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"time"
 
+	"pveha/internal/clock"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/store"
-	"pveha/internal/sys/clock"
 	"pveha/node/linkwatch"
 )
 

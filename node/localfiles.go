@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/ownfile"
+	"pveha/internal/ownfile"
 )
 
 // LocalFiles are small files of this node that survive a reset.

@@ -15,9 +15,9 @@ import (
 	"pveha/crm/pve"
 	"pveha/hactl/whatif"
 	"pveha/hactl/whatif/whatiftest"
+	"pveha/internal/clock"
 	"pveha/internal/history"
 	"pveha/internal/store"
-	"pveha/internal/sys/clock"
 	"pveha/node"
 	"pveha/pmxcfsio"
 )

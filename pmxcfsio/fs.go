@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"pveha/internal/clock"
 	"pveha/internal/platform"
-	"pveha/internal/sys/clock"
 )
 
 // DefaultRoot is where pmxcfs is mounted.

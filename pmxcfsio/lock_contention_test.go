@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/sys/clock"
+	"pveha/internal/clock"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/kit/sample"

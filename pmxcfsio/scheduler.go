@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pveha/internal/sys/clock"
+	"pveha/internal/clock"
 )
 
 // Scheduler starts goroutines and timers. If the [clock.Clock] of a [Config] has these

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/journal"
-	"pveha/internal/sys/sdnotify"
+	"pveha/internal/journal"
+	"pveha/internal/sdnotify"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/expiry"
 	"pveha/watchdogmux/watchdog"

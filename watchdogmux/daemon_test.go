@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/sys/clock"
-	"pveha/internal/sys/journal"
+	"pveha/internal/clock"
+	"pveha/internal/journal"
 	"pveha/watchdogmux/watchdog"
 )
 

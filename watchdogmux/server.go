@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/sys/journal"
-	"pveha/internal/sys/sdnotify"
+	"pveha/internal/journal"
+	"pveha/internal/sdnotify"
 	"pveha/watchdogmux/expiry"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"pveha/internal/sys/journal"
+	"pveha/internal/journal"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"

@@ -9,7 +9,7 @@ import (
 	"pveha/crm/pve"
 	"pveha/crm/replay"
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 	"pveha/node"
 	"pveha/node/launch"
 	"pveha/node/notify"

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 var systemCgroupRoot = sync.OnceValue(func() string {

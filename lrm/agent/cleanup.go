@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/ownfile"
-	"pveha/internal/sys/process"
+	"pveha/internal/ownfile"
+	"pveha/internal/process"
 )
 
 // After a guest exits, Proxmox VE reboots it or cleans up, and a start must wait for that. For a VM it runs `qm

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 	"pveha/testbed/kit/await"
 )
 

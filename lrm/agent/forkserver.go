@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 // This file and resume.go implement action.Repairer, which cleans up after an interrupted migration.

@@ -11,7 +11,7 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 // pidFile is the path of a VM's pid file on the command line of QEMU. Proxmox VE writes

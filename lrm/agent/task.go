@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 // taskLogInterval is the time between log messages about a task that still runs. It is that of the

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 	"pveha/lrm/health"
 )
 

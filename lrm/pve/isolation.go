@@ -11,8 +11,8 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/ownfile"
 	"pveha/internal/store"
-	"pveha/internal/sys/ownfile"
 	"pveha/lrm/isolation"
 )
 

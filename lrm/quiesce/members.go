@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 	"pveha/lrm/remains"
 )
 

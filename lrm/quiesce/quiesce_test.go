@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 // node has real processes. Its proc directory shows only these, with the command lines, control groups and mounts that

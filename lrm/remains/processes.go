@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 // Process identifies a process even if its PID is reused. The zero value is one that has ended.

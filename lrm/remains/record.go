@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/ownfile"
+	"pveha/internal/ownfile"
 )
 
 // The files of a service.

@@ -23,7 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 // The functions in this file read only /proc and /sys, so a hung storage does not block them.

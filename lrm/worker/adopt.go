@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 	"pveha/lrm/action"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 	"pveha/lrm/action"
 )
 

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
+	"pveha/internal/ownfile"
 	"pveha/internal/platform"
-	"pveha/internal/sys/ownfile"
 )
 
 // lockGuest takes the lock of a guest, or returns [ErrBusy]. The lock is held while the

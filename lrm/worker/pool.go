@@ -12,9 +12,9 @@ import (
 	"syscall"
 
 	"pveha/internal/ha"
+	"pveha/internal/ownfile"
 	"pveha/internal/platform"
-	"pveha/internal/sys/ownfile"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 	"pveha/lrm/action"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
 )

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/ownfile"
+	"pveha/internal/ownfile"
 	"pveha/lrm/action"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/sys/ownfile"
+	"pveha/internal/ownfile"
 )
 
 // The file system of the records may be full. Guests must still be stopped and migrated then, and no result may be

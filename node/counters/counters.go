@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pveha/internal/history"
-	"pveha/internal/sys/ownfile"
+	"pveha/internal/ownfile"
 )
 
 const (

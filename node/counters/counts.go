@@ -16,7 +16,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/sys/ownfile"
+	"pveha/internal/ownfile"
 )
 
 // DefaultDir is the directory of the files.

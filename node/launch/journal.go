@@ -4,9 +4,9 @@ import (
 	"os"
 	"strings"
 
+	"pveha/internal/daemon"
 	"pveha/internal/ha"
-	"pveha/internal/sys/daemon"
-	"pveha/internal/sys/journal"
+	"pveha/internal/journal"
 )
 
 // Journal is the system's journal. An entry has these fields besides the text: HA_NODE,

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/journal"
+	"pveha/internal/journal"
 
 	"github.com/stretchr/testify/require"
 )

@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
+	"pveha/internal/daemon"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/sys/daemon"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 	"pveha/node"
 	"pveha/node/counters"
 	"pveha/node/recorder"

@@ -3,8 +3,8 @@ package launch
 import (
 	"fmt"
 
+	"pveha/internal/daemon"
 	"pveha/internal/store"
-	"pveha/internal/sys/daemon"
 	"pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"

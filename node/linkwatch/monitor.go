@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"pveha/internal/clock"
 	"pveha/internal/ha"
-	"pveha/internal/sys/clock"
 )
 
 // settleTime is the pause before an evaluation. One change of the network causes several messages of the kernel.

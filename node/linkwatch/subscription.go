@@ -8,8 +8,8 @@ import (
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 
+	"pveha/internal/clock"
 	"pveha/internal/ha"
-	"pveha/internal/sys/clock"
 )
 
 // subscription keeps a table of the network devices up to date.

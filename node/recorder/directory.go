@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"pveha/internal/history"
-	"pveha/internal/sys/ownfile"
+	"pveha/internal/ownfile"
 )
 
 // DefaultDir is the directory of the history on a node.

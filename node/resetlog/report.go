@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"pveha/internal/history"
-	"pveha/internal/sys/ownfile"
+	"pveha/internal/ownfile"
 	"pveha/watchdogmux/expiry"
 )
 

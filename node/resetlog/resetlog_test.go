@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"pveha/internal/sys/ownfile"
+	"pveha/internal/ownfile"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/fake"
 

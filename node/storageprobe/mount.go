@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 // NotMounted ends the fault of a mount point without a file system.

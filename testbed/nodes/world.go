@@ -17,9 +17,9 @@ import (
 
 	"pveha/crm"
 	crmpve "pveha/crm/pve"
+	"pveha/internal/clock"
 	"pveha/internal/ha"
 	"pveha/internal/store"
-	"pveha/internal/sys/clock"
 	"pveha/lrm"
 	lrmpve "pveha/lrm/pve"
 	hanode "pveha/node"

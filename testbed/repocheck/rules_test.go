@@ -65,7 +65,8 @@ var bans = []ban{
 		to: []pattern{
 			"os/...", "net/...", "syscall/...", "log/...", "crypto/rand", "math/rand/...", "*.*/...",
 			"crm", "crm/gather", "crm/pve", "crm/fenceagent", "node/...", "pmxcfsio/...",
-			"internal/store", "internal/sys/...", "internal/lease",
+			"internal/store", "internal/lease",
+			"internal/clock", "internal/daemon", "internal/journal", "internal/ownfile", "internal/process", "internal/sdnotify",
 		},
 		why: "a decision is a function of its inputs, so that the daemon, a prediction and a replay come to the same",
 	},
@@ -152,8 +153,8 @@ var homes = []home{
 	{
 		module: "golang.org/x/sys", packages: []pattern{
 			"etcd/internal/member",
-			"watchdogmux", "watchdogmux/watchdog", "pmxcfsio/...", "internal/sys/clock", "internal/sys/daemon", "internal/sys/journal", "node/linkwatch",
-			"internal/sys/process", "internal/sys/sdnotify", "crm/fenceagent", "lrm/agent", "lrm/quiesce", "lrm/remains", "lrm/worker", "testbed/cfsemu/...", "testbed/e2e/...", "testbed/nodes",
+			"watchdogmux", "watchdogmux/watchdog", "pmxcfsio/...", "internal/clock", "internal/daemon", "internal/journal", "node/linkwatch",
+			"internal/process", "internal/sdnotify", "crm/fenceagent", "lrm/agent", "lrm/quiesce", "lrm/remains", "lrm/worker", "testbed/cfsemu/...", "testbed/e2e/...", "testbed/nodes",
 		},
 		why: "system calls stay behind the packages named for what they do",
 	},

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/ownfile"
 	"pveha/internal/platform"
-	"pveha/internal/sys/ownfile"
 )
 
 // Armed is what the running multiplexer believes of its device. Times are in seconds.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"pveha/internal/clock"
 	"pveha/internal/platform"
-	"pveha/internal/sys/clock"
 	"pveha/watchdogmux/wdclient"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/ownfile"
+	"pveha/internal/ownfile"
 )
 
 // Result is the outcome of one drill. Times are in seconds.

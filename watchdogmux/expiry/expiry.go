@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"pveha/internal/sys/ownfile"
+	"pveha/internal/ownfile"
 )
 
 // File is the name of the record in the state directory of a node, and DefaultPath where that is.

@@ -16,10 +16,10 @@ import (
 	"pveha/etcd/internal/daemons"
 	"pveha/etcd/internal/manager"
 	"pveha/etcd/internal/settings"
+	"pveha/internal/daemon"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/internal/sys/daemon"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 func main() {

@@ -8,7 +8,7 @@ import (
 	"pveha/etcd/internal/member"
 	"pveha/hactl/cmdline"
 	"pveha/internal/ha"
-	"pveha/internal/sys/journal"
+	"pveha/internal/journal"
 )
 
 func (m *Machine) member(ctx context.Context, _ cmdline.Params) error {

@@ -13,7 +13,7 @@ import (
 
 	"pveha/etcd/internal/etcdstore"
 	"pveha/etcd/internal/etcdtest"
-	"pveha/internal/sys/clock"
+	"pveha/internal/clock"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/fake"
 	"pveha/testbed/nodes"

@@ -18,8 +18,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pveha/internal/clock"
 	"pveha/internal/store"
-	"pveha/internal/sys/clock"
 )
 
 // DefaultPrefix begins all keys of a cluster.

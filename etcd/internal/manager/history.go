@@ -19,7 +19,7 @@ import (
 	"pveha/etcd/internal/etcdstore"
 	"pveha/etcd/internal/settings"
 	"pveha/hactl/historyquery"
-	"pveha/internal/sys/daemon"
+	"pveha/internal/daemon"
 )
 
 // A node reads the history of another node over the peer port of the members, which needs neither ssh nor quorum.

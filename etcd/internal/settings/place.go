@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"pveha/etcd/internal/etcdstore"
-	"pveha/internal/sys/daemon"
+	"pveha/internal/daemon"
 )
 
 // Place is the root below which the files of a node are.

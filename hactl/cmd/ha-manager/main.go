@@ -10,7 +10,7 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
-	"pveha/internal/sys/daemon"
+	"pveha/internal/daemon"
 	"pveha/internal/version"
 	hanode "pveha/node"
 	"pveha/node/counters"

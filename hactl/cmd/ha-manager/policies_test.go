@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/policy"
+	"pveha/internal/daemon"
 	"pveha/internal/store"
-	"pveha/internal/sys/daemon"
 )
 
 // The whole process, with policy files as large as pmxcfs allows, and 1 GiB for its data.

@@ -20,8 +20,8 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
+	"pveha/internal/daemon"
 	"pveha/internal/ha"
-	"pveha/internal/sys/daemon"
 	"pveha/node"
 	"pveha/pmxcfsio"
 )

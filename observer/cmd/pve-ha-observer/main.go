@@ -11,9 +11,9 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/doctor"
+	"pveha/internal/daemon"
 	"pveha/internal/ha"
 	"pveha/internal/inert"
-	"pveha/internal/sys/daemon"
 	"pveha/internal/version"
 	"pveha/observer"
 	"pveha/pmxcfsio/ipcc"

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"pveha/hactl/doctor"
+	"pveha/internal/daemon"
 	"pveha/internal/inert"
-	"pveha/internal/sys/daemon"
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 	"pveha/internal/version"
 	"pveha/packaging/switchover"
 	"pveha/pmxcfsio"

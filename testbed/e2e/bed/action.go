@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/sys/process"
+	"pveha/internal/process"
 )
 
 // The guest-action program of a node. It prints the same lines as the real one (see

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	crmpve "pveha/crm/pve"
+	"pveha/internal/daemon"
 	"pveha/internal/ha"
-	"pveha/internal/sys/daemon"
 	"pveha/lrm/action"
 	"pveha/lrm/agent"
 	lrmpve "pveha/lrm/pve"

@@ -5,8 +5,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"pveha/internal/sys/clock"
-	"pveha/internal/sys/journal"
+	"pveha/internal/clock"
+	"pveha/internal/journal"
 	"pveha/watchdogmux"
 	"pveha/watchdogmux/expiry"
 	"pveha/watchdogmux/wdconfig"

@@ -7,8 +7,8 @@ import (
 	"os"
 	"runtime"
 
-	"pveha/internal/sys/clock"
-	"pveha/internal/sys/journal"
+	"pveha/internal/clock"
+	"pveha/internal/journal"
 	"pveha/internal/version"
 	"pveha/watchdogmux"
 	"pveha/watchdogmux/drill"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pveha/internal/sys/clock"
+	"pveha/internal/clock"
 	"pveha/pmxcfsio"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/sys/ownfile"
+	"pveha/internal/ownfile"
 )
 
 // pidFile is the file with the process ID of a daemon. The daemon holds the lock on a

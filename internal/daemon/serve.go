@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
-	"pveha/internal/sys/sdnotify"
+	"pveha/internal/sdnotify"
 )
 
 // serving is how the daemon is run.
