@@ -115,8 +115,8 @@ func (n Node) report(ctx context.Context, fs *pmxcfsio.FS, stdio hactl.Stdio, as
 	r := NewReport(n.Name, events, time.Now())
 	var checks strings.Builder
 	machine := n.Machine(ctx)
-	node := switchover.Node{Name: n.Name, Root: switchover.Root(machine.Root), Cluster: fs, Out: &checks, Ahead: true, Run: machine.Run, Now: time.Now}
-	may := node.Check(ctx)
+	candidate := switchover.Node{Name: n.Name, Root: switchover.Root(machine.Root), Cluster: node.Pmxcfs{FS: fs}, Out: &checks, Ahead: true, Run: machine.Run, Now: time.Now}
+	may := candidate.Check(ctx)
 	r.SetSwitch(may, checks.String())
 	text := r.Text()
 	if asJSON {

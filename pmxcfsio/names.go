@@ -57,7 +57,9 @@ const UnitDir = store.UnitDir
 func UnitFile(node, unit string) string { return store.UnitFile(node, unit) }
 
 // GuestFile returns the configuration file of a guest.
-func GuestFile(node string, t GuestType, id uint32) string { return store.GuestFile(node, t, id) }
+func GuestFile(node string, t GuestType, id uint32) string {
+	return store.GuestFile(node, store.GuestType(t), id)
+}
 
 // isGuestFile reports whether a file is the configuration of a VM or a container.
 func isGuestFile(name string) bool {

@@ -40,7 +40,7 @@ func (f *FS) Members(ctx context.Context) (Members, error) {
 	}
 	// Until pmxcfs has reached corosync, the text is that of a node that stands alone.
 	info, err := f.local(ctx)
-	m.ReadOnly = err != nil || info.Mode&writeBit == 0
+	m.readOnly = err != nil || info.Mode&writeBit == 0
 	return m, nil //nolint:nilerr // the members are known, and a quorum that is not counts as none
 }
 

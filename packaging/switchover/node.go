@@ -9,7 +9,7 @@ import (
 	"pveha/hactl/doctor"
 )
 
-// Cluster gives access to the cluster. A *pmxcfsio.FS implements it.
+// Cluster gives access to the cluster. A node.Pmxcfs implements it.
 type Cluster interface {
 	Mounted(ctx context.Context) error
 	doctor.Cluster

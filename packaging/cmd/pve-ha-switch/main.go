@@ -19,6 +19,7 @@ import (
 	"pveha/internal/inert"
 	"pveha/internal/process"
 	"pveha/internal/version"
+	"pveha/node"
 	"pveha/packaging/switchover"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
@@ -205,7 +206,7 @@ func thisNode(out io.Writer) (*switchover.Node, func(), error) {
 		end()
 		return nil, nil, fmt.Errorf("cluster file system: %w", err)
 	}
-	return &switchover.Node{Name: name, Cluster: fs, Out: out, Run: command, Now: time.Now, Sleep: time.Sleep}, end, nil
+	return &switchover.Node{Name: name, Cluster: node.Pmxcfs{FS: fs}, Out: out, Run: command, Now: time.Now, Sleep: time.Sleep}, end, nil
 }
 
 func command(name string, args ...string) (string, error) {
