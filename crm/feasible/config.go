@@ -20,6 +20,7 @@ type config struct {
 	lines   []setting         // of all sections that describe the guest
 	odd     []int             // the numbers of unparsable lines outside snapshots
 	err     error
+	used    []usedDevice // see [config.usedDevices]
 }
 
 // setting is one line of a guest's configuration.

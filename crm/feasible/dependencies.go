@@ -2,8 +2,8 @@ package feasible
 
 import (
 	"fmt"
-	"maps"
 	"slices"
+	"strings"
 
 	"pveha/internal/ha"
 	"pveha/internal/inert"
@@ -76,20 +76,43 @@ func (c *Cluster) Dependencies(q Question) []Dependency {
 			all = append(all, d)
 		}
 	}
-	values := c.config(q.SID, q.From).current
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		switch name := nameOf(key); {
-		case name == "net":
-			if connectedBridge(values[key]) != "" {
-				add(c.linkOfGuest(q, key, values[key]))
-			}
-		case name != "unused" && slices.Contains(volumeKeys[q.SID.Type()], name):
-			if v := volumeOf(setting{key: key, value: values[key]}); v.isDisk() {
-				add(c.storageOfGuest(q.SID, q.To, v.storage))
-			}
+	for _, device := range c.config(q.SID, q.From).usedDevices(q.SID.Type()) {
+		if device.net.isConnected() {
+			add(c.linkOfGuest(q, device.key, device.net))
+		} else {
+			add(c.storageOfGuest(q.SID, q.To, device.storage))
 		}
 	}
 	return all
+}
+
+// usedDevice is a connected network device of a running guest, or else one of its disks.
+type usedDevice struct {
+	key     string
+	net     netDevice
+	storage string
+}
+
+// usedDevices returns them sorted by key. They are parsed once, because a report asks about each guest on every node.
+func (g *config) usedDevices(guestType string) []usedDevice {
+	if g.used != nil {
+		return g.used
+	}
+	g.used = []usedDevice{}
+	for key, value := range g.current {
+		switch name := nameOf(key); {
+		case name == "net":
+			if net := parseNetDevice(value); net.isConnected() {
+				g.used = append(g.used, usedDevice{key: key, net: net})
+			}
+		case name != "unused" && slices.Contains(volumeKeys[guestType], name):
+			if v := volumeOf(setting{key: key, value: value}); v.isDisk() {
+				g.used = append(g.used, usedDevice{key: key, storage: v.storage})
+			}
+		}
+	}
+	slices.SortFunc(g.used, func(a, b usedDevice) int { return strings.Compare(a.key, b.key) })
+	return g.used
 }
 
 func (c *Cluster) guestlessDependencies(q Question) (all []Dependency) {
@@ -112,15 +135,6 @@ func (d Dependency) observed(condition ha.Condition, summary string) Dependency 
 		d.Since = condition.Since
 	}
 	return d
-}
-
-// connectedBridge returns the bridge of a network device, or "" if the administrator has disconnected the device.
-func connectedBridge(value string) string {
-	device := parts(value)
-	if isTrue(device["link_down"]) {
-		return ""
-	}
-	return device["bridge"]
 }
 
 func (c *Cluster) linkOn(node, bridge string) Dependency {

@@ -57,7 +57,7 @@ func (k *check) moveLimits() (limits []MoveLimit) {
 	connected := false
 	for _, s := range k.guest.lines {
 		inUse := s.snapshot == "" && k.guest.current[s.key] == s.value
-		connected = connected || inUse && s.name() == "net" && connectedBridge(s.value) != ""
+		connected = connected || inUse && s.name() == "net" && parseNetDevice(s.value).isConnected()
 		if !slices.Contains(volumeKeys[k.SID.Type()], s.name()) {
 			continue
 		}

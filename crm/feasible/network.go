@@ -35,13 +35,27 @@ func (c *Cluster) readSDN() (sdn runningSDN, err error) {
 	return sdn, nil
 }
 
+// netDevice is the setting of a guest's network device.
+type netDevice struct {
+	bridge, tag  string
+	disconnected bool // by the administrator
+}
+
+func parseNetDevice(value string) netDevice {
+	p := parts(value)
+	return netDevice{bridge: p["bridge"], tag: p["tag"], disconnected: isTrue(p["link_down"])}
+}
+
+func (d netDevice) isConnected() bool { return d.bridge != "" && !d.disconnected }
+
 // network checks the bridge or vnet of a network device. A vnet is a bridge too, where it is set up.
 func (k *check) network(_, value string) {
-	name := parts(value)["bridge"]
+	device := parseNetDevice(value)
+	name := device.bridge
 	if name == "" {
 		return
 	}
-	k.link(k.linkOfDevice(k.To, value), k.linkOfDevice(k.From, value))
+	k.link(k.linkOfDevice(k.To, device), k.linkOfDevice(k.From, device))
 	sdn, err := k.sdn()
 	vnet, isVnet := sdn.Vnets.IDs[name]
 	nodes, h := sdn.Zones.IDs[vnet.Zone].Nodes, k.host(k.To)
@@ -67,10 +81,14 @@ func (k *check) link(there, here Dependency) {
 	}
 }
 
-// linkOfDevice returns the link that a network device with the given setting would have on a node.
-func (c *Cluster) linkOfDevice(node, value string) Dependency {
-	d := c.linkOn(node, connectedBridge(value))
-	d.Tag = parts(value)["tag"]
+// linkOfDevice returns the link that a network device would have on a node.
+func (c *Cluster) linkOfDevice(node string, device netDevice) Dependency {
+	bridge := ""
+	if device.isConnected() {
+		bridge = device.bridge
+	}
+	d := c.linkOn(node, bridge)
+	d.Tag = device.tag
 	name := d.Name + "v" + d.Tag // pve-common, Network.pm activate_bridge_vlan
 	if tagged := c.host(node).conditions.Links[name]; d.State != Failed && d.Name != "" && d.Tag != "" && tagged.Fault != "" {
 		d.TagBridge = name
@@ -80,8 +98,8 @@ func (c *Cluster) linkOfDevice(node, value string) Dependency {
 }
 
 // linkOfGuest is linkOfDevice for a running guest, whose device may have been detached on its own node.
-func (c *Cluster) linkOfGuest(q Question, key, value string) Dependency {
-	d := c.linkOfDevice(q.To, value)
+func (c *Cluster) linkOfGuest(q Question, key string, device netDevice) Dependency {
+	d := c.linkOfDevice(q.To, device)
 	if own := c.host(q.To).conditions.Links[ha.GuestLinkKey(q.SID.Name(), key)]; q.atHome() && own.Fault != "" {
 		d.State = Failed
 		d.Fault = inert.Line(fmt.Sprintf("the network device %s is detached from bridge '%s'", key, d.Name))
