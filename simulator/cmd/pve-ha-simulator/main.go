@@ -107,7 +107,7 @@ func parse(args []string) (options, error) {
 		}
 	}
 	if len(dirs) > 1 {
-		return options{}, fmt.Errorf("one directory holds the session, not %d", len(dirs))
+		return options{}, fmt.Errorf("one folder holds the session, not %d", len(dirs))
 	}
 	if _, _, err := net.SplitHostPort(*listen); err != nil {
 		return options{}, fmt.Errorf("--listen wants HOST:PORT: %w", err)

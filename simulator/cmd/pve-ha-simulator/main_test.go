@@ -164,7 +164,7 @@ func TestMisuse(t *testing.T) {
 		want string
 	}{
 		"unknown option":    {[]string{"--fast"}, "flag provided but not defined: -fast"},
-		"two directories":   {[]string{"a", "b"}, "one directory holds the session, not 2"},
+		"two directories":   {[]string{"a", "b"}, "one folder holds the session, not 2"},
 		"no port":           {[]string{"--listen", "localhost"}, "--listen wants HOST:PORT: address localhost: missing port in address"},
 		"option at the end": {[]string{"a", "--listen"}, "flag needs an argument: -listen"},
 	} {

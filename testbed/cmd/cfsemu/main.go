@@ -113,7 +113,7 @@ func parse(args []string) (o options, err error) {
 	case err != nil:
 		return o, err
 	case flags.NArg() != 1:
-		return o, fmt.Errorf("one directory for the mounts is needed, not %d", flags.NArg())
+		return o, fmt.Errorf("one folder for the mounts is needed, not %d", flags.NArg())
 	case o.nodes != 0 && len(o.names) > 0:
 		return o, errors.New("give --nodes or --node, not both")
 	case o.nodes < 0:

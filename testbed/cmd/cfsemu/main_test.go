@@ -108,12 +108,12 @@ func TestUsage(t *testing.T) {
 	require.True(t, strings.HasPrefix(out.String(), "usage: cfsemu [OPTION...] DIR\n"))
 	require.Empty(t, complaint.String())
 	for want, args := range map[string]string{
-		"one directory for the mounts is needed, not 0": "",
-		"one directory for the mounts is needed, not 2": "a b",
-		"give --nodes or --node, not both":              "--nodes 2 --node a d",
-		"-1 nodes make no cluster":                      "--nodes -1 d",
-		"flag provided but not defined: -fly":           "--fly d",
-		"--ip node1: ParseAddr":                         "--ip node1=x d",
+		"one folder for the mounts is needed, not 0": "",
+		"one folder for the mounts is needed, not 2": "a b",
+		"give --nodes or --node, not both":           "--nodes 2 --node a d",
+		"-1 nodes make no cluster":                   "--nodes -1 d",
+		"flag provided but not defined: -fly":        "--fly d",
+		"--ip node1: ParseAddr":                      "--ip node1=x d",
 	} {
 		complaint.Reset()
 		require.Equal(t, exitUsage, run(context.Background(), strings.Fields(args), nil, &out, &complaint), args)
