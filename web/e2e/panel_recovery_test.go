@@ -18,7 +18,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 
 	b.open("ha-fencing")
 	b.click(rows("nodes", "node2", "Online", "Self-fencing timeout"))
-	require.Regexp(t, `Watchdog\s+\d+ s`, b.text(rows("nodes", "node2")))
+	require.Regexp(t, `Self-fencing timeout\s+\d+ s`, b.text(rows("nodes", "node2")))
 	require.True(t, b.isDisabled(button("Confirm node is off")), "an online node")
 
 	// The banner has to appear on a page that is already open.
