@@ -66,7 +66,7 @@ var commandMutations = []mutation{
 		edit: edit{"crm/placement/reason.go", "why.Cause = history.CauseMaintenance", "why.Cause = history.CauseRule"},
 	},
 	{
-		name: "failback is recorded as a rule", scenario: "move-to-lrm-that-restarts", breaks: []string{invariants.TrueCauses},
+		name: "failback is recorded as a rule", scenario: "guest-fails-back-to-its-preferred-node", breaks: []string{invariants.TrueCauses},
 		rule: "A move to a preferred node is a failback, unless the rules have just been edited.",
 		edit: edit{"crm/placement/reason.go", "if priority && !newRules {", "if priority && !newRules && false {"},
 	},

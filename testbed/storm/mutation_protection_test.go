@@ -110,8 +110,8 @@ var protectionMutations = []mutation{
 	},
 	{
 		name: "answer does not protect", profile: severe, seed: 3, breaks: []string{invariants.NoWait, invariants.InTime},
-		rule: "An answer makes the service guarded.",
-		edit: edit{crmProtection, "s.Guarded = acknowledged(lrm, s)", "s.Guarded = false"},
+		rule: "An answer makes the service protected.",
+		edit: edit{crmProtection, "case !s.Guarded:\n\t\t\ts.Guarded = acknowledged(lrm, s)", "default:\n\t\t\ts.Guarded = s.Guarded && acknowledged(lrm, s)"},
 	},
 	{
 		name: "flags of another master are believed", test: "./crm TestEntriesOfOtherMasters",
