@@ -39,6 +39,10 @@ var Kinds = []Kind{
 		},
 	},
 	{
+		Name: "node that returns in maintenance", Why: "pve-ha-go sends no service to a node that is back, but whose LRM is still in maintenance mode",
+		without: returnsActive,
+	},
+	{
 		Name: "silent LRM", Why: "pve-ha-go sends no service to a node whose LRM has not written its status for 60 seconds",
 		without: func(in *inputs) {
 			for node := range in.Nodes.Members {
@@ -111,6 +115,16 @@ func staysUp(in *inputs) {
 	}
 	replace(in.Nodes.Modes, ha.ModeShutdown, ha.ModeActive)
 	replace(in.Nodes.Modes, ha.ModeRestart, ha.ModeUnknown)
+}
+
+// returnsActive hides the maintenance mode of the nodes that become online in this round. The master puts them into
+// maintenance only in the next one.
+func returnsActive(in *inputs) {
+	for node, mode := range in.Nodes.Modes {
+		if mode == ha.ModeMaintenance && in.Status.NodeStatus[node] != ha.NodeMaintenance && in.Status.NodeStatus[node] != ha.NodeOnline {
+			in.Nodes.Modes[node] = ha.ModeActive
+		}
+	}
 }
 
 func replace(modes map[string]ha.LRMMode, from, to ha.LRMMode) {
