@@ -91,9 +91,9 @@ func TestExtraRounds(t *testing.T) {
 			watched, runs bool
 			want          int
 		}{
-			"not watched":          {false, false, 10},
-			"watched, and stopped": {true, false, 0},
-			"watched, and started by an administrator": {true, true, 10},
+			"not watched":                  {false, false, 10},
+			"watched, and stopped":         {true, false, 0},
+			"watched, and started by hand": {true, true, 10},
 		} {
 			t.Run(name, func(t *testing.T) {
 				w, l := protected(t)
