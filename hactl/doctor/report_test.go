@@ -216,6 +216,11 @@ func TestReportReadsEverythingOnce(t *testing.T) {
 	}
 
 	clear(w.reads)
+	w.fails[store.ResourcesFile] = store.ErrTimeout
+	require.Equal(t, Critical, w.report().Result)
+	require.Equal(t, map[string]int{store.ManagerStatusFile: 1, store.ResourcesFile: 1}, w.reads, "nothing is read after a timeout")
+
+	clear(w.reads)
 	w.fails[store.ManagerStatusFile] = store.ErrTimeout // the file that is read first
 	require.Equal(t, Critical, w.report().Result)
 	require.Len(t, w.reads, 1, "a pmxcfs that hangs is not asked again")
