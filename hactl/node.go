@@ -7,11 +7,15 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
 	"pveha/crm/fenceagent"
+	"pveha/hactl/ceph"
 	"pveha/hactl/doctor"
+	"pveha/hactl/drain"
+	"pveha/hactl/drain/proxmox"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/clock"
@@ -19,6 +23,7 @@ import (
 	"pveha/internal/history"
 	"pveha/internal/store"
 	hanode "pveha/node"
+	"pveha/node/notify"
 	"pveha/node/recorder"
 	"pveha/node/resetlog"
 	"pveha/pmxcfsio"
@@ -49,8 +54,12 @@ func NewEnv(cfg NodeConfig) cli.Env {
 	}
 	l := &localNode{cfg.FS, cfg}
 	env := cli.Env{Editor: l, ReadEnv: cli.ReadEnv{
-		Clock: cfg.Clock, Host: l, Cluster: l, Watcher: l, Agents: &fenceagent.Runner{}, Watchdog: localWatchdog{drill.ThisMachine()},
+		Clock: cfg.Clock, Host: l, Cluster: l, Watcher: l, Agents: &fenceagent.Runner{}, Ceph: ceph.Client{}, Watchdog: localWatchdog{drill.ThisMachine()},
 	}}
+	if _, isProxmox := cfg.FS.(hanode.Pmxcfs); isProxmox {
+		nodes := proxmox.Nodes{Local: cfg.Node, Peers: l.peers, Owners: cfg.FS}
+		env.Drain = &drain.Machine{Files: cfg.FS, Nodes: nodes, StartDriver: nodes.StartDriver, Notify: l.notify}
+	}
 	if cfg.HistoryDir != "" {
 		env.History = &historyquery.Machine{Node: cfg.Node, Dir: cfg.HistoryDir, Clock: cfg.Clock, Peers: l.peers, Fetch: cfg.Fetch}
 		env.Record = l.record
@@ -178,6 +187,15 @@ func (l *localNode) peers(ctx context.Context) ([]historyquery.Peer, error) {
 func (l *localNode) record(event history.Event, user string) {
 	cfg := recorder.Config{Dir: l.cfg.HistoryDir, Source: history.SourceOf(l.cfg.Node, history.Manager), Settings: l.cfg.Settings}
 	historyquery.Record(cfg, event, user)
+}
+
+// notify implements [drain.Machine.Notify], and also writes to the log of the cluster.
+func (l *localNode) notify(ctx context.Context, n drain.Notice) error {
+	unlogged := l.cfg.FS.LogError(ctx, "pve-ha-drain", strings.Join(strings.Fields(n.Text), " "))
+	unsent := notify.Deliver(notify.Config{}, notify.Message{
+		Template: "pve-ha-go-notice", Severity: "error", Data: n, Fields: map[string]string{"type": "ha-drain", "hostname": l.cfg.Node},
+	})
+	return errors.Join(unlogged, unsent)
 }
 
 type localWatchdog struct{ drill.Machine }

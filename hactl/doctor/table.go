@@ -130,6 +130,14 @@ var Checks = []Check{
 		Finds: "the [lock of the HA configuration](../tasks/troubleshooting.md#the-configuration-lock-is-stuck) has been held for 15 s",
 	},
 	{
+		Name: "drain-halted", Severity: Warning, By: Doctor, Needs: Quorum, run: haltedDrain,
+		Finds: "a [drain or a reboot of the cluster](../tasks/reboot.md#if-it-halts) has halted, or its record cannot be read",
+	},
+	{
+		Name: "drain", Severity: Note, By: Doctor, Needs: Quorum, run: activeDrain,
+		Finds: "a node is drained, or the cluster is being rebooted",
+	},
+	{
 		Name: IdleMaster, Severity: Note, By: Switch, Needs: Quorum, run: idleMaster,
 		Finds: "the master's status is outdated, but there are no resources",
 	},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl/drain/record"
 	"pveha/hactl/whatif"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
@@ -221,6 +222,10 @@ var checkCases = []checkCase{
 	{"master", file(store.ManagerStatusFile, ""), noResources},
 	{"master", both(lockedFor(600), func(w *world) { w.manager.Timestamp, w.manager.Proofs = now-600, nil }), func(w *world) { w.manager.Timestamp = now }},
 	{"stuck-lock", lockedFor(15), lockedFor(14)},
+	{"drain-halted", drainRecord(record.Halted, now), drainRecord(record.Running, now)},
+	{"drain-halted", drainRecord(record.Running, now-301), drainRecord(record.Running, now-300)},
+	{"drain-halted", file(store.DrainFile, "{\n\"version\": 1,\n}"), drainRecord(record.Running, now)},
+	{"drain", drainRecord(record.Running, now), func(w *world) { delete(w.files, store.DrainFile) }},
 	{"master-idle", both(noResources, func(w *world) { w.manager.Timestamp -= 31 }), func(w *world) { w.manager.Timestamp++ }},
 	{"node-fenced", func(w *world) { w.manager.NodeStatus["node2"] = ha.NodeFence }, func(w *world) { w.manager.NodeStatus["node2"] = ha.NodeUnknown }},
 	{"node-offline", both(nodes(5, ""), offline("node5")), offline()},
@@ -426,6 +431,15 @@ func share(percent int) func(*world) {
 		}
 		w.files[store.ResourcesFile] = text.String()
 	}
+}
+
+// drainRecord is a reboot of the cluster that node1 drives, and that has reached node2.
+func drainRecord(state record.State, seen ha.Epoch) func(*world) {
+	r := record.Record{
+		Version: record.Version, Kind: record.Reboot, State: state, Driver: record.Driver{Node: "node1", Seen: seen},
+		Turn: record.Turn{Node: "node2", Phase: record.Draining}, Left: []string{"node3", "node1"}, Waiting: []string{"vm:100: is locked (backup)"},
+	}
+	return file(store.DrainFile, string(r.Encode()))
 }
 
 func softdogRuns(w *world) { w.armed.Driver = SoftdogIdentity }

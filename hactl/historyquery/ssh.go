@@ -26,9 +26,9 @@ var (
 
 var nodeName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9-]*$`)
 
-// sshArguments returns the arguments of ssh that ask a node for its record. The host key is checked as in
-// PVE/SSHInfo.pm of pve-cluster: under the name of the node, and in its own file if it has one.
-func sshArguments(p Peer, program string, f recorder.Filter) ([]string, error) {
+// SSHArguments returns the arguments of ssh that log in to a node. The remote shell interprets any that follow. The host
+// key is checked as in PVE/SSHInfo.pm of pve-cluster: under the name of the node, and in its own file if it has one.
+func (p Peer) SSHArguments() ([]string, error) {
 	if !nodeName.MatchString(p.Name) {
 		return nil, errors.New("that is no name of a node")
 	}
@@ -43,8 +43,16 @@ func sshArguments(p Peer, program string, f recorder.Filter) ([]string, error) {
 	if p.KnownHosts != "" {
 		args = append(args, "-o", "UserKnownHostsFile="+p.KnownHosts, "-o", "GlobalKnownHostsFile=none")
 	}
-	// The remote shell interprets the arguments after the host.
-	args = append(args, "--", "root@"+address.String(), program, "history", "--local", "--export", "-")
+	return append(args, "--", "root@"+address.String()), nil
+}
+
+// sshArguments returns the arguments of ssh that ask a node for its record.
+func sshArguments(p Peer, program string, f recorder.Filter) ([]string, error) {
+	args, err := p.SSHArguments()
+	if err != nil {
+		return nil, err
+	}
+	args = append(args, program, "history", "--local", "--export", "-")
 	return append(args, exportOptions(f)...), nil
 }
 

@@ -45,6 +45,7 @@ func Read(ctx context.Context, source Source, node string, now func() time.Time)
 	s.readLRMs(ctx, source)
 	s.Now = now()
 	if !s.TimedOut() {
+		s.readDrain(ctx, source)
 		s.readConfigLock(ctx, source)
 		s.readLags(ctx, source)
 	}

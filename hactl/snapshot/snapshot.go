@@ -12,6 +12,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
+	"pveha/hactl/drain/record"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 )
@@ -44,6 +45,8 @@ type Snapshot struct {
 	// Lags has the online nodes with an old status, whose clock may be behind.
 	Lags           map[string]feasible.Lag
 	SplitBrainRisk string // why lost nodes may have quorum too, or ""
+
+	Drain *record.Record // nil unless a drain or a reboot of the cluster is under way
 
 	StuckLock     *StuckLock // nil unless the lock of the configuration is known to be stuck
 	ConfigLockErr error      // why that is not known

@@ -81,8 +81,11 @@ const (
 	AtRisk            Kind = "at-risk"      // the configuration suggests that the start or the data is at risk on the new node
 	Interrupted       Kind = "interrupted"  // the guest is down while its node reboots
 	Memory            Kind = "memory"
-	Conflict          Kind = "conflict" // a rule would no longer be applied after the change
-	Exposed           Kind = "exposed"  // after a change, the loss of a node is worse than before
+	Conflict          Kind = "conflict"    // a rule would no longer be applied after the change
+	Exposed           Kind = "exposed"     // after a change, the loss of a node is worse than before
+	Recovering        Kind = "recovering"  // the node has to stay up while another is fenced, or its services are recovered
+	OtherDrain        Kind = "other-drain" // another node has been drained, and may go down
+	CephRefuses       Kind = "ceph"        // Ceph does not let the daemons of the node stop, or does not answer
 )
 
 // The other kinds.

@@ -95,6 +95,10 @@ func (s *Model) lostStorages(failed []string) map[string]string {
 	return lost
 }
 
+func storageLoss(storage, why string) string {
+	return fmt.Sprintf("loses storage '%s': %s", storage, why)
+}
+
 // noteStorages reports the services, on any node, whose storage fails together with the report's
 // failed nodes.
 func (w *world) noteStorages(r *Report) {
@@ -114,7 +118,7 @@ func (w *world) noteStorages(r *Report) {
 		}
 		needed := w.needs.Storages(sid, home, !changed && !slices.Contains(r.Failed, home))
 		if i := slices.IndexFunc(needed, func(id string) bool { return lost[id] != "" }); i >= 0 {
-			r.note(NoStorage, sid, "", fmt.Sprintf("loses storage '%s': %s", needed[i], lost[needed[i]]))
+			r.note(NoStorage, sid, "", storageLoss(needed[i], lost[needed[i]]))
 			if !changed {
 				c = Change{SID: sid, From: home, To: home, State: ha.Started}
 			}

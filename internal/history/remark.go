@@ -13,6 +13,7 @@ const (
 	SubjectRetry     Subject = "retry"
 	SubjectCluster   Subject = "cluster" // its shutdown and start
 	SubjectIsolation Subject = "isolation"
+	SubjectDrain     Subject = "drain" // also a reboot of the cluster
 )
 
 // Remark is something that a daemon did or left undone for the sake of a guest, and why.

@@ -15,6 +15,9 @@ const (
 	PoliciesFile      = "ha/go-policies.cfg"   // the same
 	RisksFile         = "ha/go-risks.cfg"      // the same
 	BarrierFile       = "ha/go-roll-call"      // the same
+	DrainFile         = "ha/go-drain"          // the same
+	LastDrainFile     = "ha/go-drain-last"     // the same; the record of the run that has ended last
+	DrainCancelFile   = "ha/go-drain-cancel"   // the same; it has the ID of a run that is to be canceled
 	ManagerStatusFile = "ha/manager_status"
 	CommandsFile      = "ha/crm_commands"
 	DatacenterFile    = "datacenter.cfg"
@@ -31,6 +34,7 @@ func ConfirmedFile(node string) string { return "ha/go-confirmed-" + node }
 const (
 	ManagerLock  = "ha_manager_lock"  // for [Locks.NodeLock]
 	TakeoverLock = "ha_takeover_lock" // the same; held while a CRM replaces a lost master
+	DrainLock    = "ha_drain_lock"    // the same; held while [DrainFile] is changed
 	HADomain     = "ha"               // for [Locks.Domain]
 )
 

@@ -84,6 +84,16 @@ func New(config Config, log func(ha.Entry)) *Queue {
 	return &Queue{config: config, log: log, ctx: ctx, cancel: cancel, idle: make(chan struct{})}
 }
 
+// Deliver sends one message and waits for the result, for a program that is about to exit.
+func Deliver(config Config, m Message) error {
+	q := New(config, func(ha.Entry) {})
+	defer q.Close()
+	if err := q.run(m); err != nil {
+		return fmt.Errorf("could not notify: %w", err)
+	}
+	return nil
+}
+
 // Send queues a message.
 func (q *Queue) Send(m Message) {
 	q.mu.Lock()

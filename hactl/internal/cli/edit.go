@@ -6,6 +6,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/drain"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/store"
@@ -16,6 +17,7 @@ type Edit struct {
 	*Query
 	Editor Editor
 	Units  Units                                  // nil in a dry run
+	Drain  *drain.Machine                         // nil where nodes cannot be drained
 	Record func(event history.Event, user string) // nil in a dry run
 }
 

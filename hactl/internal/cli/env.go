@@ -7,6 +7,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/rationale"
 	"pveha/hactl/doctor"
+	"pveha/hactl/drain"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/metrics"
 	"pveha/hactl/snapshot"
@@ -24,6 +25,8 @@ type Env struct {
 	Editor Editor
 	// Units is nil where services cannot be units.
 	Units Units
+	// Drain is nil where nodes cannot be drained.
+	Drain *drain.Machine
 	// Record adds a queued command or a configuration change to the history, with the user who has made
 	// it. It may be nil.
 	Record func(event history.Event, user string)
@@ -36,6 +39,8 @@ type ReadEnv struct {
 	Cluster Cluster
 	Watcher Watcher
 	Agents  Agents
+	// Ceph is asked only if the cluster has a ceph.conf.
+	Ceph drain.Ceph
 	// Watchdog is that of this node. If it is nil, the commands "watchdog" do not work.
 	Watchdog Watchdog
 	// NewPredictor turns a snapshot into the model for "explain" and "simulate". If it is
@@ -51,6 +56,7 @@ type ReadEnv struct {
 
 // Predictor runs the master's decision code on a copy of the cluster. *whatif.Model implements it.
 type Predictor interface {
+	drain.Predictor
 	Explain(sid ha.SID) (*rationale.Explanation, error)
 	Fail(nodes ...string) (*whatif.Report, error)
 	Each() ([]*whatif.Report, error)

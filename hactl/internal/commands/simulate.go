@@ -9,14 +9,12 @@ import (
 	"strings"
 
 	"pveha/cfgparse"
-	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/internal/store"
 )
 
 // simulateCommand describes "simulate".
@@ -33,7 +31,7 @@ var simulateCommand = cmdline.Command{
 		{Name: "each", Kind: cmdline.Boolean, Help: "Simulate the failure of each node in turn, to check that the cluster survives the loss of any single node. This is the default."},
 		{
 			Name: "reboot", Kind: cmdline.String, TypeText: "<node>", Check: cli.CheckNode, Complete: cli.CompleteNode,
-			Help: "The node that reboots, under the shutdown policy of datacenter.cfg.",
+			Help: "The node that reboots, under the shutdown policy of datacenter.cfg. The answer includes whether it may go down now.",
 		},
 		{Name: "maintenance", Kind: cmdline.String, TypeText: "<node>", Check: cli.CheckNode, Complete: cli.CompleteNode, Help: "The node that goes into maintenance."},
 	},
@@ -58,28 +56,18 @@ func runSimulate(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 			return err
 		}
 	}
-	report, err := predict(ctx, q, given[0], nodes)
+	if given[0] != "fail" {
+		return simulatePlanned(ctx, q, p, nodes[0])
+	}
+	predictor, err := q.Predictor(ctx)
+	if err != nil {
+		return err
+	}
+	report, err := predictor.Fail(nodes...)
 	if err != nil {
 		return err
 	}
 	return printPrediction(q, report, p)
-}
-
-func predict(ctx context.Context, q *cli.Query, option string, nodes []string) (*whatif.Report, error) {
-	predictor, err := q.Predictor(ctx)
-	switch {
-	case err != nil:
-		return nil, err
-	case option == "fail":
-		return predictor.Fail(nodes...)
-	case option == "maintenance":
-		return predictor.Maintain(nodes[0])
-	}
-	dc, err := snapshot.ReadConfig(ctx, q.Files, store.DatacenterFile, hacfg.ParseDatacenter)
-	if err != nil {
-		return nil, err
-	}
-	return predictor.Reboot(nodes[0], cmp.Or(dc.HA.ShutdownPolicy, hacfg.DefaultShutdownPolicy))
 }
 
 // Prediction is the JSON form of a report. It adds the conclusions that the text output draws.
@@ -89,6 +77,7 @@ type Prediction struct {
 	Survived  bool           `json:"survived"`
 	Summary   string         `json:"summary"`
 	Unchecked string         `json:"unchecked,omitempty"` // what could not be verified
+	Downtime  *Downtime      `json:"downtime,omitempty"`  // for a reboot or a maintenance
 }
 
 // RatedProblem is a problem of a [Prediction].
@@ -110,7 +99,7 @@ func printPrediction(q *cli.Query, r *whatif.Report, p cmdline.Params) (err erro
 	if p.Flag("json") {
 		err = q.Answer.Print(newPrediction(r))
 	} else {
-		fmt.Fprint(q.Stdio.Out, reportText(r))
+		fmt.Fprint(q.Stdio.Out, reportText(r, nil))
 	}
 	if err == nil && !r.AllRun() {
 		return cli.ExitError(cli.ExitProblem)
@@ -118,8 +107,8 @@ func printPrediction(q *cli.Query, r *whatif.Report, p cmdline.Params) (err erro
 	return err
 }
 
-// reportText formats a report for display.
-func reportText(r *whatif.Report) string {
+// reportText formats a report for display. downtime may be nil.
+func reportText(r *whatif.Report, downtime *Downtime) string {
 	var p cmdline.Page
 	p.Say("%s", headline(r))
 	for _, e := range r.Fencing {
@@ -157,6 +146,9 @@ func reportText(r *whatif.Report) string {
 	p.List("Notes", notes)
 	if len(r.Services) > 0 && r.Quorate {
 		p.Columns(loads)
+	}
+	if downtime != nil {
+		downtime.addTo(&p, r)
 	}
 	if open := unchecked(r); open != "" {
 		p.WriteString("\n")

@@ -175,7 +175,7 @@ func statusLines(s *snapshot.Snapshot) []statusLine {
 	if text := s.ClusterText(); text != "" {
 		lines = append(lines, statusLine{"cluster", text})
 	}
-	lines = slices.Concat(lines, alarmLines(s), fenceLines(s))
+	lines = slices.Concat(lines, drainLines(s), alarmLines(s), fenceLines(s))
 	for _, node := range s.ManagedNodes() {
 		lines = append(lines, statusLine{"lrm", lrmText(s, node)})
 	}
@@ -203,6 +203,22 @@ func lrmText(s *snapshot.Snapshot, node string) string {
 	}
 	state, watchdog := s.LRMState(node)
 	return fmt.Sprintf("%s (%s, watchdog %s, %s)", node, state, watchdog, s.Time(lrm.Timestamp))
+}
+
+// drainLines returns the lines of "status" about a drain or a reboot of the cluster.
+func drainLines(s *snapshot.Snapshot) []statusLine {
+	if err := s.ParseErrs[store.DrainFile]; err != nil {
+		return []statusLine{{"drain", snapshot.Unknown + " (" + err.Error() + ")"}}
+	}
+	report := s.DrainReport()
+	if report == nil {
+		return nil
+	}
+	lines := []statusLine{{"drain", fmt.Sprintf("%s (%s)", report.Node, report.Text)}}
+	if report.Remedy != "" {
+		lines = append(lines, statusLine{"remedy", report.Remedy})
+	}
+	return lines
 }
 
 // alarmLines returns the lines of "status" about the wait, and about guests that are misplaced or delayed.

@@ -30,6 +30,7 @@ type StatusReport struct {
 	PendingCommands []string               `json:"pending_commands" doc:"Commands that the CRM has not read yet, in order."`
 	DamagedFiles    []snapshot.DamagedFile `json:"damaged_files,omitempty" doc:"Status files that cannot be parsed; absent if there are none. The exit status is then 255. If manager_status is among them, the states of master, fencing and services are unknown, and the other keys from it are empty."`
 	Cluster         *ClusterReport         `json:"cluster,omitempty" doc:"Present from 'cluster shutdown' until the {guests} run again."`
+	Drain           *snapshot.DrainReport  `json:"drain,omitempty" doc:"Present while a node is drained, or the cluster is rebooted."`
 	Wait            *WaitReport            `json:"wait,omitempty" doc:"Present while nodes start no {guest} because their replica of the cluster files may be stale: offline nodes may have continued alone."`
 	StuckLock       *snapshot.StuckLock    `json:"stuck_lock,omitempty" doc:"Present while the lock of the HA configuration has been held for 15 seconds or more, so that no command takes effect."`
 	Isolation       *ha.Isolation          `json:"isolation,omitempty" doc:"Present if this node has stopped its {guests} instead of being reset, and has not rejoined the cluster."`
@@ -148,7 +149,7 @@ func newStatusReport(s *snapshot.Snapshot) *StatusReport {
 		Version: StatusVersion, Node: s.Node, Time: s.Now.Unix(), Quorate: s.Quorate, IgnoredRules: s.IgnoredRules(),
 		Fencing:      fencingReport(s),
 		DamagedFiles: s.DamagedFiles(), Misplaced: s.Alarms.Misplaced, Isolation: s.Isolation, Faults: s.FaultGroups(),
-		NotChecked: s.Gaps, StuckLock: s.StuckLock,
+		NotChecked: s.Gaps, StuckLock: s.StuckLock, Drain: s.DrainReport(),
 	}
 	if a := s.Alarms; a.Waiting != nil {
 		r.Wait = &WaitReport{Nodes: a.Waiting, Awaited: a.Answer.Awaits, Timed: a.Answer.Timed}

@@ -18,6 +18,7 @@ func All() []cmdline.Command {
 		configCommands,
 		crmCommands,
 		[]cmdline.Command{statusCommand, explainCommand, historyCommand, doctorCommand, metricsCommand, simulateCommand, shutdownCommand, startCommand},
+		drainCommands,
 		fenceCommands,
 		[]cmdline.Command{lintCommand, helpCommand},
 		policyCommands(),

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"pveha/cfgparse/risks"
+	"pveha/hactl/drain/record"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
@@ -120,6 +121,9 @@ func (c *Monitor) Check() Verdict {
 func (c *Monitor) checkAlarms(list *findings) {
 	if c.ClusterText() != "" {
 		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "the cluster "+c.ClusterText())
+	}
+	if run := c.DrainState(); run != nil && run.State == record.Halted {
+		list.add(Warning, "drain is halted", run.Turn.Node)
 	}
 	if c.StuckLock != nil {
 		list.add(Warning, "lock is stuck", c.StuckLock.Name)

@@ -1,0 +1,22 @@
+package doctor
+
+import (
+	"pveha/hactl/drain/record"
+	"pveha/hactl/snapshot"
+	"pveha/internal/store"
+)
+
+func haltedDrain(x *exam) {
+	if err := x.ParseErrs[store.DrainFile]; err != nil {
+		x.say("%v", err).do("Correct it. If you remove " + snapshot.Path(store.DrainFile) + " instead, return its node by hand")
+	}
+	if report := x.DrainReport(); report != nil && report.State == record.Halted {
+		x.say("%s", report.Text).on(report.Node).do(report.Remedy)
+	}
+}
+
+func activeDrain(x *exam) {
+	if report := x.DrainReport(); report != nil && report.State != record.Halted {
+		x.say("%s", report.Text).on(report.Node).do(report.Remedy)
+	}
+}

@@ -1,0 +1,96 @@
+package drain
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pveha/hactl/ceph"
+	"pveha/hactl/snapshot"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/internal/store"
+)
+
+// Gate answers whether a node may go down now. It is about the rest of the cluster: the guests on the node itself are left
+// to a drain.
+type Gate struct {
+	Snapshot  *snapshot.Snapshot
+	Cluster   snapshot.Source
+	Predictor Predictor
+	Ceph      Ceph
+}
+
+// Verdict is the answer of a [Gate].
+type Verdict struct {
+	Objections []whatif.Problem
+	// Ceph has the Ceph daemons that run on the node.
+	Ceph ceph.Daemons
+}
+
+// Open reports whether the node may go down.
+func (v Verdict) Open() bool { return len(v.Objections) == 0 }
+
+// Reasons returns the objections as text.
+func (v Verdict) Reasons() []string {
+	return whatif.Summarize(v.Objections, func(whatif.Kind) bool { return true })
+}
+
+// Ask returns the verdict for a node. stopped has the guests that will not run while it is down. If Ceph does not answer,
+// that is an objection.
+func (g Gate) Ask(ctx context.Context, node string, stopped []ha.SID) (Verdict, error) {
+	v, err := g.askWithoutCeph(node, stopped)
+	if err != nil || !g.mayHaveCephDaemons(ctx, node) {
+		return v, err
+	}
+	answer, err := g.Ceph.MayStop(ctx, node)
+	if err != nil {
+		answer.Refusals = []string{fmt.Sprintf("it is not known whether the Ceph daemons of %s may stop: %v", node, err)}
+	}
+	for _, text := range answer.Refusals {
+		v.Objections = append(v.Objections, whatif.Problem{Kind: whatif.CephRefuses, Node: node, Text: text})
+	}
+	v.Ceph = answer.Daemons
+	return v, nil
+}
+
+// askWithoutCeph is the part of the verdict that takes no time.
+func (g Gate) askWithoutCeph(node string, stopped []ha.SID) (Verdict, error) {
+	objections, err := g.Predictor.Objections(node, stopped)
+	if err != nil {
+		return Verdict{}, err
+	}
+	for _, text := range g.Snapshot.WithWait() {
+		objections = append(objections, whatif.Problem{Kind: whatif.Recovering, Text: text})
+	}
+	for _, misplaced := range g.Snapshot.Alarms.Misplaced {
+		objections = append(objections, whatif.Problem{Kind: whatif.Recovering, Text: misplaced.String()})
+	}
+	if run := g.Snapshot.Drain; run != nil && run.Turn.Node != node && run.MayTakeNodeDown() && g.Snapshot.Online[run.Turn.Node] {
+		text := fmt.Sprintf("%s may go down at any moment, because of %s", run.Turn.Node, run.Name())
+		objections = append(objections, whatif.Problem{Kind: whatif.OtherDrain, Node: run.Turn.Node, Text: text})
+	}
+	return Verdict{Objections: objections}, nil
+}
+
+// cephConfig exists on a cluster whose Ceph is managed by Proxmox VE.
+const cephConfig = "ceph.conf"
+
+// mayHaveCephDaemons is false only if the cluster has no Ceph of its own, if the node is off, or if its pvestatd reports
+// that it has no daemon of any type.
+func (g Gate) mayHaveCephDaemons(ctx context.Context, node string) bool {
+	if _, err := g.Cluster.Read(ctx, cephConfig); isAbsent(err) || !g.Snapshot.Online[node] {
+		return false
+	}
+	return slices.ContainsFunc([]string{"osd", "mon", "mds", "mgr"}, func(kind string) bool {
+		value, err := g.Cluster.KV(ctx, node, "ceph-"+kind)
+		var daemons map[string]json.RawMessage
+		isList := err == nil && json.Unmarshal([]byte(strings.TrimRight(string(value), "\x00")), &daemons) == nil
+		return !isList || len(daemons) > 0
+	})
+}
+
+func isAbsent(err error) bool { return errors.Is(err, store.ErrAbsent) }

@@ -1,0 +1,111 @@
+package proxmox
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+
+	"pveha/hactl/drain"
+	"pveha/hactl/drain/record"
+)
+
+// taskWords returns the call of pvesh for a task. The options for a running guest do no harm to a stopped one.
+func taskWords(task record.Task) []string {
+	path := record.APIPath(task.Node, task.SID)
+	switch task.Action {
+	case record.Start:
+		return []string{"pvesh", "create", path + "/status/start"}
+	case record.Shutdown:
+		return []string{"pvesh", "create", path + "/status/shutdown", "--timeout", fmt.Sprint(int64(task.Timeout))}
+	case record.Migrate:
+	}
+	words := []string{"pvesh", "create", path + "/migrate", "--target", task.Target}
+	switch {
+	case task.SID.Type() != "vm":
+		return append(words, "--restart", "1")
+	case task.LocalDisks:
+		return append(words, "--online", "1", "--with-local-disks", "1")
+	}
+	return append(words, "--online", "1")
+}
+
+// Begin implements [drain.Nodes]. A signal or a broken pipe would abort the task, so it has its own session, and writes to
+// files that outlive this process.
+func (n Nodes) Begin(ctx context.Context, task record.Task) (drain.Job, error) {
+	line, err := n.commandLine(ctx, task.Node, taskWords(task))
+	if err != nil {
+		return nil, err
+	}
+	stdout, err := unnamedFile()
+	if err != nil {
+		return nil, err
+	}
+	stderr, err := unnamedFile()
+	if err != nil {
+		_ = stdout.Close()
+		return nil, err
+	}
+	cmd := exec.CommandContext(context.WithoutCancel(ctx), line[0], line[1:]...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = "/", stdout, stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	j := &job{done: make(chan struct{})}
+	go func() {
+		defer close(j.done)
+		defer stdout.Close()
+		defer stderr.Close()
+		err := cmd.Run()
+		j.complaint = complaint(tailOf(stdout), tailOf(stderr), err)
+	}()
+	return j, nil
+}
+
+func unnamedFile() (*os.File, error) {
+	file, err := os.CreateTemp("", "pve-ha-drain")
+	if err != nil {
+		return nil, fmt.Errorf("cannot keep the output of a task: %w", err)
+	}
+	_ = os.Remove(file.Name()) // otherwise it merely stays
+	return file, nil
+}
+
+// tailOf returns the end of a task's output.
+func tailOf(file *os.File) string {
+	const size = 16 << 10
+	info, err := file.Stat()
+	if err != nil {
+		return ""
+	}
+	data, _ := io.ReadAll(io.NewSectionReader(file, max(0, info.Size()-size), size)) // what could be read is enough
+	return string(data)
+}
+
+// complaint returns what a task has said about a failure. pvesh exits with 0 after a failed task. It then prints only
+// "migration aborted" or the like as its error, and the cause is the first error in the log of the task.
+func complaint(stdout, stderr string, exit error) string {
+	_, cause, _ := strings.Cut(stdout, " ERROR: ")
+	cause, _, _ = strings.Cut(cause, "\n")
+	text := cmp.Or(strings.TrimSpace(cause), lastLine(stderr))
+	if text == "" && exit != nil {
+		text = exit.Error()
+	}
+	return fmt.Sprintf("%.300s", text)
+}
+
+type job struct {
+	done      chan struct{}
+	complaint string // valid once done is closed
+}
+
+func (j *job) Result() (ended bool, complaint string) {
+	select {
+	case <-j.done:
+		return true, j.complaint
+	default:
+		return false, ""
+	}
+}

@@ -1,0 +1,189 @@
+package drain
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"pveha/hactl/drain/record"
+	"pveha/hactl/snapshot"
+	"pveha/internal/ha"
+)
+
+// verify is the second check. It ends a drain, and orders the reboot otherwise.
+//
+// A guest that has been started on the node since the drain is not moved, because somebody wants it there. The slow questions
+// come first, so that the answers that can change fastest are the freshest when the node goes down.
+func (d *driver) verify(ctx context.Context) error {
+	turn := &d.run.Turn
+	return d.await(ctx, slowPoll, func(ctx context.Context, s *snapshot.Snapshot) (pending, error) {
+		if d.run.Kind == record.Reboot {
+			if rebooted, err := d.hasRebooted(ctx); rebooted || err != nil {
+				return pending{}, err
+			}
+		}
+		gate, err := d.gate(ctx, s)
+		if err != nil {
+			return pending{}, err
+		}
+		verdict, err := gate.Ask(ctx, turn.Node, d.stopped())
+		if err != nil || !verdict.Open() {
+			return waitFor(verdict.Reasons()...), err
+		}
+		if err := d.flag(ctx, verdict.Ceph.OSDs); err != nil {
+			return pending{}, err
+		}
+		guests, err := d.Nodes.Guests(ctx, turn.Node)
+		if err != nil {
+			return pending{}, err
+		}
+		p := waitFor(locked(guests)...)
+		if running := runningOn(guests, turn.Node); len(running) > 0 {
+			p.add("%s runs on %s", snapshot.SomeOf(running), turn.Node)
+		}
+		switch {
+		case len(p.reasons) > 0:
+			return p, nil
+		case d.run.Kind == record.Reboot:
+			return d.order(ctx)
+		}
+		return d.declareDrained(ctx)
+	})
+}
+
+// hasRebooted ends the phase if the node has another boot ID than at the beginning of its turn, whoever has rebooted it.
+func (d *driver) hasRebooted(ctx context.Context) (bool, error) {
+	turn := &d.run.Turn
+	boot, err := d.Nodes.Boot(ctx, turn.Node)
+	if err != nil || boot.ID == turn.Boot {
+		return false, err
+	}
+	turn.Phase = record.Returning
+	d.step("%s has booted", turn.Node)
+	return true, nil
+}
+
+func (d *driver) stopped() (sids []ha.SID) {
+	for _, g := range d.run.Turn.Guests {
+		if g.Stopped {
+			sids = append(sids, g.SID)
+		}
+	}
+	return sids
+}
+
+// flag sets noout on those OSDs that do not have it, so that Ceph does not begin to copy their data during the reboot. Only
+// these are cleared later.
+func (d *driver) flag(ctx context.Context, osds []int) error {
+	if len(osds) == 0 {
+		return nil
+	}
+	unflagged, err := d.Ceph.WithoutNoout(ctx, osds)
+	if err != nil || len(unflagged) == 0 {
+		return err
+	}
+	turn := &d.run.Turn
+	turn.Flagged = slices.Compact(slices.Sorted(slices.Values(slices.Concat(turn.Flagged, unflagged))))
+	if err := d.save(ctx); err != nil {
+		return err
+	}
+	if err := d.Ceph.SetNoout(ctx, unflagged); err != nil {
+		return err
+	}
+	d.step("the OSDs of %s have the flag noout", turn.Node)
+	return nil
+}
+
+// lastLook checks on a new snapshot everything that takes no time.
+func (d *driver) lastLook(ctx context.Context) (p pending, err error) {
+	node := d.run.Turn.Node
+	s, err := d.Snapshot(ctx)
+	if err != nil {
+		return p, err
+	}
+	gate, err := d.gate(ctx, s)
+	if err != nil {
+		return p, err
+	}
+	verdict, err := gate.askWithoutCeph(node, d.stopped())
+	if err != nil {
+		return p, err
+	}
+	p = waitFor(verdict.Reasons()...)
+	if missing := d.missingNodes(s); missing != nil {
+		p.add("%s has gone offline", snapshot.SomeOf(missing))
+	}
+	if len(s.Services) > 0 && (s.Manager.NodeStatus[node] != ha.NodeMaintenance || !s.Manager.NodeRequest[node].Maintenance) {
+		p.add("%s is no longer in maintenance", node)
+	}
+	for _, service := range s.ServiceList() {
+		if occupies(service, node) {
+			p.add("%s is in state '%s' on %s", service.SID, service.State, service.Node)
+		}
+	}
+	if asked, err := d.cancelIsAsked(ctx, d.run); asked || err != nil {
+		return waitFor("the run is being canceled"), err
+	}
+	return p, nil
+}
+
+func (d *driver) declareDrained(ctx context.Context) (pending, error) {
+	p, err := d.lastLook(ctx)
+	if err == nil && len(p.reasons) == 0 {
+		d.run.State = record.Drained
+		d.step("%s is drained: no guest runs there, and it may be switched off", d.run.Turn.Node)
+	}
+	return p, err
+}
+
+// order reboots the node. Writing the record may take seconds, so there is another look after it.
+func (d *driver) order(ctx context.Context) (pending, error) {
+	turn := &d.run.Turn
+	p, err := d.lastLook(ctx)
+	if err != nil || len(p.reasons) > 0 {
+		return p, err
+	}
+	turn.Phase, d.run.Waiting = record.Rebooting, nil
+	if err = d.save(ctx); err == nil {
+		p, err = d.lastLook(ctx)
+	}
+	if err != nil || len(p.reasons) > 0 {
+		turn.Phase = record.Verifying
+		return p, err
+	}
+	d.ordered, d.orderErr = true, d.Nodes.Reboot(ctx, turn.Node, turn.Boot)
+	d.step("%s is being rebooted", turn.Node)
+	return p, nil
+}
+
+// orderDelay is how long a node may take to begin its shutdown.
+const orderDelay = 30 * time.Second
+
+// awaitBoot waits for the new boot. If the node does not even begin to shut down, the order has failed, or an earlier driver
+// has died before it could give it. In the second case the turn begins again.
+func (d *driver) awaitBoot(ctx context.Context) error {
+	turn, begun := &d.run.Turn, d.Clock.Now()
+	return d.await(ctx, time.Second, func(ctx context.Context, s *snapshot.Snapshot) (pending, error) {
+		rebooting := waitFor(turn.Node + " is rebooting")
+		if !s.Online[turn.Node] {
+			return rebooting, nil
+		}
+		switch boot, err := d.Nodes.Boot(ctx, turn.Node); {
+		case err != nil:
+			return waitFor(fmt.Sprintf("%s is rebooting, or does not answer", turn.Node)), nil //nolint:nilerr // sshd is down for a while
+		case boot.ID != turn.Boot:
+			turn.Phase = record.Returning
+			d.step("%s has booted", turn.Node)
+		case boot.Stopping, d.Clock.Now().Sub(begun) < orderDelay:
+			return rebooting, nil
+		case d.orderErr != nil:
+			return pending{}, haltf("%s has not begun to reboot: %v", turn.Node, d.orderErr)
+		case d.ordered:
+			return pending{}, haltf("%s has not begun to reboot", turn.Node)
+		default:
+			turn.Phase = record.Checking
+		}
+		return pending{}, nil
+	})
+}

@@ -1,0 +1,160 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"pveha/cfgparse"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/drain"
+	"pveha/hactl/drain/record"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
+	"pveha/internal/inert"
+)
+
+// rebootCommand describes "cluster reboot".
+var rebootCommand = cmdline.Command{
+	Words: "cluster reboot", Family: cli.FamilyOwn, New: true, Action: cli.Writer(clusterReboot),
+	Brief: "drain, reboot and return each node in turn",
+	Help: "Reboot the nodes one after the other. Each is checked, drained, checked again and rebooted, and then gets its guests back." +
+		" This node is the last. The work continues if the command is interrupted, and halts at any failure. Exit status 1 means that" +
+		" the plan is blocked, or that the run has halted. Only on Proxmox VE.",
+	Options: slices.Concat(drainOptions, []cmdline.Option{
+		{
+			Name: "nodes", Kind: cmdline.String, TypeText: "<node>{,<node>}*", List: true, Check: cli.CheckNode, Complete: cli.CompleteNode,
+			Help: "The nodes to reboot, in this order. The default is all that are online.",
+		},
+		{Name: "yes", Kind: cmdline.Boolean, Help: "Begin immediately. Otherwise a call from a terminal waits 10 seconds so that it can be canceled."},
+		{
+			Name: "resume", Kind: cmdline.Boolean,
+			Help: "Continue a run that has halted, or show the progress of one that is running. --stop, --with-local-disks and --timeout can be added.",
+		},
+		{Name: "cancel", Kind: cmdline.Boolean, Help: "Let the running migrations or the reboot end, return the current node, and reboot no other."},
+		{Name: "status", Kind: cmdline.Boolean, Help: "Show the current or the last run, also that of 'node drain'."},
+		{Name: "driver", Kind: cmdline.String, Enum: []string{"run", "ended"}, Help: "Only for pve-ha-drain.service, which does the work."},
+	}),
+}
+
+// rebootModes has the options that go with each of the options that do not begin a run.
+var rebootModes = map[string][]string{
+	"resume": {"stop", "with-local-disks", "timeout", "detach", "yes"},
+	"cancel": {"timeout", "detach", "yes"},
+	"status": {},
+	"driver": {},
+}
+
+// rebootMode returns which of rebootModes a call has, or "".
+func rebootMode(p cmdline.Params) (string, error) {
+	given := slices.DeleteFunc(slices.Sorted(maps.Keys(p.Except())), func(name string) bool { return p.Get(name) == "0" && name != "nodes" })
+	for _, mode := range given {
+		allowed, isMode := rebootModes[mode]
+		if !isMode {
+			continue
+		}
+		for _, other := range given {
+			if other != mode && !slices.Contains(allowed, other) {
+				return "", cmdline.Misuse(fmt.Sprintf("--%s does not go with --%s", mode, other))
+			}
+		}
+		return mode, nil
+	}
+	return "", nil
+}
+
+func clusterReboot(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
+	mode, err := rebootMode(p)
+	if err != nil {
+		return err
+	}
+	return withDrainer(e, p, func(d *drainer) error {
+		switch mode {
+		case "driver":
+			return d.drive(ctx)
+		case "status":
+			return d.showRun(ctx)
+		}
+		s, err := d.look(ctx)
+		switch {
+		case err != nil:
+			return err
+		case s.Drain == nil && mode == "":
+			return d.beginReboot(ctx, s)
+		case s.Drain == nil:
+			return errors.New("no reboot of the cluster is under way; 'ha-manager cluster reboot --status' shows the last one")
+		case s.Drain.Kind != record.Reboot, mode == "":
+			return busyError(s)
+		case mode == "cancel":
+			return d.cancel(ctx, s)
+		}
+		return d.resumeReboot(ctx, s)
+	})
+}
+
+func (d *drainer) beginReboot(ctx context.Context, s *snapshot.Snapshot) error {
+	named := cfgparse.SplitList(d.params.Get("nodes"))
+	if d.params.Has("nodes") && len(named) == 0 {
+		return cmdline.Misuse("no nodes were specified")
+	}
+	for _, node := range named {
+		if err := d.CheckNode(ctx, node); err != nil {
+			return err
+		}
+	}
+	options, err := d.options(ctx, nil)
+	if err != nil {
+		return err
+	}
+	nodes, offline := drain.Order(s, named)
+	if err := d.plan(ctx, nodes, offline, options); err != nil || d.params.Flag("dry-run") {
+		return err
+	}
+	if d.Stdio.Terminal != nil && !d.params.Flag("yes") {
+		fmt.Fprintf(d.Stdio.Err, "The reboot of %s begins in %.0f s. Press ^C to call it off.\n", snapshot.SomeOf(nodes), cancelWindow.Seconds())
+		if d.Clock.Sleep(ctx, cancelWindow) != nil {
+			return errCalledOff
+		}
+	}
+	return d.handOver(ctx, nil, func(ctx context.Context) (*record.Record, error) {
+		return d.env.Begin(ctx, s, record.Reboot, nodes, options, d.User())
+	})
+}
+
+func (d *drainer) resumeReboot(ctx context.Context, s *snapshot.Snapshot) error {
+	old := s.Drain
+	options, err := d.options(ctx, old)
+	if err != nil {
+		return err
+	}
+	if !isDriven(s) {
+		return d.handOver(ctx, old, func(ctx context.Context) (*record.Record, error) {
+			return d.env.Resume(ctx, s, old, options, d.User())
+		})
+	}
+	return d.join(ctx, old, options)
+}
+
+// join follows a run whose driver is working, unless the call would change its options.
+func (d *drainer) join(ctx context.Context, run *record.Record, options record.Options) error {
+	if slices.Equal(run.Options.Stop, options.Stop) && run.Options.CopyDisks == options.CopyDisks {
+		return d.follow(ctx, run, 0)
+	}
+	return fmt.Errorf("%s is running, and takes new options only when it has halted: 'systemctl stop pve-ha-drain' on %s halts it",
+		run.Name(), run.Driver.Node)
+}
+
+// drive is the process of pve-ha-drain.service. Its output goes to the journal.
+func (d *drainer) drive(ctx context.Context) error {
+	toHistory := d.env.Log
+	d.env.Log = func(node, text string) {
+		fmt.Fprintln(d.Stdio.Out, inert.Line(text))
+		toHistory(node, text)
+	}
+	if d.params.Get("driver") == "ended" {
+		return drain.DriverEnded(ctx, d.env)
+	}
+	return drain.Drive(ctx, d.env)
+}

@@ -1,0 +1,78 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/drain"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
+	"pveha/hactl/whatif"
+	"pveha/internal/store"
+)
+
+// simulatePlanned is "simulate --reboot" and "simulate --maintenance". Both say whether the node may go down, but a
+// maintenance alone does not take it down.
+func simulatePlanned(ctx context.Context, q *cli.Query, p cmdline.Params, node string) error {
+	s := snapshot.Read(ctx, q.Cluster, q.Host.Node(), q.Clock.Now)
+	predictor, err := q.PredictorOf(ctx, s)
+	if err != nil {
+		return err
+	}
+	report, err := predictPlanned(ctx, q, predictor, p, node)
+	if err != nil {
+		return err
+	}
+	verdict, err := drain.Gate{Snapshot: s, Cluster: q.Cluster, Predictor: predictor, Ceph: q.Ceph}.Ask(ctx, node, nil)
+	if err != nil {
+		return err
+	}
+	for _, objection := range verdict.Objections {
+		isKnown := slices.ContainsFunc(report.Problems, func(known whatif.Problem) bool {
+			return known.Kind == objection.Kind && known.SID == objection.SID && known.Kind != whatif.CephRefuses && known.Kind != whatif.Recovering
+		})
+		if report.Event == whatif.Reboot && !isKnown {
+			report.Problems = append(report.Problems, objection)
+		}
+	}
+	prediction := newPrediction(report)
+	prediction.Downtime = &Downtime{Allowed: verdict.Open(), Reasons: verdict.Reasons()}
+	if err := q.Print(prediction, reportText(report, prediction.Downtime)); err != nil || report.AllRun() {
+		return err
+	}
+	return cli.ExitError(cli.ExitProblem)
+}
+
+// Downtime says whether the rest of the cluster can do without a node now.
+type Downtime struct {
+	Allowed bool     `json:"allowed"`
+	Reasons []string `json:"reasons"` // against it
+}
+
+func (d *Downtime) addTo(p *cmdline.Page, r *whatif.Report) {
+	node := r.Failed[0]
+	switch {
+	case d.Allowed:
+		p.WriteString("\n")
+		p.Say("The rest of the cluster can do without %s now.", node)
+	case r.Event == whatif.Reboot: // the reasons are among its problems
+		p.WriteString("\n")
+		p.Say("%s must not go down now.", node)
+	default:
+		p.List(node+" must not go down now", d.Reasons)
+	}
+}
+
+func predictPlanned(ctx context.Context, q *cli.Query, predictor cli.Predictor, p cmdline.Params, node string) (*whatif.Report, error) {
+	if p.Has("maintenance") {
+		return predictor.Maintain(node)
+	}
+	dc, err := snapshot.ReadConfig(ctx, q.Files, store.DatacenterFile, hacfg.ParseDatacenter)
+	if err != nil {
+		return nil, err
+	}
+	return predictor.Reboot(node, cmp.Or(dc.HA.ShutdownPolicy, hacfg.DefaultShutdownPolicy))
+}

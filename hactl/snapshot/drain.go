@@ -1,0 +1,121 @@
+package snapshot
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"pveha/hactl/drain/record"
+	"pveha/internal/store"
+)
+
+// maxDriverSilence is the age, in seconds, at which the record of a drain shows that its driver has died. A driver writes
+// it every 30 s, unless it is waiting for the answer of another program.
+const maxDriverSilence = 300
+
+// maxDriverStart is the same for a driver that has not begun yet.
+const maxDriverStart = 60
+
+func (s *Snapshot) readDrain(ctx context.Context, source Source) {
+	data := s.ReadFile(ctx, source, store.DrainFile)
+	if data == nil {
+		return
+	}
+	var err error
+	if s.Drain, err = record.Parse(Path(store.DrainFile), data); err != nil {
+		s.ParseErrs[store.DrainFile] = err
+	}
+}
+
+// DriverLost returns why the driver of the drain is known not to work on it any more, or "". A driver that reboots its
+// own node has the run's timeout to come back.
+func (s *Snapshot) DriverLost() string {
+	r := s.Drain
+	if r == nil || !r.HasDriver() {
+		return ""
+	}
+	node := r.Driver.Node
+	switch silence := s.StatusAge(node, r.Driver.Seen); {
+	case r.RebootsDriver() && silence > int64(r.Options.Timeout):
+		return fmt.Sprintf("%s, which drives it, has not continued within %d s of its reboot", node, r.Options.Timeout)
+	case r.RebootsDriver(), !s.Quorate:
+		return ""
+	case !s.Online[node]:
+		return fmt.Sprintf("%s, which drives it, is offline", node)
+	case r.State == record.Requested && silence > maxDriverStart:
+		return fmt.Sprintf("pve-ha-drain.service has not started on %s", node)
+	case silence > maxDriverSilence:
+		return fmt.Sprintf("pve-ha-drain.service on %s has been silent for %d s", node, silence)
+	}
+	return ""
+}
+
+// DrainReport describes a drain or a reboot of the cluster. Scripts read its JSON form.
+type DrainReport struct {
+	Kind          record.Kind  `json:"kind" doc:"drain for 'node drain', reboot for 'cluster reboot'."`
+	State         record.State `json:"state" doc:"running, drained or halted. A run that is over is done, canceled or forgotten."`
+	Node          string       `json:"node" doc:"The node whose turn it is."`
+	Phase         record.Phase `json:"phase" doc:"check, drain, verify, reboot or return."`
+	Canceling     bool         `json:"canceling" doc:"Whether the run ends after the return of that node."`
+	NodesDone     []string     `json:"nodes_done" doc:"The nodes whose turn is over."`
+	NodesLeft     []string     `json:"nodes_left" doc:"The nodes after the current one, in their order."`
+	Driver        string       `json:"driver" doc:"The node on which pve-ha-drain.service executes it."`
+	By            string       `json:"by" doc:"The user who has begun it."`
+	Began         int64        `json:"began" doc:"When it began, in seconds since 1970."`
+	Reasons       []string     `json:"reasons" doc:"What it waits for, or why it is halted."`
+	FlaggedOSDs   []int        `json:"flagged_osds,omitempty" doc:"The OSDs on which it has set the flag noout; absent if there are none."`
+	Text          string       `json:"text" doc:"The state in words."`
+	Remedy        string       `json:"remedy,omitempty" doc:"How to go on; absent while it runs, and when it is over."`
+	ResumeCommand string       `json:"resume_command,omitempty" doc:"The command that continues it; absent likewise."`
+}
+
+// DrainState returns the run that is under way, or nil. One whose driver is lost is shown as halted.
+func (s *Snapshot) DrainState() *record.Record {
+	why := s.DriverLost()
+	if why == "" {
+		return s.Drain
+	}
+	run := *s.Drain
+	run.State, run.Waiting = record.Halted, []string{why}
+	return &run
+}
+
+// DrainReport describes the run that is under way, or returns nil.
+func (s *Snapshot) DrainReport() *DrainReport {
+	if s.Drain == nil {
+		return nil
+	}
+	return NewDrainReport(s.DrainState())
+}
+
+// NewDrainReport describes a run as its record shows it.
+func NewDrainReport(run *record.Record) *DrainReport {
+	r := &DrainReport{
+		Kind: run.Kind, State: run.State, Node: run.Turn.Node, Phase: run.Turn.Phase, Canceling: run.Canceling,
+		NodesDone: run.Done, NodesLeft: run.Left, Driver: run.Driver.Node, By: run.By, Began: int64(run.Began),
+		Reasons: run.Waiting, FlaggedOSDs: run.Turn.Flagged,
+	}
+	switch run.State {
+	case record.Requested, record.Running:
+		r.State, r.Text = record.Running, fmt.Sprintf("%s is at %s", run.Name(), run.Position())
+		if run.Canceling && run.Kind == record.Reboot {
+			r.Text += ", and is being canceled"
+		}
+	case record.Drained:
+		r.Text = run.Turn.Node + " is drained"
+	case record.Halted:
+		r.Text = fmt.Sprintf("%s is halted at %s", run.Name(), run.Position())
+	case record.Done, record.Canceled, record.Forgotten:
+		r.Text = fmt.Sprintf("%s is %s", run.Name(), run.State)
+	}
+	if len(r.Reasons) > 0 {
+		r.Text += ": " + strings.Join(r.Reasons, "; ")
+	}
+	if len(r.FlaggedOSDs) > 0 && r.State == record.Halted {
+		r.Text += "; the OSDs of " + r.Node + " keep the flag noout"
+	}
+	if r.State == record.Halted || r.State == record.Drained {
+		r.Remedy, r.ResumeCommand = run.Remedy(), run.ResumeCommand()
+	}
+	return r
+}

@@ -1,0 +1,117 @@
+package whatif
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"pveha/hactl/snapshot"
+	"pveha/internal/ha"
+	"pveha/internal/platform"
+)
+
+// Objections returns the reasons why the rest of the cluster cannot do without a node now. The node's own guests are no
+// such reason, except that they would lose their storage on any other node too. stopped has the guests that will not run
+// while the node is down.
+func (s *Model) Objections(node string, stopped []ha.SID) ([]Problem, error) {
+	if _, member := s.members[node]; !member {
+		return nil, fmt.Errorf("node '%s' is no member of the cluster", node)
+	}
+	r := &Report{}
+	if !s.quorate {
+		r.note(NoQuorum, "", "", fmt.Sprintf("there is no quorum on node '%s'", s.node))
+		return r.Problems, nil
+	}
+	if err := s.objectToQuorum(r, node); err != nil {
+		return nil, err
+	}
+	switch {
+	case s.status.Disarm != nil || s.status.Extra["disarm"] != nil:
+		r.note(Disarmed, "", "", "HA is disarmed")
+	case len(s.services) > 0 && !s.hasMaster():
+		r.note(NoMaster, "", "", "there is no active master")
+	}
+	if err := s.objectToRecoveries(r); err != nil {
+		return nil, err
+	}
+	s.objectToStorages(r, node, stopped)
+	return r.Problems, nil
+}
+
+// objectToQuorum counts the votes without the node, and without those that have begun to shut down.
+func (s *Model) objectToQuorum(r *Report, node string) error {
+	leaving := slices.DeleteFunc(slices.Sorted(maps.Keys(s.members)), func(other string) bool {
+		return other == node || !s.mayBeShuttingDown(other)
+	})
+	without, err := s.report(Reboot, append(leaving, node)...)
+	if err != nil || without.Quorate {
+		return err
+	}
+	text := without.Problems[0].Text
+	if len(leaving) > 0 {
+		text += fmt.Sprintf("; %s is not counted, because its LRM has announced a shutdown or a restart", snapshot.SomeOf(leaving))
+	}
+	r.note(NoQuorum, "", "", text)
+	return nil
+}
+
+// mayBeShuttingDown reports whether the LRM of a member is in a mode that it has during a shutdown of its node.
+func (s *Model) mayBeShuttingDown(node string) bool {
+	lrm := s.lrms[node]
+	if lrm == nil || !s.members[node].Online {
+		return false
+	}
+	byShutdownPolicy := lrm.Mode == ha.ModeMaintenance && !s.status.NodeRequest[node].Maintenance
+	return lrm.Mode == ha.ModeShutdown || lrm.Mode == ha.ModeRestart || byShutdownPolicy
+}
+
+// objectToRecoveries notes the fencings and recoveries that are under way or about to begin. A service that no online node
+// can take is not one of them, because that may last for as long as its node is off.
+func (s *Model) objectToRecoveries(r *Report) error {
+	for _, node := range slices.Sorted(maps.Keys(s.status.NodeStatus)) {
+		if s.status.NodeStatus[node] == ha.NodeFence {
+			r.note(Recovering, "", node, node+" is being fenced")
+		}
+	}
+	var settled *world
+	for _, sid := range slices.Sorted(maps.Keys(s.status.ServiceStatus)) {
+		entry := s.status.ServiceStatus[sid]
+		atRest := entry.State == ha.Stopped || entry.State == ha.Error || entry.State == ha.Freeze
+		switch {
+		case s.status.AwaitsConfirmation(sid):
+			r.note(Recovering, sid, entry.Node, "waits for "+platform.Command(ha.ConfirmCommand(entry.Node)))
+		case entry.State == ha.Recovery:
+			if settled == nil {
+				settled = newWorld(s)
+				if _, err := settled.run(0); err != nil {
+					return err
+				}
+			}
+			if after := settled.status.ServiceStatus[sid]; after != nil && after.State != ha.Recovery {
+				r.note(Recovering, sid, entry.Node, "is being recovered from "+entry.Node)
+			}
+		case entry.State == ha.Fence, !atRest && !s.members[entry.Node].Online:
+			r.note(Recovering, sid, entry.Node, "has to be recovered from "+entry.Node)
+		}
+	}
+	return nil
+}
+
+// objectToStorages notes the guests, in HA or not, that may be running on a storage which needs the node.
+func (s *Model) objectToStorages(r *Report, node string, stopped []ha.SID) {
+	lost := s.lostStorages([]string{node})
+	if len(lost) == 0 {
+		return
+	}
+	for _, sid := range slices.Sorted(maps.Keys(s.load.Guests)) {
+		home := s.load.Guests[sid].Node
+		isStopped := slices.Contains(stopped, sid) || !s.members[home].Online || s.needs.Unrest(sid, home, 0) == ""
+		if isStopped {
+			continue
+		}
+		needed := s.needs.Storages(sid, home, true)
+		if i := slices.IndexFunc(needed, func(id string) bool { return lost[id] != "" }); i >= 0 {
+			r.note(NoStorage, sid, "", storageLoss(needed[i], lost[needed[i]]))
+		}
+	}
+}

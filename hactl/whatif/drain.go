@@ -1,0 +1,251 @@
+package whatif
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/crm/feasible"
+	"pveha/crm/usage"
+	"pveha/internal/ha"
+	"pveha/internal/lazymap"
+)
+
+// DrainRequest asks how a node can be emptied of all its running guests.
+type DrainRequest struct {
+	Node string
+	// Running has the guests that run on the node, in HA or not.
+	Running []ha.SID
+	// Moving has the targets of those guests outside HA that are already being moved.
+	Moving map[ha.SID]string
+	// Stop has the guests that are shut down instead of being moved. It may name guests of other nodes.
+	Stop []ha.SID
+	// CopyDisks allows moves that copy local disks.
+	CopyDisks bool
+}
+
+// Way is how a guest leaves a node that is drained. Scripts read it.
+type Way string
+
+// The ways.
+const (
+	Live    Way = "live"    // a VM is migrated while it runs
+	Restart Way = "restart" // a container is shut down, and started on its target
+	Stop    Way = "stop"    // the guest is shut down, and started again when the node returns
+)
+
+// Departure says how one guest leaves a node. Scripts read its JSON form.
+type Departure struct {
+	SID     ha.SID `json:"sid"`
+	Managed bool   `json:"ha"`
+	Way     Way    `json:"way"`
+	Target  string `json:"target,omitempty"`
+	// Copies has the local storages whose disks the move copies.
+	Copies []string `json:"copies,omitempty"`
+	// Blocked is why the guest cannot leave, or "". It does not name the guest.
+	Blocked string `json:"blocked,omitempty"`
+	// LocalDisks means that the guest has local disks, which may be replicated to the target.
+	LocalDisks bool `json:"-"`
+}
+
+// Drain is the prediction for a [DrainRequest].
+type Drain struct {
+	Guests []Departure // sorted
+	// Problems are a lack of memory on a target, which is fatal, and the risks of the moves.
+	Problems []Problem
+	// StartAtBoot has the stopped guests outside HA that the node's next boot will start.
+	StartAtBoot []ha.SID
+}
+
+// Drain computes where the guests of a node would go. In the simulation, the guests outside HA count as services, so
+// that the master's own placement chooses all targets.
+func (s *Model) Drain(request DrainRequest) (*Drain, error) {
+	leaving := s.leaving(request)
+	simulated := s.withServices(request, leaving)
+	report, err := simulated.Maintain(request.Node)
+	if err != nil {
+		return nil, err
+	}
+	targets, problems := map[ha.SID]string{}, map[ha.SID][]Problem{}
+	for _, change := range report.Services {
+		targets[change.SID] = change.To
+	}
+	for _, p := range report.Problems {
+		problems[p.SID] = append(problems[p.SID], p)
+	}
+	drain := &Drain{StartAtBoot: s.startAtBoot(request)}
+	for _, p := range problems[""] {
+		if p.Kind == Memory || p.Kind == Unsure {
+			drain.Problems = append(drain.Problems, p)
+		}
+	}
+	for _, sid := range leaving {
+		d := Departure{SID: sid, Managed: s.manages(sid), Way: wayOf(sid, request)}
+		if d.Way != Stop && targets[sid] != request.Node {
+			d.Target = targets[sid]
+		}
+		s.addDisks(&d, request.Node)
+		d.Blocked = s.whyBlocked(d, request, problems[sid])
+		drain.Guests = append(drain.Guests, d)
+		for _, p := range problems[sid] {
+			if isRisk := p.Kind == AtRisk || p.Kind == Unsure; isRisk && d.Blocked == "" {
+				drain.Problems = append(drain.Problems, p)
+			}
+		}
+	}
+	return drain, nil
+}
+
+func wayOf(sid ha.SID, request DrainRequest) Way {
+	switch {
+	case slices.Contains(request.Stop, sid):
+		return Stop
+	case sid.Type() == "vm":
+		return Live
+	}
+	return Restart
+}
+
+// manages reports whether HA manages a guest.
+func (s *Model) manages(sid ha.SID) bool {
+	config, configured := s.services[sid]
+	return configured && config.State != ha.RequestIgnored
+}
+
+func (s *Model) hasFailed(sid ha.SID) bool {
+	entry := s.status.ServiceStatus[sid]
+	return entry != nil && entry.State == ha.Error
+}
+
+// leaving returns the guests that a drain has to move or stop, sorted. It includes the services that are about to start,
+// and leaves out those that HA is stopping anyway.
+func (s *Model) leaving(request DrainRequest) (sids []ha.SID) {
+	for _, sid := range request.Running {
+		if !s.manages(sid) || s.hasFailed(sid) {
+			sids = append(sids, sid)
+		}
+	}
+	for sid, config := range s.services {
+		if config.Node == request.Node && config.State == ha.RequestStarted && !s.hasFailed(sid) {
+			sids = append(sids, sid)
+		}
+	}
+	slices.Sort(sids)
+	return sids
+}
+
+// withServices returns a model in which every guest that is to be moved is a running service, and every guest that is to
+// be shut down is stopped.
+func (s *Model) withServices(request DrainRequest, leaving []ha.SID) *Model {
+	m := *s
+	m.status, m.homes, m.load.Guests = s.status.Clone(), maps.Clone(s.homes), maps.Clone(s.load.Guests)
+	m.guestSizes = maps.Clone(s.guestSizes)
+	services := maps.Clone(s.services)
+	for _, sid := range leaving {
+		entry := &ha.ServiceStatus{State: ha.Started, Node: request.Node, UID: "drain-" + string(sid), Running: true, Guarded: true}
+		config := ha.ServiceConfig{State: ha.RequestStarted, Node: request.Node, Failback: true, MaxRelocate: 1}
+		switch target := request.Moving[sid]; {
+		case wayOf(sid, request) == Stop:
+			entry.State, entry.Running, config.State = ha.Stopped, false, ha.RequestStopped
+		case s.manages(sid):
+			continue
+		case target != "":
+			entry.State, entry.Running, entry.Target = ha.Migrate, false, target
+		}
+		lazymap.Set(&services, sid, config)
+		lazymap.Set(&m.homes, sid, config)
+		lazymap.Set(&m.status.ServiceStatus, sid, entry)
+		m.load.Guests, m.guestSizes = markRunning(m.load.Guests, sid), markRunning(m.guestSizes, sid)
+	}
+	if !slices.ContainsFunc(leaving, s.manages) {
+		m.plainMaster = "" // no target is left to the Perl master
+	}
+	// A cluster without HA resources has no master that would have kept the states of the nodes.
+	for node, member := range s.members {
+		if member.Online && (m.status.NodeStatus[node] == "" || !s.hasMaster()) {
+			lazymap.Set(&m.status.NodeStatus, node, ha.NodeOnline)
+		}
+	}
+	m.configure(Config{Services: services, Rules: s.rules, Groups: s.groups})
+	return &m
+}
+
+// markRunning corrects the figures of pvestatd, which may not have reported a guest since its start.
+func markRunning(guests map[ha.SID]usage.Service, sid ha.SID) map[ha.SID]usage.Service {
+	if g, known := guests[sid]; known {
+		g.State, g.Running = ha.RequestStarted, true
+		guests[sid] = g
+	}
+	return guests
+}
+
+func (s *Model) addDisks(d *Departure, from string) {
+	if d.Target == "" || s.needs == nil {
+		return
+	}
+	disks := s.needs.LocalDisks(feasible.Question{SID: d.SID, From: from, To: d.Target, Way: feasible.Migration})
+	d.LocalDisks, d.Copies = disks.Any, disks.Copied
+}
+
+// whyBlocked returns why a guest cannot leave in its way, or "". problems are those that the simulation has found for it.
+func (s *Model) whyBlocked(d Departure, request DrainRequest, problems []Problem) string {
+	if d.Managed && s.hasFailed(d.SID) {
+		return "runs although it is in state error, in which HA neither moves nor stops it"
+	}
+	if d.Way == Stop {
+		return ""
+	}
+	// A Perl master repeats a move that has failed, and never tries another target.
+	perlMoves := d.Managed && s.plainMaster != ""
+	for _, p := range problems {
+		if p.Kind.Fatal() && p.Kind != AtRisk || p.Kind == Detour && perlMoves {
+			return p.Text
+		}
+	}
+	if d.Target == "" {
+		return "cannot move: no other node would take it"
+	}
+	if device := s.ownDevice(d, request.Node); device != "" {
+		return "cannot move: " + device
+	}
+	if d.Copies != nil && !request.CopyDisks {
+		return fmt.Sprintf("has local disks on '%s', which a move would copy", strings.Join(d.Copies, "', '"))
+	}
+	return ""
+}
+
+// ownDevice describes a device that the guest has by its address, or returns "". HA forces such a move, after which the
+// guest would have another device or none.
+func (s *Model) ownDevice(d Departure, from string) string {
+	if s.needs == nil {
+		return ""
+	}
+	for _, reason := range s.needs.Ask(feasible.Question{SID: d.SID, From: from, To: d.Target, Way: feasible.Migration}).Reasons {
+		if reason.Subject == feasible.Device && reason.Verdict != feasible.Yes {
+			return reason.Text
+		}
+	}
+	return ""
+}
+
+func (s *Model) startAtBoot(request DrainRequest) (sids []ha.SID) {
+	if s.needs == nil {
+		return nil
+	}
+	for sid, g := range s.load.Guests {
+		isStopped := g.Node == request.Node && !s.manages(sid) && !slices.Contains(request.Running, sid)
+		if isStopped && s.needs.StartsAtBoot(sid, g.Node) {
+			sids = append(sids, sid)
+		}
+	}
+	slices.Sort(sids)
+	return sids
+}
+
+// HasLocalDisks reports whether a guest is known to have disks that a move from one node to another takes along.
+func (s *Model) HasLocalDisks(sid ha.SID, from, to string) bool {
+	d := Departure{SID: sid, Target: to}
+	s.addDisks(&d, from)
+	return d.LocalDisks
+}
