@@ -24,6 +24,7 @@ type Env interface {
 	Rules
 	Settings
 	policy.Source
+	gather.SpreadSource
 	feasible.Advisors
 	Locks
 	EarlyLocks

@@ -16,6 +16,8 @@ type fakeAdvisor struct {
 	spent     bool
 	real      func() feasible.Advisor // if set, it replaces the fake
 	questions []feasible.Question
+
+	memoryReads int
 }
 
 func (f *fake) Advisor() feasible.Advisor {
@@ -40,3 +42,11 @@ func (a *fakeAdvisor) Unrest(ha.SID, string, ha.Epoch) string { return a.unrest 
 func (a *fakeAdvisor) Spent() bool                            { return a.spent }
 
 func (a *fakeAdvisor) Inactive(ha.SID, string) []string { return a.inactive }
+
+func (a *fakeAdvisor) FreeMemory(string) (bytes int64, known bool) {
+	a.memoryReads++
+	return 0, false
+}
+
+func (*fakeAdvisor) MemoryNeed(ha.SID, string) int64  { return 0 }
+func (*fakeAdvisor) InNodeReport(ha.SID, string) bool { return true }

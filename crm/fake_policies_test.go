@@ -11,6 +11,7 @@ import (
 type fakePolicies struct {
 	policyFile   string
 	guestConfigs map[ha.SID]string
+	spreadReads  int
 }
 
 func (f *fake) Policies() *policy.Applied {
@@ -20,6 +21,11 @@ func (f *fake) Policies() *policy.Applied {
 	file, _ := hacfg.ParsePolicies("policies", []byte(f.policyFile))
 	services, _, _ := f.Services()
 	return policy.Apply(file, policy.Cluster{Services: services, Traits: f.Traits})
+}
+
+func (f *fake) SpreadGroups() map[string][]ha.SID {
+	f.spreadReads++
+	return f.Policies().SpreadGroups
 }
 
 func (f *fakePolicies) Traits(sid ha.SID) guest.Traits {

@@ -91,6 +91,7 @@ func (m *Manager) round(extra bool) (err error) {
 	if in != nil {
 		m.guests.Begin(in, m.fencer.began)
 		in.Impaired = m.impaired.Update(&m.guests, m.env.Monotonic())
+		in.SpreadDue = m.guests.SpreadDue()
 		trace, err = m.decide(in)
 		m.journal.announceDropped(nodestate.States(in.Status.NodeStatus).Nodes())
 	}

@@ -38,7 +38,7 @@ func TestCompletion(t *testing.T) {
 	for line, want := range map[string]string{
 		"ha-manager ":                                             "add cluster config crm-command doctor explain fence groupadd groupconfig groupremove groupset help history lint metrics node policy remove risk rules set simulate status together watchdog",
 		"ha-manager policy ":                                      "add config list remove set",
-		"ha-manager policy add ":                                  "health order retry",
+		"ha-manager policy add ":                                  "health order retry spread",
 		"ha-manager policy set ":                                  "alive shop",
 		"ha-manager policy set shop --tag ":                       "db prod",
 		"ha-manager policy set shop --after ":                     "ct:200 vm:100 vm:101",

@@ -94,7 +94,7 @@ func TestPolicyRefusals(t *testing.T) {
 	m.must(t, "policy add retry again --all --pause 90")
 	m.Files["ha/resources.cfg"] += "vm: 999\n"
 	for call, want := range map[string]string{
-		"add retry more":                             "policy 'more': it needs exactly one of 'services', 'tag' and 'all'",
+		"add retry more":                             "policy 'more': it needs exactly one of 'services', 'tag', 'pool' and 'all'",
 		"add retry more --all --tag prod":            "it needs exactly one of",
 		"add retry shop --all":                       "policy 'shop' already defined",
 		"add retry more --services 102":              "vm:102 is no HA resource",

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -26,6 +27,7 @@ type policyEnv interface {
 	reader
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	Datacenter() (*hacfg.Datacenter, error)
+	fileVersions() (store.Versions, error)
 	Monotonic() ha.Epoch
 	Logf(level ha.Level, format string, args ...any)
 	LogProblems(problems []hacfg.Problem)
@@ -37,6 +39,7 @@ type cachedPolicies struct {
 	resources *cachedResources
 	file      Cached[*hacfg.Policies]
 	rules     Cached[*hacfg.Rules]
+	pools     cachedPools
 
 	mu      sync.Mutex
 	applied *policy.Applied
@@ -54,6 +57,7 @@ type policyInputs struct {
 	resources  *hacfg.Resources
 	datacenter *hacfg.Datacenter
 	rules      *hacfg.Rules // only if a policy has "after"
+	pools      *hacfg.Pools // only if a policy has "pool"
 	guests     int64        // version of the guest list
 	period     ha.Epoch     // changes after traitsAge
 }
@@ -68,6 +72,27 @@ var _ policy.Source = (*Node)(nil)
 
 // Policies implements [policy.Source].
 func (n *Node) Policies() *policy.Applied { return n.policies.apply() }
+
+// SpreadGroups returns [policy.Applied.SpreadGroups]. Without a spread policy it reads only the policy file, whatever
+// the other policies depend on.
+func (n *Node) SpreadGroups() map[string][]ha.SID {
+	file, err := n.policies.readFile()
+	if err != nil {
+		return n.policies.last().SpreadGroups
+	}
+	spreads := func(p *hacfg.Policy) bool { return p.Type == hacfg.SpreadPolicy && !p.Disabled }
+	if !slices.ContainsFunc(file.List, spreads) {
+		return nil
+	}
+	return n.Policies().SpreadGroups
+}
+
+// last returns the policies as they were last applied.
+func (c *cachedPolicies) last() *policy.Applied {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return cmp.Or(c.applied, &policy.Applied{})
+}
 
 // Traits implements [policy.Source].
 func (n *Node) Traits(sid ha.SID) guest.Traits {
@@ -90,6 +115,9 @@ func (c *cachedPolicies) apply() *policy.Applied {
 	if from.datacenter != nil {
 		cluster.RegisteredTags = from.datacenter.RegisteredTags
 	}
+	if from.pools != nil {
+		cluster.Pools = *from.pools
+	}
 	applied := policy.Apply(from.file, cluster)
 	if c.misses != misses {
 		return c.applied
@@ -103,13 +131,17 @@ func (c *cachedPolicies) apply() *policy.Applied {
 	return applied
 }
 
-// inputs reads everything on which the policies depend. If there are no policies, it reads only their file.
-func (c *cachedPolicies) inputs() (from policyInputs, services map[ha.SID]ha.ServiceConfig, err error) {
-	from.file, err = c.file.Read(c.env, store.PoliciesFile, func(raw []byte) *hacfg.Policies {
+func (c *cachedPolicies) readFile() (*hacfg.Policies, error) {
+	return c.file.Read(c.env, store.PoliciesFile, func(raw []byte) *hacfg.Policies {
 		file, problems := hacfg.ParsePolicies(store.PoliciesFile, raw)
 		c.env.LogProblems(problems)
 		return file
 	})
+}
+
+// inputs reads everything on which the policies depend. If there are no policies, it reads only their file.
+func (c *cachedPolicies) inputs() (from policyInputs, services map[ha.SID]ha.ServiceConfig, err error) {
+	from.file, err = c.readFile()
 	if err != nil || len(from.file.List) == 0 {
 		return from, nil, err
 	}
@@ -124,6 +156,11 @@ func (c *cachedPolicies) inputs() (from policyInputs, services map[ha.SID]ha.Ser
 			return rules
 		})
 		if err != nil {
+			return from, nil, err
+		}
+	}
+	if slices.ContainsFunc(from.file.List, func(p *hacfg.Policy) bool { return p.Pool != "" }) {
+		if from.pools, err = c.pools.read(c.env); err != nil {
 			return from, nil, err
 		}
 	}

@@ -73,7 +73,7 @@ func (f *cfs) editPolicies(cmd Command) error {
 func (f *cfs) Policies() *policy.Applied {
 	if services := f.services(); f.applied == nil {
 		file, _ := hacfg.ParsePolicies(filePolicies, f.policies)
-		cluster := policy.Cluster{Services: services, Traits: f.Traits}
+		cluster := policy.Cluster{Services: services, Traits: f.Traits, Pools: f.pools()}
 		cluster.Rules, _ = hacfg.ParseRules(fileRules, f.rules)
 		for _, p := range file.List {
 			cluster.RegisteredTags = append(cluster.RegisteredTags, p.Tag)
@@ -81,6 +81,17 @@ func (f *cfs) Policies() *policy.Applied {
 		f.applied = policy.Apply(file, cluster)
 	}
 	return f.applied
+}
+
+// pools returns the resource pools. The simulator has no user.cfg, so a guest names its pool in its own line "pool".
+func (f *cfs) pools() hacfg.Pools {
+	pools := hacfg.Pools{}
+	for sid, g := range f.guests {
+		if pool := g.lines["pool"]; pool != "" {
+			pools[pool] = append(pools[pool], sid.Name())
+		}
+	}
+	return pools
 }
 
 // Traits is that of [policy.Source].
@@ -93,6 +104,9 @@ func (f *cfs) Traits(sid ha.SID) guestcfg.Traits {
 
 // Policies implements [policy.Source].
 func (m mount) Policies() *policy.Applied { return m.cfs.Policies() }
+
+// SpreadGroups is a part of the master's environment.
+func (m mount) SpreadGroups() map[string][]ha.SID { return m.cfs.Policies().SpreadGroups }
 
 // Traits implements [policy.Source].
 func (m mount) Traits(sid ha.SID) guestcfg.Traits { return m.cfs.Traits(sid) }

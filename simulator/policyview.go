@@ -26,7 +26,7 @@ func (c *Cluster) Policies(last *PolicyView) *PolicyView {
 	}
 	v := &PolicyView{Applied: applied, Lines: map[ha.SID]map[string]string{}}
 	v.File, v.Problems = hacfg.ParsePolicies(filePolicies, c.cfs.policies)
-	cluster := policy.Cluster{Services: c.cfs.services(), Traits: c.cfs.Traits}
+	cluster := policy.Cluster{Services: c.cfs.services(), Traits: c.cfs.Traits, Pools: c.cfs.pools()}
 	for _, p := range v.File.List {
 		cluster.RegisteredTags = append(cluster.RegisteredTags, p.Tag)
 	}

@@ -21,10 +21,14 @@ const (
 	OrderPolicy  PolicyType = "order"  // guests start and stop one after the other
 	HealthPolicy PolicyType = "health" // a guest that is dead inside is restarted
 	RetryPolicy  PolicyType = "retry"  // a service leaves the state error by itself
+	SpreadPolicy PolicyType = "spread" // services run on different nodes where that is possible
 )
 
+// ByMaster reports whether the master carries out a type of policy. The LRMs carry out the others.
+func (t PolicyType) ByMaster() bool { return t == RetryPolicy || t == SpreadPolicy }
+
 // PolicyTypes are all that this release knows.
-var PolicyTypes = []PolicyType{OrderPolicy, HealthPolicy, RetryPolicy}
+var PolicyTypes = []PolicyType{OrderPolicy, HealthPolicy, RetryPolicy, SpreadPolicy}
 
 // The defaults of policies. Times are in seconds.
 const (
@@ -62,9 +66,10 @@ type Policy struct {
 	Type PolicyType
 	Line int // of its header; 0 for a new one
 
-	// To whom it applies. A usable policy has exactly one of the three.
+	// To whom it applies. A usable policy has exactly one of the four.
 	Services []Named
 	Tag      string
+	Pool     string
 	All      bool
 
 	Disabled bool
@@ -120,7 +125,7 @@ func checkCommand(command string) error {
 func policyType(typ PolicyType, own ...cfgparse.Property) cfgparse.SectionType {
 	return cfgparse.SectionType{Name: string(typ), Properties: append(own,
 		cfgparse.Property{Name: "services", Type: cfgparse.String, Format: forList(checkNamed)},
-		patternProperty("tag", tagPattern), flagProperty("all"), flagProperty("disable"),
+		patternProperty("tag", tagPattern), patternProperty("pool", poolPattern), flagProperty("all"), flagProperty("disable"),
 		cfgparse.Property{Name: "comment", Type: cfgparse.String, MaxLength: maxComment},
 	)}
 }
@@ -144,6 +149,7 @@ var policiesSchema = cfgparse.NewSchema(cfgparse.Schema{
 			cfgparse.Property{Name: "command", Type: cfgparse.String, Format: checkCommand, MaxLength: maxComment}),
 		policyType(RetryPolicy,
 			rangeProperty("pause", 10, 86400), rangeProperty("max-pause", 10, 86400), rangeProperty("tries", 1, 1000)),
+		policyType(SpreadPolicy),
 	},
 	Reserved:    []string{"policy", "type"},
 	CheckHeader: checkConfigHeader,
@@ -187,7 +193,7 @@ func newPolicy(entry *cfgparse.Entry) *Policy {
 	pause := number("pause", DefaultPause)
 	p := &Policy{
 		ID: entry.ID, Type: PolicyType(entry.Type), Line: entry.Line, entry: entry,
-		Services: parseNamed(text("services")), Tag: text("tag"), All: text("all") == "1",
+		Services: parseNamed(text("services")), Tag: text("tag"), Pool: text("pool"), All: text("all") == "1",
 		Disabled: text("disable") == "1", Comment: cfgparse.DecodeText(text("comment")),
 		After: parseNamed(text("after")), AwaitAgent: text("ready") == "agent", Timeout: ha.Epoch(number("timeout", DefaultOrderTimeout)),
 		TCP: text("tcp"), HTTP: text("http"), MaxRestarts: number("max-restarts", DefaultMaxRestarts), Command: text("command"),
@@ -236,6 +242,9 @@ func (p *Policy) Scope() (scope []Setting) {
 	if p.Tag != "" {
 		scope = append(scope, Setting{"tag", p.Tag})
 	}
+	if p.Pool != "" {
+		scope = append(scope, Setting{"pool", p.Pool})
+	}
 	if p.All {
 		scope = append(scope, Setting{"all", "1"})
 	}
@@ -266,6 +275,7 @@ func (p *Policy) Settings() (all []Setting) {
 		if p.Tries > 0 {
 			all = append(all, Setting{"tries", strconv.Itoa(p.Tries)})
 		}
+	case SpreadPolicy:
 	}
 	return slices.DeleteFunc(all, func(s Setting) bool { return s.Value == "" })
 }
@@ -281,7 +291,7 @@ func joinNamed(list []Named, withMarks bool) string {
 	return strings.Join(items, ",")
 }
 
-var errScope = errors.New("it needs exactly one of 'services', 'tag' and 'all'")
+var errScope = errors.New("it needs exactly one of 'services', 'tag', 'pool' and 'all'")
 
 // Unusable returns why the policy must not be applied, and the line; nil if it may. A line that is not
 // understood may reverse the meaning of the others.
@@ -294,7 +304,7 @@ func (p *Policy) Unusable() (line int, why error) {
 
 // check is about properties that do not fit together.
 func (p *Policy) check() error {
-	if given := slices.DeleteFunc([]bool{p.Services != nil, p.Tag != "", p.All}, func(set bool) bool { return !set }); len(given) != 1 {
+	if given := slices.DeleteFunc([]bool{p.Services != nil, p.Tag != "", p.Pool != "", p.All}, func(set bool) bool { return !set }); len(given) != 1 {
 		return errScope
 	}
 	if p.Silence < DefaultSilence && !p.forUnits() {

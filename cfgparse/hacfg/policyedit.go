@@ -11,7 +11,7 @@ import (
 )
 
 // scopeKeys are the properties of which a policy has exactly one.
-var scopeKeys = []string{"services", "tag", "all"}
+var scopeKeys = []string{"services", "tag", "pool", "all"}
 
 // Add adds a policy after all others. The values are as in a [Change].
 func (p *Policies) Add(id string, typ PolicyType, values map[string]string) error {
@@ -37,7 +37,7 @@ func (p *Policies) Add(id string, typ PolicyType, values map[string]string) erro
 }
 
 // Change edits a policy. An empty value deletes its property, as does a flag of 0, and one of
-// "services", "tag" and "all" replaces the others. After an error the policy is unchanged.
+// "services", "tag", "pool" and "all" replaces the others. After an error the policy is unchanged.
 func (p *Policies) Change(id string, change Change) error {
 	policy, err := p.Find(id)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 	"pveha/internal/order"
 	"pveha/internal/platform"
 )
@@ -29,9 +30,11 @@ type Source interface {
 
 // Applied has the policies of each service. The zero value has none.
 type Applied struct {
-	// Of several policies of one type, the one that lists the service counts, else one for a tag, else
-	// one for all; among equals the first. But Plan has the names in "after" of all of them.
-	Order, Health, Retry map[ha.SID]*hacfg.Policy
+	// Of several policies of one type, the one that lists the service counts, else one for a tag, else one for its
+	// pool, else one for all; among equals the first. But Plan has the names in "after" of all of them.
+	Order, Health, Retry, Spread map[ha.SID]*hacfg.Policy
+	// SpreadGroups has the services for which each spread policy counts, sorted, by its ID.
+	SpreadGroups map[string][]ha.SID
 	// Plan has the services with an order policy, and those that they wait for.
 	Plan order.Plan
 	// Members has the services to which a policy applies, sorted, by its ID. Another policy may count
@@ -72,6 +75,7 @@ type Note struct {
 type Cluster struct {
 	Services       map[ha.SID]ha.ServiceConfig
 	RegisteredTags []string
+	Pools          hacfg.Pools
 	Traits         func(sid ha.SID) guest.Traits
 	Rules          *hacfg.Rules // nil: none
 }
@@ -85,6 +89,8 @@ func (a *Applied) Of(typ hacfg.PolicyType) map[ha.SID]*hacfg.Policy {
 		return a.Health
 	case hacfg.RetryPolicy:
 		return a.Retry
+	case hacfg.SpreadPolicy:
+		return a.Spread
 	}
 	return nil
 }
@@ -102,6 +108,7 @@ type resolver struct {
 func Apply(file *hacfg.Policies, c Cluster) *Applied {
 	r := resolver{Cluster: c, planned: map[ha.SID]order.Guest{}, Applied: &Applied{
 		Order: map[ha.SID]*hacfg.Policy{}, Health: map[ha.SID]*hacfg.Policy{}, Retry: map[ha.SID]*hacfg.Policy{}, Members: map[string][]ha.SID{},
+		Spread: map[ha.SID]*hacfg.Policy{},
 	}}
 	if len(file.List) == 0 {
 		return r.Applied
@@ -115,12 +122,16 @@ func Apply(file *hacfg.Policies, c Cluster) *Applied {
 		}
 	}
 	r.plan(file)
+	for _, sid := range slices.Sorted(maps.Keys(r.Spread)) {
+		id := r.Spread[sid].ID
+		lazymap.Set(&r.SpreadGroups, id, append(r.SpreadGroups[id], sid))
+	}
 	return r.Applied
 }
 
 // breadth is lower for a policy that is meant for fewer guests.
 func breadth(p *hacfg.Policy) int {
-	return slices.Index([]bool{p.Services != nil, p.Tag != "", p.All}, true)
+	return slices.Index([]bool{p.Services != nil, p.Tag != "", p.Pool != "", p.All}, true)
 }
 
 func (r *resolver) apply(p *hacfg.Policy) {
@@ -156,6 +167,8 @@ func (r *resolver) members(p *hacfg.Policy) []ha.SID {
 	switch {
 	case p.All:
 		return r.sids
+	case p.Pool != "":
+		return r.pooled(p.Pool)
 	case p.Tag == "":
 		return r.named(p, p.Services)
 	case !slices.Contains(r.RegisteredTags, p.Tag):
@@ -171,6 +184,18 @@ func (r *resolver) members(p *hacfg.Policy) []ha.SID {
 		}
 	}
 	return r.tagged[p.Tag]
+}
+
+// pooled returns the services that HA manages among the guests of a pool, sorted.
+func (r *resolver) pooled(pool string) (sids []ha.SID) {
+	for _, id := range r.Pools[pool] {
+		sid := r.service(hacfg.Named{SID: ha.SID(id)})
+		if _, managed := slices.BinarySearch(r.sids, sid); managed {
+			sids = append(sids, sid)
+		}
+	}
+	slices.Sort(sids)
+	return sids
 }
 
 // named returns the services of a list that HA manages, and whose guests are still the same.

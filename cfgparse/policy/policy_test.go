@@ -75,7 +75,7 @@ func TestResolve(t *testing.T) {
 		require.Equal(t, []string{
 			"unregistered: policy 'free' is not applied: 'free' is not among the registered-tags of datacenter.cfg, so anybody who may edit a guest can set it",
 			"unusable: policy 'newer' is not applied: unknown property 'except'",
-			"unusable: policy 'none' is not applied: it needs exactly one of 'services', 'tag' and 'all'",
+			"unusable: policy 'none' is not applied: it needs exactly one of 'services', 'tag', 'pool' and 'all'",
 			"replaced: policy 'named' names vm:2, but the guest with that ID is another one now, or has another UUID",
 			"replaced: policy 'named' names ct:3, but the guest with that ID is another one now, or has another MAC address on net0",
 			"missing: policy 'named' names vm:6, which is no HA resource or has no guest",

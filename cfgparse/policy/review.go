@@ -59,6 +59,8 @@ func (a *Applied) Review(file *hacfg.Policies, c Cluster) []Note {
 			r.order(served)
 		case hacfg.HealthPolicy:
 			r.health(served)
+		case hacfg.SpreadPolicy:
+			r.spread(served)
 		case hacfg.RetryPolicy:
 		}
 	}
@@ -134,6 +136,19 @@ func (r *reviewer) reach(served []ha.SID) {
 	}
 	if len(r.Members[p.ID]) == 0 && slices.Contains(r.RegisteredTags, p.Tag) {
 		r.idle("applies to nothing: no HA resource has the tag '" + p.Tag + "'")
+	}
+	switch {
+	case p.Pool == "" || len(r.Members[p.ID]) > 0:
+	case r.Pools.Has(p.Pool):
+		r.idle("applies to nothing: no HA resource is in the pool '" + p.Pool + "'. The pools below it do not count")
+	default:
+		r.idle("applies to nothing: there is no pool '" + p.Pool + "'")
+	}
+}
+
+func (r *reviewer) spread(served []ha.SID) {
+	if len(served) == 1 {
+		r.about(Idle, served, "has nothing to keep apart: it applies only to %s")
 	}
 }
 

@@ -113,8 +113,10 @@ func TestObserverOnRecordedScenarios(t *testing.T) {
 	counts := observe(t, sample.Of(cases))
 	if !testing.Short() {
 		for _, k := range comparing.Kinds {
-			// No recording has corosync.conf or storages, see TestKindsOfNoScenario in observer.
-			assert.Equal(t, k.Name == "two quorums" || k.Name == "node that does not suit", counts[k.Name] == 0, k.Name)
+			// No recording has corosync.conf, storages, policies or pvestatd, see TestKindsOfNoScenario and
+			// TestKindsOfPlacementPreferences in observer.
+			unrecorded := []string{"two quorums", "node that does not suit", "node without enough memory", "spread policy"}
+			assert.Equal(t, slices.Contains(unrecorded, k.Name), counts[k.Name] == 0, k.Name)
 		}
 	}
 }

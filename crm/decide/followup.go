@@ -76,7 +76,8 @@ func (p progress) clone() progress {
 type followUp struct {
 	progress progress
 	waits    map[ha.SID]ha.Wait
-	news     Results // of that plan alone
+	news     Results           // of that plan alone
+	first    *ha.ManagerStatus // see [Inputs.firstStatus]
 }
 
 // FollowUp returns the inputs of the round that reacts to the results of a plan. It has the same snapshot.
@@ -88,7 +89,7 @@ func (in *Inputs) FollowUp(plan *Plan, results Results) *Inputs {
 	next.Status = plan.Status
 	next.Memory = plan.Memory
 	next.Results = Merged(in.Results, results)
-	next.followUp = &followUp{progress: plan.progress.clone(), waits: plan.Waits, news: results}
+	next.followUp = &followUp{progress: plan.progress.clone(), waits: plan.Waits, news: results, first: in.firstStatus()}
 
 	othersChanged := slices.ContainsFunc(plan.Effects, func(effect Effect) bool {
 		change, ok := effect.(Change)

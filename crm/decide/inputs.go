@@ -37,6 +37,8 @@ type Inputs struct {
 	Scheduling         placement.Scheduling
 	Load               placement.Load
 	Commands           string // one in each line
+	// SpreadDue means that this round may begin a move that evens out a spread policy.
+	SpreadDue bool
 
 	Limits
 
@@ -78,4 +80,12 @@ func (in *Inputs) Config(sid ha.SID, s *ha.ServiceStatus) (ha.ServiceConfig, boo
 		}
 	}
 	return config, configured
+}
+
+// firstStatus returns the status with which the round began, also in a follow-up.
+func (in *Inputs) firstStatus() *ha.ManagerStatus {
+	if in.followUp != nil {
+		return in.followUp.first
+	}
+	return in.Status
 }

@@ -118,7 +118,7 @@ func withTimeout(seconds string) param { return param{"timeout", seconds} }
 func withOptions(options ha.MigrateOptions) param { return param{"migrate-options", string(options)} }
 
 // move changes the state of a service. It keeps only the node, the failed nodes and moves, the
-// maintenance node, the evacuation and retry records and the watchdog protection. The params set
+// maintenance node, the evacuation, spread and retry records and the watchdog protection. The params set
 // further fields, and must be sorted by key. Unknown keys belong to the old command and are dropped,
 // as in the Perl stack.
 func (s *service) move(to ha.ServiceState, ps ...param) error {
@@ -129,6 +129,8 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 		FailedNodes:     s.FailedNodes,
 		MaintenanceNode: s.MaintenanceNode,
 		Evacuated:       s.Evacuated,
+		Commanded:       s.Commanded,
+		FailedStarts:    s.FailedStarts,
 		Retry:           carryRetry(s.Retry, to),
 	}
 	var shown []string

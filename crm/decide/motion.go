@@ -29,6 +29,7 @@ func (r *round) queueMotion(cmd ha.Command, line string, why history.Reason) {
 	r.log(ha.LevelInfo, sid, "got crm command: %s", line)
 	setCommand(r.services[sid], task, target, cmd.Options)
 	r.recordDecision(sid, target, why)
+	r.noteCommandedMove(sid, why)
 	why.Leader, why.Passed = sid, nil
 
 	for _, other := range motion.Along {
@@ -41,6 +42,7 @@ func (r *round) queueMotion(cmd ha.Command, line string, why history.Reason) {
 			line, task, other, target, other, sid)
 		setCommand(s, task, target, r.optionsAlong(cmd, other))
 		r.recordDecision(other, target, why)
+		r.noteCommandedMove(other, why)
 	}
 }
 

@@ -24,6 +24,9 @@ type Reader interface {
 
 	// GuestFit returns whether a guest can run on a node.
 	GuestFit(q feasible.Question) placement.Fit
+	placement.Memory
+	// SpreadGroups returns the members of the spread policies.
+	SpreadGroups() placement.SpreadGroups
 	// RetryPolicy returns the retry policy of a service, zero for none.
 	RetryPolicy(sid ha.SID) RetryPolicy
 	// WhyNotStopped returns why a guest is not known to be stopped on a node since a time, or "" if it is.
@@ -56,6 +59,9 @@ type Facts struct {
 	LRMs     map[string]*ha.LRMStatus // by node, for what Targets lacks
 
 	Fits       map[feasible.Question]placement.Fit
+	Free       map[string]int64 // nil until it is read
+	Needs      map[ha.SID]int64
+	Spread     placement.SpreadGroups // nil until it is read
 	Retry      map[ha.SID]RetryPolicy
 	NotStopped map[ha.SID]string
 	Outage     *Waves
@@ -83,6 +89,15 @@ func (f *Facts) TargetLRM(t Target) *ha.LRMStatus {
 
 // GuestFit implements [Reader].
 func (f *Facts) GuestFit(q feasible.Question) placement.Fit { return f.Fits[q] }
+
+// FreeMemory implements [Reader].
+func (f *Facts) FreeMemory() map[string]int64 { return f.Free }
+
+// MemoryNeed implements [Reader].
+func (f *Facts) MemoryNeed(sid ha.SID) int64 { return f.Needs[sid] }
+
+// SpreadGroups implements [Reader].
+func (f *Facts) SpreadGroups() placement.SpreadGroups { return f.Spread }
 
 // RetryPolicy implements [Reader].
 func (f *Facts) RetryPolicy(sid ha.SID) RetryPolicy { return f.Retry[sid] }

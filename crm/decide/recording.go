@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"maps"
+
 	"pveha/crm/feasible"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
@@ -41,6 +43,26 @@ func (r recordingReader) TargetLRM(t Target) *ha.LRMStatus {
 
 func (r recordingReader) GuestFit(q feasible.Question) placement.Fit {
 	return readOnce(&r.facts.Fits, q, func() placement.Fit { return r.source.GuestFit(q) })
+}
+
+func (r recordingReader) FreeMemory() map[string]int64 {
+	if r.facts.Free == nil {
+		r.facts.Free = map[string]int64{}
+		maps.Copy(r.facts.Free, r.source.FreeMemory())
+	}
+	return r.facts.Free
+}
+
+func (r recordingReader) MemoryNeed(sid ha.SID) int64 {
+	return readOnce(&r.facts.Needs, sid, func() int64 { return r.source.MemoryNeed(sid) })
+}
+
+func (r recordingReader) SpreadGroups() placement.SpreadGroups {
+	if r.facts.Spread == nil {
+		r.facts.Spread = placement.SpreadGroups{}
+		maps.Copy(r.facts.Spread, r.source.SpreadGroups())
+	}
+	return r.facts.Spread
 }
 
 func (r recordingReader) RetryPolicy(sid ha.SID) RetryPolicy {

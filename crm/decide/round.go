@@ -127,6 +127,9 @@ func (r *round) run() error {
 			return err
 		}
 	}
+	if err := r.evenOut(); err != nil {
+		return err
+	}
 	r.reportWaiting()
 	return nil
 }
@@ -205,7 +208,7 @@ func (r *round) isMember(node string) bool { return r.in.Nodes.Members[node].Onl
 func (r *round) preparePlacement() {
 	r.placer = placement.New(placement.Cluster{
 		Status: r.status, Config: r.config, Nodes: r.in.Nodes, Rules: r.in.Rules, Now: r.in.Now, Budget: r.budget, Warn: r.logRepeated,
-		Fit: r.reader.GuestFit,
+		Fit: r.reader.GuestFit, SpreadGroups: r.reader.SpreadGroups, Memory: r.reader, Before: r.in.firstStatus(),
 	}, r.sids(), r.in.Scheduling.Mode, r.in.Load)
 	if r.in.Compiled {
 		for _, text := range r.in.Rules.Conflicts {

@@ -41,6 +41,7 @@ func (s *service) step() error {
 	if s.Evacuated != nil {
 		s.placer.UpdateEvacuations(s.sid)
 	}
+	s.forgetSpreadHolds()
 	if s.Retry != (ha.Retry{}) {
 		s.Retry = ageRetry(s.Retry, s.State == ha.Started && s.Running, s.in.Now)
 	}

@@ -104,6 +104,7 @@ func (s *service) handleStart() (pref placement.Preference, failed bool, err err
 
 	case ha.ExitError:
 		s.Running = false
+		s.noteFailedStart()
 		s.FailedNodes = append(s.FailedNodes, s.Node)
 		if len(s.FailedNodes) <= s.config.MaxRelocate {
 			s.log(ha.LevelWarning, "starting service %s on node '%s' failed, relocating service.", s.sid, s.Node)

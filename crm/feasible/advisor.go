@@ -9,6 +9,9 @@ type Advisor interface {
 	Unrest(sid ha.SID, node string, since ha.Epoch) string
 	Inactive(sid ha.SID, node string) []string
 	Dependencies(q Question) []Dependency
+	FreeMemory(node string) (bytes int64, known bool)
+	MemoryNeed(sid ha.SID, home string) int64
+	InNodeReport(sid ha.SID, node string) bool
 	Spent() bool
 }
 

@@ -17,6 +17,7 @@ import (
 type GuestReader interface {
 	feasible.Advisors
 	policy.Source
+	SpreadSource
 }
 
 // fitAge is for how long [Guests.GuestFit] keeps a result, in seconds. Otherwise the configuration of a guest
@@ -33,6 +34,9 @@ type Guests struct {
 	since      ha.Epoch                   // when these two caches were cleared
 	faults     map[nodeFault]bool         // as of then
 
+	nextSpreadSearch ha.Epoch // see spreadSearchPause
+
+	began    ha.Epoch         // when this round began
 	in       *decide.Inputs   // of this round
 	advisor  feasible.Advisor // of this round; nil until it is needed
 	policies *policy.Applied  // likewise
@@ -47,6 +51,7 @@ func (g *Guests) Begin(in *decide.Inputs, now ha.Epoch) {
 		g.fits = map[feasible.Question]placement.Fit{}
 		g.since = now
 	}
+	g.began = now
 	g.in = in
 	g.advisor = nil
 	g.policies = nil

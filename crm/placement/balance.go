@@ -59,7 +59,8 @@ func (p *Placer) candidates() []usage.Candidate {
 		_, preferred := p.Rules.NodeAffinity(leader, p.Targets(home))
 		nodes := Without(p.Rules.ResourceAffinity(leader, p.Places).KeepApart(preferred), home)
 		nodes = slices.DeleteFunc(nodes, func(node string) bool {
-			return slices.ContainsFunc(bundles[leader], func(sid ha.SID) bool { return p.PauseLeft(sid, node) > 0 })
+			paused := slices.ContainsFunc(bundles[leader], func(sid ha.SID) bool { return p.PauseLeft(sid, node) > 0 })
+			return paused || p.spread().effectOf(bundles[leader], home, node).worsens
 		})
 		if len(nodes) > 0 {
 			found = append(found, usage.Candidate{Leader: leader, Resources: bundles[leader], Nodes: nodes})

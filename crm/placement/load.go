@@ -20,7 +20,7 @@ type Load struct {
 // the status, sorted.
 func New(c Cluster, sids []ha.SID, mode SchedulerMode, load Load) *Placer {
 	online := nodestate.States(c.Status.NodeStatus).OnlineNodes()
-	p := &Placer{Cluster: c, noneClosed: !slices.ContainsFunc(online, c.Nodes.TakesNoService)}
+	p := &Placer{Cluster: c, noneClosed: !slices.ContainsFunc(online, c.Nodes.TakesNoService), sids: sids, guests: load.Guests}
 	p.schedule(mode, online, load)
 	for _, sid := range sids {
 		p.add(sid, usage.PlacementOf(c.Status.ServiceStatus[sid], p.Usage.Contains))
@@ -72,4 +72,10 @@ func (p *Placer) add(sid ha.SID, at usage.Placement) {
 func (p *Placer) Update(sid ha.SID) {
 	p.Usage.Remove(sid)
 	p.add(sid, usage.PlacementOf(p.Status.ServiceStatus[sid], p.Usage.Contains))
+	if p.census != nil {
+		p.census.place(sid, p.countedOn(sid))
+	}
+	if p.ledger != nil && len(p.ledger.free) > 0 {
+		p.bookMemory(sid)
+	}
 }

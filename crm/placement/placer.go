@@ -4,9 +4,7 @@
 package placement
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 
 	"pveha/crm/feasible"
 	"pveha/crm/internal/capacity"
@@ -28,6 +26,11 @@ type Cluster struct {
 	Budget *capacity.Budget
 	// Fit returns whether a guest can run on a node.
 	Fit func(feasible.Question) Fit
+	// SpreadGroups and Memory are read only when there is a choice to make. Either may be nil.
+	SpreadGroups func() SpreadGroups
+	Memory       Memory
+	// Before is the status with which the round began. It is needed only with Memory.
+	Before *ha.ManagerStatus
 	// Warn takes the warnings of the scheduler.
 	Warn func(level ha.Level, sid ha.SID, format string, args ...any)
 }
@@ -38,6 +41,11 @@ type Placer struct {
 	Usage      usage.Usage // of the nodes that are online
 	weighted   bool        // Usage depends on CPU and memory, and does not only count
 	noneClosed bool        // no online node is closed
+
+	sids   []ha.SID                 // of the status, sorted
+	guests map[ha.SID]usage.Service // see [Load.Guests]
+	census *census                  // nil until it is needed
+	ledger *memoryLedger            // likewise
 }
 
 // Preference says how much a service wants to move when a node is chosen.
@@ -141,37 +149,6 @@ func (p *Placer) Places(sid ha.SID) (current, target string) {
 	}
 	used := usage.PlacementOf(s, p.Usage.Contains)
 	return used.Current, used.Target
-}
-
-// Rank sorts nodes by their score for a service, best first, and by name where
-// the scores are equal.
-func (p *Placer) Rank(sid ha.SID, nodes []string) []string {
-	scores, err := p.Usage.Scores(sid)
-	if err != nil {
-		p.Warn(ha.LevelErr, sid, "%v", err)
-	}
-	type scored struct {
-		node  string
-		score float64
-	}
-	order := make([]scored, len(nodes))
-	for i, node := range nodes {
-		order[i].node = node
-		if at, ok := slices.BinarySearch(p.Usage.Nodes(), node); ok && at < len(scores) {
-			order[i].score = scores[at]
-		}
-	}
-	slices.SortFunc(order, func(a, b scored) int {
-		if by := cmp.Compare(a.score, b.score); by != 0 {
-			return by
-		}
-		return strings.Compare(a.node, b.node)
-	})
-	ranked := make([]string, len(order))
-	for i := range order {
-		ranked[i] = order[i].node
-	}
-	return ranked
 }
 
 // Motion returns what the rules say about moving a service to a node.

@@ -1,6 +1,8 @@
 package placement
 
 import (
+	"slices"
+
 	"pveha/crm/rules"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -11,6 +13,9 @@ import (
 func (p *Placer) Reason(sid ha.SID, c Choice, newRules bool) history.Reason {
 	s, why := p.guest(sid), history.Reason{Passed: c.passedOver()}
 	why.Choice, why.Rules = p.lastChoice(s, c)
+	if why.Choice == history.ChoiceSpread {
+		why.Policy = p.SpreadPolicy(sid)
+	}
 	switch {
 	case s.State == ha.Recovery:
 		why.Cause = history.CauseRecovery
@@ -61,8 +66,24 @@ func (p *Placer) lastChoice(s guest, c Choice) (history.Choice, []string) {
 		return history.ChoiceTogether, p.Rules.Book.About(s.sid, rules.Together)
 	case c.Node == s.MaintenanceNode:
 		return history.ChoiceReturn, nil
-	case !p.weighted:
-		return history.ChoiceFewest, nil
 	}
-	return history.ChoiceLoad, nil
+	return p.rankedChoice(s.sid, Without(free, out...), c.Node), nil
+}
+
+// rankedChoice returns the part of [Placer.Rank] that has put the chosen node ahead of the one with the least load.
+func (p *Placer) rankedChoice(sid ha.SID, nodes []string, chosen string) history.Choice {
+	scores, _ := p.Usage.Scores(sid) // Rank has logged the error
+	order := p.standings(sid, nodes, scores)
+	if i := slices.Index(nodes, chosen); i >= 0 {
+		switch idlest := slices.MinFunc(order, standing.compareLoad); {
+		case idlest.lacksMemory && !order[i].lacksMemory:
+			return history.ChoiceMemory
+		case idlest.crowding > order[i].crowding:
+			return history.ChoiceSpread
+		}
+	}
+	if !p.weighted {
+		return history.ChoiceFewest
+	}
+	return history.ChoiceLoad
 }

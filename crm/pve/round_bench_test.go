@@ -182,6 +182,7 @@ func (l *large) Advisor() feasible.Advisor {
 type unadvised struct{ feasible.Advisor }
 
 func (unadvised) Ask(feasible.Question) feasible.Answer { return feasible.Answer{} }
+func (unadvised) FreeMemory(string) (int64, bool)       { return 0, false }
 func (unadvised) Spent() bool                           { return false }
 
 func (l *large) SleepUntil(ha.Epoch) bool           { return false }

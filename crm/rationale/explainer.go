@@ -27,7 +27,8 @@ type Cluster struct {
 	Fencing  *fence.Config // nil if it cannot be read
 	Advisor  feasible.Advisor
 	Policies func() *policy.Applied
-	Notes    []string // on what could not be read
+	Spread   gather.SpreadSource // nil: there is no spread policy
+	Notes    []string            // on what could not be read
 }
 
 // Explainer explains any number of services of one cluster.
@@ -49,7 +50,14 @@ func New(c Cluster) *Explainer {
 		cluster: c, in: in, states: in.Status.NodeStatus,
 		notes: slices.Clone(c.Notes), rules: map[ha.SID][]*hacfg.Rule{}, dropped: map[ha.SID][]string{},
 	}
+	spreadGroups := func() placement.SpreadGroups {
+		if c.Spread == nil {
+			return nil
+		}
+		return c.Spread.SpreadGroups()
+	}
 	x.Placer = placement.New(placement.Cluster{
+		SpreadGroups: spreadGroups, Memory: gather.Memory{Inputs: in, Advisor: c.Advisor}, Before: in.Status,
 		Status: in.Status, Nodes: in.Nodes, Rules: in.Rules, Now: in.Now, Budget: capacity.NewBudget(in.Status, ha.MaxStatusSize),
 		Config: func(sid ha.SID) (ha.ServiceConfig, bool) { return in.Config(sid, in.Status.ServiceStatus[sid]) },
 		Fit:    func(q feasible.Question) placement.Fit { return gather.Fit(c.Advisor, q) },
@@ -121,6 +129,7 @@ func (x *Explainer) Explain(sid ha.SID) (*Explanation, error) {
 	e := one.explain()
 	e.Notes, e.Fencing = slices.Concat(x.notes, x.dropped[sid], x.dropped[""]), EstimateFencing(x.cluster.Fencing, x.Status, x.Nodes.Read()[e.Node], e.Node)
 	one.explainRetry(e)
+	one.explainSpread(e)
 	one.explainProtection(e)
 	return e, nil
 }

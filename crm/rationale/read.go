@@ -23,7 +23,7 @@ type Source interface {
 // Explain reads a cluster, and returns how a master that took over now would place a service.
 func Explain(src Source, sid ha.SID) (_ *Explanation, err error) {
 	in := &decide.Inputs{Now: src.Now()}
-	c := Cluster{Inputs: in, Quorate: src.Quorate(), Advisor: src.Advisor(), Policies: src.Policies}
+	c := Cluster{Inputs: in, Quorate: src.Quorate(), Advisor: src.Advisor(), Policies: src.Policies, Spread: src}
 	if in.Status, err = gather.Status(src); err != nil {
 		return nil, err
 	}

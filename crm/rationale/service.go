@@ -74,7 +74,7 @@ func (x *service) verdicts() []Verdict {
 			State:  x.states.Of(node),
 			Usable: slices.Contains(x.allowed, node) && x.partners.Allows(node),
 			Rank:   slices.Index(x.ranked, node) + 1,
-			Says:   x.says(node), Refused: x.refusal(node),
+			Says:   append(x.says(node), x.spreadAndMemory(node)...), Refused: x.refusal(node),
 		}
 		if score, ok := x.scores[node]; ok {
 			v.Score = &score

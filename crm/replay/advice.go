@@ -3,6 +3,8 @@ package replay
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"pveha/crm/decide"
@@ -21,6 +23,8 @@ type advice struct {
 	Flaws  map[string]string   `json:"flaws,omitempty"` // by "WAY/FROM/TO"
 	Lags   map[string]ha.Epoch `json:"lags,omitempty"`  // of older replicas, by the same keys
 	Retry  *retryPolicy        `json:"retry,omitempty"`
+	Memory int64               `json:"memory,omitempty"` // the bytes that it needs
+	Spread string              `json:"spread,omitempty"` // the ID of its spread policy
 	AtRest bool                `json:"at_rest,omitempty"`
 }
 
@@ -63,6 +67,16 @@ func adviceText(facts *decide.Facts) string {
 			of(sid).Retry = new(retryPolicy(p))
 		}
 	}
+	for sid, need := range facts.Needs {
+		if need != 0 {
+			of(sid).Memory = need
+		}
+	}
+	for id, members := range facts.Spread {
+		for _, sid := range members {
+			of(sid).Spread = id
+		}
+	}
 	for sid, why := range facts.NotStopped {
 		if why == "" {
 			of(sid).AtRest = true
@@ -80,7 +94,8 @@ func restoreAdvice(facts *decide.Facts, text string) error {
 	if err := json.Unmarshal([]byte(text), &all); err != nil {
 		return err
 	}
-	for sid, a := range all {
+	for _, sid := range slices.Sorted(maps.Keys(all)) {
+		a := all[sid]
 		for key, word := range a.Flaws {
 			wayWord, nodes, _ := strings.Cut(key, "/")
 			from, to, _ := strings.Cut(nodes, "/")
@@ -93,6 +108,12 @@ func restoreAdvice(facts *decide.Facts, text string) error {
 		}
 		if a.Retry != nil {
 			lazymap.Set(&facts.Retry, sid, decide.RetryPolicy(*a.Retry))
+		}
+		if a.Memory != 0 {
+			lazymap.Set(&facts.Needs, sid, a.Memory)
+		}
+		if a.Spread != "" {
+			lazymap.Set(&facts.Spread, a.Spread, append(facts.Spread[a.Spread], sid))
 		}
 		if a.AtRest {
 			lazymap.Set(&facts.NotStopped, sid, "")

@@ -56,6 +56,7 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 		Confirmed:  r.Confirmed,
 		Stalled:    r.Stalled,
 		Impaired:   r.Impaired,
+		SpreadDue:  r.SpreadDue,
 		Commands:   strings.Join(r.Commands, "\n"),
 		Memory:     decide.Memory{Established: !r.Inherited, ImbalancedRounds: r.Uneven, Recovered: r.Recovered},
 		Nodes:      &nodestate.View{Away: r.Away, Booting: r.Booting},
@@ -64,7 +65,7 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 	in.Status.MasterNode = set.Master
 	in.Memory.InheritedFencings = r.InheritedFencings
 	rec.inputs = in
-	rec.facts = decide.Facts{Outage: set.Outage, Blockers: set.Awaits}
+	rec.facts = decide.Facts{Outage: set.Outage, Blockers: set.Awaits, Free: r.FreeMemory}
 	rec.restoreResults(&r)
 	in.Load.Guests = mapped(guests, func(g guest) usage.Service {
 		return usage.Service{Node: g.Node, State: g.State, Running: g.Running, Missing: g.Missing, Stats: (*usage.ServiceStats)(g.Load)}

@@ -52,6 +52,9 @@ type round struct {
 
 	InheritedFencings map[string]bool `json:"inherited_fencings,omitempty"`
 
+	SpreadDue  bool             `json:"spread_due,omitempty"` // only if there is a spread policy
+	FreeMemory map[string]int64 `json:"free_memory,omitempty"`
+
 	results
 	FollowUps []results `json:"follow_ups,omitempty"`
 }
@@ -163,7 +166,7 @@ func Store(before, after *ha.ManagerStatus, trace *decide.Trace) []history.Event
 		Now: in.Now, Extra: in.Extra, Inherited: !in.Memory.Established, Uneven: in.Memory.ImbalancedRounds, Recovered: in.Memory.Recovered,
 		Revived: in.Revived, Unprotected: in.Unprotected, Confirmed: in.Confirmed, Booting: in.Nodes.Booting,
 		Away: maps.Clone(in.Nodes.Away), Stalled: in.Stalled, Impaired: in.Impaired, Sum: sum(files, set),
-		InheritedFencings: in.Memory.InheritedFencings,
+		InheritedFencings: in.Memory.InheritedFencings, SpreadDue: in.SpreadDue && len(trace.Facts.Spread) > 0, FreeMemory: trace.Facts.Free,
 	}
 	r.setResults(trace)
 	maps.DeleteFunc(r.Away, func(node string, _ ha.Epoch) bool { return in.Nodes.Members[node].Online })

@@ -72,6 +72,8 @@ var deeds = []deed{
 	{"systemctl reload pvedaemon", does(reloadWeb)},
 	{"(?i)install (a release of )?pve-ha-go-web", does(installWeb)},
 	{"find /etc/pve/priv/lock/domain-ha", does(func(w *world) { w.locked, w.manager.Timestamp = 0, now })},
+	{"replace the rule with a spread policy", does(both(file(store.RulesFile, ""), policies("spread: apart\n\tall"), state(ha.Started)))},
+	{"more members than nodes", does(spreadsOut)},
 	{"Repair the network", does(rejoins)},
 	{"set 'on-isolation: stop'", does(options("on-isolation: stop"))},
 	{"different switches", corrects},

@@ -99,6 +99,7 @@ func notSurvived(x *exam) {
 		}
 		return p.Kind.Fatal() && !p.Bound && !slices.Contains(reportedElsewhere, p.Kind)
 	})
+	x.suggestSpread(x.lacksRecoveryNode)
 }
 
 func boundGuests(x *exam) { x.loss(func(p whatif.Problem) bool { return p.Bound }) }

@@ -31,6 +31,8 @@ var policySettings = map[string]string{
 	"http": release018, "max-crashes": release018, "tcp": release018,
 
 	"interfaces": release019, "mounts": release019, "move-after": release019,
+
+	"pool": release020,
 }
 
 // shownRelease returns the newest release of pve-ha-go that an LRM status proves, or "" for the Perl stack. Only 0.20
@@ -78,6 +80,9 @@ func (f *Facts) IgnoreNewRisks() string {
 
 // newestSetting returns the setting of a policy that needs the newest release.
 func newestSetting(p *hacfg.Policy) (setting, needed string) {
+	if p.Type == hacfg.SpreadPolicy {
+		return string(p.Type), release020
+	}
 	needed = release017
 	if _, given := p.Get("silence"); given && p.Silence < hacfg.DefaultSilence {
 		setting, needed = fmt.Sprint("silence ", p.Silence), release018

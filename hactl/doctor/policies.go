@@ -40,6 +40,13 @@ func (g gatherer) policies(read func(name string) ([]byte, error)) {
 		}
 	}
 	c := policy.Cluster{Services: map[ha.SID]ha.ServiceConfig{}, RegisteredTags: f.Datacenter.RegisteredTags}
+	if slices.ContainsFunc(p.File.List, func(one *hacfg.Policy) bool { return one.Pool != "" }) {
+		raw, err := read(store.UserFile)
+		if p.Err = err; err != nil {
+			return
+		}
+		c.Pools = hacfg.ParsePools(raw)
+	}
 	for sid, service := range f.Services {
 		if service.Node != "" {
 			c.Services[sid] = service
@@ -94,9 +101,9 @@ func (f *Facts) otherMaster() string {
 }
 
 // InactiveReason returns why a type of policy does nothing for a service now, or "". The master carries out
-// retry policies, and the LRM of the service's node the others.
+// retry and spread policies, and the LRM of the service's node the others.
 func (f *Facts) InactiveReason(typ hacfg.PolicyType, sid ha.SID) string {
-	if typ == hacfg.RetryPolicy {
+	if typ.ByMaster() {
 		return f.otherMaster()
 	}
 	node := f.Home(sid)
@@ -128,7 +135,7 @@ func (f *Facts) restingNotes() (notes []restingNote) {
 		}
 		for _, why := range sorted(byCause) {
 			node := f.Home(byCause[why][0])
-			if p.Type == hacfg.RetryPolicy {
+			if p.Type.ByMaster() {
 				node = f.Manager.MasterNode
 			}
 			note(node, fmt.Sprintf("policy '%s' has no effect on %s while %s", p.ID, snapshot.SomeOf(byCause[why]), why))

@@ -52,6 +52,7 @@ func strandedServices(x *exam) {
 		x.say("%s was fenced, and no other node has been found for %s", node, snapshot.SomeOf(sids)).on(node).about(sids).
 			do(platform.Sprintf("{'ha-manager explain %s'} says why", sids[0]))
 	})
+	x.suggestSpread(func(ha.SID) bool { return true })
 }
 
 // unprotectedServices finds services without watchdog protection. It skips the state error, and the transient states

@@ -368,6 +368,10 @@ var Checks = []Check{
 		Advice: "If a rule forbids the other nodes, allow one more in it; {'ha-manager explain SID'} shows the rules of a {guest}",
 	},
 	{
+		Name: "spread-shared", Severity: Note, By: Doctor, Needs: Quorum, run: sharedNodes,
+		Finds: "members of a [spread policy](policies.md#spread) run on the same node",
+	},
+	{
 		Name: "bound", Severity: Note, By: Doctor, run: boundGuests,
 		Finds:  "a strict rule binds a {guest} to the only node on which it can start",
 		Advice: "It can start only on that node. To have it recovered, give another node what it needs, and allow that in the rule",

@@ -102,6 +102,10 @@ func policies(text string) func(*world) {
 	return both(file(store.PoliciesFile, text+"\n"), guestFile("smbios1: uuid=1"))
 }
 
+const threeApart = "resource-affinity: apart\n\taffinity negative\n\tresources vm:101,vm:102,vm:103\n"
+
+func spreadsOut(w *world) { w.guest(102, "node2") }
+
 func noResources(w *world) {
 	delete(w.files, store.ResourcesFile)
 	clear(w.manager.ServiceStatus)
@@ -357,6 +361,8 @@ var checkCases = []checkCase{
 	{"policy-startup", both(policies("order: up\n\tall"), guestFile("startup: order=1,upp=3")), guestFile("startup: order=1,up=3")},
 	{"policy-spelling", policies("health: alive\n\tall\n\tcommand 'test -e /x'"), policies("health: alive\n\tall\n\tcommand test -e /x")},
 	{"policy-idle", policies("health: alive\n\tall"), guestFile("agent: 1")},
+	{"stranded", both(file(store.RulesFile, threeApart), state(ha.Recovery)), state(ha.Started)},
+	{"spread-shared", both(policies("spread: apart\n\tall"), func(w *world) { w.guest(102, "node1") }), spreadsOut},
 	{"policy-rests", both(policies("order: up\n\tall\n\nretry: again\n\tall"), func(w *world) { w.perl("node2") }), policies("retry: again\n\tall")},
 	{"policy-rests", both(policies("order: up\n\tall"), func(w *world) { w.lrms["node3"].Boot = "" }), nodes(3, "")},
 	{"policy-rests", both(policies("retry: again\n\tall"), func(w *world) { w.perl("node1"); w.manager.Proofs = nil }), policies("")},

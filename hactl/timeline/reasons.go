@@ -27,6 +27,8 @@ func because(a *account) string {
 			return along + lead + "for balance"
 		}
 		return fmt.Sprintf("%sfor balance (imbalance from %.0f%% to %.0f%%)", along+lead, 100*why.Imbalance[0], 100*why.Imbalance[1])
+	case history.CauseSpread:
+		return along + lead + "to even out " + spreadText(why.Policy)
 	case history.CauseStart:
 		return choiceText(a.reason) + lead + "to start there"
 	case history.CauseFailedStart:
@@ -65,6 +67,10 @@ func choiceText(why *history.Reason) string {
 		return platform.Text(", which had the fewest {guests}")
 	case history.ChoiceLoad:
 		return ", which had the most free capacity"
+	case history.ChoiceSpread:
+		return ", which had the fewest members of " + spreadText(why.Policy)
+	case history.ChoiceMemory:
+		return ", which had enough free memory"
 	case history.ChoiceTarget:
 		return ", to which it was being migrated"
 	case history.ChoiceReturn:
@@ -82,6 +88,10 @@ func passedText(why *history.Reason) (text string) {
 		text += "; " + p.Node + " was passed over: " + p.Why
 	}
 	return text
+}
+
+func spreadText(id string) string {
+	return either(id == "", "a spread policy", "spread policy '"+id+"'")
 }
 
 func rulesText(ids []string) string {

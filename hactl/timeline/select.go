@@ -93,7 +93,7 @@ func leadsTo(l, move *Line) (counts, first bool) {
 	case history.CauseReturn, history.CauseFailback:
 		counts = l.SID == "" && l.Node == move.Node && (l.What == Maintenance || l.What == Joined)
 		return counts, counts
-	case history.CauseUnknown, history.CauseBalance, history.CauseStart, history.CauseRule, history.CauseFound, history.CauseFault:
+	case history.CauseUnknown, history.CauseBalance, history.CauseSpread, history.CauseStart, history.CauseRule, history.CauseFound, history.CauseFault:
 	}
 	return false, false
 }

@@ -44,6 +44,48 @@ func (advisor) Inactive(ha.SID, string) []string { return nil }
 // Dependencies reports none, because a prediction does not include the moves of the option move-after.
 func (advisor) Dependencies(feasible.Question) []feasible.Dependency { return nil }
 
+// FreeMemory knows nothing for a Perl master, which does not look at it.
+func (a advisor) FreeMemory(node string) (bytes int64, known bool) {
+	if a.needs == nil || a.staysPlain() {
+		return 0, false
+	}
+	bytes, known = a.needs.FreeMemory(node)
+	for sid, now := range a.runs {
+		guest := a.load.Guests[sid]
+		hasLeft := guest.Node == node && guest.Running && now != node
+		if hasLeft && a.needs.InNodeReport(sid, node) {
+			bytes += a.MemoryNeed(sid, node)
+		}
+	}
+	return bytes, known
+}
+
+func (a advisor) MemoryNeed(sid ha.SID, home string) int64 {
+	if a.needs == nil {
+		return 0
+	}
+	return a.needs.MemoryNeed(sid, a.realNode(sid, home))
+}
+
+// InNodeReport is false for a guest that the simulation has brought to the node, because the reports stay those of the
+// snapshot.
+func (a advisor) InNodeReport(sid ha.SID, node string) bool {
+	return a.needs != nil && a.realNode(sid, node) == node && a.needs.InNodeReport(sid, node)
+}
+
+// realNode returns the node that has a guest in the real cluster.
+func (w *world) realNode(sid ha.SID, otherwise string) string {
+	return cmp.Or(w.homes[sid].Node, w.load.Guests[sid].Node, otherwise)
+}
+
+// SpreadGroups implements [gather.SpreadSource]. A Perl master spreads nothing.
+func (w *world) SpreadGroups() map[string][]ha.SID {
+	if w.staysPlain() {
+		return nil
+	}
+	return w.spreadGroups()
+}
+
 func (advisor) Spent() bool { return false }
 
 // noteHeld reports the services that cannot follow a change of the rules, except those that were

@@ -10,8 +10,8 @@ import (
 )
 
 // Most services are bystanders to a simulated event: they run on a preferred node that stays
-// online. The simulated master sees them as guests outside of HA, which only add load. The cost of
-// a round thus depends on the services that may change, not on all services.
+// online. The simulated master sees them as guests outside of HA, which add load and count as members of
+// their spread policy. The cost of a round thus depends on the services that may change, not on all services.
 
 // isBystander reports whether no round can change a service, apart from renewing its command.
 func (w *world) isBystander(sid ha.SID, s *ha.ServiceStatus, cfg ha.ServiceConfig, nodes []string) bool {

@@ -70,6 +70,8 @@ type Model struct {
 
 	policies func() *policy.Applied // read on demand
 	traits   func(sid ha.SID) guest.Traits
+
+	spreadGroups func() map[string][]ha.SID // read on demand
 }
 
 // New returns the model of a cluster. If src is also a [feasible.Source], predictions take into account what
@@ -100,6 +102,10 @@ func New(cluster *snapshot.Snapshot, src Source) (*Model, error) {
 	s.policies, s.traits = func() *policy.Applied { return &policy.Applied{} }, func(ha.SID) guest.Traits { return guest.Traits{} }
 	if source, ok := src.(policy.Source); ok {
 		s.policies, s.traits = sync.OnceValue(source.Policies), source.Traits
+	}
+	s.spreadGroups = func() map[string][]ha.SID { return nil }
+	if source, ok := src.(gather.SpreadSource); ok {
+		s.spreadGroups = sync.OnceValue(source.SpreadGroups)
 	}
 	// Figures that cannot be read count as unknown.
 	s.load, _ = gather.Load(src, s.scheduling.Mode)

@@ -25,7 +25,8 @@ const (
 // A snapshot has no history in which a master could have observed the locks. The simulated master
 // therefore waits for them to expire, and the report substitutes the time that self-fencing
 // timeouts and fence devices would take. Automatic rebalancing is not simulated, because it depends
-// on the load over several rounds and on what guests will use on other nodes.
+// on the load over several rounds and on what guests will use on other nodes. Nor are the moves that even out
+// a spread policy, which the master makes only when the cluster has come to rest.
 type master struct {
 	*world
 	term     *fence.Term

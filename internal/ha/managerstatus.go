@@ -78,6 +78,10 @@ type ServiceStatus struct {
 	Guarded bool
 	// Retry is zero unless the service has a retry policy, and its starts have failed.
 	Retry Retry
+	// Commanded is when a command last asked to move the service, and FailedStarts when it last failed to start on each
+	// node. Both are kept only for members of a spread policy, by the master's wall clock. The Perl stack drops the keys.
+	Commanded    Epoch
+	FailedStarts map[string]Epoch
 
 	Extra map[string]json.RawMessage // keys this version does not know, or whose value it cannot read
 	// Raw is the original entry if this version cannot read its node, else nil. With Raw, all
@@ -93,6 +97,7 @@ func (s *ServiceStatus) copied() ServiceStatus {
 	c.Cmd = slices.Clone(s.Cmd)
 	c.Evacuated = maps.Clone(s.Evacuated)
 	c.FailedMoves = maps.Clone(s.FailedMoves)
+	c.FailedStarts = maps.Clone(s.FailedStarts)
 	c.FailedNodes = slices.Clone(s.FailedNodes)
 	c.Extra = maps.Clone(s.Extra)
 	return c

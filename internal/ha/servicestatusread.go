@@ -76,6 +76,10 @@ func (p *statusParser) service() *ServiceStatus {
 			s.Evacuated = ownMap[string, Evacuation](p, key)
 		case "evacuating":
 			s.Evacuating = ownKey[EvacuationCause](p, key)
+		case "commanded":
+			s.Commanded = ownKey[Epoch](p, key)
+		case "failed_starts":
+			s.FailedStarts = ownMap[string, Epoch](p, key)
 		case "retry":
 			s.Retry = ownKey[Retry](p, key)
 		case "maintenance_node":

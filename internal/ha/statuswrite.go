@@ -105,10 +105,12 @@ func (s *ServiceStatus) write(w *perljson.Writer) {
 	} else {
 		w.Strings("cmd", s.Cmd)
 	}
+	writeSeconds(w, "commanded", s.Commanded)
 	writeOwnMap(w, "evacuated", s.Evacuated)
 	w.Optional("evacuating", string(s.Evacuating))
 	writeFailedMoves(w, s.FailedMoves)
 	w.Strings("failed_nodes", s.FailedNodes)
+	writeOwnMap(w, "failed_starts", s.FailedStarts)
 	w.Flag("guarded", s.Guarded)
 	w.Optional("maintenance_node", s.MaintenanceNode)
 	if s.MigrateOptions != "" {

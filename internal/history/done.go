@@ -11,6 +11,7 @@ const (
 	CauseRecovery    Cause = "recovery"     // its node was fenced
 	CauseCommand     Cause = "command"      // the administrator or a program asked for it
 	CauseBalance     Cause = "balance"      // the nodes were loaded unevenly
+	CauseSpread      Cause = "spread"       // a spread policy had too many members on its node
 	CauseStart       Cause = "start"        // another node was better when it was to start
 	CauseFailedStart Cause = "failed-start" // it did not start on its node
 	CauseFault       Cause = "fault"        // its node has lost its network link or its storage
@@ -32,6 +33,8 @@ const (
 	ChoiceApart     Choice = "apart"     // the other nodes have services with negative affinity to this one
 	ChoiceFewest    Choice = "fewest"    // the node had the fewest guests
 	ChoiceLoad      Choice = "load"      // the node had the best load score
+	ChoiceSpread    Choice = "spread"    // the node had the fewest members of its spread policy
+	ChoiceMemory    Choice = "memory"    // the node that would have been chosen had too little free memory
 	ChoiceTarget    Choice = "target"    // the service was being migrated there
 	ChoiceReturn    Choice = "return"    // the service had left it for its maintenance
 )
@@ -43,6 +46,8 @@ type Reason struct {
 	Choice Choice `json:"choice,omitempty"` // "": the cause names the node
 	// Rules are the IDs of the rules behind the cause or the choice.
 	Rules []string `json:"rules,omitempty"`
+	// Policy is the ID of the spread policy behind the cause or the choice.
+	Policy string `json:"policy,omitempty"`
 	// Leader is set if this service only follows another one. It is the service that the command, the
 	// load balancer or the fault moved.
 	Leader ha.SID `json:"leader,omitempty"`

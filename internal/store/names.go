@@ -21,6 +21,7 @@ const (
 	ManagerStatusFile = "ha/manager_status"
 	CommandsFile      = "ha/crm_commands"
 	DatacenterFile    = "datacenter.cfg"
+	UserFile          = "user.cfg" // only its pools are read
 	CorosyncFile      = "corosync.conf"
 )
 

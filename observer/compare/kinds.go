@@ -59,6 +59,14 @@ var Kinds = []Kind{
 		Name: "node that does not suit", Why: "pve-ha-go prefers a node that has the storage, the devices and the network of the guest",
 		without: func(in *inputs) { in.advisor = nil },
 	},
+	{
+		Name: "node without enough memory", Why: "when a guest must leave its node, pve-ha-go prefers a node with enough free memory",
+		without: func(in *inputs) { in.memory = nil },
+	},
+	{
+		Name: "spread policy", Why: "pve-ha-go prefers the node with the fewest members of the guest's spread policy",
+		without: func(in *inputs) { in.facts.Spread = nil },
+	},
 	{Name: "move that keeps failing", Why: "after a failed move pve-ha-go pauses, and the guest runs on its node meanwhile", without: forgetFailedMoves},
 	{
 		Name: "service that is elsewhere", Why: "pve-ha-go uses the node that has the configuration of the guest",

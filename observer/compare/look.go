@@ -29,6 +29,7 @@ type Source interface {
 	gather.StatusReader
 	gather.LRMReader
 	feasible.Advisors
+	gather.SpreadSource
 	// Members fails without quorum.
 	Members() (map[string]nodestate.Member, error)
 	Scheduling() (placement.Scheduling, error)

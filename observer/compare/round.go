@@ -25,6 +25,7 @@ type round struct {
 	fencing       fence.Config
 	load          placement.Load
 	advisor       feasible.Advisor
+	spread        placement.SpreadGroups
 }
 
 // inputs are everything that one of the pve-ha-go rounds depends on. The Perl master has already fenced, so the results
@@ -33,15 +34,33 @@ type inputs struct {
 	decide.Inputs
 	facts   decide.Facts
 	advisor feasible.Advisor // nil: every guest fits on every node
+	memory  feasible.Advisor // nil: the free memory of the nodes is not known
 }
 
 // advisedReader is a [decide.Reader] that also reads the configuration of guests.
 type advisedReader struct {
 	*decide.Facts
-	advisor feasible.Advisor
+	in *inputs
 }
 
-func (r advisedReader) GuestFit(q feasible.Question) placement.Fit { return gather.Fit(r.advisor, q) }
+func (r advisedReader) GuestFit(q feasible.Question) placement.Fit {
+	if r.in.advisor == nil {
+		return placement.Fit{}
+	}
+	return gather.Fit(r.in.advisor, q)
+}
+
+func (r advisedReader) FreeMemory() map[string]int64 {
+	if r.in.memory == nil {
+		return nil
+	}
+	return gather.Memory{Inputs: &r.in.Inputs, Advisor: r.in.memory}.FreeMemory()
+}
+
+// MemoryNeed is called only if FreeMemory has figures.
+func (r advisedReader) MemoryNeed(sid ha.SID) int64 {
+	return gather.Memory{Inputs: &r.in.Inputs, Advisor: r.in.memory}.MemoryNeed(sid)
+}
 
 // outcome is the pve-ha-go master's decision for a round.
 type outcome struct {
@@ -56,8 +75,8 @@ type outcome struct {
 // acted on them.
 func (r *round) inputs(l *look, balance bool) *inputs {
 	in := inputs{Inputs: l.in}
-	in.facts = decide.Facts{Releases: &decide.Releases{}, LRMs: in.Nodes.LRMs}
-	in.advisor = r.advisor
+	in.facts = decide.Facts{Releases: &decide.Releases{}, LRMs: in.Nodes.LRMs, Spread: r.spread}
+	in.advisor, in.memory = r.advisor, r.advisor
 	in.Status, in.Commands, in.Load = r.before.Clone(), r.queue.taken, r.load
 	in.Status.MasterNode, in.Memory.Established = r.after.MasterNode, true
 	fence.AdoptProtection(in.Status, in.Nodes)
@@ -150,10 +169,7 @@ func words(status *ha.ManagerStatus) map[string]string {
 
 func (r *round) decide(in *inputs) outcome {
 	in.Status.NodeStatus, _, _ = nodestate.States(r.before.NodeStatus).Next(in.Nodes) // an invalid state stays
-	var reader decide.Reader = &in.facts
-	if in.advisor != nil {
-		reader = advisedReader{Facts: &in.facts, advisor: in.advisor}
-	}
+	reader := advisedReader{Facts: &in.facts, in: in}
 	d, trace, err := decide.Run(&in.Inputs, reader, func(*decide.Plan) decide.Results { return decide.Results{} })
 	if err != nil { // a bug in pve-ha-go, which must be reported
 		d.Status.NodeStatus["of our master"] = ha.NodeState("fails: " + err.Error())
@@ -176,6 +192,7 @@ func (r *round) readGuests() {
 	if r.load, err = gather.Load(r.src, r.now.in.Scheduling.Mode); err != nil {
 		r.load.Err = err
 	}
+	r.spread = r.src.SpreadGroups()
 	r.advisor = r.src.Advisor()
 	if files, ok := r.advisor.(*feasible.Cluster); ok {
 		for sid := range r.before.ServiceStatus {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/cfgparse/hacfg"
 	"pveha/crm/fenceagent"
 	"pveha/hactl/doctor"
 	"pveha/internal/ha"
@@ -153,7 +152,7 @@ func (e examination) policies() (all []finding) {
 	for _, p := range e.Policies.File.List {
 		switch {
 		case len(e.Policies.Served(p)) == 0:
-		case p.Type == hacfg.RetryPolicy:
+		case p.Type.ByMaster():
 			byMaster = append(byMaster, p.ID)
 		default:
 			byLRM = append(byLRM, p.ID)

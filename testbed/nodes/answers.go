@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -21,6 +22,7 @@ import (
 // Answers are the answers of a pmxcfs over IPC. Fields that are not set mean that the
 // data does not exist.
 type Answers struct {
+	Version    string // "": no counter ever changes
 	Members    string
 	Guests     string
 	UsageRows  string
@@ -60,7 +62,7 @@ func (a *Answers) answer(request, text string, ok bool) ([]byte, error) {
 type ipc struct{ *Answers }
 
 func (a ipc) Versions(context.Context) ([]byte, error) {
-	return a.answer("versions", `{"starttime":1,"clinfo":1,"vmlist":1}`, true)
+	return a.answer("versions", cmp.Or(a.Version, `{"starttime":1,"clinfo":1,"vmlist":1}`), true)
 }
 
 func (a ipc) ClusterInfo(context.Context) ([]byte, error) {

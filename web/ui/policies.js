@@ -8,7 +8,8 @@
         if (policy.resources) {
             return format.some(policy.resources.split(','));
         }
-        const scope = policy.tag ? `Tag ${policy.tag}` : policy.all && 'All HA guests';
+        const named = policy.tag ? `Tag ${policy.tag}` : policy.pool && `Pool ${policy.pool}`;
+        const scope = named || (policy.all && 'All HA guests');
         return lines([scope, secondary(format.count(policy['applies-to'].length, 'guest'))]);
     };
 

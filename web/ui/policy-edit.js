@@ -91,6 +91,7 @@
     const scopes = [
         ['resources', 'Selected guests'],
         ['tag', 'Guests with a registered tag'],
+        ['pool', 'Guests in a pool'],
         ['all', 'All HA guests'],
     ];
 
@@ -122,6 +123,7 @@
                 },
                 guests('resources', 'Guests'),
                 { xtype: 'textfield', name: 'tag', fieldLabel: 'Tag', allowBlank: false },
+                { xtype: 'textfield', name: 'pool', fieldLabel: 'Pool', allowBlank: false },
                 ...type.settings,
                 { xtype: 'textfield', name: 'comment', fieldLabel: 'Comment' },
             ].map((field) => this.withValue(field));
@@ -143,7 +145,7 @@
         },
 
         showScope: function () {
-            for (const name of ['resources', 'tag']) {
+            for (const name of ['resources', 'tag', 'pool']) {
                 const field = this.formPanel.getForm().findField(name);
                 const isUnused = this.valueOfField('scope') !== name;
                 field.setHidden(isUnused);

@@ -62,7 +62,9 @@ func (k *Shrinker) Fit(status *ha.ManagerStatus) (*ha.ManagerStatus, []byte) {
 // omissions are the parts of an entry that [ha.ServiceStatus.LeastSize] does not count, the least
 // important first.
 var omissions = []func(s *ha.ServiceStatus){
+	func(s *ha.ServiceStatus) { s.Commanded = 0 },
 	func(s *ha.ServiceStatus) { s.FailedMoves = nil },
+	func(s *ha.ServiceStatus) { s.FailedStarts = nil },
 	func(s *ha.ServiceStatus) { s.Evacuated = nil },
 	func(s *ha.ServiceStatus) { s.Evacuating = "" },
 	func(s *ha.ServiceStatus) { s.Retry = ha.Retry{} },

@@ -174,6 +174,9 @@ func (e *ExplainReport) policyLines() (lines []string) {
 		for i, s := range p.settings {
 			settings[i] = settingText(s)
 		}
+		if p.Type == hacfg.SpreadPolicy {
+			settings = []string{"it is kept apart from the other members where that is possible"}
+		}
 		line := fmt.Sprintf("%s policy '%s': %s", p.Type, p.ID, strings.Join(settings, "; "))
 		if p.Inactive != "" {
 			line += ". It has no effect while " + p.Inactive

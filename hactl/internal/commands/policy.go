@@ -13,17 +13,19 @@ import (
 )
 
 const (
-	addPolicyHelp  = "Create a policy. It needs one of --resources{, --tag|} and --all."
-	setPolicyHelp  = "Change a policy. One of --resources{, --tag|} and --all replaces the others."
+	addPolicyHelp  = "Create a policy. It needs one of --resources{, --tag, --pool|} and --all."
+	setPolicyHelp  = "Change a policy. One of --resources{, --tag, --pool|} and --all replaces the others."
 	resourcesHelp  = "The resources to which it applies{, bound to the guests that have these IDs now (example: vm:100,101)| (example: unit:db.service,unit:web.service)}."
 	policyTypeHelp = "order: {guests} start and stop one after the other. health: a {guest} that fails its health check is restarted." +
-		" retry: a resource whose starts failed leaves the state error automatically."
+		" retry: a resource whose starts failed leaves the state error automatically." +
+		" spread: the resources run on different nodes where that is possible."
 )
 
 // policyHelp has the help and the default of each property of a policy.
 var policyHelp = map[string]struct{ text, preset string }{
 	"services": {text: "An alias of --resources. The policy file uses this name."},
 	"tag":      {text: "It applies to the resources whose {guests} have this tag, which has to be a registered one."},
+	"pool":     {text: "It applies to the resources whose {guests} are in this pool. The pools below it do not count."},
 	"all":      {text: "It applies to all resources."},
 	"disable":  {text: "The policy is kept, and not applied."},
 	"comment":  {text: "Description."},
@@ -59,6 +61,8 @@ func policyOption(p cfgparse.Property) cmdline.Option {
 		o.TypeText, o.List, o.Check, o.Complete = "<sid>{,<sid>}*", true, cli.CheckSIDOrVMID, cli.CompleteSID
 	case "tag":
 		o.Complete, o.OnlyOn = cli.CompleteTag, platform.Proxmox
+	case "pool":
+		o.OnlyOn, o.New = platform.Proxmox, true
 	case "ready":
 		o.OnlyOn = platform.Proxmox
 	case "tcp", "http", "interfaces", "mounts":
@@ -126,7 +130,7 @@ func policyCommands() []cmdline.Command {
 		list, config,
 		{
 			Words: "policy add", Family: cli.FamilyOwn, New: true, Action: cli.Writer(addPolicy), Args: []string{"type", "policy"},
-			Brief:   "add a start order, a health check or retries",
+			Brief:   "add an order, health, retry or spread policy",
 			Help:    addPolicyHelp,
 			Options: slices.Concat([]cmdline.Option{cli.TypeOption(policyTypeHelp, types, true), id, dryRun}, common),
 			ByType:  variants,

@@ -188,6 +188,9 @@ func policyValues(ctx context.Context, q *cli.Query, p cmdline.Params) (map[stri
 			return nil, err
 		}
 	}
+	if err := requirePool(ctx, q, values["pool"]); err != nil {
+		return nil, err
+	}
 	tag := values["tag"]
 	if tag == "" {
 		return values, nil
@@ -201,6 +204,21 @@ func policyValues(ctx context.Context, q *cli.Query, p cmdline.Params) (map[stri
 	}
 	return nil, platform.Errorf("the tag '%s' is not registered, so anybody who may edit a {guest} could set it. Register it under"+
 		" Datacenter, Options, Registered Tags, or with:\n  pvesh set /cluster/options --registered-tags '%s'", tag, strings.Join(append(registered, tag), ";"))
+}
+
+// requirePool fails if a pool is named and does not exist.
+func requirePool(ctx context.Context, q *cli.Query, pool string) error {
+	if pool == "" {
+		return nil
+	}
+	raw, err := q.Read(ctx, store.UserFile)
+	if err != nil {
+		return err
+	}
+	if !hacfg.ParsePools(raw).Has(pool) {
+		return fmt.Errorf("there is no pool '%s': see 'pveum pool list'", pool)
+	}
+	return nil
 }
 
 // markedList returns a list of resources or VMIDs as the file has it.

@@ -42,7 +42,7 @@ var (
 	fencingMethods = []string{string(fence.ByLock), string(fence.BySelfFencing), string(fence.ByDevice), string(fence.ByBoth), string(fence.ByAdministrator), string(fence.ByShutdown), string(fence.ByReturn)}
 	causes         = []history.Cause{
 		history.CauseRecovery, history.CauseCommand, history.CauseBalance, history.CauseStart, history.CauseFailedStart,
-		history.CauseMaintenance, history.CauseReturn, history.CauseRule, history.CauseFailback, history.CauseFault,
+		history.CauseMaintenance, history.CauseReturn, history.CauseRule, history.CauseFailback, history.CauseFault, history.CauseSpread,
 	}
 )
 

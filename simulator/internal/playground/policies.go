@@ -93,6 +93,9 @@ func (im *importer) policies() {
 				raw = bytes.ReplaceAll(raw, []byte(n.String()), []byte(n.SID))
 			}
 		}
+		if p.Pool != "" {
+			im.note("pools are not imported, so policy '%s' applies to nothing until 'service SID configure pool=%s' adds a guest", p.ID, p.Pool)
+		}
 		if p.Tag != "" && !slices.Contains(im.registered, p.Tag) {
 			im.note("the tag '%s' of policy '%s' is not registered in the given files; here every tag counts", p.Tag, p.ID)
 		}

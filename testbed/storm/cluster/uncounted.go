@@ -37,6 +37,9 @@ func (e lrmEnv) Traits(sid ha.SID) guest.Traits {
 	return uncounted(e.Process, func() guest.Traits { return e.LRM.Traits(sid) })
 }
 
+// SpreadGroups is a part of the master's environment.
+func (e crmEnv) SpreadGroups() map[string][]ha.SID { return uncounted(e.Process, e.CRM.SpreadGroups) }
+
 // Advisor implements [feasible.Advisors].
 func (e crmEnv) Advisor() feasible.Advisor { return advisor{e.CRM.Advisor(), e.Process} }
 
@@ -57,6 +60,14 @@ func (a advisor) Inactive(sid ha.SID, node string) []string {
 
 func (a advisor) Dependencies(q feasible.Question) []feasible.Dependency {
 	return uncounted(a.process, func() []feasible.Dependency { return a.Advisor.Dependencies(q) })
+}
+
+func (a advisor) FreeMemory(node string) (bytes int64, known bool) {
+	bytes = uncounted(a.process, func() int64 {
+		bytes, known = a.Advisor.FreeMemory(node)
+		return bytes
+	})
+	return bytes, known
 }
 
 // Unrest implements [feasible.Advisor]. It overlooks a guest that has just started, as pvestatd

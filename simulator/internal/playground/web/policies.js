@@ -8,6 +8,7 @@ const types = {
   order: ['Order', 'Start and stop one after the other', [['timeout', 'Wait for one guest at most (s)', 300, 1, 3600]]],
   health: ['Health', 'Restart a guest that is dead inside', [['silence', 'Silent for (s)', 120, 120, 3600], ['max-restarts', 'Restarts in an hour', 3, 1, 3]]],
   retry: ['Retry', 'Leave the state error after failed starts', [['pause', 'First pause (s)', 60, 10, 86400], ['max-pause', 'Longest pause (s)', 3600, 10, 86400], ['tries', 'Tries', 'no limit', 1, 1000]]],
+  spread: ['Spread', 'Run on different nodes where that is possible', []],
 };
 
 const maxChips = 30;
@@ -41,10 +42,11 @@ function pickGuests(app, legend, id, list) {
 export function policyForm(app, old) {
   const dialog = $('form'), was = old?.settings ?? {};
   const radio = (name, value, text, on, disabled) => h('label', {}, h('input', { type: 'radio', name, value, checked: value === on, disabled }), text);
-  const scopeWas = ['tag', 'all'].find((key) => key in was) ?? 'services';
+  const scopeWas = ['tag', 'pool', 'all'].find((key) => key in was) ?? 'services';
   const id = h('input', { type: 'text', value: old?.id ?? '', required: true, pattern: '[A-Za-z][A-Za-z0-9_\\-]+', disabled: !!old, id: 'policyid', placeholder: 'shop' });
   const guests = pickGuests(app, 'Guests', 'policyguests', was.services), after = pickGuests(app, 'They start after', 'policyafter', was.after);
   const tag = h('input', { type: 'text', value: was.tag ?? '', pattern: '\\w[\\w+.\\-]*' }), tagPart = h('label', { class: 'row' }, 'Tag', tag);
+  const pool = h('input', { type: 'text', value: was.pool ?? '' }), poolPart = h('label', { class: 'row' }, 'Pool', pool);
   const agent = h('input', { type: 'checkbox', checked: was.ready === 'agent' }), check = h('input', { type: 'checkbox', checked: !!was.command });
   const numbers = {}, parts = {}, sentence = h('p', { class: 'hint' });
   const more = {
@@ -62,11 +64,12 @@ export function policyForm(app, old) {
     for (const [type, part] of Object.entries(parts)) part.hidden = part.disabled = type !== kind.value;
     guests.el.hidden = scope.value !== 'services';
     tagPart.hidden = tag.disabled = scope.value !== 'tag';
+    poolPart.hidden = pool.disabled = scope.value !== 'pool';
     sentence.textContent = types[kind.value][1] + '.';
   };
   const values = () => {
     const type = form.elements.kind.value, scope = form.elements.scope.value;
-    const all = { services: '', tag: '', all: '', [scope]: { services: guests.value(), tag: tag.value, all: '1' }[scope] };
+    const all = { services: '', tag: '', pool: '', all: '', [scope]: { services: guests.value(), tag: tag.value, pool: pool.value, all: '1' }[scope] };
     for (const [key] of types[type][2]) all[key] = numbers[key].value;
     if (type === 'order') Object.assign(all, { after: after.value(), ready: agent.checked ? 'agent' : '' });
     if (type === 'health') all.command = check.checked ? 'true' : ''; // no command is run here
@@ -82,8 +85,8 @@ export function policyForm(app, old) {
   h('fieldset', {}, h('legend', {}, 'What it does'), h('div', { class: 'seg' }, Object.entries(types).map(([type, [label]]) => radio('kind', type, label, old?.type ?? 'order', !!old))), sentence),
   h('label', { class: 'row' }, 'Name', id),
   h('fieldset', {}, h('legend', {}, 'It applies to'),
-    h('div', { class: 'seg' }, radio('scope', 'services', 'Some guests', scopeWas), radio('scope', 'tag', 'A tag', scopeWas), radio('scope', 'all', 'All', scopeWas))),
-  guests.el, tagPart, Object.values(parts),
+    h('div', { class: 'seg' }, radio('scope', 'services', 'Some guests', scopeWas), radio('scope', 'tag', 'A tag', scopeWas), radio('scope', 'pool', 'A pool', scopeWas), radio('scope', 'all', 'All', scopeWas))),
+  guests.el, tagPart, poolPart, Object.values(parts),
   h('div', { class: 'buttons' }, button('Cancel', () => dialog.close()), h('button', { class: 'primary', type: 'submit' }, 'Save')));
   const first = values();
   look();

@@ -13,13 +13,14 @@ use PVEHAGo::Web::Route qw(route directory required optional list outcome);
 
 use base qw(PVE::RESTHandler);
 
-my @TYPE = (string => 'The type of the policy.', enum => [qw(order health retry)]);
+my @TYPE = (string => 'The type of the policy.', enum => [qw(order health retry spread)]);
 my @NAME = (string => 'The name of the policy.', pattern => '[a-zA-Z][a-zA-Z0-9_-]+');
 my @DIGEST = (string => 'Refuse the change if the policy file has another digest.', maxLength => 64);
 
 my %SETTINGS = (
     resources => optional(string => 'The resources to which it applies, separated by commas.'),
     tag => optional(string => 'It applies to the guests that have this registered tag.'),
+    pool => optional(string => 'It applies to the guests in this pool.'),
     all => optional(boolean => 'It applies to all resources.'),
     disable => optional(boolean => 'The policy is kept, but not applied.'),
     comment => optional(string => 'Description.', maxLength => 4096),
@@ -106,7 +107,7 @@ __PACKAGE__->register_method(route(
     name => 'create',
     method => 'POST',
     path => '',
-    description => "Create a policy. It needs one of 'resources', 'tag' and 'all'.",
+    description => "Create a policy. It needs one of 'resources', 'tag', 'pool' and 'all'.",
     parameters => { %SETTINGS, type => required(@TYPE), policy => required(@NAME) },
     returns => outcome(),
     code => sub {
