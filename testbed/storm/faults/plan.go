@@ -85,6 +85,7 @@ func (w Profile) Random(seed uint64) *scenario.Scenario {
 	p.addFencing()
 	if w.Policies {
 		p.addPolicies()
+		p.addSpread()
 	}
 	if w.Isolation {
 		p.addIsolation()

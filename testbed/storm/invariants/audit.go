@@ -68,6 +68,7 @@ type Audit struct {
 
 	evacuations evacuations
 	commands    commandAudit
+	calmMoves   map[ha.SID]int // changes of the node since the faults ended
 }
 
 // NewAudit returns the audit of a cluster that has not run yet, and makes it the observer of that cluster.
@@ -162,6 +163,7 @@ func (a *Audit) Moved(p *cluster.Process, sid ha.SID, old, to string) {
 	if from == nil || old == to {
 		return
 	}
+	a.countMove(sid)
 	a.commands.left[location{sid, old}] = a.c.Loop.Now()
 	if p.Name == cluster.NameCRM {
 		p.Printf("takes %s from %s to %s", sid, from.Name, to)

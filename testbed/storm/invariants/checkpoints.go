@@ -8,7 +8,10 @@ import (
 // The checks in this file are made by events of a scenario, at a time when the cluster must have reached a state.
 
 // NoteEndOfFaults notes that all faults end now.
-func (a *Audit) NoteEndOfFaults() { a.recovery.faultsEndedAt = a.c.Loop.Now() }
+func (a *Audit) NoteEndOfFaults() {
+	a.recovery.faultsEndedAt = a.c.Loop.Now()
+	a.calmMoves = map[ha.SID]int{}
+}
 
 // CheckSettled checks what must hold when there have been no faults for a while.
 func (a *Audit) CheckSettled() { a.recovery.settled() }

@@ -39,6 +39,7 @@ const (
 	StopsOnDemand   = "I27 a guest stops when it is asked to"
 	StatusIsTrue    = "I28 a failed migration leaves the service on its node, and a command never changes"
 	OneWorker       = "I29 a service has at most one worker, and a command with a result is not repeated"
+	ComesToRest     = "I30 without faults, no guest moves for ever"
 )
 
 // All lists the invariants in the order of their numbers.
@@ -46,6 +47,7 @@ var All = []string{
 	NoDefect, NotTwice, Locked, Watched, HolderDead, OnePlace, Runs, Readable, NoReset, NoRoguePowerOff,
 	Protected, InTime, Survives, Margin, TrueCauses, PolicyLimits, CleanShutdown, Unarmed, PowerKept, NoWait,
 	NoLateWrite, NotReset, JustifiedKill, NoWorse, Explained, Evacuates, NoHarm, StopsOnDemand, StatusIsTrue, OneWorker,
+	ComesToRest,
 }
 
 // CheckNumbers returns an error if one of the numbers, such as "I3", is not that of an invariant.

@@ -119,6 +119,9 @@ func (m *term) loggedAbout(sid ha.SID, text string) {
 	if match := evacuationLine.FindStringSubmatch(text); match != nil {
 		s.asked = request{target: match[1], cause: history.CauseFault}
 	}
+	if match := spreadLine.FindStringSubmatch(text); match != nil {
+		s.asked = request{target: match[1], cause: history.CauseSpread}
+	}
 	if match := alongLine.FindStringSubmatch(text); match != nil {
 		s.asked = request{target: match[1], cause: history.CauseRule}
 	}
