@@ -25,6 +25,8 @@ type actionCall struct {
 	action string
 	guest  guestName
 	params map[string]string
+	// interrupted reports whether the task was told to end. It is nil in a task of guest-action.
+	interrupted func() bool
 }
 
 func parseActionCall(args []string) (actionCall, error) {

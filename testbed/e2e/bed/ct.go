@@ -196,6 +196,8 @@ func runPCT(args []string) int {
 	switch args[0] {
 	case "reboot":
 		err = rebootCT(g)
+	case "start":
+		err = actionCall{action: "start", guest: g}.carryOut()
 	case "set":
 		err = setGuest(g)
 	case "unlock":

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 // standInProgram is the path of the test binary inside a node, where it has many names.
@@ -136,11 +137,26 @@ func (l *Layer) Daemons(bin string) error {
 		problems = append(problems, l.Copy(filepath.Join(bin, name), "usr/sbin/"+name))
 	}
 	problems = append(problems,
+		l.drainUnit(filepath.Dir(bin)),
 		l.Unit("watchdog-mux", muxUnit),
 		l.Unit("pve-ha-crm", fmt.Sprintf(daemonUnit, "Cluster HA Resource Manager", "pve-ha-crm", "65", "control-group")),
 		l.Unit("pve-ha-lrm", fmt.Sprintf(daemonUnit, "Local HA Resource Manager", "pve-ha-lrm", "infinity", "process")),
 	)
 	return errors.Join(problems...)
+}
+
+// drainUnit adds the packaged unit of the drain from a checkout, unless that is of a release without one.
+func (l *Layer) drainUnit(checkout string) error {
+	const name = "pve-ha-drain.service"
+	unit, err := os.ReadFile(filepath.Join(checkout, "packaging", "drain", name))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	text := strings.ReplaceAll(string(unit), "/usr/libexec/pveha/ha-manager", "/usr/sbin/ha-manager")
+	return errors.Join(err,
+		l.Write("usr/lib/systemd/system/"+name, text, 0o644),
+		l.Write("usr/lib/systemd/system/pve-ha-lrm.service.d/drain.conf", "[Unit]\nWants="+name+"\n", 0o644),
+	)
 }
 
 // Unit adds a service and enables it.

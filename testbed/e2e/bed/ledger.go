@@ -176,8 +176,12 @@ func (l *Ledger) Beats(guest string) (count int, longest time.Duration, err erro
 // API call, and "late" makes it fail when the task is already running. "slow SECONDS"
 // makes an action take longer, "tail SECONDS" the end of a live migration. With "linger"
 // a container that reboots goes down only when a stop comes. With "storage NAME" a VM needs that
-// storage plugin. "fail ACTION" fails only that one. An empty order restores the normal behaviour.
+// storage plugin. "fail ACTION" fails only that one, and [BreakTransfer] a migration that has begun.
+// An empty order restores the normal behaviour.
 func (l *Ledger) SetBehaviour(guest, order string) error { return put(l.behaviourFile(guest), order) }
+
+// BreakTransfer is the order that makes a migration fail before the configuration has moved.
+const BreakTransfer = "break transfer"
 
 // HaltAt returns the order that keeps a migration at a step, until there is another order.
 func HaltAt(step Step) string { return "halt at " + string(step) }
@@ -191,7 +195,7 @@ const (
 	SettingUnpacking = "unpacking" // not "": the modules of the API do not load
 	SettingStorage   = "storage"   // the name of an installed storage plugin
 	SettingOldNode   = "old-node"  // a node that is refused as the target of a move
-
+	SettingInactive  = "inactive"  // NODE/STORAGE: pvesh lists that storage as not active
 )
 
 // Set changes a setting. "" restores the default.

@@ -60,6 +60,13 @@ func (o actionCall) migrate() error {
 	if err := errors.Join(o.guest.checkLock(), remote(m.target, "/bin/true")); err != nil {
 		return fmt.Errorf("migration aborted: %w", err)
 	}
+	// In restart mode a container is shut down first: LXC/Migrate.pm, prepare.
+	restart := o.params["restart"] == "1" && containerRuns(o.guest.id)
+	if restart {
+		if err := stopCT(o.guest); err != nil {
+			return fmt.Errorf("migration aborted: %w", err)
+		}
+	}
 	if err := o.guest.setLock(m.source, "migrate"); err != nil {
 		return err
 	}
@@ -69,6 +76,9 @@ func (o actionCall) migrate() error {
 		if err := m.transfer(); err != nil {
 			return fmt.Errorf("migration aborted: %w", errors.Join(err, m.abort()))
 		}
+	}
+	if err := m.broken(); restart && err != nil { // it starts again on the source: final_cleanup
+		return fmt.Errorf("migration aborted: %w", errors.Join(err, o.guest.setLock(m.source, ""), startCT(o.guest)))
 	}
 	// If this fails, the task ends and leaves everything as it is.
 	if err := os.Rename(o.guest.config(m.source), o.guest.config(m.target)); err != nil {
@@ -82,6 +92,20 @@ func (o actionCall) migrate() error {
 	if err = errors.Join(err, remote(m.target, "/usr/sbin/"+tool, "unlock", o.guest.id)); err != nil {
 		return fmt.Errorf("migration problems: %w", err)
 	}
+	if restart {
+		return o.guest.startOn(m.target)
+	}
+	return nil
+}
+
+// broken returns the reason to give up before the configuration has moved, if there is one.
+func (m migration) broken() error {
+	switch {
+	case m.interrupted != nil && m.interrupted():
+		return errors.New("interrupted by signal")
+	case m.behaviour() == BreakTransfer:
+		return errors.New("online migrate failure - aborting")
+	}
 	return nil
 }
 
@@ -90,7 +114,7 @@ func (m migration) reach(step Step) {
 	if err := put(m.ledger.stepFile(m.guest.String()), string(step)); err != nil {
 		complain("%s: %v", m.guest, err)
 	}
-	for m.behaviour() == HaltAt(step) {
+	for m.behaviour() == HaltAt(step) && m.broken() == nil {
 		time.Sleep(100 * time.Millisecond)
 	}
 }
@@ -107,6 +131,9 @@ func (m migration) transfer() error {
 	}
 	m.reach(StepTransfer)
 	time.Sleep(transferTime)
+	if err := m.broken(); err != nil {
+		return err
+	}
 	if err := m.qm(qmTunnel, "query-status"); err != nil { // a stream that breaks does not stop the guest
 		return err
 	}

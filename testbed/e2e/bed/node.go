@@ -41,6 +41,9 @@ type Node struct {
 	// ended is how systemd-nspawn ended the last time, or nil.
 	ended atomic.Pointer[os.ProcessState]
 
+	// firmwareTime is how long a reboot leaves the node off, as a time.Duration.
+	firmwareTime atomic.Int64
+
 	booting sync.Mutex // locked from power on until the end of the boot
 	mu      sync.Mutex
 	machine *machine // nil while the power is off
@@ -202,12 +205,22 @@ func (n *Node) follow(m *machine) {
 	}
 	n.mu.Unlock()
 	close(m.over)
-	if m.status == rebootStatus && !n.cluster.closing() {
+	if m.status != rebootStatus {
+		return
+	}
+	for off := time.Now(); time.Since(off) < time.Duration(n.firmwareTime.Load()) && !n.cluster.closing(); {
+		time.Sleep(100 * time.Millisecond)
+	}
+	if !n.cluster.closing() {
 		if err := n.cluster.boot(n); err != nil {
 			n.cluster.problem(err)
 		}
 	}
 }
+
+// SetFirmwareTime keeps the node off for that long in each reboot, also in one that has begun.
+// Without it a container is back within seconds, long before any timeout of the cluster.
+func (n *Node) SetFirmwareTime(off time.Duration) { n.firmwareTime.Store(int64(off)) }
 
 func (n *Node) waitForSystemd(m *machine) error {
 	limit := n.cluster.lab.capacity.bootLimit()

@@ -61,6 +61,8 @@ func runStandIn() {
 		os.Exit(runQM(os.Args[1:]))
 	case standInPCT:
 		os.Exit(runPCT(os.Args[1:]))
+	case standInPvesh:
+		os.Exit(runPvesh(os.Args[1:]))
 	case standInLXCStart:
 		os.Exit(runLXCStart(os.Args))
 	case standInWrapper:

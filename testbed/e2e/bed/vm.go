@@ -174,6 +174,8 @@ func runQM(args []string) int {
 		err = cleanUpVM(g, args[2] == "1", args[3] == "1")
 	case "reboot":
 		err = rebootVM(g)
+	case "start":
+		err = actionCall{action: "start", guest: g}.carryOut()
 	case "set":
 		err = setGuest(g)
 	case "unlock":
