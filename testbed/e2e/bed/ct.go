@@ -154,6 +154,11 @@ func startCT(g guestName) error {
 	if !started {
 		return fmt.Errorf("startup for container '%s' failed", g.id)
 	}
+	// The original waits for the state RUNNING. On a busy machine the process takes a while to enter the ledger.
+	awaitEnd(10*time.Second, func() bool {
+		place, _ := (&Ledger{dir: sharedInside}).Place(g.String()) // after an error it waits longer
+		return place == "" && processOf("/usr/bin/"+standInCT, "-id", g.id) != 0
+	})
 	return g.hook(hookPostStart)
 }
 
