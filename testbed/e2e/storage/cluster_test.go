@@ -36,6 +36,8 @@ type setup struct {
 	// cards is the number of further cards, and network has commands for them that the victim runs at its boot.
 	cards   int
 	network []string
+	// converged runs Ceph on the nodes instead of the server.
+	converged bool
 }
 
 // cluster is a running cluster with its test.
@@ -64,7 +66,7 @@ func newCluster(t *testing.T, s setup) *cluster {
 	booted := make(chan error, 1)
 	go func() { booted <- c.Boot(victim) }() // a container is on already
 	c.eventually("quorum", func() (bool, error) { return c.Node(spare).Files().Quorate(), nil })
-	c.startStorages(s.storages)
+	c.startStorages(s.storages, s.converged)
 	require.NoError(t, <-booted)
 	require.NoError(t, c.ConnectSSH())
 	c.onAllNodes("systemctl", "start", "pvestatd")
@@ -101,6 +103,9 @@ func (c *cluster) prepare(inner *bed.Cluster, s setup) (err error) {
 			network = s.network
 		}
 		problems = append(problems, overlay(n, "node"), configureNetwork(n, network...))
+		if s.converged {
+			problems = append(problems, converge(n))
+		}
 	}
 	if s.kernel { // the slow node is not to be the master
 		problems = append(problems, os.Remove(c.Node(victim).Disk("etc/systemd/system/multi-user.target.wants/pve-ha-crm.service")))

@@ -34,8 +34,9 @@ RemainAfterExit=yes
 ExecStart=/bin/sh -e /etc/network/up
 `
 
-// addressScript gets the number of the machine.
-const addressScript = `ip address flush dev eth0
+// addressScript gets the number of the machine. The network of a container outlasts its reboot.
+const addressScript = `for card in eth0 eth1 eth2; do ip address flush dev $card; done
+ip link delete vmbr0 2>/dev/null || true
 ip link add vmbr0 up type bridge
 ip link set eth0 master vmbr0 up
 ip address add 10.99.0.%[1]d/24 dev vmbr0

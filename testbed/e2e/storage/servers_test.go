@@ -49,10 +49,10 @@ var definitions = map[storage][]string{
 	local:     {"dir", "path /var/lib/vz", "content images,rootdir"},
 }
 
-// clientConfig is /etc/pve/ceph.conf, as pveceph writes it.
+// clientConfig is /etc/pve/ceph.conf, as pveceph writes it. It gets the addresses of the monitors.
 const clientConfig = `[global]
 	fsid = 00000000-0000-4000-8000-00000000ce99
-	mon_host = ` + monitorAddress + `
+	mon_host = %s
 
 [client]
 	keyring = /etc/pve/priv/$cluster.$name.keyring
@@ -65,13 +65,13 @@ func (c *cluster) mountExport() error {
 }
 
 // startStorages starts the servers of the storages, and tells Proxmox VE of them.
-func (c *cluster) startStorages(storages []storage) {
+func (c *cluster) startStorages(storages []storage, converged bool) {
 	c.t.Helper()
 	needs := func(users ...storage) bool {
 		return slices.ContainsFunc(users, func(s storage) bool { return slices.Contains(storages, s) })
 	}
 	if needs(librbd, krbd, cephFS) {
-		c.startCeph()
+		c.startCeph(converged)
 	}
 	if needs(cephFS) {
 		c.serve("start-cephfs")
@@ -91,12 +91,18 @@ func (c *cluster) startStorages(storages []storage) {
 	c.write("storage.cfg", config.String())
 }
 
-func (c *cluster) startCeph() {
+func (c *cluster) startCeph(converged bool) {
 	c.t.Helper()
-	c.serve("start-ceph", monitorAddress, diskAddress)
+	monitors := monitorAddress
+	if converged {
+		monitors = convergedMonitors
+		c.startConvergedCeph()
+	} else {
+		c.serve("start-ceph", monitorAddress, diskAddress)
+	}
 	keyring := c.serve("cat", "/etc/ceph/ceph.client.admin.keyring")
 	c.run(spare, "mkdir", "-p", "/etc/pve/priv/ceph")
-	c.write("ceph.conf", clientConfig)
+	c.write("ceph.conf", fmt.Sprintf(clientConfig, monitors))
 	c.write("priv/ceph.client.admin.keyring", keyring)
 	c.write(fmt.Sprintf("priv/ceph/%s.keyring", librbd), keyring)
 	c.write(fmt.Sprintf("priv/ceph/%s.keyring", krbd), keyring)
