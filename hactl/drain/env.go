@@ -106,9 +106,16 @@ type Boot struct {
 
 // Job is a task that has been started.
 type Job interface {
-	// Result reports whether the task has ended, and if so what it has said about a failure. An empty complaint does not
-	// prove success.
-	Result() (ended bool, complaint string)
+	Result() Result
+}
+
+// Result is what a task says about itself. It can prove a failure, but not a success.
+type Result struct {
+	Ended bool
+	// Failed means that a migration has reported an error, after which its guest may be paused on the target.
+	Failed bool
+	// Complaint is the error or the last warning of the task.
+	Complaint string
 }
 
 func (e *Env) now() ha.Epoch { return ha.Epoch(e.Clock.Now().Unix()) }

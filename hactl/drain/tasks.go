@@ -16,9 +16,9 @@ import (
 
 // job is a task that this driver has started.
 type job struct {
-	task      record.Task
-	handle    Job
-	complaint string
+	task   record.Task
+	handle Job
+	result Result
 }
 
 // prepare returns the task for a guest just before it is started, and notes in the record what the task will change.
@@ -66,12 +66,11 @@ func (d *driver) begin(ctx context.Context, task record.Task) error {
 	return nil
 }
 
-// reap collects the tasks that have ended. A migration that has left its guest behind is a failure at once, so that no
+// reap collects the tasks that have ended. A migration that has reported an error or left its guest behind is a failure at once, so that no
 // further one begins.
 func (d *driver) reap(ctx context.Context) error {
 	for _, j := range slices.Clone(d.jobs) {
-		var ended bool
-		if ended, j.complaint = j.handle.Result(); !ended {
+		if j.result = j.handle.Result(); !j.result.Ended {
 			continue
 		}
 		guests, err := d.Cluster.Guests(ctx)
@@ -82,9 +81,12 @@ func (d *driver) reap(ctx context.Context) error {
 		d.jobs = slices.DeleteFunc(d.jobs, func(other job) bool { return other.task.SID == sid })
 		d.run.Turn.Tasks = slices.DeleteFunc(d.run.Turn.Tasks, func(task record.Task) bool { return task.SID == sid })
 		d.progressed = d.Clock.Now()
-		if home, _ := guests.Named(sid.Name()); home.Node != j.task.Destination() {
+		switch home, _ := guests.Named(sid.Name()); {
+		case home.Node != j.task.Destination():
 			d.failures = append(d.failures, j.failure("it is not on "+j.task.Destination()))
-		} else {
+		case j.result.Failed:
+			d.failures = append(d.failures, j.failure("it is on "+home.Node+", but its task has reported an error"))
+		default:
 			d.finished = append(d.finished, j)
 		}
 	}
@@ -171,8 +173,8 @@ func (j job) failure(lack string) string {
 		what = "the migration"
 	}
 	text := fmt.Sprintf("%s of %s has failed: %s", what, j.task.SID, lack)
-	if j.complaint != "" {
-		text += " (" + j.complaint + ")"
+	if j.result.Complaint != "" {
+		text += " (" + j.result.Complaint + ")"
 	}
 	return text
 }

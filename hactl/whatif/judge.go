@@ -208,15 +208,20 @@ func (j *judgement) outside() {
 	if j.Event == Maintenance {
 		text = "not an HA resource: it stays on "
 	}
-	var sids []ha.SID
-	for sid, guest := range j.load.Guests {
-		if cfg, managed := j.Model.services[sid]; (!managed || cfg.State == ha.RequestIgnored) && guest.Running && j.leaves(guest.Node) {
+	for _, node := range j.Failed {
+		for _, sid := range j.RunningOutsideHA(node) {
+			j.note(Outside, sid, node, text+node)
+		}
+	}
+}
+
+// RunningOutsideHA returns the guests of a node that pvestatd reports as running, and that HA does not manage, sorted.
+func (s *Model) RunningOutsideHA(node string) (sids []ha.SID) {
+	for sid, guest := range s.load.Guests {
+		if guest.Running && guest.Node == node && !s.manages(sid) {
 			sids = append(sids, sid)
 		}
 	}
 	slices.Sort(sids)
-	for _, sid := range sids {
-		node := j.load.Guests[sid].Node
-		j.note(Outside, sid, node, text+node)
-	}
+	return sids
 }

@@ -59,7 +59,7 @@ func (n Nodes) Begin(ctx context.Context, task record.Task) (drain.Job, error) {
 		defer stdout.Close()
 		defer stderr.Close()
 		err := cmd.Run()
-		j.complaint = complaint(tailOf(stdout), tailOf(stderr), err)
+		j.result = resultOf(tailOf(stdout), tailOf(stderr), err)
 	}()
 	return j, nil
 }
@@ -84,28 +84,29 @@ func tailOf(file *os.File) string {
 	return string(data)
 }
 
-// complaint returns what a task has said about a failure. pvesh exits with 0 after a failed task. It then prints only
-// "migration aborted" or the like as its error, and the cause is the first error in the log of the task.
-func complaint(stdout, stderr string, exit error) string {
+// resultOf interprets the output of a task that has ended. pvesh exits with 0 after a failed migration. It then prints only
+// "migration aborted" or "migration problems" as its error, and the cause is the first error in the log of the task.
+func resultOf(stdout, stderr string, exit error) drain.Result {
 	_, cause, _ := strings.Cut(stdout, " ERROR: ")
 	cause, _, _ = strings.Cut(cause, "\n")
 	text := cmp.Or(strings.TrimSpace(cause), lastLine(stderr))
 	if text == "" && exit != nil {
 		text = exit.Error()
 	}
-	return fmt.Sprintf("%.300s", text)
+	failed := lastLine(stderr) == "migration aborted" || lastLine(stderr) == "migration problems"
+	return drain.Result{Ended: true, Failed: failed, Complaint: fmt.Sprintf("%.300s", text)}
 }
 
 type job struct {
-	done      chan struct{}
-	complaint string // valid once done is closed
+	done   chan struct{}
+	result drain.Result // valid once done is closed
 }
 
-func (j *job) Result() (ended bool, complaint string) {
+func (j *job) Result() drain.Result {
 	select {
 	case <-j.done:
-		return true, j.complaint
+		return j.result
 	default:
-		return false, ""
+		return drain.Result{}
 	}
 }

@@ -63,6 +63,7 @@ type Predictor interface {
 	Maintain(node string) (*whatif.Report, error)
 	Reboot(node string, policy ha.ShutdownPolicy) (*whatif.Report, error)
 	Change(c whatif.Config) (*whatif.Report, error)
+	RunningOutsideHA(node string) []ha.SID
 	Imbalance() (imbalance float64, known bool)
 }
 

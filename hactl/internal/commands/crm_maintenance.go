@@ -167,7 +167,7 @@ func waitForMaintenance(ctx context.Context, e *cli.Edit, node string, p cmdline
 			lrm, _ := s.LRMState(node)
 			v.Lines = append(v.Lines, fmt.Sprintf("node %s is %s, its LRM: %s", node, state, lrm))
 		case len(left) == 0:
-			return Progress{Lines: append(unmovable(s, node), fmt.Sprintf("node %s is in maintenance", node)), Done: true}
+			return Progress{Lines: slices.Concat(unmovable(s, node), outsideHA(ctx, e.Query, s, node), []string{fmt.Sprintf("node %s is in maintenance", node)}), Done: true}
 		default:
 			v.Lines = append(v.Lines, fmt.Sprintf("node %s is in maintenance, %d services are left", node, len(left)))
 		}
@@ -205,6 +205,22 @@ func unmovable(s *snapshot.Snapshot, node string) []string {
 		}
 	}
 	return lines
+}
+
+// outsideHA returns a line about the guests that still run on a node because HA does not manage them.
+func outsideHA(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, node string) []string {
+	predictor, err := q.PredictorOf(ctx, s)
+	if err != nil {
+		return nil
+	}
+	var names []string
+	for _, sid := range predictor.RunningOutsideHA(node) {
+		names = append(names, string(sid))
+	}
+	if names == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("still running there, outside HA: %s; 'ha-manager node drain %s' moves them too", strings.Join(names, ", "), node)}
 }
 
 // whyStays returns why a service is still on its node.

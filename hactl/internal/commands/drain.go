@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
@@ -253,6 +254,9 @@ func drainNode(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 func returnNode(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	node := p.Get("node")
 	return withDrainer(e, p, func(d *drainer) error {
+		if err := d.awaitQuorum(ctx); err != nil {
+			return err
+		}
 		s, err := d.look(ctx)
 		switch {
 		case err != nil:
@@ -268,6 +272,20 @@ func returnNode(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		}
 		return d.cancel(ctx, s)
 	})
+}
+
+// awaitQuorum is for a return that is run on the node itself, right after its boot.
+func (d *drainer) awaitQuorum(ctx context.Context) error {
+	deadline := d.Clock.Now().Add(time.Duration(secondsOf(d.params, "timeout", defaultDrainTimeout)) * time.Second)
+	err := d.RequireQuorum(ctx)
+	if !errors.Is(err, cli.ErrNoQuorum) || d.params.Flag("detach") {
+		return err
+	}
+	fmt.Fprintln(d.Stdio.Out, "waiting for quorum")
+	for errors.Is(err, cli.ErrNoQuorum) && d.Clock.Now().Before(deadline) && d.Clock.Sleep(ctx, pollInterval) == nil {
+		err = d.RequireQuorum(ctx)
+	}
+	return err
 }
 
 // returnUndrained ends a maintenance that no drain has begun.
