@@ -139,6 +139,7 @@ func (n *Node) checkFor(ctx context.Context, to Stack) bool {
 		}
 		all = append(all, e.choices()...)
 	} else {
+		all = append(all, e.drain()...)
 		all = append(all, e.policies()...)
 	}
 	return n.report(all)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl/drain/record"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 )
@@ -260,6 +261,25 @@ $`, w.out.String())
 	require.False(t, whole)
 	require.Contains(t, w.out.String(), "files                mixed\n")
 	require.Contains(t, w.out.String(), "a switch of the stack was interrupted: complete it with pve-ha-switch go, or perl\n")
+}
+
+func TestWayBackDuringADrain(t *testing.T) {
+	w := newWorld(t)
+	_, err := w.change(Go)
+	require.NoError(t, err)
+	run := record.Record{
+		Version: record.Version, Kind: record.Drain, State: record.Drained,
+		Driver: record.Driver{Node: "node1"}, Turn: record.Turn{Node: "node2", Phase: record.Verifying},
+	}
+	w.files[store.DrainFile] = string(run.Encode())
+	_, err = w.change(Perl)
+	require.ErrorIs(t, err, ErrRefused)
+	require.Contains(t, w.out.String(), "node2 is drained: end it with 'ha-manager node return node2' first")
+	w.requireStack(Go, "refused")
+
+	delete(w.files, store.DrainFile)
+	_, err = w.change(Perl)
+	require.NoError(t, err)
 }
 
 func TestWayBackNamesThePoliciesThatWillRest(t *testing.T) {

@@ -144,6 +144,19 @@ func (e examination) links() finding {
 	return found(fine, subject, "all connected")
 }
 
+// drain refuses the Perl stack while a run is under way, because its ha-manager could neither continue nor undo it.
+func (e examination) drain() []finding {
+	const subject = "drain"
+	if err := e.ParseErrs[store.DrainFile]; err != nil {
+		return []finding{found(harmful, subject, "%v", err)}
+	}
+	if e.Drain == nil {
+		return nil
+	}
+	return []finding{found(harmful, subject, "%s: end it with '%s' first. If that fails, 'ha-manager node return %s --forget' lists the manual steps",
+		e.DrainReport().Text, e.Drain.CancelCommand(), e.Drain.Turn.Node)}
+}
+
 // policies warns about the policies that the Perl stack will not carry out. Every policy that
 // applies to some service counts, because guests may move to this node and the node may become the
 // master.
