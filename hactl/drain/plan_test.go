@@ -29,9 +29,17 @@ func TestPlan(t *testing.T) {
 			c.says(0, "node drain node2 --dry-run --stop 202",
 				"ct:202 no - shut down until the node returns", "vm:102 yes node1 live", "vm:112 no node3 live",
 				"- vm:300: stopped now, but the setting onboot", "Nothing blocks this plan")
-			c.says(0, "node drain node2 --dry-run", "ct:202 no node1 with a restart")
+			c.says(0, "node drain node2 --dry-run", "ct:202 no node3 with a restart")
 			c.says(0, "cluster reboot --dry-run --json", `"possible": true`, `"sid": "vm:113", "ha": false, "way": "live"`)
 			c.requireClean(before)
+		})
+	})
+	t.Run("has the targets of the drain, in which the services leave first", func(t *testing.T) {
+		withCluster(t, 3, func(c *cluster) {
+			c.add("vm:100", "node2")
+			c.addService("vm:101", "node2")
+			c.says(0, "node drain node2", "vm:100 no node3 live", "vm:101 yes node1 live")
+			require.Equal(t, map[ha.SID]string{"vm:100": "node3", "vm:101": "node1"}, c.places())
 		})
 	})
 	t.Run("works without HA resources", func(t *testing.T) {

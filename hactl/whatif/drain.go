@@ -58,21 +58,30 @@ type Drain struct {
 	StartAtBoot []ha.SID
 }
 
-// Drain computes where the guests of a node would go. In the simulation, the guests outside HA count as services, so
-// that the master's own placement chooses all targets.
+// Drain computes where the guests of a node would go. As in a real drain, the services leave first, and the other guests
+// are placed around them. For that they count as services too, so that the master's own placement chooses all targets.
 func (s *Model) Drain(request DrainRequest) (*Drain, error) {
 	leaving := s.leaving(request)
-	simulated := s.withServices(request, leaving)
-	report, err := simulated.Maintain(request.Node)
+	services := slices.DeleteFunc(slices.Clone(leaving), func(sid ha.SID) bool { return !s.manages(sid) })
+	isMixed := len(services) > 0 && len(services) < len(leaving)
+	var ofServices evacuation
+	if isMixed {
+		var err error
+		if ofServices, err = s.evacuation(request, services); err != nil {
+			return nil, err
+		}
+		maps.Copy(ofServices.targets, request.Moving)
+		request.Moving = ofServices.targets
+	}
+	all, err := s.evacuation(request, leaving)
 	if err != nil {
 		return nil, err
 	}
-	targets, problems := map[ha.SID]string{}, map[ha.SID][]Problem{}
-	for _, change := range report.Services {
-		targets[change.SID] = change.To
-	}
-	for _, p := range report.Problems {
-		problems[p.SID] = append(problems[p.SID], p)
+	targets, problems := all.targets, all.problems
+	if isMixed {
+		for _, sid := range services {
+			targets[sid], problems[sid] = ofServices.targets[sid], ofServices.problems[sid]
+		}
 	}
 	drain := &Drain{StartAtBoot: s.startAtBoot(request)}
 	for _, p := range problems[""] {
@@ -82,7 +91,7 @@ func (s *Model) Drain(request DrainRequest) (*Drain, error) {
 	}
 	for _, sid := range leaving {
 		d := Departure{SID: sid, Managed: s.manages(sid), Way: wayOf(sid, request)}
-		if d.Way != Stop && targets[sid] != request.Node {
+		if d.Way != Stop {
 			d.Target = targets[sid]
 		}
 		s.addDisks(&d, request.Node)
@@ -95,6 +104,29 @@ func (s *Model) Drain(request DrainRequest) (*Drain, error) {
 		}
 	}
 	return drain, nil
+}
+
+// evacuation is the result of one simulated maintenance. The problems of the whole cluster have the key "".
+type evacuation struct {
+	targets  map[ha.SID]string
+	problems map[ha.SID][]Problem
+}
+
+func (s *Model) evacuation(request DrainRequest, leaving []ha.SID) (evacuation, error) {
+	e := evacuation{targets: map[ha.SID]string{}, problems: map[ha.SID][]Problem{}}
+	report, err := s.withServices(request, leaving).Maintain(request.Node)
+	if err != nil {
+		return e, err
+	}
+	for _, change := range report.Services {
+		if change.To != request.Node {
+			e.targets[change.SID] = change.To
+		}
+	}
+	for _, p := range report.Problems {
+		e.problems[p.SID] = append(e.problems[p.SID], p)
+	}
+	return e, nil
 }
 
 func wayOf(sid ha.SID, request DrainRequest) Way {
@@ -148,17 +180,18 @@ func (s *Model) withServices(request DrainRequest, leaving []ha.SID) *Model {
 		switch target := request.Moving[sid]; {
 		case wayOf(sid, request) == Stop:
 			entry.State, entry.Running, config.State = ha.Stopped, false, ha.RequestStopped
-		case s.manages(sid):
-			continue
 		case target != "":
 			entry.State, entry.Running, entry.Target = ha.Migrate, false, target
+		case s.manages(sid):
+			continue
 		}
 		lazymap.Set(&services, sid, config)
 		lazymap.Set(&m.homes, sid, config)
 		lazymap.Set(&m.status.ServiceStatus, sid, entry)
 		m.load.Guests, m.guestSizes = markRunning(m.load.Guests, sid), markRunning(m.guestSizes, sid)
 	}
-	if !slices.ContainsFunc(leaving, s.manages) {
+	awaitsTarget := func(sid ha.SID) bool { return s.manages(sid) && request.Moving[sid] == "" }
+	if !slices.ContainsFunc(leaving, awaitsTarget) {
 		m.plainMaster = "" // no target is left to the Perl master
 	}
 	// A cluster without HA resources has no master that would have kept the states of the nodes.
