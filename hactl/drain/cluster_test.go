@@ -207,7 +207,7 @@ func (c *cluster) round() {
 	}
 	resources, _ := hacfg.ParseResources("", []byte(c.files[store.ResourcesFile]))
 	for _, sid := range slices.Sorted(maps.Keys(c.status.ServiceStatus)) {
-		c.step(sid, resources.ByID[sid].State == ha.RequestStarted)
+		c.step(sid, cmp.Or(resources.ByID[sid].State, ha.RequestStarted) == ha.RequestStarted)
 	}
 	c.status.Timestamp = now
 	c.files[store.ManagerStatusFile] = string(c.status.Encode())

@@ -57,6 +57,18 @@ func TestClusterReboot(t *testing.T) {
 			}
 		})
 	})
+	t.Run("restores the entries of stopped services", func(t *testing.T) {
+		withCluster(t, 3, func(c *cluster) {
+			const entries = "vm: 100\n\nvm: 101\n\tstate started\n\n"
+			c.addService("vm:100", "node2")
+			c.addService("vm:101", "node2")
+			c.do(func() { c.files[store.ResourcesFile] = entries })
+			before := c.places()
+			c.says(0, "cluster reboot --nodes node2 --stop 100,101")
+			c.requireClean(before)
+			require.Equal(t, entries, c.files[store.ResourcesFile])
+		})
+	})
 	t.Run("leaves out a node that is off", func(t *testing.T) {
 		withCluster(t, 5, func(c *cluster) {
 			c.do(func() { c.powerOff("node4"); c.nodes["node4"].staysOff = true })

@@ -23,7 +23,7 @@ type Env struct {
 	Predict func(ctx context.Context, s *snapshot.Snapshot) (Predictor, error)
 	// Queue appends a command for the master.
 	Queue func(ctx context.Context, command ha.Command) error
-	// Request changes the requested state of a service.
+	// Request changes the requested state of a service. "" restores the default, which is started.
 	Request func(ctx context.Context, sid ha.SID, state ha.RequestState) error
 	// Log receives each step, for the journal and the history.
 	Log func(node, text string)

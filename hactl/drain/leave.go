@@ -101,7 +101,8 @@ func (d *serviceDrain) noteServices(ctx context.Context, s *snapshot.Snapshot) e
 		if err != nil {
 			return err
 		}
-		turn.Note(record.Guest{SID: sid, Mark: traits.Mark, Managed: true, Stopped: stops})
+		hasNoState := s.Resources.ByID[sid].State == ""
+		turn.Note(record.Guest{SID: sid, Mark: traits.Mark, Managed: true, Stopped: stops, DefaultState: stops && hasNoState})
 		if !stops {
 			continue
 		}

@@ -84,7 +84,11 @@ func (d *serviceReturn) start(ctx context.Context, service snapshot.Service) err
 		if err := d.save(ctx); err != nil {
 			return err
 		}
-		if err := d.Request(ctx, service.SID, ha.RequestStarted); err != nil {
+		state := ha.RequestStarted
+		if d.run.Turn.Guest(service.SID).DefaultState {
+			state = ""
+		}
+		if err := d.Request(ctx, service.SID, state); err != nil {
 			return err
 		}
 	}

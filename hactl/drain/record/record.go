@@ -145,6 +145,8 @@ type Guest struct {
 	// Target is the node to which it is moved. For a guest in HA it is "" until the master has moved it.
 	Target  string `json:"target,omitempty"`
 	Stopped bool   `json:"stopped,omitempty"`
+	// DefaultState means that the HA entry had no state before the guest was stopped, so the return removes it again.
+	DefaultState bool `json:"default_state,omitempty"`
 }
 
 // Step is a line of the progress.

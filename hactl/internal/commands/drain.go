@@ -123,6 +123,9 @@ func drainEnv(e *cli.Edit) *drain.Env {
 
 func requestState(ctx context.Context, e *cli.Edit, sid ha.SID, state ha.RequestState) error {
 	return cli.Change(ctx, e, "update resources config failed", store.ResourcesFile, e.Resources, func(_ context.Context, resources *hacfg.Resources) error {
+		if state == "" {
+			return resources.Change(sid, hacfg.Change{Delete: []string{"state"}})
+		}
 		return resources.Change(sid, hacfg.Change{Set: map[string]string{"state": string(state)}})
 	})
 }
