@@ -55,7 +55,6 @@ func (m Memory) MemoryNeed(sid ha.SID) int64 {
 
 // FreeMemory implements [decide.Reader].
 func (g *Guests) FreeMemory() map[string]int64 {
-	g.progress()
 	return Memory{Inputs: g.in, Advisor: g.advise()}.FreeMemory()
 }
 

@@ -17,12 +17,13 @@ const spreadSearchPause = 60
 
 // SpreadGroups implements [decide.Reader].
 func (g *Guests) SpreadGroups() placement.SpreadGroups {
-	g.progress()
 	groups := g.Source.SpreadGroups()
-	g.nextSpreadSearch = 0
 	if len(groups) == 0 {
 		g.nextSpreadSearch = g.began + spreadSearchPause
+		return nil
 	}
+	g.nextSpreadSearch = 0
+	g.progress() // the configurations of many guests may have been read
 	return groups
 }
 

@@ -1,12 +1,16 @@
 package storm
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl"
+	"pveha/hactl/snapshot"
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/testbed/storm/cluster"
 	"pveha/testbed/storm/scenario"
@@ -111,4 +115,29 @@ func TestMemoryIsIgnoredByAPerlMaster(t *testing.T) {
 	a.run()
 	require.Equal(t, "node1", after["vm:103"])
 	require.Equal(t, predicted(before, answer.report(t)), after)
+}
+
+func TestMemoryOfGuestsOutsideHACountsInADrain(t *testing.T) {
+	outside := []ha.SID{"vm:103", "vm:104", "vm:105"}
+	a := threeNodes(t, []int{2, 2, 3, 3, 3}, "at 150 set vm:103 ignored", "at 150 set vm:104 ignored", "at 150 set vm:105 ignored", "end 211")
+	a.report(usage{map[string]int{"node1": 34, "node2": 2}, map[ha.SID]int{"vm:103": 20, "vm:104": 20, "vm:105": 20}}, 210)
+	var drain *whatif.Drain
+	a.prepare = func(env *hactl.Env, _ *hactl.Stdio) {
+		plain := env.NewPredictor
+		env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (hactl.Predictor, error) {
+			predictor, err := plain(ctx, s)
+			if model, ok := predictor.(*whatif.Model); ok && err == nil {
+				drain, err = model.Drain(whatif.DrainRequest{Node: "node3", Running: outside})
+			}
+			return predictor, err
+		}
+	}
+	answer := a.manager(201, "node1", "simulate", "--maintenance", "node3")
+	a.run()
+	require.NotNil(t, drain, answer.out)
+	targets := map[ha.SID]string{}
+	for _, d := range drain.Guests {
+		targets[d.SID] = d.Target
+	}
+	require.Equal(t, map[ha.SID]string{"vm:103": "node1", "vm:104": "node2", "vm:105": "node2"}, targets)
 }

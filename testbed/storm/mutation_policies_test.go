@@ -21,7 +21,7 @@ var policyMutations = []mutation{
 		edit: edit{"crm/decide/outage_down.go", "allStopped := done && !o.awaitsFencing(c)", "allStopped := done || true"},
 	},
 	{
-		name: "spread ignores the rules", profile: withPolicies, seed: 1, breaks: []string{invariants.ComesToRest},
+		name: "spread ignores the rules", profile: withPolicies, seed: 5, breaks: []string{invariants.ComesToRest},
 		rule: "A spread policy moves a guest only to a node on which the rules leave it.",
 		edit: edit{"crm/placement/evenout.go", "case !slices.Contains(allowed, move.To):", "case allowed == nil:"},
 	},
