@@ -201,6 +201,14 @@ func TestHalt(t *testing.T) {
 	}
 }
 
+func TestShutdownOfAnotherNode(t *testing.T) {
+	withCluster(t, 3, func(c *cluster) {
+		c.inPhase("node2", record.Rebooting, func() { c.nodes["node3"].stopping = true })
+		c.says(1, "cluster reboot --timeout 30", "node3 is not counted, because it may be shutting down")
+		require.Empty(t, c.happened("reboot"))
+	})
+}
+
 func TestCancel(t *testing.T) {
 	for phase, reboots := range map[record.Phase]int{record.Checking: 0, record.Draining: 0, record.Verifying: 0, record.Rebooting: 0, record.Returning: 1} {
 		t.Run("in the phase "+string(phase), func(t *testing.T) {

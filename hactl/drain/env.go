@@ -62,7 +62,7 @@ type Files interface {
 
 // Predictor runs the master's decision code on a copy of the cluster. *whatif.Model implements it.
 type Predictor interface {
-	Objections(node string, stopped []ha.SID) ([]whatif.Problem, error)
+	Objections(absence whatif.Absence) ([]whatif.Problem, error)
 	Drain(request whatif.DrainRequest) (*whatif.Drain, error)
 	HasLocalDisks(sid ha.SID, from, to string) bool
 }

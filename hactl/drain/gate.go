@@ -11,7 +11,6 @@ import (
 	"pveha/hactl/ceph"
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
-	"pveha/internal/ha"
 	"pveha/internal/store"
 )
 
@@ -39,10 +38,10 @@ func (v Verdict) Reasons() []string {
 	return whatif.Summarize(v.Objections, func(whatif.Kind) bool { return true })
 }
 
-// Ask returns the verdict for a node. stopped has the guests that will not run while it is down. If Ceph does not answer,
-// that is an objection.
-func (g Gate) Ask(ctx context.Context, node string, stopped []ha.SID) (Verdict, error) {
-	v, err := g.askWithoutCeph(node, stopped)
+// Ask returns the verdict for a node. If Ceph does not answer, that is an objection.
+func (g Gate) Ask(ctx context.Context, absence whatif.Absence) (Verdict, error) {
+	node := absence.Node
+	v, err := g.askWithoutCeph(absence)
 	if err != nil || !g.mayHaveCephDaemons(ctx, node) {
 		return v, err
 	}
@@ -58,8 +57,8 @@ func (g Gate) Ask(ctx context.Context, node string, stopped []ha.SID) (Verdict, 
 }
 
 // askWithoutCeph is the part of the verdict that takes no time.
-func (g Gate) askWithoutCeph(node string, stopped []ha.SID) (Verdict, error) {
-	objections, err := g.Predictor.Objections(node, stopped)
+func (g Gate) askWithoutCeph(absence whatif.Absence) (Verdict, error) {
+	objections, err := g.Predictor.Objections(absence)
 	if err != nil {
 		return Verdict{}, err
 	}
@@ -69,7 +68,7 @@ func (g Gate) askWithoutCeph(node string, stopped []ha.SID) (Verdict, error) {
 	for _, misplaced := range g.Snapshot.Alarms.Misplaced {
 		objections = append(objections, whatif.Problem{Kind: whatif.Recovering, Text: misplaced.String()})
 	}
-	if run := g.Snapshot.Drain; run != nil && run.Turn.Node != node && run.MayTakeNodeDown() && g.Snapshot.Online[run.Turn.Node] {
+	if run := g.Snapshot.Drain; run != nil && run.Turn.Node != absence.Node && run.MayTakeNodeDown() && g.Snapshot.Online[run.Turn.Node] {
 		text := fmt.Sprintf("%s may go down at any moment, because of %s", run.Turn.Node, run.Name())
 		objections = append(objections, whatif.Problem{Kind: whatif.OtherDrain, Node: run.Turn.Node, Text: text})
 	}

@@ -21,7 +21,7 @@ func TestGate(t *testing.T) {
 		"two nodes":                {2, func(*cluster) {}, "1 of the 2 votes for a quorum are left"},
 		"one of three off":         {3, func(c *cluster) { c.powerOff("node3") }, "1 of the 2 votes for a quorum are left"},
 		"one of five off":          {5, func(c *cluster) { c.powerOff("node3") }, ""},
-		"a node shuts down":        {3, func(c *cluster) { c.shutsDown("node3") }, "node3 is not counted, because its LRM has announced a shutdown"},
+		"a node shuts down":        {3, func(c *cluster) { c.shutsDown("node3") }, "node3 is not counted, because it may be shutting down"},
 		"HA is disarmed":           {3, func(c *cluster) { c.status.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed} }, "HA is disarmed"},
 		"a node being fenced":      {5, func(c *cluster) { c.powerOff("node3"); c.status.NodeStatus["node3"] = ha.NodeFence }, "node3 is being fenced"},
 		"a service on a lost node": {5, func(c *cluster) { c.lose("vm:103", ha.Started) }, "vm:103: has to be recovered from node3"},

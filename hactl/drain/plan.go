@@ -95,13 +95,13 @@ func (e *Env) planTurn(ctx context.Context, s *snapshot.Snapshot, node string, o
 	boot, guests, err := e.inspect(ctx, node)
 	if err != nil {
 		plan.Blockers = []string{err.Error()}
-		return plan, nil //nolint:nilerr // a node that does not answer blocks its own turn, and the others are still planned
+		return plan, nil // the other nodes are still planned
 	}
 	drain, err := gate.Predictor.Drain(request(node, runningOn(guests, node), options))
 	if err != nil {
 		return plan, err
 	}
-	verdict, err := gate.Ask(ctx, node, stoppedBy(drain))
+	verdict, err := gate.Ask(ctx, whatif.Absence{Node: node, Stopped: stoppedBy(drain)})
 	if err != nil {
 		return plan, err
 	}

@@ -2,12 +2,12 @@ package drain
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"pveha/hactl/drain/record"
 	"pveha/hactl/snapshot"
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 )
 
@@ -27,7 +27,7 @@ func (d *driver) verify(ctx context.Context) error {
 		if err != nil {
 			return pending{}, err
 		}
-		verdict, err := gate.Ask(ctx, turn.Node, d.stopped())
+		verdict, err := gate.Ask(ctx, d.absence())
 		if err != nil || !verdict.Open() {
 			return waitFor(verdict.Reasons()...), err
 		}
@@ -64,13 +64,28 @@ func (d *driver) hasRebooted(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-func (d *driver) stopped() (sids []ha.SID) {
+func (d *driver) absence() whatif.Absence {
+	absence := whatif.Absence{Node: d.run.Turn.Node}
 	for _, g := range d.run.Turn.Guests {
 		if g.Stopped {
-			sids = append(sids, g.SID)
+			absence.Stopped = append(absence.Stopped, g.SID)
 		}
 	}
-	return sids
+	return absence
+}
+
+// leavingNodes returns the other nodes that are shutting down or do not answer. No file shows the shutdown of a node that is
+// in maintenance or has no LRM, and its sshd ends long before it leaves the cluster.
+func (d *driver) leavingNodes(ctx context.Context) (nodes []string) {
+	for _, node := range d.run.Online {
+		if node == d.run.Turn.Node {
+			continue
+		}
+		if boot, err := d.Nodes.Boot(ctx, node); err != nil || boot.Stopping {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
 }
 
 // flag sets noout on those OSDs that do not have it, so that Ceph does not begin to copy their data during the reboot. Only
@@ -95,9 +110,10 @@ func (d *driver) flag(ctx context.Context, osds []int) error {
 	return nil
 }
 
-// lastLook checks on a new snapshot everything that takes no time.
+// lastLook checks everything again that is quick to check.
 func (d *driver) lastLook(ctx context.Context) (p pending, err error) {
-	node := d.run.Turn.Node
+	node, absence := d.run.Turn.Node, d.absence()
+	absence.Leaving = d.leavingNodes(ctx)
 	s, err := d.Snapshot(ctx)
 	if err != nil {
 		return p, err
@@ -106,7 +122,7 @@ func (d *driver) lastLook(ctx context.Context) (p pending, err error) {
 	if err != nil {
 		return p, err
 	}
-	verdict, err := gate.askWithoutCeph(node, d.stopped())
+	verdict, err := gate.askWithoutCeph(absence)
 	if err != nil {
 		return p, err
 	}
@@ -164,14 +180,18 @@ const orderDelay = 30 * time.Second
 // has died before it could give it. In the second case the turn begins again.
 func (d *driver) awaitBoot(ctx context.Context) error {
 	turn, begun := &d.run.Turn, d.Clock.Now()
+	wasOffline := false
 	return d.await(ctx, time.Second, func(ctx context.Context, s *snapshot.Snapshot) (pending, error) {
 		rebooting := waitFor(turn.Node + " is rebooting")
 		if !s.Online[turn.Node] {
+			wasOffline = true
 			return rebooting, nil
 		}
 		switch boot, err := d.Nodes.Boot(ctx, turn.Node); {
-		case err != nil:
-			return waitFor(fmt.Sprintf("%s is rebooting, or does not answer", turn.Node)), nil //nolint:nilerr // sshd is down for a while
+		case err != nil && wasOffline:
+			return pending{}, err
+		case err != nil: // sshd ends early in a shutdown
+			return rebooting, nil
 		case boot.ID != turn.Boot:
 			turn.Phase = record.Returning
 			d.step("%s has booted", turn.Node)

@@ -10,10 +10,19 @@ import (
 	"pveha/internal/platform"
 )
 
+// Absence is a node that is to go down.
+type Absence struct {
+	Node string
+	// Stopped has the guests that will not run while it is down.
+	Stopped []ha.SID
+	// Leaving has other nodes that may be going down too, although no file shows that.
+	Leaving []string
+}
+
 // Objections returns the reasons why the rest of the cluster cannot do without a node now. The node's own guests are no
-// such reason, except that they would lose their storage on any other node too. stopped has the guests that will not run
-// while the node is down.
-func (s *Model) Objections(node string, stopped []ha.SID) ([]Problem, error) {
+// such reason, except that they would lose their storage on any other node too.
+func (s *Model) Objections(absence Absence) ([]Problem, error) {
+	node := absence.Node
 	if _, member := s.members[node]; !member {
 		return nil, fmt.Errorf("node '%s' is no member of the cluster", node)
 	}
@@ -22,7 +31,7 @@ func (s *Model) Objections(node string, stopped []ha.SID) ([]Problem, error) {
 		r.note(NoQuorum, "", "", fmt.Sprintf("there is no quorum on node '%s'", s.node))
 		return r.Problems, nil
 	}
-	if err := s.objectToQuorum(r, node); err != nil {
+	if err := s.objectToQuorum(r, absence); err != nil {
 		return nil, err
 	}
 	switch {
@@ -34,14 +43,15 @@ func (s *Model) Objections(node string, stopped []ha.SID) ([]Problem, error) {
 	if err := s.objectToRecoveries(r); err != nil {
 		return nil, err
 	}
-	s.objectToStorages(r, node, stopped)
+	s.objectToStorages(r, node, absence.Stopped)
 	return r.Problems, nil
 }
 
 // objectToQuorum counts the votes without the node, and without those that have begun to shut down.
-func (s *Model) objectToQuorum(r *Report, node string) error {
+func (s *Model) objectToQuorum(r *Report, absence Absence) error {
+	node := absence.Node
 	leaving := slices.DeleteFunc(slices.Sorted(maps.Keys(s.members)), func(other string) bool {
-		return other == node || !s.mayBeShuttingDown(other)
+		return other == node || !s.mayBeShuttingDown(other) && !slices.Contains(absence.Leaving, other)
 	})
 	without, err := s.report(Reboot, append(leaving, node)...)
 	if err != nil || without.Quorate {
@@ -49,7 +59,7 @@ func (s *Model) objectToQuorum(r *Report, node string) error {
 	}
 	text := without.Problems[0].Text
 	if len(leaving) > 0 {
-		text += fmt.Sprintf("; %s is not counted, because its LRM has announced a shutdown or a restart", snapshot.SomeOf(leaving))
+		text += fmt.Sprintf("; %s is not counted, because it may be shutting down", snapshot.SomeOf(leaving))
 	}
 	r.note(NoQuorum, "", "", text)
 	return nil

@@ -35,7 +35,7 @@ func ConfirmedFile(node string) string { return "ha/go-confirmed-" + node }
 const (
 	ManagerLock  = "ha_manager_lock"  // for [Locks.NodeLock]
 	TakeoverLock = "ha_takeover_lock" // the same; held while a CRM replaces a lost master
-	DrainLock    = "ha_drain_lock"    // the same; held while [DrainFile] is changed
+	DrainLock    = "go_drain_lock"    // the same; held while [DrainFile] is changed
 	HADomain     = "ha"               // for [Locks.Domain]
 )
 

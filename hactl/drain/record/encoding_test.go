@@ -38,6 +38,7 @@ func TestParse(t *testing.T) {
 	require.NoError(t, err)
 	text := string(stored)
 	require.Equal(t, text, string(full.Encode()))
+	beginning, _, _ := strings.Cut(text, `"kind"`)
 
 	for name, variant := range map[string]string{
 		"as it was written": text,
@@ -52,7 +53,7 @@ func TestParse(t *testing.T) {
 	}
 	for name, test := range map[string]struct{ text, want string }{
 		"empty":           {"", "go-drain line 1: unexpected end"},
-		"cut off":         {text[:strings.Index(text, `"kind"`)], "go-drain line 4: unexpected end"},
+		"cut off":         {beginning, "go-drain line 4: unexpected end"},
 		"a wrong type":    {strings.Replace(text, "1795296549,", `"today",`, 1), "go-drain line 7: "},
 		"no version":      {"{}", "it has no version"},
 		"a newer version": {`{"version": 2, "turn": []}`, "format 2, which needs a newer release"},

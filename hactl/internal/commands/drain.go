@@ -139,7 +139,10 @@ func (d *drainer) look(ctx context.Context) (*snapshot.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s, s.Fault(store.DrainFile)
+	if err := s.Fault(store.DrainFile); err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 // isDriven reports whether a driver is working on the run. While the driver's own node reboots, another node may take over.

@@ -26,7 +26,7 @@ func simulatePlanned(ctx context.Context, q *cli.Query, p cmdline.Params, node s
 	if err != nil {
 		return err
 	}
-	verdict, err := drain.Gate{Snapshot: s, Cluster: q.Cluster, Predictor: predictor, Ceph: q.Ceph}.Ask(ctx, node, nil)
+	verdict, err := drain.Gate{Snapshot: s, Cluster: q.Cluster, Predictor: predictor, Ceph: q.Ceph}.Ask(ctx, whatif.Absence{Node: node})
 	if err != nil {
 		return err
 	}
