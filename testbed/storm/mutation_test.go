@@ -40,7 +40,7 @@ func allMutations() []mutation {
 	return slices.Concat(
 		mutations, protectionMutations, corosyncMutations, fencingMutations, replicaMutations, shortcutMutations, absentMutations,
 		migrationMutations, lrmMutations, isolationMutations, reasonMutations, evacuationMutations,
-		commandMutations, policyMutations,
+		commandMutations, policyMutations, rebootMutations,
 	)
 }
 

@@ -79,6 +79,7 @@ type Tally struct {
 	Timeline    invariants.TimelineCounts
 	Policies    invariants.PolicyCounts
 	Evacuations int
+	Reboots     invariants.RebootCounts
 }
 
 // Add adds an outcome.
@@ -86,6 +87,7 @@ func (t *Tally) Add(o Outcome) {
 	t.Scenarios++
 	t.Policies.Add(o.Policies)
 	t.Evacuations += o.Evacuations
+	t.Reboots.Add(o.Reboots)
 	t.Time += o.Time
 	t.Losses.Add(o.Losses)
 	t.Stops.Add(o.Stops)

@@ -46,6 +46,7 @@ Options:
   --policies    add random policies, sick guests and shutdowns of the cluster
   --isolation   set 'on-isolation: stop', and add storage that hangs
   --partial     add nodes that lose a link or storage, and the policy that moves their guests
+  --reboots     add 'cluster reboot', 'node drain' and guests outside HA
   --jobs N      scenarios that are played at once (1)
   --ignore I2,I3  invariants to look past
   --keep-going  continue after a violation, and report each violated invariant
@@ -83,6 +84,7 @@ type options struct {
 	policies       bool
 	isolation      bool
 	partial        bool
+	reboots        bool
 	qdevice        bool
 	jobs           int
 	keep           string
@@ -119,6 +121,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.systematic, "systematic", false, "")
 	flags.BoolVar(&o.policies, "policies", false, "")
 	flags.BoolVar(&o.partial, "partial", false, "")
+	flags.BoolVar(&o.reboots, "reboots", false, "")
 	flags.BoolVar(&o.isolation, "isolation", false, "")
 	flags.BoolVar(&o.qdevice, "qdevice", false, "")
 	flags.IntVar(&o.jobs, "jobs", 1, "")
@@ -159,7 +162,7 @@ func (o *options) profiles() []faults.Profile {
 		for _, benign := range []bool{true, false} {
 			wanted := o.benign == o.severe || o.benign == benign
 			if wanted && (o.mode == "" || o.mode == string(mode)) {
-				all = append(all, faults.Profile{Mode: mode, Benign: benign, QDevice: o.qdevice, Policies: o.policies, Isolation: o.isolation, Partial: o.partial, Ignored: ignored})
+				all = append(all, faults.Profile{Mode: mode, Benign: benign, QDevice: o.qdevice, Policies: o.policies, Isolation: o.isolation, Partial: o.partial, Reboots: o.reboots, Ignored: ignored})
 			}
 		}
 	}
@@ -196,6 +199,9 @@ func (o *options) sweep(stdout, stderr io.Writer) int {
 		}
 		if w.Partial {
 			fmt.Fprintf(stdout, "%s: %d evacuations\n", w, t.Evacuations)
+		}
+		if w.Reboots {
+			fmt.Fprintf(stdout, "%s: %v\n", w, t.Reboots)
 		}
 		if w.Isolation {
 			fmt.Fprintf(stdout, "%s: %v\n", w, t.Stops)

@@ -23,6 +23,7 @@ type Cluster struct {
 	SkipsRecorders bool      // the change recorders observe nothing, which saves time
 	HasPolicies    bool      // a policy file has been written
 	Bystander      Bystander // may be nil
+	DrainUnit      Unit      // pve-ha-drain.service; nil until a scenario uses it
 
 	Scenario     *scenario.Scenario
 	Loop         *vtime.Loop

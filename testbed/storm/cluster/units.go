@@ -16,6 +16,13 @@ type units struct {
 	LeftOpen     bool                      // the Perl stack's LRM has exited and left its watchdog open
 }
 
+// Unit is a further service of the nodes.
+type Unit interface {
+	// Boots is called when a node starts its services, and ShutsDown when it begins to stop them.
+	Boots(n *Node)
+	ShutsDown(n *Node)
+}
+
 // startServices starts the daemons when pmxcfs is running, like systemd.
 func (u *units) startServices(random func(int64) int64) {
 	latest := serviceDelay
@@ -27,6 +34,9 @@ func (u *units) startServices(random func(int64) int64) {
 	}
 	if u.n.Cluster.Bystander != nil {
 		u.n.ifAlive(time.Duration(random(int64(latest))), u.n.startBystander)
+	}
+	if unit := u.n.Cluster.DrainUnit; unit != nil {
+		unit.Boots(u.n)
 	}
 }
 
@@ -138,6 +148,9 @@ func (u *units) GoDown(how string) {
 	}
 	u.Shutdown = how
 	u.n.stopBackup()
+	if unit := u.n.Cluster.DrainUnit; unit != nil {
+		unit.ShutsDown(u.n)
+	}
 	if u.n.LRM != nil {
 		u.n.LRM.Terminate()
 		return

@@ -130,13 +130,18 @@ var verbs = map[string]verb{
 		}
 	}},
 	"cluster-shutdown": {"SECONDS by-command|at-boot", func(in *Injector, a args) { in.shutDown(a.d, a.words[0]) }},
-	"safe":             {"", func(in *Injector, _ args) { in.audit.CheckShutDown() }},
-	"back":             {"", func(in *Injector, _ args) { in.audit.CheckStartedUp() }},
-	"unplug":           {"NODE", func(_ *Injector, a args) { a.node.SwitchOff("unplugged") }},
-	"hand-start":       {"GUEST", func(in *Injector, a args) { in.startByHand(a.sid) }},
-	"hand-move":        {"GUEST NODE", func(in *Injector, a args) { in.moveByHand(a.sid, a.node) }},
-	"stop-daemons":     {"NODE SECONDS", func(_ *Injector, a args) { a.node.Units.StopDaemons(a.d) }},
-	"expected-votes":   {"NODE N", func(in *Injector, a args) { in.Must(in.Emu.SetExpectedVotes(a.node.Name, a.number)) }},
+	// The words are a node and the arguments of a command that drains nodes, see drain.go.
+	"ha-manager": {"...", func(in *Injector, a args) { in.manage(in.ByName[a.words[0]], a.words[1:]...) }},
+	// The administrator begins a reboot of the cluster with these options, or resumes the one that exists.
+	"rolling-reboot": {"...", func(in *Injector, a args) { in.rebootCluster(in.ByName[a.words[0]], a.words[1:]) }},
+	"kill-driver":    {"", func(in *Injector, _ args) { in.killDrivers() }},
+	"safe":           {"", func(in *Injector, _ args) { in.audit.CheckShutDown() }},
+	"back":           {"", func(in *Injector, _ args) { in.audit.CheckStartedUp() }},
+	"unplug":         {"NODE", func(_ *Injector, a args) { a.node.SwitchOff("unplugged") }},
+	"hand-start":     {"GUEST", func(in *Injector, a args) { in.startByHand(a.sid) }},
+	"hand-move":      {"GUEST NODE", func(in *Injector, a args) { in.moveByHand(a.sid, a.node) }},
+	"stop-daemons":   {"NODE SECONDS", func(_ *Injector, a args) { a.node.Units.StopDaemons(a.d) }},
+	"expected-votes": {"NODE N", func(in *Injector, a args) { in.Must(in.Emu.SetExpectedVotes(a.node.Name, a.number)) }},
 	// The node loses power and stays off, SECONDS after the next live migration to it begins.
 	"leave-as-target": {"NODE SECONDS", func(_ *Injector, a args) { a.node.LeavesAsTarget = a.d }},
 	// From now on the administrator confirms a node that stays off whenever a notification asks for that.
@@ -233,6 +238,7 @@ func (in *Injector) endAllFaults() {
 	in.faultsEndedAt = in.Loop.Now()
 	in.audit.NoteEndOfFaults()
 	in.EndFaults()
+	in.endDrain(in.faultsEndedAt, 0)
 	in.Loop.After(repairDelay, func() {
 		in.resume(in.faultsEndedAt)
 		in.repair(in.faultsEndedAt, repairTimes)

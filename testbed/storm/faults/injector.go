@@ -16,6 +16,7 @@ type Injector struct {
 	faultsEndedAt    time.Duration // when the last period without faults began
 	unfinishedEvents int           // see later
 	trialFaultsOver  bool          // the fault of "leave-at" and what follows it have happened
+	drains           drainUnit
 	// Ended means that an event has ended the run before the end of the scenario.
 	Ended bool
 	// Placements are the commands that put the guests where they ran at the end of each period without faults.

@@ -39,6 +39,8 @@ type Profile struct {
 	Isolation bool
 	// Partial adds nodes that lose the link or storage of their guests, and the option move-after.
 	Partial bool
+	// Reboots adds reboots of the whole cluster, drains of single nodes, and guests outside HA.
+	Reboots bool
 	// Ignored are the invariants to ignore, see [Scenario].
 	Ignored []string
 }
@@ -93,6 +95,9 @@ func (w Profile) Random(seed uint64) *scenario.Scenario {
 	p.addTasks()
 	if w.Partial {
 		p.addPartialFailures()
+	}
+	if w.Reboots {
+		p.addReboots()
 	}
 	slices.SortStableFunc(p.h.Events, func(a, b scenario.Event) int { return cmp.Compare(a.At, b.At) })
 	return p.h

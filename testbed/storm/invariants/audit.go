@@ -68,6 +68,7 @@ type Audit struct {
 
 	evacuations evacuations
 	commands    commandAudit
+	reboots     rebootAudit
 	calmMoves   map[ha.SID]int // changes of the node since the faults ended
 }
 
@@ -103,6 +104,7 @@ func (a *Audit) EverySecond() {
 	for _, v := range a.records {
 		v.lookForTrouble()
 		v.lookForBarrierWait()
+		a.reboots.noteVoter(v.n)
 	}
 	a.look()
 	a.recovery.followRecovery()

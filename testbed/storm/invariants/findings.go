@@ -24,6 +24,7 @@ type Findings struct {
 	Timeline    TimelineCounts
 	Policies    PolicyCounts
 	Evacuations int
+	Reboots     RebootCounts
 }
 
 // Violations returns all violations by pve-ha-go.
@@ -47,6 +48,7 @@ func (a *Audit) Finish() Findings {
 	f := Findings{
 		PerlFaults: a.perlFaults, Recovery: a.recovery.took,
 		Losses: a.losses, Stops: a.stops.count, Timeline: counts, Policies: a.policies.counts, Evacuations: a.evacuations.count,
+		Reboots: a.reboots.counts,
 	}
 	if len(a.found) > 0 {
 		f.Violation, f.Later = &a.found[0], a.found[1:]

@@ -1,0 +1,28 @@
+//go:build mutation
+
+package storm
+
+import (
+	"pveha/testbed/storm/faults"
+	"pveha/testbed/storm/invariants"
+)
+
+// rebootMutations are the checks before "cluster reboot" takes a node down.
+var rebootMutations = []mutation{
+	{
+		name: "a reboot ignores the quorum", profile: faults.Profile{Mode: faults.AllNative, Benign: true, Reboots: true}, seed: 1,
+		breaks: []string{invariants.SafeReboot},
+		rule:   "A node is rebooted only if the others keep the quorum.",
+		edit:   edit{"hactl/whatif/downtime.go", "if err != nil || without.Quorate {", "if err != nil || without != nil {"},
+	},
+	{
+		name: "a reboot counts a node that shuts down", scenario: "cluster-reboot-while-another-node-shuts-down", breaks: []string{invariants.SafeReboot},
+		rule: "The vote of a node that is shutting down is not counted.",
+		edit: edit{"hactl/drain/reboot.go", "absence.Leaving = d.leavingNodes(ctx)", ""},
+	},
+	{
+		name: "a reboot ignores a guest that was started", test: "./hactl/drain TestHalt",
+		rule: "No node is rebooted while a guest runs on it.",
+		edit: edit{"hactl/drain/reboot.go", "len(running) > 0 {", "len(running) < 0 {"},
+	},
+}
