@@ -152,7 +152,7 @@ NODES := bin/e2e$(patsubst %,-%,$(filter-out bookworm,$(SUITE)))
 
 # The test binary is not started by the go command, so that it notices the end of make
 # and can stop all clusters.
-e2e measure e2e-corosync package-test web-test storage-test: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
+e2e measure e2e-corosync package-test web-test storage-test reboot-test: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
 e2e measure e2e-corosync web-test: export PVEHA_E2E_BIN = $(CURDIR)/bin
 package-test: export NFPM := $(CURDIR)/$(NFPM)
 run-clusters = cd $(1) && exec $(CURDIR)/$(NODES)/$(notdir $(1)).test -test.timeout $(2) $(subst -test.update,-update,$(patsubst -%,-test.%,$(TESTFLAGS)))
@@ -216,6 +216,21 @@ storage-test: $(if $(PRODUCT),,build) ## test lost storage and links with real C
 	$(GO) test -trimpath -c -tags e2e -o $(NODES)/ ./testbed/e2e/storage
 	cd testbed/e2e/storage && exec nice -n -10 $(CURDIR)/$(NODES)/storage.test -test.timeout 120m -test.parallel 4 \
 		$(patsubst -%,-test.%,$(TESTFLAGS))
+
+REBOOT_PACKAGES := corosync,fuse3,netbase,perl,qemu-system-x86,qemu-utils,socat
+
+# PVE and PMXCFS are as for web-test.
+.PHONY: reboot-test
+reboot-test: NODES := $(NODES)-pve
+reboot-test: export PVEHA_PVE := $(abspath $(PVE))
+reboot-test: export PVEHA_PMXCFS := $(abspath $(or $(PMXCFS),$(PVE)/usr/bin/pmxcfs))
+reboot-test: export PVEHA_PRODUCT := $(CURDIR)
+reboot-test: override TESTFLAGS := -run '^TestReal' $(TESTFLAGS)
+reboot-test: build ## test cluster reboot with real corosync and QEMU, and the Proxmox VE in PVE=DIR (needs root, Debian on amd64, mmdebstrap, iproute2 and binutils)
+	@test -x "$$PVEHA_PVE/usr/bin/pvesh" -a -n "$$PVEHA_PVE" || { echo "PVE must name the root of a Proxmox VE, as in: make reboot-test SUITE=trixie PVE=/mnt/pve9" >&2; exit 2; }
+	$(make-nodes) $(REBOOT_PACKAGES)
+	$(GO) test -trimpath -c -tags e2e,real -o $(NODES)/ ./testbed/e2e/storage
+	$(call run-clusters,testbed/e2e/storage,60m)
 
 $(EXTJS):
 	mkdir -p $@.tmp

@@ -27,6 +27,8 @@ type Real struct {
 	Programs string
 	// SmallDisks are the nodes whose disk [Node.FillDisk] can fill.
 	SmallDisks []string
+	// Prepare, if set, is called while all nodes are off. It can add servers, networks and files.
+	Prepare func(*Cluster) error
 }
 
 // BootReal is [Lab.Boot] for such a cluster. It waits until pmxcfs can be written.
@@ -85,6 +87,9 @@ func (r *realFS) create(c *Cluster) error {
 	if r.setup.QDevice {
 		r.qnetd = &qnetd{cluster: c}
 		problems = append(problems, r.qnetd.start())
+	}
+	if r.setup.Prepare != nil {
+		problems = append(problems, r.setup.Prepare(c))
 	}
 	return errors.Join(problems...)
 }
