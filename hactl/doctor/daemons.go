@@ -103,6 +103,9 @@ func leavingLRMs(x *exam) {
 
 func maintenance(x *exam) {
 	for _, node := range x.Nodes {
+		if x.Drain != nil && x.Drain.Turn.Node == node && x.Drain.Turn.Maintenance { // see activeDrain, which has the right advice
+			continue
+		}
 		if lrm := x.LRMs[node]; x.Manager.NodeRequest[node].Maintenance || lrm != nil && lrm.Mode == ha.ModeMaintenance {
 			x.say("%s is in maintenance, and takes no {guests}", node).on(node).
 				do("When the work is done, run 'ha-manager crm-command node-maintenance disable " + node + "'")
