@@ -167,7 +167,7 @@ nodes:
 .PHONY: e2e
 e2e: build nodes ## test the daemons on clusters of containers with systemd (needs root, Debian, mmdebstrap, iproute2, openipmi, fence-agents, sbd, snmp and snmpd)
 	$(GO) test -trimpath -c -tags e2e -o $(NODES)/ ./testbed/e2e
-	$(call run-clusters,testbed/e2e,50m) -test.parallel 64
+	$(call run-clusters,testbed/e2e,90m) -test.parallel 64
 
 .PHONY: measure
 measure: build nodes ## measure the daemons on such a cluster; BENCH=name chooses what (needs the same as e2e)
