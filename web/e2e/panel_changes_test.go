@@ -15,6 +15,7 @@ func TestPanelsMakeChanges(t *testing.T) {
 	c.pin("vm:101", "node2")
 	t.Run("risks", c.testRiskPanel)
 	t.Run("policies", c.testPolicyPanel)
+	t.Run("policies for a pool", c.testPoliciesForAPool)
 	t.Run("maintenance", c.testMaintenancePanel)
 	t.Run("auditor", c.testPanelsOfAnAuditor)
 }
@@ -119,6 +120,26 @@ func (c *cluster) testPolicyPanel(t *testing.T) {
 	b.submit()
 	b.awaitGone(rows("policies", "shop"))
 	require.NotContains(t, stored(), "shop")
+}
+
+func (c *cluster) testPoliciesForAPool(t *testing.T) {
+	c.run(webNode, "sh", "-c", "echo pool:web::100,102:: >>/etc/pve/user.cfg")
+	c.run(webNode, "ha-manager", "policy", "add", "spread", "apart", "--pool", "web")
+	c.run(webNode, "ha-manager", "policy", "add", "retry", "pooled", "--pool", "web")
+	b := c.browser(t, admin)
+	b.selectDatacenter()
+	b.open("hago-policies")
+	b.await(rows("policies", "apart", "spread", "Pool web", "2 guests"))
+
+	b.doubleClick(rows("policies", "pooled"))
+	b.fill(field("tries"), "4")
+	b.submit()
+	b.await(rows("policies", "pooled", "Pool web", "Attempts: 4"))
+
+	b.click(rows("policies", "apart"))
+	b.click(button("Remove"))
+	b.submit()
+	b.awaitGone(rows("policies", "apart"))
 }
 
 func (c *cluster) testMaintenancePanel(t *testing.T) {
