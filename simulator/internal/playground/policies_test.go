@@ -55,3 +55,12 @@ func TestImportTakesPolicies(t *testing.T) {
 	require.Equal(t, []ha.SID{"vm:100"}, shown.Policies[1].Applies)
 	require.Equal(t, map[string]string{"startup": "order=2", "tags": "db"}, shown.GuestLines["vm:100"])
 }
+
+func TestSpreadPolicyForASimulatedPool(t *testing.T) {
+	l := openLab(t, t.TempDir())
+	require.NoError(t, l.Step(4))
+	l.do("service vm:101 configure pool=web", "service vm:102 configure pool=web", "policy add spread apart pool=web")
+	require.Equal(t, []PolicyView{{
+		ID: "apart", Type: "spread", Applies: []ha.SID{"vm:101", "vm:102"}, Settings: map[string]string{"pool": "web"},
+	}}, l.cluster().Policies)
+}
