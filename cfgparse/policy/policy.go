@@ -11,7 +11,6 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/internal/lazymap"
 	"pveha/internal/order"
 	"pveha/internal/platform"
 )
@@ -108,7 +107,7 @@ type resolver struct {
 func Apply(file *hacfg.Policies, c Cluster) *Applied {
 	r := resolver{Cluster: c, planned: map[ha.SID]order.Guest{}, Applied: &Applied{
 		Order: map[ha.SID]*hacfg.Policy{}, Health: map[ha.SID]*hacfg.Policy{}, Retry: map[ha.SID]*hacfg.Policy{}, Members: map[string][]ha.SID{},
-		Spread: map[ha.SID]*hacfg.Policy{},
+		Spread: map[ha.SID]*hacfg.Policy{}, SpreadGroups: map[string][]ha.SID{},
 	}}
 	if len(file.List) == 0 {
 		return r.Applied
@@ -124,7 +123,7 @@ func Apply(file *hacfg.Policies, c Cluster) *Applied {
 	r.plan(file)
 	for _, sid := range slices.Sorted(maps.Keys(r.Spread)) {
 		id := r.Spread[sid].ID
-		lazymap.Set(&r.SpreadGroups, id, append(r.SpreadGroups[id], sid))
+		r.SpreadGroups[id] = append(r.SpreadGroups[id], sid)
 	}
 	return r.Applied
 }
