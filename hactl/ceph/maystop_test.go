@@ -3,6 +3,7 @@ package ceph_test
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,14 +13,16 @@ import (
 	"pveha/hactl/ceph"
 )
 
-// requireRefusals compares each refusal with a pattern for its beginning.
+// requireRefusals compares each refusal with a pattern for its beginning. It leaves out PG_DEGRADED,
+// which follows OSD_DOWN after some seconds, so that a recording may or may not have it.
 func requireRefusals(t *testing.T, r recording, node string, patterns ...string) {
 	t.Helper()
 	verdict, err := r.client().MayStop(t.Context(), node)
 	require.NoError(t, err)
-	require.Len(t, verdict.Refusals, len(patterns))
+	refusals := slices.DeleteFunc(verdict.Refusals, regexp.MustCompile(warning("PG_DEGRADED")).MatchString)
+	require.Len(t, refusals, len(patterns))
 	for i, pattern := range patterns {
-		require.Regexp(t, "^"+pattern, verdict.Refusals[i])
+		require.Regexp(t, "^"+pattern, refusals[i])
 	}
 }
 

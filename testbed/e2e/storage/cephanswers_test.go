@@ -146,6 +146,11 @@ func (c *cluster) playOSDDown() {
 
 // The figures are usually a few seconds old. Here the OSDs are told to report more rarely.
 func (c *cluster) playOutdatedFigures() {
+	c.eventually("current figures", func() (bool, error) {
+		verdict, err := c.newCephRecorder().client().MayStop(c.t.Context(), "n2")
+		return len(verdict.Refusals) == 0, err
+	})
+	c.awaitCleanCeph()
 	c.ceph("config", "set", "mgr", "mgr_stats_period", "3600")
 	time.Sleep(10 * time.Second) // for the report that was already scheduled
 	c.cephUnit("n2", "stop", "osd.1")

@@ -48,6 +48,8 @@ func (c *cluster) startConvergedCeph() {
 			c.run(node, append([]string{"add-ceph"}, strings.Fields(daemon)...)...)
 		}
 	}
+	// On Debian 13 the manager cannot load its Python modules, none of which is needed here.
+	c.ceph("health", "mute", "MGR_MODULE_DEPENDENCY", "--sticky")
 	c.ceph("osd", "pool", "create", "rbd", "8")
 	c.serve("rbd", "pool", "init", "rbd")
 	c.awaitCleanCeph()
@@ -62,6 +64,7 @@ func (c *cluster) ceph(args ...string) string {
 // cephStatus is a part of the output of 'ceph status'.
 type cephStatus struct {
 	Health struct {
+		Status string                     `json:"status"`
 		Checks map[string]json.RawMessage `json:"checks"`
 	} `json:"health"`
 	OSDs struct {
@@ -89,7 +92,7 @@ func (c *cluster) awaitCleanCeph() {
 		status := c.cephStatus()
 		states := status.Groups.ByState
 		clean := len(states) == 1 && states[0].State == "active+clean"
-		if !clean || status.OSDs.Up != status.OSDs.All || len(status.Health.Checks) > 0 {
+		if !clean || status.OSDs.Up != status.OSDs.All || status.Health.Status != "HEALTH_OK" {
 			return false, fmt.Errorf("%s", c.ceph("status"))
 		}
 		return true, nil
