@@ -69,6 +69,7 @@ func addsVotes(w *world) {
 
 // deeds are tried in this order.
 var deeds = []deed{
+	{"cluster reboot --resume|/ha/go-drain instead", corrects},
 	{"systemctl reload pvedaemon", does(reloadWeb)},
 	{"(?i)install (a release of )?pve-ha-go-web", does(installWeb)},
 	{"find /etc/pve/priv/lock/domain-ha", does(func(w *world) { w.locked, w.manager.Timestamp = 0, now })},

@@ -153,8 +153,8 @@ func (e examination) drain() []finding {
 	if e.Drain == nil {
 		return nil
 	}
-	return []finding{found(harmful, subject, "%s: end it with '%s' first. If that fails, 'ha-manager node return %s --forget' lists the manual steps",
-		e.DrainReport().Text, e.Drain.CancelCommand(), e.Drain.Turn.Node)}
+	return []finding{found(harmful, subject, "%s: end it with %s first. If that fails, %s lists the manual steps",
+		e.DrainReport().Text, platform.Command(e.Drain.CancelCommand()), platform.Command(e.Drain.ForgetCommand()))}
 }
 
 // policies warns about the policies that the Perl stack will not carry out. Every policy that

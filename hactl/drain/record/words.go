@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Name returns what the run is, such as "the drain of node2".
@@ -43,16 +44,19 @@ func (r *Record) CancelCommand() string {
 	return "ha-manager node return " + r.Turn.Node
 }
 
+// ForgetCommand returns the command that ends the run without the return of its node.
+func (r *Record) ForgetCommand() string { return "ha-manager node return " + r.Turn.Node + " --forget" }
+
 // Remedy says how to go on with a run that has no driver.
 func (r *Record) Remedy() string {
 	switch {
 	case r.State == Drained:
-		return fmt.Sprintf("'%s' brings its guests back", r.CancelCommand())
+		return platform.Command(r.CancelCommand()) + " brings its guests back"
 	case r.Canceling || r.Turn.Phase == Returning:
-		return fmt.Sprintf("Remove the cause, then run '%s'. If that is not possible, 'ha-manager node return %s --forget' ends the run as it is",
-			r.ResumeCommand(), r.Turn.Node)
+		return fmt.Sprintf("Remove the cause, then run %s. If that is not possible, %s ends the run as it is",
+			platform.Command(r.ResumeCommand()), platform.Command(r.ForgetCommand()))
 	}
-	return fmt.Sprintf("Remove the cause, then run '%s', or undo it with '%s'", r.ResumeCommand(), r.CancelCommand())
+	return fmt.Sprintf("Remove the cause, then run %s, or undo it with %s", platform.Command(r.ResumeCommand()), platform.Command(r.CancelCommand()))
 }
 
 // ManualSteps lists what an administrator has to do to return the current node without a driver. Some of it may have been
