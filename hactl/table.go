@@ -31,7 +31,7 @@ var tasks = []cmdline.Task{
 	{Title: "Put {guests} under HA", Commands: []string{"add", "set", "remove", "config"}},
 	{Title: "Move or stop one", Commands: []string{"migrate", "relocate", "crm-command stop"}},
 	{Title: "Say where they run", Commands: []string{"rules add|set|remove|list|config", "together add|set|remove|list"}},
-	{Title: "Order, check, retry", Commands: []string{"policy add|set|remove|list|config"}},
+	{Title: "Order, check, spread", Commands: []string{"policy add|set|remove|list|config"}},
 	{Title: "Maintain a node", Commands: []string{"node drain|return", "crm-command node-maintenance enable|disable"}},
 	{Title: "Maintain the cluster", Commands: []string{"crm-command disarm-ha|arm-ha", "cluster reboot|shutdown|start"}},
 	{Title: "Fence a node", Commands: []string{"fence status|test|confirm", "watchdog status|drill"}},
