@@ -190,8 +190,8 @@ func (d *driver) awaitBoot(ctx context.Context) error {
 		switch boot, err := d.Nodes.Boot(ctx, turn.Node); {
 		case err != nil && wasOffline:
 			return pending{}, err
-		case err != nil: // sshd ends early in a shutdown
-			return rebooting, nil
+		case err != nil:
+			return rebooting, nil //nolint:nilerr // sshd ends early in a shutdown
 		case boot.ID != turn.Boot:
 			turn.Phase = record.Returning
 			d.step("%s has booted", turn.Node)

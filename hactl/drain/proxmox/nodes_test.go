@@ -109,7 +109,8 @@ func TestBegin(t *testing.T) {
 		"a live migration": {
 			record.Task{Action: record.Migrate, SID: "vm:101", Node: "node2", Target: "node1", LocalDisks: true},
 			"echo '2027-01-01 04:27:46 migration finished successfully (duration 00:00:12)'",
-			"/nodes/node2/qemu/101/migrate --target node1 --online 1 --with-local-disks 1", drain.Result{Ended: true},
+			"/nodes/node2/qemu/101/migrate --target node1 --online 1 --with-local-disks 1",
+			drain.Result{Ended: true},
 		},
 		"a migration that fails with exit status 0": {
 			record.Task{Action: record.Migrate, SID: "vm:101", Node: "node2", Target: "node1"},
@@ -120,15 +121,20 @@ echo '2027-01-01 04:29:56 ERROR: migration finished with problems (duration 00:0
 		},
 		"a container": {
 			record.Task{Action: record.Migrate, SID: "ct:300", Node: "node1", Target: "node2", LocalDisks: true},
-			"exit 2", "/nodes/node1/lxc/300/migrate --target node2 --restart 1", drain.Result{Ended: true, Complaint: "exit status 2"},
+			"exit 2", "/nodes/node1/lxc/300/migrate --target node2 --restart 1",
+			drain.Result{Ended: true, Complaint: "exit status 2"},
 		},
 		"a shutdown that is refused": {
-			record.Task{Action: record.Shutdown, SID: "vm:101", Node: "node2", Timeout: 180}, "echo 'VM is paused - cannot shutdown' >&2; exit 29",
-			"/nodes/node2/qemu/101/status/shutdown --timeout 180", drain.Result{Ended: true, Complaint: "VM is paused - cannot shutdown"},
+			record.Task{Action: record.Shutdown, SID: "vm:101", Node: "node2", Timeout: 180},
+			"echo 'VM is paused - cannot shutdown' >&2; exit 29",
+			"/nodes/node2/qemu/101/status/shutdown --timeout 180",
+			drain.Result{Ended: true, Complaint: "VM is paused - cannot shutdown"},
 		},
 		"a start after the boot has done it": {
-			record.Task{Action: record.Start, SID: "vm:101", Node: "node2"}, "echo 'VM 101 already running' >&2",
-			"/nodes/node2/qemu/101/status/start", drain.Result{Ended: true, Complaint: "VM 101 already running"},
+			record.Task{Action: record.Start, SID: "vm:101", Node: "node2"},
+			"echo 'VM 101 already running' >&2",
+			"/nodes/node2/qemu/101/status/start",
+			drain.Result{Ended: true, Complaint: "VM 101 already running"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

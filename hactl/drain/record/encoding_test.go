@@ -21,8 +21,10 @@ var full = &Record{
 		Node: "node3", Phase: Draining, Boot: "7e1b5c3a-9d2f-4b6e-8c0a-1f2e3d4c5b6a", Maintenance: true, Storages: []string{"local"},
 		Ceph: ceph.Daemons{OSDs: []int{2, 5}, Monitors: []string{"node3"}}, Flagged: []int{2, 5},
 		Guests: []Guest{
-			{SID: "vm:100", Mark: "a", Managed: true, Target: "node1"}, {SID: "vm:101", Managed: true, Stopped: true},
-			{SID: "vm:110", Stopped: true}, {SID: "ct:200", Target: "node2"},
+			{SID: "vm:100", Mark: "a", Managed: true, Target: "node1"},
+			{SID: "vm:101", Managed: true, Stopped: true},
+			{SID: "vm:110", Stopped: true},
+			{SID: "ct:200", Target: "node2"},
 		},
 		Tasks: []Task{
 			{Action: Migrate, SID: "ct:200", Node: "node3", Target: "node2", LocalDisks: true, Runs: true},
