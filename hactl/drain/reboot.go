@@ -9,6 +9,7 @@ import (
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // verify is the second check. It ends a drain, and orders the reboot otherwise.
@@ -148,7 +149,7 @@ func (d *driver) declareDrained(ctx context.Context) (pending, error) {
 	p, err := d.lastLook(ctx)
 	if err == nil && len(p.reasons) == 0 {
 		d.run.State = record.Drained
-		d.step("%s is drained: no guest runs there, and it may be switched off", d.run.Turn.Node)
+		d.step("%s", platform.Sprintf("%s is drained: no {guest} runs there, and it may be switched off", d.run.Turn.Node))
 	}
 	return p, err
 }

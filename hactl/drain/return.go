@@ -10,6 +10,7 @@ import (
 	"pveha/hactl/drain/record"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/store"
 )
 
@@ -130,7 +131,7 @@ func (d *driver) changeOf(ctx context.Context, s *snapshot.Snapshot, g record.Gu
 	traits, err := d.traits(ctx, g.SID, home)
 	hasOtherType := (s.Guests[g.SID.Name()].Type == store.GuestQemu) != (g.SID.Type() == "vm")
 	if hasOtherType || err == nil && traits.Mark != g.Mark {
-		return "it has been replaced by another guest with the same ID", nil
+		return platform.Text("it has been replaced by another {guest} with the same ID"), nil
 	}
 	return "", err
 }

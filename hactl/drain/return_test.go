@@ -21,7 +21,7 @@ func TestNodeDrainAndReturn(t *testing.T) {
 			require.Empty(t, c.runningOn("node2"))
 			require.Equal(t, []int{2}, c.ceph.flagged)
 			c.says(0, "status --json", `"state": "drained"`, `"resume_command": "ha-manager node return node2"`)
-			findings := c.newProcess("node1").run("doctor").text
+			findings := c.newProcess("node1").run("doctor --all").text
 			require.Contains(t, findings, "'ha-manager node return node2' brings its guests back")
 			require.NotContains(t, findings, "node-maintenance disable")
 			c.says(0, "node drain node2 --json", `"ok": true`)

@@ -12,6 +12,7 @@ import (
 	"pveha/hactl/drain/record"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // job is a task that this driver has started.
@@ -25,7 +26,7 @@ type job struct {
 type prepare func(ctx context.Context, s *snapshot.Snapshot, sid ha.SID) (record.Task, error)
 
 // errChanged means that somebody else has moved a guest or put it under HA, so that it gets no task.
-var errChanged = errors.New("the guest has been changed")
+var errChanged = platform.NewError("the {guest} has been changed")
 
 // runTasks runs one task for each of some guests, max_workers at a time, and verifies their results. After the first
 // failure it starts no more, and halts the run.

@@ -17,6 +17,7 @@ import (
 	"pveha/hactl/drain"
 	"pveha/hactl/historyquery"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/store"
 )
 
@@ -59,7 +60,7 @@ func (n Nodes) Guests(ctx context.Context, nodes ...string) (map[ha.SID]drain.Gu
 	guests := map[ha.SID]drain.Guest{}
 	for _, list := range lists {
 		if list.err != nil {
-			return nil, fmt.Errorf("cannot list the guests of %s: %w", list.node, list.err)
+			return nil, platform.Errorf("cannot list the {guests} of %s: %w", list.node, list.err)
 		}
 		for _, row := range list.rows {
 			sid := ha.SID(sidPrefixes[list.kind] + row.ID.String())
@@ -72,7 +73,7 @@ func (n Nodes) Guests(ctx context.Context, nodes ...string) (map[ha.SID]drain.Gu
 func (n Nodes) listsWithGuests(ctx context.Context, nodes []string) (lists []*guestList, err error) {
 	owners, err := n.Owners.Guests(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("cannot list the guests: %w", err)
+		return nil, platform.Errorf("cannot list the {guests}: %w", err)
 	}
 	used := map[store.Guest]bool{}
 	for _, g := range owners.ByID {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+
+	"pveha/internal/platform"
 )
 
 // Encode returns the content of the file.
@@ -71,7 +73,7 @@ func (r *Record) validate() error {
 	nodes := slices.Concat([]string{r.Driver.Node, r.Turn.Node}, r.Left)
 	for _, g := range r.Turn.Guests {
 		if !guestPattern.MatchString(string(g.SID)) {
-			return fmt.Errorf("%q is no guest", g.SID)
+			return platform.Errorf("%q is no {guest}", g.SID)
 		}
 		if g.Target != "" {
 			nodes = append(nodes, g.Target)

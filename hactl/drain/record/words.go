@@ -51,7 +51,7 @@ func (r *Record) ForgetCommand() string { return "ha-manager node return " + r.T
 func (r *Record) Remedy() string {
 	switch {
 	case r.State == Drained:
-		return platform.Command(r.CancelCommand()) + " brings its guests back"
+		return platform.Command(r.CancelCommand()) + platform.Text(" brings its {guests} back")
 	case r.Canceling || r.Turn.Phase == Returning:
 		return fmt.Sprintf("Remove the cause, then run %s. If that is not possible, %s ends the run as it is",
 			platform.Command(r.ResumeCommand()), platform.Command(r.ForgetCommand()))

@@ -20,7 +20,7 @@ import (
 var rebootCommand = cmdline.Command{
 	Words: "cluster reboot", Family: cli.FamilyOwn, New: true, Action: cli.Writer(clusterReboot),
 	Brief: "drain, reboot and return each node in turn",
-	Help: "Reboot the nodes one after the other. Each is checked, drained, checked again and rebooted, and then gets its guests back." +
+	Help: "Reboot the nodes one after the other. Each is checked, drained, checked again and rebooted, and then gets its {guests} back." +
 		" This node is the last. The work continues if the command is interrupted, and halts at any failure. Exit status 1 means that" +
 		" the plan is blocked, or that the run has halted. Only on Proxmox VE.",
 	Options: slices.Concat(drainOptions, []cmdline.Option{

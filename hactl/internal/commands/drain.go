@@ -35,7 +35,7 @@ var (
 var drainOptions = []cmdline.Option{
 	{
 		Name: "stop", Kind: cmdline.String, TypeText: "<vmid>{,<vmid>}*", List: true, Check: cli.CheckSIDOrVMID, Complete: cli.CompleteSID,
-		Help: "Guests that are shut down instead of being moved, and started again when their node returns.",
+		Help: "{Guests} that are shut down instead of being moved, and started again when their node returns.",
 	},
 	{Name: "with-local-disks", Kind: cmdline.Boolean, Help: "Allow moves that copy local disks."},
 	{Name: "dry-run", Kind: cmdline.Boolean, Help: "Change nothing, but make all checks and show the plan."},
@@ -46,16 +46,16 @@ var drainOptions = []cmdline.Option{
 var drainCommands = []cmdline.Command{
 	{
 		Words: "node drain", Family: cli.FamilyOwn, New: true, Action: cli.Writer(drainNode), Args: []string{"node"},
-		Brief: "move all guests off a node, in HA or not",
-		Help: "Move all running guests off a node, in HA or not, and check that the cluster can do without it. Exit status 0 means that no" +
-			" guest runs there, and that the node may be switched off. The work continues if the command is interrupted. Repeat the" +
+		Brief: "move all {guests} off a node, in HA or not",
+		Help: "Move all running {guests} off a node, in HA or not, and check that the cluster can do without it. Exit status 0 means that no" +
+			" {guest} runs there, and that the node may be switched off. The work continues if the command is interrupted. Repeat the" +
 			" command to continue a drain that has halted. Only on Proxmox VE.",
 		Options: slices.Concat([]cmdline.Option{cli.NodeArg(cli.NodeHelp, cli.CompleteNode)}, drainOptions),
 	},
 	{
 		Words: "node return", Family: cli.FamilyOwn, New: true, Action: cli.Writer(returnNode), Args: []string{"node"},
-		Brief: "bring its guests back",
-		Help: "Undo 'node drain': wait for the node, its storages and its Ceph daemons, end its maintenance, and bring its guests back." +
+		Brief: "bring its {guests} back",
+		Help: "Undo 'node drain': wait for the node, its storages and its Ceph daemons, end its maintenance, and bring its {guests} back." +
 			" Only on Proxmox VE.",
 		Options: []cmdline.Option{
 			cli.NodeArg(cli.NodeHelp, cli.CompleteNode), drainTimeoutOption, detachOption,

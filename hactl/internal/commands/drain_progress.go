@@ -15,6 +15,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
+	"pveha/internal/platform"
 	"pveha/internal/store"
 )
 
@@ -49,7 +50,7 @@ func addTurn(p *cmdline.Page, turn drain.NodePlan) {
 	case len(turn.Blockers) > 0:
 		p.Say("Plan for %s: nothing to move is known.", turn.Node)
 	default:
-		p.Say("Plan for %s: no guest runs there.", turn.Node)
+		p.Say("%s", platform.Sprintf("Plan for %s: no {guest} runs there.", turn.Node))
 	}
 	rows := [][]string{{"guest", "in HA", "to", "how"}}
 	for _, d := range turn.Guests {
@@ -88,7 +89,7 @@ func waysOut(departures []whatif.Departure) string {
 	if ids == nil {
 		return ""
 	}
-	text := fmt.Sprintf(" With '--stop %s', the blocked guests are shut down instead.", strings.Join(ids, ","))
+	text := platform.Sprintf(" With '--stop %s', the blocked {guests} are shut down instead.", strings.Join(ids, ","))
 	if copies {
 		text += " With --with-local-disks, local disks are copied."
 	}
