@@ -1,17 +1,13 @@
 package storm
 
-import (
-	"pveha/testbed/storm/faults"
-	"pveha/testbed/storm/invariants"
-)
+import "pveha/testbed/storm/invariants"
 
 // rebootMutations are the checks before "cluster reboot" takes a node down.
 var rebootMutations = []mutation{
 	{
-		name: "a reboot ignores the quorum", profile: faults.Profile{Mode: faults.AllNative, Benign: true, Reboots: true}, seed: 1,
-		breaks: []string{invariants.SafeReboot},
-		rule:   "A node is rebooted only if the others keep the quorum.",
-		edit:   edit{"hactl/whatif/downtime.go", "if err != nil || without.Quorate {", "if err != nil || without != nil {"},
+		name: "a reboot ignores the quorum", scenario: "cluster-reboot-without-a-spare-vote", breaks: []string{invariants.SafeReboot},
+		rule: "A node is rebooted only if the others keep the quorum.",
+		edit: edit{"hactl/whatif/downtime.go", "if err != nil || without.Quorate {", "if err != nil || without != nil {"},
 	},
 	{
 		name: "a reboot counts a node that shuts down", scenario: "cluster-reboot-while-another-node-shuts-down", breaks: []string{invariants.SafeReboot},

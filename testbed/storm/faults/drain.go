@@ -175,7 +175,7 @@ func (in *Injector) endDrain(begun time.Duration, tries int) {
 		return
 	}
 	if run := in.storedRun(); run != nil {
-		command := append(strings.Fields(run.CancelCommand())[1:], "--detach")
+		command := strings.Fields(run.CancelCommand() + " --detach")[1:]
 		if tries >= cancelTimes {
 			command = []string{"node", "return", run.Turn.Node, "--forget"}
 			in.Administer([]string{"disable-node-maintenance", run.Turn.Node}, QueueCommand)

@@ -62,7 +62,7 @@ func (r remoteNodes) Reboot(_ context.Context, node, boot string) error {
 // Begin runs the task as one of the administrator. Like the real pvesh, it reports no failure.
 func (r remoteNodes) Begin(_ context.Context, task record.Task) (drain.Job, error) {
 	in, sid, host := r.in, task.SID, r.in.ByName[task.Node]
-	if r.p.SSH(host) != nil || !host.HasConfig(sid) {
+	if reached := r.p.SSH(host) == nil; !reached || !host.HasConfig(sid) {
 		return guestTask{in, ""}, nil
 	}
 	switch task.Action {
