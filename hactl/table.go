@@ -23,6 +23,12 @@ var program = cmdline.Program{
 	NewMark: "{ (not in the Perl command)|}",
 }
 
+// The entries of tasks that differ on etcd.
+const (
+	drainWords   = "node drain|return"
+	clusterWords = "cluster reboot|shutdown|start"
+)
+
 // tasks is the content of "ha-manager --help".
 var tasks = []cmdline.Task{
 	{Title: "See the state", Commands: []string{"status", "doctor", "metrics"}},
@@ -32,8 +38,8 @@ var tasks = []cmdline.Task{
 	{Title: "Move or stop one", Commands: []string{"migrate", "relocate", "crm-command stop"}},
 	{Title: "Say where they run", Commands: []string{"rules add|set|remove|list|config", "together add|set|remove|list"}},
 	{Title: "Order, check, spread", Commands: []string{"policy add|set|remove|list|config"}},
-	{Title: "Maintain a node", Commands: []string{"node drain|return", "crm-command node-maintenance enable|disable"}},
-	{Title: "Maintain the cluster", Commands: []string{"crm-command disarm-ha|arm-ha", "cluster reboot|shutdown|start"}},
+	{Title: "Maintain a node", Commands: []string{drainWords, "crm-command node-maintenance enable|disable"}},
+	{Title: "Maintain the cluster", Commands: []string{"crm-command disarm-ha|arm-ha", clusterWords}},
 	{Title: "Fence a node", Commands: []string{"fence status|test|confirm", "watchdog status|drill"}},
 	{Title: "Accept a warning", Commands: []string{"risk accept|remove|list"}},
 	{Title: "Groups (deprecated)", Commands: []string{"groupadd", "groupset", "groupremove", "groupconfig"}},
@@ -62,6 +68,21 @@ func AllowUnits() {
 func UseEtcd() {
 	AllowUnits()
 	platform.UseEtcd()
+	removeDrainCommands()
+}
+
+// removeDrainCommands is for a platform without pvesh, on which maintenance already moves everything that HA knows.
+func removeDrainCommands() {
+	program.Commands = slices.DeleteFunc(program.Commands, func(c cmdline.Command) bool {
+		return slices.Contains([]string{"node drain", "node return", "cluster reboot"}, c.Words)
+	})
+	for i := range program.Tasks {
+		task := &program.Tasks[i]
+		task.Commands = slices.DeleteFunc(task.Commands, func(words string) bool { return words == drainWords })
+		if at := slices.Index(task.Commands, clusterWords); at >= 0 {
+			task.Commands[at] = "cluster shutdown|start"
+		}
+	}
 }
 
 // UseObserver makes the usage texts and the advice name the commands of a node with pve-ha-observer and the Perl

@@ -50,5 +50,6 @@ func TestHelpDoesNotMentionProxmox(t *testing.T) {
 	assert.Contains(t, help("ha-manager", "help", "add"), "unit:web.service")
 	all := help("ha-manager", "help") + help("ha-manager", "help", "new") + help("ha-manager", "add") + help("pve-ha-lrm", "help") + help("pve-ha-etcd", "help")
 	assert.Contains(t, all, "cluster shutdown")
+	assert.NotRegexp(t, "drain|cluster reboot", all+help("ha-manager", "--help"))
 	assert.Empty(t, regexp.MustCompile(`(?i).*(\{[a-z ]|guest|corosync|pmxcfs|proxmox|perl|ssh|/etc/pve/|\bvms?[ :]\w).*`).FindAllString(all, -1))
 }

@@ -22,7 +22,7 @@ var rebootCommand = cmdline.Command{
 	Brief: "drain, reboot and return each node in turn",
 	Help: "Reboot the nodes one after the other. Each is checked, drained, checked again and rebooted, and then gets its {guests} back." +
 		" This node is the last. The work continues if the command is interrupted, and halts at any failure. Exit status 1 means that" +
-		" the plan is blocked, or that the run has halted. Only on Proxmox VE.",
+		" the plan is blocked, or that the run has halted.",
 	Options: slices.Concat(drainOptions, []cmdline.Option{
 		{
 			Name: "nodes", Kind: cmdline.String, TypeText: "<node>{,<node>}*", List: true, Check: cli.CheckNode, Complete: cli.CompleteNode,

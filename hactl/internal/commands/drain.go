@@ -49,14 +49,13 @@ var drainCommands = []cmdline.Command{
 		Brief: "move all {guests} off a node, in HA or not",
 		Help: "Move all running {guests} off a node, in HA or not, and check that the cluster can do without it. Exit status 0 means that no" +
 			" {guest} runs there, and that the node may be switched off. The work continues if the command is interrupted. Repeat the" +
-			" command to continue a drain that has halted. Only on Proxmox VE.",
+			" command to continue a drain that has halted.",
 		Options: slices.Concat([]cmdline.Option{cli.NodeArg(cli.NodeHelp, cli.CompleteNode)}, drainOptions),
 	},
 	{
 		Words: "node return", Family: cli.FamilyOwn, New: true, Action: cli.Writer(returnNode), Args: []string{"node"},
 		Brief: "bring its {guests} back",
-		Help: "Undo 'node drain': wait for the node, its storages and its Ceph daemons, end its maintenance, and bring its {guests} back." +
-			" Only on Proxmox VE.",
+		Help:  "Undo 'node drain': wait for the node, its storages and its Ceph daemons, end its maintenance, and bring its {guests} back.",
 		Options: []cmdline.Option{
 			cli.NodeArg(cli.NodeHelp, cli.CompleteNode), drainTimeoutOption, detachOption,
 			{
