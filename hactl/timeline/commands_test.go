@@ -94,6 +94,10 @@ func TestCommandLines(t *testing.T) {
 		suspended := version{50, leaving, "suspended"}
 		suspended.entry.Target = ""
 		require.Empty(t, moveLines(on("n1/crm", 50, compared(ordered, suspended))))
+
+		missedCommand := compared(atRest, suspended)
+		missedCommand.ServiceChange.Suspended = true
+		require.Empty(t, moveLines(on("n2/lrm", 50, missedCommand)))
 	})
 
 	t.Run("command for a removed service is no failure", func(t *testing.T) {

@@ -81,6 +81,7 @@ func (r *reader) serviceChanged(e *history.Event) {
 	}
 	switch {
 	case to.Moving() && to.Target == to.Node: // the master found the guest already on the target
+	case e.ServiceChange.Suspended: // this source has missed the command, and cannot know its target
 	case to.Moving() && !goesOn, e.ServiceChange.CommandsMove():
 		r.leaves(e)
 	case to.State == from.State && !arrived:

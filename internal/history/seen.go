@@ -45,6 +45,9 @@ type ServiceChange struct {
 	// Again means that a move has ended, and that the master has ordered one again. Without it, a new UID
 	// only renews the command of a move that continues.
 	Again bool `json:"again,omitempty"`
+	// Suspended means that To is a move whose command "disarm-ha ignore" has withdrawn, so that it has no target.
+	// Releases before 0.20 do not record it.
+	Suspended bool `json:"suspended,omitempty"`
 	// Host is the state of From.Node in the new status, unless it is online. ByLock goes with it,
 	// and is as in [NodeChange].
 	Host   ha.NodeState `json:"host,omitempty"`
@@ -53,8 +56,10 @@ type ServiceChange struct {
 	Resource map[string]string `json:"resource,omitempty"`
 }
 
-// CommandsMove reports whether To is a move with a UID that From does not have.
-func (c *ServiceChange) CommandsMove() bool { return c.To.Moving() && c.ToUID != c.FromUID }
+// CommandsMove reports whether To is a move with a UID that From does not have, and is not suspended.
+func (c *ServiceChange) CommandsMove() bool {
+	return c.To.Moving() && c.ToUID != c.FromUID && !c.Suspended
+}
 
 // Rules holds the placement rules and the node states to which they were applied.
 type Rules struct {

@@ -48,8 +48,10 @@ func Changes(before, after *ha.ManagerStatus) []Event {
 	}
 	for _, sid := range changedServices(before.ServiceStatus, after.ServiceStatus) {
 		change := serviceChange(before.ServiceStatus[sid], after.ServiceStatus[sid])
-		if suspended(change.To, after) && change.From == change.To {
-			continue // HA was armed and disarmed again, which has only renewed the UID
+		change.Suspended = suspended(change.To, after)
+		withdrawn := change.Suspended || suspended(change.From, before)
+		if withdrawn && change.From == change.To {
+			continue // HA was armed, and perhaps disarmed again, which has only renewed the UID
 		}
 		change.Master = after.MasterNode
 		change.Again = !armed && change.From.Moving() && change.CommandsMove() // arming renews all commands
