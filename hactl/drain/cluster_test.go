@@ -57,6 +57,7 @@ type node struct {
 	staysOff         bool
 	inactive         string // a storage
 	driver           *process
+	unitStopped      <-chan struct{} // closed when the last driver and its ExecStopPost have ended
 }
 
 type guest struct {
@@ -315,7 +316,8 @@ func (c *cluster) reboot(name string) {
 	})
 }
 
-// startUnit is systemd with pve-ha-drain.service.
+// startUnit is "systemctl restart pve-ha-drain.service". It starts the next driver only after the ExecStopPost of the last,
+// as TestNextDriverWaitsForTheCleanupOfTheLast in testbed/e2e shows for systemd.
 func (c *cluster) startUnit(name string) {
 	n := c.nodes[name]
 	if n.driver != nil {
@@ -323,7 +325,13 @@ func (c *cluster) startUnit(name string) {
 	}
 	p := c.newProcess(name)
 	n.driver, p.isDriver = p, true
+	previous, stopped := n.unitStopped, make(chan struct{})
+	n.unitStopped = stopped
 	c.processes.Go(func() {
+		defer close(stopped)
+		if previous != nil {
+			<-previous
+		}
 		p.run("cluster reboot --driver run")
 		c.newProcess(name).run("cluster reboot --driver ended")
 	})

@@ -4,6 +4,8 @@ package e2e
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -117,4 +119,27 @@ func TestKilledDriverIsCanceled(t *testing.T) {
 			c.requireNoFencing()
 		})
 	}
+}
+
+// The ExecStopPost of a driver halts a run that is under way on its node. It must therefore end before the next driver starts.
+func TestNextDriverWaitsForTheCleanupOfTheLast(t *testing.T) {
+	t.Parallel()
+	c := newDrainCluster(t, drainSetup{outside: map[string]string{"vm:111": "n2"}})
+	const slowCleanup = "[Service]\nExecStopPost=\n" +
+		"ExecStopPost=/bin/sh -c 'until grep -qs requested /etc/pve/ha/go-drain; do sleep 0.1; done; sleep 3'\n" +
+		"ExecStopPost=/usr/libexec/pveha/ha-manager cluster reboot --driver ended\n"
+	dir := c.Node("n1").Disk("etc/systemd/system/pve-ha-drain.service.d")
+	require.NoError(t, os.MkdirAll(dir, 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "slow.conf"), []byte(slowCleanup), 0o644))
+	_, err := c.Node("n1").Run("systemctl", "daemon-reload")
+	require.NoError(t, err)
+
+	c.succeeds("n1", "node drain n2")
+	c.eventually("the cleanup", func() (bool, error) {
+		state, err := c.Node("n1").Run("systemctl", "show", "--value", "--property=SubState", "pve-ha-drain")
+		return strings.TrimSpace(state) == "stop-post", err
+	})
+	c.succeeds("n1", "node return n2")
+	require.Empty(t, c.notifications())
+	c.requireRestored()
 }
