@@ -29,8 +29,8 @@ type SpreadMove struct {
 	From, To string
 }
 
-// Evening is what the master can do now for one spread policy. It is zero if the members are spread evenly.
-type Evening struct {
+// SpreadStep is what the master can do now for one spread policy. It is zero if the members are spread evenly.
+type SpreadStep struct {
 	Move *SpreadMove
 	// Obstacle is a clause that says why there is no move although two nodes differ by two or more.
 	Obstacle string
@@ -47,14 +47,14 @@ func (p *Placer) NextSpreadMove() *SpreadMove {
 }
 
 // EvenOut looks for a move from the fullest possible node to the emptiest possible one.
-func (p *Placer) EvenOut(policy string) Evening {
+func (p *Placer) EvenOut(policy string) SpreadStep {
 	members := p.surplus(policy)
 	if len(members) == 0 {
-		return Evening{}
+		return SpreadStep{}
 	}
 	for _, sid := range p.spread().groups[policy] {
 		if !p.runsAtRest(sid) {
-			return Evening{Obstacle: fmt.Sprintf("%s does not run, or is being moved", sid)}
+			return SpreadStep{Obstacle: fmt.Sprintf("%s does not run, or is being moved", sid)}
 		}
 	}
 	avoided := p.failedForGroup(policy)
@@ -62,11 +62,11 @@ func (p *Placer) EvenOut(policy string) Evening {
 	for _, sid := range members {
 		move, obstacle := p.spreadMoveOf(sid, avoided)
 		if move != nil {
-			return Evening{Move: move}
+			return SpreadStep{Move: move}
 		}
 		first = cmp.Or(first, obstacle)
 	}
-	return Evening{Obstacle: first}
+	return SpreadStep{Obstacle: first}
 }
 
 // surplus returns the members whose node has at least two more than another node. Those of the fullest nodes come

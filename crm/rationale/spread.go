@@ -31,13 +31,13 @@ func (x *service) explainSpread(e *Explanation) {
 	if policy == "" || x.State != ha.Started {
 		return
 	}
-	switch evening := x.EvenOut(policy); {
-	case evening.Obstacle != "":
-		e.Notes = append(e.Notes, fmt.Sprintf("spread policy '%s' is uneven, and stays so for now: %s", policy, evening.Obstacle))
-	case evening.Move == nil:
-	case slices.Contains(evening.Move.Services, x.sid):
-		e.Moves = slices.Insert(e.Moves, 0, fmt.Sprintf("spread policy '%s', as soon as nothing else moves: to '%s'", policy, evening.Move.To))
+	switch next := x.EvenOut(policy); {
+	case next.Obstacle != "":
+		e.Notes = append(e.Notes, fmt.Sprintf("spread policy '%s' is uneven, and stays so for now: %s", policy, next.Obstacle))
+	case next.Move == nil:
+	case slices.Contains(next.Move.Services, x.sid):
+		e.Moves = slices.Insert(e.Moves, 0, fmt.Sprintf("spread policy '%s', as soon as nothing else moves: to '%s'", policy, next.Move.To))
 	default:
-		e.Notes = append(e.Notes, fmt.Sprintf("spread policy '%s' is uneven: %s moves to '%s' next", policy, evening.Move.Services[0], evening.Move.To))
+		e.Notes = append(e.Notes, fmt.Sprintf("spread policy '%s' is uneven: %s moves to '%s' next", policy, next.Move.Services[0], next.Move.To))
 	}
 }
