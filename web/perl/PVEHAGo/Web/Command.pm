@@ -3,6 +3,8 @@ package PVEHAGo::Web::Command;
 # Turns an API call into a call of ha-manager or pve-ha-observer, and its output into the answer.
 #
 # The functions take the words of a command, a hash of its options, and its positional arguments.
+# The option "stdin" is special: its value becomes the standard input of the command. That is the
+# way for a password, which other users could read among the arguments.
 
 use strict;
 use warnings;
@@ -61,13 +63,18 @@ my sub command_line {
     my ($command, $options, @arguments) = @_;
 
     my @argv = (program_for($command), split(' ', $command));
-    for my $name (sort keys %$options) {
+    for my $name (sort grep { $_ ne 'stdin' } keys %$options) {
         my $value = $options->{$name} // next;
         raise_param_exc({ $name => 'value must not contain a NUL character' }) if $value =~ /\0/;
         push @argv, $value eq '' ? ("--$name", '') : "--$name=$value"; # "--name=" is refused
     }
     push @argv, '--', @arguments if @arguments;
     return [map { encode('UTF-8', $_) } @argv];
+}
+
+my sub input {
+    my ($options) = @_;
+    return defined($options->{stdin}) ? encode('UTF-8', $options->{stdin}) : undef;
 }
 
 my sub environment {
@@ -107,7 +114,7 @@ my sub raise_failure {
 
 # Runs a command to its end. Returns its stdout, its stderr and its wait status.
 my sub capture {
-    my ($argv) = @_;
+    my ($argv, $input) = @_;
 
     my $in_pvesh = (PVE::RPCEnvironment::get()->{type} // '') eq 'cli';
     my $slot = $in_pvesh ? undef : PVEHAGo::Web::Slots::acquire();
@@ -116,6 +123,7 @@ my sub capture {
     my $status = PVEHAGo::Web::Process::run(
         $argv,
         env => environment(),
+        input => $input,
         timeout => $TIMEOUT,
         stdout => sub { $stdout .= shift },
         stderr => sub { $stderr .= shift },
@@ -135,7 +143,7 @@ sub json {
     my $argv = $command eq 'report'
         ? [program_for($command), $command, '--json']
         : command_line($command, { %$options, 'output-format' => 'json' }, @arguments);
-    my ($stdout, $stderr, $status) = capture($argv);
+    my ($stdout, $stderr, $status) = capture($argv, input($options));
     return eval { decode_json($stdout) } // raise_failure($stderr, $status);
 }
 
@@ -143,7 +151,8 @@ sub json {
 sub run {
     my ($command, $options, @arguments) = @_;
 
-    my (undef, $stderr, $status) = capture(command_line($command, $options, @arguments));
+    my $argv = command_line($command, $options, @arguments);
+    my (undef, $stderr, $status) = capture($argv, input($options));
     raise_failure($stderr, $status) if $status != 0;
     return undef;
 }
@@ -160,6 +169,7 @@ sub task {
         my $status = PVEHAGo::Web::Process::run(
             $argv,
             env => $env,
+            input => input($options),
             timeout => $options->{timeout} + $TIMEOUT,
             stdout => sub { print @_ },
             stderr => sub { print @_; $stderr .= shift },

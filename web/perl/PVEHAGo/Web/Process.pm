@@ -22,10 +22,27 @@ my @killed;
 
 my sub now { return clock_gettime(CLOCK_MONOTONIC) }
 
+# Returns a handle from which the given bytes can be read. They must fit into the buffer of a pipe,
+# so that a program that does not read cannot block the writer.
+my sub open_input {
+    my ($bytes) = @_;
+
+    if (!defined($bytes)) {
+        open(my $null, '<', '/dev/null') or die "cannot open /dev/null: $!\n";
+        return $null;
+    }
+    pipe(my $reader, my $writer) or die "cannot create a pipe: $!\n";
+    $writer->blocking(0);
+    my $written = syswrite($writer, $bytes) // die "cannot write to a pipe: $!\n";
+    die "the input of the command is too long\n" if $written < length($bytes);
+    return $reader;
+}
+
 # Starts a program in a process group of its own. Returns its PID, its stdout and its stderr.
 my sub start {
-    my ($argv, $env) = @_;
+    my ($argv, $env, $input) = @_;
 
+    my $in = open_input($input);
     pipe(my $out, my $child_out) or die "cannot create a pipe: $!\n";
     pipe(my $err, my $child_err) or die "cannot create a pipe: $!\n";
     my $pid = fork() // die "cannot start $argv->[0]: $!\n";
@@ -36,8 +53,7 @@ my sub start {
         POSIX::setsid();
         POSIX::dup2(fileno($child_out), 1);
         POSIX::dup2(fileno($child_err), 2);
-        open(my $null, '<', '/dev/null') or die "$!\n";
-        POSIX::dup2(fileno($null), 0);
+        POSIX::dup2(fileno($in), 0);
         local %ENV = %$env;
         no warnings 'exec';
         exec { $argv->[0] } @$argv or die "$!\n";
@@ -66,9 +82,10 @@ my sub stop {
     push @killed, $pid if !defined($status);
 }
 
-# Runs @$argv without a shell and without standard input. The options are:
+# Runs @$argv without a shell. The options are:
 #
 #   env             the complete environment
+#   input           the bytes on standard input; by default there are none
 #   timeout         the time limit in seconds
 #   stdout, stderr  functions that receive the output as it arrives
 #
@@ -80,7 +97,7 @@ sub run {
     @killed = grep { waitpid($_, WNOHANG) == 0 } @killed;
 
     my $deadline = now() + $option{timeout};
-    my ($pid, $out, $err) = start($argv, $option{env});
+    my ($pid, $out, $err) = start($argv, $option{env}, $option{input});
     my $status = eval {
         my $open = IO::Select->new($out, $err);
         while ($open->count() && now() < $deadline) {

@@ -11,17 +11,21 @@ our @EXPORT_OK = qw(route directory required optional list object outcome);
 
 # Completes the definition of a route for register_method. "parameters" lists only the properties.
 #
-# The permission follows from the HTTP method, and is that of Proxmox VE's routes below /cluster/ha.
-# Proxmox's route for maintenance, which is below /nodes, needs Sys.Modify instead, but clients rely
-# on Sys.Console here. All routes are "protected", which means that they run as root in pvedaemon.
+# "privileges" lists what the user needs on "/". The default follows from the HTTP method, and is
+# that of Proxmox VE's routes below /cluster/ha. A route with "root_only" is for root@pam alone, and
+# not for its tokens. All routes are "protected", which means that they run as root in pvedaemon.
 sub route {
     my (%route) = @_;
 
-    my $privilege = $route{method} eq 'GET' ? 'Sys.Audit' : 'Sys.Console';
+    my $default = $route{method} eq 'GET' ? 'Sys.Audit' : 'Sys.Console';
+    my $privileges = delete($route{privileges}) // [$default];
+    my $root_only = delete($route{root_only});
+
+    # Proxmox VE reserves a route without permissions for root@pam.
+    $route{permissions} = { check => ['perm', '/', $privileges] } if !$root_only;
     return {
         %route,
         protected => 1,
-        permissions => { check => ['perm', '/', [$privilege]] },
         parameters => { additionalProperties => 0, properties => $route{parameters} // {} },
     };
 }
