@@ -8,6 +8,7 @@ use warnings;
 use PVE::JSONSchema qw(get_standard_option);
 
 use PVEHAGo::Web::API::Fence;
+use PVEHAGo::Web::API::FenceConfig;
 use PVEHAGo::Web::API::Maintenance;
 use PVEHAGo::Web::API::Policies;
 use PVEHAGo::Web::API::Risks;
@@ -21,8 +22,9 @@ my $PEER_TIMEOUT = 8;
 
 my @SID = (pattern => '(?:(?:vm|ct):)?[0-9]+', typetext => '<type>:<vmid>|<vmid>');
 
-for my $name (qw(Fence Maintenance Policies Risks)) {
-    __PACKAGE__->register_method({ subclass => "PVEHAGo::Web::API::$name", path => lc($name) });
+for my $name (qw(Fence FenceConfig Maintenance Policies Risks)) {
+    my $path = lc($name =~ s/\B([A-Z])/-$1/gr);
+    __PACKAGE__->register_method({ subclass => "PVEHAGo::Web::API::$name", path => $path });
 }
 
 __PACKAGE__->register_method(route(

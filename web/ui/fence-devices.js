@@ -1,0 +1,1 @@
+// The fence devices and their connections.

@@ -1,0 +1,1 @@
+// The fencing mode and the fence options.

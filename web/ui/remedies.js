@@ -1,0 +1,1 @@
+// Turns the remedies of `ha-manager` into buttons.
