@@ -49,17 +49,18 @@ func listRoutes(t *testing.T) (routes []route) {
 	return routes
 }
 
-// privileges returns a line for each privilege that is sufficient for the route.
-func (r route) privileges(t *testing.T) (lines []string) {
+// permissionLine says who may call the route.
+func (r route) permissionLine(t *testing.T) string {
+	if r.Permissions.Check == nil {
+		return "is allowed for root@pam"
+	}
 	check, err := json.Marshal(r.Permissions.Check)
 	require.NoError(t, err)
-	require.Regexp(t, `^\["perm","/",\["[\w.]+"\]\]$`, string(check), "%s has a kind of check that this test cannot describe", r.Path)
+	require.Regexp(t, `^\["perm","/",\["[\w.]+"(,"[\w.]+")*\]\]$`, string(check), "%s has a kind of check that this test cannot describe", r.Path)
 	var names []string
 	require.NoError(t, json.Unmarshal(r.Permissions.Check[2], &names))
-	for _, name := range names {
-		lines = append(lines, "is allowed with "+name+" on /")
-	}
-	return lines
+	slices.Sort(names)
+	return "is allowed with " + strings.Join(names, " and ") + " on /"
 }
 
 // narrowerPatterns has, for the pattern of a parameter, an earlier one that matches only a subset of it.
@@ -122,7 +123,7 @@ func requiredLine(parameters map[string]schema) string {
 func TestReleasedRoutes(t *testing.T) {
 	var today []string
 	for _, r := range listRoutes(t) {
-		lines := slices.Concat(r.privileges(t), answerLines("answer", r.Returns), []string{requiredLine(r.Parameters.Properties)})
+		lines := append(answerLines("answer", r.Returns), r.permissionLine(t), requiredLine(r.Parameters.Properties))
 		for name, parameter := range r.Parameters.Properties {
 			lines = append(lines, parameterLines(name, parameter)...)
 		}

@@ -28,7 +28,7 @@ sub routes {
     return map {
         my $path = "$above/$_->{path}" =~ s{/$}{}r;
         $_->{subclass} ? routes($_->{subclass}, $path) : { path => $path, $_->%{qw(method returns)} };
-    } $class->method_attributes()->@*;
+    } ($class->method_attributes() // [])->@*;
 }
 print encode_json([routes('PVEHAGo::Web::API', '')]);`
 

@@ -21,7 +21,7 @@ sub routes {
         $_->{subclass}
             ? routes($_->{subclass}, $path)
             : { path => $path, $_->%{qw(method parameters permissions returns)} };
-    } $class->method_attributes()->@*;
+    } ($class->method_attributes() // [])->@*;
 }
 
 print encode_json([routes('PVEHAGo::Web::API', '/cluster/ha/pve-ha-go')]);
