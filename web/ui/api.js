@@ -7,16 +7,24 @@
     const retrySeconds = 5;
     const pausePerCallTime = 3;
 
+    // An error of a route. `status` is its HTTP status, and `problems` has a text for each parameter that was refused.
+    class RouteError extends Error {
+        constructor(reason, status, problems = {}) {
+            const details = Object.entries(problems).map(([name, problem]) => `${name}: ${problem}`);
+            super([reason, ...details].join('\n'));
+            Object.assign(this, { status, problems });
+        }
+    }
+
     const errorOf = (response) => {
-        const { message, errors } = response.result ?? {};
+        const { message, status, errors } = response.result ?? {};
         if (message) {
-            const details = Object.entries(errors ?? {}).map(([name, problem]) => `${name}: ${problem}`);
-            return new Error([message.trim(), ...details].join('\n'));
+            return new RouteError(message.trim(), Number(status), errors ?? {});
         }
         if (response.status > 0) {
-            return new Error(`${response.status} ${response.statusText}`);
+            return new RouteError(`${response.status} ${response.statusText}`, response.status);
         }
-        return new Error(`${Proxmox.NodeName} does not answer`);
+        return new RouteError(`${Proxmox.NodeName} does not answer`, 0);
     };
 
     // Returns a promise for the data of a route. The message of an error is plain text.
@@ -96,7 +104,18 @@
     // These only decide what the interface offers. The routes check the permissions themselves.
     const capabilities = () => Ext.state.Manager.get('GuiCap');
     const mayRead = () => Boolean(capabilities().dc['Sys.Audit']);
-    const mayChange = () => backend === 'pve-ha-go' && Boolean(capabilities().nodes['Sys.Console']);
+    const isRoot = () => Proxmox.UserName === 'root@pam';
+    const has = (privilege) => Boolean(capabilities()[privilege.startsWith('VM.') ? 'vms' : 'nodes'][privilege]);
+    const may = (...privileges) => backend === 'pve-ha-go' && privileges.every(has);
+    const mayChange = () => may('Sys.Console');
 
-    Object.assign(PVEHAGo, { request, Source, backend, mayRead, mayChange });
+    // Tells whether the user has what a change needs: a list of privileges, "root", or true for Sys.Console.
+    const permits = (needs) => {
+        if (needs === 'root') {
+            return mayChange() && isRoot();
+        }
+        return needs === true ? mayChange() : may(...needs);
+    };
+
+    Object.assign(PVEHAGo, { request, Source, backend, isRoot, may, mayRead, mayChange, permits });
 }

@@ -1,8 +1,22 @@
-// A modal form that makes one change. If the change is refused, it stays open and shows the reason.
+// A modal form that makes one change. If the change is refused, it stays open, shows the reason, and marks the fields
+// whose parameters were wrong. A field has the name of its parameter.
 //
 // A dialog defines `submit`, which returns a promise, and may define `onDone`, which receives the result.
 {
-    const { encode, request } = PVEHAGo;
+    const { badge, encode, format, helpButton, request } = PVEHAGo;
+
+    const retryMilliseconds = 2000;
+
+    // A call that has failed with one of these would fail again: a wrong parameter, no permission, no such route.
+    const lastingFailures = [400, 401, 403, 501];
+
+    // With this status the node was busy, and has not begun the change.
+    const busyStatus = 503;
+
+    const pause = () => new Promise((resolve) => setTimeout(resolve, retryMilliseconds));
+
+    // Labels that Proxmox's own dialogs have too, such as "Name", appear in the user's language.
+    const translated = (field) => (field?.fieldLabel ? { ...field, fieldLabel: gettext(field.fieldLabel) } : field);
 
     Ext.define('PVEHAGo.Dialog', {
         extend: 'Ext.window.Window',
@@ -14,13 +28,20 @@
         constrain: true,
         width: 560,
         layout: 'fit',
-        defaultFocus: 'textfield:not([disabled])',
+        defaultFocus: 'textfield:not([disabled]):not([readOnly])',
+        referenceHolder: true,
+        defaultButton: 'submit',
 
         heading: '',
         submitText: 'OK',
         fields: undefined,
+        // The page of the manual, such as "tasks/web.md#the-panels".
+        help: undefined,
+        // Further buttons, which come before the one that submits.
+        extraButtons: undefined,
 
-        // The route of a preview that has to be shown before the change can be made. `showPreview` gets its data.
+        // The route of a preview that has to be shown before the change can be made. `showPreview` gets its data,
+        // and forbids the change by returning false. `previewParams` is an object, or a function that returns one.
         previewPath: undefined,
         previewParams: undefined,
 
@@ -34,78 +55,156 @@
                 bodyPadding: 10,
                 scrollable: 'y',
                 fieldDefaults: { labelWidth: 150, anchor: '100%' },
-                items: this.fields,
+                items: Ext.Array.from(this.fields).map(translated),
             });
             this.items = [this.formPanel];
-            this.buttons = [
-                { itemId: 'submit', text: this.submitText, hidden: !this.submit, handler: () => this.onSubmit() },
-                { itemId: 'cancel', text: this.submit ? 'Cancel' : 'Close', handler: () => this.close() },
-            ];
+            this.buttons = this.footerButtons();
             this.callParent();
 
+            this.previewNumber = 0;
             this.blocked = Boolean(this.previewPath);
             this.formPanel.on('validitychange', this.updateSubmit, this);
+            this.on('resize', () => this.doConstrain());
             this.updateSubmit();
             if (this.previewPath) {
                 this.on('show', this.loadPreview, this, { single: true });
             }
         },
 
-        valueOfField: function (name) {
-            return this.formPanel.getForm().findField(name).getValue();
+        footerButtons: function () {
+            const submit = {
+                itemId: 'submit',
+                reference: 'submit',
+                text: gettext(this.submitText),
+                hidden: !this.submit,
+                handler: () => this.onSubmit(),
+            };
+            const cancelText = gettext(this.submit ? 'Cancel' : 'Close');
+            const cancel = { itemId: 'cancel', text: cancelText, handler: () => this.close() };
+            const help = this.help ? [helpButton(this.help), '->'] : [];
+            return [...help, ...(this.extraButtons ?? []), submit, cancel];
         },
 
+        fieldNamed: function (name) {
+            return this.formPanel.getForm().findField(name);
+        },
+
+        valueOfField: function (name) {
+            return this.fieldNamed(name).getValue();
+        },
+
+        // As in Proxmox's dialogs, this marks the fields that keep the button disabled.
         updateSubmit: function () {
-            this.down('#submit').setDisabled(this.blocked || this.formPanel.getForm().hasInvalidField());
+            const isValid = this.formPanel.isValid();
+            this.down('#submit').setDisabled(this.blocked || !isValid);
+        },
+
+        showBusy: function (text) {
+            this.notices.setNotices('call', [{ level: 'busy', text }]);
         },
 
         showError: function (error) {
             if (this.destroyed) {
-                Ext.Msg.alert('Error', encode(error.message));
-            } else {
-                this.notices.setNotices('call', [{ level: 'critical', text: error.message }]);
+                Ext.Msg.alert(gettext('Error'), encode(error.message));
+                return;
+            }
+            const problems = Object.entries(error.problems ?? {}).map(([name, text]) => this.markProblem(name, text));
+            this.notices.setNotices('call', [{ level: 'critical', text: problems.join('\n') || error.message }]);
+        },
+
+        // Marks the field of a parameter, and returns the problem with the label of that field.
+        markProblem: function (name, text) {
+            const field = this.fieldNamed(name);
+            field?.markInvalid(encode(text));
+            const label = field?.fieldLabel ? Ext.String.htmlDecode(field.fieldLabel) : name;
+            return `${label}: ${text.trim()}`;
+        },
+
+        // Loads the preview, and tries again until that succeeds. A later call replaces an earlier one.
+        loadPreview: async function () {
+            const number = ++this.previewNumber;
+            const isWanted = () => !this.destroyed && number === this.previewNumber;
+            this.blocked = true;
+            this.updateSubmit();
+            this.showBusy('Loading...');
+            while (isWanted()) {
+                try {
+                    const params = Ext.isFunction(this.previewParams) ? this.previewParams() : this.previewParams;
+                    const preview = await request('GET', this.previewPath, params);
+                    if (isWanted()) {
+                        this.acceptPreview(preview);
+                    }
+                    return;
+                } catch (error) {
+                    if (!isWanted()) {
+                        return;
+                    }
+                    this.showError(error);
+                    if (lastingFailures.includes(error.status)) {
+                        return;
+                    }
+                    const text = `${format.sentence(error.message)} Trying again...`;
+                    this.notices.setNotices('call', [{ level: 'critical', text }]);
+                }
+                await pause();
             }
         },
 
-        loadPreview: async function () {
-            this.notices.setNotices('call', [{ level: 'busy', text: 'Loading...' }]);
-            try {
-                const preview = await request('GET', this.previewPath, this.previewParams);
-                if (this.destroyed) {
-                    return;
+        acceptPreview: function (preview) {
+            this.notices.setNotices('call', []);
+            this.blocked = this.showPreview(preview) === false;
+            this.updateSubmit();
+            this.center();
+        },
+
+        // Repeats the change for as long as the node is busy and the dialog is open.
+        submitPatiently: async function () {
+            for (;;) {
+                try {
+                    return await this.submit();
+                } catch (error) {
+                    if (error.status !== busyStatus || this.destroyed) {
+                        throw error;
+                    }
+                    this.showBusy(`${Proxmox.NodeName} is busy. Trying again...`);
+                    await pause();
+                    if (this.destroyed) {
+                        throw error;
+                    }
                 }
-                this.notices.setNotices('call', []);
-                this.showPreview(preview);
-                this.blocked = false;
-                this.updateSubmit();
-                this.center();
-            } catch (error) {
-                this.showError(error);
             }
         },
 
         onSubmit: async function () {
-            if (this.blocked || !this.formPanel.isValid()) {
+            if (this.blocked || !this.submit || !this.formPanel.isValid()) {
                 return;
             }
             const { onDone } = this; // the user may close the dialog during the call
             this.blocked = true;
             this.updateSubmit();
-            this.notices.setNotices('call', [{ level: 'busy', text: 'Please wait...' }]);
+            this.showBusy('Please wait...');
             try {
-                const result = await this.submit();
+                const result = await this.submitPatiently();
                 Ext.destroy(this);
                 onDone?.(result);
             } catch (error) {
+                if (!this.destroyed) {
+                    this.blocked = false;
+                    this.updateSubmit(); // first, because it removes the marks
+                }
                 this.showError(error);
-            }
-            if (!this.destroyed) {
-                this.blocked = false;
-                this.updateSubmit();
             }
         },
     });
 
     // Returns the configuration of a paragraph in a dialog.
-    PVEHAGo.paragraph = (content) => ({ xtype: 'component', margin: '0 0 10', html: encode(content) });
+    const paragraph = (content) => ({ xtype: 'component', margin: '0 0 10', html: encode(content) });
+
+    // Returns a paragraph about a danger of the change.
+    const caution = (text) => ({ ...paragraph(badge('warning', text)), cls: 'hago-caution' });
+
+    // Opens Proxmox's window with the log of a task.
+    const showTask = (upid) => Ext.create('Proxmox.window.TaskViewer', { upid }).show();
+
+    Object.assign(PVEHAGo, { paragraph, caution, showTask });
 }

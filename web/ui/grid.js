@@ -1,12 +1,14 @@
 // A grid of plain objects.
 //
 // Each column has a function `cell`, which returns text or markup for a row, and optionally `sortBy`. A toolbar
-// button can have `onRow`, which is called with the selected row, and `enabledFor`. A button marked `changes` stays
-// disabled for users who may only read, and one marked `isDefault` also reacts to a double click.
+// button can have `onRow`, which is called with the selected row, and `enabledFor`. A button with `changes` stays
+// disabled for users who lack those permissions (see `permits`), and one marked `isDefault` also reacts to a double
+// click. The entries of a button's menu have the same options.
 {
-    const { badge, encode, format, mayChange } = PVEHAGo;
+    const { badge, encode, format, permits } = PVEHAGo;
 
-    const extColumn = ({ cell: _cell, sortBy, ...config }, index) => ({
+    const extColumn = ({ cell: _cell, sortBy, text, ...config }, index) => ({
+        text: text && gettext(text),
         menuDisabled: true,
         dataIndex: `cell${index}`,
         renderer: Ext.identityFn,
@@ -34,8 +36,11 @@
             this.viewConfig = { deferEmptyText: false, enableTextSelection: true, preserveScrollOnRefresh: true };
             this.callParent();
 
-            for (const button of this.query('button[onRow]')) {
-                button.setHandler(() => button.onRow(this.selectedRow()));
+            for (const button of this.query('button[text], menuitem[text]')) {
+                button.setText(gettext(button.text));
+            }
+            for (const button of this.query('[onRow]')) {
+                button.on('click', () => button.onRow(this.selectedRow()));
             }
             this.on('selectionchange', this.updateButtons, this);
             this.on('itemdblclick', () => this.down('button[isDefault]:not([disabled])')?.onRow(this.selectedRow()));
@@ -60,9 +65,10 @@
 
         updateButtons: function () {
             const row = this.selectedRow();
-            for (const button of this.query('button[onRow], button[changes]')) {
-                const permitted = !button.changes || mayChange();
-                const applicable = !button.onRow || (row && (!button.enabledFor || button.enabledFor(row)));
+            for (const button of this.query('[onRow], [changes], [enabledFor]')) {
+                const permitted = !button.changes || permits(button.changes);
+                const lacksRow = button.onRow && !row;
+                const applicable = !lacksRow && (!button.enabledFor || button.enabledFor(row));
                 button.setDisabled(!(permitted && applicable));
             }
         },

@@ -44,7 +44,10 @@
         }
         return [
             // It has the ID of Proxmox's own entry, so that it replaces that entry and bookmarks keep working.
-            { ...entry('ha-fencing', 'Fencing', 'bolt', { xtype: 'hagoFencingTabs' }), onlineHelp: 'ha_manager_fencing' },
+            {
+                ...entry('ha-fencing', 'Fencing', 'bolt', { xtype: 'hagoFencingTabs' }),
+                onlineHelp: 'ha_manager_fencing',
+            },
             ...common,
             entry('hago-policies', 'Policies', 'list-ol', { xtype: 'hagoPolicies' }),
         ];
