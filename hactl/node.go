@@ -56,6 +56,7 @@ func NewEnv(cfg NodeConfig) cli.Env {
 	env := cli.Env{Editor: l, ReadEnv: cli.ReadEnv{
 		Clock: cfg.Clock, Host: l, Cluster: l, Watcher: l, Agents: &fenceagent.Runner{}, Ceph: ceph.Client{}, Watchdog: localWatchdog{drill.ThisMachine()},
 	}}
+	env.Properties = cfg.FS
 	if _, isProxmox := cfg.FS.(hanode.Pmxcfs); isProxmox {
 		nodes := proxmox.Nodes{Local: cfg.Node, Peers: l.peers, Owners: cfg.FS}
 		env.Drain = &drain.Machine{Files: cfg.FS, Nodes: nodes, StartDriver: nodes.StartDriver, Notify: l.notify}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"pveha/cfgparse/risks"
+	"pveha/hactl/remedy"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -38,6 +39,8 @@ type Finding struct {
 	SIDs     []ha.SID `json:"resources,omitempty"`
 	Text     string   `json:"text"`   // what is wrong, and what it means
 	Advice   string   `json:"advice"` // what to do
+	// Actions are the commands in Advice that the web interface has a button or a panel for.
+	Actions []remedy.Action `json:"actions,omitempty"`
 	// Accepted is the reason for which an administrator has accepted a warning, which makes it a note.
 	Accepted string `json:"accepted,omitempty"`
 	// Subjects is the argument for "risk accept" that accepts a warning, or for "risk remove" if it is
@@ -142,6 +145,7 @@ func (f *Facts) Run(command Command) []Finding {
 		c.run(x)
 		for _, found := range x.found {
 			found.Check, found.Severity, found.Advice = c.Name, c.Severity, cmp.Or(found.Advice, platform.Text(c.Advice))
+			found.Actions = remedy.Actions(found.Advice)
 			f.accept(found)
 			if _, ok := order[found.File]; !ok {
 				order[found.File] = len(order)

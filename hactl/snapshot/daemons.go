@@ -131,6 +131,23 @@ func (s *Snapshot) LRMState(node string) (state, watchdog string) {
 	return string(inner), watchdog
 }
 
+// The HA stacks.
+const (
+	GoStack   = "pve-ha-go"
+	PerlStack = "perl"
+)
+
+// Stack returns the HA stack that has written the status of a node's LRM, or [Unknown].
+func (s *Snapshot) Stack(node string) string {
+	switch lrm := s.LRM(node); {
+	case lrm.Timestamp == 0:
+		return Unknown
+	case lrm.Daemons() == "":
+		return PerlStack
+	}
+	return GoStack
+}
+
 // ActiveServices counts the services that keep a node busy.
 func (s *Snapshot) ActiveServices(node string) int {
 	return ha.CountActiveServices(s.Manager.ServiceStatus, node)

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"time"
 
+	"pveha/hactl/remedy"
 	"pveha/internal/ha"
 )
 
@@ -15,6 +16,8 @@ type DelayReport struct {
 	Deadline int64       `json:"deadline,omitempty" doc:"By when the wait is expected to end, in seconds since 1970."`
 	Text     string      `json:"text" doc:"The reason in words."`
 	Remedy   string      `json:"remedy" doc:"What the administrator can do."`
+
+	Actions []remedy.Action `json:"actions,omitempty" doc:"The commands in the remedy that the web interface has a button or a panel for."`
 }
 
 // Report returns the JSON form, or nil for the zero value.
@@ -24,7 +27,7 @@ func (d Delay) Report() *DelayReport {
 	}
 	return &DelayReport{
 		Reason: d.For, What: d.What, Since: int64(d.Since), Ends: d.Ends(), Deadline: int64(d.Deadline),
-		Text: "it waits " + d.String(), Remedy: d.Remedy(d.Node),
+		Text: "it waits " + d.String(), Remedy: d.Remedy(d.Node), Actions: remedy.Actions(d.Remedy(d.Node)),
 	}
 }
 

@@ -68,6 +68,8 @@ type Snapshot struct {
 	Replicas map[ha.SID][]feasible.Replica
 	UsageErr error // why pvestatd's figures were not available for them
 
+	names map[string]string // by the ID of the guest; see [Snapshot.ReadNames]
+
 	// Isolation is set by the caller if this node has stopped its guests instead of being reset.
 	Isolation *ha.Isolation
 }

@@ -12,6 +12,13 @@
 
     const resourceTypes = { qemu: 'vm', lxc: 'ct' };
 
+    // The ordinary words with which the clauses of `ha-manager` begin.
+    const firstWords =
+        /^(a|an|another|as|automatic|every|if|it|its|migration|no|nothing|only|recovery|rule|strict|the|there|this|waiting|with|you) /;
+
+    // The names of guests, by resource ID. Proxmox's resource store forgets those of a lost node.
+    const guestNames = new Map();
+
     const format = {
         // Accepts seconds since 1970 or an RFC 3339 string. Like Proxmox, it uses the time zone of the browser.
         time: (value) => Ext.Date.format(new Date(Ext.isNumber(value) ? value * 1000 : value), 'Y-m-d H:i:s'),
@@ -44,13 +51,29 @@
         // Returns the HA resource ID for an entry of Proxmox's resource tree, or undefined if it is not a guest.
         sid: (resource) => resourceTypes[resource.type] && `${resourceTypes[resource.type]}:${resource.vmid}`,
 
-        // Adds the name of the guest to a resource ID, if Proxmox knows one.
+        // Takes objects with `sid` and `name`, such as the services of the status.
+        rememberNames(guests) {
+            for (const { sid, name } of guests.filter((guest) => guest.name)) {
+                guestNames.set(sid, name);
+            }
+        },
+
+        // Adds the name of the guest to a resource ID, if one is known.
         guest(sid) {
             const [prefix, vmid] = sid.split(':');
             const type = Ext.Object.getKey(resourceTypes, prefix);
-            const name = PVE.data.ResourceStore.getById(`${type}/${vmid}`)?.get('name');
+            const name = guestNames.get(sid) ?? PVE.data.ResourceStore.getById(`${type}/${vmid}`)?.get('name');
             return name ? `${sid} (${name})` : sid;
         },
+
+        // Adds the names to the resource IDs in a sentence, except inside quotes, where an ID is part of a command.
+        withNames: (text) =>
+            text.replace(/\B'[^']*'|\b(?:vm|ct):\d+\b/g, (found) =>
+                found.startsWith("'") ? found : format.guest(found),
+            ),
+
+        // Turns a clause of `ha-manager` into a sentence. A first word that may be a name keeps its spelling.
+        capitalized: (text) => (firstWords.test(text) ? Ext.String.capitalize(text) : text),
     };
 
     const isHAGuest = (resource) =>

@@ -1,1 +1,95 @@
 // Turns the remedies of `ha-manager` into buttons.
+//
+// A remedy comes with `actions`, one for each command in its text that the web interface can replace. Where the user
+// may use that replacement, the text names it instead of the command.
+{
+    const { backend, confirmNodeIsOff, format, mayChange, permits } = PVEHAGo;
+
+    const panelNames = {
+        ha: 'Datacenter > HA',
+        'ha-rules': 'HA > Affinity Rules',
+        'ha-fencing': 'HA > Fencing',
+        'hago-health': 'HA > Health',
+        'hago-history': 'HA > History',
+        'hago-maintenance': 'HA > Maintenance',
+        'hago-policies': 'HA > Policies',
+    };
+
+    // Returns the action of a notice that opens a panel.
+    const panelAction = (panel) => ({
+        label: `Open ${panelNames[panel].split(' > ').at(-1)}`,
+        handler: () => PVEHAGo.openPanel(panel),
+        panel,
+    });
+
+    // Each of these returns what replaces a command: the verb for "run", its name in the text, and its action.
+    const button = (label, handler) => ({ verb: 'click', name: `"${label}"`, action: { label, handler } });
+    const panel = (id) => ({ verb: 'use', name: panelNames[id], action: panelAction(id) });
+    const buttonIn = (id, label, here) => ({
+        verb: 'click',
+        name: id === here ? `"${label}"` : `"${label}" in ${panelNames[id]}`,
+        action: panelAction(id),
+    });
+
+    // Proxmox VE 8 has no such button.
+    const hasArmButton = () =>
+        Ext.Array.from(Ext.ClassManager.get('PVE.ha.Status')?.prototype.tbar).some(
+            ({ text }) => text === gettext('Arm HA'),
+        );
+
+    const hasPanels = backend === 'pve-ha-go';
+    const mayReboot = () => permits(['Sys.PowerMgmt']);
+
+    // The replacements by action. They return false if the user cannot use them.
+    const replacements = {
+        confirm: ({ node, onDone }) =>
+            mayChange() && button(`Confirm ${node} is off`, () => confirmNodeIsOff(node, onDone)),
+        arm: ({ here }) => mayChange() && hasArmButton() && buttonIn('ha', gettext('Arm HA'), here),
+        'start-cluster': ({ onDone }) => mayChange() && button('Start cluster', () => PVEHAGo.startCluster(onDone)),
+        'end-maintenance': ({ node, onDone }) =>
+            mayChange() && button(`End maintenance of ${node}`, () => PVEHAGo.endMaintenance(node, onDone)),
+        resume: ({ here }) => mayChange() && buttonIn('hago-maintenance', 'Resume', here),
+        'cancel-reboot': ({ here }) => mayReboot() && buttonIn('hago-maintenance', 'Cancel', here),
+        'return-node': ({ here }) => mayChange() && buttonIn('hago-maintenance', 'Return', here),
+        'accept-risk': ({ here }) => mayChange() && buttonIn('hago-health', 'Accept risk', here),
+        'edit-policies': () => mayChange() && panel('hago-policies'),
+        'edit-rules': () => mayChange() && panel('ha-rules'),
+        'test-fencing': ({ here }) => mayChange() && buttonIn('ha-fencing', 'Test', here),
+        explain: ({ sid }) => ({ verb: 'open', name: `the HA tab of ${sid ?? 'the guest'}` }),
+        'show-fencing': () => hasPanels && panel('ha-fencing'),
+        'show-history': () => panel('hago-history'),
+        'show-losses': () => panel('hago-health'),
+        'show-maintenance': () => panel('hago-maintenance'),
+    };
+
+    const withReplacement = (text, command, { verb, name }) =>
+        text
+            .replaceAll(`Run '${command}'`, () => `${Ext.String.capitalize(verb)} ${name}`)
+            .replaceAll(`run '${command}'`, () => `${verb} ${name}`)
+            .replaceAll(`'${command}'`, () => name);
+
+    // Returns `text` and the `actions` of a notice, for anything that has a `remedy` or an `advice`. `onDone` is
+    // called after a button has made its change. `here` is the ID of the panel that shows it, which gets no button.
+    const remedy = (source, onDone, here) => {
+        let text = source.remedy ?? source.advice ?? '';
+        const actions = new Map();
+        for (const { action: kind, command, node, sid } of source.actions ?? []) {
+            const replacement = Object.hasOwn(replacements, kind) && replacements[kind]({ node, sid, onDone, here });
+            if (!replacement) {
+                continue;
+            }
+            text = withReplacement(text, command, replacement);
+            const { action } = replacement;
+            const leadsHere = here !== undefined && action?.panel === here;
+            if (action && !leadsHere) {
+                actions.set(action.label, action);
+            }
+        }
+        return {
+            text: text && format.sentence(format.capitalized(format.withNames(text))),
+            actions: [...actions.values()],
+        };
+    };
+
+    Object.assign(PVEHAGo, { panelAction, remedy });
+}

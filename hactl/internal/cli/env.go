@@ -39,6 +39,8 @@ type ReadEnv struct {
 	Cluster Cluster
 	Watcher Watcher
 	Agents  Agents
+	// Properties has the names of the guests. It may be nil.
+	Properties snapshot.PropertySource
 	// Ceph is asked only if the cluster has a ceph.conf.
 	Ceph drain.Ceph
 	// Watchdog is that of this node. If it is nil, the commands "watchdog" do not work.

@@ -73,6 +73,7 @@ type FencingReport struct {
 type NodeReport struct {
 	Node              string `json:"node" doc:"Name of the node."`
 	State             string `json:"state" doc:"As the manager sees it: online, maintenance, unknown, fence, gone."`
+	Stack             string `json:"stack" doc:"The HA stack that has written the status of its LRM: pve-ha-go, perl or unknown."`
 	LRM               string `json:"lrm" doc:"State of the LRM as in the plain status, unknown if it cannot be read."`
 	LRMState          string `json:"lrm_state,omitempty" doc:"State that the LRM wrote."`
 	LRMMode           string `json:"lrm_mode,omitempty" doc:"Mode that the LRM wrote."`
@@ -88,6 +89,7 @@ type NodeReport struct {
 // ServiceReport describes a service.
 type ServiceReport struct {
 	SID                ha.SID                `json:"sid" doc:"ID of the service."`
+	Name               string                `json:"name,omitempty" doc:"Name in the configuration of its {guest}; absent if there is none."`
 	Node               string                `json:"node,omitempty" doc:"Node of the service; absent if unknown."`
 	State              string                `json:"state" doc:"State as in the plain status."`
 	CRMState           string                `json:"crm_state,omitempty" doc:"State in the manager's status; absent if the manager does not know it yet."`
@@ -127,6 +129,7 @@ func statusReport(ctx context.Context, q *cli.Query) (*snapshot.Snapshot, *Statu
 	if err != nil {
 		return nil, nil, err
 	}
+	q.ReadNames(ctx, s)
 	report := newStatusReport(s)
 	if c := s.Manager.Cluster(); c != nil {
 		report.Cluster = &ClusterReport{Phase: c.Phase, StartAtBoot: c.AtBoot, WaitingFor: c.Awaits}
@@ -173,6 +176,7 @@ func newStatusReport(s *snapshot.Snapshot) *StatusReport {
 	}
 	for _, line := range s.ServiceList() {
 		service := serviceReport(line, s.Resources.ByID[line.SID])
+		service.Name = s.GuestName(line.SID)
 		if s.Manager.TracksProtection() {
 			service.Protected = new(s.Manager.IsProtected(line.SID))
 		}
@@ -201,7 +205,7 @@ func fencingReport(s *snapshot.Snapshot) FencingReport {
 func nodeReport(s *snapshot.Snapshot, node string) NodeReport {
 	lrm := s.LRM(node)
 	r := NodeReport{
-		Node: node, State: string(s.Manager.NodeStatus[node]),
+		Node: node, State: string(s.Manager.NodeStatus[node]), Stack: s.Stack(node),
 		LRMState: string(lrm.State), LRMMode: string(lrm.Mode), Timestamp: int64(lrm.Timestamp),
 		Maintenance:     s.Manager.NodeRequest[node].Maintenance,
 		ActiveServices:  s.ActiveServices(node),
