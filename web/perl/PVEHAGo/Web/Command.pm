@@ -158,19 +158,21 @@ sub run {
 }
 
 # Starts a Proxmox task of the given type and ID, whose log is the output of a command. Returns the
-# UPID. The command must have the option "timeout".
+# UPID. A command with the options "wait" and "timeout" is stopped if it overruns that time. Any other
+# command has no time limit.
 sub task {
     my ($type, $id, $command, $options, @arguments) = @_;
 
     my $argv = command_line($command, $options, @arguments);
     my $env = environment();
+    my $limit = $options->{wait} && $options->{timeout} ? $options->{timeout} + $TIMEOUT : undef;
     my $worker = sub {
         my $stderr = '';
         my $status = PVEHAGo::Web::Process::run(
             $argv,
             env => $env,
             input => input($options),
-            timeout => $options->{timeout} + $TIMEOUT,
+            timeout => $limit,
             stdout => sub { print @_ },
             stderr => sub { print @_; $stderr .= shift },
         );

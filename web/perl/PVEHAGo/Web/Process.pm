@@ -86,7 +86,7 @@ my sub stop {
 #
 #   env             the complete environment
 #   input           the bytes on standard input; by default there are none
-#   timeout         the time limit in seconds
+#   timeout         the time limit in seconds; by default there is none
 #   stdout, stderr  functions that receive the output as it arrives
 #
 # Returns the wait status, or undef if the program was stopped at the time limit.
@@ -96,7 +96,7 @@ sub run {
     local $?;
     @killed = grep { waitpid($_, WNOHANG) == 0 } @killed;
 
-    my $deadline = now() + $option{timeout};
+    my $deadline = now() + ($option{timeout} // POSIX::HUGE_VAL);
     my ($pid, $out, $err) = start($argv, $option{env}, $option{input});
     my $status = eval {
         my $open = IO::Select->new($out, $err);
