@@ -25,6 +25,8 @@ const (
 	root         user = "root@pam"
 	admin        user = "admin@pve"   // has the role Administrator on /
 	auditor      user = "auditor@pve" // has the role PVEAuditor on /
+	consoleUser  user = "console@pve" // has only Sys.Audit and Sys.Console on /
+	modifyUser   user = "modify@pve"  // has only Sys.Audit and Sys.Modify on /
 	nobody       user = "nobody@pve"  // has no role
 	adminToken   user = "admin@pve!test"
 	auditorToken user = "auditor@pve!test"
@@ -151,7 +153,8 @@ func decode[T any](t testing.TB, r response) T {
 // awaitTask waits for the end of a task. Its exit status is "OK" or the error message.
 func (cl *client) awaitTask(upid string) (exitStatus, log string) {
 	cl.t.Helper()
-	path := "/nodes/" + webNode + "/tasks/" + url.PathEscape(upid)
+	node := strings.Split(upid, ":")[1]
+	path := "/nodes/" + node + "/tasks/" + url.PathEscape(upid)
 	require.NoError(cl.t, cl.cluster.Eventually(func() (bool, error) {
 		exitStatus = decode[struct{ ExitStatus string }](cl.t, cl.get(path+"/status")).ExitStatus
 		return exitStatus != "", nil

@@ -75,29 +75,60 @@ func (c *cluster) startObserver(node string) {
 	c.run(node, "systemctl", "enable", "--now", "pve-ha-observer")
 }
 
-// installWeb puts the files of pve-ha-go-web on the web node.
-func (c *cluster) installWeb() {
+// pveshChooser passes the calls for the guests and storages of a node to the pvesh of the test bed.
+const pveshChooser = `#!/bin/sh
+case "$*" in
+*" /nodes/"*/qemu* | *" /nodes/"*/lxc* | *" /nodes/"*/storage* | *" /nodes/"*/startall | *" /nodes/"*/stopall)
+	exec /usr/lib/guests/pvesh "$@" ;;
+esac
+exec /usr/lib/api/pvesh "$@"
+`
+
+// useGuestPvesh lets pvesh list, migrate, shut down and start the stand-in guests on all nodes, as a
+// drain needs it. The routes of pveproxy stay as they are. From now on the ledger notes the reboots.
+func (c *cluster) useGuestPvesh() {
+	c.t.Helper()
+	for _, n := range c.Nodes() {
+		c.run(n.Name, "mkdir", "/usr/lib/api", "/usr/lib/guests")
+		c.run(n.Name, "mv", "/usr/bin/pvesh", "/usr/lib/api")
+		require.NoError(c.t, n.Layer().Pvesh())
+		c.run(n.Name, "mv", "/usr/bin/pvesh", "/usr/lib/guests")
+		require.NoError(c.t, n.Layer().Write("usr/bin/pvesh", pveshChooser, 0o755))
+		c.run(n.Name, "systemctl", "daemon-reload")
+		c.run(n.Name, "systemctl", "start", "pve-guests")
+	}
+}
+
+// installWeb puts the files of pve-ha-go-web on a node.
+func (c *cluster) installWeb(node string) {
 	c.t.Helper()
 	const diverted = "/usr/share/perl5/PVE/API2/HAConfig.pm"
-	c.run(webNode, "mv", diverted, diverted+".distrib")
-	require.NoError(c.t, copyTree("../perl", c.Node(webNode).Disk("usr/share/perl5")))
+	c.run(node, "mv", diverted, diverted+".distrib")
+	require.NoError(c.t, copyTree("../perl", c.Node(node).Disk("usr/share/perl5")))
 
 	var script strings.Builder
 	for name := range strings.FieldsSeq(c.source("web/ui/files.txt")) {
 		script.WriteString(c.source("web/ui/" + name))
 	}
-	c.installFile(webNode, "/usr/share/pve-manager/js/pve-ha-go.js", script.String())
-	c.installFile(webNode, "/usr/share/pve-manager/css/pve-ha-go.css", c.source("web/ui/pve-ha-go.css"))
-	c.installFile(webNode, "/usr/lib/tmpfiles.d/pve-ha-go-web.conf", c.source("packaging/web/tmpfiles.conf"))
-	c.run(webNode, "systemd-tmpfiles", "--create", "pve-ha-go-web.conf")
+	c.installFile(node, "/usr/share/pve-manager/js/pve-ha-go.js", script.String())
+	c.installFile(node, "/usr/share/pve-manager/css/pve-ha-go.css", c.source("web/ui/pve-ha-go.css"))
+	c.installFile(node, "/usr/lib/tmpfiles.d/pve-ha-go-web.conf", c.source("packaging/web/tmpfiles.conf"))
+	c.run(node, "systemd-tmpfiles", "--create", "pve-ha-go-web.conf")
 }
 
-// startWeb starts pvedaemon and pveproxy, and makes pveproxy reachable at c.url.
+// startWebOn installs the package on a node, and starts pvedaemon and pveproxy, also after a reboot.
+// The web node can then pass requests on to that node.
+func (c *cluster) startWebOn(node string) {
+	c.t.Helper()
+	c.installWeb(node)
+	require.NoError(c.t, chosenProxmox().configure(c.Node(node)))
+	c.run(node, "systemctl", "enable", "--now", "pvedaemon", "pveproxy")
+}
+
+// startWeb starts the daemons on the web node, and makes pveproxy reachable at c.url.
 func (c *cluster) startWeb() {
 	c.t.Helper()
-	c.installWeb()
-	require.NoError(c.t, chosenProxmox().configure(c.Node(webNode)))
-	c.run(webNode, "systemctl", "enable", "--now", "pvedaemon", "pveproxy")
+	c.startWebOn(webNode)
 
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(c.t, err)

@@ -65,7 +65,8 @@ type realProxmox struct{ root string }
 // realFiles is a shell command that copies what the daemons need from the current directory to
 // $0. The units of Proxmox VE are left out, because that of pveproxy downloads updates.
 const realFiles = `cp -a --parents usr/bin/pveproxy usr/bin/pvedaemon usr/bin/pvesh usr/lib/*-linux-gnu \
-	usr/share/perl5 usr/share/javascript usr/share/fonts* usr/share/*pve* "$0"`
+	usr/share/perl5 usr/share/javascript usr/share/fonts* usr/share/*pve* \
+	usr/bin/openssl usr/lib/ssl etc/ssl/openssl.cnf "$0"`
 
 func (p realProxmox) install(machine *bed.Layer) error {
 	command := exec.Command("sh", "-c", realFiles, machine.Dir())

@@ -5,25 +5,17 @@ package PVE::API2;
 use strict;
 use warnings;
 
-use JSON;
-
 use PVE::AccessControl;
 use PVE::API2::HAConfig;
+use PVE::Cluster;
 use PVE::RPCEnvironment;
 
 use parent 'PVE::RESTHandler';
 
-sub read_json {
-    my ($name) = @_;
-
-    open(my $file, '<', "/etc/pve/$name") or return {};
-    return decode_json(join('', <$file>) || '{}');
-}
-
 sub resources {
-    my $nodes = read_json('.members')->{nodelist};
-    my $guests = read_json('.vmlist')->{ids};
-    my $services = read_json('ha/manager_status')->{service_status};
+    my $nodes = PVE::Cluster::get_members();
+    my $guests = PVE::Cluster::read_json('.vmlist')->{ids};
+    my $services = PVE::Cluster::read_json('ha/manager_status')->{service_status};
 
     my @resources = map {
         { id => "node/$_", type => 'node', node => $_, status => $nodes->{$_}{online} ? 'online' : 'offline' }
@@ -69,12 +61,14 @@ sub add_route {
     return;
 }
 
+my %ON_NODE = (protected => 1, proxyto => 'node');
+
 __PACKAGE__->register_method({ path => 'cluster/ha', subclass => 'PVE::API2::HAConfig' });
 add_route(GET => 'version', sub { { version => '9.2.11' } });
 add_route(GET => 'cluster/resources', \&resources);
 add_route(POST => 'access/ticket', sub { PVE::AccessControl::login(@{ $_[0] }{qw(username password)}) }, protected => 1);
-add_route(GET => 'nodes/{node}/tasks/{upid}/status', \&task_status, protected => 1);
-add_route(GET => 'nodes/{node}/tasks/{upid}/log', \&task_log, protected => 1);
-add_route(DELETE => 'nodes/{node}/tasks/{upid}', sub { kill('-TERM', task_pid(@_)); undef }, protected => 1);
+add_route(GET => 'nodes/{node}/tasks/{upid}/status', \&task_status, %ON_NODE);
+add_route(GET => 'nodes/{node}/tasks/{upid}/log', \&task_log, %ON_NODE);
+add_route(DELETE => 'nodes/{node}/tasks/{upid}', sub { kill('-TERM', task_pid(@_)); undef }, %ON_NODE);
 
 1;

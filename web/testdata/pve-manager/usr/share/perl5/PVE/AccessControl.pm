@@ -12,11 +12,13 @@ my $PASSWORD = 'test-password';
 my $TOKEN_SECRET = '00000000-0000-4000-8000-000000000000';
 
 my @AUDITOR = qw(Sys.Audit VM.Audit);
-my @ADMINISTRATOR = (@AUDITOR, qw(Sys.Console Sys.Modify Sys.PowerMgmt VM.Migrate VM.PowerMgmt));
+my @ADMINISTRATOR = (@AUDITOR, qw(Sys.Console Sys.Modify Sys.PowerMgmt Sys.Syslog VM.Migrate VM.PowerMgmt));
 my %PRIVILEGES = (
     'root@pam' => \@ADMINISTRATOR,
     'admin@pve' => \@ADMINISTRATOR,
     'auditor@pve' => \@AUDITOR,
+    'console@pve' => [qw(Sys.Audit Sys.Console)],
+    'modify@pve' => [qw(Sys.Audit Sys.Modify)],
     'nobody@pve' => [],
 );
 

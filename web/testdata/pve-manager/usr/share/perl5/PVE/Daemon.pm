@@ -39,7 +39,7 @@ sub start_worker {
 sub detach {
     my (%daemon) = @_;
 
-    my $listener = IO::Socket::INET->new(LocalAddr => "127.0.0.1:$daemon{port}", Listen => 128, ReuseAddr => 1, Blocking => 0)
+    my $listener = IO::Socket::INET->new(LocalAddr => $daemon{address}, Listen => 128, ReuseAddr => 1, Blocking => 0)
         or die "unable to create socket - $@\n";
     my $pid = fork // die "fork: $!\n";
     if ($pid) {

@@ -10,8 +10,10 @@ use warnings;
 use Encode qw(decode);
 use IO::Socket::INET;
 use JSON;
+use POSIX ();
 
 use PVE::API2;
+use PVE::Cluster;
 use PVE::Exception qw(raise raise_param_exc);
 
 sub unescape {
@@ -73,15 +75,26 @@ sub api_response {
     return response($status == 200 ? '200 OK' : "$status Error", 'application/json;charset=UTF-8', encode_json(\%body));
 }
 
-# pveproxy waits 30 seconds for pvedaemon.
+# pveproxy waits 30 seconds for pvedaemon, or for the pveproxy of another node. It reports its own
+# errors with their HTTP status, in every format: proxy_request in AnyEvent.pm.
 sub forward {
-    my ($request) = @_;
+    my ($request, $address) = @_;
 
-    my $daemon = IO::Socket::INET->new('127.0.0.1:85') or return response('595 Connection refused', 'text/plain', '');
-    print $daemon $request->{head}, $request->{body};
-    vec(my $readable = '', fileno($daemon), 1) = 1;
+    my $server = IO::Socket::INET->new(PeerAddr => $address, Timeout => 30) or return response("595 $!", 'text/plain', '');
+    print $server $request->{head} =~ s/\r\n/\r\nPVEDisableProxy: true\r\n/r, $request->{body};
+    vec(my $readable = '', fileno($server), 1) = 1;
     return response('596 Connection timed out', 'text/plain', '') if !select($readable, undef, undef, 30);
-    return join('', <$daemon>);
+    return join('', <$server>) || response('596 Broken pipe', 'text/plain', '');
+}
+
+# Returns the other node that has to answer a request, or nothing: resolve_proxyto in API2Tools.pm.
+sub other_node {
+    my ($route, $params) = @_;
+
+    my $name = $route->{proxyto} or return;
+    my $node = $params->{$name} or raise_param_exc({ $name => 'proxyto parameter does not exist' });
+    return if $node eq 'localhost' || $node eq (POSIX::uname())[1];
+    return $node;
 }
 
 sub call_route {
@@ -93,7 +106,11 @@ sub call_route {
     raise("Method '$method $path' not implemented", code => 501) if !$route;
     my $params = parameters($request, \%in_path);
     PVE::AccessControl::authorize($user, $route->{permissions});
-    return forward($request) if $route->{protected} && $> != 0;
+    if (my $node = other_node($route, $params)) {
+        return response('500 proxy loop detected', 'text/plain', '') if $request->{headers}{pvedisableproxy};
+        return forward($request, PVE::Cluster::remote_node_ip($node) . ':8006');
+    }
+    return forward($request, '127.0.0.1:85') if $route->{protected} && $> != 0;
 
     PVE::RPCEnvironment::get()->set_user($user);
     return api_response($format, 200, data => $class->handle($route, $params));

@@ -12,7 +12,7 @@ sub main {
     return PVE::Daemon::run(
         name => 'pvedaemon',
         user => 'root',
-        port => 85,
+        address => '127.0.0.1:85',
         pidfile => '/run/pvedaemon.pid',
         workers => 3,
         serve => \&PVE::HTTPServer::serve_api,

@@ -67,7 +67,7 @@ sub main {
     return PVE::Daemon::run(
         name => 'pveproxy',
         user => 'www-data',
-        port => 8006,
+        address => '0.0.0.0:8006',
         pidfile => '/run/pveproxy/pveproxy.pid',
         workers => 24, # the real one has three, but they do not block while pvedaemon works
         serve => \&serve,
