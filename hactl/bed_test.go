@@ -76,6 +76,15 @@ func (w noWriter) Locked(context.Context, func(string), func(context.Context) er
 	return nil
 }
 
+func (w noWriter) LockedFile(ctx context.Context, _ string, waiting func(string), body func(context.Context) error) error {
+	return w.Locked(ctx, waiting, body)
+}
+
+func (w noWriter) Remove(_ context.Context, name string) error {
+	w.t.Errorf("%s was removed", name)
+	return nil
+}
+
 func TestReadersChangeNothing(t *testing.T) {
 	for _, c := range program.Commands {
 		if _, reads := c.Action.(cli.Reader); !reads {

@@ -6,8 +6,10 @@ import (
 	"slices"
 
 	"pveha/hactl/doctor"
+	"pveha/hactl/fenceconfig"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 )
 
 // complete returns the proposals of a kind, sorted. A file that cannot be read gives no
@@ -40,6 +42,11 @@ func complete(ctx context.Context, q *cli.Query, kind string) []string {
 			}
 		}
 		return slices.Sorted(slices.Values(ids))
+	case cli.CompleteDevice:
+		raw, _ := q.Read(ctx, store.FenceFile)
+		return slices.Sorted(slices.Values(fenceconfig.Parse(raw).Names()))
+	case cli.CompleteAgent:
+		return q.Agents.Installed()
 	case cli.CompleteTag:
 		tags, _ := q.RegisteredTags(ctx)
 		return slices.Sorted(slices.Values(tags))

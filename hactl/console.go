@@ -52,6 +52,9 @@ func WithConsole(call func(context.Context, Stdio) int) int {
 	if term.IsTerminal(int(os.Stdout.Fd())) {
 		stdio.Terminal = terminal{}
 	}
+	if term.IsTerminal(int(os.Stdin.Fd())) {
+		stdio.Hidden = readHidden
+	}
 	return call(ctx, stdio)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -113,7 +114,7 @@ func TestAllCommands(t *testing.T) {
 	t.Run("every new option for a time takes units", func(t *testing.T) {
 		for _, c := range program.Commands {
 			for _, name := range c.OptionNames() {
-				if o := c.Option(name); (c.New || o.New) && o.Kind == cmdline.Integer && !slices.Contains([]string{"tries", "limit", "max-restarts", "max-crashes"}, name) {
+				if o := c.Option(name); (c.New || o.New) && o.Kind == cmdline.Integer && !slices.Contains([]string{"tries", "limit", "max-restarts", "max-crashes", "retries", "isolation-reset-minutes"}, name) {
 					require.NotNil(t, o.Normal, "%s --%s is neither a duration nor a known count", c.Words, name)
 				}
 			}
@@ -134,6 +135,7 @@ var printingCalls = map[string]string{
 	"policy add": "retry more --all", "policy set": "again --tries 2", "policy remove": "again",
 	"rules add": "node-affinity r2 --resources ct:200 --nodes node1", "rules set": "node-affinity r1 --strict 1", "rules remove": "r1",
 	"set": "vm:100 --state stopped", "crm-command stop": "vm:100 60",
+	"fence agent show": "fence_bmc", "fence device add": "pdu fence_bmc", "fence device test": "ipmi", "fence options set": "--retries 1",
 }
 
 // PrintingCall is a call of a command that takes the options for formats.
@@ -174,6 +176,10 @@ func PrintingLab(command string) cli.Env {
 		c.Files[store.RulesFile] = "node-affinity: r1\n\tresources vm:100\n\tnodes node1,node2\n"
 	})
 	m.Versions = map[string]string{"node1": "9.3.0", "node2": "9.3.0", "node3": "9.3.0"}
+	if command == "fence" {
+		agents, _ := filepath.Abs("testdata/agents") // without them, the calls fail
+		m.AgentDirs, m.Files[store.FenceFile] = []string{agents}, "device ipmi fence_bmc\n"
+	}
 	if strings.HasPrefix(command, "group") {
 		m.Files[store.GroupsFile], m.Files[store.ResourcesFile] = "group: node2\n\tnodes node1\n", "vm: 100\n\tgroup node2\n"
 	}

@@ -26,6 +26,12 @@ var examples = []example{
 	{"Move the services back after the maintenance:", "ha-manager crm-command node-maintenance disable node2"},
 	{"Restart a service in state error, after you have fixed the cause:", "ha-manager set {vm:100} --state disabled\nha-manager set {vm:100} --state started"},
 	{"See how soon each node would be fenced, and check the fence devices of one:", "ha-manager fence status\nha-manager fence test node2"},
+	{
+		"Fence with the BMC of each node; the first command asks for the password:",
+		"ha-manager fence device add ipmi fence_ipmilan lanplus username=fence password=-\n" +
+			"ha-manager fence device connect ipmi node1 ip=192.0.2.11\nha-manager fence device connect ipmi node2 ip=192.0.2.12\n" +
+			"ha-manager fence device test ipmi\nha-manager fence options set --mode hardware",
+	},
 	{"Ask whether the cluster is healthy, and would survive the loss of a node:", "ha-manager doctor"},
 	{"Find out why a {VM} is on its node, and check the configuration:", "ha-manager explain {vm:100}\nha-manager lint"},
 	{"See what happened last night, and why a {VM} has last moved:", "ha-manager history --since 22:00 --until 06:00\nha-manager history --why {vm:100}"},

@@ -37,6 +37,8 @@ type Memory struct {
 	Dog        cli.Watchdog
 	ChangeFeed <-chan struct{}
 	Exports    Exports
+
+	LockedFiles []string // the files for which LockedFile was called
 }
 
 // Env returns m as an environment.
@@ -138,6 +140,18 @@ func (m *Memory) Locked(ctx context.Context, waiting func(string), body func(con
 		return m.LockErr
 	}
 	return body(ctx)
+}
+
+// LockedFile implements Editor.
+func (m *Memory) LockedFile(ctx context.Context, name string, _ func(string), body func(context.Context) error) error {
+	m.LockedFiles = append(m.LockedFiles, name)
+	return body(ctx)
+}
+
+// Remove implements Editor.
+func (m *Memory) Remove(_ context.Context, name string) error {
+	delete(m.Files, name)
+	return nil
 }
 
 // Changes implements Watcher.

@@ -124,6 +124,16 @@ func (l *localNode) Locked(ctx context.Context, waiting func(string), body func(
 	return l.cfg.FS.Domain(ctx, store.HADomain, waiting, body)
 }
 
+func (l *localNode) LockedFile(ctx context.Context, name string, waiting func(string), body func(context.Context) error) error {
+	mount, isProxmox := l.cfg.FS.(hanode.Pmxcfs)
+	if !isProxmox {
+		return body(ctx) // there, every writer holds the lock of the HA domain
+	}
+	return mount.LockFile(ctx, name, waiting, body)
+}
+
+func (l *localNode) Remove(ctx context.Context, name string) error { return l.cfg.FS.Remove(ctx, name) }
+
 // ConfigLockStamp implements the ConfigLockSource of package snapshot.
 func (l *localNode) ConfigLockStamp(ctx context.Context) (ha.Epoch, error) {
 	stamp, err := l.cfg.FS.NodeLock(store.DomainLock(store.HADomain)).Stamp(ctx)

@@ -41,6 +41,9 @@ var tasks = []cmdline.Task{
 	{Title: "Maintain a node", Commands: []string{drainWords, "crm-command node-maintenance enable|disable"}},
 	{Title: "Maintain the cluster", Commands: []string{"crm-command disarm-ha|arm-ha", clusterWords}},
 	{Title: "Fence a node", Commands: []string{"fence status|test|confirm", "watchdog status|drill"}},
+	{Title: "Configure fencing", Commands: []string{
+		"fence device list|add|set|remove|test|connect|disconnect", "fence agent list|show", "fence options show|set",
+	}},
 	{Title: "Accept a warning", Commands: []string{"risk accept|remove|list"}},
 	{Title: "Groups (deprecated)", Commands: []string{"groupadd", "groupset", "groupremove", "groupconfig"}},
 	{Title: "List all options", Commands: []string{"help"}},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 	"time"
 
@@ -22,6 +23,14 @@ const releaseGrace = 2 * time.Second
 // lock request timeout"). An error of body is returned unchanged.
 func (f *FS) Domain(ctx context.Context, name string, waiting func(msg string), body func(ctx context.Context) error) error {
 	d := domain{fs: f, id: DomainLock(name), waiting: waiting}
+	return d.run(ctx, d.take, body)
+}
+
+// LockFile is [FS.Domain] for the lock under which Proxmox VE changes a file such as datacenter.cfg
+// (cfs_lock_file in PVE/Cluster.pm).
+func (f *FS) LockFile(ctx context.Context, name string, waiting func(msg string), body func(ctx context.Context) error) error {
+	id := "file-" + strings.NewReplacer(".", "_", "/", "_").Replace(name)
+	d := domain{fs: f, id: id, waiting: waiting}
 	return d.run(ctx, d.take, body)
 }
 

@@ -17,6 +17,7 @@ import (
 // Metadata is what an agent says about itself with "-o metadata".
 type Metadata struct {
 	Name       string      `xml:"name,attr"`
+	Summary    string      `xml:"shortdesc,attr"`
 	Parameters []Parameter `xml:"parameters>parameter"`
 	Actions    []struct {
 		Name string `xml:"name,attr"`
@@ -31,12 +32,16 @@ type Parameter struct {
 	Required   bool   `xml:"required,attr"`
 	Deprecated bool   `xml:"deprecated,attr"`
 	Obsoletes  string `xml:"obsoletes,attr"` // its former name
+	Summary    string `xml:"shortdesc"`
 	Getopt     struct {
 		Mixed string `xml:"mixed,attr"` // on the command line: "-a, --ip=[ip]"
 	} `xml:"getopt"`
 	Content struct {
 		Type    string `xml:"type,attr"`
 		Default string `xml:"default,attr"`
+		Options []struct {
+			Value string `xml:"value,attr"`
+		} `xml:"option"` // of the type "select"
 	} `xml:"content"`
 }
 
@@ -89,11 +94,7 @@ func (r *Runner) find(agent string) (installed, error) {
 	if !agentName.MatchString(agent) {
 		return installed{}, fmt.Errorf("'%s' is not the name of a fence agent, such as fence_ipmilan", agent)
 	}
-	dirs := r.Dirs
-	if dirs == nil {
-		dirs = []string{"/usr/local/sbin", "/usr/sbin"}
-	}
-	for _, dir := range dirs {
+	for _, dir := range r.dirs() {
 		path := filepath.Join(dir, agent)
 		if info, err := os.Stat(path); err == nil {
 			return installed{path, info.ModTime()}, nil

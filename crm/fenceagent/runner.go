@@ -75,7 +75,7 @@ func act(ctx context.Context, meta *Metadata, call fence.Call) (off bool, err er
 	case call.Action == fence.Status && result.status == statusOff && result.meansOff():
 		return true, nil
 	}
-	return false, result.failure(in.secrets)
+	return false, result.failure(append(in.secrets, in.storedSecrets(ctx)...))
 }
 
 // meansOff distinguishes "off" from errors with the same exit status. The agent must either print

@@ -16,6 +16,8 @@ type Stdio struct {
 	Out, Err io.Writer
 	// In has the answers to questions; nil: there are none.
 	In io.Reader
+	// Hidden shows a prompt and reads a line without echo. It is nil unless In is a terminal.
+	Hidden func(ctx context.Context, prompt string) (string, error)
 	// Getenv returns an environment variable; nil: no variable is set.
 	Getenv func(name string) string
 	// Terminal is the terminal that Out writes to, or nil.

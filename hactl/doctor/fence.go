@@ -41,7 +41,8 @@ func fenceCoverage(x *exam) {
 	}
 	switch devices := len(c.Devices.Devices) > 0; {
 	case !c.Mode.UsesDevices() && devices:
-		x.at(file, 0, "no device is used: set 'fencing: hardware' or 'fencing: both' in datacenter.cfg")
+		x.at(file, 0, "no device is used: set the fencing mode to 'hardware' or 'both'").
+			do(platform.Text("Run {'ha-manager fence options set --mode hardware'}"))
 	case !c.Mode.UsesDevices():
 	case !devices:
 		x.at(file, 0, "datacenter.cfg says 'fencing: %s', but there is no device: only watchdogs fence", c.Mode)

@@ -305,7 +305,7 @@ var Checks = []Check{
 	{
 		Name: "isolation-reset", Severity: Note, By: Doctor, run: resetsOnIsolation,
 		Finds:  "the failure of the only link would reset every node",
-		Advice: "To stop only the HA resources, set 'on-isolation: stop' in fence-options.cfg",
+		Advice: "To stop only the HA resources, run {'ha-manager fence options set --on-isolation stop'}",
 	},
 	{
 		Name: "isolation-ignored", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: isolationIgnored,
@@ -523,7 +523,7 @@ var Checks = []Check{
 	{
 		Name: "fence-unusable", Severity: Warning, By: files, run: unusableDevices,
 		Finds:  "a fence device cannot be used",
-		Advice: "Correct it, then run {'ha-manager fence test'}",
+		Advice: "Correct it with {'ha-manager fence device set'}, then run {'ha-manager fence test'}",
 	},
 	{
 		Name: "fence-device", Severity: Warning, By: files, run: oddDevices,

@@ -132,3 +132,12 @@ func (draft) MakeDir(context.Context, string) error { return nil }
 func (draft) Locked(ctx context.Context, _ func(string), body func(context.Context) error) error {
 	return body(ctx)
 }
+
+func (draft) LockedFile(ctx context.Context, _ string, _ func(string), body func(context.Context) error) error {
+	return body(ctx)
+}
+
+func (d draft) Remove(_ context.Context, name string) error {
+	d.files[name] = nil // readers take a missing file for an empty one
+	return nil
+}

@@ -84,6 +84,7 @@ type Host interface {
 // switches anything.
 type Agents interface {
 	doctor.Agents
+	Installed() []string
 	Status(ctx context.Context, command hacfg.FenceCommand, timeout ha.Epoch) fence.Answer
 }
 
@@ -110,6 +111,10 @@ type Editor interface {
 	// about once a second. The context of body ends when the lock expires. The
 	// error of body is returned as it is.
 	Locked(ctx context.Context, waiting func(text string), body func(context.Context) error) error
+	// LockedFile is Locked for the lock under which Proxmox VE changes one of its own files.
+	LockedFile(ctx context.Context, name string, waiting func(text string), body func(context.Context) error) error
+	// Remove deletes a file.
+	Remove(ctx context.Context, name string) error
 }
 
 // Watcher reports changes.

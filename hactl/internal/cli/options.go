@@ -61,6 +61,8 @@ const (
 	CompleteGroup     = "group"
 	CompleteRule      = "rule"
 	CompletePolicy    = "policy"
+	CompleteDevice    = "fence device"
+	CompleteAgent     = "fence agent"
 	CompleteTag       = "registered tag"
 	CompleteNode      = "node"
 	CompleteOtherNode = "other node"

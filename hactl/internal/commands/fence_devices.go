@@ -52,6 +52,19 @@ func (r deviceReview) unusable(node string) (devices []unusableDevice) {
 // readFenceConfig reads the fencing configuration. If fence.cfg is unusable, it returns the rest
 // together with a *hacfg.FenceError.
 func readFenceConfig(ctx context.Context, q *cli.Query) (c fence.Config, err error) {
+	if c, err = readFenceSettings(ctx, q); err != nil {
+		return c, err
+	}
+	data, err := q.Read(ctx, store.FenceFile)
+	if err != nil {
+		return c, err
+	}
+	c.Devices, err = hacfg.ParseFenceStrictly(snapshot.Path(store.FenceFile), data)
+	return c, err
+}
+
+// readFenceSettings reads the fencing configuration without the devices.
+func readFenceSettings(ctx context.Context, q *cli.Query) (c fence.Config, err error) {
 	dc, err := snapshot.ReadConfig(ctx, q.Files, store.DatacenterFile, hacfg.ParseDatacenter)
 	if err != nil {
 		return c, err
@@ -65,11 +78,7 @@ func readFenceConfig(ctx context.Context, q *cli.Query) (c fence.Config, err err
 		return c, err
 	}
 	c.Corosync = hacfg.ParseCorosync(data)
-	if data, err = q.Read(ctx, store.FenceFile); err != nil {
-		return c, err
-	}
-	c.Devices, err = hacfg.ParseFenceStrictly(snapshot.Path(store.FenceFile), data)
-	return c, err
+	return c, nil
 }
 
 // partName returns "pdu:2" for a part of a device, and "ipmi" if it is the only one.
@@ -105,17 +114,8 @@ func fenceTest(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	}
 	for _, level := range levels {
 		for _, command := range level.Commands {
-			d := testedDevice{Device: partName(level, command), OK: true, Answer: "on"}
-			switch answer := q.Agents.Status(ctx, command, c.Timeout); {
-			case answer.Err != nil:
-				d.Answer, d.OK = "FAILED: "+answer.Err.Error(), false
-			case (answer.Off || answer.SeemsOff) && alive:
-				d.Answer, d.OK = "WRONG: off, but the node is running: check address and plug", false
-			case answer.Off:
-				d.Answer = "off"
-			case answer.SeemsOff:
-				d.Answer = "off (not conclusive: this agent also reports it for other states)"
-			}
+			d := testedDevice{Device: partName(level, command)}
+			d.Answer, d.OK = judgeAnswer(q.Agents.Status(ctx, command, c.Timeout), alive)
 			fmt.Fprintf(out, "%s: %s\n", d.Device, d.Answer)
 			r.Devices, r.OK = append(r.Devices, d), r.OK && d.OK
 		}
@@ -124,6 +124,21 @@ func fenceTest(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		return err
 	}
 	return cli.ExitError(cli.ExitProblem)
+}
+
+// judgeAnswer describes what a device has said about a node, and reports whether the device has passed the test.
+func judgeAnswer(answer fence.Answer, alive bool) (text string, ok bool) {
+	switch {
+	case answer.Err != nil:
+		return "FAILED: " + answer.Err.Error(), false
+	case (answer.Off || answer.SeemsOff) && alive:
+		return "WRONG: off, but the node is running: check address and plug", false
+	case answer.Off:
+		return "off", true
+	case answer.SeemsOff:
+		return "off (not conclusive: this agent also reports it for other states)", true
+	}
+	return "on", true
 }
 
 // FenceTestReport is the output of "fence test --json".
