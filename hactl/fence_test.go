@@ -76,9 +76,9 @@ connect c node=node2 plug=1
 	golden.Golden(t, "testdata/lint-fence.txt", []byte(a.stdout))
 
 	for want, change := range map[string]func(*Memory){
-		"but there is no device":  func(m *Memory) { delete(m.Files, "ha/fence.cfg") },
-		"set the fencing mode": func(m *Memory) { delete(m.Files, "datacenter.cfg") },
-		"not a minority":          func(m *Memory) { m.NodeNames = m.NodeNames[:2] },
+		"but there is no device": func(m *Memory) { delete(m.Files, "ha/fence.cfg") },
+		"set the fencing mode":   func(m *Memory) { delete(m.Files, "datacenter.cfg") },
+		"not a minority":         func(m *Memory) { m.NodeNames = m.NodeNames[:2] },
 		"even a client timeout of 60 s is too short: writes can hang for 72 s": func(m *Memory) {
 			m.Files["corosync.conf"] = "totem {\n token: 14350\n}\n"
 		},

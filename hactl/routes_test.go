@@ -15,6 +15,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/fenceconfig"
 )
 
 // These tests compare the API routes of pve-ha-go-web with the command table and the manual. They read the
@@ -33,6 +34,7 @@ var (
 	perlVariable  = regexp.MustCompile(`(?ms)^my ([%@][A-Z]+) = \((.*?)\);$`)
 	perlRoute     = regexp.MustCompile(`(?s)method => '(\w+)',\s+path => '(.*?)',(.*?)\n    returns =>(.*?)\n\)\);`)
 	perlParameter = regexp.MustCompile(`'?([a-z-]+)'? => (?:optional|required|get_standard_option)\(`)
+	innerCapital  = regexp.MustCompile(`\B([A-Z])`)
 	perlCall      = regexp.MustCompile(`Command::(?:json\(|run\(|task\([^,]+,[^,]+,\s+)'([a-z -]+)'`)
 )
 
@@ -49,7 +51,8 @@ func apiRoutes(t *testing.T) map[string]apiRoute {
 		for _, variable := range perlVariable.FindAllStringSubmatch(source, -1) {
 			source = strings.ReplaceAll(source, variable[1], variable[2])
 		}
-		mount := strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(file, routeModules+"API"), ".pm"))
+		module := strings.TrimSuffix(strings.TrimPrefix(file, routeModules+"API"), ".pm")
+		mount := strings.ToLower(innerCapital.ReplaceAllString(module, "-$1"))
 		found := perlRoute.FindAllStringSubmatch(source, -1)
 		require.Len(t, found, strings.Count(source, "method => '"), "a route of %s has an unusual layout", file)
 		for _, match := range found {
@@ -70,12 +73,15 @@ func apiRoutes(t *testing.T) map[string]apiRoute {
 
 func TestRouteParametersAreOptionsOfTheirCommands(t *testing.T) {
 	for name, route := range apiRoutes(t) {
-		if name == "GET /" || name == "GET /report" {
+		if name == "GET /" || name == "GET /report" || name == "GET /fence-config" {
 			continue // they do not run ha-manager
 		}
 		command := program.Match(strings.Fields(route.command)).Command
 		require.NotNil(t, command, name)
 		delete(route.parameters, "confirm") // the route checks it itself
+		if command.Option("read-settings") != nil {
+			delete(route.parameters, "settings") // they go to standard input
+		}
 		for parameter, schema := range route.parameters {
 			where := name + " " + parameter
 			option := command.Option(strings.Replace(parameter, "subjects", "subject", 1))
@@ -117,6 +123,16 @@ func TestRoutesOfferEveryPolicySetting(t *testing.T) {
 	}
 }
 
+func TestRouteOffersEveryFenceOption(t *testing.T) {
+	parameters := apiRoutes(t)["PUT /fence-config/options"].parameters
+	for _, o := range fenceconfig.Options() {
+		require.Contains(t, parameters, o.Name)
+		if o.Minimum != nil {
+			require.Contains(t, parameters[o.Name], fmt.Sprintf("minimum => %.0f, maximum => %.0f)", *o.Minimum, *o.Maximum))
+		}
+	}
+}
+
 func TestManualListsEveryRouteWithItsParameters(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/api.md")
 	require.NoError(t, err)
@@ -125,7 +141,7 @@ func TestManualListsEveryRouteWithItsParameters(t *testing.T) {
 	delete(settings, "type")
 	delete(settings, "policy")
 
-	parameterName := regexp.MustCompile("[`{]([a-z]+)[`}]")
+	parameterName := regexp.MustCompile("[`{]([a-z-]+)[`}]")
 	var listed []string
 	for _, row := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /.*?)` \\|.*?\\|").FindAllStringSubmatch(string(page), -1) {
 		cells, route := row[0], row[1]

@@ -1,10 +1,250 @@
 package PVEHAGo::Web::API::FenceConfig;
 
-# The routes that configure fencing.
+# The routes for "ha-manager fence agent", "fence device" and "fence options".
+#
+# Fence agents run as root, and some of their settings are commands. Only root@pam may therefore
+# choose an agent or its settings. That also keeps others from sending a stored password to an address
+# of their own. Settings reach the command on its standard input, because any of them may be a secret.
 
 use strict;
 use warnings;
 
+use PVEHAGo::Web::Command;
+use PVEHAGo::Web::Route qw(route directory required optional list object outcome);
+
 use base qw(PVE::RESTHandler);
+
+my @AGENT = (pattern => 'fence_[a-zA-Z0-9_-]+');
+
+my %DEVICE = (
+    device => required(string => 'The name of the device, or of one of its parts, such as pdu:2.',
+        pattern => '[a-zA-Z0-9_-]+(?::[0-9]+)?', typetext => '<name>[:<part>]'),
+);
+
+my %SETTINGS = (
+    settings => optional(string => 'The settings of the agent, each on a line as KEY=VALUE. KEY= removes one.'
+        . ' A line node=NODE connects a node, and the lines after it apply to that node alone.',
+        maxLength => 32768),
+);
+
+my %DISCONNECT = (
+    disconnect => optional(string => 'The nodes whose connections are removed, separated by commas.',
+        pattern => '[a-zA-Z0-9-]+(?:,[a-zA-Z0-9-]+)*', typetext => '<node>{,<node>}*'),
+);
+
+my %CHANGE = (
+    digest => optional(string => 'Refuse the change unless the listing still has this digest.', maxLength => 64),
+    'dry-run' => optional(boolean => 'Change nothing, but make all checks and return the warnings.'),
+);
+
+# Returns the options of a command that takes settings.
+my sub with_settings {
+    my ($param, @names) = @_;
+    return { $param->%{@names}, stdin => $param->{settings} // '', 'read-settings' => 1 };
+}
+
+# The ID of a task cannot contain a colon.
+my sub task_id {
+    my ($param) = @_;
+    return $param->{device} =~ s/:/./r =~ s/\n//r;
+}
+
+__PACKAGE__->register_method(route(
+    name => 'index',
+    method => 'GET',
+    path => '',
+    description => 'Directory index.',
+    returns => directory('name', name => required(string => 'The name of the route.')),
+    code => sub { return [map { { name => $_ } } qw(agents devices options test)] },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'agents',
+    method => 'GET',
+    path => 'agents',
+    description => 'List the fence agents that are installed on this node, the usual ones first.',
+    returns => directory(
+        'agent',
+        agent => required(string => 'The name of the agent.'),
+        hardware => optional(string => 'What one of the usual agents is for.'),
+    ),
+    code => sub { return PVEHAGo::Web::Command::json('fence agent list', {})->{agents} },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'agent',
+    method => 'GET',
+    path => 'agents/{agent}',
+    root_only => 1,
+    description => 'Run a fence agent to get its parameters.',
+    parameters => { agent => required(string => 'The name of the agent.', @AGENT) },
+    returns => object(
+        agent => required(string => 'The name of the agent.'),
+        description => required(string => 'Its own description.'),
+        parameters => list('Its parameters, the advanced ones last.', object(
+            name => required(string => 'The key of the setting.'),
+            type => required(string => 'The type that the agent declares.'),
+            required => optional(boolean => 'Whether every connection needs it.'),
+            secret => optional(boolean => 'Whether it is a password or a key.'),
+            per_node => optional(boolean => 'Whether it tells the nodes of a device apart.'),
+        )),
+    ),
+    code => sub {
+        my ($param) = @_;
+        return PVEHAGo::Web::Command::json('fence agent show', {}, $param->{agent});
+    },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'devices',
+    method => 'GET',
+    path => 'devices',
+    description => 'List the fence devices and their connections, without passwords.',
+    returns => object(
+        digest => required(string => 'The digest of the devices.'),
+        mode => required(string => 'The fencing mode.'),
+        nodes => list('The nodes of the cluster.', 'string'),
+        devices => list('The devices, in the order in which they are tried.', object(
+            device => required(string => 'The name of the device or the part.'),
+            agent => required(string => 'Its fence agent.'),
+            settings => list('Its settings, each with a value or marked as hidden.', 'object'),
+            connections => list('Its nodes, with their own settings.', 'object'),
+            problem => optional(string => 'Why it is unusable.'),
+        )),
+        problems => list('The lines of fence.cfg that are not understood.', 'string'),
+    ),
+    code => sub { return PVEHAGo::Web::Command::json('fence device list', {}) },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'create_device',
+    method => 'POST',
+    path => 'devices',
+    root_only => 1,
+    description => 'Add a fence device, with its connections.',
+    parameters => { %DEVICE, agent => required(string => 'Its fence agent.', @AGENT), %SETTINGS, %CHANGE },
+    returns => outcome(),
+    code => sub {
+        my ($param) = @_;
+
+        my $options = with_settings($param, qw(digest dry-run));
+        return PVEHAGo::Web::Command::json('fence device add', $options, $param->@{qw(device agent)});
+    },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'update_device',
+    method => 'PUT',
+    path => 'devices/{device}',
+    root_only => 1,
+    description => 'Change a fence device or its connections. Settings that are not named keep their values.',
+    parameters => { %DEVICE, %SETTINGS, %DISCONNECT, %CHANGE },
+    returns => outcome(),
+    code => sub {
+        my ($param) = @_;
+
+        my $options = with_settings($param, qw(disconnect digest dry-run));
+        return PVEHAGo::Web::Command::json('fence device set', $options, $param->{device});
+    },
+));
+
+# This needs more than Sys.Audit, because it logs in to the device. It needs less than root, because
+# the caller chooses no setting, and nothing is switched.
+__PACKAGE__->register_method(route(
+    name => 'test_device',
+    method => 'POST',
+    path => 'devices/{device}/test',
+    description => 'Ask a fence device for the power state of its nodes, in a task. Nothing is switched.',
+    parameters => {%DEVICE},
+    returns => required(string => 'The UPID of the task.'),
+    code => sub {
+        my ($param) = @_;
+        return PVEHAGo::Web::Command::task('hafencetest', task_id($param), 'fence device test', {}, $param->{device});
+    },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'test_settings',
+    method => 'POST',
+    path => 'test',
+    root_only => 1,
+    description => 'Test a new or changed fence device, in a task. Nothing is switched or saved.',
+    parameters => { %DEVICE, agent => optional(string => 'The agent of a new device.', @AGENT), %SETTINGS, %DISCONNECT },
+    returns => required(string => 'The UPID of the task.'),
+    code => sub {
+        my ($param) = @_;
+
+        my $options = with_settings($param, qw(agent disconnect));
+        return PVEHAGo::Web::Command::task('hafencetest', task_id($param), 'fence device test', $options, $param->{device});
+    },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'options',
+    method => 'GET',
+    path => 'options',
+    description => 'Show the fencing mode and the fence options.',
+    returns => object(
+        digest => required(string => 'The digest of the values.'),
+        options => list('The options, with their ranges and descriptions.', object(
+            name => required(string => 'The name of the option.'),
+            value => required(string => 'The value that applies.'),
+            default => required(string => 'The value that applies unless it is set.'),
+            set => required(boolean => 'Whether it is set.'),
+            caution => optional(string => 'How it can kill a guest, run one twice, or reset a node.'),
+        )),
+        problems => list('The lines of fence-options.cfg that are ignored.', 'string'),
+    ),
+    code => sub { return PVEHAGo::Web::Command::json('fence options show', {}) },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'set_options',
+    method => 'PUT',
+    path => 'options',
+    privileges => ['Sys.Modify'],
+    description => 'Change the fencing mode or fence options.',
+    parameters => {
+        mode => optional(string => 'Whether fence devices are used.', enum => [qw(watchdog hardware both)]),
+        'on-isolation' => optional(string => 'Whether an isolated node is reset, or kills its HA guests and stays up.',
+            enum => [qw(reset stop)]),
+        'isolation-stop-time' => optional(integer => 'The seconds before the reset at which that stop begins.',
+            minimum => 3, maximum => 20),
+        'isolation-reset-minutes' => optional(integer => 'The minutes without quorum after which such a node is reset; 0: never.',
+            minimum => 0, maximum => 1440),
+        delay => optional(integer => 'The seconds that a node may be offline before it is powered off.',
+            minimum => 0, maximum => 60),
+        timeout => optional(integer => 'The seconds that one call of an agent may take.', minimum => 1, maximum => 300),
+        retries => optional(integer => 'The further attempts after all devices have failed.', minimum => 0, maximum => 10),
+        'power-on' => optional(boolean => 'Power a node on again after its guests are recovered.'),
+        'boot-delay' => optional(integer => 'The seconds after its start for which a CRM spares nodes that it has not seen.',
+            minimum => 0, maximum => 3600),
+        promises => optional(boolean => 'Count a node as fenced after its self-fencing timeout.'),
+        'start-alone' => optional(boolean => 'Start guests after 120 seconds without an absent peer, which may still run them.'),
+        delete => optional(string => 'The options that return to their defaults, separated by commas.', maxLength => 4096),
+        %CHANGE,
+    },
+    returns => outcome(),
+    code => sub {
+        my ($param) = @_;
+        return PVEHAGo::Web::Command::json('fence options set', $param);
+    },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'remove_device',
+    method => 'DELETE',
+    path => 'devices/{device}',
+    root_only => 1,
+    description => 'Delete a fence device or one of its parts, with its connections and its stored passwords.',
+    parameters => { %DEVICE, %CHANGE },
+    returns => outcome(),
+    code => sub {
+        my ($param) = @_;
+
+        my $options = { $param->%{qw(digest dry-run)} };
+        return PVEHAGo::Web::Command::json('fence device remove', $options, $param->{device});
+    },
+));
 
 1;
