@@ -3,6 +3,7 @@ package bed
 import (
 	"bufio"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -21,7 +22,8 @@ import (
 // power switches the container. It has its own cable to the switch, so it answers while its
 // node is off or cut off.
 type BMC struct {
-	Port int // at BMCAddress
+	Address string
+	Port    int
 	// Ignores makes it accept commands and do nothing.
 	Ignores atomic.Bool
 	// Offs counts the commands to switch off.
@@ -34,13 +36,14 @@ type BMC struct {
 
 // How to reach every BMC.
 const (
-	BMCAddress = "10.99.0.100"
+	BMCAddress = "10.99.0.100" // except for one from AddBMCWithAddress
 	BMCUser    = "fence"
 	BMCKey     = "81ff270a5c2224c3a90188207e60d14b" // Kg, with bytes that a shell treats specially
 )
 
 const (
 	firstBMCPort = 6230
+	ipmiPort     = 623
 	// standInChassis is the program that ipmi_sim calls to read and switch the power.
 	standInChassis = "chassis"
 
@@ -66,16 +69,30 @@ func (c *Cluster) bmcScope() string { return c.tag + "bmc" }
 
 // AddBMC gives a node a BMC, or one more, and waits until it listens.
 func (c *Cluster) AddBMC(node, password string) (*BMC, error) {
+	return c.addBMC(&BMC{Address: BMCAddress, Port: firstBMCPort + len(c.bmcs), node: c.Node(node)}, password)
+}
+
+// AddBMCWithAddress is AddBMC for a BMC that has its own address and the usual port, like a real one.
+func (c *Cluster) AddBMCWithAddress(node, password string) (*BMC, error) {
+	address := fmt.Sprintf("10.99.0.%d", 101+len(c.bmcs))
+	return c.addBMC(&BMC{Address: address, Port: ipmiPort, node: c.Node(node)}, password)
+}
+
+func (c *Cluster) addBMC(b *BMC, password string) (*BMC, error) {
 	if len(c.bmcs) == 0 {
 		if err := c.plug(c.bmcScope(), c.tag+"vb", BMCAddress); err != nil {
 			return nil, err
 		}
 	}
-	b := &BMC{Port: firstBMCPort + len(c.bmcs), node: c.Node(node)}
-	dir := c.path(strconv.Itoa(b.Port))
+	if b.Address != BMCAddress {
+		if err := ip(fmt.Sprintf("-n %s addr add %s/24 dev eth0", c.bmcScope(), b.Address)); err != nil {
+			return nil, err
+		}
+	}
+	dir := c.path("bmc" + strconv.Itoa(len(c.bmcs)))
 	err := errors.Join(
 		os.Mkdir(dir, 0o700),
-		os.WriteFile(filepath.Join(dir, "lan.conf"), fmt.Appendf(nil, bmcConfig, BMCAddress, b.Port, BMCUser, password), 0o600),
+		os.WriteFile(filepath.Join(dir, "lan.conf"), fmt.Appendf(nil, bmcConfig, b.Address, b.Port, BMCUser, password), 0o600),
 		os.WriteFile(filepath.Join(dir, "commands"), []byte(bmcCommands), 0o600),
 		os.Symlink(filepath.Join(c.lab.layer(), standInProgram), filepath.Join(dir, standInChassis)),
 	)
@@ -98,9 +115,14 @@ func (c *Cluster) AddBMC(node, password string) (*BMC, error) {
 	go b.serve()
 	err = c.Eventually(func() (bool, error) {
 		sockets, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/udp", b.simulator.Process.Pid))
-		return strings.Contains(string(sockets), fmt.Sprintf(":%04X ", b.Port)), err
+		return strings.Contains(string(sockets), b.socketName()), err
 	})
 	return b, err
+}
+
+// socketName returns the address and the port as /proc/net/udp shows them.
+func (b *BMC) socketName() string {
+	return fmt.Sprintf(" %08X:%04X ", binary.NativeEndian.Uint32(net.ParseIP(b.Address).To4()), b.Port)
 }
 
 // Unplug makes the BMC unreachable: packets get no answer at all.
