@@ -4,8 +4,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// roundTime is how late the master may notice that a node is fenced, in seconds.
-const roundTime = 10
+// RoundTime is how late the master may notice that a node is fenced, in seconds.
+const RoundTime = 10
 
 // ExpectedBy returns when a lost node should be fenced if nothing else happens. A fence device may be faster.
 // This is a forecast for the administrator, and no decision depends on it.
@@ -23,5 +23,5 @@ func (t *Term) ExpectedBy(c Cluster, node string, now ha.Epoch) ha.Epoch {
 		stable, _ := t.Detector.Watch.StableInterval(now)
 		expected = min(expected, stable+s.Plan.SelfFenceTime)
 	}
-	return expected + roundTime
+	return expected + RoundTime
 }

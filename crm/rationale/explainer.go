@@ -45,7 +45,7 @@ type Explainer struct {
 
 // New returns the explainer of a cluster.
 func New(c Cluster) *Explainer {
-	in := c.Inputs
+	in := withLostNodes(c)
 	x := &Explainer{
 		cluster: c, in: in, states: in.Status.NodeStatus,
 		notes: slices.Clone(c.Notes), rules: map[ha.SID][]*hacfg.Rule{}, dropped: map[ha.SID][]string{},
@@ -67,6 +67,22 @@ func New(c Cluster) *Explainer {
 	}, slices.Sorted(maps.Keys(in.Status.ServiceStatus)), in.Scheduling.Mode, in.Load)
 	x.sortRules(&in.Rules.Book.Rules)
 	return x
+}
+
+// withLostNodes returns the inputs in which no node that has left is online. The master's status still shows it so if
+// that node is the master itself.
+func withLostNodes(c Cluster) *decide.Inputs {
+	if !c.Quorate {
+		return c.Inputs // this node may be the one that is lost
+	}
+	in, status := *c.Inputs, *c.Inputs.Status
+	in.Status, status.NodeStatus = &status, maps.Clone(status.NodeStatus)
+	for node, member := range in.Nodes.Members {
+		if !member.Online && status.NodeStatus[node] == ha.NodeOnline {
+			status.NodeStatus[node] = ha.NodeUnknown
+		}
+	}
+	return &in
 }
 
 func (x *Explainer) service(sid ha.SID) *service {

@@ -128,7 +128,9 @@ func (x *service) says(node string) []string {
 	if slices.Contains(x.FailedNodes, node) {
 		add("the last start there failed")
 	}
-	if x.MaintenanceNode == node {
+	if x.MaintenanceNode == node && !x.config.Failback && node != x.Node {
+		add("the service left it for maintenance, and does not return because failback is off")
+	} else if x.MaintenanceNode == node {
 		add("the service left it for maintenance and returns when that is over")
 	}
 	return says
@@ -242,6 +244,8 @@ func (x *service) because(e *Explanation) []string {
 		add("it belongs on '%s' and moves there with the master's next round", e.Choice)
 	case len(x.passed) > 0:
 		add("it would move, but none of the nodes that are preferred to its own suits it")
+	case x.hasLeftForMaintenance():
+		add("it has left '%s' for the maintenance of that node", x.MaintenanceNode)
 	case x.MaintenanceNode == e.Node:
 		add("it waits there for the end of the maintenance of its own node")
 	case len(x.preferred) == len(x.Targets(e.Node)) && len(x.ranked) == len(x.preferred):
@@ -279,6 +283,9 @@ var stateReasons = map[ha.ServiceState]string{
 
 // moves returns what would move the service away from its node.
 func (x *service) moves(e *Explanation) []string {
+	if x.Status.Disarm != nil && !e.State.DefersDisarm() {
+		return []string{"nothing, while HA is disarmed"}
+	}
 	if e.State == ha.Error || e.State == ha.Freeze {
 		return nil
 	}
@@ -291,12 +298,10 @@ func (x *service) moves(e *Explanation) []string {
 	if e.Choice != "" && e.Choice != e.Node && e.State == ha.Started {
 		add("the next round: to '%s'", e.Choice)
 	}
-	if lost, left := x.afterLoss(feasible.Recovery), x.afterLoss(placement.Way(x.ServiceStatus)); lost == left {
-		add("the loss or maintenance of '%s': %s", e.Node, lost)
-	} else {
-		add("the loss of '%s': %s", e.Node, lost)
-		add("the maintenance of '%s': %s", e.Node, left)
+	if x.awaitsEndOfMaintenance() {
+		add("%s: back there", endOfMaintenance(x.MaintenanceNode))
 	}
+	moves = append(moves, exits(e.Node, x.afterLoss(feasible.Recovery), x.afterLoss(placement.Way(x.ServiceStatus)))...)
 	if better := x.higherPriority(e.Node); len(better) > 0 && x.config.Failback {
 		add("the return of %s, which a rule prefers", strings.Join(better, ", "))
 	}
@@ -305,6 +310,22 @@ func (x *service) moves(e *Explanation) []string {
 			100*x.Usage.Imbalance(), x.in.Scheduling.AutoRebalance.Threshold)
 	}
 	return moves
+}
+
+// hasLeftForMaintenance reports whether the node that the service has left for a maintenance takes no services yet.
+func (x *service) hasLeftForMaintenance() bool {
+	home := x.MaintenanceNode
+	return home != "" && home != x.Node && !x.Usage.Contains(home)
+}
+
+// awaitsEndOfMaintenance reports whether the service goes back to that node afterwards, as far as its node affinity goes.
+func (x *service) awaitsEndOfMaintenance() bool {
+	if !x.hasLeftForMaintenance() || !x.config.Failback || x.State == ha.Stopped {
+		return false
+	}
+	nodes := slices.Sorted(slices.Values(append(slices.Clone(x.Targets(x.Node)), x.MaintenanceNode)))
+	_, preferred := x.Rules.NodeAffinity(x.sid, nodes)
+	return slices.Contains(preferred, x.MaintenanceNode)
 }
 
 // afterLoss says where the service goes if it has to leave its node in that way.

@@ -52,6 +52,9 @@ func noMaster(x *exam) {
 	case x.masterSilent() && x.MasterIsBlocked():
 		x.say("the master on %s waits for the lock '%s', so no resource is recovered", m.MasterNode, x.StuckLock.Name).
 			on(m.MasterNode).do(x.StuckLock.Remedy)
+	case x.masterSilent() && x.IsReplacingMaster():
+		x.say("%s, the master, is lost, so no resource is started or recovered until another node has taken over", m.MasterNode).
+			on(m.MasterNode).do(platform.Text("That happens by itself; {'ha-manager fence status'|'ha-manager fence status'|'ha-manager status'} shows when"))
 	case x.masterSilent():
 		x.say("the master on %s has not written its status for %s, so no resource is started or recovered%s",
 			m.MasterNode, span(x.StatusAge(m.MasterNode, m.Timestamp)), x.unlessBehind(m.MasterNode, m.Timestamp)).on(m.MasterNode)

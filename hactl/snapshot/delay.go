@@ -29,12 +29,13 @@ func (s *Snapshot) MasterIsBlocked() bool {
 	lrm := s.LRMs[m.MasterNode]
 	olderRelease := lrm != nil && lrm.Version == ""
 	needsLock := !m.TracksProtection() || olderRelease
-	silent := s.isOnline(m.MasterNode) && !s.isRecent(m.MasterNode, m.Timestamp)
+	silent := s.IsOnline(m.MasterNode) && !s.isRecent(m.MasterNode, m.Timestamp)
 	return s.StuckLock != nil && needsLock && silent
 }
 
-// isOnline relies on the master for a node that is not listed, as when the members could not be read.
-func (s *Snapshot) isOnline(node string) bool {
+// IsOnline reports whether a node is a member. It relies on the master for a node that is not listed, as when the
+// members could not be read.
+func (s *Snapshot) IsOnline(node string) bool {
 	if online, listed := s.Online[node]; listed {
 		return online
 	}
@@ -74,8 +75,15 @@ type service struct {
 // DelayOf returns the delay of a service whose requested state is started, if it has one. home is the node that
 // has the configuration of its guest. A service that only Perl daemons deal with has none.
 func (s *Snapshot) DelayOf(sid ha.SID, home string) (Delay, bool) {
+	return s.service(sid, home).delay()
+}
+
+// WaitOf returns what the files show a service on an offline node to wait for, with any stack.
+func (s *Snapshot) WaitOf(sid ha.SID, home string) ha.Wait { return s.service(sid, home).derive() }
+
+func (s *Snapshot) service(sid ha.SID, home string) service {
 	entry := cmp.Or(s.Manager.ServiceStatus[sid], &ha.ServiceStatus{Node: home})
-	return service{Snapshot: s, ServiceStatus: entry, sid: sid, node: entry.Node, lrm: cmp.Or(s.LRMs[entry.Node], &ha.LRMStatus{})}.delay()
+	return service{Snapshot: s, ServiceStatus: entry, sid: sid, node: entry.Node, lrm: cmp.Or(s.LRMs[entry.Node], &ha.LRMStatus{})}
 }
 
 func (s service) delay() (Delay, bool) {
@@ -98,7 +106,7 @@ func (s service) delay() (Delay, bool) {
 
 // isStillStalled reports whether nothing has changed since the master found the node of the service stalled.
 func (s service) isStillStalled() bool {
-	return s.Quorate && s.isOnline(s.node) && !s.isRecent(s.node, s.lrm.Timestamp) && !s.absentMaster().Holds()
+	return s.Quorate && s.IsOnline(s.node) && !s.isRecent(s.node, s.lrm.Timestamp) && !s.MasterWait().Holds()
 }
 
 // handledByGoStack reports whether the files show that a pve-ha-go daemon handles the service, or will do so.
@@ -113,7 +121,7 @@ func (s service) handledByGoStack() bool {
 func (s service) publishedByLRM() ha.Wait {
 	wait := s.lrm.Waits[s.sid]
 	switch {
-	case !s.Quorate || !s.isOnline(s.node) || s.StatusAge(s.node, s.lrm.Timestamp) > MaxStatusAge:
+	case !s.Quorate || !s.IsOnline(s.node) || s.StatusAge(s.node, s.lrm.Timestamp) > MaxStatusAge:
 		return ha.Wait{}
 	case !s.hasCommand() || s.suspension().Holds():
 		return ha.Wait{}
@@ -135,7 +143,7 @@ func (s service) mayRun() bool {
 	switch {
 	case !s.Quorate:
 		return true
-	case !s.isOnline(s.node) || s.State.BeingFenced() || s.State == ha.Stopped:
+	case !s.IsOnline(s.node) || s.State.BeingFenced() || s.State == ha.Stopped:
 		return false
 	case s.State == "": // LRMs list only managed guests
 		return true
@@ -157,12 +165,12 @@ func (s service) derive() ha.Wait {
 	if wait := s.suspension(); wait.Holds() {
 		return wait
 	}
-	if s.hasCommand() && s.isOnline(s.node) {
+	if s.hasCommand() && s.IsOnline(s.node) {
 		if wait := s.absentLRM(); wait.Holds() {
 			return wait
 		}
 	}
-	if wait := s.absentMaster(); wait.Holds() {
+	if wait := s.MasterWait(); wait.Holds() {
 		return wait
 	}
 	return cmp.Or(s.heldByMaster(), s.offlineMove())
@@ -231,13 +239,13 @@ func (s service) absentLRM() ha.Wait {
 	return ha.Wait{}
 }
 
-// absentMaster returns the wait for a master if there is none, or the reason why there can be none.
-func (s *Snapshot) absentMaster() ha.Wait {
+// MasterWait returns the wait for a master if there is none, or the reason why there can be none.
+func (s *Snapshot) MasterWait() ha.Wait {
 	m := s.Manager
 	if wait := s.staleFiles(m.MasterNode); wait.Holds() { // that master has stepped down, however recent its status is
 		return wait
 	}
-	if s.isOnline(m.MasterNode) && s.isRecent(m.MasterNode, m.Timestamp) {
+	if s.IsOnline(m.MasterNode) && s.isRecent(m.MasterNode, m.Timestamp) {
 		return ha.Wait{}
 	}
 	for _, node := range slices.Sorted(maps.Keys(s.LRMs)) {
@@ -254,8 +262,17 @@ func (s *Snapshot) absentMaster() ha.Wait {
 	if age := s.Epoch() - m.Timestamp; age >= -moment && age <= takeoverTime { // otherwise the files do not show when the lock expires
 		wait = ha.WaitMaster.Until(m.Timestamp + takeoverTime)
 	}
+	if wait.Deadline != 0 && s.HasMaster() && !s.IsOnline(m.MasterNode) {
+		wait.What = m.MasterNode
+	}
 	wait.Since = m.Timestamp
 	return wait
+}
+
+// IsReplacingMaster reports whether the master is lost, and another CRM is expected to take over by itself.
+func (s *Snapshot) IsReplacingMaster() bool {
+	wait := s.MasterWait()
+	return wait.For == ha.WaitMaster && wait.What != ""
 }
 
 // heldByMaster returns why a master that is alive does not let the service run.
@@ -279,7 +296,7 @@ func (s service) heldByMaster() ha.Wait {
 	// The rest is for a master that publishes no waits, or has not written since the node has left.
 	case s.State == ha.Recovery:
 		return ha.WaitRecoveryNode.UntilEvent()
-	case s.State == ha.Fence, !s.isOnline(s.node), s.Manager.NodeStatus[s.node] == ha.NodeFence:
+	case s.State == ha.Fence, !s.IsOnline(s.node), s.Manager.NodeStatus[s.node] == ha.NodeFence:
 		return ha.WaitFencing.UntilEvent(s.node)
 	}
 	return ha.Wait{}

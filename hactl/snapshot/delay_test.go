@@ -75,7 +75,7 @@ func TestReasons(t *testing.T) {
 		"the master has died since": {func(c *cluster) {
 			c.fence()
 			c.Online["node1"] = false
-		}, ha.WaitMaster.Until(now + 125)},
+		}, ha.WaitMaster.Until(now+125, "node1")},
 		"no proof": {func(c *cluster) {
 			c.fence()
 			c.Manager.Proofs.Waiting = []ha.SID{sid}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"pveha/hactl/drain/record"
+	"pveha/hactl/remedy"
 	"pveha/internal/store"
 )
 
@@ -67,6 +68,8 @@ type DrainReport struct {
 	Text          string       `json:"text" doc:"The state in words."`
 	Remedy        string       `json:"remedy,omitempty" doc:"How to go on; absent while it runs, and when it is over."`
 	ResumeCommand string       `json:"resume_command,omitempty" doc:"The command that continues it; absent likewise."`
+
+	Actions []remedy.Action `json:"actions,omitempty" doc:"The commands in the remedy that the web interface has a button or a panel for."`
 }
 
 // DrainState returns the run that is under way, or nil. One whose driver is lost is shown as halted.
@@ -116,6 +119,7 @@ func NewDrainReport(run *record.Record) *DrainReport {
 	}
 	if r.State == record.Halted || r.State == record.Drained {
 		r.Remedy, r.ResumeCommand = run.Remedy(), run.ResumeCommand()
+		r.Actions = remedy.Actions(r.Remedy)
 	}
 	return r
 }

@@ -66,7 +66,7 @@ func (s *Snapshot) Confirmation(node string) *ha.Confirmation {
 // neither.
 func (s *Snapshot) WaitStep(node string) string {
 	if c := s.Confirmation(node); c != nil {
-		return fmt.Sprintf("confirmed off by %q, %s", c.By, s.Time(c.Time))
+		return fmt.Sprintf("confirmed off by %q, %s", c.Who(), s.Time(c.Time))
 	}
 	if sids := s.WaitingByNode()[node]; sids != nil {
 		return fmt.Sprintf("%s: %s may still run there; switch the node off, then run %s",

@@ -83,6 +83,8 @@ func commandText(a *account) string {
 func completeArrival(end, order *account) {
 	end.Cause, end.Probably, end.Issuer = order.Cause, order.Probably, order.Issuer
 	end.Text = fmt.Sprintf("%s has moved to %s", end.SID, end.Node)
+	verb := either(order.event.ServiceChange.To.State == ha.Migrate, "migrated", "relocated")
+	end.Why = fmt.Sprintf("%s was %s from %s to %s%s", end.SID, verb, order.From, end.Node, because(order))
 	if end.at >= order.at && order.renews == "" {
 		end.Text += ", in " + span(end.at-order.at)
 	}

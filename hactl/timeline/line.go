@@ -92,6 +92,8 @@ type Line struct {
 	// Text is the full description without the time. It is not sanitized, and may contain any
 	// character from a file or a command.
 	Text string `json:"text"`
+	// Why is set for the end of a migration or a relocation. It describes the whole move, with its cause.
+	Why string `json:"why,omitempty"`
 	// Until is the end of a gap, or zero if the gap has not ended.
 	Until time.Time `json:"until,omitzero"`
 	// FilledBy lists the other nodes that were recording throughout a gap.

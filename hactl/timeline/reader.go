@@ -97,7 +97,7 @@ func (r *reader) read(e *history.Event) {
 	case k == history.KindDevice && e.Device != nil:
 		r.deviceStep(e)
 	case k == history.KindConfirm && e.Confirmation != nil:
-		r.report(e, Confirmed, "%s confirms that %s is off", e.Confirmation.By, e.Node).Issuer = e.Confirmation.By
+		r.report(e, Confirmed, "%s confirms that %s is off", e.Confirmation.Who(), e.Node).Issuer = e.Confirmation.By
 	case k == history.KindWaiting:
 		r.report(e, Waiting, platform.Text("%s waits for confirmation that %s is off: its {guest} may run there without a watchdog"), e.SID, e.Node).detail = "proof"
 	case k == history.KindDisarm && e.Disarm != nil:

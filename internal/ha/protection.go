@@ -1,6 +1,9 @@
 package ha
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Proofs is the part of the manager status about lost nodes for which self-fencing is not enough. A
 // master that maintains [ServiceStatus.Guarded] always writes it, and any other master drops it.
@@ -22,6 +25,15 @@ type Proofs struct {
 type Confirmation struct {
 	By   string `json:"by"`   // user and node, as in "root@node1"
 	Time Epoch  `json:"time"` // by the wall clock of that node
+}
+
+// Who returns By for display. A user of Proxmox VE has a realm, so "admin@pve@node1" becomes "admin@pve on node1".
+func (c Confirmation) Who() string {
+	if strings.Count(c.By, "@") < 2 {
+		return c.By
+	}
+	last := strings.LastIndex(c.By, "@")
+	return c.By[:last] + " on " + c.By[last+1:]
 }
 
 // TracksProtection reports whether the master that wrote the status keeps track of which services are protected.

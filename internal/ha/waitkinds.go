@@ -70,6 +70,8 @@ type waitText struct {
 	remedy      string
 	adminRemedy string // replaces remedy if the wait needs the administrator
 	ownMessage  bool   // the code that finds the reason logs it, with more detail
+
+	named *waitText // replaces this text if the wait names something
 }
 
 const (
@@ -90,8 +92,8 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitGuest: {
 		reason: "until {what} is ready",
-		remedy: "{'ha-manager explain'} says why that {guest} is not ready. The wait ends with the timeout of the order policy, " +
-			"unless a unit or an address needs the other on its own node",
+		remedy: "{'ha-manager explain'} says why that {guest} is not ready. The wait ends with the timeout of the order policy" +
+			"{|, unless a unit or an address needs the other on its own node}",
 		ownMessage: true,
 	},
 	WaitNode: {
@@ -200,6 +202,10 @@ var waitTexts = map[WaitKind]waitText{
 	WaitMaster: {
 		reason: "for a working master",
 		remedy: "See 'systemctl status pve-ha-crm' on the online nodes, and check that their clocks agree",
+		named: &waitText{
+			reason: "until the lost master on {nodes} is replaced",
+			remedy: "Nothing to do: another node takes over by itself",
+		},
 	},
 	WaitConfigLock: {
 		reason: "for the lock 'domain-ha', without which this master does nothing",
@@ -231,9 +237,17 @@ var waitTexts = map[WaitKind]waitText{
 // WaitKinds lists the kinds, sorted.
 var WaitKinds = slices.Sorted(maps.Keys(waitTexts))
 
+func (w Wait) text() (text waitText, known bool) {
+	text, known = waitTexts[w.For]
+	if text.named != nil && w.What != "" {
+		return *text.named, true
+	}
+	return text, known
+}
+
 // String returns what follows "waits" or "waiting" in a sentence.
 func (w Wait) String() string {
-	text, known := waitTexts[w.For]
+	text, known := w.text()
 	if !known {
 		return fmt.Sprintf("for %.40q", w.For)
 	}
@@ -242,7 +256,7 @@ func (w Wait) String() string {
 
 // Remedy returns what the administrator can do, without a full stop. node is the service's node.
 func (w Wait) Remedy(node string) string {
-	text, known := waitTexts[w.For]
+	text, known := w.text()
 	switch {
 	case !known:
 		return w.expand(seeLRMJournal, node)

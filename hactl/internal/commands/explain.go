@@ -60,7 +60,15 @@ func runExplain(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		}
 	}
 	whole := explainPolicies(ctx, q, e)
-	explainAlarms(ctx, q, whole)
+	if s, err := q.Quietly().Snapshot(ctx); err == nil { // the explanation stands without it
+		q.ReadNames(ctx, s)
+		whole.Name = s.GuestName(e.SID)
+		whole.addOutlook(s, predictor)
+		whole.addAlarms(s)
+	}
+	if q.History != nil {
+		whole.LastMove = q.History.LastMove(e.SID, e.Node)
+	}
 	whole.RequestState = e.Request
 	if p.Flag("json") {
 		return q.Answer.Print(whole)
@@ -107,7 +115,11 @@ func (e *ExplainReport) text(now time.Time) string {
 		state, began = "down", ha.Epoch(e.Down.Since)
 	}
 	p.Say("%s: %s on %s, requested: %s", e.SID, state, cmp.Or(e.Node, "no node"), e.Request)
-	if e.Delay != nil {
+	if e.Lost != nil {
+		for _, text := range e.Lost.Paragraphs(now.Location()) {
+			p.Say("%s", inert.Line(text))
+		}
+	} else if e.Delay != nil {
 		p.Say("%s (%s)", inert.Line(e.Delay.Text), e.outlook)
 	}
 	if since := time.Unix(int64(began), 0).In(now.Location()); began != 0 {
@@ -121,13 +133,19 @@ func (e *ExplainReport) text(now time.Time) string {
 	if len(e.Nodes) > 0 {
 		p.Say("best node now: %s (scheduler mode: %s)", cmp.Or(e.Choice, "none"), e.Scheduler)
 	}
-	if e.Fencing != nil {
+	if e.IfNodeFails != nil {
+		p.Say("if %s fails: %s", e.Node, e.IfNodeFails.Text)
+	} else if e.Fencing != nil && e.Lost == nil {
 		p.Say("if %s fails: fenced %s", e.Node, e.Fencing)
 		if e.Unprotected {
 			p.Say("it is not protected by the watchdog: its recovery would wait for a fence device, or for 'fence confirm'")
 		}
 	}
-	p.List("Why", e.Because)
+	because := e.Because
+	if move := e.LastMove; move != nil {
+		because = append([]string{inert.Line(move.Text) + " (" + time.Unix(move.Time, 0).In(now.Location()).Format(time.DateTime) + ")"}, because...)
+	}
+	p.List("Why", because)
 	if len(e.Nodes) > 0 {
 		p.WriteString("\nNodes, the best first (the score stands for load: lower is better)\n")
 	}
@@ -186,12 +204,8 @@ func addVerdict(p *cmdline.Page, v rationale.Verdict) {
 	}
 }
 
-// explainAlarms adds to an explanation what the LRMs report.
-func explainAlarms(ctx context.Context, q *cli.Query, e *ExplainReport) {
-	s, err := q.Quietly().Snapshot(ctx)
-	if err != nil {
-		return // the explanation stands without them
-	}
+// addAlarms adds what the LRMs report. The outlook for a lost node replaces the remedy of a delay.
+func (e *ExplainReport) addAlarms(s *snapshot.Snapshot) {
 	var notes []string
 	switch d := s.Alarms.Delays[e.SID]; {
 	case !d.Holds() || d.Node != e.Node:
@@ -201,6 +215,9 @@ func explainAlarms(ctx context.Context, q *cli.Query, e *ExplainReport) {
 		e.Down = s.Service(e.SID).DownReport()
 		e.Delay, e.outlook = d.Report(), d.Outlook(s.Now)
 		notes = []string{e.Delay.Remedy}
+	}
+	if e.Lost != nil {
+		notes = nil
 	}
 	for i, note := range notes {
 		notes[i] = inert.Line(note)

@@ -12,7 +12,9 @@ import (
 	"pveha/crm/rationale"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
+	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/outlook"
 	"pveha/hactl/snapshot"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
@@ -23,9 +25,15 @@ import (
 // empty.
 type ExplainReport struct {
 	*rationale.Explanation
-	RequestState ha.RequestState   `json:"request_state"` // "request", under the name that "status" has for it
-	Policies     []explainedPolicy `json:"policies,omitempty"`
-	Startup      *explainedStartup `json:"startup,omitempty"`
+	RequestState ha.RequestState `json:"request_state"`  // "request", under the name that "status" has for it
+	Name         string          `json:"name,omitempty"` // in the configuration of its guest
+	// LastMove is how it came to its node, if the history of this node shows that.
+	LastMove *historyquery.Move `json:"last_move,omitempty"`
+	// Lost is set while its node is lost, and IfNodeFails otherwise.
+	Lost        *outlook.Loss     `json:"lost,omitempty"`
+	IfNodeFails *failureOutcome   `json:"if_node_fails,omitempty"`
+	Policies    []explainedPolicy `json:"policies,omitempty"`
+	Startup     *explainedStartup `json:"startup,omitempty"`
 	// After has the services that its order policies name, without those in a cycle.
 	After []awaitedResource `json:"after,omitempty"`
 	// Earlier has the other services that it waits for, since they or what needs them have a lower startup order.

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,6 +23,10 @@ import (
 func fenceConfirm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	node := p.Get("node")
 	s, err := confirmable(ctx, e.Query, node)
+	early, isEarly := errors.AsType[*takeoverError](err)
+	if isEarly && p.Flag("dry-run") {
+		s, err = early.cluster, nil
+	}
 	if err != nil {
 		return err
 	}
@@ -31,7 +36,9 @@ func fenceConfirm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	}
 	preview := previewConfirmation(s, node, hacfg.ParseCorosync(corosync))
 	if p.Flag("dry-run") {
-		if _, err := barrierRequests(ctx, e.Query, s); err != nil {
+		if isEarly {
+			preview.postpone(s.Manager.MasterNode)
+		} else if _, err := barrierRequests(ctx, e.Query, s); err != nil {
 			return err
 		}
 		return e.Print(preview, preview.text()+"Nothing was changed.\n")
@@ -74,7 +81,7 @@ func deliverConfirmation(ctx context.Context, e *cli.Edit, s *snapshot.Snapshot,
 		}
 	}
 	if asked != nil && s.Awaited(node) {
-		fmt.Fprintf(e.Stdio.Out, "Passed to the nodes that wait (%s), in the name of %s.\n", snapshot.SomeOf(s.Alarms.Waiting), given.By)
+		fmt.Fprintf(e.Stdio.Out, "Passed to the nodes that wait (%s), in the name of %s.\n", snapshot.SomeOf(s.Alarms.Waiting), given.Who())
 	}
 	if !takesConfirmations(s) {
 		fmt.Fprintf(e.Stdio.Out, platform.Text("The last master ran {the Perl stack or an older pve-ha-go|an older release}, which take none.\n"+
@@ -84,8 +91,8 @@ func deliverConfirmation(ctx context.Context, e *cli.Edit, s *snapshot.Snapshot,
 	if err := e.Queue(ctx, command); err != nil {
 		return err
 	}
-	if s.IsManaged() {
-		fmt.Fprintf(e.Stdio.Out, "Passed to the master on %s, in the name of %s.\n", s.Manager.MasterNode, given.By)
+	if s.IsManaged() && !s.IsReplacingMaster() {
+		fmt.Fprintf(e.Stdio.Out, "Passed to the master on %s, in the name of %s.\n", s.Manager.MasterNode, given.Who())
 	} else {
 		fmt.Fprintln(e.Stdio.Out, "Queued for the next master, which may need two minutes to get the manager lock.")
 	}
@@ -131,6 +138,13 @@ func otherAbsentNodes(s *snapshot.Snapshot, confirmed string) string {
 	return b.String()
 }
 
+// takeoverError refuses a confirmation while a lost master is being replaced. Its preview can be shown meanwhile.
+type takeoverError struct{ cluster *snapshot.Snapshot }
+
+func (e *takeoverError) Error() string {
+	return fmt.Sprintf("cannot confirm now: the master on %s is lost; try again when another node has taken over", e.cluster.Manager.MasterNode)
+}
+
 // confirmable returns the state of the cluster, or why a confirmation for a node is refused.
 func confirmable(ctx context.Context, q *cli.Query, node string) (*snapshot.Snapshot, error) {
 	s, err := q.Quietly().IntactSnapshot(ctx)
@@ -151,6 +165,8 @@ func confirmable(ctx context.Context, q *cli.Query, node string) (*snapshot.Snap
 	case s.Awaited(node): // there is no master until that wait ends
 	case s.Quorate && len(heldBy(s, node)) > 0: // the LRM that waits reads the confirmation, under any master
 	case s.Quorate && !s.IsManaged() && crmMayWait(ctx, q, s):
+	case s.Quorate && !s.IsManaged() && s.IsReplacingMaster():
+		return nil, &takeoverError{s}
 	case !s.Quorate || !s.IsManaged():
 		return nil, fmt.Errorf("cannot confirm now: %s", s.NoManager())
 	case !s.Manager.TracksProtection():

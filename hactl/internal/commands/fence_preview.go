@@ -20,6 +20,8 @@ type confirmationPreview struct {
 	Recovered []recoveredService `json:"recovered"`
 	Staying   []stayingService   `json:"staying"`
 	Disarmed  bool               `json:"disarmed,omitempty"` // nothing is recovered until HA is armed again
+	// NotYet says why the confirmation itself would be refused at the moment. It is the last warning too.
+	NotYet string `json:"not_yet,omitempty"`
 	// Warnings are whole paragraphs. The first introduces the lists of services.
 	Warnings []string `json:"warnings"`
 }
@@ -47,6 +49,12 @@ func previewConfirmation(s *snapshot.Snapshot, node string, c hacfg.Corosync) co
 		p.Recovered = append(p.Recovered, recoveredService{l.SID, "waits on " + l.Status.Node})
 	}
 	return p
+}
+
+// postpone notes that the confirmation has to wait for the successor of a lost master.
+func (p *confirmationPreview) postpone(master string) {
+	p.NotYet = fmt.Sprintf("The master on %s is lost. You can confirm as soon as another node has taken over, which takes up to two minutes.", master)
+	p.Warnings = append(p.Warnings, p.NotYet)
 }
 
 func confirmationWarnings(s *snapshot.Snapshot, node string, c hacfg.Corosync) []string {

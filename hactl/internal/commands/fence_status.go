@@ -14,7 +14,9 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/outlook"
 	"pveha/hactl/snapshot"
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 )
@@ -44,6 +46,10 @@ type FenceNodeReport struct {
 	Unprotected []ha.SID         `json:"unguarded,omitempty"`
 	Waiting     []ha.SID         `json:"waiting_for_proof,omitempty"`
 	Confirmed   *ha.Confirmation `json:"confirmed,omitempty"`
+	// Obstacle is what would keep its services from being recovered if it failed now. Lost is set instead if it has
+	// failed, and has services that are to run or is the master.
+	Obstacle *whatif.Problem `json:"obstacle,omitempty"`
+	Lost     *outlook.Loss   `json:"lost,omitempty"`
 }
 
 // fenceStatus implements "fence status".
@@ -63,15 +69,41 @@ func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	r := FenceStatusReport{Mode: c.Mode, Notes: slices.Concat(fenceNotes(s, c), timeoutNotes(s, c), isolationNotes(s, c))}
 	r.DamagedFiles = s.DamagedFiles()
 	review := reviewDevices(ctx, q, &c)
+	model := modelOf(ctx, q, s)
+	losses := outlook.Losses(s, func() *whatif.Model { return model })
 	for _, node := range s.WithWaiting(nodes) {
 		n := fenceNodeReport(s, c, node)
 		n.Unusable = review.unusable(node)
+		n.addOutlook(model, losses)
 		r.Nodes = append(r.Nodes, n)
 	}
-	if s.SplitBrainRisk == "" && slices.ContainsFunc(r.Nodes, func(n FenceNodeReport) bool { return n.Method == fence.ByAdministrator }) {
-		r.Notes = append(r.Notes, "'fence confirm' is needed where the nodes that would remain are no majority")
+	if s.SplitBrainRisk == "" && slices.ContainsFunc(r.Nodes, FenceNodeReport.needsConfirmation) {
+		r.Notes = append(r.Notes, "a manual confirmation is needed where the nodes that would remain are no majority")
 	}
 	return cmp.Or(q.Print(r, fenceText(s, r, q.Stdio.TableOptions(p))), failIfDamaged(q, s))
+}
+
+// addOutlook adds what follows from the state of the whole cluster. Where no fencing can take place, the estimate
+// names none. model may be nil.
+func (n *FenceNodeReport) addOutlook(model *whatif.Model, losses []outlook.Loss) {
+	if i := slices.IndexFunc(losses, func(l outlook.Loss) bool { return l.Node == n.Node }); i >= 0 {
+		n.Lost = &losses[i]
+	}
+	if model == nil || n.Method == snapshot.Unknown {
+		return
+	}
+	obstacle := model.Obstacle(n.Node)
+	if obstacle != nil && obstacle.Kind != whatif.NoMaster {
+		n.Estimate = fence.Estimate{Node: n.Node, Method: fence.ByAdministrator}
+	}
+	if n.Lost == nil {
+		n.Obstacle = obstacle
+	}
+}
+
+// needsConfirmation reports whether the failure of an online node would be followed by a manual confirmation.
+func (n FenceNodeReport) needsConfirmation() bool {
+	return n.Online && n.Obstacle == nil && n.Method == fence.ByAdministrator
 }
 
 // fenceNodeReport returns the method by which a node would be fenced, and the progress of its fencing.
@@ -109,6 +141,7 @@ func fenceNotes(s *snapshot.Snapshot, c fence.Config) []string {
 	case s.ManagerDamaged(): // nothing is known of the master
 	case s.IsDisarmed():
 		notes = append(notes, "HA is disarmed: no node is fenced")
+	case s.HasMaster() && !s.IsOnline(s.Manager.MasterNode) && len(s.Services) > 0: // see the lost nodes
 	case !s.IsManaged():
 		notes = append(notes, "there is no active master")
 	case s.Manager.Promise == 0:
@@ -206,6 +239,7 @@ const fallbackColumn = "if devices fail"
 func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions) string {
 	var rows []cmdline.Row
 	var steps, results, exposed, unusable []string
+	obstacles := map[string][]string{}
 	legend := []string{
 		"watchdog: how soon it resets a node that is cut off, if the node reports that",
 		"after: from the failure of the node until the recovery of its resources begins",
@@ -215,8 +249,12 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 			"node": n.Node, "watchdog": "-", "devices": cmp.Or(strings.Join(n.Devices, "\n"), "none"),
 			"fenced by": n.Method.Name(), "after": secondsOrManual(n.Seconds), fallbackColumn: secondsOrManual(n.Fallback),
 		}
+		if n.Obstacle != nil {
+			row["fenced by"], row["after"], row[fallbackColumn] = "nothing", "-", "-"
+			obstacles[n.Obstacle.Text] = append(obstacles[n.Obstacle.Text], n.Node)
+		}
 		meaning, known := methodMeanings[n.Method]
-		if line := n.Method.Name() + ": " + meaning; known && !slices.Contains(legend, line) {
+		if line := n.Method.Name() + ": " + meaning; known && n.Obstacle == nil && !slices.Contains(legend, line) {
 			legend = append(legend, line)
 		}
 		if n.Method == snapshot.Unknown {
@@ -251,6 +289,8 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 		columns = append(columns, fallbackColumn)
 	}
 	b.WriteString(cmdline.Table(columns, rows, o))
+	cmdline.Section(&b, "Lost nodes", lostNodeLines(s, r.Nodes), o.Width)
+	cmdline.Section(&b, "No recovery if one of these fails now", obstacleLines(obstacles), o.Width)
 	cmdline.Section(&b, "Legend", legend, o.Width)
 	cmdline.Section(&b, "Devices that are not used", unusable, o.Width)
 	cmdline.Section(&b, "Under way", steps, o.Width)
@@ -258,6 +298,24 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 	cmdline.Section(&b, "Last results of devices", results, o.Width)
 	cmdline.Section(&b, "Notes", r.Notes, o.Width)
 	return b.String()
+}
+
+// lostNodeLines says what happens to the services of the nodes that are lost.
+func lostNodeLines(s *snapshot.Snapshot, nodes []FenceNodeReport) (lines []string) {
+	for _, n := range nodes {
+		if n.Lost != nil {
+			lines = append(lines, n.Lost.Paragraphs(s.Now.Location())...)
+		}
+	}
+	return lines
+}
+
+// obstacleLines formats the nodes that each obstacle applies to.
+func obstacleLines(nodes map[string][]string) (lines []string) {
+	for _, text := range slices.Sorted(maps.Keys(nodes)) {
+		lines = append(lines, strings.Join(nodes[text], ", ")+": "+text)
+	}
+	return lines
 }
 
 // secondsOrManual formats a time of an estimate.

@@ -12,6 +12,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/outlook"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/inert"
@@ -84,7 +85,7 @@ func runStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		return err
 	}
 	var b strings.Builder
-	for _, line := range statusLines(s) {
+	for _, line := range statusLines(s, lossesOf(ctx, q, s)) {
 		b.WriteString(line.kind + " " + inert.Line(line.text) + "\n")
 	}
 	fmt.Fprint(q.Stdio.Out, b.String())
@@ -157,7 +158,7 @@ func parseObject(data []byte) (object, error) {
 type statusLine struct{ kind, text string }
 
 // statusLines returns the status as text.
-func statusLines(s *snapshot.Snapshot) []statusLine {
+func statusLines(s *snapshot.Snapshot, losses []outlook.Loss) []statusLine {
 	quorum := "OK"
 	if !s.Quorate {
 		quorum = fmt.Sprintf("No quorum on node '%s'!", s.Node)
@@ -175,7 +176,10 @@ func statusLines(s *snapshot.Snapshot) []statusLine {
 	if text := s.ClusterText(); text != "" {
 		lines = append(lines, statusLine{"cluster", text})
 	}
-	lines = slices.Concat(lines, drainLines(s), alarmLines(s), fenceLines(s))
+	if !hasGoDaemons(s) && !platform.InObserver() {
+		losses = nil // the output for a cluster of Perl nodes is that of the Perl command
+	}
+	lines = slices.Concat(lines, lossLines(s, losses), drainLines(s), alarmLines(s, losses), fenceLines(s))
 	for _, node := range s.ManagedNodes() {
 		lines = append(lines, statusLine{"lrm", lrmText(s, node)})
 	}
@@ -221,8 +225,9 @@ func drainLines(s *snapshot.Snapshot) []statusLine {
 	return lines
 }
 
-// alarmLines returns the lines of "status" about the wait, and about guests that are misplaced or delayed.
-func alarmLines(s *snapshot.Snapshot) (lines []statusLine) {
+// alarmLines returns the lines of "status" about the wait, and about guests that are misplaced or delayed. It
+// leaves out the remedy of a delay if the lines about a loss know more.
+func alarmLines(s *snapshot.Snapshot, losses []outlook.Loss) (lines []statusLine) {
 	if s.Isolation != nil {
 		lines = append(lines, statusLine{"isolated", s.Node + " (" + doctor.IsolationText(s.Isolation, s.Now) + ")"})
 	}
@@ -240,9 +245,10 @@ func alarmLines(s *snapshot.Snapshot) (lines []statusLine) {
 		if g.Down {
 			kind = "down"
 		}
-		lines = append(lines,
-			statusLine{kind, fmt.Sprintf("%s (%s, waiting %s)", snapshot.SomeOf(g.SIDs), g.Node, g.Wait)},
-			statusLine{"remedy", fmt.Sprintf("%s (%s)", g.Remedy(g.Node), g.Outlook(s.Now))})
+		lines = append(lines, statusLine{kind, fmt.Sprintf("%s (%s, waiting %s)", snapshot.SomeOf(g.SIDs), g.Node, g.Wait)})
+		if !isForeseen(losses, g.SIDs[0]) {
+			lines = append(lines, statusLine{"remedy", fmt.Sprintf("%s (%s)", g.Remedy(g.Node), g.Outlook(s.Now))})
+		}
 	}
 	return lines
 }

@@ -8,6 +8,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/feasible"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/outlook"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
@@ -29,6 +30,7 @@ type StatusReport struct {
 	IgnoredRules    []snapshot.IgnoredRule `json:"ignored_rules" doc:"Rules that are not applied because a part of them is not understood, in the order of the file."`
 	PendingCommands []string               `json:"pending_commands" doc:"Commands that the CRM has not read yet, in order."`
 	DamagedFiles    []snapshot.DamagedFile `json:"damaged_files,omitempty" doc:"Status files that cannot be parsed; absent if there are none. The exit status is then 255. If manager_status is among them, the states of master, fencing and services are unknown, and the other keys from it are empty."`
+	Lost            []outlook.Loss         `json:"lost,omitempty" doc:"The offline nodes that have services which are to run, and a master that is lost; absent if there are none."`
 	Cluster         *ClusterReport         `json:"cluster,omitempty" doc:"Present from 'cluster shutdown' until the {guests} run again."`
 	Drain           *snapshot.DrainReport  `json:"drain,omitempty" doc:"Present while a node is drained, or the cluster is rebooted."`
 	Wait            *WaitReport            `json:"wait,omitempty" doc:"Present while nodes start no {guest} because their replica of the cluster files may be stale: offline nodes may have continued alone."`
@@ -131,6 +133,7 @@ func statusReport(ctx context.Context, q *cli.Query) (*snapshot.Snapshot, *Statu
 	}
 	q.ReadNames(ctx, s)
 	report := newStatusReport(s)
+	report.Lost = lossesOf(ctx, q, s)
 	if c := s.Manager.Cluster(); c != nil {
 		report.Cluster = &ClusterReport{Phase: c.Phase, StartAtBoot: c.AtBoot, WaitingFor: c.Awaits}
 	}

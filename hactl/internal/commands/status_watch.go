@@ -11,6 +11,7 @@ import (
 
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/outlook"
 	"pveha/hactl/snapshot"
 	"pveha/internal/inert"
 	"pveha/internal/platform"
@@ -152,7 +153,7 @@ func watchLines(ctx context.Context, q *cli.Query) []string {
 		return []string{"error " + strings.TrimSpace(cli.ErrorText(err))}
 	}
 	var lines []string
-	for _, line := range statusLines(s) {
+	for _, line := range statusLines(s, lossesOf(ctx, q, s)) {
 		lines = append(lines, line.kind+" "+withoutTime(line))
 	}
 	for _, rule := range s.IgnoredRules() {
@@ -192,7 +193,7 @@ func screen(ctx context.Context, q *cli.Query) string {
 	if err != nil {
 		lines = []string{"", "The cluster cannot be read: " + strings.TrimSpace(cli.ErrorText(err))}
 	} else {
-		lines = display(s, q.Stdio.TableOptions(cmdline.Params{}))
+		lines = display(s, lossesOf(ctx, q, s), q.Stdio.TableOptions(cmdline.Params{}))
 	}
 	head := fmt.Sprintf("HA on %s, %s", q.Host.Node(), q.Clock.Now().Format(snapshot.TimeLayout))
 	lines = append([]string{head}, lines...)
@@ -214,10 +215,10 @@ func screen(ctx context.Context, q *cli.Query) string {
 }
 
 // display returns the status as tables, line by line.
-func display(s *snapshot.Snapshot, o cmdline.TableOptions) []string {
+func display(s *snapshot.Snapshot, losses []outlook.Loss, o cmdline.TableOptions) []string {
 	var lines []string
-	for _, line := range statusLines(s) {
-		if slices.Contains([]string{"quorum", "damaged", "master", "fencing", "waiting", "misplaced", "down"}, line.kind) {
+	for _, line := range statusLines(s, losses) {
+		if slices.Contains([]string{"quorum", "damaged", "master", "fencing", "lost", "outlook", "waiting", "misplaced", "down"}, line.kind) {
 			lines = append(lines, line.kind+": "+line.text)
 		}
 	}
