@@ -1,18 +1,19 @@
 package storm
 
 import (
-	"encoding/json"
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/outlook"
+	"pveha/hactl/remedy"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/sample"
 	"pveha/testbed/storm/scenario"
@@ -30,8 +31,7 @@ type incident struct {
 	lost   []string // eight seconds apart
 	how    string   // "off" or "cut"; "" is "off"
 	setup  string   // further lines of the scenario
-	events string   // before the loss
-	later  string   // after it
+	later  string   // events after the loss
 }
 
 const hardwareFencing = `file datacenter.cfg "fencing: hardware\n"
@@ -69,7 +69,7 @@ func (i incident) begin(t *testing.T, seed int) (a *asked, lostAt int) {
 		}
 		text += fmt.Sprintf("guest vm:%d %s started\n", 101+n, node)
 	}
-	text += i.setup + i.events
+	text += i.setup
 	lostAt = lossAt + seed*7%20 // at any point of the daemons' rounds
 	for n, node := range i.lost {
 		text += fmt.Sprintf("at %d leave %s %s\n", lostAt+8*n, node, cmp.Or(i.how, "off"))
@@ -108,44 +108,160 @@ func (i incident) observe(t *testing.T, seed int) observed {
 	return seen
 }
 
-func TestExplore(t *testing.T) {
-	for name, i := range map[string]incident{
-		"node": {stacks: "ggg", lost: []string{"node2"}},
-		"master": {stacks: "ggg", lost: []string{"node1"}},
-		"two": {stacks: "ggggg", lost: []string{"node2", "node3"}},
-		"two master": {stacks: "ggggg", lost: []string{"node2", "node1"}},
-		"device": {stacks: "ggg", lost: []string{"node2"}, how: "cut", setup: hardwareFencing},
-		"device off": {stacks: "ggg", lost: []string{"node2"}, setup: hardwareFencing},
-		"device master": {stacks: "ggg", lost: []string{"node1"}, how: "cut", setup: hardwareFencing},
-		"device fails": {stacks: "ggg", lost: []string{"node2"}, how: "cut", setup: hardwareFencing, events: "at 100 device node2 bmc fails\n"},
-		"device hangs master": {stacks: "ggg", lost: []string{"node1"}, how: "cut", setup: hardwareFencing, events: "at 100 device node1 bmc hangs\n"},
-		"perl master": {stacks: "pgg", lost: []string{"node2"}},
-		"perl master lost": {stacks: "pgg", lost: []string{"node1"}},
-		"perl node": {stacks: "gpg", lost: []string{"node2"}},
-		"perl only": {stacks: "ppp", lost: []string{"node1"}},
-		"perl follows": {stacks: "gpp", lost: []string{"node1"}},
-		"perl mixed": {stacks: "ppg", lost: []string{"node1"}},
-		"disarmed": {stacks: "ggg", lost: []string{"node2"}, events: "at 100 command disarm-ha freeze\n", later: "at 240 command arm-ha\nat 400 confirm node2\n"},
-		"disarmed master": {stacks: "ggg", lost: []string{"node1"}, events: "at 100 command disarm-ha freeze\n", later: "at 360 command arm-ha\nat 400 confirm node1\n"},
-		"no quorum": {stacks: "ggg", lost: []string{"node1", "node2"}},
-		"qdevice": {stacks: "gg", lost: []string{"node1"}, setup: "corosync qdevice\n"},
-	} {
-		seen := i.observe(t, 1)
-		fmt.Println("==", name, seen.lostAt, seen.runsFrom)
-		last := ""
-		for _, s := range seen.answers {
-			text := ""
-			for _, l := range s.Lost {
-				text += " " + l.Headline()
-				for _, o := range l.Outcomes {
-					text += fmt.Sprintf(" | %v %s %s at=%d latest=%d %s", o.SIDs, o.Result, o.Text, max(0,s.secondOf(o.At)), max(0,s.secondOf(o.Latest)), o.Remedy)
-				}
+// about returns what the answers have said about a guest, with the second of each.
+func (o observed) about(sid ha.SID) iter.Seq2[statusAt, outlook.Outcome] {
+	return func(yield func(statusAt, outlook.Outcome) bool) {
+		for _, answer := range o.answers {
+			if loss := outlook.Of(answer.Lost, sid); loss != nil && !yield(answer, loss.Outcomes[0]) {
+				return
 			}
-			if text != last {
-				fmt.Println(s.second, text)
-			}
-			last = text
 		}
 	}
-	_, _, _ = sample.Size[int], strings.Cut, time.Second
+}
+
+// first returns the first statement about a guest.
+func (o observed) first(t *testing.T, sid ha.SID) (statusAt, outlook.Outcome) {
+	t.Helper()
+	for answer, outcome := range o.about(sid) {
+		return answer, outcome
+	}
+	require.Fail(t, "the loss is never shown", sid)
+	return statusAt{}, outlook.Outcome{}
+}
+
+// miss returns by how many seconds the nearest time of an outcome differs from a second of the scenario.
+func miss(answer statusAt, outcome outlook.Outcome, actual int) int {
+	distance := func(epoch int64) int { return max(answer.secondOf(epoch)-actual, actual-answer.secondOf(epoch)) }
+	if outcome.Latest != 0 {
+		return min(distance(outcome.At), distance(outcome.Latest))
+	}
+	return distance(outcome.At)
+}
+
+func guestOf(node string) ha.SID { return ha.SID("vm:10" + node[len("node"):]) }
+
+// All times are on the virtual clock. The last status of a node and the next look of the master may each be a round away,
+// and the guests take a few seconds to start.
+func TestAnnouncedRecoveriesHappen(t *testing.T) {
+	const detection, tolerance = 25, 25
+	node, master := []string{"node2"}, []string{"node1"}
+	for name, i := range map[string]incident{
+		"a node":                        {stacks: "ggg", lost: node},
+		"the master":                    {stacks: "ggg", lost: master},
+		"the master of a pair":          {stacks: "gg", lost: master, setup: "corosync qdevice\n"},
+		"two nodes":                     {stacks: "ggggg", lost: []string{"node2", "node3"}},
+		"a node and then the master":    {stacks: "ggggg", lost: []string{"node2", "node1"}},
+		"a node with a device":          {stacks: "ggg", lost: node, how: "cut", setup: hardwareFencing},
+		"a node that its device finds":  {stacks: "ggg", lost: node, setup: hardwareFencing},
+		"the master with a device":      {stacks: "ggg", lost: master, how: "cut", setup: hardwareFencing},
+		"a node whose device fails":     {stacks: "ggg", lost: node, how: "cut", setup: hardwareFencing + "at 100 device node2 bmc fails\n"},
+		"the master whose device hangs": {stacks: "ggg", lost: master, how: "cut", setup: hardwareFencing + "at 100 device node1 bmc hangs\n"},
+		"a Perl node":                   {stacks: "gpg", lost: node},
+		"a node under a Perl master":    {stacks: "pgg", lost: node},
+		"a Perl master":                 {stacks: "pgg", lost: master},
+		"a Perl master of Perl nodes":   {stacks: "ppp", lost: master},
+		"the master of Perl nodes":      {stacks: "gpp", lost: master},
+		"a Perl master of mixed nodes":  {stacks: "ppg", lost: master},
+	} {
+		t.Run(name, func(t *testing.T) {
+			worst := 0
+			for seed := range sample.Size(20) {
+				seen := i.observe(t, seed)
+				for _, lost := range i.lost {
+					sid := guestOf(lost)
+					answer, outcome := seen.first(t, sid)
+					require.Less(t, answer.second-seen.lostAt, detection)
+					require.NotZero(t, outcome.At, "the first answer has a time")
+					require.Equal(t, lost == "node1", outlook.Of(answer.Lost, sid).Master)
+					for answer, outcome := range seen.about(sid) {
+						context := fmt.Sprintf("seed %d, second %d, runs from %d: %+v", seed, answer.second, seen.runsFrom[sid], outcome)
+						require.Equal(t, outlook.Automatic, outcome.Result, context)
+						require.Equal(t, "Nothing to do", outcome.Remedy, context)
+						if outcome.At != 0 {
+							worst = max(worst, miss(answer, outcome, seen.runsFrom[sid]))
+							require.LessOrEqual(t, worst, tolerance, context)
+						}
+					}
+				}
+				require.Empty(t, seen.answers[len(seen.answers)-1].Lost, "nothing is left to say after the recovery")
+			}
+			t.Logf("largest error: %d s", worst)
+		})
+	}
+}
+
+// Each of these is said in the first answer, which is long before the master has found it out.
+func TestAnnouncedWaitsLast(t *testing.T) {
+	const (
+		disarmed = "at 100 command disarm-ha freeze\n"
+		pinned   = "file ha/rules.cfg \"node-affinity: pin\\n\\tnodes node1\\n\\tresources vm:101\\n\\tstrict 1\\n\"\n"
+	)
+	master := []string{"node1"}
+	for name, test := range map[string]struct {
+		incident
+		first, last ha.WaitKind
+		actions     []remedy.Kind
+	}{
+		"disarmed": {incident{stacks: "ggg", lost: master, setup: disarmed}, ha.WaitDisarmed, ha.WaitDisarmed, []remedy.Kind{remedy.Arm, remedy.Confirm}},
+		"armed too late": {
+			incident{stacks: "ggg", lost: []string{"node2"}, setup: disarmed, later: "at 230 command arm-ha\n"},
+			ha.WaitDisarmed, ha.WaitConfirmation, []remedy.Kind{remedy.Arm, remedy.Confirm},
+		},
+		"not protected yet": {
+			incident{stacks: "ggg", lost: []string{"node2"}, setup: "at 100 set vm:102 ignored\nat 199.9 set vm:102 started\n"},
+			ha.WaitConfirmation, ha.WaitConfirmation, []remedy.Kind{remedy.Confirm},
+		},
+		"no node is allowed": {incident{stacks: "ggg", lost: master, setup: pinned}, ha.WaitRecoveryNode, ha.WaitRecoveryNode, []remedy.Kind{remedy.Explain}},
+		"no quorum":          {incident{stacks: "gg", lost: master}, ha.WaitQuorum, ha.WaitQuorum, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			seen, sid := test.observe(t, 0), guestOf(test.lost[0])
+			require.Zero(t, seen.runsFrom[sid])
+			_, first := seen.first(t, sid)
+			require.Equal(t, test.first, first.Reason)
+			var actions []remedy.Kind
+			for _, action := range first.Actions {
+				actions = append(actions, action.Kind)
+			}
+			require.Equal(t, test.actions, actions)
+			var last outlook.Outcome
+			for answer, outcome := range seen.about(sid) {
+				require.True(t, outcome.NeedsAdministrator, "second %d: %+v", answer.second, outcome)
+				last = outcome
+			}
+			require.Equal(t, test.last, last.Reason)
+		})
+	}
+}
+
+func TestLostMasterInEveryCommand(t *testing.T) {
+	a, lostAt := incident{stacks: "ggg", lost: []string{"node1"}}.begin(t, 0)
+	ask := func(args string) *call { return a.manager(lostAt+50, "node3", strings.Fields(args)...) }
+	reports := []*call{ask("status"), ask("explain vm:101"), ask("fence status")}
+	doctor, preview, confirmation := ask("doctor"), ask("fence confirm node1 --dry-run"), ask("fence confirm node1 --yes")
+	a.run()
+
+	for _, report := range reports {
+		require.Contains(t, report.out, "node1, the master, is lost")
+		require.Regexp(t, `vm:101 will be recovered at about \d\d:\d\d:\d\d\W+(remedy )?Nothing to do`, report.out)
+		require.NotContains(t, report.out, "systemctl")
+	}
+	require.Contains(t, reports[1].out, "node1: unknown, not allowed")
+	require.Contains(t, doctor.out, "node1, the master, is lost")
+	require.NotContains(t, doctor.out, "compare the clocks")
+
+	require.Zero(t, preview.exit, preview.out)
+	require.Contains(t, preview.out, "vm:101 (started)")
+	require.Contains(t, preview.out, "The master on node1 is lost. You can confirm as soon as")
+	require.NotZero(t, confirmation.exit)
+	require.Contains(t, confirmation.out, "cannot confirm now: the master on node1 is lost")
+}
+
+func TestOverdueTakeover(t *testing.T) {
+	i := incident{stacks: "ggg", lost: []string{"node1"}, setup: "at 150 stop node2/crm 1000\nat 150 stop node3/crm 1000\n"}
+	seen := i.observe(t, 0)
+	require.Zero(t, seen.runsFrom["vm:101"])
+	outcome := seen.answers[len(seen.answers)-1].Lost[0].Outcomes[0]
+	require.Equal(t, outlook.Overdue, outcome.Result)
+	require.Contains(t, outcome.Remedy, "systemctl status pve-ha-crm")
 }

@@ -18,13 +18,13 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 
 	b.open("ha-fencing")
 	b.click(rows("nodes", "node2", "Online", "Self-fencing timeout"))
-	require.Regexp(t, `Self-fencing timeout\s+\d+ s`, b.text(rows("nodes", "node2")))
+	require.Regexp(t, `Self-fencing timeout\s+Its watchdog resets it\s+\d+ s`, b.text(rows("nodes", "node2")))
 	require.True(t, b.isDisabled(button("Confirm node is off")), "an online node")
 
 	// The banner has to appear on a page that is already open.
 	b.open("ha")
 	c.loseNode("node2")
-	banner := notice("critical", "ha-manager fence confirm node2")
+	banner := notice("critical", "must wait for proof that node 'node2' is off")
 	require.Regexp(t, `ct:200.*vm:101.* wait .*Bring node 'node2' back`, b.text(banner))
 	b.screenshot("banner")
 
@@ -49,7 +49,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 
 	b.selectDatacenter()
 	b.open("ha-fencing")
-	b.click(rows("nodes", "node2", "Offline", "Manual confirmation", "ct:200, vm:101"))
+	b.click(rows("nodes", "node2", "Offline", "Manual confirmation", "ct:200 (ct200), vm:101 (vm101)"))
 	b.screenshot("fencing")
 	b.click(button("Confirm node is off"))
 	b.await(dialog.containing("will run twice"))
@@ -95,7 +95,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 	b.selectGuest("vm:101")
 	b.open("hago-guest")
 	b.awaitText("started on " + target)
-	b.await(css(".hago-properties tr").containing("Why it is here").containing(recovered))
+	b.await(css(".hago-properties tr").containing("Why it is here").containing("(vm101) recovered from node2 to " + target))
 	b.await(rows("events", recovered))
 	require.False(t, b.visible(rows("events", "ct:200")), "the history of another guest")
 	b.screenshot("guest")

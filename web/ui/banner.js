@@ -1,14 +1,87 @@
 // The banner on Proxmox's HA status page. That page shows a waiting guest as "started", so the banner names every
-// guest that waits, with the reason and the remedy.
+// lost node and every guest that waits, with the reason and the remedy.
 {
-    const { Source, confirmNodeIsOff, format, mayChange, quorumNotice } = PVEHAGo;
+    const { Source, confirmNodeIsOff, format, html, lines, mayChange, panelAction, quorumNotice, remedy, secondary } =
+        PVEHAGo;
 
     // These reasons are part of every start and move, and are shown only if they last.
     const routineReasons = ['task', 'worker', 'target'];
     const routineSeconds = 30;
 
-    // With these reasons, `what` lists the nodes that the administrator has to bring back or confirm as off.
-    const absentNodeReasons = ['proof', 'node', 'stale-files'];
+    const guestList = (sids) => format.some(sids.map(format.guest));
+
+    const outcomeSentence = ({ sids, text, at, latest, latest_if: latestIf }) => {
+        const expected = at ? ` at about ${format.clock(at)}` : '';
+        const slower = latest ? `, or at about ${format.clock(latest)} ${latestIf}` : '';
+        const clause = sids.length > 0 ? `${guestList(sids)} ${text}` : format.capitalized(text);
+        return format.sentence(clause + expected + slower);
+    };
+
+    // Returns how far a failover is. `now` is by the clock of the node, like the times of the loss.
+    const progressOf = ({ last_seen: lastSeen, outcomes, progress }, now) => {
+        const end = outcomes.find(({ result, at }) => result === 'automatic' && at)?.at;
+        const bar =
+            end > lastSeen &&
+            now &&
+            html`<progress class="hago-progress" max="${end - lastSeen}" value="${now - lastSeen}"></progress> `;
+        return progress && [bar, secondary(format.prose(progress))];
+    };
+
+    // Returns the notice for a lost node. `context` has `now`, and `onDone` and `here` for its remedies.
+    const lossNotice = (loss, { now, onDone, here }) => {
+        const remedies = loss.outcomes.map((outcome) => remedy(outcome, onDone, here));
+        const [first, ...others] = loss.outcomes.map((outcome, i) => `${outcomeSentence(outcome)} ${remedies[i].text}`);
+        const actions = new Map(remedies.flatMap((one) => one.actions).map((action) => [action.label, action]));
+        const isOverdue = loss.outcomes.some(({ result }) => result === 'overdue');
+        return {
+            level: loss.needs_administrator || isOverdue ? 'critical' : 'warning',
+            title: format.sentence(loss.text),
+            text: [first, lines([...others, progressOf(loss, now)])],
+            actions: [...actions.values()],
+        };
+    };
+
+    // Returns the notice for guests that share one delay.
+    const delayNotice = (sids, delay, { onDone, here }) => {
+        const verb = sids.length === 1 ? 'waits' : 'wait';
+        const since = delay.since ? ` Waiting since ${format.time(delay.since)}.` : '';
+        const deadline = delay.deadline ? ` Expected to end by ${format.time(delay.deadline)}.` : '';
+        const { text, actions } = remedy(delay, onDone, here);
+        return {
+            level: delay.ends === 'administrator' ? 'critical' : 'warning',
+            title: `${guestList(sids)} ${format.withNames(delay.text).replace(/^it waits/, verb)}.`,
+            text: text + since + deadline,
+            actions,
+        };
+    };
+
+    // The notice of a lost node covers its guests, unless their outcome is unknown.
+    const delayNotices = (status, context) => {
+        const outcomes = (status.lost ?? []).flatMap((loss) => loss.outcomes);
+        const covered = new Set(outcomes.filter(({ result }) => result !== 'unknown').flatMap(({ sids }) => sids));
+        const isRoutine = ({ reason, since = status.time }) =>
+            routineReasons.includes(reason) && status.time - since < routineSeconds;
+        const groups = new Map();
+        for (const { sid, delay } of status.services) {
+            if (!delay || isRoutine(delay) || delay.reason === 'quorum' || covered.has(sid)) {
+                continue;
+            }
+            const key = `${delay.text}\n${delay.remedy}`;
+            if (!groups.has(key)) {
+                groups.set(key, { delay, sids: [] });
+            }
+            groups.get(key).sids.push(sid);
+        }
+        return [...groups.values()].map(({ sids, delay }) => delayNotice(sids, delay, context));
+    };
+
+    const haltedDrainNotice = ({ drain }) =>
+        drain?.state === 'halted' && {
+            level: 'critical',
+            title: format.prose(drain.text),
+            text: remedy(drain).text,
+            actions: [panelAction('hago-maintenance')],
+        };
 
     const confirmActions = (nodes, onDone) => {
         if (!mayChange()) {
@@ -18,38 +91,6 @@
             label: `Confirm ${node} is off`,
             handler: () => confirmNodeIsOff(node, onDone),
         }));
-    };
-
-    // Returns the notice for guests that share one delay.
-    const delayNotice = (sids, delay, onConfirmed) => {
-        const needsAdministrator = delay.ends === 'administrator';
-        const absent = needsAdministrator && absentNodeReasons.includes(delay.reason) ? delay.what.split(',') : [];
-        const verb = sids.length === 1 ? 'waits' : 'wait';
-        const since = delay.since ? ` Waiting since ${format.time(delay.since)}.` : '';
-        const deadline = delay.deadline ? ` Expected to end by ${format.time(delay.deadline)}.` : '';
-        return {
-            level: needsAdministrator ? 'critical' : 'warning',
-            title: `${format.some(sids.map(format.guest))} ${delay.text.replace(/^it waits/, verb)}.`,
-            text: format.sentence(delay.remedy) + since + deadline,
-            actions: confirmActions(absent, onConfirmed),
-        };
-    };
-
-    const delayNotices = (status, onConfirmed) => {
-        const isRoutine = ({ reason, since = status.time }) =>
-            routineReasons.includes(reason) && status.time - since < routineSeconds;
-        const groups = new Map();
-        for (const { sid, delay } of status.services) {
-            if (!delay || isRoutine(delay) || delay.reason === 'quorum') {
-                continue;
-            }
-            const key = `${delay.text}\n${delay.remedy}`;
-            if (!groups.has(key)) {
-                groups.set(key, { delay, sids: [] });
-            }
-            groups.get(key).sids.push(sid);
-        }
-        return [...groups.values()].map(({ sids, delay }) => delayNotice(sids, delay, onConfirmed));
     };
 
     // Nodes can wait for absent ones before any guest has that as its reason.
@@ -70,6 +111,7 @@
         level: 'critical',
         title: `${format.guest(sid)} runs ${twice ? 'twice' : 'without its configuration'}, on ${nodes.join(' and ')}.`,
         text: 'See HA > Health for what to do.',
+        actions: [panelAction('hago-health')],
     });
 
     // Warnings and accepted faults are left to the Health panel.
@@ -78,14 +120,16 @@
             .filter(({ critical }) => critical)
             .map(({ sids, node, text }) => ({
                 level: 'critical',
-                title: `${format.some(sids.map(format.guest))} cannot work on ${node}:`,
+                title: `${guestList(sids)} cannot work on ${node}:`,
                 text: `${text}. See HA > Health for what to do.`,
+                actions: [panelAction('hago-health')],
             }));
 
     const damagedFileNotice = ({ file, line, cause }) => ({
         level: 'critical',
         title: `${file} is damaged in line ${line}:`,
         text: `${cause}. See HA > Health for what to do.`,
+        actions: [panelAction('hago-health')],
     });
 
     const isolationNotice = ({ node, isolation }) =>
@@ -95,11 +139,23 @@
             text: 'Restore its connection to the cluster.',
         };
 
+    const otherNotices = (status, context) => [
+        isolationNotice(status),
+        ...(status.misplaced ?? []).map(misplacedNotice),
+        ...(status.damaged_files ?? []).map(damagedFileNotice),
+        ...faultNotices(status),
+        staleReplicaNotice(status, context.onDone),
+        ...delayNotices(status, context),
+    ];
+
     Ext.define('PVEHAGo.Banner', {
         extend: 'PVEHAGo.Notices',
         xtype: 'hagoBanner',
 
         dock: 'top',
+
+        // For a page that is not about HA: only lost nodes and what needs an administrator, and nothing if HA is unused.
+        urgentOnly: false,
 
         initComponent: function () {
             this.callParent();
@@ -107,29 +163,31 @@
                 path: 'status',
                 interval: 5,
                 onData: (status) => this.showStatus(status),
-                // An empty banner would suggest that no guest waits.
-                onError: (error) =>
-                    this.setNotices('error', [
-                        { level: 'warning', title: 'Cannot check for waiting guests:', text: error.message },
-                    ]),
+                onError: (error) => this.showError(error),
             });
             this.source.reload();
         },
 
+        // An empty banner would suggest that no guest waits.
+        showError: function (error) {
+            const notice = { level: 'warning', title: 'Cannot check for waiting guests:', text: error.message };
+            this.setNotices('error', [(this.isHAInUse || !this.urgentOnly) && notice]);
+        },
+
         showStatus: function (status) {
-            const reload = () => this.source?.reload();
+            const here = this.urgentOnly ? undefined : 'ha';
+            const context = { now: status.time, onDone: () => this.source?.reload(), here };
+            this.isHAInUse = status.services.length > 0;
+            const isShown = (notice) => !this.urgentOnly || (this.isHAInUse && notice?.level === 'critical');
             this.setNotices('error', []);
             this.setNotices('status', [
-                quorumNotice(status),
-                isolationNotice(status),
-                ...(status.misplaced ?? []).map(misplacedNotice),
-                ...(status.damaged_files ?? []).map(damagedFileNotice),
-                ...faultNotices(status),
-                staleReplicaNotice(status, reload),
-                ...delayNotices(status, reload),
+                ...[quorumNotice(status)].filter(isShown),
+                ...(status.lost ?? []).map((loss) => lossNotice(loss, context)),
+                haltedDrainNotice(status),
+                ...otherNotices(status, context).filter(isShown),
             ]);
         },
     });
 
-    PVEHAGo.delayNotice = delayNotice;
+    Object.assign(PVEHAGo, { delayNotice, lossNotice });
 }

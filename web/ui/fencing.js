@@ -1,6 +1,6 @@
 // Datacenter > HA > Fencing: how each node would be fenced and how soon. It replaces Proxmox's static page.
 {
-    const { badge, confirmNodeIsOff, encode, format, lines, secondary } = PVEHAGo;
+    const { badge, confirmNodeIsOff, encode, format, lines, lossNotice, secondary } = PVEHAGo;
 
     const stateOf = (node) => {
         if (node.online) {
@@ -10,14 +10,43 @@
     };
 
     // The estimate holds for watchdog-protected guests. It must not suggest that waiting guests recover by themselves.
-    const needsConfirmation = (node) => Boolean(node.waiting_for_proof);
+    const needsConfirmation = ({ waiting_for_proof: waiting, lost }) =>
+        Boolean(waiting) || Boolean(lost?.outcomes.some(({ reason }) => reason === 'proof'));
 
-    const methodOf = (node) =>
-        lines([format.fencingMethod(needsConfirmation(node) ? 'person' : node.proof), ...node.devices.map(secondary)]);
+    const meanings = {
+        promise: 'Its watchdog resets it',
+        lock: 'Its watchdog resets it',
+        person: 'You switch it off',
+    };
+
+    const methodOf = (node) => {
+        if (node.obstacle) {
+            return 'None';
+        }
+        const method = needsConfirmation(node) ? 'person' : node.proof;
+        return lines([format.fencingMethod(method), ...[meanings[method], ...node.devices].map(secondary)]);
+    };
+
+    const recoveryOf = ({ outcomes, needs_administrator: needsAdministrator }) => {
+        if (needsAdministrator) {
+            return 'Manual';
+        }
+        const { result, at } = outcomes[0];
+        if (result === 'automatic') {
+            return at ? `At about ${format.clock(at)}` : 'Under way';
+        }
+        return format.label(result === 'waits' ? 'waiting' : result);
+    };
 
     const failoverOf = (node) => {
         if (node.proof === 'unknown') {
             return 'Unknown';
+        }
+        if (node.lost) {
+            return recoveryOf(node.lost);
+        }
+        if (node.obstacle) {
+            return badge('critical', 'No recovery');
         }
         if (needsConfirmation(node)) {
             return 'Manual';
@@ -27,25 +56,34 @@
         return lines([after(node.seconds), secondary(fallback)]);
     };
 
-    const detailsOf = ({ step, confirmed, last, ...node }) => {
+    const guestList = (sids) => format.some(sids.map(format.guest));
+
+    // The notice of a lost node has its progress and its remedy.
+    const detailsOf = ({ step, confirmed, last, lost, obstacle, ...node }) => {
         const waiting = node.waiting_for_proof ?? [];
         const unprotected = (node.unguarded ?? []).filter((sid) => !waiting.includes(sid));
+        const hasWatchdog = node.online && !obstacle && node.promise > 0;
         return lines([
-            step && badge(needsConfirmation(node) ? 'critical' : 'note', step),
-            unprotected.length > 0 && badge('warning', `Not watchdog-protected: ${format.some(unprotected)}`),
+            obstacle && format.prose(obstacle.text),
+            waiting.length > 0 && badge('critical', `Waiting for a confirmation: ${guestList(waiting)}`),
+            !lost && !confirmed && waiting.length === 0 && step && badge('note', format.capitalized(step)),
+            !obstacle && unprotected.length > 0 && badge('warning', `No watchdog protects ${guestList(unprotected)}`),
             ...(node.unusable_devices ?? []).map(({ device, reason }) => badge('warning', `${device}: ${reason}`)),
-            !step && confirmed && `Confirmed by ${confirmed.by} at ${format.time(confirmed.time)}`,
+            confirmed && `Confirmed by ${format.confirmer(confirmed.by)} at ${format.time(confirmed.time)}`,
             last && `Last result of ${last.device}: ${last.step}, at ${format.time(last.time)}`,
             last?.error && badge('warning', last.error),
-            node.promise > 0 && secondary(`Self-fencing timeout: ${node.promise} s`),
+            hasWatchdog && secondary(`If it is cut off, its watchdog resets it within ${node.promise} s`),
         ]);
     };
 
-    const legend = 'The failover time runs from the failure of a node until the recovery of its guests begins';
+    const legend = 'Failover time: from the failure of a node until its guests are started on other nodes';
 
     Ext.define('PVEHAGo.Fencing', {
         extend: 'PVEHAGo.Page',
         xtype: 'hagoFencing',
+
+        // The progress of a failover is measured by the time in the status.
+        statusInterval: 5,
 
         build: function () {
             const nodes = Ext.widget('hagoGrid', {
@@ -67,7 +105,7 @@
                 columns: [
                     { text: 'Node', width: 100, cell: ({ node }) => node, sortBy: ({ node }) => node },
                     { text: 'Status', width: 125, cell: stateOf },
-                    { text: 'Method', width: 145, cellWrap: true, cell: methodOf },
+                    { text: 'Method', width: 160, cellWrap: true, cell: methodOf },
                     { text: 'Failover time', width: 130, cellWrap: true, cell: failoverOf },
                     { text: 'Details', flex: 1, cellWrap: true, cell: detailsOf },
                 ],
@@ -81,11 +119,18 @@
                 onData: (report) => {
                     nodes.setRows(report.nodes);
                     nodes.down('#mode').setHtml(encode(`Fencing mode: ${report.mode}`));
-                    const text = lines([legend, ...report.notes].map(format.sentence));
+                    this.showLosses(report);
+                    const text = lines([legend, ...report.notes].map(format.prose));
                     notes.setNotices('notes', [{ level: 'note', text }]);
                 },
             });
             return [nodes, notes];
+        },
+
+        showLosses: function ({ nodes }) {
+            const context = { now: this.status?.time, onDone: () => this.reload(), here: 'ha-fencing' };
+            const losses = nodes.filter(({ lost }) => lost).map(({ lost }) => lossNotice(lost, context));
+            this.notices.setNotices('losses', losses);
         },
     });
 }

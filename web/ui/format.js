@@ -14,7 +14,7 @@
 
     // The ordinary words with which the clauses of `ha-manager` begin.
     const firstWords =
-        /^(a|an|another|as|automatic|every|if|it|its|migration|no|nothing|only|recovery|rule|strict|the|there|this|waiting|with|you) /;
+        /^(a|an|another|as|automatic|every|fenced|if|it|its|migration|no|nothing|only|recovered|recovery|rule|strict|the|there|this|waiting|with|you) /;
 
     // The names of guests, by resource ID. Proxmox's resource store forgets those of a lost node.
     const guestNames = new Map();
@@ -22,6 +22,9 @@
     const format = {
         // Accepts seconds since 1970 or an RFC 3339 string. Like Proxmox, it uses the time zone of the browser.
         time: (value) => Ext.Date.format(new Date(Ext.isNumber(value) ? value * 1000 : value), 'Y-m-d H:i:s'),
+
+        // The time of day alone, for something that happens within minutes.
+        clock: (seconds) => Ext.Date.format(new Date(seconds * 1000), 'H:i:s'),
 
         duration(seconds) {
             const units = { days: 86400, hours: 3600, minutes: 60 };
@@ -72,8 +75,14 @@
                 found.startsWith("'") ? found : format.guest(found),
             ),
 
-        // Turns a clause of `ha-manager` into a sentence. A first word that may be a name keeps its spelling.
+        // A first word that may be a name keeps its spelling.
         capitalized: (text) => (firstWords.test(text) ? Ext.String.capitalize(text) : text),
+
+        // Turns a clause of `ha-manager` into a sentence, in which guests have their names.
+        prose: (text) => text && format.sentence(format.capitalized(format.withNames(text))),
+
+        // Shows "admin@pve@node1", which a confirmation stores, as a user on a node.
+        confirmer: (by) => by.replace(/^(.+@.+)@/, '$1 on '),
     };
 
     const isHAGuest = (resource) =>

@@ -1,47 +1,65 @@
 // The HA tab of a guest: why it is on its node, where else it could run, and its history.
 {
-    const { addHistorySource, badge, delayNotice, encode, eventGrid, format, lines, properties } = PVEHAGo;
+    const { addHistorySource, badge, delayNotice, encode, eventGrid, format, lines, lossNotice, properties } = PVEHAGo;
 
     const stateLevels = { started: 'good', stopped: 'off', error: 'critical', fence: 'critical', recovery: 'warning' };
 
-    const stateOf = ({ state, request, node, target, since, down, waiting_for_proof, faults = [] }) => {
-        const isWaiting = Boolean(down || waiting_for_proof);
+    const stateOf = ({ state, request, node, target, since, down, lost, waiting_for_proof, faults = [] }) => {
+        const isWaiting = Boolean(down || lost || waiting_for_proof);
         const isBroken = faults.some(({ critical }) => critical);
-        const began = down?.since ?? since;
+        const began = down?.since ?? (lost && !waiting_for_proof ? lost.last_seen : since);
         const parts = [
             `${isWaiting ? 'waiting' : state} on ${node || 'no node'}`,
             isBroken && 'but not working',
             began && `since ${format.time(began)}`,
             target && `moving to ${target}`,
-            request !== state && `requested: ${request}`,
+            request !== state && !isWaiting && `requested: ${request}`,
         ];
         const level = isWaiting || isBroken ? 'critical' : (stateLevels[state] ?? 'note');
         return badge(level, parts.filter(Boolean).join(', '));
     };
 
-    const failoverOf = ({ fencing, unguarded }) => {
+    const failoverOf = ({ fencing, unguarded, lost, if_node_fails: outcome }) => {
+        if (lost) {
+            return undefined;
+        }
+        if (outcome) {
+            const text = format.capitalized(outcome.text);
+            return outcome.problem ? badge(outcome.recovered ? 'warning' : 'critical', text) : text;
+        }
         if (unguarded) {
-            return badge('warning', 'not watchdog-protected, so recovery needs a fence device or a confirmation');
+            return badge('warning', 'Not watchdog-protected, so recovery needs a fence device or a confirmation');
         }
         if (!fencing) {
             return undefined;
         }
         const method = format.fencingMethod(fencing.proof).toLowerCase();
-        return fencing.seconds > 0 ? `fenced after ${fencing.seconds} s (${method})` : `needs ${method}`;
+        return fencing.seconds > 0 ? `Fenced after ${fencing.seconds} s (${method})` : `Needs ${method}`;
     };
 
+    // The history of all nodes has the cause from the master itself, so it is preferred to that of this node.
+    const lastMoveOf = ({ node, last_move: local }, event) => {
+        const move = event?.node === node ? { text: event.why ?? event.text, time: event.time } : local;
+        return move && `${move.text} (${format.time(move.time)})`;
+    };
+
+    // The first reason of a started guest only repeats its state.
+    const reasonsToStay = ({ because, state }) => (state === 'started' ? because.slice(1) : because);
+
+    const sentences = (clauses) => lines(clauses.map(format.prose));
+
     const summary = (explanation, lastMove) => {
-        const { because, moves, notes, delay, health, policies = [], after = [] } = explanation;
+        const { moves, notes, delay, health, policies = [], after = [] } = explanation;
         const describePolicy = ({ policy, type, rests }) => [`${policy} (${type})`, rests].filter(Boolean).join(': ');
         return properties([
             ['State', stateOf(explanation)],
-            ['Why it is here', lines([lastMove?.node === explanation.node && lastMove?.text, ...because])],
+            ['Why it is here', sentences([lastMoveOf(explanation, lastMove), ...reasonsToStay(explanation)])],
             ['If its node fails', failoverOf(explanation)],
-            ['What would move it', lines(moves)],
+            ['What would move it', sentences(moves)],
             ['Policies', lines(policies.map(describePolicy))],
             ['Starts after', format.some(after.map(({ sid }) => format.guest(sid)))],
             ['Health check', [health?.verdict, health?.reason].filter(Boolean).join(': ')],
-            ['Notes', lines(notes.filter((note) => note !== delay?.remedy))],
+            ['Notes', sentences(notes.filter((note) => note !== delay?.remedy))],
         ]);
     };
 
@@ -55,7 +73,7 @@
         usable ? startVerdicts[start?.verdict ?? 'yes'] : badge('off', 'Not allowed');
 
     const reasonsOf = ({ says, refused, start }) =>
-        lines([
+        sentences([
             ...says,
             ...(start?.reasons ?? []).map(({ text }) => text),
             refused && `migration is refused: ${refused}`,
@@ -67,6 +85,9 @@
 
         sid: undefined,
         firstTab: 'events',
+
+        // In a small window the page scrolls, so that the tabs keep some rows.
+        scrollable: 'y',
 
         build: function () {
             this.overview = Ext.widget('component', { cls: 'hago-overview' });
@@ -101,13 +122,23 @@
             });
             return [
                 this.overview,
-                { xtype: 'tabpanel', flex: 1, border: false, activeTab: this.firstTab, items: [list, this.nodes] },
+                {
+                    xtype: 'tabpanel',
+                    flex: 1,
+                    minHeight: 170,
+                    border: false,
+                    activeTab: this.firstTab,
+                    items: [list, this.nodes],
+                },
             ];
         },
 
         showExplanation: function (explanation) {
-            const { delay, node, state } = explanation;
-            this.notices.setNotices('delay', [delay && delayNotice([this.sid], delay, () => this.reload())]);
+            const { delay, lost, node, state } = explanation;
+            format.rememberNames([explanation]);
+            const context = { now: this.status?.time, onDone: () => this.reload() };
+            const notice = lost ? lossNotice(lost, context) : delay && delayNotice([this.sid], delay, context);
+            this.notices.setNotices('delay', [notice]);
             this.nodes.setRows(explanation.nodes);
             const previous = this.explanation ?? explanation;
             this.explanation = explanation;

@@ -85,10 +85,7 @@
                 actions.set(action.label, action);
             }
         }
-        return {
-            text: text && format.sentence(format.capitalized(format.withNames(text))),
-            actions: [...actions.values()],
-        };
+        return { text: format.prose(text), actions: [...actions.values()] };
     };
 
     Object.assign(PVEHAGo, { panelAction, remedy });

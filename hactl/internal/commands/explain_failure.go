@@ -26,7 +26,9 @@ func (e *ExplainReport) addOutlook(s *snapshot.Snapshot, predictor cli.Predictor
 	}
 	model, _ := predictor.(*whatif.Model)
 	if !s.IsOnline(e.Node) {
-		e.Lost = outlook.Of(outlook.Losses(s, func() *whatif.Model { return model }), e.SID)
+		if losses := outlook.Losses(s, func() *whatif.Model { return model }); isForeseen(losses, e.SID) {
+			e.Lost = outlook.Of(losses, e.SID)
+		}
 		return
 	}
 	isManaged := len(e.Nodes) > 0
