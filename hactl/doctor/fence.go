@@ -45,13 +45,15 @@ func fenceCoverage(x *exam) {
 			do(platform.Text("Run {'ha-manager fence options set --mode hardware'}"))
 	case !c.Mode.UsesDevices():
 	case !devices:
-		x.at(file, 0, "datacenter.cfg says 'fencing: %s', but there is no device: only watchdogs fence", c.Mode)
+		x.at(file, 0, "datacenter.cfg says 'fencing: %s', but there is no device: only watchdogs fence", c.Mode).
+			do(platform.Text("Run {'ha-manager fence device add'}"))
 	case x.commonVeto() != "":
 		x.at(file, 0, "no device is used: %s", x.commonVeto())
 	default:
 		for _, node := range x.Nodes {
 			if len(c.Levels(node)) == 0 {
-				x.at(file, 0, "node '%s' has no device: only its watchdog fences it", node).on(node)
+				x.at(file, 0, "node '%s' has no device: only its watchdog fences it", node).on(node).
+					do(platform.Text("Run {'ha-manager fence device connect'}"))
 			}
 		}
 	}

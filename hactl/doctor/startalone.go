@@ -28,9 +28,9 @@ func startAlone(x *exam) {
 	case split != "" || x.fencing.StartAloneGiven || !x.read(store.FenceOptionsFile):
 		x.say("%s", waits)
 	default:
-		found := x.say("a choice is open. With pve-ha-go, %s. To keep that, write 'start-alone: 0' in %s."+
+		found := x.say("a choice is open. With pve-ha-go, %s. To keep that, run {'ha-manager fence options set --start-alone 0'}."+
 			" With 'start-alone: 1' the node continues after %d s, as the Perl stack does, but then %s",
-			waits, path(store.FenceOptionsFile), ha.LockLifetime, platform.Text(startAloneRisk))
+			waits, ha.LockLifetime, platform.Text(startAloneRisk))
 		found.Undecided = true
 	}
 }

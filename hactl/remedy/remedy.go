@@ -18,17 +18,19 @@ type Kind string
 
 // The kinds that change something.
 const (
-	Confirm        Kind = "confirm"
-	Arm            Kind = "arm"
-	StartCluster   Kind = "start-cluster"
-	EndMaintenance Kind = "end-maintenance"
-	Resume         Kind = "resume" // a drain, or a reboot of the cluster
-	CancelReboot   Kind = "cancel-reboot"
-	ReturnNode     Kind = "return-node"
-	AcceptRisk     Kind = "accept-risk"
-	EditPolicies   Kind = "edit-policies"
-	EditRules      Kind = "edit-rules"
-	TestFencing    Kind = "test-fencing"
+	Confirm          Kind = "confirm"
+	Arm              Kind = "arm"
+	StartCluster     Kind = "start-cluster"
+	EndMaintenance   Kind = "end-maintenance"
+	Resume           Kind = "resume" // a drain, or a reboot of the cluster
+	CancelReboot     Kind = "cancel-reboot"
+	ReturnNode       Kind = "return-node"
+	AcceptRisk       Kind = "accept-risk"
+	EditPolicies     Kind = "edit-policies"
+	EditRules        Kind = "edit-rules"
+	EditFenceDevices Kind = "edit-fence-devices"
+	EditFenceOptions Kind = "edit-fence-options"
+	TestFencing      Kind = "test-fencing"
 )
 
 // The kinds that show something.
@@ -62,6 +64,8 @@ var patterns = []struct {
 }{
 	{"fence confirm NODE", Confirm},
 	{"fence status", ShowFencing},
+	{"fence device ...", EditFenceDevices},
+	{"fence options set ...", EditFenceOptions},
 	{"fence test NODE", TestFencing},
 	{"fence test", TestFencing},
 	{"crm-command arm-ha", Arm},

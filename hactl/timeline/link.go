@@ -7,6 +7,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/store"
 )
 
 // The maximum times between a cause and the move that is attributed to it.
@@ -24,6 +25,9 @@ const (
 // shutdownTime is how long the announcement of a shutdown stays valid. A shutdown waits up to an
 // hour for the LRM.
 const shutdownTime = 3900 * second
+
+// movingNothing are the files whose change is not taken as the cause of a move.
+var movingNothing = []string{store.FenceFile, store.FenceOptionsFile, store.PoliciesFile}
 
 // linker connects causes and effects that were recorded in different events. It processes the
 // accounts in chronological order.
@@ -79,7 +83,7 @@ func (l *linker) follow(a *account) {
 		l.commands[a.SID] = a
 	case what == Refused:
 		delete(l.commands, a.SID)
-	case what == Config && a.event.Config.File != "ha/fence.cfg" && a.event.Config.File != "ha/go-policies.cfg":
+	case what == Config && !slices.Contains(movingNothing, a.event.Config.File):
 		l.change = a
 	case what == Shutdown && a.certainty != done && l.announced[a.Node] != nil && l.announced[a.Node].certainty == done:
 		a.Text = "" // a mode may be seen long after the node has reported it

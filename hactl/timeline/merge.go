@@ -6,6 +6,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/store"
 )
 
 // stampsApart is the difference, in seconds, that is always tolerated between the status timestamps
@@ -164,7 +165,7 @@ func pairWithFirst(a *account, candidates []*account, fits func(*account) bool) 
 func withoutKnown(accounts []*account) []*account {
 	times := map[key][]history.Time{}
 	about := func(a *account) key {
-		if a.What == Config { // several changes of a section may have become one
+		if a.What == Config && a.event.Config.File != store.FenceFile { // several changes of a section may have become one
 			return key{what: Config, detail: a.event.Config.File + " " + a.event.Config.Section}
 		}
 		return a.key()

@@ -9,6 +9,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/platform"
+	"pveha/internal/store"
 )
 
 // reader turns the events of one source into accounts.
@@ -172,6 +173,9 @@ func (r *reader) configChanged(e *history.Event) {
 	text := configText(e.Config)
 	a := r.report(e, Config, "%s", text)
 	a.detail = text
+	if e.Config.File == store.FenceFile { // an LRM records only that the file has changed
+		a.detail = e.Config.File
+	}
 	if issuer := e.Config.Issuer; issuer != "" {
 		a.Issuer, a.Text, a.certainty = issuer, a.Text+" by "+issuer, done
 	}

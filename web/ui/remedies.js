@@ -31,6 +31,8 @@
         action: panelAction(id),
     });
 
+    const fencingTab = (title) => ({ ...panel('ha-fencing'), name: `${panelNames['ha-fencing']} > ${title}` });
+
     // Proxmox VE 8 has no such button.
     const hasArmButton = () =>
         Ext.Array.from(Ext.ClassManager.get('PVE.ha.Status')?.prototype.tbar).some(
@@ -54,7 +56,10 @@
         'accept-risk': ({ here }) => mayChange() && buttonIn('hago-health', 'Accept risk', here),
         'edit-policies': () => mayChange() && panel('hago-policies'),
         'edit-rules': () => mayChange() && panel('ha-rules'),
-        'test-fencing': ({ here }) => mayChange() && buttonIn('ha-fencing', 'Test', here),
+        'edit-fence-devices': () => permits('root') && fencingTab('Devices'),
+        'edit-fence-options': () => permits(['Sys.Modify']) && fencingTab('Options'),
+        'test-fencing': () =>
+            mayChange() && { ...fencingTab('Devices'), verb: 'click', name: `"Test" in ${fencingTab('Devices').name}` },
         explain: ({ sid }) => ({ verb: 'open', name: `the HA tab of ${sid ?? 'the guest'}` }),
         'show-fencing': () => hasPanels && panel('ha-fencing'),
         'show-history': () => panel('hago-history'),

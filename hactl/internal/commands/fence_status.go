@@ -165,7 +165,7 @@ func fenceNotes(s *snapshot.Snapshot, c fence.Config) []string {
 		notes = append(notes, hardwareMasters(s), "the seconds do not include the time that a fence agent takes")
 		notes = append(notes, mixedPairNotes(s, c)...)
 	case len(c.Devices.Devices) > 0:
-		notes = append(notes, "no device is used without 'fencing: hardware' or 'both' in datacenter.cfg")
+		notes = append(notes, "no device is used until you set the fencing mode to 'hardware' or 'both'")
 	}
 	return notes
 }
