@@ -33,6 +33,11 @@ func TestResourcesThatBelongTogether(t *testing.T) {
 	require.Regexp(t, `order: shop-2\n\tafter vm:101@\w+\n\tservices vm:100@\w+\n\norder: shop-3\n\tafter vm:101@\w+,vm:100@\w+\n\tservices ct:200\n`, m.Files[policyFile])
 	require.Contains(t, m.call("together", "add", "back", "--resources", "200,101").stderr, "that would be a circle")
 
+	listed := m.must(t, "policy list --output-format json").stdout
+	require.Equal(t, 2, strings.Count(listed, `"together":"shop"`), "shop-9 has only the name of such a policy")
+	require.Contains(t, m.must(t, "policy remove shop-2 --dry-run").stderr, "part of the start order of the group 'shop'")
+	require.Empty(t, m.must(t, "policy remove shop-9 --dry-run").stderr)
+
 	m.must(t, "together set shop --state stopped")
 	require.Equal(t, 3, strings.Count(m.Files[store.ResourcesFile], "state stopped"))
 	require.Contains(t, m.call("together", "remove", "apart").stderr, "no rule that keeps resources together")

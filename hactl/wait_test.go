@@ -144,7 +144,7 @@ func TestMaintenanceWaitsUntilTheNodeIsEmpty(t *testing.T) {
 	a := m.call("crm-command", "node-maintenance", "enable", "node1", "--wait")
 	require.Equal(t, answer{stdout: `[   0 s] the CRM has not taken the command yet
 [   3 s] node node1 is online, its LRM: unknown
-[   6 s] node node1 is in maintenance, 1 services are left
+[   6 s] node node1 is in maintenance, 1 service is left
 [  15 s] ct:200: error, stays there
 [  15 s] node node1 is in maintenance
 `}, a)
@@ -169,6 +169,31 @@ func TestMaintenanceReportsWhatBlocksAndWhy(t *testing.T) {
 - vm:101: started, cannot be moved: vm:102 on node2 is kept apart from it, ct:200 on node3 is kept apart from it
 `, a.stderr)
 	require.Contains(t, a.stdout, "[  31 s] vm:100: started, cannot be moved", "after some rounds without progress it is told while waiting, too")
+}
+
+func TestWaitForMaintenanceEndsWithTheRequest(t *testing.T) {
+	for name, test := range map[string]struct {
+		inForce bool
+		seconds int
+	}{"it was in force": {true, 10}, "it was ended before the next status": {false, 30}} {
+		t.Run(name, func(t *testing.T) {
+			m := lab()
+			before := m.Files["ha/manager_status"]
+			m.play(map[int]func(){
+				1: func() {
+					m.Files["ha/crm_commands"] = ""
+					if test.inForce {
+						m.nodeState("node1", "maintenance")
+					}
+				},
+				10: func() { m.Files["ha/manager_status"] = before },
+			})
+			a := m.call("crm-command", "node-maintenance", "enable", "node1", "--wait", "--timeout", "3600")
+			require.Equal(t, cli.ExitFailed, a.exit)
+			require.Contains(t, a.stderr, "the maintenance of node1 has been ended by another command")
+			require.Equal(t, time.Duration(test.seconds)*time.Second, m.Time.Sub(testTime))
+		})
+	}
 }
 
 func TestWaitOutlivesAnOutage(t *testing.T) {

@@ -59,6 +59,7 @@ func TestGate(t *testing.T) {
 					return
 				}
 				require.Contains(t, maintenance, `"allowed": false`)
+				require.Contains(t, maintenance, "node2 must not be switched off.")
 				require.Contains(t, maintenance, test.want)
 				c.says(1, "simulate --reboot node2", test.want, "node2 must not go down now.")
 				c.says(1, "node drain node2", test.want, "Nothing was changed")
@@ -91,4 +92,29 @@ func (c *cluster) lose(sid ha.SID, state ha.ServiceState) {
 func (c *cluster) useNAS(running bool) {
 	c.files["storage.cfg"] += "\nnfs: nas\n\tserver node2\n\texport /srv\n"
 	c.guests["vm:300"] = &guest{node: "node3", running: running, config: "scsi0: nas:300/vm-300-disk-0.raw\n"}
+}
+
+func TestWhetherMaintenanceLetsANodeBeSwitchedOff(t *testing.T) {
+	for name, test := range map[string]struct {
+		guests func(c *cluster)
+		want   string
+	}{
+		"no guest":       {func(*cluster) {}, "node2 can be switched off."},
+		"a guest in HA":  {func(c *cluster) { c.addService("vm:102", "node2") }, "node2 can be switched off once its guests have left."},
+		"one outside HA": {func(c *cluster) { c.add("vm:102", "node2") }, "node2 must not be switched off - still running there, outside HA: vm:102"},
+		"a stopped one":  {func(c *cluster) { c.add("vm:102", "node2").running = false }, "node2 can be switched off."},
+		"a guest that is bound": {func(c *cluster) {
+			c.addService("vm:102", "node2")
+			c.files[store.RulesFile] = "node-affinity: bound\n\tnodes node2\n\tresources vm:102\n\tstrict 1\n"
+		}, "node2 must not be switched off - HA does not move vm:102"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, 3, func(c *cluster) {
+				c.addService("vm:101", "node1")
+				test.guests(c)
+				time.Sleep(2 * time.Second)
+				require.Contains(t, c.newProcess("node1").run("simulate --maintenance node2").text, test.want)
+			})
+		})
+	}
 }

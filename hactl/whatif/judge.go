@@ -209,19 +209,30 @@ func (j *judgement) outside() {
 		text = "not an HA resource: it stays on "
 	}
 	for _, node := range j.Failed {
-		for _, sid := range j.RunningOutsideHA(node) {
+		for _, sid := range j.OutsideHA(node).Running {
 			j.note(Outside, sid, node, text+node)
 		}
 	}
 }
 
-// RunningOutsideHA returns the guests of a node that pvestatd reports as running, and that HA does not manage, sorted.
-func (s *Model) RunningOutsideHA(node string) (sids []ha.SID) {
+// Unmanaged has the guests of a node that HA does not manage and that may be running, sorted.
+type Unmanaged struct {
+	Running    []ha.SID
+	Unreported []ha.SID // pvestatd has not recently reported that they are stopped, or they are locked
+}
+
+// OutsideHA returns the guests that stay on a node whatever HA does.
+func (s *Model) OutsideHA(node string) (u Unmanaged) {
 	for sid, guest := range s.load.Guests {
-		if guest.Running && guest.Node == node && !s.manages(sid) {
-			sids = append(sids, sid)
+		switch {
+		case guest.Node != node, s.manages(sid):
+		case guest.Running:
+			u.Running = append(u.Running, sid)
+		case s.needs != nil && s.needs.Unrest(sid, node, 0) != "":
+			u.Unreported = append(u.Unreported, sid)
 		}
 	}
-	slices.Sort(sids)
-	return sids
+	slices.Sort(u.Running)
+	slices.Sort(u.Unreported)
+	return u
 }

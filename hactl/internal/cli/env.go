@@ -65,7 +65,7 @@ type Predictor interface {
 	Maintain(node string) (*whatif.Report, error)
 	Reboot(node string, policy ha.ShutdownPolicy) (*whatif.Report, error)
 	Change(c whatif.Config) (*whatif.Report, error)
-	RunningOutsideHA(node string) []ha.SID
+	OutsideHA(node string) whatif.Unmanaged
 	Imbalance() (imbalance float64, known bool)
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -246,15 +247,43 @@ func listTogether(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 func inChainOrder(policies []*hacfg.Policy, rule string, sids []ha.SID) []ha.SID {
 	positions := map[ha.SID]int{}
 	for _, p := range policies {
-		suffix, own := strings.CutPrefix(p.ID, rule+"-")
-		position, err := strconv.Atoi(suffix)
-		if !own || err != nil || p.Type != hacfg.OrderPolicy || len(p.Services) != 1 {
-			continue
-		}
-		if i := slices.IndexFunc(sids, p.Services[0].Is); i >= 0 {
-			positions[sids[i]] = position
+		if link, found := chainLinkOf(p, sids); found && link.rule == rule {
+			positions[link.sid] = link.position
 		}
 	}
 	slices.SortStableFunc(sids, func(a, b ha.SID) int { return cmp.Compare(positions[a], positions[b]) })
 	return sids
+}
+
+// chainLink is a policy that [addOrderChain] has made.
+type chainLink struct {
+	rule     string
+	sid      ha.SID
+	position int
+}
+
+var chainLinkName = regexp.MustCompile(`^(.+)-([0-9]+)$`)
+
+// chainLinkOf recognizes the policies of "together add" by their names, and by their one resource among those of the rule.
+func chainLinkOf(p *hacfg.Policy, sids []ha.SID) (link chainLink, found bool) {
+	parts := chainLinkName.FindStringSubmatch(p.ID)
+	if parts == nil || p.Type != hacfg.OrderPolicy || len(p.Services) != 1 {
+		return link, false
+	}
+	position, err := strconv.Atoi(parts[2])
+	member := slices.IndexFunc(sids, p.Services[0].Is)
+	if err != nil || member < 0 {
+		return link, false
+	}
+	return chainLink{rule: parts[1], sid: sids[member], position: position}, true
+}
+
+// togetherOf returns the rule whose start order a policy is part of, or "". rules may be nil.
+func togetherOf(rules *hacfg.Rules, p *hacfg.Policy) string {
+	parts := chainLinkName.FindStringSubmatch(p.ID)
+	if rules == nil || parts == nil || !keepsTogether(rules.ByID[parts[1]]) {
+		return ""
+	}
+	link, _ := chainLinkOf(p, slices.Collect(maps.Keys(rules.ByID[parts[1]].Resources)))
+	return link.rule
 }

@@ -149,11 +149,12 @@ func maintenanceRefusal(ctx context.Context, q *cli.Query, node string) string {
 }
 
 // waitForMaintenance waits until a node is in maintenance and has no more services to
-// move.
+// move. It fails if the request is withdrawn meanwhile.
 func waitForMaintenance(ctx context.Context, e *cli.Edit, node string, p cmdline.Params) error {
 	command := ha.Command{Kind: ha.CommandEnableMaintenance, Node: node}
 	quiet := time.Duration(0)
 	last := -1
+	var request requestWatch
 	return waitUntil(ctx, e.Query, p, func(s *snapshot.Snapshot, waited time.Duration) Progress {
 		v := Progress{Lines: stillQueued(ctx, e.Query, s, command)}
 		left := servicesOn(s, node)
@@ -161,6 +162,10 @@ func waitForMaintenance(ctx context.Context, e *cli.Edit, node string, p cmdline
 			last, quiet = len(left), waited
 		}
 		state := s.Manager.NodeStatus[node]
+		isRequested := s.Manager.NodeRequest[node].Maintenance || state == ha.NodeMaintenance
+		if request.isGone(v.Lines != nil || !s.Quorate, isRequested, waited) {
+			return Progress{Err: fmt.Errorf("the maintenance of %s has been ended by another command, or the master has not accepted it", node)}
+		}
 		switch {
 		case v.Lines != nil:
 		case state != ha.NodeMaintenance:
@@ -169,7 +174,7 @@ func waitForMaintenance(ctx context.Context, e *cli.Edit, node string, p cmdline
 		case len(left) == 0:
 			return Progress{Lines: slices.Concat(unmovable(s, node), outsideHA(ctx, e.Query, s, node), []string{fmt.Sprintf("node %s is in maintenance", node)}), Done: true}
 		default:
-			v.Lines = append(v.Lines, fmt.Sprintf("node %s is in maintenance, %d services are left", node, len(left)))
+			v.Lines = append(v.Lines, fmt.Sprintf("node %s is in maintenance, %s left", node, countServices(len(left))))
 		}
 		v.Blockers = append(v.Blockers, v.Lines...)
 		for _, line := range left {
@@ -180,6 +185,33 @@ func waitForMaintenance(ctx context.Context, e *cli.Edit, node string, p cmdline
 		}
 		return v
 	})
+}
+
+// requestWatch notices that a request is neither in the queue nor in force.
+type requestWatch struct {
+	wasInForce  bool
+	lastPending time.Duration
+}
+
+// isGone takes one observation. A request that has never been seen in force gets commandGrace to appear, because the
+// master empties the queue before it writes its status.
+func (w *requestWatch) isGone(mayBePending, inForce bool, now time.Duration) bool {
+	switch {
+	case mayBePending:
+		w.lastPending = now
+		return false
+	case inForce:
+		w.wasInForce = true
+		return false
+	}
+	return w.wasInForce || now-w.lastPending >= commandGrace
+}
+
+func countServices(n int) string {
+	if n == 1 {
+		return "1 service is"
+	}
+	return fmt.Sprintf("%d services are", n)
 }
 
 // servicesOn returns the services that keep a node busy.
@@ -214,7 +246,7 @@ func outsideHA(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, node str
 		return nil
 	}
 	var names []string
-	for _, sid := range predictor.RunningOutsideHA(node) {
+	for _, sid := range predictor.OutsideHA(node).Running {
 		names = append(names, string(sid))
 	}
 	if names == nil {

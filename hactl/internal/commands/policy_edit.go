@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -59,11 +58,21 @@ func setPolicy(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 
 // removePolicy implements "policy remove".
 func removePolicy(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
-	return editPolicies(ctx, e, "delete policy failed", p, func(_ context.Context, file *hacfg.Policies) error {
-		_, err := file.Find(p.Get("policy"))
-		file.Remove(p.Get("policy"))
-		return err
+	var group string
+	err := editPolicies(ctx, e, "delete policy failed", p, func(ctx context.Context, file *hacfg.Policies) error {
+		old, err := file.Find(p.Get("policy"))
+		if err != nil {
+			return err
+		}
+		rules, _ := e.Quietly().Rules(ctx) // a removal must work whatever else is wrong
+		group = togetherOf(rules, old)
+		file.Remove(old.ID)
+		return nil
 	})
+	if err == nil && group != "" {
+		warn(e.Query, fmt.Sprintf("policy '%s' was part of the start order of the group '%s', which still stays on one node", p.Get("policy"), group))
+	}
+	return err
 }
 
 // editPolicies changes the policy file under the lock of the HA domain, and then warns of what has no
@@ -113,11 +122,16 @@ func editPolicies(ctx context.Context, e *cli.Edit, prefix string, p cmdline.Par
 	e.RecordChange(change)
 	for _, n := range notes {
 		if n.Policy == p.Get("policy") {
-			fmt.Fprint(e.Stdio.Err, cmdline.Fill("warning: ", "  ", n.Text, cmdline.Columns))
-			e.Answer.AddWarning(n.Text)
+			warn(e.Query, n.Text)
 		}
 	}
 	return nil
+}
+
+// warn tells people and programs about a part of a change that they may not expect.
+func warn(q *cli.Query, text string) {
+	fmt.Fprint(q.Stdio.Err, cmdline.Fill("warning: ", "  ", text, cmdline.Columns))
+	q.Answer.AddWarning(text)
 }
 
 // editedPolicies returns the new text of the file.
@@ -311,9 +325,8 @@ func removeOrderChain(ctx context.Context, e *cli.Edit, name string, sids []ha.S
 	if err != nil {
 		return err
 	}
-	own := regexp.MustCompile(`^` + regexp.QuoteMeta(name) + `-[0-9]+$`)
 	for _, p := range slices.Clone(file.List) {
-		if p.Type == hacfg.OrderPolicy && own.MatchString(p.ID) && len(p.Services) == 1 && slices.ContainsFunc(sids, p.Services[0].Is) {
+		if link, found := chainLinkOf(p, sids); found && link.rule == name {
 			file.Remove(p.ID)
 		}
 	}

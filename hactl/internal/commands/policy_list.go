@@ -11,6 +11,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 )
@@ -30,6 +31,8 @@ type listedPolicy struct {
 	state  string
 	served []ha.SID
 	notes  []string
+	// together is the rule of the "together add" that has created it, or "".
+	together string
 }
 
 // listPolicies implements "policy list", and "policy config".
@@ -44,7 +47,8 @@ func listPolicies(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 			return err
 		}
 	}
-	all := q.Examine(ctx).Policies
+	facts := q.Examine(ctx)
+	all := facts.Policies
 	if all.Err != nil {
 		return all.Err
 	}
@@ -55,11 +59,13 @@ func listPolicies(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	for _, n := range all.Findings {
 		findings[n.Policy] = append(findings[n.Policy], n)
 	}
+	rules, _ := q.Quietly().Rules(ctx) // without them, no policy is shown as part of a group
 	for _, one := range all.File.List {
 		if p.Has("type") && p.Get("type") != string(one.Type) || p.Has("resource") && !all.Counts(one, resource.SID) {
 			continue
 		}
-		listed := newListedPolicy(one, all.Served(one), findings[one.ID])
+		listed := newListedPolicy(facts, one, findings[one.ID])
+		listed.together = togetherOf(rules, one)
 		if asText {
 			rows, notes = append(rows, listed.cells()), append(notes, listed.notes...)
 		} else {
@@ -75,8 +81,12 @@ func listPolicies(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	return nil
 }
 
-func newListedPolicy(p *hacfg.Policy, served []ha.SID, findings []policy.Note) listedPolicy {
-	l := listedPolicy{Policy: p, state: policyInUse, served: served}
+func newListedPolicy(facts *doctor.Facts, p *hacfg.Policy, findings []policy.Note) listedPolicy {
+	l := listedPolicy{Policy: p, state: policyInUse, served: facts.Policies.Served(p)}
+	hasEffect := func(sid ha.SID) bool { return facts.InactiveReason(p.Type, sid) == "" }
+	if len(l.served) > 0 && !slices.ContainsFunc(l.served, hasEffect) {
+		l.state = policyNotApplied
+	}
 	for _, n := range findings {
 		l.notes = append(l.notes, n.Text)
 		if n.Kind == policy.Unusable || n.Kind == policy.Unregistered {
@@ -93,6 +103,9 @@ func newListedPolicy(p *hacfg.Policy, served []ha.SID, findings []policy.Note) l
 func (l listedPolicy) cells() cmdline.Row {
 	var settings strings.Builder
 	all := slices.Concat(l.Scope(), l.Settings())
+	if l.together != "" {
+		all = append(all, hacfg.Setting{Key: "together", Value: l.together})
+	}
 	if l.Comment != "" {
 		all = append(all, hacfg.Setting{Key: "comment", Value: l.Comment})
 	}
@@ -146,6 +159,9 @@ func (l listedPolicy) row(digest string) cmdline.Row {
 	row["enabled"] = 1
 	if l.Disabled {
 		row["disable"], row["enabled"] = 1, 0
+	}
+	if l.together != "" {
+		row["together"] = l.together
 	}
 	if l.Comment != "" {
 		row["comment"] = l.Comment

@@ -76,8 +76,9 @@ type Prediction struct {
 	Problems  []RatedProblem `json:"problems"`
 	Survived  bool           `json:"survived"`
 	Summary   string         `json:"summary"`
-	Unchecked string         `json:"unchecked,omitempty"` // what could not be verified
-	Downtime  *Downtime      `json:"downtime,omitempty"`  // for a reboot or a maintenance
+	Unchecked string         `json:"unchecked,omitempty"`  // what could not be verified
+	Downtime  *Downtime      `json:"downtime,omitempty"`   // for a reboot or a maintenance
+	SwitchOff *SwitchOff     `json:"switch_off,omitempty"` // for a maintenance
 }
 
 // RatedProblem is a problem of a [Prediction].
@@ -107,8 +108,13 @@ func printPrediction(q *cli.Query, r *whatif.Report, p cmdline.Params) (err erro
 	return err
 }
 
-// reportText formats a report for display. downtime may be nil.
-func reportText(r *whatif.Report, downtime *Downtime) string {
+// conclusion is what follows from a planned event for its node.
+type conclusion interface {
+	addTo(p *cmdline.Page, r *whatif.Report)
+}
+
+// reportText formats a report for display. verdict may be nil.
+func reportText(r *whatif.Report, verdict conclusion) string {
 	var p cmdline.Page
 	p.Say("%s", headline(r))
 	for _, e := range r.Fencing {
@@ -147,8 +153,8 @@ func reportText(r *whatif.Report, downtime *Downtime) string {
 	if len(r.Services) > 0 && r.Quorate {
 		p.Columns(loads)
 	}
-	if downtime != nil {
-		downtime.addTo(&p, r)
+	if verdict != nil {
+		verdict.addTo(&p, r)
 	}
 	if open := unchecked(r); open != "" {
 		p.WriteString("\n")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
@@ -13,6 +14,10 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/store"
 )
+
+// cephPatience limits all questions of a prediction to Ceph. The prediction must also be available while Ceph hangs, and the web
+// interface waits 18 seconds for it.
+const cephPatience = 12 * time.Second
 
 // simulatePlanned is "simulate --reboot" and "simulate --maintenance". Both say whether the node may go down, but a
 // maintenance alone does not take it down.
@@ -26,7 +31,9 @@ func simulatePlanned(ctx context.Context, q *cli.Query, p cmdline.Params, node s
 	if err != nil {
 		return err
 	}
-	verdict, err := drain.Gate{Snapshot: s, Cluster: q.Cluster, Predictor: predictor, Ceph: q.Ceph}.Ask(ctx, whatif.Absence{Node: node})
+	limited, cancel := context.WithTimeout(ctx, cephPatience)
+	defer cancel()
+	verdict, err := drain.Gate{Snapshot: s, Cluster: q.Cluster, Predictor: predictor, Ceph: q.Ceph}.Ask(limited, whatif.Absence{Node: node})
 	if err != nil {
 		return err
 	}
@@ -40,7 +47,12 @@ func simulatePlanned(ctx context.Context, q *cli.Query, p cmdline.Params, node s
 	}
 	prediction := newPrediction(report)
 	prediction.Downtime = &Downtime{Allowed: verdict.Open(), Reasons: verdict.Reasons()}
-	if err := q.Print(prediction, reportText(report, prediction.Downtime)); err != nil || report.AllRun() {
+	var concluded conclusion = prediction.Downtime
+	if report.Event == whatif.Maintenance {
+		prediction.SwitchOff = newSwitchOff(s, report, predictor.OutsideHA(node), prediction.Downtime)
+		concluded = prediction.SwitchOff
+	}
+	if err := q.Print(prediction, reportText(report, concluded)); err != nil || report.AllRun() {
 		return err
 	}
 	return cli.ExitError(cli.ExitProblem)
@@ -54,15 +66,11 @@ type Downtime struct {
 
 func (d *Downtime) addTo(p *cmdline.Page, r *whatif.Report) {
 	node := r.Failed[0]
-	switch {
-	case d.Allowed:
-		p.WriteString("\n")
+	p.WriteString("\n")
+	if d.Allowed {
 		p.Say("The rest of the cluster can do without %s now.", node)
-	case r.Event == whatif.Reboot: // the reasons are among its problems
-		p.WriteString("\n")
+	} else { // the reasons are among the problems of the report
 		p.Say("%s must not go down now.", node)
-	default:
-		p.List(node+" must not go down now", d.Reasons)
 	}
 }
 
