@@ -12,11 +12,24 @@ use PVEHAGo::Web::Page;
 
 my $hook_page;
 
+# Proxmox's index of /cluster/ha is a fixed list, so "pvesh ls" would not show the routes.
+my sub extend_index {
+    my $routes = PVE::API2::HAConfig->method_attributes();
+    my ($index) = grep { $_->{path} eq '' && ($_->{method} // '') eq 'GET' } @$routes;
+    my $list = ($index // {})->{code} or return;
+    $index->{code} = sub {
+        my $entries = $list->(@_);
+        return ref($entries) eq 'ARRAY' ? [@$entries, { id => 'pve-ha-go' }] : $entries;
+    };
+    return;
+}
+
 # Mounts the routes. $report is a function from PVEHAGo::Web::LoadStatus::reporter.
 sub load {
     my ($report) = @_;
 
     PVE::API2::HAConfig->register_method({ subclass => 'PVEHAGo::Web::API', path => 'pve-ha-go' });
+    extend_index();
     $report->('ok');
 
     return if !$INC{'PVE/Service/pveproxy.pm'};

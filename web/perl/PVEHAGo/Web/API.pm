@@ -7,13 +7,17 @@ use warnings;
 
 use PVE::JSONSchema qw(get_standard_option);
 
+use PVEHAGo::Web::API::Cluster;
+use PVEHAGo::Web::API::Drain;
 use PVEHAGo::Web::API::Fence;
 use PVEHAGo::Web::API::FenceConfig;
 use PVEHAGo::Web::API::Maintenance;
+use PVEHAGo::Web::API::Nodes;
 use PVEHAGo::Web::API::Policies;
 use PVEHAGo::Web::API::Risks;
+use PVEHAGo::Web::API::Together;
 use PVEHAGo::Web::Command;
-use PVEHAGo::Web::Route qw(route directory required optional list object);
+use PVEHAGo::Web::Route qw(route index_route directory required optional list object);
 
 use base qw(PVE::RESTHandler);
 
@@ -22,22 +26,15 @@ my $PEER_TIMEOUT = 8;
 
 my @SID = (pattern => '(?:(?:vm|ct):)?[0-9]+', typetext => '<type>:<vmid>|<vmid>');
 
-for my $name (qw(Fence FenceConfig Maintenance Policies Risks)) {
+for my $name (qw(Cluster Drain Fence FenceConfig Maintenance Nodes Policies Risks Together)) {
     my $path = lc($name =~ s/\B([A-Z])/-$1/gr);
     __PACKAGE__->register_method({ subclass => "PVEHAGo::Web::API::$name", path => $path });
 }
 
-__PACKAGE__->register_method(route(
-    name => 'index',
-    method => 'GET',
-    path => '',
-    description => 'Directory index.',
-    returns => directory('name', name => required(string => 'The name of the route.')),
-    code => sub {
-        my @names = qw(doctor explain fence history maintenance policies report risks simulate status);
-        return [map { { name => $_ } } @names];
-    },
-));
+__PACKAGE__->register_method(index_route(names => [qw(
+    cluster doctor drain explain fence fence-config history maintenance nodes policies report risks
+    simulate status together
+)]));
 
 __PACKAGE__->register_method(route(
     name => 'status',
@@ -54,6 +51,8 @@ __PACKAGE__->register_method(route(
         services => list('The resources, and what they wait for.', 'object'),
         pending_commands => list('The commands that the master has not read yet.', 'string'),
         wait => optional(object => 'Present while nodes start no guest because others are offline.'),
+        drain => optional(object => 'Present while a node is drained, or the cluster is rebooted.'),
+        cluster => optional(object => 'Present from a shutdown of the cluster until the guests run again.'),
         damaged_files => list('The status files that cannot be parsed.', 'object', optional => 1),
     ),
     code => sub { return PVEHAGo::Web::Command::json('status', {}) },
@@ -64,18 +63,7 @@ __PACKAGE__->register_method(route(
     method => 'GET',
     path => 'doctor',
     description => 'Check the cluster and the node that answers.',
-    returns => object(
-        node => required(string => 'The node that has answered.'),
-        result => required(string => "The worst severity, or 'healthy' if there are only notes."),
-        findings => list('The findings, the most severe first.', object(
-            check => required(string => 'The name of the check.'),
-            severity => required(string => 'The severity.', enum => [qw(critical warning unknown note)]),
-            text => required(string => 'What is wrong.'),
-            advice => required(string => 'What to do.'),
-            accepted => optional(string => 'The reason for which the warning was accepted.'),
-            subjects => list('For a warning: the subjects of its risk.', 'string', optional => 1),
-        )),
-    ),
+    returns => PVEHAGo::Web::API::Nodes::doctor_schema(),
     code => sub { return PVEHAGo::Web::Command::json('doctor', {}) },
 ));
 
@@ -99,6 +87,8 @@ __PACKAGE__->register_method(route(
         services => list('The resources that would move or stop.', 'object', optional => 1),
         problems => list('What would or might go wrong.', 'object', optional => 1),
         unchecked => optional(string => 'What the prediction could not verify.'),
+        downtime => optional(object => 'For a reboot or a maintenance: whether the cluster can do without the node.'),
+        switch_off => optional(object => 'For a maintenance: whether the node can be switched off afterwards.'),
     ),
     code => sub {
         my ($param) = @_;

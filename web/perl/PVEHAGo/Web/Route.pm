@@ -7,7 +7,10 @@ use warnings;
 
 use Exporter qw(import);
 
-our @EXPORT_OK = qw(route directory required optional list object outcome);
+use PVE::Cluster;
+use PVE::Exception qw(raise_param_exc);
+
+our @EXPORT_OK = qw(route index_route existing_node directory required optional list object outcome upid);
 
 # Completes the definition of a route for register_method. "parameters" lists only the properties.
 #
@@ -28,6 +31,31 @@ sub route {
         protected => 1,
         parameters => { additionalProperties => 0, properties => $route{parameters} // {} },
     };
+}
+
+# Returns a route that lists the given "names" of the routes below it.
+sub index_route {
+    my (%route) = @_;
+
+    my $names = delete $route{names};
+    return route(
+        name => 'index',
+        method => 'GET',
+        path => '',
+        description => 'Directory index.',
+        returns => directory('name', name => required(string => 'The name of the route.')),
+        code => sub { return [map { { name => $_ } } @$names] },
+        %route,
+    );
+}
+
+# Returns the name of a node, or refuses the call. A task would only fail later.
+sub existing_node {
+    my ($node) = @_;
+
+    my $is_known = grep { $_ eq $node } PVE::Cluster::get_nodelist()->@*;
+    raise_param_exc({ node => "no such cluster node '$node'" }) if !$is_known;
+    return $node;
 }
 
 sub required {
@@ -58,6 +86,9 @@ sub directory {
         links => [{ rel => 'child', href => "{$key}" }],
     };
 }
+
+# The answer of a route that starts a task.
+sub upid { return required(string => 'The UPID of the task.') }
 
 # The answer to a change.
 sub outcome {

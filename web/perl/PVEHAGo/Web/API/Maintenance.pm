@@ -8,7 +8,7 @@ use warnings;
 use PVE::JSONSchema qw(get_standard_option);
 
 use PVEHAGo::Web::Command;
-use PVEHAGo::Web::Route qw(route directory required optional);
+use PVEHAGo::Web::Route qw(route directory required optional upid existing_node);
 
 use base qw(PVE::RESTHandler);
 
@@ -40,13 +40,14 @@ __PACKAGE__->register_method(route(
         timeout => optional(integer => 'The seconds after which the task stops waiting.',
             minimum => 1, maximum => 86400, default => $DEFAULT_TIMEOUT),
     },
-    returns => required(string => 'The UPID of the task.'),
+    returns => upid(),
     code => sub {
         my ($param) = @_;
 
+        my $node = existing_node($param->{node});
         my $options = { wait => 1, timeout => $param->{timeout} // $DEFAULT_TIMEOUT };
-        return PVEHAGo::Web::Command::task('hamaintenance', $param->{node},
-            'crm-command node-maintenance enable', $options, $param->{node});
+        return PVEHAGo::Web::Command::task('hamaintenance', $node,
+            'crm-command node-maintenance enable', $options, $node);
     },
 ));
 

@@ -9,7 +9,7 @@ use PVE::Exception qw(raise_perm_exc);
 use PVE::RPCEnvironment;
 
 use PVEHAGo::Web::Command;
-use PVEHAGo::Web::Route qw(route directory required optional list outcome);
+use PVEHAGo::Web::Route qw(route directory required optional list object outcome);
 
 use base qw(PVE::RESTHandler);
 
@@ -49,6 +49,27 @@ my %SETTINGS = (
     tries => optional(integer => 'Type retry: the limit of retries.', minimum => 1, maximum => 1000),
 );
 
+# A policy in an answer. It has the keys of its settings too.
+my %LISTED = (
+    policy => required(@NAME),
+    type => required(@TYPE),
+    state => required(string => "'in use', 'disabled' or 'not applied'."),
+    'applies-to' => list('The resources to which it applies now.', 'string'),
+    notes => list('What has no effect.', 'string'),
+    comment => optional(string => 'Description.'),
+    together => optional(string => "The group whose start order it is part of; see the route 'together'."),
+    enabled => optional(boolean => "The opposite of the setting 'disable'."),
+    services => optional(string => "The same as the setting 'resources', under its name in the policy file."),
+    digest => required(string => 'The digest of the policy file.'),
+);
+
+my sub find_policy {
+    my ($name) = @_;
+
+    my ($policy) = grep { $_->{policy} eq $name } PVEHAGo::Web::Command::json('policy list', {})->@*;
+    return $policy // die "no such policy '$name'\n";
+}
+
 my sub is_root { return PVE::RPCEnvironment::get()->get_user() eq 'root@pam' }
 
 # The command of a health policy runs as root inside containers, which Sys.Console does not allow
@@ -68,8 +89,7 @@ my sub protect_existing_command {
     my @changed = grep { $SETTINGS{$_} || $_ eq 'delete' } keys %$param;
     return if @changed == 1 && $param->{disable};
 
-    my ($policy) = grep { $_->{policy} eq $name } PVEHAGo::Web::Command::json('policy list', {})->@*;
-    die "no such policy '$name'\n" if !$policy;
+    my $policy = find_policy($name);
     raise_perm_exc('only root@pam may edit a policy that has a command') if length($policy->{command});
 
     my ($digest) = $policy->{digest} =~ /\A([0-9a-f]+)\z/ or die "the policy file has no digest\n";
@@ -87,16 +107,7 @@ __PACKAGE__->register_method(route(
         type => optional(@TYPE),
         resource => optional(string => 'Only the policies that apply to this resource.'),
     },
-    returns => directory(
-        'policy',
-        policy => required(@NAME),
-        type => required(@TYPE),
-        state => required(string => "'in use', 'disabled' or 'not applied'."),
-        'applies-to' => list('The resources to which it applies now.', 'string'),
-        notes => list('What has no effect.', 'string'),
-        comment => optional(string => 'Description.'),
-        digest => required(string => 'The digest of the policy file.'),
-    ),
+    returns => directory('policy', %LISTED),
     code => sub {
         my ($param) = @_;
         return PVEHAGo::Web::Command::json('policy list', $param);
@@ -116,6 +127,19 @@ __PACKAGE__->register_method(route(
         my ($type, $name) = delete $param->@{qw(type policy)};
         refuse_new_command($param) if !is_root();
         return PVEHAGo::Web::Command::json('policy add', $param, $type, $name);
+    },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'read',
+    method => 'GET',
+    path => '{policy}',
+    description => 'Get one policy.',
+    parameters => { policy => required(@NAME) },
+    returns => object(%LISTED),
+    code => sub {
+        my ($param) = @_;
+        return find_policy($param->{policy});
     },
 ));
 
