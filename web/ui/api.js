@@ -36,7 +36,12 @@
                 method,
                 url: hasBody ? url : Ext.String.urlAppend(url, Ext.Object.toQueryString(params ?? {})),
                 params: hasBody ? params : undefined,
-                success: (response) => resolve(response.result.data),
+                success: ({ result }) => {
+                    if (path === 'status') {
+                        PVEHAGo.format.rememberNames(result.data.services ?? []);
+                    }
+                    resolve(result.data);
+                },
                 failure: (response) => reject(errorOf(response)),
             });
         });

@@ -34,6 +34,7 @@
 
         heading: '',
         submitText: 'OK',
+        cancelText: undefined,
         fields: undefined,
         // The page of the manual, such as "tasks/web.md#the-panels".
         help: undefined,
@@ -41,7 +42,8 @@
         extraButtons: undefined,
 
         // The route of a preview that has to be shown before the change can be made. `showPreview` gets its data,
-        // and forbids the change by returning false. `previewParams` is an object, or a function that returns one.
+        // and forbids the change by returning false. `previewParams` is an object, or a method that returns one.
+        // A preview that needs several calls is made by the method `fetchPreview` instead.
         previewPath: undefined,
         previewParams: undefined,
 
@@ -62,11 +64,11 @@
             this.callParent();
 
             this.previewNumber = 0;
-            this.blocked = Boolean(this.previewPath);
+            this.blocked = Boolean(this.showPreview);
             this.formPanel.on('validitychange', this.updateSubmit, this);
             this.on('resize', () => this.doConstrain());
             this.updateSubmit();
-            if (this.previewPath) {
+            if (this.showPreview) {
                 this.on('show', this.loadPreview, this, { single: true });
             }
         },
@@ -79,7 +81,7 @@
                 hidden: !this.submit,
                 handler: () => this.onSubmit(),
             };
-            const cancelText = gettext(this.submit ? 'Cancel' : 'Close');
+            const cancelText = gettext(this.cancelText ?? (this.submit ? 'Cancel' : 'Close'));
             const cancel = { itemId: 'cancel', text: cancelText, handler: () => this.close() };
             const help = this.help ? [helpButton(this.help), '->'] : [];
             return [...help, ...(this.extraButtons ?? []), submit, cancel];
@@ -91,6 +93,11 @@
 
         valueOfField: function (name) {
             return this.fieldNamed(name).getValue();
+        },
+
+        // Returns the values of the form as the parameters of a route.
+        parameters: function () {
+            return PVEHAGo.parametersOf(this.formPanel.getForm().getFieldValues());
         },
 
         // As in Proxmox's dialogs, this marks the fields that keep the button disabled.
@@ -120,6 +127,11 @@
             return `${label}: ${text.trim()}`;
         },
 
+        fetchPreview: function () {
+            const params = Ext.isFunction(this.previewParams) ? this.previewParams() : this.previewParams;
+            return request('GET', this.previewPath, params);
+        },
+
         // Loads the preview, and tries again until that succeeds. A later call replaces an earlier one.
         loadPreview: async function () {
             const number = ++this.previewNumber;
@@ -129,8 +141,7 @@
             this.showBusy('Loading...');
             while (isWanted()) {
                 try {
-                    const params = Ext.isFunction(this.previewParams) ? this.previewParams() : this.previewParams;
-                    const preview = await request('GET', this.previewPath, params);
+                    const preview = await this.fetchPreview(isWanted);
                     if (isWanted()) {
                         this.acceptPreview(preview);
                     }
@@ -206,5 +217,16 @@
     // Opens Proxmox's window with the log of a task.
     const showTask = (upid) => Ext.create('Proxmox.window.TaskViewer', { upid }).show();
 
-    Object.assign(PVEHAGo, { paragraph, caution, showTask });
+    // Opens a dialog whose change is a Proxmox task. It shows the log of that task, and then calls `onDone`.
+    const taskDialog = (onDone, config) =>
+        Ext.widget({
+            xtype: 'hagoDialog',
+            ...config,
+            onDone: (upid) => {
+                showTask(upid);
+                onDone?.();
+            },
+        });
+
+    Object.assign(PVEHAGo, { paragraph, caution, showTask, taskDialog });
 }

@@ -17,6 +17,28 @@
         ...config,
     });
 
+    // Makes the buttons in a container act on the row that `currentRow` returns. Returns a function that enables those
+    // that apply now.
+    const bindButtons = (container, currentRow) => {
+        for (const button of container.query('button[text], menuitem[text]')) {
+            button.setText(gettext(button.text));
+        }
+        for (const button of container.query('[onRow]')) {
+            button.on('click', () => button.onRow(currentRow()));
+        }
+        const update = () => {
+            const row = currentRow();
+            for (const button of container.query('[onRow], [changes], [enabledFor]')) {
+                const permitted = !button.changes || permits(button.changes);
+                const lacksRow = button.onRow && !row;
+                const applicable = !lacksRow && (!button.enabledFor || button.enabledFor(row));
+                button.setDisabled(!(permitted && applicable));
+            }
+        };
+        update();
+        return update;
+    };
+
     Ext.define('PVEHAGo.Grid', {
         extend: 'Ext.grid.Panel',
         xtype: 'hagoGrid',
@@ -28,6 +50,9 @@
 
         whenEmpty: '',
 
+        // Called with a row and the index of a button in it, if the cells have buttons of the class hago-action.
+        onAction: undefined,
+
         initComponent: function () {
             this.cellFunctions = this.columns.map((column) => column.cell);
             this.columns = this.columns.map(extColumn);
@@ -36,15 +61,21 @@
             this.viewConfig = { deferEmptyText: false, enableTextSelection: true, preserveScrollOnRefresh: true };
             this.callParent();
 
-            for (const button of this.query('button[text], menuitem[text]')) {
-                button.setText(gettext(button.text));
+            this.updateButtons = bindButtons(this, () => this.selectedRow());
+            this.on('selectionchange', () => this.updateButtons());
+            this.on('itemdblclick', (_view, record) => this.onOpen(record.data.row));
+            this.on('itemclick', this.onItemClick, this);
+        },
+
+        onOpen: function (row) {
+            this.down('button[isDefault]:not([disabled])')?.onRow(row);
+        },
+
+        onItemClick: function (_view, record, item, _index, event) {
+            const button = event.getTarget('.hago-action');
+            if (button) {
+                this.onAction(record.data.row, [...item.querySelectorAll('.hago-action')].indexOf(button));
             }
-            for (const button of this.query('[onRow]')) {
-                button.on('click', () => button.onRow(this.selectedRow()));
-            }
-            this.on('selectionchange', this.updateButtons, this);
-            this.on('itemdblclick', () => this.down('button[isDefault]:not([disabled])')?.onRow(this.selectedRow()));
-            this.updateButtons();
         },
 
         selectedRow: function () {
@@ -61,16 +92,6 @@
         recordOf: function (row) {
             const key = this.keyOf(row);
             return this.store.getRange().find((record) => this.keyOf(record.data.row) === key);
-        },
-
-        updateButtons: function () {
-            const row = this.selectedRow();
-            for (const button of this.query('[onRow], [changes], [enabledFor]')) {
-                const permitted = !button.changes || permits(button.changes);
-                const lacksRow = button.onRow && !row;
-                const applicable = !lacksRow && (!button.enabledFor || button.enabledFor(row));
-                button.setDisabled(!(permitted && applicable));
-            }
         },
 
         setRows: function (rows, whenEmpty = this.whenEmpty) {
@@ -104,6 +125,5 @@
         },
     });
 
-    // Returns a heading for a toolbar, which saves the height of a separate panel header.
-    PVEHAGo.toolbarTitle = (text) => ({ xtype: 'tbtext', cls: 'hago-title', html: encode(text) });
+    PVEHAGo.bindButtons = bindButtons;
 }

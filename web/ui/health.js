@@ -1,115 +1,78 @@
-// Datacenter > HA > Health: the findings of `doctor`, and whether the loss of each node would be survived.
+// Datacenter > HA > Health: the findings of `doctor`, whether the loss of each node would be survived, and the accepted
+// risks. Each has a tab, because a small window has no room for two of them.
 {
-    const { badge, encode, format, html, lines, paragraph, request, secondary } = PVEHAGo;
+    const { allNodes, badge, encode, fields, format, lines, secondary } = PVEHAGo;
 
-    const severityOf = (finding) =>
-        finding.accepted ? badge('off', 'Accepted') : badge(finding.severity, format.label(finding.severity));
-
-    const describe = (finding) =>
-        lines([
-            finding.text,
-            secondary([finding.file, finding.line].filter(Boolean).join(', line ')),
-            finding.accepted && html`<b class="hago-strong">Accepted:</b> ${finding.accepted}`,
-        ]);
-
-    const riskOf = ({ check, subjects }) => (subjects.length > 0 ? { check, subjects: subjects.join(',') } : { check });
-
-    // The parameters of DELETE are part of the URL, whose length pveproxy limits.
-    const subjectsPerCall = 200;
-
-    const deleteRisks = async ({ check, subjects }) => {
-        const left = [...subjects];
-        do {
-            await request('DELETE', 'risks', riskOf({ check, subjects: left.splice(0, subjectsPerCall) }));
-        } while (left.length > 0);
-    };
+    const lossesTitle = 'If a node fails';
 
     const destinations = (loss) => {
         const guests = new Map();
         for (const { sid, to } of loss.services.filter(({ from, to, lost }) => to && to !== from && !lost)) {
             guests.set(to, [...(guests.get(to) ?? []), sid]);
         }
-        const moves = [...guests.keys()].sort().map((node) => `${format.some(guests.get(node), 3)} to ${node}`);
+        const moves = [...guests.keys()]
+            .sort()
+            .map((node) => `${format.some(guests.get(node).map(format.guest), 3)} to ${node}`);
         const blockers = loss.problems.filter((problem) => problem.fatal);
         return lines([
-            blockers.length > 0 && [blockers[0].sid, blockers[0].text].filter(Boolean).join(': '),
+            blockers.length > 0 && format.withNames([blockers[0].sid, blockers[0].text].filter(Boolean).join(': ')),
             blockers.length > 1 && `and ${format.count(blockers.length - 1, 'more problem')}`,
             moves.join('; ') || (loss.survived && 'Nothing to recover'),
             loss.unchecked && secondary(`Not checked: ${loss.unchecked}`),
         ]);
     };
 
-    const showLoss = ({ failed: [node] }) =>
-        Ext.widget('hagoPrediction', { heading: `Loss of ${node}`, previewParams: { fail: node } });
+    const showLoss = (nodes) =>
+        Ext.widget('hagoPrediction', {
+            heading: `Loss of ${nodes.join(' and ')}`,
+            help: 'reference/predictions.md',
+            previewParams: { fail: nodes.join(',') },
+        });
+
+    const chooseLoss = () =>
+        Ext.widget('hagoDialog', {
+            heading: 'Loss of several nodes',
+            submitText: 'Simulate',
+            help: 'reference/predictions.md',
+            fields: [{ ...fields.someOf('fail', 'Nodes', allNodes()), allowBlank: false }],
+            async submit() {
+                return this.valueOfField('fail');
+            },
+            onDone: showLoss,
+        });
 
     Ext.define('PVEHAGo.Health', {
         extend: 'PVEHAGo.Page',
         xtype: 'hagoHealth',
 
         build: function () {
-            const findings = this.findingsGrid();
+            const findings = PVEHAGo.findingsGrid(this, 'doctor', { title: 'Findings' });
             const losses = this.lossesGrid();
-            this.addSource({
-                path: 'doctor',
-                subject: 'the findings',
-                grids: [findings],
-                onData: (report) => {
-                    findings.setRows(report.findings);
-                    const result = badge(
-                        report.result === 'healthy' ? 'good' : report.result,
-                        format.label(report.result),
-                    );
-                    const origin = secondary(`checked on ${report.node} at ${format.time(report.time)}`);
-                    findings.down('#result').setHtml(encode(html`${result}, ${origin}`));
-                },
-            });
             this.addSource({
                 path: 'simulate',
                 subject: 'the failure simulation',
                 grids: [losses],
-                onData: (report) => losses.setRows(report.losses),
+                onData: (report) => {
+                    losses.setTitle(encode(badge(report.survives ? 'good' : 'critical', lossesTitle)));
+                    losses.setRows(report.losses.toSorted((a, b) => a.survived - b.survived));
+                },
             });
-            return [findings, { xtype: 'splitter' }, losses];
+            const risks = PVEHAGo.backend === 'observer' ? [] : [PVEHAGo.risksGrid(this)];
+            return [{ xtype: 'tabpanel', flex: 1, border: false, items: [findings, losses, ...risks] }];
         },
 
-        findingsGrid: function () {
+        lossesGrid: function () {
             return Ext.widget('hagoGrid', {
-                itemId: 'findings',
-                flex: 3,
-                whenEmpty: badge('good', 'No problems were found.'),
+                itemId: 'losses',
+                title: lossesTitle,
+                whenEmpty: 'No node is online.',
+                keyOf: (loss) => loss.failed[0],
                 tbar: [
                     this.reloadButton(),
                     '-',
-                    {
-                        text: 'Accept risk',
-                        changes: true,
-                        enabledFor: (finding) => finding.subjects && !finding.accepted,
-                        onRow: (finding) => this.acceptRisk(finding),
-                    },
-                    {
-                        text: 'Withdraw',
-                        changes: true,
-                        enabledFor: (finding) => finding.subjects && finding.accepted,
-                        onRow: (finding) => this.withdrawRisk(finding),
-                    },
-                    '->',
-                    { xtype: 'tbtext', itemId: 'result' },
+                    { text: 'Details', isDefault: true, onRow: ({ failed }) => showLoss(failed) },
+                    { text: 'Several nodes', handler: chooseLoss },
                 ],
-                columns: [
-                    { text: 'Severity', width: 125, cell: (row) => lines([severityOf(row), secondary(row.check)]) },
-                    { text: 'Finding', flex: 1, cellWrap: true, cell: describe },
-                    { text: 'Remedy', flex: 1, cellWrap: true, cell: (finding) => finding.advice },
-                ],
-            });
-        },
-
-        lossesGrid: () =>
-            Ext.widget('hagoGrid', {
-                itemId: 'losses',
-                flex: 2,
-                whenEmpty: 'No node is online.',
-                keyOf: (loss) => loss.failed[0],
-                tbar: [PVEHAGo.toolbarTitle('If a node fails'), { text: 'Details', isDefault: true, onRow: showLoss }],
                 columns: [
                     { text: 'Node', width: 125, cell: (loss) => loss.failed[0] },
                     {
@@ -124,38 +87,6 @@
                     },
                     { text: 'Guests', flex: 1, cellWrap: true, cell: destinations },
                 ],
-            }),
-
-        acceptRisk: function (finding) {
-            Ext.widget('hagoDialog', {
-                heading: `Accept risk: ${finding.check}`,
-                submitText: 'Accept risk',
-                fields: [
-                    paragraph(finding.text),
-                    paragraph(secondary('An accepted warning counts as a note on all nodes.')),
-                    {
-                        xtype: 'textfield',
-                        name: 'reason',
-                        fieldLabel: 'Reason',
-                        labelWidth: 70,
-                        allowOnlyWhitespace: false,
-                        maxLength: 200,
-                    },
-                ],
-                submit() {
-                    return request('POST', 'risks', { ...riskOf(finding), reason: this.valueOfField('reason') });
-                },
-                onDone: () => this.reload(),
-            });
-        },
-
-        withdrawRisk: function (finding) {
-            Ext.widget('hagoDialog', {
-                heading: `Withdraw acceptance: ${finding.check}`,
-                submitText: 'Withdraw',
-                fields: [paragraph(describe(finding)), paragraph('This finding will be reported again.')],
-                submit: () => deleteRisks(finding),
-                onDone: () => this.reload(),
             });
         },
     });

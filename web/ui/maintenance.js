@@ -1,46 +1,62 @@
-// Datacenter > HA > Maintenance: a preview of the moves and blockers, and then the progress of emptying a node.
+// Datacenter > HA > Maintenance: emptying a node, and the reboot, shutdown and start of the whole cluster.
 {
-    const { badge, encode, format, html, paragraph, request, toolbarTitle } = PVEHAGo;
+    const { Source, badge, encode, format, hasMoved, html, lines, nodeRows, nodeState, secondary } = PVEHAGo;
 
-    const isInMaintenance = (node) => node.maintenance_requested || node.state === 'maintenance';
+    const predictionSeconds = 5;
 
-    const stateOf = (node) => {
-        if (node.queued) {
-            return badge('busy', 'Request queued');
+    // A node that is in maintenance or drained is there to be switched off, so the panel says whether it can be.
+    const needsVerdict = (row) => (row.run ? row.run.state === 'drained' : row.inMaintenance);
+
+    const guestsOf = (row) => {
+        if (!row.inMaintenance) {
+            return `${row.present} on the node`;
         }
-        if (isInMaintenance(node)) {
-            const isEmpty = node.state === 'maintenance' && node.active === 0;
-            return isEmpty ? badge('note', 'In maintenance') : badge('busy', 'Moving guests away');
-        }
-        return badge(node.state === 'online' ? 'good' : 'critical', format.label(node.state));
+        const total = row.moved + row.present;
+        const bar = total > 0 && html`<progress class="hago-progress" max="${total}" value="${row.moved}"></progress>`;
+        return lines([`${row.moved} moved, ${row.present} left`, bar]);
     };
 
-    const progressOf = (node) => {
-        if (!isInMaintenance(node)) {
-            return `${node.active} active`;
+    const verdictOf = ({ prediction, turn, ...row }) => {
+        if (!needsVerdict(row)) {
+            return secondary(turn);
         }
-        const total = node.moved + node.active;
-        const bar = total > 0 && html`<progress class="hago-progress" max="${total}" value="${node.moved}"></progress>`;
-        const stuck = node.stuck > 0 && badge('warning', `${node.stuck} frozen or in error`);
-        return html`${bar} ${node.moved} moved, ${node.active} left ${stuck}`;
+        if (!prediction) {
+            return badge('busy', 'Checking...');
+        }
+        if (prediction.error) {
+            return badge('unknown', `It is not known whether it can be switched off: ${prediction.error}`);
+        }
+        return PVEHAGo.switchOffVerdict(prediction.switch_off);
     };
 
-    const hasMoved = (service) => Boolean(service.maintenance_node) && service.node !== service.maintenance_node;
+    // Says where a node is in a reboot of the cluster.
+    const turnOf = (node, run) => {
+        if (run?.nodes_done.includes(node)) {
+            return 'Has been rebooted';
+        }
+        return run?.nodes_left.includes(node) && !run.canceling ? 'Waits for its reboot' : undefined;
+    };
 
-    // Such a guest does not count as active and is not moved, but it may still be running.
-    const isStuck = (service) => ['error', 'freeze'].includes(service.crm_state);
-
-    const guestProgress = (service) => {
-        if (service.target) {
-            return badge('busy', `Moving to ${service.target}`);
+    const guestProgress = (guest) => {
+        if (guest.isOutside) {
+            return badge('warning', 'Still runs there, because it is not in HA. Drain moves it too.');
         }
-        if (service.delay) {
-            return badge('warning', Ext.String.capitalize(service.delay.text));
+        if (guest.target) {
+            return badge('busy', `Moving to ${guest.target}`);
         }
-        if (hasMoved(service)) {
-            return badge('good', `Moved; returns to ${service.maintenance_node} afterwards`);
+        if (guest.obstacle) {
+            return badge('critical', format.capitalized(format.withNames(guest.obstacle)));
         }
-        return service.crm_state === 'stopped' ? badge('off', 'Stays on its node') : badge('warning', 'Not moved yet');
+        if (guest.delay) {
+            return badge('warning', format.capitalized(format.withNames(guest.delay.text)));
+        }
+        if (hasMoved(guest)) {
+            return badge('good', `Moved; returns to ${guest.maintenance_node} afterwards`);
+        }
+        if (['error', 'freeze'].includes(guest.crm_state)) {
+            return badge('warning', 'Stays on its node, and may be running');
+        }
+        return guest.crm_state === 'stopped' ? badge('off', 'Stays on its node') : badge('warning', 'Not moved yet');
     };
 
     // Opens the HA tab of a guest on its list of nodes, which says why each of them cannot take the guest.
@@ -55,10 +71,6 @@
             items: { xtype: 'hagoGuest', sid, firstTab: 'nodes' },
         });
 
-    const previewOf = (node) => ({ heading: `Maintenance of ${node}`, previewParams: { maintenance: node } });
-
-    const pathOf = (node) => `maintenance/${encodeURIComponent(node)}`;
-
     Ext.define('PVEHAGo.Maintenance', {
         extend: 'PVEHAGo.Page',
         xtype: 'hagoMaintenance',
@@ -66,92 +78,184 @@
         statusInterval: 3,
 
         build: function () {
-            this.nodes = Ext.widget('hagoGrid', {
+            this.predictions = new Map(); // by node: its source, and the last answer
+            this.nodes = this.nodesGrid();
+            this.guests = this.guestsGrid();
+            this.statusGrids = [this.nodes, this.guests];
+            const details = [this.guests, ...(PVEHAGo.backend === 'observer' ? [] : [this.stepsGrid()])];
+            this.details = Ext.widget('tabpanel', { flex: 1, border: false, items: details });
+            return [this.nodes, { xtype: 'splitter' }, this.details];
+        },
+
+        nodesGrid: function () {
+            return Ext.widget('hagoGrid', {
                 itemId: 'nodes',
-                flex: 2,
-                whenEmpty: 'HA is not active yet. It starts when the first resource is added.',
+                flex: 1,
+                whenEmpty: 'This node is not part of a cluster.',
                 keyOf: ({ node }) => node,
                 tbar: [
                     {
                         text: 'Preview',
                         isDefault: true,
-                        onRow: ({ node }) => Ext.widget('hagoPrediction', previewOf(node)),
+                        onRow: ({ node }) => Ext.widget(PVEHAGo.maintenancePreview(node)),
                     },
                     '-',
-                    {
-                        text: 'Start maintenance',
-                        iconCls: 'fa fa-wrench',
-                        changes: true,
-                        enabledFor: (node) => node.state === 'online' && !node.maintenance_requested,
-                        onRow: ({ node }) => this.startMaintenance(node),
-                    },
-                    {
-                        text: 'End maintenance',
-                        changes: true,
-                        enabledFor: (node) => node.maintenance_requested || node.queued,
-                        onRow: ({ node }) => this.endMaintenance(node),
-                    },
+                    ...PVEHAGo.nodeButtons(() => this.reload()),
+                    '->',
+                    { text: 'Cluster', iconCls: 'fa fa-power-off', menu: this.clusterMenu() },
                 ],
                 columns: [
-                    { text: 'Node', width: 180, cell: ({ node }) => node, sortBy: ({ node }) => node },
-                    { text: 'Status', width: 200, cell: stateOf },
-                    { text: 'HA guests', flex: 1, cell: progressOf },
+                    { text: 'Node', width: 100, cell: ({ node }) => node, sortBy: ({ node }) => node },
+                    { text: 'Status', width: 165, cell: nodeState },
+                    { text: 'HA guests', width: 140, cell: guestsOf },
+                    { text: 'Details', flex: 1, cellWrap: true, cell: verdictOf },
                 ],
             });
-            this.guests = Ext.widget('hagoGrid', {
+        },
+
+        clusterMenu: function () {
+            const reload = () => this.reload();
+            const onlineNodes = () =>
+                nodeRows(this.status)
+                    .filter(PVEHAGo.isUp)
+                    .map(({ node }) => node);
+            return [
+                {
+                    text: 'Reboot node by node',
+                    iconCls: 'fa fa-undo',
+                    changes: PVEHAGo.rebootPrivileges,
+                    enabledFor: () => this.status && !this.status.drain,
+                    handler: () => PVEHAGo.rebootCluster(onlineNodes(), reload),
+                },
+                {
+                    text: 'Shut down',
+                    iconCls: 'fa fa-power-off',
+                    changes: PVEHAGo.shutdownPrivileges,
+                    handler: () => PVEHAGo.shutDownCluster(reload),
+                },
+                {
+                    text: 'Start cluster',
+                    iconCls: 'fa fa-play',
+                    changes: true,
+                    enabledFor: () => this.status?.cluster,
+                    handler: () => PVEHAGo.startCluster(reload),
+                },
+            ];
+        },
+
+        guestsGrid: () =>
+            Ext.widget('hagoGrid', {
                 itemId: 'guests',
-                flex: 3,
+                title: 'Affected guests',
                 whenEmpty: 'No guest is affected by maintenance.',
                 keyOf: ({ sid }) => sid,
-                tbar: [toolbarTitle('Affected guests'), { text: 'Details', isDefault: true, onRow: showGuest }],
+                onOpen: (guest) => guest.isOutside || showGuest(guest),
                 columns: [
                     { text: 'Guest', width: 180, cell: ({ sid }) => format.guest(sid), sortBy: ({ sid }) => sid },
                     { text: 'Node', width: 100, cell: ({ node }) => node, sortBy: ({ node }) => node },
-                    { text: 'State', width: 100, cell: ({ state }) => state, sortBy: ({ state }) => state },
+                    { text: 'State', width: 85, cell: ({ state }) => state, sortBy: ({ state }) => state },
                     { text: 'Progress', flex: 1, cellWrap: true, cell: guestProgress },
                 ],
+            }),
+
+        // The steps are loaded once, and then only while there is a run or its state has changed.
+        stepsGrid: function () {
+            const steps = Ext.widget('hagoGrid', {
+                itemId: 'steps',
+                title: 'Last drain or reboot',
+                whenEmpty: 'No node has been drained yet.',
+                columns: [
+                    { text: 'Time', width: 150, cell: ({ time }) => format.time(time) },
+                    { text: 'Step', flex: 1, cellWrap: true, cell: ({ text }) => format.withNames(text) },
+                ],
             });
-            this.statusGrids = [this.nodes, this.guests];
-            return [this.nodes, { xtype: 'splitter' }, this.guests];
+            this.stepsSource = this.addSource({
+                path: 'drain',
+                subject: 'the last drain',
+                grids: [steps],
+                onData: (answer) => steps.setRows(answer.steps.toReversed()),
+            });
+            return steps;
         },
 
-        onStatus: function ({ nodes, services }) {
-            const rows = nodes.map(({ node, state, maintenance_requested, ...report }) => ({
-                node,
-                state,
-                maintenance_requested,
-                queued: report.maintenance_request_queued,
-                active: report.active_services,
-                moved: services.filter((service) => service.maintenance_node === node && hasMoved(service)).length,
-                stuck: services.filter((service) => service.node === node && isStuck(service)).length,
+        onStatus: function ({ drain, cluster }) {
+            const reload = () => this.reload();
+            this.notices.setNotices('run', [PVEHAGo.runNotice(drain, reload), PVEHAGo.shutdownNotice(cluster, reload)]);
+            this.followRun(drain?.state);
+            this.followPredictions(nodeRows(this.status).filter(needsVerdict));
+            this.showRows();
+        },
+
+        followRun: function (state) {
+            if (state === 'running' || state !== this.runState) {
+                this.stepsSource?.reload();
+            }
+            if (state === 'running' && this.runState !== 'running') {
+                this.details.setActiveTab('steps');
+            }
+            this.runState = state;
+        },
+
+        followPredictions: function (rows) {
+            const wanted = new Set(rows.map(({ node }) => node));
+            for (const [node, { source }] of this.predictions) {
+                if (!wanted.has(node)) {
+                    source.cancel();
+                    this.predictions.delete(node);
+                }
+            }
+            for (const node of [...wanted].filter((name) => !this.predictions.has(name))) {
+                this.followPrediction(node);
+            }
+        },
+
+        followPrediction: function (node) {
+            const entry = {};
+            const show = (answer) => {
+                entry.answer = answer;
+                this.showRows();
+            };
+            entry.source = new Source(this, {
+                path: 'simulate',
+                params: () => ({ maintenance: node }),
+                interval: predictionSeconds,
+                onData: show,
+                onError: (error) => show({ error: error.message }),
+            });
+            this.predictions.set(node, entry);
+            entry.source.reload();
+        },
+
+        showRows: function () {
+            const rows = nodeRows(this.status).map((row) => ({
+                ...row,
+                turn: turnOf(row.node, this.status.drain),
+                prediction: this.predictions.get(row.node)?.answer,
             }));
             this.nodes.setRows(rows);
-
-            const emptied = new Set(nodes.filter(isInMaintenance).map(({ node }) => node));
-            const affected = services.filter((service) => emptied.has(service.node) || hasMoved(service));
-            this.guests.setRows(affected.sort((a, b) => hasMoved(a) - hasMoved(b)));
+            this.nodes.updateButtons();
+            this.guests.setRows(this.affectedGuests(rows.filter((row) => row.inMaintenance || row.run)));
         },
 
-        startMaintenance: function (node) {
-            Ext.widget('hagoPrediction', {
-                ...previewOf(node),
-                submitText: 'Start maintenance',
-                submit: () => request('POST', pathOf(node)),
-                onDone: (upid) => {
-                    Ext.create('Proxmox.window.TaskViewer', { upid }).show();
-                    this.reload();
-                },
-            });
-        },
-
-        endMaintenance: function (node) {
-            Ext.widget('hagoDialog', {
-                heading: `End maintenance of ${node}`,
-                submitText: 'End maintenance',
-                fields: [paragraph(`The guests that have left ${node} will move back. This restarts containers.`)],
-                submit: () => request('DELETE', pathOf(node)),
-                onDone: () => this.reload(),
-            });
+        affectedGuests: function (emptied) {
+            const problems = emptied.flatMap(({ prediction }) => prediction?.problems ?? []);
+            const obstacleOf = (sid) => problems.find((problem) => problem.sid === sid && problem.fatal)?.text;
+            const isOnEmptied = (service) => emptied.some(({ node }) => node === service.node);
+            const present = this.status.services.filter(isOnEmptied);
+            const outside = emptied.flatMap(({ node, prediction }) =>
+                (prediction?.switch_off?.outside_ha ?? []).map((sid) => ({
+                    sid,
+                    node,
+                    state: 'running',
+                    isOutside: true,
+                })),
+            );
+            const isManaged = ({ sid }) => !outside.some((guest) => guest.sid === sid);
+            return [
+                ...outside,
+                ...present.filter(isManaged).map((service) => ({ ...service, obstacle: obstacleOf(service.sid) })),
+                ...this.status.services.filter((service) => hasMoved(service) && !isOnEmptied(service)),
+            ];
         },
     });
 }

@@ -57,10 +57,23 @@
         extend: 'Ext.plugin.Abstract',
         alias: 'plugin.hagoBanner',
 
-        init: (panel) => attempt(() => panel.addDocked(Ext.widget('hagoBanner'))),
+        urgentOnly: false,
+
+        init: function (panel) {
+            attempt(() => panel.addDocked(Ext.widget('hagoBanner', { urgentOnly: this.urgentOnly })));
+        },
     });
 
-    const withBanner = (item) => ({ ...item, plugins: [...Ext.Array.from(item.plugins), 'hagoBanner'] });
+    // The pages of the Datacenter that get the banner. People look at Summary first, so it shows what is urgent.
+    const banners = new Map([
+        ['ha', { ptype: 'hagoBanner' }],
+        ['summary', { ptype: 'hagoBanner', urgentOnly: true }],
+    ]);
+
+    const withBanner = (item) => {
+        const banner = banners.get(item.itemId);
+        return banner ? { ...item, plugins: [...Ext.Array.from(item.plugins), { ...banner }] } : item;
+    };
 
     // Proxmox throws if an ID occurs twice, so an added entry replaces one with the same ID.
     const withEntries = (items, entries) => {
@@ -68,10 +81,16 @@
         return [...items.filter(({ itemId }) => !added.has(itemId)), ...entries];
     };
 
+    // A node's menu is longer than a small window, so its entry does not go to the end.
+    const withEntryAfter = (itemId, items, added) => {
+        const others = items.filter((item) => item.itemId !== added.itemId);
+        return others.toSpliced(others.findIndex((item) => item.itemId === itemId) + 1, 0, added);
+    };
+
     const extendedItems = ({ items, pveSelNode }) => {
         if (items?.some(({ itemId }) => itemId === 'ha')) {
             return withEntries(
-                items.map((item) => (item.itemId === 'ha' ? withBanner(item) : item)),
+                items.map(withBanner),
                 datacenterEntries().map((item) => ({ ...item, groups: ['ha'] })),
             );
         }
@@ -79,7 +98,34 @@
             const page = { xtype: 'hagoGuest', sid: format.sid(pveSelNode.data) };
             return withEntries(items, [entry('hago-guest', 'HA', 'heartbeat', page)]);
         }
+        if (items && pveSelNode.data.type === 'node' && mayRead()) {
+            const page = { xtype: 'hagoNode', node: pveSelNode.data.node };
+            return withEntryAfter('summary', items, entry('hago-node', 'HA', 'heartbeat', page));
+        }
         return items;
+    };
+
+    const isDatacenter = (panel) => panel.pveSelNode.id === 'root';
+
+    // The entry that the next Datacenter panel opens. Proxmox creates that panel some time after its selection.
+    let wantedEntry;
+
+    // Opens an entry of the Datacenter's menu, from wherever the user is.
+    PVEHAGo.openPanel = (itemId) => {
+        const datacenter = Ext.ComponentQuery.query('pvePanelConfig').findLast(isDatacenter);
+        if (datacenter?.isVisible(true)) {
+            datacenter.selectById(itemId);
+            return;
+        }
+        wantedEntry = itemId;
+        Ext.ComponentQuery.query('pveStdWorkspace')[0].selectById('root');
+    };
+
+    const openWantedEntry = (panel) => {
+        if (wantedEntry && isDatacenter(panel)) {
+            panel.selectById(wantedEntry);
+            wantedEntry = undefined;
+        }
     };
 
     if (backend !== 'none') {
@@ -91,9 +137,20 @@
                     this.items = extendedItems(this);
                 });
                 this.callParent();
+                attempt(() => openWantedEntry(this));
             },
         });
 
-        Proxmox.Utils.override_task_descriptions({ hamaintenance: ['Node', 'HA Maintenance'] });
+        Proxmox.Utils.override_task_descriptions({
+            hamaintenance: ['Node', 'HA Maintenance'],
+            hadrain: ['Node', 'Drain'],
+            hareturn: ['Node', 'Return from Drain'],
+            hadrill: ['Node', 'Watchdog Drill'],
+            hafenceconfirm: ['Node', 'Confirm Off'],
+            hareboot: ['', 'Cluster Reboot'],
+            harebootcancel: ['', 'Cancel Cluster Reboot'],
+            hashutdown: ['', 'HA Cluster Shutdown'],
+            haclusterstart: ['', 'HA Cluster Start'],
+        });
     }
 }

@@ -1,12 +1,22 @@
-// Datacenter > HA > Policies: start order, health checks and retries.
+// Datacenter > HA > Policies: start order, health checks, retries, spread, and guests that stay together.
 {
-    const { badge, format, lines, paragraph, policyTypes, request, secondary } = PVEHAGo;
+    const { badge, caution, format, lines, paragraph, policyTypes, request, secondary } = PVEHAGo;
 
     const stateLevels = { 'in use': 'good', disabled: 'off', 'not applied': 'warning' };
 
+    const stateOf = ({ state, notes }) => {
+        const isLimited = state === 'in use' && notes.length > 0;
+        return badge(isLimited ? 'warning' : stateLevels[state], format.label(state));
+    };
+
+    const guestList = (sids) => format.some(sids.split(',').map(format.guest));
+
+    const nameOf = ({ policy, together, comment }) =>
+        lines([policy, secondary(together && `Part of the group ${together}`), secondary(comment)]);
+
     const scopeOf = (policy) => {
         if (policy.resources) {
-            return format.some(policy.resources.split(','));
+            return guestList(policy.resources);
         }
         const named = policy.tag ? `Tag ${policy.tag}` : policy.pool && `Pool ${policy.pool}`;
         const scope = named || (policy.all && 'All HA guests');
@@ -15,10 +25,10 @@
 
     const settingsOf = (policy) => {
         const settings = (policyTypes[policy.type]?.settings ?? []).filter(({ name }) => name in policy);
-        const textOf = (name) => (name === 'after' ? format.some(policy.after.split(',')) : policy[name]);
+        const textOf = (name) => (name === 'after' ? guestList(policy.after) : policy[name]);
         return lines([
             ...settings.map(({ name, fieldLabel }) => `${fieldLabel}: ${textOf(name)}`),
-            ...policy.notes.map((note) => badge('warning', note)),
+            ...policy.notes.map((note) => badge('warning', format.capitalized(format.withNames(note)))),
         ]);
     };
 
@@ -34,8 +44,8 @@
             }));
             const policies = Ext.widget('hagoGrid', {
                 itemId: 'policies',
-                flex: 1,
-                whenEmpty: 'There are no policies. Add one for a start order, a health check or retries.',
+                title: 'Policies',
+                whenEmpty: 'There are no policies. Add one for a start order, a health check, retries or a spread.',
                 keyOf: ({ policy }) => policy,
                 tbar: [
                     { text: 'Add', changes: true, menu },
@@ -49,17 +59,16 @@
                     { text: 'Remove', changes: true, onRow: (policy) => this.removePolicy(policy) },
                 ],
                 columns: [
-                    { text: 'Name', width: 100, cell: ({ policy }) => policy, sortBy: ({ policy }) => policy },
+                    { text: 'Name', width: 130, cellWrap: true, cell: nameOf, sortBy: ({ policy }) => policy },
                     {
                         text: 'Type',
                         width: 105,
                         cell: ({ type }) => policyTypes[type]?.label ?? type,
                         sortBy: ({ type }) => type,
                     },
-                    { text: 'State', width: 110, cell: ({ state }) => badge(stateLevels[state], format.label(state)) },
-                    { text: 'Applies to', flex: 2, cellWrap: true, cell: scopeOf },
-                    { text: 'Settings', flex: 3, cellWrap: true, cell: settingsOf },
-                    { text: 'Comment', flex: 2, cellWrap: true, cell: ({ comment }) => comment },
+                    { text: 'State', width: 110, cell: stateOf },
+                    { text: 'Applies to', width: 150, cellWrap: true, cell: scopeOf },
+                    { text: 'Settings', flex: 1, cellWrap: true, cell: settingsOf },
                 ],
             });
             this.addSource({
@@ -69,7 +78,7 @@
                 grids: [policies],
                 onData: (list) => policies.setRows(list),
             });
-            return [policies];
+            return [{ xtype: 'tabpanel', flex: 1, border: false, items: [policies, PVEHAGo.groupsGrid(this)] }];
         },
 
         editPolicy: function (policy) {
@@ -78,12 +87,16 @@
             Ext.widget('hagoPolicyEdit', { policy, sids, onDone: () => this.reload() });
         },
 
-        removePolicy: function ({ policy }) {
+        removePolicy: function ({ policy, together }) {
+            const loss = `It is part of the group ${together}, whose guests would stay together but lose that order.`;
             Ext.widget('hagoDialog', {
                 heading: 'Remove policy',
                 submitText: 'Remove',
                 width: 420,
-                fields: [paragraph(`Are you sure you want to remove the policy '${policy}'?`)],
+                fields: [
+                    paragraph(`Are you sure you want to remove the policy '${policy}'?`),
+                    ...(together ? [caution(loss)] : []),
+                ],
                 submit: () => request('DELETE', `policies/${encodeURIComponent(policy)}`),
                 onDone: () => this.reload(),
             });

@@ -1,72 +1,40 @@
-// The dialog that adds or edits a policy. Ranges and conflicts are checked by `ha-manager`, not here.
+// The dialog that adds or edits a policy. Conflicts between policies are checked by `ha-manager`, not here.
 {
-    const { format, paragraph, request, secondary } = PVEHAGo;
+    const { caution, fields, format, paragraph, parametersOf, request, resources, secondary } = PVEHAGo;
+    const { choice, number } = fields;
 
-    const number = (name, fieldLabel, emptyText) => ({
-        xtype: 'numberfield',
-        name,
-        fieldLabel,
-        emptyText,
-        allowDecimals: false,
-        minValue: 0,
-    });
-
-    const choice = (name, fieldLabel, store) => ({
-        xtype: 'combobox',
-        name,
-        fieldLabel,
-        store,
-        value: store[0][0],
-        editable: false,
-    });
-
-    const guests = (name, fieldLabel) => ({
-        xtype: 'tagfield',
-        name,
-        fieldLabel,
-        allowBlank: false,
-        queryMode: 'local',
-        triggerOnClick: false, // Proxmox opens the list on focus, so the click would close it again
-        selectOnFocus: false,
-        anyMatch: true,
-        filterPickList: true,
-        growMax: 90,
-        valueField: 'sid',
-        displayField: 'label',
-        labelTpl: '{sid}', // ExtJS encodes the label, but not the entries of the list
-        listConfig: { getInnerTpl: () => '{label:htmlEncode}' },
-        listeners: {
-            // ExtJS clears the search text only if the chosen entry begins with it.
-            select: (field) => {
-                field.inputEl.dom.value = '';
-            },
-        },
-    });
+    // The guests that it offers are filled in when the dialog opens.
+    const guests = (name, fieldLabel, more) => ({ ...fields.guests(name, fieldLabel, []), ...more });
 
     // Each setting is the configuration of a form field, and is named like its option of `ha-manager policy`.
     const policyTypes = {
         order: {
             label: 'Start order',
             icon: 'fa fa-sort-numeric-asc',
+            help: 'reference/policies.md#order',
             purpose: 'The guests start after others are ready, and stop before them.',
             settings: [
-                guests('after', 'Start after'),
+                guests('after', 'Start after', { emptyText: 'Only by their own Start/Shutdown order' }),
                 choice('ready', 'Ready when', [
                     ['running', 'The guest runs'],
                     ['agent', 'Its guest agent answers'],
                 ]),
-                number('timeout', 'Timeout (s)', '300'),
+                number('timeout', 'Timeout (s)', '300', [1, 3600]),
             ],
         },
         health: {
             label: 'Health check',
             icon: 'fa fa-heartbeat',
-            purpose: 'A guest that stops responding is killed and started again.',
+            help: 'reference/policies.md#health',
+            purpose: 'A guest that stops responding is started again.',
+            caution:
+                'This policy can kill a guest: one that does not respond, and with "Move without link or storage" ' +
+                'also one whose disk hangs. What it has not written yet is lost.',
             settings: [
-                number('silence', 'Unresponsive for (s)', '120'),
-                number('max-restarts', 'Restarts per hour', '3'),
-                number('max-crashes', 'Move after crashes', 'Never'),
-                number('move-after', 'Move without link or storage after (s)', 'Never'),
+                number('silence', 'Unresponsive for (s)', '120', [120, 3600]),
+                number('max-restarts', 'Restarts per hour', '3', [1, 3]),
+                number('max-crashes', 'Move after crashes', 'Never', [0, 100]),
+                number('move-after', 'Move without link or storage after (s)', 'Never', [0, 3600]),
                 {
                     xtype: 'textfield',
                     name: 'command',
@@ -79,12 +47,21 @@
         retry: {
             label: 'Retry',
             icon: 'fa fa-repeat',
+            help: 'reference/policies.md#retry',
             purpose: 'A guest whose starts have failed is tried again, with growing pauses.',
             settings: [
-                number('pause', 'First pause (s)', '60'),
-                number('max-pause', 'Longest pause (s)', '3600'),
-                number('tries', 'Attempts', 'Unlimited'),
+                number('pause', 'First pause (s)', '60', [10, 86400]),
+                number('max-pause', 'Longest pause (s)', '3600', [10, 86400]),
+                number('tries', 'Attempts', 'Unlimited', [1, 1000]),
             ],
+        },
+        spread: {
+            label: 'Spread',
+            icon: 'fa fa-arrows-alt',
+            help: 'reference/policies.md#spread',
+            purpose: 'The guests run on different nodes where that is possible.',
+            caution: 'To even them out, VMs are migrated and containers are restarted, one at a time.',
+            settings: [],
         },
     };
 
@@ -109,44 +86,65 @@
         initComponent: function () {
             const { policy } = this;
             const type = policyTypes[policy.type];
+            const pools = resources('pool').map(({ pool }) => pool);
             this.isNew = !policy.policy;
             this.heading = `${this.isNew ? 'Add' : 'Edit'}: ${type.label}`;
             this.submitText = this.isNew ? 'Add' : 'OK';
+            this.help = type.help;
             this.fields = [
                 paragraph(secondary(type.purpose)),
-                { xtype: 'textfield', name: 'policy', fieldLabel: 'Name', allowBlank: false, disabled: !this.isNew },
+                { ...fields.identifier('policy'), disabled: !this.isNew },
                 { xtype: 'checkbox', name: 'enable', fieldLabel: 'Enable', checked: !policy.disable },
                 {
                     ...choice('scope', 'Applies to', scopes),
                     value: Object.keys(policy).find(isScope) ?? 'resources',
                     listeners: { change: () => this.showScope() },
                 },
-                guests('resources', 'Guests'),
-                { xtype: 'textfield', name: 'tag', fieldLabel: 'Tag', allowBlank: false },
-                { xtype: 'textfield', name: 'pool', fieldLabel: 'Pool', allowBlank: false },
+                guests('resources', 'Guests', { allowBlank: false }),
+                {
+                    ...fields.oneOf('tag', 'Tag', []),
+                    allowBlank: false,
+                    emptyText: 'Register it in Datacenter > Options',
+                },
+                { ...fields.oneOf('pool', 'Pool', pools), allowBlank: false },
                 ...type.settings,
                 { xtype: 'textfield', name: 'comment', fieldLabel: 'Comment' },
+                ...(type.caution ? [caution(type.caution)] : []),
             ].map((field) => this.withValue(field));
             this.callParent();
             this.showScope();
             this.originalOptions = this.readOptions();
+            this.offerRegisteredTags();
+        },
+
+        // If the call fails, a tag can still be typed.
+        offerRegisteredTags: function () {
+            Proxmox.Utils.API2Request({
+                method: 'GET',
+                url: '/cluster/options',
+                success: ({ result }) => {
+                    if (!this.destroyed) {
+                        const { data } = fields.labelledStore(result.data['registered-tags'] ?? [], String);
+                        this.fieldNamed('tag').getStore().loadData(data);
+                    }
+                },
+                failure: Ext.emptyFn,
+            });
         },
 
         withValue: function (field) {
             const value = this.policy[field.name] ?? field.value;
             if (field.xtype !== 'tagfield') {
-                return { ...field, value, readOnly: Boolean(field.rootOnly) && Proxmox.UserName !== 'root@pam' };
+                return { ...field, value, readOnly: Boolean(field.rootOnly) && !PVEHAGo.isRoot() };
             }
             // The policy may name a guest that is no longer an HA resource. The field must not drop it silently.
             const chosen = value ? value.split(',') : [];
-            const offered = [...new Set([...this.sids, ...chosen])].sort(format.compare);
-            const data = offered.map((sid) => ({ sid, label: format.guest(sid) }));
-            return { ...field, value: chosen, store: { fields: ['sid', 'label'], data } };
+            return { ...field, value: chosen, store: fields.labelledStore([...this.sids, ...chosen], format.guest) };
         },
 
         showScope: function () {
             for (const name of ['resources', 'tag', 'pool']) {
-                const field = this.formPanel.getForm().findField(name);
+                const field = this.fieldNamed(name);
                 const isUnused = this.valueOfField('scope') !== name;
                 field.setHidden(isUnused);
                 field.setDisabled(isUnused);
@@ -157,9 +155,7 @@
         // Returns the options that have a value in the form, as strings.
         readOptions: function () {
             const { policy: _name, enable, scope, ...values } = this.formPanel.getForm().getFieldValues();
-            const options = { ...values, disable: enable ? '' : 1, all: scope === 'all' ? 1 : '' };
-            const texts = Object.entries(options).map(([name, value]) => [name, String(value ?? '').trim()]);
-            return Object.fromEntries(texts.filter(([, text]) => text !== ''));
+            return parametersOf({ ...values, disable: !enable, all: scope === 'all' });
         },
 
         // An edit sends only what has changed. Sending a guest list again would bind the policy to whichever

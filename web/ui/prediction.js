@@ -1,4 +1,5 @@
-// The dialog with the result of `ha-manager simulate` for one node: where its guests would go, and what blocks them.
+// The dialog with the result of `ha-manager simulate`: where the guests would go, what blocks them, and whether
+// a node may go down.
 {
     const { badge, format, lines } = PVEHAGo;
 
@@ -19,9 +20,30 @@
 
     const outcome = (row) => {
         if (row.problems.length > 0) {
-            return lines(row.problems.map((problem) => badge(levelOf(problem), problem.text)));
+            return lines(row.problems.map((problem) => badge(levelOf(problem), format.withNames(problem.text))));
         }
         return row.lost ? badge('critical', 'down') : badge('good', row.state);
+    };
+
+    const reasonLines = (reasons) =>
+        lines(reasons.map((reason) => format.sentence(format.capitalized(format.withNames(reason)))));
+
+    // Returns the markup for the key `switch_off` of a prediction.
+    PVEHAGo.switchOffVerdict = ({ possible, summary, reasons }) =>
+        lines([badge(possible ? 'good' : 'warning', summary), reasons.length > 0 && reasonLines(reasons)]);
+
+    // People begin a maintenance in order to switch the node off, so no headline is green unless they can.
+    const headlines = ({ survived, summary, switch_off: switchOff }) => {
+        if (!switchOff) {
+            return [{ level: survived ? 'good' : 'critical', title: summary }];
+        }
+        if (survived && switchOff.possible) {
+            return [{ level: 'good', title: summary, text: switchOff.summary }];
+        }
+        return [
+            { level: survived ? 'note' : 'critical', title: summary },
+            { level: 'warning', title: switchOff.summary, text: reasonLines(switchOff.reasons) },
+        ];
     };
 
     Ext.define('PVEHAGo.Prediction', {
@@ -35,7 +57,7 @@
             this.moves = Ext.widget('hagoGrid', {
                 itemId: 'moves',
                 border: true,
-                height: 300,
+                height: 260,
                 whenEmpty: 'No guest would move.',
                 columns: [
                     { text: 'Guest', width: 180, cell: (row) => format.guest(row.sid), sortBy: (row) => row.sid },
@@ -51,8 +73,8 @@
         showPreview: function (report) {
             const general = report.problems.filter(({ sid }) => !sid);
             this.notices.setNotices('result', [
-                { level: report.survived ? 'good' : 'critical', title: report.summary },
-                ...general.map((problem) => ({ level: levelOf(problem), text: problem.text })),
+                ...headlines(report),
+                ...general.map((problem) => ({ level: levelOf(problem), text: reasonLines([problem.text]) })),
                 report.unchecked && { level: 'note', text: `Not checked: ${report.unchecked}.` },
             ]);
             this.moves.setRows(guestRows(report));

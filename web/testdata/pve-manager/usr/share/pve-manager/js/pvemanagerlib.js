@@ -161,6 +161,14 @@ Ext.define('PVE.ha.Status', {
     },
 });
 
+// dc/Summary.js. It scrolls, and knows nothing about HA.
+Ext.define('PVE.dc.Summary', {
+    extend: 'Ext.panel.Panel',
+    xtype: 'pveDcSummary',
+    scrollable: true,
+    items: [{ title: 'Health', height: 600 }],
+});
+
 // ha/Fencing.js
 Ext.define('PVE.ha.FencingView', {
     extend: 'Ext.panel.Panel',
@@ -177,6 +185,7 @@ Ext.define('PVE.dc.Config', {
         this.items = [{ itemId: 'search', title: 'Search', iconCls: 'fa fa-search' }];
         if (Ext.state.Manager.get('GuiCap').dc['Sys.Audit']) {
             this.items.push(
+                { itemId: 'summary', title: 'Summary', iconCls: 'fa fa-book', xtype: 'pveDcSummary' },
                 { itemId: 'ha', title: 'HA', iconCls: 'fa fa-heartbeat', xtype: 'pveHAStatus' },
                 { itemId: 'ha-rules', title: 'Affinity Rules', iconCls: 'fa fa-gears', groups: ['ha'] },
                 {

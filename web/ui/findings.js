@@ -1,0 +1,71 @@
+// The grid with the findings of `doctor`. A remedy has buttons where the interface can carry it out.
+{
+    const { acceptRisk, badge, encode, format, html, lines, secondary, withdrawRisk } = PVEHAGo;
+
+    const severityOf = (finding) =>
+        finding.accepted ? badge('off', 'Accepted') : badge(finding.severity, format.label(finding.severity));
+
+    const describe = (finding) =>
+        lines([
+            format.capitalized(format.withNames(finding.text)),
+            secondary([finding.file, finding.line].filter(Boolean).join(', line ')),
+            finding.accepted && html`<b class="hago-strong">Accepted:</b> ${finding.accepted}`,
+        ]);
+
+    const resultOf = ({ result, node, time }) => {
+        const verdict = badge(result === 'healthy' ? 'good' : result, format.label(result));
+        return html`${verdict}, ${secondary(`checked on ${node} at ${format.time(time)}`)}`;
+    };
+
+    // Returns the grid for the route `path`, and adds its source to a page.
+    PVEHAGo.findingsGrid = (page, path, config) => {
+        const reload = () => page.reload();
+        const remedyOf = (finding) => PVEHAGo.remedy(finding, reload, page.up('panel')?.itemId);
+        const remedyCell = (finding) => {
+            const { text, actions } = remedyOf(finding);
+            const buttons = actions.map(
+                ({ label }) => html`<button type="button" class="hago-action">${label}</button> `,
+            );
+            return lines([text, buttons.length > 0 && buttons]);
+        };
+        const grid = Ext.widget('hagoGrid', {
+            ...config,
+            itemId: 'findings',
+            whenEmpty: badge('good', 'No problems were found.'),
+            onAction: (finding, index) => remedyOf(finding).actions[index].handler(),
+            tbar: [
+                page.reloadButton(),
+                '-',
+                {
+                    text: 'Accept risk',
+                    changes: true,
+                    enabledFor: (finding) => finding.subjects && !finding.accepted,
+                    onRow: (finding) => acceptRisk(finding, reload),
+                },
+                {
+                    text: 'Withdraw',
+                    changes: true,
+                    enabledFor: (finding) => finding.subjects && finding.accepted,
+                    onRow: (finding) => withdrawRisk(finding, describe(finding), reload),
+                },
+                '->',
+                { xtype: 'tbtext', itemId: 'result' },
+            ],
+            columns: [
+                { text: 'Severity', width: 125, cell: (row) => lines([severityOf(row), secondary(row.check)]) },
+                { text: 'Finding', flex: 1, cellWrap: true, cell: describe },
+                { text: 'Remedy', flex: 1, cellWrap: true, cell: remedyCell },
+            ],
+        });
+        page.addSource({
+            path,
+            subject: 'the findings',
+            grids: [grid],
+            onData: (report) => {
+                grid.setRows(report.findings);
+                grid.down('#result').setHtml(encode(resultOf(report)));
+            },
+        });
+        return grid;
+    };
+}

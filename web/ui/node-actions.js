@@ -1,0 +1,128 @@
+// What can be done with one node, for the Maintenance panel and for the HA tab of a node.
+{
+    const { allNodes, badge, drainNode, drainPrivileges, format, paragraph, request, returnNode, taskDialog } = PVEHAGo;
+
+    const maintenancePath = (node) => `maintenance/${encodeURIComponent(node)}`;
+
+    const maintenancePreview = (node) => ({
+        xtype: 'hagoPrediction',
+        heading: `Maintenance of ${node}`,
+        help: 'tasks/maintenance.md#empty-a-node',
+        previewParams: { maintenance: node },
+    });
+
+    const startMaintenance = (node, onDone) =>
+        taskDialog(onDone, {
+            ...maintenancePreview(node),
+            submitText: 'Start maintenance',
+            submit: () => request('POST', maintenancePath(node)),
+        });
+
+    const endMaintenance = (node, onDone) =>
+        Ext.widget('hagoDialog', {
+            heading: `End maintenance of ${node}`,
+            submitText: 'End maintenance',
+            help: 'tasks/maintenance.md#empty-a-node',
+            fields: [paragraph(`The guests that have left ${node} will move back. This restarts containers.`)],
+            submit: () => request('DELETE', maintenancePath(node)),
+            onDone,
+        });
+
+    const hasMoved = (service) => Boolean(service.maintenance_node) && service.node !== service.maintenance_node;
+
+    // A frozen or failed guest does not count as active, but it may still be running.
+    const mayRun = (service) => Boolean(service.crm_state) && service.crm_state !== 'stopped';
+
+    // Returns an object for each node. The master does not know the nodes before the first resource is added, but they
+    // can be drained.
+    const nodeRows = ({ nodes, services, drain }) => {
+        const reports = new Map(nodes.map((report) => [report.node, report]));
+        const names = nodes.length > 0 ? [...reports.keys()] : allNodes().sort(format.compare);
+        return names.map((node) => {
+            const report = reports.get(node) ?? {};
+            const present = services.filter((service) => service.node === node && mayRun(service));
+            return {
+                node,
+                state: report.state,
+                requested: report.maintenance_requested,
+                queued: report.maintenance_request_queued,
+                inMaintenance: Boolean(report.maintenance_requested) || report.state === 'maintenance',
+                present: present.length,
+                moving: present.filter(({ target }) => target).length,
+                moved: services.filter((service) => service.maintenance_node === node && hasMoved(service)).length,
+                run: drain?.node === node ? drain : undefined,
+                isAnyRun: Boolean(drain),
+            };
+        });
+    };
+
+    const phaseLabels = {
+        check: 'Being checked',
+        drain: 'Being drained',
+        verify: 'Being checked',
+        reboot: 'Rebooting',
+        return: 'Returning',
+    };
+
+    const runState = ({ state, phase }) => {
+        if (state === 'running') {
+            return badge('busy', phaseLabels[phase] ?? format.label(phase));
+        }
+        return badge(state === 'drained' ? 'note' : 'critical', format.label(state));
+    };
+
+    const nodeState = (row) => {
+        if (row.run) {
+            return runState(row.run);
+        }
+        if (row.queued) {
+            return badge('busy', 'Request queued');
+        }
+        if (!row.state) {
+            return badge('off', 'HA not active');
+        }
+        if (row.inMaintenance && ['online', 'maintenance'].includes(row.state)) {
+            const isSettled = row.state === 'maintenance' && row.moving === 0;
+            return isSettled ? badge('note', 'In maintenance') : badge('busy', 'Moving guests away');
+        }
+        return badge(row.state === 'online' ? 'good' : 'critical', format.label(row.state));
+    };
+
+    const isUp = ({ state }) => !state || ['online', 'maintenance'].includes(state);
+
+    // The buttons for a row of `nodeRows`. `onDone` is called after each change.
+    const nodeButtons = (onDone) => [
+        {
+            text: 'Drain',
+            iconCls: 'fa fa-sign-out',
+            tooltip: 'Move all guests away, in HA or not, and check that the node may be switched off',
+            changes: drainPrivileges,
+            enabledFor: (row) => isUp(row) && (!row.isAnyRun || row.run?.state === 'drained'),
+            onRow: ({ node }) => drainNode(node, onDone),
+        },
+        {
+            text: 'Return',
+            iconCls: 'fa fa-sign-in',
+            changes: drainPrivileges,
+            enabledFor: ({ run }) => run?.kind === 'drain',
+            onRow: ({ node }) => returnNode(node, onDone),
+        },
+        '-',
+        {
+            text: 'Start maintenance',
+            iconCls: 'fa fa-wrench',
+            tooltip: 'Move only the HA guests away',
+            changes: true,
+            enabledFor: (row) => row.state === 'online' && !row.requested && !row.run,
+            onRow: ({ node }) => startMaintenance(node, onDone),
+        },
+        {
+            text: 'End maintenance',
+            changes: true,
+            enabledFor: (row) => (row.requested || row.queued) && !row.run,
+            onRow: ({ node }) => endMaintenance(node, onDone),
+        },
+    ];
+
+    Object.assign(PVEHAGo, { maintenancePreview, endMaintenance, hasMoved, isUp, nodeRows, nodeState, nodeButtons });
+}

@@ -1,0 +1,152 @@
+// The HA tab of a node: its stack, its watchdog, whether it may go down, and the findings of `doctor` on that node.
+{
+    const { badge, caution, encode, fields, format, html, lines, paragraph, properties, request, secondary } = PVEHAGo;
+
+    const stacks = { 'pve-ha-go': 'pve-ha-go', perl: 'Perl (pve-ha-manager)' };
+
+    const watchdogUses = {
+        active: badge('good', 'Active: it resets the node if that is isolated'),
+        standby: badge('off', 'Standby: the node has no active HA guest'),
+        released: badge('warning', 'Released: HA is disarmed'),
+    };
+
+    const deviceOf = ({ driver, timeout, reset, no_promise: distrust }) =>
+        lines([
+            secondary(`${driver} with a timeout of ${timeout} s, which resets within ${reset} s`),
+            distrust && badge('warning', `Fencing waits for the lock of this node: ${distrust}`),
+        ]);
+
+    const drillOf = ({ began, survived, alive, gone }) => {
+        if (survived) {
+            return badge('critical', `No reset within ${Math.round(alive)} s, at ${format.time(began)}`);
+        }
+        return `Ended after ${alive.toFixed(1)} to ${gone.toFixed(1)} s, at ${format.time(began)}`;
+    };
+
+    const drill = (node) =>
+        PVEHAGo.taskDialog(undefined, {
+            heading: `Watchdog drill on ${node}`,
+            submitText: 'Reset the node',
+            help: 'tasks/watchdog.md#the-drill',
+            fields: [
+                caution(
+                    `The watchdog resets ${node} without a shutdown. Whatever else it serves, such as storage, is gone ` +
+                        'until it has booted, and data that is not on its disks yet is lost.',
+                ),
+                paragraph('The drill is refused while guests run there. This tab shows the result after the boot.'),
+                fields.safeguard(node),
+            ],
+            submit() {
+                return request('POST', `nodes/${encodeURIComponent(node)}/drill`, this.parameters());
+            },
+        });
+
+    const previewReboot = (node) =>
+        Ext.widget('hagoPrediction', {
+            heading: `Reboot of ${node} without a drain`,
+            help: 'tasks/maintenance.md#reboot-a-node',
+            previewParams: { reboot: node },
+        });
+
+    Ext.define('PVEHAGo.Node', {
+        extend: 'PVEHAGo.Page',
+        xtype: 'hagoNode',
+
+        node: undefined,
+        statusInterval: 5,
+
+        build: function () {
+            const path = `nodes/${encodeURIComponent(this.node)}`;
+            this.answers = {};
+            this.actions = this.actionsToolbar();
+            this.overview = Ext.widget('component', { cls: 'hago-overview' });
+            this.follow('prediction', { path: 'simulate', params: () => ({ maintenance: this.node }), interval: 10 });
+            if (PVEHAGo.backend !== 'observer') {
+                this.follow('watchdog', { path: `${path}/watchdog`, interval: 60 });
+            }
+            const findings = PVEHAGo.findingsGrid(this, `${path}/doctor`, { flex: 1 });
+            return [this.actions, this.overview, findings];
+        },
+
+        // Keeps one of the answers up to date. A failure takes its place, so that nothing outdated is shown.
+        follow: function (name, options) {
+            const show = (answer) => {
+                this.answers[name] = answer;
+                this.showOverview();
+            };
+            const onError = (error) => show({ error: error.message });
+            this.sources.push(new PVEHAGo.Source(this, { ...options, onData: show, onError }));
+        },
+
+        actionsToolbar: function () {
+            const more = [
+                { text: 'Preview a reboot', iconCls: 'fa fa-undo', onRow: ({ node }) => previewReboot(node) },
+                {
+                    text: 'Watchdog drill',
+                    iconCls: 'fa fa-bolt',
+                    changes: ['Sys.Console', 'Sys.PowerMgmt'],
+                    onRow: ({ node }) => drill(node),
+                },
+            ];
+            const items = [...PVEHAGo.nodeButtons(() => this.reload()), '->', { text: 'More', menu: more }];
+            const toolbar = Ext.widget('toolbar', { items });
+            this.updateButtons = PVEHAGo.bindButtons(toolbar, () => this.row);
+            return toolbar;
+        },
+
+        onStatus: function (status) {
+            this.row = PVEHAGo.nodeRows(status).find(({ node }) => node === this.node);
+            this.notices.setNotices('run', [PVEHAGo.runNotice(this.row?.run, () => this.reload())]);
+            this.updateButtons();
+            this.showOverview();
+        },
+
+        // Returns what `describe` makes of an answer, or why there is none.
+        described: function (name, describe) {
+            const answer = this.answers[name];
+            if (!answer) {
+                return badge('busy', 'Loading...');
+            }
+            return answer.error ? badge('unknown', `Not checked: ${answer.error}`) : describe(answer);
+        },
+
+        watchdogLines: function ({ watchdog }) {
+            const use = watchdogUses[watchdog];
+            if (PVEHAGo.backend === 'observer') {
+                return [['Watchdog', use]];
+            }
+            const device = this.described('watchdog', (answer) =>
+                answer.device ? deviceOf(answer.device) : badge('unknown', 'watchdog-mux does not report its device'),
+            );
+            const drills = this.answers.watchdog?.drills;
+            return [
+                ['Watchdog', lines([use, device])],
+                ['Last drill', drills && (drills.length > 0 ? drillOf(drills.at(-1)) : 'None yet')],
+            ];
+        },
+
+        showOverview: function () {
+            if (!this.status) {
+                return;
+            }
+            const report = this.status.nodes.find(({ node }) => node === this.node) ?? {};
+            const role = this.status.master?.node === this.node && ', master';
+            const guests = this.row && `, ${format.count(this.row.present, 'HA guest')}`;
+            const content = encode(
+                properties([
+                    ['Status', this.row && html`${PVEHAGo.nodeState(this.row)}${role}${guests}`],
+                    ['HA stack', stacks[report.stack] ?? 'Unknown'],
+                    ...this.watchdogLines(report),
+                    [
+                        'May go down',
+                        this.described('prediction', (answer) => PVEHAGo.switchOffVerdict(answer.switch_off)),
+                    ],
+                ]),
+            );
+            if (content !== this.shownContent) {
+                this.shownContent = content;
+                this.overview.setHtml(content);
+            }
+        },
+    });
+}
