@@ -4,8 +4,10 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 )
 
@@ -15,16 +17,16 @@ func TestPanelsMakeChanges(t *testing.T) {
 	c.pin("vm:101", "node2")
 	t.Run("risks", c.testRiskPanel)
 	t.Run("policies", c.testPolicyPanel)
-	t.Run("policies for a pool", c.testPoliciesForAPool)
-	t.Run("maintenance", c.testMaintenancePanel)
+	t.Run("the policies of the manual", c.testPoliciesOfTheManual)
+	t.Run("every panel", func(t *testing.T) { c.browser(t, admin).visitPanels("healthy") })
 	t.Run("auditor", c.testPanelsOfAnAuditor)
+	t.Run("groups", c.testGroups)
 }
 
 func (c *cluster) testRiskPanel(t *testing.T) {
 	b := c.browser(t, admin)
 	b.selectDatacenter()
 	b.open("hago-health")
-	require.Regexp(t, `node3\s+Yes\s+\d+ s\s+vm:102 to node1`, b.text(rows("losses", "vm:102")))
 	warning := rows("findings", "Warning", "not-survived", "allow one more")
 	b.click(warning)
 	b.screenshot("health")
@@ -44,7 +46,25 @@ func (c *cluster) testRiskPanel(t *testing.T) {
 	b.submit()
 	b.await(warning)
 
-	b.doubleClick(rows("losses", "No", "vm:101: cannot be recovered"))
+	c.run(webNode, "ha-manager", "risk", "accept", "node-offline", "node3", "--reason", "it has no finding")
+	b.click(button("Reload"))
+	b.click(tab("Accepted risks"))
+	b.click(rows("risks", "node-offline", "node3", "it has no finding"))
+	b.click(button("Withdraw"))
+	b.submit()
+	b.awaitText("No risk is accepted.")
+
+	b.click(tab("If a node fails"))
+	require.Regexp(t, `node3\s+Yes\s+\d+ s\s+vm:102 \(vm102\) to node1`, b.text(rows("losses", "vm:102")))
+	require.Contains(t, b.text(rows("losses")+".slice(0, 1)"), "No", "a loss that is not survived comes first")
+	b.click(button("Several nodes"))
+	b.choose("fail", "node2")
+	b.choose("fail", "node3")
+	b.click(submitButton)
+	b.await(notice("critical", "If node2 and node3 failed now, there would be no quorum"))
+	b.click(cancelButton)
+
+	b.doubleClick(rows("losses", "No", "vm:101 (vm101): cannot be recovered"))
 	b.await(rows("moves", "vm:101", "strict rule 'pin'"))
 	b.await(rows("moves", "ct:200", "started"))
 	b.screenshot("loss")
@@ -70,12 +90,14 @@ func (c *cluster) testPolicyPanel(t *testing.T) {
 	b.choose("after", "vm:100")
 	b.fill(field("comment"), "--all "+injected)
 	b.fill(field("timeout"), "99999")
-	b.click(submitButton)
-	b.await(notice("critical", "timeout"))
+	b.await(invalid("timeout"))
+	require.True(t, b.isDisabled(submitButton), "a value beyond its range")
 	b.screenshot("policy-edit")
 	b.fill(field("timeout"), "45")
-	b.submit()
-	b.requireInert(rows("policies", "shop", "In use", "ct:200, vm:101", "Start after: vm:100", "45"))
+	b.pointAt(submitButton)
+	b.press(kb.Enter)
+	b.awaitGone(dialog)
+	b.requireInert(rows("policies", "shop", "In use", "ct:200 (ct200), vm:101 (vm101)", "Start after: vm:100", "45"))
 	b.await(rows("policies", "shop", "for lack of a UUID")) // the warning of the command
 
 	for name, kind := range map[string]string{"alive": "Health check", "again": "Retry"} {
@@ -97,7 +119,7 @@ func (c *cluster) testPolicyPanel(t *testing.T) {
 	b.fill(field("comment"), "")
 	b.click(field("enable"))
 	b.submit()
-	b.await(rows("policies", "shop", "Disabled", "ct:200, vm:101", "45"))
+	b.await(rows("policies", "shop", "Disabled", "ct:200 (ct200), vm:101", "45"))
 	require.NotContains(t, stored(), "comment")
 
 	b.doubleClick(rows("policies", "again"))
@@ -105,6 +127,14 @@ func (c *cluster) testPolicyPanel(t *testing.T) {
 	b.choose("resources", "vm:102")
 	b.submit()
 	b.await(rows("policies", "again", "vm:102"))
+
+	// The route refuses what the form does not check.
+	b.doubleClick(rows("policies", "again"))
+	b.do(fmt.Sprintf(`Ext.ComponentQuery.query('field[name=comment]')[0].setValue(%q)`, strings.Repeat("x", 5000)))
+	b.click(submitButton)
+	b.await(invalid("comment"))
+	b.await(notice("critical", "Comment: "))
+	b.click(cancelButton)
 
 	// An edit must not overwrite what somebody else has changed since the list was loaded.
 	b.doubleClick(rows("policies", "again"))
@@ -122,61 +152,81 @@ func (c *cluster) testPolicyPanel(t *testing.T) {
 	require.NotContains(t, stored(), "shop")
 }
 
-func (c *cluster) testPoliciesForAPool(t *testing.T) {
-	c.run(webNode, "sh", "-c", "echo pool:web::100,102:: >>/etc/pve/user.cfg")
-	c.run(webNode, "ha-manager", "policy", "add", "spread", "apart", "--pool", "web")
-	c.run(webNode, "ha-manager", "policy", "add", "retry", "pooled", "--pool", "web")
+// testPoliciesOfTheManual adds the policies of docs/tasks/policies.md that testPolicyPanel has left out.
+func (c *cluster) testPoliciesOfTheManual(t *testing.T) {
+	c.run(webNode, "sh", "-c", "echo pool:web::100,102:: >>/etc/pve/user.cfg; echo 'registered-tags: prod' >>/etc/pve/datacenter.cfg")
 	b := c.browser(t, admin)
+	b.waitFor(`PVEHAGo.resources('pool').length`)
 	b.selectDatacenter()
 	b.open("hago-policies")
-	b.await(rows("policies", "apart", "spread", "Pool web", "2 guests"))
+	begin := func(kind, name, scope string) {
+		b.click(button("Add"))
+		b.click(button(kind))
+		b.fill(field("policy"), name)
+		b.choose("scope", scope)
+	}
 
-	b.doubleClick(rows("policies", "pooled"))
-	b.fill(field("tries"), "4")
+	begin("Start order", "everything", "All HA guests")
 	b.submit()
-	b.await(rows("policies", "pooled", "Pool web", "Attempts: 4"))
+	b.doubleClick(rows("policies", "everything", "In use"))
+	b.click(field("enable"))
+	b.submit()
+	b.await(rows("policies", "everything", "Disabled"))
 
+	begin("Health check", "tagged", "registered tag")
+	b.choose("tag", "prod")
+	b.fill(field("max-crashes"), "3")
+	b.fill(field("move-after"), "30")
+	b.await(css(".hago-caution").containing("can kill a guest"))
+	b.screenshot("policy-health")
+	b.submit()
+	b.await(rows("policies", "tagged", "Tag prod", "Move after crashes: 3", "storage after (s): 30"))
+
+	begin("Spread", "apart", "in a pool")
+	b.choose("pool", "web")
+	b.submit()
+	b.await(rows("policies", "apart", "Spread", "Pool web", "2 guests"))
+	b.screenshot("policies-all")
 	b.click(rows("policies", "apart"))
 	b.click(button("Remove"))
 	b.submit()
 	b.awaitGone(rows("policies", "apart"))
 }
 
-func (c *cluster) testMaintenancePanel(t *testing.T) {
+func (c *cluster) testGroups(t *testing.T) {
 	b := c.browser(t, admin)
 	b.selectDatacenter()
-	b.open("hago-maintenance")
-	b.click(rows("nodes", "node2", "Online", "2 active"))
-	b.click(button("Start maintenance"))
-	b.await(rows("moves", "vm:101", "strict rule 'pin'"))
-	b.await(rows("moves", "ct:200", "node1"))
-	b.screenshot("maintenance-preview")
-	require.Equal(t, "node2", c.place("ct:200"), "the preview moves nothing")
-
-	b.click(button("Start maintenance anyway"))
-	b.await(css(".x-window").containing("node node2 is in maintenance"))
-	b.screenshot("maintenance-task")
-	b.click(css(".x-window .x-tool-close"))
-	b.await(rows("nodes", "node2", "1 moved, 1 left"))
-	b.await(rows("guests", "ct:200", "node1", "returns to node2"))
-	b.await(rows("guests", "vm:101", "Not moved yet"))
-	b.screenshot("maintenance")
-	b.doubleClick(rows("guests", "vm:101"))
-	b.await(rows("nodes", "node3", "Not allowed", "'pin'"))
-	b.screenshot("maintenance-guest")
-	b.click(css(".x-window .x-tool-close"))
-
-	c.run(webNode, "ha-manager", "rules", "remove", "pin")
-	b.await(rows("nodes", "node2", "In maintenance", "2 moved, 0 left"))
-
-	b.click(button("End maintenance")) // the node has stayed selected through the updates
+	b.open("hago-policies")
+	b.click(tab("Together"))
+	b.click(button("Add"))
+	b.fill(field("rule"), "site")
+	b.choose("resources", "vm:102")
+	require.True(t, b.isDisabled(submitButton), "one guest is no group")
+	b.choose("resources", "vm:100")
+	b.screenshot("together-add")
 	b.submit()
-	c.awaitPlace("ct:200", "node2")
-	b.awaitText("No guest is affected by maintenance.")
+	require.Regexp(t, `1\. vm:102 \(vm102\)\s+2\. vm:100`, b.text(rows("groups", "site")))
+	b.screenshot("together")
+
+	b.doubleClick(rows("groups", "site"))
+	b.choose("state", "stopped")
+	b.submit()
+	c.eventually("the group has stopped", func() (bool, error) { return c.place("vm:100")+c.place("vm:102") == "", nil })
+
+	b.click(tab("Policies"))
+	b.click(rows("policies", "site-2", "Part of the group site"))
+	b.click(button("Remove"))
+	b.await(css(".hago-caution").containing("lose that order"))
+	b.click(cancelButton)
+
+	b.click(tab("Together"))
+	b.click(button("Remove"))
+	b.submit()
+	b.awaitText("There are no groups.")
+	require.NotContains(t, c.run(webNode, "ha-manager", "policy", "list"), "site-2")
 }
 
 func (c *cluster) testPanelsOfAnAuditor(t *testing.T) {
-	c.pin("vm:100", "node1")
 	c.run(webNode, "ha-manager", "policy", "add", "retry", "audited", "--resources", "100")
 	b := c.browser(t, auditor)
 	b.selectDatacenter()

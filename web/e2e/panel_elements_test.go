@@ -16,25 +16,51 @@ func notice(level, text string) element {
 	return css(".hago-notice.hago-" + level).containing(text)
 }
 
+// action finds a button in a notice or in a cell.
+func action(label string) element { return css(".hago-action").containing(label) }
+
+// property finds a line of the overview in the HA tab of a guest or a node.
+func property(name, text string) element {
+	return css(".hago-properties tr").containing(name).containing(text)
+}
+
+func tab(title string) element { return css(".x-tab").containing(title) }
+
 func field(name string) element { return component("field[name=" + name + "]") }
+
+// invalid finds a field that is marked as wrong.
+func invalid(name string) element {
+	return field(name) + `.filter(input => input.matches('.x-form-invalid-field'))`
+}
 
 var (
 	dialog       = component("hagoDialog")
 	submitButton = component("hagoDialog #submit")
 	cancelButton = component("hagoDialog #cancel")
+	taskWindow   = component("proxmoxTaskViewer")
 )
 
 // submit sends the open dialog, and waits until the change has been accepted.
 func (b *browser) submit() {
 	b.t.Helper()
+	b.pointAt(submitButton)
+	b.requireFit()
 	b.click(submitButton)
 	b.awaitGone(dialog)
+}
+
+// closeTask closes the window of a task as soon as its log has a text.
+func (b *browser) closeTask(text string) {
+	b.t.Helper()
+	b.await(taskWindow.containing(text))
+	b.click(css(".x-window .x-tool-close"))
+	b.awaitGone(taskWindow)
 }
 
 func (b *browser) isDisabled(button element) bool {
 	b.t.Helper()
 	b.await(button)
-	return eval[bool](b, button.js()+`.matches('.x-btn-disabled')`)
+	return eval[bool](b, button.js()+`.matches('.x-btn-disabled, .x-menu-item-disabled')`)
 }
 
 func (b *browser) openList(name string) {
@@ -55,7 +81,7 @@ var datacenterPanels = []struct {
 	itemID string
 	grids  []string
 }{
-	{"hago-health", []string{"findings", "losses"}},
+	{"hago-health", []string{"findings"}},
 	{"hago-history", []string{"events"}},
 	{"ha-fencing", []string{"nodes"}},
 	{"hago-maintenance", []string{"nodes"}},

@@ -34,7 +34,7 @@ func (c *cluster) testEmptyPanels(t *testing.T) {
 		b.screenshot("empty-" + panel.itemID)
 	}
 	b.open("hago-maintenance")
-	b.awaitText("HA is not active yet.")
+	b.await(rows("nodes", "node2", "HA not active"))
 
 	b.selectGuest("vm:300")
 	require.Empty(t, eval[string](b, configPanelJS+`.selectById('hago-guest')`), "a guest outside HA has no HA tab")
@@ -56,6 +56,7 @@ func (c *cluster) testFailingCalls(t *testing.T) {
 
 	c.run(webNode, "touch", "/run/hold")
 	b.open("hago-health")
+	b.click(tab("If a node fails"))
 	b.await(component("#losses").containing("Loading..."))
 	b.screenshot("loading")
 	c.run(webNode, "rm", "/run/hold")
