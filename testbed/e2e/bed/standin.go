@@ -8,6 +8,7 @@ import (
 	"pveha/internal/clock"
 	"pveha/internal/journal"
 	"pveha/watchdogmux"
+	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/expiry"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -91,6 +92,7 @@ func runMux() int {
 	}
 	if filepath.Dir(os.Args[0]) != PerlDir { // the C daemon leaves no record
 		mux.Expiry = expiry.DefaultPath
+		mux.Drill = drill.DefaultFiles
 	}
 	return mux.Run()
 }
