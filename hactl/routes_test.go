@@ -27,16 +27,55 @@ const routeModules = "../web/perl/PVEHAGo/Web/"
 type apiRoute struct {
 	command    string
 	parameters map[string]string // the source of each schema
+	isIndex    bool
+	isProxied  bool // pveproxy passes it to the node that it names
 }
 
 var (
 	perlComment   = regexp.MustCompile(`(?m)^#.*\n`)
-	perlVariable  = regexp.MustCompile(`(?ms)^my ([%@][A-Z]+) = \((.*?)\);$`)
+	perlVariable  = regexp.MustCompile(`(?ms)^(my|our) ([%@][A-Z_]+) = \((.*?)\);$`)
+	perlIndex     = regexp.MustCompile(`(?s)index_route\((?:\s+name => '\w+',\s+path => '(.*?)',(.*?))?\s*names =>`)
 	perlRoute     = regexp.MustCompile(`(?s)method => '(\w+)',\s+path => '(.*?)',(.*?)\n    returns =>(.*?)\n\)\);`)
 	perlParameter = regexp.MustCompile(`'?([a-z-]+)'? => (?:optional|required|get_standard_option)\(`)
 	innerCapital  = regexp.MustCompile(`\B([A-Z])`)
 	perlCall      = regexp.MustCompile(`Command::(?:json\(|run\(|task\([^,]+,[^,]+,\s+)'([a-z -]+)'`)
 )
+
+// expandedSources returns Perl files without their comments, and with the values in the place of their constant lists.
+// A list that is declared with "our" counts in all files.
+func expandedSources(t *testing.T, files []string) map[string]string {
+	t.Helper()
+	sources := map[string]string{}
+	var shared [][]string
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		require.NoError(t, err)
+		sources[file] = perlComment.ReplaceAllString(string(data), "")
+		for _, variable := range perlVariable.FindAllStringSubmatch(sources[file], -1) {
+			if variable[1] == "our" {
+				shared = append(shared, variable)
+			}
+		}
+	}
+	for file, source := range sources {
+		variables := slices.Concat(shared, perlVariable.FindAllStringSubmatch(source, -1))
+		for _, variable := range slices.Backward(variables) { // a list can contain earlier ones
+			source = regexp.MustCompile(variable[2]+`\b`).ReplaceAllLiteralString(source, variable[3])
+		}
+		sources[file] = source
+	}
+	return sources
+}
+
+// parametersIn returns the source of each schema in the definition of a route.
+func parametersIn(definition string) map[string]string {
+	parameters := map[string]string{}
+	schemas := perlParameter.Split(definition, -1)[1:]
+	for i, name := range perlParameter.FindAllStringSubmatch(definition, -1) {
+		parameters[name[1]] = schemas[i]
+	}
+	return parameters
+}
 
 // apiRoutes returns the routes by their method and path.
 func apiRoutes(t *testing.T) map[string]apiRoute {
@@ -44,28 +83,21 @@ func apiRoutes(t *testing.T) map[string]apiRoute {
 	files, err := filepath.Glob(routeModules + "API/*.pm")
 	require.NoError(t, err)
 	routes := map[string]apiRoute{}
-	for _, file := range append(files, routeModules+"API.pm") {
-		data, err := os.ReadFile(file)
-		require.NoError(t, err)
-		source := perlComment.ReplaceAllString(string(data), "")
-		for _, variable := range perlVariable.FindAllStringSubmatch(source, -1) {
-			source = strings.ReplaceAll(source, variable[1], variable[2])
-		}
+	for file, source := range expandedSources(t, append(files, routeModules+"API.pm")) {
 		module := strings.TrimSuffix(strings.TrimPrefix(file, routeModules+"API"), ".pm")
 		mount := strings.ToLower(innerCapital.ReplaceAllString(module, "-$1"))
 		found := perlRoute.FindAllStringSubmatch(source, -1)
 		require.Len(t, found, strings.Count(source, "method => '"), "a route of %s has an unusual layout", file)
 		for _, match := range found {
 			method, below, head, tail := match[1], match[2], match[3], match[4]
-			route := apiRoute{parameters: map[string]string{}}
-			schemas := perlParameter.Split(head, -1)[1:]
-			for i, name := range perlParameter.FindAllStringSubmatch(head, -1) {
-				route.parameters[name[1]] = schemas[i]
-			}
+			route := apiRoute{parameters: parametersIn(head), isProxied: strings.Contains(head, "proxyto => 'node'")}
 			if call := perlCall.FindStringSubmatch(tail); call != nil {
 				route.command = call[1]
 			}
 			routes[method+" "+path.Join("/", mount, below)] = route
+		}
+		for _, match := range perlIndex.FindAllStringSubmatch(source, -1) {
+			routes["GET "+path.Join("/", mount, match[1])] = apiRoute{parameters: parametersIn(match[2]), isIndex: true}
 		}
 	}
 	return routes
@@ -73,11 +105,14 @@ func apiRoutes(t *testing.T) map[string]apiRoute {
 
 func TestRouteParametersAreOptionsOfTheirCommands(t *testing.T) {
 	for name, route := range apiRoutes(t) {
-		if name == "GET /" || name == "GET /report" || name == "GET /fence-config" {
-			continue // they do not run ha-manager
+		if route.isIndex || name == "GET /nodes" || name == "GET /policies/{policy}" || name == "GET /report" || name == "GET /fence-config" {
+			continue // they pass no parameter to ha-manager
 		}
 		command := program.Match(strings.Fields(route.command)).Command
 		require.NotNil(t, command, name)
+		if route.isProxied {
+			delete(route.parameters, "node")
+		}
 		delete(route.parameters, "confirm") // the route checks it itself
 		if command.Option("read-settings") != nil {
 			delete(route.parameters, "settings") // they go to standard input

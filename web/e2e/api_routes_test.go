@@ -15,9 +15,10 @@ import (
 
 // apiRoute is a route as the handler has registered it.
 type apiRoute struct {
-	Method  string
-	Path    string // below prefix, with placeholders
-	Returns json.RawMessage
+	Method      string
+	Path        string // below prefix, with placeholders
+	Returns     json.RawMessage
+	Permissions struct{ Check []json.RawMessage }
 }
 
 func (r apiRoute) String() string { return r.Method + " " + r.Path }
@@ -27,7 +28,7 @@ sub routes {
     my ($class, $above) = @_;
     return map {
         my $path = "$above/$_->{path}" =~ s{/$}{}r;
-        $_->{subclass} ? routes($_->{subclass}, $path) : { path => $path, $_->%{qw(method returns)} };
+        $_->{subclass} ? routes($_->{subclass}, $path) : { path => $path, $_->%{qw(method returns permissions)} };
     } ($class->method_attributes() // [])->@*;
 }
 print encode_json([routes('PVEHAGo::Web::API', '')]);`
@@ -39,22 +40,6 @@ func (c *cluster) apiRoutes(t *testing.T) (routes []apiRoute) {
 	require.NoError(t, json.Unmarshal([]byte(out), &routes), out)
 	require.NotEmpty(t, routes)
 	return routes
-}
-
-// sampleParameters make the changing routes succeed, in the order of their registration, once node2 is lost.
-var sampleParameters = map[string][]string{
-	"POST /fence/{node}/confirm": {"confirm=node2"},
-	"POST /policies":             {"type=retry", "policy=sample", "all=1"},
-	"PUT /policies/{policy}":     {"tries=2"},
-	"POST /risks":                {"check=node-offline", "subjects=node2,node3", "reason=A test."},
-	"DELETE /risks":              {"check=node-offline"},
-}
-
-var samplePath = strings.NewReplacer("fence/{node}", "fence/node2", "{node}", "node3", "{sid}", "vm:100", "{policy}", "sample")
-
-// callSample calls a route with valid parameters.
-func (cl *client) callSample(r apiRoute) response {
-	return cl.call(r.Method, prefix+samplePath.Replace(r.Path), sampleParameters[r.String()]...)
 }
 
 // requireSchema checks that a call has succeeded, and that its answer has the declared form.
@@ -94,7 +79,9 @@ func (cl *client) issuedEvents() string {
 // changeableFiles returns the files to which the routes write.
 func (c *cluster) changeableFiles() map[string]string {
 	files := map[string]string{}
-	for _, name := range []string{"go-policies.cfg", "go-risks.cfg", "go-confirmed-node2", "crm_commands"} {
+	for _, name := range []string{
+		"go-policies.cfg", "go-risks.cfg", "go-confirmed-node2", "crm_commands", "go-drain", "rules.cfg", "resources.cfg", "fence.cfg", "fence-options.cfg",
+	} {
 		data, _ := c.Node(webNode).Files().Read("ha/" + name) // most of them do not exist at first
 		files[name] = string(data)
 	}

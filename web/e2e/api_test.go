@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -13,100 +12,6 @@ import (
 	"pveha/hactl/historyquery"
 	"pveha/internal/ha"
 )
-
-// TestAPIPermissions makes the same calls as several users, in a cluster in which each of them can succeed.
-func TestAPIPermissions(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, map[string]string{"vm:100": "node1", "vm:101": "node2"})
-	c.installProgram(webNode, observerProgram)
-	c.loseNode("node2")
-	routes := c.apiRoutes(t)
-	files, events := c.changeableFiles(), c.client(t, root).issuedEvents()
-
-	t.Run("no role", func(t *testing.T) {
-		cl := c.client(t, nobody)
-		for _, r := range routes {
-			require.Equal(t, http.StatusForbidden, cl.callSample(r).Status, r.String())
-		}
-	})
-
-	t.Run("auditor", func(t *testing.T) {
-		for _, who := range []user{auditor, auditorToken} {
-			cl := c.client(t, who)
-			for _, r := range routes {
-				if r.Method == http.MethodGet {
-					c.requireSchema(t, r, cl.callSample(r))
-				} else {
-					requireRefusal(t, cl.callSample(r), http.StatusForbidden, "Sys.Console")
-				}
-			}
-			require.Equal(t, files, c.changeableFiles())
-			require.Equal(t, events, cl.issuedEvents())
-		}
-		require.Empty(t, c.place("vm:101"))
-	})
-
-	t.Run("the history names the token of every change", func(t *testing.T) {
-		cl := c.client(t, adminToken)
-		for _, r := range routes {
-			if r.Method == http.MethodGet {
-				continue
-			}
-			before := strings.Count(cl.issuedEvents(), string(adminToken)+" on node1")
-			answer := cl.callSample(r)
-			c.requireSchema(t, r, answer)
-			if r.String() == "POST /maintenance/{node}" {
-				exit, log := cl.awaitTask(decode[string](t, answer))
-				require.Equal(t, "OK", exit, log)
-				require.Contains(t, log, "node node3 is in maintenance")
-			}
-			after := cl.issuedEvents()
-			require.Greater(t, strings.Count(after, string(adminToken)+" on node1"), before, "%s\n%s", r, after)
-		}
-		c.awaitPlace("vm:101", "node1", "node3")
-		require.Contains(t, cl.issuedEvents(), string(adminToken)+"@node1 confirms that node2 is off")
-	})
-
-	t.Run("no quorum", func(t *testing.T) {
-		cl := c.client(t, adminToken)
-		c.loseQuorum()
-		require.False(t, decode[struct{ Quorate bool }](t, cl.get(prefix+"/status")).Quorate)
-		require.Len(t, decode[historyquery.Report](t, cl.get(prefix+"/history")).Unasked, 2)
-		for _, r := range routes {
-			answer := cl.callSample(r)
-			switch {
-			case r.Method == http.MethodGet && r.Path != "/fence/{node}/confirm":
-				c.requireSchema(t, r, answer)
-			case r.String() == "POST /maintenance/{node}":
-				exit, _ := cl.awaitTask(decode[string](t, answer))
-				require.Contains(t, exit, "quorum")
-			case r.Method == http.MethodPut:
-				requireRefusal(t, answer, http.StatusInternalServerError, "no such policy")
-			default:
-				requireRefusal(t, answer, http.StatusInternalServerError, "no quorum")
-			}
-		}
-	})
-}
-
-func TestAPIWithTheObserverIsReadOnly(t *testing.T) {
-	t.Parallel()
-	c := newObservedCluster(t, map[string]string{"vm:100": "node1"})
-	cl, files := c.client(t, root), c.changeableFiles()
-	unavailable := []string{"/fence", "/fence/{node}/confirm", "/policies", "/risks"}
-	for _, r := range c.apiRoutes(t) {
-		if r.Method == http.MethodGet && !slices.Contains(unavailable, r.Path) {
-			c.requireSchema(t, r, cl.callSample(r))
-		} else {
-			requireRefusal(t, cl.callSample(r), http.StatusNotImplemented, "only the observer")
-		}
-	}
-	require.Equal(t, files, c.changeableFiles())
-	requireRefusal(t, cl.get(prefix+"/history", "since=soon"), http.StatusBadRequest, "is no time")
-
-	c.run(webNode, "rm", observerProgram)
-	requireRefusal(t, cl.get(prefix+"/status"), http.StatusNotImplemented, "neither pve-ha-go nor its observer")
-}
 
 // TestAPICalls shares one healthy cluster between its cases.
 func TestAPICalls(t *testing.T) {
@@ -174,7 +79,15 @@ func (c *cluster) testBadParameters(t *testing.T) {
 		{"POST /fence/node2/confirm confirm=node3", 400, "confirm: "},
 		{"POST /fence/--yes/confirm confirm=--yes", 400, "node: "},
 		{"POST /fence/node2/confirm confirm=node2", 500, "is a member of the cluster"},
+		{"POST /maintenance/node9", 400, "node: no such cluster node"},
 		{"DELETE /maintenance/node9", 500, "node9"},
+		{"POST /drain/node9", 400, "node: no such cluster node"},
+		{"GET /drain/node2 stop=--yes", 400, "stop: "},
+		{"POST /cluster/reboot driver=run", 400, "driver: "},
+		{"POST /nodes/node1/drill confirm=node2", 400, "confirm: "},
+		{"POST /nodes/localhost/drill confirm=localhost", 400, "node: no such cluster node"},
+		{"GET /policies/missing", 500, "no such policy"},
+		{"POST /together rule=site resources=vm:100", 500, "at least two"},
 		{"POST /policies type=retry policy=--all", 400, "policy: "},
 		{"POST /policies type=retry policy=bad all=1 silence=200", 400, "silence: "},
 		{"POST /policies type=order policy=bad all=1 after=--all", 400, " after: "},
@@ -212,6 +125,7 @@ func (c *cluster) testPvesh(t *testing.T) {
 	c.run(webNode, "pvesh", "delete", prefix+"/policies/shell")
 	require.Contains(t, c.client(t, auditor).issuedEvents(), "shell removed by root@pam on node1")
 
+	require.Contains(t, c.run(webNode, "pvesh", "get", "/cluster/ha", "--output-format", "json"), `"pve-ha-go"`)
 	index := c.run(webNode, "pvesh", "get", prefix, "--output-format", "json")
 	for _, r := range c.apiRoutes(t) {
 		if r.Path != "" {

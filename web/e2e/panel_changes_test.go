@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp/kb"
@@ -98,7 +97,7 @@ func (c *cluster) testPolicyPanel(t *testing.T) {
 	b.press(kb.Enter)
 	b.awaitGone(dialog)
 	b.requireInert(rows("policies", "shop", "In use", "ct:200 (ct200), vm:101 (vm101)", "Start after: vm:100", "45"))
-	b.await(rows("policies", "shop", "for lack of a UUID")) // the warning of the command
+	b.await(css(".x-grid-item").containing("shop").containing("for lack of a UUID")) // the warning of the command
 
 	for name, kind := range map[string]string{"alive": "Health check", "again": "Retry"} {
 		b.click(button("Add"))
@@ -130,10 +129,11 @@ func (c *cluster) testPolicyPanel(t *testing.T) {
 
 	// The route refuses what the form does not check.
 	b.doubleClick(rows("policies", "again"))
-	b.do(fmt.Sprintf(`Ext.ComponentQuery.query('field[name=comment]')[0].setValue(%q)`, strings.Repeat("x", 5000)))
+	b.do(`Ext.ComponentQuery.query('field[name=tries]')[0].setMaxValue(9999)`)
+	b.fill(field("tries"), "5000")
 	b.click(submitButton)
-	b.await(invalid("comment"))
-	b.await(notice("critical", "Comment: "))
+	b.await(invalid("tries"))
+	b.await(notice("critical", "Attempts: "))
 	b.click(cancelButton)
 
 	// An edit must not overwrite what somebody else has changed since the list was loaded.

@@ -55,8 +55,8 @@ func TestPanelsInADegradedCluster(t *testing.T) {
 	t.Run("the tab of the lost node says what is unknown", func(*testing.T) {
 		b.selectResource("node/node2")
 		b.open("hago-node")
-		b.await(property("Watchdog", "Not checked"))
-		b.await(property("May go down", "node2 is offline"))
+		b.await(property("Watchdog").containing("Not checked"))
+		b.await(property("May go down").containing("node2 is offline"))
 		b.screenshot("node-lost")
 	})
 }

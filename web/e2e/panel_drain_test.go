@@ -116,9 +116,9 @@ func (c *cluster) testDrainFromTheNodeTab(t *testing.T) {
 	b := c.browser(t, admin)
 	b.selectResource("node/node2")
 	b.open("hago-node")
-	b.await(property("HA stack", "pve-ha-go"))
-	b.await(property("Watchdog", "Active").containing("with a timeout of"))
-	b.await(property("May go down", "node2 must not be switched off"))
+	b.await(property("HA stack").containing("pve-ha-go"))
+	b.await(property("Watchdog").containing("Active").containing("with a timeout of"))
+	b.await(property("May go down").containing("node2 must not be switched off"))
 	b.awaitText("checked on node2")
 	b.screenshot("node")
 
@@ -141,8 +141,8 @@ func (c *cluster) testDrainFromTheNodeTab(t *testing.T) {
 	require.Empty(t, c.place("vm:101"))
 	require.Contains(t, []string{"node1", "node3"}, c.place("vm:300"))
 	c.publishUsage()
-	b.await(property("Status", "Drained"))
-	b.await(property("May go down", "node2 can be switched off."))
+	b.await(property("Status").containing("Drained"))
+	b.await(property("May go down").containing("node2 can be switched off."))
 	b.screenshot("node-drained")
 
 	b.click(button("Return"))
@@ -151,7 +151,7 @@ func (c *cluster) testDrainFromTheNodeTab(t *testing.T) {
 	for _, guest := range []string{"vm:101", "ct:200", "vm:300"} {
 		require.Equal(t, "node2", c.place(guest), guest)
 	}
-	b.await(property("Status", "Online"))
+	b.await(property("Status").containing("Online"))
 }
 
 func (c *cluster) testDrainNeedsPrivileges(t *testing.T) {
@@ -241,8 +241,8 @@ func TestPanelsRebootTheCluster(t *testing.T) {
 		c.run(webNode, "ha-manager", "node", "drain", "node2")
 		b.selectResource("node/node2")
 		b.open("hago-node")
-		b.await(property("Last drill", "None yet"))
-		b.await(property("Watchdog", "Standby"))
+		b.await(property("Last drill").containing("None yet"))
+		b.await(property("Watchdog").containing("Standby"))
 		b.click(button("More"))
 		b.click(button("Watchdog drill"))
 		require.True(t, b.isDisabled(submitButton), "no name is typed")

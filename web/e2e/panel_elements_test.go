@@ -16,14 +16,6 @@ func notice(level, text string) element {
 	return css(".hago-notice.hago-" + level).containing(text)
 }
 
-// action finds a button in a notice or in a cell.
-func action(label string) element { return css(".hago-action").containing(label) }
-
-// property finds a line of the overview in the HA tab of a guest or a node.
-func property(name, text string) element {
-	return css(".hago-properties tr").containing(name).containing(text)
-}
-
 func tab(title string) element { return css(".x-tab").containing(title) }
 
 func field(name string) element { return component("field[name=" + name + "]") }

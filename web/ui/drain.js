@@ -125,7 +125,7 @@
     const runNotice = (run, onDone) =>
         run && {
             level: runLevels[run.state] ?? 'note',
-            title: format.sentence(format.capitalized(format.withNames(run.text))),
+            title: format.prose(run.text),
             text: run.state === 'halted' && 'Remove the cause, and then resume it.',
             actions: runActions(run, onDone),
         };

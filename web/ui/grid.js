@@ -50,6 +50,9 @@
 
         whenEmpty: '',
 
+        // Optionally returns text or markup that is shown below a row, across all columns.
+        notesOf: undefined,
+
         // Called with a row and the index of a button in it, if the cells have buttons of the class hago-action.
         onAction: undefined,
 
@@ -57,6 +60,13 @@
             this.cellFunctions = this.columns.map((column) => column.cell);
             this.columns = this.columns.map(extColumn);
             this.store = { fields: ['row'], data: [] };
+            if (this.notesOf) {
+                const getAdditionalData = ({ notes }) => ({
+                    rowBody: notes,
+                    rowBodyCls: notes ? '' : 'x-grid-row-body-hidden',
+                });
+                this.features = [{ ftype: 'rowbody', getAdditionalData }];
+            }
             this.emptyText = encode(badge('busy', 'Loading...'));
             this.viewConfig = { deferEmptyText: false, enableTextSelection: true, preserveScrollOnRefresh: true };
             this.callParent();
@@ -99,7 +109,7 @@
             // of the whole page suspended, including Proxmox's own panels.
             const records = rows.map((row) => {
                 const cells = this.cellFunctions.map((cell, index) => [`cell${index}`, encode(cell(row))]);
-                return { row, ...Object.fromEntries(cells) };
+                return { row, notes: encode(this.notesOf?.(row)), ...Object.fromEntries(cells) };
             });
             const content = JSON.stringify([records, whenEmpty]);
             if (content === this.shownContent) {

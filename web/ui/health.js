@@ -33,6 +33,7 @@
         Ext.widget('hagoDialog', {
             heading: 'Loss of several nodes',
             submitText: 'Simulate',
+            defaultFocus: '#cancel',
             help: 'reference/predictions.md',
             fields: [{ ...fields.someOf('fail', 'Nodes', allNodes()), allowBlank: false }],
             async submit() {

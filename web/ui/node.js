@@ -96,7 +96,12 @@
 
         onStatus: function (status) {
             this.row = PVEHAGo.nodeRows(status).find(({ node }) => node === this.node);
-            this.notices.setNotices('run', [PVEHAGo.runNotice(this.row?.run, () => this.reload())]);
+            const onDone = () => this.reload();
+            const loss = status.lost?.find(({ node }) => node === this.node);
+            this.notices.setNotices('run', [
+                loss && PVEHAGo.lossNotice(loss, { now: status.time, onDone }),
+                PVEHAGo.runNotice(this.row?.run, onDone),
+            ]);
             this.updateButtons();
             this.showOverview();
         },

@@ -26,10 +26,7 @@
     const settingsOf = (policy) => {
         const settings = (policyTypes[policy.type]?.settings ?? []).filter(({ name }) => name in policy);
         const textOf = (name) => (name === 'after' ? guestList(policy.after) : policy[name]);
-        return lines([
-            ...settings.map(({ name, fieldLabel }) => `${fieldLabel}: ${textOf(name)}`),
-            ...policy.notes.map((note) => badge('warning', format.capitalized(format.withNames(note)))),
-        ]);
+        return lines(settings.map(({ name, fieldLabel }) => `${fieldLabel}: ${textOf(name)}`));
     };
 
     Ext.define('PVEHAGo.Policies', {
@@ -47,6 +44,7 @@
                 title: 'Policies',
                 whenEmpty: 'There are no policies. Add one for a start order, a health check, retries or a spread.',
                 keyOf: ({ policy }) => policy,
+                notesOf: ({ notes }) => lines(notes.map((note) => badge('warning', format.prose(note)))),
                 tbar: [
                     { text: 'Add', changes: true, menu },
                     {

@@ -25,8 +25,7 @@
         return row.lost ? badge('critical', 'down') : badge('good', row.state);
     };
 
-    const reasonLines = (reasons) =>
-        lines(reasons.map((reason) => format.sentence(format.capitalized(format.withNames(reason)))));
+    const reasonLines = (reasons) => lines(reasons.map((reason) => format.prose(reason)));
 
     // Returns the markup for the key `switch_off` of a prediction.
     PVEHAGo.switchOffVerdict = ({ possible, summary, reasons }) =>
@@ -41,7 +40,7 @@
             return [{ level: 'good', title: summary, text: switchOff.summary }];
         }
         return [
-            { level: survived ? 'note' : 'critical', title: summary },
+            !survived && { level: 'critical', title: summary },
             { level: 'warning', title: switchOff.summary, text: reasonLines(switchOff.reasons) },
         ];
     };

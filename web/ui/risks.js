@@ -65,7 +65,11 @@
             tbar: [{ text: 'Withdraw', changes: true, onRow: withdraw }],
             columns: [
                 { text: 'Check', width: 170, cell: ({ check }) => check, sortBy: ({ check }) => check },
-                { text: 'Subject', width: 200, cell: ({ subject }) => (subject === '-' ? 'The cluster' : format.withNames(subject)) },
+                {
+                    text: 'Subject',
+                    width: 200,
+                    cell: ({ subject }) => (subject === '-' ? 'The cluster' : format.withNames(subject)),
+                },
                 { text: 'Reason', flex: 1, cellWrap: true, cell: ({ reason }) => reason },
             ],
         });

@@ -45,9 +45,7 @@
                 return this.formPanel.isValid() ? this.parameters() : {};
             },
             showPreview(preview) {
-                const notes = notesOf(preview).map((note) =>
-                    format.sentence(format.capitalized(format.withNames(note))),
-                );
+                const notes = notesOf(preview).map((note) => format.prose(note));
                 this.notices.setNotices('result', [notes.length > 0 && { level: 'note', text: lines(notes) }]);
                 stops.setRows(preview.stops);
             },

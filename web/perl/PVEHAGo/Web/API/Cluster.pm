@@ -32,11 +32,6 @@ my %SHUTDOWN_OPTIONS = (
     'start-at-boot' => optional(boolean => 'Start the guests again once most nodes have booted.'),
 );
 
-my sub task {
-    my ($type, $command, $options) = @_;
-    return PVEHAGo::Web::Command::task($type, undef, $command, $options);
-}
-
 __PACKAGE__->register_method(index_route(names => [qw(reboot shutdown start)]));
 
 __PACKAGE__->register_method(route(
@@ -64,7 +59,7 @@ __PACKAGE__->register_method(route(
     returns => upid(),
     code => sub {
         my ($param) = @_;
-        return task('hareboot', 'cluster reboot', $param);
+        return PVEHAGo::Web::Command::task('hareboot', undef, 'cluster reboot', $param);
     },
 ));
 
@@ -78,7 +73,7 @@ __PACKAGE__->register_method(route(
     returns => upid(),
     code => sub {
         my ($param) = @_;
-        return task('hareboot', 'cluster reboot', { %$param, resume => 1 });
+        return PVEHAGo::Web::Command::task('hareboot', undef, 'cluster reboot', { %$param, resume => 1 });
     },
 ));
 
@@ -92,7 +87,7 @@ __PACKAGE__->register_method(route(
     returns => upid(),
     code => sub {
         my ($param) = @_;
-        return task('harebootcancel', 'cluster reboot', { %$param, cancel => 1 });
+        return PVEHAGo::Web::Command::task('harebootcancel', undef, 'cluster reboot', { %$param, cancel => 1 });
     },
 ));
 
@@ -124,7 +119,7 @@ __PACKAGE__->register_method(route(
     returns => upid(),
     code => sub {
         my ($param) = @_;
-        return task('hashutdown', 'cluster shutdown', $param);
+        return PVEHAGo::Web::Command::task('hashutdown', undef, 'cluster shutdown', $param);
     },
 ));
 
@@ -137,7 +132,7 @@ __PACKAGE__->register_method(route(
     returns => upid(),
     code => sub {
         my ($param) = @_;
-        return task('haclusterstart', 'cluster start', $param);
+        return PVEHAGo::Web::Command::task('haclusterstart', undef, 'cluster start', $param);
     },
 ));
 
