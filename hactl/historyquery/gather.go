@@ -32,6 +32,7 @@ type gatherer struct {
 	*Machine
 	local   bool
 	timeout time.Duration // as in [Request]
+	silent  *silentNodes  // nil asks every node
 	// answers caches the last answer of each other node, which is used while that node is
 	// unreachable.
 	answers map[string][]history.Event
@@ -49,7 +50,7 @@ func (g *gatherer) gather(ctx context.Context, filter recorder.Filter) ([]histor
 	answers, failures := make([][]history.Event, len(peers)), make([]error, len(peers))
 	var asking sync.WaitGroup
 	for i, peer := range peers {
-		asking.Go(func() { answers[i], failures[i] = g.ask(ctx, peer, filter) })
+		asking.Go(func() { answers[i], failures[i] = g.askUnlessSilent(ctx, peer, filter) })
 	}
 	asking.Wait()
 	if err := ctx.Err(); err != nil {

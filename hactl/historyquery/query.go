@@ -54,6 +54,7 @@ type Request struct {
 	Brief        bool           // omit the recorded files and rounds from the export
 	Limit        int            // the number of newest lines to show; 0 shows all
 	Timeout      time.Duration  // for the answer of another node; 0 is the default
+	Remember     string         // the file in which calls share the nodes that do not answer, or ""
 
 	Out, Err io.Writer
 	Columns  int // the terminal width for wrapping; 0 disables wrapping
@@ -68,6 +69,9 @@ func (m *Machine) Run(ctx context.Context, r Request) error {
 		return m.follow(ctx, r)
 	}
 	g := gatherer{Machine: m, local: r.Local, timeout: r.Timeout}
+	if r.Remember != "" {
+		g.silent = readSilentNodes(r.Remember, m.Clock)
+	}
 	events, unasked, err := g.gather(ctx, r.around())
 	if err != nil {
 		return err

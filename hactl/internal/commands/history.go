@@ -42,6 +42,10 @@ var historyCommand = cmdline.Command{
 			Help: "How long to wait for the record of another node. The default is 30 seconds, and 120 for a full export.",
 		}),
 		{
+			Name: "remember", Kind: cmdline.String, TypeText: "<file>", Path: true, New: true,
+			Help: "For programs that call this often: note in this file the nodes that kept it waiting in vain, and do not ask them for a minute.",
+		},
+		{
 			Name: "export", Kind: cmdline.String, TypeText: "<file>", Path: true,
 			Help: "Write the records to a file, for a bug report, a replay or the simulator; '-' is the standard output.",
 		},
@@ -71,7 +75,9 @@ var historyClashes = [][2]string{
 	{"export", "follow"},
 	{"export", "json"},
 	{"export", "limit"},
+	{"export", "remember"},
 	{"follow", "limit"},
+	{"follow", "remember"},
 }
 
 func showHistory(ctx context.Context, q *cli.Query, p cmdline.Params) error {
@@ -109,7 +115,7 @@ func showHistory(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	return q.History.Run(ctx, historyquery.Request{
 		Subject: strings.TrimSuffix(p.Get("subject")+p.Get("why"), "\n"), Why: p.Has("why"), TimeRange: historyquery.TimeRange(stretch),
 		JSON: p.Flag("json"), Format: p.Format(), Follow: p.Flag("follow"), Local: p.Flag("local"), Export: p.Get("export"), Brief: p.Flag("brief"),
-		Limit: int(limit), Timeout: time.Duration(timeout) * time.Second,
+		Limit: int(limit), Timeout: time.Duration(timeout) * time.Second, Remember: p.Get("remember"),
 		Out: out, Err: q.Stdio.Err, Columns: q.Columns(),
 	})
 }
