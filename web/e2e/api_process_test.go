@@ -74,8 +74,8 @@ func (c *cluster) testHungCommands(t *testing.T) {
 		return strings.Count(string(log), event)
 	}
 	cl, hung := c.client(t, auditor), make(chan response, 2)
-	for i := range cap(hung) {
-		go func() { hung <- cl.get(prefix + "/doctor") }()
+	for i, route := range []string{"/doctor", "/status"} {
+		go func() { hung <- cl.get(prefix + route) }()
 		c.eventually("the command runs", func() (bool, error) { return count("started") > i, nil })
 	}
 

@@ -6,10 +6,11 @@
     const { encode, format, html, lines, properties, request } = PVEHAGo;
 
     const maxNamed = 12;
+    const notYetMilliseconds = 5000;
 
     const consequences = ({ recovered, staying, warnings, disarmed }) => {
         const moving = recovered.map(({ sid }) => format.guest(sid));
-        const left = staying.map(({ sid, reason }) => `${sid} (${reason})`);
+        const left = staying.map(({ sid, reason }) => `${format.guest(sid)}: ${reason}`);
         return [
             html`<div class="hago-warnings hago-critical">${lines(warnings)}</div>`,
             properties([
@@ -26,6 +27,7 @@
             heading: `Confirm that ${node} is off`,
             submitText: 'Confirm node is off',
             width: 620,
+            help: 'reference/fencing.md#manual-confirmation',
             fields: [
                 { xtype: 'component', itemId: 'consequences', margin: '0 0 10' },
                 {
@@ -39,6 +41,10 @@
             previewPath: path,
             showPreview(preview) {
                 this.down('#consequences').setHtml(encode(consequences(preview)));
+                if (preview.not_yet) {
+                    setTimeout(() => this.destroyed || this.loadPreview(), notYetMilliseconds);
+                }
+                return !preview.not_yet;
             },
             submit() {
                 return request('POST', path, { confirm: this.valueOfField('confirm') });

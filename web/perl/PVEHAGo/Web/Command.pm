@@ -15,6 +15,7 @@ use JSON qw(decode_json);
 use PVE::Exception qw(raise raise_param_exc);
 use PVE::RPCEnvironment;
 
+use PVEHAGo::Web::Priority;
 use PVEHAGo::Web::Process;
 use PVEHAGo::Web::Slots;
 
@@ -23,6 +24,7 @@ my $MANAGER = '/usr/libexec/pveha/ha-manager';
 my $OBSERVER = '/usr/sbin/pve-ha-observer';
 
 my %OBSERVER_HAS = map { $_ => 1 } qw(doctor explain history simulate status);
+my %ASKS_OTHERS = map { $_ => 1 } qw(doctor report simulate);
 
 # pveproxy waits 30 seconds for pvedaemon. That has to cover this limit, the wait for a slot, and
 # the time that a stopped command gets to exit. The limit exceeds the ten seconds for which
@@ -112,18 +114,30 @@ my sub raise_failure {
     fail(500, failure($text, $status));
 }
 
+# Tells whether a command waits for more than /etc/pve: for other nodes, a storage or Ceph.
+my sub may_hang {
+    my ($command, $options) = @_;
+
+    return !$options->{local} if $command eq 'history';
+    return $ASKS_OTHERS{$command} || $options->{'dry-run'};
+}
+
+my sub needs_slot {
+    my $in_pvesh = (PVE::RPCEnvironment::get()->{type} // '') eq 'cli';
+    return !$in_pvesh && !$PVEHAGo::Web::Priority::CURRENT;
+}
+
 # Runs a command to its end. Returns its stdout, its stderr and its wait status.
 my sub capture {
-    my ($argv, $input) = @_;
+    my ($argv, $command, $options) = @_;
 
-    my $in_pvesh = (PVE::RPCEnvironment::get()->{type} // '') eq 'cli';
-    my $slot = $in_pvesh ? undef : PVEHAGo::Web::Slots::acquire();
+    my $slot = needs_slot() ? PVEHAGo::Web::Slots::acquire(may_hang($command, $options)) : undef;
 
     my ($stdout, $stderr) = ('', '');
     my $status = PVEHAGo::Web::Process::run(
         $argv,
         env => environment(),
-        input => $input,
+        input => input($options),
         timeout => $TIMEOUT,
         stdout => sub { $stdout .= shift },
         stderr => sub { $stderr .= shift },
@@ -143,7 +157,7 @@ sub json {
     my $argv = $command eq 'report'
         ? [program_for($command), $command, '--json']
         : command_line($command, { %$options, 'output-format' => 'json' }, @arguments);
-    my ($stdout, $stderr, $status) = capture($argv, input($options));
+    my ($stdout, $stderr, $status) = capture($argv, $command, $options);
     return eval { decode_json($stdout) } // raise_failure($stderr, $status);
 }
 
@@ -152,9 +166,40 @@ sub run {
     my ($command, $options, @arguments) = @_;
 
     my $argv = command_line($command, $options, @arguments);
-    my (undef, $stderr, $status) = capture($argv, input($options));
+    my (undef, $stderr, $status) = capture($argv, $command, $options);
     raise_failure($stderr, $status) if $status != 0;
     return undef;
+}
+
+# Records a command that has ended as a Proxmox task. Returns the UPID, or undef if that has failed.
+my sub record {
+    my ($type, $id, $messages, $error) = @_;
+
+    my $worker = sub {
+        print encode('UTF-8', "$_\n") for @$messages;
+        die $error if defined($error);
+    };
+    my $rpcenv = PVE::RPCEnvironment::get();
+    my $in_background = 1; # Otherwise pvesh would print the log before the answer.
+    my $upid = eval { $rpcenv->fork_worker($type, $id, $rpcenv->get_user(), $worker, $in_background) };
+    warn "cannot record the task $type: $@" if !defined($upid);
+    return $upid;
+}
+
+# Makes a change that the task list has to show, whether it succeeds or not. $change returns an outcome,
+# which gains "upid". The change comes first, so that it does not depend on the disk with the task log.
+sub recorded {
+    my ($type, $id, $change) = @_;
+
+    my $answer = eval { $change->() };
+    if (!$answer) {
+        my $error = $@;
+        my $was_attempted = backend() eq 'pve-ha-go';
+        record($type, $id, [], ref($error) ? $error->{msg} : $error) if $was_attempted;
+        die $error;
+    }
+    my $upid = record($type, $id, $answer->{messages} // [], undef);
+    return defined($upid) ? { %$answer, upid => $upid } : $answer;
 }
 
 # Starts a Proxmox task of the given type and ID, whose log is the output of a command. Returns the

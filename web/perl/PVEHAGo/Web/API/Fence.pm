@@ -7,9 +7,10 @@ use warnings;
 
 use PVE::Exception qw(raise_param_exc);
 use PVE::JSONSchema qw(get_standard_option);
+use PVE::RPCEnvironment;
 
 use PVEHAGo::Web::Command;
-use PVEHAGo::Web::Route qw(route required list object outcome);
+use PVEHAGo::Web::Route qw(route required optional list object outcome);
 
 use base qw(PVE::RESTHandler);
 
@@ -43,6 +44,7 @@ __PACKAGE__->register_method(route(
         recovered => list('The resources that would be recovered, with their states.', 'object'),
         staying => list('The resources that would stay, with the reasons.', 'object'),
         warnings => list('What the administrator has to know before confirming.', 'string'),
+        not_yet => optional(string => 'Why a confirmation would be refused at the moment.'),
     ),
     code => sub {
         my ($param) = @_;
@@ -60,13 +62,21 @@ __PACKAGE__->register_method(route(
         node => get_standard_option('pve-node'),
         confirm => required(string => 'The name of the node again, as a safeguard.'),
     },
-    returns => outcome(),
+    returns => object(
+        outcome()->{properties}->%*,
+        upid => optional(string => 'The task that records the confirmation. It is absent if its log cannot be written.'),
+    ),
     code => sub {
         my ($param) = @_;
 
         raise_param_exc({ confirm => "value must be the name of the node, '$param->{node}'" })
             if $param->{confirm} ne $param->{node};
-        return PVEHAGo::Web::Command::json('fence confirm', { yes => 1 }, $param->{node});
+        my $node = $param->{node};
+        my $change = sub { return PVEHAGo::Web::Command::json('fence confirm', { yes => 1 }, $node) };
+        my $answer = PVEHAGo::Web::Command::recorded('hafenceconfirm', $node, $change);
+        my $rpcenv = PVE::RPCEnvironment::get();
+        $rpcenv->log_cluster_msg('notice', $rpcenv->get_user(), "confirmed that node '$node' is off");
+        return $answer;
     },
 ));
 

@@ -12,6 +12,13 @@ use PVE::RPCEnvironment;
 
 use parent 'PVE::RESTHandler';
 
+sub read_lines {
+    my ($name) = @_;
+
+    open(my $file, '<', "/etc/pve/$name") or return;
+    return <$file>;
+}
+
 sub resources {
     my $nodes = PVE::Cluster::get_members();
     my $guests = PVE::Cluster::read_json('.vmlist')->{ids};
@@ -27,7 +34,14 @@ sub resources {
         $guest->{hastate} = $services->{"$kind:$vmid"}{state} if $services->{"$kind:$vmid"};
         push @resources, $guest;
     }
+    push @resources, map { /^pool:([^:]+):/ ? { id => "/pool/$1", type => 'pool', pool => $1 } : () } read_lines('user.cfg');
     return \@resources;
+}
+
+sub options {
+    my %options = map { /^([\w-]+): *(.*)/ } read_lines('datacenter.cfg');
+    $options{'registered-tags'} = [split(/[;, ]+/, $options{'registered-tags'})] if $options{'registered-tags'};
+    return \%options;
 }
 
 sub task_pid {
@@ -66,6 +80,8 @@ my %ON_NODE = (protected => 1, proxyto => 'node');
 __PACKAGE__->register_method({ path => 'cluster/ha', subclass => 'PVE::API2::HAConfig' });
 add_route(GET => 'version', sub { { version => '9.2.11' } });
 add_route(GET => 'cluster/resources', \&resources);
+add_route(GET => 'cluster/log', \&PVE::RPCEnvironment::cluster_log);
+add_route(GET => 'cluster/options', \&options);
 add_route(POST => 'access/ticket', sub { PVE::AccessControl::login(@{ $_[0] }{qw(username password)}) }, protected => 1);
 add_route(GET => 'nodes/{node}/tasks/{upid}/status', \&task_status, %ON_NODE);
 add_route(GET => 'nodes/{node}/tasks/{upid}/log', \&task_log, %ON_NODE);

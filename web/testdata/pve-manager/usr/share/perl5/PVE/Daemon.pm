@@ -14,9 +14,21 @@ use POSIX ();
 use PVE::HTTPServer;
 use PVE::RPCEnvironment;
 
-# A worker finishes its request before it obeys SIGTERM.
+# A real worker accepts all connections that are waiting, and then serves one after the other:
+# accept_connections in APIServer/AnyEvent.pm.
+sub accept_clients {
+    my ($listener, $most) = @_;
+
+    my @clients;
+    while (@clients < $most) {
+        push @clients, $listener->accept // last;
+    }
+    return @clients;
+}
+
+# A worker finishes its requests before it obeys SIGTERM.
 sub start_worker {
-    my ($listener, $serve) = @_;
+    my ($listener, %daemon) = @_;
 
     my $stopping;
     local $SIG{TERM} = sub { $stopping = 1 };
@@ -27,10 +39,13 @@ sub start_worker {
     local $SIG{PIPE} = 'IGNORE';
     until ($stopping) {
         IO::Select->new($listener)->can_read(1) or next;
-        my $client = $listener->accept or next;
-        local PVE::RPCEnvironment::get()->{sockets} = [$listener, $client];
-        my $request = PVE::HTTPServer::read_request($client) or next;
-        print $client $serve->($request);
+        my @clients = accept_clients($listener, $daemon{connections});
+        local PVE::RPCEnvironment::get()->{sockets} = [$listener, @clients];
+        for my $client (@clients) {
+            my $request = PVE::HTTPServer::read_request($client);
+            print $client $daemon{serve}->($request) if $request;
+            close($client);
+        }
     }
     POSIX::_exit(0);
 }
@@ -64,7 +79,7 @@ sub start {
 
     my %workers;
     until ($reloading) {
-        $workers{ start_worker($listener, $daemon{serve}) } = 1 while keys %workers < $daemon{workers};
+        $workers{ start_worker($listener, %daemon) } = 1 while keys %workers < $daemon{workers};
         sleep 1;
         while ((my $ended = waitpid(-1, POSIX::WNOHANG)) > 0) {
             delete $workers{$ended};

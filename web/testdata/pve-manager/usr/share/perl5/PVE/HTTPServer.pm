@@ -91,8 +91,10 @@ sub forward {
 sub other_node {
     my ($route, $params) = @_;
 
-    my $name = $route->{proxyto} or return;
-    my $node = $params->{$name} or raise_param_exc({ $name => 'proxyto parameter does not exist' });
+    my ($name, $callback) = @$route{qw(proxyto proxyto_callback)};
+    return if !$name && !$callback;
+    my $node = $callback ? $callback->(PVE::RPCEnvironment::get(), $name, $params) : $params->{$name};
+    raise_param_exc({ $name => 'proxyto parameter does not exist' }) if !$node;
     return if $node eq 'localhost' || $node eq (POSIX::uname())[1];
     return $node;
 }

@@ -11,8 +11,9 @@ use File::Path qw(make_path);
 use POSIX ();
 
 our $TASK_LOGS = '/var/log/pve/tasks';
+my $CLUSTER_LOG = '/run/cluster-log'; # only the entries of this node
 
-my $environment = bless {};
+my $environment = bless { type => 'priv' };
 
 sub get { return $environment }
 
@@ -25,8 +26,21 @@ sub set_user {
 }
 
 sub setup_default_cli_env {
-    %$environment = (user => 'root@pam', cli => 1);
+    %$environment = (user => 'root@pam', type => 'cli');
     return;
+}
+
+sub log_cluster_msg {
+    my ($self, $priority, $user, $message) = @_;
+
+    open(my $log, '>>', $CLUSTER_LOG) or return;
+    print $log "$user $message\n";
+    return;
+}
+
+sub cluster_log {
+    open(my $log, '<', $CLUSTER_LOG) or return [];
+    return [map { /^(\S+) (.*)/ ? { user => $1, msg => $2 } : () } reverse <$log>];
 }
 
 sub task_log {
@@ -54,7 +68,7 @@ sub run_task {
 }
 
 sub fork_worker {
-    my ($self, $type, $id, $user, $function) = @_;
+    my ($self, $type, $id, $user, $function, $background) = @_;
 
     make_path($TASK_LOGS);
     my $started = time;
@@ -65,7 +79,8 @@ sub fork_worker {
 
     open(my $log, '>>', "$TASK_LOGS/$upid") or die "unable to create output file - $!\n";
     my $status = 0;
-    if ($self->{cli}) {
+    $self->log_cluster_msg(info => $fields[-1], "starting task $upid");
+    if ($self->{type} eq 'cli' && !$background) {
         waitpid($pid, 0);
         $status = $?;
         print "$_\n" for task_log($upid);

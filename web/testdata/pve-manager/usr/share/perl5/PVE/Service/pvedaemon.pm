@@ -15,6 +15,7 @@ sub main {
         address => '127.0.0.1:85',
         pidfile => '/run/pvedaemon.pid',
         workers => 3,
+        connections => 500,
         serve => \&PVE::HTTPServer::serve_api,
     );
 }

@@ -70,6 +70,7 @@ sub main {
         address => '0.0.0.0:8006',
         pidfile => '/run/pveproxy/pveproxy.pid',
         workers => 24, # the real one has three, but they do not block while pvedaemon works
+        connections => 1,
         serve => \&serve,
     );
 }
