@@ -75,6 +75,12 @@ type localNode struct {
 
 func (l *localNode) Node() string { return l.cfg.Node }
 
+// StoreStarted implements snapshot.StartSource.
+func (l *localNode) StoreStarted(ctx context.Context) ha.Epoch {
+	versions, _ := l.cfg.FS.Versions(ctx) // then the time is 0
+	return ha.Epoch(versions.StartTime)
+}
+
 func (l *localNode) IsRoot() bool { return l.cfg.Root }
 
 func (l *localNode) WatchdogSettings() (wdconfig.Settings, error) {

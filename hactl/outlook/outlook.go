@@ -65,7 +65,8 @@ func hasAnnouncedAbsence(lrm *ha.LRMStatus) bool {
 // predict lets the lost nodes fail in a simulation. Where services already wait for a confirmation, the fence devices
 // have had their turn, so that node merely stays offline.
 func (c *cluster) predict(model *whatif.Model) {
-	if model == nil {
+	isStarting := c.Epoch()-c.StoreStarted < patience && c.HasOldStatus(c.Node) // the LRMs have yet to write
+	if model == nil || isStarting {
 		return
 	}
 	waiting := c.WaitingByNode()
@@ -74,7 +75,7 @@ func (c *cluster) predict(model *whatif.Model) {
 		return waiting[node] != nil || !isMember
 	})
 	report, err := model.Fail(failing...)
-	if err != nil {
+	if err != nil || !report.Quorate { // a simulation does not know that the administrator has lowered the expected votes
 		return
 	}
 	c.model, c.changes = model, map[ha.SID]whatif.Change{}

@@ -43,9 +43,19 @@ func (c *cluster) lastSeen(node string) ha.Epoch {
 	return c.LRM(node).Timestamp
 }
 
-// failedAt returns when a node has probably failed.
+// hasMissedLoss reports whether this node has started since the loss of another, as after a blackout, and no master
+// tells what it has seen. Only the lock can then be relied on, and its lifetime has begun anew.
+func (c *cluster) hasMissedLoss(node string) bool {
+	hasWitness := c.Manager.TracksProtection() && !c.isMasterLost()
+	return !hasWitness && c.StoreStarted > c.lastSeen(node)
+}
+
+// failedAt returns when a node has probably failed, or else when the remaining nodes began to miss it.
 func (c *cluster) failedAt(node string) ha.Epoch {
-	if node != c.Manager.MasterNode && c.Stack(node) == snapshot.GoStack {
+	switch {
+	case c.hasMissedLoss(node):
+		return c.StoreStarted + halfRound
+	case node != c.Manager.MasterNode && c.Stack(node) == snapshot.GoStack:
 		return c.lastSeen(node) + halfPause
 	}
 	return c.lastSeen(node) + halfRound
@@ -53,7 +63,7 @@ func (c *cluster) failedAt(node string) ha.Epoch {
 
 // estimate falls back to the only method that needs no configuration.
 func (c *cluster) estimate(node string) fence.Estimate {
-	if c.model == nil {
+	if c.model == nil || c.hasMissedLoss(node) {
 		return fence.Estimate{Method: fence.ByLock, Seconds: ha.LockLifetime, Fallback: ha.LockLifetime}
 	}
 	return c.model.Estimate(node)
@@ -80,7 +90,7 @@ func (c *cluster) withSuccessor(plan schedule, node string) schedule {
 	for other, online := range c.Online {
 		stacks[c.Stack(other)] = stacks[c.Stack(other)] || online
 	}
-	byPerl := c.Manager.Timestamp + ha.LockLifetime + halfRound
+	byPerl := c.failedAt(c.Manager.MasterNode) + ha.LockLifetime
 	if len(c.lost[node]) > 0 {
 		byPerl += fence.LongDelay + halfRound
 	}
@@ -190,7 +200,7 @@ func (c *cluster) hasDeviceFailed(node string) bool {
 // delay. No file shows when that delay began.
 func (c *cluster) hasLatePerlMaster(node string) bool {
 	isPerlMaster := !c.Manager.TracksProtection() && !c.isMasterLost()
-	delayIsOver := c.Epoch() > c.lastSeen(node)+fence.LongDelay+patience
+	delayIsOver := c.Epoch() > c.failedAt(node)+fence.LongDelay+patience
 	return isPerlMaster && delayIsOver && c.Manager.NodeStatus[node] != ha.NodeFence
 }
 

@@ -259,8 +259,12 @@ func (s *Snapshot) MasterWait() ha.Wait {
 		return wait
 	}
 	wait := ha.WaitMaster.UntilEvent()
-	if age := s.Epoch() - m.Timestamp; age >= -moment && age <= takeoverTime { // otherwise the files do not show when the lock expires
-		wait = ha.WaitMaster.Until(m.Timestamp + takeoverTime)
+	locked := m.Timestamp
+	if s.HasMaster() && !s.IsOnline(m.MasterNode) {
+		locked = max(locked, s.StoreStarted)
+	}
+	if age := s.Epoch() - locked; age >= -moment && age <= takeoverTime { // otherwise the files do not show when the lock expires
+		wait = ha.WaitMaster.Until(locked + takeoverTime)
 	}
 	if wait.Deadline != 0 && s.HasMaster() && !s.IsOnline(m.MasterNode) {
 		wait.What = m.MasterNode

@@ -48,6 +48,7 @@ func Read(ctx context.Context, source Source, node string, now func() time.Time)
 		s.readDrain(ctx, source)
 		s.readConfigLock(ctx, source)
 		s.readLags(ctx, source)
+		s.readStoreStart(ctx, source)
 	}
 	if s.HasMaster() {
 		s.SplitBrainRisk = s.findSplitBrainRisk()

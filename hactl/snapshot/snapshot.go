@@ -46,6 +46,10 @@ type Snapshot struct {
 	Lags           map[string]feasible.Lag
 	SplitBrainRisk string // why lost nodes may have quorum too, or ""
 
+	// StoreStarted is when pmxcfs was started on this node, or 0. After a start on all nodes, a lock has its whole
+	// lifetime again.
+	StoreStarted ha.Epoch
+
 	Drain *record.Record // nil unless a drain or a reboot of the cluster is under way
 
 	StuckLock     *StuckLock // nil unless the lock of the configuration is known to be stuck

@@ -23,6 +23,9 @@ const (
 	lossAt       = 200 // the earliest second at which a node of an incident is lost
 	incidentEnd  = 480
 	askingPeriod = 3
+	// tolerance is for an announced time, on the virtual clock. The last status of a node and the next look of the master
+	// may each be a round away, and the guests take a few seconds to start.
+	tolerance = 25
 )
 
 // incident is a cluster with the master on node1, in which node N runs vm:10N. The administrator is on the last node.
@@ -140,10 +143,8 @@ func miss(answer statusAt, outcome outlook.Outcome, actual int) int {
 
 func guestOf(node string) ha.SID { return ha.SID("vm:10" + node[len("node"):]) }
 
-// All times are on the virtual clock. The last status of a node and the next look of the master may each be a round away,
-// and the guests take a few seconds to start.
 func TestAnnouncedRecoveriesHappen(t *testing.T) {
-	const detection, tolerance = 25, 25
+	const detection = 25
 	node, master := []string{"node2"}, []string{"node1"}
 	for name, i := range map[string]incident{
 		"a node":                        {stacks: "ggg", lost: node},
@@ -255,6 +256,24 @@ func TestLostMasterInEveryCommand(t *testing.T) {
 	require.Contains(t, preview.out, "The master on node1 is lost. You can confirm as soon as")
 	require.NotZero(t, confirmation.exit)
 	require.Contains(t, confirmation.out, "cannot confirm now: the master on node1 is lost")
+}
+
+// The nodes that boot again have not seen the master leave, so they have to wait for its lock.
+func TestAnnouncedRecoveryAfterABlackout(t *testing.T) {
+	for _, stacks := range []string{"ggg", "ppp"} {
+		t.Run(stacks, func(t *testing.T) {
+			seen := incident{stacks: stacks, setup: "at 60 leave node1 off\nat 60 off node2 170\nat 60 off node3 170\n"}.observe(t, 0)
+			timed := 0
+			for answer, outcome := range seen.about("vm:101") {
+				require.Contains(t, []outlook.Result{outlook.Unknown, outlook.Automatic}, outcome.Result, "second %d: %+v", answer.second, outcome)
+				if outcome.At != 0 {
+					timed++
+					require.LessOrEqual(t, miss(answer, outcome, seen.runsFrom["vm:101"]), tolerance)
+				}
+			}
+			require.Positive(t, timed)
+		})
+	}
 }
 
 func TestOverdueTakeover(t *testing.T) {

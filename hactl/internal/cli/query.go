@@ -53,6 +53,14 @@ func NewQuery(env ReadEnv, stdio cmdline.Stdio) *Query {
 // readOnly hides all other methods of the file system.
 type readOnly struct{ Cluster }
 
+// StoreStarted implements [snapshot.StartSource].
+func (r readOnly) StoreStarted(ctx context.Context) ha.Epoch {
+	if source, isKnown := r.Cluster.(snapshot.StartSource); isKnown {
+		return source.StoreStarted(ctx)
+	}
+	return 0
+}
+
 // Quietly returns a query that prints no warnings.
 func (q *Query) Quietly() *Query {
 	quiet := *q
