@@ -86,7 +86,7 @@ var deeds = []deed{
 	{"node-maintenance disable|Wait until that is over", does(func(w *world) { w.lrms["node2"].Mode = ha.ModeActive })},
 	{"arm-ha", does(func(w *world) { w.manager.Disarm = nil })},
 	{"qm unlock|raise max_workers|The wait ends with the timeout", does(func(w *world) { w.lrms["node2"].Waits = nil })},
-	{"--state disabled", does(state(ha.Started))},
+	{"its state to 'disabled'", does(state(ha.Started))},
 	{"corosync-qdevice", does(func(w *world) { w.qdevice(len(w.online), "ffsplit") })},
 	{"pvecm qdevice remove", does(nodes(3, ""))},
 	{"Remove 'start-alone'|remove 'delay'", does(options(""))},

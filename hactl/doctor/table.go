@@ -365,7 +365,7 @@ var Checks = []Check{
 	{
 		Name: checkNotSurvived, Severity: Warning, By: Doctor, run: notSurvived,
 		Finds:  "a {guest} would not be recovered for another reason, such as a strict rule",
-		Advice: "If a rule forbids the other nodes, allow one more in it; {'ha-manager explain SID'} shows the rules of a {guest}",
+		Advice: "If a rule forbids the other nodes, allow one more in it; {'ha-manager explain'} shows the rules of a {guest}",
 	},
 	{
 		Name: "spread-shared", Severity: Note, By: Doctor, Needs: Quorum, run: sharedNodes,
@@ -581,7 +581,7 @@ var Checks = []Check{
 	{
 		Name: "service-error", Severity: Critical, By: files, run: failedServices,
 		Finds:  "a service is in the state `error`",
-		Advice: "Run 'ha-manager set SID --state disabled', repair the cause, and set it to 'started'",
+		Advice: "Set its state to 'disabled' with 'ha-manager set', repair the cause, and set it to 'started'",
 	},
 	{
 		Name: "commands-file", Severity: Warning, By: files, run: queuedCommands,

@@ -206,7 +206,7 @@ func (c *cluster) hasLatePerlMaster(node string) bool {
 
 // awaited has what the cluster waits for with each method. The argument is the node.
 var awaited = map[fence.Method]string{
-	fence.BySelfFencing: "the watchdog must have reset %s",
+	fence.BySelfFencing: "it is certain that the watchdog has reset %s",
 	fence.ByLock:        "the lock of %s has expired",
 	fence.ByDevice:      "the fence device has switched %s off",
 	fence.ByBoth:        "the fence device has switched %s off, and its lock has expired",

@@ -26,6 +26,8 @@ const (
 	CancelReboot     Kind = "cancel-reboot"
 	ReturnNode       Kind = "return-node"
 	AcceptRisk       Kind = "accept-risk"
+	EditResource     Kind = "edit-resource"
+	RemoveResource   Kind = "remove-resource"
 	EditPolicies     Kind = "edit-policies"
 	EditRules        Kind = "edit-rules"
 	EditFenceDevices Kind = "edit-fence-devices"
@@ -47,14 +49,18 @@ type Action struct {
 	Kind    Kind   `json:"action" doc:"What the command does, as one of the words in the manual. A later release may add others."`
 	Command string `json:"command" doc:"The command, exactly as the text quotes it."`
 	Node    string `json:"node,omitempty" doc:"The node that it names; absent if none."`
+	Option  string `json:"option,omitempty" doc:"The option that it sets; absent if none."`
+	Value   string `json:"value,omitempty" doc:"The value of that option."`
 	SID     ha.SID `json:"sid,omitempty" doc:"The service that it names; absent if none."`
 }
 
 // The placeholders of a pattern. Advice that is not about one node or service contains them literally.
 const (
-	anyNode = "NODE"
-	anySID  = "SID"
-	anyRest = "..."
+	anyNode   = "NODE"
+	anySID    = "SID"
+	anyOption = "OPTION"
+	anyValue  = "VALUE"
+	anyRest   = "..."
 )
 
 // patterns are the arguments of the commands that have an action. The first match counts.
@@ -65,7 +71,7 @@ var patterns = []struct {
 	{"fence confirm NODE", Confirm},
 	{"fence status", ShowFencing},
 	{"fence device ...", EditFenceDevices},
-	{"fence options set ...", EditFenceOptions},
+	{"fence options set OPTION VALUE", EditFenceOptions},
 	{"fence test NODE", TestFencing},
 	{"fence test", TestFencing},
 	{"crm-command arm-ha", Arm},
@@ -76,6 +82,8 @@ var patterns = []struct {
 	{"node drain NODE", Resume},
 	{"node return NODE", ReturnNode},
 	{"risk accept ...", AcceptRisk},
+	{"set", EditResource},
+	{"remove", RemoveResource},
 	{"policy ...", EditPolicies},
 	{"rules ...", EditRules},
 	{"explain SID", Explain},
@@ -109,7 +117,7 @@ func actionOf(command string) (Action, bool) {
 	return Action{}, false
 }
 
-// match reports whether the arguments fit a pattern, and takes the node and the service from them.
+// match reports whether the arguments fit a pattern, and takes the values of its placeholders from them.
 func (a *Action) match(pattern, args []string) bool {
 	for i, word := range pattern {
 		switch {
@@ -122,6 +130,10 @@ func (a *Action) match(pattern, args []string) bool {
 			a.Node = args[i]
 		case word == anySID:
 			a.SID = ha.SID(args[i])
+		case word == anyOption:
+			a.Option = strings.TrimPrefix(args[i], "--")
+		case word == anyValue:
+			a.Value = args[i]
 		default:
 			return false
 		}

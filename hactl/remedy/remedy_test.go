@@ -28,6 +28,10 @@ func TestActions(t *testing.T) {
 			"'ha-manager explain SID' shows the rules",
 			[]remedy.Action{{Kind: remedy.Explain, Command: "ha-manager explain SID"}},
 		},
+		"an option": {
+			"Run 'ha-manager fence options set --mode both'",
+			[]remedy.Action{{Kind: remedy.EditFenceOptions, Command: "ha-manager fence options set --mode both", Option: "mode", Value: "both"}},
+		},
 		"any further arguments": {
 			"Run 'ha-manager policy add spread web', or 'ha-manager policy add spread web'",
 			[]remedy.Action{{Kind: remedy.EditPolicies, Command: "ha-manager policy add spread web"}},

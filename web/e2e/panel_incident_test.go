@@ -5,6 +5,7 @@ package e2e
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -88,8 +89,13 @@ func (c *cluster) testLossOfTheMaster(t *testing.T) {
 	require.False(t, b.visible(css(".hago-action")))
 	b.screenshot("master-lost")
 
+	b.open("summary")
+	b.await(component("hagoBanner[urgentOnly]").containing("node2, the master, is lost."))
+	b.screenshot("master-lost-summary")
+
 	b.open("ha-fencing")
 	b.await(lost)
+	b.await(css(".hago-notice progress"))
 	b.click(rows("nodes", "node2", "Offline", "At about"))
 	b.screenshot("master-lost-fencing")
 	b.click(button("Confirm node is off"))
@@ -102,7 +108,9 @@ func (c *cluster) testLossOfTheMaster(t *testing.T) {
 
 	b.selectDatacenter()
 	b.open("ha")
+	announced := eval[int64](b, `PVEHAGo.request('GET', 'status').then(({lost}) => lost[0].outcomes[0].at)`)
 	c.awaitPlace("vm:101", "node1", "node3")
+	t.Logf("vm:101 runs again %d s after the announced time", time.Now().Unix()-announced)
 	c.awaitPlace("ct:200", "node1", "node3")
 	b.awaitGone(css(".hago-notice"))
 }
@@ -117,6 +125,7 @@ func (c *cluster) testPanelsWithoutASpareVote(t *testing.T) {
 
 	b.selectDatacenter()
 	b.open("hago-health")
+	b.click(tab("If a node fails"))
 	b.await(rows("losses", "node3", verdict))
 	b.open("ha-fencing")
 	b.await(rows("nodes", "node3", "No recovery", verdict))

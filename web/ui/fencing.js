@@ -45,6 +45,9 @@
         if (node.lost) {
             return recoveryOf(node.lost);
         }
+        if (!node.online && !needsConfirmation(node)) {
+            return '-';
+        }
         if (node.obstacle) {
             return badge('critical', 'No recovery');
         }
@@ -58,13 +61,15 @@
 
     const guestList = (sids) => format.some(sids.map(format.guest));
 
+    const obstacleText = ({ kind, text }) => (kind === 'no-quorum' ? `if this node fails, ${text}` : text);
+
     // The notice of a lost node has its progress and its remedy.
     const detailsOf = ({ step, confirmed, last, lost, obstacle, ...node }) => {
         const waiting = node.waiting_for_proof ?? [];
         const unprotected = (node.unguarded ?? []).filter((sid) => !waiting.includes(sid));
         const hasWatchdog = node.online && !obstacle && node.promise > 0;
         return lines([
-            obstacle && format.prose(obstacle.text),
+            obstacle && node.online && format.prose(obstacleText(obstacle)),
             waiting.length > 0 && badge('critical', `Waiting for a confirmation: ${guestList(waiting)}`),
             !lost && !confirmed && waiting.length === 0 && step && badge('note', format.capitalized(step)),
             !obstacle && unprotected.length > 0 && badge('warning', `No watchdog protects ${guestList(unprotected)}`),
@@ -119,7 +124,8 @@
                 onData: (report) => {
                     nodes.setRows(report.nodes);
                     nodes.down('#mode').setHtml(encode(`Fencing mode: ${report.mode}`));
-                    this.showLosses(report);
+                    this.report = report;
+                    this.showLosses();
                     const text = lines([legend, ...report.notes].map(format.prose));
                     notes.setNotices('notes', [{ level: 'note', text }]);
                 },
@@ -127,7 +133,12 @@
             return [nodes, notes];
         },
 
-        showLosses: function ({ nodes }) {
+        onStatus: function () {
+            this.showLosses();
+        },
+
+        showLosses: function () {
+            const nodes = this.report?.nodes ?? [];
             const context = { now: this.status?.time, onDone: () => this.reload(), here: 'ha-fencing' };
             const losses = nodes.filter(({ lost }) => lost).map(({ lost }) => lossNotice(lost, context));
             this.notices.setNotices('losses', losses);

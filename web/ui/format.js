@@ -12,9 +12,12 @@
 
     const resourceTypes = { qemu: 'vm', lxc: 'ct' };
 
-    // The ordinary words with which the clauses of `ha-manager` begin.
-    const firstWords =
-        /^(a|an|another|as|automatic|every|fenced|if|it|its|migration|no|nothing|only|recovered|recovery|rule|strict|the|there|this|waiting|with|you) /;
+    const programs = ['chronyc', 'corosync', 'etcd', 'pmxcfs', 'pvestatd', 'systemd'];
+
+    const beginsWithName = (text) => {
+        const word = /^[a-z]+(?=[,:]? |$)/.exec(text)?.[0];
+        return !word || programs.includes(word) || PVEHAGo.allNodes().includes(word);
+    };
 
     // The names of guests, by resource ID. Proxmox's resource store forgets those of a lost node.
     const guestNames = new Map();
@@ -75,8 +78,8 @@
                 found.startsWith("'") ? found : format.guest(found),
             ),
 
-        // A first word that may be a name keeps its spelling.
-        capitalized: (text) => (firstWords.test(text) ? Ext.String.capitalize(text) : text),
+        // A first word that is a name keeps its spelling.
+        capitalized: (text) => (beginsWithName(text) ? text : Ext.String.capitalize(text)),
 
         // Turns a clause of `ha-manager` into a sentence, in which guests have their names.
         prose: (text) => text && format.sentence(format.capitalized(format.withNames(text))),

@@ -24,7 +24,7 @@
             return undefined;
         }
         if (outcome) {
-            const text = format.capitalized(outcome.text);
+            const text = format.prose(outcome.text);
             return outcome.problem ? badge(outcome.recovered ? 'warning' : 'critical', text) : text;
         }
         if (unguarded) {
@@ -134,18 +134,28 @@
         },
 
         showExplanation: function (explanation) {
-            const { delay, lost, node, state } = explanation;
+            const { node, state } = explanation;
             format.rememberNames([explanation]);
-            const context = { now: this.status?.time, onDone: () => this.reload() };
-            const notice = lost ? lossNotice(lost, context) : delay && delayNotice([this.sid], delay, context);
-            this.notices.setNotices('delay', [notice]);
             this.nodes.setRows(explanation.nodes);
             const previous = this.explanation ?? explanation;
             this.explanation = explanation;
+            this.showDelay();
             this.showSummary();
             if (previous.state !== state || previous.node !== node) {
                 this.historySource.reload();
             }
+        },
+
+        // The progress of a failover is measured by the time in the status.
+        onStatus: function () {
+            this.showDelay();
+        },
+
+        showDelay: function () {
+            const { delay, lost } = this.explanation ?? {};
+            const context = { now: this.status?.time, onDone: () => this.reload() };
+            const notice = lost ? lossNotice(lost, context) : delay && delayNotice([this.sid], delay, context);
+            this.notices.setNotices('delay', [notice]);
         },
 
         showSummary: function () {

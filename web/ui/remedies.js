@@ -33,6 +33,11 @@
 
     const fencingTab = (title) => ({ ...panel('ha-fencing'), name: `${panelNames['ha-fencing']} > ${title}` });
 
+    const fenceOption = ({ option, value }) => {
+        const tab = fencingTab('Options');
+        return { ...tab, verb: 'set', name: `${option} to "${value}" in ${tab.name}` };
+    };
+
     // Proxmox VE 8 has no such button.
     const hasArmButton = () =>
         Ext.Array.from(Ext.ClassManager.get('PVE.ha.Status')?.prototype.tbar).some(
@@ -40,7 +45,8 @@
         );
 
     const hasPanels = backend === 'pve-ha-go';
-    const mayReboot = () => permits(['Sys.PowerMgmt']);
+    const mayDrain = () => permits(PVEHAGo.drainPrivileges);
+    const mayReboot = () => permits(PVEHAGo.rebootPrivileges);
 
     // The replacements by action. They return false if the user cannot use them.
     const replacements = {
@@ -50,14 +56,16 @@
         'start-cluster': ({ onDone }) => mayChange() && button('Start cluster', () => PVEHAGo.startCluster(onDone)),
         'end-maintenance': ({ node, onDone }) =>
             mayChange() && button(`End maintenance of ${node}`, () => PVEHAGo.endMaintenance(node, onDone)),
-        resume: ({ here }) => mayChange() && buttonIn('hago-maintenance', 'Resume', here),
-        'cancel-reboot': ({ here }) => mayReboot() && buttonIn('hago-maintenance', 'Cancel', here),
-        'return-node': ({ here }) => mayChange() && buttonIn('hago-maintenance', 'Return', here),
+        resume: ({ node, here }) => (node ? mayDrain() : mayReboot()) && buttonIn('hago-maintenance', 'Resume', here),
+        'cancel-reboot': ({ here }) => mayDrain() && buttonIn('hago-maintenance', 'Cancel', here),
+        'return-node': ({ here }) => mayDrain() && buttonIn('hago-maintenance', 'Return', here),
         'accept-risk': ({ here }) => mayChange() && buttonIn('hago-health', 'Accept risk', here),
+        'edit-resource': ({ here }) => mayChange() && buttonIn('ha', gettext('Edit'), here),
+        'remove-resource': ({ here }) => mayChange() && buttonIn('ha', gettext('Remove'), here),
         'edit-policies': () => mayChange() && panel('hago-policies'),
         'edit-rules': () => mayChange() && panel('ha-rules'),
         'edit-fence-devices': () => permits('root') && fencingTab('Devices'),
-        'edit-fence-options': () => permits(['Sys.Modify']) && fencingTab('Options'),
+        'edit-fence-options': (setting) => permits(['Sys.Modify']) && fenceOption(setting),
         'test-fencing': () =>
             mayChange() && { ...fencingTab('Devices'), verb: 'click', name: `"Test" in ${fencingTab('Devices').name}` },
         explain: ({ sid }) => ({ verb: 'open', name: `the HA tab of ${sid ?? 'the guest'}` }),
@@ -78,8 +86,8 @@
     const remedy = (source, onDone, here) => {
         let text = source.remedy ?? source.advice ?? '';
         const actions = new Map();
-        for (const { action: kind, command, node, sid } of source.actions ?? []) {
-            const replacement = Object.hasOwn(replacements, kind) && replacements[kind]({ node, sid, onDone, here });
+        for (const { action: kind, command, ...named } of source.actions ?? []) {
+            const replacement = Object.hasOwn(replacements, kind) && replacements[kind]({ ...named, onDone, here });
             if (!replacement) {
                 continue;
             }
