@@ -236,6 +236,20 @@ func TestFenceDevicePartKeepsTheOrderOfDevices(t *testing.T) {
 	require.Equal(t, "device ipmi fence_bmc P\nconnect ipmi node=node1 ip=9\n", m.Files[store.FenceFile])
 }
 
+func TestFenceDeviceIsMovedToTheFront(t *testing.T) {
+	const (
+		ipmi = "# the BMCs\r\ndevice ipmi fence_bmc P\r\nconnect ipmi node=node1 ip=9\r\n"
+		pdu  = "# left\r\ndevice pdu:1 fence_test ip=1\r\ndevice pdu:2 fence_test ip=2 # right\r\nconnect pdu:2 node=node1 plug=1"
+	)
+	m := deviceLab(t)
+	m.Files[store.FenceFile] = "\ufeff" + ipmi + "\r\n" + pdu
+	m.must(t, "fence device set ipmi --first")
+	require.Equal(t, "\ufeff"+ipmi+"\r\n"+pdu, m.Files[store.FenceFile])
+	m.must(t, "fence device set pdu:2 --first")
+	require.Equal(t, "\ufeff"+pdu+"\r\n"+ipmi+"\r\n", m.Files[store.FenceFile])
+	require.Equal(t, "pdu:1", m.devices(t).Devices[0].Name)
+}
+
 // failingWrite cannot write one file.
 type failingWrite struct {
 	*Memory

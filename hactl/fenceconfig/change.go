@@ -13,6 +13,7 @@ type Change struct {
 	// Arguments are those of the device. After "node=NAME" follow those of that node, which is connected if necessary.
 	Arguments  []Argument
 	Disconnect []string // nodes
+	First      bool     // the device is tried before all others from now on
 }
 
 // Argument is "KEY=VALUE", the name of a flag, or "KEY=" to remove a setting.

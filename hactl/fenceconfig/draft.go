@@ -50,10 +50,7 @@ func (d *Draft) Remove(name string) error {
 	}
 	var numbers []int
 	for _, p := range parts {
-		numbers = append(numbers, p.Line(""))
-		for node := range p.Nodes {
-			numbers = append(numbers, p.Line(node))
-		}
+		numbers = append(numbers, p.lineNumbers()...)
 	}
 	d.removeLines(numbers)
 	d.warnOfPowerSupplies(parts[0].device)
@@ -81,6 +78,9 @@ func (d *Draft) Apply(c Change) (err error) {
 	}
 	device, _, _ := strings.Cut(name, ":")
 	d.warnOfPowerSupplies(device)
+	if c.First {
+		return d.moveToFront(device)
+	}
 	return nil
 }
 

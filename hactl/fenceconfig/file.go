@@ -62,14 +62,16 @@ type part struct {
 
 func (p part) nodes() []string { return slices.Sorted(maps.Keys(p.Nodes)) }
 
-// lastLine returns the number of the last line that declares or connects the part.
-func (p part) lastLine() int {
-	last := p.Line("")
+// lineNumbers returns the numbers of the lines that declare and connect the part.
+func (p part) lineNumbers() []int {
+	numbers := []int{p.Line("")}
 	for node := range p.Nodes {
-		last = max(last, p.Line(node))
+		numbers = append(numbers, p.Line(node))
 	}
-	return last
+	return numbers
 }
+
+func (p part) lastLine() int { return slices.Max(p.lineNumbers()) }
 
 // parts returns all parts, in the order in which the devices are tried.
 func (f *File) parts() (all []part) {

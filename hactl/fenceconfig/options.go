@@ -46,14 +46,14 @@ func number[T ha.Epoch | int](n T) string { return strconv.Itoa(int(n)) }
 var optionTable = []Option{
 	{
 		Name: Mode, Label: "Fencing mode", value: func(c fence.Config) string { return string(c.Mode) },
-		Description: "watchdog: a lost node resets itself, and fence devices are not used. hardware: {guests} are recovered as soon as a device" +
-			" has confirmed that the node is off. both: the master also waits for the node's lock to expire. The watchdog stays armed in every mode.",
+		Description: "With 'watchdog', a lost node resets itself, and fence devices are not used. With 'hardware', its {guests} are recovered as soon" +
+			" as a device has confirmed that it is off. With 'both', the master also waits for its lock to expire. The watchdog is always armed.",
 		Caution: "With fence devices, the master powers off a lost node with all that runs on it. A device that is wired to the wrong machine" +
 			" powers off that one, and with 'hardware' lets {guests} run twice. Install the agents on every node, and fence each node once as a test.",
 	},
 	{
 		Name: "on-isolation", Label: "On isolation", value: isolationValue,
-		Description: "What a node does when it has lost the cluster. reset: its watchdog resets it. stop: it stays up without its HA {guests}.",
+		Description: "Whether a node that has lost the cluster is reset by its watchdog, or stops its HA {guests} and stays up.",
 		Caution: "With 'stop', a node that has been isolated for about a minute {kills|stops} its HA {guests}{, and the tasks that may touch them|}." +
 			" It is still reset if it cannot verify that they have stopped writing.",
 	},

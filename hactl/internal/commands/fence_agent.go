@@ -61,11 +61,11 @@ func listAgents(_ context.Context, q *cli.Query, _ cmdline.Params) error {
 
 func showAgent(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	meta, err := q.Agents.Describe(ctx, p.Get("agent"))
-	if err != nil {
-		return err
+	if err == nil {
+		err = meta.Useless()
 	}
-	if err := meta.Useless(); err != nil {
-		return err
+	if err != nil {
+		return asUsageError(fenceconfig.Problems{"agent": err.Error()})
 	}
 	agent := fenceconfig.DescribeAgent(p.Get("agent"), meta)
 	var text strings.Builder

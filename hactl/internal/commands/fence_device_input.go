@@ -18,7 +18,9 @@ const maxSettingsInput = 64 << 10
 
 // readDeviceChange returns the change that a call asks for. It reads the values that are not among the arguments.
 func readDeviceChange(ctx context.Context, stdio cmdline.Stdio, p cmdline.Params) (fenceconfig.Change, error) {
-	change := fenceconfig.Change{Name: p.Get("device"), Agent: p.Get("agent"), Disconnect: cfgparse.SplitList(p.Get("disconnect"))}
+	change := fenceconfig.Change{
+		Name: p.Get("device"), Agent: p.Get("agent"), Disconnect: cfgparse.SplitList(p.Get("disconnect")), First: p.Flag("first"),
+	}
 	input := newSettingsInput(stdio)
 	node := p.Get("node")
 	if node != "" {

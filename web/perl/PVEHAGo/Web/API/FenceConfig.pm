@@ -138,12 +138,15 @@ __PACKAGE__->register_method(route(
     path => 'devices/{device}',
     root_only => 1,
     description => 'Change a fence device or its connections. Settings that are not named keep their values.',
-    parameters => { %DEVICE, %SETTINGS, %DISCONNECT, %CHANGE },
+    parameters => {
+        %DEVICE, %SETTINGS, %DISCONNECT, %CHANGE,
+        first => optional(boolean => 'Try this device before all others.'),
+    },
     returns => outcome(),
     code => sub {
         my ($param) = @_;
 
-        my $options = with_settings($param, qw(disconnect digest dry-run));
+        my $options = with_settings($param, qw(disconnect first digest dry-run));
         return PVEHAGo::Web::Command::json('fence device set', $options, $param->{device});
     },
 ));
