@@ -198,14 +198,16 @@ func TestPanelsRebootTheCluster(t *testing.T) {
 	b.open("hago-maintenance")
 	b.await(rows("nodes", "node2"))
 
-	beginAndHalt := func() {
-		require.NoError(t, c.Ledger.SetBehaviour("vm:300", "fail"))
+	beginAndHalt := func(withoutWebNode bool) {
+		require.NoError(t, c.Ledger.SetBehaviour("vm:300", "fail migrate"))
 		b.click(button("Cluster"))
 		b.click(button("Reboot node by node"))
 		b.await(rows("plan", "node1", "vm:100"))
 		b.screenshot("reboot-plan")
-		b.click(css(".x-tagfield-item").containing(webNode) + `.map(item => item.querySelector('.x-tagfield-item-close'))`)
-		b.awaitGone(rows("plan", "vm:100"))
+		if withoutWebNode {
+			b.click(css(".x-tagfield-item").containing(webNode) + `.map(item => item.querySelector('.x-tagfield-item-close'))`)
+			b.awaitGone(rows("plan", "vm:100"))
+		}
 		b.await(notice("good", "Nothing blocks this plan"))
 		b.submit()
 		b.closeTask("TASK ERROR")
@@ -214,7 +216,7 @@ func TestPanelsRebootTheCluster(t *testing.T) {
 		require.NoError(t, c.Ledger.SetBehaviour("vm:300", ""))
 	}
 
-	beginAndHalt()
+	beginAndHalt(true)
 	b.screenshot("reboot-halted")
 	b.click(action("Cancel"))
 	b.submit()
@@ -223,7 +225,7 @@ func TestPanelsRebootTheCluster(t *testing.T) {
 	require.Empty(t, c.reboots())
 	c.awaitPlace("vm:101", "node2")
 
-	beginAndHalt()
+	beginAndHalt(false)
 	b.open("summary")
 	b.await(notice("critical", "halted"))
 	b.click(action("Open Maintenance"))
@@ -233,8 +235,10 @@ func TestPanelsRebootTheCluster(t *testing.T) {
 	b.await(rows("nodes", "node2", "Has been rebooted"))
 	b.await(rows("steps", "node3"))
 	b.screenshot("reboot-progress")
+	c.eventually("the reboot of the web node", func() (bool, error) { return len(c.reboots()) == len(nodeNames), nil })
+	b.await(rows("steps", "node1 has returned"))
 	b.awaitGone(css(".hago-notice"))
-	require.Equal(t, []string{"node2", "node3"}, c.reboots())
+	require.Equal(t, []string{"node2", "node3", webNode}, c.reboots())
 	require.Equal(t, "node2", c.place("vm:300"))
 
 	t.Run("a watchdog drill on a drained node", func(*testing.T) {
