@@ -7,6 +7,11 @@
     const retrySeconds = 5;
     const pausePerCallTime = 3;
 
+    // With this status the node was busy, and has not begun the call. That is normal for a moment.
+    const busyStatus = 503;
+    const busySeconds = 1;
+    const silentRefusals = 3;
+
     // An error of a route. `status` is its HTTP status, and `problems` has a text for each parameter that was refused.
     class RouteError extends Error {
         constructor(reason, status, problems = {}) {
@@ -56,6 +61,7 @@
         constructor(owner, { path, params, interval, onData, onError }) {
             Object.assign(this, { path, params, interval, onData, onError });
             this.generation = 0;
+            this.refusals = 0;
             owner.on('destroy', () => this.cancel());
         }
 
@@ -84,12 +90,14 @@
             let seconds = this.interval;
             try {
                 const data = await request('GET', this.path, this.params?.());
+                this.refusals = 0;
                 if (isWanted()) {
                     this.onData(data);
                 }
             } catch (error) {
-                seconds = retrySeconds;
-                if (isWanted()) {
+                const isBriefRefusal = error.status === busyStatus && ++this.refusals <= silentRefusals;
+                seconds = isBriefRefusal ? busySeconds : retrySeconds;
+                if (isWanted() && !isBriefRefusal) {
                     this.onError(error);
                 }
             }
@@ -122,5 +130,5 @@
         return needs === true ? mayChange() : may(...needs);
     };
 
-    Object.assign(PVEHAGo, { request, Source, backend, isRoot, may, mayRead, mayChange, permits });
+    Object.assign(PVEHAGo, { request, busyStatus, Source, backend, isRoot, may, mayRead, mayChange, permits });
 }

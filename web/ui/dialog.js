@@ -3,15 +3,12 @@
 //
 // A dialog defines `submit`, which returns a promise, and may define `onDone`, which receives the result.
 {
-    const { badge, encode, format, helpButton, request } = PVEHAGo;
+    const { badge, busyStatus, encode, format, helpButton, request } = PVEHAGo;
 
     const retryMilliseconds = 2000;
 
     // A call that has failed with one of these would fail again: a wrong parameter, no permission, no such route.
     const lastingFailures = [400, 401, 403, 501];
-
-    // With this status the node was busy, and has not begun the change.
-    const busyStatus = 503;
 
     const pause = () => new Promise((resolve) => setTimeout(resolve, retryMilliseconds));
 

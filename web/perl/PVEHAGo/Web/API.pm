@@ -24,6 +24,9 @@ use base qw(PVE::RESTHandler);
 # The seconds for which "history" waits for the record of another node.
 my $PEER_TIMEOUT = 8;
 
+# Here the calls of "history" share which nodes have not answered.
+my $SILENT_NODES = '/run/pve-ha-go-web/silent-nodes';
+
 my @SID = (pattern => '(?:(?:vm|ct):)?[0-9]+', typetext => '<type>:<vmid>|<vmid>');
 
 for my $name (qw(Cluster Drain Fence FenceConfig Maintenance Nodes Policies Risks Together)) {
@@ -126,7 +129,7 @@ __PACKAGE__->register_method(route(
     code => sub {
         my ($param) = @_;
 
-        my %options = (%$param, timeout => $PEER_TIMEOUT);
+        my %options = (%$param, timeout => $PEER_TIMEOUT, remember => $SILENT_NODES);
         for my $name (grep { defined($options{$_}) } qw(since until)) {
             $options{$name} =~ s/\A([0-9]+)\z/\@$1/; # In the API, a number is always a Unix time.
         }

@@ -10,6 +10,8 @@ use Exporter qw(import);
 use PVE::Cluster;
 use PVE::Exception qw(raise_param_exc);
 
+use PVEHAGo::Web::Priority;
+
 our @EXPORT_OK = qw(route index_route existing_node directory required optional list object outcome upid);
 
 # Completes the definition of a route for register_method. "parameters" lists only the properties.
@@ -17,20 +19,23 @@ our @EXPORT_OK = qw(route index_route existing_node directory required optional 
 # "privileges" lists what the user needs on "/". The default follows from the HTTP method, and is
 # that of Proxmox VE's routes below /cluster/ha. A route with "root_only" is for root@pam alone, and
 # not for its tokens. All routes are "protected", which means that they run as root in pvedaemon.
+# A change passes the reads that occupy pvedaemon. "priority" gives that to a read as well.
 sub route {
     my (%route) = @_;
 
     my $default = $route{method} eq 'GET' ? 'Sys.Audit' : 'Sys.Console';
     my $privileges = delete($route{privileges}) // [$default];
     my $root_only = delete($route{root_only});
+    my $has_priority = delete($route{priority}) // $route{method} ne 'GET';
 
     # Proxmox VE reserves a route without permissions for root@pam.
     $route{permissions} = { check => ['perm', '/', $privileges] } if !$root_only;
-    return {
+    my $definition = {
         %route,
         protected => 1,
         parameters => { additionalProperties => 0, properties => $route{parameters} // {} },
     };
+    return $has_priority ? PVEHAGo::Web::Priority::grant($definition) : $definition;
 }
 
 # Returns a route that lists the given "names" of the routes below it.

@@ -38,6 +38,7 @@ __PACKAGE__->register_method(route(
     method => 'GET',
     path => '{node}/confirm',
     description => 'Show the effect of confirming that a node is off. Nothing is changed.',
+    priority => 1, # the dialog cannot be submitted without it
     parameters => { node => get_standard_option('pve-node') },
     returns => object(
         node => required(string => 'The name of the node.'),
