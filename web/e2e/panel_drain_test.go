@@ -45,6 +45,7 @@ func TestPanelsEmptyANode(t *testing.T) {
 	t.Run("maintenance", c.testMaintenancePanel)
 	t.Run("a blocked maintenance ends with its request", c.testEndOfABlockedMaintenance)
 	t.Run("drain and return", c.testDrainFromTheNodeTab)
+	t.Run("a watchdog drill", c.testWatchdogDrill)
 	t.Run("without the privileges", c.testDrainNeedsPrivileges)
 	t.Run("shutdown and start", c.testClusterShutdown)
 }
@@ -154,6 +155,26 @@ func (c *cluster) testDrainFromTheNodeTab(t *testing.T) {
 	b.await(property("Status").containing("Online"))
 }
 
+func (c *cluster) testWatchdogDrill(t *testing.T) {
+	c.run(webNode, "ha-manager", "node", "drain", "node2")
+	b := c.browser(t, admin)
+	b.selectResource("node/node2")
+	b.open("hago-node")
+	b.await(property("Last drill").containing("None yet"))
+	b.await(property("Watchdog").containing("Standby"))
+	b.click(button("More"))
+	b.click(button("Watchdog drill"))
+	require.True(t, b.isDisabled(submitButton), "no name is typed")
+	b.fill(field("confirm"), "node2")
+	b.screenshot("drill")
+	b.submit()
+	b.closeTask("The watchdog expires now")
+	c.eventually("the reset", func() (bool, error) { return !c.Node("node2").WatchdogFired().IsZero(), nil })
+	b.await(property("Last drill").containing("Ended after"))
+	b.screenshot("drill-result")
+	c.run(webNode, "ha-manager", "node", "return", "node2")
+}
+
 func (c *cluster) testDrainNeedsPrivileges(t *testing.T) {
 	b := c.browser(t, consoleUser)
 	b.selectDatacenter()
@@ -210,7 +231,7 @@ func TestPanelsRebootTheCluster(t *testing.T) {
 		}
 		b.await(notice("good", "Nothing blocks this plan"))
 		b.submit()
-		b.closeTask("TASK ERROR")
+		b.closeTask("TASK ERROR: the reboot of the cluster is halted")
 		b.await(notice("critical", "halted").containing("vm:300"))
 		b.await(rows("nodes", "node3", "Waits for its reboot"))
 		require.NoError(t, c.Ledger.SetBehaviour("vm:300", ""))
@@ -241,23 +262,8 @@ func TestPanelsRebootTheCluster(t *testing.T) {
 	require.Equal(t, []string{"node2", "node3", webNode}, c.reboots())
 	require.Equal(t, "node2", c.place("vm:300"))
 
-	t.Run("a watchdog drill on a drained node", func(*testing.T) {
-		c.run(webNode, "ha-manager", "node", "drain", "node2")
-		b.selectResource("node/node2")
-		b.open("hago-node")
-		b.await(property("Last drill").containing("None yet"))
-		b.await(property("Watchdog").containing("Standby"))
-		b.click(button("More"))
-		b.click(button("Watchdog drill"))
-		require.True(t, b.isDisabled(submitButton), "no name is typed")
-		b.fill(field("confirm"), "node2")
-		b.screenshot("drill")
-		b.submit()
-		b.closeTask("The watchdog expires now")
-		c.eventually("the reset", func() (bool, error) { return !c.Node("node2").WatchdogFired().IsZero(), nil })
-	})
-
 	t.Run("a node that does not come back is forgotten", func(*testing.T) {
+		c.run(webNode, "ha-manager", "node", "drain", "node2")
 		c.Node("node2").PowerCut()
 		b.selectDatacenter()
 		b.open("hago-maintenance")

@@ -107,12 +107,12 @@
             submit: () => request('DELETE', drainPath(node), { forget: 1 }),
         });
 
-    const runActions = (run, onDone) => {
+    const runActions = (run, isNodeUp, onDone) => {
         const isHalted = run.state === 'halted';
         const actions = [
             isHalted && ['Resume', resumeRun, isReboot(run) && !run.canceling ? rebootPrivileges : drainPrivileges],
             !run.canceling && [isReboot(run) ? 'Cancel' : 'Return', cancelRun, drainPrivileges],
-            (isHalted || run.state === 'drained') && ['Forget', forgetRun, drainPrivileges],
+            (isHalted || (run.state === 'drained' && !isNodeUp)) && ['Forget', forgetRun, drainPrivileges],
         ];
         return actions
             .filter((action) => action && permits(action[2]))
@@ -121,14 +121,19 @@
 
     const runLevels = { running: 'busy', drained: 'note', halted: 'critical' };
 
-    // Returns the notice for the key `drain` of the status.
-    const runNotice = (run, onDone) =>
-        run && {
+    // Returns the notice about the run in a status, if there is one.
+    const runNotice = ({ drain: run, nodes }, onDone) => {
+        if (!run) {
+            return undefined;
+        }
+        const isNodeUp = nodes.some((report) => report.node === run.node && PVEHAGo.isUp(report));
+        return {
             level: runLevels[run.state] ?? 'note',
             title: format.prose(run.text),
             text: run.state === 'halted' && 'Remove the cause, and then resume it.',
-            actions: runActions(run, onDone),
+            actions: runActions(run, isNodeUp, onDone),
         };
+    };
 
     Object.assign(PVEHAGo, { drainPrivileges, rebootPrivileges, drainNode, returnNode, rebootCluster, runNotice });
 }

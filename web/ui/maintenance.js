@@ -165,7 +165,7 @@
                 title: 'Last drain or reboot',
                 whenEmpty: 'No node has been drained yet.',
                 columns: [
-                    { text: 'Time', width: 150, cell: ({ time }) => format.time(time) },
+                    { text: 'Time', width: 170, cell: ({ time }) => format.time(time) },
                     { text: 'Step', flex: 1, cellWrap: true, cell: ({ text }) => format.withNames(text) },
                 ],
             });
@@ -180,7 +180,10 @@
 
         onStatus: function ({ drain, cluster }) {
             const reload = () => this.reload();
-            this.notices.setNotices('run', [PVEHAGo.runNotice(drain, reload), PVEHAGo.shutdownNotice(cluster, reload)]);
+            this.notices.setNotices('run', [
+                PVEHAGo.runNotice(this.status, reload),
+                PVEHAGo.shutdownNotice(cluster, reload),
+            ]);
             this.followRun(drain?.state);
             this.followPredictions(nodeRows(this.status).filter(needsVerdict));
             this.showRows();

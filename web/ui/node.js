@@ -4,10 +4,16 @@
 
     const stacks = { 'pve-ha-go': 'pve-ha-go', perl: 'Perl (pve-ha-manager)' };
 
-    const watchdogUses = {
-        active: badge('good', 'Active: it resets the node if that is isolated'),
-        standby: badge('off', 'Standby: the node has no active HA guest'),
-        released: badge('warning', 'Released: HA is disarmed'),
+    const useOf = ({ watchdog, watchdog_open: isOpen }) => {
+        if (isOpen === undefined) {
+            return undefined;
+        }
+        if (isOpen) {
+            return badge('good', 'Active: it resets the node if that is isolated');
+        }
+        return watchdog === 'released'
+            ? badge('warning', 'Released: HA is disarmed')
+            : badge('off', 'Standby: not in use');
     };
 
     const deviceOf = ({ driver, timeout, reset, no_promise: distrust }) =>
@@ -100,10 +106,20 @@
             const loss = status.lost?.find(({ node }) => node === this.node);
             this.notices.setNotices('run', [
                 loss && PVEHAGo.lossNotice(loss, { now: status.time, onDone }),
-                PVEHAGo.runNotice(this.row?.run, onDone),
+                this.row?.run && PVEHAGo.runNotice(status, onDone),
             ]);
             this.updateButtons();
             this.showOverview();
+            this.reloadAfterChange(`${this.row?.state} ${this.row?.run?.state}`);
+        },
+
+        // The findings and the watchdog are not polled often, and a drain or a reboot outdates them.
+        reloadAfterChange: function (state) {
+            const hasChanged = this.lastState !== undefined && this.lastState !== state;
+            this.lastState = state;
+            if (hasChanged) {
+                this.reload();
+            }
         },
 
         // Returns what `describe` makes of an answer, or why there is none.
@@ -115,8 +131,8 @@
             return answer.error ? badge('unknown', `Not checked: ${answer.error}`) : describe(answer);
         },
 
-        watchdogLines: function ({ watchdog }) {
-            const use = watchdogUses[watchdog];
+        watchdogLines: function (report) {
+            const use = useOf(report);
             if (PVEHAGo.backend === 'observer') {
                 return [['Watchdog', use]];
             }

@@ -66,17 +66,23 @@ func (w *clusterWatch) shutdown(ctx context.Context, s *snapshot.Snapshot, waite
 func (w *clusterWatch) armedNodes(ctx context.Context, s *snapshot.Snapshot) (nodes []string) {
 	members, err := w.Members(ctx)
 	for _, node := range s.ManagedNodes() {
-		lrm := s.LRM(node)
-		// An LRM publishes its mode before it closes its watchdog.
-		closed := lrm.State == "" || lrm.State == ha.LRMWaitForAgentLock || lrm.State == ha.LRMMaintenance && s.ActiveServices(node) == 0
-		if node == s.Manager.MasterNode && (!s.IsDisarmed() || s.Manager.Disarm.State != ha.Disarmed) {
-			closed = false
-		}
-		if !closed && (members[node] || err != nil || node == s.Node) {
+		if isWatchdogOpen(s, node) && (members[node] || err != nil || node == s.Node) {
 			nodes = append(nodes, node)
 		}
 	}
 	return nodes
+}
+
+// isWatchdogOpen reports whether the status files show that the LRM or the CRM of a node uses its watchdog.
+func isWatchdogOpen(s *snapshot.Snapshot, node string) bool {
+	isDisarmed := s.IsDisarmed() && s.Manager.Disarm.State == ha.Disarmed
+	if node == s.Manager.MasterNode && !isDisarmed {
+		return true
+	}
+	// An LRM publishes its mode before it closes its watchdog.
+	state := s.LRM(node).State
+	isEmptied := state == ha.LRMMaintenance && s.ActiveServices(node) == 0
+	return state != "" && state != ha.LRMWaitForAgentLock && !isEmptied
 }
 
 func (w *clusterWatch) start(ctx context.Context, s *snapshot.Snapshot, waited time.Duration) Progress {

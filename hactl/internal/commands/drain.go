@@ -184,6 +184,7 @@ func (d *drainer) plan(ctx context.Context, nodes, offline []string, options rec
 		fmt.Fprint(d.Stdio.Out, planText(plan, d.params.Flag("dry-run")))
 	}
 	if !plan.Possible {
+		fmt.Fprintln(d.Stdio.Err, "the plan is blocked")
 		return cli.ExitError(cli.ExitProblem)
 	}
 	return nil

@@ -167,8 +167,8 @@ func (d *drainer) conclude(asked, run *record.Record) error {
 	case !wantsDrained && run.State == record.Done, asked.Canceling && run.State == record.Canceled:
 		return nil
 	case report.Remedy != "":
-		p.Say("%s.", report.Text)
-		p.Say("%s.", report.Remedy)
+		p.WriteString(cmdline.Fill("", "  ", report.Text+".", cmdline.Columns))
+		p.Item("- ", report.Remedy+".")
 	default:
 		p.Say("Another command has ended %s.", run.Name())
 	}
