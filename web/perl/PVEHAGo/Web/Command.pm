@@ -223,8 +223,8 @@ sub task {
         );
         die "the command did not finish in time and was stopped\n" if !defined($status);
         return if $status == 0;
-        my ($first_line) = split(/\n/, failure($stderr, $status));
-        die "$first_line\n";
+        my ($before_list) = split(/\n\s*- /, failure($stderr, $status));
+        die join(' ', split(' ', $before_list)) . "\n";
     };
     my $rpcenv = PVE::RPCEnvironment::get();
     return scalar($rpcenv->fork_worker($type, $id, $rpcenv->get_user(), $worker));
