@@ -1,6 +1,6 @@
 // Datacenter > HA > History: a timeline above a list of events. The HA tab of a guest uses the same list.
 {
-    const { eventIcon, format, html } = PVEHAGo;
+    const { eventIcon, format, html, isRoutine } = PVEHAGo;
 
     const maxEvents = 2000;
 
@@ -22,13 +22,13 @@
             itemId: 'events',
             keyOf: (event) => event.index,
             columns: [
-                { text: 'Time', width: 150, cell: (event) => format.time(event.time), sortBy: (event) => event.index },
+                { text: 'Time', width: 165, cell: (event) => format.time(event.time), sortBy: (event) => event.index },
                 { text: 'Node', width: 80, cell: (event) => event.node, sortBy: (event) => event.node ?? '' },
                 {
                     text: 'Event',
                     flex: 1,
                     cellWrap: true,
-                    cell: (event) => html`${eventIcon(event.what)} ${event.text}`,
+                    cell: (event) => html`${eventIcon(event.what)} ${format.withNames(event.text)}`,
                 },
                 { text: 'Cause', width: 145, cellWrap: true, cell: causeOf, sortBy: causeOf },
             ],
@@ -81,7 +81,7 @@
                 name: 'filter',
                 ariaLabel: 'Filter',
                 emptyText: 'Filter by guest, node, cause or text',
-                width: 260,
+                width: 245,
                 listeners: { change: { fn: () => this.showEvents(), buffer: 200 } },
             });
             this.zoomOut = Ext.widget('button', {
@@ -90,7 +90,13 @@
                 disabled: true,
                 handler: () => this.zoomTo(undefined),
             });
-            this.tbar = [this.reloadButton(), '-', this.period, this.zoomOut, '->', this.search];
+            this.hideRoutine = Ext.widget('checkbox', {
+                name: 'hide-routine',
+                boxLabel: 'Hide routine',
+                autoEl: { tag: 'div', title: 'Hide commands, changes of the configuration, starts and stops' },
+                listeners: { change: () => this.showEvents() },
+            });
+            this.tbar = [this.reloadButton(), '-', this.period, this.zoomOut, '->', this.hideRoutine, this.search];
             this.source = addHistorySource(this, {
                 grid: this.list,
                 params: () => ({
@@ -141,9 +147,12 @@
             }
             const words = this.search.getValue().toLowerCase().split(/\s+/).filter(Boolean);
             const textOf = (event) =>
-                [event.text, event.node, event.sid && format.guest(event.sid), causeOf(event)].join(' ').toLowerCase();
+                [format.withNames(event.text), event.node, event.sid && format.guest(event.sid), causeOf(event)]
+                    .join(' ')
+                    .toLowerCase();
             const shown = this.allEvents
                 .filter(({ at }) => !this.zoom || (at >= this.zoom.from && at <= this.zoom.to))
+                .filter((event) => !this.hideRoutine.getValue() || !isRoutine(event))
                 .filter((event) => words.every((word) => textOf(event).includes(word)));
 
             this.timeline.draw(this.nodes ?? [], this.allEvents, shown);

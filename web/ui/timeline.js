@@ -6,39 +6,86 @@
     const { encode, format, html } = PVEHAGo;
 
     const slots = 30;
+    const crowdedFrom = 30; // markers
     const ticks = 4;
     const maxTooltipLines = 8;
     const clusterLane = '';
 
-    // The icon of each kind of event. A shared marker shows the kind that comes first here.
-    const icons = new Map([
-        ['lost', 'fa-times-circle critical'],
-        ['confirmed', 'fa-user warning'],
-        ['fenced', 'fa-bolt critical'],
-        ['down', 'fa-power-off critical'],
-        ['error', 'fa-exclamation-circle critical'],
-        ['start-failed', 'fa-exclamation-triangle warning'],
-        ['stop-failed', 'fa-exclamation-triangle warning'],
-        ['move-failed', 'fa-exclamation-triangle warning'],
-        ['refused', 'fa-ban warning'],
-        ['waiting', 'fa-hourglass-half warning'],
-        ['fencing', 'fa-bolt warning'],
-        ['device', 'fa-plug warning'],
-        ['restarted', 'fa-repeat warning'],
-        ['moved', 'fa-paper-plane info-blue'],
-        ['maintenance', 'fa-wrench info-blue'],
-        ['shutdown', 'fa-power-off info-blue'],
-        ['joined', 'fa-check-circle good'],
-        ['started', 'fa-play good'],
-        ['stopped', 'fa-stop hago-secondary'],
-        ['moving', 'fa-paper-plane-o info-blue'],
-        ['master', 'fa-star info-blue'],
-        ['command', 'fa-user hago-secondary'],
-        ['config', 'fa-cog hago-secondary'],
-        ['gap', 'fa-question-circle hago-secondary'],
+    // The symbol of each kind of event. A shared marker shows the kind that comes first here.
+    const symbols = new Map([
+        ['lost', { icon: 'fa-times-circle critical', label: 'Node lost' }],
+        ['confirmed', { icon: 'fa-user warning', label: 'Confirmed off' }],
+        ['fenced', { icon: 'fa-bolt critical', label: 'Fenced' }],
+        ['down', { icon: 'fa-power-off critical', label: 'Unclean boot' }],
+        ['error', { icon: 'fa-exclamation-circle critical', label: 'Error' }],
+        ['start-failed', { icon: 'fa-exclamation-triangle warning', label: 'Failed action' }],
+        ['stop-failed', { icon: 'fa-exclamation-triangle warning', label: 'Failed action' }],
+        ['move-failed', { icon: 'fa-exclamation-triangle warning', label: 'Failed action' }],
+        ['refused', { icon: 'fa-ban warning', label: 'Refused' }],
+        ['waiting', { icon: 'fa-hourglass-half warning', label: 'Waiting' }],
+        ['fencing', { icon: 'fa-bolt warning', label: 'Fencing' }],
+        ['device', { icon: 'fa-plug warning', label: 'Fence device' }],
+        ['restarted', { icon: 'fa-repeat warning', label: 'Restarted' }],
+        ['moved', { icon: 'fa-paper-plane info-blue', label: 'Moved' }],
+        ['maintenance', { icon: 'fa-wrench info-blue', label: 'Maintenance' }],
+        ['shutdown', { icon: 'fa-power-off info-blue', label: 'Shutdown' }],
+        ['joined', { icon: 'fa-check-circle good', label: 'Joined' }],
+        ['started', { icon: 'fa-play good', label: 'Started' }],
+        ['stopped', { icon: 'fa-stop hago-secondary', label: 'Stopped' }],
+        ['moving', { icon: 'fa-paper-plane-o info-blue', label: 'Moving' }],
+        ['master', { icon: 'fa-star info-blue', label: 'Master' }],
+        ['command', { icon: 'fa-user hago-secondary', label: 'Command' }],
+        ['config', { icon: 'fa-cog hago-secondary', label: 'Configuration' }],
+        ['gap', { icon: 'fa-question-circle hago-secondary', label: 'Not recorded' }],
     ]);
 
-    const eventIcon = (what) => html`<i class="fa fa-fw ${icons.get(what) ?? 'fa-circle-o hago-secondary'}"></i>`;
+    const otherSymbol = { icon: 'fa-circle-o hago-secondary', label: 'Other' };
+    const routineSymbol = { icon: 'hago-secondary', text: '•', label: 'Routine' };
+
+    // What happens all the time in a healthy cluster.
+    const routineKinds = new Set([
+        'added',
+        'begin',
+        'command',
+        'config',
+        'frozen',
+        'moving',
+        'removed',
+        'started',
+        'stopped',
+        'thawed',
+    ]);
+
+    const isRoutine = (event) => routineKinds.has(event.what);
+
+    const renderSymbol = ({ icon, text }) => html`<i class="fa fa-fw ${icon}">${text}</i>`;
+
+    const eventIcon = (what) => {
+        const symbol = symbols.get(what) ?? otherSymbol;
+        return html`<span title="${symbol.label}">${renderSymbol(symbol)}</span>`;
+    };
+
+    // In a crowded timeline, a marker with only routine events is a dot, and the others show what is not routine.
+    const symbolOf = (events, isCrowded) => {
+        const shown = isCrowded ? events.filter((event) => !isRoutine(event)) : events;
+        if (shown.length === 0) {
+            return routineSymbol;
+        }
+        const kinds = new Set(shown.map((event) => event.what));
+        return symbols.get([...symbols.keys()].find((what) => kinds.has(what))) ?? otherSymbol;
+    };
+
+    // Explains the symbols that the markers use.
+    const renderLegend = (markers) => {
+        const used = new Set(markers.map(({ symbol }) => symbol.label));
+        const all = [...symbols.values(), otherSymbol, routineSymbol];
+        const byLabel = new Map(all.map((symbol) => [symbol.label, symbol]));
+        const entries = [...byLabel.values()]
+            .filter(({ label }) => used.has(label))
+            .map((symbol) => html`<span>${renderSymbol(symbol)}${symbol.label}</span>`);
+        return html`<div class="hago-axis hago-legend"
+            style="justify-content: start; flex-wrap: wrap; column-gap: 10px; padding-left: 10px">${entries}</div>`;
+    };
 
     // Maps the time from the first to the last event onto the width of a lane, with half a slot to spare on each side.
     const scaleOf = (events) => {
@@ -69,16 +116,16 @@
         return html`<div class="hago-absence" style="${position}" title="Not a member of the cluster"></div>`;
     };
 
-    const renderMarker = ({ index, events }, scale) => {
-        const kinds = new Set(events.map((event) => event.what));
-        const kind = [...icons.keys()].find((what) => kinds.has(what));
-        const tooltip = events.slice(0, maxTooltipLines).map((event) => `${format.time(event.time)} ${event.text}`);
+    const renderMarker = ({ index, events, symbol, showsCount }, scale) => {
+        const tooltip = events
+            .slice(0, maxTooltipLines)
+            .map((event) => `${format.time(event.time)} ${format.withNames(event.text)}`);
         if (events.length > maxTooltipLines) {
             tooltip.push(`and ${events.length - maxTooltipLines} more`);
         }
-        const count = events.length > 1 && html`<sup>${events.length}</sup>`;
+        const count = showsCount && html`<sup>${events.length}</sup>`;
         return html`<button type="button" class="hago-marker" value="${index}" title="${tooltip.join('\n')}"
-            style="left: ${scale.percent(events[0].at)}%">${eventIcon(kind)}${count}</button>`;
+            style="left: ${scale.percent(events[0].at)}%">${renderSymbol(symbol)}${count}</button>`;
     };
 
     // Draws a line to a marker from each lane that one of its guests came from.
@@ -108,7 +155,12 @@
             }
             markers.get(key).events.push(event);
         }
-        return [...markers.values()];
+        const isCrowded = markers.size >= crowdedFrom;
+        return [...markers.values()].map((marker) => ({
+            ...marker,
+            symbol: symbolOf(marker.events, isCrowded),
+            showsCount: !isCrowded && marker.events.length > 1,
+        }));
     };
 
     Ext.define('PVEHAGo.Timeline', {
@@ -145,9 +197,10 @@
                     </div>
                 </div>`;
             };
-            this.setHtml(encode(html`<div class="hago-lanes">${lanes.map(renderLane)}</div>${renderAxis(scale)}`));
+            const footer = [renderAxis(scale), renderLegend(this.markers)];
+            this.setHtml(encode(html`<div class="hago-lanes">${lanes.map(renderLane)}</div>${footer}`));
         },
     });
 
-    PVEHAGo.eventIcon = eventIcon;
+    Object.assign(PVEHAGo, { eventIcon, isRoutine });
 }
