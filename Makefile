@@ -312,6 +312,7 @@ package-test: $(NFPM) nodes ## test the packages on containers with systemd (nee
 		$(GO) mod download -modfile $(NODES)/release.mod || exit; \
 	done
 	$(GO) mod download -C etcd
+	$(GO) mod download github.com/yuin/goldmark
 	$(GO) test -trimpath -c -tags deb -o $(NODES)/ ./packaging
 	$(call run-clusters,packaging,50m) -test.parallel 64
 

@@ -38,6 +38,7 @@ stage() {
 stage_web() {
     mkdir -p "$STAGE/web"
     (cd web/ui && xargs cat <files.txt) >"$STAGE/web/pve-ha-go.js"
+    "${GO:-go}" run -trimpath ./web/cmd/pve-ha-manual docs "$STAGE/web/manual"
     copyright </dev/null | sed '/^Comment: The programs are linked/,/^$/{/./d}' >"$STAGE/web/copyright"
     changelog pve-ha-go-web >"$STAGE/web/changelog"
     compress "$STAGE/web/changelog"

@@ -112,11 +112,13 @@ func checkContents(t *testing.T, deb, name string) {
 	out, err := exec.Command("dpkg-deb", "-c", deb).Output()
 	require.NoError(t, err)
 	var list strings.Builder
-	var packed []string
+	var packed, packedHTML []string
 	for line := range strings.Lines(string(out)) {
 		fields := strings.Fields(line) // mode, owner, size, date, time, name
 		if page, ok := strings.CutPrefix(fields[5], manualInside); ok && page != "" {
 			packed = append(packed, fields[0]+" "+fields[1]+" "+page)
+		} else if page, ok := strings.CutPrefix(fields[5], htmlInside); ok && !strings.HasSuffix(fields[5], "/") {
+			packedHTML = append(packedHTML, fields[0]+" "+fields[1]+" "+page)
 		} else {
 			list.WriteString(fields[0] + " " + fields[1] + " " + fields[5] + "\n")
 		}
@@ -124,12 +126,30 @@ func checkContents(t *testing.T, deb, name string) {
 	if strings.Contains(list.String(), manualInside) {
 		require.ElementsMatch(t, manual(t), packed)
 	}
+	if strings.Contains(list.String(), htmlInside) {
+		require.ElementsMatch(t, htmlManual(t), packedHTML)
+	}
 	control, err := exec.Command("dpkg-deb", "-f", deb, "Package", "Architecture", "Maintainer", "Depends", "Conflicts").Output()
 	require.NoError(t, err)
 	golden.Golden(t, filepath.Join("testdata", name+".golden"), append(control, list.String()...))
 }
 
-const manualInside = "./usr/share/doc/pve-ha-go/docs/"
+const (
+	manualInside = "./usr/share/doc/pve-ha-go/docs/"
+	htmlInside   = "./usr/share/pve-docs/pve-ha-go/"
+)
+
+// htmlManual lists the files that the Help buttons need: the pages for users, and the image that one of them shows.
+func htmlManual(t *testing.T) (entries []string) {
+	t.Helper()
+	for _, entry := range manual(t) {
+		page, isPage := strings.CutSuffix(entry, ".md")
+		if isPage && !strings.Contains(page, " development/") {
+			entries = append(entries, page+".html")
+		}
+	}
+	return append(entries, "-rw-r--r-- root/root history.png")
+}
 
 // manual lists the directory docs as a package has to have it.
 func manual(t *testing.T) (entries []string) {

@@ -32,6 +32,7 @@ contents:
   - {src: "web/perl/PVEHAGo/*", dst: /usr/share/perl5/PVEHAGo, file_info: {mode: 0644}}
   - {expand: true, src: "${STAGE}/web/pve-ha-go.js", dst: /usr/share/pve-manager/js/pve-ha-go.js, file_info: {mode: 0644}}
   - {src: web/ui/pve-ha-go.css, dst: /usr/share/pve-manager/css/pve-ha-go.css, file_info: {mode: 0644}}
+  - {expand: true, src: "${STAGE}/web/manual/*", dst: /usr/share/pve-docs/pve-ha-go, file_info: {mode: 0644}} # pveproxy serves /pve-docs
   - {src: packaging/web/tmpfiles.conf, dst: /usr/lib/tmpfiles.d/pve-ha-go-web.conf, file_info: {mode: 0644}}
   - {src: docs/tasks/web.md, dst: /usr/share/doc/pve-ha-go-web/tasks/web.md, file_info: {mode: 0644}}
   - {src: docs/reference/api.md, dst: /usr/share/doc/pve-ha-go-web/reference/api.md, file_info: {mode: 0644}}

@@ -203,6 +203,10 @@ var homes = []home{
 		why: "the types that these formats are written from",
 	},
 	{
+		module: "github.com/yuin/goldmark", packages: []pattern{"web/manual"},
+		why: "the manual is converted to HTML when the package is built",
+	},
+	{
 		module: "github.com/rogpeppe/go-internal", packages: []pattern{"testbed/kit/corpus"},
 		why: "the archive format and the diff of recorded cases",
 	},

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/testbed/e2e/bed"
+	"pveha/web/manual"
 )
 
 // The nodes get the files of the packages directly from the source tree. The packages
@@ -113,6 +114,9 @@ func (c *cluster) installWeb(node string) {
 	c.installFile(node, "/usr/share/pve-manager/js/pve-ha-go.js", script.String())
 	c.installFile(node, "/usr/share/pve-manager/css/pve-ha-go.css", c.source("web/ui/pve-ha-go.css"))
 	c.installFile(node, "/usr/lib/tmpfiles.d/pve-ha-go-web.conf", c.source("packaging/web/tmpfiles.conf"))
+	pages, err := manual.Build(os.DirFS("../../docs"))
+	require.NoError(c.t, err)
+	require.NoError(c.t, pages.Write(c.Node(node).Disk("usr/share/pve-docs/pve-ha-go")))
 	c.run(node, "systemd-tmpfiles", "--create", "pve-ha-go-web.conf")
 }
 

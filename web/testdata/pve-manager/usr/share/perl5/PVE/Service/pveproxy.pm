@@ -12,12 +12,13 @@ use PVE::Daemon;
 use PVE::HTTPServer;
 
 my %DIRECTORIES = (
-    js => '/usr/share/pve-manager/js',
-    css => '/usr/share/pve-manager/css',
-    ext6 => '/usr/share/javascript/extjs',
-    fa => '/usr/share/fonts-font-awesome',
+    'pve2/js' => '/usr/share/pve-manager/js',
+    'pve2/css' => '/usr/share/pve-manager/css',
+    'pve2/ext6' => '/usr/share/javascript/extjs',
+    'pve2/fa' => '/usr/share/fonts-font-awesome',
+    'pve-docs' => '/usr/share/pve-docs',
 );
-my %TYPES = (js => 'application/javascript', css => 'text/css');
+my %TYPES = (js => 'application/javascript', css => 'text/css', html => 'text/html');
 
 # The part of HTTP::Response that a caller of get_index needs.
 package PVE::Service::pveproxy::Response {
@@ -56,7 +57,7 @@ sub serve {
         return PVE::HTTPServer::response('200 OK', 'text/html; charset=utf-8', $page->content);
     }
 
-    my ($directory, $name, $extension) = $path =~ m{^/pve2/(js|css|ext6|fa)/([\w/-]+)\.(\w+)$};
+    my ($directory, $name, $extension) = $path =~ m{^/(pve2/(?:js|css|ext6|fa)|pve-docs)/([\w/-]+)\.(\w+)$};
     my $content = $directory && read_file("$DIRECTORIES{$directory}/$name.$extension");
     return PVE::HTTPServer::response('500 no such file', 'text/plain', '') if !defined $content;
     return PVE::HTTPServer::response('200 OK', $TYPES{$extension} // 'application/octet-stream', $content);
