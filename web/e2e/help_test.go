@@ -19,7 +19,7 @@ func TestHelpOpensTheManual(t *testing.T) {
 	b.screenshot("help-button")
 
 	b.perform(chromedp.Navigate(c.url + eval[string](b, "testOpened")))
-	require.Equal(t, "Manual confirmation", b.text(css(":target")))
+	require.Equal(t, "Confirm that a node is off", b.text(css(":target")))
 	b.screenshot("help-page")
 	b.click(css("nav a"))
 	b.click(css("main a").containing("Read the history"))

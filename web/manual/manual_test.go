@@ -65,7 +65,7 @@ func TestEveryPageThatThePanelsNameExists(t *testing.T) {
 			assertExists(t, files, script, manual.HTMLName(match[1]), match[2])
 		}
 	}
-	require.Contains(t, named, "reference/fencing.md", "the search finds the page of the confirmation")
+	require.Contains(t, named, "tasks/troubleshooting.md", "the search finds the page of the confirmation")
 }
 
 // goldmark leaves out what looks like a tag, such as a placeholder <node> that is not written as code.

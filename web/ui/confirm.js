@@ -27,7 +27,7 @@
             heading: `Confirm that ${node} is off`,
             submitText: 'Confirm node is off',
             width: 620,
-            help: 'reference/fencing.md#manual-confirmation',
+            help: 'tasks/troubleshooting.md#confirm-that-a-node-is-off',
             fields: [
                 { xtype: 'component', itemId: 'consequences', margin: '0 0 10' },
                 {

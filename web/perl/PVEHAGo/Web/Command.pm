@@ -38,12 +38,17 @@ sub backend {
     return 'none';
 }
 
+# Shortens a reason to one line. Proxmox VE finds the result of a task only in the last 4096 bytes of its log.
+my sub one_line {
+    my ($text) = @_;
+    return substr(join(' ', $text =~ /\S+/ga), 0, 1000);
+}
+
 # The message becomes part of the HTTP status line, so it must be one short line of ASCII.
 my sub fail {
     my ($code, $message) = @_;
 
-    my $line = substr(join(' ', split(' ', $message)), 0, 1000);
-    raise(encode('ascii', $line, Encode::FB_PERLQQ) . "\n", code => $code);
+    raise(encode('ascii', one_line($message), Encode::FB_PERLQQ) . "\n", code => $code);
 }
 
 my sub program_for {
@@ -224,7 +229,7 @@ sub task {
         die "the command did not finish in time and was stopped\n" if !defined($status);
         return if $status == 0;
         my ($before_list) = split(/\n\s*- /, failure($stderr, $status));
-        die join(' ', split(' ', $before_list)) . "\n";
+        die one_line($before_list) . "\n";
     };
     my $rpcenv = PVE::RPCEnvironment::get();
     return scalar($rpcenv->fork_worker($type, $id, $rpcenv->get_user(), $worker));
