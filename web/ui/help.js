@@ -11,8 +11,8 @@
     const helpButton = (page) => ({
         itemId: 'help',
         text: gettext('Help'),
-        iconCls: 'x-btn-icon-el-default-toolbar-small fa fa-question-circle',
-        cls: 'x-btn-default-toolbar-small proxmox-inline-button',
+        iconCls: 'fa fa-question-circle',
+        ui: 'default-toolbar',
         handler: () => openHelp(page),
     });
 
