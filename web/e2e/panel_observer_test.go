@@ -50,4 +50,16 @@ func TestPanelsWithTheObserver(t *testing.T) {
 	b.selectDatacenter()
 	b.open("hago-observer")
 	b.requireInert(rows("comparison"))
+
+	t.Run("a policy is not in use under the Perl stack", func(t *testing.T) {
+		c.installProgram(webNode, haManager) // as after "pve-ha-switch perl"
+		c.run(webNode, haManager, "policy", "add", "retry", "again", "--all")
+		b := c.browser(t, admin)
+		b.selectDatacenter()
+		b.open("hago-policies")
+		b.await(rows("policies", "again", "Not applied"))
+		b.selectResource("node/" + webNode)
+		b.open("hago-node")
+		b.await(property("HA stack").containing("Perl"))
+	})
 }
