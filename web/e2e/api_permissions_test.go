@@ -215,8 +215,8 @@ func (c *cluster) requireAccepted(t *testing.T, r apiRoute, s sample) {
 	t.Helper()
 	who := s.weakestUser()
 	cl := c.client(t, who)
-	issued := func() int { return strings.Count(cl.issuedEvents(), string(who)+" on node1") }
-	before := issued()
+	mentions := func() int { return strings.Count(string(cl.get(prefix+"/history", "local=1").Data), string(who)) }
+	before := mentions()
 	answer := cl.callSample(s)
 	c.requireSchema(t, r, answer)
 	if upid := taskOf(answer); upid != "" {
@@ -225,7 +225,7 @@ func (c *cluster) requireAccepted(t *testing.T, r apiRoute, s sample) {
 		require.Equal(t, s.effect == changes, exitStatus == "OK", "%s\n%s", s.route, log)
 	}
 	if s.effect == changes {
-		require.Greater(t, issued(), before, "%s\n%s", s.route, cl.issuedEvents())
+		require.Greater(t, mentions(), before, "%s\n%s", s.route, cl.issuedEvents())
 	}
 	if s.route == "POST /fence/{node}/confirm" {
 		c.awaitPlace("vm:101", "node1", "node3")
@@ -238,6 +238,7 @@ var refusedWithoutQuorum = map[string]string{
 	"GET /drain/{node}":                        "quorum",
 	"GET /cluster/reboot":                      "quorum",
 	"GET /cluster/shutdown":                    "quorum",
+	"POST /nodes/{node}/drill":                 "no drill now",
 	"GET /policies/{policy}":                   "no such policy",
 	"POST /fence-config/devices/{device}/test": "sample",
 	"POST /fence-config/test":                  "sample",
@@ -254,10 +255,12 @@ func (c *cluster) requireOutcomeWithoutQuorum(t *testing.T, cl *client, r apiRou
 	case s.effect == reads && !isListed:
 		c.requireSchema(t, r, answer)
 	case upid != "": // some commands wait for the quorum
-		c.eventually(s.route+" names "+reason, func() (bool, error) {
-			log := cl.get("/nodes/" + webNode + "/tasks/" + upid + "/log")
-			return strings.Contains(string(log.Data), reason), nil
+		var log string
+		c.eventually("the log of "+s.route, func() (bool, error) {
+			log = string(cl.get("/nodes/" + webNode + "/tasks/" + upid + "/log").Data)
+			return strings.Contains(log, reason) || strings.Contains(log, "TASK "), nil
 		})
+		require.Contains(t, log, reason, s.route)
 	default:
 		requireRefusal(t, answer, http.StatusInternalServerError, reason)
 	}

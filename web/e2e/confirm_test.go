@@ -189,7 +189,9 @@ func (c *cluster) testConfirmationIsRecorded(t *testing.T) {
 
 	type entry struct{ User, Msg string }
 	logged := func(wanted func(entry) bool) func() (bool, error) {
-		return func() (bool, error) { return slices.ContainsFunc(decode[[]entry](t, cl.get("/cluster/log")), wanted), nil }
+		return func() (bool, error) {
+			return slices.ContainsFunc(decode[[]entry](t, cl.get("/cluster/log")), wanted), nil
+		}
 	}
 	c.eventually("the entry in the cluster log", logged(func(e entry) bool {
 		return e == entry{string(consoleUser), "confirmed that node 'node2' is off"}

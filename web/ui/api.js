@@ -12,6 +12,9 @@
     const busySeconds = 1;
     const silentRefusals = 3;
 
+    // pveproxy answers with this status if it cannot pass a call on to another node.
+    const unreachableStatus = 595;
+
     // An error of a route. `status` is its HTTP status, and `problems` has a text for each parameter that was refused.
     class RouteError extends Error {
         constructor(reason, status, problems = {}) {
@@ -23,6 +26,9 @@
 
     const errorOf = (response) => {
         const { message, status, errors } = response.result ?? {};
+        if ([status, response.status].includes(unreachableStatus)) {
+            return new RouteError(`${Proxmox.NodeName} cannot reach that node`, unreachableStatus);
+        }
         if (message) {
             return new RouteError(message.trim(), Number(status), errors ?? {});
         }

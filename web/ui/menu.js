@@ -15,8 +15,9 @@
     };
 
     // Returns a menu entry. Proxmox creates only an empty panel for it, which then creates the page.
-    const entry = (itemId, title, icon, page) => ({
+    const entry = (itemId, title, icon, page, help) => ({
         xtype: 'panel',
+        onlineHelp: PVEHAGo.onlineHelp(help),
         itemId,
         title,
         iconCls: `fa fa-${icon}`,
@@ -35,21 +36,24 @@
 
     const datacenterEntries = () => {
         const common = [
-            entry('hago-health', 'Health', 'stethoscope', { xtype: 'hagoHealth' }),
-            entry('hago-history', 'History', 'history', { xtype: 'hagoHistory' }),
-            entry('hago-maintenance', 'Maintenance', 'wrench', { xtype: 'hagoMaintenance' }),
+            entry('hago-health', 'Health', 'stethoscope', { xtype: 'hagoHealth' }, 'reference/doctor.md'),
+            entry('hago-history', 'History', 'history', { xtype: 'hagoHistory' }, 'tasks/history.md'),
+            entry(
+                'hago-maintenance',
+                'Maintenance',
+                'wrench',
+                { xtype: 'hagoMaintenance' },
+                'tasks/web.md#empty-or-reboot-nodes',
+            ),
         ];
         if (backend === 'observer') {
-            return [...common, entry('hago-observer', 'Observer', 'eye', { xtype: 'hagoObserver' })];
+            return [...common, entry('hago-observer', 'Observer', 'eye', { xtype: 'hagoObserver' }, 'tasks/watch.md')];
         }
         return [
             // It has the ID of Proxmox's own entry, so that it replaces that entry and bookmarks keep working.
-            {
-                ...entry('ha-fencing', 'Fencing', 'bolt', { xtype: 'hagoFencingTabs' }),
-                onlineHelp: 'ha_manager_fencing',
-            },
+            entry('ha-fencing', 'Fencing', 'bolt', { xtype: 'hagoFencingTabs' }, 'tasks/fence-devices.md'),
             ...common,
-            entry('hago-policies', 'Policies', 'list-ol', { xtype: 'hagoPolicies' }),
+            entry('hago-policies', 'Policies', 'list-ol', { xtype: 'hagoPolicies' }, 'tasks/policies.md'),
         ];
     };
 
@@ -96,11 +100,15 @@
         }
         if (items && isHAGuest(pveSelNode.data) && mayRead()) {
             const page = { xtype: 'hagoGuest', sid: format.sid(pveSelNode.data) };
-            return withEntries(items, [entry('hago-guest', 'HA', 'heartbeat', page)]);
+            return withEntries(items, [entry('hago-guest', 'HA', 'heartbeat', page, 'tasks/web.md#the-panels')]);
         }
         if (items && pveSelNode.data.type === 'node' && mayRead()) {
             const page = { xtype: 'hagoNode', node: pveSelNode.data.node };
-            return withEntryAfter('summary', items, entry('hago-node', 'HA', 'heartbeat', page));
+            return withEntryAfter(
+                'summary',
+                items,
+                entry('hago-node', 'HA', 'heartbeat', page, 'tasks/reboot.md#work-on-one-node'),
+            );
         }
         return items;
     };

@@ -71,6 +71,8 @@
         return badge(state === 'drained' ? 'note' : 'critical', format.label(state));
     };
 
+    const absences = { unknown: 'Offline', fence: 'Being fenced', gone: 'Removed' };
+
     const nodeState = (row) => {
         if (row.run) {
             return runState(row.run);
@@ -85,7 +87,7 @@
             const isSettled = row.state === 'maintenance' && row.moving === 0;
             return isSettled ? badge('note', 'In maintenance') : badge('busy', 'Moving guests away');
         }
-        return badge(row.state === 'online' ? 'good' : 'critical', format.label(row.state));
+        return row.state === 'online' ? badge('good', 'Online') : badge('critical', absences[row.state] ?? row.state);
     };
 
     const isUp = ({ state }) => !state || ['online', 'maintenance'].includes(state);

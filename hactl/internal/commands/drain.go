@@ -319,6 +319,7 @@ func (d *drainer) cancel(ctx context.Context, s *snapshot.Snapshot) error {
 		if err := d.env.AskToCancel(ctx, old); err != nil {
 			return err
 		}
+		d.env.Log(old.Turn.Node, fmt.Sprintf("%s asks for the return of %s, which ends %s", d.User(), old.Turn.Node, old.Name()))
 		asked := *old
 		asked.Canceling = true
 		return d.follow(ctx, &asked, old.LastStep())
