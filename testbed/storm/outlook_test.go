@@ -170,10 +170,13 @@ func TestAnnouncedRecoveriesHappen(t *testing.T) {
 				seen := i.observe(t, seed)
 				for _, lost := range i.lost {
 					sid := guestOf(lost)
-					answer, outcome := seen.first(t, sid)
-					require.Less(t, answer.second-seen.lostAt, detection)
-					require.NotZero(t, outcome.At, "the first answer has a time")
-					require.Equal(t, lost == "node1", outlook.Of(answer.Lost, sid).Master)
+					require.Positive(t, seen.runsFrom[sid])
+					if seen.runsFrom[sid]-seen.lostAt > detection { // a device that finds the node off can be faster than the next question
+						answer, outcome := seen.first(t, sid)
+						require.Less(t, answer.second-seen.lostAt, detection)
+						require.NotZero(t, outcome.At, "the first answer has a time")
+						require.Equal(t, lost == "node1", outlook.Of(answer.Lost, sid).Master)
+					}
 					for answer, outcome := range seen.about(sid) {
 						context := fmt.Sprintf("seed %d, second %d, runs from %d: %+v", seed, answer.second, seen.runsFrom[sid], outcome)
 						require.Equal(t, outlook.Automatic, outcome.Result, context)
