@@ -45,6 +45,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 	b.await(banner)
 	b.await(rows("events"))
 	b.awaitText("waiting on node2")
+	b.await(property("What would move it").containing(`"Confirm node2 is off", once`))
 	b.screenshot("guest-waiting")
 
 	b.selectDatacenter()

@@ -1,6 +1,7 @@
 // The HA tab of a guest: why it is on its node, where else it could run, and its history.
 {
-    const { addHistorySource, badge, delayNotice, encode, eventGrid, format, lines, lossNotice, properties } = PVEHAGo;
+    const { addHistorySource, badge, delayNotice, encode, eventGrid, format, lines, lossNotice, properties, remedy } =
+        PVEHAGo;
 
     const stateLevels = { started: 'good', stopped: 'off', error: 'critical', fence: 'critical', recovery: 'warning' };
 
@@ -19,12 +20,12 @@
         return badge(level, parts.filter(Boolean).join(', '));
     };
 
-    const failoverOf = ({ fencing, unguarded, lost, if_node_fails: outcome }) => {
+    const failoverOf = ({ actions, fencing, unguarded, lost, if_node_fails: outcome }) => {
         if (lost) {
             return undefined;
         }
         if (outcome) {
-            const text = format.prose(outcome.text);
+            const text = remedy({ remedy: outcome.text, actions }).text;
             return outcome.problem ? badge(outcome.recovered ? 'warning' : 'critical', text) : text;
         }
         if (unguarded) {
@@ -46,20 +47,26 @@
     // The first reason of a started guest only repeats its state.
     const reasonsToStay = ({ because, state }) => (state === 'started' ? because.slice(1) : because);
 
-    const sentences = (clauses) => lines(clauses.map(format.prose));
+    const sentences = (clauses, actions) => lines(clauses.map((clause) => remedy({ remedy: clause, actions }).text));
 
     const summary = (explanation, lastMove) => {
-        const { moves, notes, delay, health, policies = [], after = [] } = explanation;
+        const { actions, moves, notes, delay, health, policies = [], after = [] } = explanation;
         const describePolicy = ({ policy, type, rests }) => [`${policy} (${type})`, rests].filter(Boolean).join(': ');
         return properties([
             ['State', stateOf(explanation)],
-            ['Why it is here', sentences([lastMoveOf(explanation, lastMove), ...reasonsToStay(explanation)])],
+            ['Why it is here', sentences([lastMoveOf(explanation, lastMove), ...reasonsToStay(explanation)], actions)],
             ['If its node fails', failoverOf(explanation)],
-            ['What would move it', sentences(moves)],
+            ['What would move it', sentences(moves, actions)],
             ['Policies', lines(policies.map(describePolicy))],
             ['Starts after', format.some(after.map(({ sid }) => format.guest(sid)))],
             ['Health check', [health?.verdict, health?.reason].filter(Boolean).join(': ')],
-            ['Notes', sentences(notes.filter((note) => note !== delay?.remedy))],
+            [
+                'Notes',
+                sentences(
+                    notes.filter((note) => note !== delay?.remedy),
+                    actions,
+                ),
+            ],
         ]);
     };
 

@@ -84,7 +84,7 @@
     // Returns `text` and the `actions` of a notice, for anything that has a `remedy` or an `advice`. `onDone` is
     // called after a button has made its change. `here` is the ID of the panel that shows it, which gets no button.
     const remedy = (source, onDone, here) => {
-        let text = source.remedy ?? source.advice ?? '';
+        let text = source.remedy || source.advice || '';
         const actions = new Map();
         for (const { action: kind, command, ...named } of source.actions ?? []) {
             const replacement = Object.hasOwn(replacements, kind) && replacements[kind]({ ...named, onDone, here });

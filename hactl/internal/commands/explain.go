@@ -14,6 +14,7 @@ import (
 	"pveha/crm/rationale"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/remedy"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/inert"
@@ -70,6 +71,7 @@ func runExplain(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		whole.LastMove = q.History.LastMove(e.SID, e.Node)
 	}
 	whole.RequestState = e.Request
+	whole.Actions = remedy.Actions(strings.Join(whole.sentences(), "\n"))
 	if p.Flag("json") {
 		return q.Answer.Print(whole)
 	}
@@ -156,6 +158,15 @@ func (e *ExplainReport) text(now time.Time) string {
 	p.List("Policies and order", e.policyLines())
 	p.List("Notes", e.Notes)
 	return p.String()
+}
+
+// sentences returns the texts that may name a command, apart from the remedies, which have their own actions.
+func (e *ExplainReport) sentences() []string {
+	all := slices.Concat(e.Because, e.Moves, e.Notes)
+	if e.IfNodeFails != nil {
+		all = append(all, e.IfNodeFails.Text)
+	}
+	return all
 }
 
 // bestFirst returns the master's choice, followed by the other nodes in order of rank. Nodes on which the

@@ -15,6 +15,7 @@ import (
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/outlook"
+	"pveha/hactl/remedy"
 	"pveha/hactl/snapshot"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
@@ -27,6 +28,8 @@ type ExplainReport struct {
 	*rationale.Explanation
 	RequestState ha.RequestState `json:"request_state"`  // "request", under the name that "status" has for it
 	Name         string          `json:"name,omitempty"` // in the configuration of its guest
+	// Actions are the commands in its sentences that the web interface has a button or a panel for.
+	Actions []remedy.Action `json:"actions,omitempty"`
 	// LastMove is how it came to its node, if the history of this node shows that.
 	LastMove *historyquery.Move `json:"last_move,omitempty"`
 	// Lost is set while its node is lost, and IfNodeFails otherwise.

@@ -51,8 +51,8 @@ var fenceDeviceCommands = []cmdline.Command{
 	},
 	{
 		Words: "fence device set", Family: cli.FamilyOwn, New: true, Action: cli.Writer(changeDevice), Args: []string{"device", cmdline.ExtraArgs},
-		Brief:   "change a fence device",
-		Help:    "Change a fence device or its connections. Settings that are not named keep their values, and so do passwords.",
+		Brief: "change a fence device",
+		Help:  "Change a fence device or its connections. Settings that are not named keep their values, and so do passwords.",
 		Options: []cmdline.Option{
 			deviceArg, settingsArg, settingsOnInput, disconnectOption, fenceDryRun, cli.DigestOption,
 			{Name: "first", Kind: cmdline.Boolean, Help: "Try this device before all others."},
