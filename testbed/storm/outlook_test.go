@@ -209,11 +209,13 @@ func TestAnnouncedWaitsLast(t *testing.T) {
 		"disarmed": {incident{stacks: "ggg", lost: master, setup: disarmed}, ha.WaitDisarmed, ha.WaitDisarmed, []remedy.Kind{remedy.Arm, remedy.Confirm}},
 		"armed too late": {
 			incident{stacks: "ggg", lost: []string{"node2"}, setup: disarmed, later: "at 230 command arm-ha\n"},
-			ha.WaitDisarmed, ha.WaitConfirmation, []remedy.Kind{remedy.Arm, remedy.Confirm},
+			ha.WaitDisarmed, ha.WaitConfirmation,
+			[]remedy.Kind{remedy.Arm, remedy.Confirm},
 		},
 		"not protected yet": {
 			incident{stacks: "ggg", lost: []string{"node2"}, setup: "at 100 set vm:102 ignored\nat 199.9 set vm:102 started\n"},
-			ha.WaitConfirmation, ha.WaitConfirmation, []remedy.Kind{remedy.Confirm},
+			ha.WaitConfirmation, ha.WaitConfirmation,
+			[]remedy.Kind{remedy.Confirm},
 		},
 		"no node is allowed": {incident{stacks: "ggg", lost: master, setup: pinned}, ha.WaitRecoveryNode, ha.WaitRecoveryNode, []remedy.Kind{remedy.Explain}},
 		"no quorum":          {incident{stacks: "gg", lost: master}, ha.WaitQuorum, ha.WaitQuorum, nil},
