@@ -29,6 +29,7 @@ type Option struct {
 	Minimum     *float64 `json:"minimum,omitempty"`
 	Maximum     *float64 `json:"maximum,omitempty"`
 	Unit        string   `json:"unit,omitempty"`
+	Zero        string   `json:"zero,omitempty"` // what 0 means, if it is no amount
 	Description string   `json:"description"`
 	// Caution says how the option can kill a guest, run one twice, or reset a node.
 	Caution string `json:"caution,omitempty"`
@@ -64,7 +65,7 @@ var optionTable = []Option{
 		Caution: "A longer time kills the {guests} earlier in an outage. If the time is too short for the stop, the node is reset.",
 	},
 	{
-		Name: "isolation-reset-minutes", Label: "Reset after the stop", Unit: "minutes",
+		Name: "isolation-reset-minutes", Label: "Reset after the stop", Unit: "minutes", Zero: "never",
 		value:       func(c fence.Config) string { return number(c.Isolation.ResetAfter / 60) },
 		Description: "After how many minutes without quorum a node that has stopped its {guests} is reset. 0 means never.",
 		Caution:     "The reset kills all that still runs on the node{, also Ceph and the guests outside HA|}.",

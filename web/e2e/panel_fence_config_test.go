@@ -77,7 +77,7 @@ func (b *browser) openFencingTab(title string) {
 	b.t.Helper()
 	b.selectDatacenter()
 	b.open("ha-fencing")
-	b.click(css(".x-tab").containing(title))
+	b.click(tab(title))
 }
 
 // requireFits checks that the open dialog is entirely within the window.
@@ -99,8 +99,10 @@ func TestPanelsConfigureFencing(t *testing.T) {
 	c.switchToHardware(b)
 	t.Run("an administrator who is not root", c.testAdministrator)
 	c.recoverByDevice(b)
+	t.Run("an agent that prints a stored password", c.testTalkativeAgent)
 	c.requireNoPassword(b)
 	c.addPowerSwitch(b)
+	c.showMarkupAsText(b)
 	c.removeDevice(b)
 }
 
@@ -131,6 +133,7 @@ func (c *bmcCluster) addDevice(b *browser) {
 	b.click(field("show-advanced"))
 	b.fill(field("cipher"), "3")
 	b.fill(field("hexadecimal_kg"), bed.BMCKey)
+	b.choose("privlvl", "administrator")
 	b.requireFits()
 	b.screenshot("fence-device-advanced")
 	b.click(field("show-advanced"))
@@ -160,7 +163,7 @@ func (c *bmcCluster) addDevice(b *browser) {
 	b.click(field("device"))
 	b.press(kb.Enter)
 	b.awaitGone(dialog)
-	b.await(rows("devices", "ipmi", "fence_ipmilan", "lanplus=1", "password=(hidden)"))
+	b.await(rows("devices", "ipmi", "fence_ipmilan", "lanplus=1", "privlvl=administrator", "password=(hidden)"))
 	b.await(rows("devices", "node3", "ip="+c.bmcs["node3"].Address))
 	b.await(notice("warning", "'hexadecimal_kg' is stored in fence.cfg"))
 	b.await(notice("note", "not used while the fencing mode is 'watchdog'"))
@@ -257,7 +260,7 @@ func (c *bmcCluster) testAdministrator(t *testing.T) {
 	b.doubleClick(rows("options", "Reset after the stop"))
 	b.fill(field("isolation-reset-minutes"), "")
 	b.submit()
-	b.await(rows("options", "Reset after the stop", "Default (0 minutes)"))
+	b.await(rows("options", "Reset after the stop", "Default (never)"))
 	require.Contains(t, cl.issuedEvents(), "fence-options.cfg changed (on-isolation stop) by "+string(admin))
 }
 
@@ -282,6 +285,17 @@ func (c *bmcCluster) recoverByDevice(b *browser) {
 	b.await(rows("events", "node2", "fence device"))
 	b.await(rows("events", "fence.cfg: ipmi added by "+string(root)))
 	b.screenshot("fence-history")
+}
+
+// testTalkativeAgent uses an agent that reads the stored password by itself, and has it in its error message.
+func (c *bmcCluster) testTalkativeAgent(t *testing.T) {
+	require.NoError(t, c.Node(webNode).Layer().Write("/usr/local/sbin/fence_bmc", c.source("hactl/testdata/agents/fence_bmc"), 0o755))
+	cl := c.client(t, root)
+	settings := "settings=password=" + c.password() + "\nnode=node3\nip=unused"
+	require.Equal(t, http.StatusOK, cl.post(fenceConfig+"/devices", "device=talks:1", "agent=fence_bmc", settings).Status)
+	_, log := cl.awaitTask(decode[string](t, cl.post(fenceConfig+"/devices/talks:1/test")))
+	require.Contains(t, log, "login with *** was refused")
+	require.Equal(t, http.StatusOK, cl.delete(fenceConfig+"/devices/talks:1").Status)
 }
 
 // requireNoPassword searches the answers that the browser has received, and all that the nodes have written: journals,
@@ -348,6 +362,23 @@ func (c *bmcCluster) addPowerSwitch(b *browser) {
 	b.click(button("Remove"))
 	b.submit()
 	b.awaitGone(rows("devices", "pdu"))
+}
+
+func (c *bmcCluster) showMarkupAsText(b *browser) {
+	c.run(webNode, "ha-manager", "fence", "device", "set", "ipmi", "username="+injected)
+	b.openFencingTab("Status")
+	b.openFencingTab("Devices")
+	b.requireInert(rows("devices"))
+	for _, shown := range []struct{ row, field, property string }{
+		{"fence_ipmilan", "username", "value"},
+		{"node3", "username-of-node3", "placeholder"},
+	} {
+		b.doubleClick(rows("devices", shown.row))
+		b.await(field(shown.field))
+		require.Equal(c.t, injected, eval[string](b, field(shown.field).js()+"."+shown.property))
+		b.requireInert(rows("devices"))
+		b.click(cancelButton)
+	}
 }
 
 func (c *bmcCluster) removeDevice(b *browser) {

@@ -185,14 +185,14 @@
 
         nodeRow: function (node, selector, password) {
             const connection = this.connectionOf(node);
-            const fieldOf = (parameter, emptyText) => {
+            const fieldOf = (parameter, hint) => {
                 const field = settingField(parameter, { settings: connection?.settings, node });
                 return {
                     ...field,
                     fieldLabel: encode(`${parameter.label} of ${node}`),
                     hideLabel: true,
                     allowBlank: true,
-                    emptyText: field.triggers ? field.emptyText : emptyText,
+                    hint: field.triggers ? field.hint : hint,
                     flex: 1,
                 };
             };

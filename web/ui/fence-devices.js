@@ -167,14 +167,17 @@
                 : `Are you sure you want to remove the fence device '${device.device}', with its connections?`;
             const dialog = this.openDialog('hagoDialog', {
                 heading: connection ? 'Disconnect node' : 'Remove fence device',
-                submitText: 'Remove',
+                submitText: connection ? 'Disconnect' : 'Remove',
                 width: 480,
                 fields: [paragraph(question)],
                 submit: () => remove({}),
             });
-            const { warnings = [] } = await remove({ 'dry-run': 1 }).catch((error) => ({ warnings: [error.message] }));
+            const effects = await remove({ 'dry-run': 1 }).then(
+                ({ warnings = [] }) => warnings.map((text) => ({ ...warningNotice(text), title: 'Afterwards:' })),
+                (error) => [warningNotice(error.message)],
+            );
             if (!dialog.destroyed) {
-                dialog.notices.setNotices('effect', warnings.map(warningNotice));
+                dialog.notices.setNotices('effect', effects);
             }
         },
 

@@ -3,7 +3,7 @@
 // A dialog sends only the fields that have changed. A password therefore stays as it is unless a new one is typed, and
 // never has to reach the browser.
 {
-    const { encode } = PVEHAGo;
+    const { encode, fields } = PVEHAGo;
 
     // This is the name under which the routes report a problem with a setting.
     const fieldName = (parameter, node) => (node ? `${parameter.name}-of-${node}` : parameter.name);
@@ -12,7 +12,7 @@
 
     // A field for a value that is set but not shown. Its trigger marks the value for removal.
     const hiddenValue = () => ({
-        emptyText: 'Unchanged',
+        hint: 'Unchanged',
         triggers: {
             clear: {
                 cls: 'x-form-clear-trigger',
@@ -31,7 +31,7 @@
             case 'boolean':
                 return { xtype: 'checkbox', checked: value === '1', boxLabel: encode(parameter.description) };
             case 'select':
-                return { xtype: 'combobox', store: parameter.choices ?? [], queryMode: 'local', value };
+                return { ...fields.oneOf(parameter.name, parameter.label, parameter.choices ?? []), value };
             case 'integer':
                 return { xtype: 'textfield', regex: /^\d+$/, regexText: 'Enter a whole number.', value };
             case 'second':
@@ -43,6 +43,9 @@
 
     const describeInput = (field) => {
         field.inputEl.set({ 'data-qtip': encode(field.parameter.description) });
+        if (field.hint && !field.isCheckbox) {
+            field.setEmptyText(field.hint); // ExtJS 6 would render the option emptyText as HTML
+        }
         if (field.parameter.secret) {
             field.inputEl.set({ autocomplete: 'new-password' }); // or the browser fills in the login of Proxmox VE
         }
@@ -57,12 +60,12 @@
         const isFlag = parameter.type === 'boolean';
         const value = own?.value ?? (isFlag ? fallback : '');
         return {
+            hint: fallback,
+            ...(own?.hidden ? { xtype: 'textfield', ...hiddenValue() } : inputOf(parameter, value)),
             name: fieldName(parameter, node),
             fieldLabel: encode(parameter.label),
             parameter,
-            emptyText: fallback,
             allowBlank: !parameter.required || Boolean(own?.hidden || shared),
-            ...(own?.hidden ? { xtype: 'textfield', ...hiddenValue() } : inputOf(parameter, value)),
             ...(parameter.secret && { inputType: 'password' }),
             savedValue: own?.hidden ? '' : value,
             listeners: { afterrender: describeInput },
@@ -78,8 +81,8 @@
     };
 
     // Returns the lines KEY=VALUE for the fields that have changed.
-    const changedSettings = (fields) =>
-        fields
+    const changedSettings = (inputs) =>
+        inputs
             .filter((field) => field.removesValue || typedValue(field) !== field.savedValue)
             .map((field) => `${field.parameter.name}=${typedValue(field)}`);
 

@@ -9,6 +9,9 @@
         if (option.type === 'boolean') {
             return gettext(value === '1' ? 'Yes' : 'No');
         }
+        if (value === '0' && option.zero) {
+            return option.zero;
+        }
         return option.unit ? `${value} ${option.unit}` : value;
     };
 
@@ -21,7 +24,7 @@
                 allowDecimals: false,
                 minValue: option.minimum,
                 maxValue: option.maximum,
-                emptyText: defaultText(option),
+                emptyText: encode(defaultText(option)),
                 value: option.set ? Number(option.value) : undefined,
             };
         }

@@ -81,6 +81,9 @@ func showFenceOptions(ctx context.Context, q *cli.Query, _ cmdline.Params) error
 	var text strings.Builder
 	for _, o := range list.Options {
 		value := strings.TrimSpace(o.Value + " " + o.Unit)
+		if o.Value == "0" && o.Zero != "" {
+			value = o.Zero
+		}
 		if !o.IsSet {
 			value += " (default)"
 		}
