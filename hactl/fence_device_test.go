@@ -189,9 +189,9 @@ func TestFenceDeviceChangeKeepsTheRestOfTheFile(t *testing.T) {
 	})
 	t.Run("an unusable device is repaired step by step", func(t *testing.T) {
 		m := deviceLab(t)
-		m.Files[store.FenceFile] = "device ipmi fence_bmc usernme=a\nconnect ipmi node=node1 adress=1\nconnect ipmi node=gone ip=2\n"
+		m.Files[store.FenceFile] = "device ipmi fence_bmc usernme=a\nconnect ipmi node=node1 addr=1\nconnect ipmi node=gone ip=2\n"
 		require.Contains(t, m.must(t, "fence device set ipmi usernme=").stderr, "is unusable")
-		require.Empty(t, m.must(t, "fence device set ipmi node=node1 adress= ip=1 --disconnect gone").stderr)
+		require.Empty(t, m.must(t, "fence device set ipmi node=node1 addr= ip=1 --disconnect gone").stderr)
 		require.Equal(t, "device ipmi fence_bmc action=off\nconnect ipmi node=node1 ip=1\n", m.Files[store.FenceFile])
 	})
 	for name, raw := range map[string]string{"UTF-16": "d\x00e\x00v\x00\n\x00", "old Mac line ends": "device a fence_bmc P\rconnect a node=node1 ip=1\r"} {

@@ -69,7 +69,8 @@ var fenceDeviceCommands = []cmdline.Command{
 		Brief: "connect a node to a fence device",
 		Help:  "Connect a node to a fence device, or change its connection. The settings apply to this node alone, such as its address or plug.",
 		Options: []cmdline.Option{
-			deviceArg, cli.NodeArg(cli.NodeHelp, cli.CompleteNode), {Name: cmdline.ExtraArgs, Kind: cmdline.Array, Help: settingsHelp},
+			deviceArg, cli.NodeArg(cli.NodeHelp, cli.CompleteNode),
+			{Name: cmdline.ExtraArgs, Kind: cmdline.Array, Help: settingsHelp},
 			settingsOnInput, fenceDryRun, cli.DigestOption,
 		},
 	},
