@@ -99,7 +99,7 @@ type Config struct {
 	Removed bool              `json:"removed,omitempty"`
 	Set     map[string]string `json:"set,omitempty"`
 	Unset   []string          `json:"unset,omitempty"`
-	// Issuer is as in [Command]. ha-manager records it for policies and accepted risks.
+	// Issuer is as in [Command]. ha-manager records it for policies, groups, fencing and accepted risks.
 	Issuer string `json:"issuer,omitempty"`
 }
 

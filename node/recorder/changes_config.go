@@ -81,6 +81,24 @@ func (w *ChangeRecorder) ObserveFile(name string, raw []byte) {
 	}
 }
 
+// SectionChanges describes an edit of resources.cfg, rules.cfg or the policy file as a [ChangeRecorder] does, so that the
+// timeline shows the two records as one event.
+func SectionChanges(name string, before, after []byte) []history.Config {
+	parse := func(raw []byte) sections {
+		if name == PoliciesFile {
+			_, all := policiesOf(raw)
+			return all
+		}
+		return sectionsOf(cfgparse.Bare(raw), name == resourcesFile)
+	}
+	changes := compare(parse(before), parse(after))
+	for i := range changes {
+		changes[i].File = name
+		withoutSecret(&changes[i])
+	}
+	return changes
+}
+
 // recordConfig records a change of the configuration. A new or reinstalled node begins with empty files, and
 // receiving those of the cluster is no change. The manager status arrives together with them. So while there is
 // none, the event is held until the status has been read again.

@@ -42,17 +42,12 @@ func policiesOf(raw []byte) (text string, all sections) {
 // PolicyChange describes the edit of one policy, given the file before and after it. The result equals
 // what a [ChangeRecorder] records for the same edit, so that the timeline shows the two as one event.
 func PolicyChange(id string, before, after []byte) history.Config {
-	_, was := policiesOf(before)
-	_, is := policiesOf(after)
-	change := history.Config{Section: id} // if only the comment has changed
-	for _, c := range compare(was, is) {
-		if c.Section == id {
-			change = c
+	for _, change := range SectionChanges(PoliciesFile, before, after) {
+		if change.Section == id {
+			return change
 		}
 	}
-	change.File = PoliciesFile
-	withoutSecret(&change)
-	return change
+	return history.Config{File: PoliciesFile, Section: id} // only the comment has changed
 }
 
 // secretKey is the property of a policy that may hold a password.

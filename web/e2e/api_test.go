@@ -22,6 +22,7 @@ func TestAPICalls(t *testing.T) {
 	t.Run("health command", c.testHealthCommandNeedsRoot)
 	t.Run("pvesh", c.testPvesh)
 	t.Run("maintenance", c.testBlockedMaintenance)
+	t.Run("a group", c.testGroupInTheHistory)
 	t.Run("environment", c.testCommandEnvironment)
 	t.Run("broken command", c.testBrokenCommand)
 	t.Run("concurrent calls", c.testConcurrentCalls)
@@ -55,6 +56,19 @@ func (c *cluster) testTextRoundTrip(t *testing.T) {
 	newest := decode[historyquery.Report](t, cl.get(prefix+"/history", "since=1", "local=1", "limit=1"))
 	require.Len(t, newest.Lines, 1)
 	require.Positive(t, newest.Omitted)
+}
+
+// testGroupInTheHistory checks that the command's record of a change and those of the LRMs make one line.
+func (c *cluster) testGroupInTheHistory(t *testing.T) {
+	cl := c.client(t, admin)
+	requireDone(t, cl.post(prefix+"/together", "rule=site", "resources=vm:100,ct:200"))
+	requireDone(t, cl.put(prefix+"/together/site", "state=stopped"))
+	c.eventually("the group has stopped", func() (bool, error) { return c.place("vm:100")+c.place("ct:200") == "", nil })
+	history := c.run(webNode, "ha-manager", "history", "--json")
+	for _, change := range []string{"rules.cfg: site added", "go-policies.cfg: site-2 added", "resources.cfg: ct:200 changed"} {
+		require.Equal(t, 1, strings.Count(history, change), "%s\n%s", change, history)
+		require.Contains(t, cl.issuedEvents(), change)
+	}
 }
 
 func (c *cluster) testBadParameters(t *testing.T) {

@@ -38,9 +38,14 @@ func (e *Edit) Queue(ctx context.Context, command ha.Command) error {
 
 // RecordChange adds a configuration change to the history, in the name of the user.
 func (e *Edit) RecordChange(change history.Config) {
-	if e.Record != nil {
-		e.Record(history.Event{Kind: history.KindConfig, Config: &change}, e.User())
+	if e.Record == nil {
+		return
 	}
+	event := history.Event{Kind: history.KindConfig, Config: &change}
+	if change.File == store.ResourcesFile {
+		event.SID = ha.SID(change.Section)
+	}
+	e.Record(event, e.User())
 }
 
 // haDir is where the files of the HA stack are.

@@ -17,6 +17,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/node/recorder"
 )
 
 // Resources that belong together are a positive resource affinity rule, and order policies that are named after it.
@@ -58,6 +59,36 @@ var togetherCommands = []cmdline.Command{
 	},
 }
 
+// groupFiles are the files of a group, in the order in which they are written. The resources come last, so that no daemon
+// sees one of them without its order.
+var groupFiles = []string{store.PoliciesFile, store.RulesFile, store.ResourcesFile}
+
+// changeGroup runs an edit under the lock of the HA domain, and records its changes with the name of the user.
+func changeGroup(ctx context.Context, e *cli.Edit, edit func(context.Context) error) error {
+	return e.Locked(ctx, "", func(ctx context.Context) error {
+		before := map[string][]byte{}
+		for _, name := range groupFiles {
+			var err error
+			if before[name], err = e.Read(ctx, name); err != nil {
+				return err
+			}
+		}
+		if err := edit(ctx); err != nil {
+			return err
+		}
+		for _, name := range groupFiles {
+			after, err := e.Read(ctx, name)
+			if err != nil {
+				continue // the change is made, and the LRMs record it without the user
+			}
+			for _, change := range recorder.SectionChanges(name, before[name], after) {
+				e.RecordChange(change)
+			}
+		}
+		return nil
+	})
+}
+
 // addTogether implements "together add".
 func addTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := e.Begin(ctx); err != nil {
@@ -83,7 +114,7 @@ func addTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if len(sids) < 2 {
 		return errors.New("name at least two resources, with commas between them")
 	}
-	return e.Locked(ctx, "", func(ctx context.Context) error {
+	return changeGroup(ctx, e, func(ctx context.Context) error {
 		planned := e.Draft()
 		added, err := planResources(ctx, e, planned, sids)
 		if err == nil {
@@ -95,8 +126,7 @@ func addTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		if err == nil && e.Units != nil && added != nil {
 			err = e.Units.Colocate(ctx, unitNames(sids), unitNames(added))
 		}
-		// The resources come last, so that no daemon sees one of them without its order.
-		for _, name := range []string{store.PoliciesFile, store.RulesFile, store.ResourcesFile} {
+		for _, name := range groupFiles {
 			if err == nil {
 				err = e.Write(ctx, name, func() ([]byte, error) { return planned.Read(ctx, name) })
 			}
@@ -178,7 +208,11 @@ func togetherRule(ctx context.Context, q *cli.Query, id string) (*hacfg.Rules, [
 
 // setTogether implements "together set".
 func setTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
-	return cli.Change(ctx, e, "", store.ResourcesFile, e.Resources, func(ctx context.Context, resources *hacfg.Resources) error {
+	return changeGroup(ctx, e, func(ctx context.Context) error {
+		resources, err := e.Resources(ctx)
+		if err != nil {
+			return err
+		}
 		_, sids, err := togetherRule(ctx, e.Query, p.Get("rule"))
 		if err != nil {
 			return err
@@ -191,13 +225,13 @@ func setTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 				return err
 			}
 		}
-		return nil
+		return e.Write(ctx, store.ResourcesFile, resources.Write)
 	})
 }
 
 // removeTogether implements "together remove".
 func removeTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
-	return e.Locked(ctx, "", func(ctx context.Context) error {
+	return changeGroup(ctx, e, func(ctx context.Context) error {
 		id := p.Get("rule")
 		rules, sids, err := togetherRule(ctx, e.Query, id)
 		if err != nil {
