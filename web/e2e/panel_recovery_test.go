@@ -75,7 +75,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 	b.awaitGone(css(".hago-notice"))
 
 	target := c.place("vm:101")
-	recovered := "vm:101 recovered from node2 to " + target
+	recovered := "vm:101 (vm101) recovered from node2 to " + target
 	b.open("hago-history")
 	b.await(notice("note", "No answer from node2"))
 	b.await(rows("events", recovered, "Recovery"))
@@ -96,7 +96,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 	b.selectGuest("vm:101")
 	b.open("hago-guest")
 	b.awaitText("started on " + target)
-	b.await(css(".hago-properties tr").containing("Why it is here").containing("(vm101) recovered from node2 to " + target))
+	b.await(css(".hago-properties tr").containing("Why it is here").containing(recovered))
 	b.await(rows("events", recovered))
 	require.False(t, b.visible(rows("events", "ct:200")), "the history of another guest")
 	b.screenshot("guest")

@@ -80,6 +80,7 @@ type NodeReport struct {
 	LRMState          string `json:"lrm_state,omitempty" doc:"State that the LRM wrote."`
 	LRMMode           string `json:"lrm_mode,omitempty" doc:"Mode that the LRM wrote."`
 	Watchdog          string `json:"watchdog,omitempty" doc:"active, standby or released; absent if the LRM cannot be read."`
+	WatchdogOpen      *bool  `json:"watchdog_open,omitempty" doc:"Whether its LRM or CRM uses the watchdog; absent if that is not known."`
 	Timestamp         int64  `json:"timestamp,omitempty" doc:"When the LRM wrote its status, in seconds since 1970."`
 	Maintenance       bool   `json:"maintenance_requested" doc:"Whether maintenance is requested."`
 	ActiveServices    int    `json:"active_services" doc:"Number of services that keep the node busy."`
@@ -215,6 +216,9 @@ func nodeReport(s *snapshot.Snapshot, node string) NodeReport {
 		HardwareFencing: lrm.HardwareFencing, FenceStep: s.FenceStep(node),
 	}
 	r.LRM, r.Watchdog = s.LRMState(node)
+	if s.IsOnline(node) && lrm.Timestamp != 0 {
+		r.WatchdogOpen = new(isWatchdogOpen(s, node))
+	}
 	return r
 }
 
