@@ -246,6 +246,7 @@ func (c *bmcCluster) testAdministrator(t *testing.T) {
 	b.choose("on-isolation", "stop")
 	b.submit()
 	b.await(notice("warning", "in spite of 'on-isolation: stop'"))
+	b.await(rows("options", "On isolation", "stop")) // a reload between two clicks would undo a double click
 
 	b.doubleClick(rows("options", "Reset after the stop"))
 	b.fill(field("isolation-reset-minutes"), "5000")
