@@ -177,8 +177,9 @@ func TestManualListsEveryRouteWithItsParameters(t *testing.T) {
 	delete(settings, "policy")
 
 	parameterName := regexp.MustCompile("[`{]([a-z-]+)[`}]")
+	table, _, _ := strings.Cut(string(page), "\n## Permissions")
 	var listed []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /.*?)` \\|.*?\\|").FindAllStringSubmatch(string(page), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /.*?)` \\|.*?\\|").FindAllStringSubmatch(table, -1) {
 		cells, route := row[0], row[1]
 		listed = append(listed, route)
 		var parameters []string
