@@ -126,16 +126,41 @@ func TestMigrationDuringShutdown(t *testing.T) {
 }
 
 func TestGuestThatRunsIsNotAcknowledgedWithoutTheWatchdog(t *testing.T) {
-	w := newWorld(t)
-	w.watched, w.lockTaken, w.openErr = true, false, errBroken
-	w.guests.refuse = true
-	w.assign("vm:100", ha.Started, "a")
-	w.guests.running["vm:100"] = true
-	l := w.lrm()
-	w.round(l)
-	w.request(l, poweroff)
-	require.Equal(t, ha.ModeShutdown, w.written.Mode)
-	require.Empty(t, w.written.Guards)
+	for name, watched := range stateIsKnown {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.watched, w.lockTaken, w.openErr = watched, false, errBroken
+			w.guests.refuse = true
+			w.assign("vm:100", ha.Started, "a")
+			w.guests.running["vm:100"] = true
+			l := w.lrm()
+			w.round(l)
+			w.request(l, poweroff)
+			require.Equal(t, ha.ModeShutdown, w.written.Mode)
+			require.Empty(t, w.written.Guards)
+		})
+	}
+}
+
+// stateIsKnown has the cases of GuestAlive. It does not know the state of a guest while a check of any guest hangs.
+var stateIsKnown = map[string]bool{"its state is known": true, "its state is unknown": false}
+
+func TestLastStatusAcknowledgesAGuestThatWasAddedDuringTheShutdown(t *testing.T) {
+	for name, watched := range stateIsKnown {
+		for what, running := range map[string]bool{"running": true, "stopped": false} {
+			t.Run(what+", "+name, func(t *testing.T) {
+				w, l := goingDown(t, ha.PolicyConditional, poweroff, func(w *world) { w.watched = watched })
+				w.assign("vm:201", ha.Started, "added")
+				if running {
+					w.guests.running["vm:201"] = true
+				}
+				w.downIn(l, 300, true)
+				w.leftNothing()
+				require.True(t, w.written.WatchdogClosed)
+				require.Contains(t, w.written.Guards, "added")
+			})
+		}
+	}
 }
 
 func TestShutdownGivesUpOnAMigrationThatDoesNotEnd(t *testing.T) {

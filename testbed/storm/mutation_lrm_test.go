@@ -56,7 +56,7 @@ var lrmMutations = []mutation{
 	{
 		name: "LRM calls a running guest stopped", scenario: "started-by-hand-while-disarmed", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "Without its watchdog, an LRM answers only for a guest that it has found stopped.",
-		edit: edit{lrmProtected, "p.round.IsStopped(sid) &&", "(p.round.IsStopped(sid) || p.round.IsRunning(sid)) &&"},
+		edit: edit{lrmProtected, "return p.round.IsStopped(sid)\n}", "return true\n}"},
 	},
 	{
 		name: "LRM acts before it answers", scenario: "dies-with-lock-before-status", breaks: []string{invariants.Runs},
@@ -66,7 +66,7 @@ var lrmMutations = []mutation{
 	{
 		name: "stopped guest with a command is acknowledged", test: "./lrm TestStoppedGuestIsNotAcknowledgedWhileItHasACommand",
 		rule: "A guest does not count as stopped while an order for it waits or runs.",
-		edit: edit{lrmProtected, " && !p.queue.Has(sid)", ""},
+		edit: edit{lrmProtected, "if p.queue.Has(sid) {", "if false {"},
 	},
 	{
 		name: "watchdog is closed by a status that no other node has", scenario: "freeze-that-no-other-node-has", breaks: []string{invariants.Protected, invariants.NotTwice},

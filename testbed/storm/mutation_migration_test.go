@@ -30,6 +30,16 @@ var migrationMutations = []mutation{
 		edit: edit{lrmProtected, "p.shutdown.StopsGuests() && p.staysStopped(sid):", "p.shutdown.StopsGuests():"},
 	},
 	{
+		name: "shutdown takes an unknown guest for stopped", test: "./lrm/internal/view TestHasNoProcess",
+		rule: "A guest in an unknown state counts as stopped only if it has no process.",
+		edit: edit{"lrm/internal/view/services.go", "err == nil && !slices.Contains(sids, sid)", "err == nil && sids != nil"},
+	},
+	{
+		name: "shutdown trusts a failed list of processes", test: "./lrm/internal/view TestHasNoProcess",
+		rule: "That needs a list of the processes.",
+		edit: edit{"lrm/internal/view/services.go", "err == nil && !slices.Contains(sids, sid)", "err != nil || !slices.Contains(sids, sid)"},
+	},
+	{
 		name: "shutdown accepts a migration", test: "./lrm TestMigrationDuringShutdownOnlyAnLRMThatKeepsItsWatchdogAcknowledgesAMigration",
 		rule: "A node that stops its guests acknowledges no incoming migration.",
 		edit: edit{lrmProtected, "return protects && p.shutdown.AcceptsGuests()", "return protects"},

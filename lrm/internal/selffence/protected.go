@@ -52,7 +52,18 @@ func (p *Lock) protects(sid ha.SID, s *ha.ServiceStatus) bool {
 }
 
 // staysStopped reports whether a guest is known not to run, and has no job that could start it.
-func (p *Lock) staysStopped(sid ha.SID) bool { return p.round.IsStopped(sid) && !p.queue.Has(sid) }
+//
+// A node that stops its guests cannot wait for an unknown state to become known. It closes its watchdog and exits
+// as soon as no guest has a process, so that has to suffice here as well.
+func (p *Lock) staysStopped(sid ha.SID) bool {
+	if p.queue.Has(sid) {
+		return false
+	}
+	if p.shutdown.StopsGuests() {
+		return p.round.HasNoProcess(sid)
+	}
+	return p.round.IsStopped(sid)
+}
 
 // HasUnpublishedProtection reports whether ProtectedCommands has an entry that the last status lacked. If so, the
 // status must be written before any command is executed. Should the node die during the command, the master then

@@ -71,6 +71,15 @@ func (r *Round) IsStopped(sid ha.SID) bool {
 	return known && !alive
 }
 
+// HasNoProcess is like IsStopped, but consults the list of processes if the state of the guest is unknown.
+func (r *Round) HasNoProcess(sid ha.SID) bool {
+	if alive, known := r.env.GuestAlive(sid); known {
+		return !alive
+	}
+	sids, err := r.env.Processes()
+	return err == nil && !slices.Contains(sids, sid)
+}
+
 // Processes returns the managed guests that have or may have a process here. If processes cannot be listed, it
 // checks the guests in all instead. It does not need the cluster file system.
 func (r *Round) Processes(managed func(ha.SID) bool, all iter.Seq[ha.SID]) []ha.SID {
