@@ -170,6 +170,8 @@ func (c *cluster) testWatchdogDrill(t *testing.T) {
 	b.submit()
 	b.closeTask("The watchdog expires now")
 	c.eventually("the reset", func() (bool, error) { return !c.Node("node2").WatchdogFired().IsZero(), nil })
+	b.await(property("Status").containing("Drained, offline"))
+	require.NoError(t, c.Node("node2").PowerOn())
 	b.await(property("Last drill").containing("Ended after"))
 	b.screenshot("drill-result")
 	c.run(webNode, "ha-manager", "node", "return", "node2")

@@ -5,7 +5,7 @@
     const predictionSeconds = 5;
 
     // A node that is in maintenance or drained is there to be switched off, so the panel says whether it can be.
-    const needsVerdict = (row) => (row.run ? row.run.state === 'drained' : row.inMaintenance);
+    const needsVerdict = (row) => PVEHAGo.isUp(row) && (row.run ? row.run.state === 'drained' : row.inMaintenance);
 
     const guestsOf = (row) => {
         if (!row.inMaintenance) {
@@ -106,7 +106,7 @@
                 ],
                 columns: [
                     { text: 'Node', width: 100, cell: ({ node }) => node, sortBy: ({ node }) => node },
-                    { text: 'Status', width: 165, cell: nodeState },
+                    { text: 'Status', width: 185, cell: nodeState },
                     { text: 'HA guests', width: 140, cell: guestsOf },
                     { text: 'Details', flex: 1, cellWrap: true, cell: verdictOf },
                 ],

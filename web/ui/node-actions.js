@@ -44,6 +44,7 @@
             return {
                 node,
                 state: report.state,
+                online: report.online,
                 requested: report.maintenance_requested,
                 queued: report.maintenance_request_queued,
                 inMaintenance: Boolean(report.maintenance_requested) || report.state === 'maintenance',
@@ -71,9 +72,16 @@
         return badge(state === 'drained' ? 'note' : 'critical', format.label(state));
     };
 
-    const absences = { unknown: 'Offline', fence: 'Being fenced', gone: 'Removed' };
+    const absences = { fence: 'Being fenced', gone: 'Removed' };
+
+    // Whether a node is online is not known before HA is active. A plan then finds out.
+    const isUp = ({ online }) => online !== false;
 
     const nodeState = (row) => {
+        const isExpectedOff = row.run?.state === 'drained' || (row.inMaintenance && !row.run);
+        if (!isUp(row) && isExpectedOff) {
+            return badge('off', row.run ? 'Drained, offline' : 'In maintenance, offline');
+        }
         if (row.run) {
             return runState(row.run);
         }
@@ -87,10 +95,11 @@
             const isSettled = row.state === 'maintenance' && row.moving === 0;
             return isSettled ? badge('note', 'In maintenance') : badge('busy', 'Moving guests away');
         }
-        return row.state === 'online' ? badge('good', 'Online') : badge('critical', absences[row.state] ?? row.state);
+        if (row.state === 'online' && isUp(row)) {
+            return badge('good', 'Online');
+        }
+        return badge('critical', absences[row.state] ?? 'Offline');
     };
-
-    const isUp = ({ state }) => !state || ['online', 'maintenance'].includes(state);
 
     // The buttons for a row of `nodeRows`. `onDone` is called after each change.
     const nodeButtons = (onDone) => [

@@ -110,7 +110,7 @@
             ]);
             this.updateButtons();
             this.showOverview();
-            this.reloadAfterChange(`${this.row?.state} ${this.row?.run?.state}`);
+            this.reloadAfterChange(`${this.row?.state} ${this.row?.online} ${this.row?.run?.state}`);
         },
 
         // The findings and the watchdog are not polled often, and a drain or a reboot outdates them.

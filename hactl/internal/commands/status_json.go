@@ -76,6 +76,7 @@ type NodeReport struct {
 	Node              string `json:"node" doc:"Name of the node."`
 	State             string `json:"state" doc:"As the manager sees it: online, maintenance, unknown, fence, gone."`
 	Stack             string `json:"stack" doc:"The HA stack that has written the status of its LRM: pve-ha-go, perl or unknown."`
+	Online            bool   `json:"online" doc:"Whether it is a member of the cluster now. A node in maintenance keeps its state when it goes offline."`
 	LRM               string `json:"lrm" doc:"State of the LRM as in the plain status, unknown if it cannot be read."`
 	LRMState          string `json:"lrm_state,omitempty" doc:"State that the LRM wrote."`
 	LRMMode           string `json:"lrm_mode,omitempty" doc:"Mode that the LRM wrote."`
@@ -209,7 +210,7 @@ func fencingReport(s *snapshot.Snapshot) FencingReport {
 func nodeReport(s *snapshot.Snapshot, node string) NodeReport {
 	lrm := s.LRM(node)
 	r := NodeReport{
-		Node: node, State: string(s.Manager.NodeStatus[node]), Stack: s.Stack(node),
+		Node: node, State: string(s.Manager.NodeStatus[node]), Online: s.Online[node] || node == s.Node, Stack: s.Stack(node),
 		LRMState: string(lrm.State), LRMMode: string(lrm.Mode), Timestamp: int64(lrm.Timestamp),
 		Maintenance:     s.Manager.NodeRequest[node].Maintenance,
 		ActiveServices:  s.ActiveServices(node),
