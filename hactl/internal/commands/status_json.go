@@ -210,7 +210,7 @@ func fencingReport(s *snapshot.Snapshot) FencingReport {
 func nodeReport(s *snapshot.Snapshot, node string) NodeReport {
 	lrm := s.LRM(node)
 	r := NodeReport{
-		Node: node, State: string(s.Manager.NodeStatus[node]), Online: s.Online[node] || node == s.Node, Stack: s.Stack(node),
+		Node: node, State: string(s.Manager.NodeStatus[node]), Online: s.IsOnline(node), Stack: s.Stack(node),
 		LRMState: string(lrm.State), LRMMode: string(lrm.Mode), Timestamp: int64(lrm.Timestamp),
 		Maintenance:     s.Manager.NodeRequest[node].Maintenance,
 		ActiveServices:  s.ActiveServices(node),
