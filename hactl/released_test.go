@@ -1,9 +1,11 @@
 package hactl
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,12 +17,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/doctor"
+	"pveha/hactl/fenceconfig"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/commands"
 	"pveha/hactl/internal/metrics"
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
+	"pveha/internal/store"
+	"pveha/node/recorder"
 	"pveha/testbed/kit/released"
 )
 
@@ -61,6 +66,12 @@ func TestReleasedJSONKeys(t *testing.T) {
 		released.Keys[commands.ShutdownPreview]("cluster shutdown --dry-run"),
 		released.Keys[commands.MetricsReport]("metrics"),
 		released.Keys[cli.Outcome]("a command that changes something"),
+		released.Keys[commands.DrainAnswer]("node drain, node return and cluster reboot"),
+		released.Keys[commands.AgentList]("fence agent list"),
+		released.Keys[fenceconfig.Agent]("fence agent show"),
+		released.Keys[commands.DeviceList]("fence device list"),
+		released.Keys[commands.DeviceTestReport]("fence device test"),
+		released.Keys[commands.FenceOptionList]("fence options show"),
 		policyKeys(t),
 		togetherKeys(t),
 	))
@@ -85,16 +96,39 @@ func policyKeys(t *testing.T) (lines []string) {
 		m := policyLab()
 		m.Files[policyFile] = string(stored)
 		require.Equal(t, "ct:200 vm:101", m.appliesTo(t, "")["shop"], "the guests still have their marks")
-		var rows []map[string]json.RawMessage
-		require.NoError(t, json.Unmarshal([]byte(m.must(t, "policy list --output-format json").stdout), &rows))
-		for _, row := range rows {
-			for key, value := range row {
-				kind := cmp.Or(map[byte]string{'"': "string", '[': "list", '{': "map", 't': "boolean", 'f': "boolean", 'n': "null"}[value[0]], "number")
-				lines = append(lines, fmt.Sprintf("policy list: [].%s of the type %s is a %s", key, row["type"], kind))
-			}
-		}
+		lines = append(lines, listedPolicyKeys(t, m)...)
+	})
+	released.Files(t, "go-policies-pools.cfg", func(t *testing.T, stored []byte) {
+		lines = append(lines, listedPolicyKeys(t, labWithPools(stored))...)
 	})
 	return lines
+}
+
+func listedPolicyKeys(t *testing.T, m *Memory) (lines []string) {
+	var rows []map[string]json.RawMessage
+	require.NoError(t, json.Unmarshal([]byte(m.must(t, "policy list --output-format json").stdout), &rows))
+	for _, row := range rows {
+		for key, value := range row {
+			kind := cmp.Or(map[byte]string{'"': "string", '[': "list", '{': "map", 't': "boolean", 'f': "boolean", 'n': "null"}[value[0]], "number")
+			lines = append(lines, fmt.Sprintf("policy list: [].%s of the type %s is a %s", key, row["type"], kind))
+		}
+	}
+	return lines
+}
+
+func labWithPools(policies []byte) *Memory {
+	m := policyLab()
+	m.Files[store.UserFile] = "pool:shop::100::\npool:shop/web::101,200::\n"
+	m.Files[policyFile] = string(policies)
+	return m
+}
+
+func TestReleasedPoliciesSelectPools(t *testing.T) {
+	released.Files(t, "go-policies-pools.cfg", func(t *testing.T, stored []byte) {
+		m := labWithPools(stored)
+		m.must(t, "policy remove pair") // it takes vm:101 from the pool
+		require.Equal(t, map[string]string{"web": "ct:200 vm:101", "again": "vm:100"}, m.appliesTo(t, ""))
+	})
 }
 
 func TestReleasedMetrics(t *testing.T) {
@@ -140,6 +174,17 @@ func TestReleasedExitCodes(t *testing.T) {
 	note("booted alone", aloneLab(), "fence confirm node2 --dry-run", "fence confirm node2 --dry-run --json")
 	note("with policies", policyLab(), "together list", "policy add health follow --all --move-after 30", "policy set follow --move-after 3601")
 	note("with two warnings", labWithUnknownGroup(), "risk accept group-names vm:100,vm:101 --reason later", "risk remove group-names vm:100,vm:101")
+	note("with policies", policyLab(), "policy add spread web --all", "policy add spread shop --pool missing")
+	note("without a link", watchedLab(linkDown("node2")), "risk accept no-link node2/vmbr0 --reason later", "risk remove no-link node2/vmbr0")
+	note("with fence agents", deviceLab(t), "fence agent list", "fence agent show fence_bmc", "fence agent show fence_missing",
+		"fence device add pdu fence_test ip=192.0.2.21 node=node1 plug=1", "fence device add other fence_missing node=node1",
+		"fence device list", "fence device set pdu ip=192.0.2.22", "fence device connect pdu node2 plug=2", "fence device disconnect pdu node2",
+		"fence device test missing", "fence device remove pdu", "fence device remove missing",
+		"fence options show", "fence options set --delay 5", "fence options set --delay soon")
+	const testBMC = "fence device test ipmi --agent fence_bmc password=- node=node1 ip=192.0.2.11"
+	for state, password := range map[string]string{"with the right password": "s3cret", "with a wrong password": "wr0ng"} {
+		today = append(today, fmt.Sprintf("%s: %s exits with %d", state, testBMC, deviceLab(t).pipe(password, testBMC).exit))
+	}
 	released.Offered(t, "ha-manager-exits.txt", today,
 		// By the guidelines for plugins, a service that does not answer is critical.
 		released.Corrected{Was: "without pmxcfs: status --check exits with 3", Is: "without pmxcfs: status --check exits with 2"})
@@ -182,5 +227,76 @@ func TestReleasedBarrierQuestionIsConfirmed(t *testing.T) {
 		m.Files[questionsFile] = string(questions)
 		m.must(t, "fence confirm node2 --yes")
 		released.Whole(t, stored, []byte(m.Files[confirmationFile]))
+	})
+}
+
+func TestReleasedRisksOnNodesStayAccepted(t *testing.T) {
+	released.Files(t, "go-risks-on-nodes.cfg", func(t *testing.T, stored []byte) {
+		m := watchedLab(func(c watched) {
+			linkDown("node2")(c)
+			inQEMUState("paused")(c)
+		})
+		require.NotZero(t, m.call("status", "--check").exit)
+		m.Files[store.RisksFile] = string(stored)
+		m.must(t, "status --check")
+		released.Whole(t, []byte(`[
+{"check": "no-link", "subject": "node2/vmbr0", "reason": "Unplugged."},
+{"check": "guest-paused", "subject": "vm:100", "reason": "Debugging."}
+]`), []byte(m.must(t, "risk list --json").stdout))
+	})
+}
+
+// The directory has the files of /etc/pve. The device ipmi has one password, and another for node3.
+func TestReleasedFenceDevicesKeepTheirPasswords(t *testing.T) {
+	const passwordOfNode3 = "priv/ha-fence/ipmi.1@node3.password"
+	released.Dirs(t, "fence-devices", func(t *testing.T, dir string) {
+		m := deviceLab(t)
+		for _, name := range []string{store.FenceFile, store.FenceOptionsFile, storedPassword, passwordOfNode3} {
+			stored, err := fs.ReadFile(os.DirFS(dir), name)
+			require.NoError(t, err)
+			m.Files[name] = string(stored)
+		}
+		devices := m.devices(t).Devices
+		require.Len(t, devices, 3)
+		require.Contains(t, devices[0].Settings, fenceconfig.Setting{Name: "password", Hidden: true})
+		_, options := m.fenceOptions(t)
+		require.Equal(t, "60", options["timeout"].Value)
+
+		before := m.Files[store.FenceFile]
+		m.must(t, "fence device set ipmi username=other")
+		require.Equal(t, strings.Replace(before, "username=fence", "username=other", 1), m.Files[store.FenceFile])
+
+		m.must(t, "fence device disconnect ipmi node3")
+		require.NotContains(t, m.Files, passwordOfNode3)
+		require.Equal(t, "invented pass#1\n", m.Files[storedPassword])
+	})
+}
+
+// describeExport returns the lines of "history" for an export.
+func describeExport(t *testing.T, export []byte) string {
+	events, err := recorder.Decode(bytes.NewReader(export), recorder.Filter{})
+	require.NoError(t, err)
+	var text strings.Builder
+	for _, line := range timeline.Build(events) {
+		fmt.Fprintln(&text, line.Text)
+	}
+	return text.String()
+}
+
+func TestReleasedEventsAreDescribed(t *testing.T) {
+	released.Files(t, "drain-remarks.export", func(t *testing.T, stored []byte) {
+		require.Contains(t, describeExport(t, stored), "node2 is drained: no guest runs there")
+	})
+	released.Files(t, "history-spread.export", func(t *testing.T, stored []byte) {
+		text := describeExport(t, stored)
+		require.Contains(t, text, "spread policy")
+		require.Contains(t, text, "memory")
+	})
+	// The LRM of node2 has missed the command, and has seen only that it was withdrawn.
+	released.Files(t, "history-suspended.export", func(t *testing.T, stored []byte) {
+		text := describeExport(t, stored)
+		require.Contains(t, text, "vm:102 relocates from node2 to node1")
+		require.Equal(t, 1, strings.Count(text, "vm:102 relocates"), text)
+		require.NotContains(t, text, "no node")
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -115,5 +116,16 @@ func TestReleasedForecastIsReported(t *testing.T) {
 		require.Equal(t, history.Intervention{
 			Node: "node2", SIDs: []ha.SID{"vm:102"}, Perl: 175, SinceQuorum: true, Cause: history.AbsentNodes, Confirm: []string{"node2"},
 		}, r.Interventions[1].Intervention)
+	})
+}
+
+// The first recovery was recorded four seconds after its end.
+func TestReleasedRecoveryIsDatedByItsEnd(t *testing.T) {
+	released.Files(t, "observer-late-forecast.export", func(t *testing.T, stored []byte) {
+		events, err := recorder.Decode(bytes.NewReader(stored), recorder.Filter{})
+		require.NoError(t, err)
+		r := NewReport("node2", events, events[len(events)-1].Time.Time())
+		require.Len(t, r.Recoveries, 3)
+		require.Equal(t, 4*time.Second, events[1].Time.Time().Sub(r.Recoveries[0].Time))
 	})
 }

@@ -75,3 +75,22 @@ func TestReleasedMoveAfter(t *testing.T) {
 		require.Subset(t, released.Lines(again), released.Lines(stored))
 	})
 }
+
+func TestReleasedSpreadAndPools(t *testing.T) {
+	released.Files(t, "go-policies-pools.cfg", func(t *testing.T, stored []byte) {
+		file, problems := hacfg.ParsePolicies("go-policies.cfg", stored)
+		require.Empty(t, problems)
+		var got []string
+		for _, p := range file.List {
+			_, why := p.Unusable()
+			require.NoError(t, why, p.ID)
+			for _, s := range p.Scope() {
+				got = append(got, fmt.Sprintf("%s %s: %s", p.Type, p.ID, s))
+			}
+		}
+		require.ElementsMatch(t, []string{"spread web: pool shop/web", "spread pair: services vm:100,vm:101", "retry again: pool shop"}, got)
+		again, err := file.Write()
+		require.NoError(t, err)
+		require.Subset(t, released.Lines(again), released.Lines(stored))
+	})
+}

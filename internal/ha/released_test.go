@@ -83,3 +83,67 @@ func TestReleasedIsolationRecord(t *testing.T) {
 		require.Equal(t, "ct:200, vm:100", record.Guests())
 	})
 }
+
+// withManagerStatus runs a test with each sample of a name, after checking that it is read whole.
+func withManagerStatus(t *testing.T, name string, test func(t *testing.T, status *ha.ManagerStatus)) {
+	released.Files(t, "manager_status-"+name, func(t *testing.T, stored []byte) {
+		status, err := ha.ParseManagerStatus("manager_status", stored)
+		require.NoError(t, err)
+		released.Whole(t, stored, status.Encode())
+		require.Empty(t, status.Extra)
+		for sid, s := range status.ServiceStatus {
+			require.Empty(t, s.Extra, sid)
+			require.Empty(t, s.Raw, sid)
+		}
+		test(t, status)
+	})
+}
+
+// withLRMStatus is like withManagerStatus.
+func withLRMStatus(t *testing.T, name string, test func(t *testing.T, status *ha.LRMStatus)) {
+	released.Files(t, "lrm_status-"+name, func(t *testing.T, stored []byte) {
+		status, err := ha.ParseLRMStatus("lrm_status", stored)
+		require.NoError(t, err)
+		released.Whole(t, stored, status.Encode())
+		require.Empty(t, status.Extra)
+		test(t, status)
+	})
+}
+
+func TestReleasedMembersOfASpreadPolicy(t *testing.T) {
+	withManagerStatus(t, "commanded", func(t *testing.T, status *ha.ManagerStatus) {
+		require.Equal(t, status.Timestamp, status.ServiceStatus["vm:103"].Commanded)
+	})
+	withManagerStatus(t, "failed-starts", func(t *testing.T, status *ha.ManagerStatus) {
+		require.Equal(t, map[string]ha.Epoch{"node1": status.Timestamp}, status.ServiceStatus["vm:101"].FailedStarts)
+	})
+}
+
+func TestReleasedEvacuations(t *testing.T) {
+	const faultBegan = 1700000300
+	withLRMStatus(t, "disks", func(t *testing.T, status *ha.LRMStatus) {
+		require.Equal(t, ha.Disk{Fault: "it is down", Obstacle: "its mount hangs", Since: faultBegan, Storage: "nas"}, status.Conditions.Disks["vm:100"])
+		require.Equal(t, "0.20.0", status.Version)
+	})
+	withManagerStatus(t, "setback", func(t *testing.T, status *ha.ManagerStatus) {
+		require.True(t, status.ServiceStatus["vm:100"].Evacuated["node1"].Setback.Is(ha.SetbackBlocked, faultBegan))
+	})
+	withManagerStatus(t, "evacuation", func(t *testing.T, status *ha.ManagerStatus) {
+		require.Equal(t, ha.LostLink, status.ServiceStatus["vm:100"].Evacuating)
+	})
+}
+
+func TestReleasedWaitForAStalledNode(t *testing.T) {
+	withManagerStatus(t, "stalled", func(t *testing.T, status *ha.ManagerStatus) {
+		require.Equal(t, ha.WaitStalled, status.Proofs.Waits["vm:103"].For)
+	})
+}
+
+func TestReleasedAbsences(t *testing.T) {
+	withLRMStatus(t, "absent", func(t *testing.T, status *ha.LRMStatus) {
+		require.Equal(t, ha.Absence{Evidence: ha.EvidenceDown, Expired: true, Report: 1700000025}, status.Answer.AbsenceOf("node3"))
+	})
+	withLRMStatus(t, "witnesses", func(t *testing.T, status *ha.LRMStatus) {
+		require.Equal(t, ha.Absence{Evidence: ha.EvidenceDown, Report: 1003, Witnesses: []string{"n1", "n2"}}, status.Answer.AbsenceOf("n3"))
+	})
+}

@@ -39,3 +39,16 @@ func TestReleasedRecords(t *testing.T) {
 		require.Equal(t, []ha.SID{"vm:100"}, tracker.AllUnverified())
 	})
 }
+
+func TestReleasedVolumeOfAHelper(t *testing.T) {
+	released.Dirs(t, "remains-helper", func(t *testing.T, dir string) {
+		restoreColons(t, dir)
+		stored, err := os.ReadFile(filepath.Join(dir, "vm:100.instance"))
+		require.NoError(t, err)
+		r, err := (&Tracker{Dir: dir}).load("vm:100")
+		require.NoError(t, err)
+		released.Again(t, stored, r)
+		require.False(t, r.Volumes[0].OfHelper)
+		require.True(t, r.Volumes[1].OfHelper)
+	})
+}

@@ -47,3 +47,14 @@ func TestReleasedRecords(t *testing.T) {
 		require.Empty(t, log.all())
 	})
 }
+
+// A worker that starts during an upgrade reads the command of the daemon before.
+func TestReleasedEvacuation(t *testing.T) {
+	released.Files(t, "worker-evacuation.json", func(t *testing.T, stored []byte) {
+		r, err := parseRecord("1.json", stored)
+		require.NoError(t, err)
+		released.Again(t, stored, r)
+		require.Equal(t, ha.LostStorage, r.Command.Evacuation)
+		require.Equal(t, ha.Disk{Fault: "requests to its disk scsi0 hang", Since: 1798340360, Storage: "nas"}, r.Command.DiskFault)
+	})
+}

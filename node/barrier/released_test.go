@@ -1,6 +1,7 @@
 package barrier_test
 
 import (
+	"encoding/json"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -80,5 +81,56 @@ func TestReleasedReportsInTheStatusStore(t *testing.T) {
 		require.Len(t, n[0].claims(), len(releasedClaims)+1)
 		require.Subset(t, n[0].claims(), releasedClaims)
 		require.Contains(t, n[0].claims(), ha.Claim{SID: "vm:102", Node: "n3"})
+	})
+}
+
+// coldStartReleased boots two of three nodes with the files that a release has left. Both had seen that n3 is down.
+func coldStartReleased(t *testing.T, dir string) []*node {
+	c, n := newCluster(t, 3, plain)
+	n[2].idle = true
+	for _, member := range n[:2] {
+		member.files = readTree(t, filepath.Join(dir, "pve"))
+		member.disk = readTree(t, filepath.Join(dir, member.name))
+		member.boots = 1 // that of the stored files
+	}
+	last, err := n[0].ReadLRMStatus("n1")
+	require.NoError(t, err)
+	c.now = last.Timestamp + 5
+	c.words = 100 // the stored requests have lower ones
+	c.powerCut()
+	c.form(n[0], n[1])
+	return n
+}
+
+func TestReleasedContactsShortenAColdStart(t *testing.T) {
+	released.Dirs(t, "absent-node", func(t *testing.T, dir string) {
+		n := coldStartReleased(t, dir)
+		require.LessOrEqual(t, n[0].secondsUntilStart(), atOnce)
+
+		require.NoError(t, os.Remove(filepath.Join(dir, "n1", "contacts.json")))
+		n = coldStartReleased(t, dir)
+		require.Equal(t, fullWait, n[0].secondsUntilStart(), "without the record")
+	})
+}
+
+// In an upgrade, the LRM of the release stops, and today's LRM continues its record in the same boot.
+func TestReleasedContactsOutlastARestart(t *testing.T) {
+	released.Files(t, "contacts-stopped.json", func(t *testing.T, stored []byte) {
+		var saved struct {
+			Version int64    `json:"version"`
+			Stopped ha.Epoch `json:"stopped"`
+		}
+		require.NoError(t, json.Unmarshal(stored, &saved))
+		c, n := newCluster(t, 3, plain)
+		c.form(n[0], n[1])
+		c.now = saved.Stopped
+		n[0].boots = 2
+		n[0].version = saved.Version
+		n[0].disk["contacts.json"] = stored
+		n[0].restart()
+		n[0].WatchMembers()
+		require.NotContains(t, string(n[0].disk["contacts.json"]), "stopped")
+		n[0].StopWatching()
+		released.Whole(t, stored, n[0].disk["contacts.json"])
 	})
 }

@@ -50,5 +50,5 @@ func TestReleasedRecord(t *testing.T) {
 }
 
 func TestReleasedExport(t *testing.T) {
-	released.Files(t, "history*.export", func(t *testing.T, stored []byte) { requireWhole(t, stored, decoded(t, stored)) })
+	released.Files(t, "*.export", func(t *testing.T, stored []byte) { requireWhole(t, stored, decoded(t, stored)) })
 }

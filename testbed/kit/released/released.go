@@ -3,13 +3,13 @@
 //
 // testdata has a directory for each format version: v1 for commit 07a80df, v2 for
 // b2b34f8, which is 0.9.0, v3 for fe02eea, which is 0.17.0, v4 for a7c4c995, which
-// is 0.18.0, and v5 for 31f5eefb, which is 0.19.0. Records are as the code of that
+// is 0.18.0, v5 for 31f5eefb, which is 0.19.0, and v6 (0.20.0). Records are as the code of that
 // release writes them; settings, calls and requests were accepted by it. Nothing in these directories is
 // ever changed, and -update does not touch them. The tests are in the packages that read the
 // data, in files named released_test.go.
 //
 // The private keys and the tokens in v3/etcd and v4/etcd belong to clusters on loopback that exist only
-// in tests.
+// in tests. The passwords in v6/fence-devices are invented.
 package released
 
 import (
@@ -71,7 +71,7 @@ func Lines(text []byte) []string {
 }
 
 // recordVariable is the environment variable with the absolute path of the directory of a new
-// release. Offered writes today's lists there.
+// release. Offered writes today's lists there, in place of any that it already has.
 const recordVariable = "PVEHA_RELEASE"
 
 // Corrected is a line of a release that was a wrong result, and the line that has to be there in its place.
@@ -80,14 +80,20 @@ type Corrected struct{ Was, Is string }
 // Offered fails the test for each line in a release's list that today's list lacks.
 func Offered(t *testing.T, list string, today []string, corrected ...Corrected) {
 	t.Helper()
-	if dir := os.Getenv(recordVariable); dir != "" {
+	dir := os.Getenv(recordVariable)
+	if dir != "" {
 		text := strings.Join(slices.Compact(slices.Sorted(slices.Values(today))), "\n") + "\n"
 		require.NoError(t, os.WriteFile(filepath.Join(dir, list), []byte(text), 0o644))
 		if earlier, _ := fs.Glob(data, path.Join("testdata", "*", list)); earlier == nil { // the pattern is valid
 			return
 		}
 	}
-	Files(t, list, func(t *testing.T, stored []byte) {
+	each(t, list, false, func(t *testing.T, name string) {
+		if isReplaced := dir != "" && path.Base(path.Dir(name)) == filepath.Base(dir); isReplaced {
+			return
+		}
+		stored, err := data.ReadFile(name)
+		require.NoError(t, err)
 		then := Lines(stored)
 		for _, c := range corrected {
 			if i := slices.Index(then, c.Was); i >= 0 {
