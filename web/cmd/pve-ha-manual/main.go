@@ -8,10 +8,14 @@ import (
 	"fmt"
 	"os"
 
+	"pveha/internal/version"
 	"pveha/web/manual"
 )
 
 func main() {
+	if version.Answer("pve-ha-manual", os.Args[1:], os.Stdout) {
+		return
+	}
 	if err := run(os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, "pve-ha-manual:", err)
 		os.Exit(1)
