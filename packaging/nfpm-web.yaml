@@ -27,6 +27,8 @@ scripts:
   postremove: packaging/web/postrm
 deb:
   compression: xz
+  breaks: # The routes prefer pve-ha-go to the observer, and use options that it has since this version.
+    - pve-ha-go (<< 0.20.0~)
 contents:
   - {src: web/perl/PVE/API2/HAConfig.pm, dst: /usr/share/pve-ha-go-web/HAConfig.pm, file_info: {mode: 0644}} # see postinst
   - {src: "web/perl/PVEHAGo/*", dst: /usr/share/perl5/PVEHAGo, file_info: {mode: 0644}}
