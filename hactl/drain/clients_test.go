@@ -271,6 +271,7 @@ type cephState struct {
 	flagged []int
 	refusal string
 	silent  bool
+	hangs   bool   // until the call's limit, as the real client does without a quorum of the monitors
 	down    string // the node whose OSD is down
 }
 
@@ -287,6 +288,9 @@ func (c cephClient) ask(action func(state *cephState)) (err error) {
 }
 
 func (c cephClient) MayStop(ctx context.Context, name string) (verdict ceph.Verdict, err error) {
+	if c.p.c.ceph.hangs {
+		return verdict, cmp.Or(sleep(ctx, 30*time.Second), errors.New("ceph has not answered"))
+	}
 	if verdict.Daemons, err = c.Running(ctx, name); err != nil {
 		return verdict, err
 	}

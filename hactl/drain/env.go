@@ -19,6 +19,8 @@ type Env struct {
 	Clock   Clock
 	Cluster snapshot.Source
 	Ceph    Ceph
+	// CephPatience is that of the [Gate].
+	CephPatience time.Duration
 	// Predict returns the model of a snapshot. It can be used until ctx ends.
 	Predict func(ctx context.Context, s *snapshot.Snapshot) (Predictor, error)
 	// Queue appends a command for the master.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"pveha/hactl/ceph"
 	"pveha/hactl/snapshot"
@@ -21,7 +22,13 @@ type Gate struct {
 	Cluster   snapshot.Source
 	Predictor Predictor
 	Ceph      Ceph
+	// CephPatience limits all questions to Ceph about one node. Without it, only each single call is limited.
+	CephPatience time.Duration
 }
+
+// PreviewPatience is the CephPatience of a prediction or a dry run. These must answer also while Ceph hangs, and the web
+// interface waits 18 seconds for them.
+const PreviewPatience = 12 * time.Second
 
 // Verdict is the answer of a [Gate].
 type Verdict struct {
@@ -44,6 +51,11 @@ func (g Gate) Ask(ctx context.Context, absence whatif.Absence) (Verdict, error) 
 	v, err := g.askWithoutCeph(absence)
 	if err != nil || !g.mayHaveCephDaemons(ctx, node) {
 		return v, err
+	}
+	if g.CephPatience > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, g.CephPatience)
+		defer cancel()
 	}
 	answer, err := g.Ceph.MayStop(ctx, node)
 	if err != nil {

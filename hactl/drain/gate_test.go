@@ -118,3 +118,14 @@ func TestWhetherMaintenanceLetsANodeBeSwitchedOff(t *testing.T) {
 		})
 	}
 }
+
+func TestPreviewsDoNotWaitLongForCeph(t *testing.T) {
+	withCluster(t, 3, func(c *cluster) {
+		c.do(func() { c.files["ceph.conf"], c.ceph.hangs = "", true })
+		for _, call := range []string{"simulate --maintenance node2", "node drain node2 --dry-run"} {
+			began := time.Now() // on the clock of the test
+			require.Contains(t, c.newProcess("node1").run(call).text, "it is not known whether the Ceph daemons of node2 may stop")
+			require.Less(t, time.Since(began), 18*time.Second, "%s would exceed the limit of the web interface", call)
+		}
+	})
+}

@@ -128,7 +128,7 @@ func (e *Env) inspect(ctx context.Context, node string) (Boot, map[ha.SID]Guest,
 // gate returns the gate of a snapshot. It can be used until ctx ends.
 func (e *Env) gate(ctx context.Context, s *snapshot.Snapshot) (Gate, error) {
 	predictor, err := e.Predict(ctx, s)
-	return Gate{Snapshot: s, Cluster: e.Cluster, Predictor: predictor, Ceph: e.Ceph}, err
+	return Gate{Snapshot: s, Cluster: e.Cluster, Predictor: predictor, Ceph: e.Ceph, CephPatience: e.CephPatience}, err
 }
 
 func request(node string, running []ha.SID, options record.Options) whatif.DrainRequest {

@@ -94,6 +94,9 @@ func withDrainer(e *cli.Edit, p cmdline.Params, run func(d *drainer) error) erro
 		return errNoDrain
 	}
 	d := &drainer{Edit: e, env: drainEnv(e), params: p}
+	if p.Flag("dry-run") {
+		d.env.CephPatience = drain.PreviewPatience
+	}
 	err := run(d)
 	if _, hasAnswer := errors.AsType[cli.ExitError](err); p.Format() != cmdline.Text && (err == nil || hasAnswer) {
 		d.answer.OK = err == nil

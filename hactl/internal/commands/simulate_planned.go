@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
@@ -14,10 +13,6 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/store"
 )
-
-// cephPatience limits all questions of a prediction to Ceph. The prediction must also be available while Ceph hangs, and the web
-// interface waits 18 seconds for it.
-const cephPatience = 12 * time.Second
 
 // simulatePlanned is "simulate --reboot" and "simulate --maintenance". Both say whether the node may go down, but a
 // maintenance alone does not take it down.
@@ -31,9 +26,8 @@ func simulatePlanned(ctx context.Context, q *cli.Query, p cmdline.Params, node s
 	if err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, cephPatience)
-	defer cancel()
-	verdict, err := drain.Gate{Snapshot: s, Cluster: q.Cluster, Predictor: predictor, Ceph: q.Ceph}.Ask(limited, whatif.Absence{Node: node})
+	gate := drain.Gate{Snapshot: s, Cluster: q.Cluster, Predictor: predictor, Ceph: q.Ceph, CephPatience: drain.PreviewPatience}
+	verdict, err := gate.Ask(ctx, whatif.Absence{Node: node})
 	if err != nil {
 		return err
 	}
