@@ -171,7 +171,7 @@ func (c *cluster) testWatchdogDrill(t *testing.T) {
 	b.closeTask("The watchdog expires now")
 	c.eventually("the reset", func() (bool, error) { return !c.Node("node2").WatchdogFired().IsZero(), nil })
 	b.await(property("Status").containing("Drained, offline"))
-	require.NoError(t, c.Node("node2").PowerOn())
+	require.NoError(t, c.Boot("node2"))
 	b.await(property("Last drill").containing("Ended after"))
 	b.screenshot("drill-result")
 	c.run(webNode, "ha-manager", "node", "return", "node2")

@@ -49,6 +49,11 @@ func (b *browser) closeTask(text string) {
 	b.awaitGone(taskWindow)
 }
 
+// disabled finds a button while it is disabled. A form follows its fields with a short delay.
+func disabled(button element) element {
+	return button + `.filter(e => e.matches('.x-btn-disabled'))`
+}
+
 func (b *browser) isDisabled(button element) bool {
 	b.t.Helper()
 	b.await(button)

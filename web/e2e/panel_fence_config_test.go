@@ -251,7 +251,7 @@ func (c *bmcCluster) testAdministrator(t *testing.T) {
 	b.doubleClick(rows("options", "Reset after the stop"))
 	b.fill(field("isolation-reset-minutes"), "5000")
 	b.await(css(".x-form-invalid-field"))
-	require.True(t, b.isDisabled(submitButton), "beyond the range")
+	b.await(disabled(submitButton))
 	b.fill(field("isolation-reset-minutes"), "10")
 	b.submit()
 	b.await(rows("options", "Reset after the stop", "10 minutes"))
