@@ -208,6 +208,13 @@ func (c *cluster) testGroups(t *testing.T) {
 	require.Regexp(t, `1\. vm:102 \(vm102\)\s+2\. vm:100`, b.text(rows("groups", "site")))
 	b.screenshot("together")
 
+	other := c.browser(t, auditor)
+	other.injectMarkup()
+	other.selectDatacenter()
+	other.open("hago-policies")
+	other.click(tab("Together"))
+	other.requireInert(rows("groups"))
+
 	b.doubleClick(rows("groups", "site"))
 	b.choose("state", "stopped")
 	b.submit()

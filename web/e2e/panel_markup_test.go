@@ -39,6 +39,7 @@ func (b *browser) requireInert(e element) {
 // testMarkupInAnswers needs a cluster in which vm:101 waits for node2.
 func (c *cluster) testMarkupInAnswers(t *testing.T) {
 	c.run(webNode, "ha-manager", "policy", "add", "order", "shop", "--resources", "102", "--after", "100", "--comment", "text")
+	c.run(webNode, "ha-manager", "risk", "accept", "node-offline", "node3", "--reason", "text")
 	b := c.browser(t, admin)
 	b.injectMarkup()
 	b.selectDatacenter()
@@ -66,12 +67,33 @@ func (c *cluster) testMarkupInAnswers(t *testing.T) {
 	b.doubleClick(rows("losses"))
 	b.requireInert(css(".x-window .hago-notice"))
 	b.click(cancelButton)
+	b.click(tab("Accepted risks"))
+	b.requireInert(rows("risks"))
+
+	b.open("hago-maintenance")
+	b.click(rows("nodes", "node3"))
+	b.click(button("Drain"))
+	b.requireInert(css(".x-window .hago-notice"))
+	b.openList("stop")
+	b.click(css(".x-boundlist-item"))
+	b.requireInert(css(".x-tagfield-item"))
+	b.click(css(".x-window .x-tool-close"))
+	b.click(button("Cluster"))
+	b.click(button("Shut down"))
+	b.requireInert(rows("stops"))
+	b.click(cancelButton)
 
 	b.open("ha-fencing")
 	b.click(rows("nodes", "Offline"))
 	b.click(button("Confirm node is off"))
 	b.requireInert(css(".hago-warnings"))
 	b.click(cancelButton)
+
+	b.selectResource("node/" + webNode)
+	b.open("hago-node")
+	b.requireInert(property("Watchdog"))
+	b.requireInert(property("May go down"))
+	b.requireInert(rows("findings"))
 
 	b.selectGuest("vm:101")
 	b.open("hago-guest")
