@@ -28,16 +28,7 @@
             submitText: 'Confirm node is off',
             width: 620,
             help: 'tasks/troubleshooting.md#confirm-that-a-node-is-off',
-            fields: [
-                { xtype: 'component', itemId: 'consequences', margin: '0 0 10' },
-                {
-                    xtype: 'textfield',
-                    name: 'confirm',
-                    fieldLabel: encode(`Type the name of the node (${node})`),
-                    labelWidth: 300,
-                    validator: (value) => value === node || 'This is not the name of the node.',
-                },
-            ],
+            fields: [{ xtype: 'component', itemId: 'consequences', margin: '0 0 10' }, PVEHAGo.fields.safeguard(node)],
             previewPath: path,
             showPreview(preview) {
                 this.down('#consequences').setHtml(encode(consequences(preview)));

@@ -97,9 +97,17 @@
             return PVEHAGo.parametersOf(this.formPanel.getForm().getFieldValues());
         },
 
-        // As in Proxmox's dialogs, this marks the fields that keep the button disabled.
+        // As in Proxmox's dialogs, this marks the fields that are wrong. A field notices typing after a delay, and would
+        // stay marked if it had its former value again by then, so it has to notice first.
+        validateFields: function () {
+            for (const field of this.formPanel.getForm().getFields().getRange()) {
+                field.checkChange();
+            }
+            return this.formPanel.isValid();
+        },
+
         updateSubmit: function () {
-            const isValid = this.formPanel.isValid();
+            const isValid = this.validateFields();
             this.down('#submit').setDisabled(this.blocked || !isValid);
         },
 
@@ -184,7 +192,8 @@
         },
 
         onSubmit: async function () {
-            if (this.blocked || !this.submit || !this.formPanel.isValid()) {
+            const isValid = this.validateFields(); // first, because a changed field may need a new preview
+            if (!isValid || this.blocked || !this.submit) {
                 return;
             }
             const { onDone } = this; // the user may close the dialog during the call
