@@ -10,7 +10,11 @@ import (
 // can read it.
 const StoreDir = "priv/ha-fence"
 
-const readStored = "cat /etc/pve/"
+// Passwords are stored only on Proxmox VE, and the script is part of fence.cfg, so it does not depend on the platform.
+const (
+	storeRoot  = "/etc/pve/"
+	readStored = "cat " + storeRoot
+)
 
 var storedScript = regexp.MustCompile(`^` + readStored + `(` + StoreDir + `/\w[\w.@-]*)$`)
 

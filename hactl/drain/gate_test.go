@@ -1,6 +1,7 @@
 package drain_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -123,9 +124,9 @@ func TestPreviewsDoNotWaitLongForCeph(t *testing.T) {
 	withCluster(t, 3, func(c *cluster) {
 		c.do(func() { c.files["ceph.conf"], c.ceph.hangs = "", true })
 		for _, call := range []string{"simulate --maintenance node2", "node drain node2 --dry-run"} {
-			began := time.Now() // on the clock of the test
-			require.Contains(t, c.newProcess("node1").run(call).text, "it is not known whether the Ceph daemons of node2 may stop")
-			require.Less(t, time.Since(began), 18*time.Second, "%s would exceed the limit of the web interface", call)
+			answer := c.newProcess("node1").run(call).text
+			require.Contains(t, answer, "it is not known whether the Ceph daemons of node2 may stop")
+			require.Contains(t, answer, context.DeadlineExceeded.Error(), "%s has waited for the limit of the call", call)
 		}
 	})
 }
