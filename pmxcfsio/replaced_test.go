@@ -37,3 +37,19 @@ func TestTemporaryFileOfACrashedWriterHidesNoAbsence(t *testing.T) {
 	_, err := f.Read(ctx, statusFile)
 	require.ErrorIs(t, err, pmxcfsio.ErrAbsent)
 }
+
+// A reboot can end a process in the middle of a write, and its successor may remove the file seconds later.
+func TestRemovedFileIsAbsentDespiteAnInterruptedWrite(t *testing.T) {
+	e := newEmu(t, "node1")
+	n := e.Node("node1")
+	const other = statusFile + "-last.tmp.17"
+	for _, name := range []string{statusFile, statusFile + ".tmp.17", other} {
+		require.NoError(t, n.Write(name, []byte("content")))
+	}
+	f, _ := e.processOn(emuMount{n}, nil)
+	require.NoError(t, f.Remove(ctx, statusFile))
+	_, err := f.Read(ctx, statusFile)
+	require.ErrorIs(t, err, pmxcfsio.ErrAbsent)
+	_, err = f.Read(ctx, other)
+	require.NoError(t, err, "the temporary file of another file stays")
+}

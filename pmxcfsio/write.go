@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -194,9 +195,27 @@ func (f *FS) change(ctx context.Context, op, name string, call func() error) err
 	return f.refusal(ctx, op, name, err)
 }
 
-// Remove removes a file.
+// Remove removes a file, and the temporary files that interrupted writes of it have left. For a minute, readers
+// would take one of those for a sign that the file is being replaced. A write that is still under way fails.
 func (f *FS) Remove(ctx context.Context, name string) error {
-	return f.change(ctx, "remove", name, func() error { return f.mount.Unlink(name) })
+	return f.change(ctx, "remove", name, func() error {
+		if err := f.mount.Unlink(name); err != nil {
+			return err
+		}
+		f.mount.removeTemporaryFiles(name)
+		return nil
+	})
+}
+
+// removeTemporaryFiles ignores errors, because a file that stays only delays readers until it is old.
+func (b *bounded) removeTemporaryFiles(name string) {
+	dir := path.Dir(name)
+	siblings, _ := b.ReadDir(dir)
+	for _, sibling := range siblings {
+		if strings.HasPrefix(sibling, path.Base(name)+tmpMark) {
+			_ = b.Unlink(path.Join(dir, sibling))
+		}
+	}
 }
 
 // Rename moves a file, and replaces one with the new name. It returns [ErrExists] for the
