@@ -67,6 +67,22 @@ func TestAuditFindsFalseHistory(t *testing.T) {
 	}
 }
 
+func TestAuditAllowsOneLineForAGuestThatIsFoundAndRecovered(t *testing.T) {
+	c, err := newSimulation(savedScenarios(t)["found-and-recovered-in-one-round"])
+	require.NoError(t, err)
+	c.Records.Complete = true
+	r, err := c.play()
+	require.NoError(t, err)
+	lines := timeline.Build(r.Events)
+	require.Empty(t, c.audit.JudgeTimeline(lines))
+
+	i := slices.IndexFunc(lines, func(l timeline.Line) bool { return l.SID == "vm:102" && l.Cause == history.CauseRecovery })
+	twice := slices.Insert(slices.Clone(lines), i, lines[i])
+	require.Contains(t, strings.Join(c.audit.JudgeTimeline(twice), "\n"), "not so many recoveries")
+	lines[i].Probably = false
+	require.Contains(t, strings.Join(c.audit.JudgeTimeline(lines), "\n"), "no pve-ha-go master")
+}
+
 // The audit accepts a single inference that is plausible but wrong, and any "unknown" under a Perl master. Neither
 // may be common.
 func TestInferredCausesAreMostlyRight(t *testing.T) {

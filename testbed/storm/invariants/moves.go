@@ -162,6 +162,9 @@ func (t *moveLog) renamed(p *cluster.Process, sid ha.SID, from, to string) {
 	}
 	r, now := route{sid, from, to}, t.c.Loop.Now()
 	t.recoveries[r]++
+	if master := t.terms[p.Host.Name]; master != nil {
+		master.recovered(r)
+	}
 	if p.Host.Stacks[cluster.NameCRM] == scenario.Native {
 		t.nativeRecoveries[r]++
 	}

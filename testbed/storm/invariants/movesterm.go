@@ -35,6 +35,8 @@ type followed struct {
 	returns   bool      // to the node that it has left for a maintenance
 	move      *trueMove // the last one
 	written   bool      // a status has that move
+	// lostOn is the lost node on which the last status has it, if the master has found it elsewhere since.
+	lostOn string
 }
 
 // request is a move that waits in the entry of a service.
@@ -76,7 +78,7 @@ func (m *term) wrote(status *ha.ManagerStatus) {
 	m.status = status
 	maps.Copy(m.nodes, status.NodeStatus)
 	for _, s := range m.services {
-		s.suspended, s.failed = request{}, false
+		s.suspended, s.failed, s.lostOn = request{}, false, ""
 	}
 }
 
@@ -138,6 +140,15 @@ func (m *term) found(r route) {
 	state, host := m.service(r.sid).state, m.nodes[r.from]
 	if state == ha.Fence || state == ha.Recovery || host == ha.NodeUnknown || host == ha.NodeGone {
 		m.log.foundAfterLoss[r]++
+		m.service(r.sid).lostOn = r.from
+	}
+}
+
+// recovered notes a recovery. If the master has only just found the guest on that node, no status ever shows it there, and
+// the files are those of a recovery from the node on which it was lost.
+func (m *term) recovered(r route) {
+	if lostOn := m.service(r.sid).lostOn; lostOn != "" {
+		m.log.foundAfterLoss[route{r.sid, lostOn, r.to}]++
 	}
 }
 
