@@ -105,7 +105,7 @@ func apiRoutes(t *testing.T) map[string]apiRoute {
 
 func TestRouteParametersAreOptionsOfTheirCommands(t *testing.T) {
 	for name, route := range apiRoutes(t) {
-		if route.isIndex || name == "GET /nodes" || name == "GET /policies/{policy}" || name == "GET /report" || name == "GET /fence-config" {
+		if route.isIndex || name == "GET /nodes" || name == "GET /policies/{policy}" || name == "GET /report" {
 			continue // they pass no parameter to ha-manager
 		}
 		command := program.Match(strings.Fields(route.command)).Command

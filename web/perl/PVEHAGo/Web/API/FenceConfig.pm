@@ -10,7 +10,7 @@ use strict;
 use warnings;
 
 use PVEHAGo::Web::Command;
-use PVEHAGo::Web::Route qw(route directory required optional list object outcome);
+use PVEHAGo::Web::Route qw(route index_route directory required optional list object outcome upid);
 
 use base qw(PVE::RESTHandler);
 
@@ -49,14 +49,7 @@ my sub task_id {
     return $param->{device} =~ s/:/./r =~ s/\n//r;
 }
 
-__PACKAGE__->register_method(route(
-    name => 'index',
-    method => 'GET',
-    path => '',
-    description => 'Directory index.',
-    returns => directory('name', name => required(string => 'The name of the route.')),
-    code => sub { return [map { { name => $_ } } qw(agents devices options test)] },
-));
+__PACKAGE__->register_method(index_route(names => [qw(agents devices options test)]));
 
 __PACKAGE__->register_method(route(
     name => 'agents',
@@ -159,7 +152,7 @@ __PACKAGE__->register_method(route(
     path => 'devices/{device}/test',
     description => 'Ask a fence device for the power state of its nodes, in a task. Nothing is switched.',
     parameters => {%DEVICE},
-    returns => required(string => 'The UPID of the task.'),
+    returns => upid(),
     code => sub {
         my ($param) = @_;
         return PVEHAGo::Web::Command::task('hafencetest', task_id($param), 'fence device test', {}, $param->{device});
@@ -173,7 +166,7 @@ __PACKAGE__->register_method(route(
     root_only => 1,
     description => 'Test a new or changed fence device, in a task. Nothing is switched or saved.',
     parameters => { %DEVICE, agent => optional(string => 'The agent of a new device.', @AGENT), %SETTINGS, %DISCONNECT },
-    returns => required(string => 'The UPID of the task.'),
+    returns => upid(),
     code => sub {
         my ($param) = @_;
 
