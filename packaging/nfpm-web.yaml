@@ -11,8 +11,9 @@ maintainer: ${MAINTAINER}
 license: AGPL-3.0-or-later
 description: |
   HA panels and API routes of pve-ha-go for Proxmox VE
-  It adds health checks, history, fencing, maintenance and policies to the web
-  interface and the REST API of Proxmox VE, and uses their login and permissions.
+  It adds health checks, history, the configuration of fencing, policies, drains
+  and cluster reboots to the web interface and the REST API of Proxmox VE, and
+  uses their login and permissions.
   With pve-ha-go-observer it is read-only.
 depends:
   # apt picks the first one, and installing panels must not replace the HA stack.
