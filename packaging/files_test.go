@@ -129,7 +129,7 @@ func checkContents(t *testing.T, deb, name string) {
 	if strings.Contains(list.String(), htmlInside) {
 		require.ElementsMatch(t, htmlManual(t), packedHTML)
 	}
-	control, err := exec.Command("dpkg-deb", "-f", deb, "Package", "Architecture", "Maintainer", "Depends", "Conflicts").Output()
+	control, err := exec.Command("dpkg-deb", "-f", deb, "Package", "Architecture", "Maintainer", "Depends", "Conflicts", "Breaks").Output()
 	require.NoError(t, err)
 	golden.Golden(t, filepath.Join("testdata", name+".golden"), append(control, list.String()...))
 }

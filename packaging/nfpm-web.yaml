@@ -28,8 +28,9 @@ scripts:
   postremove: packaging/web/postrm
 deb:
   compression: xz
-  breaks: # The routes prefer pve-ha-go to the observer, and use options that it has since this version.
-    - pve-ha-go (<< 0.20.0~)
+  fields: # nfpm expands no variable under "breaks"
+    # The routes prefer pve-ha-go to the observer, so a new observer does not make up for an old pve-ha-go.
+    Breaks: pve-ha-go (<< ${VERSION})
 contents:
   - {src: web/perl/PVE/API2/HAConfig.pm, dst: /usr/share/pve-ha-go-web/HAConfig.pm, file_info: {mode: 0644}} # see postinst
   - {src: "web/perl/PVEHAGo/*", dst: /usr/share/perl5/PVEHAGo, file_info: {mode: 0644}}
