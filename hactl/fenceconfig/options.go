@@ -98,7 +98,7 @@ var optionTable = []Option{
 	},
 	{
 		Name: "start-alone", Label: "Start alone", value: func(c fence.Config) string { return perljson.Digit(c.StartAlone) },
-		Description: "Whether a node that has quorum without its peer, as with a QDevice, starts {guests} after 120 seconds. Otherwise it waits" +
+		Description: "Whether a node that has quorum without its peer{, as with a QDevice,|} starts {guests} after 120 seconds. Otherwise it waits" +
 			" for the peer, a fence device or a manual confirmation.",
 		Caution: "A node that starts alone may use stale files, lose changes, and start a {guest} that its peer still runs.",
 	},
