@@ -206,9 +206,14 @@ func (c *cluster) playError() {
 	c.ceph("osd", "set-nearfull-ratio", "0.85")
 }
 
+// The last monitor goes on answering for some seconds, until it notices that it is alone.
 func (c *cluster) playNoQuorum() {
 	c.cephUnit("n1", "stop", "mon.n1")
 	c.cephUnit("n2", "stop", "mon.n2")
+	c.eventually("mon.n3 has left the quorum", func() (bool, error) {
+		status, err := c.Node("n3").Run("ceph", "daemon", "mon.n3", "mon_status")
+		return strings.Contains(status, `"state": "probing"`), err
+	})
 	client := c.newCephRecorder().client()
 	client.Timeout = 20 * time.Second
 	_, err := client.MayStop(c.t.Context(), "n3")
