@@ -52,12 +52,7 @@ func (g Gate) Ask(ctx context.Context, absence whatif.Absence) (Verdict, error) 
 	if err != nil || !g.mayHaveCephDaemons(ctx, node) {
 		return v, err
 	}
-	if g.CephPatience > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, g.CephPatience)
-		defer cancel()
-	}
-	answer, err := g.Ceph.MayStop(ctx, node)
+	answer, err := g.askCeph(ctx, node)
 	if err != nil {
 		answer.Refusals = []string{fmt.Sprintf("it is not known whether the Ceph daemons of %s may stop: %v", node, err)}
 	}
@@ -66,6 +61,21 @@ func (g Gate) Ask(ctx context.Context, absence whatif.Absence) (Verdict, error) 
 	}
 	v.Ceph = answer.Daemons
 	return v, nil
+}
+
+// askCeph asks whether the Ceph daemons of a node may stop, for at most CephPatience.
+func (g Gate) askCeph(ctx context.Context, node string) (ceph.Verdict, error) {
+	if g.CephPatience == 0 {
+		return g.Ceph.MayStop(ctx, node)
+	}
+	limited, cancel := context.WithTimeout(ctx, g.CephPatience)
+	defer cancel()
+	answer, err := g.Ceph.MayStop(limited, node)
+	hasTimedOut := err != nil && limited.Err() != nil && ctx.Err() == nil
+	if hasTimedOut {
+		err = fmt.Errorf("a preview waits %s for Ceph, which has not answered in that time", g.CephPatience)
+	}
+	return answer, err
 }
 
 // askWithoutCeph is the part of the verdict that takes no time.

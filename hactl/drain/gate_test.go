@@ -1,7 +1,6 @@
 package drain_test
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -126,7 +125,7 @@ func TestPreviewsDoNotWaitLongForCeph(t *testing.T) {
 		for _, call := range []string{"simulate --maintenance node2", "node drain node2 --dry-run"} {
 			answer := c.newProcess("node1").run(call).text
 			require.Contains(t, answer, "it is not known whether the Ceph daemons of node2 may stop")
-			require.Contains(t, answer, context.DeadlineExceeded.Error(), "%s has waited for the limit of the call", call)
+			require.Contains(t, answer, "a preview waits 12s for Ceph", "%s has waited for the limit of the call", call)
 		}
 	})
 }

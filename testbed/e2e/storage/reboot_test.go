@@ -113,19 +113,22 @@ func TestClusterRebootWithCephFault(t *testing.T) {
 	for name, fault := range map[string]struct {
 		cause, repair func(*cluster)
 		reason        string
+		previewReason string
 	}{
 		"OSD down elsewhere": {
 			cause: func(c *cluster) {
 				c.cephUnit("n2", "stop", "osd.1")
 				c.awaitHealthCheck("OSD_DOWN")
 			},
-			repair: func(c *cluster) { c.cephUnit("n2", "start", "osd.1") },
-			reason: "OSD_DOWN",
+			repair:        func(c *cluster) { c.cephUnit("n2", "start", "osd.1") },
+			reason:        "OSD_DOWN",
+			previewReason: "OSD_DOWN",
 		},
 		"silent": {
-			cause:  func(c *cluster) { c.signalMonitors("STOP") },
-			repair: func(c *cluster) { c.signalMonitors("CONT") },
-			reason: "has not answered",
+			cause:         func(c *cluster) { c.signalMonitors("STOP") },
+			repair:        func(c *cluster) { c.signalMonitors("CONT") },
+			reason:        "has not answered",
+			previewReason: "a preview waits 12s for Ceph",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -133,6 +136,7 @@ func TestClusterRebootWithCephFault(t *testing.T) {
 			c, vm := newConvergedCluster(t)
 			fault.cause(c)
 			c.requireNoReboot(fault.reason+".*Nothing was changed", "--nodes", victim)
+			c.requireNoReboot(fault.previewReason, "--nodes", victim, "--dry-run")
 			fault.repair(c)
 			c.eventually("Ceph agrees", func() (bool, error) {
 				_, err := c.rebootCommand("--nodes", victim, "--dry-run")
