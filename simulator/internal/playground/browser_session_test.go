@@ -271,7 +271,7 @@ func TestPageNamesASessionOfAnEarlierRelease(t *testing.T) {
 
 func TestDialogChangesEveryResourceOption(t *testing.T) {
 	p := newBrowser(t).visit(t, serve(t, t.TempDir()).address, 1400, 900)
-	p.waitFor(`!!document.querySelector('#guestrows tr')`)
+	p.waitFor(allRun) // before that, the dialog is refused its explanation, and the browser logs an error
 	for option := range hacfg.ResourceOptions() {
 		input, property, changed := "document.querySelector('#option-"+option.Name+"')", "value", option.Default+7
 		if option.IsBoolean() {
