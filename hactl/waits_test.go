@@ -60,6 +60,16 @@ func TestWaitReports(t *testing.T) {
 		}).verdict(), "OK - ", "it does not say since when")
 	})
 
+	t.Run("stop before a start waits for a lock", func(t *testing.T) {
+		m := watchedLab(func(c watched) {
+			waiting(ha.WaitLock, ha.LockMigrate, 900)(c)
+			c.manager.ServiceStatus["ct:200"].State = ha.RequestStop
+			c.lrm["node2"].Guests = map[ha.SID]ha.Presence{"ct:200": {}}
+		})
+		require.Contains(t, m.call("status").stdout, "for the end of its lock 'migrate'")
+		require.NotContains(t, m.verdict(), "down and waiting", "the guest may run")
+	})
+
 	t.Run("which wait of a guest is believed", func(t *testing.T) {
 		entry := func(c watched) *ha.ServiceStatus { return c.manager.ServiceStatus["ct:200"] }
 		for name, change := range map[string]func(watched){

@@ -99,7 +99,7 @@ func (w *waitReporter) update(node ha.Wait, current map[ha.SID]ha.Wait) {
 	w.notify()
 }
 
-// matters reports whether a wait keeps a guest down or a migration from beginning. A command for a guest
+// matters reports whether a wait keeps a guest down, or a migration or a stop from beginning. The start of a guest
 // that runs is only a check.
 func (w *waitReporter) matters(sid ha.SID, wait ha.Wait) bool {
 	s := w.round.Services[sid]
@@ -108,7 +108,7 @@ func (w *waitReporter) matters(sid ha.SID, wait ha.Wait) bool {
 		return false
 	case wait.For == ha.WaitTarget || wait.For == ha.WaitMigration || wait.For == ha.WaitStop:
 		return true
-	case s.State.Moves() && wait.For.PerGuest():
+	case (s.State.Moves() || s.State == ha.RequestStop) && wait.For.PerGuest():
 		return true // even if the guest has a process, which an earlier migration may have left paused
 	case s.State == ha.Started && (wait.For.PerGuest() || !s.Running):
 		return !w.round.IsRunning(sid)

@@ -125,7 +125,7 @@ func (s service) publishedByLRM() ha.Wait {
 		return ha.Wait{}
 	case !s.hasCommand() || s.suspension().Holds():
 		return ha.Wait{}
-	case wait.For.PerGuest() && s.State == ha.RequestStop:
+	case wait.For.PerGuest() && s.State == ha.RequestStop && !s.hasProcess():
 		return ha.Wait{} // it is about the start before
 	case !wait.For.Alerts() && s.StatusAge(s.node, s.lrm.Timestamp) > lateAfter:
 		return ha.Wait{} // a short wait that is probably over
@@ -150,6 +150,11 @@ func (s service) mayRun() bool {
 	case !s.lrm.ListsGuests():
 		return s.Running || s.State == ha.Freeze || s.State == ha.Migrate
 	}
+	return s.hasProcess()
+}
+
+// hasProcess reports whether the LRM of the service lists a process of its guest.
+func (s service) hasProcess() bool {
 	p, listed := s.lrm.Guests[s.sid]
 	return listed && p.Role != ha.RoleStarting
 }

@@ -10,6 +10,11 @@ var reasonMutations = []mutation{
 		edit: edit{"lrm/waits.go", "{ return w.of }", "{ return nil }"},
 	},
 	{
+		name: "stop waits silently", scenario: "stop-waits-for-the-lock-of-a-migration", breaks: []string{invariants.Explained},
+		rule: "An LRM publishes why it delays a stop, because the guest may be paused and wanted again.",
+		edit: edit{"lrm/waits.go", "(s.State.Moves() || s.State == ha.RequestStop) && wait", "s.State.Moves() && wait"},
+	},
+	{
 		name: "fencing has no deadline", profile: severe, seed: 2, breaks: []string{invariants.Explained},
 		rule: "The master publishes by when it expects a lost node to be fenced.",
 		edit: edit{"crm/statusfile.go", "f.withWaits(fitted)", "fitted"},
