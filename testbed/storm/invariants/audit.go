@@ -167,6 +167,7 @@ func (a *Audit) Moved(p *cluster.Process, sid ha.SID, old, to string) {
 	}
 	a.countMove(sid)
 	a.commands.left[location{sid, old}] = a.c.Loop.Now()
+	a.commands.handed[location{sid, to}] = a.c.Loop.Now()
 	if p.Name == cluster.NameCRM {
 		p.Printf("takes %s from %s to %s", sid, from.Name, to)
 		a.stops.recoveredFrom(from, sid, p)

@@ -19,18 +19,20 @@ type commandAudit struct {
 	moves    map[ha.SID]orderedMove       // the last move of each service
 	stopping map[ha.SID]*cluster.Instance // the instance that a pending command is to stop
 	left     map[location]time.Duration   // when the configuration of a guest was last moved away from a node
+	handed   map[location]time.Duration   // when it was last moved to a node, in any replica
 }
 
 // orderedMove is a command to migrate or relocate a service.
 type orderedMove struct {
 	uid, target string
 	since       time.Duration
+	live        bool
 }
 
 func newCommandAudit(a *Audit) commandAudit {
 	return commandAudit{
 		a: a, contents: map[string]string{}, moves: map[ha.SID]orderedMove{},
-		stopping: map[ha.SID]*cluster.Instance{}, left: map[location]time.Duration{},
+		stopping: map[ha.SID]*cluster.Instance{}, left: map[location]time.Duration{}, handed: map[location]time.Duration{},
 	}
 }
 
@@ -54,17 +56,23 @@ func (w *commandAudit) noteStatus(master *cluster.Process, status *ha.ManagerSta
 		}
 		delete(w.moves, sid)
 		if s.State.Moves() && s.Target != s.Node {
-			w.moves[sid] = orderedMove{s.UID, s.Target, w.a.c.Loop.Now()}
+			w.moves[sid] = orderedMove{s.UID, s.Target, w.a.c.Loop.Now(), s.State == ha.Migrate}
 		}
 	}
 	maps.DeleteFunc(w.moves, func(sid ha.SID, _ orderedMove) bool { return status.ServiceStatus[sid] == nil })
 }
 
 // hasArrived reports whether the configuration of a guest is on the target of a move, or was there since it was ordered.
+//
+// A join can undo the move of the configuration. After a migration the service belongs on the target all the same: the
+// guest may run there, and the files that have won the join cannot show whether it does.
 func (w *commandAudit) hasArrived(master *cluster.Node, sid ha.SID, move orderedMove) bool {
 	name, err := guest.ConfigName(sid, move.target)
 	w.a.c.Must(err)
-	return master.Emu.Disk().File(name) != nil || w.left[location{sid, move.target}] > move.since
+	target := location{sid, move.target}
+	movedOn := w.left[target] > move.since
+	handedOver := move.live && w.handed[target] > move.since
+	return master.Emu.Disk().File(name) != nil || movedOn || handedOver
 }
 
 // lookForChangedCommand checks that a UID always stands for the same command, because an LRM's result names
