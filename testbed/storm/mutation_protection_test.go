@@ -17,6 +17,11 @@ var protectionMutations = []mutation{
 		edit: edit{fenceTerm, "\tswitch {\n\tcase t.Nodes.CheckFenceDelay(node, now):", "\tswitch {\n\tcase true:\n\t\treturn false\n\tcase t.Nodes.CheckFenceDelay(node, now):"},
 	},
 	{
+		name: "master never fences after a reboot", scenario: "last-node-reboots-after-a-loss", breaks: []string{invariants.InTime},
+		rule: "They are also recovered by a node that was rebooting when they were lost.",
+		edit: edit{fenceTerm, "\tswitch {\n\tcase t.Nodes.CheckFenceDelay(node, now):", "\tswitch {\n\tcase true:\n\t\treturn false\n\tcase t.Nodes.CheckFenceDelay(node, now):"},
+	},
+	{
 		name: "self-fencing timeout is not used", scenario: "fast-node-fails", breaks: []string{invariants.InTime},
 		rule: "They are recovered in the time that 'fence status' gives.",
 		edit: edit{"crm/fence/detector.go", "if !s.lostWithLock || s.Plan.SelfFenceTime == 0 ||", "if true ||"},

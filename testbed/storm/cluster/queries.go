@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
@@ -124,6 +125,11 @@ func (c *Cluster) HaveQuorum(nodes []*Node) bool {
 		}
 	}
 	return len(nodes) > 0 && (lead > 0 || lead == 0 && (settings.QDevice || settings.TwoNode))
+}
+
+// HasRunFor reports whether a node was switched on at least d ago, and is not shutting down.
+func (n *Node) HasRunFor(d time.Duration) bool {
+	return n.Power && n.Units.Shutdown == "" && n.Cluster.Loop.Now()-n.Clocks.booted >= d
 }
 
 // IsUp reports whether a node has booted, is in the cluster, and is not shutting down.

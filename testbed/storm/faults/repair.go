@@ -18,6 +18,9 @@ const (
 	helpTimes   = 2 // in this many final checks, the administrator also handles absent nodes
 )
 
+// bootAllowance is the time in which a node boots, waits for an absent node and fences it.
+const bootAllowance = 4 * time.Minute
+
 // resume simulates an administrator who ends every maintenance and arms HA. That needs quorum.
 func (in *Injector) resume(begun time.Duration) {
 	if in.Quorate() == nil {
@@ -44,8 +47,11 @@ func (in *Injector) repair(begun time.Duration, times int) {
 	in.clearOrphans()
 	in.clearErrors()
 	in.startUp()
-	if times <= helpTimes {
-		in.helpStranded(times == helpTimes)
+	switch {
+	case times == helpTimes:
+		in.checkAndHelp(begun)
+	case times < helpTimes && !in.isRebooting():
+		in.helpStranded()
 	}
 	for _, n := range in.Nodes {
 		if n.Power && n.Deadlocked() {
@@ -58,12 +64,27 @@ func (in *Injector) repair(begun time.Duration, times int) {
 	in.Loop.After(repairDelay, func() { in.repair(begun, times-1) })
 }
 
+// checkAndHelp checks that the cluster has recovered what it can by itself, before the administrator helps.
+func (in *Injector) checkAndHelp(begun time.Duration) {
+	switch {
+	case !in.FaultFree || in.faultsEndedAt != begun:
+	case in.isRebooting():
+		in.Loop.After(retryDelay, func() { in.checkAndHelp(begun) })
+	default:
+		in.audit.CheckRecovered()
+		in.helpStranded()
+	}
+}
+
+// isRebooting reports whether no node has been available to recover guests. The end of the faults does not cancel a
+// reboot, which takes minutes if no other node can take the guests.
+func (in *Injector) isRebooting() bool {
+	return !slices.ContainsFunc(in.Nodes, func(n *cluster.Node) bool { return !n.StaysCutOff && n.HasRunFor(bootAllowance) })
+}
+
 // helpStranded simulates an administrator who finds services on a node that stays away, and
 // confirms that it is off. Under a master of the Perl stack only a repair of the node helps.
-func (in *Injector) helpStranded(first bool) {
-	if first {
-		in.audit.CheckRecovered()
-	}
+func (in *Injector) helpStranded() {
 	for _, n := range in.Nodes {
 		switch {
 		case !n.StaysOff && !n.StaysCutOff || in.audit.Status() == nil:
