@@ -157,9 +157,11 @@ func (c *cluster) playOutdatedFigures() {
 	c.awaitHealthCheck("OSD_DOWN")
 	c.ceph("osd", "ok-to-stop", "2", "3") // Ceph agrees, although that would leave one copy
 	c.awaitVerdicts("outdated-after-stop", map[string]string{"n3": "have not reported"})
+	// An OSD reports once when it starts. If it is peering at that moment, the warning stays until its next report.
+	c.ceph("health", "mute", "PG_AVAILABILITY", "--sticky")
 	c.cephUnit("n2", "start", "osd.1")
 	c.awaitVerdicts("outdated-after-start", map[string]string{"n3": "have not reported[^;]*$"})
-	c.serve("sh", "-ec", "ceph config rm mgr mgr_stats_period; ceph mgr fail")
+	c.serve("sh", "-ec", "ceph health unmute PG_AVAILABILITY; ceph config rm mgr mgr_stats_period; ceph mgr fail")
 }
 
 // Each OSD of n3 may stop alone, but not both together.

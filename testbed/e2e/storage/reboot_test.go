@@ -166,8 +166,11 @@ func (c *cluster) signalMonitors(signal string) {
 // check until the VM has moved and an action has ended.
 func (c *cluster) holdDrainAfterItsMove(vm *guest, act func()) {
 	c.t.Helper()
-	_, err := c.rebootCommand("--nodes", victim, "--timeout", "60", "--detach")
-	require.NoError(c.t, err)
+	// Monitors that were suspended report SLOW_OPS for a while, beginning some seconds after they have resumed.
+	c.eventually("the reboot begins", func() (bool, error) {
+		_, err := c.rebootCommand("--nodes", victim, "--timeout", "60", "--detach")
+		return true, err
+	})
 	c.eventually("the VM is moving", func() (bool, error) {
 		service, err := c.service(vm)
 		return err == nil && service.State.Moves(), err
