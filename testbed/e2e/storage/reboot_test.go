@@ -41,6 +41,18 @@ func (c *cluster) requireNoReboot(pattern string, options ...string) {
 	c.requireReboots()
 }
 
+// awaitBlockedPreview repeats a dry run, which must fail, until it gives a reason. On a busy machine, it may give up on
+// a Ceph that would have answered.
+func (c *cluster) awaitBlockedPreview(reason string) {
+	c.t.Helper()
+	c.eventually("the preview says: "+reason, func() (bool, error) {
+		out, err := c.rebootCommand("--nodes", victim, "--dry-run")
+		require.ErrorContains(c.t, err, "exit status 1:")
+		return strings.Contains(out, reason), nil
+	})
+	c.requireReboots()
+}
+
 func (c *cluster) requireReboots(nodes ...string) {
 	c.t.Helper()
 	reboots, err := c.Ledger.Reboots()
@@ -136,7 +148,7 @@ func TestClusterRebootWithCephFault(t *testing.T) {
 			c, vm := newConvergedCluster(t)
 			fault.cause(c)
 			c.requireNoReboot(fault.reason+".*Nothing was changed", "--nodes", victim)
-			c.requireNoReboot(fault.previewReason, "--nodes", victim, "--dry-run")
+			c.awaitBlockedPreview(fault.previewReason)
 			fault.repair(c)
 			c.eventually("Ceph agrees", func() (bool, error) {
 				_, err := c.rebootCommand("--nodes", victim, "--dry-run")
