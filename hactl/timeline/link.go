@@ -233,7 +233,7 @@ func (l *linker) ends(a *account) {
 		}
 		return
 	}
-	if a.certainty != done {
+	if a.certainty != done && !a.rolledBack {
 		// The administrator may have moved the guest, or it had left before its node died.
 		early := between(l.guests[a.SID], a.at-waited, a.at-stolen)
 		if n := len(early); n > 0 && early[n-1].Node == a.Node {

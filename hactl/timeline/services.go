@@ -133,6 +133,8 @@ func (r *reader) arrived(e *history.Event) {
 		a.certainty = inferred // the cause is copied from the beginning of the move
 	case found:
 		a.state(&history.Reason{Cause: history.CauseFound})
+	case r.isRolledBack(e):
+		a.rolledBack = true
 	case c.From.State == ha.Fence || c.From.State == ha.Recovery || r.inOneRound(e):
 		a.infer(history.CauseRecovery)
 		a.certainty = inferred
@@ -144,7 +146,13 @@ func (r *reader) arrived(e *history.Event) {
 // fences, and may have started from a different status than this source last saw.
 func (r *reader) inOneRound(e *history.Event) bool {
 	c := e.ServiceChange
-	return (c.Host == ha.NodeUnknown || c.Host == ha.NodeGone) && e.Stamp != r.tookOver
+	return (c.Host == ha.NodeUnknown || c.Host == ha.NodeGone) && e.Stamp != r.tookOver && !r.isRolledBack(e)
+}
+
+// isRolledBack reports whether a status is older than the previous one of the same master, as when a stale replica has
+// won a join. The times of two masters cannot be compared.
+func (r *reader) isRolledBack(e *history.Event) bool {
+	return e.Stamp < e.Previous && e.Stamp != r.tookOver
 }
 
 // leaves reports a move command.

@@ -43,6 +43,8 @@ type account struct {
 	// unwritten marks a recovery that the master carried out, but that appears in no status in its
 	// record.
 	unwritten bool
+	// rolledBack marks a service that a stale replica has put back. No master has decided that.
+	rolledBack bool
 
 	reason *history.Reason // the reason for a move, if a master has recorded it
 	// Without a recorded reason, these fields are derived from the rules.

@@ -221,6 +221,20 @@ func TestTimeline(t *testing.T) {
 			texts(renderAll(on("n3/lrm", 0, history.Event{Kind: history.KindMaster, Node: "n1", Stamp: move.Stamp}, move))))
 	})
 
+	t.Run("stale status does not repeat its recovery", func(t *testing.T) {
+		back := changes(onN2, onN3)
+		back.Stamp, back.Previous = ha.Epoch(noon(0)/second), ha.Epoch(noon(900)/second)
+		back.ServiceChange.Host, back.ServiceChange.ByLock = ha.NodeUnknown, true
+		recovered := changes(history.Entry{State: ha.Fence, Node: "n2"}, onN3)
+		recovered.ServiceChange.FromUID, back.ServiceChange.FromUID = "fenced", "returned"
+		reported := texts(renderAll(
+			on("n1/crm", 0, decides(history.CauseRecovery), recovered),
+			on("n3/lrm", 0, recovered), on("n3/lrm", 890, changes(onN3, onN2)), on("n3/lrm", 901, back),
+		))
+		require.Contains(t, reported, "vm:100 is on n3 instead of n2; cause unknown")
+		require.NotContains(t, reported, "n2 was probably fenced by lock expiry")
+	})
+
 	t.Run("move that fails and is commanded again in one round", func(t *testing.T) {
 		waiting, queued := onN2, leaving
 		waiting.Cmd, queued.Cmd = "migrate n3", "stop 0"
