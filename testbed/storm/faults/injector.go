@@ -13,10 +13,11 @@ type Injector struct {
 	*cluster.Cluster
 	audit *invariants.Audit
 
-	faultsEndedAt    time.Duration // when the last period without faults began
-	unfinishedEvents int           // see later
-	trialFaultsOver  bool          // the fault of "leave-at" and what follows it have happened
-	drains           drainUnit
+	faultsEndedAt     time.Duration // when the last period without faults began
+	recoveryCheckedAt time.Duration // see checkAndHelp
+	unfinishedEvents  int           // see later
+	trialFaultsOver   bool          // the fault of "leave-at" and what follows it have happened
+	drains            drainUnit
 	// Ended means that an event has ended the run before the end of the scenario.
 	Ended bool
 	// Placements are the commands that put the guests where they ran at the end of each period without faults.
