@@ -15,15 +15,6 @@ import (
 	"pveha/internal/store"
 )
 
-func linkDown(node string) func(watched) { return linkFault(node, "eno1 has no carrier") }
-
-func linkFault(node, fault string) func(watched) {
-	return func(c watched) {
-		c.Files["nodes/node2/lxc/200.conf"] = "net0: name=eth0,bridge=vmbr0\n"
-		c.lrm[node].Conditions.Links = map[string]ha.Condition{"vmbr0": {Fault: fault}}
-	}
-}
-
 func storageLost(node string) func(watched) {
 	return func(c watched) {
 		c.Files["storage.cfg"] = "rbd: ceph\n"

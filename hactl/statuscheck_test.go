@@ -307,3 +307,12 @@ func TestWatchAsJSON(t *testing.T) {
 		"1 started 0", "3 error 0", "4 unknown 1", "5 started 0", "5 pmxcfs does not answer; see 'systemctl status pve-cluster'", "6 started 0",
 	}, reported)
 }
+
+func linkDown(node string) func(watched) { return linkFault(node, "eno1 has no carrier") }
+
+func linkFault(node, fault string) func(watched) {
+	return func(c watched) {
+		c.Files["nodes/node2/lxc/200.conf"] = "net0: name=eth0,bridge=vmbr0\n"
+		c.lrm[node].Conditions.Links = map[string]ha.Condition{"vmbr0": {Fault: fault}}
+	}
+}
