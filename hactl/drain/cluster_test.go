@@ -119,6 +119,23 @@ func (c *cluster) do(change func()) {
 	change()
 }
 
+// state is a copy of what the rounds of the cluster change. A round may run at the instant at which a command returns.
+type state struct {
+	files    map[string]string
+	requests map[string]ha.NodeRequest
+	guests   map[ha.SID]guest
+}
+
+func (c *cluster) state() state {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	copied := state{files: maps.Clone(c.files), requests: maps.Clone(c.status.NodeRequest), guests: map[ha.SID]guest{}}
+	for sid, g := range c.guests {
+		copied.guests[sid] = *g
+	}
+	return copied
+}
+
 func (c *cluster) after(d time.Duration, change func()) {
 	c.processes.Go(func() {
 		if sleep(c.ctx, d) == nil {

@@ -20,14 +20,14 @@ func TestClusterReboot(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.addUsual()
 			c.addCeph()
-			before, resources := c.places(), c.files[store.ResourcesFile]
+			before, resources := c.places(), c.state().files[store.ResourcesFile]
 			c.on("node2", 0, "cluster reboot", "node1 has booted", "node3 has returned", "This node reboots now")
 			require.Equal(t, record.Done, c.settle().State)
 			require.Equal(t, []string{"node1", "node3", "node2"}, c.happened("reboot"))
 			c.requireClean(before)
-			require.Equal(t, resources, c.files[store.ResourcesFile])
+			require.Equal(t, resources, c.state().files[store.ResourcesFile])
 			require.Empty(t, c.notices)
-			for sid, g := range c.guests {
+			for sid, g := range c.state().guests {
 				require.Zero(t, g.starts, sid)
 			}
 			require.Subset(t, c.history, []string{
@@ -52,7 +52,7 @@ func TestClusterReboot(t *testing.T) {
 			c.says(0, "cluster reboot --stop 100,vm:110,120")
 			require.Equal(t, record.Done, c.settle().State)
 			c.requireClean(before)
-			for sid, g := range c.guests {
+			for sid, g := range c.state().guests {
 				require.Equal(t, 1, g.starts, sid)
 			}
 		})
@@ -66,7 +66,7 @@ func TestClusterReboot(t *testing.T) {
 			before := c.places()
 			c.says(0, "cluster reboot --nodes node2 --stop 100,101")
 			c.requireClean(before)
-			require.Equal(t, entries, c.files[store.ResourcesFile])
+			require.Equal(t, entries, c.state().files[store.ResourcesFile])
 		})
 	})
 	t.Run("leaves out a node that is off", func(t *testing.T) {
@@ -86,7 +86,7 @@ func TestClusterReboot(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			c.says(0, "cluster reboot --nodes node3,node2 --json", `"ok": true`, `"state": "done"`, `"nodes_done": [ "node3", "node2" ]`)
 			require.Equal(t, []int{2}, c.ceph.flagged)
-			require.True(t, c.status.NodeRequest["node3"].Maintenance)
+			require.True(t, c.state().requests["node3"].Maintenance)
 		})
 	})
 	t.Run("runs max_workers tasks at a time", func(t *testing.T) {

@@ -1,7 +1,6 @@
 package drain_test
 
 import (
-	"maps"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -47,7 +46,7 @@ func TestPlan(t *testing.T) {
 			c.add("vm:100", "node2")
 			c.do(func() { c.status.MasterNode, c.status.Proofs = "", nil })
 			c.says(0, "node drain node2", "vm:100 has moved from node2 to node1")
-			require.Empty(t, c.status.NodeRequest, "no master is woken")
+			require.Empty(t, c.state().requests, "no master is woken")
 			c.says(0, "node return node2")
 			c.requireClean(map[ha.SID]string{"vm:100": "node2"})
 		})
@@ -113,7 +112,7 @@ func TestPlan(t *testing.T) {
 	t.Run("bad arguments are refused", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.add("vm:100", "node2")
-			files := maps.Clone(c.files)
+			files := c.state().files
 			c.says(255, "node drain node9", "no such cluster node 'node9'")
 			c.says(255, "node return node9", "no such cluster node 'node9'")
 			c.says(255, "node drain node2 --stop 999", "--stop 999", "does not exist")
@@ -124,7 +123,7 @@ func TestPlan(t *testing.T) {
 			c.says(255, "cluster reboot --resume", "no reboot of the cluster is under way")
 			c.says(0, "cluster reboot --status", "no node has been drained yet")
 			c.says(0, "node return node2", "node2 is not drained")
-			require.Equal(t, files, c.files)
+			require.Equal(t, files, c.state().files)
 		})
 	})
 }

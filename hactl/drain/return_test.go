@@ -60,7 +60,7 @@ func TestNodeDrainAndReturn(t *testing.T) {
 				"vm:100 is left alone: it has been moved to node4", "vm:101 is left alone: it has been replaced", "vm:102 is left alone: it has been put under HA",
 				"vm:103 is left alone: it has been removed")
 			require.Empty(t, c.runningOn("node2"))
-			require.Equal(t, "node2", c.guests["vm:104"].node, "it returns, and stays stopped")
+			require.Equal(t, "node2", c.state().guests["vm:104"].node, "it returns, and stays stopped")
 		})
 	})
 	t.Run("a service that the master does not return gets a command", func(t *testing.T) {
@@ -119,7 +119,7 @@ func TestNodeDrainAndReturn(t *testing.T) {
 				c.says(255, words, "/etc/pve/ha/go-drain: it has format 2, which needs a newer release")
 			}
 			c.says(0, "status", "drain unknown (cannot read")
-			require.JSONEq(t, `{"version": 2}`, c.files[store.DrainFile])
+			require.JSONEq(t, `{"version": 2}`, c.state().files[store.DrainFile])
 		})
 	})
 }
