@@ -105,7 +105,9 @@ func TestWhetherMaintenanceLetsANodeBeSwitchedOff(t *testing.T) {
 		"a stopped one":  {func(c *cluster) { c.add("vm:102", "node2").running = false }, "node2 can be switched off."},
 		"a guest that is bound": {func(c *cluster) {
 			c.addService("vm:102", "node2")
-			c.do(func() { c.files[store.RulesFile] = "node-affinity: bound\n\tnodes node2\n\tresources vm:102\n\tstrict 1\n" })
+			c.do(func() {
+				c.files[store.RulesFile] = "node-affinity: bound\n\tnodes node2\n\tresources vm:102\n\tstrict 1\n"
+			})
 		}, "node2 must not be switched off - HA does not move vm:102"},
 	} {
 		t.Run(name, func(t *testing.T) {
