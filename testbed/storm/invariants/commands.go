@@ -26,7 +26,7 @@ type commandAudit struct {
 type orderedMove struct {
 	uid, target string
 	since       time.Duration
-	live        bool
+	migration   bool // and no relocation
 }
 
 func newCommandAudit(a *Audit) commandAudit {
@@ -71,7 +71,7 @@ func (w *commandAudit) hasArrived(master *cluster.Node, sid ha.SID, move ordered
 	w.a.c.Must(err)
 	target := location{sid, move.target}
 	movedOn := w.left[target] > move.since
-	handedOver := move.live && w.handed[target] > move.since
+	handedOver := move.migration && w.handed[target] > move.since
 	return master.Emu.Disk().File(name) != nil || movedOn || handedOver
 }
 
