@@ -16,6 +16,9 @@ import (
 func (l *LRM) updateWaits() {
 	waits := l.runner.collectWaits()
 	maps.Copy(waits, l.startOrder.Waits())
+	if l.startsNoMoreGuests() {
+		maps.DeleteFunc(waits, l.isObstacleToStart)
+	}
 	node := l.nodeWait()
 	if node.Holds() {
 		for sid, s := range l.round.LocalServices {
@@ -31,6 +34,18 @@ func (l *LRM) updateWaits() {
 	}
 	l.waits.update(node, waits)
 	l.file.setNodeWait(l.waits.node)
+}
+
+// startsNoMoreGuests reports whether the LRM is about to exit. It then no longer checks whether an obstacle to a start
+// is still there, and the guest waits for the next LRM.
+func (l *LRM) startsNoMoreGuests() bool {
+	mode := l.Mode()
+	return mode == ha.ModeRestart || mode == ha.ModeShutdown
+}
+
+func (l *LRM) isObstacleToStart(sid ha.SID, wait ha.Wait) bool {
+	s := l.round.Services[sid]
+	return s != nil && s.State == ha.Started && wait.For.PerGuest()
 }
 
 // nodeWait returns why this LRM executes no commands at all, or the zero value.

@@ -39,6 +39,27 @@ func TestPublishedWaits(t *testing.T) {
 		require.Equal(t, ha.WaitAgentLock, w.written.Waits["vm:100"].For)
 	})
 
+	t.Run("exiting LRM withdraws the obstacle to a start", func(t *testing.T) {
+		for kind, obstruct := range map[ha.WaitKind]func(*world){
+			ha.WaitLock: func(w *world) { w.guests.locks = map[ha.SID]string{"vm:101": "backup"} },
+			ha.WaitNode: func(w *world) { w.lists(listed{"vm:101": {}}) },
+		} {
+			t.Run(string(kind), func(t *testing.T) {
+				w := newWorld(t)
+				l := w.active()
+				obstruct(w)
+				w.assign("vm:101", ha.Started, "uid")
+				w.rounds(l, 3)
+				require.Equal(t, kind, w.written.Waits["vm:101"].For)
+
+				w.request(l, restart)
+				w.rounds(l, 3)
+				require.Equal(t, ha.ModeRestart, w.written.Mode)
+				require.Empty(t, w.written.Waits)
+			})
+		}
+	})
+
 	t.Run("only a migration is reported as one", func(t *testing.T) {
 		for name, c := range map[string]struct {
 			command  ha.ServiceState

@@ -15,6 +15,11 @@ var reasonMutations = []mutation{
 		edit: edit{"lrm/waits.go", "(s.State.Moves() || s.State == ha.RequestStop) && wait", "s.State.Moves() && wait"},
 	},
 	{
+		name: "exiting LRM keeps a reason", scenario: "restarting-lrm-checks-no-obstacle", breaks: []string{invariants.Explained},
+		rule: "An LRM that is about to exit withdraws the obstacles to starts, which it no longer checks.",
+		edit: edit{"lrm/waits.go", "return mode == ha.ModeRestart || mode == ha.ModeShutdown", "return mode == ha.ModeShutdown"},
+	},
+	{
 		name: "fencing has no deadline", profile: severe, seed: 2, breaks: []string{invariants.Explained},
 		rule: "The master publishes by when it expects a lost node to be fenced.",
 		edit: edit{"crm/statusfile.go", "f.withWaits(fitted)", "fitted"},
