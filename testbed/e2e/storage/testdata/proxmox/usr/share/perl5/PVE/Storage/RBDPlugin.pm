@@ -13,6 +13,13 @@ use PVE::Tools;
 
 my $CONFIG = '/etc/pve/ceph.conf';
 
+# The original has librados loaded before its timeout begins. This one starts the program rados, which
+# can take more than the whole timeout on the node that is an emulated machine. It gets these further seconds.
+my $EMULATED_LOAD_TIME = 30;
+
+# Only the emulated machine has its own kernel.
+my sub has_kernel_client { return -d '/sys/bus/rbd' }
+
 my sub keyring { return "/etc/pve/priv/ceph/$_[0].keyring" }
 
 my sub client {
@@ -26,6 +33,7 @@ sub status {
 
     PVE::RPCEnvironment::get();
     my $timeout = PVE::RPCEnvironment->is_worker() ? 60 : 5;
+    $timeout += $EMULATED_LOAD_TIME if has_kernel_client();
     eval { PVE::Tools::run_command([client('rados', $id, $storage), 'df'], timeout => $timeout, outfunc => sub { }) };
     die "got timeout\n" if $@ =~ m/got timeout/;
     die "rados_connect failed - $@" if $@;
@@ -38,7 +46,7 @@ my sub device {
 }
 
 # A container has no kernel client. It uses librbd instead, so that it can take over a VM.
-my sub uses_kernel { return $_[0]->{krbd} && -d '/sys/bus/rbd' }
+my sub uses_kernel { return $_[0]->{krbd} && has_kernel_client() }
 
 # The link is the work of udev in the original.
 sub map_volume {
