@@ -61,4 +61,9 @@ var replicaMutations = []mutation{
 		rule: "An LRM that stops its guests during a disarm notices when HA is armed.",
 		edit: edit{"lrm/daemon.go", " || l.queue.HasStops()", ""},
 	},
+	{
+		name: "LRM stays disarmed", scenario: "quorate-node-learns-late-that-ha-is-armed", breaks: []string{invariants.Watched},
+		rule: "An LRM opens its watchdog when a join brings a status in which HA is armed again.",
+		edit: edit{"lrm/internal/view/round.go", "case ms.Disarm != nil:", "case ms.Disarm != nil || r.Mode == ha.ModeDisarm:"},
+	},
 }

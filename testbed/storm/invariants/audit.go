@@ -287,6 +287,7 @@ func (a *Audit) look() {
 		if len(n.Guests) == 0 {
 			continue
 		}
+		a.lookForStaleDisarm(n)
 		a.lookForRollback(n)
 		a.lookForFalseProtection(n)
 		var late time.Duration
@@ -333,6 +334,14 @@ func (a *Audit) look() {
 				a.violated(Locked, "%s runs on %s, whose lock %s", sid, n.Name, what)
 			}
 		}
+	}
+}
+
+// lookForStaleDisarm notes that the status that has armed the stack has not reached a node yet. With a QDevice, a node
+// can have quorum and no fault while its replica is stale.
+func (a *Audit) lookForStaleDisarm(n *cluster.Node) {
+	if a.ownStatus(n).Disarm != nil {
+		a.of(n).armed = max(a.of(n).armed, a.c.Loop.Now())
 	}
 }
 
