@@ -45,7 +45,7 @@ func TestThreeNodes(t *testing.T) {
 	// A node does without its own member, also after a restart.
 	a.powerOff()
 	a.start("pve-ha-node.service")
-	store := a.store()
+	store := a.daemonStore()
 	await.True(t, "a write through another member", func() bool { return store.Remove(t.Context(), web) == nil })
 	b.refuses("no quorum: first start or remove 'a'", "leave")
 	assert.Empty(t, b.calls, "a refusal stops nothing")

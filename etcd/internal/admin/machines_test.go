@@ -19,6 +19,7 @@ import (
 	"pveha/etcd/internal/admin"
 	"pveha/etcd/internal/etcdstore"
 	"pveha/etcd/internal/settings"
+	"pveha/testbed/kit/await"
 )
 
 // machine runs the real commands on loopback. Its systemd runs the member and the attendant as goroutines,
@@ -146,7 +147,19 @@ func (m *machine) settings() *settings.Settings {
 	return s
 }
 
+// store opens the store for calls that must succeed. They wait as long as a busy machine needs.
 func (m *machine) store() *etcdstore.Store {
+	m.t.Helper()
+	s := m.settings()
+	secure, err := s.TLS()
+	require.NoError(m.t, err)
+	store := etcdstore.Open(etcdstore.Config{Node: s.Node, Endpoints: s.Endpoints, TLS: secure, Prefix: s.Prefix, Patience: await.Limit})
+	m.t.Cleanup(store.Close)
+	return store
+}
+
+// daemonStore opens the store as a daemon does, whose calls fail after a few seconds.
+func (m *machine) daemonStore() *etcdstore.Store {
 	m.t.Helper()
 	store, err := m.settings().Open()
 	require.NoError(m.t, err)

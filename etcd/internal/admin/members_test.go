@@ -55,7 +55,7 @@ func TestMemberReport(t *testing.T) {
 		unrecorded.Place, unrecorded.Node = settings.Place(t.TempDir()), "c"
 		require.NoError(t, authority.Install(unrecorded))
 		await.True(t, "both certificates are recorded", func() bool { return !admitted(t, unrecorded, a.settings()) })
-		cluster := a.store()
+		cluster := a.daemonStore()
 		b.powerOff()
 
 		history := func(s *settings.Settings) error {
@@ -68,7 +68,7 @@ func TestMemberReport(t *testing.T) {
 
 		a.powerOff()
 		a.powerOn()
-		fresh := a.store()
+		fresh := a.daemonStore()
 		a.refuses("pve-ha-etcd recover", "status")
 		require.ErrorContains(t, fresh.Answers(t.Context()), "pve-ha-etcd recover")
 	})
