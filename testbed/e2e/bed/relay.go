@@ -25,6 +25,7 @@ const (
 	channelIPC                     // qb.Request and qb.Response as JSON
 	channelChanges                 // a byte whenever pmxcfs has written to its database
 	channelWatchdog                // the messages to the board
+	channelClock                   // requests for the host's time, and the answers
 )
 
 const (
@@ -33,8 +34,8 @@ const (
 	maxFUSEMessage = 1 << 20
 )
 
-// relay gives a virtual machine what a container gets through mounts and sockets: the emulated cluster file system
-// and the watchdog. [runRelay] is its other end.
+// relay gives a virtual machine what a container gets from its host: the emulated cluster file system, the
+// watchdog and the time. [runRelay] is its other end.
 type relay struct {
 	node    *Node
 	changes chan struct{}
@@ -92,6 +93,8 @@ func (r *relay) serve(ctx context.Context, conn net.Conn) error {
 		return r.serveChanges(ctx, conn)
 	case channelWatchdog:
 		r.node.board.read(conn)
+	case channelClock:
+		return serveClock(conn)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ Nice=-15
 // runRelay is the end of a [relay] inside the virtual machine. The mount comes last, because the unit waits for it.
 func runRelay() int {
 	failed := make(chan error)
-	for _, open := range []func() (func() error, error){openWatchdog, openChanges, openIPC, openFUSE} {
+	for _, open := range []func() (func() error, error){openClock, openWatchdog, openChanges, openIPC, openFUSE} {
 		serve, err := open()
 		if err != nil {
 			return complain("%v", err)
