@@ -44,19 +44,25 @@ func TestPublishedWaits(t *testing.T) {
 			ha.WaitLock: func(w *world) { w.guests.locks = map[ha.SID]string{"vm:101": "backup"} },
 			ha.WaitNode: func(w *world) { w.lists(listed{"vm:101": {}}) },
 		} {
-			t.Run(string(kind), func(t *testing.T) {
-				w := newWorld(t)
-				l := w.active()
-				obstruct(w)
-				w.assign("vm:101", ha.Started, "uid")
-				w.rounds(l, 3)
-				require.Equal(t, kind, w.written.Waits["vm:101"].For)
+			for exit, mode := range map[ending]ha.LRMMode{restart: ha.ModeRestart, poweroff: ha.ModeShutdown} {
+				t.Run(string(kind)+" at a "+string(exit), func(t *testing.T) {
+					w := newWorld(t)
+					l := w.active()
+					obstruct(w)
+					w.assign("vm:101", ha.Started, "uid")
+					w.rounds(l, 3)
+					require.Equal(t, kind, w.written.Waits["vm:101"].For)
 
-				w.request(l, restart)
-				w.rounds(l, 3)
-				require.Equal(t, ha.ModeRestart, w.written.Mode)
-				require.Empty(t, w.written.Waits)
-			})
+					w.request(l, exit)
+					if exit == restart {
+						w.rounds(l, 3) // it waits for the freeze
+					} else {
+						w.lastRound(l)
+					}
+					require.Equal(t, mode, w.written.Mode)
+					require.Empty(t, w.written.Waits)
+				})
+			}
 		}
 	})
 
