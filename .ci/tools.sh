@@ -25,6 +25,7 @@ tools() {
             ;;
         web)
             packages+=("${nodes[@]}" chromium)
+            packages+=(openipmi)              # the BMCs of the nodes
             command -v npm || packages+=(npm) # it fetches ExtJS
             ;;
         storage | storage-trixie) packages+=("${nodes[@]}" binutils e2fsprogs qemu-system-x86) ;; # the servers are in the root of the nodes
