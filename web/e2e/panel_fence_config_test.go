@@ -73,6 +73,19 @@ func (b *browser) recordAnswers() {
 		Ext.Ajax.on('requestexception', (_connection, response) => { answers += response.responseText; });`)
 }
 
+// holdRequests delays the page's API calls, as a slow network does, until release is called.
+func (b *browser) holdRequests() (release func()) {
+	b.t.Helper()
+	b.do(`const send = Proxmox.Utils.API2Request;
+		const held = [];
+		Proxmox.Utils.API2Request = (options) => held.push(options);
+		window.releaseRequests = () => {
+			Proxmox.Utils.API2Request = send;
+			held.forEach((options) => Proxmox.Utils.API2Request(options));
+		};`)
+	return func() { b.do("releaseRequests()") }
+}
+
 func (b *browser) openFencingTab(title string) {
 	b.t.Helper()
 	b.selectDatacenter()
@@ -391,7 +404,11 @@ func (c *bmcCluster) removeDevice(b *browser) {
 	b.awaitGone(rows("devices", "node3"))
 
 	b.click(rows("devices", "fence_ipmilan"))
+	release := b.holdRequests()
 	b.click(button("Remove"))
+	require.True(c.t, b.isDisabled(submitButton), "before the warnings are known")
+	release()
+	b.await(notice("warning", "there is no device: only watchdogs fence"))
 	b.submit()
 	b.awaitText("There are no fence devices.")
 	require.Empty(c.t, c.file(store.FenceFile))

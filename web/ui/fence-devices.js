@@ -155,30 +155,30 @@
         },
 
         // The dialog first shows the warnings of a dry run, such as that a node would be left without a device.
-        removeRow: async function ({ device, connection }) {
+        removeRow: function ({ device, connection }) {
             const { digest } = this.listing;
             const path = fenceDevicePath(device.device);
             const remove = (options) =>
                 connection
                     ? request('PUT', path, { disconnect: connection.node, digest, ...options })
                     : request('DELETE', path, { digest, ...options });
+            const effectsOf = ({ warnings = [] }) =>
+                warnings.map((text) => ({ ...warningNotice(text), title: 'Afterwards:' }));
             const question = connection
                 ? `Are you sure you want to disconnect ${connection.node} from the fence device '${device.device}'?`
                 : `Are you sure you want to remove the fence device '${device.device}', with its connections?`;
-            const dialog = this.openDialog('hagoDialog', {
+            this.openDialog('hagoDialog', {
                 heading: connection ? 'Disconnect node' : 'Remove fence device',
                 submitText: connection ? 'Disconnect' : 'Remove',
                 width: 480,
                 fields: [paragraph(question)],
+                // An error is shown once, because a dry run with an outdated digest would fail again.
+                fetchPreview: () => remove({ 'dry-run': 1 }).then(effectsOf, (error) => [warningNotice(error.message)]),
+                showPreview(effects) {
+                    this.notices.setNotices('effect', effects);
+                },
                 submit: () => remove({}),
             });
-            const effects = await remove({ 'dry-run': 1 }).then(
-                ({ warnings = [] }) => warnings.map((text) => ({ ...warningNotice(text), title: 'Afterwards:' })),
-                (error) => [warningNotice(error.message)],
-            );
-            if (!dialog.destroyed) {
-                dialog.notices.setNotices('effect', effects);
-            }
         },
 
         test: function ({ device }) {
