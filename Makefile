@@ -302,7 +302,7 @@ etcd-debian: $(DEBIAN_ETCD) ## test the store on etcd, with both contract suites
 
 # The tests also build pve-ha-go-etcd, and the last and the oldest packaged release. They have no network to
 # fetch the modules for these.
-package-test: export PVEHA_LAST_RELEASE := 31f5eefb
+package-test: export PVEHA_LAST_RELEASE := 2b0a4652
 package-test: export PVEHA_OLDEST_RELEASE := b2b34f8
 
 .PHONY: package-test
