@@ -63,6 +63,7 @@ func newAPI(t testing.TB, w way, env map[string]string) *api {
 		c.LockDir = a.locks
 	})
 	a.agent.loading, a.agent.patience = await.Limit, await.Limit
+	a.agent.resumeLimit = 0
 	if w == forking {
 		a.agent.cfg.ForkServer = serve(t, a.program).socket
 		a.agent.cfg.Action = []string{"perl", "-e", "die 'it was executed'"}

@@ -65,6 +65,7 @@ type Agent struct {
 	cfg Config
 
 	loading, patience time.Duration // timeouts for the fork server
+	resumeLimit       time.Duration
 
 	mu      sync.Mutex
 	givenUp map[ha.SID]time.Time // when the wait for a guest's clean-up last timed out
@@ -79,7 +80,7 @@ func New(cfg Config) *Agent {
 	if cfg.Log == nil {
 		cfg.Log = func(ha.Entry) {}
 	}
-	return &Agent{cfg: cfg, loading: loadTimeout, patience: forkTimeout, givenUp: map[ha.SID]time.Time{}}
+	return &Agent{cfg: cfg, loading: loadTimeout, patience: forkTimeout, resumeLimit: resumeLimit, givenUp: map[ha.SID]time.Time{}}
 }
 
 func (a *Agent) log(level ha.Level, sid ha.SID, format string, args ...any) {

@@ -104,6 +104,24 @@ func TestResumeGoesByTheStateAfterIt(t *testing.T) {
 	}
 }
 
+func TestResumeIsRepeatedOnlyIfThatCanHelp(t *testing.T) {
+	t.Run("QEMU misses one question", func(t *testing.T) {
+		a := newAPI(t, executing, nil)
+		a.agent.resumeLimit = await.Limit
+		a.monitored(t, "", "paused", "running")
+		require.NoError(t, a.agent.Resume("vm:100"))
+		require.Contains(t, a.recorded(t), "Qemu vm_resume node=node1 skiplock=1 vmid=100")
+	})
+
+	t.Run("the configuration has moved", func(t *testing.T) {
+		a := newAPI(t, executing, nil)
+		a.agent.resumeLimit = await.Limit
+		a.monitored(t, "postmigrate")
+		require.ErrorAs(t, a.agent.Resume("vm:100"), &UnsafeResumeError{})
+		require.Equal(t, []string{"query-status"}, a.recorded(t))
+	})
+}
+
 func TestResumeLeavesAMigrationInProgressAlone(t *testing.T) {
 	for _, state := range []string{"inmigrate", "finish-migrate"} {
 		a := newAPI(t, executing, nil)

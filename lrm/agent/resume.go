@@ -8,9 +8,17 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+)
+
+const (
+	// resumeLimit is for how long a failed resume is repeated. qemu-server allows as much, because a VM may be slow to
+	// answer after a migration (RunState.pm, vm_resume).
+	resumeLimit = time.Minute
+	resumePause = 2 * time.Second
 )
 
 // UnsafeResumeError means that the source of a migration must not be resumed. Its QEMU is unchanged, and another try
@@ -32,7 +40,20 @@ func (e UnsafeResumeError) Error() string {
 //   - the VM was not paused before the migration.
 //
 // Resume checks what can be seen on this node, and returns an [UnsafeResumeError] if that speaks against it.
+// It tries again after other errors, because the caller kills a VM that cannot be resumed.
 func (a *Agent) Resume(sid ha.SID) error {
+	for began := time.Now(); ; time.Sleep(resumePause) {
+		err := a.resumeOnce(sid)
+		final := err == nil || errors.As(err, &UnsafeResumeError{})
+		callerRepeats := errors.Is(err, ha.ErrNoResult)
+		if final || callerRepeats || time.Since(began) >= a.resumeLimit {
+			return err
+		}
+		a.log(ha.LevelWarning, sid, "unable to resume service %s, trying again - %v", sid, err)
+	}
+}
+
+func (a *Agent) resumeOnce(sid ha.SID) error {
 	state, err := a.RunState(sid)
 	if err != nil {
 		return err
