@@ -129,16 +129,19 @@ func (k *check) stopVerifiable(s *section, v volume) (_ Verdict, why string) {
 	// swtpm opens the state of a TPM as a file or a device (qemu-server, QemuServer.pm start_swtpm).
 	openedByQEMU := k.isVM() && v.name() != "tpmstate"
 	usesKRBD := s.values["krbd"] != nil && s.get("krbd") != "0"
+	usesLibiscsi := s.kind == "iscsidirect" || s.kind == "zfs"
 	switch {
 	case s.kind == "rbd" && (usesKRBD || !k.isVM()):
 		return No, fmt.Sprintf(hangs, "the kernel's RBD client")
 	case s.kind == "rbd" && !openedByQEMU:
 		return No, fmt.Sprintf(hangs, "the kernel's RBD client, which holds the TPM state,")
+	case usesLibiscsi && v.name() == "tpmstate": // qemu-server, Drive.pm drive_uses_qsd_fuse
+		return No, fmt.Sprintf(hangs, "the FUSE export of the TPM state")
 	case s.kind == "cephfs":
 		return No, fmt.Sprintf(hangs, "CephFS")
 	case s.kind == "nfs" && !isSoftMount(s.get("options")):
 		return No, fmt.Sprintf(hangs, "a hard NFS mount")
-	case openedByQEMU && slices.Contains([]string{"iscsidirect", "rbd", "zfs"}, s.kind): // QEMU has its own client
+	case openedByQEMU && (usesLibiscsi || s.kind == "rbd"): // QEMU has its own client
 		return Yes, ""
 	}
 	return Unknown, "that needs the kernel to fail the requests instead of queuing them"
