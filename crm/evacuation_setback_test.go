@@ -81,6 +81,24 @@ func TestEvacuationSetback(t *testing.T) {
 		require.Len(t, s.pass(5), 2)
 	})
 
+	t.Run("group waits for a member whose disk is not tested", func(t *testing.T) {
+		s := newSite(t, "vm:1", "vm:2", "vm:3")
+		s.policyFile = "health: follow\n\tresources vm:1\n\tmove-after 10\n"
+		s.keepTogether("vm:1", "vm:2")
+		s.loseStorage("node1", "nas")
+		disks := s.conditions["node1"].Disks
+		delete(disks, "vm:2")
+		delete(disks, "vm:3")
+		require.Empty(t, s.pass(100))
+		announced := s.announced()
+		require.Len(t, announced, 1)
+		require.Contains(t, announced[0], "it must stay together with vm:2, which cannot leave: it is not known whether")
+		require.NotContains(t, announced[0], "vm:3")
+
+		disks["vm:2"] = disks["vm:1"]
+		require.Len(t, s.pass(5), 2)
+	})
+
 	t.Run("evacuation that interrupted nothing backs off and notifies once", func(t *testing.T) {
 		s := newSite(t, "vm:1")
 		s.stuck, s.failure = "vm:1", ha.ExitIgnored

@@ -16,7 +16,8 @@ import (
 // uses the same commands as an administrator would, so it adds nothing to the safety argument: the LRM hands a service
 // over only when it has verified that the service has stopped. setback.go handles the evacuations that cannot take place.
 
-// Impairment describes a service that its health policy wants to have evacuated. Package replay stores it.
+// Impairment describes a service that its health policy wants to have evacuated, or one that may keep its group
+// from being evacuated. Package replay stores it.
 type Impairment struct {
 	Fault string             `json:"fault"` // a clause for the log
 	Cause ha.EvacuationCause `json:"cause,omitempty"`

@@ -52,9 +52,12 @@ func (t *Impairments) Update(g *Guests, now ha.Epoch) (impaired map[ha.SID]decid
 		previous = nil
 	}
 	*t = Impairments{lastRound: now}
+	var withoutPolicy []ha.SID
+	var lostStorage map[string]bool // the nodes that a service is to leave for that reason
 	for _, sid := range g.onFaultyNodes() {
 		delay := g.applied().Health[sid].MoveDelay(sid)
 		if delay == 0 {
+			withoutPolicy = append(withoutPolicy, sid)
 			continue
 		}
 		home := g.in.Status.ServiceStatus[sid].Node
@@ -63,6 +66,9 @@ func (t *Impairments) Update(g *Guests, now ha.Epoch) (impaired map[ha.SID]decid
 			continue
 		}
 		impairment := describe(failed)
+		if impairment.Cause == ha.LostStorage {
+			lazymap.Set(&lostStorage, home, true)
+		}
 		if impairment.StorageLost {
 			delay = max(delay, feasible.StorageReportAge) // a report from before the fault must not decide
 		}
@@ -78,7 +84,24 @@ func (t *Impairments) Update(g *Guests, now ha.Epoch) (impaired map[ha.SID]decid
 		}
 		lazymap.Set(&impaired, sid, impairment)
 	}
+	g.addUntested(impaired, withoutPolicy, lostStorage)
 	return impaired
+}
+
+// addUntested adds the guests without move-after that are on a failed storage, and of whose disks nothing is known. They
+// get no targets. Their entries only keep their groups from beginning a move that they may be unable to follow.
+func (g *Guests) addUntested(impaired map[ha.SID]decide.Impairment, withoutPolicy []ha.SID, onNodes map[string]bool) {
+	for _, sid := range withoutPolicy {
+		home := g.in.Status.ServiceStatus[sid].Node
+		if sid.Guestless() || !onNodes[home] {
+			continue
+		}
+		failed := g.failedDependencies(sid, home)
+		untested := slices.DeleteFunc(failed, func(d feasible.Dependency) bool { return !d.Unconfirmed })
+		if len(untested) > 0 {
+			impaired[sid] = describe(untested)
+		}
+	}
 }
 
 // advance starts or continues a delay, and reports whether it is over.

@@ -20,8 +20,8 @@ import (
 type Evacuator interface {
 	// UsesStorage reports whether a guest has a disk on one of the storages.
 	UsesStorage(sid ha.SID, storages []string) (bool, error)
-	// CompletesRequests reports whether the disks of a running guest on these storages are seen to work.
-	CompletesRequests(sid ha.SID, storages []string) bool
+	// TestDisks finds out how the disks of a running guest on these storages behave now. The guest must have move-after.
+	TestDisks(sid ha.SID, storages []string) DiskResult
 	// CheckSSH returns an error only if the target is known to be unreachable.
 	CheckSSH(sid ha.SID, target string) error
 	// CheckStop checks that the stop of a running guest could be verified now.
@@ -35,6 +35,16 @@ type Evacuator interface {
 	// HandOver moves the configuration of a guest whose stop is verified.
 	HandOver(sid ha.SID, target string) error
 }
+
+// DiskResult is the result of [Evacuator.TestDisks].
+type DiskResult int
+
+// The results of a test.
+const (
+	DisksUnknown DiskResult = iota // the guest sends no request, and its disks cannot be tested safely
+	DisksWork
+	DisksFail
+)
 
 // move moves a guest whose state is g.
 func (x *execution) move(g ha.Guest) error {
@@ -101,12 +111,12 @@ func (m mover) moveStopped() error {
 }
 
 // leaveFailedDisk kills a guest whose disk has failed, because it could not shut down. The evidence may be a few
-// seconds old, so the disk is tested once more, last of all.
+// seconds old, so a test must confirm it, last of all.
 func (m mover) leaveFailedDisk() error {
 	if err := m.checkDeparture(); err != nil {
 		return m.leftRunning(err)
 	}
-	if m.CompletesRequests(m.SID, []string{m.DiskFault.Storage}) {
+	if m.TestDisks(m.SID, []string{m.DiskFault.Storage}) != DisksFail {
 		return m.leftRunning(errDiskWorks)
 	}
 	m.log(ha.LevelWarning, "killing service %s, because storage '%s' has failed: %s", m.SID, m.DiskFault.Storage, m.DiskFault.Fault)
@@ -148,7 +158,7 @@ func (m mover) relocate() error {
 	if err != nil {
 		return err
 	}
-	if lost && !m.CompletesRequests(m.SID, m.LostStorages) {
+	if lost && m.TestDisks(m.SID, m.LostStorages) != DisksWork {
 		return m.leftRunning(errDiskUnknown)
 	}
 	if err := m.CheckSSH(m.SID, m.Target); err != nil {

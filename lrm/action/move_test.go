@@ -13,12 +13,12 @@ import (
 // evacuator is an agent whose checks give the configured answers.
 type evacuator struct {
 	*agent
-	diskWorks                 bool
+	disks                     action.DiskResult
 	noSSH, noStop, noHandOver error
 }
 
 func (*evacuator) UsesStorage(ha.SID, []string) (bool, error)     { return true, nil }
-func (e *evacuator) CompletesRequests(ha.SID, []string) bool      { return e.diskWorks }
+func (e *evacuator) TestDisks(ha.SID, []string) action.DiskResult { return e.disks }
 func (e *evacuator) CheckSSH(ha.SID, string) error                { return e.noSSH }
 func (e *evacuator) CheckStop(ha.SID) error                       { return e.noStop }
 func (e *evacuator) CheckHandOver(ha.SID, string, []string) error { return e.noHandOver }
@@ -69,16 +69,17 @@ func TestMove(t *testing.T) {
 		"offline with ssh, and NFS hangs":  {cmd: forLink, node: evacuator{noStop: no}},
 		"stopped, without ssh":             {cmd: forLink, node: evacuator{noSSH: no}, stopped: true, want: handedOver},
 
-		"a hung disk":                    {cmd: forStorage, want: killed},
-		"a disk that has just answered":  {cmd: forStorage, node: evacuator{diskWorks: true}},
+		"a hung disk":                    {cmd: forStorage, node: evacuator{disks: action.DisksFail}, want: killed},
+		"a disk that is idle again":      {cmd: forStorage, node: evacuator{disks: action.DisksUnknown}},
+		"a disk that has just answered":  {cmd: forStorage, node: evacuator{disks: action.DisksWork}},
 		"evidence that was withdrawn":    {cmd: withdrawn},
-		"a stop that cannot be verified": {cmd: forStorage, node: evacuator{noStop: no}},
-		"a volume that cannot move":      {cmd: forStorage, node: evacuator{noHandOver: no}},
+		"a stop that cannot be verified": {cmd: forStorage, node: evacuator{disks: action.DisksFail, noStop: no}},
+		"a volume that cannot move":      {cmd: forStorage, node: evacuator{disks: action.DisksFail, noHandOver: no}},
 		"killed by an earlier attempt":   {cmd: forStorage, stopped: true, want: handedOver},
-		"stopped, with a local volume":   {cmd: forStorage, node: evacuator{noHandOver: no}, stopped: true, want: relocated},
+		"stopped, with a local volume":   {cmd: forStorage, node: evacuator{disks: action.DisksFail, noHandOver: no}, stopped: true, want: relocated},
 
 		"an older master, and an unknown disk": {cmd: unconfirmed},
-		"a failed probe, and a working disk":   {cmd: unconfirmed, node: evacuator{diskWorks: true}, want: relocated},
+		"a failed probe, and a working disk":   {cmd: unconfirmed, node: evacuator{disks: action.DisksWork}, want: relocated},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld()
@@ -102,7 +103,7 @@ func TestGuestIsNotHandedOverAfterAFailedStop(t *testing.T) {
 		cmd.SID, cmd.UID, cmd.Target = "vm:100", "1", elsewhere
 		w.services[cmd.SID] = ha.ServiceConfig{Node: here}
 		w.guests.running[cmd.SID], w.guests.shutdownErr = true, errBroken
-		out := action.Execute(w, &evacuator{agent: &w.guests, noSSH: errBroken}, cmd, w.services[cmd.SID], true)
+		out := action.Execute(w, &evacuator{agent: &w.guests, disks: action.DisksFail, noSSH: errBroken}, cmd, w.services[cmd.SID], true)
 		require.Equal(t, ha.ExitError, out.Code)
 		require.Equal(t, here, w.services[cmd.SID].Node)
 	}

@@ -29,7 +29,10 @@ func (a *Agent) newDirectRead(v storagecfg.Volume, path string) *directRead {
 }
 
 // newContainerProbe tests what a container has mounted.
-func (a *Agent) newContainerProbe(sid ha.SID, volumes []storagecfg.Volume) (p directReads) {
+func (a *Agent) newContainerProbe(sid ha.SID, volumes []storagecfg.Volume, access diskstate.Access) (p directReads) {
+	if access == diskstate.ObserveOnly {
+		return nil
+	}
 	instance, _ := a.inspect(sid) // after an error there is nothing to test
 	for _, v := range volumes {
 		if source := remains.MountSource(instance.Main, v.MountPoint); source != "" {
@@ -62,6 +65,8 @@ func (p directReads) finding() diskstate.Finding {
 func (p directReads) progressed() bool {
 	return len(p) > 0 && !slices.ContainsFunc(p, func(d *directRead) bool { return d.result != storageprobe.Result{Known: true} })
 }
+
+func (p directReads) suspect() bool { return len(p) > 0 && !p.progressed() }
 
 func (p directReads) close() {
 	for _, d := range p {

@@ -2,9 +2,11 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/lrm/action"
 	"pveha/lrm/internal/diskstate"
 	"pveha/lrm/internal/storagecfg"
 )
@@ -12,34 +14,36 @@ import (
 const (
 	// diskInterval is the time between two observations of the disks of a guest.
 	diskInterval = 2 * time.Second
-	// progressWait is how long CompletesRequests waits for a request to complete.
+	// progressWait is how long TestDisks gives a pending request to complete.
 	progressWait = 2 * time.Second
 )
 
-// diskProbe tests the disks of one run of a guest on one storage, on the path that the guest's own requests take.
+// diskProbe watches the disks of one run of a guest on one storage, on the path that the guest's own requests take.
 type diskProbe interface {
 	// observe updates the state, and begins the tests that are due. It does not wait for a storage.
 	observe()
 	finding() diskstate.Finding
 	// progressed reports whether requests were seen to complete.
 	progressed() bool
+	// suspect reports whether a request is pending or has just failed.
+	suspect() bool
 	close()
 }
 
-func (a *Agent) newDiskProbe(sid ha.SID, disks []storagecfg.Volume) diskProbe {
+func (a *Agent) newDiskProbe(sid ha.SID, disks []storagecfg.Volume, access diskstate.Access) diskProbe {
 	if sid.Type() == "ct" {
-		return a.newContainerProbe(sid, disks)
+		return a.newContainerProbe(sid, disks, access)
 	}
-	return a.newVMProbe(sid, disks)
+	return a.newVMProbe(sid, disks, access)
 }
 
-// WatchDisks tests the disks of a local guest on a storage until the context is done. After each observation it calls
+// WatchDisks watches the disks of a local guest on a storage until the context is done. After each observation it calls
 // report, with known set to false if there is no evidence either way.
-func (a *Agent) WatchDisks(ctx context.Context, sid ha.SID, storage string, report func(disk ha.Disk, known bool)) {
+func (a *Agent) WatchDisks(ctx context.Context, sid ha.SID, storage string, access diskstate.Access, report func(disk ha.Disk, known bool)) {
 	for ctx.Err() == nil {
 		disks, err := a.disksOn(sid, []string{storage})
 		if life := a.cfg.Paths.life(sid); err == nil && life != "" {
-			a.watchRun(ctx, sid, life, disks, report)
+			a.watchRun(ctx, sid, life, disks, access, report)
 		}
 		report(ha.Disk{}, false)
 		pause(ctx, diskInterval)
@@ -47,11 +51,11 @@ func (a *Agent) WatchDisks(ctx context.Context, sid ha.SID, storage string, repo
 }
 
 // watchRun is WatchDisks for one run of a guest. All disks are on the same storage.
-func (a *Agent) watchRun(ctx context.Context, sid ha.SID, life string, disks []storagecfg.Volume, report func(ha.Disk, bool)) {
+func (a *Agent) watchRun(ctx context.Context, sid ha.SID, life string, disks []storagecfg.Volume, access diskstate.Access, report func(ha.Disk, bool)) {
 	if len(disks) == 0 {
 		return
 	}
-	probe := a.newDiskProbe(sid, disks)
+	probe := a.newDiskProbe(sid, disks, access)
 	defer probe.close()
 	for ; ctx.Err() == nil && a.cfg.Paths.life(sid) == life; pause(ctx, diskInterval) {
 		probe.observe()
@@ -59,22 +63,28 @@ func (a *Agent) watchRun(ctx context.Context, sid ha.SID, life string, disks []s
 		disk := ha.Disk{Storage: disks[0].Storage, Fault: found.Fault}
 		if found.Fault != "" {
 			disk.Since = ha.Epoch(found.Since.Unix())
-			disk.Obstacle = a.obstacle(sid, disk.Storage)
+			if err := a.obstacle(sid, disk.Storage, access); err != nil {
+				disk.Obstacle = err.Error()
+			}
 		}
 		report(disk, found.Works || found.Fault != "")
 	}
 }
 
-// obstacle returns why a guest could not leave the node while a storage is lost, or "".
-func (a *Agent) obstacle(sid ha.SID, storage string) string {
-	err := a.CheckHandOver(sid, "", []string{storage})
-	if err == nil {
-		err = a.CheckStop(sid)
+// obstacle returns why a guest could not leave the node while a storage is lost. That also matters for a guest without
+// move-after, which may have to follow its group.
+func (a *Agent) obstacle(sid ha.SID, storage string, access diskstate.Access) error {
+	if err := a.CheckHandOver(sid, "", []string{storage}); err != nil {
+		return err
 	}
-	if err != nil {
-		return err.Error()
+	if access == diskstate.MayTest {
+		return a.CheckStop(sid)
 	}
-	return ""
+	instance, err := a.inspect(sid)
+	if len(instance.Volumes) > 0 {
+		return errors.New("it has no 'move-after', so it is not checked whether its stop could be verified")
+	}
+	return err
 }
 
 func pause(ctx context.Context, d time.Duration) {
@@ -84,21 +94,31 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// CompletesRequests implements [action.Evacuator].
-func (a *Agent) CompletesRequests(sid ha.SID, storages []string) bool {
+// TestDisks implements [action.Evacuator].
+func (a *Agent) TestDisks(sid ha.SID, storages []string) action.DiskResult {
 	disks, err := a.disksOn(sid, storages)
 	if err != nil {
-		return false
+		return action.DisksUnknown
 	}
-	probe := a.newDiskProbe(sid, disks)
+	probe := a.newDiskProbe(sid, disks, diskstate.MayTest)
 	defer probe.close()
 	probe.observe()
-	for began := time.Now(); time.Since(began) < progressWait; {
+	began := time.Now()
+	lastUnsuspected := began
+	for {
 		time.Sleep(progressWait / 10)
 		probe.observe()
-		if probe.progressed() {
-			return true
+		switch {
+		case probe.progressed():
+			return action.DisksWork
+		case probe.suspect():
+			if time.Since(lastUnsuspected) >= progressWait {
+				return action.DisksFail
+			}
+		case time.Since(began) >= diskstate.FaultTime:
+			return action.DisksUnknown
+		default:
+			lastUnsuspected = time.Now()
 		}
 	}
-	return false
 }

@@ -54,19 +54,33 @@ func (q vmMonitor) execute(command string, next ...string) (json.RawMessage, err
 
 // executeWith is like execute, for a command with arguments.
 func (q vmMonitor) executeWith(command string, arguments map[string]string, next ...string) (json.RawMessage, error) {
-	conn, err := q.dial()
+	conn, err := q.connect()
 	if err != nil {
-		return nil, fmt.Errorf("unable to connect to VM %s qmp socket - %w", q.vmid, err)
-	}
-	defer conn.Close()
-	if _, err := q.command(conn, "qmp_capabilities", nil); err != nil {
 		return nil, err
 	}
-	result, err := q.command(conn, command, arguments)
+	defer conn.Close()
+	var encoded json.RawMessage
+	if arguments != nil {
+		encoded, _ = json.Marshal(arguments) // it has only strings
+	}
+	result, err := q.command(conn, command, encoded)
 	for i := 0; err == nil && i < len(next); i++ {
 		_, _ = q.command(conn, next[i], nil) // QEMU may end before it has answered
 	}
 	return result, err
+}
+
+// connect returns a connection that is ready for commands.
+func (q vmMonitor) connect() (*qmp.Conn, error) {
+	conn, err := q.dial()
+	if err != nil {
+		return nil, fmt.Errorf("unable to connect to VM %s qmp socket - %w", q.vmid, err)
+	}
+	if _, err := q.command(conn, "qmp_capabilities", nil); err != nil {
+		_ = conn.Close() // the first error is the cause
+		return nil, err
+	}
+	return conn, nil
 }
 
 // dial connects. While another client is connected, the queue may be full. Unix sockets
@@ -89,7 +103,7 @@ func (q vmMonitor) dial() (*qmp.Conn, error) {
 }
 
 // command runs one command with a fresh deadline.
-func (q vmMonitor) command(conn *qmp.Conn, name string, arguments map[string]string) (json.RawMessage, error) {
+func (q vmMonitor) command(conn *qmp.Conn, name string, arguments json.RawMessage) (json.RawMessage, error) {
 	if err := conn.SetDeadline(time.Now().Add(q.wait)); err != nil {
 		return nil, err
 	}
@@ -108,5 +122,5 @@ func qmpError(err error) error {
 	}
 }
 
-// maxQMPBytes is more than a monitor sends for two commands, including events.
+// maxQMPBytes is more than a monitor sends on one connection, including events.
 const maxQMPBytes = 1 << 20

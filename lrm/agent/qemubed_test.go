@@ -25,6 +25,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/testbed/kit/await"
+	"pveha/testbed/kit/wizard"
 )
 
 // This file has two nodes with real QEMUs and one disk image, for the tests in qemu_test.go.
@@ -98,19 +99,25 @@ func newBed(t *testing.T) *bed {
 // asDrive and asBlockdev attach an image as qemu-server does before machine version 10, and from then on (its
 // test/cfg2cmd). Proxmox builds QEMU with image locking off (pve-qemu, patch 0001), and Debian does not.
 func asDrive(image string) []string {
-	return []string{
-		"-drive", "if=none,id=drive-virtio0,format=raw,cache=unsafe,file.locking=off,file=" + image,
-		"-device", "virtio-blk-pci,id=virtio0,drive=drive-virtio0",
-	}
+	return wizard.Drive("cache=unsafe,file.locking=off,file=" + image)
 }
 
 func asBlockdev(image string) []string {
-	return []string{
+	return append([]string{
 		"-object", "throttle-group,id=limits",
-		"-blockdev", "driver=throttle,throttle-group=limits,node-name=drive-virtio0,file.driver=raw," +
+		"-blockdev", "driver=throttle,throttle-group=limits,node-name=drive-scsi0,file.driver=raw," +
 			"file.file.driver=file,file.file.cache.no-flush=on,file.file.locking=off,file.file.filename=" + image,
-		"-device", "virtio-blk-pci,id=virtio0,drive=drive-virtio0",
-	}
+	}, wizard.Devices()...)
+}
+
+// withDevices replaces the devices of the wizard.
+func withDevices(drive []string, devices ...string) []string {
+	return slices.Concat(drive[:len(drive)-len(wizard.Devices())], devices)
+}
+
+// withoutIOThread attaches the disk as "scsihw: virtio-scsi-pci" does.
+func withoutIOThread(drive []string) []string {
+	return withDevices(drive, "-device", "virtio-scsi-pci,id=scsihw0", "-device", "scsi-hd,bus=scsihw0.0,drive=drive-scsi0,id=scsi0")
 }
 
 // NodeName and Log are the environment of a worker on the target.
@@ -220,7 +227,9 @@ func (b *bed) start(run string, more ...string) (*qemu, error) {
 	b.started = append(b.started, q)
 	b.mu.Unlock()
 	go func() {
-		_ = q.cmd.Wait()
+		if err := q.cmd.Wait(); said.Len() > 0 {
+			b.t.Logf("QEMU in %s has ended (%v), and said: %s", run, err, &said)
+		}
 		close(q.ended)
 		_ = os.Remove(flag) // as `qm cleanup` does
 	}()

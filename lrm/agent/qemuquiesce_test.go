@@ -20,6 +20,7 @@ import (
 	"pveha/lrm/isolation"
 	"pveha/lrm/quiesce"
 	"pveha/testbed/kit/await"
+	"pveha/testbed/kit/wizard"
 )
 
 // lonely is a node without its cluster, whose VM writes to a server that can be stalled. The methods that it does
@@ -47,7 +48,7 @@ func newLonely(t *testing.T) *lonely {
 	t.Cleanup(func() { _, _ = server.Process.Kill(), server.Wait() })
 	await.True(t, "the server", func() bool { _, err := os.Stat(socket); return err == nil })
 	l.server, l.export = server.Process, "nbd+unix:///?socket="+socket
-	l.drive = []string{"-drive", "if=virtio,format=raw,file=" + l.export}
+	l.drive = wizard.Drive("file=" + l.export)
 	l.boot()
 	return l
 }

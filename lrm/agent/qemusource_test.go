@@ -20,8 +20,8 @@ import (
 // on the source. The test plays the task (qemu-server, QemuMigrate.pm).
 
 const (
-	diskConfig = plainConfig + "virtio0: store:100/vm-100-disk-0.raw,size=1M\n"
-	addBitmap  = `{"node":"drive-virtio0","name":"repl_virtio0"}`
+	diskConfig = plainConfig + "scsi0: store:100/vm-100-disk-0.raw,size=1M\n"
+	addBitmap  = `{"node":"drive-scsi0","name":"repl_scsi0"}`
 )
 
 // diskMove is what has become of the VM's disk when the task dies.
@@ -54,6 +54,10 @@ func newSwitchOver(t *testing.T, attach func(string) []string, disk diskMove) *s
 	s.files.Set(vmConfig, "lock: migrate\n"+diskConfig)
 	if disk != sharedDisk {
 		s.drive = attach(put(t, string(make([]byte, 1<<20)), t.TempDir(), "copy.raw"))
+		// With an I/O thread, the NBD server of Debian's QEMU 7.2 aborts when the mirror ends (nbd_blockdev_client_closed).
+		for i, option := range s.drive {
+			s.drive[i], _, _ = strings.Cut(option, ",iothread=")
+		}
 	}
 	s.target, err = s.start(s.otherRun, "-incoming", "unix:/run/qemu-server/100.migrate", "-S")
 	require.NoError(t, err)
@@ -67,9 +71,9 @@ func newSwitchOver(t *testing.T, attach func(string) []string, disk diskMove) *s
 		return s.state(s.source) == ha.RunStateHanded && s.state(s.target) == ha.RunStatePaused
 	})
 	if disk == mirrorEnded {
-		s.send(s.source, "block-job-cancel", `{"device":"mirror-virtio0"}`)
+		s.send(s.source, "block-job-cancel", `{"device":"mirror-scsi0"}`)
 		s.awaitMirror("concluded")
-		s.send(s.source, "job-dismiss", `{"id":"mirror-virtio0"}`)
+		s.send(s.source, "job-dismiss", `{"id":"mirror-scsi0"}`)
 	}
 	return s
 }
@@ -79,9 +83,9 @@ func newSwitchOver(t *testing.T, attach func(string) []string, disk diskMove) *s
 func (s *switchOver) startMirror() {
 	s.send(s.source, "block-dirty-bitmap-add", addBitmap)
 	s.send(s.target, "nbd-server-start", `{"addr":{"type":"unix","data":{"path":"/run/nbd"}}}`)
-	s.send(s.target, "nbd-server-add", `{"device":"drive-virtio0","writable":true}`)
-	s.send(s.source, "drive-mirror", fmt.Sprintf(`{"job-id":"mirror-virtio0","device":"drive-virtio0","sync":"full","mode":"existing",`+
-		`"format":"nbd","target":"nbd:unix:%s/nbd:exportname=drive-virtio0","copy-mode":"write-blocking","auto-dismiss":false}`, s.otherRun))
+	s.send(s.target, "nbd-server-add", `{"device":"drive-scsi0","writable":true}`)
+	s.send(s.source, "drive-mirror", fmt.Sprintf(`{"job-id":"mirror-scsi0","device":"drive-scsi0","sync":"full","mode":"existing",`+
+		`"format":"nbd","target":"nbd:unix:%s/nbd:exportname=drive-scsi0","copy-mode":"write-blocking","auto-dismiss":false}`, s.otherRun))
 	s.awaitMirror("ready")
 }
 
@@ -161,8 +165,8 @@ func TestQemuSourceIsRefused(t *testing.T) {
 			disk           diskMove
 			volume, reason string
 		}{
-			"mirror":  {mirrorReady, "vm-100-disk-0", "the block job 'mirror-virtio0' was not finished"},
-			"renamed": {mirrorEnded, "vm-100-disk-1", "its configuration has the volume 'vm-100-disk-1' as virtio0, which QEMU is not known to use"},
+			"mirror":  {mirrorReady, "vm-100-disk-0", "the block job 'mirror-scsi0' was not finished"},
+			"renamed": {mirrorEnded, "vm-100-disk-1", "its configuration has the volume 'vm-100-disk-1' as scsi0, which QEMU is not known to use"},
 		} {
 			t.Run(name+" "+option, func(t *testing.T) {
 				s := newSwitchOver(t, attach, c.disk)

@@ -23,6 +23,7 @@ import (
 	"pveha/lrm/remains"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/stallfs"
+	"pveha/testbed/kit/wizard"
 )
 
 const movedConfig = "nodes/node2/qemu-server/100.conf"
@@ -59,10 +60,6 @@ func (b *bed) bootFrom(drive []string) *qemu {
 	return old
 }
 
-func driveWith(options string) []string {
-	return []string{"-drive", "if=none,id=drive-virtio0,format=raw," + options, "-device", "virtio-blk-pci,id=virtio0,drive=drive-virtio0"}
-}
-
 // writesLate runs the new copy for a moment, and reports whether the disk changes when the old node gets its storage
 // back after that.
 func (b *bed) writesLate(restore func()) bool {
@@ -82,7 +79,7 @@ func (b *bed) writesLate(restore func()) bool {
 
 func stallFile(b *bed, aio string) (restore func()) {
 	mount := stallfs.New(b.t, filepath.Dir(b.disk.Name()))
-	b.bootFrom(driveWith("cache=none,file.locking=off,aio=" + aio + ",file=" + filepath.Join(mount.Path, "vm-100-disk-0.raw")))
+	b.bootFrom(wizard.Drive("cache=none,file.locking=off,aio=" + aio + ",file=" + filepath.Join(mount.Path, "vm-100-disk-0.raw")))
 	mount.StallWrites()
 	await.True(b.t, "a pending write", func() bool { return mount.Waiting() > 0 })
 	return func() {
@@ -103,7 +100,7 @@ func stallDevice(b *bed, options string) (restore func()) {
 		_ = exec.Command("losetup", "--detach", device.Name()).Run()
 		device.Close()
 	})
-	b.bootFrom(driveWith(options + ",file.locking=off,file=" + device.Name()))
+	b.bootFrom(wizard.Drive(options + ",file.locking=off,file=" + device.Name()))
 	require.NoError(b.t, device.Sync())
 	mount.StallWrites()
 	await.True(b.t, "a pending write or a dirty page", func() bool {
@@ -142,7 +139,7 @@ func stallNetwork(b *bed) (restore func()) {
 			upstream.CloseWrite()
 		}
 	}()
-	b.bootFrom(driveWith("file=nbd://" + listener.Addr().String()))
+	b.bootFrom(wizard.Drive("file=nbd://" + listener.Addr().String()))
 	conn := <-accepted
 	raw, err := conn.SyscallConn()
 	require.NoError(t, err)

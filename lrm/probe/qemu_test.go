@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -21,6 +22,7 @@ import (
 	"pveha/lrm/health"
 	"pveha/lrm/probe"
 	"pveha/testbed/kit/await"
+	"pveha/testbed/kit/wizard"
 )
 
 // These tests run the probe and the core against real QEMU, Linux and qemu-guest-agent: make vm-health.
@@ -72,14 +74,13 @@ func (m *machine) start() {
 	console, err := os.Create(m.console)
 	require.NoError(m.t, err)
 	defer console.Close()
-	m.qemu = exec.Command("qemu-system-x86_64", append([]string{
+	m.qemu = exec.Command("qemu-system-x86_64", slices.Concat([]string{
 		"-accel", "tcg", "-m", "192", "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio", "-no-shutdown",
 		"-kernel", filepath.Join(kernel, "vmlinux"), "-initrd", filepath.Join(kernel, "agent.cpio"),
 		"-append", "console=ttyS0 quiet random.trust_cpu=on cryptomgr.notests rodata=off no_timer_check",
 		"-chardev", "socket,id=qmp,server=on,wait=off,path=" + m.socket(theVM, "qmp"), "-mon", "chardev=qmp,mode=control",
 		"-chardev", "socket,id=qga0,server=on,wait=off,path=" + m.socket(theVM, "qga"), "-device", "virtio-serial", "-device", virtioPort,
-		"-drive", "if=virtio,format=raw,cache=unsafe,file=" + dir + "/disk",
-	}, m.devices...)...)
+	}, wizard.Drive("cache=unsafe,file="+dir+"/disk"), m.devices)...)
 	m.qemu.Stdout, m.qemu.Stderr, m.qemu.SysProcAttr = console, console, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	m.input, err = m.qemu.StdinPipe()
 	require.NoError(m.t, err)

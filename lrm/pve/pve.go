@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/policy"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/lrm"
@@ -26,6 +27,8 @@ type Config struct {
 	Probe Probe
 	// Monitors provide the conditions for the node's status.
 	Monitors []Monitor
+	// OnPolicies gets the policies whenever the daemon has read them. It must not block, and may be nil.
+	OnPolicies func(*policy.Applied)
 	// Notify configures notifications to the administrator.
 	Notify notify.Config
 	// Bridges lists the node's network bridges for its status. It may be nil.
@@ -68,6 +71,7 @@ type LRM struct {
 	guests         Guests
 	probe          Probe
 	monitors       []Monitor
+	onPolicies     func(*policy.Applied)
 	bridges        func() []string
 	systemd        *systemd.Manager
 	hadLock        bool // this process has held the lock before
@@ -95,8 +99,18 @@ func New(cfg Config) (*LRM, error) {
 		bridges:  cfg.Bridges,
 		systemd:  systemd.New(cfg.SystemBus, n.Log),
 
+		onPolicies:    cfg.OnPolicies,
 		notifications: notify.New(cfg.Notify, n.Log),
 	}, nil
+}
+
+// Policies implements [policy.Source].
+func (l *LRM) Policies() *policy.Applied {
+	applied := l.Node.Policies()
+	if l.onPolicies != nil {
+		l.onPolicies(applied)
+	}
+	return applied
 }
 
 // ShutdownPolicy returns the configured policy for the services of a node that goes down.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"pveha/internal/ha"
+	"pveha/lrm/internal/diskstate"
 )
 
 // guestOnStorage stands for the disks that one guest has on one storage.
@@ -18,11 +19,12 @@ type guestOnStorage struct {
 
 // diskWatches runs the tests of the guests' own disks. Each has its own goroutine, because a QEMU may not answer.
 type diskWatches struct {
-	watch  func(ctx context.Context, sid ha.SID, storage string, report func(disk ha.Disk, known bool))
+	watch  func(ctx context.Context, sid ha.SID, storage string, access diskstate.Access, report func(disk ha.Disk, known bool))
 	active map[guestOnStorage]*diskWatch
 }
 
 type diskWatch struct {
+	access  diskstate.Access
 	cancel  context.CancelFunc
 	finding atomic.Pointer[ha.Disk] // nil while nothing is known
 }
@@ -36,24 +38,24 @@ func (w *diskWatch) report(disk ha.Disk, known bool) {
 }
 
 // set begins the wanted tests, and ends all others.
-func (all diskWatches) set(ctx context.Context, wanted map[guestOnStorage]bool) {
+func (all diskWatches) set(ctx context.Context, wanted map[guestOnStorage]diskstate.Access) {
 	for key, w := range all.active {
-		if !wanted[key] {
+		if access, isWanted := wanted[key]; !isWanted || access != w.access {
 			w.cancel()
 			delete(all.active, key)
 		}
 	}
-	for key := range wanted {
+	for key, access := range wanted {
 		if all.active[key] == nil {
-			all.active[key] = all.start(ctx, key)
+			all.active[key] = all.start(ctx, key, access)
 		}
 	}
 }
 
-func (all diskWatches) start(ctx context.Context, key guestOnStorage) *diskWatch {
+func (all diskWatches) start(ctx context.Context, key guestOnStorage, access diskstate.Access) *diskWatch {
 	ctx, cancel := context.WithCancel(ctx)
-	w := &diskWatch{cancel: cancel}
-	go all.watch(ctx, key.sid, key.storage, w.report)
+	w := &diskWatch{access: access, cancel: cancel}
+	go all.watch(ctx, key.sid, key.storage, access, w.report)
 	return w
 }
 

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/policy"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/await"
 )
@@ -36,6 +38,28 @@ func TestDiskTests(t *testing.T) {
 		require.Equal(t, "unknown", n.tick())
 		require.Empty(t, n.Conditions().Disks)
 		await.True(t, "the end of the test", func() bool { return n.watches.Load() == 0 })
+	})
+
+	t.Run("only move-after allows requests", func(t *testing.T) {
+		n := newTestNode(t, "rbd: a", "done failed")
+		n.running = []ha.SID{"vm:100"}
+		for _, step := range []struct {
+			name    string
+			policy  *hacfg.Policy
+			testing int32
+		}{
+			{"no policy", nil, 0},
+			{"move-after 30", &hacfg.Policy{MoveAfter: new(ha.Epoch(30))}, 1},
+			{"move-after 0", &hacfg.Policy{MoveAfter: new(ha.Epoch(0))}, 0},
+			{"move-after 1", &hacfg.Policy{MoveAfter: new(ha.Epoch(1))}, 1},
+			{"a policy without it", &hacfg.Policy{}, 0},
+		} {
+			n.SetPolicies(&policy.Applied{Health: map[ha.SID]*hacfg.Policy{"vm:100": step.policy}})
+			await.True(t, step.name, func() bool {
+				n.tick()
+				return n.watches.Load() == 1 && n.testing.Load() == step.testing
+			})
+		}
 	})
 
 	t.Run("confirmed fault outlasts checks without a result", func(t *testing.T) {

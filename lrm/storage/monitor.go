@@ -11,8 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pveha/cfgparse/policy"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/lrm/internal/diskstate"
 	"pveha/lrm/internal/storagecfg"
 	"pveha/node/replication"
 	"pveha/node/storageprobe"
@@ -44,18 +46,19 @@ type MonitorConfig struct {
 	// Processes returns the guests that have a process on this node.
 	Processes func() ([]ha.SID, error)
 	// WatchDisks is that of agent.Agent.
-	WatchDisks func(ctx context.Context, sid ha.SID, storage string, report func(disk ha.Disk, known bool))
+	WatchDisks func(ctx context.Context, sid ha.SID, storage string, access diskstate.Access, report func(disk ha.Disk, known bool))
 	// ReplicationState is the path of [replication.StateFile].
 	ReplicationState string
 }
 
 // Monitor provides [ha.Conditions.Storages], [ha.Conditions.Disks] and [ha.Conditions.Replicas]. It probes a storage
-// only while an HA guest on any node has a disk there and pvestatd has no fresh figures for it. It tests the disks of
+// only while an HA guest on any node has a disk there and pvestatd has no fresh figures for it. It watches the disks of
 // the local guests only while that probe fails or hangs.
 type Monitor struct {
-	cfg     MonitorConfig
-	changed chan struct{}
-	current atomic.Pointer[ha.Conditions]
+	cfg      MonitorConfig
+	changed  chan struct{}
+	current  atomic.Pointer[ha.Conditions]
+	policies atomic.Pointer[policy.Applied]
 
 	nextCheck time.Time
 	disks     diskWatches
@@ -70,8 +73,12 @@ func NewMonitor(cfg MonitorConfig) *Monitor {
 	m := &Monitor{cfg: cfg, changed: make(chan struct{}, 1), probes: map[string]*probed{}, activated: map[string]bool{}}
 	m.disks = diskWatches{watch: cfg.WatchDisks, active: map[guestOnStorage]*diskWatch{}}
 	m.current.Store(&ha.Conditions{})
+	m.policies.Store(&policy.Applied{})
 	return m
 }
+
+// SetPolicies tells the monitor which guests have move-after. It is safe to call while the monitor runs.
+func (m *Monitor) SetPolicies(applied *policy.Applied) { m.policies.Store(applied) }
 
 // Conditions returns the latest observations.
 func (m *Monitor) Conditions() ha.Conditions { return *m.current.Load() }
@@ -142,9 +149,9 @@ func (m *Monitor) confirmedFaults(published ha.Conditions) map[string]storagecfg
 }
 
 // suspectDisks returns the local HA guests on each storage that is suspect.
-func (m *Monitor) suspectDisks() map[guestOnStorage]bool {
+func (m *Monitor) suspectDisks() map[guestOnStorage]diskstate.Access {
 	processes := sync.OnceValues(m.cfg.Processes)
-	suspect := map[guestOnStorage]bool{}
+	suspect := map[guestOnStorage]diskstate.Access{}
 	for id, p := range m.probes {
 		if !p.isSuspect() {
 			continue
@@ -152,11 +159,18 @@ func (m *Monitor) suspectDisks() map[guestOnStorage]bool {
 		running, _ := processes() // after an error nothing is known of any guest
 		for _, sid := range running {
 			if slices.Contains(m.users[id], sid) {
-				suspect[guestOnStorage{sid: sid, storage: id}] = true
+				suspect[guestOnStorage{sid: sid, storage: id}] = m.accessTo(sid)
 			}
 		}
 	}
 	return suspect
+}
+
+func (m *Monitor) accessTo(sid ha.SID) diskstate.Access {
+	if m.policies.Load().Health[sid].MoveDelay(sid) > 0 {
+		return diskstate.MayTest
+	}
+	return diskstate.ObserveOnly
 }
 
 func (m *Monitor) setProbes(wanted map[string]storagecfg.Definition) {

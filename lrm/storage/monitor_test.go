@@ -14,6 +14,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/lrm/internal/diskstate"
 	"pveha/node/storageprobe"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/fake"
@@ -31,6 +32,7 @@ type testNode struct {
 	version  int64                   // of the configuration of vm:100
 	disk     atomic.Pointer[ha.Disk] // what the test of the disk of vm:100 finds; nil for nothing
 	watches  atomic.Int32            // how many such tests run
+	testing  atomic.Int32            // how many of them may send requests
 }
 
 func newTestNode(t *testing.T, section, answer string) *testNode {
@@ -50,7 +52,11 @@ func newTestNode(t *testing.T, section, answer string) *testNode {
 	return n
 }
 
-func (n *testNode) watchDisks(ctx context.Context, _ ha.SID, _ string, report func(ha.Disk, bool)) {
+func (n *testNode) watchDisks(ctx context.Context, _ ha.SID, _ string, access diskstate.Access, report func(ha.Disk, bool)) {
+	if access == diskstate.MayTest {
+		n.testing.Add(1)
+		defer n.testing.Add(-1)
+	}
 	n.watches.Add(1)
 	defer n.watches.Add(-1)
 	for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {

@@ -17,7 +17,7 @@ var evacuationMutations = []mutation{
 	{
 		name: "disk is not tested before the kill", scenario: "probes-of-a-working-storage-fail", breaks: []string{invariants.NoHarm},
 		rule: "A guest that completes requests is not killed.",
-		edit: edit{actionMove, "if m.CompletesRequests(m.SID, []string{m.DiskFault.Storage}) {", "if false {"},
+		edit: edit{actionMove, "if m.TestDisks(m.SID, []string{m.DiskFault.Storage}) != DisksFail {", "if false {"},
 	},
 	{
 		name: "obstacle is ignored", scenario: "hard-mount-hangs", breaks: []string{invariants.Evacuates},

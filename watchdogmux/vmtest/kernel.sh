@@ -3,7 +3,7 @@
 # watchdogs, of a disk and of pvpanic. Needs apt-get, dpkg-deb, tar and xz.
 set -euo pipefail
 dir=$1
-if [ -e "$dir/vmlinux" ] && [ -e "$dir/pvpanic.ko" ]; then
+if [ -e "$dir/vmlinux" ] && [ -e "$dir/sd_mod.ko" ]; then
     exit 0
 fi
 mkdir -p "$dir/package"
@@ -16,7 +16,8 @@ fi
 (cd "$dir/package" && apt-get download -q "$package")
 dpkg-deb --fsys-tarfile "$dir/package/$package"_*.deb | tar -x -C "$dir/package" --wildcards \
     './boot/vmlinuz-*' '*/drivers/watchdog/*' '*/drivers/char/ipmi/*' '*/drivers/mfd/*' \
-    '*/drivers/misc/pvpanic/*' '*/drivers/*virtio*' '*/fs/ext4/*' '*/fs/jbd2/*' '*/fs/mbcache.ko*' '*/crc*.ko*'
+    '*/drivers/misc/pvpanic/*' '*/drivers/*virtio*' '*/fs/ext4/*' '*/fs/jbd2/*' '*/fs/mbcache.ko*' '*/crc*.ko*' \
+    '*/drivers/scsi/scsi_*' '*/drivers/scsi/sd_mod.ko*' '*/kernel/block/*'
 find "$dir/package" -name '*.ko.xz' -exec xz -d {} +
 find "$dir/package" -name '*.ko' -exec mv -t "$dir" {} +
 

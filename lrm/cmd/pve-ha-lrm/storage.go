@@ -27,6 +27,7 @@ func monitorStorage(cfg *pve.Config) (stop func(), err error) {
 		WatchDisks: guests.WatchDisks,
 	})
 	cfg.Monitors = append(cfg.Monitors, monitor)
+	cfg.OnPolicies = monitor.SetPolicies
 	ctx, cancel := context.WithCancel(context.Background())
 	go monitor.Run(ctx)
 	return cancel, nil

@@ -123,3 +123,39 @@ func TestDiskState(t *testing.T) {
 		require.Zero(t, v.run(time.Second, hung))
 	})
 }
+
+func TestFindingWithoutTests(t *testing.T) {
+	type (
+		counters = diskstate.Counters
+		queue    = diskstate.Queue
+	)
+	const hang, fail = "requests to its disk a hang", "requests to its disk a fail"
+	for name, c := range map[string]struct {
+		at    func(second uint64) counters
+		works bool
+		fault string
+	}{
+		"idle":                   {at: func(uint64) counters { return counters{} }},
+		"busy":                   {works: true, at: func(s uint64) counters { return counters{Completed: s, Queue: queue{Pending: 4, Returned: s}} }},
+		"a recent success":       {works: true, at: func(s uint64) counters { return counters{Completed: min(s, 70)} }},
+		"an old success":         {at: func(s uint64) counters { return counters{Completed: min(s, 5)} }},
+		"a request stays":        {fault: hang, at: func(uint64) counters { return counters{Queue: queue{Pending: 1}} }},
+		"requests pile up":       {fault: hang, at: func(s uint64) counters { return counters{Queue: queue{Pending: s}} }},
+		"a request is new":       {at: func(s uint64) counters { return counters{Queue: queue{Pending: s / 95}} }},
+		"only discards":          {at: func(s uint64) counters { return counters{Queue: queue{Pending: 1, Returned: s / 5}} }},
+		"a hung flush has ended": {at: func(s uint64) counters { return counters{Queue: queue{Pending: 1 - s/100, Returned: s / 100}} }},
+		"one error":              {at: func(s uint64) counters { return counters{Failed: s / 85} }},
+		"repeated errors":        {fault: fail, at: func(s uint64) counters { return counters{Failed: s / 5} }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var disks diskstate.Disks
+			now := time.Unix(1e9, 0)
+			for second := range uint64(101) {
+				now = now.Add(time.Second)
+				disks.Observe(now, map[string]counters{"a": c.at(second)})
+			}
+			require.Equal(t, c.works, disks.Finding().Works)
+			require.Equal(t, c.fault, disks.Finding().Fault)
+		})
+	}
+}

@@ -6,7 +6,6 @@ package qmp
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -22,9 +21,9 @@ type Conn struct {
 
 // request is a command. Its ID is its name.
 type request struct {
-	Execute   string            `json:"execute"`
-	Arguments map[string]string `json:"arguments,omitempty"`
-	ID        string            `json:"id"`
+	Execute   string          `json:"execute"`
+	Arguments json.RawMessage `json:"arguments,omitempty"`
+	ID        string          `json:"id"`
 }
 
 // message is a greeting, an event or a reply.
@@ -37,6 +36,11 @@ type message struct {
 }
 
 func (m message) id() string { return strings.Trim(string(m.ID), `"`) }
+
+// RefusedError is an error with which QEMU has answered a command.
+type RefusedError struct{ Reason string }
+
+func (e RefusedError) Error() string { return e.Reason }
 
 // Dial connects to a monitor. It does not wait: if the listen queue is full, it fails with EAGAIN. The
 // connection reads at most maxBytes in total, so that a peer that is not QEMU cannot exhaust the memory.
@@ -60,7 +64,7 @@ func (c *Conn) AwaitGreeting() error { return c.in.Decode(&struct{}{}) }
 
 // Execute runs one command and returns its result. It skips the greeting and events. A reply to any other
 // command is an error.
-func (c *Conn) Execute(command string, arguments map[string]string) (json.RawMessage, error) {
+func (c *Conn) Execute(command string, arguments json.RawMessage) (json.RawMessage, error) {
 	if err := c.send(request{Execute: command, Arguments: arguments, ID: command}); err != nil {
 		return nil, err
 	}
@@ -70,7 +74,7 @@ func (c *Conn) Execute(command string, arguments map[string]string) (json.RawMes
 		case err != nil:
 			return nil, err
 		case m.Error != nil:
-			return nil, errors.New(m.Error.Desc)
+			return nil, RefusedError{Reason: m.Error.Desc}
 		case m.Return == nil:
 			continue
 		case m.id() != command:

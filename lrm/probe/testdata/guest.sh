@@ -15,6 +15,7 @@ mkdir -p root/{bin,dev,mnt,modules,proc,run,sys}
 cp agent/busybox agent/usr/sbin/qemu-ga root/bin/
 cp "$here/init" root/
 ldd root/bin/qemu-ga | grep -o '/[^ ]*' | xargs cp -L --parents -t root
-cp virtio*.ko pvpanic*.ko ext4.ko jbd2.ko mbcache.ko crc*.ko root/modules/
+cp virtio*.ko scsi_*.ko sd_mod.ko pvpanic*.ko ext4.ko jbd2.ko mbcache.ko crc*.ko root/modules/
+[ ! -e t10-pi.ko ] || cp t10-pi.ko root/modules/ # newer kernels have it built in
 (cd root && find . | ../agent/busybox cpio -o -H newc) >agent.cpio
 rm -r root

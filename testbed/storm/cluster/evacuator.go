@@ -30,10 +30,13 @@ func agentOfWorker(p *Process) action.Agent {
 // UsesStorage implements [action.Evacuator].
 func (evacuator) UsesStorage(ha.SID, []string) (bool, error) { return true, nil }
 
-// CompletesRequests implements [action.Evacuator].
-func (e evacuator) CompletesRequests(ha.SID, []string) bool {
+// TestDisks implements [action.Evacuator].
+func (e evacuator) TestDisks(ha.SID, []string) action.DiskResult {
 	e.Pause(e.upTo(lookTime))
-	return !e.Host.Disks.hangs()
+	if e.Host.Disks.hangs() {
+		return action.DisksFail
+	}
+	return action.DisksWork
 }
 
 // CheckSSH implements [action.Evacuator].
