@@ -200,9 +200,13 @@ web-test: build $(if $(PVE),,$(EXTJS)) ## test the API routes and panels on such
 	cd web/e2e && exec $(CURDIR)/$(NODES)/web.test -test.timeout 50m -test.parallel $(if $(PVE),2,4) \
 		$(if $(BENCH),-test.run '^$$' -test.bench '$(BENCH)' -test.benchtime 1x) $(patsubst -%,-test.%,$(TESTFLAGS))
 
+# Proxmox VE 8 has a much newer QEMU than Debian 12. The backport, 10.0.2, is also the one that a test read can crash.
+QEMU_PACKAGES := qemu-block-extra qemu-system-common qemu-system-data qemu-system-x86 seabios
+QEMU_SOURCE   := $(if $(filter bookworm,$(SUITE)),/bookworm-backports)
+
 # The kernel is for the node that is a virtual machine. tiny-initramfs saves building an initramfs.
 STORAGE_PACKAGES := ceph-fuse ceph-mds ceph-mgr ceph-mon ceph-osd fuse3 tgt netbase nfs-common nfs-ganesha nfs-ganesha-vfs \
-	qemu-block-extra qemu-system-x86 swtpm e2fsprogs perl busybox-static kmod linux-image-amd64 tiny-initramfs
+	$(addsuffix $(QEMU_SOURCE),$(QEMU_PACKAGES)) swtpm lvm2 drbd-utils e2fsprogs perl busybox-static kmod linux-image-amd64 tiny-initramfs
 comma := ,
 
 # PVE is as for web-test. PRODUCT is another checkout, already built, whose programs are tested instead.

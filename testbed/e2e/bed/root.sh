@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # root.sh DIR SUITE [PACKAGE,...]: creates the base of every node: DIR/root, a small Debian of
 # that suite with systemd and those packages, and DIR/nspawn, the program that boots it as a
-# container. Needs mmdebstrap, apt-get and dpkg.
+# container. A package may be given as NAME/SUITE-backports. Needs mmdebstrap, apt-get and dpkg.
 set -euo pipefail
 dir=$1 suite=$2
 mkdir -p "$dir"
@@ -31,6 +31,10 @@ for set in "${spare[@]}"; do
     folder="\$1/opt/${set%% *}"
     hooks+=("--customize-hook=mkdir -p \"$folder/partial\" && APT_CONFIG=\$MMDEBSTRAP_APT_CONFIG apt-get -qq -o Dir::Cache::archives=\"$folder\" install --download-only ${set#* }")
 done
+
+if [[ $packages == */$suite-backports* ]]; then
+    hooks+=("--setup-hook=echo 'deb http://deb.debian.org/debian $suite-backports main' >>\"\$1/etc/apt/sources.list\"")
+fi
 
 if [ ! -d root ] || ! grep -qsxF "$packages ${spare[*]}" root.packages; then
     echo "Making a small Debian in $dir, once. That takes some minutes ..." >&2

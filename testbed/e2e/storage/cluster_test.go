@@ -70,7 +70,7 @@ func newCluster(t *testing.T, s setup) *cluster {
 	require.NoError(t, <-booted)
 	require.NoError(t, c.ConnectSSH())
 	c.onAllNodes("systemctl", "start", "pvestatd")
-	c.startGuests()
+	c.startGuests(s.kernel)
 	t.Logf("the guests run after %.0f s", time.Since(began).Seconds())
 	return c
 }
@@ -113,7 +113,8 @@ func (c *cluster) prepare(inner *bed.Cluster, s setup) (err error) {
 	return errors.Join(problems...)
 }
 
-func (c *cluster) startGuests() {
+// startGuests starts one guest at a time if the node is slow.
+func (c *cluster) startGuests(slowNode bool) {
 	c.t.Helper()
 	for _, g := range c.guests {
 		socket, err := c.server.ListenUDP(heartbeatPort(g.id))
@@ -125,8 +126,11 @@ func (c *cluster) startGuests() {
 	}
 	for _, g := range c.guests {
 		c.run(spare, "ha-manager", "add", g.sid(), "--max_relocate", "0")
-		c.settle(g)
+		if slowNode {
+			c.settle(g)
+		}
 	}
+	c.settle(c.guests...)
 	c.awaitLife(c.guests...)
 	c.requireUntouched(c.guests...)
 }

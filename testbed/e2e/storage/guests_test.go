@@ -22,6 +22,8 @@ type guest struct {
 	container bool
 	busy      bool // it writes once a second; an idle guest makes no request after its boot
 	tpm       bool // swtpm keeps its state on the same storage
+	// noIOThread departs from the VM that the wizard of Proxmox VE creates, and so allows test reads through QEMU.
+	noIOThread bool
 
 	heartbeats
 }
@@ -58,8 +60,12 @@ func (g *guest) config() (name, text string) {
 		text = fmt.Sprintf("hostname: ct%d\nmemory: 32\nnet0: name=eth0,hwaddr=%s\nrootfs: %s:%s\n", g.id, card, g.storage, g.volume())
 		return fmt.Sprintf("nodes/%s/lxc/%d.conf", victim, g.id), text
 	}
-	text = fmt.Sprintf("kvm: 0\nmemory: 32\nname: vm%d\nnet0: virtio=%s\nscsi0: %s:%s,size=1M\n", g.id, card, g.storage, g.volume())
-	text += "scsihw: virtio-scsi-pci\ntablet: 0\nvga: none\n"
+	options := "iothread=1,size=1M"
+	if g.noIOThread {
+		options = "size=1M"
+	}
+	text = fmt.Sprintf("kvm: 0\nmemory: 32\nname: vm%d\nnet0: virtio=%s\nscsi0: %s:%s,%s\n", g.id, card, g.storage, g.volume(), options)
+	text += "scsihw: virtio-scsi-single\ntablet: 0\nvga: none\n"
 	if g.tpm {
 		text += fmt.Sprintf("tpmstate0: %s:%s,size=4M,version=v2.0\n", g.storage, g.tpmVolume())
 	}

@@ -29,7 +29,7 @@ func TestKernelRBD(t *testing.T) {
 		kernel: true, network: []string{"modprobe rbd"}, storages: []storage{krbd, librbd},
 		guests: []*guest{
 			{id: 100, storage: krbd, busy: true},
-			{id: 101, storage: krbd},
+			{id: 101, storage: krbd, noIOThread: true},
 			{id: 102, storage: librbd, busy: true, tpm: true},
 			{id: 200, storage: krbd, busy: true, container: true},
 			{id: 201, storage: krbd, container: true},

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/kit/wizard"
 )
 
 func TestVMsLeaveANodeWithoutItsStorageNetwork(t *testing.T) {
@@ -19,9 +21,9 @@ func TestVMsLeaveANodeWithoutItsStorageNetwork(t *testing.T) {
 		storages: []storage{librbd, iscsi},
 		guests: []*guest{
 			{id: 100, storage: librbd, busy: true},
-			{id: 101, storage: librbd},
+			{id: 101, storage: librbd, noIOThread: true},
 			{id: 102, storage: iscsi, busy: true},
-			{id: 103, storage: iscsi},
+			{id: 103, storage: iscsi, noIOThread: true},
 		},
 	})
 	c.addPolicy()
@@ -47,6 +49,22 @@ func TestVMsLeaveANodeWithoutItsStorageNetwork(t *testing.T) {
 		c.requireNoLateWrite(g)
 	}
 	c.awaitAllClear()
+}
+
+// Nothing is known of its disk, and it does not miss it.
+func TestIdleVMWithAnIOThreadIsLeftAlone(t *testing.T) {
+	t.Parallel()
+	c := cephCluster(t)
+	busy, idle := c.guests[0], c.guests[1]
+	require.NoError(t, c.storageNetwork.Cut(c.Node(victim)))
+	c.awaitRestartElsewhere(busy)
+	c.awaitNotMoved(idle)
+	require.NotContains(t, c.conditions(victim).Disks, idle.sid())
+	c.awaitLife(c.guests...)
+
+	require.NoError(t, c.storageNetwork.Mend(c.Node(victim)))
+	c.awaitAllClear()
+	c.requireNoAction(idle)
 }
 
 func TestStandbyNodeWithoutCephIsReported(t *testing.T) {
@@ -82,9 +100,8 @@ func TestSecondCopyIsNoticed(t *testing.T) {
 	vm := &guest{id: 100, storage: sharedDir, busy: true}
 	c := newCluster(t, setup{storages: []storage{sharedDir}, guests: []*guest{vm}})
 	c.guests = nil // the checks at the end would fail
-	c.run(spare, "systemd-run", "/usr/bin/kvm", "-id", "100", "-nodefaults", "-display", "none", "-m", "32", "-accel", "tcg",
-		"-drive", "if=none,id=disk,format=raw,file=/srv/shared/"+vm.imageName(),
-		"-device", "virtio-scsi-pci,addr=5", "-device", "scsi-hd,drive=disk")
+	second := []string{"systemd-run", "/usr/bin/kvm", "-id", "100", "-nodefaults", "-display", "none", "-m", "32", "-accel", "tcg"}
+	c.run(spare, append(second, wizard.Drive("file=/srv/shared/"+vm.imageName())...)...)
 	c.eventually("the heartbeats of both copies alternate", func() (bool, error) {
 		runs, _ := vm.history()
 		return len(runs) > 2 && runs[1] == run{2, spare} && runs[2] == run{1, victim}, nil

@@ -60,9 +60,10 @@ func TestProbesOfQEMUsOwnClients(t *testing.T) {
 	require.NoError(t, c.storageNetwork.Cut(c.Node(victim)))
 	c.awaitFailed(victim, librbd, iscsi)
 	c.measure(cut, time.Now(), "from the cut until both storages are reported")
-	for sid, disk := range c.awaitHungDisks(c.guests...) {
+	for sid, disk := range c.awaitHungDisks(c.guests[0], c.guests[2]) {
 		require.Empty(t, disk.Obstacle, sid)
 	}
+	require.Len(t, c.conditions(victim).Disks, 2, "the idle disks are not tested")
 	require.Contains(t, c.run(victim, bed.ActionProgram, "storage-status", string(librbd)), "done failed\n")
 	c.awaitLife(c.guests[1], c.guests[3]) // no probe has frozen the idle ones
 	require.Regexp(t, `^HA CRITICAL`, c.ask(spare, "status", "--check"))
@@ -110,6 +111,10 @@ func TestProbeOfCephFS(t *testing.T) {
 
 	require.NoError(t, c.storageNetwork.Cut(c.Node(victim)))
 	c.awaitFailed(victim, onCephFS)
+	require.Contains(t, c.awaitHungDisks(vm)[vm.sid()].Obstacle, "it has no 'move-after'")
+	require.NotContains(t, c.conditions(victim).Disks, idle.sid())
+	c.addPolicy()
+	c.awaitHungDisks(idle)
 	for sid, disk := range c.awaitHungDisks(c.guests...) {
 		require.NotEmpty(t, disk.Obstacle, "the stop of %s on CephFS cannot be verified", sid)
 	}
@@ -119,6 +124,7 @@ func TestProbeOfCephFS(t *testing.T) {
 	c.awaitNoHungDisks()
 	c.awaitLife(c.guests...)
 
+	c.run(spare, "ha-manager", "policy", "remove", "follow")
 	c.evict(victim)
 	c.eventually("the mount answers only statfs", func() (bool, error) {
 		_, err := c.Node(victim).Run("sh", "-c", `stat -f "$0" && ! ls "$0"`, cephFSPath)

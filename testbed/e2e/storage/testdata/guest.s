@@ -52,8 +52,8 @@
         out %eax, %dx
         .endm
 
-        .macro pci device, function, register, value
-        out32 0xcf8, (0x80000000 | \device << 11 | \function << 8 | \register)
+        .macro pci bus, device, function, register, value
+        out32 0xcf8, (0x80000000 | \bus << 16 | \device << 11 | \function << 8 | \register)
         out32 0xcfc, \value
         .endm
 
@@ -96,12 +96,16 @@ start:
         out8 0x70, 0x0b
         out8 0x71, 0x42
 
-        pci 1, 3, 0x40, (POWER | 1)
-        pci 1, 3, 0x80, 1
+        pci 0, 1, 3, 0x40, (POWER | 1)
+        pci 0, 1, 3, 0x80, 1
         out16 (POWER + 2), POWER_BUTTON
 
-        pci 5, 0, 0x10, (VIRTIO | 1)
-        pci 5, 0, 0x04, 5               # ports and DMA
+        # With virtio-scsi-single, the controller is behind a bridge.
+        pci 0, 5, 0, 0x18, 0x010100     # it leads to bus 1
+        pci 0, 5, 0, 0x1c, (VIRTIO | VIRTIO >> 8)
+        pci 0, 5, 0, 0x04, 5            # ports and DMA
+        pci 1, 1, 0, 0x10, (VIRTIO | 1)
+        pci 1, 1, 0, 0x04, 5
         out8 (VIRTIO + 18), 3           # there is a driver
         out32 (VIRTIO + 4), 0           # it has no features
         out16 (VIRTIO + 14), 2          # the queue for requests

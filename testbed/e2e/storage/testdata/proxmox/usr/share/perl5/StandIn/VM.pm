@@ -1,7 +1,7 @@
 package StandIn::VM;
 
 # Runs a VM in a real QEMU. The command line, the scope and the steps of a stop are those of
-# QemuServer.pm in qemu-server 9.2.6; before QEMU 10 it uses -drive, as Proxmox VE 8 does.
+# QemuServer.pm in qemu-server 9.2.6; on Debian 12 it uses -drive, as Proxmox VE 8 does.
 
 use strict;
 use warnings;
@@ -56,9 +56,16 @@ sub monitor {
     die "$failed - got timeout\n";
 }
 
-my sub has_blockdev {
-    my ($major) = `/usr/bin/kvm --version` =~ m/version (\d+)/;
-    return $major >= 10;
+my sub has_blockdev { return PVE::Tools::file_get_contents('/etc/debian_version') !~ m/\A12\./ }
+
+# The controller of scsi0 with "scsihw: virtio-scsi-single".
+my sub controller_arguments {
+    my ($config) = @_;
+
+    my @bridge = ('-device', 'pci-bridge,id=pci.3,chassis_nr=3,bus=pci.0,addr=0x5');
+    my $controller = 'virtio-scsi-pci,id=virtioscsi0,bus=pci.3,addr=0x1';
+    return (@bridge, '-device', $controller) if $config->{scsi0} !~ m/,iothread=1/;
+    return ('-object', 'iothread,id=iothread-virtioscsi0', @bridge, '-device', "$controller,iothread=iothread-virtioscsi0");
 }
 
 my sub drive_arguments {
@@ -105,8 +112,8 @@ sub start {
         '-chardev', 'socket,id=qmp,path=' . $self->file('qmp') . ',server=on,wait=off', '-mon', 'chardev=qmp,mode=control',
         '-chardev', 'socket,id=qmp-event,path=/var/run/qmeventd.sock', '-mon', 'chardev=qmp-event,mode=control',
         '-pidfile', $self->file('pid'), '-daemonize', '-machine', 'type=pc,accel=tcg', @tpm,
-        '-device', 'virtio-scsi-pci,id=scsihw0,bus=pci.0,addr=0x5', drive_arguments($storages, $disk),
-        '-device', 'scsi-hd,bus=scsihw0.0,channel=0,scsi-id=0,lun=0,drive=drive-scsi0,id=scsi0',
+        controller_arguments($config), drive_arguments($storages, $disk),
+        '-device', 'scsi-hd,bus=virtioscsi0.0,channel=0,scsi-id=0,lun=0,drive=drive-scsi0,id=scsi0',
         '-netdev', "type=tap,id=net0,ifname=tap${id}i0,script=/usr/libexec/qemu-server/pve-bridge,downscript=no",
         '-device', "virtio-net-pci,mac=$mac,netdev=net0,bus=pci.0,addr=0x12,id=net0", @more,
     );
