@@ -95,7 +95,7 @@ func FlushMain(args []string) int {
 // flush reports whether the kernel has no more writes for a volume. It may block for as long as the storage hangs.
 func (v Volume) flush() bool {
 	if v.Kind == Device || v.Kind == MountedDevice {
-		return v.flushDevice()
+		return v.flushDevice(unix.Open)
 	}
 	mounts, err := proc.Mounts(os.Getpid())
 	if err != nil {
@@ -171,7 +171,10 @@ func isOpenForWriting(path string) bool {
 	return false
 }
 
-func (v Volume) flushDevice() bool {
+// openFunc is open(2).
+type openFunc func(path string, flags int, mode uint32) (fd int, err error)
+
+func (v Volume) flushDevice(open openFunc) bool {
 	if deviceAttribute(v.Number, "dev") == "" || sequenceOf(v.Number) != v.Sequence {
 		return true // a device cannot be removed with requests in flight
 	}
@@ -179,7 +182,10 @@ func (v Volume) flushDevice() bool {
 	if v.Kind == MountedDevice && !v.InUse {
 		flags |= unix.O_EXCL // refused while it is mounted in any namespace
 	}
-	fd, err := unix.Open(v.Path, flags, 0)
+	fd, err := open(v.Path, flags, 0)
+	if isRefusal(err) {
+		return !v.InUse && v.isReleased(open)
+	}
 	if err == nil {
 		// Errors do not matter, because a block device does not repeat a failed write. The read waits behind the
 		// requests that multipath has queued, which do not count as in flight.
