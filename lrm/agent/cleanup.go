@@ -204,16 +204,3 @@ func (p Paths) cleansUp(sid ha.SID) (bool, error) {
 	}
 	return false, nil
 }
-
-// DeactivateVolumes unmaps the volumes of the containers among the guests, unless they run here again. It replaces the
-// post-stop hook of a monitor that was killed. The configurations may be on other nodes.
-func (a *Agent) DeactivateVolumes(guests []ha.SID) {
-	for _, sid := range guests {
-		if sid.Type() != "ct" {
-			continue
-		}
-		if err := a.act(sid, "deactivate"); err != nil {
-			a.log(ha.LevelWarning, sid, "unable to deactivate the volumes of service %s - %v", sid, err)
-		}
-	}
-}

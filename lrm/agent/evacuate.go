@@ -118,7 +118,8 @@ func (a *Agent) killContainer(sid ha.SID) error {
 	return os.WriteFile(filepath.Join(paths.Cgroup, "lxc.monitor", sid.Name(), "cgroup.kill"), []byte("1"), 0)
 }
 
-// HandOver implements [action.Evacuator]. It does all that an offline migration does on shared storage.
+// HandOver implements [action.Evacuator]. It only moves the configuration. An offline migration would also deactivate
+// the volumes, which is left to the [Deactivator] because it needs the storage.
 func (a *Agent) HandOver(sid ha.SID, target string) error {
 	if _, err := a.runsOn(sid); err != nil { // waits for a container that was just rebooting
 		return err
@@ -147,5 +148,6 @@ func (a *Agent) HandOver(sid ha.SID, target string) error {
 	if lock != "" || life != "" {
 		return fmt.Errorf("service %s is not moved: it was locked or started again", sid)
 	}
+	a.requestDeactivation(sid)
 	return guest.Steal(context.Background(), a.cfg.Files, sid, a.cfg.Node, target)
 }

@@ -5,7 +5,6 @@ import (
 	"os/exec"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -50,15 +49,6 @@ func TestContainerWithProcessesButNoMonitorIsNotStopped(t *testing.T) {
 		return known && !alive
 	})
 	require.False(t, w.Killed("ct:200"))
-}
-
-func TestVolumesOfStoppedContainersAreDeactivated(t *testing.T) {
-	sockets := put(t, "0: 00000002 00000000 00010000 0001 01 1 @/var/lib/lxc/201/command\n", t.TempDir(), "unix")
-	a := newAPI(t, executing, map[string]string{"SOCKETS": sockets})
-	a.agent.DeactivateVolumes([]ha.SID{"ct:200", "ct:201", "ct:999", "vm:100"})
-	require.Empty(t, a.log.text())
-	calls := slices.DeleteFunc(a.recorded(t), func(call string) bool { return !strings.HasPrefix(call, "vm_stop_cleanup") })
-	require.Equal(t, []string{"vm_stop_cleanup 200 rbd:vm-200-disk-0"}, calls)
 }
 
 func TestStorageStatus(t *testing.T) {

@@ -120,6 +120,6 @@ func (i Isolation) AlertIsolation(subject, text string) { i.alert("fencing", sub
 // CleanUp implements [isolation.Cleaner].
 func (i Isolation) CleanUp(stopped []ha.SID) {
 	if i.Deactivate != nil {
-		go i.Deactivate(stopped)
+		i.Deactivate(stopped)
 	}
 }

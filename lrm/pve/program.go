@@ -43,7 +43,8 @@ type Services struct {
 	Start    func()   // is called before the first round
 	Reload   func()   // may be nil
 	Close    func()
-	// Deactivate releases the volumes of services that the Quiescer has stopped. It may block, and may be nil.
+	// Deactivate requests the release of the volumes of services that the Quiescer has stopped. It must not block, and
+	// may be nil.
 	Deactivate func(stopped []ha.SID)
 }
 

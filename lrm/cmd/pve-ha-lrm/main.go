@@ -3,7 +3,9 @@
 package main
 
 import (
+	"context"
 	"path/filepath"
+	"slices"
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
@@ -49,13 +51,20 @@ func open(cfg *pve.Config) (pve.Services, error) {
 		return pve.Services{}, err
 	}
 	stopLinks := monitorLinks(cfg)
+	deactivator, err := newDeactivator(cfg)
+	if err != nil {
+		return pve.Services{}, err
+	}
+	ctx, stopDeactivator := context.WithCancel(context.Background())
+	go deactivator.Run(ctx)
 	return pve.Services{
 		Agent:      agent.New(agents),
 		Quiescer:   quiesce.Quiescer{Guests: guests, Action: actionProgram},
-		Deactivate: agent.New(agents).DeactivateVolumes,
+		Deactivate: deactivator.AddContainers,
 		Start:      forks.Retire, // replace the server of a crashed LRM or of an earlier release
 		Reload:     forks.Retire,
 		Close: func() {
+			stopDeactivator()
 			stopLinks()
 			stopStorage()
 			forks.Close()
@@ -63,6 +72,19 @@ func open(cfg *pve.Config) (pve.Services, error) {
 			_ = guests.Close()
 		},
 	}, nil
+}
+
+func newDeactivator(cfg *pve.Config) (*agent.Deactivator, error) {
+	files, err := pmxcfsio.New(pmxcfsio.Config{}) // a hung read must not use up one of the daemon's slots
+	if err != nil {
+		return nil, err
+	}
+	hasFault := func(storage string) bool {
+		return slices.ContainsFunc(cfg.Monitors, func(m pve.Monitor) bool { return m.Conditions().Storages[storage].Fault != "" })
+	}
+	return agent.NewDeactivator(agent.DeactivatorConfig{
+		Agent: agentConfig(cfg.Node, files, cfg.Log), Guests: cfg.Files.Guests, HasFault: hasFault,
+	}), nil
 }
 
 func agentConfig(node string, files guest.Files, log func(ha.Entry)) agent.Config {

@@ -1,8 +1,8 @@
 package PVE::Storage::Plugin;
 
 # The ways in which the plugins of pve-storage 9.1.7 answer. RBDPlugin needs the RPC
-# environment (PVE::RADOS::new), and dies if it cannot connect. LVMPlugin returns nothing,
-# and ISCSIPlugin calls a session active even if its portal is unreachable.
+# environment (PVE::RADOS::new), and dies if it cannot connect. LVMPlugin and NFSPlugin return
+# nothing, and ISCSIPlugin calls a session active even if its portal is unreachable.
 #
 #     RADOS_ERROR   the reason why Ceph cannot be reached
 sub lookup { $_[0] }
@@ -15,6 +15,6 @@ sub status {
         die "$ENV{RADOS_ERROR}\n" if $ENV{RADOS_ERROR};
     }
     die "open3: fork failed\n" if $id eq 'lvmthin';
-    return $id eq 'lvm' ? undef : (0, 0, 0, 1);
+    return $id eq 'lvm' || $id eq 'nfs' ? undef : (0, 0, 0, 1);
 }
 1;

@@ -5,17 +5,11 @@ package PVE::LXC;
 use strict;
 use warnings;
 
-use PVE::Storage;
 use StandIn::Container;
 
 sub check_running { return StandIn::Container->new($_[0])->runs() }
 
-sub vm_stop_cleanup {
-    my ($storages, $id, $config) = @_;
-
-    eval { PVE::Storage::deactivate_volumes($storages, [StandIn::Container->volumes_of($config)]) };
-    warn $@ if $@;
-}
+sub PVE::LXC::Config::get_vm_volumes { return [StandIn::Container->volumes_of($_[1])] }
 
 sub PVE::LXC::Config::lock_config {
     my ($class, $id, $code) = @_;

@@ -5,6 +5,7 @@ package PVE::API2::Qemu;
 use strict;
 use warnings;
 
+use PVE::QemuServer;
 use StandIn::VM;
 
 sub vm_start {
