@@ -40,7 +40,7 @@ func (g *guest) volume() string {
 	switch {
 	case g.storage == iscsi:
 		return fmt.Sprint("lun", g.lun())
-	case g.onRBD():
+	case g.onRBD(), g.storage == lvm, g.storage == drbd:
 		return fmt.Sprintf("vm-%d-disk-0", g.id)
 	case g.container:
 		return fmt.Sprintf("%d/subvol-%[1]d-disk-0.subvol", g.id)

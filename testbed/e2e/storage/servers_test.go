@@ -22,6 +22,8 @@ const (
 	cephFS    storage = "cephfs"
 	onCephFS  storage = "fuse" // a directory on cephFS, because that type takes no disks
 	iscsi     storage = "san"
+	lvm       storage = "lvm"
+	drbd      storage = "drbd"
 	nfs       storage = "nas"
 	backupNFS storage = "backup"
 	sharedDir storage = "common" // a directory that all nodes have, and that never fails
@@ -43,6 +45,8 @@ var definitions = map[storage][]string{
 	cephFS:    {"cephfs", "path " + cephFSPath, "content iso", "fuse 1"},
 	onCephFS:  {"dir", "path " + cephFSPath, "is_mountpoint 1", "shared 1", "content images"},
 	iscsi:     {"iscsidirect", "portal " + diskAddress, "target " + iscsiTarget, "content images"},
+	lvm:       {"lvm", "vgname guests", "shared 1", "content images"},
+	drbd:      {"drbd", "content images"},
 	nfs:       {"nfs", "path /mnt/pve/nas", "server " + nasAddress, "export " + exportPath, "options vers=4.1", "content images,iso"},
 	backupNFS: {"nfs", "path /mnt/pve/backup", "server " + nasAddress, "export " + exportPath, "options vers=4.1", "content backup"},
 	sharedDir: {"dir", "path " + bed.SharedInside + "/common", "shared 1", "content images,rootdir"},

@@ -9,7 +9,9 @@ use PVE::Cluster;
 use PVE::INotify;
 use PVE::Storage::Plugin;
 use PVE::Storage::CephFSPlugin;
+use PVE::Storage::DRBDPlugin;
 use PVE::Storage::ISCSIDirectPlugin;
+use PVE::Storage::LVMPlugin;
 use PVE::Storage::NFSPlugin;
 use PVE::Storage::RBDPlugin;
 
@@ -33,6 +35,9 @@ sub storage_config {
     my ($config, $id) = @_;
     return $config->{ids}->{$id} // die "storage '$id' does not exist\n";
 }
+
+# No storage of the tests is restricted to some nodes.
+sub storage_check_node { return storage_config(@_) }
 
 sub parse_volume_id { return split(/:/, $_[0], 2) }
 
@@ -84,7 +89,15 @@ sub activate_volumes {
 
 sub deactivate_volumes {
     my ($config, $volumes) = @_;
-    call_for_volume('deactivate_volume', $config, $_) for @$volumes;
+
+    my @failed;
+    for my $volume (@$volumes) {
+        eval { call_for_volume('deactivate_volume', $config, $volume) };
+        my $error = $@ or next;
+        warn $error;
+        push @failed, $volume;
+    }
+    die "volume deactivation failed: @failed\n" if @failed;
 }
 
 sub path { return call_for_volume('path', @_) }

@@ -11,7 +11,7 @@ use PVE::Tools;
 # How long a directory may take to answer, in seconds.
 use constant TIMEOUT => 2;
 
-my %classes = (dir => '', cephfs => 'CephFS', iscsidirect => 'ISCSIDirect', nfs => 'NFS', rbd => 'RBD');
+my %classes = (dir => '', cephfs => 'CephFS', drbd => 'DRBD', iscsidirect => 'ISCSIDirect', lvm => 'LVM', nfs => 'NFS', rbd => 'RBD');
 
 sub lookup {
     my ($class, $type) = @_;
@@ -46,7 +46,10 @@ sub path {
 
 sub map_volume { return shift->path(@_) }
 
-sub qemu_blockdev_options { return { driver => 'file', filename => shift->path(@_) } }
+sub qemu_blockdev_options {
+    my $path = shift->path(@_);
+    return { driver => -b $path ? 'host_device' : 'file', filename => $path };
+}
 
 sub activate_volume { }
 sub deactivate_volume { }
