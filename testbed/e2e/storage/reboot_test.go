@@ -6,6 +6,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -18,10 +21,20 @@ import (
 // newConvergedCluster has a VM that writes to Ceph, and the administrator's flag noout on osd.3.
 func newConvergedCluster(t *testing.T) (*cluster, *guest) {
 	t.Helper()
-	vm := &guest{id: 100, storage: librbd, busy: true}
+	vm := &guest{id: 100, storage: librbd, busy: true, noIOThread: migrationCrashesQEMU(t)}
 	c := newCluster(t, setup{storages: []storage{librbd}, guests: []*guest{vm}, converged: true})
 	c.ceph("osd", "set-group", "noout", "osd.3")
 	return c, vm
+}
+
+// migrationCrashesQEMU reports whether the nodes have the QEMU that can crash when it migrates a VM on RBD with an I/O
+// thread, even without any HA stack. See the known issues.
+func migrationCrashesQEMU(t *testing.T) bool {
+	t.Helper()
+	root := filepath.Join(os.Getenv("PVEHA_E2E_ROOT"), "root")
+	version, err := exec.Command("chroot", root, "qemu-system-x86_64", "--version").Output()
+	require.NoError(t, err)
+	return strings.Contains(string(version), "version 10.0.2 ")
 }
 
 // rebootCommand runs "cluster reboot" on the spare node, and returns its output as one line.
