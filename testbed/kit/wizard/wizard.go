@@ -1,7 +1,7 @@
 // Package wizard has the QEMU options for the disk of a VM that the wizard of Proxmox VE creates: scsi0, on a controller of
 // its own with an I/O thread ("scsihw: virtio-scsi-single" and "iothread=1").
 //
-// Every test that runs a guest in QEMU uses that layout, because QEMU behaves differently with an I/O thread. The options are
+// Tests that run a guest use that layout by default, because QEMU behaves differently with an I/O thread. The options are
 // those of qemu-server 9.2.6, in config_to_command and in its test/cfg2cmd/scsihw-virtio-scsi-single.conf.cmd.
 package wizard
 
