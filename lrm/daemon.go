@@ -126,7 +126,7 @@ func (l *LRM) Iterate() (alive bool, err error) {
 		l.round.LogProblem(ha.LevelErr, "", "got unexpected error - %v", err)
 		return l.endRound()
 	}
-	if !alive && !l.shutdown.OfNode() {
+	if !alive {
 		l.env.StopWatching()
 	}
 	return alive, err

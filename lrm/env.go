@@ -103,7 +103,7 @@ type SyncBarrier interface {
 	// PrepareAnswer returns the answer to the current barrier requests that this LRM must publish in its status. It
 	// returns false if the answer cannot be determined.
 	PrepareAnswer() (ha.Answer, bool)
-	// StopWatching records that the LRM exits while its node stays up, and so may miss contacts with other nodes.
+	// StopWatching saves the record of contacts for the next LRM. It is the last call before the exit.
 	StopWatching()
 	// RestartBarrier starts a new barrier, so that earlier answers no longer count.
 	RestartBarrier()

@@ -67,7 +67,7 @@ func (f *statusFile) inherit() *ha.LRMStatus {
 	if err != nil {
 		return nil
 	}
-	f.answer = ha.Answer{Boot: last.Answer.Boot, Left: last.Answer.Left, Fingerprint: last.Answer.Fingerprint}
+	f.answer = ha.Answer{Boot: last.Answer.Boot, Left: last.Answer.Left, Fingerprint: last.Answer.Fingerprint, Contested: last.Answer.Contested}
 	return last
 }
 

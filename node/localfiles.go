@@ -11,6 +11,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/ownfile"
+	"pveha/node/barrier/seal"
 )
 
 // LocalFiles are small files of this node that survive a reset.
@@ -19,6 +20,7 @@ type LocalFiles interface {
 	LoadLocal(name string) ([]byte, error)
 	// SaveLocal replaces a file, and does not wait for the disk.
 	SaveLocal(name string, text []byte)
+	seal.Source
 }
 
 // LocalFiles returns the local files of this node.
@@ -46,6 +48,14 @@ func (d *stateDirectory) LoadLocal(name string) ([]byte, error) {
 		return nil, nil
 	}
 	return text, err
+}
+
+func (d *stateDirectory) TakeLocal(name string) ([]byte, error) {
+	text, readErr := d.LoadLocal(name)
+	if err := os.Remove(filepath.Join(d.path, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	return text, readErr
 }
 
 func (d *stateDirectory) SaveLocal(name string, text []byte) {

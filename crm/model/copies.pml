@@ -34,6 +34,7 @@ typedef Files {
   byte config;     /* the node that has the guest's configuration */
   byte own, other; /* the LRMs that list the guest: as their own, and in any other role */
   byte left;       /* the LRMs that have their peer in Left; always empty with three nodes */
+  byte contested;  /* the LRMs whose Left is contested */
   byte ended       /* the LRMs that have announced their exit; used only with NO_SILENCE */
 };
 Files f[N];
@@ -46,6 +47,8 @@ byte current = ALL, listed = ALL; /* the nodes with a verified replica, and with
 byte runs = 1, closed;            /* where the guest runs, and where it does so with the watchdog closed */
 byte informed;                    /* the nodes that have the report of that closed watchdog on their disk */
 bit overruled;                    /* the last survivor was confirmed off, and has not heard from the other node since */
+byte brief;                       /* the nodes that have lost quorum with a current replica, and not for long */
+byte majority = 3 - 3 * THREE;    /* the nodes that their peer has answered in this period of quorum */
 byte source = N;                  /* the source of a live migration, whose target has an empty QEMU */
 
 #define C       2
@@ -70,14 +73,14 @@ byte source = N;                  /* the source of a live migration, whose targe
 
 #define copy(from, to) f[to].state = f[from].state; f[to].node = f[from].node; f[to].guarded = f[from].guarded; \
   f[to].foreign = f[from].foreign; f[to].config = f[from].config; f[to].own = f[from].own; \
-  f[to].other = f[from].other; f[to].left = f[from].left; f[to].ended = f[from].ended
+  f[to].other = f[from].other; f[to].left = f[from].left; f[to].contested = f[from].contested; f[to].ended = f[from].ended
 
 /* Clear guest lists that will be rewritten before they are read again, to reduce the state space. */
 #define forget(n) when(!in(listed, n) && !(NO_PROOF || NO_LISTED || NO_ABSENT || NO_SILENCE), f[n].own = 0; f[n].other = 0)
 
 /* A node passes the sync barrier at the earliest possible moment: when it shares its files with
  * another node that does not have it in Left. */
-#define hears(n)  when(in(group, n) && (NO_SHUN || !(my.left & ~only(n))), add(current, n))
+#define hears(n)  when(in(group, n) && (NO_SHUN || !(my.left & ~only(n))), add(current, n); drop(brief, n); when(!THREE, add(majority, n)))
 #define sendTo(n) when(shares(n), copy(me, n); hears(n)); forget(n)
 inline send() { each(sendTo) }
 
@@ -87,7 +90,7 @@ inline send() { each(sendTo) }
 inline part() { drop(group, me); group = (several(group) -> group : 0) }
 inline comes() { add(online, me); listed = 0; lockLost = 0; each(forget) }
 inline leaves() {
-  part(); mute = N; drop(online, me); drop(current, me); drop(listed, me); forget(me); provesAgain();
+  part(); mute = N; drop(online, me); drop(current, me); drop(listed, me); drop(majority, me); forget(me); provesAgain();
   when(NO_DISK && !in(closed, me), drop(informed, me));
   when(THREE && !several(online) && !NO_MINORITY, current = 0; listed = 0; lockLost = 0; each(forget))
 }
@@ -105,14 +108,14 @@ inline join() { add(group, me); add(group, next); passOn(); provesAgain(); send(
 
 /* This is the only effect of time in the model: a node that has been offline for long enough has been
  * reset, provided that its watchdog was open. */
-#define dies(n) when(!off(n) && !in(online | closed, n), printf("%c is reset by its watchdog\n", 'A' + n); ends(n))
+#define dies(n) when(!off(n) && !in(online | closed, n), printf("%c is reset by its watchdog\n", 'A' + n); ends(n); drop(brief, n))
 
 /* ---- The LRM */
 
 #define moves      (my.state == MIGRATE)
 #define expects(n) (moves && n == peer(my.node))
 #define owns(n)    (in(runs, n) && my.config == n)
-#define publish(n) drop(my.ended, n); when(!alone, drop(my.left, n)); when(!NO_LISTS, put(my.own, n, owns(n)); \
+#define publish(n) drop(my.ended, n); when(!alone, drop(my.left, n); drop(my.contested, n)); when(!NO_LISTS, put(my.own, n, owns(n)); \
   put(my.other, n, !owns(n) && (in(runs, n) || expects(n) || receives(n) && !NO_EMPTY)))
 
 #define answers(n) when(in(online & ~my.ended, n), publish(n))
@@ -121,9 +124,11 @@ inline callRoll() { each(answers); listed = online; send() }
 #define waitFor(n) if :: in(online & ~closed, n) -> publish(n) :: else -> drop(my.own, n); drop(my.other, n); dies(n) fi
 inline timePasses() { each(waitFor); listed = online; lockLost = 0; send() }
 
-#define mayConfirm (!THREE && alone && !in(current, me) && off(next) && !NO_CONFIRM)
+inline records() { when(!in(my.left, me) && !NO_CONTEST, add(my.contested, me)); add(my.left, me); drop(brief, me) }
+
+#define mayConfirm (!THREE && alone && in(~current | my.contested, me) && off(next) && !NO_CONFIRM)
 /* Left survives a reboot, so after a confirmation each node may have the other in Left. */
-inline confirm() { add(current, me); add(listed, me); when(in(f[next].left | my.left, next), overruled = 1) }
+inline confirm() { add(current, me); add(listed, me); brief = 0; drop(my.contested, me); when(in(f[next].left | my.left, next), overruled = 1) }
 /* An assumption that the code does not enforce: after such a confirmation, neither node continues
  * alone while the other runs the guest without a watchdog. */
 #define keptApart (!overruled || !(closed & ~only(me)) || NO_BOOT)
@@ -145,7 +150,7 @@ inline settle() {
 
 #define allows (my.state == FREEZE && unguarded(me, me))
 #define spread (in(group, me) || my.foreign && (unguarded(next, me) || unguarded((me + N - 1) % N, me)) || \
-  in(my.left, me) && alone)
+  in(my.left & ~my.contested, me) && alone)
 /* An assumption that the code does not enforce: with three nodes, at least one other node receives the
  * guest report. */
 #define delivers (!THREE || in(group, me) || NO_DELIVERY)
@@ -171,8 +176,8 @@ active [N] proctype host() provided (mute == N || mute == me) {
 end:
   do
   /* Faults. A node that is online alone has the vote of the QDevice, or of a corosync whose pmxcfs is stopped. */
-  :: d_step { !off(me) -> step("loses power"); leaves(); ends(me) }
-  :: d_step { up -> step("is cut off, or its pmxcfs stops"); leaves() }
+  :: d_step { !off(me) -> step("loses power"); leaves(); ends(me); drop(brief, me) }
+  :: d_step { up -> step("is cut off, or its pmxcfs stops"); when(!THREE && in(current, me), add(brief, me)); leaves() }
   :: d_step { off(me) -> step("boots, and has quorum"); comes() }
   :: d_step { !up && !off(me) -> step("has quorum again"); comes() }
   :: d_step { in(group, me) && settled -> step("can no longer send"); part(); mute = me }
@@ -183,10 +188,14 @@ end:
   /* The sync barrier */
   :: d_step { !THREE && alone && !in(current, me) && (in(my.left, me) && keptApart || NO_LEFT) ->
        step2("goes on without", next); when(NO_ABSENT || NO_LISTED, dies(next)); add(current, me) }
-  :: d_step { !THREE && in(group, me) -> step2("writes its question, which ends the record of", next); drop(my.left, next);
+  :: d_step { !THREE && in(group, me) -> step2("writes its question, which ends the record of", next);
+       drop(my.left, next); drop(my.contested, next);
        when(!my.left, overruled = 0); send() }
   :: d_step { mayConfirm -> step2("goes on, as a person confirms the death of", next); confirm() }
-  :: d_step { !THREE && in(current, me) && (alone || mute == me && NO_CALM) -> step2("records in Left:", next); add(my.left, me) }
+  :: d_step { !THREE && in(current, me) && (alone || mute == me && NO_CALM) -> step2("records in Left:", next); records() }
+  :: d_step { alone && in(brief, me) -> step2("is back after a short loss of quorum, and records in Left:", next); records() }
+  :: d_step { alone && in(current & my.contested, me) && (in(majority, me) || NO_MAJORITY) ->
+       step("keeps its quorum for the self-fencing timeout, which settles its record"); drop(my.contested, me); when(!NO_SHORT, brief = 0) }
   :: d_step { acts && settled && (online == ALL || NO_ABSENT) -> step("has the answers that it waits for"); callRoll() }
   :: d_step { acts && settled -> step("lets the time to die pass"); timePasses() }
 

@@ -60,7 +60,7 @@ var models = []model{{
 	searches: []search{{"absent node", nil}},
 	properties: map[string]string{
 		"assert(!(runs))": "X counts as down while it runs a guest",
-		"==issued":        "X runs a guest that is not in its latest known report",
+		"started":         "X runs a guest that is not on the list of its ended LRM",
 	},
 }}
 

@@ -101,6 +101,7 @@ func (l *LRMStatus) Clone() *LRMStatus {
 	c.Conditions = l.Conditions.Clone()
 	c.Migrations, c.Waits = maps.Clone(l.Migrations), maps.Clone(l.Waits)
 	c.Order, c.Health = maps.Clone(l.Order), maps.Clone(l.Health)
+	c.Answer.Contacts = maps.Clone(l.Answer.Contacts)
 	c.Answer.Watched = maps.Clone(l.Answer.Watched)
 	c.Answer.Absent = maps.Clone(l.Answer.Absent)
 	for node, a := range c.Answer.Absent {

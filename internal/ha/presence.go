@@ -12,15 +12,20 @@ import (
 // Answer is an LRM's part in the sync barrier, by which the nodes establish that they have the same
 // files (package node/barrier). The fields are sorted by their JSON keys.
 type Answer struct {
-	// Absent has what this node has recorded about each offline node. Releases before 0.20 leave it out.
+	// Absent is written only by release 0.20, and is no evidence.
 	Absent map[string]Absence `json:"absent,omitempty"`
 	// Awaits has the offline nodes that may have newer files. This node starts nothing meanwhile.
 	Awaits []string `json:"awaits,omitempty"`
 	// Boot identifies the boot in which this node's replica was last known to be up to date.
 	Boot string `json:"boot,omitempty"`
+	// Contacts has this node's record of contacts with the offline nodes.
+	Contacts map[string]Contact `json:"contacts,omitempty"`
+	// Contested means that the nodes in Left may continue without this one too, after a timed wait.
+	Contested bool `json:"contested,omitempty"`
 	// Current means that the replica is known to be up to date now.
 	Current bool `json:"current,omitempty"`
-	// Down has the offline nodes that are known to run no guest under their watchdog.
+	// Down has the offline nodes that are known to run no guest under their watchdog. Releases up to 0.20
+	// read it in place of Contacts.
 	Down []string `json:"down,omitempty"`
 	// Echo is the digest of the barrier requests that the LRM has read.
 	Echo string `json:"echo,omitempty"`
@@ -33,21 +38,26 @@ type Answer struct {
 	Left []string `json:"left,omitempty"`
 	// Lost has the offline nodes that this one has seen within the self-fencing timeout.
 	Lost []string `json:"lost,omitempty"`
+	// Protocol is 1 if the LRM follows the rules for Contested, which it does from release 0.21 on.
+	Protocol int `json:"protocol,omitempty"`
 	// Report is the version of the node's latest guest report, or 0 if its LRM issues none. A reader who
 	// knows a later one can tell that this status was rolled back.
 	Report int64 `json:"report,omitempty"`
 	// Timed means that the wait for the nodes in Awaits ends automatically once their self-fencing
 	// timeout has passed.
 	Timed bool `json:"timed,omitempty"`
-	// Watched maps nodes in Lost to the version of their last guest report. A node is included only
-	// if this node is certain to have received that report. Release 0.19 reads it in place of Absent.
+	// Watched is written only by releases 0.19 and 0.20, and is no evidence.
 	Watched map[string]int64 `json:"watched,omitempty"`
 }
+
+// AnswerProtocol is [Answer.Protocol] of this release.
+const AnswerProtocol = 1
 
 // Equal reports whether two answers say the same.
 func (a Answer) Equal(b Answer) bool {
 	return a.Boot == b.Boot && a.Current == b.Current && a.Echo == b.Echo && a.Timed == b.Timed &&
 		a.Report == b.Report && a.Fence == b.Fence && a.Fingerprint == b.Fingerprint &&
+		a.Contested == b.Contested && a.Protocol == b.Protocol && maps.Equal(a.Contacts, b.Contacts) &&
 		slices.Equal(a.Down, b.Down) && maps.Equal(a.Watched, b.Watched) && maps.EqualFunc(a.Absent, b.Absent, Absence.equal) &&
 		slices.Equal(a.Awaits, b.Awaits) && slices.Equal(a.Left, b.Left) && slices.Equal(a.Lost, b.Lost)
 }
@@ -111,4 +121,17 @@ func (a Answer) Wait() string {
 		return fmt.Sprintf("%s. The wait ends by itself after %d seconds", text, LockLifetime)
 	}
 	return text + ". " + then + strings.Join(commands, " and ")
+}
+
+// Contest describes what a contested record prevents, or returns "" if the node has none.
+func (a Answer) Contest() string {
+	if !a.Contested {
+		return ""
+	}
+	var commands []string
+	for _, node := range a.Left {
+		commands = append(commands, platform.Command(ConfirmCommand(node)))
+	}
+	return fmt.Sprintf("the watchdog cannot be closed while '%s' is away and may still continue alone, so a restart of the LRM or a disarm has to wait."+
+		" Bring it back. If it stays off, run %s", strings.Join(a.Left, "', '"), strings.Join(commands, " and "))
 }

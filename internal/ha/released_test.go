@@ -141,9 +141,9 @@ func TestReleasedWaitForAStalledNode(t *testing.T) {
 
 func TestReleasedAbsences(t *testing.T) {
 	withLRMStatus(t, "absent", func(t *testing.T, status *ha.LRMStatus) {
-		require.Equal(t, ha.Absence{Evidence: ha.EvidenceDown, Expired: true, Report: 1700000025}, status.Answer.AbsenceOf("node3"))
+		require.Equal(t, ha.Absence{Evidence: "down", Expired: true, Report: 1700000025}, status.Answer.Absent["node3"])
 	})
 	withLRMStatus(t, "witnesses", func(t *testing.T, status *ha.LRMStatus) {
-		require.Equal(t, ha.Absence{Evidence: ha.EvidenceDown, Report: 1003, Witnesses: []string{"n1", "n2"}}, status.Answer.AbsenceOf("n3"))
+		require.Equal(t, ha.Absence{Evidence: "down", Report: 1003, Witnesses: []string{"n1", "n2"}}, status.Answer.Absent["n3"])
 	})
 }

@@ -27,7 +27,7 @@ func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 		l.ReportUnwritten(slices.Sorted(maps.Keys(s.Guests)))
 		return err
 	}
-	l.ReportUnwritten(nil)
+	l.ReportWritten()
 	if l.unacknowledged {
 		l.unacknowledged = false
 		if err := l.workers.Acknowledge(); err != nil {

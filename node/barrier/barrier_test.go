@@ -186,7 +186,7 @@ func TestEnsureCurrent(t *testing.T) {
 		c.form(n[0]) // for a moment it has the quorum of the old membership
 		c.run(1)
 		c.form(n[1])
-		c.run(10)
+		c.run(barrier.SelfFenceTimeout)
 		c.form(n[0])
 		c.run(forever)
 		require.False(t, n[0].EnsureCurrent())

@@ -11,24 +11,44 @@ import (
 // version for [ha.Answer.Report]. The LRM calls it before it closes its watchdog, and whenever it
 // has listed its guests. guests must be sorted.
 func (b *Barrier) ReportUnprotected(guests []ha.SID) (version int64) {
-	x := &b.reports
+	x := &b.exchange
 	if !x.issues || !slices.Equal(x.unprotected, guests) {
 		x.issues = true
 		x.unprotected = slices.Clone(guests)
-		x.run(b.last)
+		x.run(b.members.view)
 	}
 	return x.table[b.node].Version
 }
 
-// ReportUnwritten takes the guests of an LRM that has failed to write its status, and nil after a
-// success. Such an LRM may keep its watchdog from expiring, so its silence must not be taken for a
-// reset. The list goes out with the next exchange, long before another node stops waiting.
+// ReportGuests takes the guests that are on this node or may be started here. The LRM calls it before a
+// start, and before it publishes its list. It keeps the map.
+func (b *Barrier) ReportGuests(guests map[ha.SID]bool) {
+	x := &b.exchange
+	before := x.guests
+	x.guests = guests
+	for sid := range guests {
+		if !before[sid] {
+			x.upToDate = false
+			x.run(b.members.view)
+			return
+		}
+	}
+}
+
+// ReportUnwritten takes the guests of an LRM that has failed to write its status. Such an LRM may keep its watchdog
+// from expiring, so its silence must not be taken for a reset. The list goes out with the next exchange, long before
+// another node stops waiting.
 func (b *Barrier) ReportUnwritten(guests []ha.SID) {
-	x := &b.reports
-	switch {
-	case len(guests) > 0:
-		x.unwritten = &unwrittenList{Time: b.env.Now(), Guests: guests}
-	case x.unwritten != nil:
+	x := &b.exchange
+	x.unwritten = &unwrittenList{Time: b.env.Now(), Guests: guests}
+	if x.upToDate && !x.unblocked {
+		x.unwritten.Blocked = x.table[b.node].Version
+	}
+}
+
+// ReportWritten withdraws that list.
+func (b *Barrier) ReportWritten() {
+	if x := &b.exchange; x.unwritten != nil {
 		x.unwritten = nil
 		x.next = 0
 	}
@@ -36,10 +56,10 @@ func (b *Barrier) ReportUnwritten(guests []ha.SID) {
 
 // VoidReport withdraws the report of a node that a fence device or an administrator has confirmed off.
 func (b *Barrier) VoidReport(node string) {
-	x := &b.reports
-	if len(x.table[node].Guests) > 0 && b.last.isOffline(node) {
+	x := &b.exchange
+	if len(x.table[node].Guests) > 0 && b.members.isOffline(node) {
 		x.table.void(node)
-		x.run(b.last)
+		x.run(b.members.view)
 	}
 }
 
@@ -49,8 +69,8 @@ func (b *Barrier) VoidReport(node string) {
 // whatever allowed the node to close its watchdog, so the master and the administrator have decided
 // in the knowledge of it. In a cluster whose files were never rolled back, reports delay nothing.
 func (b *Barrier) CollectClaims() ([]ha.Claim, error) {
-	x := &b.reports
-	claims, err := b.collectTrustedLists()
+	x := &b.exchange
+	claims, err := b.collectSkippedLists()
 	if err != nil {
 		return nil, err
 	}
@@ -58,15 +78,13 @@ func (b *Barrier) CollectClaims() ([]ha.Claim, error) {
 		if len(x.table[node].Guests) == 0 {
 			continue
 		}
-		status, err := b.env.ReadLRMStatus(node)
-		if ha.OfOneFile(err) {
-			status = &ha.LRMStatus{}
-		} else if err != nil {
+		status, _, err := b.readStatus(node)
+		if err != nil {
 			return nil, err
 		}
 		guests := x.table[node].missingFrom(status)
-		if len(guests) > 0 && b.last.isOffline(node) && b.collectAnswers(b.last) {
-			if _, confirmed := b.confirmed(node); confirmed {
+		if len(guests) > 0 && b.members.isOffline(node) {
+			if in, answered := b.collectAnswers(); answered && in.isConfirmed(node) {
 				b.VoidReport(node)
 				continue
 			}
@@ -81,7 +99,7 @@ func (b *Barrier) CollectClaims() ([]ha.Claim, error) {
 	for _, node := range slices.Sorted(maps.Keys(x.lists)) {
 		list := x.lists[node]
 		// A node that has answered since the last join has a list in the files that was not rolled back.
-		if b.relisted[node] || b.down[node] || b.env.Monotonic()-list.since > SelfFenceTimeout+exchangeInterval {
+		if b.lists.answered[node] || b.IsDown(node) || b.env.Monotonic()-list.since > SelfFenceTimeout+exchangeInterval {
 			continue
 		}
 		for _, sid := range list.Guests {
@@ -91,19 +109,37 @@ func (b *Barrier) CollectClaims() ([]ha.Claim, error) {
 	return claims, nil
 }
 
+// collectSkippedLists returns the guests of the nodes that were not waited for, until those have answered or
+// have had the time to fence themselves.
+func (b *Barrier) collectSkippedLists() ([]ha.Claim, error) {
+	var claims []ha.Claim
+	for _, node := range b.lists.skipped {
+		if b.lists.answered[node] || b.IsDown(node) || !b.JoinedLately() {
+			continue
+		}
+		status, _, err := b.readStatus(node)
+		if err != nil {
+			return nil, err
+		}
+		hasUnwrittenList := b.exchange.lists[node].Blocked != 0
+		if hasUnwrittenList || b.ListIsVoid(node, status) {
+			continue
+		}
+		for _, sid := range slices.Sorted(maps.Keys(status.Guests)) {
+			claims = append(claims, ha.Claim{SID: sid, Node: node})
+		}
+	}
+	return claims, nil
+}
+
 // ListIsVoid reports whether a node has been off since its LRM wrote a status, and has taken on no guest since.
 func (b *Barrier) ListIsVoid(node string, status *ha.LRMStatus) bool {
-	report := b.reports.table[node]
+	report := b.exchange.table[node]
 	return report.Void && report.Version == status.Answer.Report
 }
 
 // HasBootedSince reports whether a node has been off since its LRM wrote a status. The reports show that even if
 // the node cannot write to the files.
 func (b *Barrier) HasBootedSince(node string, status *ha.LRMStatus) bool {
-	report := b.reports.table[node]
-	if status.Answer.Report == 0 { // its LRM issues no reports
-		return false
-	}
-	fromLaterBoot := report.Version > status.Answer.Report && report.Boot != status.Boot
-	return fromLaterBoot || b.ListIsVoid(node, status)
+	return b.exchange.table[node].isFromLaterBoot(status) || b.ListIsVoid(node, status)
 }

@@ -14,6 +14,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/node/barrier"
+	"pveha/node/barrier/seal"
 )
 
 // The sections "quorum" of corosync.conf.
@@ -46,10 +47,11 @@ type node struct {
 	noVote  bool // it has lost the vote of the QDevice, which changes neither the members nor their version
 	mute    bool // its writes succeed, and reach no other node
 	idle    bool // its LRM does not run
-	legacy  bool // its LRM answers as release 0.19 does
+	legacy  bool // its LRM answers as release 0.20 does
 	log     []string
 
 	values      map[string]map[string][]byte // its status store, by owner and key
+	ring        int                          // the ring ID that its corosync has stored
 	disk        map[string][]byte
 	unprotected []ha.SID
 	guests      map[ha.SID]ha.Presence
@@ -89,6 +91,7 @@ func (c *cluster) form(members ...*node) {
 		n.members = nil
 		if slices.Contains(members, n) {
 			n.members, n.files = members, maps.Clone(members[0].files)
+			n.ring++
 			n.sendValues()
 		}
 	}
@@ -122,7 +125,8 @@ func (c *cluster) run(seconds ha.Epoch) {
 			n.WatchMembers()
 			answer, known := n.PrepareAnswer()
 			if n.legacy {
-				answer.Absent = nil
+				answer.Contacts = nil
+				answer.Protocol = 0
 			}
 			answer.Report = n.ReportUnprotected(n.unprotected)
 			if last, _ := n.ReadLRMStatus(n.name); known && (!last.Answer.Equal(answer) || c.now-last.Timestamp >= 5) {
@@ -158,11 +162,7 @@ func (n *node) NewWord() string {
 func (n *node) ClusterMembers() (store.Members, error) {
 	m := store.Members{Version: n.version, Cluster: &store.Cluster{Quorate: n.members != nil && !n.noVote}, Nodes: map[string]store.Member{}}
 	for _, other := range n.c.nodes {
-		member := store.Member{Online: slices.Contains(n.members, other)}
-		if member.Online || n.values[other.name] != nil { // the address is one of its values
-			member.IP = other.name
-		}
-		m.Nodes[other.name] = member
+		m.Nodes[other.name] = store.Member{Online: slices.Contains(n.members, other)}
 	}
 	return m, nil
 }
@@ -208,3 +208,32 @@ func (n *node) SetValue(key string, value []byte) error {
 func (n *node) ReadValue(owner, key string) ([]byte, error) { return n.values[owner][key], nil }
 func (n *node) LoadLocal(name string) ([]byte, error)       { return n.disk[name], nil }
 func (n *node) SaveLocal(name string, text []byte)          { n.disk[name] = text }
+
+func (n *node) WriteLocal(name string, text []byte) error {
+	n.SaveLocal(name, text)
+	return nil
+}
+
+func (n *node) TakeLocal(name string) ([]byte, error) {
+	defer delete(n.disk, name)
+	return n.disk[name], nil
+}
+
+func (n *node) host() seal.Host {
+	return seal.Host{Boot: fmt.Sprint("boot", n.boots), Now: n.c.now, Ring: fmt.Sprint("ring", n.ring)}
+}
+
+// shutDown ends the LRM, and seals its record.
+func (n *node) shutDown() {
+	n.StopWatching()
+	_, err := seal.Close(n, n.host())
+	require.NoError(n.c.t, err)
+	n.idle = true
+}
+
+// powerOn boots a node with all its services.
+func (n *node) powerOn() {
+	n.boot()
+	_, _ = seal.Open(n, n.host()) // the file may be damaged
+	n.idle = false
+}

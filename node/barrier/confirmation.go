@@ -41,57 +41,51 @@ func (b *Barrier) Confirm(node string, c ha.Confirmation) error {
 	return b.env.Write(store.ConfirmedFile(node), confirmation{Confirmation: c, Questions: string(q)}.encode())
 }
 
-// readConfirmation returns the zero value if there is none, or it cannot be read.
-func (b *Barrier) readConfirmation(node string) confirmation {
-	var c confirmation
-	text, err := b.env.Read(store.ConfirmedFile(node))
-	if err != nil || json.Unmarshal(text, &c) != nil {
-		return confirmation{}
-	}
-	return c
+// isConfirmed reports whether an offline node has a confirmation that answers the request of this daemon.
+func (in inputs) isConfirmed(node string) bool {
+	return requestFile(in.confirmations[node].Questions).has(in.request.nonce)
 }
 
-// confirmed returns the statement that a node is off, if it answers the request of this daemon.
-func (b *Barrier) confirmed(node string) (ha.Confirmation, bool) {
-	c := b.readConfirmation(node)
-	return c.Confirmation, requestFile(c.Questions).has(b.request.nonce)
+// isSwitchedOff reports whether a node is confirmed off, and would wait for this one if it were switched on again.
+func (in inputs) isSwitchedOff(node string) bool {
+	return in.isConfirmed(node) && !in.mayReturnAsSurvivor(node)
+}
+
+// hasStandingConfirmation reports whether an administrator has confirmed an offline node off since it was last seen.
+func (in inputs) hasStandingConfirmation(node string) bool {
+	status := in.statuses[node]
+	if in.confirmations[node].Fingerprint != fingerprint(node, in.requests, status) {
+		return false
+	}
+	// A join can bring back the confirmation together with the old writes.
+	return !in.reports.table[node].isFromLaterBoot(status)
 }
 
 // StandingConfirmation returns an administrator's statement that a node is off, unless the node has been
 // seen since. It outlasts restarts of the daemons, boots and changes of the master.
 func (b *Barrier) StandingConfirmation(node string) (ha.Confirmation, bool) {
-	c := b.readConfirmation(node)
-	if c.Fingerprint == "" || b.last.isOnline(node) || c.Confirmation == b.ended[node] {
+	if b.readConfirmation(node).Fingerprint == "" {
 		return ha.Confirmation{}, false
 	}
-	asked, err := b.env.Read(store.BarrierFile)
-	if err != nil {
+	f, err := b.readFiles(b.members.view)
+	if err != nil || !b.inputsWith(f).hasStandingConfirmation(node) {
 		return ha.Confirmation{}, false
 	}
-	status, err := b.readStatus(node)
-	if err != nil || fingerprint(node, asked, status) != c.Fingerprint {
-		return ha.Confirmation{}, false
-	}
-	// A join can bring back the confirmation together with the old writes. The node's report then shows
-	// that it has booted since.
-	if report := b.reports.table[node]; report.Version > status.Answer.Report && report.Boot != status.Boot && status.Answer.Report != 0 {
-		return ha.Confirmation{}, false
-	}
-	return c.Confirmation, true
+	return f.confirmations[node].Confirmation, true
 }
 
-// endConfirmations withdraws the standing confirmations of the nodes that have come online. A node
+// withdrawConfirmations ends the standing confirmations of the nodes that have come online. A node
 // whose daemons do not run leaves no other trace of its return.
-func (b *Barrier) endConfirmations(v view) {
+func (b *Barrier) withdrawConfirmations(v view) {
 	for _, node := range v.nodes(v.isOnline) {
-		if node == b.node || b.last.isOnline(node) {
+		if node == b.node || b.members.isOnline(node) {
 			continue
 		}
 		c := b.readConfirmation(node)
 		if c.Fingerprint == "" {
 			continue
 		}
-		b.ended[node] = c.Confirmation
+		b.withdrawn[node] = c.Confirmation
 		c.Fingerprint = ""
 		_ = b.env.Write(store.ConfirmedFile(node), c.encode()) // the other daemons try too, and the node's first write ends it
 	}

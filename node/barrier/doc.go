@@ -22,8 +22,15 @@
 // case each LRM keeps a report of its guests outside the files; see [Barrier.ReportUnprotected] and
 // [Barrier.CollectClaims].
 //
-// No start waits for an absent node that is known to be down. evidence.go has that rule, and
-// contacts.go the record on the local disk from which it draws its conclusions. survivor.go,
-// silent.go and probe.go explain when the wait for another node can be shortened otherwise.
+// [Barrier] does all I/O. It reads the files once for each decision (inputs.go), and passes them to parts that do
+// none. Each part states its invariants:
+//
+//	membership.go  what has changed since the last view of the cluster
+//	request.go     which nodes have answered, or have the request (with probe.go)
+//	replica.go     whether the local replica is current, and whether it is replicated
+//	survivor.go    whether one half of a cluster may continue alone (with comeback.go)
+//	absent.go      which offline nodes are down; package seal keeps that across a clean reboot
+//	lists.go       whether the guest lists can be trusted
+//
 // docs/reference/sync-barrier.md specifies the protocol.
 package barrier

@@ -51,10 +51,10 @@ type exchange struct {
 	env                Env
 	node, daemon, boot string
 
-	table     reportTable
-	firstHand map[string]int64 // the version of each node's report in the value of its own LRM
-	saved     []byte           // as it was last handed to the disk
-	next      ha.Epoch         // when the next exchange is due
+	reports
+	saved []byte   // as it was last handed to the disk
+	last  ha.Epoch // when the last exchange began
+	next  ha.Epoch // when the next exchange is due
 
 	issues      bool     // this daemon is the LRM, and has looked at its guests
 	unprotected []ha.SID // what its report has to say
@@ -62,17 +62,29 @@ type exchange struct {
 	guests      map[ha.SID]bool // see [Barrier.ReportGuests]
 	upToDate    bool            // this process has issued a report, and has gained no guest since
 
-	failed        bool     // the last exchange has failed, so the table may be out of date
-	completeSince ha.Epoch // since when the status store of this node has kept all values that it received
+	unblocked bool // this process has had a current replica
 
-	lists   map[string]seenList // the unwritten lists of other nodes
-	warning string              // the last one that was logged
+	warning string // the last one that was logged
 }
 
-// seenList is an unwritten list, and when this daemon first saw it.
-type seenList struct {
-	unwrittenList
-	since ha.Epoch
+// runIfDue runs an exchange if the membership or the time calls for one, and reports whether it did.
+func (x *exchange) runIfDue(m membership, c change) bool {
+	arrival := m.stableSince + arrivalTime
+	valuesHaveArrived := x.last < arrival && m.now >= arrival
+	due := c != unchanged || valuesHaveArrived || m.now >= x.next
+	if due {
+		x.run(m.view)
+	}
+	return due
+}
+
+// unblock withdraws [unwrittenList.Blocked].
+func (x *exchange) unblock(v view) {
+	x.unblocked = true
+	if x.unwritten != nil && x.unwritten.Blocked != 0 {
+		x.unwritten.Blocked = 0
+		x.run(v)
+	}
 }
 
 // run collects the reports that all daemons have published, and passes the result on.
@@ -80,12 +92,10 @@ func (x *exchange) run(v view) {
 	if v.alwaysConsistent() {
 		return // nothing can be rolled back
 	}
+	x.last = v.now
 	published, err := x.collect(v)
 	if x.saved == nil || published == nil { // this daemon has just started, or pmxcfs has
 		x.load()
-	}
-	if published == nil && err == nil {
-		x.completeSince = x.env.Monotonic()
 	}
 	x.updateOwn()
 	maps.DeleteFunc(x.table, func(node string, _ report) bool {
@@ -108,12 +118,11 @@ func (x *exchange) run(v view) {
 	}
 }
 
-// latest returns the version of a node's report, even before the first exchange.
-func (x *exchange) latest(node string) int64 {
-	if x.saved == nil {
+// loadOnce makes the saved reports available before the first exchange.
+func (x *exchange) loadOnce(v view) {
+	if x.saved == nil && !v.alwaysConsistent() {
 		x.load()
 	}
-	return x.table[node].Version
 }
 
 func (x *exchange) load() {
@@ -172,7 +181,7 @@ func (x *exchange) noteUnwritten(node string, list *unwrittenList) {
 	switch {
 	case list == nil:
 		delete(x.lists, node)
-	case list.Time != x.lists[node].Time:
+	case list.Time != x.lists[node].Time, list.Blocked != x.lists[node].Blocked:
 		x.lists[node] = seenList{*list, x.env.Monotonic()}
 	}
 }

@@ -1,80 +1,89 @@
 package barrier
 
-import "pveha/internal/ha"
+import (
+	"maps"
 
-// maxAnswerAge is for how many seconds an answer counts as current without a further write of that
-// LRM. One that runs writes its status at least every 22 seconds.
-const maxAnswerAge = 30
+	"pveha/internal/ha"
+)
 
-// EnsureGuestLists reports whether the guest lists in the files can be trusted for a start.
+// guestLists decides whether the guest lists in the files can be trusted for a start.
 //
-// A join may replace the files by a stale copy, in which a guest belongs to this node although it
-// runs on another. So after each join and each loss of quorum, every other node has to list its
-// guests again, be confirmed off, or stay silent until an open watchdog has reset it. Guests under a
-// closed watchdog are covered by [Barrier.CollectClaims]. So are those of a silent node whose list is known to
-// be intact, see silent.go.
-func (b *Barrier) EnsureGuestLists() bool {
-	v, quorate := b.refresh()
-	if quorate && !b.listed {
-		b.awaitAll(v)
-	}
-	return quorate && b.listed
+// A join may replace the files by a stale replica, in which a guest belongs to this node although it runs on another.
+// So after each join and each loss of quorum, every other node has to list its guests again, be down, or stay silent
+// until an open watchdog has reset it. Guests under a closed watchdog are covered by the guest reports.
+//
+// Most joins roll nothing back. An LRM issues a new version of its guest report when it starts and before it takes on
+// a guest, so a list with the latest version is intact. If that LRM can start no more guests, its node is skipped, and
+// only the guests on its list wait.
+//
+// Invariants:
+//   - While trusted is set, every guest that runs under a watchdog is on a list that this node can read.
+//   - No node is skipped until a quorum has answered. [absentNodes] on the other nodes depends on that.
+type guestLists struct {
+	trusted  bool
+	answered map[string]bool    // the nodes that have answered since the last join
+	skipped  []string           // the nodes that were not waited for since then
+	silent   map[string]silence // the members that were awaited, and have been online ever since
+
+	// These matter only beside an LRM without a list, and end when trusted is set.
+	wasAwayLong bool // other nodes have had the time to continue without this one
+	wasReset    bool // this node was reset with guests that the files still assign to it
 }
 
-// CollectReplies returns how the other nodes have answered since the last call of RestartBarrier.
-func (b *Barrier) CollectReplies() ha.Replies {
-	v, quorate := b.refresh()
-	if !quorate || !b.collectAnswers(v) {
-		return ha.Replies{}
-	}
-	replies := ha.Replies{Current: map[string]bool{}, Complete: b.awaitAll(v)}
-	for node, at := range b.request.lastWrite {
-		replies.Current[node] = v.online[node] && b.env.Monotonic()-at <= maxAnswerAge
-	}
-	return replies
+// silence records since when a member has not answered, and what it wrote last.
+type silence struct {
+	since   ha.Epoch
+	written ha.Epoch
+	version int64
 }
 
-// awaitAll collects answers, and reports whether none is outstanding.
-func (b *Barrier) awaitAll(v view) bool {
-	req := &b.request
-	switch {
-	case req.complete:
-	case len(v.online) == 1 || b.env.Monotonic() >= req.until:
-		req.complete = true
-	case b.collectAnswers(v):
-		b.concludeDown(v)
-		outstanding := v.nodes(b.outstanding)
-		req.complete = len(outstanding) == 0
-		if !req.complete && !b.listed {
-			b.trustIntactLists(v, outstanding)
+func newGuestLists() guestLists {
+	return guestLists{answered: map[string]bool{}, silent: map[string]silence{}}
+}
+
+// advance takes the next view.
+func (l *guestLists) advance(v view, c change) {
+	maps.DeleteFunc(l.silent, func(node string, _ silence) bool { return c == newQuorum || v.isOffline(node) })
+	if c >= join && !v.alwaysConsistent() {
+		l.trusted = false
+		l.skipped = nil
+		clear(l.answered)
+	}
+}
+
+// noteLongAbsence is called when this node gets quorum, unless it had a current replica a moment ago.
+func (l *guestLists) noteLongAbsence(wasReset bool) {
+	l.wasAwayLong = true
+	l.wasReset = l.wasReset || wasReset
+}
+
+func (l *guestLists) noteAnswers(r *request) {
+	for node := range r.nodes {
+		if r.isAnsweredBy(node) {
+			l.answered[node] = true
 		}
 	}
-	if req.complete && !b.listed {
-		b.setListed(v)
-	}
-	return b.pollUnless(req.complete)
 }
 
-func (b *Barrier) setListed(v view) {
-	b.listed = true
-	b.rejoined, b.crashed = false, false
-	b.reports.run(v) // the values of a silent node may have arrived late
+// trust ends the wait.
+func (l *guestLists) trust(skipped []string) {
+	l.trusted = true
+	l.skipped = skipped
+	l.wasAwayLong = false
+	l.wasReset = false
 }
 
-// outstanding reports whether a node may run guests under its watchdog that the files do not show.
-func (b *Barrier) outstanding(node string) bool {
-	req, v := &b.request, b.last
-	switch {
-	case node == b.node || req.answered[node] != nil:
-		return false
-	case req.legacy[node]:
-		return b.awaitsLegacyLRM(node)
-	case v.online[node]:
-		return true
-	case v.alwaysConsistent() || req.off[node]:
-		return false
-	}
-	return !b.IsDown(node)
+// outstanding returns the nodes that may run guests under their watchdog that the files do not show.
+func (l *guestLists) outstanding(v view, r *request, isDown func(node string) bool) []string {
+	return v.nodes(func(node string) bool {
+		switch {
+		case node == v.local, r.isAnsweredBy(node), isDown(node):
+			return false
+		case r.nodes[node].legacy:
+			return l.awaitsLegacyLRM(v, r, node)
+		}
+		return v.isOnline(node) || !v.alwaysConsistent()
+	})
 }
 
 // awaitsLegacyLRM decides about a node whose LRM publishes no list, such as the Perl one. While this
@@ -83,13 +92,62 @@ func (b *Barrier) outstanding(node string) bool {
 // After a crash the Perl LRM waits until its old lock has expired, so this one waits as long. Otherwise
 // a wait helps only if the join has cost that node its lock, so that it is about to be reset. An LRM
 // in that state no longer writes its status.
-func (b *Barrier) awaitsLegacyLRM(node string) bool {
-	req := &b.request
-	if !b.rejoined || req.stamps[node].lrm == 0 || req.off[node] {
+func (l *guestLists) awaitsLegacyLRM(v view, r *request, node string) bool {
+	seen := r.nodes[node]
+	hasEverWritten := seen.stamps != nil && seen.stamps.lrm != 0
+	if !l.wasAwayLong || !hasEverWritten {
 		return false
 	}
-	ignoresBarrier := func(other string) bool { return req.legacy[other] || b.last.isOffline(other) }
-	canContinueAlone := b.last.canHaveQuorum(func(other string) bool { return other != b.node && ignoresBarrier(other) })
-	mayAwaitReset := canContinueAlone && req.statusWrites[node] < 2
-	return b.crashed || mayAwaitReset
+	ignoresBarrier := func(other string) bool { return r.nodes[other].legacy || v.isOffline(other) }
+	mayAwaitReset := v.canHaveQuorum(ignoresBarrier) && seen.statusWrites < 2
+	return l.wasReset || mayAwaitReset
+}
+
+// timeSilence notes since when the awaited members have neither written their status nor issued a report.
+func (l *guestLists) timeSilence(in inputs, outstanding []string) {
+	for _, node := range outstanding {
+		next := silence{since: in.now, written: in.statuses[node].Timestamp, version: in.reports.table[node].Version}
+		last, known := l.silent[node]
+		stillSilent := known && last.written == next.written && last.version == next.version
+		if in.isOnline(node) && !stillSilent {
+			l.silent[node] = next
+		}
+	}
+}
+
+// canSkip reports whether all outstanding nodes can be skipped. stayedEnded decides that for an offline node.
+func (l *guestLists) canSkip(in inputs, outstanding []string, stayedEnded func(node string) bool) bool {
+	// An LRM without lists keeps no record of contacts that this node would have to end.
+	hasNoticed := func(node string) bool {
+		return node == in.local || in.request.isAnsweredBy(node) || in.request.nodes[node].legacy
+	}
+	if !in.canHaveQuorum(hasNoticed) || !in.reports.haveArrived(in.membership) {
+		return false
+	}
+	return all(outstanding, func(node string) bool {
+		if in.isOffline(node) {
+			return stayedEnded(node)
+		}
+		// An open watchdog would have reset it, however many nodes have joined meanwhile.
+		silentForLong := in.statuses[node].ListsGuests() && in.now-l.silent[node].since >= SelfFenceTimeout
+		return silentForLong || in.hasInactiveLRM(node)
+	})
+}
+
+// hasInactiveLRM reports whether the latest list of a member is known, and its LRM can add no guest to it without
+// passing the barrier. That LRM has either ended, or is unable to write its request.
+func (in inputs) hasInactiveLRM(member string) bool {
+	latest := in.reports.table[member].Version
+	if latest == 0 {
+		return false
+	}
+	if in.reports.lists[member].Blocked == latest {
+		return true
+	}
+	// If the silent nodes could have had quorum, only the node itself knows its latest version.
+	isSilent := func(node string) bool { return node != in.local && !in.request.isAnsweredBy(node) }
+	versionIsCertain := in.reports.firstHand[member] == latest || !in.canHaveQuorum(isSilent)
+	status := in.statuses[member]
+	endedWithList := hasEnded(status) && status.ListsGuests()
+	return endedWithList && status.Answer.Report == latest && versionIsCertain
 }

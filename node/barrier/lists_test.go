@@ -39,6 +39,7 @@ func TestEnsureGuestLists(t *testing.T) {
 		c, n = running(t, 2, qdevice)
 		c.form(n[0])
 		c.run(forever)
+		n[0].StopWatching()
 		n[0].restart()
 		require.True(t, n[0].EnsureGuestLists(), "the last process does")
 	})

@@ -1,9 +1,6 @@
 package barrier
 
-import (
-	"pveha/internal/ha"
-	"pveha/internal/store"
-)
+import "pveha/internal/ha"
 
 // A node whose daemons are stopped cannot answer, but corosync can show that it has the request. A node
 // sends only while it holds the token, and the token comes back only if every member has passed it on. So a
@@ -20,44 +17,38 @@ import (
 // send had its writes alone for less than a second.
 const probeDelay = 5
 
-// probe writes the probe if it is due.
-func (b *Barrier) probe() {
-	req := &b.request
-	began := b.env.Monotonic()
-	if req.probed != 0 || began-req.sent <= probeDelay || len(req.ended) == 0 {
-		return
-	}
-	asked, err := b.env.Read(store.BarrierFile)
-	if err != nil || !requestFile(asked).has(req.nonce) {
-		return
-	}
-	err = b.env.Write(store.BarrierFile, asked)
-	if now := b.env.Monotonic(); err == nil && now-began <= 1 {
-		req.probed = now
-	}
-}
-
-// reachedByProbe reports whether the probe shows that a node has the files up to the request. It says nothing
-// about a node that may still be waiting for the files after a join.
-func (b *Barrier) reachedByProbe(v view, node string) bool {
-	lastJoin := b.joinEnds - ha.LockLifetime
-	hasFiles := b.relisted[node] || b.request.sent-lastJoin > v.maxHang()+slack
-	return hasFiles && b.stayedAfterProbe(v, node)
-}
-
-// hasNothingNewer reports whether a node without an LRM can count as having answered right after a join. Its
-// report shows that these files have the last write of that LRM, so it has started no guest that they lack.
-func (b *Barrier) hasNothingNewer(v view, node string) bool {
-	if !b.stayedAfterProbe(v, node) || b.reports.failed || b.refreshed < b.stableSince+arrivalTime {
+// needsProbe reports whether the probe is due.
+func (r *request) needsProbe(now ha.Epoch) bool {
+	if r.probed != 0 || now-r.sent <= probeDelay {
 		return false
 	}
-	status, err := b.readStatus(node)
-	return err == nil && status.Answer.Report != 0 && status.Answer.Report == b.reports.firstHand[node]
+	for _, seen := range r.nodes {
+		if seen.ended {
+			return true
+		}
+	}
+	return false
 }
 
 // stayedAfterProbe reports whether a node whose LRM has ended is still online after the probe. pmxcfs needs
 // a moment to show a new membership.
-func (b *Barrier) stayedAfterProbe(v view, node string) bool {
-	membersReadAfterProbe := b.request.probed != 0 && b.refreshed > b.request.probed+1
-	return b.request.ended[node] && v.online[node] && membersReadAfterProbe
+func (in inputs) stayedAfterProbe(node string) bool {
+	membersReadAfterProbe := in.request.probed != 0 && in.now > in.request.probed+1
+	return in.request.nodes[node].ended && in.isOnline(node) && membersReadAfterProbe
+}
+
+// reachedByProbe reports whether the probe shows that a node has the files up to the request. It says nothing
+// about a node that may still be waiting for the files after a join.
+func (in inputs) reachedByProbe(node string, answeredSinceJoin bool) bool {
+	lastJoin := in.joinEnds - ha.LockLifetime
+	hasFiles := answeredSinceJoin || in.request.sent-lastJoin > in.maxStall()
+	return hasFiles && in.stayedAfterProbe(node)
+}
+
+// hasNothingNewer reports whether a node without an LRM can count as having answered right after a join. Its
+// report shows that these files have the last write of that LRM, so it has started no guest that they lack.
+func (in inputs) hasNothingNewer(node string) bool {
+	version := in.statuses[node].Answer.Report
+	hasLastWrite := version != 0 && version == in.reports.firstHand[node]
+	return hasLastWrite && in.stayedAfterProbe(node) && in.reports.haveArrived(in.membership)
 }

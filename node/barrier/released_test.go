@@ -1,7 +1,6 @@
 package barrier_test
 
 import (
-	"encoding/json"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/node/barrier"
+	"pveha/node/barrier/seal"
 	"pveha/testbed/kit/released"
 )
 
@@ -41,9 +41,10 @@ func bootReleased(t *testing.T, dir, quorum string) *node {
 	return n[0]
 }
 
-func TestReleasedSurvivorContinuesAtOnce(t *testing.T) {
+// No seal shows how the last boot ended, so the wait is timed.
+func TestReleasedSurvivorNeedsNoAdministrator(t *testing.T) {
 	released.Dirs(t, "survivor", func(t *testing.T, dir string) {
-		require.Zero(t, bootReleased(t, dir, qdevice).secondsUntilStart())
+		require.Equal(t, fullWait+1, bootReleased(t, dir, qdevice).secondsUntilStart())
 	})
 }
 
@@ -97,40 +98,29 @@ func coldStartReleased(t *testing.T, dir string) []*node {
 	require.NoError(t, err)
 	c.now = last.Timestamp + 5
 	c.words = 100 // the stored requests have lower ones
-	c.powerCut()
-	c.form(n[0], n[1])
+	c.coldStart()
 	return n
 }
 
-func TestReleasedContactsShortenAColdStart(t *testing.T) {
+// The record of 0.20 may have missed a contact.
+func TestReleasedContactsAreNoEvidence(t *testing.T) {
 	released.Dirs(t, "absent-node", func(t *testing.T, dir string) {
 		n := coldStartReleased(t, dir)
-		require.LessOrEqual(t, n[0].secondsUntilStart(), atOnce)
-
-		require.NoError(t, os.Remove(filepath.Join(dir, "n1", "contacts.json")))
-		n = coldStartReleased(t, dir)
-		require.Equal(t, fullWait, n[0].secondsUntilStart(), "without the record")
+		require.Equal(t, fullWait, n[0].secondsUntilStart())
+		require.Empty(t, n[0].log)
 	})
 }
 
-// In an upgrade, the LRM of the release stops, and today's LRM continues its record in the same boot.
-func TestReleasedContactsOutlastARestart(t *testing.T) {
+// In an upgrade, the LRM of the release stops, and today's LRM finds its record. After a downgrade, the release must
+// not find it again.
+func TestReleasedContactsAreRemoved(t *testing.T) {
 	released.Files(t, "contacts-stopped.json", func(t *testing.T, stored []byte) {
-		var saved struct {
-			Version int64    `json:"version"`
-			Stopped ha.Epoch `json:"stopped"`
-		}
-		require.NoError(t, json.Unmarshal(stored, &saved))
 		c, n := newCluster(t, 3, plain)
 		c.form(n[0], n[1])
-		c.now = saved.Stopped
-		n[0].boots = 2
-		n[0].version = saved.Version
-		n[0].disk["contacts.json"] = stored
-		n[0].restart()
-		n[0].WatchMembers()
-		require.NotContains(t, string(n[0].disk["contacts.json"]), "stopped")
-		n[0].StopWatching()
-		released.Whole(t, stored, n[0].disk["contacts.json"])
+		n[0].disk[seal.File] = stored
+		c.run(atOnce)
+		require.Empty(t, n[0].log)
+		require.NotContains(t, n[0].disk, seal.File)
+		require.False(t, n[0].IsDown("n3"))
 	})
 }

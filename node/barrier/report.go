@@ -33,6 +33,12 @@ func (r report) supersedes(other report) bool {
 	return r.Void && !other.Void
 }
 
+// isFromLaterBoot reports whether the node has booted between writing a status and issuing this report.
+func (r report) isFromLaterBoot(status *ha.LRMStatus) bool {
+	issuesReports := status.Answer.Report != 0
+	return issuesReports && r.Version > status.Answer.Report && r.Boot != status.Boot
+}
+
 // missingFrom returns the guests of the report that the files do not account for. status is that of the
 // report's node.
 func (r report) missingFrom(status *ha.LRMStatus) []ha.SID {
@@ -74,6 +80,34 @@ func (t reportTable) void(node string) {
 type unwrittenList struct {
 	Time   ha.Epoch `json:"time"` // of the last attempt. It only has to change
 	Guests []ha.SID `json:"guests"`
+	// Blocked is the version of the LRM's report if that LRM has not passed the barrier since it started.
+	Blocked int64 `json:"blocked,omitempty"`
+}
+
+// seenList is an unwritten list, and when this daemon first saw it.
+type seenList struct {
+	unwrittenList
+	since ha.Epoch
+}
+
+// reports is what the last exchange has found.
+type reports struct {
+	table     reportTable
+	firstHand map[string]int64    // the version of each node's report in the value of its own LRM
+	lists     map[string]seenList // by node
+	failed    bool                // the exchange has failed, so the rest may be out of date
+}
+
+func newReports() reports { return reports{table: reportTable{}, lists: map[string]seenList{}} }
+
+// haveArrived reports whether the values of all members have been read since the last change of the membership.
+func (r *reports) haveArrived(m membership) bool {
+	return !r.failed && m.now >= m.stableSince+arrivalTime
+}
+
+// hasFirstHand reports whether the LRM of a member has supplied its own report.
+func (r *reports) hasFirstHand(m membership, member string) bool {
+	return r.haveArrived(m) && r.firstHand[member] != 0
 }
 
 // reportMessage is what a daemon publishes in the status store. Its file on the local disk has the

@@ -32,7 +32,7 @@ func TestSilentNodes(t *testing.T) {
 			intact bool
 		}{
 			"its LRM is stopped":         {func(c *cluster, n []*node) { n[2].stopLRM(); c.form(n[1], n[2], n[0]) }, true},
-			"it is lost":                 {func(c *cluster, n []*node) { c.form(n[1], n[0]) }, true},
+			"it is lost":                 {func(c *cluster, n []*node) { c.form(n[1], n[0]) }, false},
 			"its LRM hangs":              {func(c *cluster, n []*node) { n[2].idle = true; c.form(n[1], n[2], n[0]) }, false},
 			"stopped, and rolled back":   {func(c *cluster, n []*node) { n[2].stopLRM(); c.form(n...) }, false},
 			"lost, and rolled back":      {func(c *cluster, n []*node) { c.form(n[0], n[1]) }, false},

@@ -23,6 +23,7 @@ func survivor(t *testing.T, quorum string) (*cluster, []*node) {
 func (c *cluster) bootAlone(n *node, after ha.Epoch) {
 	c.powerCut()
 	c.now += after
+	n.powerOn()
 	c.form(n)
 }
 
@@ -60,6 +61,7 @@ func TestSurvivor(t *testing.T) {
 		} {
 			t.Run(name, func(t *testing.T) {
 				c, n := survivor(t, tc.quorum)
+				n[0].shutDown()
 				c.bootAlone(n[0], tc.absence)
 				require.Equal(t, tc.want, n[0].secondsUntilStart())
 			})
@@ -71,6 +73,7 @@ func TestSurvivor(t *testing.T) {
 		n[1].publish(ha.LRMStatus{})
 		c.form(n[0])
 		c.run(2 * barrier.SelfFenceTimeout)
+		n[0].shutDown()
 		c.bootAlone(n[0], 10)
 		require.False(t, n[0].EnsureCurrent())
 		require.Equal(t, []string{"n2"}, n[0].Unverified())
@@ -233,7 +236,7 @@ func TestNodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor(t *testing.T) {
 		before        func(c *cluster, n []*node)
 		absence, want ha.Epoch
 	}{
-		"after a short absence": {absence: 30, want: 5},
+		"after a short absence": {absence: 30, want: barrier.SelfFenceTimeout + 1},
 		"after a long absence":  {absence: 200, want: barrier.SelfFenceTimeout + 1},
 		"both have shut down":   {absence: 30, want: forever, before: func(_ *cluster, n []*node) { goingDown(n[0]) }},
 		"the replica has lost the return of the peer": {absence: 30, want: forever, before: func(c *cluster, n []*node) {
@@ -257,4 +260,34 @@ func TestNodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor(t *testing.T) {
 			require.Equal(t, tc.want, n[0].secondsUntilStart())
 		})
 	}
+}
+
+// The QDevice votes for the second node for a moment, and then for the first.
+func TestShortLossOfQuorumInAPair(t *testing.T) {
+	c, n := running(t, 2, qdevice)
+	c.form(n[1])
+	c.run(30)
+	n[1].RestartBarrier()
+	require.False(t, n[1].EnsureReplicated("n2"), "its peer may still return and wait for its watchdog")
+
+	c.form(n[0])
+	require.EqualValues(t, barrier.SelfFenceTimeout+1, n[0].secondsUntilStart())
+	c.run(longAgo)
+	n[0].restart()
+	c.run(longAgo)
+	require.False(t, n[0].EnsureReplicated("n1"), "its peer has a record too")
+	require.Contains(t, n[0].log[len(n[0].log)-1], "fence confirm n2")
+
+	n[0].confirmOff(n[1])
+	c.run(1)
+	require.True(t, n[0].EnsureReplicated("n1"))
+}
+
+func TestSurvivorThatKeptItsQuorumMayCloseItsWatchdog(t *testing.T) {
+	c, n := survivor(t, qdevice)
+	n[0].noVote = true
+	c.run(5)
+	n[0].noVote = false
+	c.run(1)
+	require.True(t, n[0].EnsureReplicated("n1"))
 }

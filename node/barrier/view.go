@@ -10,14 +10,19 @@ import (
 
 // view is the cluster as a node with quorum sees it.
 type view struct {
+	local    string
+	now      ha.Epoch        // when it was read, by the monotonic clock
 	online   map[string]bool // of all nodes
 	version  int64           // counts the changes of online, even those that are undone at once
 	corosync hacfg.Corosync
 }
 
+// all returns the nodes of the cluster, sorted.
+func (v view) all() []string { return slices.Sorted(maps.Keys(v.online)) }
+
 // nodes returns those for which is returns true, sorted.
 func (v view) nodes(is func(node string) bool) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.online)), func(node string) bool { return !is(node) })
+	return slices.DeleteFunc(v.all(), func(node string) bool { return !is(node) })
 }
 
 func (v view) isOnline(node string) bool  { return v.online[node] }
@@ -44,6 +49,16 @@ func (v view) excludeQuorum(part func(node string) bool) bool {
 	return !v.canHaveQuorum(func(node string) bool { return !part(node) })
 }
 
+// isMinority reports whether the members lack the votes that corosync.conf requires. They then have quorum by
+// "pvecm expected", or by nodes whose corosync runs without pmxcfs. Other nodes may continue without them.
+func (v view) isMinority() bool { return !v.canHaveQuorum(v.isOnline) }
+
+// quorumAlternates reports whether both the online and the offline nodes can have quorum, but never at the same
+// time. Only then does waiting with quorum show that the others have fenced themselves.
+func (v view) quorumAlternates() bool {
+	return !v.allowsSplitBrain() && v.canHaveQuorum(v.isOnline) && v.canHaveQuorum(v.isOffline)
+}
+
 // alwaysConsistent reports whether the barrier is unnecessary, because there is only one replica or
 // the store commits each write to a majority.
 func (v view) alwaysConsistent() bool { return len(v.online) <= 1 || v.corosync.Agreed() }
@@ -65,5 +80,10 @@ func (v view) joinedSince(earlier view) bool {
 	return came || unexplainedChange
 }
 
-// maxHang returns for how long corosync may hold writes, or show a node as online that is not.
-func (v view) maxHang() ha.Epoch { return ha.Epoch(v.corosync.Hang(len(v.online)).Seconds()) }
+// maxStall returns a time that is longer than corosync may hold writes, or show a node as online that is not.
+func (v view) maxStall() ha.Epoch { return ha.Epoch(v.corosync.Hang(len(v.online)).Seconds()) + slack }
+
+// all reports whether a condition holds for each of the nodes.
+func all(nodes []string, holds func(node string) bool) bool {
+	return !slices.ContainsFunc(nodes, func(node string) bool { return !holds(node) })
+}

@@ -1,10 +1,12 @@
 package storm
 
 const (
-	barrierEvidence = "node/barrier/evidence.go"
-	barrierContacts = "node/barrier/contacts.go"
+	barrierAbsent   = "node/barrier/absent.go"
+	barrierSeal     = "node/barrier/seal/seal.go"
 	coldStartTest   = "./node/barrier TestColdStartBesideAnAbsentNode"
-	absenceTimeTest = "./node/barrier TestTimeOfAnAbsence"
+	evidenceTest    = "./node/barrier TestEvidenceThatANodeIsDown"
+	contactsTest    = "./node/barrier TestRecordOfContacts"
+	absenceTimeTest = "./node/barrier TestTimeWithoutANode"
 )
 
 // absentMutations are the conditions under which an absent node counts as down.
@@ -12,52 +14,57 @@ var absentMutations = []mutation{
 	{
 		name: "one record is enough", test: coldStartTest,
 		rule: "The members with a record must be so many that the others cannot form a quorum.",
-		edit: edit{barrierEvidence, "recorded(b.node) && b.heldQuorumSinceContact(node)", "recorded(b.node)"},
+		edit: edit{barrierAbsent, "isSurvivor && hasEntry(v.local)", "hasEntry(v.local)"},
 	},
 	{
-		name: "one expired contact is enough", test: "./node/barrier TestStaggeredReturnAfterABlackout",
-		rule: "So must the members that have not met the node for the self-fencing timeout.",
-		edit: edit{barrierEvidence, "absences[b.node].Expired && v.excludeQuorum(outlasts)", "absences[b.node].Expired || v.excludeQuorum(outlasts)"},
-	},
-	{
-		name: "every booted member was off", test: "./node/barrier TestStaggeredReturnAfterABlackout",
-		rule: "A node vouches only for a member that names it as a witness.",
-		edit: edit{barrierEvidence, " && slices.Contains(absences[member].Witnesses, b.node)", ""},
-	},
-	{
-		name: "evidence outlasts a contact", test: coldStartTest,
+		name: "evidence outlasts a contact", test: contactsTest,
 		rule: "Evidence ends when the node is seen again.",
-		edit: edit{barrierContacts, "next = contact{Since: next.Since, Witnesses: online}", "next.Witnesses = online"},
+		edit: edit{barrierAbsent, "c.Down = false", ""},
+	},
+	{
+		name: "hung LRM keeps its record", test: contactsTest,
+		rule: "A record is void if its node could vote without the LRM.",
+		edit: edit{barrierAbsent, "clear(a.contacts)", ""},
 	},
 	{
 		name: "stopped LRM keeps its record", test: coldStartTest,
-		rule: "A record is void if its node could vote without the LRM.",
-		edit: edit{barrierContacts, "if sameBoot || stopped {", "if sameBoot {"},
+		rule: "Only a recent handover is sealed.",
+		edit: edit{barrierSeal, "now-h.Stopped < MaxGap", "true"},
 	},
 	{
-		name: "early contact is ignored", test: "./node/barrier TestNodeThatPmxcfsMetBeforeTheLRMStartedIsAwaited",
-		rule: "It is void for a node that pmxcfs met before the LRM started.",
-		edit: edit{barrierContacts, "known && !next.Met {", "known {"},
+		name: "seal outlasts a cluster", test: coldStartTest,
+		rule: "A seal is void if corosync has run since.",
+		edit: edit{barrierSeal, " && sealed.Ring == host.Ring", ""},
+	},
+	{
+		name: "lowered votes are evidence", test: contactsTest,
+		rule: "Only a quorum by corosync.conf adds to the record.",
+		edit: edit{barrierAbsent, "current && !m.isMinority()", "current"},
 	},
 	{
 		name: "unseen contact is ignored", test: absenceTimeTest,
 		rule: "The time of an absence starts again after a change of the membership that was not seen.",
-		edit: edit{barrierContacts, "restarted || !c.accountsFor(members)", "restarted"},
+		edit: edit{barrierAbsent, "next.version-last.version != 1", "false"},
 	},
 	{
 		name: "time without quorum counts", test: absenceTimeTest,
 		rule: "A node relies on its own record alone only for the time in which it had quorum.",
-		edit: edit{barrierEvidence, "max(c.Since, b.contacts.QuorateSince)", "c.Since"},
+		edit: edit{barrierAbsent, "c == newQuorum && !onlyRestarted", "onlyRestarted"},
 	},
 	{
-		name: "ended LRM has no guests", test: "./node/barrier TestNodeThatEndedWithoutGuestsIsDown",
+		name: "ended LRM has no guests", test: evidenceTest,
 		rule: "A node whose LRM has ended is down only if it had no guest left.",
-		edit: edit{barrierEvidence, "return noGuests && ", "return (noGuests || true) && "},
+		edit: edit{barrierAbsent, "return noGuests && ", "return (noGuests || true) && "},
+	},
+	{
+		name: "absent LRM stays ended", test: coldStartTest,
+		rule: "The status of an ended LRM counts only if no member has seen a later one.",
+		edit: edit{barrierAbsent, "status.Answer.Report >= latest", "latest >= 0"},
 	},
 	{
 		name: "old shutdown record makes a survivor", test: "./node/barrier TestNodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor",
 		rule: "The shutdown of the peer counts only if it has issued no report since.",
-		edit: edit{barrierSurvivor, " || status.Answer.Report != b.reports.latest(node)", ""},
+		edit: edit{barrierSurvivor, " && status.Answer.Report >= in.reports.table[node].Version", ""},
 	},
 	{
 		name: "Perl node is down by the record", test: "./crm/fence TestHadTimeToReset",

@@ -2,24 +2,24 @@ package storm
 
 import "pveha/testbed/storm/invariants"
 
-const barrierCore = "node/barrier/barrier.go"
+const barrierCore = "node/barrier/guarantees.go"
 
 // replicaMutations are the rules for files that are a copy on each node.
 var replicaMutations = []mutation{
 	{
 		name: "files need no sync barrier", scenario: "confirmed-node-boots-with-quorum-of-its-own", breaks: []string{invariants.NotTwice},
 		rule: "After a start or a loss of quorum no daemon acts until it has proof that its files are current.",
-		edit: edit{barrierCore, "v.alwaysConsistent() || b.establishCurrent(v)", "true || b.establishCurrent(v)"},
+		edit: edit{barrierCore, "if b.members.alwaysConsistent() {", "if true {"},
 	},
 	{
 		name: "unseen node is not awaited", scenario: "stale-copy-wins-while-the-host-is-cut-off", breaks: []string{invariants.NotTwice},
 		rule: "After a boot, starts wait until an absent node has had the time to fence itself.",
-		edit: edit{"node/barrier/lists.go", "return !b.IsDown(node)", "return false"},
+		edit: edit{"node/barrier/lists.go", "v.isOnline(node) || !v.alwaysConsistent()", "v.isOnline(node)"},
 	},
 	{
 		name: "Perl node is not awaited", scenario: "our-lrm-starts-second-beside-a-perl-node", breaks: []string{invariants.NotTwice},
 		rule: "Beside a Perl node, our LRM starts no guest sooner than the Perl LRM would.",
-		edit: edit{"node/barrier/lists.go", "return b.awaitsLegacyLRM(node)", "return false"},
+		edit: edit{"node/barrier/lists.go", "return l.awaitsLegacyLRM(v, r, node)", "return false"},
 	},
 	{
 		name: "reports are not published", scenario: "stopped-lrm-and-returning-files-run-a-guest-twice", breaks: []string{invariants.NotTwice},

@@ -3,7 +3,8 @@ package storm
 import "pveha/testbed/storm/invariants"
 
 const (
-	barrierSilent   = "node/barrier/silent.go"
+	barrierLists    = "node/barrier/lists.go"
+	barrierComeback = "node/barrier/comeback.go"
 	barrierSurvivor = "node/barrier/survivor.go"
 )
 
@@ -12,17 +13,17 @@ var shortcutMutations = []mutation{
 	{
 		name: "every list is intact", scenario: "stale-copy-wins-beside-a-witness", breaks: []string{invariants.NotTwice},
 		rule: "A silent node is waited for unless its list is known to be intact.",
-		edit: edit{barrierSilent, "if !intact {", "if !intact && false {"},
+		edit: edit{barrierLists, "return stayedEnded(node)", "return true"},
 	},
 	{
 		name: "ended LRM is believed", scenario: "stale-copy-shows-a-stopped-lrm", breaks: []string{invariants.NotTwice},
 		rule: "A list is intact only if it has the version of the latest report.",
-		edit: edit{barrierSilent, " || status.Answer.Report != latest", ""},
+		edit: edit{barrierLists, " && status.Answer.Report == latest", ""},
 	},
 	{
 		name: "every absence is short", scenario: "overruled-survivor-returns-alone", breaks: []string{invariants.NotTwice},
 		rule: "After a long absence the survivor gives the other node the time to fence itself.",
-		edit: edit{barrierSurvivor, " || absence > shortAbsence", ""},
+		edit: edit{barrierComeback, "return isLastStatus && own.Answer.Current && brief", "return isLastStatus || brief || own.Answer.Current"},
 	},
 	{
 		name: "survivor uses no device", scenario: "qdevice-both-have-gone-on-alone", breaks: []string{invariants.NotTwice},
@@ -32,17 +33,37 @@ var shortcutMutations = []mutation{
 	{
 		name: "record outlasts a return", test: "./node/barrier TestRecordEndsEvenIfNoDaemonSeesTheReturn",
 		rule: "The record of a survivor ends when the other node has written again.",
-		edit: edit{barrierSurvivor, "err == nil && current != b.record.Fingerprint", "err == nil && current == \"\""},
+		edit: edit{barrierSurvivor, "s.fingerprint != f.fingerprintOf(s.left)", "false"},
 	},
 	{
 		name: "restored record counts", test: "./node/barrier TestRestoredDatabaseMakesNoSurvivor",
 		rule: "The record of an earlier boot counts only if the local disk has it too.",
-		edit: edit{barrierSurvivor, "last.Boot == b.boot || keptNoFile", "true || keptNoFile"},
+		edit: edit{barrierComeback, "last.Boot == c.boot || keptNoFile", "true || keptNoFile"},
 	},
 	{
 		name: "refused record returns", test: "./node/barrier TestRestoredDatabaseMakesNoSurvivor",
 		rule: "The manager status does not replace a record that the LRM has refused.",
-		edit: edit{barrierSurvivor, "if refused || ", "if refused && false || "},
+		edit: edit{barrierComeback, "|| refused || ", "|| refused && false || "},
+	},
+	{
+		name: "crash is a short absence", test: "./node/barrier TestComebackOfOneOfAPair",
+		rule: "Only a clean reboot spares the survivor its wait.",
+		edit: edit{barrierComeback, "|| c.sealed", "|| true"},
+	},
+	{
+		name: "contested record closes the watchdog", test: "./node/barrier TestShortLossOfQuorumInAPair",
+		rule: "A node keeps its watchdog open while its peer may continue after a timed wait.",
+		edit: edit{"node/barrier/replica.go", "!published.Contested && ", ""},
+	},
+	{
+		name: "time settles every record", test: "./node/barrier TestShortLossOfQuorumInAPair",
+		rule: "Time settles a record only on a node that has kept its quorum since its peer left.",
+		edit: edit{barrierSurvivor, "case s.hadMajority && ", "case "},
+	},
+	{
+		name: "member is skipped without a quorum", test: "./node/barrier TestSkippingASilentMember",
+		rule: "No node is skipped until a quorum has answered.",
+		edit: edit{barrierLists, "!in.canHaveQuorum(hasNoticed)", "!hasNoticed(in.local)"},
 	},
 	{
 		name: "announced reset is a return", test: "./crm TestNodeThatReturnsWithoutItsGuestsIsFencedAtOnce",

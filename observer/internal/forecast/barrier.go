@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"maps"
 	"slices"
 
 	"pveha/crm/fence"
@@ -8,6 +9,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/node/barrier"
+	"pveha/node/barrier/seal"
 )
 
 // filePrefix begins the names of all files of the forecast.
@@ -27,6 +29,9 @@ type syncBarrier struct {
 	boot  string
 	disk  Disk
 	saved *ha.LRMStatus
+	// savedContacts is the record of contacts as it is on the disk. The Perl LRM does not say when it exits, so
+	// the record is saved at each change.
+	savedContacts map[string]ha.Contact
 }
 
 // permission is what the sync barrier allows.
@@ -46,7 +51,8 @@ func newSyncBarrier(node, boot string, perl *ha.LRMStatus, disk Disk) *syncBarri
 		own.Mode = perl.Mode
 		own.Timestamp = perl.Timestamp
 	}
-	env := &barrierEnv{node: node, own: &own, disk: disk, files: map[string][]byte{}, values: map[string][]byte{}}
+	env := &barrierEnv{node: node, boot: boot, own: &own, disk: disk, files: map[string][]byte{}, values: map[string][]byte{}}
+	env.keptRecord = saved.Boot == boot || hasEnded(&own)
 	return &syncBarrier{calls: barrier.New(env, node, "lrm", boot), env: env, boot: boot, disk: disk, saved: saved}
 }
 
@@ -93,11 +99,16 @@ func (r *syncBarrier) watchWithoutQuorum(members store.Members, at ha.Epoch) {
 	r.calls.WatchMembers()
 }
 
-// save writes once for each boot, unless this node is a survivor.
+// save writes only what has changed, unless this node is a survivor.
 func (r *syncBarrier) save() {
+	if h := r.calls.Handover(); r.savedContacts == nil || !maps.Equal(h.Contacts, r.savedContacts) {
+		r.env.SaveLocal(seal.File, h.Encode())
+		r.savedContacts = maps.Clone(h.Contacts)
+	}
 	own := r.env.own
 	isDue := len(own.Answer.Left) > 0 && own.Timestamp-r.saved.Timestamp >= savePeriod
-	if isDue || own.Boot != r.saved.Boot || !slices.Equal(own.Answer.Left, r.saved.Answer.Left) {
+	hasChanged := own.Boot != r.saved.Boot || own.Mode != r.saved.Mode || !slices.Equal(own.Answer.Left, r.saved.Answer.Left)
+	if isDue || hasChanged {
 		r.disk.SaveLocal(statusFile, own.Encode())
 		r.saved = own
 	}

@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 
@@ -8,12 +9,14 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/node/barrier"
+	"pveha/node/barrier/seal"
 )
 
 // barrierEnv shows a sync barrier the observed cluster as if all nodes ran the pve-ha-go daemons. What the sync barrier writes
 // to the cluster stays in memory.
 type barrierEnv struct {
 	node   string
+	boot   string
 	sample *Sample
 	own    *ha.LRMStatus
 	files  map[string][]byte
@@ -21,7 +24,8 @@ type barrierEnv struct {
 	disk   Disk
 	words  int
 
-	noQuorum bool // the sample has only the members and the time
+	keptRecord bool // a pve-ha-go LRM would have its record of contacts, because the node has not crashed
+	noQuorum   bool // the sample has only the members and the time
 }
 
 var _ barrier.Env = (*barrierEnv)(nil)
@@ -89,17 +93,14 @@ func (e *barrierEnv) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 func (e *barrierEnv) addAbsences(answer *ha.Answer) {
 	s := e.sample
 	if !s.runsWithout(e.node) {
-		answer.Absent = e.own.Answer.Absent
+		answer.Contacts = e.own.Answer.Contacts
 		return
 	}
-	answer.Watched = map[string]int64{}
+	answer.Contacts = map[string]ha.Contact{}
 	for node := range s.Members {
-		switch {
-		case s.online(node):
-		case s.Wall-s.lrm(node).Timestamp >= barrier.SelfFenceTimeout:
-			answer.Down = append(answer.Down, node)
-		default:
-			answer.Watched[node] = reportVersion
+		if !s.online(node) {
+			down := s.Wall-s.lrm(node).Timestamp >= barrier.SelfFenceTimeout
+			answer.Contacts[node] = ha.Contact{Down: down, Quorate: true, Report: reportVersion}
 		}
 	}
 }
@@ -118,8 +119,25 @@ func (e *barrierEnv) SetValue(key string, value []byte) error {
 }
 
 func (e *barrierEnv) LoadLocal(name string) ([]byte, error) {
+	if name == seal.CleanBootFile && e.keptRecord {
+		return []byte(e.boot), nil
+	}
 	return e.disk.LoadLocal(filePrefix + name)
 }
+
+// TakeLocal returns the saved record of contacts as if it had just been handed over.
+func (e *barrierEnv) TakeLocal(name string) ([]byte, error) {
+	text, err := e.LoadLocal(name)
+	if text == nil || !e.keptRecord {
+		return nil, err
+	}
+	var saved seal.Handover
+	if err := json.Unmarshal(text, &saved); err != nil {
+		return nil, err
+	}
+	return seal.Handover{Boot: e.boot, Stopped: e.Monotonic(), Contacts: saved.Contacts}.Encode(), nil
+}
+
 func (e *barrierEnv) SaveLocal(name string, text []byte) { e.disk.SaveLocal(filePrefix+name, text) }
 
 // The observer sees no lock, and logs nothing for a daemon that does not exist.

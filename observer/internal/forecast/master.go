@@ -97,6 +97,7 @@ func nativeStatus(perl *ha.LRMStatus, policy ha.ShutdownPolicy) *ha.LRMStatus {
 	native := &ha.LRMStatus{State: perl.State, Mode: perl.Mode, Timestamp: perl.Timestamp, Promise: ha.LegacyTimeoutKey(timeouts), Watchdog: timeouts}
 	native.Guests = noGuests
 	native.Answer.Report = reportVersion
+	native.Answer.Protocol = ha.AnswerProtocol
 	switch {
 	case perl.Mode != ha.ModeShutdown:
 	case policy == ha.PolicyFailover: // a reboot has the same mode, and is the slower case

@@ -143,7 +143,7 @@ func New(h *scenario.Scenario) (*Cluster, error) {
 		n.Watchdog, n.Devices.Faults = h.Watchdogs[name], map[string]string{}
 		n.Stacks, n.Units.stoppedUntil = map[string]scenario.Stack{NameCRM: h.CRM[i], NameLRM: h.LRM[i]}, map[string]time.Duration{}
 		n.Units.installed, n.places = maps.Clone(n.Stacks), map[string]string{}
-		n.local = localDisk{n, map[string][]byte{}}
+		n.local = &localDisk{n: n, files: map[string][]byte{}}
 		n.Ended = map[ha.SID]time.Duration{}
 		n.Results.all = map[string]bool{}
 		c.Nodes, c.ByName[name] = append(c.Nodes, n), n

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"encoding/base32"
-	"fmt"
 	"time"
 
 	"pveha/crm"
@@ -101,7 +100,7 @@ func (d *Daemon) environment() hanode.Config {
 	d.waker = hanode.NewWaker()
 	return hanode.Config{
 		Node: d.Host.Name, Files: hanode.Pmxcfs{FS: d.Client()}, Log: d.entry, Clock: d.Clock(), Waker: d.waker,
-		Boot: fmt.Sprintf("%08x", d.Host.Boots), StateDir: "/nonexistent", Local: d.Host.local, Links: linkwatch.Config{Off: true},
+		Boot: d.Host.bootID(), StateDir: "/nonexistent", Local: d.Host.local, Links: linkwatch.Config{Off: true},
 	}
 }
 

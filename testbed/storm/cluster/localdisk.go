@@ -1,24 +1,46 @@
 package cluster
 
-import "time"
+import (
+	"syscall"
+	"time"
+
+	"pveha/node/barrier/seal"
+)
 
 // syncTime is how long a write to the local disk takes. A loss of power within it loses the write.
 const syncTime = 500 * time.Millisecond
 
 // localDisk is the state directory of a node, which survives a reset.
 type localDisk struct {
-	n     *Node
-	files map[string][]byte
+	n            *Node
+	files        map[string][]byte
+	ring         int // corosync's ring ID
+	handedOverIn int // the last boot in which an LRM has saved a handover
 }
 
-func (d localDisk) LoadLocal(name string) ([]byte, error) { return d.files[name], nil }
+func (d *localDisk) LoadLocal(name string) ([]byte, error) { return d.files[name], nil }
 
-func (d localDisk) SaveLocal(name string, text []byte) {
-	d.n.ifAlive(syncTime, func() {
-		if !d.n.diskFull {
-			d.files[name] = text
-		}
-	})
+func (d *localDisk) TakeLocal(name string) ([]byte, error) {
+	defer delete(d.files, name)
+	return d.files[name], nil
+}
+
+func (d *localDisk) WriteLocal(name string, text []byte) error {
+	if d.n.diskFull {
+		return syscall.ENOSPC
+	}
+	d.files[name] = text
+	return nil
+}
+
+func (d *localDisk) SaveLocal(name string, text []byte) {
+	write := func() { _ = d.WriteLocal(name, text) } // the daemons do not learn of a failure
+	if name == seal.File {                           // an LRM that exits waits for the disk
+		d.handedOverIn = d.n.Boots
+		write()
+		return
+	}
+	d.n.ifAlive(syncTime, write)
 }
 
 // FillDisk fills the disk with the state directory and the database of pmxcfs, whether the node is on or off.

@@ -24,7 +24,7 @@ type Node struct {
 	Disks        disks
 
 	Partial         partialFaults
-	local           localDisk
+	local           *localDisk
 	IsolationRecord *ha.Isolation // the isolation record in its run directory
 
 	Power     bool
@@ -113,6 +113,7 @@ func (n *Node) SwitchOn() {
 			return
 		}
 		n.Mux = newMux(n)
+		n.openSeal()
 		if n.Cluster.Scenario.Corosync == nil {
 			n.Cluster.Must(n.Cluster.Emu.PowerOn(n.Name)) // both at once
 		} else {

@@ -176,6 +176,7 @@ func (u *units) stopCRM() {
 func (u *units) halt() {
 	how := u.Shutdown
 	u.n.ifAlive(time.Duration(u.n.Cluster.random("halt", u.n.ID, u.n.Boots).Int64N(int64(powerOffDelay))), func() {
+		u.n.closeSeal()
 		u.n.SwitchOff(how)
 		if how == Reboot || u.n.Cluster.FaultFree {
 			u.n.Cluster.Loop.After(time.Second, u.n.SwitchOn)

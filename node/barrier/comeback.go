@@ -1,0 +1,149 @@
+package barrier
+
+import (
+	"cmp"
+	"slices"
+
+	"pveha/internal/ha"
+)
+
+// comeback is what a daemon knows about the absence of its own node when it starts or regains quorum. Together with
+// the last answer of the node's LRM, it decides whether the node is the [survivor].
+type comeback struct {
+	boot             string
+	sealed           bool     // the previous boot ended in a clean shutdown, see package seal
+	wall             ha.Epoch // the time by the wall clock
+	lockRefreshed    ha.Epoch // when the LRM has last refreshed its lock, by the same clock
+	unobserved       ha.Epoch // the seconds since this process last saw a quorum; 0 for a new process
+	savedFingerprint string   // the content of survivorFile
+}
+
+// survivorFile on the local disk repeats the fingerprint of the record, or has noRecord. pmxcfs does not sync each
+// write, so a crash can bring back a record that had ended. So can a copy of its database that is restored on a
+// reinstalled node. This file can refute such a record. It confirms none, because a save may have failed.
+const (
+	survivorFile = "survivor"
+	noRecord     = "none"
+)
+
+// restore returns the record with which a period of quorum begins.
+func (c comeback) restore(in inputs) survivor {
+	own := in.statuses[in.local]
+	last := own.Answer
+	sameBoot := last.Boot == c.boot
+	outlastsBoot := in.quorumAlternates() && c.agreesWithDisk(last)
+	var s survivor
+	if sameBoot || outlastsBoot {
+		s = survivor{boot: last.Boot, left: slices.Clone(last.Left), fingerprint: last.Fingerprint, contested: last.Contested}
+		s.dropIfRewritten(in.files)
+	}
+	s.recent = c.wasCurrentJustNow(own) || c.survivorWasAwayBriefly(in, &s)
+	s.shortLoss = sameBoot && c.wasAwayBriefly(own) && own.Farewell == ""
+
+	// The LRM may have been stopped, may not have known the barrier, or may have gone down just after the others.
+	lacksRecord := len(last.Left) == 0 && !in.alwaysConsistent() && in.canHaveQuorum(in.isOffline)
+	// An LRM that waits for the administrator has already refused the record in these files.
+	refused := len(last.Awaits) > 0 && !last.Timed
+	if !lacksRecord || refused || !c.agreesWithDisk(last) {
+		return s
+	}
+	switch absent := in.nodes(in.isOffline); {
+	case in.outlivedShutdown(absent):
+		return survivor{left: absent, recent: c.wasAwayBriefly(own)}
+	case c.continuedAsMaster(in, absent):
+		return survivor{left: absent, recent: c.wasJustUpgraded(in), contested: true}
+	}
+	return s
+}
+
+// agreesWithDisk reports whether an answer of this node is from the current boot, or is not refuted by the local disk.
+func (c comeback) agreesWithDisk(last ha.Answer) bool {
+	keptNoFile := last.Report == 0 && last.Fingerprint == "" // the Perl stack, or a release before 0.19
+	return last.Boot == c.boot || keptNoFile || c.savedFingerprint == cmp.Or(last.Fingerprint, noRecord)
+}
+
+// wasCurrentJustNow reports whether no other node has had the time to return and continue alone.
+func (c comeback) wasCurrentJustNow(own *ha.LRMStatus) bool {
+	age := c.wall - own.Timestamp
+	return own.Answer.Boot == c.boot && own.Answer.Current && max(age, -age) < minRejoinTime
+}
+
+// wasAwayBriefly reports whether this node had a current replica within shortAbsence. After a crash, the status in
+// the files need not be the last one that the LRM has written.
+func (c comeback) wasAwayBriefly(own *ha.LRMStatus) bool {
+	isLastStatus := own.Answer.Boot == c.boot || c.sealed
+	absence := c.wall - max(own.Timestamp, c.lockRefreshed)
+	brief := absence >= 0 && max(absence, c.unobserved) <= shortAbsence
+	return isLastStatus && own.Answer.Current && brief
+}
+
+// survivorWasAwayBriefly reports whether the nodes of a record cannot have started a guest during the absence. Only
+// LRMs that issue guest reports wait for that long.
+func (c comeback) survivorWasAwayBriefly(in inputs, s *survivor) bool {
+	doesNotWait := func(node string) bool { return in.statuses[node] == nil || in.statuses[node].Answer.Report == 0 }
+	hasRecord := s.fingerprint != "" && s.fingerprint == c.savedFingerprint
+	othersWait := in.quorumAlternates() && !slices.ContainsFunc(s.left, doesNotWait)
+	return hasRecord && othersWait && c.wasAwayBriefly(in.statuses[in.local])
+}
+
+// outlivedShutdown reports whether all absent nodes have ended their LRM for a shutdown, and this one has not. Their
+// last status is in the local replica, so they wrote it while this node was a member, and cannot be the survivor.
+func (in inputs) outlivedShutdown(absent []string) bool {
+	own := in.statuses[in.local]
+	keptRunning := own.Answer.Current && own.Mode != ha.ModeShutdown
+	return in.quorumAlternates() && keptRunning && all(absent, in.hasShutDown)
+}
+
+// continuedAsMaster reports whether the manager status shows that this node has continued without the absent ones.
+func (c comeback) continuedAsMaster(in inputs, absent []string) bool {
+	if in.master.MasterNode != in.local {
+		return false
+	}
+	if !in.quorumAlternates() && !c.wasJustUpgraded(in) {
+		return false
+	}
+	return all(absent, func(node string) bool {
+		departureIsKnown := in.ranLegacyLRM() || in.master.Fenced[node].Away
+		return departureIsKnown && in.masterOutlived(node)
+	})
+}
+
+// wasJustUpgraded reports whether this node ran the Perl stack or an early release until a moment ago.
+func (c comeback) wasJustUpgraded(in inputs) bool {
+	own := in.statuses[in.local]
+	age := c.wall - in.master.Timestamp
+	mayBeSameBoot := own.Boot == "" || own.Boot == c.boot
+	return in.ranLegacyLRM() && mayBeSameBoot && max(age, -age) < minRejoinTime
+}
+
+func (in inputs) ranLegacyLRM() bool {
+	own := in.statuses[in.local]
+	return !own.ListsGuests() && own.Timestamp != 0
+}
+
+// masterOutlived reports whether a master has continued without a node. The minority of a partition may also write
+// that the other node is lost, but not a minute later.
+func (f files) masterOutlived(node string) bool {
+	silence := f.master.Timestamp - f.statuses[node].Timestamp
+	return f.master.NodeStatus[node] != ha.NodeOnline && silence > minRejoinTime+maxAnswerAge
+}
+
+// wasResetWithGuests reports whether an earlier boot has ended while guests ran here, and the files say
+// that no master has recovered them since, although there was the time for that.
+func (c comeback) wasResetWithGuests(in inputs) bool {
+	own := in.statuses[in.local]
+	if own.Boot == c.boot || own.WatchdogClosed || len(own.Guests) == 0 {
+		return false
+	}
+	// Without a fence device, no master recovers a guest before the self-fencing timeout of its node has run out.
+	selfFenceTimeout := cmp.Or(own.PublishedTimeouts(), ha.DefaultTimeouts).SelfFenceTimeout()
+	if absence := c.wall - own.Timestamp; absence >= 0 && absence < selfFenceTimeout && !own.HardwareFencing {
+		return false
+	}
+	for sid := range own.Guests {
+		if s := in.master.ServiceStatus[sid]; s != nil && s.Node == in.local && s.State == ha.Started {
+			return true
+		}
+	}
+	return in.master.ServiceStatus == nil // the manager status is damaged
+}

@@ -1,0 +1,41 @@
+package cluster
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/node/barrier/seal"
+	"pveha/testbed/storm/scenario"
+)
+
+// This file is pve-ha-seal.service. Only the native LRM wants that unit, so it does not run in a boot with the Perl
+// stack or without daemons.
+
+func (n *Node) bootID() string { return fmt.Sprintf("%08x", n.Boots) }
+
+func (n *Node) sealHost() seal.Host {
+	return seal.Host{Boot: n.bootID(), Now: ha.Epoch(n.Clocks.Up() / time.Second), Ring: strconv.Itoa(n.local.ring)}
+}
+
+// openSeal is called just before corosync starts in a boot. corosync then stores a new ring ID (exec/totemsrp.c).
+func (n *Node) openSeal() {
+	lrmStarts := n.Cluster.Loop.Now() >= n.Units.stoppedUntil[NameLRM]
+	if lrmStarts && n.Units.installed[NameLRM] != scenario.Perl {
+		if _, err := seal.Open(n.local, n.sealHost()); err != nil {
+			n.logf("seal", "%v", err)
+		}
+	}
+	n.local.ring++
+}
+
+// closeSeal is called at the end of a clean shutdown. The unit is active if a native LRM has left a handover.
+func (n *Node) closeSeal() {
+	if n.local.handedOverIn != n.Boots {
+		return
+	}
+	if _, err := seal.Close(n.local, n.sealHost()); err != nil {
+		n.logf("seal", "%v", err)
+	}
+}
