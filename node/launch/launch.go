@@ -100,7 +100,7 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 		l.counters.Record(e)
 		l.record.Record(e)
 	}
-	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: boot(), Log: log, Record: record, Round: l.counters.ObserveRound, Waker: l.waker}); err != nil {
+	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: BootID(), Log: log, Record: record, Round: l.counters.ObserveRound, Waker: l.waker}); err != nil {
 		l.counters.Close()
 		l.record.Close()
 		l.closeStore()
@@ -137,8 +137,8 @@ func (l *launched) Close() {
 	l.closeStore()
 }
 
-// boot returns the first eight digits of the kernel's boot ID, or "" if it is unavailable.
-func boot() string {
+// BootID returns the first eight digits of the kernel's boot ID, or "" if it is unavailable.
+func BootID() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	return fmt.Sprintf("%.8s", id)
 }

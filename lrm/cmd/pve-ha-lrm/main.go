@@ -4,13 +4,16 @@ package main
 
 import (
 	"context"
+	"os"
 	"path/filepath"
 	"slices"
 
+	"pveha/internal/clock"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/lrm/action"
 	"pveha/lrm/agent"
+	"pveha/lrm/internal/sealcmd"
 	"pveha/lrm/internal/systemd"
 	"pveha/lrm/probe"
 	"pveha/lrm/pve"
@@ -25,12 +28,16 @@ import (
 const actionProgram = "/usr/libexec/pveha/guest-action"
 
 func main() {
-	launch.Main(pve.Program(pve.ProgramConfig{
+	program := pve.Program(pve.ProgramConfig{
 		Open: open,
 		Agent: func(c launch.Cluster, _ action.Command, log func(ha.Entry)) action.Agent {
 			return agent.New(agentConfig(c.Node, c.Files, log))
 		},
-	}))
+	})
+	machine := sealcmd.Machine{Root: "/", Boot: launch.BootID(), Clock: clock.System{}, Stdout: os.Stdout, Stderr: os.Stderr}
+	program.Verbs["seal"] = machine.Seal
+	program.Verbs["unseal"] = machine.Unseal
+	launch.Main(program)
 }
 
 func open(cfg *pve.Config) (pve.Services, error) {
