@@ -47,6 +47,7 @@ contents:
   - {src: "packaging/units/*", dst: /usr/share/pve-ha-go/units/, file_info: {mode: 0644}}
   - {src: "packaging/monitoring/pve-ha-metrics.*", dst: /usr/lib/systemd/system/, file_info: {mode: 0644}}
   - {src: packaging/drain/pve-ha-drain.service, dst: /usr/lib/systemd/system/pve-ha-drain.service, file_info: {mode: 0644}}
+  - {src: packaging/seal/pve-ha-seal.service, dst: /usr/lib/systemd/system/pve-ha-seal.service, file_info: {mode: 0644}}
   - {src: packaging/monitoring/alerts.yml, dst: /usr/share/pve-ha-go/monitoring/alerts.yml, file_info: {mode: 0644}}
   - {src: packaging/monitoring/dashboard.json, dst: /usr/share/pve-ha-go/monitoring/dashboard.json, file_info: {mode: 0644}}
   - {src: "node/notify/templates/*", dst: /usr/share/pve-manager/templates/default/, file_info: {mode: 0644}}

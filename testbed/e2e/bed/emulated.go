@@ -42,6 +42,10 @@ func (e *emulated) create(c *Cluster) error {
 		if err := os.Symlink(filepath.Join(pveInside, n.Name), n.path("root", "etc/pve")); err != nil {
 			return err
 		}
+		// pve-ha-seal.service needs a ring ID. Unlike that of a real corosync, this one never changes.
+		if err := n.Layer().Write("var/lib/corosync/ringid_1", "emulated", 0o600); err != nil {
+			return err
+		}
 		if err := e.openDatabase(n); err != nil {
 			return err
 		}

@@ -137,7 +137,8 @@ func (l *Layer) Daemons(bin string) error {
 		problems = append(problems, l.Copy(filepath.Join(bin, name), "usr/sbin/"+name))
 	}
 	problems = append(problems,
-		l.drainUnit(filepath.Dir(bin)),
+		l.wantedUnit(filepath.Dir(bin), "drain"),
+		l.wantedUnit(filepath.Dir(bin), "seal"),
 		l.Unit("watchdog-mux", muxUnit),
 		l.Unit("pve-ha-crm", fmt.Sprintf(daemonUnit, "Cluster HA Resource Manager", "pve-ha-crm", "65", "control-group")),
 		l.Unit("pve-ha-lrm", fmt.Sprintf(daemonUnit, "Local HA Resource Manager", "pve-ha-lrm", "infinity", "process")),
@@ -145,17 +146,17 @@ func (l *Layer) Daemons(bin string) error {
 	return errors.Join(problems...)
 }
 
-// drainUnit adds the packaged unit of the drain from a checkout, unless that is of a release without one.
-func (l *Layer) drainUnit(checkout string) error {
-	const name = "pve-ha-drain.service"
-	unit, err := os.ReadFile(filepath.Join(checkout, "packaging", "drain", name))
+// wantedUnit adds a packaged unit that the LRM wants, unless the checkout is of a release without it.
+func (l *Layer) wantedUnit(checkout, topic string) error {
+	name := "pve-ha-" + topic + ".service"
+	unit, err := os.ReadFile(filepath.Join(checkout, "packaging", topic, name))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	text := strings.ReplaceAll(string(unit), "/usr/libexec/pveha/ha-manager", "/usr/sbin/ha-manager")
+	text := strings.ReplaceAll(string(unit), "/usr/libexec/pveha/", "/usr/sbin/")
 	return errors.Join(err,
 		l.Write("usr/lib/systemd/system/"+name, text, 0o644),
-		l.Write("usr/lib/systemd/system/pve-ha-lrm.service.d/drain.conf", "[Unit]\nWants="+name+"\n", 0o644),
+		l.Write("usr/lib/systemd/system/pve-ha-lrm.service.d/"+topic+".conf", "[Unit]\nWants="+name+"\n", 0o644),
 	)
 }
 
