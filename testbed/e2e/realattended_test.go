@@ -29,6 +29,7 @@ type attended struct {
 	*cluster
 	began                 time.Time
 	resets, confirmations int
+	failover              time.Duration        // how long loseForGood has waited for the guests
 	booted                map[string]time.Time // by node
 	unplugged             map[string]bool
 	mailRead              map[string]int // bytes, by node
@@ -208,9 +209,23 @@ func (c *attended) beginReboot(node string) {
 // loseForGood cuts the power of a node, and begins the timeline when its guest has been recovered.
 func (c *attended) loseForGood(node string) {
 	c.unplug(node)
+	lost := time.Now()
 	c.awaitGuests()
+	c.failover = time.Since(lost)
 	c.attendFor(recovery)
 	c.begin()
+}
+
+// coldStartWithoutAWait shuts nodes down after loseForGood, and begins the timeline with their boot. Any wait for the
+// lost node would take longer than its failover did.
+func (c *attended) coldStartWithoutAWait(nodes ...string) {
+	c.shutDown(nodes...)
+	c.attendFor(recovery)
+	c.begin()
+	c.powerOn(nodes...)
+	booted := time.Now()
+	c.awaitGuests()
+	assert.Less(c.t, time.Since(booted), c.failover, "the guests have waited for a node that was fenced before")
 }
 
 // stopDaemons begins the timeline when the HA daemons of a node have been stopped for a while.

@@ -78,10 +78,29 @@ var ordinaryEvents = []ordinaryEvent{
 	}},
 	{name: "cold-start-beside-a-dead-node", play: func(c *attended) {
 		c.loseForGood("n3")
-		c.shutDown("n1", "n2")
-		c.attendFor(recovery)
+		c.coldStartWithoutAWait("n1", "n2")
+	}},
+	{name: "cluster-shutdown-beside-a-dead-node", play: func(c *attended) {
+		c.loseForGood("n3")
+		c.run("n1", "ha-manager", "cluster", "shutdown", "--start-at-boot")
+		c.coldStartWithoutAWait("n1", "n2")
+	}},
+	{name: "blackout-beside-a-dead-node", play: func(c *attended) {
+		c.loseForGood("n3")
+		c.unplug("n1", "n2")
+		c.attendFor(20 * time.Second)
 		c.begin()
 		c.powerOn("n1", "n2")
+	}},
+	{name: "pair-outage-as-the-peer-dies", pair: true, play: func(c *attended) {
+		c.unplug("n2")
+		c.attendFor(3 * time.Second)
+		c.disconnect("n1", 1, 25*time.Second, 0)
+	}},
+	{name: "pair-corosync-restart-as-the-peer-dies", pair: true, play: func(c *attended) {
+		c.unplug("n2")
+		c.attendFor(3 * time.Second)
+		c.run("n1", "systemctl", "restart", "corosync")
 	}},
 	{name: "blackout-staggered", play: func(c *attended) {
 		c.unplug("n1", "n2", "n3")
