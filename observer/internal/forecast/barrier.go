@@ -73,7 +73,8 @@ func loadStatus(disk Disk) *ha.LRMStatus {
 func (r *syncBarrier) hasBooted() bool { return r.saved.Boot != "" && r.saved.Boot != r.boot }
 
 // step plays one round of the LRM.
-func (r *syncBarrier) step(s *Sample) permission {
+func (r *syncBarrier) step(s *Sample, fenced map[string]ha.Fenced) permission {
+	r.env.fenced = fenced
 	r.env.sample, r.env.noQuorum = s, false
 	if answer, known := r.calls.PrepareAnswer(); known {
 		perl := s.lrm(r.env.node)

@@ -20,7 +20,8 @@ type barrierEnv struct {
 	sample *Sample
 	own    *ha.LRMStatus
 	files  map[string][]byte
-	values map[string][]byte // of this node in the status store
+	values map[string][]byte    // of this node in the status store
+	fenced map[string]ha.Fenced // by the simulated master
 	disk   Disk
 	words  int
 
@@ -69,7 +70,11 @@ func (e *barrierEnv) Write(name string, text []byte) error {
 	return nil
 }
 
-func (e *barrierEnv) ReadManagerStatus() (*ha.ManagerStatus, error) { return e.sample.Status, nil }
+func (e *barrierEnv) ReadManagerStatus() (*ha.ManagerStatus, error) {
+	status := *e.sample.Status
+	status.Fenced = e.fenced
+	return &status, nil
+}
 
 // ReadLRMStatus lets another node answer the sync barrier whenever its Perl LRM is running. A node that returns to be
 // fenced answers too, although its Perl LRM is silent.

@@ -169,7 +169,7 @@ func (f *Forecaster) catchUp(until ha.Epoch) {
 }
 
 func (f *Forecaster) step(s *Sample) {
-	allowed := f.barrier.step(s)
+	allowed := f.barrier.step(s, f.ifCrashed.fenced())
 	f.ifCrashed.step(s, f.outages, allowed)
 	f.ifCutOff.step(s, f.outages, allowed)
 }

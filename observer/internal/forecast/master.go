@@ -67,6 +67,15 @@ func (m *master) step(s *Sample, outages map[string]*outage, allowed permission)
 	}
 }
 
+// fenced returns [ha.ManagerStatus.Fenced] for the current outages.
+func (m *master) fenced() map[string]ha.Fenced {
+	nodes := map[string]ha.Fenced{}
+	for o, r := range m.recoveries {
+		nodes[o.node] = ha.Fenced{Away: r.method != ""}
+	}
+	return nodes
+}
+
 // observe passes the observations of a CRM to the term, and returns the inputs of the round. A daemon
 // refreshes its lock in the round in which it writes its status, so the time of the status stands for the
 // stamp of the lock.
