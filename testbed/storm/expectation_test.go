@@ -52,9 +52,9 @@ func replayKept(t *testing.T, long bool) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, err := Check(h)
+			r, err := Search(h)
 			require.NoError(t, err)
-			require.NoError(t, Verify(h, r), r.Log())
+			require.NoError(t, Verify(h, r.Result), "seed %d\n%s", r.Seed, r.Log())
 			if h.Breaks == "" && h.KnownIssue == nil {
 				require.Empty(t, r.PerlFaults, "no line 'breaks' declares this\n%s", r.Log())
 			}

@@ -56,17 +56,31 @@ func (m mutation) failTest(t *testing.T) {
 // replayedViolation matches a violation in the output of "pve-ha-storm replay".
 var replayedViolation = regexp.MustCompile(`(?m)\.storm: at [0-9.]+: (I\d+) .*`)
 
-// replay requires that the saved scenario of a mutation violates its invariants. TestSavedScenarios checks that
-// it violates none with the rule.
+// replay plays the saved scenario of a mutation with the seeds of [Search], until each of its invariants was
+// violated. A seed that shows a violation must violate nothing with the rule.
 func (m mutation) replay(t *testing.T) {
 	t.Helper()
-	output, _ := exec.CommandContext(t.Context(), m.build(t), "replay", "--keep-going", m.scenarioFile()).CombinedOutput() // it fails
-	var violated []string
-	for _, match := range replayedViolation.FindAllStringSubmatch(string(output), -1) {
-		t.Log(match[0])
-		violated = append(violated, match[1])
+	binary := m.build(t)
+	missing := m.numbers()
+	for h := range savedScenarios(t)[m.scenario].WithSeeds(SearchedSeeds) {
+		seed := strconv.FormatUint(h.Seed, 10)
+		cmd := exec.CommandContext(t.Context(), binary, "replay", "--keep-going", "--seed", seed, m.scenarioFile())
+		output, _ := cmd.CombinedOutput() // it fails
+		matches := replayedViolation.FindAllStringSubmatch(string(output), -1)
+		if len(matches) > 0 {
+			r, err := Check(h)
+			require.NoError(t, err)
+			require.Nil(t, r.Violation, "seed %s, with the rule", seed)
+		}
+		for _, match := range matches {
+			t.Logf("seed %s: %s", seed, match[0])
+			missing = slices.DeleteFunc(missing, func(number string) bool { return number == match[1] })
+		}
+		if len(missing) == 0 {
+			return
+		}
 	}
-	require.Subset(t, violated, m.numbers())
+	require.Empty(t, missing, "no seed has violated these")
 }
 
 // sweptViolation matches a violation in a random scenario.

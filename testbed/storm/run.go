@@ -20,6 +20,7 @@ type Result struct {
 	// Events are those of all flight recorders, see [Record].
 	Events []history.Event
 
+	awaited    string           // see [faults.Injector.Awaited]
 	placements []scenario.Event // see [injector]
 	calls      []int            // see [Cluster.DistinctCalls]
 }
@@ -77,14 +78,27 @@ func (s *simulation) play() (*Result, error) {
 	}
 	s.Loop.After(time.Second, s.everySecond)
 	s.StartRecorders()
-	s.Loop.Run(s.Scenario.End, func() bool { return s.injector.Ended || s.audit.EndsRun() })
+	s.runToEnd()
 
 	r := &Result{Findings: s.audit.Finish(), placements: s.injector.Placements, calls: s.DistinctCalls()}
+	r.awaited = s.injector.Awaited
 	r.Journal, r.Time = s.Journal, s.Loop.Now()
 	if s.Records.Complete {
 		r.Events = s.Records.Events
 	}
 	return r, nil
+}
+
+// runToEnd runs the cluster until the end of the scenario, which the event "await" postpones.
+func (s *simulation) runToEnd() {
+	endsEarly := func() bool { return s.injector.Ended || s.audit.EndsRun() }
+	for {
+		delay := s.injector.Delay
+		s.Loop.Run(s.Scenario.End+delay, endsEarly)
+		if endsEarly() || s.injector.Delay == delay {
+			return
+		}
+	}
 }
 
 func (s *simulation) everySecond() {

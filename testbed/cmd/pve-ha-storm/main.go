@@ -24,8 +24,10 @@ import (
 const usage = `usage: pve-ha-storm [OPTION...]      play random scenarios
        pve-ha-storm --systematic [--shard I/N] [--seed N] [--jobs N]
                                      play each operation with a fault at each call
-       pve-ha-storm replay [--keep-going] FILE...
+       pve-ha-storm replay [--keep-going] [--seed N] FILE...
                                      play saved scenarios, and print their logs
+       pve-ha-storm survey [--seeds N] FILE...
+                                     count how many of N seeds (20) reach their cases
        pve-ha-storm compare [EVENT...]
                                      compare ordinary events with the Perl stack
        pve-ha-storm compare --combinations [--match REGEXP] [--sample N]
@@ -101,6 +103,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 		return replay(args[1:], stdout, stderr)
 	}
 	debug.SetGCPercent(1000) // clusters are small, and many run one after the other
+	if len(args) > 1 && args[0] == "survey" {
+		return survey(args[1:], stdout, stderr)
+	}
 	if len(args) > 1 && args[0] == "compare" && args[1] == "--combinations" {
 		return compareCombinations(args[2:], stdout, stderr)
 	}

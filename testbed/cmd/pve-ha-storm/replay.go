@@ -15,6 +15,7 @@ func replay(args []string, stdout, stderr io.Writer) int {
 	flags := flag.NewFlagSet("replay", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	keepGoing := flags.Bool("keep-going", false, "")
+	seed := flags.Uint64("seed", 0, "")
 	if err := flags.Parse(args); err != nil {
 		return misuse(stderr, "%v", err)
 	}
@@ -28,12 +29,15 @@ func replay(args []string, stdout, stderr io.Writer) int {
 			return misuse(stderr, "%v", err)
 		}
 		h.KeepGoing = *keepGoing
-		r, err := storm.Check(h)
+		r, err := play(h, *seed)
 		if err != nil {
 			return misuse(stderr, "%s: %v", name, err)
 		}
 		fmt.Fprint(stdout, r.Log())
-		lines, passed := verdict(h, r)
+		lines, passed := verdict(h, r.Result)
+		if r.Seed != h.Seed {
+			fmt.Fprintf(stdout, "%s: played with seed %d\n", name, r.Seed)
+		}
 		for _, line := range lines {
 			fmt.Fprintf(stdout, "%s: %s\n", name, line)
 		}
@@ -42,6 +46,17 @@ func replay(args []string, stdout, stderr io.Writer) int {
 		}
 	}
 	return status
+}
+
+// play runs a scenario with a seed. With 0, it searches for a seed that reaches the case.
+func play(h *scenario.Scenario, seed uint64) (storm.Outcome, error) {
+	if seed == 0 {
+		return storm.Search(h)
+	}
+	reseeded := *h
+	reseeded.Seed = seed
+	r, err := storm.Check(&reseeded)
+	return storm.Outcome{Seed: seed, Result: r}, err
 }
 
 func load(name string) (*scenario.Scenario, error) {

@@ -25,19 +25,20 @@ type Cluster struct {
 	Bystander      Bystander // may be nil
 	DrainUnit      Unit      // pve-ha-drain.service; nil until a scenario uses it
 
-	Scenario     *scenario.Scenario
-	Loop         *vtime.Loop
-	Emu          *cfsemu.Cluster
-	Nodes        []*Node // by ID
-	ByName       map[string]*Node
-	cut          map[[2]int]bool // broken links, by the lower and the higher ID
-	flaps        int
-	processCount int
-	Renames      int             // renames in progress, which the audit has not seen yet
-	FaultFree    bool            // there are no faults, and an administrator repairs the cluster
-	MayFail      map[ha.SID]bool // services that may end in state error, see clearErrors
-	HeldByAdmin  map[ha.SID]bool // guests on which the administrator acts
-	Paused       map[ha.SID]bool // by the administrator
+	Scenario    *scenario.Scenario
+	Timetable   []scenario.Event // the events of the scenario, with their times as postponed by "await"
+	Loop        *vtime.Loop
+	Emu         *cfsemu.Cluster
+	Nodes       []*Node // by ID
+	ByName      map[string]*Node
+	cut         map[[2]int]bool // broken links, by the lower and the higher ID
+	flaps       int
+	started     map[string]int  // the number of processes so far, by node and name
+	Renames     int             // renames in progress, which the audit has not seen yet
+	FaultFree   bool            // there are no faults, and an administrator repairs the cluster
+	MayFail     map[ha.SID]bool // services that may end in state error, see clearErrors
+	HeldByAdmin map[ha.SID]bool // guests on which the administrator acts
+	Paused      map[ha.SID]bool // by the administrator
 	// ForeignMigration marks the guests with a migration that involved the administrator or a Perl
 	// LRM.
 	ForeignMigration map[ha.SID]bool
@@ -49,6 +50,7 @@ type Cluster struct {
 	trigger          *trigger // nil: none
 	Locks            locks
 	notifier         notifier
+	logWatch         logWatch
 	Journal          []Line
 	Records          records
 }
@@ -66,13 +68,18 @@ const LogResolution = 10 * time.Millisecond
 // String returns the line as it is shown to people.
 func (l Line) String() string { return fmt.Sprintf("%9.2f %s: %s", l.At.Seconds(), l.From, l.Text) }
 
+// Contains reports whether a text occurs in the source and the message, as in "node1/lrm: info watchdog active".
+func (l Line) Contains(text string) bool { return strings.Contains(l.From+": "+l.Text, text) }
+
 // Logf adds a line to the journal.
 func (c *Cluster) Logf(from, format string, args ...any) {
 	text := format
 	if len(args) > 0 {
 		text = fmt.Sprintf(format, args...)
 	}
-	c.Journal = append(c.Journal, Line{c.Loop.Now(), from, text})
+	line := Line{c.Loop.Now(), from, text}
+	c.Journal = append(c.Journal, line)
+	c.matchLogWatch(line)
 	c.trigger.noteEffect()
 }
 
@@ -121,6 +128,7 @@ func (c clusterClock) Wait(until time.Time, changed <-chan struct{}) {
 // New sets up a scenario. All machines are off. The cluster needs an observer before it runs.
 func New(h *scenario.Scenario) (*Cluster, error) {
 	c := &Cluster{Scenario: h, Loop: &vtime.Loop{}, ByName: map[string]*Node{}, cut: map[[2]int]bool{}, MayFail: map[ha.SID]bool{}}
+	c.started = map[string]int{}
 	c.StartsFail = map[ha.SID]time.Duration{}
 	c.Locks.c, c.notifier.c = c, c
 	c.HeldByAdmin = map[ha.SID]bool{}

@@ -211,7 +211,7 @@ func (a Agent) Shutdown(sid ha.SID, timeout string) error {
 
 func (a Agent) stop(sid ha.SID, timeout string) error {
 	d := a.duration(stopTime)
-	if limit, err := strconv.Atoi(timeout); err == nil && a.Host.Cluster.HasPolicies { // saved scenarios without policies rely on stops that ignore the timeout
+	if limit, err := strconv.Atoi(timeout); err == nil {
 		d = min(d, time.Duration(limit+1)*time.Second)
 	}
 	a.Pause(d)

@@ -135,15 +135,6 @@ func (a Agent) Life(sid ha.SID) (life, task string, err error) {
 	return o.Life, o.Hold, nil
 }
 
-// PublishedHealth implements [lrm.HealthReports].
-func (e lrmEnv) PublishedHealth(node string) (published map[ha.SID]ha.GuestHealth, err error) {
-	err = uncounted(e.Process, func() error {
-		published, err = e.LRM.PublishedHealth(node)
-		return err
-	})
-	return published, err
-}
-
 // Alert implements [lrm.HealthReports].
 func (e lrmEnv) Alert(subject, _ string) { e.Printf("email %s", subject) }
 

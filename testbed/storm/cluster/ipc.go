@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"syscall"
 
 	"pveha/internal/store"
-	"pveha/node/barrier"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/cfsemu"
@@ -60,12 +58,6 @@ func (i ipc) Usage(ctx context.Context) ([]byte, error) {
 
 // Status implements [pmxcfsio.IPC].
 func (i ipc) Status(ctx context.Context, node, name string) ([]byte, error) {
-	if strings.Contains(name, barrier.ReportKeyPrefix) && !i.uncounted {
-		// Guest reports are read in long sequences. No fault is injected within them, because a
-		// fault at a neighbouring call has the same effect.
-		i.uncounted = true
-		defer func() { i.uncounted = false }()
-	}
 	return i.ask(ctx, func(n cfsemu.IPC) ([]byte, error) { return n.Status(node, name) })
 }
 

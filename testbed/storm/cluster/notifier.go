@@ -12,8 +12,9 @@ import (
 // notifier wakes daemons when a file that concerns them was written, like the watchers
 // on real nodes. It sometimes misses a change, or wakes a daemon for nothing.
 type notifier struct {
-	c    *Cluster
-	last map[string]string // by file: its text without the time
+	c     *Cluster
+	wakes int
+	last  map[string]string // by file: its text without the time
 }
 
 const (
@@ -23,8 +24,8 @@ const (
 
 // wake wakes a daemon of every node.
 func (w *notifier) wake(which func(*Node) *Daemon) {
-	w.c.processCount++
-	random := w.c.random("news", w.c.processCount)
+	w.wakes++
+	random := w.c.random("news", w.wakes)
 	for _, n := range w.c.Nodes {
 		delay := time.Duration(random.Int64N(int64(wakeDelay)))
 		if random.IntN(missedWakeOneIn) == 0 {
@@ -48,10 +49,9 @@ var (
 	guestFile = regexp.MustCompile(`^nodes/([^/]+)/(qemu-server|lxc)/([0-9]+)\.conf$`)
 )
 
-// hasChanged reports whether the content of a status has changed, apart from its time and the reasons of waits.
+// hasChanged reports whether the content of a status has changed, apart from its time.
 func (w *notifier) hasChanged(name string, data []byte) bool {
 	text := timeStamp.ReplaceAllString(string(data), "")
-	text = withoutReasons(text)
 	if w.last[name] == text {
 		return false
 	}

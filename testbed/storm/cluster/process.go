@@ -13,13 +13,13 @@ import (
 // the process may be suspended or killed.
 type Process struct {
 	*vtime.Process
-	uncounted bool // see advice
-	Host      *Node
-	Name      string
-	rand      *rand.Rand
-	calls     int
-	traps     []trap
-	Closers   []func() // called when the process has ended, like the kernel closing its files
+	Host    *Node
+	Name    string
+	rand    *rand.Rand // for the durations and results of its actions
+	delays  *rand.Rand // for the delays of its calls, so that their number does not affect rand
+	calls   int
+	traps   []trap
+	Closers []func() // called when the process has ended, like the kernel closing its files
 
 	HasReadStatus bool   // it has read the manager status
 	peer          *Node  // the target of its migration
@@ -37,9 +37,16 @@ type trap struct {
 
 // Start starts a process on a node.
 func (n *Node) Start(name string, main func(p *Process)) *Process {
-	n.Cluster.processCount++
-	p := &Process{Host: n, Name: name, rand: n.Cluster.random(name, n.ID, n.Cluster.processCount)}
-	p.Process = n.Cluster.Loop.Start(n.Name+"/"+name, func() {
+	c := n.Cluster
+	fullName := n.Name + "/" + name
+	c.started[fullName]++
+	p := &Process{
+		Host:   n,
+		Name:   name,
+		rand:   c.random(fullName, c.started[fullName]),
+		delays: c.random("delays of "+fullName, c.started[fullName]),
+	}
+	p.Process = c.Loop.Start(fullName, func() {
 		main(p)
 		p.end()
 	})
@@ -81,7 +88,7 @@ const (
 
 // point is called at every point where a process may be interrupted.
 func (p *Process) point() {
-	if p.Dead() || p.uncounted {
+	if p.Dead() {
 		return
 	}
 	p.calls++
@@ -90,17 +97,23 @@ func (p *Process) point() {
 		p.traps = p.traps[1:]
 		t.what(p)
 	}
-	switch draw := p.rand.Uint32(); {
+	if p.Host.Cluster.logWatch.due {
+		p.Pause(time.Nanosecond)
+	}
+	switch draw := p.delays.Uint32(); {
 	case draw%rarelyOneIn == 0:
-		p.Pause(p.upTo(rareDelay))
+		p.delay(rareDelay)
 	case draw%oneIn == 0:
-		p.Pause(p.upTo(callDelay))
+		p.delay(callDelay)
 	}
 }
 
+// delay pauses the process at a call, for a random time below limit.
+func (p *Process) delay(limit time.Duration) { p.Pause(time.Duration(p.delays.Int64N(int64(limit)))) }
+
 // enter marks the start of a call, and counts it for the current cue. The process can be interrupted there.
 func (p *Process) enter() {
-	if !p.Dead() && !p.uncounted {
+	if !p.Dead() {
 		p.Host.Cluster.count(p)
 	}
 	p.point()

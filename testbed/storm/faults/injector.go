@@ -18,6 +18,10 @@ type Injector struct {
 	unfinishedEvents  int           // see later
 	trialFaultsOver   bool          // the fault of "leave-at" and what follows it have happened
 	drains            drainUnit
+	// Awaited is the text for which the event "await" is waiting, or "".
+	Awaited string
+	// Delay is the time for which such events have waited. It postpones the later events and the end.
+	Delay time.Duration
 	// Ended means that an event has ended the run before the end of the scenario.
 	Ended bool
 	// Placements are the commands that put the guests where they ran at the end of each period without faults.
@@ -27,21 +31,6 @@ type Injector struct {
 // NewInjector returns an injector whose events report to the audit of the cluster.
 func NewInjector(c *cluster.Cluster, a *invariants.Audit) *Injector {
 	return &Injector{Cluster: c, audit: a}
-}
-
-// Schedule arranges for all events of the scenario to happen.
-func (in *Injector) Schedule() error {
-	for _, e := range in.Scenario.Events {
-		do, err := in.event(e)
-		if err != nil {
-			return err
-		}
-		in.Loop.At(e.At, func() {
-			in.Logf("===", "%s", e)
-			do()
-		})
-	}
-	return nil
 }
 
 // NoteFault reports a fault of the node itself to the audit, and returns the node.

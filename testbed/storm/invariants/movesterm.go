@@ -233,13 +233,13 @@ const commandWindow = 3 * time.Minute
 // Each step of a clock makes "about this time" less precise.
 func wasAsked(c *cluster.Cluster, sids []ha.SID, target string) bool {
 	window := commandWindow
-	for _, e := range c.Scenario.Events {
+	for _, e := range c.Timetable {
 		if e.Verb == "step" {
 			seconds, _ := strconv.ParseFloat(e.Args[1], 64) // checked when the scenario began
 			window += time.Duration(seconds * float64(time.Second)).Abs()
 		}
 	}
-	return slices.ContainsFunc(c.Scenario.Events, func(e scenario.Event) bool {
+	return slices.ContainsFunc(c.Timetable, func(e scenario.Event) bool {
 		asks := e.Verb == "command" && len(e.Args) > 2 && slices.Contains(sids, ha.SID(e.Args[1])) && e.Args[2] == target
 		return asks && (e.At-c.Loop.Now()).Abs() <= window
 	})

@@ -107,7 +107,7 @@ func (w *policies) restarted(m *cluster.Instance) {
 
 // clockSteps returns by how much the wall clocks have been set so far, in all.
 func (w *policies) clockSteps() (sum time.Duration) {
-	for _, e := range w.a.c.Scenario.Events {
+	for _, e := range w.a.c.Timetable {
 		if e.Verb == "step" && e.At <= w.a.c.Loop.Now() {
 			d, _ := scenario.ParseSeconds(e.Args[1]) // it was checked
 			sum += d.Abs()

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -81,6 +82,19 @@ type Event struct {
 
 // String returns the event as a line of a scenario, without its time.
 func (d Event) String() string { return strings.Join(append([]string{d.Verb}, d.Args...), " ") }
+
+// WithSeeds yields count copies of the scenario, with its own seed and the following ones.
+func (h *Scenario) WithSeeds(count uint64) iter.Seq[*Scenario] {
+	return func(yield func(*Scenario) bool) {
+		for i := range count {
+			other := *h
+			other.Seed += i
+			if !yield(&other) {
+				return
+			}
+		}
+	}
+}
 
 // NodeNames returns the names of the nodes, sorted by ID.
 func (h *Scenario) NodeNames() []string {
