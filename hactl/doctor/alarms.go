@@ -16,6 +16,14 @@ func waitingNodes(timed bool) func(*exam) {
 	}
 }
 
+func contestedSurvivors(x *exam) {
+	for _, node := range sorted(x.LRMs) {
+		if answer := x.LRM(node).Answer; x.online(node) && answer.Current && answer.Contested {
+			x.say("on %s %s", node, answer.Contest()).on(node)
+		}
+	}
+}
+
 func misplacedGuests(twice bool) func(*exam) {
 	return func(x *exam) {
 		for _, m := range x.Alarms.Misplaced {

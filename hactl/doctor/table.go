@@ -45,6 +45,7 @@ const (
 	StrayGuest     = "stray-guest"
 	NodeAwaited    = "node-awaited"
 	TimedWait      = risks.TimedWait
+	Contested      = "survivor-contested"
 	NodeOffline    = risks.NodeOffline
 	NodeFenced     = "node-fenced"
 	NoMaster       = "master"
@@ -114,6 +115,10 @@ var Checks = []Check{
 	{
 		Name: TimedWait, Severity: Warning, By: shared, Needs: Quorum | Resources, run: waitingNodes(true),
 		Finds: "starts are delayed by a possibly stale replica, but the wait has a timeout",
+	},
+	{
+		Name: Contested, Severity: Warning, By: shared, Needs: Quorum | Resources, run: contestedSurvivors,
+		Finds: "the LRM cannot be stopped, because its absent peer [may still continue alone](sync-barrier.md#a-short-loss-of-quorum)",
 	},
 	{
 		Name: "minority", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: minority,

@@ -119,6 +119,12 @@ func bootedAlone(w *world) {
 	w.manager.Timestamp, w.lrms["node1"].Timestamp, w.lrms["node1"].Answer.Awaits = now-900, now-600, []string{"node2"}
 }
 
+// contestedSurvivor is node1 of two with a QDevice, which has continued after a short loss of quorum.
+func contestedSurvivor(w *world) {
+	both(qdevice, offline("node2"))(w)
+	w.lrms["node1"].Answer = ha.Answer{Current: true, Contested: true, Left: []string{"node2"}}
+}
+
 // lists lets a node list vm:102, whose configuration is on node2.
 func lists(node string, role ha.Role) func(*world) {
 	return func(w *world) { w.lrms[node].Guests = map[ha.SID]ha.Presence{"vm:102": {Role: role}} }
@@ -221,6 +227,7 @@ var checkCases = []checkCase{
 	{"stray-guest", lists("node3", ha.RoleStray), lists("node3", ha.RoleMoving)},
 	{"node-awaited", bootedAlone, offline()},
 	{"node-awaited-timed", both(bootedAlone, func(w *world) { w.lrms["node1"].Answer.Timed = true }), offline()},
+	{"survivor-contested", contestedSurvivor, func(w *world) { w.lrms["node1"].Answer.Contested = false }},
 	{"minority", offline("node2", "node3"), offline("node2")},
 	{"master", func(w *world) { w.manager.Timestamp -= 31 }, func(w *world) { w.manager.Timestamp++ }},
 	{"master", file(store.ManagerStatusFile, ""), noResources},

@@ -64,6 +64,11 @@ func TestCheck(t *testing.T) {
 		"the lock is lost": {func(w *world) {
 			w.files[store.LRMStatusFile("n1")] = `{"state":"lost_agent_lock","mode":"active","timestamp":1700000000,"results":{}}`
 		}, false, "no    LRM          has lost its lock"},
+		"the peer may continue alone": {func(w *world) {
+			answer := ha.Answer{Current: true, Contested: true, Left: []string{"n2"}}
+			status := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: 1700000000, Answer: answer}
+			w.files[store.LRMStatusFile("n1")] = string(status.Encode())
+		}, false, "no    LRM          the watchdog cannot be closed"},
 		"maintenance": {func(w *world) { w.writeLRM(ha.ModeMaintenance) }, true, "warn  LRM          the node goes into maintenance"},
 		"a node is off": {func(w *world) {
 			w.members.Nodes["n2"] = store.Member{}
