@@ -106,6 +106,10 @@ func (a *absentNodes) record(m membership, r *reports, current bool) {
 	for node, online := range m.online {
 		c, known := a.contacts[node]
 		latest := max(c.Report, r.table[node].Version)
+		hasRunSince := known && latest > c.Report
+		if hasRunSince && c.Down {
+			delete(a.concluded, node)
+		}
 		switch {
 		case node == m.local:
 		case online && r.failed: // this node may miss a report
@@ -114,7 +118,7 @@ func (a *absentNodes) record(m membership, r *reports, current bool) {
 			a.contacts[node] = ha.Contact{Report: latest, Quorate: true}
 		case mayAdd && a.concluded[node]:
 			a.contacts[node] = ha.Contact{Report: latest, Quorate: true, Down: true}
-		case known && latest > c.Report: // its LRM has run since
+		case hasRunSince:
 			a.contacts[node] = ha.Contact{Report: latest, Quorate: c.Quorate}
 		}
 	}

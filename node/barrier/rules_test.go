@@ -142,6 +142,15 @@ func TestRecordOfContacts(t *testing.T) {
 	}
 }
 
+func TestLaterReportEndsAConclusion(t *testing.T) {
+	a, in := newAbsentNodes(), inputsOf("abc", "ac")
+	a.concluded["b"] = true
+	a.record(in.membership, in.reports, true)
+	laterReport(&in)
+	a.record(in.membership, in.reports, true)
+	require.False(t, a.isDown("b"))
+}
+
 func TestTimeWithoutANode(t *testing.T) {
 	for name, tc := range map[string]struct {
 		before    string
