@@ -25,6 +25,7 @@ type reader struct {
 	placesAt  history.Time              // the last time at which places was current
 	decisions map[ha.SID]*history.Event // move decisions that the status does not show yet
 	recovered map[ha.SID]*account       // recoveries that the status does not show yet
+	rollbacks map[ha.SID]*history.Event // the last change of node, if a stale status has caused it
 	found     map[ha.SID]string         // where the master has found a guest
 	fenced    map[string]ha.Epoch       // the stamp of the last fencing that was inferred, by node
 	steps     map[string]ha.FenceRecord // the last fence device step, by node
@@ -42,6 +43,7 @@ func newReader(first *history.Event, accounts *[]*account) *reader {
 		coverage: coverage{by: first.By, first: first}, accounts: accounts,
 		places: map[ha.SID]history.Entry{}, decisions: map[ha.SID]*history.Event{}, found: map[ha.SID]string{}, fenced: map[string]ha.Epoch{},
 		steps: map[string]ha.FenceRecord{}, recovered: map[ha.SID]*account{}, removed: map[string]bool{},
+		rollbacks: map[ha.SID]*history.Event{},
 	}
 }
 

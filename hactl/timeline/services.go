@@ -124,17 +124,20 @@ func (r *reader) arrived(e *history.Event) {
 		recovery.unwritten = false
 		return
 	}
-	r.fencedUnseen(e)
+	rolledBack := r.followRollback(e)
+	if !rolledBack {
+		r.fencedUnseen(e)
+	}
 	a := r.service(e, Moved, c.To.Node, "moved")
 	a.From, a.Cause = c.From.Node, history.CauseUnknown
 	switch {
+	case rolledBack:
+		a.rolledBack = true
 	case a.endsMove():
 		a.CommandUID = c.FromUID
 		a.certainty = inferred // the cause is copied from the beginning of the move
 	case found:
 		a.state(&history.Reason{Cause: history.CauseFound})
-	case r.isRolledBack(e):
-		a.rolledBack = true
 	case c.From.State == ha.Fence || c.From.State == ha.Recovery || r.inOneRound(e):
 		a.infer(history.CauseRecovery)
 		a.certainty = inferred
@@ -153,6 +156,25 @@ func (r *reader) inOneRound(e *history.Event) bool {
 // won a join. The times of two masters cannot be compared.
 func (r *reader) isRolledBack(e *history.Event) bool {
 	return e.Stamp < e.Previous && e.Stamp != r.tookOver
+}
+
+// followRollback reports whether a service has changed its node only because a stale status has replaced the current
+// one, or because the master has then written its own again. A master records neither.
+func (r *reader) followRollback(e *history.Event) bool {
+	if r.by.Program() == history.CRM {
+		return false
+	}
+	if r.isRolledBack(e) {
+		r.rollbacks[e.SID] = e
+		return true
+	}
+	rollback := r.rollbacks[e.SID]
+	delete(r.rollbacks, e.SID)
+	if rollback == nil {
+		return false
+	}
+	isNextStatus := e.Previous == rollback.Stamp && e.Stamp != r.tookOver
+	return isNextStatus && e.ServiceChange.To.Node == rollback.ServiceChange.From.Node
 }
 
 // leaves reports a move command.

@@ -43,7 +43,8 @@ type account struct {
 	// unwritten marks a recovery that the master carried out, but that appears in no status in its
 	// record.
 	unwritten bool
-	// rolledBack marks a service that a stale replica has put back. No master has decided that.
+	// rolledBack marks a service that a stale replica has put back, or the return of the current status after
+	// that. No master has decided either.
 	rolledBack bool
 
 	reason *history.Reason // the reason for a move, if a master has recorded it
@@ -86,7 +87,7 @@ func (a *account) endsMove() bool {
 		return false
 	}
 	from := a.event.ServiceChange.From
-	return from.Moving() && from.Target == a.Node
+	return !a.rolledBack && from.Moving() && from.Target == a.Node
 }
 
 // voice is a source combined with one kind of event. It never reports the same event twice.
