@@ -26,6 +26,7 @@ const questionsPage = "../../docs/tasks/questions.md"
 
 // theNight is the history of that page. node2 loses its power just after vm:103 was put under HA.
 const theNight = `seed 1
+master node3
 benign
 ignore I8
 node node1 native native
