@@ -49,6 +49,7 @@ Options:
   --isolation   set 'on-isolation: stop', and add storage that hangs
   --partial     add nodes that lose a link or storage, and the policy that moves their guests
   --reboots     add 'cluster reboot', 'node drain' and guests outside HA
+  --lifecycle   add cold starts, blackouts, rollbacks, full disks, and added and deleted nodes
   --jobs N      scenarios that are played at once (1)
   --ignore I2,I3  invariants to look past
   --keep-going  continue after a violation, and report each violated invariant
@@ -87,6 +88,7 @@ type options struct {
 	isolation      bool
 	partial        bool
 	reboots        bool
+	lifecycle      bool
 	qdevice        bool
 	jobs           int
 	keep           string
@@ -127,6 +129,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.policies, "policies", false, "")
 	flags.BoolVar(&o.partial, "partial", false, "")
 	flags.BoolVar(&o.reboots, "reboots", false, "")
+	flags.BoolVar(&o.lifecycle, "lifecycle", false, "")
 	flags.BoolVar(&o.isolation, "isolation", false, "")
 	flags.BoolVar(&o.qdevice, "qdevice", false, "")
 	flags.IntVar(&o.jobs, "jobs", 1, "")
@@ -167,7 +170,10 @@ func (o *options) profiles() []faults.Profile {
 		for _, benign := range []bool{true, false} {
 			wanted := o.benign == o.severe || o.benign == benign
 			if wanted && (o.mode == "" || o.mode == string(mode)) {
-				all = append(all, faults.Profile{Mode: mode, Benign: benign, QDevice: o.qdevice, Policies: o.policies, Isolation: o.isolation, Partial: o.partial, Reboots: o.reboots, Ignored: ignored})
+				all = append(all, faults.Profile{
+					Mode: mode, Benign: benign, QDevice: o.qdevice, Policies: o.policies,
+					Isolation: o.isolation, Partial: o.partial, Reboots: o.reboots, Lifecycle: o.lifecycle, Ignored: ignored,
+				})
 			}
 		}
 	}

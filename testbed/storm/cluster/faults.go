@@ -105,6 +105,7 @@ func (n *Node) endFaults() {
 	}
 	n.StalledUntil, n.StopsFailUntil, n.WritesFailUntil = 0, 0, 0
 	clear(n.Units.stoppedUntil)
+	n.Units.disabledUntil = 0
 	clear(n.Devices.Faults)
 	n.Lag(0)
 	n.repairDisk()

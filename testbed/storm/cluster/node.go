@@ -90,7 +90,7 @@ func (n *Node) SwitchOn() {
 	if n.Power || n.StaysOff || n.KeptOff > 0 {
 		return
 	}
-	clear(n.Units.stoppedUntil)
+	n.Units.forgetStops()
 	random := n.Cluster.random("boot", n.ID, n.Boots)
 	n.Power, n.Units.Shutdown, n.Units.LeftOpen = true, "", false
 	n.Devices.cut = [2]bool{} // whoever switches it on gives it power

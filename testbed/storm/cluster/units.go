@@ -9,11 +9,12 @@ import (
 
 // units is systemd on a node: it starts the daemons, and shuts the machine down.
 type units struct {
-	n            *Node
-	installed    map[string]scenario.Stack // by daemon: of the one that starts next
-	stoppedUntil map[string]time.Duration  // by the administrator
-	Shutdown     string                    // "reboot" or "shutdown" while the machine shuts down
-	LeftOpen     bool                      // the Perl stack's LRM has exited and left its watchdog open
+	n             *Node
+	installed     map[string]scenario.Stack // by daemon: of the one that starts next
+	stoppedUntil  map[string]time.Duration  // by the administrator
+	disabledUntil time.Duration             // a boot before then starts no daemons
+	Shutdown      string                    // "reboot" or "shutdown" while the machine shuts down
+	LeftOpen      bool                      // the Perl stack's LRM has exited and left its watchdog open
 }
 
 // Unit is a further service of the nodes.
@@ -125,6 +126,18 @@ func (u *units) StopDaemons(d time.Duration) {
 		stopCRM()
 	}
 	u.StopDaemon(NameLRM, d)
+}
+
+// DisableDaemons is "systemctl disable" of both daemons, and "systemctl enable --now" after d.
+func (u *units) DisableDaemons(d time.Duration) {
+	u.disabledUntil = u.n.Cluster.Loop.Now() + d
+	u.n.Cluster.Loop.After(d, u.startDaemons)
+}
+
+// forgetStops is called at a boot, after which only disabled daemons stay stopped.
+func (u *units) forgetStops() {
+	u.stoppedUntil[NameCRM] = u.disabledUntil
+	u.stoppedUntil[NameLRM] = u.disabledUntil
 }
 
 // SwitchStack restarts both daemons with a stack, as pve-ha-switch does. That refuses to work

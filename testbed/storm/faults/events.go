@@ -12,7 +12,8 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// verb is a kind of event: its arguments and its action.
+// verb is a kind of event: its arguments and its action. A usage consists of NODE, DAEMON (NODE/crm or NODE/lrm),
+// GUEST, N, SECONDS, WORD and choices such as "off|cut". After "..." the action parses the arguments itself.
 type verb struct {
 	usage string
 	do    func(in *Injector, a args)
@@ -28,10 +29,8 @@ type args struct {
 	words  []string
 }
 
-// verbs are all kinds of events. A usage consists of NODE, DAEMON (NODE/crm or
-// NODE/lrm), GUEST, N, SECONDS, WORD and choices such as "off|cut". After
-// "..." the action parses the arguments itself.
-var verbs = map[string]verb{
+// actions are the events of [classAction].
+var actions = map[string]verb{
 	"cut":     {"...", func(in *Injector, a args) { in.SetLinks(a.words) }},
 	"stall":   {"NODE SECONDS", func(_ *Injector, a args) { a.node.Stall(a.d) }},
 	"lag":     {"NODE SECONDS", func(_ *Injector, a args) { a.node.Lag(a.d) }},
@@ -94,10 +93,6 @@ var verbs = map[string]verb{
 	"disk-test-wrong": {"NODE SECONDS", func(_ *Injector, a args) {
 		a.node.FailProbe(a.d, true)
 	}},
-	// No guest may still be on the node.
-	"evacuated": {"NODE", func(in *Injector, a args) { in.audit.CheckEvacuated(a.node) }},
-	// From now on, each guest may be evacuated N times.
-	"evacuations-allowed": {"N", func(in *Injector, a args) { in.audit.LimitEvacuations(a.number) }},
 	// SECONDS is the duration of the hook script.
 	"backup": {"NODE SECONDS", func(_ *Injector, a args) { a.node.BackUp(a.d) }},
 	// When the guest has next been transferred, pmxcfs stops on its source.
@@ -135,19 +130,17 @@ var verbs = map[string]verb{
 	// The administrator begins a reboot of the cluster with these options, or resumes the one that exists.
 	"rolling-reboot": {"...", func(in *Injector, a args) { in.rebootCluster(in.ByName[a.words[0]], a.words[1:]) }},
 	"kill-driver":    {"", func(in *Injector, _ args) { in.killDrivers() }},
-	"safe":           {"", func(in *Injector, _ args) { in.audit.CheckShutDown() }},
-	"back":           {"", func(in *Injector, _ args) { in.audit.CheckStartedUp() }},
 	"unplug":         {"NODE", func(_ *Injector, a args) { a.node.SwitchOff("unplugged") }},
 	"hand-start":     {"GUEST", func(in *Injector, a args) { in.startByHand(a.sid) }},
 	"hand-move":      {"GUEST NODE", func(in *Injector, a args) { in.moveByHand(a.sid, a.node) }},
 	"stop-daemons":   {"NODE SECONDS", func(_ *Injector, a args) { a.node.Units.StopDaemons(a.d) }},
 	"expected-votes": {"NODE N", func(in *Injector, a args) { in.Must(in.Emu.SetExpectedVotes(a.node.Name, a.number)) }},
-	// The node loses power and stays off, SECONDS after the next live migration to it begins.
+	// If the node boots within SECONDS, its daemons start only at the end of that time.
+	"boot-without-daemons": {"NODE SECONDS", func(_ *Injector, a args) { a.node.Units.DisableDaemons(a.d) }},
+	// The node loses power and stays off, SECONDS after the next live migration to it begins. 0 cancels that.
 	"leave-as-target": {"NODE SECONDS", func(_ *Injector, a args) { a.node.LeavesAsTarget = a.d }},
 	// From now on the administrator confirms a node that stays off whenever a notification asks for that.
 	"on-call": {"", func(in *Injector, _ args) { in.audit.AnswerCalls(in.confirmIfOff) }},
-	// The measurement starts here, and earlier events are only setup. See [Measure].
-	"measure": {"", func(in *Injector, _ args) { in.audit.Meter.Restart() }},
 	// The next four take a node away until "revive". After "fail" its guests must be recovered in time.
 	"leave":    {"NODE off|cut", func(_ *Injector, a args) { a.node.Leave(a.words[0]) }},
 	"leave-at": {"NODE N off|cut|mute nothing|lrm|crm", func(in *Injector, a args) { in.leaveAt(a.node, a.number, a.words[0], a.words[1]) }},
@@ -165,18 +158,7 @@ var verbs = map[string]verb{
 	"retire":       {"NODE", func(in *Injector, a args) { in.retire(a.node) }},
 	"add-node":     {"NODE", func(in *Injector, a args) { in.addToCluster(a.node) }},
 	"delete-node":  {"NODE", func(in *Injector, a args) { in.deleteFromCluster(a.node) }},
-	// The run ends when all guests have run for SECONDS after the last event.
-	"end-when-running": {"SECONDS", func(in *Injector, a args) { in.endWhenRunning(a.d, 0) }},
-	"must-run":         {"GUEST", func(in *Injector, a args) { in.audit.CheckRuns(a.sid) }},
-	// The run ends as soon as the cluster has recovered from "leave-at", with the checks of "settled".
-	"end-when-settled": {"", func(in *Injector, _ args) { in.endWhenSettled(0) }},
-	"recovered":        {"", func(in *Injector, _ args) { in.audit.CheckRecovered() }},
-	"calm":             {"", func(in *Injector, _ args) { in.endAllFaults() }},
-	"settled": {"", func(in *Injector, _ args) {
-		in.FaultFree = false
-		in.audit.CheckSettled()
-		in.notePlacement()
-	}},
+	"calm":         {"", func(in *Injector, _ args) { in.endAllFaults() }},
 }
 
 // event returns the action of an event.
@@ -184,7 +166,7 @@ func (in *Injector) event(d scenario.Event) (func(), error) {
 	if d.Verb == whenUp {
 		return in.deferredEvent(d)
 	}
-	v, ok := verbs[d.Verb]
+	v, ok := findVerb(d.Verb)
 	if !ok {
 		return nil, fmt.Errorf("there is no event %q", d.Verb)
 	}

@@ -41,6 +41,8 @@ type Profile struct {
 	Partial bool
 	// Reboots adds reboots of the whole cluster, drains of single nodes, and guests outside HA.
 	Reboots bool
+	// Lifecycle adds cold starts, blackouts, stale replicas that win, full disks and changes of the node list.
+	Lifecycle bool
 	// Ignored are the invariants to ignore, see [Scenario].
 	Ignored []string
 }
@@ -70,7 +72,12 @@ type planner struct {
 	at time.Duration
 	// latestFault is the start time of the latest fault that has been scheduled ahead.
 	latestFault time.Duration
+	periods     []period      // the finished ones
+	periodBegin time.Duration // of the current one
 }
+
+// period is a period of faults.
+type period struct{ begin, end time.Duration }
 
 // Random returns the scenario of a seed. It alternates between a period of faults, and a
 // period without faults at whose end everything must have recovered, for about an hour.
@@ -78,10 +85,11 @@ func (w Profile) Random(seed uint64) *scenario.Scenario {
 	p := &planner{randomArgs: randomArgs{Rand: rand.New(rand.NewPCG(seed, 16)), Profile: w, h: &scenario.Scenario{Seed: seed, Benign: w.Benign, Ignored: w.Ignored, Drivers: map[string]string{}}}}
 	p.build()
 	p.at = scenario.QuietStart
-	for p.at < longest-bound {
-		p.firstFault()
-		p.addFaults(p.at + p.between(time.Minute, 25*time.Minute))
-		p.settle()
+	p.periodBegin = p.at
+	if w.Lifecycle {
+		p.addLifecyclePeriods()
+	} else {
+		p.addPeriods()
 	}
 	p.h.End = p.at
 	p.addFencing()
@@ -101,6 +109,14 @@ func (w Profile) Random(seed uint64) *scenario.Scenario {
 	}
 	slices.SortStableFunc(p.h.Events, func(a, b scenario.Event) int { return cmp.Compare(a.At, b.At) })
 	return p.h
+}
+
+func (p *planner) addPeriods() {
+	for p.at < longest-bound {
+		p.firstFault()
+		p.addFaults(p.at + p.between(time.Minute, 25*time.Minute))
+		p.settle()
+	}
 }
 
 func (p *planner) event(verb string, args ...string) { p.eventAt(p.at, verb, args...) }
@@ -171,19 +187,8 @@ func (p *planner) datacenter() string {
 func (p *planner) addFaults(until time.Duration) {
 	mean := p.between(10*time.Second, 90*time.Second)
 	kinds := p.kinds()
-	total := 0
-	for _, k := range kinds {
-		total += k.weight
-	}
 	for p.at < until {
-		draw := p.IntN(total)
-		for _, k := range kinds {
-			draw -= k.weight
-			if draw < 0 {
-				k.do()
-				break
-			}
-		}
+		p.addOneOf(kinds)
 		if p.one(3) {
 			p.at += p.between(0, shortGap) // faults close together reveal race conditions
 		} else {
@@ -197,6 +202,22 @@ func (p *planner) addFaults(until time.Duration) {
 type kind struct {
 	weight int
 	do     func()
+}
+
+// addOneOf draws a kind by its weight, and adds its events.
+func (p *planner) addOneOf(kinds []kind) {
+	total := 0
+	for _, k := range kinds {
+		total += k.weight
+	}
+	draw := p.IntN(total)
+	for _, k := range kinds {
+		draw -= k.weight
+		if draw < 0 {
+			k.do()
+			return
+		}
+	}
 }
 
 func (p *planner) kinds() []kind {

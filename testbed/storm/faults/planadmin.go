@@ -83,6 +83,7 @@ func (p *planner) settle() {
 		p.eventAt(p.at-p.between(0, time.Minute), "leave", node, how)
 	}
 	p.event("calm")
+	p.periods = append(p.periods, period{p.periodBegin, p.at})
 	p.at += bound
 	p.event("settled")
 	p.at += time.Second
@@ -91,5 +92,6 @@ func (p *planner) settle() {
 		p.at += scenario.FailureTime
 	}
 	p.event("revive", node)
+	p.periodBegin = p.at
 	p.at += time.Second
 }

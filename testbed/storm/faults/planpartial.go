@@ -24,15 +24,9 @@ func (p *planner) addPartialFailures() {
 	}
 	p.appendToFile("storage.cfg", "nfs: "+cluster.ServiceStorage+"\n")
 	p.appendToFile(store.PoliciesFile, movePolicy(pick(p, "all", "all", "services "+p.sid()), 1+p.IntN(40)))
-	begin := scenario.QuietStart
-	for _, e := range slices.Clone(p.h.Events) {
-		switch e.Verb {
-		case "calm":
-			for p.at = begin + p.between(0, time.Minute); p.at < e.At; p.at += p.between(time.Second, 5*time.Minute) {
-				p.failPartly(e.At)
-			}
-		case "revive":
-			begin = e.At
+	for _, faulty := range p.periods {
+		for p.at = faulty.begin + p.between(0, time.Minute); p.at < faulty.end; p.at += p.between(time.Second, 5*time.Minute) {
+			p.failPartly(faulty.end)
 		}
 	}
 	p.at = p.h.End

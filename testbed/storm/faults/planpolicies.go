@@ -3,7 +3,6 @@ package faults
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,15 +25,9 @@ func (p *planner) addPolicies() {
 		p.h.Files = append(p.h.Files, scenario.File{Name: name, Text: "agent: 1\ncores: 1\nstartup: " + startup + "\n"})
 	}
 	p.h.Files = append(p.h.Files, scenario.File{Name: store.PoliciesFile, Text: p.policies()})
-	begin := scenario.QuietStart
-	for _, e := range slices.Clone(p.h.Events) {
-		switch e.Verb {
-		case "calm":
-			for p.at = begin + p.between(0, time.Minute); p.at < e.At; p.at += p.between(time.Second, 150*time.Second) {
-				p.addPolicyEvent(e.At)
-			}
-		case "revive":
-			begin = e.At
+	for _, faulty := range p.periods {
+		for p.at = faulty.begin + p.between(0, time.Minute); p.at < faulty.end; p.at += p.between(time.Second, 150*time.Second) {
+			p.addPolicyEvent(faulty.end)
 		}
 	}
 	p.at = p.h.End

@@ -2,7 +2,6 @@ package faults
 
 import (
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"pveha/internal/ha"
@@ -17,18 +16,12 @@ func (p *planner) addReboots() {
 	for _, sid := range outside {
 		p.h.Guests = append(p.h.Guests, scenario.Guest{SID: sid, Node: p.node(), State: ha.RequestIgnored})
 	}
-	begin := scenario.QuietStart
-	for _, e := range slices.Clone(p.h.Events) {
-		switch e.Verb {
-		case "calm":
-			for _, sid := range outside {
-				p.eventAt(begin, "hand-start", string(sid))
-			}
-			for p.at = begin + time.Second; p.at < e.At; p.at += p.between(time.Second, time.Minute) {
-				p.addRebootEvent(string(outside[p.IntN(len(outside))]))
-			}
-		case "revive":
-			begin = e.At
+	for _, faulty := range p.periods {
+		for _, sid := range outside {
+			p.eventAt(faulty.begin, "hand-start", string(sid))
+		}
+		for p.at = faulty.begin + time.Second; p.at < faulty.end; p.at += p.between(time.Second, time.Minute) {
+			p.addRebootEvent(string(outside[p.IntN(len(outside))]))
 		}
 	}
 	p.at = p.h.End

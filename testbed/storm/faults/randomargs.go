@@ -24,6 +24,16 @@ func (c *randomArgs) one(in int) bool { return c.IntN(in) == 0 }
 
 func (c *randomArgs) node() string { return scenario.NodeName(c.IntN(len(c.h.CRM))) }
 
+// otherNodes returns all nodes but one, in random order.
+func (c *randomArgs) otherNodes(except string) (others []string) {
+	for _, i := range c.Perm(len(c.h.CRM)) {
+		if name := scenario.NodeName(i); name != except {
+			others = append(others, name)
+		}
+	}
+	return others
+}
+
 func (c *randomArgs) sid() string { return string(c.h.Guests[c.IntN(len(c.h.Guests))].SID) }
 
 func (c *randomArgs) daemon() string {

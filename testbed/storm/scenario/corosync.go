@@ -98,3 +98,6 @@ func (h *Scenario) Hang(rounds int) time.Duration {
 func (h *Scenario) ExplainedHang() time.Duration {
 	return h.Hang(2) + h.CorosyncSettings().Timing().Reconnect
 }
+
+// HasPlainMajority reports whether the quorum is simply a majority of the nodes' votes.
+func (s *Corosync) HasPlainMajority() bool { return !s.QDevice && !s.TwoNode }
