@@ -54,7 +54,9 @@ func TestRecordedRoundsReplay(t *testing.T) {
 // night is three nodes, of which one is cut off for a while. Then the administrator moves a guest, and puts a
 // node into maintenance.
 func night(master scenario.Stack) *scenario.Scenario {
-	h := &scenario.Scenario{Seed: 1, Master: "node3", End: 22 * time.Minute, Watchdogs: map[string]ha.Timeouts{}}
+	h := &scenario.Scenario{Seed: 1, End: 22 * time.Minute, Watchdogs: map[string]ha.Timeouts{}}
+	// The Perl master is on the node that is cut off, so that its history has a takeover.
+	h.Master = map[scenario.Stack]string{scenario.Native: "node3", scenario.Perl: "node2"}[master]
 	for i := range 3 {
 		h.CRM, h.LRM = append(h.CRM, master), append(h.LRM, scenario.Native)
 		h.Watchdogs[scenario.NodeName(i)] = ha.DefaultTimeouts
