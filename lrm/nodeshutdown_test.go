@@ -234,3 +234,18 @@ func TestGuestsAreStoppedWithoutQuorum(t *testing.T) {
 		}
 	}
 }
+
+// systemd sends no second signal to a daemon that is already stopping.
+func TestShutdownBehindARestartStopsTheGuests(t *testing.T) {
+	for _, policy := range []ha.ShutdownPolicy{ha.PolicyConditional, ha.PolicyFreeze, ha.PolicyFailover, ha.PolicyMigrate} {
+		t.Run(string(policy), func(t *testing.T) {
+			w, l := goingDown(t, policy, restart, func(w *world) {
+				w.assign("vm:101", ha.Freeze, "frozen")
+				w.guests.running["vm:101"] = true
+			})
+			w.request(l, reboot)
+			w.downIn(l, 180, false)
+			w.leftNothing()
+		})
+	}
+}

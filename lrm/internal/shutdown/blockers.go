@@ -48,7 +48,7 @@ func (s *Shutdown) blockedBy(sid ha.SID) string {
 		return "it has not stopped yet"
 	case s.mode == ha.ModeMaintenance:
 		return fmt.Sprintf("no other node can take it so far, it is stopped here in %s (see ha-manager explain %s)",
-			view.Duration(max(d.lastMove+s.moveTimeout()-now, 0)), sid)
+			view.Duration(max(d.progress.at+s.moveTimeout()-now, 0)), sid)
 	default:
 		return "it is stopped, and the master has not taken note of that yet"
 	}

@@ -45,8 +45,7 @@ type nodeShutdown struct {
 	reboot     bool
 	began      ha.Epoch
 	loggedAt   ha.Epoch // when LogBlockers last logged
-	lastMove   ha.Epoch // when a guest last left, or a job last ran
-	guests     int      // the number of guests at the last check
+	progress   progress
 	lockLost   bool     // StopWithoutLock was called
 	stopsEnded ha.Epoch // when all stops had ended; 0: not yet
 	stops      map[ha.SID]*stop
@@ -104,7 +103,8 @@ func (s *Shutdown) CleanMarker() ha.Farewell {
 func (s *Shutdown) beginNodeShutdown(reboot bool) {
 	s.plans.ReadPlan()
 	now := s.env.Monotonic()
-	s.node = &nodeShutdown{reboot: reboot, began: now, loggedAt: now, lastMove: now, guests: len(s.ownServices()), stops: map[ha.SID]*stop{}}
+	s.node = &nodeShutdown{reboot: reboot, began: now, loggedAt: now, stops: map[ha.SID]*stop{}}
+	s.node.progress = progress{at: now, guests: len(s.ownServices())}
 }
 
 // RepairTimeOver reports whether the node has been going down for repairTime.
@@ -163,13 +163,8 @@ func (s *Shutdown) TickMoveTimeout() bool {
 	if s.node == nil {
 		return false
 	}
-	d, now := s.node, s.env.Monotonic()
-	guests := len(s.ownServices())
-	if guests < d.guests || s.queue.Running() > 0 {
-		d.lastMove = now
-	}
-	d.guests = guests
-	return guests > 0 && now-d.lastMove >= s.moveTimeout()
+	idle := s.noteProgress()
+	return len(s.ownServices()) > 0 && idle >= s.moveTimeout()
 }
 
 func (s *Shutdown) moveTimeout() ha.Epoch {

@@ -65,19 +65,34 @@ func (s *Shutdown) Mode() ha.LRMMode {
 	return s.round.Mode
 }
 
-// Begin chooses the mode in which the LRM exits, and reports whether the status must be published. It is called a
-// second time if HA was disarmed at the first call and is armed again before the LRM has exited.
+// Begin chooses the mode in which the LRM exits, and reports whether the status must be published. It is called
+// again if HA is armed, or the node begins to go down, before the LRM has exited.
 func (s *Shutdown) Begin() (publish bool) {
 	if !s.requested {
 		s.requested, s.failedStops = true, 0
 	}
+	mayBeFrozen := s.mode == ha.ModeRestart
 	s.mode = s.round.Mode
 	if s.mode == ha.ModeDisarm {
 		s.beginDisarmed()
 		return false
 	}
 	s.beginArmed()
+	if mayBeFrozen && s.OfNode() && !s.StopsGuests() { // no master moves a frozen service
+		s.round.Logf(ha.LevelInfo, "", "the LRM was already restarting, stopping all services here")
+		s.stopAll()
+	}
 	return true
+}
+
+// NodeBeganShutdown reports whether the node has begun to go down since only the daemon was asked to exit. systemd then
+// replaces the pending restart job with a stop job, and sends no second signal to a unit that is already stopping.
+func (s *Shutdown) NodeBeganShutdown() bool {
+	if !s.requested || s.OfNode() {
+		return false
+	}
+	shutdown, _, err := s.env.NodeShutdown()
+	return err == nil && shutdown
 }
 
 // beginDisarmed prepares an exit while HA is disarmed. The LRM has no lock and no watchdog, or is about to release
@@ -85,11 +100,12 @@ func (s *Shutdown) Begin() (publish bool) {
 // that are already frozen.
 func (s *Shutdown) beginDisarmed() {
 	s.round.Logf(ha.LevelInfo, "", "got shutdown request while HA stack is disarmed - safely exiting")
-	if !s.round.HasFrozen() {
+	shutdown, reboot := s.nodeShutdown()
+	if !shutdown {
 		return
 	}
-	if shutdown, reboot := s.nodeShutdown(); shutdown {
-		s.beginNodeShutdown(reboot)
+	s.beginNodeShutdown(reboot)
+	if s.round.HasFrozen() {
 		s.round.Logf(ha.LevelInfo, "", "the node goes down, stopping frozen services first")
 		s.queueStops()
 	}

@@ -1,0 +1,68 @@
+package shutdown
+
+import (
+	"pveha/internal/ha"
+	"pveha/internal/lazymap"
+	"pveha/lrm/internal/view"
+)
+
+// stallTimeout is after how many seconds without progress a node shutdown stops waiting for the cluster, in any state of
+// the LRM. It is longer than the timeout of each single step.
+const stallTimeout = moveTimeout + 30
+
+// progress tracks when a node shutdown has last advanced.
+type progress struct {
+	at         ha.Epoch         // when a guest last left, or a job last ran
+	guests     int              // the number of guests at the last check
+	firstMoves map[route]string // the UID of the first attempt at each move
+	stalled    bool
+}
+
+// route is the move of a service to a node.
+type route struct {
+	sid    ha.SID
+	target string
+}
+
+// noteProgress returns for how long no guest has left and no job has run. A move counts only at its first attempt,
+// because the master repeats a failing one without end.
+func (s *Shutdown) noteProgress() (idle ha.Epoch) {
+	p, now := &s.node.progress, s.env.Monotonic()
+	guests := len(s.ownServices())
+	if guests < p.guests {
+		p.at = now
+	}
+	p.guests = guests
+	for sid, j := range s.queue.All() {
+		if j.Running && !p.noteAttempt(route{sid, j.Command.Target}, j.Command.UID) {
+			p.at = now
+		}
+	}
+	return now - p.at
+}
+
+// noteAttempt records a running command, and reports whether it repeats a move.
+func (p *progress) noteAttempt(r route, uid string) (repeated bool) {
+	if r.target == "" {
+		return false
+	}
+	if p.firstMoves[r] == "" {
+		lazymap.Set(&p.firstMoves, r, uid)
+	}
+	return p.firstMoves[r] != uid
+}
+
+// TickStallTimeout reports whether a node shutdown has made no progress for stallTimeout. The first call that finds
+// this queues the stops of all guests, and later calls keep returning true.
+func (s *Shutdown) TickStallTimeout() bool {
+	if s.node == nil {
+		return false
+	}
+	p := &s.node.progress
+	if !p.stalled && s.noteProgress() >= stallTimeout {
+		p.stalled = true
+		s.round.Logf(ha.LevelWarning, "", "%s has made no progress for %s, stopping all services here", s.node.name(), view.Duration(stallTimeout))
+		s.stopAll()
+	}
+	return p.stalled
+}
