@@ -108,4 +108,14 @@ var lrmMutations = []mutation{
 		rule: "What has come by a migration is mended before it moves on.",
 		edit: edit{"lrm/internal/inventory/migrations.go", "if has && s.Node == here &&", "if false &&"},
 	},
+	{
+		name: "restart hides a shutdown", scenario: "shutdown-behind-a-restart-without-a-master", breaks: []string{invariants.ShutdownEnds},
+		rule: "An LRM that waits to restart notices that its node goes down.",
+		edit: edit{"lrm/internal/shutdown/shutdown.go", "return err == nil && shutdown", "return err != nil && shutdown"},
+	},
+	{
+		name: "shutdown never stalls", scenario: "shutdown-in-maintenance-without-a-master", breaks: []string{invariants.ShutdownEnds},
+		rule: "A shutdown that makes no progress stops waiting for the cluster.",
+		edit: edit{"lrm/internal/shutdown/progress.go", "s.noteProgress() >= stallTimeout", "false"},
+	},
 }

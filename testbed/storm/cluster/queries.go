@@ -127,8 +127,10 @@ func (c *Cluster) HaveQuorum(nodes []*Node) bool {
 	return len(nodes) > 0 && (lead > 0 || lead == 0 && (settings.QDevice || settings.TwoNode))
 }
 
-// SinceBoot returns how long ago the node was last switched on.
-func (n *Node) SinceBoot() time.Duration { return n.Cluster.Loop.Now() - n.Clocks.booted }
+// HasRunFor reports whether a node was switched on at least d ago, and is not shutting down.
+func (n *Node) HasRunFor(d time.Duration) bool {
+	return n.Power && n.Units.Shutdown == "" && n.Cluster.Loop.Now()-n.Clocks.booted >= d
+}
 
 // IsUp reports whether a node has booted, is in the cluster, and is not shutting down.
 func (n *Node) IsUp() bool {

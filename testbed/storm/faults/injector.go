@@ -13,11 +13,10 @@ type Injector struct {
 	*cluster.Cluster
 	audit *invariants.Audit
 
-	faultsEndedAt     time.Duration // when the last period without faults began
-	recoveryCheckedAt time.Duration // see checkAndHelp
-	unfinishedEvents  int           // see later
-	trialFaultsOver   bool          // the fault of "leave-at" and what follows it have happened
-	drains            drainUnit
+	faultsEndedAt    time.Duration // when the last period without faults began
+	unfinishedEvents int           // see later
+	trialFaultsOver  bool          // the fault of "leave-at" and what follows it have happened
+	drains           drainUnit
 	// Awaited is the text for which the event "await" is waiting, or "".
 	Awaited string
 	// Delay is the time for which such events have waited. It postpones the later events and the end.

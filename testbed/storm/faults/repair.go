@@ -50,7 +50,7 @@ func (in *Injector) repair(begun time.Duration, times int) {
 	switch {
 	case times == helpTimes:
 		in.checkAndHelp(begun)
-	case times < helpTimes && in.recoveryCheckedAt > begun:
+	case times < helpTimes && !in.isRebooting():
 		in.helpStranded()
 	}
 	for _, n := range in.Nodes {
@@ -68,21 +68,18 @@ func (in *Injector) repair(begun time.Duration, times int) {
 func (in *Injector) checkAndHelp(begun time.Duration) {
 	switch {
 	case !in.FaultFree || in.faultsEndedAt != begun:
-	case in.haveJustBooted():
+	case in.isRebooting():
 		in.Loop.After(retryDelay, func() { in.checkAndHelp(begun) })
 	default:
-		in.recoveryCheckedAt = in.Loop.Now()
 		in.audit.CheckRecovered()
 		in.helpStranded()
 	}
 }
 
-// haveJustBooted reports whether all remaining nodes have booted too recently to have recovered guests. The end of the
-// faults does not cancel a reboot, which takes minutes if no other node can take the guests.
-func (in *Injector) haveJustBooted() bool {
-	remaining := slices.DeleteFunc(slices.Clone(in.Nodes), func(n *cluster.Node) bool { return !n.Power || n.StaysCutOff })
-	hasHadTime := func(n *cluster.Node) bool { return n.SinceBoot() >= bootAllowance }
-	return len(remaining) > 0 && !slices.ContainsFunc(remaining, hasHadTime)
+// isRebooting reports whether no node has been available to recover guests. The end of the faults does not cancel a
+// reboot, which takes minutes if no other node can take the guests.
+func (in *Injector) isRebooting() bool {
+	return !slices.ContainsFunc(in.Nodes, func(n *cluster.Node) bool { return !n.StaysCutOff && n.HasRunFor(bootAllowance) })
 }
 
 // helpStranded simulates an administrator who finds services on a node that stays away, and

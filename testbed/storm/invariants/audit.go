@@ -104,6 +104,7 @@ func (a *Audit) EverySecond() {
 	for _, v := range a.records {
 		v.lookForTrouble()
 		v.lookForBarrierWait()
+		v.lookForEndlessShutdown()
 		a.reboots.noteVoter(v.n)
 	}
 	a.look()

@@ -41,6 +41,7 @@ const (
 	OneWorker       = "I29 a service has at most one worker, and a command with a result is not repeated"
 	ComesToRest     = "I30 without faults, no guest moves for ever"
 	SafeReboot      = "I31 a reboot of the cluster takes down only a node that is empty, and that the quorum can do without"
+	ShutdownEnds    = "I32 the shutdown of a node ends without help"
 )
 
 // All lists the invariants in the order of their numbers.
@@ -48,7 +49,7 @@ var All = []string{
 	NoDefect, NotTwice, Locked, Watched, HolderDead, OnePlace, Runs, Readable, NoReset, NoRoguePowerOff,
 	Protected, InTime, Survives, Margin, TrueCauses, PolicyLimits, CleanShutdown, Unarmed, PowerKept, NoWait,
 	NoLateWrite, NotReset, JustifiedKill, NoWorse, Explained, Evacuates, NoHarm, StopsOnDemand, StatusIsTrue, OneWorker,
-	ComesToRest, SafeReboot,
+	ComesToRest, SafeReboot, ShutdownEnds,
 }
 
 // CheckNumbers returns an error if one of the numbers, such as "I3", is not that of an invariant.

@@ -43,6 +43,8 @@ type nodeRecord struct {
 	copy             statusCopy    // see ownStatus
 	armed            time.Duration // when the status that last armed the stack reached this node
 	selfFenceTimeout ha.Epoch      // the self-fencing timeout that its LRM has published since the boot
+
+	shutdown shutdownWait
 }
 
 // lookForTrouble records the periods in which a node cannot refresh its lock or
