@@ -110,3 +110,37 @@ func TestClusterOutage(t *testing.T) {
 		require.Contains(t, f.rounds(t, m, 1), "warning: the cluster starts without node node3")
 	})
 }
+
+func TestStartOfTheClusterAwaitsOnlyExpectedNodes(t *testing.T) {
+	const leaves, returns, shutdown, confirm = "leaves", "returns", "shutdown", "confirm"
+	for name, c := range map[string]struct {
+		steps   []string
+		awaited bool
+	}{
+		"offline before":             {[]string{leaves, shutdown}, false},
+		"switched off afterwards":    {[]string{shutdown, leaves}, true},
+		"the command is repeated":    {[]string{shutdown, leaves, shutdown}, true},
+		"back during the shutdown":   {[]string{leaves, shutdown, returns, leaves}, true},
+		"confirmed as off meanwhile": {[]string{shutdown, leaves, confirm}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, m := managing(t, nil)
+			for _, step := range c.steps {
+				switch step {
+				case shutdown:
+					f.commands = fmt.Sprint("cluster-shutdown ", f.Now()+300)
+				case confirm:
+					f.commands = ha.Command{Kind: ha.CommandConfirm, Node: "node3", Confirmation: ha.Confirmation{By: "root@node1", Time: f.Now()}}.String()
+				default:
+					f.members["node3"] = step == returns
+				}
+				f.rounds(t, m, 1)
+			}
+			require.True(t, f.manager.Cluster().GoingDown())
+			f.commands = "cluster-start 300"
+			f.rounds(t, m, 1)
+			record := f.manager.Cluster()
+			require.Equal(t, c.awaited, record != nil && record.Phase == ha.ClusterWaiting)
+		})
+	}
+}

@@ -2,6 +2,7 @@ package decide
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"pveha/crm/nodestate"
@@ -47,6 +48,10 @@ func (o *clusterOutage) shutDown(cmd ha.Command, line string) {
 		return
 	}
 	c := &ha.Cluster{Deadline: cmd.Deadline, AtBoot: cmd.AtBoot, Wait: cmd.Wait}
+	c.Absent = o.offlineOf(slices.Sorted(maps.Keys(o.in.Nodes.Members)))
+	if old != nil {
+		c.Absent = old.Absent // the other offline nodes were switched off for the earlier shutdown
+	}
 	if old.GoingDown() && c.AtBoot {
 		c.Boots = old.Boots // nodes may have booted since
 	}
@@ -107,8 +112,9 @@ func (o *clusterOutage) step() error {
 	return nil
 }
 
-// adjust updates the record after a clock step, a reboot or a change of master.
+// adjust updates the record after a clock step, a reboot, the return of a node or a change of master.
 func (o *clusterOutage) adjust(c *ha.Cluster) {
+	c.Absent = o.offlineOf(c.Absent)
 	if back := c.Since - o.in.Now; back > 0 { // the clock was set back
 		c.Since, c.Deadline, c.Ready = c.Since-back, c.Deadline-back, 0
 	}
@@ -123,6 +129,15 @@ func (o *clusterOutage) adjust(c *ha.Cluster) {
 		c.Since, c.Deadline = o.in.Now, o.in.Now+c.Deadline-c.Since
 		o.report(ha.LevelWarning, "the shutdown of the cluster was interrupted, and begins again")
 	}
+}
+
+func (o *clusterOutage) offlineOf(nodes []string) (offline []string) {
+	for _, node := range nodes {
+		if !o.isMember(node) {
+			offline = append(offline, node)
+		}
+	}
+	return offline
 }
 
 // hasRebooted reports whether most nodes have booted since the shutdown was requested. This keeps a

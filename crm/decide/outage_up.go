@@ -9,7 +9,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// await arms HA when all nodes and their storage are available, or the wait for them has timed out.
+// await arms HA when the expected nodes and their storage are available, or the wait for them has timed out.
 func (o *clusterOutage) await(c *ha.Cluster) {
 	c.Awaits = o.reader.StartBlockers(o.status)
 	if c.Awaits != nil && o.in.Now-c.Since < c.Wait {
@@ -19,6 +19,9 @@ func (o *clusterOutage) await(c *ha.Cluster) {
 		text := "the cluster starts without " + strings.Join(c.Awaits, ", ")
 		o.report(ha.LevelWarning, "%s", text)
 		o.emit(Announce{Type: NoticeCluster, Subject: "HA: " + text, Text: text})
+	}
+	for _, node := range c.Absent {
+		o.report(ha.LevelInfo, "the cluster starts without node %s, which was offline before the shutdown", node)
 	}
 	o.enter(ha.ClusterStarting)
 	if o.status.Disarm != nil {
@@ -31,7 +34,9 @@ func (o *clusterOutage) await(c *ha.Cluster) {
 func Awaited(in *Inputs, status *ha.ManagerStatus, inactive func(sid ha.SID, node string) []string) (things []string) {
 	c, v := status.Cluster(), in.Nodes
 	for _, node := range slices.Sorted(maps.Keys(v.Members)) {
+		staysAway := slices.Contains(c.Absent, node) || status.Confirmed(node)
 		switch {
+		case staysAway:
 		case !v.Members[node].Online:
 			things = append(things, "node "+node)
 		case v.Closed(node):

@@ -18,6 +18,7 @@ const (
 // Cluster is the master's record of a shutdown of the whole cluster, until all guests run again. Times are
 // by the wall clock. The fields are sorted by their keys.
 type Cluster struct {
+	Absent   []string          `json:"absent,omitempty"`   // the nodes that have been offline since before the shutdown
 	AtBoot   bool              `json:"at_boot,omitempty"`  // the cluster starts automatically after the next boot
 	Awaits   []string          `json:"awaits,omitempty"`   // descriptions of a few things that the master waits for
 	Boots    map[string]string `json:"boots,omitempty"`    // with AtBoot: each node's [LRMStatus.Boot] before the shutdown

@@ -124,6 +124,7 @@ func (m *ManagerStatus) Clone() *ManagerStatus {
 		c.Proofs.Waits = maps.Clone(m.Proofs.Waits)
 		if cluster := m.Proofs.Cluster; cluster != nil {
 			c.Proofs.Cluster = new(*cluster)
+			c.Proofs.Cluster.Absent = slices.Clone(cluster.Absent)
 			c.Proofs.Cluster.Awaits, c.Proofs.Cluster.Boots = slices.Clone(cluster.Awaits), maps.Clone(cluster.Boots)
 		}
 	}
