@@ -204,17 +204,31 @@ func (s *service) stepMoving() error {
 }
 
 // moveSucceeded ends a move that its LRM reports as done. A stale replica that wins a join may have put the configuration
-// back on the source since. A stopped guest is then there again, whereas a migrated one still runs on the target.
+// back on the source since. A stopped guest is then there again, whereas a migrated one may run on the target.
 func (s *service) moveSucceeded() error {
 	undone := s.config.Node == s.Node && s.Target != s.Node
 	switch {
-	case s.State == ha.Migrate:
-		return s.arrive(s.wanted())
-	case undone:
+	case undone && !s.mayRunOnTarget():
 		s.log(ha.LevelWarning, "service '%s' was moved to node '%s', but its configuration is back on node '%s'", s.sid, s.Target, s.Node)
 		return s.move(s.wanted(), onNode(s.Node))
+	case s.State == ha.Migrate:
+		return s.arrive(s.wanted())
 	}
 	return s.place(s.Target)
+}
+
+// mayRunOnTarget reports whether a move may have left the guest running on its target. The list of the target can be a
+// few seconds old. That is safe with a source that lists guests too, because it awaits a new list before a start.
+func (s *service) mayRunOnTarget() bool {
+	if s.State != ha.Migrate {
+		return false
+	}
+	target := s.targetLRM()
+	bothList := target.ListsGuests() && s.in.Nodes.LRMs[s.Node].ListsGuests()
+	if !bothList || !s.isMember(s.Target) {
+		return true
+	}
+	return target.Guests[s.sid].State == ha.RunStateRunning
 }
 
 // moveFailed ends a move that has failed. The service stays on its node, and is kept running there

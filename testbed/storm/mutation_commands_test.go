@@ -75,4 +75,9 @@ var commandMutations = []mutation{
 		rule: "A move that follows an edit of the rules is recorded with the cause rule.",
 		edit: edit{"crm/placement/reason.go", "if priority && !newRules {", "if priority {"},
 	},
+	{
+		name: "undone migration counts", scenario: "join-undoes-a-migration", breaks: []string{invariants.StatusIsTrue},
+		rule: "A migration that a join has undone leaves the service on its source, unless the guest may run on the target.",
+		edit: edit{"crm/decide/step.go", "return target.Guests[s.sid].State == ha.RunStateRunning", "return true"},
+	},
 }

@@ -108,6 +108,7 @@ func (a *Audit) EverySecond() {
 		a.reboots.noteVoter(v.n)
 	}
 	a.look()
+	a.commands.lookAtTargets()
 	a.recovery.followRecovery()
 	a.closeCalls()
 	a.Meter.Sample(a.calls.open)

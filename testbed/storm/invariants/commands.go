@@ -20,19 +20,21 @@ type commandAudit struct {
 	stopping map[ha.SID]*cluster.Instance // the instance that a pending command is to stop
 	left     map[location]time.Duration   // when the configuration of a guest was last moved away from a node
 	handed   map[location]time.Duration   // when it was last moved to a node, in any replica
+	ran      map[location]time.Duration   // when a guest last ran on the target of its move
 }
 
 // orderedMove is a command to migrate or relocate a service.
 type orderedMove struct {
-	uid, target string
-	since       time.Duration
-	migration   bool // and no relocation
+	uid, source, target string
+	since               time.Duration
+	migration           bool // and no relocation
 }
 
 func newCommandAudit(a *Audit) commandAudit {
 	return commandAudit{
 		a: a, contents: map[string]string{}, moves: map[ha.SID]orderedMove{},
 		stopping: map[ha.SID]*cluster.Instance{}, left: map[location]time.Duration{}, handed: map[location]time.Duration{},
+		ran: map[location]time.Duration{},
 	}
 }
 
@@ -56,23 +58,38 @@ func (w *commandAudit) noteStatus(master *cluster.Process, status *ha.ManagerSta
 		}
 		delete(w.moves, sid)
 		if s.State.Moves() && s.Target != s.Node {
-			w.moves[sid] = orderedMove{s.UID, s.Target, w.a.c.Loop.Now(), s.State == ha.Migrate}
+			w.moves[sid] = orderedMove{s.UID, s.Node, s.Target, w.a.c.Loop.Now(), s.State == ha.Migrate}
 		}
 	}
 	maps.DeleteFunc(w.moves, func(sid ha.SID, _ orderedMove) bool { return status.ServiceStatus[sid] == nil })
 }
 
 // hasArrived reports whether the configuration of a guest is on the target of a move, or was there since it was ordered.
-//
-// A join can undo the move of the configuration. After a migration the service belongs on the target all the same: the
-// guest may run there, and the files that have won the join cannot show whether it does.
 func (w *commandAudit) hasArrived(master *cluster.Node, sid ha.SID, move orderedMove) bool {
 	name, err := guest.ConfigName(sid, move.target)
 	w.a.c.Must(err)
 	target := location{sid, move.target}
 	movedOn := w.left[target] > move.since
 	handedOver := move.migration && w.handed[target] > move.since
-	return master.Emu.Disk().File(name) != nil || movedOn || handedOver
+	return master.Emu.Disk().File(name) != nil || movedOn || handedOver && w.mayRunOnTarget(master, sid, move)
+}
+
+// mayRunOnTarget reports whether a guest has run on the target of a migration, or a master cannot rule that out. Its
+// service then belongs there, even if a join has put the configuration back.
+func (w *commandAudit) mayRunOnTarget(master *cluster.Node, sid ha.SID, move orderedMove) bool {
+	source, target := w.a.c.ByName[move.source], w.a.c.ByName[move.target]
+	hasRun := target.Guests[sid] != nil || w.ran[location{sid, move.target}] > move.since
+	hasPerlLRM := source.Stacks[cluster.NameLRM] == scenario.Perl || target.Stacks[cluster.NameLRM] == scenario.Perl
+	return hasRun || hasPerlLRM || !slices.Contains(master.Emu.Online(), move.target)
+}
+
+// lookAtTargets notes which guests run on the target of their move.
+func (w *commandAudit) lookAtTargets() {
+	for sid, move := range w.moves {
+		if target := w.a.c.ByName[move.target]; target != nil && target.Guests[sid] != nil {
+			w.ran[location{sid, move.target}] = w.a.c.Loop.Now()
+		}
+	}
 }
 
 // lookForChangedCommand checks that a UID always stands for the same command, because an LRM's result names
