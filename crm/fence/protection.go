@@ -26,6 +26,7 @@ import (
 // round, after the CRM commands and before any service changes state.
 func UpdateProtection(status *ha.ManagerStatus, v *nodestate.View) {
 	if status.Disarm != nil {
+		protectStoppedForShutdown(status, v)
 		DropProtection(status, v)
 		return
 	}
@@ -34,6 +35,7 @@ func UpdateProtection(status *ha.ManagerStatus, v *nodestate.View) {
 		switch {
 		case s.State == ha.Error && !FoundStopped(lrm, sid): // the LRM may close its watchdog while the guest runs
 			s.Guarded = false
+		case isStoppedForShutdown(sid, s, lrm): // it keeps its flag
 		case s.State == ha.Freeze && !MissesDisarm(s, v): // the same
 			s.Guarded = false
 		case !s.Guarded:
@@ -113,12 +115,33 @@ func survivesDisarm(status *ha.ManagerStatus, sid ha.SID, v *nodestate.View) boo
 		return false
 	case StaysStopped(status, s, v):
 		return true
+	case frozen && isStoppedForShutdown(sid, s, v.LRMs[s.Node]):
+		return true
 	case lostBeforeDisarm:
 		return true
 	case s.State.BeingFenced():
 		return !adminCanStart
 	}
 	return false
+}
+
+// protectStoppedForShutdown sets the flag of the frozen services whose guests a disarmed LRM has stopped for the
+// shutdown of its node. Only a command to an LRM starts them again, as with [StaysStopped].
+func protectStoppedForShutdown(status *ha.ManagerStatus, v *nodestate.View) {
+	for sid, s := range status.ServiceStatus {
+		if lrm := v.LRMs[s.Node]; isStoppedForShutdown(sid, s, lrm) && lrm.HasAcknowledged(s.UID) {
+			s.Guarded = true
+		}
+	}
+}
+
+// isStoppedForShutdown reports whether a service is frozen, and its disarmed LRM has stopped the guest because the node
+// goes down. Only then does such an LRM acknowledge any command. Arming renews the UIDs, so they are not compared.
+func isStoppedForShutdown(sid ha.SID, s *ha.ServiceStatus, lrm *ha.LRMStatus) bool {
+	if s.State != ha.Freeze || !FoundStopped(lrm, sid) {
+		return false
+	}
+	return lrm.Mode == ha.ModeDisarm && lrm.WatchdogClosed && len(lrm.Guards) > 0
 }
 
 // runsWithoutWatchdog reports whether an LRM lists a guest while its watchdog is closed.

@@ -79,6 +79,10 @@ func TestUpdateProtection(t *testing.T) {
 	closed.WatchdogClosed = true
 	restarting.Mode = ha.ModeRestart
 	perl := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive}
+	disarmed := func(lrm *ha.LRMStatus, uids ...string) *ha.LRMStatus {
+		lrm.Mode, lrm.WatchdogClosed, lrm.Guards = ha.ModeDisarm, true, uids
+		return lrm
+	}
 	for name, c := range map[string]protectionCase{
 		"acknowledged":                 {state: ha.Started, lrm: acknowledging, want: true},
 		"not acknowledged":             {state: ha.Started, lrm: running},
@@ -88,6 +92,13 @@ func TestUpdateProtection(t *testing.T) {
 		"error, no guest list":         {state: ha.Error, protected: true, lrm: perl},
 		"frozen":                       {state: ha.Freeze, protected: true, lrm: running},
 		"frozen after its node's loss": {state: ha.Freeze, protected: true, lrm: running, offline: true, want: true},
+
+		"node shutdown":                 {disarm: freeze, state: ha.Freeze, lrm: disarmed(listing(), "o"), want: true},
+		"node shutdown, an earlier one": {disarm: freeze, state: ha.Freeze, lrm: disarmed(listing(), "p")},
+		"node shutdown, guest runs":     {disarm: freeze, state: ha.Freeze, lrm: disarmed(listing("vm:100"), "o")},
+		"node shutdown, ignore":         {disarm: ignore, state: ha.Freeze, lrm: disarmed(listing(), "o")},
+		"node shutdown, booted again":   {disarm: freeze, state: ha.Freeze, protected: true, lrm: disarmed(listing())},
+		"node shutdown, armed again":    {state: ha.Freeze, protected: true, lrm: disarmed(listing(), "p"), want: true},
 
 		"disarm":                            {disarm: freeze, state: ha.Started, protected: true, lrm: running},
 		"disarm sets no flag":               {disarm: freeze, state: ha.Fence, lrm: acknowledging},

@@ -143,4 +143,9 @@ var protectionMutations = []mutation{
 		rule: "A device switches a node off only when it has been away for the delay.",
 		edit: edit{"crm/fence/plan.go", "\treturn delay\n", "\treturn 0\n"},
 	},
+	{
+		name: "earlier shutdown protects", test: "./crm/fence TestUpdateProtection",
+		rule: "A frozen service is protected by the shutdown of its node only if the LRM has acknowledged its current command.",
+		edit: edit{"crm/fence/protection.go", "(sid, s, lrm) && lrm.HasAcknowledged(s.UID)", "(sid, s, lrm)"},
+	},
 }

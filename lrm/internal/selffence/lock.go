@@ -42,6 +42,7 @@ type Shutdown interface {
 	HasStopped(sid ha.SID) bool
 	StopsGuests() bool
 	AcceptsGuests() bool
+	ReleasesFrozen() bool
 }
 
 // Lock is the agent lock of the local node together with its watchdog.

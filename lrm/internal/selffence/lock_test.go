@@ -35,6 +35,7 @@ func (n *node) Mode() ha.LRMMode       { return n.Round.Mode }
 func (n *node) HasStopped(ha.SID) bool { return false }
 func (n *node) StopsGuests() bool      { return false }
 func (n *node) AcceptsGuests() bool    { return true }
+func (n *node) ReleasesFrozen() bool   { return false }
 
 // active returns the protection of a node on which vm:100 runs.
 func active(t *testing.T) (*node, *selffence.Lock) {

@@ -39,6 +39,8 @@ func (p *Lock) protects(sid ha.SID, s *ha.ServiceStatus) bool {
 	switch {
 	case s.ArrivesAt(here):
 		return protects && p.shutdown.AcceptsGuests() // the LRM of the source waits for this
+	case s.Node == here && s.State == ha.Freeze && p.shutdown.ReleasesFrozen():
+		return p.shutdown.HasStopped(sid) && p.staysStopped(sid)
 	case s.Node != here || s.Guarded || p.shutdown.Mode() == ha.ModeDisarm:
 		return false
 	case p.shutdown.Requested() && !p.shutdown.StopsGuests(): // the service is about to be frozen or moved away

@@ -52,7 +52,8 @@ type nodeShutdown struct {
 	queue      order.Queue
 	held       map[ha.SID]order.Verdict // stops that wait for another
 
-	arrivalsSince ha.Epoch // when only incoming migrations were left to wait for; 0: not yet
+	releasesFrozen bool     // see [Shutdown.ReleasesFrozen]
+	arrivalsSince  ha.Epoch // when only incoming migrations were left to wait for; 0: not yet
 }
 
 // stop tracks the attempts to stop one guest for the shutdown.
@@ -84,6 +85,10 @@ func (d *nodeShutdown) lockedDelay() ha.Epoch {
 func (s *Shutdown) HasStopped(sid ha.SID) bool {
 	return s.node != nil && s.node.stops[sid] != nil && s.node.stops[sid].done
 }
+
+// ReleasesFrozen reports whether the node goes down while HA is disarmed, and the shutdown policy lets other nodes take
+// its frozen services once HA is armed.
+func (s *Shutdown) ReleasesFrozen() bool { return s.node != nil && s.node.releasesFrozen }
 
 // CleanMarker returns the clean-shutdown marker for the status. It is empty until all guests are stopped, and if
 // the services are to stay on this node.

@@ -107,6 +107,7 @@ func (s *Shutdown) beginDisarmed() {
 	s.beginNodeShutdown(reboot)
 	if s.round.HasFrozen() {
 		s.round.Logf(ha.LevelInfo, "", "the node goes down, stopping frozen services first")
+		s.node.releasesFrozen = s.shutdownMode(s.shutdownPolicy(), reboot) != ha.ModeRestart
 		s.queueStops()
 	}
 }
