@@ -58,10 +58,9 @@ func (r *runner) collectWaits() map[ha.SID]ha.Wait {
 	all := map[ha.SID]ha.Wait{}
 	for sid, j := range r.queue.All() {
 		switch {
-		case j.Command.UID == "":
 		case j.Running:
 			all[sid] = ha.WaitTask.UntilEvent(taskName(j.Command.State))
-		default:
+		case j.Command.UID != "":
 			all[sid] = ha.WaitWorker.UntilEvent()
 		}
 	}

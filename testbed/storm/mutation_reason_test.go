@@ -29,4 +29,9 @@ var reasonMutations = []mutation{
 		rule: "The reason that is shown is what really delays the guest.",
 		edit: edit{"crm/waits.go", "ha.WaitFencing.Until(", "ha.WaitMaster.Until("},
 	},
+	{
+		name: "own stop has no reason", scenario: "health-restart-hangs", breaks: []string{invariants.Explained},
+		rule: "A stop that the LRM has begun by itself is published like any other task.",
+		edit: edit{"lrm/runner_waits.go", "case j.Running:", `case j.Running && j.Command.UID != "":`},
+	},
 }
