@@ -159,6 +159,9 @@ func (s service) hasProcess() bool {
 	return listed && p.Role != ha.RoleStarting
 }
 
+// isListedAsStopped reports whether the last guest list of its node shows that the guest does not run there.
+func (s service) isListedAsStopped() bool { return s.lrm.ListsGuests() && !s.hasProcess() }
+
 // derive returns the reason that has to go away first, of those that the LRM of the service cannot publish.
 func (s service) derive() ha.Wait {
 	if !s.Quorate {
@@ -306,7 +309,21 @@ func (s service) heldByMaster() ha.Wait {
 	case s.State == ha.Recovery:
 		return ha.WaitRecoveryNode.UntilEvent()
 	case s.State == ha.Fence, !s.IsOnline(s.node), s.Manager.NodeStatus[s.node] == ha.NodeFence:
-		return ha.WaitFencing.UntilEvent(s.node)
+		return cmp.Or(s.barrierBeforeFencing(), ha.WaitFencing.UntilEvent(s.node))
+	}
+	return ha.Wait{}
+}
+
+// barrierBeforeFencing returns the wait of a member at the sync barrier, if the master has not noticed that the node
+// of the service is offline. That barrier stops the master too, however recent its status seems by the clock.
+func (s service) barrierBeforeFencing() ha.Wait {
+	if !s.Manager.TracksProtection() || s.Manager.NodeStatus[s.node] != ha.NodeOnline {
+		return ha.Wait{}
+	}
+	for _, node := range slices.Sorted(maps.Keys(s.LRMs)) {
+		if wait := s.LRM(node).NodeWait; s.Online[node] && wait.Holds() {
+			return wait
+		}
 	}
 	return ha.Wait{}
 }

@@ -89,6 +89,11 @@ func TestReasons(t *testing.T) {
 			c.Online["node2"] = false
 			c.LRMs["node1"] = &ha.LRMStatus{Timestamp: now, Answer: ha.Answer{Awaits: []string{"node2"}}}
 		}, ha.WaitCurrent.UntilAdminActs("node2")},
+		"the barrier has stopped a master whose status seems recent": {func(c *cluster) {
+			c.Online["node2"], c.Online["node3"] = false, true
+			c.Manager.NodeStatus = map[string]ha.NodeState{"node2": ha.NodeOnline}
+			c.LRMs["node3"] = &ha.LRMStatus{NodeWait: ha.WaitCurrent.UntilEvent("node1")}
+		}, ha.WaitCurrent.UntilEvent("node1")},
 		"that wait is long over": {func(c *cluster) {
 			c.lrm.Timestamp = now - 200
 			c.lrm.Answer = ha.Answer{Awaits: []string{"node3"}, Timed: true}
@@ -147,4 +152,21 @@ func TestDelayOf(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestStoppedGuestThatWaitsIsNotShownAsStarted(t *testing.T) {
+	for _, online := range []bool{true, false} {
+		c := newCluster()
+		c.Online["node2"] = online
+		c.Services = map[ha.SID]ha.ServiceConfig{sid: {State: ha.RequestStarted, Node: "node2"}}
+		c.LRMs["node1"] = &ha.LRMStatus{Answer: ha.Answer{Awaits: []string{"node3"}}}
+		state := func() string {
+			d, _ := c.DelayOf(sid, "node2")
+			c.Alarms.Delays = map[ha.SID]snapshot.Delay{sid: d}
+			return c.Service(sid).State
+		}
+		require.Equal(t, "starting", state())
+		c.lrm.Guests[sid] = ha.Presence{}
+		require.Equal(t, "started", state())
+	}
 }

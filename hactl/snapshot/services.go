@@ -56,7 +56,8 @@ func (s *Snapshot) Service(sid ha.SID) Service {
 	if d := s.Alarms.Delays[sid]; !d.IfDown {
 		line.Delay = d
 	}
-	if line.Delay.Down {
+	waitsStopped := line.Delay.Holds() && s.service(sid, line.Node).isListedAsStopped()
+	if line.Delay.Down || waitsStopped {
 		line.Status.Running = false
 	}
 	line.State = VerboseState(line.Status, line.Config)
