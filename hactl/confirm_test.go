@@ -192,3 +192,26 @@ func TestConfirmNamesTheProxmoxUser(t *testing.T) {
 		require.Contains(t, confirmed.call("fence", "status", "--json").stdout, `"by": "`+user+`@node1"`)
 	}
 }
+
+func TestConfirmThatIsSuggestedNeedsNoMaster(t *testing.T) {
+	for name, c := range map[string]struct {
+		lrm   ha.LRMStatus
+		first string // the node that is confirmed before
+	}{
+		"another node was confirmed": {lrm: ha.LRMStatus{Answer: ha.Answer{Awaits: []string{"node3"}}}, first: "node3"},
+		"its guest list is awaited":  {lrm: ha.LRMStatus{Waits: map[ha.SID]ha.Wait{"vm:100": ha.WaitLists.Until(1, "node2", "node3")}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := waitingLab(func(s *ha.ManagerStatus) { s.Timestamp -= 600 })
+			m.Offline = []string{"node2", "node3"}
+			m.Files["nodes/node1/lrm_status"] = string(c.lrm.Encode())
+			m.Files["ha/go-roll-call"] = "node1 lrm word\n"
+			if c.first != "" {
+				require.Contains(t, m.call("fence", "confirm", c.first, "--yes").stdout, "Node 'node2' is away too")
+			}
+			a := m.call("fence", "confirm", "node2", "--yes")
+			require.Zero(t, a.exit, a.stderr)
+			require.Contains(t, m.Files["ha/go-confirmed-node2"], "node1 lrm word")
+		})
+	}
+}

@@ -163,6 +163,7 @@ func confirmable(ctx context.Context, q *cli.Query, node string) (*snapshot.Snap
 	case members[node]:
 		return nil, fmt.Errorf("node '%s' is a member of the cluster, so it is not off", node)
 	case s.Awaited(node): // there is no master until that wait ends
+	case s.Quorate && !s.IsManaged() && followsConfirmation(ctx, q, s, node):
 	case s.Quorate && len(heldBy(s, node)) > 0: // the LRM that waits reads the confirmation, under any master
 	case s.Quorate && !s.IsManaged() && crmMayWait(ctx, q, s):
 	case s.Quorate && !s.IsManaged() && s.IsReplacingMaster():
@@ -174,6 +175,20 @@ func confirmable(ctx context.Context, q *cli.Query, node string) (*snapshot.Snap
 			" relies on the lock of node '%s'", s.Manager.MasterNode, node)
 	}
 	return s, nil
+}
+
+// followsConfirmation reports whether another offline node has been confirmed as off. The remaining ones can then be
+// confirmed before there is a master, as [otherAbsentNodes] suggests.
+func followsConfirmation(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, node string) bool {
+	for _, other := range slices.Sorted(maps.Keys(s.Online)) {
+		if other == node || s.Online[other] {
+			continue
+		}
+		if text, err := q.Read(ctx, store.ConfirmedFile(other)); err == nil && len(text) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // crmMayWait reports whether a CRM has started a sync barrier on a node whose LRM is stopped or being
@@ -196,7 +211,8 @@ func crmMayWait(ctx context.Context, q *cli.Query, s *snapshot.Snapshot) bool {
 func heldBy(s *snapshot.Snapshot, node string) []snapshot.Service {
 	return slices.DeleteFunc(s.ServiceList(), func(l snapshot.Service) bool {
 		wait, _ := s.LRM(l.Status.Node).WaitOf(l.SID, &l.Status)
-		return wait.For != ha.WaitNode || wait.What != node
+		awaitsNodes := wait.For == ha.WaitNode || wait.For == ha.WaitLists
+		return !awaitsNodes || !slices.Contains(wait.Names(), node)
 	})
 }
 
