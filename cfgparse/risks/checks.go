@@ -5,6 +5,7 @@ const (
 	NodeOffline       = "node-offline"
 	MemberDown        = "member-down"
 	MemberDisk        = "member-disk"
+	DiskFull          = "disk-full"
 	TimedWait         = "node-awaited-timed"
 	Disarmed          = "disarmed"
 	Clocks            = "clocks"

@@ -711,7 +711,7 @@ var Checks = []Check{
 		Advice: "See 'du -xh /run | sort -h', and free some space",
 	},
 	{
-		Name: "disk-full", Severity: Warning, By: Doctor, run: fullDatabaseDisk,
+		Name: risks.DiskFull, Severity: Warning, By: Doctor, run: fullDatabaseDisk,
 		Finds:  "the disk with /var/lib/pve-cluster has less than a tenth and less than 1 GiB free",
 		Advice: "See 'du -xh /var | sort -h', and free some space",
 	},

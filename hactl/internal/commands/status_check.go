@@ -51,6 +51,7 @@ func checkVerdict(ctx context.Context, q *cli.Query, patience time.Duration) (me
 	cluster, err := readMonitored(ctx, q.Quietly(), patience)
 	switch {
 	case err == nil:
+		cluster.LacksSpace = q.Machine != nil && q.Machine(ctx).DatabaseLacksSpace()
 		return cluster.Check(), nil
 	case errors.Is(err, store.ErrTimeout) || q.Reach(ctx) != nil: // it has gone down meanwhile
 		return metrics.Down(err.Error()), nil //nolint:nilerr // that is the verdict

@@ -100,6 +100,9 @@ func (c *Monitor) Check() Verdict {
 	} else { // without quorum the files may be stale
 		list.add(Critical, "no quorum on "+c.Node)
 	}
+	if c.LacksSpace {
+		list.warn(c.accepts(risks.DiskFull, c.Node), "disk is full or nearly full", c.Node)
+	}
 	for _, file := range c.DamagedFiles() {
 		list.add(Unknown, "damaged", file.String())
 	}

@@ -15,6 +15,8 @@ import (
 type Monitor struct {
 	*snapshot.Snapshot
 	Risks *risks.File // the accepted warnings
+	// LacksSpace means that the disk under the pmxcfs of this node is full or nearly full.
+	LacksSpace bool
 
 	nodes    []node
 	services []snapshot.Service
