@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"pveha/crm/decide"
+	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/internal/lazymap"
@@ -22,6 +23,9 @@ import (
 // silenceNoticeDelay is for how many seconds the LRM of a member must be silent if no boot is known. An open watchdog
 // would have reset the node by then.
 const silenceNoticeDelay = ha.LockLifetime
+
+// stalledRecoveryTime is after how many seconds of silence a member that has booted is expected to be fenced.
+const stalledRecoveryTime = nodestate.FenceDelay + ha.LockLifetime + fence.RoundTime
 
 // stalledMembers watches the members whose LRM is silent.
 type stalledMembers struct {
@@ -88,13 +92,18 @@ func awaitsLRM(status *ha.ManagerStatus, node string, booted bool) bool {
 }
 
 // addWaits gives the reason why the guests of such members are down. A service that is being fenced keeps its deadline.
-func (m *stalledMembers) addWaits(waits map[ha.SID]ha.Wait, status *ha.ManagerStatus, services map[ha.SID]ha.ServiceConfig) {
+func (m *stalledMembers) addWaits(waits map[ha.SID]ha.Wait, status *ha.ManagerStatus, in *decide.Inputs) {
 	if len(m.silences) == 0 {
 		return
 	}
 	for sid, s := range status.ServiceStatus {
-		wanted := s.State != ha.Error && services[sid].State == ha.RequestStarted
-		if wanted && m.hasBooted(s.Node) && !waits[sid].Holds() {
+		wanted := s.State != ha.Error && in.Services[sid].State == ha.RequestStarted
+		recoverable := s.State != ha.Freeze && fence.LockSuffices(s, in.SplitBrainRisk)
+		switch {
+		case !wanted || !m.hasBooted(s.Node) || waits[sid].Holds():
+		case recoverable:
+			waits[sid] = ha.WaitStalled.Until(m.silences[s.Node].since+stalledRecoveryTime, s.Node)
+		default:
 			waits[sid] = ha.WaitStalled.UntilEvent(s.Node)
 		}
 	}

@@ -32,12 +32,17 @@ func TestStalledMember(t *testing.T) {
 			r.silent, r.booted = map[string]bool{"node3": true}, map[string]bool{"node3": tc.booted}
 			r.agentLock = func(string) bool { return true }
 			var notices []string
+			var announced ha.Epoch
 			for end := r.now + 400; r.now < end; mustIterate(t, r.crm) {
 				if tc.refreshes {
 					r.stamp = r.Now()
 				}
 				notices = append(notices, r.taken()...)
+				if wait := r.manager.WaitOf("vm:1"); wait.For == ha.WaitStalled {
+					announced = wait.Deadline
+				}
 			}
+			require.Equal(t, tc.recovered, announced != 0, "the time of the recovery is published")
 			require.Equal(t, tc.recovered, r.recovered("vm:1")())
 			notices = slices.DeleteFunc(notices, func(line string) bool { return !strings.HasPrefix(line, "announce: ") })
 			if tc.notice == "" {

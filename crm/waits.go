@@ -20,7 +20,7 @@ func (m *Manager) updateWaits(trace *decide.Trace, plan *decide.Plan) {
 	if len(trace.Facts.Lost)+len(waits) > 0 || nodestate.States(plan.Status.NodeStatus).AnyInFence() {
 		m.addFencingWaits(waits, trace, now)
 	}
-	m.fencer.stalled.addWaits(waits, m.file.status, in.Services)
+	m.fencer.stalled.addWaits(waits, m.file.status, in)
 	m.file.waits = m.waits.Update(waits, wall, now)
 	for _, line := range m.waits.TakeLines(m.env.NodeName()) {
 		m.env.Log(ha.Entry{Level: ha.LevelNotice, Text: line})

@@ -42,7 +42,8 @@ func TestWaitStorage(t *testing.T) {
 			lines = append(lines, tracker.TakeLines("node1")...)
 		}
 		require.Equal(t, []string{
-			"delayed: vm:1, vm:2, waiting for the guest list of node 'node2' (up to 105 s more). Bring node 'node2' online, with pve-ha-lrm running",
+			"delayed: vm:1, vm:2, waiting for the guest list of node 'node2' (up to 105 s more). Bring node 'node2' online, with pve-ha-lrm running. " +
+				"If the power is off, 'ha-manager fence confirm node2' ends the wait",
 		}, lines)
 	})
 }

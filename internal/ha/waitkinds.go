@@ -56,7 +56,7 @@ const (
 	WaitClusterOff WaitKind = "cluster-off" // the cluster is shut down
 )
 
-// Alerts reports whether a long wait of a started service is notified, and fails "status --check". The other
+// Alerts reports whether a long wait of a started service fails "status --check". The other
 // kinds belong to normal operation, or their cause has an alert of its own.
 func (k WaitKind) Alerts() bool {
 	_, known := waitTexts[k]
@@ -69,6 +69,7 @@ type waitText struct {
 	reason      string
 	remedy      string
 	adminRemedy string // replaces remedy if the wait needs the administrator
+	timedRemedy string // replaces remedy if the wait has a deadline, and names nodes
 	ownMessage  bool   // the code that finds the reason logs it, with more detail
 
 	named *waitText // replaces this text if the wait names something
@@ -77,6 +78,7 @@ type waitText struct {
 const (
 	seeLRMJournal   = "See 'journalctl -u pve-ha-lrm' on {here}"
 	returnOrConfirm = "Bring {nodes} back, or switch the power off and run {confirm}"
+	onlineOrConfirm = "Bring {nodes} online, with pve-ha-lrm running. If the power is off, {confirm} ends the wait"
 )
 
 var waitTexts = map[WaitKind]waitText{
@@ -105,11 +107,13 @@ var waitTexts = map[WaitKind]waitText{
 	WaitCurrent: {
 		reason:      "for {nodes}, which may have newer cluster files",
 		remedy:      "Bring {nodes} online, with pve-ha-lrm running",
+		timedRemedy: onlineOrConfirm,
 		adminRemedy: returnOrConfirm,
 	},
 	WaitLists: {
-		reason: "for the {guest} list of {nodes}",
-		remedy: "Bring {nodes} online, with pve-ha-lrm running",
+		reason:      "for the {guest} list of {nodes}",
+		remedy:      "Bring {nodes} online, with pve-ha-lrm running",
+		timedRemedy: onlineOrConfirm,
 	},
 	WaitStore: {
 		reason: "until the cluster files can be read",
@@ -168,6 +172,8 @@ var waitTexts = map[WaitKind]waitText{
 		reason: "because {nodes} has booted, and its LRM does not work",
 		remedy: "See 'journalctl -u pve-ha-lrm {-u pve-cluster}' on {here}. If its disk is full, free some space and then reboot it. " +
 			"While the node is off, its {guests} can be recovered like those of any lost node",
+		timedRemedy: "The master recovers it on another node. To repair {here}, see 'journalctl -u pve-ha-lrm {-u pve-cluster}' there, " +
+			"and check whether its disk is full",
 		ownMessage: true,
 	},
 	WaitRecoveryNode: {
@@ -262,6 +268,8 @@ func (w Wait) Remedy(node string) string {
 		return w.expand(seeLRMJournal, node)
 	case w.Admin && text.adminRemedy != "":
 		return w.expand(text.adminRemedy, node)
+	case w.Deadline != 0 && w.What != "" && text.timedRemedy != "":
+		return w.expand(text.timedRemedy, node)
 	}
 	return w.expand(text.remedy, node)
 }
