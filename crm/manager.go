@@ -11,6 +11,7 @@ import (
 	"pveha/crm/internal/capacity"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
+	"pveha/internal/downtime"
 	"pveha/internal/ha"
 	"pveha/internal/lease"
 )
@@ -32,6 +33,7 @@ type Manager struct {
 	fencer     *fencer
 	journal    *journal
 	waits      ha.WaitTracker
+	downtime   downtime.Watcher
 }
 
 // newManager takes over the status that the last master wrote. lock is the manager lock, and seen when the
@@ -94,6 +96,7 @@ func (m *Manager) round(extra bool) (err error) {
 		in.SpreadDue = m.guests.SpreadDue()
 		trace, err = m.decide(in)
 		m.journal.announceDropped(nodestate.States(in.Status.NodeStatus).Nodes())
+		m.notifyOfDownGuests(in)
 	}
 	if m.cfg.Observer != nil {
 		m.cfg.Observer.RoundEnded(trace, err)

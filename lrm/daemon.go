@@ -1,6 +1,7 @@
 package lrm
 
 import (
+	"pveha/internal/downtime"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/lrm/action"
@@ -58,6 +59,7 @@ type LRM struct {
 	file       *statusFile
 	waits      *waitReporter
 	isolation  *isolation.Handler
+	downtime   downtime.Watcher
 
 	announced bool // this process has written its status
 	inherited bool // this process has read the status of its predecessor

@@ -41,6 +41,7 @@ func TestMigrationRepair(t *testing.T) {
 		w := newWorld(t)
 		w.watched = true
 		s := w.assign("vm:100", ha.Started, "uid")
+		w.services["vm:100"] = ha.ServiceConfig{Node: here, State: ha.RequestStarted}
 		w.guests.locks["vm:100"] = "backup"
 		l := w.lrm()
 		w.rounds(l, 3)
@@ -52,7 +53,7 @@ func TestMigrationRepair(t *testing.T) {
 			w.round(l)
 		}
 		w.rounds(l, 20)
-		require.Equal(t, []string{"vm:100 on node1: down and waiting for 5m"}, w.alerts)
+		require.Equal(t, []string{"HA: down for 5 minutes: vm:100"}, w.alerts)
 		require.Equal(t, wait, w.written.Waits["vm:100"])
 
 		delete(w.guests.locks, "vm:100")

@@ -66,6 +66,7 @@ func (l *LRM) prepareStatus() bool {
 	l.file.setFence(l.lock.AcknowledgeFence(vacant))
 	l.file.setReport(l.lock.ReportUnprotected(l.inventory.Guests()))
 	l.waits.alertOfAbsent(l.file.answer)
+	l.notifyOfDownGuests()
 	return true
 }
 

@@ -30,7 +30,7 @@ func TestStatusFile(t *testing.T) {
 		require.Equal(t, &ha.LRMStatus{Mode: ha.ModeRestart, Timestamp: 1}, n.Statuses[lrmtest.Here])
 	})
 
-	t.Run("long wait is reported once and ends when the guest runs", func(t *testing.T) {
+	t.Run("long wait keeps its beginning and ends when the guest runs", func(t *testing.T) {
 		n, l := newTestNode()
 		n.Assign("vm:100", ha.Started, "a")
 		w, began := l.waits, n.Time
@@ -39,7 +39,6 @@ func TestStatusFile(t *testing.T) {
 			update()
 		}
 		require.Equal(t, ha.Wait{For: ha.WaitGuest, What: "vm:101", Since: began}, w.guests()["vm:100"])
-		require.Len(t, n.Alerts, 1)
 		n.Runs["vm:100"] = true
 		update()
 		require.Empty(t, w.guests())

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"slices"
-	"strings"
 
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -76,7 +74,7 @@ func (l *LRM) awaitsRepair(sid ha.SID) bool {
 }
 
 // waitReporter publishes why guests that should run are down, and why this node is waiting for absent nodes. It
-// notifies the administrator of long waits.
+// notifies the administrator of a long wait for such nodes.
 type waitReporter struct {
 	env   Env
 	round *view.Round
@@ -97,7 +95,7 @@ func newWaitReporter(env Env, round *view.Round) *waitReporter {
 // guests returns the value for [ha.LRMStatus.Waits].
 func (w *waitReporter) guests() map[ha.SID]ha.Wait { return w.of }
 
-// update records the current waits of the node and its services, and logs and notifies as necessary. The deadlines
+// update records the current waits of the node and its services, and logs them as necessary. The deadlines
 // are on the monotonic clock. It modifies current.
 func (w *waitReporter) update(node ha.Wait, current map[ha.SID]ha.Wait) {
 	maps.DeleteFunc(current, func(sid ha.SID, wait ha.Wait) bool { return !w.matters(sid, wait) })
@@ -111,7 +109,6 @@ func (w *waitReporter) update(node ha.Wait, current map[ha.SID]ha.Wait) {
 	for _, line := range w.tracker.TakeLines(w.round.Node) {
 		w.round.Logf(ha.LevelNotice, "", "%s", line)
 	}
-	w.notify()
 }
 
 // matters reports whether a wait keeps a guest down, or a migration or a stop from beginning. The start of a guest
@@ -129,21 +126,6 @@ func (w *waitReporter) matters(sid ha.SID, wait ha.Wait) bool {
 		return !w.round.IsRunning(sid)
 	}
 	return s.State.KeepsWatchdog() && w.round.IsStopped(sid)
-}
-
-// notify sends one message about all starts whose wait has become long.
-func (w *waitReporter) notify() {
-	const named = 3
-	long := slices.DeleteFunc(w.tracker.TakeLong(), func(sid ha.SID) bool { return w.round.Services[sid].State != ha.Started })
-	if len(long) == 0 {
-		return
-	}
-	var lines []string
-	for _, sid := range long {
-		lines = append(lines, fmt.Sprintf("%s is not started: it waits %s.", sid, w.of[sid]))
-	}
-	subject := fmt.Sprintf("%s on %s: down and waiting for %s", ha.Some(long, named), w.round.Node, view.Duration(ha.LongWait))
-	w.env.Alert(subject, strings.Join(lines, "\n"))
 }
 
 // alertDelay is how many seconds this node waits for absent nodes before it notifies the administrator. It leaves

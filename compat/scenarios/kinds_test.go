@@ -50,7 +50,7 @@ var nativeKinds = []kind{
 		name:    "locked guest",
 		product: "A move is retried for 2 minutes, a start for an hour, and a stop for a day.",
 		why:     "The Perl stack treats the service as failed, although the lock of a backup goes away by itself.",
-		native:  "is locked .*, trying again", words: "is locked .*(trying again|giving up)|down and waiting for",
+		native:  "is locked .*, trying again", words: "is locked .*(trying again|giving up)",
 	},
 	{
 		name:    "failed start",

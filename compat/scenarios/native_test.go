@@ -90,9 +90,9 @@ func TestRecordingsPlayedNatively(t *testing.T) {
 	golden.Golden(t, "testdata/native.golden", []byte(all.String()))
 }
 
-var delayLine = regexp.MustCompile(`(?m)^noti +\d+ +\S+: delayed: .*\n`)
+var delayLine = regexp.MustCompile(`(?m)^(noti|emai) +\d+ +\S+: (delayed|HA: (down|state unknown) for 5 minutes): .*\n`)
 
-// withoutDelays removes the lines that say why a service waits. They decide nothing and depend on the time
+// withoutDelays removes the lines that say that a service waits, and why. They decide nothing and depend on the time
 // alone. As a kind of difference they would come first in most recordings, and excuse whatever follows.
 func withoutDelays(log []byte) []byte { return delayLine.ReplaceAll(log, nil) }
 

@@ -66,7 +66,7 @@ func (w Wait) Ending(now Epoch) string {
 	return fmt.Sprintf("up to %d s more", w.Deadline-now)
 }
 
-// LongWait is the number of seconds after which the administrator is notified of a wait.
+// LongWait is the number of seconds after which the administrator is notified of a guest that is down.
 const LongWait = 300
 
 // WaitOf returns why the guest of a started service is down, by the status of the LRM of its node, which

@@ -14,10 +14,9 @@ type WaitTracker struct {
 
 // trackedWait is what is remembered of a service for as long as it waits for anything.
 type trackedWait struct {
-	wait     Wait  // as it is published
-	began    Epoch // by the monotonic clock
-	logged   []WaitKind
-	notified bool
+	wait   Wait  // as it is published
+	began  Epoch // by the monotonic clock
+	logged []WaitKind
 }
 
 const (
@@ -76,17 +75,4 @@ func (t *WaitTracker) TakeLines(node string) (lines []string) {
 		lines = append(lines, fmt.Sprintf("delayed: %s, waiting %s (%s). %s", Some(g.SIDs, named), g.Wait, g.Wait.Ending(t.wall), g.Wait.Remedy(node)))
 	}
 	return lines
-}
-
-// TakeLong returns, once for each wait, the services that have waited for [LongWait] and whose reason is
-// worth a notification. They are sorted.
-func (t *WaitTracker) TakeLong() (sids []SID) {
-	for sid, tracked := range t.tracked {
-		if !tracked.notified && t.now-tracked.began >= LongWait && tracked.wait.For.Alerts() {
-			tracked.notified = true
-			sids = append(sids, sid)
-		}
-	}
-	slices.Sort(sids)
-	return sids
 }
