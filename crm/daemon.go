@@ -198,7 +198,7 @@ func (c *CRM) changeState() {
 	switch c.state {
 	case ha.CRMWaitForQuorum, ha.CRMSlave:
 		switch current := c.refreshed && c.env.EnsureCurrent(); {
-		case c.abstains() || !c.hasWork():
+		case c.abstains() || !c.hasWork() || c.allMembersShutDown():
 			c.enter(ha.CRMWaitForQuorum)
 		case !current:
 			c.enter(ha.CRMWaitForQuorum)

@@ -34,6 +34,7 @@ type Manager struct {
 	journal    *journal
 	waits      ha.WaitTracker
 	downtime   downtime.Watcher
+	shutsDown  bool // the local LRM has announced a shutdown of this node
 }
 
 // newManager takes over the status that the last master wrote. lock is the manager lock, and seen when the
@@ -97,6 +98,7 @@ func (m *Manager) round(extra bool) (err error) {
 		trace, err = m.decide(in)
 		m.journal.announceDropped(nodestate.States(in.Status.NodeStatus).Nodes())
 		m.notifyOfDownGuests(in)
+		m.shutsDown = in.Nodes.Modes[m.env.NodeName()] == ha.ModeShutdown
 	}
 	if m.cfg.Observer != nil {
 		m.cfg.Observer.RoundEnded(trace, err)

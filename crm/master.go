@@ -25,6 +25,8 @@ func (c *CRM) masterRound() (alive bool) {
 	if err := c.manage(); err != nil {
 		c.logRepeated(ha.LevelErr, fmt.Sprintf("got unexpected error - %v", err))
 		c.stepDownIfStuck()
+	} else {
+		c.resignForShutdown()
 	}
 	c.endRound()
 	return true

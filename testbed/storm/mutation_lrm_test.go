@@ -118,4 +118,9 @@ var lrmMutations = []mutation{
 		rule: "A shutdown that makes no progress stops waiting for the cluster.",
 		edit: edit{"lrm/internal/shutdown/progress.go", "s.noteProgress() >= stallTimeout", "false"},
 	},
+	{
+		name: "master keeps its lock to the end", scenario: "cold-start-without-the-last-master", breaks: []string{invariants.Runs},
+		rule: "The master releases its lock when all members are shutting down.",
+		edit: edit{"crm/allshutdown.go", "!c.manager.shutsDown ||", "true ||"},
+	},
 }

@@ -64,26 +64,6 @@ func findEarlierQuorumLoss(native, perl *measure.Measurement) (found []excuse) {
 	return found
 }
 
-// findAbandonedManagerLock finds where quorum returns without the last master, which could not release its lock, while
-// the last master of the Perl stack is back. The order of a shutdown of all nodes decides that.
-func findAbandonedManagerLock(native, perl *measure.Measurement) (found []excuse) {
-	masterIsAbsent := func(m *measure.Measurement, lost, regained int) bool {
-		for _, n := range m.At(lost - 1) {
-			if n.Master && !m.At(regained+joinTime).Machine(n.Name).Member {
-				return true
-			}
-		}
-		return false
-	}
-	lacksQuorum := func(m measure.Moment) bool { return !hasQuorum(m) }
-	lost, lostWithPerl := firstSecond(native, 0, lacksQuorum), firstSecond(perl, 0, lacksQuorum)
-	regained := firstSecond(native, lost, hasQuorum)
-	if masterIsAbsent(native, lost, regained) && !masterIsAbsent(perl, lostWithPerl, firstSecond(perl, lostWithPerl, hasQuorum)) {
-		found = append(found, excuse{from: regained, to: regained + selfFencingWait})
-	}
-	return found
-}
-
 func findDownGuests(m *measure.Measurement, second int) []ha.SID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.Down)), func(sid ha.SID) bool { return m.At(second).Host(sid).Name != "" })
 }

@@ -108,7 +108,7 @@ func judge(native, perl *measure.Measurement, gap int) Verdict {
 		return Verdict{Grade: DoubleRun, Detail: "a guest runs twice"}
 	}
 	hit := findOtherState(native, perl, gap)
-	excuses := slices.Concat(hit.excuses, findEarlierQuorumLoss(native, perl), findAbandonedManagerLock(native, perl), findHazards(native, perl))
+	excuses := slices.Concat(hit.excuses, findEarlierQuorumLoss(native, perl), findHazards(native, perl))
 	verdicts := []Verdict{judgeResets(native, perl, hit)}
 	for _, sid := range native.StillDown {
 		if !slices.Contains(perl.StillDown, sid) {
