@@ -35,10 +35,11 @@ type stalledMembers struct {
 
 // silentMember is a member whose LRM has done nothing for some time.
 type silentMember struct {
-	since    ha.Epoch // by the monotonic clock
-	booted   bool     // it has booted since its LRM wrote
-	stamp    ha.Epoch // of its agent lock
-	notified bool
+	since     ha.Epoch // by the monotonic clock
+	booted    bool     // it has booted since its LRM wrote
+	stamp     ha.Epoch // of its agent lock
+	keepsLock bool     // the silence counts from a refresh of that lock, so no fencing is expected
+	notified  bool
 }
 
 // update fills in [decide.Inputs.Stalled]. A booting node gets the usual fence delay to start its LRM.
@@ -62,7 +63,7 @@ func (m *stalledMembers) update(in *decide.Inputs) {
 		s := earlier[node]
 		refreshedLock := s != nil && stamp != 0 && stamp != s.stamp
 		if s == nil || s.booted != booted || refreshedLock {
-			s = &silentMember{since: now, booted: booted, stamp: stamp, notified: s != nil && s.notified}
+			s = &silentMember{since: now, booted: booted, stamp: stamp, keepsLock: refreshedLock, notified: s != nil && s.notified}
 		}
 		lazymap.Set(&m.silences, node, s)
 		switch silence := now - s.since; {
@@ -101,7 +102,7 @@ func (m *stalledMembers) addWaits(waits map[ha.SID]ha.Wait, status *ha.ManagerSt
 		recoverable := s.State != ha.Freeze && fence.LockSuffices(s, in.SplitBrainRisk)
 		switch {
 		case !wanted || !m.hasBooted(s.Node) || waits[sid].Holds():
-		case recoverable:
+		case recoverable && !m.silences[s.Node].keepsLock:
 			waits[sid] = ha.WaitStalled.Until(m.silences[s.Node].since+stalledRecoveryTime, s.Node)
 		default:
 			waits[sid] = ha.WaitStalled.UntilEvent(s.Node)

@@ -44,7 +44,10 @@ func TestStalledMember(t *testing.T) {
 			}
 			require.Equal(t, tc.recovered, announced != 0, "the time of the recovery is published")
 			require.Equal(t, tc.recovered, r.recovered("vm:1")())
-			notices = slices.DeleteFunc(notices, func(line string) bool { return !strings.HasPrefix(line, "announce: ") })
+			if !tc.recovered { // no LRM of this cluster watches the guests
+				require.Equal(t, 1, strings.Count(strings.Join(notices, "\n"), "announce: vm:1 on node3: "))
+			}
+			notices = slices.DeleteFunc(notices, func(line string) bool { return !strings.HasPrefix(line, "announce: node ") })
 			if tc.notice == "" {
 				require.Empty(t, notices)
 				return
