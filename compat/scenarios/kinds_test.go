@@ -21,9 +21,9 @@ var nativeKinds = []kind{
 	},
 	{
 		name:    "shutdown of a disarmed node",
-		product: "Its frozen guests are shut down first.",
+		product: "Its frozen guests are shut down first. If the node stays off, they are recovered after `arm-ha`, as the shutdown policy allows.",
 		why:     "The Perl stack does not stop them, so they are killed with the node.",
-		native:  "stopping frozen services first", words: "stopping frozen services first",
+		native:  "stopping frozen services first", words: "stopping frozen services first|from 'freeze' to 'fence'",
 	},
 	{
 		name:    "disarm during a move",
@@ -44,7 +44,7 @@ var nativeKinds = []kind{
 		why:     "The Perl LRM either exits while a guest still runs, or waits forever without logging why.",
 		perl:    `lrm: (exit \(loop end\)|unable to stop service|service '.*' not on this node)`,
 		native:  "(reboot|shutdown) waits for service",
-		words:   "(reboot|shutdown) waits for service|cannot be stopped: the watchdog of this node|found no other node for",
+		words:   "(reboot|shutdown) waits for service|cannot be stopped: the watchdog of this node|found no other node for|has made no progress for",
 	},
 	{
 		name:    "locked guest",
