@@ -28,7 +28,7 @@ type combinationOptions struct {
 }
 
 // compareCombinations plays sequences of two ordinary events on both stacks. It prints those in which pve-ha-go
-// does worse, and the counts by cluster size and grade.
+// does worse, and the counts by cluster and grade.
 func compareCombinations(args []string, stdout, stderr io.Writer) int {
 	var o combinationOptions
 	flags := flag.NewFlagSet("compare", flag.ContinueOnError)
@@ -49,7 +49,7 @@ func compareCombinations(args []string, stdout, stderr io.Writer) int {
 	if len(selected) == 0 {
 		return misuse(stderr, "no combination matches %q", o.match.String())
 	}
-	tally := &combinationTally{out: stdout, total: len(selected), verbose: o.verbose, counts: map[int]map[availability.Verdict]int{}}
+	tally := &combinationTally{out: stdout, total: len(selected), verbose: o.verbose, counts: map[string]map[availability.Verdict]int{}}
 	if err := o.play(selected, tally); err != nil {
 		fmt.Fprintln(stderr, "pve-ha-storm:", err)
 		return exitBroken
@@ -115,16 +115,16 @@ type combinationTally struct {
 	out                  io.Writer
 	total, played, worse int
 	verbose              bool
-	counts               map[int]map[availability.Verdict]int // by the number of nodes, and without the details
+	counts               map[string]map[availability.Verdict]int // by cluster, and without the details
 }
 
 func (t *combinationTally) add(c availability.Combination, v availability.Verdict) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.counts[c.Nodes] == nil {
-		t.counts[c.Nodes] = map[availability.Verdict]int{}
+	if t.counts[c.Cluster()] == nil {
+		t.counts[c.Cluster()] = map[availability.Verdict]int{}
 	}
-	t.counts[c.Nodes][availability.Verdict{Grade: v.Grade, Hazard: v.Hazard}]++
+	t.counts[c.Cluster()][availability.Verdict{Grade: v.Grade, Name: v.Name}]++
 	t.played++
 	switch {
 	case v.Grade.Fails():
@@ -140,11 +140,11 @@ func (t *combinationTally) add(c availability.Combination, v availability.Verdic
 
 func (t *combinationTally) printSummary() {
 	byGrade := func(a, b availability.Verdict) int {
-		return cmp.Or(cmp.Compare(a.Grade, b.Grade), cmp.Compare(a.Hazard, b.Hazard))
+		return cmp.Or(cmp.Compare(a.Grade, b.Grade), cmp.Compare(a.Name, b.Name))
 	}
-	for _, nodes := range slices.Sorted(maps.Keys(t.counts)) {
-		for _, v := range slices.SortedFunc(maps.Keys(t.counts[nodes]), byGrade) {
-			fmt.Fprintf(t.out, "%d nodes, %s: %d\n", nodes, v.Outcome(), t.counts[nodes][v])
+	for _, cluster := range slices.Sorted(maps.Keys(t.counts)) {
+		for _, v := range slices.SortedFunc(maps.Keys(t.counts[cluster]), byGrade) {
+			fmt.Fprintf(t.out, "%s, %s: %d\n", cluster, v.Outcome(), t.counts[cluster][v])
 		}
 	}
 	fmt.Fprintf(t.out, "%d of %d combinations are worse than with Perl without an explanation; %.0f s of processor time\n", t.worse, t.total, processorTime().Seconds())

@@ -16,11 +16,15 @@ type kind struct {
 	name string
 	// wholeCluster means that the event is not about one of the nodes.
 	wholeCluster bool
-	// changesNodeList leaves the event out in a pair, whose QDevice would have to be removed first.
+	// changesNodeList leaves the event out in a pair, whose QDevice would have to be removed first, and beside a dead
+	// node, for which the administrator would wait.
 	changesNodeList bool
 	// write adds the event to a scenario. node is the number of its node.
 	write func(s *script, node int)
 }
+
+// clusterShutdown is the name of the event that uses "cluster shutdown --start-at-boot".
+const clusterShutdown = "ups"
 
 var kinds = []kind{
 	{name: "dies", write: func(s *script, node int) { s.add(0, "leave node%d off", node) }},
@@ -32,6 +36,7 @@ var kinds = []kind{
 		s.add(25, "when-up node%[1]d restart node%[1]d/crm", node)
 	}},
 	{name: "corosync", write: func(s *script, node int) { s.add(0, "restart-cluster node%d corosync", node) }},
+	{name: "cut15", write: func(s *script, node int) { s.add(0, "disconnect node%d 15", node) }},
 	{name: "cut80", write: func(s *script, node int) { s.add(0, "disconnect node%d 80", node) }},
 	{name: "guest", write: func(s *script, node int) { s.add(0, "guest-crash vm:10%d", node) }},
 	{name: "receives", write: func(s *script, node int) {
@@ -54,13 +59,11 @@ var kinds = []kind{
 	}},
 	{name: "coldstart", wholeCluster: true, write: func(s *script, _ int) {
 		for i := range s.nodes + s.added {
-			s.add(0, "shutdown-for node%d 240", i+1)
+			s.add(0, "shutdown-for node%d %d", i+1, switchedOffFor)
 		}
 	}},
-	{name: "disarm", wholeCluster: true, write: func(s *script, _ int) {
-		s.add(0, "when-up any command disarm-ha freeze")
-		s.add(80, "when-up any command arm-ha")
-	}},
+	{name: clusterShutdown, wholeCluster: true, write: func(s *script, _ int) { s.add(0, "cluster-shutdown-for %d", switchedOffFor) }},
+	{name: "disarm", wholeCluster: true, write: func(s *script, _ int) { s.add(0, "when-up any disarm-for 80") }},
 	{name: "added", wholeCluster: true, changesNodeList: true, write: func(s *script, _ int) {
 		s.added++
 		s.add(0, "add-node node%d", s.nodes+s.added)
@@ -68,7 +71,7 @@ var kinds = []kind{
 }
 
 var (
-	clusterSizes = []int{pairSize, 3, 5}
+	starts = []start{{Nodes: pairSize}, {Nodes: 3}, {Nodes: 5}, {Nodes: pairSize, dead: 1}, {Nodes: 3, dead: 1}, {Nodes: 5, dead: 1}}
 	// gaps are the seconds from the first event to the second.
 	gaps = []int{4, 12, 30, 60, 100, 300}
 	// places are the nodes of the two events. node1 is the master.
@@ -77,6 +80,22 @@ var (
 
 // pairSize is the size of the cluster that has a QDevice.
 const pairSize = 2
+
+// start is the cluster before the first event.
+type start struct {
+	Nodes int
+	dead  int // so many of the last nodes were fenced long ago, and stay off
+}
+
+func (s start) alive() int { return s.Nodes - s.dead }
+
+// Cluster returns a name such as "3-nodes", or "2-of-3-nodes" beside a dead node.
+func (s start) Cluster() string {
+	if s.dead > 0 {
+		return fmt.Sprintf("%d-of-%d-nodes", s.alive(), s.Nodes)
+	}
+	return fmt.Sprintf("%d-nodes", s.Nodes)
+}
 
 // step is one event of a combination.
 type step struct {
@@ -91,11 +110,12 @@ func (k *kind) on(node int) step {
 	return step{k, node}
 }
 
-func (s step) fits(nodes int) bool {
-	if s.changesNodeList && nodes == pairSize {
+func (s step) fits(cluster start) bool {
+	fixedNodeList := cluster.Nodes == pairSize || cluster.dead > 0
+	if s.changesNodeList && fixedNodeList {
 		return false
 	}
-	return s.node <= nodes
+	return s.node <= cluster.alive()
 }
 
 func (s step) String() string {
@@ -107,25 +127,25 @@ func (s step) String() string {
 
 // Combination is two ordinary events in a row, on a cluster with one guest for each node.
 type Combination struct {
-	Nodes         int
+	start
 	first, second step
 	gap           int
 }
 
 // String returns a name such as "3-nodes-dies-2-reboots-1-after-60".
 func (c Combination) String() string {
-	return fmt.Sprintf("%d-nodes-%s-%s-after-%d", c.Nodes, c.first, c.second, c.gap)
+	return fmt.Sprintf("%s-%s-%s-after-%d", c.Cluster(), c.first, c.second, c.gap)
 }
 
 // Combinations returns all combinations, in a fixed order.
 func Combinations() (all []Combination) {
-	for _, nodes := range clusterSizes {
+	for _, cluster := range starts {
 		for _, steps := range sequences() {
-			if !steps[0].fits(nodes) || !steps[1].fits(nodes) {
+			if !steps[0].fits(cluster) || !steps[1].fits(cluster) {
 				continue
 			}
 			for _, gap := range gaps {
-				all = append(all, Combination{Nodes: nodes, first: steps[0], second: steps[1], gap: gap})
+				all = append(all, Combination{start: cluster, first: steps[0], second: steps[1], gap: gap})
 			}
 		}
 	}
@@ -152,6 +172,10 @@ func sequences() (all [][2]step) {
 // The times of a scenario, in seconds.
 const (
 	firstEventAt = 100
+	// longAgo is how long a dead node has been off at the first event.
+	longAgo = 300
+	// switchedOffFor is the time from a shutdown of all nodes until they are switched on.
+	switchedOffFor = 240
 	// longestRun counts from the last event. It covers a blackout, and a failover after it.
 	longestRun = 700
 	// undisturbedFor ends a run early. A watchdog that is about to expire has done so by then.
@@ -176,6 +200,11 @@ func (s *script) add(delay int, format string, args ...any) {
 func (c Combination) Scenario(stack scenario.Stack) (scenario.Scenario, error) {
 	s := &script{nodes: c.Nodes, now: firstEventAt}
 	s.add(0, "on-call")
+	for node := c.alive() + 1; node <= c.Nodes; node++ {
+		s.add(0, "leave node%d off", node)
+		s.now += longAgo
+		s.add(0, "measure")
+	}
 	c.first.write(s, c.first.node)
 	s.now += c.gap
 	c.second.write(s, c.second.node)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/testbed/storm"
+	"pveha/testbed/storm/faults"
 	"pveha/testbed/storm/scenario"
 )
 
@@ -28,6 +29,14 @@ func TestCombinations(t *testing.T) {
 	require.Len(t, sequences, len(kinds)*len(kinds))
 }
 
+func TestCombinationsDrawEveryProcedure(t *testing.T) {
+	s := &script{nodes: 3}
+	for _, k := range kinds {
+		k.write(s, 1)
+	}
+	require.Subset(t, strings.Fields(s.lines.String()), faults.Procedures())
+}
+
 // An event without an effect would pass every comparison.
 func TestScenario(t *testing.T) {
 	byName := combinationsByName()
@@ -39,6 +48,8 @@ func TestScenario(t *testing.T) {
 		"3-nodes-corosync-1-guest-2-after-30":    {"restart-cluster node1", "vm:102 crashes", "vm:102 runs"},
 		"3-nodes-receives-2-backup-2-after-60":   {"node2/guest: vm:103 runs", "node2/vzdump: has locked vm:102"},
 		"3-nodes-maintenance-2-disarm-after-100": {"vm:102 runs", "fully disarmed", "re-arming HA stack"},
+		"3-nodes-coldstart-disarm-after-30":      {"node1: is switched on", "fully disarmed", "re-arming HA stack"},
+		"2-of-3-nodes-cut15-1-ups-after-100":     {"from fenced node 'node3'", "disconnect node1", "node1: goes off: shutdown", "node1: is switched on"},
 		"3-nodes-added-deleted-2-after-60":       {"node4: is added", "node4: is switched on", "node2: is deleted", "=> 'gone'"},
 		"3-nodes-blackout-2-guest-1-after-4":     {"node3: goes off", "node2: is switched on", "node3: is switched on", "node1: is switched on"},
 	} {

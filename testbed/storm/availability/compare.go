@@ -37,7 +37,8 @@ func playBoth(name string) (outcome, error) {
 type Comparison struct {
 	Event
 	outcome
-	hazard outcome // if the event has an exception
+	hazard       outcome  // if the event has an exception
+	uncleanWaits []excuse // if it is marked as unclean
 }
 
 // Compare plays an event, and the hazard that it names, on both stacks.
@@ -47,6 +48,13 @@ func Compare(e Event) (*Comparison, error) {
 		return nil, err
 	}
 	c := &Comparison{Event: e, outcome: played}
+	if e.Unclean {
+		whole, err := measureWithSetup(*played.scenario)
+		if err != nil {
+			return nil, err
+		}
+		c.uncleanWaits = findUncleanWaits(whole)
+	}
 	if e.Exception != nil {
 		c.hazard, err = playBoth("hazards/" + e.Exception.Hazard)
 	}
@@ -71,7 +79,22 @@ func (c *Comparison) Failures() []string {
 	if c.native.calls() > 0 {
 		failures = append(failures, "the administrator is called")
 	}
+	if c.Unclean {
+		return append(failures, c.uncleanFailures()...)
+	}
 	return append(failures, c.delays(tolerance)...)
+}
+
+// uncleanFailures checks that the wait after an unclean event is needed, applies and is not exceeded.
+func (c *Comparison) uncleanFailures() []string {
+	failures := c.delays(tolerance + selfFencing)
+	if len(c.delays(tolerance)) == 0 {
+		failures = append(failures, "the wait after an unclean event is not needed")
+	}
+	if len(c.uncleanWaits) == 0 {
+		failures = append(failures, "no join follows an unclean event")
+	}
+	return failures
 }
 
 // delays returns what takes longer than with Perl. Each guest counts by itself, so that the quick recovery of

@@ -70,3 +70,25 @@ func TestVerdictOnException(t *testing.T) {
 		require.Equal(t, []string{failure}, c.Failures())
 	}
 }
+
+func TestVerdictOnUncleanEvent(t *testing.T) {
+	accepted := func() *Comparison {
+		c := equalStacks()
+		c.Unclean = true
+		c.uncleanWaits = []excuse{{}}
+		c.native[0].Down["vm:101"] += selfFencing
+		return c
+	}
+	require.Empty(t, accepted().Failures())
+
+	for failure, change := range map[string]func(*Comparison){
+		"vm:101 is down for 231 s, with Perl 100 s":     func(c *Comparison) { c.native[0].Down["vm:101"] = 231 * time.Second },
+		"the wait after an unclean event is not needed": func(c *Comparison) { c.native[0].Down["vm:101"] = 0 },
+		"no join follows an unclean event":              func(c *Comparison) { c.uncleanWaits = nil },
+		"the administrator is called":                   func(c *Comparison) { c.native[0].Calls = []*measure.Call{{}} },
+	} {
+		c := accepted()
+		change(c)
+		require.Equal(t, []string{failure}, c.Failures())
+	}
+}

@@ -15,6 +15,8 @@ type Event struct {
 	Name      string // of its scenario in the directory events
 	Title     string
 	Exception *Exception
+	// Unclean allows the wait after an unclean event. The simulated machines must show such an event.
+	Unclean bool
 }
 
 // Exception allows pve-ha-go to wait in an event. It never allows a reset.
@@ -44,7 +46,7 @@ var Events = []Event{
 	{Name: "master-crash-and-boot-85", Title: "the master crashes, and boots after 85 s"},
 	{Name: "crash-beside-perl", Title: "the only pve-ha-go node among Perl nodes crashes, and boots after 30 s"},
 	{Name: "reboot-beside-perl", Title: "the only pve-ha-go node among Perl nodes reboots"},
-	{Name: "death-during-reboot", Title: "a node dies while another reboots"},
+	{Name: "death-during-reboot", Title: "a node dies while another reboots", Unclean: true},
 	{Name: "cut-20", Title: "a node is cut off for 20 s"},
 	{Name: "cut-65", Title: "a node is cut off for 65 s"},
 	{Name: "cut-65-isolation-stop", Title: "a node with `on-isolation: stop` is cut off for 65 s"},
@@ -52,10 +54,13 @@ var Events = []Event{
 	{Name: "flapping-link-at-a-join", Title: "a link flaps, and goes down just as the node has rejoined"},
 	{Name: "blackout", Title: "blackout, and all nodes return"},
 	{Name: "blackout-one-lost", Title: "blackout, and one node never returns"},
-	{Name: "blackout-staggered", Title: "blackout, and the nodes return three minutes apart"},
+	{Name: "blackout-staggered", Title: "blackout, and the nodes return three minutes apart", Unclean: true},
+	{Name: "blackout-beside-a-dead-node", Title: "one node is fenced, and the others have a blackout"},
 	{Name: "cold-start", Title: "all nodes are shut down, and all return"},
 	{Name: "cold-start-one-lost", Title: "all nodes are shut down, and one never returns"},
 	{Name: "cold-start-beside-a-dead-node", Title: "one node is fenced, and the others are shut down and return"},
+	{Name: "cluster-shutdown", Title: "`cluster shutdown --start-at-boot`, and all nodes return"},
+	{Name: "cluster-shutdown-beside-a-dead-node", Title: "the same, after one node was fenced"},
 	{Name: "guest-crash", Title: "a guest crashes"},
 	{Name: "migration-target-lost", Title: "the target of a migration loses power during the transfer"},
 	{Name: "migration-target-lost-late", Title: "the target of a migration loses power just after the transfer"},
@@ -71,6 +76,8 @@ var Events = []Event{
 	{Name: "network-maintenance", Title: "all LRMs and then all CRMs are stopped, and the network goes down"},
 	{Name: "pair-power-cut", Title: "pair: a node loses power"},
 	{Name: "pair-crm-restarts-during-a-fencing", Title: "pair: a node loses power, and the CRM of the other restarts after 90 s"},
+	{Name: "pair-outage-as-the-peer-dies", Title: "pair: a node loses power, and the other is cut off for 25 s", Unclean: true},
+	{Name: "pair-corosync-restart-as-the-peer-dies", Title: "pair: a node loses power, and corosync restarts on the other"},
 	{Name: "pair-reboot", Title: "pair: a node reboots"},
 	{Name: "pair-stopped-daemons-reboot", Title: "pair: one node's daemons are stopped, and the other reboots"},
 	{Name: "pair-blackout", Title: "pair: blackout, and both nodes return"},
@@ -80,13 +87,13 @@ var Events = []Event{
 	{Name: "pair-survivor-off-for-long", Title: "pair: one node is fenced, and the survivor is shut down for five minutes", Exception: &Exception{Hazard: "pair-peer-confirmed-meanwhile", Delay: selfFencing}},
 	{Name: "pair-survivor-crashes", Title: "pair: one node is fenced, and the survivor crashes and boots after 30 s"},
 	{Name: "pair-survivor-upgrade", Title: "pair: one node is fenced, the daemons of the survivor restart, and a guest crashes"},
-	{Name: "pair-survivor-loses-qdevice", Title: "pair: one node is fenced, and the survivor loses the QDevice for 100 s"},
+	{Name: "pair-survivor-loses-qdevice", Title: "pair: one node is fenced, and the survivor loses the QDevice for 100 s", Unclean: true},
 	{Name: "expected-1-of-two", Title: "`pvecm expected 1` on the last of two nodes", Exception: &Exception{Hazard: "expected-1-on-both-sides", Calls: 1}},
 	{Name: "expected-1-of-three", Title: "`pvecm expected 1` on the last of three nodes", Exception: &Exception{Hazard: "expected-1-beside-a-majority", Calls: 2}},
 	{Name: "expected-1-after-a-fence", Title: "`pvecm expected 1` on the last of three nodes, one of which was fenced earlier", Exception: &Exception{Hazard: "expected-1-beside-a-returned-node", Calls: 1, Delay: selfFencing}},
 }
 
-//go:embed events hazards
+//go:embed events hazards unclean
 var scenarios embed.FS
 
 // load reads a scenario such as "events/reboot".

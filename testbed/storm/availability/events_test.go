@@ -57,6 +57,7 @@ func TestEventFilesAreAllPlayed(t *testing.T) {
 	for _, name := range combinationHazards {
 		played = append(played, "hazards/"+name+".storm")
 	}
+	played = append(played, uncleanScenarios(t)...)
 	files, err := fs.Glob(scenarios, "*/*")
 	require.NoError(t, err)
 	require.Subset(t, played, files)

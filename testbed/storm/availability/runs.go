@@ -32,6 +32,12 @@ func playPhases(h scenario.Scenario) (runs, error) {
 	return all, nil
 }
 
+// measureWithSetup measures a scenario from its first event, even if it has the event "measure".
+func measureWithSetup(h scenario.Scenario) (*measure.Measurement, error) {
+	h.Events = slices.DeleteFunc(slices.Clone(h.Events), func(e scenario.Event) bool { return e.Verb == "measure" })
+	return storm.Measure(&h)
+}
+
 // atPhase returns a scenario with the seed and the times of a phase.
 func atPhase(h scenario.Scenario, phase int) *scenario.Scenario {
 	shift := round * time.Duration(phase) / phases

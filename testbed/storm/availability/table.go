@@ -15,15 +15,21 @@ func Table(comparisons []*Comparison) string {
 	b.WriteString("| Event | Down: Perl | pve-ha-go | Running after: Perl | pve-ha-go | Resets: Perl | pve-ha-go | Calls | Exception |\n")
 	b.WriteString("|---|---|---|---|---|---|---|---|---|\n")
 	for _, c := range comparisons {
-		hazard := ""
-		if c.Exception != nil {
-			hazard = c.Exception.Hazard
-		}
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %d | %d | %d | %s |\n", c.Title,
 			c.span(c.perl.down), c.span(c.native.down), c.span(c.perl.recovered), c.span(c.native.recovered),
-			c.perl.resets(), c.native.resets(), c.native.calls(), hazard)
+			c.perl.resets(), c.native.resets(), c.native.calls(), c.explanation())
 	}
 	return b.String()
+}
+
+func (e Event) explanation() string {
+	switch {
+	case e.Exception != nil:
+		return e.Exception.Hazard
+	case e.Unclean:
+		return uncleanWait
+	}
+	return ""
 }
 
 // span returns the lowest and the highest number of seconds among the guests that were affected.

@@ -27,6 +27,8 @@ const (
 	// OtherState means that the difference comes from what the second event has hit, see otherstate.go.
 	OtherState
 	MatchesHazard
+	// AcceptedCost is a wait that the design accepts although no hazard requires it.
+	AcceptedCost
 	Slower
 	NeedsAdministrator
 	StaysDown
@@ -35,21 +37,30 @@ const (
 )
 
 func (g Grade) String() string {
-	return [...]string{"no worse", "hit in another state", "hazard", "slower", "needs an administrator", "stays down", "another reset", "double run"}[g]
+	return [...]string{"no worse", "hit in another state", "hazard", "accepted cost", "slower", "needs an administrator", "stays down", "another reset", "double run"}[g]
 }
 
 // Fails reports whether pve-ha-go has done worse without an explanation.
 func (g Grade) Fails() bool { return g >= Slower }
 
+// reason is a grade, with the name of the hazard or the accepted cost.
+type reason struct {
+	grade Grade
+	name  string
+}
+
+func hazard(name string) reason       { return reason{MatchesHazard, name} }
+func acceptedCost(name string) reason { return reason{AcceptedCost, name} }
+
 // Verdict is the result of a combination.
 type Verdict struct {
 	Grade  Grade
-	Hazard string // with the grade MatchesHazard
+	Name   string // of the hazard or the accepted cost
 	Detail string
 }
 
-// Outcome returns the grade, and the name of the hazard if there is one.
-func (v Verdict) Outcome() string { return strings.TrimSpace(v.Grade.String() + " " + v.Hazard) }
+// Outcome returns the grade, and the name if there is one.
+func (v Verdict) Outcome() string { return strings.TrimSpace(v.Grade.String() + " " + v.Name) }
 
 // Judge plays a combination on both stacks. The seed selects the phase of the daemons' round at which the events come.
 //
@@ -69,7 +80,7 @@ func (c Combination) Judge(seed uint64) (Verdict, error) {
 		if err != nil {
 			return Verdict{}, err
 		}
-		v := judge(native, perl, c.gap)
+		v := judge(native, perl, c.gap, c.findNodeWaits(native))
 		if !v.Grade.Fails() {
 			return v, nil
 		}
@@ -103,12 +114,13 @@ func (c Combination) measure(stack scenario.Stack, phase int) (*measure.Measurem
 }
 
 // judge compares one run of each stack. gap is the second of the second event.
-func judge(native, perl *measure.Measurement, gap int) Verdict {
+func judge(native, perl *measure.Measurement, gap int, nodeWaits []excuse) Verdict {
 	if native.DoubleRuns > 0 {
 		return Verdict{Grade: DoubleRun, Detail: "a guest runs twice"}
 	}
 	hit := findOtherState(native, perl, gap)
 	excuses := slices.Concat(hit.excuses, findEarlierQuorumLoss(native, perl), findHazards(native, perl))
+	excuses = slices.Concat(excuses, findUncleanWaits(native), nodeWaits)
 	verdicts := []Verdict{judgeResets(native, perl, hit)}
 	for _, sid := range native.StillDown {
 		if !slices.Contains(perl.StillDown, sid) {
@@ -165,7 +177,7 @@ func judgeCall(call *measure.Call, excuses []excuse) Verdict {
 	detail := fmt.Sprintf("a call about %s (%s)", call.Node, call.Cause)
 	for _, e := range excuses {
 		if e.call == call.Node && e.from <= call.Second && call.Second < e.to {
-			return Verdict{Grade: MatchesHazard, Hazard: e.hazard, Detail: detail}
+			return Verdict{Grade: e.reason.grade, Name: e.reason.name, Detail: detail}
 		}
 	}
 	return Verdict{Grade: NeedsAdministrator, Detail: detail}
@@ -193,8 +205,9 @@ func judgeDowntime(native, perl *measure.Measurement, sid ha.SID, excuses []excu
 			}
 			return applies
 		})
-		if excused > 0 && e.hazard != "" && v.Hazard == "" {
-			v.Grade, v.Hazard = MatchesHazard, e.hazard
+		if excused > 0 && e.reason.grade > v.Grade {
+			v.Grade = e.reason.grade
+			v.Name = e.reason.name
 		}
 		if delay -= time.Duration(excused) * time.Second; delay <= combinationTolerance {
 			return v

@@ -11,8 +11,9 @@ import (
 	"pveha/testbed/storm/measure"
 )
 
-// phase is some seconds of a run, with a word for each node. The word is "-" for a node that is off, and "c" for one
-// that has no quorum. "m" is a member, and "u" a member without a watchdog. Digits are the guests that it runs.
+// phase is some seconds of a run, with a word for each node. The word is "-" for a node that is shut down, "x" for one
+// that has lost power, and "c" for one without quorum.
+// "m" is a member, and "u" a member without a watchdog. Digits are the guests that it runs.
 type phase struct {
 	seconds int
 	nodes   string
@@ -21,18 +22,23 @@ type phase struct {
 // run returns the measurement of a run with the guests vm:1 and vm:2. Its second event is in the first second.
 func run(phases ...phase) *measure.Measurement {
 	m := &measure.Measurement{Down: map[ha.SID]time.Duration{}}
-	boots := map[int]int{}
+	boots, crashes := map[int]int{}, map[int]int{}
 	for _, p := range phases {
 		if p.seconds == 0 {
 			continue
 		}
 		var moment measure.Moment
 		for i, word := range strings.Fields(p.nodes) {
-			n := measure.Machine{Name: "node" + string(rune('1'+i)), Member: word[0] == 'm' || word[0] == 'u', Protected: word[0] != 'u' && word != "-"}
-			if word != "-" && (len(m.Timeline) == 0 || m.At(len(m.Timeline))[i].Boot == 0) {
+			on := word != "-" && word != "x"
+			wasOn := len(m.Timeline) > 0 && m.At(len(m.Timeline))[i].Boot != 0
+			if on && !wasOn {
 				boots[i]++
 			}
-			if word != "-" {
+			if wasOn && word == "x" {
+				crashes[i]++
+			}
+			n := measure.Machine{Name: "node" + string(rune('1'+i)), Crashes: crashes[i], Member: word[0] == 'm' || word[0] == 'u', Protected: on && word[0] != 'u'}
+			if on {
 				n.Boot = boots[i]
 			}
 			for _, guest := range word[1:] {
@@ -76,10 +82,12 @@ func TestJudge(t *testing.T) {
 	after := func(wait int, waiting, running string, before ...phase) *measure.Measurement {
 		return run(append(before, phase{wait, waiting}, phase{400 - wait, running})...)
 	}
-	blackout := []phase{{1, "m1 m2 m"}, {60, "- - -"}}
-	coldStart := []phase{{1, "m1 m2 m"}, {200, "m1 m2 -"}, {60, "- - -"}}
-	restart := []phase{{1, "m1 m2 m"}, {60, "- - -"}, {5, "m m -"}, {10, "c - -"}}
-	pairBlackout := []phase{{1, "m1 m2"}, {60, "- -"}}
+	blackout := []phase{{1, "m1 m2 m"}, {60, "x x x"}}
+	coldStart := []phase{{1, "m1 m2 m"}, {200, "m1 m2 x"}, {60, "- - x"}}
+	afterBlackout := []phase{{1, "m1 m2 m"}, {60, "x x x"}, {30, "m1 m2 m"}, {60, "- - -"}}
+	pairBlackout := func(seconds int) []phase { return []phase{{1, "m1 m2"}, {seconds, "x x"}} }
+	pairOutage := []phase{{1, "m1 m2"}, {20, "c1 x"}}
+	const unclean = "accepted cost " + uncleanWait
 	survivor := func(absence int) []phase { return []phase{{1, "m1 m2"}, {200, "m12 -"}, {absence, "- -"}} }
 	steady := func(nodes string) *measure.Measurement { return run(phase{200, nodes}) }
 	for name, test := range map[string]struct {
@@ -109,22 +117,31 @@ func TestJudge(t *testing.T) {
 			run(phase{4, "m m12 -"}, phase{60, "- c -"}, phase{200, "- m12 m"}), run(phase{15, "m m12 -"}, phase{49, "- c12 -"}, phase{200, "- m12 m"}), "slower",
 		},
 
-		"another node reboots at once during a fencing": {
-			run(phase{1, "m1 m2 m m m"}, phase{60, "m1 - m m m"}, phase{10, "m1 - - m m"}, phase{100, "m1 - m m m"}, phase{100, "m1 - m2 m m"}),
-			run(phase{1, "m1 m2 m m m"}, phase{130, "m1 - m m m"}, phase{140, "m1 - m2 m m"}), "hazard " + unseenReturn,
+		"another node reboots during a fencing": {
+			run(phase{1, "m1 m2 m m m"}, phase{60, "m1 x m m m"}, phase{10, "m1 x - m m"}, phase{100, "m1 x m m m"}, phase{100, "m1 x m2 m m"}),
+			run(phase{1, "m1 m2 m m m"}, phase{130, "m1 x m m m"}, phase{140, "m1 x m2 m m"}), unclean,
 		},
-		"another node reboots slowly": {
-			run(phase{1, "m1 m2 m m m"}, phase{30, "m1 - m m m"}, phase{40, "m1 - - m m"}, phase{100, "m1 - m m m"}, phase{100, "m1 - m2 m m"}),
+		"another node reboots after a shutdown": {
+			run(phase{1, "m1 m2 m m m"}, phase{60, "m1 - m m m"}, phase{10, "m1 - - m m"}, phase{100, "m1 - m m m"}, phase{100, "m1 - m2 m m"}),
 			run(phase{1, "m1 m2 m m m"}, phase{130, "m1 - m m m"}, phase{140, "m1 - m2 m m"}), "slower",
 		},
+		"a slow failover without a join": {run(phase{1, "m1 m2 m"}, phase{125, "m1 x m"}, phase{275, "m1 x m2"}), failover(100), "slower"},
 
 		"a cold start beside a dead node":  {after(120, "m m -", "m1 m2 -", coldStart...), after(10, "m m -", "m1 m2 -", coldStart...), "slower"},
-		"a blackout":                       {after(120, "m m -", "m1 m2 -", blackout...), after(10, "m m -", "m1 m2 -", blackout...), "slower"},
-		"a member reboots after it":        {after(120, "m m -", "m1 m2 -", restart...), after(10, "m m -", "m1 m2 -", restart...), "hazard " + rollbackAfterBlackout},
-		"and the wait exceeds its timeout": {after(200, "m m -", "m1 m2 -", restart...), after(10, "m m -", "m1 m2 -", restart...), "slower"},
+		"a blackout":                       {after(120, "m m -", "m1 m2 -", blackout...), after(10, "m m -", "m1 m2 -", blackout...), unclean},
+		"and the wait exceeds its timeout": {after(200, "m m -", "m1 m2 -", blackout...), after(10, "m m -", "m1 m2 -", blackout...), "slower"},
+		"and all nodes return":             {after(120, "m m m", "m1 m2 m", blackout...), after(10, "m m m", "m1 m2 m", blackout...), "slower"},
+		"a cold start after their return":  {after(120, "m m -", "m1 m2 -", afterBlackout...), after(10, "m m -", "m1 m2 -", afterBlackout...), "slower"},
 
-		"one node of a pair boots": {
-			withCall(after(120, "m -", "m12 -", pairBlackout...), "node2", 150), after(10, "m -", "m12 -", pairBlackout...), "hazard " + peerContinuedAlone,
+		"one node of a pair boots late": {
+			withCall(after(120, "m -", "m12 -", pairBlackout(200)...), "node2", 290), after(10, "m -", "m12 -", pairBlackout(200)...), "hazard " + peerContinuedAlone,
+		},
+		"one node of a pair boots soon": {
+			withCall(after(120, "m -", "m12 -", pairBlackout(60)...), "node2", 150), after(10, "m -", "m12 -", pairBlackout(60)...), "accepted cost " + bootsAlone,
+		},
+		"a short outage as the peer dies": {after(120, "m1 x", "m12 x", pairOutage...), after(90, "m1 x", "m12 x", pairOutage...), unclean},
+		"and a call after it": {
+			withCall(after(120, "m1 x", "m12 x", pairOutage...), "node2", 110), after(90, "m1 x", "m12 x", pairOutage...), "needs an administrator",
 		},
 		"the survivor is back soon": {after(120, "m -", "m12 -", survivor(30)...), after(10, "m -", "m12 -", survivor(30)...), "slower"},
 		"the survivor is back late": {
@@ -142,7 +159,7 @@ func TestJudge(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.Equal(t, test.want, judge(test.native, test.perl, 0).Outcome())
+			require.Equal(t, test.want, judge(test.native, test.perl, 0, nil).Outcome())
 		})
 	}
 }

@@ -29,6 +29,7 @@ type Node struct {
 
 	Power     bool
 	Boots     int           // number of times it was switched on
+	Crashes   int           // number of times it went off other than at the end of a shutdown
 	present   presence      // at the last check
 	Delay     time.Duration // of messages to this node
 	Processes []*Process
@@ -153,6 +154,9 @@ func (n *Node) SwitchOff(why string) {
 	n.Cluster.Locks.dies(n)
 	n.CRM.endRecord()
 	n.LRM.endRecord()
+	if why != Shutdown && why != Reboot {
+		n.Crashes++
+	}
 	n.Power = false
 	n.CRM, n.LRM, n.Mux = nil, nil, nil
 	n.forgetGuests()

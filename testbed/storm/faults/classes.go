@@ -6,6 +6,8 @@ type class int
 const (
 	// classAction changes the cluster: a fault, or an action of the administrator. Random scenarios draw all of these.
 	classAction class = iota
+	// classProcedure is a sequence of such actions. The combinations of package availability draw all of these.
+	classProcedure
 	// classCheck tells the audit what must hold.
 	classCheck
 	// classControl ends or measures the run. [await] and [whenUp], which time other events, have their own syntax.
@@ -13,7 +15,7 @@ const (
 )
 
 // verbs are all kinds of events, by class and name.
-var verbs = map[class]map[string]verb{classAction: actions, classCheck: checks, classControl: controls}
+var verbs = map[class]map[string]verb{classAction: actions, classProcedure: procedures, classCheck: checks, classControl: controls}
 
 func findVerb(name string) (verb, bool) {
 	for _, ofClass := range verbs {

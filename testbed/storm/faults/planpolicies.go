@@ -66,7 +66,7 @@ func (p *planner) addPolicyEvent(faultsEnd time.Duration) {
 		p.event("write", store.PoliciesFile, strconv.Quote(p.policies()))
 	case draw < 19:
 		p.event("cluster-shutdown", scenario.FormatSeconds(time.Duration(30+p.IntN(200))*time.Second), pick(p, byCommand, AtBoot))
-		p.eventAt(min(p.at+p.between(time.Second, 5*time.Minute), faultsEnd), "command", string(ha.CommandClusterStart), strconv.Itoa(p.IntN(startWait)))
+		p.eventAt(min(p.at+p.between(time.Second, 5*time.Minute), faultsEnd), "command", string(ha.CommandClusterStart), strconv.Itoa(p.IntN(StartWait)))
 	default:
 		for _, node := range p.h.NodeNames() {
 			p.eventAt(min(p.at+p.between(0, 5*time.Second), faultsEnd), "off", node, scenario.FormatSeconds(p.between(time.Second, time.Minute)))
@@ -103,7 +103,7 @@ func (p *planner) blackout() {
 	}
 	p.at += 3 * time.Minute
 	if how == byCommand {
-		p.event("command", string(ha.CommandClusterStart), strconv.Itoa(startWait))
+		p.event("command", string(ha.CommandClusterStart), strconv.Itoa(StartWait))
 	}
 	p.at += bound
 	p.event("back")

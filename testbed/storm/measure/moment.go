@@ -16,6 +16,10 @@ type Machine struct {
 	Name string
 	// Boot counts its boots, and is 0 while it is off.
 	Boot int
+	// Crashes counts how often it has gone off without completing a shutdown.
+	Crashes int
+	// Disconnected means that it is on, and has no network.
+	Disconnected bool
 	// Member means that its pmxcfs has quorum.
 	Member bool
 	// Alone means that it is a member, and sees no other.
@@ -37,17 +41,19 @@ func momentOf(c *cluster.Cluster) Moment {
 
 func machineOf(n *cluster.Node) Machine {
 	if !n.Power {
-		return Machine{Name: n.Name}
+		return Machine{Name: n.Name, Crashes: n.Crashes}
 	}
 	return Machine{
-		Name:      n.Name,
-		Boot:      n.Boots,
-		Master:    n.CRM != nil && n.CRM.State != nil && n.CRM.State() == string(ha.CRMMaster),
-		Migrating: slices.Concat(slices.Sorted(maps.Keys(n.Tasks)), slices.Sorted(maps.Keys(n.IdleQEMUs))),
-		Member:    n.Emu.Member(),
-		Alone:     n.Emu.Member() && len(n.Emu.Online()) == 1,
-		Protected: n.Mux != nil && n.Mux.Armed(cluster.NameLRM),
-		Guests:    slices.Sorted(maps.Keys(n.Guests)),
+		Name:         n.Name,
+		Boot:         n.Boots,
+		Crashes:      n.Crashes,
+		Disconnected: n.StaysCutOff,
+		Master:       n.CRM != nil && n.CRM.State != nil && n.CRM.State() == string(ha.CRMMaster),
+		Migrating:    slices.Concat(slices.Sorted(maps.Keys(n.Tasks)), slices.Sorted(maps.Keys(n.IdleQEMUs))),
+		Member:       n.Emu.Member(),
+		Alone:        n.Emu.Member() && len(n.Emu.Online()) == 1,
+		Protected:    n.Mux != nil && n.Mux.Armed(cluster.NameLRM),
+		Guests:       slices.Sorted(maps.Keys(n.Guests)),
 	}
 }
 
