@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
 )
 
 // corosyncUnit is ordered like corosync on Proxmox VE, and stores a new ring ID when it starts and when it stops.
@@ -28,6 +30,7 @@ func TestSealSurroundsCorosync(t *testing.T) {
 	c := newCluster(t, []string{n, "n2", "n3"}, map[string]string{"vm:100": "n2"})
 	require.NoError(t, c.Node(n).Layer().Unit("corosync", corosyncUnit))
 	c.run(n, "systemctl", "start", "corosync")
+	c.run("n3", "dpkg", "-i", nativeFile(firstNative)) // Perl nodes are not recorded
 	c.run(n, "dpkg", "-i", nativeFile(firstNative))
 	c.settle()
 	invocation := c.sealProperty(n, "InvocationID")
@@ -36,6 +39,7 @@ func TestSealSurroundsCorosync(t *testing.T) {
 	require.Equal(t, invocation, c.sealProperty(n, "InvocationID"), "the upgrade has restarted the unit")
 
 	c.run(n, "cp", "/usr/lib/standin", "/usr/libexec/pveha/watchdog-mux") // a container has no watchdog device
+	c.awaitContacts(n)
 	c.powerCycle(n)
 	require.Contains(t, c.run(n, "journalctl", "-b", "-t", "pve-ha-seal"), "the seal is intact")
 	require.NotContains(t, c.run(n, "journalctl", "-b"), "ordering cycle")
@@ -91,6 +95,14 @@ func TestSealBesideTheLastRelease(t *testing.T) {
 	require.Equal(t, "inactive\n", c.sealProperty(n, "ActiveState"))
 	require.NotContains(t, c.run(n, "journalctl", "-b", "-t", "pve-ha-seal"), "ERROR")
 	c.judge()
+}
+
+func (c *cluster) awaitContacts(node string) {
+	c.t.Helper()
+	c.eventually("a record of contacts", func() (bool, error) {
+		lrm, err := c.lrm(node)
+		return err == nil && lrm.Mode == ha.ModeActive && len(lrm.Answer.Contacts) > 0, err
+	})
 }
 
 func (c *cluster) sealProperty(node, name string) string {

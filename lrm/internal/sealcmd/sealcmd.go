@@ -31,7 +31,7 @@ func (m Machine) Seal(args []string) int {
 	return m.run(args, command{
 		name:    "seal",
 		apply:   seal.Close,
-		done:    "sealed the record of absent nodes",
+		done:    "sealed the record of contacts",
 		skipped: "nothing to seal: no LRM has just left a record, or corosync's ring ID is unknown",
 	})
 }
@@ -41,8 +41,8 @@ func (m Machine) Unseal(args []string) int {
 	return m.run(args, command{
 		name:    "unseal",
 		apply:   seal.Open,
-		done:    "the seal is intact: the record of absent nodes stays valid",
-		skipped: "no intact seal: the record of absent nodes begins again",
+		done:    "the seal is intact: the record of contacts stays valid",
+		skipped: "no intact seal: the record of contacts begins again",
 	})
 }
 
@@ -62,7 +62,7 @@ func (m Machine) run(args []string, c command) int {
 	host := seal.Host{Boot: m.Boot, Now: ha.Epoch(m.Clock.Boot() / time.Second), Ring: ring}
 	done, err := c.apply(directory(filepath.Join(m.Root, node.DefaultStateDir)), host)
 	if err := errors.Join(ringErr, err); err != nil {
-		fmt.Fprintf(m.Stderr, "unable to %s the record of absent nodes - %v\n", c.name, err)
+		fmt.Fprintf(m.Stderr, "unable to %s the record of contacts - %v\n", c.name, err)
 		return exitFailure
 	}
 	if done {
