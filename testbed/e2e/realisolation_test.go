@@ -85,17 +85,21 @@ func TestRealIsolationOfAllNodes(t *testing.T) {
 func TestRealIsolationOfOneNode(t *testing.T) {
 	t.Parallel()
 	const node = "n5"
-	for name, prepare := range map[string]func(*cluster){
-		"our master": func(*cluster) {},
-		"Perl master": func(c *cluster) {
+	for name, test := range map[string]struct {
+		prepare    func(*cluster)
+		bystanders []string
+	}{
+		"our master": {prepare: func(*cluster) {}, bystanders: []string{node}},
+		// Beside the Perl stack, a node with a guest outside HA is reset: docs/reference/fencing.md.
+		"Perl master": {prepare: func(c *cluster) {
 			for _, n := range c.Nodes() {
 				c.usePerl(n.Name, "pve-ha-crm")
 			}
-		},
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, outside := newStopping(t, bed.Real{Nodes: nodes(5)}, prepare, node)
+			c, outside := newStopping(t, bed.Real{Nodes: nodes(5)}, test.prepare, test.bystanders...)
 			guests, cut := c.guestsOn(node), time.Now()
 			c.cutOff([]string{node}, cut.Add(longCut), func() {
 				stopped := c.awaitStop(node, cut)
