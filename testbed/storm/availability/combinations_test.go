@@ -48,7 +48,7 @@ func TestScenario(t *testing.T) {
 		"3-nodes-corosync-1-guest-2-after-30":    {"restart-cluster node1", "vm:102 crashes", "vm:102 runs"},
 		"3-nodes-receives-2-backup-2-after-60":   {"node2/guest: vm:103 runs", "node2/vzdump: has locked vm:102"},
 		"3-nodes-maintenance-2-disarm-after-100": {"vm:102 runs", "fully disarmed", "re-arming HA stack"},
-		"3-nodes-coldstart-disarm-after-30":      {"node1: is switched on", "fully disarmed", "re-arming HA stack"},
+		"3-nodes-coldstart-disarm-after-30":      {"node1: is switched on", "===: disarm-for", "===: command arm-ha"},
 		"2-of-3-nodes-cut15-1-ups-after-100":     {"from fenced node 'node3'", "disconnect node1", "node1: goes off: shutdown", "node1: is switched on"},
 		"3-nodes-added-deleted-2-after-60":       {"node4: is added", "node4: is switched on", "node2: is deleted", "=> 'gone'"},
 		"3-nodes-blackout-2-guest-1-after-4":     {"node3: goes off", "node2: is switched on", "node3: is switched on", "node1: is switched on"},

@@ -29,6 +29,7 @@ func (in *Injector) disarmFor(d time.Duration) {
 		if !slices.ContainsFunc(in.Nodes, (*cluster.Node).IsUp) {
 			return false
 		}
+		in.Logf("===", "command %s", ha.CommandArm)
 		in.Administer([]string{string(ha.CommandArm)}, QueueCommand)
 		return true
 	}
