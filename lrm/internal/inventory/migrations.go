@@ -146,21 +146,21 @@ func (m *Migrations) review(sid ha.SID, owner string, commanded, sourceOnline bo
 	switch {
 	case commanded, m.hasMoveJob(sid): // the migration is not over
 	case lock == ha.LockMigrate:
-	case alive && needsVerdict(record, state):
+	case alive && needsVerdict(record, state, owner == here):
 	default:
 		delete(m.open, sid)
 	}
 }
 
 // needsVerdict reports whether a process in this run state may be what a migration has left behind.
-func needsVerdict(record ha.Migration, state string) bool {
+func needsVerdict(record ha.Migration, state string, hasConfiguration bool) bool {
 	switch {
 	case state == "": // QEMU has not answered yet
 		return true
 	case ha.Presence{State: state}.Hollow():
 		return true
 	case record.Paused: // by the administrator
-		return false
+		return record.Void && !hasConfiguration
 	}
 	return record.Void || state == ha.RunStatePaused // the source may unlock after a resume that was lost
 }

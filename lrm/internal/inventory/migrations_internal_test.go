@@ -10,9 +10,10 @@ import (
 
 func TestNeedsVerdict(t *testing.T) {
 	for name, c := range map[string]struct {
-		record ha.Migration
-		state  string
-		want   bool
+		record           ha.Migration
+		state            string
+		hasConfiguration bool
+		want             bool
 	}{
 		"running":                     {state: ha.RunStateRunning},
 		"no answer from QEMU":         {want: true},
@@ -20,8 +21,10 @@ func TestNeedsVerdict(t *testing.T) {
 		"guest has left":              {record: ha.Migration{Paused: true}, state: ha.RunStateHanded, want: true},
 		"not resumed":                 {state: ha.RunStatePaused, want: true},
 		"paused by the administrator": {record: ha.Migration{Paused: true}, state: ha.RunStatePaused},
+		"paused, and abandoned":       {record: ha.Migration{Paused: true, Void: true}, state: ha.RunStatePaused, want: true},
+		"paused, and recovered here":  {record: ha.Migration{Paused: true, Void: true}, state: ha.RunStatePaused, hasConfiguration: true},
 		"void":                        {record: ha.Migration{Void: true}, state: ha.RunStateUnknown, want: true},
 	} {
-		t.Run(name, func(t *testing.T) { require.Equal(t, c.want, needsVerdict(c.record, c.state)) })
+		t.Run(name, func(t *testing.T) { require.Equal(t, c.want, needsVerdict(c.record, c.state, c.hasConfiguration)) })
 	}
 }
