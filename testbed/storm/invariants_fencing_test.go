@@ -3,6 +3,7 @@ package storm
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -44,4 +45,29 @@ func TestEarlyRemovalOfLock(t *testing.T) {
 	t.Run("a guest outside HA does not", func(t *testing.T) {
 		require.Empty(t, removeLock(t, false))
 	})
+}
+
+// With two_node, either node may win the race to fence the other, however the link was lost.
+func TestPowerOffBesideADisconnectedPeer(t *testing.T) {
+	for name, test := range map[string]struct {
+		quorum, event string
+		excused       bool
+	}{
+		"two_node, cut":            {"two_node", "cut 1", true},
+		"two_node, disconnected":   {"two_node", "disconnect node1 60", true},
+		"two_node, link is intact": {"two_node", "cut", false},
+		"QDevice, disconnected":    {"qdevice", "disconnect node1 60", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, err := Decode(strings.NewReader("node node1 native native\nnode node2 native native\nsteady 3\n" +
+				"corosync token=1000 token_coefficient=0 " + test.quorum + "\nat 300 " + test.event + "\nend 330"))
+			require.NoError(t, err)
+			s, err := newSimulation(h)
+			require.NoError(t, err)
+			s.Loop.At(320*time.Second, func() { s.audit.Resets(s.ByName["node2"], "switched off by a device") })
+			r, err := s.play()
+			require.NoError(t, err)
+			require.Equal(t, test.excused, r.Violation == nil, r.Log())
+		})
+	}
 }

@@ -95,6 +95,6 @@ func (c *Cluster) form(flaps, first int) {
 // two_node the faulty end cannot be determined, so both nodes count.
 func (n *Node) HasLinkDown() bool {
 	either := n.Cluster.Scenario.CorosyncSettings().TwoNode
-	return n.isCutOff() || len(n.Cluster.cut) > 0 &&
-		slices.ContainsFunc(n.Cluster.Nodes, func(m *Node) bool { return (either || !m.isCutOff()) && !n.Cluster.Reaches(n, m) })
+	counts := func(m *Node) bool { return (either || !m.isCutOff()) && !n.Cluster.Reaches(n, m) }
+	return n.isCutOff() || slices.ContainsFunc(n.Cluster.Nodes, counts)
 }
