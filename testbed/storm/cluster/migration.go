@@ -191,6 +191,12 @@ func (n *Node) resume(m *Instance) {
 	n.runAs(m)
 }
 
+// ResumeByHand is "qm resume" for a QEMU that a migration has left.
+func (n *Node) ResumeByHand(sid ha.SID) {
+	n.logf(NameAdmin, "resumes %s", sid)
+	n.resume(&Instance{SID: sid})
+}
+
 var _ action.Repairer = Agent{}
 
 // RunState implements [action.Repairer].

@@ -44,6 +44,7 @@ func (in *Injector) repair(begun time.Duration, times int) {
 		return
 	}
 	in.clearMigrationLeftovers()
+	in.resumePausedSources()
 	in.clearOrphans()
 	in.clearErrors()
 	in.startUp()
@@ -133,6 +134,21 @@ func (in *Injector) clearErrors() {
 		case disabled: // and the master has seen it
 			delete(in.MayFail, sid)
 			in.Administer([]string{string(sid), string(ha.RequestStarted)}, SetState)
+		}
+	}
+}
+
+// resumePausedSources simulates an administrator who resumes a VM that they had paused before its migration broke off.
+// HA must not do that, see docs/reference/fencing.md. It must have removed the lock.
+func (in *Injector) resumePausedSources() {
+	for _, n := range in.Nodes {
+		for _, sid := range slices.Sorted(maps.Keys(n.IdleQEMUs)) {
+			qemu := n.IdleQEMUs[sid]
+			isPausedSource := qemu.State == ha.RunStateHanded && qemu.Migration.Paused
+			hasConfiguration := n.Emu.Member() && slices.Contains(in.FilesOn(sid), n.Name)
+			if isPausedSource && hasConfiguration && !n.HasLocked(sid) {
+				n.ResumeByHand(sid)
+			}
 		}
 	}
 }
