@@ -35,6 +35,20 @@ func TestReplayPrintsEvents(t *testing.T) {
 	require.Contains(t, stdout, "nothing was broken")
 }
 
+func TestSurveyCountsTheSeeds(t *testing.T) {
+	const scenario = "node node1 native native\nsteady 3\nguest vm:100 node1 started\nend 60\n"
+	for line, want := range map[string]string{
+		"expect vm:100 runs":   "2 of 2 seeds reach the case, 0 broken",
+		"expect no such line":  "0 of 2 seeds reach the case, 0 broken",
+		"at 1 must-run vm:100": "0 of 2 seeds reach the case, 2 broken",
+	} {
+		name := filepath.Join(t.TempDir(), "one.storm")
+		require.NoError(t, os.WriteFile(name, []byte(scenario+line), 0o600))
+		_, stdout, _ := command("survey", "--seeds", "2", name)
+		require.Contains(t, stdout, want)
+	}
+}
+
 func TestSweepSaysHowMuchItPlayed(t *testing.T) {
 	_, stdout, _ := command("--hours", "1", "--mode", "native", "--benign", "--keep", t.TempDir())
 	require.Contains(t, stdout, "native, benign: ")
