@@ -57,9 +57,9 @@ var absentMutations = []mutation{
 		edit: edit{barrierAbsent, "return noGuests && ", "return (noGuests || true) && "},
 	},
 	{
-		name: "absent LRM stays ended", test: coldStartTest,
-		rule: "The status of an ended LRM counts only if no member has seen a later one.",
-		edit: edit{barrierAbsent, "status.Answer.Report >= latest", "latest >= 0"},
+		name: "member's LRM stays ended", test: "./node/barrier TestSkippingASilentMember",
+		rule: "The status of a member's ended LRM counts only if it has the latest report.",
+		edit: edit{barrierLists, " && status.Answer.Report == latest", ""},
 	},
 	{
 		name: "old shutdown record makes a survivor", test: "./node/barrier TestNodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor",

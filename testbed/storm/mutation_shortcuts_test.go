@@ -18,12 +18,12 @@ var shortcutMutations = []mutation{
 	{
 		name: "ended LRM is believed", scenario: "stale-copy-shows-a-stopped-lrm", breaks: []string{invariants.NotTwice},
 		rule: "A list is intact only if it has the version of the latest report.",
-		edit: edit{barrierLists, " && status.Answer.Report == latest", ""},
+		edit: edit{barrierAbsent, "status.Answer.Report >= latest", "latest >= 0"},
 	},
 	{
 		name: "every absence is short", scenario: "overruled-survivor-returns-alone", breaks: []string{invariants.NotTwice},
 		rule: "After a long absence the survivor gives the other node the time to fence itself.",
-		edit: edit{barrierComeback, "return isLastStatus && own.Answer.Current && brief", "return isLastStatus || brief || own.Answer.Current"},
+		edit: edit{barrierComeback, " && max(absence, c.unobserved) <= shortAbsence", ""},
 	},
 	{
 		name: "survivor uses no device", scenario: "qdevice-both-have-gone-on-alone", breaks: []string{invariants.NotTwice},
