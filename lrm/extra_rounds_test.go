@@ -32,7 +32,7 @@ func TestExtraRounds(t *testing.T) {
 		w.assign("vm:101", ha.Started, "b")
 		w.take()
 		w.round(l)
-		require.Equal(t, []string{"worker vm:101 started b"}, w.only("worker", "lock", "watchdog"),
+		require.Equal(t, []string{"worker vm:101 started b", "watchdog update"}, w.only("worker", "lock", "watchdog"),
 			"and the lock, which is three seconds old, is left alone")
 	})
 

@@ -86,7 +86,7 @@ func TestMaintenanceKeepsTheLockForAWorker(t *testing.T) {
 	w.take()
 	for range 3 {
 		w.round(l)
-		require.ElementsMatch(t, []string{"watchdog update", "lock"}, w.only("lock", "watchdog", "release"))
+		require.ElementsMatch(t, []string{"watchdog update", "lock", "watchdog update"}, w.only("lock", "watchdog", "release"))
 	}
 	w.end("vm:100", ha.ExitSuccess)
 	w.round(l)

@@ -98,7 +98,7 @@ func TestCommandQueue(t *testing.T) {
 			"watchdog update", "lock", "write active active",
 			"worker vm:101 started b", "sleep until 1011",
 			"worker vm:102 started c", "sleep until 1012",
-			"write active active", "sleep until 1020",
+			"watchdog update", "write active active", "sleep until 1020",
 		}, w.take())
 		require.Len(t, w.written.Results, 3)
 	})
@@ -247,7 +247,7 @@ func TestLooksForWorkersEverySecondForEightSeconds(t *testing.T) {
 	require.Equal(t, []string{
 		"watchdog update", "lock", "write active active", "worker vm:101 started b",
 		"sleep until 1011", "sleep until 1012", "sleep until 1013", "sleep until 1014", "sleep until 1015",
-		"sleep until 1016", "sleep until 1017", "sleep until 1018", "sleep until 1019", "write active active", // that it starts the guest
+		"sleep until 1016", "sleep until 1017", "sleep until 1018", "sleep until 1019", "watchdog update", "write active active", // that it starts the guest
 
 		"sleep until 1020",
 	}, w.take())
