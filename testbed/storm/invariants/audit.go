@@ -216,6 +216,7 @@ func (a *Audit) Written(p *cluster.Process, name string, data []byte) {
 	}
 	if name == store.RulesFile {
 		a.moves.rulesEditedAt = a.c.Loop.Now()
+		a.moves.roundsSinceEdit = 0
 	}
 	if name == store.PoliciesFile {
 		a.policies.policiesWritten(data)

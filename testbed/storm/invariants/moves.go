@@ -22,7 +22,9 @@ type moveLog struct {
 	places places
 	// rulesEditedAt is when the administrator last replaced rules.cfg, or 0.
 	rulesEditedAt time.Duration
-	hadPerlMaster bool
+	// roundsSinceEdit counts the statuses that pve-ha-go masters have written since then.
+	roundsSinceEdit int
+	hadPerlMaster   bool
 
 	moves            []*trueMove
 	commands         map[string]*trueMove // by UID
@@ -131,6 +133,7 @@ func (t *moveLog) written(p *cluster.Process, status *ha.ManagerStatus) {
 // acknowledged is called when a pve-ha-go master learns that its status was written.
 func (t *moveLog) acknowledged(master *cluster.Daemon, status *ha.ManagerStatus) {
 	t.written(master.Process, status)
+	t.roundsSinceEdit++
 	for _, s := range status.ServiceStatus {
 		m := t.commands[s.UID]
 		if m != nil && m.recorder == nil && m.term == t.terms[master.Host.Name] && history.EntryOf(s).Moving() {
@@ -185,5 +188,6 @@ func (t *moveLog) movesOf(sid ha.SID) string {
 // then caused by the rule, and is no failback, because no node has returned.
 func (t *moveLog) rulesAreNew() bool {
 	const round = 10 * time.Second
-	return t.rulesEditedAt > 0 && t.c.Loop.Now()-t.rulesEditedAt <= round
+	appliedEarlier := t.roundsSinceEdit > 1 // the first round may have begun before the edit
+	return t.rulesEditedAt > 0 && !appliedEarlier && t.c.Loop.Now()-t.rulesEditedAt <= round
 }
