@@ -207,7 +207,12 @@ func (s *service) stepMoving() error {
 // back on the source since. A stopped guest is then there again, whereas a migrated one may run on the target.
 func (s *service) moveSucceeded() error {
 	undone := s.config.Node == s.Node && s.Target != s.Node
+	onThirdNode := s.config.Node != "" && s.config.Node != s.Node && s.config.Node != s.Target
 	switch {
+	case onThirdNode && !s.mayRunOnTarget(): // that node runs the guest, and has taken the configuration during the move
+		s.fixLocation()
+		s.placer.Update(s.sid)
+		return s.move(s.wanted(), onNode(s.Node))
 	case undone && !s.mayRunOnTarget():
 		s.log(ha.LevelWarning, "service '%s' was moved to node '%s', but its configuration is back on node '%s'", s.sid, s.Target, s.Node)
 		return s.move(s.wanted(), onNode(s.Node))

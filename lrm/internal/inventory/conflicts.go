@@ -96,6 +96,9 @@ func (inv *Inventory) resolve(sid ha.SID, d conflict, evidence action.Evidence) 
 		err = inv.env.Kill(sid)
 	case action.VerdictReclaim:
 		err = inv.env.Reclaim(sid, c.Owner)
+		if err == nil && c.State == ha.RunStateRunning {
+			inv.migrations.Adopt(sid) // the owner may have locked the configuration for a move
+		}
 	case action.VerdictWait, action.VerdictKeep, action.VerdictResume:
 		if c.Leftover || !evidence.Complete {
 			return
