@@ -135,8 +135,9 @@ func (a *absentNodes) conclude(in inputs, s *survivor) {
 
 // hasEvidence has all the reasons for which an offline node is down.
 func (a *absentNodes) hasEvidence(in inputs, s *survivor, node string) bool {
+	isOffNow := in.isConfirmed(node) || in.request.nodes[node].fenced
 	switch {
-	case in.isSwitchedOff(node), in.request.nodes[node].fenced:
+	case isOffNow && !in.mayReturnAsSurvivor(node):
 		return true
 	case in.alwaysConsistent():
 		return false

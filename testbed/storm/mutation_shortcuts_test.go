@@ -26,6 +26,11 @@ var shortcutMutations = []mutation{
 		edit: edit{barrierComeback, " && max(absence, c.unobserved) <= shortAbsence", ""},
 	},
 	{
+		name: "fenced survivor stays off", scenario: "confirmed-survivor-is-back-at-once", breaks: []string{invariants.NotTwice},
+		rule: "Neither a confirmation nor a fencing ends the wait for a node that may return from a short absence.",
+		edit: edit{barrierAbsent, " && !in.mayReturnAsSurvivor(node)", ""},
+	},
+	{
 		name: "survivor uses no device", scenario: "qdevice-both-have-gone-on-alone", breaks: []string{invariants.NotTwice},
 		rule: "After a boot the survivor switches the other node off if it can.",
 		edit: edit{"crm/takeover.go", "slices.Concat(t.env.Awaited(), unverified)", "t.env.Awaited()"},
