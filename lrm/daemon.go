@@ -61,6 +61,7 @@ type LRM struct {
 	isolation  *isolation.Handler
 	downtime   downtime.Watcher
 
+	postponed bool // see [LRM.mustPostponeExit]
 	announced bool // this process has written its status
 	inherited bool // this process has read the status of its predecessor
 	// cleanStart means that no task of an earlier process can still start a guest: the node has booted, the

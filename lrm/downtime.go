@@ -5,6 +5,9 @@ import "pveha/internal/ha"
 // notifyOfDownGuests notifies the administrator of guests that stay down anywhere in the cluster, if this LRM is the
 // one that watches them. See package downtime.
 func (l *LRM) notifyOfDownGuests() {
+	if l.file.failing { // its replica may no longer get the writes of the others, which do not count on this LRM
+		return
+	}
 	if !l.round.Full || !l.downtime.Due(l.env.Monotonic()) || !l.env.Quorate() {
 		return
 	}

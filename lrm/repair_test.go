@@ -1,6 +1,7 @@
 package lrm_test
 
 import (
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -35,6 +36,21 @@ func TestMigrationRepair(t *testing.T) {
 		w.round(w.lrm())
 		require.Contains(t, w.written.Guests, ha.SID("vm:100"))
 		require.Equal(t, w.target.Migrations, w.written.Migrations)
+	})
+
+	t.Run("LRM that cannot write does not judge by its files", func(t *testing.T) {
+		w := newWorld(t)
+		w.watched = true
+		w.assign("vm:100", ha.Started, "uid")
+		w.services["vm:100"] = ha.ServiceConfig{Node: here, State: ha.RequestStarted}
+		w.guests.locks["vm:100"] = "backup"
+		l := w.lrm()
+		w.rounds(l, 3)
+		w.writeErr = syscall.ENOSPC
+		for end := w.Now() + 2*ha.LongWait; w.Now() < end; {
+			w.round(l)
+		}
+		require.Empty(t, w.alerts)
 	})
 
 	t.Run("long wait is published and notified once", func(t *testing.T) {

@@ -30,6 +30,7 @@ type statusFile struct {
 	answer  ha.Answer          // the answer to the sync barrier
 	wait    ha.Wait            // the node-wide wait, which is written with the answer
 	content *significantStatus // the significant part of the last write; nil if unknown
+	failing bool               // the last write has failed
 	at      ha.Epoch           // the time of that write on the monotonic clock
 	ahead   ha.Epoch           // wall clock minus monotonic clock at that time
 }
@@ -135,7 +136,7 @@ func (f *statusFile) write(s *ha.LRMStatus) bool {
 	now, content := f.env.Monotonic(), f.significant(s)
 	s.Timestamp = f.env.Now()
 	ahead := s.Timestamp - now
-	if err := f.lock.Publish(s.Guards, func() error { return f.env.WriteLRMStatus(s) }); err != nil {
+	if err := f.lock.Publish(s.Guards, func() error { return f.put(s) }); err != nil {
 		f.logWriteError(err)
 		return false
 	}
@@ -155,7 +156,7 @@ func (f *statusFile) amend(guests map[ha.SID]ha.Presence) bool {
 		s.Promise, s.Watchdog, s.Answer, s.Guests, s.Farewell = 0, ha.Timeouts{}, f.answer, guests, ""
 		s.NodeWait = f.wait
 		s.Guards = s.Guards[:0]
-		err = f.env.WriteLRMStatus(s)
+		err = f.put(s)
 	}
 	if err != nil && !ha.OfOneFile(err) { // the master cannot read timeouts from a corrupt file either
 		f.logWriteError(err)
@@ -180,7 +181,7 @@ func (f *statusFile) writeAnswer(guests map[ha.SID]ha.Presence) bool {
 	s.NodeWait = f.wait
 	s.Farewell = "" // a join may have brought back the status of an earlier boot
 	f.content = nil
-	if err := f.env.WriteLRMStatus(s); err != nil {
+	if err := f.put(s); err != nil {
 		f.logWriteError(err)
 		return false
 	}
@@ -196,6 +197,12 @@ func (f *statusFile) answeredIn(s *ha.LRMStatus, guests map[ha.SID]ha.Presence) 
 // needsAmendment reports whether the status of the previous process says something that no longer holds.
 func (f *statusFile) needsAmendment(old *ha.LRMStatus, guests map[ha.SID]ha.Presence) bool {
 	return old.Promise != 0 || old.Farewell != "" || !f.answeredIn(old, guests)
+}
+
+func (f *statusFile) put(s *ha.LRMStatus) error {
+	err := f.env.WriteLRMStatus(s)
+	f.failing = err != nil
+	return err
 }
 
 func (f *statusFile) logWriteError(err error) {

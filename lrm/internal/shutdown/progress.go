@@ -10,6 +10,10 @@ import (
 // the LRM. It is longer than the timeout of each single step.
 const stallTimeout = moveTimeout + 30
 
+// disarmedStallTimeout replaces it while HA is disarmed. No guest is moved then, so the LRM can only be waiting to close
+// its watchdog.
+const disarmedStallTimeout = 15
+
 // progress tracks when a node shutdown has last advanced.
 type progress struct {
 	at         ha.Epoch         // when a guest last left, or a job last ran
@@ -59,9 +63,13 @@ func (s *Shutdown) TickStallTimeout() bool {
 		return false
 	}
 	p := &s.node.progress
-	if !p.stalled && s.noteProgress() >= stallTimeout {
+	var timeout ha.Epoch = stallTimeout
+	if s.mode == ha.ModeDisarm {
+		timeout = disarmedStallTimeout
+	}
+	if !p.stalled && s.noteProgress() >= timeout {
 		p.stalled = true
-		s.round.Logf(ha.LevelWarning, "", "%s has made no progress for %s, stopping all services here", s.node.name(), view.Duration(stallTimeout))
+		s.round.Logf(ha.LevelWarning, "", "%s has made no progress for %s, stopping all services here", s.node.name(), view.Duration(timeout))
 		s.stopAll()
 	}
 	return p.stalled
