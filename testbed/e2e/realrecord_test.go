@@ -100,13 +100,13 @@ func (c *staleRecord) snapshot(node string) (restore func()) {
 	c.run(node, "mkdir", copies)
 	c.run(node, "systemctl", "kill", "-s", "STOP", "pve-cluster")
 	for _, name := range stateDirectories {
-		c.run(node, "cp", "-a", filepath.Join("/var/lib", name), copies)
+		c.run(node, "cp", "-a", "/var/lib/"+name, copies)
 	}
 	c.run(node, "systemctl", "kill", "-s", "CONT", "pve-cluster")
 	return func() {
 		n := c.Node(node)
 		for _, name := range stateDirectories {
-			current := n.Disk(filepath.Join("/var/lib", name))
+			current := n.Disk("/var/lib/" + name)
 			require.NoError(c.t, os.RemoveAll(current))
 			require.NoError(c.t, os.Rename(n.Disk(filepath.Join(copies, name)), current))
 		}

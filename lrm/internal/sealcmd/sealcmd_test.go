@@ -23,10 +23,10 @@ const (
 
 type uptime struct {
 	clock.Clock
-	seconds time.Duration
+	seconds int
 }
 
-func (u uptime) Boot() time.Duration { return u.seconds * time.Second }
+func (u uptime) Boot() time.Duration { return time.Duration(u.seconds) * time.Second }
 
 type testNode struct {
 	t      *testing.T
@@ -48,7 +48,7 @@ func (n *testNode) write(name, text string) {
 	require.NoError(n.t, ownfile.WriteSynced(filepath.Join(n.root, name), []byte(text)))
 }
 
-func (n *testNode) at(boot string, second time.Duration) Machine {
+func (n *testNode) at(boot string, second int) Machine {
 	return Machine{Root: n.root, Boot: boot, Clock: uptime{seconds: second}, Stdout: &n.output, Stderr: &n.output}
 }
 
