@@ -64,6 +64,19 @@ func findEarlierQuorumLoss(native, perl *measure.Measurement) (found []excuse) {
 	return found
 }
 
+// survivesOnlyWithoutWatchdog reports whether quorum is lost for good on both stacks, and a reset has ended a guest that
+// the Perl stack runs without a watchdog.
+func survivesOnlyWithoutWatchdog(native, perl *measure.Measurement, sid ha.SID) bool {
+	lastWithPerl := perl.At(len(perl.Timeline))
+	if hasQuorum(lastWithPerl) || lastWithPerl.Host(sid).Protected {
+		return false
+	}
+	return slices.ContainsFunc(native.Resets, func(reset measure.NodeSecond) bool {
+		endsGuest := native.At(reset.Second-1).Host(sid).Name == reset.Node
+		return endsGuest && firstSecond(native, reset.Second, hasQuorum) == len(native.Timeline)
+	})
+}
+
 func findDownGuests(m *measure.Measurement, second int) []ha.SID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.Down)), func(sid ha.SID) bool { return m.At(second).Host(sid).Name != "" })
 }

@@ -124,7 +124,7 @@ func judge(native, perl *measure.Measurement, gap int, nodeWaits []excuse) Verdi
 	verdicts := []Verdict{judgeResets(native, perl, hit)}
 	for _, sid := range native.StillDown {
 		if !slices.Contains(perl.StillDown, sid) {
-			verdicts = append(verdicts, judgeStillDown(perl, sid, hit))
+			verdicts = append(verdicts, judgeStillDown(native, perl, sid, hit))
 		}
 	}
 	// If the Perl stack leaves a guest down, it needs an administrator too, although it calls none.
@@ -164,10 +164,14 @@ func judgeResets(native, perl *measure.Measurement, hit otherState) Verdict {
 	return Verdict{Grade: AnotherReset, Detail: detail}
 }
 
-// judgeStillDown accepts a guest that was hit on a node from which the Perl stack recovers no guest either.
-func judgeStillDown(perl *measure.Measurement, sid ha.SID, hit otherState) Verdict {
+// judgeStillDown accepts a guest that was hit on a node from which the Perl stack recovers no guest either, and one
+// that the Perl stack keeps running only because it has no watchdog.
+func judgeStillDown(native, perl *measure.Measurement, sid ha.SID, hit otherState) Verdict {
 	detail := fmt.Sprintf("%s is down at the end", sid)
 	if len(perl.StillDown) > 0 && slices.ContainsFunc(hit.excuses, func(e excuse) bool { return e.guest == sid }) {
+		return Verdict{Grade: OtherState, Detail: detail}
+	}
+	if survivesOnlyWithoutWatchdog(native, perl, sid) {
 		return Verdict{Grade: OtherState, Detail: detail}
 	}
 	return Verdict{Grade: StaysDown, Detail: detail}

@@ -107,6 +107,13 @@ func TestJudge(t *testing.T) {
 		"Perl has no watchdog on another node": {withReset(steady("m1 m2"), "node1", 60), steady("m1 u2"), "another reset"},
 		"a node without guests is reset":       {withReset(steady("m m12"), "node1", 60), steady("u m12"), "another reset"},
 
+		"quorum ends for good, and Perl has no watchdog": {
+			withReset(run(phase{60, "- c12 -"}, phase{140, "- c -"}), "node2", 60), steady("- u12 -"), "hit in another state",
+		},
+		"quorum returns, and the guests do not": {
+			withReset(run(phase{60, "- c12 -"}, phase{140, "m m -"}), "node2", 60), steady("- u12 -"), "stays down",
+		},
+
 		"a guest had already moved to the lost node": {failover(110), run(phase{1, "m12 m m"}, phase{400, "m12 - m"}), "hit in another state"},
 		"and takes more than one failover":           {failover(250), run(phase{1, "m12 m m"}, phase{400, "m12 - m"}), "slower"},
 
