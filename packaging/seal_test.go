@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"pveha/internal/ha"
 )
 
 // corosyncUnit is ordered like corosync on Proxmox VE, and stores a new ring ID when it starts and when it stops.
@@ -97,12 +95,17 @@ func TestSealBesideTheLastRelease(t *testing.T) {
 	c.judge()
 }
 
+// awaitContacts restarts the LRM until it leaves a record. Its status shows no contacts with online nodes.
 func (c *cluster) awaitContacts(node string) {
 	c.t.Helper()
 	c.eventually("a record of contacts", func() (bool, error) {
-		lrm, err := c.lrm(node)
-		return err == nil && lrm.Mode == ha.ModeActive && len(lrm.Answer.Contacts) > 0, err
+		c.activeMaster()
+		c.run(node, "systemctl", "stop", "pve-ha-lrm")
+		_, err := os.Stat(c.Node(node).Disk("/var/lib/pve-ha/contacts.json"))
+		c.run(node, "systemctl", "start", "pve-ha-lrm")
+		return true, err
 	})
+	c.activeMaster()
 }
 
 func (c *cluster) sealProperty(node, name string) string {
