@@ -13,7 +13,6 @@ import (
 	"pveha/internal/ha"
 	"pveha/lrm/action"
 	"pveha/lrm/agent"
-	"pveha/lrm/internal/sealcmd"
 	"pveha/lrm/internal/systemd"
 	"pveha/lrm/probe"
 	"pveha/lrm/pve"
@@ -21,6 +20,7 @@ import (
 	"pveha/lrm/remains"
 	"pveha/lrm/worker"
 	"pveha/node/launch"
+	"pveha/node/sealcmd"
 	"pveha/pmxcfsio"
 )
 
