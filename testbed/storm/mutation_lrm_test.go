@@ -116,7 +116,7 @@ var lrmMutations = []mutation{
 	{
 		name: "shutdown never stalls", scenario: "shutdown-in-maintenance-without-a-master", breaks: []string{invariants.ShutdownEnds},
 		rule: "A shutdown that makes no progress stops waiting for the cluster.",
-		edit: edit{"lrm/internal/shutdown/progress.go", "s.noteProgress() >= stallTimeout", "false"},
+		edit: edit{"lrm/internal/shutdown/progress.go", "s.noteProgress() >= timeout", "false"},
 	},
 	{
 		name: "master keeps its lock to the end", scenario: "cold-start-without-the-last-master", breaks: []string{invariants.Runs},
