@@ -15,7 +15,7 @@ import (
 
 const (
 	testTime   ha.Epoch = 1000
-	testReport          = 7
+	testReport int64    = 7
 )
 
 // inputsOf returns a cluster with one-letter names whose members have had quorum for ten seconds, and have answered. A
