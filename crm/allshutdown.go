@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"pveha/crm/decide"
 	"pveha/internal/ha"
 )
 
@@ -48,6 +49,20 @@ func hasUnfinishedWork(status *ha.ManagerStatus) bool {
 		}
 	}
 	return status.Disarm != nil || status.Cluster() != nil
+}
+
+// isReadyForPowerOff reports whether "cluster shutdown" has disarmed HA, and no member has the Perl stack. Quorum is then
+// about to end, so a master that is stopped does not wait for settleTime, which only a Perl successor needs.
+func isReadyForPowerOff(in *decide.Inputs) bool {
+	if !in.Status.Cluster().GoingDown() || in.Status.Disarm == nil {
+		return false
+	}
+	for node, member := range in.Nodes.Members {
+		if member.Online && !in.Nodes.LRMs[node].ListsGuests() {
+			return false
+		}
+	}
+	return true
 }
 
 // resignForShutdown ends the term of a master when all members are shutting down.

@@ -34,6 +34,7 @@ type Manager struct {
 	journal    *journal
 	waits      ha.WaitTracker
 	downtime   downtime.Watcher
+	powersOff  bool // see [isReadyForPowerOff]
 	shutsDown  bool // the local LRM has announced a shutdown of this node
 }
 
@@ -98,6 +99,7 @@ func (m *Manager) round(extra bool) (err error) {
 		trace, err = m.decide(in)
 		m.journal.announceDropped(nodestate.States(in.Status.NodeStatus).Nodes())
 		m.notifyOfDownGuests(in)
+		m.powersOff = isReadyForPowerOff(in)
 		m.shutsDown = in.Nodes.Modes[m.env.NodeName()] == ha.ModeShutdown
 	}
 	if m.cfg.Observer != nil {

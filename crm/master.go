@@ -12,7 +12,7 @@ import (
 // and the next round tries again.
 func (c *CRM) masterRound() (alive bool) {
 	if c.stopping {
-		if c.manager != nil {
+		if c.manager != nil && !c.manager.powersOff {
 			if wait := c.manager.file.settlesIn(); wait > 0 {
 				c.logRepeated(ha.LevelInfo, fmt.Sprintf("manager status has just changed, keeping the manager lock for %d more seconds", wait))
 				c.sleepUntil(c.env.Monotonic() + wait)

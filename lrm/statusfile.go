@@ -51,12 +51,16 @@ func (f *statusFile) updateAnswer(reread func() bool) bool {
 		reread() // without a readable status there are no new services either
 	}
 	answer.Report = f.answer.Report
+	answer.Exited = f.answer.Exited
 	f.answer = answer
 	return true
 }
 
 // setReport sets [ha.Answer.Report].
 func (f *statusFile) setReport(version int64) { f.answer.Report = version }
+
+// setExited sets [ha.Answer.Exited].
+func (f *statusFile) setExited() { f.answer.Exited = true }
 
 // setFence sets [ha.Answer.Fence].
 func (f *statusFile) setFence(ack ha.FenceAck) { f.answer.Fence = ack }

@@ -29,6 +29,8 @@ type Answer struct {
 	Down []string `json:"down,omitempty"`
 	// Echo is the digest of the barrier requests that the LRM has read.
 	Echo string `json:"echo,omitempty"`
+	// Exited marks the last status of a disarmed LRM whose node goes down. Its mode does not show that.
+	Exited bool `json:"exited,omitempty"`
 	// Fence is set while the master wants this node fenced.
 	Fence FenceAck `json:"fence,omitzero"`
 	// Fingerprint identifies the last writes of the nodes in Left. If they have written since, Left is void.
@@ -56,7 +58,7 @@ const AnswerProtocol = 1
 // Equal reports whether two answers say the same.
 func (a Answer) Equal(b Answer) bool {
 	return a.Boot == b.Boot && a.Current == b.Current && a.Echo == b.Echo && a.Timed == b.Timed &&
-		a.Report == b.Report && a.Fence == b.Fence && a.Fingerprint == b.Fingerprint &&
+		a.Exited == b.Exited && a.Report == b.Report && a.Fence == b.Fence && a.Fingerprint == b.Fingerprint &&
 		a.Contested == b.Contested && a.Protocol == b.Protocol && maps.Equal(a.Contacts, b.Contacts) &&
 		slices.Equal(a.Down, b.Down) && maps.Equal(a.Watched, b.Watched) && maps.EqualFunc(a.Absent, b.Absent, Absence.equal) &&
 		slices.Equal(a.Awaits, b.Awaits) && slices.Equal(a.Left, b.Left) && slices.Equal(a.Lost, b.Lost)

@@ -47,7 +47,8 @@ func answers(status *ha.LRMStatus, echo, local string) bool {
 
 // hasEnded reports whether an LRM has announced that it exits. It starts no guest after that.
 func hasEnded(status *ha.LRMStatus) bool {
-	return status.Mode == ha.ModeRestart || status.Mode == ha.ModeShutdown || status.Farewell != ""
+	isExiting := status.Mode == ha.ModeRestart || status.Mode == ha.ModeShutdown
+	return isExiting || status.Farewell != "" || status.Answer.Exited
 }
 
 // begin records that the request has been written.
