@@ -192,7 +192,9 @@ func TestDisarmedNode(t *testing.T) {
 		require.Equal(t, ha.LRMWaitForAgentLock, l.State())
 		w.end("vm:100", ha.ExitSuccess)
 		w.lastRound(l)
-		require.Equal(t, []string{"write wait_for_agent_lock disarm"}, w.only("lock", "watchdog", "write"), "it takes no lock to stop something")
+		const write = "write wait_for_agent_lock disarm"
+		require.Equal(t, []string{write, write}, w.only("lock", "watchdog", "write"), "it takes no lock to stop something")
+		require.True(t, w.written.Answer.Exited, "its last write announces the exit")
 
 		w, l = disarmed(t)
 		w.manager.Disarm.Mode = ha.DisarmIgnore
