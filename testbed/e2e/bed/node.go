@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"pveha/testbed/kit/stallfs"
 )
 
 // rebootStatus is the exit status of systemd-nspawn when its container asks for a
@@ -37,6 +39,7 @@ type Node struct {
 	board   *board
 	server  bool            // it is no member of the cluster
 	vm      *virtualMachine // nil for a container
+	sick    *stallfs.Mount  // nil unless it is in [Real.SickDisks]
 
 	// ended is how systemd-nspawn ended the last time, or nil.
 	ended atomic.Pointer[os.ProcessState]
@@ -144,6 +147,7 @@ func (n *Node) PowerOn() error {
 		return fmt.Errorf("boot %s: its cluster is being taken away", n.Name)
 	}
 	n.board.reset()
+	n.ResumeDisk()
 	m, err := n.start()
 	if err != nil {
 		return fmt.Errorf("boot %s: %w", n.Name, err)
@@ -307,6 +311,7 @@ func (n *Node) PowerCut() {
 	if n.current() == m {
 		n.fs().powerLost(n)
 	}
+	n.dropStalledRequests(m)
 	select {
 	case <-m.over:
 	case <-time.After(cutTimeout):

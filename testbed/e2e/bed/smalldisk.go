@@ -26,7 +26,12 @@ func (n *Node) mountSmallDisk() error {
 		return fmt.Errorf("small disk of %s: %w", n.Name, err)
 	}
 	n.cluster.extras = append(n.cluster.extras, func() error { return unix.Unmount(disk, unix.MNT_DETACH) })
-	for _, dir := range stateDirectories {
+	return n.bindDirectories(disk, stateDirectories)
+}
+
+// bindDirectories replaces directories of a node that is off with those of the same name on another disk.
+func (n *Node) bindDirectories(disk string, directories []string) error {
+	for _, dir := range directories {
 		source, target := filepath.Join(disk, dir), n.Disk(dir)
 		if err := errors.Join(os.MkdirAll(source, 0o755), os.MkdirAll(target, 0o755)); err != nil {
 			return err

@@ -25,6 +25,8 @@ type Mount struct {
 	failure syscall.Errno
 	waiting int
 	evicted bool
+
+	writeFailure syscall.Errno
 }
 
 // New mounts a directory until the end of the test.
@@ -33,19 +35,31 @@ func New(t *testing.T, backing string) *Mount {
 		t.Skip("mounting needs root and /dev/fuse")
 	}
 	m := &Mount{Path: t.TempDir()}
+	require.NoError(t, m.mount(backing, func(g gated) fuse.RawFileSystem { return g }))
+	t.Cleanup(func() { _ = m.Close() }) // the test may have unmounted it
+	return m
+}
+
+func (m *Mount) mount(backing string, wrap func(gated) fuse.RawFileSystem) error {
 	root, err := fs.NewLoopbackRoot(backing)
-	require.NoError(t, err)
-	server, err := fuse.NewServer(gated{fs.NewNodeFS(root, &fs.Options{}), m}, m.Path, &fuse.MountOptions{
+	if err != nil {
+		return err
+	}
+	server, err := fuse.NewServer(wrap(gated{fs.NewNodeFS(root, &fs.Options{}), m}), m.Path, &fuse.MountOptions{
 		DirectMountStrict: true, AllowOther: true, DisableXAttrs: true,
 		DisabledCapabilities: fuse.CAP_PASSTHROUGH, ExtraCapabilities: fuse.CAP_ASYNC_DIO,
 	})
-	require.NoError(t, err)
+	if err != nil {
+		return err
+	}
 	go server.Serve()
-	t.Cleanup(func() {
-		m.Resume()
-		_ = syscall.Unmount(m.Path, syscall.MNT_DETACH|syscall.MNT_FORCE) // the test may have unmounted it
-	})
-	return m
+	return nil
+}
+
+// Close ends a stall and unmounts the directory.
+func (m *Mount) Close() error {
+	m.Resume()
+	return syscall.Unmount(m.Path, syscall.MNT_DETACH|syscall.MNT_FORCE)
 }
 
 // Stall makes calls of open, read, write, fsync and statfs wait.
@@ -112,6 +126,9 @@ func (m *Mount) serve(isWrite bool, request func() fuse.Status) fuse.Status {
 	}
 	if m.failure != 0 {
 		return fuse.Status(m.failure)
+	}
+	if isWrite && m.writeFailure != 0 {
+		return fuse.Status(m.writeFailure)
 	}
 	return request()
 }
