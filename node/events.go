@@ -3,10 +3,10 @@ package node
 import (
 	"context"
 	"regexp"
-	"sync"
 
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 )
 
 // Source is a source of events other than the cluster file system.
@@ -21,12 +21,12 @@ type Source struct {
 // returns.
 func (n *Node) Watch(ctx context.Context, cfg store.WatchConfig, sources []Source, matters func(store.Event) bool) {
 	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(n.ctx, cancel)
+	stop := supervise.OnDone(n.ctx, supervise.Events, cancel)
 	defer stop()
 	defer cancel()
-	var loops sync.WaitGroup
+	var loops supervise.Group
 	for _, s := range sources {
-		loops.Go(func() {
+		loops.Go(supervise.Events, func() {
 			for {
 				select {
 				case <-s.Changed:
@@ -41,7 +41,7 @@ func (n *Node) Watch(ctx context.Context, cfg store.WatchConfig, sources []Sourc
 		})
 	}
 	if !n.cfg.Links.Off {
-		loops.Go(func() { n.links.Run(ctx) })
+		loops.Go(supervise.Links, func() { n.links.Run(ctx) })
 	}
 	n.watchFiles(ctx, cfg, matters)
 	loops.Wait()

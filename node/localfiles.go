@@ -11,6 +11,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/ownfile"
+	"pveha/internal/supervise"
 	"pveha/node/barrier/seal"
 )
 
@@ -67,7 +68,7 @@ func (d *stateDirectory) SaveLocal(name string, text []byte) {
 	d.pending[name] = text
 	if d.done == nil {
 		d.done = make(chan struct{})
-		go d.writePending()
+		supervise.Go(supervise.LocalState, d.writePending)
 	}
 }
 

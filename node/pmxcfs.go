@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 	"pveha/pmxcfsio"
 )
 
@@ -73,7 +74,7 @@ func (p Pmxcfs) Watch(ctx context.Context, cfg store.WatchConfig) store.Watcher 
 		watcher: p.FS.Watch(ctx, pmxcfsio.WatchConfig(cfg)),
 		events:  make(chan []store.Event), stop: stop, ended: make(chan struct{}),
 	}
-	go w.forward(ctx)
+	supervise.Go(supervise.Events, func() { w.forward(ctx) })
 	return w
 }
 

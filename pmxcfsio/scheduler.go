@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pveha/internal/clock"
+	"pveha/internal/supervise"
 )
 
 // Scheduler starts goroutines and timers. If the [clock.Clock] of a [Config] has these
@@ -30,7 +31,7 @@ func SchedulerOf(c clock.Clock) Scheduler {
 // goroutines is the Scheduler of a real machine.
 type goroutines struct{}
 
-func (goroutines) Go(f func()) { go f() }
+func (goroutines) Go(f func()) { supervise.Go(supervise.Store, f) }
 
 func (goroutines) WithTimeout(ctx context.Context, d time.Duration, cause error) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, d, cause)

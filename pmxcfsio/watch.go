@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pveha/internal/budget"
+	"pveha/internal/supervise"
 )
 
 // order sorts the events that are received at once.
@@ -49,7 +50,7 @@ func (f *FS) Watch(ctx context.Context, cfg WatchConfig) *Watcher {
 	w.hints.renew(ctx)
 	w.poller.journal = w.hints.journal
 	w.poller.poll(ctx, localHint|journalHint)
-	go w.run(ctx)
+	supervise.Go(supervise.Events, func() { w.run(ctx) })
 	return w
 }
 

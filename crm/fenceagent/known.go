@@ -6,6 +6,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
+	"pveha/internal/supervise"
 )
 
 // patience is how long [Runner.Known] waits for agents that it has not seen before.
@@ -30,7 +31,7 @@ func (r *Runner) soon(ctx context.Context, agent string, over <-chan struct{}) *
 	}
 	if _, asked := r.asked.LoadOrStore(version, true); !asked {
 		done := make(chan struct{})
-		r.running.Go(func() {
+		r.running.Go(supervise.FenceAgents, func() {
 			defer close(done)
 			_, _ = r.Describe(ctx, agent) // a call of the agent asks again, and reports the error
 		})

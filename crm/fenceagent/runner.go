@@ -17,6 +17,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 )
 
 // Runner runs fence agents. The zero value is ready to use, by several goroutines.
@@ -25,7 +26,7 @@ type Runner struct {
 
 	described sync.Map // by installed: *Metadata
 	asked     sync.Map // by installed: whether Known has begun to describe it
-	running   sync.WaitGroup
+	running   supervise.Group
 }
 
 // statusOff is the exit status of the action "status" for a node that is off. Invalid arguments and
@@ -89,7 +90,7 @@ func (r result) meansOff() bool {
 func (r *Runner) Start(ctx context.Context, f *hacfg.Fence, call fence.Call, ended func()) fence.AgentRun {
 	ctx, cancel := context.WithCancel(ctx)
 	b := &background{cancel: cancel}
-	r.running.Go(func() {
+	r.running.Go(supervise.FenceAgents, func() {
 		defer cancel()
 		answer := fence.Answer{Err: r.permit(ctx, f, call)}
 		if answer.Err == nil {

@@ -6,6 +6,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/supervise"
 )
 
 // ClusterLog writes the lines of a digest from a goroutine of its own. That sleeps while no event waits.
@@ -24,7 +25,7 @@ type ClusterLog struct {
 // it cannot write goes to log instead.
 func StartClusterLog(send func(ha.Entry) error, log func(ha.Entry)) *ClusterLog {
 	w := &ClusterLog{send: send, log: log, began: time.Now(), added: make(chan struct{}, 1), closing: make(chan struct{}), closed: make(chan struct{})}
-	go w.run()
+	supervise.Go(supervise.ClusterLog, w.run)
 	return w
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/sdnotify"
+	"pveha/internal/supervise"
 )
 
 // serving is how the daemon is run.
@@ -166,7 +167,7 @@ const wakePeriod = 100 * time.Millisecond
 func relay(signals <-chan os.Signal, wake func()) (messages <-chan os.Signal, stop func()) {
 	out := make(chan os.Signal, cap(signals))
 	quit, done := make(chan struct{}), make(chan struct{})
-	go func() {
+	supervise.Go(supervise.Events, func() {
 		defer close(done)
 		ticker := time.NewTicker(wakePeriod)
 		ticker.Stop()
@@ -190,6 +191,6 @@ func relay(signals <-chan os.Signal, wake func()) (messages <-chan os.Signal, st
 				wake()
 			}
 		}
-	}()
+	})
 	return out, func() { close(quit); <-done }
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pveha/internal/inert"
+	"pveha/internal/supervise"
 )
 
 const (
@@ -82,8 +83,8 @@ func Open(config Config) *Journal {
 		config: config, queue: make(chan queued, maxQueue), syncs: make(chan struct{}, 1),
 		written: make(chan struct{}), synced: make(chan struct{}),
 	}
-	go j.writeAll()
-	go j.syncAll()
+	supervise.Go(supervise.Log, j.writeAll)
+	supervise.Go(supervise.Log, j.syncAll)
 	return j
 }
 

@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 )
 
 const (
@@ -81,10 +81,10 @@ func (x *invocation) start(args []string) error {
 	if x.run, err = x.agent.begin(args, outEnd, stderrEnd); err != nil {
 		return errors.Join(err, out.Close(), stderr.Close())
 	}
-	var listeners sync.WaitGroup
-	listeners.Go(func() { x.listen(out, false) })
-	listeners.Go(func() { x.listen(stderr, true) })
-	go func() {
+	var listeners supervise.Group
+	listeners.Go(supervise.Workers, func() { x.listen(out, false) })
+	listeners.Go(supervise.Workers, func() { x.listen(stderr, true) })
+	supervise.Go(supervise.Workers, func() {
 		err := x.run.wait()
 		// All output of the program is in the pipes now. A deadline cannot fail on a pipe.
 		_ = out.SetReadDeadline(time.Now())
@@ -92,7 +92,7 @@ func (x *invocation) start(args []string) error {
 		listeners.Wait()
 		close(x.lines)
 		x.ended <- err
-	}()
+	})
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/fsnotify/fsnotify"
 
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 )
 
 const (
@@ -35,7 +36,7 @@ type groups struct {
 	ended func(ha.SID) // called when a container has ended
 	lost  func(ha.SID) // called when the end of a container would not be noticed any more
 	files *fsnotify.Watcher
-	loops sync.WaitGroup
+	loops supervise.Group
 
 	mu       sync.Mutex
 	guests   map[string]ha.SID // by the events file of the control group
@@ -54,7 +55,7 @@ func watchGroups(paths Paths, ended, lost func(ha.SID)) (*groups, error) {
 		tick: time.NewTicker(emptyPollInterval),
 	}
 	g.tick.Stop()
-	g.loops.Go(g.loop)
+	g.loops.Go(supervise.Guests, g.loop)
 	return g, nil
 }
 

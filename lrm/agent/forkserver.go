@@ -18,6 +18,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/internal/supervise"
 )
 
 const (
@@ -83,7 +84,7 @@ func (s *ForkServer) Announce() {
 	}
 	s.busy, s.notTill = true, now.Add(serverCheckInterval)
 	if conn, err := net.DialTimeout("unix", s.cfg.Socket, s.patience); err == nil {
-		go s.inspect(conn)
+		supervise.Go(supervise.Workers, func() { s.inspect(conn) })
 		return
 	}
 	s.start()
@@ -149,12 +150,12 @@ func (s *ForkServer) start() {
 		s.recordExit(err)
 		return
 	}
-	go func() {
+	supervise.Go(supervise.Workers, func() {
 		err := life()
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.recordExit(err)
-	}()
+	})
 }
 
 // recordExit records that the server has ended. The caller holds s.mu.

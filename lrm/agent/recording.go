@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 	"pveha/lrm/remains"
 )
 
@@ -20,7 +21,7 @@ const (
 // recordInBackground records a guest that the watcher has found running. The caller holds w.mu.
 func (w *Watcher) recordInBackground(sid ha.SID) {
 	if w.agent.cfg.Remains != nil {
-		go w.record(sid)
+		supervise.Go(supervise.Guests, func() { w.record(sid) })
 	}
 }
 

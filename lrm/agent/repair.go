@@ -14,6 +14,7 @@ import (
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/internal/supervise"
 )
 
 // This file and resume.go implement action.Repairer, which cleans up after an interrupted migration.
@@ -41,7 +42,7 @@ func (a *Agent) Kill(sid ha.SID) error {
 		if vm, err := process.Open(pid); err == nil {
 			defer vm.Close()
 			var over atomic.Bool
-			go func() { over.Store(vm.Wait() == nil) }()
+			supervise.Go(supervise.Workers, func() { over.Store(vm.Wait() == nil) })
 			ended = over.Load
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 )
 
 // The operations in this file must work for a guest whose configuration is on another node, so they cannot use the
@@ -82,7 +83,7 @@ func (w *Watcher) lastRunState(sid ha.SID, g *watched) string {
 	}
 	if time.Since(g.run.at) >= runStateAge && !g.run.asking {
 		g.run.asking = true
-		w.loops.Go(func() { w.askRunState(sid, g) })
+		w.loops.Go(supervise.Guests, func() { w.askRunState(sid, g) })
 	}
 	return g.run.state
 }

@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/internal/supervise"
 )
 
 const (
@@ -31,7 +32,7 @@ type Watcher struct {
 	changed chan struct{}
 	poke    chan struct{}
 	closing chan struct{}
-	loops   sync.WaitGroup
+	loops   supervise.Group
 
 	recording sync.Mutex // serializes the calls of record
 
@@ -73,9 +74,9 @@ func NewWatcher(cfg Config) *Watcher {
 		guests: map[ha.SID]*watched{}, ended: map[ha.SID]bool{},
 		pending: map[ha.SID]bool{}, pass: make(chan struct{}),
 	}
-	w.loops.Go(w.loop)
+	w.loops.Go(supervise.Guests, w.loop)
 	if cfg.Remains != nil {
-		go w.recordPeriodically() // Close does not wait, because reading the state of a process can hang
+		supervise.Go(supervise.Guests, w.recordPeriodically) // Close does not wait, because reading the state of a process can hang
 	}
 	return w
 }
@@ -283,7 +284,7 @@ func (w *Watcher) arm(sid ha.SID, vm *process.Handle) bool {
 	g.armed, g.arming, g.absent, g.killed, g.vm = true, vm == nil, false, false, vm
 	if vm != nil {
 		w.recordInBackground(sid)
-		w.loops.Go(func() {
+		w.loops.Go(supervise.Guests, func() {
 			if vm.Wait() == nil {
 				w.end(sid, vm)
 			}

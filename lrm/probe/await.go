@@ -1,12 +1,12 @@
 package probe
 
 import (
-	"context"
 	"strconv"
 	"time"
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/internal/supervise"
 	"pveha/lrm/health"
 )
 
@@ -26,7 +26,7 @@ func (p *Probe) PollAgent(sid ha.SID) bool {
 		return false
 	}
 	if _, asking := p.awaited[sid]; !asking {
-		p.tasks.Go(func() { p.await(sid) })
+		p.tasks.Go(supervise.Health, func() { p.await(sid) })
 	}
 	p.awaited[sid] = time.Now().Add(awaitTime)
 	return false
@@ -83,8 +83,8 @@ func (p *Probe) noteAnswer(sid ha.SID, life string) {
 	if _, waits := p.awaited[sid]; waits {
 		p.wake()
 	}
-	stop := context.AfterFunc(p.ctx, func() { _ = vm.Close() })
-	p.tasks.Go(func() {
+	stop := supervise.OnDone(p.ctx, supervise.Health, func() { _ = vm.Close() })
+	p.tasks.Go(supervise.Health, func() {
 		_ = vm.Wait() // after an error its end would not be noticed
 		if stop() {
 			_ = vm.Close() // nothing was written to it

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 	"pveha/lrm/health"
 )
 
@@ -68,7 +69,7 @@ func (c *crowd) play(limit ha.Epoch) {
 			} else if full && !c.looking[sid] {
 				r, _ := c.watches[sid].Request(c.now())
 				c.looking[sid] = true
-				c.tasks.Go(func() { c.seen <- c.runInSlot(c.containers, r, c.look) })
+				c.tasks.Go(supervise.Health, func() { c.seen <- c.runInSlot(c.containers, r, c.look) })
 			}
 		}
 	}

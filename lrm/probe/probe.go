@@ -8,6 +8,7 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 	"pveha/lrm/agent"
 	"pveha/lrm/health"
 )
@@ -50,7 +51,7 @@ type Probe struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	changed chan struct{}
-	tasks   sync.WaitGroup
+	tasks   supervise.Group
 
 	vms, containers, reads chan struct{} // semaphores
 
@@ -110,7 +111,7 @@ func (p *Probe) Examine(requests []health.Request) {
 			continue
 		}
 		p.busy[r.SID] = true
-		p.tasks.Go(func() {
+		p.tasks.Go(supervise.Health, func() {
 			o := p.examine(r)
 			p.mu.Lock()
 			defer p.mu.Unlock()
@@ -161,7 +162,7 @@ func (p *Probe) runInSlot(slots chan struct{}, r health.Request, look func(*heal
 	}
 	free := sync.OnceFunc(func() { <-slots })
 	defer free()
-	defer time.AfterFunc(slotTime, free).Stop()
+	defer supervise.AfterFunc(supervise.Health, slotTime, free).Stop()
 	r.At += ha.Epoch(time.Since(asked) / time.Second)
 	o := health.Observation{Request: r}
 	if err := look(&o); err != nil {

@@ -2,6 +2,7 @@ package pve
 
 import (
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 	"pveha/lrm/health"
 	"pveha/node/notify"
 )
@@ -65,7 +66,7 @@ func (l *LRM) alert(kind, subject, text string) {
 		Template: alertTemplate, Severity: "error", Data: alert{subject, text, node},
 		Fields: map[string]string{"type": kind, "hostname": node}, Node: node, Summary: subject,
 	})
-	l.logging.Go(func() {
+	l.logging.Go(supervise.ClusterLog, func() {
 		if err := l.Files.LogError(l.Context(), "pve-ha-lrm", subject); err != nil {
 			l.Logf(ha.LevelWarning, "%v", err)
 		}

@@ -13,6 +13,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/ownfile"
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 	"pveha/lrm/isolation"
 )
 
@@ -55,10 +56,10 @@ func (i Isolation) Quiesce(guests []ha.SID, by ha.Epoch, giveUp func() bool) (en
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(by)*time.Second-i.Boot()-early)
 	defer cancel()
 	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	supervise.Go(supervise.Isolation, func() {
 		ended, err = i.Quiescer.Quiesce(ctx, guests)
-	}()
+		close(done) // not deferred, because a panic must not look like a success
+	})
 	for {
 		select {
 		case <-done:

@@ -3,12 +3,11 @@
 package pve
 
 import (
-	"sync"
-
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 	"pveha/lrm"
 	"pveha/lrm/action"
 	"pveha/lrm/internal/systemd"
@@ -78,7 +77,7 @@ type LRM struct {
 	unacknowledged bool // results of workers are not in the status file yet
 
 	notifications *notify.Queue
-	logging       sync.WaitGroup // writes to the cluster log
+	logging       supervise.Group // writes to the cluster log
 }
 
 var _ lrm.Env = (*LRM)(nil)

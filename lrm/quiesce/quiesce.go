@@ -31,6 +31,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/internal/supervise"
 	"pveha/lrm/remains"
 )
 
@@ -71,7 +72,7 @@ func (s Quiescer) Quiesce(ctx context.Context, guests []ha.SID) ([]ha.SID, error
 	r := &run{Quiescer: s, guests: slices.Sorted(slices.Values(guests)), members: map[remains.Process]*member{}, quits: map[ha.SID]*quit{}}
 	r.setProgress("the processes could not be listed")
 	done := make(chan error, 1)
-	go func() { done <- r.quiesce(ctx) }()
+	supervise.Go(supervise.Isolation, func() { done <- r.quiesce(ctx) })
 	select {
 	case err := <-done:
 		return r.progress.Load().found, err
@@ -208,7 +209,7 @@ func (r *run) quit(m *member) {
 	q := &quit{done: make(chan struct{})}
 	r.quits[m.sid] = q
 	sid, qemu := m.sid, m.Process // copied, because later scans modify the member
-	go func() {
+	supervise.Go(supervise.Isolation, func() {
 		defer close(q.done)
 		for q.err = r.Quit(sid); q.err != nil; q.err = r.Quit(sid) {
 			time.Sleep(scanInterval)
@@ -216,7 +217,7 @@ func (r *run) quit(m *member) {
 				return
 			}
 		}
-	}()
+	})
 }
 
 // failure returns the error if the QEMU has ended without an answer.

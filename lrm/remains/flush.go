@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 )
 
 // The flush process holds the flock of a progress file, so there is one for each service. It sets the size of that
@@ -66,7 +67,7 @@ func startFlush(progress *os.File, volumes []Volume) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	go func() { _ = cmd.Wait() }() // the result is in the progress file
+	supervise.Go(supervise.Workers, func() { _ = cmd.Wait() }) // the result is in the progress file
 	return nil
 }
 

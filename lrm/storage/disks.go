@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 	"pveha/lrm/internal/diskstate"
 )
 
@@ -55,7 +56,7 @@ func (all diskWatches) set(ctx context.Context, wanted map[guestOnStorage]diskst
 func (all diskWatches) start(ctx context.Context, key guestOnStorage, access diskstate.Access) *diskWatch {
 	ctx, cancel := context.WithCancel(ctx)
 	w := &diskWatch{access: access, cancel: cancel}
-	go all.watch(ctx, key.sid, key.storage, access, w.report)
+	supervise.Go(supervise.Storage, func() { all.watch(ctx, key.sid, key.storage, access, w.report) })
 	return w
 }
 

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"pveha/internal/supervise"
 	"pveha/node/storageprobe"
 )
 
@@ -39,7 +40,7 @@ func (p *portalProbe) Poll() storageprobe.Result {
 	defer p.mu.Unlock()
 	if p.began.IsZero() {
 		p.began = time.Now()
-		go p.connect()
+		supervise.Go(supervise.Storage, p.connect)
 	}
 	return p.last
 }

@@ -13,6 +13,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/internal/supervise"
 	"pveha/lrm/action"
 )
 
@@ -90,7 +91,7 @@ func (p *Pool) takeOver(o *entry) error {
 	}
 	if running {
 		o.running = true
-		p.loops.Go(func() { p.follow(o) })
+		p.loops.Go(supervise.Workers, func() { p.follow(o) })
 		return nil
 	}
 	// The child may have ended since the record was read. It writes its result before it

@@ -15,6 +15,7 @@ import (
 	"pveha/internal/ownfile"
 	"pveha/internal/platform"
 	"pveha/internal/process"
+	"pveha/internal/supervise"
 	"pveha/lrm/action"
 )
 
@@ -41,7 +42,7 @@ type Pool struct {
 	cfg     Config
 	changed chan struct{}
 	closing chan struct{}
-	loops   sync.WaitGroup
+	loops   supervise.Group
 
 	mu       sync.Mutex
 	closed   bool
@@ -179,7 +180,7 @@ func (p *Pool) spawn(o *entry, lock *os.File) error {
 	// No other goroutine waits for the child, so its process ID cannot be reused yet.
 	o.child, err = process.Open(cmd.Process.Pid)
 	child := o.child
-	p.loops.Go(func() {
+	p.loops.Go(supervise.Workers, func() {
 		defer o.spare.Close()
 		if err == nil && child.Wait() != nil {
 			return // closed

@@ -8,6 +8,7 @@ import (
 
 	"pveha/internal/history"
 	"pveha/internal/ownfile"
+	"pveha/internal/supervise"
 )
 
 const (
@@ -40,7 +41,7 @@ func Open(dir string, daemon history.Source) *Counters {
 		due: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}),
 	}
 	t.scheduleWrite()
-	go t.writeLoop()
+	supervise.Go(supervise.Metrics, t.writeLoop)
 	return t
 }
 
@@ -97,7 +98,9 @@ func (t *Counters) writeLoop() {
 			}
 		}
 		last = time.Now()
-		t.write()
+		if !supervise.Step(supervise.Metrics, t.write) {
+			return
+		}
 	}
 }
 

@@ -8,13 +8,13 @@ import (
 	"os"
 	"runtime"
 	"strings"
-	"sync"
 	"time"
 
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/process"
+	"pveha/internal/supervise"
 	"pveha/node"
 	"pveha/node/counters"
 	"pveha/node/recorder"
@@ -79,7 +79,7 @@ type launched struct {
 	waker      *node.Waker
 	closeStore func() // closes the store
 	stop       context.CancelFunc
-	watch      sync.WaitGroup
+	watch      supervise.Group
 	record     *recorder.Recorder
 	counters   *counters.Counters
 }
@@ -109,7 +109,7 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 	l.parts.Environment.ReportReset()
 	ctx, stop := context.WithCancel(context.Background())
 	l.stop = stop
-	l.watch.Go(func() { l.parts.Environment.Run(ctx) })
+	l.watch.Go(supervise.Events, func() { l.parts.Environment.Run(ctx) })
 	l.Rounds = l.parts.Start()
 	return l, nil
 }

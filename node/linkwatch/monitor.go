@@ -9,6 +9,7 @@ import (
 
 	"pveha/internal/clock"
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 )
 
 // settleTime is the pause before an evaluation. One change of the network causes several messages of the kernel.
@@ -95,9 +96,9 @@ func (m *Monitor) Run(ctx context.Context) {
 		update: func(table *linkTable) { m.setDevices(table.links) },
 		failed: func() { m.setDevices(nil) },
 	}
-	var listener sync.WaitGroup
+	var listener supervise.Group
 	defer listener.Wait()
-	listener.Go(func() { kernel.run(ctx) })
+	listener.Go(supervise.Links, func() { kernel.run(ctx) })
 	var stable <-chan time.Time
 	for {
 		select {

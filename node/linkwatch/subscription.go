@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/clock"
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 )
 
 // subscription keeps a table of the network devices up to date.
@@ -53,7 +54,7 @@ func (s subscription) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	stop := context.AfterFunc(ctx, func() { _ = conn.Close() }) // ends Receive
+	stop := supervise.OnDone(ctx, supervise.Links, func() { _ = conn.Close() }) // ends Receive
 	defer func() {
 		if stop() {
 			_ = conn.Close()

@@ -18,6 +18,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/internal/supervise"
 )
 
 // DefaultProgram is where the Debian package installs the program.
@@ -105,7 +106,7 @@ func (q *Queue) Send(m Message) {
 	q.waiting = append(q.waiting, m)
 	if !q.working {
 		q.working = true
-		go q.work()
+		supervise.Go(supervise.Notifications, q.work)
 	}
 }
 
@@ -141,7 +142,7 @@ func (q *Queue) Close() {
 		close(q.idle)
 	}
 	q.mu.Unlock()
-	timer := time.AfterFunc(closeTimeout, q.cancel)
+	timer := supervise.AfterFunc(supervise.Notifications, closeTimeout, q.cancel)
 	<-q.idle
 	timer.Stop()
 	q.cancel()

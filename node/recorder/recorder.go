@@ -11,6 +11,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/supervise"
 	"pveha/internal/version"
 	"pveha/watchdogmux/expiry"
 	"pveha/watchdogmux/wdconfig"
@@ -87,7 +88,7 @@ func Open(cfg Config) *Recorder {
 	if isDaemon(cfg.Source.Program()) {
 		r.Record(history.Event{Kind: history.KindStart, Start: &history.Start{Release: version.Number, Boot: expiry.BootID()}})
 	}
-	go r.run()
+	supervise.Go(supervise.History, r.run)
 	return r
 }
 

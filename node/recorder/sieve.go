@@ -6,10 +6,10 @@ import (
 	"maps"
 	"runtime"
 	"slices"
-	"sync"
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/supervise"
 )
 
 // Filter selects events. The zero value selects all.
@@ -188,12 +188,12 @@ func collect(sieves []*sieve) []history.Event {
 	}
 	events := make([]history.Event, total)
 	rest := events
-	var decoders sync.WaitGroup
+	var decoders supervise.Group
 	for _, s := range sieves {
 		for part := range slices.Chunk(s.kept, max(1000, len(s.kept)/runtime.GOMAXPROCS(0)+1)) {
 			into := rest[:len(part)]
 			rest = rest[len(part):]
-			decoders.Go(func() {
+			decoders.Go(supervise.History, func() {
 				for i := range part {
 					part[i].decodeInto(&into[i], s.by)
 				}

@@ -17,6 +17,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/ownfile"
+	"pveha/internal/supervise"
 	"pveha/watchdogmux/expiry"
 )
 
@@ -216,7 +217,7 @@ func (l *Log) store() {
 	l.dirty = true
 	if !l.writing {
 		l.writing = true
-		go l.write()
+		supervise.Go(supervise.ResetRecord, l.write)
 	}
 }
 
@@ -237,7 +238,8 @@ func (l *Log) write() {
 			l.record.Armed = time.Time{}
 		}
 		l.mu.Unlock()
-		err := l.put(record, active)
+		var err error
+		supervise.Step(supervise.ResetRecord, func() { err = l.put(record, active) })
 		l.mu.Lock()
 		l.warnOnce(err)
 	}
@@ -278,7 +280,7 @@ func (l *Log) warn(format string, args ...any) {
 
 // Wait waits until everything is written, but no longer than the limit.
 func (l *Log) Wait(limit time.Duration) {
-	timer := time.AfterFunc(limit, func() {
+	timer := supervise.AfterFunc(supervise.ResetRecord, limit, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.timeout = true

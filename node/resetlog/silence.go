@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 )
 
 const (
@@ -64,7 +65,7 @@ func (l *Log) awaitUpdate(now time.Time) {
 	switch left := s.limit() - now.Sub(s.last); {
 	case !l.active:
 	case s.timer == nil:
-		s.timer = time.AfterFunc(left, l.noteOverdue)
+		s.timer = supervise.AfterFunc(supervise.ResetRecord, left, l.noteOverdue)
 	default:
 		s.timer.Reset(left)
 	}

@@ -19,6 +19,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"pveha/internal/supervise"
 )
 
 const (
@@ -92,7 +94,7 @@ func (p *Probe) Poll() Result {
 	if p.cancel == nil {
 		ctx, cancel := context.WithCancel(context.Background())
 		p.cancel = cancel
-		go p.run(ctx, next)
+		supervise.Go(supervise.Storage, func() { p.run(ctx, next) })
 	}
 	return p.latest()
 }

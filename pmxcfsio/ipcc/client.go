@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"pveha/internal/supervise"
 	"pveha/pmxcfsio/ipcc/qb"
 )
 
@@ -128,7 +129,7 @@ func (c *Client) request(ctx context.Context, what string, id int32, payload []b
 func (c *Client) exchange(ctx context.Context, id int32, payload []byte) (qb.Response, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(c.life, cancel)()
+	defer supervise.OnDone(c.life, supervise.Store, cancel)()
 	for retried := false; ; retried = true {
 		if c.life.Err() != nil {
 			return qb.Response{}, ErrClosed

@@ -14,6 +14,7 @@ import (
 	"pveha/etcd/internal/owner"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 )
 
 // The shortest prefixes that are plausible for a network in which the node has no address.
@@ -100,7 +101,7 @@ func Conflicts(ctx context.Context, local owner.Node) (map[ha.SID][]string, erro
 		return nil, err
 	}
 	var (
-		probes  sync.WaitGroup
+		probes  supervise.Group
 		mu      sync.Mutex
 		failure error
 	)
@@ -110,7 +111,7 @@ func Conflicts(ctx context.Context, local owner.Node) (map[ha.SID][]string, erro
 		if err != nil || !slices.Contains(nodes, node) {
 			continue
 		}
-		probes.Go(func() {
+		probes.Go(supervise.Guests, func() {
 			claimants, err := Probe(links, a)
 			claimants = slices.DeleteFunc(claimants, func(hardware string) bool { return slices.Contains(native, hardware) })
 			mu.Lock()

@@ -14,6 +14,8 @@ import (
 	"github.com/mdlayher/ndp"
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netlink/nl"
+
+	"pveha/internal/supervise"
 )
 
 // Kernel is the [Network] of this machine. Changes require root.
@@ -146,10 +148,10 @@ func (Kernel) Watch(done <-chan struct{}, changed func()) error {
 	}
 	defer func() {
 		close(over)
-		go func() {
+		supervise.Go(supervise.Guests, func() {
 			for range updates { // drain the channel so that the library's goroutine can exit
 			}
-		}()
+		})
 	}()
 	for open := true; open; {
 		changed()

@@ -12,6 +12,7 @@ import (
 	"pveha/etcd/internal/owner"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 	"pveha/node/linkwatch"
 )
 
@@ -114,9 +115,11 @@ func (w *Watcher) listen(ctx context.Context) {
 
 // Run watches until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
-	var listener sync.WaitGroup
+	var listener supervise.Group
 	defer listener.Wait()
-	listener.Go(func() { w.listen(ctx) })
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // so that the wait does not hold up a panic
+	listener.Go(supervise.Guests, func() { w.listen(ctx) })
 	changes := w.Files.Watch(ctx, store.WatchConfig{})
 	defer changes.Close()
 	var owners map[string]string // may be stale

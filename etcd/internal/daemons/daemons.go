@@ -4,7 +4,6 @@ package daemons
 import (
 	"context"
 	"path/filepath"
-	"sync"
 	"time"
 
 	crmprogram "pveha/crm/program"
@@ -13,6 +12,7 @@ import (
 	"pveha/etcd/internal/unit"
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 	"pveha/lrm/action"
 	"pveha/lrm/pve"
 	"pveha/node/launch"
@@ -64,7 +64,7 @@ func openUnits(cfg *pve.Config) (pve.Services, error) {
 		mounts: newMountMonitor(storageprobe.Config{LockDir: filepath.Join(pve.RunDir, "probes")}),
 	}
 	cfg.Monitors = append(cfg.Monitors, addresses.LinkMonitor(), needs.links, needs.mounts)
-	var loops sync.WaitGroup
+	var loops supervise.Group
 	return pve.Services{
 		Agent: newAgent(units, action.Command{}),
 		Quiescer: silencer{workersIn(pve.RunDir).end, func(sid ha.SID) (stopper, func()) {
@@ -75,13 +75,13 @@ func openUnits(cfg *pve.Config) (pve.Services, error) {
 			return agent, agent.Close
 		}},
 		Start: func() {
-			loops.Go(func() { watcher.Run(ctx) })
-			loops.Go(func() { supervisor.Run(ctx) })
-			loops.Go(func() { addresses.Run(ctx) })
-			loops.Go(func() { addresses.LinkMonitor().Run(ctx) })
-			loops.Go(func() { needs.run(ctx) })
-			loops.Go(func() { needs.links.Run(ctx) })
-			loops.Go(func() { needs.mounts.run(ctx) })
+			loops.Go(supervise.Guests, func() { watcher.Run(ctx) })
+			loops.Go(supervise.Guests, func() { supervisor.Run(ctx) })
+			loops.Go(supervise.Guests, func() { addresses.Run(ctx) })
+			loops.Go(supervise.Links, func() { addresses.LinkMonitor().Run(ctx) })
+			loops.Go(supervise.Policies, func() { needs.run(ctx) })
+			loops.Go(supervise.Links, func() { needs.links.Run(ctx) })
+			loops.Go(supervise.Storage, func() { needs.mounts.run(ctx) })
 		},
 		Close: func() {
 			stop()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 	"pveha/lrm/pve"
 	"pveha/lrm/quiesce"
 	"pveha/lrm/worker"
@@ -46,12 +47,12 @@ func (s silencer) Quiesce(ctx context.Context, services []ha.SID) ([]ha.SID, err
 	}
 	var mu sync.Mutex
 	open := map[ha.SID]error{} // why a service is not stopped
-	var stops sync.WaitGroup
+	var stops supervise.Group
 	for _, sid := range services {
 		open[sid] = errors.New("systemd does not answer")
 	}
 	for _, sid := range services {
-		stops.Go(func() {
+		stops.Go(supervise.Isolation, func() {
 			s.stop(ctx, sid, func(why error) {
 				mu.Lock()
 				defer mu.Unlock()
@@ -63,7 +64,7 @@ func (s silencer) Quiesce(ctx context.Context, services []ha.SID) ([]ha.SID, err
 		})
 	}
 	done := make(chan struct{})
-	go func() { stops.Wait(); close(done) }()
+	supervise.Go(supervise.Isolation, func() { stops.Wait(); close(done) })
 	select {
 	case <-done:
 	case <-ctx.Done():

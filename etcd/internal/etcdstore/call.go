@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 )
 
 // firstTry is the timeout of the first attempt of a call. A member forwards writes to its leader,
@@ -53,7 +54,7 @@ func (s *shared) call(caller context.Context, request func(ctx context.Context, 
 func (session *session) try(ctx context.Context, limit time.Duration, request func(context.Context, *clientv3.Client) error) error {
 	ctx, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), limit)
 	defer cancel()
-	defer context.AfterFunc(session.ctx, cancel)()
+	defer supervise.OnDone(session.ctx, supervise.Store, cancel)()
 	return request(ctx, session.client)
 }
 

@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+
+	"pveha/internal/supervise"
 )
 
 // A client with several endpoints may keep using one that is frozen or isolated. Each client here
@@ -63,9 +64,9 @@ func (s *shared) connect() *session {
 	for s.ctx.Err() == nil {
 		ctx, cancel := context.WithTimeout(s.ctx, connectLimit)
 		won := make(chan *session, 1)
-		var tries sync.WaitGroup
+		var tries supervise.Group
 		for i, endpoint := range s.cfg.Endpoints() {
-			tries.Go(func() {
+			tries.Go(supervise.Store, func() {
 				if i > 0 {
 					pause(ctx, headStart)
 				}
@@ -169,7 +170,7 @@ func (s *shared) entryOf(kv *mvccpb.KeyValue) entry {
 func (s *shared) mirror(session *session) {
 	session.ctx, session.end = context.WithCancel(clientv3.WithRequireLeader(s.ctx))
 	if !session.preferred {
-		defer time.AfterFunc(awayLimit, session.end).Stop()
+		defer supervise.AfterFunc(supervise.Store, awayLimit, session.end).Stop()
 	}
 	next := session.first.Header.Revision + 1
 	s.mu.Lock()

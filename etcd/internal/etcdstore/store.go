@@ -20,6 +20,7 @@ import (
 
 	"pveha/internal/clock"
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 )
 
 // DefaultPrefix begins all keys of a cluster.
@@ -77,7 +78,7 @@ type shared struct {
 	cfg      Config
 	ctx      context.Context
 	close    context.CancelFunc
-	loops    sync.WaitGroup
+	loops    supervise.Group
 	patience atomic.Int64 // cfg.Patience, unless a test changes it
 
 	mu      sync.Mutex
@@ -100,8 +101,8 @@ func Open(cfg Config) *Store {
 	s := &shared{cfg: cfg, locks: map[string]*lock{}}
 	s.patience.Store(int64(cfg.Patience))
 	s.ctx, s.close = context.WithCancel(context.Background())
-	s.loops.Go(s.follow)
-	s.loops.Go(s.probe)
+	s.loops.Go(supervise.Store, s.follow)
+	s.loops.Go(supervise.Store, s.probe)
 	return &Store{shared: s}
 }
 

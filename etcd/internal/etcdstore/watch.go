@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 )
 
 // picture is a snapshot of the store. A watcher derives events by comparing two of them.
@@ -83,7 +84,7 @@ func (s *Store) Watch(ctx context.Context, cfg store.WatchConfig) store.Watcher 
 	ctx, stop := context.WithCancel(ctx)
 	w := &watcher{events: make(chan []store.Event), stop: stop, ended: make(chan struct{})}
 	last, news := s.picture()
-	go func() {
+	supervise.Go(supervise.Events, func() {
 		defer close(w.ended)
 		defer close(w.events)
 		for {
@@ -102,7 +103,7 @@ func (s *Store) Watch(ctx context.Context, cfg store.WatchConfig) store.Watcher 
 				}
 			}
 		}
-	}()
+	})
 	return w
 }
 

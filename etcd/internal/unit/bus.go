@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/godbus/dbus/v5"
+
+	"pveha/internal/supervise"
 )
 
 // privateSocket lets root reach systemd directly. It is preferred because a machine may have no
@@ -99,7 +101,7 @@ func (b *bus) call(ctx context.Context, object dbus.ObjectPath, method string, a
 		if err == nil {
 			// Closing the connection is the only way to interrupt a write that blocks on a full
 			// socket.
-			keep := context.AfterFunc(ctx, func() { _ = conn.Close() })
+			keep := supervise.OnDone(ctx, supervise.Guests, func() { _ = conn.Close() })
 			answer := conn.Object("org.freedesktop.systemd1", object).CallWithContext(ctx, method, 0, args...)
 			keep()
 			if err = answer.Err; err == nil || errorName(err) != "" {
@@ -142,7 +144,7 @@ func (b *bus) connect(ctx context.Context) (*dbus.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // the handshake takes no context
+	defer supervise.OnDone(ctx, supervise.Guests, func() { _ = socket.Close() })() // the handshake takes no context
 	conn, err := dbus.NewConn(socket, dbus.WithSignalHandler(b))
 	if err != nil {
 		return nil, errors.Join(err, socket.Close())
@@ -154,7 +156,7 @@ func (b *bus) connect(ctx context.Context) (*dbus.Conn, error) {
 		_ = conn.Close()
 		return nil, err
 	}
-	context.AfterFunc(conn.Context(), func() { b.heard(hungUp) })
+	supervise.OnDone(conn.Context(), supervise.Guests, func() { b.heard(hungUp) })
 	b.conn = conn
 	return conn, nil
 }

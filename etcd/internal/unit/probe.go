@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 	"pveha/lrm/health"
 	"pveha/lrm/pve"
 )
@@ -80,7 +81,7 @@ func (p *Probe) Examine(requests []health.Request) {
 		_, busy := p.requests[r.SID]
 		p.requests[r.SID] = (request{r, time.Now()})
 		if !busy {
-			go p.follow(r.SID)
+			supervise.Go(supervise.Health, func() { p.follow(r.SID) })
 		}
 	}
 }
@@ -203,7 +204,7 @@ func run(ctx context.Context, line string) error {
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	command.Cancel = func() error { return syscall.Kill(-command.Process.Pid, syscall.SIGKILL) }
 	ended := make(chan error, 1)
-	go func() { ended <- command.Run() }()
+	supervise.Go(supervise.Health, func() { ended <- command.Run() })
 	select {
 	case err := <-ended:
 		return err

@@ -10,6 +10,7 @@ import (
 	"pveha/etcd/internal/owner"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 	"pveha/lrm/pve"
 )
 
@@ -77,8 +78,10 @@ func (w *Supervisor) expel(ctx context.Context, name string) {
 
 // Run works until ctx ends.
 func (w *Supervisor) Run(ctx context.Context) {
-	var stops sync.WaitGroup
+	var stops supervise.Group
 	defer stops.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // so that the wait does not hold up a panic
 	changes := w.Files.Watch(ctx, store.WatchConfig{})
 	defer changes.Close()
 	var again <-chan time.Time
@@ -92,7 +95,7 @@ func (w *Supervisor) Run(ctx context.Context) {
 			read = owner.Changed(events)
 		case name := <-w.kills:
 			if _, busy := w.stopping.LoadOrStore(name, true); !busy {
-				stops.Go(func() {
+				stops.Go(supervise.Guests, func() {
 					defer w.stopping.Delete(name)
 					w.expel(ctx, name)
 				})

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"pveha/internal/supervise"
 	"pveha/lrm/pve"
 	"pveha/node/linkwatch"
 )
@@ -12,6 +13,6 @@ func monitorLinks(cfg *pve.Config) (stop func()) {
 	monitor := linkwatch.NewMonitor(linkwatch.MonitorConfig{Bridges: true, Interfaces: linkwatch.InterfacesFile, Log: cfg.Log})
 	cfg.Monitors = append(cfg.Monitors, monitor)
 	ctx, cancel := context.WithCancel(context.Background())
-	go monitor.Run(ctx)
+	supervise.Go(supervise.Links, func() { monitor.Run(ctx) })
 	return cancel
 }

@@ -11,6 +11,7 @@ import (
 	"pveha/internal/clock"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 	"pveha/lrm/action"
 	"pveha/lrm/agent"
 	"pveha/lrm/internal/systemd"
@@ -63,7 +64,7 @@ func open(cfg *pve.Config) (pve.Services, error) {
 		return pve.Services{}, err
 	}
 	ctx, stopDeactivator := context.WithCancel(context.Background())
-	go deactivator.Run(ctx)
+	supervise.Go(supervise.Guests, func() { deactivator.Run(ctx) })
 	return pve.Services{
 		Agent:      agent.New(agents),
 		Quiescer:   quiesce.Quiescer{Guests: guests, Action: actionProgram},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"pveha/internal/supervise"
 	"pveha/lrm/agent"
 	"pveha/lrm/pve"
 	"pveha/lrm/storage"
@@ -29,6 +30,6 @@ func monitorStorage(cfg *pve.Config) (stop func(), err error) {
 	cfg.Monitors = append(cfg.Monitors, monitor)
 	cfg.OnPolicies = monitor.SetPolicies
 	ctx, cancel := context.WithCancel(context.Background())
-	go monitor.Run(ctx)
+	supervise.Go(supervise.Storage, func() { monitor.Run(ctx) })
 	return cancel, nil
 }

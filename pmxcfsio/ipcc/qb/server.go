@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"pveha/internal/supervise"
 )
 
 // Request is a message of a client.
@@ -111,15 +113,15 @@ func (s *Server) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer s.withdraw() // waits if another call is doing it
-	defer context.AfterFunc(ctx, s.withdraw)()
-	var connections sync.WaitGroup
+	defer supervise.OnDone(ctx, supervise.Store, s.withdraw)()
+	var connections supervise.Group
 	defer connections.Wait()
 	defer cancel()
 	for {
 		socket, err := s.listener.AcceptUnix()
 		switch {
 		case err == nil:
-			connections.Go(func() { s.serve(ctx, socket) })
+			connections.Go(supervise.Store, func() { s.serve(ctx, socket) })
 		case errors.Is(err, net.ErrClosed):
 			return nil
 		default:

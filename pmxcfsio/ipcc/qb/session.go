@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"sync"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"pveha/internal/supervise"
 )
 
 // session is the connection of one client.
@@ -32,7 +33,7 @@ func (s *Server) serve(ctx context.Context, socket *net.UnixConn) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	hungUp := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() {
+	stop := supervise.OnDone(ctx, supervise.Store, func() {
 		_ = socket.Close()
 		close(hungUp)
 	})
@@ -44,8 +45,8 @@ func (s *Server) serve(ctx context.Context, socket *net.UnixConn) {
 	if session.greet() != nil {
 		return
 	}
-	var reader sync.WaitGroup
-	reader.Go(func() {
+	var reader supervise.Group
+	reader.Go(supervise.Store, func() {
 		defer cancel()
 		session.listen()
 	})

@@ -1,0 +1,6 @@
+//go:build !faults
+
+package supervise
+
+// injectFault does nothing in the installed programs. See inject.go.
+func injectFault(Part) {}
