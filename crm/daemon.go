@@ -106,6 +106,9 @@ func New(env Env, cfg Config) *CRM {
 	if w, waits := env.(Waiter); waits {
 		w.WhileWaiting(c.lock.Progress) // only the master changes the configuration
 	}
+	if c.lock.Inherit() {
+		c.closeWatchdog() // a master that has died is as harmless as one that has stepped down
+	}
 	c.logState(ha.CRMWaitForQuorum)
 	return c
 }

@@ -141,6 +141,12 @@ type Waiter interface {
 	WhileWaiting(do func())
 }
 
+// Limiter is an environment whose calls to the cluster store can hang.
+type Limiter interface {
+	// Limit makes them fail at a time on the monotonic clock. Zero removes the limit.
+	Limit(t ha.Epoch)
+}
+
 // EarlyLocks takes locks from a fenced node before they expire. The caller must have confirmed the
 // fencing, and refreshed a lock of its own since then. A lock is broken only if it still has the
 // given stamp.

@@ -95,7 +95,7 @@ func (c *CRM) resign() {
 func (c *CRM) newLease() *lease.Lease {
 	return lease.New(c.env, lease.Config{
 		Refresh:  func() bool { return c.env.EnsureCurrent() && c.env.ManagerLock() },
-		Hopeless: c.oneTryIsEnough, Exempt: c.adoptDisarm,
+		Hopeless: c.oneTryIsEnough, Exempt: c.adoptDisarm, Fed: c.limitCalls,
 		Patience: masterRoundTime, // so the next master is there when the self-fencing timeout of this node's LRM runs out
 		Complain: func(format string, args ...any) { c.log(ha.LevelErr, fmt.Sprintf(format, args...)) },
 	})
@@ -130,6 +130,20 @@ const stepDownTime = 2
 func (c *CRM) watchdogIsDue() bool {
 	fed, timeout, armed := c.lock.Fed()
 	return armed && c.env.Monotonic()+stepDownTime >= fed+timeout
+}
+
+// limitCalls makes every call to the cluster store fail in the last second of the watchdog. Calls that hang add up
+// to more than its timeout, and the master needs that second to step down.
+func (c *CRM) limitCalls() {
+	env, limits := c.env.(Limiter)
+	if !limits {
+		return
+	}
+	if fed, timeout, armed := c.lock.Fed(); armed {
+		env.Limit(fed + timeout - 1)
+	} else {
+		env.Limit(0)
+	}
 }
 
 // adoptDisarm reports whether the stack is disarmed. A master that takes over a

@@ -75,6 +75,7 @@ type LRM struct {
 func New(env Env, agent action.Agent, cfg Config) *LRM {
 	l := &LRM{}
 	l.reset(env, agent, cfg)
+	l.lock.Inherit()
 	return l
 }
 
@@ -130,6 +131,7 @@ func (l *LRM) Iterate() (alive bool, err error) {
 		return l.endRound()
 	}
 	if !alive {
+		l.lock.Abandon()
 		l.env.StopWatching()
 	}
 	return alive, err
@@ -173,6 +175,9 @@ func (l *LRM) endRound() (alive bool, err error) {
 	}
 	if l.State() == ha.LRMLostAgentLock && !l.onlyAwaitsReset() {
 		until = min(until, now+1) // the watchdog is about to expire, and a master may be waiting for a reply
+	}
+	if l.lock.Inherited() && !l.onlyAwaitsReset() {
+		until = min(until, now+1) // only the lock keeps the watchdog from expiring
 	}
 	if l.inventory.HasConflicts() {
 		until = min(until, now+1) // poll, because no event announces the replies of other nodes

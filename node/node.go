@@ -18,6 +18,7 @@ import (
 	"pveha/node/linkwatch"
 	"pveha/node/recorder"
 	"pveha/node/resetlog"
+	"pveha/watchdogmux/succession"
 )
 
 // resetLogTimeout is how long Close waits for writes to the local disk.
@@ -46,6 +47,7 @@ type Node struct {
 	links     *linkwatch.Watch
 	linksDown func() map[string]time.Time
 	resets    *resetlog.Log
+	watchdogs watchdogState
 	firstHang time.Duration // see fitGrace
 	state     *stateDirectory
 
@@ -66,6 +68,7 @@ func New(cfg Config, d Daemon) (*Node, error) {
 		Files:      cfg.Files,
 		cfg:        cfg,
 		close:      closing,
+		watchdogs:  watchdogState{role: succession.Role(d.Name)},
 		lrmStatus:  map[string]*Cached[*ha.LRMStatus]{},
 	}
 	if cfg.Brisk {
@@ -159,7 +162,7 @@ func (n *Node) NodeName() string { return n.cfg.Node }
 // happen on a real node. daemons is the release that the LRM of the node has written
 // into its status.
 func (n *Node) Packages(node, daemons string) (release.Node, error) {
-	raw, err := n.Files.KV(n.ctx, node, "version-info")
+	raw, err := n.Files.KV(n.Context(), node, "version-info")
 	if err != nil && !errors.Is(err, store.ErrAbsent) && !errors.Is(err, store.ErrNoIPC) {
 		return release.Node{}, err
 	}

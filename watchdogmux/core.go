@@ -6,6 +6,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/watchdogmux/expiry"
+	"pveha/watchdogmux/succession"
 )
 
 // phase is the state of the core.
@@ -22,9 +23,11 @@ type client struct {
 	used            bool
 	warned          bool     // its expiry was announced in the log
 	magic           bool     // the last byte was magicByte
+	abandons        bool     // the last byte was succession.AbandonByte
 	halfClosed      bool     // it can send no more
 	answeredTimeout ha.Epoch // the client timeout in the last answer; 0: it has got none
 	pid             int32
+	role            succession.Role
 	lastByte        time.Duration // time of its last byte, or of the connection
 	timeout         time.Duration // how long it may be silent
 }
@@ -36,17 +39,19 @@ func (cl *client) warnAfter() time.Duration { return cl.timeout * 5 / 6 }
 // Core decides whether the device is fed. It has no clock, no file descriptors and no
 // goroutines: everything that happens is an Event, and everything to be done is an
 // Action. It guarantees that the device is no longer fed if, and only if, a client was
-// silent for more than its timeout, a client disconnected without signing off, or the
-// daemon was told to stop while it had clients.
+// silent for more than its timeout, a client that can have no successor disconnected without
+// signing off, or the daemon was told to stop while it had clients. See vacancy.go for successors.
 type Core struct {
 	clients     []client
+	vacant      []client // the places of dead clients; they count as active
 	active      int
 	phase       phase
 	config      CoreConfig
 	hasAnswered bool // a client was told the timeouts
 	// why and culprit are the first reason to stop feeding. No decision depends on them.
-	why     expiry.Why
-	culprit ClientID
+	why      expiry.Why
+	culprit  ClientID
+	deadRole succession.Role
 
 	now, before time.Duration // times of this round and the previous one
 	fed         time.Duration
@@ -152,10 +157,14 @@ func (c *Core) connect(e Event) {
 		c.logRefusal(textFull, e.PID)
 		c.emitFor(RefuseClient, e)
 		return
+	case e.Claim.Successor:
+		c.succeed(e, cl)
+		return
 	}
-	*cl = client{used: true, pid: e.PID, lastByte: c.now, timeout: ClientTimeout}
+	*cl = client{used: true, pid: e.PID, role: e.Claim.Role, lastByte: c.now, timeout: ClientTimeout}
 	c.active++
 	c.emit(MarkActive)
+	c.markRole(cl.role)
 	c.logClient(textConnected, cl)
 }
 
@@ -173,6 +182,7 @@ func (c *Core) bytes(e Event) {
 		return
 	}
 	cl.magic = e.Last == magicByte
+	cl.abandons = e.Last == succession.AbandonByte
 	sent := c.now
 	if c.now-c.before > maxGap {
 		sent = c.before
@@ -229,6 +239,8 @@ func (c *Core) disconnect(e Event) {
 	case !used:
 	case cl.magic:
 		c.leave(e, cl)
+	case c.mayBeSucceeded(cl):
+		c.vacate(e, cl)
 	default:
 		// The client stays active, so the marker stays, and the log can still show its
 		// PID.
@@ -244,7 +256,9 @@ func (c *Core) disconnect(e Event) {
 func (c *Core) leave(e Event, cl *client) {
 	c.logClient(textClean, cl)
 	c.emitFor(CloseClient, e)
+	role := cl.role
 	*cl = client{}
+	c.markRole(role)
 	if c.phase != watching {
 		return // the marker must stay after this daemon has ended
 	}
@@ -276,6 +290,7 @@ func (c *Core) tick() {
 	if expired {
 		c.stopFeeding()
 	}
+	c.expireVacancies()
 	// The first tick feeds. Half a tick is subtracted, because otherwise a tick that
 	// comes slightly early would skip a turn, and the device would be fed only after
 	// one and a half intervals.

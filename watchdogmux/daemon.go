@@ -161,7 +161,7 @@ func (d *Daemon) newServer(device Device, listener *Listener, timeouts ha.Timeou
 	return NewServer(ServerConfig{
 		Core:       NewCore(CoreConfig{MaxClients: clients, UID: d.UID, Timeouts: timeouts, StopsOnClose: device.Info().StopsOnClose()}),
 		MaxClients: clients,
-		Device:     device, Listener: listener, Marker: d.Marker,
+		Device:     device, Listener: listener, Marker: d.Marker, Socket: d.Socket,
 		Journal: d.Journal, Notify: notifier, Clock: d.Clock,
 	})
 }

@@ -1,6 +1,7 @@
 // Package watchdogmux shares one watchdog device among many clients. The machine is
 // reset if a client is silent for 60 seconds or disconnects without signing off, and in
-// no other case.
+// no other case. If a client with a role dies, it only counts as silent, and a successor
+// may take its place (package succession).
 //
 // Core makes the decisions, and has no clock, file descriptors or goroutines. Server
 // passes it the events of the socket and carries out its actions. Daemon is the whole

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/watchdogmux/succession"
 )
 
 // Times of the protocol, the same as in the C daemon.
@@ -59,7 +60,7 @@ type EventKind uint8
 
 // The events.
 const (
-	Connect      EventKind = iota + 1 // a client connected: Client (a free slot), PID, UID
+	Connect      EventKind = iota + 1 // a client connected: Client (a free slot), PID, UID, Claim
 	Refuse                            // a client was refused because there was no room: PID
 	Bytes                             // a client sent bytes: Client, Last, Asks, Least, OnlyAsks
 	HalfClose                         // a client will send no more, but is still connected: Client
@@ -81,6 +82,7 @@ type Event struct {
 	Asks     bool // one of them is an askByte
 	Least    byte // the seconds in that byte
 	OnlyAsks bool // none of them is a keep-alive
+	Claim    succession.Claim
 }
 
 // ActionKind says what to do.
@@ -99,6 +101,8 @@ const (
 	Disarm        // stop the device
 	Exit          // end the daemon; without a Disarm before it, the machine is reset
 	Answer        // send Text to Client
+	MarkRole      // create the marker of the role in Text
+	UnmarkRole
 )
 
 // Action is something to do. The actions must be done in the order of the slice.
@@ -118,6 +122,9 @@ const (
 	textBroken    = "client (PID %) did not stop watchdog - disable watchdog updates"
 	textClean     = "client (PID %) has disconnected cleanly. Removing it gracefully from the watch"
 	textHalf      = "client (PID %) closed its sending side without stopping watchdog - it cannot update any more"
+	textVacant    = "client (PID %) has died - its watchdog keeps running until a successor takes it over"
+	textSucceeded = "client (PID %) has taken over the watchdog of its predecessor"
+	textNoVacancy = "refused client (PID %): it has no predecessor"
 	textNotRoot   = "refused client (PID %): only root may connect"
 	textFull      = "refused client (PID %): too many clients"
 )

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/watchdogmux/expiry"
+	"pveha/watchdogmux/succession"
 )
 
 // Paths of the protocol.
@@ -105,11 +106,11 @@ func (s *Server) accept(now time.Duration) {
 		if s.Listener == nil {
 			return // the core has closed it
 		}
-		fd, _, err := unix.Accept4(s.Listener.fd, unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK)
+		fd, from, err := unix.Accept4(s.Listener.fd, unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK)
 		switch {
 		case err == nil:
 			s.accepting.settle()
-			s.take(now, fd)
+			s.take(now, fd, claimOf(from))
 		case errors.Is(err, unix.EAGAIN):
 			return
 		case errors.Is(err, unix.EINTR) || errors.Is(err, unix.ECONNABORTED):
@@ -127,7 +128,7 @@ func (s *Server) accept(now time.Duration) {
 
 // take makes a connection a client, or closes it at once: a process must not rely on a
 // watchdog that does not work.
-func (s *Server) take(now time.Duration, fd int) {
+func (s *Server) take(now time.Duration, fd int, claim succession.Claim) {
 	pid, uid := peer(fd)
 	place := slices.Index(s.clients, noDescriptor)
 	if place < 0 {
@@ -141,7 +142,14 @@ func (s *Server) take(now time.Duration, fd int) {
 		return
 	}
 	s.clients[place], s.programs[place] = int32(fd), expiry.Program(pid)
-	s.dispatch(Event{Kind: Connect, At: now, Client: ClientID(place), PID: pid, UID: uid})
+	s.dispatch(Event{Kind: Connect, At: now, Client: ClientID(place), PID: pid, UID: uid, Claim: claim})
+}
+
+func claimOf(from unix.Sockaddr) succession.Claim {
+	if address, named := from.(*unix.SockaddrUnix); named {
+		return succession.ClaimOf(address.Name)
+	}
+	return succession.Claim{}
 }
 
 // peer returns the process and user of a connection. If they are unknown, the user is

@@ -13,6 +13,7 @@ import (
 	"pveha/internal/journal"
 	"pveha/internal/sdnotify"
 	"pveha/watchdogmux/expiry"
+	"pveha/watchdogmux/succession"
 )
 
 // Limits for the work in one round, so that the next tick is never late.
@@ -47,7 +48,7 @@ type Feeder interface {
 	Disarm() error
 }
 
-// ServerConfig is the configuration of a server. Everything except Listener and Expired is
+// ServerConfig is the configuration of a server. Everything except Listener, Expired and Socket is
 // required.
 type ServerConfig struct {
 	Core       *Core
@@ -60,6 +61,8 @@ type ServerConfig struct {
 	Clock      func() time.Duration // since boot, suspend included
 	// Expired is called when the device is no longer fed. It must return at once.
 	Expired func(why expiry.Why, program string)
+	// Socket is the path of the listener. Without it, no successor finds its place.
+	Socket string
 }
 
 // Server passes the events of the socket to the core and carries out its actions. One
@@ -266,6 +269,8 @@ func (s *Server) do(now time.Duration, a Action) {
 		if err := os.Remove(s.Marker); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			s.Journal.Log(fmt.Sprintf("cannot unmark watchdog-mux, which is not active any more: %v", err))
 		}
+	case MarkRole, UnmarkRole:
+		s.markRole(succession.Role(a.Text), a.Kind == MarkRole)
 	case CloseClient, RefuseClient:
 		s.drop(a.Client)
 	case StopListening:
@@ -281,10 +286,26 @@ func (s *Server) do(now time.Duration, a Action) {
 	}
 }
 
+// markRole creates or removes the marker of a role.
+func (s *Server) markRole(role succession.Role, hasPlace bool) {
+	if s.Socket == "" {
+		return
+	}
+	if !hasPlace {
+		_ = os.Remove(role.Marker(s.Socket)) // a successor that finds a stale marker is refused
+		return
+	}
+	if err := os.Mkdir(role.Marker(s.Socket), 0o600); err != nil && !errors.Is(err, fs.ErrExist) {
+		s.Journal.Log(fmt.Sprintf("a crash of %s will reset the node: %v", role.Program(), err))
+	}
+}
+
 // reportReason passes on why the device is no longer fed, if that is so.
 func (s *Server) reportReason() {
 	switch why, id := s.Core.Reason(); {
 	case why == "" || s.Expired == nil:
+	case s.Core.DeadRole() != "":
+		s.Expired(why, s.Core.DeadRole().Program())
 	case id < 0:
 		s.Expired(why, "")
 	default:

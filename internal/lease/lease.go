@@ -74,6 +74,7 @@ type Lease struct {
 	refreshed ha.Epoch    // the start of the last refresh that succeeded
 	kept      bool        // a refresh has succeeded since a watchdog was last closed
 	lapsed    bool        // the last attempt to refresh the lock failed
+	inherited bool        // see [Lease.Inherited]
 
 	timeouts   ha.Timeouts
 	negotiated bool     // the multiplexer has confirmed the timeouts
@@ -113,11 +114,11 @@ func (l *Lease) ResetBy() ha.Epoch {
 // lastUpdate returns when the open watchdog was last updated, or may have been.
 func (l *Lease) lastUpdate() ha.Epoch { return max(l.updated, l.watchdog.Fed()) }
 
-// expired reports whether the watchdog has run out. Nothing can prevent the reset then, and a refresh would
+// Expired reports whether the watchdog has run out. Nothing can prevent the reset then, and a refresh would
 // only make the other nodes wait for a whole lifetime of the lock again.
 //
 // After a failed update there may be no multiplexer to reset the node, so the lock has to be kept.
-func (l *Lease) expired() bool {
+func (l *Lease) Expired() bool {
 	const rounding = 1 // both the daemon and the multiplexer count whole seconds
 	if l.watchdog == nil || l.updateErr != nil {
 		return false
@@ -152,8 +153,10 @@ func (l *Lease) Take() error {
 		case !l.refresh(begin):
 		case l.fresh(begin):
 			l.tried = l.env.Monotonic()
+			l.inherited = false
 			err := l.protect()
 			l.negotiate()
+			l.scheduleGrace()
 			return err
 		case try < MaxTries:
 			continue // the refresh was too slow to permit a watchdog update, so try again
@@ -190,12 +193,13 @@ func (l *Lease) negotiate() {
 func (l *Lease) lookForAnswer() {
 	if !l.negotiated && l.answerBy != 0 && l.env.Monotonic() < l.answerBy {
 		l.negotiate()
+		l.scheduleGrace() // the grace period may have become shorter
 	}
 }
 
 // refresh tries once to refresh the lock. begin is the current time.
 func (l *Lease) refresh(begin ha.Epoch) bool {
-	got := !l.expired() && l.cfg.Refresh()
+	got := !l.Expired() && l.cfg.Refresh()
 	if got && l.mustBeSeen(begin) {
 		l.env.Sleep(1) // longer than a node holds the corosync token
 		got = l.cfg.Refresh()
@@ -251,6 +255,7 @@ func (l *Lease) Confirm() bool {
 		l.UpdateInGrace()
 	} else if l.fresh(begin) {
 		_ = l.update() // update has logged the error
+		l.scheduleGrace()
 	}
 	return !l.lapsed
 }
@@ -332,6 +337,9 @@ func (l *Lease) UpdateWithoutLock() error {
 	if l.watchdog == nil {
 		return l.Arm()
 	}
+	if l.inherited {
+		return nil // a master may count from the last refresh of the predecessor
+	}
 	defer l.cfg.Fed()
 	return l.watchdog.Update()
 }
@@ -342,6 +350,8 @@ func (l *Lease) Disarm() error {
 	if l.watchdog == nil {
 		return nil
 	}
+	l.CancelGrace()
+	l.inherited = false
 	watchdog := l.watchdog
 	l.watchdog, l.updateErr, l.kept = nil, nil, false
 	l.timeouts, l.negotiated, l.answerBy = ha.DefaultTimeouts, false, 0

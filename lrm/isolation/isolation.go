@@ -170,6 +170,9 @@ func (k *Handler) StopDueWithin(seconds ha.Epoch) bool {
 	if k.stopping {
 		return true
 	}
+	if k.alarm != 0 {
+		k.setAlarm() // the update at the end of the grace period comes from a timer
+	}
 	return k.alarm != 0 && k.env.Monotonic()+seconds >= k.alarm
 }
 

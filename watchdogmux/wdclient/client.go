@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/watchdogmux/succession"
 )
 
 // DefaultPath is the socket of the multiplexer.
@@ -54,6 +55,26 @@ type Config struct {
 	// OnReconnect is called after a reconnect, with the error that broke the old
 	// connection.
 	OnReconnect func(lost error)
+	// Role lets a successor take the place of this client if the process dies, see [Inherit].
+	Role succession.Role
+	// DialSuccessor connects for [Inherit]; nil: to the socket at Path.
+	DialSuccessor func() (net.Conn, error)
+}
+
+func (c *Config) complete() {
+	if c.Path == "" {
+		c.Path = DefaultPath
+	}
+	if c.Dial == nil {
+		c.Dial = c.dialNew
+	}
+	if c.DialSuccessor == nil {
+		c.DialSuccessor = c.dialSuccessor
+	}
+	if c.Clock == nil {
+		start := time.Now()
+		c.Clock = func() time.Duration { return time.Since(start) }
+	}
 }
 
 // Client is an active client of the multiplexer. It is not safe for concurrent use.
@@ -64,23 +85,16 @@ type Client struct {
 	lost   error // why conn can no longer be used
 	closed bool
 
+	inherited bool // the last keep-alive is that of a predecessor
+
 	asked    ha.Epoch    // the least client timeout that was asked for on conn; 0: none
 	timeouts ha.Timeouts // the answer; zero: none yet
 }
 
 // Open connects, which activates the watchdog: if the process ends without Close, the
-// machine is reset.
+// machine is reset, unless a successor takes over in time.
 func Open(config Config) (*Client, error) {
-	if config.Path == "" {
-		config.Path = DefaultPath
-	}
-	if config.Dial == nil {
-		config.Dial = func() (net.Conn, error) { return net.DialTimeout("unix", config.Path, ioTimeout) }
-	}
-	if config.Clock == nil {
-		start := time.Now()
-		config.Clock = func() time.Duration { return time.Since(start) }
-	}
+	config.complete()
 	c := &Client{config: config}
 	if err := c.connect(); err != nil {
 		return nil, fmt.Errorf("unable to open watchdog socket: %w", err)
@@ -122,16 +136,25 @@ func (c *Client) ask(least ha.Epoch) {
 	if c.asked < least && c.write(askByte+byte(least)) == nil {
 		c.asked, wait = least, answerWait
 	}
-	if c.conn.SetReadDeadline(time.Now().Add(wait)) != nil {
-		return
+	_ = c.readAnswers(wait)
+}
+
+// readAnswers notes what the multiplexer has sent, or sends within the given time.
+func (c *Client) readAnswers(wait time.Duration) error {
+	if err := c.conn.SetReadDeadline(time.Now().Add(wait)); err != nil {
+		return err
 	}
 	var answers [4096]byte // each line is sent in one piece, and late ones may have queued up
-	n, _ := c.conn.Read(answers[:])
+	n, err := c.conn.Read(answers[:])
 	for line := range strings.Lines(string(answers[:n])) {
 		if t, err := ha.ParseTimeouts(line); err == nil { // an answer that we do not understand is none
 			c.timeouts = t
 		}
+		if silence, ok := succession.ParseSilence(line); ok && c.inherited {
+			c.sent = c.config.Clock() - silence
+		}
 	}
+	return err
 }
 
 // Update sends a keep-alive, unless the last one was sent less than MinInterval ago. If
@@ -147,9 +170,10 @@ func (c *Client) Update() error {
 	now := c.config.Clock()
 	if c.lost == nil {
 		short := c.timeouts.Client != 0 && c.timeouts.Client < ha.DefaultTimeouts.Client
-		if now-c.sent < MinInterval && !short {
+		if now-c.sent < MinInterval && !short && !c.inherited {
 			return nil
 		}
+		c.inherited = false
 		err := c.write(keepAlive)
 		if err == nil {
 			c.sent = now

@@ -10,8 +10,14 @@ import (
 
 // This file has what package isolation needs to stop the guests in place of a watchdog reset.
 
-// Fed returns when the watchdog was last updated, and how many seconds after that it expires.
-func (p *Lock) Fed() (at, timeout ha.Epoch, armed bool) { return p.lease.Fed() }
+// Fed returns when the watchdog was last updated, and how many seconds after that it expires. It leaves out
+// the watchdog of a predecessor while that could not be closed after a stop of the guests.
+func (p *Lock) Fed() (at, timeout ha.Epoch, armed bool) {
+	if p.inheritance == unpublished {
+		return 0, 0, false
+	}
+	return p.lease.Fed()
+}
 
 // OnFeed registers the function that is called whenever the watchdog is opened, updated or closed. Updates also
 // happen in the middle of a sleep or a long round, and the alarm has to move with each of them.

@@ -21,6 +21,7 @@ func (p *Lock) AcknowledgeFence(vacant bool) ha.FenceAck {
 		}
 		return ha.FenceAck{Command: uid}
 	}
+	p.CancelGrace()
 	// The remaining time is not counted down, because each change would cause another status write.
 	if resetBy := p.lease.ResetBy(); uid != p.fenceAck.Command || resetBy != p.resetBy {
 		p.resetBy = resetBy

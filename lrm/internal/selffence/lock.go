@@ -28,6 +28,7 @@ type Env interface {
 	ReleaseAgentLock() bool
 	ReadManagerStatus() (*ha.ManagerStatus, error)
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
+	Processes() ([]ha.SID, error)
 	RunState(sid ha.SID) string
 	RestartBarrier()
 	EnsureReplicated() bool
@@ -55,6 +56,7 @@ type Lock struct {
 
 	lease       *lease.Lease
 	disarm      disarmCheck
+	inheritance inheritance
 	refusedWith statusID    // the manager status when the lock was first refused
 	published   *published  // nil if the last status write failed or none was made
 	unprotected []ha.SID    // the guests in the last report
@@ -143,6 +145,9 @@ func (p *Lock) SleepUntil(t ha.Epoch) (woken bool) {
 // called while the master wants this node fenced.
 func (p *Lock) UpdateInGrace() { p.lease.UpdateInGrace() }
 
+// CancelGrace cancels the update that is scheduled for the end of the grace period.
+func (p *Lock) CancelGrace() { p.lease.CancelGrace() }
+
 // Confirm refreshes the lock and the watchdog immediately. It reports whether the node has both and is not to be
 // fenced.
 func (p *Lock) Confirm() bool {
@@ -151,7 +156,12 @@ func (p *Lock) Confirm() bool {
 
 // PrepareClose runs the disarm check and reports whether the watchdog may be closed now. The check may start a sync
 // barrier, which writes to the cluster, so a caller that is refused tries again in a later round.
-func (p *Lock) PrepareClose() bool { return !p.lease.Armed() || p.disarm.run() }
+func (p *Lock) PrepareClose() bool {
+	if !p.lease.Armed() {
+		return true
+	}
+	return p.inheritanceAllowsClose() && p.disarm.run()
+}
 
 // CloseWatchdog closes the watchdog if the disarm check allows it. Guests that keep running are first reported to
 // the other nodes as unprotected. If closed is true, the LRM no longer has a watchdog, even if err is not nil.
@@ -163,6 +173,7 @@ func (p *Lock) CloseWatchdog() (closed bool, err error) {
 		p.report(p.disarm.running)
 	}
 	p.listedArmed = false
+	p.inheritance = settled
 	p.disarm.reset()
 	return true, p.lease.Disarm()
 }

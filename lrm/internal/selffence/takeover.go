@@ -25,7 +25,7 @@ func (p *Lock) CancelAcquire() { p.refusedWith = statusID{} }
 
 // takeOver takes the agent lock from the master if the master no longer needs it.
 func (p *Lock) takeOver() bool {
-	if p.watchdogFailed || !p.pollTakeOver() {
+	if p.watchdogFailed || p.lease.Expired() || !p.pollTakeOver() {
 		return false
 	}
 	p.refusedWith = statusID{}
@@ -68,7 +68,7 @@ func (p *Lock) pollTakeOver() bool {
 // and the node would be reset before the lock expires. If the files still ask for fencing or recovery, the master
 // relies on that reset, and the lock is left alone.
 func (p *Lock) TakeBackAfterJoin() bool {
-	if p.watchdogFailed {
+	if p.watchdogFailed || p.lease.Expired() {
 		return false
 	}
 	if !p.lease.Armed() { // the node may have been fenced

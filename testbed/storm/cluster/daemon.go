@@ -16,6 +16,7 @@ import (
 	hanode "pveha/node"
 	"pveha/node/linkwatch"
 	"pveha/node/recorder"
+	"pveha/watchdogmux/wdclient"
 )
 
 // Daemon is a CRM or an LRM.
@@ -195,4 +196,18 @@ func (d *Daemon) nativeLRM() iterator {
 	l := lrm.New(lrmEnv{env, d}, nil, lrm.Config{Adopted: d.Host.Workers.adopted(), Record: d.beginRecord(), Boot: cfg.Boot, Isolation: d.isolation(env)})
 	d.State = func() string { return string(l.State()) }
 	return l
+}
+
+// InheritWatchdog implements [lease.Inheritor].
+func (e crmEnv) InheritWatchdog() (ha.Watchdog, ha.Timeouts) { return e.inheritWatchdog(e.CRM.Node) }
+
+// InheritWatchdog implements [lease.Inheritor].
+func (e lrmEnv) InheritWatchdog() (ha.Watchdog, ha.Timeouts) { return e.inheritWatchdog(e.LRM.Node) }
+
+func (d *Daemon) inheritWatchdog(env *hanode.Node) (ha.Watchdog, ha.Timeouts) {
+	client, err := wdclient.Inherit(d.watchdogConfig())
+	if err != nil {
+		return nil, ha.Timeouts{}
+	}
+	return env.Watchdog(client), client.Timeouts()
 }

@@ -6,12 +6,14 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"pveha/internal/ha"
 	"pveha/testbed/storm/scenario"
 	"pveha/watchdogmux"
 	"pveha/watchdogmux/expiry"
+	"pveha/watchdogmux/succession"
 	"pveha/watchdogmux/wdclient"
 )
 
@@ -23,7 +25,8 @@ import (
 type mux struct {
 	node      *Node
 	core      *watchdogmux.Core
-	clients   []*muxClient // by slot
+	clients   []*muxClient          // by slot
+	vacant    map[string]*muxClient // by daemon: the clients that have died, and whose place is kept
 	Resetting bool
 	Expired   scenario.Stack // the stack of the daemon whose watchdog expired
 	timeouts  ha.Timeouts
@@ -33,7 +36,7 @@ type mux struct {
 const muxClients = 16
 
 func newMux(n *Node) *mux {
-	m := &mux{node: n, clients: make([]*muxClient, muxClients)}
+	m := &mux{node: n, clients: make([]*muxClient, muxClients), vacant: map[string]*muxClient{}}
 	m.timeouts = cmp.Or(n.Watchdog, ha.DefaultTimeouts)
 	m.core = watchdogmux.NewCore(watchdogmux.CoreConfig{MaxClients: muxClients, Timeouts: n.believed()})
 	m.send(watchdogmux.Event{Kind: watchdogmux.Tick})
@@ -54,13 +57,12 @@ func (m *mux) handle(e watchdogmux.Event) {
 		case watchdogmux.Log:
 			m.node.logf("watchdog-mux", "%s", a.Text)
 		case watchdogmux.Answer:
-			reported, err := ha.ParseTimeouts(a.Text)
-			m.node.Cluster.Must(err)
-			m.clients[a.Client].answer, m.clients[a.Client].timeout = a.Text, reported.Client
+			m.clients[a.Client].receive(a.Text)
 		case watchdogmux.CloseClient:
 			m.clients[a.Client] = nil
 		case watchdogmux.Feed, watchdogmux.SyncJournal, watchdogmux.MarkActive, watchdogmux.UnmarkActive,
-			watchdogmux.RefuseClient, watchdogmux.StopListening, watchdogmux.Disarm, watchdogmux.Exit:
+			watchdogmux.RefuseClient, watchdogmux.StopListening, watchdogmux.Disarm, watchdogmux.Exit,
+			watchdogmux.MarkRole, watchdogmux.UnmarkRole:
 		}
 	}
 	if m.core.Resetting() && !m.Resetting {
@@ -86,19 +88,41 @@ func (m *mux) look() {
 
 // muxClient is a connection to the multiplexer.
 type muxClient struct {
-	net.Conn // nil: methods that are not implemented are not used
-	mux      *mux
-	process  *Process
-	place    watchdogmux.ClientID
-	open     bool
-	timeout  ha.Epoch
-	answer   string // not read yet
+	net.Conn     // nil: methods that are not implemented are not used
+	mux          *mux
+	process      *Process
+	place        watchdogmux.ClientID
+	open         bool
+	timeout      ha.Epoch
+	answer       string // not read yet
+	last         byte   // of those sent
+	predecessors []*Process
+}
+
+// receive queues an answer of the multiplexer.
+func (c *muxClient) receive(answer string) {
+	c.answer += answer
+	for line := range strings.Lines(answer) {
+		if reported, err := ha.ParseTimeouts(line); err == nil {
+			c.timeout = reported.Client
+		}
+	}
+}
+
+// covers reports whether this is the place of a process, or was until it died.
+func (c *muxClient) covers(p *Process) bool {
+	return c != nil && (c.process == p || slices.Contains(c.predecessors, p))
 }
 
 var errNoMux = errors.New("connect: no such file or directory")
 
 // dial connects a process.
-func (m *mux) dial(p *Process) (net.Conn, error) {
+func (m *mux) dial(p *Process, claim succession.Claim) (net.Conn, error) {
+	dead := m.vacant[p.Name]
+	if claim.Successor && dead == nil {
+		return nil, wdclient.ErrNoPredecessor
+	}
+	m.look()
 	if m.core.Resetting() {
 		return nil, errNoMux
 	}
@@ -108,7 +132,11 @@ func (m *mux) dial(p *Process) (net.Conn, error) {
 		}
 		c := &muxClient{mux: m, process: p, place: watchdogmux.ClientID(place), open: true, timeout: ha.DefaultTimeouts.Client}
 		m.clients[place] = c
-		m.send(watchdogmux.Event{Kind: watchdogmux.Connect, Client: c.place, PID: int32(100*m.node.ID + place)})
+		if claim.Successor {
+			c.predecessors = slices.Concat(dead.predecessors, []*Process{dead.process})
+			delete(m.vacant, p.Name)
+		}
+		m.send(watchdogmux.Event{Kind: watchdogmux.Connect, Client: c.place, PID: int32(100*m.node.ID + place), Claim: claim})
 		c.lookLater()
 		p.Closers = append(p.Closers, c.disconnect)
 		return c, nil
@@ -127,6 +155,7 @@ func (c *muxClient) Write(b []byte) (int, error) {
 	if !c.open || c.process.Dead() {
 		return 0, os.ErrClosed
 	}
+	c.last = b[len(b)-1]
 	c.mux.send(watchdogmux.Received(c.place, b)) // first, as the watchdog may just have expired
 	c.mux.node.Cluster.Observer.UpdatesWatchdog(c.process)
 	c.lookLater()
@@ -151,12 +180,18 @@ func (c *muxClient) SetReadDeadline(time.Time) error { return nil }
 // SetWriteDeadline does nothing, because the multiplexer always reads.
 func (c *muxClient) SetWriteDeadline(time.Time) error { return nil }
 
+// signOff is the last byte of a client that closes its watchdog.
+const signOff = 'V'
+
 // Close ends the connection.
 func (c *muxClient) Close() error {
-	if !c.process.Dead() {
-		c.mux.node.Cluster.Observer.ClosesWatchdog(c.process)
-		c.disconnect()
+	if c.process.Dead() {
+		return nil
 	}
+	if c.last == signOff {
+		c.mux.node.Cluster.Observer.ClosesWatchdog(c.process)
+	}
+	c.disconnect()
 	return nil
 }
 
@@ -165,13 +200,16 @@ func (c *muxClient) disconnect() {
 	if c.open {
 		c.open = false
 		c.mux.send(watchdogmux.Event{Kind: watchdogmux.Disconnect, Client: c.place})
+		if c.last != signOff && !c.mux.Resetting {
+			c.mux.vacant[c.process.Name] = c
+		}
 	}
 }
 
-// Armed reports whether a process with this name is a client, or the node is about to
-// be reset anyway.
+// Armed reports whether a process with this name is a client or has left its place vacant, or the node is
+// about to be reset anyway.
 func (m *mux) Armed(name string) bool {
-	if m.Resetting {
+	if m.Resetting || m.vacant[name] != nil {
 		return true
 	}
 	for _, c := range m.clients {
@@ -182,9 +220,9 @@ func (m *mux) Armed(name string) bool {
 	return false
 }
 
-// watches reports whether a process is a client.
+// watches reports whether the watchdog of a process is open.
 func (m *mux) watches(p *Process) bool {
-	return slices.ContainsFunc(m.clients, func(c *muxClient) bool { return c != nil && c.process == p })
+	return m.vacant[p.Name].covers(p) || slices.ContainsFunc(m.clients, func(c *muxClient) bool { return c.covers(p) })
 }
 
 // TimeoutOf returns for how long a process may be silent.
@@ -201,12 +239,21 @@ func (m *mux) TimeoutOf(p *Process) ha.Epoch {
 // use.
 func (p *Process) openWatchdog() (*wdclient.Client, error) {
 	p.enter()
-	client, err := wdclient.Open(wdclient.Config{
-		Dial:  func() (net.Conn, error) { return p.Host.Mux.dial(p) },
-		Clock: p.Host.Clocks.Up,
-	})
+	client, err := wdclient.Open(p.watchdogConfig())
 	if err == nil {
 		p.Printf("watchdog active")
 	}
 	return client, err
+}
+
+func (p *Process) watchdogConfig() wdclient.Config {
+	var role succession.Role
+	if p.Host.Stacks[p.Name] == scenario.Native {
+		role = succession.Role(p.Name)
+	}
+	return wdclient.Config{
+		Dial:          func() (net.Conn, error) { return p.Host.Mux.dial(p, succession.Claim{Role: role}) },
+		DialSuccessor: func() (net.Conn, error) { return p.Host.Mux.dial(p, succession.Claim{Role: role, Successor: true}) },
+		Clock:         p.Host.Clocks.Up,
+	}
 }
