@@ -1,7 +1,6 @@
 package watchdogmux
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -9,6 +8,8 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"pveha/internal/process"
 )
 
 // realtimePriority is in the middle of the range: above everything that is not
@@ -29,37 +30,12 @@ func lockMemory() error {
 	if err := unix.Mlockall(unix.MCL_CURRENT | unix.MCL_FUTURE | unix.MCL_ONFAULT); err != nil {
 		return fmt.Errorf("cannot lock memory: %w", os.NewSyscallError("mlockall", err))
 	}
-	for _, r := range programRanges() {
-		if _, _, errno := unix.Syscall(unix.SYS_MLOCK, r.start, r.end-r.start, 0); errno != 0 {
+	for _, r := range process.ProgramRanges() {
+		if _, _, errno := unix.Syscall(unix.SYS_MLOCK, r.Start, r.End-r.Start, 0); errno != 0 {
 			return fmt.Errorf("cannot lock the program in memory: %w", os.NewSyscallError("mlock", errno))
 		}
 	}
 	return nil
-}
-
-type addressRange struct{ start, end uintptr }
-
-// programRanges returns the address ranges where the program's file is mapped.
-func programRanges() []addressRange {
-	program, err := os.Readlink("/proc/self/exe")
-	if err != nil {
-		return nil
-	}
-	maps, err := os.ReadFile("/proc/self/maps")
-	if err != nil {
-		return nil
-	}
-	var ranges []addressRange
-	for line := range bytes.Lines(maps) {
-		if !bytes.HasSuffix(bytes.TrimSpace(line), []byte(program)) {
-			continue
-		}
-		var r addressRange
-		if _, err := fmt.Sscanf(string(line), "%x-%x ", &r.start, &r.end); err == nil {
-			ranges = append(ranges, r)
-		}
-	}
-	return ranges
 }
 
 // raisePriority gives every thread real-time priority, because the goroutine that feeds
@@ -95,7 +71,7 @@ const journalctl = "/bin/journalctl"
 // gets normal priority.
 func SyncSystemJournal() {
 	cmd := exec.Command(journalctl, "--sync")
-	if err := cmd.Start(); err != nil {
+	if err := process.Start(cmd); err != nil {
 		return
 	}
 	_ = unix.SchedSetAttr(cmd.Process.Pid, &unix.SchedAttr{Policy: unix.SCHED_NORMAL}, 0)

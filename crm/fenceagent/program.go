@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"pveha/internal/process"
 )
 
 // program is a program to run.
@@ -49,7 +51,7 @@ func (p program) run(ctx context.Context) (result, error) {
 	cmd.WaitDelay = time.Second // for a child that keeps the output open
 	stdin, err := cmd.StdinPipe()
 	if err == nil {
-		err = cmd.Start()
+		err = process.Start(cmd)
 	}
 	if err != nil {
 		return result{}, cmp.Or(context.Cause(ctx), err)

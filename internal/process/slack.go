@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -68,25 +66,4 @@ func relaxTimers(slack time.Duration) error {
 			return nil
 		}
 	}
-}
-
-// Start starts a command with the timer slack that this process had before RelaxTimers.
-// The command may start a guest, which needs precise timers.
-func Start(cmd *exec.Cmd) error {
-	usual := precise.Load()
-	if usual == 0 {
-		return cmd.Start()
-	}
-	// The child inherits the slack of the thread that creates it. Setting it cannot
-	// fail, and a failure would be no reason not to start a guest.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	setSlack(usual)
-	defer setSlack(relaxedSlack.Nanoseconds())
-	return cmd.Start()
-}
-
-// setSlack sets the slack of the calling thread.
-func setSlack(nanoseconds int64) {
-	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(nanoseconds), 0, 0, 0)
 }

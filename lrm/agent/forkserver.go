@@ -213,7 +213,7 @@ func (s *ForkServer) launch() (life func() error, err error) {
 	cmd.Env, cmd.Dir, cmd.Stdin, cmd.Stderr = append(environment(), largePages), "/", listener, &said
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.WaitDelay = time.Second // in case a child keeps its standard error open
-	if err := process.Start(cmd); err != nil {
+	if err := process.StartSoon(cmd); err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
 	return func() error {

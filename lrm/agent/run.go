@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"pveha/internal/process"
 )
 
 const (
@@ -60,7 +62,7 @@ func execute(command []string, out, stderr *os.File) (run, error) {
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Env, cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = environment(), "/", theirs, out, stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := cmd.Start(); err != nil {
+	if err := process.Start(cmd); err != nil {
 		return nil, errors.Join(err, life.Close())
 	}
 	return executed{cmd, life}, nil

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"pveha/internal/process"
 )
 
 // isRefusal reports whether an error is that of a DRBD device that has no quorum or no current data (ENODATA), or that
@@ -43,7 +45,7 @@ var (
 // isSecondary reports whether DRBD has demoted a device. Nothing else shows that its last close is complete: while I/O
 // is suspended, that close waits without a descriptor, and its writes do not count as in flight yet.
 func isSecondary(number string) bool {
-	state, err := exec.Command("drbdsetup", "events2", "--now", "all").Output()
+	state, err := process.Output(exec.Command("drbdsetup", "events2", "--now", "all"))
 	if err != nil {
 		return false
 	}

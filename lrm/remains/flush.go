@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
+	"pveha/internal/process"
 	"pveha/internal/supervise"
 )
 
@@ -64,7 +65,7 @@ func startFlush(progress *os.File, volumes []Volume) error {
 		Path: "/proc/self/exe", Args: args, Dir: "/", ExtraFiles: []*os.File{progress},
 		SysProcAttr: &syscall.SysProcAttr{Setsid: true},
 	}
-	if err := cmd.Start(); err != nil {
+	if err := process.Start(cmd); err != nil {
 		return err
 	}
 	supervise.Go(supervise.Workers, func() { _ = cmd.Wait() }) // the result is in the progress file

@@ -174,7 +174,7 @@ func (p *Pool) spawn(o *entry, lock *os.File) error {
 	cmd.Env = append(slices.DeleteFunc(os.Environ(), meantForDaemon), spareVariable+"=1")
 	cmd.ExtraFiles = []*os.File{lock, o.spare}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if err := process.Start(cmd); err != nil {
+	if err := process.StartSoon(cmd); err != nil {
 		return err
 	}
 	// No other goroutine waits for the child, so its process ID cannot be reused yet.

@@ -89,6 +89,9 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := process.Protect(process.DaemonThreads); err != nil {
+		log(ha.Entry{Level: ha.LevelInfo, Text: strings.ReplaceAll(err.Error(), "\n", "; ")})
+	}
 	if err := process.RelaxTimers(); err != nil {
 		log(ha.Entry{Level: ha.LevelInfo, Text: fmt.Sprintf("cannot relax the timers, which costs CPU time - %v", err)})
 	}

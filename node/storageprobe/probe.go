@@ -20,6 +20,7 @@ import (
 	"syscall"
 	"time"
 
+	"pveha/internal/process"
 	"pveha/internal/supervise"
 )
 
@@ -183,7 +184,7 @@ func (p *Probe) execute(ctx context.Context, c check) (output string, err error)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = time.Second
-	if err := cmd.Start(); err != nil {
+	if err := process.Start(cmd); err != nil {
 		return "", err
 	}
 	p.beginWait(ctx)

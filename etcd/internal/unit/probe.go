@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/process"
 	"pveha/internal/supervise"
 	"pveha/lrm/health"
 	"pveha/lrm/pve"
@@ -204,7 +205,7 @@ func run(ctx context.Context, line string) error {
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	command.Cancel = func() error { return syscall.Kill(-command.Process.Pid, syscall.SIGKILL) }
 	ended := make(chan error, 1)
-	supervise.Go(supervise.Health, func() { ended <- command.Run() })
+	supervise.Go(supervise.Health, func() { ended <- process.Run(command) })
 	select {
 	case err := <-ended:
 		return err

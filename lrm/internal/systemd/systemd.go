@@ -18,6 +18,8 @@ import (
 	"github.com/godbus/dbus/v5"
 
 	"pveha/internal/ha"
+	"pveha/internal/process"
+	"pveha/internal/supervise"
 )
 
 // busTimeout limits a call, including the connection. The answer usually takes
@@ -138,10 +140,22 @@ func (s *Manager) list(ctx context.Context) ([]string, error) {
 func (s *Manager) run(ctx context.Context, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, s.systemctl[0], args...)
-	cmd.WaitDelay = time.Second
-	cmd.Env = append(os.Environ(), "LC_ALL=C")
-	out, err := cmd.Output()
+	var out []byte
+	ended := make(chan error, 1)
+	supervise.Go(supervise.Guests, func() {
+		cmd := exec.CommandContext(ctx, s.systemctl[0], args...)
+		cmd.WaitDelay = time.Second
+		cmd.Env = append(os.Environ(), "LC_ALL=C")
+		var err error
+		out, err = process.Output(cmd)
+		ended <- err
+	})
+	var err error
+	select {
+	case err = <-ended:
+	case <-ctx.Done(): // a process that waits for its disk cannot be killed
+		err = ctx.Err()
+	}
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", s.systemctl[0], err)
 	}

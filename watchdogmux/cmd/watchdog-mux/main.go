@@ -3,12 +3,14 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"runtime"
 
 	"pveha/internal/clock"
 	"pveha/internal/journal"
+	"pveha/internal/process"
 	"pveha/internal/version"
 	"pveha/watchdogmux"
 	"pveha/watchdogmux/drill"
@@ -27,9 +29,9 @@ func run() int {
 		fmt.Fprintln(os.Stderr, "usage: watchdog-mux [--version]")
 		return 2
 	}
-	// One processor for the clients, one for the journal. More would only use memory on
-	// a machine with many cores.
-	runtime.GOMAXPROCS(2)
+	// With a second processor, the Go runtime would poll for ten milliseconds each time that the
+	// server waits for events. Blocked system calls do not count towards this limit.
+	runtime.GOMAXPROCS(1)
 
 	log := journal.Open(journal.Config{Outputs: outputs(), Sync: watchdogmux.SyncSystemJournal})
 	settings, err := wdconfig.Read(os.Getenv, wdconfig.File)
@@ -51,11 +53,15 @@ func run() int {
 			return watchdog.Loader{Path: watchdog.DefaultPath, Module: settings[wdconfig.Module], Log: log.Log}.Load()
 		},
 		OpenDevice: func() (watchdogmux.Device, error) { return watchdog.Open(watchdog.Config{}) },
-		Harden:     watchdogmux.Harden,
+		Harden:     harden,
 		Clock:      clock.System{}.Boot,
 		Signals:    make(chan os.Signal, 8),
 	}
 	return daemon.Run()
+}
+
+func harden() error {
+	return errors.Join(process.Protect(process.MultiplexerThreads), watchdogmux.Harden())
 }
 
 // outputs returns the standard error, which systemd connects to the journal, and the
