@@ -98,6 +98,9 @@ var troubles = []trouble{
 	{name: "a dead LRM", change: func(c watched) { c.lrm["node2"].Timestamp -= 99 }, alerts: []string{"LrmSilent node/node2"}},
 	{name: "no lock", change: func(c watched) { c.lrm["node2"].State = ha.LRMWaitForAgentLock }, alerts: []string{"WatchdogInactive node/node2"}},
 	{name: "slow", change: on("node1", func(c watched) { c.Exports.Daemons[history.CRM].Rounds.Counts[9] = 4 }), alerts: []string{"SlowRounds node1"}},
+	{name: "a short stall", change: on("node2", func(c watched) { c.stall(25) })},
+	{name: "a near miss", change: on("node2", func(c watched) { c.stall(47) }), alerts: []string{"NearMiss node/node2"}},
+	{name: "accepted: a near miss", change: accepting("near-miss node2", on("node2", func(c watched) { c.stall(47) }))},
 	{name: "error", change: inState(ha.Error), alerts: []string{"ServiceInError lxc/200"}},
 	{
 		name: "waiting", alerts: []string{"NodeOffline node/node2", "WaitingForProof node2"},

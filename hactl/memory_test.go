@@ -11,6 +11,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/node/resetlog"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -38,13 +39,17 @@ type Memory struct {
 	ChangeFeed <-chan struct{}
 	Exports    Exports
 
+	Incidents    resetlog.NodeIncidents
+	IncidentsErr error
+
 	LockedFiles []string // the files for which LockedFile was called
 }
 
 // Env returns m as an environment.
 func (m *Memory) Env() cli.Env {
 	agents := &fenceagent.Runner{Dirs: append([]string{}, m.AgentDirs...)} // never those of the machine
-	return cli.Env{Editor: m, ReadEnv: cli.ReadEnv{Clock: m, Host: m, Cluster: m, Watcher: m, Agents: agents, Watchdog: m.Dog, Exporter: m.Exports}}
+	incidents := func() (resetlog.NodeIncidents, error) { return m.Incidents, m.IncidentsErr }
+	return cli.Env{Editor: m, ReadEnv: cli.ReadEnv{Clock: m, Host: m, Cluster: m, Watcher: m, Agents: agents, Watchdog: m.Dog, Exporter: m.Exports, Incidents: incidents}}
 }
 
 // Now implements Clock.

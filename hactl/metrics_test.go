@@ -79,6 +79,7 @@ func counting(c watched) {
 
 // eventful is a cluster in which every metric has a sample.
 func eventful(c watched) {
+	c.stall(47)
 	failingReplication(c)
 	etcdMember("up", "ok")(c)
 	counting(c)

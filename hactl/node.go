@@ -43,6 +43,8 @@ type NodeConfig struct {
 	Clock cli.Clock
 	// HistoryDir is the directory of the record, and Settings the file with its size. "": there is none.
 	HistoryDir, Settings string
+	// StateDir is the directory in which the daemons keep their incidents. "": there is none.
+	StateDir string
 	// Fetch asks other nodes for their record. Nil: only ssh does.
 	Fetch historyquery.Fetch
 }
@@ -64,6 +66,9 @@ func NewEnv(cfg NodeConfig) cli.Env {
 	if cfg.HistoryDir != "" {
 		env.History = &historyquery.Machine{Node: cfg.Node, Dir: cfg.HistoryDir, Clock: cfg.Clock, Peers: l.peers, Fetch: cfg.Fetch}
 		env.Record = l.record
+	}
+	if cfg.StateDir != "" {
+		env.Incidents = func() (resetlog.NodeIncidents, error) { return resetlog.Read(cfg.StateDir, resetlog.DefaultRunDir) }
 	}
 	return env
 }

@@ -25,6 +25,8 @@ type Config struct {
 	Log func(ha.Entry)
 	// Record takes the events for the history. Nil: none.
 	Record history.Sink
+	// RecordThen is like Record, and calls stored when the event is on the disk. It may be nil.
+	RecordThen func(e history.Event, stored func())
 	// Round receives the time from the start of each round to its first wait. It may be nil.
 	Round func(took time.Duration)
 	// Brisk shortens the pause between event-driven rounds, for services that start and stop within milliseconds.
@@ -39,6 +41,8 @@ type Config struct {
 	WatchdogSocket string
 	// StateDir is a directory on the local disk; "" is [DefaultStateDir].
 	StateDir string
+	// RunDir is a directory in memory, for copies that do not depend on the disk. "": none.
+	RunDir string
 	// Local keeps the guest reports across a reset. Nil: they are files in StateDir.
 	Local LocalFiles
 	// Links says how the network links are watched.

@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"pveha/internal/history"
 	"pveha/testbed/kit/await"
 )
 
@@ -21,3 +22,13 @@ func (n *Node) WaitForDisk(limit time.Duration) { n.resets.Wait(limit) }
 
 // LastKnownFor is [lastKnownFor].
 const LastKnownFor = lastKnownFor
+
+// WatchDepartures returns a function that treats each view as the history's observer does.
+func (n *Node) WatchDepartures() func(history.View) history.View {
+	var d departures
+	return func(view history.View) history.View {
+		view = d.annotate(n, view, false)
+		d.sample(n, true)
+		return view
+	}
+}

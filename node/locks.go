@@ -27,6 +27,7 @@ func (n *Node) Lock(name string, protected bool) *Lock {
 // Take takes the lock or refreshes it.
 func (l *Lock) Take() bool {
 	done := l.node.MayHang("the update of lock '" + l.name + "'")
+	began := l.node.clock.Boot()
 	err := l.lock.Take(l.node.Context())
 	done()
 	got := err == nil
@@ -38,6 +39,7 @@ func (l *Lock) Take() bool {
 	}
 	if l.protected {
 		l.node.resets.RecordLock(l.name, l.held, got)
+		l.node.resets.RecordRefresh(began, got)
 	}
 	l.held = got
 	return got
@@ -47,6 +49,9 @@ func (l *Lock) Take() bool {
 func (l *Lock) Release() bool {
 	err := l.lock.Release(l.node.Context())
 	l.held = false
+	if l.protected {
+		l.node.resets.RecordRelease()
+	}
 	return err == nil
 }
 

@@ -92,14 +92,15 @@ func New(cfg Config, d Daemon) (*Node, error) {
 	n.linksDown = n.links.Down
 	n.resets = resetlog.New(resetlog.Config{
 		Dir: cfg.StateDir, Daemon: d.Name, Now: cfg.Clock.Now, Log: cfg.Log, Record: cfg.Record,
+		RunDir: cfg.RunDir, Node: cfg.Node, Monotonic: cfg.Clock.Boot, RecordThen: cfg.RecordThen,
 		LinksDown: func() map[string]time.Time { return n.linksDown() },
 	})
 	return n, nil
 }
 
-// ReportReset logs why the watchdog has reset this node, if it did since the last call.
+// ReportReset logs in the background why the watchdog has reset this node, and begins to measure near misses.
 // A daemon calls it once, before anything else.
-func (n *Node) ReportReset() { n.resets.Report() }
+func (n *Node) ReportReset() { n.resets.Start(nil) }
 
 // MayHang registers a write to the cluster file system, so that the reset log can name it if it hangs until the
 // node is reset. The caller calls done afterwards.

@@ -17,6 +17,7 @@ import (
 type observer struct {
 	*Node
 	nodes  []string
+	left   departures
 	paused atomic.Pointer[time.Time] // the start of a stall of the watch that is not recorded yet
 }
 
@@ -53,7 +54,7 @@ func (o *observer) observe(batch []store.Event, woken bool) {
 		if o.ctx.Err() != nil {
 			return // the daemon ends
 		}
-		news = o.changes.ObserveView(viewOf(members, err))
+		news = o.changes.ObserveView(o.left.annotate(o.Node, viewOf(members, err), o.changes.Behind()))
 		if err != nil {
 			return
 		}
@@ -89,6 +90,7 @@ func (o *observer) observe(batch []store.Event, woken bool) {
 	if news {
 		o.observeLRMs()
 	}
+	o.left.sample(o.Node, news)
 }
 
 func (o *observer) observeStatus() (changed bool) {

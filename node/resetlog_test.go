@@ -53,7 +53,8 @@ func TestLRMProblemsAreReportedAfterReset(t *testing.T) {
 		record, err := os.ReadFile(file)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(file, bytes.Replace(record, []byte(`"boot":"`), []byte(`"boot":"another `), 1), 0o600))
-		env.ReportReset()
+		env.Node.ReportReset()
+		env.WaitForDisk(await.Limit)
 		require.True(t, w.Log.Has(want), "%q is not in %q", want, w.Log.Texts())
 		require.NoError(t, wd.Close())
 	}

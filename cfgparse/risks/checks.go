@@ -3,6 +3,7 @@ package risks
 // The checks of "doctor" whose warnings the monitoring reports too, unless they are accepted.
 const (
 	NodeOffline       = "node-offline"
+	NearMiss          = "near-miss"
 	MemberDown        = "member-down"
 	MemberDisk        = "member-disk"
 	DiskFull          = "disk-full"

@@ -21,6 +21,7 @@ import (
 	"pveha/node/linkwatch"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
+	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/fake"
 	"pveha/testbed/nodes"
 )
@@ -94,7 +95,10 @@ func TestPmxcfsFiles(t *testing.T) {
 		require.FileExists(t, record)
 		require.Empty(t, lines.Texts())
 		c.ReportReset()
-		require.NoFileExists(t, record)
+		await.True(t, "the rename of the record", func() bool {
+			_, err := os.Stat(record)
+			return errors.Is(err, os.ErrNotExist)
+		})
 		require.True(t, lines.Has("this node went down while its watchdog was active"))
 	})
 }

@@ -117,6 +117,8 @@ var deeds = []deed{
 	{"WATCHDOG_MODULE|next boot changes|It applies from the next boot|watchdog status'$", does(reboots)},
 	{"watchdog status' there", does(repairs)},
 	{"systemctl (start|enable|status)|journalctl|pvecm status|chronyc|corosync-cfgtool|Remove the cause|fence status' shows how far|explain vm", does(repairs)},
+	{"This warning ends (a day after the boot|after a day)$", does(both(bootedAgo(25), stalledAgo(25)))},
+	{"This note ends after a week", corrects},
 	{"need no HA", does(share(50))},
 	{"comments that you do not need", does(resource(""))},
 	{"du -xh /var", does(func(w *world) { w.fillDisk(8 << 30) })},

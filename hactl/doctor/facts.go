@@ -14,6 +14,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/release"
 	"pveha/internal/store"
+	"pveha/node/resetlog"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -44,6 +45,9 @@ type Facts struct {
 	needs     guestFacts
 	losses    []*whatif.Report // see [Predict]
 	lossesErr error
+
+	incidents    resetlog.NodeIncidents
+	incidentsErr error
 }
 
 type description struct {

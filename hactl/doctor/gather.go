@@ -15,6 +15,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/release"
 	"pveha/internal/store"
+	"pveha/node/resetlog"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -45,6 +46,8 @@ type Sources struct {
 	Settings func() (wdconfig.Settings, error)
 	Watchdog Watchdog
 	Machine  *Machine
+	// Incidents returns the unplanned boots and near misses of this node.
+	Incidents func() (resetlog.NodeIncidents, error)
 	// Losses reports what the loss and the maintenance of each node would bring: [Predict].
 	Losses func(*snapshot.Snapshot) ([]*whatif.Report, error)
 	// Guests says to read the configuration of every HA guest, and the files of Proxmox VE that it names.
@@ -75,6 +78,9 @@ func Gather(ctx context.Context, src Sources) *Facts {
 		if armed, err := w.Device(); err == nil {
 			f.watchdog.armed = armed
 		}
+	}
+	if src.Incidents != nil {
+		f.incidents, f.incidentsErr = src.Incidents()
 	}
 	if src.Machine != nil {
 		f.local = src.Machine.gather(f.fencing.Corosync)

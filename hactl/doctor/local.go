@@ -70,6 +70,9 @@ func unknown(x *exam) {
 	if x.ConfigLockErr != nil {
 		x.say("it is not known whether the lock of the configuration is stuck: %v", x.ConfigLockErr)
 	}
+	if x.incidentsErr != nil {
+		x.say("it is not known whether this node was reset, or came close to it: %v", x.incidentsErr)
+	}
 	if x.lossesErr != nil {
 		x.say("it is not known what the loss of a node would bring: %v", x.lossesErr)
 	}

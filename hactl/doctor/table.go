@@ -615,6 +615,21 @@ var Checks = []Check{
 		Advice: "Choose another WATCHDOG_MODULE, and reboot before {guests} run here",
 	},
 	{
+		Name: "unplanned-boot", Severity: Warning, By: Doctor, Needs: Resources, run: unplannedBoots,
+		Finds:  "a node has booted in the last 24 hours after it went down without a shutdown",
+		Advice: "{'ha-manager history'} also shows what the other nodes saw. This warning ends a day after the boot",
+	},
+	{
+		Name: risks.NearMiss, Severity: Warning, By: Doctor, Needs: Resources, run: nearMisses,
+		Finds:  "in the last 24 hours, a daemon of this node went half of its client timeout without a lock refresh or a watchdog update",
+		Advice: "Look in the journal of that time for a slow disk, a network outage or an overload. This warning ends after a day",
+	},
+	{
+		Name: "earlier-incident", Severity: Note, By: Doctor, run: earlierIncidents,
+		Finds:  "an unplanned boot or a near miss was more than a day and less than a week ago",
+		Advice: "{'ha-manager history'} has the details. This note ends after a week",
+	},
+	{
 		Name: "watchdog-module", Severity: Warning, By: Doctor, Needs: Resources, run: watchdogModule,
 		Finds:  "softdog runs although another module is set",
 		Advice: "It applies from the next boot on, unless something loads softdog first",

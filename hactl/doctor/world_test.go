@@ -23,6 +23,7 @@ import (
 	"pveha/internal/release"
 	"pveha/internal/store"
 	"pveha/internal/version"
+	"pveha/node/resetlog"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -49,6 +50,8 @@ type world struct {
 	quorate bool
 	usage   map[string]store.UsageRow
 	locked  ha.Epoch // when the lock of the configuration was taken
+
+	incidents resetlog.NodeIncidents
 
 	settings string
 	armed    drill.Armed
@@ -266,6 +269,7 @@ func (w *world) facts() *Facts {
 			settings, _ := wdconfig.Parse([]byte(w.settings))
 			return settings, nil
 		},
+		Incidents: func() (resetlog.NodeIncidents, error) { return w.incidents, nil },
 		Machine: &Machine{
 			Root: w.root, Run: w.run, Space: w.space,
 			AddressConflicts: func() (map[ha.SID][]string, error) { return w.claimants, nil },

@@ -18,7 +18,11 @@ import (
 func (r *reader) bootedUnawares(e *history.Event) { r.own(e, Down, "down").detail = r.boot }
 
 // wentDown handles a daemon's report of how an earlier boot ended.
-func (r *reader) wentDown(e *history.Event) { r.own(e, Down, "down").detail = e.Reset.Boot }
+func (r *reader) wentDown(e *history.Event) {
+	a := r.own(e, Down, "down")
+	a.detail = e.Reset.Boot
+	a.at = cmp.Or(e.Reset.Booted, a.at)
+}
 
 // bootOf names a boot of a node.
 type bootOf struct{ node, id string }
@@ -106,6 +110,8 @@ func joined(a, b *history.Reset) *history.Reset {
 	r := *a
 	r.Drill, r.QuorumLost, r.FilesLost = cmp.Or(a.Drill, b.Drill), cmp.Or(a.QuorumLost, b.QuorumLost), cmp.Or(a.FilesLost, b.FilesLost)
 	r.LockLost, r.Hung, r.Fence, r.MuxLost = cmp.Or(a.LockLost, b.LockLost), cmp.Or(a.Hung, b.Hung), cmp.Or(a.Fence, b.Fence), a.MuxLost || b.MuxLost
+	r.Panic = cmp.Or(a.Panic, b.Panic)
+	r.Killed = a.Killed || b.Killed
 	r.LinksDown = map[string]history.Time{}
 	maps.Copy(r.LinksDown, a.LinksDown)
 	maps.Copy(r.LinksDown, b.LinksDown)

@@ -119,6 +119,7 @@ func Build(events []history.Event) []Line {
 	accounts = slices.DeleteFunc(accounts, func(a *account) bool { return a.Text == "" })
 	accounts = append(gaps(sources, accounts), accounts...)
 	slices.SortStableFunc(accounts, byTime)
+	addSilences(accounts, events)
 	lines := make([]Line, len(accounts))
 	for i, a := range accounts {
 		lines[i] = a.Line

@@ -53,6 +53,8 @@ type LRMStatus struct {
 	WatchdogClosed bool
 	// Farewell means that the node goes down, and that its LRM has stopped all guests and starts none.
 	Farewell Farewell
+	// UnplannedBoot is the last one, for a week.
+	UnplannedBoot UnplannedBoot
 
 	Extra map[string]json.RawMessage // keys this version does not know
 }

@@ -311,6 +311,9 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	case "watchdog_closed":
 		p.Attempt(func() { l.WatchdogClosed = p.Bool("a truth value") })
 		return false
+	case "unplanned_boot":
+		l.UnplannedBoot = ownKey[UnplannedBoot](p, key)
+		return false
 	case "farewell":
 		l.Farewell = ownKey[Farewell](p, key)
 		return false

@@ -86,6 +86,9 @@ func (l *LRMStatus) Encode() []byte {
 	}
 	w.Optional("state", string(l.State))
 	writeSeconds(w, "timestamp", l.Timestamp)
+	if l.UnplannedBoot != (UnplannedBoot{}) {
+		writeOwnKey(w, "unplanned_boot", l.UnplannedBoot)
+	}
 	w.Optional("version", l.Version)
 	l.writeWaits(w)
 	writeWatchdog(w, l.Watchdog)

@@ -10,6 +10,7 @@ const (
 	SubjectPlacement Subject = "placement"
 	SubjectOrder     Subject = "order"
 	SubjectHealth    Subject = "health"
+	SubjectNearMiss  Subject = "near-miss"
 	SubjectRetry     Subject = "retry"
 	SubjectCluster   Subject = "cluster" // its shutdown and start
 	SubjectIsolation Subject = "isolation"

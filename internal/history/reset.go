@@ -20,6 +20,13 @@ type Reset struct {
 	Client     string `json:"client,omitempty"`
 	Died       bool   `json:"died,omitempty"`
 	Terminated bool   `json:"terminated,omitempty"`
+	// If Died is set, at most one of these says how. Exited means that the daemon left its watchdog open on purpose.
+	// Panic is the first line of its stack trace, and Killed means that it would have left one after a panic.
+	Exited bool   `json:"exited,omitempty"`
+	Panic  string `json:"panic,omitempty"`
+	Killed bool   `json:"killed,omitempty"`
+	// Booted is when the node was back. It is set if the report could not be stored at that time.
+	Booted Time `json:"booted,omitempty"`
 	// Drill is when a drill of the watchdog began.
 	Drill Time `json:"drill,omitempty"`
 
@@ -43,6 +50,12 @@ func (r *Reset) Culprit() string {
 	switch {
 	case r.Terminated:
 		return "watchdog-mux was stopped while it had clients"
+	case r.Exited:
+		return client + " had exited without closing it"
+	case r.Panic != "":
+		return client + " had died of a defect (" + r.Panic + ")"
+	case r.Killed:
+		return client + " had died without a stack trace, so it was probably killed"
 	case r.Died:
 		return client + " had died"
 	}
@@ -50,4 +63,4 @@ func (r *Reset) Culprit() string {
 }
 
 // Explained reports whether [Reset.Culprit] fully explains the reset, regardless of other problems.
-func (r *Reset) Explained() bool { return r.Died || r.Terminated }
+func (r *Reset) Explained() bool { return r.Died && !r.Exited || r.Terminated }

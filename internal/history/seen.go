@@ -7,6 +7,8 @@ type View struct {
 	Files   bool              `json:"files,omitempty"` // the cluster file system answers
 	Quorate bool              `json:"quorate,omitempty"`
 	Nodes   map[string]Member `json:"nodes,omitempty"`
+	// Silent has the nodes that have just left after an unusually long silence of their LRM, with a lower bound of it.
+	Silent map[string]ha.Epoch `json:"silent,omitempty"`
 }
 
 // Member is a node of the cluster.

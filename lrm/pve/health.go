@@ -60,12 +60,16 @@ func (l *LRM) Alert(subject, text string) { l.alert("ha-health", subject, text) 
 // AlertFencing implements [lrm.HealthReports].
 func (l *LRM) AlertFencing(subject, text string) { l.alert("fencing", subject, text) }
 
-func (l *LRM) alert(kind, subject, text string) {
+func (l *LRM) alertMessage(kind, subject, text string) notify.Message {
 	node := l.NodeName()
-	l.notifications.Send(notify.Message{
+	return notify.Message{
 		Template: alertTemplate, Severity: "error", Data: alert{subject, text, node},
 		Fields: map[string]string{"type": kind, "hostname": node}, Node: node, Summary: subject,
-	})
+	}
+}
+
+func (l *LRM) alert(kind, subject, text string) {
+	l.notifications.Send(l.alertMessage(kind, subject, text))
 	l.logging.Go(supervise.ClusterLog, func() {
 		if err := l.Files.LogError(l.Context(), "pve-ha-lrm", subject); err != nil {
 			l.Logf(ha.LevelWarning, "%v", err)

@@ -76,6 +76,7 @@ type LRM struct {
 	hadLock        bool // this process has held the lock before
 	unacknowledged bool // results of workers are not in the status file yet
 
+	notifier      notify.Config
 	notifications *notify.Queue
 	logging       supervise.Group // writes to the cluster log
 }
@@ -99,6 +100,7 @@ func New(cfg Config) (*LRM, error) {
 		systemd:  systemd.New(cfg.SystemBus, n.Log),
 
 		onPolicies:    cfg.OnPolicies,
+		notifier:      cfg.Notify,
 		notifications: notify.New(cfg.Notify, n.Log),
 	}, nil
 }

@@ -18,6 +18,7 @@ func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 	if l.bridges != nil {
 		full.Bridges = l.bridges()
 	}
+	full.UnplannedBoot = l.UnplannedBoot()
 	text := full.Encode()
 	if len(text) > ha.MaxStatusSize { // drop the optional keys rather than results
 		text = s.Encode()

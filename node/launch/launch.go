@@ -18,6 +18,7 @@ import (
 	"pveha/node"
 	"pveha/node/counters"
 	"pveha/node/recorder"
+	"pveha/node/resetlog"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -103,7 +104,7 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 		l.counters.Record(e)
 		l.record.Record(e)
 	}
-	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: BootID(), Log: log, Record: record, Round: l.counters.ObserveRound, Waker: l.waker}); err != nil {
+	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: BootID(), Log: log, Record: record, RecordThen: l.record.RecordThen, RunDir: resetlog.DefaultRunDir, Round: l.counters.ObserveRound, Waker: l.waker}); err != nil {
 		l.counters.Close()
 		l.record.Close()
 		l.closeStore()

@@ -55,9 +55,16 @@ type Recorder struct {
 // batch holds the events that wait for the writer, and a summary of later ones that did not fit.
 type batch struct {
 	events  []history.Event
+	stored  []func() // see RecordThen
 	bytes   int
 	dropped hole
 	files   history.Files // the last texts among the dropped events
+}
+
+func (b *batch) confirm() {
+	for _, stored := range b.stored {
+		stored()
+	}
 }
 
 // hole is a run of events that were not written.
@@ -95,15 +102,19 @@ func Open(cfg Config) *Recorder {
 func isDaemon(p history.Program) bool { return p != history.Manager }
 
 // Record is a [history.Sink]. If the queue is full, the event is dropped and the history records the loss.
-func (r *Recorder) Record(e history.Event) {
-	if !r.enqueue(e, false) {
+func (r *Recorder) Record(e history.Event) { r.RecordThen(e, nil) }
+
+// RecordThen is like Record. It calls stored, which must not block, once the event is on the disk or if recording is
+// turned off. It never calls it for an event that is lost.
+func (r *Recorder) RecordThen(e history.Event, stored func()) {
+	if !r.enqueue(e, false, stored) {
 		r.warn(tooSlow)
 	}
 }
 
 const tooSlow = "the disk hangs or is too slow"
 
-func (r *Recorder) enqueue(e history.Event, last bool) bool {
+func (r *Recorder) enqueue(e history.Event, last bool, stored func()) bool {
 	cost := eventCost + len(e.Round) + 64*len(e.Places)
 	if e.File != nil {
 		cost += len(e.File.Text)
@@ -119,6 +130,9 @@ func (r *Recorder) enqueue(e history.Event, last bool) bool {
 	q := &r.queue
 	if q.dropped.events == 0 && q.bytes+cost <= maxQueue {
 		q.events, q.bytes = append(q.events, e), q.bytes+cost
+		if stored != nil {
+			q.stored = append(q.stored, stored)
+		}
 		return true
 	}
 	q.dropped.add(hole{e.Time, e.Time, 1, tooSlow})
@@ -141,7 +155,7 @@ func (r *Recorder) wakeWriter() {
 // Close flushes the queue, after adding [history.KindStop] for a daemon. It gives up if the disk hangs.
 func (r *Recorder) Close() {
 	if isDaemon(r.cfg.Source.Program()) {
-		r.enqueue(history.Event{Kind: history.KindStop}, true)
+		r.enqueue(history.Event{Kind: history.KindStop}, true, nil)
 	}
 	r.mu.Lock()
 	r.closed = true
@@ -165,11 +179,15 @@ func (r *Recorder) run() {
 		b, r.queue, closed = r.queue, batch{}, r.closed
 		r.mu.Unlock()
 		if w.limit == 0 || len(b.events) == 0 && b.dropped.events == 0 {
+			b.confirm()
 			continue
 		}
 		if err := w.store(b); err != nil {
 			r.warn(err.Error())
-		} else if b.dropped.events == 0 {
+			continue
+		}
+		b.confirm()
+		if b.dropped.events == 0 {
 			r.warned.Store(false)
 		}
 	}

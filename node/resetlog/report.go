@@ -1,7 +1,6 @@
 package resetlog
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,62 +12,94 @@ import (
 	"time"
 
 	"pveha/internal/history"
-	"pveha/internal/ownfile"
 	"pveha/watchdogmux/expiry"
 )
 
-// Report logs and records why an earlier boot ended, and renames the files so that it is reported only once.
+// maxBoots is how many boots a daemon remembers.
+const maxBoots = 20
+
+// report logs and records why earlier boots ended. The files that show this are renamed only when their content is
+// among the incidents on the disk, where it stays until the history has it too.
 //
 // Each daemon reports its own record together with that of the multiplexer. The LRM also reports the records that
 // belong to no daemon.
-func (l *Log) Report() {
-	muxPath, lrm := filepath.Join(l.config.Dir, expiry.File), l.config.Daemon == "lrm"
-	mux, err := expiry.Read(muxPath)
-	unreported := lrm && err == nil && mux.Boot != l.record.Boot
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		mux, _ = expiry.Read(aside(muxPath)) // the LRM has already renamed it, or it is about another boot
-	case err != nil && lrm:
-		l.unreadable(err)
-		l.putAside(muxPath)
-	}
-	paths := []string{l.path}
-	if lrm {
-		paths = append(paths, filepath.Join(l.config.Dir, drillFile))
-	}
-	reported := false
-	for _, path := range paths {
-		if old, found := l.take(path); found && old.Boot == mux.Boot {
-			l.reportReset(&old, mux)
-			reported = true
-		} else if found {
-			l.reportReset(&old, expiry.Record{})
+func (l *Log) report() {
+	l.loadIncidents()
+	known := map[string]bool{}
+	for i := range l.ledger.Boots {
+		b := &l.ledger.Boots[i]
+		known[b.Reset.Boot] = true
+		if !b.Stored {
+			l.recordBoot(b, true)
 		}
 	}
-	if unreported {
-		if !reported {
-			l.reportReset(&record{Boot: mux.Boot}, mux)
+	found := l.gatherEvidence()
+	for i := range found.records {
+		if old := &found.records[i]; !known[old.Boot] {
+			l.reportReset(old, found.mux)
 		}
-		l.putAside(muxPath)
+	}
+	if len(found.records) > 0 && l.saveIncidents(true) {
+		for _, path := range found.paths {
+			l.putAside(path)
+		}
 	}
 }
 
-// take reads the record of an earlier boot and renames its file.
-func (l *Log) take(path string) (old record, found bool) {
-	raw, err := ownfile.Read(path)
-	if err != nil {
-		if !errors.Is(err, fs.ErrNotExist) {
-			l.unreadable(err)
+// evidence is what earlier boots have left on the disk.
+type evidence struct {
+	records []record
+	mux     expiry.Record // may be zero, or about none of these boots
+	paths   []string      // of the files that this daemon has to rename
+}
+
+func (l *Log) gatherEvidence() evidence {
+	var found evidence
+	paths := []string{l.path}
+	if l.isLRM() {
+		paths = append(paths, filepath.Join(l.config.Dir, drillFile))
+	}
+	for _, path := range paths {
+		if old, earlier := l.readEarlier(path); earlier {
+			found.records = append(found.records, old)
+			found.paths = append(found.paths, path)
 		}
-		return old, false
 	}
-	if err = json.Unmarshal(raw, &old); err != nil {
-		l.unreadable(fmt.Errorf("%s: %w", path, err))
-	} else if old.Boot == l.record.Boot {
-		return old, false // only the daemon was restarted
+	muxPath := filepath.Join(l.config.Dir, expiry.File)
+	var err error
+	found.mux, err = expiry.Read(muxPath)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		found.mux, _ = expiry.Read(aside(muxPath)) // the LRM has already renamed it, or it is about another boot
+	case !l.isLRM():
+	case err != nil:
+		l.unreadable(err)
+		l.putAside(muxPath)
+	case found.mux.Boot != l.record.Boot:
+		found.addBoot(found.mux.Boot)
+		found.paths = append(found.paths, muxPath)
 	}
-	l.putAside(path)
-	return old, err == nil
+	if boot := l.runningBoot(); boot != "" && boot != l.record.Boot {
+		found.addBoot(boot)
+	}
+	return found
+}
+
+// addBoot adds an empty record for a boot that has none.
+func (e *evidence) addBoot(boot string) {
+	if !slices.ContainsFunc(e.records, func(r record) bool { return r.Boot == boot }) {
+		e.records = append(e.records, record{Boot: boot})
+	}
+}
+
+// readEarlier returns the record in a file, and whether it is of an earlier boot. It renames a damaged file.
+func (l *Log) readEarlier(path string) (old record, earlier bool) {
+	old, err := readJSON[record](path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		l.unreadable(err)
+		_ = os.Rename(path, aside(path)) // the file has been named already
+	}
+	return old, err == nil && old.Boot != l.record.Boot
 }
 
 func (l *Log) unreadable(err error) { l.warn("the reason for the last reset cannot be read - %v", err) }
@@ -88,22 +119,30 @@ const (
 	before  = "; seen before: "
 )
 
-// reportReset logs and records one reset or power loss. mux is zero if the multiplexer has left no record of it.
+// reportReset logs and records one reset or power loss, and adds it to the incidents.
 func (l *Log) reportReset(r *record, mux expiry.Record) {
-	reset := r.reset(mux)
-	l.config.Record.Record(history.Event{Kind: history.KindReset, Reset: reset})
-	if !r.Drill.IsZero() {
+	if mux.Boot != r.Boot {
+		mux = expiry.Record{}
+	}
+	b := Boot{Time: l.config.Now(), Reset: *r.reset(mux), Cause: unknown}
+	l.addDeath(&b.Reset)
+	if b.Reset.Expired != 0 {
+		b.Cause = fmt.Sprintf("the watchdog expired at %s, as %s", mux.Time.Format(time.DateTime), b.Reset.Culprit())
+	}
+	if problems := r.problems(); problems != "" && !b.Reset.Explained() {
+		b.Cause += before + problems
+	}
+	switch {
+	case !r.Drill.IsZero():
 		l.warn("this node went down in the watchdog drill of %s: see 'ha-manager watchdog status'", r.Drill.Format(time.DateTime))
-		return
+	case r.Armed.IsZero() && b.Reset.Expired == 0:
+		l.warn("this node went down without a shutdown: %s", b.Cause)
+	default:
+		l.warn("this node went down while its watchdog was active: %s", b.Cause)
 	}
-	text := unknown
-	if reset.Expired != 0 {
-		text = fmt.Sprintf("the watchdog expired at %s, as %s", mux.Time.Format(time.DateTime), reset.Culprit())
-	}
-	if problems := r.problems(); problems != "" && !reset.Explained() {
-		text += before + problems
-	}
-	l.warn("this node went down while its watchdog was active: %s", text)
+	l.recordBoot(&b, false)
+	l.ledger.Boots = append(l.ledger.Boots, b)
+	l.ledger.Boots = l.ledger.Boots[max(0, len(l.ledger.Boots)-maxBoots):]
 }
 
 // reset combines the two records into an event for the history.

@@ -19,9 +19,9 @@ import (
 // report starts a daemon, and returns what it logs and records.
 func report(dir, daemon, boot string) (texts []string, resets []history.Reset) {
 	lines := &fake.Journal{}
-	l := New(Config{Dir: dir, Daemon: daemon, Log: lines.Log, Record: func(e history.Event) { resets = append(resets, *e.Reset) }})
+	l := New(Config{Dir: dir, Daemon: daemon, Now: time.Now, Log: lines.Log, Record: func(e history.Event) { resets = append(resets, *e.Reset) }})
 	l.record.Boot = boot
-	l.Report()
+	l.report()
 	for _, text := range lines.Texts() {
 		texts = append(texts, strings.TrimPrefix(text, "this node went down while its watchdog was active: "))
 	}

@@ -1,6 +1,8 @@
 // Package resetlog reports after a reboot why the node went down. A reset leaves no time for logging, so each
 // daemon keeps its current problems in a file while its watchdog is open, and reads that file at its next start.
 // The multiplexer's own record shows whether the watchdog had expired.
+//
+// The package also keeps the [Incidents] of each daemon: the unplanned boots, and the gaps that came close to a reset.
 package resetlog
 
 import (
@@ -12,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"pveha/internal/ha"
@@ -41,17 +44,24 @@ type record struct {
 	Hung time.Time `json:"hung,omitzero"`
 	// Overdue means that the watchdog was not updated after Fed for most of its timeout.
 	Overdue bool `json:"overdue,omitempty"`
+	// Exited means that the daemon ended on purpose, and left its watchdog open.
+	Exited bool `json:"exited,omitempty"`
 	// Drill is when a drill began. Its record has nothing else.
 	Drill time.Time `json:"drill,omitzero"`
 }
 
-// Config identifies the record. All fields but Record are needed.
+// Config identifies the record. RunDir, Record and RecordThen are optional.
 type Config struct {
-	Dir    string // on the local disk
-	Daemon string // "crm" or "lrm"
-	Now    func() time.Time
-	Log    func(ha.Entry)
-	Record history.Sink
+	Dir       string // on the local disk
+	RunDir    string // in memory, and empty after a boot
+	Node      string
+	Daemon    string // "crm" or "lrm"
+	Now       func() time.Time
+	Monotonic func() time.Duration
+	Log       func(ha.Entry)
+	Record    history.Sink
+	// RecordThen is like Record, and calls stored when the event is on the disk.
+	RecordThen func(e history.Event, stored func())
 	// LinksDown returns the cluster's network links that are down, and since when.
 	LinksDown func() map[string]time.Time
 }
@@ -62,19 +72,27 @@ type Config struct {
 // A resolved problem stays in the record until the watchdog has been updated in time, because it may still cause a
 // reset.
 type Log struct {
-	config Config
-	path   string
+	config   Config
+	path     string
+	lastBoot atomic.Pointer[Boot] // the last unplanned one
+
+	// Only the writer uses these.
+	ledger  ledger
+	failure string // error of the last write, so that the same error is logged only once
 
 	mu      sync.Mutex
 	record  record
 	still   lasting
 	silence silence
-	active  bool // a watchdog is active
-	dirty   bool
+	active  bool     // a watchdog is active
+	started bool     // between Start and Stop
+	dirty   bool     // a write of the record is among the jobs
+	jobs    []func() // for the writer
 	writing bool
 	idle    *sync.Cond
-	timeout bool   // of Wait
-	failure string // error of the last write, so that the same error is logged only once
+	timeout bool // of Wait
+
+	measurement measurement
 }
 
 // lasting records which problems persist.
@@ -85,12 +103,14 @@ type lasting struct {
 
 // New returns the log of a daemon. It changes nothing on the disk.
 func New(config Config) *Log {
-	l := &Log{config: config, path: filepath.Join(config.Dir, config.Daemon+"-fence.json")}
+	l := &Log{config: config, path: recordFile(config.Dir, config.Daemon)}
 	l.idle = sync.NewCond(&l.mu)
 	l.record.Boot = expiry.BootID()
 	l.silence.timeout = defaultTimeout
 	return l
 }
+
+func recordFile(dir, daemon string) string { return filepath.Join(dir, daemon+"-fence.json") }
 
 // drillFile has the record of a drill, during which no daemon has a watchdog.
 const drillFile = "drill-fence.json"
@@ -104,6 +124,7 @@ func Drill(dir string, now time.Time) (forget func() error, err error) {
 
 // SetArmed is called when the watchdog was opened, and when it was closed.
 func (l *Log) SetArmed(on bool) {
+	defer l.measureArmed(on) // afterwards, so that the record is written first
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.active = on
@@ -156,6 +177,9 @@ func (l *Log) RecordUpdate(err error) {
 			l.noteUpdate()
 		}
 	})
+	if err == nil {
+		l.measureUpdate()
+	}
 }
 
 // note records whether something is wrong now, and when it first was.
@@ -214,37 +238,55 @@ func (l *Log) store() {
 	if !l.active && l.record.Armed.IsZero() {
 		return // there is no file
 	}
-	l.dirty = true
-	if !l.writing {
-		l.writing = true
-		supervise.Go(supervise.ResetRecord, l.write)
+	if !l.dirty {
+		l.dirty = true
+		l.enqueue(l.writeRecord)
 	}
 }
 
-func (l *Log) write() {
+// enqueue gives the writer a job. The caller holds mu.
+func (l *Log) enqueue(job func()) {
+	l.jobs = append(l.jobs, job)
+	if !l.writing {
+		l.writing = true
+		supervise.Go(supervise.ResetRecord, l.work)
+	}
+}
+
+// work is the writer. It runs one job after the other, without mu.
+func (l *Log) work() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for l.dirty {
-		l.dirty = false
+	for len(l.jobs) > 0 {
+		jobs := l.jobs
+		l.jobs, l.dirty = nil, false
 		l.mu.Unlock()
-		down := maps.Clone(l.config.LinksDown())
-		l.mu.Lock()
-		all := map[string]time.Time{} // a new map, because earlier copies of the record share theirs
-		maps.Copy(all, down)
-		maps.Copy(all, l.record.LinksDown)
-		l.still.links, l.record.LinksDown = down, all
-		record, active := l.record, l.active
-		if !active {
-			l.record.Armed = time.Time{}
+		for _, job := range jobs {
+			supervise.Step(supervise.ResetRecord, job)
 		}
-		l.mu.Unlock()
-		var err error
-		supervise.Step(supervise.ResetRecord, func() { err = l.put(record, active) })
 		l.mu.Lock()
-		l.warnOnce(err)
 	}
 	l.writing = false
 	l.idle.Broadcast()
+}
+
+func (l *Log) writeRecord() {
+	record, active := l.currentRecord(maps.Clone(l.config.LinksDown()))
+	l.warnOnce(l.put(record, active))
+}
+
+// currentRecord adds the links that are down, and returns the arguments for put.
+func (l *Log) currentRecord(down map[string]time.Time) (current record, active bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	all := map[string]time.Time{} // a new map, because earlier copies of the record share theirs
+	maps.Copy(all, down)
+	maps.Copy(all, l.record.LinksDown)
+	l.still.links, l.record.LinksDown = down, all
+	if !l.active {
+		l.record.Armed = time.Time{}
+	}
+	return l.record, l.active
 }
 
 // put writes the file, or removes it.

@@ -26,7 +26,7 @@ func start(t *testing.T, dir, boot string, links map[string]time.Time) (*Log, *f
 	})
 	require.NotEmpty(t, l.record.Boot, "the kernel has an ID for each boot")
 	l.record.Boot = boot
-	l.Report()
+	l.report()
 	t.Cleanup(func() { l.Wait(await.Limit) })
 	return l, lines
 }

@@ -71,13 +71,6 @@ func (l *Log) awaitUpdate(now time.Time) {
 	}
 }
 
-// Stop is called when the daemon ends. The record stays.
-func (l *Log) Stop() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.silence.stop()
-}
-
 func (s *silence) stop() {
 	if s.timer != nil {
 		s.timer.Stop()

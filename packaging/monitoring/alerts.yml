@@ -193,6 +193,15 @@ groups:
           summary: "Rounds of the {{ $labels.daemon }} on {{ $labels.instance }} take over 5 s"
           description: "Calls of pmxcfs hang, or the node is overloaded. If that gets worse, its watchdog resets it."
 
+      - alert: PveHaNearMiss
+        expr: |-
+          max by (cluster, id) (pveha_near_misses and on (instance) instance:pveha_up:fresh) > 0
+          unless on (cluster, id) (pveha_risk_accepted{check="near-miss"} and on (instance) instance:pveha_up:fresh)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.id }} of {{ $labels.cluster }} came close to a reset in the last 24 hours"
+          description: "'ha-manager watchdog status' there shows when, and for how long its daemons were stalled."
+
       # Of services
 
       - alert: PveHaGuestRunsTwice

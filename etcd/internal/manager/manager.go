@@ -18,6 +18,7 @@ import (
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
 	"pveha/internal/version"
+	hanode "pveha/node"
 	"pveha/node/counters"
 	"pveha/node/recorder"
 	"pveha/watchdogmux/wdconfig"
@@ -42,7 +43,7 @@ func environment() (hactl.Env, func(), error) {
 	if err != nil {
 		files = etcdstore.Unusable(err)
 	}
-	env := hactl.NewEnv(hactl.NodeConfig{FS: files, Node: node, Root: os.Geteuid() == 0, HistoryDir: recorder.DefaultDir, Settings: wdconfig.File, Fetch: HistoryFetcher(files)})
+	env := hactl.NewEnv(hactl.NodeConfig{FS: files, Node: node, Root: os.Geteuid() == 0, HistoryDir: recorder.DefaultDir, StateDir: hanode.DefaultStateDir, Settings: wdconfig.File, Fetch: HistoryFetcher(files)})
 	env.Units = Owners{files}
 	env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (hactl.Predictor, error) {
 		return hactl.NewPredictor(ctx, s, files)

@@ -61,7 +61,7 @@ func environment() (cli.Env, func(), error) {
 		return cli.Env{}, nil, err
 	}
 	files := hanode.Pmxcfs{FS: fs}
-	env := hactl.NewEnv(hactl.NodeConfig{FS: files, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
+	env := hactl.NewEnv(hactl.NodeConfig{FS: files, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, StateDir: hanode.DefaultStateDir, Settings: wdconfig.File})
 	env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (cli.Predictor, error) {
 		return hactl.NewPredictor(ctx, s, files)
 	}

@@ -15,6 +15,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/node/counters"
+	"pveha/node/resetlog"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -54,6 +55,8 @@ type ReadEnv struct {
 	History *historyquery.Machine
 	// Exporter serves the command "metrics", which does not work if it is nil.
 	Exporter Exporter
+	// Incidents is [resetlog.Read] for this node. It may be nil.
+	Incidents func() (resetlog.NodeIncidents, error)
 }
 
 // Predictor runs the master's decision code on a copy of the cluster. *whatif.Model implements it.

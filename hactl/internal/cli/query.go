@@ -218,7 +218,7 @@ func (q *Query) Examine(ctx context.Context) *doctor.Facts {
 func (q *Query) Sources() doctor.Sources {
 	return doctor.Sources{
 		Node: q.Host.Node(), Now: q.Clock.Now, Cluster: q.Cluster,
-		Agents: q.Agents, Settings: q.Host.WatchdogSettings, Watchdog: q.Watchdog, Guests: true,
+		Agents: q.Agents, Settings: q.Host.WatchdogSettings, Watchdog: q.Watchdog, Incidents: q.Incidents, Guests: true,
 	}
 }
 

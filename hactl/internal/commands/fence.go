@@ -38,7 +38,8 @@ var fenceCommands = []cmdline.Command{
 		Words: "watchdog status", Family: cli.FamilyOwn, New: true, Action: cli.Reader(watchdogStatus),
 		Brief: "the watchdog of this node",
 		Help: "Show the watchdog of this node, the time in which it is expected to reset the node, the basis of that figure, and" +
-			" the results of 'watchdog drill'.",
+			" the results of 'watchdog drill'. Also show the longest stalls of the daemons and the unplanned boots of the last 90" +
+			" days, and whether the fast profile would have reset the node.",
 	},
 	{
 		Words: "watchdog drill", Family: cli.FamilyOwn, New: true, Action: cli.Writer(watchdogDrill),

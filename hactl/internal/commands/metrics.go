@@ -95,6 +95,11 @@ func gatherMetrics(ctx context.Context, q *cli.Query, simulate bool) (*metrics.R
 			r.Counts[daemon] = counts
 		}
 	}
+	if q.Incidents != nil {
+		incidents, err := q.Incidents()
+		note(metrics.PartCounts, err)
+		r.Incidents = incidents
+	}
 	if err := q.Reach(ctx); err != nil {
 		r.Down = true
 		return r, err

@@ -24,10 +24,11 @@ var errNoWatchdog = errors.New("there is no watchdog here")
 type WatchdogReport struct {
 	Device *drill.Armed   `json:"device,omitempty"` // absent if the multiplexer does not report it
 	Drills []drill.Result `json:"drills"`           // the oldest first
+	GapReport
 }
 
 // watchdogStatus implements "watchdog status".
-func watchdogStatus(_ context.Context, q *cli.Query, _ cmdline.Params) error {
+func watchdogStatus(ctx context.Context, q *cli.Query, _ cmdline.Params) error {
 	if q.Watchdog == nil {
 		return errNoWatchdog
 	}
@@ -38,6 +39,8 @@ func watchdogStatus(_ context.Context, q *cli.Query, _ cmdline.Params) error {
 		report.Device = &armed
 		b.WriteString(describeWatchdog(armed))
 	}
+	report.GapReport = readGapReport(ctx, q)
+	b.WriteString(report.describe(q.Clock.Now().Location()))
 	results, resultsErr := q.Watchdog.Results()
 	for _, r := range results {
 		fmt.Fprintf(&b, "drill    %s\n", r)

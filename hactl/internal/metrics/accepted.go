@@ -53,6 +53,9 @@ func acceptedRisks(r *Reading, out *samples) {
 		if c.acceptsOffline(n) {
 			out.add(1, risks.NodeOffline, nodeID(n.Name))
 		}
+		if c.accepts(risks.NearMiss, n.Name) {
+			out.add(1, risks.NearMiss, nodeID(n.Name))
+		}
 		if c.accepts(risks.Clocks, n.Name) {
 			out.add(1, risks.Clocks, nodeID(n.Name))
 		}

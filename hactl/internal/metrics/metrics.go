@@ -10,7 +10,7 @@ import (
 )
 
 // allMetrics is the table of all metrics. Their names and labels must not change.
-var allMetrics = slices.Concat(ownMetrics, clusterMetrics, nodeMetrics, memberMetrics, serviceMetrics, daemonMetrics)
+var allMetrics = slices.Concat(ownMetrics, clusterMetrics, nodeMetrics, memberMetrics, serviceMetrics, daemonMetrics, gapMetrics)
 
 // ownMetrics are about the node that exports them.
 var ownMetrics = []metric{

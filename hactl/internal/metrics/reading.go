@@ -11,6 +11,7 @@ import (
 	"pveha/internal/history"
 	"pveha/internal/platform"
 	"pveha/node/counters"
+	"pveha/node/resetlog"
 )
 
 // Reading is the input of the metrics. A nil or missing value is unknown and produces no sample.
@@ -21,6 +22,8 @@ type Reading struct {
 	Version string
 	Counts  map[history.Program]*counters.Counts // of the daemons of this node
 	Failed  []Part
+
+	Incidents resetlog.NodeIncidents
 
 	Cluster   *Monitor // nil: it cannot be read
 	Down      bool     // that is because its file system does not answer

@@ -68,6 +68,11 @@ __PACKAGE__->register_method(route(
     returns => object(
         device => optional(object => 'The driver and its timeouts; absent if watchdog-mux does not report them.'),
         drills => list('The drills, the oldest first.', 'object'),
+        gaps => optional(object => 'The longest gaps between lock refreshes and watchdog updates, by daemon.'),
+        near_misses => list('The gaps that reached half of the client timeout.', 'object', optional => 1),
+        unplanned_boots => list('The boots that no shutdown preceded.', 'object', optional => 1),
+        fast_profile => optional(object => 'Whether the fast profile would have reset this node.'),
+        no_forecast => optional(string => 'Why fast_profile is absent.'),
     ),
     code => sub { return PVEHAGo::Web::Command::json('watchdog status', {}) },
 ));
