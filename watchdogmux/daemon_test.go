@@ -16,6 +16,7 @@ import (
 
 	"pveha/internal/clock"
 	"pveha/internal/journal"
+	"pveha/internal/process"
 	"pveha/watchdogmux/watchdog"
 )
 
@@ -279,12 +280,12 @@ func TestListenReplacesAnOldSocket(t *testing.T) {
 }
 
 func TestProgramIsFoundInMemory(t *testing.T) {
-	ranges := programRanges()
+	ranges := process.ProgramRanges()
 	require.NotEmpty(t, ranges)
 	size := uintptr(0)
 	for _, r := range ranges {
-		require.Less(t, r.start, r.end)
-		size += r.end - r.start
+		require.Less(t, r.Start, r.End)
+		size += r.End - r.Start
 	}
 	require.Greater(t, size, uintptr(1<<20))
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/watchdogmux/succession"
 )
 
 // The model test simulates machines: clients that usually send in time, a device that
@@ -53,9 +55,18 @@ type modelClient struct {
 	silent     bool // it has stopped sending
 	slow       bool // it sends as late as allowed
 	excuse     time.Duration
+
+	role succession.Role
+	// dead means that the process has died, and its place is kept. vacated means that the core has seen that.
+	dead, vacated bool
+	restarted     bool // a successor is about to connect
+	crashLoop     bool // its successors die again before they send anything
 }
 
 const modelRoom = 6
+
+// modelRoles are the roles of the clients, by slot.
+var modelRoles = [modelRoom]succession.Role{succession.CRM, succession.LRM}
 
 func newWorld(seed uint64, damage func(func(Event) []Action) func(Event) []Action) *world {
 	w := &world{random: rand.New(rand.NewPCG(seed, 1)), core: NewCore(CoreConfig{MaxClients: modelRoom}), clients: make([]modelClient, modelRoom), loyal: seed%4 == 0}
@@ -193,6 +204,7 @@ func (w *world) breakWord(by time.Duration) {
 func (w *world) act() {
 	for i := range w.clients {
 		w.actClient(&w.clients[i])
+		w.clients[i].role = modelRoles[i]
 	}
 }
 
@@ -203,6 +215,12 @@ func (w *world) actClient(c *modelClient) {
 			*c = modelClient{connected: true, slow: w.chance(3), silent: w.chance(300) && !w.loyal}
 		}
 	case c.closed:
+	case c.dead:
+		c.restarted = c.vacated && !c.silent && (w.loyal || w.chance(20))
+	case w.crashes(c):
+		c.dead = true
+		c.crashLoop = c.crashLoop || !w.loyal && w.chance(20)
+	case c.crashLoop:
 	case c.half:
 		if w.chance(100) {
 			w.end(c)
@@ -217,6 +235,27 @@ func (w *world) actClient(c *modelClient) {
 		w.leave(c)
 	default:
 		w.maybeSend(c)
+	}
+}
+
+// crashes reports whether a client with a role is killed now. Its deadline stays as it is.
+func (w *world) crashes(c *modelClient) bool {
+	leavesPlace := c.known && c.role != "" && c.last != magicByte && !c.half
+	if !leavesPlace || c.slow {
+		return false
+	}
+	return w.chance(1000) || c.crashLoop && w.chance(10)
+}
+
+// restart passes the death of a client, and later its successor, to the core.
+func (w *world) restart(id ClientID) {
+	switch c := &w.clients[id]; {
+	case !c.vacated:
+		c.vacated = true
+		w.dispatch(Event{Kind: Disconnect, Client: id})
+	case c.restarted && !w.core.Resetting():
+		c.dead, c.vacated, c.restarted = false, false, false
+		w.dispatch(Event{Kind: Connect, Client: id, Claim: succession.Claim{Role: c.role, Successor: true}})
 	}
 }
 
@@ -255,6 +294,14 @@ func (w *world) leave(c *modelClient) {
 
 // end closes a connection. If the client has not signed off, the machine must be reset.
 func (w *world) end(c *modelClient) {
+	if c.role != "" && c.last != magicByte && c.known {
+		if c.half { // it cannot say that it wants no successor
+			c.dead, c.silent = true, true
+			return
+		}
+		c.unread++
+		c.last = succession.AbandonByte
+	}
 	c.closed = true
 	if c.last != magicByte {
 		w.breakWord(w.now + modelDevice + time.Second)
@@ -269,7 +316,7 @@ func (w *world) round() {
 	for i := range w.clients {
 		if c := &w.clients[i]; c.connected && !c.known && !w.core.Resetting() {
 			c.known, c.sent = true, max(c.sent, w.now)
-			w.dispatch(Event{Kind: Connect, Client: ClientID(i), PID: int32(i)})
+			w.dispatch(Event{Kind: Connect, Client: ClientID(i), PID: int32(i), Claim: succession.Claim{Role: c.role}})
 		}
 	}
 	if w.chance(5000) {
@@ -313,6 +360,8 @@ func (w *world) read(id ClientID) {
 		w.dispatch(Event{Kind: Bytes, Client: id, Last: c.last})
 	}
 	switch {
+	case c.dead:
+		w.restart(id)
 	case c.closed:
 		w.dispatch(Event{Kind: Disconnect, Client: id})
 		w.forget(c)
@@ -351,7 +400,7 @@ func (w *world) dispatch(e Event) {
 			w.marker = true
 		case UnmarkActive:
 			w.marker = false
-		case Log, SyncJournal, CloseClient, RefuseClient, StopListening, Answer:
+		case Log, SyncJournal, CloseClient, RefuseClient, StopListening, Answer, MarkRole, UnmarkRole:
 		}
 	}
 }
@@ -429,6 +478,17 @@ func TestModelFindsDamage(t *testing.T) {
 				last = e.At
 				e.At -= lost
 				return h(e)
+			}
+		},
+		"keeps no place":           rewritten(func(e *Event) { e.Claim = succession.Claim{} }),
+		"keeps an abandoned place": rewritten(func(e *Event) { e.Last &^= succession.AbandonByte }),
+		"a successor restarts the timeout": func(h handle) handle {
+			return func(e Event) []Action {
+				if !e.Claim.Successor {
+					return h(e)
+				}
+				h(e)
+				return h(Event{Kind: Bytes, Client: e.Client, At: e.At})
 			}
 		},
 		"always feeds": func(h handle) handle {

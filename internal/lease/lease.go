@@ -280,7 +280,7 @@ func (l *Lease) SleepUntil(end ha.Epoch) (woken bool) {
 // refreshed and no other node can take it. It must not be called if the master wants this
 // node fenced.
 func (l *Lease) UpdateInGrace() {
-	if l.env.Monotonic()-l.refreshed < min(l.cfg.Grace, l.timeouts.Grace) {
+	if l.env.Monotonic() < l.graceEnd() {
 		_ = l.update() // update has logged the error
 	}
 }

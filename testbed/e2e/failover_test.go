@@ -114,7 +114,7 @@ func (c *cluster) wasReset(node string, since time.Time) (fired time.Time) {
 	return fired
 }
 
-// If a daemon that holds a lock dies, its node is reset.
+// If a daemon that holds a lock dies and has no successor, its node is reset.
 func TestKilledDaemon(t *testing.T) {
 	t.Parallel()
 	for _, daemon := range []string{"pve-ha-crm", "pve-ha-lrm", "watchdog-mux"} {
@@ -123,7 +123,7 @@ func TestKilledDaemon(t *testing.T) {
 			c := newCluster(t, spread)
 			node := c.victim(daemon == "pve-ha-crm")
 			killed := time.Now()
-			c.run(node, "systemctl", "kill", "-s", "KILL", "--kill-who=main", daemon)
+			c.killForGood(node, daemon)
 			c.eventually("reset of "+node, func() (bool, error) { return !c.Node(node).On(), nil })
 			c.wasReset(node, killed)
 			c.elsewhere(guestOn(node), node, killed)

@@ -89,7 +89,8 @@ func TestHistoryOfAKilledLRMWithADeadLink(t *testing.T) {
 	require.NoError(t, c.Node(node).Link(false)) // corosync has another
 	c.historyShows(node, node, "link "+node)
 	killed := time.Now()
-	c.run(node, "systemctl", "kill", "-s", "KILL", "--kill-who=main", "pve-ha-lrm")
+	c.killForGood(node, "pve-ha-lrm")
+	c.awaitLine(node, "watchdog-mux", "watchdog expired", killed)
 	c.run(node, "systemctl", "restart", "--no-block", "pve-ha-lrm") // too late
 	c.eventually("the reset", func() (bool, error) { return !c.Node(node).On(), nil })
 	c.wasReset(node, killed)

@@ -39,7 +39,7 @@ func (m mutation) scenarioFile() string { return filepath.Join("testdata", m.sce
 func allMutations() []mutation {
 	return slices.Concat(
 		mutations, protectionMutations, corosyncMutations, fencingMutations, replicaMutations, shortcutMutations, absentMutations,
-		migrationMutations, lrmMutations, isolationMutations, reasonMutations, evacuationMutations,
+		migrationMutations, lrmMutations, successionMutations, isolationMutations, reasonMutations, evacuationMutations,
 		commandMutations, policyMutations, rebootMutations,
 	)
 }
@@ -108,7 +108,7 @@ var mutations = []mutation{
 	{
 		name: "watchdog is updated without the lock", scenario: "restart-without-the-lock", breaks: []string{invariants.Locked, invariants.NotTwice},
 		rule: "The watchdog is updated only while the lock is refreshed, and for 20 seconds more.",
-		edit: edit{leaseLease, "l.env.Monotonic()-l.refreshed < min(l.cfg.Grace, l.timeouts.Grace)", "l.cfg.Grace > 0"},
+		edit: edit{leaseLease, "l.env.Monotonic() < l.graceEnd()", "l.cfg.Grace > 0"},
 	},
 	{
 		name: "silent daemon is waited for", scenario: "fast-node-fails", breaks: []string{invariants.Locked, invariants.NotTwice},
@@ -171,7 +171,7 @@ var mutations = []mutation{
 	{
 		name: "grace period is not shortened", scenario: "fast-node-fails", breaks: []string{invariants.Locked, invariants.NotTwice},
 		rule: "An LRM keeps to the grace period that its promise counts with.",
-		edit: edit{leaseLease, "min(l.cfg.Grace, l.timeouts.Grace)", "l.cfg.Grace"},
+		edit: edit{"internal/lease/grace.go", "min(l.cfg.Grace, l.timeouts.Grace)", "l.cfg.Grace"},
 	},
 	{
 		name: "off is not confirmed", scenario: "device-ignores-off", breaks: []string{invariants.Margin, invariants.NotTwice},

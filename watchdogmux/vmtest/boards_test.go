@@ -104,7 +104,7 @@ var boardCases = []boardCase{
 }
 
 func allCases() []vmCase {
-	all := slices.Clone(cases)
+	all := slices.Concat(cases, successionCases)
 	for _, c := range boardCases {
 		all = append(all, c.vmCase)
 	}

@@ -10,9 +10,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"pveha/watchdogmux/succession"
 )
 
 // TestMain runs the guest, or one of its programs, unless this process runs tests.
@@ -30,6 +33,12 @@ func TestMain(m *testing.M) {
 		// systemd also sets this to the process that receives the socket.
 		_ = os.Setenv("LISTEN_PID", strconv.Itoa(os.Getpid()))
 		must(unix.Exec(muxPath, []string{muxPath}, os.Environ()), "exec")
+	case filepath.Base(args[0]) == "client" && args[1] == "daemon":
+		runDaemon(succession.Role(args[2]))
+	case filepath.Base(args[0]) == "client" && args[1] == "protected":
+		os.Exit(reportOOMScores())
+	case filepath.Base(args[0]) == "client" && args[1] == "sleep":
+		time.Sleep(time.Hour)
 	case filepath.Base(args[0]) == "client":
 		os.Exit(client(args[1:]))
 	}
@@ -47,7 +56,7 @@ func TestMachineIsResetInTimeAndOnlyThen(t *testing.T) {
 	addPerl(t, r)
 	perl := writeInitrd(t, r, "perl")
 
-	for _, c := range cases {
+	for _, c := range slices.Concat(cases, successionCases) {
 		for _, dog := range dogs {
 			if c.dog != "" && c.dog != dog {
 				continue

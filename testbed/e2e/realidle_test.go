@@ -1,0 +1,98 @@
+//go:build e2e && real
+
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/e2e/bed"
+)
+
+// idleCost is what the daemons of all nodes have used so far.
+type idleCost struct {
+	cpu    map[string]int // by program, in nanoseconds
+	memory map[string]int // by program, resident, in KiB
+	writes int
+}
+
+var idlePrograms = []string{"watchdog-mux", "pve-ha-crm", "pve-ha-lrm"}
+
+func (c *cluster) idleCost() idleCost {
+	sum := func(node, command string) (total int) {
+		for _, field := range strings.Fields(c.run(node, "sh", "-c", command)) {
+			n, err := strconv.Atoi(field)
+			require.NoError(c.t, err)
+			total += n
+		}
+		return total
+	}
+	cost := idleCost{cpu: map[string]int{}, memory: map[string]int{}, writes: c.pmxcfsVersion()}
+	for _, node := range names {
+		for _, program := range idlePrograms {
+			dir := "/proc/" + strings.TrimSpace(c.run(node, "systemctl", "show", "--value", "-p", "MainPID", program))
+			cost.cpu[program] += sum(node, "cut -d' ' -f1 "+dir+"/task/*/schedstat")
+			cost.memory[program] += sum(node, "grep VmRSS "+dir+"/status | tr -dc 0-9")
+		}
+	}
+	return cost
+}
+
+// pmxcfsVersion returns the counter that pmxcfs raises with each change of its database. The mount does not show it,
+// so it is read from a copy of that database.
+func (c *cluster) pmxcfsVersion() int {
+	dir := c.t.TempDir()
+	for _, name := range []string{"config.db", "config.db-wal"} {
+		data, err := os.ReadFile(c.Node(names[0]).Disk("var/lib/pve-cluster/" + name))
+		require.NoError(c.t, err)
+		require.NoError(c.t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
+	}
+	const query = "import sqlite3, sys; print(sqlite3.connect(sys.argv[1]).execute('select max(version) from tree').fetchone()[0])"
+	out, err := exec.Command("python3", "-c", query, filepath.Join(dir, "config.db")).Output()
+	require.NoError(c.t, err)
+	version, err := strconv.Atoi(strings.TrimSpace(string(out)))
+	require.NoError(c.t, err)
+	return version
+}
+
+// TestIdleCost compares two idle clusters that run at the same time. One has the programs in [fromVariable].
+func TestIdleCost(t *testing.T) {
+	const (
+		idleTime = 4 * time.Minute
+		// edgeWrites are those of one round of each daemon, which may fall on either side of a sample.
+		edgeWrites = 20
+	)
+	clusters := []*cluster{newReal(t, bed.Real{Nodes: names, Programs: os.Getenv(fromVariable)}), newReal(t, bed.Real{Nodes: names})}
+	time.Sleep(idleTime / 2)
+	var before []idleCost
+	var began []time.Time
+	for _, c := range clusters {
+		began = append(began, time.Now())
+		before = append(before, c.idleCost())
+	}
+	var cpu, memory, writes [2]int
+	for i, c := range clusters {
+		time.Sleep(time.Until(began[i].Add(idleTime)))
+		after := c.idleCost()
+		release := []string{"other", "this"}[i]
+		for _, program := range idlePrograms {
+			used := after.cpu[program] - before[i].cpu[program]
+			cpu[i] += used
+			memory[i] += after.memory[program]
+			c.measured("%s release, %s: %.4f %% of a core, %d KiB", release, program,
+				100*float64(used/len(names))/float64(idleTime), after.memory[program]/len(names))
+		}
+		writes[i] = after.writes - before[i].writes
+		c.measured("%s release: %d changes in pmxcfs", release, writes[i])
+	}
+	require.LessOrEqual(t, float64(cpu[1])/float64(cpu[0]), 1.25, "CPU")
+	require.LessOrEqual(t, float64(memory[1])/float64(memory[0]), 1.25, "memory")
+	require.LessOrEqual(t, writes[1], writes[0]+edgeWrites)
+}
