@@ -33,3 +33,6 @@ func (n *Node) Context() context.Context {
 	}
 	return n.ctx
 }
+
+// Lifetime is for work that continues beside the rounds. It ends only when the environment is closed.
+func (n *Node) Lifetime() context.Context { return n.ctx }

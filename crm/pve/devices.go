@@ -19,13 +19,13 @@ const reviewInterval = 10
 // new reason. It is called in every round, because an agent may have been installed.
 func (c *CRM) usableDevices(written *hacfg.Fence) *hacfg.Fence {
 	if c.onlyKnown {
-		return fenceagent.Check(written, func(agent string) (*fenceagent.Metadata, error) { return c.fenceAgents.Describe(c.Context(), agent) }).Usable
+		return fenceagent.Check(written, func(agent string) (*fenceagent.Metadata, error) { return c.fenceAgents.Describe(c.Lifetime(), agent) }).Usable
 	}
 	now := c.Monotonic()
 	if written == c.fencing.written && now-c.fencing.reviewedAt < reviewInterval {
 		return c.fencing.usable
 	}
-	review := c.fenceAgents.Known(c.Context(), written)
+	review := c.fenceAgents.Known(c.Lifetime(), written)
 	var faults []string
 	for _, f := range review.Faults {
 		text := fmt.Sprintf("fence device '%s' is not used for node '%s' - %s line %d: %v",

@@ -70,5 +70,5 @@ func (c *CRM) parseFence(raw []byte) *hacfg.Fence {
 
 // StartAgent starts a fence agent. It is killed when the environment is closed.
 func (c *CRM) StartAgent(call fence.Call) fence.AgentRun {
-	return c.fenceAgents.Start(c.Context(), c.fencing.written, call, c.Wake)
+	return c.fenceAgents.Start(c.Lifetime(), c.fencing.written, call, c.Wake)
 }
