@@ -100,7 +100,7 @@ func TestForecastAgreesWithAFastNode(t *testing.T) {
 	}
 	t.Log(verdicts)
 	require.Len(t, verdicts, 3)
-	require.Greater(t, verdicts[Yes]+verdicts[No], verdicts[Possibly])
+	require.Equal(t, No, Predict(ha.FastTimeouts.Client, run(ha.DefaultTimeouts, nil, 0, 0).record).Reset, "without trouble")
 }
 
 func TestMeter(t *testing.T) {
