@@ -10,7 +10,8 @@ import (
 )
 
 // snapshotScript prints everything about the HA stack of a node that is visible to an
-// administrator: files with their modes and targets, diversions, units, processes.
+// administrator: files with their modes and targets, diversions, units, processes. The files
+// of incidents are left out, because the time at which a daemon first writes them varies.
 const snapshotScript = `
 export LC_ALL=C
 echo "== files"
@@ -18,7 +19,7 @@ find /usr/sbin /usr/libexec/pveha /usr/share/pve-ha-go /usr/share/bash-completio
     /usr/share/man/man1 /usr/share/man/man8 /usr/share/doc/pve-ha-go /etc/default /etc/systemd/system /usr/lib/systemd/system \
     /var/lib/pve-ha /var/lib/pve-ha-go /run -xdev \( -path /run/systemd -o -path /run/udev -o -path /usr/share/doc/pve-ha-go/docs \) -prune -o \
     \( -path '*pve-ha*' -o -path '*pveha*' -o -name '*ha-manager*' -o -name '*watchdog-mux*' \) \
-    ! -path '*.wants/*' ! -path '/run/pve-ha-lrm/*/*' -printf '%M %u:%g %p %l\n' 2>/dev/null | sed 's/ $//' | sort -k3
+    ! -path '*.wants/*' ! -name '*[-.]incidents*' ! -path '/run/pve-ha-lrm/*/*' -printf '%M %u:%g %p %l\n' 2>/dev/null | sed 's/ $//' | sort -k3
 echo "== versions in place"
 for file in /usr/sbin/ha-manager /usr/sbin/pve-ha-crm /usr/sbin/pve-ha-lrm /usr/sbin/watchdog-mux \
     /usr/share/bash-completion/completions/ha-manager /usr/share/man/man8/pve-ha-lrm.8.gz; do

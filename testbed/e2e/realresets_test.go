@@ -88,12 +88,18 @@ func TestRealResetByTheDiskIsExplained(t *testing.T) {
 			require.NoError(t, c.Boot(sick.Name))
 
 			finding := sick.Name + " went down without a shutdown"
-			c.printsSoon(sick.Name, "ha-manager doctor", finding)
-			if ofMaster {
+			c.printsSoon(sick.Name, "journalctl -b -u pve-ha-lrm -p warning", "this node went down")
+			if !ofMaster { // pmxcfs cannot start until the disk is repaired
+				c.awaitBootNotification(sick.Name)
+				sick.FailDiskWrites(0)
+				c.run(sick.Name, "sh", "-c", "systemctl reset-failed; systemctl restart pve-cluster corosync")
 				c.settle()
-				c.printsSoon(peer, "ha-manager doctor", finding)
-				c.printsSoon(peer, "ha-manager history "+sick.Name, "so this was no sudden power cut")
+				c.run(sick.Name, "systemctl", "restart", "pve-ha-lrm")
 			}
+			c.settle()
+			c.printsSoon(sick.Name, "ha-manager doctor", finding)
+			c.printsSoon(peer, "ha-manager doctor", finding)
+			c.printsSoon(peer, "ha-manager history "+sick.Name, "so this was no sudden power cut")
 			c.awaitBootNotification(sick.Name)
 			require.Len(t, c.bootNotifications(sick.Name), 1)
 			c.spared(stalled, sick.Name)
