@@ -104,6 +104,7 @@ PIDFile=
 ExecStart=
 ExecStart=%s/%s
 ExecStop=
+Restart=no
 `
 
 // usePerl replaces a daemon of a node.

@@ -198,6 +198,7 @@ const daemonUnit = `[Unit]
 Description=%[1]s
 Wants=pve-cluster.service watchdog-mux.service
 After=pve-cluster.service watchdog-mux.service
+StartLimitIntervalSec=0
 [Service]
 Type=forking
 ExecStart=/usr/sbin/%[2]s start
@@ -205,6 +206,9 @@ ExecStop=/usr/sbin/%[2]s stop
 PIDFile=/run/%[2]s.pid
 TimeoutStopSec=%[3]s
 KillMode=%[4]s
+ExecReload=/bin/kill -HUP $MAINPID
+Restart=on-failure
+RestartSec=2
 [Install]
 WantedBy=multi-user.target
 `
