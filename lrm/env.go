@@ -128,6 +128,8 @@ type GuestReports interface {
 	// ReportUnprotected publishes the guests that run here without a watchdog, and returns the version of
 	// that report.
 	ReportUnprotected(guests []ha.SID) (version int64)
+	// HasEmptyReport reports whether the last such report, of any process, is known to name no guest.
+	HasEmptyReport() bool
 	// ReportGuests publishes the guests that are on this node or may be started here. It retains the map.
 	ReportGuests(guests map[ha.SID]bool)
 	// IsDown reports whether an offline node is known to run no guest under its watchdog.

@@ -85,3 +85,5 @@ func (r *fakeRoll) ReportGuests(map[ha.SID]bool) {}
 func (r *fakeRoll) IsDown(string) bool { return false }
 
 func (r *fakeRoll) StopWatching() {}
+
+func (r *fakeRoll) HasEmptyReport() bool { return len(r.reported) == 0 }

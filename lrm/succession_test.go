@@ -104,3 +104,13 @@ func TestExitWithAnOpenWatchdogWaitsForNoSuccessor(t *testing.T) {
 	}
 	require.True(t, w.dog.abandoned)
 }
+
+func TestSuccessorContinuesTheReportOfUnprotectedGuests(t *testing.T) {
+	for _, last := range [][]ha.SID{nil, {"vm:100"}} {
+		w, l := successor(t)
+		w.reported = last
+		w.writeErr = errBroken
+		w.round(l)
+		require.ElementsMatch(t, last, w.reported)
+	}
+}

@@ -80,3 +80,6 @@ func (m membership) HasBootedSince(string, *ha.LRMStatus) bool { return false }
 
 // IsDown is false, so a list expires only by its age.
 func (m membership) IsDown(string) bool { return false }
+
+// HasEmptyReport returns true, because no reports are kept.
+func (m membership) HasEmptyReport() bool { return true }

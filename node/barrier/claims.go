@@ -20,6 +20,15 @@ func (b *Barrier) ReportUnprotected(guests []ha.SID) (version int64) {
 	return x.table[b.node].Version
 }
 
+// HasEmptyReport reports whether the last report of this node is known to name no guest. It may be that of an
+// earlier process.
+func (b *Barrier) HasEmptyReport() bool {
+	x := &b.exchange
+	last := x.table[b.node]
+	isLatest := !x.failed && last.Boot == x.boot && last.Version != 0 && last.Version == x.firstHand[b.node]
+	return isLatest && len(last.Guests) == 0
+}
+
 // ReportGuests takes the guests that are on this node or may be started here. The LRM calls it before a
 // start, and before it publishes its list. It keeps the map.
 func (b *Barrier) ReportGuests(guests map[ha.SID]bool) {

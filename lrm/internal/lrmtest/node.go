@@ -148,3 +148,6 @@ func (*Node) ReportGuests(map[ha.SID]bool) {}
 
 // IsDown is false, so a list expires only by its age.
 func (*Node) IsDown(string) bool { return false }
+
+// HasEmptyReport returns true.
+func (*Node) HasEmptyReport() bool { return true }

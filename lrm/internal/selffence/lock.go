@@ -34,6 +34,7 @@ type Env interface {
 	EnsureReplicated() bool
 	JoinedLately() bool
 	ReportUnprotected(guests []ha.SID) (version int64)
+	HasEmptyReport() bool
 }
 
 // Shutdown reports whether and how the LRM is going to exit, see package shutdown.

@@ -117,7 +117,9 @@ func (p *Lock) ReportUnprotected(listed map[ha.SID]ha.Presence) (version int64) 
 		return p.report(nil)
 	}
 	guests := slices.Clone(p.unprotected)
-	if !armed || !p.reported { // an earlier process may have reported them
+	stayedProtected := p.inheritance != settled && p.env.HasEmptyReport()
+	earlierProcessMayHaveReported := !p.reported && !stayedProtected
+	if !armed || earlierProcessMayHaveReported {
 		guests = slices.AppendSeq(guests, maps.Keys(listed))
 	}
 	return p.report(slices.DeleteFunc(guests, func(sid ha.SID) bool {

@@ -136,6 +136,9 @@ func (s *Manager) list(ctx context.Context) ([]string, error) {
 	return units, nil
 }
 
+// killWait is how long run waits for a systemctl that it has killed.
+const killWait = 2 * time.Second
+
 // run runs systemctl with arguments and returns its output.
 func (s *Manager) run(ctx context.Context, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
@@ -153,8 +156,8 @@ func (s *Manager) run(ctx context.Context, args ...string) (string, error) {
 	var err error
 	select {
 	case err = <-ended:
-	case <-ctx.Done(): // a process that waits for its disk cannot be killed
-		err = ctx.Err()
+	case <-time.After(s.timeout + killWait): // a process that waits for its disk cannot be killed
+		err = context.DeadlineExceeded
 	}
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", s.systemctl[0], err)
