@@ -166,6 +166,7 @@ nodes:
 
 .PHONY: e2e
 e2e: build nodes ## test the daemons on clusters of containers with systemd (needs root, Debian, mmdebstrap, iproute2, openipmi, fence-agents, sbd, snmp, snmpd, ansible-core and openssh-client)
+	$(GO) build -trimpath -tags faults -o bin/faults/ ./crm/cmd/pve-ha-crm ./lrm/cmd/pve-ha-lrm
 	$(GO) test -trimpath -c -tags e2e -o $(NODES)/ ./testbed/e2e
 	$(call run-clusters,testbed/e2e,90m) -test.parallel 64
 
@@ -330,6 +331,8 @@ $(NFPM):
 lint: $(LINT) lint-js lint-workflows ## run go vet and the linters, and check the formatting; FULL=1 also on the tests with Grafana's large SDK (needs npm)
 	$(GO) vet -trimpath -tags '$(TAGS)$(if $(FULL), prometheus)' ./...
 	$(LINT) run $(if $(FULL),--build-tags prometheus)
+	$(GO) vet -trimpath -tags faults ./internal/supervise
+	$(GO) test -trimpath -run TestGoroutinesAreSupervised ./testbed/repocheck
 	$(GO) vet -C etcd -trimpath -tags e2e ./...
 	cd etcd && ../$(LINT) run
 

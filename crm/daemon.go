@@ -89,6 +89,7 @@ type CRM struct {
 
 	abstainUntil   ha.Epoch // see stepDownIfStuck
 	stepDownNotice ha.Epoch // when it last sent a notice of that
+	declineAt      ha.Epoch // see DeclineSuccession
 
 	repeats     repeatFilter
 	statusError string // why the manager status cannot be read, as the log says already
@@ -207,6 +208,8 @@ func (c *CRM) changeState() {
 			c.enter(ha.CRMWaitForQuorum)
 			c.takeover.switchOffAwaited()
 			c.notifyOfAbsent()
+		case c.declinesSuccession():
+			c.enter(ha.CRMWaitForQuorum)
 		default:
 			c.absent = absentWait{}
 			c.takeover.replaceLostMaster()

@@ -34,7 +34,7 @@ func (c *CRM) stepDownIfStuck() {
 	c.releaseLock()
 	c.closeWatchdog()
 	c.enter(ha.CRMWaitForQuorum)
-	if c.abstainUntil == 0 || now-c.stepDownNotice >= noticePause {
+	if c.stepDownNotice == 0 || now-c.stepDownNotice >= noticePause {
 		c.stepDownNotice = now
 		c.env.Announce(n)
 	}
@@ -43,3 +43,52 @@ func (c *CRM) stepDownIfStuck() {
 
 // abstains reports whether this node has just given way as master.
 func (c *CRM) abstains() bool { return c.env.Monotonic() < c.abstainUntil }
+
+// handOverTime is for how long a defective master leaves a released lock to others, in seconds. It is short because
+// they may all have the same defect, and a master that completes a part of each round is better than none.
+const handOverTime = eventWait + standbyRoundTime
+
+// StepDown ends the term of a master whose rounds keep failing, and reports whether this CRM was the master.
+func (c *CRM) StepDown() bool {
+	if c.isStandby() {
+		return false
+	}
+	if c.manager != nil && c.manager.file.settlesIn() > 0 {
+		c.env.Sleep(int64(c.manager.file.settlesIn()))
+	}
+	c.handOver()
+	return true
+}
+
+func (c *CRM) handOver() {
+	var pause ha.Epoch = abstention
+	if c.withdrawTimeouts() && c.env.ReleaseManagerLock() {
+		pause = handOverTime
+	}
+	c.closeWatchdog()
+	c.enter(ha.CRMWaitForQuorum)
+	c.abstainUntil = c.env.Monotonic() + pause
+}
+
+// DeclineSuccession keeps a CRM that crashes repeatedly from continuing the term of its previous process. The lock
+// belongs to the node, so each new process would otherwise refresh it, and no other CRM could become master.
+func (c *CRM) DeclineSuccession() { c.declineAt = c.env.Monotonic() + settleTime }
+
+// declinesSuccession releases the lock of the previous process if that is due, and reports whether this round must
+// leave the lock alone. If the process does not live long enough for that, the lock expires.
+func (c *CRM) declinesSuccession() bool {
+	if c.declineAt == 0 {
+		return false
+	}
+	status, err := c.env.ReadManagerStatus()
+	wasMaster := err == nil && status.MasterNode == c.env.NodeName()
+	if wasMaster && c.env.Monotonic() < c.declineAt {
+		return true
+	}
+	c.declineAt = 0
+	if wasMaster && c.takeLock() {
+		c.log(ha.LevelWarning, "this CRM has crashed repeatedly, and leaves the manager lock to another node")
+		c.handOver()
+	}
+	return wasMaster
+}

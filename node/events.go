@@ -43,20 +43,23 @@ func (n *Node) Watch(ctx context.Context, cfg store.WatchConfig, sources []Sourc
 	if !n.cfg.Links.Off {
 		loops.Go(supervise.Links, func() { n.links.Run(ctx) })
 	}
-	n.watchFiles(ctx, cfg, matters)
+	observe := func([]store.Event, bool) {}
+	if o := n.observer(); o != nil {
+		changes := newBacklog()
+		observe = changes.add
+		cfg.Late = o.late
+		loops.Go(supervise.Changes, func() { changes.deliver(ctx, o) })
+	}
+	n.watchFiles(ctx, cfg, matters, observe)
 	loops.Wait()
 }
 
 // watchFiles wakes the daemon for every batch of changes that contains one that
 // matters.
-func (n *Node) watchFiles(ctx context.Context, cfg store.WatchConfig, matters func(store.Event) bool) {
-	o := n.observer()
-	if o != nil {
-		cfg.Late = o.late
-	}
+func (n *Node) watchFiles(ctx context.Context, cfg store.WatchConfig, matters func(store.Event) bool, observe func(batch []store.Event, woken bool)) {
 	watcher := n.Files.Watch(ctx, cfg)
 	defer watcher.Close()
-	o.observe([]store.Event{{Change: store.MountBack}}, true)
+	observe([]store.Event{{Change: store.MountBack}}, true)
 	for batch := range watcher.Events() {
 		wake := false
 		for _, e := range batch {
@@ -67,7 +70,7 @@ func (n *Node) watchFiles(ctx context.Context, cfg store.WatchConfig, matters fu
 		if wake {
 			n.waker.Wake()
 		}
-		o.observe(batch, wake)
+		observe(batch, wake)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/internal/platform"
 	"pveha/internal/store"
 )
@@ -22,6 +23,8 @@ type cachedMembers struct {
 	known   bool
 	at      time.Duration // by Boot, before the call
 	members store.Members
+
+	observed *history.View // the last one that was passed to the history
 }
 
 // forget makes the next call ask again.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"reflect"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 	"pveha/node/recorder"
 )
 
@@ -35,13 +37,10 @@ func (o *observer) late(by time.Duration) {
 	}
 }
 
-// observe passes a batch of changes to the change recorder. It runs in the goroutine of the watch, after the daemon was
+// observe passes a batch of changes to the change recorder. It runs in a goroutine of its own, after the daemon was
 // woken. woken says whether the batch mattered to the daemon. If the manager status was merely rewritten, only the
 // policy file is read.
 func (o *observer) observe(batch []store.Event, woken bool) {
-	if o == nil {
-		return
-	}
 	if since := o.paused.Swap(nil); since != nil {
 		o.changes.RecordPause(*since)
 	}
@@ -130,9 +129,14 @@ func (n *Node) observeMembers(last time.Duration, members store.Members, err err
 		return
 	}
 	if pause := n.clock.Boot() - last; last != 0 && pause > 2*recorder.ObservationGap { // a round may wait for a write
-		n.changes.RecordPause(n.clock.Now().Add(-pause))
+		supervise.Call(supervise.Changes, func() { n.changes.RecordPause(n.clock.Now().Add(-pause)) })
+		n.members.observed = nil
 	}
-	n.changes.ObserveView(viewOf(members, err))
+	view := viewOf(members, err)
+	isNew := !reflect.DeepEqual(n.members.observed, &view)
+	if isNew && supervise.Call(supervise.Changes, func() { n.changes.ObserveView(view) }) {
+		n.members.observed = &view
+	}
 }
 
 // viewOf converts the result of a membership query for the history.

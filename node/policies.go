@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 )
 
 const (
@@ -71,14 +73,27 @@ type readTraits struct {
 var _ policy.Source = (*Node)(nil)
 
 // Policies implements [policy.Source].
-func (n *Node) Policies() *policy.Applied { return n.policies.apply() }
+func (n *Node) Policies() *policy.Applied { return ifCurrent(n.policies.apply) }
+
+var noPolicies = &policy.Applied{}
+
+var errPoliciesFailed = errors.New("the policies have failed")
+
+// ifCurrent returns no policies if their part has failed, because the last ones may since have been changed or removed.
+func ifCurrent(read func() *policy.Applied) *policy.Applied {
+	applied := read()
+	if !supervise.IsCurrent(supervise.Policies) {
+		return noPolicies
+	}
+	return applied
+}
 
 // SpreadGroups returns [policy.Applied.SpreadGroups]. Without a spread policy it reads only the policy file, whatever
 // the other policies depend on.
 func (n *Node) SpreadGroups() map[string][]ha.SID {
 	file, err := n.policies.readFile()
 	if err != nil {
-		return n.policies.last().SpreadGroups
+		return ifCurrent(n.policies.last).SpreadGroups
 	}
 	spreads := func(p *hacfg.Policy) bool { return p.Type == hacfg.SpreadPolicy && !p.Disabled }
 	if !slices.ContainsFunc(file.List, spreads) {
@@ -111,15 +126,15 @@ func (c *cachedPolicies) apply() *policy.Applied {
 	if err != nil || from == c.from {
 		return c.applied
 	}
-	cluster, misses := policy.Cluster{Services: services, Traits: c.traitsOf, Rules: from.rules}, c.misses
+	cluster, misses := policy.Cluster{Services: services, Rules: from.rules}, c.misses
 	if from.datacenter != nil {
 		cluster.RegisteredTags = from.datacenter.RegisteredTags
 	}
 	if from.pools != nil {
 		cluster.Pools = *from.pools
 	}
-	applied := policy.Apply(from.file, cluster)
-	if c.misses != misses {
+	applied := c.evaluate(from.file, cluster)
+	if applied == nil || c.misses != misses {
 		return c.applied
 	}
 	for _, note := range applied.Notes {
@@ -131,11 +146,44 @@ func (c *cachedPolicies) apply() *policy.Applied {
 	return applied
 }
 
+// evaluate applies the policies, or returns nil if that fails. A supervised call must not wait for the cluster store,
+// so it only notes which guests it needs. These are then read, and the call is repeated.
+func (c *cachedPolicies) evaluate(file *hacfg.Policies, cluster policy.Cluster) *policy.Applied {
+	traits := map[ha.SID]guest.Traits{}
+	for {
+		missing := map[ha.SID]bool{}
+		cluster.Traits = func(sid ha.SID) guest.Traits {
+			if _, isRead := traits[sid]; !isRead {
+				missing[sid] = true
+			}
+			return traits[sid]
+		}
+		applied := supervise.Ask(supervise.Policies, func() *policy.Applied { return policy.Apply(file, cluster) })
+		if applied == nil || len(missing) == 0 {
+			return applied
+		}
+		for _, sid := range slices.Sorted(maps.Keys(missing)) {
+			traits[sid] = c.traitsOf(sid)
+		}
+	}
+}
+
 func (c *cachedPolicies) readFile() (*hacfg.Policies, error) {
-	return c.file.Read(c.env, store.PoliciesFile, func(raw []byte) *hacfg.Policies {
-		file, problems := hacfg.ParsePolicies(store.PoliciesFile, raw)
+	if !supervise.IsCurrent(supervise.Policies) {
+		return nil, errPoliciesFailed
+	}
+	raw, err := c.env.Read(store.PoliciesFile)
+	if err != nil {
+		return nil, err
+	}
+	return c.file.parsed(raw, func(raw []byte) (*hacfg.Policies, error) {
+		var file *hacfg.Policies
+		var problems []hacfg.Problem
+		if !supervise.Call(supervise.Policies, func() { file, problems = hacfg.ParsePolicies(store.PoliciesFile, raw) }) {
+			return nil, errPoliciesFailed
+		}
 		c.env.LogProblems(problems)
-		return file
+		return file, nil
 	})
 }
 

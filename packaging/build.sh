@@ -13,7 +13,7 @@ cd "$(dirname "$0")/.."
 stage() {
     rm -rf "$STAGE"
     mkdir -p "$STAGE"/{bin,sbin,libexec,observer,docs,man1,man8}
-    local build=(env GOOS=linux GOARCH="$1" "${GO:-go}" build -buildvcs=false -trimpath
+    local build=(env GOOS=linux GOARCH="$1" "${GO:-go}" build -tags= -buildvcs=false -trimpath
         -ldflags "-s -w -buildid= -X pveha/internal/version.Number=$VERSION")
     "${build[@]}" -o "$STAGE/libexec/" ./crm/cmd/pve-ha-crm ./lrm/cmd/pve-ha-lrm ./hactl/cmd/{ha-manager,pve-ha-exposition} ./watchdogmux/cmd/watchdog-mux
     "${build[@]}" -o "$STAGE/sbin/" ./packaging/cmd/pve-ha-switch

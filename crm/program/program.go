@@ -29,6 +29,7 @@ func CRM(c Config) launch.Program {
 		Name:     "pve-ha-crm",
 		StopWait: time.Minute, // as the Perl stack
 		Store:    c.Store,
+		Notify:   c.Notify,
 		Open:     c.open,
 	}
 }
@@ -49,7 +50,7 @@ func (c Config) open(cfg node.Config) (parts launch.Parts, err error) {
 	}
 	core := crm.Config{Record: cfg.Record}
 	if recorded {
-		core.Observer = replay.NewRecorder(cfg.Record)
+		core.Observer = &supervisedObserver{observer: replay.NewRecorder(cfg.Record)}
 	}
 	parts.Environment, parts.Start = env, func() launch.Rounds { return crm.New(env, core) }
 	return parts, nil

@@ -60,9 +60,11 @@ func (w *ClusterLog) run() {
 		lines := w.digest.Take(time.Since(w.began), last)
 		w.mu.Unlock()
 		for _, line := range lines {
-			if err := w.send(line); err != nil {
-				w.log(ha.Entry{Level: ha.LevelWarning, Text: err.Error() + " - not written: " + line.Text})
-			}
+			supervise.Step(supervise.ClusterLog, func() {
+				if err := w.send(line); err != nil {
+					w.log(ha.Entry{Level: ha.LevelWarning, Text: err.Error() + " - not written: " + line.Text})
+				}
+			})
 		}
 	}
 }

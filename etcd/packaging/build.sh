@@ -10,7 +10,7 @@ stage() {
     rm -rf "$STAGE"
     mkdir -p "$STAGE"/{libexec,man}
     local go=(env GOOS=linux GOARCH="$1" "${GO:-go}")
-    local flags=(-buildvcs=false -trimpath -ldflags "-s -w -buildid= -X pveha/internal/version.Number=$VERSION" -o "$STAGE/libexec/")
+    local flags=(-tags= -buildvcs=false -trimpath -ldflags "-s -w -buildid= -X pveha/internal/version.Number=$VERSION" -o "$STAGE/libexec/")
     "${go[@]}" build -C etcd "${flags[@]}" ./cmd/pve-ha-etcd
     "${go[@]}" build "${flags[@]}" ./hactl/cmd/pve-ha-exposition ./watchdogmux/cmd/watchdog-mux
     "${GO:-go}" run -trimpath ./hactl/cmd/ha-manager-docs "$STAGE/man" etcd

@@ -70,6 +70,7 @@ func addsVotes(w *world) {
 // deeds are tried in this order.
 var deeds = []deed{
 	{"cluster reboot --resume|/ha/go-drain instead", corrects},
+	{"stack trace|then run 'systemctl restart pve-ha-lrm", does(noDefects)},
 	{"systemctl reload pvedaemon", does(reloadWeb)},
 	{"(?i)install (a release of )?pve-ha-go-web", does(installWeb)},
 	{"find /etc/pve/priv/lock/domain-ha", does(func(w *world) { w.locked, w.manager.Timestamp = 0, now })},

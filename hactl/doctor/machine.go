@@ -18,6 +18,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/node/crashlog"
 )
 
 // Programs is the directory of the pve-ha-go programs.
@@ -134,6 +135,7 @@ func (m *Machine) Driver() string {
 type localFacts struct {
 	units         map[string]Unit
 	switched      map[string]bool // by daemon: its file in /usr/sbin belongs to pve-ha-go
+	defects       map[string]crashlog.State
 	driver        string
 	perlPackage   string // its version
 	downLinks     []link
@@ -169,6 +171,7 @@ func (l *localFacts) ask(what string, err error) {
 func (m *Machine) gather(c hacfg.Corosync) localFacts {
 	l := localFacts{units: map[string]Unit{}, switched: map[string]bool{}, driver: m.Driver(), isolation: m.Isolation()}
 	l.ask("which daemons run", m.units(&l))
+	m.readDefects(&l)
 	l.web = m.web()
 	// Without the package, no setting is newer than pve-ha-go.
 	if out, err := m.Run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Version}", "pve-ha-manager"); err == nil {

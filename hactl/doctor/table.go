@@ -655,6 +655,18 @@ var Checks = []Check{
 		Finds: "a daemon of this node does not run",
 	},
 	{
+		Name: "daemon-rounds", Severity: Critical, By: Doctor, Needs: Resources, run: failingRounds,
+		Finds: "the rounds of a daemon of this node have kept failing within the last ten minutes",
+	},
+	{
+		Name: "daemon-crashed", Severity: Warning, By: Doctor, run: crashedDaemons,
+		Finds: "a daemon of this node has crashed or was killed within the last day",
+	},
+	{
+		Name: "daemon-part", Severity: Warning, By: Doctor, run: failedParts,
+		Finds: "an optional part of a daemon of this node has failed, hangs or is switched off",
+	},
+	{
 		Name: "daemon-disabled", Severity: Warning, By: Doctor, Needs: Resources, run: daemonsDisabled,
 		Finds: "a daemon of this node would not start at boot",
 	},

@@ -140,6 +140,10 @@ func (l *testLoop) RequestShutdown() {
 	l.ending = true
 }
 
+func (l *testLoop) RoundPanicked(defect Defect) {
+	l.log(ha.Entry{Level: ha.LevelInfo, Text: "the loop learns of " + defect.Cause})
+}
+
 func (l *testLoop) Reload() { l.log(ha.Entry{Level: ha.LevelInfo, Text: "reloaded"}) }
 
 func (l *testLoop) Wake() {

@@ -40,6 +40,8 @@ type Loop interface {
 	// Iterate runs one round. It returns false when the daemon has to end. After an
 	// error the round was aborted; the next one may succeed.
 	Iterate() (alive bool, err error)
+	// RoundPanicked is called after a panic in Iterate. If it panics itself, the process ends.
+	RoundPanicked(Defect)
 	// RequestShutdown makes the daemon end as soon as it safely can. Only the first
 	// call counts.
 	RequestShutdown()
@@ -47,8 +49,15 @@ type Loop interface {
 	Reload()
 	// Wake ends the wait of the current round. Any goroutine may call it.
 	Wake()
-	// Close releases everything that the daemon holds.
+	// Close releases everything that the daemon holds. It is not called if the process crashes.
 	Close()
+}
+
+// Defect is a panic in a round.
+type Defect struct {
+	Cause, Stack string
+	// Restartable means that the daemon runs under systemd and is not being stopped, so a crash is followed by a start.
+	Restartable bool
 }
 
 // Exit codes of the Perl daemons.

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -48,8 +49,8 @@ func (c *command) serve(s serving) int {
 		s.ready(err)
 		return exitFailure
 	}
-	defer loop.Close()
 	d.loop = loop
+	d.restartable = s.notify != ""
 	d.watched = c.Getenv("WATCHDOG_USEC") != ""
 	d.notifier, err = sdnotify.New(s.notify)
 	if err != nil {
@@ -64,6 +65,7 @@ func (c *command) serve(s serving) int {
 	d.run(messages)
 	d.notifier.Send("STOPPING=1")
 	d.log(ha.LevelInfo, "server stopped")
+	loop.Close() // not deferred, because a panic must not look like an orderly exit
 	return exitOK
 }
 
@@ -73,6 +75,8 @@ type served struct {
 	loop     Loop
 	notifier *sdnotify.Notifier
 	watched  bool // systemd expects a message after every round
+
+	restartable bool // see [Defect]
 }
 
 // catchSignals subscribes to the signals that the Perl daemons handle, and ignores
@@ -95,7 +99,7 @@ func (d *served) run(messages <-chan os.Signal) {
 				waiting = false
 			}
 		}
-		alive, err := d.iterate()
+		alive, err := d.iterate(messages)
 		if err != nil {
 			d.log(ha.LevelErr, fmt.Sprintf("got unexpected error - %s", strings.TrimSpace(err.Error())))
 		}
@@ -111,18 +115,27 @@ func (d *served) run(messages <-chan os.Signal) {
 	}
 }
 
-// iterate runs a round. A panic must not end the daemon, because the watchdog would
-// reset the machine. It counts as an error of the round, like any failure in a round of
-// the Perl daemons. If every round panics, the lock and the watchdog are not updated,
-// and the machine is reset as it should be.
-func (d *served) iterate() (alive bool, err error) {
+// iterate runs a round. A panic counts as an error of the round, like any failure in a round of the Perl daemons.
+// The loop decides what follows if that keeps happening.
+func (d *served) iterate(pending <-chan os.Signal) (alive bool, err error) {
+	defect := catch(func() { alive, err = d.loop.Iterate() })
+	if defect == nil {
+		return alive, err
+	}
+	d.log(ha.LevelErr, fmt.Sprintf("a defect ended this round: %s\n%s", defect.Cause, defect.Stack))
+	defect.Restartable = d.restartable && len(pending) == 0
+	d.loop.RoundPanicked(*defect)
+	return true, errors.New(defect.Cause)
+}
+
+func catch(round func()) (defect *Defect) {
 	defer func() {
-		if defect := recover(); defect != nil {
-			d.log(ha.LevelErr, fmt.Sprintf("a defect ended this round: %v\n%s", defect, debug.Stack()))
-			alive, err = true, fmt.Errorf("%v", defect)
+		if cause := recover(); cause != nil {
+			defect = &Defect{Cause: fmt.Sprint(cause), Stack: string(debug.Stack())}
 		}
 	}()
-	return d.loop.Iterate()
+	round()
+	return nil
 }
 
 // pause waits until the next round, or until a signal arrives.
@@ -153,6 +166,7 @@ func (d *served) take(sig os.Signal) {
 		d.loop.Reload()
 		d.notifier.Send("READY=1")
 	default:
+		d.restartable = false
 		d.loop.RequestShutdown()
 	}
 }

@@ -257,6 +257,7 @@ func TestRoundThatPanicsIsReportedAndTheNextFollows(t *testing.T) {
 	await.True(t, "it has failed", func() bool { return strings.Contains(l.log(), "err: got unexpected error - a defect\n") })
 	require.Contains(t, l.log(), "err: a defect ended this round: a defect\ngoroutine ")
 	require.Contains(t, l.log(), "(*testLoop).Iterate", "with its place")
+	require.Contains(t, l.log(), "the loop learns of a defect")
 	require.NoError(t, cmd.Process.Signal(unix.SIGTERM))
 	require.NoError(t, end(), "and it still ends as it should")
 }

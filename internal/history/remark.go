@@ -14,7 +14,8 @@ const (
 	SubjectRetry     Subject = "retry"
 	SubjectCluster   Subject = "cluster" // its shutdown and start
 	SubjectIsolation Subject = "isolation"
-	SubjectDrain     Subject = "drain" // also a reboot of the cluster
+	SubjectDrain     Subject = "drain"  // also a reboot of the cluster
+	SubjectDaemon    Subject = "daemon" // its crashes, and the failures of its parts
 )
 
 // Remark is something that a daemon did or left undone for the sake of a guest, and why.

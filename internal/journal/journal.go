@@ -141,7 +141,7 @@ func (j *Journal) writeAll() {
 	for q := range j.queue {
 		j.writeDropped(q.dropped)
 		if !q.sync {
-			j.write(q.Entry)
+			supervise.Step(supervise.Log, func() { j.write(q.Entry) })
 			continue
 		}
 		select {

@@ -32,7 +32,7 @@ func runCallback(p Part, f func()) {
 		defer s.contain(p)
 	}
 	if s != nil && p.Class() == Essential {
-		injectFault(p)
+		injectFault(p.String())
 	}
 	f()
 }

@@ -10,12 +10,12 @@ import (
 // faultDir is where a test on containers requests faults, with files such as "metrics.panic" and "metrics.hang".
 const faultDir = "/run/pve-ha-injected-faults/"
 
-// injectFault makes a part panic, or hang for as long as the test requests it.
-func injectFault(p Part) {
-	if isRequested(p.String() + ".panic") {
-		panic("injected fault in " + p.String())
+// injectFault makes a part or the rounds panic, or hang for as long as the test requests it.
+func injectFault(name string) {
+	if isRequested(name + ".panic") {
+		panic("injected fault in " + name)
 	}
-	for isRequested(p.String() + ".hang") {
+	for isRequested(name + ".hang") {
 		time.Sleep(time.Second)
 	}
 }

@@ -3,4 +3,4 @@
 package supervise
 
 // injectFault does nothing in the installed programs. See inject.go.
-func injectFault(Part) {}
+func injectFault(string) {}

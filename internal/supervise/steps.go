@@ -109,7 +109,7 @@ func (s *supervisor) begin(p Part) *step {
 func (s *supervisor) execute(p Part, work *step, f func()) (completed bool) {
 	defer s.end(p, work)
 	defer s.contain(p)
-	injectFault(p)
+	injectFault(p.String())
 	f()
 	return true
 }
@@ -140,6 +140,7 @@ func Check() {
 	if s == nil {
 		return
 	}
+	injectFault("rounds")
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	gap := min(time.Since(s.checked), maxCheckGap)

@@ -111,11 +111,20 @@ func Report(f func()) (done <-chan struct{}) {
 
 // contain recovers from a panic of a part. It has to be deferred.
 func (s *supervisor) contain(p Part) {
-	defect := recover()
-	if defect == nil {
-		return
+	if defect := recover(); defect != nil {
+		s.panicked(p, fmt.Sprint(defect))
 	}
-	failure := Failure{Part: p, Cause: fmt.Sprintf("panic: %.200s", fmt.Sprint(defect)), Stack: string(debug.Stack())}
+}
+
+// Recovered reports a panic from which a part recovers by itself. The deferred function calls it.
+func Recovered(p Part, defect string) {
+	if s := current.Load(); s != nil {
+		s.panicked(p, defect)
+	}
+}
+
+func (s *supervisor) panicked(p Part, defect string) {
+	failure := Failure{Part: p, Cause: fmt.Sprintf("panic: %.200s", defect), Stack: string(debug.Stack())}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fail(failure)

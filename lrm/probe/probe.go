@@ -3,6 +3,7 @@ package probe
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -165,7 +166,9 @@ func (p *Probe) runInSlot(slots chan struct{}, r health.Request, look func(*heal
 	defer supervise.AfterFunc(supervise.Health, slotTime, free).Stop()
 	r.At += ha.Epoch(time.Since(asked) / time.Second)
 	o := health.Observation{Request: r}
-	if err := look(&o); err != nil {
+	err := errors.New("the health probes have failed")
+	supervise.Step(supervise.Health, func() { err = look(&o) })
+	if err != nil {
 		return health.Observation{Request: r, Trouble: err.Error()}
 	}
 	return o

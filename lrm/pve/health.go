@@ -18,12 +18,14 @@ type Probe interface {
 }
 
 // PollAgent implements [lrm.HealthProber].
-func (l *LRM) PollAgent(sid ha.SID) bool { return l.probe != nil && l.probe.PollAgent(sid) }
+func (l *LRM) PollAgent(sid ha.SID) bool {
+	return l.probe != nil && supervise.Ask(supervise.Health, func() bool { return l.probe.PollAgent(sid) })
+}
 
 // Examine implements [lrm.HealthProber].
 func (l *LRM) Examine(requests []health.Request) {
 	if l.probe != nil {
-		l.probe.Examine(requests)
+		supervise.Call(supervise.Health, func() { l.probe.Examine(requests) })
 	}
 }
 
@@ -32,7 +34,7 @@ func (l *LRM) TakeObservations() []health.Observation {
 	if l.probe == nil {
 		return nil
 	}
-	return l.probe.TakeObservations()
+	return supervise.Ask(supervise.Health, l.probe.TakeObservations)
 }
 
 // PublishedHealth implements [lrm.HealthReports].

@@ -13,6 +13,7 @@ import (
 	"pveha/lrm/worker"
 	"pveha/node"
 	"pveha/node/launch"
+	"pveha/node/notify"
 )
 
 // RunDir is the directory for results of workers. It is empty after a boot.
@@ -29,7 +30,8 @@ const (
 
 // ProgramConfig holds what differs between the LRM for Proxmox VE and the LRM for etcd.
 type ProgramConfig struct {
-	Store func() (launch.Cluster, error) // see [launch.Program]
+	Store  func() (launch.Cluster, error) // see [launch.Program]
+	Notify notify.Config                  // see [launch.Program]
 	// Open completes the configuration of the daemon's environment, which has the node and the workers.
 	Open func(*Config) (Services, error)
 	// Agent returns the agent of a worker, for its one command.
@@ -50,7 +52,7 @@ type Services struct {
 
 // Program assembles the program pve-ha-lrm: the daemon and its worker subcommand.
 func Program(c ProgramConfig) launch.Program {
-	p := launch.Program{Name: programName, StopWait: stopWait, Store: c.Store, Open: c.open}
+	p := launch.Program{Name: programName, StopWait: stopWait, Store: c.Store, Notify: c.Notify, Open: c.open}
 	p.Verbs = map[string]func([]string) int{workerVerb: func(args []string) int { return c.runWorker(p.OpenStore, args) }}
 	p.Verbs[remains.FlushVerb] = remains.FlushMain
 	return p

@@ -14,6 +14,7 @@ import (
 	"pveha/cfgparse/policy"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 	"pveha/lrm/internal/diskstate"
 	"pveha/lrm/internal/storagecfg"
 	"pveha/node/replication"
@@ -80,8 +81,13 @@ func NewMonitor(cfg MonitorConfig) *Monitor {
 // SetPolicies tells the monitor which guests have move-after. It is safe to call while the monitor runs.
 func (m *Monitor) SetPolicies(applied *policy.Applied) { m.policies.Store(applied) }
 
-// Conditions returns the latest observations.
-func (m *Monitor) Conditions() ha.Conditions { return *m.current.Load() }
+// Conditions returns the latest observations, or none if the monitor has failed or hangs.
+func (m *Monitor) Conditions() ha.Conditions {
+	if !supervise.IsCurrent(supervise.Storage) {
+		return ha.Conditions{}
+	}
+	return *m.current.Load()
+}
 
 // Changed is readable when the condition of a storage has changed.
 func (m *Monitor) Changed() <-chan struct{} { return m.changed }
@@ -89,8 +95,9 @@ func (m *Monitor) Changed() <-chan struct{} { return m.changed }
 // Run observes until the context is done.
 func (m *Monitor) Run(ctx context.Context) {
 	defer m.setProbes(nil)
-	for {
-		m.step(ctx, time.Now())
+	ctx, endDiskWatches := context.WithCancel(ctx)
+	defer endDiskWatches()
+	for supervise.Step(supervise.Storage, func() { m.step(ctx, time.Now()) }) {
 		pause := max(time.Until(m.nextCheck), time.Second)
 		if len(m.probes) > 0 {
 			pause = time.Second
@@ -104,7 +111,7 @@ func (m *Monitor) Run(ctx context.Context) {
 }
 
 func (m *Monitor) step(ctx context.Context, now time.Time) {
-	last := m.Conditions()
+	last := *m.current.Load()
 	next := ha.Conditions{Replicas: last.Replicas, ReplicationFault: last.ReplicationFault, Storages: map[string]ha.Condition{}}
 	if !now.Before(m.nextCheck) {
 		m.nextCheck = now.Add(checkInterval)

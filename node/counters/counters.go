@@ -73,6 +73,9 @@ func (t *Counters) Close() {
 	}
 }
 
+// Withdraw removes the file until its next write, so that the counts are unknown instead of stale.
+func (t *Counters) Withdraw() { _ = os.Remove(t.file) } // there may be none
+
 func (t *Counters) scheduleWrite() {
 	select {
 	case t.due <- struct{}{}:
@@ -82,7 +85,7 @@ func (t *Counters) scheduleWrite() {
 
 func (t *Counters) writeLoop() {
 	defer close(t.ended)
-	defer func() { _ = os.Remove(t.file) }() // there may be none
+	defer t.Withdraw()
 	var last time.Time
 	for {
 		select {

@@ -17,6 +17,8 @@ import (
 	"pveha/internal/supervise"
 	"pveha/node"
 	"pveha/node/counters"
+	"pveha/node/crashlog"
+	"pveha/node/notify"
 	"pveha/node/recorder"
 	"pveha/node/resetlog"
 	"pveha/watchdogmux/wdconfig"
@@ -30,6 +32,8 @@ type Program struct {
 	Verbs map[string]func(args []string) int
 	// Store opens the cluster store. Nil is [OpenPmxcfs].
 	Store func() (Cluster, error)
+	// Notify says how failures of the daemon itself are announced.
+	Notify notify.Config
 	// Open creates the parts of the daemon, in its own process.
 	Open func(node.Config) (Parts, error)
 }
@@ -45,6 +49,7 @@ type Parts struct {
 // Environment is the environment of the daemon; crm/pve and lrm/pve have one each.
 type Environment interface {
 	ReportReset()
+	SurvivesCrash() bool
 	Run(ctx context.Context)
 	Close()
 }
@@ -83,6 +88,8 @@ type launched struct {
 	watch      supervise.Group
 	record     *recorder.Recorder
 	counters   *counters.Counters
+	defects    *defects
+	failed     failedRounds
 }
 
 func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
@@ -99,15 +106,23 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 	l := &launched{waker: node.NewWaker(), closeStore: cluster.Close}
 	source := history.SourceOf(cluster.Node, history.Program(strings.TrimPrefix(p.Name, "pve-ha-")))
 	l.record = recorder.Open(recorder.Config{Dir: recorder.DefaultDir, Source: source, Settings: wdconfig.File, Log: log, Patience: recordWait})
+	l.defects = &defects{
+		daemon: p.Name, node: cluster.Node, log: log, record: l.record.Record,
+		file: crashlog.StateFileOf(crashlog.RunDir, p.Name), traces: crashlog.TracesOf(node.DefaultStateDir, p.Name),
+		deliver: func(m notify.Message) error { return notify.Deliver(p.Notify, m) },
+	}
+	supervise.Start(supervise.Config{Failed: l.defects.partFailed, Changed: l.defects.partsChanged})
+	crashesRepeatedly := l.defects.begin()
 	l.counters = counters.Open(counters.DefaultDir, source)
 	record := func(e history.Event) {
-		l.counters.Record(e)
+		supervise.Call(supervise.Metrics, func() { l.counters.Record(e) })
 		l.record.Record(e)
 	}
-	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: BootID(), Log: log, Record: record, RecordThen: l.record.RecordThen, RunDir: resetlog.DefaultRunDir, Round: l.counters.ObserveRound, Waker: l.waker}); err != nil {
+	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: BootID(), Log: log, Record: record, RecordThen: l.record.RecordThen, RunDir: resetlog.DefaultRunDir, Round: l.observeRound, Waker: l.waker}); err != nil {
 		l.counters.Close()
 		l.record.Close()
 		l.closeStore()
+		l.defects.close()
 		return nil, err
 	}
 	l.parts.Environment.ReportReset()
@@ -115,7 +130,14 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 	l.stop = stop
 	l.watch.Go(supervise.Events, func() { l.parts.Environment.Run(ctx) })
 	l.Rounds = l.parts.Start()
+	if master, isReplaceable := l.Rounds.(Replaceable); isReplaceable && crashesRepeatedly {
+		master.DeclineSuccession()
+	}
 	return l, nil
+}
+
+func (l *launched) observeRound(took time.Duration) {
+	supervise.Call(supervise.Metrics, func() { l.counters.ObserveRound(took) })
 }
 
 // Reload makes the daemon drop what it has loaded from other Debian packages.
@@ -139,6 +161,7 @@ func (l *launched) Close() {
 	l.record.Close()
 	l.counters.Close()
 	l.closeStore()
+	l.defects.close()
 }
 
 // BootID returns the first eight digits of the kernel's boot ID, or "" if it is unavailable.

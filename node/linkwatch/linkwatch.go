@@ -11,10 +11,12 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/supervise"
 )
 
 // netlinkOrder is the byte order of netlink messages.
@@ -43,6 +45,8 @@ type Watch struct {
 	log     func(ha.Entry)
 	now     func() time.Time
 	changed func()
+
+	down atomic.Pointer[map[string]time.Time] // published, so that no round waits for the watch
 
 	mu    sync.Mutex
 	exact bool                 // links with the cluster's addresses were found once
@@ -123,6 +127,7 @@ func (w *Watch) update(table *linkTable, addresses []netip.Addr, now time.Time) 
 			lines = append(lines, linkLine(ha.LevelWarning, "cluster network link '%s' %s", name, what))
 		}
 	}
+	w.down.Store(new(w.listDown()))
 	return lines
 }
 
@@ -144,8 +149,14 @@ func after(since, now time.Time) string {
 // Down returns the links without a carrier, and since when. The time is zero for one
 // that was down when the watch began.
 func (w *Watch) Down() map[string]time.Time {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	down := w.down.Load()
+	if down == nil || !supervise.IsCurrent(supervise.Links) {
+		return map[string]time.Time{}
+	}
+	return maps.Clone(*down)
+}
+
+func (w *Watch) listDown() map[string]time.Time {
 	down := map[string]time.Time{}
 	for name, state := range w.known {
 		if !state.up {

@@ -53,6 +53,9 @@ func NewMonitor(config MonitorConfig) *Monitor {
 
 // Conditions returns the state of the links.
 func (m *Monitor) Conditions() ha.Conditions {
+	if !supervise.IsCurrent(supervise.Links) {
+		return ha.Conditions{}
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return ha.Conditions{Links: m.reported}
@@ -109,7 +112,9 @@ func (m *Monitor) Run(ctx context.Context) {
 			return
 		}
 		stable = nil
-		if next := m.update(time.Now()); !next.IsZero() {
+		var next time.Time
+		supervise.Step(supervise.Links, func() { next = m.update(time.Now()) })
+		if !next.IsZero() {
 			stable = time.After(time.Until(next))
 		}
 	}

@@ -30,7 +30,7 @@ func (s subscription) run(ctx context.Context) {
 	logged := ""
 	for ctx.Err() == nil {
 		err := s.session(ctx)
-		if ctx.Err() != nil {
+		if ctx.Err() != nil || err == nil {
 			return
 		}
 		if errors.Is(err, unix.ENOBUFS) {
@@ -45,7 +45,8 @@ func (s subscription) run(ctx context.Context) {
 	}
 }
 
-// session lists all devices and addresses and follows their changes, until an error.
+// session lists all devices and addresses and follows their changes, until an error. It returns nil if the link
+// monitor is switched off.
 func (s subscription) session(ctx context.Context) error {
 	conn, err := netlink.Dial(unix.NETLINK_ROUTE, &netlink.Config{
 		NetNS:  s.netNS,
@@ -65,7 +66,9 @@ func (s subscription) session(ctx context.Context) error {
 		return err
 	}
 	for {
-		s.update(table)
+		if !supervise.Step(supervise.Links, func() { s.update(table) }) {
+			return nil
+		}
 		messages, err := conn.Receive()
 		if err != nil {
 			return err

@@ -124,7 +124,9 @@ func (q *Queue) work() {
 		m := q.waiting[0]
 		q.waiting = q.waiting[1:]
 		q.mu.Unlock()
-		if err := q.run(m); err != nil {
+		err := errors.New("a defect of the daemon")
+		supervise.Step(supervise.Notifications, func() { err = q.run(m) })
+		if err != nil {
 			q.warn(m, err)
 		}
 	}
@@ -142,10 +144,12 @@ func (q *Queue) Close() {
 		close(q.idle)
 	}
 	q.mu.Unlock()
-	timer := supervise.AfterFunc(supervise.Notifications, closeTimeout, q.cancel)
-	<-q.idle
-	timer.Stop()
+	select {
+	case <-q.idle:
+	case <-time.After(closeTimeout):
+	}
 	q.cancel()
+	supervise.Await(q.idle)
 }
 
 func (q *Queue) warn(m Message, err error) {

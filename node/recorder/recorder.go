@@ -2,6 +2,7 @@ package recorder
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -182,7 +183,9 @@ func (r *Recorder) run() {
 			b.confirm()
 			continue
 		}
-		if err := w.store(b); err != nil {
+		err := errors.New("a defect of the daemon")
+		supervise.Step(supervise.History, func() { err = w.store(b) })
+		if err != nil {
 			r.warn(err.Error())
 			continue
 		}

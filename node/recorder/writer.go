@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"pveha/internal/history"
+	"pveha/internal/supervise"
 )
 
 // A segment holds a sixteenth of the history's size limit, and at most maxSegment bytes. The file texts at its
@@ -80,7 +81,8 @@ func (w *writer) lose(e history.Event, cause error) {
 
 func (w *writer) write(events []history.Event) (err error) {
 	defer func() {
-		if defect := recover(); defect != nil { // a crash of the daemon would reset the node
+		if defect := recover(); defect != nil { // the caller records the loss
+			supervise.Recovered(supervise.History, fmt.Sprint(defect))
 			err = fmt.Errorf("a defect: %v", defect)
 		}
 	}()

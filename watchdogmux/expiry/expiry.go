@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pveha/internal/ownfile"
+	"pveha/internal/supervise"
 )
 
 // File is the name of the record in the state directory of a node, and DefaultPath where that is.
@@ -95,7 +96,7 @@ func (w *Writer) Leave(why Why, program string) {
 	}
 	w.written = make(chan struct{})
 	now := time.Now()
-	go w.keep(Record{Time: now, Due: now.Add(w.reset), Why: why, Program: program})
+	supervise.Go(supervise.ResetRecord, func() { w.keep(Record{Time: now, Due: now.Add(w.reset), Why: why, Program: program}) })
 }
 
 func (w *Writer) keep(r Record) {

@@ -7,6 +7,7 @@ import (
 	"pveha/crm/pve"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/supervise"
 	"pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
@@ -26,7 +27,7 @@ func addClusterLog(cfg *node.Config) (end func(), err error) {
 	writer := pve.StartClusterLog(func(line ha.Entry) error { return files.Log(context.Background(), "pve-ha-crm", line) }, cfg.Log)
 	recorder := cfg.Record
 	cfg.Record = func(e history.Event) {
-		writer.Record(e)
+		supervise.Call(supervise.ClusterLog, func() { writer.Record(e) })
 		recorder.Record(e)
 	}
 	return func() {

@@ -31,7 +31,7 @@ func CRM() { launch.Main(crmprogram.CRM(crmprogram.Config{Store: openStore, Noti
 // LRM is the program pve-ha-lrm. It ends the process.
 func LRM() {
 	launch.Main(pve.Program(pve.ProgramConfig{
-		Store: openStore, Open: openUnits,
+		Store: openStore, Notify: hook, Open: openUnits,
 		Agent: func(c launch.Cluster, o action.Command, log func(ha.Entry)) action.Agent {
 			return newAgent(unit.Config{Node: c.Node, Files: c.Files, Log: log, LockDir: lockDir}, o)
 		},

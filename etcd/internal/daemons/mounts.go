@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 	"pveha/node/storageprobe"
 )
 
@@ -39,6 +40,9 @@ func newMountMonitor(config storageprobe.Config) *mountMonitor {
 
 // Conditions implements [pve.Monitor].
 func (m *mountMonitor) Conditions() ha.Conditions {
+	if !supervise.IsCurrent(supervise.Storage) {
+		return ha.Conditions{}
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.reported
@@ -76,7 +80,9 @@ func (m *mountMonitor) run(ctx context.Context) {
 		m.mu.Lock()
 		needs := m.needs
 		m.mu.Unlock()
-		m.report(needs, m.poll(needs))
+		if !supervise.Step(supervise.Storage, func() { m.report(needs, m.poll(needs)) }) {
+			return
+		}
 		if len(needs) > 0 {
 			due = time.After(mountInterval)
 		}

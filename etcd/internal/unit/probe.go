@@ -95,7 +95,10 @@ func (p *Probe) follow(sid ha.SID) {
 		r := p.requests[sid]
 		p.mu.Unlock()
 		r.At += ha.Epoch(time.Since(r.came) / second)
-		o := p.observe(r.Request)
+		var o health.Observation
+		if !supervise.Step(supervise.Health, func() { o = p.observe(r.Request) }) {
+			return
+		}
 		if o.Answer == health.Silent {
 			p.note(o)
 			poke(p.failed)

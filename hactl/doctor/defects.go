@@ -1,0 +1,60 @@
+package doctor
+
+import (
+	"time"
+
+	"pveha/node/crashlog"
+)
+
+// How long a crash, and a series of failed rounds, is reported.
+const (
+	crashAge        = 24 * time.Hour
+	failedRoundsAge = 10 * time.Minute
+)
+
+// readDefects needs the units.
+func (m *Machine) readDefects(l *localFacts) {
+	l.defects = map[string]crashlog.State{}
+	for _, name := range []string{crmDaemon, lrmDaemon} {
+		state, _, err := crashlog.StateFileOf(m.Root+crashlog.RunDir, name).Read()
+		l.ask("whether "+name+" has crashed", err)
+		if state.PID == l.units[name].PID { // otherwise it is down, or a daemon that keeps no such file has replaced it
+			l.defects[name] = state
+		}
+	}
+}
+
+func crashedDaemons(x *exam) {
+	for _, name := range sorted(x.local.defects) {
+		state := x.local.defects[name]
+		if state.CountSince(x.Now.Add(-crashAge)) == 0 {
+			continue
+		}
+		last := state.Crashes[len(state.Crashes)-1]
+		x.say("%s crashed on this node %s ago: %s", name, span(max(0, x.Now.Unix()-last.Time.Unix())), last).on(x.Node).
+			do("See 'journalctl -u " + name + "', and report a stack trace as a bug. A restart of the daemon clears this warning")
+	}
+}
+
+func failedParts(x *exam) {
+	for _, name := range sorted(x.local.defects) {
+		state := x.local.defects[name]
+		advice := "See 'journalctl -u " + name + "', then run 'systemctl restart " + name + "'"
+		if state.Reduced {
+			x.say("%s has failed repeatedly on this node, and runs without its optional parts, such as policies and health checks", name).
+				on(x.Node).do(advice)
+		}
+		for _, failure := range state.Failures {
+			x.say("%s", failure).on(x.Node).do(advice)
+		}
+	}
+}
+
+func failingRounds(x *exam) {
+	for _, name := range sorted(x.local.defects) {
+		if x.Now.Sub(x.local.defects[name].RoundsFailed) < failedRoundsAge {
+			x.say("a defect has repeatedly ended the rounds of %s on this node", name).on(x.Node).
+				do("Undo the last change of the configuration, and report the stack trace in 'journalctl -u " + name + "' as a bug")
+		}
+	}
+}
