@@ -47,6 +47,8 @@ type NodeConfig struct {
 	StateDir string
 	// Fetch asks other nodes for their record. Nil: only ssh does.
 	Fetch historyquery.Fetch
+	// CorosyncSocket is where corosync lists its process groups. "": no report looks for a pmxcfs that hangs.
+	CorosyncSocket string
 }
 
 // NewEnv returns the environment of a real node.
@@ -54,11 +56,14 @@ func NewEnv(cfg NodeConfig) cli.Env {
 	if cfg.Clock == nil {
 		cfg.Clock = clock.System{}
 	}
-	l := &localNode{cfg.FS, cfg}
+	l := &localNode{Cluster: cfg.FS, cfg: cfg}
 	env := cli.Env{Editor: l, ReadEnv: cli.ReadEnv{
 		Clock: cfg.Clock, Host: l, Cluster: l, Watcher: l, Agents: &fenceagent.Runner{}, Ceph: ceph.Client{}, Watchdog: localWatchdog{drill.ThisMachine()},
 	}}
 	env.Properties = cfg.FS
+	if cfg.CorosyncSocket != "" {
+		env.AvoidHangs = l.avoidHangs
+	}
 	if _, isProxmox := cfg.FS.(hanode.Pmxcfs); isProxmox {
 		nodes := proxmox.Nodes{Local: cfg.Node, Peers: l.peers, Owners: cfg.FS}
 		env.Drain = &drain.Machine{Files: cfg.FS, Nodes: nodes, StartDriver: nodes.StartDriver, Notify: l.notify}
@@ -75,7 +80,8 @@ func NewEnv(cfg NodeConfig) cli.Env {
 
 type localNode struct {
 	doctor.Cluster
-	cfg NodeConfig
+	cfg  NodeConfig
+	hang localHang
 }
 
 func (l *localNode) Node() string { return l.cfg.Node }
@@ -99,6 +105,9 @@ func (l *localNode) Access(ctx context.Context) error {
 			return cli.StoreError{Cause: err}
 		}
 		return nil
+	}
+	if l.hang.current() != "" {
+		return nil // the report says so
 	}
 	err := mount.Mounted(ctx)
 	if err == nil {

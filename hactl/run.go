@@ -78,6 +78,9 @@ func run(ctx context.Context, q *cli.Query, edit *cli.Edit, args []string) error
 		return nil // tests verify the table
 	}
 	call := program.Read(args)
+	if q.AvoidHangs != nil && onlyReads(m.Command) {
+		q.AvoidHangs(ctx)
+	}
 	if call.Standalone || program.InNewGroup(m) {
 		if !q.Host.IsRoot() {
 			return errNotRoot
@@ -102,6 +105,14 @@ func run(ctx context.Context, q *cli.Query, edit *cli.Edit, args []string) error
 		return access
 	}
 	return execute(ctx, q, edit, m)
+}
+
+func onlyReads(c *cmdline.Command) bool {
+	if c == nil {
+		return false
+	}
+	_, isReader := c.Action.(cli.Reader)
+	return isReader
 }
 
 var errNotRoot = errors.New("please run as root")

@@ -8,6 +8,8 @@ type looks struct {
 	mu     sync.Mutex
 	absent map[string]bool // at the last look
 	guest  string          // the configuration that was found last
+
+	trustsIPC func() bool // see [FS.AvoidMount]; may be nil
 }
 
 // note takes the result of a look. One that has failed shows nothing.
@@ -33,6 +35,9 @@ func (l *looks) forget(name string) {
 }
 
 func (l *looks) wasAbsent(name string) bool {
+	if l.trustsIPC != nil && l.trustsIPC() {
+		return true
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.absent[name]

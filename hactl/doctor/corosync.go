@@ -13,6 +13,7 @@ import (
 
 func quorum(x *exam) {
 	switch {
+	case x.hangsLocally():
 	case x.QuorumErr != nil:
 		x.say("cannot ask for quorum: %v", x.QuorumErr).on(x.Node)
 	case !x.Quorate:

@@ -134,8 +134,9 @@ func path(file string) string {
 func (f *Facts) Run(command Command) []Finding {
 	var all []Finding
 	order := map[string]int{}
+	isCurrent := f.Quorate && !f.HasOldFiles()
 	for _, c := range Checks {
-		if c.By&command == 0 || c.Needs&Quorum != 0 && !f.Quorate {
+		if c.By&command == 0 || c.Needs&Quorum != 0 && !isCurrent {
 			continue
 		}
 		if c.Needs&Resources != 0 && !f.hasResources() {

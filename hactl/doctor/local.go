@@ -53,6 +53,9 @@ func oldMultiplexer(x *exam) {
 }
 
 func unreadable(x *exam) {
+	if x.hangsLocally() {
+		return
+	}
 	for _, u := range x.Unread {
 		x.say("%v; the checks that need it were left out", u.Err)
 	}
@@ -83,6 +86,9 @@ func notChecked(x *exam) {
 		if u.expected() {
 			x.say(notKnown+"%s: %v", u.what, u.err)
 		}
+	}
+	if x.StoreFaultsErr != nil {
+		x.say(notKnown+"whether {pmxcfs} hangs on another node: %v", x.StoreFaultsErr)
 	}
 	unknownFaults(x)
 }

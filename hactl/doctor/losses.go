@@ -90,7 +90,9 @@ func lossWith(kind whatif.Kind) func(*exam) {
 }
 
 // reportedElsewhere are the fatal kinds that have a check of their own.
-var reportedElsewhere = []whatif.Kind{whatif.NoQuorum, whatif.NoMaster, whatif.Disarmed, whatif.CannotStart, whatif.NoStorage, whatif.AtRisk, whatif.Memory}
+var reportedElsewhere = []whatif.Kind{
+	whatif.NoQuorum, whatif.HungMember, whatif.NoMaster, whatif.Disarmed, whatif.CannotStart, whatif.NoStorage, whatif.AtRisk, whatif.Memory,
+}
 
 func notSurvived(x *exam) {
 	x.loss(func(p whatif.Problem) bool {

@@ -82,6 +82,10 @@ const (
 // Checks lists all checks. Their order determines the order of the output of lint.
 var Checks = []Check{
 	{
+		Name: "pmxcfs", Severity: Critical, By: Doctor, run: storeFaults,
+		Finds: "on Proxmox VE, [the cluster file system of a member hangs](../tasks/hung-member.md), or no longer receives changes",
+	},
+	{
 		Name: "unreadable", Severity: Critical, By: Doctor, run: unreadable,
 		Finds:  "a file or list of {pmxcfs} cannot be read",
 		Advice: "See 'journalctl {-u pve-cluster}'",

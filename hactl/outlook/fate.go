@@ -39,6 +39,8 @@ func (c *cluster) fateOf(sid ha.SID, node string, plan schedule) fate {
 	switch {
 	case wait.For == ha.WaitQuorum:
 		return c.withoutQuorum()
+	case len(c.HungMembers()) > 0:
+		return c.whileHung("cannot be recovered")
 	case wait.For == ha.WaitDisarmed:
 		return c.whileDisarmed(sid, node)
 	case !c.isPassing(wait):
@@ -69,6 +71,11 @@ func (c *cluster) withoutQuorum() fate {
 		text:   "cannot be recovered from here, because " + c.Node + " has no quorum",
 		remedy: platform.Text("Ask on a node that has quorum. If none has, bring more nodes online; see '{pvecm status}'"),
 	}
+}
+
+func (c *cluster) whileHung(outcome string) fate {
+	hung := c.HungMembers()[0]
+	return fate{result: Waits, admin: true, text: outcome + " while " + hung.Headline(), remedy: hung.Remedy}
 }
 
 // whileDisarmed also names the confirmation that an unprotected service will need afterwards.
@@ -127,6 +134,8 @@ func (c *cluster) replacement(plan schedule) fate {
 		f := c.withoutQuorum()
 		f.text = "it cannot be replaced from here, because " + c.Node + " has no quorum"
 		return f
+	case len(c.HungMembers()) > 0:
+		return c.whileHung("it cannot be replaced")
 	case wait.For != ha.WaitMaster:
 		f := waiting(wait, c.Node)
 		f.text = "its replacement " + f.text

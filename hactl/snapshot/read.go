@@ -44,6 +44,7 @@ func Read(ctx context.Context, source Source, node string, now func() time.Time)
 	s.Corosync = hacfg.ParseCorosync(s.ReadFile(ctx, source, store.CorosyncFile))
 	s.readLRMs(ctx, source)
 	s.Now = now()
+	s.readStoreFaults(ctx, source)
 	if !s.TimedOut() {
 		s.readDrain(ctx, source)
 		s.readConfigLock(ctx, source)

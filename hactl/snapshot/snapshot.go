@@ -15,6 +15,7 @@ import (
 	"pveha/hactl/drain/record"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/node/hang"
 )
 
 // Snapshot is the state of the cluster as one node sees it. What could not be read counts as empty.
@@ -54,6 +55,9 @@ type Snapshot struct {
 
 	StuckLock     *StuckLock // nil unless the lock of the configuration is known to be stuck
 	ConfigLockErr error      // why that is not known
+
+	StoreFaults    []hang.Fault // the nodes whose pmxcfs does not work
+	StoreFaultsErr error        // why some may be missing
 
 	// Contents has the files that were read and exist, and Problems what is wrong in those of the configuration.
 	Contents map[string][]byte

@@ -8,12 +8,16 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/node/hang"
 )
 
 // Take is [Read] for "status" and the commands like it. It prints the warnings of the Perl command, and fails at the
 // first file that this command could not do without. A status file that cannot be parsed is only listed in Damaged.
 func Take(ctx context.Context, files Files, node string, now func() time.Time) (*Snapshot, error) {
 	s := Read(ctx, files.Source, node, now)
+	if f := s.StoreFault(node); f.Condition == hang.Hung && s.TimedOut() {
+		return nil, hungError{f}
+	}
 	if s.QuorumErr != nil {
 		return nil, cannot("ask for quorum", s.QuorumErr)
 	}

@@ -34,6 +34,7 @@ func (s *Model) Objections(absence Absence) ([]Problem, error) {
 	if err := s.objectToQuorum(r, absence); err != nil {
 		return nil, err
 	}
+	s.noteHungMembers(r)
 	switch {
 	case s.status.Disarm != nil || s.status.Extra["disarm"] != nil:
 		r.note(Disarmed, "", "", "HA is disarmed")

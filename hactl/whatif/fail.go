@@ -36,19 +36,21 @@ func (s *Model) Fail(nodes ...string) (*Report, error) {
 	w := newWorld(s)
 	var confirmed ha.Epoch // seconds until fencing is confirmed for all failed nodes
 	for _, node := range r.Failed {
-		if e := rationale.EstimateFencing(&s.fenceConfig, s.status, s.lrms[node], node); e != nil && r.Quorate {
+		if e := rationale.EstimateFencing(&s.fenceConfig, s.status, s.lrms[node], node); e != nil && r.CanWrite() {
 			r.Fencing, confirmed = append(r.Fencing, *e), max(confirmed, cmp.Or(e.Seconds, ha.LockLifetime))
 		}
 	}
 	for _, node := range r.Failed {
 		w.down[node] = true
 	}
-	if r.Quorate {
+	if r.CanWrite() {
 		took, err := w.run(cmp.Or(confirmed, ha.LockLifetime))
 		if err != nil {
 			return nil, err
 		}
 		r.Seconds = int64(took)
+	} else if r.Quorate {
+		w.resetActiveNodes()
 	}
 	w.judge(r)
 	if s.fenceConfig.OnlyPerl {
@@ -88,6 +90,9 @@ func (s *Model) report(event Event, nodes ...string) (*Report, error) {
 	}
 	if !r.Quorate {
 		r.note(NoQuorum, "", "", platform.Sprintf("%d of the %d votes for a quorum are left%s: nothing is recovered, and nodes with HA {guests} are reset", r.Votes, r.VotesNeeded, why))
+	}
+	if event == Failure || event == Reboot {
+		s.noteHungMembers(r)
 	}
 	return r, nil
 }

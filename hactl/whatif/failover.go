@@ -16,7 +16,7 @@ func (s *Model) Obstacle(node string) *Problem {
 	switch {
 	case err != nil: // the node has been deleted, so it has no vote to lose
 		return nil
-	case !r.Quorate:
+	case !r.CanWrite():
 		return &r.Problems[0]
 	case s.status.Disarm != nil:
 		return &Problem{Kind: Disarmed, Text: "HA is disarmed"}

@@ -18,21 +18,22 @@ type judgement struct {
 	*world
 	*Report
 	reasons  *rationale.Explainer // made when it is first needed
-	stranded bool                 // a service would be left on a node that is gone
+	canWrite bool
+	stranded bool // a service would be left on a node that is gone
 }
 
 const noMaster = "there is no active master: nothing happens until one takes over"
 
 // judge adds to a report what has changed in the world, and what has gone wrong.
 func (w *world) judge(r *Report) {
-	j := &judgement{world: w, Report: r}
+	j := &judgement{world: w, Report: r, canWrite: r.CanWrite()}
 	wanted := false
 	for _, sid := range slices.Sorted(maps.Keys(w.Model.services)) {
 		j.service(sid)
 		wanted = wanted || w.wanted(sid)
 	}
 	switch {
-	case !r.Quorate:
+	case !r.CanWrite():
 	case w.Model.status.Disarm != nil && j.stranded:
 		r.note(Disarmed, "", "", platform.Text("HA is disarmed: no {guest} is moved or recovered until 'ha-manager crm-command arm-ha'"))
 	case !w.hasMaster() && wanted:
@@ -69,7 +70,7 @@ func (j *judgement) service(sid ha.SID) {
 	}
 	stays := j.Event != Failure && j.leaves(c.To)
 	c.Lost = j.wanted(sid) && (c.To == "" || after.State == ha.Error)
-	if (c.To == "" || stays && j.wanted(sid)) && j.Quorate {
+	if (c.To == "" || stays && j.wanted(sid)) && j.canWrite {
 		c.Blocked = j.blocked(sid, after)
 	}
 	if down := j.downAlready(before); down != "" && j.wanted(sid) {
@@ -114,7 +115,7 @@ func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 	why := strings.Join(o.answer.Why(), ", and ")
 	j.stranded = j.stranded || c.To == "" || stays
 	switch {
-	case (c.To == "" || stays) && (!j.Quorate || j.Model.status.Disarm != nil): // reported once for the whole cluster
+	case (c.To == "" || stays) && (!j.canWrite || j.Model.status.Disarm != nil): // reported once for the whole cluster
 	case c.To == "" && !j.hasMaster() && j.Model.status.ServiceStatus[c.SID] == nil: // also reported once for the whole cluster
 	case c.To == "" && after.State == ha.Recovery:
 		text := "cannot be recovered: no other node is allowed" + byReason(c.Blocked)

@@ -21,6 +21,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/release"
 	"pveha/internal/store"
+	"pveha/node/hang"
 )
 
 // Source has the inputs of a master that a snapshot lacks. It is the environment of a CRM, and is only read.
@@ -66,6 +67,8 @@ type Model struct {
 
 	silentQDevice bool // the QDevice does not vote
 
+	hung []hang.Fault // the members whose pmxcfs hangs
+
 	plainMaster string // the master's node if it runs the Perl stack, otherwise ""
 
 	policies func() *policy.Applied // read on demand
@@ -77,7 +80,7 @@ type Model struct {
 // New returns the model of a cluster. If src is also a [feasible.Source], predictions take into account what
 // guests require of a node. Those requirements are read on demand, so src must stay usable.
 func New(cluster *snapshot.Snapshot, src Source) (*Model, error) {
-	s := &Model{now: cluster.Epoch(), node: cluster.Node, quorate: cluster.Quorate, releases: release.Cluster{}}
+	s := &Model{now: cluster.Epoch(), node: cluster.Node, quorate: cluster.Quorate, releases: release.Cluster{}, hung: cluster.HungMembers()}
 	if err := s.takeState(cluster); err != nil {
 		return nil, err
 	}

@@ -85,6 +85,7 @@ const (
 	Exposed           Kind = "exposed"     // after a change, the loss of a node is worse than before
 	Recovering        Kind = "recovering"  // the node has to stay up while another is fenced, or its services are recovered
 	OtherDrain        Kind = "other-drain" // another node has been drained, and may go down
+	HungMember        Kind = "hung-member" // pmxcfs hangs on a member, so a change of the membership blocks all nodes
 	CephRefuses       Kind = "ceph"        // Ceph does not let the daemons of the node stop, or does not answer
 )
 

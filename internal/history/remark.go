@@ -13,6 +13,7 @@ const (
 	SubjectNearMiss  Subject = "near-miss"
 	SubjectRetry     Subject = "retry"
 	SubjectCluster   Subject = "cluster" // its shutdown and start
+	SubjectStore     Subject = "pmxcfs"
 	SubjectIsolation Subject = "isolation"
 	SubjectDrain     Subject = "drain"  // also a reboot of the cluster
 	SubjectDaemon    Subject = "daemon" // its crashes, and the failures of its parts

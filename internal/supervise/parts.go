@@ -42,6 +42,7 @@ const (
 	Health
 	Storage
 	Links
+	Hangs
 	Policies
 
 	Log
@@ -75,6 +76,7 @@ var table = [partCount]description{
 	Health:     {name: "health-probes", class: Optional, loss: "the health of guests is not checked"},
 	Storage:    {name: "storage-monitor", class: Optional, loss: "storages and replication jobs are not checked"},
 	Links:      {name: "link-monitor", class: Optional, loss: "network links are not checked"},
+	Hangs:      {name: "pmxcfs-monitor", class: Optional, loss: "it does not report a pmxcfs that hangs"},
 	Policies:   {name: "policies", class: Optional, loss: "it applies no policies"},
 
 	Log:           {name: "log", class: Output, loss: "lines may be missing from its journal"},

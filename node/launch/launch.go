@@ -128,6 +128,7 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 	l.parts.Environment.ReportReset()
 	ctx, stop := context.WithCancel(context.Background())
 	l.stop = stop
+	monitorHangs(ctx, cluster, l.parts.Environment, log, record)
 	l.watch.Go(supervise.Events, func() { l.parts.Environment.Run(ctx) })
 	l.Rounds = l.parts.Start()
 	if master, isReplaceable := l.Rounds.(Replaceable); isReplaceable && crashesRepeatedly {

@@ -14,6 +14,7 @@ import (
 	"pveha/internal/version"
 	hanode "pveha/node"
 	"pveha/node/counters"
+	"pveha/node/cpg"
 	"pveha/node/recorder"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
@@ -52,7 +53,9 @@ func environment() (cli.Env, func(), error) {
 	}
 	cfg := pmxcfsio.Config{Root: root}
 	end := func() {}
+	corosync := ""
 	if root == pmxcfsio.DefaultRoot {
+		corosync = cpg.DefaultName
 		client := ipcc.New(ipcc.Config{})
 		cfg.IPC, end = client, func() { _ = client.Close() }
 	}
@@ -61,7 +64,10 @@ func environment() (cli.Env, func(), error) {
 		return cli.Env{}, nil, err
 	}
 	files := hanode.Pmxcfs{FS: fs}
-	env := hactl.NewEnv(hactl.NodeConfig{FS: files, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, StateDir: hanode.DefaultStateDir, Settings: wdconfig.File})
+	env := hactl.NewEnv(hactl.NodeConfig{
+		FS: files, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, StateDir: hanode.DefaultStateDir,
+		Settings: wdconfig.File, CorosyncSocket: corosync,
+	})
 	env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (cli.Predictor, error) {
 		return hactl.NewPredictor(ctx, s, files)
 	}

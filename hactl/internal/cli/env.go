@@ -57,6 +57,9 @@ type ReadEnv struct {
 	Exporter Exporter
 	// Incidents is [resetlog.Read] for this node. It may be nil.
 	Incidents func() (resetlog.NodeIncidents, error)
+	// AvoidHangs is called before a command that only reads. It finds the parts of the store that hang, and makes the
+	// command do without them. It may be nil.
+	AvoidHangs func(ctx context.Context)
 }
 
 // Predictor runs the master's decision code on a copy of the cluster. *whatif.Model implements it.

@@ -23,6 +23,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/release"
 	"pveha/internal/store"
+	"pveha/node/hang"
 )
 
 // Reader is the action of a command that changes nothing.
@@ -59,6 +60,14 @@ func (r readOnly) StoreStarted(ctx context.Context) ha.Epoch {
 		return source.StoreStarted(ctx)
 	}
 	return 0
+}
+
+// StoreConditions implements [snapshot.ConditionSource].
+func (r readOnly) StoreConditions(ctx context.Context) (map[string]hang.Condition, store.Members, error) {
+	if source, isKnown := r.Cluster.(snapshot.ConditionSource); isKnown {
+		return source.StoreConditions(ctx)
+	}
+	return nil, store.Members{}, nil
 }
 
 // Quietly returns a query that prints no warnings.

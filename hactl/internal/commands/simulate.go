@@ -150,7 +150,7 @@ func reportText(r *whatif.Report, verdict conclusion) string {
 		}
 	}
 	p.List("Notes", notes)
-	if len(r.Services) > 0 && r.Quorate {
+	if len(r.Services) > 0 && r.CanWrite() {
 		p.Columns(loads)
 	}
 	if verdict != nil {
@@ -213,6 +213,8 @@ func headline(r *whatif.Report) string {
 	switch {
 	case !r.Quorate:
 		return event + ", there would be no quorum: nothing would be recovered."
+	case !r.CanWrite():
+		return event + ", a member that hangs would block all others: nothing would be recovered."
 	case !r.Survived():
 		return event + ", there would be problems."
 	case !r.AllRun():

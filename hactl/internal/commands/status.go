@@ -164,6 +164,9 @@ func statusLines(s *snapshot.Snapshot, losses []outlook.Loss) []statusLine {
 		quorum = fmt.Sprintf("No quorum on node '%s'!", s.Node)
 	}
 	lines := []statusLine{{"quorum", quorum}}
+	for _, f := range s.StoreFaults {
+		lines = append(lines, statusLine{"fault", f.Text}, statusLine{"remedy", f.Remedy})
+	}
 	for _, file := range s.DamagedFiles() {
 		lines = append(lines, statusLine{"damaged", file.String()})
 	}

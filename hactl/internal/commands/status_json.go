@@ -11,6 +11,7 @@ import (
 	"pveha/hactl/outlook"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/node/hang"
 )
 
 // StatusVersion is the version of [StatusReport]. It changes when a key is removed or
@@ -34,6 +35,7 @@ type StatusReport struct {
 	Cluster         *ClusterReport         `json:"cluster,omitempty" doc:"Present from 'cluster shutdown' until the {guests} run again."`
 	Drain           *snapshot.DrainReport  `json:"drain,omitempty" doc:"Present while a node is drained, or the cluster is rebooted."`
 	Wait            *WaitReport            `json:"wait,omitempty" doc:"Present while nodes start no {guest} because their replica of the cluster files may be stale: offline nodes may have continued alone."`
+	StoreFaults     []hang.Fault           `json:"store_faults,omitempty" doc:"The members on which {the cluster file system} is known not to work; absent if there are none."`
 	StuckLock       *snapshot.StuckLock    `json:"stuck_lock,omitempty" doc:"Present while the lock of the HA configuration has been held for 15 seconds or more, so that no command takes effect."`
 	Isolation       *ha.Isolation          `json:"isolation,omitempty" doc:"Present if this node has stopped its {guests} instead of being reset, and has not rejoined the cluster."`
 	Faults          []snapshot.FaultGroup  `json:"faults,omitempty" doc:"Paused {VMs}, and faults of the links, storages and replication jobs that services need; absent if there are none."`
@@ -157,7 +159,7 @@ func newStatusReport(s *snapshot.Snapshot) *StatusReport {
 		Version: StatusVersion, Node: s.Node, Time: s.Now.Unix(), Quorate: s.Quorate, IgnoredRules: s.IgnoredRules(),
 		Fencing:      fencingReport(s),
 		DamagedFiles: s.DamagedFiles(), Misplaced: s.Alarms.Misplaced, Isolation: s.Isolation, Faults: s.FaultGroups(),
-		NotChecked: s.Gaps, StuckLock: s.StuckLock, Drain: s.DrainReport(),
+		NotChecked: s.Gaps, StoreFaults: s.StoreFaults, StuckLock: s.StuckLock, Drain: s.DrainReport(),
 	}
 	if a := s.Alarms; a.Waiting != nil {
 		r.Wait = &WaitReport{Nodes: a.Waiting, Awaited: a.Answer.Awaits, Timed: a.Answer.Timed}

@@ -89,6 +89,9 @@ func (list *findings) add(level Level, text string, subjects ...string) {
 // Check evaluates the cluster. The most severe finding comes first in the output.
 func (c *Monitor) Check() Verdict {
 	var list findings
+	for _, f := range c.StoreFaults {
+		list.add(Critical, f.Headline())
+	}
 	if c.Quorate {
 		c.checkAlarms(&list)
 		c.checkMaster(&list)

@@ -1,0 +1,90 @@
+package hang
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/store"
+)
+
+// Condition is what is wrong with the pmxcfs of a node.
+type Condition string
+
+// The conditions.
+const (
+	Hung      Condition = "hung"      // it does not answer on its own node
+	Suspected Condition = "suspected" // the node cannot report a hang, but has fallen silent as it would in one
+	Detached  Condition = "detached"  // it answers, but no longer receives changes
+	Blocked   Condition = "blocked"   // it answers, but its writes wait for other nodes
+)
+
+// Endangers reports whether the next change of the membership would block the other nodes.
+func (c Condition) Endangers() bool { return c == Hung || c == Suspected }
+
+// Fault is a node whose pmxcfs does not work. Scripts read its JSON form.
+type Fault struct {
+	Node      string    `json:"node" doc:"The node."`
+	Condition Condition `json:"condition" doc:"hung, suspected (of hanging), detached (it receives no changes) or blocked (its writes wait)."`
+	Text      string    `json:"text" doc:"What is wrong and what follows from it, in words."`
+	Remedy    string    `json:"remedy" doc:"What the administrator can do."`
+}
+
+// Headline names the node and its condition.
+func (f Fault) Headline() string {
+	predicates := map[Condition]string{
+		Hung: "hangs", Suspected: "seems to hang", Detached: "no longer receives changes", Blocked: "does not complete writes",
+	}
+	return fmt.Sprintf("pmxcfs on node '%s' %s", f.Node, predicates[f.Condition])
+}
+
+const danger = "While it is a member, any node that joins or leaves blocks all writes to /etc/pve, and the watchdogs then reset the healthy nodes"
+
+// Describe returns the faults of nodes, sorted. members is empty if the local pmxcfs hangs.
+func Describe(conditions map[string]Condition, members store.Members, corosync hacfg.Corosync) (faults []Fault) {
+	for _, node := range slices.Sorted(maps.Keys(conditions)) {
+		f := Fault{Node: node, Condition: conditions[node]}
+		switch f.Condition {
+		case Hung:
+			f.Text = f.Headline() + ". " + danger
+			f.Remedy = removal(node, conditions, members, corosync)
+		case Suspected:
+			f.Text = f.Headline() + ": its LRM and its pvestatd fell silent together, without a regular stop. " + danger
+			f.Remedy = "If 'ls /etc/pve' answers on that node, only restart those two services. Otherwise proceed as follows. " +
+				removal(node, conditions, members, corosync)
+		case Detached:
+			f.Text = f.Headline() + ", so that node cannot write, and its old files say nothing about the other nodes"
+			f.Remedy = "See 'journalctl -u pve-cluster' there. If its system disk is full or read-only, repair that, and then run" +
+				" 'systemctl restart pve-cluster'"
+		case Blocked:
+			f.Text = f.Headline() + ", so the statuses may be old. After a node has joined or left, this is normal for some seconds"
+			f.Remedy = "If it lasts, look for a member whose pmxcfs hangs: 'ls /etc/pve' does not answer there"
+		}
+		faults = append(faults, f)
+	}
+	return faults
+}
+
+// removal says how to take a node out of the membership. Writes resume only when all nodes that hang have left, so the
+// quorum is counted without any of them.
+func removal(node string, conditions map[string]Condition, members store.Members, corosync hacfg.Corosync) string {
+	member, isListed := members.Nodes[node]
+	if !isListed {
+		return "Check the system disk of this node. 'ha-manager doctor' on another node says how to take it out of the membership"
+	}
+	stays := func(other string) bool { return members.Nodes[other].Online && !conditions[other].Endangers() }
+	all := slices.Collect(maps.Keys(members.Nodes))
+	votes, needed := corosync.Quorum(stays, all)
+	if votes < needed {
+		return fmt.Sprintf("The other nodes have no quorum without '%s', so do not stop, start or reboot any node yet. Get its system disk"+
+			" to answer. If it has to be reset, first close the watchdogs: run 'systemctl stop pve-ha-lrm' on all healthy nodes, and then"+
+			" 'systemctl stop pve-ha-crm'", node)
+	}
+	run := "Run"
+	if needsQDevice := votes-corosync.QDeviceVotes() < needed; needsQDevice {
+		run = "Make sure that 'corosync-quorumtool' shows the vote of the QDevice, and only then run"
+	}
+	return fmt.Sprintf("%s 'corosync-cfgtool -k %d' on a healthy node, which ends corosync on '%s'. Then check its system disk, and reboot it",
+		run, member.ID, node)
+}
