@@ -1,6 +1,12 @@
 package pmxcfsio
 
-import "sync"
+import (
+	"maps"
+	"path"
+	"strconv"
+	"strings"
+	"sync"
+)
 
 // looks is what earlier looks at files have shown. Daemons read files that do not exist in every
 // round, and that must not cost a listing each time.
@@ -32,6 +38,17 @@ func (l *looks) forget(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.absent, name)
+}
+
+// forgetRemoved drops the configurations of guests that no longer exist.
+func (l *looks) forgetRemoved(guests Guests) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.absent, func(name string, _ bool) bool {
+		id, err := strconv.ParseUint(strings.TrimSuffix(path.Base(name), ".conf"), 10, 32)
+		_, exists := guests.ByID[uint32(id)]
+		return err == nil && !exists
+	})
 }
 
 func (l *looks) wasAbsent(name string) bool {

@@ -68,7 +68,7 @@ func (c ProgramConfig) open(cfg node.Config) (launch.Parts, error) {
 	if err != nil {
 		return launch.Parts{}, err
 	}
-	environment := Config{Config: cfg, Workers: PoolWorkers{Pool: pool}}
+	environment := Config{Config: cfg, Workers: PoolWorkers{Pool: pool}, Forgetters: []Forgetter{pool.Forget}}
 	services, err := c.Open(&environment)
 	if err != nil {
 		return launch.Parts{}, err

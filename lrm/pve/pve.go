@@ -3,6 +3,8 @@
 package pve
 
 import (
+	"time"
+
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
 	"pveha/internal/ha"
@@ -32,6 +34,8 @@ type Config struct {
 	Notify notify.Config
 	// Bridges lists the node's network bridges for its status. It may be nil.
 	Bridges func() []string
+	// Forgetters are told from time to time which guests still matter.
+	Forgetters []Forgetter
 	// SystemBus is the address of systemd's D-Bus; "" is the default.
 	SystemBus string
 }
@@ -76,7 +80,10 @@ type LRM struct {
 	hadLock        bool // this process has held the lock before
 	unacknowledged bool // results of workers are not in the status file yet
 
-	notifier      notify.Config
+	notifier   notify.Config
+	forgetters []Forgetter
+	forgotAt   time.Duration // by Boot
+
 	notifications *notify.Queue
 	logging       supervise.Group // writes to the cluster log
 }
@@ -99,6 +106,7 @@ func New(cfg Config) (*LRM, error) {
 		bridges:  cfg.Bridges,
 		systemd:  systemd.New(cfg.SystemBus, n.Log),
 
+		forgetters:    cfg.Forgetters,
 		onPolicies:    cfg.OnPolicies,
 		notifier:      cfg.Notify,
 		notifications: notify.New(cfg.Notify, n.Log),

@@ -29,6 +29,7 @@ func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 		return err
 	}
 	l.ReportWritten()
+	l.forgetRemovedGuests(s)
 	if l.unacknowledged {
 		l.unacknowledged = false
 		if err := l.workers.Acknowledge(); err != nil {

@@ -43,6 +43,8 @@ func (c *counter) count(e history.Event, now time.Duration) bool {
 		restarted := e.Action.Again && e.Action.Code != ha.ExitTryAgain && countGuest(c.Restarts, e.SID)
 		failed := e.Action.Code == ha.ExitError && countGuest(c.FailedStarts, e.SID)
 		return restarted || failed
+	case e.Kind == history.KindService && e.ServiceChange != nil && e.ServiceChange.To.State == "":
+		return c.forget(e.SID)
 	case e.Kind == history.KindService && e.ServiceChange != nil:
 		return c.follow(e.SID, e.ServiceChange, now)
 	case e.Kind == history.KindView && e.View != nil:
@@ -51,6 +53,15 @@ func (c *counter) count(e history.Event, now time.Duration) bool {
 		clear(c.lost)
 	}
 	return false
+}
+
+// forget drops a service that has left HA, and reports whether it had a count.
+func (c *counter) forget(sid ha.SID) bool {
+	wasCounted := c.Restarts[sid]+c.FailedStarts[sid] > 0
+	delete(c.Restarts, sid)
+	delete(c.FailedStarts, sid)
+	delete(c.lost, sid)
+	return wasCounted
 }
 
 func countGuest(counts map[ha.SID]uint64, sid ha.SID) bool {
@@ -93,7 +104,7 @@ func (c *counter) follow(sid ha.SID, change *history.ServiceChange, now time.Dur
 		c.lost[sid] = since
 	}
 	runs := to.State == ha.Started && to.Running
-	if runs || to.State == "" || to.State == ha.Stopped || to.State == ha.RequestStop || to.State == ha.Error {
+	if runs || to.State == ha.Stopped || to.State == ha.RequestStop || to.State == ha.Error {
 		delete(c.lost, sid)
 	}
 	if !lost || !runs || to.Node != c.node {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"maps"
+
 	"pveha/internal/ha"
 	"pveha/lrm/action"
 	"pveha/lrm/pve"
@@ -39,4 +41,9 @@ func (a announced) acts(o action.Command) bool {
 	case ha.Error, ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze:
 	}
 	return false
+}
+
+// forget is a [pve.Forgetter].
+func (a announced) forget(keep func(ha.SID) bool) {
+	maps.DeleteFunc(a.assigned, func(sid ha.SID, _ bool) bool { return !keep(sid) })
 }

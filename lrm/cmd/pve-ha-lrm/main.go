@@ -51,7 +51,9 @@ func open(cfg *pve.Config) (pve.Services, error) {
 		return pve.Services{}, err
 	}
 	prober := probe.New(probe.Config{Node: cfg.Node, Files: configs})
-	cfg.Workers = announced{cfg.Workers, guests, forks.Announce, map[ha.SID]bool{}}
+	workers := announced{cfg.Workers, guests, forks.Announce, map[ha.SID]bool{}}
+	cfg.Workers = workers
+	cfg.Forgetters = append(cfg.Forgetters, workers.forget, guests.Forget)
 	cfg.Guests, cfg.Probe = guests, prober
 	cfg.Bridges = func() []string { return pve.ListBridges(pve.SysClassNet) }
 	stopStorage, err := monitorStorage(cfg)
