@@ -284,7 +284,7 @@ func (r *runner) startWorkers(limit int, services map[ha.SID]ha.ServiceConfig) i
 		}
 		if err := r.startWorker(cmd); err != nil {
 			if r.failsWithoutWorker(cmd, services[cmd.SID], err) {
-				r.finish(j, action.Outcome{Code: ha.ExitError}, services)
+				r.finish(j, outcomeWithoutWorker(cmd, err), services)
 				continue
 			}
 			j.Tries = -1 // perhaps only this guest fails, so start the others first
@@ -318,6 +318,14 @@ func (r *runner) failsWithoutWorker(cmd action.Command, cfg ha.ServiceConfig, er
 		return cmd.State.Moves()
 	}
 	return r.round.IsStopped(cmd.SID)
+}
+
+// outcomeWithoutWorker lets a start wait for processes, because a relocation would need one too.
+func outcomeWithoutWorker(cmd action.Command, err error) action.Outcome {
+	if cmd.State == ha.Started && errors.Is(err, action.ErrNoProcess) {
+		return action.Hindered(ha.WaitProcesses)
+	}
+	return action.Outcome{Code: ha.ExitError}
 }
 
 // runAllInline executes all waiting commands within the round.

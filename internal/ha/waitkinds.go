@@ -23,6 +23,7 @@ const (
 	WaitStore     WaitKind = "store"       // the cluster files cannot be read
 	WaitAgentLock WaitKind = "agent-lock"  // the LRM does not have its lock
 	WaitWorker    WaitKind = "worker"      // all workers are busy
+	WaitProcesses WaitKind = "processes"   // the node cannot create a process
 	WaitTask      WaitKind = "task"        // a worker is carrying out the command
 	WaitNextTry   WaitKind = "next-try"    // the pause after a failure
 	WaitTarget    WaitKind = "target"      // the migration target has yet to arm its watchdog
@@ -60,7 +61,7 @@ const (
 // kinds belong to normal operation, or their cause has an alert of its own.
 func (k WaitKind) Alerts() bool {
 	_, known := waitTexts[k]
-	return !known || k.PerGuest() || k == WaitLists || k == WaitStore || k == WaitAgentLock || k == WaitStop
+	return !known || k.PerGuest() || k == WaitLists || k == WaitStore || k == WaitAgentLock || k == WaitStop || k == WaitProcesses
 }
 
 // waitText describes a kind. In the texts, {what} stands for [Wait.What], {nodes} for the nodes in it,
@@ -126,6 +127,10 @@ var waitTexts = map[WaitKind]waitText{
 	WaitWorker: {
 		reason: "for a free worker",
 		remedy: "Let the other tasks on {here} end, or raise max_workers in datacenter.cfg",
+	},
+	WaitProcesses: {
+		reason: "until {nodes} can create processes again",
+		remedy: "Free memory on {here}, or end what has reached the task limit; see 'systemctl status pve-ha-lrm' there",
 	},
 	WaitTask: {
 		reason:     "for the end of its {what} task",

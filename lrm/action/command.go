@@ -72,6 +72,8 @@ type Outcome struct {
 	Acted  bool // the guest was not in the requested state, and the API was called
 	// Remains says why the stop of the guest is unverified, with [ha.ExitTryAgain]. See [StopVerifier].
 	Remains string
+	// Hindrance is the state of the host that has made a start fail, with [ha.ExitTryAgain]. See [Hindered].
+	Hindrance ha.WaitKind
 }
 
 // Unknown reports whether the result of the command is unknown.

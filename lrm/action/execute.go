@@ -74,6 +74,11 @@ func Execute(env Env, agent Agent, cmd Command, cfg ha.ServiceConfig, configured
 		listed = cmd.Target // the list of guests may be older than the move
 	}
 	out = outcomeOf(cmd, env.NodeName(), listed, after)
+	startHasFailed := cmd.State == ha.Started && out.Code == ha.ExitError
+	if startHasFailed && apiErr != nil && LacksProcesses(apiErr.Error()) {
+		x.log(ha.LevelWarning, "%v", apiErr)
+		return Hindered(ha.WaitProcesses)
+	}
 	if errors.Is(apiErr, ha.ErrNoResult) && out.Code == ha.ExitError {
 		return Outcome{Code: ha.ExitNotRun, Err: apiErr} // the action may never have begun
 	}

@@ -15,6 +15,7 @@ import (
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/supervise"
+	"pveha/lrm/action"
 )
 
 const (
@@ -39,9 +40,10 @@ type invocation struct {
 	lines chan outputLine // closed after the last line
 	ended chan error      // gets the program's exit error, once
 
-	task    string // UPID of the task it waits for, "" before it has started
-	done    bool   // the program reported the end of the task
-	failure string // the error of the API
+	task     string // UPID of the task it waits for, "" before it has started
+	done     bool   // the program reported the end of the task
+	failure  string // the error of the API
+	shortage string // a line that says that a process could not be created
 }
 
 // act executes one action on a guest, and waits until its task has ended.
@@ -63,7 +65,11 @@ func (a *Agent) act(sid ha.SID, name string, params ...string) error {
 	if err := x.start(args); err != nil {
 		return noAPI{fmt.Errorf("%s: %w", x.what, err)}
 	}
-	return x.wait()
+	err := x.wait()
+	if name == "start" && x.shortage != "" {
+		return errors.Join(err, fmt.Errorf("%s: %s", x.what, x.shortage))
+	}
+	return err
 }
 
 // start starts the program and reads its output.
@@ -148,6 +154,9 @@ func (x *invocation) signal(again bool) {
 func (x *invocation) handleLine(line outputLine) {
 	word, text, _ := strings.Cut(line.text, " ")
 	text = unescape.Replace(text)
+	if (line.stderr || word == "done") && action.LacksProcesses(line.text) {
+		x.shortage = strings.TrimPrefix(line.text, "done ")
+	}
 	if line.stderr {
 		if lockMessages.MatchString(line.text) {
 			return

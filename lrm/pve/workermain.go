@@ -1,12 +1,14 @@
 package pve
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"time"
 
 	"pveha/internal/ha"
 	"pveha/lrm/action"
+	"pveha/lrm/internal/systemd"
 	"pveha/lrm/worker"
 	"pveha/node/launch"
 )
@@ -29,8 +31,20 @@ func (c ProgramConfig) runWorker(openStore func() (launch.Cluster, error), args 
 			return action.Outcome{Code: ha.ExitNotRun, Err: err}
 		}
 		defer cluster.Close()
-		return action.Execute(workerEnv{cluster.Node, log.Log}, c.Agent(cluster, job.Command, log.Log), job.Command, job.Service, job.Configured)
+		out := action.Execute(workerEnv{cluster.Node, log.Log}, c.Agent(cluster, job.Command, log.Log), job.Command, job.Service, job.Configured)
+		hasFailed := out.Code == ha.ExitError || out.Unknown()
+		if job.Command.State == ha.Started && hasFailed && isShuttingDown() {
+			return action.Hindered(ha.WaitShutdown)
+		}
+		return out
 	}, log.Log)
+}
+
+// isShuttingDown reports whether the node is known to shut down. systemd then refuses to start guests, possibly long
+// before it stops the LRM. The worker asks, so that the daemon does not wait for systemd.
+func isShuttingDown() bool {
+	shutdown, _, err := systemd.New("", func(ha.Entry) {}).Shutdown(context.Background())
+	return err == nil && shutdown
 }
 
 // workerEnv is the environment for [action.Execute].

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/ownfile"
 	"pveha/internal/process"
 	"pveha/internal/supervise"
 	"pveha/lrm/action"
@@ -197,6 +198,10 @@ func (p *Pool) outcome(o *entry, waited error) action.Outcome {
 	if r := o.record.Result; r != nil {
 		return r.outcome()
 	}
+	if o.record.Command.State == ha.Started && p.lackedThreads(o) {
+		p.log(o.record.Command.SID, "worker for %s could not create its threads", o.describe())
+		return action.Hindered(ha.WaitProcesses)
+	}
 	p.logCrash(o)
 	var exit *exec.ExitError
 	if errors.As(waited, &exit) {
@@ -210,6 +215,12 @@ func (p *Pool) outcome(o *entry, waited error) action.Outcome {
 	}
 	p.log(o.record.Command.SID, "%v", err)
 	return action.Outcome{Code: ha.ExitNotRun, Err: err}
+}
+
+// lackedThreads reports whether the Go runtime has aborted a child at the task limit.
+func (p *Pool) lackedThreads(o *entry) bool {
+	said, _ := ownfile.Read(sibling(recordFile(p.cfg.Dir, o.number), crashExt)) // then it has said nothing
+	return action.LacksProcesses(string(said))
 }
 
 // logCrash logs the end of the standard error of a child.

@@ -122,6 +122,9 @@ func (p *Pool) Start(j Job) error {
 		p.drop(o) // its result is not needed any more
 	}
 	err := p.launch(j)
+	if errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.ENOMEM) {
+		err = fmt.Errorf("%w: %w", action.ErrNoProcess, err)
+	}
 	if err != nil && !errors.Is(err, ErrBusy) {
 		return &action.NoWorkerError{Cause: err}
 	}

@@ -79,7 +79,8 @@ type result struct {
 	Acted bool   `json:",omitempty"` // see action.Outcome
 	NoAPI bool   `json:",omitempty"` // that error is ha.ErrNoAPI
 
-	Remains string `json:",omitempty"` // see action.Outcome
+	Remains   string      `json:",omitempty"` // see action.Outcome
+	Hindrance ha.WaitKind `json:",omitempty"` // see action.Outcome
 }
 
 // noAPI is the text of an error that was [ha.ErrNoAPI].
@@ -101,7 +102,7 @@ func (r result) outcome() action.Outcome {
 	case r.Code == legacyErrorCode:
 		return action.Outcome{Code: ha.ExitNotRun, Err: errors.New("an error that its worker has logged")}
 	}
-	return action.Outcome{Code: r.Code, Lock: r.Lock, Acted: r.Acted, Remains: r.Remains}
+	return action.Outcome{Code: r.Code, Lock: r.Lock, Acted: r.Acted, Remains: r.Remains, Hindrance: r.Hindrance}
 }
 
 // Directories and file name extensions below a pool's directory.

@@ -150,6 +150,7 @@ func (f reasonFacts) supports(w ha.Wait) bool {
 		return f.status.Disarm != nil
 	case ha.WaitClusterOff, ha.WaitClusterStart:
 		return f.status.Cluster() != nil
+	case ha.WaitProcesses: // the simulation has no task limit
 	case ha.WaitStop: // the simulated agent does not verify stops
 	case ha.WaitAPI, ha.WaitQuorum: // the simulation has no API, and the viewer has quorum
 	}
