@@ -55,3 +55,45 @@ func TestOrdersForWhichNoWorkerCanBeStarted(t *testing.T) {
 		})
 	}
 }
+
+func TestStartThatTheHostPreventsUsesNoAttempt(t *testing.T) {
+	for reason, prevent := range map[ha.WaitKind]func(*world){
+		ha.WaitProcesses: func(w *world) { w.startErr = &action.NoWorkerError{Cause: action.ErrNoProcess} },
+		ha.WaitShutdown: func(w *world) {
+			w.worked(func(action.Command) action.Outcome { return action.Hindered(ha.WaitShutdown) })
+		},
+	} {
+		t.Run(string(reason), func(t *testing.T) {
+			w, l := heeding(t, ha.Started)
+			prevent(w)
+			for range 100 {
+				w.round(l)
+			}
+			require.NotContains(t, w.written.Results, "b")
+			require.Equal(t, reason, w.written.Waits["vm:101"].For)
+			require.Empty(t, w.only("warning"))
+
+			w.startErr = nil
+			w.worked(func(o action.Command) action.Outcome {
+				require.False(t, o.Lost, "or the start would not be tried")
+				return action.Outcome{Code: ha.ExitError, Acted: true}
+			})
+			w.tries(l, 60)
+			require.Contains(t, w.take(), "warning: restart policy: retry number 1 for service 'vm:101'")
+			require.Equal(t, ha.ExitError, w.written.Results["b"].ExitCode)
+		})
+	}
+}
+
+func TestTextsOfARefusedProcess(t *testing.T) {
+	for text, want := range map[string]bool{
+		"unable to fork worker - Resource temporarily unavailable":                    true,
+		"open3: fork failed: Cannot allocate memory":                                  true,
+		"fork/exec /usr/libexec/pveha/guest-action: resource temporarily unavailable": true,
+		"runtime: failed to create new OS thread (have 2 already; errno=11)":          true,
+		"fork/exec /usr/libexec/pveha/guest-action: no such file or directory":        false,
+		"cannot set up guest memory 'pc.ram': Cannot allocate memory":                 false,
+	} {
+		require.Equal(t, want, action.LacksProcesses(text), text)
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/store"
+	"pveha/node/hang"
 	"pveha/node/replication"
 	"pveha/testbed/kit/golden"
 	"pveha/watchdogmux/drill"
@@ -232,6 +233,10 @@ var checkCases = []checkCase{
 	{"master", func(w *world) { w.manager.Timestamp -= 31 }, func(w *world) { w.manager.Timestamp++ }},
 	{"master", file(store.ManagerStatusFile, ""), noResources},
 	{"master", both(lockedFor(600), func(w *world) { w.manager.Timestamp, w.manager.Proofs = now-600, nil }), func(w *world) { w.manager.Timestamp = now }},
+	{"pmxcfs", storeFault("node3", hang.Hung), noStoreFault},
+	{"pmxcfs", storeFault("node3", hang.Suspected), noStoreFault},
+	{"pmxcfs", storeFault("node1", hang.Detached), func(w *world) { w.lrms["node1"].Timestamp = now }},
+	{"master", func(w *world) { w.manager.Timestamp -= 60 }, storeFault("node1", hang.Detached)},
 	{"stuck-lock", lockedFor(15), lockedFor(14)},
 	{"drain-halted", drainRecord(record.Halted, now), drainRecord(record.Running, now)},
 	{"drain-halted", drainRecord(record.Running, now-301), drainRecord(record.Running, now-300)},

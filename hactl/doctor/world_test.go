@@ -23,6 +23,7 @@ import (
 	"pveha/internal/release"
 	"pveha/internal/store"
 	"pveha/internal/version"
+	"pveha/node/hang"
 	"pveha/node/resetlog"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
@@ -32,6 +33,7 @@ const now = 1_795_296_549
 
 // world is a cluster and its node1, in memory but for the links in /proc and /usr/sbin.
 type world struct {
+	stores    map[string]hang.Condition
 	claimants map[ha.SID][]string
 	refusal   string   // of every unit
 	deleted   []string // the deleted executables of every unit

@@ -367,3 +367,20 @@ func BenchmarkAlive(b *testing.B) {
 		}
 	}
 }
+
+func TestRemovedGuestIsForgottenOnceItHasEnded(t *testing.T) {
+	m, w := newWatcher(t, nil)
+	vm := m.vmProcess(t, "vm:100")
+	await.True(t, "taken up", isAlive(w, "vm:100"))
+	requireGone(t, w, "vm:101")
+	forget := func() (left int) {
+		w.Forget(func(sid ha.SID) bool { return sid == "vm:101" })
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return len(w.guests)
+	}
+	require.Equal(t, 2, forget())
+	require.NoError(t, vm.Process.Kill())
+	changed(t, w)
+	await.True(t, "forgotten", func() bool { return forget() == 1 })
+}

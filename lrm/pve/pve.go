@@ -80,10 +80,10 @@ type LRM struct {
 	hadLock        bool // this process has held the lock before
 	unacknowledged bool // results of workers are not in the status file yet
 
-	notifier   notify.Config
 	forgetters []Forgetter
 	forgotAt   time.Duration // by Boot
 
+	notifier      notify.Config
 	notifications *notify.Queue
 	logging       supervise.Group // writes to the cluster log
 }

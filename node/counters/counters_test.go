@@ -168,3 +168,14 @@ func BenchmarkIdle(b *testing.B) {
 		}
 	})
 }
+
+func TestCountsOfARemovedServiceAreDropped(t *testing.T) {
+	c := newCounter("node1")
+	for _, sid := range []ha.SID{"vm:100", "vm:101"} {
+		c.count(history.Event{Kind: history.KindAction, SID: sid, Action: &history.Action{Command: ha.Started, Again: true, Code: ha.ExitError}}, 0)
+	}
+	removal := &history.ServiceChange{From: history.Entry{State: ha.Started, Node: "node1"}}
+	require.True(t, c.count(history.Event{Kind: history.KindService, SID: "vm:100", ServiceChange: removal}, 0))
+	require.Equal(t, map[ha.SID]uint64{"vm:101": 1}, c.Restarts)
+	require.Equal(t, map[ha.SID]uint64{"vm:101": 1}, c.FailedStarts)
+}

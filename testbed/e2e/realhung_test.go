@@ -212,3 +212,22 @@ func TestRealReadOnlyDiskBlamesNoOtherNode(t *testing.T) {
 	require.NoError(t, err)
 	require.NotRegexp(t, `\[QB *\].*(rror|ail|denied)`, log, "corosync has no complaint about the requests")
 }
+
+// Without the vote of the member that hangs there is no quorum, so the notification says to close the watchdogs.
+func TestRealHungMemberHoldsTheQuorum(t *testing.T) {
+	t.Parallel()
+	c := newHungCluster(t, 2, "")
+	c.sick.StallDisk()
+	c.eventually("the notification", func() (bool, error) { return c.alarms() != nil, nil })
+	require.NotContains(t, c.alarms()[0], "corosync-cfgtool")
+	commands := regexp.MustCompile(`systemctl stop [a-z-]+`).FindAllString(c.alarms()[0], -1)
+	require.Len(t, commands, 2)
+	for _, command := range commands {
+		since := time.Now()
+		c.run("n1", strings.Fields(command)...)
+		c.measured("%s took %.0f s", command, time.Since(since).Seconds())
+	}
+	c.sick.PowerCut()
+	c.requireNoReset("n2")
+	require.Equal(t, "n1", c.place("vm:101"))
+}

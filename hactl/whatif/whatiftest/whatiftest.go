@@ -10,6 +10,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/node/hang"
 )
 
 // Env is the environment of a CRM.
@@ -24,9 +25,9 @@ type Env interface {
 }
 
 // Take returns the model of the cluster that a CRM sees.
-func Take(env Env) (*whatif.Model, error) {
+func Take(env Env, faults ...hang.Fault) (*whatif.Model, error) {
 	s := &snapshot.Snapshot{
-		Node: env.NodeName(), Now: time.Unix(int64(env.Now()), 0), Quorate: env.Quorate(),
+		Node: env.NodeName(), Now: time.Unix(int64(env.Now()), 0), Quorate: env.Quorate(), StoreFaults: faults,
 		Online: map[string]bool{}, LRMs: map[string]*ha.LRMStatus{}, Lags: map[string]feasible.Lag{},
 	}
 	members, err := env.Members()
