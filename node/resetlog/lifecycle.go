@@ -21,6 +21,7 @@ func (l *Log) Start(notify Notifier) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.started = true
+	l.record.Traces = true
 	l.enqueue(func() {
 		l.report()
 		l.announceBoots(notify)

@@ -46,6 +46,8 @@ type record struct {
 	Overdue bool `json:"overdue,omitempty"`
 	// Exited means that the daemon ended on purpose, and left its watchdog open.
 	Exited bool `json:"exited,omitempty"`
+	// Traces means that a panic of the daemon leaves a stack trace, which it does not before release 0.21.
+	Traces bool `json:"traces,omitempty"`
 	// Drill is when a drill began. Its record has nothing else.
 	Drill time.Time `json:"drill,omitzero"`
 }

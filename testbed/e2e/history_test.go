@@ -101,7 +101,7 @@ func TestHistoryOfAKilledLRMWithADeadLink(t *testing.T) {
 	require.Contains(t, text, "pve-ha-lrm had died")
 	require.NotContains(t, text, "eth0")
 	c.eventually("the line in the journal", func() (bool, error) {
-		at, err := c.Node(node).Said("pve-ha-lrm", ", as pve-ha-lrm had died\n", killed)
+		at, err := c.Node(node).Said("pve-ha-lrm", ", as pve-ha-lrm had died without a stack trace, so it was probably killed\n", killed)
 		return !at.IsZero(), err
 	})
 	c.settle()

@@ -159,3 +159,28 @@ func TestRealNearMissesAreVisible(t *testing.T) {
 	c.revive(paused)
 	c.printsSoon(paused, "ha-manager watchdog status", "29 s would have reset this node")
 }
+
+// Two daemons die without a successor. SIGABRT makes the Go runtime write a stack trace, as a panic does.
+func TestRealKillIsToldFromACrash(t *testing.T) {
+	t.Parallel()
+	for signal, death := range map[string]struct{ daemon, text string }{
+		"KILL": {"pve-ha-lrm", "pve-ha-lrm had died without a stack trace"},
+		"ABRT": {"pve-ha-crm", "pve-ha-crm had died of a defect (SIGABRT"},
+	} {
+		t.Run(signal, func(t *testing.T) {
+			t.Parallel()
+			c := newWithSickDisks(t)
+			n := c.Node(c.master())
+			require.NoError(t, n.Withhold(death.daemon))
+			c.run(n.Name, "systemctl", "kill", "-s", signal, "--kill-who=main", death.daemon)
+			require.NoError(t, n.WaitOff(resetTimeout+lab.Patience()))
+			require.NoError(t, c.Boot(n.Name))
+			c.awaitQuorum()
+			require.NoError(t, n.Release(death.daemon))
+			c.settle()
+			require.Contains(t, c.showsDown(n.Name, timeline.CauseWatchdog), death.text)
+			c.awaitBootNotification(n.Name)
+			require.Contains(t, c.bootNotifications(n.Name)[0], death.text)
+		})
+	}
+}
