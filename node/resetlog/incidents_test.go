@@ -95,6 +95,7 @@ func TestWhichBootsAreUnplanned(t *testing.T) {
 		"power cut of an idle node": {func(*machine) {}, 1},
 		"shutdown":                  {func(m *machine) { m.arm(); m.SetArmed(false); m.Stop() }, 0},
 		"shutdown after a crash":    {func(m *machine) { m.arm(); m.restart(nil); m.Inherit(0); m.SetArmed(false); m.Stop() }, 0},
+		"shutdown with a leftover":  {func(m *machine) { m.arm(); m.restart(nil); m.Stop() }, 0},
 		"drill": {func(m *machine) {
 			m.Stop()
 			m.boot = expiry.BootID()

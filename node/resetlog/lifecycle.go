@@ -43,6 +43,8 @@ func (l *Log) Stop() {
 	if l.active {
 		l.record.Exited = true
 		l.store()
+	} else {
+		l.enqueue(l.removeLeftover)
 	}
 	// A slow write must not make a shutdown look unplanned, so the first attempt does not wait for the writer.
 	inBackground(l.clearRunning)
@@ -53,6 +55,13 @@ func (l *Log) Stop() {
 			l.removeCopy()
 		}
 	})
+}
+
+// removeLeftover removes the record of a predecessor that died just after it had closed its watchdog.
+func (l *Log) removeLeftover() {
+	if old, err := readJSON[record](l.path); err == nil && old.Boot == l.record.Boot {
+		l.warnOnce(l.put(record{}, false))
+	}
 }
 
 func (l *Log) isLRM() bool { return l.config.Daemon == "lrm" }
