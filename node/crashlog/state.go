@@ -31,6 +31,8 @@ const maxCrashes = 20
 type State struct {
 	PID     int     `json:"pid"`
 	Crashes []Crash `json:"crashes,omitempty"` // the latest is last
+	// Unannounced is how many processes in a row have begun to notify of a crash, and have not finished.
+	Unannounced int `json:"unannounced,omitempty"`
 	// Reduced means that the daemon runs without its optional parts.
 	Reduced bool `json:"reduced,omitempty"`
 	// Failures has a sentence for each part of the running process that has failed or hangs.

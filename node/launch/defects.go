@@ -58,10 +58,28 @@ func (d *defects) begin() (repeatedly bool) {
 		text += ". " + d.reducedNote()
 	}
 	d.note(text)
-	if recent <= crashlog.RepeatedCrashes { // a crash loop must not flood the administrator
-		d.notify(d.name()+" has crashed", text)
+	isNews := recent <= crashlog.RepeatedCrashes // a crash loop must not flood the administrator
+	isOwed := inherited.Unannounced > 0 && inherited.Unannounced < maxAnnounceAttempts
+	if isNews || isOwed {
+		d.announceCrash(text, inherited.Unannounced)
 	}
 	return repeatedly
+}
+
+// maxAnnounceAttempts is limited because a notification may arrive although its sender has died.
+const maxAnnounceAttempts = 5
+
+// announceCrash sends the notification. If the previous process died before it had sent its own, this one waits a few
+// seconds for the delivery before it runs into the same defect.
+func (d *defects) announceCrash(text string, earlierAttempts int) {
+	d.update(func(s *crashlog.State) { s.Unannounced = earlierAttempts + 1 })
+	done := supervise.Report(func() {
+		<-d.notify(d.name()+" has crashed", text)
+		d.update(func(s *crashlog.State) { s.Unannounced = 0 })
+	})
+	if earlierAttempts > 0 {
+		supervise.Await(done)
+	}
 }
 
 // captureTraces does not wait for a disk that hangs, because the watchdog of the previous process may be running out.
@@ -121,13 +139,13 @@ func (d *defects) note(text string) {
 }
 
 // notify bypasses the daemon's queue of notifications, which may be the part that has failed.
-func (d *defects) notify(subject, text string) {
+func (d *defects) notify(subject, text string) (done <-chan struct{}) {
 	message := notify.Message{
 		Template: "pve-ha-go-health", Severity: "error", Node: d.node, Summary: subject,
 		Data:   map[string]string{"subject": subject, "text": text + ".", "node": d.node},
 		Fields: map[string]string{"type": "ha-daemon", "hostname": d.node},
 	}
-	supervise.Report(func() { d.warn("a failure of the daemon was not announced", d.deliver(message)) })
+	return supervise.Report(func() { d.warn("a failure of the daemon was not announced", d.deliver(message)) })
 }
 
 func (d *defects) warn(consequence string, err error) {

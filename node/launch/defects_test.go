@@ -62,6 +62,19 @@ func TestRepeatedCrashesSwitchOptionalPartsOffUntilARestart(t *testing.T) {
 	})
 }
 
+func TestSuccessorSendsTheNotificationThatACrashHasPrevented(t *testing.T) {
+	onHost(t, func(t *testing.T, h *host) {
+		state := crashlog.State{Unannounced: 1}
+		for range crashlog.RepeatedCrashes {
+			state.Add(crashlog.Crash{Time: time.Now()})
+		}
+		require.NoError(t, crashlog.StateFileOf(h.dir, "daemon").Write(state))
+		h.start(t)
+		h.start(t)
+		require.Len(t, h.notified, 1)
+	})
+}
+
 type multiplexer struct {
 	Environment
 	keepsPlace bool
