@@ -2,6 +2,8 @@ package agent
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
@@ -12,15 +14,13 @@ import (
 func (w *Watcher) Forget(keep func(ha.SID) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var dropped []ha.SID
-	for sid, g := range w.guests {
-		if !g.armed && !w.pending[sid] && !keep(sid) {
-			delete(w.guests, sid)
-			dropped = append(dropped, sid)
-		}
+	maps.DeleteFunc(w.guests, func(sid ha.SID, g *watched) bool { return !g.armed && !w.pending[sid] && !keep(sid) })
+	if w.agent.cfg.Remains == nil {
+		return
 	}
-	if dropped != nil && w.agent.cfg.Remains != nil {
-		supervise.Go(supervise.Guests, func() { w.forgetRecords(dropped) })
+	unneeded := slices.DeleteFunc(w.agent.cfg.Remains.AllRecorded(), func(sid ha.SID) bool { return w.guests[sid] != nil || keep(sid) })
+	if len(unneeded) > 0 {
+		supervise.Go(supervise.Guests, func() { w.forgetRecords(unneeded) })
 	}
 }
 

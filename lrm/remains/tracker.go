@@ -81,10 +81,15 @@ func (t *Tracker) Unverified(sid ha.SID) bool {
 }
 
 // AllUnverified returns the services for which Unverified is true.
-func (t *Tracker) AllUnverified() (sids []ha.SID) {
-	markers, _ := filepath.Glob(filepath.Join(t.Dir, "*"+markerSuffix)) // the pattern is valid
-	for _, marker := range markers {
-		sids = append(sids, ha.SID(strings.TrimSuffix(filepath.Base(marker), markerSuffix)))
+func (t *Tracker) AllUnverified() []ha.SID { return t.servicesWith(markerSuffix) }
+
+// AllRecorded returns the services that have a record in the directory.
+func (t *Tracker) AllRecorded() []ha.SID { return t.servicesWith(recordSuffix) }
+
+func (t *Tracker) servicesWith(suffix string) (sids []ha.SID) {
+	files, _ := filepath.Glob(filepath.Join(t.Dir, "*"+suffix)) // the pattern is valid
+	for _, file := range files {
+		sids = append(sids, ha.SID(strings.TrimSuffix(filepath.Base(file), suffix)))
 	}
 	return sids
 }
