@@ -78,7 +78,7 @@ func silentLRMs(x *exam) {
 	for _, node := range x.Nodes {
 		switch lrm := x.LRMs[node]; {
 		case !x.online(node) || x.Fault(store.LRMStatusFile(node)) != nil || slices.Contains(x.Alarms.Waiting, node):
-		case x.StoreFault(node).Condition.Endangers(): // that is the cause
+		case x.hasBrokenStore(node): // that is the cause
 		case lrm == nil:
 			never = append(never, node)
 		case lrm.Timestamp != 0 && x.StatusAge(node, lrm.Timestamp) > MaxStatusAge:

@@ -14,3 +14,9 @@ func storeFaults(x *exam) {
 
 // hangsLocally reports whether the finding about pmxcfs explains why nothing could be read.
 func (f *Facts) hangsLocally() bool { return f.StoreFault(f.Node).Condition == hang.Hung }
+
+// hasBrokenStore reports whether the finding about the pmxcfs of a node explains the silence of its LRM.
+func (f *Facts) hasBrokenStore(node string) bool {
+	c := f.StoreFault(node).Condition
+	return c.Endangers() || c == hang.Detached
+}

@@ -55,15 +55,22 @@ func Describe(conditions map[string]Condition, members store.Members, corosync h
 				removal(node, conditions, members, corosync)
 		case Detached:
 			f.Text = f.Headline() + ", so that node cannot write, and its old files say nothing about the other nodes"
-			f.Remedy = "See 'journalctl -u pve-cluster' there. If its system disk is full or read-only, repair that, and then run" +
-				" 'systemctl restart pve-cluster'"
+			f.Remedy = "Unless its corosync has just started, see 'journalctl -u pve-cluster' there. If its system disk is full or" +
+				" read-only, repair that, and then run 'systemctl restart pve-cluster'"
 		case Blocked:
-			f.Text = f.Headline() + ", so the statuses may be old. After a node has joined or left, this is normal for some seconds"
-			f.Remedy = "If it lasts, look for a member whose pmxcfs hangs: 'ls /etc/pve' does not answer there"
+			f.Text = f.Headline() + ", so the statuses may be old"
+			f.Remedy = unblocking(conditions)
 		}
 		faults = append(faults, f)
 	}
 	return faults
+}
+
+func unblocking(conditions map[string]Condition) string {
+	if slices.ContainsFunc(slices.Collect(maps.Values(conditions)), Condition.Endangers) {
+		return "Deal with the member that hangs at once, before the watchdogs expire"
+	}
+	return "This is normal for some seconds after a node has joined or left. If it lasts, look for a member on which 'ls /etc/pve' hangs"
 }
 
 // removal says how to take a node out of the membership. Writes resume only when all nodes that hang have left, so the

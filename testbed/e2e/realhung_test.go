@@ -75,6 +75,14 @@ func (c *hungCluster) report(node, command string) string {
 	return strings.Join(strings.Fields(out), " ")
 }
 
+func (c *hungCluster) awaitNoFault() {
+	c.t.Helper()
+	c.eventually("the end of the finding", func() (bool, error) {
+		out, err := c.Node("n1").Run("ha-manager", "status")
+		return !strings.Contains(out, "pmxcfs"), err
+	})
+}
+
 // requireNoReset fails if any node but the victims is reset.
 func (c *hungCluster) requireNoReset(victims ...string) {
 	c.t.Helper()
@@ -101,7 +109,7 @@ func TestRealHungMemberIsNamed(t *testing.T) {
 	require.Contains(t, c.report("n1", "simulate --fail n4"), "nothing would be recovered")
 	require.NotContains(t, c.report("n1", "simulate --fail n5"), named)
 	require.Contains(t, c.report("n1", "simulate --reboot n4"), "n4 must not go down now")
-	require.Contains(t, c.report("n1", "node drain n4 --dry-run"), named)
+	require.Contains(t, c.report("n4", "node drain n4 --dry-run"), named)
 	history := ""
 	for _, node := range nodes(4) {
 		history += c.report(node, "history n5 --local")
@@ -109,10 +117,7 @@ func TestRealHungMemberIsNamed(t *testing.T) {
 	require.Equal(t, 1, strings.Count(history, named))
 
 	c.run("n1", remedy...)
-	c.eventually("the end of the finding", func() (bool, error) {
-		out, err := c.Node("n1").Run("ha-manager", "status")
-		return !strings.Contains(out, "pmxcfs"), err
-	})
+	c.awaitNoFault()
 	c.Node("n4").PowerCut()
 	c.requireNoReset("n4")
 	c.restarted([]string{"vm:104"}, "n4", c.began)
@@ -140,7 +145,8 @@ func TestRealHungMemberBlocksAll(t *testing.T) {
 	c.sick.ResumeDisk()
 	c.run("n3", "systemctl", "start", "corosync")
 	c.settle()
-	require.NotContains(t, c.report("n1", "doctor"), "pmxcfs on node")
+	c.awaitNoFault()
+	time.Sleep(recovery)
 	require.Len(t, c.alarms(), 1)
 }
 
@@ -216,7 +222,13 @@ func TestRealReadOnlyDiskBlamesNoOtherNode(t *testing.T) {
 // Without the vote of the member that hangs there is no quorum, so the notification says to close the watchdogs.
 func TestRealHungMemberHoldsTheQuorum(t *testing.T) {
 	t.Parallel()
-	c := newHungCluster(t, 2, "")
+	c := newHungCluster(t, 3, "")
+	c.run("n1", "ha-manager", "migrate", "vm:102", "n1")
+	c.eventually("the migration", func() (bool, error) { return c.place("vm:102") == "n1", c.disorder() })
+	c.run("n3", "systemctl", "stop", "pve-ha-crm")
+	c.powerOffSoon("n2")
+	require.NoError(t, c.Node("n2").WaitOff(lab.Patience()))
+	c.settle()
 	c.sick.StallDisk()
 	c.eventually("the notification", func() (bool, error) { return c.alarms() != nil, nil })
 	require.NotContains(t, c.alarms()[0], "corosync-cfgtool")
@@ -228,6 +240,6 @@ func TestRealHungMemberHoldsTheQuorum(t *testing.T) {
 		c.measured("%s took %.0f s", command, time.Since(since).Seconds())
 	}
 	c.sick.PowerCut()
-	c.requireNoReset("n2")
+	c.requireNoReset("n2", "n3")
 	require.Equal(t, "n1", c.place("vm:101"))
 }
