@@ -140,7 +140,11 @@ func (r *reader) remark(e *history.Event) {
 	if e.Remark.Policy != "" {
 		text += " (policy '" + e.Remark.Policy + "')"
 	}
-	r.report(e, What(e.Remark.Subject), "%s", text).detail = text + string(e.By)
+	a := r.report(e, What(e.Remark.Subject), "%s", text)
+	a.detail = text
+	if isSeenByAll := e.Remark.Subject == history.SubjectStore; !isSeenByAll {
+		a.detail += string(e.By)
+	}
 }
 
 func (r *reader) disarmed(e *history.Event) {

@@ -20,7 +20,7 @@ const settleTime = 2 * time.Second
 // episode is the hang of another member.
 type episode struct {
 	membership io.Closer // in the group of its witnesses, or nil
-	announced  bool      // by this daemon
+	recorded   bool      // in the history of this daemon
 }
 
 // watchMembers begins and ends episodes. After an error it changes nothing.
@@ -86,17 +86,22 @@ func (m *Monitor) witness(ctx context.Context, f Fault, members store.Members) {
 		return
 	}
 	e := &episode{}
+	announces := false
 	if len(witnesses) == 0 {
 		if e.membership, err = m.Groups.Join(ctx, group); err != nil {
 			return
 		}
-		e.announced = m.isFirst(ctx, group, members.Nodes[members.Node].ID)
+		announces = m.isFirst(ctx, group, members.Nodes[members.Node].ID)
 	}
 	lazymap.Set(&m.known, f.Node, e)
 	text := f.Text + ". " + f.Remedy + "."
 	m.Log(ha.Entry{Level: ha.LevelErr, Node: f.Node, Text: text})
-	if e.announced {
+	if announces {
 		m.Alert(f.Headline(), text)
+	}
+	// The LRMs come to a suspicion too far apart for the history to merge their records.
+	e.recorded = announces || f.Condition == Hung
+	if e.recorded {
 		m.remark(f.Node, f.Text)
 	}
 }
@@ -117,7 +122,7 @@ func (m *Monitor) end(node string, isOnline bool) {
 		text = fmt.Sprintf("pmxcfs on node '%s' is no longer reported to hang", node)
 	}
 	m.Log(ha.Entry{Level: ha.LevelNotice, Node: node, Text: text})
-	if e.announced {
+	if e.recorded {
 		m.remark(node, text)
 	}
 }

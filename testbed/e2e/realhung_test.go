@@ -97,6 +97,7 @@ func TestRealHungMemberIsNamed(t *testing.T) {
 	t.Parallel()
 	const named = "pmxcfs on node 'n5' hangs"
 	c := newHungCluster(t, 5, "")
+	c.connectSSH()
 	c.run("n1", "ha-manager", "crm-command", "node-maintenance", "enable", "n5")
 	c.awaitStatus("the maintenance", func(s *ha.ManagerStatus) bool { return s.NodeStatus["n5"] == ha.NodeMaintenance })
 	c.sick.StallDisk()
@@ -110,11 +111,8 @@ func TestRealHungMemberIsNamed(t *testing.T) {
 	require.NotContains(t, c.report("n1", "simulate --fail n5"), named)
 	require.Contains(t, c.report("n1", "simulate --reboot n4"), "n4 must not go down now")
 	require.Contains(t, c.report("n4", "node drain n4 --dry-run"), named)
-	history := ""
-	for _, node := range nodes(4) {
-		history += c.report(node, "history n5 --local")
-	}
-	require.Equal(t, 1, strings.Count(history, named))
+	c.eventually("the local record", func() (bool, error) { return strings.Contains(c.report("n1", "history n5 --local"), named), nil })
+	require.Equal(t, 1, strings.Count(c.report("n1", "history n5"), named))
 
 	c.run("n1", remedy...)
 	c.awaitNoFault()
