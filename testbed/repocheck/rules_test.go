@@ -54,6 +54,7 @@ var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lr
 var testKits = []pattern{
 	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/fake", "lrm/internal/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
 	"testbed/kit/stallfs", "hactl/whatif/whatiftest", "crm/internal/truthtable", "testbed/contract", "testbed/nodes", "etcd/internal/etcdtest",
+	"testbed/e2e/bed",
 }
 
 // deciding are the packages in which the master decides.
