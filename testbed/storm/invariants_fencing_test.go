@@ -71,3 +71,19 @@ func TestPowerOffBesideADisconnectedPeer(t *testing.T) {
 		})
 	}
 }
+
+// A join can bring back the manager lock of an earlier master.
+func TestRemovalOfAManagerLockIsJudgedByItsHolder(t *testing.T) {
+	for _, holderIsOff := range []bool{false, true} {
+		b := setup{"default", scenario.Native, scenario.Native, hacfg.FencingWatchdog, false}.start(t)
+		holder, lastTaker := b.master(), b.standby()
+		remover := b.Nodes[slices.IndexFunc(b.Nodes, func(n *cluster.Node) bool { return n != holder && n != lastTaker })]
+		if holderIsOff {
+			holder.Leave(cluster.PowerLoss)
+			b.pass(20 * time.Second)
+		}
+		lock := &cluster.HeldLock{Owner: lastTaker, By: lastTaker.CRM.Process, Died: b.Loop.Now()}
+		b.audit.RemovesLock(remover.CRM.Process, holder.LockOf(cluster.NameCRM), lock)
+		require.Equal(t, holderIsOff, len(b.audit.Violations()) == 0)
+	}
+}

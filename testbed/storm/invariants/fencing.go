@@ -44,6 +44,9 @@ func (a *Audit) lookForMissedTimeout(n *cluster.Node) {
 // RemovesLock is called when a process is about to remove a lock. A takeover must not take the
 // manager lock from a CRM that still acts as master.
 func (a *Audit) RemovesLock(p *cluster.Process, path string, lock *cluster.HeldLock) {
+	if path == store.LockPath(store.ManagerLock) && a.isLockOfDeadPredecessor(p.Host, path, lock) {
+		return
+	}
 	a.lookAtMargin(p, path, lock)
 	if path != store.LockPath(store.ManagerLock) || lock.Owner == p.Host || !a.c.Locks.Holds(p.Host, store.TakeoverLock) {
 		return
@@ -51,6 +54,16 @@ func (a *Audit) RemovesLock(p *cluster.Process, path string, lock *cluster.HeldL
 	if d := lock.Owner.CRM; d != nil && d.State != nil && d.State() == string(ha.CRMMaster) && lock.Owner.Mux.Armed(cluster.NameCRM) {
 		a.violated(HolderDead, "%s removes the manager lock of %s, which is master", p.Host.Name, lock.Owner.Name)
 	}
+}
+
+// isLockOfDeadPredecessor reports whether a join has replaced a lock with that of an earlier holder, which is off. The
+// node that took the lock last has lost it in that join, and no removal can take it away again.
+func (a *Audit) isLockOfDeadPredecessor(remover *cluster.Node, path string, lock *cluster.HeldLock) bool {
+	holder := remover.Emu.Disk().Writer(path)
+	if holder == lock.Owner.ID || !slices.Contains(remover.Emu.Online(), lock.Owner.Name) {
+		return false
+	}
+	return slices.ContainsFunc(a.c.Nodes, func(n *cluster.Node) bool { return n.ID == holder && !n.Power })
 }
 
 // margin is the minimum time from a node's death until another node acts on its self-fencing
