@@ -1,6 +1,7 @@
 package storm
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -27,6 +28,24 @@ func TestCrashesCostNoNode(t *testing.T) {
 		require.Nil(t, r.Violation)
 		require.Contains(t, r.Log(), "has taken over the watchdog")
 		require.NotContains(t, r.Log(), "goes off")
+	}
+}
+
+// A successor can stop the guests in place of a reset once it has had the lock.
+func TestIsolationAfterACrash(t *testing.T) {
+	for killedAt, isReset := range map[string]bool{"150": false, "205": true} {
+		h, err := Decode(strings.NewReader(`node node1 native native
+node node2 native native
+node node3 native native
+guest vm:100 node3 started
+file ha/fence-options.cfg "on-isolation: stop\n"
+at 200 cut 3
+at ` + killedAt + " kill node3/lrm\nend 400"))
+		require.NoError(t, err)
+		r := run(t, h)
+		require.Nil(t, r.Violation)
+		require.Equal(t, isReset, strings.Contains(r.Log(), "reset by its watchdog"))
+		require.Equal(t, !isReset, strings.Contains(r.Log(), "and is not reset"))
 	}
 }
 

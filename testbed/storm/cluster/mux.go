@@ -97,6 +97,7 @@ type muxClient struct {
 	answer       string // not read yet
 	last         byte   // of those sent
 	predecessors []*Process
+	hasSent      bool
 }
 
 // receive queues an answer of the multiplexer.
@@ -155,7 +156,7 @@ func (c *muxClient) Write(b []byte) (int, error) {
 	if !c.open || c.process.Dead() {
 		return 0, os.ErrClosed
 	}
-	c.last = b[len(b)-1]
+	c.last, c.hasSent = b[len(b)-1], true
 	c.mux.send(watchdogmux.Received(c.place, b)) // first, as the watchdog may just have expired
 	c.mux.node.Cluster.Observer.UpdatesWatchdog(c.process)
 	c.lookLater()
@@ -223,6 +224,11 @@ func (m *mux) Armed(name string) bool {
 // watches reports whether the watchdog of a process is open.
 func (m *mux) watches(p *Process) bool {
 	return m.vacant[p.Name].covers(p) || slices.ContainsFunc(m.clients, func(c *muxClient) bool { return c.covers(p) })
+}
+
+// HasInheritedDeadline reports whether a process has taken over a watchdog, and never updated it.
+func (m *mux) HasInheritedDeadline(p *Process) bool {
+	return slices.ContainsFunc(m.clients, func(c *muxClient) bool { return c.covers(p) && c.predecessors != nil && !c.hasSent })
 }
 
 // TimeoutOf returns for how long a process may be silent.

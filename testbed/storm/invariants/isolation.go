@@ -98,6 +98,8 @@ func (a *stopAudit) obstacle(n *cluster.Node) string {
 	switch {
 	case n.LRM.Frozen():
 		return "as the LRM stood still"
+	case n.Mux.HasInheritedDeadline(n.LRM.Process):
+		return "as the LRM had died"
 	case a.of(n).stop.informed != n.LRM:
 		return "as the LRM had not read the setting"
 	case n.IsolationRecord != nil && n.IsolationRecord.ResetAt != 0 && n.Clocks.Up() >= time.Duration(n.IsolationRecord.Uptime+a.c.Fencing.Isolation.ResetAfter)*time.Second:
