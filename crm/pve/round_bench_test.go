@@ -190,13 +190,13 @@ func (l *large) Notify(nodestate.FenceNotification) {}
 func (l *large) ManagerLock() bool                  { return true }
 func (l *large) AgentLock(string) bool              { return true }
 func (l *large) ReturnAgentLock(string) bool        { return true }
-func (l *large) OpenWatchdog() (ha.Watchdog, error) { return noWatchdog{}, nil }
+func (l *large) OpenWatchdog() (ha.Watchdog, error) { return noWatchdog{l.Monotonic}, nil }
 
-type noWatchdog struct{}
+type noWatchdog struct{ now func() ha.Epoch }
 
 func (noWatchdog) Update() error                  { return nil }
 func (noWatchdog) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false }
-func (noWatchdog) Fed() ha.Epoch                  { return 0 }
+func (w noWatchdog) Fed() ha.Epoch                { return w.now() }
 func (noWatchdog) Close() error                   { return nil }
 
 func TestRoundReadsOnlyGuestsThatMove(t *testing.T) {
