@@ -61,8 +61,11 @@ func mountHangs(ctx context.Context, root, node string) bool {
 	if probe.Start() != nil {
 		return false
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- probe.Wait() }()
+	ended := make(chan struct{})
+	go func() {
+		_ = probe.Wait() // it fails, as the names are missing
+		close(ended)
+	}()
 	select {
 	case <-ended:
 		return false

@@ -10,7 +10,8 @@ import (
 // count as writes. The caller must close it.
 func NewDisk(backing, path string) (*Mount, error) {
 	m := &Mount{Path: path}
-	return m, m.mount(backing, func(g gated) fuse.RawFileSystem { return journaled{g} })
+	err := m.mount(backing, func(g gated) fuse.RawFileSystem { return journaled{g} })
+	return m, err
 }
 
 // FailWrites answers writes with an error until it is called with zero. [Mount.Resume] does not end that.
