@@ -69,7 +69,15 @@ func TestIdleCost(t *testing.T) {
 		// edgeWrites are those of one round of each daemon, which may fall on either side of a sample.
 		edgeWrites = 20
 	)
-	clusters := []*cluster{newReal(t, bed.Real{Nodes: names, Programs: os.Getenv(fromVariable)}), newReal(t, bed.Real{Nodes: names})}
+	var clusters []*cluster
+	for i, programs := range []string{os.Getenv(fromVariable), ""} {
+		inner, err := lab.BootReal(t.Name()+strconv.Itoa(i), bed.Real{Nodes: names, Programs: programs}, t.Logf)
+		require.NoError(t, err)
+		c := adopt(t, inner)
+		c.populate()
+		c.idleCost() // a failure should not wait for the measurement
+		clusters = append(clusters, c)
+	}
 	time.Sleep(idleTime / 2)
 	var before []idleCost
 	var began []time.Time
