@@ -75,7 +75,7 @@ var _ policy.Source = (*Node)(nil)
 // Policies implements [policy.Source].
 func (n *Node) Policies() *policy.Applied { return ifCurrent(n.policies.apply) }
 
-var noPolicies = &policy.Applied{}
+var noPolicies = &policy.Applied{Unknown: true}
 
 var errPoliciesFailed = errors.New("the policies have failed")
 

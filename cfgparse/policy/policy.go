@@ -42,6 +42,24 @@ type Applied struct {
 	Notes   []Note // in the order of the file, circles last
 	// Beyond has the IDs of the policies that are not applied because of [MaxPairs].
 	Beyond []string
+	// Unknown means that the policies could not be evaluated. No default applies then, as a policy may disable it.
+	Unknown bool
+}
+
+// MoveDelay is [hacfg.Policy.MoveDelay] for the health policy of a service.
+func (a *Applied) MoveDelay(sid ha.SID) ha.Epoch {
+	if a.Unknown {
+		return 0
+	}
+	return a.Health[sid].MoveDelay(sid)
+}
+
+// CrashLimit is [hacfg.Policy.CrashLimit] for the health policy of a service.
+func (a *Applied) CrashLimit(sid ha.SID) int {
+	if a.Unknown {
+		return 0
+	}
+	return a.Health[sid].CrashLimit(sid)
 }
 
 // MaxPairs limits the time and the memory that policies take, since a few lines can say that thousands wait

@@ -55,7 +55,7 @@ func (t *Impairments) Update(g *Guests, now ha.Epoch) (impaired map[ha.SID]decid
 	var withoutPolicy []ha.SID
 	var lostStorage map[string]bool // the nodes that a service is to leave for that reason
 	for _, sid := range g.onFaultyNodes() {
-		delay := g.applied().Health[sid].MoveDelay(sid)
+		delay := g.applied().MoveDelay(sid)
 		if delay == 0 {
 			withoutPolicy = append(withoutPolicy, sid)
 			continue

@@ -48,7 +48,7 @@ func (c *Checker) relocateCrashing(workers Workers) {
 }
 
 func (c *Checker) keepsCrashing(sid ha.SID) bool {
-	limit := c.env.Policies().Health[sid].CrashLimit(sid)
+	limit := c.env.Policies().CrashLimit(sid)
 	if limit == 0 || len(c.crashes.recent(sid, c.env.Monotonic())) < limit || !c.isChecked(sid) {
 		return false
 	}

@@ -174,7 +174,7 @@ func (m *Monitor) suspectDisks() map[guestOnStorage]diskstate.Access {
 }
 
 func (m *Monitor) accessTo(sid ha.SID) diskstate.Access {
-	if m.policies.Load().Health[sid].MoveDelay(sid) > 0 {
+	if m.policies.Load().MoveDelay(sid) > 0 {
 		return diskstate.MayTest
 	}
 	return diskstate.ObserveOnly
