@@ -33,7 +33,7 @@ func createThreads(count int) {
 	held := make(chan struct{})
 	release := make(chan struct{})
 	for range count {
-		holders.Go(supervise.Watchdog, func() {
+		holders.Go(supervise.Store, func() {
 			runtime.LockOSThread()
 			defer runtime.UnlockOSThread()
 			held <- struct{}{}

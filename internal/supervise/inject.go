@@ -21,6 +21,9 @@ func injectFault(name string) {
 }
 
 func isRequested(fault string) bool {
-	_, err := os.Stat(faultDir + fault)
-	return err == nil
+	if _, err := os.Stat(faultDir + fault); err != nil {
+		return false
+	}
+	_ = os.WriteFile(faultDir+fault+".reached", nil, 0o600) // the test waits for it
+	return true
 }

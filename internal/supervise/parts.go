@@ -28,9 +28,8 @@ type Part int
 // The parts.
 const (
 	Events      Part = iota // signals, and the watches that wake the rounds
-	Store                   // calls to the cluster store
+	Store                   // calls to the cluster store, and the timer that updates the watchdog while they hang
 	LocalState              // the local files of the sync barrier
-	Watchdog                // the lock and the watchdog
 	Guests                  // which guests run, and which volumes they hold
 	Workers                 // actions on guests
 	FenceAgents             // runs of fence agents
@@ -64,7 +63,6 @@ var table = [partCount]description{
 	Events:      {name: "events"},
 	Store:       {name: "store"},
 	LocalState:  {name: "local-state"},
-	Watchdog:    {name: "watchdog"},
 	Guests:      {name: "guests"},
 	Workers:     {name: "workers"},
 	FenceAgents: {name: "fence-agents"},
