@@ -1,9 +1,12 @@
 package doctor
 
 import (
+	"os"
 	"time"
 
 	"pveha/node/crashlog"
+	"pveha/watchdogmux/succession"
+	"pveha/watchdogmux/wdclient"
 )
 
 // How long a crash, and a series of failed rounds, is reported.
@@ -15,12 +18,27 @@ const (
 // readDefects needs the units.
 func (m *Machine) readDefects(l *localFacts) {
 	l.defects = map[string]crashlog.State{}
-	for _, name := range []string{crmDaemon, lrmDaemon} {
+	for _, role := range []succession.Role{succession.CRM, succession.LRM} {
+		name := role.Program()
+		if _, err := os.Stat(role.Marker(m.Root + wdclient.DefaultPath)); err == nil && l.units[name].isDown() {
+			l.unattended = append(l.unattended, name)
+		}
 		state, _, err := crashlog.StateFileOf(m.Root+crashlog.RunDir, name).Read()
 		l.ask("whether "+name+" has crashed", err)
 		if state.PID == l.units[name].PID { // otherwise it is down, or a daemon that keeps no such file has replaced it
 			l.defects[name] = state
 		}
+	}
+}
+
+const unattendedCheck = "watchdog-unattended"
+
+func (u Unit) isDown() bool { return u.Active == "failed" || u.Active == "inactive" }
+
+func unattendedWatchdogs(x *exam) {
+	for _, name := range x.local.unattended {
+		x.say("%s has died with an open watchdog and does not run, so this node is about to be reset", name).on(x.Node).
+			do("Run 'systemctl start " + name + "' at once. It can be stopped safely when it runs again")
 	}
 }
 

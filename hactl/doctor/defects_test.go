@@ -26,3 +26,8 @@ func crashed(secondsAgo int64, cause string) func(*world) {
 func roundsFailed(secondsAgo int64) func(*world) {
 	return lrmDefects(crashlog.State{RoundsFailed: time.Unix(int64(now)-secondsAgo, 0)})
 }
+
+func stoppedAfterCrash(w *world) {
+	w.write("/run/watchdog-mux.sock.lrm", "")
+	w.units[lrmDaemon] = "failed enabled"
+}

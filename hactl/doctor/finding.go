@@ -147,6 +147,7 @@ func (f *Facts) Run(command Command) []Finding {
 		for _, found := range x.found {
 			found.Check, found.Severity, found.Advice = c.Name, c.Severity, cmp.Or(found.Advice, platform.Text(c.Advice))
 			found.Actions = remedy.Actions(found.Advice)
+			f.postponeAdvice(found)
 			f.accept(found)
 			if _, ok := order[found.File]; !ok {
 				order[found.File] = len(order)

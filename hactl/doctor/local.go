@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"errors"
+	"slices"
 	"strings"
 )
 
@@ -9,7 +10,7 @@ import (
 
 func daemonsDown(x *exam) {
 	for _, name := range daemons {
-		if u, known := x.local.units[name]; known && (u.Active == "failed" || u.Active == "inactive") {
+		if u := x.local.units[name]; u.isDown() && !slices.Contains(x.local.unattended, name) {
 			x.say("%s does not run on this node: its unit is %s", name, u.Active).on(x.Node).
 				do("See 'journalctl -u " + name + "', then run 'systemctl start " + name + "'")
 		}

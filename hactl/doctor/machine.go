@@ -136,6 +136,7 @@ type localFacts struct {
 	units         map[string]Unit
 	switched      map[string]bool // by daemon: its file in /usr/sbin belongs to pve-ha-go
 	defects       map[string]crashlog.State
+	unattended    []string // the daemons that are down, and whose watchdog is running out
 	driver        string
 	perlPackage   string // its version
 	downLinks     []link

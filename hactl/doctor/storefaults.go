@@ -2,6 +2,8 @@ package doctor
 
 import "pveha/node/hang"
 
+const storeCheck = "pmxcfs"
+
 func storeFaults(x *exam) {
 	for _, f := range x.StoreFaults {
 		text := f.Text
@@ -19,4 +21,15 @@ func (f *Facts) hangsLocally() bool { return f.StoreFault(f.Node).Condition == h
 func (f *Facts) hasBrokenStore(node string) bool {
 	c := f.StoreFault(node).Condition
 	return c.Endangers() || c == hang.Detached
+}
+
+// postponeAdvice puts the remedy for a member that hangs before all other advice. Starting a node or a daemon at that
+// time can reset the healthy nodes.
+func (f *Facts) postponeAdvice(found *Finding) {
+	hung := f.HungMembers()
+	if len(hung) == 0 || found.Check == storeCheck || found.Advice == "" || found.Check == unattendedCheck {
+		return
+	}
+	found.Advice += ". Wait with this while " + hung[0].Headline()
+	found.Actions = nil
 }

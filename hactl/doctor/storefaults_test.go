@@ -3,6 +3,9 @@ package doctor
 import (
 	"context"
 	"maps"
+	"testing"
+
+	"github.com/stretchr/testify/require"
 
 	"pveha/internal/store"
 	"pveha/node/hang"
@@ -22,3 +25,14 @@ func storeFault(node string, c hang.Condition) func(*world) {
 }
 
 func noStoreFault(w *world) { w.stores = nil }
+
+func TestOtherAdviceWaitsForAMemberThatHangs(t *testing.T) {
+	w := healthy(t)
+	storeFault("node3", hang.Hung)(w)
+	w.units[crmDaemon] = "inactive enabled"
+	stoppedAfterCrash(w)
+	const postponed = "Wait with this while pmxcfs on node 'node3' hangs"
+	require.Contains(t, w.alarms("daemon-down")[0].Advice, postponed)
+	require.NotContains(t, w.alarms(unattendedCheck)[0].Advice, postponed)
+	require.NotContains(t, w.alarms(storeCheck)[0].Advice, postponed)
+}

@@ -82,7 +82,11 @@ const (
 // Checks lists all checks. Their order determines the order of the output of lint.
 var Checks = []Check{
 	{
-		Name: "pmxcfs", Severity: Critical, By: Doctor, run: storeFaults,
+		Name: unattendedCheck, Severity: Critical, By: Doctor, run: unattendedWatchdogs,
+		Finds: "a daemon of this node has died with an open watchdog, and is not being restarted",
+	},
+	{
+		Name: storeCheck, Severity: Critical, By: Doctor, run: storeFaults,
 		Finds: "on Proxmox VE, [the cluster file system of a member hangs](../tasks/hung-member.md), or no longer receives changes",
 	},
 	{
@@ -626,7 +630,7 @@ var Checks = []Check{
 	{
 		Name: risks.NearMiss, Severity: Warning, By: Doctor, Needs: Resources, run: nearMisses,
 		Finds:  "in the last 24 hours, a daemon of this node went half of its client timeout without a lock refresh or a watchdog update",
-		Advice: "Look in the journal of that time for a slow disk, a network outage or an overload. This warning ends after a day",
+		Advice: "Look in the journal of that time for a slow disk, a network outage, an overload or crashes of the daemon. This warning ends after a day",
 	},
 	{
 		Name: "earlier-incident", Severity: Note, By: Doctor, run: earlierIncidents,

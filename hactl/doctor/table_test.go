@@ -406,6 +406,7 @@ var checkCases = []checkCase{
 	{"watchdog-pending", settings("WATCHDOG_PROFILE=fast"), func(w *world) { w.lrms["node1"].Watchdog = ha.Timeouts{Client: 29, Device: 10} }},
 	{"softdog", softdogRuns, func(w *world) { w.armed.Driver = "IPMI" }},
 	{"no-promise", func(w *world) { w.lrms["node2"].Promise = 0 }, options("promises: 0")},
+	{"watchdog-unattended", stoppedAfterCrash, func(w *world) { w.units[lrmDaemon] = "active enabled" }},
 	{"daemon-down", func(w *world) { w.units[muxDaemon] = "failed static" }, func(w *world) { w.units[muxDaemon] = "active static" }},
 	{"daemon-rounds", roundsFailed(60), roundsFailed(601)},
 	{"daemon-crashed", crashed(60, "panic: a defect"), crashed(86401, "panic: a defect")},

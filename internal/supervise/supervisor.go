@@ -51,7 +51,8 @@ func Start(cfg Config) (stop func()) {
 	return func() { current.Store(nil) }
 }
 
-// SwitchOffOptional switches off all parts of the class [Optional].
+// SwitchOffOptional switches off the parts of the class [Optional]. It spares [Hangs], because the other nodes take
+// the absence of its report for a working pmxcfs.
 func SwitchOffOptional() {
 	s := current.Load()
 	if s == nil {
@@ -60,7 +61,9 @@ func SwitchOffOptional() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for p := range partCount {
-		s.parts[p].off = p.Class() == Optional
+		if p.Class() == Optional && p != Hangs {
+			s.parts[p].off = true
+		}
 	}
 }
 

@@ -83,10 +83,14 @@ func removal(node string, conditions map[string]Condition, members store.Members
 	stays := func(other string) bool { return members.Nodes[other].Online && !conditions[other].Endangers() }
 	all := slices.Collect(maps.Keys(members.Nodes))
 	votes, needed := corosync.Quorum(stays, all)
+	if writesHang := conditions[members.Node] == Blocked; votes < needed && writesHang {
+		return fmt.Sprintf("The other nodes have no quorum without '%s', and their writes already hang, so it is too late to close the watchdogs."+
+			" Unless its system disk answers, each node with HA guests is reset about a minute after its last write", node)
+	}
 	if votes < needed {
 		return fmt.Sprintf("The other nodes have no quorum without '%s', so do not stop, start or reboot any node yet. Get its system disk"+
 			" to answer. If it has to be reset, first close the watchdogs: run 'systemctl stop pve-ha-lrm' on all healthy nodes, and then"+
-			" 'systemctl stop pve-ha-crm'", node)
+			" 'systemctl stop pve-ha-crm'. Start both again when the cluster has quorum", node)
 	}
 	run := "Run"
 	if needsQDevice := votes-corosync.QDeviceVotes() < needed; needsQDevice {

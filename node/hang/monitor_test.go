@@ -209,7 +209,9 @@ func TestEachHangIsAnnouncedOnce(t *testing.T) {
 
 func TestRemedyKeepsTheQuorum(t *testing.T) {
 	const qdevice = "quorum {\n device {\n model: net\n votes: 1\n net {\n algorithm: ffsplit\n }\n }\n}\n"
-	for _, test := range []struct{ nodes, config, want string }{ // h hangs, + works, - is offline
+	for _, test := range []struct{ nodes, config, want string }{ // h hangs, + works, - is offline, b is local and blocked
+		{"hb-", "", "too late to close the watchdogs"},
+		{"hb+", "", "Run 'corosync-cfgtool -k 1'"},
 		{"h++", "", "Run 'corosync-cfgtool -k 1'"},
 		{"h+-", "", "no quorum"},
 		{"h+", "", "no quorum"},
@@ -222,6 +224,10 @@ func TestRemedyKeepsTheQuorum(t *testing.T) {
 		for i, state := range test.nodes {
 			name := fmt.Sprint("n", i+1)
 			members.Nodes[name] = store.Member{ID: i + 1, Online: state != '-'}
+			if state == 'b' {
+				members.Node = name
+				conditions[name] = hang.Blocked
+			}
 			if state == 'h' {
 				conditions[name] = hang.Hung
 			}

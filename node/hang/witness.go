@@ -94,7 +94,7 @@ func (m *Monitor) witness(ctx context.Context, f Fault, members store.Members) {
 		announces = m.isFirst(ctx, group, members.Nodes[members.Node].ID)
 	}
 	lazymap.Set(&m.known, f.Node, e)
-	text := f.Text + ". " + f.Remedy + "."
+	text := f.Text + ". " + f.Remedy + ". If any node has joined or left since this message, follow 'ha-manager doctor' instead."
 	m.Log(ha.Entry{Level: ha.LevelErr, Node: f.Node, Text: text})
 	if announces {
 		m.Alert(f.Headline(), text)

@@ -50,6 +50,7 @@ func TestRepeatedCrashesSwitchOptionalPartsOffUntilARestart(t *testing.T) {
 		for crashes := range 10 {
 			h.start(t)
 			require.Equal(t, crashes >= 3, supervise.IsOff(supervise.Policies))
+			require.False(t, supervise.IsOff(supervise.Hangs))
 			require.Equal(t, crashes, h.remarks)
 			require.Len(t, h.notified, min(crashes, 3))
 		}

@@ -107,6 +107,7 @@ func TestRealHungMemberIsNamed(t *testing.T) {
 		require.Contains(t, c.report(node, "status"), named)
 		require.Contains(t, c.report(node, "status --check"), "CRITICAL")
 	}
+	require.Contains(t, c.report("n1", "relocate vm:101 n5"), "its cluster file system hangs")
 	require.Contains(t, c.report("n1", "simulate --fail n4"), "nothing would be recovered")
 	require.NotContains(t, c.report("n1", "simulate --fail n5"), named)
 	require.Contains(t, c.report("n1", "simulate --reboot n4"), "n4 must not go down now")

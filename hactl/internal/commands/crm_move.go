@@ -15,6 +15,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/node/hang"
 )
 
 // migrate implements "crm-command migrate".
@@ -35,6 +36,9 @@ func requestMove(ctx context.Context, e *cli.Edit, kind ha.CommandKind, p cmdlin
 		return err
 	}
 	node := p.Get("node")
+	if hasHungStore(ctx, e.Query, node) {
+		return fmt.Errorf("cannot %s resource '%s' to node '%s': its cluster file system hangs, see 'ha-manager doctor'", kind, sid, node)
+	}
 	command := ha.Command{Kind: kind, SID: sid, Node: node}
 	if command.Options, err = optionsOfMove(sid, p); err != nil {
 		return err
@@ -58,6 +62,17 @@ func requestMove(ctx context.Context, e *cli.Edit, kind ha.CommandKind, p cmdlin
 		return waitForMove(ctx, e, command, append([]ha.SID{sid}, motion.Along...), p)
 	}
 	return nil
+}
+
+// hasHungStore reports whether a node is known to hang. The master avoids it only once its LRM has been silent for a
+// minute, and would stop a guest that then cannot arrive.
+func hasHungStore(ctx context.Context, q *cli.Query, node string) bool {
+	source, isKnown := q.Cluster.(snapshot.ConditionSource)
+	if !isKnown {
+		return false
+	}
+	conditions, _, _ := source.StoreConditions(ctx) // what is unknown prevents no move
+	return conditions[node] == hang.Hung
 }
 
 // blockedError lists all reasons why a resource cannot move to a node.
