@@ -23,8 +23,6 @@ type idleCost struct {
 	writes int
 }
 
-var idlePrograms = []string{"watchdog-mux", "pve-ha-crm", "pve-ha-lrm"}
-
 func (c *cluster) idleCost() idleCost {
 	sum := func(node, command string) (total int) {
 		for _, field := range strings.Fields(c.run(node, "sh", "-c", command)) {
@@ -36,7 +34,7 @@ func (c *cluster) idleCost() idleCost {
 	}
 	cost := idleCost{cpu: map[string]int{}, memory: map[string]int{}, writes: c.pmxcfsVersion()}
 	for _, node := range names {
-		for _, program := range idlePrograms {
+		for _, program := range daemons {
 			dir := "/proc/" + strings.TrimSpace(c.run(node, "systemctl", "show", "--value", "-p", "MainPID", program))
 			cost.cpu[program] += sum(node, "cut -d' ' -f1 "+dir+"/task/*/schedstat")
 			cost.memory[program] += sum(node, "grep VmRSS "+dir+"/status | tr -dc 0-9")
@@ -62,7 +60,8 @@ func (c *cluster) pmxcfsVersion() int {
 	return version
 }
 
-// TestIdleCost compares two idle clusters that run at the same time. One has the programs in [fromVariable].
+// TestIdleCost compares two idle clusters that run at the same time. One has the programs in [fromVariable]. The
+// multiplexer is left out, because in both clusters it is a part of the test binary.
 func TestIdleCost(t *testing.T) {
 	const (
 		idleTime = 4 * time.Minute
@@ -90,7 +89,7 @@ func TestIdleCost(t *testing.T) {
 		time.Sleep(time.Until(began[i].Add(idleTime)))
 		after := c.idleCost()
 		release := []string{"other", "this"}[i]
-		for _, program := range idlePrograms {
+		for _, program := range daemons {
 			used := after.cpu[program] - before[i].cpu[program]
 			cpu[i] += used
 			memory[i] += after.memory[program]
