@@ -35,7 +35,7 @@ func TestEssentialPartsFail(t *testing.T) {
 			c.inject(supervise.Isolation.String()+kind, names...)
 			cut := time.Now()
 			require.NoError(t, c.Cut("n3"))
-			c.awaitLine("n3", "pve-ha-lrm", "stopping all services of this node", cut)
+			c.awaitOutput("n3", supervise.Isolation.String()+kind+".reached", "ls", injectedFaults)
 			recovered := c.elsewhere(guestOn("n3"), "n3", cut)
 			require.True(t, c.wasReset("n3", cut).Before(recovered))
 			c.requireNeverReset("n1", "n2")

@@ -59,11 +59,11 @@ func (c *cluster) limitTasks(node string) (lift func()) {
 	require.NoError(c.t, err)
 	require.NoError(c.t, os.WriteFile(filepath.Join(group, "pids.max"), []byte("1"), 0))
 	leader := strconv.Itoa(c.Node(node).Leader())
-	children, err := os.ReadFile(filepath.Join("/proc", leader, "task", leader, "children"))
+	children, err := os.ReadFile("/proc/" + leader + "/task/" + leader + "/children")
 	require.NoError(c.t, err)
 	limited := 0
 	for _, pid := range strings.Fields(string(children)) {
-		name, _ := os.ReadFile(filepath.Join("/proc", pid, "comm"))
+		name, _ := os.ReadFile("/proc/" + pid + "/comm")
 		if slices.Contains(units, strings.TrimSpace(string(name))) {
 			require.NoError(c.t, os.WriteFile(filepath.Join(group, "cgroup.procs"), []byte(pid), 0))
 			limited++

@@ -105,9 +105,10 @@ func TestForecastAgreesWithAFastNode(t *testing.T) {
 
 func TestMeter(t *testing.T) {
 	const timeout = ha.DefaultClientTimeout
-	round := func(m *Meter, second time.Duration) Sample {
-		m.Refresh(second*time.Second, second*time.Second, true, timeout)
-		sample, _ := m.Update(second*time.Second, timeout)
+	round := func(m *Meter, second int) Sample {
+		now := time.Duration(second) * time.Second
+		m.Refresh(now, now, true, timeout)
+		sample, _ := m.Update(now, timeout)
 		return sample
 	}
 	t.Run("time without a watchdog or without the lock is no gap", func(t *testing.T) {

@@ -199,10 +199,10 @@ func (d *Daemon) nativeLRM() iterator {
 }
 
 // InheritWatchdog implements [lease.Inheritor].
-func (e crmEnv) InheritWatchdog() (ha.Watchdog, ha.Timeouts) { return e.inheritWatchdog(e.CRM.Node) }
+func (e crmEnv) InheritWatchdog() (ha.Watchdog, ha.Timeouts) { return e.inheritWatchdog(e.Node) }
 
 // InheritWatchdog implements [lease.Inheritor].
-func (e lrmEnv) InheritWatchdog() (ha.Watchdog, ha.Timeouts) { return e.inheritWatchdog(e.LRM.Node) }
+func (e lrmEnv) InheritWatchdog() (ha.Watchdog, ha.Timeouts) { return e.inheritWatchdog(e.Node) }
 
 func (d *Daemon) inheritWatchdog(env *hanode.Node) (ha.Watchdog, ha.Timeouts) {
 	client, err := wdclient.Inherit(d.watchdogConfig())
