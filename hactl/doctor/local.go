@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"pveha/internal/platform"
 )
 
 // The checks of this node's daemons, and of what could not be found out.
@@ -89,7 +91,7 @@ func notChecked(x *exam) {
 		}
 	}
 	if x.StoreFaultsErr != nil {
-		x.say(notKnown+"whether {pmxcfs} hangs on another node: %v", x.StoreFaultsErr)
+		x.say(notKnown+"%s: %v", platform.Text("whether {pmxcfs} hangs on another node"), x.StoreFaultsErr)
 	}
 	unknownFaults(x)
 }

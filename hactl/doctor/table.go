@@ -87,7 +87,7 @@ var Checks = []Check{
 	},
 	{
 		Name: storeCheck, Severity: Critical, By: Doctor, run: storeFaults,
-		Finds: "on Proxmox VE, [the cluster file system of a member hangs](../tasks/hung-member.md), or no longer receives changes",
+		Finds: "on Proxmox VE, [{the cluster file system} of a member hangs](../tasks/hung-member.md), or no longer receives changes",
 	},
 	{
 		Name: "unreadable", Severity: Critical, By: Doctor, run: unreadable,

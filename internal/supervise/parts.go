@@ -5,7 +5,11 @@
 // simulation or ha-manager, the functions of this package merely run their argument, and a panic is not recovered.
 package supervise
 
-import "time"
+import (
+	"time"
+
+	"pveha/internal/platform"
+)
 
 // Class says what happens after a panic in a part.
 type Class int
@@ -71,10 +75,10 @@ var table = [partCount]description{
 	Changes:    {name: "history-observer", class: Optional, loss: "changes of the cluster are not recorded in its history"},
 	Metrics:    {name: "metrics", class: Optional, loss: "its counters are missing from the metrics"},
 	ClusterLog: {name: "cluster-log", class: Optional, loss: "it does not write to the cluster log"},
-	Health:     {name: "health-probes", class: Optional, loss: "the health of guests is not checked"},
+	Health:     {name: "health-probes", class: Optional, loss: "the health of {guests} is not checked"},
 	Storage:    {name: "storage-monitor", class: Optional, loss: "storages and replication jobs are not checked"},
 	Links:      {name: "link-monitor", class: Optional, loss: "network links are not checked"},
-	Hangs:      {name: "pmxcfs-monitor", class: Optional, loss: "it does not report a pmxcfs that hangs"},
+	Hangs:      {name: "pmxcfs-monitor", class: Optional, loss: "it does not report a {pmxcfs} that hangs"},
 	Policies:   {name: "policies", class: Optional, loss: "it applies no policies"},
 
 	Log:           {name: "log", class: Output, loss: "lines may be missing from its journal"},
@@ -99,4 +103,4 @@ func (p Part) String() string { return table[p].name }
 func (p Part) Class() Class { return table[p].class }
 
 // Loss returns a clause that says what a daemon lacks without the part. It is empty for an essential part.
-func (p Part) Loss() string { return table[p].loss }
+func (p Part) Loss() string { return platform.Text(table[p].loss) }

@@ -7,13 +7,13 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"slices"
 	"syscall"
 	"time"
 
+	"pveha/internal/platform"
 	"pveha/pmxcfsio/ipcc/qb"
 )
 
@@ -51,7 +51,7 @@ func (c *Client) Nodes(ctx context.Context, group string) ([]int, error) {
 			return nil, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("corosync: %w", err)
+			return nil, platform.Errorf("{corosync}: %w", err)
 		}
 		c.conn = conn
 	}
@@ -72,7 +72,7 @@ func (c *Client) Join(ctx context.Context, group string) (io.Closer, error) {
 	defer cancel()
 	conn, err := qb.Dial(ctx, qb.DialConfig{Name: c.Name})
 	if err != nil {
-		return nil, fmt.Errorf("corosync: %w", err)
+		return nil, platform.Errorf("{corosync}: %w", err)
 	}
 	const flags = 0
 	if _, err := call(ctx, conn, requestJoin, slices.Concat(encodeName(group), encodeField(os.Getpid()), encodeField(flags))); err != nil {
@@ -92,10 +92,10 @@ func (c *Client) Close() {
 func call(ctx context.Context, conn *qb.Conn, request int32, payload []byte) ([]byte, error) {
 	response, err := conn.Call(ctx, request, payload)
 	if err != nil {
-		return nil, fmt.Errorf("corosync: %w", err)
+		return nil, platform.Errorf("{corosync}: %w", err)
 	}
 	if response.Error != resultOK {
-		return nil, fmt.Errorf("corosync: request %d has failed with error %d", request, response.Error)
+		return nil, platform.Errorf("{corosync}: request %d has failed with error %d", request, response.Error)
 	}
 	return response.Data, nil
 }
@@ -108,7 +108,7 @@ func encodeName(group string) []byte {
 	return append(encodeField(length), name...)
 }
 
-var errShortList = errors.New("corosync: the list of a group is incomplete")
+var errShortList = platform.NewError("{corosync}: the list of a group is incomplete")
 
 // decodeNodes reads only the first half of each field, because corosync does not initialize the padding.
 func decodeNodes(list []byte) (nodes []int, err error) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/internal/platform"
 	"pveha/internal/store"
 )
 
@@ -36,10 +37,10 @@ func (f Fault) Headline() string {
 	predicates := map[Condition]string{
 		Hung: "hangs", Suspected: "seems to hang", Detached: "no longer receives changes", Blocked: "does not complete writes",
 	}
-	return fmt.Sprintf("pmxcfs on node '%s' %s", f.Node, predicates[f.Condition])
+	return platform.Sprintf("{pmxcfs} on node '%s' %s", f.Node, predicates[f.Condition])
 }
 
-const danger = "While it is a member, any node that joins or leaves blocks all writes to /etc/pve, and the watchdogs then reset the healthy nodes"
+const danger = "While it is a member, any node that joins or leaves blocks all writes to {/etc/pve|etcd}, and the watchdogs then reset the healthy nodes"
 
 // Describe returns the faults of nodes, sorted. members is empty if the local pmxcfs hangs.
 func Describe(conditions map[string]Condition, members store.Members, corosync hacfg.Corosync) (faults []Fault) {
@@ -47,16 +48,16 @@ func Describe(conditions map[string]Condition, members store.Members, corosync h
 		f := Fault{Node: node, Condition: conditions[node]}
 		switch f.Condition {
 		case Hung:
-			f.Text = f.Headline() + ". " + danger
+			f.Text = f.Headline() + ". " + platform.Text(danger)
 			f.Remedy = removal(node, conditions, members, corosync)
 		case Suspected:
-			f.Text = f.Headline() + ": its LRM and its pvestatd fell silent together, without a regular stop. " + danger
-			f.Remedy = "If 'ls /etc/pve' answers on that node, only restart those two services. Otherwise proceed as follows. " +
+			f.Text = f.Headline() + ": its LRM and its pvestatd fell silent together, without a regular stop. " + platform.Text(danger)
+			f.Remedy = platform.Text("If {'ls /etc/pve'|etcd} answers on that node, only restart those two services. Otherwise proceed as follows. ") +
 				removal(node, conditions, members, corosync)
 		case Detached:
 			f.Text = f.Headline() + ", so that node cannot write, and its old files say nothing about the other nodes"
-			f.Remedy = "Unless its corosync has just started, see 'journalctl -u pve-cluster' there. If its system disk is full or" +
-				" read-only, repair that, and then run 'systemctl restart pve-cluster'"
+			f.Remedy = platform.Text("Unless its {corosync} has just started, see 'journalctl -u pve-cluster' there. If its system disk is full or" +
+				" read-only, repair that, and then run 'systemctl restart pve-cluster'")
 		case Blocked:
 			f.Text = f.Headline() + ", so the statuses may be old"
 			f.Remedy = unblocking(conditions)
@@ -70,7 +71,7 @@ func unblocking(conditions map[string]Condition) string {
 	if slices.ContainsFunc(slices.Collect(maps.Values(conditions)), Condition.Endangers) {
 		return "Deal with the member that hangs at once, before the watchdogs expire"
 	}
-	return "This is normal for some seconds after a node has joined or left. If it lasts, look for a member on which 'ls /etc/pve' hangs"
+	return platform.Text("This is normal for some seconds after a node has joined or left. If it lasts, look for a member on which {'ls /etc/pve'|etcd} hangs")
 }
 
 // removal says how to take a node out of the membership. Writes resume only when all nodes that hang have left, so the
@@ -84,8 +85,8 @@ func removal(node string, conditions map[string]Condition, members store.Members
 	all := slices.Collect(maps.Keys(members.Nodes))
 	votes, needed := corosync.Quorum(stays, all)
 	if writesHang := conditions[members.Node] == Blocked; votes < needed && writesHang {
-		return fmt.Sprintf("The other nodes have no quorum without '%s', and their writes already hang, so it is too late to close the watchdogs."+
-			" Unless its system disk answers, each node with HA guests is reset about a minute after its last write", node)
+		return platform.Sprintf("The other nodes have no quorum without '%s', and their writes already hang, so it is too late to close the watchdogs."+
+			" Unless its system disk answers, each node with HA {guests} is reset about a minute after its last write", node)
 	}
 	if votes < needed {
 		return fmt.Sprintf("The other nodes have no quorum without '%s', so do not stop, start or reboot any node yet. Get its system disk"+
@@ -96,6 +97,6 @@ func removal(node string, conditions map[string]Condition, members store.Members
 	if needsQDevice := votes-corosync.QDeviceVotes() < needed; needsQDevice {
 		run = "Make sure that 'corosync-quorumtool' shows the vote of the QDevice, and only then run"
 	}
-	return fmt.Sprintf("%s 'corosync-cfgtool -k %d' on a healthy node, which ends corosync on '%s'. Then check its system disk, and reboot it",
+	return platform.Sprintf("%s 'corosync-cfgtool -k %d' on a healthy node, which ends {corosync} on '%s'. Then check its system disk, and reboot it",
 		run, member.ID, node)
 }

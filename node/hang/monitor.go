@@ -7,6 +7,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/platform"
 	"pveha/internal/store"
 	"pveha/internal/supervise"
 )
@@ -81,7 +82,7 @@ func (m *Monitor) check(ctx context.Context) {
 	}
 	if m.timeouts >= hangProbes {
 		m.leaveGroups()
-		m.Log(ha.Entry{Level: ha.LevelNotice, Text: "pmxcfs on this node no longer hangs"})
+		m.Log(ha.Entry{Level: ha.LevelNotice, Text: platform.Text("{pmxcfs} on this node no longer hangs")})
 	}
 	m.timeouts = 0
 	if m.Alert != nil {
@@ -96,7 +97,7 @@ func (m *Monitor) countTimeout(ctx context.Context) {
 		m.report, _ = m.Groups.Join(ctx, reportGroup) // the next check tries again
 	}
 	if m.timeouts == hangProbes {
-		m.Log(ha.Entry{Level: ha.LevelErr, Text: "pmxcfs on this node hangs, which endangers the other nodes; check the system disk"})
+		m.Log(ha.Entry{Level: ha.LevelErr, Text: platform.Text("{pmxcfs} on this node hangs, which endangers the other nodes; check the system disk")})
 	}
 }
 

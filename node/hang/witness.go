@@ -2,7 +2,6 @@ package hang
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/lazymap"
+	"pveha/internal/platform"
 	"pveha/internal/store"
 )
 
@@ -117,9 +117,9 @@ func (m *Monitor) end(node string, isOnline bool) {
 	e := m.known[node]
 	delete(m.known, node)
 	leave(e.membership)
-	text := fmt.Sprintf("node '%s' has left the membership, so its pmxcfs no longer endangers the others", node)
+	text := platform.Sprintf("node '%s' has left the membership, so its {pmxcfs} no longer endangers the others", node)
 	if isOnline {
-		text = fmt.Sprintf("pmxcfs on node '%s' is no longer reported to hang", node)
+		text = platform.Sprintf("{pmxcfs} on node '%s' is no longer reported to hang", node)
 	}
 	m.Log(ha.Entry{Level: ha.LevelNotice, Node: node, Text: text})
 	if e.recorded {
