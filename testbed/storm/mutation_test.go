@@ -116,8 +116,13 @@ var mutations = []mutation{
 		edit: edit{muxCore, "if silence <= cl.timeout {", "if silence <= 10*ClientTimeout {"},
 	},
 	{
-		name: "dead daemon is forgiven", profile: severe, seed: 3, breaks: []string{invariants.Protected, invariants.Watched},
-		rule: "The multiplexer resets the node when a daemon ends without signing off.",
+		name: "dead daemon is forgiven", scenario: "crash-loop-on-an-isolated-node", breaks: []string{invariants.Locked, invariants.NotTwice},
+		rule: "The watchdog of a daemon that ends without signing off stays open.",
+		edit: edit{muxCore, "c.vacate(e, cl)", "c.leave(e, cl)"},
+	},
+	{
+		name: "dead client without a role is forgiven", test: "./watchdogmux TestCoreKeepsSelfFenceTimeout",
+		rule: "The multiplexer resets the node when a client that can have no successor ends without signing off.",
 		edit: edit{muxCore, "\t\tc.blame(expiry.Died, e.Client)\n\t\tc.stopFeeding()\n", ""},
 	},
 	{
