@@ -23,6 +23,12 @@ type DrainRequest struct {
 	Stop []ha.SID
 	// CopyDisks allows moves that copy local disks.
 	CopyDisks bool
+	// Restart has the VMs that are moved with a shutdown instead of live. It may name guests of other nodes.
+	Restart []ha.SID
+	// Avoid has the nodes to which a move of each guest has failed.
+	Avoid map[ha.SID][]string
+	// Accept has the names of the objections that the administrator has overruled.
+	Accept []string
 }
 
 // Way is how a guest leaves a node that is drained. Scripts read it.
@@ -45,6 +51,10 @@ type Departure struct {
 	Copies []string `json:"copies,omitempty"`
 	// Blocked is why the guest cannot leave, or "". It does not name the guest.
 	Blocked string `json:"blocked,omitempty"`
+	// Objection is the name with which Blocked can be overruled, or "".
+	Objection string `json:"objection,omitempty"`
+	// NeedsRestart means that a blocked VM could be moved with a shutdown.
+	NeedsRestart bool `json:"needs_restart,omitempty"`
 	// LocalDisks means that the guest has local disks, which may be replicated to the target.
 	LocalDisks bool `json:"-"`
 }
@@ -133,7 +143,7 @@ func wayOf(sid ha.SID, request DrainRequest) Way {
 	switch {
 	case slices.Contains(request.Stop, sid):
 		return Stop
-	case sid.Type() == "vm":
+	case sid.Type() == "vm" && !slices.Contains(request.Restart, sid):
 		return Live
 	}
 	return Restart
@@ -281,4 +291,21 @@ func (s *Model) HasLocalDisks(sid ha.SID, from, to string) bool {
 	d := Departure{SID: sid, Target: to}
 	s.addDisks(&d, from)
 	return d.LocalDisks
+}
+
+// ReturnRequest asks whether some guests can be moved back to a node.
+type ReturnRequest struct {
+	Node   string
+	Guests []Returning
+	// Restart, CopyDisks and Accept are those of [DrainRequest].
+	Restart   []ha.SID
+	CopyDisks bool
+	Accept    []string
+}
+
+// Returning is a guest on another node.
+type Returning struct {
+	SID     ha.SID
+	From    string
+	Running bool
 }

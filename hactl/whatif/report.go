@@ -58,6 +58,8 @@ type Problem struct {
 	Node string `json:"node,omitempty"` // the node on which the problem occurs
 	// Text does not name the service, so that problems with the same text can be grouped.
 	Text string `json:"text"`
+	// Name is set if the problem is an estimate. With that name, an administrator can overrule it for one drain.
+	Name string `json:"name,omitempty"`
 	// Bound marks a [NoNode] problem as intended: a strict rule binds the guest to the only node on
 	// which it can start.
 	Bound bool `json:"bound,omitempty"`
