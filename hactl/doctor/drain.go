@@ -6,10 +6,13 @@ import (
 	"pveha/internal/store"
 )
 
-func haltedDrain(x *exam) {
+func drainFile(x *exam) {
 	if err := x.ParseErrs[store.DrainFile]; err != nil {
 		x.say("%v", err).do("Correct it. If you remove " + snapshot.Path(store.DrainFile) + " instead, return its node by hand")
 	}
+}
+
+func haltedDrain(x *exam) {
 	if report := x.DrainReport(); report != nil && report.State == record.Halted {
 		x.say("%s", report.Text).on(report.Node).do(report.Remedy)
 	}

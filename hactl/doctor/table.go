@@ -144,7 +144,11 @@ var Checks = []Check{
 	},
 	{
 		Name: "drain-halted", Severity: Warning, By: Doctor, Needs: Quorum, run: haltedDrain,
-		Finds: "a [drain or a reboot of the cluster](../tasks/reboot.md#if-it-halts) has halted, or its record cannot be read",
+		Finds: "a [drain or a reboot of the cluster](../tasks/reboot.md#if-it-halts) has halted",
+	},
+	{
+		Name: "drain-file", Severity: Warning, By: Doctor | Lint, Needs: Quorum, run: drainFile,
+		Finds: "the record of a drain or a reboot cannot be parsed, so that no node may go down",
 	},
 	{
 		Name: "drain", Severity: Note, By: Doctor, Needs: Quorum, run: activeDrain,

@@ -240,7 +240,7 @@ var checkCases = []checkCase{
 	{"stuck-lock", lockedFor(15), lockedFor(14)},
 	{"drain-halted", drainRecord(record.Halted, now), drainRecord(record.Running, now)},
 	{"drain-halted", drainRecord(record.Running, now-301), drainRecord(record.Running, now-300)},
-	{"drain-halted", file(store.DrainFile, "{\n\"version\": 1,\n}"), drainRecord(record.Running, now)},
+	{"drain-file", file(store.DrainFile, "{\n\"version\": 1,\n}"), drainRecord(record.Running, now)},
 	{"drain", drainRecord(record.Running, now), func(w *world) { delete(w.files, store.DrainFile) }},
 	{"master-idle", both(noResources, func(w *world) { w.manager.Timestamp -= 31 }), func(w *world) { w.manager.Timestamp++ }},
 	{"node-fenced", func(w *world) { w.manager.NodeStatus["node2"] = ha.NodeFence }, func(w *world) { w.manager.NodeStatus["node2"] = ha.NodeUnknown }},

@@ -11,6 +11,7 @@ import (
 	"pveha/hactl/drain/record"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 )
 
 // Level is the exit status of a Nagios plugin.
@@ -130,6 +131,9 @@ func (c *Monitor) checkAlarms(list *findings) {
 	}
 	if run := c.DrainState(); run != nil && run.State == record.Halted {
 		list.add(Warning, "drain is halted", run.Turn.Node)
+	}
+	if err := c.Fault(store.DrainFile); err != nil {
+		list.add(Unknown, "damaged", err.Error())
 	}
 	if c.StuckLock != nil {
 		list.add(Warning, "lock is stuck", c.StuckLock.Name)
