@@ -66,6 +66,7 @@ func NewEnv(cfg NodeConfig) cli.Env {
 	}
 	if _, isProxmox := cfg.FS.(hanode.Pmxcfs); isProxmox {
 		nodes := proxmox.Nodes{Local: cfg.Node, Peers: l.peers, Owners: cfg.FS}
+		env.Ceph = ceph.Client{Config: proxmox.CephConfig, Hosts: nodes}
 		env.Drain = &drain.Machine{Files: cfg.FS, Nodes: nodes, StartDriver: nodes.StartDriver, Notify: l.notify}
 	}
 	if cfg.HistoryDir != "" {

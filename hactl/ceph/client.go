@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +22,11 @@ const defaultTimeout = 30 * time.Second
 
 // Client calls the program ceph. The zero value runs it from PATH.
 type Client struct {
+	// Config is the path of ceph.conf. Without it the program looks in /etc/ceph, where Proxmox VE links that file only on
+	// the nodes with daemons.
+	Config string
+	// Hosts is asked about a node if Ceph gives no answer. It may be nil.
+	Hosts Hosts
 	// Timeout limits each call of the program. Zero means 30 seconds.
 	Timeout time.Duration
 	// Run replaces the program. It returns an error only if there is no exit status.
@@ -71,7 +78,11 @@ func (c Client) call(ctx context.Context, args ...string) (Reply, error) {
 	if run == nil {
 		run = runProgram
 	}
-	reply, err := run(limited, slices.Concat(args, []string{"--format", "json"}))
+	options := []string{"--format", "json"}
+	if c.Config != "" {
+		options = append(options, "--conf", c.Config)
+	}
+	reply, err := run(limited, slices.Concat(args, options))
 	switch {
 	case err == nil:
 		return reply, nil
@@ -116,7 +127,8 @@ func (c Client) query(result answer, args ...string) question {
 		if err != nil {
 			return err
 		}
-		if err := json.Unmarshal([]byte(text), result); err != nil {
+		if err := json.Unmarshal(withFiniteNumbers([]byte(text)), result); err != nil {
+			reflect.ValueOf(result).Elem().SetZero() // what was decoded before the error must not count as an answer
 			return fmt.Errorf("cannot read the answer to %s: %w", commandLine(args), err)
 		}
 		if !result.complete() {
@@ -124,6 +136,21 @@ func (c Client) query(result answer, args ...string) question {
 		}
 		return nil
 	}
+}
+
+// withFiniteNumbers replaces inf and nan with null. They are not JSON, but Ceph 18 before 18.2.5 prints them as the scores of
+// a pool.
+func withFiniteNumbers(output []byte) []byte {
+	if json.Valid(output) {
+		return output
+	}
+	stringOrNonFinite := regexp.MustCompile(`"(?:[^"\\]|\\.)*"|-?\b(?:inf|nan)\b`)
+	return stringOrNonFinite.ReplaceAllFunc(output, func(token []byte) []byte {
+		if token[0] == '"' {
+			return token
+		}
+		return []byte("null")
+	})
 }
 
 // askAll asks the questions in parallel. It returns the error of the first in the list that has

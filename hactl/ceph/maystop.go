@@ -1,6 +1,7 @@
 package ceph
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,44 +14,60 @@ import (
 type Verdict struct {
 	// Daemons are those of the node that are up, and so those to wait for after its boot.
 	Daemons Daemons `json:"daemons"`
-	// Refusals are the reasons against it, each as a clause. Without any, the daemons may stop.
+	// Refusals are the reasons against it that are about these daemons, each as a clause.
 	Refusals []string `json:"refusals,omitempty"`
+	// Checks are the reasons against it in Ceph's general health.
+	Checks []Check `json:"checks,omitempty"`
 }
 
-// MayStop asks whether all Ceph daemons of the node may stop now. An error means that Ceph has
-// given no usable answer. A node without daemons may stop, whatever Ceph's health.
+// Reasons returns the refusals and the checks as clauses. Without any, the daemons may stop.
+func (v Verdict) Reasons() []string {
+	reasons := slices.Clone(v.Refusals)
+	for _, check := range v.Checks {
+		reasons = append(reasons, check.Text)
+	}
+	return reasons
+}
+
+// MayStop asks whether all Ceph daemons of the node may stop now. An error means that a question has had no usable answer;
+// the verdict then has what follows from the other answers. A node without daemons may stop, whatever Ceph's health.
 //
 // The node's managers are no obstacle, because no client needs one to read or write.
 func (c Client) MayStop(ctx context.Context, node string) (Verdict, error) {
 	var (
-		maps   clusterMaps
-		status health
-		locks  restartLocks
+		maps    clusterMaps
+		mapsErr error
+		status  health
+		locks   restartLocks
 	)
-	questions := append(c.mapQuestions(&maps),
-		c.query(&status, "health", "detail"),
-		c.query(&locks, "config-key", "dump", restartLockPrefix),
-	)
-	if err := askAll(ctx, questions...); err != nil {
-		return Verdict{}, err
+	readMaps := func(ctx context.Context) error {
+		mapsErr = askAll(ctx, c.mapQuestions(&maps)...)
+		return mapsErr
 	}
+	err := askAll(ctx, readMaps, c.query(&status, "health", "detail"), c.query(&locks, "config-key", "dump", restartLockPrefix))
+
 	installed := maps.hosts.daemonsOf(node)
-	if installed.Empty() {
+	isListed := maps.hosts.complete()
+	if installed.Empty() && (isListed || c.runsNoDaemon(ctx, node)) {
 		return Verdict{}, nil
 	}
 
-	running := maps.running(installed)
-	var osds, monitors, metadataServers []string
-	err := askAll(ctx,
-		c.osdsMayStop(&osds, &maps, running.OSDs),
-		c.okToStop(&monitors, "mon", running.Monitors),
-		c.okToStop(&metadataServers, "mds", running.MetadataServers),
-	)
-	if err != nil {
-		return Verdict{}, err
+	var verdict Verdict
+	stopping := installed // without the maps, any of them may be up
+	if mapsErr == nil {
+		stopping = maps.running(installed)
+		verdict.Daemons = stopping
 	}
-	refusals := slices.Concat(osds, monitors, metadataServers, status.refusals(), locks.refusals(time.Now()))
-	return Verdict{Daemons: running, Refusals: refusals}, nil
+	var osds, monitors, metadataServers []string
+	stopErr := askAll(ctx,
+		c.osdsMayStop(&osds, &maps, stopping.OSDs),
+		c.okToStop(&monitors, "mon", stopping.Monitors),
+		c.okToStop(&metadataServers, "mds", stopping.MetadataServers),
+	)
+	mayHaveOSDs := !isListed || len(installed.OSDs) > 0
+	verdict.Refusals = slices.Concat(osds, monitors, metadataServers, locks.refusals(time.Now()))
+	verdict.Checks = status.obstacles(mayHaveOSDs)
+	return verdict, cmp.Or(err, stopErr)
 }
 
 // osdsMayStop returns the question for the OSDs. It first checks that the manager's figures are
@@ -60,19 +77,19 @@ func (c Client) osdsMayStop(refusals *[]string, maps *clusterMaps, osds []int) q
 		if len(osds) == 0 {
 			return nil
 		}
-		if !maps.managers.Available {
+		if maps.managers.complete() && !maps.managers.Available {
 			*refusals = []string{"Ceph has no active manager, which it needs to judge whether OSDs may stop"}
 			return nil
 		}
 		var groups placementGroups
-		if err := askAll(ctx, c.query(&groups, "pg", "dump", "pgs")); err != nil {
-			return err
+		err := askAll(ctx, c.query(&groups, "pg", "dump", "pgs"))
+		if err == nil && maps.osds.complete() {
+			*refusals = groups.refusals(&maps.osds)
 		}
-		*refusals = groups.refusals(&maps.osds)
 		if len(*refusals) > 0 {
 			return nil
 		}
-		return askAll(ctx, c.okToStop(refusals, "osd", osdIDs(osds)))
+		return cmp.Or(err, askAll(ctx, c.okToStop(refusals, "osd", osdIDs(osds))))
 	}
 }
 

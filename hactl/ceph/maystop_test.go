@@ -19,7 +19,7 @@ func requireRefusals(t *testing.T, r recording, node string, patterns ...string)
 	t.Helper()
 	verdict, err := r.client().MayStop(t.Context(), node)
 	require.NoError(t, err)
-	refusals := slices.DeleteFunc(verdict.Refusals, regexp.MustCompile(warning("PG_DEGRADED")).MatchString)
+	refusals := slices.DeleteFunc(verdict.Reasons(), regexp.MustCompile(warning("PG_DEGRADED")).MatchString)
 	require.Len(t, refusals, len(patterns))
 	for i, pattern := range patterns {
 		require.Regexp(t, "^"+pattern, refusals[i])
@@ -92,7 +92,7 @@ func TestMayStopWithEditedAnswer(t *testing.T) {
 		recording, call, old, new string
 		refusals                  []string
 	}{
-		"muted error":      {"error", "health detail", `"muted":false`, `"muted":true`, []string{"Ceph reports the error"}},
+		"muted error":      {"error", "health detail", `"muted":false`, `"muted":true`, nil},
 		"new warning":      {"clock-skew", "health detail", "MON_CLOCK_SKEW", "NEW", []string{warning("NEW")}},
 		"new wording":      {"noout", "health detail", " has flags ", " with ", []string{warning("OSD_FLAGS")}},
 		"new manager":      {"healthy", "pg dump pgs", `"pg_ready":true`, `"pg_ready":false`, []string{"Ceph's manager is still collecting"}},

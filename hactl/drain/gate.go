@@ -30,6 +30,9 @@ type Gate struct {
 // interface waits 18 seconds for them.
 const PreviewPatience = 12 * time.Second
 
+// CephNoAnswer names the objection that a question to Ceph has had no usable answer.
+const CephNoAnswer = "ceph:no-answer"
+
 // Verdict is the answer of a [Gate].
 type Verdict struct {
 	Objections []whatif.Problem
@@ -53,11 +56,17 @@ func (g Gate) Ask(ctx context.Context, absence whatif.Absence) (Verdict, error) 
 		return v, err
 	}
 	answer, err := g.askCeph(ctx, node)
+	object := func(name, text string) {
+		v.Objections = append(v.Objections, whatif.Problem{Kind: whatif.CephRefuses, Name: name, Node: node, Text: text})
+	}
 	if err != nil {
-		answer.Refusals = []string{fmt.Sprintf("it is not known whether the Ceph daemons of %s may stop: %v", node, err)}
+		object(CephNoAnswer, fmt.Sprintf("it is not known whether the Ceph daemons of %s may stop: %v", node, err))
 	}
 	for _, text := range answer.Refusals {
-		v.Objections = append(v.Objections, whatif.Problem{Kind: whatif.CephRefuses, Node: node, Text: text})
+		object("", text)
+	}
+	for _, check := range answer.Checks {
+		object("ceph:"+check.Code, check.Text)
 	}
 	v.Ceph = answer.Daemons
 	return v, nil
@@ -89,6 +98,10 @@ func (g Gate) askWithoutCeph(absence whatif.Absence) (Verdict, error) {
 	}
 	for _, misplaced := range g.Snapshot.Alarms.Misplaced {
 		objections = append(objections, whatif.Problem{Kind: whatif.Recovering, Text: misplaced.String()})
+	}
+	if err := g.Snapshot.Fault(store.DrainFile); err != nil {
+		text := fmt.Sprintf("it is not known whether another node is drained: %v", err)
+		objections = append(objections, whatif.Problem{Kind: whatif.OtherDrain, Text: text})
 	}
 	if run := g.Snapshot.Drain; run != nil && run.Turn.Node != absence.Node && run.MayTakeNodeDown() && g.Snapshot.Online[run.Turn.Node] {
 		text := fmt.Sprintf("%s may go down at any moment, because of %s", run.Turn.Node, run.Name())

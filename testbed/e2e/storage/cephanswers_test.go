@@ -27,7 +27,7 @@ func (c *cluster) awaitVerdicts(recording string, patterns map[string]string) {
 			if err != nil {
 				return false, err
 			}
-			refusals := strings.Join(verdict.Refusals, "; ")
+			refusals := strings.Join(verdict.Reasons(), "; ")
 			c.t.Logf("%s, %s: %v: %s", recording, node, verdict.Daemons.Names(), refusals)
 			if !regexp.MustCompile(pattern).MatchString(refusals) {
 				return false, fmt.Errorf("%s: %q does not match %s", node, refusals, pattern)
@@ -73,6 +73,8 @@ func TestCephAnswers(t *testing.T) {
 		{"no manager", (*cluster).playNoManager},
 		{"metadata servers", (*cluster).playMetadataServers},
 		{"error", (*cluster).playError},
+		{"mutes", (*cluster).playMutes},
+		{"compute node", (*cluster).playComputeNode},
 		{"no quorum", (*cluster).playNoQuorum},
 	} {
 		passed := t.Run(state.name, func(t *testing.T) {
@@ -148,7 +150,7 @@ func (c *cluster) playOSDDown() {
 func (c *cluster) playOutdatedFigures() {
 	c.eventually("current figures", func() (bool, error) {
 		verdict, err := c.newCephRecorder().client().MayStop(c.t.Context(), "n2")
-		return len(verdict.Refusals) == 0, err
+		return len(verdict.Reasons()) == 0, err
 	})
 	c.awaitCleanCeph()
 	c.ceph("config", "set", "mgr", "mgr_stats_period", "3600")
