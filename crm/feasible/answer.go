@@ -65,6 +65,8 @@ type Answer struct {
 	ReplicaTime ha.Epoch `json:"replica_time,omitempty"`
 	// ReplicaLag is by how many seconds another node's replica is newer than that one.
 	ReplicaLag ha.Epoch `json:"-"`
+
+	oneWay bool // see [OneWay]
 }
 
 // Reason is the finding about one requirement of a guest. A Reason with the verdict [Yes] is a
@@ -82,6 +84,8 @@ type Reason struct {
 	Risk bool `json:"risk,omitempty"`
 	// NoWorse marks a risk that the guest has on its present node too, so that a move does not add it.
 	NoWorse bool `json:"-"`
+	// Doubt is set for an [Unknown] that makes another node the better target of a move.
+	Doubt Doubt `json:"-"`
 }
 
 // Why returns the texts of the reasons that determined the verdict.
@@ -116,6 +120,7 @@ type check struct {
 	reasons   []Reason
 	noReplica bool
 	noLink    bool
+	oneWay    bool
 	// See [Answer.ReplicaTime] and [Answer.ReplicaLag].
 	replicaTime, replicaLag ha.Epoch
 	// inactive has the storages that are enabled, and not known to be active.
@@ -125,7 +130,10 @@ type check struct {
 }
 
 // Ask answers a question. If To equals From, the guest's node-local resources are assumed to exist.
-func (c *Cluster) Ask(q Question) Answer {
+func (c *Cluster) Ask(q Question) Answer { return c.ask(q, func(*check) {}) }
+
+// ask makes the usual checks, and one more.
+func (c *Cluster) ask(q Question, more func(*check)) Answer {
 	if q.SID.Guestless() {
 		return c.askNode(q)
 	}
@@ -139,6 +147,10 @@ func (c *Cluster) Ask(q Question) Answer {
 	if k.moves() {
 		k.transfer()
 	}
+	if k.live() {
+		k.liveState()
+	}
+	more(k)
 	return k.answer()
 }
 
@@ -157,6 +169,7 @@ func (c *Cluster) check(q Question) *check {
 func (k *check) answer() Answer {
 	slices.SortStableFunc(k.reasons, func(a, b Reason) int { return cmp.Compare(worstFirst[a.Verdict], worstFirst[b.Verdict]) })
 	a := Answer{Verdict: Yes, Reasons: k.reasons, NoReplica: k.noReplica, NoLink: k.noLink, ReplicaTime: k.replicaTime, ReplicaLag: k.replicaLag}
+	a.oneWay = k.oneWay
 	if len(k.reasons) > 0 {
 		a.Verdict = k.reasons[0].Verdict
 	}
@@ -211,7 +224,7 @@ func (k *check) addUnknown(subject Subject, format string, args ...any) {
 // risk adds an [Unknown] reason for something that is likely, but not certain, to prevent the
 // start.
 func (k *check) risk(subject Subject, format string, args ...any) {
-	k.add(Reason{Verdict: Unknown, Subject: subject, Text: fmt.Sprintf(format, args...), Risk: true})
+	k.add(Reason{Verdict: Unknown, Subject: subject, Text: fmt.Sprintf(format, args...), Risk: true, Doubt: k.ifMoved(MayFail)})
 }
 
 // local adds an [Unknown] reason for a resource that only the guest's current node is known to

@@ -190,7 +190,7 @@ func TestSettings(t *testing.T) {
 			{"sockets: 2\ncores: 2", "y yy yy yy", ""},
 			{"sockets: 2\ncores: 4\nvcpus: 2", "y yn yn yn", "it has 8 CPUs, and that node only 4"},
 			{"cores: many", "u uu uu uu", "the number of its CPUs is not understood"},
-			{"cpu: host", "y yy yy yu", "its CPU type 'host' may need a flag"},
+			{"cpu: host", "y yy yy yu", "its CPU type is 'host', and the CPU there lacks avx2"},
 			{"cpu: x86-64-v2-AES", "y yy yy yy", ""},
 			{"cpu: cputype=Skylake-Server", "y yu yu yu", "its CPU type 'Skylake-Server'"},
 			{"cpu: kvm64,flags=+avx2", "y yu yu yu", "may need a flag"},

@@ -2,12 +2,9 @@ package feasible
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"pveha/internal/release"
 )
 
 // commonModels are the types of CPU that every server since about 2010 can run.
@@ -35,20 +32,35 @@ func (k *check) processor() {
 	case cpus > to.cpus:
 		k.refuse(tooManyCPUs, cpus, to.cpus)
 	}
-
-	// Only QEMU knows which flags a CPU type needs. A target that has every flag of the source node
-	// is sufficient.
-	cpu := parts(values["cpu"], "cputype")
-	model := cmp.Or(cpu["cputype"], "kvm64")
-	adapts := (model == "host" || model == "max") && k.Way != Migration
-	if (slices.Contains(commonModels, model) || adapts) && !strings.Contains(cpu["flags"], "+") || k.hasFlagsOf(k.To, k.From) {
-		return
+	if !k.atHome() {
+		k.cpuType(from, to)
 	}
-	k.local(CPU, "its CPU type '%s' may need a flag that the CPU there lacks", model)
 }
 
-// pinnedMachine matches a machine type with a version of QEMU, such as pc-q35-9.2+pve1.
-var pinnedMachine = regexp.MustCompile(`-\d+\.\d+`)
+// cpuType checks the CPU type of a VM. Only QEMU knows which flags a named type needs, and it refuses to start without
+// them. A target that has every flag of the source node is sufficient. With the types host and max, QEMU starts on any
+// CPU, and a migrated VM goes on to use instructions that may be gone.
+func (k *check) cpuType(from, to *host) {
+	cpu := parts(k.values["cpu"], "cputype")
+	model := cmp.Or(cpu["cputype"], "kvm64")
+	adapts := model == "host" || model == "max"
+	if adapts && k.live() {
+		if loss := cpuLoss(model, from, to); loss != "" {
+			k.doubt(MayCrash, "its CPU type is '%s', and the CPU there %s", model, loss)
+			return
+		}
+		k.oneWay = cpuLoss(model, to, from) != ""
+	}
+	runsAnywhere := slices.Contains(commonModels, model) || adapts && !k.live()
+	if runsAnywhere && !strings.Contains(cpu["flags"], "+") || k.hasFlagsOf(k.To, k.From) {
+		return
+	}
+	doubt := NoDoubt
+	if !runsAnywhere && cpuLoss(model, from, to) != "" {
+		doubt = MayFail
+	}
+	k.doubt(doubt, "its CPU type '%s' may need a flag that the CPU there lacks", model)
+}
 
 // emulator checks a VM's requirements on QEMU. Nodes publish neither their QEMU version nor whether
 // they have KVM, so both are inferred. Missing KVM flags are not conclusive, because the query for
@@ -57,9 +69,13 @@ func (k *check) emulator(from, to *host) {
 	if to.noKVM && k.values["kvm"] != "0" && k.values["arch"] == "" && !k.atHome() {
 		k.risk(CPU, "it needs KVM, and that node reports CPU flags only for emulation")
 	}
-	older := to.release != "" && from.release != "" && !release.AtLeast(to.release+".0", from.release+".0")
-	if older && (k.live() || pinnedMachine.MatchString(k.values["machine"])) {
-		k.addUnknown(CPU, "that node has Proxmox VE %s, whose QEMU may be too old for its machine version", to.release)
+	machine := k.machineVersion()
+	switch {
+	case !isBefore(to.release, from.release):
+	case k.moves() && isBefore(to.release, "9.0") && isBefore("9.2", machine):
+		k.refuse(machineTooNew, to.release, machine)
+	case k.live() || machine != "":
+		k.doubt(MayFail, "that node has Proxmox VE %s, whose QEMU may be too old for its machine version", to.release)
 	}
 }
 

@@ -42,6 +42,11 @@ const (
 	zoneElsewhere
 	bridgeMissing
 	tooManyCPUs
+	machineTooNew
+	stateLive
+	clipboardLive
+	replicaLive
+	sharedMemory
 	isTemplate
 )
 
@@ -85,7 +90,7 @@ var Refusals = [...]Refusal{
 	},
 	localImage: {
 		"local-image", Storage, "in a move: a CD image is on local storage, also in a snapshot", vmVolumes,
-		"a migration refuses the local CD image of %s",
+		"a migration refuses the local CD image of %s%s",
 	},
 	foreignVolume: {
 		"foreign-volume", Storage, "in a move: a local disk belongs to another {guest}", allVolumes,
@@ -133,6 +138,26 @@ var Refusals = [...]Refusal{
 	tooManyCPUs: {
 		"cpus", CPU, "a {VM} has more CPUs than the node", "QemuServer.pm `config_to_command`",
 		"it has %d CPUs, and that node only %d",
+	},
+	machineTooNew: {
+		"machine", CPU, "in a move: its machine version is 10.0 or later, and the node has Proxmox VE 8", "QemuServer.pm `config_to_command`",
+		"that node has Proxmox VE %s, whose QEMU is too old for its machine version %s",
+	},
+	stateLive: {
+		"state-live", Setting, "in a live migration: it has `amd-sev`, `intel-tdx` or `ivshmem`", vmMigration + "; with `force`, QEMU",
+		"it cannot migrate while it runs, because of %s",
+	},
+	clipboardLive: {
+		"clipboard-live", Setting, "in a live migration: it has `clipboard=vnc`, and a machine version before 10.1 or Proxmox VE 8", vmMigration,
+		"it cannot migrate while it runs, because of its VNC clipboard",
+	},
+	replicaLive: {
+		"replica-live", Storage, "in a live migration outside HA: it has replication jobs, but none to the node", "API2/Qemu.pm `migrate_vm`",
+		"while it runs, it can migrate only to a target of its replication jobs",
+	},
+	sharedMemory: {
+		"ivshmem", Device, "in a move outside HA: it has `ivshmem`", vmMigration,
+		"a migration refuses its shared memory (ivshmem)",
 	},
 	isTemplate: {
 		"template", Setting, "only in predictions of a start: the {guest} is a template", "QemuServer.pm `vm_start`, API2/LXC/Status.pm `vm_start`",

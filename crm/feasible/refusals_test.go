@@ -44,6 +44,11 @@ func TestRefusals(t *testing.T) {
 			"zone":                {config: "net0: virtio,bridge=vnet7"},
 			"bridge":              {config: "net0: virtio,bridge=vmbr1"},
 			"cpus":                {config: "cores: 5"},
+			"machine":             {config: "machine: pc-q35-10.0", way: feasible.Relocation},
+			"state-live":          {config: "amd-sev: type=std", way: feasible.Migration},
+			"clipboard-live":      {config: "vga: std,clipboard=vnc\nmachine: pc-q35-9.2", way: feasible.Migration},
+			"replica-live":        {config: "scsi0: ceph:a", jobs: "local: 100-0\n\ttarget node2\n\tdisable\n", way: feasible.Migration},
+			"ivshmem":             {config: "ivshmem: size=32", way: feasible.Relocation},
 			"template":            {config: "template: 1"},
 		}
 		for _, refusal := range feasible.Refusals {
@@ -53,11 +58,16 @@ func TestRefusals(t *testing.T) {
 			c.files["storage.cfg"] += "\nzfspool: zfs\n\nnfs: away\n"
 			c.rows["pve-storage-9.0/node3/zfs"] = []string{ago(12)}
 			c.files["mapping/pci.cfg"], c.files["replication.cfg"] = "nic\n\tmap node=node3,path=0000:01:00.0\n", example.jobs
+			c.published["node1/version-info"], c.published["node3/version-info"] = `{"release":"9.1"}`, `{"release":"8.4"}`
 			a := c.ask("vm:100", example.config, "node3", example.way)
 			if refusal.Name == "pci-taken" {
 				require.Equal(t, feasible.Yes, a.Verdict, "the master does not go by it")
 				c.files["nodes/node3/qemu-server/101.conf"] = example.config
 				a = feasible.New(c).Free(feasible.Question{SID: "vm:100", From: "node1", To: "node3"}, func(yield func(ha.SID, string) bool) { yield("vm:101", "node3") })
+			}
+			if refusal.Name == "replica-live" || refusal.Name == "ivshmem" {
+				require.NotEqual(t, feasible.No, a.Verdict, "HA forces the move")
+				a = feasible.New(c).AskUnforced(feasible.Question{SID: "vm:100", From: "node1", To: "node3", Way: example.way})
 			}
 			if refusal.Name == "template" {
 				require.Equal(t, feasible.Yes, a.Verdict, "the master does not go by it")

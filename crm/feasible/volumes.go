@@ -204,8 +204,10 @@ func (k *check) copies(v volume, hasJob bool) {
 	case s.shared() == Unknown:
 		k.unknownType(s)
 	case !k.active(s), v.isCloudInit():
+	case v.cd && v.snapshot == "":
+		k.refuse(localImage, v.place(), " (eject it first)")
 	case v.cd:
-		k.refuse(localImage, v.place())
+		k.refuse(localImage, v.place(), "")
 	case k.otherOwner(v) != "":
 		k.refuse(foreignVolume, v.key, k.otherOwner(v))
 	case clonePattern.MatchString(v.file):

@@ -59,6 +59,10 @@ func (g *Guests) Begin(in *decide.Inputs, now ha.Epoch) {
 
 // GuestFit implements [decide.Reader].
 func (g *Guests) GuestFit(q feasible.Question) placement.Fit {
+	return g.cachedFit(q).WithFailures(g.in.Status, q)
+}
+
+func (g *Guests) cachedFit(q feasible.Question) placement.Fit {
 	if fit, known := g.fits[q]; known {
 		return fit
 	}

@@ -50,6 +50,9 @@ func (p *Placer) Choose(sid ha.SID, pref Preference) Choice {
 		}
 	}
 	node, passed := ChooseFeasible(first, next, grade)
+	if pref == Stay {
+		return p.Reconsider(sid, Choice{node, passed, pref}, way, partners, next)
+	}
 	return Choice{node, passed, pref}
 }
 
@@ -105,10 +108,11 @@ func (p *Placer) Grade(sid ha.SID, node string, way feasible.Way, partners rules
 			otherWay = way
 		}
 		fit := p.fit(partner, node, otherWay)
-		if fit.Flaw > g.Worst.Flaw {
-			fit.Why = fmt.Sprintf("for %s, which stays with it, %s", partner, fit.Why)
-		}
+		worst := g.Worst.Flaw
 		g.Add(fit)
+		if g.Worst.Flaw > worst {
+			g.Worst.Why = fmt.Sprintf("for %s, which stays with it, %s", partner, g.Worst.Why)
+		}
 	}
 	return g
 }

@@ -103,5 +103,9 @@ func (p *Placer) ChooseForEvacuation(members []ha.SID, candidates []string) stri
 
 // MigratesLive reports whether a service is a VM with no known obstacle to a live migration to a node.
 func (p *Placer) MigratesLive(sid ha.SID, node string) bool {
-	return sid.Type() == "vm" && p.fit(sid, node, feasible.Migration).Flaw != CannotStart
+	if sid.Type() != "vm" {
+		return false
+	}
+	fit := p.fit(sid, node, feasible.Migration)
+	return fit.Flaw != CannotStart && fit.Misgiving.Doubt != feasible.MayCrash
 }

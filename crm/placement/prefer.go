@@ -21,6 +21,7 @@ const (
 	Unasked           // the round had no time left to find out
 	Flapping          // see [FailbackHeldUntil] and [Placer.FailbackHold]
 	NoReplica         // the guest is replicated, but not to there
+	MayCrash          // see [feasible.MayCrash]; a [Fit] has it in its Misgiving, beside any other flaw
 	NoLink            // it would run there, but would be unreachable
 	OlderReplica      // a recovery to another node loses less data
 	CannotStart       // it lacks something there, or cannot get there
@@ -32,11 +33,13 @@ type Fit struct {
 	Why  string // a clause in which "it" is the guest, and "there" the node
 	// ReplicaTime and ReplicaLag are those of [feasible.Answer].
 	ReplicaTime, ReplicaLag ha.Epoch
+	Misgiving               Misgiving
 }
 
 // FitOf returns what an answer means for the choice of a node.
 func FitOf(a feasible.Answer) Fit {
-	fit := Fit{ReplicaTime: a.ReplicaTime}
+	doubt := a.WorstDoubt()
+	fit := Fit{ReplicaTime: a.ReplicaTime, Misgiving: Misgiving{Doubt: doubt.Doubt, Reason: doubt.Text}}
 	switch {
 	case a.Verdict == feasible.No:
 		fit.Flaw, fit.Why = CannotStart, strings.Join(a.Why(), ", and ")
@@ -59,6 +62,9 @@ type Grade struct {
 
 // Add counts the fit of one guest.
 func (g *Grade) Add(f Fit) {
+	if f.Misgiving.Doubt == feasible.MayCrash {
+		g.Add(Fit{Flaw: MayCrash, Why: "a live migration is likely to crash it: " + f.Misgiving.Reason})
+	}
 	if f.Flaw == NoFlaw {
 		return
 	}

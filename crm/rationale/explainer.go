@@ -60,7 +60,9 @@ func New(c Cluster) *Explainer {
 		SpreadGroups: spreadGroups, Memory: gather.Memory{Inputs: in, Advisor: c.Advisor}, Before: in.Status,
 		Status: in.Status, Nodes: in.Nodes, Rules: in.Rules, Now: in.Now, Budget: capacity.NewBudget(in.Status, ha.MaxStatusSize),
 		Config: func(sid ha.SID) (ha.ServiceConfig, bool) { return in.Config(sid, in.Status.ServiceStatus[sid]) },
-		Fit:    func(q feasible.Question) placement.Fit { return gather.Fit(c.Advisor, q) },
+		Fit: func(q feasible.Question) placement.Fit {
+			return gather.Fit(c.Advisor, q).WithFailures(c.Inputs.Status, q)
+		},
 		Warn: func(_ ha.Level, _ ha.SID, format string, args ...any) {
 			x.notes = append(x.notes, fmt.Sprintf(format, args...))
 		},

@@ -345,6 +345,8 @@ func (x *service) afterLoss(way feasible.Way) string {
 	}
 	next := func(tried []string) string { return among(placement.Without(partners.KeepApart(left), tried...)) }
 	node, passed := placement.ChooseFeasible(among(left), next, func(node string) placement.Grade { return x.Grade(x.sid, node, way, partners) })
+	choice := x.Reconsider(x.sid, placement.Choice{Node: node, Passed: passed}, way, partners, next)
+	node, passed = choice.Node, choice.Passed
 	if node == "" {
 		return "nowhere: no other node is allowed for it"
 	}

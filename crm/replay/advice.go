@@ -20,8 +20,10 @@ const fileAdvice = "round/advice"
 
 // advice is the entry of one guest in fileAdvice.
 type advice struct {
-	Flaws  map[string]string   `json:"flaws,omitempty"` // by "WAY/FROM/TO"
-	Lags   map[string]ha.Epoch `json:"lags,omitempty"`  // of older replicas, by the same keys
+	Flaws  map[string]string   `json:"flaws,omitempty"`  // by "WAY/FROM/TO"
+	Lags   map[string]ha.Epoch `json:"lags,omitempty"`   // of older replicas, by the same keys
+	Doubts map[string]string   `json:"doubts,omitempty"` // by the same keys
+	Failed map[string]int      `json:"failed,omitempty"` // the numbers of failed moves, by the same keys
 	Retry  *retryPolicy        `json:"retry,omitempty"`
 	Memory int64               `json:"memory,omitempty"` // the bytes that it needs
 	Spread string              `json:"spread,omitempty"` // the ID of its spread policy
@@ -42,6 +44,7 @@ var (
 		placement.Unasked: "unasked", placement.Flapping: "shaky", placement.NoReplica: "no-replica", placement.CannotStart: "cannot-start",
 		placement.NoLink: "no-link", placement.OlderReplica: "older-replica",
 	}
+	doubts = map[feasible.Doubt]string{feasible.OneWay: "one-way", feasible.MayFail: "may-fail", feasible.MayCrash: "may-crash"}
 )
 
 // adviceText returns the text of fileAdvice, or "" if the round needs none.
@@ -57,6 +60,12 @@ func adviceText(facts *decide.Facts) string {
 		key := ways[q.Way] + "/" + q.From + "/" + q.To
 		if fit.Flaw != placement.NoFlaw {
 			of(q.SID).Flaws[key] = flaws[fit.Flaw]
+		}
+		if fit.Misgiving.Doubt != feasible.NoDoubt {
+			lazymap.Set(&of(q.SID).Doubts, key, doubts[fit.Misgiving.Doubt])
+		}
+		if fit.Misgiving.Failures > 0 {
+			lazymap.Set(&of(q.SID).Failed, key, fit.Misgiving.Failures)
 		}
 		if fit.ReplicaLag > 0 {
 			lazymap.Set(&of(q.SID).Lags, key, fit.ReplicaLag)
@@ -96,15 +105,8 @@ func restoreAdvice(facts *decide.Facts, text string) error {
 	}
 	for _, sid := range slices.Sorted(maps.Keys(all)) {
 		a := all[sid]
-		for key, word := range a.Flaws {
-			wayWord, nodes, _ := strings.Cut(key, "/")
-			from, to, _ := strings.Cut(nodes, "/")
-			way, knownWay := keyOf(ways, wayWord)
-			flaw, knownFlaw := keyOf(flaws, word)
-			if !knownWay || !knownFlaw {
-				return fmt.Errorf("the answer %.40q to %.100q is of a newer release", word, key)
-			}
-			lazymap.Set(&facts.Fits, feasible.Question{SID: sid, From: from, To: to, Way: way}, placement.Fit{Flaw: flaw, ReplicaLag: a.Lags[key]})
+		if err := a.restoreFits(facts, sid); err != nil {
+			return err
 		}
 		if a.Retry != nil {
 			lazymap.Set(&facts.Retry, sid, decide.RetryPolicy(*a.Retry))
@@ -118,6 +120,24 @@ func restoreAdvice(facts *decide.Facts, text string) error {
 		if a.AtRest {
 			lazymap.Set(&facts.NotStopped, sid, "")
 		}
+	}
+	return nil
+}
+
+func (a advice) restoreFits(facts *decide.Facts, sid ha.SID) error {
+	keys := slices.Collect(maps.Keys(a.Flaws))
+	keys = slices.AppendSeq(keys, maps.Keys(a.Doubts))
+	for _, key := range slices.AppendSeq(keys, maps.Keys(a.Failed)) {
+		wayWord, nodes, _ := strings.Cut(key, "/")
+		from, to, _ := strings.Cut(nodes, "/")
+		way, knownWay := keyOf(ways, wayWord)
+		flaw, _ := keyOf(flaws, a.Flaws[key])
+		doubt, _ := keyOf(doubts, a.Doubts[key])
+		if !knownWay || flaws[flaw] != a.Flaws[key] || doubts[doubt] != a.Doubts[key] {
+			return fmt.Errorf("the answer %.40q to %.100q is of a newer release", strings.TrimSpace(a.Flaws[key]+" "+a.Doubts[key]), key)
+		}
+		fit := placement.Fit{Flaw: flaw, ReplicaLag: a.Lags[key], Misgiving: placement.Misgiving{Doubt: doubt, Failures: a.Failed[key]}}
+		lazymap.Set(&facts.Fits, feasible.Question{SID: sid, From: from, To: to, Way: way}, fit)
 	}
 	return nil
 }
