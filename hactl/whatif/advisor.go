@@ -19,11 +19,14 @@ func (w *world) Advisor() feasible.Advisor { return advisor{w} }
 type advisor struct{ *world }
 
 func (a advisor) Ask(q feasible.Question) feasible.Answer {
+	if a.terms.avoids(q) { // the drain then names the target, under any master
+		return a.answer(q)
+	}
 	if a.needs == nil || a.staysPlain() {
 		return feasible.Answer{Verdict: feasible.Yes}
 	}
 	a.needs.Load(q.SID, cmp.Or(a.homes[q.SID].Node, q.From)) // read the guest's configuration on its real node, not the simulated one
-	return a.needs.Ask(q)
+	return a.answer(q)
 }
 
 // Unrest returns why a service must stay in the error state. During a simulation it always returns

@@ -108,6 +108,12 @@ func (s *Model) objectToRecoveries(r *Report) error {
 	return nil
 }
 
+// mayRun reports whether a guest is on an online node, and is not known to be stopped.
+func (s *Model) mayRun(sid ha.SID) bool {
+	home := s.load.Guests[sid].Node
+	return s.members[home].Online && s.needs.Unrest(sid, home, 0) != ""
+}
+
 // objectToStorages notes the guests, in HA or not, that may be running on a storage which needs the node.
 func (s *Model) objectToStorages(r *Report, node string, stopped []ha.SID) {
 	lost := s.lostStorages([]string{node})
@@ -116,8 +122,7 @@ func (s *Model) objectToStorages(r *Report, node string, stopped []ha.SID) {
 	}
 	for _, sid := range slices.Sorted(maps.Keys(s.load.Guests)) {
 		home := s.load.Guests[sid].Node
-		isStopped := slices.Contains(stopped, sid) || !s.members[home].Online || s.needs.Unrest(sid, home, 0) == ""
-		if isStopped {
+		if slices.Contains(stopped, sid) || !s.mayRun(sid) {
 			continue
 		}
 		needed := s.needs.Storages(sid, home, true)

@@ -1,12 +1,10 @@
 package whatif
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
-	"pveha/crm/feasible"
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/internal/lazymap"
@@ -37,7 +35,7 @@ type Way string
 // The ways.
 const (
 	Live    Way = "live"    // a VM is migrated while it runs
-	Restart Way = "restart" // a container is shut down, and started on its target
+	Restart Way = "restart" // the guest is shut down, and started on its target
 	Stop    Way = "stop"    // the guest is shut down, and started again when the node returns
 )
 
@@ -62,7 +60,7 @@ type Departure struct {
 // Drain is the prediction for a [DrainRequest].
 type Drain struct {
 	Guests []Departure // sorted
-	// Problems are a lack of memory on a target, which is fatal, and the risks of the moves.
+	// Problems are a lack of memory on a target, which is fatal, the accepted objections, and the risks of the moves.
 	Problems []Problem
 	// StartAtBoot has the stopped guests outside HA that the node's next boot will start.
 	StartAtBoot []ha.SID
@@ -71,8 +69,13 @@ type Drain struct {
 // Drain computes where the guests of a node would go. As in a real drain, the services leave first, and the other guests
 // are placed around them. For that they count as services too, so that the master's own placement chooses all targets.
 func (s *Model) Drain(request DrainRequest) (*Drain, error) {
+	terms := moveTerms{restart: request.Restart, avoid: request.Avoid, copyDisks: request.CopyDisks, accept: request.Accept}
+	return s.withRestartAdvice(terms, func(m *Model) (*Drain, error) { return m.drain(request) })
+}
+
+func (s *Model) drain(request DrainRequest) (*Drain, error) {
 	leaving := s.leaving(request)
-	services := slices.DeleteFunc(slices.Clone(leaving), func(sid ha.SID) bool { return !s.manages(sid) })
+	services := slices.DeleteFunc(slices.Clone(leaving), s.terms.unforced)
 	isMixed := len(services) > 0 && len(services) < len(leaving)
 	var ofServices evacuation
 	if isMixed {
@@ -100,20 +103,32 @@ func (s *Model) Drain(request DrainRequest) (*Drain, error) {
 		}
 	}
 	for _, sid := range leaving {
-		d := Departure{SID: sid, Managed: s.manages(sid), Way: wayOf(sid, request)}
-		if d.Way != Stop {
-			d.Target = targets[sid]
-		}
-		s.addDisks(&d, request.Node)
-		d.Blocked = s.whyBlocked(d, request, problems[sid])
+		d, risks := s.departure(sid, request, targets[sid], problems[sid])
 		drain.Guests = append(drain.Guests, d)
-		for _, p := range problems[sid] {
-			if isRisk := p.Kind == AtRisk || p.Kind == Unsure; isRisk && d.Blocked == "" {
-				drain.Problems = append(drain.Problems, p)
-			}
-		}
+		drain.Problems = append(drain.Problems, risks...)
 	}
 	return drain, nil
+}
+
+// departure judges how a guest leaves, given the target and the problems that the simulation has found for it. Unless the
+// guest is blocked, it also returns the accepted objections and the other risks.
+func (s *Model) departure(sid ha.SID, request DrainRequest, target string, problems []Problem) (d Departure, risks []Problem) {
+	d = Departure{SID: sid, Managed: s.manages(sid), Way: Stop}
+	if !slices.Contains(request.Stop, sid) {
+		d.Way, d.Target = s.terms.wayOf(sid), target
+	}
+	s.addDisks(&d, request.Node)
+	d.Blocked = s.whyBlocked(d, problems)
+	if d.Blocked != "" || d.Way == Stop {
+		return d, nil
+	}
+	risks = s.terms.block(&d, slices.Concat(s.objectToMove(&d, request.Node, true), s.objectToWayBack(&d, request.Node)))
+	for _, p := range problems {
+		if isRisk := p.Kind == AtRisk || p.Kind == Unsure; isRisk && p.Name == "" && d.Blocked == "" {
+			risks = append(risks, p)
+		}
+	}
+	return d, risks
 }
 
 // evacuation is the result of one simulated maintenance. The problems of the whole cluster have the key "".
@@ -139,11 +154,8 @@ func (s *Model) evacuation(request DrainRequest, leaving []ha.SID) (evacuation, 
 	return e, nil
 }
 
-func wayOf(sid ha.SID, request DrainRequest) Way {
-	switch {
-	case slices.Contains(request.Stop, sid):
-		return Stop
-	case sid.Type() == "vm" && !slices.Contains(request.Restart, sid):
+func (t moveTerms) wayOf(sid ha.SID) Way {
+	if sid.Type() == "vm" && !t.restarts(sid) {
 		return Live
 	}
 	return Restart
@@ -186,13 +198,16 @@ func (s *Model) withServices(request DrainRequest, leaving []ha.SID) *Model {
 	services := maps.Clone(s.services)
 	for _, sid := range leaving {
 		entry := &ha.ServiceStatus{State: ha.Started, Node: request.Node, UID: "drain-" + string(sid), Running: true, Guarded: true}
-		config := ha.ServiceConfig{State: ha.RequestStarted, Node: request.Node, Failback: true, MaxRelocate: 1}
+		config := ha.ServiceConfig{State: ha.RequestStarted, Node: request.Node, Group: s.services[sid].Group, Failback: true, MaxRelocate: 1}
 		switch target := request.Moving[sid]; {
-		case wayOf(sid, request) == Stop:
+		case slices.Contains(request.Stop, sid):
 			entry.State, entry.Running, config.State = ha.Stopped, false, ha.RequestStopped
 		case target != "":
 			entry.State, entry.Running, entry.Target = ha.Migrate, false, target
 		case s.manages(sid):
+			if own := m.status.ServiceStatus[sid]; own != nil { // a drain repeats a failed move by a command, without a pause
+				own.FailedMoves = placement.WithoutPause(own.FailedMoves, s.now)
+			}
 			continue
 		}
 		lazymap.Set(&services, sid, config)
@@ -200,7 +215,7 @@ func (s *Model) withServices(request DrainRequest, leaving []ha.SID) *Model {
 		lazymap.Set(&m.status.ServiceStatus, sid, entry)
 		m.load.Guests, m.guestSizes = markRunning(m.load.Guests, sid), markRunning(m.guestSizes, sid)
 	}
-	awaitsTarget := func(sid ha.SID) bool { return s.manages(sid) && request.Moving[sid] == "" }
+	awaitsTarget := func(sid ha.SID) bool { return !s.terms.unforced(sid) && request.Moving[sid] == "" }
 	if !slices.ContainsFunc(leaving, awaitsTarget) {
 		m.plainMaster = "" // no target is left to the Perl master
 	}
@@ -227,12 +242,12 @@ func (s *Model) addDisks(d *Departure, from string) {
 	if d.Target == "" || s.needs == nil {
 		return
 	}
-	disks := s.needs.LocalDisks(feasible.Question{SID: d.SID, From: from, To: d.Target, Way: feasible.Migration})
+	disks := s.needs.LocalDisks(d.question(from))
 	d.LocalDisks, d.Copies = disks.Any, disks.Copied
 }
 
 // whyBlocked returns why a guest cannot leave in its way, or "". problems are those that the simulation has found for it.
-func (s *Model) whyBlocked(d Departure, request DrainRequest, problems []Problem) string {
+func (s *Model) whyBlocked(d Departure, problems []Problem) string {
 	if d.Managed && s.hasFailed(d.SID) {
 		return "runs although it is in state error, in which HA neither moves nor stops it"
 	}
@@ -240,7 +255,7 @@ func (s *Model) whyBlocked(d Departure, request DrainRequest, problems []Problem
 		return ""
 	}
 	// A Perl master repeats a move that has failed, and never tries another target.
-	perlMoves := d.Managed && s.plainMaster != ""
+	perlMoves := !s.terms.unforced(d.SID) && s.plainMaster != ""
 	for _, p := range problems {
 		if p.Kind.Fatal() && p.Kind != AtRisk || p.Kind == Detour && perlMoves {
 			return p.Text
@@ -248,26 +263,6 @@ func (s *Model) whyBlocked(d Departure, request DrainRequest, problems []Problem
 	}
 	if d.Target == "" {
 		return "cannot move: no other node would take it"
-	}
-	if device := s.ownDevice(d, request.Node); device != "" {
-		return "cannot move: " + device
-	}
-	if d.Copies != nil && !request.CopyDisks {
-		return fmt.Sprintf("has local disks on '%s', which a move would copy", strings.Join(d.Copies, "', '"))
-	}
-	return ""
-}
-
-// ownDevice describes a device that the guest has by its address, or returns "". HA forces such a move, after which the
-// guest would have another device or none.
-func (s *Model) ownDevice(d Departure, from string) string {
-	if s.needs == nil {
-		return ""
-	}
-	for _, reason := range s.needs.Ask(feasible.Question{SID: d.SID, From: from, To: d.Target, Way: feasible.Migration}).Reasons {
-		if reason.Subject == feasible.Device && reason.Verdict != feasible.Yes {
-			return reason.Text
-		}
 	}
 	return ""
 }
@@ -288,24 +283,7 @@ func (s *Model) startAtBoot(request DrainRequest) (sids []ha.SID) {
 
 // HasLocalDisks reports whether a guest is known to have disks that a move from one node to another takes along.
 func (s *Model) HasLocalDisks(sid ha.SID, from, to string) bool {
-	d := Departure{SID: sid, Target: to}
+	d := Departure{SID: sid, Way: Live, Target: to}
 	s.addDisks(&d, from)
 	return d.LocalDisks
-}
-
-// ReturnRequest asks whether some guests can be moved back to a node.
-type ReturnRequest struct {
-	Node   string
-	Guests []Returning
-	// Restart, CopyDisks and Accept are those of [DrainRequest].
-	Restart   []ha.SID
-	CopyDisks bool
-	Accept    []string
-}
-
-// Returning is a guest on another node.
-type Returning struct {
-	SID     ha.SID
-	From    string
-	Running bool
 }

@@ -52,7 +52,8 @@ func (w *world) weigh(r *Report) {
 	for _, l := range r.Nodes {
 		switch {
 		case !l.MemFits():
-			r.note(Memory, "", l.Node, fmt.Sprintf("%s would need %s of memory, and has %s", l.Node, Gibibytes(l.UsedAfter), Gibibytes(l.MemSize)))
+			text := fmt.Sprintf("%s would need %s of memory, and has %s", l.Node, Gibibytes(l.UsedAfter), Gibibytes(l.MemSize))
+			r.Problems = append(r.Problems, Problem{Kind: Memory, Node: l.Node, Name: ObjectionMemory, Text: text})
 		case l.MemSize == 0 && l.MemAfter > l.MemBefore:
 			r.note(Unsure, "", l.Node, l.Node+" has not published how much memory it has")
 		}

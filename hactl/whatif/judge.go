@@ -151,6 +151,10 @@ func (j *judgement) isBound(c Change) bool {
 func (j *judgement) reservations(c Change) {
 	answer := j.ask(c.SID, c.To, feasible.Migration)
 	for _, reason := range answer.Reasons {
+		if reason.Doubt == feasible.MayCrash {
+			j.Problems = append(j.Problems, likelyCrash(c.SID, c.To, reason))
+			continue
+		}
 		if reason.NoWorse { // see existingFaults
 			continue
 		}

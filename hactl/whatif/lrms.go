@@ -68,7 +68,7 @@ func (w *world) ask(sid ha.SID, node string, way feasible.Way) feasible.Answer {
 		way = feasible.Recovery
 	}
 	q := feasible.Question{SID: sid, From: home, To: node, Way: way}
-	answer := w.needs.Ask(q)
+	answer := w.answer(q)
 	if answer.Verdict != feasible.No {
 		if free := w.needs.Free(q, w.runningOn(node)); free.Verdict == feasible.No {
 			return free

@@ -62,6 +62,8 @@ type Model struct {
 	needs *feasible.Cluster           // nil: every guest can start on every node
 	homes map[ha.SID]ha.ServiceConfig // the services as read, with the nodes that really hold their configurations
 
+	terms moveTerms
+
 	served func() []served // the storages that cluster nodes serve
 	faults func() []feasible.Fault
 
