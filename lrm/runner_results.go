@@ -101,6 +101,7 @@ func (r *actionRecorder) record(cmd action.Command, out action.Outcome) {
 	}
 	act := history.Action{Command: cmd.State, Target: cmd.Target, Code: out.Code, Lock: out.Lock, Again: cmd.Ended, Own: cmd.UID == ""}
 	act.Remains = out.Remains
+	act.TaskError = out.TaskError
 	last, failed := r.failures[cmd.SID]
 	delete(r.failures, cmd.SID)
 	if out.Code != ha.ExitSuccess {

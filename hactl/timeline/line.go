@@ -54,6 +54,7 @@ const (
 	Moving      What = "moving"
 	Moved       What = "moved" // also recovered, or found on another node
 	MoveFailed  What = "move-failed"
+	TaskFailed  What = "task-failed" // of a move that has taken the service to its target nevertheless
 	StartFailed What = "start-failed"
 	StopFailed  What = "stop-failed"
 	Error       What = "error"

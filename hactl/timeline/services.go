@@ -255,6 +255,9 @@ func (r *reader) acted(e *history.Event) {
 	case act.Lock != "":
 		a = r.service(e, Waiting, node, platform.Text("waits on %s, as its {guest} is locked (%s)"), node, act.Lock)
 		a.detail = "lock"
+	case ok && move && act.TaskError != "":
+		a = r.service(e, TaskFailed, act.Target, "is on %s, but its migration from %s has failed: %s", act.Target, node, act.TaskError)
+		a.From = node
 	case act.Code == ha.ExitTryAgain || act.Code == ha.ExitIgnored || ok && move:
 		return
 	case act.Code == ha.ExitUnknownService: // the service was removed from HA, so nothing was attempted
@@ -272,7 +275,8 @@ func (r *reader) acted(e *history.Event) {
 	case stop:
 		a = r.service(e, StopFailed, node, "failed to stop on %s%s", node, codeText(act.Code))
 	case move:
-		a = r.service(e, MoveFailed, act.Target, "failed to move from %s to %s%s", node, act.Target, codeText(act.Code))
+		why := either(act.TaskError != "", ": "+act.TaskError, codeText(act.Code))
+		a = r.service(e, MoveFailed, act.Target, "failed to move from %s to %s%s", node, act.Target, why)
 		a.From = node
 	default:
 		return

@@ -81,6 +81,8 @@ type Action struct {
 	Own     bool            `json:"own,omitempty"`   // issued by the LRM itself because its node is shutting down
 	// Remains says why the service could still write after its stop, if that prevented the command.
 	Remains string `json:"remains,omitempty"`
+	// TaskError is the error of the task of a move. With the code for success, the configuration has moved nevertheless.
+	TaskError string `json:"task_error,omitempty"`
 }
 
 // Shutdown describes a requested shutdown or reboot of a node.

@@ -86,6 +86,7 @@ func Execute(env Env, agent Agent, cmd Command, cfg ha.ServiceConfig, configured
 		x.log(ha.LevelInfo, "%v", apiErr)
 		return Outcome{Code: ha.ExitTryAgain, Acted: true}
 	}
+	out.TaskError = x.taskError
 	x.report(apiErr, out)
 	out.Acted = true
 	return out
@@ -96,6 +97,7 @@ type execution struct {
 	env   Env
 	agent Agent
 	Command
+	taskError string // see [Outcome]
 }
 
 func (x *execution) log(level ha.Level, format string, args ...any) {
@@ -188,6 +190,8 @@ func (x *execution) report(apiErr error, out Outcome) {
 		x.log(ha.LevelInfo, "service status %s started", x.SID)
 	case out.Code == ha.ExitSuccess && !x.State.Moves():
 		x.log(ha.LevelInfo, "service status %s stopped", x.SID)
+	case out.Code == ha.ExitSuccess && out.TaskError != "":
+		x.log(ha.LevelWarning, "service %s is on node '%s', but its migration has failed - %s", x.SID, x.Target, out.TaskError)
 	case out.Code != ha.ExitError: // moved, or to be tried again
 	case x.State.Moves():
 		x.log(ha.LevelErr, "service %s not moved (migration error)", x.SID)

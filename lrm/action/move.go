@@ -66,7 +66,25 @@ func (x *execution) move(g ha.Guest) error {
 	return m.moveRunning()
 }
 
+// MoveReporter is implemented by an [Agent] whose moves are tasks with a result of their own.
+type MoveReporter interface {
+	// MigrateAndReport is [Agent.Migrate] with that result.
+	MigrateAndReport(sid ha.SID, target string, online bool, options ha.MigrateOptions) (MoveReport, error)
+}
+
+// MoveReport says how a move has ended. Its task can fail after the configuration has moved, for example if the VM does
+// not resume on the target.
+type MoveReport struct {
+	Moved     bool
+	TaskError string
+}
+
 func (x *execution) moveByAPI() error {
+	if reporter, can := x.agent.(MoveReporter); can {
+		report, err := reporter.MigrateAndReport(x.SID, x.Target, x.State == ha.Migrate, x.Options)
+		x.taskError = report.TaskError
+		return err
+	}
 	_, err := x.agent.Migrate(x.SID, x.Target, x.State == ha.Migrate, x.Options)
 	return err
 }

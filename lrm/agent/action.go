@@ -42,17 +42,24 @@ type invocation struct {
 
 	task     string // UPID of the task it waits for, "" before it has started
 	done     bool   // the program reported the end of the task
+	status   string // with which the task has ended
 	failure  string // the error of the API
 	shortage string // a line that says that a process could not be created
 }
 
 // act executes one action on a guest, and waits until its task has ended.
 func (a *Agent) act(sid ha.SID, name string, params ...string) error {
+	_, err := a.runTask(sid, name, params...)
+	return err
+}
+
+// runTask is act, and also returns the status of the task, or "" if that is not known.
+func (a *Agent) runTask(sid ha.SID, name string, params ...string) (status string, err error) {
 	if err := guest.CheckType(sid.Type()); err != nil {
-		return err
+		return "", err
 	}
 	if len(a.cfg.Action) == 0 {
-		return fmt.Errorf("%s %s: no program is set for actions", name, sid)
+		return "", fmt.Errorf("%s %s: no program is set for actions", name, sid)
 	}
 	args := append([]string{name, sid.Type(), sid.Name(), "node=" + a.cfg.Node}, params...)
 	if a.cfg.LockDir != "" {
@@ -63,13 +70,13 @@ func (a *Agent) act(sid ha.SID, name string, params ...string) error {
 		lines: make(chan outputLine), ended: make(chan error, 1),
 	}
 	if err := x.start(args); err != nil {
-		return noAPI{fmt.Errorf("%s: %w", x.what, err)}
+		return "", noAPI{fmt.Errorf("%s: %w", x.what, err)}
 	}
-	err := x.wait()
+	err = x.wait()
 	if name == "start" && x.shortage != "" {
-		return errors.Join(err, fmt.Errorf("%s: %s", x.what, x.shortage))
+		return x.status, errors.Join(err, fmt.Errorf("%s: %s", x.what, x.shortage))
 	}
-	return err
+	return x.status, err
 }
 
 // start starts the program and reads its output.
@@ -172,6 +179,7 @@ func (x *invocation) handleLine(line outputLine) {
 		x.task = text
 	case "done":
 		x.done = true
+		x.status = text
 	case "error":
 		x.failure = text
 	case "alive":

@@ -2,10 +2,12 @@ package agent
 
 import (
 	"errors"
+	"fmt"
 	"net/url"
 	"strings"
 
 	"pveha/internal/ha"
+	"pveha/lrm/action"
 )
 
 // maxOptions is the most that the encoded options of a migration may take, in bytes. Linux
@@ -27,38 +29,55 @@ func (a *Agent) CheckTarget(sid ha.SID, target string, online bool) error {
 // is shut down first, as every container is. It returns false if the guest is still here.
 // Options that this node does not know are logged and left out.
 func (a *Agent) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (moved bool, err error) {
+	report, err := a.MigrateAndReport(sid, target, online, options)
+	return report.Moved, err
+}
+
+// MigrateAndReport implements [action.MoveReporter].
+func (a *Agent) MigrateAndReport(sid ha.SID, target string, online bool, options ha.MigrateOptions) (report action.MoveReport, err error) {
 	online = online && sid.Type() == "vm"
 	if !online {
 		if err := a.shutDownToMove(sid); err != nil {
-			return false, err
+			return report, err
 		}
 	}
 	if err := a.requireStopped(sid); err != nil { // the API moves a VM offline if it has just ended
-		return false, err
+		return report, err
 	}
-	if err := a.migrate(sid, a.encode(sid, options), "target="+target, onlineParam(online)); err != nil {
-		return false, err
+	status, err := a.migrate(sid, a.encode(sid, options), "target="+target, onlineParam(online))
+	if err != nil {
+		return report, err
 	}
+	report.TaskError = taskError(status)
 	here, err := a.Here(sid)
 	if here || err != nil {
-		return false, err
+		return report, err
 	}
+	report.Moved = true
 	if a.cfg.Remains != nil {
 		err = a.cfg.Remains.Forget(sid) // QEMU has flushed its disks for a live migration
 	}
-	return true, err
+	return report, err
 }
 
-// migrate calls the action program, with the encoded options if it takes them.
-func (a *Agent) migrate(sid ha.SID, options string, params ...string) error {
+// taskError returns the error in the status of a task, shortened for the history. Warnings are no error.
+func taskError(status string) string {
+	if status == "OK" || strings.HasPrefix(status, "WARNINGS: ") {
+		return ""
+	}
+	return fmt.Sprintf("%.300s", status)
+}
+
+// migrate calls the action program, with the encoded options if it takes them. It returns the status of the task.
+func (a *Agent) migrate(sid ha.SID, options string, params ...string) (string, error) {
 	if options != "" {
-		err := a.act(sid, "migrate", append(params, "options="+options)...)
+		status, err := a.runTask(sid, "migrate", append(params, "options="+options)...)
 		if !errors.As(err, &tooOld{}) {
-			return err
+			return status, err
 		}
 		a.log(ha.LevelWarning, sid, "migration options '%s' are left out - the program for actions is too old", options)
 	}
-	return a.act(sid, "migrate", params...)
+	return a.runTask(sid, "migrate", params...)
 }
 
 // encode encodes the options as a URL query, so that no name or value has a special meaning on a command line, to

@@ -47,6 +47,7 @@ func Child(recordFile string, run func(Job) action.Outcome, log func(ha.Entry)) 
 		log(ha.Entry{Level: ha.LevelErr, SID: r.Command.SID, Text: platform.Text("no {guest} is started on this node while its run directory is full - ") + r.Unfiled})
 	}
 	r.Result = &result{Code: outcome.Code, Lock: outcome.Lock, Acted: outcome.Acted, Remains: outcome.Remains, Hindrance: outcome.Hindrance}
+	r.Result.TaskError = outcome.TaskError
 	if outcome.Err != nil {
 		log(ha.Entry{Level: ha.LevelErr, SID: r.Command.SID, Text: outcome.Err.Error()})
 		r.Result.Error, r.Result.NoAPI = outcome.Err.Error(), errors.Is(outcome.Err, ha.ErrNoAPI)

@@ -80,6 +80,7 @@ type result struct {
 	NoAPI bool   `json:",omitempty"` // that error is ha.ErrNoAPI
 
 	Remains   string      `json:",omitempty"` // see action.Outcome
+	TaskError string      `json:",omitempty"` // see action.Outcome
 	Hindrance ha.WaitKind `json:",omitempty"` // see action.Outcome
 }
 
@@ -102,7 +103,7 @@ func (r result) outcome() action.Outcome {
 	case r.Code == legacyErrorCode:
 		return action.Outcome{Code: ha.ExitNotRun, Err: errors.New("an error that its worker has logged")}
 	}
-	return action.Outcome{Code: r.Code, Lock: r.Lock, Acted: r.Acted, Remains: r.Remains, Hindrance: r.Hindrance}
+	return action.Outcome{Code: r.Code, Lock: r.Lock, Acted: r.Acted, Remains: r.Remains, Hindrance: r.Hindrance, TaskError: r.TaskError}
 }
 
 // Directories and file name extensions below a pool's directory.

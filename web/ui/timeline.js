@@ -20,6 +20,7 @@
         ['error', { icon: 'fa-exclamation-circle critical', label: 'Error' }],
         ['start-failed', { icon: 'fa-exclamation-triangle warning', label: 'Failed action' }],
         ['stop-failed', { icon: 'fa-exclamation-triangle warning', label: 'Failed action' }],
+        ['task-failed', { icon: 'fa-exclamation-triangle warning', label: 'Failed action' }],
         ['move-failed', { icon: 'fa-exclamation-triangle warning', label: 'Failed action' }],
         ['refused', { icon: 'fa-ban warning', label: 'Refused' }],
         ['waiting', { icon: 'fa-hourglass-half warning', label: 'Waiting' }],
