@@ -14,6 +14,7 @@ const (
 	FenceOptionsFile  = "ha/fence-options.cfg" // the Perl stack does not have it
 	PoliciesFile      = "ha/go-policies.cfg"   // the same
 	RisksFile         = "ha/go-risks.cfg"      // the same
+	ShutdownUserFile  = "ha/go-shutdown-user"  // the same; who has asked for the last shutdown of the cluster
 	BarrierFile       = "ha/go-roll-call"      // the same
 	DrainFile         = "ha/go-drain"          // the same
 	LastDrainFile     = "ha/go-drain-last"     // the same; the record of the run that has ended last

@@ -117,6 +117,7 @@ func clusterShutdown(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		if err != nil {
 			return err
 		}
+		noteShutdownUser(ctx, e, command)
 	}
 	left := time.Unix(int64(command.Deadline), 0).Sub(e.Clock.Now())
 	err = WaitAtMost(ctx, e.Query, &left, func(now *snapshot.Snapshot, waited time.Duration) Progress {

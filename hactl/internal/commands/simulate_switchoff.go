@@ -27,6 +27,9 @@ func newSwitchOff(s *snapshot.Snapshot, report *whatif.Report, outside whatif.Un
 		return &SwitchOff{Reasons: []string{node + " is offline"}, Summary: fmt.Sprintf("What runs on %s is not known.", node)}
 	}
 	leaving, staying := splitServices(s, report)
+	if isShutDown(s) {
+		return switchOffAfterShutdown(node, slices.Concat(leaving, staying), outside)
+	}
 	verdict := &SwitchOff{Reasons: slices.Clone(downtime.Reasons), Outside: outside.Running}
 	verdict.object(staying, "HA does not move %s")
 	verdict.object(outside.Running, "still running there, outside HA: %s")
@@ -41,6 +44,16 @@ func newSwitchOff(s *snapshot.Snapshot, report *whatif.Report, outside whatif.Un
 		verdict.Summary = node + " can be switched off."
 	}
 	return verdict
+}
+
+// switchOffAfterShutdown is the verdict in a cluster that is shut down. All nodes are meant to go, so none is needed for the
+// quorum or for a storage.
+func switchOffAfterShutdown(node string, services []ha.SID, outside whatif.Unmanaged) *SwitchOff {
+	summary := fmt.Sprintf("The cluster is shut down, and %s can be switched off.", node)
+	if left := slices.Concat(services, outside.Running, outside.Unreported); len(left) > 0 {
+		summary += fmt.Sprintf(" Shut it down properly, because %s may still run there.", snapshot.SomeOf(left))
+	}
+	return &SwitchOff{Possible: true, Outside: outside.Running, Summary: summary}
 }
 
 // object adds a reason about some guests, if there are any.

@@ -56,6 +56,10 @@ type ClusterReport struct {
 	Phase       ha.ClusterPhase `json:"phase" doc:"stopping, off, waiting (for nodes and storage) or starting."`
 	StartAtBoot bool            `json:"start_at_boot" doc:"Whether the cluster is to start after its next boot."`
 	WaitingFor  []string        `json:"waiting_for,omitempty" doc:"In the phase waiting: descriptions of up to five things that are still missing."`
+
+	Since        int64  `json:"since" doc:"When the phase began, or the last wave of starts, in seconds since 1970."`
+	By           string `json:"by,omitempty" doc:"The user who has asked for the shutdown; absent if that is not known."`
+	MaySwitchOff bool   `json:"may_switch_off" doc:"Whether the shutdown is complete, and no online node uses its watchdog."`
 }
 
 // MasterReport describes the current master, or the last one.
@@ -138,9 +142,7 @@ func statusReport(ctx context.Context, q *cli.Query) (*snapshot.Snapshot, *Statu
 	q.ReadNames(ctx, s)
 	report := newStatusReport(s)
 	report.Lost = lossesOf(ctx, q, s)
-	if c := s.Manager.Cluster(); c != nil {
-		report.Cluster = &ClusterReport{Phase: c.Phase, StartAtBoot: c.AtBoot, WaitingFor: c.Awaits}
-	}
+	report.Cluster = newClusterReport(ctx, q, s)
 	commands, err := q.PendingCommands(ctx)
 	if err != nil {
 		return nil, nil, err
