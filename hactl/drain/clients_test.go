@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"pveha/hactl/ceph"
-	"pveha/hactl/drain"
 	"pveha/hactl/drain/record"
 	"pveha/internal/ha"
 	"pveha/internal/store"
@@ -158,113 +157,6 @@ func (p *process) Usage(context.Context) (map[string]store.UsageRow, error) {
 }
 
 var storages = []string{"shared", "thin", "tank", "nas", "local"}
-
-// nodeClient implements [drain.Nodes]. Its tasks behave as those of the real pvesh 9.2 did: they lock their guest only after
-// some seconds, and a failed one may say nothing.
-type nodeClient struct{ p *process }
-
-// ask makes a call to a node.
-func (n nodeClient) ask(name string, action func(*node)) (err error) {
-	failure := n.p.call(func() {
-		if err = errors.New("ssh: connect to host: Connection refused"); n.p.c.nodes[name].online {
-			err = nil
-			action(n.p.c.nodes[name])
-		}
-	})
-	return cmp.Or(failure, err)
-}
-
-func (n nodeClient) Guests(_ context.Context, nodes ...string) (map[ha.SID]drain.Guest, error) {
-	guests := map[ha.SID]drain.Guest{}
-	for _, name := range nodes {
-		err := n.ask(name, func(*node) {
-			for sid, g := range n.p.c.guests {
-				if g.node == name {
-					guests[sid] = drain.Guest{Node: name, Running: g.running, Lock: g.lock}
-				}
-			}
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return guests, nil
-}
-
-func (n nodeClient) Storages(_ context.Context, name string) (map[string]bool, error) {
-	active := map[string]bool{}
-	return active, n.ask(name, func(state *node) {
-		for _, storage := range storages {
-			active[storage] = storage != state.inactive
-		}
-	})
-}
-
-func (n nodeClient) Boot(_ context.Context, name string) (boot drain.Boot, err error) {
-	err = n.ask(name, func(state *node) { boot = drain.Boot{ID: fmt.Sprint("boot", state.boots), Stopping: state.stopping} })
-	return boot, err
-}
-
-func (n nodeClient) Reboot(_ context.Context, name, bootID string) error {
-	return n.ask(name, func(state *node) {
-		if bootID == fmt.Sprint("boot", state.boots) {
-			n.p.c.reboot(name)
-		}
-	})
-}
-
-type job struct {
-	c      *cluster
-	result drain.Result
-}
-
-func (j *job) Result() (result drain.Result) {
-	j.c.do(func() { result = j.result })
-	return result
-}
-
-const taskStartup = 3 * time.Second
-
-func (n nodeClient) Begin(_ context.Context, task record.Task) (drain.Job, error) {
-	c := n.p.c
-	j := &job{c: c}
-	return j, n.p.call(func() {
-		c.after(taskStartup, func() {
-			g := c.guests[task.SID]
-			needsCopy := task.Action == record.Migrate && !task.LocalDisks && (strings.Contains(g.config, "thin:") || strings.Contains(g.config, "tank:"))
-			if g.node != task.Node || g.lock != "" || needsCopy {
-				j.result = drain.Result{Ended: true, Complaint: "refused"}
-				return
-			}
-			if task.Action == record.Migrate {
-				g.lock = "migrate"
-			}
-			c.events = append(c.events, "begin "+string(task.SID))
-			c.after(moveTime, func() {
-				j.result = c.finish(task)
-				j.result.Ended = true
-			})
-		})
-	})
-}
-
-func (c *cluster) finish(task record.Task) drain.Result {
-	g := c.guests[task.SID]
-	g.lock = ""
-	c.events = append(c.events, "end "+string(task.SID))
-	switch {
-	case task.Action == record.Start && !g.running:
-		g.running = true
-		g.starts++
-	case task.Action != record.Migrate:
-		g.running = task.Action == record.Start
-	case g.failure == "abort":
-		return drain.Result{Failed: true, Complaint: "online migrate failure"}
-	case g.failure != "silent":
-		g.node, g.running = task.Target, g.running && g.failure != "crash"
-	}
-	return drain.Result{Failed: g.failure == "problems"}
-}
 
 // cephState is a Ceph with the OSD n on each node n.
 type cephState struct {

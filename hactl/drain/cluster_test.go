@@ -56,6 +56,13 @@ type node struct {
 	ignoresReboot    bool
 	staysOff         bool
 	inactive         string // a storage
+	uplinks, paths   int    // of vmbr0, and of a multipath device
+	bootsBroken      bool   // its next boot loses the uplink
+	refusesGuests    bool   // migrations to it fail
+	upgrading        bool
+	unconfigured     []string
+	tasks            []*nodeTask
+	strays           []ha.SID // processes without a configuration
 	driver           *process
 	unitStopped      <-chan struct{} // closed when the last driver and its ExecStopPost have ended
 }
@@ -65,10 +72,16 @@ type guest struct {
 	running            bool
 	starts             int
 	// failure makes its migrations fail: "abort" leaves it behind, "silent" also reports nothing, "crash" leaves it stopped on
-	// the target, and "problems" moves it with an error.
-	failure string
-	stays   bool // the master does not return it by itself
-	pinned  bool // nor by a command
+	// the target, and "problems" moves it with an error. With "late", it dies just after a successful one, and with "source"
+	// during the transfer.
+	failure       string
+	cannotStartOn string
+	shutdownTime  time.Duration // 0 for moveTime
+	agentDelay    time.Duration // from its start until its agent answers
+	agentAt       time.Time
+	paused        string
+	stays         bool // the master does not return it by itself
+	pinned        bool // nor by a command
 }
 
 // The durations of the stand-in.
@@ -90,7 +103,7 @@ func withCluster(t *testing.T, size int, test func(c *cluster)) {
 			ServiceStatus: map[ha.SID]*ha.ServiceStatus{},
 		}
 		for i := range size {
-			c.nodes[fmt.Sprint("node", i+1)] = &node{online: true}
+			c.nodes[fmt.Sprint("node", i+1)] = &node{online: true, uplinks: 2, paths: 4}
 		}
 		c.round()
 		c.processes.Go(func() {
@@ -224,7 +237,14 @@ func (c *cluster) round() {
 		}
 	}
 	resources, _ := hacfg.ParseResources("", []byte(c.files[store.ResourcesFile]))
-	for _, sid := range slices.Sorted(maps.Keys(c.status.ServiceStatus)) {
+	for _, sid := range slices.Sorted(maps.Keys(resources.ByID)) {
+		if resources.ByID[sid].State == ha.RequestIgnored {
+			delete(c.status.ServiceStatus, sid)
+			continue
+		}
+		if c.status.ServiceStatus[sid] == nil {
+			c.status.ServiceStatus[sid] = &ha.ServiceStatus{State: ha.Stopped, Node: c.guests[sid].node, UID: string(sid), Guarded: true}
+		}
 		c.step(sid, cmp.Or(resources.ByID[sid].State, ha.RequestStarted) == ha.RequestStarted)
 	}
 	c.status.Timestamp = now
@@ -238,7 +258,8 @@ func (c *cluster) takeCommands() {
 			c.status.NodeRequest[words[1]] = ha.NodeRequest{Maintenance: words[0] == "enable-node-maintenance"}
 		case "migrate", "relocate":
 			if sid := ha.SID(words[1]); !c.guests[sid].pinned && c.guests[sid].node != words[2] {
-				c.move(sid, words[2])
+				c.status.ServiceStatus[sid].Cmd = []string{words[0], words[2]}
+				c.events = append(c.events, "command "+words[1]+" "+words[2])
 			}
 		}
 	}
@@ -250,10 +271,20 @@ func (c *cluster) step(sid ha.SID, wanted bool) {
 	switch {
 	case s.State != ha.Started && s.State != ha.Stopped, !c.nodes[s.Node].online:
 	case !wanted:
+		if g.running {
+			c.events = append(c.events, "forced "+string(sid))
+		}
 		s.State, s.Running, g.running = ha.Stopped, false, false
-	case !g.running:
-		s.State, s.Running, g.running = ha.Started, true, true
-		g.starts++
+	case s.Cmd != nil:
+		target := s.Cmd[1]
+		if s.Cmd = nil; target != s.Node {
+			c.move(sid, target)
+		}
+	case !s.Running && c.status.NodeStatus[s.Node] != ha.NodeMaintenance, !g.running && g.failure != "source":
+		s.State, s.Running = ha.Started, c.start(sid) == ""
+		if !s.Running {
+			s.State = ha.Error
+		}
 	case c.status.NodeStatus[s.Node] == ha.NodeMaintenance:
 		s.MaintenanceNode = s.Node
 		names := slices.Sorted(maps.Keys(c.nodes))
@@ -269,12 +300,9 @@ func (c *cluster) step(sid ha.SID, wanted bool) {
 func (c *cluster) move(sid ha.SID, target string) {
 	s, g := c.status.ServiceStatus[sid], c.guests[sid]
 	c.uids++
-	s.State, s.Target, s.Running, s.UID, g.lock = ha.Migrate, target, false, strconv.Itoa(c.uids), "migrate"
-	c.after(moveTime, func() {
-		if g.failure == "" {
-			g.node = target
-		}
-		s.State, s.Node, s.Target, s.Running, g.lock = ha.Started, g.node, "", true, ""
+	s.State, s.Target, s.Running, s.UID = ha.Migrate, target, false, strconv.Itoa(c.uids)
+	c.migrate(sid, target, func(drain.Result) {
+		s.State, s.Node, s.Target, s.Running = ha.Started, g.node, "", g.running
 		c.round()
 	})
 }
@@ -295,10 +323,12 @@ func (c *cluster) boot(name string) {
 	n := c.nodes[name]
 	n.online = true
 	n.boots++
-	for _, g := range c.guests {
-		if g.node == name && strings.Contains(g.config, "onboot: 1") {
-			g.running = true
-			g.starts++
+	if n.bootsBroken {
+		n.uplinks = 0
+	}
+	for sid, g := range c.guests {
+		if g.node == name && strings.Contains(g.config, "onboot: 1") && c.status.ServiceStatus[sid] == nil {
+			c.start(sid)
 		}
 	}
 	c.startUnit(name)
@@ -484,6 +514,7 @@ func (c *cluster) requireClean(places map[ha.SID]string) {
 	defer c.mu.Unlock()
 	require.NotContains(c.t, c.files, store.DrainCancelFile)
 	require.NotContains(c.t, c.files[store.ResourcesFile], "stopped")
+	require.NotContains(c.t, c.files[store.ResourcesFile], "ignored")
 	require.Empty(c.t, c.ceph.flagged)
 	for name, request := range c.status.NodeRequest {
 		require.False(c.t, request.Maintenance, name)

@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"pveha/hactl/drain/record"
-	"pveha/hactl/snapshot"
+	"pveha/internal/ha"
 )
 
 // driver executes a run. Its record is ahead of the stored one between a change and the next save.
@@ -21,21 +20,17 @@ type driver struct {
 	progressed time.Time // when the run last made progress
 
 	jobs     []job
-	finished []job    // those whose result has not been verified yet
-	failures []string // of tasks; they halt the run once no other is running
+	finished []job // those whose result has not been verified yet
+
+	survey     *survey              // the latest answers of the nodes
+	progress   map[ha.SID]*progress // of the guests of this turn
+	worseSince map[string]time.Time // by the name of a regression
+	// pausing means that the administrator has asked for a halt, so that only the moves under way are finished.
+	pausing bool
 
 	// ordered means that this process has ordered the reboot of the current node. orderErr is what the call has said.
 	ordered  bool
 	orderErr error
-}
-
-// haltError ends a run until an administrator continues it.
-type haltError struct{ reasons []string }
-
-func (e haltError) Error() string { return strings.Join(e.reasons, "; ") }
-
-func haltf(format string, args ...any) error {
-	return haltError{[]string{fmt.Sprintf(format, args...)}}
 }
 
 // Drive executes the run that a command has handed to this node, or that waits for this boot of it. It returns when the run
@@ -47,10 +42,13 @@ func Drive(ctx context.Context, env *Env) error {
 	}
 	isRequested := d.run.State == record.Requested && d.run.Driver.Boot == boot.ID
 	hasRebooted := d.run.RebootsDriver() && d.run.Turn.Boot != boot.ID
-	if isRequested || hasRebooted {
+	switch last, _ := env.LastRecord(ctx); { // one that cannot be read says nothing about this run
+	case last != nil && last.ID == d.run.ID && last.Driver.Term >= d.run.Driver.Term:
+		err = haltf("it had already ended, and an old copy of its record has come back")
+	case isRequested || hasRebooted:
 		d.run.State, d.run.Driver.Boot = record.Running, boot.ID
 		err = d.drive(ctx)
-	} else {
+	default:
 		err = haltf("%s was interrupted while it was driving the run", env.Node)
 	}
 	return d.end(ctx, err)
@@ -66,7 +64,7 @@ func DriverEnded(ctx context.Context, env *Env) error {
 	if d.run.RebootsDriver() && d.run.Turn.Boot == boot.ID && boot.Stopping {
 		return nil
 	}
-	return d.halt(ctx, haltError{[]string{"pve-ha-drain.service on " + env.Node + " has ended unexpectedly"}}, 0)
+	return d.halt(ctx, haltError{reasons: []string{"pve-ha-drain.service on " + env.Node + " has ended unexpectedly"}}, 0)
 }
 
 // ownRun returns a driver for the stored run if this node is to drive it, and otherwise nil.
@@ -95,6 +93,7 @@ func (d *driver) drive(ctx context.Context) error {
 		switch err := d.runPhase(ctx); {
 		case errors.Is(err, errCanceled):
 			d.run.Turn.Phase = record.Returning
+			d.forgetObstacles()
 		case err != nil:
 			return err
 		}
@@ -123,6 +122,9 @@ func (d *driver) runPhase(ctx context.Context) error {
 		return err
 	}
 	d.nextTurn()
+	if r := d.run; r.Options.Step && r.State == record.Running {
+		return pause(r.Done[len(r.Done)-1] + " has had its turn, and --step waits for your own checks")
+	}
 	return nil
 }
 
@@ -130,6 +132,7 @@ func (d *driver) runPhase(ctx context.Context) error {
 func (d *driver) nextTurn() {
 	r := d.run
 	d.ordered, d.orderErr = false, nil
+	d.progress = nil
 	r.Turn = record.Turn{Node: r.Turn.Node, Phase: record.Returning}
 	switch {
 	case r.Kind == record.Drain:
@@ -146,43 +149,6 @@ func (d *driver) nextTurn() {
 	}
 }
 
-// end deals with the error that has ended the run.
-func (d *driver) end(ctx context.Context, err error) error {
-	if err == nil || ctx.Err() != nil || errors.Is(err, ErrSuperseded) {
-		return nil //nolint:nilerr // in the last two cases, DriverEnded or the other driver takes care of the run
-	}
-	cause, is := errors.AsType[haltError](err)
-	if !is {
-		cause = haltError{[]string{err.Error()}}
-	}
-	return d.halt(ctx, cause, haltPatience)
-}
-
-// haltPatience is how long a driver tries to store that it has halted, for example while it has no quorum.
-const haltPatience = 2 * time.Minute
-
-// halt stores why the run has halted, and then sends the one notification about it. If the record cannot be written, the
-// other nodes see that the driver is gone.
-func (d *driver) halt(ctx context.Context, cause haltError, patience time.Duration) error {
-	d.run.State, d.run.Waiting = record.Halted, cause.reasons
-	report := snapshot.NewDrainReport(d.run)
-	d.step("%s", report.Text)
-	if err := d.commit(ctx, patience); err != nil {
-		if errors.Is(err, ErrSuperseded) {
-			return nil
-		}
-		return fmt.Errorf("%s: %w", report.Text, err)
-	}
-	s := snapshot.Read(ctx, d.Cluster, d.Node, d.Clock.Now)
-	return d.Notify(ctx, Notice{
-		Subject: fmt.Sprintf("HA: %s is halted", d.run.Name()),
-		Text:    fmt.Sprintf("%s.\n\n%s.", capitalized(report.Text), report.Remedy),
-		Master:  s.Manager.MasterNode,
-	})
-}
-
-func capitalized(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
-
 func (d *driver) timeout() time.Duration { return time.Duration(d.run.Options.Timeout) * time.Second }
 
 // step adds a line to the progress. It is logged when the record is saved.
@@ -193,7 +159,7 @@ func (d *driver) step(format string, args ...any) {
 
 // save writes the record.
 func (d *driver) save(ctx context.Context) error {
-	if err := d.replace(ctx, d.run, d.run); err != nil {
+	if err := d.renew(ctx, d.run); err != nil {
 		return err
 	}
 	d.logSteps(d.run, d.savedStep)
@@ -206,7 +172,7 @@ func (d *driver) commit(ctx context.Context, patience time.Duration) error {
 	begun := d.Clock.Now()
 	for {
 		err := d.save(ctx)
-		if err == nil || errors.Is(err, ErrSuperseded) || d.Clock.Now().Sub(begun) >= patience {
+		if err == nil || endsDriver(err) || d.Clock.Now().Sub(begun) >= patience {
 			return err
 		}
 		if err := d.Clock.Sleep(ctx, quickPoll); err != nil {

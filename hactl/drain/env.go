@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"pveha/hactl/ceph"
-	"pveha/hactl/drain/record"
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
@@ -66,7 +65,9 @@ type Files interface {
 type Predictor interface {
 	Objections(absence whatif.Absence) ([]whatif.Problem, error)
 	Drain(request whatif.DrainRequest) (*whatif.Drain, error)
-	HasLocalDisks(sid ha.SID, from, to string) bool
+	Return(request whatif.ReturnRequest) (*whatif.Drain, error)
+	Unchecked(node string) []string
+	StoragesOf(sid ha.SID, node string) []string
 }
 
 // Ceph is the Ceph cluster whose daemons run on the nodes. [ceph.Client] implements it and documents its methods.
@@ -76,48 +77,6 @@ type Ceph interface {
 	WithoutNoout(ctx context.Context, osds []int) ([]int, error)
 	SetNoout(ctx context.Context, osds []int) error
 	ClearNoout(ctx context.Context, osds []int) error
-}
-
-// Nodes asks the nodes themselves, because the figures in the cluster file system are several seconds old. Every call
-// returns within about a minute.
-type Nodes interface {
-	// Guests returns the guests of some nodes.
-	Guests(ctx context.Context, nodes ...string) (map[ha.SID]Guest, error)
-	// Storages reports for each enabled storage of a node whether it is active.
-	Storages(ctx context.Context, node string) (map[string]bool, error)
-	Boot(ctx context.Context, node string) (Boot, error)
-	// Reboot orders the reboot of a node, unless that has another boot ID by now. The order may have arrived even if the
-	// call fails.
-	Reboot(ctx context.Context, node, bootID string) error
-	// Begin starts a task. It is never interrupted, not even by the end of this process.
-	Begin(ctx context.Context, task record.Task) (Job, error)
-}
-
-// Guest is the state of a guest on its node.
-type Guest struct {
-	Node    string
-	Running bool   // it has a process, which may be paused
-	Lock    string // such as "backup"
-}
-
-// Boot identifies the current boot of a node.
-type Boot struct {
-	ID       string
-	Stopping bool // the node is shutting down
-}
-
-// Job is a task that has been started.
-type Job interface {
-	Result() Result
-}
-
-// Result is what a task says about itself. It can prove a failure, but not a success.
-type Result struct {
-	Ended bool
-	// Failed means that a migration has reported an error, after which its guest may be paused on the target.
-	Failed bool
-	// Complaint is the error or the last warning of the task.
-	Complaint string
 }
 
 func (e *Env) now() ha.Epoch { return ha.Epoch(e.Clock.Now().Unix()) }

@@ -9,6 +9,7 @@ import (
 
 	"pveha/hactl/drain/record"
 	"pveha/hactl/snapshot"
+	"pveha/internal/store"
 )
 
 // The functions in this file are those of the commands. The caller has made sure that the run has no living driver, and
@@ -21,7 +22,7 @@ func (e *Env) Begin(ctx context.Context, s *snapshot.Snapshot, kind record.Kind,
 	if kind == record.Reboot {
 		e.addStep(r, "the nodes are rebooted in this order: "+strings.Join(nodes, ", "))
 	}
-	return r, e.handOver(ctx, s, nil, r)
+	return r, e.handOver(ctx, s, nil, r, user)
 }
 
 // BeginReturn starts a run that only ends the maintenance of a node.
@@ -29,12 +30,12 @@ func (e *Env) BeginReturn(ctx context.Context, s *snapshot.Snapshot, node string
 	r := e.newRecord(record.Drain, []string{node}, options, user)
 	r.Canceling, r.Turn.Maintenance = true, true
 	e.addStep(r, fmt.Sprintf("%s asks for the return of %s", user, node))
-	return r, e.handOver(ctx, s, nil, r)
+	return r, e.handOver(ctx, s, nil, r, user)
 }
 
 func (e *Env) newRecord(kind record.Kind, nodes []string, options record.Options, user string) *record.Record {
 	return &record.Record{
-		Version: record.Version, ID: fmt.Sprintf("%s-%d", e.Node, e.Clock.Now().UnixMilli()), Kind: kind, By: user, Began: e.now(),
+		ID: fmt.Sprintf("%s-%d", e.Node, e.Clock.Now().UnixMilli()), Kind: kind, By: user, Began: e.now(),
 		Options: options, Turn: record.Turn{Node: nodes[0], Phase: record.Checking}, Left: nodes[1:],
 	}
 }
@@ -51,7 +52,7 @@ func (e *Env) Resume(ctx context.Context, s *snapshot.Snapshot, old *record.Reco
 		r.Turn.Phase = record.Checking
 	}
 	e.addStep(&r, fmt.Sprintf("%s resumes %s", user, r.Name()))
-	return &r, e.handOver(ctx, s, old, &r)
+	return &r, e.handOver(ctx, s, old, &r, user)
 }
 
 // Cancel makes this node return the current node of a run, and end the run.
@@ -59,7 +60,7 @@ func (e *Env) Cancel(ctx context.Context, s *snapshot.Snapshot, old *record.Reco
 	r := *old
 	r.Options, r.Canceling = options, true
 	e.addStep(&r, fmt.Sprintf("%s asks for the return of %s, which ends %s", user, r.Turn.Node, r.Name()))
-	return &r, e.handOver(ctx, s, old, &r)
+	return &r, e.handOver(ctx, s, old, &r, user)
 }
 
 // Forget ends a run without the return of its node. It tries to clear the Ceph flags, because they would keep Ceph from
@@ -67,6 +68,7 @@ func (e *Env) Cancel(ctx context.Context, s *snapshot.Snapshot, old *record.Reco
 func (e *Env) Forget(ctx context.Context, old *record.Record, user string) (*record.Record, error) {
 	r := *old
 	r.State, r.Waiting = record.Forgotten, nil
+	r.Halt = record.Halt{Down: old.Halt.Down}
 	if len(r.Turn.Flagged) > 0 && e.Ceph.ClearNoout(ctx, r.Turn.Flagged) == nil {
 		r.Turn.Flagged = nil
 	}
@@ -76,6 +78,18 @@ func (e *Env) Forget(ctx context.Context, old *record.Record, user string) (*rec
 	}
 	e.logSteps(&r, old.LastStep())
 	return &r, nil
+}
+
+// ForgetUnreadable ends a run whose record cannot be parsed. The content is kept as the record of the last run.
+func (e *Env) ForgetUnreadable(ctx context.Context) error {
+	data, err := e.Files.Read(ctx, store.DrainFile)
+	if err != nil {
+		return fmt.Errorf("cannot read %s: %w", snapshot.Path(store.DrainFile), err)
+	}
+	if err := e.Files.Write(ctx, store.LastDrainFile, data); err != nil {
+		return fmt.Errorf("cannot write %s: %w", snapshot.Path(store.LastDrainFile), err)
+	}
+	return e.Files.Remove(ctx, store.DrainFile)
 }
 
 func (e *Env) addStep(r *record.Record, text string) {
@@ -93,14 +107,23 @@ func (e *Env) logSteps(r *record.Record, after int) {
 }
 
 // handOver stores a run in a new term, for a driver on this node.
-func (e *Env) handOver(ctx context.Context, s *snapshot.Snapshot, old, r *record.Record) error {
+func (e *Env) handOver(ctx context.Context, s *snapshot.Snapshot, old, r *record.Record, user string) error {
 	boot, err := e.Nodes.Boot(ctx, e.Node)
 	if err != nil {
 		return err
 	}
 	r.State, r.Waiting, r.Online = record.Requested, nil, onlineNodes(s)
+	r.Halt = record.Halt{}
+	if old != nil && old.State == record.Drained { // for days, perhaps, in which the other nodes had their own changes
+		r.Baseline = old.Baseline.OfNode(r.Turn.Node)
+	}
+	for _, name := range r.Options.Accept {
+		if old == nil || !old.Options.Accepts(name) {
+			e.addStep(r, fmt.Sprintf("%s accepts the objection '%s' for this run", user, name))
+		}
+	}
 	r.Driver = record.Driver{Node: e.Node, Boot: boot.ID, Term: r.Driver.Term + 1}
-	if err := e.withdrawCancel(ctx); err != nil {
+	if err := e.withdrawRequest(ctx); err != nil {
 		return err
 	}
 	if err := e.replace(ctx, old, r); err != nil {
@@ -125,5 +148,5 @@ func (e *Env) Launch(ctx context.Context, r *record.Record) error {
 	if r.Driver.Term == 1 {
 		failed.State = record.Canceled // nothing has been changed
 	}
-	return errors.Join(failure, e.replace(ctx, r, &failed))
+	return errors.Join(failure, e.replace(context.WithoutCancel(ctx), r, &failed))
 }

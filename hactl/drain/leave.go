@@ -2,35 +2,38 @@ package drain
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
 	"pveha/hactl/drain/record"
-	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
-	"pveha/internal/guest"
 	"pveha/internal/ha"
 )
 
 // check is the first phase. It waits until nothing blocks the plan, and notes what works on the node.
 func (d *driver) check(ctx context.Context) error {
 	turn := &d.run.Turn
-	err := d.await(ctx, slowPoll, func(ctx context.Context, s *snapshot.Snapshot) (pending, error) {
-		plan, err := d.planTurn(ctx, s, turn.Node, d.run.Options)
-		if err != nil || len(plan.Blockers) > 0 {
-			return waitFor(plan.Blockers...), err
+	err := d.awaitView(ctx, func(ctx context.Context, v view) (p pending, _ error) {
+		if _, err := d.requireNoWorse(ctx, &p, v); err != nil {
+			return p, err
 		}
-		if turn.Boot != "" { // the turn has been resumed
-			return pending{}, nil
+		host := v.host(turn.Node)
+		plan, err := d.planTurn(ctx, v.Snapshot, turn.Node, host, d.run.Options)
+		if err != nil {
+			return p, err
+		}
+		p.object(plan.objections...)
+		host.activity(turn.Node).holdsUp(&p, d.run.Options)
+		if isResumed := turn.Boot != ""; p.waits() || isResumed {
+			return p, nil
 		}
 		storages, err := d.Nodes.Storages(ctx, turn.Node)
 		if err != nil {
-			return pending{}, err
+			return p, err
 		}
 		maps.DeleteFunc(storages, func(_ string, active bool) bool { return !active })
 		turn.Boot, turn.Storages, turn.Ceph = plan.boot, slices.Sorted(maps.Keys(storages)), plan.Ceph
-		return pending{}, nil
+		return p, nil
 	})
 	if err == nil {
 		turn.Phase = record.Draining
@@ -39,262 +42,251 @@ func (d *driver) check(ctx context.Context) error {
 	return err
 }
 
-// drain is the phase in which the guests leave. Those in HA go first, so that the others are placed around them.
+// departure is the phase in which the guests leave.
+type departure struct {
+	*driver
+	maintenance repeater
+}
+
 func (d *driver) drain(ctx context.Context) error {
-	services := serviceDrain{driver: d, moves: moveWatch{}}
-	services.maintenance.command = ha.Command{Kind: ha.CommandEnableMaintenance, Node: d.run.Turn.Node}
-	if err := d.await(ctx, quickPoll, services.check); err != nil {
-		return err
-	}
-	if err := d.drainOthers(ctx); err != nil {
+	phase := departure{driver: d}
+	phase.maintenance.command = ha.Command{Kind: ha.CommandEnableMaintenance, Node: d.run.Turn.Node}
+	if err := d.awaitView(ctx, phase.advance); err != nil {
 		return err
 	}
 	d.run.Turn.Phase = record.Verifying
+	d.forgetObstacles()
 	return nil
 }
 
-// serviceDrain has the master move or stop the guests in HA.
-type serviceDrain struct {
-	*driver
-	maintenance repeater
-	moves       moveWatch
-}
-
-func (d *serviceDrain) check(ctx context.Context, s *snapshot.Snapshot) (p pending, err error) {
-	turn := &d.run.Turn
-	if len(s.Services) == 0 { // a request would only wake a master, which opens its watchdog
-		return p, nil
-	}
-	if err := d.noteServices(ctx, s); err != nil {
+// advance takes the next steps, if nothing is worse than before. The guests in HA go first, so that the others are placed
+// around them. The shutdowns come last, so that a failed migration costs no downtime.
+func (d *departure) advance(ctx context.Context, v view) (p pending, _ error) {
+	if err := v.host(d.run.Turn.Node).Err; err != nil {
 		return p, err
 	}
-	// A reboot leaves a maintenance in place that the administrator has begun.
-	requested := s.Manager.NodeRequest[turn.Node].Maintenance
-	turn.Maintenance = turn.Maintenance || !requested || d.run.Kind == record.Drain
-	if !requested {
-		if err := d.sendIfDue(ctx, &d.maintenance); err != nil {
-			return p, err
-		}
+	if err := d.noteGuests(ctx, &p, v); err != nil {
+		return p, err
 	}
-	if !requested || s.Manager.NodeStatus[turn.Node] != ha.NodeMaintenance {
-		p.add("%s is not in maintenance yet", turn.Node)
+	if err := d.review(ctx, &p, v); err != nil {
+		return p, err
 	}
-	for _, service := range s.ServiceList() {
-		d.followService(&p, service)
+	if err := d.finishMoves(ctx, &p, v); err != nil {
+		return p, err
 	}
-	return p, nil
+	if isNoWorse, err := d.requireNoWorse(ctx, &p, v); !isNoWorse {
+		return p, err
+	}
+	if d.pausing {
+		p.add("the run is being halted")
+		return p, nil
+	}
+	haveLeft, err := d.moveServices(ctx, &p, v)
+	if err == nil && haveLeft {
+		err = d.moveOthers(ctx, &p, v)
+	}
+	if err == nil && !p.waits() && !d.hasMigration() {
+		err = d.shutDown(ctx, &p, v)
+	}
+	p.object(d.failures()...)
+	return p, err
 }
 
-// noteServices adds the node's services to the record, and stops those that are named for that.
-func (d *serviceDrain) noteServices(ctx context.Context, s *snapshot.Snapshot) error {
+// noteGuests adds the guests that run on the node to the turn, with the signs by which each is known to work.
+func (d *departure) noteGuests(ctx context.Context, p *pending, v view) error {
 	turn := &d.run.Turn
-	for _, sid := range slices.Sorted(maps.Keys(s.Services)) {
-		config := s.Services[sid]
-		if config.Node != turn.Node || config.State != ha.RequestStarted || s.Service(sid).Status.State == ha.Error {
+	host := v.host(turn.Node)
+	var guests []record.Guest
+	var withAgent []ha.SID
+	for _, sid := range slices.Sorted(maps.Keys(host.Guests)) {
+		service, managed := v.Service(sid), isManaged(v.Snapshot, sid)
+		hasToLeave := managed && isWanted(service) && service.Status.State != ha.Error || !managed && host.Guests[sid].Running
+		if !hasToLeave || turn.Guest(sid) != nil || v.Home(sid) != turn.Node {
 			continue
 		}
-		stops := slices.Contains(d.run.Options.Stop, sid)
-		if known := turn.Guest(sid); known != nil && known.Managed && !stops {
+		if !managed && !d.isFree(p, v, sid) { // it may run only for its backup
 			continue
 		}
 		traits, err := d.traits(ctx, sid, turn.Node)
 		if err != nil {
 			return err
 		}
-		hasNoState := s.Resources.ByID[sid].State == ""
-		turn.Note(record.Guest{SID: sid, Mark: traits.Mark, Managed: true, Stopped: stops, DefaultState: stops && hasNoState})
-		if !stops {
-			continue
+		if traits.Agent {
+			withAgent = append(withAgent, sid)
 		}
-		if err := d.save(ctx); err != nil {
-			return err
+		isHealthy := managed && v.LRM(turn.Node).Health[sid].Verdict == ha.VerdictWell
+		guests = append(guests, record.Guest{SID: sid, Mark: traits.Mark, Managed: managed, Healthy: isHealthy})
+	}
+	answers, err := d.pingAll(ctx, withAgent)
+	if err != nil {
+		return err
+	}
+	for _, g := range guests {
+		g.Agent = answers[g.SID]
+		turn.Note(g)
+		if host.Guests[g.SID].works() {
+			d.run.Baseline.Running[g.SID] = true
 		}
-		if err := d.Request(ctx, sid, ha.RequestStopped); err != nil {
+	}
+	return nil
+}
+
+// pingAll asks the agents of some VMs on the node.
+func (d *departure) pingAll(ctx context.Context, sids []ha.SID) (map[ha.SID]bool, error) {
+	answers := map[ha.SID]bool{}
+	for chunk := range slices.Chunk(sids, maxPings) {
+		if err := d.publish(ctx, []string{"the agents of the VMs on " + d.run.Turn.Node + " are being asked"}); err != nil {
+			return nil, err
+		}
+		vms := map[ha.SID]string{}
+		for _, sid := range chunk {
+			vms[sid] = d.run.Turn.Node
+		}
+		maps.Copy(answers, d.Nodes.PingAgents(ctx, vms))
+	}
+	return answers, nil
+}
+
+// finishMoves goes on with the guests that are down for their move, and hands those back to HA that have arrived. Nothing
+// holds that up.
+func (d *departure) finishMoves(ctx context.Context, p *pending, v view) error {
+	turn := &d.run.Turn
+	for i := range turn.Guests {
+		g := &turn.Guests[i]
+		state := d.progressOf(g.SID)
+		now, isKnown := v.guest(g.SID)
+		hasArrived := now.Node != turn.Node && !g.InTransit && !g.Unready
+		isShutDown := g.Stopped && !now.Running
+		var err error
+		switch {
+		case state.isHarmed:
+		case g.Ignored && isKnown && (hasArrived || isShutDown):
+			p.add("%s is being handed back to HA", g.SID)
+			err = d.handBack(ctx, v, g, isShutDown)
+		case !g.InTransit || !d.isFree(p, v, g.SID):
+		case now.Node == turn.Node && state.failure == nil:
+			err = d.moveOrStart(ctx, p, v, g)
+		default:
+			err = d.start(ctx, v, g)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// followService adds to p what a service still has to do. One that has left the node has to run on its target.
-func (d *serviceDrain) followService(p *pending, service snapshot.Service) {
+// moveOrStart moves a guest that is down for its move, or starts it where it is if it has no target.
+func (d *departure) moveOrStart(ctx context.Context, p *pending, v view, g *record.Guest) error {
+	departures, err := d.departures(ctx, v)
+	if err != nil {
+		return err
+	}
+	if way := departures[g.SID]; d.isOpen(p, way) && way.Target != "" {
+		return d.move(ctx, v, g, way)
+	}
+	return d.start(ctx, v, g)
+}
+
+// moveOthers begins the moves that the driver makes itself.
+func (d *departure) moveOthers(ctx context.Context, p *pending, v view) error {
 	turn := &d.run.Turn
-	entry := turn.Guest(service.SID)
-	isLeaving := entry != nil && entry.Managed && !entry.Stopped && entry.Target == "" && isWanted(service)
-	switch {
-	case occupies(service, turn.Node), isLeaving && !runs(service):
-		d.moves.add(p, service)
-	case isLeaving:
-		entry.Target = service.Node
-		d.step("%s has moved from %s to %s", service.SID, turn.Node, service.Node)
-	}
-}
-
-// occupies reports whether a service runs on a node, or is about to.
-func occupies(service snapshot.Service, node string) bool {
-	state := service.Status.State
-	atRest := state == ha.Error || (state == ha.Stopped || state == "") && !isWanted(service)
-	return service.Node == node && !atRest || service.Status.Target == node
-}
-
-func isWanted(service snapshot.Service) bool {
-	return service.Config != nil && service.Config.State == ha.RequestStarted && service.Config.Node != ""
-}
-
-func runs(service snapshot.Service) bool {
-	return service.Status.State == ha.Started && service.Status.Running
-}
-
-// moveWatch has the first move that was seen of each service. Only that one counts as progress, because a master may repeat
-// a move that fails without end.
-type moveWatch map[ha.SID]move
-
-type move struct{ uid, target string }
-
-// add adds a service that is not where it should be to p.
-func (w moveWatch) add(p *pending, service snapshot.Service) {
-	sid, status := service.SID, service.Status
-	_, hasMoved := w[sid]
-	if !hasMoved && status.State.Moves() {
-		w[sid] = move{uid: status.UID, target: status.Target}
-	}
-	switch {
-	case status.State.Moves() && w[sid].uid == status.UID:
-		p.busy = true
-		p.add("%s is moving from %s to %s", sid, service.Node, status.Target)
-	case status.State.Moves(), status.FailedMoves != nil:
-		p.add("a migration of %s has failed, see the tasks of %s", sid, service.Node)
-	default:
-		p.add("%s is in state '%s' on %s", sid, service.State, service.Node)
-	}
-}
-
-// drainOthers moves and shuts down the guests outside HA, until none runs. The shutdowns come last, so that a failed
-// migration costs no downtime.
-func (d *driver) drainOthers(ctx context.Context) error {
-	for {
-		var moves, stops []ha.SID
-		err := d.await(ctx, slowPoll, func(ctx context.Context, s *snapshot.Snapshot) (pending, error) {
-			guests, err := d.Nodes.Guests(ctx, d.run.Turn.Node)
-			if err != nil {
-				return pending{}, err
-			}
-			departures, err := d.departures(ctx, s, runningOn(guests, d.run.Turn.Node))
-			moves, stops = splitByWay(departures)
-			return waitFor(slices.Concat(blocked(departures), locked(guests))...), err
-		})
-		switch {
-		case err != nil:
-			return err
-		case moves != nil:
-			err = d.runTasks(ctx, moves, func(ctx context.Context, s *snapshot.Snapshot, sid ha.SID) (record.Task, error) {
-				return d.prepareMove(ctx, s, moves[slices.Index(moves, sid):])
-			})
-		case stops != nil:
-			err = d.runTasks(ctx, stops, d.prepareShutdown)
-		default:
+	var departures map[ha.SID]whatif.Departure
+	for i := range turn.Guests {
+		g := &turn.Guests[i]
+		if !d.isLeftToDriver(v, g) || slices.Contains(d.run.Options.Stop, g.SID) || !d.isFree(p, v, g.SID) {
+			continue
+		}
+		if d.freeWorkers(v) <= 0 {
+			p.add("further moves from %s wait for these", turn.Node)
 			return nil
 		}
-		if err != nil {
-			return err
+		if departures == nil {
+			var err error
+			if departures, err = d.departures(ctx, v); err != nil {
+				return err
+			}
+		}
+		if way := departures[g.SID]; d.isOpen(p, way) && d.failures() == nil {
+			if err := d.move(ctx, v, g, way); err != nil {
+				return err
+			}
 		}
 	}
+	return nil
 }
 
-func splitByWay(departures []whatif.Departure) (moves, stops []ha.SID) {
-	for _, d := range departures {
-		if d.Way == whatif.Stop {
-			stops = append(stops, d.SID)
-		} else {
-			moves = append(moves, d.SID)
-		}
-	}
-	return moves, stops
+// isLeftToDriver reports whether a guest that HA does not manage runs on the node.
+func (d *departure) isLeftToDriver(v view, g *record.Guest) bool {
+	node := d.run.Turn.Node
+	return !isManaged(v.Snapshot, g.SID) && v.Home(g.SID) == node && v.host(node).Guests[g.SID].Running
 }
 
-// departures places some guests outside HA around those that are being moved.
-func (d *driver) departures(ctx context.Context, s *snapshot.Snapshot, sids []ha.SID) ([]whatif.Departure, error) {
-	if len(sids) == 0 {
-		return nil, nil
+// isOpen reports whether a guest has a way to leave. If its moves have failed on all targets, it halts the run.
+func (d *departure) isOpen(p *pending, way whatif.Departure) bool {
+	if way.Blocked == "" {
+		return true
 	}
-	predictor, err := d.Predict(ctx, s)
+	if state := d.progressOf(way.SID); state.moveErrors != nil {
+		state.giveUpMoving()
+	}
+	p.object(blocked([]whatif.Departure{way})...)
+	return false
+}
+
+// departures places the guests that are still on the node around those that are being moved.
+func (d *departure) departures(ctx context.Context, v view) (map[ha.SID]whatif.Departure, error) {
+	predictor, err := d.Predict(ctx, v.Snapshot)
 	if err != nil {
 		return nil, err
 	}
-	r := request(d.run.Turn.Node, slices.Clone(sids), d.run.Options)
-	r.Moving = map[ha.SID]string{}
-	for _, j := range d.jobs {
-		if s.Home(j.task.SID) == r.Node {
-			r.Running, r.Moving[j.task.SID] = append(r.Running, j.task.SID), j.task.Target
+	r := request(d.run.Turn.Node, nil, d.run.Options)
+	r.Moving, r.Avoid = map[ha.SID]string{}, map[ha.SID][]string{}
+	for _, g := range d.run.Turn.Guests {
+		if v.Home(g.SID) != r.Node || !g.InTransit && !v.host(r.Node).Guests[g.SID].Running {
+			continue
+		}
+		r.Running, r.Avoid[g.SID] = append(r.Running, g.SID), d.progressOf(g.SID).avoid
+		if d.hasJob(g.SID) && g.Target != "" {
+			r.Moving[g.SID] = g.Target
 		}
 	}
 	drain, err := predictor.Drain(r)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(drain.Guests, func(d whatif.Departure) bool { return d.Managed || !slices.Contains(sids, d.SID) }), nil
+	return bySID(drain), nil
 }
 
-// prepareMove chooses the target for the first of the guests that are left to move.
-func (d *driver) prepareMove(ctx context.Context, s *snapshot.Snapshot, left []ha.SID) (record.Task, error) {
-	turn, sid := &d.run.Turn, left[0]
-	departures, err := d.departures(ctx, s, left)
-	if err != nil {
-		return record.Task{}, err
+func bySID(drain *whatif.Drain) map[ha.SID]whatif.Departure {
+	all := map[ha.SID]whatif.Departure{}
+	for _, way := range drain.Guests {
+		all[way.SID] = way
 	}
-	i := slices.IndexFunc(departures, func(d whatif.Departure) bool { return d.SID == sid })
-	if i < 0 || s.Home(sid) != turn.Node {
-		return record.Task{}, errChanged
-	}
-	if departures[i].Blocked != "" {
-		return record.Task{}, fmt.Errorf("%s: %s", sid, departures[i].Blocked)
-	}
-	traits, err := d.traits(ctx, sid, turn.Node)
-	if err != nil {
-		return record.Task{}, err
-	}
-	target := departures[i].Target
-	turn.Note(record.Guest{SID: sid, Mark: traits.Mark, Target: target})
-	return record.Task{
-		Action: record.Migrate, SID: sid, Node: turn.Node, Target: target, Runs: true,
-		LocalDisks: departures[i].LocalDisks || d.run.Options.CopyDisks,
-	}, nil
+	return all
 }
 
-// defaultShutdownTimeout is what the shutdown of a node gives a guest whose setting startup has no value for it.
-const defaultShutdownTimeout ha.Epoch = 180
-
-func (d *driver) prepareShutdown(ctx context.Context, s *snapshot.Snapshot, sid ha.SID) (record.Task, error) {
-	turn := &d.run.Turn
-	if s.Home(sid) != turn.Node || isManaged(s, sid) {
-		return record.Task{}, errChanged
-	}
-	traits, err := d.traits(ctx, sid, turn.Node)
+// shutDown shuts down those guests of --stop that have the highest start order of all that still run.
+func (d *departure) shutDown(ctx context.Context, p *pending, v view) error {
+	guests, err := d.inStartOrder(ctx, v, func(g *record.Guest) bool {
+		return slices.Contains(d.run.Options.Stop, g.SID) && (d.isLeftToDriver(v, g) || d.hasJob(g.SID))
+	})
 	if err != nil {
-		return record.Task{}, err
+		return err
 	}
-	turn.Note(record.Guest{SID: sid, Mark: traits.Mark, Stopped: true})
-	task := record.Task{Action: record.Shutdown, SID: sid, Node: turn.Node, Timeout: defaultShutdownTimeout}
-	if down := traits.Startup.Down; down != nil && *down > 0 {
-		task.Timeout = *down
+	for _, g := range slices.Backward(guests) {
+		if g.startup.Rank() < guests[len(guests)-1].startup.Rank() || d.freeWorkers(v) <= 0 {
+			p.add("%s waits for its shutdown", g.SID)
+			return nil
+		}
+		if !d.isFree(p, v, g.SID) {
+			continue
+		}
+		g.Stopped = true
+		task := record.Task{Action: record.Shutdown, SID: g.SID, Node: d.run.Turn.Node, Timeout: shutdownTimeout(g.startup)}
+		if err := d.begin(ctx, task); err != nil {
+			return err
+		}
 	}
-	return task, nil
-}
-
-func isManaged(s *snapshot.Snapshot, sid ha.SID) bool {
-	config, configured := s.Services[sid]
-	return configured && config.State != ha.RequestIgnored
-}
-
-// traits reads the configuration of a guest on its node.
-func (d *driver) traits(ctx context.Context, sid ha.SID, node string) (guest.Traits, error) {
-	name, err := guest.ConfigName(sid, node)
-	if err != nil {
-		return guest.Traits{}, err
-	}
-	config, err := d.Cluster.Read(ctx, name)
-	if err != nil {
-		return guest.Traits{}, fmt.Errorf("cannot read %s: %w", snapshot.Path(name), err)
-	}
-	return guest.ParseTraits(config), nil
+	return nil
 }

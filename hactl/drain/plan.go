@@ -30,9 +30,19 @@ type NodePlan struct {
 	Ceph        ceph.Daemons `json:"ceph"`
 	// Blockers are all reasons against the turn, including those of its guests.
 	Blockers []string `json:"blockers"`
-	Risks    []string `json:"risks"`
+	// Acceptable has the blockers that --accept can overrule, and Accepted the objections that it has overruled.
+	Acceptable []Objection `json:"acceptable"`
+	Accepted   []Objection `json:"accepted"`
+	// Waits has the work on the node for whose end the turn would wait.
+	Waits []string `json:"waits"`
+	Risks []string `json:"risks"`
+	// Unchecked has what only the administrator can check before the next node goes down.
+	Unchecked []string `json:"unchecked"`
+	// Names has the names of the guests.
+	Names map[ha.SID]string `json:"-"`
 
-	boot string
+	objections []Objection // those of Blockers
+	boot       string
 }
 
 // Order returns the nodes of a reboot in their order: those that are named, or else all that are online. The local node is
@@ -64,13 +74,19 @@ func onlineNodes(s *snapshot.Snapshot) []string {
 
 // Plan makes the plan for some nodes. Each turn starts from the present state, since the turn before it ends with that.
 func (e *Env) Plan(ctx context.Context, nodes []string, options record.Options) (*Plan, error) {
+	s, err := e.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	online := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !s.Online[node] })
+	answers := &survey{hosts: e.Nodes.Inspect(ctx, online...)}
 	plan := &Plan{Possible: true}
 	for _, node := range nodes {
 		s, err := e.Snapshot(ctx) // the questions about one node may take longer than a status stays fresh
 		if err != nil {
 			return nil, err
 		}
-		turn, err := e.planTurn(ctx, s, node, options)
+		turn, err := e.planTurn(ctx, s, node, answers.host(node), options)
 		if err != nil {
 			return nil, err
 		}
@@ -80,11 +96,12 @@ func (e *Env) Plan(ctx context.Context, nodes []string, options record.Options) 
 	return plan, nil
 }
 
-func (e *Env) planTurn(ctx context.Context, s *snapshot.Snapshot, node string, options record.Options) (NodePlan, error) {
-	plan := NodePlan{Node: node}
-	if !s.Online[node] {
-		plan.Blockers = []string{node + " is offline"}
-		return plan, nil
+func (e *Env) planTurn(ctx context.Context, s *snapshot.Snapshot, node string, host Host, options record.Options) (NodePlan, error) {
+	plan := NodePlan{Node: node, Names: map[ha.SID]string{}}
+	boot, err := e.bootOf(ctx, node, host)
+	if err != nil {
+		plan.object(options, Objection{Text: err.Error()})
+		return plan, nil // the other nodes are still planned
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -92,12 +109,8 @@ func (e *Env) planTurn(ctx context.Context, s *snapshot.Snapshot, node string, o
 	if err != nil {
 		return plan, err
 	}
-	boot, guests, err := e.inspect(ctx, node)
-	if err != nil {
-		plan.Blockers = []string{err.Error()}
-		return plan, nil // the other nodes are still planned
-	}
-	drain, err := gate.Predictor.Drain(request(node, runningOn(guests, node), options))
+	running := slices.DeleteFunc(runningOn(host), func(sid ha.SID) bool { return s.Home(sid) != node })
+	drain, err := gate.Predictor.Drain(request(node, running, options))
 	if err != nil {
 		return plan, err
 	}
@@ -106,23 +119,60 @@ func (e *Env) planTurn(ctx context.Context, s *snapshot.Snapshot, node string, o
 		return plan, err
 	}
 	plan.Guests, plan.StartAtBoot, plan.Ceph, plan.boot = drain.Guests, drain.StartAtBoot, verdict.Ceph, boot.ID
-	isShortage := func(kind whatif.Kind) bool { return kind == whatif.Memory }
-	plan.Blockers = slices.Concat(verdict.Reasons(), blocked(drain.Guests), locked(guests), whatif.Summarize(drain.Problems, isShortage))
-	plan.Risks = whatif.Summarize(drain.Problems, func(kind whatif.Kind) bool { return !isShortage(kind) })
+	var estimates, risks []whatif.Problem
+	for _, p := range drain.Problems {
+		if p.Name != "" {
+			estimates = append(estimates, p)
+		} else {
+			risks = append(risks, p)
+		}
+	}
+	busy := host.activity(node)
+	plan.object(options, slices.Concat(objectionsOf(verdict.Objections), blocked(drain.Guests), busy.locks, busy.unconfigured, objectionsOf(estimates))...)
+	plan.Waits = textsOf(standing(slices.Concat(busy.tasks, busy.upgrade), options))
+	plan.Risks = textsOf(objectionsOf(risks))
+	plan.Unchecked = append(gate.Predictor.Unchecked(node), host.uncheckedParts(node)...)
+	for sid, g := range host.Guests {
+		plan.Names[sid] = g.Name
+	}
 	return plan, nil
 }
 
-// inspect asks a node for its boot and its guests.
-func (e *Env) inspect(ctx context.Context, node string) (Boot, map[ha.SID]Guest, error) {
+// object sorts some objections into the lists of the plan.
+func (p *NodePlan) object(options record.Options, objections ...Objection) {
+	for _, o := range objections {
+		if options.Accepts(o.Name) {
+			p.Accepted = append(p.Accepted, o)
+			continue
+		}
+		p.objections, p.Blockers = append(p.objections, o), append(p.Blockers, o.Text)
+		if o.Name != "" {
+			p.Acceptable = append(p.Acceptable, o)
+		}
+	}
+}
+
+// uncheckedParts names what a node could not be asked for, so that the run cannot compare it.
+func (h Host) uncheckedParts(node string) (texts []string) {
+	if _, isKnown := h.Parts[record.Link]; !isKnown {
+		texts = append(texts, "the network links of "+node+" could not be listed")
+	}
+	if _, isKnown := h.Parts[record.Multipath]; !isKnown {
+		texts = append(texts, "the multipath devices of "+node+" could not be listed")
+	}
+	return texts
+}
+
+// bootOf returns the boot of a node. It fails unless the node can have its turn.
+func (e *Env) bootOf(ctx context.Context, node string, host Host) (Boot, error) {
+	if host.Err != nil {
+		return Boot{}, host.Err
+	}
 	boot, err := e.Nodes.Boot(ctx, node)
-	if err != nil {
-		return boot, nil, err
-	}
 	if boot.Stopping {
-		return boot, nil, fmt.Errorf("%s is shutting down", node)
+		return boot, fmt.Errorf("%s is shutting down", node)
 	}
-	guests, err := e.Nodes.Guests(ctx, node)
-	return boot, guests, err
+	return boot, err
 }
 
 // gate returns the gate of a snapshot. It can be used until ctx ends.
@@ -132,14 +182,15 @@ func (e *Env) gate(ctx context.Context, s *snapshot.Snapshot) (Gate, error) {
 }
 
 func request(node string, running []ha.SID, options record.Options) whatif.DrainRequest {
-	return whatif.DrainRequest{Node: node, Running: running, Stop: options.Stop, CopyDisks: options.CopyDisks}
+	return whatif.DrainRequest{
+		Node: node, Running: running, Stop: options.Stop, CopyDisks: options.CopyDisks,
+		Restart: options.Restart, Accept: options.Accept,
+	}
 }
 
 // runningOn returns the guests that run on a node, sorted.
-func runningOn(guests map[ha.SID]Guest, node string) []ha.SID {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(guests)), func(sid ha.SID) bool {
-		return !guests[sid].Running || guests[sid].Node != node
-	})
+func runningOn(host Host) []ha.SID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(host.Guests)), func(sid ha.SID) bool { return !host.Guests[sid].Running })
 }
 
 func stoppedBy(drain *whatif.Drain) (sids []ha.SID) {
@@ -152,26 +203,12 @@ func stoppedBy(drain *whatif.Drain) (sids []ha.SID) {
 }
 
 // blocked describes the guests that cannot leave.
-func blocked(departures []whatif.Departure) []string {
+func blocked(departures []whatif.Departure) []Objection {
 	var problems []whatif.Problem
 	for _, d := range departures {
 		if d.Blocked != "" {
-			problems = append(problems, whatif.Problem{Kind: whatif.CannotMove, SID: d.SID, Text: d.Blocked})
+			problems = append(problems, whatif.Problem{Kind: whatif.CannotMove, SID: d.SID, Text: d.Blocked, Name: d.Objection})
 		}
 	}
-	return whatif.Summarize(problems, whatif.Kind.Fatal)
-}
-
-// isBusy reports whether a task may be working on a guest, which need not be running. A hibernated VM keeps its lock.
-func (g Guest) isBusy() bool { return g.Lock != "" && g.Lock != "suspended" }
-
-// locked describes the guests on which a task is working.
-func locked(guests map[ha.SID]Guest) []string {
-	var problems []whatif.Problem
-	for _, sid := range slices.Sorted(maps.Keys(guests)) {
-		if g := guests[sid]; g.isBusy() {
-			problems = append(problems, whatif.Problem{Kind: whatif.CannotMove, SID: sid, Text: fmt.Sprintf("is locked (%.40s)", g.Lock)})
-		}
-	}
-	return whatif.Summarize(problems, whatif.Kind.Fatal)
+	return objectionsOf(problems)
 }

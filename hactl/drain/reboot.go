@@ -18,29 +18,36 @@ import (
 // come first, so that the answers that can change fastest are the freshest when the node goes down.
 func (d *driver) verify(ctx context.Context) error {
 	turn := &d.run.Turn
-	return d.await(ctx, slowPoll, func(ctx context.Context, s *snapshot.Snapshot) (pending, error) {
+	return d.awaitView(ctx, func(ctx context.Context, v view) (p pending, _ error) {
 		if d.run.Kind == record.Reboot {
 			if rebooted, err := d.hasRebooted(ctx); rebooted || err != nil {
-				return pending{}, err
+				return p, err
 			}
 		}
-		gate, err := d.gate(ctx, s)
+		if err := d.review(ctx, &p, v); err != nil {
+			return p, err
+		}
+		if _, err := d.requireNoWorse(ctx, &p, v); err != nil {
+			return p, err
+		}
+		gate, err := d.gate(ctx, v.Snapshot)
 		if err != nil {
-			return pending{}, err
+			return p, err
 		}
 		verdict, err := gate.Ask(ctx, d.absence())
-		if err != nil || !verdict.Open() {
-			return waitFor(verdict.Reasons()...), err
+		p.object(standing(objectionsOf(verdict.Objections), d.run.Options)...)
+		if err != nil || p.waits() {
+			return p, err
 		}
 		if err := d.flag(ctx, verdict.Ceph.OSDs); err != nil {
-			return pending{}, err
+			return p, err
 		}
-		guests, err := d.Nodes.Guests(ctx, turn.Node)
-		if err != nil {
-			return pending{}, err
+		host := d.Nodes.Inspect(ctx, turn.Node)[turn.Node]
+		if host.Err != nil {
+			return p, host.Err
 		}
-		p := waitFor(locked(guests)...)
-		if running := runningOn(guests, turn.Node); len(running) > 0 {
+		host.activity(turn.Node).holdsUp(&p, d.run.Options)
+		if running := runningOn(host); len(running) > 0 {
 			p.add("%s runs on %s", snapshot.SomeOf(running), turn.Node)
 		}
 		switch {
@@ -127,7 +134,7 @@ func (d *driver) lastLook(ctx context.Context) (p pending, err error) {
 	if err != nil {
 		return p, err
 	}
-	p = waitFor(verdict.Reasons()...)
+	p.object(standing(objectionsOf(verdict.Objections), d.run.Options)...)
 	if missing := d.missingNodes(s); missing != nil {
 		p.add("%s has gone offline", snapshot.SomeOf(missing))
 	}
@@ -139,10 +146,10 @@ func (d *driver) lastLook(ctx context.Context) (p pending, err error) {
 			p.add("%s is in state '%s' on %s", service.SID, service.State, service.Node)
 		}
 	}
-	if asked, err := d.cancelIsAsked(ctx, d.run); asked || err != nil {
-		return waitFor("the run is being canceled"), err
+	if asked, err := d.requestsFor(ctx, d.run); asked.cancel || asked.halt || err != nil {
+		return waitFor("the run is being canceled or halted"), err
 	}
-	return p, nil
+	return p, d.lapse(d.run)
 }
 
 func (d *driver) declareDrained(ctx context.Context) (pending, error) {

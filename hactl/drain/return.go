@@ -3,16 +3,23 @@ package drain
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
+	"time"
 
 	"pveha/hactl/drain/record"
-	"pveha/hactl/snapshot"
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/internal/platform"
-	"pveha/internal/store"
 )
+
+// arrival is the phase in which the node gets its guests back.
+type arrival struct {
+	*driver
+	lacksStorages, lacksCeph bool     // they have not been seen to work since the boot
+	inactive                 []string // those storages
+
+	maintenance repeater
+	ended       time.Time // when the maintenance was seen to be over
+}
 
 // returnNode undoes what the turn has done. Every step looks at what is left to do, so the phase can be repeated.
 func (d *driver) returnNode(ctx context.Context) error {
@@ -20,223 +27,207 @@ func (d *driver) returnNode(ctx context.Context) error {
 	if turn.Boot == "" && !turn.Maintenance { // it was canceled before its first check had passed
 		return nil
 	}
-	for _, step := range []func(context.Context) error{d.awaitNode, d.clearFlags, d.startOthers, d.endMaintenance, d.returnOthers, d.returnServices} {
-		if err := step(ctx); err != nil {
-			return err
-		}
+	phase := arrival{driver: d}
+	phase.maintenance.command = ha.Command{Kind: ha.CommandDisableMaintenance, Node: turn.Node}
+	if err := phase.awaitNode(ctx); err != nil {
+		return err
+	}
+	if err := d.awaitView(ctx, phase.advance); err != nil {
+		return err
 	}
 	d.step("%s has returned", turn.Node)
 	return nil
 }
 
-// awaitNode waits until the node is online. After a boot it also waits for everything that worked there before.
-func (d *driver) awaitNode(ctx context.Context) error {
-	turn := &d.run.Turn
-	err := d.await(ctx, quickPoll, func(_ context.Context, s *snapshot.Snapshot) (pending, error) {
-		switch {
-		case !s.Online[turn.Node]:
-			return waitFor(turn.Node + " is offline"), nil
-		case len(s.Services) > 0 && s.Freshness(turn.Node, s.LRM(turn.Node).Timestamp) == snapshot.OldStatus:
-			return waitFor(s.WithWait("the LRM of " + turn.Node + " does not write its status")...), nil
-		}
-		return pending{}, nil
-	})
-	if err != nil || turn.Boot == "" {
-		return err
-	}
-	return d.await(ctx, slowPoll, d.checkAfterBoot)
-}
-
-func (d *driver) checkAfterBoot(ctx context.Context, _ *snapshot.Snapshot) (p pending, err error) {
-	turn := &d.run.Turn
-	boot, err := d.Nodes.Boot(ctx, turn.Node)
-	switch {
-	case err != nil:
-		return p, err
-	case boot.Stopping:
-		return waitFor(turn.Node + " is shutting down"), nil
-	case boot.ID == turn.Boot:
-		return p, nil
-	}
-	storages, err := d.Nodes.Storages(ctx, turn.Node)
+// advance does whatever can be done, and halts the run only when nothing else is left. Guests that are down are started
+// first. Others move only to a node that is as good as before, and only while no move has harmed a guest.
+func (d *arrival) advance(ctx context.Context, v view) (p pending, _ error) {
+	lacks, err := d.checkNode(ctx, v)
 	if err != nil {
 		return p, err
 	}
-	for _, id := range turn.Storages {
-		if active, enabled := storages[id]; enabled && !active {
-			p.add("storage '%s' is not active on %s", id, turn.Node)
+	if err := d.review(ctx, &p, v); err != nil {
+		return p, err
+	}
+	c := d.compare(ctx, v)
+	mayMove := lacks == nil && !c.disqualifies(d.run.Turn.Node) && !d.hasHarmfulMove() && !d.pausing
+	if err := d.startStopped(ctx, &p, v); err != nil {
+		return p, err
+	}
+	if err := d.returnOthers(ctx, &p, v, mayMove); err != nil {
+		return p, err
+	}
+	if mayMove {
+		if err := d.returnServices(ctx, &p, v); err != nil {
+			return p, err
 		}
 	}
-	if turn.Ceph.Empty() {
-		return p, nil
+	failures := d.failures()
+	all := slices.Concat(failures, c.objections(), lacks)
+	isIdle := !p.waits() && len(d.jobs) == 0
+	mayRecover := !mayMove && !d.hasHarmfulMove() && !c.overdue
+	if isIdle && (failures != nil || c.overdue) && !mayRecover {
+		return p, haltFor(all)
 	}
-	daemons, err := d.Ceph.Running(ctx, turn.Node)
-	if missing := turn.Ceph.Missing(daemons); err == nil && len(missing) > 0 {
-		p.add("Ceph is still without %s", strings.Join(missing, ", "))
+	p.object(all...)
+	if d.pausing {
+		p.add("the run is being halted")
 	}
-	return p, err
+	if left := d.run.Turn.Guests; len(left) > 0 && !p.waits() && len(d.jobs) == 0 {
+		p.add("%s has not returned yet", left[0].SID)
+	}
+	return p, nil
 }
 
-func (d *driver) clearFlags(ctx context.Context) error {
-	turn := &d.run.Turn
-	if len(turn.Flagged) == 0 {
-		return nil
-	}
-	return d.await(ctx, slowPoll, func(ctx context.Context, _ *snapshot.Snapshot) (pending, error) {
-		if err := d.Ceph.ClearNoout(ctx, turn.Flagged); err != nil {
-			return pending{}, err
+func (d *arrival) hasHarmfulMove() bool {
+	for _, state := range d.progress {
+		if state.inMove {
+			return true
 		}
-		turn.Flagged = nil
-		d.step("the flag noout is cleared from the OSDs of %s", turn.Node)
-		return pending{}, d.save(ctx)
+	}
+	return false
+}
+
+// startStopped starts the guests of --stop in their order. The boot may have started some already. A guest that has failed
+// holds up no other.
+func (d *arrival) startStopped(ctx context.Context, p *pending, v view) error {
+	guests, err := d.inStartOrder(ctx, v, func(g *record.Guest) bool {
+		isBooting := g.Unready && slices.Contains(d.run.Options.Stop, g.SID) && v.host(d.run.Turn.Node).Guests[g.SID].Running
+		return (g.Stopped || isBooting) && !g.Excused && d.progressOf(g.SID).failure == nil
 	})
-}
-
-// endMaintenance sends its command at least once, because the master may be about to take the opposite one.
-func (d *driver) endMaintenance(ctx context.Context) error {
-	turn := &d.run.Turn
-	if !turn.Maintenance {
-		return nil
+	if err != nil {
+		return err
 	}
-	end := repeater{command: ha.Command{Kind: ha.CommandDisableMaintenance, Node: turn.Node}}
-	return d.await(ctx, quickPoll, func(ctx context.Context, s *snapshot.Snapshot) (pending, error) {
-		inMaintenance := waitFor(turn.Node + " is still in maintenance")
-		if end.tries == 0 {
-			return inMaintenance, d.send(ctx, &end)
-		}
-		if s.Manager.NodeRequest[turn.Node].Maintenance {
-			return inMaintenance, d.sendIfDue(ctx, &end)
-		}
-		queued, err := d.isQueued(ctx, end.command)
-		if queued || s.Manager.NodeStatus[turn.Node] != ha.NodeOnline || s.LRM(turn.Node).Mode == ha.ModeMaintenance {
-			return inMaintenance, err
-		}
-		return pending{}, err
-	})
-}
-
-// changeOf returns why the return leaves a guest alone, or "" if it is as the drain has left it or back on the node.
-func (d *driver) changeOf(ctx context.Context, s *snapshot.Snapshot, g record.Guest) (string, error) {
-	home := s.Home(g.SID)
-	switch {
-	case home == "":
-		return "it has been removed", nil
-	case home != d.run.Turn.Node && home != g.Target && (g.Target != "" || g.Stopped):
-		return "it has been moved to " + home, nil
-	case isManaged(s, g.SID) && !g.Managed:
-		return "it has been put under HA", nil
-	case !isManaged(s, g.SID) && g.Managed:
-		return "it has been taken out of HA", nil
-	}
-	traits, err := d.traits(ctx, g.SID, home)
-	hasOtherType := (s.Guests[g.SID.Name()].Type == store.GuestQemu) != (g.SID.Type() == "vm")
-	if hasOtherType || err == nil && traits.Mark != g.Mark {
-		return platform.Text("it has been replaced by another {guest} with the same ID"), nil
-	}
-	return "", err
-}
-
-// dropChanged removes those guests from the record that the return leaves alone.
-func (d *driver) dropChanged(ctx context.Context, s *snapshot.Snapshot, concerned func(record.Guest) bool) error {
-	for _, g := range slices.Clone(d.run.Turn.Guests) {
-		if !concerned(g) {
-			continue
-		}
-		change, err := d.changeOf(ctx, s, g)
+	var ahead []orderedGuest
+	for _, g := range guests {
+		lacksStorage, err := d.lacksStorage(ctx, v, g.SID)
 		if err != nil {
 			return err
 		}
-		if change != "" {
-			d.drop(g.SID)
-			d.step("%s is left alone: %s", g.SID, change)
+		if lacksStorage { // a later guest may be its server
+			continue
+		}
+		first := slices.IndexFunc(ahead, func(other orderedGuest) bool { return other.precedes(g) })
+		ahead = append(ahead, g)
+		if !g.Stopped || d.hasJob(g.SID) || d.pausing {
+			continue
+		}
+		isTaken, err := d.takeOver(ctx, p, v, g.Guest)
+		switch {
+		case !isTaken:
+		case first >= 0:
+			p.add("%s starts when %s is ready", g.SID, ahead[first].SID)
+		case d.countJobs(record.Start) < maxWorkers(v) && d.isFree(p, v, g.SID):
+			err = d.start(ctx, v, g.Guest)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// drop removes a guest from the record, so that nothing more is done for it.
-func (d *driver) drop(sid ha.SID) {
+// lacksStorage reports whether a guest on the node needs a storage that has not come back yet.
+func (d *arrival) lacksStorage(ctx context.Context, v view, sid ha.SID) (bool, error) {
+	if d.inactive == nil {
+		return false, nil
+	}
+	predictor, err := d.Predict(ctx, v.Snapshot)
+	if err != nil {
+		return false, err
+	}
+	needed := predictor.StoragesOf(sid, d.run.Turn.Node)
+	return slices.ContainsFunc(needed, func(id string) bool { return slices.Contains(d.inactive, id) }), nil
+}
+
+// returnOthers brings back the guests that the driver moves itself, also those that have been shut down meanwhile.
+func (d *arrival) returnOthers(ctx context.Context, p *pending, v view, mayMove bool) error {
 	turn := &d.run.Turn
-	turn.Guests = slices.DeleteFunc(turn.Guests, func(g record.Guest) bool { return g.SID == sid })
-}
-
-// startOthers starts the guests outside HA that were shut down. The boot may have done that already.
-func (d *driver) startOthers(ctx context.Context) error {
-	isStopped := func(g record.Guest) bool { return !g.Managed && g.Stopped }
-	return d.restoreOthers(ctx, isStopped, func(_ context.Context, _ *snapshot.Snapshot, sid ha.SID, now Guest) (record.Task, error) {
-		if now.Running {
-			return record.Task{}, errChanged
+	for _, entry := range slices.Clone(turn.Guests) {
+		g, state := turn.Guest(entry.SID), d.progressOf(entry.SID)
+		isMasters := g.Managed && (!g.Ignored || v.Service(g.SID).Status.State != "")
+		if isMasters || g.Stopped && !g.Excused || state.isHarmed {
+			continue
 		}
-		return record.Task{Action: record.Start, SID: sid, Node: now.Node, Runs: true}, nil
-	})
-}
-
-// returnOthers moves the guests outside HA back, also those that have been shut down meanwhile.
-func (d *driver) returnOthers(ctx context.Context) error {
-	node := d.run.Turn.Node
-	isMoved := func(g record.Guest) bool { return !g.Managed && !g.Stopped }
-	return d.restoreOthers(ctx, isMoved, func(ctx context.Context, s *snapshot.Snapshot, sid ha.SID, now Guest) (record.Task, error) {
-		if now.Node == node {
-			return record.Task{}, errChanged
+		_, isKnown := v.guest(g.SID)
+		var err error
+		switch isPlaced := d.isPlaced(v, g); {
+		case isPlaced && !g.InTransit && isKnown:
+			if !g.Unready && !g.Managed {
+				d.conclude(v, *g)
+			}
+		case isPlaced || state.failure != nil || !mayMove:
+			if g.InTransit && d.isFree(p, v, g.SID) {
+				err = d.start(ctx, v, g)
+			}
+		case d.isFree(p, v, g.SID) && (g.InTransit || d.freeWorkers(v) > 0):
+			err = d.moveBack(ctx, p, v, g)
 		}
-		predictor, err := d.Predict(ctx, s)
 		if err != nil {
-			return record.Task{}, err
+			return err
 		}
-		disks := d.run.Options.CopyDisks || predictor.HasLocalDisks(sid, now.Node, node)
-		return record.Task{Action: record.Migrate, SID: sid, Node: now.Node, Target: node, LocalDisks: disks, Runs: now.Running}, nil
-	})
+	}
+	return nil
 }
 
-// restore is [prepare] with the state of the guest.
-type restore func(ctx context.Context, s *snapshot.Snapshot, sid ha.SID, now Guest) (record.Task, error)
+// isPlaced reports whether a guest is on the node, or may stay where it is.
+func (d *arrival) isPlaced(v view, g *record.Guest) bool {
+	return v.Home(g.SID) == d.run.Turn.Node || d.run.Options.Accepts(nameOf(guestAway, g.SID))
+}
 
-// restoreOthers runs a task for each of some guests outside HA, once none of them is locked.
-func (d *driver) restoreOthers(ctx context.Context, concerned func(record.Guest) bool, next restore) error {
-	turn := &d.run.Turn
-	if !slices.ContainsFunc(turn.Guests, concerned) {
-		return nil
+// conclude ends the turn of a guest.
+func (d *arrival) conclude(v view, g record.Guest) {
+	d.drop(v, g)
+	if home := v.Home(g.SID); home != d.run.Turn.Node {
+		d.step("%s stays on %s", g.SID, home)
 	}
-	var guests map[ha.SID]Guest
-	err := d.await(ctx, slowPoll, func(ctx context.Context, s *snapshot.Snapshot) (pending, error) {
-		err := d.dropChanged(ctx, s, concerned)
-		if err == nil {
-			guests, err = d.statesOf(ctx, s, concerned)
-		}
-		return waitFor(locked(guests)...), err
-	})
-	if err != nil {
+}
+
+func (d *arrival) moveBack(ctx context.Context, p *pending, v view, g *record.Guest) error {
+	way, isOpen, err := d.wayBack(ctx, p, v, g.SID)
+	switch {
+	case err != nil:
 		return err
+	case isOpen:
+		return d.move(ctx, v, g, way)
+	case g.InTransit:
+		return d.start(ctx, v, g)
 	}
-	err = d.runTasks(ctx, slices.Sorted(maps.Keys(guests)), func(ctx context.Context, s *snapshot.Snapshot, sid ha.SID) (record.Task, error) {
-		if s.Home(sid) != guests[sid].Node || isManaged(s, sid) {
-			return record.Task{}, errChanged
-		}
-		return next(ctx, s, sid, guests[sid])
-	})
-	if err == nil {
-		turn.Guests = slices.DeleteFunc(turn.Guests, concerned)
-	}
-	return err
+	return nil
 }
 
-// statesOf asks the nodes for the state of some guests of the record.
-func (d *driver) statesOf(ctx context.Context, s *snapshot.Snapshot, concerned func(record.Guest) bool) (map[ha.SID]Guest, error) {
-	homes := map[ha.SID]string{}
-	for _, g := range d.run.Turn.Guests {
-		if concerned(g) {
-			homes[g.SID] = s.Home(g.SID)
-		}
-	}
-	all, err := d.Nodes.Guests(ctx, slices.Compact(slices.Sorted(maps.Values(homes)))...)
+// reportTime is how long a node may take after its boot until pvestatd and the LRM have reported its storages and links.
+const reportTime = 30 * time.Second
+
+// wayBack plans the return of a guest. One that stays blocked has failed.
+func (d *arrival) wayBack(ctx context.Context, p *pending, v view, sid ha.SID) (way whatif.Departure, isOpen bool, _ error) {
+	predictor, err := d.Predict(ctx, v.Snapshot)
 	if err != nil {
-		return nil, err
+		return way, false, err
 	}
-	guests := map[ha.SID]Guest{}
-	for _, sid := range slices.Sorted(maps.Keys(homes)) {
-		if guests[sid] = all[sid]; all[sid].Node != homes[sid] {
-			return nil, fmt.Errorf("%s does not list %s", homes[sid], sid)
-		}
+	now, _ := v.guest(sid)
+	options, state := d.run.Options, d.progressOf(sid)
+	if d.run.Turn.Guest(sid).InTransit { // it is down, and will be started on the node
+		now.Running, options.Restart = true, []ha.SID{sid}
 	}
-	return guests, nil
+	plan, err := predictor.Return(whatif.ReturnRequest{
+		Node: d.run.Turn.Node, Guests: []whatif.Returning{{SID: sid, From: now.Node, Running: now.Running}},
+		Restart: options.Restart, CopyDisks: options.CopyDisks, Accept: options.Accept,
+	})
+	if err != nil {
+		return way, false, err
+	}
+	if way = bySID(plan)[sid]; way.Blocked == "" {
+		return way, true, nil
+	}
+	objection := about(guestAway, sid, fmt.Sprintf("%s stays on %s: %s", sid, now.Node, way.Blocked))
+	if state.blockedSince.IsZero() {
+		state.blockedSince = d.Clock.Now()
+	}
+	if d.Clock.Now().Sub(state.blockedSince) >= reportTime {
+		state.obstruct(objection)
+	} else {
+		p.object(objection)
+	}
+	return way, false, nil
 }

@@ -2,12 +2,10 @@ package drain
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"pveha/hactl/drain/record"
-	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
 
@@ -19,109 +17,109 @@ const (
 	returnTries = 3
 )
 
-// serviceReturn follows the guests in HA back to their node. The master returns most of them by itself when the maintenance
-// ends. It does not return those without failback, or those that a rule keeps together, so these get a command.
-type serviceReturn struct {
-	*driver
-	begun    time.Time
-	moves    moveWatch
-	commands map[ha.SID]*repeater
-}
-
-func (d *driver) returnServices(ctx context.Context) error {
-	r := serviceReturn{driver: d, begun: d.Clock.Now(), moves: moveWatch{}, commands: map[ha.SID]*repeater{}}
-	return d.await(ctx, quickPoll, r.check)
-}
-
-func (d *serviceReturn) check(ctx context.Context, s *snapshot.Snapshot) (p pending, err error) {
-	atRest := func(g record.Guest) bool { return g.Managed && !s.Service(g.SID).Status.State.Moves() }
-	if err := d.dropChanged(ctx, s, atRest); err != nil {
-		return p, err
-	}
-	for _, g := range slices.Clone(d.run.Turn.Guests) {
-		if err := d.follow(ctx, &p, s, g); err != nil {
-			return p, err
+// returnServices ends the maintenance, and follows the guests in HA back to their node. The master returns most of them by
+// itself. It does not return those that have left by a command, those without failback, or those that a rule keeps
+// together, so these get a command, unless the node has a fault for which the master would hold them back.
+func (d *arrival) returnServices(ctx context.Context, p *pending, v view) error {
+	turn := &d.run.Turn
+	if d.ended.IsZero() {
+		if isPrepared, err := d.prepareServices(ctx, p, v); !isPrepared {
+			return err
 		}
+		if isOver, err := d.endMaintenance(ctx, v); !isOver {
+			p.add("%s is still in maintenance", turn.Node)
+			return err
+		}
+		d.ended = d.Clock.Now()
 	}
-	return p, nil
-}
-
-// follow takes the next step for one service, and drops it from the record when it is done.
-func (d *serviceReturn) follow(ctx context.Context, p *pending, s *snapshot.Snapshot, g record.Guest) error {
-	node, service := d.run.Turn.Node, s.Service(g.SID)
-	switch {
-	case g.Stopped:
-		p.add("%s is starting", g.SID)
-		return d.start(ctx, service)
-	case !isWanted(service):
-		d.drop(g.SID)
-	case !runs(service):
-		d.moves.add(p, service)
-	case service.Node == node:
-		d.drop(g.SID)
-		d.step("%s runs on %s again", g.SID, node)
-	case s.Manager.NodeStatus[node] == ha.NodeMaintenance && !d.run.Turn.Maintenance:
-		d.drop(g.SID)
-		d.step("%s stays on %s, because %s remains in maintenance", g.SID, service.Node, node)
-	case d.moves[g.SID].target == node: // it has set out, and has not arrived
-		d.fail(p, service)
-	default:
-		return d.ask(ctx, p, service)
+	for _, g := range slices.Clone(turn.Guests) {
+		if !g.Managed || d.progressOf(g.SID).failure != nil {
+			continue
+		}
+		if err := d.returnService(ctx, p, v, turn.Guest(g.SID)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// fail makes the run halt.
-func (d *serviceReturn) fail(p *pending, service snapshot.Service) {
-	text := fmt.Sprintf("the migration of %s back to %s has failed, see the tasks of %s", service.SID, d.run.Turn.Node, service.Node)
-	d.failures = append(d.failures, text)
-	p.add("%s", text)
-}
-
-// start requests the start of a service that the drain has stopped, unless somebody has given it another state.
-func (d *serviceReturn) start(ctx context.Context, service snapshot.Service) error {
-	if service.Config != nil && service.Config.State == ha.RequestStopped {
-		if err := d.save(ctx); err != nil {
-			return err
-		}
-		state := ha.RequestStarted
-		if d.run.Turn.Guest(service.SID).DefaultState {
-			state = ""
-		}
-		if err := d.Request(ctx, service.SID, state); err != nil {
-			return err
+// prepareServices reports whether the master may begin to send the services back. It must not move one that a backup is
+// about to read, or migrate a VM of --restart.
+func (d *arrival) prepareServices(ctx context.Context, p *pending, v view) (isPrepared bool, _ error) {
+	turn := &d.run.Turn
+	if d.maintenance.tries > 0 || d.remainsInMaintenance(v) {
+		return true, nil
+	}
+	isPrepared = true
+	for i := range turn.Guests {
+		g := &turn.Guests[i]
+		home := v.Home(g.SID)
+		switch {
+		case !g.Managed || home == turn.Node || d.progressOf(g.SID).failure != nil:
+		case d.isDriversService(g) && (g.Ignored || isWanted(v.Service(g.SID))):
+			isTaken, err := d.takeOver(ctx, p, v, g)
+			if err != nil {
+				return false, err
+			}
+			isPrepared = isPrepared && isTaken
+		case !g.Commanded:
+			tasks := activity{tasks: v.host(home).activityOf(home, g.SID).tasks}
+			isPrepared = !tasks.holdsUp(p, d.run.Options) && isPrepared
 		}
 	}
-	d.run.Turn.Guest(service.SID).Stopped = false
+	return isPrepared, nil
+}
+
+// remainsInMaintenance reports whether the node has a maintenance that the administrator has begun.
+func (d *arrival) remainsInMaintenance(v view) bool {
+	return v.Manager.NodeStatus[d.run.Turn.Node] == ha.NodeMaintenance && !d.run.Turn.Maintenance
+}
+
+// returnService takes the next step for one service, and drops it from the turn when it is done.
+func (d *arrival) returnService(ctx context.Context, p *pending, v view, g *record.Guest) error {
+	service := v.Service(g.SID)
+	_, isKnown := v.guest(g.SID)
+	switch {
+	case !isKnown, g.Unready, g.InTransit, g.Stopped && !g.Excused:
+	case g.Ignored && !d.isPlaced(v, g):
+	case g.Ignored, g.Stopped:
+		p.add("%s is being handed back to HA", g.SID)
+		return d.handBack(ctx, v, g, false)
+	case !isWanted(service), g.Excused && !runs(service):
+		d.drop(v, *g)
+	case !runs(service), service.Status.Cmd != nil:
+	case d.isPlaced(v, g):
+		d.conclude(v, *g)
+	case d.remainsInMaintenance(v):
+		d.drop(v, *g)
+		d.step("%s stays on %s, because %s remains in maintenance", g.SID, service.Node, d.run.Turn.Node)
+	default:
+		return d.askMaster(ctx, p, v, g)
+	}
 	return nil
 }
 
-// ask has the master move a service back.
-func (d *serviceReturn) ask(ctx context.Context, p *pending, service snapshot.Service) error {
-	node, sid := d.run.Turn.Node, service.SID
-	if d.commands[sid] == nil {
-		kind := ha.CommandRelocate
-		if sid.Type() == "vm" {
-			kind = ha.CommandMigrate
-		}
-		d.commands[sid] = &repeater{command: ha.Command{Kind: kind, SID: sid, Node: node}}
-	}
-	command := d.commands[sid]
-	due, err := d.isDue(ctx, command)
-	_, hasFailed := service.Status.FailedMoves[node]
-	switch {
-	case !due || command.tries < returnTries:
-	case hasFailed: // too quickly to be seen
-		d.fail(p, service)
-		return nil
-	default:
-		d.drop(sid)
-		d.step("%s stays on %s, because the master does not move it back: see 'ha-manager explain %s'", sid, service.Node, sid)
-		return nil
-	}
-	p.add("%s is still on %s", sid, service.Node)
-	if !due || d.Clock.Now().Sub(d.begun) < returnGrace {
+// askMaster has the master move a service back.
+func (d *arrival) askMaster(ctx context.Context, p *pending, v view, g *record.Guest) error {
+	sid, home := g.SID, v.Home(g.SID)
+	if waits, err := d.awaitCommand(ctx, p, v, sid); waits {
 		return err
 	}
-	return d.send(ctx, command)
+	if d.progressOf(sid).refusals >= returnTries {
+		d.drop(v, *g)
+		d.step("%s stays on %s, because the master does not move it back: see 'ha-manager explain %s'", sid, home, sid)
+		return nil
+	}
+	if !d.isFree(p, v, sid) {
+		return nil
+	}
+	if d.Clock.Now().Sub(d.ended) < returnGrace || d.freeWorkers(v) <= 0 {
+		p.add("%s is still on %s", sid, home)
+		return nil
+	}
+	if _, isOpen, err := d.wayBack(ctx, p, v, sid); !isOpen {
+		return err
+	}
+	p.add("%s is still on %s", sid, home)
+	return d.commandMove(ctx, sid, d.run.Turn.Node)
 }

@@ -54,7 +54,7 @@ func TestNodeDrainAndReturn(t *testing.T) {
 				c.guests["vm:101"].config = "smbios1: uuid=b\n"
 				c.manage("vm:102")
 				delete(c.guests, "vm:103")
-				c.guests["vm:104"].running = false
+				c.stopByHand("vm:104")
 			})
 			c.says(0, "node return node2",
 				"vm:100 is left alone: it has been moved to node4", "vm:101 is left alone: it has been replaced", "vm:102 is left alone: it has been put under HA",
@@ -114,12 +114,12 @@ func TestNodeDrainAndReturn(t *testing.T) {
 	})
 	t.Run("a record that cannot be read stops every command", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
-			c.do(func() { c.files[store.DrainFile] = `{"version": 2}` })
+			c.do(func() { c.files[store.DrainFile] = `{"version": 3}` })
 			for _, words := range []string{"node drain node2", "node return node2", "cluster reboot", "cluster reboot --driver run"} {
-				c.says(255, words, "/etc/pve/ha/go-drain: it has format 2, which needs a newer release")
+				c.says(255, words, "/etc/pve/ha/go-drain: it has format 3, which needs a newer release")
 			}
 			c.says(0, "status", "drain unknown (cannot read")
-			require.JSONEq(t, `{"version": 2}`, c.state().files[store.DrainFile])
+			require.JSONEq(t, `{"version": 3}`, c.state().files[store.DrainFile])
 		})
 	})
 }

@@ -48,6 +48,45 @@ const (
 // back a run that was canceled meanwhile. The lock belongs to the node, so one that a killed process has left behind does
 // not delay the next process there.
 func (e *Env) replace(ctx context.Context, old, next *record.Record) error {
+	return e.replaceIf(ctx, next, func(stored *record.Record) error {
+		if !sameTerm(stored, old) {
+			return ErrSuperseded
+		}
+		return nil
+	})
+}
+
+// renew is replace for a driver. Once readers may have shown the run as halted, the driver can store nothing but a halt.
+func (e *Env) renew(ctx context.Context, run *record.Record) error {
+	var previous *record.Record
+	err := e.replaceIf(ctx, run, func(stored *record.Record) error {
+		previous = stored
+		switch {
+		case !sameTerm(stored, run):
+			return ErrSuperseded
+		case run.State == record.Halted:
+			return nil
+		case stored.State == record.Halted:
+			return ErrSuperseded
+		}
+		return e.lapse(stored)
+	})
+	if err != nil || !run.HasDriver() {
+		return err
+	}
+	return e.lapse(previous) // the write itself may have hung
+}
+
+// lapse returns a [haltError] if the driver on this node has been silent for too long since it wrote a record.
+func (e *Env) lapse(written *record.Record) error {
+	if why := written.Lapse(e.now() - written.Driver.Seen); why != "" {
+		return haltf("%s", why)
+	}
+	return nil
+}
+
+// replaceIf stores a record, unless admit fails for the stored one.
+func (e *Env) replaceIf(ctx context.Context, next *record.Record, admit func(stored *record.Record) error) error {
 	lock := e.Files.NodeLock(store.DrainLock)
 	err := lock.Take(ctx)
 	for try := 1; try < lockTries && errors.Is(err, store.ErrHeld); try++ {
@@ -63,10 +102,10 @@ func (e *Env) replace(ctx context.Context, old, next *record.Record) error {
 	if err != nil {
 		return err
 	}
-	if !sameTerm(stored, old) {
-		return ErrSuperseded
+	if err := admit(stored); err != nil {
+		return err
 	}
-	next.Driver.Seen = e.now()
+	next.Version, next.Driver.Seen = next.Options.Version(), e.now()
 	if err := e.write(ctx, next); err != nil {
 		return fmt.Errorf("cannot write %s: %w", snapshot.Path(store.DrainFile), err)
 	}
@@ -80,7 +119,7 @@ func (e *Env) write(ctx context.Context, r *record.Record) error {
 	if err := e.Files.Write(ctx, store.LastDrainFile, r.Encode()); err != nil {
 		return err
 	}
-	if err := e.withdrawCancel(ctx); err != nil {
+	if err := e.withdrawRequest(ctx); err != nil {
 		return err
 	}
 	return e.Files.Remove(ctx, store.DrainFile)
@@ -99,15 +138,27 @@ func (e *Env) AskToCancel(ctx context.Context, r *record.Record) error {
 	return e.Files.Write(ctx, store.DrainCancelFile, []byte(r.ID+"\n"))
 }
 
-func (e *Env) cancelIsAsked(ctx context.Context, r *record.Record) (bool, error) {
-	data, err := e.Files.Read(ctx, store.DrainCancelFile)
-	if err != nil && !isAbsent(err) {
-		return false, fmt.Errorf("cannot read %s: %w", snapshot.Path(store.DrainCancelFile), err)
-	}
-	return strings.TrimSpace(string(data)) == r.ID, nil
+// haltSuffix follows the ID of the run in a request for a halt.
+const haltSuffix = " halt"
+
+// AskToHalt tells the driver of a run to halt before its next step.
+func (e *Env) AskToHalt(ctx context.Context, r *record.Record) error {
+	return e.Files.Write(ctx, store.DrainCancelFile, []byte(r.ID+haltSuffix+"\n"))
 }
 
-func (e *Env) withdrawCancel(ctx context.Context) error {
+// requests is what the administrator has asked a driver for.
+type requests struct{ cancel, halt bool }
+
+func (e *Env) requestsFor(ctx context.Context, r *record.Record) (requests, error) {
+	data, err := e.Files.Read(ctx, store.DrainCancelFile)
+	if err != nil && !isAbsent(err) {
+		return requests{}, fmt.Errorf("cannot read %s: %w", snapshot.Path(store.DrainCancelFile), err)
+	}
+	text := strings.TrimSpace(string(data))
+	return requests{cancel: text == r.ID, halt: text == r.ID+haltSuffix}, nil
+}
+
+func (e *Env) withdrawRequest(ctx context.Context) error {
 	if err := e.Files.Remove(ctx, store.DrainCancelFile); !isAbsent(err) {
 		return err
 	}

@@ -29,13 +29,30 @@ var errCanceled = errors.New("canceled")
 // pending is what a check still waits for. The zero value means that it is done.
 type pending struct {
 	reasons []string
-	// busy means that a guest is being moved. That may take hours, so it counts as progress.
+	// acceptable has the names of those reasons that can be overruled.
+	acceptable []string
+	// busy means that a task is running, such as a migration. That may take hours, so it counts as progress.
 	busy bool
 }
 
 func (p *pending) add(format string, args ...any) {
-	p.reasons = append(p.reasons, fmt.Sprintf(format, args...))
+	p.object(Objection{Text: fmt.Sprintf(format, args...)})
 }
+
+// object adds those objections that p does not have yet.
+func (p *pending) object(objections ...Objection) {
+	for _, o := range objections {
+		if len(p.reasons) >= maxReasons || slices.Contains(p.reasons, o.Text) {
+			continue
+		}
+		p.reasons = append(p.reasons, o.Text)
+		if o.Name != "" && !slices.Contains(p.acceptable, o.Name) {
+			p.acceptable = append(p.acceptable, o.Name)
+		}
+	}
+}
+
+func (p *pending) waits() bool { return len(p.reasons) > 0 }
 
 func waitFor(reasons ...string) pending { return pending{reasons: reasons} }
 
@@ -46,11 +63,10 @@ type check func(ctx context.Context, s *snapshot.Snapshot) (pending, error)
 func (d *driver) await(ctx context.Context, pause time.Duration, c check) error {
 	for {
 		p, err := d.poll(ctx, c)
-		_, halts := errors.AsType[haltError](err)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case halts, errors.Is(err, errCanceled), errors.Is(err, ErrSuperseded):
+		case endsDriver(err), errors.Is(err, errCanceled):
 			return err
 		case err != nil:
 			p = waitFor(err.Error())
@@ -63,9 +79,10 @@ func (d *driver) await(ctx context.Context, pause time.Duration, c check) error 
 		}
 		reasons := p.reasons[:min(len(p.reasons), maxReasons)]
 		if d.Clock.Now().Sub(d.progressed) >= d.timeout() {
-			return haltError{append(reasons, fmt.Sprintf("no progress for %d s", d.run.Options.Timeout))}
+			reasons = append(reasons, fmt.Sprintf("no progress for %d s", d.run.Options.Timeout))
+			return haltError{reasons: reasons, acceptable: p.acceptable}
 		}
-		if err := d.publish(ctx, reasons); errors.Is(err, ErrSuperseded) { // after any other error, the next try follows
+		if err := d.publish(ctx, reasons); endsDriver(err) { // after any other error, the next try follows
 			return err
 		}
 		if err := d.Clock.Sleep(ctx, pause); err != nil {
@@ -87,9 +104,7 @@ func (d *driver) publish(ctx context.Context, reasons []string) error {
 // poll runs a check once, unless something interrupts or pauses the whole run. An interruption waits for the running tasks,
 // because none is ever aborted.
 func (d *driver) poll(ctx context.Context, c check) (pending, error) {
-	if err := d.reap(ctx); err != nil {
-		return pending{}, err
-	}
+	d.reap()
 	s, err := d.Snapshot(ctx)
 	if err != nil {
 		return pending{}, err
@@ -113,7 +128,7 @@ func (d *driver) poll(ctx context.Context, c check) (pending, error) {
 		}
 	}
 	for _, j := range d.jobs {
-		p.add("%s", describe(j.task))
+		p.add("%s%s", describe(j.task), d.survey.migrationDetails(j.task.SID, j.task.Node))
 	}
 	p.busy = (p.busy || len(d.jobs) > 0) && missing == nil // a move from or to a lost node may hang for good
 	return p, nil
@@ -138,20 +153,20 @@ func (d *driver) missingNodes(s *snapshot.Snapshot) (missing []string) {
 // interruption returns why the current phase must not go on, or nil. A node that reboots has to come back before the run
 // can be canceled.
 func (d *driver) interruption(ctx context.Context, s *snapshot.Snapshot) error {
-	asked, err := d.cancelIsAsked(ctx, d.run)
+	asked, err := d.requestsFor(ctx, d.run)
 	if err != nil {
 		return err
 	}
-	if asked && !d.run.Canceling {
+	d.pausing = asked.halt
+	if asked.cancel && !d.run.Canceling {
 		d.run.Canceling = true
 		d.step("%s is to end with the return of %s", d.run.Name(), d.run.Turn.Node)
 	}
 	switch {
 	case d.run.Canceling && d.isBeforeReboot():
-		d.failures, d.finished = nil, nil
 		return errCanceled
-	case d.failures != nil:
-		return haltError{d.failures}
+	case d.pausing && !d.hasTasks():
+		return pause("the administrator has asked for that")
 	case s.Manager.Cluster() != nil:
 		return haltf("the cluster %s", s.ClusterText())
 	case s.IsDisarmed():

@@ -7,15 +7,9 @@ import (
 
 	"pveha/hactl/drain/record"
 	"pveha/hactl/remedy"
+	"pveha/internal/ha"
 	"pveha/internal/store"
 )
-
-// maxDriverSilence is the age, in seconds, at which the record of a drain shows that its driver has died. A driver writes
-// it every 30 s, unless it is waiting for the answer of another program.
-const maxDriverSilence = 300
-
-// maxDriverStart is the same for a driver that has not begun yet.
-const maxDriverStart = 60
 
 func (s *Snapshot) readDrain(ctx context.Context, source Source) {
 	data := s.ReadFile(ctx, source, store.DrainFile)
@@ -28,27 +22,14 @@ func (s *Snapshot) readDrain(ctx context.Context, source Source) {
 	}
 }
 
-// DriverLost returns why the driver of the drain is known not to work on it any more, or "". A driver that reboots its
-// own node has the run's timeout to come back.
+// DriverLost returns why the run has lost its driver, or "". See [record.Record.Lapse].
 func (s *Snapshot) DriverLost() string {
 	r := s.Drain
-	if r == nil || !r.HasDriver() {
+	if r == nil || !s.Quorate { // the record may be stale
 		return ""
 	}
-	node := r.Driver.Node
-	switch silence := s.StatusAge(node, r.Driver.Seen); {
-	case r.RebootsDriver() && silence > int64(r.Options.Timeout):
-		return fmt.Sprintf("%s, which drives it, has not continued within %d s of its reboot", node, r.Options.Timeout)
-	case r.RebootsDriver(), !s.Quorate:
-		return ""
-	case !s.Online[node]:
-		return fmt.Sprintf("%s, which drives it, is offline", node)
-	case r.State == record.Requested && silence > maxDriverStart:
-		return fmt.Sprintf("pve-ha-drain.service has not started on %s", node)
-	case silence > maxDriverSilence:
-		return fmt.Sprintf("pve-ha-drain.service on %s has been silent for %d s", node, silence)
-	}
-	return ""
+	silence := ha.Epoch(s.StatusAge(r.Driver.Node, r.Driver.Seen))
+	return r.Lapse(silence - record.ClockTolerance)
 }
 
 // DrainReport describes a drain or a reboot of the cluster. Scripts read its JSON form.
@@ -65,6 +46,10 @@ type DrainReport struct {
 	Began         int64        `json:"began" doc:"When it began, in seconds since 1970."`
 	Reasons       []string     `json:"reasons" doc:"What it waits for, or why it is halted."`
 	FlaggedOSDs   []int        `json:"flagged_osds,omitempty" doc:"The OSDs on which it has set the flag noout; absent if there are none."`
+	Step          bool         `json:"step,omitempty" doc:"Whether it halts after each node; absent otherwise."`
+	Paused        bool         `json:"paused,omitempty" doc:"Whether it is halted by --step or --halt, and not by a failure; absent otherwise."`
+	Acceptable    []string     `json:"acceptable,omitempty" doc:"The names with which --accept overrules reasons for the halt; absent if there are none."`
+	Down          []ha.SID     `json:"down,omitempty" doc:"The {guests} that ran before it, and did not when it halted; absent if there are none."`
 	Text          string       `json:"text" doc:"The state in words."`
 	Remedy        string       `json:"remedy,omitempty" doc:"How to go on; absent while it runs, and when it is over."`
 	ResumeCommand string       `json:"resume_command,omitempty" doc:"The command that continues it; absent likewise."`
@@ -74,12 +59,16 @@ type DrainReport struct {
 
 // DrainState returns the run that is under way, or nil. One whose driver is lost is shown as halted.
 func (s *Snapshot) DrainState() *record.Record {
-	why := s.DriverLost()
-	if why == "" {
+	if s.Drain == nil || !s.Drain.HasDriver() {
 		return s.Drain
 	}
 	run := *s.Drain
-	run.State, run.Waiting = record.Halted, []string{why}
+	if why := s.DriverLost(); why != "" {
+		run.State, run.Waiting = record.Halted, []string{why}
+	}
+	if s.Quorate && !s.Online[run.Driver.Node] && !s.Drain.RebootsDriver() {
+		run.Waiting = []string{run.Driver.Node + ", which drives it, is offline"}
+	}
 	return &run
 }
 
@@ -97,6 +86,7 @@ func NewDrainReport(run *record.Record) *DrainReport {
 		Kind: run.Kind, State: run.State, Node: run.Turn.Node, Phase: run.Turn.Phase, Canceling: run.Canceling,
 		NodesDone: run.Done, NodesLeft: run.Left, Driver: run.Driver.Node, By: run.By, Began: int64(run.Began),
 		Reasons: run.Waiting, FlaggedOSDs: run.Turn.Flagged,
+		Step: run.Options.Step, Paused: run.Halt.Paused, Acceptable: run.Halt.Acceptable, Down: run.Halt.Down,
 	}
 	switch run.State {
 	case record.Requested, record.Running:
@@ -113,6 +103,9 @@ func NewDrainReport(run *record.Record) *DrainReport {
 	}
 	if len(r.Reasons) > 0 {
 		r.Text += ": " + strings.Join(r.Reasons, "; ")
+	}
+	if ignored := run.Turn.IgnoredGuests(); ignored != nil && r.State == record.Halted {
+		r.Text += "; HA ignores " + SomeOf(ignored) + " until the run continues"
 	}
 	if len(r.FlaggedOSDs) > 0 && r.State == record.Halted {
 		r.Text += "; the OSDs of " + r.Node + " keep the flag noout"

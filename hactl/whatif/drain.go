@@ -281,9 +281,10 @@ func (s *Model) startAtBoot(request DrainRequest) (sids []ha.SID) {
 	return sids
 }
 
-// HasLocalDisks reports whether a guest is known to have disks that a move from one node to another takes along.
-func (s *Model) HasLocalDisks(sid ha.SID, from, to string) bool {
-	d := Departure{SID: sid, Way: Live, Target: to}
-	s.addDisks(&d, from)
-	return d.LocalDisks
+// StoragesOf returns the storages that a guest on a node needs in order to start.
+func (s *Model) StoragesOf(sid ha.SID, node string) []string {
+	if s.needs == nil {
+		return nil
+	}
+	return s.needs.Storages(sid, node, false)
 }

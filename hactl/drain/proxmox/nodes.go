@@ -12,12 +12,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"pveha/hactl/drain"
 	"pveha/hactl/historyquery"
-	"pveha/internal/ha"
-	"pveha/internal/platform"
 	"pveha/internal/store"
 )
 
@@ -27,66 +24,6 @@ type Nodes struct {
 	// Peers returns the nodes of the cluster, for ssh.
 	Peers  func(ctx context.Context) ([]historyquery.Peer, error)
 	Owners store.Owners
-}
-
-// guestRow is an element of the API's lists of VMs and containers. A paused VM has the status "running" there.
-type guestRow struct {
-	ID     json.Number `json:"vmid"`
-	Status string      `json:"status"`
-	Lock   string      `json:"lock"`
-}
-
-// guestList is the list of one type of guests on one node.
-type guestList struct {
-	node string
-	kind store.GuestType
-	rows []guestRow
-	err  error
-}
-
-var sidPrefixes = map[store.GuestType]string{store.GuestQemu: "vm:", store.GuestLXC: "ct:"}
-
-// Guests implements [drain.Nodes]. It asks for all lists at once, and not for those that would be empty.
-func (n Nodes) Guests(ctx context.Context, nodes ...string) (map[ha.SID]drain.Guest, error) {
-	lists, err := n.listsWithGuests(ctx, nodes)
-	if err != nil {
-		return nil, err
-	}
-	var all sync.WaitGroup
-	for _, list := range lists {
-		all.Go(func() { list.rows, list.err = get[guestRow](ctx, n, list.node, string(list.kind)) })
-	}
-	all.Wait()
-	guests := map[ha.SID]drain.Guest{}
-	for _, list := range lists {
-		if list.err != nil {
-			return nil, platform.Errorf("cannot list the {guests} of %s: %w", list.node, list.err)
-		}
-		for _, row := range list.rows {
-			sid := ha.SID(sidPrefixes[list.kind] + row.ID.String())
-			guests[sid] = drain.Guest{Node: list.node, Running: row.Status != "stopped", Lock: row.Lock}
-		}
-	}
-	return guests, nil
-}
-
-func (n Nodes) listsWithGuests(ctx context.Context, nodes []string) (lists []*guestList, err error) {
-	owners, err := n.Owners.Guests(ctx)
-	if err != nil {
-		return nil, platform.Errorf("cannot list the {guests}: %w", err)
-	}
-	used := map[store.Guest]bool{}
-	for _, g := range owners.ByID {
-		used[store.Guest{Node: g.Node, Type: g.Type}] = true
-	}
-	for _, node := range nodes {
-		for _, kind := range []store.GuestType{store.GuestQemu, store.GuestLXC} {
-			if used[store.Guest{Node: node, Type: kind}] {
-				lists = append(lists, &guestList{node: node, kind: kind})
-			}
-		}
-	}
-	return lists, nil
 }
 
 // storageRow is an element of the API's list of storages. Even with the option enabled, the list has the storages that are

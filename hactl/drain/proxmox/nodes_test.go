@@ -2,6 +2,7 @@ package proxmox
 
 import (
 	"context"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,6 +24,8 @@ type owners map[uint32]store.Guest
 
 func (o owners) Guests(context.Context) (store.Guests, error) { return store.Guests{ByID: o}, nil }
 
+var guestOwners = owners{101: {Node: "node2", Type: store.GuestQemu}, 300: {Node: "node1", Type: store.GuestLXC}}
+
 // withPrograms returns node1 of a cluster on which pvesh and systemctl are shell scripts, and a function that returns their
 // calls. Its ssh passes the command to a local shell, after a login message.
 func withPrograms(t *testing.T, pvesh, systemctl string) (Nodes, func() string) {
@@ -39,7 +42,7 @@ func withPrograms(t *testing.T, pvesh, systemctl string) (Nodes, func() string) 
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	nodes := Nodes{
 		Local:  "node1",
-		Owners: owners{101: {Node: "node2", Type: store.GuestQemu}, 300: {Node: "node1", Type: store.GuestLXC}},
+		Owners: guestOwners,
 		Peers: func(context.Context) ([]historyquery.Peer, error) {
 			return []historyquery.Peer{{Name: "node2", Address: "192.0.2.2"}}, nil
 		},
@@ -57,13 +60,17 @@ case $2 in
 *qemu) echo '[{"name":"vm101","pid":561,"status":"running","vmid":101},{"lock":"suspended","status":"stopped","vmid":202}]' ;;
 *) echo '[{"lock":"backup","status":"stopped","type":"lxc","vmid":"300"}]' ;;
 esac`, "")
-		guests, err := nodes.Guests(t.Context(), "node1", "node2", "node3")
-		require.NoError(t, err)
+		guests := map[ha.SID]drain.Guest{}
+		for _, node := range []string{"node1", "node2", "node3"} {
+			listed, err := nodes.guests(t.Context(), node, store.Guests{ByID: guestOwners})
+			require.NoError(t, err)
+			maps.Copy(guests, listed)
+		}
 		require.Equal(t, map[ha.SID]drain.Guest{
-			"vm:101": {Node: "node2", Running: true}, "vm:202": {Node: "node2", Lock: "suspended"}, "ct:300": {Node: "node1", Lock: "backup"},
+			"vm:101": {Node: "node2", Name: "vm101", Running: true}, "vm:202": {Node: "node2", Lock: "suspended"}, "ct:300": {Node: "node1", Lock: "backup"},
 		}, guests)
 		require.ElementsMatch(t, []string{
-			"ssh root@192.0.2.2", "pvesh get /nodes/node2/qemu --output-format json", "pvesh get /nodes/node1/lxc --output-format json",
+			"ssh root@192.0.2.2", "pvesh get /nodes/node2/qemu --full 1 --output-format json", "pvesh get /nodes/node1/lxc --output-format json",
 		}, strings.Split(strings.TrimSpace(calls()), "\n"))
 	})
 	for name, test := range map[string]struct{ script, want string }{
@@ -73,7 +80,7 @@ esac`, "")
 	} {
 		t.Run(name+" is not an empty node", func(t *testing.T) {
 			nodes, _ := withPrograms(t, test.script, "")
-			_, err := nodes.Guests(t.Context(), "node1")
+			err := nodes.Inspect(t.Context(), "node1")["node1"].Err
 			require.ErrorContains(t, err, test.want)
 		})
 	}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"strings"
 	"syscall"
 
 	"pveha/hactl/drain"
@@ -25,13 +24,21 @@ func taskWords(task record.Task) []string {
 	case record.Migrate:
 	}
 	words := []string{"pvesh", "create", path + "/migrate", "--target", task.Target}
-	switch {
-	case task.SID.Type() != "vm":
-		return append(words, "--restart", "1")
-	case task.LocalDisks:
-		return append(words, "--online", "1", "--with-local-disks", "1")
+	if task.SID.Type() != "vm" {
+		words = append(words, "--restart", "1")
+		if task.Timeout > 0 {
+			words = append(words, "--timeout", fmt.Sprint(int64(task.Timeout)))
+		}
+		return words
 	}
-	return append(words, "--online", "1")
+	words = append(words, "--online", "1")
+	if task.LocalDisks {
+		words = append(words, "--with-local-disks", "1")
+	}
+	if task.Conntrack {
+		words = append(words, "--with-conntrack-state", "1")
+	}
+	return words
 }
 
 // Begin implements [drain.Nodes]. A signal or a broken pipe would abort the task, so it has its own session, and writes to
@@ -87,9 +94,7 @@ func tailOf(file *os.File) string {
 // resultOf interprets the output of a task that has ended. pvesh exits with 0 after a failed migration. It then prints only
 // "migration aborted" or "migration problems" as its error, and the cause is the first error in the log of the task.
 func resultOf(stdout, stderr string, exit error) drain.Result {
-	_, cause, _ := strings.Cut(stdout, " ERROR: ")
-	cause, _, _ = strings.Cut(cause, "\n")
-	text := cmp.Or(strings.TrimSpace(cause), lastLine(stderr))
+	text := cmp.Or(firstError(stdout), lastLine(stderr))
 	if text == "" && exit != nil {
 		text = exit.Error()
 	}

@@ -17,6 +17,9 @@ func (r *Record) Encode() []byte {
 	return append(data, '\n')
 }
 
+// ErrNewer means that a later release has written the record.
+var ErrNewer = errors.New("needs a newer release of pve-ha-go")
+
 // Parse reads a record. The error names the file.
 func Parse(file string, data []byte) (*Record, error) {
 	data = bytes.TrimPrefix(data, []byte("\uFEFF"))
@@ -26,8 +29,8 @@ func Parse(file string, data []byte) (*Record, error) {
 	if err := json.Unmarshal(data, &head); err != nil {
 		return nil, damaged(file, data, err)
 	}
-	if head.Version > Version {
-		return nil, fmt.Errorf("cannot read %s: it has format %d, which needs a newer release of pve-ha-go", file, head.Version)
+	if head.Version > latestVersion {
+		return nil, fmt.Errorf("cannot read %s: it has format %d, which %w", file, head.Version, ErrNewer)
 	}
 	r := &Record{}
 	if err := json.Unmarshal(data, r); err != nil {
@@ -59,7 +62,7 @@ var (
 // validate checks the values that choose what the driver does, or that become arguments of other programs.
 func (r *Record) validate() error {
 	switch {
-	case r.Version != Version:
+	case r.Version < firstVersion:
 		return errors.New("it has no version")
 	case r.Kind != Drain && r.Kind != Reboot:
 		return fmt.Errorf("%q is no kind of run", r.Kind)

@@ -58,7 +58,7 @@ func TestParse(t *testing.T) {
 		"cut off":         {beginning, "go-drain line 4: unexpected end"},
 		"a wrong type":    {strings.Replace(text, "1795296549,", `"today",`, 1), "go-drain line 7: "},
 		"no version":      {"{}", "it has no version"},
-		"a newer version": {`{"version": 2, "turn": []}`, "format 2, which needs a newer release"},
+		"a newer version": {`{"version": 3, "turn": []}`, "format 3, which needs a newer release"},
 		"another phase":   {strings.Replace(text, `"phase": "drain"`, `"phase": "nap"`, 1), `"nap" is no phase`},
 		"a bad node":      {strings.Replace(text, `"target": "node1"`, `"target": "-x y"`, 1), `"-x y" is no name of a node`},
 		"a bad guest":     {strings.Replace(text, `"vm:100"`, `"vm:../1"`, 1), `"vm:../1" is no guest`},

@@ -12,8 +12,12 @@ import (
 	"pveha/internal/ha"
 )
 
-// Version is the version of the stored form. It changes only if an earlier reader would misread it.
-const Version = 1
+// The versions of the stored form. A record has the lowest one whose readers do not misread it.
+const (
+	firstVersion = 1
+	// latestVersion adds the options Restart and Step. A driver that ignored them could crash VMs, or reboot the next node.
+	latestVersion = 2
+)
 
 // Kind is the command that has begun a run.
 type Kind string
@@ -69,9 +73,23 @@ type Record struct {
 	Turn Turn     `json:"turn"`
 	Left []string `json:"left,omitempty"` // the nodes after the current one
 
+	// Baseline is nil until the driver has looked at the cluster, and in a record of release 0.20.
+	Baseline *Baseline `json:"baseline,omitempty"`
+
+	Halt Halt `json:"halt,omitzero"`
 	// Waiting is what the driver waits for. If the run is halted, it has the reasons.
 	Waiting []string `json:"waiting,omitempty"`
 	Steps   []Step   `json:"steps,omitempty"` // the latest ones
+}
+
+// Halt has the details of a run that is halted.
+type Halt struct {
+	// Paused means that the administrator has asked for it, and that nothing has failed.
+	Paused bool `json:"paused,omitempty"`
+	// Acceptable has the names of the reasons that can be overruled.
+	Acceptable []string `json:"acceptable,omitempty"`
+	// Down has the guests that ran before the run, and did not when it halted.
+	Down []ha.SID `json:"down,omitempty"`
 }
 
 // Options are those of the command.
@@ -80,6 +98,23 @@ type Options struct {
 	CopyDisks bool     `json:"with_local_disks,omitempty"`
 	// Timeout is how many seconds the driver waits for something that makes no progress.
 	Timeout ha.Epoch `json:"timeout"`
+	// Restart has the VMs that are moved with a shutdown.
+	Restart []ha.SID `json:"restart,omitempty"`
+	// Step halts the run after each node.
+	Step bool `json:"step,omitempty"`
+	// Accept has the names of the objections that the administrator has overruled.
+	Accept []string `json:"accept,omitempty"`
+}
+
+// Accepts reports whether an objection is overruled.
+func (o Options) Accepts(name string) bool { return name != "" && slices.Contains(o.Accept, name) }
+
+// Version returns the version of a record with these options.
+func (o Options) Version() int {
+	if o.Step || len(o.Restart) > 0 {
+		return latestVersion
+	}
+	return firstVersion
 }
 
 // Driver identifies the process that may write the record.
@@ -120,7 +155,7 @@ const (
 	Start    Action = "start"
 )
 
-// Task is a task of Proxmox VE for a guest outside HA.
+// Task is a task of Proxmox VE for a guest that HA does not manage at that time.
 type Task struct {
 	Action Action `json:"action"`
 	SID    ha.SID `json:"sid"`
@@ -128,7 +163,9 @@ type Task struct {
 
 	Target     string   `json:"target,omitempty"`      // of a migration
 	LocalDisks bool     `json:"local_disks,omitempty"` // the migration may take local disks along
-	Timeout    ha.Epoch `json:"timeout,omitempty"`     // of a shutdown
+	Timeout    ha.Epoch `json:"timeout,omitempty"`     // of a shutdown, also that of a container for its migration
+	// Conntrack means that a live migration takes the state of the firewall's connections along.
+	Conntrack bool `json:"conntrack,omitempty"`
 	// Runs means that the guest is to run afterwards.
 	Runs bool `json:"runs,omitempty"`
 }
@@ -143,10 +180,27 @@ type Guest struct {
 	Mark    string `json:"mark,omitempty"`
 	Managed bool   `json:"ha,omitempty"`
 	// Target is the node to which it is moved. For a guest in HA it is "" until the master has moved it.
-	Target  string `json:"target,omitempty"`
-	Stopped bool   `json:"stopped,omitempty"`
+	Target string `json:"target,omitempty"`
+	// Stopped means that it is shut down until the return of the node.
+	Stopped bool `json:"stopped,omitempty"`
 	// DefaultState means that the HA entry had no state before the guest was stopped, so the return removes it again.
 	DefaultState bool `json:"default_state,omitempty"`
+	// Ignored means that the run has given its HA entry the state "ignored", in order to act on the guest itself.
+	Ignored bool `json:"ignored,omitempty"`
+	// Commanded means that it has left by a command, so that the end of the maintenance does not bring it back.
+	Commanded bool `json:"commanded,omitempty"`
+	// InTransit means that a move by the run has not been seen to end with a running guest. If the guest is down, the run
+	// starts it.
+	InTransit bool `json:"in_transit,omitempty"`
+	// Excused means that it need not run any more, because somebody else has stopped it or has accepted that it is down.
+	Excused bool `json:"excused,omitempty"`
+
+	// Agent means that its guest agent answered before the drain, and Healthy that it passed the check of a health policy.
+	Agent   bool `json:"agent,omitempty"`
+	Healthy bool `json:"healthy,omitempty"`
+	// Unready means that it has been moved or started, and has not been found ready since. Booted tells the two apart.
+	Unready bool `json:"unready,omitempty"`
+	Booted  bool `json:"booted,omitempty"`
 }
 
 // Step is a line of the progress.
@@ -188,6 +242,16 @@ func (t *Turn) Note(g Guest) {
 		return
 	}
 	t.Guests = append(t.Guests, g)
+}
+
+// IgnoredGuests returns the guests whose HA entry the run has set to "ignored".
+func (t *Turn) IgnoredGuests() (sids []ha.SID) {
+	for _, g := range t.Guests {
+		if g.Ignored {
+			sids = append(sids, g.SID)
+		}
+	}
+	return sids
 }
 
 // HasDriver reports whether a driver should be working on the run.

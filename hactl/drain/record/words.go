@@ -2,6 +2,7 @@ package record
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"pveha/internal/ha"
@@ -49,14 +50,37 @@ func (r *Record) ForgetCommand() string { return "ha-manager node return " + r.T
 
 // Remedy says how to go on with a run that has no driver.
 func (r *Record) Remedy() string {
+	resume, cancel := platform.Command(r.ResumeCommand()), platform.Command(r.CancelCommand())
+	var text string
 	switch {
 	case r.State == Drained:
-		return platform.Command(r.CancelCommand()) + platform.Text(" brings its {guests} back")
+		return cancel + platform.Text(" brings its {guests} back")
+	case r.Halt.Paused && r.Canceling:
+		return "Continue with " + resume
+	case r.Halt.Paused:
+		return fmt.Sprintf("Continue with %s, or end it with %s", resume, cancel)
 	case r.Canceling || r.Turn.Phase == Returning:
-		return fmt.Sprintf("Remove the cause, then run %s. If that is not possible, %s ends the run as it is",
-			platform.Command(r.ResumeCommand()), platform.Command(r.ForgetCommand()))
+		text = fmt.Sprintf("Remove the cause, then run %s. If that is not possible, %s ends the run as it is",
+			resume, platform.Command(r.ForgetCommand()))
+	default:
+		text = fmt.Sprintf("Remove the cause, then run %s, or undo it with %s", resume, cancel)
 	}
-	return fmt.Sprintf("Remove the cause, then run %s, or undo it with %s", platform.Command(r.ResumeCommand()), platform.Command(r.CancelCommand()))
+	if len(r.Halt.Acceptable) > 0 {
+		text += ". If you know that it does no harm, continue with the option --accept " + strings.Join(r.Halt.Acceptable, ",")
+	}
+	return text
+}
+
+// Explain returns what the run has done to the HA entry of a guest, if anything.
+func (r *Record) Explain(sid ha.SID) []string {
+	switch g := r.Turn.Guest(sid); {
+	case g == nil:
+	case g.Stopped:
+		return []string{fmt.Sprintf("%s has shut it down, and starts it again when %s returns", r.Name(), r.Turn.Node)}
+	case g.Ignored:
+		return []string{r.Name() + " has set it to 'ignored' in order to shut it down and start it, and restores its state afterwards"}
+	}
+	return nil
 }
 
 // ManualSteps lists what an administrator has to do to return the current node without a driver. Some of it may have been
@@ -74,17 +98,39 @@ func (r *Record) ManualSteps() (steps []string) {
 		steps = append(steps, "ha-manager crm-command node-maintenance disable "+turn.Node)
 	}
 	for _, g := range turn.Guests {
-		switch {
-		case g.Stopped && g.Managed:
+		steps = append(steps, r.manualStepsFor(g)...)
+	}
+	return steps
+}
+
+func (r *Record) manualStepsFor(g Guest) (steps []string) {
+	node := r.Turn.Node
+	isAway := g.Target != ""
+	restarts := g.SID.Type() == "vm" && slices.Contains(r.Options.Restart, g.SID)
+	if g.Managed {
+		if g.Stopped || g.Ignored {
 			steps = append(steps, fmt.Sprintf("ha-manager set %s --state started", g.SID))
-		case g.Stopped:
-			steps = append(steps, fmt.Sprintf("pvesh create %s/status/start", APIPath(turn.Node, g.SID)))
-		case g.Managed:
-		case g.SID.Type() == "vm":
-			steps = append(steps, fmt.Sprintf("pvesh create %s/migrate --target %s --online 1", APIPath(g.Target, g.SID), turn.Node))
-		default:
-			steps = append(steps, fmt.Sprintf("pvesh create %s/migrate --target %s --restart 1", APIPath(g.Target, g.SID), turn.Node))
 		}
+		switch {
+		case isAway && restarts:
+			steps = append(steps, fmt.Sprintf("ha-manager relocate %s %s", g.SID, node))
+		case isAway && g.Commanded:
+			steps = append(steps, fmt.Sprintf("ha-manager migrate %s %s", g.SID, node))
+		}
+		return steps
+	}
+	migrate := fmt.Sprintf("pvesh create %s/migrate --target %s", APIPath(g.Target, g.SID), node)
+	switch {
+	case !isAway:
+	case restarts:
+		steps = append(steps, fmt.Sprintf("pvesh create %s/status/shutdown", APIPath(g.Target, g.SID)), migrate)
+	case g.SID.Type() == "vm":
+		steps = append(steps, migrate+" --online 1")
+	default:
+		steps = append(steps, migrate+" --restart 1")
+	}
+	if g.Stopped || g.InTransit || isAway && restarts {
+		steps = append(steps, fmt.Sprintf("pvesh create %s/status/start", APIPath(node, g.SID)))
 	}
 	return steps
 }

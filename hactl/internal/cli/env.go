@@ -71,8 +71,6 @@ type Predictor interface {
 	Maintain(node string) (*whatif.Report, error)
 	Reboot(node string, policy ha.ShutdownPolicy) (*whatif.Report, error)
 	Change(c whatif.Config) (*whatif.Report, error)
-	Return(request whatif.ReturnRequest) (*whatif.Drain, error)
-	Unchecked(node string) []string
 	OutsideHA(node string) whatif.Unmanaged
 	Imbalance() (imbalance float64, known bool)
 }

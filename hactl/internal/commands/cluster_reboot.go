@@ -21,8 +21,8 @@ var rebootCommand = cmdline.Command{
 	Words: "cluster reboot", Family: cli.FamilyOwn, New: true, Action: cli.Writer(clusterReboot),
 	Brief: "drain, reboot and return each node in turn",
 	Help: "Reboot the nodes one after the other. Each is checked, drained, checked again and rebooted, and then gets its {guests} back." +
-		" This node is the last. The work continues if the command is interrupted, and halts at any failure. Exit status 1 means that" +
-		" the plan is blocked, or that the run has halted.",
+		" This node is the last. The work continues if the command is interrupted, and halts as soon as anything is worse than before." +
+		" Exit status 1 means that the plan is blocked, or that the run has halted.",
 	Options: slices.Concat(drainOptions, []cmdline.Option{
 		{
 			Name: "nodes", Kind: cmdline.String, TypeText: "<node>{,<node>}*", List: true, Check: cli.CheckNode, Complete: cli.CompleteNode,
@@ -31,8 +31,10 @@ var rebootCommand = cmdline.Command{
 		{Name: "yes", Kind: cmdline.Boolean, Help: "Begin immediately. Otherwise a call from a terminal waits 10 seconds so that it can be canceled."},
 		{
 			Name: "resume", Kind: cmdline.Boolean,
-			Help: "Continue a run that has halted, or show the progress of one that is running. --stop, --with-local-disks and --timeout can be added.",
+			Help: "Continue a run that has halted, or show the progress of one that is running. The options of a run, except --nodes, can be added.",
 		},
+		{Name: "step", Kind: cmdline.Boolean, Help: "Halt after each node, for your own checks. '--resume --step 0' ends that."},
+		{Name: "halt", Kind: cmdline.Boolean, Help: "Halt the run before its next step, also that of 'node drain' or 'node return'."},
 		{Name: "cancel", Kind: cmdline.Boolean, Help: "Let the running migrations or the reboot end, return the current node, and reboot no other."},
 		{Name: "status", Kind: cmdline.Boolean, Help: "Show the current or the last run, also that of 'node drain'."},
 		{Name: "driver", Kind: cmdline.String, Enum: []string{"run", "ended"}, Help: "Only for pve-ha-drain.service, which does the work."},
@@ -41,8 +43,9 @@ var rebootCommand = cmdline.Command{
 
 // rebootModes has the options that go with each of the options that do not begin a run.
 var rebootModes = map[string][]string{
-	"resume": {"stop", "with-local-disks", "timeout", "detach", "yes"},
-	"cancel": {"timeout", "detach", "yes"},
+	"resume": {"stop", "restart", "with-local-disks", "accept", "step", "timeout", "detach", "yes"},
+	"halt":   {"detach", "yes"},
+	"cancel": {"restart", "with-local-disks", "accept", "timeout", "detach", "yes"},
 	"status": {},
 	"driver": {},
 }
@@ -81,6 +84,8 @@ func clusterReboot(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		switch {
 		case err != nil:
 			return err
+		case mode == "halt":
+			return d.halt(ctx, s)
 		case s.Drain == nil && mode == "":
 			return d.beginReboot(ctx, s)
 		case s.Drain == nil:
@@ -139,11 +144,42 @@ func (d *drainer) resumeReboot(ctx context.Context, s *snapshot.Snapshot) error 
 
 // join follows a run whose driver is working, unless the call would change its options.
 func (d *drainer) join(ctx context.Context, run *record.Record, options record.Options) error {
-	if slices.Equal(run.Options.Stop, options.Stop) && run.Options.CopyDisks == options.CopyDisks {
-		return d.follow(ctx, run, 0)
+	if err := requireSameOptions(run, options); err != nil {
+		return err
 	}
-	return fmt.Errorf("%s is running, and takes new options only when it has halted: 'systemctl stop pve-ha-drain' on %s halts it",
-		run.Name(), run.Driver.Node)
+	return d.follow(ctx, run, 0)
+}
+
+// halt asks the driver to halt, and waits for that. A driver whose node is away finds the request when it is back.
+func (d *drainer) halt(ctx context.Context, s *snapshot.Snapshot) error {
+	run := s.DrainState()
+	if run == nil {
+		fmt.Fprintln(d.Stdio.Out, "no drain or reboot is running")
+		return nil
+	}
+	d.note(run)
+	if run.HasDriver() {
+		if err := d.env.AskToHalt(ctx, run); err != nil {
+			return err
+		}
+		d.env.Log(run.Turn.Node, fmt.Sprintf("%s asks for a halt of %s", d.User(), run.Name()))
+		fmt.Fprintf(d.Stdio.Out, "%s halts before its next step\n", run.Name())
+		if run.Turn.Phase == record.Rebooting {
+			fmt.Fprintf(d.Stdio.Out, "the reboot of %s has already been ordered\n", run.Turn.Node)
+		} else {
+			fmt.Fprintln(d.Stdio.Out, runningTasksNote)
+		}
+		if d.params.Flag("detach") || !isDriven(s) {
+			return nil
+		}
+		if _, err := d.watch(ctx, run, run.LastStep()); err != nil {
+			return err
+		}
+	}
+	var p cmdline.Page
+	addState(&p, d.answer.Run)
+	fmt.Fprint(d.Stdio.Out, p.String())
+	return nil
 }
 
 // drive is the process of pve-ha-drain.service. Its output goes to the journal.

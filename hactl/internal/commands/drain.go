@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/drain"
@@ -18,30 +17,6 @@ import (
 	"pveha/internal/history"
 	"pveha/internal/store"
 )
-
-// The values of --timeout for a drain, in seconds.
-const (
-	defaultDrainTimeout = 900
-	leastDrainTimeout   = 10
-)
-
-var (
-	drainTimeoutOption = secondsOption("timeout", leastDrainTimeout, defaultDrainTimeout,
-		"Halt after this time without progress. A migration that is running counts as progress.")
-	detachOption = cmdline.Option{Name: "detach", Kind: cmdline.Boolean, Help: "Exit as soon as the work has begun, instead of showing its progress."}
-)
-
-// drainOptions belong to "node drain" and "cluster reboot".
-var drainOptions = []cmdline.Option{
-	{
-		Name: "stop", Kind: cmdline.String, TypeText: "<vmid>{,<vmid>}*", List: true, Check: cli.CheckSIDOrVMID, Complete: cli.CompleteSID,
-		Help: "{Guests} that are shut down instead of being moved, and started again when their node returns.",
-	},
-	{Name: "with-local-disks", Kind: cmdline.Boolean, Help: "Allow moves that copy local disks."},
-	{Name: "dry-run", Kind: cmdline.Boolean, Help: "Change nothing, but make all checks and show the plan."},
-	drainTimeoutOption,
-	detachOption,
-}
 
 var drainCommands = []cmdline.Command{
 	{
@@ -55,9 +30,10 @@ var drainCommands = []cmdline.Command{
 	{
 		Words: "node return", Family: cli.FamilyOwn, New: true, Action: cli.Writer(returnNode), Args: []string{"node"},
 		Brief: "bring its {guests} back",
-		Help:  "Undo 'node drain': wait for the node, its storages and its Ceph daemons, end its maintenance, and bring its {guests} back.",
+		Help: "Undo 'node drain': check that the node works as before, end its maintenance, and bring its {guests} back. Exit status 0" +
+			" means that all which ran before the drain run again.",
 		Options: []cmdline.Option{
-			cli.NodeArg(cli.NodeHelp, cli.CompleteNode), drainTimeoutOption, detachOption,
+			cli.NodeArg(cli.NodeHelp, cli.CompleteNode), restartOption, localDisksOption, acceptOption, drainTimeoutOption, detachOption,
 			{
 				Name: "forget", Kind: cmdline.Boolean,
 				Help: "End a drain or a reboot of the cluster without the return, for a node that will not come back. It lists what is left to do.",
@@ -141,39 +117,25 @@ func (d *drainer) look(ctx context.Context) (*snapshot.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.Fault(store.DrainFile); err != nil {
+	switch err := s.Fault(store.DrainFile); {
+	case errors.Is(err, record.ErrNewer):
 		return nil, err
+	case err != nil:
+		return nil, unreadableRunError{err}
 	}
 	return s, nil
+}
+
+// unreadableRunError means that the record of the run is damaged.
+type unreadableRunError struct{ cause error }
+
+func (e unreadableRunError) Error() string {
+	return e.cause.Error() + "; correct it, or end the run with 'ha-manager node return NODE --forget'"
 }
 
 // isDriven reports whether a driver is working on the run. While the driver's own node reboots, another node may take over.
 func isDriven(s *snapshot.Snapshot) bool {
 	return s.Drain != nil && s.Drain.HasDriver() && s.DriverLost() == "" && s.Online[s.Drain.Driver.Node]
-}
-
-// options returns the options of a run, with those of this call added.
-func (d *drainer) options(ctx context.Context, old *record.Record) (record.Options, error) {
-	options := record.Options{Timeout: defaultDrainTimeout}
-	if old != nil {
-		options = old.Options
-	}
-	options.Timeout = secondsOf(d.params, "timeout", options.Timeout)
-	options.CopyDisks = options.CopyDisks || d.params.Flag("with-local-disks")
-	options.Stop = slices.Clone(options.Stop)
-	for _, text := range cfgparse.SplitList(d.params.Get("stop")) {
-		id, err := d.ServiceID(ctx, text)
-		if err == nil {
-			err = checkGuest(ctx, d.Query, id)
-		}
-		if err != nil {
-			return options, fmt.Errorf("--stop %s: %w", text, err)
-		}
-		options.Stop = append(options.Stop, id.SID)
-	}
-	slices.Sort(options.Stop)
-	options.Stop = slices.Compact(options.Stop)
-	return options, nil
 }
 
 // plan shows the plan for some nodes. It fails if something blocks it.
@@ -184,7 +146,7 @@ func (d *drainer) plan(ctx context.Context, nodes, offline []string, options rec
 	}
 	plan.Offline, d.answer.Plan = offline, plan
 	if d.params.Format() == cmdline.Text {
-		fmt.Fprint(d.Stdio.Out, planText(plan, d.params.Flag("dry-run")))
+		fmt.Fprint(d.Stdio.Out, planText(plan, options, d.params.Flag("dry-run")))
 	}
 	if !plan.Possible {
 		fmt.Fprintln(d.Stdio.Err, "the plan is blocked")
@@ -267,7 +229,10 @@ func returnNode(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 			return err
 		}
 		s, err := d.look(ctx)
+		unreadable, isUnreadable := errors.AsType[unreadableRunError](err)
 		switch {
+		case isUnreadable && p.Flag("forget"):
+			return d.forgetUnreadable(ctx, node, unreadable)
 		case err != nil:
 			return err
 		case s.Drain == nil:
@@ -318,18 +283,22 @@ func (d *drainer) returnUndrained(ctx context.Context, s *snapshot.Snapshot, nod
 // cancel ends the run with the return of its current node.
 func (d *drainer) cancel(ctx context.Context, s *snapshot.Snapshot) error {
 	old := s.Drain
+	options, err := d.options(ctx, old)
+	if err != nil {
+		return err
+	}
 	if isDriven(s) {
+		if err := requireSameOptions(old, options); err != nil {
+			return err
+		}
 		if err := d.env.AskToCancel(ctx, old); err != nil {
 			return err
 		}
 		d.env.Log(old.Turn.Node, fmt.Sprintf("%s asks for the return of %s, which ends %s", d.User(), old.Turn.Node, old.Name()))
 		asked := *old
 		asked.Canceling = true
+		fmt.Fprintln(d.Stdio.Out, runningTasksNote)
 		return d.follow(ctx, &asked, old.LastStep())
-	}
-	options, err := d.options(ctx, old)
-	if err != nil {
-		return err
 	}
 	return d.handOver(ctx, old, func(ctx context.Context) (*record.Record, error) {
 		return d.env.Cancel(ctx, s, old, options, d.User())
@@ -344,12 +313,30 @@ func (d *drainer) forget(ctx context.Context, s *snapshot.Snapshot) error {
 	d.note(run)
 	d.answer.ManualSteps = run.ManualSteps()
 	fmt.Fprintln(d.Stdio.Out, d.answer.Run.Text)
+	if down := run.Halt.Down; down != nil {
+		fmt.Fprintf(d.Stdio.Out, "Not running when it halted: %s\n", ha.Some(down, len(down)))
+	}
 	if len(d.answer.ManualSteps) > 0 {
 		fmt.Fprintf(d.Stdio.Out, "If %s comes back, these commands return it:\n", run.Turn.Node)
 	}
 	for _, command := range d.answer.ManualSteps {
 		fmt.Fprintln(d.Stdio.Out, "    "+command)
 	}
+	return nil
+}
+
+func (d *drainer) forgetUnreadable(ctx context.Context, node string, unreadable unreadableRunError) error {
+	if err := d.CheckNode(ctx, node); err != nil {
+		return err
+	}
+	if err := d.env.ForgetUnreadable(ctx); err != nil {
+		return err
+	}
+	d.env.Log(node, fmt.Sprintf("%s ends a run whose record is damaged: %v", d.User(), unreadable.cause))
+	var p cmdline.Page
+	p.Say("The damaged record is now %s. Nothing else was changed: 'ha-manager node return %s' ends the maintenance, and"+
+		" 'ha-manager history' shows what the run had moved, shut down or flagged in Ceph.", snapshot.Path(store.LastDrainFile), node)
+	fmt.Fprint(d.Stdio.Out, p.String())
 	return nil
 }
 

@@ -1,100 +1,20 @@
 package commands
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"pveha/hactl/cmdline"
-	"pveha/hactl/drain"
 	"pveha/hactl/drain/record"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
-	"pveha/hactl/whatif"
-	"pveha/internal/platform"
 	"pveha/internal/store"
 )
 
-// planText formats a plan for display.
-func planText(plan *drain.Plan, dryRun bool) string {
-	var p cmdline.Page
-	var departures []whatif.Departure
-	for i, turn := range plan.Nodes {
-		if i > 0 {
-			p.WriteString("\n")
-		}
-		addTurn(&p, turn)
-		departures = append(departures, turn.Guests...)
-	}
-	p.WriteString("\n")
-	if len(plan.Offline) > 0 {
-		p.Say("Offline, and so left out: %s.", strings.Join(plan.Offline, ", "))
-	}
-	switch {
-	case !plan.Possible:
-		p.Say("Nothing was changed.%s", waysOut(departures))
-	case dryRun:
-		p.Say("Nothing blocks this plan. Nothing was changed.")
-	}
-	return p.String()
-}
-
-func addTurn(p *cmdline.Page, turn drain.NodePlan) {
-	switch {
-	case len(turn.Guests) > 0:
-		p.Say("Plan for %s:", turn.Node)
-	case len(turn.Blockers) > 0:
-		p.Say("Plan for %s: nothing to move is known.", turn.Node)
-	default:
-		p.Say("%s", platform.Sprintf("Plan for %s: no {guest} runs there.", turn.Node))
-	}
-	rows := [][]string{{"guest", "in HA", "to", "how"}}
-	for _, d := range turn.Guests {
-		target, how := d.Target, wayTexts[d.Way]
-		if len(d.Copies) > 0 {
-			how += ", with a copy of its disks"
-		}
-		if d.Blocked != "" {
-			target, how = "", "blocked"
-		}
-		rows = append(rows, []string{string(d.SID), map[bool]string{true: "yes", false: "no"}[d.Managed], cmp.Or(target, "-"), how})
-	}
-	p.Columns(rows)
-	p.List("Blocked", turn.Blockers)
-	notes := slices.Clone(turn.Risks)
-	if len(turn.StartAtBoot) > 0 {
-		notes = append(notes, snapshot.SomeOf(turn.StartAtBoot)+": stopped now, but the setting onboot starts it at the next boot")
-	}
-	if !turn.Ceph.Empty() {
-		notes = append(notes, "these Ceph daemons stop with the node: "+strings.Join(turn.Ceph.Names(), ", "))
-	}
-	p.List("Notes", notes)
-}
-
-var wayTexts = map[whatif.Way]string{whatif.Live: "live", whatif.Restart: "with a restart", whatif.Stop: "shut down until the node returns"}
-
-// waysOut names the options that would let the blocked guests leave.
-func waysOut(departures []whatif.Departure) string {
-	var ids []string
-	copies := false
-	for _, d := range departures {
-		if d.Blocked != "" && d.Way != whatif.Stop {
-			ids, copies = append(ids, d.SID.Name()), copies || len(d.Copies) > 0
-		}
-	}
-	if ids == nil {
-		return ""
-	}
-	text := platform.Sprintf(" With '--stop %s', the blocked {guests} are shut down instead.", strings.Join(ids, ","))
-	if copies {
-		text += " With --with-local-disks, local disks are copied."
-	}
-	return text
-}
+// runningTasksNote is for a request that has to wait for the driver.
+const runningTasksNote = "migrations that have begun end first; to abort one, stop its task in the web interface"
 
 // follow prints the steps after a given one until the run needs no driver any more. It fails unless the run has reached what
 // the command has asked for.
@@ -104,6 +24,15 @@ func (d *drainer) follow(ctx context.Context, asked *record.Record, shown int) e
 		fmt.Fprintf(d.Stdio.Out, "%s runs on %s; 'ha-manager cluster reboot --status' shows its progress\n", asked.Name(), asked.Driver.Node)
 		return nil
 	}
+	run, err := d.watch(ctx, asked, shown)
+	if err != nil {
+		return err
+	}
+	return d.conclude(asked, run)
+}
+
+// watch prints the steps after a given one, and returns the run once it needs no driver, or this node reboots.
+func (d *drainer) watch(ctx context.Context, asked *record.Record, shown int) (*record.Record, error) {
 	var run *record.Record
 	err := WaitAtMost(ctx, d.Query, nil, func(s *snapshot.Snapshot, _ time.Duration) (p Progress) {
 		var err error
@@ -121,11 +50,34 @@ func (d *drainer) follow(ctx context.Context, asked *record.Record, shown int) e
 		p.Done = !run.HasDriver() || run.RebootsDriver() && run.Driver.Node == d.Host.Node() && !asked.RebootsDriver()
 		return p
 	})
+	if err != nil && ctx.Err() != nil {
+		fmt.Fprint(d.Stdio.Err, interruptedText(asked))
+	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	d.note(run)
-	return d.conclude(asked, run)
+	return run, nil
+}
+
+// interruptedText says what goes on after the command has been interrupted.
+func interruptedText(run *record.Record) string {
+	var p cmdline.Page
+	consequence := ""
+	if run.Kind == record.Reboot && !run.Canceling {
+		consequence = ", and further nodes will be rebooted"
+	}
+	p.Say("Only this command has ended: %s continues%s. 'ha-manager cluster reboot --halt' halts it, and '%s' ends it.",
+		run.Name(), consequence, run.CancelCommand())
+	return p.String()
+}
+
+// addState adds the state of a run, and how to go on.
+func addState(p *cmdline.Page, report *snapshot.DrainReport) {
+	p.Say("Now %s.", report.Text)
+	if report.Remedy != "" {
+		p.Say("%s.", report.Remedy)
+	}
 }
 
 var errRunVanished = errors.New("the record of the run has been removed")
@@ -159,7 +111,8 @@ func (d *drainer) conclude(asked, run *record.Record) error {
 	var p cmdline.Page
 	switch report := d.answer.Run; {
 	case run.HasDriver():
-		p.Say("This node reboots now, and continues after its boot. 'ha-manager cluster reboot --status' on any node shows the result.")
+		p.Say("This node reboots now, and continues after its boot. The run has not ended yet:" +
+			" 'ha-manager cluster reboot --status' on any node shows the result.")
 		fmt.Fprint(d.Stdio.Out, p.String())
 		return nil
 	case wantsDrained && run.State == record.Drained:
@@ -201,10 +154,7 @@ func (d *drainer) showRun(ctx context.Context) error {
 		p.Item(time.Unix(int64(step.Time), 0).In(s.Now.Location()).Format("Jan _2 15:04:05 "), step.Text)
 	}
 	p.WriteString("\n")
-	p.Say("Now %s.", d.answer.Run.Text)
-	if remedy := d.answer.Run.Remedy; remedy != "" {
-		p.Say("%s.", remedy)
-	}
+	addState(&p, d.answer.Run)
 	if d.params.Format() == cmdline.Text {
 		fmt.Fprint(d.Stdio.Out, p.String())
 	}

@@ -24,6 +24,9 @@ func (e *ExplainReport) addOutlook(s *snapshot.Snapshot, predictor cli.Predictor
 	if run := s.Drain; run != nil && run.Turn.Maintenance {
 		e.NoteDrain(run.Turn.Node)
 	}
+	if run := s.Drain; run != nil {
+		e.Because = append(e.Because, run.Explain(e.SID)...)
+	}
 	model, _ := predictor.(*whatif.Model)
 	if !s.IsOnline(e.Node) {
 		if losses := outlook.Losses(s, func() *whatif.Model { return model }); isForeseen(losses, e.SID) {

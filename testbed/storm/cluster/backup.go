@@ -30,6 +30,7 @@ func (n *Node) BackUp(hook time.Duration) {
 		return
 	}
 	job := n.Start(nameBackup, func(p *Process) {
+		defer p.BeginTask(n, TaskBackup, "").End(true)
 		for _, sid := range vms {
 			Agent{p}.backUp(sid, hook)
 			hook = 0

@@ -46,6 +46,8 @@ type Cluster struct {
 	// SwitchoverFaults holds, by guest, how long pmxcfs stops on the source at the switch-over of
 	// the next live migration.
 	SwitchoverFaults map[ha.SID]time.Duration
+	// MigrationCrashes holds, by guest, how its next live migration crashes it.
+	MigrationCrashes map[ha.SID]MigrationCrash
 	Fencing          fence.Config
 	trigger          *trigger // nil: none
 	Locks            locks
@@ -133,6 +135,7 @@ func New(h *scenario.Scenario) (*Cluster, error) {
 	c.Locks.c, c.notifier.c = c, c
 	c.HeldByAdmin = map[ha.SID]bool{}
 	c.SwitchoverFaults = map[ha.SID]time.Duration{}
+	c.MigrationCrashes = map[ha.SID]MigrationCrash{}
 	c.Paused, c.ForeignMigration = map[ha.SID]bool{}, map[ha.SID]bool{}
 	var err error
 	settings := h.CorosyncSettings()

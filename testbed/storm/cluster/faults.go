@@ -127,7 +127,9 @@ func (c *Cluster) EndFaults() {
 	c.FaultFree = true
 	c.SetLinks(nil)
 	clear(c.SwitchoverFaults)
+	clear(c.MigrationCrashes)
 	for _, n := range c.Nodes {
+		n.BootsWithoutLink = 0
 		n.endFaults()
 	}
 }

@@ -191,6 +191,7 @@ func (a Agent) Start(sid ha.SID, _ bool) error {
 	if err := a.unlocked(sid); err != nil {
 		return err
 	}
+	task := a.BeginTask(a.Host, TaskStart, sid)
 	a.take(startTime)
 	a.Host.Disks.await(a.Process)
 	if c := a.Host.Cluster; c.Loop.Now() < c.StartsFail[sid] {
@@ -198,6 +199,7 @@ func (a Agent) Start(sid ha.SID, _ bool) error {
 	} else if !a.fails() {
 		a.Host.RunGuest(sid)
 	}
+	task.End(a.Host.HasProcess(sid))
 	return nil
 }
 
@@ -210,6 +212,8 @@ func (a Agent) Shutdown(sid ha.SID, timeout string) error {
 }
 
 func (a Agent) stop(sid ha.SID, timeout string) error {
+	task := a.BeginTask(a.Host, TaskStop, sid)
+	defer func() { task.End(!a.Host.HasProcess(sid)) }()
 	d := a.duration(stopTime)
 	if limit, err := strconv.Atoi(timeout); err == nil {
 		d = min(d, time.Duration(limit+1)*time.Second)

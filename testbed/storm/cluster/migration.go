@@ -41,11 +41,13 @@ type Migration struct {
 	To    *Node
 	boots int // of the target
 	// ownNetwork means that it does not use the links of corosync.
-	ownNetwork bool
-	Paused     bool      // the administrator had paused the VM
-	over       bool      // the task has ended, or has given up
-	Source     *Instance // nil if the guest does not run
-	Receiver   *IdleQEMU // nil if the guest does not run
+	ownNetwork  bool
+	Paused      bool      // the administrator had paused the VM
+	over        bool      // the task has ended, or has given up
+	Source      *Instance // nil if the guest does not run
+	Receiver    *IdleQEMU // nil if the guest does not run
+	task        *Task
+	hasProblems bool // a step has failed after the configuration was moved
 }
 
 // Migrate implements [action.Agent]. The task outlives the worker.
@@ -69,7 +71,9 @@ func (a Agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptio
 	n.Start("task", func(p *Process) {
 		p.peer, p.moves = to, sid
 		m := &Migration{Agent: Agent{p}, SID: sid, To: to, boots: to.Boots, ownNetwork: p.rand.IntN(2) == 0}
-		moved = m.run(online)
+		m.task = p.BeginTask(n, TaskMigrate, sid)
+		moved = m.awaitReplication() && m.run(online)
+		m.task.End(moved && !m.hasProblems)
 		m.over = true
 		delete(n.Tasks, sid)
 	})
@@ -92,6 +96,9 @@ func (m *Migration) connected() bool {
 
 func (m *Migration) run(online bool) (moved bool) {
 	if !m.connected() || m.WriteLock(m.SID, ha.LockMigrate) != nil {
+		if lock := m.Host.lockOfGuest(m.SID); lock != "" {
+			m.task.Error = fmt.Sprintf("VM is locked (%s)", lock)
+		}
 		m.Printf("err migration of %s aborted", m.SID)
 		return false
 	}
@@ -110,11 +117,14 @@ func (m *Migration) run(online bool) (moved bool) {
 	m.step("its configuration has moved")
 	if online {
 		m.Pause(resumeDelay)
+		m.crashAt(CrashAtResume, m.To)
 		m.resumeOnTarget()
+		m.hasProblems = m.To.Guests[m.SID] == nil
 		m.step("the target was told to resume")
 		m.Pause(m.upTo(cleanupTime))
 		m.Host.EndGuest(m.SID, "ends on its source")
 		m.step("its source has ended")
+		m.crashAt(CrashAfterResume, m.To)
 	}
 	if m.connected() {
 		done := false
@@ -138,10 +148,13 @@ func (m *Migration) transfer(online bool) bool {
 	m.Source = source
 	m.Receiver = &IdleQEMU{State: ha.RunStateEmpty, Migration: m}
 	m.To.IdleQEMUs[m.SID] = m.Receiver
+	m.BeginTask(m.To, TaskStart, m.SID).End(true)
+	m.task.Live = true
 	m.To.beginsToReceive()
 	m.step("its target waits")
 	m.take(copyTime)
 	m.Host.Disks.await(m.Process)
+	m.crashAt(CrashOnSource, m.Host)
 	if m.fails() || !m.connected() || m.To.IdleQEMUs[m.SID] != m.Receiver || m.Host.Guests[m.SID] != source {
 		return false
 	}
@@ -162,6 +175,26 @@ func (m *Migration) transfer(online bool) bool {
 	return true
 }
 
+// MigrationCrash is the moment at which a live migration crashes its guest.
+type MigrationCrash string
+
+// The moments. The first was seen with QEMU 10.0.2 on Ceph, and the second is from a public report. After the third, the
+// task reports a success.
+const (
+	CrashOnSource    MigrationCrash = "on-source"
+	CrashAtResume    MigrationCrash = "at-resume"
+	CrashAfterResume MigrationCrash = "after-resume"
+)
+
+// crashAt ends the QEMU on a node, if that is planned for this moment.
+func (m *Migration) crashAt(moment MigrationCrash, n *Node) {
+	if c := n.Cluster; c.MigrationCrashes[m.SID] == moment && n.HasProcess(m.SID) {
+		delete(c.MigrationCrashes, m.SID)
+		n.KillGuest(m.SID, "crashes in its migration")
+		c.Observer.MigrationCrashed(m.SID)
+	}
+}
+
 // abort cleans up after a failed transfer, like phase2_cleanup in QemuMigrate.pm.
 func (m *Migration) abort() {
 	m.over = true
@@ -169,6 +202,7 @@ func (m *Migration) abort() {
 	_ = m.WriteLock(m.SID, "") // it fails without quorum
 	m.enter()
 	if m.connected() && m.To.IdleQEMUs[m.SID] != nil {
+		m.BeginTask(m.To, TaskStop, m.SID).End(true)
 		m.To.EndGuest(m.SID, "is stopped by its source")
 	}
 }

@@ -48,6 +48,11 @@ type Node struct {
 	diskFull     bool
 	diskRepairAt time.Duration // see the event "disk-full"; 0: nothing is to be repaired
 
+	TaskLog   []*Task // the latest tasks, which outlast a reboot
+	taskCount int
+	// BootsWithoutLink is for how long the guests' bridge has no uplink after the next boot.
+	BootsWithoutLink time.Duration
+
 	LeavesAsTarget time.Duration // see the event "leave-as-target"
 
 	Watchdog ha.Timeouts // for the next boot; zero: the multiplexer of the Perl stack
@@ -104,6 +109,11 @@ func (n *Node) SwitchOn() {
 	n.Workers = newWorkers(n)
 	n.Cluster.Logf(n.Name, "is switched on")
 	n.Cluster.Observer.SwitchedOn(n)
+	if n.BootsWithoutLink > 0 {
+		n.Cluster.Logf(n.Name, "has lost the uplink of its guests")
+		n.LoseLink(n.BootsWithoutLink, false)
+		n.BootsWithoutLink = 0
+	}
 	boots := n.Boots
 	boot := bootFrom + time.Duration(random.Int64N(int64(bootTo-bootFrom)))
 	if n.Cluster.Scenario.Steady > 0 {

@@ -58,6 +58,8 @@ type GuestObserver interface {
 	GuestRuns(m *Instance)
 	// Resumes is called when the paused QEMU of a migration is about to run its guest as the instance m.
 	Resumes(n *Node, m *Instance, qemu *IdleQEMU)
+	// MigrationCrashed is called when a live migration has crashed its guest.
+	MigrationCrashed(sid ha.SID)
 	StartsWorker(n *Node, cmd action.Command)
 	WorkerResumed(n *Node, sid ha.SID)
 	// Restarted is called when a worker has ended a guest that failed its health check.

@@ -24,35 +24,49 @@ func (p *Process) SSH(to *Node) error {
 		return nil
 	}
 	p.Pause(p.upTo(sshTime))
-	sshdHasEnded := to.Units.Shutdown != "" && p.rand.IntN(2) == 0
-	if to.Mux == nil || !p.Host.reachesBySSH(to) || sshdHasEnded {
+	if !p.logsIn(to) {
 		return errNoSSH
 	}
 	return nil
 }
 
-// ListedGuest is a guest in a list of pvesh.
-type ListedGuest struct {
-	Running bool
-	Lock    string
+func (p *Process) logsIn(to *Node) bool {
+	sshdHasEnded := to.Units.Shutdown != "" && p.rand.IntN(2) == 0
+	return to.Mux != nil && p.Host.reachesBySSH(to) && !sshdHasEnded
 }
 
-// Pvesh runs pvesh on a node, and returns the guests whose configuration is there according to its replica.
-func (p *Process) Pvesh(on *Node) (map[ha.SID]ListedGuest, error) {
-	if err := p.SSH(on); err != nil {
-		return nil, err
-	}
-	p.Pause(p.upTo(pveshTime))
-	if !on.Power || on.Emu.State() != cfsemu.StateRunning {
-		return nil, errors.New("ipcc_send_rec[1] failed: Connection refused")
-	}
-	guests := map[ha.SID]ListedGuest{}
-	for _, g := range on.Cluster.Scenario.Guests {
-		if on.HasConfig(g.SID) {
-			guests[g.SID] = ListedGuest{Running: on.HasProcess(g.SID), Lock: on.lockOfGuest(g.SID)}
+// Pvesh runs pvesh on some nodes at the same time, and returns the error for each one that does not answer.
+func (p *Process) Pvesh(nodes ...*Node) map[*Node]error {
+	p.enter()
+	p.Pause(p.upTo(sshTime) + p.upTo(pveshTime))
+	failures := map[*Node]error{}
+	for _, n := range nodes {
+		switch {
+		case n != p.Host && !p.logsIn(n):
+			failures[n] = errNoSSH
+		case !n.Power || n.Emu.State() != cfsemu.StateRunning:
+			failures[n] = errors.New("ipcc_send_rec[1] failed: Connection refused")
 		}
 	}
-	return guests, nil
+	return failures
+}
+
+// ListedGuest is a guest in a list of pvesh.
+type ListedGuest struct {
+	Running  bool
+	RunState string
+	Lock     string
+}
+
+// ListGuests returns the guests whose configuration is on the node according to its replica.
+func (n *Node) ListGuests() map[ha.SID]ListedGuest {
+	guests := map[ha.SID]ListedGuest{}
+	for _, g := range n.Cluster.Scenario.Guests {
+		if n.HasConfig(g.SID) {
+			guests[g.SID] = ListedGuest{Running: n.HasProcess(g.SID), RunState: n.runState(g.SID), Lock: n.lockOfGuest(g.SID)}
+		}
+	}
+	return guests
 }
 
 // HasConfig reports whether the configuration of a guest is on the node, by its own copy of the files.
@@ -60,3 +74,6 @@ func (n *Node) HasConfig(sid ha.SID) bool {
 	name, _ := guest.ConfigName(sid, n.Name) // it is a guest
 	return n.Emu.Disk().File(name) != nil
 }
+
+// NameDrain is the name of the processes of pve-ha-drain.service.
+const NameDrain = "drain"

@@ -25,8 +25,6 @@ type drainUnit struct {
 	drivers map[*cluster.Node]*cluster.Process
 }
 
-const nameDriver = "drain"
-
 // hasCommand reports whether the ha-manager of pve-ha-go can be run on a node.
 func hasCommand(n *cluster.Node) bool {
 	return n.Mux != nil && n.Stacks[cluster.NameLRM] == scenario.Native
@@ -64,7 +62,7 @@ func (u *drainUnit) restart(n *cluster.Node) {
 	if n.Units.Shutdown != "" {
 		return
 	}
-	p := n.Start(nameDriver, func(p *cluster.Process) {
+	p := n.Start(cluster.NameDrain, func(p *cluster.Process) {
 		if wasActive {
 			u.in.runManager(p, "cluster", "reboot", "--driver", "ended")
 		}
@@ -72,7 +70,7 @@ func (u *drainUnit) restart(n *cluster.Node) {
 	})
 	u.drivers[n] = p
 	p.Closers = append(p.Closers, func() {
-		u.drivers[n] = n.Start(nameDriver, func(p *cluster.Process) { u.in.runManager(p, "cluster", "reboot", "--driver", "ended") })
+		u.drivers[n] = n.Start(cluster.NameDrain, func(p *cluster.Process) { u.in.runManager(p, "cluster", "reboot", "--driver", "ended") })
 	})
 }
 
@@ -129,6 +127,7 @@ func (in *Injector) manage(preferred *cluster.Node, args ...string) {
 	if in.DrainUnit == nil {
 		in.drains = drainUnit{in: in, drivers: map[*cluster.Node]*cluster.Process{}}
 		in.DrainUnit = &in.drains
+		in.readRuns(0)
 	}
 	for _, n := range append([]*cluster.Node{preferred}, in.Nodes...) {
 		if n != nil && hasCommand(n) && n.Emu.Member() {
@@ -136,6 +135,24 @@ func (in *Injector) manage(preferred *cluster.Node, args ...string) {
 			return
 		}
 	}
+}
+
+// statusPause is the time between two looks at a run, each from the next node.
+const statusPause = 7 * time.Second
+
+// readRuns keeps reading the state of a run as "status" does, and tells the audit when it is shown as halted.
+func (in *Injector) readRuns(count int) {
+	in.Loop.After(statusPause, func() { in.readRuns(count + 1) })
+	n := in.Nodes[count%len(in.Nodes)]
+	if !hasCommand(n) || !n.Emu.Member() || n.Emu.Disk().File(store.DrainFile) == nil {
+		return
+	}
+	n.Start("status", func(p *cluster.Process) {
+		s := snapshot.Read(context.Background(), hanode.Pmxcfs{FS: p.Client()}, n.Name, p.Clock().Now)
+		if run := s.DrainState(); run != nil && run.State == record.Halted {
+			in.audit.NoteShownAsHalted(n, in.ByName[run.Driver.Node], run.ID, run.Driver.Term)
+		}
+	})
 }
 
 // storedRun returns the run that the members of the cluster have, or nil.
@@ -153,6 +170,10 @@ func (in *Injector) rebootCluster(n *cluster.Node, options []string) {
 	command := slices.Concat([]string{"cluster", "reboot"}, options)
 	if run := in.storedRun(); run != nil {
 		command = strings.Fields(run.ResumeCommand())[1:]
+		// The administrator gives in at every fourth halt.
+		if run.Halt.Acceptable != nil && run.Driver.Term%4 == 0 {
+			command = append(command, "--accept", strings.Join(run.Halt.Acceptable, ","))
+		}
 	}
 	in.manage(n, append(command, "--detach")...)
 }

@@ -3,6 +3,7 @@ package faults
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"pveha/hactl/drain"
@@ -17,23 +18,75 @@ type remoteNodes struct {
 	p  *cluster.Process
 }
 
-func (r remoteNodes) Guests(_ context.Context, nodes ...string) (map[ha.SID]drain.Guest, error) {
-	guests := map[ha.SID]drain.Guest{}
-	for _, node := range nodes {
-		listed, err := r.p.Pvesh(r.in.ByName[node])
-		if err != nil {
-			return nil, err
-		}
-		for sid, g := range listed {
-			guests[sid] = drain.Guest{Node: node, Running: g.Running, Lock: g.Lock}
+func (r remoteNodes) Inspect(_ context.Context, names ...string) map[string]drain.Host {
+	var nodes []*cluster.Node
+	for _, name := range names {
+		nodes = append(nodes, r.in.ByName[name])
+	}
+	failures := r.p.Pvesh(nodes...)
+	hosts := map[string]drain.Host{}
+	for _, n := range nodes {
+		hosts[n.Name] = drain.Host{Err: failures[n]}
+		if failures[n] == nil {
+			hosts[n.Name] = r.host(n)
 		}
 	}
-	return guests, nil
+	return hosts
+}
+
+var taskKinds = map[cluster.TaskType]drain.TaskKind{
+	cluster.TaskStart: drain.StartTask, cluster.TaskStop: drain.StopTask, cluster.TaskMigrate: drain.MigrateTask,
+}
+
+func (r remoteNodes) host(n *cluster.Node) drain.Host {
+	host := drain.Host{Guests: map[ha.SID]drain.Guest{}, Parts: record.Parts{record.Link: {}, record.Multipath: {}}}
+	if !n.Partial.Link.Lasts(r.in.Loop.Now()) {
+		host.Parts[record.Link][cluster.ServiceBridge] = 1
+	}
+	for sid, listed := range n.ListGuests() {
+		g := drain.Guest{Node: n.Name, Running: listed.Running, Lock: listed.Lock}
+		if listed.RunState != ha.RunStateRunning {
+			g.Paused = listed.RunState
+		}
+		host.Guests[sid] = g
+	}
+	for _, g := range r.in.Scenario.Guests {
+		if n.HasProcess(g.SID) {
+			host.Processes = append(host.Processes, g.SID)
+		}
+	}
+	for _, task := range n.TaskLog {
+		host.Tasks = append(host.Tasks, drain.NodeTask{
+			ID: task.ID, Kind: taskKinds[task.Type], What: string(task.Type), VMID: task.SID.Name(), Running: task.Running(), Error: task.Failure(),
+		})
+	}
+	return host
+}
+
+func (r remoteNodes) PingAgents(_ context.Context, vms map[ha.SID]string) map[ha.SID]bool {
+	answers := map[ha.SID]bool{}
+	for _, sid := range slices.Sorted(maps.Keys(vms)) {
+		n := r.in.ByName[vms[sid]]
+		isReached := r.p.SSH(n) == nil
+		vm := n.Guests[sid]
+		answers[sid] = isReached && vm != nil && vm.Fault == "" && !vm.Paused
+	}
+	return answers
+}
+
+func (r remoteNodes) MigrationLog(_ context.Context, node, id string) (log drain.MigrationLog, err error) {
+	n := r.in.ByName[node]
+	for _, task := range n.TaskLog {
+		if task.ID == id {
+			log = drain.MigrationLog{Cause: task.Failure(), Live: task.Live}
+		}
+	}
+	return log, r.p.SSH(n)
 }
 
 func (r remoteNodes) Storages(_ context.Context, node string) (map[string]bool, error) {
-	_, err := r.p.Pvesh(r.in.ByName[node])
-	return map[string]bool{"local": true}, err
+	n := r.in.ByName[node]
+	return map[string]bool{"local": true}, r.p.Pvesh(n)[n]
 }
 
 func bootID(n *cluster.Node) string { return fmt.Sprint("boot-", n.Boots) }
@@ -53,36 +106,71 @@ func (r remoteNodes) Reboot(_ context.Context, node, boot string) error {
 	}
 	if boot == bootID(n) && n.Units.Shutdown == "" {
 		r.p.Printf("orders the reboot of %s", node)
-		r.in.audit.CheckRebootOrder(n)
+		r.in.audit.CheckRebootOrder(r.p.Host, n)
 		n.Units.GoDown(cluster.Reboot)
 	}
 	return nil
 }
 
-// Begin runs the task as one of the administrator. Like the real pvesh, it reports no failure.
+// Begin runs the task as one of the administrator.
 func (r remoteNodes) Begin(_ context.Context, task record.Task) (drain.Job, error) {
 	in, sid, host := r.in, task.SID, r.in.ByName[task.Node]
+	job := &guestTask{in: in}
 	if reached := r.p.SSH(host) == nil; !reached || !host.HasConfig(sid) {
-		return guestTask{in, ""}, nil
+		return job, nil
 	}
+	job.sid = sid
+	job.complaint = fmt.Sprintf("can't lock file '/var/lock/qemu-server/lock-%s.conf' - got timeout", sid.Name()) // unless it runs
 	switch task.Action {
 	case record.Start:
-		in.startByHand(sid)
+		job.run(job.start)
 	case record.Shutdown:
-		in.byHand(sid, func(p *cluster.Process) { _ = cluster.Agent{Process: p}.Shutdown(sid, "") })
+		job.run(func(a cluster.Agent) error { return a.Shutdown(sid, "") })
 	case record.Migrate:
-		restarts := sid.Type() == "ct" && host.HasProcess(sid)
-		in.moveByHand(sid, in.ByName[task.Target])
-		if i := slices.IndexFunc(host.Processes, func(p *cluster.Process) bool { return p.Guest == sid }); restarts && i >= 0 {
-			host.Processes[i].Closers = append(host.Processes[i].Closers, func() { in.startByHand(sid) })
+		job.run(func(a cluster.Agent) error { return job.migrate(a, task.Target) })
+	}
+	return job, nil
+}
+
+// guestTask is a call of pvesh.
+type guestTask struct {
+	in        *Injector
+	sid       ha.SID
+	complaint string
+}
+
+func (t *guestTask) run(action func(cluster.Agent) error) {
+	t.in.byHand(t.sid, func(p *cluster.Process) {
+		t.complaint = ""
+		if err := action(cluster.Agent{Process: p}); err != nil {
+			t.complaint = err.Error()
+		}
+	})
+}
+
+func (t *guestTask) start(a cluster.Agent) error { return a.Start(t.sid, false) }
+
+// migrate moves the guest. A container is started again afterwards, on its source if the migration has failed.
+func (t *guestTask) migrate(a cluster.Agent, target string) error {
+	if t.sid.Type() == "ct" && a.Host.HasProcess(t.sid) {
+		a.Closers = append(a.Closers, func() {
+			complaint := t.complaint
+			t.run(func(a cluster.Agent) error {
+				t.complaint = complaint
+				return t.start(a)
+			})
+		})
+	}
+	t.in.MayFail[t.sid] = false // as in moveByHand
+	_, err := a.Migrate(t.sid, target, true, "")
+	for _, task := range a.Host.TaskLog {
+		if task.SID == t.sid && task.Type == cluster.TaskMigrate {
+			t.complaint = task.Failure()
 		}
 	}
-	return guestTask{in, sid}, nil
+	return err
 }
 
-type guestTask struct {
-	in  *Injector
-	sid ha.SID
+func (t *guestTask) Result() drain.Result {
+	return drain.Result{Ended: !t.in.HeldByAdmin[t.sid], Complaint: t.complaint}
 }
-
-func (t guestTask) Result() drain.Result { return drain.Result{Ended: !t.in.HeldByAdmin[t.sid]} }

@@ -124,6 +124,14 @@ var actions = map[string]verb{
 			n.KillGuest(a.sid, "crashes")
 		}
 	}},
+	// The same without the crash.
+	"next-starts-fail": {"GUEST SECONDS", func(in *Injector, a args) { in.StartsFail[a.sid] = in.Loop.Now() + a.d }},
+	"migration-crashes": {"GUEST on-source|at-resume|after-resume", func(in *Injector, a args) {
+		in.MigrationCrashes[a.sid] = cluster.MigrationCrash(a.words[0])
+	}},
+	// After its next boot, the guests of the node have no network for SECONDS.
+	"returns-broken":   {"NODE SECONDS", func(_ *Injector, a args) { a.node.BootsWithoutLink = a.d }},
+	"replication":      {"GUEST SECONDS", func(in *Injector, a args) { in.Replicate(a.sid, a.d) }},
 	"cluster-shutdown": {"SECONDS by-command|at-boot", func(in *Injector, a args) { in.shutDown(a.d, a.words[0]) }},
 	// The words are a node and the arguments of a command that drains nodes, see drain.go.
 	"ha-manager": {"...", func(in *Injector, a args) { in.manage(in.ByName[a.words[0]], a.words[1:]...) }},

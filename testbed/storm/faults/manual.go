@@ -37,6 +37,7 @@ func (in *Injector) startByHand(sid ha.SID) {
 	in.byHand(sid, func(p *cluster.Process) {
 		name, _ := guest.ConfigName(sid, p.Host.Name)
 		if text, err := p.Host.Emu.IPC().Config(name); err == nil && cluster.LockIn(text) == "" {
+			p.BeginTask(p.Host, cluster.TaskStart, sid).End(!p.Host.HasProcess(sid))
 			p.Host.RunGuest(sid)
 		}
 	})

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -22,6 +23,7 @@ func (p *planner) addReboots() {
 		}
 		for p.at = faulty.begin + time.Second; p.at < faulty.end; p.at += p.between(time.Second, time.Minute) {
 			p.addRebootEvent(string(outside[p.IntN(len(outside))]))
+			p.addPatchDayFault(faulty.end)
 		}
 	}
 	p.at = p.h.End
@@ -30,9 +32,13 @@ func (p *planner) addReboots() {
 func (p *planner) addRebootEvent(outside string) {
 	options := []string{"--timeout", pick(p, "60", "300")}
 	if p.one(4) {
-		options = append(options, "--stop", outside)
+		options = append(options, pick(p, "--stop", "--restart"), pick(p, outside, p.anyGuest()))
 	}
 	switch draw := p.IntN(30); {
+	case draw < 1:
+		p.event("ha-manager", p.node(), "cluster", "reboot", "--halt", "--detach")
+	case draw < 3:
+		p.event("rolling-reboot", append([]string{p.node(), "--step"}, options...)...)
 	case draw < 20:
 		p.event("rolling-reboot", append([]string{p.node()}, options...)...)
 	case draw < 24:
@@ -45,5 +51,23 @@ func (p *planner) addRebootEvent(outside string) {
 		p.event("kill-driver")
 	default:
 		p.event("hand-start", outside)
+	}
+}
+
+// anyGuest draws a guest, in HA or not.
+func (p *planner) anyGuest() string { return string(p.h.Guests[p.IntN(len(p.h.Guests))].SID) }
+
+// addPatchDayFault sometimes adds a fault that shows only when a node boots, or a guest moves or starts.
+func (p *planner) addPatchDayFault(periodEnd time.Duration) {
+	lasts := fmt.Sprint(1 + int(min(p.between(time.Minute, 4*time.Minute), periodEnd-p.at).Seconds()))
+	switch p.IntN(24) {
+	case 0:
+		p.event("returns-broken", p.node(), lasts)
+	case 1:
+		p.event("next-starts-fail", p.anyGuest(), lasts)
+	case 2:
+		p.event("replication", p.anyGuest(), lasts)
+	case 3, 4:
+		p.event("migration-crashes", p.anyGuest(), pick(p, "on-source", "at-resume", "after-resume"))
 	}
 }

@@ -207,6 +207,7 @@ func (a *Audit) serviceOn(sid ha.SID, n *cluster.Node) *ha.ServiceStatus {
 
 // Written is called when a file has been replaced.
 func (a *Audit) Written(p *cluster.Process, name string, data []byte) {
+	a.followRun(p, name, data)
 	if p.Host.Emu.Muted() {
 		return // no other node has it
 	}

@@ -42,6 +42,8 @@ const (
 	ComesToRest     = "I30 without faults, no guest moves for ever"
 	SafeReboot      = "I31 a reboot of the cluster takes down only a node that is empty, and that the quorum can do without"
 	ShutdownEnds    = "I32 the shutdown of a node ends without help"
+	NoGuestWorseOff = "I33 a drain or a reboot of the cluster that ends as done has left no guest worse off"
+	HaltHolds       = "I34 a run that has been shown as halted orders no reboot until it is resumed"
 )
 
 // All lists the invariants in the order of their numbers.
@@ -49,7 +51,7 @@ var All = []string{
 	NoDefect, NotTwice, Locked, Watched, HolderDead, OnePlace, Runs, Readable, NoReset, NoRoguePowerOff,
 	Protected, InTime, Survives, Margin, TrueCauses, PolicyLimits, CleanShutdown, Unarmed, PowerKept, NoWait,
 	NoLateWrite, NotReset, JustifiedKill, NoWorse, Explained, Evacuates, NoHarm, StopsOnDemand, StatusIsTrue, OneWorker,
-	ComesToRest, SafeReboot, ShutdownEnds,
+	ComesToRest, SafeReboot, ShutdownEnds, NoGuestWorseOff, HaltHolds,
 }
 
 // CheckNumbers returns an error if one of the numbers, such as "I3", is not that of an invariant.

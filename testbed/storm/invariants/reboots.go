@@ -30,6 +30,7 @@ func (c RebootCounts) String() string {
 
 // rebootAudit checks [SafeReboot].
 type rebootAudit struct {
+	runAudit
 	counts RebootCounts
 	voted  map[*cluster.Node]time.Duration // when each node was last a member that was not shutting down
 }
@@ -41,7 +42,8 @@ func (r *rebootAudit) noteVoter(n *cluster.Node) {
 }
 
 // CheckRebootOrder is called when a node receives the order to reboot from a driver.
-func (a *Audit) CheckRebootOrder(target *cluster.Node) {
+func (a *Audit) CheckRebootOrder(driver, target *cluster.Node) {
+	a.checkNotHalted(driver, target)
 	a.reboots.counts.Ordered++
 	now := a.c.Loop.Now()
 	var remaining []*cluster.Node

@@ -1,0 +1,110 @@
+package drain
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"pveha/crm/feasible"
+	"pveha/hactl/drain/record"
+	"pveha/hactl/snapshot"
+	"pveha/internal/ha"
+	"pveha/internal/lazymap"
+)
+
+// completeBaseline records what works, as far as that has not been recorded yet.
+func (d *driver) completeBaseline(ctx context.Context, v view) {
+	if d.run.Baseline == nil {
+		d.run.Baseline = &record.Baseline{}
+	}
+	b := d.run.Baseline
+	isNew := b.Running == nil
+	if isNew {
+		b.Running = record.GuestSet{}
+		b.Findings = slices.Sorted(maps.Keys(d.findings(ctx, v)))
+	}
+	for _, node := range slices.Sorted(maps.Keys(v.hosts)) {
+		host := v.hosts[node]
+		_, isRecorded := b.Nodes[node]
+		if host.Err != nil {
+			if isNew && node != d.run.Turn.Node {
+				d.step("%s is not checked for as long as it does not answer: %v", node, host.Err)
+			}
+			continue
+		}
+		if !isRecorded {
+			lazymap.Set(&b.Nodes, node, record.NodeBaseline{Parts: host.Parts, Monitored: monitoredParts(v.LRM(node))})
+		}
+		for sid, g := range host.Guests {
+			// A backup of a stopped VM has a QEMU too.
+			if (isNew || !isRecorded) && g.works() && !g.isLocked() {
+				b.Running[sid] = true
+			}
+		}
+	}
+}
+
+// conditionsOf returns what an LRM has observed, by the kind of part.
+func conditionsOf(lrm *ha.LRMStatus) map[record.PartKind]map[string]ha.Condition {
+	return map[record.PartKind]map[string]ha.Condition{record.Link: lrm.Conditions.Links, record.Storage: lrm.Conditions.Storages}
+}
+
+// monitoredParts returns the links and storages that an LRM has found to work.
+func monitoredParts(lrm *ha.LRMStatus) (parts record.Parts) {
+	for kind, conditions := range conditionsOf(lrm) {
+		working := map[string]int{}
+		for name, condition := range conditions {
+			if condition.Fault == "" {
+				working[name] = 1
+			}
+		}
+		if len(working) > 0 {
+			lazymap.Set(&parts, kind, working)
+		}
+	}
+	return parts
+}
+
+// finding is a fault of a guest in HA that "doctor" reports too.
+type finding struct {
+	sid  ha.SID
+	text string
+}
+
+// findings returns the faults that keep guests in HA from working. Their keys do not name a node, so that a fault which
+// moves with its guest is not new.
+func (d *driver) findings(ctx context.Context, v view) map[string]finding {
+	files := snapshot.NewFiles(d.Cluster, io.Discard)
+	v.ReadFaults(ctx, snapshot.FaultSources{Cluster: d.Cluster, Read: func(name string) ([]byte, error) { return files.Read(ctx, name) }})
+	all := map[string]finding{}
+	for _, group := range v.GroupFaults() {
+		harms := group.Kind.Critical() || group.Kind == feasible.SomeLinksDown
+		if !harms || group.Accepted {
+			continue
+		}
+		for _, sid := range group.SIDs {
+			key := fmt.Sprintf("%s %s %s", sid, group.Kind, group.Name)
+			all[key] = finding{sid, fmt.Sprintf("%s has a new fault on %s: %s", sid, group.Node, group.Text)}
+		}
+	}
+	for sid, health := range v.Alarms.Unhealthy {
+		all[string(sid)+" health"] = finding{sid, fmt.Sprintf("%s fails its health check on %s: %s", sid, health.Node, health.Reason)}
+	}
+	return all
+}
+
+// guestsToRun returns the guests of the baseline and of the turn, sorted.
+func (d *driver) guestsToRun() []ha.SID {
+	all := record.GuestSet{}
+	if d.run.Baseline != nil {
+		maps.Copy(all, d.run.Baseline.Running)
+	}
+	for _, g := range d.run.Turn.Guests {
+		if !g.Excused {
+			all[g.SID] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(all))
+}

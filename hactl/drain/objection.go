@@ -1,0 +1,88 @@
+package drain
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"pveha/hactl/drain/record"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+)
+
+// Objection is a reason against the next step. Scripts read its JSON form.
+type Objection struct {
+	// Name is what --accept takes to overrule it. It is "" if that is not possible.
+	Name string `json:"name"`
+	Text string `json:"text"`
+}
+
+// The kinds of the driver's own objections. A name is a kind, a colon, and the guest or the node.
+const (
+	guestDown    = "down"    // it ran before
+	guestUnready = "unready" // its agent or its health check does not answer after a move or a start
+	guestFault   = "fault"   // it has a new fault, such as a link that is down
+	guestAway    = "away"    // it cannot be moved back
+	nodeSilent   = "silent"  // it does not answer any more
+	nodeTasks    = "tasks"
+	nodeUpgrade  = "dpkg"
+)
+
+func nameOf[S ~string](kind string, subject S) string { return kind + ":" + string(subject) }
+
+func partName(kind record.PartKind, node, part string) string {
+	return nameOf(string(kind), node+":"+part)
+}
+
+func about(kind string, sid ha.SID, text string) Objection {
+	return Objection{Name: nameOf(kind, sid), Text: text}
+}
+
+// objectionName matches the names of the predictor, of Ceph, and of the driver.
+var objectionName = regexp.MustCompile(`^(` + strings.Join([]string{
+	`memory|cpu|return|storage-guest`,
+	`ceph:[\w.-]+`,
+	`(down|unready|fault|away):(vm|ct):\d+`,
+	`(silent|tasks|dpkg):[\w-]+`,
+	`(bridge|link|network|multipath|service|storage):[\w-]+:[[:graph:]]+`,
+}, "|") + `)$`)
+
+// CheckObjectionName fails for a name that no objection can have.
+func CheckObjectionName(name string) error {
+	if !objectionName.MatchString(name) {
+		return fmt.Errorf("%q is no objection that can be overruled; a blocked plan and a halted run name those that can,"+
+			" and quorum and fencing are never among them", name)
+	}
+	return nil
+}
+
+// objectionsOf groups some problems by their text.
+func objectionsOf(problems []whatif.Problem) (objections []Objection) {
+	var names []string
+	byName := map[string][]whatif.Problem{}
+	for _, p := range problems {
+		if byName[p.Name] == nil {
+			names = append(names, p.Name)
+		}
+		byName[p.Name] = append(byName[p.Name], p)
+	}
+	for _, name := range names {
+		for _, text := range whatif.Summarize(byName[name], func(whatif.Kind) bool { return true }) {
+			objections = append(objections, Objection{Name: name, Text: text})
+		}
+	}
+	return objections
+}
+
+// standing returns the objections that the administrator has not overruled.
+func standing(objections []Objection, options record.Options) []Objection {
+	return slices.DeleteFunc(slices.Clone(objections), func(o Objection) bool { return options.Accepts(o.Name) })
+}
+
+func textsOf(objections []Objection) (texts []string) {
+	for _, o := range objections {
+		texts = append(texts, o.Text)
+	}
+	return texts
+}

@@ -1,0 +1,55 @@
+# Prints the state of a node for a drain, and changes nothing. The arguments are systemd units.
+# Each section begins with "@@ NAME". It ends with "@@ failed" if its content is unknown.
+export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
+tasks=/var/log/pve/tasks
+exec 2>/dev/null
+section() { printf '\n@@ %s\n' "$1"; }
+
+# A task that ends in between is in both lists.
+active=$(cat $tasks/active)
+section active-tasks
+printf '%s\n' "$active"
+section past-tasks
+cat $tasks/index.1 $tasks/index | tail -n 1000
+section replication
+cat /var/lib/pve-manager/pve-replication-state.json
+
+# The ID and the start time of each process.
+section processes
+cat /proc/[0-9]*/stat | sed 's/ (.*) / /' | cut -d ' ' -f 1,21
+
+# The last line of the log of each task that has no status yet.
+section task-logs
+printf '%s\n' "$active" | while read -r upid _ ended; do
+    [ -n "$ended" ] || printf '%s %s\n' "$upid" "$(tail -c 1000 $tasks/?/"$upid" | tr '\r' '\n' | tail -n 1)"
+done
+
+section guests
+for file in /var/run/qemu-server/*.pid; do
+    id=${file##*/}
+    id=${id%.pid}
+    read -r pid <"$file" && grep -qa "/$id\.pid" "/proc/$pid/cmdline" && echo "vm:$id"
+done
+sed -n 's,.* @/var/lib/lxc/\([0-9]*\)/command$,ct:\1,p' /proc/net/unix
+
+section interfaces
+ip -json -details address show || section failed
+section multipath
+if grep -qs '^mpath-' /sys/block/dm-*/dm/uuid; then
+    dmsetup status --noflush --target multipath || section failed
+fi
+section units
+systemctl is-active "$@"
+section jobs
+systemctl --no-legend list-jobs
+
+section dpkg-locks
+for inode in $(stat -c %i /var/lib/dpkg/lock /var/lib/dpkg/lock-frontend); do
+    grep " POSIX .* WRITE .*:$inode 0 EOF" /proc/locks
+done
+section unconfigured
+dpkg-query --show --showformat '${db:Status-Status} ${Package}\n' | sed -En 's/^(unpacked|half-[a-z]+|triggers-[a-z]+) //p'
+
+section conntrack
+ls /usr/libexec/qemu-server/dbus-vmstate
+section end
