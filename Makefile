@@ -222,7 +222,7 @@ storage-test: $(if $(PRODUCT),,build) ## test lost storage and links with real C
 	cd testbed/e2e/storage && exec nice -n -10 $(CURDIR)/$(NODES)/storage.test -test.timeout 120m -test.parallel 4 \
 		$(patsubst -%,-test.%,$(TESTFLAGS))
 
-REBOOT_PACKAGES := corosync,fuse3,netbase,perl,qemu-system-x86,qemu-utils,socat
+REBOOT_PACKAGES := binutils,busybox-static,corosync,fuse3,lxc,netbase,perl,qemu-system-x86,qemu-utils,rsync,socat
 
 # PVE and PMXCFS are as for web-test.
 .PHONY: reboot-test

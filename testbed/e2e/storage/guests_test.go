@@ -24,6 +24,8 @@ type guest struct {
 	tpm       bool // swtpm keeps its state on the same storage
 	// noIOThread departs from the VM that the wizard of Proxmox VE creates, and so allows test reads through QEMU.
 	noIOThread bool
+	// shutdownTime is how long a VM takes to shut down, up to two minutes.
+	shutdownTime time.Duration
 
 	heartbeats
 }
@@ -86,6 +88,7 @@ const (
 	diskSize   = 1 << 20
 	sectorSize = 512
 	busyOffset = 4
+	slowOffset = 5
 )
 
 // createDisk gives a guest its volumes.
@@ -100,6 +103,7 @@ func (c *cluster) createDisk(g *guest) {
 		}
 	} else {
 		image := make([]byte, diskSize)
+		image[slowOffset] = byte(g.shutdownTime / heartbeatInterval)
 		if g.busy {
 			image[busyOffset] = 1
 		}

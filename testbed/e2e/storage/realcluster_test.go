@@ -25,10 +25,14 @@ func init() {
 	lab.Furnish = furnishReal
 }
 
-// copyServices copies from the Proxmox VE in $1 to $2 what a node needs besides copyProxmox to boot and to shut down.
+// copyServices copies from the Proxmox VE in $1 to $2 what a node needs besides copyProxmox to boot, to shut down,
+// and to run and migrate its guests.
 const copyServices = `cd "$1"
 units=usr/lib/systemd/system
 cp -a --parents --remove-destination usr/bin/pvesh usr/bin/vzdump usr/sbin/pvesm usr/sbin/qmeventd usr/share/pve-manager/helpers \
+	usr/sbin/pct usr/share/lxc/lxcnetaddbr usr/share/lxc/pve-container-stop-wrapper usr/share/lxc/hooks/lxc-pve-* \
+	usr/share/lxc/config/common.conf.d/01-pve.conf $units/pve-container@.service \
+	usr/sbin/conntrack usr/share/dbus-1/system.d/org.qemu.VMState1.conf $units/pve-dbus-vmstate@.service \
 	$units/pve-guests.service $units/pvestatd.service $units/qmeventd.service "$2"
 ln -s /$units/pve-guests.service /$units/pvestatd.service "$2/etc/systemd/system/multi-user.target.wants"`
 
@@ -41,6 +45,12 @@ func furnishReal(machine *bed.Layer) error {
 		furnish(machine),
 		machine.Pmxcfs(os.Getenv(pmxcfsVariable)),
 		shell(copyServices, os.Getenv(pveVariable), machine.Dir()),
+		shell(`cp -r testdata/real/. "$1"`, machine.Dir()),
+		os.Remove(filepath.Join(machine.Dir(), "usr", "bin", "lxc-start")), // the stand-in hides Debian's
+		machine.Link("/dev/null", "etc/systemd/system/lxc-net.service"),
+		// vzdump insists on these programs, but does not run them here.
+		machine.Link("false", "usr/bin/sendmail"),
+		machine.Link("false", "usr/bin/cstream"),
 	}
 	for _, name := range keptStandIns {
 		problems = append(problems, machine.Copy(filepath.Join("testdata", "node", name), name))
@@ -65,14 +75,14 @@ func (c *cluster) prepareReal(inner *bed.Cluster) (err error) {
 	if c.server, err = c.AddServer("server"); err != nil {
 		return err
 	}
-	for range 2 { // eth1 and eth2
+	for range 3 { // eth1 to eth3
 		if _, err := c.AddNetwork(); err != nil {
 			return err
 		}
 	}
-	problems := []error{configureNetwork(c.server)}
+	problems := []error{configureNetwork(c.server, serverOnGuestNetwork)}
 	for _, n := range c.Nodes() {
-		problems = append(problems, configureNetwork(n))
+		problems = append(problems, configureGuestBridge(n))
 	}
 	return errors.Join(problems...)
 }
@@ -98,6 +108,7 @@ func (c *cluster) createVM(g *guest, node string, lines ...string) {
 	go g.listen(socket)
 	c.createDisk(g)
 	_, config := g.config()
+	config = strings.Replace(config, "vmbr0", guestBridge, 1)
 	for _, line := range lines {
 		config += line + "\n"
 	}

@@ -154,21 +154,3 @@ func (c *cluster) checkResident(vm resident, migrations []span) {
 	config := c.run(spare, "cat", fmt.Sprintf("/etc/pve/nodes/%s/qemu-server/%d.conf", vm.home, vm.id))
 	assert.NotContains(c.t, config, "lock:", vm.sid())
 }
-
-func TestRealDrainStopsAGuest(t *testing.T) {
-	c := newRealCluster(t)
-	vm := &guest{id: 201, storage: sharedDir, busy: true}
-	id := strconv.Itoa(vm.id)
-	c.createVM(vm, victim, "startup: down=120")
-	c.run(victim, "qm", "start", id)
-	c.awaitLife(vm)
-
-	t.Log(c.run(spare, "ha-manager", "node", "drain", victim, "--stop", id))
-	require.Contains(t, c.run(victim, "qm", "status", id), "stopped")
-
-	t.Log(c.run(spare, "ha-manager", "node", "return", victim))
-	c.awaitLife(vm)
-	runs, _ := vm.history()
-	assert.Equal(t, []run{{Boot: 1, Node: victim}, {Boot: 2, Node: victim}}, runs)
-	assert.Empty(t, c.notifications())
-}

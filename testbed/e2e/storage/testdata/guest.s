@@ -2,11 +2,12 @@
 # boot under emulation, and keeps a processor busy while a request hangs. This one sleeps between
 # two ticks of the clock, half a second apart.
 #
-# Sector 0 of its disk has the number of boots, and whether it is busy. Each boot has the sector of
-# its number, with a counter, the counter of the boot before as it was found, and whether it was
-# shut down cleanly. A busy guest writes its sector once a second, an idle one only at its boot and
-# its shutdown. With every tick it sends a heartbeat to the debug port: twice the number of the
-# boot, plus one if it has completed a request since the last heartbeat.
+# Sector 0 of its disk has the number of boots, whether it is busy, and how many ticks its shutdown
+# takes. Each boot has the sector of its number, with a counter, the counter of the boot before as
+# it was found, and whether it was shut down cleanly. A busy guest writes its sector once a second,
+# an idle one only at its boot and its shutdown. With every tick it sends a heartbeat to the debug
+# port: twice the number of the boot, plus one if it has completed a request since the last
+# heartbeat.
 
         .code16
 
@@ -149,7 +150,11 @@ run:
         jmp run
 
 shut_down:
-        movb $1, record + clean
+        subb $1, disk + 5
+        jc 1f
+        call sleep
+        jmp shut_down
+1:      movb $1, record + clean
         call write_record
         out16 (POWER + 4), 0x2000
         hlt
