@@ -21,8 +21,14 @@ type guestRow struct {
 	Status string      `json:"status"`
 	Lock   string      `json:"lock"`
 	// RunState is QEMU's own state, or Status if QEMU has not answered.
-	RunState string `json:"qmpstatus"`
+	RunState string      `json:"qmpstatus"`
+	PID      json.Number `json:"pid"`
+	Uptime   json.Number `json:"uptime"`
 }
+
+// lacksInit reports whether a container is listed as running only because of its monitor, which outlives a failed start
+// for some seconds.
+func (r guestRow) lacksInit() bool { return r.Status == "running" && r.PID == "" && r.Uptime == "0" }
 
 // pausedStates are those in which QEMU does not execute a guest that wants to run.
 var pausedStates = []string{"paused", "io-error", "internal-error", "guest-panicked", "inmigrate", "postmigrate", "prelaunch"}
@@ -36,6 +42,16 @@ type guestList struct {
 	err     error
 }
 
+// read asks for the list, and once more if a container was just ending. One that still has a monitor counts as running.
+func (l *guestList) read(ctx context.Context, n Nodes, node string) {
+	for range 2 {
+		l.rows, l.err = get[guestRow](ctx, n, node, string(l.kind), l.options...)
+		if !slices.ContainsFunc(l.rows, guestRow.lacksInit) {
+			return
+		}
+	}
+}
+
 // guests asks a node for both its lists at once, but not for one that would be empty.
 func (n Nodes) guests(ctx context.Context, node string, owners store.Guests) (map[ha.SID]drain.Guest, error) {
 	used := map[store.GuestType]bool{}
@@ -46,7 +62,7 @@ func (n Nodes) guests(ctx context.Context, node string, owners store.Guests) (ma
 	var all sync.WaitGroup
 	for _, list := range lists {
 		if used[list.kind] {
-			all.Go(func() { list.rows, list.err = get[guestRow](ctx, n, node, string(list.kind), list.options...) })
+			all.Go(func() { list.read(ctx, n, node) })
 		}
 	}
 	all.Wait()

@@ -43,9 +43,12 @@ systemctl is-active "$@"
 section jobs
 systemctl --no-legend list-jobs
 
+# An inode number is unique only in its file system, so the holder must also have the file open.
 section dpkg-locks
-for inode in $(stat -c %i /var/lib/dpkg/lock /var/lib/dpkg/lock-frontend); do
-    grep " POSIX .* WRITE .*:$inode 0 EOF" /proc/locks
+for file in /var/lib/dpkg/lock /var/lib/dpkg/lock-frontend; do
+    for pid in $(sed -n "s/.* POSIX .* WRITE \([0-9]*\) .*:$(stat -c %i $file) 0 EOF/\1/p" /proc/locks); do
+        readlink /proc/"$pid"/fd/* | grep -Fx "$(readlink -f $file)"
+    done
 done
 section unconfigured
 dpkg-query --show --showformat '${db:Status-Status} ${Package}\n' | sed -En 's/^(unpacked|half-[a-z]+|triggers-[a-z]+) //p'

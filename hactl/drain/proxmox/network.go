@@ -28,8 +28,12 @@ type netAddress struct {
 	Dynamic bool       `json:"dynamic"`
 }
 
-// guestInterface matches what comes and goes with guests: their ports, their firewall bridges, and the bridges of VLAN tags.
-var guestInterface = regexp.MustCompile(`^(tap\d+i\d+|veth.*|fw(br|pr|ln)\d+[ipo]\d+|.*\dv\d+)$`)
+var (
+	// guestPort matches the ports of guests and their firewall bridges.
+	guestPort = regexp.MustCompile(`^(tap\d+i\d+|veth.*|fw(br|pr|ln)\d+[ipo]\d+)$`)
+	// tagSuffix ends the name of the bridge that Proxmox VE creates for a VLAN tag, and also that of a virtual function.
+	tagSuffix = regexp.MustCompile(`^(.+)v\d+$`)
+)
 
 // ovsDatapath is the master of all ports of Open vSwitch. It is never up itself.
 const ovsDatapath = "ovs-system"
@@ -43,7 +47,7 @@ func networkParts(list string) record.Parts {
 	if json.Unmarshal([]byte(list), &all) != nil {
 		return record.Parts{}
 	}
-	all = slices.DeleteFunc(all, func(i netInterface) bool { return guestInterface.MatchString(i.Name) })
+	all = slices.DeleteFunc(slices.Clone(all), all.comesWithGuests)
 	parts := record.Parts{record.Bridge: {}, record.Link: {}, record.Network: {}}
 	for _, i := range all {
 		if i.Info.Kind == "bridge" && i.isUp() {
@@ -56,15 +60,34 @@ func networkParts(list string) record.Parts {
 		if i.hasPorts() {
 			parts[record.Link][i.Name] = uplinks
 		}
-		for _, a := range i.Addresses {
-			subnet, err := a.Local.Prefix(a.Bits)
-			mayChange := subnet.IsSingleIP() || a.Dynamic && a.Local.Is6() // a floating address, or a delegated prefix
-			if err == nil && a.Scope == "global" && !mayChange {
-				parts[record.Network][subnet.String()] = 1
-			}
+		for _, subnet := range i.subnets() {
+			parts[record.Network][subnet.String()] = 1
 		}
 	}
 	return parts
+}
+
+// comesWithGuests reports whether an interface is absent after a boot until a guest needs it. The bridge of a VLAN tag
+// belongs to the node if it has an address.
+func (all netInterfaces) comesWithGuests(i netInterface) bool {
+	match := tagSuffix.FindStringSubmatch(i.Name)
+	if match == nil || i.Info.Kind != "bridge" {
+		return guestPort.MatchString(i.Name)
+	}
+	hasUntaggedBridge := slices.ContainsFunc(all, func(other netInterface) bool { return other.Name == match[1] })
+	return hasUntaggedBridge && len(i.subnets()) == 0
+}
+
+// subnets returns those in which the interface should have an address after every boot.
+func (i netInterface) subnets() (subnets []netip.Prefix) {
+	for _, a := range i.Addresses {
+		subnet, err := a.Local.Prefix(a.Bits)
+		mayChange := subnet.IsSingleIP() || a.Dynamic && a.Local.Is6() // a floating address, or a delegated prefix
+		if err == nil && a.Scope == "global" && !mayChange {
+			subnets = append(subnets, subnet)
+		}
+	}
+	return subnets
 }
 
 func (i netInterface) isUp() bool { return slices.Contains(i.Flags, "UP") || i.Name == ovsDatapath }

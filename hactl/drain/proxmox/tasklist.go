@@ -105,6 +105,9 @@ func (r report) parseTask(line string) (task listedTask, isRelevant bool) {
 			task.Progress = clean(logTime.ReplaceAllString(last, ""))
 			return task, true
 		}
+		if !hasEnded {
+			status = ""
+		}
 	}
 	if status != "OK" && !strings.HasPrefix(status, "WARNINGS: ") {
 		task.Error = cmp.Or(clean(strings.TrimPrefix(status, "ERROR: ")), "it has ended without a status")
@@ -154,8 +157,8 @@ func (r report) replications() (tasks []drain.NodeTask) {
 	return tasks
 }
 
-// migrationLogScript prints the lines of a task's log that matter, with the line before each.
-const migrationLogScript = `grep -h -B 1 -e ' ERROR: ' -e ' on remote node ' /var/log/pve/tasks/?/"$1"; [ $? -lt 2 ]`
+// migrationLogScript prints the lines of a task's log that matter, with two lines before each.
+const migrationLogScript = `grep -h -B 2 -e ' ERROR: ' -e ' on remote node ' /var/log/pve/tasks/?/"$1"; [ $? -lt 2 ]`
 
 // MigrationLog implements [drain.Nodes].
 func (n Nodes) MigrationLog(ctx context.Context, node, taskID string) (drain.MigrationLog, error) {
@@ -166,18 +169,22 @@ func (n Nodes) MigrationLog(ctx context.Context, node, taskID string) (drain.Mig
 	return drain.MigrationLog{Cause: firstError(out), Live: strings.Contains(out, " on remote node ")}, nil
 }
 
+var vagueError = regexp.MustCompile(`exit code|QEMU exited with code|check log|failure - aborting$`)
+
 // firstError returns the first error in the log of a migration, or "". If that only says that a command or a check has
-// failed, the line before it has the cause.
+// failed, a line before it has the cause.
 func firstError(log string) string {
 	before, after, found := strings.Cut(log, " ERROR: ")
 	if !found {
 		return ""
 	}
 	text, _, _ := strings.Cut(after, "\n")
-	previous := lastLine(before[:strings.LastIndexByte(before, '\n')+1])
-	isVague := strings.Contains(text, "exit code") || strings.Contains(text, "check log")
-	if isVague && logTime.MatchString(previous) {
-		return clean(logTime.ReplaceAllString(previous, ""))
+	earlier := strings.Split(before, "\n")
+	for _, line := range slices.Backward(earlier[:len(earlier)-1]) {
+		if !vagueError.MatchString(text) || !logTime.MatchString(line) {
+			break
+		}
+		text = logTime.ReplaceAllString(line, "")
 	}
 	return clean(text)
 }
