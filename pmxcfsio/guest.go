@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/internal/guestconf"
 	"pveha/internal/platform"
 )
 
@@ -73,19 +74,11 @@ func (f *FS) readProperties(ctx context.Context, properties []string) (map[uint3
 // parseProperties reads properties before the first section as pmxcfs does: a last line
 // without a newline does not count, and the last of several equal names wins.
 func parseProperties(text string, properties []string) map[string]string {
-	const space = " \t\n\v\f\r"
 	found := map[string]string{}
-	for line := range strings.Lines(text) {
-		line, whole := strings.CutSuffix(line, "\n")
-		if !whole || strings.HasPrefix(line, "[") {
-			break
-		}
-		key, value, ok := strings.Cut(line, ":")
-		if ok && value != "" && slices.Contains(properties, key) {
-			value = strings.Trim(value, space)
-			if value != "" {
-				found[key] = value
-			}
+	wholeLines := text[:strings.LastIndexByte(text, '\n')+1]
+	for key, value := range guestconf.Current(wholeLines) {
+		if slices.Contains(properties, key) {
+			found[key] = value
 		}
 	}
 	return found

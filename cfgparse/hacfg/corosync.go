@@ -14,10 +14,11 @@ type Corosync struct {
 	QDevice   bool                    // a quorum device votes as well
 	Addresses map[string][]netip.Addr // ringN_addr by node; host names are left out
 
-	tieBreaker string // auto_tie_breaker_node
-	nodes      []corosyncNode
-	members    []StoreMember
-	settings   map[string]corosyncSetting // by block and key: "totem.token"
+	qdeviceHost string
+	tieBreaker  string // auto_tie_breaker_node
+	nodes       []corosyncNode
+	members     []StoreMember
+	settings    map[string]corosyncSetting // by block and key: "totem.token"
 }
 
 type corosyncNode struct {
@@ -65,6 +66,8 @@ func ParseCorosync(raw []byte) Corosync {
 			member.set(key, value)
 		case path+key == "quorum.device.net.algorithm" && value == "lms":
 			c.settings[lastManStanding] = corosyncSetting{1, lineNumber}
+		case path+key == "quorum.device.net.host":
+			c.qdeviceHost = value
 		case path+key == "quorum.auto_tie_breaker_node":
 			c.tieBreaker = value
 		case path != nodeBlock:
@@ -94,6 +97,9 @@ const (
 	maxCorosyncDepth = 4     // deeper than any block that matters
 	lastManStanding  = "lms" // in settings: the algorithm of the QDevice
 )
+
+// QDeviceHost returns the name or address of the server of the QDevice, or "".
+func (c Corosync) QDeviceHost() string { return c.qdeviceHost }
 
 func (c Corosync) setting(key string, def int) int {
 	if s, ok := c.settings[key]; ok {

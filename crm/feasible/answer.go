@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"slices"
 
+	"pveha/internal/guestconf"
 	"pveha/internal/ha"
 )
 
@@ -180,7 +181,7 @@ func (k *check) answer() Answer {
 // the node, and does not keep a stopped guest from moving.
 func (c *Cluster) Startable(sid ha.SID, node string) Answer {
 	k := &check{Cluster: c}
-	if !sid.Guestless() && isTrue(c.config(sid, node).current["template"]) {
+	if !sid.Guestless() && guestconf.IsTrue(c.config(sid, node).current["template"]) {
 		k.refuse(isTemplate)
 	}
 	return k.answer()

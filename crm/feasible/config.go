@@ -1,7 +1,6 @@
 package feasible
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -9,6 +8,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/internal/guest"
+	"pveha/internal/guestconf"
 	"pveha/internal/ha"
 )
 
@@ -31,9 +31,7 @@ type setting struct {
 }
 
 // name returns the key without its number.
-func (s setting) name() string { return nameOf(s.key) }
-
-func nameOf(key string) string { return strings.TrimRight(key, "0123456789") }
+func (s setting) name() string { return guestconf.Name(s.key) }
 
 var errNoFile = errors.New("there is none")
 
@@ -57,39 +55,37 @@ func (c *Cluster) config(sid ha.SID, node string) *config {
 func parseConfig(text string) *config {
 	g := &config{current: map[string]string{}}
 	g.next = g.current
-	snapshot, pending := "", false
-	for i, line := range strings.Split(text, "\n") {
-		line = strings.TrimSpace(line)
-		key, value, isSetting := strings.Cut(line, ":")
-		if strings.HasPrefix(line, "lxc.") { // also written with "="
-			key, value, isSetting = "lxc.*", line, true
+	hasPending := false
+	for l := range guestconf.Lines(text) {
+		if l.Section.IsPending() && !hasPending {
+			g.next, hasPending = maps.Clone(g.current), true
 		}
-		value = strings.TrimSpace(value)
-		switch {
-		case strings.EqualFold(line, "[pending]"), strings.EqualFold(line, "[pve:pending]"):
-			snapshot = ""
-			if !pending {
-				g.next, pending = maps.Clone(g.current), true
-			}
-		case strings.HasPrefix(line, "["):
-			snapshot = cmp.Or(strings.Trim(line, "[]"), line)
-		case line == "", strings.HasPrefix(line, "#"), strings.HasPrefix(strings.ToLower(snapshot), "special:"):
-		case !isSetting || strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > 'z' }):
-			if snapshot == "" {
-				g.odd = append(g.odd, i+1)
-			}
-		case key == "delete" && snapshot == "":
-			for _, name := range cfgparse.SplitList(value) {
-				delete(g.next, strings.TrimPrefix(name, "!"))
-			}
-		default:
-			g.lines = append(g.lines, setting{key, value, i + 1, snapshot})
-			if snapshot == "" {
-				g.next[key] = value
-			}
+		if !l.Section.IsSpecial() {
+			g.add(l)
 		}
 	}
 	return g
+}
+
+func (g *config) add(l guestconf.Line) {
+	s := setting{l.Key, l.Value, l.Number, l.Section.Snapshot()}
+	if strings.HasPrefix(s.key, "lxc.") {
+		s.key = "lxc.*"
+	}
+	switch {
+	case l.Malformed && s.snapshot != "":
+	case l.Malformed:
+		g.odd = append(g.odd, s.line)
+	case s.snapshot != "":
+		g.lines = append(g.lines, s)
+	case s.key == "delete":
+		for _, name := range cfgparse.SplitList(s.value) {
+			delete(g.next, strings.TrimPrefix(name, "!"))
+		}
+	default:
+		g.lines = append(g.lines, s)
+		g.next[s.key] = s.value
+	}
 }
 
 // need checks what one setting needs of a node.
@@ -102,12 +98,6 @@ var needs = map[string]map[string]need{
 		"hostpci": (*check).pci, "usb": (*check).usb, "virtiofs": (*check).directory, "serial": (*check).port, "parallel": (*check).port,
 	},
 	"ct": {"hookscript": (*check).hookScript, "net": (*check).network, "dev": (*check).deviceNode},
-}
-
-// volumeKeys are the settings that name a volume.
-var volumeKeys = map[string][]string{
-	"vm": strings.Fields("cdrom efidisk ide sata scsi tpmstate unused virtio vmstate"),
-	"ct": strings.Fields("mp rootfs unused"),
 }
 
 // opaque lists the settings for which the cluster files do not show whether a node supports them.
@@ -131,8 +121,8 @@ func (k *check) settings() {
 	}
 	kind := k.SID.Type()
 	for _, key := range slices.Sorted(maps.Keys(k.values)) {
-		switch name, value := nameOf(key), k.values[key]; {
-		case slices.Contains(volumeKeys[kind], name):
+		switch name, value := guestconf.Name(key), k.values[key]; {
+		case guestconf.IsVolume(kind, name):
 			k.attached(volumeOf(setting{key: key, value: value}))
 		case needs[kind][name] != nil:
 			needs[kind][name](k, key, value)
@@ -144,5 +134,5 @@ func (k *check) settings() {
 
 // isKnown reports whether the name of a setting is one of Proxmox VE 9.3.
 func isKnown(kind, name string) bool {
-	return needs[kind][name] != nil || slices.Contains(volumeKeys[kind], name) || slices.Contains(portable[kind], name) || slices.Contains(opaque, name)
+	return needs[kind][name] != nil || guestconf.IsVolume(kind, name) || slices.Contains(portable[kind], name) || slices.Contains(opaque, name)
 }

@@ -3,6 +3,7 @@ package feasible
 import (
 	"slices"
 
+	"pveha/internal/guestconf"
 	"pveha/internal/ha"
 )
 
@@ -21,13 +22,13 @@ func (c *Cluster) LocalDisks(q Question) (disks LocalDisks) {
 	job := k.jobToTarget()
 	hasReplica := job != nil && job.runs()
 	for _, v := range k.volumes() {
-		s := k.storage(v.storage)
+		s := k.storage(v.Storage)
 		if !v.isDisk() || s == nil || s.shared() != No {
 			continue
 		}
 		disks.Any = true
-		if replicated := hasReplica && s.kind == "zfspool" && k.replicates(v); !replicated {
-			disks.Copied = append(disks.Copied, v.storage)
+		if replicated := hasReplica && s.Kind == "zfspool" && k.replicates(v); !replicated {
+			disks.Copied = append(disks.Copied, v.Storage)
 		}
 	}
 	slices.Sort(disks.Copied)
@@ -38,5 +39,5 @@ func (c *Cluster) LocalDisks(q Question) (disks LocalDisks) {
 // StartsAtBoot reports whether a guest has the setting onboot. Proxmox VE ignores it for templates and for guests in HA.
 func (c *Cluster) StartsAtBoot(sid ha.SID, node string) bool {
 	settings := c.config(sid, node).current
-	return isTrue(settings["onboot"]) && !isTrue(settings["template"])
+	return guestconf.IsTrue(settings["onboot"]) && !guestconf.IsTrue(settings["template"])
 }

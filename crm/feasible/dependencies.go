@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/internal/guestconf"
 	"pveha/internal/ha"
 	"pveha/internal/inert"
 )
@@ -100,14 +101,14 @@ func (g *config) usedDevices(guestType string) []usedDevice {
 	}
 	g.used = []usedDevice{}
 	for key, value := range g.current {
-		switch name := nameOf(key); {
+		switch name := guestconf.Name(key); {
 		case name == "net":
 			if net := parseNetDevice(value); net.isConnected() {
 				g.used = append(g.used, usedDevice{key: key, net: net})
 			}
-		case name != "unused" && slices.Contains(volumeKeys[guestType], name):
+		case name != "unused" && guestconf.IsVolume(guestType, name):
 			if v := volumeOf(setting{key: key, value: value}); v.isDisk() {
-				g.used = append(g.used, usedDevice{key: key, storage: v.storage})
+				g.used = append(g.used, usedDevice{key: key, storage: v.Storage})
 			}
 		}
 	}
@@ -170,10 +171,10 @@ func (c *Cluster) storageOn(node, id string) Dependency {
 		return d.observed(storage, "storage '"+id+"' has failed")
 	}
 	switch age := c.src.Now() - sent; {
-	case s != nil && s.kind == "iscsidirect": // pvestatd reports it even if the portal is unreachable
+	case s != nil && s.Kind == "iscsidirect": // pvestatd reports it even if the portal is unreachable
 	case max(age, -age) <= StorageReportAge:
 		d.State = Working
-	case s != nil && s.isEnabledOn(node) && h.omits(sent): // pvestatd does not look at any other storage
+	case s != nil && s.EnabledOn(node) && h.omits(sent): // pvestatd does not look at any other storage
 		d.State = Unreported
 		d.Fault = "storage '" + id + "' is not active"
 		d.Since = sent
@@ -194,5 +195,5 @@ var preallocated = []string{"iscsi", "iscsidirect", "lvm"}
 func (s *section) isFull(row []string) bool {
 	size := column(row, storageSize)
 	free := size - min(column(row, storageUsed), size)
-	return free < min(size/100, 10<<30) && !slices.Contains(preallocated, s.kind)
+	return free < min(size/100, 10<<30) && !slices.Contains(preallocated, s.Kind)
 }

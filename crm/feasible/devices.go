@@ -6,12 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/internal/guestconf"
 	"pveha/internal/ha"
 )
 
 // pci checks a PCI device of a VM.
 func (k *check) pci(key, value string) {
-	p := parts(value, "host")
+	p := guestconf.Options(value, "host")
 	if p["mapping"] != "" {
 		k.mapped(key, "pci", p["mapping"])
 		return
@@ -24,7 +25,7 @@ func (k *check) pci(key, value string) {
 
 // usb checks a USB device of a VM.
 func (k *check) usb(key, value string) {
-	switch p := parts(value, "host"); {
+	switch p := guestconf.Options(value, "host"); {
 	case p["mapping"] != "":
 		k.mapped(key, "usb", p["mapping"])
 	case !strings.EqualFold(p["host"], "spice"):
@@ -34,7 +35,7 @@ func (k *check) usb(key, value string) {
 
 // directory checks a directory that is passed to a VM.
 func (k *check) directory(key, value string) {
-	k.mapped(key, "directory", parts(value, "dirid")["dirid"])
+	k.mapped(key, "directory", guestconf.Options(value, "dirid")["dirid"])
 }
 
 // port checks a serial or parallel port of a VM.
@@ -45,7 +46,7 @@ func (k *check) port(key, value string) {
 }
 
 // deviceNode checks a device of a container.
-func (k *check) deviceNode(key, value string) { k.raw(key, parts(value, "path")["path"]) }
+func (k *check) deviceNode(key, value string) { k.raw(key, guestconf.Options(value, "path")["path"]) }
 
 // raw checks a device that is passed through by its host address. On another node, the same address
 // may belong to a different device. qemu-server permits the migration because HA passes "force".
@@ -59,8 +60,8 @@ func mappingFile(kind string) string { return "mapping/" + kind + ".cfg" }
 
 // entries returns the paths that a mapping has on a node, one for each device.
 func (s *section) entries(node string) (paths []string) {
-	for _, entry := range s.values["map"] {
-		if p := parts(entry); p["node"] == node {
+	for _, entry := range s.All("map") {
+		if p := guestconf.Options(entry); p["node"] == node {
 			paths = append(paths, p["path"])
 		}
 	}
@@ -76,7 +77,7 @@ func (k *check) mapped(key, kind, name string) {
 		k.refuse(mappingMissing, kind, name)
 	case m.entries(k.To) == nil:
 		k.refuse(mappingElsewhere, kind, name)
-	case k.live() && (kind != "pci" || !m.flag("live-migration-capable")):
+	case k.live() && (kind != "pci" || !m.Flag("live-migration-capable")):
 		k.refuse(mappedLive, key)
 	}
 }
@@ -89,8 +90,8 @@ func (c *Cluster) Free(q Question, running iter.Seq2[ha.SID, string]) Answer {
 	k := c.check(q)
 	wanted := map[string]int{}
 	for _, p := range pciDevices(k.values) {
-		if m := c.file(mappingFile("pci")).byID[p["mapping"]]; m != nil && m.odd == 0 && !m.flag("mdev") && p["mdev"] == "" {
-			wanted[m.id]++
+		if m := c.file(mappingFile("pci")).byID[p["mapping"]]; m != nil && m.Odd == 0 && !m.Flag("mdev") && p["mdev"] == "" {
+			wanted[m.ID]++
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
@@ -113,8 +114,8 @@ func (c *Cluster) Free(q Question, running iter.Seq2[ha.SID, string]) Answer {
 
 func pciDevices(values map[string]string) (devices []map[string]string) {
 	for key, value := range values {
-		if nameOf(key) == "hostpci" {
-			devices = append(devices, parts(value, "host"))
+		if guestconf.Name(key) == "hostpci" {
+			devices = append(devices, guestconf.Options(value, "host"))
 		}
 	}
 	return devices

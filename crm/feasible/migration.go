@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 
+	"pveha/internal/guestconf"
 	"pveha/internal/release"
 )
 
@@ -18,7 +19,7 @@ func (k *check) unforced() {
 	if k.values["ivshmem"] != "" && !k.live() {
 		k.refuse(sharedMemory)
 	}
-	hasJobs := slices.ContainsFunc(k.jobs()[k.SID.Name()], func(job *section) bool { return !job.unseen })
+	hasJobs := slices.ContainsFunc(k.jobs()[k.SID.Name()], func(job *section) bool { return !job.Unseen })
 	if k.live() && hasJobs && k.jobToTarget() == nil && k.knowsJobs() {
 		k.refuse(replicaLive)
 	}
@@ -31,7 +32,7 @@ func (k *check) liveState() {
 			k.refuse(stateLive, key)
 		}
 	}
-	if parts(k.values["vga"], "type")["clipboard"] != "vnc" {
+	if guestconf.Options(k.values["vga"], "type")["clipboard"] != "vnc" {
 		return
 	}
 	switch machine := k.machineVersion(); {

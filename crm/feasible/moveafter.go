@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"pveha/cfgparse"
+	"pveha/internal/guestconf"
 	"pveha/internal/ha"
 )
 
@@ -58,11 +59,11 @@ func (k *check) moveLimits() (limits []MoveLimit) {
 	for _, s := range k.guest.lines {
 		inUse := s.snapshot == "" && k.guest.current[s.key] == s.value
 		connected = connected || inUse && s.name() == "net" && parseNetDevice(s.value).isConnected()
-		if !slices.Contains(volumeKeys[k.SID.Type()], s.name()) {
+		if !guestconf.IsVolume(k.SID.Type(), s.name()) {
 			continue
 		}
 		switch v := volumeOf(s); {
-		case v.id == "none":
+		case v.ID == "none":
 		case !k.isShared(v):
 			unshared = append(unshared, v)
 		case inUse && v.isDisk() && v.name() != "unused":
@@ -80,25 +81,25 @@ func (k *check) moveLimits() (limits []MoveLimit) {
 }
 
 func (k *check) isShared(v volume) bool {
-	if v.storage == "" {
-		return v.shared && v.id != "cdrom"
+	if v.Storage == "" {
+		return v.Shared
 	}
-	s := k.storage(v.storage)
+	s := k.storage(v.Storage)
 	return s != nil && s.shared() == Yes
 }
 
 func notShared(v volume) string {
-	if v.storage == "" {
+	if v.Storage == "" {
 		return v.place() + " is not marked as shared"
 	}
-	return fmt.Sprintf("%s is on storage '%s', which is not shared", v.place(), v.storage)
+	return fmt.Sprintf("%s is on storage '%s', which is not shared", v.place(), v.Storage)
 }
 
 // linkLimit is for a guest whose configuration cannot be handed over, so that only a migration can move it.
 func (k *check) linkLimit(unshared []volume) MoveLimit {
 	for _, v := range unshared {
-		refusedPath := v.isPath() && (k.isVM() || v.snapshot == "")
-		if refusedPath || v.cd && !v.isCloudInit() {
+		refusedPath := v.IsPath() && (k.isVM() || v.snapshot == "")
+		if refusedPath || v.CD && !v.isCloudInit() {
 			return MoveLimit{Lost: Network, Verdict: No, Why: notShared(v) + ", and a migration does not copy it"}
 		}
 	}
@@ -109,9 +110,9 @@ func (k *check) linkLimit(unshared []volume) MoveLimit {
 // stopLimits returns the worst limit for each storage of the disks.
 func (k *check) stopLimits(disks []volume) (limits []MoveLimit) {
 	for _, v := range disks {
-		verdict, why := k.stopVerifiable(k.storage(v.storage), v)
-		limit := MoveLimit{Lost: Storage, Storage: v.storage, Verdict: verdict, Why: why}
-		switch i := slices.IndexFunc(limits, func(l MoveLimit) bool { return l.Storage == v.storage }); {
+		verdict, why := k.stopVerifiable(k.storage(v.Storage), v)
+		limit := MoveLimit{Lost: Storage, Storage: v.Storage, Verdict: verdict, Why: why}
+		switch i := slices.IndexFunc(limits, func(l MoveLimit) bool { return l.Storage == v.Storage }); {
 		case verdict == Yes:
 		case i < 0:
 			limits = append(limits, limit)
@@ -128,20 +129,19 @@ func (k *check) stopVerifiable(s *section, v volume) (_ Verdict, why string) {
 	const hangs = "the stop cannot be verified while %s hangs"
 	// swtpm opens the state of a TPM as a file or a device (qemu-server, QemuServer.pm start_swtpm).
 	openedByQEMU := k.isVM() && v.name() != "tpmstate"
-	usesKRBD := s.values["krbd"] != nil && s.get("krbd") != "0"
-	usesLibiscsi := s.kind == "iscsidirect" || s.kind == "zfs"
+	usesLibiscsi := s.Kind == "iscsidirect" || s.Kind == "zfs"
 	switch {
-	case s.kind == "rbd" && (usesKRBD || !k.isVM()):
+	case s.UsesKernelRBD(k.SID.Type(), ""):
 		return No, fmt.Sprintf(hangs, "the kernel's RBD client")
-	case s.kind == "rbd" && !openedByQEMU:
+	case s.UsesKernelRBD(k.SID.Type(), v.key):
 		return No, fmt.Sprintf(hangs, "the kernel's RBD client, which holds the TPM state,")
 	case usesLibiscsi && v.name() == "tpmstate": // qemu-server, Drive.pm drive_uses_qsd_fuse
 		return No, fmt.Sprintf(hangs, "the FUSE export of the TPM state")
-	case s.kind == "cephfs":
+	case s.Kind == "cephfs":
 		return No, fmt.Sprintf(hangs, "CephFS")
-	case s.kind == "nfs" && !isSoftMount(s.get("options")):
+	case s.Kind == "nfs" && !isSoftMount(s.Get("options")):
 		return No, fmt.Sprintf(hangs, "a hard NFS mount")
-	case openedByQEMU && (usesLibiscsi || s.kind == "rbd"): // QEMU has its own client
+	case openedByQEMU && (usesLibiscsi || s.Kind == "rbd"): // QEMU has its own client
 		return Yes, ""
 	}
 	return Unknown, "that needs the kernel to fail the requests instead of queuing them"

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"pveha/internal/guestconf"
 	"pveha/internal/ha"
 	"pveha/internal/inert"
 )
@@ -42,8 +43,8 @@ type netDevice struct {
 }
 
 func parseNetDevice(value string) netDevice {
-	p := parts(value)
-	return netDevice{bridge: p["bridge"], tag: p["tag"], disconnected: isTrue(p["link_down"])}
+	p := guestconf.Options(value)
+	return netDevice{bridge: p["bridge"], tag: p["tag"], disconnected: guestconf.IsTrue(p["link_down"])}
 }
 
 func (d netDevice) isConnected() bool { return d.bridge != "" && !d.disconnected }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"pveha/internal/guestconf"
 )
 
 // commonModels are the types of CPU that every server since about 2010 can run.
@@ -41,7 +43,7 @@ func (k *check) processor() {
 // them. A target that has every flag of the source node is sufficient. With the types host and max, QEMU starts on any
 // CPU, and a migrated VM goes on to use instructions that may be gone.
 func (k *check) cpuType(from, to *host) {
-	cpu := parts(k.values["cpu"], "cputype")
+	cpu := guestconf.Options(k.values["cpu"], "cputype")
 	model := cmp.Or(cpu["cputype"], "kvm64")
 	adapts := model == "host" || model == "max"
 	if adapts && k.live() {

@@ -48,7 +48,7 @@ func (c *Cluster) activeJobs(sid ha.SID, node string) (jobs []*section) {
 	}
 	for _, job := range c.jobs()[sid.Name()] {
 		// After a recovery, a job points to the guest's own node until it has been reversed.
-		if job.runs() && !job.unseen && job.get("target") != node {
+		if job.runs() && !job.Unseen && job.Get("target") != node {
 			jobs = append(jobs, job)
 		}
 	}
@@ -57,9 +57,9 @@ func (c *Cluster) activeJobs(sid ha.SID, node string) (jobs []*section) {
 
 func (c *Cluster) replicaOf(job *section, sid ha.SID, node string) (r Replica, known bool) {
 	h := c.host(node)
-	target := job.get("target")
+	target := job.Get("target")
 	state, known := h.replicas[sid.Name()][target]
-	r = Replica{Job: job.id, Target: target, LastSync: state.LastSync, failing: state.Failures > 0}
+	r = Replica{Job: job.ID, Target: target, LastSync: state.LastSync, failing: state.Failures > 0}
 	switch {
 	case h.replicationFault != "":
 		r.Problem = inert.Line(fmt.Sprintf("cannot run (%.200s)", h.replicationFault))
@@ -72,7 +72,7 @@ func (c *Cluster) replicaOf(job *section, sid ha.SID, node string) (r Replica, k
 	case state.LastSync == 0:
 		r.Problem = "has not completed a run yet"
 	default:
-		plan := c.schedule(job.get("schedule"))
+		plan := c.schedule(job.Get("schedule"))
 		r.Problem = plan.judge(h.replicasAt-state.LastSync, state.Running)
 		r.Unchecked = plan.notUnderstood
 	}
@@ -95,7 +95,7 @@ func (k *check) replicaOnTarget() (there Replica, newest ha.Epoch, known bool) {
 func (k *check) startsFromReplica(v volume) {
 	r, _, known := k.replicaOnTarget()
 	if !known {
-		k.caveat(Storage, "it starts from its replica on storage '%s', if the job has run: later writes are lost", v.storage)
+		k.caveat(Storage, "it starts from its replica on storage '%s', if the job has run: later writes are lost", v.Storage)
 		return
 	}
 	k.replicaTime = r.LastSync
@@ -109,7 +109,7 @@ func (k *check) startsFromReplica(v volume) {
 	case r.Unchecked != "":
 		k.addUnknown(Storage, "its replica there is %s old, which may be too old: %s", age, r.Unchecked)
 	default:
-		k.caveat(Storage, "it starts from its replica on storage '%s', which is %s old: later writes are lost", v.storage, age)
+		k.caveat(Storage, "it starts from its replica on storage '%s', which is %s old: later writes are lost", v.Storage, age)
 	}
 }
 

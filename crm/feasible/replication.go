@@ -5,9 +5,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"pveha/cfgparse/pvecfg"
 )
 
-const replicationFile = "replication.cfg"
+const replicationFile = pvecfg.ReplicationFile
 
 func (c *Cluster) readJobs() map[string][]*section {
 	jobs, all := map[string][]*section{}, c.file(replicationFile).byID
@@ -29,12 +31,12 @@ func (k *check) knowsJobs() bool {
 }
 
 // runs reports whether a job is meant to run.
-func (s *section) runs() bool { return !s.flag("disable") && s.get("remove_job") == "" }
+func (s *section) runs() bool { return !s.Flag("disable") && s.Get("remove_job") == "" }
 
 // feeds reports whether a replication job connects the two nodes of the question, in either
 // direction. After a recovery, the job still points from the old node to the new one.
 func (q Question) feeds(job *section) bool {
-	return job.get("target") == q.To || job.get("source") == q.To && job.get("target") == q.From
+	return job.Get("target") == q.To || job.Get("source") == q.To && job.Get("target") == q.From
 }
 
 // jobToTarget returns the job between the two nodes, whether or not it runs; nil if there is none.
@@ -58,12 +60,12 @@ func (k *check) replica(v volume) {
 	job := k.jobToTarget()
 	switch why := k.unreplicable(); {
 	case !k.knowsJobs():
-	case job == nil, job.get("remove_job") == "full":
-		k.refuse(diskLeftBehind, v.storage, " there")
+	case job == nil, job.Get("remove_job") == "full":
+		k.refuse(diskLeftBehind, v.Storage, " there")
 	case !job.runs():
-		k.risk(Storage, "its replica there is old or missing: the replication job %s is disabled", job.id)
+		k.risk(Storage, "its replica there is old or missing: the replication job %s is disabled", job.ID)
 	case why != "":
-		k.risk(Storage, "its replica there is old or missing: the replication job %s cannot run, as %s", job.id, why)
+		k.risk(Storage, "its replica there is old or missing: the replication job %s cannot run, as %s", job.ID, why)
 	default:
 		k.startsFromReplica(v)
 	}
@@ -74,23 +76,23 @@ func (k *check) replicates(v volume) bool {
 	if k.replicated == nil {
 		k.replicated = map[string]bool{}
 		for _, other := range k.volumes() {
-			k.replicated[other.id] = k.replicated[other.id] || other.replicate
+			k.replicated[other.ID] = k.replicated[other.ID] || other.Replicate
 		}
 	}
-	return k.replicated[v.id]
+	return k.replicated[v.ID]
 }
 
 // unreplicable returns why the guest's replication jobs cannot run, or "". A single volume that
 // should be replicated but cannot be makes every job fail (see jobFails).
 func (k *check) unreplicable() string {
 	for _, v := range k.volumes() {
-		switch s := k.storage(v.storage); {
-		case v.cd, !v.replicate:
-		case v.isPath():
-			return fmt.Sprintf("%s is the path %s, and lacks replicate=0", v.place(), v.id)
-		case s == nil, s.odd != 0, s.shared() != No, s.kind == "zfspool", k.otherOwner(v) != "":
+		switch s := k.storage(v.Storage); {
+		case v.CD, !v.Replicate:
+		case v.IsPath():
+			return fmt.Sprintf("%s is the path %s, and lacks replicate=0", v.place(), v.ID)
+		case s == nil, s.Odd != 0, s.shared() != No, s.Kind == "zfspool", k.otherOwner(v) != "":
 		default:
-			return fmt.Sprintf("%s is on the local storage '%s', which is not ZFS", v.place(), v.storage)
+			return fmt.Sprintf("%s is on the local storage '%s', which is not ZFS", v.place(), v.Storage)
 		}
 	}
 	return ""

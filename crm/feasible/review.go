@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/internal/guestconf"
 	"pveha/internal/ha"
 )
 
@@ -51,7 +52,9 @@ type Review struct {
 func Examine(read func(name string) ([]byte, error), homes map[ha.SID]string) (r Review) {
 	c := ofFiles(read)
 	for _, name := range []string{storageFile, replicationFile, mappingFile("pci"), mappingFile("usb"), mappingFile("directory")} {
-		r.Problems = append(r.Problems, c.file(name).problems...)
+		for _, p := range c.file(name).Problems {
+			r.Problems = append(r.Problems, Problem{File: name, Line: p.Line, Text: p.Text, Foreign: p.Foreign})
+		}
 	}
 	if _, err := c.sdn(); err != nil {
 		r.Problems = append(r.Problems, Problem{File: sdnFile, Text: err.Error(), Foreign: true})
@@ -62,22 +65,22 @@ func Examine(read func(name string) ([]byte, error), homes map[ha.SID]string) (r
 		k := c.check(Question{SID: sid, From: homes[sid], To: homes[sid]})
 		r.Problems, r.Files = append(r.Problems, k.oddLines()...), append(r.Files, k.sharedFiles()...)
 		for _, job := range c.jobs()[sid.Name()] {
-			if target := job.get("target"); job.runs() && !job.unseen && target != k.From {
-				r.Jobs = append(r.Jobs, Job{job.id, sid, k.From, target, job.get("schedule")})
+			if target := job.Get("target"); job.runs() && !job.Unseen && target != k.From {
+				r.Jobs = append(r.Jobs, Job{job.ID, sid, k.From, target, job.Get("schedule")})
 			}
 		}
 		for _, v := range k.volumes() {
-			if s := c.storage(v.storage); s != nil && s.shared() == Unknown {
-				plugins[s.id] = s
+			if s := c.storage(v.Storage); s != nil && s.shared() == Unknown {
+				plugins[s.ID] = s
 			} else if s != nil && s.shared() == Yes && v.isDisk() {
-				r.Shared[s.id] = append(r.Shared[s.id], sid)
+				r.Shared[s.ID] = append(r.Shared[s.ID], sid)
 			}
 		}
 		delete(c.configs, sid)
 	}
 	for _, id := range slices.Sorted(maps.Keys(plugins)) {
-		text := fmt.Sprintf("the type '%s' is not known, and storage '%s' is not marked as shared", plugins[id].kind, id)
-		r.Problems = append(r.Problems, Problem{File: storageFile, Line: plugins[id].line, Text: text, Foreign: true})
+		text := fmt.Sprintf("the type '%s' is not known, and storage '%s' is not marked as shared", plugins[id].Kind, id)
+		r.Problems = append(r.Problems, Problem{File: storageFile, Line: plugins[id].Line, Text: text, Foreign: true})
 	}
 	return r
 }
@@ -97,9 +100,9 @@ func (k *check) oddLines() (problems []Problem) {
 			note(s.line, false, fmt.Sprintf("Proxmox VE ignores '%s': the name of a setting has no capitals", s.key))
 		case !isKnown(k.SID.Type(), s.name()):
 			note(s.line, true, fmt.Sprintf("the setting '%s' is not known", s.key))
-		case slices.Contains(volumeKeys[k.SID.Type()], s.name()) && volumeOf(s).id == "":
+		case guestconf.IsVolume(k.SID.Type(), s.name()) && volumeOf(s).ID == "":
 			note(s.line, false, fmt.Sprintf("'%s' names no volume", s.key))
-		case k.isVM() && slices.Contains([]string{"cores", "sockets", "smp"}, s.key) && (s.value == "" || nameOf(s.value) != ""):
+		case k.isVM() && slices.Contains([]string{"cores", "sockets", "smp"}, s.key) && (s.value == "" || guestconf.Name(s.value) != ""):
 			note(s.line, false, fmt.Sprintf("'%s' is no number", s.key))
 		}
 	}
@@ -120,18 +123,18 @@ func (k *check) startVolumes() []volume {
 	for _, id := range ids {
 		all = append(all, volumeOf(setting{value: id}))
 	}
-	return slices.DeleteFunc(all, func(v volume) bool { return v.storage == "" })
+	return slices.DeleteFunc(all, func(v volume) bool { return v.Storage == "" })
 }
 
 func (k *check) sharedFiles() (files []SharedFile) {
 	for _, v := range k.startVolumes() {
-		kind, name, _ := strings.Cut(v.file, "/")
-		s := k.storage(v.storage)
-		if s == nil || s.shared() != Yes || s.get("path") == "" || contentDirs[kind] == "" || strings.Contains(name, "/") {
+		kind, name, _ := strings.Cut(v.File, "/")
+		s := k.storage(v.Storage)
+		if s == nil || s.shared() != Yes || s.Get("path") == "" || contentDirs[kind] == "" || strings.Contains(name, "/") {
 			continue
 		}
-		dir := path.Join(s.get("path"), cmp.Or(parts(s.get("content-dirs"))[kind], contentDirs[kind]))
-		files = append(files, SharedFile{k.SID, v.id, dir, dir + "/" + name})
+		dir := path.Join(s.Get("path"), cmp.Or(guestconf.Options(s.Get("content-dirs"))[kind], contentDirs[kind]))
+		files = append(files, SharedFile{k.SID, v.ID, dir, dir + "/" + name})
 	}
 	return files
 }

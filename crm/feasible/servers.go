@@ -25,19 +25,19 @@ func (c *Cluster) Servers() (all []Served) {
 	storages := c.file(storageFile).byID
 	for _, id := range slices.Sorted(maps.Keys(storages)) {
 		s := storages[id]
-		if base, _, _ := strings.Cut(s.get("base"), ":"); storages[base] != nil {
+		if base, _, _ := strings.Cut(s.Get("base"), ":"); storages[base] != nil {
 			s = storages[base]
 		}
-		served := Served{Storage: id, Monitors: s.kind == "rbd" || s.kind == "cephfs"}
+		served := Served{Storage: id, Monitors: s.Kind == "rbd" || s.Kind == "cephfs"}
 		for _, key := range []string{"server", "server2", "portal", "portals", "monhost"} {
-			for _, host := range hostsOf(s.get(key)) {
+			for _, host := range hostsOf(s.Get(key)) {
 				served.Servers = append(served.Servers, []string{host})
 			}
 		}
 		if served.Monitors && served.Servers == nil {
 			served.Servers = c.monitors()
 		}
-		if served.Servers != nil && s.odd == 0 {
+		if served.Servers != nil && s.Odd == 0 {
 			all = append(all, served)
 		}
 	}
@@ -94,7 +94,7 @@ func (c *Cluster) monitors() (monitors [][]string) {
 func (c *Cluster) Storages(sid ha.SID, node string, running bool) (ids []string) {
 	for _, v := range c.check(Question{SID: sid, From: node, To: node}).startVolumes() {
 		if !running || v.key != "" && v.isDisk() {
-			ids = append(ids, v.storage)
+			ids = append(ids, v.Storage)
 		}
 	}
 	return ids

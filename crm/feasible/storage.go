@@ -4,31 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/cfgparse"
+	"pveha/cfgparse/pvecfg"
 	"pveha/internal/ha"
 )
 
-const storageFile = "storage.cfg"
-
-// The types of storage of Proxmox VE 8.4 to 9.3. Any other is a plugin, whose code may declare it shared.
-var (
-	alwaysShared = strings.Fields("cephfs cifs drbd glusterfs iscsi iscsidirect nfs nvmeof pbs rbd zfs")
-	mayBeShared  = strings.Fields("btrfs dir esxi lvm")
-	neverShared  = strings.Fields("lvmthin zfspool")
-)
-
-// contentTypes are those of the same releases.
-var contentTypes = strings.Fields("backup ct-vol images import iso none rootdir snippets vm-state vm-vol vztmpl")
-
-// unknownContent returns a word of a list that is no content type, or "".
-func unknownContent(list string) string {
-	for _, word := range cfgparse.SplitList(list) {
-		if !slices.Contains(contentTypes, word) {
-			return word
-		}
-	}
-	return ""
-}
+const storageFile = pvecfg.StorageFile
 
 // holds checks that a storage's content types allow a volume, and returns false only if they
 // certainly do not. Since Proxmox VE 9.3, a storage may list subtypes of "images" and "rootdir".
@@ -37,52 +17,52 @@ func (k *check) holds(s *section, v volume) bool {
 	switch {
 	case !k.isVM():
 		wanted = []string{"rootdir", "ct-vol"}
-	case strings.HasPrefix(v.file, "iso/"):
+	case strings.HasPrefix(v.File, "iso/"):
 		wanted = []string{"iso"}
 	case v.key == "vmstate":
 		wanted = append(wanted, "vm-state")
 	}
-	content := s.list("content")
+	content := s.List("content")
 	if len(content) == 0 || slices.ContainsFunc(wanted, func(word string) bool { return slices.Contains(content, word) }) {
 		return true
 	}
-	if word := unknownContent(s.get("content")); word != "" {
-		k.addUnknown(Storage, "storage '%s' has the content type '%s', which is not known", s.id, word)
+	if word := pvecfg.UnknownContent(s.Get("content")); word != "" {
+		k.addUnknown(Storage, "storage '%s' has the content type '%s', which is not known", s.ID, word)
 		return true
 	}
-	k.refuse(wrongContent, s.id, wanted[0])
+	k.refuse(wrongContent, s.ID, wanted[0])
 	return false
 }
 
 // mayHoldDisks reports whether the content types of a storage may include the disks of guests.
 func (s *section) mayHoldDisks() bool {
-	content := s.list("content")
+	content := s.List("content")
 	isOther := func(word string) bool {
 		return !slices.Contains([]string{"backup", "import", "iso", "none", "snippets", "vztmpl"}, word)
 	}
-	return s.kind != "pbs" && (len(content) == 0 || slices.ContainsFunc(content, isOther))
+	return s.Kind != "pbs" && (len(content) == 0 || slices.ContainsFunc(content, isOther))
 }
 
 func (s *section) shared() Verdict {
 	switch {
-	case slices.Contains(alwaysShared, s.kind), s.flag("shared"):
+	case s.Shared():
 		return Yes
-	case slices.Contains(neverShared, s.kind), slices.Contains(mayBeShared, s.kind):
+	case !s.IsPlugin():
 		return No
 	}
 	return Unknown
 }
 
 func (k *check) unknownType(s *section) {
-	k.addUnknown(Storage, "storage '%s' is of type '%s', which may or may not be shared", s.id, s.kind)
+	k.addUnknown(Storage, "storage '%s' is of type '%s', which may or may not be shared", s.ID, s.Kind)
 }
 
 // storage returns the section of a storage, nil if there is none. "local" always exists, as a directory of each
 // node (pve-storage, Storage/Plugin.pm parse_config).
 func (c *Cluster) storage(id string) *section {
 	s := c.file(storageFile).byID[id]
-	if id == "local" && (s == nil || s.kind != "dir" || s.unseen || !slices.Contains([]string{"", "/var/lib/vz"}, s.get("path"))) {
-		return &section{id: id, kind: "dir"}
+	if id == "local" && (s == nil || s.Kind != "dir" || s.Unseen || !slices.Contains([]string{"", "/var/lib/vz"}, s.Get("path"))) {
+		return &section{pvecfg.Section{ID: id, Kind: "dir"}}
 	}
 	return s
 }
@@ -93,7 +73,7 @@ func (k *check) usable(id string) (s *section, usable bool) {
 	if !enabled || !k.active(s) {
 		return s, false
 	}
-	if id, _, _ := strings.Cut(s.get("base"), ":"); id != "" {
+	if id, _, _ := strings.Cut(s.Get("base"), ":"); id != "" {
 		base, enabled := k.enabled(id)
 		return s, enabled && k.active(base)
 	}
@@ -107,9 +87,9 @@ func (k *check) enabled(id string) (s *section, enabled bool) {
 	case !k.known(Storage, f, s, id):
 	case s == nil:
 		k.refuse(storageMissing, id)
-	case s.flag("disable"):
+	case s.Flag("disable"):
 		k.refuse(storageDisabled, id)
-	case !s.isEnabledOn(k.To):
+	case !s.EnabledOn(k.To):
 		k.refuse(storageElsewhere, id)
 	default:
 		return s, true
@@ -117,21 +97,17 @@ func (k *check) enabled(id string) (s *section, enabled bool) {
 	return s, false
 }
 
-func (s *section) isEnabledOn(node string) bool {
-	return !s.flag("disable") && (s.id == "local" || s.get("nodes") == "" || slices.Contains(s.list("nodes"), node))
-}
-
 // active checks that a storage is active on the target node. A start activates the storage in the same way as
 // pvestatd, so a storage that pvestatd omits counts as inactive even if the LRM finds that it works.
 func (k *check) active(s *section) bool {
-	_, sent := k.row(storageRow, k.To+"/"+s.id)
+	_, sent := k.row(storageRow, k.To+"/"+s.ID)
 	switch h := k.host(k.To); {
-	case h.omits(sent), h.conditions.Storages[s.id].Fault != "":
-		k.inactive = append(k.inactive, s.id)
-		k.refuse(storageInactive, s.id)
+	case h.omits(sent), h.conditions.Storages[s.ID].Fault != "":
+		k.inactive = append(k.inactive, s.ID)
+		k.refuse(storageInactive, s.ID)
 		return false
 	case h.reported == 0:
-		k.inactive = append(k.inactive, s.id)
+		k.inactive = append(k.inactive, s.ID)
 		k.addUnknown(Storage, "pvestatd does not report there which storage is active")
 	}
 	return true

@@ -4,46 +4,27 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"pveha/internal/guestconf"
 )
 
 // volume is a disk, an image, a file or a path that a setting names.
 type volume struct {
 	setting
-	id            string // "" if the setting is not understood
-	storage, file string // "" for a path, and for an empty drive
-	cd            bool
-	shared        bool // the path is declared to exist on all nodes
-	replicate     bool
+	guestconf.Volume
 }
 
-func volumeOf(s setting) volume {
-	p := parts(s.value, "file", "volume")
-	v := volume{
-		setting: s, id: p["file"], cd: p["media"] == "cdrom" || s.key == "cdrom",
-		shared: isTrue(p["shared"]), replicate: p["replicate"] == "" || isTrue(p["replicate"]),
-	}
-	if v.id != "" && v.id != "none" && !v.isPath() {
-		var named bool
-		v.storage, v.file, named = strings.Cut(v.id, ":")
-		if !named {
-			v.storage, v.file = "local", v.id
-		}
-	}
-	return v
-}
-
-// isPath reports whether the volume is a device or directory of the node, or the node's CD drive.
-func (v volume) isPath() bool { return v.id == "cdrom" || strings.HasPrefix(v.id, "/") }
+func volumeOf(s setting) volume { return volume{s, guestconf.ParseVolume(s.key, s.value)} }
 
 // isCloudInit reports whether the volume is a cloud-init drive, which is regenerated if it is
 // missing.
 func (v volume) isCloudInit() bool {
-	base, _, _ := strings.Cut(v.file, ".")
+	base, _, _ := strings.Cut(v.File, ".")
 	return strings.HasSuffix(base, "cloudinit")
 }
 
 // isDisk reports whether the volume is a disk with guest data on a storage.
-func (v volume) isDisk() bool { return v.storage != "" && !v.cd && !v.isCloudInit() }
+func (v volume) isDisk() bool { return v.Storage != "" && !v.CD && !v.isCloudInit() }
 
 // place names the setting.
 func (v volume) place() string {
@@ -62,7 +43,7 @@ var (
 
 // otherOwner returns the guest to which a volume belongs, "" if that is this one or is not known.
 func (q Question) otherOwner(v volume) string {
-	if m := ownerPattern.FindStringSubmatch(v.file); len(m) == 3 && m[1]+m[2] != q.SID.Name() {
+	if m := ownerPattern.FindStringSubmatch(v.File); len(m) == 3 && m[1]+m[2] != q.SID.Name() {
 		return m[1] + m[2]
 	}
 	return ""
@@ -72,7 +53,7 @@ func (q Question) otherOwner(v volume) string {
 // migrates live, pending changes count as applied, because a stop applies them.
 func (k *check) volumes() (all []volume) {
 	for _, s := range k.guest.lines {
-		if slices.Contains(volumeKeys[k.SID.Type()], s.name()) && (s.snapshot != "" || k.live() || k.values[s.key] == s.value) {
+		if guestconf.IsVolume(k.SID.Type(), s.name()) && (s.snapshot != "" || k.live() || k.values[s.key] == s.value) {
 			all = append(all, volumeOf(s))
 		}
 	}
@@ -82,33 +63,33 @@ func (k *check) volumes() (all []volume) {
 // attached checks a volume that a start needs.
 func (k *check) attached(v volume) {
 	switch {
-	case v.name() == "unused", v.id == "none":
+	case v.name() == "unused", v.ID == "none":
 		return
-	case v.id == "":
+	case v.ID == "":
 		k.addUnknown(Setting, "its setting '%s' is not understood", v.key)
 		return
-	case v.isPath():
-		if !v.shared {
-			k.local(Storage, "%s of %s is a path of its own node", v.id, v.key)
+	case v.IsPath():
+		if !v.Shared {
+			k.local(Storage, "%s of %s is a path of its own node", v.ID, v.key)
 		}
 		return
 	}
-	s, usable := k.usable(v.storage)
-	if s != nil && s.kind == "zfspool" && v.isDisk() && v.replicate && !k.atHome() {
+	s, usable := k.usable(v.Storage)
+	if s != nil && s.Kind == "zfspool" && v.isDisk() && v.Replicate && !k.atHome() {
 		k.noReplica = k.replicatedElsewhere()
 	}
-	mountsDir := !k.isVM() && strings.Contains(v.file, "subvol-") // a start does not check its content type
+	mountsDir := !k.isVM() && strings.Contains(v.File, "subvol-") // a start does not check its content type
 	switch {
 	case !usable, !mountsDir && !k.holds(s, v), v.isCloudInit(), k.atHome():
-	case v.cd:
+	case v.CD:
 		k.sameFile(s, v)
-	case s.id == "local" && s.flag("shared"):
+	case s.ID == "local" && s.Flag("shared"):
 		k.risk(Storage, "storage 'local' is marked as shared, but /var/lib/vz is a directory of each node")
 	case s.shared() == Yes, k.moves(): // a migration copies it
 	case s.shared() == Unknown:
 		k.unknownType(s)
-	case s.kind != "zfspool" || !v.replicate:
-		k.refuse(diskLeftBehind, v.storage, "")
+	case s.Kind != "zfspool" || !v.Replicate:
+		k.refuse(diskLeftBehind, v.Storage, "")
 	default:
 		k.replica(v)
 	}
@@ -116,8 +97,8 @@ func (k *check) attached(v volume) {
 
 // sameFile checks a file that an administrator may have copied to every node.
 func (k *check) sameFile(s *section, v volume) {
-	if s.shared() != Yes || s.id == "local" {
-		k.local(Storage, "%s:%s may be missing there: that storage is not shared", v.storage, v.file)
+	if s.shared() != Yes || s.ID == "local" {
+		k.local(Storage, "%s:%s may be missing there: that storage is not shared", v.Storage, v.File)
 	}
 }
 
@@ -153,9 +134,9 @@ func snippetsOf(value string) (ids []string) {
 }
 
 func (k *check) snippet(key, id string) {
-	if v := volumeOf(setting{key: key, value: id}); v.storage == "" {
+	if v := volumeOf(setting{key: key, value: id}); v.Storage == "" {
 		k.addUnknown(Setting, "its setting '%s' is not understood", key)
-	} else if s, usable := k.usable(v.storage); usable {
+	} else if s, usable := k.usable(v.Storage); usable {
 		k.sameFile(s, v)
 	}
 }
@@ -165,21 +146,21 @@ func (k *check) snippet(key, id string) {
 func (k *check) transfer() {
 	all, claimed := k.volumes(), map[string]bool{}
 	for _, v := range all {
-		claimed[v.id] = claimed[v.id] || v.shared && v.id != "cdrom"
+		claimed[v.ID] = claimed[v.ID] || v.Shared
 	}
 	job := k.jobToTarget()
 	for _, v := range all {
 		switch {
-		case v.storage != "":
+		case v.Storage != "":
 			k.copies(v, job != nil)
-		case !v.isPath():
-		case k.isVM() && !claimed[v.id], !k.isVM() && !v.shared && v.snapshot == "":
-			k.refuse(localPath, v.id, v.place())
+		case !v.IsPath():
+		case k.isVM() && !claimed[v.ID], !k.isVM() && !v.Shared && v.snapshot == "":
+			k.refuse(localPath, v.ID, v.place())
 		}
 	}
 	switch {
-	case job == nil || job.odd != 0 || job.unseen:
-	case job.get("remove_job") != "":
+	case job == nil || job.Odd != 0 || job.Unseen:
+	case job.Get("remove_job") != "":
 		if k.isVM() {
 			k.refuse(jobRemoved)
 		}
@@ -195,32 +176,32 @@ func (k *check) transfer() {
 // copies checks that a move can leave a volume where it is, or take it along.
 func (k *check) copies(v volume, hasJob bool) {
 	inContainerSnapshot := !k.isVM() && v.snapshot != ""
-	if s := k.file(storageFile).byID[v.storage]; inContainerSnapshot && s != nil && s.shared() != No {
+	if s := k.file(storageFile).byID[v.Storage]; inContainerSnapshot && s != nil && s.shared() != No {
 		return
 	}
-	s, enabled := k.enabled(v.storage)
+	s, enabled := k.enabled(v.Storage)
 	switch {
 	case !enabled, !inContainerSnapshot && !k.holds(s, v), s.shared() == Yes:
 	case s.shared() == Unknown:
 		k.unknownType(s)
 	case !k.active(s), v.isCloudInit():
-	case v.cd && v.snapshot == "":
+	case v.CD && v.snapshot == "":
 		k.refuse(localImage, v.place(), " (eject it first)")
-	case v.cd:
+	case v.CD:
 		k.refuse(localImage, v.place(), "")
 	case k.otherOwner(v) != "":
 		k.refuse(foreignVolume, v.key, k.otherOwner(v))
-	case clonePattern.MatchString(v.file):
-		k.refuse(linkedClone, v.key, v.storage)
+	case clonePattern.MatchString(v.File):
+		k.refuse(linkedClone, v.key, v.Storage)
 	case v.snapshot == "", v.key == "vmstate":
 	case !s.sendsSnapshots(v):
-		k.refuse(snapshotStuck, v.storage)
-	case k.live() && (s.kind != "zfspool" || !hasJob && k.knowsJobs() || !k.replicates(v)):
-		k.refuse(snapshotLive, v.storage)
+		k.refuse(snapshotStuck, v.Storage)
+	case k.live() && (s.Kind != "zfspool" || !hasJob && k.knowsJobs() || !k.replicates(v)):
+		k.refuse(snapshotLive, v.Storage)
 	}
 }
 
 // sendsSnapshots reports whether a copy of a volume can have its snapshots.
 func (s *section) sendsSnapshots(v volume) bool {
-	return s.kind == "zfspool" || s.kind == "btrfs" || strings.HasSuffix(v.file, ".qcow2") && !s.flag("snapshot-as-volume-chain")
+	return s.Kind == "zfspool" || s.Kind == "btrfs" || strings.HasSuffix(v.File, ".qcow2") && !s.Flag("snapshot-as-volume-chain")
 }

@@ -3,11 +3,12 @@ package guest
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"maps"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
+	"pveha/internal/guestconf"
 	"pveha/internal/ha"
 )
 
@@ -73,15 +74,7 @@ func ParseStartup(value string) (s Startup, valid bool) {
 
 // ParseTraits reads the main section of a guest's configuration.
 func ParseTraits(config []byte) Traits {
-	values := map[string]string{}
-	for line := range strings.Lines(string(config)) {
-		if strings.HasPrefix(line, "[") {
-			break
-		}
-		if key, value, ok := strings.Cut(line, ":"); ok {
-			values[key] = strings.TrimSpace(value)
-		}
-	}
+	values := maps.Collect(guestconf.Current(string(config)))
 	t := Traits{Mark: markOf(values)}
 	var valid bool
 	t.Startup, valid = ParseStartup(values["startup"])
@@ -91,9 +84,7 @@ func ParseTraits(config []byte) Traits {
 	if tags := values["tags"]; tags != "" {
 		t.Tags = strings.FieldsFunc(strings.Clone(tags), func(r rune) bool { return strings.ContainsRune(";, \t", r) })
 	}
-	t.Agent = slices.ContainsFunc(strings.Split(values["agent"], ","), func(part string) bool {
-		return slices.Contains([]string{"1", "on", "yes", "true"}, strings.ToLower(strings.TrimPrefix(part, "enabled=")))
-	})
+	t.Agent = guestconf.IsTrue(guestconf.Options(values["agent"], "enabled")["enabled"])
 	return t
 }
 

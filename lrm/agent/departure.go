@@ -53,7 +53,7 @@ func (a *Agent) CheckHandOver(sid ha.SID, target string, lostStorages []string) 
 			return fmt.Errorf("its volume %s is not on shared storage", v.Key)
 		case target != "" && !storage.EnabledOn(target):
 			return fmt.Errorf("storage '%s' is not enabled on node '%s'", v.Storage, target)
-		case v.Attached && slices.Contains(lostStorages, v.Storage) && storage.UsesKernelRBD(sid, v):
+		case v.Attached && slices.Contains(lostStorages, v.Storage) && storage.UsesKernelRBD(sid.Type(), v.Key):
 			// The new node would take the lock of the image by blocklisting this node's kernel client, which all
 			// mapped images share (Linux, drivers/block/rbd.c, rbd_try_lock).
 			return fmt.Errorf("its volume %s is mapped with krbd, and cannot be released while Ceph is unreachable", v.Key)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pveha/internal/guest"
+	"pveha/internal/guestconf"
 	"pveha/internal/ha"
 )
 
@@ -111,7 +112,7 @@ func (a *Agent) resumeSource(sid ha.SID) error {
 	return nil
 }
 
-// localConfig returns the main section of the configuration, which must be on this node. The task resumes the target
+// localConfig returns the configuration, which must be on this node. The task resumes the target
 // only after it has moved the configuration.
 func (a *Agent) localConfig(sid ha.SID) (string, error) {
 	here, err := a.Here(sid)
@@ -126,8 +127,7 @@ func (a *Agent) localConfig(sid ha.SID) (string, error) {
 		return "", err
 	}
 	text, err := a.cfg.Files.Read(context.Background(), name)
-	config, _, _ := strings.Cut(string(text), "\n[")
-	return config, err
+	return string(text), err
 }
 
 // checkNoBlockJob refuses a VM whose local disks are still mirrored to the target. Such a mirror makes each write of
@@ -185,8 +185,7 @@ var allocatedName = regexp.MustCompile(`vm-\d+-disk-\d+`)
 // task moves the configuration, it writes the names of the disk copies on the target into it, which may differ
 // (phase3_cleanup). A resumed guest would then write to volumes that its next start does not use.
 func checkVolumes(config string, images map[string]string) error {
-	for line := range strings.Lines(config) {
-		drive, value, _ := strings.Cut(line, ":")
+	for drive, value := range guestconf.Current(config) {
 		image, open := images[drive]
 		volume := allocatedName.FindString(value)
 		if open && volume != "" && !slices.Contains(allocatedName.FindAllString(image, -1), volume) {

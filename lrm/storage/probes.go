@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"pveha/internal/guestconf"
 	"pveha/internal/ha"
 	"pveha/lrm/internal/storagecfg"
 	"pveha/node/storageprobe"
@@ -41,8 +42,8 @@ type probed struct {
 func (m *Monitor) newProbe(id string, d storagecfg.Definition) *probed {
 	p := &probed{definition: d}
 	dir := cmp.Or(d.Directory(id), "/mnt/pve/"+id)
-	switch mountPoint := d.Settings["is_mountpoint"]; {
-	case d.IsMounted(), slices.Contains([]string{"1", "on", "yes", "true"}, strings.ToLower(mountPoint)):
+	switch mountPoint := d.Get("is_mountpoint"); {
+	case d.IsMounted(), guestconf.IsTrue(mountPoint):
 		p.prober = storageprobe.MountPoint(m.cfg.Probe, id, dir)
 	case path.IsAbs(mountPoint):
 		p.prober = storageprobe.MountPoint(m.cfg.Probe, id, mountPoint)
@@ -50,7 +51,7 @@ func (m *Monitor) newProbe(id string, d storagecfg.Definition) *probed {
 		p.prober = storageprobe.Directory(m.cfg.Probe, id, dir)
 	case d.Kind == "iscsidirect", d.Kind == "zfs":
 		p.givesUpEarly = true
-		p.prober = newPortalProbe(d.Settings["portal"])
+		p.prober = newPortalProbe(d.Get("portal"))
 	default:
 		p.givesUpEarly = true
 		p.prober = storageprobe.Command(m.cfg.Probe, id, slices.Concat(m.cfg.Action, []string{"storage-status", id}), judgeStatus)

@@ -1,4 +1,4 @@
-package feasible
+package pvecfg
 
 import (
 	"fmt"
@@ -18,32 +18,27 @@ var (
 )
 
 // checkSpelling notes a key that was probably meant as another.
-func (f *sectionFile) checkSpelling(s *section, line int, key string) {
+func (f *File) checkSpelling(s *Section, line int, key string) {
 	known := mappingKeys
-	isPlugin := f.name == storageFile && !isBuiltIn(s.kind)
+	isPlugin := f.Name == StorageFile && s.IsPlugin()
 	switch {
-	case key == "share" && (s.kind == "cifs" || isPlugin): // the name of an SMB share
+	case key == "share" && (s.Kind == "cifs" || isPlugin): // the name of an SMB share
 		return
 	case isPlugin:
 		known = commonStorageKeys
-	case f.name == storageFile:
+	case f.Name == StorageFile:
 		known = storageKeys
-	case f.name == replicationFile:
+	case f.Name == ReplicationFile:
 		known = replicationKeys
 	}
 	switch meant := intendedKey(key, known); {
 	case meant == "" || meant == key:
 	case isPlugin && !strings.EqualFold(key, meant):
-		text := fmt.Sprintf("'%s' is ignored unless the plugin of '%s' has such a setting (did you mean '%s'?)", key, s.id, meant)
-		f.problems = append(f.problems, Problem{File: f.name, Line: line, Text: text, Foreign: true})
+		text := fmt.Sprintf("'%s' is ignored unless the plugin of '%s' has such a setting (did you mean '%s'?)", key, s.ID, meant)
+		f.Problems = append(f.Problems, Problem{Line: line, Text: text, Foreign: true})
 	default:
-		f.fault(line, "Proxmox VE ignores this line of '%s': there is no setting '%s' (did you mean '%s'?)", s.id, key, meant)
+		f.fault(line, "Proxmox VE ignores this line of '%s': there is no setting '%s' (did you mean '%s'?)", s.ID, key, meant)
 	}
-}
-
-// isBuiltIn reports whether a type of storage comes with Proxmox VE.
-func isBuiltIn(kind string) bool {
-	return slices.Contains(alwaysShared, kind) || slices.Contains(mayBeShared, kind) || slices.Contains(neverShared, kind)
 }
 
 // intendedKey returns the known key from which a key differs at most in its capitals, its separators and one
