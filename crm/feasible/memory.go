@@ -9,6 +9,7 @@ import (
 
 // The memory columns of the usage data. Their values are in bytes.
 const (
+	guestMemorySize = 7
 	guestMemory     = 8
 	guestHostMemory = 15 // the memory of the VM's process, including the guest's page cache
 	nodeMemorySize  = 7
@@ -16,13 +17,22 @@ const (
 	nodeARC         = 16 // the ZFS cache, which shrinks under memory pressure
 )
 
-// GuestMemory returns the memory usage of a running guest, or 0 without a recent pvestatd report.
+// GuestMemory returns the last reported memory usage of a running guest, or 0. Proxmox VE 8 has only the figure from inside
+// a VM, which may be a fraction of what the VM occupies, so there a VM counts with its size.
 func (c *Cluster) GuestMemory(sid ha.SID) uint64 {
 	row, sent := c.row(guestRow, sid.Name())
-	if !c.isRecent(sent) || row[guestStatus] == "stopped" {
+	switch {
+	case sent == 0, row[guestStatus] == "stopped":
 		return 0
+	case sid.Type() == "vm" && c.isFromRelease8(guestRow, sid.Name()):
+		return max(column(row, guestMemory), column(row, guestMemorySize))
 	}
 	return max(column(row, guestMemory), column(row, guestHostMemory))
+}
+
+// isFromRelease8 reports whether the newest line of a name has the format of Proxmox VE 8.
+func (c *Cluster) isFromRelease8(kind rowKind, name string) bool {
+	return column(c.rows()[kind.keys[1]+name], kind.time) > column(c.rows()[kind.keys[0]+name], kind.time)
 }
 
 // NodeMemory returns the memory usage of a node, including its guests but not the ZFS cache, or 0
@@ -34,6 +44,19 @@ func (c *Cluster) NodeMemory(node string) uint64 {
 	}
 	used := column(row, nodeMemory)
 	return used - min(used, column(row, nodeARC))
+}
+
+// MayIncludeCache reports whether [Cluster.NodeMemory] may include a ZFS cache, whose size Proxmox VE 8 does not report.
+func (c *Cluster) MayIncludeCache(node string) bool {
+	if !c.isFromRelease8(nodeRow, node) {
+		return false
+	}
+	for _, s := range c.file(storageFile).byID {
+		if s.Kind == "zfspool" && s.EnabledOn(node) {
+			return true
+		}
+	}
+	return false
 }
 
 // FreeMemory returns the memory that a node does not use. It is not known without a recent pvestatd report.
@@ -53,9 +76,7 @@ const defaultVMMemory = 512
 // old: the report of a lost node is the best that there is. Without one, a VM counts with its configured memory. A
 // container then counts with nothing, because its limit says little about its usage.
 func (c *Cluster) MemoryNeed(sid ha.SID, home string) int64 {
-	row, sent := c.row(guestRow, sid.Name())
-	used := max(column(row, guestMemory), column(row, guestHostMemory))
-	if sent != 0 && row[guestStatus] != "stopped" && used > 0 {
+	if used := c.GuestMemory(sid); used > 0 {
 		return int64(used)
 	}
 	if sid.Type() != "vm" {

@@ -32,6 +32,7 @@ func (k *check) liveState() {
 			k.refuse(stateLive, key)
 		}
 	}
+	k.threadedRBD()
 	if guestconf.Options(k.values["vga"], "type")["clipboard"] != "vnc" {
 		return
 	}
@@ -40,6 +41,21 @@ func (k *check) liveState() {
 		k.refuse(clipboardLive)
 	case machine == "":
 		k.addUnknown(Setting, "with its VNC clipboard, it can migrate only if it was started with QEMU 10.1 or later")
+	}
+}
+
+// threadedRBD notes a fault of the QEMU of Proxmox VE 9.0, which is described in docs/known-issues.md. It is no doubt,
+// because it depends neither on the target nor on anything that a node publishes about the running QEMU.
+func (k *check) threadedRBD() {
+	if k.host(k.From).release != "9.0" {
+		return
+	}
+	for _, device := range k.guest.usedDevices("vm") {
+		s := k.storage(device.storage)
+		usesLibrbd := s != nil && s.Kind == "rbd" && !s.UsesKernelRBD("vm", device.key)
+		if usesLibrbd && guestconf.IsTrue(guestconf.Options(k.values[device.key])["iothread"]) {
+			k.addUnknown(Storage, "it has a Ceph disk with an I/O thread, with which QEMU 10.0.2 can crash in a live migration")
+		}
 	}
 }
 

@@ -12,6 +12,11 @@ func (c *CRM) Advisor() feasible.Advisor { return feasible.NewHurried(c) }
 // Published returns what a node has published under a key.
 func (c *CRM) Published(node, key string) ([]byte, error) { return c.Files.KV(c.Context(), node, key) }
 
+// GuestProperties returns some settings of all guests, by ID and key.
+func (c *CRM) GuestProperties(keys []string) (map[uint32]map[string]string, error) {
+	return c.Files.GuestProperties(c.Context(), keys)
+}
+
 // Addresses returns the address with which each node has joined the cluster, as far as that is known.
 func (c *loadReader) Addresses() map[string]string {
 	members, _ := c.node.Files.Members(c.node.Context())

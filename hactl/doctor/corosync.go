@@ -86,6 +86,7 @@ func (f *Facts) vital() (nodes []string) {
 }
 
 func quorumMargin(x *exam) {
+	hostedQDevice(x)
 	nodes := x.vital()
 	switch votes, needed := x.votes(""); {
 	case !x.countable() || nodes == nil || votes < needed:

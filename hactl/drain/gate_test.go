@@ -18,8 +18,8 @@ func TestGate(t *testing.T) {
 		want  string // "": the gate is open
 	}{
 		"a healthy cluster":        {3, func(*cluster) {}, ""},
-		"two nodes":                {2, func(*cluster) {}, "1 of the 2 votes for a quorum are left"},
-		"one of three off":         {3, func(c *cluster) { c.powerOff("node3") }, "1 of the 2 votes for a quorum are left"},
+		"two nodes":                {2, func(*cluster) {}, "1 of the 2 votes for a quorum would be left"},
+		"one of three off":         {3, func(c *cluster) { c.powerOff("node3") }, "1 of the 2 votes for a quorum would be left"},
 		"one of five off":          {5, func(c *cluster) { c.powerOff("node3") }, ""},
 		"a node shuts down":        {3, func(c *cluster) { c.shutsDown("node3") }, "node3 is not counted, because it may be shutting down"},
 		"HA is disarmed":           {3, func(c *cluster) { c.status.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed} }, "HA is disarmed"},

@@ -17,6 +17,8 @@ type Absence struct {
 	Stopped []ha.SID
 	// Leaving has other nodes that may be going down too, although no file shows that.
 	Leaving []string
+
+	staying []ha.SID // see [Report.Absence]; otherwise all guests but those of Stopped have left the node
 }
 
 // Objections returns the reasons why the rest of the cluster cannot do without a node now. The node's own guests are no
@@ -44,7 +46,7 @@ func (s *Model) Objections(absence Absence) ([]Problem, error) {
 	if err := s.objectToRecoveries(r); err != nil {
 		return nil, err
 	}
-	s.objectToStorages(r, node, absence.Stopped)
+	s.objectToStorages(r, absence)
 	return r.Problems, nil
 }
 
@@ -54,7 +56,10 @@ func (s *Model) objectToQuorum(r *Report, absence Absence) error {
 	leaving := slices.DeleteFunc(slices.Sorted(maps.Keys(s.members)), func(other string) bool {
 		return other == node || !s.mayBeShuttingDown(other) && !slices.Contains(absence.Leaving, other)
 	})
-	without, err := s.report(Reboot, append(leaving, node)...)
+	down := s.outageOf(leaving...)
+	down.nodes = append(down.nodes, node)
+	down.guests = slices.Concat(down.guests, absence.Stopped, absence.staying)
+	without, err := s.reportOf(Reboot, down)
 	if err != nil || without.Quorate {
 		return err
 	}
@@ -115,19 +120,21 @@ func (s *Model) mayRun(sid ha.SID) bool {
 }
 
 // objectToStorages notes the guests, in HA or not, that may be running on a storage which needs the node.
-func (s *Model) objectToStorages(r *Report, node string, stopped []ha.SID) {
-	lost := s.lostStorages([]string{node})
-	if len(lost) == 0 {
-		return
-	}
-	for _, sid := range slices.Sorted(maps.Keys(s.load.Guests)) {
-		home := s.load.Guests[sid].Node
-		if slices.Contains(stopped, sid) || !s.mayRun(sid) {
-			continue
+// That a guest is the server is inferred from a name or an address that need not be unique, so it can be overruled.
+func (s *Model) objectToStorages(r *Report, absence Absence) {
+	down := outage{nodes: []string{absence.Node}}
+	certain := s.lostStorages(down)
+	down.guests = slices.Concat(absence.Stopped, absence.staying)
+	inferred := s.lostStorages(down)
+	maps.DeleteFunc(inferred, func(id, _ string) bool { return certain[id] != "" })
+	object := func(lost map[string]string, name string) {
+		clients := s.clientsOf(lost, absence.Stopped)
+		for _, id := range slices.Sorted(maps.Keys(clients)) {
+			for _, sid := range clients[id] {
+				r.Problems = append(r.Problems, Problem{Kind: NoStorage, SID: sid, Name: name, Text: storageLoss(id, lost[id])})
+			}
 		}
-		needed := s.needs.Storages(sid, home, true)
-		if i := slices.IndexFunc(needed, func(id string) bool { return lost[id] != "" }); i >= 0 {
-			r.note(NoStorage, sid, "", storageLoss(needed[i], lost[needed[i]]))
-		}
 	}
+	object(certain, "")
+	object(inferred, ObjectionStorageGuest)
 }

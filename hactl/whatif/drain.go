@@ -98,7 +98,7 @@ func (s *Model) drain(request DrainRequest) (*Drain, error) {
 	}
 	drain := &Drain{StartAtBoot: s.startAtBoot(request)}
 	for _, p := range problems[""] {
-		if p.Kind == Memory || p.Kind == Unsure {
+		if p.Kind == Memory || p.Kind == LowMemory || p.Kind == Unsure {
 			drain.Problems = append(drain.Problems, p)
 		}
 	}

@@ -4,8 +4,10 @@ import (
 	"fmt"
 
 	"pveha/crm/decide"
+	"pveha/crm/feasible"
 	"pveha/crm/fence"
 	"pveha/crm/gather"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 )
 
@@ -17,6 +19,15 @@ type snapshotReader struct {
 
 func (r snapshotReader) NodeLost(node string, status *ha.ManagerStatus) bool {
 	return r.master.term.CheckLost(r.master.fencingView(status), node, r.master.clock)
+}
+
+// GuestFit hides the failed moves from a Perl master, which repeats the same move.
+func (r snapshotReader) GuestFit(q feasible.Question) placement.Fit {
+	fit := r.Guests.GuestFit(q)
+	if r.master.staysPlain() {
+		fit.Misgiving.Failures = 0
+	}
+	return fit
 }
 
 func (r snapshotReader) NodeReleases() decide.Releases {

@@ -61,35 +61,45 @@ func (s *Model) Fail(nodes ...string) (*Report, error) {
 
 // report creates a report, and determines whether the remaining nodes have quorum.
 func (s *Model) report(event Event, nodes ...string) (*Report, error) {
-	r := &Report{Event: event, Failed: append([]string{}, slices.Compact(slices.Sorted(slices.Values(nodes)))...), Problems: []Problem{}}
+	return s.reportOf(event, s.outageOf(nodes...))
+}
+
+// reportOf is report for nodes that some guests have left.
+func (s *Model) reportOf(event Event, down outage) (*Report, error) {
+	r := &Report{Event: event, Failed: append([]string{}, slices.Compact(slices.Sorted(slices.Values(down.nodes)))...), Problems: []Problem{}}
+	r.staying = down.guests
+	if event == Maintenance {
+		down = outage{}
+	}
 	for _, node := range r.Failed {
 		if _, ok := s.members[node]; !ok {
 			return nil, fmt.Errorf("node '%s' is no member of the cluster", node)
 		}
 	}
 	stays := func(node string) bool {
-		return s.members[node].Online && (event == Maintenance || !slices.Contains(r.Failed, node))
+		return s.members[node].Online && !slices.Contains(down.nodes, node)
 	}
 	r.Votes, r.VotesNeeded = s.fenceConfig.Corosync.EffectiveQuorum(stays, slices.Collect(maps.Keys(s.members)))
 	why := ""
 	if machines := s.fenceConfig.Corosync.NotVoting(stays); machines != nil {
 		why = ", as the etcd member is down on " + snapshot.SomeOf(machines)
 	}
-	if s.silentQDevice {
+	if missing, inside := s.missingQDevice(down); missing != "" {
 		own := 0
 		for node := range s.members {
 			if stays(node) {
 				own += s.fenceConfig.Corosync.Votes(node)
 			}
 		}
-		r.Votes, why = min(r.Votes, own), ", as the QDevice does not vote"
+		r.LosesQDevice = inside && own < r.VotesNeeded && r.Votes >= r.VotesNeeded
+		r.Votes, why = min(r.Votes, own), ", as "+missing
 	}
 	r.Quorate = r.Votes >= r.VotesNeeded
 	if event == Maintenance || event == Edit {
 		r.Quorate = s.quorate // the administrator may have lowered the expected votes
 	}
 	if !r.Quorate {
-		r.note(NoQuorum, "", "", platform.Sprintf("%d of the %d votes for a quorum are left%s: nothing is recovered, and nodes with HA {guests} are reset", r.Votes, r.VotesNeeded, why))
+		r.note(NoQuorum, "", "", platform.Sprintf("%d of the %d votes for a quorum would be left%s: nothing would be recovered, and nodes with HA {guests} would be reset", r.Votes, r.VotesNeeded, why))
 	}
 	if event == Failure || event == Reboot {
 		s.noteHungMembers(r)

@@ -1,7 +1,6 @@
 package whatif
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,8 +20,7 @@ type NodeLoad struct {
 	CPUBefore float64 `json:"cpu_before"`
 	CPUAfter  float64 `json:"cpu_after"`
 	CPUSize   float64 `json:"cpu_size"` // cores, 0: unknown
-	// UsedBefore and UsedAfter are the memory used by the guests and by the node itself. A guest
-	// whose usage is unknown counts with its configured maximum.
+	// UsedBefore and UsedAfter are the memory used by the guests and by the node itself.
 	UsedBefore uint64 `json:"mem_used_before"`
 	UsedAfter  uint64 `json:"mem_used_after"`
 }
@@ -51,9 +49,12 @@ func (w *world) weigh(r *Report) {
 	r.Nodes = w.loads()
 	for _, l := range r.Nodes {
 		switch {
+		case !l.MemFits() && w.mayFitWithoutCache(l):
+			r.note(Unsure, "", l.Node, l.shortage()+", but that includes its ZFS cache, whose size it does not report")
 		case !l.MemFits():
-			text := fmt.Sprintf("%s would need %s of memory, and has %s", l.Node, Gibibytes(l.UsedAfter), Gibibytes(l.MemSize))
-			r.Problems = append(r.Problems, Problem{Kind: Memory, Node: l.Node, Name: ObjectionMemory, Text: text})
+			r.Problems = append(r.Problems, Problem{Kind: Memory, Node: l.Node, Name: ObjectionMemory, Text: l.shortage()})
+		case l.lacksReserve():
+			r.note(LowMemory, "", l.Node, fmt.Sprintf("%s would have only %s of memory left", l.Node, Gibibytes(l.MemSize-l.UsedAfter)))
 		case l.MemSize == 0 && l.MemAfter > l.MemBefore:
 			r.note(Unsure, "", l.Node, l.Node+" has not published how much memory it has")
 		}
@@ -76,29 +77,21 @@ func (w *world) loads() []NodeLoad {
 		if guest.Stats != nil {
 			stats = *guest.Stats
 		}
-		used := stats.MaxMem
-		if w.needs != nil {
-			used = cmp.Or(w.needs.GuestMemory(sid), used)
-		}
 		if l := byNode[before]; l != nil {
-			l.UsedBefore += used
 			l.MemBefore += stats.MaxMem
 			l.CPUBefore += stats.MaxCPU
 		}
 		if l := byNode[after]; l != nil {
 			l.Guests++
-			l.UsedAfter += used
 			l.MemAfter += stats.MaxMem
 			l.CPUAfter += stats.MaxCPU
 		}
 	}
+	memory := w.memoryUse()
 	loads := make([]NodeLoad, 0, len(byNode))
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
 		l := *byNode[node]
-		if w.needs != nil {
-			own := max(w.needs.NodeMemory(node), l.UsedBefore) - l.UsedBefore
-			l.UsedBefore, l.UsedAfter = l.UsedBefore+own, l.UsedAfter+own
-		}
+		l.UsedBefore, l.UsedAfter = memory[node].before, memory[node].after
 		loads = append(loads, l)
 	}
 	return loads

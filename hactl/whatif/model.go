@@ -64,8 +64,9 @@ type Model struct {
 
 	terms moveTerms
 
-	served func() []served // the storages that cluster nodes serve
-	faults func() []feasible.Fault
+	served  func() []served // the storages that nodes or guests of the cluster serve
+	qdevice func() server
+	faults  func() []feasible.Fault
 
 	silentQDevice bool // the QDevice does not vote
 
@@ -95,10 +96,13 @@ func New(cluster *snapshot.Snapshot, src Source) (*Model, error) {
 		return nil, err
 	}
 	s.served = func() []served { return nil }
+	s.qdevice = func() server { return server{} }
 	s.faults = func() []feasible.Fault { return nil }
 	if files, ok := src.(feasible.Source); ok {
 		s.needs, s.homes = feasible.New(files), s.services
-		s.served = sync.OnceValue(func() []served { return s.findServed(src) })
+		hosts := newDirectory(s, src)
+		s.qdevice = sync.OnceValue(func() server { return hosts.find(s.fenceConfig.Corosync.QDeviceHost()) })
+		s.served = sync.OnceValue(func() []served { return s.findServed(hosts) })
 		s.faults = sync.OnceValue(func() []feasible.Fault { return s.findFaults(files) })
 	}
 	if !s.status.TracksProtection() && s.hasMaster() {

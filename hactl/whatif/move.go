@@ -11,9 +11,10 @@ import (
 
 // The values of [Problem.Name] that this package gives.
 const (
-	ObjectionMemory = "memory" // a target would run out of memory
-	ObjectionCPU    = "cpu"    // a live migration is likely to crash the VM
-	ObjectionReturn = "return" // the guest could not come back, unless its node is changed meanwhile
+	ObjectionMemory       = "memory"        // a target would run out of memory
+	ObjectionCPU          = "cpu"           // a live migration is likely to crash the VM
+	ObjectionReturn       = "return"        // the guest could not come back, unless its node is changed meanwhile
+	ObjectionStorageGuest = "storage-guest" // a guest that goes down seems to serve a storage of other guests
 )
 
 // moveTerms say how a drain or a return moves its guests. The zero value stands for the moves of HA.
@@ -89,6 +90,9 @@ func (s *Model) objectToMove(d *Departure, from string, runs bool) (objections [
 			objections = append(objections, likelyCrash(d.SID, d.Target, r))
 		}
 	}
+	if runs && d.Way == Restart {
+		objections = append(objections, s.objectToRestart(d)...)
+	}
 	if d.Copies != nil && !s.terms.copyDisks {
 		objections = append(objections, d.objection("", "has local disks on '%s', which a move would copy", strings.Join(d.Copies, "', '")))
 	}
@@ -111,14 +115,14 @@ func (s *Model) objectToWayBack(d *Departure, home string) (objections []Problem
 }
 
 // block gives a departure the first objection that cannot be accepted, or else the first that has not been. If there is
-// neither, it returns the accepted ones.
+// neither, it returns the accepted ones, without repeating a name.
 func (t moveTerms) block(d *Departure, objections []Problem) (accepted []Problem) {
 	i := slices.IndexFunc(objections, func(p Problem) bool { return p.Name == "" })
 	if i < 0 {
 		i = slices.IndexFunc(objections, func(p Problem) bool { return !slices.Contains(t.accept, p.Name) })
 	}
 	if i < 0 {
-		return objections
+		return slices.CompactFunc(objections, func(a, b Problem) bool { return a.Name == b.Name })
 	}
 	d.Blocked, d.Objection = objections[i].Text, objections[i].Name
 	return nil

@@ -14,10 +14,6 @@ func (s *Model) Maintain(node string) (*Report, error) { return s.evacuate(Maint
 
 // evacuate simulates the LRM of a node requesting maintenance mode.
 func (s *Model) evacuate(event Event, node string) (*Report, error) {
-	r, err := s.report(event, node)
-	if err != nil {
-		return nil, err
-	}
 	w := newWorld(s)
 	if lrm := w.lrms[node]; lrm != nil && s.members[node].Online && s.status.Disarm == nil {
 		lrm.Mode = ha.ModeMaintenance
@@ -26,6 +22,12 @@ func (s *Model) evacuate(event Event, node string) (*Report, error) {
 		if _, err := w.run(0); err != nil {
 			return nil, err
 		}
+	}
+	down := s.outageOf(node)
+	down.guests = slices.DeleteFunc(down.guests, func(sid ha.SID) bool { return s.manages(sid) && w.services[sid].Node != node })
+	r, err := s.reportOf(event, down)
+	if err != nil {
+		return nil, err
 	}
 	w.judge(r)
 	return r, nil

@@ -36,6 +36,10 @@ type Report struct {
 	// is disarmed.
 	Fencing  []fence.Estimate `json:"fencing"`
 	Problems []Problem        `json:"problems"`
+	// LosesQDevice means that the quorum would end only because the QDevice runs inside the cluster.
+	LosesQDevice bool `json:"-"`
+
+	staying []ha.SID // the guests that would still be on those nodes when they go down
 }
 
 // Change is a service that would be moved or stopped.
@@ -93,19 +97,21 @@ const (
 
 // The other kinds.
 const (
-	Down     Kind = "down"       // the service is already down, regardless of the event
-	Degraded Kind = "degraded"   // the service is paused, or a link or storage that it needs has a fault on some node
-	Outside  Kind = "outside-ha" // a guest on the node is not managed by HA
-	Detour   Kind = "detour"     // the guest starts only after failing on another node
-	Held     Kind = "held"       // a new rule is not followed, because the target lacks a replica or keeps failing
-	Replica  Kind = "replica"    // the guest starts from a replica, and loses recent data
-	Unsure   Kind = "unknown"    // the outcome cannot be predicted
-	Better   Kind = "better"     // under a master of the Perl stack: what pve-ha-go would do
+	Down             Kind = "down"              // the service is already down, regardless of the event
+	Degraded         Kind = "degraded"          // the service is paused, or a link or storage that it needs has a fault on some node
+	Outside          Kind = "outside-ha"        // a guest on the node is not managed by HA
+	Detour           Kind = "detour"            // the guest starts only after failing on another node
+	Held             Kind = "held"              // a new rule is not followed, because the target lacks a replica or keeps failing
+	Replica          Kind = "replica"           // the guest starts from a replica, and loses recent data
+	LowMemory        Kind = "low-memory"        // the guests fit, but leave a node almost no memory
+	UncheckedStorage Kind = "unchecked-storage" // see [Model.Unchecked]
+	Unsure           Kind = "unknown"           // the outcome cannot be predicted
+	Better           Kind = "better"            // under a master of the Perl stack: what pve-ha-go would do
 )
 
 // Fatal reports whether a problem of this kind means that the cluster does not survive the event.
 func (k Kind) Fatal() bool {
-	return !slices.Contains([]Kind{Down, Degraded, Outside, Detour, Held, Replica, Unsure, Better}, k)
+	return !slices.Contains([]Kind{Down, Degraded, Outside, Detour, Held, Replica, LowMemory, UncheckedStorage, Unsure, Better}, k)
 }
 
 // Survived reports whether every HA guest that runs now would run afterwards, as far as is known,

@@ -16,23 +16,23 @@ type Addresser interface {
 	Addresses() map[string]string
 }
 
-// served is a storage whose servers include nodes of the cluster.
+// served is a storage whose servers include nodes or guests of the cluster.
 type served struct {
 	storage  string
-	nodes    []string
-	others   int // the number of servers outside the cluster, which are assumed to stay up
+	inside   map[string]server // by the name of the node or guest
+	others   int               // the number of servers outside the cluster, which are assumed to stay up
 	monitors bool
 }
 
 // works reports whether enough servers are up.
-func (s served) works(isUp func(node string) bool) bool {
+func (s served) works(isUp func(server) bool) bool {
 	up := s.others
-	for _, node := range s.nodes {
-		if isUp(node) {
+	for _, host := range s.inside {
+		if isUp(host) {
 			up++
 		}
 	}
-	return up > 0 && (!s.monitors || 2*up > s.others+len(s.nodes))
+	return up > 0 && (!s.monitors || 2*up > s.others+len(s.inside))
 }
 
 // nodeOf returns the node with the given host name or address, or "". It does not use DNS.
@@ -53,43 +53,37 @@ func (s *Model) nodeOf(host string, joined map[string]string) string {
 	return ""
 }
 
-// findServed returns the storages that depend on a node of the cluster.
-func (s *Model) findServed(src Source) (all []served) {
-	var joined map[string]string
-	storages := s.needs.Servers()
-	if a, ok := src.(Addresser); ok && storages != nil {
-		joined = a.Addresses()
-	}
-	for _, storage := range storages {
-		found := served{storage: storage.Storage, monitors: storage.Monitors}
+// findServed returns the storages that depend on a node or a guest of the cluster.
+func (s *Model) findServed(hosts directory) (all []served) {
+	for _, storage := range s.needs.Servers() {
+		found := served{storage: storage.Storage, monitors: storage.Monitors, inside: map[string]server{}}
 		for _, names := range storage.Servers {
-			if i := slices.IndexFunc(names, func(host string) bool { return s.nodeOf(host, joined) != "" }); i >= 0 {
-				found.nodes = append(found.nodes, s.nodeOf(names[i], joined))
+			if host := hosts.find(names...); host.isInside() {
+				found.inside[host.String()] = host
 			} else {
 				found.others++
 			}
 		}
-		slices.Sort(found.nodes)
-		if found.nodes != nil {
-			found.nodes = slices.Compact(found.nodes)
+		if len(found.inside) > 0 {
 			all = append(all, found)
 		}
 	}
 	return all
 }
 
-// lostStorages returns the storages that work now but would not without the failed nodes, each with
-// the reason.
-func (s *Model) lostStorages(failed []string) map[string]string {
+// lostStorages returns the storages that work now but would not during an outage, each with the reason.
+func (s *Model) lostStorages(down outage) map[string]string {
 	lost := map[string]string{}
-	online := func(node string) bool { return s.members[node].Online }
+	isUp := func(host server) bool { return host.node == "" || s.members[host.node].Online }
 	for _, storage := range s.served() {
-		switch {
-		case !storage.works(online), storage.works(func(node string) bool { return online(node) && !slices.Contains(failed, node) }):
-		case storage.monitors:
-			lost[storage.storage] = fmt.Sprintf("Ceph needs more than half of its monitors, and has %d: on %s", storage.others+len(storage.nodes), snapshot.SomeOf(storage.nodes))
-		default:
-			lost[storage.storage] = "its server is " + snapshot.SomeOf(storage.nodes)
+		if !storage.works(isUp) || storage.works(func(host server) bool { return isUp(host) && !down.hits(host) }) {
+			continue
+		}
+		servers := snapshot.SomeOf(slices.Sorted(maps.Keys(storage.inside)))
+		if storage.monitors {
+			lost[storage.storage] = fmt.Sprintf("Ceph needs more than half of its monitors, and has %d: on %s", storage.others+len(storage.inside), servers)
+		} else {
+			lost[storage.storage] = "its server is " + servers
 		}
 	}
 	return lost
@@ -102,7 +96,7 @@ func storageLoss(storage, why string) string {
 // noteStorages reports the services, on any node, whose storage fails together with the report's
 // failed nodes.
 func (w *world) noteStorages(r *Report) {
-	lost := w.lostStorages(r.Failed)
+	lost := w.lostStorages(outage{nodes: r.Failed, guests: r.staying})
 	if len(lost) == 0 {
 		return
 	}

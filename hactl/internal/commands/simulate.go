@@ -192,6 +192,9 @@ func unchecked(reports ...*whatif.Report) string {
 	if nodes != nil {
 		open = append(open, "whether "+snapshot.SomeOf(slices.Compact(nodes))+platform.Text(" could take more {guests}"))
 	}
+	if slices.ContainsFunc(reports, hasUncheckedStorage) {
+		open = append(open, "whether all storages can do without the node")
+	}
 	return strings.Join(open, ", and ")
 }
 

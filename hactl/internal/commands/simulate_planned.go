@@ -27,7 +27,7 @@ func simulatePlanned(ctx context.Context, q *cli.Query, p cmdline.Params, node s
 		return err
 	}
 	gate := drain.Gate{Snapshot: s, Cluster: q.Cluster, Predictor: predictor, Ceph: q.Ceph, CephPatience: drain.PreviewPatience}
-	verdict, err := gate.Ask(ctx, whatif.Absence{Node: node})
+	verdict, err := gate.Ask(ctx, report.Absence())
 	if err != nil {
 		return err
 	}
@@ -38,6 +38,9 @@ func simulatePlanned(ctx context.Context, q *cli.Query, p cmdline.Params, node s
 		if report.Event == whatif.Reboot && !isKnown {
 			report.Problems = append(report.Problems, objection)
 		}
+	}
+	for _, text := range predictor.Unchecked(node) {
+		report.Problems = append(report.Problems, whatif.Problem{Kind: whatif.UncheckedStorage, Node: node, Text: text})
 	}
 	prediction := newPrediction(report)
 	prediction.Downtime = &Downtime{Allowed: verdict.Open(), Reasons: verdict.Reasons()}
@@ -61,11 +64,18 @@ type Downtime struct {
 func (d *Downtime) addTo(p *cmdline.Page, r *whatif.Report) {
 	node := r.Failed[0]
 	p.WriteString("\n")
-	if d.Allowed {
+	switch {
+	case d.Allowed && hasUncheckedStorage(r):
+		p.Say("Check the storage that is named above before %s goes down. Nothing else speaks against it.", node)
+	case d.Allowed:
 		p.Say("The rest of the cluster can do without %s now.", node)
-	} else { // the reasons are among the problems of the report
+	default: // the reasons are among the problems of the report
 		p.Say("%s must not go down now.", node)
 	}
+}
+
+func hasUncheckedStorage(r *whatif.Report) bool {
+	return slices.ContainsFunc(r.Problems, func(p whatif.Problem) bool { return p.Kind == whatif.UncheckedStorage })
 }
 
 func predictPlanned(ctx context.Context, q *cli.Query, predictor cli.Predictor, p cmdline.Params, node string) (*whatif.Report, error) {
