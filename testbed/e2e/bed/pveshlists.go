@@ -49,19 +49,31 @@ func (g guestName) runs() bool {
 	return strings.Contains(string(commandLine), "\x00-id\x00"+g.id+"\x00")
 }
 
+// runState asks the QEMU of a VM for its state. It returns "" without an answer.
+func (g guestName) runState() string {
+	if !g.runs() {
+		return ""
+	}
+	answer, _ := askMonitor(g.id, monitorCommand{Execute: "query-status"})
+	return answer.Status
+}
+
 // guestRow is an element of the list of guests: vmstatus in QemuServer.pm and LXC.pm.
 type guestRow struct {
 	ID       int    `json:"vmid"`
 	Name     string `json:"name"`
 	Status   string `json:"status"`
+	RunState string `json:"qmpstatus,omitempty"`
 	Lock     string `json:"lock,omitempty"`
 	Template int    `json:"template,omitempty"`
 	Memory   int    `json:"maxmem"`
 }
 
+var listParams = map[string][]string{"vm": {"full"}}
+
 // listGuests prints them in the random order of a Perl hash.
 func (c apiCall) listGuests(kind string) error {
-	if err := c.allow(); err != nil {
+	if err := c.allow(listParams[kind]...); err != nil {
 		return err
 	}
 	rows := []guestRow{}
@@ -75,6 +87,9 @@ func (c apiCall) listGuests(kind string) error {
 		row.Name = cmp.Or(properties["name"], properties["hostname"], strings.ToUpper(kind)+g.id)
 		if g.runs() {
 			row.Status = "running"
+		}
+		if c.params["full"] == "1" {
+			row.RunState = cmp.Or(g.runState(), row.Status)
 		}
 		if properties["template"] == "1" {
 			row.Template = 1

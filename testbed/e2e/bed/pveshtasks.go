@@ -25,7 +25,7 @@ var guestRoute = regexp.MustCompile(`^(qemu|lxc)/(\d+)/(?:(migrate)|status/(star
 // guestParams are the parameters that each call takes here, by the kind of guest and the action.
 var guestParams = map[string][]string{
 	"vm migrate": {"target", "online", "with-local-disks"},
-	"ct migrate": {"target", "restart"},
+	"ct migrate": {"target", "restart", "timeout"},
 
 	"vm shutdown": {"timeout"},
 	"ct shutdown": {"timeout"},
@@ -142,6 +142,10 @@ func (o actionCall) workForAPI() error {
 	if o.guest.managedByHA() {
 		return o.requestFromHA()
 	}
+	return o.listed(o.workOutsideHA)
+}
+
+func (o actionCall) workOutsideHA() error {
 	if o.behaviour() == "fail "+o.action {
 		return errors.New("it was told to fail")
 	}

@@ -26,7 +26,7 @@ func runTask(args []string) int {
 		return complain("%v", err)
 	}
 	status := "OK"
-	if err := o.carryOut(); err != nil {
+	if err := o.listed(o.carryOut); err != nil {
 		status = strings.ReplaceAll(err.Error(), "\n", " ")
 		complain("task %s of %s: %s", o.action, o.guest, status)
 	}
