@@ -231,11 +231,11 @@ reboot-test: export PVEHA_PVE := $(abspath $(PVE))
 reboot-test: export PVEHA_PMXCFS := $(abspath $(or $(PMXCFS),$(PVE)/usr/bin/pmxcfs))
 reboot-test: export PVEHA_PRODUCT := $(CURDIR)
 reboot-test: override TESTFLAGS := -run '^TestReal' $(TESTFLAGS)
-reboot-test: build ## test cluster reboot with real corosync and QEMU, and the Proxmox VE in PVE=DIR (needs root, Debian on amd64, mmdebstrap, iproute2 and binutils)
+reboot-test: build ## test drains and reboots with real corosync, QEMU and LXC, and the Proxmox VE in PVE=DIR (needs root, Debian on amd64, mmdebstrap, iproute2 and binutils)
 	@test -x "$$PVEHA_PVE/usr/bin/pvesh" -a -n "$$PVEHA_PVE" || { echo "PVE must name the root of a Proxmox VE, as in: make reboot-test SUITE=trixie PVE=/mnt/pve9" >&2; exit 2; }
 	$(make-nodes) $(REBOOT_PACKAGES)
 	$(GO) test -trimpath -c -tags e2e,real -o $(NODES)/ ./testbed/e2e/storage
-	$(call run-clusters,testbed/e2e/storage,60m)
+	$(call run-clusters,testbed/e2e/storage,180m)
 
 $(EXTJS):
 	mkdir -p $@.tmp

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -168,16 +167,4 @@ func (c *cluster) removeGuests() {
 		}
 		c.run(spare, "rm", c.configPath(g))
 	}
-}
-
-// lastStart returns when a guest that has not moved since has booted.
-func (c *cluster) lastStart(g *guest) time.Time {
-	c.t.Helper()
-	if !g.container {
-		_, began := g.history()
-		return began
-	}
-	info, err := os.Stat(filepath.Join(c.Shared(g.imageName()), bootsFile))
-	require.NoError(c.t, err)
-	return info.ModTime()
 }

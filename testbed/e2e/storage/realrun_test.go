@@ -41,7 +41,7 @@ func (c *cluster) abandonRun() {
 // command runs ha-manager on the spare node, and logs what it prints.
 func (c *cluster) command(args ...string) (string, error) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), lab.Patience())
+	ctx, cancel := context.WithTimeout(context.Background(), 3*lab.Patience()) // for a drain, a reboot and a return
 	defer cancel()
 	out, err := c.Node(spare).RunContext(ctx, append([]string{"ha-manager"}, args...)...)
 	c.t.Logf("ha-manager %s\n%s", strings.Join(args, " "), out)

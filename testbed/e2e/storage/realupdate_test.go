@@ -3,6 +3,7 @@
 package storage
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -47,6 +48,9 @@ func stoppedGuestsKeepTheirOrder(c *cluster) {
 	third := c.startLXC(172, victim, "startup: order=3,up=30")
 	fourth := c.startVM(171, victim, "startup: order=4")
 	c.manage(fourth)
+	began := time.Now()
+	// Proxmox VE counts the delay from the beginning of the task.
+	startOf := func(g *guest) time.Time { return c.firstStart(g, began) }
 
 	c.succeeds("cluster", "reboot", "--nodes", victim, "--stop", idList(c.guests...))
 
@@ -54,12 +58,27 @@ func stoppedGuestsKeepTheirOrder(c *cluster) {
 	assert.Less(c.t, c.lastTask("qmshutdown", fourth).to, c.lastTask("vzshutdown", third).from)
 	assert.Less(c.t, c.lastTask("vzshutdown", third).to, c.lastTask("qmshutdown", second).from)
 	assert.Less(c.t, c.lastTask("qmshutdown", second).to, c.lastTask("vzshutdown", first).from)
-	assert.Less(c.t, c.lastStart(first).Add(up), c.lastStart(second))
-	assert.Less(c.t, c.lastStart(second), c.lastStart(third))
-	assert.Less(c.t, c.lastStart(third).Add(up), c.lastStart(fourth))
+	assert.Less(c.t, startOf(first).Add(up), startOf(second))
+	assert.Less(c.t, startOf(second), startOf(third))
+	assert.Less(c.t, startOf(third).Add(up), startOf(fourth))
 	for _, g := range c.guests {
 		assert.Equal(c.t, 2, c.boots(g), "the boots of %s", g.sid())
 	}
+}
+
+// firstStart returns when the victim first began to start a guest after some time, at its boot or for the run.
+func (c *cluster) firstStart(g *guest, since time.Time) time.Time {
+	c.t.Helper()
+	var starts []time.Time
+	for _, program := range []string{"pve-guests", "pvesh"} {
+		at, err := c.Node(victim).Said(program, "start:"+g.vmid()+":", since)
+		require.NoError(c.t, err)
+		if !at.IsZero() {
+			starts = append(starts, at)
+		}
+	}
+	require.NotEmpty(c.t, starts, "the starts of %s", g.sid())
+	return slices.MinFunc(starts, time.Time.Compare)
 }
 
 func renamedCardStopsAtTheFirstNode(c *cluster) {
