@@ -17,9 +17,10 @@ import (
 type serviceProgress struct {
 	last       *ha.ServiceStatus // its entry at the last poll
 	failedMove string            // the target of a failed move that has not been looked into yet
-	command    *repeater         // the driver's command to move it, until the move begins
-	refusals   int               // the commands that the master has not followed
-	lastBusy   time.Time         // when another task was last seen at work on it
+	failedAt   time.Time
+	command    *repeater // the driver's command to move it, until the move begins
+	refusals   int       // the commands that the master has not followed
+	lastBusy   time.Time // when another task was last seen at work on it
 }
 
 // watchMoves notes the failed moves of the services. It runs at every poll, because a Perl master keeps no record of them.
@@ -34,11 +35,11 @@ func (d *driver) watchMoves(s *snapshot.Snapshot) {
 		hasStayed := now.Node == last.Node && (now.State == ha.Started || now.State.Moves())
 		moveHasEnded := last.State.Moves() && (now.UID != last.UID || !now.State.Moves())
 		if moveHasEnded && hasStayed {
-			p.failedMove = last.Target
+			p.failedMove, p.failedAt = last.Target, d.Clock.Now()
 		}
 		for _, target := range slices.Sorted(maps.Keys(now.FailedMoves)) {
 			if now.FailedMoves[target].Count > last.FailedMoves[target].Count {
-				p.failedMove = target
+				p.failedMove, p.failedAt = target, d.Clock.Now()
 			}
 		}
 		if p.command != nil && slices.Contains([]string{now.Target, now.Node, p.failedMove}, p.command.command.Node) {

@@ -15,9 +15,9 @@ import (
 type survey struct {
 	hosts map[string]Host
 	// before is the cluster just before the nodes were asked, and working has the guests for which a job was running then.
-	before  *snapshot.Snapshot
-	working []ha.SID
-	ended   time.Time
+	before       *snapshot.Snapshot
+	working      []ha.SID
+	began, ended time.Time
 }
 
 func (s *survey) host(node string) Host {
@@ -115,7 +115,7 @@ func (d *driver) look(ctx context.Context, s *snapshot.Snapshot) (view, error) {
 	if d.survey != nil && d.Clock.Now().Sub(d.survey.ended) < slowPoll && !d.hasNews(s) {
 		return view{s, d.survey}, nil
 	}
-	next := &survey{before: s, hosts: d.Nodes.Inspect(ctx, onlineNodes(s)...)}
+	next := &survey{before: s, began: d.Clock.Now(), hosts: d.Nodes.Inspect(ctx, onlineNodes(s)...)}
 	for _, j := range d.jobs {
 		next.working = append(next.working, j.task.SID)
 	}
@@ -128,14 +128,14 @@ func (d *driver) look(ctx context.Context, s *snapshot.Snapshot) (view, error) {
 	return view{s, next}, err
 }
 
-// hasNews reports whether a guest of the turn has come to rest since the survey began.
+// hasNews reports whether a guest of the turn has come to rest, or failed to move, since the survey began.
 func (d *driver) hasNews(s *snapshot.Snapshot) bool {
 	for _, g := range d.run.Turn.Guests {
 		now := positionOf(s, g.SID)
 		isStarting := now.state == ha.Started && !now.running
 		isAtRest := !d.hasJob(g.SID) && !now.state.Moves() && !isStarting
 		hasChanged := now != positionOf(d.survey.before, g.SID) || slices.Contains(d.survey.working, g.SID)
-		if isAtRest && hasChanged {
+		if isAtRest && hasChanged || d.progressOf(g.SID).failedAt.After(d.survey.began) {
 			return true
 		}
 	}
@@ -148,7 +148,7 @@ func (d *driver) digest(s *snapshot.Snapshot) string {
 	node := d.run.Turn.Node
 	fmt.Fprintln(&text, s.Manager.NodeStatus[node], s.Manager.NodeRequest[node].Maintenance, s.LRM(node).Mode)
 	for _, g := range d.run.Turn.Guests {
-		fmt.Fprintln(&text, g.SID, isMoving(s, g.SID), d.progressOf(g.SID).failedMove)
+		fmt.Fprintln(&text, g.SID, isMoving(s, g.SID))
 	}
 	return text.String()
 }
@@ -177,7 +177,6 @@ func (d *driver) awaitView(ctx context.Context, c func(ctx context.Context, v vi
 		}
 		var v view
 		if v, lastErr = d.look(ctx, s); lastErr == nil {
-			d.watchMoves(v.Snapshot)
 			d.completeBaseline(ctx, v)
 			last, lastErr = c(ctx, v)
 		}
