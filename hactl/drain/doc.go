@@ -10,7 +10,10 @@
 //	drain    the guests are moved or shut down
 //	verify   nothing runs on the node, the gate is still open, and its OSDs get the flag noout
 //	reboot   the node gets a new boot ID ("node drain" stops before this phase)
-//	return   its storages and Ceph daemons work, the flags are cleared, and the guests come back
+//	return   the node works as before, the flags are cleared, and the guests come back
+//
+// The next step begins only if nothing is worse than before. The record has a baseline of what worked when the run began,
+// and every step starts with a survey of all nodes that is compared with it.
 //
 // Three rules let any node continue a run whose driver has died:
 //

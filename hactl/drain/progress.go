@@ -31,6 +31,7 @@ type progress struct {
 	blockedSince time.Time // when its way back was first found blocked
 
 	serviceProgress
+	complaint string // of its last task
 	restarts  restartWatch
 	readySoon time.Time // when its delay "up" ends, or when it has arrived; zero unless it is being awaited
 }
@@ -145,7 +146,7 @@ func (d *driver) followGuest(v view, g *record.Guest) {
 		g.Target = ""
 	}
 	switch {
-	case !now.Running:
+	case !now.Running, d.progressOf(g.SID).isHarmed: // a container has a process for a while after a failed start
 	case g.Stopped && !d.isBeforeReboot():
 		g.Stopped, g.InTransit, g.Unready, g.Booted = false, false, true, true
 		d.step("%s runs again on %s", g.SID, now.Node)

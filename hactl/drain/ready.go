@@ -3,6 +3,7 @@ package drain
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"pveha/hactl/drain/record"
@@ -11,6 +12,9 @@ import (
 
 // maxPings is how many guest agents are asked at a time.
 const maxPings = 8
+
+// leastBootTime is how long a guest has to stay up after its start. A start that fails can leave a process for some seconds.
+const leastBootTime = 5 * time.Second
 
 // awaitReadiness adds the guests to p that have been moved or started, and are not ready yet. One that does not become
 // ready in time has been harmed.
@@ -54,7 +58,8 @@ func (d *driver) awaitDelay(ctx context.Context, p *pending, v view, g *record.G
 	if !isKnown || now.isLocked() {
 		return d.isFree(p, v, g.SID), nil
 	}
-	if !now.Running { // the comparison names it
+	if !now.Running {
+		d.noteEarlyEnd(v, g)
 		return false, nil
 	}
 	if state.readySoon.IsZero() {
@@ -64,15 +69,29 @@ func (d *driver) awaitDelay(ctx context.Context, p *pending, v view, g *record.G
 		}
 		state.readySoon = d.Clock.Now()
 		if g.Booted {
-			state.readySoon = state.readySoon.Add(time.Duration(traits.Startup.Up) * time.Second)
+			state.readySoon = state.readySoon.Add(max(time.Duration(traits.Startup.Up)*time.Second, leastBootTime))
 		}
 	}
-	if d.Clock.Now().Before(state.readySoon) {
-		p.add("%s is booting: its startup delay has not passed yet", g.SID)
+	if g.Booted && v.began.Before(state.readySoon) {
+		p.add("%s is booting", g.SID)
 		p.busy = true
 		return false, nil
 	}
 	return true, nil
+}
+
+// noteEarlyEnd notes the harm to a guest that has gone down before it was ready, unless HA or somebody else takes care of it.
+func (d *driver) noteEarlyEnd(v view, g *record.Guest) {
+	home, state := v.Home(g.SID), d.progressOf(g.SID)
+	if isManaged(v.Snapshot, g.SID) || v.wasStoppedOnPurpose(g.SID) || v.host(home).isWorkingOn(g.SID) {
+		return
+	}
+	text := fmt.Sprintf("%s has gone down on %s before it was ready", g.SID, home)
+	if state.complaint != "" {
+		text += " (" + state.complaint + ")"
+	}
+	g.InTransit, g.Unready = true, false
+	state.harm(about(guestDown, g.SID, text), !slices.Contains(d.run.Options.Stop, g.SID))
 }
 
 // whyUnready returns what a guest had before the drain and lacks now, or "".

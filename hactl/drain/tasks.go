@@ -142,6 +142,7 @@ func (d *driver) judgeTask(j job, now Guest) {
 	if lack == "" && j.result.Failed {
 		lack = "it is on " + now.Node + ", but its task has reported an error"
 	}
+	state.complaint = j.result.Complaint
 	hasStayed := now.Node == task.Node
 	switch {
 	case lack == "":

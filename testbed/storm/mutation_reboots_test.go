@@ -19,4 +19,19 @@ var rebootMutations = []mutation{
 		rule: "No node is rebooted while a guest runs on it.",
 		edit: edit{"hactl/drain/reboot.go", "len(running) > 0 {", "len(running) < 0 {"},
 	},
+	{
+		name: "a reboot ignores a lost uplink", scenario: "cluster-reboot-of-a-node-that-returns-broken", breaks: []string{invariants.NoGuestWorseOff},
+		rule: "A node gets its guests back only if it works as before.",
+		edit: edit{"hactl/drain/compare.go", "case now[part] >= had:", "case now[part] >= 0:"},
+	},
+	{
+		name: "a reboot ignores a restarted VM", scenario: "cluster-reboot-crashes-a-vm", breaks: []string{invariants.NoGuestWorseOff},
+		rule: "A run halts when a live migration has crashed a VM, even if HA has started it again.",
+		edit: edit{"hactl/drain/restarts.go", `if restartedOn != "" && d.movesLive(sid) {`, `if restartedOn == "-" {`},
+	},
+	{
+		name: "a driver continues a run that has lapsed", scenario: "halted-reboot-stays-halted", breaks: []string{invariants.HaltHolds},
+		rule: "A run that has been shown as halted continues only by a command.",
+		edit: edit{"hactl/drain/store.go", "written.Lapse(e.now() - written.Driver.Seen)", "written.Lapse(0)"},
+	},
 }

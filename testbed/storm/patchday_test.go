@@ -38,10 +38,10 @@ func harmlessPatchDay(seed uint64) string {
 		add("at 300 hand-start", sid)
 	}
 	add("at 310 ha-manager node1 cluster reboot --detach", pick("", "", "--stop "+guest(), "--restart "+guest()))
-	for at := 310 + random.IntN(30); at < 1500; at += 1 + random.IntN(120) {
+	for at := 310 + random.IntN(30); at < 1200; at += 1 + random.IntN(120) {
 		add("at", fmt.Sprint(at), pick("backup "+node(), "replication "+guest()), fmt.Sprint(1+random.IntN(170)))
 	}
-	add("end 4000")
+	add("end 2700")
 	return text.String()
 }
 

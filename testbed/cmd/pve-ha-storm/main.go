@@ -49,6 +49,7 @@ Options:
   --isolation   set 'on-isolation: stop', and add storage that hangs
   --partial     add nodes that lose a link or storage, and the policy that moves their guests
   --reboots     add 'cluster reboot', 'node drain' and guests outside HA
+  --patch-day   the same with only the faults of a bad update, so that many runs end
   --lifecycle   add cold starts, blackouts, rollbacks, full disks, and added and deleted nodes
   --jobs N      scenarios that are played at once (1)
   --ignore I2,I3  invariants to look past
@@ -88,6 +89,7 @@ type options struct {
 	isolation      bool
 	partial        bool
 	reboots        bool
+	patchDay       bool
 	lifecycle      bool
 	qdevice        bool
 	jobs           int
@@ -128,6 +130,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.systematic, "systematic", false, "")
 	flags.BoolVar(&o.policies, "policies", false, "")
 	flags.BoolVar(&o.partial, "partial", false, "")
+	flags.BoolVar(&o.patchDay, "patch-day", false, "")
 	flags.BoolVar(&o.reboots, "reboots", false, "")
 	flags.BoolVar(&o.lifecycle, "lifecycle", false, "")
 	flags.BoolVar(&o.isolation, "isolation", false, "")
@@ -172,7 +175,7 @@ func (o *options) profiles() []faults.Profile {
 			if wanted && (o.mode == "" || o.mode == string(mode)) {
 				all = append(all, faults.Profile{
 					Mode: mode, Benign: benign, QDevice: o.qdevice, Policies: o.policies,
-					Isolation: o.isolation, Partial: o.partial, Reboots: o.reboots, Lifecycle: o.lifecycle, Ignored: ignored,
+					Isolation: o.isolation, Partial: o.partial, Reboots: o.reboots, PatchDay: o.patchDay, Lifecycle: o.lifecycle, Ignored: ignored,
 				})
 			}
 		}
@@ -211,7 +214,7 @@ func (o *options) sweep(stdout, stderr io.Writer) int {
 		if w.Partial {
 			fmt.Fprintf(stdout, "%s: %d evacuations\n", w, t.Evacuations)
 		}
-		if w.Reboots {
+		if w.Reboots || w.PatchDay {
 			fmt.Fprintf(stdout, "%s: %v\n", w, t.Reboots)
 		}
 		if w.Isolation {

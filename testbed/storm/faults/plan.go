@@ -41,6 +41,8 @@ type Profile struct {
 	Partial bool
 	// Reboots adds reboots of the whole cluster, drains of single nodes, and guests outside HA.
 	Reboots bool
+	// PatchDay is Reboots without the ordinary faults, so that many runs come to their end.
+	PatchDay bool
 	// Lifecycle adds cold starts, blackouts, stale replicas that win, full disks and changes of the node list.
 	Lifecycle bool
 	// Ignored are the invariants to ignore, see [Scenario].
@@ -86,9 +88,13 @@ func (w Profile) Random(seed uint64) *scenario.Scenario {
 	p.build()
 	p.at = scenario.QuietStart
 	p.periodBegin = p.at
-	if w.Lifecycle {
+	switch {
+	case w.PatchDay:
+		p.at += longest - bound
+		p.settle()
+	case w.Lifecycle:
 		p.addLifecyclePeriods()
-	} else {
+	default:
 		p.addPeriods()
 	}
 	p.h.End = p.at
@@ -104,7 +110,7 @@ func (w Profile) Random(seed uint64) *scenario.Scenario {
 	if w.Partial {
 		p.addPartialFailures()
 	}
-	if w.Reboots {
+	if w.Reboots || w.PatchDay {
 		p.addReboots()
 	}
 	slices.SortStableFunc(p.h.Events, func(a, b scenario.Event) int { return cmp.Compare(a.At, b.At) })
