@@ -2,13 +2,13 @@ package doctor
 
 import (
 	"pveha/hactl/drain/record"
-	"pveha/hactl/snapshot"
+	"pveha/internal/platform"
 	"pveha/internal/store"
 )
 
 func drainFile(x *exam) {
 	if err := x.ParseErrs[store.DrainFile]; err != nil {
-		x.say("%v", err).do("Correct it. If you remove " + snapshot.Path(store.DrainFile) + " instead, return its node by hand")
+		x.say("%v", err).do("Correct it, or end the run with " + platform.Command("ha-manager node return NODE --forget") + " and return its node by hand")
 	}
 }
 

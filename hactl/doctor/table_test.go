@@ -463,7 +463,7 @@ func share(percent int) func(*world) {
 // drainRecord is a reboot of the cluster that node1 drives, and that has reached node2.
 func drainRecord(state record.State, seen ha.Epoch) func(*world) {
 	r := record.Record{
-		Version: record.Version, Kind: record.Reboot, State: state, Driver: record.Driver{Node: "node1", Seen: seen},
+		Version: 1, Kind: record.Reboot, State: state, Driver: record.Driver{Node: "node1", Seen: seen},
 		Turn: record.Turn{Node: "node2", Phase: record.Draining}, Left: []string{"node3", "node1"}, Waiting: []string{"vm:100: is locked (backup)"},
 	}
 	return file(store.DrainFile, string(r.Encode()))

@@ -17,7 +17,7 @@ func (d *driver) takeOver(ctx context.Context, p *pending, v view, g *record.Gue
 	if !isManaged(v.Snapshot, g.SID) && service.Status.State == "" {
 		return true, nil
 	}
-	p.add("%s is in state '%s' on %s", g.SID, service.State, service.Node)
+	p.add("%s is being taken over from HA, in which it has the state '%s'", g.SID, service.State)
 	isAtRest := isWanted(service) && runs(service) || !isWanted(service) && service.Status.State == ha.Stopped
 	if !isManaged(v.Snapshot, g.SID) || !isAtRest {
 		return false, nil

@@ -38,7 +38,7 @@ type NodePlan struct {
 	Risks []string `json:"risks"`
 	// Unchecked has what only the administrator can check before the next node goes down.
 	Unchecked []string `json:"unchecked"`
-	// Names has the names of the guests.
+	// Names has the names of the guests. It is nil if the node could not be asked for them.
 	Names map[ha.SID]string `json:"-"`
 
 	objections []Objection // those of Blockers
@@ -97,7 +97,7 @@ func (e *Env) Plan(ctx context.Context, nodes []string, options record.Options) 
 }
 
 func (e *Env) planTurn(ctx context.Context, s *snapshot.Snapshot, node string, host Host, options record.Options) (NodePlan, error) {
-	plan := NodePlan{Node: node, Names: map[ha.SID]string{}}
+	plan := NodePlan{Node: node}
 	boot, err := e.bootOf(ctx, node, host)
 	if err != nil {
 		plan.object(options, Objection{Text: err.Error()})
@@ -132,6 +132,7 @@ func (e *Env) planTurn(ctx context.Context, s *snapshot.Snapshot, node string, h
 	plan.Waits = textsOf(standing(slices.Concat(busy.tasks, busy.upgrade), options))
 	plan.Risks = textsOf(objectionsOf(risks))
 	plan.Unchecked = append(gate.Predictor.Unchecked(node), host.uncheckedParts(node)...)
+	plan.Names = map[ha.SID]string{}
 	for sid, g := range host.Guests {
 		plan.Names[sid] = g.Name
 	}

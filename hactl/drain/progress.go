@@ -149,7 +149,11 @@ func (d *driver) followGuest(v view, g *record.Guest) {
 	case !now.Running, d.progressOf(g.SID).isHarmed: // a container has a process for a while after a failed start
 	case g.Stopped && !d.isBeforeReboot():
 		g.Stopped, g.InTransit, g.Unready, g.Booted = false, false, true, true
-		d.step("%s runs again on %s", g.SID, now.Node)
+		if g.Managed { // the same words as for the other guests in HA
+			d.step("%s runs on %s again", g.SID, now.Node)
+		} else {
+			d.step("%s runs again on %s", g.SID, now.Node)
+		}
 	case g.InTransit:
 		g.InTransit, g.Unready = false, true
 	}

@@ -34,7 +34,7 @@ func (d *driver) verify(ctx context.Context) error {
 		if err != nil {
 			return p, err
 		}
-		verdict, err := gate.Ask(ctx, d.absence())
+		verdict, err := gate.Ask(ctx, d.absence(ctx))
 		p.object(standing(objectionsOf(verdict.Objections), d.run.Options)...)
 		if err != nil || p.waits() {
 			return p, err
@@ -72,8 +72,9 @@ func (d *driver) hasRebooted(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-func (d *driver) absence() whatif.Absence {
+func (d *driver) absence(ctx context.Context) whatif.Absence {
 	absence := whatif.Absence{Node: d.run.Turn.Node}
+	absence.Leaving = d.leavingNodes(ctx)
 	for _, g := range d.run.Turn.Guests {
 		if g.Stopped {
 			absence.Stopped = append(absence.Stopped, g.SID)
@@ -120,8 +121,7 @@ func (d *driver) flag(ctx context.Context, osds []int) error {
 
 // lastLook checks everything again that is quick to check.
 func (d *driver) lastLook(ctx context.Context) (p pending, err error) {
-	node, absence := d.run.Turn.Node, d.absence()
-	absence.Leaving = d.leavingNodes(ctx)
+	node, absence := d.run.Turn.Node, d.absence(ctx)
 	s, err := d.Snapshot(ctx)
 	if err != nil {
 		return p, err

@@ -75,7 +75,7 @@ type view struct {
 // started or stopped by the master or the driver since the survey began.
 func (v view) guest(sid ha.SID) (now Guest, known bool) {
 	now, listed := v.host(v.Home(sid)).Guests[sid]
-	return now, listed && !slices.Contains(v.working, sid) && !isMoving(v.Snapshot, sid) && positionOf(v.before, sid) == positionOf(v.Snapshot, sid)
+	return now, listed && !slices.Contains(v.working, sid) && !isMoving(v.Snapshot, sid) && !hasChanged(v.before, v.Snapshot, sid)
 }
 
 // whyUnknown returns why the state of a guest is not known.
@@ -86,20 +86,11 @@ func (v view) whyUnknown(sid ha.SID) string {
 	return fmt.Sprintf("the state of %s on %s is being checked", sid, v.Home(sid))
 }
 
-// position is what the cluster file system says about the place and the state of a guest.
-type position struct {
-	home    string
-	request ha.RequestState
-	state   ha.ServiceState
-	running bool
-}
-
-func positionOf(s *snapshot.Snapshot, sid ha.SID) position {
-	status := s.Service(sid).Status
-	if status.State.Moves() { // the steps of a move do not matter
-		return position{state: status.State}
-	}
-	return position{home: s.Home(sid), request: s.Services[sid].State, state: status.State, running: status.Running}
+// hasChanged reports whether a guest has been moved, or been started or stopped by HA, between two snapshots.
+func hasChanged(before, now *snapshot.Snapshot, sid ha.SID) bool {
+	a, b := before.Manager.ServiceStatus[sid], now.Manager.ServiceStatus[sid]
+	staysManaged := a != nil && b != nil
+	return before.Home(sid) != now.Home(sid) || staysManaged && (a.State != b.State || a.Running != b.Running)
 }
 
 func isMoving(s *snapshot.Snapshot, sid ha.SID) bool {
@@ -107,7 +98,7 @@ func isMoving(s *snapshot.Snapshot, sid ha.SID) bool {
 	return entry != nil && entry.State.Moves()
 }
 
-// surveyPause is the longest time between two surveys. Each one starts pvesh on every node, which takes seconds.
+// surveyPause is the time between two surveys in a long wait. Each one starts pvesh on every node, which takes seconds.
 const surveyPause = 15 * time.Second
 
 // look returns a current view. It asks the nodes again unless their last answers are new and nothing has happened since.
@@ -131,11 +122,11 @@ func (d *driver) look(ctx context.Context, s *snapshot.Snapshot) (view, error) {
 // hasNews reports whether a guest of the turn has come to rest, or failed to move, since the survey began.
 func (d *driver) hasNews(s *snapshot.Snapshot) bool {
 	for _, g := range d.run.Turn.Guests {
-		now := positionOf(s, g.SID)
-		isStarting := now.state == ha.Started && !now.running
-		isAtRest := !d.hasJob(g.SID) && !now.state.Moves() && !isStarting
-		hasChanged := now != positionOf(d.survey.before, g.SID) || slices.Contains(d.survey.working, g.SID)
-		if isAtRest && hasChanged || d.progressOf(g.SID).failedAt.After(d.survey.began) {
+		now := s.Service(g.SID).Status
+		isStarting := now.State == ha.Started && !now.Running
+		isAtRest := !d.hasJob(g.SID) && !now.State.Moves() && !isStarting
+		isNew := hasChanged(d.survey.before, s, g.SID) || slices.Contains(d.survey.working, g.SID)
+		if isAtRest && isNew || d.progressOf(g.SID).failedAt.After(d.survey.began) {
 			return true
 		}
 	}
@@ -148,7 +139,8 @@ func (d *driver) digest(s *snapshot.Snapshot) string {
 	node := d.run.Turn.Node
 	fmt.Fprintln(&text, s.Manager.NodeStatus[node], s.Manager.NodeRequest[node].Maintenance, s.LRM(node).Mode)
 	for _, g := range d.run.Turn.Guests {
-		fmt.Fprintln(&text, g.SID, isMoving(s, g.SID))
+		service := s.Service(g.SID)
+		fmt.Fprintln(&text, g.SID, service.Status.State == "", service.Status.State == ha.Stopped, runs(service))
 	}
 	return text.String()
 }
@@ -166,8 +158,8 @@ func (d *driver) awaitView(ctx context.Context, c func(ctx context.Context, v vi
 		d.watchMoves(s)
 		now := d.Clock.Now()
 		pause := min(max(now.Sub(changed)/2, slowPoll), surveyPause)
-		if last.busy || len(d.jobs) > 0 {
-			pause = max(pause, surveyPause/2)
+		if d.survey != nil && (last.busy || len(d.jobs) > 0) {
+			pause = max(pause, surveyPause/2, 2*d.survey.ended.Sub(d.survey.began)) // leave the processors to the tasks
 		}
 		switch current := d.digest(s); {
 		case current != digest, d.hasNews(s):

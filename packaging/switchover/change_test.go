@@ -268,7 +268,7 @@ func TestWayBackDuringADrain(t *testing.T) {
 	_, err := w.change(Go)
 	require.NoError(t, err)
 	run := record.Record{
-		Version: record.Version, Kind: record.Drain, State: record.Drained,
+		Version: 1, Kind: record.Drain, State: record.Drained,
 		Driver: record.Driver{Node: "node1"}, Turn: record.Turn{Node: "node2", Phase: record.Verifying},
 	}
 	w.files[store.DrainFile] = string(run.Encode())

@@ -44,7 +44,7 @@ func addTurn(p *cmdline.Page, turn drain.NodePlan) {
 	switch {
 	case len(turn.Guests) > 0:
 		p.Say("Plan for %s:", turn.Node)
-	case len(turn.Blockers) > 0:
+	case turn.Names == nil:
 		p.Say("Plan for %s: nothing to move is known.", turn.Node)
 	default:
 		p.Say("%s", platform.Sprintf("Plan for %s: no {guest} runs there.", turn.Node))

@@ -131,6 +131,9 @@ func (c *Monitor) checkAlarms(list *findings) {
 	}
 	if run := c.DrainState(); run != nil && run.State == record.Halted {
 		list.add(Warning, "drain is halted", run.Turn.Node)
+		for _, sid := range run.Halt.Down {
+			list.add(Warning, "down when the drain halted", string(sid))
+		}
 	}
 	if err := c.Fault(store.DrainFile); err != nil {
 		list.add(Unknown, "damaged", err.Error())
