@@ -16,7 +16,11 @@ const MaxStatusAge = snapshot.MaxStatusAge
 
 func offlineNodes(x *exam) {
 	for _, node := range x.Nodes {
-		if !x.online(node) {
+		switch outage := x.Manager.Cluster(); {
+		case x.online(node):
+		case outage != nil && outage.Phase == ha.ClusterOff:
+			x.say("%s is offline", node).on(node).do("Bring it back only when the cluster is to start again")
+		default:
 			x.say("%s is offline", node).on(node).do(platform.Sprintf("Bring it back; {'ha-manager history %s'} shows what happened", node))
 		}
 	}
