@@ -27,6 +27,7 @@ const (
 	changes        // and the history names its user
 	// A task that its command refuses: one more node must not go down, and no fence device is connected.
 	startsAFailingTask
+	startsAnIdleTask // which succeeds, because it has nothing to do
 )
 
 // sample is a valid call of a route.
@@ -76,6 +77,7 @@ var samples = []sample{
 	{"GET /cluster/reboot", "Sys.Audit", reads, "nodes=node3"},
 	{"POST /cluster/reboot", drainNeeds + " Sys.PowerMgmt", startsAFailingTask, "nodes=node3"},
 	{"PUT /cluster/reboot", drainNeeds + " Sys.PowerMgmt", startsAFailingTask, ""},
+	{"POST /cluster/reboot/halt", drainNeeds, startsAnIdleTask, ""},
 	{"DELETE /cluster/reboot", drainNeeds, startsAFailingTask, ""},
 
 	{"GET /maintenance", "Sys.Audit", reads, ""},
@@ -222,7 +224,7 @@ func (c *cluster) requireAccepted(t *testing.T, r apiRoute, s sample) {
 	if upid := taskOf(answer); upid != "" {
 		require.Contains(t, upid, ":"+string(who)+":", s.route)
 		exitStatus, log := cl.awaitTask(upid)
-		require.Equal(t, s.effect == changes, exitStatus == "OK", "%s\n%s", s.route, log)
+		require.Equal(t, s.effect != startsAFailingTask, exitStatus == "OK", "%s\n%s", s.route, log)
 	}
 	if s.effect == changes {
 		require.Greater(t, mentions(), before, "%s\n%s", s.route, cl.issuedEvents())

@@ -97,6 +97,8 @@ func (c *cluster) testBadParameters(t *testing.T) {
 		{"DELETE /maintenance/node9", 500, "node9"},
 		{"POST /drain/node9", 400, "node: no such cluster node"},
 		{"GET /drain/node2 stop=--yes", 400, "stop: "},
+		{"POST /cluster/reboot nodes=node2,node9", 400, "nodes: no such cluster node 'node9'"},
+		{"GET /cluster/reboot nodes=node9", 400, "nodes: no such cluster node"},
 		{"POST /cluster/reboot driver=run", 400, "driver: "},
 		{"POST /nodes/node1/drill confirm=node2", 400, "confirm: "},
 		{"POST /nodes/localhost/drill confirm=localhost", 400, "node: no such cluster node"},

@@ -8,6 +8,9 @@
     const routineReasons = ['task', 'worker', 'target'];
     const routineSeconds = 30;
 
+    // These reasons have a notice of their own.
+    const sharedReasons = ['quorum', 'cluster-off'];
+
     const guestList = (sids) => format.some(sids.map(format.guest));
 
     const outcomeSentence = ({ sids, text, at, latest, latest_if: latestIf }) => {
@@ -63,7 +66,7 @@
             routineReasons.includes(reason) && status.time - since < routineSeconds;
         const groups = new Map();
         for (const { sid, delay } of status.services) {
-            if (!delay || isRoutine(delay) || delay.reason === 'quorum' || covered.has(sid)) {
+            if (!delay || isRoutine(delay) || sharedReasons.includes(delay.reason) || covered.has(sid)) {
                 continue;
             }
             const key = `${delay.text}\n${delay.remedy}`;
@@ -75,13 +78,11 @@
         return [...groups.values()].map(({ sids, delay }) => delayNotice(sids, delay, context));
     };
 
-    const haltedDrainNotice = ({ drain }) =>
-        drain?.state === 'halted' && {
-            level: 'critical',
-            title: format.prose(drain.text),
-            text: remedy(drain).text,
-            actions: [panelAction('hago-maintenance')],
-        };
+    // A node may stay drained for days, which needs no banner.
+    const runNotice = (status, onDone) => {
+        const notice = status.drain?.state !== 'drained' && PVEHAGo.runNotice(status, onDone);
+        return notice && { ...notice, actions: [...notice.actions, panelAction('hago-maintenance')] };
+    };
 
     const confirmActions = (nodes, onDone) => {
         if (!mayChange()) {
@@ -154,7 +155,7 @@
 
         dock: 'top',
 
-        // For a page that is not about HA: only lost nodes and what needs an administrator, and nothing if HA is unused.
+        // For a page that is not about HA: only lost nodes, work on the whole cluster, and what needs an administrator.
         urgentOnly: false,
 
         initComponent: function () {
@@ -183,7 +184,8 @@
             this.setNotices('status', [
                 ...[quorumNotice(status)].filter(isShown),
                 ...(status.lost ?? []).map((loss) => lossNotice(loss, context)),
-                haltedDrainNotice(status),
+                runNotice(status, context.onDone),
+                PVEHAGo.shutdownNotice(status, context.onDone),
                 ...otherNotices(status, context).filter(isShown),
             ]);
         },

@@ -7,6 +7,9 @@
 
     const retryMilliseconds = 2000;
 
+    // A menu that has opened a dialog closes within this time, and gives the focus back to its button.
+    const menuMilliseconds = 50;
+
     // A call that has failed with one of these would fail again: a wrong parameter, no permission, no such route.
     const lastingFailures = [400, 401, 403, 501];
 
@@ -63,10 +66,18 @@
             this.previewNumber = 0;
             this.blocked = Boolean(this.showPreview);
             this.formPanel.on('validitychange', this.updateSubmit, this);
+            this.on('show', this.reclaimFocus, this, { delay: menuMilliseconds });
             this.on('resize', () => this.doConstrain());
             this.updateSubmit();
             if (this.showPreview) {
                 this.on('show', this.loadPreview, this, { single: true });
+            }
+        },
+
+        reclaimFocus: function () {
+            const isInFront = !this.destroyed && Ext.WindowManager.getActive() === this;
+            if (isInFront && !this.el.contains(document.activeElement)) {
+                this.focus();
             }
         },
 
@@ -224,9 +235,12 @@
     const showTask = (upid) => Ext.create('Proxmox.window.TaskViewer', { upid }).show();
 
     // Opens a dialog whose change is a Proxmox task. It shows the log of that task, and then calls `onDone`.
+    // Such a change moves or stops guests, so Enter in a field does not submit it.
     const taskDialog = (onDone, config) =>
         Ext.widget({
             xtype: 'hagoDialog',
+            defaultButton: null,
+            defaultFocus: '#cancel',
             ...config,
             onDone: (upid) => {
                 showTask(upid);

@@ -22,30 +22,46 @@
             },
         });
 
-    const returnNode = (node, onDone) =>
+    // A run takes new options only while it is not running.
+    const returnOptions = (run) => (run.state === 'running' ? [] : PVEHAGo.returnFields(run.acceptable));
+
+    const haltReasons = ({ state, paused, reasons }) =>
+        state === 'halted' && !paused ? reasons.map((reason) => caution(format.prose(reason))) : [];
+
+    const returnNode = (run, onDone) =>
         taskDialog(onDone, {
-            heading: `Return ${node}`,
+            heading: `Return ${run.node}`,
             submitText: 'Return',
             help: 'tasks/reboot.md#work-on-one-node',
-            fields: [paragraph(`The guests that have left ${node} will move back. This restarts containers.`)],
-            submit: () => request('DELETE', drainPath(node)),
+            fields: [
+                ...haltReasons(run),
+                paragraph(`The guests that have left ${run.node} will move back. This restarts containers.`),
+                ...returnOptions(run),
+            ],
+            submit() {
+                return request('DELETE', drainPath(run.node), this.parameters());
+            },
         });
 
     // The node that drives a reboot has its turn last.
     const ownNodeLast = (nodes) => nodes.toSorted((a, b) => (a === Proxmox.NodeName) - (b === Proxmox.NodeName));
 
-    const rebootCluster = (onlineNodes, onDone) =>
-        taskDialog(onDone, {
+    const stepField = () => fields.checkbox('step', 'Step by step', 'Halt after each node, until the run is resumed');
+
+    const rebootCluster = (onlineNodes, onDone) => {
+        const dialog = taskDialog(onDone, {
             xtype: 'hagoPlan',
             heading: 'Reboot the cluster',
             submitText: 'Reboot',
             help: 'tasks/reboot.md#reboot-all-nodes',
             firstFields: [
-                paragraph(
-                    'Each node in turn is drained and rebooted, and gets its guests back. ' +
-                        `${Proxmox.NodeName} comes last, and this page has no connection while it boots.`,
-                ),
+                paragraph('Each node in turn is drained and rebooted, and gets its guests back.'),
+                {
+                    ...paragraph(`${Proxmox.NodeName} comes last, and this page has no connection while it boots.`),
+                    itemId: 'ownNode',
+                },
                 { ...fields.someOf('nodes', 'Nodes', allNodes()), value: ownNodeLast(onlineNodes), allowBlank: false },
+                stepField(),
             ],
             planCalls() {
                 return ownNodeLast(this.valueOfField('nodes')).map((node) => [node, rebootPath, { nodes: node }]);
@@ -54,12 +70,15 @@
                 return request('POST', rebootPath, this.parameters());
             },
         });
+        const showOwnNode = (_field, nodes) => dialog.down('#ownNode').setVisible(nodes.includes(Proxmox.NodeName));
+        dialog.fieldNamed('nodes').on('change', showOwnNode);
+    };
 
     const isReboot = (run) => run.kind === 'reboot';
 
     const cancelRun = (run, onDone) => {
         if (!isReboot(run)) {
-            return returnNode(run.node, onDone);
+            return returnNode(run, onDone);
         }
         return taskDialog(onDone, {
             heading: 'Cancel the reboot of the cluster',
@@ -67,14 +86,33 @@
             cancelText: 'Close',
             help: 'tasks/reboot.md#if-it-halts',
             fields: [
+                ...haltReasons(run),
                 paragraph(
                     `Migrations or a reboot that have begun will finish. ${run.node} then gets its guests back, ` +
                         'and no other node is rebooted.',
                 ),
+                ...returnOptions(run),
             ],
-            submit: () => request('DELETE', rebootPath),
+            submit() {
+                return request('DELETE', rebootPath, this.parameters());
+            },
         });
     };
+
+    const haltRun = (run, onDone) =>
+        taskDialog(onDone, {
+            heading: isReboot(run) ? 'Halt the reboot of the cluster' : `Halt the drain of ${run.node}`,
+            submitText: 'Halt',
+            cancelText: 'Close',
+            help: 'tasks/reboot.md#if-it-halts',
+            fields: [
+                paragraph(
+                    'Migrations or a reboot that have begun will finish, and HA still moves its guests off a node in ' +
+                        'maintenance. The run takes no further step until you resume it.',
+                ),
+            ],
+            submit: () => request('POST', `${rebootPath}/halt`),
+        });
 
     const resumeRun = (run, onDone) => {
         if (run.canceling) {
@@ -84,12 +122,16 @@
             heading: isReboot(run) ? 'Resume the reboot of the cluster' : `Resume the drain of ${run.node}`,
             submitText: 'Resume',
             help: 'tasks/reboot.md#if-it-halts',
-            defaultFocus: '#cancel',
-            fields: [paragraph('The run keeps its options. You can add to them.'), ...PVEHAGo.runFields()],
+            fields: [
+                ...haltReasons(run),
+                paragraph('The run keeps its options. You can add to them.'),
+                ...(isReboot(run) ? [{ ...stepField(), checked: Boolean(run.step) }] : []),
+                ...PVEHAGo.runFields(run.acceptable),
+            ],
             submit() {
                 const params = this.parameters();
                 return isReboot(run)
-                    ? request('PUT', rebootPath, params)
+                    ? request('PUT', rebootPath, { step: 0, ...params })
                     : request('POST', drainPath(run.node), params);
             },
         });
@@ -110,6 +152,7 @@
     const runActions = (run, isNodeUp, onDone) => {
         const isHalted = run.state === 'halted';
         const actions = [
+            run.state === 'running' && ['Halt', haltRun, drainPrivileges],
             isHalted && ['Resume', resumeRun, isReboot(run) && !run.canceling ? rebootPrivileges : drainPrivileges],
             !run.canceling && [isReboot(run) ? 'Cancel' : 'Return', cancelRun, drainPrivileges],
             (isHalted || (run.state === 'drained' && !isNodeUp)) && ['Forget', forgetRun, drainPrivileges],
@@ -121,6 +164,9 @@
 
     const runLevels = { running: 'busy', drained: 'note', halted: 'critical' };
 
+    const adviceOf = ({ paused }) =>
+        paused ? 'Resume it when you are ready.' : 'Remove the cause, and then resume it.';
+
     // Returns the notice about the run in a status, if there is one.
     const runNotice = ({ drain: run, nodes }, onDone) => {
         if (!run) {
@@ -128,9 +174,9 @@
         }
         const isNodeUp = nodes.some((report) => report.node === run.node && PVEHAGo.isUp(report));
         return {
-            level: runLevels[run.state] ?? 'note',
+            level: run.paused ? 'warning' : (runLevels[run.state] ?? 'note'),
             title: format.prose(run.text),
-            text: run.state === 'halted' && 'Remove the cause, and then resume it.',
+            text: run.state === 'halted' && adviceOf(run),
             actions: runActions(run, isNodeUp, onDone),
         };
     };

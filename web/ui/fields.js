@@ -23,7 +23,14 @@
         editable: false,
     });
 
-    const checkbox = (name, fieldLabel, boxLabel) => ({ xtype: 'checkbox', name, fieldLabel, boxLabel });
+    // The default value of a checked box is "on", which is no boolean for the API.
+    const checkbox = (name, fieldLabel, boxLabel) => ({
+        xtype: 'checkbox',
+        name,
+        fieldLabel,
+        boxLabel,
+        inputValue: '1',
+    });
 
     // The name of a policy or a rule.
     const identifier = (name) => ({

@@ -73,10 +73,12 @@
         },
 
         // Adds the names to the resource IDs in a sentence, except inside quotes, where an ID is part of a command.
+        // An ID that already has a name keeps it.
         withNames: (text) =>
-            text.replace(/\B'[^']*'|\b(?:vm|ct):\d+\b/g, (found) =>
-                found.startsWith("'") ? found : format.guest(found),
-            ),
+            text.replace(/\B'[^']*'|\b(?:vm|ct):\d+\b/g, (found, at) => {
+                const isLeftAlone = found.startsWith("'") || text.startsWith(format.guest(found), at);
+                return isLeftAlone ? found : format.guest(found);
+            }),
 
         // A first word that is a name keeps its spelling.
         capitalized: (text) => (beginsWithName(text) ? text : Ext.String.capitalize(text)),

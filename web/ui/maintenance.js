@@ -178,11 +178,11 @@
             return steps;
         },
 
-        onStatus: function ({ drain, cluster }) {
+        onStatus: function ({ drain }) {
             const reload = () => this.reload();
             this.notices.setNotices('run', [
                 PVEHAGo.runNotice(this.status, reload),
-                PVEHAGo.shutdownNotice(cluster, reload),
+                PVEHAGo.shutdownNotice(this.status, reload),
             ]);
             this.followRun(drain?.state);
             this.followPredictions(nodeRows(this.status).filter(needsVerdict));

@@ -157,6 +157,7 @@
             hafenceconfirm: ['Node', 'Confirm Off'],
             hareboot: ['', 'Cluster Reboot'],
             harebootcancel: ['', 'Cancel Cluster Reboot'],
+            hahalt: ['', 'Halt Drain or Cluster Reboot'],
             hashutdown: ['', 'HA Cluster Shutdown'],
             haclusterstart: ['', 'HA Cluster Start'],
         });

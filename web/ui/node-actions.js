@@ -35,7 +35,7 @@
 
     // Returns an object for each node. The master does not know the nodes before the first resource is added, but they
     // can be drained.
-    const nodeRows = ({ nodes, services, drain }) => {
+    const nodeRows = ({ nodes, services, drain, cluster }) => {
         const reports = new Map(nodes.map((report) => [report.node, report]));
         const names = nodes.length > 0 ? [...reports.keys()] : allNodes().sort(format.compare);
         return names.map((node) => {
@@ -52,6 +52,7 @@
                 moving: present.filter(({ target }) => target).length,
                 moved: services.filter((service) => service.maintenance_node === node && hasMoved(service)).length,
                 run: drain?.node === node ? drain : undefined,
+                isShutDown: cluster?.phase === 'off',
                 isAnyRun: Boolean(drain),
             };
         });
@@ -65,11 +66,11 @@
         return: 'Returning',
     };
 
-    const runState = ({ state, phase }) => {
+    const runState = ({ state, phase, paused }) => {
         if (state === 'running') {
             return badge('busy', phaseLabels[phase] ?? format.label(phase));
         }
-        return badge(state === 'drained' ? 'note' : 'critical', format.label(state));
+        return badge(state === 'drained' || paused ? 'note' : 'critical', format.label(state));
     };
 
     const absences = { fence: 'Being fenced', gone: 'Removed' };
@@ -81,6 +82,9 @@
         const isExpectedOff = row.run?.state === 'drained' || (row.inMaintenance && !row.run);
         if (!isUp(row) && isExpectedOff) {
             return badge('off', row.run ? 'Drained, offline' : 'In maintenance, offline');
+        }
+        if (!isUp(row) && row.isShutDown) {
+            return badge('off', 'Offline');
         }
         if (row.run) {
             return runState(row.run);
@@ -116,7 +120,7 @@
             iconCls: 'fa fa-sign-in',
             changes: drainPrivileges,
             enabledFor: ({ run }) => run?.kind === 'drain',
-            onRow: ({ node }) => returnNode(node, onDone),
+            onRow: ({ run }) => returnNode(run, onDone),
         },
         '-',
         {

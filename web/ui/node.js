@@ -107,6 +107,7 @@
             this.notices.setNotices('run', [
                 loss && PVEHAGo.lossNotice(loss, { now: status.time, onDone }),
                 this.row?.run && PVEHAGo.runNotice(status, onDone),
+                PVEHAGo.shutdownNotice(status, onDone),
             ]);
             this.updateButtons();
             this.showOverview();
@@ -146,6 +147,14 @@
             ];
         },
 
+        // There is no prediction without a quorum, which the last nodes of a cluster that is shut down do not need.
+        switchOffLine: function () {
+            if (this.status.cluster?.may_switch_off && this.answers.prediction?.error) {
+                return undefined;
+            }
+            return this.described('prediction', (answer) => PVEHAGo.switchOffVerdict(answer.switch_off));
+        },
+
         showOverview: function () {
             if (!this.status) {
                 return;
@@ -158,10 +167,7 @@
                     ['Status', this.row && html`${PVEHAGo.nodeState(this.row)}${role}${guests}`],
                     ['HA stack', stacks[report.stack] ?? 'Unknown'],
                     ...this.watchdogLines(report),
-                    [
-                        'May go down',
-                        this.described('prediction', (answer) => PVEHAGo.switchOffVerdict(answer.switch_off)),
-                    ],
+                    ['May go down', this.switchOffLine()],
                 ]),
             );
             if (content !== this.shownContent) {

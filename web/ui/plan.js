@@ -1,7 +1,7 @@
 // The dialog with the plan for a drain, or for a reboot of the cluster. It makes the plan again when an option changes,
 // and can be submitted only if nothing blocks it.
 {
-    const { allGuests, badge, fields, format, lines, request } = PVEHAGo;
+    const { badge, format, lines, request } = PVEHAGo;
 
     const ways = {
         live: 'Live migration',
@@ -17,11 +17,17 @@
         return badge(level, `${ways[way] ?? format.label(way)}${copies ? ', with a copy of its disks' : ''}`);
     };
 
-    // The blockers of a node repeat the reasons of its blocked guests, which the grid shows.
-    const nodeBlockers = ({ blockers, guests }) =>
-        blockers.filter((text) => !guests.some(({ blocked }) => blocked && text.includes(blocked)));
+    // The blockers of a node repeat the reasons of its blocked guests and the objections that can be accepted, which
+    // are shown separately.
+    const nodeBlockers = ({ blockers, guests, acceptable = [] }) => {
+        const shown = [...guests.map(({ blocked }) => blocked), ...acceptable.map(({ text }) => text)].filter(Boolean);
+        return blockers.filter((text) => !shown.some((reason) => text.includes(reason)));
+    };
 
-    const notesOf = ({ risks, start_at_boot: startAtBoot, ceph }) => [
+    const acceptedOf = ({ accepted = [] }) => accepted.map(({ name, text }) => `accepted (${name}): ${text}`);
+
+    const notesOf = ({ waits = [], risks, start_at_boot: startAtBoot, ceph }) => [
+        ...waits.map((text) => `the run waits for this to end: ${text}`),
         ...risks,
         startAtBoot.length > 0 && `the boot starts the stopped ${format.some(startAtBoot)}, because of "Start at boot"`,
         Object.keys(ceph).length > 0 && 'its Ceph daemons stop with it',
@@ -37,19 +43,14 @@
         return texts.length > 0 && { level, text: lines(texts) };
     };
 
-    // The options with which a run begins or continues.
-    PVEHAGo.runFields = () => [
-        { ...fields.guests('stop', 'Shut down instead', allGuests()), emptyText: 'No guest' },
-        fields.checkbox('with-local-disks', 'Local disks', 'Copy them to the other node and back'),
-        fields.number('timeout', 'Halt if stuck for (s)', '900', [10, 86400]),
-    ];
+    // These options do not change the plan.
+    const pacingOptions = ['timeout', 'step'];
 
     Ext.define('PVEHAGo.Plan', {
         extend: 'PVEHAGo.Dialog',
         xtype: 'hagoPlan',
 
         width: 820,
-        defaultFocus: '#cancel',
 
         // Fields that come before the options of the run.
         firstFields: [],
@@ -72,14 +73,15 @@
             });
             this.fields = [...this.firstFields, ...PVEHAGo.runFields(), this.moves];
             this.callParent();
-            for (const field of this.query('field[name!=timeout]')) {
+            for (const field of this.query('field').filter(({ name }) => !pacingOptions.includes(name))) {
                 field.on('change', () => this.loadPreview());
             }
         },
 
         fetchPreview: async function (isWanted) {
             this.notices.setNotices('result', []);
-            const { timeout: _timeout, ...options } = this.parameters();
+            const given = Object.entries(this.parameters());
+            const options = Object.fromEntries(given.filter(([name]) => !pacingOptions.includes(name)));
             const turns = [];
             for (const [node, path, params] of this.planCalls()) {
                 if (!isWanted()) {
@@ -101,18 +103,56 @@
                 isPossible && { level: 'good', title: 'Nothing blocks this plan.' },
                 blocked.length > 0 && this.blockedNotice(blocked),
                 nodeNotice('critical', turns, nodeBlockers),
+                ...this.objectionNotices(turns),
+                nodeNotice('warning', turns, acceptedOf),
+                this.uncheckedNotice(turns),
                 nodeNotice('note', turns, notesOf),
             ]);
             return isPossible;
         },
 
+        addToField: function (name, values) {
+            this.fieldNamed(name).setValue([...new Set([...this.valueOfField(name), ...values])]);
+        },
+
+        // Returns a notice for each name that can be accepted.
+        objectionNotices: function (turns) {
+            const names = new Set(turns.flatMap(({ acceptable = [] }) => acceptable.map(({ name }) => name)));
+            return [...names].map((name) => {
+                const textsOf = ({ acceptable = [] }) =>
+                    acceptable.filter((objection) => objection.name === name).map(({ text }) => text);
+                const actions = [{ label: `Accept ${name}`, handler: () => this.acceptObjection(name) }];
+                return { ...nodeNotice('critical', turns, textsOf), actions };
+            });
+        },
+
+        acceptObjection: function (name) {
+            const field = this.fieldNamed('accept');
+            if (!field.findRecordByValue(name)) {
+                field.getStore().add({ value: name, label: name });
+            }
+            field.show();
+            this.addToField('accept', [name]);
+        },
+
+        uncheckedNotice: function (turns) {
+            const texts = [...new Set(turns.flatMap(({ unchecked = [] }) => unchecked))].map(format.prose);
+            const advice = this.fieldNamed('step')
+                ? 'Choose "Step by step", and check this yourself before each node.'
+                : 'Check this yourself before you switch the node off.';
+            return texts.length > 0 && { level: 'warning', text: lines([...texts, advice]) };
+        },
+
         blockedNotice: function (blocked) {
             const stoppable = blocked.filter(({ way }) => way !== 'stop').map(({ sid }) => sid);
-            const stop = () => this.fieldNamed('stop').setValue([...this.valueOfField('stop'), ...stoppable]);
+            const stop = () => this.addToField('stop', stoppable);
+            const restartable = blocked.filter((guest) => guest.needs_restart).map(({ sid }) => sid);
+            const restart = () => this.addToField('restart', restartable);
             const copy = () => this.fieldNamed('with-local-disks').setValue(true);
             const mayCopy = blocked.some(({ copies }) => copies) && !this.valueOfField('with-local-disks');
             const actions = [
                 mayCopy && { label: 'Copy local disks', handler: copy },
+                restartable.length > 0 && { label: 'Move with a restart', handler: restart },
                 stoppable.length > 0 && { label: 'Shut down instead', handler: stop },
             ];
             const title = `${format.some(blocked.map(({ sid }) => format.guest(sid)))} cannot leave.`;

@@ -22,7 +22,11 @@
         if (row.problems.length > 0) {
             return lines(row.problems.map((problem) => badge(levelOf(problem), format.withNames(problem.text))));
         }
-        return row.lost ? badge('critical', 'down') : badge('good', row.state);
+        if (row.lost) {
+            return badge('critical', 'down');
+        }
+        const isMovedContainer = row.sid.startsWith('ct:') && row.state === 'started' && row.to !== row.from;
+        return isMovedContainer ? badge('note', 'restarted') : badge('good', row.state);
     };
 
     const reasonLines = (reasons) => lines(reasons.map((reason) => format.prose(reason)));

@@ -32,7 +32,6 @@
             submitText: 'Stop all HA guests',
             help: 'tasks/shutdown.md',
             width: 700,
-            defaultFocus: '#cancel',
             fields: [
                 caution('All HA guests are stopped, and those that are too slow are killed. HA is then disarmed.'),
                 paragraph('The nodes stay up. When the task has ended, you can switch them off in any order.'),
@@ -72,18 +71,28 @@
 
     const phases = {
         stopping: { level: 'busy', title: 'The cluster is being shut down.', canStart: true },
-        off: { level: 'warning', title: 'The cluster is shut down, and HA is disarmed.', canStart: true },
+        off: { level: 'busy', title: 'The cluster is being shut down. A watchdog is still active.', canStart: true },
         waiting: { level: 'busy', title: 'The cluster is about to start.' },
         starting: { level: 'busy', title: 'The guests are being started in their order.' },
     };
 
-    // Returns the notice for the key `cluster` of the status.
-    const shutdownNotice = (cluster, onDone) => {
+    const headlineOf = ({ phase, by, since, may_switch_off: maySwitchOff }) => {
+        if (!maySwitchOff) {
+            return phases[phase] ?? { level: 'note', title: phase };
+        }
+        const user = by ? ` by ${by}` : '';
+        const title = `Shut down${user} at ${format.time(since)}. The nodes can be switched off.`;
+        return { level: 'warning', title, canStart: true };
+    };
+
+    // Returns the notice about a shutdown or a start of the cluster in a status, if there is one.
+    const shutdownNotice = ({ cluster }, onDone) => {
         if (!cluster) {
             return undefined;
         }
-        const { level, title, canStart } = phases[cluster.phase] ?? { level: 'note', title: cluster.phase };
+        const { level, title, canStart } = headlineOf(cluster);
         const texts = [
+            cluster.may_switch_off && 'HA is disarmed, and starts no guest until the cluster is started.',
             cluster.waiting_for && `It waits for ${cluster.waiting_for.join(', ')}.`,
             canStart && cluster.start_at_boot && 'It starts by itself after the next boot.',
         ];

@@ -207,16 +207,15 @@ sub recorded {
     return defined($upid) ? { %$answer, upid => $upid } : $answer;
 }
 
-# Starts a Proxmox task of the given type and ID, whose log is the output of a command. Returns the
-# UPID. A command with the options "wait" and "timeout" is stopped if it overruns that time. Any other
-# command has no time limit.
-sub task {
-    my ($type, $id, $command, $options, @arguments) = @_;
+# Returns a function for a task, which runs a command and prints its output. A command with the options
+# "wait" and "timeout" is stopped if it overruns that time. Any other command has no time limit.
+sub worker {
+    my ($command, $options, @arguments) = @_;
 
     my $argv = command_line($command, $options, @arguments);
     my $env = environment();
     my $limit = $options->{wait} && $options->{timeout} ? $options->{timeout} + $TIMEOUT : undef;
-    my $worker = sub {
+    return sub {
         my $stderr = '';
         my $status = PVEHAGo::Web::Process::run(
             $argv,
@@ -231,6 +230,13 @@ sub task {
         my ($before_list) = split(/\n\s*- /, failure($stderr, $status));
         die one_line($before_list) . "\n";
     };
+}
+
+# Starts a Proxmox task of the given type and ID, whose log is the output of a command. Returns the UPID.
+sub task {
+    my ($type, $id, @call) = @_;
+
+    my $worker = worker(@call);
     my $rpcenv = PVE::RPCEnvironment::get();
     return scalar($rpcenv->fork_worker($type, $id, $rpcenv->get_user(), $worker));
 }

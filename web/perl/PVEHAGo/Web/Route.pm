@@ -56,10 +56,10 @@ sub index_route {
 
 # Returns the name of a node, or refuses the call. A task would only fail later.
 sub existing_node {
-    my ($node) = @_;
+    my ($node, $parameter) = @_;
 
     my $is_known = grep { $_ eq $node } PVE::Cluster::get_nodelist()->@*;
-    raise_param_exc({ node => "no such cluster node '$node'" }) if !$is_known;
+    raise_param_exc({ ($parameter // 'node') => "no such cluster node '$node'" }) if !$is_known;
     return $node;
 }
 

@@ -7,18 +7,22 @@ use warnings;
 
 use PVEHAGo::Web::API::Drain;
 use PVEHAGo::Web::Command;
-use PVEHAGo::Web::Route qw(route index_route required optional list object upid);
+use PVEHAGo::Web::Route qw(route index_route required optional list object upid existing_node);
+use PVEHAGo::Web::RunTask;
 
 use base qw(PVE::RESTHandler);
 
 my @DRAIN_PRIVILEGES = @PVEHAGo::Web::API::Drain::PRIVILEGES;
+my %MOVE_OPTIONS = %PVEHAGo::Web::API::Drain::MOVE_OPTIONS;
 my %PLAN_OPTIONS = %PVEHAGo::Web::API::Drain::PLAN_OPTIONS;
 my %TIMEOUT = %PVEHAGo::Web::API::Drain::TIMEOUT;
 
 my %NODES = (
     nodes => optional(string => 'The nodes in their order, separated by commas. The default is all'
-        . ' that are online. The node that answers comes last in any case.'),
+        . ' that are online. If the node that answers is among them, it comes last.'),
 );
+
+my %STEP = (step => optional(boolean => 'Halt after each node, until the run is resumed.'));
 
 my %NODE_WAIT = (
     'node-wait' => optional(integer => 'The seconds for which the start waits for all nodes and their storage.',
@@ -32,6 +36,12 @@ my %SHUTDOWN_OPTIONS = (
     'start-at-boot' => optional(boolean => 'Start the guests again once most nodes have booted.'),
 );
 
+my sub check_nodes {
+    my ($param) = @_;
+    existing_node($_, 'nodes') for ($param->{nodes} // '') =~ /[^\s,;]+/g;
+    return;
+}
+
 __PACKAGE__->register_method(index_route(names => [qw(reboot shutdown start)]));
 
 __PACKAGE__->register_method(route(
@@ -44,6 +54,8 @@ __PACKAGE__->register_method(route(
     returns => PVEHAGo::Web::API::Drain::plan_schema(),
     code => sub {
         my ($param) = @_;
+
+        check_nodes($param);
         return PVEHAGo::Web::Command::json('cluster reboot', { %$param, 'dry-run' => 1 });
     },
 ));
@@ -53,13 +65,15 @@ __PACKAGE__->register_method(route(
     method => 'POST',
     path => 'reboot',
     description => 'Drain, reboot and return each node in turn. The task ends at the latest when its own'
-        . ' node reboots. Stopping it does not stop the run.',
+        . ' node reboots, and then has a warning. Stopping it halts the run.',
     privileges => [@DRAIN_PRIVILEGES, 'Sys.PowerMgmt'],
-    parameters => { %PLAN_OPTIONS, %TIMEOUT, %NODES },
+    parameters => { %PLAN_OPTIONS, %TIMEOUT, %NODES, %STEP },
     returns => upid(),
     code => sub {
         my ($param) = @_;
-        return PVEHAGo::Web::Command::task('hareboot', undef, 'cluster reboot', $param);
+
+        check_nodes($param);
+        return PVEHAGo::Web::RunTask::start('hareboot', undef, 'cluster reboot', $param);
     },
 ));
 
@@ -69,11 +83,11 @@ __PACKAGE__->register_method(route(
     path => 'reboot',
     description => 'Continue a reboot of the cluster that has halted.',
     privileges => [@DRAIN_PRIVILEGES, 'Sys.PowerMgmt'],
-    parameters => { %PLAN_OPTIONS, %TIMEOUT },
+    parameters => { %PLAN_OPTIONS, %TIMEOUT, %STEP },
     returns => upid(),
     code => sub {
         my ($param) = @_;
-        return PVEHAGo::Web::Command::task('hareboot', undef, 'cluster reboot', { %$param, resume => 1 });
+        return PVEHAGo::Web::RunTask::start('hareboot', undef, 'cluster reboot', { %$param, resume => 1 });
     },
 ));
 
@@ -83,12 +97,22 @@ __PACKAGE__->register_method(route(
     path => 'reboot',
     description => 'Let the running migrations or the reboot end, return the current node, and reboot no other.',
     privileges => \@DRAIN_PRIVILEGES,
-    parameters => {%TIMEOUT},
+    parameters => { %MOVE_OPTIONS, %TIMEOUT },
     returns => upid(),
     code => sub {
         my ($param) = @_;
-        return PVEHAGo::Web::Command::task('harebootcancel', undef, 'cluster reboot', { %$param, cancel => 1 });
+        return PVEHAGo::Web::RunTask::start('harebootcancel', undef, 'cluster reboot', { %$param, cancel => 1 });
     },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'halt',
+    method => 'POST',
+    path => 'reboot/halt',
+    description => 'Halt the current drain, or reboot of the cluster, before its next step. The task ends when it has halted.',
+    privileges => \@DRAIN_PRIVILEGES,
+    returns => upid(),
+    code => sub { return PVEHAGo::Web::Command::task('hahalt', undef, 'cluster reboot', { halt => 1 }) },
 ));
 
 __PACKAGE__->register_method(route(

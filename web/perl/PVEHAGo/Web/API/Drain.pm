@@ -9,15 +9,23 @@ use PVE::JSONSchema qw(get_standard_option);
 
 use PVEHAGo::Web::Command;
 use PVEHAGo::Web::Route qw(route required optional list object upid existing_node);
+use PVEHAGo::Web::RunTask;
 
 use base qw(PVE::RESTHandler);
 
 # A drain does what Proxmox VE's routes for maintenance, "migrateall" and "stopall" do.
 our @PRIVILEGES = qw(Sys.Console VM.Migrate VM.PowerMgmt);
 
-our %PLAN_OPTIONS = (
-    stop => optional(string => 'The guests that are shut down instead of being moved, separated by commas.'),
+# The options that also apply to the way back.
+our %MOVE_OPTIONS = (
+    restart => optional(string => 'The VMs that are moved with a shutdown instead of live, separated by commas.'),
     'with-local-disks' => optional(boolean => 'Allow moves that copy local disks.'),
+    accept => optional(string => 'The names of the objections that are overruled for this run, separated by commas.'),
+);
+
+our %PLAN_OPTIONS = (
+    %MOVE_OPTIONS,
+    stop => optional(string => 'The guests that are shut down instead of being moved, separated by commas.'),
 );
 
 our %TIMEOUT = (
@@ -68,7 +76,7 @@ __PACKAGE__->register_method(route(
     method => 'POST',
     path => '{node}',
     description => 'Move all running guests off a node, or continue a drain that has halted.'
-        . ' The task succeeds when the node may be switched off. Stopping it does not stop the drain.',
+        . ' The task succeeds when the node may be switched off. Stopping it halts the drain.',
     privileges => \@PRIVILEGES,
     parameters => { %PLAN_OPTIONS, %TIMEOUT, node => get_standard_option('pve-node') },
     returns => upid(),
@@ -76,7 +84,7 @@ __PACKAGE__->register_method(route(
         my ($param) = @_;
 
         my $node = existing_node(delete $param->{node});
-        return PVEHAGo::Web::Command::task('hadrain', $node, 'node drain', $param, $node);
+        return PVEHAGo::Web::RunTask::start('hadrain', $node, 'node drain', $param, $node);
     },
 ));
 
@@ -87,6 +95,7 @@ __PACKAGE__->register_method(route(
     description => 'Undo the drain of a node, and bring its guests back.',
     privileges => \@PRIVILEGES,
     parameters => {
+        %MOVE_OPTIONS,
         %TIMEOUT,
         node => get_standard_option('pve-node'),
         forget => optional(boolean => 'End the drain, or a reboot of the cluster, without the return of the node.'),
@@ -98,7 +107,7 @@ __PACKAGE__->register_method(route(
         # The node of a run may have been removed from the cluster since.
         my $node = delete $param->{node};
         existing_node($node) if !$param->{forget};
-        return PVEHAGo::Web::Command::task('hareturn', $node, 'node return', $param, $node);
+        return PVEHAGo::Web::RunTask::start('hareturn', $node, 'node return', $param, $node);
     },
 ));
 

@@ -38,6 +38,14 @@ sub log_cluster_msg {
     return;
 }
 
+sub warn {
+    my ($self, $message) = @_;
+
+    print STDERR "WARN: $message\n";
+    $self->{warning_count}++;
+    return;
+}
+
 sub cluster_log {
     open(my $log, '<', $CLUSTER_LOG) or return [];
     return [map { /^(\S+) (.*)/ ? { user => $1, msg => $2 } : () } reverse <$log>];
@@ -63,7 +71,8 @@ sub run_task {
     STDOUT->autoflush(1);
 
     my $succeeded = eval { $function->($upid); 1 };
-    print $succeeded ? "TASK OK\n" : 'TASK ERROR: ' . join(' ', split(/\n/, "$@")) . "\n";
+    my $success = $environment->{warning_count} ? "WARNINGS: $environment->{warning_count}" : 'OK';
+    print $succeeded ? "TASK $success\n" : 'TASK ERROR: ' . join(' ', split(/\n/, "$@")) . "\n";
     POSIX::_exit($succeeded ? 0 : 255);
 }
 
