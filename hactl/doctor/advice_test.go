@@ -70,7 +70,7 @@ func addsVotes(w *world) {
 // deeds are tried in this order.
 var deeds = []deed{
 	{"corosync-cfgtool -k.*reboot it", does(both(noStoreFault, repairs))},
-	{"cluster reboot --resume|/ha/go-drain instead", corrects},
+	{"cluster reboot --resume|node return NODE --forget", corrects},
 	{"stack trace|then run 'systemctl restart pve-ha-lrm", does(noDefects)},
 	{"systemctl reload pvedaemon", does(reloadWeb)},
 	{"(?i)install (a release of )?pve-ha-go-web", does(installWeb)},

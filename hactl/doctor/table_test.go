@@ -239,7 +239,7 @@ var checkCases = []checkCase{
 	{"master", func(w *world) { w.manager.Timestamp -= 60 }, storeFault("node1", hang.Detached)},
 	{"stuck-lock", lockedFor(15), lockedFor(14)},
 	{"drain-halted", drainRecord(record.Halted, now), drainRecord(record.Running, now)},
-	{"drain-halted", drainRecord(record.Running, now-241), drainRecord(record.Running, now-240)},
+	{"drain-halted", drainRecord(record.Running, now-271), drainRecord(record.Running, now-270)},
 	{"drain-file", file(store.DrainFile, "{\n\"version\": 1,\n}"), drainRecord(record.Running, now)},
 	{"drain", drainRecord(record.Running, now), func(w *world) { delete(w.files, store.DrainFile) }},
 	{"master-idle", both(noResources, func(w *world) { w.manager.Timestamp -= 31 }), func(w *world) { w.manager.Timestamp++ }},
