@@ -18,10 +18,10 @@ cat /var/lib/pve-manager/pve-replication-state.json
 section processes
 cat /proc/[0-9]*/stat | sed 's/ (.*) / /' | cut -d ' ' -f 1,21
 
-# The last line of the log of each task that has no status yet.
+# The last line of the log of each task that has no status yet. A command line says less than the line before it.
 section task-logs
 printf '%s\n' "$active" | while read -r upid _ ended; do
-    [ -n "$ended" ] || printf '%s %s\n' "$upid" "$(tail -c 1000 $tasks/?/"$upid" | tr '\r' '\n' | tail -n 1)"
+    [ -n "$ended" ] || printf '%s %s\n' "$upid" "$(tail -c 1000 $tasks/?/"$upid" | tr '\r' '\n' | grep -av ' # /' | tail -n 1)"
 done
 
 section guests
