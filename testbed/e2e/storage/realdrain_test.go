@@ -8,18 +8,16 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
 )
 
 func TestRealDrain(t *testing.T) {
 	c := newRealCluster(t)
 	c.scenario("SlowShutdown", slowShutdownIsNotForced)
 	c.scenario("Restart", restartMovesWithAShutdown)
-	c.scenario("FailedStart", func(c *cluster) { failedStartIsUndone(c, c.startBoundLXC(131)) })
-	c.scenario("FailedStartInHA", func(c *cluster) {
-		ct := c.startBoundLXC(132)
-		c.manage(ct)
-		failedStartIsUndone(c, ct)
-	})
+	c.scenario("FailedStart", failedStartIsUndone)
+	c.scenario("FailedStartInHA", errorStateHaltsAtOnce)
 	c.scenario("TroubleOnReturn", troubleHoldsUpNoOtherGuest)
 	c.scenario("Crash", crashAfterMigrationHalts)
 }
@@ -84,7 +82,9 @@ func (c *cluster) startBoundLXC(id int) *guest {
 	return c.startLXC(id, victim, "mp0: "+boundPath+",mp=/data,shared=1")
 }
 
-func failedStartIsUndone(c *cluster, ct *guest) {
+func failedStartIsUndone(c *cluster) {
+	ct := c.startBoundLXC(131)
+
 	report := c.halts("node", "drain", victim)
 	require.Empty(c.t, c.hosts(ct))
 	assert.Equal(c.t, []string{ct.sid()}, report.Down)
@@ -96,6 +96,30 @@ func failedStartIsUndone(c *cluster, ct *guest) {
 	c.succeeds("node", "return", victim)
 	c.requireRunning(victim, ct)
 	assert.Equal(c.t, 2, c.boots(ct))
+}
+
+func errorStateHaltsAtOnce(c *cluster) {
+	ct := c.startBoundLXC(132)
+	c.manage(ct)
+
+	for _, command := range []string{"drain", "return"} {
+		report := c.halts("node", command, victim)
+		assert.Contains(c.t, report.why(), ct.sid()+" is in state 'error'")
+		assert.Equal(c.t, []string{ct.sid()}, report.Down)
+		c.awaitNotification(ct.sid())
+	}
+
+	// Only the administrator ends that state.
+	c.run(c.owner(ct), "mkdir", boundPath)
+	defer c.run(c.owner(ct), "rmdir", boundPath)
+	c.succeeds("set", ct.sid(), "--state", "disabled")
+	c.eventually("the end of the error", func() (bool, error) {
+		service, err := c.service(ct)
+		return err == nil && service.State == ha.Stopped, err
+	})
+	c.succeeds("set", ct.sid(), "--state", "started")
+	c.succeeds("node", "return", victim)
+	c.requireRunning(victim, ct)
 }
 
 func troubleHoldsUpNoOtherGuest(c *cluster) {
@@ -112,9 +136,9 @@ func troubleHoldsUpNoOtherGuest(c *cluster) {
 	report := c.halts("node", "return", victim)
 	c.requireRunning(victim, stopped, moved)
 	c.requireRunning(away, unmovable)
-	assert.Less(c.t, c.lastTask("qmstart", stopped).from, c.lastTask("qmigrate", moved).from, "the stopped guests come first")
+	assert.Less(c.t, c.lastTask("qmstart", stopped).from, c.lastTask("qmigrate", moved).to, "a stopped guest waits for no migration")
 	assert.Equal(c.t, []string{unstartable.sid()}, report.Down)
-	assert.Regexp(c.t, unmovable.sid()+".*tools.iso", report.why())
+	assert.Regexp(c.t, unmovable.sid()+".*local CD image of ide2", report.why())
 	assert.Contains(c.t, c.ask(spare, "status", "--check"), unstartable.sid())
 	assert.NotContains(c.t, c.ask(spare, "status"), "maintenance mode")
 	c.awaitNotification(unstartable.sid())
