@@ -1,7 +1,9 @@
 package drain
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"pveha/hactl/drain/record"
@@ -23,10 +25,8 @@ func (d *driver) dropChanged(ctx context.Context, v view) error {
 		case change == "":
 			d.noteRequest(v, d.run.Turn.Guest(g.SID))
 			continue
-		case g.Managed:
-			if err := d.handBack(ctx, v, &g, false); err != nil {
-				return err
-			}
+		case g.Managed && (g.Ignored || g.Stopped): // the next view has its new state
+			return cmp.Or(d.handBack(ctx, v, d.run.Turn.Guest(g.SID), false), fmt.Errorf("%s is being handed back to HA", g.SID))
 		}
 		d.drop(v, g)
 		d.step("%s is left alone: %s", g.SID, change)

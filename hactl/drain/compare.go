@@ -18,6 +18,8 @@ type regression struct {
 	unfit string
 	// slow means that it can take as long as a boot to recover. It gets the timeout of the run instead of settleTime.
 	slow bool
+	// lasts means that it does not end by itself.
+	lasts bool
 }
 
 // settleTime is how long a regression may last before the run halts. A link needs time to come up after a boot, and a guest
@@ -70,7 +72,7 @@ func (d *driver) compare(ctx context.Context, v view) (c comparison) {
 		}
 		since[r.Name] = began
 		c.regressions = append(c.regressions, r)
-		c.overdue = c.overdue || !r.slow && now.Sub(began) >= settleTime
+		c.overdue = c.overdue || r.lasts || !r.slow && now.Sub(began) >= settleTime
 	}
 	d.worseSince = since
 	return c
@@ -164,6 +166,10 @@ func (d *driver) compareGuest(v view, sid ha.SID) (r regression, isWorse bool) {
 		d.excuse(sid)
 		d.step("%s has been stopped by somebody else, and is not started again", sid)
 		return r, false
+	}
+	if service := v.Service(sid); service.Status.State == ha.Error {
+		r.Objection, r.lasts = about(guestDown, sid, describeError(service, "")), true
+		return r, true
 	}
 	state := "does not run"
 	if now.Running {

@@ -164,10 +164,12 @@ func (d *driver) awaitCommand(ctx context.Context, p *pending, v view, sid ha.SI
 	return true, err
 }
 
-// occupies reports whether a service runs on a node, or is about to.
+// occupies reports whether a service runs on a node, or is about to. One that the master has yet to take up counts too,
+// because it will get a command, and a node that leaves with an open command is fenced.
 func occupies(service snapshot.Service, node string) bool {
 	state := service.Status.State
-	atRest := state == ha.Error || (state == ha.Stopped || state == "") && !isWanted(service)
+	isIgnored := state == "" && (service.Config == nil || service.Config.State == ha.RequestIgnored)
+	atRest := isIgnored || state == ha.Error || state == ha.Stopped && !isWanted(service)
 	return service.Node == node && !atRest || service.Status.Target == node
 }
 

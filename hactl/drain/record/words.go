@@ -66,7 +66,7 @@ func (r *Record) Remedy() string {
 		text = fmt.Sprintf("Remove the cause, then run %s, or undo it with %s", resume, cancel)
 	}
 	if len(r.Halt.Acceptable) > 0 {
-		text += ". If you know that it does no harm, continue with the option --accept " + strings.Join(r.Halt.Acceptable, ",")
+		text += ". To go on in spite of it, continue with the option --accept " + strings.Join(r.Halt.Acceptable, ",")
 	}
 	return text
 }

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -110,11 +111,11 @@ func addWaysOut(p *cmdline.Page, plan *drain.Plan, options record.Options) {
 	}
 	suggest := func(format string, values []string) {
 		if values != nil {
-			p.Item("- ", platform.Sprintf(format, strings.Join(values, ",")))
+			p.Item("- ", fmt.Sprintf(format, strings.Join(values, ",")))
 		}
 	}
-	suggest("With --with-local-disks, local disks are copied. With '--stop %s', their {guests} are shut down instead.", copies)
-	suggest("With '--restart %s', these {guests} are shut down, moved and started.", restarts)
-	suggest("With '--stop %s', these {guests} are shut down until their node returns.", stops)
+	suggest(platform.Text("With --with-local-disks, local disks are copied. With '--stop %s', their {guests} are shut down instead."), copies)
+	suggest(platform.Text("With '--restart %s', these {guests} are shut down, moved and started."), restarts)
+	suggest(platform.Text("With '--stop %s', these {guests} are shut down until their node returns."), stops)
 	suggest("With '--accept %s', you overrule these estimates at your own risk.", slices.Compact(slices.Sorted(slices.Values(names))))
 }
