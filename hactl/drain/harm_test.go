@@ -186,6 +186,13 @@ func TestWhatRanBeforeRunsAfterwards(t *testing.T) {
 		c.says(0, "node return node2")
 		c.requireClean(all)
 	})
+	inAndOutsideHA(t, "a guest that may stay down is still started if possible", func(c *cluster, add adder) {
+		add("vm:120", "node2")
+		g := add("vm:121", "node2")
+		c.do(func() { g.cannotStartOn = "node2" })
+		c.says(0, "cluster reboot --nodes node2 --stop 120,121 --accept down:vm:120,down:vm:121")
+		c.requireClean(map[ha.SID]string{"vm:120": "node2"})
+	})
 }
 
 func TestAnotherTargetIsTried(t *testing.T) {

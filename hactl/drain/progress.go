@@ -124,8 +124,8 @@ func (d *driver) review(ctx context.Context, p *pending, v view) error {
 	}
 	for i := range d.run.Turn.Guests {
 		g := &d.run.Turn.Guests[i]
-		if d.run.Options.Accepts(nameOf(guestDown, g.SID)) && !d.hasJob(g.SID) {
-			d.excuse(g.SID)
+		if now, isKnown := v.guest(g.SID); isKnown && now.works() {
+			g.Excused = false
 		}
 		if g.Managed && !g.Ignored {
 			d.followService(ctx, p, v, g)
@@ -133,7 +133,20 @@ func (d *driver) review(ctx context.Context, p *pending, v view) error {
 			d.followGuest(v, g)
 		}
 	}
-	return d.awaitReadiness(ctx, p, v)
+	err := d.awaitReadiness(ctx, p, v)
+	d.excuseAccepted()
+	return err
+}
+
+// excuseAccepted lets the run go on without the guests that have failed to run, if the administrator has accepted that.
+// The run has still tried to start them.
+func (d *driver) excuseAccepted() {
+	for sid, p := range d.progress {
+		if name := nameOf(guestDown, sid); p.failure != nil && p.failure.Name == name && d.run.Options.Accepts(name) {
+			p.failure, p.isHarmed, p.inMove = nil, false, false
+			d.excuse(sid)
+		}
+	}
 }
 
 // followGuest notes that a guest runs again which the driver, or an earlier one, has moved or shut down.

@@ -80,6 +80,7 @@ func (d *driver) start(ctx context.Context, v view, g *record.Guest) error {
 		if node != home && slices.Contains(v.hosts[node].Processes, g.SID) {
 			text := fmt.Sprintf("%s is not started on %s, because it still has a process on %s", g.SID, home, node)
 			d.progressOf(g.SID).harm(about(guestDown, g.SID, text), false)
+			d.excuseAccepted()
 			return nil
 		}
 	}
