@@ -48,6 +48,7 @@ func furnishReal(machine *bed.Layer) error {
 		shell(`cp -r testdata/real/. "$1"`, machine.Dir()),
 		os.Remove(filepath.Join(machine.Dir(), "usr", "bin", "lxc-start")), // the stand-in hides Debian's
 		machine.Link("/dev/null", "etc/systemd/system/lxc-net.service"),
+		machine.Link("/dev/null", "etc/systemd/system/lxc.service"), // it would wait 30 seconds for the bridge of lxc-net
 		// vzdump insists on these programs, but does not run them here.
 		machine.Link("false", "usr/bin/sendmail"),
 		machine.Link("false", "usr/bin/cstream"),
