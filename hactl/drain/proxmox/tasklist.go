@@ -84,7 +84,7 @@ func (r report) tasks() (tasks []drain.NodeTask) {
 
 func (r report) parseTask(line string) (task listedTask, isRelevant bool) {
 	match := taskLine.FindStringSubmatch(line)
-	if match == nil || slices.Contains(consoleTypes, match[5]) {
+	if len(match) == 0 || slices.Contains(consoleTypes, match[5]) {
 		return task, false
 	}
 	upid, pid, typeName, id, hasEnded, status := match[1], hexNumber(match[2]), match[5], match[6], match[7] != "", match[8]
@@ -169,7 +169,7 @@ func (n Nodes) MigrationLog(ctx context.Context, node, taskID string) (drain.Mig
 	return drain.MigrationLog{Cause: firstError(out), Live: strings.Contains(out, " on remote node ")}, nil
 }
 
-var vagueError = regexp.MustCompile(`exit code|QEMU exited with code|check log|failure - aborting$`)
+var vagueError = regexp.MustCompile(`exit code|QEMU exited with code|check log|failure - aborting`)
 
 // firstError returns the first error in the log of a migration, or "". If that only says that a command or a check has
 // failed, a line before it has the cause.
