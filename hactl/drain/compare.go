@@ -171,11 +171,11 @@ func (d *driver) compareGuest(v view, sid ha.SID) (r regression, isWorse bool) {
 		r.Objection, r.lasts = about(guestDown, sid, describeError(service, "")), true
 		return r, true
 	}
-	state := "does not run"
+	state, remedy := "does not run", "start it"
 	if now.Running {
-		state = fmt.Sprintf("is in the state '%.40s'", now.Paused)
+		state, remedy = fmt.Sprintf("is in the state '%.40s'", now.Paused), "resume it"
 	}
-	r.Objection = about(guestDown, sid, fmt.Sprintf("%s ran before, and %s on %s now", sid, state, home))
+	r.Objection = about(guestDown, sid, fmt.Sprintf("%s ran before, and %s on %s now: find out why, and %s", sid, state, home, remedy))
 	return r, true
 }
 

@@ -74,6 +74,16 @@ func TestStop(t *testing.T) {
 		c.says(1, "node return node2 --timeout 60", "storage 'tank' is not active", "not running now: vm:100")
 		require.Equal(c.t, map[ha.SID]string{"vm:101": "node2"}, c.places())
 	})
+	t.Run("a guest that is left ignored is named", func(t *testing.T) {
+		withCluster(t, 3, func(c *cluster) {
+			c.addService("vm:100", "node2")
+			c.add("vm:101", "node2").failure = "abort"
+			c.says(1, "node drain node2 --stop 100", "HA ignores vm:100")
+			for _, words := range []string{"node return node2 --forget", "cluster reboot --status"} {
+				c.says(0, words, "not protected by HA: vm:100", "ha-manager set vm:100 --state started")
+			}
+		})
+	})
 	t.Run("explain names the drain", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.addService("vm:100", "node2")

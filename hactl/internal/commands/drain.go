@@ -311,17 +311,8 @@ func (d *drainer) forget(ctx context.Context, s *snapshot.Snapshot) error {
 		return err
 	}
 	d.note(run)
-	d.answer.ManualSteps = run.ManualSteps()
 	fmt.Fprintln(d.Stdio.Out, d.answer.Run.Text)
-	if down := run.Halt.Down; down != nil {
-		fmt.Fprintf(d.Stdio.Out, "Not running when it halted: %s\n", ha.Some(down, len(down)))
-	}
-	if len(d.answer.ManualSteps) > 0 {
-		fmt.Fprintf(d.Stdio.Out, "If %s comes back, these commands return it:\n", run.Turn.Node)
-	}
-	for _, command := range d.answer.ManualSteps {
-		fmt.Fprintln(d.Stdio.Out, "    "+command)
-	}
+	fmt.Fprint(d.Stdio.Out, leftoversText(run))
 	return nil
 }
 
@@ -343,4 +334,7 @@ func (d *drainer) forgetUnreadable(ctx context.Context, node string, unreadable 
 // note puts the state of a run into the answer.
 func (d *drainer) note(run *record.Record) {
 	d.answer.Run, d.answer.Steps = snapshot.NewDrainReport(run), run.Steps
+	if run.State == record.Forgotten {
+		d.answer.ManualSteps = run.ManualSteps()
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"pveha/hactl/drain/record"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
+	"pveha/internal/ha"
 	"pveha/internal/store"
 )
 
@@ -63,12 +64,35 @@ func (d *drainer) watch(ctx context.Context, asked *record.Record, shown int) (*
 // interruptedText says what goes on after the command has been interrupted.
 func interruptedText(run *record.Record) string {
 	var p cmdline.Page
+	if run.Canceling {
+		p.Say("Only this command has ended: the return of %s continues. 'ha-manager cluster reboot --status' shows it.", run.Turn.Node)
+		return p.String()
+	}
 	consequence := ""
-	if run.Kind == record.Reboot && !run.Canceling {
+	if run.Kind == record.Reboot {
 		consequence = ", and further nodes will be rebooted"
 	}
 	p.Say("Only this command has ended: %s continues%s. 'ha-manager cluster reboot --halt' halts it, and '%s' ends it.",
 		run.Name(), consequence, run.CancelCommand())
+	return p.String()
+}
+
+// leftoversText lists what a forgotten run has left to the administrator.
+func leftoversText(run *record.Record) string {
+	var p cmdline.Page
+	if down := run.Halt.Down; down != nil {
+		p.Say("Not running when it halted: %s", ha.Some(down, len(down)))
+	}
+	if ignored := run.Turn.IgnoredGuests(); ignored != nil {
+		p.Say("Left in the state 'ignored', and so not protected by HA: %s", ha.Some(ignored, len(ignored)))
+	}
+	steps := run.ManualSteps()
+	if len(steps) > 0 {
+		p.Say("If %s comes back, these commands return it:", run.Turn.Node)
+	}
+	for _, command := range steps {
+		p.WriteString("    " + command + "\n")
+	}
 	return p.String()
 }
 
@@ -155,6 +179,9 @@ func (d *drainer) showRun(ctx context.Context) error {
 	}
 	p.WriteString("\n")
 	addState(&p, d.answer.Run)
+	if run.State == record.Forgotten {
+		p.WriteString(leftoversText(run))
+	}
 	if d.params.Format() == cmdline.Text {
 		fmt.Fprint(d.Stdio.Out, p.String())
 	}
