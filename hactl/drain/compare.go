@@ -20,6 +20,8 @@ type regression struct {
 	slow bool
 	// lasts means that it does not end by itself.
 	lasts bool
+	// hasTask means that a running task explains it, so that waiting counts as progress.
+	hasTask bool
 }
 
 // settleTime is how long a regression may last before the run halts. A link needs time to come up after a boot, and a guest
@@ -30,6 +32,7 @@ const settleTime = 2 * time.Minute
 type comparison struct {
 	regressions []regression
 	overdue     bool // one of them has lasted for settleTime
+	hasTask     bool
 }
 
 func (c comparison) objections() (all []Objection) {
@@ -44,7 +47,7 @@ func (c comparison) disqualifies(node string) bool {
 	return slices.ContainsFunc(c.regressions, func(r regression) bool { return r.unfit == node })
 }
 
-// compare compares the cluster with the baseline. It leaves out the nodes that were offline when the run was resumed.
+// compare compares the cluster with the baseline.
 func (d *driver) compare(ctx context.Context, v view) (c comparison) {
 	var all []regression
 	for _, node := range onlineNodes(v.Snapshot) {
@@ -67,11 +70,12 @@ func (d *driver) compare(ctx context.Context, v view) (c comparison) {
 			continue
 		}
 		began, isOld := d.worseSince[r.Name]
-		if !isOld {
+		if !isOld || r.hasTask {
 			began = now
 		}
 		since[r.Name] = began
 		c.regressions = append(c.regressions, r)
+		c.hasTask = c.hasTask || r.hasTask
 		c.overdue = c.overdue || r.lasts || !r.slow && now.Sub(began) >= settleTime
 	}
 	d.worseSince = since
@@ -84,6 +88,7 @@ func (d *driver) requireNoWorse(ctx context.Context, p *pending, v view) (isNoWo
 	c, failures := d.compare(ctx, v), d.failures()
 	all := slices.Concat(failures, c.objections())
 	p.object(all...)
+	p.busy = p.busy || c.hasTask
 	if (failures != nil || c.overdue) && len(d.jobs) == 0 {
 		return false, haltFor(all)
 	}
@@ -153,15 +158,20 @@ func (d *driver) compareGuest(v view, sid ha.SID) (r regression, isWorse bool) {
 		return r, false
 	case entry != nil && (entry.Stopped || entry.InTransit), hasFailure:
 		return r, false
-	case !v.Online[home] && slices.Contains(d.run.Online, home):
-		r.Objection = about(guestDown, sid, fmt.Sprintf("%s is on %s, which has gone offline", sid, home))
+	case !v.Online[home]:
+		r.Objection = Objection{Name: nameOf(nodeSilent, home), Text: fmt.Sprintf("%s is on %s, which has gone offline", sid, home)}
+		r.slow = true
 		return r, true
-	case !isKnown, now.works():
+	case now.works(), v.host(home).Err != nil: // compareNode reports the second
+		return r, false
+	case entry != nil && !isKnown: // the turn waits for it
 		return r, false
 	case now.Running && !d.run.Baseline.Running[sid]: // it was paused before
 		return r, false
-	case v.host(home).isWorkingOn(sid): // such as a backup in stop mode
-		return r, false
+	case !isKnown, v.host(home).isWorkingOn(sid): // such as a start, or a backup in stop mode
+		r.Objection = about(guestDown, sid, fmt.Sprintf("%s does not run on %s yet", sid, home))
+		r.slow, r.hasTask = true, v.host(home).isWorkingOn(sid)
+		return r, true
 	case v.wasStoppedOnPurpose(sid):
 		d.excuse(sid)
 		d.step("%s has been stopped by somebody else, and is not started again", sid)

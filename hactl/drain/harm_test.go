@@ -115,8 +115,14 @@ func TestGuestsOfOtherNodesCount(t *testing.T) {
 	}{
 		"one dies":             {func(c *cluster) { c.guests["vm:111"].running = false }, 1, "not running now: vm:111"},
 		"one has an I/O error": {func(c *cluster) { c.guests["vm:111"].paused = "io-error" }, 1, "vm:111 ran before, and is in the state 'io-error'"},
-		"one is shut down":     {func(c *cluster) { c.stopByHand("vm:111") }, 0, "vm:111 has been stopped by somebody else"},
-		"one is removed":       {func(c *cluster) { delete(c.guests, "vm:111") }, 0, "is done"},
+		"one is down for a task, and stays down": {
+			func(c *cluster) {
+				c.guests["vm:111"].running = false
+				c.backUp("node1", 200*time.Second, "vm:111")
+			}, 1, "vm:111 does not run on node1 yet",
+		},
+		"one is shut down": {func(c *cluster) { c.stopByHand("vm:111") }, 0, "vm:111 has been stopped by somebody else"},
+		"one is removed":   {func(c *cluster) { delete(c.guests, "vm:111") }, 0, "is done"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCluster(t, 3, func(c *cluster) {

@@ -70,6 +70,7 @@ func (d *arrival) advance(ctx context.Context, v view) (p pending, _ error) {
 		return p, haltFor(all)
 	}
 	p.object(all...)
+	p.busy = p.busy || c.hasTask
 	if d.pausing {
 		p.add("the run is being halted")
 	}
