@@ -308,7 +308,7 @@ func TestDriverNodeFails(t *testing.T) {
 			require.Empty(t, c.happened("reboot"))
 			c.on("node4", 1, "cluster reboot --status", "node1, which drives it, is offline")
 			c.after(5*time.Second, func() { c.boot("node1") })
-			c.on("node4", 1, "cluster reboot --resume", "vm:100 ran before, and does not run on node2 now") // it was on node1
+			c.on("node4", 1, "cluster reboot --resume", "vm:100 ran before, and does not run on node1 now")
 			c.do(func() { c.start("vm:100") })
 			c.on("node4", 0, "cluster reboot --resume")
 			require.Equal(t, []string{"node2", "node3"}, c.happened("reboot"))

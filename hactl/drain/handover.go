@@ -25,10 +25,30 @@ func (e *Env) Begin(ctx context.Context, s *snapshot.Snapshot, kind record.Kind,
 	return r, e.handOver(ctx, s, nil, r, user)
 }
 
-// BeginReturn starts a run that only ends the maintenance of a node.
-func (e *Env) BeginReturn(ctx context.Context, s *snapshot.Snapshot, node string, options record.Options, user string) (*record.Record, error) {
+// ForgottenRun returns the last run if it has ended without the return of a node, and nobody has ended that node's maintenance
+// since. Otherwise it returns nil.
+func (e *Env) ForgottenRun(ctx context.Context, s *snapshot.Snapshot, node string) *record.Record {
+	last, _ := e.LastRecord(ctx) // a damaged one has nothing to go by
+	if last == nil || last.State != record.Forgotten || last.Turn.Node != node {
+		return nil
+	}
+	if last.Turn.Maintenance && !s.Manager.NodeRequest[node].Maintenance {
+		return nil
+	}
+	last.Options.Accept, last.Options.Step = nil, false // they were for that run
+	return last
+}
+
+// BeginReturn starts a run that ends the maintenance of a node. It also undoes the turn of a forgotten run, unless that is nil.
+func (e *Env) BeginReturn(
+	ctx context.Context, s *snapshot.Snapshot, node string, forgotten *record.Record, options record.Options, user string,
+) (*record.Record, error) {
 	r := e.newRecord(record.Drain, []string{node}, options, user)
-	r.Canceling, r.Turn.Maintenance = true, true
+	if forgotten != nil {
+		r.Turn, r.Baseline = forgotten.Turn, forgotten.Baseline.OfNode(node)
+		r.Turn.Phase = record.Returning
+	}
+	r.Canceling, r.Turn.Maintenance = true, s.Manager.NodeRequest[node].Maintenance
 	e.addStep(r, fmt.Sprintf("%s asks for the return of %s", user, node))
 	return r, e.handOver(ctx, s, nil, r, user)
 }

@@ -107,7 +107,8 @@ func (d *driver) noteFailedMove(sid ha.SID, target, text string) {
 }
 
 func (p *progress) giveUpMoving() {
-	p.obstruct(Objection{Text: strings.Join(slices.Compact(slices.Clone(p.moveErrors)), "; ")})
+	causes := strings.Join(slices.Compact(slices.Clone(p.moveErrors)), "; ")
+	p.obstruct(Objection{Text: causes + "; --restart and --stop are other ways for it to leave"})
 }
 
 // review finds out what has become of the guests of the turn. It adds those that are under way to p.
@@ -141,8 +142,10 @@ func (d *driver) review(ctx context.Context, p *pending, v view) error {
 // excuseAccepted lets the run go on without the guests that have failed to run, if the administrator has accepted that.
 // The run has still tried to start them.
 func (d *driver) excuseAccepted() {
-	for sid, p := range d.progress {
+	for _, sid := range slices.Sorted(maps.Keys(d.progress)) {
+		p := d.progress[sid]
 		if name := nameOf(guestDown, sid); p.failure != nil && p.failure.Name == name && d.run.Options.Accepts(name) {
+			d.step("%s is left down, as accepted: %s", sid, p.failure.Text)
 			p.failure, p.isHarmed, p.inMove = nil, false, false
 			d.excuse(sid)
 		}

@@ -82,6 +82,8 @@ func TestStop(t *testing.T) {
 			for _, words := range []string{"node return node2 --forget", "cluster reboot --status"} {
 				c.says(0, words, "not protected by HA: vm:100", "ha-manager set vm:100 --state started")
 			}
+			c.says(0, "node return node2")
+			c.requireClean(map[ha.SID]string{"vm:100": "node2", "vm:101": "node2"})
 		})
 	})
 	t.Run("explain names the drain", func(t *testing.T) {

@@ -262,21 +262,23 @@ func (d *drainer) awaitQuorum(ctx context.Context) error {
 	return err
 }
 
-// returnUndrained ends a maintenance that no drain has begun.
+// returnUndrained ends a maintenance that no drain has begun, or does what a forgotten run has left undone.
 func (d *drainer) returnUndrained(ctx context.Context, s *snapshot.Snapshot, node string) error {
 	if err := d.CheckNode(ctx, node); err != nil {
 		return err
 	}
-	if !s.Manager.NodeRequest[node].Maintenance || d.params.Flag("forget") {
+	forgotten := d.env.ForgottenRun(ctx, s, node)
+	hasWork := s.Manager.NodeRequest[node].Maintenance || forgotten != nil
+	if !hasWork || d.params.Flag("forget") {
 		fmt.Fprintf(d.Stdio.Out, "%s is not drained\n", node)
 		return nil
 	}
-	options, err := d.options(ctx, nil)
+	options, err := d.options(ctx, forgotten)
 	if err != nil {
 		return err
 	}
 	return d.handOver(ctx, nil, func(ctx context.Context) (*record.Record, error) {
-		return d.env.BeginReturn(ctx, s, node, options, d.User())
+		return d.env.BeginReturn(ctx, s, node, forgotten, options, d.User())
 	})
 }
 

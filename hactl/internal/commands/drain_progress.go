@@ -88,7 +88,8 @@ func leftoversText(run *record.Record) string {
 	}
 	steps := run.ManualSteps()
 	if len(steps) > 0 {
-		p.Say("If %s comes back, these commands return it:", run.Turn.Node)
+		p.Say("If %s comes back, these commands return it. Some cause downtime, so run them only when it is online. While it"+
+			" is still in maintenance and no other run has begun, 'ha-manager node return %[1]s' does the same:", run.Turn.Node)
 	}
 	for _, command := range steps {
 		p.WriteString("    " + command + "\n")
