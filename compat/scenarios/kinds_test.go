@@ -177,7 +177,7 @@ var nativeKinds = []kind{
 		product: "The master retries after 10 seconds, on another node if it can, and doubles the interval up to 10 minutes, while the guest keeps running.",
 		why:     "The Perl stack retries in every round, each time with a new task and transfer.",
 		perl:    `crm: ((auto rebalance - )?(migrate|relocate) |dropping maintenance fallback node|moving service '.*' back to)`, after: "migration failed (exit code",
-		words:   `is passed over: a move to that node has failed`,
+		words: `is passed over: a move to that node has failed`,
 	},
 	{
 		name:    "target that shuts down",
