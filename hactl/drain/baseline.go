@@ -46,6 +46,29 @@ func (d *driver) completeBaseline(ctx context.Context, v view) {
 	}
 }
 
+// raiseBaseline adds what has begun to work on a node since the run began, so that its reboot must not break that either.
+func (d *driver) raiseBaseline(v view, node string) {
+	before := d.run.Baseline.Nodes[node]
+	lazymap.Set(&d.run.Baseline.Nodes, node, record.NodeBaseline{
+		Parts: bestOf(before.Parts, v.host(node).Parts), Monitored: bestOf(before.Monitored, monitoredParts(v.LRM(node))),
+	})
+}
+
+// bestOf returns the highest count of each part.
+func bestOf(lists ...record.Parts) (best record.Parts) {
+	for _, parts := range lists {
+		for kind, counts := range parts {
+			if best[kind] == nil {
+				lazymap.Set(&best, kind, map[string]int{})
+			}
+			for name, count := range counts {
+				best[kind][name] = max(best[kind][name], count)
+			}
+		}
+	}
+	return best
+}
+
 // conditionsOf returns what an LRM has observed, by the kind of part.
 func conditionsOf(lrm *ha.LRMStatus) map[record.PartKind]map[string]ha.Condition {
 	return map[record.PartKind]map[string]ha.Condition{record.Link: lrm.Conditions.Links, record.Storage: lrm.Conditions.Storages}

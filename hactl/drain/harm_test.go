@@ -49,6 +49,14 @@ func TestBrokenNodeGetsNoGuest(t *testing.T) {
 			})
 		})
 	}
+	t.Run("a link that was repaired during the run counts too", func(t *testing.T) {
+		withCluster(t, 3, func(c *cluster) {
+			n := c.nodes["node3"]
+			c.do(func() { n.uplinks, n.bootsBroken = 0, true })
+			c.inPhase("node2", record.Rebooting, func() { n.uplinks = 2 })
+			c.says(1, "cluster reboot", "vmbr0 on node3 has lost an uplink")
+		})
+	})
 	t.Run("a link that comes up late needs no administrator", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.addUsual()

@@ -32,6 +32,7 @@ func (d *driver) check(ctx context.Context) error {
 			return p, err
 		}
 		maps.DeleteFunc(storages, func(_ string, active bool) bool { return !active })
+		d.raiseBaseline(v, turn.Node)
 		turn.Boot, turn.Storages, turn.Ceph = plan.boot, slices.Sorted(maps.Keys(storages)), plan.Ceph
 		return p, nil
 	})
