@@ -38,7 +38,7 @@ var (
 	perlRoute     = regexp.MustCompile(`(?s)method => '(\w+)',\s+path => '(.*?)',(.*?)\n    returns =>(.*?)\n\)\);`)
 	perlParameter = regexp.MustCompile(`'?([a-z-]+)'? => (?:optional|required|get_standard_option)\(`)
 	innerCapital  = regexp.MustCompile(`\B([A-Z])`)
-	perlCall      = regexp.MustCompile(`Command::(?:json\(|run\(|task\([^,]+,[^,]+,\s+)'([a-z -]+)'`)
+	perlCall      = regexp.MustCompile(`(?:Command|RunTask)::(?:json\(|run\(|(?:task|start)\([^,]+,[^,]+,\s+)'([a-z -]+)'`)
 )
 
 // expandedSources returns Perl files without their comments, and with the values in the place of their constant lists.
