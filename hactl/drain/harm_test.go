@@ -102,6 +102,11 @@ func TestCrashInAMigrationHalts(t *testing.T) {
 			require.Len(c.t, c.happened("live"), 1)
 		})
 	}
+	inAndOutsideHA(t, "even if that VM may stay down", func(c *cluster, add adder) {
+		g := add("vm:100", "node2")
+		c.do(func() { g.failure = "crash" })
+		c.says(1, "node drain node2 --accept down:vm:100", "resume failed")
+	})
 	inAndOutsideHA(t, "its agent has fallen silent", func(c *cluster, add adder) {
 		g := add("vm:100", "node2", "agent: 1")
 		c.after(5*time.Second, func() { g.agentAt = time.Now().Add(time.Hour) })

@@ -140,17 +140,20 @@ func (d *driver) review(ctx context.Context, p *pending, v view) error {
 }
 
 // excuseAccepted lets the run go on without the guests that have failed to run, if the administrator has accepted that.
-// The run has still tried to start them.
+// The run has still tried to start them, and a move that takes one down halts it, because the next move may do the same.
 func (d *driver) excuseAccepted() {
 	for _, sid := range slices.Sorted(maps.Keys(d.progress)) {
 		p := d.progress[sid]
-		if name := nameOf(guestDown, sid); p.failure != nil && p.failure.Name == name && d.run.Options.Accepts(name) {
+		isDown := p.failure != nil && p.failure.Name == nameOf(guestDown, sid)
+		if isDown && d.mayStayDown(sid) && !p.inMove {
 			d.step("%s is left down, as accepted: %s", sid, p.failure.Text)
-			p.failure, p.isHarmed, p.inMove = nil, false, false
+			p.failure, p.isHarmed = nil, false
 			d.excuse(sid)
 		}
 	}
 }
+
+func (d *driver) mayStayDown(sid ha.SID) bool { return d.run.Options.Accepts(nameOf(guestDown, sid)) }
 
 // followGuest notes that a guest runs again which the driver, or an earlier one, has moved or shut down.
 func (d *driver) followGuest(v view, g *record.Guest) {

@@ -91,7 +91,8 @@ func (d *driver) noteEarlyEnd(v view, g *record.Guest) {
 		text += " (" + state.complaint + ")"
 	}
 	g.InTransit, g.Unready = true, false
-	state.harm(about(guestDown, g.SID, text), !slices.Contains(d.run.Options.Stop, g.SID))
+	isOwnFault := g.Booted && (slices.Contains(d.run.Options.Stop, g.SID) || d.mayStayDown(g.SID))
+	state.harm(about(guestDown, g.SID, text), !isOwnFault)
 }
 
 // whyUnready returns what a guest had before the drain and lacks now, or "".

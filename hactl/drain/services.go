@@ -60,7 +60,8 @@ func (d *driver) followService(ctx context.Context, p *pending, v view, g *recor
 	_, isKnown := v.guest(sid)
 	switch {
 	case service.Status.State == ha.Error && !g.Excused:
-		state.harm(about(guestDown, sid, describeError(service, state.restarts.startError)), service.Node == node && !g.Stopped)
+		blamesNode := service.Node == node && !g.Stopped && !d.mayStayDown(sid)
+		state.harm(about(guestDown, sid, describeError(service, state.restarts.startError)), blamesNode)
 	case service.Status.State.Moves() && isBusy:
 		p.add("%s waits for its move to %s", sid, service.Status.Target)
 		v.host(service.Node).activityOf(service.Node, sid).holdsUp(p, d.run.Options)
