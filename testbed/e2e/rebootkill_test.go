@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -24,12 +25,15 @@ var everyStep = drainSetup{
 
 const rebootWithEveryStep = "cluster reboot --nodes n2 --stop 102,210 --detach"
 
+// taskDetails matches the progress and the ID of a task in what a run waits for.
+var taskDetails = regexp.MustCompile(`(: [^;]*)? \(task UPID:[^)]*\)`)
+
 // content returns what a write has stored, without the values that differ from run to run.
 func content(run *record.Record) string {
 	turn := run.Turn
 	turn.Boot = ""
 	text, _ := json.Marshal(turn)
-	return string(text) + " " + strings.Join(run.Waiting, "; ")
+	return string(text) + " " + taskDetails.ReplaceAllString(strings.Join(run.Waiting, "; "), "")
 }
 
 // killAfterEachWrite kills the driver after each write in some phases. It lets a write pass that
