@@ -44,7 +44,7 @@ func TestExplainWithoutRules(t *testing.T) {
 	require.Equal(t, "n1", e.Choice)
 	require.Equal(t, []string{
 		"it is requested to be started, and is on 'n1'",
-		"no rule asks for another node, and a running service is not moved for its score alone",
+		"no rule asks for another node, and a running service is not moved just because another node has less load",
 	}, e.Because)
 	require.Equal(t, []string{"the loss or maintenance of 'n1': to 'n2'"}, e.Moves)
 	require.True(t, verdictOf(t, e, "n2").Usable)
@@ -69,7 +69,7 @@ func TestExplainRules(t *testing.T) {
 	require.False(t, verdictOf(t, e, "n2").Usable)
 	require.Equal(t, "n1", e.Nodes[0].Node, "the best comes first")
 	require.Contains(t, e.Because, "it is the only node that rules and node states leave")
-	require.Contains(t, e.Moves, "the loss or maintenance of 'n1': nowhere: no other node is allowed for it")
+	require.Contains(t, e.Moves, "the loss or maintenance of 'n1': nowhere, because no other node is allowed for it")
 }
 
 // A rule in conflict is not applied, and the explanation says so.
@@ -122,7 +122,7 @@ func TestExplainRulesThatAvoidNodes(t *testing.T) {
 	require.Equal(t, []string{"rule 'away' avoids it: only when no other node is online"}, verdictOf(t, e, "n1").Says)
 	require.True(t, verdictOf(t, e, "n1").Usable)
 	require.Empty(t, verdictOf(t, e, "n3").Says)
-	require.Contains(t, e.Because, "it is one of the nodes that rules prefer, and a running service is not moved for its score alone")
+	require.Contains(t, e.Because, "it is one of the nodes that rules prefer, and a running service is not moved just because another node has less load")
 
 	e = explained(t, f, 0, "vm:101")
 	require.Equal(t, []string{"strict rule 'never' keeps it off this node"}, verdictOf(t, e, "n1").Says)

@@ -249,13 +249,13 @@ func (x *service) because(e *Explanation) []string {
 	case x.MaintenanceNode == e.Node:
 		add("it waits there for the end of the maintenance of its own node")
 	case len(x.preferred) == len(x.Targets(e.Node)) && len(x.ranked) == len(x.preferred):
-		add("no rule asks for another node, and a running service is not moved for its score alone")
+		add("no rule asks for another node, and a running service is not moved just because another node has less load")
 	case !slices.Contains(x.ranked, e.Node) && !x.config.Failback:
 		add("another node is preferred, but failback is off: an allowed node is good enough")
 	case len(x.ranked) == 1:
 		add("it is the only node that rules and node states leave")
 	default:
-		add("it is one of the nodes that rules prefer, and a running service is not moved for its score alone")
+		add("it is one of the nodes that rules prefer, and a running service is not moved just because another node has less load")
 	}
 	return append(because, passedClauses(x.passed)...)
 }
@@ -348,7 +348,7 @@ func (x *service) afterLoss(way feasible.Way) string {
 	choice := x.Reconsider(x.sid, placement.Choice{Node: node, Passed: passed}, way, partners, next)
 	node, passed = choice.Node, choice.Passed
 	if node == "" {
-		return "nowhere: no other node is allowed for it"
+		return "nowhere, because no other node is allowed for it"
 	}
 	target := "to '" + node + "'"
 	if x.Grade(x.sid, node, way, partners).Worst.Flaw == placement.CannotStart {

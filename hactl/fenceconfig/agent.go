@@ -100,6 +100,7 @@ func DescribeAgent(name string, meta *fenceagent.Metadata) Agent {
 			isOnlyCredential := parameter.Secret && meta.Parameter("password") == nil
 			parameter.Advanced = !p.Required && !isOnlyCredential
 		}
+		parameter.clarify(name)
 		agent.Parameters = append(agent.Parameters, parameter)
 	}
 	slices.SortStableFunc(agent.Parameters, func(a, b AgentParameter) int { return a.place() - b.place() })

@@ -50,7 +50,7 @@ var optionTable = []Option{
 		Description: "With 'watchdog', a lost node resets itself, and fence devices are not used. With 'hardware', its {guests} are recovered as soon" +
 			" as a device has confirmed that it is off. With 'both', the master also waits for its lock to expire. The watchdog is always armed.",
 		Caution: "With fence devices, the master powers off a lost node with all that runs on it. A device that is wired to the wrong machine" +
-			" powers off that one, and with 'hardware' lets {guests} run twice. Install the agents on every node, and fence each node once as a test.",
+			" powers off that one, and with 'hardware' lets {guests} run twice. Install the agents on every node, and prove the wiring of each node{ with a fence drill|}.",
 	},
 	{
 		Name: "on-isolation", Label: "On isolation", value: isolationValue,
@@ -59,7 +59,7 @@ var optionTable = []Option{
 			" It is still reset if it cannot verify that they have stopped writing.",
 	},
 	{
-		Name: "isolation-stop-time", Label: "Time for the stop", Unit: Seconds, value: func(c fence.Config) string { return number(c.Isolation.StopTime) },
+		Name: "isolation-stop-time", Label: "Stop ahead of the reset by", Unit: Seconds, value: func(c fence.Config) string { return number(c.Isolation.StopTime) },
 		Description: "How long before its watchdog expires an isolated node begins to stop its {guests}, with on-isolation 'stop'." +
 			" At most a third of the watchdog's client timeout applies.",
 		Caution: "A longer time kills the {guests} earlier in an outage. If the time is too short for the stop, the node is reset.",

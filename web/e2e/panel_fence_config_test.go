@@ -152,7 +152,7 @@ func (c *bmcCluster) addDevice(b *browser) {
 	b.click(field("show-advanced"))
 
 	b.click(button("Test"))
-	b.await(notice("critical", "Address of node2: 'node2' has the same BMC or outlet as 'node1'"))
+	b.await(notice("critical", "BMC address of node2: 'node2' has the same BMC or outlet as 'node1'"))
 	b.await(field("ip-of-node2") + `.filter(e => e.matches('.x-form-invalid-field'))`)
 
 	b.fill(field("ip-of-node2"), c.bmcs["node2"].Address)

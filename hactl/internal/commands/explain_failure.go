@@ -55,9 +55,9 @@ func (e *ExplainReport) noteNoRecovery(problem whatif.Problem) {
 
 // nowhere has the words for the problems with which a service does not leave a lost node at all.
 var nowhere = map[whatif.Kind]string{
-	whatif.NoQuorum: "nowhere: the cluster would have no quorum",
-	whatif.NoMaster: "nowhere: there is no active master",
-	whatif.NoNode:   "nowhere: no other node is allowed for it",
+	whatif.NoQuorum: "nowhere, because the cluster would have no quorum",
+	whatif.NoMaster: "nowhere, because there is no active master",
+	whatif.NoNode:   "nowhere, because no other node is allowed for it",
 }
 
 func (e *ExplainReport) simulateFailure(model *whatif.Model) {
