@@ -265,7 +265,7 @@ func TestLosses(t *testing.T) {
 		s.service("vm:100", "node3", "teleport: 1")
 		out, exit := s.run("doctor")
 		require.Zero(t, exit)
-		require.Regexp(t, `^healthy: .*; not checked: whether vm:100 would start on another node; 1 line that 'ha-manager lint' names\n$`, out)
+		require.Regexp(t, `\n\nhealthy: .*; not checked: whether vm:100 would start on another node; 1 line that 'ha-manager lint' names\n$`, out)
 		for _, call := range []string{"simulate --each", failNode3, "simulate --maintenance node3"} {
 			require.Regexp(t, `Not checked: whether vm:100 would start\.$`, s.call(0, call))
 		}

@@ -75,6 +75,13 @@ func (f *Facts) votes(lost string) (votes, needed int) {
 	return votes, needed
 }
 
+// QuorumDependsOn returns the online nodes without whose votes there would be no quorum.
+func QuorumDependsOn(s *snapshot.Snapshot, isQDeviceSilent bool) []string {
+	f := &Facts{Snapshot: s, Nodes: sorted(s.Online), local: localFacts{qdeviceSilent: isQDeviceSilent}}
+	f.fencing.Corosync = s.Corosync
+	return f.vital()
+}
+
 // vital returns the nodes whose loss would end the quorum.
 func (f *Facts) vital() (nodes []string) {
 	for _, node := range f.Nodes {

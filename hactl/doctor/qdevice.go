@@ -6,7 +6,7 @@ import "pveha/hactl/whatif"
 func hostedQDevice(x *exam) {
 	for _, r := range x.losses {
 		if r.Event == whatif.Failure && r.LosesQDevice {
-			x.say("if %s fails: %s", r.Failed[0], r.Problems[0].Text).on(r.Failed...).do("Run corosync-qnetd on a machine outside the cluster")
+			x.say("the quorum depends on %s: %s", r.Failed[0], r.Problems[0].Text).on(r.Failed...).do("Run corosync-qnetd on a machine outside the cluster")
 		}
 	}
 }

@@ -29,6 +29,8 @@ type Report struct {
 	Resources int       `json:"resources"`
 	Findings  []Finding `json:"findings"` // the worst first
 	Skipped   []string  `json:"skipped,omitempty"`
+
+	Protection Protection `json:"protection"`
 }
 
 // Report runs the checks of Doctor but those named in skip.
@@ -37,13 +39,16 @@ func (f *Facts) Report(skip []string) *Report {
 		Version: ReportVersion, Node: f.Node, Time: f.Now.Unix(), Result: Healthy,
 		Nodes: len(f.Nodes), Resources: len(f.Resources.ByID), Skipped: skip,
 	}
-	r.Findings = sumUp(slices.DeleteFunc(f.Run(Doctor), func(f Finding) bool { return slices.Contains(skip, f.Check) }))
+	all := f.Run(Doctor)
+	r.Protection = f.protection(all)
+	r.Findings = sumUp(slices.DeleteFunc(all, func(f Finding) bool { return slices.Contains(skip, f.Check) }))
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
 		return cmp.Compare(slices.Index(Severities, a.Severity), slices.Index(Severities, b.Severity))
 	})
 	if len(r.Findings) > 0 && r.Findings[0].Severity != Note {
 		r.Result = r.Findings[0].Severity
 	}
+	r.Protection.chooseNext(r.Findings)
 	return r
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"pveha/crm/rationale"
 	"pveha/hactl/snapshot"
@@ -99,10 +100,24 @@ func (s *Model) reportOf(event Event, down outage) (*Report, error) {
 		r.Quorate = s.quorate // the administrator may have lowered the expected votes
 	}
 	if !r.Quorate {
-		r.note(NoQuorum, "", "", platform.Sprintf("%d of the %d votes for a quorum would be left%s: nothing would be recovered, and nodes with HA {guests} would be reset", r.Votes, r.VotesNeeded, why))
+		r.note(NoQuorum, "", "", r.lackOfVotes(why))
 	}
 	if event == Failure || event == Reboot {
 		s.noteHungMembers(r)
 	}
 	return r, nil
+}
+
+// lackOfVotes describes a [NoQuorum] problem. It names its condition, because it is also shown without its report.
+func (r *Report) lackOfVotes(why string) string {
+	goesDown := r.Event == Failure || r.Event == Reboot
+	if !goesDown || len(r.Failed) == 0 {
+		return fmt.Sprintf("the cluster has only %d of the %d votes for a quorum%s, so nothing is moved or recovered", r.Votes, r.VotesNeeded, why)
+	}
+	nodes := "the node"
+	if len(r.Failed) > 1 {
+		nodes = strings.Join(r.Failed, " and ")
+	}
+	return platform.Sprintf("if %s went down, only %d of the %d votes for a quorum would be left%s. Nothing would be recovered,"+
+		" and nodes with HA {guests} would be reset", nodes, r.Votes, r.VotesNeeded, why)
 }

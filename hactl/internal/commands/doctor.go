@@ -18,8 +18,8 @@ import (
 var doctorCommand = cmdline.Command{
 	Words: "doctor", Family: cli.FamilyOwn, New: true, Action: cli.Reader(runDoctor),
 	Brief: "what is wrong, and what to do about it",
-	Help: "Check the cluster and this node, and print a line for each finding, the most severe first, with advice. Nothing is" +
-		" changed. Exit status: 0 healthy, 1 warning, 2 critical, 3 unknown.",
+	Help: "Say whether the HA resources are protected, and what to do next. Then print a line for each finding about the cluster" +
+		" and this node, the most severe first, with advice. Nothing is changed. Exit status: 0 healthy, 1 warning, 2 critical, 3 unknown.",
 	Options: []cmdline.Option{
 		{Name: "all", Kind: cmdline.Boolean, Help: "Also print the notes, and every finding of a check that has many."},
 		{
@@ -46,6 +46,7 @@ func runDoctor(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	}
 	r := facts.Report(cfgparse.SplitList(p.Get("skip")))
 	if !p.Flag("json") {
+		printProtection(q, &r.Protection)
 		printFindings(q, r, p.Flag("all"))
 	} else if err := q.Answer.Print(r); err != nil {
 		return err

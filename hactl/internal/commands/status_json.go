@@ -32,6 +32,7 @@ type StatusReport struct {
 	PendingCommands []string               `json:"pending_commands" doc:"Commands that the CRM has not read yet, in order."`
 	DamagedFiles    []snapshot.DamagedFile `json:"damaged_files,omitempty" doc:"Status files that cannot be parsed; absent if there are none. The exit status is then 255. If manager_status is among them, the states of master, fencing and services are unknown, and the other keys from it are empty."`
 	Lost            []outlook.Loss         `json:"lost,omitempty" doc:"The offline nodes that have services which are to run, and a master that is lost; absent if there are none."`
+	Failover        *FailoverReport        `json:"failover,omitempty" doc:"Present for an hour after a node was fenced, if the master records that."`
 	Cluster         *ClusterReport         `json:"cluster,omitempty" doc:"Present from 'cluster shutdown' until the {guests} run again."`
 	Drain           *snapshot.DrainReport  `json:"drain,omitempty" doc:"Present while a node is drained, or the cluster is rebooted."`
 	Wait            *WaitReport            `json:"wait,omitempty" doc:"Present while nodes start no {guest} because their replica of the cluster files may be stale: offline nodes may have continued alone."`
@@ -142,6 +143,7 @@ func statusReport(ctx context.Context, q *cli.Query) (*snapshot.Snapshot, *Statu
 	q.ReadNames(ctx, s)
 	report := newStatusReport(s)
 	report.Lost = lossesOf(ctx, q, s)
+	report.Failover = newFailoverReport(ctx, q, s)
 	report.Cluster = newClusterReport(ctx, q, s)
 	commands, err := q.PendingCommands(ctx)
 	if err != nil {

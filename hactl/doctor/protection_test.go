@@ -1,0 +1,53 @@
+package doctor
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+)
+
+// The simulation of these cases finds nothing, so only the finding can keep the answer from being "protected".
+func TestNeverProtectedWithCriticalOrUnknownFinding(t *testing.T) {
+	require.Equal(t, Protected, healthy(t).report().Protection.State)
+	for _, c := range checkCases {
+		if severities[c.check] != Critical && severities[c.check] != Unknown {
+			continue
+		}
+		w := healthy(t)
+		c.harm(w)
+		facts := w.facts()
+		require.NotNil(t, facts.Report(nil).Protection.Next, c.check)
+		require.NotEqual(t, Protected, facts.Report([]string{c.check}).Protection.State, c.check)
+	}
+}
+
+func TestProtectionNamesOnlyChecks(t *testing.T) {
+	for _, s := range standstills {
+		require.Contains(t, severities, s.check)
+	}
+	require.Subset(t, sorted(severities), weakening)
+}
+
+func TestAnswerStaysShortWithManyNodes(t *testing.T) {
+	facts := healthy(t).facts()
+	facts.losses = nil
+	for i := range 32 {
+		node := fmt.Sprintf("n%02d", i)
+		loss := &whatif.Report{Failed: []string{node}, Quorate: true, Seconds: int64(100 + i)}
+		loss.Services = []whatif.Change{{SID: "vm:101", From: node, To: "other"}}
+		if i < 8 {
+			loss.Problems = []whatif.Problem{{Kind: whatif.NoNode, SID: ha.SID(fmt.Sprint("vm:", 200+i)), Bound: true}}
+		}
+		facts.losses = append(facts.losses, loss)
+	}
+	require.Equal(t, []string{
+		"If n00, n01, n02 or one of 5 others fails, not every guest would be recovered (accepted).",
+		"If n08, n09, n10 or one of 21 others fails, its guests would restart after 108 to 131 s.",
+		"Not recoverable (accepted): vm:200, vm:201, vm:202, vm:203, vm:204 and 3 more",
+		"Nothing to do.",
+	}, facts.Report(nil).Protection.Details())
+}

@@ -1,0 +1,132 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pveha/hactl/snapshot"
+	"pveha/internal/ha"
+	"pveha/internal/inert"
+	"pveha/internal/platform"
+)
+
+// Headline returns the answer in one sentence.
+func (p *Protection) Headline() string {
+	return inert.Line(p.Title + ": " + p.Reason + acceptedMark(p.Accepted) + ".")
+}
+
+func acceptedMark(accepted bool) string {
+	if accepted {
+		return " (accepted)"
+	}
+	return ""
+}
+
+// Details returns the lines below the headline. Their number does not grow with the cluster.
+func (p *Protection) Details() []string {
+	lines := p.lossLines()
+	list := func(label string, sids []ha.SID) {
+		if len(sids) > 0 {
+			lines = append(lines, label+": "+snapshot.SomeOf(sids))
+		}
+	}
+	unrecoverable := map[bool][]ha.SID{}
+	for _, g := range p.Unrecoverable {
+		unrecoverable[g.Accepted] = append(unrecoverable[g.Accepted], g.SID)
+	}
+	var outside []ha.SID
+	for _, g := range p.OutsideHA {
+		outside = append(outside, g.SID)
+	}
+	list("Down now", p.Down)
+	list("Not recoverable", unrecoverable[false])
+	list("Not recoverable (accepted)", unrecoverable[true])
+	if p.Cause != checkUnsure { // otherwise the headline names them
+		list("Not checked", p.Unchecked)
+	}
+	list("Outside HA", outside)
+	if step := p.nextStep(); step != "" {
+		lines = append(lines, step)
+	}
+	for i, line := range lines {
+		lines[i] = inert.Line(line)
+	}
+	return lines
+}
+
+func (p *Protection) nextStep() string {
+	next := p.Next
+	switch {
+	case next != nil:
+		subject := cmp.Or(snapshot.SomeOf(next.SIDs), next.File, snapshot.SomeOf(next.Nodes))
+		if subject != "" {
+			subject = ", " + subject
+		}
+		return fmt.Sprintf("Next (%s%s): %s.", next.Check, subject, cmp.Or(next.Advice, next.Text))
+	case p.Cause == checkUnsure:
+		return platform.Text("Next: {'ha-manager doctor --all'} says what is not known.")
+	case p.State == Protected || p.Accepted:
+		return "Nothing to do."
+	}
+	return ""
+}
+
+// lossLines returns one sentence for all nodes whose loss has the same outcome, the worst first.
+func (p *Protection) lossLines() (lines []string) {
+	for _, result := range []Survival{NotSurvived, SurvivalUnknown, Survived} {
+		nodes, seconds := map[string][]string{}, map[string][]int64{}
+		for _, loss := range p.Losses {
+			if loss.Result != result {
+				continue
+			}
+			outcome := loss.outcome()
+			nodes[outcome] = append(nodes[outcome], loss.Node)
+			if result != NotSurvived && loss.Recovered > 0 {
+				seconds[outcome] = append(seconds[outcome], loss.Seconds)
+			}
+		}
+		for _, outcome := range sorted(nodes) {
+			lines = append(lines, "If "+p.oneOf(nodes[outcome], "any node")+" fails, "+outcome+afterSeconds(seconds[outcome])+".")
+		}
+	}
+	return lines
+}
+
+func (l NodeLoss) outcome() string {
+	switch {
+	case l.Result == NotSurvived:
+		return l.Reason + acceptedMark(l.Accepted)
+	case l.Recovered == 0:
+		return "there would be nothing to recover"
+	case l.Result == SurvivalUnknown:
+		return platform.Text("HA would try to restart its {guests}")
+	}
+	return platform.Text("its {guests} would restart")
+}
+
+func afterSeconds(all []int64) string {
+	switch {
+	case len(all) == 0:
+		return ""
+	case slices.Min(all) == slices.Max(all):
+		return fmt.Sprintf(" after %d s", all[0])
+	}
+	return fmt.Sprintf(" after %d to %d s", slices.Min(all), slices.Max(all))
+}
+
+// oneOf names some of the online nodes as alternatives, or returns all if none is missing.
+func (p *Protection) oneOf(nodes []string, all string) string {
+	const named = 3
+	switch last := len(nodes) - 1; {
+	case last == 0:
+		return nodes[0]
+	case len(nodes) == len(p.Losses):
+		return all
+	case last > named:
+		return fmt.Sprintf("%s or one of %d others", strings.Join(nodes[:named], ", "), len(nodes)-named)
+	default:
+		return strings.Join(nodes[:last], ", ") + " or " + nodes[last]
+	}
+}
