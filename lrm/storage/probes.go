@@ -13,9 +13,6 @@ import (
 	"pveha/node/storageprobe"
 )
 
-// inactive ends the fault of a storage that Proxmox VE has not activated, or cannot find any more.
-const inactive = " is not active"
-
 // suspicionTime is how long a probe may take before the disks of the guests on its storage are tested.
 const suspicionTime = 2 * time.Second
 
@@ -65,7 +62,7 @@ func judgeStatus(output string, _ bool) storageprobe.Result {
 	case slices.Contains(lines, "done active"):
 		return storageprobe.Result{Known: true}
 	case slices.Contains(lines, "done inactive"):
-		return storageprobe.Result{Known: true, Fault: "it" + inactive}
+		return storageprobe.Result{Known: true, Fault: "it is not active", Cause: storageprobe.Absent}
 	case slices.Contains(lines, "done failed"):
 		return storageprobe.Result{Known: true, Fault: "its status query fails"}
 	}
@@ -102,7 +99,7 @@ func (p *probed) isSuspect() bool { return p.result.Fault != "" || p.Waited() >=
 // this node. Otherwise it may be absent only because pvestatd has not run, and the start of a guest would activate it.
 func (p *probed) condition(now time.Time, activated bool, guests guestEvidence) (condition ha.Condition, known bool) {
 	fault := p.result.Fault
-	absent := strings.HasSuffix(fault, inactive) || strings.HasSuffix(fault, storageprobe.NotMounted)
+	absent := p.result.Cause == storageprobe.Absent
 	switch {
 	case fault == "":
 		return ha.Condition{}, p.result.Known

@@ -9,9 +9,6 @@ import (
 	"pveha/internal/process"
 )
 
-// NotMounted ends the fault of a mount point without a file system.
-const NotMounted = " is not mounted"
-
 // openAndStat is a shell script that opens the directory $0 and then calls statfs(2) on it, in one process. Both are
 // needed: an open is often answered from a cache, and an evicted CephFS client still answers statfs.
 const openAndStat = `command exec 0<"$0"; exec stat --file-system --format= -- "$0"`
@@ -61,5 +58,5 @@ func (d *directory) judgeRealPath(output string, succeeded bool) Result {
 		d.resolved = resolved
 		return Result{}
 	}
-	return Result{Known: true, Fault: d.path + NotMounted}
+	return Result{Known: true, Fault: d.path + " is not mounted", Cause: Absent}
 }

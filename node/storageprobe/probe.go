@@ -15,7 +15,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -44,12 +43,21 @@ type Config struct {
 type Result struct {
 	Known bool
 	Fault string // a clause such as "/srv/data does not answer"; "" if the storage works
+	Cause Cause
 }
 
-// Hangs reports whether the fault is that requests get no answer at all, as opposed to an error.
-func (r Result) Hangs() bool { return strings.HasSuffix(r.Fault, noAnswer) }
+// Cause distinguishes the faults that callers treat differently.
+type Cause uint8
 
-const noAnswer = " does not answer"
+// The causes.
+const (
+	Unspecified Cause = iota // an error, or no fault
+	NoAnswer                 // requests get no answer at all
+	Absent                   // the storage is not mounted or not active
+)
+
+// Hangs reports whether the fault is that requests get no answer at all, as opposed to an error.
+func (r Result) Hangs() bool { return r.Cause == NoAnswer }
 
 // check is one way to test a storage.
 type check struct {
@@ -109,7 +117,7 @@ func (p *Probe) Latest() Result {
 
 func (p *Probe) latest() Result {
 	if !p.waitingSince.IsZero() && time.Since(p.waitingSince) >= cmp.Or(p.cfg.Timeout, DefaultTimeout) {
-		return Result{Known: true, Fault: p.subject + noAnswer}
+		return Result{Known: true, Fault: p.subject + " does not answer", Cause: NoAnswer}
 	}
 	return p.last
 }

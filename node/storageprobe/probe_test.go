@@ -13,9 +13,9 @@ import (
 	"pveha/testbed/kit/stallfs"
 )
 
-func awaitFault(t *testing.T, p *Probe, fault string) {
+func awaitFault(t *testing.T, p *Probe, fault string, cause Cause) {
 	t.Helper()
-	await.True(t, "the finding '"+fault+"'", func() bool { return p.Poll() == Result{Known: true, Fault: fault} })
+	await.True(t, "the finding '"+fault+"'", func() bool { return p.Poll() == Result{Known: true, Fault: fault, Cause: cause} })
 }
 
 // settle waits for the end of the check that is under way.
@@ -31,20 +31,20 @@ func TestHungMountHasOneChildAcrossRestarts(t *testing.T) {
 	mount := stallfs.New(t, t.TempDir())
 	cfg := Config{LockDir: t.TempDir(), Timeout: 20 * time.Millisecond}
 	p := MountPoint(cfg, "a", mount.Path)
-	awaitFault(t, p, "")
+	awaitFault(t, p, "", Unspecified)
 	mount.Stall()
 	await.True(t, "the request", func() bool {
 		p.Poll()
 		return mount.Waiting() > 0
 	})
 	for range 5 {
-		awaitFault(t, p, mount.Path+" does not answer")
+		awaitFault(t, p, mount.Path+" does not answer", NoAnswer)
 		p.Close()
 		p = MountPoint(cfg, "a", mount.Path)
 	}
 	require.Equal(t, 1, mount.Waiting())
 	mount.Resume()
-	awaitFault(t, p, "")
+	awaitFault(t, p, "", Unspecified)
 	settle(t, p)
 }
 
@@ -56,9 +56,9 @@ func TestErrorsAndUnmountBehindALink(t *testing.T) {
 	await.True(t, "a finding", func() bool { return p.Poll().Known })
 	require.Empty(t, p.Latest().Fault)
 	mount.Fail(syscall.ESTALE)
-	awaitFault(t, p, link+" fails with 'stale file handle'")
+	awaitFault(t, p, link+" fails with 'stale file handle'", Unspecified)
 	mount.Evict()
-	awaitFault(t, p, link+" fails with 'cannot send after transport endpoint shutdown'")
+	awaitFault(t, p, link+" fails with 'cannot send after transport endpoint shutdown'", Unspecified)
 	mount.Fail(syscall.EACCES)
 	await.True(t, "no finding", func() bool { return !p.Poll().Known })
 	mount.Stall()
@@ -67,7 +67,7 @@ func TestErrorsAndUnmountBehindALink(t *testing.T) {
 		return mount.Waiting() > 0
 	})
 	require.NoError(t, syscall.Unmount(mount.Path, syscall.MNT_DETACH))
-	awaitFault(t, p, link+" is not mounted")
+	awaitFault(t, p, link+" is not mounted", Absent)
 	settle(t, p)
 }
 
@@ -77,13 +77,13 @@ func TestDirectRead(t *testing.T) {
 	mount := stallfs.New(t, backing)
 	disk := filepath.Join(mount.Path, "disk")
 	p := DirectRead(Config{LockDir: t.TempDir(), Timeout: 20 * time.Millisecond}, disk)
-	awaitFault(t, p, "")
+	awaitFault(t, p, "", Unspecified)
 	mount.Fail(syscall.EIO)
-	awaitFault(t, p, disk+" fails with 'input/output error'")
+	awaitFault(t, p, disk+" fails with 'input/output error'", Unspecified)
 	mount.Stall()
 	await.True(t, "the request", func() bool { return p.Poll().Hangs() && mount.Waiting() > 0 })
 	mount.Resume()
-	awaitFault(t, p, "")
+	awaitFault(t, p, "", Unspecified)
 	settle(t, p)
 }
 
