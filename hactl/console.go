@@ -16,6 +16,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/internal/remedy"
 	"pveha/internal/store"
 	hanode "pveha/node"
 	"pveha/node/replication"
@@ -45,7 +46,10 @@ func Main(environment func() (cli.Env, func(), error)) int {
 func WithConsole(call func(context.Context, Stdio) int) int {
 	debug.SetGCPercent(heapGrowth)
 	debug.SetMemoryLimit(heapLimit)
-	_ = process.NoCoreDumps() // for the passwords in fence.cfg; it fails only without /proc
+	_ = process.NoCoreDumps()               // for the passwords in fence.cfg; it fails only without /proc
+	if os.Getenv("PVE_HA_BUTTONS") == "1" { // the output is the log of a task in the web interface
+		remedy.UseButtons()
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	stdio := Stdio{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv}

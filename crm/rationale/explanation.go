@@ -7,6 +7,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
+	"pveha/internal/remedy"
 )
 
 // ErrNotManaged means that a service is not configured.
@@ -43,6 +44,14 @@ type Explanation struct {
 	Since ha.Epoch `json:"since,omitempty"`
 	// NextTry is when a retry policy takes the service out of the state error, 0 if it does not.
 	NextTry ha.Epoch `json:"next_try,omitempty"`
+	// Remedies are the sentences that may name a command, before they were rendered.
+	Remedies []remedy.Remedy `json:"-"`
+}
+
+// Sentence returns the text of a sentence for the explanation, and adds it to Remedies.
+func (e *Explanation) Sentence(sentence remedy.Remedy) string {
+	e.Remedies = append(e.Remedies, sentence)
+	return sentence.String()
 }
 
 // Verdict is the assessment of one node for the service.

@@ -9,6 +9,7 @@ import (
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/remedy"
 )
 
 // passedClauses returns a clause for each node that was passed over.
@@ -90,13 +91,13 @@ func (x *service) explainProtection(e *Explanation) {
 		return
 	}
 	e.Unprotected = true
-	confirm := platform.Command(ha.ConfirmCommand(e.Node)) + ", once that node is off"
+	confirm := remedy.New("%s, once that node is off", remedy.ConfirmOff(e.Node))
 	e.AwaitsConfirmation = x.Status.AwaitsConfirmation(x.sid)
 	switch {
 	case e.AwaitsConfirmation:
 		e.Because = []string{platform.Sprintf("'%s' is lost, and the {guest} may still run there without a watchdog: it waits for proof that the node is off", e.Node)}
-		e.Moves, e.Fencing = []string{confirm, "a fence device that confirms that the node is off"}, nil
+		e.Moves, e.Fencing = []string{e.Sentence(confirm), "a fence device that confirms that the node is off"}, nil
 	case e.State == ha.Freeze && !x.states.Online(e.Node):
-		e.Moves = append(e.Moves, confirm)
+		e.Moves = append(e.Moves, e.Sentence(confirm))
 	}
 }

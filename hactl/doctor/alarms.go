@@ -69,5 +69,5 @@ func sayDelay(x *exam, g snapshot.DelayGroup, condition string) {
 		lasted = "; the wait has lasted " + span(g.Seconds)
 	}
 	x.say("%s %s %s on %s, and %s %s%s (%s)", snapshot.SomeOf(g.SIDs), is, condition, g.Node, waits, g.Wait, lasted, g.Outlook(x.Now)).
-		on(g.Node).about(g.SIDs).do(g.Remedy(g.Node))
+		on(g.Node).about(g.SIDs).advise(g.Remedy(g.Node))
 }

@@ -5,7 +5,7 @@ import (
 
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
-	"pveha/internal/platform"
+	"pveha/internal/remedy"
 	"pveha/internal/store"
 )
 
@@ -21,7 +21,7 @@ func offlineNodes(x *exam) {
 		case outage != nil && outage.Phase == ha.ClusterOff:
 			x.say("%s is offline", node).on(node).do("Bring it back only when the cluster is to start again")
 		default:
-			x.say("%s is offline", node).on(node).do(platform.Sprintf("Bring it back; {'ha-manager history %s'} shows what happened", node))
+			x.say("%s is offline", node).on(node).advise(remedy.New("Bring it back; %s shows what happened", remedy.History(node)))
 		}
 	}
 }
@@ -58,7 +58,7 @@ func noMaster(x *exam) {
 			on(m.MasterNode).do(x.StuckLock.Remedy)
 	case x.masterSilent() && x.IsReplacingMaster():
 		x.say("%s, the master, is lost, so no resource is started or recovered until another node has taken over", m.MasterNode).
-			on(m.MasterNode).do(platform.Text("That happens by itself; {'ha-manager fence status'|'ha-manager fence status'|'ha-manager status'} shows when"))
+			on(m.MasterNode).advise(remedy.New("That happens by itself; %s shows when", remedy.FencingProgress()))
 	case x.masterSilent():
 		x.say("the master on %s has not written its status for %s, so no resource is started or recovered%s",
 			m.MasterNode, span(x.StatusAge(m.MasterNode, m.Timestamp)), x.unlessBehind(m.MasterNode, m.Timestamp)).on(m.MasterNode)
@@ -116,7 +116,7 @@ func maintenance(x *exam) {
 		}
 		if lrm := x.LRMs[node]; x.Manager.NodeRequest[node].Maintenance || lrm != nil && lrm.Mode == ha.ModeMaintenance {
 			x.say("%s is in maintenance, and takes no {guests}", node).on(node).
-				do("When the work is done, run 'ha-manager crm-command node-maintenance disable " + node + "'")
+				advise(remedy.New("When the work is done, {run} %s", remedy.DisableMaintenance(node)))
 		}
 	}
 }
@@ -156,7 +156,7 @@ func clocksAhead(x *exam) {
 func disarmed(x *exam) {
 	if x.Manager.Cluster().GoingDown() {
 		x.say("{'ha-manager cluster shutdown'} was run: the {guests} are stopped, and none is recovered").
-			do(platform.Text("{'ha-manager cluster start'} brings them back"))
+			advise(remedy.New("%s brings them back", remedy.ClusterStart()))
 	} else if d := x.Manager.Disarm; d != nil {
 		x.say("HA is %s (resource mode %s): no node is fenced, and no {guest} recovered", d.State, d.Mode)
 	}

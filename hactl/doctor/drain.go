@@ -14,12 +14,12 @@ func drainFile(x *exam) {
 
 func haltedDrain(x *exam) {
 	if report := x.DrainReport(); report != nil && report.State == record.Halted {
-		x.say("%s", report.Text).on(report.Node).do(report.Remedy)
+		x.say("%s", report.Text).on(report.Node).advise(x.DrainState().Remedy())
 	}
 }
 
 func activeDrain(x *exam) {
 	if report := x.DrainReport(); report != nil && report.State != record.Halted {
-		x.say("%s", report.Text).on(report.Node).do(report.Remedy)
+		x.say("%s", report.Text).on(report.Node).advise(x.DrainState().Remedy())
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/remedy"
 	"pveha/node/replication"
 )
 
@@ -56,7 +57,7 @@ func faultsOf(kind feasible.FaultKind) func(*exam) {
 			if g.Kind != kind {
 				continue
 			}
-			found := x.say("%s", describeFault(g)).on(g.Node).about(g.SIDs).do(x.faultAdvice(g))
+			found := x.say("%s", describeFault(g)).on(g.Node).about(g.SIDs).advise(x.faultAdvice(g))
 			for _, f := range g.Faults {
 				if all := f.Risks(); all != nil {
 					found.choices = append(found.choices, all)
@@ -94,21 +95,21 @@ func (x *exam) sameLinkElsewhere(g snapshot.GroupedFaults) (all []risks.Risk) {
 	return all
 }
 
-// faultAdvice returns what to do about a fault, or "" for the advice of its check.
-func (x *exam) faultAdvice(g snapshot.GroupedFaults) string {
+// faultAdvice returns what to do about a fault, or nothing for the advice of its check.
+func (x *exam) faultAdvice(g snapshot.GroupedFaults) remedy.Remedy {
 	switch f := g.Faults[0]; {
 	case f.Detached:
-		return platform.Text("Disconnect the device in the settings of the {guest} and connect it again, or migrate the {guest}")
+		return remedy.New("Disconnect the device in the settings of the {guest} and connect it again, or migrate the {guest}")
 	case f.Everywhere:
-		return platform.Sprintf("Check the switch and the cables. If the bridge needs no link, run {'ha-manager risk accept %s --reason TEXT'}", x.check)
+		return remedy.New("Check the switch and the cables. If the bridge needs no link, {run} %s", remedy.Accept(x.check))
 	case g.Kind == feasible.NoLink:
-		return "Check the cable and the switch port, or move it to another node" + x.moveAfterAdvice(g, feasible.Network)
+		return remedy.Plain("Check the cable and the switch port, or move it to another node" + x.moveAfterAdvice(g, feasible.Network))
 	case g.Kind == feasible.StorageFailed:
-		return "Restore the connection to the storage. If it hangs and is not moved, only a reset of the node lets it run elsewhere" + x.moveAfterAdvice(g, feasible.Storage)
+		return remedy.Plain("Restore the connection to the storage. If it hangs and is not moved, only a reset of the node lets it run elsewhere" + x.moveAfterAdvice(g, feasible.Storage))
 	case g.Kind == feasible.Replication:
-		return "On " + g.Node + ", see 'pvesr status', remove the cause, and run 'pvesr schedule-now " + g.Name + "'"
+		return remedy.Plain("On " + g.Node + ", see 'pvesr status', remove the cause, and run 'pvesr schedule-now " + g.Name + "'")
 	}
-	return ""
+	return remedy.Remedy{}
 }
 
 // moveAfterAdvice returns a further sentence that recommends move-after for the services that lack it and that it is

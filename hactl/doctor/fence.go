@@ -13,6 +13,7 @@ import (
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/remedy"
 	"pveha/internal/store"
 )
 
@@ -42,18 +43,18 @@ func fenceCoverage(x *exam) {
 	switch devices := len(c.Devices.Devices) > 0; {
 	case !c.Mode.UsesDevices() && devices:
 		x.at(file, 0, "no device is used: set the fencing mode to 'hardware' or 'both'").
-			do(platform.Text("Run {'ha-manager fence options set --mode hardware'}"))
+			advise(remedy.New("{Run} %s", remedy.SetFenceOption("mode", "hardware")))
 	case !c.Mode.UsesDevices():
 	case !devices:
 		x.at(file, 0, "datacenter.cfg says 'fencing: %s', but there is no device: only watchdogs fence", c.Mode).
-			do(platform.Text("Run {'ha-manager fence device add'}"))
+			advise(remedy.New("{Run} %s", remedy.FenceDevice("add")))
 	case x.commonVeto() != "":
 		x.at(file, 0, "no device is used: %s", x.commonVeto())
 	default:
 		for _, node := range x.Nodes {
 			if len(c.Levels(node)) == 0 {
 				x.at(file, 0, "node '%s' has no device: only its watchdog fences it", node).on(node).
-					do(platform.Text("Run {'ha-manager fence device connect'}"))
+					advise(remedy.New("{Run} %s", remedy.FenceDevice("connect")))
 			}
 		}
 	}
@@ -135,7 +136,7 @@ func failedDevices(x *exam) {
 	for _, node := range sorted(x.Manager.Fencing) {
 		if r := x.Manager.Fencing[node]; r.Step == ha.FenceFailed {
 			x.say("device '%s' failed when it was last used for %s, %s ago", r.Device, node, span(x.age(r.Time))).on(node).
-				do(platform.Sprintf("Run {'ha-manager fence test %s'}; {'ha-manager fence status'} has the error", node))
+				advise(remedy.New("{Run} %s; %s has the error", remedy.FenceTest(node), remedy.FenceStatus()))
 		}
 	}
 }

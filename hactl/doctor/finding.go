@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"pveha/cfgparse/risks"
-	"pveha/hactl/remedy"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/remedy"
 	"pveha/internal/store"
 )
 
@@ -41,6 +41,10 @@ type Finding struct {
 	Advice   string   `json:"advice"` // what to do
 	// Actions are the commands in Advice that the web interface has a button or a panel for.
 	Actions []remedy.Action `json:"actions,omitempty"`
+	// Parts is Advice, divided at those commands.
+	Parts []remedy.Part `json:"parts,omitempty"`
+	// Remedy is the value from which Advice, Actions and Parts are rendered.
+	Remedy remedy.Remedy `json:"-"`
 	// Accepted is the reason for which an administrator has accepted a warning, which makes it a note.
 	Accepted string `json:"accepted,omitempty"`
 	// Subjects is the argument for "risk accept" that accepts a warning, or for "risk remove" if it is
@@ -75,7 +79,10 @@ func Problems(all []Finding) []Finding {
 
 func (f *Finding) on(nodes ...string) *Finding { f.Nodes = nodes; return f }
 
-func (f *Finding) do(advice string) *Finding { f.Advice = advice; return f }
+func (f *Finding) advise(advice remedy.Remedy) *Finding { f.Remedy = advice; return f }
+
+// do sets advice that is a finished text, and names no action.
+func (f *Finding) do(advice string) *Finding { return f.advise(remedy.Plain(advice)) }
 
 func (f *Finding) about(sids []ha.SID) *Finding { f.SIDs = sids; return f }
 
@@ -145,9 +152,9 @@ func (f *Facts) Run(command Command) []Finding {
 		x := &exam{Facts: f, check: c.Name}
 		c.run(x)
 		for _, found := range x.found {
-			found.Check, found.Severity, found.Advice = c.Name, c.Severity, cmp.Or(found.Advice, platform.Text(c.Advice))
-			found.Actions = remedy.Actions(found.Advice)
+			found.Check, found.Severity, found.Remedy = c.Name, c.Severity, cmp.Or(found.Remedy, c.Advice)
 			f.postponeAdvice(found)
+			found.Advice, found.Actions, found.Parts = found.Remedy.Render()
 			f.accept(found)
 			if _, ok := order[found.File]; !ok {
 				order[found.File] = len(order)

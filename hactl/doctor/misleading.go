@@ -9,7 +9,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
-	"pveha/internal/platform"
+	"pveha/internal/remedy"
 	"pveha/internal/store"
 )
 
@@ -195,6 +195,6 @@ func noEffect(x *exam) {
 	options.Isolation = usual.Isolation
 	if options != usual && !x.fencing.Mode.UsesDevices() && x.read(file) {
 		x.at(store.FenceOptionsFile, 0, "its settings for fence devices have no effect with 'fencing: watchdog'").
-			do(platform.Text("Run {'ha-manager fence options set --mode hardware'}, or remove them"))
+			advise(remedy.New("{Run} %s, or remove them", remedy.SetFenceOption("mode", "hardware")))
 	}
 }

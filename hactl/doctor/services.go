@@ -5,7 +5,7 @@ import (
 
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
-	"pveha/internal/platform"
+	"pveha/internal/remedy"
 	"pveha/internal/store"
 )
 
@@ -43,14 +43,14 @@ func awaitingConfirmation(x *exam) {
 		return waits
 	}, func(node string, sids []ha.SID) {
 		x.say("%s may still run on the lost node %s, and cannot be recovered until it is certain that the node is off", snapshot.SomeOf(sids), node).on(node).about(sids).
-			do("Switch the node off, then run " + platform.Command(ha.ConfirmCommand(node)))
+			advise(remedy.New("Switch the node off, then {run} %s", remedy.ConfirmOff(node)))
 	})
 }
 
 func strandedServices(x *exam) {
 	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool { return s.State == ha.Recovery }, func(node string, sids []ha.SID) {
 		x.say("%s was fenced, and no other node has been found for %s", node, snapshot.SomeOf(sids)).on(node).about(sids).
-			do(platform.Sprintf("{'ha-manager explain %s'} says why", sids[0]))
+			advise(remedy.New("%s says why", remedy.ExplainService(string(sids[0]))))
 	})
 	x.suggestSpread(func(ha.SID) bool { return true })
 }

@@ -10,7 +10,7 @@ import (
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/internal/platform"
+	"pveha/internal/remedy"
 	"pveha/internal/store"
 )
 
@@ -26,7 +26,7 @@ func (x *exam) suggestSpread(isStranded func(ha.SID) bool) {
 	for _, found := range x.found {
 		for _, sid := range found.SIDs {
 			if rule := x.separatingRule(compiled, sid); rule != nil && isStranded(sid) {
-				found.do(spreadAdvice(rule.ID, sorted(rule.Resources)))
+				found.advise(spreadAdvice(rule.ID, sorted(rule.Resources)))
 				break
 			}
 		}
@@ -73,13 +73,13 @@ func (f *Facts) takesAllowedNode(compiled *placement.Rules, sid ha.SID, members 
 // maxTypedMembers is how many resources the suggested command lists.
 const maxTypedMembers = 8
 
-func spreadAdvice(rule string, members []ha.SID) string {
+func spreadAdvice(rule string, members []ha.SID) remedy.Remedy {
 	list := "LIST"
 	if len(members) <= maxTypedMembers {
 		list = strings.ReplaceAll(ha.Some(members, maxTypedMembers), ", ", ",")
 	}
-	return fmt.Sprintf("If they may share a node in an emergency, replace the rule with a spread policy: %s, then %s",
-		platform.Command("ha-manager policy add spread "+rule+" --resources "+list), platform.Command("ha-manager rules remove "+rule))
+	return remedy.New("If they may share a node in an emergency, replace the rule with a spread policy: %s, then %s",
+		remedy.Policy("add spread "+rule+" --resources "+list), remedy.Rules("remove "+rule))
 }
 
 // sharedNodes finds the started members of a spread policy that are on one node.
@@ -101,6 +101,6 @@ func sharedNodes(x *exam) {
 			text += ", and other members share " + snapshot.SomeOf(others)
 		}
 		x.say("%s", text).on(nodes...).about(byNode[fullest]).
-			do(platform.Sprintf("That is expected if it has more members than nodes; otherwise {'ha-manager explain %s'} says why", byNode[fullest][0]))
+			advise(remedy.New("That is expected if it has more members than nodes; otherwise %s says why", remedy.ExplainService(string(byNode[fullest][0]))))
 	}
 }

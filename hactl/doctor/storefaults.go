@@ -27,9 +27,8 @@ func (f *Facts) hasBrokenStore(node string) bool {
 // time can reset the healthy nodes.
 func (f *Facts) postponeAdvice(found *Finding) {
 	hung := f.HungMembers()
-	if len(hung) == 0 || found.Check == storeCheck || found.Advice == "" || found.Check == unattendedCheck {
+	if len(hung) == 0 || found.Check == storeCheck || found.Remedy.IsZero() || found.Check == unattendedCheck {
 		return
 	}
-	found.Advice += ". Wait with this while " + hung[0].Headline()
-	found.Actions = nil
+	found.do(found.Remedy.String() + ". Wait with this while " + hung[0].Headline()) // as plain text, it gets no button
 }

@@ -5,6 +5,7 @@ import (
 	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
 	"pveha/hactl/whatif"
+	"pveha/internal/remedy"
 	"pveha/internal/store"
 )
 
@@ -34,8 +35,8 @@ type Check struct {
 	By       Command
 	Needs    Need
 	run      func(*exam)
-	Finds    string // for the documentation
-	Advice   string // unless a finding has its own; "" if each has, or says it in its text
+	Finds    string        // for the documentation
+	Advice   remedy.Remedy // unless a finding has its own; zero if each has, or says it in its text
 }
 
 // The names of the checks that other code relies on.
@@ -72,10 +73,8 @@ const (
 	files        = Doctor | Lint
 	shared       = Doctor | Switch
 	editLine     = "Correct or remove it"
-	simulate     = "{'ha-manager simulate --each'} has the details"
 	fewer        = "Remove those that need no HA, or set them to 'ignored'"
 	upgradeThere = "{Upgrade pve-ha-go there, or run 'pve-ha-switch go'|Upgrade pve-ha-go-etcd there|Install or upgrade pve-ha-go there}"
-	listAnew     = "Set the list again with {'ha-manager policy set'}"
 	otherData    = "If a node has a newer release, upgrade {pve-ha-go}"
 )
 
@@ -92,29 +91,29 @@ var Checks = []Check{
 	{
 		Name: "unreadable", Severity: Critical, By: Doctor, run: unreadable,
 		Finds:  "a file or list of {pmxcfs} cannot be read",
-		Advice: "See 'journalctl {-u pve-cluster}'",
+		Advice: remedy.New("See 'journalctl {-u pve-cluster}'"),
 	},
 	{
 		Name: NoQuorum, Severity: Critical, By: shared, run: quorum,
 		Finds:  "this node has no quorum",
-		Advice: "See '{pvecm status}', and ask a node that has quorum",
+		Advice: remedy.New("See '{pvecm status}', and ask a node that has quorum"),
 	},
 	{
 		Name: "isolated", Severity: Critical, By: Doctor, run: isolated,
 		Finds:  "this node has stopped its {guests} instead of being reset, and has not rejoined the cluster",
-		Advice: "Repair the network of the cluster; see '{pvecm status}'. The node then comes back by itself",
+		Advice: remedy.New("Repair the network of the cluster; see '{pvecm status}'. The node then comes back by itself"),
 	},
 	{
 		Name: RunsTwice, Severity: Critical, By: shared, Needs: Quorum, run: misplacedGuests(true),
 		Finds: "two online nodes run the same {guest}",
-		Advice: "The LRM stops the copy that lacks the configuration; if it does not, kill that process yourself now. Then check the" +
-			" {disks} of the {guest}",
+		Advice: remedy.New("The LRM stops the copy that lacks the configuration; if it does not, kill that process yourself now. Then check the" +
+			" {disks} of the {guest}"),
 	},
 	{
 		Name: StrayGuest, Severity: Critical, By: shared, Needs: Quorum, run: misplacedGuests(false),
 		Finds: "a {guest} runs on a node that does not have its configuration",
-		Advice: "Do not start or migrate it. The LRM there takes the configuration once no other node can run the {guest}; if this" +
-			" persists, see 'journalctl -u pve-ha-lrm' there",
+		Advice: remedy.New("Do not start or migrate it. The LRM there takes the configuration once no other node can run the {guest}; if this" +
+			" persists, see 'journalctl -u pve-ha-lrm' there"),
 	},
 	{
 		Name: NodeAwaited, Severity: Critical, By: shared, Needs: Quorum | Resources, run: waitingNodes(false),
@@ -131,12 +130,12 @@ var Checks = []Check{
 	{
 		Name: "minority", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: minority,
 		Finds:  "a minority has quorum, which is a split-brain risk",
-		Advice: "Bring the offline nodes back, or remove them from the cluster",
+		Advice: remedy.New("Bring the offline nodes back, or remove them from the cluster"),
 	},
 	{
 		Name: NoMaster, Severity: Critical, By: shared, Needs: Quorum, run: noMaster,
 		Finds:  "there are resources, and no master has written its status for 30 s",
-		Advice: "Unless another takes over within two minutes, see 'journalctl -u pve-ha-crm' and compare the clocks",
+		Advice: remedy.New("Unless another takes over within two minutes, see 'journalctl -u pve-ha-crm' and compare the clocks"),
 	},
 	{
 		Name: "stuck-lock", Severity: Warning, By: Doctor, Needs: Quorum, run: stuckLock,
@@ -161,7 +160,7 @@ var Checks = []Check{
 	{
 		Name: NodeFenced, Severity: Critical, By: shared, Needs: Quorum, run: fencedNodes,
 		Finds:  "a node is being fenced",
-		Advice: "{'ha-manager fence status'|'ha-manager fence status'|'ha-manager status'} shows how far that is",
+		Advice: remedy.New("%s shows how far that is", remedy.FencingProgress()),
 	},
 	{
 		Name: NodeOffline, Severity: Warning, By: shared, run: offlineNodes,
@@ -170,17 +169,17 @@ var Checks = []Check{
 	{
 		Name: "lrm", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: silentLRMs,
 		Finds:  "the LRM of an online node has not written its status for 30 s",
-		Advice: "See 'systemctl status pve-ha-lrm' there, and compare the clocks",
+		Advice: remedy.New("See 'systemctl status pve-ha-lrm' there, and compare the clocks"),
 	},
 	{
 		Name: LostLock, Severity: Critical, By: shared, Needs: Quorum, run: lostLocks,
 		Finds:  "an LRM has lost its lock",
-		Advice: "See 'journalctl -u pve-ha-lrm {-u pve-cluster}' there",
+		Advice: remedy.New("See 'journalctl -u pve-ha-lrm {-u pve-cluster}' there"),
 	},
 	{
 		Name: "lrm-leaving", Severity: Note, By: Doctor, Needs: Quorum, run: leavingLRMs,
 		Finds:  "an LRM restarts, or its node shuts down",
-		Advice: "Wait until that is over",
+		Advice: remedy.New("Wait until that is over"),
 	},
 	{
 		Name: "maintenance", Severity: Note, By: Doctor, Needs: Quorum, run: maintenance,
@@ -189,12 +188,12 @@ var Checks = []Check{
 	{
 		Name: risks.Disarmed, Severity: Warning, By: Doctor, run: disarmed,
 		Finds:  "HA is disarmed",
-		Advice: "When the work is done, run 'ha-manager crm-command arm-ha'",
+		Advice: remedy.New("When the work is done, {run} %s", remedy.ArmHA()),
 	},
 	{
 		Name: risks.Clocks, Severity: Warning, By: Doctor, run: clocks,
 		Finds:  "a status is dated more than 2 s ahead, or the clock of a node is more than five minutes behind",
-		Advice: "Compare 'chronyc tracking' on the nodes",
+		Advice: remedy.New("Compare 'chronyc tracking' on the nodes"),
 	},
 	{
 		Name: "waiting-for-proof", Severity: Critical, By: Doctor, Needs: Quorum, run: awaitingConfirmation,
@@ -215,17 +214,17 @@ var Checks = []Check{
 	{
 		Name: risks.HealthFails, Severity: Warning, By: Doctor, Needs: Quorum, run: unhealthyServices,
 		Finds:  "a unit or a {guest} fails the check of its health policy",
-		Advice: "{'ha-manager explain'} shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does",
+		Advice: remedy.New("%s shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does", remedy.ExplainService("")),
 	},
 	{
 		Name: string(feasible.Halted), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.Halted),
 		Finds:  "QEMU has stopped a started {VM} [because of an error](#paused-vms), such as `io-error`",
-		Advice: "After 'io-error', repair the storage or free some space, and run 'qm resume'. Otherwise see the journal of that node, and stop and start the {VM}",
+		Advice: remedy.New("After 'io-error', repair the storage or free some space, and run 'qm resume'. Otherwise see the journal of that node, and stop and start the {VM}"),
 	},
 	{
 		Name: string(feasible.Paused), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.Paused),
 		Finds:  "a started {VM} is paused or asleep, and no task has locked it",
-		Advice: "Run 'qm resume' there, or stop and start the {VM}",
+		Advice: remedy.New("Run 'qm resume' there, or stop and start the {VM}"),
 	},
 	{
 		Name: string(feasible.NoLink), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.NoLink),
@@ -234,12 +233,12 @@ var Checks = []Check{
 	{
 		Name: string(feasible.SomeLinksDown), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.SomeLinksDown),
 		Finds:  "one of several network links of a started {guest} is down",
-		Advice: "Check the cable and the switch port",
+		Advice: remedy.New("Check the cable and the switch port"),
 	},
 	{
 		Name: string(feasible.StandbyNoLink), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StandbyNoLink),
 		Finds:  "a network link that a started {guest} needs is down on a node to which it could be recovered",
-		Advice: "Repair the link before a failover needs it; see 'ip link' there",
+		Advice: remedy.New("Repair the link before a failover needs it; see 'ip link' there"),
 	},
 	{
 		Name: string(feasible.StorageFailed), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StorageFailed),
@@ -248,17 +247,17 @@ var Checks = []Check{
 	{
 		Name: string(feasible.StandbyNoStorage), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StandbyNoStorage),
 		Finds:  "a shared storage of a started {guest} has failed or is inactive on a node to which it could be recovered",
-		Advice: "Restore the connection to the storage before a failover needs it; see 'pvesm status' there",
+		Advice: remedy.New("Restore the connection to the storage before a failover needs it; see 'pvesm status' there"),
 	},
 	{
 		Name: string(feasible.StorageInactive), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StorageInactive),
 		Finds:  "pvestatd has stopped reporting a storage of a started {guest}",
-		Advice: "See 'pvesm status' there",
+		Advice: remedy.New("See 'pvesm status' there"),
 	},
 	{
 		Name: string(feasible.StorageFull), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StorageFull),
 		Finds:  "a storage of a started {guest} has less than 1 % and less than 10 GiB free",
-		Advice: "Free some space, or enlarge the storage",
+		Advice: remedy.New("Free some space, or enlarge the storage"),
 	},
 	{
 		Name: "stranded", Severity: Critical, By: Doctor, Needs: Quorum, run: strandedServices,
@@ -267,38 +266,38 @@ var Checks = []Check{
 	{
 		Name: risks.Unprotected, Severity: Warning, By: Doctor, Needs: Quorum, run: unprotectedServices,
 		Finds:  "started or frozen {guests} are not known to run under an active watchdog",
-		Advice: "This is normal for a few seconds after a change; if it persists, see 'journalctl -u pve-ha-lrm' there",
+		Advice: remedy.New("This is normal for a few seconds after a change; if it persists, see 'journalctl -u pve-ha-lrm' there"),
 	},
 
 	{
 		Name: "corosync-file", Severity: Warning, By: Doctor, run: damagedCorosync,
 		Finds:  "{corosync.conf} does not list a member",
-		Advice: "Compare it with 'corosync-cmapctl nodelist' before {corosync} restarts",
+		Advice: remedy.New("Compare it with 'corosync-cmapctl nodelist' before {corosync} restarts"),
 	},
 	{
 		Name: checkQuorumMargin, Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: quorumMargin,
 		Finds:  "the loss of one node would end the quorum",
-		Advice: "Bring back what is offline, or add a node or a {QDevice}",
+		Advice: remedy.New("Bring back what is offline, or add a node or a {QDevice}"),
 	},
 	{
 		Name: risks.MemberDown, Severity: Warning, By: Doctor, Needs: Quorum, run: failedMembers,
 		Finds:  "[on etcd](../tasks/etcd-repair.md#a-member-is-down), the member of an online machine is down, or a witness is offline",
-		Advice: "See 'systemctl status pve-ha-member' there, and shut down no other machine until it is back",
+		Advice: remedy.New("See 'systemctl status pve-ha-member' there, and shut down no other machine until it is back"),
 	},
 	{
 		Name: risks.MemberDisk, Severity: Warning, By: Doctor, Needs: Quorum, run: memberDisks,
 		Finds:  "on etcd, the disk of a member is full or nearly full",
-		Advice: "See 'df /var/lib/pve-ha-etcd' and 'df -i' there, and free some space",
+		Advice: remedy.New("See 'df /var/lib/pve-ha-etcd' and 'df -i' there, and free some space"),
 	},
 	{
 		Name: "qdevice-silent", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: qdeviceSilent,
 		Finds:  "the QDevice does not vote",
-		Advice: "See 'systemctl status corosync-qdevice' here, and corosync-qnetd on its server",
+		Advice: remedy.New("See 'systemctl status corosync-qdevice' here, and corosync-qnetd on its server"),
 	},
 	{
 		Name: "qdevice-odd", Severity: Warning, By: Doctor, Needs: Resources, run: qdeviceOdd,
 		Finds:  "a cluster with an odd number of votes has a QDevice",
-		Advice: "Run 'pvecm qdevice remove'",
+		Advice: remedy.New("Run 'pvecm qdevice remove'"),
 	},
 	{
 		Name: "start-alone", Severity: Note, By: shared, run: startAlone,
@@ -307,63 +306,63 @@ var Checks = []Check{
 	{
 		Name: "start-alone-unsafe", Severity: Warning, By: Doctor, Needs: Resources, run: unsafeStartAlone,
 		Finds:  "`start-alone` is set with `two_node` or a low `expected_votes`",
-		Advice: "Remove 'start-alone', or use a QDevice",
+		Advice: remedy.New("Remove 'start-alone', or use a QDevice"),
 	},
 	{
 		Name: "even-votes", Severity: Note, By: Doctor, run: evenVotes,
 		Finds:  "the votes can split into equal halves",
-		Advice: "A {QDevice} breaks such a tie",
+		Advice: remedy.New("A {QDevice} breaks such a tie"),
 	},
 	{
 		Name: "one-link", Severity: Warning, By: Doctor, Needs: Resources, run: oneLink,
 		Finds:  "{corosync} has one link",
-		Advice: "Add a ring1_addr on another switch for each node",
+		Advice: remedy.New("Add a ring1_addr on another switch for each node"),
 	},
 	{
 		Name: "isolation-reset", Severity: Note, By: Doctor, run: resetsOnIsolation,
 		Finds:  "the failure of the only link would reset every node",
-		Advice: "To stop only the HA resources, run {'ha-manager fence options set --on-isolation stop'}",
+		Advice: remedy.New("To stop only the HA resources, {run} %s", remedy.SetFenceOption("on-isolation", "stop")),
 	},
 	{
 		Name: "isolation-ignored", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: isolationIgnored,
 		Finds:  "an LRM does not support `on-isolation: stop`",
-		Advice: upgradeThere,
+		Advice: remedy.New(upgradeThere),
 	},
 	{
 		Name: "isolation-limit", Severity: Note, By: Doctor, run: isolationLimits,
 		Finds:  "`on-isolation: stop` is limited by {guests} on shared storage, fence devices or a master of the Perl stack",
-		Advice: "Give the storage and {corosync} different switches",
+		Advice: remedy.New("Give the storage and {corosync} different switches"),
 	},
 	{
 		Name: LinkDown, Severity: Warning, By: shared, run: linksDown,
 		Finds:  "a link to an online node is down",
-		Advice: "Repair it before the next one fails; see 'corosync-cfgtool -s'",
+		Advice: remedy.New("Repair it before the next one fails; see 'corosync-cfgtool -s'"),
 	},
 
 	{
 		Name: checkCannotStart, Severity: Warning, By: Doctor, run: lossWith(whatif.CannotStart),
 		Finds:  "a {guest} could not start where it would be recovered",
-		Advice: "Give the other nodes what it needs, or bind it to those that have it with a strict rule",
+		Advice: remedy.New("Give the other nodes what it needs, or bind it to those that have it with a strict rule"),
 	},
 	{
 		Name: "start-detour", Severity: Warning, By: Doctor, run: lossWith(whatif.Detour),
 		Finds:  "a {guest} could not start on its first recovery node, but would on the next",
-		Advice: "Bind it to the nodes that have what it needs with a strict rule",
+		Advice: remedy.New("Bind it to the nodes that have what it needs with a strict rule"),
 	},
 	{
 		Name: checkStartAtRisk, Severity: Warning, By: Doctor, run: lossWith(whatif.AtRisk),
 		Finds:  "the configuration suggests that a {guest} would not start on its recovery node, or its replication cannot run",
-		Advice: "Correct what is named; " + simulate,
+		Advice: remedy.New("Correct what is named; %s has the details", remedy.SimulateEach()),
 	},
 	{
 		Name: checkStorageLost, Severity: Warning, By: Doctor, run: lossWith(whatif.NoStorage),
 		Finds:  "a shared storage would fail with a node that serves it",
-		Advice: "Serve the storage from outside the cluster, or move the disks to another; give Ceph three monitors",
+		Advice: remedy.New("Serve the storage from outside the cluster, or move the disks to another; give Ceph three monitors"),
 	},
 	{
 		Name: "cannot-move", Severity: Warning, By: Doctor, run: notEmptied,
 		Finds:  "a {guest} could not leave its node for maintenance",
-		Advice: "Remove what is named, such as the CD image or the snapshot; {'ha-manager simulate --maintenance NODE'} has the details",
+		Advice: remedy.New("Remove what is named, such as the CD image or the snapshot; %s has the details", remedy.SimulateMaintenance()),
 	},
 	{
 		Name: string(feasible.Replication), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.Replication),
@@ -372,17 +371,17 @@ var Checks = []Check{
 	{
 		Name: "file-missing", Severity: Warning, By: Doctor, run: missingFiles,
 		Finds:  "an ISO image or a snippet of a {guest} is missing on shared storage",
-		Advice: "Restore the file, or take it out of the {guest}'s configuration",
+		Advice: remedy.New("Restore the file, or take it out of the {guest}'s configuration"),
 	},
 	{
 		Name: checkNoMemory, Severity: Warning, By: Doctor, run: lossWith(whatif.Memory),
 		Finds:  "the recovered {guests} would not fit",
-		Advice: "Add memory or a node, or give the {guests} less; " + simulate,
+		Advice: remedy.New("Add memory or a node, or give the {guests} less; %s has the details", remedy.SimulateEach()),
 	},
 	{
 		Name: checkNotSurvived, Severity: Warning, By: Doctor, run: notSurvived,
 		Finds:  "a {guest} would not be recovered for another reason, such as a strict rule",
-		Advice: "If a rule forbids the other nodes, allow one more in it; {'ha-manager explain'} shows the rules of a {guest}",
+		Advice: remedy.New("If a rule forbids the other nodes, allow one more in it; %s shows the rules of a {guest}", remedy.ExplainService("")),
 	},
 	{
 		Name: "spread-shared", Severity: Note, By: Doctor, Needs: Quorum, run: sharedNodes,
@@ -391,7 +390,7 @@ var Checks = []Check{
 	{
 		Name: "bound", Severity: Note, By: Doctor, run: boundGuests,
 		Finds:  "a strict rule binds a {guest} to the only node on which it can start",
-		Advice: "It can start only on that node. To have it recovered, give another node what it needs, and allow that in the rule",
+		Advice: remedy.New("It can start only on that node. To have it recovered, give another node what it needs, and allow that in the rule"),
 	},
 	{
 		Name: checkUnsure, Severity: Note, By: Doctor, run: lossWith(whatif.Unsure),
@@ -400,53 +399,53 @@ var Checks = []Check{
 	{
 		Name: "replica", Severity: Note, By: Doctor, run: lossWith(whatif.Replica),
 		Finds:  "a {guest} would start from a replica",
-		Advice: "To lose nothing, move its disks to shared storage",
+		Advice: remedy.New("To lose nothing, move its disks to shared storage"),
 	},
 
 	{
 		Name: "resources-file", Severity: Warning, By: files, run: syntax(store.ResourcesFile),
 		Finds:  "a line of resources.cfg is not understood",
-		Advice: editLine,
+		Advice: remedy.New(editLine),
 	},
 	{
 		Name: risks.NoGuest, Severity: Warning, By: files, run: missingGuests,
 		Finds:  "a resource has no {guest} of its type",
-		Advice: "Restore the {guest}, or run 'ha-manager remove' for the resource",
+		Advice: remedy.New("Restore the {guest}, or {run} %s for the resource", remedy.Remove()),
 	},
 	{
 		Name: "groups-file", Severity: Warning, By: files, run: syntax(store.GroupsFile),
 		Finds:  "a line of groups.cfg is not understood",
-		Advice: editLine,
+		Advice: remedy.New(editLine),
 	},
 	{
 		Name: "group-names", Severity: Warning, By: files, run: groupNames,
 		Finds:  "a group or its node does not exist",
-		Advice: "Correct or remove the name",
+		Advice: remedy.New("Correct or remove the name"),
 	},
 	{
 		Name: risks.RulesFile, Severity: Warning, By: files, run: syntax(store.RulesFile),
 		Finds:  "a line of rules.cfg is not understood",
-		Advice: editLine,
+		Advice: remedy.New(editLine),
 	},
 	{
 		Name: "rule-names", Severity: Warning, By: files, run: ruleNames,
 		Finds:  "a resource or node of a rule does not exist",
-		Advice: "Correct the rule with 'ha-manager rules set'",
+		Advice: remedy.New("Correct the rule with %s", remedy.Rules("set")),
 	},
 	{
 		Name: risks.RuleNotUnderstood, Severity: Warning, By: files, run: ruleNotUnderstood,
 		Finds:  "a rule is not applied because of a line that is not understood",
-		Advice: "Correct that line",
+		Advice: remedy.New("Correct that line"),
 	},
 	{
 		Name: "rule-conflict", Severity: Warning, By: files, run: ruleConflicts,
 		Finds:  "a rule is not applied because it cannot be met",
-		Advice: "Change or disable one of the rules",
+		Advice: remedy.New("Change or disable one of the rules"),
 	},
 	{
 		Name: "policies-file", Severity: Warning, By: files, run: syntax(store.PoliciesFile),
 		Finds:  "a line of go-policies.cfg is not understood",
-		Advice: editLine,
+		Advice: remedy.New(editLine),
 	},
 	{
 		Name: "policy-not-applied", Severity: Warning, By: files, run: policyNotes(policy.Unusable, policy.Unregistered, policy.Circle),
@@ -455,22 +454,22 @@ var Checks = []Check{
 	{
 		Name: "policy-names", Severity: Warning, By: files, run: policyNotes(policy.Missing, policy.Replaced),
 		Finds:  "a service of a policy does not exist, or is another {guest} now",
-		Advice: listAnew,
+		Advice: remedy.New("Set the list again with %s", remedy.Policy("set")),
 	},
 	{
 		Name: "policy-unmarked", Severity: Note, By: files, run: policyNotes(policy.Unmarked),
 		Finds:  "a policy names a service by its ID alone, so that a later {guest} with that ID would get it",
-		Advice: listAnew,
+		Advice: remedy.New("Set the list again with %s", remedy.Policy("set")),
 	},
 	{
 		Name: "policy-startup", Severity: Warning, By: files, run: policyNotes(policy.BadStartup),
 		Finds:  "a {guest} with an order policy has an invalid `startup`",
-		Advice: "Set its start order again",
+		Advice: remedy.New("Set its start order again"),
 	},
 	{
 		Name: "policy-spelling", Severity: Warning, By: files, run: policyNotes(policy.Misspelled),
 		Finds:  "a tag differs from that of a policy only in case, or a `command` is in quotes",
-		Advice: "Correct it",
+		Advice: remedy.New("Correct it"),
 	},
 	{
 		Name: "policy-idle", Severity: Note, By: Doctor, run: policyNotes(policy.Idle, policy.Futile, policy.Markless),
@@ -479,12 +478,12 @@ var Checks = []Check{
 	{
 		Name: "policy-rests", Severity: Warning, By: Doctor, Needs: Quorum, run: restingPolicies,
 		Finds:  "an LRM or the master does not support policies, or a node is too old for a setting of one",
-		Advice: upgradeThere,
+		Advice: remedy.New(upgradeThere),
 	},
 	{
 		Name: risks.MoveAfterLimited, Severity: Warning, By: Doctor, run: moveAfterLimits(feasible.No),
 		Finds:  "`move-after` [cannot move](policies.md#where-move-after-cannot-work) a {guest} after the loss of a link or a storage",
-		Advice: "Change where its volumes are, or accept this if the policy is meant for its other faults",
+		Advice: remedy.New("Change where its volumes are, or accept this if the policy is meant for its other faults"),
 	},
 	{
 		Name: checkMoveUnsure, Severity: Note, By: Doctor, run: moveAfterLimits(feasible.Unknown),
@@ -493,12 +492,12 @@ var Checks = []Check{
 	{
 		Name: "guest-files", Severity: Warning, By: files, run: oddLines(false),
 		Finds:  "Proxmox VE does not read a line of storage.cfg, replication.cfg, a mapping or an HA {guest} as it was meant",
-		Advice: editLine,
+		Advice: remedy.New(editLine),
 	},
 	{
 		Name: checkForeign, Severity: Note, By: files, run: oddLines(true),
 		Finds:  "one of those files has an unknown keyword, which makes a prediction uncertain",
-		Advice: "Correct a typing error, or mark a storage that all nodes reach with 'shared 1'; otherwise upgrade {pve-ha-go}",
+		Advice: remedy.New("Correct a typing error, or mark a storage that all nodes reach with 'shared 1'; otherwise upgrade {pve-ha-go}"),
 	},
 	{
 		Name: "line-ends", Severity: Note, By: files, run: harmlessLineEnds,
@@ -511,12 +510,12 @@ var Checks = []Check{
 	{
 		Name: "fence-delay", Severity: Warning, By: files, run: fenceDelay,
 		Finds:  "`delay` is shorter than a restart of {corosync}",
-		Advice: "Raise or remove 'delay'",
+		Advice: remedy.New("Raise or remove 'delay'"),
 	},
 	{
 		Name: "watchdog-timeouts", Severity: Warning, By: files, run: refusedTimeouts,
 		Finds:  "the timeouts of the watchdog are refused",
-		Advice: "Correct them before the next boot",
+		Advice: remedy.New("Correct them before the next boot"),
 	},
 	{
 		Name: "token-timeout", Severity: Warning, By: files, run: tokenTimeout,
@@ -525,27 +524,27 @@ var Checks = []Check{
 	{
 		Name: "token-timeout-others", Severity: Warning, By: Doctor, Needs: Resources, run: tokenTimeoutElsewhere,
 		Finds:  "{corosync} is too slow for the watchdog of another node{, or one with the Perl stack|}",
-		Advice: "{Lower 'token' or 'token_coefficient' in corosync.conf|Raise WATCHDOG_CLIENT_TIMEOUT there}",
+		Advice: remedy.New("{Lower 'token' or 'token_coefficient' in corosync.conf|Raise WATCHDOG_CLIENT_TIMEOUT there}"),
 	},
 	{
 		Name: "fence-file", Severity: Warning, By: files, run: fenceLines,
 		Finds:  "a line of fence.cfg is not understood",
-		Advice: editLine,
+		Advice: remedy.New(editLine),
 	},
 	{
 		Name: "fence-coverage", Severity: Warning, By: files, run: fenceCoverage,
 		Finds:  "the devices do not fit the fencing mode, the votes or the nodes",
-		Advice: "{'ha-manager fence status'} shows how each node would be fenced",
+		Advice: remedy.New("%s shows how each node would be fenced", remedy.FenceStatus()),
 	},
 	{
 		Name: "fence-unusable", Severity: Warning, By: files, run: unusableDevices,
 		Finds:  "a fence device cannot be used",
-		Advice: "Correct it with {'ha-manager fence device set'}, then run {'ha-manager fence test'}",
+		Advice: remedy.New("Correct it with %s, then {run} %s", remedy.FenceDevice("set"), remedy.FenceTest("")),
 	},
 	{
 		Name: "fence-device", Severity: Warning, By: files, run: oddDevices,
 		Finds:  "a usable device has a suspicious argument or node",
-		Advice: "Correct it, then run {'ha-manager fence test'}",
+		Advice: remedy.New("Correct it, then {run} %s", remedy.FenceTest("")),
 	},
 	{
 		Name: "fence-failed", Severity: Note, By: Doctor, run: failedDevices,
@@ -554,22 +553,22 @@ var Checks = []Check{
 	{
 		Name: "fence-options-file", Severity: Warning, By: files, run: syntax(store.FenceOptionsFile),
 		Finds:  "a line of fence-options.cfg is not understood",
-		Advice: editLine,
+		Advice: remedy.New(editLine),
 	},
 	{
 		Name: "datacenter-file", Severity: Warning, By: files, run: syntax(store.DatacenterFile),
 		Finds:  "a line of datacenter.cfg is not understood",
-		Advice: editLine,
+		Advice: remedy.New(editLine),
 	},
 	{
 		Name: "risks-file", Severity: Warning, By: files, run: acceptedRisks,
 		Finds:  "a line of go-risks.cfg is not understood, or its {guest} or node is gone",
-		Advice: editLine,
+		Advice: remedy.New(editLine),
 	},
 	{
 		Name: "old-node-setting", Severity: Warning, By: files, run: oldNodeSettings,
 		Finds:  "a node is too old for a setting",
-		Advice: "Upgrade the node, or remove the setting",
+		Advice: remedy.New("Upgrade the node, or remove the setting"),
 	},
 	{
 		Name: misleadingLine, Severity: Warning, By: files, run: misleading,
@@ -583,83 +582,83 @@ var Checks = []Check{
 	{
 		Name: "manager-damaged", Severity: Critical, By: files, run: damagedManager,
 		Finds:  "manager_status cannot be parsed",
-		Advice: "See 'journalctl -u pve-ha-crm', and keep a copy of the file",
+		Advice: remedy.New("See 'journalctl -u pve-ha-crm', and keep a copy of the file"),
 	},
 	{
 		Name: NewerStack, Severity: Critical, By: files | Switch, run: newerStack,
 		Finds:  "a state in manager_status is not known",
-		Advice: otherData,
+		Advice: remedy.New(otherData),
 	},
 	{
 		Name: "manager-values", Severity: Warning, By: files, run: managerValues,
 		Finds:  "another value in manager_status is not understood",
-		Advice: otherData,
+		Advice: remedy.New(otherData),
 	},
 	{
 		Name: "service-error", Severity: Critical, By: files, run: failedServices,
 		Finds:  "a service is in the state `error`",
-		Advice: "Set its state to 'disabled' with 'ha-manager set', repair the cause, and set it to 'started'",
+		Advice: remedy.New("Set its state to 'disabled' with %s, repair the cause, and set it to 'started'", remedy.Set()),
 	},
 	{
 		Name: "commands-file", Severity: Warning, By: files, run: queuedCommands,
 		Finds:  "a queued command is not understood",
-		Advice: "The master drops it: give the command again",
+		Advice: remedy.New("The master drops it: give the command again"),
 	},
 	{
 		Name: "lrm-file", Severity: Warning, By: files, run: lrmFiles,
 		Finds:  "an lrm_status is damaged or not understood",
-		Advice: "A running LRM rewrites it: see 'systemctl status pve-ha-lrm' there",
+		Advice: remedy.New("A running LRM rewrites it: see 'systemctl status pve-ha-lrm' there"),
 	},
 
 	{
 		Name: "watchdog-file", Severity: Warning, By: files, run: watchdogLines,
 		Finds:  "a line of /etc/default/pve-ha-manager is not read",
-		Advice: "Correct it before the next boot",
+		Advice: remedy.New("Correct it before the next boot"),
 	},
 	{
 		Name: "watchdog-promise", Severity: Warning, By: files, run: unreliableWatchdog,
 		Finds:  "this node's watchdog cannot be relied on",
-		Advice: "See {'ha-manager watchdog status'}",
+		Advice: remedy.New("See {'ha-manager watchdog status'}"),
 	},
 	{
 		Name: "watchdog-drill", Severity: Critical, By: Doctor, run: failedDrill,
 		Finds:  "the watchdog did not reset the node in `ha-manager watchdog drill`",
-		Advice: "Choose another WATCHDOG_MODULE, and reboot before {guests} run here",
+		Advice: remedy.New("Choose another WATCHDOG_MODULE, and reboot before {guests} run here"),
 	},
 	{
 		Name: "unplanned-boot", Severity: Warning, By: Doctor, Needs: Resources, run: unplannedBoots,
 		Finds:  "a node has booted in the last 24 hours after it went down without a shutdown",
-		Advice: "{'ha-manager history'} also shows what the other nodes saw. This warning ends a day after the boot",
+		Advice: remedy.New("%s also shows what the other nodes saw. This warning ends a day after the boot", remedy.History("")),
 	},
 	{
 		Name: risks.NearMiss, Severity: Warning, By: Doctor, Needs: Resources, run: nearMisses,
 		Finds:  "in the last 24 hours, a daemon of this node went half of its client timeout without a lock refresh or a watchdog update",
-		Advice: "Look in the journal of that time for a slow disk, a network outage, an overload or crashes of the daemon. This warning ends after a day",
+		Advice: remedy.New("Look in the journal of that time for a slow disk, a network outage, an overload or crashes of the daemon. This warning ends after a day"),
 	},
 	{
 		Name: "earlier-incident", Severity: Note, By: Doctor, run: earlierIncidents,
 		Finds:  "an unplanned boot or a near miss was more than a day and less than a week ago",
-		Advice: "{'ha-manager history'} has the details. This note ends after a week",
+		Advice: remedy.New("%s has the details. This note ends after a week", remedy.History("")),
 	},
 	{
 		Name: "watchdog-module", Severity: Warning, By: Doctor, Needs: Resources, run: watchdogModule,
 		Finds:  "softdog runs although another module is set",
-		Advice: "It applies from the next boot on, unless something loads softdog first",
+		Advice: remedy.New("It applies from the next boot on, unless something loads softdog first"),
 	},
 	{
 		Name: "watchdog-pending", Severity: Note, By: Doctor, run: pendingTimeouts,
 		Finds:  "changed timeouts take effect only after a reboot",
-		Advice: "They apply from the next boot on",
+		Advice: remedy.New("They apply from the next boot on"),
 	},
 	{
 		Name: "softdog", Severity: Note, By: Doctor, run: softdog,
 		Finds:  "this node has softdog",
-		Advice: "If the mainboard has a watchdog, set WATCHDOG_MODULE in /etc/default/pve-ha-manager",
+		Advice: remedy.New("If the mainboard has a watchdog, set WATCHDOG_MODULE in /etc/default/pve-ha-manager"),
 	},
 	{
 		Name: "no-promise", Severity: Note, By: Doctor, Needs: Quorum, run: noSelfFenceTimeout,
 		Finds:  "an active pve-ha-go LRM publishes no self-fencing timeout",
-		Advice: "See {'ha-manager watchdog status'} there",
+		Advice: remedy.New("See {'ha-manager watchdog status'} there"),
 	},
 
 	{
@@ -693,27 +692,27 @@ var Checks = []Check{
 	{
 		Name: checkUnitOutdated, Severity: Warning, By: Doctor, run: outdatedUnits,
 		Finds:  "[on etcd](../etcd.md#upgrading-a-managed-service), a unit on this node runs a program that was replaced or deleted",
-		Advice: "Restart the unit, for example with 'ha-manager relocate' to a node that is upgraded",
+		Advice: remedy.New("Restart the unit, for example with 'ha-manager relocate' to a node that is upgraded"),
 	},
 	{
 		Name: "old-daemon", Severity: Warning, By: Doctor, run: oldDaemons,
 		Finds:  "the running CRM or LRM is not the installed one",
-		Advice: "{Run 'pve-ha-switch go', which restarts it|Restart it with systemctl|Restart it with systemctl}; {guests} keep running",
+		Advice: remedy.New("{Run 'pve-ha-switch go', which restarts it|Restart it with systemctl|Restart it with systemctl}; {guests} keep running"),
 	},
 	{
 		Name: "old-multiplexer", Severity: Note, By: Doctor, run: oldMultiplexer,
 		Finds:  "the running watchdog-mux is not the installed one",
-		Advice: "The next boot changes that. Never restart it: the node would be reset",
+		Advice: remedy.New("The next boot changes that. Never restart it: the node would be reset"),
 	},
 	{
 		Name: "other-stack", Severity: Note, By: Doctor, run: otherStacks,
 		Finds:  "nodes run {the Perl stack, or an older release of pve-ha-go|an older release}",
-		Advice: "{'pve-ha-switch go' switches a node|Upgrade pve-ha-go-etcd there|'pve-ha-observer report' shows whether this node could switch}",
+		Advice: remedy.New("{'pve-ha-switch go' switches a node|Upgrade pve-ha-go-etcd there|'pve-ha-observer report' shows whether this node could switch}"),
 	},
 	{
 		Name: "newer-package", Severity: Warning, By: Doctor, run: newerPackage,
 		Finds:  "pve-ha-manager is newer than the release that pve-ha-go is compatible with",
-		Advice: "Upgrade {pve-ha-go; 'pve-ha-switch status' has the details|pve-ha-go-etcd|pve-ha-go-observer}",
+		Advice: remedy.New("Upgrade {pve-ha-go; 'pve-ha-switch status' has the details|pve-ha-go-etcd|pve-ha-go-observer}"),
 	},
 	{
 		Name: "web-not-loaded", Severity: Warning, By: Doctor, run: webNotLoaded,
@@ -722,7 +721,7 @@ var Checks = []Check{
 	{
 		Name: OldNode, Severity: Critical, By: shared, Needs: Resources, run: oldNode,
 		Finds:  "a node is older than Proxmox VE 8",
-		Advice: "Upgrade it",
+		Advice: remedy.New("Upgrade it"),
 	},
 	{
 		Name: UnknownRelease, Severity: Note, By: Switch, run: unknownRelease,
@@ -732,36 +731,36 @@ var Checks = []Check{
 	{
 		Name: "status-full", Severity: Critical, By: Doctor, run: fullStatus,
 		Finds:  "manager_status cannot hold all resources",
-		Advice: fewer,
+		Advice: remedy.New(fewer),
 	},
 	{
 		Name: "status-crowded", Severity: Warning, By: Doctor, run: crowdedStatus,
 		Finds:  "the resources take 80 % of the capacity of manager_status",
-		Advice: fewer,
+		Advice: remedy.New(fewer),
 	},
 	{
 		Name: "file-size", Severity: Warning, By: Doctor, run: largeFiles,
 		Finds:  "a file has 80 % of the size that {pmxcfs} allows",
-		Advice: "Remove resources, rules or comments that you do not need",
+		Advice: remedy.New("Remove resources, rules or comments that you do not need"),
 	},
 	{
 		Name: "run-full", Severity: Warning, By: Doctor, run: fullRun,
 		Finds:  "/run has less than a tenth and less than 64 MiB free",
-		Advice: "See 'du -xh /run | sort -h', and free some space",
+		Advice: remedy.New("See 'du -xh /run | sort -h', and free some space"),
 	},
 	{
 		Name: risks.DiskFull, Severity: Warning, By: Doctor, run: fullDatabaseDisk,
 		Finds:  "the disk with /var/lib/pve-cluster has less than a tenth and less than 1 GiB free",
-		Advice: "See 'du -xh /var | sort -h', and free some space",
+		Advice: remedy.New("See 'du -xh /var | sort -h', and free some space"),
 	},
 	{
 		Name: "no-answer", Severity: Unknown, By: Doctor, run: unknown,
 		Finds:  "systemd, {corosync} or the simulation gave no answer{, or the usage data cannot be read|}",
-		Advice: "Remove the cause, and run the command again",
+		Advice: remedy.New("Remove the cause, and run the command again"),
 	},
 	{
 		Name: checkNotChecked, Severity: Note, By: Doctor, run: notChecked,
 		Finds:  "the machine lacks systemd, a tool of {corosync} or a mount, only another node has the answer, or the state of a link, a storage, a {VM} or a replication job is unknown",
-		Advice: "Run {'ha-manager doctor'} on a node that has it",
+		Advice: remedy.New("Run {'ha-manager doctor'} on a node that has it"),
 	},
 }

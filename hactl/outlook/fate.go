@@ -6,21 +6,23 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/remedy"
 )
 
 // fate is what will happen to one service. Its text fits any number of services.
 type fate struct {
-	result       Result
-	reason       ha.WaitKind
-	admin        bool
-	text, remedy string
-	at, latest   ha.Epoch
-	latestIf     string
+	result     Result
+	reason     ha.WaitKind
+	admin      bool
+	text       string
+	remedy     remedy.Remedy
+	at, latest ha.Epoch
+	latestIf   string
 }
 
-const (
-	nothingToDo = "Nothing to do"
-	seeMaster   = "See 'journalctl -u pve-ha-crm' on the master"
+var (
+	nothingToDo = remedy.New("Nothing to do")
+	seeMaster   = remedy.New("See 'journalctl -u pve-ha-crm' on the master")
 )
 
 // passing are the waits of a failover that may well end with a recovery. A prediction shows whether it does.
@@ -46,7 +48,7 @@ func (c *cluster) fateOf(sid ha.SID, node string, plan schedule) fate {
 	case !c.isPassing(wait):
 		return waiting(wait, node)
 	case !isPredicted:
-		return fate{result: Unknown, text: "may be recovered, but that could not be checked", remedy: platform.Text("See {'ha-manager doctor'}")}
+		return fate{result: Unknown, text: "may be recovered, but that could not be checked", remedy: remedy.New("See {'ha-manager doctor'}")}
 	case change.Lost:
 		return c.stranded(change, plan)
 	}
@@ -69,13 +71,13 @@ func (c *cluster) withoutQuorum() fate {
 	return fate{
 		result: Waits, reason: ha.WaitQuorum, admin: true,
 		text:   "cannot be recovered from here, because " + c.Node + " has no quorum",
-		remedy: platform.Text("Ask on a node that has quorum. If none has, bring more nodes online; see '{pvecm status}'"),
+		remedy: remedy.New("Ask on a node that has quorum. If none has, bring more nodes online; see '{pvecm status}'"),
 	}
 }
 
 func (c *cluster) whileHung(outcome string) fate {
 	hung := c.HungMembers()[0]
-	return fate{result: Waits, admin: true, text: outcome + " while " + hung.Headline(), remedy: hung.Remedy}
+	return fate{result: Waits, admin: true, text: outcome + " while " + hung.Headline(), remedy: remedy.Plain(hung.Remedy)}
 }
 
 // whileDisarmed also names the confirmation that an unprotected service will need afterwards.
@@ -84,7 +86,7 @@ func (c *cluster) whileDisarmed(sid ha.SID, node string) fate {
 	f.text = "will not be recovered while HA is disarmed"
 	needsConfirmation := c.Manager.TracksProtection() && !c.Manager.IsProtected(sid) && !c.Manager.Confirmed(node)
 	if needsConfirmation && !c.hasDevice(node) {
-		f.remedy += ". " + ha.WaitConfirmation.UntilAdminActs(node).Remedy(node)
+		f.remedy = f.remedy.And(". %s", ha.WaitConfirmation.UntilAdminActs(node).Remedy(node))
 	}
 	return f
 }
@@ -94,7 +96,7 @@ func (c *cluster) stranded(change whatif.Change, plan schedule) fate {
 	node := change.From
 	mode := c.LRM(node).Mode
 	isExpectedBack := mode == ha.ModeRestart || mode == ha.ModeMaintenance
-	seeExplain := platform.Sprintf("Bring node '%s' back, or see {'ha-manager explain'} for what excludes each other node", node)
+	seeExplain := remedy.New("Bring node '%s' back, or see %s for what excludes each other node", remedy.Text(node), remedy.ExplainService(""))
 	switch {
 	case c.Service(change.SID).Status.State == ha.Error:
 		return waiting(ha.WaitError.UntilAdminActs(), node)
@@ -110,7 +112,7 @@ func (c *cluster) stranded(change whatif.Change, plan schedule) fate {
 	}
 	f := waiting(ha.WaitConfirmation.UntilAdminActs(node), node)
 	if c.isMasterLost() {
-		f.remedy += " as soon as there is a new master"
+		f.remedy = f.remedy.And(" as soon as there is a new master")
 	}
 	return f
 }
@@ -122,7 +124,7 @@ func (c *cluster) recovered(sid ha.SID, plan schedule) fate {
 	}
 	f := c.expected("", "recovered", plan)
 	if needsDevice && f.result == Automatic {
-		f.remedy = nothingToDo + ", unless the fence device fails"
+		f.remedy = nothingToDo.And(", unless the fence device fails")
 	}
 	return f
 }

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"pveha/hactl/remedy"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/remedy"
 )
 
 // Loss is an offline node, and what follows from its absence. Scripts read its JSON form.
@@ -54,13 +54,16 @@ type Outcome struct {
 	LatestIf           string          `json:"latest_if,omitempty" doc:"What would cause that, in words."`
 	Remedy             string          `json:"remedy" doc:"What the administrator can do."`
 	Actions            []remedy.Action `json:"actions,omitempty" doc:"The commands in the remedy that the web interface has a button or a panel for."`
+	Parts              []remedy.Part   `json:"parts,omitempty" doc:"The remedy, divided at those commands; absent if there are none."`
 }
 
 func (f fate) outcome() Outcome {
-	return Outcome{
+	o := Outcome{
 		Result: f.result, Reason: f.reason, NeedsAdministrator: f.admin, Text: f.text,
-		At: int64(f.at), Latest: int64(f.latest), LatestIf: f.latestIf, Remedy: f.remedy, Actions: remedy.Actions(f.remedy),
+		At: int64(f.at), Latest: int64(f.latest), LatestIf: f.latestIf,
 	}
+	o.Remedy, o.Actions, o.Parts = f.remedy.Render()
+	return o
 }
 
 // Of returns the loss as far as it concerns one service, or nil.

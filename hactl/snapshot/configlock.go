@@ -36,7 +36,7 @@ func (s *Snapshot) readConfigLock(ctx context.Context, source Source) {
 	s.ConfigLockErr = err
 	held := err == nil && taken != 0
 	if held && s.Now.Unix()-int64(taken) >= stuckAfter {
-		remedy := ha.WaitConfigLock.UntilEvent().Remedy(s.Node)
+		remedy := ha.WaitConfigLock.UntilEvent().Remedy(s.Node).String()
 		s.StuckLock = &StuckLock{Name: store.DomainLock(store.HADomain), Since: int64(taken), Remedy: remedy}
 	}
 }

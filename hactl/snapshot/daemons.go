@@ -10,7 +10,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
-	"pveha/internal/platform"
+	"pveha/internal/remedy"
 )
 
 // The age of a valid status, in seconds.
@@ -173,23 +173,26 @@ func (s *Snapshot) NoManager() string {
 }
 
 // ClusterText says how far the shutdown of the cluster is, or its start; "" if there is none.
-func (s *Snapshot) ClusterText() string {
+func (s *Snapshot) ClusterText() string { return s.ClusterState().String() }
+
+// ClusterState is [Snapshot.ClusterText] before it is rendered.
+func (s *Snapshot) ClusterState() remedy.Remedy {
 	c := s.Manager.Cluster()
 	if c == nil {
-		return ""
+		return remedy.Remedy{}
 	}
 	switch c.Phase {
 	case ha.ClusterStopping:
-		return "shuts down, until " + s.Time(c.Deadline)
+		return remedy.Plain("shuts down, until " + s.Time(c.Deadline))
 	case ha.ClusterOff:
 		if c.AtBoot {
-			return "is shut down, and starts after the next boot"
+			return remedy.Plain("is shut down, and starts after the next boot")
 		}
-		return platform.Text("is shut down: {'ha-manager cluster start'} starts it")
+		return remedy.New("is shut down: %s starts it", remedy.ClusterStart())
 	case ha.ClusterWaiting:
-		return fmt.Sprintf("is to start, and waits for %s until %s", strings.Join(c.Awaits, ", "), s.Time(c.Since+c.Wait))
+		return remedy.Plain(fmt.Sprintf("is to start, and waits for %s until %s", strings.Join(c.Awaits, ", "), s.Time(c.Since+c.Wait)))
 	case ha.ClusterStarting:
-		return platform.Text("starts its {guests} in their order")
+		return remedy.New("starts its {guests} in their order")
 	}
-	return fmt.Sprintf("is in the phase '%s'", c.Phase)
+	return remedy.Plain(fmt.Sprintf("is in the phase '%s'", c.Phase))
 }

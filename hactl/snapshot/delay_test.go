@@ -148,7 +148,7 @@ func TestDelayOf(t *testing.T) {
 			require.Contains(t, string(manual), "\n| `"+string(kind)+"` |")
 			for _, wait := range []ha.Wait{kind.UntilEvent("a"), kind.UntilAdminActs("a", "b")} {
 				require.Regexp(t, `^[^{}]+$`, wait.String(), kind)
-				require.Regexp(t, `^[^{}]+$`, wait.Remedy("node1"), kind)
+				require.Regexp(t, `^[^{}]+$`, wait.Remedy("node1").String(), kind)
 			}
 		}
 	})

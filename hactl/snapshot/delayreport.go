@@ -3,8 +3,8 @@ package snapshot
 import (
 	"time"
 
-	"pveha/hactl/remedy"
 	"pveha/internal/ha"
+	"pveha/internal/remedy"
 )
 
 // DelayReport is a delay in JSON.
@@ -18,6 +18,7 @@ type DelayReport struct {
 	Remedy   string      `json:"remedy" doc:"What the administrator can do."`
 
 	Actions []remedy.Action `json:"actions,omitempty" doc:"The commands in the remedy that the web interface has a button or a panel for."`
+	Parts   []remedy.Part   `json:"parts,omitempty" doc:"The remedy, divided at those commands; absent if there are none."`
 }
 
 // Report returns the JSON form, or nil for the zero value.
@@ -25,10 +26,12 @@ func (d Delay) Report() *DelayReport {
 	if !d.Holds() {
 		return nil
 	}
-	return &DelayReport{
+	r := &DelayReport{
 		Reason: d.For, What: d.What, Since: int64(d.Since), Ends: d.Ends(), Deadline: int64(d.Deadline),
-		Text: "it waits " + d.String(), Remedy: d.Remedy(d.Node), Actions: remedy.Actions(d.Remedy(d.Node)),
+		Text: "it waits " + d.String(),
 	}
+	r.Remedy, r.Actions, r.Parts = d.Remedy(d.Node).Render()
+	return r
 }
 
 // Ends returns what ends the wait, in one word.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"pveha/hactl/drain/record"
-	"pveha/hactl/remedy"
 	"pveha/internal/ha"
+	"pveha/internal/remedy"
 	"pveha/internal/store"
 )
 
@@ -55,6 +55,7 @@ type DrainReport struct {
 	ResumeCommand string       `json:"resume_command,omitempty" doc:"The command that continues it; absent likewise."`
 
 	Actions []remedy.Action `json:"actions,omitempty" doc:"The commands in the remedy that the web interface has a button or a panel for."`
+	Parts   []remedy.Part   `json:"parts,omitempty" doc:"The remedy, divided at those commands; absent if there are none."`
 }
 
 // DrainState returns the run that is under way, or nil. One whose driver is lost is shown as halted.
@@ -111,8 +112,8 @@ func NewDrainReport(run *record.Record) *DrainReport {
 		r.Text += "; the OSDs of " + r.Node + " keep the flag noout"
 	}
 	if r.State == record.Halted || r.State == record.Drained {
-		r.Remedy, r.ResumeCommand = run.Remedy(), run.ResumeCommand()
-		r.Actions = remedy.Actions(r.Remedy)
+		r.ResumeCommand = run.ResumeCommand()
+		r.Remedy, r.Actions, r.Parts = run.Remedy().Render()
 	}
 	return r
 }

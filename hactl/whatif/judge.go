@@ -11,6 +11,7 @@ import (
 	"pveha/crm/rationale"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/remedy"
 )
 
 // judgement compares a world with the snapshot from which it began.
@@ -121,7 +122,9 @@ func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 		text := "cannot be recovered: no other node is allowed" + byReason(c.Blocked)
 		j.Problems = append(j.Problems, Problem{Kind: NoNode, SID: c.SID, Text: text, Bound: j.isBound(c)})
 	case c.To == "":
-		j.note(NeedsConfirmation, c.SID, after.Node, strings.Join(c.Blocked, "; "))
+		j.Problems = append(j.Problems, Problem{
+			Kind: NeedsConfirmation, SID: c.SID, Node: after.Node, Text: strings.Join(c.Blocked, "; "), Remedy: j.generalBlocker(c.SID, after),
+		})
 	case hindered && c.Lost:
 		j.note(CannotStart, c.SID, o.node, fmt.Sprintf("cannot start on %s: %s", o.node, why))
 	case hindered && c.From == c.To:
@@ -179,19 +182,27 @@ func (w *world) nowhere(s *ha.ServiceStatus) bool {
 	return s.State == ha.Recovery || !w.isUp(s.Node) && s.State != ha.Stopped && s.State != ha.Error
 }
 
+// generalBlocker returns why a service cannot leave its node for any other, if there is such a reason.
+func (j *judgement) generalBlocker(sid ha.SID, s *ha.ServiceStatus) remedy.Remedy {
+	switch {
+	case j.Model.status.Disarm != nil:
+		return remedy.New("HA is disarmed")
+	case j.status.ServiceStatus[sid] == nil || s.Raw != nil:
+		return remedy.New("the master does not manage it")
+	case s.State == ha.Freeze && !j.status.AwaitsConfirmation(sid):
+		return remedy.New("frozen: it waits for the LRM of %s, or for %s", remedy.Text(s.Node), remedy.ConfirmOff(s.Node))
+	case s.State != ha.Recovery && !j.isUp(s.Node):
+		why := cmp.Or(j.fenceConfig.SplitBrainRisk(j.remaining()), "it may run without an active watchdog, so its node may not have been reset")
+		return remedy.New("waits for %s: %s", remedy.ConfirmOff(s.Node), remedy.Text(why))
+	}
+	return remedy.Remedy{}
+}
+
 // blocked returns why a service cannot leave its node: either one general reason, or the reasons
 // that exclude each remaining node.
 func (j *judgement) blocked(sid ha.SID, s *ha.ServiceStatus) (blocked []string) {
-	switch {
-	case j.Model.status.Disarm != nil:
-		return []string{"HA is disarmed"}
-	case j.status.ServiceStatus[sid] == nil || s.Raw != nil:
-		return []string{"the master does not manage it"}
-	case s.State == ha.Freeze && !j.status.AwaitsConfirmation(sid):
-		return []string{fmt.Sprintf("frozen: it waits for the LRM of %s, or for %s", s.Node, platform.Command(ha.ConfirmCommand(s.Node)))}
-	case s.State != ha.Recovery && !j.isUp(s.Node):
-		why := cmp.Or(j.fenceConfig.SplitBrainRisk(j.remaining()), "it may run without an active watchdog, so its node may not have been reset")
-		return []string{fmt.Sprintf("waits for %s: %s", platform.Command(ha.ConfirmCommand(s.Node)), why)}
+	if general := j.generalBlocker(sid, s); !general.IsZero() {
+		return []string{general.String()}
 	}
 	if j.reasons == nil {
 		j.reasons = j.explainer()

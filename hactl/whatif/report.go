@@ -5,6 +5,7 @@ import (
 
 	"pveha/crm/fence"
 	"pveha/internal/ha"
+	"pveha/internal/remedy"
 )
 
 // Event is what a report is about.
@@ -69,6 +70,8 @@ type Problem struct {
 	Bound bool `json:"bound,omitempty"`
 	// ReplicaTime is the time of the replica in a [Replica] problem, if that is known.
 	ReplicaTime ha.Epoch `json:"replica_time,omitempty"`
+	// Remedy is Text before it was rendered, in a [NeedsConfirmation] problem.
+	Remedy remedy.Remedy `json:"-"`
 }
 
 // Kind is a kind of problem.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"pveha/internal/platform"
+	"pveha/internal/remedy"
 )
 
 // Answer is an LRM's part in the sync barrier, by which the nodes establish that they have the same
@@ -105,24 +106,23 @@ const (
 func (p Presence) Hollow() bool { return p.State == RunStateEmpty || p.State == RunStateHanded }
 
 // Wait describes what the node waits for, or returns "" if it does not wait.
-func (a Answer) Wait() string {
+func (a Answer) Wait() string { return a.WaitAndRemedy().String() }
+
+// WaitAndRemedy is [Answer.Wait] before it is rendered.
+func (a Answer) WaitAndRemedy() remedy.Remedy {
 	if len(a.Awaits) == 0 {
-		return ""
-	}
-	var commands []string
-	for _, node := range a.Awaits {
-		commands = append(commands, platform.Command(ConfirmCommand(node)))
+		return remedy.Remedy{}
 	}
 	text := platform.Sprintf("no {guest} is started while node '%s' is away, which may have continued alone and have newer files", a.Awaits[0])
-	then := "Bring it back. If it stays off, run "
+	then := ". Bring it back. If it stays off, {run} %s"
 	if len(a.Awaits) > 1 {
 		text = platform.Sprintf("no {guest} is started while nodes '%s' are away, which may have continued alone and have newer files", strings.Join(a.Awaits, "', '"))
-		then = "Bring them back. If they stay off, run "
+		then = ". Bring them back. If they stay off, {run} %s"
 	}
 	if a.Timed {
-		return fmt.Sprintf("%s. The wait ends by itself after %d seconds", text, LockLifetime)
+		return remedy.Plain(fmt.Sprintf("%s. The wait ends by itself after %d seconds", text, LockLifetime))
 	}
-	return text + ". " + then + strings.Join(commands, " and ")
+	return remedy.Plain(text).And(then, remedy.ConfirmAllOff(a.Awaits))
 }
 
 // Contest describes what a contested record prevents, or returns "" if the node has none.
@@ -130,10 +130,6 @@ func (a Answer) Contest() string {
 	if !a.Contested {
 		return ""
 	}
-	var commands []string
-	for _, node := range a.Left {
-		commands = append(commands, platform.Command(ConfirmCommand(node)))
-	}
 	return fmt.Sprintf("the watchdog cannot be closed while '%s' is away and may still continue alone, so a restart of the LRM or a disarm has to wait."+
-		" Bring it back. If it stays off, run %s", strings.Join(a.Left, "', '"), strings.Join(commands, " and "))
+		" Bring it back. If it stays off, run %s", strings.Join(a.Left, "', '"), remedy.ConfirmAllOff(a.Left))
 }

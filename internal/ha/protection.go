@@ -3,6 +3,8 @@ package ha
 import (
 	"slices"
 	"strings"
+
+	"pveha/internal/remedy"
 )
 
 // Proofs is the part of the manager status about lost nodes for which self-fencing is not enough. A
@@ -69,4 +71,4 @@ func (m *ManagerStatus) Confirmed(node string) bool {
 }
 
 // ConfirmCommand returns the command line with which the administrator states that a node is off.
-func ConfirmCommand(node string) string { return "ha-manager fence confirm " + node }
+func ConfirmCommand(node string) string { return remedy.ConfirmOff(node).Line() }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/internal/platform"
+	"pveha/internal/remedy"
 )
 
 // WaitKind is the reason of a [Wait].
@@ -65,7 +65,8 @@ func (k WaitKind) Alerts() bool {
 }
 
 // waitText describes a kind. In the texts, {what} stands for [Wait.What], {nodes} for the nodes in it,
-// {confirm} for the commands that confirm them as off, and {here} for the node of the service.
+// {confirm} for the commands that confirm them as off, and {here} for the node of the service. The other
+// commands are listed in [Wait.expand].
 type waitText struct {
 	reason      string
 	remedy      string
@@ -78,7 +79,7 @@ type waitText struct {
 
 const (
 	seeLRMJournal   = "See 'journalctl -u pve-ha-lrm' on {here}"
-	returnOrConfirm = "Bring {nodes} back, or switch the power off and run {confirm}"
+	returnOrConfirm = "Bring {nodes} back, or switch the power off and {run} {confirm}"
 	onlineOrConfirm = "Bring {nodes} online, with pve-ha-lrm running. If the power is off, {confirm} ends the wait"
 )
 
@@ -95,7 +96,7 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitGuest: {
 		reason: "until {what} is ready",
-		remedy: "{'ha-manager explain'} says why that {guest} is not ready. The wait ends with the timeout of the order policy" +
+		remedy: "{explain} says why that {guest} is not ready. The wait ends with the timeout of the order policy" +
 			"{|, unless a unit or an address needs the other on its own node}",
 		ownMessage: true,
 	},
@@ -161,11 +162,11 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitFenceLock: {
 		reason: "for the lock of {nodes} to expire, which takes longer than usual",
-		remedy: "A restart of {pmxcfs} or a change of the clock delays that. If the node is off, run {confirm}",
+		remedy: "A restart of {pmxcfs} or a change of the clock delays that. If the node is off, {run} {confirm}",
 	},
 	WaitFenceDevice: {
 		reason:     "for the fence device of {nodes}",
-		remedy:     "See {'ha-manager fence status'}. If the node is off, run {confirm}",
+		remedy:     "See {fence status}. If the node is off, {run} {confirm}",
 		ownMessage: true,
 	},
 	WaitConfirmation: {
@@ -183,7 +184,7 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitRecoveryNode: {
 		reason:     "for a node to be recovered to",
-		remedy:     "{'ha-manager explain'} says what excludes each node",
+		remedy:     "{explain} says what excludes each node",
 		ownMessage: true,
 	},
 	WaitRecoveryError: {
@@ -233,15 +234,15 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitFrozen: {
 		reason: "until the LRM of {nodes} is active again",
-		remedy: "Bring {nodes} online, with pve-ha-lrm running. If it stays off, run {confirm}",
+		remedy: "Bring {nodes} online, with pve-ha-lrm running. If it stays off, {run} {confirm}",
 	},
 	WaitDisarmed: {
 		reason: "until HA is armed",
-		remedy: "Run 'ha-manager crm-command arm-ha'",
+		remedy: "{Run} {arm}",
 	},
 	WaitClusterOff: {
 		reason: "until the cluster is started",
-		remedy: "Run {'ha-manager cluster start'}",
+		remedy: "{Run} {cluster start}",
 	},
 }
 
@@ -262,11 +263,11 @@ func (w Wait) String() string {
 	if !known {
 		return fmt.Sprintf("for %.40q", w.For)
 	}
-	return w.expand(text.reason, "")
+	return w.expand(text.reason, "").String()
 }
 
 // Remedy returns what the administrator can do, without a full stop. node is the service's node.
-func (w Wait) Remedy(node string) string {
+func (w Wait) Remedy(node string) remedy.Remedy {
 	text, known := w.text()
 	switch {
 	case !known:
@@ -280,13 +281,13 @@ func (w Wait) Remedy(node string) string {
 }
 
 // expand fills in a text. It limits what it takes from the wait, which may come from a corrupt file.
-func (w Wait) expand(text, here string) string {
+func (w Wait) expand(text, here string) remedy.Remedy {
 	const mostNodes = 32
 	names := w.Names()
-	var quoted, commands []string
+	var quoted, limited []string
 	for _, name := range names[:min(len(names), mostNodes)] {
 		quoted = append(quoted, fmt.Sprintf("'%.64s'", name))
-		commands = append(commands, platform.Command(fmt.Sprintf("%.100s", ConfirmCommand(name))))
+		limited = append(limited, fmt.Sprintf("%.64s", name))
 	}
 	nodes := "the other nodes"
 	if len(quoted) == 1 {
@@ -294,10 +295,14 @@ func (w Wait) expand(text, here string) string {
 	} else if len(quoted) > 1 {
 		nodes = "nodes " + strings.Join(quoted, ", ")
 	}
-	return strings.NewReplacer(
-		"{what}", fmt.Sprintf("%.100s", w.What),
-		"{nodes}", nodes,
-		"{confirm}", strings.Join(commands, " and "),
-		"{here}", here,
-	).Replace(platform.Text(text))
+	return remedy.Named(text, map[string]remedy.Value{
+		"what":          remedy.Text(fmt.Sprintf("%.100s", w.What)),
+		"nodes":         remedy.Text(nodes),
+		"here":          remedy.Text(here),
+		"confirm":       remedy.ConfirmAllOff(limited),
+		"explain":       remedy.ExplainService(""),
+		"fence status":  remedy.FenceStatus(),
+		"arm":           remedy.ArmHA(),
+		"cluster start": remedy.ClusterStart(),
+	})
 }

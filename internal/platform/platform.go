@@ -56,15 +56,21 @@ var ObserverCommands = []string{"doctor", "simulate", "explain", "lint", "histor
 // Command quotes a command that the Perl ha-manager lacks, for advice. In the observer it names the command that the
 // node has, or says where to run it.
 func Command(command string) string {
-	if !inObserver {
-		return "'" + command + "'"
+	line := CommandLine(command)
+	if inObserver && line == command {
+		return "'" + line + "' (on a node with pve-ha-go)"
 	}
+	return "'" + line + "'"
+}
+
+// CommandLine returns the command line that [Command] quotes.
+func CommandLine(command string) string {
 	args, isManager := strings.CutPrefix(command, "ha-manager ")
 	first, _, _ := strings.Cut(args, " ")
-	if isManager && slices.Contains(ObserverCommands, first) {
-		return "'pve-ha-observer " + args + "'"
+	if inObserver && isManager && slices.Contains(ObserverCommands, first) {
+		return "pve-ha-observer " + args
 	}
-	return "'" + command + "' (on a node with pve-ha-go)"
+	return command
 }
 
 // etcdNouns maps each parameter to its value on etcd.

@@ -156,7 +156,7 @@ func (e examination) drain() []finding {
 		return nil
 	}
 	return []finding{found(harmful, subject, "%s: end it with %s first. If that fails, %s lists the manual steps",
-		e.DrainReport().Text, platform.Command(e.Drain.CancelCommand()), platform.Command(e.Drain.ForgetCommand()))}
+		e.DrainReport().Text, platform.Command(e.Drain.CancelCommand()), platform.Command(e.Drain.Forget().Line()))}
 }
 
 // policies warns about the policies that the Perl stack will not carry out. Every policy that

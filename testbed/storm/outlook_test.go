@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/outlook"
-	"pveha/hactl/remedy"
 	"pveha/internal/ha"
+	"pveha/internal/remedy"
 	"pveha/testbed/kit/sample"
 	"pveha/testbed/storm/scenario"
 )

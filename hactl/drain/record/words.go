@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/internal/platform"
+	"pveha/internal/remedy"
 )
 
 // Name returns what the run is, such as "the drain of node2".
@@ -26,49 +26,56 @@ func (r *Record) Position() string {
 	return fmt.Sprintf("%s (%d of %d), phase '%s'", r.Turn.Node, turn, turn+len(r.Left), r.Turn.Phase)
 }
 
-// ResumeCommand returns the command that continues the run.
-func (r *Record) ResumeCommand() string {
+// Resume returns the command that continues the run.
+func (r *Record) Resume() remedy.Command {
 	switch {
 	case r.Canceling || r.State == Drained:
-		return r.CancelCommand()
+		return r.Cancel()
 	case r.Kind == Reboot:
-		return "ha-manager cluster reboot --resume"
+		return remedy.ResumeReboot()
 	}
-	return "ha-manager node drain " + r.Turn.Node
+	return remedy.ResumeDrain(r.Turn.Node)
 }
 
-// CancelCommand returns the command that brings the current node back into service, and ends the run.
-func (r *Record) CancelCommand() string {
+// Cancel returns the command that brings the current node back into service, and ends the run.
+func (r *Record) Cancel() remedy.Command {
 	if r.Kind == Reboot {
-		return "ha-manager cluster reboot --cancel"
+		return remedy.EndReboot()
 	}
-	return "ha-manager node return " + r.Turn.Node
+	return remedy.Return(r.Turn.Node)
 }
 
-// ForgetCommand returns the command that ends the run without the return of its node.
-func (r *Record) ForgetCommand() string { return "ha-manager node return " + r.Turn.Node + " --forget" }
+// Forget returns the command that ends the run without the return of its node.
+func (r *Record) Forget() remedy.Command { return remedy.Forget(r.Turn.Node) }
 
-// Remedy says how to go on with a run that has no driver.
-func (r *Record) Remedy() string {
-	resume, cancel := platform.Command(r.ResumeCommand()), platform.Command(r.CancelCommand())
-	var text string
+// ResumeCommand returns the command line of [Record.Resume].
+func (r *Record) ResumeCommand() string { return r.Resume().Line() }
+
+// CancelCommand returns the command line of [Record.Cancel].
+func (r *Record) CancelCommand() string { return r.Cancel().Line() }
+
+// Remedy says how to go on with a run that is drained or halted. Any other has no remedy.
+func (r *Record) Remedy() remedy.Remedy {
+	var advice remedy.Remedy
 	switch {
+	case r.State != Drained && r.State != Halted:
+		return remedy.Remedy{}
 	case r.State == Drained:
-		return cancel + platform.Text(" brings its {guests} back")
+		return remedy.New("%s brings its {guests} back", r.Cancel())
 	case r.Halt.Paused && r.Canceling:
-		return "Continue with " + resume
+		return remedy.New("Continue with %s", r.Resume())
 	case r.Halt.Paused:
-		return fmt.Sprintf("Continue with %s, or end it with %s", resume, cancel)
+		return remedy.New("Continue with %s, or end it with %s", r.Resume(), r.Cancel())
 	case r.Canceling || r.Turn.Phase == Returning:
-		text = fmt.Sprintf("Remove the cause, then run %s. If that is not possible, %s ends the run as it is",
-			resume, platform.Command(r.ForgetCommand()))
+		advice = remedy.New("Remove the cause, then {run} %s. If that is not possible, %s ends the run as it is", r.Resume(), r.Forget())
 	default:
-		text = fmt.Sprintf("Remove the cause, then run %s, or undo it with %s", resume, cancel)
+		advice = remedy.New("Remove the cause, then {run} %s, or undo it with %s", r.Resume(), r.Cancel())
 	}
 	if len(r.Halt.Acceptable) > 0 {
-		text += ". To go on in spite of it, continue with the option --accept " + strings.Join(r.Halt.Acceptable, ",")
+		names := remedy.Text(strings.Join(r.Halt.Acceptable, ","))
+		advice = advice.And(". To go on in spite of it, continue with the option --accept %s", names)
 	}
-	return text
+	return advice
 }
 
 // Explain returns what the run has done to the HA entry of a guest, if anything.

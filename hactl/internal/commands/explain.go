@@ -14,11 +14,11 @@ import (
 	"pveha/crm/rationale"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/remedy"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/inert"
 	"pveha/internal/platform"
+	"pveha/internal/remedy"
 )
 
 // explainCommand describes "explain".
@@ -71,7 +71,7 @@ func runExplain(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		whole.LastMove = q.History.LastMove(e.SID, e.Node)
 	}
 	whole.RequestState = e.Request
-	whole.Actions = remedy.Actions(strings.Join(whole.sentences(), "\n"))
+	whole.addActions()
 	if p.Flag("json") {
 		return q.Answer.Print(whole)
 	}
@@ -160,15 +160,6 @@ func (e *ExplainReport) text(now time.Time) string {
 	return p.String()
 }
 
-// sentences returns the texts that may name a command, apart from the remedies, which have their own actions.
-func (e *ExplainReport) sentences() []string {
-	all := slices.Concat(e.Because, e.Moves, e.Notes)
-	if e.IfNodeFails != nil {
-		all = append(all, e.IfNodeFails.Text)
-	}
-	return all
-}
-
 // bestFirst returns the master's choice, followed by the other nodes in order of rank. Nodes on which the
 // guest cannot start come last.
 func (e *ExplainReport) bestFirst() []rationale.Verdict {
@@ -217,21 +208,19 @@ func addVerdict(p *cmdline.Page, v rationale.Verdict) {
 
 // addAlarms adds what the LRMs report. The outlook for a lost node replaces the remedy of a delay.
 func (e *ExplainReport) addAlarms(s *snapshot.Snapshot) {
-	var notes []string
+	var advice remedy.Remedy
 	switch d := s.Alarms.Delays[e.SID]; {
 	case !d.Holds() || d.Node != e.Node:
 	case d.IfDown:
-		notes = []string{platform.Sprintf("if its {guest} is down, it waits %s (%s). %s", d.Wait, d.Outlook(s.Now), d.Remedy(d.Node))}
+		advice = remedy.New("if its {guest} is down, it waits %s (%s). %s", remedy.Text(d.Wait.String()), remedy.Text(d.Outlook(s.Now)), d.Remedy(d.Node))
 	default:
 		e.Down = s.Service(e.SID).DownReport()
 		e.Delay, e.outlook = d.Report(), d.Outlook(s.Now)
-		notes = []string{e.Delay.Remedy}
+		advice = d.Remedy(d.Node)
 	}
-	if e.Lost != nil {
-		notes = nil
-	}
-	for i, note := range notes {
-		notes[i] = inert.Line(note)
+	var notes []string
+	if e.Lost == nil && !advice.IsZero() {
+		notes = append(notes, inert.Line(e.Sentence(advice)))
 	}
 	for _, m := range s.Alarms.Misplaced {
 		if m.SID == e.SID {
@@ -241,5 +230,8 @@ func (e *ExplainReport) addAlarms(s *snapshot.Snapshot) {
 	if s.StuckLock != nil {
 		notes = append(notes, s.StuckLockSentence()+". "+s.StuckLock.Remedy)
 	}
-	e.Notes = append(s.WithWait(notes...), e.Notes...)
+	if s.Alarms.Waiting != nil {
+		notes = append(notes, e.Sentence(s.Alarms.Answer.WaitAndRemedy()))
+	}
+	e.Notes = append(notes, e.Notes...)
 }

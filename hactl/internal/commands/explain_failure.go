@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -9,6 +10,7 @@ import (
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/remedy"
 )
 
 // failureOutcome is what "simulate --fail" predicts for a running service if its node fails.
@@ -47,7 +49,8 @@ func (e *ExplainReport) addOutlook(s *snapshot.Snapshot, predictor cli.Predictor
 }
 
 func (e *ExplainReport) noteNoRecovery(problem whatif.Problem) {
-	e.IfNodeFails = &failureOutcome{Problem: problem.Kind, Text: "no automatic recovery: " + problem.Text}
+	why := cmp.Or(problem.Remedy, remedy.Plain(problem.Text))
+	e.IfNodeFails = &failureOutcome{Problem: problem.Kind, Text: e.Sentence(remedy.New("no automatic recovery: %s", why))}
 	if where := nowhere[problem.Kind]; where != "" {
 		e.CorrectLoss(where)
 	}

@@ -15,11 +15,11 @@ import (
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/outlook"
-	"pveha/hactl/remedy"
 	"pveha/hactl/snapshot"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/remedy"
 )
 
 // ExplainReport is the output of "explain". Its additional fields are omitted from the JSON when they are
@@ -30,6 +30,8 @@ type ExplainReport struct {
 	Name         string          `json:"name,omitempty"` // in the configuration of its guest
 	// Actions are the commands in its sentences that the web interface has a button or a panel for.
 	Actions []remedy.Action `json:"actions,omitempty"`
+	// Sentences are those sentences, divided at the commands.
+	Sentences []explainedSentence `json:"sentences,omitempty"`
 	// LastMove is how it came to its node, if the history of this node shows that.
 	LastMove *historyquery.Move `json:"last_move,omitempty"`
 	// Lost is set while its node is lost, and IfNodeFails otherwise.
@@ -76,7 +78,8 @@ type awaitedResource struct {
 func explainPolicies(ctx context.Context, q *cli.Query, base *rationale.Explanation) *ExplainReport {
 	e := &ExplainReport{Explanation: base, now: ha.Epoch(q.Clock.Now().Unix())}
 	if manager, err := q.Quietly().ManagerStatus(ctx); err == nil && manager.Cluster() != nil {
-		e.Notes = append(e.Notes, "the cluster "+(&snapshot.Snapshot{Now: q.Clock.Now(), Manager: manager}).ClusterText())
+		s := &snapshot.Snapshot{Now: q.Clock.Now(), Manager: manager}
+		e.Notes = append(e.Notes, e.Sentence(remedy.New("the cluster %s", s.ClusterState())))
 	}
 	e.addFaults(ctx, q)
 	if guests, err := q.Guests(ctx); err == nil {
