@@ -265,14 +265,16 @@ func (b *browser) text(e element) string {
 }
 
 // clickPointJS is a function that returns the centre of an element, if the element is enabled,
-// is not covered by a mask or a dialog, and has not moved since the last call.
+// is not covered by a mask or a dialog, and has not moved since a call before the last frame. ExtJS
+// learns of scrolling only with that frame, and a grid then ignores the mouse for a moment.
 const clickPointJS = `(e => {
 	e.scrollIntoView({block: 'nearest'});
-	const box = e.getBoundingClientRect(), previous = window.testPoint;
+	const box = e.getBoundingClientRect();
 	const point = window.testPoint = [box.x + box.width / 2, box.y + box.height / 2];
+	requestAnimationFrame(() => { window.drawnPoint = point; });
 	const target = e.closest('.x-form-cb-wrap-inner') ?? e;
 	return !e.closest('.x-item-disabled, .x-btn-disabled') && target.contains(document.elementFromPoint(...point)) &&
-		String(point) === String(previous) && point;
+		String(point) === String(window.drawnPoint) && point;
 })`
 
 // pointAt waits until an element can be clicked, and moves the mouse to it.

@@ -3,9 +3,12 @@
 package e2e
 
 import (
+	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -158,7 +161,26 @@ func (c *cluster) forward(conn net.Conn) {
 	}
 	go func() {
 		defer server.Close()
-		_, _ = io.Copy(server, conn)
+		_ = copyWholeRequests(server, conn)
 	}()
 	_, _ = io.Copy(conn, server)
+}
+
+// copyWholeRequests writes each request at once. Crypt::OpenSSL::RSA of Debian 13 leaves an error in OpenSSL's queue
+// when it verifies a ticket. If the real pveproxy then has to wait for the body, it finds that error and hangs up.
+func copyWholeRequests(server io.Writer, client io.Reader) error {
+	var received bytes.Buffer
+	requests := bufio.NewReader(io.TeeReader(client, &received))
+	for {
+		request, err := http.ReadRequest(requests)
+		if err != nil {
+			return err
+		}
+		if _, err := io.Copy(io.Discard, request.Body); err != nil {
+			return err
+		}
+		if _, err := received.WriteTo(server); err != nil {
+			return err
+		}
+	}
 }

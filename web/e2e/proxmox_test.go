@@ -104,7 +104,7 @@ func (realProxmox) dial(n *bed.Node) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return tls.Client(conn, &tls.Config{RootCAs: trusted, ServerName: n.Name}), nil
+	return tls.Client(conn, &tls.Config{RootCAs: trusted, ServerName: n.Name, DynamicRecordSizingDisabled: true}), nil
 }
 
 // copyTree adds the files of one directory to another.
