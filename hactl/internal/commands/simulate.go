@@ -79,18 +79,26 @@ type Prediction struct {
 	Unchecked string         `json:"unchecked,omitempty"`  // what could not be verified
 	Downtime  *Downtime      `json:"downtime,omitempty"`   // for a reboot or a maintenance
 	SwitchOff *SwitchOff     `json:"switch_off,omitempty"` // for a maintenance
+	Restarted []ha.SID       `json:"restarted,omitempty"`  // the guests that a planned move interrupts
 }
 
 // RatedProblem is a problem of a [Prediction].
 type RatedProblem struct {
 	whatif.Problem
 	Fatal bool `json:"fatal"` // because of it, the event is not survived
+	// Unrelated marks a fault that a guest has already, on a node that the event does not concern.
+	Unrelated bool `json:"unrelated,omitempty"`
 }
 
 func newPrediction(r *whatif.Report) Prediction {
 	p := Prediction{Report: r, Survived: r.Survived(), Summary: headline(r), Unchecked: unchecked(r)}
 	for _, problem := range r.Problems {
-		p.Problems = append(p.Problems, RatedProblem{Problem: problem, Fatal: problem.Kind.Fatal()})
+		p.Problems = append(p.Problems, RatedProblem{Problem: problem, Fatal: problem.Kind.Fatal(), Unrelated: isUnrelated(r, problem)})
+	}
+	for _, change := range r.Services {
+		if isRestarted(r, change) {
+			p.Restarted = append(p.Restarted, change.SID)
+		}
 	}
 	return p
 }
@@ -125,6 +133,9 @@ func reportText(r *whatif.Report, verdict conclusion) string {
 		state := cmp.Or(string(c.State), "not under HA")
 		if c.Lost && c.State == ha.Started && c.To != "" {
 			state += ", but down"
+		}
+		if isRestarted(r, c) {
+			state += ", with a restart"
 		}
 		moves = append(moves, []string{string(c.SID), c.From, cmp.Or(c.To, "nowhere"), state})
 	}
