@@ -27,8 +27,10 @@ func (c *cluster) testRiskPanel(t *testing.T) {
 	b.selectDatacenter()
 	b.open("hago-health")
 	warning := rows("findings", "Warning", "not-survived", "allow one more")
-	b.click(warning)
+	b.await(notice("warning", "Partly protected."))
+	b.await(property("Cannot be recovered").containing("vm:101 (vm101)"))
 	b.screenshot("health")
+	b.click(warning)
 
 	b.click(button("Accept risk"))
 	require.True(t, b.isDisabled(submitButton), "a reason is required")
@@ -63,9 +65,9 @@ func (c *cluster) testRiskPanel(t *testing.T) {
 	b.await(notice("critical", "If node2 and node3 failed now, there would be no quorum"))
 	b.click(cancelButton)
 
-	b.doubleClick(rows("losses", "No", "vm:101 (vm101): cannot be recovered"))
-	b.await(rows("moves", "vm:101", "strict rule 'pin'"))
-	b.await(rows("moves", "ct:200", "started"))
+	b.doubleClick(rows("losses", "No node allowed", "vm:101 (vm101)"))
+	b.await(notedRows("moves", "vm:101", "strict rule 'pin'"))
+	b.await(rows("moves", "ct:200", "Started"))
 	b.screenshot("loss")
 }
 
@@ -251,8 +253,9 @@ func (c *cluster) testPanelsOfAnAuditor(t *testing.T) {
 
 	b.open("hago-maintenance")
 	b.click(rows("nodes", "node3"))
+	b.click(button("More"))
 	require.True(t, b.isDisabled(button("Start maintenance")))
-	b.click(button("Preview"))
+	b.click(button("Preview a maintenance"))
 	b.await(rows("moves", "vm:102"))
 	require.False(t, b.visible(submitButton))
 }

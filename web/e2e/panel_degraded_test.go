@@ -17,6 +17,8 @@ func TestPanelsInADegradedCluster(t *testing.T) {
 	b := c.browser(t, admin)
 	b.selectDatacenter()
 
+	t.Run("Health and Summary follow a disarm", func(*testing.T) { c.followDisarm(b) })
+
 	t.Run("frozen guests are still on their node", func(*testing.T) {
 		c.run(webNode, "ha-manager", "crm-command", "disarm-ha", string(ha.DisarmFreeze), "--wait")
 		b.open("hago-maintenance")
@@ -42,14 +44,24 @@ func TestPanelsInADegradedCluster(t *testing.T) {
 		b.selectDatacenter()
 		b.open("hago-maintenance")
 		b.click(rows("nodes", "node3"))
-		b.click(button("Start maintenance"))
+		b.clickMore("Start maintenance")
 		b.await(notice("warning", "node3 must not be switched off").containing("quorum"))
 		require.False(t, b.visible(notice("good", "")))
 		b.screenshot("maintenance-without-margin")
 		b.submit()
 		b.closeTask("TASK OK")
-		b.await(rows("nodes", "node3", "0 left", "must not be switched off", "quorum"))
+		b.await(notedRows("nodes", "node3", "0 left", " No", "quorum"))
 		b.screenshot("maintenance-done-without-margin")
+	})
+
+	t.Run("Health and Summary after the failover", func(*testing.T) {
+		b.open("summary")
+		b.awaitOnlyTheFailover()
+		b.screenshot("summary-after-failover")
+		b.click(action("Open Health"))
+		b.await(notice("critical", "Not protected."))
+		b.await(property("Would not survive losing").containing("node1, node3").containing("quorum"))
+		b.screenshot("health-after-failover")
 	})
 
 	t.Run("the tab of the lost node says what is unknown", func(*testing.T) {

@@ -11,6 +11,22 @@ func rows(grid string, texts ...string) element {
 	return found
 }
 
+// notedRows is like rows, but includes the notes below each row.
+func notedRows(grid string, texts ...string) element {
+	found := rows(grid) + `.map(row => row.closest('.x-grid-item'))`
+	for _, text := range texts {
+		found = found.containing(text)
+	}
+	return found
+}
+
+// clickMore chooses one of the secondary actions for a node.
+func (b *browser) clickMore(text string) {
+	b.t.Helper()
+	b.click(button("More"))
+	b.click(button(text))
+}
+
 // notice finds a message of a level, such as "critical", in the banner, a panel or a dialog.
 func notice(level, text string) element {
 	return css(".hago-notice.hago-" + level).containing(text)

@@ -102,6 +102,10 @@ func (c *cluster) testLossOfTheMaster(t *testing.T) {
 	b.await(dialog.containing("will run twice").containing("vm:101 (vm101)"))
 	b.click(cancelButton)
 
+	b.open("hago-health")
+	b.await(property("Down now").containing("vm:101 (vm101)"))
+	b.screenshot("master-lost-health")
+
 	b.openGuestTab("vm:101")
 	b.await(notice("warning", "node2").containing("vm:101 (vm101) will be recovered"))
 	b.screenshot("master-lost-guest")
@@ -112,7 +116,7 @@ func (c *cluster) testLossOfTheMaster(t *testing.T) {
 	c.awaitPlace("vm:101", "node1", "node3")
 	t.Logf("vm:101 runs again %d s after the announced time", time.Now().Unix()-announced)
 	c.awaitPlace("ct:200", "node1", "node3")
-	b.awaitGone(css(".hago-notice"))
+	b.awaitOnlyTheFailover()
 }
 
 func (c *cluster) testPanelsWithoutASpareVote(t *testing.T) {
@@ -126,7 +130,7 @@ func (c *cluster) testPanelsWithoutASpareVote(t *testing.T) {
 	b.selectDatacenter()
 	b.open("hago-health")
 	b.click(tab("If a node fails"))
-	b.await(rows("losses", "node3", verdict))
+	b.await(rows("losses", "node3", "Loss of quorum"))
 	b.open("ha-fencing")
 	b.await(rows("nodes", "node3", "No recovery", verdict))
 	b.screenshot("fencing-no-spare-vote")
@@ -180,7 +184,7 @@ func testUrgentBanner(b *browser) {
 	b.do(`const banner = Ext.widget('hagoBanner', {urgentOnly: true, renderTo: Ext.getBody()});
 		banner.source.cancel();
 		window.shownFor = (status) => {
-			banner.showStatus({node: 'node1', time: 1000, quorate: true, services: [], ...status});
+			banner.showStatus({node: 'node1', time: 1000, quorate: true, nodes: [], services: [], ...status});
 			return banner.el.dom.textContent.trim();
 		};
 		window.delayed = (ends) => [{sid: 'vm:1', delay: {reason: 'lock', ends, text: 'it waits for a lock', remedy: 'Wait'}}];`)
@@ -189,6 +193,7 @@ func testUrgentBanner(b *browser) {
 	require.Contains(b.t, eval[string](b, `shownFor({services: delayed('administrator')})`), "vm:1 waits for a lock")
 	require.Contains(b.t, eval[string](b, `shownFor({quorate: false, services: [{sid: 'vm:1'}]})`), "has no quorum")
 	require.Contains(b.t, eval[string](b, `shownFor({lost: [{text: 'node2 is lost', outcomes: [{sids: ['vm:1'], text: 'will be recovered'}]}]})`), "node2 is lost")
-	require.Empty(b.t, eval[string](b, `shownFor({drain: {state: 'running', text: 'the drain of node2 is at check'}})`))
+	require.Contains(b.t, eval[string](b, `shownFor({drain: {state: 'running', text: 'the drain of node2 is at check'}})`), "is at check")
+	require.Empty(b.t, eval[string](b, `shownFor({drain: {state: 'drained', text: 'node2 is drained'}})`))
 	require.Regexp(b.t, `(?s)The drain of node2 is halted.*Open Maintenance`, eval[string](b, `shownFor({drain: {state: 'halted', text: 'the drain of node2 is halted'}})`))
 }

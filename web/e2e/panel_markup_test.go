@@ -79,7 +79,7 @@ func (c *cluster) testMarkupInAnswers(t *testing.T) {
 	b.requireInert(css(".x-tagfield-item"))
 	b.click(css(".x-window .x-tool-close"))
 	b.click(button("Cluster"))
-	b.click(button("Shut down"))
+	b.click(button("Prepare a shutdown"))
 	b.requireInert(rows("stops"))
 	b.click(cancelButton)
 

@@ -72,7 +72,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 	b.click(button("OK"))
 	c.awaitPlace("vm:101", "node1", "node3")
 	c.awaitPlace("ct:200", "node1", "node3")
-	b.awaitGone(css(".hago-notice"))
+	b.awaitOnlyTheFailover()
 
 	target := c.place("vm:101")
 	recovered := "vm:101 (vm101) recovered from node2 to " + target

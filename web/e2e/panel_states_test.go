@@ -17,6 +17,7 @@ func TestPanelsExplainTheirState(t *testing.T) {
 	c.addGuests(map[string]string{"vm:100": "node1"})
 	t.Run("loading and failing", c.testFailingCalls)
 	t.Run("a broken panel", c.testBrokenPanels)
+	t.Run("a click during an update", c.testClickDuringAnUpdate)
 	t.Run("a long history", c.testLongHistory)
 	t.Run("rare alarms", c.testBannerAlarms)
 	t.Run("fence devices", c.testFenceDevicesAreShown)
@@ -61,10 +62,12 @@ func (c *cluster) testFailingCalls(t *testing.T) {
 	b.screenshot("loading")
 	c.run(webNode, "rm", "/run/hold")
 	b.await(component("#losses").containing("Not available."))
+	b.await(notice("warning", "Protection unknown."))
 
 	restore()
 	b.await(rows("losses", "vm:100"))
-	b.awaitGone(css(".hago-notice"))
+	b.awaitGone(notice("warning", "Cannot load"))
+	b.awaitGone(notice("warning", "could not be checked"))
 }
 
 func (c *cluster) testBrokenPanels(t *testing.T) {

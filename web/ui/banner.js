@@ -155,7 +155,7 @@
 
         dock: 'top',
 
-        // For a page that is not about HA: only lost nodes, work on the whole cluster, and what needs an administrator.
+        // For a page that is not about HA: only failovers, the state of the whole cluster, and what needs an administrator.
         urgentOnly: false,
 
         initComponent: function () {
@@ -186,6 +186,8 @@
                 ...(status.lost ?? []).map((loss) => lossNotice(loss, context)),
                 runNotice(status, context.onDone),
                 PVEHAGo.shutdownNotice(status, context.onDone),
+                PVEHAGo.disarmNotice(status, context),
+                PVEHAGo.failoverNotice(status),
                 ...otherNotices(status, context).filter(isShown),
             ]);
         },

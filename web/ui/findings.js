@@ -17,8 +17,9 @@
         return html`${verdict}, ${secondary(`checked on ${node} at ${format.time(time)}`)}`;
     };
 
-    // Returns the grid for the route `path`, and adds its source to a page.
-    PVEHAGo.findingsGrid = (page, path, config) => {
+    // Returns the grid for the route `path`, and adds its source to a page. `answer` is an optional component that
+    // shows the same report.
+    PVEHAGo.findingsGrid = (page, path, { answer, ...config }) => {
         const reload = () => page.reload();
         const remedyOf = (finding) => PVEHAGo.remedy(finding, reload, page.up('panel')?.itemId);
         const remedyCell = (finding) => {
@@ -60,8 +61,9 @@
         page.addSource({
             path,
             subject: 'the findings',
-            grids: [grid],
+            grids: [grid, answer].filter(Boolean),
             onData: (report) => {
+                answer?.showReport(report);
                 grid.setRows(report.findings);
                 grid.down('#result').setHtml(encode(resultOf(report)));
             },

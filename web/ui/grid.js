@@ -7,6 +7,9 @@
 {
     const { badge, encode, format, permits } = PVEHAGo;
 
+    // The time from the press of a mouse button in which a click or a double click is completed.
+    const clickMilliseconds = 700;
+
     const extColumn = ({ cell: _cell, sortBy, text, ...config }, index) => ({
         text: text && gettext(text),
         menuDisabled: true,
@@ -75,6 +78,7 @@
             this.on('selectionchange', () => this.updateButtons());
             this.on('itemdblclick', (_view, record) => this.onOpen(record.data.row));
             this.on('itemclick', this.onItemClick, this);
+            this.on('beforeitemmousedown', () => this.holdRows());
         },
 
         onOpen: function (row) {
@@ -116,6 +120,25 @@
                 return;
             }
             this.shownContent = content;
+            this.nextRows = { records, whenEmpty };
+            this.showNextRows();
+        },
+
+        // A browser drops a click whose element has been replaced since the button was pressed.
+        holdRows: function () {
+            clearTimeout(this.holdTimer);
+            this.holdTimer = setTimeout(() => {
+                this.holdTimer = undefined;
+                this.showNextRows();
+            }, clickMilliseconds);
+        },
+
+        showNextRows: function () {
+            if (!this.nextRows || this.holdTimer || this.destroyed) {
+                return;
+            }
+            const { records, whenEmpty } = this.nextRows;
+            this.nextRows = undefined;
 
             const selected = this.selectedRow();
             this.getView().emptyText = `<div class="x-grid-empty">${encode(whenEmpty)}</div>`;

@@ -1,26 +1,42 @@
-// Datacenter > HA > Health: the findings of `doctor`, whether the loss of each node would be survived, and the accepted
-// risks. Each has a tab, because a small window has no room for two of them.
+// Datacenter > HA > Health: whether the guests are protected. Below that answer are the findings of `doctor`, the loss of
+// each node, and the accepted risks. Each has a tab, because a small window has no room for two of them.
 {
     const { allNodes, badge, encode, fields, format, lines, secondary } = PVEHAGo;
 
     const lossesTitle = 'If a node fails';
 
-    const destinations = (loss) => {
-        const guests = new Map();
-        for (const { sid, to } of loss.services.filter(({ from, to, lost }) => to && to !== from && !lost)) {
-            guests.set(to, [...(guests.get(to) ?? []), sid]);
-        }
-        const moves = [...guests.keys()]
-            .sort()
-            .map((node) => `${format.some(guests.get(node).map(format.guest), 3)} to ${node}`);
-        const blockers = loss.problems.filter((problem) => problem.fatal);
-        return lines([
-            blockers.length > 0 && format.withNames([blockers[0].sid, blockers[0].text].filter(Boolean).join(': ')),
-            blockers.length > 1 && `and ${format.count(blockers.length - 1, 'more problem')}`,
-            moves.join('; ') || (loss.survived && 'Nothing to recover'),
-            loss.unchecked && secondary(`Not checked: ${loss.unchecked}`),
-        ]);
+    const guestList = (sids) => format.some([...new Set(sids)].map(format.guest), 3);
+
+    const destinations = ({ services }) => {
+        const moves = services.filter(({ from, to, lost }) => to && to !== from && !lost);
+        const targets = [...new Set(moves.map(({ to }) => to))].sort(format.compare);
+        const guestsTo = (node) => guestList(moves.filter(({ to }) => to === node).map(({ sid }) => sid));
+        return targets.length > 0 ? lines(targets.map((node) => `${guestsTo(node)} to ${node}`)) : '-';
     };
+
+    // The dialog Details has the full reasons.
+    const obstacles = ({ problems }) => {
+        const fatal = problems.filter((problem) => problem.fatal);
+        const describe = (kind) => {
+            const sids = fatal.filter((problem) => problem.kind === kind && problem.sid).map(({ sid }) => sid);
+            return [PVEHAGo.problemLabel(kind), secondary(guestList(sids))];
+        };
+        return fatal.length > 0 ? lines([...new Set(fatal.map(({ kind }) => kind))].flatMap(describe)) : '-';
+    };
+
+    // What the answer depends on, as far as the status shows it. An ordinary start or migration is not part of it.
+    const situationOf = ({ quorate, master, fencing, cluster, nodes, services, lost = [], faults = [] }) => [
+        quorate,
+        master?.state,
+        fencing.state,
+        cluster?.phase,
+        nodes.map(({ state, online }) => [state, online]),
+        services.length,
+        services.filter(({ running, guarded }) => running && guarded === false).length,
+        services.filter(({ crm_state: state }) => state === 'error').length,
+        lost.map((loss) => loss.needs_administrator),
+        faults.length,
+    ];
 
     const showLoss = (nodes) =>
         Ext.widget('hagoPrediction', {
@@ -46,8 +62,14 @@
         extend: 'PVEHAGo.Page',
         xtype: 'hagoHealth',
 
+        statusInterval: 5,
+
+        // In a small window the page scrolls, so that the tabs keep some rows.
+        scrollable: 'y',
+
         build: function () {
-            const findings = PVEHAGo.findingsGrid(this, 'doctor', { title: 'Findings' });
+            const answer = Ext.widget('hagoProtection', { onDone: () => this.reload() });
+            const findings = PVEHAGo.findingsGrid(this, 'doctor', { title: 'Findings', answer });
             const losses = this.lossesGrid();
             this.addSource({
                 path: 'simulate',
@@ -59,7 +81,12 @@
                 },
             });
             const risks = PVEHAGo.backend === 'observer' ? [] : [PVEHAGo.risksGrid(this)];
-            return [{ xtype: 'tabpanel', flex: 1, border: false, items: [findings, losses, ...risks] }];
+            const items = [findings, losses, ...risks];
+            return [answer, { xtype: 'tabpanel', flex: 1, minHeight: 240, border: false, items }];
+        },
+
+        onStatus: function (status) {
+            this.reloadAfterChange(situationOf(status));
         },
 
         lossesGrid: function () {
@@ -68,6 +95,7 @@
                 title: lossesTitle,
                 whenEmpty: 'No node is online.',
                 keyOf: (loss) => loss.failed[0],
+                notesOf: ({ unchecked }) => unchecked && badge('unknown', format.prose(`not checked: ${unchecked}`)),
                 tbar: [
                     this.reloadButton(),
                     '-',
@@ -86,7 +114,8 @@
                         width: 85,
                         cell: (loss) => (loss.survived && loss.services.length > 0 ? `${loss.seconds} s` : '-'),
                     },
-                    { text: 'Guests', flex: 1, cellWrap: true, cell: destinations },
+                    { text: 'Would move', flex: 3, cellWrap: true, cell: destinations },
+                    { text: 'Obstacle', flex: 2, cellWrap: true, cell: obstacles },
                 ],
             });
         },

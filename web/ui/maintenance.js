@@ -16,17 +16,28 @@
         return lines([`${row.moved} moved, ${row.present} left`, bar]);
     };
 
-    const verdictOf = ({ prediction, turn, ...row }) => {
+    const verdictOf = ({ prediction, ...row }) => {
         if (!needsVerdict(row)) {
-            return secondary(turn);
+            return '-';
         }
         if (!prediction) {
             return badge('busy', 'Checking...');
         }
         if (prediction.error) {
-            return badge('unknown', `It is not known whether it can be switched off: ${prediction.error}`);
+            return badge('unknown', 'Unknown');
         }
-        return PVEHAGo.switchOffVerdict(prediction.switch_off);
+        if (!prediction.switch_off.possible) {
+            return badge('warning', 'No');
+        }
+        return row.present > 0 ? badge('busy', 'Not yet') : badge('good', 'Yes');
+    };
+
+    const verdictReasons = ({ prediction, isShutDown }) => {
+        if (!prediction || prediction.error) {
+            return format.prose(prediction?.error);
+        }
+        const { summary, reasons } = prediction.switch_off;
+        return lines([isShutDown && summary, ...reasons].map(format.prose));
     };
 
     // Says where a node is in a reboot of the cluster.
@@ -39,16 +50,16 @@
 
     const guestProgress = (guest) => {
         if (guest.isOutside) {
-            return badge('warning', 'Still runs there, because it is not in HA. Drain moves it too.');
+            return badge('warning', 'Still runs there');
         }
         if (guest.target) {
             return badge('busy', `Moving to ${guest.target}`);
         }
         if (guest.obstacle) {
-            return badge('critical', format.capitalized(format.withNames(guest.obstacle)));
+            return badge('critical', 'Cannot move');
         }
         if (guest.delay) {
-            return badge('warning', format.capitalized(format.withNames(guest.delay.text)));
+            return badge('warning', 'Waiting');
         }
         if (hasMoved(guest)) {
             return badge('good', `Moved; returns to ${guest.maintenance_node} afterwards`);
@@ -57,6 +68,13 @@
             return badge('warning', 'Stays on its node, and may be running');
         }
         return guest.crm_state === 'stopped' ? badge('off', 'Stays on its node') : badge('warning', 'Not moved yet');
+    };
+
+    const guestReason = ({ isOutside, target, obstacle, delay }) => {
+        if (isOutside) {
+            return 'It is not in HA, so only a drain moves it.';
+        }
+        return !target && format.prose(obstacle ?? delay?.text);
     };
 
     // Opens the HA tab of a guest on its list of nodes, which says why each of them cannot take the guest.
@@ -93,22 +111,17 @@
                 flex: 1,
                 whenEmpty: 'This node is not part of a cluster.',
                 keyOf: ({ node }) => node,
+                notesOf: verdictReasons,
                 tbar: [
-                    {
-                        text: 'Preview',
-                        isDefault: true,
-                        onRow: ({ node }) => Ext.widget(PVEHAGo.maintenancePreview(node)),
-                    },
-                    '-',
                     ...PVEHAGo.nodeButtons(() => this.reload()),
                     '->',
                     { text: 'Cluster', iconCls: 'fa fa-power-off', menu: this.clusterMenu() },
                 ],
                 columns: [
                     { text: 'Node', width: 100, cell: ({ node }) => node, sortBy: ({ node }) => node },
-                    { text: 'Status', width: 185, cell: nodeState },
+                    { text: 'Status', flex: 1, cell: (row) => lines([nodeState(row), secondary(row.turn)]) },
                     { text: 'HA guests', width: 140, cell: guestsOf },
-                    { text: 'Details', flex: 1, cellWrap: true, cell: verdictOf },
+                    { text: 'May be switched off', flex: 1, cell: verdictOf },
                 ],
             });
         },
@@ -128,7 +141,7 @@
                     handler: () => PVEHAGo.rebootCluster(onlineNodes(), reload),
                 },
                 {
-                    text: 'Shut down',
+                    text: 'Prepare a shutdown',
                     iconCls: 'fa fa-power-off',
                     changes: PVEHAGo.shutdownPrivileges,
                     handler: () => PVEHAGo.shutDownCluster(reload),
@@ -149,6 +162,7 @@
                 title: 'Affected guests',
                 whenEmpty: 'No guest is affected by maintenance.',
                 keyOf: ({ sid }) => sid,
+                notesOf: guestReason,
                 onOpen: (guest) => guest.isOutside || showGuest(guest),
                 columns: [
                     { text: 'Guest', width: 180, cell: ({ sid }) => format.guest(sid), sortBy: ({ sid }) => sid },

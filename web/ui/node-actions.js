@@ -11,6 +11,13 @@
         previewParams: { maintenance: node },
     });
 
+    const previewReboot = (node) =>
+        Ext.widget('hagoPrediction', {
+            heading: `Reboot of ${node} without a drain`,
+            help: 'tasks/maintenance.md#reboot-a-node',
+            previewParams: { reboot: node },
+        });
+
     const startMaintenance = (node, onDone) =>
         taskDialog(onDone, {
             ...maintenancePreview(node),
@@ -105,24 +112,9 @@
         return badge('critical', absences[row.state] ?? 'Offline');
     };
 
-    // The buttons for a row of `nodeRows`. `onDone` is called after each change.
-    const nodeButtons = (onDone) => [
-        {
-            text: 'Drain',
-            iconCls: 'fa fa-sign-out',
-            tooltip: 'Move all guests away, in HA or not, and check that the node may be switched off',
-            changes: drainPrivileges,
-            enabledFor: (row) => isUp(row) && (!row.isAnyRun || row.run?.state === 'drained'),
-            onRow: ({ node }) => drainNode(node, onDone),
-        },
-        {
-            text: 'Return',
-            iconCls: 'fa fa-sign-in',
-            changes: drainPrivileges,
-            enabledFor: ({ run }) => run?.kind === 'drain',
-            onRow: ({ run }) => returnNode(run, onDone),
-        },
-        '-',
+    const isOnlyInMaintenance = (row) => (row.requested || row.queued) && !row.run;
+
+    const secondaryActions = (onDone) => [
         {
             text: 'Start maintenance',
             iconCls: 'fa fa-wrench',
@@ -134,10 +126,42 @@
         {
             text: 'End maintenance',
             changes: true,
-            enabledFor: (row) => (row.requested || row.queued) && !row.run,
+            enabledFor: isOnlyInMaintenance,
             onRow: ({ node }) => endMaintenance(node, onDone),
+        },
+        '-',
+        { text: 'Preview a maintenance', onRow: ({ node }) => Ext.widget(maintenancePreview(node)) },
+        { text: 'Preview a reboot', iconCls: 'fa fa-undo', onRow: ({ node }) => previewReboot(node) },
+        '-',
+        {
+            text: 'Watchdog drill',
+            iconCls: 'fa fa-bolt',
+            changes: ['Sys.Console', 'Sys.PowerMgmt'],
+            onRow: ({ node }) => PVEHAGo.watchdogDrill(node),
         },
     ];
 
-    Object.assign(PVEHAGo, { maintenancePreview, endMaintenance, hasMoved, isUp, nodeRows, nodeState, nodeButtons });
+    // The buttons for a row of `nodeRows`. `onDone` is called after each change.
+    const nodeButtons = (onDone) => [
+        {
+            text: 'Drain',
+            iconCls: 'fa fa-sign-out',
+            tooltip: 'Move all guests away, in HA or not, and check that the node may be switched off',
+            isDefault: true,
+            changes: drainPrivileges,
+            enabledFor: (row) => isUp(row) && (!row.isAnyRun || row.run?.state === 'drained'),
+            onRow: ({ node }) => drainNode(node, onDone),
+        },
+        {
+            text: 'Return',
+            iconCls: 'fa fa-sign-in',
+            tooltip: 'End the drain or the maintenance, and bring the guests back',
+            changes: drainPrivileges,
+            enabledFor: (row) => row.run?.kind === 'drain' || isOnlyInMaintenance(row),
+            onRow: ({ node, run }) => (run ? returnNode(run, onDone) : endMaintenance(node, onDone)),
+        },
+        { text: 'More', menu: secondaryActions(onDone) },
+    ];
+
+    Object.assign(PVEHAGo, { endMaintenance, hasMoved, isUp, nodeRows, nodeState, nodeButtons });
 }

@@ -1,6 +1,6 @@
 // The HA tab of a node: its stack, its watchdog, whether it may go down, and the findings of `doctor` on that node.
 {
-    const { badge, caution, encode, fields, format, html, lines, paragraph, properties, request, secondary } = PVEHAGo;
+    const { badge, encode, format, html, lines, properties, secondary } = PVEHAGo;
 
     const stacks = { 'pve-ha-go': 'pve-ha-go', perl: 'Perl (pve-ha-manager)' };
 
@@ -28,31 +28,6 @@
         }
         return `Ended after ${alive.toFixed(1)} to ${gone.toFixed(1)} s, at ${format.time(began)}`;
     };
-
-    const drill = (node) =>
-        PVEHAGo.taskDialog(undefined, {
-            heading: `Watchdog drill on ${node}`,
-            submitText: 'Reset the node',
-            help: 'tasks/watchdog.md#the-drill',
-            fields: [
-                caution(
-                    `The watchdog resets ${node} without a shutdown. Whatever else it serves, such as storage, is gone ` +
-                        'until it has booted, and data that is not on its disks yet is lost.',
-                ),
-                paragraph('The drill is refused while guests run there. This tab shows the result after the boot.'),
-                fields.safeguard(node),
-            ],
-            submit() {
-                return request('POST', `nodes/${encodeURIComponent(node)}/drill`, this.parameters());
-            },
-        });
-
-    const previewReboot = (node) =>
-        Ext.widget('hagoPrediction', {
-            heading: `Reboot of ${node} without a drain`,
-            help: 'tasks/maintenance.md#reboot-a-node',
-            previewParams: { reboot: node },
-        });
 
     Ext.define('PVEHAGo.Node', {
         extend: 'PVEHAGo.Page',
@@ -85,17 +60,7 @@
         },
 
         actionsToolbar: function () {
-            const more = [
-                { text: 'Preview a reboot', iconCls: 'fa fa-undo', onRow: ({ node }) => previewReboot(node) },
-                {
-                    text: 'Watchdog drill',
-                    iconCls: 'fa fa-bolt',
-                    changes: ['Sys.Console', 'Sys.PowerMgmt'],
-                    onRow: ({ node }) => drill(node),
-                },
-            ];
-            const items = [...PVEHAGo.nodeButtons(() => this.reload()), '->', { text: 'More', menu: more }];
-            const toolbar = Ext.widget('toolbar', { items });
+            const toolbar = Ext.widget('toolbar', { items: PVEHAGo.nodeButtons(() => this.reload()) });
             this.updateButtons = PVEHAGo.bindButtons(toolbar, () => this.row);
             return toolbar;
         },
@@ -111,16 +76,7 @@
             ]);
             this.updateButtons();
             this.showOverview();
-            this.reloadAfterChange(`${this.row?.state} ${this.row?.online} ${this.row?.run?.state}`);
-        },
-
-        // The findings and the watchdog are not polled often, and a drain or a reboot outdates them.
-        reloadAfterChange: function (state) {
-            const hasChanged = this.lastState !== undefined && this.lastState !== state;
-            this.lastState = state;
-            if (hasChanged) {
-                this.reload();
-            }
+            this.reloadAfterChange([this.row?.state, this.row?.online, this.row?.run?.state]);
         },
 
         // Returns what `describe` makes of an answer, or why there is none.

@@ -74,6 +74,16 @@
             }
         },
 
+        // For data that is too expensive to poll often. `state` is the part of the status whose change outdates it.
+        reloadAfterChange: function (state) {
+            const text = JSON.stringify(state);
+            const hasChanged = this.lastState !== undefined && this.lastState !== text;
+            this.lastState = text;
+            if (hasChanged) {
+                this.reload();
+            }
+        },
+
         reloadButton: function () {
             const iconCls = 'fa fa-refresh';
             const handler = async (button) => {

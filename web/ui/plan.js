@@ -11,7 +11,7 @@
 
     const wayOf = ({ way, copies, blocked }) => {
         if (blocked) {
-            return badge('critical', format.capitalized(format.withNames(blocked)));
+            return badge('critical', 'Blocked');
         }
         const level = way === 'live' ? 'good' : 'note';
         return badge(level, `${ways[way] ?? format.label(way)}${copies ? ', with a copy of its disks' : ''}`);
@@ -63,6 +63,7 @@
                 border: true,
                 height: 220,
                 whenEmpty: 'No guest has to move.',
+                notesOf: ({ blocked }) => format.prose(blocked),
                 columns: [
                     { text: 'Node', width: 100, cell: ({ node }) => node },
                     { text: 'Guest', width: 190, cell: ({ sid }) => format.guest(sid), sortBy: ({ sid }) => sid },

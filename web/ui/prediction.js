@@ -5,28 +5,55 @@
 
     const levelOf = (problem) => (problem.fatal ? 'critical' : 'note');
 
+    const isBlocked = (row) => row.problems.some((problem) => problem.fatal);
+
     // Returns one row for each guest that moves or has a problem, those that are blocked first.
     const guestRows = (report) => {
-        const rows = new Map(report.services.map((change) => [change.sid, { ...change, problems: [] }]));
-        for (const problem of report.problems.filter(({ sid }) => sid)) {
+        const restarted = new Set(report.restarted);
+        const rowOf = (change) => ({ ...change, isRestarted: restarted.has(change.sid), problems: [] });
+        const rows = new Map(report.services.map((change) => [change.sid, rowOf(change)]));
+        for (const problem of report.problems.filter(({ sid, unrelated }) => sid && !unrelated)) {
             if (!rows.has(problem.sid)) {
                 rows.set(problem.sid, { sid: problem.sid, problems: [] });
             }
             rows.get(problem.sid).problems.push(problem);
         }
-        const isBlocked = (row) => row.problems.some((problem) => problem.fatal);
         return [...rows.values()].sort((a, b) => isBlocked(b) - isBlocked(a));
     };
 
+    const problemLabels = {
+        'no-quorum': 'Loss of quorum',
+        disarmed: 'HA is disarmed',
+        'no-node': 'No node allowed',
+        'no-proof': 'Needs a confirmation',
+        'no-storage': 'Loss of storage',
+        memory: 'Too little memory',
+        down: 'Down already',
+        'outside-ha': 'Outside HA',
+        detour: 'Starts after a failed attempt',
+        replica: 'Starts from a replica',
+        unknown: 'Not checked',
+        better: 'Better with pve-ha-go',
+    };
+
+    PVEHAGo.problemLabel = (kind) => problemLabels[kind] ?? format.label(kind);
+
     const outcome = (row) => {
-        if (row.problems.length > 0) {
-            return lines(row.problems.map((problem) => badge(levelOf(problem), format.withNames(problem.text))));
+        const problems = new Map(row.problems.map((problem) => [PVEHAGo.problemLabel(problem.kind), levelOf(problem)]));
+        const badges = [...problems].map(([label, level]) => badge(level, label));
+        if (row.isRestarted) {
+            return lines([badge('note', 'Restarted'), ...badges]);
         }
-        if (row.lost) {
-            return badge('critical', 'down');
+        if (badges.length > 0) {
+            return lines(badges);
         }
-        const isMovedContainer = row.sid.startsWith('ct:') && row.state === 'started' && row.to !== row.from;
-        return isMovedContainer ? badge('note', 'restarted') : badge('good', row.state);
+        return row.lost ? badge('critical', 'Down') : badge('good', format.label(row.state));
+    };
+
+    const unrelatedNotice = ({ problems }) => {
+        const { size } = new Set(problems.filter(({ unrelated }) => unrelated).map(({ sid }) => sid));
+        const text = `This does not affect ${format.count(size, 'guest')} with a fault on another node. See HA > Health.`;
+        return size > 0 && { level: 'note', text };
     };
 
     const reasonLines = (reasons) => lines(reasons.map((reason) => format.prose(reason)));
@@ -62,6 +89,7 @@
                 border: true,
                 height: 260,
                 whenEmpty: 'No guest would move.',
+                notesOf: ({ problems }) => reasonLines(problems.map(({ text }) => text)),
                 columns: [
                     { text: 'Guest', width: 180, cell: (row) => format.guest(row.sid), sortBy: (row) => row.sid },
                     { text: 'From', width: 100, cell: (row) => row.from ?? '-' },
@@ -78,6 +106,7 @@
             this.notices.setNotices('result', [
                 ...headlines(report),
                 ...general.map((problem) => ({ level: levelOf(problem), text: reasonLines([problem.text]) })),
+                unrelatedNotice(report),
                 report.unchecked && { level: 'note', text: `Not checked: ${report.unchecked}.` },
             ]);
             this.moves.setRows(guestRows(report));

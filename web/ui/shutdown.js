@@ -28,7 +28,7 @@
     const shutDownCluster = (onDone) => {
         const stops = stopsGrid();
         const dialog = taskDialog(onDone, {
-            heading: 'Shut the cluster down',
+            heading: 'Prepare a shutdown of the cluster',
             submitText: 'Stop all HA guests',
             help: 'tasks/shutdown.md',
             width: 700,
