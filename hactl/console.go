@@ -12,6 +12,7 @@ import (
 
 	"pveha/crm/pve"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/commands"
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
@@ -46,8 +47,8 @@ func Main(environment func() (cli.Env, func(), error)) int {
 func WithConsole(call func(context.Context, Stdio) int) int {
 	debug.SetGCPercent(heapGrowth)
 	debug.SetMemoryLimit(heapLimit)
-	_ = process.NoCoreDumps()               // for the passwords in fence.cfg; it fails only without /proc
-	if os.Getenv("PVE_HA_BUTTONS") == "1" { // the output is the log of a task in the web interface
+	_ = process.NoCoreDumps()                    // for the passwords in fence.cfg; it fails only without /proc
+	if os.Getenv(commands.TaskVariable) == "1" { // the output is the log of a task in the web interface
 		remedy.UseButtons()
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)

@@ -123,7 +123,7 @@ func (d *driver) runPhase(ctx context.Context) error {
 	}
 	d.nextTurn()
 	if r := d.run; r.Options.Step && r.State == record.Running {
-		return pause(r.Done[len(r.Done)-1] + " has had its turn, and --step waits for your own checks")
+		return pause(r.Done[len(r.Done)-1] + " has had its turn, and the run waits for your own checks")
 	}
 	return nil
 }

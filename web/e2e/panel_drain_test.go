@@ -69,7 +69,7 @@ func (c *cluster) testMaintenancePanel(t *testing.T) {
 	require.Equal(t, "node2", c.place("ct:200"), "the preview moves nothing")
 
 	b.submit()
-	b.closeTask("still running there, outside HA: vm:300")
+	b.closeTask("still running there, outside HA: vm:300 (vm300); \"Drain\" in HA > Maintenance")
 	b.await(notedRows("nodes", "node2", "In maintenance", "2 moved, 0 left", " No", "vm:300"))
 	b.await(rows("guests", "vm:300", "Still runs there"))
 	b.await(rows("guests", "ct:200", "returns to node2"))
@@ -138,6 +138,8 @@ func (c *cluster) testDrainFromTheNodeTab(t *testing.T) {
 	b.await(notice("good", "Nothing blocks this plan"))
 	b.screenshot("drain-plan")
 	b.submit()
+	b.await(taskWindow.containing("vm:101 (vm101) is shut down").containing("vm:300 (vm300) has moved"))
+	b.screenshot("drain-log")
 	b.closeTask("TASK OK")
 	require.Empty(t, c.place("vm:101"))
 	require.Contains(t, []string{"node1", "node3"}, c.place("vm:300"))
@@ -203,6 +205,7 @@ func (c *cluster) testClusterShutdown(t *testing.T) {
 	b.requireEnterIsHarmless("timeout", "300")
 	b.screenshot("shutdown")
 	b.submit()
+	b.requireLogWithoutCommands(c.client(t, admin))
 	b.closeTask("The nodes can be switched off in any order")
 	require.Empty(t, c.place("vm:101"))
 	isShutDown := notice("warning", "Shut down by "+string(admin)+" at ").containing("The nodes can be switched off.")
@@ -255,6 +258,7 @@ func TestPanelsRebootTheCluster(t *testing.T) {
 		}
 		b.await(notice("good", "Nothing blocks this plan"))
 		b.submit()
+		b.requireLogWithoutCommands(c.client(t, admin))
 		b.closeTask("TASK ERROR: the reboot of the cluster is halted")
 		b.await(notice("critical", "halted").containing("vm:300"))
 		b.await(rows("nodes", "node3", "Waits for its reboot"))
@@ -287,6 +291,7 @@ func TestPanelsRebootTheCluster(t *testing.T) {
 	require.Equal(t, []string{"node2", "node3", webNode}, c.reboots())
 	log := string(c.client(t, admin).get("/nodes/" + webNode + "/tasks/" + upid + "/log").Data)
 	require.Contains(t, log, "the run has not ended")
+	require.NotContains(t, log, "ha-manager")
 	require.Contains(t, log, "TASK WARNINGS: 1")
 	require.Equal(t, "node2", c.place("vm:300"))
 

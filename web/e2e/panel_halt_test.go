@@ -17,6 +17,13 @@ func (b *browser) shownTask() string {
 	return eval[string](b, `Ext.ComponentQuery.query('proxmoxTaskViewer')[0].upid`)
 }
 
+// requireLogWithoutCommands waits for the end of the task whose window is open.
+func (b *browser) requireLogWithoutCommands(cl *client) {
+	b.t.Helper()
+	_, log := cl.awaitTask(b.shownTask())
+	require.NotContains(b.t, log, "ha-manager")
+}
+
 // requireEnterIsHarmless checks a dialog that has just opened. It presses Enter in a field while the dialog could be submitted.
 func (b *browser) requireEnterIsHarmless(name, text string) {
 	b.t.Helper()
@@ -80,12 +87,15 @@ func TestPanelsHaltAReboot(t *testing.T) {
 	b.click(action("Resume"))
 	b.click(field("step"))
 	b.submit()
+	upid = b.shownTask()
 	b.closeTask("")
 	b.click(action("Halt"))
 	b.submit()
 	b.closeTask("TASK OK")
 	b.await(halted)
 	b.screenshot("reboot-paused")
+	exitStatus, log = cl.awaitTask(upid)
+	require.Equal(t, "WARNINGS: 1", exitStatus, "a pause is no error\n%s", log)
 	require.False(t, decode[struct{ Run struct{ Step bool } }](t, cl.get(prefix+"/drain")).Run.Step)
 	require.NoError(t, c.Ledger.SetBehaviour("vm:102", ""))
 	b.click(action("Cancel"))

@@ -20,12 +20,19 @@
         return badge(level, parts.filter(Boolean).join(', '));
     };
 
-    const failoverOf = ({ actions, fencing, unguarded, lost, if_node_fails: outcome }) => {
+    // An explanation has the parts of those clauses that name a command.
+    const sentenceOf = (clause, { actions, sentences: divided = [] } = {}) => {
+        const parts = divided.find(({ text }) => text === clause)?.parts;
+        return remedy({ remedy: clause, actions, parts }).text;
+    };
+
+    const failoverOf = (explanation) => {
+        const { fencing, unguarded, lost, if_node_fails: outcome } = explanation;
         if (lost) {
             return undefined;
         }
         if (outcome) {
-            const text = remedy({ remedy: outcome.text, actions }).text;
+            const text = sentenceOf(outcome.text, explanation);
             return outcome.problem ? badge(outcome.recovered ? 'warning' : 'critical', text) : text;
         }
         if (unguarded) {
@@ -47,16 +54,19 @@
     // The first reason of a started guest only repeats its state.
     const reasonsToStay = ({ because, state }) => (state === 'started' ? because.slice(1) : because);
 
-    const sentences = (clauses, actions) => lines(clauses.map((clause) => remedy({ remedy: clause, actions }).text));
+    const sentences = (clauses, explanation) => lines(clauses.map((clause) => sentenceOf(clause, explanation)));
 
     const summary = (explanation, lastMove) => {
-        const { actions, moves, notes, delay, health, policies = [], after = [] } = explanation;
+        const { moves, notes, delay, health, policies = [], after = [] } = explanation;
         const describePolicy = ({ policy, type, rests }) => [`${policy} (${type})`, rests].filter(Boolean).join(': ');
         return properties([
             ['State', stateOf(explanation)],
-            ['Why it is here', sentences([lastMoveOf(explanation, lastMove), ...reasonsToStay(explanation)], actions)],
+            [
+                'Why it is here',
+                sentences([lastMoveOf(explanation, lastMove), ...reasonsToStay(explanation)], explanation),
+            ],
             ['If its node fails', failoverOf(explanation)],
-            ['What would move it', sentences(moves, actions)],
+            ['What would move it', sentences(moves, explanation)],
             ['Policies', lines(policies.map(describePolicy))],
             ['Starts after', format.some(after.map(({ sid }) => format.guest(sid)))],
             ['Health check', [health?.verdict, health?.reason].filter(Boolean).join(': ')],
@@ -64,7 +74,7 @@
                 'Notes',
                 sentences(
                     notes.filter((note) => note !== delay?.remedy),
-                    actions,
+                    explanation,
                 ),
             ],
         ]);

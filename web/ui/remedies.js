@@ -1,7 +1,7 @@
 // Turns the remedies of `ha-manager` into buttons.
 //
-// A remedy comes with `actions`, one for each command in its text that the web interface can replace. Where the user
-// may use that replacement, the text names it instead of the command.
+// A remedy comes with `actions`, one for each command that the web interface can replace, and with its text in `parts`.
+// Where the user may use a replacement, the part for that command names it instead.
 {
     const { backend, confirmNodeIsOff, format, mayChange, permits } = PVEHAGo;
 
@@ -59,6 +59,10 @@
         resume: ({ node, here }) => (node ? mayDrain() : mayReboot()) && buttonIn('hago-maintenance', 'Resume', here),
         'cancel-reboot': ({ here }) => mayDrain() && buttonIn('hago-maintenance', 'Cancel', here),
         'return-node': ({ here }) => mayDrain() && buttonIn('hago-maintenance', 'Return', here),
+        'drain-node': ({ node, onDone }) =>
+            mayDrain() && button(`Drain ${node}`, () => PVEHAGo.drainNode(node, onDone)),
+        'halt-reboot': ({ here }) => mayDrain() && buttonIn('hago-maintenance', 'Halt', here),
+        'forget-run': ({ here }) => mayDrain() && buttonIn('hago-maintenance', 'Forget', here),
         'accept-risk': ({ here }) => mayChange() && buttonIn('hago-health', 'Accept risk', here),
         'edit-resource': ({ here }) => mayChange() && buttonIn('ha', gettext('Edit'), here),
         'remove-resource': ({ here }) => mayChange() && buttonIn('ha', gettext('Remove'), here),
@@ -71,34 +75,34 @@
         explain: ({ sid }) => ({ verb: 'open', name: `the HA tab of ${sid ?? 'the guest'}` }),
         'show-fencing': () => hasPanels && panel('ha-fencing'),
         'show-history': () => panel('hago-history'),
+        'show-run': () => panel('hago-maintenance'),
         'show-losses': () => panel('hago-health'),
         'show-maintenance': () => panel('hago-maintenance'),
     };
 
-    const withReplacement = (text, command, { verb, name }) =>
-        text
-            .replaceAll(`Run '${command}'`, () => `${Ext.String.capitalize(verb)} ${name}`)
-            .replaceAll(`run '${command}'`, () => `${verb} ${name}`)
-            .replaceAll(`'${command}'`, () => name);
+    const textOfPart = (part, replacement) => {
+        if (!replacement) {
+            return part.text;
+        }
+        const verb = part.verb === 'Run' ? Ext.String.capitalize(replacement.verb) : replacement.verb;
+        return part.verb ? `${verb} ${replacement.name}` : replacement.name;
+    };
 
     // Returns `text` and the `actions` of a notice, for anything that has a `remedy` or an `advice`. `onDone` is
     // called after a button has made its change. `here` is the ID of the panel that shows it, which gets no button.
     const remedy = (source, onDone, here) => {
-        let text = source.remedy || source.advice || '';
-        const actions = new Map();
-        for (const { action: kind, command, ...named } of source.actions ?? []) {
-            const replacement = Object.hasOwn(replacements, kind) && replacements[kind]({ ...named, onDone, here });
-            if (!replacement) {
-                continue;
-            }
-            text = withReplacement(text, command, replacement);
-            const { action } = replacement;
-            const leadsHere = here !== undefined && action?.panel === here;
-            if (action && !leadsHere) {
-                actions.set(action.label, action);
-            }
-        }
-        return { text: format.prose(text), actions: [...actions.values()] };
+        const replacementOf = ({ action: kind, ...named }) =>
+            Object.hasOwn(replacements, kind) && replacements[kind]({ ...named, onDone, here });
+        const byCommand = new Map((source.actions ?? []).map((action) => [action.command, replacementOf(action)]));
+        const parts = source.parts ?? [{ text: source.remedy || source.advice || '' }];
+        const text = parts.map((part) => textOfPart(part, byCommand.get(part.command))).join('');
+
+        const leadsHere = (action) => here !== undefined && action.panel === here;
+        const actions = [...byCommand.values()]
+            .map(({ action }) => action)
+            .filter((action) => action && !leadsHere(action));
+        const byLabel = new Map(actions.map((action) => [action.label, action]));
+        return { text: format.prose(text), actions: [...byLabel.values()] };
     };
 
     Object.assign(PVEHAGo, { panelAction, remedy });

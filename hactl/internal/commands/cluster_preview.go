@@ -16,6 +16,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/order"
 	"pveha/internal/platform"
+	"pveha/internal/remedy"
 )
 
 // ShutdownPreview is the output of "cluster shutdown --dry-run".
@@ -109,7 +110,7 @@ func restartHint(atBoot bool) string {
 	if atBoot {
 		return platform.Text("the {guests} come back after the next boot")
 	}
-	return "'" + cli.Program + platform.Text(" cluster start' brings the {guests} back")
+	return remedy.New("%s brings the {guests} back", remedy.ClusterStart()).String()
 }
 
 // cancelWindow is how long the administrator can cancel a shutdown from a terminal. It is a countdown rather

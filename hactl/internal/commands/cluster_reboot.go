@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
 	"pveha/internal/inert"
+	"pveha/internal/remedy"
 )
 
 // rebootCommand describes "cluster reboot".
@@ -89,7 +89,7 @@ func clusterReboot(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		case s.Drain == nil && mode == "":
 			return d.beginReboot(ctx, s)
 		case s.Drain == nil:
-			return errors.New("no reboot of the cluster is under way; 'ha-manager cluster reboot --status' shows the last one")
+			return fmt.Errorf("no reboot of the cluster is under way; %s shows the last one", commandOrButton(remedy.RebootStatus()))
 		case s.Drain.Kind != record.Reboot, mode == "":
 			return busyError(s)
 		case mode == "cancel":

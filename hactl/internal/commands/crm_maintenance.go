@@ -12,6 +12,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/remedy"
 )
 
 // enableMaintenance implements "crm-command node-maintenance enable".
@@ -252,7 +253,7 @@ func outsideHA(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, node str
 	if names == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("still running there, outside HA: %s; 'ha-manager node drain %s' moves them too", strings.Join(names, ", "), node)}
+	return []string{fmt.Sprintf("still running there, outside HA: %s; %s moves them too", strings.Join(names, ", "), commandOrButton(remedy.Drain(node)))}
 }
 
 // whyStays returns why a service is still on its node.

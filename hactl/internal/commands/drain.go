@@ -242,7 +242,7 @@ func returnNode(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		case p.Flag("forget"):
 			return d.forget(ctx, s)
 		case s.Drain.Kind != record.Drain:
-			return fmt.Errorf("%s; '%s' returns %s", s.DrainReport().Text, s.Drain.CancelCommand(), node)
+			return fmt.Errorf("%s; %s returns %s", s.DrainReport().Text, commandOrButton(s.Drain.Cancel()), node)
 		}
 		return d.cancel(ctx, s)
 	})

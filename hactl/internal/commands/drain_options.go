@@ -11,6 +11,7 @@ import (
 	"pveha/hactl/drain/record"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
+	"pveha/internal/remedy"
 )
 
 // The values of --timeout for a drain, in seconds.
@@ -111,5 +112,5 @@ func requireSameOptions(run *record.Record, options record.Options) error {
 	if sameGuests && slices.Equal(old.Accept, options.Accept) && old.CopyDisks == options.CopyDisks && old.Step == options.Step {
 		return nil
 	}
-	return fmt.Errorf("%s is running, and takes new options only when it has halted: 'ha-manager cluster reboot --halt' halts it", run.Name())
+	return fmt.Errorf("%s is running, and takes new options only when it has halted: %s halts it", run.Name(), commandOrButton(remedy.HaltReboot()))
 }

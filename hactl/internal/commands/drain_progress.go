@@ -11,6 +11,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/remedy"
 	"pveha/internal/store"
 )
 
@@ -29,7 +30,7 @@ func (d *drainer) follow(ctx context.Context, asked *record.Record, shown int) e
 	if err != nil {
 		return err
 	}
-	return d.conclude(asked, run)
+	return d.conclude(ctx, asked, run)
 }
 
 // watch prints the steps after a given one, and returns the run once it needs no driver, or this node reboots.
@@ -65,15 +66,15 @@ func (d *drainer) watch(ctx context.Context, asked *record.Record, shown int) (*
 func interruptedText(run *record.Record) string {
 	var p cmdline.Page
 	if run.Canceling {
-		p.Say("Only this command has ended: the return of %s continues. 'ha-manager cluster reboot --status' shows it.", run.Turn.Node)
+		p.Say("Only this command has ended: the return of %s continues. %s shows it.", run.Turn.Node, commandOrButton(remedy.RebootStatus()))
 		return p.String()
 	}
 	consequence := ""
 	if run.Kind == record.Reboot {
 		consequence = ", and further nodes will be rebooted"
 	}
-	p.Say("Only this command has ended: %s continues%s. 'ha-manager cluster reboot --halt' halts it, and '%s' ends it.",
-		run.Name(), consequence, run.CancelCommand())
+	p.Say("Only this command has ended: %s continues%s. %s halts it, and %s ends it.",
+		run.Name(), consequence, commandOrButton(remedy.HaltReboot()), commandOrButton(run.Cancel()))
 	return p.String()
 }
 
@@ -131,21 +132,26 @@ func (d *drainer) current(ctx context.Context, s *snapshot.Snapshot, asked *reco
 }
 
 // conclude says how a run has ended, and returns the exit status for that.
-func (d *drainer) conclude(asked, run *record.Record) error {
+func (d *drainer) conclude(ctx context.Context, asked, run *record.Record) error {
 	wantsDrained := asked.Kind == record.Drain && !asked.Canceling
 	var p cmdline.Page
 	switch report := d.answer.Run; {
 	case run.HasDriver():
-		p.Say("This node reboots now, and continues after its boot. The run has not ended yet:" +
-			" 'ha-manager cluster reboot --status' on any node shows the result.")
+		p.Say("This node reboots now, and continues after its boot. The run has not ended yet:"+
+			" %s on any node shows the result.", commandOrButton(remedy.RebootStatus()))
 		fmt.Fprint(d.Stdio.Out, p.String())
 		return nil
 	case wantsDrained && run.State == record.Drained:
 		return nil
 	case !wantsDrained && run.State == record.Done, asked.Canceling && run.State == record.Canceled:
 		return nil
+	case report.Paused && isTask(d.Query): // the task ends with a warning instead of an error
+		addState(&p, report)
+		fmt.Fprint(d.Stdio.Out, p.String())
+		return nil
 	case report.Remedy != "":
-		p.WriteString(cmdline.Fill("", "  ", report.Text+".", cmdline.Columns))
+		withNames := guestNamer(ctx, d.Query)
+		p.WriteString(cmdline.Fill("", "  ", withNames(report.Text)+".", cmdline.Columns))
 		p.Item("- ", report.Remedy+".")
 	default:
 		p.Say("Another command has ended %s.", run.Name())

@@ -69,13 +69,14 @@ func waitUntil(ctx context.Context, q *cli.Query, p cmdline.Params, check func(s
 // WaitAtMost is waitUntil with a limit; nil for none.
 func WaitAtMost(ctx context.Context, q *cli.Query, limit *time.Duration, check func(s *snapshot.Snapshot, waited time.Duration) Progress) error {
 	start := q.Clock.Now()
+	withNames := guestNamer(ctx, q)
 	var printed []string
 	for {
 		waited := q.Clock.Now().Sub(start)
 		v := checkOnce(ctx, q, waited, check)
 		for _, line := range v.Lines {
 			if !slices.Contains(printed, line) {
-				fmt.Fprintf(q.Stdio.Out, "[%4d s] %s\n", int(waited.Seconds()), line)
+				fmt.Fprintf(q.Stdio.Out, "[%4d s] %s\n", int(waited.Seconds()), withNames(line))
 			}
 		}
 		printed = v.Lines

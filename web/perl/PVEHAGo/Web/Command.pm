@@ -213,7 +213,7 @@ sub worker {
     my ($command, $options, @arguments) = @_;
 
     my $argv = command_line($command, $options, @arguments);
-    my $env = environment();
+    my $env = { environment()->%*, PVE_HA_BUTTONS => 1 }; # The log names guests and buttons.
     my $limit = $options->{wait} && $options->{timeout} ? $options->{timeout} + $TIMEOUT : undef;
     return sub {
         my $stderr = '';
