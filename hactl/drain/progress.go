@@ -108,7 +108,7 @@ func (d *driver) noteFailedMove(sid ha.SID, target, text string) {
 
 func (p *progress) giveUpMoving() {
 	causes := strings.Join(slices.Compact(slices.Clone(p.moveErrors)), "; ")
-	p.obstruct(Objection{Text: causes + "; --restart and --stop are other ways for it to leave"})
+	p.obstruct(Objection{Text: causes + "; it can also be moved with a restart (--restart) or shut down (--stop)"})
 }
 
 // review finds out what has become of the guests of the turn. It adds those that are under way to p.

@@ -60,7 +60,7 @@ func TestPanelsInADegradedCluster(t *testing.T) {
 		b.screenshot("summary-after-failover")
 		b.click(action("Open Health"))
 		b.await(notice("critical", "Not protected."))
-		b.await(property("Would not survive losing").containing("node1, node3").containing("quorum"))
+		b.await(property("Would not survive losing").containing("node1 or node3").containing("quorum"))
 		b.screenshot("health-after-failover")
 	})
 

@@ -193,7 +193,7 @@ func testUrgentBanner(b *browser) {
 	require.Contains(b.t, eval[string](b, `shownFor({services: delayed('administrator')})`), "vm:1 waits for a lock")
 	require.Contains(b.t, eval[string](b, `shownFor({quorate: false, services: [{sid: 'vm:1'}]})`), "has no quorum")
 	require.Contains(b.t, eval[string](b, `shownFor({lost: [{text: 'node2 is lost', outcomes: [{sids: ['vm:1'], text: 'will be recovered'}]}]})`), "node2 is lost")
-	require.Contains(b.t, eval[string](b, `shownFor({drain: {state: 'running', text: 'the drain of node2 is at check'}})`), "is at check")
-	require.Empty(b.t, eval[string](b, `shownFor({drain: {state: 'drained', text: 'node2 is drained'}})`))
-	require.Regexp(b.t, `(?s)The drain of node2 is halted.*Open Maintenance`, eval[string](b, `shownFor({drain: {state: 'halted', text: 'the drain of node2 is halted'}})`))
+	require.Contains(b.t, eval[string](b, `shownFor({drain: {state: 'running', node: 'node2', reasons: []}})`), "The drain of node2 is running")
+	require.Empty(b.t, eval[string](b, `shownFor({drain: {state: 'drained', node: 'node2', reasons: []}})`))
+	require.Regexp(b.t, `(?s)The drain of node2 is halted.*Open Maintenance`, eval[string](b, `shownFor({drain: {state: 'halted', node: 'node2', reasons: []}})`))
 }

@@ -2,7 +2,7 @@
 //
 // Each dialog starts a Proxmox task, opens its log, and calls `onDone`.
 {
-    const { allNodes, caution, fields, format, paragraph, permits, request, taskDialog } = PVEHAGo;
+    const { allNodes, caution, fields, format, lines, paragraph, permits, request, taskDialog } = PVEHAGo;
 
     const drainPrivileges = ['Sys.Console', 'VM.Migrate', 'VM.PowerMgmt'];
     const rebootPrivileges = [...drainPrivileges, 'Sys.PowerMgmt'];
@@ -165,7 +165,19 @@
     const runLevels = { running: 'busy', drained: 'note', halted: 'critical' };
 
     const adviceOf = ({ paused }) =>
-        paused ? 'Resume it when you are ready.' : 'Remove the cause, and then resume it.';
+        paused ? 'Resume it when you are ready.' : 'Remove this cause, and then resume it.';
+
+    const titleOf = (run) => {
+        if (run.state === 'drained') {
+            return `${run.node} is drained.`;
+        }
+        const state = run.state === 'running' && run.canceling ? 'ending' : run.state;
+        if (!isReboot(run)) {
+            return `The drain of ${run.node} is ${state}.`;
+        }
+        const turn = run.nodes_done.length + 1;
+        return `The reboot of the cluster is ${state}, at ${run.node} (${turn} of ${turn + run.nodes_left.length}).`;
+    };
 
     // Returns the notice about the run in a status, if there is one.
     const runNotice = ({ drain: run, nodes }, onDone) => {
@@ -175,8 +187,8 @@
         const isNodeUp = nodes.some((report) => report.node === run.node && PVEHAGo.isUp(report));
         return {
             level: run.paused ? 'warning' : (runLevels[run.state] ?? 'note'),
-            title: format.prose(run.text),
-            text: run.state === 'halted' && adviceOf(run),
+            title: titleOf(run),
+            text: [run.state === 'halted' && adviceOf(run), lines([run.reasons.map(format.prose).join(' ')])],
             actions: runActions(run, isNodeUp, onDone),
         };
     };

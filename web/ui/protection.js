@@ -1,6 +1,6 @@
 // The answer with which the Health panel begins: whether the HA guests are protected, and the next thing to do.
 {
-    const { encode, format, properties, remedy } = PVEHAGo;
+    const { encode, format, lines, properties, remedy, secondary } = PVEHAGo;
 
     const levels = {
         protected: 'good',
@@ -10,17 +10,19 @@
         unused: 'note',
     };
 
-    const maxNamedNodes = 6;
+    const maxNamedNodes = 5;
 
     const guestList = (sids) => format.some(sids.map(format.guest), 3);
 
     const sidsOf = (guests) => guests.map(({ sid }) => sid);
 
+    const oneOf = (nodes) => (nodes.length > maxNamedNodes ? `one of ${format.some(nodes)}` : nodes.join(' or '));
+
     // Nodes with the same remark are named together, so that a large cluster needs few lines.
     const nodeList = (losses, remarkOf) => {
         const describe = (remark) => {
             const nodes = losses.filter((loss) => remarkOf(loss) === remark).map(({ node }) => node);
-            return format.some(nodes, maxNamedNodes) + (remark ? ` (${remark})` : '');
+            return oneOf(nodes) + (remark ? ` (${remark})` : '');
         };
         return [...new Set(losses.map(remarkOf))].map(describe).join('; ');
     };
@@ -54,8 +56,8 @@
             return undefined;
         }
         const { text, actions } = remedy(next, onDone, 'hago-health');
-        const problem = next.check === cause ? '' : `${format.prose(next.text)} `;
-        return { level: 'note', title: 'Next step:', text: problem + text, actions };
+        const problem = next.check !== cause && secondary(format.prose(next.text));
+        return { level: 'note', title: 'Next step:', text: [text, lines([problem])], actions };
     };
 
     Ext.define('PVEHAGo.Protection', {
