@@ -50,6 +50,7 @@ type DrainReport struct {
 	Paused        bool         `json:"paused,omitempty" doc:"Whether it is halted by --step or --halt, and not by a failure; absent otherwise."`
 	Acceptable    []string     `json:"acceptable,omitempty" doc:"The names with which --accept overrules reasons for the halt; absent if there are none."`
 	Down          []ha.SID     `json:"down,omitempty" doc:"The {guests} that ran before it, and did not when it halted; absent if there are none."`
+	Ignored       []ha.SID     `json:"ignored,omitempty" doc:"The services that it has set to 'ignored' for the moment; absent if there are none."`
 	Text          string       `json:"text" doc:"The state in words."`
 	Remedy        string       `json:"remedy,omitempty" doc:"How to go on; absent while it runs, and when it is over."`
 	ResumeCommand string       `json:"resume_command,omitempty" doc:"The command that continues it; absent likewise."`
@@ -86,7 +87,7 @@ func NewDrainReport(run *record.Record) *DrainReport {
 	r := &DrainReport{
 		Kind: run.Kind, State: run.State, Node: run.Turn.Node, Phase: run.Turn.Phase, Canceling: run.Canceling,
 		NodesDone: run.Done, NodesLeft: run.Left, Driver: run.Driver.Node, By: run.By, Began: int64(run.Began),
-		Reasons: run.Waiting, FlaggedOSDs: run.Turn.Flagged,
+		Reasons: run.Waiting, FlaggedOSDs: run.Turn.Flagged, Ignored: run.Turn.IgnoredGuests(),
 		Step: run.Options.Step, Paused: run.Halt.Paused, Acceptable: run.Halt.Acceptable, Down: run.Halt.Down,
 	}
 	switch run.State {
@@ -105,8 +106,8 @@ func NewDrainReport(run *record.Record) *DrainReport {
 	if len(r.Reasons) > 0 {
 		r.Text += ": " + strings.Join(r.Reasons, "; ")
 	}
-	if ignored := run.Turn.IgnoredGuests(); ignored != nil && r.State == record.Halted {
-		r.Text += "; HA ignores " + SomeOf(ignored) + " until the run continues"
+	if r.Ignored != nil && r.State == record.Halted {
+		r.Text += "; HA ignores " + SomeOf(r.Ignored) + " until the run continues"
 	}
 	if len(r.FlaggedOSDs) > 0 && r.State == record.Halted {
 		r.Text += "; the OSDs of " + r.Node + " keep the flag noout"

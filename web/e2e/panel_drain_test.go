@@ -187,7 +187,7 @@ func (c *cluster) testDrainNeedsPrivileges(t *testing.T) {
 	b.click(button("More"))
 	require.False(t, b.isDisabled(button("Start maintenance")))
 	require.True(t, b.isDisabled(button("Drain")))
-	b.click(button("Cluster"))
+	b.pointAt(button("Cluster")) // an open menu follows the mouse
 	require.True(t, b.isDisabled(button("Reboot node by node")))
 	require.True(t, b.isDisabled(button("Prepare a shutdown")))
 }

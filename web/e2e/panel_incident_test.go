@@ -195,5 +195,5 @@ func testUrgentBanner(b *browser) {
 	require.Contains(b.t, eval[string](b, `shownFor({lost: [{text: 'node2 is lost', outcomes: [{sids: ['vm:1'], text: 'will be recovered'}]}]})`), "node2 is lost")
 	require.Contains(b.t, eval[string](b, `shownFor({drain: {state: 'running', node: 'node2', reasons: []}})`), "The drain of node2 is running")
 	require.Empty(b.t, eval[string](b, `shownFor({drain: {state: 'drained', node: 'node2', reasons: []}})`))
-	require.Regexp(b.t, `(?s)The drain of node2 is halted.*Open Maintenance`, eval[string](b, `shownFor({drain: {state: 'halted', node: 'node2', reasons: []}})`))
+	require.Regexp(b.t, `(?s)The drain of node2 is halted.*HA ignores vm:1 .*noout.*Open Maintenance`, eval[string](b, `shownFor({drain: {state: 'halted', node: 'node2', reasons: [], ignored: ['vm:1'], flagged_osds: [0]}})`))
 }

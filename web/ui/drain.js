@@ -179,6 +179,15 @@
         return `The reboot of the cluster is ${state}, at ${run.node} (${turn} of ${turn + run.nodes_left.length}).`;
     };
 
+    const detailsOf = ({ state, node, reasons, ignored, flagged_osds: flagged }) => {
+        const leftovers = [
+            ignored && `HA ignores ${format.some(ignored)} until the run continues`,
+            flagged && `the OSDs of ${node} keep the flag noout`,
+        ];
+        const clauses = state === 'halted' ? [...reasons, ...leftovers] : reasons;
+        return clauses.filter(Boolean).map(format.prose).join(' ');
+    };
+
     // Returns the notice about the run in a status, if there is one.
     const runNotice = ({ drain: run, nodes }, onDone) => {
         if (!run) {
@@ -188,7 +197,7 @@
         return {
             level: run.paused ? 'warning' : (runLevels[run.state] ?? 'note'),
             title: titleOf(run),
-            text: [run.state === 'halted' && adviceOf(run), lines([run.reasons.map(format.prose).join(' ')])],
+            text: [run.state === 'halted' && adviceOf(run), lines([detailsOf(run)])],
             actions: runActions(run, isNodeUp, onDone),
         };
     };
