@@ -47,6 +47,9 @@ var taskTypes = map[string]taskType{
 // consoleTypes end only when somebody closes them.
 var consoleTypes = []string{"vncproxy", "vncshell", "spiceproxy", "spiceshell", "termproxy"}
 
+// followerTypes are the tasks of pve-ha-go-web that only show progress. They wait for the run, so it must not wait for them.
+var followerTypes = []string{"hadrain", "hareturn", "hareboot", "harebootcancel", "hahalt", "hamaintenance"}
+
 var (
 	// taskLine matches a line of either list: the UPID with its process, that one's start, its own start, its type and its
 	// ID, then a flag that only the active list has, and for a task that has ended the time and the status.
@@ -84,7 +87,7 @@ func (r report) tasks() (tasks []drain.NodeTask) {
 
 func (r report) parseTask(line string) (task listedTask, isRelevant bool) {
 	match := taskLine.FindStringSubmatch(line)
-	if len(match) == 0 || slices.Contains(consoleTypes, match[5]) {
+	if len(match) == 0 || slices.Contains(consoleTypes, match[5]) || slices.Contains(followerTypes, match[5]) {
 		return task, false
 	}
 	upid, pid, typeName, id, hasEnded, status := match[1], hexNumber(match[2]), match[5], match[6], match[7] != "", match[8]
