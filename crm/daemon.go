@@ -153,6 +153,7 @@ func (c *CRM) Iterate() (alive bool, err error) {
 	if len(c.seen) > 0 && !extraRoundOfMaster {
 		c.monitor.readConfig()
 	}
+	c.guardDevices()
 	if extraRoundOfMaster && !c.stopping && !c.clusterAnswers() {
 		// Only a full round decides whether quorum is lost: an event must not make the
 		// master give up sooner than it would without.

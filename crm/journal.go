@@ -13,7 +13,7 @@ import (
 	"pveha/internal/release"
 )
 
-// Notice is a message for the administrators that is not about fencing.
+// Notice is a message for the administrators other than the two about each fencing.
 type Notice struct {
 	Subject string `json:"subject"`
 	Text    string `json:"text"`

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"pveha/crm/fence"
+	"pveha/crm/fencestate"
 	"pveha/crm/nodestate"
 	"pveha/internal/history"
 	"pveha/internal/lazymap"
@@ -14,17 +15,31 @@ import (
 type monitor struct {
 	*fence.Detector
 	env     Env
+	guard   *fence.Guard
 	devices *fence.Controller
 }
 
 func newMonitor(env Env) *monitor {
-	return &monitor{Detector: fence.NewDetector(env.NodeName(), env.Monotonic(), env.Log), env: env, devices: fence.NewController(env)}
+	store, _ := env.(fence.StateStore) // the simulator has none
+	guard := fence.NewGuard(env, store, func(s fencestate.Suspension) {
+		env.Log(s.LogEntry())
+		env.Announce(SuspensionNotice(env.NodeName(), s))
+	})
+	detector := fence.NewDetector(env.NodeName(), env.Monotonic(), env.Log)
+	return &monitor{Detector: detector, env: env, guard: guard, devices: fence.NewController(env, guard)}
+}
+
+// SuspensionNotice returns the notification with which a node reports a suspended fence device. It has the type of
+// Proxmox's own notifications about fencing, so that it reaches the same people.
+func SuspensionNotice(from string, s fencestate.Suspension) Notice {
+	return Notice{Master: from, Type: "fencing", Subject: s.Subject(), Text: s.Text()}
 }
 
 // readConfig reads the fencing configuration. After an error the file system is away, which the round logs.
 func (m *monitor) readConfig() {
 	if config, err := m.env.Fencing(); err == nil {
 		m.Configure(config, m.env.Monotonic())
+		m.guard.Configure(config)
 	} else {
 		m.MarkConfigUnreadable()
 	}
@@ -138,6 +153,9 @@ func (m *monitor) tendDevices(needsOff func(node string) bool) {
 			m.devices.End(node)
 		}
 		m.WakeAt(m.env.Monotonic() + fencingRoundTime) // for retries, and to write the result
+	}
+	if m.guard.Watching() {
+		m.WakeAt(m.env.Monotonic() + fencingRoundTime)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
@@ -41,6 +42,7 @@ func (c *CRM) observeNodes() (members map[string]nodestate.Member, changed bool)
 	if c.refreshed {
 		members, err = c.env.Members()
 	}
+	c.monitor.guard.Observe(members)
 	if !c.refreshed || err != nil || !c.env.Quorate() {
 		c.forgetNodes()
 		return nil, false
@@ -49,6 +51,20 @@ func (c *CRM) observeNodes() (members map[string]nodestate.Member, changed bool)
 	c.seen.Update(members, now)
 	c.seenUpdated = now
 	return members, c.monitor.observe(members)
+}
+
+// guardDevices settles the recorded power-offs, and determines which fence devices this round may use.
+func (c *CRM) guardDevices() {
+	guard := c.monitor.guard
+	switch {
+	case len(c.seen) == 0:
+		guard.Settle(fence.Inquorate)
+	case c.state == ha.CRMMaster:
+		guard.Settle(fence.Master)
+	default:
+		guard.Settle(fence.Standby)
+	}
+	c.monitor.Restrict(guard)
 }
 
 func (c *CRM) forgetNodes() {

@@ -18,6 +18,8 @@ type Config struct {
 	RecentHang time.Duration
 	// OnlyPerl is for estimates: whichever node becomes the master runs the Perl stack.
 	OnlyPerl bool
+	// Failing is for estimates too: these nodes have further devices, which the master would try in vain.
+	Failing map[string]bool
 }
 
 // Levels returns the devices of a node in the order of their priority, even if the mode

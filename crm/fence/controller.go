@@ -20,6 +20,7 @@ type ControllerEnv interface {
 // waits: each collects the answers that are there, and starts the next agents.
 type Controller struct {
 	env     ControllerEnv
+	guard   *Guard
 	jobs    map[string]*job
 	queries map[string]powerQuery
 	records map[string]ha.FenceRecord // changed since TakeRecords
@@ -36,8 +37,8 @@ const (
 )
 
 // NewController returns a controller that has nothing to do.
-func NewController(env ControllerEnv) *Controller {
-	return &Controller{env: env, jobs: map[string]*job{}, queries: map[string]powerQuery{}, records: map[string]ha.FenceRecord{}}
+func NewController(env ControllerEnv, guard *Guard) *Controller {
+	return &Controller{env: env, guard: guard, jobs: map[string]*job{}, queries: map[string]powerQuery{}, records: map[string]ha.FenceRecord{}}
 }
 
 // Begin prepares to switch off a node, which must have devices. No answer from before

@@ -34,7 +34,7 @@ func begin(t *testing.T, devices string, planned bool) bench {
 	parsed, err := hacfg.ParseFenceStrictly("", []byte(devices))
 	require.NoError(t, err)
 	w := &world{}
-	b := bench{NewController(w), w, t, Config{FenceOptions: hacfg.DefaultFenceOptions(), Devices: parsed}}
+	b := bench{NewController(w, NewGuard(w, nil, nil)), w, t, Config{FenceOptions: hacfg.DefaultFenceOptions(), Devices: parsed}}
 	b.Begin("b", b.config, planned)
 	require.Equal(t, Pending, b.PowerOff("b"))
 	return b

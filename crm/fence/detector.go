@@ -52,6 +52,9 @@ func (d *Detector) Configure(config Config, now ha.Epoch) {
 	d.unread = false
 }
 
+// Restrict replaces the devices of the configuration with those that a guard permits. It must not be called during an attempt.
+func (d *Detector) Restrict(g *Guard) { d.config.Devices = g.permitted() }
+
 // MarkConfigUnreadable notes that the configuration could not be read. The last one is kept, if there is one.
 func (d *Detector) MarkConfigUnreadable() { d.unread = d.config.RecentHang == 0 }
 

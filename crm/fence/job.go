@@ -47,6 +47,9 @@ var (
 )
 
 func (j *job) switchOff() Outcome {
+	if j.step == ha.FenceOff && j.guard.forbids(j.device.Device, j.node) {
+		j.failOff(errSuspended)
+	}
 	for j.step != ha.FenceOff && j.nextOffStep() {
 	}
 	switch {
@@ -74,21 +77,32 @@ func (j *job) nextOffStep() bool {
 		}
 		j.start(ha.FenceAsking, Status)
 	}
+	runs := j.runs
 	answers, ended := j.collect()
 	if !ended {
 		return false
 	}
-	if err := j.proceed(answers); err != nil {
-		j.fail(err)
-		j.offFailures++
-		if j.offFailures%len(j.levels) == 0 {
-			j.notBefore = j.env.Monotonic() + retryPause
-		}
+	switch err := j.proceed(answers); {
+	case errors.Is(err, errNotYet):
+		j.runs = runs
+		return false
+	case err != nil:
+		j.failOff(err)
 	}
 	return true
 }
 
-// proceed continues after the answers to a step. An error means that this device has failed.
+// failOff gives up the device in use, so that the next one is tried.
+func (j *job) failOff(err error) {
+	j.guard.endPowerOff(j.node)
+	j.fail(err)
+	j.offFailures++
+	if j.offFailures%len(j.levels) == 0 {
+		j.notBefore = j.env.Monotonic() + retryPause
+	}
+}
+
+// proceed continues after the answers to a step. Any error but errNotYet means that this device has failed.
 func (j *job) proceed(answers []Answer) error {
 	if err := j.firstError(answers); err != nil {
 		return err
@@ -103,16 +117,26 @@ func (j *job) proceed(answers []Answer) error {
 		if j.onlyQuery && slices.ContainsFunc(answers, func(a Answer) bool { return !a.Off }) {
 			return errIsOn
 		}
-		j.noteSwitched(answers)
 		j.foundOn = !slices.ContainsFunc(answers, func(a Answer) bool { return a.Off })
 	}
 	switch {
 	case j.step == ha.FenceSwitchingOff:
 		j.start(ha.FenceConfirming, Status)
 	case !slices.ContainsFunc(answers, func(a Answer) bool { return !a.Off && !a.SeemsOff }):
+		j.guard.endPowerOff(j.node)
+		if err := j.guard.verifyOff(j.device.Device, j.node); err != nil {
+			return err
+		}
+		if j.step == ha.FenceAsking {
+			j.noteSwitched(answers)
+		}
 		j.log(ha.LevelInfo, "fencing: device '%s' confirms that node '%s' is off", j.device.Device, j.node)
 		j.enter(ha.FenceOff)
 	case j.step == ha.FenceAsking:
+		if err := j.guard.beginPowerOff(j.device.Device, j.node); err != nil {
+			return err
+		}
+		j.noteSwitched(answers)
 		j.start(ha.FenceSwitchingOff, Off)
 	default:
 		return errStillOn
@@ -204,6 +228,7 @@ func collect(runs []AgentRun) (answers []Answer, ended bool) {
 }
 
 func (j *job) cancel() {
+	j.guard.endPowerOff(j.node)
 	for _, run := range j.runs {
 		run.Cancel()
 	}

@@ -90,6 +90,7 @@ func (c Config) Plan(node string, published ha.Timeouts) Plan {
 	case published == ha.Timeouts{}:
 	case silence >= ha.LockLifetime: // the lock expires sooner
 	case p.NeedsBoth():
+	case c.Mode == hacfg.FencingBoth && c.Failing[node]:
 	default:
 		p.SelfFenceTime = silence
 	}

@@ -16,7 +16,7 @@ func TestVagueOffIsEvidenceOnlyAfterOn(t *testing.T) {
 	b.after("bmc status", vague, Confirmed)
 
 	w := &world{}
-	s := NewController(w)
+	s := NewController(w, NewGuard(w, nil, nil))
 	require.False(t, s.QueryPower("b", b.config))
 	w.answer(t, "bmc status", vague)
 	require.False(t, s.QueryPower("b", b.config))

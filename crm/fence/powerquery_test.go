@@ -13,7 +13,7 @@ func inquire(t *testing.T) bench {
 	parsed, err := hacfg.ParseFenceStrictly("", []byte(withBMC+withPDU))
 	require.NoError(t, err)
 	w := &world{}
-	b := bench{NewController(w), w, t, Config{FenceOptions: hacfg.DefaultFenceOptions(), Devices: parsed}}
+	b := bench{NewController(w, NewGuard(w, nil, nil)), w, t, Config{FenceOptions: hacfg.DefaultFenceOptions(), Devices: parsed}}
 	require.False(t, b.QueryPower("b", b.config))
 	return b
 }

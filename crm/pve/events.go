@@ -5,16 +5,20 @@ import (
 	"regexp"
 
 	"pveha/internal/store"
+	"pveha/internal/supervise"
 	"pveha/node"
 )
 
 // Run wakes the daemon when something has changed that a round of the CRM depends on, until
-// the context ends. It leaves nothing running.
+// the context ends. Meanwhile it checks the fence devices. It leaves nothing running.
 //
 // A status that was only written again, with another timestamp or imbalance, is no event:
 // otherwise each round of one daemon would start one in all others. The same goes for the
 // manager status, which the CRM writes itself.
 func (c *CRM) Run(ctx context.Context) {
+	var monitor supervise.Group
+	defer monitor.Wait()
+	monitor.Go(supervise.Devices, func() { c.monitorDevices(ctx) })
 	statuses := c.StatusFilter()
 	var places store.Guests
 	c.Watch(ctx, store.WatchConfig{Nodes: c.watchedNodes, Awaits: c.awaitedLock}, nil, func(e store.Event) bool {

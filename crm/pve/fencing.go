@@ -2,9 +2,11 @@ package pve
 
 import (
 	"strings"
+	"sync/atomic"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
+	"pveha/crm/fencestate"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/node"
@@ -15,17 +17,32 @@ import (
 type fencingFiles struct {
 	options node.Cached[hacfg.FenceOptions]
 	devices node.Cached[*hacfg.Fence]
+	state   node.Cached[fencestate.State]
 
 	written *hacfg.Fence // the last fence.cfg, with its unusable devices
 	faults  []string     // of these, as they were logged
 
 	usable     *hacfg.Fence // written, without those devices
 	reviewedAt ha.Epoch     // on the monotonic clock
+
+	latest atomic.Pointer[fence.Config] // for the monitor of the devices
 }
 
 // Fencing returns how nodes are fenced. It reads fence.cfg, with its passwords, only if the
 // cluster is set to use devices.
-func (c *CRM) Fencing() (config fence.Config, err error) {
+func (c *CRM) Fencing() (fence.Config, error) {
+	config, err := c.readFencing()
+	if err != nil {
+		return config, err
+	}
+	if c.onlyKnown && config.Devices != nil {
+		return c.reliableDevices(config)
+	}
+	c.fencing.latest.Store(&config)
+	return config, nil
+}
+
+func (c *CRM) readFencing() (config fence.Config, err error) {
 	dc, err := c.Datacenter()
 	if err != nil {
 		return config, err

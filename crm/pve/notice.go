@@ -2,6 +2,7 @@ package pve
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 
 	"pveha/crm"
@@ -15,13 +16,15 @@ import (
 const noticeTemplate = "pve-ha-go-notice"
 
 // Announce writes a notice to the cluster log and sends it as a notification. A failure is logged.
-func (c *CRM) Announce(n crm.Notice) {
+func (c *CRM) Announce(n crm.Notice) { c.announce(c.Context(), n) }
+
+func (c *CRM) announce(ctx context.Context, n crm.Notice) {
 	c.notifications.Send(notify.Message{
 		Template: noticeTemplate, Severity: "error", Data: n,
 		Fields: map[string]string{"type": cmp.Or(n.Type, "ha-command"), "hostname": n.Master},
 		Node:   n.Master, Summary: n.Subject,
 	})
-	if err := c.Files.LogError(c.Context(), "pve-ha-crm", n.Text); err != nil {
+	if err := c.Files.LogError(ctx, "pve-ha-crm", n.Text); err != nil {
 		c.Logf(ha.LevelWarning, "%v", err)
 	}
 }

@@ -22,7 +22,7 @@ type Config struct {
 	// Notify says how people are notified of a fenced node.
 	Notify notify.Config
 	// OnlyKnownAgents makes a fence device count only once its agent has described itself. A master
-	// tries any; a prediction must not rely on one that is not installed.
+	// tries any; a prediction must not rely on one that is not installed, is suspended or has failed its check.
 	OnlyKnownAgents bool
 }
 
@@ -30,6 +30,7 @@ type Config struct {
 type CRM struct {
 	*node.Node
 	*loadReader
+	anyRole       store.Store // for the writes that do not need the manager lock
 	manager       *node.Lock
 	takeover      *node.Lock
 	agents        map[string]*node.Lock // by node
@@ -54,6 +55,7 @@ var (
 // New returns the environment of a CRM. It changes nothing, so commands can use it to see
 // the cluster as the master does. If something is missing, its first use fails.
 func New(cfg Config) (*CRM, error) {
+	anyRole := cfg.Files
 	if cfg.Files != nil {
 		cfg.Files = cfg.Files.Under(store.ManagerLock)
 	}
@@ -63,6 +65,7 @@ func New(cfg Config) (*CRM, error) {
 	}
 	c := &CRM{
 		Node:          n,
+		anyRole:       anyRole,
 		manager:       n.Lock(store.ManagerLock, true),
 		takeover:      n.Lock(store.TakeoverLock, false),
 		agents:        map[string]*node.Lock{},
@@ -87,11 +90,7 @@ func (c *CRM) Members() (map[string]nodestate.Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	members := make(map[string]nodestate.Member, len(all.Nodes)+1)
-	for name, m := range all.Nodes {
-		members[name] = nodestate.Member{Online: m.Online}
-	}
-	members[c.NodeName()] = nodestate.Member{Online: true}
+	members := c.membersOf(all)
 	c.mu.Lock()
 	c.members = slices.Sorted(maps.Keys(members))
 	c.mu.Unlock()

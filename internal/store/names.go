@@ -12,6 +12,7 @@ const (
 	RulesFile         = "ha/rules.cfg"
 	FenceFile         = "ha/fence.cfg"
 	FenceOptionsFile  = "ha/fence-options.cfg" // the Perl stack does not have it
+	FenceStateFile    = "ha/go-fence-state"    // the same
 	PoliciesFile      = "ha/go-policies.cfg"   // the same
 	RisksFile         = "ha/go-risks.cfg"      // the same
 	ShutdownUserFile  = "ha/go-shutdown-user"  // the same; who has asked for the last shutdown of the cluster
@@ -31,6 +32,9 @@ func LRMStatusFile(node string) string { return "nodes/" + node + "/lrm_status" 
 
 // ConfirmedFile returns the file that answers the sync barrier in the name of a node that is off.
 func ConfirmedFile(node string) string { return "ha/go-confirmed-" + node }
+
+// FenceChecksFile returns the file with the answers that a node has had from the fence devices.
+func FenceChecksFile(node string) string { return "ha/go-fence-checks-" + node }
 
 // The locks of the HA stack.
 const (

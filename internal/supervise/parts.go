@@ -47,6 +47,7 @@ const (
 	Links
 	Hangs
 	Policies
+	Devices
 
 	Log
 	History
@@ -80,6 +81,7 @@ var table = [partCount]description{
 	Links:      {name: "link-monitor", class: Optional, loss: "network links are not checked"},
 	Hangs:      {name: "pmxcfs-monitor", class: Optional, loss: "it does not report a {pmxcfs} that hangs"},
 	Policies:   {name: "policies", class: Optional, loss: "it applies no policies"},
+	Devices:    {name: "device-monitor", class: Optional, loss: "it does not check the fence devices"},
 
 	Log:           {name: "log", class: Output, loss: "lines may be missing from its journal"},
 	History:       {name: "history", class: Output, loss: "events may be missing from its history"},

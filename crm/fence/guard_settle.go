@@ -1,0 +1,109 @@
+package fence
+
+import (
+	"slices"
+
+	"pveha/crm/fencestate"
+	"pveha/internal/ha"
+)
+
+// Role is what a CRM can do about the recorded power-offs.
+type Role int
+
+// The roles.
+const (
+	// Inquorate cannot write. It notifies the administrator, because there may be no master left to do so.
+	Inquorate Role = iota
+	// Standby settles its own power-offs.
+	Standby
+	// Master also settles those that other CRMs have left behind.
+	Master
+)
+
+// foreignPowerOff is a record of another CRM, or of an earlier process.
+type foreignPowerOff struct {
+	fencestate.PowerOff
+
+	seen     ha.Epoch // when it was first read
+	notified bool
+}
+
+// Settle reads the state, and withdraws each recorded power-off or turns it into a suspension once its result is known.
+func (g *Guard) Settle(role Role) {
+	unused := !g.config.Mode.UsesDevices() && len(g.own) == 0
+	if g.store == nil || unused || g.storeDown {
+		return
+	}
+	if !g.load() {
+		return
+	}
+	g.noteForeign()
+	for i := range g.foreign {
+		g.settleForeign(&g.foreign[i], role)
+	}
+	if role != Inquorate {
+		g.own = slices.DeleteFunc(g.own, g.settleOwn)
+	}
+}
+
+// Watching reports whether the result of a power-off by this CRM is still open.
+func (g *Guard) Watching() bool { return len(g.own) > 0 }
+
+// noteForeign updates the list of foreign records. It adopts one of an earlier process, if the membership has not changed since.
+func (g *Guard) noteForeign() {
+	known := g.foreign
+	g.foreign = nil
+	now := g.env.Monotonic()
+	for _, record := range g.state.PowerOffs {
+		i := slices.IndexFunc(known, func(f foreignPowerOff) bool { return f.SameAs(record) && f.Time == record.Time })
+		fromThisNode := record.By == g.env.NodeName() && record.Membership != ""
+		switch {
+		case g.find(record) != nil:
+		case fromThisNode && record.Membership == g.membership():
+			g.own = append(g.own, &ownPowerOff{PowerOff: record, until: now + g.blameTime()})
+		case i >= 0:
+			g.foreign = append(g.foreign, known[i])
+		default:
+			g.foreign = append(g.foreign, foreignPowerOff{PowerOff: record, seen: now})
+		}
+	}
+}
+
+// settleOwn writes what is known of a power-off, and reports whether it needs no further attention.
+func (g *Guard) settleOwn(p *ownPowerOff) (done bool) {
+	if p.harm != nil {
+		return g.suspend(p.PowerOff, *p.harm)
+	}
+	over := !p.switching && g.env.Monotonic() >= p.until
+	recorded := slices.ContainsFunc(g.state.PowerOffs, p.SameAs)
+	if recorded && (over || p.verified) {
+		recorded = !g.change(func(s *fencestate.State) { s.Withdraw(p.PowerOff) })
+	}
+	return over && !recorded
+}
+
+func (g *Guard) settleForeign(f *foreignPowerOff, role Role) {
+	// Its author needs the time for two agents, and then watches the members. It gets twice that time for the latter.
+	patience := 2 * (g.config.Timeout + g.blameTime())
+	suspension := f.Harm(g.isOnline)
+	if suspension == nil && g.env.Monotonic()-f.seen >= patience {
+		suspension = f.Abandoned()
+	}
+	if suspension == nil || role == Standby {
+		return
+	}
+	if !f.notified {
+		f.notified = true
+		g.notify(*suspension)
+	}
+	if role == Master {
+		g.suspend(f.PowerOff, *suspension)
+	}
+}
+
+func (g *Guard) suspend(record fencestate.PowerOff, suspension fencestate.Suspension) bool {
+	return g.change(func(s *fencestate.State) {
+		s.Withdraw(record)
+		s.Suspend(suspension)
+	})
+}

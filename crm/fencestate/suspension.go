@@ -1,0 +1,81 @@
+package fencestate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/ha"
+)
+
+// Harm returns the suspension that follows if members of the power-off are offline now, or nil.
+func (p PowerOff) Harm(isOnline func(node string) bool) *Suspension {
+	vanished := slices.DeleteFunc(slices.Clone(p.Members), isOnline)
+	if len(vanished) == 0 {
+		return nil
+	}
+	reason := fmt.Sprintf("%s left the cluster when the device was told to power off %s", strings.Join(vanished, " and "), p.Node)
+	return &Suspension{Device: p.Device, Node: p.Node, Time: p.Time, Reason: reason, Reached: vanished}
+}
+
+// Abandoned returns the suspension that follows if nobody has seen the result of the power-off.
+func (p PowerOff) Abandoned() *Suspension {
+	reason := fmt.Sprintf("%s told the device to power off %s, and never reported that the other nodes survived that", p.By, p.Node)
+	return &Suspension{Device: p.Device, Node: p.Node, Time: p.Time, Reason: reason, Reached: p.Members}
+}
+
+// Standing returns the recorded suspensions, and those that follow from the members but that nobody could record yet.
+func (s *State) Standing(isOnline func(node string) bool) []Suspension {
+	standing := slices.Clone(s.Suspensions)
+	for _, p := range s.PowerOffs {
+		if harm := p.Harm(isOnline); harm != nil {
+			standing = append(standing, *harm)
+		}
+	}
+	return standing
+}
+
+// Covers reports whether the suspension rules out a node's connection to a device.
+//
+// That is so for all connections of its own device. But many files have one device for each BMC. If the suspect
+// connection leads to the BMC of another node, then that node's connection with the same agent must lead elsewhere.
+func (s Suspension) Covers(devices *hacfg.Fence, device, node string) bool {
+	if device == s.Device {
+		return true
+	}
+	if devices == nil || !slices.Contains(s.Reached, node) {
+		return false
+	}
+	return shareAgent(devices.Devices[device], devices.Devices[s.Device])
+}
+
+func shareAgent(a, b *hacfg.FenceDevice) bool {
+	if a == nil || b == nil {
+		return false
+	}
+	for _, first := range a.Parts {
+		for _, second := range b.Parts {
+			if first.Agent == second.Agent {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Subject is that of the notification about a suspension.
+func (s Suspension) Subject() string {
+	return fmt.Sprintf("HA needs the administrator: fence device '%s' may be wired to the wrong node", s.Device)
+}
+
+// Text is the body of that notification.
+func (s Suspension) Text() string {
+	return fmt.Sprintf("Fence device '%[1]s' is suspended: %[2]s. Nodes are now fenced as if they did not have it. Power on any node that stays"+
+		" off, check the addresses and cables of the device, and then run 'ha-manager fence device clear %[1]s'.", s.Device, s.Reason)
+}
+
+// LogEntry is the line for the journal.
+func (s Suspension) LogEntry() ha.Entry {
+	return ha.Entry{Level: ha.LevelErr, Node: s.Node, Text: fmt.Sprintf("fencing: device '%s' is suspended - %s", s.Device, s.Reason)}
+}
