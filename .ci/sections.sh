@@ -3,7 +3,7 @@
 # What each tier contains, and what each section runs. Sourced by .ci/run.
 
 # The sections that only compute, and whose results depend on no clock. The gate runs them in the background.
-storms=(storm storm-policies storm-qdevice storm-isolation storm-partial storm-reboots storm-patch-day storm-lifecycle)
+storms=(storm storm-policies storm-qdevice storm-isolation storm-partial storm-reboots storm-patch-day storm-miswired storm-lifecycle)
 computing=(lint scenarios formats cli upstream "${storms[@]}" combinations)
 
 # The sections of each tier, in the order that fails soonest.
@@ -37,6 +37,7 @@ run_section() {
     storm-lifecycle) storm "$(by_tier 6 100 500)" --lifecycle ;;
     storm-reboots) storm "$(by_tier 6 100 300)" "--reboots --policies" ;;
     storm-patch-day) storm "$(by_tier 3 50 100)" --patch-day ;;
+    storm-miswired) storm "$(by_tier 3 50 100)" --miswired ;;
     combinations) make combinations SAMPLE="$(by_tier 150 2000 4000)" SEED="$seed" STORMFLAGS="--keep $logs" ;;
     systematic) systematic ;;
     e2e)

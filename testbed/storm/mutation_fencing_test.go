@@ -2,7 +2,10 @@ package storm
 
 import "pveha/testbed/storm/invariants"
 
-const fenceAttempt = "crm/fence/attempt.go"
+const (
+	fenceAttempt = "crm/fence/attempt.go"
+	fenceGuard   = "crm/fence/guard.go"
+)
 
 // fencingMutations are the rules that keep a fencing confirmation from outliving what it has shown.
 var fencingMutations = []mutation{
@@ -25,5 +28,21 @@ var fencingMutations = []mutation{
 		name: "device is used for a stopped guest", scenario: "device-switches-off-node-with-only-a-stopped-guest", breaks: []string{invariants.PowerKept},
 		rule: "A device is used only if a guest of the node may run, or is to be started.",
 		edit: edit{fenceTerm, " && !t.needsOff(c, s) {", " && false {"},
+	},
+	{
+		name: "suspended device is used", scenario: "swapped-bmcs-cost-the-quorum", breaks: []string{invariants.HarmsOnce},
+		rule: "A device is suspended if another member vanishes after its power-off.",
+		edit: edit{"crm/fence/guard_settle.go", "s.Suspend(suspension)", ""},
+	},
+	{
+		name: "power-off is not recorded", scenario: "swapped-bmcs-hit-the-master", breaks: []string{invariants.HarmsOnce},
+		rule: "A power-off is in the cluster's files before the device gets the order.",
+		edit: edit{fenceGuard, "{ s.Record(record) }", "{}"},
+	},
+	{
+		name: "off counts although a member has vanished", scenario: "swapped-bmcs-confirm-a-running-node",
+		breaks: []string{invariants.NotTwice, invariants.HolderDead},
+		rule:   "A device's report counts only if all members have survived its power-off.",
+		edit:   edit{fenceGuard, "s.Covers(g.config.Devices, device, node)", "false"},
 	},
 }

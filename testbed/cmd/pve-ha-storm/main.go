@@ -50,6 +50,7 @@ Options:
   --partial     add nodes that lose a link or storage, and the policy that moves their guests
   --reboots     add 'cluster reboot', 'node drain' and guests outside HA
   --patch-day   the same with only the faults of a bad update, so that many runs end
+  --miswired    two nodes with swapped BMCs, in place of the ordinary faults
   --lifecycle   add cold starts, blackouts, rollbacks, full disks, and added and deleted nodes
   --jobs N      scenarios that are played at once (1)
   --ignore I2,I3  invariants to look past
@@ -90,6 +91,7 @@ type options struct {
 	partial        bool
 	reboots        bool
 	patchDay       bool
+	miswired       bool
 	lifecycle      bool
 	qdevice        bool
 	jobs           int
@@ -131,6 +133,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.policies, "policies", false, "")
 	flags.BoolVar(&o.partial, "partial", false, "")
 	flags.BoolVar(&o.patchDay, "patch-day", false, "")
+	flags.BoolVar(&o.miswired, "miswired", false, "")
 	flags.BoolVar(&o.reboots, "reboots", false, "")
 	flags.BoolVar(&o.lifecycle, "lifecycle", false, "")
 	flags.BoolVar(&o.isolation, "isolation", false, "")
@@ -175,7 +178,8 @@ func (o *options) profiles() []faults.Profile {
 			if wanted && (o.mode == "" || o.mode == string(mode)) {
 				all = append(all, faults.Profile{
 					Mode: mode, Benign: benign, QDevice: o.qdevice, Policies: o.policies,
-					Isolation: o.isolation, Partial: o.partial, Reboots: o.reboots, PatchDay: o.patchDay, Lifecycle: o.lifecycle, Ignored: ignored,
+					Isolation: o.isolation, Partial: o.partial, Reboots: o.reboots, PatchDay: o.patchDay,
+					Miswired: o.miswired, Lifecycle: o.lifecycle, Ignored: ignored,
 				})
 			}
 		}

@@ -15,6 +15,9 @@ type devices struct {
 	Faults      map[string]string // by device; none: it works
 	cut         [2]bool           // the outlets
 	ReportedOff time.Duration     // when a device last reported "off"
+	// WrongBMC is the node whose BMC answers at the address of this node's, or nil. TestRealSwappedBMCs has the same
+	// with ipmi_sim.
+	WrongBMC *Node
 }
 
 // BMC is the name of the device that is no outlet.
@@ -84,6 +87,8 @@ func (d *devices) useDevice(agent *Process, call fence.Call) fence.Answer {
 	kind := strings.TrimPrefix(call.Args[0], "kind=")
 	fault, unpowered := d.Faults[kind], d.cut == [2]bool{true, true}
 	switch {
+	case kind == BMC && d.WrongBMC != nil:
+		return d.WrongBMC.Devices.useByMistake(agent.Host, call.Action)
 	case fault == DeviceFails:
 		return fence.Answer{Err: errors.New("login failed")}
 	case fault == DeviceHangs, kind == BMC && unpowered:
@@ -99,6 +104,20 @@ func (d *devices) useDevice(agent *Process, call fence.Call) fence.Answer {
 		d.n.Cluster.Loop.After(agent.upTo(lateBy), func() { d.switchDevice(kind, call.Action) })
 	case fault != DeviceIgnores:
 		d.switchDevice(kind, call.Action)
+	}
+	return fence.Answer{}
+}
+
+// useByMistake carries out a call that was meant for the BMC of another node.
+func (d *devices) useByMistake(by *Node, action fence.AgentAction) fence.Answer {
+	switch {
+	case action == fence.Status:
+		return fence.Answer{Off: !d.n.Power}
+	case action == fence.On:
+		d.switchDevice(BMC, action)
+	case d.n.Power:
+		d.n.Cluster.Observer.HitsWrongNode(by, d.n)
+		d.n.Cluster.Loop.After(0, func() { d.n.SwitchOff("fenced in place of another node") }) // the agent may run there
 	}
 	return fence.Answer{}
 }

@@ -27,6 +27,8 @@ type NodeObserver interface {
 	Resets(n *Node, why string)
 	// SwitchesOff is called when a CRM starts a fence agent to switch a node off.
 	SwitchesOff(by, target *Node)
+	// HitsWrongNode is called when a miswired device is about to switch off another node than its own.
+	HitsWrongNode(by, victim *Node)
 	// Suffers is called when a fault of the node itself begins.
 	Suffers(n *Node, lasts time.Duration)
 	// RestartsCluster is called when the administrator restarts corosync or pmxcfs.

@@ -43,6 +43,8 @@ type Profile struct {
 	Reboots bool
 	// PatchDay is Reboots without the ordinary faults, so that many runs come to their end.
 	PatchDay bool
+	// Miswired has two nodes whose BMCs are swapped, in place of the ordinary faults.
+	Miswired bool
 	// Lifecycle adds cold starts, blackouts, stale replicas that win, full disks and changes of the node list.
 	Lifecycle bool
 	// Ignored are the invariants to ignore, see [Scenario].
@@ -92,13 +94,17 @@ func (w Profile) Random(seed uint64) *scenario.Scenario {
 	case w.PatchDay:
 		p.at += longest - bound
 		p.settle()
+	case w.Miswired:
+		p.addMiswiredPeriods()
 	case w.Lifecycle:
 		p.addLifecyclePeriods()
 	default:
 		p.addPeriods()
 	}
 	p.h.End = p.at
-	p.addFencing()
+	if !w.Miswired {
+		p.addFencing()
+	}
 	if w.Policies {
 		p.addPolicies()
 		p.addSpread()

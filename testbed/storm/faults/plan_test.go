@@ -14,6 +14,7 @@ func TestGeneratorsDrawEveryAction(t *testing.T) {
 		{Mode: AllNative, Benign: true, Policies: true},
 		{Mode: AllNative, Isolation: true, Partial: true, Reboots: true},
 		{Mode: AllNative, Lifecycle: true},
+		{Mode: AllNative, Miswired: true},
 	} {
 		for seed := range uint64(100) {
 			for _, e := range profile.Random(seed).Events {

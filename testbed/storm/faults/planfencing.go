@@ -76,6 +76,11 @@ func (p *planner) addDevices(mode hacfg.FencingMode) {
 			fmt.Fprintf(&b, "connect pdu:1 node=%[1]s plug=1\nconnect pdu:2 node=%[1]s plug=1\n", node)
 		}
 	}
+	p.useDevices(mode, b.String())
+}
+
+// useDevices writes fence.cfg, the fencing mode and random options.
+func (p *planner) useDevices(mode hacfg.FencingMode, devices string) {
 	delay := pick(p, "", "", "delay: 0\n", "delay: 5\n", "delay: 20\n")
 	if p.Benign {
 		delay = pick(p, "", "", "delay: 5\n", "delay: 60\n")
@@ -83,5 +88,5 @@ func (p *planner) addDevices(mode hacfg.FencingMode) {
 	options := fmt.Sprintf("%spower-on: %d\nboot-delay: %d\n", delay, pick(p, 0, 1, 1), pick(p, 0, 300))
 	datacenter := slices.IndexFunc(p.h.Files, func(f scenario.File) bool { return f.Name == store.DatacenterFile })
 	p.h.Files[datacenter].Text += "fencing: " + string(mode) + "\n"
-	p.h.Files = append(p.h.Files, scenario.File{Name: store.FenceFile, Text: b.String()}, scenario.File{Name: store.FenceOptionsFile, Text: options})
+	p.h.Files = append(p.h.Files, scenario.File{Name: store.FenceFile, Text: devices}, scenario.File{Name: store.FenceOptionsFile, Text: options})
 }

@@ -47,6 +47,7 @@ func (in *Injector) repair(begun time.Duration, times int) {
 	in.resumePausedSources()
 	in.clearOrphans()
 	in.clearErrors()
+	in.clearDevices()
 	in.startUp()
 	switch {
 	case times == helpTimes:

@@ -69,6 +69,7 @@ type Audit struct {
 	evacuations evacuations
 	commands    commandAudit
 	reboots     rebootAudit
+	wiring      wiringAudit
 	calmMoves   map[ha.SID]int // changes of the node since the faults ended
 }
 

@@ -78,6 +78,7 @@ func (a *Audit) hasServices(n *cluster.Node) bool {
 
 // Notified records a notification that asks the administrator to confirm that a node is off.
 func (a *Audit) Notified(from *cluster.Node, line string) {
+	a.wiring.noteNotification(line)
 	if !strings.Contains(line, ha.ConfirmCommand("")) {
 		return
 	}

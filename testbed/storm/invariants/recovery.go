@@ -163,6 +163,7 @@ func (r *recovery) settled() {
 		r.a.violated(Runs, "there is no quorum")
 		return
 	}
+	r.a.checkWiringReported()
 	all, started := r.a.wanted()
 	for _, sid := range all {
 		if files := r.a.c.FilesOn(sid); len(files) != 1 {
