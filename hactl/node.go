@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"pveha/crm/fenceagent"
+	"pveha/crm/fencecheck"
 	"pveha/hactl/ceph"
 	"pveha/hactl/doctor"
 	"pveha/hactl/drain"
 	"pveha/hactl/drain/proxmox"
+	"pveha/hactl/fencedrill"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/clock"
@@ -57,10 +59,14 @@ func NewEnv(cfg NodeConfig) cli.Env {
 		cfg.Clock = clock.System{}
 	}
 	l := &localNode{Cluster: cfg.FS, cfg: cfg}
+	agents := &fenceagent.Runner{}
 	env := cli.Env{Editor: l, ReadEnv: cli.ReadEnv{
-		Clock: cfg.Clock, Host: l, Cluster: l, Watcher: l, Agents: &fenceagent.Runner{}, Ceph: ceph.Client{}, Watchdog: localWatchdog{drill.ThisMachine()},
+		Clock: cfg.Clock, Host: l, Cluster: l, Watcher: l, Agents: agents, Ceph: ceph.Client{}, Watchdog: localWatchdog{drill.ThisMachine()},
 	}}
 	env.Properties = cfg.FS
+	env.Devices.Record = func(ctx context.Context, from string, answers []fencecheck.Answered) error {
+		return fencecheck.Record(ctx, cfg.FS, from, ha.Epoch(cfg.Clock.Now().Unix()), answers...)
+	}
 	if cfg.CorosyncSocket != "" {
 		env.AvoidHangs = l.avoidHangs
 	}
@@ -68,6 +74,8 @@ func NewEnv(cfg NodeConfig) cli.Env {
 		nodes := proxmox.Nodes{Local: cfg.Node, Peers: l.peers, Owners: cfg.FS}
 		env.Ceph = ceph.Client{Config: proxmox.CephConfig, Hosts: nodes}
 		env.Drain = &drain.Machine{Files: cfg.FS, Nodes: nodes, StartDriver: nodes.StartDriver, Notify: l.notify}
+		env.Drill = &fencedrill.Machine{Files: cfg.FS, Agents: agents, Nodes: nodes}
+		env.Devices.QueryFrom = nodes.QueryDevices
 	}
 	if cfg.HistoryDir != "" {
 		env.History = &historyquery.Machine{Node: cfg.Node, Dir: cfg.HistoryDir, Clock: cfg.Clock, Peers: l.peers, Fetch: cfg.Fetch}

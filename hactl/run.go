@@ -52,7 +52,7 @@ func Run(ctx context.Context, env Env, stdio Stdio, args []string) int {
 
 func runCall(ctx context.Context, env Env, stdio Stdio, args []string) int {
 	q := cli.NewQuery(env.ReadEnv, stdio)
-	err := run(ctx, q, &cli.Edit{Query: q, Editor: env.Editor, Units: env.Units, Drain: env.Drain, Record: env.Record}, args)
+	err := run(ctx, q, &cli.Edit{Query: q, Editor: env.Editor, Units: env.Units, Drain: env.Drain, Drill: env.Drill, Record: env.Record}, args)
 	var exit cli.ExitError
 	switch {
 	case err == nil:

@@ -40,9 +40,9 @@ var tasks = []cmdline.Task{
 	{Title: "Order, check, spread", Commands: []string{"policy add|set|remove|list|config"}},
 	{Title: "Maintain a node", Commands: []string{drainWords, "crm-command node-maintenance enable|disable"}},
 	{Title: "Maintain the cluster", Commands: []string{"crm-command disarm-ha|arm-ha", clusterWords}},
-	{Title: "Fence a node", Commands: []string{"fence status|test|confirm", "watchdog status|drill"}},
+	{Title: "Fence a node", Commands: []string{"fence status|test|drill|confirm", "watchdog status|drill", "fence device clear"}},
 	{Title: "Configure fencing", Commands: []string{
-		"fence device list|add|set|remove|test|connect|disconnect", "fence agent list|show", "fence options show|set",
+		"fence device list|add|set|remove|test|connect|disconnect", "fence agent list|show|query", "fence options show|set",
 	}},
 	{Title: "Accept a warning", Commands: []string{"risk accept|remove|list"}},
 	{Title: "Groups (deprecated)", Commands: []string{"groupadd", "groupset", "groupremove", "groupconfig"}},
@@ -77,7 +77,7 @@ func UseEtcd() {
 // removeDrainCommands is for a platform without pvesh, on which maintenance already moves everything that HA knows.
 func removeDrainCommands() {
 	program.Commands = slices.DeleteFunc(program.Commands, func(c cmdline.Command) bool {
-		return slices.Contains([]string{"node drain", "node return", "cluster reboot"}, c.Words)
+		return slices.Contains([]string{"node drain", "node return", "cluster reboot", "fence drill", "fence agent query"}, c.Words)
 	})
 	for i := range program.Tasks {
 		task := &program.Tasks[i]

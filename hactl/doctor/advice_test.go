@@ -126,7 +126,7 @@ var deeds = []deed{
 	{"du -xh /var", does(func(w *world) { w.fillDisk(8 << 30) })},
 	{"free some space", does(func(w *world) { w.runFree = 1 << 30 })},
 	{"on a node that has it", does(func(w *world) { require.NoError(w.t, os.MkdirAll(w.root+"/run/systemd/system", 0o755)) })},
-	{"Correct|Take one of them out|Set its start order|'ha=static'|Raise one|--mode hardware|They apply from|fence test|shows how each node", corrects},
+	{"Correct|Take one of them out|Set its start order|'ha=static'|Raise one|--mode hardware|They apply from|fence test|fence drill|fence device clear|shows how each node", corrects},
 }
 
 // The losses of this world are made up, and no advice changes them. Package hactl follows theirs on real files.

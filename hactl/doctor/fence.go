@@ -11,7 +11,6 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
 	"pveha/hactl/snapshot"
-	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/remedy"
 	"pveha/internal/store"
@@ -128,15 +127,6 @@ func (x *exam) advisePart(device string, part *hacfg.FencePart) {
 		}
 		if missing := meta.Missing(args); missing != nil && x.review.Fault(device, node) == nil {
 			report(node, part.Agent+" needs the parameter '"+strings.Join(missing, "' and '")+"'")
-		}
-	}
-}
-
-func failedDevices(x *exam) {
-	for _, node := range sorted(x.Manager.Fencing) {
-		if r := x.Manager.Fencing[node]; r.Step == ha.FenceFailed {
-			x.say("device '%s' failed when it was last used for %s, %s ago", r.Device, node, span(x.age(r.Time))).on(node).
-				advise(remedy.New("{Run} %s; %s has the error", remedy.FenceTest(node), remedy.FenceStatus()))
 		}
 	}
 }

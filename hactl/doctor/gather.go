@@ -114,7 +114,7 @@ var ResourceTypes = map[store.GuestType]string{store.GuestQemu: "vm", store.Gues
 func (g gatherer) configuration(ctx context.Context) {
 	f := g.facts
 	f.groups = snapshot.Parse(ctx, f.Snapshot, g.Cluster, store.GroupsFile, hacfg.ParseGroups)
-	f.fencing.Devices, f.fenceErr = hacfg.ParseFenceStrictly(path(store.FenceFile), g.read(ctx, store.FenceFile))
+	f.fencing.Devices, f.fenceErr = hacfg.ParseFenceStrictly(path(store.FenceFile), f.Contents[store.FenceFile])
 	f.fencing.Mode = cmp.Or(f.Datacenter.Fencing, hacfg.FencingWatchdog)
 	f.fencing.FenceOptions = snapshot.Parse(ctx, f.Snapshot, g.Cluster, store.FenceOptionsFile, hacfg.ParseFenceOptions)
 	f.fencing.Corosync = f.Corosync

@@ -112,6 +112,8 @@ func TestReport(t *testing.T) {
 		for i := 1; i <= 3; i++ {
 			w.files[store.FenceFile] += fmt.Sprintf("device bmc%d fence_ipmilan ip=192.0.2.%[1]d\nconnect bmc%[1]d node=node%[1]d # rack\n", i)
 		}
+		devicesWork(w)
+		devicesProven(w)
 		require.Empty(t, w.found())
 		require.Equal(t, []string{"ip=192.0.2.2"}, w.facts().review.Usable.Commands("node2", 0)[0].Args)
 

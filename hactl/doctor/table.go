@@ -547,8 +547,24 @@ var Checks = []Check{
 		Advice: remedy.New("Correct it, then {run} %s", remedy.FenceTest("")),
 	},
 	{
+		Name: "fence-suspended", Severity: Warning, By: Doctor, run: suspendedDevices,
+		Finds: "a device is not used, because it may be wired to the wrong node",
+	},
+	{
+		Name: "fence-failing", Severity: Warning, By: Doctor, run: failingDevices,
+		Finds: "a device has failed its hourly check or a test, from any node",
+	},
+	{
+		Name: "fence-unchecked", Severity: Note, By: Doctor, run: uncheckedDevices,
+		Finds: "a device in use has no recent result of a check",
+	},
+	{
+		Name: "fence-unproven", Severity: Note, By: Doctor, run: unprovenDevices,
+		Finds: "a device in use has not passed a fence drill with its present settings",
+	},
+	{
 		Name: "fence-failed", Severity: Note, By: Doctor, run: failedDevices,
-		Finds: "a device failed when it was last used",
+		Finds: "a device failed when it was last used, and has not been checked since",
 	},
 	{
 		Name: "fence-options-file", Severity: Warning, By: files, run: syntax(store.FenceOptionsFile),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/fencecheck"
 	"pveha/hactl/drain/record"
 	"pveha/hactl/whatif"
 	"pveha/internal/guest"
@@ -357,6 +358,14 @@ var checkCases = []checkCase{
 	{"fence-unusable", devices("pasword=secret"), devices("password=secret")},
 	{"fence-device", devices("action=reboot"), devices("action=off")},
 	{"fence-device", devices("password=secret passwd=secret2"), devices("password=secret")},
+	{"fence-suspended", both(devices(""), deviceSuspended), deviceCleared},
+	{"fence-suspended", both(devices(""), file(store.FenceStateFile, "{")), both(file(store.FenceStateFile, ""), devicesProven)},
+	{"fence-failing", both(devices(""), devicesReply(fencecheck.Reply{Error: "fence_ipmilan: connection timed out"})), devicesWork},
+	{"fence-unchecked", both(devices(""), both(addressChanged, devicesProven)), devicesWork},
+	{"fence-unproven", both(devices(""), both(addressChanged, devicesWork)), devicesProven},
+	{"fence-failed", func(w *world) {
+		w.manager.Fencing = map[string]ha.FenceRecord{"node2": {Device: "bmc", Step: ha.FenceFailed, Time: now - 60}}
+	}, devices("")},
 	{"fence-failed", func(w *world) {
 		w.manager.Fencing = map[string]ha.FenceRecord{"node2": {Device: "bmc", Step: ha.FenceFailed, Time: now - 7200}}
 	}, func(w *world) { w.manager.Fencing["node2"] = ha.FenceRecord{Step: ha.FenceOff} }},

@@ -254,6 +254,8 @@ func (w *world) devices(more string) {
 	for i := 1; i <= 3; i++ {
 		w.files[store.FenceFile] += fmt.Sprintf("connect bmc node=node%d ip=192.0.2.1%[1]d\n", i)
 	}
+	devicesWork(w)
+	devicesProven(w)
 }
 
 func (w *world) Device() (drill.Armed, error)     { return w.armed, nil }

@@ -51,6 +51,7 @@ func Read(ctx context.Context, source Source, node string, now func() time.Time)
 		s.readLags(ctx, source)
 		s.readStoreStart(ctx, source)
 	}
+	s.readFenceDevices(ctx, source)
 	if s.HasMaster() {
 		s.SplitBrainRisk = s.findSplitBrainRisk()
 	}

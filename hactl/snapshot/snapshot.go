@@ -12,6 +12,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
+	"pveha/crm/fencecheck"
 	"pveha/hactl/drain/record"
 	"pveha/internal/ha"
 	"pveha/internal/store"
@@ -52,6 +53,8 @@ type Snapshot struct {
 	StoreStarted ha.Epoch
 
 	Drain *record.Record // nil unless a drain or a reboot of the cluster is under way
+
+	FenceDevices fencecheck.Status
 
 	StuckLock     *StuckLock // nil unless the lock of the configuration is known to be stuck
 	ConfigLockErr error      // why that is not known

@@ -46,7 +46,12 @@ func newDrainCluster(t *testing.T, s drainSetup) *drainCluster {
 	}
 	inner, err := lab.BootWith(t.Name(), bed.Setup{Nodes: s.nodes, Prepare: installPvesh}, t.Logf)
 	require.NoError(t, err)
-	c := &drainCluster{cluster: adopt(t, inner), homes: map[string]string{}}
+	return s.applyTo(adopt(t, inner))
+}
+
+// applyTo adds the guests to a cluster that was booted with installPvesh.
+func (s drainSetup) applyTo(bare *cluster) *drainCluster {
+	c := &drainCluster{cluster: bare, homes: map[string]string{}}
 	c.connectSSH()
 	for node, daemons := range s.perl {
 		for _, daemon := range daemons {

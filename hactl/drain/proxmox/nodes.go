@@ -85,9 +85,14 @@ func (n Nodes) Boot(ctx context.Context, node string) (drain.Boot, error) {
 
 // Reboot implements [drain.Nodes].
 func (n Nodes) Reboot(ctx context.Context, node, bootID string) error {
+	return n.endBoot(ctx, node, bootID, "reboot")
+}
+
+// endBoot runs a command of systemctl if the node still has a boot ID.
+func (n Nodes) endBoot(ctx context.Context, node, bootID, command string) error {
 	if !bootIDPattern.MatchString(bootID) {
 		return fmt.Errorf("%.80q: %w", bootID, errNoBootID)
 	}
-	_, err := n.run(ctx, node, []string{"sh", "-c", `if [ "$(cat ` + bootIDFile + `)" = ` + bootID + ` ]; then systemctl reboot; fi`})
+	_, err := n.run(ctx, node, []string{"sh", "-c", `if [ "$(cat ` + bootIDFile + `)" = ` + bootID + ` ]; then systemctl ` + command + `; fi`})
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os/exec"
 	"slices"
 	"strings"
@@ -46,22 +47,28 @@ func quoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\
 
 // run runs a program on a node, and returns its standard output. pvesh also prints warnings when it succeeds.
 func (n Nodes) run(ctx context.Context, node string, words []string) (string, error) {
+	return n.runWith(ctx, node, words, nil, answerTime)
+}
+
+// runWith is run with a standard input, which may be nil, and with a time limit.
+func (n Nodes) runWith(ctx context.Context, node string, words []string, input io.Reader, limit time.Duration) (string, error) {
 	line, err := n.commandLine(ctx, node, words)
 	if err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = "/", &stdout, &stderr, time.Second
+	cmd.Stdin = input
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	switch err := cmd.Run(); {
 	case err == nil, errors.Is(err, exec.ErrWaitDelay): // a mount helper may keep the output open
 		return stdout.String(), nil
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return "", fmt.Errorf("no answer within %v", answerTime)
+		return "", fmt.Errorf("no answer within %v", limit)
 	case lastLine(stderr.String()) != "":
 		return "", fmt.Errorf("%.300s", lastLine(stderr.String()))
 	default:

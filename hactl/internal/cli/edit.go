@@ -7,6 +7,7 @@ import (
 	"pveha/cfgparse"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/drain"
+	"pveha/hactl/fencedrill"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/store"
@@ -18,6 +19,7 @@ type Edit struct {
 	Editor Editor
 	Units  Units                                  // nil in a dry run
 	Drain  *drain.Machine                         // nil where nodes cannot be drained
+	Drill  *fencedrill.Machine                    // the same
 	Record func(event history.Event, user string) // nil in a dry run
 }
 

@@ -8,6 +8,7 @@ import (
 	"pveha/crm/rationale"
 	"pveha/hactl/doctor"
 	"pveha/hactl/drain"
+	"pveha/hactl/fencedrill"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/metrics"
 	"pveha/hactl/snapshot"
@@ -28,6 +29,8 @@ type Env struct {
 	Units Units
 	// Drain is nil where nodes cannot be drained.
 	Drain *drain.Machine
+	// Drill is nil there too.
+	Drill *fencedrill.Machine
 	// Record adds a queued command or a configuration change to the history, with the user who has made
 	// it. It may be nil.
 	Record func(event history.Event, user string)
@@ -40,6 +43,7 @@ type ReadEnv struct {
 	Cluster Cluster
 	Watcher Watcher
 	Agents  Agents
+	Devices Devices
 	// Properties has the names of the guests. It may be nil.
 	Properties snapshot.PropertySource
 	// Ceph is asked only if the cluster has a ceph.conf.

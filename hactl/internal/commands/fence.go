@@ -17,10 +17,11 @@ var fenceCommands = []cmdline.Command{
 	{
 		Words: "fence test", Family: cli.FamilyOwn, New: true, Action: cli.Reader(fenceTest), Args: []string{"node"},
 		Brief:   "query the fence devices of a node",
-		Options: []cmdline.Option{cli.NodeArg(cli.NodeHelp, cli.CompleteNode)},
-		Help: "Ask every fence device of a node for its power state. Nothing is switched." +
+		Options: []cmdline.Option{cli.NodeArg(cli.NodeHelp, cli.CompleteNode), localTestOption},
+		Help: "Ask every fence device of a node for its power state, from this node and then from the others. Nothing is switched." +
 			" Exit status 1 means that a device has failed or gave a wrong answer, or that there is none.",
 	},
+	fenceDrillCommand,
 	{
 		Words: "fence confirm", Family: cli.FamilyOwn, New: true, Action: cli.Writer(fenceConfirm), Args: []string{"node"},
 		Brief: "confirm that a lost node is off",

@@ -30,6 +30,11 @@ var fenceAgentCommands = []cmdline.Command{
 		Help:    "Show the parameters of a fence agent, as its metadata describes them. Former names and parameters without effect are left out.",
 		Options: []cmdline.Option{agentArg},
 	},
+	{
+		Words: "fence agent query", Family: cli.FamilyOwn, New: true, Action: cli.Reader(answerQueries),
+		Brief: "only for the tests of other nodes",
+		Help:  "Only for a test of the fence devices that has begun on another node, which runs this command over ssh.",
+	},
 }
 
 var agentNamePattern = regexp.MustCompile(`^fence_[\w-]+$`)

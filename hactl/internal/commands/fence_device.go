@@ -80,13 +80,15 @@ var fenceDeviceCommands = []cmdline.Command{
 		Help:    "Remove the connection of a node to a fence device or to one of its parts.",
 		Options: []cmdline.Option{deviceArg, cli.NodeArg(cli.NodeHelp, cli.CompleteNode), fenceDryRun, cli.DigestOption},
 	},
+	clearDeviceCommand,
 	{
 		Words: "fence device test", Family: cli.FamilyOwn, New: true, Action: cli.Reader(testDevice), Args: []string{"device", cmdline.ExtraArgs},
 		Brief: "query a fence device, also with unsaved settings",
-		Help: "Ask a fence device for the power state of each of its nodes. Settings are used for this test only. Nothing is switched or saved." +
+		Help: "Ask a fence device for the power state of each of its nodes, from this node and then from the others." +
+			" Settings are used for this test only, and nothing is switched." +
 			" Exit status 1 means that the device has failed or gave a wrong answer, or that it has no node.",
 		Options: []cmdline.Option{
-			deviceArg, settingsArg, settingsOnInput, disconnectOption,
+			deviceArg, settingsArg, settingsOnInput, disconnectOption, localTestOption,
 			{Name: "agent", Kind: cmdline.String, Check: checkAgentName, Complete: cli.CompleteAgent, Help: "The agent, to test a device that does not exist yet."},
 		},
 	},

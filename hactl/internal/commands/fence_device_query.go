@@ -3,9 +3,8 @@ package commands
 import (
 	"context"
 	"fmt"
-	"strings"
-	"sync"
 
+	"pveha/crm/fencecheck"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/fenceconfig"
 	"pveha/hactl/internal/cli"
@@ -16,6 +15,7 @@ import (
 type DeviceTestReport struct {
 	OK          bool               `json:"ok"`
 	Connections []testedConnection `json:"connections"`
+	OtherNodesReport
 }
 
 type testedConnection struct {
@@ -33,22 +33,31 @@ func testDevice(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	report := DeviceTestReport{OK: len(calls) > 0, Connections: queryConnections(ctx, q, calls, c.Timeout)}
-	var text strings.Builder
+	test, err := newDeviceTest(ctx, q, usableParts(calls), c.Timeout)
+	if err != nil {
+		return err
+	}
+	report := DeviceTestReport{Connections: withUnusable(calls, test.askHere(ctx))}
 	var failed []string
 	for _, tested := range report.Connections {
-		fmt.Fprintf(&text, "%s %s: %s\n", tested.Device, tested.Node, tested.Answer)
+		if q.Answer.Format == cmdline.Text {
+			fmt.Fprintf(q.Stdio.Out, "%s %s: %s\n", tested.Device, tested.Node, tested.Answer)
+		}
 		if !tested.OK {
-			report.OK = false
 			failed = append(failed, tested.Node)
 		}
 	}
-	if err := q.Print(report, text.String()); err != nil || report.OK {
+	report.OtherNodesReport = test.askElsewhere(ctx, p)
+	report.OK = len(calls) > 0 && len(failed) == 0 && report.passed()
+	if err := q.Print(report, ""); err != nil || report.OK {
 		return err
 	}
-	if len(calls) == 0 {
+	switch {
+	case len(calls) == 0:
 		fmt.Fprintf(q.Stdio.Err, "no node is connected to device '%s'\n", p.Get("device"))
-	} else {
+	case len(failed) == 0:
+		fmt.Fprintln(q.Stdio.Err, "the device works from this node, but not from all: check the agent and the network there")
+	default:
 		fmt.Fprintf(q.Stdio.Err, "the test has failed for %s: check the address, the user name and the password\n", ha.Some(failed, cmdline.MaxListed))
 	}
 	return cli.ExitError(cli.ExitProblem)
@@ -70,22 +79,25 @@ func plannedCalls(ctx context.Context, q *cli.Query, p cmdline.Params) ([]fencec
 	return draft.Calls(change.Name)
 }
 
-// queryConnections makes all calls at once, so that a test takes no longer than its slowest call.
-func queryConnections(ctx context.Context, q *cli.Query, calls []fenceconfig.Call, timeout ha.Epoch) []testedConnection {
-	results := make([]testedConnection, len(calls))
-	var running sync.WaitGroup
-	for i, call := range calls {
-		result := &results[i]
-		result.Node, result.Device = call.Node, call.Part
+// usableParts returns the calls that the master would make.
+func usableParts(calls []fenceconfig.Call) (parts []testedPart) {
+	for _, call := range calls {
+		if call.Fault == nil {
+			parts = append(parts, testedPart{fencecheck.Query{Node: call.Node, Command: call.Command}, call.Part})
+		}
+	}
+	return parts
+}
+
+// withUnusable returns a result for each call, given those for [usableParts].
+func withUnusable(calls []fenceconfig.Call, answered []testedConnection) (all []testedConnection) {
+	for _, call := range calls {
 		if call.Fault != nil {
-			result.Answer = "UNUSABLE: " + call.Fault.Error()
+			all = append(all, testedConnection{call.Node, testedDevice{Device: call.Part, Answer: "UNUSABLE: " + call.Fault.Error()}})
 			continue
 		}
-		alive := seemsAlive(ctx, q, call.Node)
-		running.Go(func() {
-			result.Answer, result.OK = judgeAnswer(q.Agents.Status(ctx, call.Command, timeout), alive)
-		})
+		all = append(all, answered[0])
+		answered = answered[1:]
 	}
-	running.Wait()
-	return results
+	return all
 }

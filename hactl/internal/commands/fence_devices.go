@@ -9,6 +9,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
+	"pveha/crm/fencecheck"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
@@ -100,7 +101,7 @@ func fenceTest(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		return err
 	}
 	unusable := reviewDevices(ctx, q, &c).unusable(node)
-	levels, alive := c.Levels(node), seemsAlive(ctx, q, node)
+	levels := c.Levels(node)
 	r := FenceTestReport{Node: node, OK: len(levels) > 0 && len(unusable) == 0, Unusable: unusable}
 	out := q.Stdio.Out // a device may be slow, so print each line immediately
 	if p.Flag("json") {
@@ -112,33 +113,27 @@ func fenceTest(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	if len(levels)+len(unusable) == 0 {
 		fmt.Fprintf(q.Stdio.Err, "node '%s' has no device in %s\n", node, snapshot.Path(store.FenceFile))
 	}
+	var parts []testedPart
 	for _, level := range levels {
-		for _, command := range level.Commands {
-			d := testedDevice{Device: partName(level, command)}
-			d.Answer, d.OK = judgeAnswer(q.Agents.Status(ctx, command, c.Timeout), alive)
-			fmt.Fprintf(out, "%s: %s\n", d.Device, d.Answer)
-			r.Devices, r.OK = append(r.Devices, d), r.OK && d.OK
+		for _, query := range fencecheck.Queries(node, level) {
+			parts = append(parts, testedPart{query, partName(level, query.Command)})
 		}
 	}
+	test, err := newDeviceTest(ctx, q, parts, c.Timeout)
+	if err != nil {
+		return err
+	}
+	for _, d := range test.askHere(ctx) {
+		fmt.Fprintf(out, "%s: %s\n", d.Device, d.Answer)
+		r.Devices = append(r.Devices, d.testedDevice)
+		r.OK = r.OK && d.OK
+	}
+	r.OtherNodesReport = test.askElsewhere(ctx, p)
+	r.OK = r.OK && r.passed()
 	if err := q.Print(r, ""); err != nil || r.OK {
 		return err
 	}
 	return cli.ExitError(cli.ExitProblem)
-}
-
-// judgeAnswer describes what a device has said about a node, and reports whether the device has passed the test.
-func judgeAnswer(answer fence.Answer, alive bool) (text string, ok bool) {
-	switch {
-	case answer.Err != nil:
-		return "FAILED: " + answer.Err.Error(), false
-	case (answer.Off || answer.SeemsOff) && alive:
-		return "WRONG: off, but the node is running: check address and plug", false
-	case answer.Off:
-		return "off", true
-	case answer.SeemsOff:
-		return "off (not conclusive: this agent also reports it for other states)", true
-	}
-	return "on", true
 }
 
 // FenceTestReport is the output of "fence test --json".
@@ -147,16 +142,11 @@ type FenceTestReport struct {
 	OK       bool             `json:"ok"`
 	Devices  []testedDevice   `json:"devices"`
 	Unusable []unusableDevice `json:"unusable_devices"`
+	OtherNodesReport
 }
 
 type testedDevice struct {
 	Device string `json:"device"`
 	OK     bool   `json:"ok"`
 	Answer string `json:"answer"`
-}
-
-// seemsAlive reports whether a node is this one, or its LRM has just written its status.
-func seemsAlive(ctx context.Context, q *cli.Query, node string) bool {
-	lrm, err := q.Quietly().LRMStatus(ctx, node)
-	return node == q.Host.Node() || err == nil && snapshot.Freshness(q.Clock.Now(), lrm.Timestamp) != snapshot.OldStatus
 }

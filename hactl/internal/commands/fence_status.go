@@ -25,6 +25,7 @@ import (
 type FenceStatusReport struct {
 	Mode         hacfg.FencingMode      `json:"mode"`
 	Nodes        []FenceNodeReport      `json:"nodes"`
+	Connections  []ConnectionReport     `json:"connections"`
 	Notes        []string               `json:"notes"`
 	DamagedFiles []snapshot.DamagedFile `json:"damaged_files,omitempty"`
 }
@@ -71,8 +72,11 @@ func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	review := reviewDevices(ctx, q, &c)
 	model := modelOf(ctx, q, s)
 	losses := outlook.Losses(s, func() *whatif.Model { return model })
+	reliable := s.FenceDevices.Reliable(c)
 	for _, node := range s.WithWaiting(nodes) {
-		n := fenceNodeReport(s, c, node)
+		n := fenceNodeReport(s, reliable, node)
+		n.Devices = deviceNames(c, node)
+		r.Connections = append(r.Connections, review.connections(ctx, q, s, node)...)
 		n.Unusable = review.unusable(node)
 		n.addOutlook(model, losses)
 		r.Nodes = append(r.Nodes, n)
@@ -119,13 +123,6 @@ func fenceNodeReport(s *snapshot.Snapshot, c fence.Config, node string) FenceNod
 	if c.Isolation.Stop && doctor.StopsOnIsolation(lrm) {
 		survived, _ := c.Isolation.Outage(cmp.Or(lrm.PublishedTimeouts(), ha.DefaultTimeouts))
 		n.Survives = &survived
-	}
-	for _, level := range c.Levels(node) {
-		var parts []string
-		for _, command := range level.Commands {
-			parts = append(parts, partName(level, command))
-		}
-		n.Devices = append(n.Devices, strings.Join(parts, " + "))
 	}
 	if record, ok := s.Manager.Fencing[node]; ok {
 		n.Last = &record
@@ -291,6 +288,7 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 	b.WriteString(cmdline.Table(columns, rows, o))
 	cmdline.Section(&b, "Lost nodes", lostNodeLines(s, r.Nodes), o.Width)
 	cmdline.Section(&b, "No recovery if one of these fails now", obstacleLines(obstacles), o.Width)
+	cmdline.Section(&b, "State of the devices", connectionLines(s, r.Connections), o.Width)
 	cmdline.Section(&b, "Legend", legend, o.Width)
 	cmdline.Section(&b, "Devices that are not used", unusable, o.Width)
 	cmdline.Section(&b, "Under way", steps, o.Width)
@@ -336,9 +334,14 @@ func hardwareMasters(s *snapshot.Snapshot) string {
 			unable = append(unable, node)
 		}
 	}
+	failing := mastersWithFailures(s)
 	switch {
 	case len(able) == 0:
 		return "no node has reported yet that it can use devices"
+	case len(unable) == 0 && len(failing) > 0:
+		return "as master, " + strings.Join(failing, " and ") + " could not use all devices, so the times do not count on these"
+	case len(unable) == 0 && len(s.FenceDevices.Suspensions) > 0:
+		return "no master uses a suspended device, so the times do not count on it"
 	case len(unable) == 0 && len(able) < len(s.ManagedNodes()):
 		return "as master, " + strings.Join(able, " and ") + " can use devices"
 	case len(unable) == 0:

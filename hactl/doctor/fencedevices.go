@@ -1,0 +1,88 @@
+package doctor
+
+import (
+	"slices"
+
+	"pveha/crm/fencecheck"
+	"pveha/hactl/snapshot"
+	"pveha/internal/ha"
+	"pveha/internal/platform"
+	"pveha/internal/remedy"
+)
+
+// suspendedDevices also reports while the mode uses no devices, because the usual time for a drill is before that changes.
+func suspendedDevices(x *exam) {
+	if damage := x.FenceDevices.State.Damage; damage != nil {
+		device := sorted(x.fencing.Devices.Devices)[0] // the state is read only if there is one
+		x.say("no fence device is used, because it is not known which are suspended: %v", damage).
+			advise(remedy.New("If the wiring of all devices is right, {run} %s, which replaces the file", remedy.ClearFenceDevice(device)))
+	}
+	reported := map[string]bool{}
+	for _, s := range x.FenceDevices.Suspensions {
+		if reported[s.Device] {
+			continue
+		}
+		reported[s.Device] = true
+		x.say("fence device '%s' is not used, because it may be wired to the wrong node: %s (%s ago)", s.Device, s.Reason, span(x.age(s.Time))).
+			advise(remedy.New("Correct its addresses or cables, then {run} %s", remedy.ClearFenceDevice(s.Device)))
+	}
+}
+
+// connectionsInUse returns the connections that a master would rely on.
+func (x *exam) connectionsInUse() []fencecheck.Connection {
+	if !x.fencing.Mode.UsesDevices() {
+		return nil
+	}
+	return x.FenceDevices.Connections()
+}
+
+func failingDevices(x *exam) {
+	for _, c := range x.connectionsInUse() {
+		if c.Condition == fencecheck.Failing {
+			x.say("fence device '%s' of %s does not work%s: %s", c.Device, c.Node, c.FailingFrom(), c.Reason).on(c.Node).
+				advise(remedy.New("Correct that, then {run} %s", remedy.FenceTest(c.Node)))
+		}
+	}
+}
+
+func uncheckedDevices(x *exam) {
+	nodes := x.nodesWithConnection(func(c fencecheck.Connection) bool { return c.Condition == fencecheck.Unchecked && x.Members[c.Node] })
+	if len(nodes) > 0 {
+		x.say("the fence devices of %s have not been checked in the last hours", snapshot.SomeOf(nodes)).on(nodes...).
+			advise(remedy.New("{Run} %s", remedy.FenceTest(nodes[0])))
+	}
+}
+
+func unprovenDevices(x *exam) {
+	if platform.Current() != platform.Proxmox { // there is no drill
+		return
+	}
+	nodes := x.nodesWithConnection(func(c fencecheck.Connection) bool { return c.Proven == 0 })
+	if len(nodes) > 0 {
+		x.say("no drill has shown that the fence devices of %s are wired to the right machines", snapshot.SomeOf(nodes)).on(nodes...).
+			advise(remedy.New("Drain %s, then {run} %s on another node", remedy.Text(nodes[0]), remedy.FenceDrill(nodes[0])))
+	}
+}
+
+func (x *exam) nodesWithConnection(matches func(fencecheck.Connection) bool) (nodes []string) {
+	for _, c := range x.connectionsInUse() {
+		if matches(c) {
+			nodes = append(nodes, c.Node)
+		}
+	}
+	return slices.Compact(nodes)
+}
+
+// failedDevices reports the failure of a fencing until the device has been checked again.
+func failedDevices(x *exam) {
+	for _, node := range sorted(x.Manager.Fencing) {
+		r := x.Manager.Fencing[node]
+		isLaterCheck := func(c fencecheck.Connection) bool {
+			return c.Node == node && c.Device == r.Device && c.Checked > r.Time
+		}
+		if r.Step == ha.FenceFailed && !slices.ContainsFunc(x.FenceDevices.Connections(), isLaterCheck) {
+			x.say("device '%s' failed when it was last used for %s, %s ago", r.Device, node, span(x.age(r.Time))).on(node).
+				advise(remedy.New("{Run} %s; %s has the error", remedy.FenceTest(node), remedy.FenceStatus()))
+		}
+	}
+}
