@@ -28,6 +28,7 @@ const (
 	// A task that its command refuses: one more node must not go down, and no fence device is connected.
 	startsAFailingTask
 	startsAnIdleTask // which succeeds, because it has nothing to do
+	changesNothing   // because there is nothing to change
 )
 
 // sample is a valid call of a route.
@@ -57,6 +58,9 @@ var samples = []sample{
 	{"GET /fence", "Sys.Audit", reads, ""},
 	{"GET /fence/{node}/confirm", "Sys.Audit", reads, ""},
 	{"POST /fence/{node}/confirm", "Sys.Console", changes, "confirm=node2"},
+	{"GET /fence/{node}/drill", "Sys.Audit", reads, "switch-off=1"},
+	{"POST /fence/{node}/drill", drainNeeds + " Sys.PowerMgmt", startsAFailingTask, "confirm=node2"},
+	{"POST /fence/{node}/drill/switch-off", onlyRoot, startsAFailingTask, "confirm=node2"},
 
 	{"GET /fence-config", "Sys.Audit", reads, ""},
 	{"GET /fence-config/agents", "Sys.Audit", reads, ""},
@@ -65,6 +69,7 @@ var samples = []sample{
 	{"POST /fence-config/devices", onlyRoot, changes, "device=sample agent=fence_ipmilan settings=lanplus"},
 	{"PUT /fence-config/devices/{device}", onlyRoot, changes, "settings=username=fence"},
 	{"POST /fence-config/devices/{device}/test", "Sys.Console", startsAFailingTask, ""},
+	{"POST /fence-config/devices/{device}/clear", onlyRoot, changesNothing, ""},
 	{"POST /fence-config/test", onlyRoot, startsAFailingTask, "device=sample"},
 	{"DELETE /fence-config/devices/{device}", onlyRoot, changes, ""},
 	{"GET /fence-config/options", "Sys.Audit", reads, ""},

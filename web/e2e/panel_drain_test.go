@@ -226,7 +226,12 @@ func (c *cluster) testClusterShutdown(t *testing.T) {
 	require.False(t, b.visible(notice("critical", "")))
 	b.visitPanels("shut-down")
 	b.selectDatacenter()
-	b.open("summary")
+	for _, panel := range []string{"hago-health", "ha-fencing", "summary"} {
+		b.open(panel)
+		b.await(isShutDown)
+		b.awaitGone(component("hagoPage").containing("Loading..."))
+		require.False(t, b.visible(notice("critical", "")), panel)
+	}
 	require.NoError(t, c.Boot("node3"))
 
 	b.click(action("Start cluster"))

@@ -203,10 +203,11 @@ func (c *bmcCluster) editDevice(b *browser) {
 
 	b.click(rows("devices", "node3", "ip="+c.bmcs["node3"].Address))
 	b.click(button("Test"))
-	b.await(notice("good", "node1, node2, node3: The power is on."))
+	b.await(notice("good", "node1, node2, node3: The power is on. Asked from node1, node2, node3."))
 	b.screenshot("fence-device-test")
 	b.click(cancelButton)
-	require.Equal(c.t, "ipmi: on\n", c.run("node3", "ha-manager", "fence", "test", "node2"), "another node has the password too")
+	b.await(rows("devices", "node3", "Working", "Not proven"))
+	require.Equal(c.t, "ipmi: on\n", c.run("node3", "ha-manager", "fence", "test", "node2", "--local"), "another node has the password too")
 }
 
 func (c *bmcCluster) switchToHardware(b *browser) {
@@ -235,7 +236,7 @@ func (c *bmcCluster) testAdministrator(t *testing.T) {
 	for _, text := range []string{"Add", "Edit", "Remove", "Connect node"} {
 		require.True(t, b.isDisabled(button(text)), text)
 	}
-	b.awaitText("Only root@pam can change devices.")
+	b.awaitText("Changes need root@pam.")
 	b.click(button("Test"))
 	b.await(notice("good", "The power is on."))
 	b.click(cancelButton)
@@ -293,7 +294,7 @@ func (c *bmcCluster) recoverByDevice(b *browser) {
 	require.False(c.t, c.Node("node2").On())
 	require.Zero(c.t, c.Node("node2").WatchdogFired())
 
-	b.await(rows("nodes", "node2", "Last result of ipmi"))
+	b.await(notedRows("nodes", "node2", "Last result of ipmi"))
 	b.open("hago-history")
 	b.await(rows("events", "vm:101", "recovered from node2"))
 	b.await(rows("events", "node2", "fence device"))

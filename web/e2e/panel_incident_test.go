@@ -120,7 +120,7 @@ func (c *cluster) testLossOfTheMaster(t *testing.T) {
 }
 
 func (c *cluster) testPanelsWithoutASpareVote(t *testing.T) {
-	const verdict = "nothing is recovered"
+	const verdict = "Nothing would be recovered"
 	b := c.browser(t, admin)
 	b.openGuestTab("vm:102")
 	b.await(property("If its node fails").containing("No automatic recovery").containing(verdict))
@@ -132,7 +132,7 @@ func (c *cluster) testPanelsWithoutASpareVote(t *testing.T) {
 	b.click(tab("If a node fails"))
 	b.await(rows("losses", "node3", "Loss of quorum"))
 	b.open("ha-fencing")
-	b.await(rows("nodes", "node3", "No recovery", verdict))
+	b.await(notedRows("nodes", "node3", "No recovery", "If the node went down", verdict))
 	b.screenshot("fencing-no-spare-vote")
 }
 
@@ -147,7 +147,7 @@ func TestPanelsWhileDisarmed(t *testing.T) {
 	c.awaitStatus("HA is disarmed", func(s *ha.ManagerStatus) bool { return s.Disarm != nil && s.Disarm.State == ha.Disarmed })
 	b.open("ha-fencing")
 	for _, node := range nodeNames {
-		require.NotRegexp(t, `Lock expiry|\d+ s`, b.text(rows("nodes", node, "No recovery", "HA is disarmed")))
+		require.NotRegexp(t, `Lock expiry|\d+ s`, b.text(notedRows("nodes", node, "No recovery", "HA is disarmed")))
 	}
 	b.screenshot("fencing-disarmed")
 	advice := eval[string](b, `PVEHAGo.request('GET', 'doctor').then(({findings}) =>

@@ -50,7 +50,8 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 
 	b.selectDatacenter()
 	b.open("ha-fencing")
-	b.click(rows("nodes", "node2", "Offline", "Manual confirmation", "ct:200 (ct200), vm:101 (vm101)"))
+	b.await(notedRows("nodes", "node2", "ct:200 (ct200), vm:101 (vm101)"))
+	b.click(rows("nodes", "node2", "Offline", "Manual confirmation"))
 	b.screenshot("fencing")
 	b.click(button("Confirm node is off"))
 	b.await(dialog.containing("will run twice"))

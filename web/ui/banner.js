@@ -145,6 +145,7 @@
         ...(status.misplaced ?? []).map(misplacedNotice),
         ...(status.damaged_files ?? []).map(damagedFileNotice),
         ...faultNotices(status),
+        ...PVEHAGo.suspensionNotices(status, context),
         staleReplicaNotice(status, context.onDone),
         ...delayNotices(status, context),
     ];

@@ -1,6 +1,6 @@
 // The dialogs for a fence device, and for the connection of one node to it.
 {
-    const { caution, encode, fenceForm, paragraph, request, showFenceTest } = PVEHAGo;
+    const { caution, encode, fenceForm, format, paragraph, request, showFenceTest } = PVEHAGo;
     const { changedSettings, settingField, settingOf, typedValue } = fenceForm;
 
     const devicePath = (name) => `fence-config/devices/${encodeURIComponent(name)}`;
@@ -173,7 +173,9 @@
             // Nodes share the login of a power switch, but each BMC may have its own password.
             const password = selector.name === 'ip' && parameters.find(({ name }) => name === 'password');
             return [
-                paragraph(`${selector.label} for each node. Leave it empty if the device does not switch the node.`),
+                paragraph(
+                    `${selector.label} of each node. ${format.sentence(selector.description)} Leave it empty if the device does not switch the node.`,
+                ),
                 ...this.listing.nodes.map((node) => this.nodeRow(node, selector, password)),
                 wiringCaution(),
             ];

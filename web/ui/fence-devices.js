@@ -1,33 +1,54 @@
 // Datacenter > HA > Fencing > Devices: the fence devices, each followed by the nodes that it switches.
 {
-    const { badge, encode, fenceDevicePath, fenceForm, format, html, lines, paragraph, request, secondary } = PVEHAGo;
-
-    // A row is { device } or { device, connection }.
-    const rowsOf = ({ devices }) =>
-        devices.flatMap((device) => [{ device }, ...device.connections.map((connection) => ({ device, connection }))]);
+    const {
+        badge,
+        encode,
+        fenceConnection,
+        fenceDevicePath,
+        fenceForm,
+        format,
+        html,
+        lines,
+        paragraph,
+        request,
+        secondary,
+    } = PVEHAGo;
 
     // The name of a device without the number of its part.
     const wholeName = ({ device }) => device.split(':')[0];
+
+    // A row is { device } or { device, connection, checked }, where `checked` is that connection in the fencing status.
+    const rowsOf = (device, known) => {
+        const own = known.filter((checked) => checked.device === wholeName(device));
+        const isSuspended = own.some(({ state }) => state === 'suspended');
+        const rowOf = (connection) => ({ connection, checked: own.find(({ node }) => node === connection.node) });
+        return [{}, ...device.connections.map(rowOf)].map((row) => ({ ...row, device, isSuspended }));
+    };
 
     const nameOf = ({ device, connection }) =>
         connection
             ? html`<i class="fa fa-fw"></i> <i class="fa fa-fw fa-building"></i> ${connection.node}`
             : html`<i class="fa fa-fw fa-plug"></i> <b class="hago-strong">${device.device}</b>`;
 
-    const settingsOf = ({ device, connection }) => {
-        const { settings, problem } = connection ?? device;
-        return lines([
-            fenceForm.settingsText(settings),
-            problem && badge('warning', `Unusable: ${problem}`),
-            !connection && device.connections.length === 0 && secondary('No node is connected.'),
-        ]);
+    const settingsOf = ({ device, connection }) =>
+        lines([!connection && device.agent, fenceForm.settingsText((connection ?? device).settings)]);
+
+    const notesOf = ({ device, connection, checked }) => {
+        const { problem } = connection ?? device;
+        if (problem) {
+            return badge('warning', `Unusable. ${format.prose(problem)}`);
+        }
+        if (checked) {
+            return !device.problem && fenceConnection.fault(checked);
+        }
+        return device.connections.length === 0 && secondary('No node is connected.');
     };
 
     const warningNotice = (text) => ({ level: 'warning', text: format.sentence(format.capitalized(text)) });
 
     const unusedNotice = {
         level: 'note',
-        text: "The devices are not used while the fencing mode is 'watchdog'. Test them, then change the mode under Options.",
+        text: "The devices are not used while the fencing mode is 'watchdog'. Test and drill them, then change the mode under Options.",
     };
 
     const noAgentText =
@@ -44,11 +65,17 @@
                 flex: 1,
                 whenEmpty: 'There are no fence devices. With one, guests are recovered much sooner after a failure.',
                 keyOf: ({ device, connection }) => `${device.device} ${connection?.node}`,
+                notesOf,
                 tbar: this.toolbar(),
                 columns: [
-                    { text: 'Device and nodes', width: 170, cell: nameOf },
-                    { text: 'Fence agent', width: 150, cell: ({ device, connection }) => !connection && device.agent },
-                    { text: 'Settings', flex: 1, cellWrap: true, cell: settingsOf },
+                    { text: 'Device and nodes', width: 150, cell: nameOf },
+                    { text: 'State', width: 125, cell: ({ checked }) => checked && fenceConnection.state(checked) },
+                    {
+                        text: 'Wiring proven',
+                        width: 125,
+                        cell: ({ checked }) => checked && fenceConnection.wiring(checked),
+                    },
+                    { text: 'Agent and settings', flex: 1, cellWrap: true, cell: settingsOf },
                 ],
             });
             this.addSource({
@@ -58,7 +85,7 @@
                 grids: [devices],
                 onData: (listing) => {
                     this.listing = listing;
-                    devices.setRows(rowsOf(listing));
+                    this.showRows();
                     this.notices.setNotices('devices', [
                         ...listing.problems.map((text) => ({ ...warningNotice(text), level: 'critical' })),
                         listing.devices.length > 0 && listing.mode === 'watchdog' && unusedNotice,
@@ -66,7 +93,29 @@
                     devices.updateButtons();
                 },
             });
+            this.addSource({
+                path: 'fence',
+                subject: 'the state of the devices',
+                interval: 15,
+                onData: ({ connections }) => {
+                    this.known = connections;
+                    this.showRows();
+                },
+            });
             return [devices];
+        },
+
+        showRows: function () {
+            if (this.listing) {
+                this.down('#devices').setRows(
+                    this.listing.devices.flatMap((device) => rowsOf(device, this.known ?? [])),
+                );
+            }
+        },
+
+        onStatus: function (status) {
+            const context = { onDone: () => this.reload(), here: 'ha-fencing' };
+            this.notices.setNotices('suspended', PVEHAGo.suspensionNotices(status, context));
         },
 
         toolbar: function () {
@@ -89,8 +138,21 @@
                 },
                 '-',
                 { text: 'Test', changes: true, onRow: ({ device }) => this.test(device) },
+                {
+                    text: 'Drill',
+                    changes: PVEHAGo.rebootPrivileges,
+                    enabledFor: ({ checked }) => checked,
+                    onRow: ({ checked }) => PVEHAGo.fenceDrill(checked.node, () => this.reload(), checked.device),
+                },
+                {
+                    text: 'Clear',
+                    changes: 'root',
+                    enabledFor: ({ isSuspended }) => isSuspended,
+                    onRow: ({ device }) =>
+                        PVEHAGo.clearFenceDevice(wholeName(device), (outcome) => this.onChanged(outcome)),
+                },
                 '->',
-                { xtype: 'tbtext', html: encode(!PVEHAGo.isRoot() && 'Only root@pam can change devices.') },
+                { xtype: 'tbtext', html: encode(!PVEHAGo.isRoot() && 'Changes need root@pam.') },
             ];
         },
 
@@ -181,17 +243,18 @@
             });
         },
 
-        test: function ({ device }) {
+        test: async function ({ device }) {
             const dialog = Ext.widget('hagoDialog', {
                 heading: `Test: Fence device ${device}`,
                 help: 'tasks/fence-devices.md#test-it',
                 fields: [
                     paragraph(
-                        `This test runs on ${Proxmox.NodeName}. Any node can become master, so repeat it on the others.`,
+                        'Every node that is online asks the device, because each can become master. A test does not show which machine the device switches. Only a drill proves that.',
                     ),
                 ],
             });
-            PVEHAGo.showFenceTest(dialog, () => request('POST', `${fenceDevicePath(device)}/test`));
+            await PVEHAGo.showFenceTest(dialog, () => request('POST', `${fenceDevicePath(device)}/test`));
+            await this.reload();
         },
     });
 

@@ -60,7 +60,7 @@
         const isFlag = parameter.type === 'boolean';
         const value = own?.value ?? (isFlag ? fallback : '');
         return {
-            hint: fallback,
+            hint: fallback ?? (parameter.required ? parameter.description : undefined),
             ...(own?.hidden ? { xtype: 'textfield', ...hiddenValue() } : inputOf(parameter, value)),
             name: fieldName(parameter, node),
             fieldLabel: encode(parameter.label),

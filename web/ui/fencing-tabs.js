@@ -28,5 +28,8 @@
         },
     });
 
-    Proxmox.Utils.override_task_descriptions({ hafencetest: ['Fence device', 'Test'] });
+    Proxmox.Utils.override_task_descriptions({
+        hafencetest: ['Fence device', 'Test'],
+        hafencedrill: ['Node', 'Fence Drill'],
+    });
 }

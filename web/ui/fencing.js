@@ -1,12 +1,12 @@
 // Datacenter > HA > Fencing: how each node would be fenced and how soon. It replaces Proxmox's static page.
 {
-    const { badge, confirmNodeIsOff, encode, format, lines, lossNotice, secondary } = PVEHAGo;
+    const { badge, confirmNodeIsOff, encode, fenceConnection, format, html, lines, lossNotice, secondary } = PVEHAGo;
 
     const stateOf = (node) => {
         if (node.online) {
             return badge('good', 'Online');
         }
-        return node.confirmed ? badge('off', 'Confirmed off') : badge('critical', 'Offline');
+        return node.confirmed ? badge('off', 'Confirmed off') : badge(node.isShutDown ? 'off' : 'critical', 'Offline');
     };
 
     // The estimate holds for watchdog-protected guests. It must not suggest that waiting guests recover by themselves.
@@ -24,7 +24,7 @@
             return 'None';
         }
         const method = needsConfirmation(node) ? 'person' : node.proof;
-        return lines([format.fencingMethod(method), ...[meanings[method], ...node.devices].map(secondary)]);
+        return lines([format.fencingMethod(method), secondary(meanings[method])]);
     };
 
     const recoveryOf = ({ outcomes, needs_administrator: needsAdministrator }) => {
@@ -45,7 +45,8 @@
         if (node.lost) {
             return recoveryOf(node.lost);
         }
-        if (!node.online && !needsConfirmation(node)) {
+        const hasNothingToRecover = node.isShutDown || !node.online;
+        if (hasNothingToRecover && !needsConfirmation(node)) {
             return '-';
         }
         if (node.obstacle) {
@@ -61,27 +62,33 @@
 
     const guestList = (sids) => format.some(sids.map(format.guest));
 
-    const obstacleText = ({ kind, text }) => (kind === 'no-quorum' ? `if this node fails, ${text}` : text);
+    const devicesOf = ({ connections }) => {
+        const describe = (connection) => html`${fenceConnection.state(connection)} ${secondary(connection.device)}`;
+        return connections.length > 0 ? lines(connections.map(describe)) : '-';
+    };
+
+    const watchdogOf = ({ online, obstacle, promise }) => (online && !obstacle && promise > 0 ? `${promise} s` : '-');
+
+    const rowsOf = ({ nodes, connections = [] }, isShutDown) =>
+        nodes.map((row) => ({ ...row, isShutDown, connections: connections.filter(({ node }) => node === row.node) }));
 
     // The notice of a lost node has its progress and its remedy.
     const detailsOf = ({ step, confirmed, last, lost, obstacle, ...node }) => {
         const waiting = node.waiting_for_proof ?? [];
         const unprotected = (node.unguarded ?? []).filter((sid) => !waiting.includes(sid));
-        const hasWatchdog = node.online && !obstacle && node.promise > 0;
         return lines([
-            obstacle && node.online && format.prose(obstacleText(obstacle)),
+            obstacle && node.online && !node.isShutDown && format.prose(obstacle.text),
             waiting.length > 0 && badge('critical', `Waiting for a confirmation: ${guestList(waiting)}`),
             !lost && !confirmed && waiting.length === 0 && step && badge('note', format.capitalized(step)),
             !obstacle && unprotected.length > 0 && badge('warning', `No watchdog protects ${guestList(unprotected)}`),
-            ...(node.unusable_devices ?? []).map(({ device, reason }) => badge('warning', `${device}: ${reason}`)),
+            ...node.connections.map(fenceConnection.fault),
             confirmed && `Confirmed by ${format.confirmer(confirmed.by)} at ${format.time(confirmed.time)}`,
             last && `Last result of ${last.device}: ${last.step}, at ${format.time(last.time)}`,
             last?.error && badge('warning', last.error),
-            hasWatchdog && secondary(`If it is cut off, its watchdog resets it within ${node.promise} s`),
         ]);
     };
 
-    const legend = 'Failover time: from the failure of a node until its guests are started on other nodes';
+    const legend = 'If a node fails, its guests are started on other nodes after its failover time';
 
     Ext.define('PVEHAGo.Fencing', {
         extend: 'PVEHAGo.Page',
@@ -96,6 +103,7 @@
                 flex: 1,
                 whenEmpty: 'This node is not part of a cluster.',
                 keyOf: ({ node }) => node,
+                notesOf: detailsOf,
                 tbar: [
                     {
                         text: 'Confirm node is off',
@@ -104,15 +112,29 @@
                         enabledFor: ({ online }) => !online && this.status?.quorate !== false,
                         onRow: ({ node }) => confirmNodeIsOff(node, () => this.reload()),
                     },
+                    {
+                        text: 'Drill',
+                        iconCls: 'fa fa-plug',
+                        tooltip: 'Prove that the fence device of a drained node is wired to it',
+                        changes: PVEHAGo.rebootPrivileges,
+                        enabledFor: ({ connections }) => connections.length > 0,
+                        onRow: ({ node }) => PVEHAGo.fenceDrill(node, () => this.reload()),
+                    },
                     '->',
                     { xtype: 'tbtext', itemId: 'mode' },
                 ],
                 columns: [
-                    { text: 'Node', width: 100, cell: ({ node }) => node, sortBy: ({ node }) => node },
+                    { text: 'Node', width: 90, cell: ({ node }) => node, sortBy: ({ node }) => node },
                     { text: 'Status', width: 125, cell: stateOf },
                     { text: 'Method', width: 160, cellWrap: true, cell: methodOf },
-                    { text: 'Failover time', width: 130, cellWrap: true, cell: failoverOf },
-                    { text: 'Details', flex: 1, cellWrap: true, cell: detailsOf },
+                    { text: 'Failover time', width: 150, cellWrap: true, cell: failoverOf },
+                    {
+                        text: 'Watchdog',
+                        tooltip: 'If the node is cut off, its watchdog resets it within this time',
+                        width: 90,
+                        cell: watchdogOf,
+                    },
+                    { text: 'Devices', flex: 1, cellWrap: true, cell: devicesOf },
                 ],
             });
             const notes = Ext.widget('hagoNotices');
@@ -122,10 +144,9 @@
                 interval: 5,
                 grids: [nodes],
                 onData: (report) => {
-                    nodes.setRows(report.nodes);
                     nodes.down('#mode').setHtml(encode(`Fencing mode: ${report.mode}`));
                     this.report = report;
-                    this.showLosses();
+                    this.showReport();
                     const text = lines([legend, ...report.notes].map(format.prose));
                     notes.setNotices('notes', [{ level: 'note', text }]);
                 },
@@ -134,14 +155,23 @@
         },
 
         onStatus: function () {
-            this.showLosses();
+            this.showReport();
         },
 
-        showLosses: function () {
-            const nodes = this.report?.nodes ?? [];
-            const context = { now: this.status?.time, onDone: () => this.reload(), here: 'ha-fencing' };
+        showReport: function () {
+            if (!this.report) {
+                return;
+            }
+            const status = this.status ?? {};
+            const nodes = rowsOf(this.report, Boolean(status.cluster?.may_switch_off));
+            this.down('#nodes').setRows(nodes);
+            const context = { now: status.time, onDone: () => this.reload(), here: 'ha-fencing' };
             const losses = nodes.filter(({ lost }) => lost).map(({ lost }) => lossNotice(lost, context));
-            this.notices.setNotices('losses', losses);
+            this.notices.setNotices('status', [
+                ...losses,
+                ...PVEHAGo.suspensionNotices(status, context),
+                PVEHAGo.shutdownNotice(status, context.onDone),
+            ]);
         },
     });
 }

@@ -18,8 +18,8 @@
     };
 
     // Returns the grid for the route `path`, and adds its source to a page. `answer` is an optional component that
-    // shows the same report.
-    PVEHAGo.findingsGrid = (page, path, { answer, ...config }) => {
+    // shows the same report, and `interval` is that of the source.
+    PVEHAGo.findingsGrid = (page, path, { answer, interval, ...config }) => {
         const reload = () => page.reload();
         const remedyOf = (finding) => PVEHAGo.remedy(finding, reload, page.up('panel')?.itemId);
         const remedyCell = (finding) => {
@@ -60,6 +60,7 @@
         });
         page.addSource({
             path,
+            interval,
             subject: 'the findings',
             grids: [grid, answer].filter(Boolean),
             onData: (report) => {

@@ -26,6 +26,8 @@
         // Accepts seconds since 1970 or an RFC 3339 string. Like Proxmox, it uses the time zone of the browser.
         time: (value) => Ext.Date.format(new Date(Ext.isNumber(value) ? value * 1000 : value), 'Y-m-d H:i:s'),
 
+        date: (seconds) => Ext.Date.format(new Date(seconds * 1000), 'Y-m-d'),
+
         // The time of day alone, for something that happens within minutes.
         clock: (seconds) => Ext.Date.format(new Date(seconds * 1000), 'H:i:s'),
 

@@ -3,6 +3,9 @@
 {
     const { allNodes, badge, encode, fields, format, lines, secondary } = PVEHAGo;
 
+    // The seconds between two checks. A change of the status causes one at once.
+    const interval = 60;
+
     const lossesTitle = 'If a node fails';
 
     const guestList = (sids) => format.some([...new Set(sids)].map(format.guest), 3);
@@ -68,12 +71,13 @@
         scrollable: 'y',
 
         build: function () {
-            const answer = Ext.widget('hagoProtection', { onDone: () => this.reload() });
-            const findings = PVEHAGo.findingsGrid(this, 'doctor', { title: 'Findings', answer });
+            this.answer = Ext.widget('hagoProtection', { onDone: () => this.reload() });
+            const findings = PVEHAGo.findingsGrid(this, 'doctor', { title: 'Findings', answer: this.answer, interval });
             const losses = this.lossesGrid();
             this.addSource({
                 path: 'simulate',
                 subject: 'the failure simulation',
+                interval,
                 grids: [losses],
                 onData: (report) => {
                     losses.setTitle(encode(badge(report.survives ? 'good' : 'critical', lossesTitle)));
@@ -82,11 +86,12 @@
             });
             const risks = PVEHAGo.backend === 'observer' ? [] : [PVEHAGo.risksGrid(this)];
             const items = [findings, losses, ...risks];
-            return [answer, { xtype: 'tabpanel', flex: 1, minHeight: 240, border: false, items }];
+            return [this.answer, { xtype: 'tabpanel', flex: 1, minHeight: 240, border: false, items }];
         },
 
         onStatus: function (status) {
-            this.reloadAfterChange(situationOf(status));
+            this.answer.showShutdown(PVEHAGo.shutdownNotice(status, () => this.reload()));
+            this.reloadAfterChange([situationOf(status), status.suspended_devices]);
         },
 
         lossesGrid: function () {

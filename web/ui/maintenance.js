@@ -17,6 +17,9 @@
     };
 
     const verdictOf = ({ prediction, ...row }) => {
+        if (row.isShutDown && PVEHAGo.isUp(row)) {
+            return badge('good', 'Yes, by a shutdown');
+        }
         if (!needsVerdict(row)) {
             return '-';
         }

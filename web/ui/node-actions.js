@@ -59,7 +59,7 @@
                 moving: present.filter(({ target }) => target).length,
                 moved: services.filter((service) => service.maintenance_node === node && hasMoved(service)).length,
                 run: drain?.node === node ? drain : undefined,
-                isShutDown: cluster?.phase === 'off',
+                isShutDown: Boolean(cluster?.may_switch_off),
                 isAnyRun: Boolean(drain),
             };
         });
@@ -133,6 +133,12 @@
         { text: 'Preview a maintenance', onRow: ({ node }) => Ext.widget(maintenancePreview(node)) },
         { text: 'Preview a reboot', iconCls: 'fa fa-undo', onRow: ({ node }) => previewReboot(node) },
         '-',
+        {
+            text: 'Fence drill',
+            iconCls: 'fa fa-plug',
+            changes: PVEHAGo.rebootPrivileges,
+            onRow: ({ node }) => PVEHAGo.fenceDrill(node, onDone),
+        },
         {
             text: 'Watchdog drill',
             iconCls: 'fa fa-bolt',

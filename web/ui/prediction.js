@@ -60,7 +60,10 @@
 
     // Returns the markup for the key `switch_off` of a prediction.
     PVEHAGo.switchOffVerdict = ({ possible, summary, reasons }) =>
-        lines([badge(possible ? 'good' : 'warning', summary), reasons.length > 0 && reasonLines(reasons)]);
+        lines([
+            badge(possible ? 'good' : 'warning', format.withNames(summary)),
+            reasons.length > 0 && reasonLines(reasons),
+        ]);
 
     // People begin a maintenance in order to switch the node off, so no headline is green unless they can.
     const headlines = ({ survived, summary, switch_off: switchOff }) => {

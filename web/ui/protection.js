@@ -44,8 +44,16 @@
         ]);
     };
 
-    const verdictNotice = ({ state, title, reason, accepted }) => ({
-        level: accepted ? 'note' : (levels[state] ?? 'warning'),
+    // What an administrator has chosen is no alarm.
+    const levelOf = ({ state, cause, accepted }) => {
+        if (accepted) {
+            return 'note';
+        }
+        return cause === 'disarmed' ? 'warning' : (levels[state] ?? 'warning');
+    };
+
+    const verdictNotice = ({ title, reason, ...verdict }) => ({
+        level: levelOf(verdict),
         title: format.sentence(title),
         text: format.prose(reason),
     });
@@ -71,7 +79,8 @@
             this.verdict = Ext.widget('hagoNotices');
             this.facts = Ext.widget('component', { cls: 'hago-facts' });
             this.nextStep = Ext.widget('hagoNotices');
-            this.items = [this.verdict, this.facts, this.nextStep];
+            this.shutdown = Ext.widget('hagoNotices');
+            this.items = [this.verdict, this.facts, this.nextStep, this.shutdown];
             this.callParent();
             this.showParts({ level: 'busy', text: 'Loading...' });
         },
@@ -80,6 +89,12 @@
             this.verdict.setNotices('verdict', [verdict]);
             this.facts.setHtml(encode(facts));
             this.nextStep.setNotices('step', [nextStep]);
+        },
+
+        // Whether to switch the nodes off or to start the cluster is the user's choice, so this replaces the next step.
+        showShutdown: function (notice) {
+            this.shutdown.setNotices('shutdown', [notice]);
+            this.nextStep.setHidden(Boolean(notice));
         },
 
         // A release before 0.21 gives no such answer.

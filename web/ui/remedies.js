@@ -72,6 +72,9 @@
         'edit-fence-options': (setting) => permits(['Sys.Modify']) && fenceOption(setting),
         'test-fencing': () =>
             mayChange() && { ...fencingTab('Devices'), verb: 'click', name: `"Test" in ${fencingTab('Devices').name}` },
+        'clear-fence-device': ({ device, onDone }) =>
+            permits('root') && button(`Clear ${device}`, () => PVEHAGo.clearFenceDevice(device, onDone)),
+        'fence-drill': ({ here }) => mayReboot() && buttonIn('ha-fencing', 'Drill', here),
         explain: ({ sid }) => ({ verb: 'open', name: `the HA tab of ${sid ?? 'the guest'}` }),
         'show-fencing': () => hasPanels && panel('ha-fencing'),
         'show-history': () => panel('hago-history'),

@@ -56,6 +56,7 @@ __PACKAGE__->register_method(route(
         wait => optional(object => 'Present while nodes start no guest because others are offline.'),
         drain => optional(object => 'Present while a node is drained, or the cluster is rebooted.'),
         cluster => optional(object => 'Present from a shutdown of the cluster until the guests run again.'),
+        suspended_devices => list('The fence devices that may be wired to the wrong node.', 'object', optional => 1),
         damaged_files => list('The status files that cannot be parsed.', 'object', optional => 1),
     ),
     code => sub { return PVEHAGo::Web::Command::json('status', {}) },

@@ -144,13 +144,27 @@ __PACKAGE__->register_method(route(
     },
 ));
 
+__PACKAGE__->register_method(route(
+    name => 'clear_device',
+    method => 'POST',
+    path => 'devices/{device}/clear',
+    root_only => 1,
+    description => 'End the suspension of a fence device that may have powered off the wrong node.',
+    parameters => {%DEVICE},
+    returns => outcome(),
+    code => sub {
+        my ($param) = @_;
+        return PVEHAGo::Web::Command::json('fence device clear', {}, $param->{device});
+    },
+));
+
 # This needs more than Sys.Audit, because it logs in to the device. It needs less than root, because
 # the caller chooses no setting, and nothing is switched.
 __PACKAGE__->register_method(route(
     name => 'test_device',
     method => 'POST',
     path => 'devices/{device}/test',
-    description => 'Ask a fence device for the power state of its nodes, in a task. Nothing is switched.',
+    description => 'Ask a fence device for the power state of its nodes, from all nodes, in a task. Nothing is switched.',
     parameters => {%DEVICE},
     returns => upid(),
     code => sub {

@@ -20,6 +20,7 @@ sub doctor_schema {
     return object(
         node => required(string => 'The node that has answered.'),
         result => required(string => "The worst severity, or 'healthy' if there are only notes."),
+        protection => optional(object => 'Whether the HA guests are protected, and the next thing to do.'),
         findings => list('The findings, the most severe first.', object(
             check => required(string => 'The name of the check.'),
             severity => required(string => 'The severity.', enum => [qw(critical warning unknown note)]),
