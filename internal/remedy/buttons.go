@@ -32,7 +32,7 @@ const (
 // controls has the kinds that tasks name. Any other kind keeps its command.
 var controls = map[Kind]control{
 	StartCluster:   button("Start cluster", maintenancePanel),
-	EndMaintenance: button("End maintenance", maintenancePanel),
+	EndMaintenance: button("More > End maintenance", maintenancePanel),
 	DrainNode:      button("Drain", maintenancePanel),
 	Resume:         button("Resume", maintenancePanel),
 	Halt:           button("Halt", maintenancePanel),
@@ -40,6 +40,8 @@ var controls = map[Kind]control{
 	ReturnNode:     button("Return", maintenancePanel),
 	ForgetRun:      button("Forget", maintenancePanel),
 	TestFencing:    button("Test", fencingPanel),
+	ClearDevice:    button("Clear", fencingPanel),
+	DrillFencing:   button("Drill", fencingPanel),
 	ShowRun:        {"open", maintenancePanel},
 	ShowFencing:    {"open", fencingPanel},
 	ShowHistory:    {"open", "HA > History"},

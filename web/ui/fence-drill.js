@@ -14,7 +14,7 @@
 
         width: 640,
         submitText: 'Begin drill',
-        help: 'tasks/fence-devices.md',
+        help: 'tasks/fence-devices.md#prove-the-wiring',
 
         node: undefined,
         // Those of the node, as in the fencing status. The first is chosen in advance.

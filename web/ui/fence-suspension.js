@@ -8,7 +8,7 @@
             submitText: 'Clear',
             defaultButton: null,
             defaultFocus: '#cancel',
-            help: 'tasks/fence-devices.md',
+            help: 'tasks/fence-devices.md#a-device-is-suspended',
             fields: [
                 paragraph('This ends the suspension, so the master may use the device at once.'),
                 caution(

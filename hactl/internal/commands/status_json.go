@@ -41,6 +41,7 @@ type StatusReport struct {
 	Isolation       *ha.Isolation          `json:"isolation,omitempty" doc:"Present if this node has stopped its {guests} instead of being reset, and has not rejoined the cluster."`
 	Faults          []snapshot.FaultGroup  `json:"faults,omitempty" doc:"Paused {VMs}, and faults of the links, storages and replication jobs that services need; absent if there are none."`
 	NotChecked      []feasible.Gap         `json:"not_checked,omitempty" doc:"What could not be examined for such faults; absent if there is nothing."`
+	Suspended       []SuspendedDevice      `json:"suspended_devices,omitempty" doc:"Fence devices that may be wired to the wrong node; absent if there are none."`
 	Misplaced       []snapshot.Misplaced   `json:"misplaced,omitempty" doc:"{Guests} that run twice, or on a node that does not have their configuration; absent if there are none."`
 }
 
@@ -165,6 +166,7 @@ func newStatusReport(s *snapshot.Snapshot) *StatusReport {
 		DamagedFiles: s.DamagedFiles(), Misplaced: s.Alarms.Misplaced, Isolation: s.Isolation, Faults: s.FaultGroups(),
 		NotChecked: s.Gaps, StoreFaults: s.StoreFaults, StuckLock: s.StuckLock, Drain: s.DrainReport(),
 	}
+	r.Suspended = suspendedDevices(&s.FenceDevices)
 	if a := s.Alarms; a.Waiting != nil {
 		r.Wait = &WaitReport{Nodes: a.Waiting, Awaited: a.Answer.Awaits, Timed: a.Answer.Timed}
 		for _, node := range a.Answer.Awaits {
