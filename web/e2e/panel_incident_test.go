@@ -104,6 +104,7 @@ func (c *cluster) testLossOfTheMaster(t *testing.T) {
 
 	b.open("hago-health")
 	b.await(property("Down now").containing("vm:101 (vm101)"))
+	b.await(notice("warning", "will be recovered at about"))
 	b.screenshot("master-lost-health")
 
 	b.openGuestTab("vm:101")

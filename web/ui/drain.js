@@ -2,7 +2,7 @@
 //
 // Each dialog starts a Proxmox task, opens its log, and calls `onDone`.
 {
-    const { allNodes, caution, fields, format, lines, paragraph, permits, request, taskDialog } = PVEHAGo;
+    const { allNodes, caution, fields, format, paragraph, permits, request, taskDialog } = PVEHAGo;
 
     const drainPrivileges = ['Sys.Console', 'VM.Migrate', 'VM.PowerMgmt'];
     const rebootPrivileges = [...drainPrivileges, 'Sys.PowerMgmt'];
@@ -165,7 +165,7 @@
     const runLevels = { running: 'busy', drained: 'note', halted: 'critical' };
 
     const adviceOf = ({ paused }) =>
-        paused ? 'Resume it when you are ready.' : 'Remove this cause, and then resume it.';
+        paused ? 'Resume it when you are ready.' : 'Remove the cause, and then resume the run.';
 
     const titleOf = (run) => {
         if (run.state === 'drained') {
@@ -197,7 +197,7 @@
         return {
             level: run.paused ? 'warning' : (runLevels[run.state] ?? 'note'),
             title: titleOf(run),
-            text: [run.state === 'halted' && adviceOf(run), lines([detailsOf(run)])],
+            text: [detailsOf(run), run.state === 'halted' && ` ${adviceOf(run)}`],
             actions: runActions(run, isNodeUp, onDone),
         };
     };

@@ -88,7 +88,7 @@
         ]);
     };
 
-    const legend = 'If a node fails, its guests are started on other nodes after its failover time';
+    const legend = 'The failover time lasts from the failure of a node until its guests are started elsewhere';
 
     Ext.define('PVEHAGo.Fencing', {
         extend: 'PVEHAGo.Page',

@@ -90,7 +90,9 @@
         },
 
         onStatus: function (status) {
-            this.answer.showShutdown(PVEHAGo.shutdownNotice(status, () => this.reload()));
+            const context = { now: status.time, onDone: () => this.reload(), here: 'hago-health' };
+            const losses = (status.lost ?? []).map((loss) => PVEHAGo.lossNotice(loss, context));
+            this.answer.showEvents([...losses, PVEHAGo.shutdownNotice(status, context.onDone)]);
             this.reloadAfterChange([situationOf(status), status.suspended_devices]);
         },
 

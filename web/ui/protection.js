@@ -1,6 +1,6 @@
 // The answer with which the Health panel begins: whether the HA guests are protected, and the next thing to do.
 {
-    const { encode, format, lines, properties, remedy, secondary } = PVEHAGo;
+    const { encode, format, properties, remedy } = PVEHAGo;
 
     const levels = {
         protected: 'good',
@@ -64,8 +64,8 @@
             return undefined;
         }
         const { text, actions } = remedy(next, onDone, 'hago-health');
-        const problem = next.check !== cause && secondary(format.prose(next.text));
-        return { level: 'note', title: 'Next step:', text: [text, lines([problem])], actions };
+        const problem = next.check === cause ? '' : `${format.prose(next.text)} `;
+        return { level: 'note', title: 'Next step:', text: problem + text, actions };
     };
 
     Ext.define('PVEHAGo.Protection', {
@@ -79,8 +79,8 @@
             this.verdict = Ext.widget('hagoNotices');
             this.facts = Ext.widget('component', { cls: 'hago-facts' });
             this.nextStep = Ext.widget('hagoNotices');
-            this.shutdown = Ext.widget('hagoNotices');
-            this.items = [this.verdict, this.facts, this.nextStep, this.shutdown];
+            this.currentEvents = Ext.widget('hagoNotices');
+            this.items = [this.verdict, this.facts, this.nextStep, this.currentEvents];
             this.callParent();
             this.showParts({ level: 'busy', text: 'Loading...' });
         },
@@ -91,10 +91,10 @@
             this.nextStep.setNotices('step', [nextStep]);
         },
 
-        // Whether to switch the nodes off or to start the cluster is the user's choice, so this replaces the next step.
-        showShutdown: function (notice) {
-            this.shutdown.setNotices('shutdown', [notice]);
-            this.nextStep.setHidden(Boolean(notice));
+        // The notices of a failover or a shutdown say what to do, as in the banner, so they replace the next step.
+        showEvents: function (notices) {
+            this.currentEvents.setNotices('events', notices);
+            this.nextStep.setHidden(notices.some(Boolean));
         },
 
         // A release before 0.21 gives no such answer.
