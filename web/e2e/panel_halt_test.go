@@ -72,6 +72,7 @@ func TestPanelsHaltAReboot(t *testing.T) {
 	b.closeTask("")
 	b.await(running)
 	b.screenshot("reboot-banner")
+	b.open("hago-maintenance") // Proxmox's own Summary throws an exception while pvedaemon is away
 	c.run(webNode, "systemctl", "restart", "pvedaemon")
 	exitStatus, log := cl.awaitTask(upid)
 	require.Equal(t, "WARNINGS: 1", exitStatus, log)
