@@ -51,7 +51,7 @@ func TestReportsAgreeOnLRM(t *testing.T) {
 			require.Equal(t, c.alive, says(failNode3+" --json", `"to": "node2"`), "simulate")
 
 			require.Equal(t, c.clockBehind > 0, says("doctor", "the clock of node2 is about 60 minutes behind"))
-			require.Equal(t, c.clockBehind > 0 && c.alive, says("status --check", "clock is behind: node2"))
+			require.Equal(t, c.clockBehind > 0, says("status --check", "clock is behind: node2"))
 		})
 	}
 }

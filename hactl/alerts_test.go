@@ -54,6 +54,18 @@ func lose(c watched) {
 	c.lrm["node2"].Timestamp -= 100
 }
 
+// listNodes completes a corosync.conf of which a trouble has given a part.
+func listNodes(c watched) {
+	if c.Files[store.CorosyncFile] == "" {
+		return
+	}
+	list := ""
+	for i, node := range c.NodeNames {
+		list += fmt.Sprintf("node {\nname: %s\nnodeid: %d\nring0_addr: %[1]s.example\nring1_addr: 192.0.2.%[2]d\n}\n", node, i+1)
+	}
+	c.Files[store.CorosyncFile] += "nodelist {\n" + list + "}\n"
+}
+
 var troubles = []trouble{
 	{name: "healthy", change: func(watched) {}},
 	{name: "without resources", change: func(c watched) {
@@ -68,7 +80,8 @@ var troubles = []trouble{
 	{name: "an old file with old trouble", frozen: "node3", change: on("node3", inState(ha.Error)), alerts: []string{"MetricsStale node3"}},
 	{name: "all are off", change: func(c watched) { c.Offline = c.NodeNames }, alerts: []string{"MetricsAbsent"}},
 	{name: "pmxcfs down", change: on("node3", func(c watched) { c.AccessErr = cli.ErrUnreachable }), alerts: []string{"ClusterUnreadable node3"}},
-	{name: "damaged", change: damageManager, alerts: []string{"PartFailed status"}},
+	{name: "damaged", change: damageManager, alerts: []string{"PartFailed status", "Critical"}},
+	{name: "a line that is not understood", change: func(c watched) { c.Files[store.DatacenterFile] = "fencing: perhaps\n" }, alerts: []string{"Warning"}},
 	{name: "no quorum", change: func(c watched) { c.HasQuorum, c.manager.Timestamp = false, 1 }, alerts: []string{"NoQuorum"}},
 	{name: "a node is cut off, with an old status", alerts: []string{"NodeOffline node/node3"}, change: func(c watched) {
 		if c.NodeName == "node3" {
@@ -164,7 +177,7 @@ type inputSeries struct {
 // scrapes returns the series of a node over time, from what the command prints.
 func (tr trouble) scrapes(cluster, node string) (input []inputSeries) {
 	export := func(change func(watched)) map[string]string {
-		m := watchedLab(func(c watched) { counting(c); c.NodeName, c.Exports.Name = node, cluster; change(c) })
+		m := watchedLab(func(c watched) { counting(c); c.NodeName, c.Exports.Name = node, cluster; change(c); listNodes(c) })
 		if slices.Contains(m.Offline, node) || !slices.Contains(m.NodeNames, node) {
 			return nil
 		}

@@ -2,6 +2,7 @@ package hactl_test
 
 import (
 	"context"
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,8 +12,10 @@ import (
 
 func TestCheckWarnsOfAFullDisk(t *testing.T) {
 	s, free := soundSite(t), uint64(2<<30)
+	root := t.TempDir()
+	require.NoError(t, os.MkdirAll(root+"/var/lib/pve-cluster", 0o755))
 	s.machine = func(context.Context) *doctor.Machine {
-		return &doctor.Machine{Root: t.TempDir(), Space: func(string) (uint64, uint64, error) { return free, 100 << 30, nil }}
+		return &doctor.Machine{Root: root, Space: func(string) (uint64, uint64, error) { return free, 100 << 30, nil }}
 	}
 	out, exit := s.run("status --check")
 	require.Zero(t, exit, out)

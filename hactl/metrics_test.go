@@ -156,7 +156,7 @@ func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 		missing, says, stderr string
 		exit                  int
 	}{
-		{func(c watched) { c.AccessErr = cli.ErrUnreachable }, ofQuorum + "quorate votes votes_needed", `up{cluster="lab"} 0`, "pmxcfs does not answer", cli.ExitFailed},
+		{func(c watched) { c.AccessErr = cli.ErrUnreachable }, ofQuorum + "finding quorate votes votes_needed", `up{cluster="lab"} 0`, "pmxcfs does not answer", cli.ExitFailed},
 		{func(c watched) { c.HasQuorum, c.Offline = false, c.NodeNames[1:] }, ofQuorum, `votes{cluster="lab"} 1`, "", 0},
 		{damageManager, ofManager, `part="status"} 1`, "cannot read /etc/pve/ha/manager_status line 2", 0},
 		{damageLRM, "watchdog_promise_seconds service_wait_seconds service_delay_seconds service_deadline_timestamp_seconds replica_age_seconds", `check_status{cluster="lab"} 3`, "cannot read /etc/pve/nodes/node2/lrm_status line 1", 0},

@@ -4,6 +4,8 @@
 package hactl
 
 import (
+	"maps"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -39,6 +41,8 @@ func TestMonitoringViews(t *testing.T) {
 				require.Regexp(t, `^HA OK - .*\(accepted\)`, a.stdout)
 				require.Zero(t, a.exit)
 				before[`pveha_check_status{cluster="lab"}`] = series(watchedLab(nil).metrics().stdout)[`pveha_check_status{cluster="lab"}`]
+				require.NotContains(t, m.metrics().stdout, `pveha_finding{cluster="lab",check="`+check+`"`)
+				maps.DeleteFunc(before, func(name, _ string) bool { return strings.HasPrefix(name, "pveha_finding") })
 				require.Subset(t, series(m.metrics().stdout), before, "the other metrics keep their values")
 			})
 		}

@@ -105,10 +105,12 @@ func TestCheck(t *testing.T) {
 		"CRITICAL - no quorum on node1":              func(c watched) { c.HasQuorum, c.Time = false, c.Time.Add(time.Hour) },
 		"CRITICAL - no master":                       func(c watched) { c.Files[store.ManagerStatusFile] = "" },
 		"CRITICAL - master node1 is silent for 63 s": func(c watched) { c.manager.Timestamp -= 60 },
-		"CRITICAL - offline: node2; offline: node3":  func(c watched) { c.Offline = []string{"node2", "node3"} },
-		"CRITICAL - LRM is silent: node2":            func(c watched) { delete(c.lrm, "node2") },
-		"CRITICAL - LRM has lost its lock: node2":    func(c watched) { c.lrm["node2"].State = ha.LRMLostAgentLock },
-		"CRITICAL - error: ct:200; offline: node3":   func(c watched) { ct(c).State, c.Offline = ha.Error, []string{"node3"} },
+		"CRITICAL - a minority has quorum; offline: node2; offline: node3": func(c watched) {
+			c.Offline = []string{"node2", "node3"}
+		},
+		"CRITICAL - LRM is silent: node2":          func(c watched) { delete(c.lrm, "node2") },
+		"CRITICAL - LRM has lost its lock: node2":  func(c watched) { c.lrm["node2"].State = ha.LRMLostAgentLock },
+		"CRITICAL - error: ct:200; offline: node3": func(c watched) { ct(c).State, c.Offline = ha.Error, []string{"node3"} },
 		"CRITICAL - being fenced: node2; fence: ct:200": func(c watched) {
 			c.manager.NodeStatus["node2"], ct(c).State, c.Offline = ha.NodeFence, ha.Fence, []string{"node2"}
 		},

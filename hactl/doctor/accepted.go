@@ -66,7 +66,7 @@ func (f *Facts) accept(found *Finding) {
 		f.acceptByChoices(found)
 		return
 	}
-	if found.Severity != Warning {
+	if !found.isAcceptable() {
 		return
 	}
 	found.Subjects = Subjects(found.Risks())
@@ -240,10 +240,10 @@ func (f *Facts) suggestGuest(name string) string {
 	return " (did you mean '" + f.guestType(name) + ":" + name + "'?)"
 }
 
-// Unreported returns those of the risks about which "doctor" has no warning now, accepted or not.
+// Unreported returns those of the risks about which there is no warning now, accepted or not.
 func (f *Facts) Unreported(all []risks.Risk) []risks.Risk {
 	reported := map[risks.Risk]bool{}
-	for _, found := range f.Run(Doctor) {
+	for _, found := range f.Run(Doctor | Status) {
 		for _, r := range slices.Concat(found.Risks(), found.nodeRisks(), slices.Concat(found.choices...)) {
 			reported[r] = true
 		}

@@ -25,10 +25,14 @@ func contestedSurvivors(x *exam) {
 }
 
 func misplacedGuests(twice bool) func(*exam) {
+	phrase := "runs without its configuration"
+	if twice {
+		phrase = "runs twice"
+	}
 	return func(x *exam) {
 		for _, m := range x.Alarms.Misplaced {
 			if m.Twice == twice {
-				x.say("%s", m).on(m.Nodes...).about([]ha.SID{m.SID})
+				x.say("%s", m).on(m.Nodes...).about([]ha.SID{m.SID}).briefly(phrase, m.Where())
 			}
 		}
 	}

@@ -14,21 +14,30 @@ import (
 // MaxStatusAge is the age in seconds beyond which a status means that its daemon is dead or hangs.
 const MaxStatusAge = snapshot.MaxStatusAge
 
+// offlineNodes includes a node that was deleted from the cluster while it had services.
 func offlineNodes(x *exam) {
-	for _, node := range x.Nodes {
-		switch outage := x.Manager.Cluster(); {
-		case x.online(node):
-		case outage != nil && outage.Phase == ha.ClusterOff:
-			x.say("%s is offline", node).on(node).do("Bring it back only when the cluster is to start again")
-		default:
-			x.say("%s is offline", node).on(node).advise(remedy.New("Bring it back; %s shows what happened", remedy.History(node)))
+	for _, node := range x.KnownNodes() {
+		isExpected := slices.Contains(x.Nodes, node) || x.unknownNode(node) && x.ActiveServices(node) > 0
+		if x.online(node) || !isExpected {
+			continue
+		}
+		found := x.say("%s is offline", node).on(node).advise(remedy.New("Bring it back; %s shows what happened", remedy.History(node)))
+		found.unacceptable = x.DependsOn(node)
+		if outage := x.Manager.Cluster(); outage != nil && outage.Phase == ha.ClusterOff {
+			found.do("Bring it back only when the cluster is to start again")
 		}
 	}
 }
 
 func fencedNodes(x *exam) {
-	for _, node := range sorted(x.Manager.NodeStatus) {
-		if x.Manager.NodeStatus[node] == ha.NodeFence {
+	awaited := map[string]bool{}
+	for _, entry := range x.Manager.ServiceStatus {
+		if entry.State == ha.Fence {
+			awaited[entry.Node] = true
+		}
+	}
+	for _, node := range x.KnownNodes() {
+		if x.Manager.NodeStatus[node] == ha.NodeFence || awaited[node] {
 			x.say("%s is being fenced, and its {guests} wait for that", node).on(node)
 		}
 	}
@@ -49,9 +58,9 @@ func (f *Facts) unlessBehind(node string, written ha.Epoch) string {
 
 func noMaster(x *exam) {
 	switch m := x.Manager; {
-	case len(x.Resources.ByID)+len(x.sids) == 0 || x.Fault(store.ManagerStatusFile) != nil || m.Extra["timestamp"] != nil:
+	case !x.InUse() || x.Fault(store.ManagerStatusFile) != nil || m.Extra["timestamp"] != nil:
 	case x.Alarms.Waiting != nil: // that is the cause
-	case m.Timestamp == 0:
+	case !x.HasMaster():
 		x.say("there has been no master yet, so no resource is started or recovered")
 	case x.masterSilent() && x.MasterIsBlocked():
 		x.say("the master on %s waits for the lock '%s', so no resource is recovered", m.MasterNode, x.StuckLock.Name).
@@ -67,12 +76,12 @@ func noMaster(x *exam) {
 
 func stuckLock(x *exam) {
 	if x.StuckLock != nil {
-		x.say("%s", x.StuckLockSentence()).do(x.StuckLock.Remedy)
+		x.say("%s", x.StuckLockSentence()).briefly("lock is stuck", x.StuckLock.Name).do(x.StuckLock.Remedy)
 	}
 }
 
 func idleMaster(x *exam) {
-	if len(x.Resources.ByID)+len(x.sids) == 0 && x.masterSilent() {
+	if !x.InUse() && x.masterSilent() {
 		x.say("the master rests, as there are no resources").on(x.Manager.MasterNode)
 	}
 }
@@ -83,7 +92,7 @@ func silentLRMs(x *exam) {
 		switch lrm := x.LRMs[node]; {
 		case !x.online(node) || x.Fault(store.LRMStatusFile(node)) != nil || slices.Contains(x.Alarms.Waiting, node):
 		case x.hasBrokenStore(node): // that is the cause
-		case lrm == nil:
+		case lrm == nil, lrm.Timestamp == 0 && lrm.Extra["timestamp"] == nil:
 			never = append(never, node)
 		case lrm.Timestamp != 0 && x.StatusAge(node, lrm.Timestamp) > MaxStatusAge:
 			x.say("the LRM of %s has not written its status for %s, so the node starts and stops no {guest}%s",

@@ -8,7 +8,8 @@ import (
 
 func drainFile(x *exam) {
 	if err := x.ParseErrs[store.DrainFile]; err != nil {
-		x.say("%v", err).do("Correct it, or end the run with " + platform.Command("ha-manager node return NODE --forget") + " and return its node by hand")
+		x.say("%v", err).briefly("damaged", err.Error()).
+			do("Correct it, or end the run with " + platform.Command("ha-manager node return NODE --forget") + " and return its node by hand")
 	}
 }
 

@@ -101,8 +101,24 @@ func (f *Facts) nodesWith(has func(*ha.LRMStatus) bool) (nodes []string) {
 
 // hasResources reports whether HA has something to do, or may have.
 func (f *Facts) hasResources() bool {
-	return len(f.Resources.ByID) > 0 || len(f.sids) > 0 || !f.read(store.ResourcesFile)
+	return f.InUse() || !f.read(store.ResourcesFile, snapshot.GuestList)
 }
+
+// InUse reports whether there is a service that needs a master. Without one the daemons may be idle.
+func (f *Facts) InUse() bool {
+	for _, service := range f.Services {
+		if service.State != ha.RequestIgnored && service.Node != "" {
+			return true
+		}
+	}
+	return len(f.sids) > 0
+}
+
+// isCurrent reports whether the status files on this node say something about the cluster as it is now.
+func (f *Facts) isCurrent() bool { return f.Quorate && !f.HasOldFiles() }
+
+// AcceptedRisks returns the warnings that an administrator has accepted.
+func (f *Facts) AcceptedRisks() *risks.File { return f.accepted }
 
 // age returns the seconds since a time of the wall clock.
 func (f *Facts) age(then ha.Epoch) int64 { return f.Now.Unix() - int64(then) }

@@ -57,7 +57,7 @@ func faultsOf(kind feasible.FaultKind) func(*exam) {
 			if g.Kind != kind {
 				continue
 			}
-			found := x.say("%s", describeFault(g)).on(g.Node).about(g.SIDs).advise(x.faultAdvice(g))
+			found := x.say("%s", describeFault(g)).briefly(g.Text, "").on(g.Node).about(g.SIDs).advise(x.faultAdvice(g))
 			for _, f := range g.Faults {
 				if all := f.Risks(); all != nil {
 					found.choices = append(found.choices, all)

@@ -3,6 +3,7 @@ package doctor
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -59,6 +60,10 @@ type Finding struct {
 	// risk accepts it, and the first is the narrowest. related are accepted together with them.
 	choices [][]risks.Risk
 	related []risks.Risk
+	// unacceptable marks a warning that no accepted risk silences.
+	unacceptable bool
+	witness      string // the etcd member that it is about, if that is no node
+	phrase       Phrase // see [Finding.briefly]
 }
 
 // String returns the text, after the place if there is one.
@@ -101,6 +106,13 @@ func (x *exam) addChoice(found *Finding, subjects ...string) {
 	found.choices = append(found.choices, choice)
 }
 
+// alsoAcceptedAs lets the risk of another check accept a finding without a subject, because both have the same cause.
+func (f *Finding) alsoAcceptedAs(own, other string) {
+	f.choices = [][]risks.Risk{{{Check: own, Subject: risks.NoSubject}, {Check: other, Subject: risks.NoSubject}}}
+}
+
+func (f *Finding) isAcceptable() bool { return f.Severity == Warning && !f.unacceptable }
+
 // of makes it a finding about one resource, which can be summed up with others.
 func (f *Finding) of(sid ha.SID, before, after string) *Finding {
 	if sid != "" {
@@ -136,31 +148,52 @@ func path(file string) string {
 	return snapshot.Path(file)
 }
 
+// findings runs the checks of a command, in the order of the table. It applies the accepted risks.
+func (f *Facts) findings(command Command) iter.Seq2[*Check, *Finding] {
+	return func(yield func(*Check, *Finding) bool) {
+		for i := range Checks {
+			c := &Checks[i]
+			if c.Commands()&command == 0 {
+				continue
+			}
+			for _, found := range f.examine(c) {
+				if !yield(c, found) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (f *Facts) examine(c *Check) []*Finding {
+	if c.Needs&Quorum != 0 && !f.isCurrent() {
+		return nil
+	}
+	severity := c.Severity
+	if c.Needs&Resources != 0 && !f.hasResources() {
+		severity = Note
+	}
+	x := &exam{Facts: f, check: c.Name}
+	c.run(x)
+	for _, found := range x.found {
+		found.Check, found.Severity, found.Remedy = c.Name, severity, cmp.Or(found.Remedy, c.Advice)
+		f.accept(found)
+	}
+	return x.found
+}
+
 // Run runs the checks of a command. The findings are sorted by file, in the order of the checks,
 // and by line.
 func (f *Facts) Run(command Command) []Finding {
 	var all []Finding
 	order := map[string]int{}
-	isCurrent := f.Quorate && !f.HasOldFiles()
-	for _, c := range Checks {
-		if c.By&command == 0 || c.Needs&Quorum != 0 && !isCurrent {
-			continue
+	for _, found := range f.findings(command) {
+		f.postponeAdvice(found)
+		found.Advice, found.Actions, found.Parts = found.Remedy.Render()
+		if _, ok := order[found.File]; !ok {
+			order[found.File] = len(order)
 		}
-		if c.Needs&Resources != 0 && !f.hasResources() {
-			c.Severity = Note
-		}
-		x := &exam{Facts: f, check: c.Name}
-		c.run(x)
-		for _, found := range x.found {
-			found.Check, found.Severity, found.Remedy = c.Name, c.Severity, cmp.Or(found.Remedy, c.Advice)
-			f.postponeAdvice(found)
-			found.Advice, found.Actions, found.Parts = found.Remedy.Render()
-			f.accept(found)
-			if _, ok := order[found.File]; !ok {
-				order[found.File] = len(order)
-			}
-			all = append(all, *found)
-		}
+		all = append(all, *found)
 	}
 	inStatus := func(f Finding) ha.SID { // its services have no lines
 		if f.File != path(store.ManagerStatusFile) || len(f.SIDs) == 0 {

@@ -56,34 +56,13 @@ type Sources struct {
 
 // Gather reads the facts.
 func Gather(ctx context.Context, src Sources) *Facts {
-	f := &Facts{
-		Snapshot: snapshot.Read(ctx, src.Cluster, src.Node, src.Now),
-		releases: release.Cluster{}, agents: map[string]description{},
-		trees: map[string]*cfgparse.Tree{}, sections: map[string]map[string]int{},
-	}
-	f.Nodes = sorted(f.Online)
-	f.sids = sorted(f.Manager.ServiceStatus)
+	f := newFacts(snapshot.Read(ctx, src.Cluster, src.Node, src.Now))
 	g := gatherer{src, f}
-	g.configuration(ctx)
-	g.releases(ctx)
+	g.state(ctx)
+	g.setUp(ctx)
 	read := g.cachedReader(ctx)
 	g.policies(read)
-	g.devices(ctx)
-	if src.Settings != nil {
-		f.watchdog.settings, f.watchdog.settingsErr = src.Settings()
-	}
-	if w := src.Watchdog; w != nil {
-		f.watchdog.problems = w.Problems()
-		f.watchdog.drills, f.watchdog.drillsErr = w.Results()
-		if armed, err := w.Device(); err == nil {
-			f.watchdog.armed = armed
-		}
-	}
-	if src.Incidents != nil {
-		f.incidents, f.incidentsErr = src.Incidents()
-	}
 	if src.Machine != nil {
-		f.local = src.Machine.gather(f.fencing.Corosync)
 		src.Machine.gatherUnits(f)
 		src.Machine.gatherAddressConflicts(f)
 	}
@@ -97,9 +76,51 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	return f
 }
 
+func newFacts(s *snapshot.Snapshot) *Facts {
+	return &Facts{
+		Snapshot: s, Nodes: sorted(s.Online), sids: sorted(s.Manager.ServiceStatus),
+		releases: release.Cluster{}, agents: map[string]description{},
+		trees: map[string]*cfgparse.Tree{}, sections: map[string]map[string]int{},
+	}
+}
+
 type gatherer struct {
 	Sources
 	facts *Facts
+}
+
+// state reads the facts that every command has.
+func (g gatherer) state(ctx context.Context) {
+	f := g.facts
+	g.configuration(ctx)
+	g.releases(ctx)
+	if g.Settings != nil {
+		f.watchdog.settings, f.watchdog.settingsErr = g.Settings()
+	}
+	if w := g.Watchdog; w != nil {
+		f.watchdog.problems = w.Problems()
+		f.watchdog.drills, f.watchdog.drillsErr = w.Results()
+		if armed, err := w.Device(); err == nil {
+			f.watchdog.armed = armed
+		}
+	}
+	if g.Incidents != nil {
+		f.incidents, f.incidentsErr = g.Incidents()
+	}
+	if g.Machine != nil {
+		f.local = g.Machine.gather(f.fencing.Corosync)
+	}
+}
+
+// setUp reads the facts that "status --check" does without.
+func (g gatherer) setUp(ctx context.Context) {
+	for file := range schemas {
+		g.facts.findSections(file)
+	}
+	g.devices(ctx)
+	if g.Machine != nil {
+		g.Machine.gatherPackages(&g.facts.local)
+	}
 }
 
 // read returns the content of a file, nil if it is missing.
@@ -121,11 +142,12 @@ func (g gatherer) configuration(ctx context.Context) {
 	f.Policies.File = snapshot.Parse(ctx, f.Snapshot, g.Cluster, store.PoliciesFile, hacfg.ParsePolicies)
 	f.accepted = risks.Parse(g.read(ctx, store.RisksFile))
 	g.read(ctx, store.CommandsFile)
-	for file, schema := range schemas {
-		f.trees[file], f.sections[file] = schema.Parse(f.Contents[file]), map[string]int{}
-		for _, section := range f.trees[file].Sections {
-			f.sections[file][sectionID(file, section)] = section.Header
-		}
+}
+
+func (f *Facts) findSections(file string) {
+	f.trees[file], f.sections[file] = schemas[file].Parse(f.Contents[file]), map[string]int{}
+	for _, section := range f.trees[file].Sections {
+		f.sections[file][sectionID(file, section)] = section.Header
 	}
 }
 

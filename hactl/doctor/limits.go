@@ -56,15 +56,6 @@ func databaseLacksSpace(free, size uint64) bool {
 	return free < min(size/10, plenty)
 }
 
-// DatabaseLacksSpace reports whether the disk under pmxcfs is known to be full or nearly full.
-func (m *Machine) DatabaseLacksSpace() bool {
-	if m.Space == nil {
-		return false
-	}
-	free, size, err := m.Space(m.Root + databaseDir)
-	return err == nil && databaseLacksSpace(free, size)
-}
-
 func fullDatabaseDisk(x *exam) {
 	if l := x.local; databaseLacksSpace(l.databaseFree, l.databaseSize) {
 		x.say("the disk with %s has only %d of %d MiB free: when it is full, {pmxcfs} fails, and this node is reset and cannot start {guests}",

@@ -35,7 +35,7 @@ func Predict(p Predictor) ([]*whatif.Report, error) {
 func (x *exam) loss(counts func(whatif.Problem) bool) {
 	for _, r := range x.losses {
 		if r.Event != whatif.Maintenance {
-			x.reportProblems("if "+r.Failed[0]+" fails", r, counts)
+			x.reportProblems("if "+r.Failed[0]+" fails,", r, counts)
 		}
 	}
 }
@@ -45,22 +45,23 @@ func (x *exam) loss(counts func(whatif.Problem) bool) {
 func (x *exam) reportProblems(event string, r *whatif.Report, counts func(whatif.Problem) bool) {
 	node := r.Failed[0]
 	var sids []ha.SID
-	why := map[ha.SID]string{}
+	why := map[ha.SID]whatif.Problem{}
 	for _, p := range r.Problems {
 		switch {
 		case !counts(p):
 		case p.SID == "":
-			x.say("%s: %s", event, p.Text).on(node)
-		case why[p.SID] == "":
-			sids, why[p.SID] = append(sids, p.SID), p.Text
+			x.say("%s %s", event, p.Text).on(node)
+		case why[p.SID].Text == "":
+			sids, why[p.SID] = append(sids, p.SID), p
 		}
 	}
 	for _, part := range x.byAcceptance(sids) {
-		text := why[part[0]]
-		if slices.ContainsFunc(part, func(sid ha.SID) bool { return why[sid] != text }) {
-			text = fmt.Sprintf("for example, %s: %s", part[0], text)
+		first := why[part[0]]
+		text := first.About(part...)
+		if slices.ContainsFunc(part, func(sid ha.SID) bool { return why[sid].Text != first.Text }) {
+			text = fmt.Sprintf("%s would be affected. For example, %s", snapshot.SomeOf(part), first.About(part[0]))
 		}
-		x.say("%s: %s: %s", event, snapshot.SomeOf(part), text).on(node).about(part)
+		x.say("%s %s", event, text).on(node).about(part)
 	}
 }
 
@@ -77,7 +78,7 @@ func notEmptied(x *exam) {
 				}
 			}
 		} else if lrm := x.LRMs[node]; lrm != nil && x.StatusAge(node, lrm.Timestamp) <= int64(nodestate.SilentAfter) {
-			x.reportProblems("maintenance would not empty "+node, r, func(p whatif.Problem) bool {
+			x.reportProblems("maintenance would not empty "+node+":", r, func(p whatif.Problem) bool {
 				return (p.Kind == whatif.CannotMove || p.Kind == whatif.CannotStart) && !reported[whatif.Problem{SID: p.SID, Node: node}]
 			})
 		}

@@ -173,11 +173,6 @@ func (m *Machine) gather(c hacfg.Corosync) localFacts {
 	l := localFacts{units: map[string]Unit{}, switched: map[string]bool{}, driver: m.Driver(), isolation: m.Isolation()}
 	l.ask("which daemons run", m.units(&l))
 	m.readDefects(&l)
-	l.web = m.web()
-	// Without the package, no setting is newer than pve-ha-go.
-	if out, err := m.Run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Version}", "pve-ha-manager"); err == nil {
-		_, l.perlPackage, _ = strings.Cut(strings.TrimSpace(out), " ")
-	}
 	out, err := m.corosync("corosync-cfgtool")
 	l.downLinks, l.linksErr = brokenLinks(out), err
 	if c.Redundant() { // otherwise a node is offline when its link is down
@@ -196,6 +191,14 @@ func (m *Machine) gather(c hacfg.Corosync) localFacts {
 		l.ask("how full "+databaseDir+" is", err)
 	}
 	return l
+}
+
+func (m *Machine) gatherPackages(l *localFacts) {
+	l.web = m.web()
+	// Without the package, no setting is newer than pve-ha-go.
+	if out, err := m.Run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Version}", "pve-ha-manager"); err == nil {
+		_, l.perlPackage, _ = strings.Cut(strings.TrimSpace(out), " ")
+	}
 }
 
 // qdevice asks whether the QDevice gives this node no vote.

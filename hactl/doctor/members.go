@@ -6,10 +6,12 @@ import "pveha/cfgparse/hacfg"
 
 func failedMembers(x *exam) {
 	for _, m := range x.fencing.Corosync.StoreMembers() {
+		phrase := "etcd member is " + string(m.State)
 		if m.State == hacfg.MemberOffline {
-			x.say("the witness %s is offline, so the cluster lacks its vote", m.Name).do("Start that machine, or see 'systemctl status pve-ha-node' on it")
+			x.say("the witness %s is offline, so the cluster lacks its vote", m.Name).briefly(phrase, m.Name).
+				do("Start that machine, or see 'systemctl status pve-ha-node' on it").onMember(m)
 		} else if m.Failed() {
-			x.say("the etcd member on %s is down, so the cluster lacks its vote", m.Name).onMember(m)
+			x.say("the etcd member on %s is down, so the cluster lacks its vote", m.Name).briefly(phrase, m.Name).onMember(m)
 		}
 	}
 }
@@ -17,13 +19,16 @@ func failedMembers(x *exam) {
 func memberDisks(x *exam) {
 	for _, m := range x.fencing.Corosync.StoreMembers() {
 		if m.LacksSpace() {
-			x.say("the disk of the etcd member on %s is %s: a member that cannot write stops voting", m.Name, m.Disk).onMember(m)
+			x.say("the disk of the etcd member on %s is %s: a member that cannot write stops voting", m.Name, m.Disk).
+				briefly("disk of etcd member is "+string(m.Disk), m.Name).onMember(m)
 		}
 	}
 }
 
 func (f *Finding) onMember(m hacfg.StoreMember) {
-	if !m.Witness {
+	if m.Witness {
+		f.witness = m.Name
+	} else {
 		f.on(m.Name)
 	}
 }

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"pveha/cfgparse/risks"
@@ -89,7 +90,7 @@ func (f *Facts) wantedGuests() (wanted int) {
 func (p *Protection) set(state ProtectionState, cause, format string, args ...any) {
 	p.State = state
 	p.Cause = cause
-	p.Reason = platform.Sprintf(format, args...)
+	p.Reason = fmt.Sprintf(format, args...)
 }
 
 // judgeCluster reports whether the state of the cluster gives the answer, whichever node is lost.
@@ -102,7 +103,7 @@ func (f *Facts) judgeCluster(p *Protection, findings []Finding) bool {
 	case len(f.Unread) > 0 || f.QuorumErr != nil:
 		p.set(ProtectionUnknown, "", "a part of the cluster's state cannot be read")
 	case p.Guests == 0:
-		p.set(NothingToProtect, "", "no HA {guest} is set to run")
+		p.set(NothingToProtect, "", "%s", platform.Text("no HA {guest} is set to run"))
 	case outage == nil:
 		return p.judgeStandstill(findings)
 	case outage.Phase == ha.ClusterOff:
@@ -165,10 +166,10 @@ func verb(subjects int, singular, plural string) string {
 	return plural
 }
 
-// weakening lists the warnings that explain why a loss is not survived. A cause comes before its consequences.
+// weakening lists the warnings that explain why a loss is survived late or not at all. A cause comes before its consequences.
 var weakening = []string{
 	NodeOffline, risks.MemberDown, "qdevice-silent", checkQuorumMargin, risks.Unprotected,
-	checkStorageLost, checkCannotStart, checkStartAtRisk, checkNotSurvived, checkNoMemory,
+	checkStorageLost, checkCannotStart, checkStartAtRisk, checkNotSurvived, checkNoMemory, "fence-suspended", "fence-failing",
 }
 
 // chooseNext selects the finding that does most for the protection. An imminent reset or a guest that runs twice comes first.

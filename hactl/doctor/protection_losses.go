@@ -109,7 +109,7 @@ func (f *Facts) nodeLoss(r *whatif.Report) NodeLoss {
 	}
 	if !r.Survived() {
 		loss.Result = NotSurvived
-		loss.Reason = platform.Text(cmp.Or(lossReasons[loss.Kind], "not every {guest} would be recovered"))
+		loss.Reason = cmp.Or(platform.Text(lossReasons[loss.Kind]), platform.Text("not every {guest} would be recovered"))
 		loss.Accepted = LossAccepted(r, f.Manager, f.accepted)
 	}
 	return loss

@@ -236,7 +236,7 @@ func troubled(t testing.TB, n int) *world {
 		w.guest(id, "node2")
 		sid := ha.SID(fmt.Sprint("vm:", id))
 		w.manager.ServiceStatus[sid].State = ha.Error
-		w.problems = append(w.problems, whatif.Problem{Kind: whatif.CannotStart, SID: sid, Text: fmt.Sprint("its disk ", id, " is local")})
+		w.problems = append(w.problems, whatif.Problem{Kind: whatif.CannotStart, SID: sid, Text: fmt.Sprint("cannot start: its disk ", id, " is local")})
 		delete(w.guests, id)
 		fmt.Fprintf(&resources, "vm: %d\n\tgroup old\n\tfailback no\n\n", id)
 	}
@@ -252,7 +252,7 @@ func TestManyGuestsAreSummedUp(t *testing.T) {
 	require.Contains(t, lines[0], "critical service-error: /etc/pve/ha/manager_status: "+many+" are in error state")
 	require.Len(t, r.Findings[0].SIDs, 300)
 	for _, want := range []string{
-		many + " have no guest", many + " name group 'old'", "if node2 fails: " + many + ": for example, vm:1000: its disk 1000 is local",
+		many + " have no guest", many + " name group 'old'", "if node2 fails, " + many + " would be affected. For example, vm:1000 cannot start: its disk 1000 is local",
 		"warning misleading-line: 296 more findings. --all shows them.",
 	} {
 		require.Contains(t, strings.Join(lines, "\n"), want)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/risks"
 	"pveha/crm/rules"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
@@ -71,12 +72,23 @@ func ruleNames(x *exam) {
 	}
 }
 
+func rulesSyntax(x *exam) {
+	syntax(store.RulesFile)(x)
+	ignored := x.IgnoredRules()
+	for _, found := range x.found {
+		if costsRule(ignored, found.Line) {
+			found.alsoAcceptedAs(x.check, risks.RuleNotUnderstood)
+		}
+	}
+}
+
 func ruleNotUnderstood(x *exam) {
 	const file = store.RulesFile
 	for _, id := range sorted(x.Rules.ByID) {
 		if unknown := x.Rules.ByID[id].NotUnderstood(); unknown != nil {
 			x.at(file, x.sections[file][id], "rule '%s' is not applied, because line %d is not understood;"+
-				" a Perl master that does not know it either applies the rule without that line", id, unknown.Line())
+				" a Perl master that does not know it either applies the rule without that line", id, unknown.Line()).
+				alsoAcceptedAs(x.check, risks.RulesFile)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
 	"pveha/hactl/whatif"
+	"pveha/internal/ha"
 	"pveha/internal/remedy"
 	"pveha/internal/store"
 )
@@ -14,9 +15,11 @@ type Command uint8
 
 // The commands.
 const (
-	Doctor Command = 1 << iota // ha-manager doctor
-	Lint                       // ha-manager lint
-	Switch                     // pve-ha-switch check, which also shows the first finding of Lint
+	Doctor  Command = 1 << iota // ha-manager doctor
+	Lint                        // ha-manager lint
+	Switch                      // pve-ha-switch check, which also shows the first finding of Lint
+	Status                      // ha-manager status --check; see [Check.Commands]
+	Metrics                     // ha-manager metrics, and through them the supplied alerts
 )
 
 // Need is a set of conditions of a check.
@@ -37,6 +40,12 @@ type Check struct {
 	run      func(*exam)
 	Finds    string        // for the documentation
 	Advice   remedy.Remedy // unless a finding has its own; zero if each has, or says it in its text
+
+	// These are for monitoring, and a new check needs none of them.
+	Except Exception
+	Alert  string // its own rule in alerts.yml, without the prefix
+	Rated  Rating
+	words  wording
 }
 
 // The names of the checks that other code relies on.
@@ -85,16 +94,17 @@ var Checks = []Check{
 		Finds: "a daemon of this node has died with an open watchdog, and is not being restarted",
 	},
 	{
-		Name: storeCheck, Severity: Critical, By: Doctor, run: storeFaults,
+		Name: storeCheck, Severity: Critical, By: Doctor, run: storeFaults, words: storeWords,
 		Finds: "on Proxmox VE, [{the cluster file system} of a member hangs](../tasks/hung-member.md), or no longer receives changes",
 	},
 	{
-		Name: "unreadable", Severity: Critical, By: Doctor, run: unreadable,
+		Name: "unreadable", Severity: Critical, By: Doctor, run: unreadable, words: ownText,
 		Finds:  "a file or list of {pmxcfs} cannot be read",
 		Advice: remedy.New("See 'journalctl {-u pve-cluster}'"),
 	},
 	{
 		Name: NoQuorum, Severity: Critical, By: shared, run: quorum,
+		Alert: "NoQuorum", words: quorumWords,
 		Finds:  "this node has no quorum",
 		Advice: remedy.New("See '{pvecm status}', and ask a node that has quorum"),
 	},
@@ -105,22 +115,26 @@ var Checks = []Check{
 	},
 	{
 		Name: RunsTwice, Severity: Critical, By: shared, Needs: Quorum, run: misplacedGuests(true),
+		Alert: "GuestRunsTwice", words: ownPhrase,
 		Finds: "two online nodes run the same {guest}",
 		Advice: remedy.New("The LRM stops the copy that lacks the configuration; if it does not, kill that process yourself now. Then check the" +
 			" {disks} of the {guest}"),
 	},
 	{
 		Name: StrayGuest, Severity: Critical, By: shared, Needs: Quorum, run: misplacedGuests(false),
+		Alert: "StrayGuest", words: ownPhrase,
 		Finds: "a {guest} runs on a node that does not have its configuration",
 		Advice: remedy.New("Do not start or migrate it. The LRM there takes the configuration once no other node can run the {guest}; if this" +
 			" persists, see 'journalctl -u pve-ha-lrm' there"),
 	},
 	{
 		Name: NodeAwaited, Severity: Critical, By: shared, Needs: Quorum | Resources, run: waitingNodes(false),
+		Alert: "NodeAwaited", words: waitWords,
 		Finds: "no {guest} is started, because an offline node may have newer cluster files (stale replica)",
 	},
 	{
 		Name: TimedWait, Severity: Warning, By: shared, Needs: Quorum | Resources, run: waitingNodes(true),
+		Alert: "NodeAwaited", words: waitWords,
 		Finds: "starts are delayed by a possibly stale replica, but the wait has a timeout",
 	},
 	{
@@ -128,25 +142,27 @@ var Checks = []Check{
 		Finds: "the LRM cannot be stopped, because its absent peer [may still continue alone](sync-barrier.md#a-short-loss-of-quorum)",
 	},
 	{
-		Name: "minority", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: minority,
+		Name: "minority", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: minority, words: says("a minority has quorum"),
 		Finds:  "a minority has quorum, which is a split-brain risk",
 		Advice: remedy.New("Bring the offline nodes back, or remove them from the cluster"),
 	},
 	{
 		Name: NoMaster, Severity: Critical, By: shared, Needs: Quorum, run: noMaster,
+		Alert: "NoMaster", Rated: warningWhileDisarmed, words: masterWords,
 		Finds:  "there are resources, and no master has written its status for 30 s",
 		Advice: remedy.New("Unless another takes over within two minutes, see 'journalctl -u pve-ha-crm' and compare the clocks"),
 	},
 	{
-		Name: "stuck-lock", Severity: Warning, By: Doctor, Needs: Quorum, run: stuckLock,
+		Name: "stuck-lock", Severity: Warning, By: Doctor, Needs: Quorum, run: stuckLock, words: ownPhrase,
 		Finds: "the [lock of the HA configuration](../tasks/troubleshooting.md#the-configuration-lock-is-stuck) has been held for 15 s",
 	},
 	{
-		Name: "drain-halted", Severity: Warning, By: Doctor, Needs: Quorum, run: haltedDrain,
+		Name: "drain-halted", Severity: Warning, By: Doctor, Needs: Quorum, run: haltedDrain, words: haltWords,
 		Finds: "a [drain or a reboot of the cluster](../tasks/reboot.md#if-it-halts) has halted",
 	},
 	{
 		Name: "drain-file", Severity: Warning, By: Doctor | Lint, Needs: Quorum, run: drainFile,
+		Rated: alwaysUnknown, words: ownPhrase,
 		Finds: "the record of a drain or a reboot cannot be parsed, so that no node may go down",
 	},
 	{
@@ -159,20 +175,23 @@ var Checks = []Check{
 	},
 	{
 		Name: NodeFenced, Severity: Critical, By: shared, Needs: Quorum, run: fencedNodes,
+		Alert: "RecoveryStuck", words: fencingWords,
 		Finds:  "a node is being fenced",
 		Advice: remedy.New("%s shows how far that is", remedy.FencingProgress()),
 	},
 	{
-		Name: NodeOffline, Severity: Warning, By: shared, run: offlineNodes,
-		Finds: "a node is offline",
-	},
-	{
 		Name: "lrm", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: silentLRMs,
+		Alert: "LrmSilent", Rated: warningWithoutServices, words: says("LRM is silent"),
 		Finds:  "the LRM of an online node has not written its status for 30 s",
 		Advice: remedy.New("See 'systemctl status pve-ha-lrm' there, and compare the clocks"),
 	},
 	{
-		Name: LostLock, Severity: Critical, By: shared, Needs: Quorum, run: lostLocks,
+		Name: NodeOffline, Severity: Warning, By: shared, run: offlineNodes,
+		Alert: "NodeOffline", Rated: criticalWithServices, words: offlineWords,
+		Finds: "a node is offline",
+	},
+	{
+		Name: LostLock, Severity: Critical, By: shared, Needs: Quorum, run: lostLocks, words: says("LRM has lost its lock"),
 		Finds:  "an LRM has lost its lock",
 		Advice: remedy.New("See 'journalctl -u pve-ha-lrm {-u pve-cluster}' there"),
 	},
@@ -187,24 +206,33 @@ var Checks = []Check{
 	},
 	{
 		Name: risks.Disarmed, Severity: Warning, By: Doctor, run: disarmed,
+		Alert: "Disarmed", Rated: unknownIfNewer, words: disarmWords,
 		Finds:  "HA is disarmed",
 		Advice: remedy.New("When the work is done, {run} %s", remedy.ArmHA()),
 	},
 	{
+		Name: "cluster-starting", Severity: Warning, By: Doctor, Needs: Quorum, run: startingCluster,
+		Except: plannedStep, Alert: "Disarmed", words: ownText,
+		Finds: "the cluster is starting after a shutdown",
+	},
+	{
 		Name: risks.Clocks, Severity: Warning, By: Doctor, run: clocks,
+		Alert: "ClocksDiffer", Rated: onlyInUse, words: clockWords,
 		Finds:  "a status is dated more than 2 s ahead, or the clock of a node is more than five minutes behind",
 		Advice: remedy.New("Compare 'chronyc tracking' on the nodes"),
 	},
 	{
 		Name: "waiting-for-proof", Severity: Critical, By: Doctor, Needs: Quorum, run: awaitingConfirmation,
+		Alert: "WaitingForProof", words: says("waiting for proof"),
 		Finds: "{guests} of a lost node wait for a fencing confirmation from a fence device or the administrator",
 	},
 	{
 		Name: "guest-down", Severity: Critical, By: Doctor, Needs: Quorum, run: waitingGuests(true),
+		Alert: "GuestWaits", words: says("down and waiting"),
 		Finds: "a started {guest} is [down, and has waited](../tasks/troubleshooting.md#a-guest-is-down-and-waits) for five minutes",
 	},
 	{
-		Name: "guest-waits", Severity: Warning, By: Doctor, Needs: Quorum, run: waitingGuests(false),
+		Name: "guest-waits", Severity: Warning, By: Doctor, Needs: Quorum, run: waitingGuests(false), Except: shortWait,
 		Finds: "a started {guest} is down, and has waited for less than five minutes",
 	},
 	{
@@ -212,80 +240,99 @@ var Checks = []Check{
 		Finds: "a start, a move or a recovery waits for another reason, such as the fencing of a node",
 	},
 	{
-		Name: risks.HealthFails, Severity: Warning, By: Doctor, Needs: Quorum, run: unhealthyServices,
+		Name: "frozen", Severity: Warning, By: Doctor, Needs: Quorum, run: frozenServices,
+		Except: plannedStep, Alert: "ServiceStuck", words: says("freeze"),
+		Finds: "a service is frozen although HA is armed",
+	},
+	{
+		Name: risks.HealthFails, Severity: Warning, By: Doctor, Needs: Quorum, run: unhealthyServices, words: says("health check fails"),
 		Finds:  "a unit or a {guest} fails the check of its health policy",
 		Advice: remedy.New("%s shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does", remedy.ExplainService("")),
 	},
 	{
 		Name: string(feasible.Halted), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.Halted),
+		Alert: "GuestHalted", words: faultWords,
 		Finds:  "QEMU has stopped a started {VM} [because of an error](#paused-vms), such as `io-error`",
 		Advice: remedy.New("After 'io-error', repair the storage or free some space, and run 'qm resume'. Otherwise see the journal of that node, and stop and start the {VM}"),
 	},
 	{
 		Name: string(feasible.Paused), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.Paused),
+		Alert: "GuestPaused", words: faultWords,
 		Finds:  "a started {VM} is paused or asleep, and no task has locked it",
 		Advice: remedy.New("Run 'qm resume' there, or stop and start the {VM}"),
 	},
 	{
 		Name: string(feasible.NoLink), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.NoLink),
+		Alert: "NodeCannotServe", words: faultWords,
 		Finds: "all [network links](partial-failures.md) of a started {guest} are down on its node",
 	},
 	{
 		Name: string(feasible.SomeLinksDown), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.SomeLinksDown),
+		Alert: "NodeDegraded", words: faultWords,
 		Finds:  "one of several network links of a started {guest} is down",
 		Advice: remedy.New("Check the cable and the switch port"),
 	},
 	{
 		Name: string(feasible.StandbyNoLink), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StandbyNoLink),
+		Alert: "NodeDegraded", words: faultWords,
 		Finds:  "a network link that a started {guest} needs is down on a node to which it could be recovered",
 		Advice: remedy.New("Repair the link before a failover needs it; see 'ip link' there"),
 	},
 	{
 		Name: string(feasible.StorageFailed), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StorageFailed),
+		Alert: "NodeCannotServe", words: faultWords,
 		Finds: "the LRM finds that a storage of a started {guest} has failed",
 	},
 	{
 		Name: string(feasible.StandbyNoStorage), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StandbyNoStorage),
+		Alert: "NodeDegraded", words: faultWords,
 		Finds:  "a shared storage of a started {guest} has failed or is inactive on a node to which it could be recovered",
 		Advice: remedy.New("Restore the connection to the storage before a failover needs it; see 'pvesm status' there"),
 	},
 	{
 		Name: string(feasible.StorageInactive), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StorageInactive),
+		Alert: "NodeDegraded", words: faultWords,
 		Finds:  "pvestatd has stopped reporting a storage of a started {guest}",
 		Advice: remedy.New("See 'pvesm status' there"),
 	},
 	{
 		Name: string(feasible.StorageFull), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.StorageFull),
+		Alert: "NodeDegraded", words: faultWords,
 		Finds:  "a storage of a started {guest} has less than 1 % and less than 10 GiB free",
 		Advice: remedy.New("Free some space, or enlarge the storage"),
 	},
 	{
 		Name: "stranded", Severity: Critical, By: Doctor, Needs: Quorum, run: strandedServices,
+		Alert: "RecoveryStuck", words: says("recovery"),
 		Finds: "{guests} of a fenced node have no recovery node",
 	},
 	{
 		Name: risks.Unprotected, Severity: Warning, By: Doctor, Needs: Quorum, run: unprotectedServices,
+		Alert: "Unguarded", Rated: whileShownAs(ha.Started), words: says("not protected by the watchdog"),
 		Finds:  "started or frozen {guests} are not known to run under an active watchdog",
 		Advice: remedy.New("This is normal for a few seconds after a change; if it persists, see 'journalctl -u pve-ha-lrm' there"),
 	},
 
 	{
-		Name: "corosync-file", Severity: Warning, By: Doctor, run: damagedCorosync,
+		Name: "corosync-file", Severity: Warning, By: Doctor, run: damagedCorosync, Except: setUp,
 		Finds:  "{corosync.conf} does not list a member",
 		Advice: remedy.New("Compare it with 'corosync-cmapctl nodelist' before {corosync} restarts"),
 	},
 	{
 		Name: checkQuorumMargin, Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: quorumMargin,
+		Except: prediction, Alert: "WouldNotSurvive",
 		Finds:  "the loss of one node would end the quorum",
 		Advice: remedy.New("Bring back what is offline, or add a node or a {QDevice}"),
 	},
 	{
 		Name: risks.MemberDown, Severity: Warning, By: Doctor, Needs: Quorum, run: failedMembers,
+		Alert: "MemberDown", words: ownPhrase,
 		Finds:  "[on etcd](../tasks/etcd-repair.md#a-member-is-down), the member of an online machine is down, or a witness is offline",
 		Advice: remedy.New("See 'systemctl status pve-ha-member' there, and shut down no other machine until it is back"),
 	},
 	{
 		Name: risks.MemberDisk, Severity: Warning, By: Doctor, Needs: Quorum, run: memberDisks,
+		Alert: "MemberDiskLow", words: ownPhrase,
 		Finds:  "on etcd, the disk of a member is full or nearly full",
 		Advice: remedy.New("See 'df /var/lib/pve-ha-etcd' and 'df -i' there, and free some space"),
 	},
@@ -295,7 +342,7 @@ var Checks = []Check{
 		Advice: remedy.New("See 'systemctl status corosync-qdevice' here, and corosync-qnetd on its server"),
 	},
 	{
-		Name: "qdevice-odd", Severity: Warning, By: Doctor, Needs: Resources, run: qdeviceOdd,
+		Name: "qdevice-odd", Severity: Warning, By: Doctor, Needs: Resources, run: qdeviceOdd, Except: setUp,
 		Finds:  "a cluster with an odd number of votes has a QDevice",
 		Advice: remedy.New("Run 'pvecm qdevice remove'"),
 	},
@@ -304,7 +351,7 @@ var Checks = []Check{
 		Finds: "a node that boots alone can have quorum: whether it waits, and what `start-alone` changes. With a QDevice it is always shown until [you have chosen](../tasks/switch.md#two-nodes-with-a-qdevice)",
 	},
 	{
-		Name: "start-alone-unsafe", Severity: Warning, By: Doctor, Needs: Resources, run: unsafeStartAlone,
+		Name: "start-alone-unsafe", Severity: Warning, By: Doctor, Needs: Resources, run: unsafeStartAlone, Except: setUp,
 		Finds:  "`start-alone` is set with `two_node` or a low `expected_votes`",
 		Advice: remedy.New("Remove 'start-alone', or use a QDevice"),
 	},
@@ -314,7 +361,7 @@ var Checks = []Check{
 		Advice: remedy.New("A {QDevice} breaks such a tie"),
 	},
 	{
-		Name: "one-link", Severity: Warning, By: Doctor, Needs: Resources, run: oneLink,
+		Name: "one-link", Severity: Warning, By: Doctor, Needs: Resources, run: oneLink, Except: setUp,
 		Finds:  "{corosync} has one link",
 		Advice: remedy.New("Add a ring1_addr on another switch for each node"),
 	},
@@ -324,7 +371,7 @@ var Checks = []Check{
 		Advice: remedy.New("To stop only the HA resources, {run} %s", remedy.SetFenceOption("on-isolation", "stop")),
 	},
 	{
-		Name: "isolation-ignored", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: isolationIgnored,
+		Name: "isolation-ignored", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: isolationIgnored, Except: setUp,
 		Finds:  "an LRM does not support `on-isolation: stop`",
 		Advice: remedy.New(upgradeThere),
 	},
@@ -341,45 +388,51 @@ var Checks = []Check{
 
 	{
 		Name: checkCannotStart, Severity: Warning, By: Doctor, run: lossWith(whatif.CannotStart),
+		Except: prediction, Alert: "WouldNotSurvive",
 		Finds:  "a {guest} could not start where it would be recovered",
 		Advice: remedy.New("Give the other nodes what it needs, or bind it to those that have it with a strict rule"),
 	},
 	{
-		Name: "start-detour", Severity: Warning, By: Doctor, run: lossWith(whatif.Detour),
+		Name: "start-detour", Severity: Warning, By: Doctor, run: lossWith(whatif.Detour), Except: prediction,
 		Finds:  "a {guest} could not start on its first recovery node, but would on the next",
 		Advice: remedy.New("Bind it to the nodes that have what it needs with a strict rule"),
 	},
 	{
 		Name: checkStartAtRisk, Severity: Warning, By: Doctor, run: lossWith(whatif.AtRisk),
+		Except: prediction, Alert: "WouldNotSurvive",
 		Finds:  "the configuration suggests that a {guest} would not start on its recovery node, or its replication cannot run",
 		Advice: remedy.New("Correct what is named; %s has the details", remedy.SimulateEach()),
 	},
 	{
 		Name: checkStorageLost, Severity: Warning, By: Doctor, run: lossWith(whatif.NoStorage),
+		Except: prediction, Alert: "WouldNotSurvive",
 		Finds:  "a shared storage would fail with a node that serves it",
 		Advice: remedy.New("Serve the storage from outside the cluster, or move the disks to another; give Ceph three monitors"),
 	},
 	{
-		Name: "cannot-move", Severity: Warning, By: Doctor, run: notEmptied,
+		Name: "cannot-move", Severity: Warning, By: Doctor, run: notEmptied, Except: costly,
 		Finds:  "a {guest} could not leave its node for maintenance",
 		Advice: remedy.New("Remove what is named, such as the CD image or the snapshot; %s has the details", remedy.SimulateMaintenance()),
 	},
 	{
 		Name: string(feasible.Replication), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.Replication),
+		Alert: "ReplicationFails", words: faultWords,
 		Finds: "a replication job fails, cannot run, has never run, or is overdue",
 	},
 	{
-		Name: "file-missing", Severity: Warning, By: Doctor, run: missingFiles,
+		Name: "file-missing", Severity: Warning, By: Doctor, run: missingFiles, Except: costly,
 		Finds:  "an ISO image or a snippet of a {guest} is missing on shared storage",
 		Advice: remedy.New("Restore the file, or take it out of the {guest}'s configuration"),
 	},
 	{
 		Name: checkNoMemory, Severity: Warning, By: Doctor, run: lossWith(whatif.Memory),
+		Except: prediction, Alert: "WouldNotSurvive",
 		Finds:  "the recovered {guests} would not fit",
 		Advice: remedy.New("Add memory or a node, or give the {guests} less; %s has the details", remedy.SimulateEach()),
 	},
 	{
 		Name: checkNotSurvived, Severity: Warning, By: Doctor, run: notSurvived,
+		Except: prediction, Alert: "WouldNotSurvive",
 		Finds:  "a {guest} would not be recovered for another reason, such as a strict rule",
 		Advice: remedy.New("If a rule forbids the other nodes, allow one more in it; %s shows the rules of a {guest}", remedy.ExplainService("")),
 	},
@@ -403,56 +456,59 @@ var Checks = []Check{
 	},
 
 	{
-		Name: "resources-file", Severity: Warning, By: files, run: syntax(store.ResourcesFile),
+		Name: "resources-file", Severity: Warning, By: files, run: syntax(store.ResourcesFile), Except: setUp,
 		Finds:  "a line of resources.cfg is not understood",
 		Advice: remedy.New(editLine),
 	},
 	{
 		Name: risks.NoGuest, Severity: Warning, By: files, run: missingGuests,
+		Alert: "ServiceStuck", words: says("not found"),
 		Finds:  "a resource has no {guest} of its type",
 		Advice: remedy.New("Restore the {guest}, or {run} %s for the resource", remedy.Remove()),
 	},
 	{
-		Name: "groups-file", Severity: Warning, By: files, run: syntax(store.GroupsFile),
+		Name: "groups-file", Severity: Warning, By: files, run: syntax(store.GroupsFile), Except: setUp,
 		Finds:  "a line of groups.cfg is not understood",
 		Advice: remedy.New(editLine),
 	},
 	{
-		Name: "group-names", Severity: Warning, By: files, run: groupNames,
+		Name: "group-names", Severity: Warning, By: files, run: groupNames, Except: setUp,
 		Finds:  "a group or its node does not exist",
 		Advice: remedy.New("Correct or remove the name"),
 	},
 	{
-		Name: risks.RulesFile, Severity: Warning, By: files, run: syntax(store.RulesFile),
+		Name: risks.RulesFile, Severity: Warning, By: files, run: rulesSyntax,
+		Alert: "RulesIgnored", words: ruleWords,
 		Finds:  "a line of rules.cfg is not understood",
 		Advice: remedy.New(editLine),
 	},
 	{
-		Name: "rule-names", Severity: Warning, By: files, run: ruleNames,
+		Name: "rule-names", Severity: Warning, By: files, run: ruleNames, Except: setUp,
 		Finds:  "a resource or node of a rule does not exist",
 		Advice: remedy.New("Correct the rule with %s", remedy.Rules("set")),
 	},
 	{
 		Name: risks.RuleNotUnderstood, Severity: Warning, By: files, run: ruleNotUnderstood,
+		Alert: "RulesIgnored", words: ruleWords,
 		Finds:  "a rule is not applied because of a line that is not understood",
 		Advice: remedy.New("Correct that line"),
 	},
 	{
-		Name: "rule-conflict", Severity: Warning, By: files, run: ruleConflicts,
+		Name: "rule-conflict", Severity: Warning, By: files, run: ruleConflicts, Except: setUp,
 		Finds:  "a rule is not applied because it cannot be met",
 		Advice: remedy.New("Change or disable one of the rules"),
 	},
 	{
-		Name: "policies-file", Severity: Warning, By: files, run: syntax(store.PoliciesFile),
+		Name: "policies-file", Severity: Warning, By: files, run: syntax(store.PoliciesFile), Except: setUp,
 		Finds:  "a line of go-policies.cfg is not understood",
 		Advice: remedy.New(editLine),
 	},
 	{
-		Name: "policy-not-applied", Severity: Warning, By: files, run: policyNotes(policy.Unusable, policy.Unregistered, policy.Circle),
+		Name: "policy-not-applied", Severity: Warning, By: files, run: policyNotes(policy.Unusable, policy.Unregistered, policy.Circle), Except: costly,
 		Finds: "a policy is not applied because of an invalid line, a tag that is not registered, or a dependency cycle",
 	},
 	{
-		Name: "policy-names", Severity: Warning, By: files, run: policyNotes(policy.Missing, policy.Replaced),
+		Name: "policy-names", Severity: Warning, By: files, run: policyNotes(policy.Missing, policy.Replaced), Except: costly,
 		Finds:  "a service of a policy does not exist, or is another {guest} now",
 		Advice: remedy.New("Set the list again with %s", remedy.Policy("set")),
 	},
@@ -462,12 +518,12 @@ var Checks = []Check{
 		Advice: remedy.New("Set the list again with %s", remedy.Policy("set")),
 	},
 	{
-		Name: "policy-startup", Severity: Warning, By: files, run: policyNotes(policy.BadStartup),
+		Name: "policy-startup", Severity: Warning, By: files, run: policyNotes(policy.BadStartup), Except: costly,
 		Finds:  "a {guest} with an order policy has an invalid `startup`",
 		Advice: remedy.New("Set its start order again"),
 	},
 	{
-		Name: "policy-spelling", Severity: Warning, By: files, run: policyNotes(policy.Misspelled),
+		Name: "policy-spelling", Severity: Warning, By: files, run: policyNotes(policy.Misspelled), Except: costly,
 		Finds:  "a tag differs from that of a policy only in case, or a `command` is in quotes",
 		Advice: remedy.New("Correct it"),
 	},
@@ -476,12 +532,12 @@ var Checks = []Check{
 		Finds: "a policy has only a partial effect, for example for a {VM} without an agent",
 	},
 	{
-		Name: "policy-rests", Severity: Warning, By: Doctor, Needs: Quorum, run: restingPolicies,
+		Name: "policy-rests", Severity: Warning, By: Doctor, Needs: Quorum, run: restingPolicies, Except: costly,
 		Finds:  "an LRM or the master does not support policies, or a node is too old for a setting of one",
 		Advice: remedy.New(upgradeThere),
 	},
 	{
-		Name: risks.MoveAfterLimited, Severity: Warning, By: Doctor, run: moveAfterLimits(feasible.No),
+		Name: risks.MoveAfterLimited, Severity: Warning, By: Doctor, run: moveAfterLimits(feasible.No), Except: costly,
 		Finds:  "`move-after` [cannot move](policies.md#where-move-after-cannot-work) a {guest} after the loss of a link or a storage",
 		Advice: remedy.New("Change where its volumes are, or accept this if the policy is meant for its other faults"),
 	},
@@ -490,7 +546,7 @@ var Checks = []Check{
 		Finds: "the files do not show whether `move-after` can move a {guest}",
 	},
 	{
-		Name: "guest-files", Severity: Warning, By: files, run: oddLines(false),
+		Name: "guest-files", Severity: Warning, By: files, run: oddLines(false), Except: costly,
 		Finds:  "Proxmox VE does not read a line of storage.cfg, replication.cfg, a mapping or an HA {guest} as it was meant",
 		Advice: remedy.New(editLine),
 	},
@@ -504,45 +560,45 @@ var Checks = []Check{
 		Finds: "a file without sections has Windows line ends, which do no harm there",
 	},
 	{
-		Name: "two-quorums", Severity: Critical, By: files, run: twoQuorums,
+		Name: "two-quorums", Severity: Critical, By: files, run: twoQuorums, Except: setUp,
 		Finds: "there are resources, and `two_node` or a low `expected_votes` allows a split-brain",
 	},
 	{
-		Name: "fence-delay", Severity: Warning, By: files, run: fenceDelay,
+		Name: "fence-delay", Severity: Warning, By: files, run: fenceDelay, Except: setUp,
 		Finds:  "`delay` is shorter than a restart of {corosync}",
 		Advice: remedy.New("Raise or remove 'delay'"),
 	},
 	{
-		Name: "watchdog-timeouts", Severity: Warning, By: files, run: refusedTimeouts,
+		Name: "watchdog-timeouts", Severity: Warning, By: files, run: refusedTimeouts, Except: setUp,
 		Finds:  "the timeouts of the watchdog are refused",
 		Advice: remedy.New("Correct them before the next boot"),
 	},
 	{
-		Name: "token-timeout", Severity: Warning, By: files, run: tokenTimeout,
+		Name: "token-timeout", Severity: Warning, By: files, run: tokenTimeout, Except: setUp,
 		Finds: "{corosync} is too slow for this node's watchdog",
 	},
 	{
-		Name: "token-timeout-others", Severity: Warning, By: Doctor, Needs: Resources, run: tokenTimeoutElsewhere,
+		Name: "token-timeout-others", Severity: Warning, By: Doctor, Needs: Resources, run: tokenTimeoutElsewhere, Except: setUp,
 		Finds:  "{corosync} is too slow for the watchdog of another node{, or one with the Perl stack|}",
 		Advice: remedy.New("{Lower 'token' or 'token_coefficient' in corosync.conf|Raise WATCHDOG_CLIENT_TIMEOUT there}"),
 	},
 	{
-		Name: "fence-file", Severity: Warning, By: files, run: fenceLines,
+		Name: "fence-file", Severity: Warning, By: files, run: fenceLines, Except: setUp,
 		Finds:  "a line of fence.cfg is not understood",
 		Advice: remedy.New(editLine),
 	},
 	{
-		Name: "fence-coverage", Severity: Warning, By: files, run: fenceCoverage,
+		Name: "fence-coverage", Severity: Warning, By: files, run: fenceCoverage, Except: setUp,
 		Finds:  "the devices do not fit the fencing mode, the votes or the nodes",
 		Advice: remedy.New("%s shows how each node would be fenced", remedy.FenceStatus()),
 	},
 	{
-		Name: "fence-unusable", Severity: Warning, By: files, run: unusableDevices,
+		Name: "fence-unusable", Severity: Warning, By: files, run: unusableDevices, Except: setUp,
 		Finds:  "a fence device cannot be used",
 		Advice: remedy.New("Correct it with %s, then {run} %s", remedy.FenceDevice("set"), remedy.FenceTest("")),
 	},
 	{
-		Name: "fence-device", Severity: Warning, By: files, run: oddDevices,
+		Name: "fence-device", Severity: Warning, By: files, run: oddDevices, Except: setUp,
 		Finds:  "a usable device has a suspicious argument or node",
 		Advice: remedy.New("Correct it, then {run} %s", remedy.FenceTest("")),
 	},
@@ -567,51 +623,55 @@ var Checks = []Check{
 		Finds: "a device failed when it was last used, and has not been checked since",
 	},
 	{
-		Name: "fence-options-file", Severity: Warning, By: files, run: syntax(store.FenceOptionsFile),
+		Name: "fence-options-file", Severity: Warning, By: files, run: syntax(store.FenceOptionsFile), Except: setUp,
 		Finds:  "a line of fence-options.cfg is not understood",
 		Advice: remedy.New(editLine),
 	},
 	{
-		Name: "datacenter-file", Severity: Warning, By: files, run: syntax(store.DatacenterFile),
+		Name: "datacenter-file", Severity: Warning, By: files, run: syntax(store.DatacenterFile), Except: setUp,
 		Finds:  "a line of datacenter.cfg is not understood",
 		Advice: remedy.New(editLine),
 	},
 	{
-		Name: "risks-file", Severity: Warning, By: files, run: acceptedRisks,
+		Name: "risks-file", Severity: Warning, By: files, run: acceptedRisks, Except: setUp,
 		Finds:  "a line of go-risks.cfg is not understood, or its {guest} or node is gone",
 		Advice: remedy.New(editLine),
 	},
 	{
-		Name: "old-node-setting", Severity: Warning, By: files, run: oldNodeSettings,
+		Name: "old-node-setting", Severity: Warning, By: files, run: oldNodeSettings, Except: setUp,
 		Finds:  "a node is too old for a setting",
 		Advice: remedy.New("Upgrade the node, or remove the setting"),
 	},
 	{
-		Name: misleadingLine, Severity: Warning, By: files, run: misleading,
+		Name: misleadingLine, Severity: Warning, By: files, run: misleading, Except: setUp,
 		Finds: "a line [does not do what it appears to](#misleading-lines)",
 	},
 	{
-		Name: "no-effect", Severity: Warning, By: Doctor, run: noEffect,
+		Name: "no-effect", Severity: Warning, By: Doctor, run: noEffect, Except: setUp,
 		Finds: "balancing or options of devices are set, and cannot work",
 	},
 
 	{
 		Name: "manager-damaged", Severity: Critical, By: files, run: damagedManager,
+		Rated: unknownIfUnparsed, words: statusFileWords,
 		Finds:  "manager_status cannot be parsed",
 		Advice: remedy.New("See 'journalctl -u pve-ha-crm', and keep a copy of the file"),
 	},
 	{
 		Name: NewerStack, Severity: Critical, By: files | Switch, run: newerStack,
+		Rated: alwaysUnknown, words: unknownStateWords,
 		Finds:  "a state in manager_status is not known",
 		Advice: remedy.New(otherData),
 	},
 	{
 		Name: "manager-values", Severity: Warning, By: files, run: managerValues,
+		Rated: unknownIfUnparsed, words: statusFileWords,
 		Finds:  "another value in manager_status is not understood",
 		Advice: remedy.New(otherData),
 	},
 	{
 		Name: "service-error", Severity: Critical, By: files, run: failedServices,
+		Alert: "ServiceInError", Rated: whileShownAs(ha.Error), words: says("error"),
 		Finds:  "a service is in the state `error`",
 		Advice: remedy.New("Set its state to 'disabled' with %s, repair the cause, and set it to 'started'", remedy.Set()),
 	},
@@ -622,17 +682,18 @@ var Checks = []Check{
 	},
 	{
 		Name: "lrm-file", Severity: Warning, By: files, run: lrmFiles,
+		Rated: unknownIfUnparsed, words: statusFileWords,
 		Finds:  "an lrm_status is damaged or not understood",
 		Advice: remedy.New("A running LRM rewrites it: see 'systemctl status pve-ha-lrm' there"),
 	},
 
 	{
-		Name: "watchdog-file", Severity: Warning, By: files, run: watchdogLines,
+		Name: "watchdog-file", Severity: Warning, By: files, run: watchdogLines, Except: setUp,
 		Finds:  "a line of /etc/default/pve-ha-manager is not read",
 		Advice: remedy.New("Correct it before the next boot"),
 	},
 	{
-		Name: "watchdog-promise", Severity: Warning, By: files, run: unreliableWatchdog,
+		Name: "watchdog-promise", Severity: Warning, By: files, run: unreliableWatchdog, Except: setUp,
 		Finds:  "this node's watchdog cannot be relied on",
 		Advice: remedy.New("See {'ha-manager watchdog status'}"),
 	},
@@ -642,12 +703,13 @@ var Checks = []Check{
 		Advice: remedy.New("Choose another WATCHDOG_MODULE, and reboot before {guests} run here"),
 	},
 	{
-		Name: "unplanned-boot", Severity: Warning, By: Doctor, Needs: Resources, run: unplannedBoots,
+		Name: "unplanned-boot", Severity: Warning, By: Doctor, Needs: Resources, run: unplannedBoots, Except: pastEvent,
 		Finds:  "a node has booted in the last 24 hours after it went down without a shutdown",
 		Advice: remedy.New("%s also shows what the other nodes saw. This warning ends a day after the boot", remedy.History("")),
 	},
 	{
 		Name: risks.NearMiss, Severity: Warning, By: Doctor, Needs: Resources, run: nearMisses,
+		Except: pastEvent, Alert: "NearMiss",
 		Finds:  "in the last 24 hours, a daemon of this node went half of its client timeout without a lock refresh or a watchdog update",
 		Advice: remedy.New("Look in the journal of that time for a slow disk, a network outage, an overload or crashes of the daemon. This warning ends after a day"),
 	},
@@ -657,7 +719,7 @@ var Checks = []Check{
 		Advice: remedy.New("%s has the details. This note ends after a week", remedy.History("")),
 	},
 	{
-		Name: "watchdog-module", Severity: Warning, By: Doctor, Needs: Resources, run: watchdogModule,
+		Name: "watchdog-module", Severity: Warning, By: Doctor, Needs: Resources, run: watchdogModule, Except: setUp,
 		Finds:  "softdog runs although another module is set",
 		Advice: remedy.New("It applies from the next boot on, unless something loads softdog first"),
 	},
@@ -686,7 +748,7 @@ var Checks = []Check{
 		Finds: "the rounds of a daemon of this node have kept failing within the last ten minutes",
 	},
 	{
-		Name: "daemon-crashed", Severity: Warning, By: Doctor, run: crashedDaemons,
+		Name: "daemon-crashed", Severity: Warning, By: Doctor, run: crashedDaemons, Except: pastEvent,
 		Finds: "a daemon of this node has crashed or was killed within the last day",
 	},
 	{
@@ -694,24 +756,24 @@ var Checks = []Check{
 		Finds: "an optional part of a daemon of this node has failed, hangs or is switched off",
 	},
 	{
-		Name: "daemon-disabled", Severity: Warning, By: Doctor, Needs: Resources, run: daemonsDisabled,
+		Name: "daemon-disabled", Severity: Warning, By: Doctor, Needs: Resources, run: daemonsDisabled, Except: setUp,
 		Finds: "a daemon of this node would not start at boot",
 	},
 	{
-		Name: "address-conflict", Severity: Warning, By: Doctor, run: addressConflicts,
+		Name: "address-conflict", Severity: Warning, By: Doctor, run: addressConflicts, Except: costly,
 		Finds: "[on etcd](../etcd.md#address-conflicts), a machine outside the cluster answers for a floating address",
 	},
 	{
-		Name: checkUnitRefused, Severity: Warning, By: Doctor, run: refusedUnits,
+		Name: checkUnitRefused, Severity: Warning, By: Doctor, run: refusedUnits, Except: costly,
 		Finds: "[on etcd](../etcd.md#units), a unit is enabled at boot on this node, or cannot be started here",
 	},
 	{
-		Name: checkUnitOutdated, Severity: Warning, By: Doctor, run: outdatedUnits,
+		Name: checkUnitOutdated, Severity: Warning, By: Doctor, run: outdatedUnits, Except: costly,
 		Finds:  "[on etcd](../etcd.md#upgrading-a-managed-service), a unit on this node runs a program that was replaced or deleted",
 		Advice: remedy.New("Restart the unit, for example with 'ha-manager relocate' to a node that is upgraded"),
 	},
 	{
-		Name: "old-daemon", Severity: Warning, By: Doctor, run: oldDaemons,
+		Name: "old-daemon", Severity: Warning, By: Doctor, run: oldDaemons, Except: setUp,
 		Finds:  "the running CRM or LRM is not the installed one",
 		Advice: remedy.New("{Run 'pve-ha-switch go', which restarts it|Restart it with systemctl|Restart it with systemctl}; {guests} keep running"),
 	},
@@ -726,12 +788,12 @@ var Checks = []Check{
 		Advice: remedy.New("{'pve-ha-switch go' switches a node|Upgrade pve-ha-go-etcd there|'pve-ha-observer report' shows whether this node could switch}"),
 	},
 	{
-		Name: "newer-package", Severity: Warning, By: Doctor, run: newerPackage,
+		Name: "newer-package", Severity: Warning, By: Doctor, run: newerPackage, Except: setUp,
 		Finds:  "pve-ha-manager is newer than the release that pve-ha-go is compatible with",
 		Advice: remedy.New("Upgrade {pve-ha-go; 'pve-ha-switch status' has the details|pve-ha-go-etcd|pve-ha-go-observer}"),
 	},
 	{
-		Name: "web-not-loaded", Severity: Warning, By: Doctor, run: webNotLoaded,
+		Name: "web-not-loaded", Severity: Warning, By: Doctor, run: webNotLoaded, Except: setUp,
 		Finds: "pve-ha-go-web is installed on this node, but [does not load](#the-web-package)",
 	},
 	{
@@ -750,12 +812,12 @@ var Checks = []Check{
 		Advice: remedy.New(fewer),
 	},
 	{
-		Name: "status-crowded", Severity: Warning, By: Doctor, run: crowdedStatus,
+		Name: "status-crowded", Severity: Warning, By: Doctor, run: crowdedStatus, Except: setUp,
 		Finds:  "the resources take 80 % of the capacity of manager_status",
 		Advice: remedy.New(fewer),
 	},
 	{
-		Name: "file-size", Severity: Warning, By: Doctor, run: largeFiles,
+		Name: "file-size", Severity: Warning, By: Doctor, run: largeFiles, Except: setUp,
 		Finds:  "a file has 80 % of the size that {pmxcfs} allows",
 		Advice: remedy.New("Remove resources, rules or comments that you do not need"),
 	},
@@ -765,14 +827,19 @@ var Checks = []Check{
 		Advice: remedy.New("See 'du -xh /run | sort -h', and free some space"),
 	},
 	{
-		Name: risks.DiskFull, Severity: Warning, By: Doctor, run: fullDatabaseDisk,
+		Name: risks.DiskFull, Severity: Warning, By: Doctor, run: fullDatabaseDisk, words: says("disk is full or nearly full"),
 		Finds:  "the disk with /var/lib/pve-cluster has less than a tenth and less than 1 GiB free",
 		Advice: remedy.New("See 'du -xh /var | sort -h', and free some space"),
 	},
 	{
-		Name: "no-answer", Severity: Unknown, By: Doctor, run: unknown,
+		Name: "no-answer", Severity: Unknown, By: Doctor, run: unknown, words: ownText,
 		Finds:  "systemd, {corosync} or the simulation gave no answer{, or the usage data cannot be read|}",
 		Advice: remedy.New("Remove the cause, and run the command again"),
+	},
+	{
+		Name: "guests-unread", Severity: Unknown, By: Doctor, Needs: Quorum, run: unreadGuests,
+		Except: timeLimited, words: ownText,
+		Finds: "a node has a link or storage fault, and the files of its {guests} could not be read in time",
 	},
 	{
 		Name: checkNotChecked, Severity: Note, By: Doctor, run: notChecked,

@@ -497,6 +497,9 @@ func TestFindingsAppearAndVanish(t *testing.T) {
 		require.NotContains(t, w.found(), s.check)
 		reported[s.check] = true
 	}
+	for _, s := range monitoredCases {
+		reported[s.check] = true
+	}
 	for _, c := range Checks {
 		require.True(t, reported[c.Name], "check %s has no story, or its name stands twice", c.Name)
 		delete(reported, c.Name)
@@ -507,12 +510,13 @@ func TestFindingsAppearAndVanish(t *testing.T) {
 
 func TestManualHasTheTable(t *testing.T) {
 	const page, begin, end = "../../docs/reference/doctor.md", "<!-- checks:begin -->\n", "<!-- checks:end -->"
-	table := "| check | severity | also in | finds that |\n|---|---|---|---|\n"
+	table := "| check | severity | also in | `status --check` | alert | finds that |\n|---|---|---|---|---|---|\n"
 	for _, c := range Checks {
 		by := map[Command]string{Doctor: "", files: "lint", shared: "switch", files | Switch: "lint, switch", Switch: "only switch"}[c.By]
 		marks := map[Need]string{Quorum: " q", Resources: " r", Quorum | Resources: " q r"}[c.Needs]
-		table += fmt.Sprintf("| %#q | %s%s | %s | %s |\n", c.Name, c.Severity, marks, by, platform.Text(c.Finds))
+		table += fmt.Sprintf("| %#q | %s%s | %s | %s | %s |\n", c.Name, c.Severity, marks, by, monitoringCells(c), platform.Text(c.Finds))
 	}
+	table += exceptionsTable()
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
 	before, rest, _ := strings.Cut(string(text), begin)

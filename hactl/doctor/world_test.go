@@ -53,6 +53,8 @@ type world struct {
 	usage   map[string]store.UsageRow
 	locked  ha.Epoch // when the lock of the configuration was taken
 
+	outOfTime bool // monitoring cannot read the files of the guests
+
 	incidents resetlog.NodeIncidents
 
 	settings string
@@ -266,8 +268,10 @@ func (w *world) Problems() []wdconfig.Problem {
 	return problems
 }
 
-func (w *world) facts() *Facts {
-	return Gather(context.Background(), Sources{
+func (w *world) facts() *Facts { return Gather(context.Background(), w.sources()) }
+
+func (w *world) sources() Sources {
+	return Sources{
 		Node: w.node, Now: func() time.Time { return time.Unix(now, 0) }, Cluster: w, Agents: w, Watchdog: w, Guests: true,
 		Settings: func() (wdconfig.Settings, error) {
 			settings, _ := wdconfig.Parse([]byte(w.settings))
@@ -283,7 +287,7 @@ func (w *world) facts() *Facts {
 		Losses: func(*snapshot.Snapshot) ([]*whatif.Report, error) {
 			return []*whatif.Report{{Event: w.event, Failed: []string{"node2"}, Quorate: true, Problems: w.problems}}, w.fails["simulation"]
 		},
-	})
+	}
 }
 
 func (w *world) report() *Report { return w.facts().Report(nil) }

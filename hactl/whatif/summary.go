@@ -1,6 +1,7 @@
 package whatif
 
 import (
+	"slices"
 	"strings"
 
 	"pveha/hactl/snapshot"
@@ -30,6 +31,20 @@ func Summarize(problems []Problem, keep func(Kind) bool) (lines []string) {
 		}
 	}
 	return lines
+}
+
+// About returns the problem as a statement about some services.
+func (p Problem) About(sids ...ha.SID) string {
+	beginsWithModal := slices.Contains([]Kind{NoNode, CannotStart, CannotMove, AtRisk, Unsure}, p.Kind)
+	beginsWithSingular := p.Kind == Detour || p.Kind == NoStorage
+	switch names := snapshot.SomeOf(sids); {
+	case beginsWithModal, beginsWithSingular && len(sids) == 1:
+		return names + " " + p.Text
+	case beginsWithSingular:
+		return "each of " + names + " " + p.Text
+	default:
+		return names + " would be affected: " + p.Text
+	}
 }
 
 // byReason joins lines "NODE: REASON" in parentheses, and gives each reason once.

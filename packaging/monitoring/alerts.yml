@@ -3,12 +3,34 @@
 # Every node exports the state of the whole cluster. So an alert takes the maximum over the nodes, and fires
 # once. It goes only by nodes whose metrics are fresh: the node exporter serves an old file for ever.
 #
-# A warning does not fire for what 'ha-manager risk accept' has accepted.
+# The checks of 'ha-manager doctor' decide what is wrong, and pveha_finding names the alert for each finding that is not
+# accepted. The rules add how long it has to last. They need release 0.21 or later on the nodes.
 groups:
   - name: pve-ha
     rules:
       - record: instance:pveha_up:fresh
         expr: pveha_up == 1 and time() - pveha_timestamp_seconds < 120
+
+      - record: instance:pveha_finding:fresh
+        expr: pveha_finding and on (instance) instance:pveha_up:fresh
+
+      # Of every check that has no alert of its own
+
+      - alert: PveHaCritical
+        expr: max by (cluster, check, node) (instance:pveha_finding:fresh{alert="PveHaCritical"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The HA check {{ $labels.check }} is critical in {{ $labels.cluster }}"
+          description: "'ha-manager doctor' on {{ or $labels.node \"each node\" }} says what is wrong, and what to do."
+
+      - alert: PveHaWarning
+        expr: max by (cluster, check, node) (instance:pveha_finding:fresh{alert="PveHaWarning"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The HA check {{ $labels.check }} warns in {{ $labels.cluster }}"
+          description: "'ha-manager doctor' on {{ or $labels.node \"each node\" }} says what is wrong, and what to do."
 
       # Of the metrics themselves
 
@@ -56,11 +78,11 @@ groups:
           summary: "{{ $labels.cluster }} has no quorum"
           description: "Nothing is recovered, and nodes with services reset. See 'pvecm status'."
 
+      # A node whose clock is ahead finds all others silent, so one node that sees the daemon overrules it.
       - alert: PveHaNoMaster
         expr: |-
-          max by (cluster) (pveha_master_up and on (instance) instance:pveha_up:fresh) == 0
-          and on (cluster) max by (cluster) (pveha_in_use and on (instance) instance:pveha_up:fresh) == 1
-          unless on (cluster) max by (cluster) (pveha_node_awaited and on (instance) instance:pveha_up:fresh) == 1
+          max by (cluster) (instance:pveha_finding:fresh{alert="PveHaNoMaster"})
+          unless max by (cluster) (pveha_master_up and on (instance) instance:pveha_up:fresh) == 1
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -68,9 +90,7 @@ groups:
           description: "Nothing is recovered. See 'systemctl status pve-ha-crm' on each node."
 
       - alert: PveHaDisarmed
-        expr: |-
-          max by (cluster) (pveha_fencing_state{state=~"disarming|disarmed"} and on (instance) instance:pveha_up:fresh)
-          unless on (cluster) (pveha_risk_accepted{check="disarmed"} and on (instance) instance:pveha_up:fresh)
+        expr: max by (cluster) (instance:pveha_finding:fresh{alert="PveHaDisarmed"})
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -78,9 +98,7 @@ groups:
           description: "Nothing is recovered until 'ha-manager crm-command arm-ha'."
 
       - alert: PveHaRulesIgnored
-        expr: |-
-          max by (cluster) (pveha_ignored_rules and on (instance) instance:pveha_up:fresh) > 0
-          unless on (cluster) (pveha_risk_accepted{check="rule-not-understood"} and on (instance) instance:pveha_up:fresh)
+        expr: max by (cluster) (instance:pveha_finding:fresh{alert="PveHaRulesIgnored"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -88,20 +106,20 @@ groups:
           description: "'ha-manager lint' names them."
 
       - alert: PveHaClocksDiffer
-        expr: |-
-          min by (cluster) (
-            min_over_time(pveha_lrm_age_seconds[5m]) and on (instance) instance:pveha_up:fresh
-            unless on (cluster, id) (pveha_risk_accepted{check="clocks"} and on (instance) instance:pveha_up:fresh)
-          ) < -2
+        expr: max by (cluster) (max_over_time(instance:pveha_finding:fresh{alert="PveHaClocksDiffer"}[5m]))
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The clocks of {{ $labels.cluster }} differ"
           description: "See 'timedatectl' on each node."
 
+      # If no node simulates, the votes are still counted.
       - alert: PveHaWouldNotSurvive
         expr: |-
-          max by (cluster, id) (pveha_survives_loss and on (instance) instance:pveha_up:fresh) == 0
+          (
+            max by (cluster, id) (pveha_survives_loss and on (instance) instance:pveha_up:fresh)
+            or 0 * max by (cluster, id) (instance:pveha_finding:fresh{check="quorum-margin"})
+          ) == 0
           and on (cluster) max by (cluster) (pveha_fencing_state{state="armed"} and on (instance) instance:pveha_up:fresh)
           unless on (cluster, id) (pveha_loss_accepted == 1 and on (instance) instance:pveha_up:fresh)
         for: 15m
@@ -113,9 +131,7 @@ groups:
       # Of a node
 
       - alert: PveHaNodeOffline
-        expr: |-
-          max by (cluster, id) (pveha_node_online and on (instance) instance:pveha_up:fresh) == 0
-          unless on (cluster, id) (pveha_risk_accepted{check="node-offline"} and on (instance) instance:pveha_up:fresh)
+        expr: max by (cluster, id) (instance:pveha_finding:fresh{alert="PveHaNodeOffline"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -123,9 +139,7 @@ groups:
           description: "'ha-manager history' tells what has happened."
 
       - alert: PveHaMemberDown
-        expr: |-
-          max by (cluster, id) (pveha_member_up and on (instance) instance:pveha_up:fresh) == 0
-          unless on (cluster, id) (pveha_risk_accepted{check="member-down"} and on (instance) instance:pveha_up:fresh)
+        expr: max by (cluster, id) (instance:pveha_finding:fresh{alert="PveHaMemberDown"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -133,9 +147,7 @@ groups:
           description: "The next failure may cost the quorum. See 'systemctl status pve-ha-member' there."
 
       - alert: PveHaMemberDiskLow
-        expr: |-
-          max by (cluster, id) (pveha_member_disk_low and on (instance) instance:pveha_up:fresh) == 1
-          unless on (cluster, id) (pveha_risk_accepted{check="member-disk"} and on (instance) instance:pveha_up:fresh)
+        expr: max by (cluster, id) (instance:pveha_finding:fresh{alert="PveHaMemberDiskLow"})
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -146,7 +158,7 @@ groups:
       - alert: PveHaNodeAwaited
         expr: |-
           max by (cluster, id) (pveha_node_awaited and on (instance) instance:pveha_up:fresh) == 1
-          and on (cluster) max by (cluster) (pveha_in_use and on (instance) instance:pveha_up:fresh) == 1
+          and on (cluster) instance:pveha_finding:fresh{alert="PveHaNodeAwaited"}
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -162,10 +174,8 @@ groups:
 
       - alert: PveHaLrmSilent
         expr: |-
-          max by (cluster, id) (pveha_lrm_up and on (instance) instance:pveha_up:fresh) == 0
-          and max by (cluster, id) (pveha_node_online and on (instance) instance:pveha_up:fresh) == 1
-          and on (cluster) max by (cluster) (pveha_in_use and on (instance) instance:pveha_up:fresh) == 1
-          unless on (cluster) max by (cluster) (pveha_node_awaited and on (instance) instance:pveha_up:fresh) == 1
+          max by (cluster, id) (instance:pveha_finding:fresh{alert="PveHaLrmSilent"})
+          unless max by (cluster, id) (pveha_lrm_up and on (instance) instance:pveha_up:fresh) == 1
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -194,9 +204,7 @@ groups:
           description: "Calls of pmxcfs hang, or the node is overloaded. If that gets worse, its watchdog resets it."
 
       - alert: PveHaNearMiss
-        expr: |-
-          max by (cluster, id) (pveha_near_misses and on (instance) instance:pveha_up:fresh) > 0
-          unless on (cluster, id) (pveha_risk_accepted{check="near-miss"} and on (instance) instance:pveha_up:fresh)
+        expr: max by (cluster, id) (instance:pveha_finding:fresh{alert="PveHaNearMiss"})
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.id }} of {{ $labels.cluster }} came close to a reset in the last 24 hours"
@@ -205,14 +213,14 @@ groups:
       # Of services
 
       - alert: PveHaGuestRunsTwice
-        expr: max by (cluster) (pveha_guests_running_twice and on (instance) instance:pveha_up:fresh) > 0
+        expr: max by (cluster) (instance:pveha_finding:fresh{alert="PveHaGuestRunsTwice"})
         labels: {severity: critical}
         annotations:
           summary: "A guest of {{ $labels.cluster }} runs on two nodes"
           description: "Both copies write to its disks. 'ha-manager doctor' names it, and says what to do."
 
       - alert: PveHaStrayGuest
-        expr: max by (cluster) (pveha_stray_guests and on (instance) instance:pveha_up:fresh) > 0
+        expr: max by (cluster) (instance:pveha_finding:fresh{alert="PveHaStrayGuest"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -220,7 +228,7 @@ groups:
           description: "Do not start or migrate it. 'ha-manager doctor' names it, and says what to do."
 
       - alert: PveHaServiceInError
-        expr: max by (cluster, id) (pveha_service_state{state="error"} and on (instance) instance:pveha_up:fresh)
+        expr: max by (cluster, id) (instance:pveha_finding:fresh{alert="PveHaServiceInError"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -228,7 +236,7 @@ groups:
           description: "'ha-manager history' tells why. Fix that, then set its state to disabled and to started."
 
       - alert: PveHaWaitingForProof
-        expr: max by (cluster, node) (pveha_service_state{state="waiting_for_proof"} and on (instance) instance:pveha_up:fresh)
+        expr: max by (cluster, node) (instance:pveha_finding:fresh{alert="PveHaWaitingForProof"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -236,7 +244,14 @@ groups:
           description: "They may still run there. Switch the node off, then run 'ha-manager fence confirm {{ $labels.node }}'."
 
       - alert: PveHaRecoveryStuck
-        expr: max by (cluster) (pveha_services{state=~"fence|recovery"} and on (instance) instance:pveha_up:fresh) > 0
+        expr: |-
+          max by (cluster) (
+            instance:pveha_finding:fresh{alert="PveHaRecoveryStuck"}
+            unless (
+              instance:pveha_finding:fresh{check="node-fenced"}
+              and on (cluster, node) instance:pveha_finding:fresh{check="waiting-for-proof"}
+            )
+          )
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -252,10 +267,12 @@ groups:
 
       - alert: PveHaServiceStuck
         expr: |-
-          max by (cluster, id) (pveha_service_state{state=~"queued|starting|stopping|request_.*|freeze|not_found|unknown"} and on (instance) instance:pveha_up:fresh)
+          (
+            max by (cluster, id) (instance:pveha_finding:fresh{alert="PveHaServiceStuck"})
+            or max by (cluster, id) (pveha_service_state{state=~"queued|starting|stopping|request_.*|unknown"} and on (instance) instance:pveha_up:fresh)
+          )
           and on (cluster) max by (cluster) (pveha_fencing_state{state="armed"} and on (instance) instance:pveha_up:fresh)
           unless on (cluster, id) max by (cluster, id) (pveha_service_wait_seconds and on (instance) instance:pveha_up:fresh)
-          unless on (cluster, id) (pveha_risk_accepted{check="no-guest"} and on (instance) instance:pveha_up:fresh)
         for: 20m
         labels: {severity: warning}
         annotations:
@@ -263,11 +280,7 @@ groups:
           description: "'ha-manager explain' tells why."
 
       - alert: PveHaNodeCannotServe
-        expr: |-
-          max by (cluster, node, check) (
-            pveha_service_fault{check=~"no-link|storage-failed"} and on (instance) instance:pveha_up:fresh
-            unless on (cluster, id, node, check, name) (pveha_service_fault_accepted and on (instance) instance:pveha_up:fresh)
-          )
+        expr: max by (cluster, node, check) (instance:pveha_finding:fresh{alert="PveHaNodeCannotServe"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -275,7 +288,7 @@ groups:
           description: "'ha-manager doctor' names them and the fault."
 
       - alert: PveHaGuestHalted
-        expr: max by (cluster, id) (pveha_service_fault{check=~"guest-halted"} and on (instance) instance:pveha_up:fresh)
+        expr: max by (cluster, id) (instance:pveha_finding:fresh{alert="PveHaGuestHalted"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -283,11 +296,7 @@ groups:
           description: "'ha-manager doctor' shows its state and what to do."
 
       - alert: PveHaGuestPaused
-        expr: |-
-          max by (cluster, id) (
-            pveha_service_fault{check=~"guest-paused"} and on (instance) instance:pveha_up:fresh
-            unless on (cluster, id, node, check, name) (pveha_service_fault_accepted and on (instance) instance:pveha_up:fresh)
-          )
+        expr: max by (cluster, id) (instance:pveha_finding:fresh{alert="PveHaGuestPaused"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -295,12 +304,7 @@ groups:
           description: "HA counts it as started. 'ha-manager doctor' shows its state."
 
       - alert: PveHaNodeDegraded
-        expr: |-
-          max by (cluster, node, check) (
-            pveha_service_fault{check=~"some-links-down|standby-no-link|standby-no-storage|storage-inactive|storage-full"} and on (instance) instance:pveha_up:fresh
-            unless on (cluster, id, node, check, name) (pveha_service_fault_accepted and on (instance) instance:pveha_up:fresh)
-            unless on (cluster, id, check) (pveha_risk_accepted and on (instance) instance:pveha_up:fresh)
-          )
+        expr: max by (cluster, node, check) (instance:pveha_finding:fresh{alert="PveHaNodeDegraded"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -308,11 +312,7 @@ groups:
           description: "'ha-manager doctor' names it and the affected services."
 
       - alert: PveHaReplicationFails
-        expr: |-
-          max by (cluster, id) (
-            pveha_service_fault{check=~"replication"} and on (instance) instance:pveha_up:fresh
-            unless on (cluster, id, check) (pveha_risk_accepted and on (instance) instance:pveha_up:fresh)
-          )
+        expr: max by (cluster, id) (instance:pveha_finding:fresh{alert="PveHaReplicationFails"})
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -320,11 +320,7 @@ groups:
           description: "A recovery would lose data. 'ha-manager doctor' shows the error and the age of the replica."
 
       - alert: PveHaUnguarded
-        expr: |-
-          count by (cluster) (
-            max by (cluster, id) (pveha_service_unguarded and on (instance) instance:pveha_up:fresh) == 1
-            unless on (cluster, id) (pveha_risk_accepted{check="unguarded"} and on (instance) instance:pveha_up:fresh)
-          )
+        expr: count by (cluster) (max by (cluster, id) (instance:pveha_finding:fresh{alert="PveHaUnguarded"}))
         for: 10m
         labels: {severity: warning}
         annotations:

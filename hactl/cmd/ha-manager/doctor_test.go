@@ -32,8 +32,8 @@ func TestDoctorFindsGuestsThatWouldNotBeRecovered(t *testing.T) {
 		return out.String()
 	}
 	out := doctor()
-	require.Regexp(t, `(?m)^warning cannot-start: if node2 fails: vm:104: cannot start on node\d: its disk on storage 'thin' is local`, out)
-	require.Regexp(t, `(?m)^warning not-survived: if node3 fails: vm:102: cannot be recovered: no other node is allowed .*'pin102'`, out)
+	require.Regexp(t, `(?m)^warning cannot-start: if node2 fails, vm:104 cannot start on node\d: its disk on storage 'thin' is local`, out)
+	require.Regexp(t, `(?m)^warning not-survived: if node3 fails, vm:102 cannot be recovered: no other node is allowed .*'pin102'`, out)
 
 	m.write(t, "ha/rules.cfg", "")
 	for i := range 3 {

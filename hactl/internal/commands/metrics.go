@@ -105,7 +105,7 @@ func gatherMetrics(ctx context.Context, q *cli.Query, simulate bool) (*metrics.R
 		return r, err
 	}
 	quiet := q.Quietly() // the same warnings would fill the journal
-	cluster, err := readMonitored(ctx, quiet, cli.FaultPatience)
+	cluster, err := readMonitored(ctx, quiet, doctor.Metrics, cli.FaultPatience)
 	if err != nil {
 		return r, err
 	}
@@ -157,10 +157,7 @@ func readLosses(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *metr
 		r.Imbalance = &imbalance
 	}
 	reports, err := predictor.Each()
-	for _, report := range reports {
-		accepted := doctor.LossAccepted(report, s.Manager, r.Cluster.Risks)
-		r.Losses = append(r.Losses, metrics.Loss{Node: report.Failed[0], Survived: report.Survived(), Accepted: accepted})
-	}
+	r.AddLosses(reports)
 	return err
 }
 

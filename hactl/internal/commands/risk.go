@@ -154,7 +154,7 @@ func noEffect(facts *doctor.Facts, idle []risks.Risk) string {
 
 // warnedOf returns the risks of which a check warns now, sorted.
 func warnedOf(facts *doctor.Facts, check string) (all []risks.Risk) {
-	for _, f := range facts.Report(nil).Findings {
+	for _, f := range slices.Concat(facts.Report(nil).Findings, facts.Run(doctor.Status)) {
 		if f.Check == check && f.Subjects != nil && f.Accepted == "" {
 			all = append(all, f.Risks()...)
 		}

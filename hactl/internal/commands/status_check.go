@@ -1,14 +1,15 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strconv"
 	"time"
 
-	"pveha/cfgparse/risks"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/metrics"
 	"pveha/internal/platform"
@@ -48,10 +49,9 @@ func checkVerdict(ctx context.Context, q *cli.Query, patience time.Duration) (me
 	if down := q.Reach(ctx); down != nil {
 		return metrics.Down(down.Error()), nil
 	}
-	cluster, err := readMonitored(ctx, q.Quietly(), patience)
+	cluster, err := readMonitored(ctx, q.Quietly(), doctor.Status, patience)
 	switch {
 	case err == nil:
-		cluster.LacksSpace = q.Machine != nil && q.Machine(ctx).DatabaseLacksSpace()
 		return cluster.Check(), nil
 	case errors.Is(err, store.ErrTimeout) || q.Reach(ctx) != nil: // it has gone down meanwhile
 		return metrics.Down(err.Error()), nil //nolint:nilerr // that is the verdict
@@ -59,21 +59,22 @@ func checkVerdict(ctx context.Context, q *cli.Query, patience time.Duration) (me
 	return metrics.Verdict{}, err
 }
 
-// readMonitored reads a snapshot and the accepted risks. Unlike "status", it needs the list of members.
-func readMonitored(ctx context.Context, q *cli.Query, patience time.Duration) (*metrics.Monitor, error) {
+// readMonitored reads the facts for the checks of a command. Unlike "status", it needs the list of members. The files of
+// the guests and the programs of this node each get the time of patience.
+func readMonitored(ctx context.Context, q *cli.Query, command doctor.Command, patience time.Duration) (*metrics.Monitor, error) {
 	s, err := q.SnapshotWithFaults(ctx, patience)
 	if err != nil {
 		return nil, err
 	}
-	accepted, err := q.Read(ctx, store.RisksFile)
-	if err != nil {
+	src := q.Sources()
+	if q.Machine != nil {
+		limited, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		src.Machine = q.Machine(limited)
+	}
+	facts := doctor.GatherMonitored(ctx, s, src, command)
+	if err := cmp.Or(s.ReadErr(store.RisksFile), s.MembersErr, s.ReadErr(store.CorosyncFile)); err != nil {
 		return nil, err
 	}
-	if s.MembersErr != nil {
-		return nil, s.MembersErr
-	}
-	if err := s.ReadErr(store.CorosyncFile); err != nil {
-		return nil, err
-	}
-	return metrics.NewMonitor(s, risks.Parse(accepted)), nil
+	return metrics.NewMonitor(facts, command), nil
 }

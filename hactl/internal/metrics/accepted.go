@@ -1,42 +1,24 @@
 package metrics
 
-import (
-	"slices"
-
-	"pveha/cfgparse/risks"
-)
+import "pveha/cfgparse/risks"
 
 // The warnings that an administrator has accepted with "ha-manager risk accept". They are named after the
 // checks of "doctor", and are accepted for the same subjects as there.
 
 // accepts reports whether the warning of a check is accepted for one of the subjects.
 func (c *Monitor) accepts(check string, subjects ...string) bool {
-	return c.Risks.Accepts(check, subjects...)
+	return c.AcceptedRisks().Accepts(check, subjects...)
 }
 
 // acceptsOffline reports whether a node may be offline. It may not while services depend on it.
 func (c *Monitor) acceptsOffline(n node) bool {
-	return !c.dependsOn(n) && c.accepts(risks.NodeOffline, n.Name)
-}
-
-// acceptsTimedWait reports whether the wait for offline nodes is accepted for every node that waits.
-func (c *Monitor) acceptsTimedWait() bool {
-	return !slices.ContainsFunc(c.Alarms.Waiting, func(node string) bool { return !c.accepts(risks.TimedWait, node) })
+	return c.accepts(risks.NodeOffline, n.Name) && !c.DependsOn(n.Name)
 }
 
 // acceptsIgnoredRules reports whether rules may be ignored. For a rule whose header is not understood, "doctor"
 // warns only of the line.
 func (c *Monitor) acceptsIgnoredRules() bool {
 	return c.accepts(risks.RuleNotUnderstood, risks.NoSubject) || c.accepts(risks.RulesFile, risks.NoSubject)
-}
-
-// warn adds a warning. An accepted one is still named, but does not raise the level.
-func (list *findings) warn(accepted bool, text string, subjects ...string) {
-	if accepted {
-		list.add(OK, text+" (accepted)", subjects...)
-		return
-	}
-	list.add(Warning, text, subjects...)
 }
 
 // acceptedRisks collects the accepted warnings that have an alert, with the label "id" of that alert.

@@ -7,11 +7,9 @@ import (
 	"strings"
 	"unicode"
 
-	"pveha/cfgparse/risks"
-	"pveha/hactl/drain/record"
+	"pveha/hactl/doctor"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
-	"pveha/internal/store"
 )
 
 // Level is the exit status of a Nagios plugin.
@@ -67,48 +65,56 @@ type finding struct {
 	subjects []string
 }
 
-// maxSubjects is how many nodes or services a finding names.
-const maxSubjects = 3
-
 func (f finding) String() string {
 	if len(f.subjects) == 0 {
 		return f.text
 	}
-	return f.text + ": " + ha.Some(f.subjects, maxSubjects)
+	return f.text + ": " + ha.Some(slices.Compact(slices.Sorted(slices.Values(f.subjects))), doctor.MaxSubjects)
 }
 
 type findings []finding
 
-func (list *findings) add(level Level, text string, subjects ...string) {
-	i := slices.IndexFunc(*list, func(f finding) bool { return f.level == level && f.text == text })
+func (list *findings) add(level Level, phrase doctor.Phrase) {
+	i := slices.IndexFunc(*list, func(f finding) bool { return f.level == level && f.text == phrase.Text })
 	if i < 0 {
-		i, *list = len(*list), append(*list, finding{level: level, text: text})
+		i, *list = len(*list), append(*list, finding{level: level, text: phrase.Text})
 	}
-	(*list)[i].subjects = append((*list)[i].subjects, subjects...)
+	if phrase.Subject != "" {
+		(*list)[i].subjects = append((*list)[i].subjects, phrase.Subject)
+	}
 }
 
-// Check evaluates the cluster. The most severe finding comes first in the output.
+var levels = map[doctor.Severity]Level{doctor.Warning: Warning, doctor.Critical: Critical, doctor.Unknown: Unknown}
+
+// addSignal adds a result of the table of checks. An accepted one is still named, but does not raise the level.
+func (list *findings) addSignal(s doctor.Signal) {
+	for _, phrase := range s.Phrases {
+		level := levels[s.Level]
+		if s.Accepted {
+			level = OK
+			phrase.Text += " (accepted)"
+		}
+		list.add(level, phrase)
+	}
+}
+
+func (c *Monitor) mentionMaintenance(list *findings) {
+	for _, n := range c.nodes {
+		if n.State == ha.NodeMaintenance && n.Online && c.InUse() {
+			list.add(OK, doctor.Phrase{Text: "in maintenance", Subject: n.Name})
+		}
+	}
+}
+
+// Check puts the results of the table of checks into one line, with the most severe first.
 func (c *Monitor) Check() Verdict {
 	var list findings
-	for _, f := range c.StoreFaults {
-		list.add(Critical, f.Headline())
+	for _, s := range c.signals() {
+		list.addSignal(s)
 	}
 	if c.Quorate {
-		c.checkAlarms(&list)
-		c.checkMaster(&list)
-		c.checkMembers(&list)
-		c.checkNodes(&list)
-		c.checkServices(&list)
-		c.checkFaults(&list)
-		c.checkGaps(&list)
-	} else { // without quorum the files may be stale
-		list.add(Critical, "no quorum on "+c.Node)
-	}
-	if c.LacksSpace {
-		list.warn(c.accepts(risks.DiskFull, c.Node), "disk is full or nearly full", c.Node)
-	}
-	for _, file := range c.DamagedFiles() {
-		list.add(Unknown, "damaged", file.String())
+		c.mentionMaintenance(&list)
+		c.mentionGaps(&list)
 	}
 	slices.SortStableFunc(list, func(a, b finding) int { return cmp.Compare(b.level.weight(), a.level.weight()) })
 	v := Verdict{data: c.performanceData()}
@@ -125,120 +131,9 @@ func (c *Monitor) Check() Verdict {
 	return v
 }
 
-func (c *Monitor) checkAlarms(list *findings) {
-	if c.ClusterText() != "" {
-		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "the cluster "+c.ClusterText())
-	}
-	if run := c.DrainState(); run != nil && run.State == record.Halted {
-		list.add(Warning, "drain is halted", run.Turn.Node)
-		for _, sid := range run.Halt.Down {
-			list.add(Warning, "down when the drain halted", string(sid))
-		}
-	}
-	if err := c.Fault(store.DrainFile); err != nil {
-		list.add(Unknown, "damaged", err.Error())
-	}
-	if c.StuckLock != nil {
-		list.add(Warning, "lock is stuck", c.StuckLock.Name)
-	}
-	twice, strays := c.misplaced()
-	for _, guest := range twice {
-		list.add(Critical, "runs twice", guest)
-	}
-	for _, guest := range strays {
-		list.add(Critical, "runs without its configuration", guest)
-	}
-	switch {
-	case c.Alarms.Waiting == nil || !c.inUse():
-	case c.Alarms.Answer.Timed:
-		list.warn(c.acceptsTimedWait(), c.Alarms.Answer.Wait())
-	default:
-		list.add(Critical, c.Alarms.Answer.Wait())
-	}
-}
-
-func (c *Monitor) checkMaster(list *findings) {
-	switch {
-	case c.ManagerDamaged():
-	case c.FencingState() == "unknown":
-		list.add(Unknown, "the state of fencing is not understood")
-	case c.disarmed():
-		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "HA is "+c.FencingState())
-	case !c.inUse(), c.Alarms.Waiting != nil: // waiting nodes do not elect a master
-	case c.masterNode() == "":
-		list.add(Critical, "no master")
-	case c.masterHeartbeat().Old:
-		list.add(Critical, fmt.Sprintf("master %s is silent for %d s", c.masterNode(), c.masterHeartbeat().Age))
-	case c.masterHeartbeat().Early:
-		list.warn(c.accepts(risks.Clocks, c.masterNode()), "clock is ahead", c.masterNode())
-	}
-	if len(c.IgnoredRules()) > 0 {
-		list.warn(c.acceptsIgnoredRules(), fmt.Sprintf("rules that are not applied: %d", len(c.IgnoredRules())))
-	}
-}
-
-func (c *Monitor) checkNodes(list *findings) {
-	inUse := c.inUse()
-	for _, n := range c.nodes {
-		level := Warning
-		if c.dependsOn(n) {
-			level = Critical
-		}
-		switch lrm := n.LRM; {
-		case n.State == ha.NodeFence:
-			list.add(Critical, "being fenced", n.Name)
-		case inUse && slices.Contains(c.Alarms.Answer.Awaits, n.Name): // reported with the wait
-		case !n.Online && c.dependsOn(n):
-			list.add(Critical, "offline", n.Name)
-		case !n.Online:
-			list.warn(c.acceptsOffline(n), "offline", n.Name)
-		case lrm == nil || lrm.Damaged || !inUse:
-		case !lrm.heartbeat.alive() && !slices.Contains(c.Alarms.Waiting, n.Name):
-			list.add(level, "LRM is silent", n.Name)
-		case lrm.State == ha.LRMLostAgentLock:
-			list.add(Critical, "LRM has lost its lock", n.Name)
-		case lrm.heartbeat.Early && (n.Name != c.masterNode() || !c.masterHeartbeat().Early):
-			list.warn(c.accepts(risks.Clocks, n.Name), "clock is ahead", n.Name)
-		case c.Lags[n.Name].Clock() > 0:
-			list.warn(c.accepts(risks.Clocks, n.Name), "clock is behind", n.Name)
-		case n.State == ha.NodeMaintenance:
-			list.add(OK, "in maintenance", n.Name)
-		}
-	}
-}
-
-func (c *Monitor) checkServices(list *findings) {
-	for _, s := range c.services {
-		switch level, known := serviceStates[s.State]; {
-		case c.ManagerDamaged() && level == Unknown, c.disarmed() && s.State == string(ha.Freeze): // reported with their cause
-		case !known || level == Unknown:
-			list.add(Unknown, "state not understood", string(s.SID))
-		case s.State == notFound:
-			list.warn(c.accepts(risks.NoGuest, string(s.SID)), s.State, string(s.SID))
-		case level != OK:
-			list.add(level, s.State, string(s.SID))
-		case s.Delay.Down && s.Delay.Seconds >= ha.LongWait:
-			list.add(Critical, "down and waiting", string(s.SID))
-		default:
-			c.checkRunning(list, s)
-		}
-	}
-}
-
-// checkRunning adds each warning about a service in a good state, so that an accepted one hides no other.
-func (c *Monitor) checkRunning(list *findings, s snapshot.Service) {
-	sid := string(s.SID)
-	if _, unhealthy := c.Alarms.Unhealthy[s.SID]; unhealthy {
-		list.warn(c.accepts(risks.HealthFails, sid, s.Node), "health check fails", sid)
-	}
-	if c.runsUnprotected(s) {
-		list.warn(c.accepts(risks.Unprotected, sid, s.Node), "not protected by the watchdog", sid)
-	}
-}
-
 func (c *Monitor) summary() string {
 	text := fmt.Sprintf("%d of %d nodes online", c.online(), len(c.nodes))
-	if !c.inUse() {
+	if !c.InUse() {
 		return text + ", no resources to manage"
 	}
 	started := c.count(func(s snapshot.Service) bool { return s.State == "started" })
@@ -274,14 +169,14 @@ func (c *Monitor) performanceData() []string {
 		return fmt.Sprintf("%s=%d;;;0;%d", label, c.count(is), len(c.services))
 	}
 	age := "master_age=U"
-	if current && c.masterHeartbeat().Given && c.inUse() {
+	if current && c.masterHeartbeat().Given && c.InUse() {
 		age = fmt.Sprintf("master_age=%ds", c.masterHeartbeat().Age)
 	}
 	return []string{
 		fmt.Sprintf("nodes_online=%d;;;0;%d", c.online(), len(c.nodes)),
 		services("started", current, func(s snapshot.Service) bool { return s.State == "started" }),
 		services("error", current, func(s snapshot.Service) bool { return s.State == "error" }),
-		services("recovering", current, func(s snapshot.Service) bool { return serviceStates[s.State] == Critical && s.State != "error" }),
+		services("recovering", current, func(s snapshot.Service) bool { return slices.Contains(recoveringStates, s.State) }),
 		services("unguarded", current && c.Manager.TracksProtection(), c.runsUnprotected),
 		age,
 	}

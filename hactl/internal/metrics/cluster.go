@@ -5,26 +5,27 @@ package metrics
 import (
 	"maps"
 	"slices"
+	"sync"
 
-	"pveha/cfgparse/risks"
+	"pveha/hactl/doctor"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 )
 
-// Monitor evaluates a snapshot for monitoring.
+// Monitor presents the facts and the findings of package doctor for monitoring.
 type Monitor struct {
-	*snapshot.Snapshot
-	Risks *risks.File // the accepted warnings
-	// LacksSpace means that the disk under the pmxcfs of this node is full or nearly full.
-	LacksSpace bool
+	*doctor.Facts
 
+	signals  func() []doctor.Signal
 	nodes    []node
 	services []snapshot.Service
 }
 
 // NewMonitor evaluates the members of the cluster, and the nodes that only the master still knows.
-func NewMonitor(s *snapshot.Snapshot, accepted *risks.File) *Monitor {
-	c := &Monitor{Snapshot: s, Risks: accepted, services: s.ServiceList()}
+func NewMonitor(facts *doctor.Facts, command doctor.Command) *Monitor {
+	s := facts.Snapshot
+	c := &Monitor{Facts: facts, services: s.ServiceList()}
+	c.signals = sync.OnceValue(func() []doctor.Signal { return facts.Signals(command) })
 	for _, name := range s.WithWaiting(slices.AppendSeq(s.ManagedNodes(), maps.Keys(s.Online))) {
 		n := node{Name: name, Online: s.Online[name], State: s.Manager.NodeStatus[name], Services: s.ActiveServices(name)}
 		if _, listed := s.Members[name]; len(s.Members) > 0 && !listed && n.Services == 0 {
@@ -44,7 +45,7 @@ func (c *Monitor) heartbeatAt(node string, written ha.Epoch) heartbeat {
 		return heartbeat{}
 	}
 	age := c.Freshness(node, written)
-	return heartbeat{Given: true, Age: c.StatusAge(node, written), Old: age == snapshot.OldStatus, Early: age == snapshot.DriftStatus}
+	return heartbeat{Given: true, Age: c.StatusAge(node, written), Old: age == snapshot.OldStatus}
 }
 
 // masterNode returns the current or the last master, or "" if there has been none.
@@ -79,7 +80,6 @@ type heartbeat struct {
 	Given bool
 	Age   int64 // seconds
 	Old   bool  // the daemon is dead or hangs
-	Early bool  // the clocks of the nodes differ
 }
 
 func (s heartbeat) alive() bool { return s.Given && !s.Old }
@@ -108,31 +108,18 @@ func (l *lrmStatus) holdsWatchdog() bool {
 // notFound is the state of a resource that has no guest.
 const notFound = "not found"
 
-// serviceStates maps each state that "status" shows to its check level. Transient states are OK.
-var serviceStates = map[string]Level{
-	"started": OK, "stopped": OK, "disabled": OK, "ignored": OK, "ignore": OK,
-	"queued": OK, "starting": OK, "stopping": OK, "deleting": OK, "clearing error flag": OK,
-	"request_start": OK, "request_start_balance": OK, "request_stop": OK, "migrate": OK, "relocate": OK,
-	"freeze": Warning, notFound: Warning,
-	"error": Critical, "fence": Critical, "recovery": Critical, "waiting for proof": Critical,
-	"unknown": Unknown,
-}
+// recoveringStates are those of the services of a lost node.
+var recoveringStates = []string{"fence", "recovery", "waiting for proof"}
 
-// inUse reports whether there is a service that needs a master. Without one the daemons may be idle.
-func (c *Monitor) inUse() bool {
-	return slices.ContainsFunc(c.services, func(s snapshot.Service) bool { return s.State != "ignored" && s.State != notFound })
-}
-
-func (c *Monitor) disarmed() bool {
-	return c.FencingState() == string(ha.Disarming) || c.FencingState() == string(ha.Disarmed)
-}
-
-// dependsOn reports whether a node has services that HA is to keep running.
-func (c *Monitor) dependsOn(n node) bool { return n.Services > 0 && !c.disarmed() }
+// serviceStates has each state that "status" shows.
+var serviceStates = append([]string{
+	"started", "stopped", "disabled", "ignored", "ignore", "queued", "starting", "stopping", "deleting", "clearing error flag",
+	"request_start", "request_start_balance", "request_stop", "migrate", "relocate", "freeze", notFound, "error", "unknown",
+}, recoveringStates...)
 
 // runsUnprotected reports whether a service runs without watchdog protection, so that its recovery would
 // need a fence device or the administrator. It excludes the expected cases: a service that is still
 // starting, and a disarmed stack.
 func (c *Monitor) runsUnprotected(s snapshot.Service) bool {
-	return c.Manager.TracksProtection() && s.Status.State != "" && !s.Status.Guarded && s.State == "started" && !c.disarmed()
+	return c.Manager.TracksProtection() && s.Status.State != "" && !s.Status.Guarded && s.State == "started" && !c.IsDisarmed()
 }

@@ -5,48 +5,27 @@ import (
 	"slices"
 
 	"pveha/crm/feasible"
+	"pveha/hactl/doctor"
 	"pveha/internal/ha"
 )
 
-// checkFaults adds the faults of links, storages, VMs and replication jobs, with the severities that "doctor" gives them.
-func (c *Monitor) checkFaults(list *findings) {
-	for _, f := range c.Faults {
-		switch text, accepted := "on "+f.Node+" "+f.Text, c.acceptsFault(f); {
-		case f.Kind.Critical() && !accepted:
-			list.add(Critical, text, string(f.SID))
-		case f.Kind == feasible.Replication: // its text names the guest
-			list.warn(accepted, f.Text)
-		case f.Kind.OfStandby():
-			list.warn(accepted, "would not work after a failover to "+f.Node+", where "+f.Text, string(f.SID))
-		default:
-			list.warn(accepted, text, string(f.SID))
-		}
-	}
-}
-
-// checkGaps adds what was not checked. That raises the level only if services may be down because of a known fault.
-// An alarm mentions no gap but those in its own list of services.
-func (c *Monitor) checkGaps(list *findings) {
+// mentionGaps adds what was not checked. An alarm mentions no gap but those in its own list of services.
+func (c *Monitor) mentionGaps(list *findings) {
 	alarm := slices.ContainsFunc(*list, func(f finding) bool { return f.level != OK })
 	nodes := map[feasible.GapKind][]string{}
 	for _, gap := range c.Gaps {
-		unread := gap.Kind == feasible.UnreadGuests || gap.Kind == feasible.UnreadStandby
-		if (unread || !alarm) && !slices.Contains(nodes[gap.Kind], gap.Node) {
+		if (gap.Kind == feasible.UnreadStandby || !alarm) && !slices.Contains(nodes[gap.Kind], gap.Node) {
 			nodes[gap.Kind] = append(nodes[gap.Kind], gap.Node)
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(nodes)) {
 		slices.Sort(nodes[kind])
-		level := OK
-		if kind == feasible.UnreadGuests {
-			level = Unknown
-		}
-		list.add(level, "not checked "+kind.Question(ha.Some(nodes[kind], maxSubjects)))
+		list.add(OK, doctor.Phrase{Text: "not checked " + kind.Question(ha.Some(nodes[kind], doctor.MaxSubjects))})
 	}
 }
 
 func (c *Monitor) acceptsFault(f feasible.Fault) bool {
-	_, accepted := f.AcceptedBy(c.Risks)
+	_, accepted := f.AcceptedBy(c.AcceptedRisks())
 	return accepted
 }
 

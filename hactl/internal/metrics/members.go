@@ -24,17 +24,6 @@ var memberMetrics = []metric{
 	}},
 }
 
-func (c *Monitor) checkMembers(list *findings) {
-	for _, m := range c.Corosync.StoreMembers() {
-		if m.Failed() {
-			list.warn(c.acceptsForMember(risks.MemberDown, m), "etcd member is "+string(m.State), m.Name)
-		}
-		if m.LacksSpace() {
-			list.warn(c.acceptsForMember(risks.MemberDisk, m), "disk of etcd member is "+string(m.Disk), m.Name)
-		}
-	}
-}
-
 func (c *Monitor) acceptsForMember(check string, m hacfg.StoreMember) bool {
 	if m.Witness {
 		return c.accepts(check, risks.NoSubject)

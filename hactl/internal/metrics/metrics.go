@@ -33,6 +33,7 @@ var ownMetrics = []metric{
 		}
 		out.add(float64(level))
 	}},
+	{"finding", Gauge, "check severity id node alert", files, "1 for each subject of a finding of doctor that is neither a note nor accepted, with the supplied alert that reports it.", standingFindings},
 	{"quorate", Gauge, "", files, "1 if this node has quorum.", func(r *Reading, out *samples) { out.flag(r.Cluster.Quorate) }},
 	{"votes", Gauge, "", files, "Votes of this node's partition.{ A QDevice is assumed to vote.|}", func(r *Reading, out *samples) {
 		if r.Votes != nil {
@@ -48,7 +49,7 @@ var ownMetrics = []metric{
 
 var clusterMetrics = []metric{
 	{"in_use", Gauge, "", quorum, "1 if there are resources to manage. Without them no master is needed.", func(r *Reading, out *samples) {
-		out.flag(r.Cluster.inUse())
+		out.flag(r.Cluster.InUse())
 	}},
 	{"master_up", Gauge, "", manager, "1 if a master has written its status within 30 s.", func(r *Reading, out *samples) {
 		out.flag(r.Cluster.masterHeartbeat().alive())
@@ -139,7 +140,7 @@ var nodeMetrics = []metric{
 var serviceMetrics = []metric{
 	{"services", Gauge, "state", manager, "Services in each state.", func(r *Reading, out *samples) {
 		counts := map[string]int{}
-		for state := range serviceStates {
+		for _, state := range serviceStates {
 			counts[word(state)] = 0
 		}
 		for _, s := range r.Cluster.services {

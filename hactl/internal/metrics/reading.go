@@ -7,6 +7,8 @@ import (
 	"unicode"
 
 	"pveha/crm/fence"
+	"pveha/hactl/doctor"
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/platform"
@@ -60,6 +62,15 @@ type Loss struct {
 	Node     string
 	Survived bool
 	Accepted bool // it is not survived, and every reason for that is an accepted risk
+}
+
+// AddLosses adds the predictions for the loss of each node.
+func (r *Reading) AddLosses(reports []*whatif.Report) {
+	r.Cluster.SetLosses(reports)
+	for _, report := range reports {
+		accepted := doctor.LossAccepted(report, r.Cluster.Manager, r.Cluster.AcceptedRisks())
+		r.Losses = append(r.Losses, Loss{Node: report.Failed[0], Survived: report.Survived(), Accepted: accepted})
+	}
 }
 
 // Families returns the metrics that have a sample.

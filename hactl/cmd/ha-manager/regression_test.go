@@ -1,0 +1,68 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/daemon"
+)
+
+// BenchmarkAgainstRelease fails if a report takes over a quarter more CPU time than in the release whose sources are in
+// $PVEHA_E2E_FROM. The two programs take turns on the same files, and their medians are compared. Without the variable
+// this tree is compared with itself, which shows the noise.
+func BenchmarkAgainstRelease(b *testing.B) {
+	m := build(b)
+	here, err := daemon.NodeName()
+	require.NoError(b, err)
+	released := filepath.Join(b.TempDir(), "ha-manager")
+	compile := exec.CommandContext(b.Context(), "go", "build", "-trimpath", "-buildvcs=false", "-o", released,
+		"-ldflags=-s -w -X main.root="+m.root+" -X main.perlProgram="+m.perl+" -X main.historyDir="+m.history, "./hactl/cmd/ha-manager")
+	compile.Dir = cmp.Or(os.Getenv("PVEHA_E2E_FROM"), "../../..")
+	compile.Env = append(os.Environ(), "CGO_ENABLED=0")
+	out, err := compile.CombinedOutput()
+	require.NoError(b, err, string(out))
+
+	for _, nodes := range []int{3, 32} {
+		for _, c := range []struct {
+			call        string
+			exit, turns int
+		}{{"status --check", 0, 5}, {"doctor", 1, 1}} {
+			b.Run(fmt.Sprintf("%s/nodes=%d", c.call, nodes), func(b *testing.B) {
+				seconds := map[string][]float64{}
+				for b.Loop() {
+					for _, program := range []string{released, m.program} {
+						require.NoError(b, os.RemoveAll(m.root))
+						m.fillBusy(b, here, 10000, nodes) // a status is too old after 30 seconds
+						for range c.turns {
+							seconds[program] = append(seconds[program], cpuSeconds(b, program, c.call, c.exit))
+						}
+					}
+				}
+				before, now := median(seconds[released]), median(seconds[m.program])
+				b.ReportMetric(before, "released-cpu-s")
+				b.ReportMetric(now, "cpu-s")
+				b.ReportMetric(now/before, "ratio")
+				require.LessOrEqual(b, now/before, 1.25, "%.2f s instead of %.2f s", now, before)
+			})
+		}
+	}
+}
+
+// cpuSeconds runs a command with the garbage collector's settings of a node.
+func cpuSeconds(b *testing.B, program, call string, exit int) float64 {
+	cmd := exec.CommandContext(b.Context(), program, strings.Fields(call)...)
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(setting string) bool { return strings.HasPrefix(setting, "GOGC=") })
+	out, _ := cmd.CombinedOutput()
+	require.Equal(b, exit, cmd.ProcessState.ExitCode(), "%s: %.900s", program, out)
+	return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+}
+
+func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }

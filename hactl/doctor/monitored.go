@@ -1,0 +1,41 @@
+package doctor
+
+import (
+	"pveha/cfgparse/risks"
+	"pveha/crm/feasible"
+	"pveha/internal/ha"
+)
+
+// The checks that only monitoring runs.
+
+// MaxSubjects is how many nodes or services "status --check" names in one phrase.
+const MaxSubjects = 3
+
+func startingCluster(x *exam) {
+	if outage := x.Manager.Cluster(); outage != nil && !outage.GoingDown() {
+		x.say("the cluster %s", x.ClusterText()).alsoAcceptedAs(x.check, risks.Disarmed)
+	}
+}
+
+func frozenServices(x *exam) {
+	if x.IsDisarmed() { // that is the cause
+		return
+	}
+	for _, sid := range x.sids {
+		if entry := x.Manager.ServiceStatus[sid]; entry.State == ha.Freeze {
+			x.say("%s is frozen", sid).on(entry.Node).about([]ha.SID{sid})
+		}
+	}
+}
+
+func unreadGuests(x *exam) {
+	var nodes []string
+	for _, gap := range x.Gaps {
+		if gap.Kind == feasible.UnreadGuests {
+			nodes = append(nodes, gap.Node)
+		}
+	}
+	if nodes = distinct(nodes); len(nodes) > 0 {
+		x.say("not checked %s", feasible.UnreadGuests.Question(ha.Some(nodes, MaxSubjects))).on(nodes...)
+	}
+}
