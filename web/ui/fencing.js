@@ -1,6 +1,6 @@
 // Datacenter > HA > Fencing: how each node would be fenced and how soon. It replaces Proxmox's static page.
 {
-    const { badge, confirmNodeIsOff, encode, fenceConnection, format, html, lines, lossNotice, secondary } = PVEHAGo;
+    const { badge, confirmNodeIsOff, encode, fenceConnection, format, lines, lossNotice, secondary } = PVEHAGo;
 
     const stateOf = (node) => {
         if (node.online) {
@@ -63,8 +63,9 @@
     const guestList = (sids) => format.some(sids.map(format.guest));
 
     const devicesOf = ({ connections }) => {
-        const describe = (connection) => html`${fenceConnection.state(connection)} ${secondary(connection.device)}`;
-        return connections.length > 0 ? lines(connections.map(describe)) : '-';
+        const nameOf = ({ device, proven }) => secondary(`${device}, ${proven ? 'proven' : 'not proven'}`);
+        const describe = (connection) => [fenceConnection.state(connection), nameOf(connection)];
+        return connections.length > 0 ? lines(connections.flatMap(describe)) : '-';
     };
 
     const watchdogOf = ({ online, obstacle, promise }) => (online && !obstacle && promise > 0 ? `${promise} s` : '-');

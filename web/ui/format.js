@@ -48,6 +48,8 @@
             return items.length > limit ? `${named} and ${items.length - limit} more` : named;
         },
 
+        either: (items) => new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(items),
+
         // Turns an enumerated value such as "failed-start" into a label.
         label: (value) => Ext.String.capitalize((value ?? '').replace(/[-_]/g, ' ')),
 

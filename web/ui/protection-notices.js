@@ -31,7 +31,8 @@
             return undefined;
         }
         const needed = failover.quorum_depends_on;
-        const margin = needed.length > 0 ? [`If ${needed.join(' or ')} fails now, the cluster loses its quorum.`] : [];
+        const margin =
+            needed.length > 0 ? [`If ${format.either(needed)} fails now, the cluster loses its quorum.`] : [];
         return {
             level: fenced.every(({ online }) => online) ? 'note' : 'warning',
             title: 'There was a failover.',

@@ -16,7 +16,7 @@
 
     const sidsOf = (guests) => guests.map(({ sid }) => sid);
 
-    const oneOf = (nodes) => (nodes.length > maxNamedNodes ? `one of ${format.some(nodes)}` : nodes.join(' or '));
+    const oneOf = (nodes) => (nodes.length > maxNamedNodes ? `one of ${format.some(nodes)}` : format.either(nodes));
 
     // Nodes with the same remark are named together, so that a large cluster needs few lines.
     const nodeList = (losses, remarkOf) => {
