@@ -198,7 +198,7 @@ web-test: export PVEHA_SCREENSHOTS := $(abspath $(PVEHA_SCREENSHOTS))
 web-test: build $(if $(PVE),,$(EXTJS)) ## test the API routes and panels on such clusters; PVE=DIR with Proxmox's own daemons, BENCH=name measures (needs root, Debian, mmdebstrap, iproute2, chromium and npm)
 	$(make-nodes) $(if $(PVE),$(COROSYNC))
 	$(GO) test -trimpath -c -tags e2e -o $(NODES)/web.test ./web/e2e
-	cd web/e2e && exec $(CURDIR)/$(NODES)/web.test -test.timeout 50m -test.parallel $(if $(PVE),2,4) \
+	cd web/e2e && exec $(CURDIR)/$(NODES)/web.test -test.timeout $(if $(PVE),90m,50m) -test.parallel $(if $(PVE),2,4) \
 		$(if $(BENCH),-test.run '^$$' -test.bench '$(BENCH)' -test.benchtime 1x) $(patsubst -%,-test.%,$(TESTFLAGS))
 
 # Proxmox VE 8 has a much newer QEMU than Debian 12. The backport, 10.0.2, is also the one that a test read can crash.
