@@ -246,6 +246,8 @@ var refusedWithoutQuorum = map[string]string{
 	"GET /cluster/reboot":                      "quorum",
 	"GET /cluster/shutdown":                    "quorum",
 	"POST /nodes/{node}/drill":                 "no drill now",
+	"POST /fence/{node}/drill":                 "no drill now",
+	"POST /fence/{node}/drill/switch-off":      "no drill now",
 	"GET /policies/{policy}":                   "no such policy",
 	"POST /fence-config/devices/{device}/test": "sample",
 	"POST /fence-config/test":                  "sample",
