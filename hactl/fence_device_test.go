@@ -189,12 +189,12 @@ func TestFenceDeviceChangeKeepsTheRestOfTheFile(t *testing.T) {
 	})
 	t.Run("an unusable device is repaired step by step", func(t *testing.T) {
 		m := deviceLab(t)
-		m.Files[store.FenceFile] = "device ipmi fence_bmc usernme=a\nconnect ipmi node=node1 addr=1\nconnect ipmi node=gone ip=2\n"
+		m.Files[store.FenceFile] = "device ipmi fence_bmc usernme=a\nconnect ipmi node=node1 addr=1\nconnect ipmi node=gone ip=bmc2\n"
 		require.Contains(t, m.must(t, "fence device set ipmi usernme=").stderr, "is unusable")
-		require.Empty(t, m.must(t, "fence device set ipmi node=node1 addr= ip=1 --disconnect gone").stderr)
-		require.Equal(t, "device ipmi fence_bmc action=off\nconnect ipmi node=node1 ip=1\n", m.Files[store.FenceFile])
+		require.Empty(t, m.must(t, "fence device set ipmi node=node1 addr= ip=bmc1 --disconnect gone").stderr)
+		require.Equal(t, "device ipmi fence_bmc action=off\nconnect ipmi node=node1 ip=bmc1\n", m.Files[store.FenceFile])
 	})
-	for name, raw := range map[string]string{"UTF-16": "d\x00e\x00v\x00\n\x00", "old Mac line ends": "device a fence_bmc P\rconnect a node=node1 ip=1\r"} {
+	for name, raw := range map[string]string{"UTF-16": "d\x00e\x00v\x00\n\x00", "old Mac line ends": "device a fence_bmc P\rconnect a node=node1 ip=bmc1\r"} {
 		t.Run(name, func(t *testing.T) {
 			m := deviceLab(t)
 			m.Files[store.FenceFile] = raw
@@ -208,7 +208,7 @@ func TestFenceDeviceValuesAreReadBackByBothStacks(t *testing.T) {
 	for _, value := range []string{"two words", "#1", "a #b", `it's`, `"quoted"`, `back\slash`, `end\`, `\'"`, "a=b", "$(id)", " padded ", "voilà", "“curly”", "0", "-"} {
 		t.Run(value, func(t *testing.T) {
 			m := deviceLab(t)
-			m.mustPipe(t, "username="+value+"\r\nnode=node1\nip=1\n", "fence device add ipmi fence_bmc --read-settings")
+			m.mustPipe(t, "username="+value+"\r\nnode=node1\nip=bmc1\n", "fence device add ipmi fence_bmc --read-settings")
 			raw := []byte(m.Files[store.FenceFile])
 			strict, err := hacfg.ParseFenceStrictly("", raw)
 			require.NoError(t, err)
@@ -216,7 +216,7 @@ func TestFenceDeviceValuesAreReadBackByBothStacks(t *testing.T) {
 			require.NoError(t, err)
 			require.Empty(t, problems)
 			require.Empty(t, hacfg.FenceSlips(raw))
-			require.Equal(t, []string{"username=" + value, "ip=1"}, strict.Commands("node1", 0)[0].Args)
+			require.Equal(t, []string{"username=" + value, "ip=bmc1"}, strict.Commands("node1", 0)[0].Args)
 			require.Equal(t, strict.Levels("node1"), perl.Levels("node1"))
 		})
 	}
@@ -224,22 +224,22 @@ func TestFenceDeviceValuesAreReadBackByBothStacks(t *testing.T) {
 
 func TestFenceDevicePartKeepsTheOrderOfDevices(t *testing.T) {
 	m := deviceLab(t)
-	m.Files[store.FenceFile] = "device pdu fence_test ip=1\ndevice ipmi fence_bmc P\nconnect pdu node=node1 plug=1\nconnect ipmi node=node1 ip=9\n"
-	m.must(t, "fence device add pdu:2 fence_test ip=2 node=node1 plug=1")
+	m.Files[store.FenceFile] = "device pdu fence_test ip=bmc1\ndevice ipmi fence_bmc P\nconnect pdu node=node1 plug=1\nconnect ipmi node=node1 ip=bmc9\n"
+	m.must(t, "fence device add pdu:2 fence_test ip=bmc2 node=node1 plug=1")
 	fence, err := hacfg.ParseFenceStrictly("", []byte(m.Files[store.FenceFile]))
 	require.NoError(t, err)
 	require.Equal(t, "pdu", fence.Levels("node1")[0].Device)
 	require.Len(t, fence.Levels("node1")[0].Commands, 2)
 
-	require.Contains(t, m.pipe("", "fence device set pdu ip=3").stderr, "has several parts")
+	require.Contains(t, m.pipe("", "fence device set pdu ip=bmc3").stderr, "has several parts")
 	m.must(t, "fence device remove pdu")
-	require.Equal(t, "device ipmi fence_bmc P\nconnect ipmi node=node1 ip=9\n", m.Files[store.FenceFile])
+	require.Equal(t, "device ipmi fence_bmc P\nconnect ipmi node=node1 ip=bmc9\n", m.Files[store.FenceFile])
 }
 
 func TestFenceDeviceIsMovedToTheFront(t *testing.T) {
 	const (
-		ipmi = "# the BMCs\r\ndevice ipmi fence_bmc P\r\nconnect ipmi node=node1 ip=9\r\n"
-		pdu  = "# left\r\ndevice pdu:1 fence_test ip=1\r\ndevice pdu:2 fence_test ip=2 # right\r\nconnect pdu:2 node=node1 plug=1"
+		ipmi = "# the BMCs\r\ndevice ipmi fence_bmc P\r\nconnect ipmi node=node1 ip=bmc9\r\n"
+		pdu  = "# left\r\ndevice pdu:1 fence_test ip=bmc1\r\ndevice pdu:2 fence_test ip=bmc2 # right\r\nconnect pdu:2 node=node1 plug=1"
 	)
 	m := deviceLab(t)
 	m.Files[store.FenceFile] = "\ufeff" + ipmi + "\r\n" + pdu
@@ -307,7 +307,7 @@ func TestFenceDevicePassword(t *testing.T) {
 	})
 	t.Run("of a node is not overridden in silence", func(t *testing.T) {
 		m := deviceLab(t)
-		m.Files[store.FenceFile] = "device ipmi fence_bmc P\nconnect ipmi node=node1 ip=1 password=own\n"
+		m.Files[store.FenceFile] = "device ipmi fence_bmc P\nconnect ipmi node=node1 ip=bmc1 password=own\n"
 		require.Contains(t, m.pipe("s3cret\n", "fence device set ipmi password=-").stderr, "password-of-node1: the device's 'password_script' would override it")
 		m.mustPipe(t, "s3cret\nown\n", "fence device set ipmi password=- node=node1 password=-")
 		require.Equal(t, "own\n", m.Files["priv/ha-fence/ipmi.1@node1.password"])
@@ -357,7 +357,7 @@ func TestFenceDeviceListHidesPasswords(t *testing.T) {
 			for _, password := range []string{"s3cret", "0ther"} {
 				m := deviceLab(t)
 				written := fmt.Sprintf(arguments, password)
-				m.Files[store.FenceFile] = "device ipmi fence_bmc " + written + "\nconnect ipmi node=node1 ip=1 " + written + "\n"
+				m.Files[store.FenceFile] = "device ipmi fence_bmc " + written + "\nconnect ipmi node=node1 ip=bmc1 " + written + "\n"
 				output := m.must(t, "fence device list").stdout + m.must(t, "fence device list --json").stdout
 				require.NotContains(t, output, password)
 				listings[output] = true

@@ -92,10 +92,7 @@ func (m *Metadata) Needed(args []string) []string {
 // Useless returns an error if the agent cannot confirm that a node is off, whatever its options.
 func (m *Metadata) Useless() error { return m.useless() }
 
-var (
-	wholeNumber = regexp.MustCompile(`^[0-9]+$`)
-	seconds     = regexp.MustCompile(`^[0-9]+(\.[0-9]+)?$`)
-)
+var wholeNumber = regexp.MustCompile(`^[0-9]+$`)
 
 // Verify checks a value against the type of the parameter. The error does not quote the value.
 func (p *Parameter) Verify(value string) error {
@@ -106,8 +103,8 @@ func (p *Parameter) Verify(value string) error {
 		return errors.New("must be 1 or 0")
 	case p.Content.Type == "integer" && !wholeNumber.MatchString(value):
 		return errors.New("must be a whole number")
-	case p.Content.Type == "second" && !seconds.MatchString(value):
-		return errors.New("must be a number of seconds")
+	case p.Content.Type == "second" && !wholeNumber.MatchString(value): // lib/fencing.py.py, _get_opts_with_invalid_types
+		return errors.New("must be a number of seconds, without a fraction")
 	case choices != nil && !slices.ContainsFunc(choices, isValue):
 		return fmt.Errorf("must be one of: %s", strings.Join(choices, ", "))
 	}

@@ -116,6 +116,11 @@ func (x *exam) advisePart(device string, part *hacfg.FencePart) {
 	}
 	if meta.LeavesRunning() && x.fencing.Mode == hacfg.FencingHardware {
 		report("", part.Agent+platform.Text(" does not stop the {guests} of a node: use it with 'fencing: both'"))
+	} else if meta.Fabric() && x.fencing.Mode == hacfg.FencingHardware {
+		report("", part.Agent+" cannot see whether a node has obeyed it: use it with 'fencing: both'")
+	}
+	for _, mistake := range meta.Mistakes(part, fenceagent.Hosts{Nodes: x.Nodes, Addresses: x.fencing.Corosync.Addresses}) {
+		report(mistake.Node, mistake.String())
 	}
 	slow := meta.Slowness(part.Args, x.fencing.Timeout)
 	report("", append(meta.Advice(part.Args), slow)...)

@@ -110,12 +110,12 @@ func TestReport(t *testing.T) {
 		w.devices("")
 		w.files[store.FenceFile] = ""
 		for i := 1; i <= 3; i++ {
-			w.files[store.FenceFile] += fmt.Sprintf("device bmc%d fence_ipmilan ip=192.0.2.%[1]d\nconnect bmc%[1]d node=node%[1]d # rack\n", i)
+			w.files[store.FenceFile] += fmt.Sprintf("device bmc%d fence_ipmilan ip=192.0.2.1%[1]d\nconnect bmc%[1]d node=node%[1]d # rack\n", i)
 		}
 		devicesWork(w)
 		devicesProven(w)
 		require.Empty(t, w.found())
-		require.Equal(t, []string{"ip=192.0.2.2"}, w.facts().review.Usable.Commands("node2", 0)[0].Args)
+		require.Equal(t, []string{"ip=192.0.2.12"}, w.facts().review.Usable.Commands("node2", 0)[0].Args)
 
 		w.replace(store.FenceFile, "connect bmc2", "connect bmc1")
 		require.Empty(t, w.facts().review.Usable.Levels("node2"), "that would switch off node1")

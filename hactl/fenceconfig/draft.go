@@ -15,7 +15,7 @@ import (
 
 // Cluster is what a change is checked against.
 type Cluster struct {
-	Nodes    []string
+	fenceagent.Hosts
 	Describe fenceagent.Describer
 	// HasPrivateFiles means that agents can read passwords from [fenceagent.StoreDir], and that a web server can read
 	// fence.cfg.
@@ -30,8 +30,9 @@ type Draft struct {
 	// Warnings are about the change itself. They do not repeat what "lint" finds.
 	Warnings []string
 
-	cluster Cluster
-	before  *File
+	cluster    Cluster
+	before     *File
+	setsHidden bool // the change sets a value that a listing does not show
 }
 
 // NewDraft begins a change of fence.cfg.
@@ -75,6 +76,7 @@ func (d *Draft) Apply(c Change) (err error) {
 		if err := d.review(name); err != nil {
 			return err
 		}
+		d.countHiddenChange()
 	}
 	device, _, _ := strings.Cut(name, ":")
 	d.warnOfPowerSupplies(device)
@@ -182,6 +184,7 @@ func (d *Draft) set(l line, argument Argument) (name string, err error) {
 	if value, err = checkArgument(l.meta, p, argument); err != nil {
 		return fieldOf(p), err
 	}
+	d.setsHidden = d.setsHidden || maybeSecret(l.meta, p, value)
 	text := assignment(p.Name, value)
 	if l.meta.IsSecret(p) {
 		if text, err = d.hide(l, p, value); err != nil {

@@ -12,7 +12,7 @@ import (
 
 // Listing is fence.cfg without its secrets. Scripts read its JSON form.
 type Listing struct {
-	// Digest is that of Devices. A digest of the file would let a reader test guesses of a password.
+	// Digest is that of Devices, and of the count of hidden changes. A digest of the file would let a reader test guesses of a password.
 	Digest  string   `json:"digest"`
 	Devices []Device `json:"devices"` // in the order in which they are tried
 	Nodes   []string `json:"nodes"`   // of the cluster
@@ -76,12 +76,19 @@ func (f *File) List(cluster Cluster) Listing {
 		l.Problems = append(l.Problems, fmt.Sprintf("no device is used, because of line %d of fence.cfg: %s", broken.Line, broken.Err))
 	}
 	shown, _ := json.Marshal(l.Devices) // these types cannot fail
+	if count, _ := f.revision(); count > 0 {
+		shown = fmt.Append(shown, count)
+	}
 	l.Digest = cfgparse.Digest(shown)
 	return l
 }
 
 // embedsSecret matches a value that seems to have further arguments with a secret in it, as after a misplaced quote.
 var embedsSecret = regexp.MustCompile(`(?i)(pass|secret|token|key|community|_kg)\w*\s*=|[\s,;]p=|(^|\s)-(p|-pass)`)
+
+func maybeSecret(meta *fenceagent.Metadata, p *fenceagent.Parameter, value string) bool {
+	return meta.IsSecret(p) || p.IsScript() || hasCredentials.MatchString(value) || embedsSecret.MatchString(value)
+}
 
 // settingsOf returns the settings of a line. meta is nil if the agent is not installed, and then nothing is shown. If
 // any word is not understood, all values are hidden, because a password with spaces may have become several words.
@@ -100,9 +107,8 @@ func settingsOf(meta *fenceagent.Metadata, arguments []string) (settings []Setti
 		}
 		_, value, _ := meta.Option(argument)
 		setting := Setting{Name: p.Name, Value: value}
-		maybeSecret := meta.IsSecret(p) || p.IsScript() || hasCredentials.MatchString(value) || embedsSecret.MatchString(value)
 		switch {
-		case !understood, maybeSecret:
+		case !understood, maybeSecret(meta, p, value):
 			setting = Setting{Name: p.Name, Hidden: true}
 		case p.IsFlag():
 			setting.Value = fenceagent.FlagValue(value)

@@ -8,8 +8,8 @@ import (
 	"pveha/internal/platform"
 )
 
-// review refuses a change of a part that makes any connection unusable. What was wrong before is tolerated, so that a
-// file can be repaired step by step.
+// review refuses a change of a part that makes any connection unusable, or adds an evident mistake. What was wrong
+// before is tolerated, so that a file can be repaired step by step.
 func (d *Draft) review(name string) error {
 	p, err := d.one(name)
 	if err != nil {
@@ -20,15 +20,31 @@ func (d *Draft) review(name string) error {
 		return err
 	}
 	problems := incomplete(p, meta)
+	var known []fenceagent.Mistake
 	if old, err := d.before.one(name); err == nil {
+		known = meta.Mistakes(old.FencePart, d.cluster.Hosts)
 		for field := range incomplete(old, meta) {
 			delete(problems, field)
+		}
+	}
+	for _, mistake := range meta.Mistakes(p.FencePart, d.cluster.Hosts) {
+		if !slices.Contains(known, mistake) {
+			problems[fieldOfMistake(p, meta, mistake)] = mistake.Text
 		}
 	}
 	if len(problems) > 0 {
 		return problems
 	}
 	return d.newFault(p, meta)
+}
+
+// fieldOfMistake returns the field of the device, unless the connection sets the parameter itself.
+func fieldOfMistake(p part, meta *fenceagent.Metadata, mistake fenceagent.Mistake) string {
+	own := valuesOf(meta, p.Nodes[mistake.Node])
+	if _, isOwn := own[meta.Parameter(mistake.Parameter)]; isOwn {
+		return Field(mistake.Parameter, mistake.Node)
+	}
+	return mistake.Parameter
 }
 
 // incomplete returns the parameters that the connections of a part lack, or that have no effect there.

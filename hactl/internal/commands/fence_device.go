@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/crm/fenceagent"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/fenceconfig"
@@ -97,8 +98,9 @@ var fenceDeviceCommands = []cmdline.Command{
 // fenceCluster returns what the devices are checked against.
 func fenceCluster(ctx context.Context, q *cli.Query) (fenceconfig.Cluster, error) {
 	nodes, err := q.Nodes(ctx)
+	corosync, _ := q.Read(ctx, store.CorosyncFile) // without it, no address is known to be that of a node
 	return fenceconfig.Cluster{
-		Nodes:           nodes,
+		Hosts:           fenceagent.Hosts{Nodes: nodes, Addresses: hacfg.ParseCorosync(corosync).Addresses},
 		Describe:        func(agent string) (*fenceagent.Metadata, error) { return q.Agents.Describe(ctx, agent) },
 		HasPrivateFiles: platform.Current() == platform.Proxmox,
 	}, err

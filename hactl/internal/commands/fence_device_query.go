@@ -58,9 +58,18 @@ func testDevice(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	case len(failed) == 0:
 		fmt.Fprintln(q.Stdio.Err, "the device works from this node, but not from all: check the agent and the network there")
 	default:
-		fmt.Fprintf(q.Stdio.Err, "the test has failed for %s: check the address, the user name and the password\n", ha.Some(failed, cmdline.MaxListed))
+		fmt.Fprintf(q.Stdio.Err, "the test has failed for %s: %s\n", ha.Some(failed, cmdline.MaxListed), testHint(ctx, q, calls[0].Command.Agent))
 	}
 	return cli.ExitError(cli.ExitProblem)
+}
+
+// testHint says what to check after a failed test.
+func testHint(ctx context.Context, q *cli.Query, agent string) string {
+	meta, err := q.Agents.Describe(ctx, agent)
+	if err != nil {
+		return "check the agent"
+	}
+	return meta.TestHint()
 }
 
 // plannedCalls returns the calls of the agent with the settings of a test.
