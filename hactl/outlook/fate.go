@@ -11,13 +11,14 @@ import (
 
 // fate is what will happen to one service. Its text fits any number of services.
 type fate struct {
-	result     Result
-	reason     ha.WaitKind
-	admin      bool
-	text       string
-	remedy     remedy.Remedy
-	at, latest ha.Epoch
-	latestIf   string
+	result      Result
+	reason      ha.WaitKind
+	admin       bool
+	text        string
+	remedy      remedy.Remedy // that of an automatic result depends on the other fates
+	at, latest  ha.Epoch
+	latestIf    string
+	needsDevice bool // nothing else can end the wait by itself
 }
 
 var (
@@ -101,7 +102,7 @@ func (c *cluster) stranded(change whatif.Change, plan schedule) fate {
 	case c.Service(change.SID).Status.State == ha.Error:
 		return waiting(ha.WaitError.UntilAdminActs(), node)
 	case change.State == ha.Error:
-		return fate{result: Waits, reason: ha.WaitError, admin: true, text: "will fail to start on the other nodes", remedy: seeExplain}
+		return fate{result: Waits, reason: ha.WaitError, admin: true, text: "will fail to start on the other nodes", remedy: returnToNode(node)}
 	case change.State == ha.Recovery:
 		text := "cannot be recovered, because no other node is allowed"
 		return fate{result: Waits, reason: ha.WaitRecoveryNode, admin: true, text: text, remedy: seeExplain}
@@ -123,9 +124,7 @@ func (c *cluster) recovered(sid ha.SID, plan schedule) fate {
 		plan.latest = 0
 	}
 	f := c.expected("", "recovered", plan)
-	if needsDevice && f.result == Automatic {
-		f.remedy = nothingToDo.And(", unless the fence device fails")
-	}
+	f.needsDevice = needsDevice
 	return f
 }
 
@@ -148,7 +147,7 @@ func (c *cluster) replacement(plan schedule) fate {
 
 // expected returns the fate of something that the cluster does by itself.
 func (c *cluster) expected(subject, participle string, plan schedule) fate {
-	f := fate{result: Automatic, text: subject + "will be " + participle, remedy: nothingToDo}
+	f := fate{result: Automatic, text: subject + "will be " + participle}
 	switch now := c.Epoch(); {
 	case plan.at == 0:
 		f.text += plan.vaguely

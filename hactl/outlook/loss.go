@@ -57,9 +57,9 @@ type Outcome struct {
 	Parts              []remedy.Part   `json:"parts,omitempty" doc:"The remedy, divided at those commands; absent if there are none."`
 }
 
-func (f fate) outcome() Outcome {
+func (f fate) outcome(sids []ha.SID) Outcome {
 	o := Outcome{
-		Result: f.result, Reason: f.reason, NeedsAdministrator: f.admin, Text: f.text,
+		SIDs: sids, Result: f.result, Reason: f.reason, NeedsAdministrator: f.admin, Text: f.text,
 		At: int64(f.at), Latest: int64(f.latest), LatestIf: f.latestIf,
 	}
 	o.Remedy, o.Actions, o.Parts = f.remedy.Render()

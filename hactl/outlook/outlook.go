@@ -100,18 +100,25 @@ func (c *cluster) loss(node string) Loss {
 
 // outcomes groups the services of a node by their fate, in the order of the first of each.
 func (c *cluster) outcomes(node string, plan schedule) (outcomes []Outcome) {
+	var fates []fate
 	if len(c.lost[node]) == 0 {
-		return []Outcome{c.replacement(plan).outcome()}
+		fates = []fate{c.replacement(plan)}
 	}
-	index := map[fate]int{}
+	sids := map[fate][]ha.SID{}
 	for _, sid := range c.lost[node] {
 		f := c.fateOf(sid, node, plan)
-		if _, known := index[f]; !known {
-			index[f] = len(outcomes)
-			outcomes = append(outcomes, f.outcome())
+		if sids[f] == nil {
+			fates = append(fates, f)
 		}
-		outcome := &outcomes[index[f]]
-		outcome.SIDs = append(outcome.SIDs, sid)
+		sids[f] = append(sids[f], sid)
+	}
+	needsAdmin := slices.ContainsFunc(fates, func(f fate) bool { return f.admin })
+	for _, f := range fates {
+		services := sids[f]
+		if f.result == Automatic {
+			f.remedy = c.automaticRemedy(f, node, plan, needsAdmin)
+		}
+		outcomes = append(outcomes, f.outcome(services))
 	}
 	return outcomes
 }
