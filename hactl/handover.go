@@ -58,7 +58,7 @@ func unknownCall(args []string) (unknown bool, extension string) {
 		return false, ""
 	case r.Command == nil:
 		return r.Unknown, r.New
-	case r.Command.New:
+	case r.Command.New, ruleWithoutType(program.Match(args)) != "":
 		return false, ""
 	case r.Command.Words == "help" && !r.Unknown:
 		topic := program.Read(r.Params.Extra)

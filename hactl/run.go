@@ -144,6 +144,10 @@ func unknown(q *cli.Query, words string, m cmdline.Match) error {
 		group := program.WithoutStray(m)
 		return misused(q, "unknown command '"+m.Shown+"'", &group)
 	}
+	if q.Stdio.Terminal != nil { // a script gets the text of the Perl command
+		fmt.Fprintf(q.Stdio.Err, "%s\nERROR: unknown command '%s'\n%s", program.Overview(), words, program.Suggestion(m.First))
+		return cli.ExitError(cli.ExitFailed)
+	}
 	return misused(q, "unknown command '"+words+"'", nil)
 }
 
@@ -155,7 +159,7 @@ func execute(ctx context.Context, q *cli.Query, edit *cli.Edit, m cmdline.Match)
 		return unknown(q, m.Shown, m)
 	}
 	warn := func(text string) { fmt.Fprintln(q.Stdio.Err, text) }
-	p, err := m.Command.Parse(m.Args, q.Stdio.Charset(), warn)
+	p, err := m.Command.Parse(withRuleType(ctx, q, m), q.Stdio.Charset(), warn)
 	if err == nil {
 		q.Answer.Format = p.Format()
 		switch action := m.Command.Action.(type) {

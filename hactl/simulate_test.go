@@ -15,6 +15,7 @@ import (
 
 	"pveha/crm/pve"
 	"pveha/hactl"
+	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
@@ -39,6 +40,9 @@ type site struct {
 	memory  map[string]map[string]string
 	record  string // directory of the history
 	machine func(context.Context) *doctor.Machine
+
+	editor   cli.Editor // with nil, a write panics
+	terminal cmdline.Terminal
 }
 
 var siteNodes = []string{"node1", "node2", "node3"}
@@ -113,7 +117,7 @@ func (reachable) Access(context.Context) error { return nil }
 func (s *site) run(words string) (string, int) {
 	cfg, clock, _ := s.answers().Config(s.t)
 	env := hactl.NewEnv(hactl.NodeConfig{FS: cfg.Files, Node: "node1", Root: true, Clock: clock})
-	env.Cluster, env.Editor = reachable{env.Cluster}, nil // a write would panic
+	env.Cluster, env.Editor = reachable{env.Cluster}, s.editor
 	env.Watchdog, env.Machine = nil, s.machine
 	env.Exporter = textExporter{hactl.Exporter{FS: cfg.Files, Node: "node1", CountsDir: s.record}}
 	env.History = &historyquery.Machine{Node: "node1", Dir: s.record, Clock: clock}
@@ -124,7 +128,7 @@ func (s *site) run(words string) (string, int) {
 		return whatiftest.Take(master)
 	}
 	var out strings.Builder
-	got := hactl.Run(context.Background(), env, hactl.Stdio{Out: &out, Err: &out}, strings.Fields(words))
+	got := hactl.Run(context.Background(), env, hactl.Stdio{Out: &out, Err: &out, Terminal: s.terminal}, strings.Fields(words))
 	return out.String(), got
 }
 

@@ -19,6 +19,9 @@ var program = cmdline.Program{
 	Aliases: map[string]string{
 		"migrate":  "crm-command migrate",
 		"relocate": "crm-command relocate",
+
+		"node maintenance": "crm-command node-maintenance",
+		"cluster status":   "status",
 	},
 	NewMark: "{ (not in the Perl command)|}",
 }
@@ -76,6 +79,7 @@ func UseEtcd() {
 
 // removeDrainCommands is for a platform without pvesh, on which maintenance already moves everything that HA knows.
 func removeDrainCommands() {
+	delete(program.Aliases, "node maintenance") // its group goes away
 	program.Commands = slices.DeleteFunc(program.Commands, func(c cmdline.Command) bool {
 		return slices.Contains([]string{"node drain", "node return", "cluster reboot", "fence drill", "fence agent query"}, c.Words)
 	})

@@ -53,6 +53,8 @@ func TestTable(t *testing.T) {
 	}
 	for alias, target := range program.Aliases {
 		require.Nil(t, program.Lookup(alias))
-		require.NotNil(t, program.Lookup(target))
+		m := program.Match(strings.Fields(alias))
+		require.Equal(t, program.Name+" "+target, m.Shown)
+		require.True(t, m.Command != nil || m.Group, alias)
 	}
 }

@@ -31,7 +31,7 @@ func TestProxmoxVE8(t *testing.T) {
 	// This release has groups and no rules.
 	c.run(n, "ha-manager", "groupadd", "home", "--nodes", n)
 	c.run(n, "ha-manager", "set", "vm:100", "--group", "home")
-	require.Contains(t, c.run(n, "ha-manager", "explain", "vm:100"), "it is the only node that rules and node states leave\n")
+	require.Contains(t, c.run(n, "ha-manager", "explain", "vm:100"), "it has the highest priority of the nodes that rules and node states allow\n")
 
 	require.NotContains(t, c.run(n, "dpkg", "-i", perlFile(firstPerl)), "is newer than")
 	c.settle()

@@ -86,6 +86,7 @@ type Note struct {
 	Line   int
 	SID    ha.SID // with Missing and Replaced
 	Text   string // names the policy, but not file and line
+	Other  string // another policy that causes it, if any
 }
 
 // Cluster is what decides to whom a policy applies.

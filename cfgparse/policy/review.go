@@ -59,6 +59,7 @@ func (a *Applied) Review(file *hacfg.Policies, c Cluster) []Note {
 			r.order(served)
 		case hacfg.HealthPolicy:
 			r.health(served)
+			r.overridden()
 		case hacfg.SpreadPolicy:
 			r.spread(served)
 		case hacfg.RetryPolicy:

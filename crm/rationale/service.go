@@ -252,6 +252,10 @@ func (x *service) because(e *Explanation) []string {
 		add("no rule asks for another node, and a running service is not moved just because another node has less load")
 	case !slices.Contains(x.ranked, e.Node) && !x.config.Failback:
 		add("another node is preferred, but failback is off: an allowed node is good enough")
+	case len(x.ranked) == 1 && x.ranked[0] != e.Node:
+		add("rules prefer another node, which is not chosen at the moment")
+	case len(x.ranked) == 1 && slices.ContainsFunc(e.Nodes, func(v Verdict) bool { return v.Usable && v.Node != e.Node }):
+		add("it has the highest priority of the nodes that rules and node states allow")
 	case len(x.ranked) == 1:
 		add("it is the only node that rules and node states leave")
 	default:

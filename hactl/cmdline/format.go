@@ -31,18 +31,28 @@ const (
 var formats = []string{string(Text), string(JSON), string(PrettyJSON), string(YAML)}
 
 // WithFormats returns the command with the options that choose a format. needs is as in [Option].
-func (c Command) WithFormats(needs string) Command {
+func (c Command) WithFormats(needs string) Command { return c.WithFormatsAfter(needs, "") }
+
+// WithFormatsAfter is [Command.WithFormats] for a command that has output with either of two options.
+func (c Command) WithFormatsAfter(needs, orNeeds string) Command {
 	with := ""
 	if needs != "" {
-		with = " It needs --" + needs + "."
+		with = " It needs " + eitherOption(needs, orNeeds) + "."
 	}
 	c.Options = append(slices.Clone(c.Options),
-		Option{Name: jsonOption, Kind: Boolean, New: !c.New, Needs: needs, Help: "Print JSON, for programs: the same as --output-format json-pretty." + with})
+		Option{Name: jsonOption, Kind: Boolean, New: !c.New, Needs: needs, OrNeeds: orNeeds, Help: "Print JSON, for programs: the same as --output-format json-pretty." + with})
 	if !c.Tabular {
 		c.Options = append(c.Options,
-			Option{Name: formatOption, Kind: String, New: true, Needs: needs, Enum: formats, Default: string(Text), Help: "Output format." + with})
+			Option{Name: formatOption, Kind: String, New: true, Needs: needs, OrNeeds: orNeeds, Enum: formats, Default: string(Text), Help: "Output format." + with})
 	}
 	return c
+}
+
+func eitherOption(one, other string) string {
+	if other == "" {
+		return "--" + one
+	}
+	return "--" + one + " or --" + other
 }
 
 // Format returns the format that a call asks for.

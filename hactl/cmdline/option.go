@@ -42,6 +42,7 @@ type Option struct {
 	Normal   func(string) (string, error)
 	Complete string // what completion proposes: see Program.Complete
 	Needs    string // a boolean option that must be on if this one is given
+	OrNeeds  string // an option that does as well as Needs
 	New      bool   // not in the Perl command, or added to a new one later: it has no short form
 	// OnlyOn is the platform on which the option has an effect, or "" for all. Elsewhere it is accepted, but neither
 	// help nor completion shows it.

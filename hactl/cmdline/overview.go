@@ -2,6 +2,7 @@ package cmdline
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"pveha/internal/platform"
@@ -36,6 +37,20 @@ func (p *Program) Overview() string {
 	}
 	fmt.Fprintf(&b, "\n'%s <COMMAND> --help' describes one. 'man %[1]s' has examples.\n", p.Name)
 	return b.String()
+}
+
+// Suggestion returns a line with the commands that have a word after their first, or "" if there are none.
+func (p *Program) Suggestion(word string) string {
+	var quoted []string
+	for _, c := range p.Commands {
+		if slices.Contains(strings.Fields(c.Words)[1:], word) {
+			quoted = append(quoted, "'"+c.Words+"'")
+		}
+	}
+	if quoted == nil {
+		return ""
+	}
+	return Fill("", "  ", "Did you mean "+strings.Join(quoted, " or ")+"?", Columns)
 }
 
 // AsksForOverview reports whether a call consists of --help or -h.

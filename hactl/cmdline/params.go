@@ -108,6 +108,15 @@ func (c *Command) Parse(args []string, charset Charset, warn func(string)) (Para
 	return p, c.settleFormat(p)
 }
 
+// Positional returns the arguments that are not options, or nil if an option is not understood.
+func (c *Command) Positional(args []string) []string {
+	g, ok := c.scan(args, func(string) {})
+	if !ok {
+		return nil
+	}
+	return g.rest
+}
+
 // check checks the values. It skips the options for the output format, as the Perl
 // commands do.
 func (c *Command) check(p Params) error {
@@ -120,8 +129,9 @@ func (c *Command) check(p Params) error {
 		return &UsageError{Text: failedVerification, Problems: problems}
 	}
 	for _, o := range c.Options {
-		if o.Needs != "" && p.Has(o.Name) && !p.Flag(o.Needs) {
-			return Misuse("--" + o.Name + " needs --" + o.Needs)
+		isAllowed := o.Needs == "" || p.Flag(o.Needs) || p.Flag(o.OrNeeds)
+		if p.Has(o.Name) && !isAllowed {
+			return Misuse("--" + o.Name + " needs " + eitherOption(o.Needs, o.OrNeeds))
 		}
 	}
 	return nil

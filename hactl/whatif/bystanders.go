@@ -33,6 +33,9 @@ func (w *world) isBystander(sid ha.SID, s *ha.ServiceStatus, cfg ha.ServiceConfi
 func (w *world) withoutBystanders() (load placement.Load, restore func()) {
 	status, services, nodes := w.status, w.services, w.nodes()
 	load = w.load
+	if w.queued != "" { // a command can concern any service
+		return load, func() {}
+	}
 	if status.Disarm != nil || !status.TracksProtection() || status.Cluster() != nil || !w.hasSpaceForAll() {
 		return load, func() {}
 	}

@@ -58,6 +58,7 @@ func (w *world) run(confirmed ha.Epoch) (ha.Epoch, error) {
 	load, restore := w.withoutBystanders()
 	defer restore()
 	m := &master{world: w, load: load, term: fence.NewTerm(detector, w.status, seen, w.clock), guests: gather.Guests{Source: w}}
+	m.commands = w.queued
 	// Run at least two rounds before advancing the clock. A master interprets a time jump right
 	// after it first sees a node loss as a stall of its own process.
 	if err := m.settle(2); err != nil || !w.waitsForLostNode() {

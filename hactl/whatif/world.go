@@ -22,6 +22,7 @@ type world struct {
 	lrms     map[string]*ha.LRMStatus
 	down     map[string]bool // failed nodes
 	running  bool            // a simulation is running, as opposed to an explanation
+	queued   string          // the commands that the master finds in its first round
 
 	stolen    map[ha.SID]bool     // guests whose configuration the master has moved
 	obstacles map[ha.SID]obstacle // the first obstacle of each guest

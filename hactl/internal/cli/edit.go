@@ -116,6 +116,12 @@ func (q *Query) Draft() *Edit {
 	return &Edit{Query: &changed, Editor: d}
 }
 
+// IsDraft reports whether the changes stay in memory.
+func (e *Edit) IsDraft() bool {
+	_, isDraft := e.Editor.(draft)
+	return isDraft
+}
+
 // draft is the cluster with changes that stay in memory.
 type draft struct {
 	Cluster

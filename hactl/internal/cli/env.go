@@ -75,6 +75,7 @@ type Predictor interface {
 	Maintain(node string) (*whatif.Report, error)
 	Reboot(node string, policy ha.ShutdownPolicy) (*whatif.Report, error)
 	Change(c whatif.Config) (*whatif.Report, error)
+	Command(command ha.Command) (*whatif.Report, error)
 	OutsideHA(node string) whatif.Unmanaged
 	Imbalance() (imbalance float64, known bool)
 }

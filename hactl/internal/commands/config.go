@@ -54,7 +54,7 @@ var resourceCommands = []cmdline.Command{
 		Words: "add", Family: cli.FamilyResources, Help: "Create a new HA resource.", Args: []string{"sid"},
 		Options: slices.Concat([]cmdline.Option{cli.SIDArg(cli.CompleteNewSID)}, resourceSettings,
 			[]cmdline.Option{cli.TypeOption("Resource type.", cli.ResourceTypes, false)}),
-		Action: cli.Writer(addResource),
+		Action: cli.Writer(addAndWarn),
 	},
 	{
 		Words: "set", Family: cli.FamilyResources, Help: "Update resource configuration.", Args: []string{"sid"},

@@ -121,7 +121,7 @@ func editPolicies(ctx context.Context, e *cli.Edit, prefix string, p cmdline.Par
 	}
 	e.RecordChange(change)
 	for _, n := range notes {
-		if n.Policy == p.Get("policy") {
+		if n.Policy == p.Get("policy") || n.Other == p.Get("policy") {
 			warn(e.Query, n.Text)
 		}
 	}

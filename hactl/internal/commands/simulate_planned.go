@@ -79,7 +79,7 @@ func hasUncheckedStorage(r *whatif.Report) bool {
 }
 
 func predictPlanned(ctx context.Context, q *cli.Query, predictor cli.Predictor, p cmdline.Params, node string) (*whatif.Report, error) {
-	if p.Has("maintenance") {
+	if !p.Has("reboot") {
 		return predictor.Maintain(node)
 	}
 	dc, err := snapshot.ReadConfig(ctx, q.Files, store.DatacenterFile, hacfg.ParseDatacenter)

@@ -16,7 +16,7 @@ import (
 func All() []cmdline.Command {
 	return uniform(slices.Concat(
 		configCommands,
-		crmCommands,
+		withRequestDryRun(slices.Clone(crmCommands)),
 		[]cmdline.Command{statusCommand, explainCommand, historyCommand, doctorCommand, metricsCommand, simulateCommand, shutdownCommand, startCommand},
 		drainCommands,
 		fenceCommands,
@@ -39,6 +39,8 @@ func uniform(commands []cmdline.Command) []cmdline.Command {
 		switch _, reads := c.Action.(cli.Reader); {
 		case reads || c.New:
 			commands[i] = c.WithFormats("")
+		case c.Option("wait") != nil && c.Option("dry-run") != nil:
+			commands[i] = c.WithFormatsAfter("wait", "dry-run")
 		case c.Option("dry-run") != nil:
 			commands[i] = c.WithFormats("dry-run")
 		case c.Option("wait") != nil:
