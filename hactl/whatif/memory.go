@@ -48,13 +48,26 @@ func (w *world) memoryUse() map[string]*memoryUse {
 
 // memoryNeed returns the master's figure for a guest. Where neither it nor its node has one, its limit counts.
 func (w *world) memoryNeed(sid ha.SID, on *memoryUse) uint64 {
-	if on.measured || w.needs != nil && w.needs.GuestMemory(sid) > 0 {
+	if used := w.guestMemory(sid); used > 0 {
+		return used
+	}
+	if on.measured {
 		return uint64(w.Advisor().MemoryNeed(sid, ""))
 	}
 	if limits := w.guestSizes[sid].Stats; limits != nil {
 		return limits.MaxMem
 	}
 	return 0
+}
+
+// guestMemory returns the reported usage of a guest, or 0. It is kept, because each prediction asks for all guests.
+func (s *Model) guestMemory(sid ha.SID) uint64 {
+	used, isKnown := s.usedMemory[sid]
+	if !isKnown && s.needs != nil {
+		used = s.needs.GuestMemory(sid)
+		s.usedMemory[sid] = used
+	}
+	return used
 }
 
 // mayFitWithoutCache reports whether a lack of memory may be due only to a cache that would shrink.

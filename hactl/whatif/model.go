@@ -62,6 +62,8 @@ type Model struct {
 	needs *feasible.Cluster           // nil: every guest can start on every node
 	homes map[ha.SID]ha.ServiceConfig // the services as read, with the nodes that really hold their configurations
 
+	usedMemory map[ha.SID]uint64 // see [Model.guestMemory]
+
 	terms moveTerms
 
 	served  func() []served // the storages that nodes or guests of the cluster serve
@@ -100,6 +102,7 @@ func New(cluster *snapshot.Snapshot, src Source) (*Model, error) {
 	s.faults = func() []feasible.Fault { return nil }
 	if files, ok := src.(feasible.Source); ok {
 		s.needs, s.homes = feasible.New(files), s.services
+		s.usedMemory = map[ha.SID]uint64{}
 		hosts := newDirectory(s, src)
 		s.qdevice = sync.OnceValue(func() server { return hosts.find(s.fenceConfig.Corosync.QDeviceHost()) })
 		s.served = sync.OnceValue(func() []served { return s.findServed(hosts) })
