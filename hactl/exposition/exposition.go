@@ -9,16 +9,16 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 
-	"pveha/hactl/internal/metrics"
+	"pveha/hactl/internal/metrics/wire"
 )
 
-var types = map[metrics.Type]dto.MetricType{
-	metrics.Gauge: dto.MetricType_GAUGE, metrics.Counter: dto.MetricType_COUNTER, metrics.Histogram: dto.MetricType_HISTOGRAM,
+var types = map[wire.Type]dto.MetricType{
+	wire.Gauge: dto.MetricType_GAUGE, wire.Counter: dto.MetricType_COUNTER, wire.Histogram: dto.MetricType_HISTOGRAM,
 }
 
 // Encode returns the text of families.
-func Encode(families []metrics.Family, format metrics.Format) ([]byte, error) {
-	if format != metrics.Both && format != metrics.OpenMetrics && format != metrics.Prometheus {
+func Encode(families []wire.Family, format wire.Format) ([]byte, error) {
+	if format != wire.Both && format != wire.OpenMetrics && format != wire.Prometheus {
 		return nil, fmt.Errorf("unknown format %q", format)
 	}
 	var out bytes.Buffer
@@ -26,9 +26,9 @@ func Encode(families []metrics.Family, format metrics.Format) ([]byte, error) {
 		family, err := convert(f)
 		switch {
 		case err != nil:
-		case format == metrics.Prometheus:
+		case format == wire.Prometheus:
 			_, err = expfmt.MetricFamilyToText(&out, family)
-		case format == metrics.Both && f.Type == metrics.Counter:
+		case format == wire.Both && f.Type == wire.Counter:
 			err = writeUndeclared(&out, family)
 		default:
 			_, err = expfmt.MetricFamilyToOpenMetrics(&out, family)
@@ -37,7 +37,7 @@ func Encode(families []metrics.Family, format metrics.Format) ([]byte, error) {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)
 		}
 	}
-	if format == metrics.Prometheus {
+	if format == wire.Prometheus {
 		return out.Bytes(), nil
 	}
 	_, err := expfmt.FinalizeOpenMetrics(&out)
@@ -61,14 +61,14 @@ func writeUndeclared(out *bytes.Buffer, family *dto.MetricFamily) error {
 	return err
 }
 
-func convert(f metrics.Family) (*dto.MetricFamily, error) {
+func convert(f wire.Family) (*dto.MetricFamily, error) {
 	typ, known := types[f.Type]
 	if !known {
 		return nil, fmt.Errorf("unknown type %q", f.Type)
 	}
 	family := &dto.MetricFamily{Name: &f.Name, Help: &f.Help, Type: &typ}
 	for _, s := range f.Samples {
-		if len(s.Labels) != len(f.Labels) || f.Type == metrics.Histogram && len(s.Counts) != len(s.Bounds)+1 {
+		if len(s.Labels) != len(f.Labels) || f.Type == wire.Histogram && len(s.Counts) != len(s.Bounds)+1 {
 			return nil, fmt.Errorf("the sample %q does not fit", s.Labels)
 		}
 		m, value := &dto.Metric{}, new(float64(s.Value))
@@ -76,11 +76,11 @@ func convert(f metrics.Family) (*dto.MetricFamily, error) {
 			m.Label = append(m.Label, &dto.LabelPair{Name: &f.Labels[i], Value: &s.Labels[i]})
 		}
 		switch f.Type {
-		case metrics.Gauge:
+		case wire.Gauge:
 			m.Gauge = &dto.Gauge{Value: value}
-		case metrics.Counter:
+		case wire.Counter:
 			m.Counter = &dto.Counter{Value: value}
-		case metrics.Histogram:
+		case wire.Histogram:
 			m.Histogram = histogram(s)
 		}
 		family.Metric = append(family.Metric, m)
@@ -88,7 +88,7 @@ func convert(f metrics.Family) (*dto.MetricFamily, error) {
 	return family, nil
 }
 
-func histogram(s metrics.Sample) *dto.Histogram {
+func histogram(s wire.Sample) *dto.Histogram {
 	h, total := &dto.Histogram{SampleSum: new(float64(s.Value))}, uint64(0)
 	for i, count := range s.Counts {
 		total += count
@@ -103,7 +103,7 @@ func histogram(s metrics.Sample) *dto.Histogram {
 // The arguments of [Encode], for callers outside of hactl.
 type (
 	// Family is a metric with its samples.
-	Family = metrics.Family
+	Family = wire.Family
 	// Format is a text format.
-	Format = metrics.Format
+	Format = wire.Format
 )

@@ -9,7 +9,7 @@ import (
 	"os"
 
 	"pveha/hactl/exposition"
-	"pveha/hactl/internal/metrics"
+	"pveha/hactl/internal/metrics/wire"
 	"pveha/internal/version"
 )
 
@@ -27,11 +27,11 @@ func run(args []string) error {
 	if len(args) != 1 || len(args[0]) == 0 || args[0][0] == '-' {
 		return errors.New("this program is a part of 'ha-manager metrics': run that")
 	}
-	var families []metrics.Family
+	var families []wire.Family
 	if err := json.NewDecoder(os.Stdin).Decode(&families); err != nil {
 		return fmt.Errorf("standard input: %w", err)
 	}
-	text, err := exposition.Encode(families, metrics.Format(args[0]))
+	text, err := exposition.Encode(families, wire.Format(args[0]))
 	if err == nil {
 		_, err = os.Stdout.Write(text)
 	}

@@ -1,4 +1,5 @@
-package metrics
+// Package wire has the metrics as ha-manager passes them to their encoder, which therefore does not link the checks.
+package wire
 
 import "strconv"
 
