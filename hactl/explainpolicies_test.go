@@ -67,7 +67,7 @@ func TestDoctorNamesAShutdownOfTheCluster(t *testing.T) {
 			s.status.Proofs.Cluster.Phase = ha.ClusterOff
 		}
 		out := s.call(1, "doctor --json")
-		require.Contains(t, out, "'ha-manager cluster start' brings them back")
+		require.Contains(t, out, "are to run again, run 'ha-manager cluster start'")
 		require.NotRegexp(t, "fence confirm|arm-ha", out)
 	}
 }

@@ -94,3 +94,14 @@ func TestStatusShowsRecentFailover(t *testing.T) {
 	s.status.Fenced["node3"].Times[0] -= 3600
 	require.Nil(t, failover())
 }
+
+func TestNoSpareVoteIsNeededAfterAShutdown(t *testing.T) {
+	s := protectedSite(t)
+	s.offline = "node3"
+	out, _ := s.run("doctor")
+	require.Contains(t, out, "quorum-margin")
+
+	s.status.Proofs.Cluster = &ha.Cluster{Phase: ha.ClusterOff}
+	out, _ = s.run("doctor")
+	require.NotContains(t, out, "quorum-margin")
+}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"pveha/hactl/snapshot"
+	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/store"
 )
@@ -93,6 +94,9 @@ func (f *Facts) vital() (nodes []string) {
 }
 
 func quorumMargin(x *exam) {
+	if outage := x.Manager.Cluster(); outage != nil && outage.Phase == ha.ClusterOff { // the nodes are meant to be switched off
+		return
+	}
 	hostedQDevice(x)
 	nodes := x.vital()
 	switch votes, needed := x.votes(""); {

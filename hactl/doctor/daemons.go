@@ -165,7 +165,7 @@ func clocksAhead(x *exam) {
 func disarmed(x *exam) {
 	if x.Manager.Cluster().GoingDown() {
 		x.say("{'ha-manager cluster shutdown'} was run: the {guests} are stopped, and none is recovered").
-			advise(remedy.New("%s brings them back", remedy.ClusterStart()))
+			advise(remedy.New("When the {guests} are to run again, {run} %s", remedy.ClusterStart()))
 	} else if d := x.Manager.Disarm; d != nil {
 		x.say("HA is %s (resource mode %s): no node is fenced, and no {guest} recovered", d.State, d.Mode)
 	}
