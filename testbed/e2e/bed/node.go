@@ -301,6 +301,7 @@ func (n *Node) PowerCut() {
 	if m == nil {
 		return
 	}
+	n.board.disarm(true) // a watchdog without power cannot fire
 	leader := m.leader.Load()
 	if leader != 0 {
 		_ = unix.Kill(int(leader), unix.SIGKILL) // it may have died by itself
