@@ -101,7 +101,7 @@ func New(env Env, cfg Config) *CRM {
 		cfg.NewUID = randomUID
 	}
 	c := &CRM{env: env, cfg: cfg, state: ha.CRMStartup, seen: nodestate.LastSeen{}, returned: map[string]bool{}, repeats: repeatFilter{}}
-	c.lock, c.monitor = c.newLease(), newMonitor(env)
+	c.lock, c.monitor = c.newLease(), newMonitor(env, cfg.Record)
 	c.takeover = &takeover{env: env, monitor: c.monitor, record: cfg.Record, observe: func() { c.observeNodes() }}
 	c.takeover.lrms.env = env
 	if w, waits := env.(Waiter); waits {

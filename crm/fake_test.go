@@ -408,5 +408,5 @@ func (f *fake) master(t testing.TB) *Manager {
 
 // newMaster returns a manager whose lock can always be refreshed.
 func newMaster(env Env, cfg Config) (*Manager, error) {
-	return newManager(env, cfg, lease.New(env, lease.Config{Refresh: func() bool { return true }}), newMonitor(env), nil)
+	return newManager(env, cfg, lease.New(env, lease.Config{Refresh: func() bool { return true }}), newMonitor(env, nil), nil)
 }

@@ -19,20 +19,15 @@ type monitor struct {
 	devices *fence.Controller
 }
 
-func newMonitor(env Env) *monitor {
+func newMonitor(env Env, record history.Sink) *monitor {
 	store, _ := env.(fence.StateStore) // the simulator has none
 	guard := fence.NewGuard(env, store, func(s fencestate.Suspension) {
 		env.Log(s.LogEntry())
+		RecordSuspension(record, env.NodeName(), s)
 		env.Announce(SuspensionNotice(env.NodeName(), s))
 	})
 	detector := fence.NewDetector(env.NodeName(), env.Monotonic(), env.Log)
 	return &monitor{Detector: detector, env: env, guard: guard, devices: fence.NewController(env, guard)}
-}
-
-// SuspensionNotice returns the notification with which a node reports a suspended fence device. It has the type of
-// Proxmox's own notifications about fencing, so that it reaches the same people.
-func SuspensionNotice(from string, s fencestate.Suspension) Notice {
-	return Notice{Master: from, Type: "fencing", Subject: s.Subject(), Text: s.Text()}
 }
 
 // readConfig reads the fencing configuration. After an error the file system is away, which the round logs.

@@ -23,6 +23,7 @@ func (c *CRM) monitorDevices(ctx context.Context) {
 		},
 		Notify: func(s fencestate.Suspension) {
 			c.Log(s.LogEntry())
+			crm.RecordSuspension(c.Record, c.NodeName(), s)
 			c.announce(ctx, crm.SuspensionNotice(c.NodeName(), s))
 		},
 	}

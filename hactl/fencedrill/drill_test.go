@@ -17,6 +17,7 @@ import (
 	"pveha/crm/fencestate"
 	"pveha/hactl/drain"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 )
 
 // machine is a server. As on real corosync, the cluster notices its loss late, and a shutdown leaves the cluster before
@@ -32,7 +33,7 @@ type rack struct {
 	mu       sync.Mutex
 	now      time.Time
 	machines map[string]*machine
-	file     []byte
+	files    map[string][]byte
 	offs     []string // the machines that a device has switched off
 	silent   string   // the machine whose devices do not answer
 	onSleep  func()
@@ -57,12 +58,14 @@ func newRack(t *testing.T, config string) *rack {
 	devices, err := hacfg.ParseFenceStrictly("", []byte(config))
 	require.NoError(t, err)
 	r := &rack{now: time.Unix(1_800_000_000, 0), machines: map[string]*machine{"n1": {}, "n2": {}, "n3": {}, "outsider": {}}, onSleep: func() {}}
+	r.files = map[string][]byte{}
 	r.env = &Env{
 		Machine: Machine{Files: r, Agents: r, Nodes: r}, Local: "n1", Clock: r, Config: fence.Config{Devices: devices},
 		Members: func(context.Context) (map[string]bool, error) {
 			return map[string]bool{"n1": r.isOnline("n1"), "n2": r.isOnline("n2"), "n3": r.isOnline("n3")}, nil
 		},
 		Objections: func(context.Context, string) ([]string, error) { return nil, nil },
+		Record:     func(string, ha.FenceRecord) {},
 		Say:        func(text string) { t.Log(text) },
 	}
 	return r
@@ -84,14 +87,16 @@ func (r *rack) Sleep(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
-func (r *rack) Read(context.Context, string) ([]byte, error) { return r.file, nil }
+func (r *rack) Read(_ context.Context, name string) ([]byte, error) { return r.files[name], nil }
 
-func (r *rack) Write(_ context.Context, _ string, data []byte) error {
-	r.file = data
+func (r *rack) Write(_ context.Context, name string, data []byte) error {
+	r.files[name] = data
 	return nil
 }
 
-func (r *rack) state() *fencestate.State { return new(fencestate.Parse("", r.file)) }
+func (r *rack) state() *fencestate.State {
+	return new(fencestate.Parse("", r.files[store.FenceStateFile]))
+}
 
 func (r *rack) Boot(_ context.Context, node string) (drain.Boot, error) {
 	if !r.isOnline(node) {

@@ -6,6 +6,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/fencecheck"
 	"pveha/hactl/drain"
+	"pveha/internal/ha"
 )
 
 // Env is the cluster as a drill sees it.
@@ -21,6 +22,8 @@ type Env struct {
 	Objections func(ctx context.Context, node string) ([]string, error)
 	// Say prints a step.
 	Say func(text string)
+	// Record adds the use of a device to the history, which then explains the boot of the node.
+	Record func(node string, step ha.FenceRecord)
 }
 
 // Machine is the part of [Env] that the other commands of ha-manager do not need.

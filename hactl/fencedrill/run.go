@@ -108,7 +108,21 @@ func (d *drill) finish(ctx context.Context, result error) error {
 			s.Prove(d.Node, c.level, d.now())
 		}
 	})
-	return errors.Join(result, err)
+	if result != nil || err != nil {
+		return errors.Join(result, err)
+	}
+	return d.recordAsWorking(ctx)
+}
+
+// recordAsWorking lets a drill that has passed count as a check from this node.
+func (d *drill) recordAsWorking(ctx context.Context) error {
+	var answers []fencecheck.Answered
+	for _, c := range d.own {
+		for _, q := range fencecheck.Queries(c.node, c.level) {
+			answers = append(answers, fencecheck.Answered{Query: q})
+		}
+	}
+	return fencecheck.Record(ctx, d.Files, d.Local, d.now(), answers...)
 }
 
 func (d *drill) now() ha.Epoch { return ha.Epoch(d.Clock.Now().Unix()) }

@@ -9,6 +9,7 @@ import (
 
 	"pveha/crm/fence"
 	"pveha/crm/fencestate"
+	"pveha/internal/ha"
 )
 
 // drillUnfinished is the reason for which a device is suspended while a drill uses it.
@@ -27,6 +28,7 @@ func (d *drill) bySwitchingOff(ctx context.Context) error {
 	}
 	d.say("switching off with %s", c)
 	d.mayBeOff = true
+	d.record(c, ha.FenceSwitchingOff)
 	offErr := d.order(ctx, c, fence.Off)
 	left, vanished := d.watchMembers(ctx)
 	d.ask(ctx, d.own)
@@ -50,12 +52,17 @@ func (d *drill) bySwitchingOff(ctx context.Context) error {
 	if reason != "" {
 		return errors.Join(d.suspend(ctx, reason, d.own, vanished...), onErr)
 	}
+	d.record(c, ha.FenceOff)
 	d.say("%s went down, and no other node did", d.Node)
 	liftErr := d.change(ctx, func(s *fencestate.State) { s.Lift(pending.Device, pending.Node) })
 	if err := errors.Join(onErr, liftErr); err != nil {
 		return err
 	}
 	return d.awaitReturn(ctx)
+}
+
+func (d *drill) record(c connection, step ha.FenceStep) {
+	d.Record(c.node, ha.FenceRecord{By: d.Local, Device: c.level.Device, Step: step, Time: d.now()})
 }
 
 // watchMembers reports whether the node has gone down, and which others have. It waits for as long as the cluster may

@@ -25,6 +25,7 @@ const (
 	FenceOnAgain     FenceStep = "switched on again"
 	FenceFailed      FenceStep = "failed"
 	FenceInterrupted FenceStep = "interrupted"
+	FenceSuspended   FenceStep = "suspended" // only in the history
 )
 
 // UnderWay reports whether a fence agent runs in this step.

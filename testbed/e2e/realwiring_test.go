@@ -66,7 +66,7 @@ func (c *wired) powerOffs() map[string]int {
 // report returns the output of ha-manager in one line, whatever its exit status is.
 func (c *wired) report(node, line string) string {
 	out, err := c.manager(node, line)
-	c.t.Logf("%s: ha-manager %s: %v\n%s", node, line, err, out)
+	c.t.Logf("%s: ha-manager %s\n%s", node, line, out)
 	return strings.Join(strings.Fields(fmt.Sprint(out, err)), " ")
 }
 
@@ -103,6 +103,7 @@ func TestRealSwappedBMCs(t *testing.T) {
 			require.Equal(t, map[string]int{victim: 1}, c.powerOffs())
 			c.spared(cut, lost, victim)
 			c.requireSuspended(master)
+			require.Contains(t, c.report(master, "history "+victim), "was told to power off "+lost)
 			c.requireNotifiedOfWiring()
 		})
 	}
@@ -116,8 +117,10 @@ func TestRealSwappedBMCs(t *testing.T) {
 		require.NoError(t, c.Cut(lost))
 		require.NoError(t, c.Node(third).WaitOff(lab.Patience()), "it has no quorum")
 		c.requireNotifiedOfWiring()
-		require.NoError(t, c.Boot(master))
+		booted := make(chan error, 1) // a boot waits for the quorum
+		go func() { booted <- c.Boot(master) }()
 		require.NoError(t, c.Boot(third))
+		require.NoError(t, <-booted)
 		c.restarted(guests, lost, cut)
 		c.settle()
 		require.Equal(t, map[string]int{master: 1}, c.powerOffs())
@@ -150,6 +153,7 @@ func TestRealFenceDrill(t *testing.T) {
 	c.succeeds("n1", "fence drill n2 --yes --device ipmi --switch-off")
 	require.Equal(t, map[string]int{"n2": 1}, c.powerOffs())
 	c.succeeds("n1", "node return n2")
+	require.Contains(t, c.report("n1", "history n2"), "switched off by its fence device")
 	c.requireRestored()
 	c.spared(began, "n2")
 

@@ -14,6 +14,7 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
+	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/inert"
 	"pveha/internal/remedy"
@@ -90,6 +91,11 @@ func drillEnv(ctx context.Context, e *cli.Edit) (*fencedrill.Env, error) {
 		Machine: *e.Drill, Local: e.Host.Node(), Clock: e.Clock, Config: config, Members: e.Members,
 		Objections: func(ctx context.Context, node string) ([]string, error) { return drillObjections(ctx, e, node) },
 		Say:        func(text string) { fmt.Fprintln(e.Stdio.Out, inert.Line(text)) },
+		Record: func(node string, step ha.FenceRecord) {
+			if e.Record != nil {
+				e.Record(history.Event{Kind: history.KindDevice, Node: node, Device: &step}, e.User())
+			}
+		},
 	}, nil
 }
 
