@@ -15,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/hactl/doctor"
+	"pveha/internal/ha"
 	"pveha/internal/platform"
 )
 
@@ -50,6 +52,12 @@ func TestAdviceNamesCommandsOfTheNode(t *testing.T) {
 	quoted := regexp.MustCompile(`'(ha-manager|pve-ha-switch|pve-ha-observer) ([a-z-]+)[^'\n]*'( \(on a node with pve-ha-go\))?`)
 	commands := map[string][]string{"ha-manager": perlCommands, "pve-ha-observer": append([]string{"report"}, Borrowed...)}
 	count := 0
+	check := func(source, text string) {
+		for _, m := range quoted.FindAllStringSubmatch(text, -1) {
+			assert.True(t, slices.Contains(commands[m[1]], m[2]) || m[3] != "", "%s: %s", source, m[0])
+			count++
+		}
+	}
 	for _, name := range adviceSources(t) {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
 		require.NoError(t, err)
@@ -58,11 +66,15 @@ func TestAdviceNamesCommandsOfTheNode(t *testing.T) {
 			if !isLiteral {
 				continue
 			}
-			for _, m := range quoted.FindAllStringSubmatch(platform.Text(literal.Value), -1) {
-				assert.True(t, slices.Contains(commands[m[1]], m[2]) || m[3] != "", "%s: %s", name, m[0])
-				count++
-			}
+			check(name, platform.Text(literal.Value))
 		}
+	}
+	// Typed commands get their quotes only when they are rendered.
+	for _, c := range doctor.Checks {
+		check(c.Name, c.Advice.String())
+	}
+	for _, kind := range ha.WaitKinds {
+		check(string(kind), kind.UntilAdminActs("n1").Remedy("n2").String())
 	}
 	require.Greater(t, count, 30)
 }
