@@ -155,6 +155,10 @@ func (c *bmcCluster) addDevice(b *browser) {
 	b.await(notice("critical", "BMC address of node2: 'node2' has the same BMC or outlet as 'node1'"))
 	b.await(field("ip-of-node2") + `.filter(e => e.matches('.x-form-invalid-field'))`)
 
+	b.fill(field("ip-of-node2"), "10.99.0.300")
+	b.click(submitButton)
+	b.await(notice("critical", "BMC address of node2: ").containing("from 0 to 255"))
+
 	b.fill(field("ip-of-node2"), c.bmcs["node2"].Address)
 	b.fill(field("password-of-node2"), c.secret+"wrong")
 	b.fill(field("ip-of-node3"), c.silent.Address)
@@ -380,7 +384,9 @@ func (c *bmcCluster) addPowerSwitch(b *browser) {
 }
 
 func (c *bmcCluster) showMarkupAsText(b *browser) {
-	c.run(webNode, "ha-manager", "fence", "device", "set", "ipmi", "username="+injected)
+	// The command would refuse so long a user name.
+	edited := strings.Replace(c.file(store.FenceFile), "username="+bed.BMCUser, "username='"+injected+"'", 1)
+	require.NoError(c.t, c.Node(webNode).Files().Write(store.FenceFile, []byte(edited)))
 	b.openFencingTab("Status")
 	b.openFencingTab("Devices")
 	b.requireInert(rows("devices"))

@@ -129,8 +129,7 @@ func (c *cluster) testPanelsWithoutASpareVote(t *testing.T) {
 	b.screenshot("guest-no-spare-vote")
 
 	b.selectDatacenter()
-	b.open("hago-health")
-	b.click(tab("If a node fails"))
+	b.openHealthTab("If a node fails")
 	b.await(rows("losses", "node3", "Loss of quorum"))
 	b.open("ha-fencing")
 	b.await(notedRows("nodes", "node3", "No recovery", "If the node went down", verdict))

@@ -61,8 +61,8 @@ func (c *cluster) testMarkupInAnswers(t *testing.T) {
 	b.requireInert(dialog)
 	b.click(cancelButton)
 
-	b.open("hago-health")
-	b.click(tab("If a node fails"))
+	b.openHealthTab("If a node fails")
+	b.requireInert(component("hagoProtection"))
 	b.requireInert(rows("losses"))
 	b.doubleClick(rows("losses"))
 	b.requireInert(css(".x-window .hago-notice"))

@@ -4,6 +4,15 @@ package e2e
 
 import "pveha/internal/ha"
 
+// openHealthTab waits for the answer and the status first, because both move the tabs down.
+func (b *browser) openHealthTab(title string) {
+	b.t.Helper()
+	b.open("hago-health")
+	b.waitFor(`Ext.ComponentQuery.query('hagoHealth')[0].status`)
+	b.awaitGone(component("hagoProtection").containing("Loading..."))
+	b.click(tab(title))
+}
+
 // awaitOnlyTheFailover waits until the banner has nothing left to say but that node2 was fenced.
 func (b *browser) awaitOnlyTheFailover() {
 	b.t.Helper()
