@@ -137,6 +137,7 @@ func TestEssentialPartCostsOnlyTheDaemon(t *testing.T) {
 	c := bootFaulty(t)
 	c.start(spread)
 	starts := c.starts()
+	c.awaitOutput("n1", "HA OK", "ha-manager", "status", "--check")
 	c.inject("store.panic", names...)
 	for _, node := range names {
 		c.awaitOutput(node, `"reduced":true`, "cat", "/run/pve-ha-lrm.defects")
@@ -146,6 +147,8 @@ func TestEssentialPartCostsOnlyTheDaemon(t *testing.T) {
 		c.awaitOutput(node, "has crashed and was started again: panic: injected fault in store", "cat", "/run/notified")
 		c.awaitOutput(node, "supervise.injectFault", "sh", "-c", "cat /var/lib/pve-ha/crashes/pve-ha-lrm-*.trace")
 		c.awaitOutput(node, "pve-ha-lrm has failed repeatedly", "ha-manager", "doctor")
+		c.awaitOutput(node, "daemon-part: "+node, "ha-manager", "status", "--check")
+		c.awaitOutput(node, `"daemon-crashed"`, "ha-manager", "metrics", "--json")
 		c.awaitOutput(node, "runs without its optional parts", "ha-manager", "history")
 	}
 	c.awaitRefreshes()
