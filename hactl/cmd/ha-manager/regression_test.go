@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"os"
@@ -9,10 +10,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/daemon"
+	"pveha/internal/ha"
 )
 
 // BenchmarkAgainstRelease fails if a report takes over a quarter more CPU time than in the release whose sources are in
@@ -31,6 +34,8 @@ func BenchmarkAgainstRelease(b *testing.B) {
 	require.NoError(b, err, string(out))
 
 	for _, nodes := range []int{3, 32} {
+		require.NoError(b, os.RemoveAll(m.root))
+		m.fillBusy(b, here, 10000, nodes)
 		for _, c := range []struct {
 			call        string
 			exit, turns int
@@ -38,10 +43,9 @@ func BenchmarkAgainstRelease(b *testing.B) {
 			b.Run(fmt.Sprintf("%s/nodes=%d", c.call, nodes), func(b *testing.B) {
 				seconds := map[string][]float64{}
 				for b.Loop() {
-					for _, program := range []string{released, m.program} {
-						require.NoError(b, os.RemoveAll(m.root))
-						m.fillBusy(b, here, 10000, nodes) // a status is too old after 30 seconds
-						for range c.turns {
+					for range c.turns {
+						for _, program := range []string{released, m.program} {
+							m.renewTimes(b)
 							seconds[program] = append(seconds[program], cpuSeconds(b, program, c.call, c.exit))
 						}
 					}
@@ -53,6 +57,23 @@ func BenchmarkAgainstRelease(b *testing.B) {
 				require.LessOrEqual(b, now/before, 1.25, "%.2f s instead of %.2f s", now, before)
 			})
 		}
+	}
+}
+
+// renewTimes dates the statuses and the usage data of [machine.fillBusy] now, because they are too old after 30 seconds.
+func (m machine) renewTimes(b *testing.B) {
+	manager := filepath.Join(m.root, "ha/manager_status")
+	data, err := os.ReadFile(manager)
+	require.NoError(b, err)
+	status, err := ha.ParseManagerStatus(manager, data)
+	require.NoError(b, err)
+	lrms, err := filepath.Glob(filepath.Join(m.root, "nodes/*/lrm_status"))
+	require.NoError(b, err)
+	then, now := fmt.Append(nil, int64(status.Timestamp)), fmt.Append(nil, time.Now().Unix())
+	for _, file := range append(lrms, manager, filepath.Join(m.root, ".rrd")) {
+		data, err := os.ReadFile(file)
+		require.NoError(b, err)
+		require.NoError(b, os.WriteFile(file, bytes.ReplaceAll(data, then, now), 0o640))
 	}
 }
 

@@ -3,6 +3,8 @@ package metrics
 import "pveha/hactl/internal/metrics/wire"
 
 // The types that this package shares with the encoder.
+//
+//nolint:revive // package wire documents them
 type (
 	Format = wire.Format
 	Type   = wire.Type
