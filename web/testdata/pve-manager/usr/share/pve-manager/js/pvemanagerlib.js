@@ -63,14 +63,17 @@ Ext.define('Proxmox.window.TaskViewer', {
     },
 
     async follow(url) {
-        const read = async (part) => (await (await fetch(`${url}/${part}`)).json()).data;
+        const read = async (part) => {
+            const response = await fetch(`${url}/${part}`);
+            return response.ok ? (await response.json()).data : undefined; // pvedaemon may be restarting
+        };
         const task = await read('status');
         const log = await read('log');
         if (this.destroyed) {
             return;
         }
-        this.setHtml(log.map((line) => Ext.htmlEncode(line.t)).join('<br>'));
-        if (task.status === 'stopped') {
+        this.setHtml(log?.map((line) => Ext.htmlEncode(line.t)).join('<br>'));
+        if (log && task?.status === 'stopped') {
             this.taskDone(task.exitstatus === 'OK');
         } else {
             setTimeout(() => this.follow(url), 1000);
