@@ -171,8 +171,8 @@ func (c *bmcCluster) addDevice(b *browser) {
 	b.screenshot("fence-device-test-failed")
 
 	b.fill(field("password-of-node2"), "")
+	b.awaitGone(css(".hago-notice.hago-good")) // the result is for other settings, and the fields move up when it goes
 	b.fill(field("ip-of-node3"), c.bmcs["node3"].Address)
-	require.False(c.t, b.visible(css(".hago-notice.hago-good")), "the result for other settings")
 	b.click(button("Test"))
 	b.await(notice("good", "node1, node2, node3: The power is on."))
 	require.Empty(c.t, c.file(store.FenceFile), "a test saves nothing")

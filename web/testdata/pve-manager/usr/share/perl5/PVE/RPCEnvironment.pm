@@ -95,6 +95,7 @@ sub fork_worker {
         print "$_\n" for task_log($upid);
     } else {
         push @{ $self->{tasks} }, $pid;
+        reap_tasks(); # A short task may have ended before it was on the list.
     }
     return wantarray ? ($upid, $status) : $upid;
 }
