@@ -108,7 +108,8 @@ func TestPredictedLossesHappen(t *testing.T) {
 			quorate = slices.ContainsFunc(a.Nodes, func(n *cluster.Node) bool { return !slices.Contains(lost, n.Name) && n.Emu.Quorate() })
 		})
 		result := a.run()
-		if moves { // nobody can know whether that migration ends before the loss
+		isRestarting := slices.Contains(slices.Collect(maps.Values(before)), "") // the last step of an offline migration
+		if moves || isRestarting { // nobody can know whether that migration ends before the loss
 			continue
 		}
 
