@@ -19,6 +19,8 @@ const (
 	patience = 30
 	// agentTime is what a fence agent typically takes.
 	agentTime = 5
+	// detectionTime is the least that corosync needs, with its defaults, to report the loss of a node.
+	detectionTime = 6
 )
 
 const inAMoment = " in a moment"
@@ -56,7 +58,8 @@ func (c *cluster) failedAt(node string) ha.Epoch {
 	case c.hasMissedLoss(node):
 		return c.StoreStarted + halfRound
 	case node != c.Manager.MasterNode && c.Stack(node) == snapshot.GoStack:
-		return c.lastSeen(node) + halfPause
+		latestPossible := max(c.lastSeen(node), c.Epoch()-detectionTime)
+		return min(c.lastSeen(node)+halfPause, latestPossible)
 	}
 	return c.lastSeen(node) + halfRound
 }
@@ -126,6 +129,7 @@ func (c *cluster) fencing(node string) schedule {
 	plan := schedule{method: e.Method, at: c.withoutDevice(node, e, published), began: published.Since}
 	if !c.Manager.TracksProtection() && !c.isMasterLost() {
 		plan.began = c.failedAt(node) + ha.LockLifetime + fence.LongDelay // it may have taken over that late
+		plan.at += halfRound                                              // a Perl master tries the lock only once in a round
 	}
 	switch byDevice := c.failedAt(node) + e.Seconds + agentTime; {
 	case e.Method == fence.ByBoth:
