@@ -63,7 +63,8 @@ func (e *Env) feasiblePlan(ctx context.Context, r Request) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return plan, plan.Err()
+	blocked := plan.Err()
+	return plan, blocked
 }
 
 // Err returns the blockers as an error, or nil.

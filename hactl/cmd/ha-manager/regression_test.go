@@ -62,12 +62,12 @@ func BenchmarkAgainstRelease(b *testing.B) {
 
 // renewTimes dates the statuses and the usage data of [machine.fillBusy] now, because they are too old after 30 seconds.
 func (m machine) renewTimes(b *testing.B) {
-	manager := filepath.Join(m.root, "ha/manager_status")
+	manager := filepath.Join(m.root, "ha", "manager_status")
 	data, err := os.ReadFile(manager)
 	require.NoError(b, err)
 	status, err := ha.ParseManagerStatus(manager, data)
 	require.NoError(b, err)
-	lrms, err := filepath.Glob(filepath.Join(m.root, "nodes/*/lrm_status"))
+	lrms, err := filepath.Glob(filepath.Join(m.root, "nodes", "*", "lrm_status"))
 	require.NoError(b, err)
 	then, now := fmt.Append(nil, int64(status.Timestamp)), fmt.Append(nil, time.Now().Unix())
 	for _, file := range append(lrms, manager, filepath.Join(m.root, ".rrd")) {

@@ -212,7 +212,7 @@ func (e *ExplainReport) addAlarms(s *snapshot.Snapshot) {
 	switch d := s.Alarms.Delays[e.SID]; {
 	case !d.Holds() || d.Node != e.Node:
 	case d.IfDown:
-		advice = remedy.New("if its {guest} is down, it waits %s (%s). %s", remedy.Text(d.Wait.String()), remedy.Text(d.Outlook(s.Now)), d.Remedy(d.Node))
+		advice = remedy.New("if its {guest} is down, it waits %s (%s). %s", remedy.Text(d.String()), remedy.Text(d.Outlook(s.Now)), d.Remedy(d.Node))
 	default:
 		e.Down = s.Service(e.SID).DownReport()
 		e.Delay, e.outlook = d.Report(), d.Outlook(s.Now)
