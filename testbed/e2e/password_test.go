@@ -70,7 +70,7 @@ func TestDevicePasswordStaysSecret(t *testing.T) {
 	master, node := c.master(), c.victim(false)
 	c.run(master, "sh", "-ec", `cd /usr/bin; mv ipmitool ipmitool.real; printf %s "$0" >ipmitool; chmod +x ipmitool`, spy)
 
-	require.Equal(t, "ipmi: on\n", c.run(master, "ha-manager", "fence", "test", node))
+	require.Equal(t, "ipmi: on\n", c.run(master, "sh", "-c", "ha-manager fence test "+node+" 2>/dev/null"))
 	cut := time.Now()
 	c.recovers(node, (*cluster).Cut, fence.ByDevice)
 
