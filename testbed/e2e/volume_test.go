@@ -53,6 +53,7 @@ func newVolume(t *testing.T) *volume {
 // start runs a script in a mount namespace of its own, and returns the ID of its process, which stays.
 func (v *volume) start(script string) string {
 	cmd := exec.CommandContext(v.t.Context(), "unshare", "--mount", "sh", "-ec", script+"; echo; exec sleep 600")
+	cmd.Stderr = os.Stderr
 	said, err := cmd.StdoutPipe()
 	require.NoError(v.t, err)
 	require.NoError(v.t, cmd.Start())
