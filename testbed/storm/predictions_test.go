@@ -109,8 +109,8 @@ func TestPredictedLossesHappen(t *testing.T) {
 		})
 		result := a.run()
 		isRestarting := slices.Contains(slices.Collect(maps.Values(before)), "") // the last step of an offline migration
-		if moves || isRestarting { // nobody can know whether that migration ends before the loss
-			continue
+		if moves || isRestarting {
+			continue // nobody can know whether that migration ends before the loss
 		}
 
 		r := answer.report(t)
