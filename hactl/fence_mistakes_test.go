@@ -15,6 +15,8 @@ func TestEvidentMistakesInADeviceAreRefused(t *testing.T) {
 	for call, want := range map[string]string{
 		"set ipmi node=node1 ip=192.0.2.300":                "ip-of-node1: must have four numbers",
 		"set ipmi node=node1 ip=192.0.2.1":                  "ip-of-node1: is the address of node 'node1' itself",
+		"set ipmi node=node1 ip=192.0.2.1O1":                "ip-of-node1: must have four numbers",
+		"set ipmi node=node1 ip=bmc1 node=node1 ip=bmc2":    "ip-of-node1: is given twice",
 		"set ipmi ipport=99999":                             "ipport: must be a port",
 		"set ipmi power_wait=2.5":                           "power_wait: must be a number of seconds, without a fraction",
 		"add pdu fence_test ip=https://pdu/":                "ip: must be only a host name",

@@ -11,7 +11,7 @@ import (
 
 var (
 	hostName      = regexp.MustCompile(`^\w[\w-]*(\.\w[\w-]*)*\.?$`)
-	digitsAndDots = regexp.MustCompile(`^[0-9.]+$`)
+	meantAsIPv4   = regexp.MustCompile(`^([0-9.]+|(\d+\.){3}\d\w*|.*\.\d+)$`) // no top-level domain begins with a digit
 	snmpTransport = regexp.MustCompile(`(?i)^(udp|tcp)6?:`)
 )
 
@@ -43,7 +43,7 @@ func verifyHost(host string) error {
 		return errors.New("must be the address of a single machine")
 	case isAddress:
 		return nil
-	case digitsAndDots.MatchString(host):
+	case meantAsIPv4.MatchString(host):
 		return errors.New("must have four numbers from 0 to 255, without leading zeros")
 	case !hostName.MatchString(host):
 		return errors.New("must be a host name or an IP address")

@@ -130,11 +130,20 @@ func (d *Draft) setArguments(name string, arguments []Argument) error {
 		return err
 	}
 	problems, node := Problems{}, ""
+	targets := map[string]string{} // the addresses and plugs in these arguments, by field
 	for _, argument := range arguments {
 		next, isNode := argument.Node()
 		if !isNode {
-			if key, err := d.set(line{p, node, meta}, argument); err != nil {
-				problems[Field(key, node)] = err.Error()
+			key, err := d.set(line{p, node, meta}, argument)
+			field := Field(key, node)
+			_, value, _ := strings.Cut(argument.Text, "=")
+			switch earlier := targets[field]; {
+			case err != nil:
+				problems[field] = err.Error()
+			case earlier != "" && earlier != value:
+				problems[field] = "is given twice, with different values: check the names of the nodes"
+			case key == "ip", key == "plug":
+				targets[field] = value
 			}
 			continue
 		}
