@@ -57,11 +57,25 @@ func unprovenDevices(x *exam) {
 	if platform.Current() != platform.Proxmox { // there is no drill
 		return
 	}
-	nodes := x.nodesWithConnection(func(c fencecheck.Connection) bool { return c.Proven == 0 })
+	nodes := x.nodesWithConnection(func(c fencecheck.Connection) bool { return c.Proven == 0 && x.canBeDrilled(c) })
 	if len(nodes) > 0 {
 		x.say("no drill has shown that the fence devices of %s are wired to the right machines", snapshot.SomeOf(nodes)).on(nodes...).
 			advise(remedy.New("Drain %s, then {run} %s on another node", remedy.Text(nodes[0]), remedy.FenceDrill(nodes[0])))
 	}
+}
+
+// canBeDrilled is false for a device that leaves the node running.
+func (x *exam) canBeDrilled(c fencecheck.Connection) bool {
+	device := x.fencing.Devices.Devices[c.Device]
+	if device == nil {
+		return false
+	}
+	for _, part := range device.Parts {
+		if meta, _ := x.describe(part.Agent); meta != nil && meta.LeavesRunning() {
+			return false
+		}
+	}
+	return true
 }
 
 func (x *exam) nodesWithConnection(matches func(fencecheck.Connection) bool) (nodes []string) {

@@ -181,6 +181,7 @@ func (p *Protection) chooseNext(findings []Finding) {
 		firstOf(problems, weakening...),
 		firstWith(problems, Warning),
 		firstWith(problems, Unknown),
+		firstOf(findings, "fence-unproven"), // only a note, but the answer relies on that wiring
 	)
 }
 

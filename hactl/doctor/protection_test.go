@@ -51,3 +51,11 @@ func TestAnswerStaysShortWithManyNodes(t *testing.T) {
 		"Nothing to do.",
 	}, facts.Report(nil).Protection.Details())
 }
+
+func TestUnprovenWiringIsTheNextStep(t *testing.T) {
+	w := healthy(t)
+	both(devices(""), both(addressChanged, devicesWork))(w)
+	require.Equal(t, "fence-unproven", w.report().Protection.Next.Check)
+	devicesProven(w)
+	require.Nil(t, w.report().Protection.Next)
+}
