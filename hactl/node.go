@@ -11,8 +11,10 @@ import (
 	"syscall"
 	"time"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/crm/fenceagent"
 	"pveha/crm/fencecheck"
+	"pveha/crm/fencestate"
 	"pveha/hactl/ceph"
 	"pveha/hactl/doctor"
 	"pveha/hactl/drain"
@@ -76,6 +78,9 @@ func NewEnv(cfg NodeConfig) cli.Env {
 		env.Drain = &drain.Machine{Files: cfg.FS, Nodes: nodes, StartDriver: nodes.StartDriver, Notify: l.notify}
 		env.Drill = &fencedrill.Machine{Files: cfg.FS, Agents: agents, Nodes: nodes}
 		env.Devices.QueryFrom = nodes.QueryDevices
+		env.Devices.Suspend = func(ctx context.Context, devices *hacfg.Fence, answers []fencecheck.Answered) ([]fencestate.Suspension, error) {
+			return fencecheck.SuspendContradicted(ctx, cfg.FS, devices, ha.Epoch(cfg.Clock.Now().Unix()), answers)
+		}
 	}
 	if cfg.HistoryDir != "" {
 		env.History = &historyquery.Machine{Node: cfg.Node, Dir: cfg.HistoryDir, Clock: cfg.Clock, Peers: l.peers, Fetch: cfg.Fetch}

@@ -189,7 +189,8 @@ func (g *Guard) beginPowerOff(device, node string) error {
 	}
 	members := g.members
 	record := fencestate.PowerOff{
-		Device: device, Node: node, By: g.env.NodeName(), Time: g.env.Now(), Members: members.online(), Membership: g.membership(),
+		Device: device, Node: node, By: g.env.NodeName(), Time: g.env.Now(), Due: g.env.Now() + g.patience(),
+		Members: members.online(), Membership: g.membership(),
 	}
 	p := g.find(record)
 	if p == nil {
@@ -221,6 +222,10 @@ func (g *Guard) endPowerOff(node string) {
 // blameTime is for how many seconds after a power-off the loss of a member is attributed to it. It covers the time
 // that the cluster needs to notice a loss.
 func (g *Guard) blameTime() ha.Epoch { return g.config.SafeDelay(len(g.members)) }
+
+// patience is how long the result of a power-off may be open. Its author needs the time for two agents, and then watches
+// the members. It gets twice the time for the latter.
+func (g *Guard) patience() ha.Epoch { return 2 * (g.config.Timeout + g.blameTime()) }
 
 // verifyOff returns nil if a device's report that a node is off can be trusted.
 func (g *Guard) verifyOff(device, node string) error {

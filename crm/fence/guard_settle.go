@@ -83,10 +83,8 @@ func (g *Guard) settleOwn(p *ownPowerOff) (done bool) {
 }
 
 func (g *Guard) settleForeign(f *foreignPowerOff, role Role) {
-	// Its author needs the time for two agents, and then watches the members. It gets twice that time for the latter.
-	patience := 2 * (g.config.Timeout + g.blameTime())
 	suspension := f.Harm(g.isOnline)
-	if suspension == nil && g.env.Monotonic()-f.seen >= patience {
+	if suspension == nil && g.env.Monotonic()-f.seen >= g.patience() {
 		suspension = f.Abandoned()
 	}
 	if suspension == nil || role == Standby {

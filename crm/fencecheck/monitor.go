@@ -127,7 +127,7 @@ func (m *Monitor) isDue(v *view, q Query, level hacfg.FenceLevel) bool {
 	switch {
 	case v.isPaused(q), v.suspension(level.Device, q.Node) != "":
 		return false
-	case !known, m.wouldConfirm(v, q.Node, level): // a test has found that, and has left the suspension to the monitor
+	case !known, v.results[m.Node].wouldConfirm(q.Node, level): // a test has found that, and has left the suspension to the monitor
 		return true
 	}
 	return last.age(v.now) >= interval
@@ -173,26 +173,16 @@ func (m *Monitor) logChange(last, reply Reply, device, node string) {
 	}
 }
 
-// wouldConfirm reports whether a master would take this node's last results for the proof that a node is off.
-func (m *Monitor) wouldConfirm(v *view, node string, level hacfg.FenceLevel) bool {
-	return !slices.ContainsFunc(Queries(node, level), func(q Query) bool {
-		r := v.results[m.Node][q.fingerprint()]
-		return !r.Off || r.Vague || r.Fabric
-	})
-}
-
 // suspendIfWrong suspends a device that would confirm the fencing of a running node, and so cause a split-brain.
 func (m *Monitor) suspendIfWrong(ctx context.Context, before *view, node string, level hacfg.FenceLevel) error {
 	v, err := m.read(ctx)
 	if err != nil {
 		return err
 	}
-	if v.members.Version != before.members.Version || !m.wouldConfirm(&v, node, level) {
+	if v.members.Version != before.members.Version || !v.results[m.Node].wouldConfirm(node, level) {
 		return nil
 	}
-	suspension := fencestate.Suspension{
-		Device: level.Device, Node: node, Time: v.now, Reason: fmt.Sprintf("it reported %s as off while that node was running", node),
-	}
+	suspension := offWhileRunning(level.Device, node, v.now)
 	if err := ChangeState(ctx, m.Cluster, func(s *fencestate.State) { s.Suspend(suspension) }); err != nil {
 		return err
 	}

@@ -229,3 +229,26 @@ func TestOffForARunningNode(t *testing.T) {
 		require.Equal(t, Unchecked, s.connection("n2").Condition)
 	})
 }
+
+func TestOffInATestSuspendsOnlyIfTheNodeIsOnline(t *testing.T) {
+	for _, isOnline := range []bool{false, true} {
+		s := newSite(t, "ip=%s")
+		s.online["n2"] = isOnline
+		answer := Answered{Queries("n2", s.config.Levels("n2")[0])[0], Reply{Off: true}}
+		_, err := SuspendContradicted(t.Context(), s, s.config.Devices, 1, []Answered{answer})
+		require.NoError(t, err)
+		s.pass(2 * time.Hour) // the wrong machine is on again
+		require.Equal(t, isOnline, s.connection("n3").Condition == Suspended)
+	}
+}
+
+// That is so after a master has hit itself and has booted again, until the next master records the suspension.
+func TestPowerOffWithoutAResultIsShownAsASuspension(t *testing.T) {
+	s := newSite(t, "ip=%s")
+	require.NoError(t, ChangeState(t.Context(), s, func(state *fencestate.State) {
+		state.Record(fencestate.PowerOff{Device: "d", Node: "n2", By: "n1", Members: []string{"n1"}, Due: ha.Epoch(s.now.Unix()) + 100})
+	}))
+	require.Equal(t, Unchecked, s.connection("n2").Condition)
+	s.now = s.now.Add(2 * time.Minute)
+	require.Equal(t, Suspended, s.connection("n2").Condition)
+}

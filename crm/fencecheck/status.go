@@ -74,6 +74,7 @@ func Read(ctx context.Context, files Reader, devices *hacfg.Fence, members map[s
 		return s, err
 	}
 	s.Suspensions = s.State.Standing(func(node string) bool { return members[node] })
+	s.Suspensions = append(s.Suspensions, s.State.Overdue(now)...)
 	s.Suspensions = slices.DeleteFunc(s.Suspensions, func(one fencestate.Suspension) bool { return devices.Devices[one.Device] == nil })
 	for _, from := range s.nodes {
 		if !members[from] {

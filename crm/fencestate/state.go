@@ -33,6 +33,7 @@ type PowerOff struct {
 	Node    string   `json:"node"`
 	By      string   `json:"by"`
 	Time    ha.Epoch `json:"time"`
+	Due     ha.Epoch `json:"due"`     // by then, By has withdrawn or replaced the record, unless it has failed
 	Members []string `json:"members"` // the nodes that were online, including By
 	// Membership identifies that membership on By, so that a restarted CRM can tell whether it has missed a change.
 	Membership string `json:"membership"`
@@ -51,6 +52,8 @@ type Suspension struct {
 	Reason string   `json:"reason"`
 	// Reached has the other nodes that this connection may lead to.
 	Reached []string `json:"reached,omitempty"`
+	// Disproven is the [Fingerprint] of the connection, if a drill has shown beyond doubt that it leads to another machine.
+	Disproven string `json:"disproven,omitempty"`
 }
 
 // Proof is a drill that a connection has passed.

@@ -36,6 +36,34 @@ func (s *State) Standing(isOnline func(node string) bool) []Suspension {
 	return standing
 }
 
+// Overdue returns the suspensions that the next master will record for power-offs without a result. They are for
+// reports only, because they depend on the clocks of two nodes.
+func (s *State) Overdue(now ha.Epoch) (overdue []Suspension) {
+	for _, p := range s.PowerOffs {
+		if now > p.Due {
+			overdue = append(overdue, *p.Abandoned())
+		}
+	}
+	return overdue
+}
+
+// StillMiswired returns a suspension of a device for a connection that is known to be wrong, and has neither been
+// changed nor proven since. It returns nil if there is none.
+func (s *State) StillMiswired(devices *hacfg.Fence, device string) *Suspension {
+	for _, suspension := range s.Suspensions {
+		if suspension.Device != device {
+			continue
+		}
+		for _, level := range devices.Levels(suspension.Node) {
+			isUnchanged := level.Device == device && suspension.Disproven == Fingerprint(suspension.Node, level.Commands...)
+			if isUnchanged && s.Proven(suspension.Node, level) == 0 {
+				return &suspension
+			}
+		}
+	}
+	return nil
+}
+
 // Covers reports whether the suspension rules out a node's connection to a device.
 //
 // That is so for all connections of its own device. But many files have one device for each BMC. If the suspect

@@ -178,6 +178,8 @@ func TestDrill(t *testing.T) {
 			}
 			require.Equal(t, test.offs, r.offs)
 			require.Equal(t, test.suspended, len(r.state().Suspensions) > 0)
+			state := r.state()
+			require.Equal(t, name == "swapped BMCs", state.StillMiswired(r.env.Config.Devices, "bmc") != nil)
 			require.Equal(t, test.staysOff, r.state().Drill.Node != "")
 			for name := range r.machines {
 				require.Equal(t, !test.staysOff || name != "n2", r.hasPower(name), name)

@@ -198,9 +198,15 @@ func (d *drill) awaitReturn(ctx context.Context) error {
 
 // suspend keeps every master from using the devices of some connections, and returns the reason as an error.
 func (d *drill) suspend(ctx context.Context, reason string, wrong []connection, reached ...string) error {
+	// A wrong "on" alone may be a shutdown that hangs. An outlet is corrected by moving a cable, which no file shows.
+	isCertain := d.method == Shutdown && len(reporting(off, wrong)) > 0
 	err := d.change(ctx, func(s *fencestate.State) {
 		for _, c := range wrong {
-			s.Suspend(fencestate.Suspension{Device: c.level.Device, Node: c.node, Time: d.now(), Reason: "in a drill, " + reason, Reached: reached})
+			suspension := fencestate.Suspension{Device: c.level.Device, Node: c.node, Time: d.now(), Reason: "in a drill, " + reason, Reached: reached}
+			if isCertain {
+				suspension.Disproven = fencestate.Fingerprint(c.node, c.level.Commands...)
+			}
+			s.Suspend(suspension)
 		}
 	})
 	return errors.Join(&WiringError{Reason: reason, Devices: deviceNames(wrong)}, err)

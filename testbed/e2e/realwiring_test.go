@@ -141,6 +141,7 @@ func TestRealFenceDrill(t *testing.T) {
 	require.Contains(t, c.report("n1", "fence drill n2 --yes"), "FAILED: device 'ipmi' of n3 reported 'off' when n2 was shut down")
 	require.True(t, c.Node("n2").On())
 	c.requireSuspended("n3")
+	require.Contains(t, c.report("n1", "fence device clear ipmi"), "still has the settings")
 
 	c.wireCorrectly()
 	c.succeeds("n1", "fence device clear ipmi")
@@ -182,4 +183,17 @@ func TestRealDevicesAreMonitored(t *testing.T) {
 	require.Contains(t, c.report("n1", "fence device test ipmi"), "not checked from n3")
 	require.Contains(t, c.report("n3", "doctor"), "warning fence-failing")
 	require.Empty(t, c.powerOffs())
+}
+
+func TestRealTestSuspendsASwappedDevice(t *testing.T) {
+	t.Parallel()
+	c := newWired(t, 3)
+	c.succeeds("n1", "node drain n3")
+	c.write(store.FenceOptionsFile, "power-on: 0\n")
+	c.Node("n3").PowerCut()
+	require.NotContains(t, c.report("n1", "fence test n3"), "is suspended", "n3 is still shown as online")
+	require.NotContains(t, c.report("n1", "fence status"), "suspended")
+	c.swap("n2", "n3")
+	require.Contains(t, c.report("n1", "fence test n2"), "Fence device 'ipmi' is suspended")
+	c.requireSuspended("n2")
 }

@@ -12,6 +12,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/history"
+	"pveha/internal/remedy"
 	"pveha/internal/store"
 )
 
@@ -36,6 +37,10 @@ func clearDevice(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	state, err := fencecheck.ReadState(ctx, e.Cluster)
 	if err != nil {
 		return err
+	}
+	if wrong := state.StillMiswired(config.Devices, device); wrong != nil {
+		advice := remedy.New("Correct that connection. If you have changed the BMC instead, prove that with %s", remedy.FenceDrill(wrong.Node))
+		return fmt.Errorf("device '%s' still has the settings for %s that lead to another machine: %s. %s", device, wrong.Node, wrong.Reason, advice)
 	}
 	switch {
 	case state.Clear(device):

@@ -59,6 +59,7 @@ type deviceTest struct {
 	online  map[string]bool
 	running map[string]bool // the nodes whose devices must say "on"
 	saved   *hacfg.Fence
+	inUse   bool // the fencing mode uses devices
 }
 
 func newDeviceTest(ctx context.Context, q *cli.Query, parts []testedPart, timeout ha.Epoch) (*deviceTest, error) {
@@ -72,6 +73,7 @@ func newDeviceTest(ctx context.Context, q *cli.Query, parts []testedPart, timeou
 	}
 	if config, err := readFenceConfig(ctx, q.Quietly()); err == nil {
 		t.saved = config.Devices
+		t.inUse = config.Mode.UsesDevices()
 	}
 	return t, nil
 }
@@ -163,6 +165,21 @@ func (t *deviceTest) note(ctx context.Context, from string, replies []*fencechec
 	}
 	if err := t.Devices.Record(ctx, from, answers); err != nil {
 		fmt.Fprintf(t.Stdio.Err, "warning: the results of %s are not recorded: %v\n", from, err)
+		return
+	}
+	if t.inUse && t.Devices.Suspend != nil {
+		t.suspendContradicted(ctx, answers)
+	}
+}
+
+func (t *deviceTest) suspendContradicted(ctx context.Context, answers []fencecheck.Answered) {
+	added, err := t.Devices.Suspend(ctx, t.saved, answers)
+	if err != nil {
+		fmt.Fprintf(t.Stdio.Err, "warning: cannot update the suspended devices: %v\n", err)
+		return
+	}
+	for _, suspension := range added {
+		fmt.Fprintln(t.Stdio.Err, inert.Line(suspension.Text()))
 	}
 }
 

@@ -138,9 +138,10 @@ func readFencing(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *met
 	if c.Mode.UsesDevices() {
 		reviewDevices(ctx, q, &c)
 	}
+	reliable := s.FenceDevices.Reliable(c)
 	for _, node := range s.ManagedNodes() {
 		if !s.LRMDamaged(node) {
-			n := fenceNodeReport(s, c, node)
+			n := fenceNodeReport(s, reliable, node)
 			r.Estimates = append(r.Estimates, metrics.FenceEstimate{Estimate: n.Estimate, SelfFenceTimeout: n.SelfFenceTimeout})
 		}
 	}
