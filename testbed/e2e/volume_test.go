@@ -65,7 +65,9 @@ func (v *volume) start(script string) string {
 
 // mount starts a process that has the volume mounted below /mnt.
 func (v *volume) mount(name string) string {
-	return v.start("mount -t tmpfs none /mnt; cd /mnt; mkdir " + name + "; mount " + v.loop + " " + name)
+	// The check opens the device exclusively. A process that another test forks keeps that descriptor until its exec.
+	mount := "mount " + v.loop + " " + name
+	return v.start("mount -t tmpfs none /mnt; cd /mnt; mkdir " + name + "; " + mount + " || { sleep 3; " + mount + "; }")
 }
 
 // show makes a process one of the node.
