@@ -252,3 +252,13 @@ func TestPowerOffWithoutAResultIsShownAsASuspension(t *testing.T) {
 	s.now = s.now.Add(2 * time.Minute)
 	require.Equal(t, Suspended, s.connection("n2").Condition)
 }
+
+func TestPredictionsAllowForAnInterruptedDrill(t *testing.T) {
+	s := newSite(t, "ip=%s")
+	require.NoError(t, ChangeState(t.Context(), s, func(state *fencestate.State) {
+		state.Drill = fencestate.Drill{Node: "n2", Until: ha.Epoch(s.now.Unix()) + 100}
+	}))
+	require.Empty(t, s.status().Reliable(s.config).Levels("n2"))
+	s.now = s.now.Add(2 * time.Minute)
+	require.NotEmpty(t, s.status().Reliable(s.config).Levels("n2"))
+}

@@ -211,7 +211,8 @@ func (s *Status) Reliable(config fence.Config) fence.Config {
 	broken := map[link]bool{}
 	config.Failing = map[string]bool{}
 	for _, c := range s.Connections() {
-		broken[link{c.Device, c.Node}] = c.Condition == Failing || c.Condition == Suspended
+		isWithheld := c.Condition == Suspended || s.State.Drill.Holds(c.Node, s.now)
+		broken[link{c.Device, c.Node}] = c.Condition == Failing || isWithheld
 		if c.Condition == Failing {
 			config.Failing[c.Node] = true
 		}
