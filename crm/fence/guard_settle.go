@@ -14,7 +14,7 @@ type Role int
 const (
 	// Inquorate cannot write. It notifies the administrator, because there may be no master left to do so.
 	Inquorate Role = iota
-	// Standby settles its own power-offs.
+	// Standby settles its own power-offs. It settles others only if no master has, as happens under the Perl stack.
 	Standby
 	// Master also settles those that other CRMs have left behind.
 	Master
@@ -83,18 +83,20 @@ func (g *Guard) settleOwn(p *ownPowerOff) (done bool) {
 }
 
 func (g *Guard) settleForeign(f *foreignPowerOff, role Role) {
+	age := g.env.Monotonic() - f.seen
 	suspension := f.Harm(g.isOnline)
-	if suspension == nil && g.env.Monotonic()-f.seen >= g.patience() {
+	if suspension == nil && age >= g.patience() {
 		suspension = f.Abandoned()
 	}
-	if suspension == nil || role == Standby {
+	isLeftToMaster := role == Standby && age < 2*g.patience()
+	if suspension == nil || isLeftToMaster {
 		return
 	}
 	if !f.notified {
 		f.notified = true
 		g.notify(*suspension)
 	}
-	if role == Master {
+	if role != Inquorate {
 		g.suspend(f.PowerOff, *suspension)
 	}
 }
