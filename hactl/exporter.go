@@ -25,9 +25,11 @@ type Exporter struct {
 	Node      string
 	CountsDir string
 	Corosync  string // the node's own copy of corosync.conf
+	// EncoderDir has the encoder. If it is "", that lies beside the running program.
+	EncoderDir string
 }
 
-// encoder is the program that has the library of Prometheus. It lies beside ha-manager.
+// encoder is the program that has the library of Prometheus.
 const encoder = "pve-ha-exposition"
 
 // ClusterName implements [cli.Exporter].
@@ -48,7 +50,7 @@ func (e Exporter) Counts(daemon history.Program) (*counters.Counts, error) {
 }
 
 // Encode implements [cli.Exporter].
-func (Exporter) Encode(ctx context.Context, families []metrics.Family, format metrics.Format) ([]byte, error) {
+func (e Exporter) Encode(ctx context.Context, families []metrics.Family, format metrics.Format) ([]byte, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("cannot find %s: %w", encoder, err)
@@ -58,7 +60,7 @@ func (Exporter) Encode(ctx context.Context, families []metrics.Family, format me
 		return nil, fmt.Errorf("cannot encode the metrics: %w", err)
 	}
 	var complaint strings.Builder
-	cmd := exec.CommandContext(ctx, filepath.Join(filepath.Dir(self), encoder), string(format))
+	cmd := exec.CommandContext(ctx, filepath.Join(cmp.Or(e.EncoderDir, filepath.Dir(self)), encoder), string(format))
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &complaint
 	text, err := cmd.Output()
 	if err != nil {

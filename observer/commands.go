@@ -11,7 +11,6 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/doctor"
-	"pveha/hactl/exposition"
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/inert"
@@ -54,6 +53,8 @@ type Node struct {
 	Root string       // of pmxcfs; "": the usual one
 	IPC  pmxcfsio.IPC // may be nil
 	Dir  string       // of the record
+	// EncoderDir is that of [hactl.Exporter].
+	EncoderDir string
 	// Machine is [doctor.ThisMachine] on a real node.
 	Machine func(context.Context) *doctor.Machine
 }
@@ -84,7 +85,9 @@ func (n Node) Run(ctx context.Context, stdio hactl.Stdio, args []string) int {
 func (n Node) environment(files node.Pmxcfs) hactl.ReadEnv {
 	env := hactl.NewEnv(hactl.NodeConfig{FS: files, IPC: n.IPC, Node: n.Name, Root: os.Geteuid() == 0, HistoryDir: n.Dir}).ReadEnv
 	env.Watchdog, env.Machine = nil, n.Machine
-	env.Exporter = exporter{hactl.Exporter{FS: files, Node: n.Name, CountsDir: counters.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}}
+	env.Exporter = hactl.Exporter{
+		FS: files, Node: n.Name, CountsDir: counters.DefaultDir, Corosync: "/etc/corosync/corosync.conf", EncoderDir: n.EncoderDir,
+	}
 	env.NewPredictor = func(ctx context.Context, s *snapshot.Snapshot) (hactl.Predictor, error) {
 		predictor, err := hactl.NewPredictor(ctx, s, files)
 		if model, ok := predictor.(*whatif.Model); ok && err == nil {
@@ -93,13 +96,6 @@ func (n Node) environment(files node.Pmxcfs) hactl.ReadEnv {
 		return nil, err
 	}
 	return env
-}
-
-// exporter needs no second program.
-type exporter struct{ hactl.Exporter }
-
-func (exporter) Encode(_ context.Context, families []exposition.Family, format exposition.Format) ([]byte, error) {
-	return exposition.Encode(families, format)
 }
 
 func (n Node) report(ctx context.Context, fs *pmxcfsio.FS, stdio hactl.Stdio, asJSON bool) int {

@@ -80,6 +80,9 @@ func TestReleasedExitCodes(t *testing.T) {
 		}
 	}
 	n := observedNode(t, t.TempDir())
+	n.EncoderDir = t.TempDir()
+	out, err := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", n.EncoderDir, "../hactl/cmd/pve-ha-exposition").CombinedOutput()
+	require.NoError(t, err, "%s", out)
 	note("without services", n, "", "help", "report --help", "add vm:100", "report --dance", "report", "report --json",
 		"lint", "lint --json", "status --check", "status --json", "metrics", "explain vm:100", "simulate --fail node9")
 	n.Root = t.TempDir()

@@ -28,7 +28,7 @@ stage() {
     cp packaging/man/*.1 "$STAGE/man1/"
     modules . ./{crm,lrm,hactl,watchdogmux,packaging}/cmd/... | copyright >"$STAGE/copyright"
     modules . ./{simulator,compat}/cmd/... | copyright >"$STAGE/copyright-simulator"
-    modules . ./observer/cmd/... | copyright >"$STAGE/observer/copyright"
+    modules . ./observer/cmd/... ./hactl/cmd/pve-ha-exposition | copyright >"$STAGE/observer/copyright"
     cat packaging/lintian-overrides{,-diversions} >"$STAGE/lintian-overrides"
     changelog pve-ha-go >"$STAGE/changelog"
     compress "$STAGE"/docs/*.[18] "$STAGE"/man[18]/* "$STAGE"/observer/*.8 "$STAGE/changelog"

@@ -30,7 +30,7 @@ var packages = map[string]struct {
 		"usr/libexec/pveha/ha-manager", "usr/libexec/pveha/pve-ha-crm", "usr/libexec/pveha/pve-ha-lrm", "usr/libexec/pveha/watchdog-mux",
 		"usr/libexec/pveha/pve-ha-exposition",
 	}},
-	"pve-ha-go-observer":  {"contents-observer-", []string{"usr/sbin/pve-ha-observer"}},
+	"pve-ha-go-observer":  {"contents-observer-", []string{"usr/sbin/pve-ha-observer", "usr/libexec/pve-ha-observer/pve-ha-exposition"}},
 	"pve-ha-go-simulator": {"contents-simulator-", []string{"usr/bin/pve-ha-go-simulator", "usr/bin/pve-ha-tester"}},
 }
 

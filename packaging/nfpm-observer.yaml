@@ -25,6 +25,7 @@ deb:
   compression: xz
 contents:
   - {expand: true, src: "${STAGE}/observer/pve-ha-observer", dst: /usr/sbin/pve-ha-observer, file_info: {mode: 0755}}
+  - {expand: true, src: "${STAGE}/libexec/pve-ha-exposition", dst: /usr/libexec/pve-ha-observer/pve-ha-exposition, file_info: {mode: 0755}}
   - {src: packaging/observer/pve-ha-observer.service, dst: /usr/lib/systemd/system/pve-ha-observer.service, file_info: {mode: 0644}}
   - {expand: true, src: "${STAGE}/observer/pve-ha-observer.8.gz", dst: /usr/share/man/man8/pve-ha-observer.8.gz, file_info: {mode: 0644}}
   - {src: docs/tasks/watch.md, dst: /usr/share/doc/pve-ha-go-observer/watch.md, file_info: {mode: 0644}}

@@ -99,9 +99,9 @@ var bans = []ban{
 		why: "test kits are linked by tests and never by a command",
 	},
 	{
-		from: []pattern{"..."}, except: []pattern{"hactl/exposition", "hactl/cmd/pve-ha-exposition", "observer", "observer/cmd/*"},
+		from: []pattern{"..."}, except: []pattern{"hactl/exposition", "hactl/cmd/pve-ha-exposition"},
 		to:  []pattern{"hactl/exposition"},
-		why: "the library of Prometheus slows down the start of a program and enlarges it: no daemon with a watchdog links it, nor ha-manager, which each start of a guest runs",
+		why: "the library of Prometheus slows down the start of a program and enlarges it: no daemon links it, nor ha-manager, which each start of a guest runs",
 	},
 	{
 		from: []pattern{"..."}, except: []pattern{"compat/...", "testbed/..."},

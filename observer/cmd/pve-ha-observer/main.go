@@ -33,7 +33,7 @@ func run(args []string) int {
 		hactl.UseObserver()
 		ipc := ipcc.New(ipcc.Config{})
 		defer func() { _ = ipc.Close() }() // the process ends
-		node := observer.Node{Name: name, IPC: ipc, Dir: observer.Dir, Machine: doctor.ThisMachine}
+		node := observer.Node{Name: name, IPC: ipc, Dir: observer.Dir, EncoderDir: encoderDir(), Machine: doctor.ThisMachine}
 		return hactl.WithConsole(func(ctx context.Context, stdio hactl.Stdio) int { return node.Run(ctx, stdio, args) })
 	default:
 		err = serve(name)
@@ -43,6 +43,15 @@ func run(args []string) int {
 		return 1
 	}
 	return 0
+}
+
+// encoderDir returns where the package has its pve-ha-exposition, or "" if the package is not installed.
+func encoderDir() string {
+	const packaged = "/usr/libexec/pve-ha-observer"
+	if _, err := os.Stat(packaged); err != nil {
+		return ""
+	}
+	return packaged
 }
 
 // serve is what the unit runs.
