@@ -154,8 +154,11 @@ func (c *cluster) testBannerAlarms(t *testing.T) {
 }
 
 func (c *cluster) testFenceDevicesAreShown(t *testing.T) {
+	bmc, err := c.AddBMCWithAddress("node2", "secret") // it has to pass the checks of the CRMs
+	require.NoError(t, err)
+	login := "lanplus cipher=3 password=secret username=" + bed.BMCUser + " hexadecimal_kg=" + bed.BMCKey
 	files := c.Node(webNode).Files()
-	require.NoError(t, files.Write("ha/fence.cfg", []byte("device bmc2 fence_ipmilan ip="+bed.BMCAddress+"\nconnect bmc2 node=node2\n")))
+	require.NoError(t, files.Write("ha/fence.cfg", []byte("device bmc2 fence_ipmilan "+login+"\nconnect bmc2 node=node2 ip="+bmc.Address+"\n")))
 	require.NoError(t, files.Write("datacenter.cfg", []byte("fencing: hardware\n")))
 	defer func() { require.NoError(t, files.Write("datacenter.cfg", nil)) }()
 
