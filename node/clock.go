@@ -41,6 +41,8 @@ type Daemon struct {
 	// RecordsChanges means that the daemon records all changes of the cluster in the history. Otherwise it records only
 	// the membership.
 	RecordsChanges bool
+	// Unprivileged means that the daemon has no access to the private files of the cluster, which include the locks.
+	Unprivileged bool
 }
 
 // The two daemons. The LRMs need many rounds to execute what the master decides in

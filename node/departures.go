@@ -61,6 +61,9 @@ func (n *Node) lastSign(node string) (sign signOfLife, known bool, err error) {
 	if status.State != ha.LRMActive {
 		return signOfLife{status.Timestamp, idleInterval}, true, nil
 	}
+	if n.unprivileged {
+		return sign, false, nil
+	}
 	refreshed, err := n.Files.NodeLock(store.AgentLock(node)).Stamp(n.ctx)
 	return signOfLife{max(status.Timestamp, ha.Epoch(refreshed)), activeInterval}, err == nil, err
 }

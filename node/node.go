@@ -53,6 +53,7 @@ type Node struct {
 
 	changes      *recorder.ChangeRecorder // nil: nothing is recorded
 	recordsFiles bool                     // see [Daemon.RecordsChanges]
+	unprivileged bool                     // see [Daemon.Unprivileged]
 
 	meanwhile func() // see WhileWaiting
 }
@@ -82,6 +83,7 @@ func New(cfg Config, d Daemon) (*Node, error) {
 	n.Barrier = barrier.New(barrierEnv{n, cfg.Local}, cfg.Node, d.Name, cfg.Boot)
 	if cfg.Record != nil {
 		n.changes, n.recordsFiles = recorder.NewChangeRecorder(cfg.Record), d.RecordsChanges
+		n.unprivileged = d.Unprivileged
 	}
 	links := cfg.Links
 	links.Record = cfg.Record

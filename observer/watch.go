@@ -52,7 +52,7 @@ func Watch(ctx context.Context, cfg WatchConfig) error {
 	}
 	defer master.Close()
 	quiet.Record = record.Record
-	witness, err := node.New(quiet, node.Daemon{Name: string(history.Observer), RecordsChanges: true})
+	witness, err := node.New(quiet, node.Daemon{Name: string(history.Observer), RecordsChanges: true, Unprivileged: true})
 	if err != nil {
 		return err
 	}
