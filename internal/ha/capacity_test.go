@@ -18,7 +18,7 @@ func nodeNames(n, length int) (names []string) {
 	return names
 }
 
-// The figures are those of docs/reference/behaviour.md.
+// The figures are those of docs/design/behaviour.md.
 func TestLimitOfServices(t *testing.T) {
 	for _, c := range []struct{ nodes, length, limit int }{{3, 5, 10530}, {32, 12, 9627}, {32, 63, 6185}} {
 		room := ha.StatusCapacity(nodeNames(c.nodes, c.length), slices.Values([]ha.SID{}))

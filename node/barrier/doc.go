@@ -32,5 +32,5 @@
 //	absent.go      which offline nodes are down; package seal keeps that across a clean reboot
 //	lists.go       whether the guest lists can be trusted
 //
-// docs/reference/sync-barrier.md specifies the protocol.
+// docs/design/sync-barrier.md specifies the protocol.
 package barrier

@@ -90,7 +90,7 @@ func TestRealIsolationOfOneNode(t *testing.T) {
 		bystanders []string
 	}{
 		"our master": {prepare: func(*cluster) {}, bystanders: []string{node}},
-		// Beside the Perl stack, a node with a guest outside HA is reset: docs/reference/fencing.md.
+		// Beside the Perl stack, a node with a guest outside HA is reset: docs/design/fencing.md.
 		"Perl master": {prepare: func(c *cluster) {
 			for _, n := range c.Nodes() {
 				c.usePerl(n.Name, "pve-ha-crm")
@@ -129,7 +129,7 @@ func TestRealIsolationByAHangingFileSystem(t *testing.T) {
 }
 
 // TestTimeWithoutAStop cuts all links for longer and longer, until a guest is stopped or a node is reset. It gives
-// a figure of docs/reference/measurements.md, and make e2e-corosync runs it only if it is named.
+// a figure of docs/design/measurements.md, and make e2e-corosync runs it only if it is named.
 func TestTimeWithoutAStop(t *testing.T) {
 	t.Parallel()
 	for profile, series := range map[string]struct {

@@ -11,7 +11,7 @@ import (
 	"pveha/testbed/e2e/bed"
 )
 
-// ordinaryEvent is an event of docs/reference/availability.md. Each node has one guest, and n1 is the master.
+// ordinaryEvent is an event of docs/design/availability.md. Each node has one guest, and n1 is the master.
 type ordinaryEvent struct {
 	name          string // as in testbed/storm/availability
 	pair          bool   // two nodes with a QDevice, instead of three nodes

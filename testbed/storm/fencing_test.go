@@ -160,7 +160,7 @@ func (b fenceBed) fenceAndCompare(victim func(fenceBed) *cluster.Node) string {
 	return fmt.Sprintf("%d %s", e.Seconds, e.Method)
 }
 
-// The table in docs/reference/fencing.md has the estimate for each case; -update writes it. Every
+// The table in docs/design/fencing.md has the estimate for each case; -update writes it. Every
 // combination is played on a cluster, in simulated time, and must give the cells of its case.
 func TestSecondsUntilFenced(t *testing.T) {
 	var cases []string
@@ -187,7 +187,7 @@ func TestSecondsUntilFenced(t *testing.T) {
 	for _, name := range cases {
 		table += "| " + name + " | " + cells[name] + " |\n"
 	}
-	golden.Section(t, "../../docs/reference/fencing.md", "proofs", table)
+	golden.Section(t, "../../docs/design/fencing.md", "proofs", table)
 }
 
 // fencingCase returns the first two cells of the row for a setup.
@@ -288,7 +288,7 @@ func TestFastNodesSurviveTheLossOfAnother(t *testing.T) {
 	}
 }
 
-// This number is in docs/reference/fencing.md.
+// This number is in docs/design/fencing.md.
 func TestFastNodesSurviveAHangOfTwelveSeconds(t *testing.T) {
 	b := setup{"fast", scenario.Native, scenario.Native, hacfg.FencingWatchdog, false}.start(t)
 	for range 30 {

@@ -11,7 +11,7 @@ import (
 )
 
 // How long the cluster file system may fail before a node is reset, at any time within
-// a round. These numbers are in docs/reference/behaviour.md.
+// a round. These numbers are in docs/design/behaviour.md.
 func TestOutageOfTheFileSystemCostsNoNode(t *testing.T) {
 	for _, outage := range []struct {
 		name   string

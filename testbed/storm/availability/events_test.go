@@ -12,7 +12,7 @@ import (
 	"pveha/testbed/storm"
 )
 
-const manualPage = "../../../docs/reference/availability.md"
+const manualPage = "../../../docs/design/availability.md"
 
 func TestOrdinaryEventsAreNoWorseThanWithPerl(t *testing.T) {
 	comparisons := make([]*Comparison, len(Events))

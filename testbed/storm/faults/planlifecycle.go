@@ -84,7 +84,7 @@ func (p *planner) sequences() []kind {
 }
 
 // undisturbedSequences returns those that need a settled cluster. Another fault could make the administrator violate
-// the assumptions of docs/reference/safety.md, or postpone a call beyond the end of the sequence.
+// the assumptions of docs/design/safety.md, or postpone a call beyond the end of the sequence.
 func (p *planner) undisturbedSequences() []kind {
 	kinds := []kind{{1, p.leaveAtCall}}
 	// The Perl stack trusts any quorum.

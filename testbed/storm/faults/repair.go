@@ -140,7 +140,7 @@ func (in *Injector) clearErrors() {
 }
 
 // resumePausedSources simulates an administrator who resumes a VM that they had paused before its migration broke off.
-// HA must not do that, see docs/reference/fencing.md. It must have removed the lock.
+// HA must not do that, see docs/design/fencing.md. It must have removed the lock.
 func (in *Injector) resumePausedSources() {
 	for _, n := range in.Nodes {
 		for _, sid := range slices.Sorted(maps.Keys(n.IdleQEMUs)) {

@@ -14,7 +14,7 @@ import (
 )
 
 // Allowances in addition to the estimate of "ha-manager fence status". Each is documented in
-// docs/reference/fencing.md.
+// docs/design/fencing.md.
 const (
 	lookSlack  = 5 * time.Second           // a CRM looks every other second, and both lock and status have to be written
 	secondLock = 2 * time.Second           // a lost master has two locks; each is taken one poll after its expiry request
