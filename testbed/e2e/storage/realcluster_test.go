@@ -60,10 +60,12 @@ func furnishReal(machine *bed.Layer) error {
 }
 
 // newRealCluster boots three nodes with corosync and pmxcfs, and a server that receives the heartbeats. It has no guests.
-func newRealCluster(t *testing.T) *cluster {
+// The changes are applied to each node before it boots.
+func newRealCluster(t *testing.T, changes ...func(*bed.Node) error) *cluster {
 	t.Helper()
 	c := &cluster{t: t}
-	_, err := lab.BootReal(t.Name(), bed.Real{Nodes: names, Prepare: c.prepareReal}, t.Logf)
+	prepare := func(inner *bed.Cluster) error { return c.prepareReal(inner, changes) }
+	_, err := lab.BootReal(t.Name(), bed.Real{Nodes: names, Prepare: prepare}, t.Logf)
 	require.NoError(t, err)
 	t.Cleanup(c.closeReal)
 	require.NoError(t, c.ConnectSSH())
@@ -71,7 +73,7 @@ func newRealCluster(t *testing.T) *cluster {
 	return c
 }
 
-func (c *cluster) prepareReal(inner *bed.Cluster) (err error) {
+func (c *cluster) prepareReal(inner *bed.Cluster, changes []func(*bed.Node) error) (err error) {
 	c.Cluster = inner
 	if c.server, err = c.AddServer("server"); err != nil {
 		return err
@@ -84,6 +86,9 @@ func (c *cluster) prepareReal(inner *bed.Cluster) (err error) {
 	problems := []error{configureNetwork(c.server, serverOnGuestNetwork)}
 	for _, n := range c.Nodes() {
 		problems = append(problems, configureGuestBridge(n))
+		for _, change := range changes {
+			problems = append(problems, change(n))
+		}
 	}
 	return errors.Join(problems...)
 }
