@@ -74,7 +74,7 @@ func TestVerify(t *testing.T) {
 		"no violation":           {},
 		"violation":              {result: Result{Findings: invariants.Findings{Violation: reset}}, want: "node1 is reset"},
 		"known issue":            {scenario: scenario.Scenario{KnownIssue: known}, result: Result{Findings: invariants.Findings{Violation: reset}}},
-		"known issue is gone":    {scenario: scenario.Scenario{KnownIssue: known}, want: "remove it here and in docs/known-issues.md#resets"},
+		"known issue is gone":    {scenario: scenario.Scenario{KnownIssue: known}, want: "remove it here and in docs/design/known-issues.md#resets"},
 		"other violation":        {scenario.Scenario{KnownIssue: known}, Result{Findings: invariants.Findings{Violation: &invariants.Violation{Invariant: invariants.NotTwice}}}, "not the known issue I8"},
 		"Perl fault":             {scenario: scenario.Scenario{Breaks: "I8"}, result: Result{Findings: invariants.Findings{PerlFaults: []invariants.Violation{*reset}}}},
 		"Perl fault is gone":     {scenario: scenario.Scenario{Breaks: "I8"}, want: "missed its case"},
@@ -98,7 +98,7 @@ var replayCommand = regexp.MustCompile("`bin/pve-ha-storm replay testbed/storm/t
 
 // Together with TestLongSavedScenarios, this checks that each command on the page shows its fault.
 func TestKnownIssuesHaveTheirScenarios(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs", "known-issues.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "design", "known-issues.md"))
 	require.NoError(t, err)
 	require.NotContains(t, string(page), "fault-injection", "the scenario of a seed changes with the generator: save it as a scenario")
 	scenarios := savedScenarios(t)

@@ -112,11 +112,11 @@ func NodeName(i int) string { return "node" + strconv.Itoa(i+1) }
 // scenario must end with that violation, and any other scenario that has it fails.
 type KnownIssue struct {
 	Invariant string // its number, such as "I17"
-	Anchor    string // of a heading in docs/known-issues.md
+	Anchor    string // of a heading in docs/design/known-issues.md
 }
 
 // Link returns the place in the manual that describes the fault.
-func (k *KnownIssue) Link() string { return "docs/known-issues.md#" + k.Anchor }
+func (k *KnownIssue) Link() string { return "docs/design/known-issues.md#" + k.Anchor }
 
 // SpareNodes returns the nodes that are outside the cluster until an event adds them.
 func (h *Scenario) SpareNodes() (spare []string) {
