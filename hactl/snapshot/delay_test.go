@@ -142,7 +142,7 @@ func TestDelayOf(t *testing.T) {
 	})
 
 	t.Run("every reason has a remedy and is in the manual", func(t *testing.T) {
-		manual, err := os.ReadFile("../../docs/tasks/troubleshooting.md")
+		manual, err := os.ReadFile("../../docs/reference/waits.md")
 		require.NoError(t, err)
 		for _, kind := range ha.WaitKinds {
 			require.Contains(t, string(manual), "\n| `"+string(kind)+"` |")
