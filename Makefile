@@ -5,7 +5,7 @@ export CGO_ENABLED = 0
 
 GO       ?= go
 FUZZTIME ?= 10s
-SHARED   ?= $(or $(PVEHA_SHARED),../shared)
+SHARED   ?= $(PVEHA_SHARED)
 
 COMMANDS     := $(filter-out etcd/%,$(wildcard */cmd/*))
 TESTER       := bin/pve-ha-tester
@@ -108,7 +108,7 @@ SEQUENTIAL := cfgparse.* compat/.* fuzz packaging/switchover simulator simulator
 race: export CGO_ENABLED = 1
 # Many tests run their own program as a child, which would sleep for a second at its end.
 race: export GORACE = atexit_sleep_ms=0
-race: ## the same under the race detector, for the packages in which goroutines run (needs gcc)
+race: ## run the tests under the race detector, for the packages in which goroutines run (needs gcc)
 	$(GO) test -trimpath -vet=off -race -timeout 60m $(SHORT) $(TESTFLAGS) \
 		$$($(GO) list ./... | grep -vxE $(foreach name,$(SEQUENTIAL),-e 'pveha/$(name)'))
 	$(GO) test -trimpath -vet=off -race -short $(TESTFLAGS) -run Sweep ./testbed/storm
@@ -393,9 +393,9 @@ cli-recordings: build ## replay every recorded call of the ha-manager command
 	$(TESTER) check cli compat/testdata/cli/*.jsonl
 
 .PHONY: upstream
-upstream: ## run the tests that are published with the Perl stack, if SHARED (../shared) has them
+upstream: ## run the tests that are published with the Perl stack, if SHARED=DIR has them
 ifeq ($(wildcard $(SHARED)/golden/upstream),)
-	@echo "Not run: Proxmox's test data is optional, and is not in $(SHARED)/golden. See docs/development/testing.md."
+	@echo "Not run: Proxmox's test data is optional, and SHARED=DIR names no directory that has it. See docs/development/testing.md."
 else
 	PVEHA_SHARED=$(SHARED) $(GO) test -trimpath -vet=off -count=1 -tags upstream -run Published $(SHORT) $(TESTFLAGS) \
 		./compat/scenarios ./compat/internal/formats ./compat/internal/drift
@@ -433,8 +433,17 @@ mutation: ## remove each safety rule from the daemons, and check that the fault 
 clean: ## remove everything that was built, including bin/tools
 	rm -rf bin dist
 
+MAIN_TARGETS := build demo install deb test lint fmt e2e fault-injection clean
+
 .PHONY: help
-help: ## list the targets
+help: ## list the main targets
+	@for name in $(MAIN_TARGETS); do \
+		printf '  make %-16s %s\n' $$name "$$(sed -n "s/^$$name:.*## \([^;]*\).*/\1/p" Makefile | sed 's/ (needs.*//')"; \
+	done
+	@printf '\nmake help-all lists every target, with its variables and the programs that it needs.\n'
+
+.PHONY: help-all
+help-all: ## list all targets
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s:\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 # Former names of some targets.

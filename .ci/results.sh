@@ -1,17 +1,17 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # the variables are shared with .ci/run
-# Records the results of the nightly and the full tier, so that an interrupted run can continue. Sourced by .ci/run.
+# Records the results of every tier except the gate, so that a run can be made in pieces. Sourced by .ci/run.
 #
 # The directory of a run is bin/ci/COMMIT/TIER-SEED. It has a file SECTION.log with the output of each section, and
 # SECTION.result with "passed" or "FAILED" and the seconds once that section has ended. The file "unfinished" exists
-# from the start of a whole tier until its last section has ended.
+# from the choice of a seed until the command for the whole tier has come to its summary.
 
 # runs_of_commit prints the directory that has the runs of the checked-out commit.
 runs_of_commit() {
     echo "$PWD/bin/ci/$(git rev-parse --short=12 HEAD)"
 }
 
-# unfinished_seed prints the seed of an interrupted run of the current tier, if there is one.
+# unfinished_seed prints the seed of an unfinished run of the current tier, if there is one.
 unfinished_seed() {
     local marker
     for marker in "$(runs_of_commit)/$tier"-*/unfinished; do
@@ -22,9 +22,10 @@ unfinished_seed() {
     done
 }
 
-# new_seed prints a seed far above those of the gate and the full tier, which count up from 1.
+# new_seed prints the seed for a new run. A random one is far above those of the gate, which count up from 1.
+# The full tier uses its seed only for the timing of the systematic faults.
 new_seed() {
-    shuf -i 100000000-999999999 -n 1
+    if [ "$tier" = full ]; then echo 1; else shuf -i 100000000-999999999 -n 1; fi
 }
 
 has_result() {
@@ -50,7 +51,7 @@ summary() {
     printf '\n==== results of %s at %s with seed %s\n' "$tier" "$(git rev-parse --short=12 HEAD)" "$seed"
     for name in "$@"; do
         read -r result seconds <"$logs/$name.result"
-        printf '%-16s %-6s %6d s\n' "$name" "$result" "$seconds"
+        printf '%-25s %-6s %6d s\n' "$name" "$result" "$seconds"
         total=$((total + seconds))
         [ "$result" = passed ] || failed+=("$name")
     done

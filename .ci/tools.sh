@@ -9,26 +9,26 @@ tools() {
         case $name in
         lint) command -v npm || packages+=(npm) ;; # it fetches Biome
         model) packages+=(gcc libc6-dev spin) ;;
-        tests | long-tests | etcd-tests | race)
+        test | long-test | etcd-test | race)
             packages+=(gcc libc6-dev)                   # the race detector
             packages+=(perl-base libqb-dev)             # the original's side of helpers and of the IPC
             packages+=(dbus iproute2)                   # a bus, and links that go down
             packages+=(openipmi fence-agents)           # fence devices
             packages+=(bash zsh groff-base man-db)      # completion and manual pages
             ;;
-        e2e | package-test | package-trixie | etcd-e2e | cluster)
+        e2e | package-test | package-test-trixie | etcd-e2e | etcd-demo)
             packages+=("${nodes[@]}" openipmi fence-agents) # nodes with systemd, and their BMCs
             [ -z "$FULL" ] || packages+=(sbd snmp snmpd)    # fencing through storage, and by a power switch
             [ -z "$FULL" ] || packages+=(nftables strace)   # one-way cuts; what the observer opens
             [ -z "$FULL" ] || [ "$name" != e2e ] || packages+=(ansible-core openssh-client) # the recipe of the manual
-            ! among "$name" package-test package-trixie || packages+=(apt-utils gpg gpg-agent) # the apt repository
+            ! among "$name" package-test package-test-trixie || packages+=(apt-utils gpg gpg-agent) # the apt repository
             ;;
-        web)
+        web-test)
             packages+=("${nodes[@]}" chromium)
             packages+=(openipmi)              # the BMCs of the nodes
             command -v npm || packages+=(npm) # it fetches ExtJS
             ;;
-        storage | storage-trixie) packages+=("${nodes[@]}" binutils e2fsprogs qemu-system-x86) ;; # the servers are in the root of the nodes
+        storage-test | storage-test-trixie) packages+=("${nodes[@]}" binutils e2fsprogs qemu-system-x86) ;; # the servers are in the root of the nodes
         deb) [ -z "$FULL" ] || packages+=(lintian) ;;
         vm | vm-health | vm-migration) packages+=(qemu-system-x86 qemu-utils xz-utils e2fsprogs iproute2) ;;
         browser)
@@ -43,7 +43,7 @@ tools() {
     fi
     [ ${#packages[@]} = 0 ] || apt-get install -qy --no-install-recommends "${packages[@]}"
     ! among prometheus "$@" || monitoring_tools
-    for name in tests long-tests race e2e package-test package-trixie web storage storage-trixie; do
+    for name in test long-test race e2e package-test package-test-trixie web-test storage-test storage-test-trixie; do
         if among $name "$@" && [ ! -c /dev/fuse ]; then
             echo "there is no /dev/fuse: the emulated cluster file system cannot be mounted"
             return 1

@@ -13,7 +13,7 @@ on:
       tier:
         description: The tier to run
         type: choice
-        options: [gate, nightly, full]
+        options: [gate, nightly, full, sweep]
         default: gate
 
 permissions:
