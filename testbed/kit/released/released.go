@@ -1,9 +1,7 @@
 // Package released is the test kit for the two promises to users: a program that was
 // written against a release keeps working, and what a release stored opens whole.
 //
-// testdata has a directory for each format version: v1 for commit 07a80df, v2 for
-// b2b34f8, which is 0.9.0, v3 for fe02eea, which is 0.17.0, v4 for a7c4c995, which
-// is 0.18.0, v5 for 31f5eefb, which is 0.19.0, and v6 for 2b0a4652, which is 0.20.0.
+// testdata has a directory for each release, which README.md describes.
 // Records are as the code of that release writes them; settings, calls and requests were
 // accepted by it. Nothing in these directories is ever changed, and -update does not touch them.
 // The tests are in the packages that read the data, in files named released_test.go.
