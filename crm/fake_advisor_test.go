@@ -38,7 +38,7 @@ func (a *fakeAdvisor) Ask(q feasible.Question) feasible.Answer {
 	return feasible.Answer{Verdict: feasible.Unknown, NoReplica: slices.Contains(a.noReplica[q.SID], q.To)}
 }
 
-func (a *fakeAdvisor) Unrest(ha.SID, string, ha.Epoch) string { return a.unrest }
+func (a *fakeAdvisor) WhyMayRun(ha.SID, string, ha.Epoch) string { return a.unrest }
 func (a *fakeAdvisor) Spent() bool                            { return a.spent }
 
 func (a *fakeAdvisor) Inactive(ha.SID, string) []string { return a.inactive }

@@ -95,7 +95,7 @@ func (c *CRM) resign() {
 func (c *CRM) newLease() *lease.Lease {
 	return lease.New(c.env, lease.Config{
 		Refresh:  func() bool { return c.env.EnsureCurrent() && c.env.ManagerLock() },
-		Hopeless: c.oneTryIsEnough, Exempt: c.adoptDisarm, Fed: c.limitCalls,
+		RetryIsUseless: c.oneTryIsEnough, Exempt: c.adoptDisarm, Fed: c.limitCalls,
 		Patience: masterRoundTime, // so the next master is there when the self-fencing timeout of this node's LRM runs out
 		Complain: func(format string, args ...any) { c.log(ha.LevelErr, fmt.Sprintf(format, args...)) },
 	})

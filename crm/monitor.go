@@ -141,8 +141,8 @@ func (m *monitor) execute(action fence.Action) (o fence.Observation) {
 	return o
 }
 
-// tendDevices comes last in a round. It switches on the nodes that need not be off any more.
-func (m *monitor) tendDevices(needsOff func(node string) bool) {
+// powerOnFencedNodes comes last in a round. It switches on the nodes that need not be off any more.
+func (m *monitor) powerOnFencedNodes(needsOff func(node string) bool) {
 	for _, node := range m.devices.Nodes() {
 		if !needsOff(node) {
 			m.devices.End(node)

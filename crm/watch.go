@@ -76,7 +76,7 @@ func (c *CRM) forgetNodes() {
 // sleepUntil ends a round. It waits for a deadline, an event, or the moment at which a fencing can
 // proceed. Meanwhile it samples the members and locks, and the master refreshes its own lock.
 func (c *CRM) sleepUntil(end ha.Epoch) {
-	c.monitor.tendDevices(func(node string) bool {
+	c.monitor.powerOnFencedNodes(func(node string) bool {
 		if node == c.takeover.target {
 			return true
 		}

@@ -265,13 +265,13 @@ func TestConfirmWaitsWithoutAMaster(t *testing.T) {
 		"no master comes":             {before: timed, failure: "- waiting for a master"},
 		"the LRM does not read it":    {before: timed, deaf: true, failure: "the wait for node 'node2' has not ended"},
 	} {
-		m, looks := aloneLab(test.before), 0
+		m, polls := aloneLab(test.before), 0
 		m.OnSleep = func() {
-			looks++
+			polls++
 			if !test.deaf {
 				m.Files[store.LRMStatusFile("node1")] = watchedLab(nil).Files[store.LRMStatusFile("node1")]
 			}
-			if test.master == nil || looks != ha.LockLifetime {
+			if test.master == nil || polls != ha.LockLifetime {
 				return
 			}
 			m.Files[store.ManagerStatusFile] = watchedLab(func(c watched) {
@@ -286,6 +286,6 @@ func TestConfirmWaitsWithoutAMaster(t *testing.T) {
 		require.Equal(t, test.failure == "", a.exit == 0, "%s: %s", name, a.stderr)
 		require.Contains(t, a.stderr, test.failure, name)
 		require.Equal(t, test.failure == "", strings.Contains(a.stdout, "no service waits for node node2 any more"), name)
-		require.True(t, test.master == nil || looks >= ha.LockLifetime, "%s: it has not waited for the master", name)
+		require.True(t, test.master == nil || polls >= ha.LockLifetime, "%s: it has not waited for the master", name)
 	}
 }

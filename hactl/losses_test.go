@@ -85,48 +85,48 @@ func TestLosses(t *testing.T) {
 		type files map[string]string
 		for _, c := range []struct {
 			check, advice string
-			harm, deed    files
+			harm, repair    files
 			perlMaster    bool
 		}{
-			{check: "cannot-start", advice: "Give the other nodes what it needs", harm: files{vm100: onTank}, deed: files{jobs: job}},
-			{check: "cannot-start", advice: "with a strict rule", harm: files{vm100: onThin}, deed: files{rules: strictRule("node3")}},
-			{check: "cannot-start", advice: "with a strict rule", harm: files{vm100: "scsi0: nas:a"}, deed: files{rules: strictRule("node2,node3")}, perlMaster: true},
+			{check: "cannot-start", advice: "Give the other nodes what it needs", harm: files{vm100: onTank}, repair: files{jobs: job}},
+			{check: "cannot-start", advice: "with a strict rule", harm: files{vm100: onThin}, repair: files{rules: strictRule("node3")}},
+			{check: "cannot-start", advice: "with a strict rule", harm: files{vm100: "scsi0: nas:a"}, repair: files{rules: strictRule("node2,node3")}, perlMaster: true},
 			{
 				check: "start-detour", advice: "with a strict rule", perlMaster: true,
-				harm: files{vm100: "net0: virtio,bridge=vmbr1"}, deed: files{rules: strictRule("node2,node3")},
+				harm: files{vm100: "net0: virtio,bridge=vmbr1"}, repair: files{rules: strictRule("node2,node3")},
 			},
 			{
 				check: "start-at-risk", advice: "Correct what is named",
-				harm: files{jobs: job, vm100: onTank + "\nunused0: thin:b"}, deed: files{vm100: onTank},
+				harm: files{jobs: job, vm100: onTank + "\nunused0: thin:b"}, repair: files{vm100: onTank},
 			},
 			{
 				check: "start-at-risk", advice: "Correct what is named",
-				harm: files{jobs: job, vm100: onTank + "\nscsi1: /dev/sdb,shared=1"}, deed: files{vm100: onTank + "\nscsi1: /dev/sdb,shared=1,replicate=0"},
+				harm: files{jobs: job, vm100: onTank + "\nscsi1: /dev/sdb,shared=1"}, repair: files{vm100: onTank + "\nscsi1: /dev/sdb,shared=1,replicate=0"},
 			},
-			{check: "start-at-risk", advice: "Correct what is named", harm: files{jobs: job + "\tdisable\n", vm100: onTank}, deed: files{jobs: job}},
+			{check: "start-at-risk", advice: "Correct what is named", harm: files{jobs: job + "\tdisable\n", vm100: onTank}, repair: files{jobs: job}},
 			{
 				check: "storage-lost", advice: "from outside the cluster",
-				harm: files{vm100: "scsi0: nas:a", "storage.cfg": nas + "node2"}, deed: files{"storage.cfg": nas + "192.0.2.9"},
+				harm: files{vm100: "scsi0: nas:a", "storage.cfg": nas + "node2"}, repair: files{"storage.cfg": nas + "192.0.2.9"},
 			},
 			{
 				check: "storage-lost", advice: "move the disks to another",
-				harm: files{vm100: "scsi0: nas:a", "storage.cfg": "rbd: ceph\n\n" + nas + "node2"}, deed: files{vm100: onCeph},
+				harm: files{vm100: "scsi0: nas:a", "storage.cfg": "rbd: ceph\n\n" + nas + "node2"}, repair: files{vm100: onCeph},
 			},
 			{
 				check: "storage-lost", advice: "three monitors",
-				harm: files{"ceph.conf": cephConf("192.0.2.1 192.0.2.2")}, deed: files{"ceph.conf": cephConf("192.0.2.1 192.0.2.2 192.0.2.3")},
+				harm: files{"ceph.conf": cephConf("192.0.2.1 192.0.2.2")}, repair: files{"ceph.conf": cephConf("192.0.2.1 192.0.2.2 192.0.2.3")},
 			},
-			{check: "cannot-move", advice: "the CD image", harm: files{vm100: "ide0: local:iso/a.iso,media=cdrom"}, deed: files{vm100: "ide0: none,media=cdrom"}},
+			{check: "cannot-move", advice: "the CD image", harm: files{vm100: "ide0: local:iso/a.iso,media=cdrom"}, repair: files{vm100: "ide0: none,media=cdrom"}},
 			{
 				check: "cannot-move", advice: "the snapshot",
-				harm: files{vm100: onCeph + "\n[old]\nide0: local:iso/a.iso,media=cdrom"}, deed: files{vm100: onCeph},
+				harm: files{vm100: onCeph + "\n[old]\nide0: local:iso/a.iso,media=cdrom"}, repair: files{vm100: onCeph},
 			},
-			{check: "not-survived", advice: "allow one more", harm: files{rules: strictRule("node3")}, deed: files{rules: strictRule("node1,node3")}},
+			{check: "not-survived", advice: "allow one more", harm: files{rules: strictRule("node3")}, repair: files{rules: strictRule("node1,node3")}},
 			{
 				check: "bound", advice: "give another node what it needs, and allow that",
-				harm: files{vm100: onTank, rules: strictRule("node3")}, deed: files{jobs: job, rules: strictRule("node1,node3")},
+				harm: files{vm100: onTank, rules: strictRule("node3")}, repair: files{jobs: job, rules: strictRule("node1,node3")},
 			},
-			{check: "replica", advice: "to shared storage", harm: files{jobs: job, vm100: onTank}, deed: files{vm100: onCeph}},
+			{check: "replica", advice: "to shared storage", harm: files{jobs: job, vm100: onTank}, repair: files{vm100: onCeph}},
 		} {
 			s := soundSite(t)
 			s.storages(s.files["storage.cfg"])
@@ -142,7 +142,7 @@ func TestLosses(t *testing.T) {
 			require.NotNil(t, f, "%v: %v", c, s.diagnosis())
 			require.Contains(t, f.Advice, c.advice)
 			require.Equal(t, []ha.SID{"vm:100"}, f.SIDs)
-			for name, text := range c.deed {
+			for name, text := range c.repair {
 				s.files[name] = text
 			}
 			require.Nil(t, s.finding(c.check), c)

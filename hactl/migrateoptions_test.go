@@ -160,10 +160,10 @@ func TestReleasedMasterIsKnownWithoutItsOwnKeys(t *testing.T) {
 
 func TestWaitFindsItsCommandInEitherForm(t *testing.T) {
 	for _, m := range []*Memory{lab(), labOf93()} {
-		looks := 0
+		polls := 0
 		m.OnSleep = func() {
-			looks++
-			if looks == 2 {
+			polls++
+			if polls == 2 {
 				delete(m.Files, store.CommandsFile)
 				m.Files[store.ManagerStatusFile] = managerJSON(m.Time, `"vm:100":{"node":"node2","state":"started","running":1,"uid":"b"}`)
 			}

@@ -163,7 +163,7 @@ func (l *LRM) roundTime() ha.Epoch {
 }
 
 // onlyAwaitsReset reports whether an LRM that has lost its lock can neither get it back nor acknowledge its fencing.
-func (l *LRM) onlyAwaitsReset() bool { return l.round.FenceRequested() && !l.env.JoinedLately() }
+func (l *LRM) onlyAwaitsReset() bool { return l.round.FenceRequested() && !l.env.JoinedRecently() }
 
 // endRound sleeps until the next full round, the next retry or an event. It always returns true and no error.
 func (l *LRM) endRound() (alive bool, err error) {

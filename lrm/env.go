@@ -119,8 +119,8 @@ type SyncBarrier interface {
 	ExplainNotCurrent() ha.Wait
 	// ExplainNotListed returns why EnsureGuestLists has just returned false.
 	ExplainNotListed() ha.Wait
-	// JoinedLately reports whether a join may have replaced the files within the lifetime of a lock.
-	JoinedLately() bool
+	// JoinedRecently reports whether a join may have replaced the files within the lifetime of a lock.
+	JoinedRecently() bool
 }
 
 // GuestReports are kept outside the cluster files, where a join cannot roll them back.

@@ -67,7 +67,7 @@ func (l *LRM) awaitsRepair(sid ha.SID) bool {
 		return false
 	}
 	state := l.env.RunState(sid)
-	leftByMigration := ha.Presence{State: state}.Hollow() || state == ha.RunStatePaused
+	leftByMigration := ha.Presence{State: state}.HoldsNoGuest() || state == ha.RunStatePaused
 	// A QEMU that is being stopped, or whose storage hangs, does not answer either.
 	silentInMigration := state == ha.RunStateUnknown && s.State != ha.Relocate && !l.runner.retries.isUnverified(sid)
 	return leftByMigration || silentInMigration

@@ -22,10 +22,10 @@ const (
 	maxRound   = time.Second
 )
 
-// With [Config.Brisk], these replace roundBurst and minRound for the initial burst.
+// With [Config.FastRounds], these replace roundBurst and minRound for the initial burst.
 const (
-	briskBurst = 24
-	briskRound = 20 * time.Millisecond
+	fastBurst = 24
+	fastRound = 20 * time.Millisecond
 )
 
 // maxPoll is the longest interval between rounds that poll for another node's answer. Polling starts faster and
@@ -124,7 +124,7 @@ func newTimekeeper(ctx context.Context, c clock.Clock, w *Waker, share int) time
 	return timekeeper{ctx: ctx, clock: c, waker: w, share: share, extra: budget.Budget{Burst: roundBurst}, round: c.Boot(), soon: minRound}
 }
 
-func (t *timekeeper) hasten() { t.extra.Burst, t.soon = briskBurst, briskRound }
+func (t *timekeeper) useFastRounds() { t.extra.Burst, t.soon = fastBurst, fastRound }
 
 // begin is called when a round begins.
 func (t *timekeeper) begin() {

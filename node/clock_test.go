@@ -119,7 +119,7 @@ func TestClock(t *testing.T) {
 
 	t.Run("brisk daemon is quick only for a while", func(t *testing.T) {
 		inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
-			k.hasten()
+			k.useFastRounds()
 			rounds := func(n int) time.Duration {
 				began := at()
 				for range n {
@@ -129,8 +129,8 @@ func TestClock(t *testing.T) {
 				}
 				return at() - began
 			}
-			require.Equal(t, briskBurst*briskRound, rounds(briskBurst))
-			rounds(briskBurst)
+			require.Equal(t, fastBurst*fastRound, rounds(fastBurst))
+			rounds(fastBurst)
 			require.InDelta(t, 10*minRound, rounds(10), float64(time.Millisecond))
 		})
 	})

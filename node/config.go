@@ -29,9 +29,9 @@ type Config struct {
 	RecordThen func(e history.Event, stored func())
 	// Round receives the time from the start of each round to its first wait. It may be nil.
 	Round func(took time.Duration)
-	// Brisk shortens the pause between event-driven rounds, for services that start and stop within milliseconds.
+	// FastRounds shortens the pause between event-driven rounds, for services that start and stop within milliseconds.
 	// The rate limit for a continuous stream of events stays the same.
-	Brisk bool
+	FastRounds bool
 	// Clock is the machine's clock if nil. It must be the same as that of Files.
 	Clock clock.Clock
 	// Waker ends a wait of the daemon, for example after a signal. Nil: only events

@@ -72,8 +72,8 @@ func New(cfg Config, d Daemon) (*Node, error) {
 		watchdogs:  watchdogState{role: succession.Role(d.Name)},
 		lrmStatus:  map[string]*Cached[*ha.LRMStatus]{},
 	}
-	if cfg.Brisk {
-		n.hasten()
+	if cfg.FastRounds {
+		n.useFastRounds()
 	}
 	n.measure, n.policies.env, n.policies.resources = cfg.Round, n, &n.resources
 	n.state = &stateDirectory{path: cfg.StateDir, log: cfg.Log}

@@ -137,7 +137,7 @@ func (s *stage) play(changes []change) *Report {
 		e.Time, e.By = history.At(s.Now()), "node3/observer"
 		s.events = append(s.events, e)
 	})
-	due, looks := changes[0].T+1, false
+	due, mustSample := changes[0].T+1, false
 	look := func(at float64) {
 		s.now, due = at, at+1
 		if s.asleep == nil || !s.asleep() {
@@ -156,9 +156,9 @@ func (s *stage) play(changes []change) *Report {
 			require.NoError(s, c.LookAtQueue())
 		}
 		// What was recorded at one time has no order.
-		looks = looks || next.File == store.ManagerStatusFile || next.File == "member"
-		if looks && (i+1 == len(changes) || changes[i+1].T > next.T) {
-			looks = false
+		mustSample = mustSample || next.File == store.ManagerStatusFile || next.File == "member"
+		if mustSample && (i+1 == len(changes) || changes[i+1].T > next.T) {
+			mustSample = false
 			look(next.T)
 		}
 	}

@@ -165,7 +165,7 @@ func (c *cluster) judge() {
 		require.NoError(c.t, err)
 		c.t.Logf("MEASURED %s: 1 start, %d beats, longest pause %s", guest, beats, pause)
 	}
-	screams, err := c.Ledger.Screams()
+	screams, err := c.Ledger.Violations()
 	require.NoError(c.t, err)
 	require.Empty(c.t, screams)
 	for _, n := range c.Nodes() {

@@ -365,7 +365,7 @@ func TestInventedReleaseServesOtherPackages(t *testing.T) {
 		require.Contains(t, listing, "service "+guest+" ("+node+", started)\n")
 	}
 	c.protects()
-	screams, err := c.Ledger.Screams()
+	screams, err := c.Ledger.Violations()
 	require.NoError(t, err)
 	require.Empty(t, screams)
 }

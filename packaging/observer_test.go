@@ -145,7 +145,7 @@ func eventfulNight(t *testing.T, observed bool) (states []string) {
 	step()
 	require.Equal(t, disk, c.everything("n1"))
 	require.Equal(t, processes, c.shell("n1", daemons)+c.shell("n2", daemons))
-	screams, err := c.Ledger.Screams()
+	screams, err := c.Ledger.Violations()
 	require.NoError(t, err)
 	require.Empty(t, screams)
 	for _, n := range nodes[:2] {

@@ -47,12 +47,12 @@ func TestProxmoxVE8(t *testing.T) {
 // release causes a warning.
 func TestPerlPackageOfTomorrow(t *testing.T) {
 	t.Parallel()
-	const outgrown = "pve-ha-manager " + perlOfTomorrow + " is newer than " + firstPerl + ", which this package was compared with"
+	const newerPerl = "pve-ha-manager " + perlOfTomorrow + " is newer than " + firstPerl + ", which this package was compared with"
 	c, n := oneNode(t)
 	c.run(n, "dpkg", "-i", perlFile(perlOfTomorrow))
 	c.settle()
 	out := c.run(n, "dpkg", "-i", nativeFile(firstNative))
-	require.Contains(t, out, "no    package      "+outgrown+", and this package may lack the features of its new files: "+ruleOfTomorrow)
+	require.Contains(t, out, "no    package      "+newerPerl+", and this package may lack the features of its new files: "+ruleOfTomorrow)
 	require.Contains(t, out, "pve-ha-go: the HA stack of this node stays as it is.")
 	_, err := c.Node(n).Run("pve-ha-switch", "check")
 	require.Error(t, err)
@@ -63,10 +63,10 @@ func TestPerlPackageOfTomorrow(t *testing.T) {
 	c.run(n, "pve-ha-switch", "check", "--force")
 	c.run(n, "pve-ha-switch", "go", "--force")
 	c.settle()
-	require.Contains(t, c.run(n, "pve-ha-switch", "status"), "package              "+outgrown+", and has new files: "+ruleOfTomorrow+"\n")
+	require.Contains(t, c.run(n, "pve-ha-switch", "status"), "package              "+newerPerl+", and has new files: "+ruleOfTomorrow+"\n")
 	require.NotContains(t, c.run(n, "dpkg", "-i", perlFile(firstPerl)), "is newer than")
 	c.settle()
-	require.Contains(t, c.run(n, "dpkg", "-i", perlFile(perlOfTomorrow)), "pve-ha-go: "+outgrown)
+	require.Contains(t, c.run(n, "dpkg", "-i", perlFile(perlOfTomorrow)), "pve-ha-go: "+newerPerl)
 	c.settle()
 	c.run(n, "dpkg", "-i", nativeFile(secondNative))
 	c.settle()

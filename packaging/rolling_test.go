@@ -23,7 +23,7 @@ type witness struct {
 	stop chan struct{}
 	done sync.WaitGroup
 
-	looks    int
+	samples    int
 	masters  []string
 	problems []string
 	states   map[ha.ServiceState]bool
@@ -51,7 +51,7 @@ func (w *witness) look() {
 		w.note("manager status: %v", err)
 		return
 	}
-	w.looks++
+	w.samples++
 	if len(w.masters) == 0 || w.masters[len(w.masters)-1] != status.MasterNode {
 		w.masters = append(w.masters, status.MasterNode)
 	}
@@ -140,8 +140,8 @@ func TestRollingChangeAndBack(t *testing.T) {
 		c.settle()
 	}
 	w.end()
-	t.Logf("MEASURED %d looks; services were %v; masters %v; oldest manager status %d s", w.looks, w.states, w.masters, w.oldest)
-	require.Greater(t, w.looks, 100)
+	t.Logf("MEASURED %d looks; services were %v; masters %v; oldest manager status %d s", w.samples, w.states, w.masters, w.oldest)
+	require.Greater(t, w.samples, 100)
 	require.Empty(t, w.problems)
 	require.True(t, w.states[ha.Freeze], "services were frozen for each change")
 	taken, foreign := c.foreignLocks()

@@ -250,7 +250,7 @@ func (c *cluster) loses(node string) {
 		return err == nil && status.NodeStatus[node] == ha.NodeOnline, err
 	})
 	c.settle()
-	screams, err := c.Ledger.Screams()
+	screams, err := c.Ledger.Violations()
 	require.NoError(c.t, err)
 	require.Empty(c.t, screams, "a guest ran twice")
 }

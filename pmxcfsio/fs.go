@@ -56,7 +56,7 @@ type FS struct {
 	mount *bounded
 	tmp   tmpNames
 	ipc   ipcState
-	looks looks
+	lookupCache lookupCache
 
 	locks sync.Map // by name: *Lock
 
@@ -97,7 +97,7 @@ func New(cfg Config) (*FS, error) {
 	cfg.WriteTimeout = orDefault(cfg.WriteTimeout, defaultWriteTimeout)
 	cfg.MaxHanging = orDefault(cfg.MaxHanging, defaultMaxHanging)
 	f := &FS{
-		cfg: cfg, clock: cfg.Clock, looks: looks{absent: map[string]bool{}}, domainHold: DomainHold, pollInterval: journaledInterval,
+		cfg: cfg, clock: cfg.Clock, lookupCache: lookupCache{absent: map[string]bool{}}, domainHold: DomainHold, pollInterval: journaledInterval,
 		versions: parseCache[Versions]{read: parseVersions},
 		members:  parseCache[Members]{read: parseMembers}, guests: parseCache[Guests]{read: parseGuests},
 	}

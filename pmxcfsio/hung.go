@@ -26,7 +26,7 @@ func (f *FS) IsMute(ctx context.Context, limit time.Duration) bool {
 func (f *FS) AvoidMount(d time.Duration) {
 	until := f.clock.Boot() + d
 	isAvoided := func() bool { return f.clock.Boot() < until }
-	f.looks.trustsIPC = isAvoided
+	f.lookupCache.trustsIPC = isAvoided
 	f.mount.Mount = avoidedMount{f.mount.Mount, isAvoided}
 }
 

@@ -22,10 +22,10 @@ type observation struct {
 const (
 	// attributesAge is how old attributes of a file may be, as the kernel caches them.
 	attributesAge = time.Second
-	// maxLookGap is the longest time between two looks for which an equal mtime means that
+	// maxObservationGap is the longest time between two observations for which an equal mtime means that
 	// nothing has changed. In a longer one the lock may have been removed and taken again
 	// with the same time, as wall clocks are set.
-	maxLookGap = 30 * time.Second
+	maxObservationGap = 30 * time.Second
 )
 
 // observe looks at the directory, and reports whether the lock is known to be valid. A new
@@ -41,7 +41,7 @@ func (l *Lock) observe(stat func(name string) (Info, error)) (valid bool, err er
 	if refreshed {
 		o.validUntil = o.at - attributesAge + LockLifetime
 	}
-	if !o.seen || refreshed || start-o.at > maxLookGap {
+	if !o.seen || refreshed || start-o.at > maxObservationGap {
 		o.unchanged = end
 	}
 	o.seen, o.at, o.mtime = true, start, info.ModTime

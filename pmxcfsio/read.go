@@ -23,10 +23,10 @@ func (f *FS) Read(ctx context.Context, name string) ([]byte, error) {
 		return nil, err
 	}
 	data, err := f.ask(ctx, func(ctx context.Context) ([]byte, error) { return f.cfg.IPC.ReadFile(ctx, name) })
-	if errors.Is(err, errUnanswered) || isKind(err, ErrAbsent) && !f.looks.wasAbsent(name) {
+	if errors.Is(err, errUnanswered) || isKind(err, ErrAbsent) && !f.lookupCache.wasAbsent(name) {
 		data, err = f.readMount(ctx, name)
 	}
-	f.looks.note(name, err)
+	f.lookupCache.note(name, err)
 	if err != nil {
 		return nil, failure("read", name, err)
 	}
@@ -173,10 +173,10 @@ func (f *FS) Exists(ctx context.Context, name string) (bool, error) {
 	if errors.Is(err, errUnanswered) || isKind(err, ErrAbsent) { // the answer for a directory, too
 		err = f.find(ctx, name)
 	}
-	if isKind(err, ErrAbsent) && !f.looks.wasAbsent(name) && !f.guestIsElsewhere(ctx, name) {
+	if isKind(err, ErrAbsent) && !f.lookupCache.wasAbsent(name) && !f.guestIsElsewhere(ctx, name) {
 		err = f.outlast(ctx, name, func() error { return f.find(ctx, name) })
 	}
-	f.looks.note(name, err)
+	f.lookupCache.note(name, err)
 	if isKind(err, ErrAbsent) {
 		return false, nil
 	}
@@ -193,7 +193,7 @@ func (f *FS) find(ctx context.Context, name string) error {
 // within the last second. pmxcfs allows a guest only one, so this one was absent then. A listing would
 // cost as much as the directory has guests, for each guest that is recovered to it.
 func (f *FS) guestIsElsewhere(ctx context.Context, name string) bool {
-	other := f.looks.lastGuest()
+	other := f.lookupCache.lastGuest()
 	if !isGuestFile(name) || other == name || path.Base(other) != path.Base(name) {
 		return false
 	}

@@ -52,7 +52,7 @@ func (f *FS) Guests(ctx context.Context) (Guests, error) {
 	if err != nil || guests.Version == last.Version {
 		return guests, err
 	}
-	f.looks.forgetRemoved(guests)
+	f.lookupCache.forgetRemoved(guests)
 	for id, g := range last.ByID {
 		if _, listed := guests.ByID[id]; listed {
 			continue

@@ -198,7 +198,7 @@ func TestWatcherReportsThatALockIsGone(t *testing.T) {
 	defer w.Close()
 	require.NoError(t, holder.Replace(pmxcfsio.RulesFile, []byte("x")))
 	// The changes of a poll are reported before the next one.
-	for looks := b.asked.Load(); b.asked.Load() < looks+2; {
+	for lookupCache := b.asked.Load(); b.asked.Load() < lookupCache+2; {
 		require.NoError(t, holder.Utime(lock, time.Now()))
 		select {
 		case batch := <-w.Events():

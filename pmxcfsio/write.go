@@ -72,7 +72,7 @@ func (f *FS) Write(ctx context.Context, name string, data []byte) error {
 	if err := checkName("write", name); err != nil {
 		return err
 	}
-	defer f.looks.forget(name)
+	defer f.lookupCache.forget(name)
 	tmp := f.tmp.take(name)
 	if len(data) > MaxFileSize {
 		f.tmp.giveBack(tmp)
@@ -224,7 +224,7 @@ func (f *FS) Rename(ctx context.Context, from, to string) error {
 	if err := checkName("rename", to); err != nil {
 		return err
 	}
-	defer f.looks.forget(to)
+	defer f.lookupCache.forget(to)
 	return f.change(ctx, "rename", from, func() error { return f.mount.Rename(from, to) })
 }
 

@@ -22,7 +22,7 @@ type env struct {
 	boardAgent
 	inventory
 	host
-	*insides
+	*guestProbe
 
 	hw      *hardware
 	cfs     *cfs
@@ -44,7 +44,7 @@ func (s *supervisor) newEnv(n *node, daemon string, now ha.Epoch) *env {
 	members, files := membership{s.hw, n}, mount{s.cfs, s.hw, n}
 	return &env{
 		process: p, membership: members, mount: files, locker: locker{s.cfs.locks, p, members}, meter: meter{s.cfs, s.hw},
-		boardAgent: boardAgent{p}, inventory: inventory{files, p}, host: host{n, s.hw.byEvents}, insides: &insides{lrm: p, cfs: s.cfs},
+		boardAgent: boardAgent{p}, inventory: inventory{files, p}, host: host{n, s.hw.byEvents}, guestProbe: &guestProbe{lrm: p, cfs: s.cfs},
 		hw: s.hw, cfs: s.cfs, node: n, daemons: s,
 	}
 }

@@ -92,12 +92,12 @@ func (f inventory) site() needs.Site {
 	return needs.Site{Storages: string(f.cfs.facts[fileStorage]), Jobs: string(f.cfs.facts[fileReplication])}
 }
 
-// needyAgent is an agent whose guests need what their configuration names.
-type needyAgent struct{ agent }
+// requirementsAgent is an agent whose guests need what their configuration names.
+type requirementsAgent struct{ agent }
 
 // refuses logs why the stand-in of Proxmox VE refuses something on a node, and reports whether it does. A
 // recovery has left the local disks of a guest behind.
-func (a needyAgent) refuses(sid ha.SID, node string, ask func(needs.Guest, needs.Node) error) bool {
+func (a requirementsAgent) refuses(sid ha.SID, node string, ask func(needs.Guest, needs.Node) error) bool {
 	g, on := a.cfs.guests[sid], needs.Node{Name: node}
 	if g == nil || len(g.lines) == 0 {
 		return false
@@ -113,7 +113,7 @@ func (a needyAgent) refuses(sid ha.SID, node string, ask func(needs.Guest, needs
 }
 
 // Start fails on a node that lacks what the guest needs.
-func (a needyAgent) Start(sid ha.SID, ended bool) error {
+func (a requirementsAgent) Start(sid ha.SID, ended bool) error {
 	if a.refuses(sid, a.node.name, a.site().Start) {
 		return nil
 	}
@@ -124,7 +124,7 @@ func (a needyAgent) Start(sid ha.SID, ended bool) error {
 }
 
 // Migrate fails if the guest cannot leave its node, or the target lacks what it needs.
-func (a needyAgent) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (bool, error) {
+func (a requirementsAgent) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (bool, error) {
 	live := online && sid.Type() == "vm" && a.node.running[sid]
 	if a.refuses(sid, target, func(g needs.Guest, to needs.Node) error { return a.site().Move(g, a.node.name, to, live) }) {
 		return false, nil

@@ -63,8 +63,8 @@ func (m membership) VoidReport(string) {}
 // ListIsVoid is false, as there are no reports.
 func (m membership) ListIsVoid(string, *ha.LRMStatus) bool { return false }
 
-// JoinedLately is false, as no join replaces the files.
-func (m membership) JoinedLately() bool { return false }
+// JoinedRecently is false, as no join replaces the files.
+func (m membership) JoinedRecently() bool { return false }
 
 // ExplainNotCurrent names no node, as there is no sync barrier.
 func (m membership) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilEvent() }

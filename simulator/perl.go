@@ -35,11 +35,11 @@ type LRM interface {
 	Mode() ha.LRMMode
 }
 
-// slipEndsLRM reports whether the Perl stack's LRM would exit now. If it was told to
+// readFailureEndsLRM reports whether the Perl stack's LRM would exit now. If it was told to
 // stop, is handing over its services and cannot read the manager status, it exits at
 // once, even if guests still run. (pve-ha-go waits for the file system. Without a request to
 // stop, the original simulator aborts at this point.)
-func (s *supervisor) slipEndsLRM(n *node) bool {
+func (s *supervisor) readFailureEndsLRM(n *node) bool {
 	return s.asPerl() && s.skip["lrm"] == 0 &&
 		n.lrm.State() == ha.LRMMaintenance && !n.cfsRW &&
 		(n.lrmRestart || n.shutdown != "")

@@ -84,7 +84,7 @@ func (s *supervisor) startCRM(n *node) {
 func (s *supervisor) startLRM(n *node) {
 	if n.lrm == nil {
 		n.lrmEnv.woken = true
-		if a := (needyAgent{agent{n.lrmEnv}}); s.asPerl() {
+		if a := (requirementsAgent{agent{n.lrmEnv}}); s.asPerl() {
 			n.lrm = s.perl.LRM(n.lrmEnv, a)
 		} else {
 			n.lrm = lrm.New(n.lrmEnv, a, lrm.Config{Boot: fmt.Sprintf("%08x", n.booted), Isolation: isolator{n.lrmEnv}})
@@ -94,7 +94,7 @@ func (s *supervisor) startLRM(n *node) {
 
 // execute executes an order of an LRM.
 func (s *supervisor) execute(e action.Env, plain agent, o action.Command, cfg ha.ServiceConfig, configured bool) action.Outcome {
-	a := needyAgent{plain}
+	a := requirementsAgent{plain}
 	if s.asPerl() {
 		return s.perl.Execute(e, a, o, cfg, configured)
 	}
@@ -155,7 +155,7 @@ func (s *supervisor) roundLRM(n *node, first bool) error {
 		s.hw.logf(ha.LevelInfo, logRunLoop, "skipping LRM round")
 	}
 	s.hw.now = max(s.hw.now, n.lrmEnv.now)
-	if alive && !s.slipEndsLRM(n) {
+	if alive && !s.readFailureEndsLRM(n) {
 		return nil
 	}
 	n.lrmEnv.info("exit (loop end)")

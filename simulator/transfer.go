@@ -144,7 +144,7 @@ func (n *node) resume(sid ha.SID) {
 	n.running[sid] = true
 }
 
-var _ action.Repairer = needyAgent{}
+var _ action.Repairer = requirementsAgent{}
 
 // RunState implements [action.Repairer].
 func (a agent) RunState(sid ha.SID) (string, error) { return a.env.RunState(sid), nil }

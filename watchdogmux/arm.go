@@ -44,7 +44,7 @@ func (d *Daemon) arm(device Device) (drill.Armed, error) {
 		return drill.Armed{}, fmt.Errorf("refusing to arm the watchdog: its pretimeout of %d s leaves %d s of its timeout, and %d s are needed",
 			pre, timeout-pre, shortestRest)
 	}
-	armed, err := d.believe(info, timeout)
+	armed, err := d.worstCase(info, timeout)
 	if err != nil {
 		return drill.Armed{}, fmt.Errorf("refusing to arm the watchdog: %w", err)
 	}
@@ -85,9 +85,9 @@ func (d *Daemon) setTimeout(device Device, wanted ha.Epoch) (ha.Epoch, error) {
 	return seconds(got), nil
 }
 
-// believe returns the worst that the table of drivers and the drills say of a device. The error
+// worstCase returns the worst that the table of drivers and the drills say of a device. The error
 // is for one that never resets the machine: with it, not even the lock confirms the fencing.
-func (d *Daemon) believe(info watchdog.Info, timeout ha.Epoch) (drill.Armed, error) {
+func (d *Daemon) worstCase(info watchdog.Info, timeout ha.Epoch) (drill.Armed, error) {
 	driver := info.Driver()
 	armed := drill.Armed{Driver: info.Identity, Timeout: timeout, Reset: timeout * ha.Epoch(driver.Factor), Why: driver.Why}
 	results, err := d.Drill.Results()

@@ -225,7 +225,7 @@ func (r *resolver) named(p *hacfg.Policy, list []hacfg.Named) (sids []ha.SID) {
 			r.note(Missing, p, n.SID, platform.Text("names %s, which is no HA resource or has no {guest}"), n.SID)
 		case n.Mark != "" && n.Mark != r.Traits(n.SID).Mark:
 			if !r.Traits(n.SID).Unread {
-				r.note(Replaced, p, n.SID, platform.Text("names %s, but the {guest} with that ID is another one now, or has another %s"), n.SID, birthmark(n.SID))
+				r.note(Replaced, p, n.SID, platform.Text("names %s, but the {guest} with that ID is another one now, or has another %s"), n.SID, identitySetting(n.SID))
 			}
 		case cfg.State != ha.RequestIgnored:
 			sids = append(sids, n.SID)
@@ -247,7 +247,7 @@ func (c Cluster) service(n hacfg.Named) ha.SID {
 	return n.SID
 }
 
-func birthmark(sid ha.SID) string {
+func identitySetting(sid ha.SID) string {
 	if sid.Type() == "ct" {
 		return "MAC address on net0"
 	}

@@ -19,7 +19,7 @@ func TestGuestsAreHeeded(t *testing.T) {
 			require.NotEmpty(t, c.Files[reason])
 			var log bytes.Buffer
 			require.NoError(t, Play(c, &log, simulator.Options{}))
-			require.NotEqual(t, string(withoutAccidents(c.Files[Expectation])), string(withoutAccidents(log.Bytes())), "no difference")
+			require.NotEqual(t, string(sortUnorderedLines(c.Files[Expectation])), string(sortUnorderedLines(log.Bytes())), "no difference")
 			golden.Golden(t, "testdata/guests/"+c.Name+".log", log.Bytes())
 		})
 	}

@@ -130,7 +130,7 @@ func compare(c corpus.Case, got []byte, err error) string {
 		return err.Error() + "\n"
 	}
 	want, got = validPart(c.Name, Reworded(want), got)
-	if bytes.Equal(withoutAccidents(want), withoutAccidents(got)) {
+	if bytes.Equal(sortUnorderedLines(want), sortUnorderedLines(got)) {
 		return ""
 	}
 	return corpus.Diff(c.Path+"/"+Expectation, c.Path+"/log", want, got)

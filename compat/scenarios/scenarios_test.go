@@ -120,7 +120,7 @@ func TestAccidentalOrderIsOverlooked(t *testing.T) {
 		b     = "info    100    node1/crm: removing stale service 'vm:101' (no config)\n"
 	)
 	same := func(x, y string) bool {
-		return bytes.Equal(withoutAccidents([]byte(x)), withoutAccidents([]byte(y)))
+		return bytes.Equal(sortUnorderedLines([]byte(x)), sortUnorderedLines([]byte(y)))
 	}
 	require.True(t, same(other+b+a+other, other+a+b+other))
 	require.False(t, same(b+other+a, a+other+b), "lines of different rounds")
@@ -161,7 +161,7 @@ func TestKnownDifferences(t *testing.T) {
 	for _, c := range golden.Cases(t, testdata+"/differs") {
 		require.NotEmpty(t, c.Files[reason], "%s: no reason", c.Name)
 		require.NotEmpty(t, c.Files[perlLog], "%s: nothing to differ from", c.Name)
-		require.NotEqual(t, withoutAccidents(c.Files[perlLog]), withoutAccidents(c.Files[Expectation]),
+		require.NotEqual(t, sortUnorderedLines(c.Files[perlLog]), sortUnorderedLines(c.Files[Expectation]),
 			"%s: no difference", c.Name)
 	}
 	for _, c := range golden.Cases(t, testdata+"/recorded", testdata+"/replay") {

@@ -124,7 +124,7 @@ func (o *clusterOutage) adjust(c *ha.Cluster) {
 		o.report(ha.LevelInfo, "the cluster has booted, and is to start")
 	case inherited && !c.GoingDown():
 		c.Since = o.in.Now // the power may have failed again, so the wait begins anew
-	case inherited && c.Stopping() && o.in.Now >= c.GentleUntil():
+	case inherited && c.Stopping() && o.in.Now >= c.GracefulUntil():
 		// The last master has not finished. Whatever runs now may have been started after a power cut.
 		c.Since, c.Deadline = o.in.Now, o.in.Now+c.Deadline-c.Since
 		o.report(ha.LevelWarning, "the shutdown of the cluster was interrupted, and begins again")

@@ -81,7 +81,7 @@ func (o *clusterOutage) escalateStop(s *service) bool {
 		return false
 	}
 	failed := s.result != nil && s.result.ExitCode != ha.ExitSuccess
-	overdue := s.result == nil && s.in.Now >= c.GentleUntil()
+	overdue := s.result == nil && s.in.Now >= c.GracefulUntil()
 	if !failed && !overdue {
 		return false
 	}

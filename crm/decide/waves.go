@@ -68,7 +68,7 @@ func (p *Waves) down(sid ha.SID) ha.Epoch {
 
 // Timeout returns the timeout for the stop of a guest that begins now, in seconds. 0 is a hard stop.
 func (p *Waves) Timeout(c *ha.Cluster, now ha.Epoch, sid ha.SID) ha.Epoch {
-	left := c.GentleUntil() - now
+	left := c.GracefulUntil() - now
 	// Each stop occupies a worker. A timeout that a tenant has set is therefore capped, so that the
 	// guests queued behind it still get the default timeout.
 	if order.TenantSets(sid) && len(p.Waves) > 0 && !slices.Equal(p.Waves[0], []ha.SID{sid}) {
@@ -99,9 +99,9 @@ func (p *Waves) Stop(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState) 
 		// waves. If there never was that much time, the waves are spread evenly, and the last one
 		// keeps its timeout or half of the time.
 		if !done {
-			window := c.GentleUntil() - c.Since
+			window := c.GracefulUntil() - c.Since
 			spread := window - min(needs[len(needs)-1], window/2)
-			if now < max(c.GentleUntil()-total, c.Since+spread*ha.Epoch(i)/ha.Epoch(len(waves)-1)) {
+			if now < max(c.GracefulUntil()-total, c.Since+spread*ha.Epoch(i)/ha.Epoch(len(waves)-1)) {
 				spared = append(spared, wave...)
 			}
 		}

@@ -37,7 +37,7 @@ func TestWaves(t *testing.T) {
 			p, sids := row(startups...)
 			c := &ha.Cluster{Since: 1000, Deadline: ha.Epoch(1030 + rnd.IntN(600))}
 			reported := map[ha.SID]ha.Epoch{}
-			for now := c.Since; now < c.GentleUntil(); now++ {
+			for now := c.Since; now < c.GracefulUntil(); now++ {
 				spared, done := p.Stop(c, now, func(ha.SID) decide.WaveState { return decide.WaveChanging })
 				require.False(t, done)
 				for _, sid := range sids {
@@ -47,7 +47,7 @@ func TestWaves(t *testing.T) {
 				}
 			}
 			for i, sid := range sids {
-				require.GreaterOrEqual(t, p.Timeout(c, reported[sid], sid), min(p.Down[sid], p.Down[sids[0]], (c.GentleUntil()-c.Since)/2), "seed %d", seed)
+				require.GreaterOrEqual(t, p.Timeout(c, reported[sid], sid), min(p.Down[sid], p.Down[sids[0]], (c.GracefulUntil()-c.Since)/2), "seed %d", seed)
 				require.True(t, reported[sid] != 0 && (i == 0 || reported[sid] <= reported[sids[i-1]]), "seed %d", seed)
 			}
 		}

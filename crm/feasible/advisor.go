@@ -6,7 +6,7 @@ import "pveha/internal/ha"
 // on the answers. [*Cluster] implements Advisor and documents its methods.
 type Advisor interface {
 	Ask(q Question) Answer
-	Unrest(sid ha.SID, node string, since ha.Epoch) string
+	WhyMayRun(sid ha.SID, node string, since ha.Epoch) string
 	Inactive(sid ha.SID, node string) []string
 	Dependencies(q Question) []Dependency
 	FreeMemory(node string) (bytes int64, known bool)

@@ -46,7 +46,7 @@ func TestMasterChecks(t *testing.T) {
 	t.Run("hang costs one timeout and refuses nothing", func(t *testing.T) {
 		for working := range 20 {
 			src := &hanging{cluster: lab(), working: working}
-			c := feasible.NewHurried(src)
+			c := feasible.NewTimeLimited(src)
 			for id := 100; id < 150; id++ {
 				src.files[fmt.Sprintf("nodes/node1/qemu-server/%d.conf", id)] = "scsi0: ceph:disk\nnet0: virtio,bridge=vmbr1\ncores: 8\n"
 				answer := c.Ask(feasible.Question{SID: ha.SID(fmt.Sprint("vm:", id)), From: "node1", To: "node2"})
@@ -96,7 +96,7 @@ func TestMasterChecks(t *testing.T) {
 		} {
 			src := lab()
 			src.rows, src.files["nodes/node1/qemu-server/100.conf"] = c.rows, c.config
-			require.Equal(t, c.want, feasible.New(src).Unrest("vm:100", "node1", c.since), name)
+			require.Equal(t, c.want, feasible.New(src).WhyMayRun("vm:100", "node1", c.since), name)
 		}
 	})
 }

@@ -10,12 +10,12 @@ var guestRow = rowKind{[2]string{"pve-vm-9.0/", "pve2.3-vm/"}, 4}
 // guestStatus is the column of a guest's line with "stopped", "running" or another state of QEMU.
 const guestStatus = 2
 
-// Unrest returns "" if a guest is known to be stopped with no task working on it, and otherwise the
+// WhyMayRun returns "" if a guest is known to be stopped with no task working on it, and otherwise the
 // reason to suspect a guest. It requires a recent pvestatd report that is newer than since, and an unlocked
 // configuration on the node.
-func (c *Cluster) Unrest(sid ha.SID, node string, since ha.Epoch) string {
+func (c *Cluster) WhyMayRun(sid ha.SID, node string, since ha.Epoch) string {
 	if sid.Guestless() {
-		return c.unrestByLRM(sid, node, since)
+		return c.whyMayRunByLRM(sid, node, since)
 	}
 	row, sent := c.row(guestRow, sid.Name())
 	if sent <= since || !c.isRecent(sent) {

@@ -31,8 +31,8 @@ func (c *Cluster) askNode(q Question) Answer {
 	return k.answer()
 }
 
-// unrestByLRM is [Cluster.Unrest] for a unit or an address, which pvestatd does not know.
-func (c *Cluster) unrestByLRM(sid ha.SID, node string, since ha.Epoch) string {
+// whyMayRunByLRM is [Cluster.WhyMayRun] for a unit or an address, which pvestatd does not know.
+func (c *Cluster) whyMayRunByLRM(sid ha.SID, node string, since ha.Epoch) string {
 	lrm, err := c.src.ReadLRMStatus(node)
 	if err != nil || !lrm.ListsGuests() || lrm.Timestamp <= since || !c.isRecent(lrm.Timestamp) {
 		return "the LRM of its node has not reported that it is stopped"

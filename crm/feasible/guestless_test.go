@@ -30,8 +30,8 @@ func TestGuestlessServices(t *testing.T) {
 	t.Run("its LRM says whether a unit is at rest", func(t *testing.T) {
 		c := lab()
 		c.lrms["node1"] = &ha.LRMStatus{Timestamp: now, Guests: map[ha.SID]ha.Presence{"unit:web.service": {}}}
-		require.Empty(t, feasible.New(c).Unrest("unit:db.service", "node1", now-1))
-		require.Contains(t, feasible.New(c).Unrest("unit:db.service", "node1", now), "has not reported")
-		require.Contains(t, feasible.New(c).Unrest("unit:web.service", "node1", now-1), "may run")
+		require.Empty(t, feasible.New(c).WhyMayRun("unit:db.service", "node1", now-1))
+		require.Contains(t, feasible.New(c).WhyMayRun("unit:db.service", "node1", now), "has not reported")
+		require.Contains(t, feasible.New(c).WhyMayRun("unit:web.service", "node1", now-1), "may run")
 	})
 }

@@ -2,9 +2,9 @@ package fence
 
 import "pveha/internal/ha"
 
-// retaliationWindow is how soon after fencing another node this one must have been fenced for the
+// fencingLoopWindow is how soon after fencing another node this one must have been fenced for the
 // two events to count as a fencing loop, in seconds.
-const retaliationWindow = 3600
+const fencingLoopWindow = 3600
 
 // Inhibit returns why this node must not switch off another one now, or "". An inhibit prevents
 // a fence race. While one holds, self-fencing and the expiry of the lock still count.
@@ -31,7 +31,7 @@ func (c Config) Inhibit(node string, w *Watch, records map[string]ha.FenceRecord
 func fencedInTurn(self string, records map[string]ha.FenceRecord) bool {
 	own, fenced := records[self]
 	for _, r := range records {
-		shortlyBefore := r.Time <= own.Time && own.Time-r.Time <= retaliationWindow
+		shortlyBefore := r.Time <= own.Time && own.Time-r.Time <= fencingLoopWindow
 		if fenced && r.By == self && shortlyBefore {
 			return true
 		}

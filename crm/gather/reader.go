@@ -87,7 +87,7 @@ func (g *Guests) RetryPolicy(sid ha.SID) decide.RetryPolicy {
 // WhyNotStopped implements [decide.Reader].
 func (g *Guests) WhyNotStopped(sid ha.SID, node string, since ha.Epoch) string {
 	g.progress()
-	return g.advise().Unrest(sid, node, since)
+	return g.advise().WhyMayRun(sid, node, since)
 }
 
 // StartBlockers implements [decide.Reader].

@@ -72,8 +72,8 @@ func (p *Placer) add(sid ha.SID, at usage.Placement) {
 func (p *Placer) Update(sid ha.SID) {
 	p.Usage.Remove(sid)
 	p.add(sid, usage.PlacementOf(p.Status.ServiceStatus[sid], p.Usage.Contains))
-	if p.census != nil {
-		p.census.place(sid, p.countedOn(sid))
+	if p.spreadCounts != nil {
+		p.spreadCounts.place(sid, p.countedOn(sid))
 	}
 	if p.ledger != nil && len(p.ledger.free) > 0 {
 		p.bookMemory(sid)

@@ -44,7 +44,7 @@ type Placer struct {
 
 	sids   []ha.SID                 // of the status, sorted
 	guests map[ha.SID]usage.Service // see [Load.Guests]
-	census *census                  // nil until it is needed
+	spreadCounts *spreadCounts                  // nil until it is needed
 	ledger *memoryLedger            // likewise
 }
 

@@ -8,19 +8,19 @@ import (
 	"pveha/internal/ha"
 )
 
-// standing is how well a node suits a service, among nodes that the rules consider equal.
-type standing struct {
+// suitability is how well a node suits a service, among nodes that the rules consider equal.
+type suitability struct {
 	node        string
 	lacksMemory bool
 	crowding    int // see [Placer.crowding]
 	score       float64
 }
 
-func (a standing) compare(b standing) int {
+func (a suitability) compare(b suitability) int {
 	return cmp.Or(falseFirst(a.lacksMemory, b.lacksMemory), a.crowding-b.crowding, a.compareLoad(b))
 }
 
-func (a standing) compareLoad(b standing) int {
+func (a suitability) compareLoad(b suitability) int {
 	return cmp.Or(cmp.Compare(a.score, b.score), strings.Compare(a.node, b.node))
 }
 
@@ -41,8 +41,8 @@ func (p *Placer) Rank(sid ha.SID, nodes []string) []string {
 	if err != nil {
 		p.Warn(ha.LevelErr, sid, "%v", err)
 	}
-	order := p.standings(sid, nodes, scores)
-	slices.SortFunc(order, standing.compare)
+	order := p.suitabilities(sid, nodes, scores)
+	slices.SortFunc(order, suitability.compare)
 	ranked := make([]string, len(order))
 	for i := range order {
 		ranked[i] = order[i].node
@@ -50,9 +50,9 @@ func (p *Placer) Rank(sid ha.SID, nodes []string) []string {
 	return ranked
 }
 
-// standings reads memory figures and policies only if there is a choice. scores are those of [usage.Usage.Scores].
-func (p *Placer) standings(sid ha.SID, nodes []string, scores []float64) []standing {
-	order := make([]standing, len(nodes))
+// suitabilities reads memory figures and policies only if there is a choice. scores are those of [usage.Usage.Scores].
+func (p *Placer) suitabilities(sid ha.SID, nodes []string, scores []float64) []suitability {
+	order := make([]suitability, len(nodes))
 	for i, node := range nodes {
 		order[i].node = node
 		if at, ok := slices.BinarySearch(p.Usage.Nodes(), node); ok && at < len(scores) {

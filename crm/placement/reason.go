@@ -73,9 +73,9 @@ func (p *Placer) lastChoice(s guest, c Choice) (history.Choice, []string) {
 // rankedChoice returns the part of [Placer.Rank] that has put the chosen node ahead of the one with the least load.
 func (p *Placer) rankedChoice(sid ha.SID, nodes []string, chosen string) history.Choice {
 	scores, _ := p.Usage.Scores(sid) // Rank has logged the error
-	order := p.standings(sid, nodes, scores)
+	order := p.suitabilities(sid, nodes, scores)
 	if i := slices.Index(nodes, chosen); i >= 0 {
-		switch idlest := slices.MinFunc(order, standing.compareLoad); {
+		switch idlest := slices.MinFunc(order, suitability.compareLoad); {
 		case idlest.lacksMemory && !order[i].lacksMemory:
 			return history.ChoiceMemory
 		case idlest.crowding > order[i].crowding:

@@ -8,20 +8,20 @@ import (
 // SpreadGroups has the members of each spread policy, sorted, by its ID. A service is a member of one at most.
 type SpreadGroups map[string][]ha.SID
 
-// census counts the members of the spread policies on each node.
-type census struct {
+// spreadCounts counts the members of the spread policies on each node.
+type spreadCounts struct {
 	groups  SpreadGroups
 	groupOf map[ha.SID]string
 	nodeOf  map[ha.SID]string         // "" for a member that uses no online node
 	counts  map[string]map[string]int // by group and node
 }
 
-// spread returns the census. The first call reads the policies.
-func (p *Placer) spread() *census {
-	if p.census != nil {
-		return p.census
+// spread returns the counts. The first call reads the policies.
+func (p *Placer) spread() *spreadCounts {
+	if p.spreadCounts != nil {
+		return p.spreadCounts
 	}
-	c := &census{groupOf: map[ha.SID]string{}, nodeOf: map[ha.SID]string{}, counts: map[string]map[string]int{}}
+	c := &spreadCounts{groupOf: map[ha.SID]string{}, nodeOf: map[ha.SID]string{}, counts: map[string]map[string]int{}}
 	if p.SpreadGroups != nil {
 		c.groups = p.SpreadGroups()
 	}
@@ -32,7 +32,7 @@ func (p *Placer) spread() *census {
 			c.place(sid, p.countedOn(sid))
 		}
 	}
-	p.census = c
+	p.spreadCounts = c
 	return c
 }
 
@@ -51,7 +51,7 @@ func (p *Placer) countedOn(sid ha.SID) string {
 	return at.Current
 }
 
-func (c *census) place(sid ha.SID, node string) {
+func (c *spreadCounts) place(sid ha.SID, node string) {
 	id, member := c.groupOf[sid]
 	if !member {
 		return
@@ -98,7 +98,7 @@ type spreadEffect struct {
 // effectOf returns the effect of moving services together from one node to another. A group becomes more even if the
 // two nodes end up closer to each other, which lowers the sum of the squares of its counts. Moves that even out one
 // group and worsen none therefore come to an end.
-func (c *census) effectOf(moved []ha.SID, from, to string) (effect spreadEffect) {
+func (c *spreadCounts) effectOf(moved []ha.SID, from, to string) (effect spreadEffect) {
 	if len(c.groups) == 0 {
 		return effect
 	}

@@ -7,7 +7,7 @@ import (
 var _ feasible.Source = (*CRM)(nil)
 
 // Advisor implements [feasible.Advisors].
-func (c *CRM) Advisor() feasible.Advisor { return feasible.NewHurried(c) }
+func (c *CRM) Advisor() feasible.Advisor { return feasible.NewTimeLimited(c) }
 
 // Published returns what a node has published under a key.
 func (c *CRM) Published(node, key string) ([]byte, error) { return c.Files.KV(c.Context(), node, key) }

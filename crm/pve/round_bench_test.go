@@ -173,7 +173,7 @@ func (l *large) Read(name string) ([]byte, error) {
 
 func (l *large) Advisor() feasible.Advisor {
 	if l.advised {
-		return feasible.NewHurried(l)
+		return feasible.NewTimeLimited(l)
 	}
 	return unadvised{}
 }

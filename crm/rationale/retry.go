@@ -65,7 +65,7 @@ func (x *service) explainRetry(e *Explanation) {
 		why = platform.Sprintf("'%s' has no active LRM now, and the {guest} may run there", x.Node)
 	case decide.RetryPausing, decide.RetryAllowed:
 		if c.Now >= c.Due() && !x.in.Recoverable(x.Status, x.ServiceStatus) {
-			why = x.cluster.Advisor.Unrest(x.sid, x.Node, x.Retry.Failed)
+			why = x.cluster.Advisor.WhyMayRun(x.sid, x.Node, x.Retry.Failed)
 		}
 	}
 	if why != "" {

@@ -56,7 +56,7 @@ func machines(t runner) *cluster {
 		require.NoError(t, c.Close())
 	})
 	t.Cleanup(func() {
-		twice, err := c.Ledger.Screams()
+		twice, err := c.Ledger.Violations()
 		require.NoError(t, errors.Join(err, c.Problems()))
 		require.Empty(t, twice, "a unit ran twice")
 		for _, n := range c.Nodes() {

@@ -117,7 +117,7 @@ func (f *Facts) reason(r risks.Risk) string {
 }
 
 // byAcceptance divides resources into those for which the warning of this check stands, and those for which it is accepted.
-func (x *exam) byAcceptance(sids []ha.SID) [][]ha.SID {
+func (x *checkRun) byAcceptance(sids []ha.SID) [][]ha.SID {
 	var standing, accepted []ha.SID
 	for _, sid := range sids {
 		if x.reason(risks.Risk{Check: x.check, Subject: string(sid)}) == "" {
@@ -253,7 +253,7 @@ func (f *Facts) Unreported(all []risks.Risk) []risks.Risk {
 
 // acceptedRisks reports the lines that accept nothing. One for a guest that is gone would hide the
 // warning about the next guest with its ID.
-func acceptedRisks(x *exam) {
+func acceptedRisks(x *checkRun) {
 	for _, e := range x.accepted.Entries {
 		why := Acceptable(e.Check)
 		if why == "" && e.Reason == "" {

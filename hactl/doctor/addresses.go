@@ -15,7 +15,7 @@ func (m *Machine) gatherAddressConflicts(f *Facts) {
 	f.local.claimants = claimants
 }
 
-func addressConflicts(x *exam) {
+func addressConflicts(x *checkRun) {
 	for _, sid := range sorted(x.local.claimants) {
 		x.say("a machine outside the cluster answers for %s, with the MAC address %s", sid, strings.Join(x.local.claimants[sid], ", ")).about([]ha.SID{sid})
 	}

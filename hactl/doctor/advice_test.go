@@ -14,9 +14,9 @@ import (
 	"pveha/node/replication"
 )
 
-// A deed is what an administrator does who reads an advice with these words. It gets the finding, and
+// adviceAction is what an administrator does to follow advice with these words. It gets the finding, and
 // the repair of its test case for an advice that leaves the right value to the reader.
-type deed struct {
+type adviceAction struct {
 	words string
 	do    func(w *world, f Finding, cure func(*world))
 }
@@ -67,8 +67,8 @@ func addsVotes(w *world) {
 	}
 }
 
-// deeds are tried in this order.
-var deeds = []deed{
+// adviceActions are tried in this order.
+var adviceActions = []adviceAction{
 	{"corosync-cfgtool -k.*reboot it", does(both(noStoreFault, repairs))},
 	{"cluster reboot --resume|node return NODE --forget", corrects},
 	{"stack trace|then run 'systemctl restart pve-ha-lrm", does(noDefects)},
@@ -146,10 +146,10 @@ func TestAdviceRemovesFinding(t *testing.T) {
 		if f.Advice == "" {
 			continue
 		}
-		i := slices.IndexFunc(deeds, func(d deed) bool { return regexp.MustCompile(d.words).MatchString(f.Advice) })
+		i := slices.IndexFunc(adviceActions, func(d adviceAction) bool { return regexp.MustCompile(d.words).MatchString(f.Advice) })
 		require.GreaterOrEqual(t, i, 0, "%s: no test follows %q", s.check, f.Advice)
-		deeds[i].do(w, f, s.cure)
-		used[deeds[i].words] = true
+		adviceActions[i].do(w, f, s.cure)
+		used[adviceActions[i].words] = true
 
 		require.NotContains(t, w.found(), s.check, f.Advice)
 		for _, left := range w.report().Findings {
@@ -157,7 +157,7 @@ func TestAdviceRemovesFinding(t *testing.T) {
 			require.True(t, known || left.Severity == Note, "%s: %q leads to %s: %s", s.check, f.Advice, left.Check, left.Text)
 		}
 	}
-	for _, d := range deeds {
+	for _, d := range adviceActions {
 		require.True(t, used[d.words], "no advice says %q", d.words)
 	}
 }

@@ -8,15 +8,15 @@ import (
 // These checks cover the consequences of a stale replica of the cluster files: waits for nodes that may
 // have newer files, and guests that run on the wrong node.
 
-func waitingNodes(timed bool) func(*exam) {
-	return func(x *exam) {
+func waitingNodes(timed bool) func(*checkRun) {
+	return func(x *checkRun) {
 		if a := x.Alarms; a.Waiting != nil && a.Answer.Timed == timed {
 			x.say("on %s %s", snapshot.SomeOf(a.Waiting), a.Answer.Wait()).on(a.Waiting...)
 		}
 	}
 }
 
-func contestedSurvivors(x *exam) {
+func contestedSurvivors(x *checkRun) {
 	for _, node := range sorted(x.LRMs) {
 		if answer := x.LRM(node).Answer; x.online(node) && answer.Current && answer.Contested {
 			x.say("on %s %s", node, answer.Contest()).on(node)
@@ -24,12 +24,12 @@ func contestedSurvivors(x *exam) {
 	}
 }
 
-func misplacedGuests(twice bool) func(*exam) {
+func misplacedGuests(twice bool) func(*checkRun) {
 	phrase := "runs without its configuration"
 	if twice {
 		phrase = "runs twice"
 	}
-	return func(x *exam) {
+	return func(x *checkRun) {
 		for _, m := range x.Alarms.Misplaced {
 			if m.Twice == twice {
 				x.say("%s", m).on(m.Nodes...).about([]ha.SID{m.SID}).briefly(phrase, m.Where())
@@ -38,7 +38,7 @@ func misplacedGuests(twice bool) func(*exam) {
 	}
 }
 
-func unhealthyServices(x *exam) {
+func unhealthyServices(x *checkRun) {
 	for _, sid := range sorted(x.Alarms.Unhealthy) {
 		a := x.Alarms.Unhealthy[sid]
 		x.say("%s on %s fails its health check. It is %s", sid, a.Node, a.Describe(x.LRMs[a.Node].Timestamp)).on(a.Node).about([]ha.SID{sid})
@@ -47,8 +47,8 @@ func unhealthyServices(x *exam) {
 
 // The checks of services that are to run and are delayed.
 
-func waitingGuests(long bool) func(*exam) {
-	return func(x *exam) {
+func waitingGuests(long bool) func(*checkRun) {
+	return func(x *checkRun) {
 		for _, g := range snapshot.GroupDelays(x.Alarms.Delays, func(d snapshot.Delay) bool { return d.Down }) {
 			if g.Long() == long {
 				sayDelay(x, g, "down")
@@ -57,13 +57,13 @@ func waitingGuests(long bool) func(*exam) {
 	}
 }
 
-func delayedServices(x *exam) {
+func delayedServices(x *checkRun) {
 	for _, g := range snapshot.GroupDelays(x.Alarms.Delays, func(d snapshot.Delay) bool { return !d.Down && d.NeedsLine() }) {
 		sayDelay(x, g, "delayed")
 	}
 }
 
-func sayDelay(x *exam, g snapshot.DelayGroup, condition string) {
+func sayDelay(x *checkRun, g snapshot.DelayGroup, condition string) {
 	is, waits := "is", "waits"
 	if len(g.SIDs) > 1 {
 		is, waits = "are", "each waits"

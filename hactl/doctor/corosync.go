@@ -12,7 +12,7 @@ import (
 
 // The checks of quorum, votes and links.
 
-func quorum(x *exam) {
+func quorum(x *checkRun) {
 	switch {
 	case x.hangsLocally():
 	case x.QuorumErr != nil:
@@ -26,7 +26,7 @@ func quorum(x *exam) {
 	}
 }
 
-func twoQuorums(x *exam) {
+func twoQuorums(x *checkRun) {
 	if setting, line := x.fencing.Corosync.Split(); setting != "" && len(x.sections[store.ResourcesFile]) > 0 {
 		x.at(store.CorosyncFile, line, "with '%s', two parts of the cluster can have quorum, and no watchdog resets either. {Guests} are recovered"+
 			" only after a fence device or {'ha-manager fence confirm'}; a master of the Perl stack runs them twice. Use a QDevice instead", setting)
@@ -41,7 +41,7 @@ func (f *Facts) unlisted() []string {
 	return slices.DeleteFunc(slices.Clone(f.Nodes), f.fencing.Corosync.Lists)
 }
 
-func damagedCorosync(x *exam) {
+func damagedCorosync(x *checkRun) {
 	if nodes := x.unlisted(); len(nodes) > 0 {
 		x.at(store.CorosyncFile, 0, "it is damaged, or its nodelist lacks %s: votes, links and timeouts are not known", snapshot.SomeOf(nodes)).on(nodes...)
 	}
@@ -53,7 +53,7 @@ func (f *Facts) countable() bool {
 	return setting == "" && f.read(store.CorosyncFile, snapshot.MemberList) && len(f.unlisted()) == 0
 }
 
-func minority(x *exam) {
+func minority(x *checkRun) {
 	if risk := x.fencing.SplitBrainRisk(x.without("")); x.countable() && risk != "" {
 		x.say("this node has quorum although %s, as after 'pvecm expected': they may have quorum too, so their {guests} are"+
 			" recovered only after the administrator has confirmed the fencing", risk)
@@ -80,11 +80,11 @@ func (f *Facts) votes(lost string) (votes, needed int) {
 func QuorumDependsOn(s *snapshot.Snapshot, isQDeviceSilent bool) []string {
 	f := &Facts{Snapshot: s, Nodes: sorted(s.Online), local: localFacts{qdeviceSilent: isQDeviceSilent}}
 	f.fencing.Corosync = s.Corosync
-	return f.vital()
+	return f.neededForQuorum()
 }
 
-// vital returns the nodes whose loss would end the quorum.
-func (f *Facts) vital() (nodes []string) {
+// neededForQuorum returns the nodes whose loss would end the quorum.
+func (f *Facts) neededForQuorum() (nodes []string) {
 	for _, node := range f.Nodes {
 		if votes, needed := f.votes(node); f.online(node) && votes < needed {
 			nodes = append(nodes, node)
@@ -93,12 +93,12 @@ func (f *Facts) vital() (nodes []string) {
 	return nodes
 }
 
-func quorumMargin(x *exam) {
+func quorumMargin(x *checkRun) {
 	if outage := x.Manager.Cluster(); outage != nil && outage.Phase == ha.ClusterOff { // the nodes are meant to be switched off
 		return
 	}
 	hostedQDevice(x)
-	nodes := x.vital()
+	nodes := x.neededForQuorum()
 	switch votes, needed := x.votes(""); {
 	case !x.countable() || nodes == nil || votes < needed:
 	case len(x.Nodes) == 1:
@@ -122,26 +122,26 @@ func (f *Facts) nodeVotes() (votes int) {
 	return votes
 }
 
-func qdeviceSilent(x *exam) {
+func qdeviceSilent(x *checkRun) {
 	if x.local.qdeviceSilent {
 		x.say("the QDevice gives this node no vote").on(x.Node)
 	}
 }
 
-func qdeviceOdd(x *exam) {
+func qdeviceOdd(x *checkRun) {
 	if votes := x.nodeVotes(); x.fencing.Corosync.QDevice && x.countable() && votes%2 == 1 {
 		x.at(store.CorosyncFile, 0, "the nodes have an odd number of votes, %d, and a QDevice as well: while it is away, fewer nodes may fail than without it", votes)
 	}
 }
 
-func evenVotes(x *exam) {
+func evenVotes(x *checkRun) {
 	c := x.fencing.Corosync
 	if votes := x.nodeVotes(); !c.QDevice && !c.BreaksTies() && !c.Outside() && x.countable() && votes%2 == 0 && len(x.Nodes) > 2 {
 		x.say("the nodes have %d votes: if the network splits them into equal halves, neither has quorum", votes)
 	}
 }
 
-func oneLink(x *exam) {
+func oneLink(x *checkRun) {
 	if nodes := x.fencing.Corosync.SingleLinked(); nodes != nil && len(x.Nodes) > 1 && !x.fencing.Corosync.Agreed() {
 		x.at(store.CorosyncFile, 0, "{corosync} has only one link to %s: if that network fails for a minute, those with HA {guests} are reset",
 			snapshot.SomeOf(nodes)).on(nodes...)
@@ -149,7 +149,7 @@ func oneLink(x *exam) {
 }
 
 // linksDown leaves out nodes that are offline.
-func linksDown(x *exam) {
+func linksDown(x *checkRun) {
 	nodes := map[string][]string{}
 	for _, l := range x.local.downLinks {
 		node := x.fencing.Corosync.NodeName(l.node)

@@ -15,7 +15,7 @@ import (
 const MaxStatusAge = snapshot.MaxStatusAge
 
 // offlineNodes includes a node that was deleted from the cluster while it had services.
-func offlineNodes(x *exam) {
+func offlineNodes(x *checkRun) {
 	for _, node := range x.KnownNodes() {
 		isExpected := slices.Contains(x.Nodes, node) || x.unknownNode(node) && x.ActiveServices(node) > 0
 		if x.online(node) || !isExpected {
@@ -29,7 +29,7 @@ func offlineNodes(x *exam) {
 	}
 }
 
-func fencedNodes(x *exam) {
+func fencedNodes(x *checkRun) {
 	awaited := map[string]bool{}
 	for _, entry := range x.Manager.ServiceStatus {
 		if entry.State == ha.Fence {
@@ -56,7 +56,7 @@ func (f *Facts) unlessBehind(node string, written ha.Epoch) string {
 	return ", unless the clock of that node is behind: its usage data is just as old"
 }
 
-func noMaster(x *exam) {
+func noMaster(x *checkRun) {
 	switch m := x.Manager; {
 	case !x.InUse() || x.Fault(store.ManagerStatusFile) != nil || m.Extra["timestamp"] != nil:
 	case x.Alarms.Waiting != nil: // that is the cause
@@ -74,19 +74,19 @@ func noMaster(x *exam) {
 	}
 }
 
-func stuckLock(x *exam) {
+func stuckLock(x *checkRun) {
 	if x.StuckLock != nil {
 		x.say("%s", x.StuckLockSentence()).briefly("lock is stuck", x.StuckLock.Name).do(x.StuckLock.Remedy)
 	}
 }
 
-func idleMaster(x *exam) {
+func idleMaster(x *checkRun) {
 	if !x.InUse() && x.masterSilent() {
 		x.say("the master rests, as there are no resources").on(x.Manager.MasterNode)
 	}
 }
 
-func silentLRMs(x *exam) {
+func silentLRMs(x *checkRun) {
 	var never []string
 	for _, node := range x.Nodes {
 		switch lrm := x.LRMs[node]; {
@@ -104,13 +104,13 @@ func silentLRMs(x *exam) {
 	}
 }
 
-func lostLocks(x *exam) {
+func lostLocks(x *checkRun) {
 	for _, node := range x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.State == ha.LRMLostAgentLock }) {
 		x.say("the LRM of %s has lost its lock, and the node is about to be reset if it has HA {guests}", node).on(node)
 	}
 }
 
-func leavingLRMs(x *exam) {
+func leavingLRMs(x *checkRun) {
 	for _, mode := range []ha.LRMMode{ha.ModeRestart, ha.ModeShutdown} {
 		if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Mode == mode && x.age(lrm.Timestamp) <= MaxStatusAge }); nodes != nil {
 			x.say("the LRM is in the mode '%s' on %s", mode, snapshot.SomeOf(nodes)).on(nodes...)
@@ -118,7 +118,7 @@ func leavingLRMs(x *exam) {
 	}
 }
 
-func maintenance(x *exam) {
+func maintenance(x *checkRun) {
 	for _, node := range x.Nodes {
 		if x.Drain != nil && x.Drain.Turn.Node == node && x.Drain.Turn.Maintenance { // see activeDrain, which has the right advice
 			continue
@@ -130,14 +130,14 @@ func maintenance(x *exam) {
 	}
 }
 
-func clocks(x *exam) {
+func clocks(x *checkRun) {
 	clocksAhead(x)
 	clocksBehind(x)
 }
 
 // clocksBehind finds the nodes whose usage data proves that their clock is behind. A smaller difference looks like
 // a silent daemon from here, but doctor on that node reports all others as ahead.
-func clocksBehind(x *exam) {
+func clocksBehind(x *checkRun) {
 	for _, node := range sorted(x.Lags) {
 		if behind := x.Lags[node].Clock(); behind > 0 {
 			x.say("the clock of %s is about %s behind this node's, so tools that compare times show its daemons as dead", node, span(int64(behind))).on(node)
@@ -145,7 +145,7 @@ func clocksBehind(x *exam) {
 	}
 }
 
-func clocksAhead(x *exam) {
+func clocksAhead(x *checkRun) {
 	ahead := map[string]int64{}
 	for node, lrm := range x.LRMs {
 		ahead[node] = -x.age(lrm.Timestamp)
@@ -162,7 +162,7 @@ func clocksAhead(x *exam) {
 	}
 }
 
-func disarmed(x *exam) {
+func disarmed(x *checkRun) {
 	if x.Manager.Cluster().GoingDown() {
 		x.say("{'ha-manager cluster shutdown'} was run: the {guests} are stopped, and none is recovered").
 			advise(remedy.New("When the {guests} are to run again, {run} %s", remedy.ClusterStart()))

@@ -35,14 +35,14 @@ const unattendedCheck = "watchdog-unattended"
 
 func (u Unit) isDown() bool { return u.Active == "failed" || u.Active == "inactive" }
 
-func unattendedWatchdogs(x *exam) {
+func unattendedWatchdogs(x *checkRun) {
 	for _, name := range x.local.unattended {
 		x.say("%s has died with an open watchdog and does not run, so this node is about to be reset", name).on(x.Node).
 			do("Run 'systemctl start " + name + "' at once. It can be stopped safely when it runs again")
 	}
 }
 
-func crashedDaemons(x *exam) {
+func crashedDaemons(x *checkRun) {
 	for _, name := range sorted(x.local.defects) {
 		state := x.local.defects[name]
 		if state.CountSince(x.Now.Add(-crashAge)) == 0 {
@@ -54,7 +54,7 @@ func crashedDaemons(x *exam) {
 	}
 }
 
-func failedParts(x *exam) {
+func failedParts(x *checkRun) {
 	for _, name := range sorted(x.local.defects) {
 		state := x.local.defects[name]
 		advice := "See 'journalctl -u " + name + "', then run 'systemctl restart " + name + "'"
@@ -68,7 +68,7 @@ func failedParts(x *exam) {
 	}
 }
 
-func failingRounds(x *exam) {
+func failingRounds(x *checkRun) {
 	for _, name := range sorted(x.local.defects) {
 		if x.Now.Sub(x.local.defects[name].RoundsFailed) < failedRoundsAge {
 			x.say("a defect has repeatedly ended the rounds of %s on this node", name).on(x.Node).

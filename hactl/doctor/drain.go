@@ -6,20 +6,20 @@ import (
 	"pveha/internal/store"
 )
 
-func drainFile(x *exam) {
+func drainFile(x *checkRun) {
 	if err := x.ParseErrs[store.DrainFile]; err != nil {
 		x.say("%v", err).briefly("damaged", err.Error()).
 			do("Correct it, or end the run with " + platform.Command("ha-manager node return NODE --forget") + " and return its node by hand")
 	}
 }
 
-func haltedDrain(x *exam) {
+func haltedDrain(x *checkRun) {
 	if report := x.DrainReport(); report != nil && report.State == record.Halted {
 		x.say("%s", report.Text).on(report.Node).advise(x.DrainState().Remedy())
 	}
 }
 
-func activeDrain(x *exam) {
+func activeDrain(x *checkRun) {
 	if report := x.DrainReport(); report != nil && report.State != record.Halted {
 		x.say("%s", report.Text).on(report.Node).advise(x.DrainState().Remedy())
 	}

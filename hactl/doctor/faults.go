@@ -51,8 +51,8 @@ func (g gatherer) faults(ctx context.Context, read func(name string) ([]byte, er
 }
 
 // faultsOf returns the check for one kind of fault.
-func faultsOf(kind feasible.FaultKind) func(*exam) {
-	return func(x *exam) {
+func faultsOf(kind feasible.FaultKind) func(*checkRun) {
+	return func(x *checkRun) {
 		for _, g := range x.GroupFaults() {
 			if g.Kind != kind {
 				continue
@@ -85,7 +85,7 @@ func describeFault(g snapshot.GroupedFaults) string {
 
 // sameLinkElsewhere returns the risks for the other nodes of a link that is down everywhere. If that is intended, it
 // stays so when the guests move.
-func (x *exam) sameLinkElsewhere(g snapshot.GroupedFaults) (all []risks.Risk) {
+func (x *checkRun) sameLinkElsewhere(g snapshot.GroupedFaults) (all []risks.Risk) {
 	if !g.Faults[0].Everywhere {
 		return nil
 	}
@@ -96,7 +96,7 @@ func (x *exam) sameLinkElsewhere(g snapshot.GroupedFaults) (all []risks.Risk) {
 }
 
 // faultAdvice returns what to do about a fault, or nothing for the advice of its check.
-func (x *exam) faultAdvice(g snapshot.GroupedFaults) remedy.Remedy {
+func (x *checkRun) faultAdvice(g snapshot.GroupedFaults) remedy.Remedy {
 	switch f := g.Faults[0]; {
 	case f.Detached:
 		return remedy.New("Disconnect the device in the settings of the {guest} and connect it again, or migrate the {guest}")
@@ -114,7 +114,7 @@ func (x *exam) faultAdvice(g snapshot.GroupedFaults) remedy.Remedy {
 
 // moveAfterAdvice returns a further sentence that recommends move-after for the services that lack it and that it is
 // known to help, or "".
-func (x *exam) moveAfterAdvice(g snapshot.GroupedFaults, lost feasible.Subject) string {
+func (x *checkRun) moveAfterAdvice(g snapshot.GroupedFaults, lost feasible.Subject) string {
 	applies := func(l feasible.MoveLimit) bool { return l.Lost == lost && (l.Storage == "" || l.Storage == g.Name) }
 	helped := slices.DeleteFunc(slices.Clone(g.SIDs), func(sid ha.SID) bool {
 		return x.Policies.Health[sid].MoveDelay(sid) > 0 || slices.ContainsFunc(x.needs.moveLimits[sid], applies)
@@ -135,7 +135,7 @@ var gapAdvice = map[feasible.GapKind]string{
 }
 
 // unknownFaults adds one note for each kind of fault that could not be checked.
-func unknownFaults(x *exam) {
+func unknownFaults(x *checkRun) {
 	nodes, reasons := map[feasible.GapKind][]string{}, map[feasible.GapKind][]string{}
 	for _, gap := range x.Gaps {
 		nodes[gap.Kind] = append(nodes[gap.Kind], gap.Node)

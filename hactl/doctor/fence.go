@@ -16,7 +16,7 @@ import (
 	"pveha/internal/store"
 )
 
-func fenceLines(x *exam) {
+func fenceLines(x *checkRun) {
 	if wrong, unusable := errors.AsType[*hacfg.FenceError](x.fenceErr); unusable {
 		for _, line := range wrong.Lines {
 			x.at(store.FenceFile, line.Line, "no device is used: %s", line.Err)
@@ -24,7 +24,7 @@ func fenceLines(x *exam) {
 	}
 }
 
-func fenceDelay(x *exam) {
+func fenceDelay(x *checkRun) {
 	c := x.fencing
 	if safe := min(c.SafeDelay(len(x.Nodes)), fence.LongDelay); c.Mode.UsesDevices() && c.DelayGiven && c.Delay < safe {
 		x.at(store.FenceOptionsFile, 0, "with a delay of %d s a healthy node can be switched off, as when {corosync} restarts: %d s are needed",
@@ -33,7 +33,7 @@ func fenceDelay(x *exam) {
 }
 
 // fenceCoverage reports a fencing mode that does not match the devices.
-func fenceCoverage(x *exam) {
+func fenceCoverage(x *checkRun) {
 	const file = store.FenceFile
 	c := x.fencing
 	if c.Devices == nil || !x.read(file, store.DatacenterFile, store.CorosyncFile, snapshot.MemberList) {
@@ -60,7 +60,7 @@ func fenceCoverage(x *exam) {
 }
 
 // commonVeto returns the reason why the vote distribution inhibits powering off any node, or "".
-func (x *exam) commonVeto() (veto string) {
+func (x *checkRun) commonVeto() (veto string) {
 	for _, node := range x.Nodes {
 		veto = x.fencing.QuorumInhibit(fence.Without(slices.Values(x.Nodes), node))
 		if veto == "" {
@@ -71,7 +71,7 @@ func (x *exam) commonVeto() (veto string) {
 }
 
 // unusableDevices checks the devices and their connections against the metadata of their agents.
-func unusableDevices(x *exam) {
+func unusableDevices(x *checkRun) {
 	for _, fault := range x.review.Faults {
 		text := fault.Err.Error()
 		if unknown, ok := errors.AsType[*fenceagent.UnknownParameterError](fault.Err); ok {
@@ -81,7 +81,7 @@ func unusableDevices(x *exam) {
 	}
 }
 
-func oddDevices(x *exam) {
+func oddDevices(x *checkRun) {
 	if x.fencing.Devices == nil {
 		return
 	}
@@ -93,7 +93,7 @@ func oddDevices(x *exam) {
 }
 
 // advisePart reports what is odd about a part, but leaves it usable.
-func (x *exam) advisePart(device string, part *hacfg.FencePart) {
+func (x *checkRun) advisePart(device string, part *hacfg.FencePart) {
 	report := func(node string, texts ...string) {
 		for _, text := range texts {
 			if text != "" {

@@ -11,7 +11,7 @@ import (
 )
 
 // suspendedDevices also reports while the mode uses no devices, because the usual time for a drill is before that changes.
-func suspendedDevices(x *exam) {
+func suspendedDevices(x *checkRun) {
 	if damage := x.FenceDevices.State.Damage; damage != nil {
 		device := sorted(x.fencing.Devices.Devices)[0] // the state is read only if there is one
 		x.say("no fence device is used, because it is not known which are suspended: %v", damage).
@@ -29,14 +29,14 @@ func suspendedDevices(x *exam) {
 }
 
 // connectionsInUse returns the connections that a master would rely on.
-func (x *exam) connectionsInUse() []fencecheck.Connection {
+func (x *checkRun) connectionsInUse() []fencecheck.Connection {
 	if !x.fencing.Mode.UsesDevices() {
 		return nil
 	}
 	return x.FenceDevices.Connections()
 }
 
-func failingDevices(x *exam) {
+func failingDevices(x *checkRun) {
 	for _, c := range x.connectionsInUse() {
 		if c.Condition == fencecheck.Failing {
 			x.say("fence device '%s' of %s does not work%s: %s", c.Device, c.Node, c.FailingFrom(), c.Reason).on(c.Node).
@@ -45,7 +45,7 @@ func failingDevices(x *exam) {
 	}
 }
 
-func uncheckedDevices(x *exam) {
+func uncheckedDevices(x *checkRun) {
 	nodes := x.nodesWithConnection(func(c fencecheck.Connection) bool { return c.Condition == fencecheck.Unchecked && x.Members[c.Node] })
 	if len(nodes) > 0 {
 		x.say("the fence devices of %s have not been checked in the last hours", snapshot.SomeOf(nodes)).on(nodes...).
@@ -53,7 +53,7 @@ func uncheckedDevices(x *exam) {
 	}
 }
 
-func unprovenDevices(x *exam) {
+func unprovenDevices(x *checkRun) {
 	if platform.Current() != platform.Proxmox { // there is no drill
 		return
 	}
@@ -65,7 +65,7 @@ func unprovenDevices(x *exam) {
 }
 
 // canBeDrilled is false for a device that leaves the node running.
-func (x *exam) canBeDrilled(c fencecheck.Connection) bool {
+func (x *checkRun) canBeDrilled(c fencecheck.Connection) bool {
 	device := x.fencing.Devices.Devices[c.Device]
 	if device == nil {
 		return false
@@ -78,7 +78,7 @@ func (x *exam) canBeDrilled(c fencecheck.Connection) bool {
 	return true
 }
 
-func (x *exam) nodesWithConnection(matches func(fencecheck.Connection) bool) (nodes []string) {
+func (x *checkRun) nodesWithConnection(matches func(fencecheck.Connection) bool) (nodes []string) {
 	for _, c := range x.connectionsInUse() {
 		if matches(c) {
 			nodes = append(nodes, c.Node)
@@ -88,7 +88,7 @@ func (x *exam) nodesWithConnection(matches func(fencecheck.Connection) bool) (no
 }
 
 // failedDevices reports the failure of a fencing until the device has been checked again.
-func failedDevices(x *exam) {
+func failedDevices(x *checkRun) {
 	for _, node := range sorted(x.Manager.Fencing) {
 		r := x.Manager.Fencing[node]
 		isLaterCheck := func(c fencecheck.Connection) bool {

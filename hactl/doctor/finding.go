@@ -92,13 +92,13 @@ func (f *Finding) do(advice string) *Finding { return f.advise(remedy.Plain(advi
 func (f *Finding) about(sids []ha.SID) *Finding { f.SIDs = sids; return f }
 
 // aboutOneOn makes it a finding about a resource on one node, which can be accepted without hiding other nodes.
-func (x *exam) aboutOneOn(found *Finding, sid ha.SID, node string) {
+func (x *checkRun) aboutOneOn(found *Finding, sid ha.SID, node string) {
 	found.on(node).about([]ha.SID{sid})
 	x.addChoice(found, risks.OnNode(node, string(sid)), string(sid), node)
 }
 
 // addChoice adds an entry to [Finding.choices].
-func (x *exam) addChoice(found *Finding, subjects ...string) {
+func (x *checkRun) addChoice(found *Finding, subjects ...string) {
 	var choice []risks.Risk
 	for _, subject := range subjects {
 		choice = append(choice, risks.Risk{Check: x.check, Subject: subject})
@@ -121,17 +121,17 @@ func (f *Finding) of(sid ha.SID, before, after string) *Finding {
 	return f
 }
 
-// exam is one run of a check.
-type exam struct {
+// checkRun is one run of a check.
+type checkRun struct {
 	*Facts
 	check string
 	found []*Finding
 }
 
-func (x *exam) say(format string, args ...any) *Finding { return x.at("", 0, format, args...) }
+func (x *checkRun) say(format string, args ...any) *Finding { return x.at("", 0, format, args...) }
 
 // at adds a finding about a file; line 0 is the whole file.
-func (x *exam) at(file string, line int, format string, args ...any) *Finding {
+func (x *checkRun) at(file string, line int, format string, args ...any) *Finding {
 	found := &Finding{File: path(file), Line: line, Text: platform.Sprintf(format, args...)}
 	if strings.HasPrefix(file, "/") { // each node has its own
 		found.on(x.Node)
@@ -173,7 +173,7 @@ func (f *Facts) examine(c *Check) []*Finding {
 	if c.Needs&Resources != 0 && !f.hasResources() {
 		severity = Note
 	}
-	x := &exam{Facts: f, check: c.Name}
+	x := &checkRun{Facts: f, check: c.Name}
 	c.run(x)
 	for _, found := range x.found {
 		found.Check, found.Severity, found.Remedy = c.Name, severity, cmp.Or(found.Remedy, c.Advice)

@@ -85,8 +85,8 @@ func (m *Machine) sharedFiles(f *Facts) {
 }
 
 // oddLines returns the check for the lines that are wrong, or for those that only have an unknown word.
-func oddLines(foreign bool) func(*exam) {
-	return func(x *exam) {
+func oddLines(foreign bool) func(*checkRun) {
+	return func(x *checkRun) {
 		for _, p := range x.needs.Problems {
 			if p.Foreign != foreign {
 				continue
@@ -98,7 +98,7 @@ func oddLines(foreign bool) func(*exam) {
 	}
 }
 
-func missingFiles(x *exam) {
+func missingFiles(x *checkRun) {
 	for _, file := range x.needs.missing {
 		x.say("%s will not start again on any node: %s does not exist", file.SID, file.Volume).
 			of(file.SID, "", " will not start again on any node: "+file.Volume+" does not exist")

@@ -13,11 +13,11 @@ import (
 
 // The checks of unplanned boots and near misses. Each is a warning at first, and then a note.
 
-func unplannedBoots(x *exam) { x.reportBoots(x.isRecent) }
+func unplannedBoots(x *checkRun) { x.reportBoots(x.isRecent) }
 
-func nearMisses(x *exam) { x.reportNearMisses(x.isRecent) }
+func nearMisses(x *checkRun) { x.reportNearMisses(x.isRecent) }
 
-func earlierIncidents(x *exam) {
+func earlierIncidents(x *checkRun) {
 	isEarlier := func(t time.Time) bool { return !x.isRecent(t) && x.Now.Sub(t) < resetlog.MentionFor }
 	x.reportBoots(isEarlier)
 	x.reportNearMisses(isEarlier)
@@ -25,7 +25,7 @@ func earlierIncidents(x *exam) {
 
 func (f *Facts) isRecent(t time.Time) bool { return f.Now.Sub(t) < resetlog.WarnFor }
 
-func (x *exam) reportBoots(selects func(time.Time) bool) {
+func (x *checkRun) reportBoots(selects func(time.Time) bool) {
 	for _, node := range x.Nodes {
 		for _, boot := range x.bootsOf(node) {
 			if t := time.Unix(int64(boot.Time), 0); selects(t) {
@@ -50,7 +50,7 @@ func (f *Facts) bootsOf(node string) []ha.UnplannedBoot {
 }
 
 // reportNearMisses names the closest one, and counts the others.
-func (x *exam) reportNearMisses(selects func(time.Time) bool) {
+func (x *checkRun) reportNearMisses(selects func(time.Time) bool) {
 	misses := slices.DeleteFunc(x.incidents.NearMissesSince(time.Time{}), func(n gaps.NearMiss) bool { return !selects(n.Time) })
 	if len(misses) == 0 {
 		return

@@ -36,27 +36,27 @@ func IsolationText(i *ha.Isolation, now time.Time) string {
 // StopsOnIsolation reports whether the LRM that has written a status knows the setting.
 func StopsOnIsolation(lrm *ha.LRMStatus) bool { return lrm.ListsGuests() }
 
-func isolated(x *exam) {
+func isolated(x *checkRun) {
 	if i := x.local.isolation; i != nil {
 		x.say("this node has %s", IsolationText(i, x.Now)).on(x.Node).about(i.Stopped)
 	}
 }
 
-func resetsOnIsolation(x *exam) {
+func resetsOnIsolation(x *checkRun) {
 	c := x.fencing
 	if !c.Isolation.Stop && x.hasResources() && len(x.Nodes) > 1 && !c.Corosync.Redundant() && !c.Mode.UsesDevices() && StopsOnIsolation(x.LRMs[x.Node]) {
 		x.say("a node that loses its only link is reset with all that runs on it, also the {guests} outside of HA and Ceph")
 	}
 }
 
-func isolationIgnored(x *exam) {
+func isolationIgnored(x *checkRun) {
 	const file = store.FenceOptionsFile
 	if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return !StopsOnIsolation(lrm) }); x.fencing.Isolation.Stop && nodes != nil {
 		x.at(file, 0, "'on-isolation: stop' has no effect on %s, whose LRM does not know it", snapshot.SomeOf(nodes)).on(nodes...)
 	}
 }
 
-func isolationLimits(x *exam) {
+func isolationLimits(x *checkRun) {
 	if !x.fencing.Isolation.Stop {
 		return
 	}

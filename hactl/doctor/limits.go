@@ -10,7 +10,7 @@ import (
 // nearPercent is the usage, in percent, from which a limit is reported.
 const nearPercent = 80
 
-func largeFiles(x *exam) {
+func largeFiles(x *checkRun) {
 	for _, file := range sorted(x.Contents) {
 		if percent := 100 * len(x.Contents[file]) / store.MaxFileSize; percent >= nearPercent {
 			x.at(file, 0, "it has %d %% of the 1 MiB that {pmxcfs} allows, beyond which it cannot be written", percent)
@@ -29,19 +29,19 @@ func (f *Facts) capacity() *ha.Capacity {
 	return capacity
 }
 
-func fullStatus(x *exam) {
+func fullStatus(x *checkRun) {
 	if capacity := x.capacity(); capacity.Fill() > 1 {
 		x.say("there are %d resources, and the manager status holds %d: the others are neither started nor recovered", capacity.Services, capacity.Limit())
 	}
 }
 
-func crowdedStatus(x *exam) {
+func crowdedStatus(x *checkRun) {
 	if capacity := x.capacity(); capacity.Fill() <= 1 && 100*capacity.Fill() >= nearPercent {
 		x.say("there are %d resources, and the manager status holds %d: further ones would not be managed", capacity.Services, capacity.Limit())
 	}
 }
 
-func fullRun(x *exam) {
+func fullRun(x *checkRun) {
 	const plenty = 64 << 20
 	if l := x.local; l.runFree < min(l.runSize/10, plenty) {
 		x.say("/run has only %d of %d KiB free: when it is full, this node cannot start {guests}", l.runFree>>10, l.runSize>>10).on(x.Node)
@@ -56,7 +56,7 @@ func databaseLacksSpace(free, size uint64) bool {
 	return free < min(size/10, plenty)
 }
 
-func fullDatabaseDisk(x *exam) {
+func fullDatabaseDisk(x *checkRun) {
 	if l := x.local; databaseLacksSpace(l.databaseFree, l.databaseSize) {
 		x.say("the disk with %s has only %d of %d MiB free: when it is full, {pmxcfs} fails, and this node is reset and cannot start {guests}",
 			databaseDir, l.databaseFree>>20, l.databaseSize>>20).on(x.Node)

@@ -10,7 +10,7 @@ import (
 
 // The checks of this node's daemons, and of what could not be found out.
 
-func daemonsDown(x *exam) {
+func daemonsDown(x *checkRun) {
 	for _, name := range daemons {
 		if u := x.local.units[name]; u.isDown() && !slices.Contains(x.local.unattended, name) {
 			x.say("%s does not run on this node: its unit is %s", name, u.Active).on(x.Node).
@@ -20,7 +20,7 @@ func daemonsDown(x *exam) {
 }
 
 // daemonsDisabled leaves out the multiplexer, which the others start.
-func daemonsDisabled(x *exam) {
+func daemonsDisabled(x *checkRun) {
 	for _, name := range []string{crmDaemon, lrmDaemon} {
 		if state := x.local.units[name].Enabled; state == "disabled" || strings.HasPrefix(state, "masked") {
 			x.say("%s is %s, so it does not start when this node boots", name, state).on(x.Node).
@@ -41,7 +41,7 @@ func (f *Facts) outdated(name string) string {
 	return ""
 }
 
-func oldDaemons(x *exam) {
+func oldDaemons(x *checkRun) {
 	for _, name := range []string{crmDaemon, lrmDaemon} {
 		if how := x.outdated(name); how != "" {
 			x.say("the %s that runs on this node is %s", name, how).on(x.Node)
@@ -49,13 +49,13 @@ func oldDaemons(x *exam) {
 	}
 }
 
-func oldMultiplexer(x *exam) {
+func oldMultiplexer(x *checkRun) {
 	if how := x.outdated(muxDaemon); how != "" {
 		x.say("the %s that runs on this node is %s", muxDaemon, how).on(x.Node)
 	}
 }
 
-func unreadable(x *exam) {
+func unreadable(x *checkRun) {
 	if x.hangsLocally() {
 		return
 	}
@@ -64,7 +64,7 @@ func unreadable(x *exam) {
 	}
 }
 
-func unknown(x *exam) {
+func unknown(x *checkRun) {
 	for _, u := range x.local.unanswered {
 		if !u.expected() {
 			x.say("it is not known %s: %v", u.what, u.err)
@@ -84,7 +84,7 @@ func unknown(x *exam) {
 	}
 }
 
-func notChecked(x *exam) {
+func notChecked(x *checkRun) {
 	for _, u := range x.local.unanswered {
 		if u.expected() {
 			x.say(notKnown+"%s: %v", u.what, u.err)

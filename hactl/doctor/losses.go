@@ -32,7 +32,7 @@ func Predict(p Predictor) ([]*whatif.Report, error) {
 }
 
 // loss reports, for the loss of each node, the problems that it would bring.
-func (x *exam) loss(counts func(whatif.Problem) bool) {
+func (x *checkRun) loss(counts func(whatif.Problem) bool) {
 	for _, r := range x.losses {
 		if r.Event != whatif.Maintenance {
 			x.reportProblems("if "+r.Failed[0]+" fails,", r, counts)
@@ -42,7 +42,7 @@ func (x *exam) loss(counts func(whatif.Problem) bool) {
 
 // reportProblems adds one finding for the problems of a prediction. It lists all affected services, with the reason
 // of the first.
-func (x *exam) reportProblems(event string, r *whatif.Report, counts func(whatif.Problem) bool) {
+func (x *checkRun) reportProblems(event string, r *whatif.Report, counts func(whatif.Problem) bool) {
 	node := r.Failed[0]
 	var sids []ha.SID
 	why := map[ha.SID]whatif.Problem{}
@@ -67,7 +67,7 @@ func (x *exam) reportProblems(event string, r *whatif.Report, counts func(whatif
 
 // notEmptied leaves out the guests that would not survive the loss of their node either, and the nodes whose
 // LRM is silent. Both have findings of their own.
-func notEmptied(x *exam) {
+func notEmptied(x *checkRun) {
 	reported := map[whatif.Problem]bool{}
 	for _, r := range x.losses {
 		node := r.Failed[0]
@@ -86,8 +86,8 @@ func notEmptied(x *exam) {
 }
 
 // lossWith returns the check for a kind of problem.
-func lossWith(kind whatif.Kind) func(*exam) {
-	return func(x *exam) { x.loss(func(p whatif.Problem) bool { return p.Kind == kind }) }
+func lossWith(kind whatif.Kind) func(*checkRun) {
+	return func(x *checkRun) { x.loss(func(p whatif.Problem) bool { return p.Kind == kind }) }
 }
 
 // reportedElsewhere are the fatal kinds that have a check of their own.
@@ -95,7 +95,7 @@ var reportedElsewhere = []whatif.Kind{
 	whatif.NoQuorum, whatif.HungMember, whatif.NoMaster, whatif.Disarmed, whatif.CannotStart, whatif.NoStorage, whatif.AtRisk, whatif.Memory,
 }
 
-func notSurvived(x *exam) {
+func notSurvived(x *checkRun) {
 	x.loss(func(p whatif.Problem) bool {
 		if split, _ := x.fencing.Corosync.Split(); p.Kind == whatif.NeedsConfirmation && (split != "" || x.Manager.TracksProtection() && !x.Manager.IsProtected(p.SID)) {
 			return false // see twoQuorums and unprotected
@@ -105,4 +105,4 @@ func notSurvived(x *exam) {
 	x.suggestSpread(x.lacksRecoveryNode)
 }
 
-func boundGuests(x *exam) { x.loss(func(p whatif.Problem) bool { return p.Bound }) }
+func boundGuests(x *checkRun) { x.loss(func(p whatif.Problem) bool { return p.Bound }) }

@@ -4,7 +4,7 @@ import "pveha/cfgparse/hacfg"
 
 // The checks of the etcd members. A witness is no node, so a finding about one has no subject.
 
-func failedMembers(x *exam) {
+func failedMembers(x *checkRun) {
 	for _, m := range x.fencing.Corosync.StoreMembers() {
 		phrase := "etcd member is " + string(m.State)
 		if m.State == hacfg.MemberOffline {
@@ -16,7 +16,7 @@ func failedMembers(x *exam) {
 	}
 }
 
-func memberDisks(x *exam) {
+func memberDisks(x *checkRun) {
 	for _, m := range x.fencing.Corosync.StoreMembers() {
 		if m.LacksSpace() {
 			x.say("the disk of the etcd member on %s is %s: a member that cannot write stops voting", m.Name, m.Disk).

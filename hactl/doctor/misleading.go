@@ -58,7 +58,7 @@ func meaning(line string, properties []cfgparse.Property) (key, value string) {
 	return key, value
 }
 
-func misleading(x *exam) {
+func misleading(x *checkRun) {
 	x.ignoredProperties(store.ResourcesFile)
 	x.ignoredProperties(store.GroupsFile)
 	x.misleadingSettings(store.DatacenterFile, hacfg.DatacenterSchema())
@@ -85,7 +85,7 @@ func (f *Facts) property(file string, header int, key string, valid func(line in
 }
 
 // ignoredProperties reports the ignored lines of sections that say something else than what applies.
-func (x *exam) ignoredProperties(file string) {
+func (x *checkRun) ignoredProperties(file string) {
 	ignored := map[int]bool{}
 	for _, p := range x.Problems[file] {
 		ignored[p.Line()] = true
@@ -116,7 +116,7 @@ func (x *exam) ignoredProperties(file string) {
 }
 
 // misleadingSettings does the same for a file with lines "KEY: VALUE", where of two lines the last counts.
-func (x *exam) misleadingSettings(file string, properties cfgparse.PropertyString) {
+func (x *checkRun) misleadingSettings(file string, properties cfgparse.PropertyString) {
 	ignored, last := map[int]bool{}, map[string]int{}
 	for _, p := range x.Problems[file] {
 		ignored[p.Line()] = p.UnknownParts() == nil // else the rest of it is used
@@ -141,7 +141,7 @@ func (x *exam) misleadingSettings(file string, properties cfgparse.PropertyStrin
 	}
 }
 
-func (x *exam) failbackOfGroups() {
+func (x *checkRun) failbackOfGroups() {
 	const file = store.ResourcesFile
 	for _, sid := range sorted(x.Resources.ByID) {
 		r := x.Resources.ByID[sid]
@@ -153,7 +153,7 @@ func (x *exam) failbackOfGroups() {
 	}
 }
 
-func (x *exam) misleadingRules() {
+func (x *checkRun) misleadingRules() {
 	const file = store.RulesFile
 	for _, id := range sorted(x.Rules.ByID) {
 		if rule := x.Rules.ByID[id]; rule.Disable != nil && !*rule.Disable {
@@ -167,7 +167,7 @@ func (x *exam) misleadingRules() {
 	}
 }
 
-func (x *exam) repeatedNodes(file, id string) {
+func (x *checkRun) repeatedNodes(file, id string) {
 	line, list := x.property(file, x.sections[file][id], "nodes", nil)
 	priorities := map[string]int{}
 	for _, entry := range cfgparse.SplitList(list) {
@@ -179,7 +179,7 @@ func (x *exam) repeatedNodes(file, id string) {
 	}
 }
 
-func noEffect(x *exam) {
+func noEffect(x *checkRun) {
 	const file = store.DatacenterFile
 	zero := func(limit *float64) bool { return limit != nil && *limit == 0 }
 	switch crs := x.Datacenter.CRS; {

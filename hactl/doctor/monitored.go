@@ -11,13 +11,13 @@ import (
 // MaxSubjects is how many nodes or services "status --check" names in one phrase.
 const MaxSubjects = 3
 
-func startingCluster(x *exam) {
+func startingCluster(x *checkRun) {
 	if outage := x.Manager.Cluster(); outage != nil && !outage.GoingDown() {
 		x.say("the cluster %s", x.ClusterText()).alsoAcceptedAs(x.check, risks.Disarmed)
 	}
 }
 
-func frozenServices(x *exam) {
+func frozenServices(x *checkRun) {
 	if x.IsDisarmed() { // that is the cause
 		return
 	}
@@ -28,7 +28,7 @@ func frozenServices(x *exam) {
 	}
 }
 
-func unreadGuests(x *exam) {
+func unreadGuests(x *checkRun) {
 	var nodes []string
 	for _, gap := range x.Gaps {
 		if gap.Kind == feasible.UnreadGuests {

@@ -75,8 +75,8 @@ func (p *Policies) LimitsOf(sid ha.SID) (texts []string) {
 }
 
 // moveAfterLimits returns the check for the limits that are certain, or for the others.
-func moveAfterLimits(verdict feasible.Verdict) func(*exam) {
-	return func(x *exam) {
+func moveAfterLimits(verdict feasible.Verdict) func(*checkRun) {
+	return func(x *checkRun) {
 		for _, l := range x.Policies.LimitedMoves {
 			if l.Verdict != verdict {
 				continue

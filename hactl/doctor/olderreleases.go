@@ -118,7 +118,7 @@ func (f *Facts) dropped() (notes []policy.Note) {
 	return notes
 }
 
-func droppedPolicies(x *exam) {
+func droppedPolicies(x *checkRun) {
 	for _, p := range x.Policies.File.List {
 		if nodes, why := x.droppedOn(p); nodes != nil {
 			x.at(store.PoliciesFile, p.Line, "%s", why).on(nodes...).do("Upgrade pve-ha-go there, or remove that setting until then")
@@ -127,7 +127,7 @@ func droppedPolicies(x *exam) {
 }
 
 // droppedFenceOptions leaves out the settings of on-isolation, which have a check of their own.
-func droppedFenceOptions(x *exam) {
+func droppedFenceOptions(x *checkRun) {
 	if nodes := x.olderNodes(release018); nodes != nil && x.fencing.StartAloneGiven {
 		x.at(store.FenceOptionsFile, 0, "%s, and ignores 'start-alone'", seemOlder(nodes, release018)).on(nodes...)
 	}

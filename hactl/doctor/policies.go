@@ -17,7 +17,7 @@ import (
 type Policies struct {
 	File *hacfg.Policies
 	*policy.Applied
-	// Findings has the notes of Applied, those of its review, and those of the kinds [Resting], [Dropped] and [Limited].
+	// Findings has the notes of Applied, those of its review, and those of the kinds [NoEffect], [Dropped] and [Limited].
 	Findings     []policy.Note
 	LimitedMoves []LimitedMove
 	// Err is the reason why the resources of the policies are unknown. The policies are then treated as
@@ -25,8 +25,8 @@ type Policies struct {
 	Err error
 }
 
-// Resting is the kind of a note about a policy that the daemons in charge do not know.
-const Resting policy.NoteKind = "resting"
+// NoEffect is the kind of a note about a policy that the daemons in charge do not know.
+const NoEffect policy.NoteKind = "resting"
 
 // policies reads the configuration of those guests that the policies need, each once.
 func (g gatherer) policies(read func(name string) ([]byte, error)) {
@@ -69,7 +69,7 @@ func (g gatherer) policies(read func(name string) ([]byte, error)) {
 	p.Applied = policy.Apply(p.File, c)
 	review := p.Review(p.File, c)
 	p.LimitedMoves = f.limitedMoves(read)
-	p.Findings = slices.Concat(p.Notes, review, f.resting(), f.dropped(), p.limitNotes())
+	p.Findings = slices.Concat(p.Notes, review, f.inactivePolicyNotes(), f.dropped(), p.limitNotes())
 	slices.SortStableFunc(p.Findings, func(a, b policy.Note) int { return a.Line - b.Line })
 }
 
@@ -113,16 +113,16 @@ func (f *Facts) InactiveReason(typ hacfg.PolicyType, sid ha.SID) string {
 	return ""
 }
 
-// restingNote is a note of the kind [Resting], with the node whose daemon is its cause.
-type restingNote struct {
+// inactiveNote is a note of the kind [NoEffect], with the node whose daemon is its cause.
+type inactiveNote struct {
 	policy.Note
 	node string
 }
 
-func (f *Facts) restingNotes() (notes []restingNote) {
+func (f *Facts) inactiveNotes() (notes []inactiveNote) {
 	for _, p := range f.Policies.File.List {
 		note := func(node, text string) {
-			notes = append(notes, restingNote{policy.Note{Kind: Resting, Policy: p.ID, Line: p.Line, Text: text}, node})
+			notes = append(notes, inactiveNote{policy.Note{Kind: NoEffect, Policy: p.ID, Line: p.Line, Text: text}, node})
 		}
 		byCause := map[string][]ha.SID{}
 		for _, sid := range f.Policies.Served(p) {
@@ -144,16 +144,16 @@ func (f *Facts) restingNotes() (notes []restingNote) {
 	return notes
 }
 
-func (f *Facts) resting() (notes []policy.Note) {
-	for _, n := range f.restingNotes() {
+func (f *Facts) inactivePolicyNotes() (notes []policy.Note) {
+	for _, n := range f.inactiveNotes() {
 		notes = append(notes, n.Note)
 	}
 	return notes
 }
 
 // policyNotes returns the check for some kinds of notes.
-func policyNotes(kinds ...policy.NoteKind) func(*exam) {
-	return func(x *exam) {
+func policyNotes(kinds ...policy.NoteKind) func(*checkRun) {
+	return func(x *checkRun) {
 		for _, n := range x.Policies.Findings {
 			if slices.Contains(kinds, n.Kind) {
 				found := x.at(store.PoliciesFile, n.Line, "%s", n.Text).do(policyAdvice[n.Kind])
@@ -173,14 +173,14 @@ var policyAdvice = map[policy.NoteKind]string{
 
 // masterWithoutPolicies reports the features that such a master lacks even for resources without a policy.
 // In a cluster without any policy, the check "other-stack" covers this.
-func masterWithoutPolicies(x *exam) {
+func masterWithoutPolicies(x *checkRun) {
 	if why := x.otherMaster(); why != "" && len(x.Policies.Members) > 0 {
 		x.say("nodes are chosen without a look at what a {guest} needs, and {'ha-manager cluster shutdown'} does not work, while %s", why).on(x.Manager.MasterNode)
 	}
 }
 
-func restingPolicies(x *exam) {
-	for _, n := range x.restingNotes() {
+func inactivePolicies(x *checkRun) {
+	for _, n := range x.inactiveNotes() {
 		found := x.at(store.PoliciesFile, n.Line, "%s", n.Text).on(n.node)
 		x.addChoice(found, n.node, risks.NoSubject) // releases before 0.20 have accepted it without a subject
 	}

@@ -51,8 +51,8 @@ type Protection struct {
 	Next *Finding `json:"next,omitempty"` // the finding to deal with first
 }
 
-// standstills are the checks with whose findings no guest is recovered. A cause comes before its consequences.
-var standstills = []struct{ check, reason string }{
+// recoveryBlockers are the checks with whose findings no guest is recovered. A cause comes before its consequences.
+var recoveryBlockers = []struct{ check, reason string }{
 	{"isolated", "this node is cut off from the cluster"},
 	{NoQuorum, "this node has no quorum"},
 	{NodeAwaited, "no {guest} is started while a node that may have newer files is offline"},
@@ -105,7 +105,7 @@ func (f *Facts) judgeCluster(p *Protection, findings []Finding) bool {
 	case p.Guests == 0:
 		p.set(NothingToProtect, "", "%s", platform.Text("no HA {guest} is set to run"))
 	case outage == nil:
-		return p.judgeStandstill(findings)
+		return p.judgeRecoveryBlockers(findings)
 	case outage.Phase == ha.ClusterOff:
 		p.set(NotProtected, risks.Disarmed, "the cluster is shut down")
 	case outage.GoingDown():
@@ -116,8 +116,8 @@ func (f *Facts) judgeCluster(p *Protection, findings []Finding) bool {
 	return true
 }
 
-func (p *Protection) judgeStandstill(findings []Finding) bool {
-	for _, s := range standstills {
+func (p *Protection) judgeRecoveryBlockers(findings []Finding) bool {
+	for _, s := range recoveryBlockers {
 		if found := firstOf(findings, s.check); found != nil {
 			p.set(NotProtected, s.check, "%s", platform.Text(s.reason))
 			p.Accepted = found.Accepted != "" && firstWith(findings, Critical) == nil

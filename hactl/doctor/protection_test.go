@@ -26,7 +26,7 @@ func TestNeverProtectedWithCriticalOrUnknownFinding(t *testing.T) {
 }
 
 func TestProtectionNamesOnlyChecks(t *testing.T) {
-	for _, s := range standstills {
+	for _, s := range recoveryBlockers {
 		require.Contains(t, severities, s.check)
 	}
 	require.Subset(t, sorted(severities), weakening)

@@ -13,7 +13,7 @@ import (
 )
 
 // oldNodeSettings reports settings for which a node of the cluster is too old.
-func oldNodeSettings(x *exam) {
+func oldNodeSettings(x *checkRun) {
 	droppedFenceOptions(x)
 	nodes := x.releases
 	note := func(file, id string, f release.Feature) *Finding {
@@ -55,7 +55,7 @@ func (f *Facts) major(node string) int {
 	return major
 }
 
-func oldNode(x *exam) {
+func oldNode(x *checkRun) {
 	for _, node := range sorted(x.releases) {
 		if major := x.major(node); x.online(node) && major > 0 && major < oldestNode {
 			x.say("%s has release %d of Proxmox VE, and the oldest supported one is %d", node, major, oldestNode).on(node)
@@ -63,7 +63,7 @@ func oldNode(x *exam) {
 	}
 }
 
-func unknownRelease(x *exam) {
+func unknownRelease(x *checkRun) {
 	for _, node := range sorted(x.releases) {
 		if x.online(node) && x.major(node) == 0 {
 			x.say("%s: its release is not known", node).on(node)
@@ -76,7 +76,7 @@ func (f *Facts) perlNodes() []string {
 	return f.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Daemons() == "" })
 }
 
-func otherStacks(x *exam) {
+func otherStacks(x *checkRun) {
 	if nodes := x.perlNodes(); nodes != nil {
 		text := platform.Text("the Perl stack, the HA services that come with Proxmox VE, runs on %s: as master it recovers {guests} only when the lock of their node has expired")
 		if x.fencing.Mode.UsesDevices() {
@@ -92,7 +92,7 @@ func otherStacks(x *exam) {
 	}
 }
 
-func newerPackage(x *exam) {
+func newerPackage(x *checkRun) {
 	if v := x.local.perlPackage; v != "" && !release.AtLeast(release.Equal, v) {
 		x.say("pve-ha-manager %s is newer than %s, which this package was compared with: its new settings have no effect in the daemons of pve-ha-go",
 			v, release.Equal).on(x.Node)

@@ -15,7 +15,7 @@ import (
 
 // The checks of what resources, groups and rules name.
 
-func missingGuests(x *exam) {
+func missingGuests(x *checkRun) {
 	const file = store.ResourcesFile
 	if !x.read(snapshot.GuestList) {
 		return
@@ -32,7 +32,7 @@ func missingGuests(x *exam) {
 	}
 }
 
-func groupNames(x *exam) {
+func groupNames(x *checkRun) {
 	const file = store.GroupsFile
 	for _, id := range sorted(x.groups.ByID) {
 		for _, entry := range x.groups.ByID[id].Nodes {
@@ -54,7 +54,7 @@ func groupNames(x *exam) {
 	}
 }
 
-func ruleNames(x *exam) {
+func ruleNames(x *checkRun) {
 	const file = store.RulesFile
 	for _, id := range sorted(x.Rules.ByID) {
 		rule, line := x.Rules.ByID[id], x.sections[file][id]
@@ -72,7 +72,7 @@ func ruleNames(x *exam) {
 	}
 }
 
-func rulesSyntax(x *exam) {
+func rulesSyntax(x *checkRun) {
 	syntax(store.RulesFile)(x)
 	ignored := x.IgnoredRules()
 	for _, found := range x.found {
@@ -82,7 +82,7 @@ func rulesSyntax(x *exam) {
 	}
 }
 
-func ruleNotUnderstood(x *exam) {
+func ruleNotUnderstood(x *checkRun) {
 	const file = store.RulesFile
 	for _, id := range sorted(x.Rules.ByID) {
 		if unknown := x.Rules.ByID[id].NotUnderstood(); unknown != nil {
@@ -94,7 +94,7 @@ func ruleNotUnderstood(x *exam) {
 }
 
 // ruleConflicts reports rules that contradict each other.
-func ruleConflicts(x *exam) {
+func ruleConflicts(x *checkRun) {
 	services := make(map[ha.SID]ha.ServiceConfig, len(x.Resources.ByID))
 	for sid, resource := range x.Resources.ByID {
 		services[sid] = resource.Service()

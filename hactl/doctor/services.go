@@ -11,7 +11,7 @@ import (
 
 // The checks of the services' states.
 
-func failedServices(x *exam) {
+func failedServices(x *checkRun) {
 	for _, sid := range x.sids {
 		if x.Manager.ServiceStatus[sid].State == ha.Error {
 			x.at(store.ManagerStatusFile, 0, "service '%s' is in error state: see the journal, then disable it", sid).
@@ -33,7 +33,7 @@ func (f *Facts) byNode(has func(ha.SID, *ha.ServiceStatus) bool, report func(nod
 	}
 }
 
-func awaitingConfirmation(x *exam) {
+func awaitingConfirmation(x *checkRun) {
 	if !x.Manager.TracksProtection() {
 		return
 	}
@@ -47,7 +47,7 @@ func awaitingConfirmation(x *exam) {
 	})
 }
 
-func strandedServices(x *exam) {
+func strandedServices(x *checkRun) {
 	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool { return s.State == ha.Recovery }, func(node string, sids []ha.SID) {
 		x.say("%s was fenced, and no other node has been found for %s", node, snapshot.SomeOf(sids)).on(node).about(sids).
 			advise(remedy.New("%s says why", remedy.ExplainService(string(sids[0]))))
@@ -57,7 +57,7 @@ func strandedServices(x *exam) {
 
 // unprotectedServices finds services without watchdog protection. It skips the state error, and the transient states
 // in which that is normal.
-func unprotectedServices(x *exam) {
+func unprotectedServices(x *checkRun) {
 	if !x.Manager.TracksProtection() || x.Manager.Disarm != nil {
 		return
 	}

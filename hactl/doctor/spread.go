@@ -18,7 +18,7 @@ import (
 
 // suggestSpread changes the advice of the findings about services to which a negative resource affinity rule leaves
 // no recovery node. isStranded tells those from the services that have another problem.
-func (x *exam) suggestSpread(isStranded func(ha.SID) bool) {
+func (x *checkRun) suggestSpread(isStranded func(ha.SID) bool) {
 	if len(x.found) == 0 {
 		return
 	}
@@ -83,7 +83,7 @@ func spreadAdvice(rule string, members []ha.SID) remedy.Remedy {
 }
 
 // sharedNodes finds the started members of a spread policy that are on one node.
-func sharedNodes(x *exam) {
+func sharedNodes(x *checkRun) {
 	for _, id := range sorted(x.Policies.SpreadGroups) {
 		byNode := map[string][]ha.SID{}
 		for _, sid := range x.Policies.SpreadGroups[id] {

@@ -15,7 +15,7 @@ const startAloneRisk = "it may use stale files, lose changes, and start a {guest
 
 // startAlone explains the setting wherever a node can have quorum when it has booted alone. Where both values are
 // reasonable, it asks for the choice until the file has one.
-func startAlone(x *exam) {
+func startAlone(x *checkRun) {
 	waits := platform.Text("a node that boots alone and was not the last one running, as after a blackout, starts no {guest} until the other node is back," +
 		" a fence device has found that one off, or you run {'ha-manager fence confirm'}")
 	c := x.fencing.Corosync
@@ -50,7 +50,7 @@ func (f *Facts) eitherPartMayHaveQuorum() bool {
 	return false
 }
 
-func unsafeStartAlone(x *exam) {
+func unsafeStartAlone(x *checkRun) {
 	if split, _ := x.fencing.Corosync.Split(); split != "" && x.fencing.StartAlone {
 		x.at(store.FenceOptionsFile, 0, "with 'start-alone: 1', a node that is alone continues after %d s, but with '%s' the other node keeps its quorum and"+
 			" is not reset: both may run the same {guest}, and the changes of one are lost", ha.LockLifetime, split)

@@ -21,7 +21,7 @@ var (
 )
 
 // shapes reports the values of an unknown shape in a status file. of says whose they are.
-func (x *exam) shapes(file, of string, sid ha.SID, keys []string, extra map[string]json.RawMessage) {
+func (x *checkRun) shapes(file, of string, sid ha.SID, keys []string, extra map[string]json.RawMessage) {
 	for _, key := range keys {
 		if value := extra[key]; value != nil {
 			const effect = " has an unknown shape, perhaps of a newer release, and is not acted on"
@@ -30,7 +30,7 @@ func (x *exam) shapes(file, of string, sid ha.SID, keys []string, extra map[stri
 	}
 }
 
-func newerStack(x *exam) {
+func newerStack(x *checkRun) {
 	const file = store.ManagerStatusFile
 	x.shapes(file, "the manager", "", []string{"disarm"}, x.Manager.Extra)
 	for _, sid := range x.sids {
@@ -42,7 +42,7 @@ func newerStack(x *exam) {
 	}
 }
 
-func managerValues(x *exam) {
+func managerValues(x *checkRun) {
 	const file = store.ManagerStatusFile
 	x.shapes(file, "the manager", "", managerKeys, x.Manager.Extra)
 	for _, node := range sorted(x.Manager.NodeStatus) {
@@ -60,10 +60,10 @@ func managerValues(x *exam) {
 	}
 }
 
-func damagedManager(x *exam) { x.damage(store.ManagerStatusFile) }
+func damagedManager(x *checkRun) { x.damage(store.ManagerStatusFile) }
 
 // damage reports a status file that cannot be parsed, with the line.
-func (x *exam) damage(file string, nodes ...string) {
+func (x *checkRun) damage(file string, nodes ...string) {
 	err, data, line := x.ParseErrs[file], x.Contents[file], 0
 	if status, ok := errors.AsType[*ha.StatusError](err); ok {
 		line = bytes.Count(data[:min(status.Offset, len(data))], []byte("\n")) + 1
@@ -73,7 +73,7 @@ func (x *exam) damage(file string, nodes ...string) {
 	}
 }
 
-func queuedCommands(x *exam) {
+func queuedCommands(x *checkRun) {
 	for i, line := range ha.CommandLines(string(x.Contents[store.CommandsFile])) {
 		if _, err := ha.ParseCommand(line); err != nil {
 			x.at(store.CommandsFile, i+1, "%s", err)
@@ -81,7 +81,7 @@ func queuedCommands(x *exam) {
 	}
 }
 
-func lrmFiles(x *exam) {
+func lrmFiles(x *checkRun) {
 	for _, node := range x.Nodes {
 		file := store.LRMStatusFile(node)
 		x.damage(file, node)

@@ -4,7 +4,7 @@ import "pveha/node/hang"
 
 const storeCheck = "pmxcfs"
 
-func storeFaults(x *exam) {
+func storeFaults(x *checkRun) {
 	for _, f := range x.StoreFaults {
 		text := f.Text
 		if f.Node == x.Node && x.HasOldFiles() {

@@ -14,8 +14,8 @@ import (
 const byteOrderMark = "\ufeff"
 
 // syntax returns the check of a configuration file's form.
-func syntax(file string) func(*exam) {
-	return func(x *exam) {
+func syntax(file string) func(*checkRun) {
+	return func(x *checkRun) {
 		x.text(file)
 		for i := range x.Problems[file] {
 			x.problem(file, &x.Problems[file][i])
@@ -35,7 +35,7 @@ func syntax(file string) func(*exam) {
 }
 
 // text reports what is invisible in an editor: a byte-order mark and Windows line ends.
-func (x *exam) text(file string) {
+func (x *checkRun) text(file string) {
 	if schema := schemas[file]; schema != nil && schema.Lenient {
 		return
 	}
@@ -47,7 +47,7 @@ func (x *exam) text(file string) {
 	}
 }
 
-func (x *exam) lineEnds(file, effect string) {
+func (x *checkRun) lineEnds(file, effect string) {
 	if before, _, found := bytes.Cut(x.Contents[file], []byte("\r\n")); found {
 		x.at(file, bytes.Count(before, []byte("\n"))+1,
 			"lines end as on Windows, with CR and LF%s: convert the file, such as with 'dos2unix'", effect)
@@ -55,7 +55,7 @@ func (x *exam) lineEnds(file, effect string) {
 }
 
 // harmlessLineEnds is for the files that are read the same with Windows line ends.
-func harmlessLineEnds(x *exam) {
+func harmlessLineEnds(x *checkRun) {
 	for _, file := range []string{store.FenceFile, store.FenceOptionsFile, store.DatacenterFile} {
 		x.lineEnds(file, "")
 	}
@@ -70,7 +70,7 @@ var schemas = map[string]*cfgparse.Schema{
 }
 
 // problem reports a problem found by the parser, and its effect.
-func (x *exam) problem(file string, p *hacfg.Problem) {
+func (x *checkRun) problem(file string, p *hacfg.Problem) {
 	message := p.Message()
 	switch p.Kind {
 	case cfgparse.IgnoredSetting, cfgparse.IgnoredFenceLine:

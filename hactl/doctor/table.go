@@ -37,7 +37,7 @@ type Check struct {
 	Severity Severity
 	By       Command
 	Needs    Need
-	run      func(*exam)
+	run      func(*checkRun)
 	Finds    string        // for the documentation
 	Advice   remedy.Remedy // unless a finding has its own; zero if each has, or says it in its text
 
@@ -532,7 +532,7 @@ var Checks = []Check{
 		Finds: "a policy has only a partial effect, for example for a {VM} without an agent",
 	},
 	{
-		Name: "policy-rests", Severity: Warning, By: Doctor, Needs: Quorum, run: restingPolicies, Except: costly,
+		Name: "policy-rests", Severity: Warning, By: Doctor, Needs: Quorum, run: inactivePolicies, Except: costly,
 		Finds:  "an LRM or the master does not support policies, or a node is too old for a setting of one",
 		Advice: remedy.New(upgradeThere),
 	},

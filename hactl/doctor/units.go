@@ -44,7 +44,7 @@ func (m *Machine) gatherDeletedPrograms(f *Facts) {
 	}
 }
 
-func outdatedUnits(x *exam) {
+func outdatedUnits(x *checkRun) {
 	for _, sid := range sorted(x.local.deleted) {
 		for _, program := range x.local.deleted[sid] {
 			x.aboutOneOn(x.say("%s still runs %q, which was replaced or deleted after its start", sid, program), sid, x.Node)
@@ -52,7 +52,7 @@ func outdatedUnits(x *exam) {
 	}
 }
 
-func refusedUnits(x *exam) {
+func refusedUnits(x *checkRun) {
 	for _, sid := range sorted(x.local.refusals) {
 		x.aboutOneOn(x.say("on this node, %s", x.local.refusals[sid]), sid, x.Node)
 	}

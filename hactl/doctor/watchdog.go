@@ -11,7 +11,7 @@ import (
 	"pveha/watchdogmux/wdconfig"
 )
 
-func refusedTimeouts(x *exam) {
+func refusedTimeouts(x *checkRun) {
 	_, err := x.watchdog.settings.Timeouts()
 	if err = cmp.Or(x.watchdog.settingsErr, err); err != nil {
 		x.at(wdconfig.File, 0, "%v", err)
@@ -20,7 +20,7 @@ func refusedTimeouts(x *exam) {
 
 // tokenTimeout checks the timeouts of this node. While corosync drops a failed node, no
 // other can refresh its lock. The daemons lengthen their timeouts for that, up to a limit.
-func tokenTimeout(x *exam) {
+func tokenTimeout(x *checkRun) {
 	settings := x.watchdog.settings
 	t, _ := settings.Timeouts() // see refusedTimeouts
 	hang := x.fencing.Corosync.Hang(len(x.Nodes))
@@ -49,7 +49,7 @@ func tokenTimeout(x *exam) {
 var perlTimeouts = ha.Timeouts{Client: ha.DefaultClientTimeout, Device: ha.DefaultDeviceTimeout}
 
 // tokenTimeoutElsewhere does the same for the other nodes, by what they have published.
-func tokenTimeoutElsewhere(x *exam) {
+func tokenTimeoutElsewhere(x *checkRun) {
 	hang := x.fencing.Corosync.Hang(len(x.Nodes))
 	nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool {
 		if lrm.Daemons() == "" {
@@ -62,13 +62,13 @@ func tokenTimeoutElsewhere(x *exam) {
 	}
 }
 
-func watchdogLines(x *exam) {
+func watchdogLines(x *checkRun) {
 	for _, problem := range x.watchdog.problems {
 		x.at(wdconfig.File, problem.Line, "%s", problem.Text)
 	}
 }
 
-func unreliableWatchdog(x *exam) {
+func unreliableWatchdog(x *checkRun) {
 	if w := x.watchdog; w.drillsErr != nil {
 		x.at(drill.DefaultFiles.Record, 0, "%v", w.drillsErr)
 	} else if w.armed.NoPromise != "" {
@@ -90,19 +90,19 @@ func (f *Facts) otherModule() string {
 	return ""
 }
 
-func softdog(x *exam) {
+func softdog(x *checkRun) {
 	if x.driver() == SoftdogIdentity && x.otherModule() == "" {
 		x.say("the watchdog of this node is softdog, which cannot reset it if its kernel hangs").on(x.Node)
 	}
 }
 
-func watchdogModule(x *exam) {
+func watchdogModule(x *checkRun) {
 	if x.driver() == SoftdogIdentity && x.otherModule() != "" {
 		x.at(wdconfig.File, 0, "%s is '%s', but softdog is in use", wdconfig.Module, x.otherModule()).on(x.Node)
 	}
 }
 
-func failedDrill(x *exam) {
+func failedDrill(x *checkRun) {
 	if slices.ContainsFunc(x.watchdog.drills, func(r drill.Result) bool { return r.Survived && r.Driver == x.driver() }) {
 		x.say("in {'ha-manager watchdog drill'} the watchdog %q has not reset this node, so its {guests} can run twice", x.driver()).on(x.Node)
 	}
@@ -110,7 +110,7 @@ func failedDrill(x *exam) {
 
 // pendingTimeouts finds settings that take effect only after a reboot. It ignores a shorter grace period
 // and a longer client timeout, because the daemons make those adjustments automatically.
-func pendingTimeouts(x *exam) {
+func pendingTimeouts(x *checkRun) {
 	set, err := x.watchdog.settings.Timeouts()
 	lrm := x.LRMs[x.Node]
 	if err != nil || x.watchdog.settingsErr != nil || lrm == nil || lrm.PublishedTimeouts() == (ha.Timeouts{}) {
@@ -122,7 +122,7 @@ func pendingTimeouts(x *exam) {
 	}
 }
 
-func noSelfFenceTimeout(x *exam) {
+func noSelfFenceTimeout(x *checkRun) {
 	nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool {
 		return lrm.Daemons() != "" && lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive && lrm.PublishedTimeouts() == ha.Timeouts{}
 	})

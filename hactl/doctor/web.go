@@ -39,7 +39,7 @@ var (
 // webFault is the reason why pve-ha-go-web does not work. The zero value means that none is known.
 type webFault struct{ cause, advice string }
 
-func webNotLoaded(x *exam) {
+func webNotLoaded(x *checkRun) {
 	if fault := x.local.web; fault.cause != "" {
 		x.say("%s does not work on this node, which does not affect HA itself: %s", webPackage, fault.cause).
 			on(x.Node).do(fault.advice)

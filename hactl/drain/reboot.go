@@ -119,8 +119,8 @@ func (d *driver) flag(ctx context.Context, osds []int) error {
 	return nil
 }
 
-// lastLook checks everything again that is quick to check.
-func (d *driver) lastLook(ctx context.Context) (p pending, err error) {
+// finalCheck checks everything again that is quick to check.
+func (d *driver) finalCheck(ctx context.Context) (p pending, err error) {
 	node, absence := d.run.Turn.Node, d.absence(ctx)
 	s, err := d.Snapshot(ctx)
 	if err != nil {
@@ -153,7 +153,7 @@ func (d *driver) lastLook(ctx context.Context) (p pending, err error) {
 }
 
 func (d *driver) declareDrained(ctx context.Context) (pending, error) {
-	p, err := d.lastLook(ctx)
+	p, err := d.finalCheck(ctx)
 	if err == nil && len(p.reasons) == 0 {
 		d.run.State = record.Drained
 		d.step("%s", platform.Sprintf("%s is drained: no {guest} runs there, and it may be switched off", d.run.Turn.Node))
@@ -164,13 +164,13 @@ func (d *driver) declareDrained(ctx context.Context) (pending, error) {
 // order reboots the node. Writing the record may take seconds, so there is another look after it.
 func (d *driver) order(ctx context.Context) (pending, error) {
 	turn := &d.run.Turn
-	p, err := d.lastLook(ctx)
+	p, err := d.finalCheck(ctx)
 	if err != nil || len(p.reasons) > 0 {
 		return p, err
 	}
 	turn.Phase, d.run.Waiting = record.Rebooting, nil
 	if err = d.save(ctx); err == nil {
-		p, err = d.lastLook(ctx)
+		p, err = d.finalCheck(ctx)
 	}
 	if err != nil || len(p.reasons) > 0 {
 		turn.Phase = record.Verifying

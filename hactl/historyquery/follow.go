@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// look is the interval at which the local record is checked for changes.
-	look = time.Second
-	// ripe is the age that a line must reach before it is printed, because its cause may be
+	// pollInterval is the interval at which the local record is checked for changes.
+	pollInterval = time.Second
+	// minLineAge is the age that a line must reach before it is printed, because its cause may be
 	// recorded a little later.
-	ripe = 5 * time.Second
+	minLineAge = 5 * time.Second
 	// askAgain is the interval at which the other nodes are queried while the local record does not
 	// change.
 	askAgain = time.Minute
@@ -42,8 +42,8 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 		now := m.Clock.Now()
 		if next := recorder.Stamp(m.Dir); next != stamp {
 			stamp = next
-			if due.After(now.Add(ripe)) {
-				due = now.Add(ripe)
+			if due.After(now.Add(minLineAge)) {
+				due = now.Add(minLineAge)
 			}
 		}
 		if !now.Before(due) {
@@ -58,8 +58,8 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 			}))
 			missing, due = unasked, now.Add(askAgain)
 			lines, _ := r.pick(timeline.Build(events))
-			if young := slices.IndexFunc(lines, func(l timeline.Line) bool { return now.Sub(l.Time).Abs() < ripe }); young >= 0 {
-				lines, due = lines[:young], now.Add(ripe)
+			if young := slices.IndexFunc(lines, func(l timeline.Line) bool { return now.Sub(l.Time).Abs() < minLineAge }); young >= 0 {
+				lines, due = lines[:young], now.Add(minLineAge)
 			}
 			if err := p.lines(reported.add(lines)); err != nil {
 				return err
@@ -69,7 +69,7 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 				reported.forget(TimeRange{Since: start.Add(-shift)})
 			}
 		}
-		if m.Clock.Sleep(ctx, look) != nil {
+		if m.Clock.Sleep(ctx, pollInterval) != nil {
 			return nil //nolint:nilerr // that is how it ends
 		}
 	}
@@ -97,7 +97,7 @@ func (p printed) add(lines []timeline.Line) (fresh []timeline.Line) {
 	known := make([]bool, len(lines))
 	for _, same := range []func(old, l *timeline.Line) bool{identical, alike} {
 		for i := range lines {
-			t := thingOf(&lines[i])
+			t := lineKeyOf(&lines[i])
 			if at := slices.IndexFunc(free[t], func(old timeline.Line) bool { return !known[i] && same(&old, &lines[i]) }); at >= 0 {
 				known[i], free[t] = true, slices.Delete(free[t], at, at+1)
 			}
@@ -107,7 +107,7 @@ func (p printed) add(lines []timeline.Line) (fresh []timeline.Line) {
 		p[t] = old
 	}
 	for i, l := range lines {
-		p[thingOf(&l)] = append(p[thingOf(&l)], l)
+		p[lineKeyOf(&l)] = append(p[lineKeyOf(&l)], l)
 		if !known[i] {
 			fresh = append(fresh, l)
 		}
@@ -115,7 +115,7 @@ func (p printed) add(lines []timeline.Line) (fresh []timeline.Line) {
 	return fresh
 }
 
-func thingOf(l *timeline.Line) lineKey {
+func lineKeyOf(l *timeline.Line) lineKey {
 	if l.What == timeline.Gap {
 		return lineKey{what: l.What, by: l.By}
 	}

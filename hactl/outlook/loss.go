@@ -57,7 +57,7 @@ type Outcome struct {
 	Parts              []remedy.Part   `json:"parts,omitempty" doc:"The remedy, divided at those commands; absent if there are none."`
 }
 
-func (f fate) outcome(sids []ha.SID) Outcome {
+func (f serviceOutcome) outcome(sids []ha.SID) Outcome {
 	o := Outcome{
 		SIDs: sids, Result: f.result, Reason: f.reason, NeedsAdministrator: f.admin, Text: f.text,
 		At: int64(f.at), Latest: int64(f.latest), LatestIf: f.latestIf,

@@ -98,21 +98,21 @@ func (c *cluster) loss(node string) Loss {
 	return loss
 }
 
-// outcomes groups the services of a node by their fate, in the order of the first of each.
+// outcomes groups the services of a node by their outcome, in the order of the first of each.
 func (c *cluster) outcomes(node string, plan schedule) (outcomes []Outcome) {
-	var fates []fate
+	var fates []serviceOutcome
 	if len(c.lost[node]) == 0 {
-		fates = []fate{c.replacement(plan)}
+		fates = []serviceOutcome{c.replacement(plan)}
 	}
-	sids := map[fate][]ha.SID{}
+	sids := map[serviceOutcome][]ha.SID{}
 	for _, sid := range c.lost[node] {
-		f := c.fateOf(sid, node, plan)
+		f := c.outcomeOf(sid, node, plan)
 		if sids[f] == nil {
 			fates = append(fates, f)
 		}
 		sids[f] = append(sids[f], sid)
 	}
-	needsAdmin := slices.ContainsFunc(fates, func(f fate) bool { return f.admin })
+	needsAdmin := slices.ContainsFunc(fates, func(f serviceOutcome) bool { return f.admin })
 	for _, f := range fates {
 		services := sids[f]
 		if f.result == Automatic {

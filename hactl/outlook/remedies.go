@@ -12,7 +12,7 @@ var byItself = remedy.New("That happens by itself")
 // records the times that were announced before, so this goes by how long the node has been away.
 func (c *cluster) hasSlipped(node string, plan schedule) bool {
 	seen := c.lastSeen(node)
-	if seen == 0 || plan.vaguely == inAMoment {
+	if seen == 0 || plan.withoutTime == inAMoment {
 		return false
 	}
 	e := c.estimate(node)
@@ -21,7 +21,7 @@ func (c *cluster) hasSlipped(node string, plan schedule) bool {
 }
 
 // automaticRemedy returns the remedy for what the cluster does by itself about a lost node.
-func (c *cluster) automaticRemedy(f fate, node string, plan schedule, othersNeedAdmin bool) remedy.Remedy {
+func (c *cluster) automaticRemedy(f serviceOutcome, node string, plan schedule, othersNeedAdmin bool) remedy.Remedy {
 	if c.hasSlipped(node, plan) {
 		return remedy.New("That is much later than usual. If it is put off again, see %s for nodes that keep leaving, and "+
 			"{'ha-manager doctor'}", remedy.History(""))

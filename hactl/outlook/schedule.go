@@ -29,7 +29,7 @@ const inAMoment = " in a moment"
 type schedule struct {
 	method   fence.Method
 	at       ha.Epoch // 0 if the files do not show it
-	vaguely  string   // what can be said in that case
+	withoutTime  string   // what can be said in that case
 	latest   ha.Epoch // 0 if there is no slower way
 	latestIf string
 	began    ha.Epoch // when the master began to wait; 0 if unknown
@@ -116,15 +116,15 @@ func (c *cluster) fencing(node string) schedule {
 	e := c.estimate(node)
 	switch {
 	case !c.isMasterLost() && c.isFenced(node):
-		return schedule{vaguely: inAMoment}
+		return schedule{withoutTime: inAMoment}
 	case isGoMaster && lrm.Farewell == ha.FarewellOff:
-		return schedule{method: fence.ByShutdown, vaguely: inAMoment}
+		return schedule{method: fence.ByShutdown, withoutTime: inAMoment}
 	case isGoMaster && lrm.Farewell == ha.FarewellReboot:
 		return schedule{method: fence.ByShutdown, at: seen + fence.LongDelay + halfRound, began: published.Since}
 	case published.Deadline == 0 && (seen == 0 || seen > now+halfRound): // the clocks differ
-		return schedule{method: e.Method, vaguely: " within a few minutes"}
+		return schedule{method: e.Method, withoutTime: " within a few minutes"}
 	case c.hasLatePerlMaster(node):
-		return schedule{method: fence.ByLock, vaguely: " within about a minute"}
+		return schedule{method: fence.ByLock, withoutTime: " within about a minute"}
 	}
 	plan := schedule{method: e.Method, at: c.withoutDevice(node, e, published), began: published.Since}
 	if !c.Manager.TracksProtection() && !c.isMasterLost() {
@@ -228,7 +228,7 @@ func (c *cluster) progress(node string, plan schedule) (Step, string) {
 	}
 	record := c.Manager.Fencing[node]
 	switch {
-	case awaited[plan.method] == "" || plan.vaguely == inAMoment:
+	case awaited[plan.method] == "" || plan.withoutTime == inAMoment:
 		return Recovery, "the master is choosing other nodes"
 	case plan.usesDevice() && record.Step.UnderWay():
 		return Fencing, fmt.Sprintf("the fence device '%s' is %s", record.Device, record.Step)

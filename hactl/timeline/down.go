@@ -12,10 +12,10 @@ import (
 	"pveha/internal/platform"
 )
 
-// bootedUnawares handles the first start of a daemon after a boot if the daemon had not recorded
+// bootedWithoutExitRecord handles the first start of a daemon after a boot if the daemon had not recorded
 // its exit. It adds a [Down] account whose detail is the ID of the boot that ended. explainDowns
 // fills in the text.
-func (r *reader) bootedUnawares(e *history.Event) { r.own(e, Down, "down").detail = r.boot }
+func (r *reader) bootedWithoutExitRecord(e *history.Event) { r.own(e, Down, "down").detail = r.boot }
 
 // wentDown handles a daemon's report of how an earlier boot ended.
 func (r *reader) wentDown(e *history.Event) {

@@ -30,7 +30,7 @@ func newGroup(a *account) *group {
 	}
 }
 
-func (a *account) voice() voice { return voice{a.By, a.event.Kind} }
+func (a *account) sourceAndKind() sourceAndKind { return sourceAndKind{a.By, a.event.Kind} }
 
 // inSync reports whether the account's time roughly agrees with the timestamp of the manager status
 // it came from.
@@ -54,7 +54,7 @@ func (g *group) accepts(other *group) bool {
 		return false
 	}
 	for _, a := range other.accounts {
-		if slices.ContainsFunc(g.accounts, func(b *account) bool { return a.voice() == b.voice() }) {
+		if slices.ContainsFunc(g.accounts, func(b *account) bool { return a.sourceAndKind() == b.sourceAndKind() }) {
 			return false
 		}
 	}

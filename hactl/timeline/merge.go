@@ -26,7 +26,7 @@ const heldUp = 600 * second
 //
 // It pairs accounts by values that are the same on all nodes: the UIDs of commands and the master's
 // timestamps. The nodes' clocks are used only for accounts that have neither. The strongest
-// evidence is used first, because a group normally takes only one account per [voice], so a wrong
+// evidence is used first, because a group normally takes only one account per [sourceAndKind], so a wrong
 // match would block the right one; see [group.accepts].
 func merge(accounts []*account) []*account {
 	timely := slices.DeleteFunc(slices.Clone(accounts), func(a *account) bool { return a.since != 0 })

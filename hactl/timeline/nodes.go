@@ -156,14 +156,14 @@ func (r *reader) modeChanged(e *history.Event) {
 	}
 }
 
-// endedUnawares handles the start of a daemon whose previous run did not record its exit.
-func (r *reader) endedUnawares(e *history.Event) {
+// endedWithoutExitRecord handles the start of a daemon whose previous run did not record its exit.
+func (r *reader) endedWithoutExitRecord(e *history.Event) {
 	switch {
 	case r.boot == "" || e.Start.Boot == "":
 	case r.boot == e.Start.Boot:
 		r.own(e, Daemon, "pve-ha-%s on %s had died, and starts again", r.by.Program(), r.by.Node()).detail = string(r.by)
 	default:
-		r.bootedUnawares(e)
+		r.bootedWithoutExitRecord(e)
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 type reader struct {
 	coverage
 	accounts *[]*account
-	ruling   ruling
+	ruleEvaluator   ruleEvaluator
 
 	view      *history.View
 	tookOver  ha.Epoch                  // the timestamp of the latest master's first status
@@ -72,7 +72,7 @@ func (r *reader) own(e *history.Event, what What, format string, args ...any) *a
 // kind.
 func (r *reader) read(e *history.Event) {
 	if e.Kind == history.KindStart && e.Start != nil && r.running {
-		r.endedUnawares(e)
+		r.endedWithoutExitRecord(e)
 	}
 	if e.Kind == history.KindStart && e.Start != nil && e.Start.Boot != r.boot {
 		r.view = nil // the first view after a boot is not a change
@@ -112,7 +112,7 @@ func (r *reader) read(e *history.Event) {
 	case k == history.KindCommand && e.Command != nil:
 		r.command(e)
 	case k == history.KindRules && e.Rules != nil:
-		r.ruling.take(e.Rules)
+		r.ruleEvaluator.take(e.Rules)
 	case k == history.KindDecision && e.Reason != nil:
 		r.decided(e)
 	case (k == history.KindFence || k == history.KindTakeover) && e.Fence != nil:
@@ -175,7 +175,7 @@ func (r *reader) command(e *history.Event) {
 }
 
 func (r *reader) configChanged(e *history.Event) {
-	r.ruling.changed(e)
+	r.ruleEvaluator.changed(e)
 	text := configText(e.Config)
 	a := r.report(e, Config, "%s", text)
 	a.detail = text

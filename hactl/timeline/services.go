@@ -197,7 +197,7 @@ func (r *reader) leaves(e *history.Event) {
 	}
 	a.infer(apparentCause(c))
 	if c.Resource != nil {
-		r.ruling.judge(a, r.places)
+		r.ruleEvaluator.judge(a, r.places)
 	}
 	if a.Cause != history.CauseUnknown {
 		a.certainty = inferred

@@ -90,8 +90,8 @@ func (a *account) endsMove() bool {
 	return !a.rolledBack && from.Moving() && from.Target == a.Node
 }
 
-// voice is a source combined with one kind of event. It never reports the same event twice.
-type voice struct {
+// sourceAndKind is a source combined with one kind of event. It never reports the same event twice.
+type sourceAndKind struct {
 	by   history.Source
 	kind history.Kind
 }

@@ -29,16 +29,16 @@ func (a advisor) Ask(q feasible.Question) feasible.Answer {
 	return a.answer(q)
 }
 
-// Unrest returns why a service must stay in the error state. During a simulation it always returns
+// WhyMayRun returns why a service must stay in the error state. During a simulation it always returns
 // a reason, because another start attempt would fail as well.
-func (a advisor) Unrest(sid ha.SID, node string, since ha.Epoch) string {
+func (a advisor) WhyMayRun(sid ha.SID, node string, since ha.Epoch) string {
 	if a.staysPlain() {
 		return "the master is one of the Perl stack"
 	}
 	if a.running || a.needs == nil {
 		return platform.Text("nothing is known of its {guest}")
 	}
-	return a.needs.Unrest(sid, node, since)
+	return a.needs.WhyMayRun(sid, node, since)
 }
 
 // Inactive reports no inactive storage, so that a simulation never waits for one.

@@ -116,7 +116,7 @@ func (s *Model) objectToRecoveries(r *Report) error {
 // mayRun reports whether a guest is on an online node, and is not known to be stopped.
 func (s *Model) mayRun(sid ha.SID) bool {
 	home := s.load.Guests[sid].Node
-	return s.members[home].Online && s.needs.Unrest(sid, home, 0) != ""
+	return s.members[home].Online && s.needs.WhyMayRun(sid, home, 0) != ""
 }
 
 // objectToStorages notes the guests, in HA or not, that may be running on a storage which needs the node.

@@ -244,7 +244,7 @@ func (s *Model) OutsideHA(node string) (u Unmanaged) {
 		case guest.Node != node, s.manages(sid):
 		case guest.Running:
 			u.Running = append(u.Running, sid)
-		case s.needs != nil && s.needs.Unrest(sid, node, 0) != "":
+		case s.needs != nil && s.needs.WhyMayRun(sid, node, 0) != "":
 			u.Unreported = append(u.Unreported, sid)
 		}
 	}

@@ -88,13 +88,13 @@ func ParseTraits(config []byte) Traits {
 	return t
 }
 
-// birthmarks are values that Proxmox VE makes up when it creates or clones a guest, and that a
+// identitySettings are values that Proxmox VE makes up when it creates or clones a guest, and that a
 // migration and a restore without "unique" keep: a VM's UUID or time of creation, a container's
 // first MAC address. A container has nothing better. "vmgenid" would not do: a rollback changes it.
-var birthmarks = []struct{ setting, part string }{{"smbios1", "uuid="}, {"meta", "ctime="}, {"net0", "hwaddr="}}
+var identitySettings = []struct{ setting, part string }{{"smbios1", "uuid="}, {"meta", "ctime="}, {"net0", "hwaddr="}}
 
 func markOf(values map[string]string) string {
-	for _, b := range birthmarks {
+	for _, b := range identitySettings {
 		for part := range strings.SplitSeq(values[b.setting], ",") {
 			if strings.HasPrefix(part, b.part) {
 				sum := sha256.Sum256([]byte(strings.ToLower(part)))

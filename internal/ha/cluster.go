@@ -48,8 +48,8 @@ func (c *Cluster) GoingDown() bool { return c.Stopping() || c != nil && c.Phase 
 // disarming. An LRM of the Perl stack needs up to two rounds for each step.
 func (c *Cluster) margin() Epoch { return min(20, (c.Deadline-c.Since)/6) }
 
-// GentleUntil returns when guests that still run are stopped by force.
-func (c *Cluster) GentleUntil() Epoch { return c.Deadline - 2*c.margin() }
+// GracefulUntil returns when guests that still run are stopped by force.
+func (c *Cluster) GracefulUntil() Epoch { return c.Deadline - 2*c.margin() }
 
 // DisarmAt returns when the stack is disarmed even if guests still run.
 func (c *Cluster) DisarmAt() Epoch { return c.Deadline - c.margin() }

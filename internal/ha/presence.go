@@ -101,9 +101,9 @@ const (
 	RunStateHanded    = "postmigrate" // the guest has been sent to the target
 )
 
-// Hollow reports whether the QEMU process is known not to hold the guest, because the migrating
+// HoldsNoGuest reports whether the QEMU process is known not to hold the guest, because the migrating
 // guest has not arrived yet or has already left.
-func (p Presence) Hollow() bool { return p.State == RunStateEmpty || p.State == RunStateHanded }
+func (p Presence) HoldsNoGuest() bool { return p.State == RunStateEmpty || p.State == RunStateHanded }
 
 // Wait describes what the node waits for, or returns "" if it does not wait.
 func (a Answer) Wait() string { return a.WaitAndRemedy().String() }

@@ -45,9 +45,9 @@ type Config struct {
 	// Patience limits how long a refresh may take, in seconds, if the watchdog is to be updated
 	// after it. That shortens the self-fencing timeout. Zero: the node's grace period is the limit.
 	Patience ha.Epoch
-	// Hopeless reports whether further attempts to take the lock in this round are pointless. A nil
+	// RetryIsUseless reports whether further attempts to take the lock in this round are pointless. A nil
 	// function counts as false, here and for Exempt and InUse.
-	Hopeless func() bool
+	RetryIsUseless func() bool
 	// Exempt reports whether the lock may be held without a watchdog. It is called only while no
 	// watchdog is open.
 	Exempt func() bool
@@ -84,7 +84,7 @@ type Lease struct {
 // New returns a lease without lock and watchdog.
 func New(env Env, cfg Config) *Lease {
 	never := func() bool { return false }
-	for _, f := range []*func() bool{&cfg.Hopeless, &cfg.Exempt, &cfg.InUse} {
+	for _, f := range []*func() bool{&cfg.RetryIsUseless, &cfg.Exempt, &cfg.InUse} {
 		if *f == nil {
 			*f = never
 		}
@@ -162,7 +162,7 @@ func (l *Lease) Take() error {
 			continue // the refresh was too slow to permit a watchdog update, so try again
 		}
 		l.UpdateInGrace()
-		if try == MaxTries || l.env.Monotonic()-start > maxSeconds || l.cfg.Hopeless() {
+		if try == MaxTries || l.env.Monotonic()-start > maxSeconds || l.cfg.RetryIsUseless() {
 			return ErrRefused
 		}
 		l.env.Sleep(1)

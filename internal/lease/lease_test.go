@@ -118,7 +118,7 @@ func TestLease(t *testing.T) {
 				Refresh:  w.refresh,
 				Grace:    ha.Epoch(w.IntN(2)) * ha.DefaultGrace,
 				InUse:    func() bool { return w.IntN(2) == 0 },
-				Hopeless: func() bool { return w.IntN(4) == 0 },
+				RetryIsUseless: func() bool { return w.IntN(4) == 0 },
 				Complain: func(string, ...any) {},
 			})
 			for range 60 {

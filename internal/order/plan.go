@@ -74,7 +74,7 @@ func New(guests map[ha.SID]Guest) Plan {
 		}
 	}
 	for _, sid := range slices.Backward(p.sids) {
-		p.curb(sid)
+		p.limitTimes(sid)
 		s := p.steps[sid]
 		for _, n := range s.After {
 			first := p.steps[n.SID]

@@ -24,8 +24,8 @@ func (p *Plan) Allowance(sid ha.SID) ha.Epoch {
 	return cmp.Or(longest, defaultAllowance)
 }
 
-// curb cuts the times of a guest down to what an administrator has allowed.
-func (p *Plan) curb(sid ha.SID) {
+// limitTimes cuts the times of a guest down to what an administrator has allowed.
+func (p *Plan) limitTimes(sid ha.SID) {
 	s := p.steps[sid]
 	s.Up = min(s.Up, MaxWait)
 	if !TenantSets(sid) {

@@ -57,8 +57,8 @@ type underWay struct {
 	waited ha.Epoch
 }
 
-// look is one call of [Queue.Decide].
-type look struct {
+// evaluation is one call of [Queue.Decide].
+type evaluation struct {
 	*Queue
 	plan   *Plan
 	way    Way
@@ -74,7 +74,7 @@ func (q *Queue) Decide(p *Plan, way Way, now ha.Epoch, want []ha.SID, stage func
 		*q = Queue{}
 		return nil
 	}
-	l := look{Queue: q, plan: p, way: way, stages: map[ha.SID]ha.Stage{}, firsts: map[patience]underWay{}}
+	l := evaluation{Queue: q, plan: p, way: way, stages: map[ha.SID]ha.Stage{}, firsts: map[patience]underWay{}}
 	waited := map[ha.SID]ha.Epoch{}
 	for _, sid := range p.sids {
 		at := stage(sid)
@@ -116,14 +116,14 @@ func (q *Queue) Decide(p *Plan, way Way, now ha.Epoch, want []ha.SID, stage func
 func (q *Queue) Waited(sid ha.SID) ha.Epoch { return q.waited[sid] }
 
 // compare is negative if the first rank goes before the second.
-func (l *look) compare(a, b int) int {
+func (l *evaluation) compare(a, b int) int {
 	if l.way == Down {
 		return cmp.Compare(b, a)
 	}
 	return cmp.Compare(a, b)
 }
 
-func (l *look) verdict(sid ha.SID, w wait) (v Verdict) {
+func (l *evaluation) verdict(sid ha.SID, w wait) (v Verdict) {
 	s := l.plan.steps[sid]
 	if s == nil {
 		return v
@@ -153,7 +153,7 @@ func (l *look) verdict(sid ha.SID, w wait) (v Verdict) {
 }
 
 // named returns the guests under way that a guest has to wait for because one names the other.
-func (l *look) named(s *step) (others []ha.SID) {
+func (l *evaluation) named(s *step) (others []ha.SID) {
 	if l.way == Down {
 		return slices.DeleteFunc(slices.Clone(s.dependents), func(other ha.SID) bool { return l.stages[other] == "" })
 	}
@@ -165,7 +165,7 @@ func (l *look) named(s *step) (others []ha.SID) {
 	return others
 }
 
-func (l *look) first(p patience) underWay {
+func (l *evaluation) first(p patience) underWay {
 	first, known := l.firsts[p]
 	if !known {
 		if i := slices.IndexFunc(l.ranked, func(g underWay) bool { return g.waited < p.timeout && (p.tenants || !TenantSets(g.sid)) }); i >= 0 {

@@ -40,7 +40,7 @@ func (l Listing) mayRun() bool {
 	case l.Role == ha.RoleIncoming: // the guest may arrive at any moment
 		return true
 	}
-	return !l.Hollow()
+	return !l.HoldsNoGuest()
 }
 
 // Holder returns a node whose listing forbids starting the guest, or "". wanted is when the start was first

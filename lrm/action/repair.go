@@ -66,7 +66,7 @@ func (x *execution) repair(repairer Repairer, g ha.Guest) (after ha.Guest, out *
 		x.log(ha.LevelWarning, "removed leftover lock '%s' from service '%s', whose migration was interrupted", g.Lock, x.SID)
 		g.Lock = ""
 	}
-	guestHasLeft := ha.Presence{State: state}.Hollow() || !g.Runs
+	guestHasLeft := ha.Presence{State: state}.HoldsNoGuest() || !g.Runs
 	switch {
 	case verdict == VerdictWait:
 		if locked {

@@ -52,7 +52,7 @@ const (
 //     has fenced the source can cause;
 //   - a request to stop the guest.
 func JudgeCopy(c GuestCopy, e Evidence) (verdict Verdict, other string) {
-	needsNoShutdown := c.Forced || ha.Presence{State: c.State}.Hollow()
+	needsNoShutdown := c.Forced || ha.Presence{State: c.State}.HoldsNoGuest()
 	switch {
 	case c.Stopping && needsNoShutdown:
 		return VerdictKill, ""
@@ -73,7 +73,7 @@ func JudgeCopy(c GuestCopy, e Evidence) (verdict Verdict, other string) {
 func judgeStray(c GuestCopy, e Evidence) (Verdict, string) {
 	awaited := ""
 	for _, l := range e.Listings {
-		onOwner := l.Node == c.Owner && !l.Hollow()
+		onOwner := l.Node == c.Owner && !l.HoldsNoGuest()
 		hasConfiguration := onOwner && l.Role == ha.RoleOwn
 		earlierStray := l.Role == ha.RoleStray && l.Node < c.Here
 		takesPrecedence := hasConfiguration || earlierStray
@@ -155,7 +155,7 @@ func judgeSource(c GuestCopy, e Evidence) (Verdict, string) {
 func judgeTarget(c GuestCopy) Verdict {
 	arrived := c.State == ha.RunStatePaused && c.Migration.From != c.Here && !c.Migration.Paused
 	switch {
-	case ha.Presence{State: c.State}.Hollow():
+	case ha.Presence{State: c.State}.HoldsNoGuest():
 		return VerdictKill
 	case !arrived:
 		return VerdictKeep

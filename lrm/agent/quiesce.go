@@ -74,8 +74,8 @@ func (w *Watcher) HeldLocks(sid ha.SID) (held []string, err error) {
 	return held, nil
 }
 
-// Disown keeps the unit of a container from rebooting it, and reports whether that unit is still busy.
-func (w *Watcher) Disown(ctx context.Context, sid ha.SID) (busy bool, err error) {
+// PreventReboot keeps the unit of a container from rebooting it, and reports whether that unit is still busy.
+func (w *Watcher) PreventReboot(ctx context.Context, sid ha.SID) (busy bool, err error) {
 	cfg := w.agent.cfg
 	if err := os.Remove(filepath.Join(cfg.Paths.Containers, sid.Name(), "reboot")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return false, err

@@ -14,7 +14,7 @@ import (
 type restarts struct {
 	of         map[ha.SID][]ha.Epoch // on the wall clock; nil until the old status was read
 	ahead      ha.Epoch              // wall clock minus monotonic clock
-	blindUntil ha.Epoch              // if the old status was lost, no restart is allowed before this monotonic time
+	noRestartUntil ha.Epoch              // if the old status was lost, no restart is allowed before this monotonic time
 }
 
 // refreshRestarts drops expired restarts and returns the rest. It must first be called before the status is first
@@ -50,7 +50,7 @@ func (c *Checker) refreshRestarts() map[ha.SID][]ha.Epoch {
 func (c *Checker) loadRestarts() {
 	r := &c.restarts
 	if c.lock.Published() {
-		r.of, r.blindUntil = map[ha.SID][]ha.Epoch{}, c.env.Monotonic()+ha.RestartWindow
+		r.of, r.noRestartUntil = map[ha.SID][]ha.Epoch{}, c.env.Monotonic()+ha.RestartWindow
 		return
 	}
 	published, err := c.publishedHealth(c.round.Node)
@@ -108,7 +108,7 @@ func (c *Checker) restartWait(sid ha.SID, limit int) (ha.Epoch, error) {
 		times = append(times, h.Restarts...)
 	}
 	now := c.env.Now()
-	return max(AllowedFrom(times, limit, now)-now, c.restarts.blindUntil-c.env.Monotonic()), nil
+	return max(AllowedFrom(times, limit, now)-now, c.restarts.noRestartUntil-c.env.Monotonic()), nil
 }
 
 // countRestart counts a restart, and returns a function that takes it back.

@@ -264,12 +264,12 @@ func TestFewQuestionsGoToASilentAgentThatIsWaitedFor(t *testing.T) {
 	h := newHost(t, probe.Times{Monitor: await.Limit, Agent: 50 * time.Millisecond, Pause: time.Millisecond})
 	vm, _ := h.addVM(theVM, virtioPort)
 	vm.change(func() { vm.stuck = true })
-	const looks = 100
+	const polls = 100
 	await.True(t, "many looks", func() bool {
 		require.False(t, h.PollAgent(theVM))
-		return look(vm, func() int { return len(vm.commands) }) > 3*looks
+		return look(vm, func() int { return len(vm.commands) }) > 3*polls
 	})
-	require.Less(t, vm.asked(), looks/5)
+	require.Less(t, vm.asked(), polls/5)
 }
 
 // addContainer makes a container whose lxc-attach runs the command on this machine. As the real one

@@ -47,8 +47,8 @@ type Guests interface {
 	Quit(sid ha.SID) error
 	// HeldLocks returns the lock files of a guest that a process holds.
 	HeldLocks(sid ha.SID) ([]string, error)
-	// Disown keeps a container from starting again by itself, and reports whether systemd still works on it.
-	Disown(ctx context.Context, sid ha.SID) (busy bool, err error)
+	// PreventReboot keeps a container from starting again by itself, and reports whether systemd still works on it.
+	PreventReboot(ctx context.Context, sid ha.SID) (busy bool, err error)
 	// Recheck makes the LRM see at once that a guest has stopped. If it still considered the guest running, it
 	// would open its watchdog again.
 	Recheck(sid ha.SID)
@@ -173,7 +173,7 @@ func (r *run) settleContainers(ctx context.Context) (missing string, err error) 
 		if sid.Type() != "ct" {
 			continue
 		}
-		if busy, err := r.Disown(ctx, sid); err != nil || busy {
+		if busy, err := r.PreventReboot(ctx, sid); err != nil || busy {
 			return fmt.Sprintf("systemd may start %s again", sid), err
 		}
 	}

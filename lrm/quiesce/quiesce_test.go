@@ -89,7 +89,7 @@ func (n *node) Recheck(sid ha.SID)                     { n.rechecked = append(n.
 func (n *node) Quit(sid ha.SID) error                  { return n.quit(n.qemus[sid]) }
 func (n *node) HeldLocks(sid ha.SID) ([]string, error) { return n.held[sid], nil }
 
-func (n *node) Disown(context.Context, ha.SID) (bool, error) {
+func (n *node) PreventReboot(context.Context, ha.SID) (bool, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.busy--

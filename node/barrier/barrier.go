@@ -143,7 +143,7 @@ func (b *Barrier) reloadSurvivor(v view, c change) error {
 	b.exchange.loadOnce(v)
 	in := b.inputsWith(f)
 	in.view = v
-	back := b.readComeback(v)
+	back := b.readOwnAbsence(v)
 	b.survivor = back.restore(in)
 	if !b.survivor.recent {
 		b.lists.noteLongAbsence(back.wasResetWithGuests(in))
@@ -159,8 +159,8 @@ func (b *Barrier) recordContacts() {
 // first needs an answer.
 func (b *Barrier) RestartBarrier() { b.request = request{until: b.env.Monotonic() + SelfFenceTimeout} }
 
-// JoinedLately reports whether a join may have replaced the files within the lifetime of a lock.
-func (b *Barrier) JoinedLately() bool { return b.env.Monotonic() < b.members.joinEnds }
+// JoinedRecently reports whether a join may have replaced the files within the lifetime of a lock.
+func (b *Barrier) JoinedRecently() bool { return b.env.Monotonic() < b.members.joinEnds }
 
 // IsDown reports whether a node is known to run no guest under its watchdog, because it has been without quorum since
 // it was switched off, fenced or reset.

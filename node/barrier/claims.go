@@ -123,7 +123,7 @@ func (b *Barrier) CollectClaims() ([]ha.Claim, error) {
 func (b *Barrier) collectSkippedLists() ([]ha.Claim, error) {
 	var claims []ha.Claim
 	for _, node := range b.lists.skipped {
-		if b.lists.answered[node] || b.IsDown(node) || !b.JoinedLately() {
+		if b.lists.answered[node] || b.IsDown(node) || !b.JoinedRecently() {
 			continue
 		}
 		status, _, err := b.readStatus(node)

@@ -28,7 +28,7 @@
 //	membership.go  what has changed since the last view of the cluster
 //	request.go     which nodes have answered, or have the request (with probe.go)
 //	replica.go     whether the local replica is current, and whether it is replicated
-//	survivor.go    whether one half of a cluster may continue alone (with comeback.go)
+//	survivor.go    whether one half of a cluster may continue alone (with ownabsence.go)
 //	absent.go      which offline nodes are down; package seal keeps that across a clean reboot
 //	lists.go       whether the guest lists can be trusted
 //

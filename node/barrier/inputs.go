@@ -114,9 +114,9 @@ func (b *Barrier) readConfirmation(node string) confirmation {
 	return c
 }
 
-// readComeback reads what this node knows about its own absence. Whatever cannot be read is no evidence.
-func (b *Barrier) readComeback(v view) comeback {
-	c := comeback{boot: b.boot}
+// readOwnAbsence reads what this node knows about its own absence. Whatever cannot be read is no evidence.
+func (b *Barrier) readOwnAbsence(v view) ownAbsence {
+	c := ownAbsence{boot: b.boot}
 	if b.members.online != nil {
 		c.unobserved = v.now - b.members.now
 	}

@@ -210,7 +210,7 @@ func TestComebackOfOneOfAPair(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := tc.edits.applyTo(inputsOf("ab", "a"))
-			back := comeback{boot: "boot", sealed: tc.sealed, wall: testTime + tc.absence, unobserved: tc.unobserved, savedFingerprint: noRecord}
+			back := ownAbsence{boot: "boot", sealed: tc.sealed, wall: testTime + tc.absence, unobserved: tc.unobserved, savedFingerprint: noRecord}
 			if tc.booted {
 				back.boot = "next boot"
 			}

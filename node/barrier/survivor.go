@@ -11,7 +11,7 @@ import (
 // Each half of a cluster with a QDevice can get quorum, so a half that comes up alone cannot tell from the votes
 // whether its files are the newest. The half that has continued records the other one in [ha.Answer.Left], as a Galera
 // node does with safe_to_bootstrap. The record is in the node's own replica, so it is lost together with the data that
-// it describes if a join replaces that. comeback.go decides what remains of it after an absence.
+// it describes if a join replaces that. ownabsence.go decides what remains of it after an absence.
 //
 // The record does not prove that the other half has stayed off. That half has lost quorum by the time this one has it,
 // so the record only allows a timed wait in place of a wait for the administrator.

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// checksPerLook makes the time between two looks at the statuses 45 seconds. An LRM writes at least every 22.
-	checksPerLook = 3
+	// checksPerStatusRead makes the time between two looks at the statuses 45 seconds. An LRM writes at least every 22.
+	checksPerStatusRead = 3
 	// together is by how many seconds the last times of an LRM and of pvestatd can differ if one hang stops both.
 	together = 25
 	// sentColumn is the column of a node's usage data with the time at which pvestatd sent it.
@@ -31,7 +31,7 @@ type silences struct {
 
 // update looks at the statuses if that is due. A suspicion lasts until the node writes or leaves.
 func (s *silences) update(ctx context.Context, files Files) {
-	isDue := s.checks%checksPerLook == 0
+	isDue := s.checks%checksPerStatusRead == 0
 	s.checks++
 	if !isDue && len(s.suspects) == 0 {
 		return

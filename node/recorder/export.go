@@ -43,7 +43,7 @@ func Decode(r io.Reader, filter Filter) ([]history.Event, error) {
 }
 
 func decodeIn(memory memoryBudget, r io.Reader, filter Filter) ([]history.Event, error) {
-	d := decoder{filter: filter, sieves: map[history.Source]*sieve{}, budget: memory}
+	d := decoder{filter: filter, sourceFilters: map[history.Source]*sourceFilter{}, budget: memory}
 	in := &failure{Reader: r, count: &d.budget.file}
 	err := scan(&metered{plain(in), &d.budget}, d.frame)
 	switch {
@@ -137,8 +137,8 @@ func (u *utf16Reader) Read(p []byte) (int, error) {
 // decoder reads an export. Gaps in Seq do not indicate a loss there, because a filter may have left events out.
 type decoder struct {
 	filter Filter
-	sieves map[history.Source]*sieve
-	order  []*sieve
+	sourceFilters map[history.Source]*sourceFilter
+	order  []*sourceFilter
 	budget memoryBudget
 
 	valid, ended bool
@@ -189,17 +189,17 @@ func (d *decoder) event(f *frame) {
 	}
 	d.by = by
 	d.report(f.time)
-	d.sieve().take(f.entry(by))
+	d.sourceFilter().take(f.entry(by))
 	d.time = f.time
 	d.count++
 }
 
-func (d *decoder) sieve() *sieve {
-	s := d.sieves[d.by]
+func (d *decoder) sourceFilter() *sourceFilter {
+	s := d.sourceFilters[d.by]
 	if s == nil {
 		d.budget.take(perSource)
-		s = &sieve{Filter: d.filter, by: d.by}
-		d.sieves[d.by], d.order = s, append(d.order, s)
+		s = &sourceFilter{Filter: d.filter, by: d.by}
+		d.sourceFilters[d.by], d.order = s, append(d.order, s)
 	}
 	return s
 }
@@ -214,7 +214,7 @@ func (d *decoder) lose(kind history.LossKind, detail string) {
 func (d *decoder) report(at history.Time) {
 	if d.loss != nil {
 		d.budget.take(perEvent)
-		d.sieve().take(entryOf(history.Event{Time: at, Kind: history.KindLoss, Loss: d.loss}))
+		d.sourceFilter().take(entryOf(history.Event{Time: at, Kind: history.KindLoss, Loss: d.loss}))
 		d.loss = nil
 	}
 }

@@ -20,20 +20,20 @@ func Read(dir string, filter Filter) ([]history.Event, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	var sieves []*sieve
+	var sourceFilters []*sourceFilter
 	for _, program := range found.programs {
-		s := stream{sieve: &sieve{Filter: filter}, dir: dir, program: program}
+		s := stream{sourceFilter: &sourceFilter{Filter: filter}, dir: dir, program: program}
 		if err := s.read(); err != nil {
 			return nil, err
 		}
-		sieves = append(sieves, s.sieve)
+		sourceFilters = append(sourceFilters, s.sourceFilter)
 	}
-	return collect(sieves), nil
+	return collect(sourceFilters), nil
 }
 
 // stream reads the segments of one program.
 type stream struct {
-	*sieve
+	*sourceFilter
 	dir     string
 	program history.Program
 	last    entry         // the last event so far

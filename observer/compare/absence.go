@@ -15,7 +15,7 @@ type absences struct {
 	since, last ha.Epoch // the first and last status of the master's current uninterrupted series with HA armed
 }
 
-func (a *absences) noteStatus(l *look) {
+func (a *absences) noteStatus(l *clusterSample) {
 	for node, m := range l.in.Nodes.Members {
 		if m.Online {
 			lazymap.Set(&a.counted, node, l.at)
@@ -29,7 +29,7 @@ func (a *absences) noteStatus(l *look) {
 
 // continues reports whether a status comes from the same master as the previous one, without an
 // interruption.
-func (a *absences) continues(l *look) bool {
+func (a *absences) continues(l *clusterSample) bool {
 	return a.master == l.status.MasterNode && l.at-a.last <= 2*slack
 }
 
@@ -40,7 +40,7 @@ const slack = 15
 // lost provides the answer for [decide.Reader.NodeLost]. Near the end of the fence delay, and if
 // the master is too new to have waited that long, it adopts the Perl master's decision, given as
 // fenced. Package forecast reports when pve-ha-go would fence.
-func (a *absences) lost(node string, now *look, fenced bool) bool {
+func (a *absences) lost(node string, now *clusterSample, fenced bool) bool {
 	counted, seen := a.counted[node]
 	if away := now.at - counted; seen && away < nodestate.FenceDelay-slack {
 		return false

@@ -31,7 +31,7 @@ const (
 const consecutive = 12
 
 // compare compares a new status, and records the result.
-func (c *Comparer) compare(now *look, late bool) {
+func (c *Comparer) compare(now *clusterSample, late bool) {
 	r := &round{Comparer: c, now: now, before: c.last.status, after: now.status}
 	if r.isQuiet() {
 		c.lasting = nil
@@ -93,7 +93,7 @@ func (v *verdicts) unseen(why string) { lazymap.Set(&v.Unseen, why, v.Unseen[why
 func (v *verdicts) judge() {
 	v.readGuests()
 	all := []map[string]string{v.perl}
-	for _, l := range v.looks {
+	for _, l := range v.samples {
 		balance := l.in.Scheduling.AutoRebalance.Enabled && v.balances(l)
 		v.balanced = v.balanced || balance
 		o := v.decide(v.inputs(l, balance))
@@ -120,7 +120,7 @@ func (v *verdicts) judge() {
 }
 
 // balances reports whether the Perl master has moved the guest that pve-ha-go would move to even out the load.
-func (v *verdicts) balances(l *look) bool {
+func (v *verdicts) balances(l *clusterSample) bool {
 	for _, e := range v.decide(v.inputs(l, true)).effects {
 		if r, ok := e.(decide.Record); ok && r.Reason != nil && r.Reason.Cause == history.CauseBalance {
 			is, anyway := history.EntryOf(v.after.ServiceStatus[r.SID]), words(v.decide(v.inputs(l, false)).status)[string(r.SID)] == v.perl[string(r.SID)]
@@ -161,7 +161,7 @@ func (v *verdicts) judgeOne(subject string) (found bool) {
 	case d.Kind == "" && v.queue.missed():
 		v.unseen(unseenCommand)
 	case d.Kind == "" && slices.ContainsFunc(v.native, func(o outcome) bool { return o.words[subject] != native }),
-		d.Kind == "" && v.takenAway(sid) && v.home(sid) != v.looks[0].in.Services[sid].Node:
+		d.Kind == "" && v.takenAway(sid) && v.home(sid) != v.samples[0].in.Services[sid].Node:
 		v.unseen(unseenChange)
 	case d.Kind == "" && v.byLoad(sid):
 		v.unseen(unseenLoad)

@@ -20,7 +20,7 @@ import (
 // round is one round of the Perl master, which pve-ha-go decides again.
 type round struct {
 	*Comparer
-	now           *look
+	now           *clusterSample
 	before, after *ha.ManagerStatus
 	fencing       fence.Config
 	load          placement.Load
@@ -73,7 +73,7 @@ type outcome struct {
 
 // inputs reconstructs the inputs of the round from a sample, as they were before the Perl master
 // acted on them.
-func (r *round) inputs(l *look, balance bool) *inputs {
+func (r *round) inputs(l *clusterSample, balance bool) *inputs {
 	in := inputs{Inputs: l.in}
 	in.facts = decide.Facts{Releases: &decide.Releases{}, LRMs: in.Nodes.LRMs, Spread: r.spread}
 	in.advisor, in.memory = r.advisor, r.advisor
@@ -91,7 +91,7 @@ func (r *round) inputs(l *look, balance bool) *inputs {
 			cfg.Node = r.home(sid)
 		}
 		s := r.before.ServiceStatus[sid]
-		if was, known := r.looks[0].in.Services[sid]; known && s != nil && (r.queue.stops(sid) || slices.Contains(s.Cmd, string(ha.CommandStop))) {
+		if was, known := r.samples[0].in.Services[sid]; known && s != nil && (r.queue.stops(sid) || slices.Contains(s.Cmd, string(ha.CommandStop))) {
 			cfg.State = was.State
 		}
 		in.Services[sid] = cfg
@@ -122,7 +122,7 @@ func (r *round) arrival(sid ha.SID) string {
 
 // home returns the node that had the configuration of a guest before the round.
 func (r *round) home(sid ha.SID) string {
-	return cmp.Or(r.arrival(sid), r.last.in.Services[sid].Node, r.looks[0].in.Services[sid].Node)
+	return cmp.Or(r.arrival(sid), r.last.in.Services[sid].Node, r.samples[0].in.Services[sid].Node)
 }
 
 // source returns the node of a service at the start of the round, even if the service was not yet

@@ -134,7 +134,7 @@ func (n *Node) checkFor(ctx context.Context, to Stack) bool {
 	e := n.examine(ctx, false)
 	all := n.handoverFindings(ctx, e)
 	if to == Go {
-		for _, text := range n.outgrown() {
+		for _, text := range n.newerPerlWarning() {
 			all = append(all, found(careful, "package", "%s", text))
 		}
 		all = append(all, e.choices()...)

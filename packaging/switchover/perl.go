@@ -77,9 +77,9 @@ var meanwhile = []string{
 	"a pve-ha-go master reports a command that it cannot read, and does not carry it out",
 }
 
-// outgrown returns the lines of a warning about the Perl package while the pve-ha-go daemons run,
+// newerPerlWarning returns the lines of a warning about the Perl package while the pve-ha-go daemons run,
 // or nil. No other check runs when the Perl package is upgraded.
-func (n *Node) outgrown() []string {
+func (n *Node) newerPerlWarning() []string {
 	as := *n
 	as.Force = true // the pve-ha-go daemons are already running
 	switch f := as.checkPackage(); f.verdict {
@@ -99,7 +99,7 @@ func (n *Node) Compare() error {
 	if err != nil || have == Perl {
 		return err
 	}
-	for _, text := range n.outgrown() {
+	for _, text := range n.newerPerlWarning() {
 		n.say("%s: %s", packageName, text)
 	}
 	return nil

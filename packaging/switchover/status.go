@@ -16,7 +16,7 @@ func (n *Node) Status() (bool, error) {
 	}
 	n.say("%-20s %s", "files", have)
 	if have != Perl {
-		for _, text := range n.outgrown() {
+		for _, text := range n.newerPerlWarning() {
 			n.say("%-20s %s", "package", text)
 		}
 	}

@@ -204,9 +204,9 @@ func (all *faults) remove(s *scheduler, which func(*activeFault) bool) bool {
 	return found
 }
 
-// suffer applies all matching faults to a call. If the node stops while the call waits,
+// applyFaults applies all matching faults to a call. If the node stops while the call waits,
 // the call fails with the error of the kernel.
-func (all *faults) suffer(p *pmxcfs, op Op, name string) (faultHit, syscall.Errno) {
+func (all *faults) applyFaults(p *pmxcfs, op Op, name string) (faultHit, syscall.Errno) {
 	hit := faultHit{limit: -1}
 	if len(all.list) == 0 {
 		return hit, 0

@@ -17,7 +17,7 @@ type databaseFailure struct {
 	occurred bool    // memdb->errors in the source, which only a restart clears
 	halted   bool    // "serious internal error - stop cluster connection": it never joins again
 	deaf     bool    // corosync accepts its changes, but delivers nothing to it
-	unheard  []*call // the changes that it has sent in that state
+	undelivered  []*call // the changes that it has sent in that state
 	onDisk   *tree   // the files without the change that could not be written; nil: there was none
 }
 
@@ -64,7 +64,7 @@ func (p *pmxcfs) failSync() {
 	net.schedule(net.now.Add(rejoinStep), func() {
 		if p.link == link {
 			p.failure.deaf = false
-			p.failUnheard(syscall.EBUSY)
+			p.failUndelivered(syscall.EBUSY)
 		}
 	})
 	net.schedule(net.now.Add(2*rejoinStep), func() {
@@ -80,19 +80,19 @@ func (p *pmxcfs) failSync() {
 func (p *pmxcfs) dropOut() {
 	p.failure.occurred = true
 	p.failure.deaf = true
-	p.failure.unheard = append(p.failure.unheard, p.waiting...)
+	p.failure.undelivered = append(p.failure.undelivered, p.waiting...)
 	p.waiting = nil
 	p.outside = true
 	p.group = nil
 	p.net.schedule(p.net.now, p.net.regroup)
 }
 
-// failUnheard ends the changes that corosync has not delivered to this node.
-func (p *pmxcfs) failUnheard(errno syscall.Errno) {
-	for _, call := range p.failure.unheard {
+// failUndelivered ends the changes that corosync has not delivered to this node.
+func (p *pmxcfs) failUndelivered(errno syscall.Errno) {
+	for _, call := range p.failure.undelivered {
 		call.fail(errno)
 	}
-	p.failure.unheard = nil
+	p.failure.undelivered = nil
 	p.net.broadcast()
 }
 

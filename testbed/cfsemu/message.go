@@ -128,7 +128,7 @@ func (p *pmxcfs) dropQueue(errno syscall.Errno) {
 func (p *pmxcfs) deliver(m *message) {
 	if p.failure.deaf {
 		if m.call != nil && m.from == p {
-			p.failure.unheard = append(p.failure.unheard, m.call)
+			p.failure.undelivered = append(p.failure.undelivered, m.call)
 		}
 		return
 	}

@@ -93,7 +93,7 @@ func (n *Node) do(op Op, name string, body func(name string, hit faultHit) sysca
 	if errno := n.pmxcfs.ready(); errno != 0 {
 		return errno
 	}
-	hit, errno := c.faults.suffer(n.pmxcfs, op, name)
+	hit, errno := c.faults.applyFaults(n.pmxcfs, op, name)
 	if errno == 0 {
 		errno = body(name, hit)
 	}

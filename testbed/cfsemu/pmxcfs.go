@@ -149,7 +149,7 @@ func (p *pmxcfs) change(messages ...*message) syscall.Errno {
 	last.call = waits
 	switch {
 	case p.failure.deaf:
-		p.failure.unheard = append(p.failure.unheard, waits)
+		p.failure.undelivered = append(p.failure.undelivered, waits)
 	case p.corosync.muted():
 		p.unseen = append(p.unseen, messages...)
 		net.sendTo([]*pmxcfs{p}, messages)
@@ -200,5 +200,5 @@ func (p *pmxcfs) failWaiting(errno syscall.Errno) {
 		call.fail(errno)
 	}
 	p.waiting, p.leaving = nil, nil
-	p.failUnheard(errno)
+	p.failUndelivered(errno)
 }

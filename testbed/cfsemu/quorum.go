@@ -70,9 +70,9 @@ func (net *network) expectedVotes(ring []*corosync) int {
 	return highest
 }
 
-// favourite returns the ring that gets the vote of the QDevice: the largest with at least half
+// qdeviceRing returns the ring that gets the vote of the QDevice: the largest with at least half
 // of the nodes. Of two halves it is one that has quorum, then that with the lowest ID.
-func (net *network) favourite() []*corosync {
+func (net *network) qdeviceRing() []*corosync {
 	var best []*corosync
 	rank := func(ring []*corosync) int {
 		return 2*len(ring) + digit(slices.ContainsFunc(ring, func(m *corosync) bool { return m.voted }))
@@ -87,10 +87,10 @@ func (net *network) favourite() []*corosync {
 
 // countVotes decides which rings have quorum.
 func (net *network) countVotes() {
-	favourite := net.favourite()
+	qdeviceRing := net.qdeviceRing()
 	for _, n := range net.nodes {
 		n.waitsForAll = n.waitsForAll && len(n.ring) < len(net.nodes)
-		votes := votesOf(n.ring) + digit(slices.Contains(favourite, n))
+		votes := votesOf(n.ring) + digit(slices.Contains(qdeviceRing, n))
 		expected := net.expectedVotes(n.ring)
 		if n.expected > 0 {
 			n.expected = expected // it does not decrease again by itself

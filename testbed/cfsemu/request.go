@@ -23,7 +23,7 @@ func (i IPC) request(name, what string, body func() ([]byte, syscall.Errno)) ([]
 	if i.node.pmxcfs.ready() != 0 {
 		return nil, syscall.ECONNREFUSED
 	}
-	hit, errno := c.faults.suffer(i.node.pmxcfs, OpIPC, strings.TrimSuffix(name+"/"+what, "/"))
+	hit, errno := c.faults.applyFaults(i.node.pmxcfs, OpIPC, strings.TrimSuffix(name+"/"+what, "/"))
 	if errno != 0 {
 		return nil, errno
 	}

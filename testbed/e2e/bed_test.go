@@ -18,7 +18,7 @@ func TestBedNotices(t *testing.T) {
 	_, err := c.Node("n2").Run("sh", "-c", "setsid /usr/bin/qemu-system-standin -id 100 -pidfile /run/elsewhere.pid >/dev/null 2>&1 &")
 	require.NoError(t, err)
 	c.eventually("the scream", func() (bool, error) {
-		screams, err := c.Ledger.Screams()
+		screams, err := c.Ledger.Violations()
 		return len(screams) == 1 && screams[0].Guest == "vm:100" && screams[0].Node == "n2", err
 	})
 

@@ -238,7 +238,7 @@ func (c *cluster) astray(status *ha.ManagerStatus, guest string) error {
 // judge checks what must always be true.
 func (c *cluster) judge() {
 	c.t.Helper()
-	screams, err := c.Ledger.Screams()
+	screams, err := c.Ledger.Violations()
 	require.NoError(c.t, err)
 	require.Empty(c.t, screams, "a guest ran twice, or with a memory that is older than its disks")
 	require.NoError(c.t, c.Problems())

@@ -21,7 +21,7 @@ import (
 // The stall begins shortly before a refresh of the agent lock. That write then hangs beyond the grace period.
 func TestRealDiskStallsForAMinute(t *testing.T) {
 	t.Parallel()
-	c := newReal(t, bed.Real{Nodes: names, SickDisks: names, Programs: os.Getenv(fromVariable)})
+	c := newReal(t, bed.Real{Nodes: names, StallableDisks: names, Programs: os.Getenv(fromVariable)})
 	before := c.starts()
 	for _, master := range []bool{false, true} {
 		n := c.Node(c.victim(master))

@@ -28,7 +28,7 @@ func newHungCluster(t *testing.T, size int, programs string) *hungCluster {
 	t.Helper()
 	all := nodes(size)
 	sick := all[size-1]
-	c := bootReal(t, bed.Real{Nodes: all, SickDisks: []string{sick}, Programs: programs, Prepare: installPvesh})
+	c := bootReal(t, bed.Real{Nodes: all, StallableDisks: []string{sick}, Programs: programs, Prepare: installPvesh})
 	c.run(sick, "systemctl", "stop", "pve-ha-crm") // as the master it would have a watchdog
 	places := map[string]string{}
 	for _, node := range all[:size-1] {

@@ -23,7 +23,7 @@ import (
 // newWithSickDisks boots a cluster whose disks can stall, and which keeps its notifications elsewhere.
 func newWithSickDisks(t *testing.T) *cluster {
 	t.Helper()
-	c := newReal(t, bed.Real{Nodes: names, SickDisks: names, Prepare: func(c *bed.Cluster) (err error) {
+	c := newReal(t, bed.Real{Nodes: names, StallableDisks: names, Prepare: func(c *bed.Cluster) (err error) {
 		for _, n := range c.Nodes() {
 			err = errors.Join(err, n.Layer().Write(notify.DefaultProgram, notifyScript, 0o755))
 		}

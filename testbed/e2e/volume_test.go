@@ -26,7 +26,7 @@ import (
 type idleUnits struct{ quiesce.Guests }
 
 func (idleUnits) HeldLocks(ha.SID) ([]string, error)           { return nil, nil }
-func (idleUnits) Disown(context.Context, ha.SID) (bool, error) { return false, nil }
+func (idleUnits) PreventReboot(context.Context, ha.SID) (bool, error) { return false, nil }
 func (idleUnits) Recheck(ha.SID)                               {}
 
 // volume is a real ext4 on a loop device, and the processes of a node that use it.

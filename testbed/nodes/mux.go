@@ -94,14 +94,14 @@ func (m *Mux) hear(fd int, c *muxClient) {
 		switch {
 		case err != nil:
 			if m.now().Sub(c.heard) >= muxClientTimeout {
-				m.doom()
+				m.markExpired()
 			}
 			return
 		case n == 0:
 			_ = unix.Close(fd)
 			delete(m.clients, fd)
 			if !c.goodbye {
-				m.doom()
+				m.markExpired()
 			}
 			return
 		}
@@ -109,7 +109,7 @@ func (m *Mux) hear(fd int, c *muxClient) {
 	}
 }
 
-func (m *Mux) doom() {
+func (m *Mux) markExpired() {
 	if m.expired.IsZero() {
 		m.expired = m.now()
 	}

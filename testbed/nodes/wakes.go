@@ -39,7 +39,7 @@ var watchFrame = regexp.MustCompile(`node\.\(\*Node\)|linkwatch\.\(\*Watch\)|pmx
 // Wakes observes what wakes a daemon.
 type Wakes struct {
 	waker *node.Waker
-	looks func() int // returns how often the watch has checked for changes so far
+	pollCount func() int // returns how often the watch has checked for changes so far
 }
 
 // Wakes returns an observer for the daemon of a node with this waker.
@@ -72,22 +72,22 @@ const enough = 4
 // Quiet waits until nothing wakes the daemon any more.
 func (w Wakes) Quiet(t testing.TB) {
 	t.Helper()
-	since := w.looks()
+	since := w.pollCount()
 	await.True(t, "nothing wakes the daemon any more", func() bool {
 		if w.waker.Begin() {
-			since = w.looks()
+			since = w.pollCount()
 		}
-		return w.looks() >= since+enough
+		return w.pollCount() >= since+enough
 	})
 }
 
 // RequireQuiet fails the test if an event so far wakes the daemon.
 func (w Wakes) RequireQuiet(t testing.TB, what string) {
 	t.Helper()
-	since := w.looks()
+	since := w.pollCount()
 	await.True(t, "the watch has looked", func() bool {
 		require.False(t, w.waker.Begin(), what)
-		return w.looks() >= since+enough
+		return w.pollCount() >= since+enough
 	})
 }
 

@@ -4,7 +4,7 @@ import "pveha/testbed/storm/invariants"
 
 const (
 	barrierLists    = "node/barrier/lists.go"
-	barrierComeback = "node/barrier/comeback.go"
+	barrierComeback = "node/barrier/ownabsence.go"
 	barrierSurvivor = "node/barrier/survivor.go"
 )
 

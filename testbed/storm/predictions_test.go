@@ -22,7 +22,7 @@ import (
 // The seconds of a scenario at which a question is asked, the thing is done, and all has settled.
 const (
 	questionAt = 200
-	deedAt     = 205
+	executeAt     = 205
 	resultAt   = 600
 )
 
@@ -96,7 +96,7 @@ func TestPredictedLossesHappen(t *testing.T) {
 		d := drawCluster(seed)
 		lost := slices.Compact(slices.Sorted(slices.Values([]string{d.node(), d.node()}[:1+d.IntN(2)])))
 		for _, node := range lost {
-			d.text += fmt.Sprintf("at %d leave %s off\n", deedAt, node)
+			d.text += fmt.Sprintf("at %d leave %s off\n", executeAt, node)
 		}
 		a := newAsked(t, d.text+fmt.Sprintf("end %d\n", resultAt+1))
 		a.Scenario.Ignored = []string{"I8"} // nodes that lose their quorum are reset
@@ -121,7 +121,7 @@ func TestPredictedLossesHappen(t *testing.T) {
 		for _, line := range result.Journal {
 			if strings.Contains(line.Text, "recover service") && len(lost) == 1 {
 				// On the virtual clock. The last refresh of the lock, and the look of the master, may each be a round away.
-				require.InDelta(t, r.Seconds, (line.At - deedAt*time.Second).Seconds(), 20, "%s\n%s", d.text, answer.out)
+				require.InDelta(t, r.Seconds, (line.At - executeAt*time.Second).Seconds(), 20, "%s\n%s", d.text, answer.out)
 			}
 		}
 	}
@@ -130,12 +130,12 @@ func TestPredictedLossesHappen(t *testing.T) {
 }
 
 func TestPredictedMaintenanceHappens(t *testing.T) {
-	const questionAt, deedAt, resultAt = 400, 405, 800 // a slow move at the start has ended by then
+	const questionAt, executeAt, resultAt = 400, 405, 800 // a slow move at the start has ended by then
 	moved := 0
 	for seed := range uint64(sample.Size(100)) {
 		d := drawCluster(seed)
 		node := d.node()
-		a := newAsked(t, d.text+fmt.Sprintf("at %d command enable-node-maintenance %s\nend %d\n", deedAt, node, resultAt+1))
+		a := newAsked(t, d.text+fmt.Sprintf("at %d command enable-node-maintenance %s\nend %d\n", executeAt, node, resultAt+1))
 		answer := a.manager(questionAt, node, "simulate", "--json", "--maintenance", node)
 		before, after := a.places(questionAt), a.places(resultAt)
 		a.run()
@@ -155,10 +155,10 @@ func TestPredictedRebootsHappen(t *testing.T) {
 		}
 		text += fmt.Sprintf("file datacenter.cfg %q\n", "ha: shutdown_policy="+policy+"\n")
 		text += fmt.Sprintf("file ha/rules.cfg %q\n", "node-affinity: pin\n\tnodes node2\n\tresources vm:102\n\tstrict 1\n")
-		a := newAsked(t, text+fmt.Sprintf("at %d reboot node2\nend 900\n", deedAt))
+		a := newAsked(t, text+fmt.Sprintf("at %d reboot node2\nend 900\n", executeAt))
 		answer := a.manager(questionAt, "node1", "simulate", "--json", "--reboot", "node2")
 		down := map[ha.SID]bool{}
-		for second := deedAt; second < 900; second += 5 {
+		for second := executeAt; second < 900; second += 5 {
 			places, later := a.places(second), a.places(second+2) // a live migration pauses for less
 			a.at(second+3, func() {
 				for sid, node := range places {
@@ -197,11 +197,11 @@ func TestPredictedChangesHappen(t *testing.T) {
 		a := newAsked(t, d.text+fmt.Sprintf("end %d\n", resultAt+1))
 		a.Scenario.Ignored = []string{"I14"} // the storm knows only the causes that its events give
 		answer := a.manager(questionAt, "node1", append(args, "--dry-run", "--json")...)
-		deed := a.manager(deedAt+60, "node2", args...)
-		before, after := a.places(deedAt+60), a.places(resultAt) // what is about to happen anyway is not in the report
+		executed := a.manager(executeAt+60, "node2", args...)
+		before, after := a.places(executeAt+60), a.places(resultAt) // what is about to happen anyway is not in the report
 		a.run()
-		if deed.exit != 0 {
-			require.Equal(t, *deed, *answer, "the same refusal")
+		if executed.exit != 0 {
+			require.Equal(t, *executed, *answer, "the same refusal")
 			refusals++
 			continue
 		}

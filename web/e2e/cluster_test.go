@@ -66,7 +66,7 @@ func bootCluster(t testing.TB) *cluster {
 		require.NoError(t, c.Close())
 	})
 	t.Cleanup(func() {
-		screams, err := c.Ledger.Screams()
+		screams, err := c.Ledger.Violations()
 		require.NoError(t, err)
 		require.Empty(t, screams, "a guest ran twice")
 		require.NoError(t, c.Problems())

@@ -143,7 +143,7 @@ func (w *Watcher) Run(ctx context.Context) {
 			owners = now
 		}
 		linkChanged := w.linkChanged.Swap(false)
-		news, err := w.tend(ctx, owners, due || linkChanged)
+		news, err := w.checkAddresses(ctx, owners, due || linkChanged)
 		w.complain(ctx, err)
 		switch {
 		case news || linkChanged || err != nil || owners == nil:
@@ -168,8 +168,8 @@ func (w *Watcher) complain(ctx context.Context, err error) {
 	}
 }
 
-// tend checks all addresses, and reports whether the state that the LRM sees has changed.
-func (w *Watcher) tend(ctx context.Context, owners map[string]string, announce bool) (news bool, failure error) {
+// checkAddresses checks all addresses, and reports whether the state that the LRM sees has changed.
+func (w *Watcher) checkAddresses(ctx context.Context, owners map[string]string, announce bool) (news bool, failure error) {
 	if owners == nil {
 		return false, nil
 	}

@@ -80,7 +80,7 @@ func (m *Machine) init(ctx context.Context, p cmdline.Params) error {
 		return err
 	case !s.Embedded():
 		return m.useOutside(ctx, old, s, &cluster)
-	case old != nil && !member.Founds(old):
+	case old != nil && !member.IsInitializing(old):
 		return errOtherJoin
 	}
 	return m.found(ctx, s, cluster, nil, nil)
@@ -91,7 +91,7 @@ func (m *Machine) init(ctx context.Context, p cmdline.Params) error {
 func (m *Machine) found(ctx context.Context, s *settings.Settings, cluster etcdstore.Cluster, files map[string][]byte, revocations []trust.Revocation) error {
 	err := m.startAlone(ctx, s, cluster.Name, revocations)
 	if err == nil {
-		if err = m.furnish(ctx, s, files); err == nil {
+		if err = m.writeInitialFiles(ctx, s, files); err == nil {
 			err = m.enroll(ctx, s, &cluster, false)
 		}
 		if err != nil {
@@ -126,14 +126,14 @@ func (m *Machine) startAlone(ctx context.Context, s *settings.Settings, cluster 
 	return m.startMember(ctx, s, member.Alone(s))
 }
 
-func (m *Machine) furnish(ctx context.Context, s *settings.Settings, files map[string][]byte) error {
+func (m *Machine) writeInitialFiles(ctx context.Context, s *settings.Settings, files map[string][]byte) error {
 	etcd, err := s.Open()
 	if err != nil {
 		return err
 	}
 	defer etcd.Close()
 	for name, data := range files {
-		if err := m.retry(ctx, func(ctx context.Context) error { return etcd.Furnish(ctx, name, data) }); err != nil {
+		if err := m.retry(ctx, func(ctx context.Context) error { return etcd.WriteInitial(ctx, name, data) }); err != nil {
 			return err
 		}
 	}

@@ -25,7 +25,7 @@ func (m *Machine) leave(ctx context.Context, p cmdline.Params) error {
 		return m.forget(ctx, settings.New(m.Place))
 	case err != nil:
 		return err
-	case !other && member.Founds(s):
+	case !other && member.IsInitializing(s):
 		return m.forget(ctx, s)
 	case !other && member.Replaced(s):
 		return m.leaveAlone(ctx, s)
@@ -71,7 +71,7 @@ func (m *Machine) leaveSelf(ctx context.Context, s *settings.Settings, store *et
 	// watchdogs, so they stop first, one by one.
 	ctx = context.WithoutCancel(ctx)
 	if err = m.stop(ctx, lrmUnit, crmUnit, nodeUnit); err == nil && enrolled {
-		err = store.Dismiss(ctx, s.Node)
+		err = store.Unenroll(ctx, s.Node)
 	}
 	if err != nil {
 		if s.Witness {
@@ -129,7 +129,7 @@ func (m *Machine) removeDead(ctx context.Context, s *settings.Settings, store *e
 	}
 	invited := false
 	if s.Embedded() {
-		if invited, err = roster.Disinvite(ctx, node); err != nil {
+		if invited, err = roster.RevokeInvitation(ctx, node); err != nil {
 			return err
 		}
 	}
@@ -137,7 +137,7 @@ func (m *Machine) removeDead(ctx context.Context, s *settings.Settings, store *e
 		return fmt.Errorf("the cluster has no node '%s'", node)
 	}
 	if enrolled {
-		if err := store.Dismiss(ctx, node); err != nil {
+		if err := store.Unenroll(ctx, node); err != nil {
 			return err
 		}
 	}
@@ -203,7 +203,7 @@ func (m *Machine) removeMember(ctx context.Context, s *settings.Settings, throug
 		if leaving == nil {
 			return nil
 		}
-		roster.Relieve(ctx, s, leaving)
+		roster.TransferLeadership(ctx, s, leaving)
 		if _, err := roster.MemberRemove(ctx, leaving.ID); err != nil {
 			return fmt.Errorf("cannot remove the member of etcd: %w", err)
 		}

@@ -72,7 +72,7 @@ func TestReleasedSettings(t *testing.T) {
 		require.NoError(t, s.Save())
 		require.Subset(t, released.Lines(readFile(t, place.File())), released.Lines(stored))
 		require.Equal(t, kind != "outside", s.Embedded())
-		require.Equal(t, kind == "founding", member.Founds(s))
+		require.Equal(t, kind == "founding", member.IsInitializing(s))
 		require.Len(t, s.Endpoints(), map[string]int{"founding": 1, "member": 2, "outside": 2, "witness": 3, "replaced": 3}[kind])
 		require.Equal(t, kind == "witness", s.Witness)
 		require.Equal(t, kind == "replaced", member.Replaced(s))

@@ -24,8 +24,8 @@ import (
 // restore and recover both create a new cluster, with a new certificate authority, from the files of the
 // old one. restore reads them from a backup, and recover from the local database.
 
-// lookLimit is how long the old members have to show that they run.
-const lookLimit = 3 * time.Second
+// probeTimeout is how long the old members have to show that they run.
+const probeTimeout = 3 * time.Second
 
 // repair is one run of restore or recover.
 type repair struct {
@@ -46,7 +46,7 @@ func (r *repair) restore(ctx context.Context, p cmdline.Params) error {
 	old, err := r.m.begun()
 	if err != nil {
 		return err
-	} else if old != nil && !member.Founds(old) {
+	} else if old != nil && !member.IsInitializing(old) {
 		return errOtherJoin
 	}
 	if r.b, err = readBackup(p.Get("file"), r.m.In); err != nil {
@@ -176,9 +176,9 @@ func (r *repair) confirmOff(ctx context.Context, machines []string) error {
 }
 
 func checkGone(ctx context.Context, s *settings.Settings, b Backup) error {
-	sights := trust.Authority{Cert: b.Authority}.Probe(ctx, s, b.Endpoints, lookLimit)
-	for _, endpoint := range slices.Sorted(maps.Keys(sights)) {
-		switch sights[endpoint] {
+	probeResults := trust.Authority{Cert: b.Authority}.Probe(ctx, s, b.Endpoints, probeTimeout)
+	for _, endpoint := range slices.Sorted(maps.Keys(probeResults)) {
+		switch probeResults[endpoint] {
 		case trust.Successor:
 			return fmt.Errorf("the cluster goes on at %s already: run 'pve-ha-etcd token' there, and 'join' here", endpoint)
 		case trust.SameCluster, trust.Unresponsive:

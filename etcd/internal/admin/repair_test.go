@@ -129,8 +129,8 @@ func TestRepair(t *testing.T) {
 		c.powerOn()
 		for _, m := range []*machine{b, c} {
 			await.True(t, "the old member is barred", func() bool { return member.Replaced(m.settings()) })
-			sights := trust.Authority{}.Probe(t.Context(), a.settings(), []string{m.settings().ClientURL()}, await.Limit)
-			assert.Equal(t, trust.Nothing, sights[m.settings().ClientURL()])
+			probeResults := trust.Authority{}.Probe(t.Context(), a.settings(), []string{m.settings().ClientURL()}, await.Limit)
+			assert.Equal(t, trust.Nothing, probeResults[m.settings().ClientURL()])
 		}
 		c.refuses("was replaced", "recover", "--yes")
 		b.must("leave")

@@ -55,7 +55,7 @@ func openUnits(cfg *pve.Config) (pve.Services, error) {
 	watcher := unit.NewWatcher(units)
 	supervisor := unit.NewSupervisor(watcher)
 	addresses := address.NewWatcher(addressesOf(units), time.Second, watcher.Wake)
-	cfg.Brisk = true
+	cfg.FastRounds = true
 	ctx, stop := context.WithCancel(context.Background())
 	cfg.Guests, cfg.Probe, cfg.Notify = services{supervisor, addresses}, unit.NewProbe(ctx, watcher), hook
 	needs := unitNeeds{

@@ -106,7 +106,7 @@ type workersIn string
 func (workersIn) Killed(ha.SID) bool                           { return false }
 func (workersIn) Quit(ha.SID) error                            { return nil }
 func (workersIn) Recheck(ha.SID)                               {}
-func (workersIn) Disown(context.Context, ha.SID) (bool, error) { return false, nil }
+func (workersIn) PreventReboot(context.Context, ha.SID) (bool, error) { return false, nil }
 
 func (dir workersIn) HeldLocks(sid ha.SID) ([]string, error) {
 	return []string{worker.LockFile(string(dir), sid)}, nil

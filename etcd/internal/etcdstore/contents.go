@@ -52,9 +52,9 @@ func ContentsOf(keys []*mvccpb.KeyValue) Contents {
 	return r.contents()
 }
 
-// Furnish stores a file in a cluster that has no nodes yet. Unlike Write, it accepts a file in the
+// WriteInitial stores a file in a cluster that has no nodes yet. Unlike Write, it accepts a file in the
 // directory of a node that is not enrolled.
-func (s *Store) Furnish(ctx context.Context, name string, data []byte) error {
+func (s *Store) WriteInitial(ctx context.Context, name string, data []byte) error {
 	return about("write", name, s.transact(ctx, func(t *txn) error {
 		if t.get(onlineKey).exists() {
 			return fail(store.ErrExists, "the cluster has nodes")

@@ -82,9 +82,9 @@ func (s *Store) enroll(ctx context.Context, keys, node string, address netip.Add
 	})
 }
 
-// Dismiss removes a node or a witness, which thereby loses quorum. Its files and locks are kept.
-// Dismiss returns ErrExists while the node owns a service, and ErrAbsent if there is no such node.
-func (s *Store) Dismiss(ctx context.Context, node string) error {
+// Unenroll removes a node or a witness, which thereby loses quorum. Its files and locks are kept.
+// It returns ErrExists while the node owns a service, and ErrAbsent if there is no such node.
+func (s *Store) Unenroll(ctx context.Context, node string) error {
 	return s.transact(ctx, func(t *txn) error {
 		if !t.enrolled(node) && !t.unsure {
 			return fail(store.ErrAbsent, "the cluster has no node '%s'", node)

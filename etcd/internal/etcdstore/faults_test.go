@@ -107,7 +107,7 @@ func TestStoreUnderFaults(t *testing.T) {
 		require.NoError(t, one.Write(bg, file, nil))
 		require.ErrorIs(t, two.Write(bg, store.UnitFile("node2", "web@1.service"), nil), store.ErrExists)
 		require.ErrorIs(t, two.Rename(bg, file, store.UnitFile("node9", "web@1.service")), store.ErrAbsent)
-		require.ErrorIs(t, two.Dismiss(bg, "node1"), store.ErrExists)
+		require.ErrorIs(t, two.Unenroll(bg, "node1"), store.ErrExists)
 		lock := store.AgentLock("node1")
 		require.ErrorIs(t, one.Under(lock).Rename(bg, file, file), store.ErrHeld)
 		require.NoError(t, one.NodeLock(lock).Take(bg))
@@ -308,7 +308,7 @@ func TestNameIsTakenOnce(t *testing.T) {
 	require.ErrorIs(t, one.Found(bg, etcdstore.Cluster{Name: "second"}), store.ErrExists)
 	require.ErrorIs(t, one.Enroll(bg, "node2", address), store.ErrExists)
 	require.ErrorIs(t, one.Enroll(bg, "node2/..", address), store.ErrBadName)
-	require.NoError(t, one.Dismiss(bg, "node2"))
+	require.NoError(t, one.Unenroll(bg, "node2"))
 	require.ErrorIs(t, two.Write(bg, status, nil), store.ErrNoQuorum)
 	require.NoError(t, one.Enroll(bg, "node2", address))
 }

@@ -19,9 +19,9 @@ type lock struct {
 	s     *shared
 	name  string
 	calls sync.Mutex // serializes calls, and guards the next three fields
-	// sighted is the stamp entry from when Stamp first returned its current value. refused is the
+	// firstSeen is the stamp entry from when Stamp first returned its current value. refused is the
 	// stamp entry seen by the last attempt that found the lock held.
-	sighted, refused entry
+	firstSeen, refused entry
 	refreshed        bool // another node refreshed the lock between two attempts
 
 	mu    sync.Mutex
@@ -75,7 +75,7 @@ func (l *lock) seenRefreshed(stamp entry) bool {
 // revision, because a lock that was released and taken again can have the same value.
 func (l *lock) Break(ctx context.Context, want int64) error {
 	return l.take(ctx, func(stamp entry) bool {
-		return seconds(stamp) == want && (seconds(l.sighted) != want || l.sighted.revision == stamp.revision)
+		return seconds(stamp) == want && (seconds(l.firstSeen) != want || l.firstSeen.revision == stamp.revision)
 	})
 }
 
@@ -128,8 +128,8 @@ func (l *lock) Stamp(ctx context.Context) (value int64, err error) {
 	err = l.s.read(ctx, func(r *replica, _ bool) error {
 		stamp := r.keys[stampKeys+l.name]
 		value = seconds(stamp)
-		if value != seconds(l.sighted) {
-			l.sighted = stamp
+		if value != seconds(l.firstSeen) {
+			l.firstSeen = stamp
 		}
 		return nil
 	})

@@ -10,8 +10,8 @@ import (
 	"pveha/internal/supervise"
 )
 
-// picture is a snapshot of the store. A watcher derives events by comparing two of them.
-type picture struct {
+// watchedState is a snapshot of the store. A watcher derives events by comparing two of them.
+type watchedState struct {
 	loaded, quorate bool
 	members, guests int64
 	files           map[string]int64 // revisions by name
@@ -29,12 +29,12 @@ func (r *replica) watchedFiles() map[string]int64 {
 	return files
 }
 
-// picture returns the state, and a channel that is closed when it may have changed.
-func (s *shared) picture() (picture, <-chan struct{}) {
+// watchedState returns the state, and a channel that is closed when it may have changed.
+func (s *shared) watchedState() (watchedState, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := &s.replica
-	p := picture{
+	p := watchedState{
 		loaded: r.keys != nil, quorate: !s.stalled && isOnline(r.keys[onlineKey], s.cfg.Node),
 		members: r.keys[onlineKey].revision, guests: r.keys[guestsKey].revision, files: r.watchedFiles(), locks: map[string]bool{},
 	}
@@ -44,8 +44,8 @@ func (s *shared) picture() (picture, <-chan struct{}) {
 	return p, s.news.next()
 }
 
-// since returns the events that lead from an earlier picture to this one.
-func (p picture) since(old picture, cfg store.WatchConfig) (events []store.Event) {
+// since returns the events that lead from an earlier state to this one.
+func (p watchedState) since(old watchedState, cfg store.WatchConfig) (events []store.Event) {
 	add := func(change store.Change, file string, happened bool) {
 		if happened {
 			events = append(events, store.Event{Change: change, File: file})
@@ -83,7 +83,7 @@ type watcher struct {
 func (s *Store) Watch(ctx context.Context, cfg store.WatchConfig) store.Watcher {
 	ctx, stop := context.WithCancel(ctx)
 	w := &watcher{events: make(chan []store.Event), stop: stop, ended: make(chan struct{})}
-	last, news := s.picture()
+	last, news := s.watchedState()
 	supervise.Go(supervise.Events, func() {
 		defer close(w.ended)
 		defer close(w.events)
@@ -94,7 +94,7 @@ func (s *Store) Watch(ctx context.Context, cfg store.WatchConfig) store.Watcher 
 				return
 			}
 			old := last
-			last, news = s.picture()
+			last, news = s.watchedState()
 			if events := last.since(old, cfg); len(events) > 0 {
 				select {
 				case w.events <- events:

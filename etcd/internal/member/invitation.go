@@ -59,9 +59,9 @@ func limitInvitations(ctx context.Context, server *etcdserver.EtcdServer) error 
 	return nil
 }
 
-// Disinvite revokes the access that a machine obtained with a join token, and reports whether it
+// RevokeInvitation revokes the access that a machine obtained with a join token, and reports whether it
 // had such access.
-func (r *Roster) Disinvite(ctx context.Context, node string) (bool, error) {
+func (r *Roster) RevokeInvitation(ctx context.Context, node string) (bool, error) {
 	answer, err := r.Delete(ctx, inviteKeys+node)
 	return err == nil && answer.Deleted > 0, err
 }

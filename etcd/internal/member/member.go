@@ -84,7 +84,7 @@ func serve(ctx context.Context, s *settings.Settings, cfg *embed.Config, log fun
 		beside.Wait()
 	}()
 	beside.Go(func() { failed <- servePeers(s, peers) })
-	beside.Go(func() { failed <- (&caretaker{s: s, server: etcd.Server, log: log}).run(ctx) })
+	beside.Go(func() { failed <- (&maintainer{s: s, server: etcd.Server, log: log}).run(ctx) })
 	for ready := etcd.Server.ReadyNotify(); ; ready = nil {
 		select {
 		case <-ready:
@@ -133,7 +133,7 @@ func config(s *settings.Settings) (*embed.Config, error) {
 		return nil, fmt.Errorf("the database in %s is gone: run 'pve-ha-etcd leave', and join again", cfg.Dir)
 	}
 	cfg.InitialCluster = string(first)
-	if !Founds(s) {
+	if !IsInitializing(s) {
 		cfg.ClusterState = embed.ClusterStateFlagExisting
 	}
 	// etcd derives the cluster ID from this token and the address of the first member.
@@ -179,8 +179,8 @@ func config(s *settings.Settings) (*embed.Config, error) {
 	})
 }
 
-// Founds reports whether the node is the first of its cluster, and init has not finished.
-func Founds(s *settings.Settings) bool {
+// IsInitializing reports whether the node is the first of its cluster, and init has not finished.
+func IsInitializing(s *settings.Settings) bool {
 	first, err := os.ReadFile(s.Place.Joining())
 	return err == nil && string(first) == Alone(s)
 }

@@ -152,9 +152,9 @@ func (r *Roster) States(ctx context.Context, s *settings.Settings) map[uint64]*c
 	return states
 }
 
-// Relieve transfers the leadership from the given member, if it is the leader, to the member that
+// TransferLeadership transfers the leadership from the given member, if it is the leader, to the member that
 // answered. If the transfer fails, etcd holds an election.
-func (r *Roster) Relieve(ctx context.Context, s *settings.Settings, m *etcdserverpb.Member) {
+func (r *Roster) TransferLeadership(ctx context.Context, s *settings.Settings, m *etcdserverpb.Member) {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
 	state, err := r.Status(ctx, r.Client.Endpoints()[0])

@@ -23,7 +23,7 @@ import (
 const (
 	maxRequest    = 1 << 10
 	maxAnswer     = 64 << 10
-	maxVisitors   = 16
+	maxJoinConnections   = 16
 	exchangeLimit = 5 * time.Second
 	// tokenPollPeriod is how often a member checks for tokens, and joinWait is how long a machine waits for the
 	// port to open.
@@ -116,7 +116,7 @@ func (d *JoinServer) open(ctx context.Context) (net.Listener, error) {
 }
 
 func (d *JoinServer) accept(listener net.Listener, visits *sync.WaitGroup) {
-	seats := make(chan struct{}, maxVisitors)
+	seats := make(chan struct{}, maxJoinConnections)
 	for {
 		seats <- struct{}{}
 		conn, err := listener.Accept()
@@ -206,7 +206,7 @@ func (t Token) Redeem(ctx context.Context, node string) (Welcome, error) {
 }
 
 func (t Token) exchange(ctx context.Context, r request) (Welcome, error) {
-	plain, err := t.knock(ctx)
+	plain, err := t.dialIssuer(ctx)
 	if err != nil {
 		return Welcome{}, fmt.Errorf("%w\nThat port is open only while a token can be used: get a new one with\n'pve-ha-etcd token', and let the port through the firewall", err)
 	}
@@ -228,7 +228,7 @@ func (t Token) exchange(ctx context.Context, r request) (Welcome, error) {
 	return a.Welcome, nil
 }
 
-func (t Token) knock(ctx context.Context) (net.Conn, error) {
+func (t Token) dialIssuer(ctx context.Context) (net.Conn, error) {
 	const pause = 100 * time.Millisecond
 	for end := time.Now().Add(joinWait); ; time.Sleep(pause) {
 		conn, err := (&net.Dialer{Timeout: exchangeLimit}).DialContext(ctx, "tcp", t.JoinAddr.String())

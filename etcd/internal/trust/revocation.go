@@ -83,19 +83,19 @@ func (a Authority) Probe(ctx context.Context, s *settings.Settings, endpoints []
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	endpoints = slices.DeleteFunc(slices.Clone(endpoints), func(u string) bool { return u == s.ClientURL() })
-	found, sights := make([]ProbeResult, len(endpoints)), map[string]ProbeResult{}
-	var looks sync.WaitGroup
+	found, probeResults := make([]ProbeResult, len(endpoints)), map[string]ProbeResult{}
+	var probes sync.WaitGroup
 	for i, endpoint := range endpoints {
-		looks.Go(func() { found[i] = a.look(ctx, strings.TrimPrefix(endpoint, "https://")) })
+		probes.Go(func() { found[i] = a.probeEndpoint(ctx, strings.TrimPrefix(endpoint, "https://")) })
 	}
-	looks.Wait()
+	probes.Wait()
 	for i, endpoint := range endpoints {
-		sights[endpoint] = found[i]
+		probeResults[endpoint] = found[i]
 	}
-	return sights
+	return probeResults
 }
 
-func (a Authority) look(ctx context.Context, address string) ProbeResult {
+func (a Authority) probeEndpoint(ctx context.Context, address string) ProbeResult {
 	plain, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return Nothing

@@ -32,9 +32,9 @@ const (
 	serviceInterface = "org.freedesktop.systemd1.Service"
 )
 
-// nudgePause is the initial delay between connection attempts, and between the pings on a new
+// pingPause is the initial delay between connection attempts, and between the pings on a new
 // connection.
-const nudgePause = 5 * time.Millisecond
+const pingPause = 5 * time.Millisecond
 
 // These values are passed to bus.heard in place of a unit name.
 const (
@@ -96,7 +96,7 @@ func (b *bus) manage(ctx context.Context, method string, args ...any) error {
 func (b *bus) call(ctx context.Context, object dbus.ObjectPath, method string, args ...any) ([]any, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.limit)
 	defer cancel()
-	for pause := nudgePause; ; pause = min(2*pause, time.Second) {
+	for pause := pingPause; ; pause = min(2*pause, time.Second) {
 		conn, err := b.connect(ctx)
 		if err == nil {
 			// Closing the connection is the only way to interrupt a write that blocks on a full
@@ -136,7 +136,7 @@ func (b *bus) connect(ctx context.Context) (*dbus.Conn, error) {
 		return b.conn, nil
 	}
 	socket, err := new(net.Dialer).DialContext(ctx, "unix", b.socket)
-	greet := nudge
+	greet := pingUntilAnswered
 	if err != nil && b.public != "" {
 		socket, err = new(net.Dialer).DialContext(ctx, "unix", b.public)
 		greet = subscribe
@@ -172,10 +172,10 @@ func subscribe(ctx context.Context, conn *dbus.Conn) error {
 	return conn.Object("org.freedesktop.systemd1", managerPath).CallWithContext(ctx, managerInterface+".Subscribe", 0).Err
 }
 
-// nudge pings until systemd answers. If systemd reads the first call together with the end of the
+// pingUntilAnswered pings until systemd answers. If systemd reads the first call together with the end of the
 // handshake, it may leave that call unprocessed in its buffer until more data arrives.
-func nudge(ctx context.Context, conn *dbus.Conn) error {
-	for pause := nudgePause; ; pause *= 2 {
+func pingUntilAnswered(ctx context.Context, conn *dbus.Conn) error {
+	for pause := pingPause; ; pause *= 2 {
 		try, cancel := context.WithTimeout(ctx, pause)
 		err := conn.Object("org.freedesktop.systemd1", managerPath).CallWithContext(try, "org.freedesktop.DBus.Peer.Ping", 0).Err
 		cancel()

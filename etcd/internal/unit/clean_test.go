@@ -22,10 +22,10 @@ func (m *machine) stopped() error {
 }
 
 // begin carries out an order in the background, and returns when the worker has looked at the unit often.
-func (m *machine) begin(o action.Command, looks int) <-chan action.Outcome {
+func (m *machine) begin(o action.Command, polls int) <-chan action.Outcome {
 	done, before := make(chan action.Outcome, 1), m.Calls("GetAll")
 	go func() { done <- m.do(o) }()
-	await.True(m.t, "the looks", func() bool { return m.Calls("GetAll") > before+looks })
+	await.True(m.t, "the looks", func() bool { return m.Calls("GetAll") > before+polls })
 	return done
 }
 

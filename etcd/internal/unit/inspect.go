@@ -70,7 +70,7 @@ func (b *bus) refusal(ctx context.Context, name string, p properties, isService 
 		}
 	}
 	search := causes{b, isService, map[string]cause{name: {byService: true}}}
-	for _, puller := range p.pullers {
+	for _, puller := range p.startedBy {
 		c, err := search.of(ctx, puller)
 		switch {
 		case err != nil:
@@ -125,7 +125,7 @@ func (s causes) of(ctx context.Context, name string) (cause, error) {
 		return cause{unit: name, enabled: true}, err
 	}
 	var c cause
-	for _, puller := range p.pullers {
+	for _, puller := range p.startedBy {
 		above, err := s.of(ctx, puller)
 		if err != nil {
 			return cause{}, err

@@ -36,9 +36,9 @@ const (
 // or be replaced by a start job.
 const stopTries = 3
 
-// lastLooks is how many more times a stop polls the unit after its final deadline. This ensures
+// finalPolls is how many more times a stop polls the unit after its final deadline. This ensures
 // that a worker which was itself stalled past the deadline still kills the unit before giving up.
-const lastLooks = 10
+const finalPolls = 10
 
 // driver submits jobs to systemd and waits for them. It polls the state of the unit and uses
 // signals only to wake up early, because signals can be lost during a daemon-reexec.
@@ -171,7 +171,7 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 		if overdue > d.seconds(2*killSeconds) {
 			lateLooks++
 		}
-		if tries > stopTries || lateLooks > lastLooks {
+		if tries > stopTries || lateLooks > finalPolls {
 			return d.bus.withMountUsers(ctx, s, errors.Join(s.stopped(), refused))
 		}
 		if len(killed) > 0 || slices.ContainsFunc(s, func(p properties) bool { return strings.HasSuffix(p.sub, "sigkill") }) {

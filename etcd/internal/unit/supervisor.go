@@ -87,7 +87,7 @@ func (w *Supervisor) Run(ctx context.Context) {
 	var again <-chan time.Time
 	for read, review := true, true; ctx.Err() == nil; {
 		if read || review {
-			again = w.tend(ctx, review)
+			again = w.reviewIfDue(ctx, review)
 		}
 		read, review = false, false
 		select {
@@ -109,9 +109,9 @@ func (w *Supervisor) Run(ctx context.Context) {
 	}
 }
 
-// tend reads the services, and reviews their units if the set has changed or a review is due. It
+// reviewIfDue reads the services, and reviews their units if the set has changed or a review is due. It
 // returns the timer for the next call, or nil if none is needed.
-func (w *Supervisor) tend(ctx context.Context, due bool) <-chan time.Time {
+func (w *Supervisor) reviewIfDue(ctx context.Context, due bool) <-chan time.Time {
 	owners, err := w.local().Services(ctx, ha.UnitType)
 	if err != nil {
 		return time.After(w.seconds(retrySeconds)) // the LRM logs store failures

@@ -12,9 +12,9 @@ import (
 )
 
 // idleSince reports whether systemd has still had that many questions after a while.
-func (m *machine) idleSince(looks int) bool {
+func (m *machine) idleSince(polls int) bool {
 	time.Sleep(5 * m.cfg.Second)
-	return m.Calls("GetAll") == looks
+	return m.Calls("GetAll") == polls
 }
 
 func sees(t *testing.T, w *unit.Watcher, alive, known bool) {

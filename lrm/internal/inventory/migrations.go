@@ -105,7 +105,7 @@ func (m *Migrations) awaitsRepair(sid ha.SID, record ha.Migration) bool {
 		state = m.env.RunState(sid)
 	}
 	notResumed := state == ha.RunStatePaused && !record.Paused
-	return ha.Presence{State: state}.Hollow() || notResumed
+	return ha.Presence{State: state}.HoldsNoGuest() || notResumed
 }
 
 // review updates or drops one record. owner is the node with the configuration, or "" if the service is gone.
@@ -157,7 +157,7 @@ func needsVerdict(record ha.Migration, state string, hasConfiguration bool) bool
 	switch {
 	case state == "": // QEMU has not answered yet
 		return true
-	case ha.Presence{State: state}.Hollow():
+	case ha.Presence{State: state}.HoldsNoGuest():
 		return true
 	case record.Paused: // by the administrator
 		return record.Void && !hasConfiguration

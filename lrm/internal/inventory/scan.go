@@ -156,7 +156,7 @@ func (inv *Inventory) classifyForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.Se
 		}
 	}
 	neverResumed := p.State == ha.RunStatePaused && from == received
-	if p.Hollow() || neverResumed {
+	if p.HoldsNoGuest() || neverResumed {
 		inv.conflicts[sid] = conflict{leftover, cfg.Node}
 		return p, from
 	}
@@ -171,7 +171,7 @@ func (inv *Inventory) originOf(sid ha.SID, state string) origin {
 	switch {
 	case state == ha.RunStateRunning:
 		return resident
-	case ha.Presence{State: state}.Hollow():
+	case ha.Presence{State: state}.HoldsNoGuest():
 		return received
 	case inv.origins[sid] == unknownOrigin && source != "" && source != inv.round.Node:
 		return received

@@ -102,8 +102,8 @@ func (*Node) CollectClaims() ([]ha.Claim, error) { return nil, nil }
 // ListIsVoid returns false.
 func (*Node) ListIsVoid(string, *ha.LRMStatus) bool { return false }
 
-// JoinedLately returns false.
-func (*Node) JoinedLately() bool { return false }
+// JoinedRecently returns false.
+func (*Node) JoinedRecently() bool { return false }
 
 // RestartBarrier does nothing, as all nodes answer at once.
 func (*Node) RestartBarrier() {}

@@ -156,7 +156,7 @@ func (d *disarmCheck) hasStray(status *ha.ManagerStatus, guests []ha.SID) bool {
 		configuredElsewhere := is && cfg.Node != here
 		assignedElsewhere := s != nil && s.Node != here
 		elsewhere := configuredElsewhere || assignedElsewhere
-		return elsewhere && !d.round.ManuallyControlled(cfg) && !ha.Presence{State: d.env.RunState(sid)}.Hollow()
+		return elsewhere && !d.round.ManuallyControlled(cfg) && !ha.Presence{State: d.env.RunState(sid)}.HoldsNoGuest()
 	})
 }
 

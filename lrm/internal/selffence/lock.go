@@ -32,7 +32,7 @@ type Env interface {
 	RunState(sid ha.SID) string
 	RestartBarrier()
 	EnsureReplicated() bool
-	JoinedLately() bool
+	JoinedRecently() bool
 	ReportUnprotected(guests []ha.SID) (version int64)
 	HasEmptyReport() bool
 }
@@ -80,7 +80,7 @@ func New(env Env, round *view.Round, queue *queue.Queue, state func() ha.LRMStat
 	round.OnRead(p.disarm.observe)
 	p.lease = lease.New(env, lease.Config{
 		Refresh:  env.TakeAgentLock,
-		Hopeless: func() bool { return p.alarmDue() || p.pollTakeOver() }, // Acquire then takes the lock over
+		RetryIsUseless: func() bool { return p.alarmDue() || p.pollTakeOver() }, // Acquire then takes the lock over
 		Fed:      func() { p.onFeed() },
 		Grace:    ha.DefaultTimeouts.Grace,
 		// The queue counts too, because it holds the stops of a node that shuts down.

@@ -124,7 +124,7 @@ func (p *Lock) ReportUnprotected(listed map[ha.SID]ha.Presence) (version int64) 
 	}
 	return p.report(slices.DeleteFunc(guests, func(sid ha.SID) bool {
 		switch guest := listed[sid]; {
-		case guest.Hollow():
+		case guest.HoldsNoGuest():
 			return true
 		case guest.Role == ha.RoleStarting: // it may run at any moment
 			return false

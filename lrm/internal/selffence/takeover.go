@@ -74,7 +74,7 @@ func (p *Lock) TakeBackAfterJoin() bool {
 	if !p.lease.Armed() { // the node may have been fenced
 		return false
 	}
-	if !p.round.Consistent || !p.env.EnsureCurrent() || !p.env.JoinedLately() {
+	if !p.round.Consistent || !p.env.EnsureCurrent() || !p.env.JoinedRecently() {
 		return false
 	}
 	if !p.round.Reload() || p.round.FenceRequested() {

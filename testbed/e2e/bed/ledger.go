@@ -138,8 +138,8 @@ func (l *Ledger) Starts(guest string) (int, error) {
 	return count, err
 }
 
-// Screams returns the lines written by guests that ran twice, or with an old memory.
-func (l *Ledger) Screams() ([]Note, error) {
+// Violations returns the lines written by guests that ran twice, or with an old memory.
+func (l *Ledger) Violations() ([]Note, error) {
 	notes, err := l.Notes()
 	var screams []Note
 	for _, n := range notes {

@@ -39,7 +39,7 @@ type Node struct {
 	board   *board
 	server  bool            // it is no member of the cluster
 	vm      *virtualMachine // nil for a container
-	sick    *stallfs.Mount  // nil unless it is in [Real.SickDisks]
+	stallable    *stallfs.Mount  // nil unless it is in [Real.StallableDisks]
 
 	// ended is how systemd-nspawn ended the last time, or nil.
 	ended atomic.Pointer[os.ProcessState]

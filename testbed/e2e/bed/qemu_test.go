@@ -25,7 +25,7 @@ func transferred(t *testing.T) (l *Ledger, source, target *qemu, another func() 
 
 func screamsOf(t *testing.T, l *Ledger) (all []string) {
 	t.Helper()
-	screams, err := l.Screams()
+	screams, err := l.Violations()
 	require.NoError(t, err)
 	for _, n := range screams {
 		all = append(all, n.What)

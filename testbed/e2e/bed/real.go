@@ -27,8 +27,8 @@ type Real struct {
 	Programs string
 	// SmallDisks are the nodes whose disk [Node.FillDisk] can fill.
 	SmallDisks []string
-	// SickDisks are the nodes whose disk [Node.StallDisk] can stall. None of them may be in SmallDisks.
-	SickDisks []string
+	// StallableDisks are the nodes whose disk [Node.StallDisk] can stall. None of them may be in SmallDisks.
+	StallableDisks []string
 	// Prepare, if set, is called while all nodes are off. It can add servers, networks and files.
 	Prepare func(*Cluster) error
 }
@@ -86,8 +86,8 @@ func (r *realFS) create(c *Cluster) error {
 	for _, name := range r.setup.SmallDisks {
 		problems = append(problems, c.Node(name).mountSmallDisk())
 	}
-	for _, name := range r.setup.SickDisks {
-		problems = append(problems, c.Node(name).mountSickDisk())
+	for _, name := range r.setup.StallableDisks {
+		problems = append(problems, c.Node(name).mountStallableDisk())
 	}
 	if r.setup.QDevice {
 		r.qnetd = &qnetd{cluster: c}

@@ -17,9 +17,9 @@ type advisor struct {
 	process *Process
 }
 
-// Unrest implements [feasible.Advisor]. It overlooks a guest that has just started, as pvestatd
+// WhyMayRun implements [feasible.Advisor]. It overlooks a guest that has just started, as pvestatd
 // would, which reports every ten seconds (pve-manager, PVE/Service/pvestatd.pm).
-func (a advisor) Unrest(sid ha.SID, _ string, _ ha.Epoch) string {
+func (a advisor) WhyMayRun(sid ha.SID, _ string, _ ha.Epoch) string {
 	c := a.process.Host.Cluster
 	for _, n := range c.Nodes {
 		if m := n.Guests[sid]; m != nil && c.Loop.Now()-m.Since >= 10*time.Second {

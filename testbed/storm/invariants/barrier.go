@@ -48,9 +48,9 @@ func (v *nodeRecord) lookForBarrierWait() {
 // daemons.
 const answerTime = 20 * time.Second
 
-// waitsRightly reports whether the members are waiting for a node that may have newer files, and
+// waitIsJustified reports whether the members are waiting for a node that may have newer files, and
 // have asked the administrator for help.
-func (r *recovery) waitsRightly(absent *cluster.Node) bool {
+func (r *recovery) waitIsJustified(absent *cluster.Node) bool {
 	member := r.a.c.Quorate()
 	return member != nil && r.a.of(member).barrierWait.interrupted && r.a.of(absent).loss.asked && !absent.Confirmed
 }

@@ -127,7 +127,7 @@ func (r *recovery) recovered() {
 		s := r.a.status.ServiceStatus[sid]
 		n := r.a.c.ByName[s.Node]
 		switch {
-		case n == nil || !n.StaysOff && !n.StaysCutOff, s.State == ha.Stopped, s.State == ha.Freeze, s.State == ha.Error, r.waitsRightly(n):
+		case n == nil || !n.StaysOff && !n.StaysCutOff, s.State == ha.Stopped, s.State == ha.Freeze, s.State == ha.Error, r.waitIsJustified(n):
 		case !r.a.status.TracksProtection() || s.Guarded && !r.a.c.Scenario.CorosyncSettings().TwoNode: // with two_node, a lock does not confirm fencing
 			r.a.blame(r.a.blameForOutage(), InTime, "%s is still on %s, in state %s", sid, n.Name, s.State)
 		case !r.a.status.AwaitsConfirmation(sid):

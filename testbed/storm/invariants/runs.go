@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// lastLookTime is how long before the end of a run a guest may come to harm without the driver's seeing it.
-	lastLookTime = 10 * time.Second
+	// finalCheckTime is how long before the end of a run a guest may come to harm without the driver's seeing it.
+	finalCheckTime = 10 * time.Second
 	// clockTolerance is by how much the clock of a reader may be ahead of the driver's, according to the manual.
 	clockTolerance = 30 * time.Second
 )
@@ -78,7 +78,7 @@ func (a *Audit) followRun(p *cluster.Process, name string, data []byte) {
 		r.crashed = nil
 	case run.Turn.Phase == "drain" && before.Turn.Phase == "check":
 		for sid, g := range a.c.ByName[run.Turn.Node].Guests {
-			if a.c.Loop.Now()-g.Since > lastLookTime && g.Node.HasConfig(sid) && !r.isUnwanted(sid) {
+			if a.c.Loop.Now()-g.Since > finalCheckTime && g.Node.HasConfig(sid) && !r.isUnwanted(sid) {
 				lazymap.Set(&r.moved, sid, run.Turn.Node)
 			}
 		}
@@ -116,7 +116,7 @@ func (a *Audit) MigrationCrashed(sid ha.SID) {
 func (a *Audit) checkEndOfRun(driver *cluster.Node) {
 	r := &a.reboots.runAudit
 	writeTime := max(0, driver.Clocks.Wall().Sub(time.Unix(r.run.Driver.Seen, 0)))
-	seenUntil := a.c.Loop.Now() - writeTime - lastLookTime
+	seenUntil := a.c.Loop.Now() - writeTime - finalCheckTime
 	accepts := func(prefix string) bool {
 		return slices.ContainsFunc(r.run.Options.Accept, func(name string) bool { return strings.HasPrefix(name, prefix) })
 	}
@@ -127,7 +127,7 @@ func (a *Audit) checkEndOfRun(driver *cluster.Node) {
 		ranLately := slices.ContainsFunc(a.c.Nodes, func(n *cluster.Node) bool { return n.Guests[sid] != nil || n.Ended[sid] >= seenUntil })
 		for _, name := range a.c.FilesOn(sid) {
 			link := a.c.ByName[name].Partial.Link
-			lostLink := link.Lasts(a.c.Loop.Now()) && link.Began > r.began+lastLookTime && link.Began < seenUntil
+			lostLink := link.Lasts(a.c.Loop.Now()) && link.Began > r.began+finalCheckTime && link.Began < seenUntil
 			switch {
 			case accepts("silent:" + name):
 			case !ranLately && !accepts("down:"+string(sid)):

@@ -5,29 +5,29 @@ import (
 	"pveha/internal/platform"
 )
 
-// Patience is the total number of seconds that a Cluster from [NewHurried] waits for its source.
+// Patience is the total number of seconds that a Cluster from [NewTimeLimited] waits for its source.
 const Patience = 3
 
 var errNoTime = platform.NewError("{the cluster file system} is too slow")
 
-// NewHurried returns a Cluster for one round of the master. It stops reading once its calls have
+// NewTimeLimited returns a Cluster for one round of the master. It stops reading once its calls have
 // taken [Patience] seconds, so a hanging file system delays the round by only one timeout.
-func NewHurried(src Source) *Cluster { return New(&hurried{Source: src}) }
+func NewTimeLimited(src Source) *Cluster { return New(&timeLimitedSource{Source: src}) }
 
 // Spent reports whether the Cluster has used up its time and stopped reading. An unknown answer may
 // then be due only to data that was not read.
 func (c *Cluster) Spent() bool {
-	h, ok := c.src.(*hurried)
+	h, ok := c.src.(*timeLimitedSource)
 	return ok && h.waited >= Patience
 }
 
-// hurried is a Source that adds up the time spent in its calls, by a clock with whole seconds.
-type hurried struct {
+// timeLimitedSource is a Source that adds up the time spent in its calls, by a clock with whole seconds.
+type timeLimitedSource struct {
 	Source
 	waited ha.Epoch
 }
 
-func timed[T any](h *hurried, call func() (T, error)) (none T, _ error) {
+func timed[T any](h *timeLimitedSource, call func() (T, error)) (none T, _ error) {
 	if h.waited >= Patience {
 		return none, errNoTime
 	}
@@ -36,16 +36,16 @@ func timed[T any](h *hurried, call func() (T, error)) (none T, _ error) {
 	return call()
 }
 
-func (h *hurried) Read(name string) ([]byte, error) {
+func (h *timeLimitedSource) Read(name string) ([]byte, error) {
 	return timed(h, func() ([]byte, error) { return h.Source.Read(name) })
 }
 
-func (h *hurried) Published(node, key string) ([]byte, error) {
+func (h *timeLimitedSource) Published(node, key string) ([]byte, error) {
 	return timed(h, func() ([]byte, error) { return h.Source.Published(node, key) })
 }
 
-func (h *hurried) UsageRows() (map[string][]string, error) { return timed(h, h.Source.UsageRows) }
+func (h *timeLimitedSource) UsageRows() (map[string][]string, error) { return timed(h, h.Source.UsageRows) }
 
-func (h *hurried) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
+func (h *timeLimitedSource) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 	return timed(h, func() (*ha.LRMStatus, error) { return h.Source.ReadLRMStatus(node) })
 }

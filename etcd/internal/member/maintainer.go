@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	carePeriod = time.Second
-	// lookLimit is the timeout for probing another member. Startup is delayed by this long while a
+	maintenancePeriod = time.Second
+	// probeTimeout is the timeout for probing another member. Startup is delayed by this long while a
 	// member is down.
-	lookLimit = time.Second
-	// lookPeriod is the longest interval between checks for a successor cluster. The first checks come
+	probeTimeout = time.Second
+	// probePeriod is the longest interval between checks for a successor cluster. The first checks come
 	// sooner, because the network may come up late.
-	lookPeriod = 30 * time.Second
+	probePeriod = 30 * time.Second
 )
 
 // The reasons for which a member is barred.
@@ -43,41 +43,41 @@ func Barred(s *settings.Settings) string {
 // Replaced reports whether the node has found that its cluster was replaced by a restored one.
 func Replaced(s *settings.Settings) bool { return strings.HasPrefix(Barred(s), replaced) }
 
-func look(ctx context.Context, s *settings.Settings, endpoints []string) map[string]trust.ProbeResult {
+func probeEndpoints(ctx context.Context, s *settings.Settings, endpoints []string) map[string]trust.ProbeResult {
 	authority, _ := trust.LoadAuthority(s.Place) // probing does not need the authority's private key
-	return authority.Probe(ctx, s, endpoints, lookLimit)
+	return authority.Probe(ctx, s, endpoints, probeTimeout)
 }
 
 func barIfReplaced(ctx context.Context, s *settings.Settings) error {
-	for endpoint, sight := range look(ctx, s, s.Endpoints()) {
-		if sight == trust.Successor {
+	for endpoint, probeResult := range probeEndpoints(ctx, s, s.Endpoints()) {
+		if probeResult == trust.Successor {
 			return settings.Write(s.Place.Barred(), fmt.Appendf(nil, "%s, and goes on at %s%s\n", replaced, endpoint, rejoin))
 		}
 	}
 	return nil
 }
 
-// caretaker performs the periodic maintenance of a running member.
-type caretaker struct {
+// maintainer performs the periodic maintenance of a running member.
+type maintainer struct {
 	s      *settings.Settings
 	server *etcdserver.EtcdServer
 	log    func(ha.Entry)
 }
 
 // run returns an error when the member must stop, and nil when ctx ends.
-func (c *caretaker) run(ctx context.Context) error {
-	tick := time.NewTicker(carePeriod / 4) // tick faster until the certificate is recorded
+func (c *maintainer) run(ctx context.Context) error {
+	tick := time.NewTicker(maintenancePeriod / 4) // tick faster until the certificate is recorded
 	defer tick.Stop()
-	for recorded, pause, due := false, carePeriod, time.Now(); ; {
+	for recorded, pause, due := false, maintenancePeriod, time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		}
-		step, cancel := context.WithTimeout(ctx, 2*lookLimit)
-		err := c.heedAlarms(step)
+		step, cancel := context.WithTimeout(ctx, 2*probeTimeout)
+		err := c.handleAlarms(step)
 		if err == nil && time.Now().After(due) {
-			pause, due = min(2*pause, lookPeriod), time.Now().Add(pause)
+			pause, due = min(2*pause, probePeriod), time.Now().Add(pause)
 			err = barIfReplaced(step, c.s)
 		}
 		if why := Barred(c.s); err == nil && why != "" {
@@ -87,7 +87,7 @@ func (c *caretaker) run(ctx context.Context) error {
 		// and repeated.
 		if err == nil && !recorded && !c.s.Place.Unfinished() && record(step, c.s, c.server) == nil {
 			recorded = true
-			tick.Reset(carePeriod)
+			tick.Reset(maintenancePeriod)
 		}
 		_ = limitInvitations(step, c.server) // a failure is retried at the next tick
 		cancel()
@@ -97,10 +97,10 @@ func (c *caretaker) run(ctx context.Context) error {
 	}
 }
 
-// heedAlarms lets the cluster continue without a corrupt member. While the corruption alarm is raised,
+// handleAlarms lets the cluster continue without a corrupt member. While the corruption alarm is raised,
 // etcd refuses every write, which would reset every node. If no majority agrees on the data, the alarm
 // names no member and is left in place.
-func (c *caretaker) heedAlarms(ctx context.Context) error {
+func (c *maintainer) handleAlarms(ctx context.Context) error {
 	for _, alarm := range c.server.Alarms() {
 		id := types.ID(alarm.MemberID)
 		if alarm.Alarm != etcdserverpb.AlarmType_CORRUPT || id == 0 {
@@ -111,8 +111,8 @@ func (c *caretaker) heedAlarms(ctx context.Context) error {
 		}
 		name, runs := id.String(), false
 		if m := c.server.Cluster().Member(id); m != nil {
-			for _, sight := range look(ctx, c.s, m.ClientURLs) {
-				runs = runs || sight == trust.SameCluster
+			for _, probeResult := range probeEndpoints(ctx, c.s, m.ClientURLs) {
+				runs = runs || probeResult == trust.SameCluster
 			}
 			name = m.Name
 		}

@@ -8,18 +8,18 @@ import (
 	"sync"
 )
 
-// looks is what earlier looks at files have shown. Daemons read files that do not exist in every
+// lookupCache holds the results of earlier file lookups. Daemons read files that do not exist in every
 // round, and that must not cost a listing each time.
-type looks struct {
+type lookupCache struct {
 	mu     sync.Mutex
-	absent map[string]bool // at the last look
+	absent map[string]bool // at the last lookup
 	guest  string          // the configuration that was found last
 
 	trustsIPC func() bool // see [FS.AvoidMount]; may be nil
 }
 
-// note takes the result of a look. One that has failed shows nothing.
-func (l *looks) note(name string, err error) {
+// note records the result of a lookup. A failed lookup changes nothing.
+func (l *lookupCache) note(name string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -34,14 +34,14 @@ func (l *looks) note(name string, err error) {
 }
 
 // forget is for a file that this process may have made.
-func (l *looks) forget(name string) {
+func (l *lookupCache) forget(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.absent, name)
 }
 
 // forgetRemoved drops the configurations of guests that no longer exist.
-func (l *looks) forgetRemoved(guests Guests) {
+func (l *lookupCache) forgetRemoved(guests Guests) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	maps.DeleteFunc(l.absent, func(name string, _ bool) bool {
@@ -51,7 +51,7 @@ func (l *looks) forgetRemoved(guests Guests) {
 	})
 }
 
-func (l *looks) wasAbsent(name string) bool {
+func (l *lookupCache) wasAbsent(name string) bool {
 	if l.trustsIPC != nil && l.trustsIPC() {
 		return true
 	}
@@ -60,7 +60,7 @@ func (l *looks) wasAbsent(name string) bool {
 	return l.absent[name]
 }
 
-func (l *looks) lastGuest() string {
+func (l *lookupCache) lastGuest() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.guest

@@ -44,9 +44,9 @@ type Comparer struct {
 	src    Source
 	record history.Sink
 
-	newest *look   // the most recent sample
-	last   *look   // the sample that found the last status
-	looks  []*look // the recent samples that may match what the master read
+	newest *clusterSample   // the most recent sample
+	last   *clusterSample   // the sample that found the last status
+	samples  []*clusterSample // the recent samples that may match what the master read
 	blind  bool    // a status may have been missed since the last one
 	queue  queue
 
@@ -63,9 +63,9 @@ func New(src Source, record history.Sink) *Comparer {
 	return &Comparer{src: src, record: record, lrms: nodestate.NewTracker(nil)}
 }
 
-// look is a sample of the cluster at one moment. Its inputs do not include the commands, the load
+// clusterSample is a sample of the cluster at one moment. Its inputs do not include the commands, the load
 // or the results of fencing.
-type look struct {
+type clusterSample struct {
 	at     ha.Epoch // by the monotonic clock
 	status *ha.ManagerStatus
 	in     decide.Inputs
@@ -86,9 +86,9 @@ func (c *Comparer) Look() (next ha.Epoch, err error) {
 		c.blind = true
 		return afterStatus, err
 	}
-	if n := len(c.looks); n > 0 && now.at-c.looks[n-1].at > longestGap {
+	if n := len(c.samples); n > 0 && now.at-c.samples[n-1].at > longestGap {
 		c.blind = true
-		if now.at-c.looks[n-1].at > 2*longestGap { // one missed round is within the slack
+		if now.at-c.samples[n-1].at > 2*longestGap { // one missed round is within the slack
 			c.nodes = absences{}
 		}
 	}
@@ -98,8 +98,8 @@ func (c *Comparer) Look() (next ha.Epoch, err error) {
 	}
 	// Keep only recent samples, because the master reads the cluster a second or two before it
 	// writes its status.
-	for c.looks = append(c.looks, now); len(c.looks) > 1 && c.looks[1].at < now.at-1; {
-		c.looks = c.looks[1:]
+	for c.samples = append(c.samples, now); len(c.samples) > 1 && c.samples[1].at < now.at-1; {
+		c.samples = c.samples[1:]
 	}
 	if c.last != nil && c.last.status.Timestamp == now.status.Timestamp && c.last.status.MasterNode == now.status.MasterNode {
 		if age := now.at - c.last.at; age < afterStatus {
@@ -112,7 +112,7 @@ func (c *Comparer) Look() (next ha.Epoch, err error) {
 		c.compare(now, late)
 	}
 	c.nodes.noteStatus(now)
-	c.last, c.looks, c.blind = now, []*look{now}, late
+	c.last, c.samples, c.blind = now, []*clusterSample{now}, late
 	c.queue = queue{waiting: c.queue.waiting, writes: c.queue.writes, known: true}
 	return afterStatus, nil
 }
@@ -127,7 +127,7 @@ func (c *Comparer) Seen() (status *ha.ManagerStatus, in *decide.Inputs, at ha.Ep
 // LRMs may have dropped the results on which it is based.
 const maxAge = 5
 
-func (c *Comparer) read() (*look, error) {
+func (c *Comparer) read() (*clusterSample, error) {
 	if err := c.LookAtQueue(); err != nil {
 		return nil, err
 	}
@@ -139,13 +139,13 @@ func (c *Comparer) read() (*look, error) {
 	if err != nil {
 		return nil, err
 	}
-	last := cmp.Or(c.last, &look{status: status}).status
+	last := cmp.Or(c.last, &clusterSample{status: status}).status
 	states := last.NodeStatus
 	readings, err := gather.LRMs(c.src, states, members, func(*ha.Entry) {})
 	if err != nil {
 		return nil, err
 	}
-	l := &look{at: c.src.Monotonic(), status: status}
+	l := &clusterSample{at: c.src.Monotonic(), status: status}
 	in := &l.in
 	in.Now, in.Status, in.Nodes = c.src.Now(), &ha.ManagerStatus{}, c.lrms.View(states, members, readings, l.at)
 	in.Status.NodeStatus, _, _ = nodestate.States(states).Next(in.Nodes) // compiling the rules needs the node states

@@ -9,8 +9,8 @@ import (
 	"pveha/internal/remedy"
 )
 
-// fate is what will happen to one service. Its text fits any number of services.
-type fate struct {
+// serviceOutcome is what will happen to one service. Its text fits any number of services.
+type serviceOutcome struct {
 	result      Result
 	reason      ha.WaitKind
 	admin       bool
@@ -36,7 +36,7 @@ func (c *cluster) isPassing(wait ha.Wait) bool {
 	return awaitsTakeover || deviceMayConfirm || slices.Contains(passing, wait.For)
 }
 
-func (c *cluster) fateOf(sid ha.SID, node string, plan schedule) fate {
+func (c *cluster) outcomeOf(sid ha.SID, node string, plan schedule) serviceOutcome {
 	wait := c.WaitOf(sid, node)
 	change, isPredicted := c.changes[sid]
 	switch {
@@ -49,16 +49,16 @@ func (c *cluster) fateOf(sid ha.SID, node string, plan schedule) fate {
 	case !c.isPassing(wait):
 		return waiting(wait, node)
 	case !isPredicted:
-		return fate{result: Unknown, text: "may be recovered, but that could not be checked", remedy: remedy.New("See {'ha-manager doctor'}")}
+		return serviceOutcome{result: Unknown, text: "may be recovered, but that could not be checked", remedy: remedy.New("See {'ha-manager doctor'}")}
 	case change.Lost:
 		return c.stranded(change, plan)
 	}
 	return c.recovered(sid, plan)
 }
 
-func waiting(wait ha.Wait, node string) fate {
+func waiting(wait ha.Wait, node string) serviceOutcome {
 	isOverdue := wait.For == ha.WaitFenceLock || wait.For == ha.WaitFenceDevice
-	f := fate{result: Waits, reason: wait.For, admin: wait.Admin, text: "must wait " + wait.String(), remedy: wait.Remedy(node)}
+	f := serviceOutcome{result: Waits, reason: wait.For, admin: wait.Admin, text: "must wait " + wait.String(), remedy: wait.Remedy(node)}
 	if isOverdue {
 		f.result = Overdue
 	}
@@ -68,21 +68,21 @@ func waiting(wait ha.Wait, node string) fate {
 	return f
 }
 
-func (c *cluster) withoutQuorum() fate {
-	return fate{
+func (c *cluster) withoutQuorum() serviceOutcome {
+	return serviceOutcome{
 		result: Waits, reason: ha.WaitQuorum, admin: true,
 		text:   "cannot be recovered from here, because " + c.Node + " has no quorum",
 		remedy: remedy.New("Ask on a node that has quorum. If none has, bring more nodes online; see '{pvecm status}'"),
 	}
 }
 
-func (c *cluster) whileHung(outcome string) fate {
+func (c *cluster) whileHung(outcome string) serviceOutcome {
 	hung := c.HungMembers()[0]
-	return fate{result: Waits, admin: true, text: outcome + " while " + hung.Headline(), remedy: remedy.Plain(hung.Remedy)}
+	return serviceOutcome{result: Waits, admin: true, text: outcome + " while " + hung.Headline(), remedy: remedy.Plain(hung.Remedy)}
 }
 
 // whileDisarmed also names the confirmation that an unprotected service will need afterwards.
-func (c *cluster) whileDisarmed(sid ha.SID, node string) fate {
+func (c *cluster) whileDisarmed(sid ha.SID, node string) serviceOutcome {
 	f := waiting(ha.WaitDisarmed.UntilAdminActs(), node)
 	f.text = "will not be recovered while HA is disarmed"
 	needsConfirmation := c.Manager.TracksProtection() && !c.Manager.IsProtected(sid) && !c.Manager.Confirmed(node)
@@ -92,8 +92,8 @@ func (c *cluster) whileDisarmed(sid ha.SID, node string) fate {
 	return f
 }
 
-// stranded returns the fate of a service that does not run at the end of the prediction.
-func (c *cluster) stranded(change whatif.Change, plan schedule) fate {
+// stranded returns the outcome of a service that does not run at the end of the prediction.
+func (c *cluster) stranded(change whatif.Change, plan schedule) serviceOutcome {
 	node := change.From
 	mode := c.LRM(node).Mode
 	isExpectedBack := mode == ha.ModeRestart || mode == ha.ModeMaintenance
@@ -102,10 +102,10 @@ func (c *cluster) stranded(change whatif.Change, plan schedule) fate {
 	case c.Service(change.SID).Status.State == ha.Error:
 		return waiting(ha.WaitError.UntilAdminActs(), node)
 	case change.State == ha.Error:
-		return fate{result: Waits, reason: ha.WaitError, admin: true, text: "will fail to start on the other nodes", remedy: returnToNode(node)}
+		return serviceOutcome{result: Waits, reason: ha.WaitError, admin: true, text: "will fail to start on the other nodes", remedy: returnToNode(node)}
 	case change.State == ha.Recovery:
 		text := "cannot be recovered, because no other node is allowed"
-		return fate{result: Waits, reason: ha.WaitRecoveryNode, admin: true, text: text, remedy: seeExplain}
+		return serviceOutcome{result: Waits, reason: ha.WaitRecoveryNode, admin: true, text: text, remedy: seeExplain}
 	case c.Manager.Confirmed(node):
 		return c.recovered(change.SID, plan)
 	case change.State == ha.Freeze && isExpectedBack:
@@ -118,7 +118,7 @@ func (c *cluster) stranded(change whatif.Change, plan schedule) fate {
 	return f
 }
 
-func (c *cluster) recovered(sid ha.SID, plan schedule) fate {
+func (c *cluster) recovered(sid ha.SID, plan schedule) serviceOutcome {
 	needsDevice := c.Manager.TracksProtection() && !c.Manager.IsProtected(sid) && plan.usesDevice()
 	if needsDevice {
 		plan.latest = 0
@@ -128,8 +128,8 @@ func (c *cluster) recovered(sid ha.SID, plan schedule) fate {
 	return f
 }
 
-// replacement returns the fate of a master that has no service to recover.
-func (c *cluster) replacement(plan schedule) fate {
+// replacement returns the outcome of a master that has no service to recover.
+func (c *cluster) replacement(plan schedule) serviceOutcome {
 	switch wait := c.MasterWait(); {
 	case !c.Quorate:
 		f := c.withoutQuorum()
@@ -145,12 +145,12 @@ func (c *cluster) replacement(plan schedule) fate {
 	return c.expected(platform.Text("no {guest} has to be recovered, and the master "), "replaced", plan)
 }
 
-// expected returns the fate of something that the cluster does by itself.
-func (c *cluster) expected(subject, participle string, plan schedule) fate {
-	f := fate{result: Automatic, text: subject + "will be " + participle}
+// expected returns the outcome of something that the cluster does by itself.
+func (c *cluster) expected(subject, participle string, plan schedule) serviceOutcome {
+	f := serviceOutcome{result: Automatic, text: subject + "will be " + participle}
 	switch now := c.Epoch(); {
 	case plan.at == 0:
-		f.text += plan.vaguely
+		f.text += plan.withoutTime
 	case now > max(plan.at, plan.began)+patience:
 		f.result, f.text, f.at = Overdue, subject+"should have been "+participle, plan.at
 		f.remedy = seeMaster

@@ -10,7 +10,7 @@ import (
 // the same scenario, because it iterates over a hash. They were found by running a
 // scenario of the original with PERL_HASH_SEED=0, 1, 2 and so on. The comparison
 // ignores these differences and no others.
-var accidents = []struct {
+var unorderedLines = []struct {
 	lines    *regexp.Regexp
 	repeated bool // the number of repetitions is an accident as well as the order
 }{
@@ -21,10 +21,10 @@ var accidents = []struct {
 	{lines: regexp.MustCompile(`^warning +\d+ +hardware: overcommitted (cpu|mem) on '`), repeated: true},
 }
 
-// withoutAccidents sorts neighbouring lines whose order is an accident.
-func withoutAccidents(log []byte) []byte {
+// sortUnorderedLines sorts neighbouring lines whose order is an accident.
+func sortUnorderedLines(log []byte) []byte {
 	lines := bytes.SplitAfter(log, []byte("\n"))
-	for _, accident := range accidents {
+	for _, accident := range unorderedLines {
 		for i := 0; i < len(lines); {
 			end := i
 			for end < len(lines) && accident.lines.Match(lines[end]) {

@@ -67,8 +67,8 @@ func (e *entry) decodeInto(event *history.Event, by history.Source) {
 	event.By = cmp.Or(event.By, by)
 }
 
-// sieve applies a filter to the events of one source. It decodes only those that it keeps.
-type sieve struct {
+// sourceFilter applies a filter to the events of one source. It decodes only those that it keeps.
+type sourceFilter struct {
 	Filter
 	by   history.Source
 	kept []entry
@@ -81,7 +81,7 @@ type sieve struct {
 }
 
 // take is given each event. It copies the JSON that it keeps.
-func (s *sieve) take(e entry) {
+func (s *sourceFilter) take(e entry) {
 	if s.NoReplay && (e.kind == history.KindFile || e.kind == history.KindRound) || s.Only != "" && e.kind != s.Only {
 		return
 	}
@@ -115,14 +115,14 @@ func (s *sieve) take(e entry) {
 	}
 }
 
-func (s *sieve) decoded(e entry) (event history.Event) {
+func (s *sourceFilter) decoded(e entry) (event history.Event) {
 	e.decodeInto(&event, s.by)
 	return event
 }
 
 // updatePlaces applies the skipped moves to the locations of the services, if the range has later locations to
 // compare them with.
-func (s *sieve) updatePlaces() {
+func (s *sourceFilter) updatePlaces() {
 	old, known := s.base[history.KindPlaces]
 	delete(s.base, history.KindPlaces)
 	if !slices.ContainsFunc(s.kept, func(e entry) bool { return e.kind == history.KindPlaces }) {
@@ -145,7 +145,7 @@ func (s *sieve) updatePlaces() {
 }
 
 // begin inserts the context before the first event of the range.
-func (s *sieve) begin() {
+func (s *sourceFilter) begin() {
 	if s.moves != nil {
 		s.updatePlaces()
 	}
@@ -163,7 +163,7 @@ func (s *sieve) begin() {
 }
 
 // end drops the events after Until, but keeps a loss that began within the range.
-func (s *sieve) end() {
+func (s *sourceFilter) end() {
 	for s.Until != 0 && len(s.kept) > 0 {
 		last := s.kept[len(s.kept)-1]
 		if last.time <= s.Until {
@@ -178,10 +178,10 @@ func (s *sieve) end() {
 	}
 }
 
-// collect returns the events that the sieves have kept, one source after the other.
-func collect(sieves []*sieve) []history.Event {
+// collect returns the events that the filters have kept, one source after the other.
+func collect(sourceFilters []*sourceFilter) []history.Event {
 	total := 0
-	for _, s := range sieves {
+	for _, s := range sourceFilters {
 		s.begin()
 		s.end()
 		total += len(s.kept)
@@ -189,7 +189,7 @@ func collect(sieves []*sieve) []history.Event {
 	events := make([]history.Event, total)
 	rest := events
 	var decoders supervise.Group
-	for _, s := range sieves {
+	for _, s := range sourceFilters {
 		for part := range slices.Chunk(s.kept, max(1000, len(s.kept)/runtime.GOMAXPROCS(0)+1)) {
 			into := rest[:len(part)]
 			rest = rest[len(part):]

@@ -11,9 +11,9 @@ import (
 	"pveha/internal/history"
 )
 
-// ruling evaluates the HA rules to explain the moves of a master that records no reasons. If the
+// ruleEvaluator evaluates the HA rules to explain the moves of a master that records no reasons. If the
 // rules require a service to leave its node and allow the target, they are taken as the cause.
-type ruling struct {
+type ruleEvaluator struct {
 	recorded  *history.Rules
 	changedAt history.Time
 	shared    *applied // cached rules for the services without a group
@@ -25,16 +25,16 @@ type applied struct {
 	book *rules.Book
 }
 
-func (r *ruling) take(recorded *history.Rules) { r.recorded, r.shared = recorded, nil }
+func (r *ruleEvaluator) take(recorded *history.Rules) { r.recorded, r.shared = recorded, nil }
 
-func (r *ruling) changed(e *history.Event) {
+func (r *ruleEvaluator) changed(e *history.Event) {
 	if e.Config.File == "ha/rules.cfg" || e.Config.File == "ha/groups.cfg" || e.Config.Set["group"] != "" {
 		r.changedAt = e.Time
 	}
 }
 
 // apply returns the rules for a service, and its configuration.
-func (r *ruling) apply(sid ha.SID, section map[string]string) (*applied, ha.ServiceConfig) {
+func (r *ruleEvaluator) apply(sid ha.SID, section map[string]string) (*applied, ha.ServiceConfig) {
 	text := sid.Type() + ": " + sid.Name() + "\n"
 	for key, value := range section {
 		text += "\t" + key + " " + value + "\n"
@@ -63,7 +63,7 @@ func (r *ruling) apply(sid ha.SID, section map[string]string) (*applied, ha.Serv
 }
 
 // judge infers the cause of a [Moving] account from the rules, if they explain the move.
-func (r *ruling) judge(a *account, entries map[ha.SID]history.Entry) {
+func (r *ruleEvaluator) judge(a *account, entries map[ha.SID]history.Entry) {
 	if r.recorded == nil {
 		return
 	}

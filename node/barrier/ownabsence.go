@@ -7,9 +7,9 @@ import (
 	"pveha/internal/ha"
 )
 
-// comeback is what a daemon knows about the absence of its own node when it starts or regains quorum. Together with
+// ownAbsence is what a daemon knows about the absence of its own node when it starts or regains quorum. Together with
 // the last answer of the node's LRM, it decides whether the node is the [survivor].
-type comeback struct {
+type ownAbsence struct {
 	boot             string
 	sealed           bool     // the previous boot ended in a clean shutdown, see package seal
 	wall             ha.Epoch // the time by the wall clock
@@ -27,7 +27,7 @@ const (
 )
 
 // restore returns the record with which a period of quorum begins.
-func (c comeback) restore(in inputs) survivor {
+func (c ownAbsence) restore(in inputs) survivor {
 	own := in.statuses[in.local]
 	last := own.Answer
 	sameBoot := last.Boot == c.boot
@@ -57,20 +57,20 @@ func (c comeback) restore(in inputs) survivor {
 }
 
 // agreesWithDisk reports whether an answer of this node is from the current boot, or is not refuted by the local disk.
-func (c comeback) agreesWithDisk(last ha.Answer) bool {
+func (c ownAbsence) agreesWithDisk(last ha.Answer) bool {
 	keptNoFile := last.Report == 0 && last.Fingerprint == "" // the Perl stack, or a release before 0.19
 	return last.Boot == c.boot || keptNoFile || c.savedFingerprint == cmp.Or(last.Fingerprint, noRecord)
 }
 
 // wasCurrentJustNow reports whether no other node has had the time to return and continue alone.
-func (c comeback) wasCurrentJustNow(own *ha.LRMStatus) bool {
+func (c ownAbsence) wasCurrentJustNow(own *ha.LRMStatus) bool {
 	age := c.wall - own.Timestamp
 	return own.Answer.Boot == c.boot && own.Answer.Current && max(age, -age) < minRejoinTime
 }
 
 // wasAwayBriefly reports whether this node had a current replica within shortAbsence. After a crash, the status in
 // the files need not be the last one that the LRM has written.
-func (c comeback) wasAwayBriefly(own *ha.LRMStatus) bool {
+func (c ownAbsence) wasAwayBriefly(own *ha.LRMStatus) bool {
 	isLastStatus := own.Answer.Boot == c.boot || c.sealed
 	absence := c.wall - max(own.Timestamp, c.lockRefreshed)
 	brief := absence >= 0 && max(absence, c.unobserved) <= shortAbsence
@@ -79,7 +79,7 @@ func (c comeback) wasAwayBriefly(own *ha.LRMStatus) bool {
 
 // survivorWasAwayBriefly reports whether the nodes of a record cannot have started a guest during the absence. Only
 // LRMs that issue guest reports wait for that long.
-func (c comeback) survivorWasAwayBriefly(in inputs, s *survivor) bool {
+func (c ownAbsence) survivorWasAwayBriefly(in inputs, s *survivor) bool {
 	doesNotWait := func(node string) bool { return in.statuses[node] == nil || in.statuses[node].Answer.Report == 0 }
 	hasRecord := s.fingerprint != "" && s.fingerprint == c.savedFingerprint
 	othersWait := in.quorumAlternates() && !slices.ContainsFunc(s.left, doesNotWait)
@@ -95,7 +95,7 @@ func (in inputs) outlivedShutdown(absent []string) bool {
 }
 
 // continuedAsMaster reports whether the manager status shows that this node has continued without the absent ones.
-func (c comeback) continuedAsMaster(in inputs, absent []string) bool {
+func (c ownAbsence) continuedAsMaster(in inputs, absent []string) bool {
 	if in.master.MasterNode != in.local {
 		return false
 	}
@@ -109,7 +109,7 @@ func (c comeback) continuedAsMaster(in inputs, absent []string) bool {
 }
 
 // wasJustUpgraded reports whether this node ran the Perl stack or an early release until a moment ago.
-func (c comeback) wasJustUpgraded(in inputs) bool {
+func (c ownAbsence) wasJustUpgraded(in inputs) bool {
 	own := in.statuses[in.local]
 	age := c.wall - in.master.Timestamp
 	mayBeSameBoot := own.Boot == "" || own.Boot == c.boot
@@ -130,7 +130,7 @@ func (f files) masterOutlived(node string) bool {
 
 // wasResetWithGuests reports whether an earlier boot has ended while guests ran here, and the files say
 // that no master has recovered them since, although there was the time for that.
-func (c comeback) wasResetWithGuests(in inputs) bool {
+func (c ownAbsence) wasResetWithGuests(in inputs) bool {
 	own := in.statuses[in.local]
 	if own.Boot == c.boot || own.WatchdogClosed || len(own.Guests) == 0 {
 		return false

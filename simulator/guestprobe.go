@@ -25,8 +25,8 @@ const (
 
 var guestFaults = []string{faultPanic, faultHang, faultAgent, faultIOError}
 
-// insides is what the LRM of a node can see of its guests.
-type insides struct {
+// guestProbe is what the LRM of a node can see of its guests.
+type guestProbe struct {
 	lrm          *process
 	cfs          *cfs
 	observations []health.Observation
@@ -44,7 +44,7 @@ func (a agent) endLife(sid ha.SID) {
 }
 
 // isYounger reports whether a guest was started less than some seconds ago.
-func (in *insides) isYounger(sid ha.SID, seconds ha.Epoch) bool {
+func (in *guestProbe) isYounger(sid ha.SID, seconds ha.Epoch) bool {
 	start, known := in.lrm.node.started[sid]
 	return known && in.lrm.Now() < start+seconds
 }
@@ -65,7 +65,7 @@ func (n *node) life(sid ha.SID) string {
 }
 
 // observe returns what the probe of a node would.
-func (in *insides) observe(r health.Request) health.Observation {
+func (in *guestProbe) observe(r health.Request) health.Observation {
 	o, g := health.Observation{Request: r}, in.cfs.guests[r.SID]
 	o.Life = in.lrm.node.life(r.SID)
 	if g == nil || o.Life == "" {
@@ -102,21 +102,21 @@ func (in *insides) observe(r health.Request) health.Observation {
 }
 
 // Examine implements [lrm.HealthProber]. It takes no time.
-func (in *insides) Examine(requests []health.Request) {
+func (in *guestProbe) Examine(requests []health.Request) {
 	for _, r := range requests {
 		in.observations = append(in.observations, in.observe(r))
 	}
 }
 
 // TakeObservations implements [lrm.HealthProber].
-func (in *insides) TakeObservations() []health.Observation {
+func (in *guestProbe) TakeObservations() []health.Observation {
 	all := in.observations
 	in.observations = nil
 	return all
 }
 
 // PollAgent implements [lrm.HealthProber].
-func (in *insides) PollAgent(sid ha.SID) bool {
+func (in *guestProbe) PollAgent(sid ha.SID) bool {
 	g := in.cfs.guests[sid]
 	if g == nil || !in.lrm.node.running[sid] || sid.Type() != "vm" || !in.cfs.Traits(sid).Agent || g.failures[faultAgent] != 0 {
 		return false
