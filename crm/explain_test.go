@@ -68,7 +68,7 @@ func TestExplainRules(t *testing.T) {
 	require.Equal(t, []string{"strict rule 'pin' forbids it"}, verdictOf(t, e, "n3").Says, "the disabled rule says nothing")
 	require.False(t, verdictOf(t, e, "n2").Usable)
 	require.Equal(t, "n1", e.Nodes[0].Node, "the best comes first")
-	require.Contains(t, e.Because, "it is the only node that rules and node states leave")
+	require.Contains(t, e.Because, "it is the only node that rules and node states allow")
 	require.Contains(t, e.Moves, "the loss or maintenance of 'n1': nowhere, because no other node is allowed for it")
 }
 
@@ -107,7 +107,7 @@ func TestExplainPriorities(t *testing.T) {
 	f.guest("vm:100", "n1", ha.RequestStarted)
 	e := explained(t, f, 2, "vm:100")
 	require.Equal(t, []string{"rule 'pin' prefers it (priority 2)"}, verdictOf(t, e, "n1").Says)
-	require.Equal(t, []string{"rule 'pin' names it, but gives other nodes more (priority 1)"}, verdictOf(t, e, "n2").Says)
+	require.Equal(t, []string{"rule 'pin' names it, but prefers other nodes (its priority is 1)"}, verdictOf(t, e, "n2").Says)
 	require.Equal(t, []string{"rule 'pin' does not name it: only when none of its nodes is online"}, verdictOf(t, e, "n3").Says)
 	require.Equal(t, []string{"the loss or maintenance of 'n1': to 'n2'"}, e.Moves)
 }

@@ -65,7 +65,7 @@ func TestDoctorGivesNoAllClearWithoutTheSimulation(t *testing.T) {
 	}
 	var out strings.Builder
 	require.Equal(t, 3, Run(t.Context(), env, Stdio{Out: &out, Err: io.Discard}, []string{"doctor"}))
-	require.Regexp(t, `^unknown no-answer: it is not known what the loss of a node would bring: .*no statistics.*\n$`, out.String())
+	require.Regexp(t, `^unknown no-answer: it is not known what the loss of a node would cause: .*no statistics.*\n$`, out.String())
 }
 
 func TestDoctorAsksNoFenceDevice(t *testing.T) {

@@ -215,7 +215,7 @@ func TestPolicyTakesWhatRulesTakes(t *testing.T) {
 		require.Equal(t, old.Files, twin.Files, calls[1])
 	}
 	require.Contains(t, twin.call("policy", "set", "retry", "shop", "--disable").stderr, "policy 'shop' has the type order, not retry")
-	require.Contains(t, twin.call("policy", "set", "shop", "--timeout", "soon").stderr, `"soon" is no duration`)
+	require.Contains(t, twin.call("policy", "set", "shop", "--timeout", "soon").stderr, `"soon" is not a duration`)
 
 	ofRules := []string{"affinity", "nodes", "strict", "rule"}
 	for _, c := range program.Commands {

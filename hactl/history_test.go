@@ -103,7 +103,7 @@ func TestHistoryLimitKeepsTheNewestLines(t *testing.T) {
 func TestHistoryRefusals(t *testing.T) {
 	call := lab().withRecord(t)
 	for args, want := range map[string]string{
-		"--since yesterday 03:00": "a time belongs behind --since or --until, and in quotes if it has a space",
+		"--since yesterday 03:00": "a time must follow --since or --until, and needs quotes if it has a space",
 		"--since 2h ago":          "put a time with a space in quotes: '2h ago'",
 		"--until soon":            `--until: "soon" is no time`,
 		"node_1":                  "value is neither a resource nor a node",

@@ -31,7 +31,7 @@ func TestResourcesThatBelongTogether(t *testing.T) {
 	require.Equal(t, "vm: 100\n\tmax_restart 3\n\nvm: 102\n\nvm: 101\n\nct: 200\n\n", m.Files[store.ResourcesFile])
 	require.Contains(t, m.Files[store.RulesFile], "resource-affinity: shop\n\taffinity positive\n\tresources ct:200,vm:100,vm:101\n")
 	require.Regexp(t, `order: shop-2\n\tafter vm:101@\w+\n\tservices vm:100@\w+\n\norder: shop-3\n\tafter vm:101@\w+,vm:100@\w+\n\tservices ct:200\n`, m.Files[policyFile])
-	require.Contains(t, m.call("together", "add", "back", "--resources", "200,101").stderr, "that would be a circle")
+	require.Contains(t, m.call("together", "add", "back", "--resources", "200,101").stderr, "that would be a dependency cycle")
 
 	listed := m.must(t, "policy list --output-format json").stdout
 	require.Equal(t, 2, strings.Count(listed, `"together":"shop"`), "shop-9 has only the name of such a policy")

@@ -187,7 +187,7 @@ func TestNodeShutdown(t *testing.T) {
 		took := w.downIn(l, 600, false)
 		require.GreaterOrEqual(t, took, ha.Epoch(120))
 		w.leftNothing()
-		require.Equal(t, "'vm:100': it is stopped, and the master has not taken note of that yet", w.named()[0])
+		require.Equal(t, "'vm:100': it is stopped, and the master has not recorded that yet", w.named()[0])
 	})
 }
 

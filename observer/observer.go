@@ -30,7 +30,7 @@ func newObserver(master *pve.CRM, boot string, record history.Sink) *observer {
 	}
 }
 
-// Look is [compare.Comparer.Probe] with the forecast.
+// Look is [compare.Comparer.Look] with the forecast.
 func (o *observer) Look() (next ha.Epoch, err error) {
 	next, err = o.Comparer.Look()
 	if errors.Is(err, errNoQuorum) {

@@ -12,7 +12,7 @@ license: AGPL-3.0-or-later
 description: |
   observer for the HA stack of Proxmox VE
   It watches a cluster that runs pve-ha-manager, and changes nothing in it. It
-  checks the configuration, predicts what the loss of a node would bring, keeps
+  checks the configuration, predicts what the loss of a node would cause, keeps
   a history, and compares the decisions of the master with those of pve-ha-go.
 depends:
   - systemd

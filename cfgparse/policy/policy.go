@@ -74,7 +74,7 @@ type NoteKind string
 const (
 	Unusable     NoteKind = "unusable"     // the whole policy, see [hacfg.Policy.Unusable]
 	Unregistered NoteKind = "unregistered" // its tag is one that anybody may give to a guest
-	Missing      NoteKind = "missing"      // a service that it names is no HA resource
+	Missing      NoteKind = "missing"      // a service that it names is not an HA resource
 	Replaced     NoteKind = "replaced"     // another guest has that ID now
 	Circle       NoteKind = "circle"       // guests wait for each other
 )
@@ -222,7 +222,7 @@ func (r *resolver) named(p *hacfg.Policy, list []hacfg.Named) (sids []ha.SID) {
 		n.SID = r.service(n)
 		switch cfg, configured := r.Services[n.SID]; {
 		case !configured:
-			r.note(Missing, p, n.SID, platform.Text("names %s, which is no HA resource or has no {guest}"), n.SID)
+			r.note(Missing, p, n.SID, platform.Text("names %s, which is not an HA resource or has no {guest}"), n.SID)
 		case n.Mark != "" && n.Mark != r.Traits(n.SID).Mark:
 			if !r.Traits(n.SID).Unread {
 				r.note(Replaced, p, n.SID, platform.Text("names %s, but the {guest} with that ID is another one now, or has another %s"), n.SID, identitySetting(n.SID))
@@ -282,7 +282,7 @@ func (r *resolver) plan(file *hacfg.Policies) {
 		for _, sid := range r.Members[p.ID] {
 			if i := circleOf[sid]; i > 0 && awaited[i] {
 				awaited[i] = false
-				r.note(Circle, p, "", "is part of a circle of waits, which is not applied: %s", ha.Some(r.Plan.Circles[i-1], maxNamed))
+				r.note(Circle, p, "", "is part of a dependency cycle, which is not applied: %s", ha.Some(r.Plan.Circles[i-1], maxNamed))
 			}
 		}
 	}

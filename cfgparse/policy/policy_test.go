@@ -78,7 +78,7 @@ func TestResolve(t *testing.T) {
 			"unusable: policy 'none' is not applied: it needs exactly one of 'services', 'tag', 'pool' and 'all'",
 			"replaced: policy 'named' names vm:2, but the guest with that ID is another one now, or has another UUID",
 			"replaced: policy 'named' names ct:3, but the guest with that ID is another one now, or has another MAC address on net0",
-			"missing: policy 'named' names vm:6, which is no HA resource or has no guest",
+			"missing: policy 'named' names vm:6, which is not an HA resource or has no guest",
 		}, texts(l.Notes))
 		require.Equal(t, 6, l.Notes[1].Line)
 	})
@@ -100,8 +100,8 @@ func TestResolve(t *testing.T) {
 	t.Run("each policy of a circle is named", func(t *testing.T) {
 		l := applied(t, "order: aa; services vm:1; after vm:2 | order: bb; services vm:2; after vm:1,ct:3 | order: cc; services vm:5; after vm:1")
 		require.Equal(t, []string{
-			"circle: policy 'aa' is part of a circle of waits, which is not applied: vm:1, vm:2",
-			"circle: policy 'bb' is part of a circle of waits, which is not applied: vm:1, vm:2",
+			"circle: policy 'aa' is part of a dependency cycle, which is not applied: vm:1, vm:2",
+			"circle: policy 'bb' is part of a dependency cycle, which is not applied: vm:1, vm:2",
 		}, texts(l.Notes))
 		g, _ := l.Plan.Guest("vm:2")
 		require.Equal(t, []order.Need{{SID: "ct:3"}}, g.After)
@@ -122,7 +122,7 @@ func TestReview(t *testing.T) {
 			"markless: policy 'rr' cannot tell ct:3 from a new guest with the same ID, for lack of a UUID or a MAC address on net0",
 		},
 		"order: oo; all; after vm:1@00000001,vm:2@00000002; ready agent": {
-			"bad-startup: policy 'oo' goes by 'startup' of vm:2, which is invalid and counts as absent: 'x'",
+			"bad-startup: policy 'oo' uses 'startup' of vm:2, which is invalid and counts as absent: 'x'",
 			"idle: policy 'oo' cannot wait for an agent of vm:2: without one a guest is ready when it runs",
 		},
 		"order: oo; services vm:1@00000001; ready agent": {"idle: policy 'oo' has 'ready agent' without 'after', so it waits for no agent"},

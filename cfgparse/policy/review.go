@@ -194,7 +194,7 @@ func (r *reviewer) order(served []ha.SID) {
 	for _, sid := range slices.Concat(served, first) {
 		if bad := r.Traits(sid).BadStartup; bad != "" && !r.reported[sid] {
 			r.reported[sid] = true
-			r.found = append(r.found, newNote(BadStartup, p, sid, "goes by 'startup' of %s, which is invalid and counts as absent: '%s'", sid, bad))
+			r.found = append(r.found, newNote(BadStartup, p, sid, "uses 'startup' of %s, which is invalid and counts as absent: '%s'", sid, bad))
 		}
 	}
 	switch {

@@ -85,7 +85,7 @@ func (s *service) reportIfUnreadable() bool {
 		return false
 	}
 	s.emit(Problem{Level: ha.LevelErr, SID: s.sid, Text: fmt.Sprintf("service '%s' is left alone: its entry in the manager status "+
-		"cannot be read: %.200s - to have it managed anew, remove it from HA and add it again", s.sid, s.Raw)})
+		"cannot be read: %.200s - to have it managed again, remove it from HA and add it again", s.sid, s.Raw)})
 	return true
 }
 

@@ -15,7 +15,7 @@ func (c *Cluster) askNode(q Question) Answer {
 	raw, err := c.read(ha.RefusalsFile(q.SID.Type(), q.To))
 	r := Reason{Verdict: No, Subject: Setting, Rule: byItsNode, Text: fmt.Sprintf("%.400s", ha.RefusalOf(q.SID, raw))}
 	if err != nil {
-		r = Reason{Verdict: Unknown, Subject: Setting, Text: fmt.Sprintf("what that node says of it cannot be read: %v", err)}
+		r = Reason{Verdict: Unknown, Subject: Setting, Text: fmt.Sprintf("that node's report about it cannot be read: %v", err)}
 	}
 	k := &check{Cluster: c, Question: q}
 	if r.Text != "" {

@@ -102,7 +102,7 @@ var Refusals = [...]Refusal{
 	},
 	snapshotLive: {
 		"snapshot-live", Storage, "in a live migration: a local disk has a snapshot, and is not replicated to the node", vmVolumes,
-		"it cannot migrate while it runs: its disk on the local storage '%s' has a snapshot, and is not replicated to there",
+		"it cannot migrate while it runs: its disk on the local storage '%s' has a snapshot, and is not replicated to that node",
 	},
 	snapshotStuck: {
 		"snapshot", Storage, "in a move: a local disk has a snapshot, and is neither on ZFS or Btrfs nor a qcow2 file that holds its snapshots", allVolumes,
@@ -110,7 +110,7 @@ var Refusals = [...]Refusal{
 	},
 	jobRemoved: {
 		"replication-removed", Storage, "in a move of a {VM}: its replication job to the node is being removed", vmMigration,
-		"a migration is refused while its replication job to there is being removed",
+		"a migration is refused while its replication job to that node is being removed",
 	},
 	jobFails: {
 		"replication-fails", Storage, "in a move: its replication job to the node cannot run", "QemuConfig.pm and LXC/Config.pm `get_replicatable_volumes`",

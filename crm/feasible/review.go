@@ -91,7 +91,7 @@ func (k *check) oddLines() (problems []Problem) {
 		problems = append(problems, Problem{File: k.guest.file, Line: line, SID: k.SID, Text: text, Foreign: foreign})
 	}
 	for _, line := range k.guest.odd {
-		note(line, false, "this line is no setting of the form 'key: value'")
+		note(line, false, "this line is not a setting of the form 'key: value'")
 	}
 	for _, s := range k.guest.lines {
 		switch {

@@ -23,7 +23,7 @@ func (m *Metadata) Advice(args []string) (texts []string) {
 		given[p] = value
 		switch {
 		case again && before != value:
-			texts = append(texts, "'"+p.Name+"' stands twice in the line, perhaps under another name, and only the last counts")
+			texts = append(texts, "'"+p.Name+"' appears twice in the line, perhaps under another name, and only the last counts")
 		case p.Withheld():
 			texts = append(texts, "'"+p.Name+"' is not passed on: the agent could log passwords or hide errors")
 		case p.Name == "action" && value != string(fence.Off):

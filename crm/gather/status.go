@@ -66,9 +66,9 @@ func LRMs(src LRMReader, states nodestate.States, members map[string]nodestate.M
 func DamagedLRM(node string, err error) *ha.Entry {
 	advice := "restart its LRM, or remove the file if the node is gone"
 	if node == "" || strings.Contains(node, "/") {
-		advice = "it is no name of a node, and is forgotten after an hour"
+		advice = "it is not a valid node name, and is forgotten after an hour"
 	}
-	return &ha.Entry{Level: ha.LevelErr, Node: node, Text: fmt.Sprintf("node '%s' takes no services, and no results are had from it: %v - %s", node, err, advice)}
+	return &ha.Entry{Level: ha.LevelErr, Node: node, Text: fmt.Sprintf("node '%s' gets no new services, and the results of its commands cannot be read: %v - %s", node, err, advice)}
 }
 
 // ReleaseReader reads which packages a node has.

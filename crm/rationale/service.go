@@ -174,7 +174,7 @@ func (x *service) nodeRule(rule *hacfg.Rule, node string) []string {
 	case named && slices.Contains(x.preferred, node):
 		return []string{fmt.Sprintf("rule '%s' prefers it (priority %d)", rule.ID, priority)}
 	case named:
-		return []string{fmt.Sprintf("rule '%s' names it, but gives other nodes more (priority %d)", rule.ID, priority)}
+		return []string{fmt.Sprintf("rule '%s' names it, but prefers other nodes (its priority is %d)", rule.ID, priority)}
 	case rule.IsStrict():
 		return []string{fmt.Sprintf("strict rule '%s' forbids it", rule.ID)}
 	default:
@@ -257,7 +257,7 @@ func (x *service) because(e *Explanation) []string {
 	case len(x.ranked) == 1 && slices.ContainsFunc(e.Nodes, func(v Verdict) bool { return v.Usable && v.Node != e.Node }):
 		add("it has the highest priority of the nodes that rules and node states allow")
 	case len(x.ranked) == 1:
-		add("it is the only node that rules and node states leave")
+		add("it is the only node that rules and node states allow")
 	default:
 		add("it is one of the nodes that rules prefer, and a running service is not moved just because another node has less load")
 	}

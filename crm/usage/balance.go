@@ -43,7 +43,7 @@ func imbalance(nodes []shares) float64 {
 	squares := 0.0
 	for _, node := range nodes {
 		d := node.total() - mean
-		squares += float64(d * d) // no fused multiply-add, see package topsis
+		squares += float64(d * d) // no fused multiply-add, see topsis.go
 	}
 	return math.Sqrt(squares/n) / mean / math.Sqrt(n-1)
 }

@@ -41,7 +41,7 @@ func (l load) shares() shares {
 
 // total is the load of the node as a whole. Compilers turn the division into a
 // multiplication, so the conversion is needed to prevent a fused multiply-add
-// (see package topsis).
+// (see topsis.go).
 func (s shares) total() float64 { return float64((s.cpu + s.mem) / 2) }
 
 // startCPU returns how many cores count for a guest that starts: all that it

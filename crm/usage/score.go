@@ -68,7 +68,7 @@ type spread struct {
 }
 
 func (s spread) with(node shares) spread {
-	s.squares.cpu += float64(node.cpu * node.cpu) // no fused multiply-add, see package topsis
+	s.squares.cpu += float64(node.cpu * node.cpu) // no fused multiply-add, see topsis.go
 	s.squares.mem += float64(node.mem * node.mem)
 	s.highest.cpu = max(s.highest.cpu, node.cpu)
 	s.highest.mem = max(s.highest.mem, node.mem)

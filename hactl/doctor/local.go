@@ -80,7 +80,7 @@ func unknown(x *checkRun) {
 		x.say("it is not known whether this node was reset, or came close to it: %v", x.incidentsErr)
 	}
 	if x.lossesErr != nil {
-		x.say("it is not known what the loss of a node would bring: %v", x.lossesErr)
+		x.say("it is not known what the loss of a node would cause: %v", x.lossesErr)
 	}
 }
 

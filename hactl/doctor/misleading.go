@@ -110,7 +110,7 @@ func (x *checkRun) ignoredProperties(file string) {
 		}
 		if applied[at] != meant {
 			x.at(file, p.Line(), "this reads as '%s %s' for '%s', but the line is ignored, and '%s %s' applies", key, meant, p.Section(), key, applied[at]).
-				do(fmt.Sprintf("Write '%s %s' once in the section, indented and with nothing behind it", key, meant))
+				do(fmt.Sprintf("Write '%s %s' once in the section, indented and with nothing after it", key, meant))
 		}
 	}
 }
@@ -125,7 +125,7 @@ func (x *checkRun) misleadingSettings(file string, properties cfgparse.PropertyS
 	for i, line := range lines {
 		if key, _, found := strings.Cut(strings.TrimSpace(line), ":"); found && slices.Contains(properties.Names(), key) {
 			if last[key] != 0 {
-				x.at(file, last[key], "this line has no effect, because '%s' stands again in line %d", key, i+1).do("Keep one line, with all that it should say")
+				x.at(file, last[key], "this line has no effect, because '%s' appears again in line %d", key, i+1).do("Keep one line, with all that it should say")
 			}
 			last[key] = i + 1
 		}
@@ -136,7 +136,7 @@ func (x *checkRun) misleadingSettings(file string, properties cfgparse.PropertyS
 		}
 		if key, meant := meaning(line, properties); key != "" && meant != defaultOf(key) && (last[key] == 0 || last[key] == i+1) {
 			x.at(file, i+1, "this reads as '%s: %s', but the line is ignored, and '%s: %s' applies", key, meant, key, defaultOf(key)).
-				do(fmt.Sprintf("Write '%s: %s', with nothing behind it", key, meant))
+				do(fmt.Sprintf("Write '%s: %s', with nothing after it", key, meant))
 		}
 	}
 }

@@ -25,7 +25,7 @@ type Policies struct {
 	Err error
 }
 
-// NoEffect is the kind of a note about a policy that the daemons in charge do not know.
+// NoEffect marks a note about a policy that has no effect, because the responsible LRM or master does not support it.
 const NoEffect policy.NoteKind = "resting"
 
 // policies reads the configuration of those guests that the policies need, each once.
@@ -175,7 +175,7 @@ var policyAdvice = map[policy.NoteKind]string{
 // In a cluster without any policy, the check "other-stack" covers this.
 func masterWithoutPolicies(x *checkRun) {
 	if why := x.otherMaster(); why != "" && len(x.Policies.Members) > 0 {
-		x.say("nodes are chosen without a look at what a {guest} needs, and {'ha-manager cluster shutdown'} does not work, while %s", why).on(x.Manager.MasterNode)
+		x.say("nodes are chosen without checking what a {guest} needs, and {'ha-manager cluster shutdown'} does not work, while %s", why).on(x.Manager.MasterNode)
 	}
 }
 

@@ -169,7 +169,7 @@ func TestMisleadingLines(t *testing.T) {
 		{rule("\tnodes node1\n\tdisable 0"), "rules.cfg:4: 'disable 0' disables rule 'home'"},
 		{datacenter("fencing: hardware # at last\r\n"), "datacenter.cfg:1: this reads as 'fencing: hardware'" + ignored + "'fencing: watchdog' applies"},
 		{datacenter("ha: shutdown_policy=migrate # new"), "'ha: shutdown_policy=conditional' applies"},
-		{datacenter("crs: ha=static\nkeyboard: de\ncrs: ha-rebalance-on-start=1\n"), "datacenter.cfg:1: this line has no effect, because 'crs' stands again in line 3"},
+		{datacenter("crs: ha=static\nkeyboard: de\ncrs: ha-rebalance-on-start=1\n"), "datacenter.cfg:1: this line has no effect, because 'crs' appears again in line 3"},
 		{datacenter("crs: ha=static,newer=1\n# crs: ha=basic\n"), ""},
 		{options("promises: 0\npromises: 1\n"), "fence-options.cfg:1: this line has no effect"},
 		{options("promises = off"), "this reads as 'promises: 0'" + ignored + "'promises: 1' applies"},

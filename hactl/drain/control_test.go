@@ -129,7 +129,7 @@ func TestAdministratorStaysInControl(t *testing.T) {
 			c.says(0, "node return node2")
 			c.says(1, "node drain node2", "--accept ceph:no-answer")
 			for _, name := range []string{"quorum", "no-quorum", "recovering", "memroy", "ceph", "down:100"} {
-				c.says(255, "node drain node2 --accept "+name, "is no objection that can be overruled")
+				c.says(255, "node drain node2 --accept "+name, "is not an objection that can be overruled")
 			}
 		})
 	})

@@ -51,7 +51,7 @@ var objectionName = regexp.MustCompile(`^(` + strings.Join([]string{
 // CheckObjectionName fails for a name that no objection can have.
 func CheckObjectionName(name string) error {
 	if !objectionName.MatchString(name) {
-		return fmt.Errorf("%q is no objection that can be overruled; a blocked plan and a halted run name those that can,"+
+		return fmt.Errorf("%q is not an objection that can be overruled; a blocked plan and a halted run name those that can,"+
 			" and quorum and fencing are never among them", name)
 	}
 	return nil

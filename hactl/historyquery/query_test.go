@@ -250,7 +250,7 @@ func TestOtherNodes(t *testing.T) {
 		" -o UserKnownHostsFile=/etc/pve/nodes/node2/ssh_known_hosts -o GlobalKnownHostsFile=none"+
 		" -- root@192.0.2.2 ha-manager history --local --export - --brief --since 2026-07-02T04:00:00.000Z --until 2026-07-02T07:05:00.000Z", b.asked(2))
 	_, notes := b.run(Request{})
-	require.Equal(t, `the record of -oProxyCommand=x is missing: that is no name of a node
+	require.Equal(t, `the record of -oProxyCommand=x is missing: that is not a valid node name
 the record of node3 is missing: ssh: connect to host 192.0.2.3 port 22: No route to host
 the record of node4 is missing: it runs the Perl stack, or a release without history
 the record of node5 is missing: it runs the Perl stack, or a release without history

@@ -30,7 +30,7 @@ var nodeName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9-]*$`)
 // key is checked as in PVE/SSHInfo.pm of pve-cluster: under the name of the node, and in its own file if it has one.
 func (p Peer) SSHArguments() ([]string, error) {
 	if !nodeName.MatchString(p.Name) {
-		return nil, errors.New("that is no name of a node")
+		return nil, errors.New("that is not a valid node name")
 	}
 	if p.Address == "" {
 		return nil, errors.New("its address is not known")

@@ -17,7 +17,7 @@ import (
 const MaxSize = 1 << 20
 
 // ErrForeign is returned for something that a daemon did not write.
-var ErrForeign = errors.New("no file of the daemon")
+var ErrForeign = errors.New("not a file that the daemon has written")
 
 // Read returns the content of a file. The error names the file. It is [ErrForeign]
 // unless the file is a regular file of at most [MaxSize].

@@ -52,7 +52,7 @@ func Seconds(typed string) (string, error) {
 	}
 	d, ok := duration(text)
 	if !ok || d%time.Second != 0 {
-		return typed, fmt.Errorf("%q is no duration in whole seconds: write it as 90, 90s, 5m or 1h30m", typed)
+		return typed, fmt.Errorf("%q is not a duration in whole seconds: write it as 90, 90s, 5m or 1h30m", typed)
 	}
 	return strconv.FormatInt(int64(d/time.Second), 10), nil
 }

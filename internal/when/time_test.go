@@ -122,6 +122,6 @@ func TestSeconds(t *testing.T) {
 	}
 	for _, typed := range []string{"1.5", "0.5s", "500ms", "-5m", "5m30", "m", "1e3s", "soon"} {
 		_, err := Seconds(typed)
-		require.ErrorContains(t, err, "is no duration", typed)
+		require.ErrorContains(t, err, "is not a duration", typed)
 	}
 }

@@ -291,6 +291,6 @@ func TestWayBackNamesThePoliciesThatWillRest(t *testing.T) {
 	_, err = w.change(Perl)
 	require.NoError(t, err)
 	w.requireStack(Perl, "perl")
-	require.Contains(t, w.out.String(), "warn  policies     these will rest for guests on this node: up\n"+
-		"warn  policies     these will rest while this node is the master: again\n")
+	require.Contains(t, w.out.String(), "warn  policies     these will have no effect on guests on this node: up\n"+
+		"warn  policies     these will have no effect while this node is the master: again\n")
 }

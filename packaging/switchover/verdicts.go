@@ -174,10 +174,10 @@ func (e examination) policies() (all []finding) {
 		}
 	}
 	if byLRM != nil {
-		all = append(all, found(careful, "policies", "these will rest for guests on this node: %s", strings.Join(byLRM, ", ")))
+		all = append(all, found(careful, "policies", "these will have no effect on guests on this node: %s", strings.Join(byLRM, ", ")))
 	}
 	if byMaster != nil {
-		all = append(all, found(careful, "policies", "these will rest while this node is the master: %s", strings.Join(byMaster, ", ")))
+		all = append(all, found(careful, "policies", "these will have no effect while this node is the master: %s", strings.Join(byMaster, ", ")))
 	}
 	return all
 }

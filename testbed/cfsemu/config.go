@@ -105,7 +105,7 @@ func (cfg *Config) complete() error {
 	seen := map[string]bool{}
 	for _, name := range cfg.Nodes {
 		if !validNodeName(name) {
-			return fmt.Errorf("cfsemu: %q is no name of a node: use letters, digits and hyphens", name)
+			return fmt.Errorf("cfsemu: %q is not a valid node name: use letters, digits and hyphens", name)
 		}
 		if seen[name] {
 			return fmt.Errorf("cfsemu: node %s is named twice", name)

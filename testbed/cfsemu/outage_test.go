@@ -334,7 +334,7 @@ func TestConfigIsChecked(t *testing.T) {
 		"needs a node":              {},
 		"is no name":                {Nodes: []string{"a_b"}},
 		"named twice":               {Nodes: []string{"a", "a"}},
-		`"-a" is no name of a node`: {Nodes: []string{"-a"}},
+		`"-a" is not a valid node name`: {Nodes: []string{"-a"}},
 	} {
 		_, err := cfsemu.New(cfg)
 		require.ErrorContains(t, err, want)

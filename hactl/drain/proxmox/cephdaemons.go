@@ -20,7 +20,7 @@ func (n Nodes) RunsCeph(ctx context.Context, node string) (bool, error) {
 	}
 	running := strings.Fields(out)
 	if !slices.Contains(running, "ps") {
-		return false, fmt.Errorf("%s has answered with %.80q, which is no list of its processes", node, out)
+		return false, fmt.Errorf("%s has answered with %.80q, which is not a list of its processes", node, out)
 	}
 	return slices.ContainsFunc(cephPrograms, func(name string) bool { return slices.Contains(running, name) }), nil
 }

@@ -87,7 +87,7 @@ func (r *Record) validate() error {
 	}
 	for _, node := range nodes {
 		if !nodePattern.MatchString(node) {
-			return fmt.Errorf("%q is no name of a node", node)
+			return fmt.Errorf("%q is not a valid node name", node)
 		}
 	}
 	return nil

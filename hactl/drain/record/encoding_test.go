@@ -60,7 +60,7 @@ func TestParse(t *testing.T) {
 		"no version":      {"{}", "it has no version"},
 		"a newer version": {`{"version": 3, "turn": []}`, "format 3, which needs a newer release"},
 		"another phase":   {strings.Replace(text, `"phase": "drain"`, `"phase": "nap"`, 1), `"nap" is no phase`},
-		"a bad node":      {strings.Replace(text, `"target": "node1"`, `"target": "-x y"`, 1), `"-x y" is no name of a node`},
+		"a bad node":      {strings.Replace(text, `"target": "node1"`, `"target": "-x y"`, 1), `"-x y" is not a valid node name`},
 		"a bad guest":     {strings.Replace(text, `"vm:100"`, `"vm:../1"`, 1), `"vm:../1" is no guest`},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -201,7 +201,7 @@ func togetherRule(ctx context.Context, q *cli.Query, id string) (*hacfg.Rules, [
 	}
 	rule := rules.ByID[id]
 	if !keepsTogether(rule) {
-		return nil, nil, fmt.Errorf("'%s' is no rule that keeps resources together: see 'ha-manager rules config'", id)
+		return nil, nil, fmt.Errorf("'%s' is not a rule that keeps resources together: see 'ha-manager rules config'", id)
 	}
 	return rules, slices.Sorted(maps.Keys(rule.Resources)), nil
 }

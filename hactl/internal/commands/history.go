@@ -58,7 +58,7 @@ var patternClock = regexp.MustCompile(`^[0-9]+:[0-9:]+$`)
 func checkSubject(value string) error {
 	switch {
 	case patternClock.MatchString(value):
-		return errors.New("a time belongs behind --since or --until, and in quotes if it has a space")
+		return errors.New("a time must follow --since or --until, and needs quotes if it has a space")
 	case cli.CheckSIDOrVMID(value) != nil && cli.CheckNode(value) != nil:
 		return errors.New("value is neither a resource nor a node")
 	}

@@ -170,9 +170,9 @@ func refuseCycles(ctx context.Context, q *cli.Query, circles [][]ha.SID) error {
 		switch {
 		case !slices.ContainsFunc(circle, func(sid ha.SID) bool { return known[sid] == 0 || known[sid] != known[circle[0]] }):
 		case len(circle) == 1:
-			return fmt.Errorf("that would be a circle: %s would wait for itself", circle[0])
+			return fmt.Errorf("that would be a dependency cycle: %s would wait for itself", circle[0])
 		default:
-			return fmt.Errorf("that would be a circle: %s would wait for each other", ha.Some(circle, cmdline.MaxListed))
+			return fmt.Errorf("that would be a dependency cycle: %s would wait for each other", ha.Some(circle, cmdline.MaxListed))
 		}
 	}
 	return nil
@@ -256,7 +256,7 @@ func markedList(ctx context.Context, q *cli.Query, list string) (string, error) 
 			sid = ha.SID(typ + ":" + item)
 		}
 		if resources.ByID[sid] == nil {
-			return "", fmt.Errorf("%s is no HA resource: see 'ha-manager config', and 'ha-manager add'", sid)
+			return "", fmt.Errorf("%s is not an HA resource: see 'ha-manager config', and 'ha-manager add'", sid)
 		}
 		named[sid] = item
 		if sid.Guestless() {

@@ -66,7 +66,7 @@ func (d *Downtime) addTo(p *cmdline.Page, r *whatif.Report) {
 	p.WriteString("\n")
 	switch {
 	case d.Allowed && hasUncheckedStorage(r):
-		p.Say("Check the storage that is named above before %s goes down. Nothing else speaks against it.", node)
+		p.Say("Check the storage that is named above before %s goes down. There is no other obstacle.", node)
 	case d.Allowed:
 		p.Say("The rest of the cluster can do without %s now.", node)
 	default: // the reasons are among the problems of the report

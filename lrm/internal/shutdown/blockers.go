@@ -50,6 +50,6 @@ func (s *Shutdown) blockedBy(sid ha.SID) string {
 		return fmt.Sprintf("no other node can take it so far, it is stopped here in %s (see ha-manager explain %s)",
 			view.Duration(max(d.progress.at+s.moveTimeout()-now, 0)), sid)
 	default:
-		return "it is stopped, and the master has not taken note of that yet"
+		return "it is stopped, and the master has not recorded that yet"
 	}
 }

@@ -1,5 +1,5 @@
 // Package playground runs a simulated cluster that is controlled from a browser. It contains the
-// session and the web server. A session runs a [sim.Cluster] in real time or faster, executes
+// session and the web server. A session runs a [simulator.Cluster] in real time or faster, executes
 // commands, sends all changes to the open pages, and saves everything in a directory, so nothing is
 // lost when it is closed.
 //

@@ -1,4 +1,4 @@
-// Package perlcrm is the CRM of the reference, see package reference. [CRM] is the daemon. While it is master,
+// Package perlcrm is the CRM of the Perl reference (see package perlstack). [CRM] is the daemon. While it is master,
 // a manager goes through the rounds, and steps each service through its states.
 package perlcrm
 

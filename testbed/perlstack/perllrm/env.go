@@ -1,4 +1,4 @@
-// Package perllrm is the LRM of the reference, see package reference. [LRM] is the daemon with its states,
+// Package perllrm is the LRM of the Perl reference (see package perlstack). [LRM] is the daemon with its states,
 // its lock and its watchdog. A queue has its orders and their results, and [Execute] carries out one order.
 package perllrm
 

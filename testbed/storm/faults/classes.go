@@ -43,7 +43,7 @@ var checks = map[string]verb{
 }
 
 var controls = map[string]verb{
-	// The measurement starts here, and earlier events are only setup. See [Measure].
+	// The measurement starts here, and earlier events are only setup. See storm.Measure.
 	"measure": {"", func(in *Injector, _ args) { in.audit.Meter.Restart() }},
 	// The run ends when all guests have run for SECONDS after the last event.
 	"end-when-running": {"SECONDS", func(in *Injector, a args) { in.endWhenRunning(a.d, 0) }},

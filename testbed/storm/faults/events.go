@@ -86,7 +86,7 @@ var actions = map[string]verb{
 	"disk-full": {"NODE SECONDS", func(in *Injector, a args) { in.NoteFault(a.node, a.d).FillDisk(a.d) }},
 	// Space is freed before that, and pmxcfs is not restarted yet.
 	"disk-freed": {"NODE", func(_ *Injector, a args) { a.node.SetDiskFull(false) }},
-	// The guests of the node lose their network, or their storage. See [partialFaults].
+	// The guests of the node lose their network, or their storage. See [scenario.PartialVerbs].
 	"link-down":       {"NODE SECONDS", func(_ *Injector, a args) { a.node.LoseLink(a.d, true) }},
 	"guest-link-down": {"NODE SECONDS", func(_ *Injector, a args) { a.node.LoseLink(a.d, false) }},
 	"storage-lost":    {"NODE SECONDS", func(_ *Injector, a args) { a.node.LoseStorage(a.d) }},

@@ -12,7 +12,7 @@ import (
 // calls are the calls for an administrator in a scenario.
 type calls struct {
 	open   map[*cluster.Node]*measure.Call
-	answer func(*cluster.Node) // see [audit.AnswerCalls]
+	answer func(*cluster.Node) // see [Audit.AnswerCalls]
 }
 
 // openCalls notes a call for each node that a notification wants confirmed.

@@ -65,7 +65,7 @@ func parseCorosync(words []string) (*Corosync, error) {
 			}
 			s.Votes[key] = int(number)
 		default:
-			return nil, fmt.Errorf("%q is no setting of corosync", word)
+			return nil, fmt.Errorf("%q is not a setting of corosync", word)
 		}
 	}
 	return s, nil
