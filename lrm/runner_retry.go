@@ -94,7 +94,8 @@ type delayedResult struct {
 // attempts.
 func (r *retries) prepareCommand(sid ha.SID, s *ha.ServiceStatus) action.Command {
 	cmd := action.Command{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout, Options: s.MigrateOptions}
-	cmd.Ended, cmd.Migration = s.State == ha.Started && s.Running, r.migrations.Of(sid)
+	cmd.Ended = s.State == ha.Started && s.Running
+	cmd.Migration = r.migrations.Of(sid)
 	if w := r.unfinished[attempt{sid, s.State}]; w != nil {
 		if r.round.IsRunning(sid) && s.State == ha.Started {
 			w.lostWorkers, w.noAPI = 0, false // the start has succeeded, even if its worker was lost

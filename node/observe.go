@@ -47,7 +47,8 @@ func (o *observer) observe(batch []store.Event, woken bool) {
 	has := func(change store.Change, file string) bool {
 		return slices.Contains(batch, store.Event{Change: change, File: file})
 	}
-	all, news := has(store.MountBack, "") || has(store.QuorumChanged, ""), false
+	all := has(store.MountBack, "") || has(store.QuorumChanged, "")
+	news := false
 	if all || has(store.MembersChanged, "") || has(store.MountLost, "") || o.changes.Behind() {
 		members, err := o.Files.Members(o.ctx)
 		if o.ctx.Err() != nil {

@@ -66,20 +66,30 @@ func (n Node) Run(ctx context.Context, stdio hactl.Stdio, args []string) int {
 		fmt.Fprintln(stdio.Err, err)
 		return hactl.ExitFailed
 	}
-	call, helps := append(slices.Clone(args), "", ""), len(args) > 0 && slices.Contains([]string{"help", "--help", "-h"}, args[0])
+	command, argument := wordAt(args, 0), wordAt(args, 1)
+	wantsHelp := slices.Contains([]string{"help", "--help", "-h"}, command)
+	wantsJSON := len(args) == 2 && argument == "--json"
 	switch {
-	case slices.Contains(Borrowed, call[0]), helps && slices.Contains(Borrowed, call[1]):
+	case slices.Contains(Borrowed, command), wantsHelp && slices.Contains(Borrowed, argument):
 		return hactl.Run(ctx, hactl.Env{ReadEnv: n.environment(node.Pmxcfs{FS: fs})}, stdio, args)
-	case helps, call[0] == "report" && call[1] == "--help":
+	case wantsHelp, command == "report" && argument == "--help":
 		fmt.Fprint(stdio.Out, Usage)
 		return hactl.ExitOK
-	case call[0] == "report" && (len(args) == 1 || len(args) == 2 && call[1] == "--json"):
-		return n.report(ctx, fs, stdio, len(args) == 2)
+	case command == "report" && (len(args) == 1 || wantsJSON):
+		return n.report(ctx, fs, stdio, wantsJSON)
 	case len(args) > 0:
 		fmt.Fprintf(stdio.Err, "pve-ha-observer does not know '%s'.\n", inert.Line(strings.Join(args, " ")))
 	}
 	fmt.Fprint(stdio.Err, Usage)
 	return exitUsage
+}
+
+// wordAt returns args[i], or "" if there are fewer arguments.
+func wordAt(args []string, i int) string {
+	if i >= len(args) {
+		return ""
+	}
+	return args[i]
 }
 
 func (n Node) environment(files node.Pmxcfs) hactl.ReadEnv {

@@ -33,7 +33,9 @@ func Parse(name, text string) *File {
 		key, value, given, isProperty := cfgparse.SplitProperty(line)
 		kind, id, isHeader := cfgparse.SplitHeader(line)
 		if strings.HasPrefix(name, "mapping/") {
-			kind, id, isHeader = "", strings.TrimSpace(line), len(strings.Fields(line)) == 1 && !isProperty
+			kind = ""
+			id = strings.TrimSpace(line)
+			isHeader = len(strings.Fields(line)) == 1 && !isProperty
 		}
 		switch trimmed := strings.TrimSpace(line); {
 		case line == "":

@@ -145,7 +145,8 @@ func (x *Explainer) Explain(sid ha.SID) (*Explanation, error) {
 	}
 	one := x.service(sid)
 	e := one.explain()
-	e.Notes, e.Fencing = slices.Concat(x.notes, x.dropped[sid], x.dropped[""]), EstimateFencing(x.cluster.Fencing, x.Status, x.Nodes.Read()[e.Node], e.Node)
+	e.Notes = slices.Concat(x.notes, x.dropped[sid], x.dropped[""])
+	e.Fencing = EstimateFencing(x.cluster.Fencing, x.Status, x.Nodes.Read()[e.Node], e.Node)
 	one.explainRetry(e)
 	one.explainSpread(e)
 	one.explainProtection(e)

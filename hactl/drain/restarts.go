@@ -45,7 +45,8 @@ func (w *restartWatch) read(sid ha.SID, node string, host Host) (hasRestarted bo
 		case task.Kind == StartTask && task.Error != "":
 			w.startError = task.Error
 		case task.Kind == StartTask:
-			hasRestarted, hasProcess = hasRestarted || hasProcess, true
+			hasRestarted = hasRestarted || hasProcess
+			hasProcess = true
 		case task.Kind == MigrateTask:
 			hasProcess = hasProcess && task.Error != ""
 			lazymap.Set(&w.migrations, node, task)

@@ -22,7 +22,8 @@ func (d *arrival) awaitNode(ctx context.Context) error {
 			return waitFor(turn.Node + " is shutting down"), nil
 		}
 		hasRebooted := turn.Boot != "" && boot.ID != turn.Boot
-		d.lacksStorages, d.lacksCeph = hasRebooted, hasRebooted && !turn.Ceph.Empty()
+		d.lacksStorages = hasRebooted
+		d.lacksCeph = hasRebooted && !turn.Ceph.Empty()
 		return pending{}, err
 	})
 }

@@ -63,7 +63,9 @@ func (d *driver) move(ctx context.Context, v view, g *record.Guest, way whatif.D
 	if way.Target != d.run.Turn.Node {
 		g.Target = way.Target
 	}
-	g.InTransit, g.Unready, g.Booted = g.InTransit || now.Running, false, way.Way != whatif.Live
+	g.InTransit = g.InTransit || now.Running
+	g.Unready = false
+	g.Booted = way.Way != whatif.Live
 	return d.begin(ctx, task)
 }
 

@@ -108,8 +108,13 @@ func joined(a, b *history.Reset) *history.Reset {
 		a, b = b, a
 	}
 	r := *a
-	r.Drill, r.QuorumLost, r.FilesLost = cmp.Or(a.Drill, b.Drill), cmp.Or(a.QuorumLost, b.QuorumLost), cmp.Or(a.FilesLost, b.FilesLost)
-	r.LockLost, r.Hung, r.Fence, r.MuxLost = cmp.Or(a.LockLost, b.LockLost), cmp.Or(a.Hung, b.Hung), cmp.Or(a.Fence, b.Fence), a.MuxLost || b.MuxLost
+	r.Drill = cmp.Or(a.Drill, b.Drill)
+	r.QuorumLost = cmp.Or(a.QuorumLost, b.QuorumLost)
+	r.FilesLost = cmp.Or(a.FilesLost, b.FilesLost)
+	r.LockLost = cmp.Or(a.LockLost, b.LockLost)
+	r.Hung = cmp.Or(a.Hung, b.Hung)
+	r.Fence = cmp.Or(a.Fence, b.Fence)
+	r.MuxLost = a.MuxLost || b.MuxLost
 	r.Panic = cmp.Or(a.Panic, b.Panic)
 	r.Killed = a.Killed || b.Killed
 	r.LinksDown = map[string]history.Time{}

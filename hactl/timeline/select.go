@@ -74,7 +74,8 @@ func markCauses(lines []Line, i int, keep []bool) {
 
 // leadsTo reports whether a line is a step towards a move, and whether it is the first of them.
 func leadsTo(l, move *Line) (counts, first bool) {
-	own, left := l.SID == move.SID, l.SID == "" && l.Node == move.From
+	own := l.SID == move.SID
+	left := l.SID == "" && l.Node == move.From
 	if own && l.What == Moving && l.Node == move.Node && move.Cause != history.CauseRecovery {
 		return true, !slices.Contains(traced, move.Cause)
 	}

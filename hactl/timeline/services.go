@@ -246,7 +246,8 @@ func (r *reader) comparePlaces(e *history.Event) {
 func (r *reader) acted(e *history.Event) {
 	act, node := e.Action, r.by.Node()
 	ok, move := act.Code == ha.ExitSuccess, history.Entry{State: act.Command}.Moving()
-	start, stop := act.Command == ha.Started, act.Command == ha.RequestStop || act.Command == ha.Stopped
+	start := act.Command == ha.Started
+	stop := act.Command == ha.RequestStop || act.Command == ha.Stopped
 	var a *account
 	switch {
 	case act.Remains != "":

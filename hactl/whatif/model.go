@@ -111,7 +111,8 @@ func New(cluster *snapshot.Snapshot, src Source) (*Model, error) {
 	if !s.status.TracksProtection() && s.hasMaster() {
 		s.plainMaster = s.status.MasterNode
 	}
-	s.policies, s.traits = func() *policy.Applied { return &policy.Applied{} }, func(ha.SID) guest.Traits { return guest.Traits{} }
+	s.policies = func() *policy.Applied { return &policy.Applied{} }
+	s.traits = func(ha.SID) guest.Traits { return guest.Traits{} }
 	if source, ok := src.(policy.Source); ok {
 		s.policies, s.traits = sync.OnceValue(source.Policies), source.Traits
 	}

@@ -28,7 +28,10 @@ func (w *world) staysPlain() bool { return w.fenceConfig.OnlyPerl || w.isUp(w.pl
 // switched returns the snapshot after all nodes have switched to pve-ha-go.
 func (s *Model) switched() *Model {
 	native, key := *s, ha.LegacyTimeoutKey(ha.DefaultTimeouts)
-	native.plainMaster, native.fenceConfig.OnlyPerl, native.status, native.lrms = "", false, s.status.Clone(), map[string]*ha.LRMStatus{}
+	native.plainMaster = ""
+	native.fenceConfig.OnlyPerl = false
+	native.status = s.status.Clone()
+	native.lrms = map[string]*ha.LRMStatus{}
 	fence.AdoptProtection(native.status, &nodestate.View{Members: s.members, LRMs: s.lrms})
 	native.status.Promise, native.status.Watchdog = key, ha.DefaultTimeouts
 	for node, lrm := range s.lrms {

@@ -176,7 +176,8 @@ func (c *Checker) noteFinding(sid ha.SID, g *checked) {
 	case ha.VerdictWell, ha.VerdictUnconfirmed:
 		g.reported = ""
 	case ha.VerdictIOError:
-		subject, text = "is paused by an I/O error", "is paused and is not restarted: "+f.Reason+platform.Text(". Repair the storage, then resume the {guest}")
+		subject = "is paused by an I/O error"
+		text = "is paused and is not restarted: "+f.Reason+platform.Text(". Repair the storage, then resume the {guest}")
 	case ha.VerdictUnsure:
 		subject, text = "seems dead or frozen", "is not restarted, as its file systems may be frozen: "+f.Reason
 	case ha.VerdictLimit:

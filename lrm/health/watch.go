@@ -174,7 +174,8 @@ func (w *Watch) Observe(o Observation, now ha.Epoch) {
 // suspectFreeze records that another client may have started a file system freeze. The agent executes one command
 // at a time, so it is silent until the freeze completes, even if that client has disconnected.
 func (a *agent) suspectFreeze() {
-	a.maybeFrozen, a.silence = a.maybeFrozen || a.misses < sureMisses, nil
+	a.maybeFrozen = a.maybeFrozen || a.misses < sureMisses
+	a.silence = nil
 }
 
 func (a *agent) observe(o Observation) {
@@ -200,7 +201,8 @@ func (w *Watch) judgeRunning(o Observation, now ha.Epoch) Finding {
 	}
 	if w.sid.Guestless() {
 		words = reasons{"its check succeeds", "its check has not succeeded since its start", "its check fails", "its check has failed for %d s"}
-		words.unconfirmed, words.silent = fmt.Sprintf("%s (%.60s)", words.unconfirmed, o.Trouble), fmt.Sprintf("%s (%.60s)", words.silent, o.Trouble)
+		words.unconfirmed = fmt.Sprintf("%s (%.60s)", words.unconfirmed, o.Trouble)
+		words.silent = fmt.Sprintf("%s (%.60s)", words.silent, o.Trouble)
 	}
 	switch {
 	case o.Hold != "":

@@ -57,7 +57,8 @@ func (w *ChangeRecorder) ObserveView(v history.View) (changed bool) {
 	if old := w.view; old != nil && old.Files == v.Files && old.Quorate == v.Quorate && maps.Equal(old.Nodes, v.Nodes) {
 		return false
 	}
-	w.view, w.behind = &v, w.behind || !v.Quorate
+	w.view = &v
+	w.behind = w.behind || !v.Quorate
 	w.sink(history.Event{Kind: history.KindView, View: &v})
 	return true
 }
@@ -91,7 +92,8 @@ func (w *ChangeRecorder) ObserveStatus(status *ha.ManagerStatus) (changed bool) 
 	} else {
 		events = history.Changes(w.status, status)
 	}
-	w.status, w.behind = status, w.behind && (age == 0 || w.view == nil || !w.view.Quorate)
+	w.status = status
+	w.behind = w.behind && (age == 0 || w.view == nil || !w.view.Quorate)
 	for _, e := range events {
 		if e.ServiceChange != nil && e.ServiceChange.To.Moving() && !status.TracksProtection() {
 			w.addRules(&e)

@@ -176,7 +176,8 @@ func (d *decoder) frame(f *frame) bool {
 	case d.valid && !d.ended:
 		d.lose(history.LossDamaged, "the export is cut off") // and another follows
 	}
-	d.valid, d.ended = true, f.label != nil && f.label.End
+	d.valid = true
+	d.ended = f.label != nil && f.label.End
 	return true
 }
 

@@ -123,7 +123,8 @@ func (v *verdicts) judge() {
 func (v *verdicts) balances(l *clusterSample) bool {
 	for _, e := range v.decide(v.inputs(l, true)).effects {
 		if r, ok := e.(decide.Record); ok && r.Reason != nil && r.Reason.Cause == history.CauseBalance {
-			is, anyway := history.EntryOf(v.after.ServiceStatus[r.SID]), words(v.decide(v.inputs(l, false)).status)[string(r.SID)] == v.perl[string(r.SID)]
+			is := history.EntryOf(v.after.ServiceStatus[r.SID])
+			anyway := words(v.decide(v.inputs(l, false)).status)[string(r.SID)] == v.perl[string(r.SID)]
 			return !anyway && (is.Target == r.Node || strings.HasSuffix(is.Cmd, " "+r.Node))
 		}
 	}
@@ -179,7 +180,9 @@ func (v *verdicts) byLoad(sid ha.SID) bool {
 	if s.Mode != placement.SchedulerDynamic && v.load.Err == nil {
 		return false
 	}
-	was, perl, native := history.EntryOf(v.round.before.ServiceStatus[sid]), history.EntryOf(v.after.ServiceStatus[sid]), history.EntryOf(v.native[0].status.ServiceStatus[sid])
+	was := history.EntryOf(v.round.before.ServiceStatus[sid])
+	perl := history.EntryOf(v.after.ServiceStatus[sid])
+	native := history.EntryOf(v.native[0].status.ServiceStatus[sid])
 	moves := func(e history.Entry) bool {
 		return e.Moving() && !was.Moving() || v.takenAway(sid) && e.Node != was.Node
 	}

@@ -85,7 +85,8 @@ func (r *round) inputs(l *clusterSample, balance bool) *inputs {
 	}
 	in.SplitBrainRisk, in.Services = r.fencing.SplitBrainRisk(in.Nodes.Members), maps.Clone(in.Services)
 	// Only the master knows how long the load has been uneven.
-	in.Scheduling.AutoRebalance.Enabled, in.Memory.ImbalancedRounds = in.Scheduling.AutoRebalance.Enabled && balance, in.Scheduling.AutoRebalance.Hold
+	in.Scheduling.AutoRebalance.Enabled = in.Scheduling.AutoRebalance.Enabled && balance
+	in.Memory.ImbalancedRounds = in.Scheduling.AutoRebalance.Hold
 	for sid, cfg := range in.Services {
 		if r.takenAway(sid) {
 			cfg.Node = r.home(sid)

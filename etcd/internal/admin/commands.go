@@ -147,7 +147,8 @@ func (m Machine) Run(ctx context.Context, args []string) int {
 		defer out.Flush()
 		m.Out = out
 	}
-	program, isHelp := Program(), func(arg string) bool { return arg == "--help" || arg == "-h" }
+	program := Program()
+	isHelp := func(arg string) bool { return arg == "--help" || arg == "-h" }
 	switch {
 	case version.Answer(name, args, m.Out):
 		return 0

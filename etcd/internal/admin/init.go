@@ -217,7 +217,9 @@ func (m *Machine) enroll(ctx context.Context, s *settings.Settings, cluster *etc
 
 // finish starts the attendant, and the daemons once the node is online.
 func (m *Machine) finish(ctx context.Context, s *settings.Settings) error {
-	enabled, started, role := []string{"enable", nodeUnit, crmUnit, lrmUnit}, []string{"start", watchdogUnit, crmUnit, lrmUnit}, "Node"
+	enabled := []string{"enable", nodeUnit, crmUnit, lrmUnit}
+	started := []string{"start", watchdogUnit, crmUnit, lrmUnit}
+	role := "Node"
 	if s.Witness {
 		enabled, started, role = []string{"enable", nodeUnit}, []string{"start", nodeUnit}, "Witness"
 	}

@@ -41,7 +41,8 @@ func (b *bus) service(ctx context.Context, name string) (service, error) {
 	// timestamps, two exit timestamps, PID, si_code and exit status.
 	for _, c := range slices.Concat(property[[][]any](all, "ExecStop"), property[[][]any](all, "ExecStopPost")) {
 		const exited = 1
-		ran, succeeded := at[uint64](c, 4) != 0, at[int32](c, 8) == exited && at[int32](c, 9) == 0
+		ran := at[uint64](c, 4) != 0
+		succeeded := at[int32](c, 8) == exited && at[int32](c, 9) == 0
 		s.stops = append(s.stops, command{ran: ran, failed: ran && !succeeded && !at[bool](c, 2)})
 	}
 	return s, nil

@@ -58,7 +58,8 @@ func (w *Supervisor) review(ctx context.Context, names []string) error {
 			if err != nil {
 				return err
 			}
-			parts, late = append(parts, p.id), late || is
+			parts = append(parts, p.id)
+			late = late || is
 		}
 		if !late {
 			early = append(early, parts...)

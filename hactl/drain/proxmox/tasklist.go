@@ -93,7 +93,9 @@ func (r report) parseTask(line string) (task listedTask, isRelevant bool) {
 	upid, pid, typeName, id, hasEnded, status := match[1], hexNumber(match[2]), match[5], match[6], match[7] != "", match[8]
 	known := taskTypes[typeName]
 	task = listedTask{began: hexNumber(match[4]), ticks: hexNumber(match[3])}
-	task.ID, task.Kind, task.What = inert.Line(upid), known.kind, cmp.Or(known.what, fmt.Sprintf("the task '%s'", clean(typeName)))
+	task.ID = inert.Line(upid)
+	task.Kind = known.kind
+	task.What = cmp.Or(known.what, fmt.Sprintf("the task '%s'", clean(typeName)))
 	switch guest := vmidPrefix.FindStringSubmatch(id); {
 	case guest != nil:
 		task.VMID = guest[1]

@@ -56,7 +56,8 @@ func (w *clusterWatch) shutdown(ctx context.Context, s *snapshot.Snapshot, waite
 			v.Lines = append(v.Lines, "the watchdog is still open on "+snapshot.SomeOf(armed))
 		}
 		// The master closes its own watchdog after it has written the status.
-		v.Done, w.safe = w.safe && armed == nil, armed == nil
+		v.Done = w.safe && armed == nil
+		w.safe = armed == nil
 	}
 	v.Blockers = v.Lines
 	return v

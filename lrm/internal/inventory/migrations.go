@@ -125,7 +125,8 @@ func (m *Migrations) review(sid ha.SID, owner string, commanded, sourceOnline bo
 	}
 	switch {
 	case state == ha.RunStateRunning:
-		record.Void, record.Paused = false, record.Paused && !alive && record.From == here
+		record.Void = false
+		record.Paused = record.Paused && !alive && record.From == here
 	case record.From == here:
 		record.Paused = record.Paused || state == ha.RunStatePaused || state == ha.RunStateUnstarted
 	default:

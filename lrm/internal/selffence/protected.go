@@ -34,7 +34,8 @@ func (p *Lock) ProtectedCommands() []string {
 
 // protects reports whether the command of a service belongs in ProtectedCommands.
 func (p *Lock) protects(sid ha.SID, s *ha.ServiceStatus) bool {
-	here, protects := p.round.Node, p.HoldsLock() && p.lease.Armed()
+	here := p.round.Node
+	protects := p.HoldsLock() && p.lease.Armed()
 	notToRun := s.State == ha.Stopped || s.State == ha.Error
 	switch {
 	case s.ArrivesAt(here):

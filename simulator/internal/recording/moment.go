@@ -170,7 +170,9 @@ func (m Moment) With(up []string) (Moment, error) {
 	}
 	for node := range m.View.Nodes {
 		state := status.NodeStatus[node]
-		switch wanted, lost := slices.Contains(up, node), state == ha.NodeUnknown || state == ha.NodeFence || state == ha.NodeGone; {
+		wanted := slices.Contains(up, node)
+		lost := state == ha.NodeUnknown || state == ha.NodeFence || state == ha.NodeGone
+		switch {
 		case wanted && lost:
 			revive(status, node)
 		case !wanted && !lost:

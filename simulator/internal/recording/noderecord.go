@@ -50,7 +50,8 @@ func (w *nodeRecord) take() (changed bool) {
 	w.next++
 	switch k := e.Kind; {
 	case k == history.KindView && e.View != nil:
-		w.view, w.behind = *e.View, w.behind || !e.View.Quorate
+		w.view = *e.View
+		w.behind = w.behind || !e.View.Quorate
 		return true
 	case k == history.KindFile && e.File != nil:
 		err := w.files.Apply(*e.File) // after an error, the file counts as unknown

@@ -207,7 +207,8 @@ func (s *Systemd) ofLoaded(method string, u *loaded, whom string) []any {
 			s.enter(u, "inactive")
 		}
 	case !u.Unkillable:
-		u.killed, u.left = true, u.left && whom != "all" // and no signal says so
+		u.killed = true
+		u.left = u.left && whom != "all" // and no signal says so
 		s.soon()
 	}
 	return nil

@@ -162,7 +162,10 @@ func (n *nodeStates) notify(mail notification) {
 		n.log(ha.LevelWarning, "notification about fencing node '%s' lacks the state of the cluster - %v", mail.FailedNode, err)
 		status = &ha.ManagerStatus{}
 	}
-	mail.MasterNode, mail.Timestamp, mail.Nodes, mail.Resources = status.MasterNode, status.Timestamp, []nodeEntry{}, []serviceEntry{}
+	mail.MasterNode = status.MasterNode
+	mail.Timestamp = status.Timestamp
+	mail.Nodes = []nodeEntry{}
+	mail.Resources = []serviceEntry{}
 	for _, node := range slices.Sorted(maps.Keys(status.NodeStatus)) {
 		mail.Nodes = append(mail.Nodes, nodeEntry{Node: node, Status: status.NodeStatus[node]})
 	}

@@ -41,7 +41,8 @@ func (d *disks) await(p *Process) {
 // KillGuest ends a guest in the middle of its work.
 func (n *Node) KillGuest(sid ha.SID, how string) {
 	if n.Guests[sid] != nil {
-		n.Disks.Killed[sid], n.Disks.Late[sid] = true, n.Disks.Late[sid] || n.Disks.hangs()
+		n.Disks.Killed[sid] = true
+		n.Disks.Late[sid] = n.Disks.Late[sid] || n.Disks.hangs()
 	}
 	n.EndGuest(sid, how)
 }

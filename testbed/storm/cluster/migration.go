@@ -159,7 +159,9 @@ func (m *Migration) transfer(online bool) bool {
 		return false
 	}
 	m.Host.EndGuest(m.SID, "pauses to go on at "+m.To.Name)
-	m.Host.IdleQEMUs[m.SID], m.Receiver.State, m.Paused = &IdleQEMU{State: ha.RunStateHanded, Migration: m}, ha.RunStatePaused, source.Paused
+	m.Host.IdleQEMUs[m.SID] = &IdleQEMU{State: ha.RunStateHanded, Migration: m}
+	m.Receiver.State = ha.RunStatePaused
+	m.Paused = source.Paused
 	m.step("is transferred")
 	if lasts, planned := m.Host.Cluster.SwitchoverFaults[m.SID]; planned {
 		delete(m.Host.Cluster.SwitchoverFaults, m.SID)

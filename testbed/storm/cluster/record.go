@@ -100,7 +100,8 @@ func (d *Daemon) observe() {
 	}
 	if status := n.Cluster.Records.Status(n); status != nil && (status != d.status || d.changes.Behind()) {
 		n.Cluster.Observer.StatusRead(n, status)
-		d.status, news = status, d.changes.ObserveStatus(status) || news
+		d.status = status
+		news = d.changes.ObserveStatus(status) || news
 	}
 	d.changes.ObserveGuests(n.placeOf)
 	if !news {

@@ -62,7 +62,8 @@ func (p *planner) interfere() { p.cutAndInterfere(p.at) }
 // cutAndInterfere cuts a node off, and restarts or stops a daemon there.
 func (p *planner) cutAndInterfere(at time.Duration) {
 	i := p.IntN(len(p.h.CRM))
-	daemon, soon := scenario.NodeName(i)+"/"+pick(p, cluster.NameLRM, cluster.NameLRM, cluster.NameCRM), at+p.between(0, 50*time.Second)
+	daemon := scenario.NodeName(i)+"/"+pick(p, cluster.NameLRM, cluster.NameLRM, cluster.NameCRM)
+	soon := at+p.between(0, 50*time.Second)
 	p.latestFault = max(p.latestFault, soon)
 	p.eventAt(at, "cut", strconv.Itoa(i+1))
 	if p.one(2) {
@@ -77,7 +78,8 @@ func (p *planner) cutAndInterfere(at time.Duration) {
 func (p *planner) settle() {
 	node, how, leaves := p.node(), pick(p, cluster.PowerLoss, cluster.NetworkLoss), p.one(3)
 	if s := p.h.Corosync; s.TwoNode { // a node that is cut off continues, and one that boots may wait for the other
-		how, leaves = cluster.PowerLoss, leaves && !s.WaitForAll
+		how = cluster.PowerLoss
+		leaves = leaves && !s.WaitForAll
 	}
 	if leaves {
 		p.eventAt(p.at-p.between(0, time.Minute), "leave", node, how)
