@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"pveha/internal/process"
 )
@@ -44,11 +42,10 @@ func (p program) run(ctx context.Context) (result, error) {
 	runtime.LockOSThread() // Pdeathsig fires when the parent thread exits, not the process
 	defer runtime.UnlockOSThread()
 	var stdout, stderr capped
-	cmd := exec.CommandContext(ctx, p.path, p.args...)
-	cmd.Env, cmd.Dir, cmd.ExtraFiles, cmd.Stdout, cmd.Stderr = environment, "/", p.files, &stdout, &stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = time.Second // for a child that keeps the output open
+	cmd := process.GroupCommand(ctx, p.path, p.args...)
+	cmd.Env, cmd.ExtraFiles = environment, p.files
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	stdin, err := cmd.StdinPipe()
 	if err == nil {
 		err = process.Start(cmd)

@@ -61,6 +61,15 @@ func Clear(name string) {
 	}
 }
 
+// Replace writes data to the file tmp, and renames that to name, so that no reader sees a partial content.
+// Nothing is synced to the disk.
+func Replace(name, tmp string, data []byte, perm fs.FileMode) error {
+	if err := os.WriteFile(tmp, data, perm); err != nil {
+		return err
+	}
+	return os.Rename(tmp, name)
+}
+
 // WriteSynced replaces a file. Once it returns, the new content survives a reset.
 func WriteSynced(path string, data []byte) error {
 	parent := filepath.Dir(path)

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"pveha/internal/process"
 	"pveha/lrm/health"
@@ -68,16 +67,12 @@ func (p *Probe) runInside(id, command string) (failure string, err error) {
 	ctx, cancel := context.WithTimeout(p.ctx, limit)
 	defer cancel()
 	args := slices.Concat(p.cfg.Attach[1:], []string{"-n", id, "--clear-env", "--", "/bin/sh", "-c", launcher, command})
-	cmd := exec.CommandContext(ctx, p.cfg.Attach[0], args...)
+	cmd := process.GroupCommand(ctx, p.cfg.Attach[0], args...)
 	var inside outputCounter
-	cmd.Dir, cmd.Stdout, cmd.Env = "/", &inside, []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
-	// A timeout ends the command together with its children. Without a terminal they stay in this group.
+	cmd.Stdout, cmd.Env = &inside, []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
+	// A new session is also a new group. It has no terminal, so the children stay in that group.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = time.Second
-	if err = process.Start(cmd); err == nil {
-		err = cmd.Wait()
-	}
+	err = process.Run(cmd)
 	var exit *exec.ExitError
 	switch {
 	case err == nil || errors.Is(err, exec.ErrWaitDelay) || errors.Is(err, errEnough):

@@ -116,7 +116,7 @@ func (t *Counters) write() {
 	t.mu.Unlock()
 	tmp := t.file + ".tmp"
 	ownfile.Clear(tmp)
-	if err != nil || os.WriteFile(tmp, data, 0o644) != nil || os.Rename(tmp, t.file) != nil {
+	if err != nil || ownfile.Replace(t.file, tmp, data, 0o644) != nil {
 		_, _ = os.Remove(tmp), os.Remove(t.file) // they may not exist
 	}
 }

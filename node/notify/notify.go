@@ -10,10 +10,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"pveha/internal/ha"
@@ -174,18 +172,11 @@ func (q *Queue) run(m Message) error {
 	ctx, cancel := context.WithTimeout(q.ctx, q.config.Timeout)
 	defer cancel()
 	program := q.config.Program
-	cmd := exec.CommandContext(ctx, program[0], program[1:]...)
-	cmd.Dir = "/"
+	cmd := process.GroupCommand(ctx, program[0], program[1:]...)
 	cmd.Stdin = bytes.NewReader(text)
 	said := &head{limit: maxError}
 	cmd.Stderr = said
-	// A timeout ends the program together with its children.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = time.Second
-	if err = process.Start(cmd); err == nil {
-		err = cmd.Wait()
-	}
+	err = process.Run(cmd)
 	switch {
 	case err == nil:
 		return nil

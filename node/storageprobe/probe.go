@@ -184,14 +184,11 @@ func (p *Probe) execute(ctx context.Context, c check) (output string, err error)
 	limited, cancel := context.WithTimeout(ctx, childLifetime)
 	defer cancel()
 	var text bytes.Buffer
-	cmd := exec.CommandContext(limited, c.command[0], c.command[1:]...)
-	cmd.Dir = "/"
+	cmd := process.GroupCommand(limited, c.command[0], c.command[1:]...)
 	cmd.Env = append(os.Environ(), "LC_ALL=C")
 	cmd.Stdout, cmd.Stderr = &text, &text
 	cmd.ExtraFiles = []*os.File{lock}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = time.Second
+	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	if err := process.Start(cmd); err != nil {
 		return "", err
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"pveha/hactl/doctor"
+	"pveha/internal/ownfile"
 )
 
 // Names of the units, the same as in the Perl package.
@@ -51,11 +52,8 @@ func (n *Node) remember(names []string) error {
 	if err := os.MkdirAll(filepath.Dir(n.at(waiting)), 0o755); err != nil {
 		return err
 	}
-	fresh := n.at(waiting) + ".new"
-	if err := os.WriteFile(fresh, []byte(strings.Join(all, "\n")+"\n"), 0o644); err != nil {
-		return err
-	}
-	return os.Rename(fresh, n.at(waiting))
+	text := strings.Join(all, "\n") + "\n"
+	return ownfile.Replace(n.at(waiting), n.at(waiting)+".new", []byte(text), 0o644)
 }
 
 func (n *Node) remembered() ([]string, error) {

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 
+	"pveha/internal/ownfile"
 	"pveha/node/linkwatch"
 )
 
@@ -32,10 +33,7 @@ func (recorded Interfaces) write(file string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(file+".tmp", raw, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(file+".tmp", file)
+	return ownfile.Replace(file, file+".tmp", raw, 0o600)
 }
 
 // updated returns the record for the current services. Other addresses keep their entry while they are present.

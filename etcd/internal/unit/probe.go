@@ -6,10 +6,8 @@ import (
 	"errors"
 	"net"
 	"net/http"
-	"os/exec"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"pveha/internal/ha"
@@ -203,10 +201,8 @@ func get(ctx context.Context, url string) error {
 }
 
 func run(ctx context.Context, line string) error {
-	command := exec.CommandContext(ctx, "/bin/sh", "-c", line)
-	command.Env, command.Dir = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}, "/"
-	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	command.Cancel = func() error { return syscall.Kill(-command.Process.Pid, syscall.SIGKILL) }
+	command := process.GroupCommand(ctx, "/bin/sh", "-c", line)
+	command.Env = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 	ended := make(chan error, 1)
 	supervise.Go(supervise.Health, func() { ended <- process.Run(command) })
 	select {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
+	"pveha/internal/ownfile"
 )
 
 // afterLRM lists the LRM and the targets that start after it. A unit that is ordered after one of
@@ -89,10 +90,7 @@ func (w *Supervisor) order(ctx context.Context, units []string) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
 	}
-	if err := os.WriteFile(file+".new", []byte(text), 0o644); err != nil {
-		return err
-	}
-	if err := os.Rename(file+".new", file); err != nil {
+	if err := ownfile.Replace(file, file+".new", []byte(text), 0o644); err != nil {
 		return err
 	}
 	if err := w.bus.manage(ctx, "Reload"); err != nil {

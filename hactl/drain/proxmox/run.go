@@ -9,10 +9,10 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"pveha/hactl/historyquery"
+	"pveha/internal/process"
 )
 
 // answerTime limits a question. pvesh waits for each storage that does not answer.
@@ -59,11 +59,8 @@ func (n Nodes) runWith(ctx context.Context, node string, words []string, input i
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var stdout, stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = "/", &stdout, &stderr, time.Second
-	cmd.Stdin = input
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd := process.GroupCommand(ctx, line[0], line[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, &stdout, &stderr
 	switch err := cmd.Run(); {
 	case err == nil, errors.Is(err, exec.ErrWaitDelay): // a mount helper may keep the output open
 		return stdout.String(), nil

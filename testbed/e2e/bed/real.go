@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"pveha/internal/ownfile"
 )
 
 // Real describes a cluster whose nodes run corosync and pmxcfs themselves. Its lab needs
@@ -185,8 +187,5 @@ func (m mounted) Read(name string) ([]byte, error) {
 
 func (m mounted) Write(name string, data []byte) error {
 	path := filepath.Join(string(m), name)
-	if err := os.WriteFile(path+".tmp", data, 0o640); err != nil {
-		return err
-	}
-	return os.Rename(path+".tmp", path)
+	return ownfile.Replace(path, path+".tmp", data, 0o640)
 }
