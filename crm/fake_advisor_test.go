@@ -39,7 +39,7 @@ func (a *fakeAdvisor) Ask(q feasible.Question) feasible.Answer {
 }
 
 func (a *fakeAdvisor) WhyMayRun(ha.SID, string, ha.Epoch) string { return a.unrest }
-func (a *fakeAdvisor) Spent() bool                            { return a.spent }
+func (a *fakeAdvisor) Spent() bool                               { return a.spent }
 
 func (a *fakeAdvisor) Inactive(ha.SID, string) []string { return a.inactive }
 

@@ -94,7 +94,7 @@ func (c *CRM) resign() {
 // newLease returns the manager lock with its watchdog.
 func (c *CRM) newLease() *lease.Lease {
 	return lease.New(c.env, lease.Config{
-		Refresh:  func() bool { return c.env.EnsureCurrent() && c.env.ManagerLock() },
+		Refresh:        func() bool { return c.env.EnsureCurrent() && c.env.ManagerLock() },
 		RetryIsUseless: c.oneTryIsEnough, Exempt: c.adoptDisarm, Fed: c.limitCalls,
 		Patience: masterRoundTime, // so the next master is there when the self-fencing timeout of this node's LRM runs out
 		Complain: func(format string, args ...any) { c.log(ha.LevelErr, fmt.Sprintf(format, args...)) },

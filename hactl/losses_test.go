@@ -85,7 +85,7 @@ func TestLosses(t *testing.T) {
 		type files map[string]string
 		for _, c := range []struct {
 			check, advice string
-			harm, repair    files
+			harm, repair  files
 			perlMaster    bool
 		}{
 			{check: "cannot-start", advice: "Give the other nodes what it needs", harm: files{vm100: onTank}, repair: files{jobs: job}},

@@ -75,7 +75,7 @@ func (r *fakeRoll) ReportUnprotected(guests []ha.SID) int64 {
 
 func (r *fakeRoll) CollectClaims() ([]ha.Claim, error)    { return r.claims, nil }
 func (r *fakeRoll) ListIsVoid(string, *ha.LRMStatus) bool { return false }
-func (r *fakeRoll) JoinedRecently() bool                    { return false }
+func (r *fakeRoll) JoinedRecently() bool                  { return false }
 
 func (r *fakeRoll) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilAdminActs(r.awaits...) }
 func (r *fakeRoll) ExplainNotListed() ha.Wait  { return ha.WaitLists.UntilEvent(elsewhere) }

@@ -23,7 +23,7 @@ type witness struct {
 	stop chan struct{}
 	done sync.WaitGroup
 
-	samples    int
+	samples  int
 	masters  []string
 	problems []string
 	states   map[ha.ServiceState]bool

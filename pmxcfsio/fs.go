@@ -51,11 +51,11 @@ const DefaultJournal = "/var/lib/pve-cluster/config.db-wal"
 // Every method returns an [*Error], or the error of its context if that ended while too
 // many other calls were under way.
 type FS struct {
-	cfg   Config
-	clock clock.Clock
-	mount *bounded
-	tmp   tmpNames
-	ipc   ipcState
+	cfg         Config
+	clock       clock.Clock
+	mount       *bounded
+	tmp         tmpNames
+	ipc         ipcState
 	lookupCache lookupCache
 
 	locks sync.Map // by name: *Lock

@@ -58,7 +58,7 @@ func (f *FS) ask(ctx context.Context, request func(context.Context) ([]byte, err
 	unanswered := err != nil && !errors.As(err, &answer)
 	f.ipc.Lock()
 	f.ipc.failed = unanswered && ctx.Err() == nil
-	f.ipc.until = f.clock.Boot()+ipcBackoff
+	f.ipc.until = f.clock.Boot() + ipcBackoff
 	f.ipc.Unlock()
 	// For an answer above 1 MiB, pmxcfs 9.1.6 drops the connection. Later ones send EMSGSIZE (server.c,
 	// s1_msg_send_response), and other requests keep working. The mount has no such limit.

@@ -44,7 +44,9 @@ func (h *timeLimitedSource) Published(node, key string) ([]byte, error) {
 	return timed(h, func() ([]byte, error) { return h.Source.Published(node, key) })
 }
 
-func (h *timeLimitedSource) UsageRows() (map[string][]string, error) { return timed(h, h.Source.UsageRows) }
+func (h *timeLimitedSource) UsageRows() (map[string][]string, error) {
+	return timed(h, h.Source.UsageRows)
+}
 
 func (h *timeLimitedSource) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 	return timed(h, func() (*ha.LRMStatus, error) { return h.Source.ReadLRMStatus(node) })

@@ -42,10 +42,10 @@ type Placer struct {
 	weighted   bool        // Usage depends on CPU and memory, and does not only count
 	noneClosed bool        // no online node is closed
 
-	sids   []ha.SID                 // of the status, sorted
-	guests map[ha.SID]usage.Service // see [Load.Guests]
-	spreadCounts *spreadCounts                  // nil until it is needed
-	ledger *memoryLedger            // likewise
+	sids         []ha.SID                 // of the status, sorted
+	guests       map[ha.SID]usage.Service // see [Load.Guests]
+	spreadCounts *spreadCounts            // nil until it is needed
+	ledger       *memoryLedger            // likewise
 }
 
 // Preference says how much a service wants to move when a node is chosen.

@@ -27,12 +27,12 @@ const inAMoment = " in a moment"
 
 // schedule is when the services of a lost node can be recovered.
 type schedule struct {
-	method   fence.Method
-	at       ha.Epoch // 0 if the files do not show it
-	withoutTime  string   // what can be said in that case
-	latest   ha.Epoch // 0 if there is no slower way
-	latestIf string
-	began    ha.Epoch // when the master began to wait; 0 if unknown
+	method      fence.Method
+	at          ha.Epoch // 0 if the files do not show it
+	withoutTime string   // what can be said in that case
+	latest      ha.Epoch // 0 if there is no slower way
+	latestIf    string
+	began       ha.Epoch // when the master began to wait; 0 if unknown
 }
 
 func (s schedule) usesDevice() bool { return s.method == fence.ByDevice }

@@ -15,8 +15,8 @@ import (
 // reader turns the events of one source into accounts.
 type reader struct {
 	coverage
-	accounts *[]*account
-	ruleEvaluator   ruleEvaluator
+	accounts      *[]*account
+	ruleEvaluator ruleEvaluator
 
 	view      *history.View
 	tookOver  ha.Epoch                  // the timestamp of the latest master's first status

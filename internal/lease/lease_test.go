@@ -115,11 +115,11 @@ func TestLease(t *testing.T) {
 		for seed := range uint64(3000) {
 			w := &world{Rand: rand.New(rand.NewPCG(seed, 1))}
 			l := lease.New(w, lease.Config{
-				Refresh:  w.refresh,
-				Grace:    ha.Epoch(w.IntN(2)) * ha.DefaultGrace,
-				InUse:    func() bool { return w.IntN(2) == 0 },
+				Refresh:        w.refresh,
+				Grace:          ha.Epoch(w.IntN(2)) * ha.DefaultGrace,
+				InUse:          func() bool { return w.IntN(2) == 0 },
 				RetryIsUseless: func() bool { return w.IntN(4) == 0 },
-				Complain: func(string, ...any) {},
+				Complain:       func(string, ...any) {},
 			})
 			for range 60 {
 				w.steady = w.IntN(3) == 0

@@ -177,7 +177,7 @@ func (c *Checker) noteFinding(sid ha.SID, g *checked) {
 		g.reported = ""
 	case ha.VerdictIOError:
 		subject = "is paused by an I/O error"
-		text = "is paused and is not restarted: "+f.Reason+platform.Text(". Repair the storage, then resume the {guest}")
+		text = "is paused and is not restarted: " + f.Reason + platform.Text(". Repair the storage, then resume the {guest}")
 	case ha.VerdictUnsure:
 		subject, text = "seems dead or frozen", "is not restarted, as its file systems may be frozen: "+f.Reason
 	case ha.VerdictLimit:

@@ -12,8 +12,8 @@ import (
 // restarts records when this node has restarted dead guests in the last hour. The status preserves the times for
 // the next process and for other nodes. Each node publishes only its own restarts, so none is counted twice.
 type restarts struct {
-	of         map[ha.SID][]ha.Epoch // on the wall clock; nil until the old status was read
-	ahead      ha.Epoch              // wall clock minus monotonic clock
+	of             map[ha.SID][]ha.Epoch // on the wall clock; nil until the old status was read
+	ahead          ha.Epoch              // wall clock minus monotonic clock
 	noRestartUntil ha.Epoch              // if the old status was lost, no restart is allowed before this monotonic time
 }
 

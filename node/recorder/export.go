@@ -136,10 +136,10 @@ func (u *utf16Reader) Read(p []byte) (int, error) {
 
 // decoder reads an export. Gaps in Seq do not indicate a loss there, because a filter may have left events out.
 type decoder struct {
-	filter Filter
+	filter        Filter
 	sourceFilters map[history.Source]*sourceFilter
-	order  []*sourceFilter
-	budget memoryBudget
+	order         []*sourceFilter
+	budget        memoryBudget
 
 	valid, ended bool
 	count        uint64         // events since the first label

@@ -44,11 +44,11 @@ type Comparer struct {
 	src    Source
 	record history.Sink
 
-	newest *clusterSample   // the most recent sample
-	last   *clusterSample   // the sample that found the last status
-	samples  []*clusterSample // the recent samples that may match what the master read
-	blind  bool    // a status may have been missed since the last one
-	queue  queue
+	newest  *clusterSample   // the most recent sample
+	last    *clusterSample   // the sample that found the last status
+	samples []*clusterSample // the recent samples that may match what the master read
+	blind   bool             // a status may have been missed since the last one
+	queue   queue
 
 	config  gather.Config
 	lrms    *nodestate.Tracker

@@ -14,11 +14,11 @@ const rejoinStep = 6 * time.Second
 
 // databaseFailure is what a failed write of its database has done to a process of pmxcfs.
 type databaseFailure struct {
-	occurred bool    // memdb->errors in the source, which only a restart clears
-	halted   bool    // "serious internal error - stop cluster connection": it never joins again
-	deaf     bool    // corosync accepts its changes, but delivers nothing to it
-	undelivered  []*call // the changes that it has sent in that state
-	onDisk   *tree   // the files without the change that could not be written; nil: there was none
+	occurred    bool    // memdb->errors in the source, which only a restart clears
+	halted      bool    // "serious internal error - stop cluster connection": it never joins again
+	deaf        bool    // corosync accepts its changes, but delivers nothing to it
+	undelivered []*call // the changes that it has sent in that state
+	onDisk      *tree   // the files without the change that could not be written; nil: there was none
 }
 
 // SetDiskFull fills or frees the disk with the database of a node. The disk stays full across restarts and

@@ -20,8 +20,8 @@ import (
 	"pveha/testbed/e2e/bed"
 )
 
-// newWithSickDisks boots a cluster whose disks can stall, and which keeps its notifications elsewhere.
-func newWithSickDisks(t *testing.T) *cluster {
+// newWithStallableDisks boots a cluster whose disks can stall, and which keeps its notifications elsewhere.
+func newWithStallableDisks(t *testing.T) *cluster {
 	t.Helper()
 	c := newReal(t, bed.Real{Nodes: names, StallableDisks: names, Prepare: func(c *bed.Cluster) (err error) {
 		for _, n := range c.Nodes() {
@@ -73,7 +73,7 @@ func TestRealResetByTheDiskIsExplained(t *testing.T) {
 	for name, ofMaster := range map[string]bool{"master": true, "read-only afterwards": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newWithSickDisks(t)
+			c := newWithStallableDisks(t)
 			sick := c.Node(c.pick(ofMaster, 0))
 			peer := other(sick.Name)
 			stalled := time.Now()
@@ -111,7 +111,7 @@ func TestRealResetByTheDiskIsExplained(t *testing.T) {
 // repeats the notification.
 func TestRealPowerCutIsNotifiedOnce(t *testing.T) {
 	t.Parallel()
-	c := newWithSickDisks(t)
+	c := newWithStallableDisks(t)
 	n := c.Node(c.pick(false, 0))
 	n.PowerCut()
 	require.NoError(t, n.Withhold("corosync"))
@@ -135,7 +135,7 @@ func TestRealPowerCutIsNotifiedOnce(t *testing.T) {
 func TestRealNearMissesAreVisible(t *testing.T) {
 	t.Parallel()
 	const stall = 42 * time.Second
-	c := newWithSickDisks(t)
+	c := newWithStallableDisks(t)
 	healthy, paused, sick := c.master(), c.pick(false, 0), c.pick(false, 1)
 	began := time.Now()
 	pid := strings.TrimSpace(c.run(paused, "systemctl", "show", "--value", "-p", "MainPID", "pve-ha-lrm"))
@@ -169,7 +169,7 @@ func TestRealKillIsToldFromACrash(t *testing.T) {
 	} {
 		t.Run(signal, func(t *testing.T) {
 			t.Parallel()
-			c := newWithSickDisks(t)
+			c := newWithStallableDisks(t)
 			n := c.Node(c.master())
 			require.NoError(t, n.Withhold(death.daemon))
 			c.run(n.Name, "systemctl", "kill", "-s", signal, "--kill-who=main", death.daemon)

@@ -25,9 +25,9 @@ import (
 // idleUnits is a node on which no task holds a lock, and no unit is busy.
 type idleUnits struct{ quiesce.Guests }
 
-func (idleUnits) HeldLocks(ha.SID) ([]string, error)           { return nil, nil }
+func (idleUnits) HeldLocks(ha.SID) ([]string, error)                  { return nil, nil }
 func (idleUnits) PreventReboot(context.Context, ha.SID) (bool, error) { return false, nil }
-func (idleUnits) Recheck(ha.SID)                               {}
+func (idleUnits) Recheck(ha.SID)                                      {}
 
 // volume is a real ext4 on a loop device, and the processes of a node that use it.
 type volume struct {

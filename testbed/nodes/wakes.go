@@ -38,7 +38,7 @@ var watchFrame = regexp.MustCompile(`node\.\(\*Node\)|linkwatch\.\(\*Watch\)|pmx
 
 // Wakes observes what wakes a daemon.
 type Wakes struct {
-	waker *node.Waker
+	waker     *node.Waker
 	pollCount func() int // returns how often the watch has checked for changes so far
 }
 

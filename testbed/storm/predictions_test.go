@@ -22,7 +22,7 @@ import (
 // The seconds of a scenario at which a question is asked, the thing is done, and all has settled.
 const (
 	questionAt = 200
-	executeAt     = 205
+	executeAt  = 205
 	resultAt   = 600
 )
 

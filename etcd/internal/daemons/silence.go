@@ -103,9 +103,9 @@ func (s silencer) stop(ctx context.Context, sid ha.SID, report func(why error)) 
 // workersIn is [quiesce.Guests] for the workers of a directory. A unit has none of the other parts of a guest.
 type workersIn string
 
-func (workersIn) Killed(ha.SID) bool                           { return false }
-func (workersIn) Quit(ha.SID) error                            { return nil }
-func (workersIn) Recheck(ha.SID)                               {}
+func (workersIn) Killed(ha.SID) bool                                  { return false }
+func (workersIn) Quit(ha.SID) error                                   { return nil }
+func (workersIn) Recheck(ha.SID)                                      {}
 func (workersIn) PreventReboot(context.Context, ha.SID) (bool, error) { return false, nil }
 
 func (dir workersIn) HeldLocks(sid ha.SID) ([]string, error) {

@@ -22,7 +22,7 @@ type lock struct {
 	// firstSeen is the stamp entry from when Stamp first returned its current value. refused is the
 	// stamp entry seen by the last attempt that found the lock held.
 	firstSeen, refused entry
-	refreshed        bool // another node refreshed the lock between two attempts
+	refreshed          bool // another node refreshed the lock between two attempts
 
 	mu    sync.Mutex
 	until time.Duration // when this process's hold expires, on the boot clock

@@ -21,10 +21,10 @@ import (
 // The exchange is one JSON value each way, over TLS 1.3. The machine sends the secret only to a server of
 // the pinned authority.
 const (
-	maxRequest    = 1 << 10
-	maxAnswer     = 64 << 10
-	maxJoinConnections   = 16
-	exchangeLimit = 5 * time.Second
+	maxRequest         = 1 << 10
+	maxAnswer          = 64 << 10
+	maxJoinConnections = 16
+	exchangeLimit      = 5 * time.Second
 	// tokenPollPeriod is how often a member checks for tokens, and joinWait is how long a machine waits for the
 	// port to open.
 	tokenPollPeriod = time.Second

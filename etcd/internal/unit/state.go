@@ -18,7 +18,7 @@ type properties struct {
 	byHand                           bool   // neither RefuseManualStart= nor RefuseManualStop= is set
 	after, wants, triggers           []string
 	parts                            []string // units that are PartOf= it, or that it triggers
-	startedBy                          []string // units that start it
+	startedBy                        []string // units that start it
 	skipped                          bool     // a condition of its last start was not met
 
 	// Only [bus.state] sets these.
@@ -65,7 +65,7 @@ func (b *bus) properties(ctx context.Context, name string) (properties, error) {
 		byHand: !property[bool](all, "RefuseManualStart") && !property[bool](all, "RefuseManualStop"),
 		after:  list("After"), wants: list("Wants", "Requires", "BindsTo", "Upholds"), parts: list("ConsistsOf", "Triggers"),
 		triggers: list("Triggers"), sub: property[string](all, "SubState"),
-		skipped: property[uint64](all, "ConditionTimestampMonotonic") != 0 && !property[bool](all, "ConditionResult"),
+		skipped:   property[uint64](all, "ConditionTimestampMonotonic") != 0 && !property[bool](all, "ConditionResult"),
 		startedBy: list("WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"),
 	}
 	if p.id == "" {

@@ -79,10 +79,10 @@ func New(env Env, round *view.Round, queue *queue.Queue, state func() ha.LRMStat
 	p.disarm = disarmCheck{env: env, round: round, queue: queue, stopped: shutdown.HasStopped, managed: map[ha.SID]bool{}}
 	round.OnRead(p.disarm.observe)
 	p.lease = lease.New(env, lease.Config{
-		Refresh:  env.TakeAgentLock,
+		Refresh:        env.TakeAgentLock,
 		RetryIsUseless: func() bool { return p.alarmDue() || p.pollTakeOver() }, // Acquire then takes the lock over
-		Fed:      func() { p.onFeed() },
-		Grace:    ha.DefaultTimeouts.Grace,
+		Fed:            func() { p.onFeed() },
+		Grace:          ha.DefaultTimeouts.Grace,
 		// The queue counts too, because it holds the stops of a node that shuts down.
 		InUse:    func() bool { return round.ActiveServices() > 0 || queue.Len() > 0 },
 		Complain: func(format string, args ...any) { round.LogProblem(ha.LevelErr, "", format, args...) },

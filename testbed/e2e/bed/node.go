@@ -32,14 +32,14 @@ var errBootHangs = errors.New("the boot hangs")
 
 // Node is a machine of the cluster.
 type Node struct {
-	Name    string
-	cluster *Cluster
-	index   int
-	dir     string
-	board   *board
-	server  bool            // it is no member of the cluster
-	vm      *virtualMachine // nil for a container
-	stallable    *stallfs.Mount  // nil unless it is in [Real.StallableDisks]
+	Name      string
+	cluster   *Cluster
+	index     int
+	dir       string
+	board     *board
+	server    bool            // it is no member of the cluster
+	vm        *virtualMachine // nil for a container
+	stallable *stallfs.Mount  // nil unless it is in [Real.StallableDisks]
 
 	// ended is how systemd-nspawn ended the last time, or nil.
 	ended atomic.Pointer[os.ProcessState]

@@ -62,8 +62,8 @@ func (p *planner) interfere() { p.cutAndInterfere(p.at) }
 // cutAndInterfere cuts a node off, and restarts or stops a daemon there.
 func (p *planner) cutAndInterfere(at time.Duration) {
 	i := p.IntN(len(p.h.CRM))
-	daemon := scenario.NodeName(i)+"/"+pick(p, cluster.NameLRM, cluster.NameLRM, cluster.NameCRM)
-	soon := at+p.between(0, 50*time.Second)
+	daemon := scenario.NodeName(i) + "/" + pick(p, cluster.NameLRM, cluster.NameLRM, cluster.NameCRM)
+	soon := at + p.between(0, 50*time.Second)
 	p.latestFault = max(p.latestFault, soon)
 	p.eventAt(at, "cut", strconv.Itoa(i+1))
 	if p.one(2) {
