@@ -109,8 +109,8 @@ func TestPolicyRefusals(t *testing.T) {
 		"add health more --all --silence 119":        "property 'silence': value must have a minimum value of 120",
 		"add order more --services 100 --after 101":  "that would be a dependency cycle: vm:100, vm:101 would wait for each other",
 		"add order more --services 200 --after 200":  "ct:200 would wait for itself",
-		"add order more --all --after 101 --dry-run": "would be a circle",
-		"set back --disable 0":                       "would be a circle",
+		"add order more --all --after 101 --dry-run": "would be a dependency cycle",
+		"set back --disable 0":                       "would be a dependency cycle",
 		"set again --max-pause 89":                   "'max-pause' of 89 s is below 'pause' of 90 s",
 		"set again --silence 200":                    "the type retry has no property 'silence'",
 		"set shop --delete services":                 "it needs exactly one of",
@@ -140,7 +140,7 @@ func TestPolicyEdits(t *testing.T) {
 		m := policyLab()
 		m.Files[policyFile] = "order: aa\n\tservices vm:100\n\tafter vm:101,ct:200\n\norder: bb\n\tservices vm:101,ct:200\n\tafter vm:100\n"
 		require.Contains(t, m.must(t, "policy set aa --after 101").stderr, "circle")
-		require.Contains(t, m.call("policy", "set", "aa", "--after", "101,200").stderr, "would be a circle: ct:200, vm:100, vm:101")
+		require.Contains(t, m.call("policy", "set", "aa", "--after", "101,200").stderr, "would be a dependency cycle: ct:200, vm:100, vm:101")
 		require.NotContains(t, m.must(t, "policy set aa --delete after").stderr, "circle")
 	})
 

@@ -40,7 +40,7 @@ func TestResourcesThatBelongTogether(t *testing.T) {
 
 	m.must(t, "together set shop --state stopped")
 	require.Equal(t, 3, strings.Count(m.Files[store.ResourcesFile], "state stopped"))
-	require.Contains(t, m.call("together", "remove", "apart").stderr, "no rule that keeps resources together")
+	require.Contains(t, m.call("together", "remove", "apart").stderr, "not a rule that keeps resources together")
 	m.must(t, "together remove shop")
 	require.Equal(t, before[policyFile], m.Files[policyFile])
 	require.Equal(t, before[store.RulesFile], m.Files[store.RulesFile])

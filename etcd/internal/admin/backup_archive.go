@@ -62,7 +62,7 @@ func (b Backup) Encode() ([]byte, error) {
 func DecodeBackup(from io.Reader) (b Backup, err error) {
 	packed, err := gzip.NewReader(from)
 	if err != nil {
-		return b, errors.New("this is no file of 'pve-ha-etcd backup'")
+		return b, errors.New("this is not a file from 'pve-ha-etcd backup'")
 	}
 	plain, err := io.ReadAll(io.LimitReader(packed, maxBackupSize+1))
 	if len(plain) > maxBackupSize {
@@ -78,7 +78,7 @@ func DecodeBackup(from io.Reader) (b Backup, err error) {
 	case !errors.Is(err, io.EOF):
 		return b, fmt.Errorf("the backup is damaged: %w", err)
 	case b.Format != backupFormat || etcdstore.CheckName(b.Cluster) != nil:
-		return b, errors.New("this is no file of 'pve-ha-etcd backup'")
+		return b, errors.New("this is not a file from 'pve-ha-etcd backup'")
 	}
 	return b, nil
 }
