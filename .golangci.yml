@@ -7,6 +7,7 @@ run:
 linters:
   default: none
   enable:
+    - depguard
     - durationcheck
     - errcheck
     - errorlint
@@ -24,6 +25,15 @@ linters:
     - unused
 
   settings:
+    # Outside of tests, a third-party module may be imported only where an exclusion below allows it. depguard sees
+    # only direct imports, so the rules that also cover indirect ones are in testbed/repocheck/rules_test.go.
+    depguard:
+      rules:
+        third-party:
+          list-mode: strict
+          files: ["!$test"]
+          allow: [$gostd, pveha/]
+
     errcheck:
       check-type-assertions: true
       exclude-functions:
@@ -97,6 +107,47 @@ linters:
         linters: [forbidigo]
       - path: /cmd/
         linters: [forbidigo]
+
+      # Where each third-party module may be imported.
+      # The programs for Proxmox VE link neither etcd nor its logger.
+      - text: import '(go.etcd.io/etcd|go.uber.org/zap)[/']
+        path: ^etcd/
+      # A member ends the connections of its clients, a command tells why it has none, and both sides set the flow control.
+      - text: import 'google.golang.org/grpc[/']
+        path: ^(etcd/internal/member|etcd/internal/etcdstore)/[^/]+$
+      # System calls stay behind the packages named for what they do.
+      - text: import 'golang.org/x/sys[/']
+        path: ^(etcd/internal/member|watchdogmux|watchdogmux/watchdog|pmxcfsio(/.+)?|node/linkwatch|crm/fenceagent|testbed/cfsemu(/.+)?|testbed/e2e(/.+)?|testbed/nodes|internal/(clock|daemon|journal|process|sdnotify)|lrm/(agent|quiesce|remains|worker))/[^/]+$
+      # Only what draws on a terminal asks about it.
+      - text: import 'golang.org/x/term[/']
+        path: ^(simulator/demo|compat/cmd/[^/]+|hactl)/[^/]+$
+      # Only systemd is called over D-Bus.
+      - text: import 'github.com/godbus/dbus/v5[/']
+        path: ^(lrm/internal/systemd|etcd/internal/unit|testbed/kit/systemdtest)/[^/]+$
+      # Only the cluster file system and the control groups of guests are watched.
+      - text: import 'github.com/fsnotify/fsnotify[/']
+        path: ^(pmxcfsio|lrm/agent)/[^/]+$
+      # Kernel events are read where a link goes down, and sockets are destroyed where a stop is verified.
+      - text: import 'github.com/mdlayher/netlink[/']
+        path: ^(node/linkwatch|lrm/remains)/[^/]+$
+      # Only floating addresses change the network, probe it and announce themselves.
+      - text: import '(github.com/vishvananda/netlink|github.com/mdlayher/arp|github.com/mdlayher/packet|github.com/mdlayher/ndp)[/']
+        path: ^etcd/internal/address/[^/]+$
+      # Only the emulated pmxcfs and the stalled storage of tests serve a file system.
+      - text: import 'github.com/hanwen/go-fuse/v2[/']
+        path: ^(testbed/cfsemu(/.+)?|testbed/kit/stallfs)/[^/]+$
+      # The text formats of metrics, and their types.
+      - text: import '(github.com/prometheus/common|github.com/prometheus/client_model)[/']
+        path: ^hactl/exposition/[^/]+$
+      # The manual is converted to HTML when the package is built.
+      - text: import 'github.com/yuin/goldmark[/']
+        path: ^web/manual/[^/]+$
+      # The archive format and the diff of recorded cases.
+      - text: import 'github.com/rogpeppe/go-internal[/']
+        path: ^testbed/kit/corpus/[^/]+$
+      # Assertions are for tests and test kits.
+      - text: import 'github.com/stretchr/testify[/']
+        path: ^(lrm/internal/lrmtest|hactl/whatif/whatiftest|crm/internal/truthtable|testbed/contract|testbed/nodes|etcd/internal/etcdtest|testbed/e2e/bed|testbed/kit/(await|golden|fake|released|sample|systemdtest|stallfs))/[^/]+$
 
 formatters:
   enable:

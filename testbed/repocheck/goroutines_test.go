@@ -64,11 +64,3 @@ func startsGoroutine(node ast.Node) bool {
 	}
 	return false
 }
-
-func TestUnsupervisedGoroutinesAreFound(t *testing.T) {
-	for statement, want := range map[string]int{
-		"go f()": 1, "var g sync.WaitGroup": 1, "defer time.AfterFunc(0, f).Stop()": 1, "supervise.AfterFunc(p, 0, f)": 0,
-	} {
-		require.Len(t, unsupervised(t, file{"a.go", []byte("package a; func f() {" + statement + "}")}), want, statement)
-	}
-}

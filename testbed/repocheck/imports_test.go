@@ -140,29 +140,6 @@ func programList(sources []source, programs []string) string {
 	return list.String()
 }
 
-// checkHomes finds third-party modules that are imported outside their allowed
-// packages.
-func checkHomes(sources []source, homes []home) []string {
-	var findings []string
-	for _, s := range sources {
-		for _, imp := range s.imports {
-			if first, _, _ := strings.Cut(imp, "/"); s.test() || !strings.Contains(first, ".") {
-				continue
-			}
-			i := slices.IndexFunc(homes, func(h home) bool {
-				return imp == h.module || strings.HasPrefix(imp, h.module+"/")
-			})
-			switch {
-			case i < 0:
-				findings = append(findings, fmt.Sprintf("%s imports %s, which has no home: name one in rules_test.go", s.path, imp))
-			case !matchesAny(homes[i].packages, s.dir()):
-				findings = append(findings, fmt.Sprintf("%s imports %s, whose home is %s: %s", s.path, imp, homes[i].packages, homes[i].why))
-			}
-		}
-	}
-	return findings
-}
-
 // moduleList lists the third-party modules by path, one per line. Modules that no
 // command links are marked as used by tests only.
 func moduleList(packages []listed) string {

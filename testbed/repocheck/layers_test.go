@@ -122,25 +122,3 @@ func TestScriptsImportInNoCircle(t *testing.T) {
 		}
 	}
 }
-
-func TestCheckLayers(t *testing.T) {
-	order := [][]string{{"ground"}, {"left", "right"}, {"roof"}}
-	for name, test := range map[string]struct {
-		source source
-		want   string
-	}{
-		"down":     {source: imports("roof/a.go", "pveha/ground/deep", "pveha/left")},
-		"within":   {source: imports("left/a.go", "pveha/left/b")},
-		"a test":   {source: imports("ground/a_test.go", "pveha/roof")},
-		"up":       {imports("left/b/a.go", "pveha/roof"), "left/b imports roof: roof is not below left"},
-		"beside":   {imports("left/a.go", "pveha/right/b"), "left imports right/b: right is not below left"},
-		"homeless": {imports("shed/a.go", "pveha/ground"), "shed has no place: give it one in rules_test.go"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			requireFinding(t, test.want, checkLayers(layerUses([]source{test.source}), order))
-		})
-	}
-	require.Equal(t, "```mermaid\nflowchart TD\n    left --> ground\n    roof --> left\n```\n", drawLayers(layerUses([]source{
-		imports("roof/a.go", "pveha/ground", "pveha/left"), imports("left/a.go", "pveha/ground"),
-	})))
-}

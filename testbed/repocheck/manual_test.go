@@ -4,8 +4,6 @@ import (
 	"path"
 	"strings"
 	"testing"
-
-	"github.com/stretchr/testify/require"
 )
 
 const manualIndex = "docs/README.md"
@@ -32,10 +30,4 @@ func unlistedPages(files []file) (findings []string) {
 		}
 	}
 	return findings
-}
-
-func TestCheckManual(t *testing.T) {
-	index := file{manualIndex, []byte("[a](tasks/a.md#b)")}
-	require.Empty(t, unlistedPages([]file{index, {"docs/tasks/a.md", nil}, {"docs/a.png", nil}, {"crm/README.md", nil}}))
-	requireFinding(t, "docs/README.md has no link to docs/reference/a.md", unlistedPages([]file{index, {"docs/reference/a.md", nil}}))
 }

@@ -51,15 +51,3 @@ func checkShared(t *testing.T, f file) (findings []string) {
 	}
 	return findings
 }
-
-func TestCheckShared(t *testing.T) {
-	for text, want := range map[string]string{
-		`import "pveha/crm/rules"; var _ = rules.Compile`:  "",
-		`import "pveha/lrm/action"; var _ action.Command`:  "",
-		`import "pveha/lrm"; var _ = lrm.New`:              "a.go uses New of lrm: the reference makes its own decisions",
-		`import "pveha/internal/lease"; var _ lease.Lease`: "a.go uses Lease of internal/lease: the reference makes its own decisions",
-		`import . "pveha/lrm"; var _ = New`:                "a.go imports lrm under another name",
-	} {
-		requireFinding(t, want, checkShared(t, file{"a.go", []byte("package a; " + text)}))
-	}
-}

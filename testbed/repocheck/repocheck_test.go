@@ -1,5 +1,5 @@
 // Package repocheck_test checks the rules of this repository: which package may import
-// which, where third-party modules may be used, and that links in documents resolve.
+// which, which third-party modules are linked, and that links in documents resolve.
 // The rules are data in rules_test.go. ARCHITECTURE.md explains them.
 package repocheck_test
 
@@ -29,10 +29,6 @@ func TestForbiddenImports(t *testing.T) {
 
 func TestPackagesOfPrograms(t *testing.T) {
 	golden.Golden(t, "testdata/programs.golden", []byte(programList(goSources(t), installed)))
-}
-
-func TestThirdPartyModulesStayHome(t *testing.T) {
-	report(t, checkHomes(goSources(t), homes))
 }
 
 func TestThirdPartyModules(t *testing.T) {
