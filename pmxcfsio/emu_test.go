@@ -2,9 +2,7 @@ package pmxcfsio_test
 
 import (
 	"context"
-	"io/fs"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -12,62 +10,12 @@ import (
 
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
+	"pveha/testbed/cfsemu/direct"
 )
 
 // emuMount is a node of an emulated cluster, without a kernel in between.
-type emuMount struct{ n *cfsemu.Node }
-
-var _ pmxcfsio.Mount = emuMount{}
-
-func (m emuMount) Lstat(name string) (pmxcfsio.Info, error) {
-	a, err := m.n.Stat(name)
-	mode := fs.FileMode(a.Mode & 0o777)
-	switch a.Mode & syscall.S_IFMT {
-	case syscall.S_IFDIR:
-		mode |= fs.ModeDir
-	case syscall.S_IFLNK:
-		mode |= fs.ModeSymlink
-	}
-	return pmxcfsio.Info{Mode: mode, Size: a.Size, ModTime: a.Mtime.Unix()}, err
-}
-
-func (m emuMount) Fresh(name string) (pmxcfsio.Info, error) { return m.Lstat(name) }
-
-func (m emuMount) ReadFile(name string) ([]byte, error) {
-	if _, err := m.n.Stat(name); err != nil {
-		return nil, err
-	}
-	return m.n.Read(name)
-}
-
-func (m emuMount) ReadDir(name string) ([]string, error) {
-	if name == "." {
-		name = ""
-	}
-	return m.n.List(name)
-}
-
-func (m emuMount) Create(name string, data []byte) error {
-	if err := m.n.Create(name); err != nil {
-		return err
-	}
-	for offset := 0; offset < len(data); {
-		n, err := m.n.WriteAt(name, data[offset:], int64(offset))
-		if err != nil {
-			return pmxcfsio.WriteFailed(err)
-		}
-		offset += n
-	}
-	return nil
-}
-
-func (m emuMount) Rename(from, to string) error { return m.n.Rename(from, to) }
-func (m emuMount) Unlink(name string) error     { return m.n.Unlink(name) }
-func (m emuMount) Mkdir(name string) error      { return m.n.Mkdir(name) }
-func (m emuMount) Rmdir(name string) error      { return m.n.Rmdir(name) }
-
-func (m emuMount) Utime(name string, mtime int64) error {
-	return m.n.Utime(name, time.Unix(mtime, 0))
+func emuMount(n *cfsemu.Node) direct.Mount {
+	return direct.Mount{Node: n, WrapWriteError: pmxcfsio.WriteFailed}
 }
 
 // emuClock is the clock of a process: the wall clock of its machine, which may
@@ -123,7 +71,7 @@ func newEmu(t testing.TB, nodes ...string) *emu {
 
 // process is one process on a node.
 func (e *emu) process(node string) (*pmxcfsio.FS, *emuClock) {
-	return e.processOn(emuMount{e.Node(node)}, nil)
+	return e.processOn(emuMount(e.Node(node)), nil)
 }
 
 func (e *emu) processOn(m pmxcfsio.Mount, ipc pmxcfsio.IPC) (*pmxcfsio.FS, *emuClock) {

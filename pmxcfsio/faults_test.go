@@ -296,7 +296,7 @@ func TestFileFaults(t *testing.T) {
 
 func TestHangingCallsDoNotPileUp(t *testing.T) {
 	e := newEmu(t, "node1")
-	m := &faultyMount{Mount: emuMount{e.Node("node1")}}
+	m := &faultyMount{Mount: emuMount(e.Node("node1"))}
 	f, err := pmxcfsio.New(pmxcfsio.Config{Root: "/etc/pve", Mount: m, MaxHanging: 3})
 	require.NoError(t, err)
 	var releases []func()
@@ -322,7 +322,7 @@ func TestHangingCallsDoNotPileUp(t *testing.T) {
 
 func TestLimitsAreKeptWithoutAContext(t *testing.T) {
 	e := newEmu(t, "node1")
-	m := &faultyMount{Mount: emuMount{e.Node("node1")}}
+	m := &faultyMount{Mount: emuMount(e.Node("node1"))}
 	f, err := pmxcfsio.New(pmxcfsio.Config{
 		Root: "/etc/pve", Mount: m, ReadTimeout: time.Millisecond, WriteTimeout: time.Millisecond,
 	})

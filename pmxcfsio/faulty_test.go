@@ -123,7 +123,7 @@ func (m *faultyMount) Utime(name string, mtime int64) error {
 func faulty(t testing.TB) (*emu, *pmxcfsio.FS, *faultyMount) {
 	t.Helper()
 	e := newEmu(t, "node1", "node2", "node3")
-	m := &faultyMount{Mount: emuMount{e.Node("node1")}}
+	m := &faultyMount{Mount: emuMount(e.Node("node1"))}
 	f, _ := e.processOn(m, nil)
 	return e, f, m
 }

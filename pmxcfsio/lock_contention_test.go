@@ -194,7 +194,7 @@ func (h *host) process() (end error) {
 			panic(r)
 		}
 	}()
-	var mount pmxcfsio.Mount = slowMount{emuMount{h.node}, h}
+	var mount pmxcfsio.Mount = slowMount{emuMount(h.node), h}
 	if h.config.mount != nil {
 		mount = h.config.mount(h, mount)
 	}
@@ -313,7 +313,7 @@ func (c hostClock) Sleep(_ context.Context, d time.Duration) error {
 // slowMount makes the calls of a process take time, before their effect and
 // after it, and records the effect.
 type slowMount struct {
-	emuMount
+	pmxcfsio.Mount
 	h *host
 }
 
@@ -355,7 +355,7 @@ func (h *host) dawdle(standstill time.Duration) {
 
 func (m slowMount) Lstat(name string) (info pmxcfsio.Info, err error) {
 	m.h.calls++
-	return m.emuMount.Lstat(name)
+	return m.Mount.Lstat(name)
 }
 
 func (m slowMount) Mkdir(name string) error {
@@ -363,7 +363,7 @@ func (m slowMount) Mkdir(name string) error {
 	if name != pmxcfsio.LockPath(fought) {
 		done = ""
 	}
-	return m.call(func() error { return m.emuMount.Mkdir(name) }, done)
+	return m.call(func() error { return m.Mount.Mkdir(name) }, done)
 }
 
 func (m slowMount) Rmdir(name string) error {
@@ -371,11 +371,11 @@ func (m slowMount) Rmdir(name string) error {
 	if name != pmxcfsio.LockPath(fought) {
 		done = ""
 	}
-	return m.call(func() error { return m.emuMount.Rmdir(name) }, done)
+	return m.call(func() error { return m.Mount.Rmdir(name) }, done)
 }
 
 func (m slowMount) Utime(name string, mtime int64) error {
-	return m.call(func() error { return m.emuMount.Utime(name, mtime) }, lockRefreshed)
+	return m.call(func() error { return m.Mount.Utime(name, mtime) }, lockRefreshed)
 }
 
 // fightOps is how often the big fights use the lock together; PVEHA_FIGHT_OPS

@@ -169,7 +169,7 @@ func TestRefreshNeverSetsATimeAheadOfTheClock(t *testing.T) {
 
 // countingMount counts requests to remove an expired lock.
 type countingMount struct {
-	emuMount
+	pmxcfsio.Mount
 	drops *int
 }
 
@@ -177,7 +177,7 @@ func (m countingMount) Utime(name string, mtime int64) error {
 	if mtime == 0 {
 		*m.drops++
 	}
-	return m.emuMount.Utime(name, mtime)
+	return m.Mount.Utime(name, mtime)
 }
 
 func TestLockUse(t *testing.T) {
@@ -185,7 +185,7 @@ func TestLockUse(t *testing.T) {
 		e := newEmu(t, "node1", "node2", "node3")
 		holder, _ := e.inline("node1")
 		drops := 0
-		f, _ := e.processOn(countingMount{emuMount{e.Node("node2")}, &drops}, nil)
+		f, _ := e.processOn(countingMount{emuMount(e.Node("node2")), &drops}, nil)
 		f.Inline()
 		one, two := holder.NodeLock("x"), f.NodeLock("x")
 		for i := range 600 {

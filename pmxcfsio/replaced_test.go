@@ -15,7 +15,7 @@ func TestFileThatIsReplacedSlowlyIsNotAbsent(t *testing.T) {
 		e := newEmu(t, "node1")
 		n := e.Node("node1")
 		require.NoError(t, n.Write(name, []byte("content")))
-		w := &windowMount{Mount: emuMount{n}, missing: 1_000_000}
+		w := &windowMount{Mount: emuMount(n), missing: 1_000_000}
 		f, _ := e.processOn(w, nil)
 		_, err := f.Read(ctx, statusFile)
 		require.ErrorIs(t, err, pmxcfsio.ErrTimeout, name)
@@ -32,7 +32,7 @@ func TestFileThatIsReplacedSlowlyIsNotAbsent(t *testing.T) {
 func TestTemporaryFileOfACrashedWriterHidesNoAbsence(t *testing.T) {
 	e := newEmu(t, "node1")
 	require.NoError(t, e.Node("node1").Write(statusFile+".tmp.17", []byte("content")))
-	f, _ := e.processOn(emuMount{e.Node("node1")}, nil)
+	f, _ := e.processOn(emuMount(e.Node("node1")), nil)
 	e.clock.Advance(time.Hour)
 	_, err := f.Read(ctx, statusFile)
 	require.ErrorIs(t, err, pmxcfsio.ErrAbsent)
@@ -46,7 +46,7 @@ func TestRemovedFileIsAbsentDespiteAnInterruptedWrite(t *testing.T) {
 	for _, name := range []string{statusFile, statusFile + ".tmp.17", other} {
 		require.NoError(t, n.Write(name, []byte("content")))
 	}
-	f, _ := e.processOn(emuMount{n}, nil)
+	f, _ := e.processOn(emuMount(n), nil)
 	require.NoError(t, f.Remove(ctx, statusFile))
 	_, err := f.Read(ctx, statusFile)
 	require.ErrorIs(t, err, pmxcfsio.ErrAbsent)

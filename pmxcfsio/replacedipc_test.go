@@ -35,7 +35,7 @@ func (i emuIPC) GuestList(context.Context) ([]byte, error) { return i.n.IPC().Gu
 
 // listedMount counts listings, and lets them fail.
 type listedMount struct {
-	emuMount
+	pmxcfsio.Mount
 	listings int
 	err      error
 }
@@ -45,7 +45,7 @@ func (m *listedMount) ReadDir(name string) ([]string, error) {
 	if m.err != nil {
 		return nil, m.err
 	}
-	return m.emuMount.ReadDir(name)
+	return m.Mount.ReadDir(name)
 }
 
 // reader is a process with an IPC, whose files are replaced by another.
@@ -65,7 +65,7 @@ func eachLook(t *testing.T, test func(*testing.T, *reader)) {
 	for _, look := range []string{"Read", "Exists"} {
 		t.Run(look, func(t *testing.T) {
 			e := newEmu(t, "node1", "node2")
-			r := &reader{t: t, node: e.Node("node1"), mount: &listedMount{emuMount: emuMount{e.Node("node1")}}}
+			r := &reader{t: t, node: e.Node("node1"), mount: &listedMount{Mount: emuMount(e.Node("node1"))}}
 			r.FS, r.clock = e.processOn(r.mount, emuIPC{n: r.node})
 			r.finds = func(name string) (bool, error) {
 				if look == "Exists" {

@@ -20,7 +20,7 @@ import (
 
 // textMount has given texts for virtual files.
 type textMount struct {
-	emuMount
+	pmxcfsio.Mount
 	texts map[string]string
 }
 
@@ -28,14 +28,14 @@ func (m textMount) ReadFile(name string) ([]byte, error) {
 	if text, ok := m.texts[name]; ok {
 		return []byte(text), nil
 	}
-	return m.emuMount.ReadFile(name)
+	return m.Mount.ReadFile(name)
 }
 
 // reading is a process for which virtual files have these texts.
 func reading(t testing.TB, texts map[string]string) *pmxcfsio.FS {
 	t.Helper()
 	e := newEmu(t, "node1")
-	f, _ := e.processOn(textMount{emuMount{e.Node("node1")}, texts}, nil)
+	f, _ := e.processOn(textMount{emuMount(e.Node("node1")), texts}, nil)
 	return f
 }
 
@@ -220,7 +220,7 @@ func TestMountIsReadWhileTheIPCDoesNotAnswer(t *testing.T) {
 	e := newEmu(t, "node1")
 	require.NoError(t, e.Node("node1").Write(statusFile, []byte("by the mount")))
 	ipc := &deafIPC{err: errors.Join(ipcc.ErrUnreachable, syscall.ECONNREFUSED)}
-	f, _ := e.processOn(emuMount{e.Node("node1")}, ipc)
+	f, _ := e.processOn(emuMount(e.Node("node1")), ipc)
 	for range 5 {
 		data, err := f.Read(ctx, statusFile)
 		require.NoError(t, err)
@@ -309,13 +309,13 @@ func TestFileThatIsBeingReplacedIsNotAbsent(t *testing.T) {
 	} {
 		e := newEmu(t, "node1")
 		require.NoError(t, e.Node("node1").Write(statusFile, []byte("content")))
-		f, _ := e.processOn(&windowMount{emuMount{e.Node("node1")}, 5, list}, nil)
+		f, _ := e.processOn(&windowMount{emuMount(e.Node("node1")), 5, list}, nil)
 		data, err := f.Read(ctx, statusFile)
 		require.NoError(t, err, name)
 		require.Equal(t, "content", string(data))
 	}
 	e := newEmu(t, "node1")
-	w := &windowMount{emuMount{e.Node("node1")}, 1, []string{"resources.cfg"}}
+	w := &windowMount{emuMount(e.Node("node1")), 1, []string{"resources.cfg"}}
 	f, _ := e.processOn(w, nil)
 	_, err := f.Read(ctx, statusFile)
 	require.ErrorIs(t, err, pmxcfsio.ErrAbsent, "nothing tells of it")
@@ -326,7 +326,7 @@ func TestFileThatIsBeingReplacedIsNotAbsent(t *testing.T) {
 
 func TestListsAreSortedAndWithoutWhatIsPutAside(t *testing.T) {
 	e := newEmu(t, "node1")
-	f, _ := e.processOn(&windowMount{emuMount{e.Node("node1")}, 0, []string{"b", ".fuse_hidden1", "a"}}, nil)
+	f, _ := e.processOn(&windowMount{emuMount(e.Node("node1")), 0, []string{"b", ".fuse_hidden1", "a"}}, nil)
 	names, err := f.List(ctx, "ha")
 	require.NoError(t, err)
 	require.Equal(t, []string{"a", "b"}, names)

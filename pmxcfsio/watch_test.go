@@ -271,7 +271,7 @@ func TestLocalChangeNeedsNoLook(t *testing.T) {
 
 func TestHangingMountIsLostAndComesBack(t *testing.T) {
 	e := newEmu(t, "node1", "node2")
-	m := &faultyMount{Mount: emuMount{e.Node("node1")}}
+	m := &faultyMount{Mount: emuMount(e.Node("node1"))}
 	f, err := pmxcfsio.New(pmxcfsio.Config{Root: t.TempDir(), Mount: m, ReadTimeout: 200 * time.Millisecond})
 	require.NoError(t, err)
 	w := watching(t, f)
@@ -287,7 +287,7 @@ func TestHangingMountIsLostAndComesBack(t *testing.T) {
 
 func TestGarbledCountersAreNoChange(t *testing.T) {
 	e := newEmu(t, "node1", "node2")
-	m := &faultyMount{Mount: emuMount{e.Node("node1")}}
+	m := &faultyMount{Mount: emuMount(e.Node("node1"))}
 	f, err := pmxcfsio.New(pmxcfsio.Config{Root: t.TempDir(), Mount: m})
 	require.NoError(t, err)
 	w := watching(t, f)

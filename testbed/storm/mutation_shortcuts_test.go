@@ -3,9 +3,9 @@ package storm
 import "pveha/testbed/storm/invariants"
 
 const (
-	barrierLists    = "node/barrier/lists.go"
-	barrierComeback = "node/barrier/ownabsence.go"
-	barrierSurvivor = "node/barrier/survivor.go"
+	barrierLists      = "node/barrier/lists.go"
+	barrierOwnAbsence = "node/barrier/ownabsence.go"
+	barrierSurvivor   = "node/barrier/survivor.go"
 )
 
 // shortcutMutations are the conditions under which a wait may be left out.
@@ -23,7 +23,7 @@ var shortcutMutations = []mutation{
 	{
 		name: "every absence is short", scenario: "overruled-survivor-returns-alone", breaks: []string{invariants.NotTwice},
 		rule: "After a long absence the survivor gives the other node the time to fence itself.",
-		edit: edit{barrierComeback, " && max(absence, c.unobserved) <= shortAbsence", ""},
+		edit: edit{barrierOwnAbsence, " && max(absence, c.unobserved) <= shortAbsence", ""},
 	},
 	{
 		name: "fenced survivor stays off", scenario: "confirmed-survivor-is-back-at-once", breaks: []string{invariants.NotTwice},
@@ -43,17 +43,17 @@ var shortcutMutations = []mutation{
 	{
 		name: "restored record counts", test: "./node/barrier TestRestoredDatabaseMakesNoSurvivor",
 		rule: "The record of an earlier boot counts only if the local disk has it too.",
-		edit: edit{barrierComeback, "last.Boot == c.boot || keptNoFile", "true || keptNoFile"},
+		edit: edit{barrierOwnAbsence, "last.Boot == c.boot || keptNoFile", "true || keptNoFile"},
 	},
 	{
 		name: "refused record returns", test: "./node/barrier TestRestoredDatabaseMakesNoSurvivor",
 		rule: "The manager status does not replace a record that the LRM has refused.",
-		edit: edit{barrierComeback, "|| refused || ", "|| refused && false || "},
+		edit: edit{barrierOwnAbsence, "|| refused || ", "|| refused && false || "},
 	},
 	{
 		name: "crash is a short absence", test: "./node/barrier TestComebackOfOneOfAPair",
 		rule: "Only a clean reboot spares the survivor its wait.",
-		edit: edit{barrierComeback, "|| c.sealed", "|| true"},
+		edit: edit{barrierOwnAbsence, "|| c.sealed", "|| true"},
 	},
 	{
 		name: "contested record closes the watchdog", test: "./node/barrier TestShortLossOfQuorumInAPair",

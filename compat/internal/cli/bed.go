@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
 	"syscall"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
+	"pveha/testbed/cfsemu/direct"
 )
 
 // bed is the cluster on which a recording is replayed, in the same condition in which
@@ -152,7 +152,7 @@ func (b *bed) prepare() error {
 func (b *bed) env() (hactl.Env, error) {
 	ipc := bedIPC{b.node.IPC()}
 	fs, err := pmxcfsio.New(pmxcfsio.Config{
-		Root: pmxcfsio.DefaultRoot, Mount: bedMount{b.node}, IPC: ipc, Clock: b.clock, Journal: "none",
+		Root: pmxcfsio.DefaultRoot, Mount: direct.Mount{Node: b.node}, IPC: ipc, Clock: b.clock, Journal: "none",
 	})
 	if err != nil {
 		return hactl.Env{}, err
@@ -198,56 +198,6 @@ func (c *bedClock) Sleep(ctx context.Context, d time.Duration) error {
 		c.event = nil
 	}
 	return ctx.Err()
-}
-
-// bedMount is the mounted file system of a node.
-type bedMount struct{ *cfsemu.Node }
-
-func (m bedMount) Lstat(name string) (pmxcfsio.Info, error) {
-	a, err := m.Stat(name)
-	mode := fs.FileMode(a.Mode & uint32(fs.ModePerm))
-	switch a.Mode & syscall.S_IFMT {
-	case syscall.S_IFDIR:
-		mode |= fs.ModeDir
-	case syscall.S_IFLNK:
-		mode |= fs.ModeSymlink
-	}
-	return pmxcfsio.Info{Mode: mode, Size: a.Size, ModTime: a.Mtime.Unix()}, err
-}
-
-// Fresh is the same as Lstat, because nothing is cached here.
-func (m bedMount) Fresh(name string) (pmxcfsio.Info, error) { return m.Lstat(name) }
-
-func (m bedMount) ReadFile(name string) ([]byte, error) {
-	if _, err := m.Stat(name); err != nil {
-		return nil, err
-	}
-	return m.Read(name)
-}
-
-func (m bedMount) ReadDir(name string) ([]string, error) {
-	if name == "." {
-		name = ""
-	}
-	return m.List(name)
-}
-
-func (m bedMount) Create(name string, data []byte) error {
-	if err := m.Node.Create(name); err != nil {
-		return err
-	}
-	for offset := 0; offset < len(data); {
-		n, err := m.WriteAt(name, data[offset:], int64(offset))
-		if err != nil {
-			return err
-		}
-		offset += n
-	}
-	return nil
-}
-
-func (m bedMount) Utime(name string, mtime int64) error {
-	return m.Node.Utime(name, time.Unix(mtime, 0))
 }
 
 // bedIPC is the IPC of pmxcfs on a node.

@@ -2,11 +2,11 @@ package cluster
 
 import (
 	"errors"
-	"io/fs"
 	"syscall"
 	"time"
 
 	"pveha/pmxcfsio"
+	"pveha/testbed/cfsemu/direct"
 )
 
 var errDead = errors.New("the process is dead")
@@ -60,26 +60,18 @@ type attributes struct {
 	until time.Duration
 }
 
-func fileMode(mode uint32) fs.FileMode {
-	info := fs.FileMode(mode & 0o777)
-	switch mode & syscall.S_IFMT {
-	case syscall.S_IFDIR:
-		info |= fs.ModeDir
-	case syscall.S_IFLNK:
-		info |= fs.ModeSymlink
-	}
-	return info
-}
+// emulated returns the file system of the node without delays, faults or cached attributes.
+func (m mount) emulated() direct.Mount { return direct.Mount{Node: m.Host.Emu} }
 
 // Fresh implements [pmxcfsio.Mount].
 func (m mount) Fresh(name string) (info pmxcfsio.Info, err error) {
 	err = m.call(func() error {
-		a, err := m.Host.Emu.Stat(name)
+		found, err := m.emulated().Fresh(name)
 		if err != nil {
 			delete(m.Host.attributes, name)
 			return err
 		}
-		info = pmxcfsio.Info{Mode: fileMode(a.Mode), Size: a.Size, ModTime: a.Mtime.Unix()}
+		info = found
 		m.Host.attributes[name] = attributes{info, m.Host.Cluster.Loop.Now() + attributesAge}
 		return nil
 	})
@@ -98,10 +90,7 @@ func (m mount) ReadFile(name string) (data []byte, err error) {
 // ReadDir implements [pmxcfsio.Mount].
 func (m mount) ReadDir(name string) (names []string, err error) {
 	err = m.call(func() error {
-		if name == "." {
-			name = ""
-		}
-		names, err = m.Host.Emu.List(name)
+		names, err = m.emulated().ReadDir(name)
 		return err
 	})
 	return names, err
@@ -113,17 +102,7 @@ func (m mount) Create(name string, data []byte) error {
 		if m.Host.Cluster.Loop.Now() < m.Host.WritesFailUntil {
 			return syscall.ENOSPC // pmxcfs has reached the limit of its size, or of its number of files
 		}
-		if err := m.Host.Emu.Create(name); err != nil {
-			return err
-		}
-		for offset := 0; offset < len(data); {
-			n, err := m.Host.Emu.WriteAt(name, data[offset:], int64(offset))
-			if err != nil {
-				return err
-			}
-			offset += n
-		}
-		return nil
+		return m.emulated().Create(name, data)
 	})
 }
 
@@ -177,7 +156,7 @@ func (m mount) Utime(name string, mtime int64) error {
 		if mtime != 0 && name == m.Host.muting.lock {
 			m.Host.Mute(m.Host.muting.unseen)
 		}
-		err := m.Host.Emu.Utime(name, time.Unix(mtime, 0))
+		err := m.emulated().Utime(name, mtime)
 		delete(m.Host.attributes, name)
 		if err == nil && mtime != 0 {
 			m.Host.Cluster.Locks.refreshed(m.Process, name)
