@@ -161,6 +161,7 @@ func TestManPage(t *testing.T) {
 		}
 	}
 	require.Contains(t, page, "(not in the Perl command)")
+	require.Less(t, strings.Index(page, "\n.SH EXAMPLES\n"), strings.Index(page, "\n.SS "), "the examples come before the commands")
 	require.NotContains(t, page, "\n\n", "an empty line is no request")
 	for n, line := range strings.Split(page, "\n") {
 		require.False(t, strings.HasPrefix(line, "'"), "line %d would be read as a request", n+1)

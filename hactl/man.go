@@ -79,15 +79,15 @@ An argument that begins with a dash must follow
 .PP
 Every command answers \-\-help. Without a command, that option lists all commands by task.
 Every command that prints, except help, takes \-\-json and \-\-output\-format; a list is then never null.
-The terms that the manual of Proxmox VE does not have are explained in docs/reference/glossary.md of the source of pve\-ha\-go.
+The terms that the manual of Proxmox VE does not have are explained in docs/reference/glossary.md of the manual.
 .PP
 If the installed pve\-ha\-manager is newer than the release that this command is compatible with, a call that it does not know is handed to
 .BR /usr/sbin/ha\-manager.pve\-perl ,
 unless it has a command or an option that is marked as new.
 `))
+	b.WriteString(manExamples())
 	b.WriteString(program.ManCommands())
 	b.WriteString(commands.ManKeys())
-	b.WriteString(manExamples())
 	b.WriteString(platform.Text(manEnd))
 	return b.String()
 }
@@ -100,7 +100,18 @@ Success.
 .B 1
 New commands only: something needs attention, such as a problem that
 .B lint
-found, or a wait that timed out.
+found, a warning of
+.BR doctor ,
+or a wait that timed out.
+.TP
+.B 2
+.B doctor
+has a critical finding.
+.TP
+.B 3
+A check of
+.B doctor
+could not get an answer.
 .TP
 .B 255
 Failure; the reason is on standard error.
@@ -131,6 +142,18 @@ With
 a node that boots alone waits only 120 seconds for nodes that may have newer files;
 .B doctor \-\-all
 explains the risk.
+.TP
+.I {/etc/pve/}ha/go\-risks.cfg
+Accepted warnings.
+{.TP
+.I /etc/pve/priv/ha\-fence
+The passwords of the fence devices. Purging the package keeps them.
+.TP
+.I /etc/pve/ha/go\-drain
+The record of the current drain or reboot; go\-drain\-last has that of the previous one.
+|}.TP
+.I {/etc/pve/}ha/go\-fence\-state
+The suspensions of fence devices, and the results of their drills.
 .TP
 .I {/etc/pve/}ha/manager_status
 The status of the manager.
