@@ -42,6 +42,8 @@ func TestSettingsPage(t *testing.T) {
 		file, text, _ := strings.Cut(section, "\n")
 		sections[file] = text
 	}
+	sections[store.PoliciesFile] = manualPage(t, "reference/policies.md")
+	sections[store.FenceOptionsFile] = manualPage(t, "reference/fence-devices.md")
 	lists := func(file, prefix string, properties []cfgparse.Property) {
 		require.NotEmpty(t, properties, file)
 		for _, property := range properties {

@@ -207,7 +207,7 @@ func changes(diff string) string {
 	return b.String()
 }
 
-// The list in docs/reference/differences.md is generated from the kinds; -update writes it.
+// The list in docs/design/recorded-differences.md is generated from the kinds; -update writes it.
 func TestNativeKindsAreDocumented(t *testing.T) {
 	var b strings.Builder
 	for _, k := range nativeKinds {

@@ -139,7 +139,7 @@ var Checks = []Check{
 	},
 	{
 		Name: Contested, Severity: Warning, By: shared, Needs: Quorum | Resources, run: contestedSurvivors,
-		Finds: "the LRM cannot be stopped, because its absent peer [may still continue alone](sync-barrier.md#a-short-loss-of-quorum)",
+		Finds: "the LRM cannot be stopped, because its absent peer [may still continue alone](../design/sync-barrier.md#a-short-loss-of-quorum)",
 	},
 	{
 		Name: "minority", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: minority, words: says("a minority has quorum"),
@@ -264,7 +264,7 @@ var Checks = []Check{
 	{
 		Name: string(feasible.NoLink), Severity: Critical, By: Doctor, Needs: Quorum, run: faultsOf(feasible.NoLink),
 		Alert: "NodeCannotServe", words: faultWords,
-		Finds: "all [network links](partial-failures.md) of a started {guest} are down on its node",
+		Finds: "all [network links](../design/partial-failures.md) of a started {guest} are down on its node",
 	},
 	{
 		Name: string(feasible.SomeLinksDown), Severity: Warning, By: Doctor, Needs: Quorum, run: faultsOf(feasible.SomeLinksDown),

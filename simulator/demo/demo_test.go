@@ -157,7 +157,7 @@ func TestPauses(t *testing.T) {
 	require.Less(t, sum, maxPauses+busyPause)
 }
 
-// The demo must not contradict docs/design/measurements.md and fencing.md. The times are simulated.
+// The demo must not contradict docs/figures.md and docs/design/fencing.md. The times are simulated.
 func TestTimesAgreeWithMeasurements(t *testing.T) {
 	const alwaysSurvived, selfFenceTimeout, measuredFailover, round = 50, 92, 106, 10
 	for seed := range uint64(6) {

@@ -128,8 +128,8 @@ func TestRealIsolationByAHangingFileSystem(t *testing.T) {
 	c.ranOnceMore(guests, outside, hung)
 }
 
-// TestTimeWithoutAStop cuts all links for longer and longer, until a guest is stopped or a node is reset. It gives
-// a figure of docs/design/measurements.md, and make e2e-corosync runs it only if it is named.
+// TestTimeWithoutAStop cuts all links for longer and longer, until a guest is stopped or a node is reset. It is a
+// measurement, so make e2e-corosync runs it only if it is named.
 func TestTimeWithoutAStop(t *testing.T) {
 	t.Parallel()
 	for profile, series := range map[string]struct {

@@ -11,7 +11,7 @@ import (
 	"pveha/testbed/e2e/bed"
 )
 
-// These tests give the figures of docs/design/measurements.md. They are no benchmarks, because
+// These tests give the figures of docs/figures.md. They are no benchmarks, because
 // those cannot run side by side. make e2e-corosync runs them only if they are named.
 
 // settings are the ways to set up three nodes.
