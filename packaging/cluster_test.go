@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/testbed/cfsemu"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -27,12 +26,7 @@ func bootCluster(t *testing.T, nodes []string) *cluster {
 	inner, err := lab.Boot(t.Name(), nodes, t.Logf)
 	require.NoError(t, err)
 	c := &cluster{Cluster: inner, t: t}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(c.Report())
-		}
-		require.NoError(t, c.Close())
-	})
+	c.CloseAfter(t)
 	return c
 }
 
@@ -54,8 +48,7 @@ func newClusterWith(t *testing.T, perl, manager string, nodes []string, places m
 	var resources strings.Builder
 	for guest, node := range places {
 		kind, id, _ := strings.Cut(guest, ":")
-		dir := map[string]string{"vm": "qemu-server", "ct": "lxc"}[kind]
-		require.NoError(t, files.Write(fmt.Sprintf("nodes/%s/%s/%s.conf", node, dir, id), []byte("name: x\n")))
+		require.NoError(t, files.Write(bed.GuestConfig(node, guest), []byte("name: x\n")))
 		fmt.Fprintf(&resources, "%s: %s\n\tstate started\n\n", kind, id)
 	}
 	if err := files.Mkdir("ha"); err != nil {
@@ -93,39 +86,26 @@ func (c *cluster) shell(node, line string) string {
 
 func (c *cluster) eventually(what string, ask func() (bool, error)) {
 	c.t.Helper()
-	if err := c.Eventually(ask); err != nil {
-		require.NoError(c.t, fmt.Errorf("%s: %w", what, err))
-	}
+	require.NoError(c.t, c.Eventually(ask), what)
 }
 
-// read returns a file of the cluster, from a node with quorum if there is one.
-func (c *cluster) read(name string) ([]byte, error) {
-	files := c.Files.Nodes()[0]
-	for _, n := range c.Files.Nodes() {
-		if n.State() == cfsemu.StateRunning && n.Quorate() {
-			files = n
-			break
+// files returns the cluster file system of a node with quorum, or else of the first node.
+func (c *cluster) files() bed.Files {
+	for _, n := range c.Nodes() {
+		if files := n.Files(); files.Quorate() {
+			return files
 		}
 	}
-	return files.Read(name)
+	return c.Nodes()[0].Files()
 }
 
-func (c *cluster) status() (*ha.ManagerStatus, error) {
-	data, err := c.read("ha/manager_status")
-	if err != nil {
-		return nil, err
-	}
-	return ha.ParseManagerStatus("ha/manager_status", data)
-}
+func (c *cluster) read(name string) ([]byte, error) { return c.files().Read(name) }
+
+func (c *cluster) status() (*ha.ManagerStatus, error) { return bed.ManagerStatus(c.files()) }
 
 // lrm returns the status of a node's LRM.
 func (c *cluster) lrm(node string) (*ha.LRMStatus, error) {
-	file := "nodes/" + node + "/lrm_status"
-	data, err := c.Files.Node(node).Read(file)
-	if err != nil {
-		return nil, err
-	}
-	return ha.ParseLRMStatus(file, data)
+	return bed.LRMStatus(c.Node(node).Files(), node)
 }
 
 // settle waits until every guest runs on its node and is protected by its LRM.
@@ -165,9 +145,7 @@ func (c *cluster) judge() {
 		require.NoError(c.t, err)
 		c.t.Logf("MEASURED %s: 1 start, %d beats, longest pause %s", guest, beats, pause)
 	}
-	screams, err := c.Ledger.Violations()
-	require.NoError(c.t, err)
-	require.Empty(c.t, screams)
+	require.NoError(c.t, c.Ledger.Verify())
 	for _, n := range c.Nodes() {
 		require.Zero(c.t, n.WatchdogFired(), "watchdog of %s", n.Name)
 	}

@@ -365,9 +365,7 @@ func TestInventedReleaseServesOtherPackages(t *testing.T) {
 		require.Contains(t, listing, "service "+guest+" ("+node+", started)\n")
 	}
 	c.protects()
-	screams, err := c.Ledger.Violations()
-	require.NoError(t, err)
-	require.Empty(t, screams)
+	require.NoError(t, c.Ledger.Verify())
 }
 
 // A pve-ha-go node that loses the cluster is reset before the master of the invented release recovers

@@ -145,9 +145,7 @@ func eventfulNight(t *testing.T, observed bool) (states []string) {
 	step()
 	require.Equal(t, disk, c.everything("n1"))
 	require.Equal(t, processes, c.shell("n1", daemons)+c.shell("n2", daemons))
-	screams, err := c.Ledger.Violations()
-	require.NoError(t, err)
-	require.Empty(t, screams)
+	require.NoError(t, c.Ledger.Verify())
 	for _, n := range nodes[:2] {
 		require.Zero(t, c.Node(n).WatchdogFired(), n)
 	}

@@ -250,7 +250,5 @@ func (c *cluster) loses(node string) {
 		return err == nil && status.NodeStatus[node] == ha.NodeOnline, err
 	})
 	c.settle()
-	screams, err := c.Ledger.Violations()
-	require.NoError(c.t, err)
-	require.Empty(c.t, screams, "a guest ran twice")
+	require.NoError(c.t, c.Ledger.Verify())
 }

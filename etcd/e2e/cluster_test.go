@@ -22,11 +22,8 @@ var names = []string{"node1", "node2", "node3"}
 
 // runner is a test, a benchmark or the tour.
 type runner interface {
-	require.TestingT
+	bed.T
 	Name() string
-	Failed() bool
-	Cleanup(func())
-	Logf(format string, args ...any)
 }
 
 // cluster is three nodes with the fast profile.
@@ -49,16 +46,10 @@ func machines(t runner) *cluster {
 	booted, err := lab.Boot(t.Name(), names, t.Logf)
 	require.NoError(t, err)
 	c := &cluster{Cluster: booted, t: t, gone: map[string]bool{}}
+	c.CloseAfter(t)
 	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("%s", c.Report())
-		}
-		require.NoError(t, c.Close())
-	})
-	t.Cleanup(func() {
-		twice, err := c.Ledger.Violations()
-		require.NoError(t, errors.Join(err, c.Problems()))
-		require.Empty(t, twice, "a unit ran twice")
+		require.NoError(t, c.Problems())
+		require.NoError(t, c.Ledger.Verify())
 		for _, n := range c.Nodes() {
 			_, harmed := c.gone[n.Name]
 			require.True(t, harmed || n.WatchdogFired().IsZero(), "%s was reset", n.Name)

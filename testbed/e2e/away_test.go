@@ -162,11 +162,7 @@ func TestNodeWithAHangingLRMIsNoTarget(t *testing.T) {
 	// The master checks every ten seconds.
 	const silence = (nodestate.SilentAfter + 15) * time.Second
 	c.eventually("the LRM is silent", func() (bool, error) {
-		data, err := c.Files.Node("n1").Read("nodes/n2/lrm_status")
-		if err != nil {
-			return false, err
-		}
-		status, err := ha.ParseLRMStatus("lrm_status", data)
+		status, err := bed.LRMStatus(c.Node("n1").Files(), "n2")
 		return err == nil && time.Since(time.Unix(int64(status.Timestamp), 0)) > silence, err
 	})
 	began := time.Now()

@@ -17,9 +17,9 @@ func TestBedNotices(t *testing.T) {
 	c := newCluster(t, map[string]string{"vm:100": "n1"})
 	_, err := c.Node("n2").Run("sh", "-c", "setsid /usr/bin/qemu-system-standin -id 100 -pidfile /run/elsewhere.pid >/dev/null 2>&1 &")
 	require.NoError(t, err)
-	c.eventually("the scream", func() (bool, error) {
-		screams, err := c.Ledger.Violations()
-		return len(screams) == 1 && screams[0].Guest == "vm:100" && screams[0].Node == "n2", err
+	c.eventually("a violation in the ledger", func() (bool, error) {
+		violations, err := c.Ledger.Violations()
+		return len(violations) == 1 && violations[0].Guest == "vm:100" && violations[0].Node == "n2", err
 	})
 
 	// watchdog-mux is suspended, which the daemons cannot notice.

@@ -53,12 +53,7 @@ func bootCluster(t testing.TB, datacenter ...string) *cluster {
 func adopt(t testing.TB, inner *bed.Cluster, datacenter ...string) *cluster {
 	t.Helper()
 	c := &cluster{Cluster: inner, t: t}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(c.Report())
-		}
-		require.NoError(t, c.Close())
-	})
+	c.CloseAfter(t)
 	c.awaitQuorum()
 	if len(datacenter) > 0 {
 		require.NoError(t, c.Node("n1").Files().Write("datacenter.cfg", []byte(strings.Join(datacenter, "\n")+"\n")))
@@ -91,11 +86,7 @@ func (c *cluster) start(places map[string]string) {
 }
 
 // configOf returns the path of a guest's configuration.
-func configOf(node, guest string) string {
-	kind, id, _ := strings.Cut(guest, ":")
-	dir := map[string]string{"vm": "qemu-server", "ct": "lxc"}[kind]
-	return fmt.Sprintf("nodes/%s/%s/%s.conf", node, dir, id)
-}
+func configOf(node, guest string) string { return bed.GuestConfig(node, guest) }
 
 // run runs a command on a node. The command must succeed.
 func (c *cluster) run(node string, args ...string) string {
@@ -108,9 +99,7 @@ func (c *cluster) run(node string, args ...string) string {
 // eventually waits until ask returns true. If this takes too long, the daemons hang.
 func (c *cluster) eventually(what string, ask func() (bool, error)) {
 	c.t.Helper()
-	if err := c.Eventually(ask); err != nil {
-		require.NoError(c.t, fmt.Errorf("%s: %w", what, err))
-	}
+	require.NoError(c.t, c.Eventually(ask), what)
 }
 
 // files returns the cluster file system of a node with quorum.
@@ -129,11 +118,7 @@ func (c *cluster) status() (*ha.ManagerStatus, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := files.Read("ha/manager_status")
-	if err != nil {
-		return nil, err
-	}
-	return ha.ParseManagerStatus("ha/manager_status", data)
+	return bed.ManagerStatus(files)
 }
 
 // master returns the node of the master.
@@ -238,8 +223,6 @@ func (c *cluster) astray(status *ha.ManagerStatus, guest string) error {
 // judge checks what must always be true.
 func (c *cluster) judge() {
 	c.t.Helper()
-	screams, err := c.Ledger.Violations()
-	require.NoError(c.t, err)
-	require.Empty(c.t, screams, "a guest ran twice, or with a memory that is older than its disks")
+	require.NoError(c.t, c.Ledger.Verify())
 	require.NoError(c.t, c.Problems())
 }

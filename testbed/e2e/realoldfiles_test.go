@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/testbed/e2e/bed"
 )
@@ -115,9 +114,7 @@ func (c *outdated) expose(length time.Duration) {
 	assert.Empty(c.t, slices.DeleteFunc(notes, func(n bed.Note) bool {
 		return n.What != "started" || n.Node != c.old.Name || n.At.Before(c.lost)
 	}), "a guest was started by old files")
-	data, err := c.old.Files().Read(store.ManagerStatusFile)
-	require.NoError(c.t, err)
-	status, err := ha.ParseManagerStatus(store.ManagerStatusFile, data)
+	status, err := bed.ManagerStatus(c.old.Files())
 	require.NoError(c.t, err)
 	assert.LessOrEqual(c.t, int64(status.Timestamp), c.lost.Unix(), "a master has written over old files")
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/store"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -132,12 +131,7 @@ func (c *cluster) upgrade(n *bed.Node) time.Duration {
 	c.run(n.Name, "systemctl", "start", "pve-ha-lrm")
 	// The last status of the old LRM has the mode restart.
 	c.eventually("an active LRM on "+n.Name, func() (bool, error) {
-		file := store.LRMStatusFile(n.Name)
-		data, err := n.Files().Read(file)
-		if err != nil {
-			return false, err
-		}
-		status, err := ha.ParseLRMStatus(file, data)
+		status, err := bed.LRMStatus(n.Files(), n.Name)
 		return err == nil && status.Mode == ha.ModeActive && status.State == ha.LRMActive, err
 	})
 	c.awaitProtected(guests...)

@@ -59,16 +59,9 @@ func bootCluster(t testing.TB) *cluster {
 	inner, err := chosenProxmox().boot(t)
 	require.NoError(t, err)
 	c := &cluster{Cluster: inner, t: t}
+	c.CloseAfter(t)
 	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(c.Report())
-		}
-		require.NoError(t, c.Close())
-	})
-	t.Cleanup(func() {
-		screams, err := c.Ledger.Violations()
-		require.NoError(t, err)
-		require.Empty(t, screams, "a guest ran twice")
+		require.NoError(t, c.Ledger.Verify())
 		require.NoError(t, c.Problems())
 	})
 	require.NoError(t, c.Ledger.Set(bed.SettingLoad, "0"))
@@ -95,12 +88,7 @@ func (c *cluster) eventually(what string, ask func() (bool, error)) {
 
 // status returns the manager status as the web node sees it.
 func (c *cluster) status() (*ha.ManagerStatus, error) {
-	const name = "ha/manager_status"
-	data, err := c.Node(webNode).Files().Read(name)
-	if err != nil {
-		return nil, err
-	}
-	return ha.ParseManagerStatus(name, data)
+	return bed.ManagerStatus(c.Node(webNode).Files())
 }
 
 // awaitStatus waits until the manager status is as wanted.
@@ -202,11 +190,8 @@ func (c *cluster) addResources(guests map[string]string, state ha.ServiceState) 
 func (c *cluster) createGuest(guest, node string) {
 	c.t.Helper()
 	kind, id, _ := strings.Cut(guest, ":")
-	dir, key := "qemu-server", "name"
-	if kind == "ct" {
-		dir, key = "lxc", "hostname"
-	}
-	path := fmt.Sprintf("nodes/%s/%s/%s.conf", node, dir, id)
+	key := map[string]string{"vm": "name", "ct": "hostname"}[kind]
+	path := bed.GuestConfig(node, guest)
 	require.NoError(c.t, c.Node(webNode).Files().Write(path, fmt.Appendf(nil, "%s: %s%s\n", key, kind, id)))
 }
 

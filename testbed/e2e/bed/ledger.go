@@ -141,13 +141,25 @@ func (l *Ledger) Starts(guest string) (int, error) {
 // Violations returns the lines written by guests that ran twice, or with an old memory.
 func (l *Ledger) Violations() ([]Note, error) {
 	notes, err := l.Notes()
-	var screams []Note
+	var violations []Note
 	for _, n := range notes {
 		if n.What == noteTwice || n.What == noteStale {
-			screams = append(screams, n)
+			violations = append(violations, n)
 		}
 	}
-	return screams, err
+	return violations, err
+}
+
+// Verify returns an error if there are violations, or if the ledger cannot be read.
+func (l *Ledger) Verify() error {
+	violations, err := l.Violations()
+	if err != nil {
+		return err
+	}
+	if len(violations) > 0 {
+		return fmt.Errorf("a guest ran twice, or with a memory that is older than its disks: %+v", violations)
+	}
+	return nil
 }
 
 // Beats returns the number of seconds in which a guest wrote a line, since its first

@@ -21,9 +21,13 @@ type guestName struct{ kind, id string } // "vm" or "ct", and the number
 
 func (g guestName) String() string { return g.kind + ":" + g.id }
 
-func (g guestName) config(node string) string {
-	dir := map[string]string{"vm": "qemu-server", "ct": "lxc"}[g.kind]
-	return fmt.Sprintf("/etc/pve/nodes/%s/%s/%s.conf", node, dir, g.id)
+func (g guestName) config(node string) string { return "/etc/pve/" + GuestConfig(node, g.String()) }
+
+// GuestConfig returns the name, relative to /etc/pve, of the configuration of a guest such as "vm:100" or "ct:200".
+func GuestConfig(node, guest string) string {
+	kind, id, _ := strings.Cut(guest, ":")
+	dir := map[string]string{"vm": "qemu-server", "ct": "lxc"}[kind]
+	return fmt.Sprintf("nodes/%s/%s/%s.conf", node, dir, id)
 }
 
 // here reports whether the configuration of the guest is on this node.

@@ -25,9 +25,9 @@ func transferred(t *testing.T) (l *Ledger, source, target *qemu, another func() 
 
 func screamsOf(t *testing.T, l *Ledger) (all []string) {
 	t.Helper()
-	screams, err := l.Violations()
+	violations, err := l.Violations()
 	require.NoError(t, err)
-	for _, n := range screams {
+	for _, n := range violations {
 		all = append(all, n.What)
 	}
 	return all

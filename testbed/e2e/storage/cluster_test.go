@@ -189,11 +189,7 @@ func (c *cluster) eventually(what string, ask func() (bool, error)) {
 
 // service returns a guest's entry in the manager status.
 func (c *cluster) service(g *guest) (*ha.ServiceStatus, error) {
-	data, err := c.Node(spare).Files().Read("ha/manager_status")
-	if err != nil {
-		return nil, err
-	}
-	status, err := ha.ParseManagerStatus("ha/manager_status", data)
+	status, err := bed.ManagerStatus(c.Node(spare).Files())
 	if err != nil {
 		return nil, err
 	}
