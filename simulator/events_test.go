@@ -23,7 +23,7 @@ func TestRandomEvents(t *testing.T) {
 		})
 		switch {
 		case errors.Is(err, errNotMounted), errors.Is(err, errWatchdogExpired):
-			ended++ // as in TestRandomScenarios
+			ended++
 		case err != nil:
 			t.Fatalf("seed %d: %v\n%s\nlog:\n%s", seed, err, files[fileCommands], log)
 		}

@@ -46,12 +46,12 @@ func wrongIn(t *testing.T, name string, f map[string][]byte, perl func() Daemons
 	t.Helper()
 	s, err := Parse(name, f)
 	require.NoError(t, err)
-	g := &protectedEntry{cut: map[string]bool{}}
+	g := &safetyChecker{cut: map[string]bool{}}
 	g.Cluster, err = New(s, Options{Perl: perl, OnLine: g.line})
 	require.NoError(t, err)
 	for done := false; !done; {
 		done, err = g.Loop()
-		g.look()
+		g.check()
 		if err != nil {
 			break // the Perl stack's simulator aborts
 		}
