@@ -156,7 +156,7 @@ func TestCommandQueue(t *testing.T) {
 		require.Equal(t, []string{"worker vm:101 started b"}, w.only("worker"))
 	})
 
-	t.Run("start that fails ends the look for workers", func(t *testing.T) {
+	t.Run("start that fails ends the polling for workers", func(t *testing.T) {
 		w := newWorld(t)
 		w.workers = 4
 		l := w.active()

@@ -10,11 +10,11 @@ import (
 	"pveha/observer/internal/forecast"
 )
 
-// eagerPause is the time between two looks while quorum or the start of an LRM is awaited, in seconds. A QDevice
+// eagerPause is the time between two polls while quorum or the start of an LRM is awaited, in seconds. A QDevice
 // gives quorum without a change of the members.
 const eagerPause = 2
 
-// observer uses each look at the cluster both to compare decisions and for the forecast.
+// observer uses each poll of the cluster both to compare decisions and for the forecast.
 type observer struct {
 	*compare.Comparer
 	master     *pve.CRM
@@ -48,7 +48,7 @@ func (o *observer) Look() (next ha.Epoch, err error) {
 	return next, err
 }
 
-// sample hands the last look to the forecast.
+// sample hands the last poll to the forecast.
 func (o *observer) sample() error {
 	status, in, at := o.Seen()
 	if status.MasterNode == "" { // also for a moment while the file is replaced

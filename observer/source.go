@@ -30,7 +30,7 @@ func (s source) Members() (map[string]nodestate.Member, error) {
 	return members, err
 }
 
-// Queue begins each look, so it also renews the counters of [versionCache].
+// Queue begins each poll, so it also renews the counters of [versionCache].
 func (s source) Queue() (commands string, writes int64, err error) {
 	versions, err := s.Files.Versions(s.Context())
 	if err != nil {

@@ -93,7 +93,7 @@ func (cfg WatchConfig) compare(ctx context.Context, c *observer, changed, queued
 		case <-ctx.Done():
 			return
 		case <-queued:
-			_ = c.LookAtQueue() // the next look finds out what it has missed
+			_ = c.LookAtQueue() // the next poll finds out what it has missed
 			continue
 		case <-changed:
 		case <-due.C:

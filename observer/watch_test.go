@@ -31,7 +31,7 @@ func TestDaemonRecordsFromItsStartToItsEnd(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- Watch(ctx, cfg) }()
-	await.True(t, "its first look", func() bool { return len(kinds()) >= 3 })
+	await.True(t, "its first poll", func() bool { return len(kinds()) >= 3 })
 	stop()
 	require.NoError(t, <-ended)
 	require.Equal(t, []history.Kind{history.KindStart, history.KindView, history.KindPlaces, history.KindStop}, kinds())

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestLooksThatTakeLongAreFarApart(t *testing.T) {
+func TestSlowPollsAreFarApart(t *testing.T) {
 	for took, want := range map[time.Duration]time.Duration{
 		0: journalGap, time.Millisecond / 2: journalGap, 2 * time.Millisecond: 400 * time.Millisecond, 8 * time.Second: maxGap,
 	} {

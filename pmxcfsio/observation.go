@@ -13,9 +13,9 @@ import (
 // set forward, it would remove a lock that is in use.
 type observation struct {
 	seen       bool          // the directory was looked at before
-	at         time.Duration // start of the last look
+	at         time.Duration // start of the last poll
 	mtime      int64         // time of the directory then
-	unchanged  time.Duration // end of the first look that showed this time
+	unchanged  time.Duration // end of the first poll that showed this time
 	validUntil time.Duration // the lock cannot expire before; 0 until a refresh was seen
 }
 
@@ -29,7 +29,7 @@ const (
 )
 
 // observe looks at the directory, and reports whether the lock is known to be valid. A new
-// time proves a refresh since the look before, so the lifetime counts from there.
+// time proves a refresh since the poll before, so the lifetime counts from there.
 func (l *Lock) observe(stat func(name string) (Info, error)) (valid bool, err error) {
 	o, start := &l.holder, l.fs.clock.Boot()
 	info, err := stat(l.path)

@@ -17,7 +17,7 @@ import (
 // Read returns the content of a file. It returns [ErrAbsent] only if pmxcfs is mounted.
 //
 // Only the mount shows whether a missing file is being replaced. So it has to confirm that a file
-// is absent, unless that was so at the last look too. If it hangs, that is a timeout.
+// is absent, unless that was so at the last poll too. If it hangs, that is a timeout.
 func (f *FS) Read(ctx context.Context, name string) ([]byte, error) {
 	if err := checkName("read", name); err != nil {
 		return nil, err
@@ -88,7 +88,7 @@ func (f *FS) readMount(ctx context.Context, name string) (data []byte, err error
 	return data, err
 }
 
-// outlast repeats a look at a file while it is being replaced. If that does not end, it is a
+// outlast repeats a read of a file while it is being replaced. If that does not end, it is a
 // timeout.
 func (f *FS) outlast(ctx context.Context, name string, look func() error) error {
 	for waited := time.Duration(0); ; {

@@ -59,8 +59,8 @@ type reader struct {
 	finds func(name string) (bool, error)
 }
 
-// eachLook runs a test with Read, and with Exists.
-func eachLook(t *testing.T, test func(*testing.T, *reader)) {
+// eachMethod runs a test with Read, and with Exists.
+func eachMethod(t *testing.T, test func(*testing.T, *reader)) {
 	t.Helper()
 	for _, look := range []string{"Read", "Exists"} {
 		t.Run(look, func(t *testing.T) {
@@ -107,10 +107,10 @@ func (r *reader) requireFound(name string, want bool) {
 }
 
 func TestIPCDoesNotCallAReplacedFileAbsent(t *testing.T) {
-	eachLook(t, func(t *testing.T, r *reader) {
+	eachMethod(t, func(t *testing.T, r *reader) {
 		for _, name := range []string{statusFile, guestFile} {
 			require.NoError(t, r.node.Write(name, []byte("old")))
-			for _, pauses := range []int{1, 150} { // the first look, and one that has found the file before
+			for _, pauses := range []int{1, 150} { // the first poll, and one that has found the file before
 				r.beginReplacing(name, pauses)
 				r.requireFound(name, true)
 			}
@@ -124,7 +124,7 @@ func TestIPCDoesNotCallAReplacedFileAbsent(t *testing.T) {
 }
 
 func TestFileThatStaysAbsentIsListedOnce(t *testing.T) {
-	eachLook(t, func(t *testing.T, r *reader) {
+	eachMethod(t, func(t *testing.T, r *reader) {
 		for range 5 {
 			r.requireFound(statusFile, false)
 		}
@@ -133,7 +133,7 @@ func TestFileThatStaysAbsentIsListedOnce(t *testing.T) {
 }
 
 func TestAbsenceEndsWhenTheFileIsSeenOrMade(t *testing.T) {
-	eachLook(t, func(t *testing.T, r *reader) {
+	eachMethod(t, func(t *testing.T, r *reader) {
 		for name, appear := range map[string]func(name string){
 			"ha/seen": func(name string) {
 				require.NoError(t, r.node.Write(name, []byte("old")))
@@ -156,7 +156,7 @@ func TestAbsenceEndsWhenTheFileIsSeenOrMade(t *testing.T) {
 func TestReplacedConfiguration(t *testing.T) {
 	// Writes that hang make a replacement long, and can keep a listing from being made.
 	t.Run("no absence begins without a listing", func(t *testing.T) {
-		eachLook(t, func(t *testing.T, r *reader) {
+		eachMethod(t, func(t *testing.T, r *reader) {
 			r.requireFound(pmxcfsio.GroupsFile, false)
 			r.mount.err = pmxcfsio.ErrTimeout
 			for range 2 {
@@ -168,7 +168,7 @@ func TestReplacedConfiguration(t *testing.T) {
 	})
 
 	t.Run("guest stays in the list while its configuration is replaced", func(t *testing.T) {
-		eachLook(t, func(t *testing.T, r *reader) {
+		eachMethod(t, func(t *testing.T, r *reader) {
 			listed := func() bool {
 				guests, err := r.Guests(ctx)
 				require.NoError(t, err)
@@ -186,7 +186,7 @@ func TestReplacedConfiguration(t *testing.T) {
 
 func TestGuestThatWasFoundElsewhereMayHaveMoved(t *testing.T) {
 	const before = "nodes/node2/qemu-server/100.conf"
-	eachLook(t, func(t *testing.T, r *reader) {
+	eachMethod(t, func(t *testing.T, r *reader) {
 		require.NoError(t, r.node.Write(before, []byte("old")))
 		r.requireFound(before, true)
 		require.NoError(t, r.node.Rename(before, guestFile))

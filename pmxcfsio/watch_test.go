@@ -254,9 +254,9 @@ func TestJournalThatIsNotWrittenIsNotReliedOn(t *testing.T) {
 	seen(t, w, file(pmxcfsio.RulesFile))
 }
 
-// TestLocalChangeNeedsNoLook has regular polls an hour apart, so that only an event of the kernel
+// TestLocalChangeNeedsNoPoll has regular polls an hour apart, so that only an event of the kernel
 // can report the change.
-func TestLocalChangeNeedsNoLook(t *testing.T) {
+func TestLocalChangeNeedsNoPoll(t *testing.T) {
 	b := newBed(t, realClock, 0)
 	f := b.fs(t, "node1", nil)
 	w := f.Watch(ctx, pmxcfsio.WatchConfig{Nodes: func() []string { return []string{"node1"} }, Interval: time.Hour})

@@ -30,7 +30,7 @@ func watched(steps string) (*Watch, *world) {
 		case "join":
 			offline = nil
 			w.version.Changes++
-		case "blink": // it joins and leaves between two looks
+		case "blink": // it joins and leaves between two polls
 			w.version.Changes += 2
 		case "restart": // of the local pmxcfs, which counts up to the same number again
 			w.version.Start++
@@ -79,9 +79,9 @@ func TestSelfFenceTimeout(t *testing.T) {
 			require.Equal(t, want, until-from, steps)
 		}
 		watch, w := watched("join leave wait")
-		require.True(t, watch.ConfirmStable(w.versionLook()))
+		require.True(t, watch.ConfirmStable(w.versionSample()))
 		w.version.Changes += 2
-		require.False(t, watch.ConfirmStable(w.versionLook()))
+		require.False(t, watch.ConfirmStable(w.versionSample()))
 	})
 
 	t.Run("how long it takes", func(t *testing.T) {
@@ -125,7 +125,7 @@ func TestWhoseManagerLockItIs(t *testing.T) {
 
 	watch, _ := watched("join refresh leave")
 	lock, _ := watch.ManagerLock(&ha.ManagerStatus{MasterNode: "b"})
-	require.EqualValues(t, 1010+ha.LockLifetime, lock.Expires, "from the last look before the refresh")
+	require.EqualValues(t, 1010+ha.LockLifetime, lock.Expires, "from the last poll before the refresh")
 }
 
 func TestLimitsOnFencing(t *testing.T) {

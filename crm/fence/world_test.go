@@ -34,7 +34,7 @@ func (w *world) Now() ha.Epoch       { return w.now }
 func (w *world) Monotonic() ha.Epoch { return w.now }
 func (w *world) Log(ha.Entry)        {}
 
-func (w *world) versionLook() VersionSample {
+func (w *world) versionSample() VersionSample {
 	return VersionSample{w.version, w.blind == nil, w.now, w.now}
 }
 
@@ -42,7 +42,7 @@ func (w *world) versionLook() VersionSample {
 func (w *world) look(offline ...string) Sample {
 	l := Sample{Members: members(offline...), At: w.now, Wall: w.now, Manager: new(w.stamps[""]), Agents: map[string]ha.Epoch{}}
 	for _, node := range offline {
-		l.Agents[node], l.Version = w.stamps[node], w.versionLook()
+		l.Agents[node], l.Version = w.stamps[node], w.versionSample()
 	}
 	return l
 }

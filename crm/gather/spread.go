@@ -12,7 +12,7 @@ type SpreadSource interface {
 }
 
 // spreadSearchPause is how many seconds an idle master without a spread policy waits before it looks for one again.
-// pmxcfs has no version counter for the policy file, so each look is a read.
+// pmxcfs has no version counter for the policy file, so each poll is a read.
 const spreadSearchPause = 60
 
 // SpreadGroups implements [decide.Reader].

@@ -148,10 +148,10 @@ func TestTrackerTakesOverWhenNodesWereSeen(t *testing.T) {
 	require.False(t, tracker.CheckFenceDelay("node3", 100), "nobody has seen it")
 }
 
-func TestSightings(t *testing.T) {
+func TestLastSeen(t *testing.T) {
 	s := nodestate.LastSeen{}
 	s.Update(map[string]nodestate.Member{"node1": {Online: true}, "node2": {}}, 10)
-	require.Equal(t, nodestate.LastSeen{"node1": 10, "node2": 10}, s, "a node counts from the first look at it")
+	require.Equal(t, nodestate.LastSeen{"node1": 10, "node2": 10}, s, "a node counts from its first observation")
 	s.Update(map[string]nodestate.Member{"node1": {}, "node2": {}, "node3": {Online: true}}, 20)
 	require.Equal(t, nodestate.LastSeen{"node1": 10, "node2": 10, "node3": 20}, s)
 	s.Update(map[string]nodestate.Member{"node1": {Online: true}}, 30)

@@ -37,7 +37,7 @@ type answers struct {
 	longest time.Duration // between two
 }
 
-// sampleTime is the pause between two looks at the nodes, and between two requests to nginx.
+// sampleTime is the pause between two polls of the nodes, and between two requests to nginx.
 const sampleTime = 25 * time.Millisecond
 
 func (c *cluster) watch(groups ...group) *served {
@@ -128,7 +128,7 @@ func (s *served) sample() {
 		if len(holders()) < 2 {
 			return
 		}
-		if nodes := holders(); len(nodes) > 1 && len(s.twice) < 10 { // the first look may have spanned a move
+		if nodes := holders(); len(nodes) > 1 && len(s.twice) < 10 { // the first poll may have spanned a move
 			s.twice = append(s.twice, fmt.Sprint(time.Now().Format(time.StampMilli), " ", what, " is on ", nodes))
 		}
 	}

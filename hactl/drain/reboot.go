@@ -161,7 +161,7 @@ func (d *driver) declareDrained(ctx context.Context) (pending, error) {
 	return p, err
 }
 
-// order reboots the node. Writing the record may take seconds, so there is another look after it.
+// order reboots the node. Writing the record may take seconds, so there is another check after it.
 func (d *driver) order(ctx context.Context) (pending, error) {
 	turn := &d.run.Turn
 	p, err := d.finalCheck(ctx)

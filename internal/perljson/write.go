@@ -182,7 +182,7 @@ func (w *Writer) StringsAnd(key string, list []string, last json.RawMessage) {
 // Map writes an object with sorted keys. write writes each value.
 func Map[K ~string, V any](w *Writer, m map[K]V, write func(V)) {
 	type member struct {
-		head  uint64 // the first bytes of key, which mostly decide the order without a look at it
+		head  uint64 // the first bytes of key, which mostly decide the order without reading it
 		key   K
 		value V
 	}

@@ -221,7 +221,7 @@ func TestCleanupWait(t *testing.T) {
 		}
 	})
 
-	// A start follows a look at the guest, and both wait for its end.
+	// A start follows a check of the guest, and both wait for its end.
 	t.Run("command waits once for a unit that hangs", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m := resting(t)

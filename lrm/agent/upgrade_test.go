@@ -135,7 +135,7 @@ func TestForkServerUpgrade(t *testing.T) {
 		}
 	})
 
-	// The server of any daemon ends, long before its next look, and its actions go on.
+	// The server of any daemon ends, long before its next poll, and its actions go on.
 	t.Run("retired server ends", func(t *testing.T) {
 		for name, retire := range map[string]func(*ForkServer){"reload": (*ForkServer).Retire, "stop": (*ForkServer).Close} {
 			t.Run(name, func(t *testing.T) {

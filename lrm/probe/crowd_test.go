@@ -29,7 +29,7 @@ func (c *crowd) now() ha.Epoch { return ha.Epoch(time.Since(c.began) / time.Seco
 
 func (c *crowd) look(o *health.Observation) error {
 	if o.At > c.now() || o.At < c.now()-1 {
-		c.t.Errorf("a look at %d s is dated %d s", c.now(), o.At)
+		c.t.Errorf("a poll at %d s is dated %d s", c.now(), o.At)
 	}
 	o.Life, o.State, o.Answer = "1", health.Running, health.Answered
 	if c.now() > 10 {

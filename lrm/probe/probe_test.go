@@ -201,7 +201,7 @@ func TestProbeVM(t *testing.T) {
 		h := newHost(t, patient)
 		vm, process := h.addVM(theVM, virtioPort)
 		vm.change(func() { vm.closed = true })
-		await.True(t, "some looks", func() bool {
+		await.True(t, "some polls", func() bool {
 			require.False(t, h.PollAgent(theVM))
 			return look(vm, func() int { return len(vm.commands) }) > 9
 		})
@@ -265,7 +265,7 @@ func TestFewQuestionsGoToASilentAgentThatIsWaitedFor(t *testing.T) {
 	vm, _ := h.addVM(theVM, virtioPort)
 	vm.change(func() { vm.stuck = true })
 	const polls = 100
-	await.True(t, "many looks", func() bool {
+	await.True(t, "many polls", func() bool {
 		require.False(t, h.PollAgent(theVM))
 		return look(vm, func() int { return len(vm.commands) }) > 3*polls
 	})

@@ -33,7 +33,7 @@ func TestRecoveryIsCountedOnceWhereItEnds(t *testing.T) {
 	}{
 		"step by step":            {loss, []entry{fence, {State: ha.Recovery, Node: "node3"}, starts("node1"), runs("node1")}, "node1", 40},
 		"in one write":            {loss, []entry{starts("node1"), runs("node1")}, "node1", 20},
-		"all at one look":         {loss, []entry{runs("node2")}, "node2", 10},
+		"all in one poll":         {loss, []entry{runs("node2")}, "node2", 10},
 		"after a failed start":    {loss, []entry{fence, starts("node1"), {State: ha.Relocate, Node: "node1", Target: "node2"}, starts("node2"), runs("node2")}, "node2", 50},
 		"and restarted later":     {loss, []entry{fence, runs("node1"), starts("node1"), runs("node1")}, "node1", 20},
 		"the loss was not seen":   {loss[1:], []entry{fence, runs("node1")}, "node1", 0},

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// checksPerStatusRead makes the time between two looks at the statuses 45 seconds. An LRM writes at least every 22.
+	// checksPerStatusRead makes the time between two polls of the statuses 45 seconds. An LRM writes at least every 22.
 	checksPerStatusRead = 3
 	// together is by how many seconds the last times of an LRM and of pvestatd can differ if one hang stops both.
 	together = 25
@@ -25,7 +25,7 @@ const (
 // times of a node only with each other, so a wrong clock has no effect.
 type silences struct {
 	checks   int
-	sums     map[string]uint32 // of the status of each online LRM at the last look
+	sums     map[string]uint32 // of the status of each online LRM at the last poll
 	suspects map[string]bool
 }
 

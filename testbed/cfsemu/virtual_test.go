@@ -176,7 +176,7 @@ func TestVirtualFilesAreMadeByStat(t *testing.T) {
 	stat()
 	before := readAt(0, 4096)
 	require.NoError(t, b.n2.Create("nodes/node2/lxc/100.conf"))
-	require.Equal(t, before, readAt(0, 4096), "stale without another look")
+	require.Equal(t, before, readAt(0, 4096), "stale without another check")
 	head := readAt(0, 12)
 	stat()
 	after := readAt(0, 4096)

@@ -29,7 +29,7 @@ func (c *cluster) diagnoses(node string, want ...string) {
 			}
 		}
 		if !slices.Equal(want, slices.Compact(got)) {
-			time.Sleep(time.Second / 2) // each look starts processes
+			time.Sleep(time.Second / 2) // each poll starts processes
 			return false, fmt.Errorf("it finds %s", out)
 		}
 		return true, nil

@@ -61,7 +61,7 @@ func TestDatabaseAndTwoApplicationsFailOverInOrder(t *testing.T) {
 	require.NotEqual(t, []string{started[database].Node, started[database].Node}, []string{started[frontEnd].Node, started[shop].Node},
 		"one waits for another node")
 	c.eventually("the history tells it", func() (bool, error) {
-		time.Sleep(time.Second) // each look starts a process
+		time.Sleep(time.Second) // each poll starts a process
 		return slices.ContainsFunc([]string{"n1", "n2"}, func(node string) bool {
 			return strings.Contains(c.run(node, "ha-manager", "history"), shop+" waits until "+database+" is ready (policy 'apps')")
 		}), nil

@@ -27,7 +27,7 @@ func TestExplainKnowsTheBridgesOfOtherNodes(t *testing.T) {
 		require.NoError(t, c.Node(node).AddBridge("vmbr7"))
 	}
 	c.eventually("the bridges are known", func() (bool, error) {
-		time.Sleep(time.Second) // each look starts a process
+		time.Sleep(time.Second) // each poll starts a process
 		var e rationale.Explanation
 		if err := json.Unmarshal([]byte(c.run("n2", "ha-manager", "explain", "vm:100", "--json")), &e); err != nil {
 			return false, err

@@ -67,7 +67,7 @@ func (c *cluster) historyShows(node, subject string, want ...string) (lines []ti
 			}
 		}
 		if !slices.Equal(want, got) {
-			time.Sleep(time.Second / 2) // each look starts processes on all nodes
+			time.Sleep(time.Second / 2) // each poll starts processes on all nodes
 			return false, fmt.Errorf("it tells %q:\n%s", got, strings.Join(all, "\n"))
 		}
 		return true, nil

@@ -50,7 +50,7 @@ func (c *call) fencingOf(t *testing.T, node string) fencedNode {
 
 // The cluster is degraded in some way, the commands are asked about a further failure, and then that happens.
 func TestExplainedFailuresHappen(t *testing.T) {
-	const questionAt, deedAt, resultAt = 400, 405, 800
+	const questionAt, failureAt, resultAt = 400, 405, 800
 	outcomes := map[whatif.Kind]int{}
 	for seed := range uint64(sample.Size(120)) {
 		d := drawCluster(seed)
@@ -58,7 +58,7 @@ func TestExplainedFailuresHappen(t *testing.T) {
 		d.text += []string{
 			"at 100 leave " + other + " off\n", "at 100 command enable-node-maintenance " + other + "\n", "at 100 command disarm-ha freeze\n",
 		}[seed%3]
-		a := newAsked(t, d.text+fmt.Sprintf("at %d leave %s off\nend %d\n", deedAt, viewer, resultAt+1))
+		a := newAsked(t, d.text+fmt.Sprintf("at %d leave %s off\nend %d\n", failureAt, viewer, resultAt+1))
 		a.Scenario.Ignored = []string{"I8"} // nodes that lose their quorum are reset
 		answers := map[ha.SID]*call{}
 		for _, sid := range d.sids {

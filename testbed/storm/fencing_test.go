@@ -95,8 +95,8 @@ func (b fenceBed) isolate(n *cluster.Node) { b.SetLinks([]string{strconv.Itoa(n.
 
 const acknowledged = "fencing: acknowledged"
 
-// lookInterval is the time between two looks of a CRM at the members, in seconds.
-const lookInterval = 2
+// pollInterval is the time between two polls of the members by a CRM, in seconds.
+const pollInterval = 2
 
 // lastRefresh returns when a node last refreshed its agent lock.
 func (b fenceBed) lastRefresh(n *cluster.Node) time.Duration {
@@ -116,14 +116,14 @@ func (b fenceBed) awaitRefresh(n *cluster.Node) {
 }
 
 // requireFencedByTimeout cuts the power of a node. It must be fenced when corosync has dropped
-// it and its self-fencing timeout has run out, and at most one look later. The second on top is for the calls
+// it and its self-fencing timeout has run out, and at most one poll later. The second on top is for the calls
 // of the master.
 func (b fenceBed) requireFencedByTimeout(n *cluster.Node, why string, args ...any) {
 	b.t.Helper()
 	due := b.config.Corosync.Detection(len(b.Nodes)).Seconds() + float64(b.audit.SelfFenceTimeout(n)+fence.Margin)
 	n.CutPower(time.Hour)
 	took := b.until(acknowledged)
-	require.True(b.t, took > due-1 && took <= due+lookInterval+1,
+	require.True(b.t, took > due-1 && took <= due+pollInterval+1,
 		"%s: fenced after %.1f s, due after %.1f\n%s", fmt.Sprintf(why, args...), took, due, b.log())
 }
 
@@ -137,13 +137,13 @@ func (b fenceBed) fenceAndCompare(victim func(fenceBed) *cluster.Node) string {
 	e := b.config.Estimate(n.Name, b.audit.Status(), status)
 
 	b.isolate(n)
-	// The last refresh is up to a round old. The master sees it, or the free lock, up to a look late.
-	sooner, later := 11.0, lookInterval+1.0
+	// The last refresh is up to a round old. The master sees it, or the free lock, up to a poll late.
+	sooner, later := 11.0, pollInterval+1.0
 	if b.Scenario.CRM[0] == scenario.Perl {
 		later = 21 // one round asks pmxcfs to expire the lock, and the next one takes it
 	}
 	if n == b.master() && e.Method == fence.ByLock {
-		later += lookInterval + 1 // two locks have to expire, and each is taken a look after it was asked to
+		later += pollInterval + 1 // two locks have to expire, and each is taken a poll after it was asked to
 	}
 	if e.Method == fence.ByDevice || e.Method == fence.ByBoth {
 		later = 2 + 4*2*cluster.AgentTime.Seconds() // four calls for a lost master
@@ -214,7 +214,7 @@ func TestMasterThatIsLostInItsFirstRoundIsReplacedInTime(t *testing.T) {
 		b.pass(age)
 		b.master().CutPower(time.Hour)
 		due := b.config.Corosync.Detection(len(b.Nodes)).Seconds() + float64(b.audit.Status().PublishedTimeouts().SelfFenceTimeout()+fence.Margin)
-		require.LessOrEqual(t, b.until("=> master"), due+lookInterval, "lost after %s", age)
+		require.LessOrEqual(t, b.until("=> master"), due+pollInterval, "lost after %s", age)
 	}
 }
 

@@ -23,7 +23,7 @@ const (
 	lossAt       = 200 // the earliest second at which a node of an incident is lost
 	incidentEnd  = 480
 	askingPeriod = 3
-	// tolerance is for an announced time, on the virtual clock. The last status of a node and the next look of the master
+	// tolerance is for an announced time, on the virtual clock. The last status of a node and the next poll of the master
 	// may each be a round away, and the guests take a few seconds to start.
 	tolerance = 25
 )

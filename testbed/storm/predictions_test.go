@@ -120,7 +120,7 @@ func TestPredictedLossesHappen(t *testing.T) {
 		outcomes[fmt.Sprintf("quorum %t, most nodes %t", quorate, 2*len(lost) < len(d.nodes))]++
 		for _, line := range result.Journal {
 			if strings.Contains(line.Text, "recover service") && len(lost) == 1 {
-				// On the virtual clock. The last refresh of the lock, and the look of the master, may each be a round away.
+				// On the virtual clock. The last refresh of the lock, and the poll of the master, may each be a round away.
 				require.InDelta(t, r.Seconds, (line.At - executeAt*time.Second).Seconds(), 20, "%s\n%s", d.text, answer.out)
 			}
 		}

@@ -43,7 +43,7 @@ func TestStuckConfigLockDelaysNoRecovery(t *testing.T) {
 			b := selfFencing.start(t)
 			b.pinConfigLock(queue)
 			b.pass(time.Minute)
-			require.InDelta(t, want, b.failover(), lookInterval)
+			require.InDelta(t, want, b.failover(), pollInterval)
 			b.pass(5 * time.Minute)
 			require.Equal(t, 1, strings.Count(b.log(), "=> master"), "the master does not step down")
 			require.Equal(t, queue, string(b.master().Emu.Disk().File(store.CommandsFile)))

@@ -62,7 +62,7 @@ func TestAgentActions(t *testing.T) {
 				go func() { done <- n1.do(move) }()
 				await.True(t, "the end of the unit", func() bool { return !n1.Runs(web) })
 				polls := n1.Calls("GetAll")
-				await.True(t, "more looks", func() bool { return n1.Calls("GetAll") > polls+10 })
+				await.True(t, "more polls", func() bool { return n1.Calls("GetAll") > polls+10 })
 				require.Equal(t, "n1", n1.owner())
 				n1.Install("db.service", spec{})
 				require.Equal(t, ha.ExitSuccess, await.Receive(t, "the move", done).Code)

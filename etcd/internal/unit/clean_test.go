@@ -25,7 +25,7 @@ func (m *machine) stopped() error {
 func (m *machine) begin(o action.Command, polls int) <-chan action.Outcome {
 	done, before := make(chan action.Outcome, 1), m.Calls("GetAll")
 	go func() { done <- m.do(o) }()
-	await.True(m.t, "the looks", func() bool { return m.Calls("GetAll") > before+polls })
+	await.True(m.t, "the polls", func() bool { return m.Calls("GetAll") > before+polls })
 	return done
 }
 

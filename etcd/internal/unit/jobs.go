@@ -139,7 +139,7 @@ const ownTimeouts = -1
 
 // stop stops a unit, and kills it after timeout seconds. It returns nil only if the unit is down.
 func (d *driver) stop(ctx context.Context, name string, timeout int) error {
-	begun, tries, lateLooks := time.Now(), 1, 0
+	begun, tries, latePolls := time.Now(), 1, 0
 	patient := timeout == ownTimeouts
 	if patient {
 		timeout = queueSeconds
@@ -169,9 +169,9 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 			tries++
 		}
 		if overdue > d.seconds(2*killSeconds) {
-			lateLooks++
+			latePolls++
 		}
-		if tries > stopTries || lateLooks > finalPolls {
+		if tries > stopTries || latePolls > finalPolls {
 			return d.bus.withMountUsers(ctx, s, errors.Join(s.stopped(), refused))
 		}
 		if len(killed) > 0 || slices.ContainsFunc(s, func(p properties) bool { return strings.HasSuffix(p.sub, "sigkill") }) {

@@ -21,7 +21,7 @@ type fileSystem interface {
 	mend(n *Node) error
 
 	files(n *Node) Files
-	// pause is the time between two looks of a test that waits.
+	// pause is the time between two polls by a test that waits.
 	pause() time.Duration
 	// describe returns the members and the locks as a node sees them, for a report.
 	describe(n *Node) string

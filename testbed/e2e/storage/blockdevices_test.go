@@ -84,7 +84,7 @@ func (c *cluster) outlastFailedPath(g *guest) {
 	restored := time.Now()
 	c.run(victim, "dmsetup", "message", "multipath", "0", "reinstate_path", "/dev/mapper/path")
 	c.eventually("the logical volume is deactivated", func() (bool, error) {
-		time.Sleep(time.Second) // each look starts a program on the slow node
+		time.Sleep(time.Second) // each poll starts a program on the slow node
 		return !isMapped(), nil
 	})
 	c.measure(restored, time.Now(), "from the return of the path until the volume is deactivated")

@@ -78,7 +78,7 @@ func TestStandbyNodeWithoutCephIsReported(t *testing.T) {
 	require.NoError(t, c.storageNetwork.Cut(c.Node(standby)))
 	c.awaitFailed(standby, librbd)
 	c.eventually("the check and doctor warn of the node and its storage", func() (bool, error) {
-		time.Sleep(time.Second) // each look starts two programs
+		time.Sleep(time.Second) // each poll starts two programs
 		check, findings := c.ask(spare, "status", "--check"), c.doctor(spare)
 		if !strings.HasPrefix(check, "HA WARNING") || !namesBoth(check) {
 			return false, errors.New(check)

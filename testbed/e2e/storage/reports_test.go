@@ -112,7 +112,7 @@ func (c *cluster) awaitAllClear() {
 	c.t.Helper()
 	c.eventually("no report has an alarm", func() (bool, error) {
 		if alarms := c.alarms(); len(alarms) > 0 {
-			time.Sleep(2 * time.Second) // each look starts three programs
+			time.Sleep(2 * time.Second) // each poll starts three programs
 			return false, errors.New(strings.Join(alarms, "\n"))
 		}
 		return true, nil

@@ -137,7 +137,7 @@ func (in *Injector) manage(preferred *cluster.Node, args ...string) {
 	}
 }
 
-// statusPause is the time between two looks at a run, each from the next node.
+// statusPause is the time between two polls of a run, each from the next node.
 const statusPause = 7 * time.Second
 
 // readRuns keeps reading the state of a run as "status" does, and tells the audit when it is shown as halted.

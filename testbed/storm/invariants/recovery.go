@@ -16,7 +16,7 @@ import (
 // Allowances in addition to the estimate of "ha-manager fence status". Each is documented in
 // docs/design/fencing.md.
 const (
-	lookSlack  = 5 * time.Second           // a CRM looks every other second, and both lock and status have to be written
+	pollSlack  = 5 * time.Second           // a CRM polls every other second, and both lock and status have to be written
 	secondLock = 2 * time.Second           // a lost master has two locks; each is taken one poll after its expiry request
 	agentSlack = 3 * 2 * cluster.AgentTime // the three calls of a device
 	perlRounds = 25 * time.Second          // until a Perl master notices that the node is fenced
@@ -100,7 +100,7 @@ func (r *recovery) expectWait(n *cluster.Node, sid ha.SID) {
 
 // slack returns how much later than estimated the guests of a node may be taken from it.
 func (r *recovery) slack(n *cluster.Node) time.Duration {
-	slack, master := lookSlack, r.a.c.Master()
+	slack, master := pollSlack, r.a.c.Master()
 	if n.HasDevices() {
 		slack += agentSlack
 	}

@@ -7,8 +7,8 @@ import { clock, dated, recorded, nodeColours, sortedNodes, sortedGuests } from '
 const axisHeight = 22, labelWidth = 84, barHeight = 14;
 let rowHeight = pixels('--time-row');
 
-/** looks of a segment: fill pattern, and a word for the read-out. */
-const looks = {
+/** The fill pattern for each kind of segment. */
+const fills = {
   started: 'solid', migrate: 'stripes', relocate: 'stripes', request_stop: 'thin', request_start: 'dots',
   request_start_balance: 'dots', stopped: 'line', fence: 'cross', recovery: 'cross', freeze: 'dots', error: 'cross', new: 'none', gone: 'none',
   online: 'solid', maintenance: 'stripes', unknown: 'dots', cut: 'dots', fenced: 'cross', off: 'line', lost: 'dots', unrecorded: 'stripes',
@@ -155,7 +155,7 @@ export class Timeline {
 
   bar(seg, row, from, to, y, colourOf) {
     const { ctx } = this, c = this.palette();
-    let look = looks[row.node && seg.kind === 'fence' ? 'fenced' : seg.kind] ?? 'none';
+    let look = fills[row.node && seg.kind === 'fence' ? 'fenced' : seg.kind] ?? 'none';
     if (seg.kind === 'started' && !seg.runs) look = 'dots';
     const bad = ['fence', 'recovery', 'error', 'fenced', 'cut', 'lost'].includes(seg.kind);
     const gap = seg.kind === 'unrecorded';
