@@ -110,6 +110,29 @@ func TestDrillIsRefusedIfHarmful(t *testing.T) {
 	}
 }
 
+// A drain leaves the master where it is, so the watchdog of its node stays in use.
+func TestDrillOnTheMaster(t *testing.T) {
+	const advice = "run 'systemctl stop pve-ha-crm' first"
+	for name, c := range map[string]struct{ master, serviceNode, want string }{
+		"drained":        {"node1", "node2", advice},
+		"with a service": {"node1", "node1", drill.ErrInUse.Error()},
+		"another master": {"node2", "node2", drill.ErrInUse.Error()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m, dog := drillLab()
+			dog.readyErr = drill.ErrInUse
+			m.Files["ha/manager_status"] = string((&ha.ManagerStatus{
+				MasterNode: c.master, Timestamp: ha.Epoch(testTime.Unix()),
+				ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:100": {State: ha.Started, Node: c.serviceNode}},
+			}).Encode())
+			a := m.call("watchdog", "drill", "--yes")
+			require.Contains(t, a.stderr, c.want)
+			require.Equal(t, cli.ExitFailed, a.exit)
+			require.Zero(t, dog.drills)
+		})
+	}
+}
+
 func TestLintOfTheWatchdog(t *testing.T) {
 	m, dog := drillLab()
 	require.NotContains(t, m.call("lint").stdout, wdconfig.File)

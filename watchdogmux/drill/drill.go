@@ -25,6 +25,9 @@ const (
 	Patience = 120 * time.Second
 )
 
+// ErrInUse means that the multiplexer has clients.
+var ErrInUse = errors.New("the watchdog is in use by the CRM or the LRM, or has expired already")
+
 // Machine is the machine on which a drill runs.
 type Machine struct {
 	Files
@@ -62,7 +65,7 @@ func (m Machine) Ready() (Armed, error) {
 		return armed, platform.Errorf("{guests} run on this node: %s", strings.Join(guests, ", "))
 	}
 	if _, err := os.Stat(m.Marker); err == nil {
-		return armed, errors.New("the watchdog is in use by the CRM or the LRM, or has expired already")
+		return armed, ErrInUse
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return armed, fmt.Errorf("cannot tell whether the watchdog is in use: %w", err)
 	}

@@ -18,7 +18,10 @@ import (
 	"pveha/watchdogmux/wdconfig"
 )
 
-var errNoWatchdog = errors.New("there is no watchdog here")
+var (
+	errNoWatchdog         = errors.New("there is no watchdog here")
+	errMasterUsesWatchdog = errors.New("this node is the master, whose CRM uses the watchdog: run 'systemctl stop pve-ha-crm' first")
+)
 
 // WatchdogReport is the output of "watchdog status --json".
 type WatchdogReport struct {
@@ -101,11 +104,19 @@ func readyForDrill(ctx context.Context, q *cli.Query) (drill.Armed, error) {
 	armed, err := q.Watchdog.Ready()
 	if err == nil {
 		err = canSpareNode(ctx, q.Quietly())
+	} else if errors.Is(err, drill.ErrInUse) && isSpareMaster(ctx, q.Quietly()) {
+		err = errMasterUsesWatchdog
 	}
 	if err != nil {
 		return armed, fmt.Errorf("no drill now: %w", err)
 	}
 	return armed, nil
+}
+
+// isSpareMaster reports whether this node is the master, and HA needs it for nothing else.
+func isSpareMaster(ctx context.Context, q *cli.Query) bool {
+	s, err := q.IntactSnapshot(ctx)
+	return err == nil && s.Manager.MasterNode == s.Node && canSpareNode(ctx, q) == nil
 }
 
 // canSpareNode returns why HA needs this node, or nil.
