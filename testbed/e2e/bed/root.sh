@@ -18,7 +18,7 @@ if [ ! -x nspawn/usr/bin/systemd-nspawn ]; then
     rm -r packages
 fi
 
-agents=fence-agents-ipmilan
+agents=fence-agents-ipmilan,fence-agents-pve
 [ "$suite" != bookworm ] || agents=fence-agents # all in one package
 packages=systemd,systemd-sysv,dbus,iproute2,perl-base,procps,openssh-server,ipmitool,$agents
 # The web interface of Proxmox VE depends on these.
