@@ -136,12 +136,12 @@ func TestPolicyRefusals(t *testing.T) {
 }
 
 func TestPolicyEdits(t *testing.T) {
-	t.Run("circle of an editor can be undone step by step", func(t *testing.T) {
+	t.Run("cycle of an editor can be undone step by step", func(t *testing.T) {
 		m := policyLab()
 		m.Files[policyFile] = "order: aa\n\tservices vm:100\n\tafter vm:101,ct:200\n\norder: bb\n\tservices vm:101,ct:200\n\tafter vm:100\n"
-		require.Contains(t, m.must(t, "policy set aa --after 101").stderr, "circle")
+		require.Contains(t, m.must(t, "policy set aa --after 101").stderr, "dependency cycle")
 		require.Contains(t, m.call("policy", "set", "aa", "--after", "101,200").stderr, "would be a dependency cycle: ct:200, vm:100, vm:101")
-		require.NotContains(t, m.must(t, "policy set aa --delete after").stderr, "circle")
+		require.NotContains(t, m.must(t, "policy set aa --delete after").stderr, "cycle")
 	})
 
 	t.Run("new guest inherits nothing", func(t *testing.T) {
