@@ -319,7 +319,7 @@ package-test: $(NFPM) nodes ## test the packages on containers with systemd (nee
 	$(GO) mod download -C etcd
 	$(GO) mod download github.com/yuin/goldmark
 	$(GO) test -trimpath -c -tags deb -o $(NODES)/ ./packaging
-	$(call run-clusters,packaging,50m) -test.parallel 64
+	$(call run-clusters,packaging,90m) -test.parallel 64
 
 $(NFPM):
 	GOBIN=$(CURDIR)/bin/tools $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
