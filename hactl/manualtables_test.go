@@ -61,7 +61,7 @@ func settingRows(options []cmdline.Option, omitted []string) (rows []string) {
 		}
 		values := cmp.Or(option.TypeText, strings.Join(option.Enum, ", "), string(option.Kind))
 		values = strings.NewReplacer("<sid>{,<sid>}*", "resources", "<", "", ">", "", " | ", ", ").Replace(values)
-		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n", option.Name, values, option.Default, meaning))
+		rows = append(rows, fmt.Sprintf("| %#q | %s | %s | %s |\n", option.Name, values, option.Default, meaning))
 	}
 	return rows
 }
