@@ -214,5 +214,5 @@ func TestNativeKindsAreDocumented(t *testing.T) {
 		title := strings.ToUpper(k.name[:1]) + k.name[1:]
 		fmt.Fprintf(&b, "- **%s.**\n  %s\n  %s\n", title, k.product, k.why)
 	}
-	golden.Section(t, "../../docs/reference/differences.md", "native", b.String())
+	golden.Section(t, "../../docs/design/recorded-differences.md", "native", b.String())
 }

@@ -332,7 +332,7 @@ func TestCloseEndsWaitingCalls(t *testing.T) {
 func TestConfigIsChecked(t *testing.T) {
 	for want, cfg := range map[string]cfsemu.Config{
 		"needs a node":                  {},
-		"is no name":                    {Nodes: []string{"a_b"}},
+		"is not a valid node name":      {Nodes: []string{"a_b"}},
 		"named twice":                   {Nodes: []string{"a", "a"}},
 		`"-a" is not a valid node name`: {Nodes: []string{"-a"}},
 	} {
