@@ -16,8 +16,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/fencecheck"
 	"pveha/hactl/doctor"
 	"pveha/hactl/fenceconfig"
+	"pveha/hactl/fencedrill"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/commands"
@@ -72,6 +74,8 @@ func TestReleasedJSONKeys(t *testing.T) {
 		released.Keys[commands.DeviceList]("fence device list"),
 		released.Keys[commands.DeviceTestReport]("fence device test"),
 		released.Keys[commands.FenceOptionList]("fence options show"),
+		released.Keys[fencedrill.Plan]("fence drill --dry-run"),
+		released.Keys[[]fencecheck.Reply]("fence agent query"),
 		policyKeys(t),
 		togetherKeys(t),
 	))
@@ -181,6 +185,8 @@ func TestReleasedExitCodes(t *testing.T) {
 		"fence device list", "fence device set pdu ip=192.0.2.22", "fence device connect pdu node2 plug=2", "fence device disconnect pdu node2",
 		"fence device test missing", "fence device remove pdu", "fence device remove missing",
 		"fence options show", "fence options set --delay 5", "fence options set --delay soon")
+	note("with fence agents", deviceLab(t), "fence agent query", "fence device clear missing")
+	note("with fence devices", fencedLab(t), "fence test node1 --local", "fence device test ipmi --local", "fence device clear ipmi")
 	const testBMC = "fence device test ipmi --agent fence_bmc password=- node=node1 ip=192.0.2.11"
 	for state, password := range map[string]string{"with the right password": "s3cret", "with a wrong password": "wr0ng"} {
 		today = append(today, fmt.Sprintf("%s: %s exits with %d", state, testBMC, deviceLab(t).pipe(password, testBMC).exit))
@@ -272,6 +278,58 @@ func TestReleasedFenceDevicesKeepTheirPasswords(t *testing.T) {
 	})
 }
 
+// "fence test" on a node of the release sends the queries, and reads the replies.
+func TestReleasedFenceQueriesAreAnswered(t *testing.T) {
+	released.Dirs(t, "fence-queries", func(t *testing.T, dir string) {
+		queries, err := fs.ReadFile(os.DirFS(dir), "queries.json")
+		require.NoError(t, err)
+		var batch fencecheck.Batch
+		require.NoError(t, json.Unmarshal(queries, &batch))
+		released.Again(t, queries, batch)
+
+		stored, err := fs.ReadFile(os.DirFS(dir), "replies.json")
+		require.NoError(t, err)
+		var then, today []*fencecheck.Reply
+		require.NoError(t, json.Unmarshal(stored, &then))
+		released.Again(t, stored, then)
+
+		answered := deviceLab(t).mustPipe(t, string(queries), "fence agent query")
+		require.NoError(t, json.Unmarshal([]byte(answered.stdout), &today))
+		require.Equal(t, verdicts(then), verdicts(today))
+	})
+}
+
+// verdicts describes replies without the wording of their errors.
+func verdicts(replies []*fencecheck.Reply) (words []string) {
+	for _, reply := range replies {
+		switch {
+		case reply == nil:
+			words = append(words, "not asked")
+		case reply.Error != "":
+			words = append(words, "failed")
+		case reply.Off:
+			words = append(words, "off")
+		default:
+			words = append(words, "on")
+		}
+	}
+	return words
+}
+
+func TestReleasedShutdownNamesItsUser(t *testing.T) {
+	released.Files(t, "go-shutdown-user", func(t *testing.T, stored []byte) {
+		const deadline = 1795296579
+		o := newOutageLab()
+		o.step(ha.ClusterOff, ha.Stopped, ha.Freeze)()
+		o.status.Proofs.Cluster.Deadline = deadline
+		o.write()
+		o.Files[store.ShutdownUserFile] = string(stored)
+		var status commands.StatusReport
+		require.NoError(t, json.Unmarshal([]byte(o.call("status", "--json").stdout), &status))
+		require.Equal(t, "root", status.Cluster.By)
+	})
+}
+
 // describeExport returns the lines of "history" for an export.
 func describeExport(t *testing.T, export []byte) string {
 	events, err := recorder.Decode(bytes.NewReader(export), recorder.Filter{})
@@ -299,4 +357,22 @@ func TestReleasedEventsAreDescribed(t *testing.T) {
 		require.Equal(t, 1, strings.Count(text, "vm:102 relocates"), text)
 		require.NotContains(t, text, "no node")
 	})
+}
+
+func TestReleasedFaultsAreDescribed(t *testing.T) {
+	for name, want := range map[string][]string{
+		"crashes.export":            {"has crashed and was started again"},
+		"fence-drills.export":       {"drill of node2"},
+		"history-misgivings.export": {"vm:103 failed to move from node2 to node1: the task has failed"},
+		"history-miswired.export":   {"suspended"},
+		"hung-pmxcfs.export":        {"pmxcfs on node 'n3' hangs"},
+		"unplanned-boots.export":    {"came close to a reset", "panic: no such guest", "probably killed", "exited without closing"},
+	} {
+		released.Files(t, name, func(t *testing.T, stored []byte) {
+			text := describeExport(t, stored)
+			for _, part := range want {
+				require.Contains(t, text, part)
+			}
+		})
+	}
 }

@@ -19,6 +19,7 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/drain"
 	"pveha/hactl/drain/record"
+	"pveha/hactl/internal/cli"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -45,6 +46,8 @@ type cluster struct {
 	afterWrite func(count int, run *record.Record, p *process)
 	writes     int
 	uids       int
+	// extendEnv is called with the environment of each command, before that runs.
+	extendEnv func(env *cli.Env, p *process)
 
 	ctx       context.Context //nolint:containedctx // it ends all processes of the cluster
 	processes sync.WaitGroup
@@ -429,6 +432,9 @@ func (p *process) run(words string) answer {
 		Notify: func(_ context.Context, n drain.Notice) error {
 			return p.call(func() { p.c.notices = append(p.c.notices, n) })
 		},
+	}
+	if p.c.extendEnv != nil {
+		p.c.extendEnv(&env, p)
 	}
 	var out, errs strings.Builder
 	exit := hactl.Run(p.ctx, env, hactl.Stdio{Out: &out, Err: &errs}, strings.Fields(words))

@@ -1,15 +1,23 @@
 package drain_test
 
 import (
+	"context"
+	"encoding/xml"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
+	"pveha/crm/fenceagent"
 	"pveha/hactl/drain"
 	"pveha/hactl/drain/record"
+	"pveha/hactl/fencedrill"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/testbed/kit/released"
@@ -104,6 +112,108 @@ func TestReleasedRequestCancelsItsRun(t *testing.T) {
 	})
 }
 
+func TestReleasedRequestHaltsItsRun(t *testing.T) {
+	released.Dirs(t, "halting-reboot", func(t *testing.T, dir string) {
+		withCluster(t, 3, func(c *cluster) {
+			c.addUsual()
+			c.restore(dir, store.DrainFile)
+			c.restore(dir, store.DrainCancelFile)
+			run := c.stored(store.DrainFile)
+			run.State = record.Requested // so that a new driver takes the place of the one that was running
+			c.do(func() {
+				c.files[store.DrainFile] = string(run.Encode())
+				c.startUnit("node1")
+			})
+			run = c.settle()
+			require.Equal(t, record.Halted, run.State)
+			require.True(t, run.Halt.Paused, run.Waiting)
+			require.Empty(t, c.happened("reboot"))
+		})
+	})
+}
+
+// In the record, node2 has had its turn in a run with --step.
+func TestReleasedPausedRebootGoesOneStep(t *testing.T) {
+	released.Files(t, "go-drain-paused", func(t *testing.T, stored []byte) {
+		withCluster(t, 3, func(c *cluster) {
+			c.addUsual()
+			c.do(func() { c.files[store.DrainFile] = string(stored) })
+			c.newProcess("node1").run("cluster reboot --resume")
+			require.True(t, c.settle().Halt.Paused)
+			require.Equal(t, []string{"node3"}, c.happened("reboot"))
+		})
+	})
+}
+
+// In the record, node2 has come back from its reboot without the two uplinks that it had.
+func TestReleasedBaselineStillApplies(t *testing.T) {
+	released.Files(t, "go-drain-halted", func(t *testing.T, stored []byte) {
+		withCluster(t, 3, func(c *cluster) {
+			c.addUsual()
+			c.do(func() {
+				c.guests["ct:202"].node = "node3"
+				c.guests["vm:112"].node = "node1"
+				c.nodes["node2"].uplinks = 1
+				c.nodes["node2"].boots = 1
+			})
+			c.says(0, "crm-command node-maintenance enable node2")
+			c.do(func() { c.files[store.DrainFile] = string(stored) })
+			c.says(1, "cluster reboot --resume --timeout 60", "1 working now, 2 before", "--accept link:node2:vmbr0")
+		})
+	})
+}
+
+// bmcs are the fence devices of the cluster. The address of each is the name of the node that it switches.
+type bmcs struct{ nodeClient }
+
+func (bmcs) Installed() []string { return []string{"fence_bmc"} }
+
+func (bmcs) Describe(_ context.Context, agent string) (*fenceagent.Metadata, error) {
+	const text = `<agent><parameters><parameter name="ip"/><parameter name="port_as_ip"/></parameters>` +
+		`<actions><action name="on"/><action name="off"/><action name="reboot"/><action name="status"/></actions></agent>`
+	meta := &fenceagent.Metadata{Name: agent}
+	return meta, xml.Unmarshal([]byte(text), meta)
+}
+
+func (b bmcs) Status(ctx context.Context, command hacfg.FenceCommand, _ ha.Epoch) fence.Answer {
+	return b.Run(ctx, fence.Call{FenceCommand: command, Action: fence.Status})
+}
+
+func (b bmcs) Run(_ context.Context, call fence.Call) (answer fence.Answer) {
+	c := b.p.c
+	name := strings.TrimPrefix(call.Args[0], "ip=")
+	c.do(func() {
+		switch {
+		case call.Action == fence.Off:
+			c.powerOff(name)
+		case call.Action == fence.On && !c.nodes[name].online:
+			c.boot(name)
+		}
+		answer.Off = !c.nodes[name].online
+	})
+	return answer
+}
+
+func (b bmcs) PowerOff(_ context.Context, name, _ string) error {
+	return b.ask(name, func(*node) { b.p.c.powerOff(name) })
+}
+
+// addBMCs connects node1, node2 and so on to the BMCs with these addresses.
+func (c *cluster) addBMCs(addresses ...string) {
+	c.do(func() {
+		c.files[store.DatacenterFile] = "fencing: hardware\n"
+		c.files[store.FenceFile] = "device ipmi fence_bmc\n"
+		for i, address := range addresses {
+			c.files[store.FenceFile] += fmt.Sprintf("connect ipmi node=node%d ip=%s\n", i+1, address)
+		}
+	})
+	c.extendEnv = func(env *cli.Env, p *process) {
+		devices := bmcs{nodeClient{p}}
+		env.Agents = devices
+		env.Drill = &fencedrill.Machine{Files: p, Agents: devices, Nodes: devices}
+	}
+}
+
 func TestReleasedExitCodes(t *testing.T) {
 	var today []string
 	note := func(state string, prepare func(c *cluster), calls ...string) {
@@ -125,6 +235,19 @@ func TestReleasedExitCodes(t *testing.T) {
 	note("without a spare vote", func(c *cluster) { c.do(func() { c.powerOff("node3") }) }, "node drain node2", "simulate --reboot node2")
 	note("with a migration that fails", func(c *cluster) { c.add("vm:120", "node2").failure = "abort" },
 		"cluster reboot --nodes node2", "cluster reboot --status", "cluster reboot --resume", "cluster reboot --cancel")
+	note("healthy, in steps", (*cluster).addUsual, "cluster reboot --halt", "cluster reboot --step", "cluster reboot --resume --detach",
+		"cluster reboot --halt", "cluster reboot --cancel")
+	note("healthy, with a restart", (*cluster).addUsual, "node drain node2 --restart 112", "node return node2 --restart 112")
+	note("healthy, for requests", (*cluster).addUsual, "migrate vm:102 node1 --dry-run", "relocate vm:102 node1 --dry-run",
+		"migrate vm:102 node9 --dry-run", "node maintenance enable node2 --dry-run", "node maintenance enable node2",
+		"node maintenance disable node2 --dry-run", "cluster status")
+	note("with a node that boots without a link", func(c *cluster) { c.nodes["node2"].bootsBroken = true },
+		"cluster reboot --nodes node2", "cluster reboot --resume --accept link:node2:vmbr0")
+	note("with BMCs", func(c *cluster) { c.addBMCs("node1", "node2", "node3") },
+		"fence drill node2 --dry-run", "fence drill node2 --yes", "node drain node2", "fence drill node2 --dry-run --json",
+		"fence drill node9 --yes", "fence drill node2 --yes", "fence drill node2 --yes --device ipmi --switch-off")
+	note("with swapped BMCs", func(c *cluster) { c.addBMCs("node1", "node3", "node2") },
+		"node drain node2", "fence drill node2 --yes", "fence device clear ipmi")
 	released.Offered(t, "ha-manager-drain-exits.txt", today)
 }
 

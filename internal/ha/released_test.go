@@ -147,3 +147,36 @@ func TestReleasedAbsences(t *testing.T) {
 		require.Equal(t, ha.Absence{Evidence: "down", Report: 1003, Witnesses: []string{"n1", "n2"}}, status.Answer.Absent["n3"])
 	})
 }
+
+func TestReleasedContacts(t *testing.T) {
+	withLRMStatus(t, "contacts", func(t *testing.T, status *ha.LRMStatus) {
+		require.Equal(t, ha.Contact{Down: true, Quorate: true, Report: 1700000018}, status.Answer.Contacts["node3"])
+		require.Equal(t, 1, status.Answer.Protocol)
+	})
+	withLRMStatus(t, "contested", func(t *testing.T, status *ha.LRMStatus) {
+		require.True(t, status.Answer.Contested)
+		require.Equal(t, []string{"node2"}, status.Answer.Left)
+	})
+}
+
+func TestReleasedShutdowns(t *testing.T) {
+	withLRMStatus(t, "exited", func(t *testing.T, status *ha.LRMStatus) {
+		require.True(t, status.Answer.Exited)
+	})
+	withManagerStatus(t, "absent", func(t *testing.T, status *ha.ManagerStatus) {
+		require.Equal(t, []string{"node3"}, status.Cluster().Absent)
+	})
+}
+
+func TestReleasedUnplannedBoot(t *testing.T) {
+	withLRMStatus(t, "unplanned-boot", func(t *testing.T, status *ha.LRMStatus) {
+		want := ha.UnplannedBoot{Time: status.Timestamp, Cause: "cause unknown, no expiry of the watchdog is recorded"}
+		require.Equal(t, want, status.UnplannedBoot)
+	})
+}
+
+func TestReleasedWaitForProcesses(t *testing.T) {
+	withLRMStatus(t, "processes", func(t *testing.T, status *ha.LRMStatus) {
+		require.Equal(t, ha.WaitProcesses, status.Waits["vm:101"].For)
+	})
+}

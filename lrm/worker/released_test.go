@@ -58,3 +58,17 @@ func TestReleasedEvacuation(t *testing.T) {
 		require.Equal(t, ha.Disk{Fault: "requests to its disk scsi0 hang", Since: 1798340360, Storage: "nas"}, r.Command.DiskFault)
 	})
 }
+
+func TestReleasedOutcomes(t *testing.T) {
+	for name, want := range map[string]action.Outcome{
+		"worker-hindered.json":   action.Hindered(ha.WaitProcesses),
+		"worker-task-error.json": {Acted: true, TaskError: "migration problems"},
+	} {
+		released.Files(t, name, func(t *testing.T, stored []byte) {
+			r, err := parseRecord("1.json", stored)
+			require.NoError(t, err)
+			released.Again(t, stored, r)
+			require.Equal(t, want, r.Result.outcome())
+		})
+	}
+}

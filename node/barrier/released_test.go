@@ -1,6 +1,7 @@
 package barrier_test
 
 import (
+	"encoding/json"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -93,6 +94,7 @@ func coldStartReleased(t *testing.T, dir string) []*node {
 		member.files = readTree(t, filepath.Join(dir, "pve"))
 		member.disk = readTree(t, filepath.Join(dir, member.name))
 		member.boots = 1 // that of the stored files
+		member.ring = 2  // that of a stored seal
 	}
 	last, err := n[0].ReadLRMStatus("n1")
 	require.NoError(t, err)
@@ -122,5 +124,55 @@ func TestReleasedContactsAreRemoved(t *testing.T) {
 		require.Empty(t, n[0].log)
 		require.NotContains(t, n[0].disk, seal.File)
 		require.False(t, n[0].IsDown("n3"))
+	})
+}
+
+// Both nodes were shut down cleanly.
+func TestReleasedSealSparesTheWait(t *testing.T) {
+	released.Dirs(t, "sealed-contacts", func(t *testing.T, dir string) {
+		n := coldStartReleased(t, dir)
+		require.LessOrEqual(t, n[0].secondsUntilStart(), atOnce)
+		require.True(t, n[0].IsDown("n3"))
+		require.Empty(t, n[0].log)
+	})
+}
+
+// In an upgrade, the LRM of the release stops, and today's LRM continues its record.
+func TestReleasedContactsAreTakenOver(t *testing.T) {
+	released.Files(t, "contacts-handed-over.json", func(t *testing.T, stored []byte) {
+		var handover seal.Handover
+		require.NoError(t, json.Unmarshal(stored, &handover))
+		released.Whole(t, stored, handover.Encode())
+
+		c, n := newCluster(t, 3, plain)
+		c.now = handover.Stopped + 1
+		c.form(n[0], n[1])
+		n[2].idle = true
+		n[0].disk[seal.File] = stored
+		c.run(atOnce)
+		require.Empty(t, n[0].log)
+		require.True(t, n[0].IsDown("n3"))
+	})
+}
+
+// n2 has continued without n1 for too short a time to rule out that n1 has a record too.
+func TestReleasedContestedRecordKeepsTheWatchdogOpen(t *testing.T) {
+	released.Dirs(t, "contested", func(t *testing.T, dir string) {
+		c, nodes := newCluster(t, 2, qdevice)
+		n := nodes[1]
+		n.files = readTree(t, filepath.Join(dir, "pve"))
+		n.disk = readTree(t, filepath.Join(dir, "disk"))
+		last, err := n.ReadLRMStatus("n2")
+		require.NoError(t, err)
+		c.now = last.Timestamp + 5
+		c.words = 100 // the stored requests have lower ones
+		c.form(n)
+		require.Less(t, n.secondsUntilStart(), forever)
+		c.run(longAgo)
+		require.False(t, n.EnsureReplicated("n2"))
+
+		n.confirmOff(nodes[0])
+		c.run(1)
+		require.True(t, n.EnsureReplicated("n2"))
 	})
 }

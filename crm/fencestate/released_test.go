@@ -1,0 +1,59 @@
+package fencestate
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/testbed/kit/released"
+)
+
+// withState runs a test with each sample of a name, after checking that it is read whole.
+func withState(t *testing.T, name string, test func(t *testing.T, state State)) {
+	released.Files(t, "go-fence-state-"+name, func(t *testing.T, stored []byte) {
+		state := Parse("go-fence-state", stored)
+		again, err := state.Encode()
+		require.NoError(t, err)
+		released.Whole(t, stored, again)
+		test(t, state)
+	})
+}
+
+// bmcOfN2 returns a configuration in which n2 is connected to the BMC at an address.
+func bmcOfN2(t *testing.T, address string) *hacfg.Fence {
+	devices, err := hacfg.ParseFenceStrictly("", []byte("device bmc fence_bmc\nconnect bmc node=n2 ip="+address+"\n"))
+	require.NoError(t, err)
+	return devices
+}
+
+// node3 has told the device to power off node2, and has been switched off itself.
+func TestReleasedPowerOffSuspendsItsDevice(t *testing.T) {
+	isOnline := func(node string) bool { return node != "node3" }
+	for _, name := range []string{"power-off", "suspended"} {
+		withState(t, name, func(t *testing.T, state State) {
+			standing := state.Standing(isOnline)
+			require.Len(t, standing, 1)
+			require.Equal(t, "bmc", standing[0].Device)
+			require.Contains(t, standing[0].Reached, "node3")
+		})
+	}
+}
+
+func TestReleasedDrillHoldsItsNode(t *testing.T) {
+	withState(t, "drill", func(t *testing.T, state State) {
+		const began = 1_800_000_000
+		require.True(t, state.Drill.Holds("n2", began))
+	})
+}
+
+// This also requires that the same settings keep their fingerprint.
+func TestReleasedResultsOfDrillsStillApply(t *testing.T) {
+	withState(t, "proven", func(t *testing.T, state State) {
+		require.NotZero(t, state.Proven("n2", bmcOfN2(t, "n2").Levels("n2")[0]))
+	})
+	withState(t, "disproven", func(t *testing.T, state State) {
+		require.NotNil(t, state.StillMiswired(bmcOfN2(t, "n3"), "bmc"))
+		require.Nil(t, state.StillMiswired(bmcOfN2(t, "n2"), "bmc"))
+	})
+}
