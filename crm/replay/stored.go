@@ -213,8 +213,12 @@ func settingsOf(in *decide.Inputs, facts *decide.Facts) settings {
 	return s
 }
 
+// supersededUID stands for the UIDs of all commands that the manager status no longer has. No service has this ID.
+const supersededUID = "superseded"
+
 // lrmText returns the status of an LRM with a constant timestamp and with the UIDs that
-// [history.StatusText] uses. Answers to superseded commands are omitted.
+// [history.StatusText] uses. Answers to superseded commands are omitted, but a list of acknowledgements never
+// becomes empty, because the master also decides by whether there are any.
 func lrmText(status *ha.LRMStatus, orders map[string]string) string {
 	s := status.Clone()
 	s.Timestamp, s.Results, s.Guards = min(s.Timestamp, 1), map[string]ha.Result{}, s.Guards[:0]
@@ -228,6 +232,9 @@ func lrmText(status *ha.LRMStatus, orders map[string]string) string {
 		if sid, current := orders[uid]; current {
 			s.Guards = append(s.Guards, sid)
 		}
+	}
+	if len(s.Guards) == 0 && len(status.Guards) > 0 {
+		s.Guards = []string{supersededUID}
 	}
 	slices.Sort(s.Guards)
 	return history.Lines(s.Encode())

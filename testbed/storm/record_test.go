@@ -3,6 +3,7 @@ package storm
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -49,6 +50,25 @@ func TestRecordedRoundsReplay(t *testing.T) {
 	}
 	t.Logf("%d rounds played, %d not", played, skipped)
 	require.Greater(t, played, 20*skipped)
+}
+
+// The saved scenarios reach states that random ones rarely do.
+func TestRoundsOfSavedScenariosReplay(t *testing.T) {
+	scenarios := savedScenarios(t)
+	names := slices.Sorted(maps.Keys(scenarios))
+	if testing.Short() {
+		names = []string{"clean-shutdown-while-disarmed"} // its master decides by the acknowledgement of a superseded command
+	}
+	for _, name := range names {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, err := Record(scenarios[name])
+			require.NoError(t, err)
+			for _, round := range replay.Play(r.Events) {
+				require.Empty(t, round.Differences, "at %v", round.Time.Time().Sub(cluster.Epoch))
+			}
+		})
+	}
 }
 
 // night is three nodes, of which one is cut off for a while. Then the administrator moves a guest, and puts a
