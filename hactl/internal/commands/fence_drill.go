@@ -58,7 +58,7 @@ func fenceDrill(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	}
 	text := drillPlanText(plan, e.Stdio.TableOptions(p).Width)
 	if p.Flag("dry-run") {
-		return e.Print(plan, text)
+		return printDrillPlan(e, plan, text)
 	}
 	if err := plan.Err(); err != nil {
 		return err
@@ -70,6 +70,17 @@ func fenceDrill(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		}
 	}
 	return reportDrill(e, plan, env.Run(ctx, request))
+}
+
+// printDrillPlan ends a dry run. Like the plan of a drain, a blocked one is a problem that the exit status reports.
+func printDrillPlan(e *cli.Edit, plan *fencedrill.Plan, text string) error {
+	if err := e.Print(plan, text); err != nil {
+		return err
+	}
+	if len(plan.Blockers) > 0 {
+		return cli.ExitError(cli.ExitProblem)
+	}
+	return nil
 }
 
 // wholeDevice returns the name of a device without the number of a part.
