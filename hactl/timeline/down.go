@@ -129,7 +129,8 @@ func (l *life) explain(steps []ha.FenceRecord) (history.Cause, string) {
 	if r.Drill != 0 {
 		return CauseDrill, "been reset in a drill of its watchdog"
 	}
-	off, switched := firstSwitchOff(steps, cmp.Or(l.first, r.Armed), max(l.last, r.Armed, r.Expired), booted)
+	first, last := cmp.Or(l.first, r.Armed), max(l.last, r.Armed, r.Expired)
+	off, switched := firstSwitchOff(steps, first, last, booted)
 	// Due may assume that the watchdog device resets after twice its timeout. If that is wrong, the
 	// reset comes after half the time.
 	soonest := r.Expired + (r.Due-r.Expired)/2 - second
@@ -142,10 +143,14 @@ func (l *life) explain(steps []ha.FenceRecord) (history.Cause, string) {
 	case r.Expired != 0:
 		return CauseWatchdog, "been reset by its watchdog, which expired at " + clock(r.Expired, booted) + " as " + r.Culprit() + problems(r)
 	}
+	if off, found := unconfirmedSwitchOff(steps, first, last, booted); found {
+		return history.CauseUnknown, "probably been switched off by its fence device '" + off.device + "' at " + clock(off.began, booted) +
+			": that attempt was not confirmed, but the device then found it off" + problems(r)
+	}
 	return history.CauseUnknown, "gone down without a shutdown, cause unknown" + problems(r)
 }
 
-// switchOff is a successful attempt of a fence device to switch off a running node.
+// switchOff is an attempt of a fence device to switch off a running node.
 type switchOff struct {
 	device           string
 	began, confirmed history.Time
@@ -166,6 +171,27 @@ func firstSwitchOff(steps []ha.FenceRecord, first, last, next history.Time) (fou
 		end := endOf(begin, steps)
 		if confirmed := history.Time(end.Time+1) * second; end.Step == ha.FenceOff && end.Device == begin.Device && confirmed+skew >= last {
 			found, ok = switchOff{begin.Device, began, confirmed}, true
+		}
+	}
+	return found, ok
+}
+
+// unconfirmedSwitchOff returns the last attempt to switch off before its device found the node off. An agent that
+// times out may still have acted, but the node may also have lost its power meanwhile. The times are those of
+// [firstSwitchOff].
+func unconfirmedSwitchOff(steps []ha.FenceRecord, first, last, next history.Time) (found switchOff, ok bool) {
+	for _, begin := range steps {
+		began := history.Time(begin.Time) * second
+		if begin.Step != ha.FenceSwitchingOff || began < max(first, found.began) {
+			continue
+		}
+		for _, end := range steps {
+			confirmed := history.Time(end.Time+1) * second
+			isFoundOff := end.Step == ha.FenceOff && end.Device == begin.Device
+			endsTheBoot := confirmed+skew >= last && confirmed <= next+skew
+			if isFoundOff && confirmed > began && endsTheBoot {
+				found, ok = switchOff{begin.Device, began, confirmed}, true
+			}
 		}
 	}
 	return found, ok

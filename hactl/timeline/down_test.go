@@ -51,6 +51,8 @@ func downsOf(events ...[]history.Event) (reported []string) {
 
 var switchedOff = []ha.FenceStep{ha.FenceAsking, ha.FenceSwitchingOff, ha.FenceConfirming, ha.FenceOff, ha.FenceSwitchingOn}
 
+var timedOut = []ha.FenceStep{ha.FenceSwitchingOff, ha.FenceFailed, ha.FenceAsking, ha.FenceOff}
+
 func TestNodeDown(t *testing.T) {
 	t.Run("why a node went down", func(t *testing.T) {
 		link := map[string]history.Time{"eno1": noon(10)}
@@ -88,6 +90,12 @@ func TestNodeDown(t *testing.T) {
 			"the LRM hangs, a link is down": {reset: hung, want: silent},
 			"the multiplexer is killed":     {reset: history.Reset{MuxLost: true}, want: unknown + "; seen before: no connection to watchdog-mux"},
 			"a drill":                       {reset: history.Reset{Drill: noon(90), Expired: noon(90), Died: true}, want: "drill: been reset in a drill of its watchdog"},
+			"the BMC fails":                 {cut, stepsAt(30, ha.FenceSwitchingOff, ha.FenceFailed), unknown + before},
+			"a timeout after the next boot": {cut, stepsAt(300, timedOut...), unknown + before},
+			"the BMC acts, but times out": {
+				cut, stepsAt(30, timedOut...),
+				"unknown: probably been switched off by its fence device 'bmc' at 12:00:30: that attempt was not confirmed, but the device then found it off" + before,
+			},
 			"both at once": {
 				expired, stepsAt(104, switchedOff...),
 				"unknown: been reset by its watchdog or switched off by its fence device 'bmc', both at about 12:01:50; which came first is unknown" + before,
