@@ -705,7 +705,7 @@ var Checks = []Check{
 	{
 		Name: "unplanned-boot", Severity: Warning, By: Doctor, Needs: Resources, run: unplannedBoots, Except: pastEvent,
 		Finds:  "a node has booted in the last 24 hours after it went down without a shutdown",
-		Advice: remedy.New("%s also shows what the other nodes saw. This warning ends a day after the boot", remedy.History("")),
+		Advice: remedy.New("%s also shows what the other nodes saw, and whether a fence device acted. This warning ends a day after the boot", remedy.History("")),
 	},
 	{
 		Name: risks.NearMiss, Severity: Warning, By: Doctor, Needs: Resources, run: nearMisses,

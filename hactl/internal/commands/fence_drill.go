@@ -69,7 +69,7 @@ func fenceDrill(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 			return err
 		}
 	}
-	return reportDrill(e, plan, env.Run(ctx, request))
+	return reportDrill(e, plan, request.Method, env.Run(ctx, request))
 }
 
 // printDrillPlan ends a dry run. Like the plan of a drain, a blocked one is a problem that the exit status reports.
@@ -172,7 +172,7 @@ func drillPlanText(plan *fencedrill.Plan, width int) string {
 }
 
 // reportDrill records the result of a drill in the history, and says what to do next.
-func reportDrill(e *cli.Edit, plan *fencedrill.Plan, result error) error {
+func reportDrill(e *cli.Edit, plan *fencedrill.Plan, method fencedrill.Method, result error) error {
 	outcome := "passed"
 	if result != nil {
 		outcome = "failed"
@@ -185,11 +185,20 @@ func reportDrill(e *cli.Edit, plan *fencedrill.Plan, result error) error {
 	}
 	if wiring, isWrong := errors.AsType[*fencedrill.WiringError](result); isWrong {
 		for _, device := range wiring.Devices {
-			fmt.Fprintf(e.Stdio.Out, "Device '%s' is suspended. %s.\n", device, remedy.New("Correct it, {run} %s, and repeat the drill", remedy.ClearFenceDevice(device)))
+			fmt.Fprintf(e.Stdio.Out, "Device '%s' is suspended. %s.\n", device, afterWrongWiring(device, method))
 		}
 	}
 	if result == nil {
 		fmt.Fprintf(e.Stdio.Out, "The node is still drained. %s.\n", remedy.New("{Run} %s", remedy.Return(plan.Node)))
 	}
 	return result
+}
+
+// afterWrongWiring returns the steps that end a suspension. The proof should come first, but a drill that uses the
+// device is refused while it is suspended.
+func afterWrongWiring(device string, method fencedrill.Method) remedy.Remedy {
+	if method == fencedrill.SwitchOff {
+		return remedy.New("Correct it, {run} %s, and repeat the drill", remedy.ClearFenceDevice(device))
+	}
+	return remedy.New("Correct it, and repeat the drill. When that passes, {run} %s", remedy.ClearFenceDevice(device))
 }
