@@ -291,6 +291,16 @@ func (b *browser) click(e element) {
 	b.perform(chromedp.MouseClickXY(b.pointAt(e)))
 }
 
+// openTab clicks on a tab until it is the active one. A click can miss, because an answer that changes the text
+// above the tabs also moves them.
+func (b *browser) openTab(title string) {
+	b.t.Helper()
+	await.True(b.t, "the tab "+title+" is active", func() bool {
+		b.click(tab(title))
+		return b.visible(css(".x-tab-active").containing(title))
+	})
+}
+
 func (b *browser) doubleClick(e element) {
 	b.t.Helper()
 	x, y := b.pointAt(e)

@@ -67,7 +67,7 @@ func (c *cluster) testMarkupInAnswers(t *testing.T) {
 	b.doubleClick(rows("losses"))
 	b.requireInert(css(".x-window .hago-notice"))
 	b.click(cancelButton)
-	b.click(tab("Accepted risks"))
+	b.openTab("Accepted risks")
 	b.requireInert(rows("risks"))
 
 	b.open("hago-maintenance")
@@ -98,6 +98,6 @@ func (c *cluster) testMarkupInAnswers(t *testing.T) {
 	b.selectGuest("vm:101")
 	b.open("hago-guest")
 	b.requireInert(css(".hago-properties"))
-	b.click(css(".x-tab").containing("Nodes"))
+	b.openTab("Nodes")
 	b.requireInert(rows("nodes"))
 }

@@ -24,7 +24,7 @@ func TestPanelsWithTheObserver(t *testing.T) {
 	b.open("hago-health")
 	b.click(rows("findings", "Warning", "not-survived"))
 	require.True(t, b.isDisabled(button("Accept risk")), "the observer is read-only")
-	b.click(tab("If a node fails"))
+	b.openTab("If a node fails")
 	b.await(rows("losses", "vm:101 (vm101) to node3"))
 	b.open("hago-observer")
 	b.awaitText("No recovery and no differing decision has been observed.")

@@ -101,7 +101,7 @@ func TestPanelsRecoverAWaitingGuest(t *testing.T) {
 	b.await(rows("events", recovered))
 	require.False(t, b.visible(rows("events", "ct:200")), "the history of another guest")
 	b.screenshot("guest")
-	b.click(css(".x-tab").containing("Nodes"))
+	b.openTab("Nodes")
 	b.await(rows("nodes", "node2", "Not allowed"))
 	b.screenshot("guest-nodes")
 }

@@ -57,7 +57,7 @@ func (c *cluster) testFailingCalls(t *testing.T) {
 
 	c.run(webNode, "touch", "/run/hold")
 	b.open("hago-health")
-	b.click(tab("If a node fails"))
+	b.openTab("If a node fails")
 	b.await(component("#losses").containing("Loading..."))
 	b.screenshot("loading")
 	c.run(webNode, "rm", "/run/hold")
