@@ -170,7 +170,7 @@ func (c *cluster) movesWithOption(node, old string) {
 	c.standInForAPI()
 	guest := c.guestOn(node)
 	for i, target := range []string{old, node} {
-		require.Empty(c.t, c.run(c.places[guest], "ha-manager", "migrate", guest, target, "--with-conntrack-state", "1"))
+		c.migratesSilently(c.places[guest], guest, target, "--with-conntrack-state", "1")
 		c.arrives(guest, target)
 		require.Len(c.t, c.optionsUsed(), i+1)
 	}
@@ -190,8 +190,17 @@ func (c *cluster) movesWithoutOption(node, master string) {
 	journal := c.journal(master, "pve-ha-crm")
 	require.Contains(c.t, journal, "got crm command: migrate "+guest+" "+master+"\n")
 	require.NotContains(c.t, journal, "unable to parse")
-	require.Empty(c.t, c.run(node, "ha-manager", "migrate", guest, node))
+	c.migratesSilently(node, guest, node)
 	c.arrives(guest, node)
+}
+
+// migratesSilently requests a migration on a node, and expects no warning. Like the Perl command, ha-manager reports
+// when it has to wait for the lock of the configuration, which the master takes in its rounds.
+func (c *cluster) migratesSilently(node string, args ...string) {
+	c.t.Helper()
+	const waitsForLock = "trying to acquire cfs lock 'domain-ha' ..."
+	out := c.run(node, append([]string{"ha-manager", "migrate"}, args...)...)
+	require.Empty(c.t, strings.TrimSpace(strings.ReplaceAll(out, waitsForLock, "")))
 }
 
 // movesAndWaits orders a second move with options while the guest still leaves the node that has
