@@ -92,19 +92,24 @@ func TestReleasedRebootIsContinued(t *testing.T) {
 	})
 }
 
+// continueWithRequest restores a run together with the request to cancel or halt it, and starts a driver.
+func (c *cluster) continueWithRequest(dir string) {
+	c.restore(dir, store.DrainFile)
+	c.restore(dir, store.DrainCancelFile)
+	run := c.stored(store.DrainFile)
+	run.State = record.Requested // so that a new driver takes the place of the one that was running
+	c.do(func() {
+		c.files[store.DrainFile] = string(run.Encode())
+		c.startUnit("node1")
+	})
+}
+
 func TestReleasedRequestCancelsItsRun(t *testing.T) {
 	released.Dirs(t, "canceled-reboot", func(t *testing.T, dir string) {
 		withCluster(t, 3, func(c *cluster) {
 			c.addUsual()
 			before := c.places()
-			c.restore(dir, store.DrainFile)
-			c.restore(dir, store.DrainCancelFile)
-			run := c.stored(store.DrainFile)
-			run.State = record.Requested // so that a new driver takes the place of the one that was running
-			c.do(func() {
-				c.files[store.DrainFile] = string(run.Encode())
-				c.startUnit("node1")
-			})
+			c.continueWithRequest(dir)
 			require.Equal(t, record.Canceled, c.settle().State)
 			require.Empty(t, c.happened("reboot"))
 			c.requireClean(before)
@@ -116,15 +121,8 @@ func TestReleasedRequestHaltsItsRun(t *testing.T) {
 	released.Dirs(t, "halting-reboot", func(t *testing.T, dir string) {
 		withCluster(t, 3, func(c *cluster) {
 			c.addUsual()
-			c.restore(dir, store.DrainFile)
-			c.restore(dir, store.DrainCancelFile)
-			run := c.stored(store.DrainFile)
-			run.State = record.Requested // so that a new driver takes the place of the one that was running
-			c.do(func() {
-				c.files[store.DrainFile] = string(run.Encode())
-				c.startUnit("node1")
-			})
-			run = c.settle()
+			c.continueWithRequest(dir)
+			run := c.settle()
 			require.Equal(t, record.Halted, run.State)
 			require.True(t, run.Halt.Paused, run.Waiting)
 			require.Empty(t, c.happened("reboot"))
