@@ -25,7 +25,10 @@ import (
 	"pveha/observer"
 )
 
-const observerUnit = "pve-ha-observer.service"
+const (
+	observerUnit  = "pve-ha-observer.service"
+	observerState = "/var/lib/private/pve-ha-observer"
+)
 
 func observerFile() string {
 	return fmt.Sprintf("%s/pve-ha-go-observer_%s_%s.deb", debsInside, firstNative, architecture())
@@ -96,12 +99,12 @@ func eventfulNight(t *testing.T, observed bool) (states []string) {
 	}
 	const daemons = "systemctl show -p MainPID -p NRestarts -p ActiveEnterTimestampMonotonic pve-ha-crm pve-ha-lrm watchdog-mux"
 	disk, processes := c.everything("n1"), c.shell("n1", daemons)+c.shell("n2", daemons)
-	var trace *tracer
-	if observed {
-		trace = c.trace("n1")
-	}
 	for _, n := range nodes {
 		meddle(n, "dpkg -i "+observerFile())
+	}
+	var trace *tracer
+	if observed {
+		trace = c.traceFirstStart("n1")
 	}
 	step := func() {
 		c.twoRounds()
@@ -127,13 +130,12 @@ func eventfulNight(t *testing.T, observed bool) (states []string) {
 	meddle("n2", "systemctl kill -s CONT "+observerUnit)
 	step()
 
-	const dir = "/var/lib/private/pve-ha-observer"
-	meddle("n2", "mount -t tmpfs -o size=4k full "+dir+" && head -c 4096 /dev/zero >"+dir+"/full && systemctl restart "+observerUnit)
+	meddle("n2", "mount -t tmpfs -o size=4k full "+observerState+" && head -c 4096 /dev/zero >"+observerState+"/full && systemctl restart "+observerUnit)
 	c.change("ha/rules.cfg", "node-affinity: east\n\tresources vm:103\n\tnodes n3\n", "vm:103", "n3")
 	step()
 	if observed {
 		require.Contains(t, c.run("n2", "journalctl", "-u", observerUnit), "o space left on device")
-		c.shell("n2", "systemctl is-active "+observerUnit+" && umount -l "+dir)
+		c.shell("n2", "systemctl is-active "+observerUnit+" && umount -l "+observerState)
 		c.checkNight()
 		c.checkAnswers("n1")
 		trace.check()
@@ -223,6 +225,16 @@ type tracer struct {
 	*testing.T
 	cmd *exec.Cmd
 	log string
+}
+
+// traceFirstStart starts the installed observer again, without its state and under strace. The installation itself is
+// not traced, because it reloads systemd, and that takes minutes under strace on a busy machine.
+func (c *cluster) traceFirstStart(node string) *tracer {
+	c.run(node, "systemctl", "stop", observerUnit)
+	c.run(node, "rm", "-r", observerState)
+	tr := c.trace(node)
+	c.run(node, "systemctl", "start", observerUnit)
+	return tr
 }
 
 func (c *cluster) trace(node string) *tracer {
