@@ -35,8 +35,8 @@ func (g guestName) properties(node string) map[string]string {
 	return properties
 }
 
-// runs reports whether the guest has a process on this node. For a VM that is the one in its
-// pid file, so a real QEMU counts too: QemuServer/Helpers.pm, vm_running_locally.
+// runs reports whether the guest has a process on this node. For a VM that is the one in its pid file, if its
+// command line names that file. So a real QEMU counts too: QemuServer/Helpers.pm, instance_running_locally.
 func (g guestName) runs() bool {
 	if g.kind == "ct" {
 		return containerRuns(g.id)
@@ -46,7 +46,7 @@ func (g guestName) runs() bool {
 		return false
 	}
 	commandLine, _ := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/cmdline") // it may have ended
-	return strings.Contains(string(commandLine), "\x00-id\x00"+g.id+"\x00")
+	return strings.Contains(string(commandLine), "\x00-pidfile\x00"+vmPIDArgument(g.id)+"\x00")
 }
 
 // runState asks the QEMU of a VM for its state. It returns "" without an answer.

@@ -33,8 +33,11 @@ func vmFile(id, ext string) string { return "/run/qemu-server/" + id + "." + ext
 // vmArguments returns the start of a VM's command line: QemuServer.pm,
 // config_to_command.
 func vmArguments(id string) []string {
-	return []string{"/usr/bin/" + standInVM, "-id", id, "-pidfile", "/var/run/qemu-server/" + id + ".pid"}
+	return []string{"/usr/bin/" + standInVM, "-id", id, "-pidfile", vmPIDArgument(id)}
 }
+
+// vmPIDArgument returns the pid file of a VM as its command line names it.
+func vmPIDArgument(id string) string { return "/var" + vmFile(id, "pid") }
 
 func vmProcess(id string) int { return processOf(vmArguments(id)...) }
 
