@@ -60,6 +60,33 @@ func TestSimulatedFailureDisagrees(t *testing.T) {
 	require.Empty(t, disagreement("node1", r, asked, got, ""))
 }
 
+// In this recording, node1 goes into maintenance. One of its services leaves, and a lock keeps the other one there.
+func TestOnlySettledClustersAreCompared(t *testing.T) {
+	cases, _ := recordings(t)
+	c := cases[slices.IndexFunc(cases, func(c corpus.Case) bool { return c.Name == "rnd-01176-fail" })]
+	play := func(steps int) *simulator.Cluster {
+		scenario, err := simulator.Parse(c.Name, c.Files)
+		require.NoError(t, err)
+		scenario.Steps = scenario.Steps[:steps]
+		cluster, err := simulator.New(scenario, simulator.Options{Log: io.Discard, Endless: true})
+		require.NoError(t, err)
+		for cluster.StepsLeft() > 0 {
+			require.True(t, rest(cluster, 1))
+		}
+		return cluster
+	}
+
+	retrying := play(3)
+	require.False(t, settles(retrying, "node2"))
+
+	quiet := play(1)
+	require.True(t, settles(quiet, "node2"))
+	view := quiet.View()
+	require.Empty(t, misplaced(quiet, view))
+	view.Guests = []simulator.GuestView{{SID: "vm:127", Node: "node3", State: ha.Started}}
+	require.Equal(t, "vm:127 rests on 'node3', explained to belong on 'node1'", misplaced(quiet, view))
+}
+
 // compareFailure returns the difference, or "".
 func compareFailure(c corpus.Case) (compared bool, difference string) {
 	scenario, err := simulator.Parse(c.Name, c.Files)
@@ -81,7 +108,7 @@ func compareFailure(c corpus.Case) (compared bool, difference string) {
 			return false, ""
 		}
 	}
-	if !rest(cluster, settleRounds) || !uneventful(cluster, loss.Node) {
+	if !settles(cluster, loss.Node) {
 		return false, ""
 	}
 	report, err := ask(cluster, loss.Node)
@@ -125,6 +152,12 @@ func rest(c *simulator.Cluster, rounds int) bool {
 		}
 	}
 	return true
+}
+
+// settles lets the cluster rest, and reports whether it is uneventful in its last two rounds. One round is not
+// enough, because a service whose move keeps failing is started for one round between two attempts.
+func settles(c *simulator.Cluster, node string) bool {
+	return rest(c, settleRounds-1) && uneventful(c, node) && rest(c, 1) && uneventful(c, node)
 }
 
 // uneventful reports whether the cluster is settled, the node is online, and another node
