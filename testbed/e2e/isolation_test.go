@@ -81,7 +81,7 @@ func TestLostNetworkStopsGuestsAndNoNode(t *testing.T) {
 	c.start(map[string]string{"vm:100": "n1", "ct:200": "n1", "vm:101": "n2", "vm:900": "n1"})
 	c.release("vm:900")
 	require.NoError(t, c.Node("n1").Files().Write(configOf("n2", "vm:101"), []byte("lock: backup\nname: vm101\n")))
-	require.NoError(t, c.Ledger.SetBehaviour("vm:102", "slow 100")) // a task that would start it after the stop
+	require.NoError(t, c.Ledger.SetBehaviour("vm:102", "slow 600")) // a task that would start it after the stop
 	c.add("vm:102", "n1")
 	c.startTask("n2", "vzdump")
 	c.startTask("n2", "vncshell")
