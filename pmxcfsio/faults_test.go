@@ -149,6 +149,38 @@ func TestTemporaryFileThatIsThereAlready(t *testing.T) {
 	requireContent(t, e, statusFile, "newer")
 }
 
+// A node that loses quorum during a write can neither rename nor remove its temporary file.
+func TestInterruptedWritesDoNotBlockTheNext(t *testing.T) {
+	const interruptions = 50
+	e, f, m := faulty(t)
+	m.set(func(op, _ string) *fault {
+		if op == "rename" || op == "unlink" {
+			return &fault{err: syscall.EACCES}
+		}
+		return nil
+	})
+	for range interruptions {
+		require.ErrorIs(t, f.Write(ctx, statusFile, []byte("interrupted")), syscall.EACCES)
+	}
+
+	m.set(nil)
+	require.NoError(t, f.Write(ctx, statusFile, []byte("new")))
+	requireContent(t, e, statusFile, "new")
+}
+
+func TestSearchForATemporaryNameEndsWithTheTimeout(t *testing.T) {
+	e, f, m := faulty(t)
+	m.set(func(op, _ string) *fault {
+		if op != "create" {
+			return nil
+		}
+		e.clock.Advance(time.Second)
+		return &fault{err: syscall.EEXIST}
+	})
+	require.ErrorIs(t, f.Write(ctx, statusFile, []byte("new")), pmxcfsio.ErrTimeout)
+	requireIdle(t, f)
+}
+
 func TestFailedReadSaysWhatIsWrong(t *testing.T) {
 	for _, what := range errnos {
 		e, f, m := faulty(t)

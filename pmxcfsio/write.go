@@ -100,7 +100,7 @@ func (f *FS) Write(ctx context.Context, name string, data []byte) error {
 // stale.
 func (b *bounded) replace(name, tmp string, data []byte, now int64, tooLate func() bool) error {
 	return b.whileMounted(func() error {
-		tmp, err := b.createTmp(tmp, data, now)
+		tmp, err := b.createTmp(tmp, data, now, tooLate)
 		if err != nil {
 			return err
 		}
@@ -116,18 +116,15 @@ func (b *bounded) replace(name, tmp string, data []byte, now int64, tooLate func
 	})
 }
 
-// createTries is how many names are tried for a temporary file. One that is older than
-// leftoverAge, in seconds, is left over from a process that died.
-const (
-	createTries = 5
-	leftoverAge = 600
-)
+// A temporary file that is older than leftoverAge, in seconds, is left over from an interrupted write.
+const leftoverAge = 600
 
 // createTmp makes the temporary file and returns its name. If one exists, it is left over,
 // or belongs to a process with the same ID on another node. So only an old one is removed.
-func (b *bounded) createTmp(tmp string, data []byte, now int64) (string, error) {
+// Each loss of quorum can leave another one, so only the time limits the search for a free name.
+func (b *bounded) createTmp(tmp string, data []byte, now int64, tooLate func() bool) (string, error) {
 	name, err := tmp, error(nil)
-	for i := range createTries {
+	for i := 0; ; i++ {
 		if i > 0 {
 			name = tmp + "-" + strconv.Itoa(i)
 		}
@@ -142,6 +139,9 @@ func (b *bounded) createTmp(tmp string, data []byte, now int64) (string, error) 
 			if err = b.Create(name, data); !errors.Is(err, syscall.EEXIST) {
 				break
 			}
+		}
+		if tooLate() {
+			return name, ErrTimeout
 		}
 	}
 	var s *stageError
