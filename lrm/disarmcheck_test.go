@@ -59,6 +59,22 @@ func TestWatchdogAtDisarm(t *testing.T) {
 		}
 	})
 
+	t.Run("a guest that is frozen again needs a new barrier", func(t *testing.T) {
+		w := newWorld(t)
+		l := w.active()
+		w.unspread = true
+		exits["restart"](w, l)
+		require.False(t, w.closes(l, 3))
+		barriers := w.asks
+
+		w.assign("vm:100", ha.Started, "unfrozen")
+		require.False(t, w.closes(l, 1))
+		w.assign("vm:100", ha.Freeze, "frozen again")
+		w.unspread = false
+		require.True(t, w.closes(l, 3))
+		require.Greater(t, w.asks, barriers)
+	})
+
 	t.Run("without a guest the watchdog closes without evidence", func(t *testing.T) {
 		for name, exit := range exits {
 			w := newWorld(t)

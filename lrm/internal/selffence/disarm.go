@@ -56,6 +56,9 @@ func (d *disarmCheck) observe(status *ha.ManagerStatus) {
 		d.managed[sid] = true
 	}
 	d.leaving = slices.DeleteFunc(d.leaving, func(sid ha.SID) bool { return status.ServiceStatus[sid] != nil })
+	if slices.ContainsFunc(d.running, func(sid ha.SID) bool { return needsWatchdog(status, sid, d.round.Node) }) {
+		d.barrierStarted = false // it does not cover a later status that releases them again
+	}
 }
 
 // run performs the check and reports whether the watchdog may be closed now. That is the case if no managed guest
