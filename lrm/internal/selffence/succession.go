@@ -37,6 +37,7 @@ func (p *Lock) SettleInheritance() {
 		if p.HoldsLock() && p.Published() && !p.round.ReadFailed {
 			p.env.RestartBarrier()
 			p.inheritance = unreplicated
+			p.onFeed() // Fed reports the watchdog from now on
 		}
 	case unreplicated:
 		if p.env.EnsureReplicated() {
