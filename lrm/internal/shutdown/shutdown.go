@@ -85,6 +85,10 @@ func (s *Shutdown) Begin() (publish bool) {
 	return true
 }
 
+// WithdrawRestart returns to the mode that the master asks for, until Begin is called again. It keeps the chosen mode,
+// from which Begin learns that the services may still be frozen.
+func (s *Shutdown) WithdrawRestart() { s.requested = false }
+
 // NodeBeganShutdown reports whether the node has begun to go down since only the daemon was asked to exit. systemd then
 // replaces the pending restart job with a stop job, and sends no second signal to a unit that is already stopping.
 func (s *Shutdown) NodeBeganShutdown() bool {
