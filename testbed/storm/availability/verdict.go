@@ -165,7 +165,7 @@ func judgeResets(native, perl *measure.Measurement, hit otherState) Verdict {
 }
 
 // judgeStillDown accepts a guest that was hit on a node from which the Perl stack recovers no guest either, and one
-// that the Perl stack keeps running only because it has no watchdog.
+// that the Perl stack keeps running only because it has no watchdog or does not finish a shutdown.
 func judgeStillDown(native, perl *measure.Measurement, sid ha.SID, hit otherState) Verdict {
 	detail := fmt.Sprintf("%s is down at the end", sid)
 	if len(perl.StillDown) > 0 && slices.ContainsFunc(hit.excuses, func(e excuse) bool { return e.guest == sid }) {
@@ -174,7 +174,23 @@ func judgeStillDown(native, perl *measure.Measurement, sid ha.SID, hit otherStat
 	if survivesOnlyWithoutWatchdog(native, perl, sid) {
 		return Verdict{Grade: OtherState, Detail: detail}
 	}
+	if survivesOnlyInEndlessShutdown(native, perl, sid) {
+		return Verdict{Grade: AcceptedCost, Name: shutdownEnds, Detail: detail}
+	}
 	return Verdict{Grade: StaysDown, Detail: detail}
+}
+
+const shutdownEnds = "shutdown-ends"
+
+// survivesOnlyInEndlessShutdown reports whether the Perl stack runs a guest on a node that never finishes its shutdown,
+// while pve-ha-go has finished it and no node is left that may run the guest.
+func survivesOnlyInEndlessShutdown(native, perl *measure.Measurement, sid ha.SID) bool {
+	withPerl := perl.At(len(perl.Timeline)).Host(sid)
+	last := native.At(len(native.Timeline))
+	host := last.Machine(withPerl.Name)
+	hasFinished := host.Boot != withPerl.Boot && host.Crashes == withPerl.Crashes
+	mayRunGuests := func(n measure.Machine) bool { return n.Member && !n.Maintenance }
+	return withPerl.GoingDown && hasFinished && !slices.ContainsFunc(last, mayRunGuests)
 }
 
 func judgeCall(call *measure.Call, excuses []excuse) Verdict {

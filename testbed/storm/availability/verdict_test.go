@@ -13,7 +13,8 @@ import (
 
 // phase is some seconds of a run, with a word for each node. The word is "-" for a node that is shut down, "x" for one
 // that has lost power, and "c" for one without quorum.
-// "m" is a member, and "u" a member without a watchdog. Digits are the guests that it runs.
+// "m" is a member, "u" a member without a watchdog, "d" a member that is going down, and "t" a member in maintenance.
+// Digits are the guests that it runs.
 type phase struct {
 	seconds int
 	nodes   string
@@ -37,7 +38,9 @@ func run(phases ...phase) *measure.Measurement {
 			if wasOn && word == "x" {
 				crashes[i]++
 			}
-			n := measure.Machine{Name: "node" + string(rune('1'+i)), Crashes: crashes[i], Member: word[0] == 'm' || word[0] == 'u', Protected: on && word[0] != 'u'}
+			n := measure.Machine{Name: "node" + string(rune('1'+i)), Crashes: crashes[i], Member: strings.ContainsAny(word, "mudt"), Protected: on && word[0] != 'u'}
+			n.GoingDown = word[0] == 'd'
+			n.Maintenance = word[0] == 't'
 			if on {
 				n.Boot = boots[i]
 			}
@@ -113,6 +116,14 @@ func TestJudge(t *testing.T) {
 		"quorum returns, and the guests do not": {
 			withReset(run(phase{60, "- c12 -"}, phase{140, "m m -"}), "node2", 60), steady("- u12 -"), "stays down",
 		},
+
+		"the last node finishes its shutdown": {run(phase{60, "d12 -"}, phase{140, "- -"}), steady("d12 -"), "accepted cost " + shutdownEnds},
+		"it is back, and in maintenance":      {run(phase{60, "d12 -"}, phase{9, "- -"}, phase{131, "t -"}), steady("d12 -"), "accepted cost " + shutdownEnds},
+		"it is back, and starts no guest":     {run(phase{60, "d12 -"}, phase{9, "- -"}, phase{131, "m -"}), steady("d12 -"), "stays down"},
+		"it is not shut down with Perl":       {run(phase{60, "d12 -"}, phase{140, "- -"}), steady("m12 -"), "stays down"},
+		"it crashes during its shutdown":      {run(phase{60, "d12 -"}, phase{140, "x -"}), steady("d12 -"), "stays down"},
+		"it stops its guests, and stays on":   {run(phase{60, "d12 -"}, phase{140, "c -"}), steady("d12 -"), "stays down"},
+		"other nodes could run its guests":    {run(phase{60, "d12 m m"}, phase{140, "- m m"}), steady("d12 m m"), "stays down"},
 
 		"a guest had already moved to the lost node": {failover(110), run(phase{1, "m12 m m"}, phase{400, "m12 - m"}), "hit in another state"},
 		"and takes more than one failover":           {failover(250), run(phase{1, "m12 m m"}, phase{400, "m12 - m"}), "slower"},

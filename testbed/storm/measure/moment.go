@@ -20,6 +20,10 @@ type Machine struct {
 	Crashes int
 	// Disconnected means that it is on, and has no network.
 	Disconnected bool
+	// GoingDown means that it has begun to shut down or to reboot.
+	GoingDown bool
+	// Maintenance means that the administrator has enabled its maintenance mode.
+	Maintenance bool
 	// Member means that its pmxcfs has quorum.
 	Member bool
 	// Alone means that it is a member, and sees no other.
@@ -48,6 +52,8 @@ func machineOf(n *cluster.Node) Machine {
 		Boot:         n.Boots,
 		Crashes:      n.Crashes,
 		Disconnected: n.StaysCutOff,
+		GoingDown:    n.Units.Shutdown != "",
+		Maintenance:  isInMaintenance(n),
 		Master:       n.CRM != nil && n.CRM.State != nil && n.CRM.State() == string(ha.CRMMaster),
 		Migrating:    slices.Concat(slices.Sorted(maps.Keys(n.Tasks)), slices.Sorted(maps.Keys(n.IdleQEMUs))),
 		Member:       n.Emu.Member(),
@@ -55,6 +61,10 @@ func machineOf(n *cluster.Node) Machine {
 		Protected:    n.Mux != nil && n.Mux.Armed(cluster.NameLRM),
 		Guests:       slices.Sorted(maps.Keys(n.Guests)),
 	}
+}
+
+func isInMaintenance(n *cluster.Node) bool {
+	return n.LRM != nil && n.LRM.LastStatus != nil && n.LRM.LastStatus.NodeRequest[n.Name].Maintenance
 }
 
 // Machine returns the state of a node.
