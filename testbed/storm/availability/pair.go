@@ -13,6 +13,7 @@ func findLoneNodes(m *measure.Measurement) (found []excuse) {
 		return nil
 	}
 	var survivor string
+	waitEnds := 0 // when the last wait of the survivor ends, if it keeps its quorum
 	for _, n := range m.At(0) {
 		if n.Alone {
 			survivor = n.Name
@@ -40,12 +41,20 @@ func findLoneNodes(m *measure.Measurement) (found []excuse) {
 			case before.Member:
 			case survivor != n.Name:
 				found = append(found, awaitPeer(m, n.Name, peer, second)...)
-			case second-lastSecond(m, second-1, isMember(n.Name)) > shortAbsence:
-				found = append(found, excuse{reason: hazard(peerConfirmedMeanwhile), from: second, to: second + selfFencingWait})
+			case mustOutwaitPeer(m, n.Name, second, waitEnds):
+				waitEnds = second + selfFencingWait
+				found = append(found, excuse{reason: hazard(peerConfirmedMeanwhile), from: second, to: waitEnds})
 			}
 		}
 	}
 	return found
+}
+
+// mustOutwaitPeer reports whether the peer of a survivor that regains quorum may be running guests. That is so after
+// a long absence, and after any absence that interrupts such a wait, because the peer can then get quorum again.
+func mustOutwaitPeer(m *measure.Measurement, survivor string, second, waitEnds int) bool {
+	left := lastSecond(m, second-1, isMember(survivor))
+	return second-left > shortAbsence || left < waitEnds-noticeTime
 }
 
 // awaitPeer excuses the time until the peer returns, or is confirmed off if it does not. It excuses nothing if the

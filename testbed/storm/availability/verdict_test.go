@@ -1,6 +1,7 @@
 package availability
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -92,6 +93,7 @@ func TestJudge(t *testing.T) {
 	pairOutage := []phase{{1, "m1 m2"}, {20, "c1 x"}}
 	const unclean = "accepted cost " + uncleanWait
 	survivor := func(absence int) []phase { return []phase{{1, "m1 m2"}, {200, "m12 -"}, {absence, "- -"}} }
+	rebootsAfter := func(up ...phase) []phase { return slices.Concat(survivor(300), up, []phase{{10, "- -"}}) }
 	steady := func(nodes string) *measure.Measurement { return run(phase{200, nodes}) }
 	for name, test := range map[string]struct {
 		native, perl *measure.Measurement
@@ -160,6 +162,14 @@ func TestJudge(t *testing.T) {
 		"a short outage as the peer dies": {after(120, "m1 x", "m12 x", pairOutage...), after(90, "m1 x", "m12 x", pairOutage...), unclean},
 		"and a call after it": {
 			withCall(after(120, "m1 x", "m12 x", pairOutage...), "node2", 110), after(90, "m1 x", "m12 x", pairOutage...), "needs an administrator",
+		},
+		"the survivor reboots during its wait": {
+			after(120, "m -", "m12 -", rebootsAfter(phase{50, "m -"})...),
+			after(10, "m -", "m12 -", rebootsAfter(phase{10, "m -"}, phase{40, "m12 -"})...), "hazard " + peerConfirmedMeanwhile,
+		},
+		"the survivor reboots after its wait": {
+			after(120, "m -", "m12 -", rebootsAfter(phase{120, "m -"}, phase{10, "m12 -"})...),
+			after(10, "m -", "m12 -", rebootsAfter(phase{10, "m -"}, phase{120, "m12 -"})...), "slower",
 		},
 		"the survivor is back soon": {after(120, "m -", "m12 -", survivor(30)...), after(10, "m -", "m12 -", survivor(30)...), "slower"},
 		"the survivor is back late": {
