@@ -64,6 +64,28 @@ func findEarlierQuorumLoss(native, perl *measure.Measurement) (found []excuse) {
 	return found
 }
 
+// findEarlierDisarm finds the guests that are down on both stacks when pve-ha-go is disarmed. The Perl stack takes
+// longer for the same command, and may start them in that time. They then run while HA is disarmed.
+func findEarlierDisarm(native, perl *measure.Measurement) (found []excuse) {
+	begin := firstSecond(native, 0, isDisarmed)
+	disarmedLaterWithPerl := !isDisarmed(perl.At(begin-1)) && isDisarmed(perl.At(begin+leaveTime))
+	if begin == len(native.Timeline) || !disarmedLaterWithPerl {
+		return nil
+	}
+	isArmed := func(m measure.Moment) bool { return !isDisarmed(m) }
+	disarm := excuse{from: begin, to: firstSecond(native, begin, isArmed)}
+	for _, disarm.guest = range findDownGuests(native, begin) {
+		if perl.At(begin).Host(disarm.guest).Name == "" {
+			found = append(found, disarm)
+		}
+	}
+	return found
+}
+
+func isDisarmed(m measure.Moment) bool {
+	return slices.ContainsFunc(m, func(n measure.Machine) bool { return n.Disarmed })
+}
+
 // survivesOnlyWithoutWatchdog reports whether quorum is lost for good on both stacks, and a reset has ended a guest that
 // the Perl stack runs without a watchdog.
 func survivesOnlyWithoutWatchdog(native, perl *measure.Measurement, sid ha.SID) bool {

@@ -119,7 +119,7 @@ func judge(native, perl *measure.Measurement, gap int, nodeWaits []excuse) Verdi
 		return Verdict{Grade: DoubleRun, Detail: "a guest runs twice"}
 	}
 	hit := findOtherState(native, perl, gap)
-	excuses := slices.Concat(hit.excuses, findEarlierQuorumLoss(native, perl), findHazards(native, perl))
+	excuses := slices.Concat(hit.excuses, findEarlierQuorumLoss(native, perl), findEarlierDisarm(native, perl), findHazards(native, perl))
 	excuses = slices.Concat(excuses, findUncleanWaits(native), nodeWaits)
 	verdicts := []Verdict{judgeResets(native, perl, hit)}
 	for _, sid := range native.StillDown {

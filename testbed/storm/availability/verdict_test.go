@@ -14,8 +14,8 @@ import (
 
 // phase is some seconds of a run, with a word for each node. The word is "-" for a node that is shut down, "x" for one
 // that has lost power, and "c" for one without quorum.
-// "m" is a member, "u" a member without a watchdog, "d" a member that is going down, and "t" a member in maintenance.
-// Digits are the guests that it runs.
+// "m" is a member, "u" a member without a watchdog, "d" a member that is going down, "t" a member in maintenance,
+// and "f" a disarmed member. Digits are the guests that it runs.
 type phase struct {
 	seconds int
 	nodes   string
@@ -39,9 +39,10 @@ func run(phases ...phase) *measure.Measurement {
 			if wasOn && word == "x" {
 				crashes[i]++
 			}
-			n := measure.Machine{Name: "node" + string(rune('1'+i)), Crashes: crashes[i], Member: strings.ContainsAny(word, "mudt"), Protected: on && word[0] != 'u'}
+			n := measure.Machine{Name: "node" + string(rune('1'+i)), Crashes: crashes[i], Member: strings.ContainsAny(word, "mudtf"), Protected: on && word[0] != 'u'}
 			n.GoingDown = word[0] == 'd'
 			n.Maintenance = word[0] == 't'
+			n.Disarmed = word[0] == 'f'
 			if on {
 				n.Boot = boots[i]
 			}
@@ -132,6 +133,18 @@ func TestJudge(t *testing.T) {
 
 		"a shutdown ends the quorum before a start": {
 			run(phase{4, "m m -"}, phase{60, "- c -"}, phase{200, "- m12 m"}), run(phase{15, "m m12 -"}, phase{49, "- c12 -"}, phase{200, "- m12 m"}), "hit in another state",
+		},
+		"a disarm comes before a start": {
+			run(phase{4, "m m m"}, phase{80, "f f f"}, phase{200, "m1 m2 m"}),
+			run(phase{8, "m m m"}, phase{6, "m1 m2 m"}, phase{80, "f1 f2 f"}, phase{190, "m1 m2 m"}), "hit in another state",
+		},
+		"a disarm comes before a start that is late": {
+			run(phase{4, "m m m"}, phase{80, "f f f"}, phase{200, "m1 m2 m"}),
+			run(phase{14, "m1 m2 m"}, phase{80, "f1 f2 f"}, phase{190, "m1 m2 m"}), "slower",
+		},
+		"guests stay down after that disarm": {
+			run(phase{4, "m m m"}, phase{80, "f f f"}, phase{30, "m m m"}, phase{170, "m1 m2 m"}),
+			run(phase{8, "m m m"}, phase{6, "m1 m2 m"}, phase{80, "f1 f2 f"}, phase{190, "m1 m2 m"}), "slower",
 		},
 		"running guests end without quorum": {
 			run(phase{4, "m m12 -"}, phase{60, "- c -"}, phase{200, "- m12 m"}), run(phase{15, "m m12 -"}, phase{49, "- c12 -"}, phase{200, "- m12 m"}), "slower",

@@ -24,6 +24,8 @@ type Machine struct {
 	GoingDown bool
 	// Maintenance means that the administrator has enabled its maintenance mode.
 	Maintenance bool
+	// Disarmed means that the last manager status that its LRM has read disarms HA.
+	Disarmed bool
 	// Member means that its pmxcfs has quorum.
 	Member bool
 	// Alone means that it is a member, and sees no other.
@@ -47,13 +49,15 @@ func machineOf(n *cluster.Node) Machine {
 	if !n.Power {
 		return Machine{Name: n.Name, Crashes: n.Crashes}
 	}
+	status := lastStatus(n)
 	return Machine{
 		Name:         n.Name,
 		Boot:         n.Boots,
 		Crashes:      n.Crashes,
 		Disconnected: n.StaysCutOff,
 		GoingDown:    n.Units.Shutdown != "",
-		Maintenance:  isInMaintenance(n),
+		Maintenance:  status.NodeRequest[n.Name].Maintenance,
+		Disarmed:     status.Disarm != nil,
 		Master:       n.CRM != nil && n.CRM.State != nil && n.CRM.State() == string(ha.CRMMaster),
 		Migrating:    slices.Concat(slices.Sorted(maps.Keys(n.Tasks)), slices.Sorted(maps.Keys(n.IdleQEMUs))),
 		Member:       n.Emu.Member(),
@@ -63,8 +67,12 @@ func machineOf(n *cluster.Node) Machine {
 	}
 }
 
-func isInMaintenance(n *cluster.Node) bool {
-	return n.LRM != nil && n.LRM.LastStatus != nil && n.LRM.LastStatus.NodeRequest[n.Name].Maintenance
+// lastStatus returns the manager status that the LRM of a node has read last, or an empty one.
+func lastStatus(n *cluster.Node) *ha.ManagerStatus {
+	if n.LRM == nil || n.LRM.LastStatus == nil {
+		return &ha.ManagerStatus{}
+	}
+	return n.LRM.LastStatus
 }
 
 // Machine returns the state of a node.
