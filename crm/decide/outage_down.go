@@ -65,6 +65,9 @@ func (o *clusterOutage) awaitsFencing(c *ha.Cluster) bool {
 		if o.isMember(s.Node) || needsNoStop || !fence.LockSuffices(s, o.in.SplitBrainRisk) {
 			return false
 		}
+		if lrm := o.in.Nodes.LRMs[s.Node]; lrm != nil && lrm.Farewell != "" { // a node that was shut down is fenced at once
+			return true
+		}
 		need := ha.Epoch(ha.LockLifetime)
 		if timeouts := o.in.Nodes.SelfFencingTimeouts(s.Node); timeouts != (ha.Timeouts{}) {
 			need = timeouts.SelfFenceTimeout() + fence.Margin
