@@ -97,7 +97,7 @@ func FlushMain(args []string) int {
 // flush reports whether the kernel has no more writes for a volume. It may block for as long as the storage hangs.
 func (v Volume) flush() bool {
 	if v.Kind == Device || v.Kind == MountedDevice {
-		return v.flushDevice(unix.Open)
+		return v.flushDevice(openCloseOnExec)
 	}
 	mounts, err := proc.Mounts(os.Getpid())
 	if err != nil {
@@ -133,7 +133,7 @@ func isFinal(err error, isFUSE bool) bool {
 
 // flushPath avoids package os, which would send a poll request to a FUSE server.
 func (v Volume) flushPath(isFUSE bool) (err error) {
-	fd, err := unix.Open(v.Path, unix.O_RDONLY|unix.O_NONBLOCK, 0)
+	fd, err := openCloseOnExec(v.Path, unix.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return err
 	}
@@ -175,6 +175,12 @@ func isOpenForWriting(path string) bool {
 
 // openFunc is open(2).
 type openFunc func(path string, flags int, mode uint32) (fd int, err error)
+
+// openCloseOnExec opens a volume. A program that is started meanwhile must not inherit the descriptor. It would keep
+// the volume busy for as long as it runs, and a device that was opened exclusively would look mounted.
+func openCloseOnExec(path string, flags int, mode uint32) (fd int, err error) {
+	return unix.Open(path, flags|unix.O_CLOEXEC, mode)
+}
 
 func (v Volume) flushDevice(open openFunc) bool {
 	if deviceAttribute(v.Number, "dev") == "" || sequenceOf(v.Number) != v.Sequence {
