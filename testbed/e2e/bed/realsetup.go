@@ -38,7 +38,8 @@ TimeoutStopSec=10
 var linked = regexp.MustCompile(`(?m)^\s*(\S+) => (/\S+|not found)`)
 
 // Pmxcfs adds a real pmxcfs of this machine, in the place of the unit that waits for the
-// emulated one. The libraries that the nodes lack come with it.
+// emulated one. The libraries that the nodes lack come with it. Those that the layer already has are
+// not replaced, because this machine may have older ones than the program needs.
 func (l *Layer) Pmxcfs(program string) error {
 	out, err := exec.Command("ldd", program).CombinedOutput()
 	if err != nil {
@@ -55,9 +56,8 @@ func (l *Layer) Pmxcfs(program string) error {
 	}
 	for _, library := range linked.FindAllStringSubmatch(string(out), -1) {
 		name, path := library[1], library[2]
-		there, _ := filepath.Glob(filepath.Join(os.Getenv(rootVariable), "root", "usr", "lib", "*-linux-gnu", name)) // a bad pattern finds nothing
 		switch {
-		case len(there) > 0:
+		case hasLibrary(filepath.Join(os.Getenv(rootVariable), "root"), name), hasLibrary(l.Dir(), name):
 		case !filepath.IsAbs(path):
 			problems = append(problems, fmt.Errorf("%s needs %s, which is not on this machine", program, name))
 		default:
@@ -65,6 +65,11 @@ func (l *Layer) Pmxcfs(program string) error {
 		}
 	}
 	return errors.Join(problems...)
+}
+
+func hasLibrary(root, name string) bool {
+	found, _ := filepath.Glob(filepath.Join(root, "usr", "lib", "*-linux-gnu", name)) // a bad pattern finds nothing
+	return len(found) > 0
 }
 
 // corosyncConf returns a configuration with the keys of pvecm create, and with corosync's
