@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -295,7 +296,12 @@ func TestPanelsRebootTheCluster(t *testing.T) {
 	b.awaitGone(css(".hago-notice"))
 	require.Equal(t, []string{"node2", "node3", webNode}, c.reboots())
 	log := string(c.client(t, admin).get("/nodes/" + webNode + "/tasks/" + upid + "/log").Data)
-	require.Contains(t, log, "the run has not ended")
+	// The task's last question for the state of the run competes with the shutdown of its node.
+	wasAnswered := strings.Contains(log, "the run has not ended, and continues")
+	if !wasAnswered {
+		require.Contains(t, log, "The run has not ended yet")
+		require.Contains(t, log, "it is not known whether the run has ended")
+	}
 	require.NotContains(t, log, "ha-manager")
 	require.Contains(t, log, "TASK WARNINGS: 1")
 	require.Equal(t, "node2", c.place("vm:300"))
