@@ -74,7 +74,7 @@ func (r *recovery) expectRecovery(n *cluster.Node) {
 		}
 		r.a.c.Loop.After(within, func() {
 			if r.a.c.Quorate() == nil || slices.Contains(r.a.c.FilesOn(sid), n.Name) {
-				r.a.violated(InTime, "%s is still on %s after %.0f s, which was to be fenced %s", sid, n.Name, within.Seconds(), estimate)
+				r.a.blame(r.a.blameForOutage(), InTime, "%s is still on %s after %.0f s, which was to be fenced %s", sid, n.Name, within.Seconds(), estimate)
 			}
 		})
 		r.a.c.Loop.After(within+startSlack+r.a.policies.orderSlack(within+startSlack), func() {
