@@ -132,6 +132,12 @@ func (n *Node) HasRunFor(d time.Duration) bool {
 	return n.Power && n.Units.Shutdown == "" && n.Cluster.Loop.Now()-n.Clocks.booted >= d
 }
 
+// HasAwaitedLRMFor reports whether the shutdown of a node began at least d ago, and still waits for the LRM.
+func (n *Node) HasAwaitedLRMFor(d time.Duration) bool {
+	awaitsLRM := n.Power && n.Units.Shutdown != "" && n.LRM != nil
+	return awaitsLRM && n.Cluster.Loop.Now()-n.Units.shutdownAt >= d
+}
+
 // IsUp reports whether a node has booted, is in the cluster, and is not shutting down.
 func (n *Node) IsUp() bool {
 	booted := n.Power && n.LRM != nil && n.CRM != nil

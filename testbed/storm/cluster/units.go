@@ -14,6 +14,7 @@ type units struct {
 	stoppedUntil  map[string]time.Duration  // by the administrator
 	disabledUntil time.Duration             // a boot before then starts no daemons
 	Shutdown      string                    // "reboot" or "shutdown" while the machine shuts down
+	shutdownAt    time.Duration             // when that began
 	LeftOpen      bool                      // the Perl stack's LRM has exited and left its watchdog open
 }
 
@@ -160,6 +161,7 @@ func (u *units) GoDown(how string) {
 		return
 	}
 	u.Shutdown = how
+	u.shutdownAt = u.n.Cluster.Loop.Now()
 	u.n.stopBackup()
 	if unit := u.n.Cluster.DrainUnit; unit != nil {
 		unit.ShutsDown(u.n)

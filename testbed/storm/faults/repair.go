@@ -21,6 +21,9 @@ const (
 // bootAllowance is the time in which a node boots, waits for an absent node and fences it.
 const bootAllowance = 4 * time.Minute
 
+// shutdownAllowance is how long the administrator waits for an LRM that delays a shutdown.
+const shutdownAllowance = 10 * time.Minute
+
 // resume simulates an administrator who ends every maintenance and arms HA. That needs quorum.
 func (in *Injector) resume(begun time.Duration) {
 	if in.Quorate() == nil {
@@ -79,9 +82,13 @@ func (in *Injector) checkAndHelp(begun time.Duration) {
 }
 
 // isRebooting reports whether no node has been available to recover guests. The end of the faults does not cancel a
-// reboot, which takes minutes if no other node can take the guests.
+// reboot, which takes minutes if no other node can take the guests. A Perl LRM can delay it indefinitely, so the
+// administrator does not wait for it beyond shutdownAllowance.
 func (in *Injector) isRebooting() bool {
-	return !slices.ContainsFunc(in.Nodes, func(n *cluster.Node) bool { return !n.StaysCutOff && n.HasRunFor(bootAllowance) })
+	return !slices.ContainsFunc(in.Nodes, func(n *cluster.Node) bool {
+		isAvailable := n.HasRunFor(bootAllowance) || n.HasAwaitedLRMFor(shutdownAllowance)
+		return isAvailable && !n.StaysCutOff
+	})
 }
 
 // helpStranded simulates an administrator who finds services on a node that stays away, and
