@@ -83,3 +83,26 @@ func TestStartsBesideAPerlNodeThatMayHaveGoneOnAlone(t *testing.T) {
 		require.True(t, n[0].EnsureGuestLists(), name)
 	}
 }
+
+func TestStartsBesideAPerlNodeAfterACrashWithoutRunningGuests(t *testing.T) {
+	for state, waits := range map[ha.ServiceState]bool{
+		ha.Started: true, ha.RequestStart: true, ha.RequestStartBalance: true, ha.Migrate: true, ha.Relocate: true,
+		ha.Stopped: false, ha.Freeze: false, ha.Error: false, ha.Fence: false,
+	} {
+		t.Run(string(state), func(t *testing.T) {
+			pair, n := newCluster(t, 2, qdevice)
+			pair.manager.ServiceStatus = map[ha.SID]*ha.ServiceStatus{"vm:100": {Node: "n1", State: state}}
+			n[0].publish(ha.LRMStatus{Boot: "earlier", Guests: map[ha.SID]ha.Presence{}})
+			pair.now += 100
+			n[1].idle = true
+			n[1].publish(ha.LRMStatus{})
+			for range 11 {
+				pair.run(10)
+				n[1].publish(ha.LRMStatus{})
+			}
+			require.Equal(t, !waits, n[0].EnsureGuestLists())
+			pair.run(10)
+			require.True(t, n[0].EnsureGuestLists())
+		})
+	}
+}

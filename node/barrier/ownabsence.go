@@ -128,11 +128,12 @@ func (f files) masterOutlived(node string) bool {
 	return f.master.NodeStatus[node] != ha.NodeOnline && silence > minRejoinTime+maxAnswerAge
 }
 
-// wasResetWithGuests reports whether an earlier boot has ended while guests ran here, and the files say
-// that no master has recovered them since, although there was the time for that.
+// wasResetWithGuests reports whether an earlier boot has ended with an open watchdog, and the files say that no master
+// has recovered this node's guests since, although there was the time for that. A master also recovers a guest that
+// had not been started yet, so the node's own guest list is not used.
 func (c ownAbsence) wasResetWithGuests(in inputs) bool {
 	own := in.statuses[in.local]
-	if own.Boot == c.boot || own.WatchdogClosed || len(own.Guests) == 0 {
+	if own.Boot == c.boot || own.WatchdogClosed || !own.ListsGuests() {
 		return false
 	}
 	// Without a fence device, no master recovers a guest before the self-fencing timeout of its node has run out.
@@ -140,8 +141,9 @@ func (c ownAbsence) wasResetWithGuests(in inputs) bool {
 	if absence := c.wall - own.Timestamp; absence >= 0 && absence < selfFenceTimeout && !own.HardwareFencing {
 		return false
 	}
-	for sid := range own.Guests {
-		if s := in.master.ServiceStatus[sid]; s != nil && s.Node == in.local && s.State == ha.Started {
+	for _, s := range in.master.ServiceStatus {
+		leadsToStart := s.State == ha.Started || s.State == ha.RequestStart || s.State.Moves()
+		if s.Node == in.local && leadsToStart {
 			return true
 		}
 	}

@@ -26,6 +26,11 @@ var shortcutMutations = []mutation{
 		edit: edit{barrierOwnAbsence, " && max(absence, c.unobserved) <= shortAbsence", ""},
 	},
 	{
+		name: "only running guests count after a crash", scenario: "rollback-before-a-start-beside-a-perl-node", breaks: []string{invariants.NotTwice},
+		rule: "Beside a Perl node, a node that has crashed also waits for guests that it had not started yet.",
+		edit: edit{barrierOwnAbsence, "|| !own.ListsGuests() {", "|| len(own.Guests) == 0 {"},
+	},
+	{
 		name: "fenced survivor stays off", scenario: "confirmed-survivor-is-back-at-once", breaks: []string{invariants.NotTwice},
 		rule: "Neither a confirmation nor a fencing ends the wait for a node that may return from a short absence.",
 		edit: edit{barrierAbsent, " && !in.mayReturnAsSurvivor(node)", ""},
