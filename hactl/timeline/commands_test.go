@@ -42,20 +42,6 @@ var (
 	ordered = version{0, leaving, "move"}
 )
 
-func TestRecoveryIsInferredOnlyFromConsecutiveStatuses(t *testing.T) {
-	for _, state := range []ha.ServiceState{ha.Started, ha.Fence, ha.Recovery} {
-		t.Run(string(state), func(t *testing.T) {
-			arrivalAfter := func(seconds int) []string {
-				e := compared(version{0, history.Entry{State: state, Node: "n2"}, "lost"}, version{seconds, onN3, "there"})
-				e.ServiceChange.Host, e.ServiceChange.ByLock = ha.NodeUnknown, true
-				return texts(renderAll(on("n3/lrm", seconds, e)))
-			}
-			require.Contains(t, arrivalAfter(10), "vm:100 was probably recovered from n2 to n3")
-			require.Equal(t, []string{"vm:100 is on n3 instead of n2; cause unknown"}, arrivalAfter(350))
-		})
-	}
-}
-
 func TestCommandLines(t *testing.T) {
 	t.Run("command has one line whenever it is seen", func(t *testing.T) {
 		late := compared(version{800, onN2, "other"}, version{900, leaving, "move"})

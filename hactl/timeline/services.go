@@ -138,7 +138,6 @@ func (r *reader) arrived(e *history.Event) {
 		a.certainty = inferred // the cause is copied from the beginning of the move
 	case found:
 		a.state(&history.Reason{Cause: history.CauseFound})
-	case r.hasMissedStatuses(e): // the service may have moved more than once
 	case c.From.State == ha.Fence || c.From.State == ha.Recovery || r.inOneRound(e):
 		a.infer(history.CauseRecovery)
 		a.certainty = inferred
@@ -150,20 +149,7 @@ func (r *reader) arrived(e *history.Event) {
 // fences, and may have started from a different status than this source last saw.
 func (r *reader) inOneRound(e *history.Event) bool {
 	c := e.ServiceChange
-	isLost := c.Host == ha.NodeUnknown || c.Host == ha.NodeGone
-	isNextStatus := e.Stamp != r.tookOver && !r.isRolledBack(e) && !r.hasMissedStatuses(e)
-	return isLost && isNextStatus
-}
-
-// statusInterval is the longest time between two consecutive statuses of a working master, in seconds. It allows for
-// three rounds.
-const statusInterval = 30
-
-// hasMissedStatuses reports whether the master may have written other statuses between the two that were compared. That
-// happens without a gap in the record if the source had quorum on a stale replica, and a newer one then wins a join.
-func (r *reader) hasMissedStatuses(e *history.Event) bool {
-	hasSameMaster := e.Previous != 0 && e.Stamp != r.tookOver
-	return hasSameMaster && e.Stamp-e.Previous > statusInterval
+	return (c.Host == ha.NodeUnknown || c.Host == ha.NodeGone) && e.Stamp != r.tookOver && !r.isRolledBack(e)
 }
 
 // isRolledBack reports whether a status is older than the previous one of the same master, as when a stale replica has
