@@ -81,7 +81,7 @@ func (o *observer) observe(batch []store.Event, woken bool) {
 			return
 		}
 	}
-	if all || woken && has(store.FileChanged, store.ManagerStatusFile) {
+	if all || o.changes.NeedsEveryStatus() || woken && has(store.FileChanged, store.ManagerStatusFile) {
 		news = o.observeStatus() || news
 	}
 	if news || has(store.GuestsChanged, "") {

@@ -29,6 +29,9 @@ type ChangeRecorder struct {
 	sink   history.Sink
 	view   *history.View
 	behind bool // it may have missed changes, and has not seen a new status since
+	// unconfirmed means that it has not seen a master continue the status since then, which may therefore come from
+	// another stale replica.
+	unconfirmed bool
 
 	status *ha.ManagerStatus
 	lrms   map[string]lrm
@@ -72,27 +75,34 @@ func (w *ChangeRecorder) RecordPause(since time.Time) {
 	w.sink(history.Event{Kind: history.KindLoss, Loss: &history.Loss{Kind: history.LossPaused, Since: history.At(since)}})
 }
 
-// Behind reports whether the recorder needs the next manager status even if only its timestamp has changed.
+// Behind reports whether the recorder may have missed changes, and has not seen a new status since.
 func (w *ChangeRecorder) Behind() bool { return w.behind }
+
+// NeedsEveryStatus reports whether the recorder needs the next manager status even if only its timestamp has changed.
+func (w *ChangeRecorder) NeedsEveryStatus() bool { return w.behind || w.unconfirmed }
 
 // ObserveStatus records the changes in a manager status, and reports whether there were any. It retains the status, which
 // the caller must not modify.
 //
 // A node that boots or rejoins reads its own stale status until pmxcfs has synchronized. Anything may have happened
-// between that status and the next, so in that case only the locations of the services are recorded.
+// between that status and the next, so in that case only the locations of the services are recorded. If it joins a
+// node whose replica is stale too, that happens a second time.
 func (w *ChangeRecorder) ObserveStatus(status *ha.ManagerStatus) (changed bool) {
 	w.releaseHeld(status)
 	var events []history.Event
 	var age ha.Epoch
+	mayBeStale := w.behind
 	if w.status != nil {
 		age = status.Timestamp - w.status.Timestamp
+		mayBeStale = w.behind || w.unconfirmed && status.MasterNode == w.status.MasterNode
 	}
-	if w.status == nil || w.behind && (age < 0 || age > consecutive) {
+	if w.status == nil || mayBeStale && (age < 0 || age > consecutive) {
 		events = []history.Event{history.PlacesEvent(status)}
 	} else {
 		events = history.Changes(w.status, status)
 	}
 	w.status = status
+	w.unconfirmed = w.behind || w.unconfirmed && (age <= 0 || age > consecutive)
 	w.behind = w.behind && (age == 0 || w.view == nil || !w.view.Quorate)
 	for _, e := range events {
 		if e.ServiceChange != nil && e.ServiceChange.To.Moving() && !status.TracksProtection() {

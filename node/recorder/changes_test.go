@@ -21,6 +21,7 @@ func newChangesBed() *changesBed {
 	b := &changesBed{}
 	b.ChangeRecorder = NewChangeRecorder(func(e history.Event) { b.events = append(b.events, e) })
 	b.ObserveView(history.View{Files: true, Quorate: true})
+	b.ObserveStatus(status(90, "n1"))
 	b.ObserveStatus(status(100, "n1"))
 	b.ObserveStatus(status(110, "n1"))
 	for _, name := range WatchedFiles {
@@ -61,6 +62,30 @@ func TestRecordedChanges(t *testing.T) {
 			require.True(t, b.ObserveStatus(status(test.next, "n2")), name)
 			require.Equal(t, test.want, b.take()[0].Kind, name)
 			require.False(t, b.Behind(), name)
+		}
+	})
+
+	t.Run("first status after a gap may be stale too", func(t *testing.T) {
+		for name, test := range map[string]struct {
+			seen []ha.Epoch
+			want history.Kind
+		}{
+			"it is a little newer":     {[]ha.Epoch{120}, history.KindPlaces},
+			"it is much newer":         {[]ha.Epoch{300, 300}, history.KindPlaces},
+			"two stale replicas":       {[]ha.Epoch{300, 500}, history.KindPlaces},
+			"the master has continued": {[]ha.Epoch{300, 310}, history.KindService},
+		} {
+			b := newChangesBed()
+			b.ObserveView(history.View{Files: true})
+			b.ObserveView(history.View{Files: true, Quorate: true})
+			for _, at := range test.seen {
+				require.True(t, b.NeedsEveryStatus(), name)
+				b.ObserveStatus(status(at, "n1"))
+			}
+			b.take()
+			require.Equal(t, test.want == history.KindPlaces, b.NeedsEveryStatus(), name)
+			b.ObserveStatus(status(900, "n2"))
+			require.Equal(t, test.want, b.take()[0].Kind, name)
 		}
 	})
 
