@@ -134,6 +134,7 @@ func (c *cluster) handsOver(node string, want result, args ...string) {
 func (c *cluster) answers(node, line string) string {
 	c.t.Helper()
 	got, handedOver := c.call(node, strings.Fields(line)...)
+	got.err = strings.ReplaceAll(got.err, waitsForLock+"\n", "")
 	require.Equal(c.t, result{out: got.out, status: "0"}, got, line)
 	require.Empty(c.t, handedOver, line)
 	return got.out

@@ -194,11 +194,13 @@ func (c *cluster) movesWithoutOption(node, master string) {
 	c.arrives(guest, node)
 }
 
-// migratesSilently requests a migration on a node, and expects no warning. Like the Perl command, ha-manager reports
-// when it has to wait for the lock of the configuration, which the master takes in its rounds.
+// waitsForLock is printed by ha-manager, as by the Perl command, when it has to wait for the lock of the configuration.
+// The master takes that lock in its rounds.
+const waitsForLock = "trying to acquire cfs lock 'domain-ha' ..."
+
+// migratesSilently requests a migration on a node, and expects no warning.
 func (c *cluster) migratesSilently(node string, args ...string) {
 	c.t.Helper()
-	const waitsForLock = "trying to acquire cfs lock 'domain-ha' ..."
 	out := c.run(node, append([]string{"ha-manager", "migrate"}, args...)...)
 	require.Empty(c.t, strings.TrimSpace(strings.ReplaceAll(out, waitsForLock, "")))
 }
