@@ -9,7 +9,9 @@ import (
 )
 
 func TestUserAddsChangesAndRemovesPolicy(t *testing.T) {
-	p := newBrowser(t).visit(t, serve(t, t.TempDir()).address, 1280, 900)
+	s := serve(t, t.TempDir())
+	s.playFor(t, 60) // until a master manages the guests, a request to explain one is refused
+	p := newBrowser(t).visit(t, s.address, 1280, 900)
 	const (
 		card = `#rules [aria-label="Policy shop"]`
 		text = "(document.querySelector('" + card + "')?.innerText ?? '')"
