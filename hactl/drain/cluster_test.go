@@ -433,9 +433,11 @@ func (p *process) run(words string) answer {
 			return p.call(func() { p.c.notices = append(p.c.notices, n) })
 		},
 	}
-	if p.c.extendEnv != nil {
-		p.c.extendEnv(&env, p)
-	}
+	p.c.do(func() {
+		if p.c.extendEnv != nil {
+			p.c.extendEnv(&env, p)
+		}
+	})
 	var out, errs strings.Builder
 	exit := hactl.Run(p.ctx, env, hactl.Stdio{Out: &out, Err: &errs}, strings.Fields(words))
 	if !strings.Contains(words, "--json") || exit == hactl.ExitFailed {

@@ -204,12 +204,12 @@ func (c *cluster) addBMCs(addresses ...string) {
 		for i, address := range addresses {
 			c.files[store.FenceFile] += fmt.Sprintf("connect ipmi node=node%d ip=%s\n", i+1, address)
 		}
+		c.extendEnv = func(env *cli.Env, p *process) {
+			devices := bmcs{nodeClient{p}}
+			env.Agents = devices
+			env.Drill = &fencedrill.Machine{Files: p, Agents: devices, Nodes: devices}
+		}
 	})
-	c.extendEnv = func(env *cli.Env, p *process) {
-		devices := bmcs{nodeClient{p}}
-		env.Agents = devices
-		env.Drill = &fencedrill.Machine{Files: p, Agents: devices, Nodes: devices}
-	}
 }
 
 func TestReleasedExitCodes(t *testing.T) {
