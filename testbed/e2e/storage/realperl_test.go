@@ -71,12 +71,12 @@ func measureStack(t *testing.T, c *cluster) (figures stackFigures) {
 	c.manage(c.guests...)
 	figures.idle = c.measureIdle(t)
 
-	master := c.statusOn(t, spare).MasterNode
+	master := c.statusOn(spare).MasterNode
 	other := anotherNode(master)
 	t.Logf("MEASURED failover of a node: %.0f s", c.failOver(t, other).Seconds())
 	require.NoError(t, c.Boot(other))
 	c.eventually(other+" is online", func() (bool, error) {
-		return c.statusOn(t, master).NodeStatus[other] == ha.NodeOnline, nil
+		return c.statusOn(master).NodeStatus[other] == ha.NodeOnline, nil
 	})
 	time.Sleep(time.Minute) // for its daemons to start
 	figures.masterFailover = c.failOver(t, master)
@@ -88,10 +88,17 @@ func anotherNode(node string) string {
 	return names[(slices.Index(names, node)+1)%len(names)]
 }
 
-// statusOn reads the manager status on a node.
-func (c *cluster) statusOn(t *testing.T, node string) *ha.ManagerStatus {
-	status, err := ha.ParseManagerStatus("ha/manager_status", []byte(c.run(node, "cat", "/etc/pve/ha/manager_status")))
-	require.NoError(t, err)
+// statusOn reads the manager status on a node. It tries again after a failure, because a reader can miss the file
+// while the master replaces it.
+func (c *cluster) statusOn(node string) (status *ha.ManagerStatus) {
+	c.eventually(node+" has a manager status", func() (bool, error) {
+		text, err := c.Node(node).Run("cat", "/etc/pve/ha/manager_status")
+		if err != nil {
+			return false, err
+		}
+		status, err = ha.ParseManagerStatus("ha/manager_status", []byte(text))
+		return true, err
+	})
 	return status
 }
 
