@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"pveha/internal/clock"
 	"pveha/internal/journal"
 	"pveha/internal/process"
+	"pveha/testbed/kit/await"
 	"pveha/watchdogmux/watchdog"
 )
 
@@ -83,6 +85,8 @@ func newTestDaemon(t *testing.T, device *armedDevice) *testDaemon {
 }
 
 func (d *testDaemon) said() []string {
+	d.lines.mutex.Lock()
+	defer d.lines.mutex.Unlock()
 	return strings.Split(strings.TrimSuffix(d.lines.text.String(), "\n"), "\n")
 }
 
@@ -106,6 +110,8 @@ func TestDaemonFromStartToEnd(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, os.FileMode(0o600), info.Mode().Perm())
 	d.Signals <- unix.SIGHUP
+	// Signals that are pending together have no order.
+	await.True(t, "SIGHUP is logged", func() bool { return slices.Contains(d.said(), "got SIGHUP - ignored") })
 	d.Signals <- unix.SIGTERM
 	require.Zero(t, <-exit)
 	n, err = notify.Read(state)
