@@ -83,6 +83,7 @@ func TestSealBesideTheLastRelease(t *testing.T) {
 	require.NoError(t, os.WriteFile(c.Node(n).Disk("/root/last.deb"), deb, 0o600))
 	c.run(n, "dpkg", "-i", "/root/last.deb")
 	c.settle()
+	require.Equal(t, "not-found\n", c.sealProperty(n, "LoadState"), "this test needs a release without the unit, such as 0.20.0")
 	c.run(n, "dpkg", "-i", nativeFile(secondNative))
 	c.settle()
 	require.Equal(t, "active\n", c.sealProperty(n, "ActiveState"))
