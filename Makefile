@@ -78,7 +78,8 @@ LONG_PACKAGES := ./compat/cmd/... ./compat/scenarios ./pmxcfsio/ipcc/qb ./simula
 	./testbed/cfsemu/... ./testbed/cmd/... ./testbed/e2e/... ./testbed/kit/released ./testbed/storm/availability
 LONG_TESTS    := TestLongSavedScenarios TestReleasedScenarios TestRunIsDeterministic TestSystematicSample \
 	TestInferredCausesAreMostlyRight TestFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster TestSecondsUntilFenced \
-	TestRefreshJustBeforeAWriteHangsIsSeenInTime TestPredictedLossesHappen TestRecordedRoundsReplay
+	TestRefreshJustBeforeAWriteHangsIsSeenInTime TestPredictedLossesHappen TestRecordedRoundsReplay \
+	TestAnnouncedRecoveriesHappen TestRebootsWithHarmlessEventsFinishUnaided TestOutageOfTheFileSystemCostsNoNode
 LONG          := '^($(subst $() ,|,$(LONG_TESTS)))$$'
 
 ##@ Test with Go alone
