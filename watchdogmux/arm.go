@@ -22,9 +22,21 @@ func seconds(d time.Duration) ha.Epoch { return ha.Epoch((d + time.Second - 1) /
 
 func (d *Daemon) logf(format string, args ...any) { d.Journal.Log(fmt.Sprintf(format, args...)) }
 
+// pastDrills is what the disk says about the drills of this node.
+type pastDrills struct {
+	results []drill.Result
+	err     error
+}
+
+func (d *Daemon) readDrills() pastDrills {
+	_, _ = time.Now().Zone() // the first use reads /etc/localtime, and the dates of the drills are logged in local time
+	results, err := d.Drill.Results()
+	return pastDrills{results, err}
+}
+
 // arm sets the timeout of the device, and logs what is believed of it and why. It refuses a
 // device that resets the machine too late or never, or harms it too early.
-func (d *Daemon) arm(device Device) (drill.Armed, error) {
+func (d *Daemon) arm(device Device, drills pastDrills) (drill.Armed, error) {
 	timeouts, err := d.Settings.Timeouts()
 	if err != nil {
 		d.logf("%s: %v", wdconfig.File, err)
@@ -44,7 +56,7 @@ func (d *Daemon) arm(device Device) (drill.Armed, error) {
 		return drill.Armed{}, fmt.Errorf("refusing to arm the watchdog: its pretimeout of %d s leaves %d s of its timeout, and %d s are needed",
 			pre, timeout-pre, shortestRest)
 	}
-	armed, err := d.worstCase(info, timeout)
+	armed, err := d.worstCase(info, timeout, drills)
 	if err != nil {
 		return drill.Armed{}, fmt.Errorf("refusing to arm the watchdog: %w", err)
 	}
@@ -87,10 +99,9 @@ func (d *Daemon) setTimeout(device Device, wanted ha.Epoch) (ha.Epoch, error) {
 
 // worstCase returns the worst that the table of drivers and the drills say of a device. The error
 // is for one that never resets the machine: with it, not even the lock confirms the fencing.
-func (d *Daemon) worstCase(info watchdog.Info, timeout ha.Epoch) (drill.Armed, error) {
+func (d *Daemon) worstCase(info watchdog.Info, timeout ha.Epoch, drills pastDrills) (drill.Armed, error) {
 	driver := info.Driver()
 	armed := drill.Armed{Driver: info.Identity, Timeout: timeout, Reset: timeout * ha.Epoch(driver.Factor), Why: driver.Why}
-	results, err := d.Drill.Results()
 	switch {
 	case info.Harmless == watchdog.ActionUnknown:
 		armed.NoPromise = info.Harmless + ", so its guests may run twice when it is cut off"
@@ -99,14 +110,14 @@ func (d *Daemon) worstCase(info watchdog.Info, timeout ha.Epoch) (drill.Armed, e
 			" or choose another module in %s, and reboot", info.Harmless, wdconfig.File)
 	case info.StopsOnClose():
 		armed.NoPromise = "its watchdog stops if watchdog-mux crashes"
-	case err != nil:
-		armed.NoPromise = err.Error()
+	case drills.err != nil:
+		armed.NoPromise = drills.err.Error()
 	}
-	for i, r := range results {
+	for i, r := range drills.results {
 		if r.Driver != info.Identity {
 			continue
 		}
-		if i == len(results)-1 {
+		if i == len(drills.results)-1 {
 			d.logf("last drill: %s", r)
 		}
 		if r.Survived {

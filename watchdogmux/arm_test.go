@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -73,7 +74,7 @@ func TestArm(t *testing.T) {
 				if test.record != "" {
 					require.NoError(t, os.WriteFile(d.Drill.Record, []byte(test.record), 0o600))
 				}
-				armed, err := d.arm(device)
+				armed, err := d.arm(device, d.readDrills())
 				d.Journal.Close(time.Minute)
 				if test.refused != "" {
 					require.ErrorContains(t, err, test.refused)
@@ -102,4 +103,23 @@ func TestArm(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A disk that stalls must not keep the daemon from feeding a device that it has started.
+func TestDiskIsNotUsedOnceTheDeviceIsOpen(t *testing.T) {
+	device := softwareWatchdog()
+	d := newTestDaemon(t, device)
+	d.Drill.Record = filepath.Join(d.dir, "drills.json")
+	require.NoError(t, os.WriteFile(d.Drill.Record, []byte(drilled(softdog, 30, true)), 0o600))
+	hardened := false
+	d.Harden = func() error { // it reads the program
+		hardened = true
+		return nil
+	}
+	d.OpenDevice = func() (Device, error) {
+		require.True(t, hardened)
+		return device, os.Remove(d.Drill.Record)
+	}
+	require.Equal(t, exitFailure, d.Run())
+	require.Contains(t, strings.Join(d.said(), "\n"), "did not reset the machine", "the record was read before")
 }

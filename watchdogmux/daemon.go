@@ -88,11 +88,16 @@ func (d *Daemon) run() error {
 	if err := d.LoadDevice(); err != nil {
 		return err
 	}
+	// The device runs from the moment that it is opened, so all that may wait for a disk comes before.
+	drills := d.readDrills()
+	if err := d.Harden(); err != nil {
+		d.Journal.Log(err.Error())
+	}
 	device, err := d.OpenDevice()
 	if err != nil {
 		return fmt.Errorf("watchdog %w", err)
 	}
-	armed, refusal := d.arm(device)
+	armed, refusal := d.arm(device, drills)
 	if refusal != nil && device.Info().NoWayOut != watchdog.Yes {
 		return errors.Join(refusal, device.Disarm())
 	}
@@ -106,9 +111,6 @@ func (d *Daemon) run() error {
 		return errors.Join(err, device.Disarm())
 	}
 	defer server.Close()
-	if err := d.Harden(); err != nil {
-		d.Journal.Log(err.Error())
-	}
 	if d.Expiry != "" {
 		record := expiry.NewWriter(d.Expiry, time.Duration(armed.Reset)*time.Second, d.Journal.Log)
 		defer record.Close(closeTimeout)

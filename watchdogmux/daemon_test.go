@@ -77,7 +77,7 @@ func newTestDaemon(t *testing.T, device *armedDevice) *testDaemon {
 			return nil
 		},
 		OpenDevice: func() (Device, error) { return device, nil },
-		Harden:     func() error { return errors.New("cannot lock memory: operation not permitted") },
+		Harden:     func() error { return nil },
 		Clock:      clock.System{}.Boot,
 		Signals:    make(chan os.Signal, 8),
 	}
@@ -93,6 +93,7 @@ func (d *testDaemon) said() []string {
 func TestDaemonFromStartToEnd(t *testing.T) {
 	device := softwareWatchdog()
 	d := newTestDaemon(t, device)
+	d.Harden = func() error { return errors.New("cannot lock memory: operation not permitted") }
 	notify, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(d.dir, "notify"), Net: "unixgram"})
 	require.NoError(t, err)
 	defer notify.Close()
@@ -121,9 +122,9 @@ func TestDaemonFromStartToEnd(t *testing.T) {
 	require.True(t, device.disarmed)
 	require.NoFileExists(t, d.Socket)
 	require.Equal(t, []string{
+		"cannot lock memory: operation not permitted",
 		"Watchdog driver 'Software Watchdog', version 1f",
 		"the watchdog resets the machine within 10 s of its last update: softdog is a timer of the kernel",
-		"cannot lock memory: operation not permitted",
 		"got SIGHUP - ignored",
 		"got terminate request",
 		"clean exit",

@@ -54,12 +54,15 @@ func TestDaemonThatIsStoppedWithAClientLeavesARecord(t *testing.T) {
 	device := softwareWatchdog()
 	d := newTestDaemon(t, device)
 	d.Expiry = filepath.Join(d.dir, expiry.File)
-	d.Harden = func() error { // the socket is there, and no round has run
-		conn, err := net.Dial("unix", d.Socket)
+	d.Getenv = func(key string) string {
+		if key != "NOTIFY_SOCKET" {
+			return ""
+		}
+		conn, err := net.Dial("unix", d.Socket) // the socket is there, and no round has run
 		require.NoError(t, err)
 		t.Cleanup(func() { conn.Close() })
 		d.Signals <- unix.SIGTERM
-		return nil
+		return ""
 	}
 	require.Zero(t, d.Run())
 	require.True(t, device.closed)
