@@ -102,6 +102,13 @@ func TestDisarmWait(t *testing.T) {
 - node node1 has not released its watchdog
 `, a.stderr)
 	})
+	t.Run("names the absent peer of a lone node", func(t *testing.T) {
+		d := newDaemons()
+		d.lrms["node1"].Answer = ha.Answer{Current: true, Contested: true, Holds: true, Left: []string{"node2"}}
+		a := d.wait("disarm-ha freeze", map[int]func(){3: d.setDisarm(ha.DisarmFreeze, ha.Disarming)})
+		require.Contains(t, a.stderr, "on node1 the watchdog cannot be closed while 'node2' is away")
+		require.Contains(t, d.call("status").stdout, "watchdog node1 (the watchdog cannot be closed while 'node2' is away")
+	})
 	t.Run("refused", func(t *testing.T) {
 		a := newDaemons().wait("disarm-ha freeze", nil)
 		require.Equal(t, cli.ExitFailed, a.exit)

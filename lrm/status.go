@@ -34,6 +34,7 @@ func (l *LRM) inherit() {
 	}
 	if last := l.file.inherit(); last != nil {
 		l.inherited = true
+		l.lock.InheritHold(last)
 		l.cleanStart = l.cleanStart || last.Boot != l.cfg.Boot || last.WatchdogClosed
 	}
 }
@@ -57,6 +58,7 @@ func (l *LRM) prepareStatus() bool {
 		l.waits.resetAlert()
 		return false
 	}
+	l.lock.UpdateHold(&l.file.answer, l.servicesNeedLock())
 	l.migrations.Update()
 	l.updateWaits()
 	listed := l.inventory.Scan()

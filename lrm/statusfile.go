@@ -72,7 +72,11 @@ func (f *statusFile) inherit() *ha.LRMStatus {
 	if err != nil {
 		return nil
 	}
-	f.answer = ha.Answer{Boot: last.Answer.Boot, Left: last.Answer.Left, Fingerprint: last.Answer.Fingerprint, Contested: last.Answer.Contested}
+	old := last.Answer
+	f.answer = ha.Answer{
+		Boot: old.Boot, Left: old.Left, Fingerprint: old.Fingerprint,
+		Contested: old.Contested, StartAlone: old.StartAlone, Holds: old.Holds, Released: old.Released,
+	}
 	return last
 }
 

@@ -122,11 +122,15 @@ func (r *round) disarm() (busy []ha.SID, err error) {
 		}
 	}
 	allSuspended := busy == nil && len(r.memory.Recovered) == 0
-	if allSuspended && d.State != ha.Disarmed && r.allLRMsDisarmed() {
+	switch held := r.heldMember(); {
+	case held != "":
+		r.logRepeated(ha.LevelWarning, "", "deferring disarm - on node '%s' %s", held, r.in.Nodes.LRMs[held].Answer.Contest())
+		d.State = ha.Disarming
+	case allSuspended && d.State != ha.Disarmed && r.allLRMsDisarmed():
 		r.log(ha.LevelInfo, "", "all LRMs disarmed, HA stack is now fully disarmed")
 		d.State = ha.Disarmed
 	}
-	// It stays disarmed: an LRM that comes back disarms by itself.
+	// Otherwise it stays disarmed: any other LRM that comes back disarms by itself.
 	r.memory.Disarmed = d.State == ha.Disarmed
 	return busy, nil
 }
@@ -180,6 +184,20 @@ func (s *service) suspend(mode ha.DisarmMode) error {
 	case ha.Fence, ha.Recovery, ha.Migrate, ha.Relocate: // waited for, see deferDisarm
 	}
 	return nil
+}
+
+// heldMember returns a member whose LRM keeps its watchdog open for an absent peer, or "". That LRM closes it for a
+// reboot, and opens it again afterwards. Only a shutdown of the cluster releases it.
+func (r *round) heldMember() string {
+	if r.status.Cluster() != nil {
+		return ""
+	}
+	for _, node := range r.states.Nodes() {
+		if lrm := r.in.Nodes.LRMs[node]; r.isMember(node) && lrm != nil && lrm.Answer.Holds && lrm.Answer.Contested {
+			return node
+		}
+	}
+	return ""
 }
 
 // allLRMsDisarmed reports whether no member has an open watchdog. The Perl stack depends on the mode, which an

@@ -6,7 +6,7 @@
  * to every node. Node C receives the guest only by a recovery, and neither freezes nor migrates it.
  * Steps are atomic, and any enabled step may come next.
  *
- * model_test.go defines THREE, PROGRESS and every NO_<CLAUSE> as 0 or 1. */
+ * model_test.go defines THREE, PROGRESS, ALONE (the option start-alone) and every NO_<CLAUSE> as 0 or 1. */
 
 #if THREE
 #define N 3
@@ -49,6 +49,7 @@ byte informed;                    /* the nodes that have the report of that clos
 bit overruled;                    /* the last survivor was confirmed off, and has not heard from the other node since */
 byte brief;                       /* the nodes that have lost quorum with a current replica, and not for long */
 byte majority = 3 - 3 * THREE;    /* the nodes that their peer has answered in this period of quorum */
+byte relied = 1 - THREE;          /* the nodes whose watchdog was needed since their peer last had their files */
 byte source = N;                  /* the source of a live migration, whose target has an empty QEMU */
 
 #define C       2
@@ -127,8 +128,8 @@ inline timePasses() { each(waitFor); listed = online; lockLost = 0; send() }
 inline records() { when(!in(my.left, me) && !NO_CONTEST, add(my.contested, me)); add(my.left, me); drop(brief, me) }
 
 #define mayConfirm (!THREE && alone && in(~current | my.contested, me) && off(next) && !NO_CONFIRM)
-/* Left survives a reboot, so after a confirmation each node may have the other in Left. */
-inline confirm() { add(current, me); add(listed, me); brief = 0; drop(my.contested, me); when(in(f[next].left | my.left, next), overruled = 1) }
+/* Left survives a reboot, so after a confirmation each node may have the other in Left. With start-alone it needs none. */
+inline confirm() { add(current, me); add(listed, me); brief = 0; drop(my.contested, me); when(ALONE || in(f[next].left | my.left, next), overruled = 1) }
 /* An assumption that the code does not enforce: after such a confirmation, neither node continues
  * alone while the other runs the guest without a watchdog. */
 #define keptApart (!overruled || !(closed & ~only(me)) || NO_BOOT)
@@ -151,6 +152,12 @@ inline settle() {
 #define allows (my.state == FREEZE && unguarded(me, me))
 #define spread (in(group, me) || my.foreign && (unguarded(next, me) || unguarded((me + N - 1) % N, me)) || \
   in(my.left & ~my.contested, me) && alone)
+/* A node is held until its record is settled. That includes the wait after a boot, when it is not current yet. */
+#define isHeld (in(relied, me) && !(in(my.left & ~my.contested & current, me)))
+/* An assumption that the code does not enforce: a person starts no guest that was outside HA when its node left, and that
+ * the peer has taken over since. */
+#define stayedMine (in(relied, me) || f[next].config == me || NO_STALE_START)
+inline startByHand() { start(); when(!isHeld || NO_HOLD, add(closed, me); add(informed, me)) }
 /* An assumption that the code does not enforce: with three nodes, at least one other node receives the
  * guest report. */
 #define delivers (!THREE || in(group, me) || NO_DELIVERY)
@@ -159,7 +166,7 @@ inline settle() {
 
 #define rules (acts && (!lockLost || mute == me))
 #define order(to, at, guard) my.guarded = guard; my.state = to; my.node = at; my.foreign = (to == FREEZE && my.node != me); \
-  lockLost = (mute == me); send()
+  when(!THREE && to != FREEZE, add(relied, my.node)); lockLost = (mute == me); send()
 
 #define mayResume (rules && (my.state == FREEZE || moves && source != my.node || my.state == STARTED && my.config != my.node))
 inline resume() { order(STARTED, my.config, my.guarded && my.config == my.node) }
@@ -186,7 +193,7 @@ end:
   :: d_step { in(runs, me) -> step("loses the guest in a crash"); ends(me) }
 
   /* The sync barrier */
-  :: d_step { !THREE && alone && !in(current, me) && (in(my.left, me) && keptApart || NO_LEFT) ->
+  :: d_step { !THREE && alone && !in(current, me) && ((ALONE || in(my.left, me)) && keptApart || NO_LEFT) ->
        step2("goes on without", next); when(NO_ABSENT || NO_LISTED, dies(next)); add(current, me) }
   :: d_step { !THREE && in(group, me) -> step2("writes its question, which ends the record of", next);
        drop(my.left, next); drop(my.contested, next);
@@ -194,7 +201,7 @@ end:
   :: d_step { mayConfirm -> step2("goes on, as a person confirms the death of", next); confirm() }
   :: d_step { !THREE && in(current, me) && (alone || mute == me && NO_CALM) -> step2("records in Left:", next); records() }
   :: d_step { alone && in(brief, me) -> step2("is back after a short loss of quorum, and records in Left:", next); records() }
-  :: d_step { alone && in(current & my.contested, me) && (in(majority, me) || NO_MAJORITY) ->
+  :: d_step { alone && in(current & my.contested, me) && (in(majority, me) || NO_MAJORITY) && (!ALONE || NO_ALONE) ->
        step("keeps its quorum for the self-fencing timeout, which settles its record"); drop(my.contested, me); when(!NO_SHORT, brief = 0) }
   :: d_step { acts && settled && (online == ALL || NO_ABSENT) -> step("has the answers that it waits for"); callRoll() }
   :: d_step { acts && settled -> step("lets the time to die pass"); timePasses() }
@@ -205,6 +212,8 @@ end:
   :: d_step { mayStart -> step("starts the guest"); start() }
   :: d_step { up && in(runs & ~closed, me) && source != me && allows && (spread && delivers || NO_DOOR) ->
        step("closes its watchdog"); add(closed, me); add(informed, me); passOn() }
+  :: d_step { !THREE && in(relied & group & ~runs, me) && allows -> step("has no more need of its watchdog, and its peer knows"); drop(relied, me) }
+  :: d_step { !THREE && alone && allows && runs == 0 && source == N && stayedMine -> step("gets the guest started by a person"); startByHand() }
   :: d_step { settled && in(closed, me) && my.node == me ->
        step("opens its watchdog, and withdraws its report"); when(!NO_LIST_FIRST, publish(me); send()); opens(me) }
   :: d_step { acts && moves && my.node == me && owns(me) && !in(closed, me) && source == N && shares(peer(me)) ->

@@ -34,12 +34,17 @@ type search struct {
 }
 
 var models = []model{{
-	file:     "copies.pml",
-	searches: []search{{"three nodes", []string{"PROGRESS", "THREE"}}, {"two nodes", []string{"PROGRESS"}}},
+	file: "copies.pml",
+	searches: []search{
+		{"three nodes", []string{"PROGRESS", "THREE"}},
+		{"two nodes", []string{"PROGRESS"}},
+		{"two nodes with start-alone", []string{"PROGRESS", "ALONE"}},
+	},
 	with: map[string]string{
 		"NO_DOOR": "THREE", "NO_EMPTY": "THREE", "NO_MINORITY": "THREE",
 		"NO_DISK": "THREE", "NO_RELAY": "THREE", "NO_DELIVERY": "THREE",
 		"NO_CONFIRM": "PROGRESS", "NO_RECLAIM": "PROGRESS", "NO_STOP": "PROGRESS",
+		"NO_ALONE": "ALONE",
 	},
 	properties: map[string]string{
 		"runs==0":  "the guest runs twice",
@@ -95,7 +100,7 @@ func (m model) check(t *testing.T, optimize string, switches ...string) verdict 
 	text, err := os.ReadFile(m.file)
 	require.NoError(t, err)
 	var head strings.Builder
-	for _, name := range append(m.clauses(t), "PERL", "THREE", "PROGRESS") {
+	for _, name := range append(m.clauses(t), "PERL", "THREE", "PROGRESS", "ALONE") {
 		fmt.Fprintf(&head, "#define %s %d\n", name, map[bool]int{true: 1}[slices.Contains(switches, name)])
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, m.file), append([]byte(head.String()), text...), 0o600))

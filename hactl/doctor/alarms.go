@@ -17,10 +17,8 @@ func waitingNodes(timed bool) func(*checkRun) {
 }
 
 func contestedSurvivors(x *checkRun) {
-	for _, node := range sorted(x.LRMs) {
-		if answer := x.LRM(node).Answer; x.online(node) && answer.Current && answer.Contested {
-			x.say("on %s %s", node, answer.Contest()).on(node)
-		}
+	for _, node := range x.Alarms.Contested {
+		x.say("on %s %s", node, x.LRM(node).Answer.Contest()).on(node)
 	}
 }
 

@@ -167,6 +167,9 @@ func disarmed(x *checkRun) {
 		x.say("{'ha-manager cluster shutdown'} was run: the {guests} are stopped, and none is recovered").
 			advise(remedy.New("When the {guests} are to run again, {run} %s", remedy.ClusterStart()))
 	} else if d := x.Manager.Disarm; d != nil {
-		x.say("HA is %s (resource mode %s): no node is fenced, and no {guest} recovered", d.State, d.Mode)
+		found := x.say("HA is %s (resource mode %s): no node is fenced, and no {guest} recovered", d.State, d.Mode)
+		if d.State == ha.Disarming {
+			found.advise(remedy.New("A watchdog may still reset its node, so wait with the work until HA is disarmed. To give up, {run} %s", remedy.ArmHA()))
+		}
 	}
 }

@@ -34,7 +34,9 @@ type Alarms struct {
 	// update their status or elect a master.
 	Waiting []string
 	// Answer has the nodes that any of them awaits, and is timed if all their waits are.
-	Answer    ha.Answer
+	Answer ha.Answer
+	// Contested lists the nodes that cannot close their watchdog while a peer is absent, sorted. See [ha.Answer.Contest].
+	Contested []string
 	Misplaced []Misplaced // sorted
 	Delays    map[ha.SID]Delay
 	Unhealthy map[ha.SID]Unhealthy
@@ -75,6 +77,10 @@ func (s *Snapshot) findAlarms() (a Alarms) {
 		if s.Quorate && len(awaits) > 0 {
 			a.Answer.Timed = lrm.Answer.Timed && (a.Waiting == nil || a.Answer.Timed)
 			a.Waiting, a.Answer.Awaits = append(a.Waiting, node), append(a.Answer.Awaits, awaits...)
+		}
+		keepsWatchdog := lrm.Answer.Holds || !lrm.WatchdogClosed
+		if s.Quorate && lrm.Answer.Current && lrm.Answer.Contested && keepsWatchdog {
+			a.Contested = append(a.Contested, node)
 		}
 		for sid, p := range lrm.Guests {
 			if p.Role == ha.RoleStray {

@@ -113,6 +113,7 @@ func (l *LRMStatus) Clone() *LRMStatus {
 	c.Guests, c.Answer.Awaits = maps.Clone(l.Guests), slices.Clone(l.Answer.Awaits)
 	c.Answer.Left, c.Answer.Lost = slices.Clone(l.Answer.Left), slices.Clone(l.Answer.Lost)
 	c.Answer.Down = slices.Clone(l.Answer.Down)
+	c.Answer.Released = slices.Clone(l.Answer.Released)
 	for sid, h := range c.Health {
 		h.Restarts = slices.Clone(h.Restarts)
 		c.Health[sid] = h

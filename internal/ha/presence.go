@@ -36,6 +36,9 @@ type Answer struct {
 	Fence FenceAck `json:"fence,omitzero"`
 	// Fingerprint identifies the last writes of the nodes in Left. If they have written since, Left is void.
 	Fingerprint string `json:"fingerprint,omitempty"`
+	// Holds means that the files of the nodes in Left may rely on this node's watchdog, so that it stays open while
+	// the record is contested. Release 0.21 does not set it.
+	Holds bool `json:"holds,omitempty"`
 	// Left lists the nodes that have not returned since this node continued without them. It is
 	// empty unless they could form a quorum on their own.
 	Left []string `json:"left,omitempty"`
@@ -43,9 +46,13 @@ type Answer struct {
 	Lost []string `json:"lost,omitempty"`
 	// Protocol is 1 if the LRM follows the rules for Contested, which it does from release 0.21 on.
 	Protocol int `json:"protocol,omitempty"`
+	// Released has the services that have left the manager status while Holds was set, or before. It is sorted.
+	Released []SID `json:"released,omitempty"`
 	// Report is the version of the node's latest guest report, or 0 if its LRM issues none. A reader who
 	// knows a later one can tell that this status was rolled back.
 	Report int64 `json:"report,omitempty"`
+	// StartAlone means that the nodes in Left may have the option start-alone in their files.
+	StartAlone bool `json:"start_alone,omitempty"`
 	// Timed means that the wait for the nodes in Awaits ends automatically once their self-fencing
 	// timeout has passed.
 	Timed bool `json:"timed,omitempty"`
@@ -61,6 +68,7 @@ func (a Answer) Equal(b Answer) bool {
 	return a.Boot == b.Boot && a.Current == b.Current && a.Echo == b.Echo && a.Timed == b.Timed &&
 		a.Exited == b.Exited && a.Report == b.Report && a.Fence == b.Fence && a.Fingerprint == b.Fingerprint &&
 		a.Contested == b.Contested && a.Protocol == b.Protocol && maps.Equal(a.Contacts, b.Contacts) &&
+		a.Holds == b.Holds && slices.Equal(a.Released, b.Released) && a.StartAlone == b.StartAlone &&
 		slices.Equal(a.Down, b.Down) && maps.Equal(a.Watched, b.Watched) && maps.EqualFunc(a.Absent, b.Absent, Absence.equal) &&
 		slices.Equal(a.Awaits, b.Awaits) && slices.Equal(a.Left, b.Left) && slices.Equal(a.Lost, b.Lost)
 }

@@ -40,6 +40,7 @@ func (b *Barrier) PrepareAnswer() (ha.Answer, bool) {
 		Fingerprint: b.survivor.fingerprint,
 		Left:        slices.Clone(b.survivor.left),
 		Lost:        m.nodes(m.isLost),
+		StartAlone:  b.survivor.startAlone,
 		Timed:       b.replica.waitIsTimed(),
 	}
 	if !m.alwaysConsistent() {

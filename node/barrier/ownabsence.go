@@ -35,6 +35,7 @@ func (c ownAbsence) restore(in inputs) survivor {
 	var s survivor
 	if sameBoot || outlastsBoot {
 		s = survivor{boot: last.Boot, left: slices.Clone(last.Left), fingerprint: last.Fingerprint, contested: last.Contested}
+		s.startAlone = last.StartAlone
 		s.dropIfRewritten(in.files)
 	}
 	s.recent = c.wasCurrentJustNow(own) || c.survivorWasAwayBriefly(in, &s)
@@ -49,7 +50,7 @@ func (c ownAbsence) restore(in inputs) survivor {
 	}
 	switch absent := in.nodes(in.isOffline); {
 	case in.outlivedShutdown(absent):
-		return survivor{left: absent, recent: c.wasAwayBriefly(own)}
+		return survivor{left: absent, recent: c.wasAwayBriefly(own), contested: in.startAlone}
 	case c.continuedAsMaster(in, absent):
 		return survivor{left: absent, recent: c.wasJustUpgraded(in), contested: true}
 	}

@@ -20,6 +20,8 @@ import (
 //   - The record ends when the other half is seen, or has written to this replica.
 //   - Both halves may have a record after a short loss of quorum, but then both records are contested. A node with a
 //     contested record keeps its watchdog open, so the timed wait of the other half is safe.
+//   - With start-alone, the other half needs no record to continue. The record then stays contested until that half
+//     is back or confirmed off, even if the option is removed from the local replica.
 //   - A half that is not recent starts no guest in its first SelfFenceTimeout seconds with quorum, even after a
 //     confirmation.
 type survivor struct {
@@ -27,6 +29,7 @@ type survivor struct {
 	left        []string // see [ha.Answer.Left]; sorted
 	fingerprint string   // of the nodes in left; "" until it is taken
 	contested   bool     // see [ha.Answer.Contested]
+	startAlone  bool     // see [ha.Answer.StartAlone]
 
 	// These describe the current period of quorum.
 	recent      bool // it began so soon after the last one that the nodes in left cannot have started a guest
@@ -52,6 +55,7 @@ func (s *survivor) setLeft(nodes []string) {
 	}
 	gains := slices.ContainsFunc(nodes, func(node string) bool { return !s.hasLeft(node) })
 	s.contested = len(nodes) > 0 && (s.contested || gains)
+	s.startAlone = s.startAlone && s.contested
 	s.left = nodes
 	s.fingerprint = ""
 }
@@ -116,6 +120,7 @@ func (s *survivor) addDeparted(in inputs) {
 
 // settle makes the record uncontested if the other half can neither have one nor get one by itself.
 func (s *survivor) settle(in inputs) {
+	s.startAlone = s.contested && (s.startAlone || in.startAlone)
 	mayContest := func(node string) bool {
 		status, inCluster := in.statuses[node]
 		if !inCluster {
@@ -123,7 +128,8 @@ func (s *survivor) settle(in inputs) {
 		}
 		confirmedOff := in.isConfirmed(node) || in.hasStandingConfirmation(node)
 		hasOlderRelease := !in.damaged[node] && !knowsContestedRecords(status)
-		return !confirmedOff && !hasOlderRelease && !in.hasShutDown(node)
+		wouldWait := in.hasShutDown(node) && !s.startAlone
+		return !confirmedOff && !hasOlderRelease && !wouldWait
 	}
 	hasSettled := func(member string) bool {
 		answer := in.request.nodes[member].answer
@@ -133,15 +139,19 @@ func (s *survivor) settle(in inputs) {
 		return answer.Current && !answer.Contested && slices.Equal(answer.Left, s.left)
 	}
 	switch {
-	case !in.quorumAlternates(), in.startAlone: // the configuration lets the others continue in any case
-	case s.hadMajority && in.now-in.stableSince >= SelfFenceTimeout: // their loss of quorum is no longer short
+	case !in.quorumAlternates(): // they keep their quorum, so this node's watchdog would not help
+	case s.settlesByTime() && in.now-in.stableSince >= SelfFenceTimeout: // their loss of quorum is no longer short
 	case !slices.ContainsFunc(s.left, mayContest):
 	case slices.ContainsFunc(in.nodes(in.isOnline), hasSettled):
 	default:
 		return
 	}
 	s.contested = false
+	s.startAlone = false
 }
+
+// settlesByTime reports whether the contest ends if this node keeps its quorum for long enough.
+func (s *survivor) settlesByTime() bool { return s.hadMajority && !s.startAlone }
 
 // hasShutDown reports whether the last known LRM of a node has ended for a shutdown, without being a survivor.
 func (in inputs) hasShutDown(node string) bool {

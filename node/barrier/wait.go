@@ -65,7 +65,7 @@ func (b *Barrier) logContest() {
 		return
 	}
 	text := ha.Answer{Left: b.survivor.left, Contested: true}.Contest()
-	if b.survivor.hadMajority {
+	if b.survivor.settlesByTime() {
 		text += fmt.Sprintf(". Otherwise the wait ends within %d seconds", SelfFenceTimeout)
 	}
 	b.warnOnce(text)

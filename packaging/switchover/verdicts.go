@@ -98,7 +98,7 @@ func (e examination) lrm() finding {
 		return found(fine, subject, "never ran")
 	case e.here(doctor.LostLock):
 		return found(harmful, subject, "has lost its lock: wait until it has it again")
-	case e.here(doctor.Contested) && e.active() > 0:
+	case e.here(doctor.Contested) && (e.active() > 0 || lrm.Answer.Holds):
 		return found(harmful, subject, "%s", lrm.Answer.Contest())
 	case lrm.Mode == ha.ModeMaintenance && e.active() > 0:
 		return found(careful, subject, "the node goes into maintenance: the change waits until its services have moved")

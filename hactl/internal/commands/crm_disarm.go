@@ -49,6 +49,9 @@ func disarmProgress(s *snapshot.Snapshot, mode ha.DisarmMode, sinceTaken time.Du
 			lines = append(lines, fmt.Sprintf("node %s has not released its watchdog", node))
 		}
 	}
+	for _, node := range s.Alarms.Contested {
+		lines = append(lines, fmt.Sprintf("on %s %s", node, s.LRMs[node].Answer.Contest()))
+	}
 	return waitingFor(lines...)
 }
 

@@ -240,6 +240,9 @@ func alarmLines(s *snapshot.Snapshot, losses []outlook.Loss) (lines []statusLine
 	for _, text := range s.WithWait() {
 		lines = append(lines, statusLine{"waiting", snapshot.SomeOf(s.Alarms.Waiting) + " (" + text + ")"})
 	}
+	for _, node := range s.Alarms.Contested {
+		lines = append(lines, statusLine{"watchdog", node + " (" + s.LRMs[node].Answer.Contest() + ")"})
+	}
 	for _, m := range s.Alarms.Misplaced {
 		lines = append(lines, statusLine{"misplaced", m.String()})
 	}

@@ -67,8 +67,8 @@ func (p *Lock) ForgetUnmanaged() {
 // CloseAfterQuiesce is [Lock.CloseWatchdog] for a caller that has quiesced the given guests, so that the disarm
 // check can disregard them. The list must be sorted.
 func (p *Lock) CloseAfterQuiesce(guests []ha.SID) error {
-	p.disarm.quiesced = guests
-	defer func() { p.disarm.quiesced = nil }()
+	p.disarm.quiesced, p.disarm.isQuiescing = guests, true
+	defer func() { p.disarm.quiesced, p.disarm.isQuiescing = nil, false }()
 	closed, err := p.CloseWatchdog()
 	if !closed {
 		return platform.NewError("another {guest} may still run")

@@ -31,7 +31,8 @@ type disarmCheck struct {
 	observed *ha.ManagerStatus // the last status whose services were added to managed
 	leaving  []ha.SID          // managed services that had left the status when ForgetUnmanaged started its barrier
 	// quiesced holds the guests that are confirmed to have stopped, with all their tasks and writes. It is sorted.
-	quiesced []ha.SID
+	quiesced    []ha.SID
+	isQuiescing bool // the close is that after such a stop
 	// running holds the guests that the last call of run found.
 	running []ha.SID
 	// acknowledged holds the UIDs of protected commands that the master may have read: those of the last successful
@@ -164,10 +165,10 @@ func (d *disarmCheck) hasStray(status *ha.ManagerStatus, guests []ha.SID) bool {
 }
 
 // reset is called when the watchdog is closed. From then on only the services of the current status count as
-// managed.
-func (d *disarmCheck) reset() {
+// managed, unless an absent peer may still have an older one.
+func (d *disarmCheck) reset(peerIsBehind bool) {
 	d.barrierStarted = false
-	if d.round.Manager.MasterNode != "" {
+	if d.round.Manager.MasterNode != "" && !peerIsBehind {
 		clear(d.managed)
 		d.observed = nil
 		d.observe(d.round.Manager)

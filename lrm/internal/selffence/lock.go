@@ -40,6 +40,7 @@ type Env interface {
 // Shutdown reports whether and how the LRM is going to exit, see package shutdown.
 type Shutdown interface {
 	Requested() bool
+	OfNode() bool
 	Mode() ha.LRMMode
 	HasStopped(sid ha.SID) bool
 	StopsGuests() bool
@@ -58,6 +59,7 @@ type Lock struct {
 	lease       *lease.Lease
 	disarm      disarmCheck
 	inheritance inheritance
+	hold        hold
 	refusedWith statusID    // the manager status when the lock was first refused
 	published   *published  // nil if the last status write failed or none was made
 	unprotected []ha.SID    // the guests in the last report
@@ -161,7 +163,7 @@ func (p *Lock) PrepareClose() bool {
 	if !p.lease.Armed() {
 		return true
 	}
-	return p.inheritanceAllowsClose() && p.disarm.run()
+	return p.inheritanceAllowsClose() && p.disarm.run() && p.holdAllowsClose()
 }
 
 // CloseWatchdog closes the watchdog if the disarm check allows it. Guests that keep running are first reported to
@@ -175,7 +177,7 @@ func (p *Lock) CloseWatchdog() (closed bool, err error) {
 	}
 	p.listedArmed = false
 	p.inheritance = settled
-	p.disarm.reset()
+	p.disarm.reset(p.hold.active)
 	return true, p.lease.Disarm()
 }
 

@@ -33,6 +33,7 @@ func (*node) Fed() ha.Epoch                        { return 0 }
 func (n *node) Requested() bool        { return false }
 func (n *node) Mode() ha.LRMMode       { return n.Round.Mode }
 func (n *node) HasStopped(ha.SID) bool { return false }
+func (n *node) OfNode() bool           { return false }
 func (n *node) StopsGuests() bool      { return false }
 func (n *node) AcceptsGuests() bool    { return true }
 func (n *node) ReleasesFrozen() bool   { return false }

@@ -33,7 +33,7 @@ func (p *Lock) MayBeUnfrozen() bool {
 //
 // It must only be called while the node has quorum and is not to be fenced.
 func (p *Lock) ProtectGuests() {
-	if !p.expectsGuest() && len(p.round.Guests(p.lease.Armed())) == 0 {
+	if !p.expectsGuest() && len(p.round.Guests(p.lease.Armed())) == 0 && p.heldGuest() == "" {
 		closed, err := p.CloseWatchdog()
 		if err != nil {
 			p.round.LogProblem(ha.LevelErr, "", "watchdog close failed - %v", err)
@@ -63,17 +63,28 @@ func (p *Lock) ViewMayBeStale() bool { return !p.round.Consistent || p.published
 // from a Perl LRM may have brought them. It never updates the watchdog, so the node is reset unless the cluster
 // answers in time.
 func (p *Lock) ArmForGuests() {
-	if p.shutdown.Mode() == ha.ModeDisarm || p.lease.Armed() {
+	if p.lease.Armed() {
 		return
+	}
+	sid := p.guestNeedingWatchdog()
+	if sid == "" {
+		return
+	}
+	p.round.LogProblem(ha.LevelWarning, sid, "service '%s' runs here without the agent lock, and the cluster does not answer", sid)
+	if err := p.lease.Arm(); err != nil {
+		p.round.LogProblem(ha.LevelErr, sid, "%v", err)
+	}
+}
+
+// guestNeedingWatchdog returns a running guest that another node may start too, or "".
+func (p *Lock) guestNeedingWatchdog() ha.SID {
+	if sid := p.heldGuest(); sid != "" || p.shutdown.Mode() == ha.ModeDisarm {
+		return sid
 	}
 	for _, sid := range slices.Sorted(maps.Keys(p.round.Services)) {
-		if !p.round.IsRunning(sid) || !p.round.Services[sid].State.Active() {
-			continue
+		if p.round.IsRunning(sid) && p.round.Services[sid].State.Active() {
+			return sid
 		}
-		p.round.LogProblem(ha.LevelWarning, sid, "service '%s' runs here without the agent lock, and the cluster does not answer", sid)
-		if err := p.lease.Arm(); err != nil {
-			p.round.LogProblem(ha.LevelErr, sid, "%v", err)
-		}
-		return
 	}
+	return ""
 }
