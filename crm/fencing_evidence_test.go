@@ -73,6 +73,7 @@ func withDevice(t *testing.T) fence.Config {
 	require.NoError(t, err)
 	config := fence.Config{FenceOptions: hacfg.DefaultFenceOptions(), Mode: hacfg.FencingHardware, Devices: devices}
 	config.PowerOn = false
+	config.Wiring.Prove("node3", config.Levels("node3")[0], 1, 0)
 	return config
 }
 

@@ -117,14 +117,18 @@ func (m *monitor) run(attempt *fence.Attempt, execute func(fence.Action) fence.O
 
 // execute executes the actions that are the same for a master and for a takeover.
 func (m *monitor) execute(action fence.Action) (o fence.Observation) {
+	config := m.Config()
+	if action.LastResort {
+		config = config.AsLastResort()
+	}
 	switch action.Kind {
 	case fence.ReadMembership:
 		o.Version = m.version()
 	case fence.QueryPower:
-		o.OK = m.devices.QueryPower(action.Node, m.Config())
+		o.OK = m.devices.QueryPower(action.Node, config)
 	case fence.PowerOff:
-		if !m.devices.Running(action.Node) {
-			m.devices.Begin(action.Node, m.Config(), action.Planned)
+		if !m.devices.RunningAs(action.Node, config) {
+			m.devices.Begin(action.Node, config, action.Planned)
 		}
 		if action.OnlyQuery {
 			m.devices.ForbidSwitching(action.Node)

@@ -9,6 +9,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fencestate"
 	"pveha/hactl/internal/cli"
+	"pveha/internal/ha"
 	"pveha/internal/store"
 )
 
@@ -17,6 +18,20 @@ func (m *Memory) setFenceState(t *testing.T, state fencestate.State) {
 	raw, err := state.Encode()
 	require.NoError(t, err)
 	m.Files[store.FenceStateFile] = string(raw)
+}
+
+// proveDevices records a drill for each connection in fence.cfg.
+func (m *Memory) proveDevices(t *testing.T) {
+	t.Helper()
+	devices, err := hacfg.ParseFenceStrictly("", []byte(m.Files[store.FenceFile]))
+	require.NoError(t, err)
+	var state fencestate.State
+	for _, node := range []string{"node1", "node2", "node3"} {
+		for _, level := range devices.Levels(node) {
+			state.Prove(node, level, ha.Epoch(testTime.Unix()), 0)
+		}
+	}
+	m.setFenceState(t, state)
 }
 
 func TestMetricsDoNotCountOnASuspendedDevice(t *testing.T) {
@@ -31,7 +46,7 @@ func TestMetricsDoNotCountOnASuspendedDevice(t *testing.T) {
 }
 
 func TestDisprovenConnectionIsClearedOnlyAfterARepair(t *testing.T) {
-	for _, repair := range []string{"new address", "drill"} {
+	for _, repair := range []string{"new address", "drill", "cable"} {
 		t.Run(repair, func(t *testing.T) {
 			m := deviceLab(t)
 			m.mustPipe(t, "secret\n", addBMCs)
@@ -46,13 +61,17 @@ func TestDisprovenConnectionIsClearedOnlyAfterARepair(t *testing.T) {
 			require.Equal(t, cli.ExitFailed, refusal.exit)
 			require.Contains(t, refusal.stderr, "fence drill node1")
 
-			if repair == "drill" {
-				state.Prove("node1", level, 1)
+			command := "fence device clear ipmi"
+			switch repair {
+			case "drill":
+				state.Prove("node1", level, 1, 0)
 				m.setFenceState(t, state)
-			} else {
+			case "cable":
+				command += " --rewired"
+			default:
 				m.Files[store.FenceFile] = strings.Replace(m.Files[store.FenceFile], "192.0.2.11", "192.0.2.13", 1)
 			}
-			require.Contains(t, m.mustPipe(t, "", "fence device clear ipmi").stdout, "no longer suspended")
+			require.Contains(t, m.mustPipe(t, "", command).stdout, "no longer suspended")
 		})
 	}
 }

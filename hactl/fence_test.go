@@ -28,6 +28,7 @@ device pdu:2 fence_test ip=3
 connect pdu:1 node=node2 plug=on
 connect pdu:2 node=node2 plug=off
 `
+	m.proveDevices(t)
 	m.Files["ha/manager_status"] = string((&ha.ManagerStatus{
 		MasterNode: "node1", Timestamp: now, Promise: ha.LockLifetime, Watchdog: ha.DefaultTimeouts, Proofs: &ha.Proofs{},
 		NodeStatus: map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeFence, "node3": ha.NodeOnline},

@@ -18,6 +18,7 @@ func TestCommandsIgnoreUnusableDevices(t *testing.T) {
 		m := fencedLab(t)
 		m.Files["ha/manager_status"] = strings.Replace(m.Files["ha/manager_status"], `"node2":"fence"`, `"node2":"online"`, 1)
 		m.Files["ha/fence.cfg"] = "device a fence_test ip=1 password=secret\n" + line + "\n"
+		m.proveDevices(t)
 		lint, test, status := m.call("lint").stdout, m.call("fence", "test", "node1"), m.call("fence", "status", "--json").stdout
 		require.NotContains(t, lint+test.stdout+status, "secret")
 		require.Equal(t, want == "", test.exit == cli.ExitOK, line)

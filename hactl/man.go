@@ -30,7 +30,12 @@ var examples = []example{
 		"Fence with the BMC of each node; the first command asks for the password:",
 		"ha-manager fence device add ipmi fence_ipmilan lanplus username=fence password=-\n" +
 			"ha-manager fence device connect ipmi node1 ip=192.0.2.11\nha-manager fence device connect ipmi node2 ip=192.0.2.12\n" +
-			"ha-manager fence device test ipmi\nha-manager fence options set --mode hardware",
+			"ha-manager fence device test ipmi",
+	},
+	{
+		"{Prove the wiring of each node from another one|Vouch for the wiring once you have checked it}, and then use the devices:",
+		"{ha-manager node drain node2\nha-manager fence drill node2\nha-manager node return node2|ha-manager fence device trust ipmi}\n" +
+			"ha-manager fence options set --mode hardware",
 	},
 	{"Ask whether the cluster is healthy, and would survive the loss of a node:", "ha-manager doctor"},
 	{"Find out why a {VM} is on its node, and check the configuration:", "ha-manager explain {vm:100}\nha-manager lint"},

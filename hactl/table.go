@@ -43,7 +43,7 @@ var tasks = []cmdline.Task{
 	{Title: "Order, check, spread", Commands: []string{"policy add|set|remove|list|config"}},
 	{Title: "Maintain a node", Commands: []string{drainWords, "crm-command node-maintenance enable|disable"}},
 	{Title: "Maintain the cluster", Commands: []string{"crm-command disarm-ha|arm-ha", clusterWords}},
-	{Title: "Fence a node", Commands: []string{"fence status|test|drill|confirm", "watchdog status|drill", "fence device clear"}},
+	{Title: "Fence a node", Commands: []string{"fence status|test|drill|confirm", "watchdog status|drill", "fence device clear|trust"}},
 	{Title: "Configure fencing", Commands: []string{
 		"fence device list|add|set|remove|test|connect|disconnect", "fence agent list|show|query", "fence options show|set",
 	}},

@@ -26,6 +26,9 @@ func (n *Node) ReportResetTo(send Sender) {
 	n.resets.Start(func(b resetlog.Boot) bool { return n.notifyOfBoot(b, send) })
 }
 
+// BootID returns the value of [ha.LRMStatus.Boot].
+func (n *Node) BootID() string { return n.cfg.Boot }
+
 // UnplannedBoot returns the value of [ha.LRMStatus.UnplannedBoot].
 func (n *Node) UnplannedBoot() ha.UnplannedBoot { return n.resets.UnplannedBoot() }
 

@@ -50,6 +50,9 @@ func (b boardAgent) Fencing() (fence.Config, error) {
 		}
 	}
 	config.Devices = &hacfg.Fence{Devices: map[string]*hacfg.FenceDevice{logBoard: {Parts: map[string]*hacfg.FencePart{"1": part}}}}
+	for name := range part.Nodes { // the simulator has no drill
+		config.Wiring.Trust(name, config.Levels(name)[0], 0, "")
+	}
 	return config, nil
 }
 

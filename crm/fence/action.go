@@ -60,6 +60,8 @@ type Action struct {
 	Planned bool
 	// OnlyQuery means that [PowerOff] must not switch off a node that it finds on.
 	OnlyQuery bool
+	// LastResort means that [QueryPower] and [PowerOff] go by [Config.AsLastResort].
+	LastResort bool
 }
 
 // Observation is the input of the state machine: the result of the last action.

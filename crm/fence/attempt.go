@@ -103,10 +103,11 @@ func (a *Attempt) Step(o Observation) Action {
 func (a *Attempt) enter(next state, kind ActionKind) Action {
 	a.state = next
 	return Action{
-		Kind:    kind,
-		Node:    a.suspect.Node,
-		Stamp:   a.suspect.Lock.Stamp,
-		Planned: a.suspect.planned,
+		Kind:       kind,
+		Node:       a.suspect.Node,
+		Stamp:      a.suspect.Lock.Stamp,
+		Planned:    a.suspect.planned,
+		LastResort: a.suspect.Plan.LastResort,
 	}
 }
 
@@ -121,6 +122,8 @@ func (a *Attempt) start() Action {
 		return a.confirm(ByAdministrator)
 	case a.goal == GoalAgentLock && a.suspect.Confirmed:
 		return a.chooseMethods(Failed)
+	case a.goal == GoalAgentLock && a.suspect.devicesAreLastResort:
+		return a.chooseMethods(Failed) // their "off" counts only for the unprotected guests
 	case a.goal == goalManagerLock && a.breakBy == BySelfFencing:
 		return a.lockForTakeover()
 	case a.goal == goalAbsentOff && !a.detector.checkTime(a.detector.absentRetryAt, a.observed.At):

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/crm/fencestate"
 )
 
 // Config is the fencing configuration of a cluster. With the zero value, a node is fenced only by
@@ -12,6 +13,7 @@ type Config struct {
 	hacfg.FenceOptions
 	Mode     hacfg.FencingMode // "" is watchdog
 	Devices  *hacfg.Fence      // nil: none, or fence.cfg is unusable
+	Wiring   fencestate.Wiring // which of their connections lead to their nodes
 	Corosync hacfg.Corosync
 	// RecentHang is the longest [hacfg.Corosync.Hang] of earlier settings that a lost node may
 	// still have.
@@ -20,6 +22,8 @@ type Config struct {
 	OnlyPerl bool
 	// Failing is for estimates too: these nodes have further devices, which the master would try in vain.
 	Failing map[string]bool
+
+	lastResort bool // see [Config.AsLastResort]
 }
 
 // Levels returns the devices of a node in the order of their priority, even if the mode

@@ -45,7 +45,8 @@ func NewController(env ControllerEnv, guard *Guard) *Controller {
 // counts. planned means that the node had announced its shutdown: if it is off already, it
 // will not be switched on.
 func (s *Controller) Begin(node string, cfg Config, planned bool) {
-	next := &job{Controller: s, node: node, options: cfg.FenceOptions, levels: cfg.Levels(node), planned: planned, wanted: true}
+	next := &job{Controller: s, node: node, options: cfg.FenceOptions, levels: cfg.levelsInUse(node), planned: planned, wanted: true}
+	next.lastResort = cfg.lastResort
 	if last := s.jobs[node]; last != nil {
 		last.cancel()
 		next.switched = last.switched
@@ -59,6 +60,12 @@ func (s *Controller) ForbidSwitching(node string) { s.jobs[node].onlyQuery = tru
 
 // Running reports whether Begin was called for a node, and neither Stop nor End since.
 func (s *Controller) Running(node string) bool { return s.jobs[node] != nil && s.jobs[node].wanted }
+
+// RunningAs is like Running, and also requires that Begin had the same kind of configuration. So what an unproven
+// connection has done as a last resort never counts for another fencing.
+func (s *Controller) RunningAs(node string, cfg Config) bool {
+	return s.Running(node) && s.jobs[node].lastResort == cfg.lastResort
+}
 
 // PowerOff takes the next steps to switch off a node after Begin. Nothing else switches a node
 // off, so the caller can check before each step that this is still right.

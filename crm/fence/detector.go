@@ -55,6 +55,14 @@ func (d *Detector) Configure(config Config, now ha.Epoch) {
 // Restrict replaces the devices of the configuration with those that a guard permits. It must not be called during an attempt.
 func (d *Detector) Restrict(g *Guard) { d.config.Devices = g.permitted() }
 
+// plan returns the plan for an offline node. needsDevice means that self-fencing cannot reach the goal.
+func (d *Detector) plan(node string, published ha.Timeouts, needsDevice bool) Plan {
+	if needsDevice {
+		return d.config.AsLastResort().Plan(node, published)
+	}
+	return d.config.among(d.Watch.Members()).Plan(node, published)
+}
+
 // MarkConfigUnreadable notes that the configuration could not be read. The last one is kept, if there is one.
 func (d *Detector) MarkConfigUnreadable() { d.unread = d.config.RecentHang == 0 }
 
@@ -121,6 +129,8 @@ type Suspect struct {
 	planned      bool // see [Action.Planned]
 	// lostBeforeBoot means that boot-delay does not protect it, because that is for nodes that boot together.
 	lostBeforeBoot bool
+	// devicesAreLastResort means that its devices are busy with [GoalPowerOff], and may use an unproven connection.
+	devicesAreLastResort bool
 
 	cleanShutdown ha.Farewell // what its LRM wrote at the end of the boot in which it was last seen
 	timeouts      ha.Timeouts // of its LRM's watchdog

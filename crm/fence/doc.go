@@ -17,7 +17,8 @@
 // An attempt never waits. If it cannot complete, it ends, and the next round starts a new one, which checks every
 // condition again. What has to last longer is kept by a [Detector], which lives as long as its CRM, and by a
 // [Term], which lives as long as that CRM is the master. A [Controller] runs the fence agents for the daemon, and
-// a [Guard] stops it from using a device that is wired to the wrong machine.
+// a [Guard] stops it from using a device that is wired to the wrong machine. A device whose wiring is unproven is
+// only a last resort, see unproven.go.
 //
 // The manual explains the timeouts, and crm/model checks the rules with a model checker.
 package fence

@@ -20,15 +20,22 @@ type StateStore interface {
 	// CurrentMembers returns the members without any cache, with or without quorum.
 	CurrentMembers() (Members, error)
 	MembersVersion() (MembersVersion, error)
+	ReadLRMStatus(node string) (*ha.LRMStatus, error)
+	// BootID returns the present [ha.LRMStatus.Boot] of this node.
+	BootID() string
 }
 
 // Guard limits the harm that a device does if it is wired to the wrong machine. It keeps two invariants:
 //
 //   - A device switches only after a [fencestate.PowerOff] is in the cluster's files, and only if no other power-off of
 //     that device is unresolved. The record is withdrawn when all members have survived, and otherwise becomes a
-//     suspension. So a device hits the wrong member at most once, whichever nodes fail or reboot.
+//     suspension. So a device hits the wrong member at most once, whichever nodes fail or reboot. A connection that
+//     has passed a drill is ruled out only until its node is back, see [fencestate.State.Blame].
 //   - After a power-off, the device's "off" counts only when all members have taken part in a write. So the death of
 //     the wrong member is not mistaken for that of the lost node.
+//
+// A device that leads to a machine outside the cluster harms no member. The guard of the lost node finds that out
+// afterwards, from the [fencestate.OffReport].
 //
 // Every CRM has one, for as long as it runs. A guard without a store permits everything, which suits the simulator.
 type Guard struct {
@@ -83,7 +90,7 @@ func (g *Guard) isOnline(node string) bool { return g.members[node].Online }
 func (g *Guard) suspensions() []fencestate.Suspension {
 	standing := g.state.Standing(g.isOnline)
 	for _, p := range g.own {
-		if p.harm != nil {
+		if p.harm != nil && !p.Proven {
 			standing = append(standing, *p.harm)
 		}
 	}
@@ -106,14 +113,35 @@ func (g *Guard) Observe(members Members) {
 	}
 	g.members = members
 	for _, p := range g.own {
-		if p.harm != nil {
+		isBeyondBlame := p.Proven && p.verified
+		if p.harm != nil || isBeyondBlame {
 			continue
 		}
 		p.harm = p.Harm(g.isOnline)
 		if p.harm != nil {
-			g.notify(*p.harm)
+			g.report(p.PowerOff, *p.harm)
 		}
 	}
+}
+
+// report notifies the administrator of a suspension. The doubt about a proven connection needs no action, and is only logged.
+func (g *Guard) report(record fencestate.PowerOff, harm fencestate.Suspension) {
+	if !record.Proven {
+		g.notify(harm)
+		return
+	}
+	text := fmt.Sprintf("fencing: device '%s' does not count for node '%s' until that is back - %s", record.Device, record.Node, harm.Reason)
+	g.env.Log(ha.Entry{Level: ha.LevelWarning, Node: record.Node, Text: text})
+}
+
+// doubt returns why the "off" of a proven connection does not count, or nil.
+func (g *Guard) doubt(device, node string) *fencestate.Suspension {
+	if p := g.find(fencestate.PowerOff{Device: device, Node: node, By: g.env.NodeName()}); p != nil && p.Proven {
+		if p.harm != nil || p.verified {
+			return p.harm
+		}
+	}
+	return g.state.Doubt(device, node, g.isOnline)
 }
 
 // check reads the state and the members again, and returns an error unless the connection may be used.
@@ -123,6 +151,9 @@ func (g *Guard) check(device, node string) error {
 	}
 	if g.forbids(device, node) {
 		return errSuspended
+	}
+	if doubt := g.doubt(device, node); doubt != nil {
+		return fmt.Errorf("its answer does not count, because %s", doubt.Reason)
 	}
 	return nil
 }
@@ -177,10 +208,11 @@ func (g *Guard) isBusy(device string) bool {
 }
 
 // beginPowerOff returns nil if a device may be told now to switch a node off.
-func (g *Guard) beginPowerOff(device, node string) error {
+func (g *Guard) beginPowerOff(level hacfg.FenceLevel, node string) error {
 	if g.store == nil {
 		return nil
 	}
+	device := level.Device
 	if err := g.check(device, node); err != nil {
 		return err
 	}
@@ -190,7 +222,7 @@ func (g *Guard) beginPowerOff(device, node string) error {
 	members := g.members
 	record := fencestate.PowerOff{
 		Device: device, Node: node, By: g.env.NodeName(), Time: g.env.Now(), Due: g.env.Now() + g.patience(),
-		Members: members.online(), Membership: g.membership(),
+		Members: members.online(), Membership: g.membership(), Proven: g.state.IsProven(node, level),
 	}
 	p := g.find(record)
 	if p == nil {
@@ -227,15 +259,21 @@ func (g *Guard) blameTime() ha.Epoch { return g.config.SafeDelay(len(g.members))
 // the members. It gets twice the time for the latter.
 func (g *Guard) patience() ha.Epoch { return 2 * (g.config.Timeout + g.blameTime()) }
 
-// verifyOff returns nil if a device's report that a node is off can be trusted.
-func (g *Guard) verifyOff(device, node string) error {
+// verifyOff returns nil if a device's report that a node is off can be trusted. cutsPower is false for a device that may
+// leave the node running.
+func (g *Guard) verifyOff(level hacfg.FenceLevel, node string, cutsPower bool) error {
 	if g.store == nil {
 		return nil
 	}
-	if err := g.check(device, node); err != nil || len(g.state.PowerOffs) == 0 {
+	device := level.Device
+	if err := g.check(device, node); err != nil {
 		return err
 	}
-	if !g.change(func(*fencestate.State) {}) {
+	report := fencestate.OffReport{Device: device, Node: node, Time: g.env.Now(), Settings: fencestate.Fingerprint(node, level.Commands...)}
+	if lrm, err := g.store.ReadLRMStatus(node); err == nil && cutsPower {
+		report.Boot = lrm.Boot
+	}
+	if !g.change(func(s *fencestate.State) { s.AddOffReport(report) }) {
 		return errNotYet
 	}
 	if err := g.check(device, node); err != nil {

@@ -43,6 +43,33 @@ func (g *Guard) Settle(role Role) {
 	}
 	if role != Inquorate {
 		g.own = slices.DeleteFunc(g.own, g.settleOwn)
+		g.checkOwnOffReport()
+	}
+	if role == Master {
+		g.dropDoubts()
+	}
+}
+
+// checkOwnOffReport suspends a device that has reported this node as off while it kept running.
+func (g *Guard) checkOwnOffReport() {
+	report, found := g.state.OffReportAbout(g.env.NodeName())
+	if !found {
+		return
+	}
+	lrm, err := g.store.ReadLRMStatus(report.Node)
+	if err != nil || !report.WasOutlasted(g.store.BootID(), lrm.UnplannedBoot) {
+		return
+	}
+	if g.change(func(s *fencestate.State) { s.Refute(report) }) {
+		g.notify(report.Suspension())
+	}
+}
+
+// dropDoubts ends the doubts about the connections of nodes that are back.
+func (g *Guard) dropDoubts() {
+	isOver := func(doubt fencestate.Suspension) bool { return g.isOnline(doubt.Node) }
+	if slices.ContainsFunc(g.state.Doubts, isOver) {
+		g.change(func(s *fencestate.State) { s.Doubts = slices.DeleteFunc(s.Doubts, isOver) })
 	}
 }
 
@@ -72,7 +99,7 @@ func (g *Guard) noteForeign() {
 // settleOwn writes what is known of a power-off, and reports whether it needs no further attention.
 func (g *Guard) settleOwn(p *ownPowerOff) (done bool) {
 	if p.harm != nil {
-		return g.suspend(p.PowerOff, *p.harm)
+		return g.blame(p.PowerOff, *p.harm)
 	}
 	over := !p.switching && g.env.Monotonic() >= p.until
 	recorded := slices.ContainsFunc(g.state.PowerOffs, p.SameAs)
@@ -94,16 +121,13 @@ func (g *Guard) settleForeign(f *foreignPowerOff, role Role) {
 	}
 	if !f.notified {
 		f.notified = true
-		g.notify(*suspension)
+		g.report(f.PowerOff, *suspension)
 	}
 	if role != Inquorate {
-		g.suspend(f.PowerOff, *suspension)
+		g.blame(f.PowerOff, *suspension)
 	}
 }
 
-func (g *Guard) suspend(record fencestate.PowerOff, suspension fencestate.Suspension) bool {
-	return g.change(func(s *fencestate.State) {
-		s.Withdraw(record)
-		s.Suspend(suspension)
-	})
+func (g *Guard) blame(record fencestate.PowerOff, harm fencestate.Suspension) bool {
+	return g.change(func(s *fencestate.State) { s.Blame(record, harm) })
 }

@@ -23,7 +23,8 @@ type job struct {
 	planned bool // see Controller.Begin
 	wanted  bool // the node is still to be switched off
 
-	onlyQuery bool // see Controller.ForbidSwitching
+	onlyQuery  bool // see Controller.ForbidSwitching
+	lastResort bool // see Config.AsLastResort
 
 	device hacfg.FenceLevel // in use
 	step   ha.FenceStep     // "" before the first
@@ -124,7 +125,8 @@ func (j *job) proceed(answers []Answer) error {
 		j.start(ha.FenceConfirming, Status)
 	case !slices.ContainsFunc(answers, func(a Answer) bool { return !a.Off && !a.SeemsOff }):
 		j.guard.endPowerOff(j.node)
-		if err := j.guard.verifyOff(j.device.Device, j.node); err != nil {
+		cutsPower := !slices.ContainsFunc(answers, func(a Answer) bool { return a.Fabric })
+		if err := j.guard.verifyOff(j.device, j.node, cutsPower); err != nil {
 			return err
 		}
 		if j.step == ha.FenceAsking {
@@ -133,7 +135,7 @@ func (j *job) proceed(answers []Answer) error {
 		j.log(ha.LevelInfo, "fencing: device '%s' confirms that node '%s' is off", j.device.Device, j.node)
 		j.enter(ha.FenceOff)
 	case j.step == ha.FenceAsking:
-		if err := j.guard.beginPowerOff(j.device.Device, j.node); err != nil {
+		if err := j.guard.beginPowerOff(j.device, j.node); err != nil {
 			return err
 		}
 		j.noteSwitched(answers)

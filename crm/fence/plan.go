@@ -73,6 +73,8 @@ type Plan struct {
 	// OffSuffices means that a confirmed power-off completes the fencing without a wait for the
 	// lock.
 	OffSuffices bool
+	// LastResort means that Levels includes connections that are otherwise withheld.
+	LastResort bool
 }
 
 // Plan returns the plan for a node that has published these timeouts, which are zero if it has not.
@@ -81,7 +83,8 @@ type Plan struct {
 func (c Config) Plan(node string, published ha.Timeouts) Plan {
 	var p Plan
 	if c.Mode.UsesDevices() {
-		p.Levels = c.Levels(node)
+		p.Levels = c.levelsInUse(node)
+		p.LastResort = c.lastResort && len(c.Withheld(node)) > 0
 	}
 	p.OffSuffices = len(p.Levels) > 0 && c.Mode == hacfg.FencingHardware
 	silence := published.Fit(max(c.Corosync.Hang(0), c.RecentHang)).SelfFenceTimeout() + Margin
@@ -148,8 +151,8 @@ func (c Config) SafeDelay(nodes int) ha.Epoch {
 type Estimate struct {
 	Node   string `json:"node"`
 	Method Method `json:"proof"`
-	// Seconds count from the failure, and exclude the run time of fence agents. They are zero if
-	// the administrator has to confirm the fencing.
+	// Seconds count from the failure. They include the run time of fence agents only if a drill has
+	// measured it, and are zero if the administrator has to confirm the fencing.
 	Seconds ha.Epoch `json:"seconds"`
 	// Fallback is the same if all devices fail.
 	Fallback ha.Epoch `json:"fallback_seconds"`
@@ -174,6 +177,7 @@ func (e Estimate) String() string {
 func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatus) Estimate {
 	e := Estimate{Node: node, Method: ByLock, Seconds: ha.LockLifetime, Fallback: ha.LockLifetime}
 	members := after(master, node)
+	c = c.among(members)
 	detection := ha.Epoch(c.Corosync.Detection(len(members)).Round(time.Second).Seconds())
 	p, isMaster := c.Plan(node, lrm.PublishedTimeouts()), node == master.MasterNode
 	silence := p.SelfFenceTime
@@ -197,6 +201,9 @@ func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatu
 	}
 	active := lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive
 	off := detection + c.DeviceDelay(active && !IsPerlNodeOfPair(lrm, len(members)), members)
+	if len(p.Levels) > 0 {
+		off += c.Wiring.Proof(node, p.Levels[0]).Seconds
+	}
 	deviceIsFaster := off < e.Seconds || e.Method == ByAdministrator
 	maySwitchOff := !isMaster || MasterNeedsOff(master)
 	switch {

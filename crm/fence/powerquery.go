@@ -21,18 +21,19 @@ type deviceQuery struct {
 // as after Begin and a PowerOff that was confirmed.
 func (s *Controller) QueryPower(node string, cfg Config) bool {
 	if s.Running(node) {
-		return s.jobs[node].step == ha.FenceOff
+		return s.RunningAs(node, cfg) && s.jobs[node].step == ha.FenceOff
 	}
 	questions, asked := s.queries[node]
 	if !asked {
-		for _, device := range cfg.Levels(node) {
+		for _, device := range cfg.levelsInUse(node) {
 			questions = append(questions, deviceQuery{device, s.startAgents(node, device, Status, cfg.Timeout)})
 		}
 		s.queries[node] = questions
 	}
 	for _, q := range questions {
 		answers, ended := collect(q.runs)
-		if ended && allPoweredOff(answers) {
+		isInUse := slices.ContainsFunc(cfg.levelsInUse(node), func(level hacfg.FenceLevel) bool { return level.Device == q.device.Device })
+		if ended && isInUse && allPoweredOff(answers) {
 			s.Begin(node, cfg, false)
 			j := s.jobs[node]
 			j.device, j.step = q.device, ha.FenceAsking

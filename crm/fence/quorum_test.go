@@ -118,6 +118,7 @@ func TestEstimateCountsTheNodesThatAreOffAlready(t *testing.T) {
 	c.Mode = hacfg.FencingHardware
 	c.Devices, err = hacfg.ParseFenceStrictly("fence.cfg", []byte("device bmc fence_ipmilan ip=192.0.2.2\nconnect bmc node=node2\n"))
 	require.NoError(t, err)
+	c.Wiring.Prove("node2", c.Levels("node2")[0], 1, 0)
 	lrm := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Promise: ha.LockLifetime, Watchdog: ha.DefaultTimeouts}
 	for fifth, want := range map[ha.NodeState]Method{ha.NodeOnline: ByDevice, ha.NodeMaintenance: ByDevice, ha.NodeUnknown: ByAdministrator, ha.NodeFence: ByAdministrator} {
 		master := &ha.ManagerStatus{MasterNode: "node1", Promise: ha.LockLifetime, Proofs: &ha.Proofs{}, NodeStatus: map[string]ha.NodeState{

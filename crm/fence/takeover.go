@@ -20,7 +20,7 @@ const (
 func (d *Detector) SuspectMaster(status *ha.ManagerStatus) (master Suspect, lost bool) {
 	master = Suspect{
 		Node:    status.MasterNode,
-		Plan:    d.config.Plan(status.MasterNode, status.PublishedTimeouts()),
+		Plan:    d.plan(status.MasterNode, status.PublishedTimeouts(), false),
 		Records: status.Fencing,
 	}
 	master.Lock, master.lostWithLock = d.Watch.ManagerLock(status)
@@ -48,9 +48,10 @@ func (d *Detector) ReplaceMaster(master Suspect, by Method) *Attempt {
 // Only such a node is switched off. Any other may have continued alone, and the administrator may have disarmed HA
 // there and rely on no node being reset. Its devices are only asked whether it is off already.
 func (d *Detector) PowerOffAbsent(node string, lostBeforeBoot bool) *Attempt {
+	hasTimeout := lostBeforeBoot // that wait ends when the node must have fenced itself
 	absent := Suspect{
 		Node:           node,
-		Plan:           d.config.Plan(node, ha.Timeouts{}),
+		Plan:           d.plan(node, ha.Timeouts{}, !hasTimeout),
 		planned:        lostBeforeBoot,
 		lostBeforeBoot: lostBeforeBoot,
 	}

@@ -130,7 +130,15 @@ func (t *Term) Start(r Request, c Cluster, now ha.Epoch) *Attempt {
 	if r.Began {
 		t.fencingSince[r.Node] = now
 	}
-	return &Attempt{detector: t.Detector, term: t, goal: r.Goal, suspect: t.suspect(c, r.Node)}
+	s := t.suspect(c, r.Node)
+	switch r.Goal {
+	case GoalPowerOff:
+		s.Plan = t.plan(c, s, true)
+	case GoalAgentLock:
+		s.devicesAreLastResort = t.poweringOff[r.Node] && !s.Plan.LastResort && len(t.Detector.config.Withheld(r.Node)) > 0
+	case GoalLost, goalManagerLock, goalAbsentOff:
+	}
+	return &Attempt{detector: t.Detector, term: t, goal: r.Goal, suspect: s}
 }
 
 // PoweringOff reports whether the devices of a node are working for [GoalPowerOff] in this round.
@@ -149,7 +157,6 @@ func (t *Term) suspect(c Cluster, node string) Suspect {
 		planned:   !active,
 		timeouts:  c.Nodes.SelfFencingTimeouts(node),
 	}
-	s.Plan = t.Detector.config.Plan(node, s.timeouts)
 	s.Lock, s.lostWithLock = watch.AgentLock(node, t.Nodes.Written(node))
 	lrm := c.Nodes.LRMs[node]
 	// A Perl LRM starts guests without the sync barrier, so a return of a moment could be enough for that.
@@ -163,11 +170,17 @@ func (t *Term) suspect(c Cluster, node string) Suspect {
 	if reset := t.resets[node]; acknowledges(c.Status, node, reset.ack) {
 		s.resetBy = reset.resetBy
 	}
-	if len(s.Plan.Levels) > 0 && !t.needsOff(c, s) {
-		s.Plan.Levels = nil
-		s.Plan.OffSuffices = false
-	}
+	s.Plan = t.plan(c, s, false)
 	return s
+}
+
+// plan is [Detector.plan], without the devices if no guest needs them.
+func (t *Term) plan(c Cluster, s Suspect, needsDevice bool) Plan {
+	p := t.Detector.plan(s.Node, s.timeouts, needsDevice)
+	if len(p.Levels) > 0 && !t.needsOff(c, s) {
+		return Plan{SelfFenceTime: p.SelfFenceTime}
+	}
+	return p
 }
 
 // needsOff reports whether a guest of a node may be running, or waits for the fencing to run elsewhere.

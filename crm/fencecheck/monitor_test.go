@@ -191,6 +191,11 @@ func TestPredictionsNeedADeviceToWorkFromEveryOtherNode(t *testing.T) {
 	s.answer = func(from string, _ []string) fence.Answer { return map[string]fence.Answer{"n2": refused}[from] }
 	s.pass(3 * time.Hour)
 	require.Equal(t, []string{"n2"}, s.connection("n1").FailingOn)
+	require.NoError(t, ChangeState(t.Context(), s, func(state *fencestate.State) {
+		for _, node := range nodes {
+			state.Prove(node, s.config.Levels(node)[0], 1, 0)
+		}
+	}))
 	plan := func(node string) fence.Plan { return s.status().Reliable(s.config).Plan(node, ha.DefaultTimeouts) }
 	require.False(t, plan("n1").OffSuffices)
 	require.True(t, plan("n2").OffSuffices)

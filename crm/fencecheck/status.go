@@ -33,7 +33,13 @@ type Connection struct {
 	Checked   ha.Epoch  `json:"checked,omitempty"`    // the time of the latest result
 	FailingOn []string  `json:"failing_on,omitempty"` // the nodes from which it does not work
 	Proven    ha.Epoch  `json:"proven,omitempty"`     // the time of its drill
+	Seconds   ha.Epoch  `json:"seconds,omitempty"`    // how long a power-off takes, by that drill
+	Trusted   ha.Epoch  `json:"trusted,omitempty"`    // when an administrator has vouched for it instead
+	TrustedBy string    `json:"trusted_by,omitempty"`
 }
+
+// IsUnproven reports whether neither a drill nor an administrator vouches for the connection.
+func (c Connection) IsUnproven() bool { return c.Proven == 0 && c.Trusted == 0 }
 
 // FailingFrom returns " from" and the nodes in FailingOn, or "" if there are none.
 func (c Connection) FailingFrom() string {
@@ -155,7 +161,11 @@ func (s *Status) Connections() (all []Connection) {
 
 // Connection returns what is known of one device of a node. It is never [Unusable], which only the agents can tell.
 func (s *Status) Connection(node string, level hacfg.FenceLevel) Connection {
-	c := Connection{Device: level.Device, Node: node, Condition: Working, Proven: s.State.Proven(node, level)}
+	proof, word := s.State.Proof(node, level), s.State.Word(node, level)
+	c := Connection{
+		Device: level.Device, Node: node, Condition: Working,
+		Proven: proof.Time, Seconds: proof.Seconds, Trusted: word.Time, TrustedBy: word.By,
+	}
 	for _, q := range Queries(node, level) {
 		s.addResults(&c, q)
 	}
@@ -202,13 +212,15 @@ func (s *Status) suspension(device, node string) string {
 	return ""
 }
 
-// Reliable returns a configuration for predictions, which has no connection that is known not to work.
+// Reliable returns a configuration for predictions, which has the evidence for the wiring, and no connection that is
+// known not to work.
 func (s *Status) Reliable(config fence.Config) fence.Config {
 	if config.Devices == nil {
 		return config
 	}
 	type link struct{ device, node string }
 	broken := map[link]bool{}
+	config.Wiring = s.State.Wiring
 	config.Failing = map[string]bool{}
 	for _, c := range s.Connections() {
 		isWithheld := c.Condition == Suspended || s.State.Drill.Holds(c.Node, s.now)

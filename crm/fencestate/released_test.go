@@ -50,7 +50,7 @@ func TestReleasedDrillHoldsItsNode(t *testing.T) {
 // This also requires that the same settings keep their fingerprint.
 func TestReleasedResultsOfDrillsStillApply(t *testing.T) {
 	withState(t, "proven", func(t *testing.T, state State) {
-		require.NotZero(t, state.Proven("n2", bmcOfN2(t, "n2").Levels("n2")[0]))
+		require.True(t, state.IsProven("n2", bmcOfN2(t, "n2").Levels("n2")[0]))
 	})
 	withState(t, "disproven", func(t *testing.T, state State) {
 		require.NotNil(t, state.StillMiswired(bmcOfN2(t, "n3"), "bmc"))

@@ -1,5 +1,5 @@
-// Package fencestate is what the cluster has learned about its fence devices by using them: which may be wired to the
-// wrong machine, and which have passed a drill. It defines the file ha/go-fence-state, and does no I/O.
+// Package fencestate is what the cluster knows about the wiring of its fence devices: which connections lead to their
+// nodes, and which may lead to the wrong machine. It defines the file ha/go-fence-state, and does no I/O.
 //
 // The file has no lock, because a master that fences cannot wait for one whose holder may be the lost node. Changes are
 // rare, and each writer reads the file immediately before it replaces it.
@@ -11,16 +11,19 @@ import (
 	"fmt"
 	"slices"
 
-	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
 )
 
 // State is the content of the file.
 type State struct {
+	Wiring
+
 	PowerOffs   []PowerOff   `json:"power_offs,omitempty"`
 	Suspensions []Suspension `json:"suspensions,omitempty"`
-	Proofs      []Proof      `json:"proofs,omitempty"`
-	Drill       Drill        `json:"drill,omitzero"`
+	// Doubts has the proven connections whose "off" does not count until their node is back. See [State.Blame].
+	Doubts     []Suspension `json:"doubts,omitempty"`
+	OffReports []OffReport  `json:"off_reports,omitempty"`
+	Drill      Drill        `json:"drill,omitzero"`
 
 	// Damage is why the file cannot be parsed. Any device may be suspended then, so none is used.
 	Damage error `json:"-"`
@@ -37,6 +40,8 @@ type PowerOff struct {
 	Members []string `json:"members"` // the nodes that were online, including By
 	// Membership identifies that membership on By, so that a restarted CRM can tell whether it has missed a change.
 	Membership string `json:"membership"`
+	// Proven means that the connection has passed a drill.
+	Proven bool `json:"proven,omitempty"`
 }
 
 // SameAs reports whether two records are about the same connection, and from the same node.
@@ -52,16 +57,10 @@ type Suspension struct {
 	Reason string   `json:"reason"`
 	// Reached has the other nodes that this connection may lead to.
 	Reached []string `json:"reached,omitempty"`
-	// Disproven is the [Fingerprint] of the connection, if a drill has shown beyond doubt that it leads to another machine.
+	// Disproven is the [Fingerprint] of the connection, if it is beyond doubt that it leads to another machine.
 	Disproven string `json:"disproven,omitempty"`
-}
-
-// Proof is a drill that a connection has passed.
-type Proof struct {
-	Device   string   `json:"device"`
-	Node     string   `json:"node"`
-	Time     ha.Epoch `json:"time"`
-	Settings string   `json:"settings"` // see [Fingerprint]
+	// Outlasted means that the node kept running after the device had reported it as off during a fencing.
+	Outlasted bool `json:"outlasted,omitempty"`
 }
 
 // Drill is a drill that has not brought its node back yet. Until its time, no master uses a device on that node: the
@@ -101,14 +100,18 @@ func (s *State) Record(p PowerOff) {
 // Withdraw removes a power-off.
 func (s *State) Withdraw(p PowerOff) { s.PowerOffs = slices.DeleteFunc(s.PowerOffs, p.SameAs) }
 
-// Suspend adds a suspension, in place of an earlier one for the same connection. It voids the proofs that it puts in doubt.
+// Suspend adds a suspension, in place of an earlier one for the same connection. It voids the evidence for
+// the connections that are involved. Settings that were disproven stay so.
 func (s *State) Suspend(added Suspension) {
+	if i := slices.IndexFunc(s.Suspensions, added.sameConnection); i >= 0 && added.Disproven == "" {
+		added.Disproven = s.Suspensions[i].Disproven
+	}
 	s.Lift(added.Device, added.Node)
 	s.Suspensions = append(s.Suspensions, added)
-	s.Proofs = slices.DeleteFunc(s.Proofs, func(p Proof) bool {
-		isInvolved := p.Node == added.Node || slices.Contains(added.Reached, p.Node)
-		return p.Device == added.Device && isInvolved
-	})
+	s.Forget(added.Device, added.Node)
+	for _, node := range added.Reached {
+		s.Forget(added.Device, node)
+	}
 }
 
 // Lift removes the suspension that one connection has caused.
@@ -118,25 +121,9 @@ func (s *State) Lift(device, node string) {
 
 // Clear removes all that keeps a device from being used, and reports whether there was anything.
 func (s *State) Clear(device string) bool {
-	before := len(s.Suspensions) + len(s.PowerOffs)
+	before := len(s.Suspensions) + len(s.PowerOffs) + len(s.Doubts)
 	s.Suspensions = slices.DeleteFunc(s.Suspensions, func(old Suspension) bool { return old.Device == device })
 	s.PowerOffs = slices.DeleteFunc(s.PowerOffs, func(p PowerOff) bool { return p.Device == device })
-	return len(s.Suspensions)+len(s.PowerOffs) < before
-}
-
-// Prove records a drill that a node's connection has passed.
-func (s *State) Prove(node string, level hacfg.FenceLevel, now ha.Epoch) {
-	s.Proofs = slices.DeleteFunc(s.Proofs, func(p Proof) bool { return p.Device == level.Device && p.Node == node })
-	s.Proofs = append(s.Proofs, Proof{Device: level.Device, Node: node, Time: now, Settings: Fingerprint(node, level.Commands...)})
-}
-
-// Proven returns when a node's connection has passed a drill with its present settings, or 0.
-func (s *State) Proven(node string, level hacfg.FenceLevel) ha.Epoch {
-	settings := Fingerprint(node, level.Commands...)
-	for _, p := range s.Proofs {
-		if p.Device == level.Device && p.Settings == settings {
-			return p.Time
-		}
-	}
-	return 0
+	s.Doubts = slices.DeleteFunc(s.Doubts, func(old Suspension) bool { return old.Device == device })
+	return len(s.Suspensions)+len(s.PowerOffs)+len(s.Doubts) < before
 }

@@ -7,6 +7,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Harm returns the suspension that follows if members of the power-off are offline now, or nil.
@@ -25,11 +26,45 @@ func (p PowerOff) Abandoned() *Suspension {
 	return &Suspension{Device: p.Device, Node: p.Node, Time: p.Time, Reason: reason, Reached: p.Members}
 }
 
+// Blame replaces a power-off that has done harm, or has no result, with its consequence.
+//
+// That is a suspension, unless the connection has passed a drill. The other node has then most likely failed for a
+// reason of its own, and the device is needed to fence it. But the wiring may have changed since the drill, so the "off"
+// of this one connection does not count until its node is back.
+func (s *State) Blame(p PowerOff, harm Suspension) {
+	s.Withdraw(p)
+	if !p.Proven {
+		s.Suspend(harm)
+		return
+	}
+	s.Doubts = slices.DeleteFunc(s.Doubts, harm.sameConnection)
+	s.Doubts = append(s.Doubts, harm)
+}
+
+// Doubt returns why the "off" of a proven connection does not count, or nil. It includes what nobody could record yet.
+func (s *State) Doubt(device, node string, isOnline func(node string) bool) *Suspension {
+	for _, doubt := range s.Doubts {
+		if doubt.Device == device && doubt.Node == node {
+			return &doubt
+		}
+	}
+	for _, p := range s.PowerOffs {
+		if harm := p.Harm(isOnline); harm != nil && p.Proven && p.Device == device && p.Node == node {
+			return harm
+		}
+	}
+	return nil
+}
+
+func (s Suspension) sameConnection(other Suspension) bool {
+	return s.Device == other.Device && s.Node == other.Node
+}
+
 // Standing returns the recorded suspensions, and those that follow from the members but that nobody could record yet.
 func (s *State) Standing(isOnline func(node string) bool) []Suspension {
 	standing := slices.Clone(s.Suspensions)
 	for _, p := range s.PowerOffs {
-		if harm := p.Harm(isOnline); harm != nil {
+		if harm := p.Harm(isOnline); harm != nil && !p.Proven {
 			standing = append(standing, *harm)
 		}
 	}
@@ -40,7 +75,7 @@ func (s *State) Standing(isOnline func(node string) bool) []Suspension {
 // reports only, because they depend on the clocks of two nodes.
 func (s *State) Overdue(now ha.Epoch) (overdue []Suspension) {
 	for _, p := range s.PowerOffs {
-		if now > p.Due {
+		if now > p.Due && !p.Proven {
 			overdue = append(overdue, *p.Abandoned())
 		}
 	}
@@ -56,7 +91,7 @@ func (s *State) StillMiswired(devices *hacfg.Fence, device string) *Suspension {
 		}
 		for _, level := range devices.Levels(suspension.Node) {
 			isUnchanged := level.Device == device && suspension.Disproven == Fingerprint(suspension.Node, level.Commands...)
-			if isUnchanged && s.Proven(suspension.Node, level) == 0 {
+			if isUnchanged && !s.IsProven(suspension.Node, level) {
 				return &suspension
 			}
 		}
@@ -94,13 +129,21 @@ func shareAgent(a, b *hacfg.FenceDevice) bool {
 
 // Subject is that of the notification about a suspension.
 func (s Suspension) Subject() string {
+	if s.Outlasted {
+		return platform.Sprintf("HA needs the administrator: {guests} of node '%s' may have run twice, because fence device '%s' has not switched it off",
+			s.Node, s.Device)
+	}
 	return fmt.Sprintf("HA needs the administrator: fence device '%s' may be wired to the wrong node", s.Device)
 }
 
 // Text is the body of that notification.
 func (s Suspension) Text() string {
-	return fmt.Sprintf("Fence device '%[1]s' is suspended: %[2]s. Nodes are now fenced as if they did not have it. Power on any node that stays"+
+	text := fmt.Sprintf("Fence device '%[1]s' is suspended: %[2]s. Nodes are now fenced as if they did not have it. Power on any node that stays"+
 		" off, check the addresses and cables of the device, and then run 'ha-manager fence device clear %[1]s'.", s.Device, s.Reason)
+	if s.Outlasted {
+		text += platform.Sprintf(" 'ha-manager history %s' shows which {guests} were recovered: check their {disks}.", s.Node)
+	}
+	return text
 }
 
 // LogEntry is the line for the journal.

@@ -56,9 +56,12 @@ func (c *CRM) readFencing() (config fence.Config, err error) {
 		return config, err
 	}
 	written, err := c.fencing.devices.Read(c.Node, store.FenceFile, c.parseFence)
-	if err == nil {
-		config.Devices = c.usableDevices(written)
+	if err != nil {
+		return config, err
 	}
+	config.Devices = c.usableDevices(written)
+	state, err := c.FenceState()
+	config.Wiring = state.Wiring
 	return config, err
 }
 

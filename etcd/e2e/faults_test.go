@@ -182,6 +182,7 @@ func TestDeviceFencesAHungNode(t *testing.T) {
 	c.put(store.FenceFile, devices)
 	c.put(store.FenceOptionsFile, "power-on: 0\npromises: 0\n") // a hung kernel does not reset its node
 	c.put(store.DatacenterFile, "fencing: hardware\n")
+	c.run(names[0], "ha-manager fence device trust ipmi --yes")
 	node := c.serve(false)
 	c.recovers(node, func(c *cluster, node string) error { return c.Node(node).Hang() })
 	require.True(t, c.loggedAnywhere("(by fence device)"))

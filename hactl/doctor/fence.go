@@ -41,8 +41,8 @@ func fenceCoverage(x *checkRun) {
 	}
 	switch devices := len(c.Devices.Devices) > 0; {
 	case !c.Mode.UsesDevices() && devices:
-		x.at(file, 0, "no device is used: set the fencing mode to 'hardware' or 'both'").
-			advise(remedy.New("{Run} %s", remedy.SetFenceOption("mode", "hardware")))
+		x.at(file, 0, "no device is used: once {a drill has proven|you have checked} the wiring, set the fencing mode to 'hardware' or 'both'").
+			advise(x.firstUseAdvice())
 	case !c.Mode.UsesDevices():
 	case !devices:
 		x.at(file, 0, "datacenter.cfg says 'fencing: %s', but there is no device: only watchdogs fence", c.Mode).

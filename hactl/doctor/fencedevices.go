@@ -3,7 +3,9 @@ package doctor
 import (
 	"slices"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/crm/fencecheck"
+	"pveha/crm/fencestate"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -19,13 +21,21 @@ func suspendedDevices(x *checkRun) {
 	}
 	reported := map[string]bool{}
 	for _, s := range x.FenceDevices.Suspensions {
-		if reported[s.Device] {
+		if reported[s.Device] && !s.Outlasted {
 			continue
 		}
 		reported[s.Device] = true
 		x.say("fence device '%s' is not used, because it may be wired to the wrong node: %s (%s ago)", s.Device, s.Reason, span(x.age(s.Time))).
-			advise(remedy.New("Correct its addresses or cables, then {run} %s", remedy.ClearFenceDevice(s.Device)))
+			advise(suspensionAdvice(s))
 	}
+}
+
+func suspensionAdvice(s fencestate.Suspension) remedy.Remedy {
+	advice := remedy.New("Correct its addresses or cables, then {run} %s", remedy.ClearFenceDevice(s.Device))
+	if s.Outlasted {
+		return advice.And(". Check the {disks} of the recovered {guests}, which %s names", remedy.History(s.Node))
+	}
+	return advice
 }
 
 // connectionsInUse returns the connections that a master would rely on.
@@ -54,20 +64,58 @@ func uncheckedDevices(x *checkRun) {
 }
 
 func unprovenDevices(x *checkRun) {
-	if platform.Current() != platform.Proxmox { // there is no drill
+	isWithheld := x.fencing.Mode == hacfg.FencingHardware
+	unproven := slices.DeleteFunc(x.unprovenConnections(), func(c fencecheck.Connection) bool {
+		return !isWithheld && !x.canBeDrilled(c) // the mode 'both' is the advice for such a device
+	})
+	if len(unproven) == 0 || !x.fencing.Mode.UsesDevices() {
 		return
 	}
-	nodes := x.nodesWithConnection(func(c fencecheck.Connection) bool { return c.Proven == 0 && x.canBeDrilled(c) })
-	if len(nodes) > 0 {
-		x.say("no drill has shown that the fence devices of %s are wired to the right machines", snapshot.SomeOf(nodes)).on(nodes...).
-			advise(remedy.New("Drain %s, then {run} %s on another node", remedy.Text(nodes[0]), remedy.FenceDrill(nodes[0])))
+	var nodes []string
+	for _, c := range unproven {
+		nodes = append(nodes, c.Node)
 	}
+	nodes = slices.Compact(nodes)
+	consequence := "a wrong address would switch off another machine"
+	if isWithheld {
+		consequence = platform.Text("they are used only where self-fencing cannot recover the {guests}")
+	}
+	x.say("it is not proven that the fence devices of %s are wired to the right machines, so %s", snapshot.SomeOf(nodes), consequence).on(nodes...).
+		advise(WiringAdvice(unproven[0], x.canBeDrilled(unproven[0])))
 }
 
-// canBeDrilled is false for a device that leaves the node running.
+// unprovenConnections leaves out those that another finding has to repair first.
+func (x *checkRun) unprovenConnections() []fencecheck.Connection {
+	return slices.DeleteFunc(x.FenceDevices.Connections(), func(c fencecheck.Connection) bool {
+		return !c.IsUnproven() || c.Condition == fencecheck.Suspended || x.review.Fault(c.Device, c.Node) != nil
+	})
+}
+
+// WiringAdvice returns how to get evidence for the wiring of a connection.
+func WiringAdvice(c fencecheck.Connection, canBeDrilled bool) remedy.Remedy {
+	trust := remedy.Text("'ha-manager fence device trust " + c.Device + "'")
+	if !canBeDrilled || platform.Current() != platform.Proxmox {
+		return remedy.New("Check that each address and cable leads to its node, then run %s", trust)
+	}
+	return remedy.New("Drain %s, then {run} %s on another node. If you have checked the wiring in another way, run %s instead",
+		remedy.Text(c.Node), remedy.FenceDrill(c.Node), trust)
+}
+
+// firstUseAdvice returns the next step towards using the devices. The mode is the last one.
+func (x *checkRun) firstUseAdvice() remedy.Remedy {
+	if suspensions := x.FenceDevices.Suspensions; len(suspensions) > 0 {
+		return suspensionAdvice(suspensions[0])
+	}
+	if unproven := x.unprovenConnections(); len(unproven) > 0 {
+		return WiringAdvice(unproven[0], x.canBeDrilled(unproven[0]))
+	}
+	return remedy.New("{Run} %s", remedy.SetFenceOption("mode", "hardware"))
+}
+
+// canBeDrilled is false for a device that leaves the node running, and where there is no drill.
 func (x *checkRun) canBeDrilled(c fencecheck.Connection) bool {
 	device := x.fencing.Devices.Devices[c.Device]
-	if device == nil {
+	if device == nil || platform.Current() != platform.Proxmox {
 		return false
 	}
 	for _, part := range device.Parts {

@@ -58,7 +58,7 @@ func deviceState(change func(*fencestate.State)) func(*world) {
 
 func devicesProven(w *world) {
 	w.eachConnection(func(node string, level hacfg.FenceLevel) {
-		deviceState(func(s *fencestate.State) { s.Prove(node, level, now) })(w)
+		deviceState(func(s *fencestate.State) { s.Prove(node, level, now, 0) })(w)
 	})
 }
 

@@ -105,7 +105,11 @@ func (f *Facts) judgeCluster(p *Protection, findings []Finding) bool {
 	case p.Guests == 0:
 		p.set(NothingToProtect, "", "%s", platform.Text("no HA {guest} is set to run"))
 	case outage == nil:
-		return p.judgeRecoveryBlockers(findings)
+		isBlocked := p.judgeRecoveryBlockers(findings)
+		if p.Cause == risks.Disarmed && f.FencingState() == string(ha.Disarming) {
+			p.Reason = "HA is being disarmed, and watchdogs may still be open"
+		}
+		return isBlocked
 	case outage.Phase == ha.ClusterOff:
 		p.set(NotProtected, risks.Disarmed, "the cluster is shut down")
 	case outage.GoingDown():
@@ -170,6 +174,7 @@ func verb(subjects int, singular, plural string) string {
 var weakening = []string{
 	NodeOffline, risks.MemberDown, "qdevice-silent", checkQuorumMargin, risks.Unprotected,
 	checkStorageLost, checkCannotStart, checkStartAtRisk, checkNotSurvived, checkNoMemory, "fence-suspended", "fence-failing",
+	FenceUnproven,
 }
 
 // chooseNext selects the finding that does most for the protection. An imminent reset or a guest that runs twice comes first.
@@ -181,7 +186,6 @@ func (p *Protection) chooseNext(findings []Finding) {
 		firstOf(problems, weakening...),
 		firstWith(problems, Warning),
 		firstWith(problems, Unknown),
-		firstOf(findings, "fence-unproven"), // only a note, but the answer relies on that wiring
 	)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 )
 
 // The simulation of these cases finds nothing, so only the finding can keep the answer from being "protected".
@@ -58,4 +59,37 @@ func TestUnprovenWiringIsTheNextStep(t *testing.T) {
 	require.Equal(t, "fence-unproven", w.report().Protection.Next.Check)
 	devicesProven(w)
 	require.Nil(t, w.report().Protection.Next)
+}
+
+func TestDrillComesBeforeTheMode(t *testing.T) {
+	w := healthy(t)
+	both(devices(""), addressChanged, devicesWork)(w)
+	delete(w.files, store.DatacenterFile)
+	advice := func() string { return w.report().Protection.Next.Advice }
+	require.Contains(t, advice(), "fence drill node2")
+	require.NotContains(t, advice(), "--mode hardware")
+
+	both(devicesProven, deviceSuspended)(w)
+	for _, found := range w.facts().Run(Doctor) {
+		require.NotContains(t, found.Advice, "--mode hardware")
+	}
+
+	deviceCleared(w)
+	require.Contains(t, advice(), "--mode hardware")
+}
+
+func TestHeldWatchdogIsAWarningWithoutGuests(t *testing.T) {
+	w := healthy(t)
+	contestedSurvivor(w)
+	delete(w.files, store.ResourcesFile)
+	w.manager.ServiceStatus = nil
+	require.NotNil(t, firstOf(Problems(w.facts().Run(Doctor)), Contested))
+}
+
+func TestUnfinishedDisarmIsNoAllClearForWork(t *testing.T) {
+	w := healthy(t)
+	w.manager.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarming}
+	answer := w.report().Protection
+	require.Contains(t, answer.Reason, "watchdogs may still be open")
+	require.Contains(t, answer.Next.Advice, "wait with the work")
 }

@@ -10,7 +10,7 @@ import (
 // A command that is only text would be shown as a shell command in the web interface.
 func TestAdviceHasAnActionForEachCommandWithAButton(t *testing.T) {
 	quoted := regexp.MustCompile(`'(ha-manager [^']+)'`)
-	withoutButton := regexp.MustCompile(`^ha-manager (doctor|lint|status|watchdog|relocate|node return NODE --forget)`)
+	withoutButton := regexp.MustCompile(`^ha-manager (doctor|lint|status|watchdog|relocate|fence device trust|node return NODE --forget)`)
 	for _, c := range checkCases {
 		w := healthy(t)
 		c.harm(w)

@@ -79,6 +79,7 @@ func TestReport(t *testing.T) {
 				w := healthy(t)
 				w.devices("")
 				w.files[store.FenceFile] = mark + read(t, "guides/"+name)
+				devicesProven(w)
 				require.Equal(t, want, w.report().Lines(false), name)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 // The checks of the setting start-alone.
 
 // startAloneRisk is what a node risks that continues without the other.
-const startAloneRisk = "it may use stale files, lose changes, and start a {guest} that the other node still runs without a watchdog"
+const startAloneRisk = "it may use stale files and lose changes, and a lone node keeps its watchdog open until the other one is back or confirmed off"
 
 // startAlone explains the setting wherever a node can have quorum when it has booted alone. Where both values are
 // reasonable, it asks for the choice until the file has one.

@@ -58,6 +58,7 @@ const (
 	Contested      = "survivor-contested"
 	NodeOffline    = risks.NodeOffline
 	NodeFenced     = "node-fenced"
+	FenceUnproven  = "fence-unproven"
 	NoMaster       = "master"
 	IdleMaster     = "master-idle"
 	LostLock       = "lrm-lock"
@@ -138,7 +139,7 @@ var Checks = []Check{
 		Finds: "starts are delayed by a possibly stale replica, but the wait has a timeout",
 	},
 	{
-		Name: Contested, Severity: Warning, By: shared, Needs: Quorum | Resources, run: contestedSurvivors,
+		Name: Contested, Severity: Warning, By: shared, Needs: Quorum, run: contestedSurvivors,
 		Finds: "the LRM cannot be stopped, because its absent peer [may still continue alone](../design/sync-barrier.md#a-short-loss-of-quorum)",
 	},
 	{
@@ -615,8 +616,8 @@ var Checks = []Check{
 		Finds: "a device in use has no recent result of a check",
 	},
 	{
-		Name: "fence-unproven", Severity: Note, By: Doctor, run: unprovenDevices,
-		Finds: "a device in use has not passed a fence drill with its present settings",
+		Name: FenceUnproven, Severity: Warning, By: Doctor, run: unprovenDevices, Except: setUp,
+		Finds: "the mode uses devices, but the wiring of one is neither proven nor trusted with its present settings",
 	},
 	{
 		Name: "fence-failed", Severity: Note, By: Doctor, run: failedDevices,

@@ -48,7 +48,7 @@ var optionTable = []Option{
 	{
 		Name: Mode, Label: "Fencing mode", value: func(c fence.Config) string { return string(c.Mode) },
 		Description: "With 'watchdog', a lost node resets itself, and fence devices are not used. With 'hardware', its {guests} are recovered as soon" +
-			" as a device has confirmed that it is off. With 'both', the master also waits for its lock to expire. The watchdog is always armed.",
+			" as a device with proven wiring has confirmed that it is off. With 'both', the master also waits for its lock to expire. The watchdog is always armed.",
 		Caution: "With fence devices, the master powers off a lost node with all that runs on it. A device that is wired to the wrong machine" +
 			" powers off that one, and with 'hardware' lets {guests} run twice. Install the agents on every node, and prove the wiring of each node{ with a fence drill|}.",
 	},
@@ -100,7 +100,8 @@ var optionTable = []Option{
 		Name: "start-alone", Label: "Start alone", value: func(c fence.Config) string { return perljson.Digit(c.StartAlone) },
 		Description: "Whether a node that has quorum without its peer{, as with a QDevice,|} starts {guests} after 120 seconds. Otherwise it waits" +
 			" for the peer, a fence device or a manual confirmation.",
-		Caution: "A node that starts alone may use stale files, lose changes, and start a {guest} that its peer still runs.",
+		Caution: "A node that starts alone may use stale files and lose changes. A disarm or a restart of its LRM waits until the peer is back or" +
+			" confirmed off. With two_node, it may start a {guest} that its peer still runs.",
 	},
 }
 

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
+	"time"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/crm/fencecheck"
+	"pveha/internal/ha"
 )
 
 // connection is a device of a node, with its last answer.
@@ -20,6 +23,16 @@ type connection struct {
 
 	power power
 	fault string // why the power state is unknown
+
+	queryTime time.Duration // of the first query
+	orderTime time.Duration // of the first order; zero if it has had none
+}
+
+// powerOffSeconds estimates how long a master needs for its three calls: query, power off, and query again. An agent
+// takes the same steps to power on, so that order is as good a measure as the other.
+func (c connection) powerOffSeconds() ha.Epoch {
+	total := 2*c.queryTime + max(c.orderTime, c.queryTime)
+	return ha.Epoch(math.Ceil(total.Seconds()))
 }
 
 // power is what all parts of a device report.
@@ -68,7 +81,11 @@ func (d *drill) findConnections(ctx context.Context) error {
 		}
 	}
 	d.say("asking the devices for the power state")
-	d.ask(ctx, d.own)
+	for i := range d.own {
+		began := d.Clock.Now()
+		d.ask(ctx, d.own[i:i+1])
+		d.own[i].queryTime = d.Clock.Now().Sub(began)
+	}
 	if failed := reporting(unknown, d.own); len(failed) > 0 {
 		return fmt.Errorf("%s does not work: %s", failed[0], failed[0].fault)
 	}
@@ -118,6 +135,7 @@ func powerOf(parts []*fencecheck.Reply) (p power, fault string) {
 // order gives an order to all parts of a device at the same time, as the master does.
 func (d *drill) order(ctx context.Context, c connection, action fence.AgentAction) error {
 	errs := make([]error, len(c.level.Commands))
+	began := d.Clock.Now()
 	var running sync.WaitGroup
 	for i, command := range c.level.Commands {
 		running.Go(func() {
@@ -125,10 +143,26 @@ func (d *drill) order(ctx context.Context, c connection, action fence.AgentActio
 		})
 	}
 	running.Wait()
+	d.noteOrderTime(c, d.Clock.Now().Sub(began))
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("%s has failed to switch %s: %w", c, action, err)
 	}
 	return nil
+}
+
+func (d *drill) noteOrderTime(c connection, took time.Duration) {
+	for i, own := range d.own {
+		if own.node == c.node && own.level.Device == c.level.Device && own.orderTime == 0 {
+			d.own[i].orderTime = took
+		}
+	}
+}
+
+// tooSlow returns the connections whose first order has run into the timeout. The device may still have obeyed, so that a
+// second try succeeds at once. A master would lose that time in every fencing.
+func (d *drill) tooSlow() []connection {
+	timeout := time.Duration(d.Config.Timeout) * time.Second
+	return slices.DeleteFunc(slices.Clone(d.own), func(c connection) bool { return c.orderTime < timeout })
 }
 
 // powerOnTries allows for a BMC that is busy just after its machine has gone off.

@@ -30,14 +30,15 @@ type machine struct {
 
 // rack has three nodes, and a machine outside the cluster. The last argument of a connection names its machine.
 type rack struct {
-	mu       sync.Mutex
-	now      time.Time
-	machines map[string]*machine
-	files    map[string][]byte
-	offs     []string // the machines that a device has switched off
-	silent   string   // the machine whose devices do not answer
-	onSleep  func()
-	env      *Env
+	mu                   sync.Mutex
+	now                  time.Time
+	machines             map[string]*machine
+	files                map[string][]byte
+	offs                 []string // the machines that a device has switched off
+	silent               string   // the machine whose devices do not answer
+	onSleep              func()
+	queryTime, orderTime time.Duration // of the devices of n2
+	env                  *Env
 }
 
 const (
@@ -60,7 +61,7 @@ func newRack(t *testing.T, config string) *rack {
 	r := &rack{now: time.Unix(1_800_000_000, 0), machines: map[string]*machine{"n1": {}, "n2": {}, "n3": {}, "outsider": {}}, onSleep: func() {}}
 	r.files = map[string][]byte{}
 	r.env = &Env{
-		Machine: Machine{Files: r, Agents: r, Nodes: r}, Local: "n1", Clock: r, Config: fence.Config{Devices: devices},
+		Machine: Machine{Files: r, Agents: r, Nodes: r}, Local: "n1", Clock: r, Config: fence.Config{Devices: devices, FenceOptions: hacfg.DefaultFenceOptions()},
 		Members: func(context.Context) (map[string]bool, error) {
 			return map[string]bool{"n1": r.isOnline("n1"), "n2": r.isOnline("n2"), "n3": r.isOnline("n3")}, nil
 		},
@@ -128,6 +129,18 @@ func (r *rack) Run(_ context.Context, call fence.Call) fence.Answer {
 	defer r.mu.Unlock()
 	key, name, _ := strings.Cut(call.Args[len(call.Args)-1], "=")
 	m := r.machines[name]
+	var err error
+	switch timeout := time.Duration(call.Timeout) * time.Second; {
+	case name != "n2":
+	case call.Action == fence.Status:
+		r.now = r.now.Add(r.queryTime)
+	case r.hasPower(name) == (call.Action == fence.On): // as fence_ipmilan, which then only prints "Already ON"
+	case r.orderTime > timeout: // the agent is killed, but the device has its order
+		r.now = r.now.Add(timeout)
+		err = errors.New("timeout")
+	default:
+		r.now = r.now.Add(r.orderTime)
+	}
 	switch {
 	case name == r.silent:
 		return fence.Answer{Err: errors.New("no answer")}
@@ -140,7 +153,7 @@ func (r *rack) Run(_ context.Context, call fence.Call) fence.Answer {
 	if key == "plug" {
 		return fence.Answer{Off: m.outletOff}
 	}
-	return fence.Answer{Off: !r.hasPower(name)}
+	return fence.Answer{Off: !r.hasPower(name), Err: err}
 }
 
 func TestDrill(t *testing.T) {
@@ -181,6 +194,9 @@ func TestDrill(t *testing.T) {
 			state := r.state()
 			require.Equal(t, name == "swapped BMCs", state.StillMiswired(r.env.Config.Devices, "bmc") != nil)
 			require.Equal(t, test.staysOff, r.state().Drill.Node != "")
+			if test.suspended {
+				require.False(t, r.state().Drill.Holds("n2", ha.Epoch(r.now.Unix())), "a cleared device is used at once")
+			}
 			for name := range r.machines {
 				require.Equal(t, !test.staysOff || name != "n2", r.hasPower(name), name)
 			}
@@ -216,4 +232,17 @@ func TestLateObjectionStopsTheDrill(t *testing.T) {
 	r.env.Say = func(string) { objections = []string{"a guest has been started"} }
 	require.ErrorContains(t, r.env.Run(t.Context(), byShutdown), "a guest has been started")
 	require.Zero(t, r.machines["n2"].dies)
+}
+
+func TestDrillMeasuresTheDevice(t *testing.T) {
+	r := newRack(t, rightBMCs)
+	r.queryTime, r.orderTime = 6*time.Second, 20*time.Second
+	require.NoError(t, r.env.Run(t.Context(), byShutdown))
+	require.EqualValues(t, 6+20+6, r.state().Proofs[0].Seconds)
+
+	r.orderTime = 45 * time.Second
+	require.ErrorContains(t, r.env.Run(t.Context(), byShutdown), "needs more than the timeout of 30 s")
+	require.True(t, r.isOnline("n2"))
+	require.Empty(t, r.state().Proofs)
+	require.Empty(t, r.state().Suspensions, "the wiring is right")
 }

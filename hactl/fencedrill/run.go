@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
 	"pveha/crm/fencecheck"
 	"pveha/crm/fencestate"
 	"pveha/internal/ha"
+	"pveha/internal/remedy"
 )
 
 // The limits of the waits.
@@ -22,6 +24,9 @@ const (
 
 // holdTime is how many seconds a [fencestate.Drill] lasts. It is extended when half of that is over.
 const holdTime = 600
+
+// maxTimeout is the largest value of the option "timeout".
+const maxTimeout = 300
 
 // errTimeout ends a wait.
 var errTimeout = errors.New("timeout")
@@ -98,21 +103,42 @@ func (d *drill) finish(ctx context.Context, result error) error {
 		result = errors.New("the drill was interrupted")
 	}
 	if d.mayBeOff {
+		d.endHoldAfterVerdict(ctx, result)
 		return fmt.Errorf("%w. %s may be off: power it on yourself, or repeat this drill once it is offline", result, d.Node)
+	}
+	var slow []connection
+	if result == nil {
+		slow = d.tooSlow()
+	}
+	if len(slow) > 0 {
+		result = d.slownessError(slow[0])
 	}
 	err := d.change(context.WithoutCancel(ctx), func(s *fencestate.State) {
 		s.Drill = fencestate.Drill{}
+		for _, c := range slow {
+			s.Forget(c.level.Device, c.node)
+		}
 		if result != nil {
 			return
 		}
 		for _, c := range d.own {
-			s.Prove(d.Node, c.level, d.now())
+			s.Prove(d.Node, c.level, d.now(), c.powerOffSeconds())
 		}
 	})
 	if result != nil || err != nil {
 		return errors.Join(result, err)
 	}
+	for _, c := range d.own {
+		d.say("%s needs about %d s for a power-off", c, c.powerOffSeconds())
+	}
 	return d.recordAsWorking(ctx)
+}
+
+func (d *drill) slownessError(c connection) error {
+	advice := remedy.New("Make it faster, for example with the setting 'cipher' of an IPMI device, or raise the timeout with %s",
+		remedy.SetFenceOption("timeout", strconv.Itoa(int(min(2*d.Config.Timeout, maxTimeout)))))
+	return fmt.Errorf("the drill has FAILED: %s leads to the right machine, but needs more than the timeout of %d s to switch it. %s. Then repeat the drill",
+		c, d.Config.Timeout, advice)
 }
 
 // recordAsWorking lets a drill that has passed count as a check from this node.
@@ -156,6 +182,15 @@ func (d *drill) hold(ctx context.Context) error {
 	}
 	d.heldUntil = until
 	return nil
+}
+
+// endHoldAfterVerdict leaves it to the suspension to keep the master from a wrong device. Otherwise the node would have no
+// devices for minutes after they have been corrected and cleared.
+func (d *drill) endHoldAfterVerdict(ctx context.Context, result error) {
+	var verdict *WiringError
+	if errors.As(result, &verdict) {
+		_ = d.change(ctx, func(s *fencestate.State) { s.Drill.Until = d.now() }) // otherwise it ends by itself
+	}
 }
 
 // await waits until a condition holds for the members. It returns errTimeout after the limit.

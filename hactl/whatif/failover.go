@@ -31,7 +31,7 @@ func (s *Model) Estimate(node string) fence.Estimate {
 	return s.fenceConfig.Estimate(node, s.status, cmp.Or(s.lrms[node], &ha.LRMStatus{}))
 }
 
-// HasDevice reports whether a fence device alone can confirm that a node is off.
+// HasDevice reports whether a fence device alone can confirm that a node is off, if only as a last resort.
 func (s *Model) HasDevice(node string) bool {
-	return s.fenceConfig.Plan(node, ha.Timeouts{}).OffSuffices
+	return s.fenceConfig.AsLastResort().Plan(node, ha.Timeouts{}).OffSuffices
 }

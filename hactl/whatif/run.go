@@ -170,7 +170,7 @@ func (m *master) confirmFencing() bool {
 		}
 		node := s.Node
 		asked[node] = true
-		switches := now.TracksProtection() && now.Promise != 0 && c.Plan(node, ha.Timeouts{}).OffSuffices && c.QuorumInhibit(members) == ""
+		switches := now.TracksProtection() && now.Promise != 0 && m.HasDevice(node) && c.QuorumInhibit(members) == ""
 		if m.down[node] && (trusts || switches) { // for a node that was already lost in the snapshot, these methods have evidently failed
 			m.commands += ha.Command{Kind: ha.CommandConfirm, Node: node, Confirmation: ha.Confirmation{By: "whatif", Time: m.clock}}.String() + "\n"
 		}

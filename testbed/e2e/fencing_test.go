@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
@@ -44,9 +45,20 @@ func withDevices(bare *cluster, options string, devices func(*fenced) string) *f
 	require.NoError(t, c.Node("n1").Files().Write(store.FenceFile, []byte(devices(c))))
 	require.NoError(t, c.Node("n1").Files().Write(store.FenceOptionsFile, []byte(options)))
 	c.start(spread)
+	c.trustDevices()
 	c.awaitRefreshes()
 	t.Cleanup(c.requireNoPassword)
 	return c
+}
+
+// trustDevices vouches for all devices in fence.cfg, which saves their drills.
+func (c *cluster) trustDevices() {
+	c.t.Helper()
+	devices, err := hacfg.ParseFenceStrictly("", []byte(c.run("n1", "cat", "/etc/pve/"+store.FenceFile)))
+	require.NoError(c.t, err)
+	for name := range devices.Devices {
+		c.run("n1", "ha-manager", "fence", "device", "trust", name, "--yes")
+	}
 }
 
 func (c *fenced) addBMCs() map[string]*bed.BMC {

@@ -52,6 +52,12 @@ func (c *wired) swap(first, second string) {
 	c.awaitRefreshes()
 }
 
+// trust vouches for the wiring, and waits until the master has read that.
+func (c *wired) trust() {
+	c.trustDevices()
+	c.awaitRefreshes()
+}
+
 // powerOffs counts the orders to switch off that have reached the BMCs.
 func (c *wired) powerOffs() map[string]int {
 	offs := map[string]int{}
@@ -92,6 +98,7 @@ func TestRealSwappedBMCs(t *testing.T) {
 			c := newWired(t, size)
 			master, lost, victim := c.master(), c.pick(false, 0), c.pick(false, 1)
 			c.swap(lost, victim)
+			c.trust()
 			guests, cut := c.guestsOn(lost), time.Now()
 			require.NoError(t, c.Cut(lost))
 			started, _ := c.restarted(guests, lost, cut)
@@ -113,6 +120,7 @@ func TestRealSwappedBMCs(t *testing.T) {
 		master, lost, third := c.master(), c.pick(false, 0), c.pick(false, 1)
 		c.write(store.FenceOptionsFile, "boot-delay: 0\n")
 		c.swap(lost, master)
+		c.trust()
 		guests, cut := c.guestsOn(lost), time.Now()
 		require.NoError(t, c.Cut(lost))
 		require.NoError(t, c.Node(third).WaitOff(lab.Patience()), "it has no quorum")
@@ -169,6 +177,7 @@ func (c *wired) awaitDrillable() {
 func TestRealDevicesAreMonitored(t *testing.T) {
 	t.Parallel()
 	c := newWired(t, 3)
+	c.trust()
 	c.run("n2", "mv", "/usr/sbin/fence_ipmilan", "/root")
 	c.awaitOutput("n1", "does not work from n2", "ha-manager", "doctor")
 	require.Contains(t, c.report("n1", "fence test n3"), "ipmi n3 from n2: FAILED")

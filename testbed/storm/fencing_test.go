@@ -46,8 +46,9 @@ func (s setup) start(t *testing.T) fenceBed {
 }
 
 // boot returns a cluster whose nodes were just switched on.
-func (s setup) boot(t *testing.T) fenceBed {
-	h := uneventful(time.Hour)
+func (s setup) boot(t *testing.T) fenceBed { return s.bootAs(t, uneventful(time.Hour)) }
+
+func (s setup) bootAs(t *testing.T, h *scenario.Scenario) fenceBed {
 	devices := "device bmc fence_storm kind=bmc\n"
 	for i, node := range h.NodeNames() {
 		h.CRM[i], h.LRM[i], h.Watchdogs[node] = s.crm, s.lrm, faults.WatchdogProfiles[s.profile]

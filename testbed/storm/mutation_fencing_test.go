@@ -3,8 +3,9 @@ package storm
 import "pveha/testbed/storm/invariants"
 
 const (
-	fenceAttempt = "crm/fence/attempt.go"
-	fenceGuard   = "crm/fence/guard.go"
+	fenceAttempt  = "crm/fence/attempt.go"
+	fenceGuard    = "crm/fence/guard.go"
+	fenceUnproven = "crm/fence/unproven.go"
 )
 
 // fencingMutations are the rules that keep a fencing confirmation from outliving what it has shown.
@@ -32,7 +33,7 @@ var fencingMutations = []mutation{
 	{
 		name: "suspended device is used", scenario: "swapped-bmcs-cost-the-quorum", breaks: []string{invariants.HarmsOnce},
 		rule: "A device is suspended if another member vanishes after its power-off.",
-		edit: edit{"crm/fence/guard_settle.go", "s.Suspend(suspension)", ""},
+		edit: edit{"crm/fencestate/suspension.go", "s.Suspend(harm)", ""},
 	},
 	{
 		name: "power-off is not recorded", scenario: "swapped-bmcs-hit-the-master", breaks: []string{invariants.HarmsOnce},
@@ -44,5 +45,28 @@ var fencingMutations = []mutation{
 		breaks: []string{invariants.NotTwice, invariants.HolderDead},
 		rule:   "A device's report counts only if all members have survived its power-off.",
 		edit:   edit{fenceGuard, "s.Covers(g.config.Devices, device, node)", "false"},
+	},
+	{
+		name: "unproven device is used", scenario: "unproven-address-leads-outside", breaks: []string{invariants.LastResort},
+		rule: "An unproven connection is used only where self-fencing cannot recover the guests.",
+		edit: edit{fenceUnproven, "if c.lastResort {", "if true {"},
+	},
+	{
+		name: "off of an unproven device counts", scenario: "unproven-address-leads-to-an-offline-node",
+		breaks: []string{invariants.NotTwice, invariants.HolderDead},
+		rule:   "An unproven connection is not even asked, because it may lead to a machine that is off.",
+		edit:   edit{fenceUnproven, "c.Wiring.IsUnproven(node, level)", "false"},
+	},
+	{
+		name: "last resort completes a fencing", scenario: "unproven-last-resort-leads-outside",
+		breaks: []string{invariants.NotTwice, invariants.HolderDead},
+		rule:   "The protected guests of a node wait for its watchdog, even if an unproven connection has reported it as off.",
+		edit:   edit{fenceTerm, "case GoalPowerOff:\n\t\ts.Plan = t.plan(c, s, true)\n\tcase GoalAgentLock:", "case GoalPowerOff, GoalAgentLock:\n\t\ts.Plan = t.plan(c, s, true)"},
+	},
+	{
+		name: "off of a drilled device counts despite harm", scenario: "drilled-bmcs-are-swapped-later",
+		breaks: []string{invariants.NotTwice, invariants.HolderDead},
+		rule:   "A connection that has passed a drill is not suspended, but its report does not count if a member has vanished.",
+		edit:   edit{fenceGuard, "doubt != nil {", "doubt != nil && false {"},
 	},
 }

@@ -38,6 +38,6 @@ var policyMutations = []mutation{
 	{
 		name: "disarm does not wait for the LRMs", profile: severe, seed: 5, breaks: []string{invariants.Unarmed},
 		rule: "HA counts as disarmed only when every LRM has closed its watchdog.",
-		edit: edit{"crm/decide/disarm.go", " && r.allLRMsDisarmed() {", " {"},
+		edit: edit{"crm/decide/disarm.go", " && r.allLRMsDisarmed():", ":"},
 	},
 }

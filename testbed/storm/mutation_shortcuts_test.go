@@ -68,7 +68,37 @@ var shortcutMutations = []mutation{
 	{
 		name: "time settles every record", test: "./node/barrier TestShortLossOfQuorumInAPair",
 		rule: "Time settles a record only on a node that has kept its quorum since its peer left.",
-		edit: edit{barrierSurvivor, "case s.hadMajority && ", "case "},
+		edit: edit{barrierSurvivor, "return s.hadMajority && ", "return "},
+	},
+	{
+		name: "time settles a record with start-alone", scenario: "start-alone-beside-stopped-daemons", breaks: []string{invariants.NotTwice},
+		rule: "With start-alone, only the return of the peer or a confirmation settles a record.",
+		edit: edit{barrierSurvivor, "s.hadMajority && !s.startAlone", "s.hadMajority"},
+	},
+	{
+		name: "start-alone is forgotten", scenario: "start-alone-is-removed-on-the-lone-node", breaks: []string{invariants.NotTwice},
+		rule: "The peer keeps the option in its files, whatever the lone node writes.",
+		edit: edit{barrierSurvivor, "(s.startAlone || in.startAlone)", "in.startAlone"},
+	},
+	{
+		name: "hold ends with a boot", scenario: "contested-survivor-boots-without-a-watchdog", breaks: []string{invariants.Protected, invariants.NotTwice},
+		rule: "A contested survivor opens its watchdog again after a boot, also without services.",
+		edit: edit{"lrm/status.go", "l.lock.InheritHold(last)", ""},
+	},
+	{
+		name: "hold waits for the lock", scenario: "start-alone-ignored-guest-starts-during-the-wait", breaks: []string{invariants.Protected, invariants.NotTwice},
+		rule: "A guest that has left HA on a lone node gets the watchdog before the timed wait has ended.",
+		edit: edit{lrmHold, "i >= 0 {", "i >= 0 && false {"},
+	},
+	{
+		name: "held LRM can be stopped", scenario: "contested-survivor-keeps-its-lrm-for-ignored-guests", breaks: []string{invariants.Protected, invariants.NotTwice},
+		rule: "The hold outlasts the services of a node.",
+		edit: edit{lrmHold, "return p.hold.active && !isOutOfService", "return p.hold.active && !isOutOfService && p.round.HasServices()"},
+	},
+	{
+		name: "disarmed node is held", test: "./testbed/storm TestDisarmedPairIsNotReset",
+		rule: "A node that was disarmed together with its peer opens no watchdog when that leaves.",
+		edit: edit{lrmHold, "answer.Contested && p.hold.relied", "answer.Contested"},
 	},
 	{
 		name: "member is skipped without a quorum", test: "./node/barrier TestSkippingASilentMember",
@@ -81,3 +111,5 @@ var shortcutMutations = []mutation{
 		edit: edit{"crm/fence/rejoin.go", "ack.ResetIn == 0", "ack.ResetIn >= 0"},
 	},
 }
+
+const lrmHold = "lrm/internal/selffence/hold.go"

@@ -286,7 +286,9 @@ func (c *bmcCluster) testAdministrator(t *testing.T) {
 // recoverByDevice cuts the network of a node that keeps running, so that only its BMC can stop its guests in time.
 func (c *bmcCluster) recoverByDevice(b *browser) {
 	b.openFencingTab("Status")
-	b.await(rows("nodes", "node2", "Fence device", "ipmi"))
+	b.await(rows("nodes", "node2", "ipmi, not proven: last resort only"))
+	c.run(webNode, "ha-manager", "fence", "device", "trust", "ipmi", "--yes")
+	b.await(rows("nodes", "node2", "Fence device", "ipmi, trusted"))
 	b.screenshot("fence-status")
 
 	require.NoError(c.t, c.Cut("node2"))

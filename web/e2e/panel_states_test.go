@@ -161,6 +161,7 @@ func (c *cluster) testFenceDevicesAreShown(t *testing.T) {
 	require.NoError(t, files.Write("ha/fence.cfg", []byte("device bmc2 fence_ipmilan "+login+"\nconnect bmc2 node=node2 ip="+bmc.Address+"\n")))
 	require.NoError(t, files.Write("datacenter.cfg", []byte("fencing: hardware\n")))
 	defer func() { require.NoError(t, files.Write("datacenter.cfg", nil)) }()
+	c.run(webNode, "ha-manager", "fence", "device", "trust", "bmc2", "--yes")
 
 	b := c.browser(t, auditor)
 	b.selectDatacenter()

@@ -17,7 +17,29 @@
         return html`<span title="${hint}">${badge(...levelAndLabel(connection))}</span>`;
     };
 
-    const wiring = ({ proven }) => (proven ? badge('good', format.date(proven)) : badge('off', 'Not proven'));
+    const wiring = ({ proven, trusted, trusted_by: trustedBy, last_resort: isLastResort }) => {
+        if (proven) {
+            return badge('good', format.date(proven));
+        }
+        if (trusted) {
+            return html`<span title="By ${trustedBy} on ${format.date(trusted)}">${badge('good', 'Trusted')}</span>`;
+        }
+        if (isLastResort) {
+            const hint = 'It is used only where self-fencing cannot recover the guests. Run a drill.';
+            return html`<span title="${hint}">${badge('warning', 'Not proven')}</span>`;
+        }
+        return badge('off', 'Not proven');
+    };
+
+    const wiringInWords = ({ proven, trusted, last_resort: isLastResort }) => {
+        if (proven) {
+            return 'proven';
+        }
+        if (trusted) {
+            return 'trusted';
+        }
+        return isLastResort ? 'not proven: last resort only' : 'not proven';
+    };
 
     // A suspension has a notice with its reason.
     const fault = ({ device, state: current, reason, failing_on: failingOn = [] }) => {
@@ -28,5 +50,5 @@
         return badge('warning', `${device} does not work${from}. ${format.prose(reason)}`);
     };
 
-    PVEHAGo.fenceConnection = { state, wiring, fault };
+    PVEHAGo.fenceConnection = { state, wiring, wiringInWords, fault };
 }

@@ -63,7 +63,7 @@
     const guestList = (sids) => format.some(sids.map(format.guest));
 
     const devicesOf = ({ connections }) => {
-        const nameOf = ({ device, proven }) => secondary(`${device}, ${proven ? 'proven' : 'not proven'}`);
+        const nameOf = (connection) => secondary(`${connection.device}, ${fenceConnection.wiringInWords(connection)}`);
         const describe = (connection) => [fenceConnection.state(connection), nameOf(connection)];
         return connections.length > 0 ? lines(connections.flatMap(describe)) : '-';
     };

@@ -82,6 +82,7 @@ var fenceDeviceCommands = []cmdline.Command{
 		Options: []cmdline.Option{deviceArg, cli.NodeArg(cli.NodeHelp, cli.CompleteNode), fenceDryRun, cli.DigestOption},
 	},
 	clearDeviceCommand,
+	trustDeviceCommand,
 	{
 		Words: "fence device test", Family: cli.FamilyOwn, New: true, Action: cli.Reader(testDevice), Args: []string{"device", cmdline.ExtraArgs},
 		Brief: "query a fence device, also with unsaved settings",
@@ -137,7 +138,8 @@ func listDevices(ctx context.Context, q *cli.Query, _ cmdline.Params) error {
 		fmt.Fprintln(&text, problem)
 	}
 	if len(list.Devices) > 0 && !c.Mode.UsesDevices() {
-		fmt.Fprintln(&text, "no device is used until you run 'ha-manager fence options set --mode hardware'")
+		fmt.Fprintln(&text, platform.Text("no device is used yet: {prove the wiring with 'ha-manager fence drill'|check the wiring and run 'ha-manager fence device trust'},"+
+			" and then run 'ha-manager fence options set --mode hardware'"))
 	}
 	return q.Print(list, text.String())
 }

@@ -21,7 +21,10 @@ var clearDeviceCommand = cmdline.Command{
 	Brief: "use a suspended fence device again",
 	Help: "End the suspension of a fence device that may be wired to the wrong node. Correct its addresses or cables first," +
 		" or it powers off the wrong node again.",
-	Options: []cmdline.Option{deviceArg},
+	Options: []cmdline.Option{
+		deviceArg,
+		{Name: "rewired", Kind: cmdline.Boolean, Help: "Accept settings that have led to another machine, because you have corrected the cables."},
+	},
 }
 
 // clearDevice implements "fence device clear".
@@ -38,8 +41,9 @@ func clearDevice(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	if wrong := state.StillMiswired(config.Devices, device); wrong != nil {
-		advice := remedy.New("Correct that connection. If you have changed the BMC instead, prove that with %s", remedy.FenceDrill(wrong.Node))
+	if wrong := state.StillMiswired(config.Devices, device); wrong != nil && !p.Flag("rewired") {
+		advice := remedy.New("Correct that connection. If you have changed the BMC instead, prove that with %s."+
+			" If you have moved a cable, add --rewired", remedy.FenceDrill(wrong.Node))
 		return fmt.Errorf("device '%s' still has the settings for %s that lead to another machine: %s. %s", device, wrong.Node, wrong.Reason, advice)
 	}
 	switch {
@@ -61,6 +65,7 @@ func clearDevice(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	}
 	e.RecordChange(history.Config{File: store.FenceFile, Section: device, Unset: []string{"suspension"}})
 	fmt.Fprintf(e.Stdio.Out, "device '%s' is no longer suspended\n", device)
+	warnOfUnproven(ctx, e.Query)
 	return nil
 }
 

@@ -81,6 +81,7 @@ func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		n.addOutlook(model, losses)
 		r.Nodes = append(r.Nodes, n)
 	}
+	r.Notes = append(r.Notes, wiringNotes(c.Mode, r.Connections)...)
 	if s.SplitBrainRisk == "" && slices.ContainsFunc(r.Nodes, FenceNodeReport.needsConfirmation) {
 		r.Notes = append(r.Notes, "a manual confirmation is needed where the nodes that would remain are no majority")
 	}
@@ -159,7 +160,7 @@ func fenceNotes(s *snapshot.Snapshot, c fence.Config) []string {
 	case c.Devices == nil:
 		notes = append(notes, "no device is used, because fence.cfg has errors: see 'ha-manager lint'")
 	case c.Mode.UsesDevices():
-		notes = append(notes, hardwareMasters(s), "the seconds do not include the time that a fence agent takes")
+		notes = append(notes, hardwareMasters(s))
 		notes = append(notes, mixedPairNotes(s, c)...)
 	case len(c.Devices.Devices) > 0:
 		notes = append(notes, "no device is used until you set the fencing mode to 'hardware' or 'both'")

@@ -18,7 +18,7 @@ func fenceWarnings(ctx context.Context, q *cli.Query) []doctor.Finding {
 	facts := doctor.Gather(ctx, doctor.Sources{Node: q.Host.Node(), Now: q.Clock.Now, Cluster: q.Cluster, Agents: q.Agents})
 	files := []string{snapshot.Path(store.FenceFile), snapshot.Path(store.FenceOptionsFile)}
 	return slices.DeleteFunc(facts.Run(doctor.Doctor), func(f doctor.Finding) bool {
-		return !slices.Contains(files, f.File) && f.Check != "isolation-limit"
+		return !slices.Contains(files, f.File) && f.Check != "isolation-limit" && f.Check != doctor.FenceUnproven
 	})
 }
 
@@ -30,15 +30,31 @@ func reportFenceChange(ctx context.Context, q *cli.Query, p cmdline.Params, warn
 		switch {
 		case found.Check == "fence-file" || found.Check == "fence-unusable":
 			warnings = append(warnings, strings.TrimPrefix(found.String(), snapshot.Path("ha/")))
-		case !isKnown:
+		case isKnown:
+		case found.Check == doctor.FenceUnproven:
+			warnings = append(warnings, found.Text+". "+found.Advice)
+		default:
 			warnings = append(warnings, found.Text)
 		}
 	}
 	for _, text := range warnings {
-		fmt.Fprint(q.Stdio.Err, cmdline.Fill("warning: ", "  ", text, cmdline.Columns))
-		q.Answer.AddWarning(text)
+		printFenceWarning(q, text)
 	}
 	if p.Flag("dry-run") {
 		fmt.Fprintln(q.Stdio.Out, "The change is valid. Nothing was changed.")
 	}
+}
+
+// warnOfUnproven says which connections need a drill.
+func warnOfUnproven(ctx context.Context, q *cli.Query) {
+	for _, found := range fenceWarnings(ctx, q) {
+		if found.Check == doctor.FenceUnproven {
+			printFenceWarning(q, found.Text+". "+found.Advice)
+		}
+	}
+}
+
+func printFenceWarning(q *cli.Query, text string) {
+	fmt.Fprint(q.Stdio.Err, cmdline.Fill("warning: ", "  ", text, cmdline.Columns))
+	q.Answer.AddWarning(text)
 }

@@ -29,7 +29,8 @@ type BMC struct {
 	// Offs counts the commands to switch off.
 	Offs atomic.Int32
 
-	node      *Node
+	node      *Node       // nil for a machine outside the cluster
+	isOff     atomic.Bool // of such a machine
 	simulator *exec.Cmd
 	chassis   net.Listener
 }
@@ -70,6 +71,11 @@ func (c *Cluster) bmcScope() string { return c.tag + "bmc" }
 // AddBMC gives a node a BMC, or one more, and waits until it listens.
 func (c *Cluster) AddBMC(node, password string) (*BMC, error) {
 	return c.addBMC(&BMC{Address: BMCAddress, Port: firstBMCPort + len(c.bmcs), node: c.Node(node)}, password)
+}
+
+// AddForeignBMC is AddBMC for a server outside the cluster, which has the same login.
+func (c *Cluster) AddForeignBMC(password string) (*BMC, error) {
+	return c.addBMC(&BMC{Address: BMCAddress, Port: firstBMCPort + len(c.bmcs)}, password)
 }
 
 // AddBMCWithAddress is AddBMC for a BMC that has its own address and the usual port, like a real one.
@@ -144,6 +150,9 @@ func (b *BMC) serve() {
 // answer handles a request of ipmi_sim. Like a real BMC, it answers before the power has
 // changed.
 func (b *BMC) answer(request string) string {
+	if b.node == nil {
+		return b.answerForOutsider(request)
+	}
 	c := b.node.cluster
 	switch {
 	case request == "get power" && b.node.On():
@@ -161,6 +170,21 @@ func (b *BMC) answer(request string) string {
 				c.problem(err)
 			}
 		}()
+	}
+	return ""
+}
+
+func (b *BMC) answerForOutsider(request string) string {
+	switch {
+	case request == "get power" && b.isOff.Load():
+		return "power:0\n"
+	case request == "get power":
+		return "power:1\n"
+	case request == "set power 0":
+		b.Offs.Add(1)
+		b.isOff.Store(true)
+	case request == "set power 1":
+		b.isOff.Store(false)
 	}
 	return ""
 }

@@ -163,6 +163,9 @@ func New(h *scenario.Scenario) (*Cluster, error) {
 		return nil, err
 	}
 	c.Fencing = c.fenceConfig()
+	if err := c.recordWiring(); err != nil {
+		return nil, err
+	}
 	for _, n := range c.Nodes {
 		c.Must(c.Emu.PowerOff(n.Name))
 		c.Loop.After(time.Duration(c.random("first", n.ID).Int64N(int64(10*time.Second))), n.SwitchOn)

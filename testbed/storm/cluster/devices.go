@@ -18,6 +18,7 @@ type devices struct {
 	// WrongBMC is the node whose BMC answers at the address of this node's, or nil. TestRealSwappedBMCs has the same
 	// with ipmi_sim.
 	WrongBMC *Node
+	outsider *outsider // answers at that address instead, or nil
 }
 
 // BMC is the name of the device that is no outlet.
@@ -89,6 +90,8 @@ func (d *devices) useDevice(agent *Process, call fence.Call) fence.Answer {
 	switch {
 	case kind == BMC && d.WrongBMC != nil:
 		return d.WrongBMC.Devices.useByMistake(agent.Host, call.Action)
+	case kind == BMC && d.outsider != nil:
+		return d.useOutsider(call.Action)
 	case fault == DeviceFails:
 		return fence.Answer{Err: errors.New("login failed")}
 	case fault == DeviceHangs, kind == BMC && unpowered:

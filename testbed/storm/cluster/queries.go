@@ -94,9 +94,9 @@ func (c *Cluster) fenceConfig() fence.Config {
 	return config
 }
 
-// HasDevices reports whether a pve-ha-go master uses devices to fence a node.
+// HasDevices reports whether a pve-ha-go master may use devices to fence a node.
 func (n *Node) HasDevices() bool {
-	return len(n.Cluster.Fencing.Plan(n.Name, ha.Timeouts{}).Levels) > 0
+	return len(n.Cluster.Fencing.AsLastResort().Plan(n.Name, ha.Timeouts{}).Levels) > 0
 }
 
 // HoldsOwnLock reports whether the node holds its agent lock according to its own replica.

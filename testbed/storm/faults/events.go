@@ -67,7 +67,9 @@ var actions = map[string]verb{
 	"device": {"NODE WORD WORD", func(_ *Injector, a args) { a.node.Devices.Faults[a.words[0]] = a.words[1] }},
 	// The BMCs of the node and of the one that the word names have each other's address, until "rewire".
 	"miswire": {"NODE WORD", func(in *Injector, a args) { in.miswire(a.node, in.ByName[a.words[0]]) }},
-	"rewire":  {"", func(in *Injector, _ args) { in.rewire() }},
+	// The address of the node's BMC leads to a machine outside the cluster, until "rewire".
+	"misaddress": {"NODE", func(_ *Injector, a args) { a.node.Devices.LeadOutside() }},
+	"rewire":     {"", func(in *Injector, _ args) { in.rewire() }},
 	// The word is one of WatchdogProfiles. It applies from the next boot on.
 	"watchdog":      {"NODE WORD", func(_ *Injector, a args) { a.node.Watchdog = WatchdogProfiles[a.words[0]] }},
 	"kill-workers":  {"NODE", func(_ *Injector, a args) { a.node.KillWorkers() }},

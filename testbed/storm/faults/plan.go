@@ -105,6 +105,7 @@ func (w Profile) Random(seed uint64) *scenario.Scenario {
 	if !w.Miswired {
 		p.addFencing()
 	}
+	p.addStartAlone()
 	if w.Policies {
 		p.addPolicies()
 		p.addSpread()

@@ -2,6 +2,7 @@ package faults
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -77,6 +78,13 @@ func (p *planner) addDevices(mode hacfg.FencingMode) {
 		}
 	}
 	p.useDevices(mode, b.String())
+	p.drawWiring(scenario.Trusted, scenario.Drilled, scenario.Drilled, scenario.Unproven)
+}
+
+// drawWiring chooses the evidence for the devices. It has a generator of its own, so that the events of a seed do not depend on it.
+func (p *planner) drawWiring(from ...scenario.Wiring) {
+	const stream = 0x77697265
+	p.h.Wiring = from[rand.New(rand.NewPCG(p.h.Seed, stream)).IntN(len(from))]
 }
 
 // useDevices writes fence.cfg, the fencing mode and random options.
@@ -89,4 +97,24 @@ func (p *planner) useDevices(mode hacfg.FencingMode, devices string) {
 	datacenter := slices.IndexFunc(p.h.Files, func(f scenario.File) bool { return f.Name == store.DatacenterFile })
 	p.h.Files[datacenter].Text += "fencing: " + string(mode) + "\n"
 	p.h.Files = append(p.h.Files, scenario.File{Name: store.FenceFile, Text: devices}, scenario.File{Name: store.FenceOptionsFile, Text: options})
+}
+
+// addFenceOptions adds lines to fence-options.cfg.
+func (p *planner) addFenceOptions(lines string) {
+	i := slices.IndexFunc(p.h.Files, func(f scenario.File) bool { return f.Name == store.FenceOptionsFile })
+	if i < 0 {
+		i = len(p.h.Files)
+		p.h.Files = append(p.h.Files, scenario.File{Name: store.FenceOptionsFile})
+	}
+	p.h.Files[i].Text += lines
+}
+
+// addStartAlone sets that option in a third of the clusters with a QDevice and without Perl nodes. It has a generator of
+// its own, like drawWiring.
+func (p *planner) addStartAlone() {
+	const stream = 0x616c6f6e
+	isDrawn := rand.New(rand.NewPCG(p.h.Seed, stream)).IntN(3) == 0
+	if isDrawn && p.Mode == AllNative && p.h.CorosyncSettings().QDevice {
+		p.addFenceOptions("start-alone: 1\n")
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"time"
 
-	"pveha/internal/store"
 	"pveha/testbed/storm/scenario"
 )
 
@@ -15,11 +14,7 @@ import (
 // stopped, or coincide with hanging storage and failing stops.
 func (p *planner) addIsolation() {
 	p.Rand = rand.New(rand.NewPCG(p.h.Seed, 51))
-	options := slices.IndexFunc(p.h.Files, func(f scenario.File) bool { return f.Name == store.FenceOptionsFile })
-	if options < 0 {
-		options, p.h.Files = len(p.h.Files), append(p.h.Files, scenario.File{Name: store.FenceOptionsFile})
-	}
-	p.h.Files[options].Text += "on-isolation: stop\n" + pick(p, "", "", "isolation-reset-minutes: 1\n")
+	p.addFenceOptions("on-isolation: stop\n" + pick(p, "", "", "isolation-reset-minutes: 1\n"))
 	if p.Benign {
 		return
 	}

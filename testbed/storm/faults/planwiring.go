@@ -7,6 +7,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
+	"pveha/testbed/storm/scenario"
 )
 
 // wiringPeriods is how often a miswired node is lost before the administrator corrects the wiring.
@@ -15,12 +16,19 @@ const wiringPeriods = 2
 // addMiswiredPeriods swaps the BMCs of two nodes, and then takes one of the two away, several times.
 //
 // The other one is never off at that moment. Its BMC would then confirm a fencing without being used, like a device
-// that always reports "off", and only a drill can prevent that.
+// that always reports "off", and only a drill can prevent that. The same holds for an address that leads outside the
+// cluster, so that is drawn only where the connections are unproven and are not needed as a last resort.
 func (p *planner) addMiswiredPeriods() {
 	first := pick(p, p.h.Guests...).Node
 	swapped := []string{first, p.otherNodes(first)[0]}
-	p.addBMCs()
-	p.event("miswire", swapped...)
+	mode := p.addBMCs()
+	p.drawWiring(scenario.Trusted, scenario.Trusted, scenario.Unproven)
+	isWithheld := p.h.Wiring == scenario.Unproven && mode == hacfg.FencingHardware && !p.h.CorosyncSettings().TwoNode
+	if isWithheld && len(p.h.CRM) > 2 && p.one(2) {
+		p.event("misaddress", first)
+	} else {
+		p.event("miswire", swapped...)
+	}
 	lost := first
 	for range wiringPeriods {
 		p.wait(time.Minute, 4*time.Minute)
@@ -68,8 +76,8 @@ func (p *planner) settleAll() {
 	p.periodBegin = p.at
 }
 
-// addBMCs gives each node a BMC, as one device or as a device for each.
-func (p *planner) addBMCs() {
+// addBMCs gives each node a BMC, as one device or as a device for each. It returns the fencing mode.
+func (p *planner) addBMCs() hacfg.FencingMode {
 	var b strings.Builder
 	separate := p.one(3)
 	if !separate {
@@ -84,5 +92,7 @@ func (p *planner) addBMCs() {
 			fmt.Fprintf(&b, "connect bmc node=%s plug=1\n", node)
 		}
 	}
-	p.useDevices(pick(p, hacfg.FencingHardware, hacfg.FencingHardware, hacfg.FencingBoth), b.String())
+	mode := pick(p, hacfg.FencingHardware, hacfg.FencingHardware, hacfg.FencingBoth)
+	p.useDevices(mode, b.String())
+	return mode
 }

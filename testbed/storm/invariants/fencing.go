@@ -111,4 +111,5 @@ func (a *Audit) SwitchesOff(by, target *cluster.Node) {
 		a.violated(NoRoguePowerOff, "%s switches off %s", by.Name, target.Name)
 	}
 	a.needsPowerOff(by, target)
+	a.checkLastResort(by, target)
 }

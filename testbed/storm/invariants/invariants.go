@@ -45,6 +45,7 @@ const (
 	NoGuestWorseOff = "I33 a drain or a reboot of the cluster that ends as done has left no guest worse off"
 	HaltHolds       = "I34 a run that has been shown as halted orders no reboot until it is resumed"
 	HarmsOnce       = "I35 a miswired fence device switches off a member at most once, and the administrator is notified"
+	LastResort      = "I36 an unproven fence device switches a node off only where self-fencing cannot recover its guests"
 )
 
 // All lists the invariants in the order of their numbers.
@@ -52,7 +53,7 @@ var All = []string{
 	NoDefect, NotTwice, Locked, Watched, HolderDead, OnePlace, Runs, Readable, NoReset, NoRoguePowerOff,
 	Protected, InTime, Survives, Margin, TrueCauses, PolicyLimits, CleanShutdown, Unarmed, PowerKept, NoWait,
 	NoLateWrite, NotReset, JustifiedKill, NoWorse, Explained, Evacuates, NoHarm, StopsOnDemand, StatusIsTrue, OneWorker,
-	ComesToRest, SafeReboot, ShutdownEnds, NoGuestWorseOff, HaltHolds, HarmsOnce,
+	ComesToRest, SafeReboot, ShutdownEnds, NoGuestWorseOff, HaltHolds, HarmsOnce, LastResort,
 }
 
 // CheckNumbers returns an error if one of the numbers, such as "I3", is not that of an invariant.

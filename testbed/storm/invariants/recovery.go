@@ -142,7 +142,7 @@ func (r *recovery) awaitsConfirmation(sid ha.SID) bool {
 		return false
 	}
 	n := r.a.c.ByName[r.a.status.ServiceStatus[sid].Node]
-	return !n.Confirmed && !n.Cluster.Fencing.Plan(n.Name, ha.Timeouts{}).OffSuffices && (!n.Power || n.StaysCutOff)
+	return !n.Confirmed && !n.Cluster.Fencing.AsLastResort().Plan(n.Name, ha.Timeouts{}).OffSuffices && (!n.Power || n.StaysCutOff)
 }
 
 // followRecovery is called every second.

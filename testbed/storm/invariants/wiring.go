@@ -4,7 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/testbed/storm/cluster"
+	"pveha/testbed/storm/scenario"
 )
 
 // wiringAudit is the state for checking [HarmsOnce].
@@ -41,4 +43,19 @@ func (a *Audit) checkWiringReported() {
 	if a.wiring.victim != nil && !a.wiring.notified {
 		a.violated(HarmsOnce, "a miswired device has switched off %s, and nobody was notified", a.wiring.victim.Name)
 	}
+}
+
+// checkLastResort checks [LastResort] when a CRM starts an agent to switch a node off.
+func (a *Audit) checkLastResort(by, target *cluster.Node) {
+	isWithheld := a.c.Scenario.Wiring == scenario.Unproven && a.c.Fencing.Mode == hacfg.FencingHardware
+	if !isWithheld || a.c.Scenario.CorosyncSettings().TwoNode {
+		return
+	}
+	status := a.c.Records.Status(by)
+	for sid, s := range status.ServiceStatus {
+		if s.Node == target.Name && !status.IsProtected(sid) {
+			return
+		}
+	}
+	a.violated(LastResort, "%s switches off %s, whose services are all protected", by.Name, target.Name)
 }

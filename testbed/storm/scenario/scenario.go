@@ -19,6 +19,16 @@ const (
 	Perl   Stack = "perl"   // the reference, which decides as the Perl stack does
 )
 
+// Wiring is what is on record about the wiring of the fence devices. Events can make it untrue.
+type Wiring string
+
+// The kinds of evidence.
+const (
+	Trusted  Wiring = ""         // the administrator has vouched for it
+	Drilled  Wiring = "drilled"  // it has passed a drill
+	Unproven Wiring = "unproven" // there is none
+)
+
 // Scenario has everything that determines a run: the same scenario always gives the same
 // run.
 type Scenario struct {
@@ -42,6 +52,8 @@ type Scenario struct {
 	Steady time.Duration
 	Guests []Guest
 	Files  []File
+	// Wiring is the evidence that the cluster has for all connections in fence.cfg.
+	Wiring Wiring
 	// Benign means that no event may cause the reset of a node.
 	Benign bool
 	// Ignored has the numbers ("I3") of invariants that do not end the run when they

@@ -40,6 +40,9 @@ func (h *Scenario) Encode(w io.Writer) error {
 	if h.Steady > 0 {
 		fmt.Fprintf(&b, "steady %s\n", FormatSeconds(h.Steady))
 	}
+	if h.Wiring != Trusted {
+		fmt.Fprintf(&b, "wiring %s\n", h.Wiring)
+	}
 	if h.Benign {
 		b.WriteString("benign\n")
 	}
@@ -110,6 +113,8 @@ func (h *Scenario) line(text string, checkInvariants func(numbers ...string) err
 		h.Master = fields[0]
 	case word == "steady" && len(fields) == 1:
 		h.Steady, err = ParseSeconds(fields[0])
+	case word == "wiring" && (Wiring(rest) == Drilled || Wiring(rest) == Unproven):
+		h.Wiring = Wiring(rest)
 	case word == "benign":
 		h.Benign = true
 	case word == "ignore":
