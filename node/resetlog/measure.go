@@ -33,7 +33,7 @@ func (l *Log) RecordRelease() { l.measure((*gaps.Meter).Release) }
 
 func (l *Log) measureUpdate() {
 	l.measure(func(m *gaps.Meter, now time.Duration) {
-		if sample, complete := m.Update(now, l.clientTimeout()); complete {
+		if sample, complete := m.Update(now, !l.silence.answered); complete {
 			l.addSample(sample)
 		}
 	})

@@ -18,10 +18,11 @@ const (
 
 // silence follows the time between the updates of the watchdog.
 type silence struct {
-	timeout time.Duration // of the client
-	last    time.Time     // the last update
-	lateAt  time.Time     // the last update that may have come too late, or has failed
-	timer   *time.Timer   // runs out when an update is overdue
+	timeout  time.Duration // of the client
+	answered bool          // the multiplexer has confirmed it
+	last     time.Time     // the last update
+	lateAt   time.Time     // the last update that may have come too late, or has failed
+	timer    *time.Timer   // runs out when an update is overdue
 
 	call  string // under way
 	began time.Time
@@ -36,7 +37,8 @@ func (l *Log) SetTimeout(seconds ha.Epoch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s, timeout := &l.silence, time.Duration(seconds)*time.Second
-	if timeout == 0 {
+	s.answered = timeout != 0
+	if !s.answered {
 		timeout = defaultTimeout
 	}
 	if s.timeout != timeout {

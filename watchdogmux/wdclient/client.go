@@ -24,7 +24,8 @@ const DefaultPath = "/run/watchdog-mux.sock"
 
 // MinInterval is the minimum time between two keep-alives. More frequent updates are
 // not sent. It is far below the 60 seconds of the multiplexer, and far above the second
-// that the C daemon needs. It does not apply after Negotiate has returned a shorter timeout.
+// that the C daemon needs. It does not apply once the multiplexer has answered Negotiate,
+// which the C daemon never does: the last update of a grace period must not be dropped.
 const MinInterval = 5 * time.Second
 
 // ioTimeout limits how long a multiplexer that neither reads nor accepts can block its
@@ -157,7 +158,7 @@ func (c *Client) readAnswers(wait time.Duration) error {
 	return err
 }
 
-// Update sends a keep-alive, unless the last one was sent less than MinInterval ago. If
+// Update sends a keep-alive, unless MinInterval holds it back. If
 // the connection was lost, this call and all later ones try to connect again. A
 // restarted multiplexer then protects the machine again. If the old multiplexer has
 // already given up on the lost connection, the machine is reset in any case. After an
@@ -169,8 +170,8 @@ func (c *Client) Update() error {
 	}
 	now := c.config.Clock()
 	if c.lost == nil {
-		short := c.timeouts.Client != 0 && c.timeouts.Client < ha.DefaultTimeouts.Client
-		if now-c.sent < MinInterval && !short && !c.inherited {
+		mayBeCDaemon := c.timeouts.Client == 0 && !c.inherited
+		if mayBeCDaemon && now-c.sent < MinInterval {
 			return nil
 		}
 		c.inherited = false

@@ -44,7 +44,7 @@ func (h *host) OpenWatchdog() (ha.Watchdog, error) {
 func (h *host) Update() error {
 	h.expired = h.hasExpired()
 	h.fed = h.now
-	if sample, complete := h.meter.Update(h.now, h.timeouts.Client); complete {
+	if sample, complete := h.meter.Update(h.now, false); complete {
 		h.record.Add(noon, sample)
 	}
 	return nil
@@ -108,7 +108,7 @@ func TestMeter(t *testing.T) {
 	round := func(m *Meter, second int) Sample {
 		now := time.Duration(second) * time.Second
 		m.Refresh(now, now, true, timeout)
-		sample, _ := m.Update(now, timeout)
+		sample, _ := m.Update(now, true)
 		return sample
 	}
 	t.Run("time without a watchdog or without the lock is no gap", func(t *testing.T) {

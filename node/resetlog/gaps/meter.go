@@ -114,12 +114,12 @@ func (m *Meter) endRefreshGap(now time.Duration) {
 }
 
 // Update takes an update of the watchdog. It returns no sample during the grace period, so that the two gaps of one
-// stall are in the same sample.
-func (m *Meter) Update(now time.Duration, timeout ha.Epoch) (sample Sample, complete bool) {
+// stall are in the same sample. isThrottled means that the client observes [wdclient.MinInterval].
+func (m *Meter) Update(now time.Duration, isThrottled bool) (sample Sample, complete bool) {
 	if !m.open {
 		return Sample{}, false
 	}
-	isSent := now-m.updated >= wdclient.MinInterval || timeout < ha.DefaultClientTimeout
+	isSent := now-m.updated >= wdclient.MinInterval || !isThrottled
 	if isSent {
 		m.sample.Add(Sample{Update: secondsOf(now - m.updated)})
 		m.updated = now
