@@ -55,10 +55,8 @@ func TestLifeOfThePackage(t *testing.T) {
 		c.settle()
 		t.Logf("MEASURED %s: %.1f s\n%s", step.name, time.Since(begun).Seconds(), out)
 		c.snapshot(n, step.name)
-		if strings.Contains(c.shell(n, "pve-ha-switch status 2>&1 || true"), "files                go\n") {
-			_, err := c.Node(n).Run("systemctl", "restart", "watchdog-mux")
-			require.ErrorContains(t, err, "Operation refused", step.name)
-		}
+		_, err := c.Node(n).Run("systemctl", "restart", "watchdog-mux") // as needrestart does
+		require.ErrorContains(t, err, "Operation refused", step.name)
 	}
 	require.Equal(t, mux, c.run(n, "systemctl", "show", "-p", "MainPID", "--value", "watchdog-mux"), "the multiplexer that runs is left alone")
 	require.Equal(t, before, c.everything(n), "nothing is left behind")
@@ -91,6 +89,18 @@ func TestBoot(t *testing.T) {
 	require.Contains(t, c.run(n, "pve-ha-switch", "status"), "go after the next boot")
 	doctor := func() string { return c.shell(n, "ha-manager doctor --all || true") }
 	require.Contains(t, doctor(), "note old-multiplexer: the watchdog-mux that runs on this node is of the Perl stack")
+	c.bootIntoGo(n)
+	require.Equal(t, "Type=notify\nNRestarts=0\n", c.run(n, "systemctl", "show", "-p", "Type", "-p", "NRestarts", "watchdog-mux"))
+	require.NotRegexp(t, "old-multiplexer|old-daemon|daemon-d|newer-package|no-answer", doctor())
+	require.Equal(t, "success\n", c.run(n, "systemctl", "show", "-p", "Result", "--value", "pve-ha-drain"), "it has found no run")
+	starts, err := c.Ledger.Starts("vm:100")
+	require.NoError(t, err)
+	require.Equal(t, 2, starts, "once more, behind the boot")
+	require.Zero(t, c.Node(n).WatchdogFired())
+}
+
+// bootIntoGo reboots a node that has switched, so that the multiplexer is that of pve-ha-go too.
+func (c *cluster) bootIntoGo(n string) {
 	// A container has no watchdog device, and the board has a different driver. There
 	// is no API for guests either.
 	c.run(n, "cp", "/usr/lib/standin", "/usr/libexec/pveha/watchdog-mux")
@@ -106,11 +116,33 @@ func TestBoot(t *testing.T) {
 		return strings.Count(out, "active, go (PID") == 3, err
 	})
 	c.settle()
-	require.Equal(t, "Type=notify\nNRestarts=0\n", c.run(n, "systemctl", "show", "-p", "Type", "-p", "NRestarts", "watchdog-mux"))
-	require.NotRegexp(t, "old-multiplexer|old-daemon|daemon-d|newer-package|no-answer", doctor())
-	starts, err := c.Ledger.Starts("vm:100")
-	require.NoError(t, err)
-	require.Equal(t, 2, starts, "once more, behind the boot")
+}
+
+// The Perl LRM cannot take over the watchdog of one that has crashed.
+func TestGoingBackDuringCrashes(t *testing.T) {
+	t.Parallel()
+	c, n := oneNode(t)
+	c.run(n, "dpkg", "-i", nativeFile(firstNative))
+	c.bootIntoGo(n)
+	const crashes = "/run/systemd/system/pve-ha-lrm.service.d/crash.conf"
+	c.shell(n, "mkdir -p $(dirname "+crashes+"); printf '[Service]\\nExecStop=\\nKillSignal=SIGKILL\\n' >"+crashes+"; systemctl daemon-reload")
+
+	out, err := c.Node(n).Run("pve-ha-switch", "perl")
+	require.Error(t, err, out)
+	require.Contains(t, out, "pve-ha-lrm.service has ended without closing its watchdog")
+	require.Contains(t, c.shell(n, "pve-ha-switch status || true"), "files                go\n")
+	c.settle()
+
+	c.run(n, "systemctl", "stop", "pve-ha-lrm")
+	out, err = c.Node(n).Run("pve-ha-switch", "perl")
+	require.Error(t, err, out)
+	require.Contains(t, out, "run 'systemctl start pve-ha-lrm.service' at once")
+
+	c.shell(n, "rm "+crashes+"; systemctl daemon-reload; systemctl start pve-ha-lrm")
+	c.settle()
+	c.run(n, "pve-ha-switch", "perl")
+	c.settle()
+	require.Empty(t, c.shell(n, "ls -d /run/watchdog-mux.sock.* 2>/dev/null || true"), "no place is kept")
 	require.Zero(t, c.Node(n).WatchdogFired())
 }
 

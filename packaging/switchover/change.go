@@ -92,6 +92,11 @@ func (n *Node) Switch(ctx context.Context, to Stack, choice bool) error {
 			return fmt.Errorf("%w: %w", ErrRefused, err)
 		}
 	}
+	if to == Perl {
+		if err := n.guardMultiplexer(needed); err != nil {
+			return fmt.Errorf("cannot keep the multiplexer from being restarted: %w", err)
+		}
+	}
 	if !needed {
 		n.say("the %s stack runs on this node already", to)
 		return nil
@@ -102,6 +107,11 @@ func (n *Node) Switch(ctx context.Context, to Stack, choice bool) error {
 	begun := n.Now()
 	if err := n.halt(); err != nil {
 		return n.rescue(err)
+	}
+	if to == Perl {
+		if err := n.requireSignOff(); err != nil {
+			return n.rescue(err)
+		}
 	}
 	if err := n.swap(to); err != nil {
 		return n.rescue(err)
@@ -139,6 +149,7 @@ func (n *Node) checkFor(ctx context.Context, to Stack) bool {
 		}
 		all = append(all, e.choices()...)
 	} else {
+		all = append(all, n.checkPlaces()...)
 		all = append(all, e.drain()...)
 		all = append(all, e.policies()...)
 	}

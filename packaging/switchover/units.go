@@ -119,6 +119,9 @@ func (n *Node) addDropIns() error {
 			return fmt.Errorf("cannot add the drop-in of %s: %w", name, err)
 		}
 	}
+	if err := n.remove(guardFile); err != nil { // the drop-in has that setting
+		return err
+	}
 	return n.reload()
 }
 
