@@ -306,14 +306,15 @@ $(DEBIAN_ETCD):
 etcd-debian: $(DEBIAN_ETCD) ## test the store on etcd, with both contract suites, against Debian's etcd-server (needs Debian)
 	PVEHA_ETCD=$(CURDIR)/$(DEBIAN_ETCD) $(GO) test -C etcd -trimpath -vet=off -count=1 $(TESTFLAGS) ./internal/etcdstore
 
-# The tests also build pve-ha-go-etcd, and the last and the oldest packaged release. They have no network to
+# The tests also build pve-ha-go-etcd, and some earlier releases. They have no network to
 # fetch the modules for these.
-package-test: export PVEHA_LAST_RELEASE := 2b0a4652
+package-test: export PVEHA_LAST_RELEASE := ca2e5ad5
+package-test: export PVEHA_UNSEALED_RELEASE := 2b0a4652
 package-test: export PVEHA_OLDEST_RELEASE := b2b34f8
 
 .PHONY: package-test
 package-test: $(NFPM) nodes ## test the packages on containers with systemd (needs the same as e2e, and strace, apt-utils and gpg)
-	for release in $$PVEHA_LAST_RELEASE $$PVEHA_OLDEST_RELEASE; do \
+	for release in $$PVEHA_LAST_RELEASE $$PVEHA_UNSEALED_RELEASE $$PVEHA_OLDEST_RELEASE; do \
 		for end in mod sum; do git show $$release:go.$$end >$(NODES)/release.$$end || exit; done; \
 		$(GO) mod download -modfile $(NODES)/release.mod || exit; \
 	done

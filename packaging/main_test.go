@@ -15,7 +15,7 @@ import (
 	"pveha/testbed/e2e/bed"
 )
 
-var lab = bed.Lab{Target: "package-test", Variables: []string{lastReleaseVariable, oldestReleaseVariable}, Furnish: furnish}
+var lab = bed.Lab{Target: "package-test", Variables: []string{lastReleaseVariable, oldestReleaseVariable, unsealedReleaseVariable}, Furnish: furnish}
 
 func TestMain(m *testing.M) { lab.Main(m.Run) }
 

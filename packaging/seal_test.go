@@ -76,8 +76,8 @@ func TestBrokenSealStopsNoBoot(t *testing.T) {
 }
 
 // An upgrade starts the unit without a reboot, and a downgrade leaves nothing that fails.
-func TestSealBesideTheLastRelease(t *testing.T) {
-	deb := buildRelease(t, os.Getenv(lastReleaseVariable))
+func TestSealBesideAReleaseWithoutIt(t *testing.T) {
+	deb := buildRelease(t, os.Getenv(unsealedReleaseVariable))
 	t.Parallel()
 	c, n := oneNode(t)
 	require.NoError(t, os.WriteFile(c.Node(n).Disk("/root/last.deb"), deb, 0o600))

@@ -17,12 +17,13 @@ import (
 	"pveha/testbed/e2e/bed"
 )
 
-// The environment variables with the commits of two releases, which the Makefile sets, and
+// The environment variables with the commits of some releases, which the Makefile sets, and
 // the version that their packages get here.
 const (
-	lastReleaseVariable   = "PVEHA_LAST_RELEASE"
-	oldestReleaseVariable = "PVEHA_OLDEST_RELEASE"
-	releaseVersion        = "0.8.0"
+	lastReleaseVariable     = "PVEHA_LAST_RELEASE"
+	oldestReleaseVariable   = "PVEHA_OLDEST_RELEASE"
+	unsealedReleaseVariable = "PVEHA_UNSEALED_RELEASE" // the last one without pve-ha-seal.service
+	releaseVersion          = "0.8.0"
 )
 
 // buildRelease builds the package of a release from the history of this repository.

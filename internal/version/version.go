@@ -8,7 +8,7 @@ import (
 
 // Number is the version. packaging/common.sh reads this line, and sets the variable for a
 // package that is built with another version.
-var Number = "0.21.0"
+var Number = "0.22.0"
 
 // Answer prints the version of a program if that is what its arguments ask for, and
 // reports whether they do. A program calls it before it touches the machine.
