@@ -6,7 +6,8 @@
 // implements that timing.
 //
 // The open watchdog is private to this package. [Lock.CloseWatchdog] is the only way for the LRM to close it, and
-// always runs the disarm check (disarm.go) first. The state machine in package lrm decides when to try.
+// always runs the disarm check (disarm.go) first. It also refuses while an absent peer may continue alone (hold.go).
+// The state machine in package lrm decides when to try.
 package selffence
 
 import (
