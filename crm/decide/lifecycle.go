@@ -73,8 +73,8 @@ var Lifecycle = []Edge{
 	{From: ha.Recovery, To: ha.RequestStop, Why: "got a new node, no longer wanted started"},
 	{From: ha.Recovery, To: ha.Stopped, Why: "no node found and disabled or disarmed, or the cluster shuts down"},
 
-	{From: ha.Freeze, To: ha.Started, Why: "its LRM is active again, wanted started"},
-	{From: ha.Freeze, To: ha.RequestStop, Why: "its LRM is active again, no longer wanted started"},
+	{From: ha.Freeze, To: ha.Started, Why: "its LRM is active again or has found it stopped in maintenance, wanted started"},
+	{From: ha.Freeze, To: ha.RequestStop, Why: "the same, no longer wanted started"},
 	{From: ha.Freeze, To: ha.Fence, Why: "its node is lost, and confirmed off"},
 
 	{From: ha.Error, To: ha.Stopped, Why: "disabled by the administrator"},

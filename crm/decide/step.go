@@ -3,6 +3,7 @@ package decide
 import (
 	"fmt"
 
+	"pveha/crm/fence"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/lazymap"
@@ -286,13 +287,15 @@ func (s *service) fenceIfLost() error {
 	return err
 }
 
-// stepFreeze thaws a service when its LRM is active. A node that announced a restart or
+// stepFreeze thaws a service when its LRM is active. An LRM in maintenance takes no lock for a frozen service, so
+// there only a stopped guest is thawed, which needs no watchdog yet. A node that announced a restart or
 // maintenance is waited for, unless the administrator says that it is off.
 func (s *service) stepFreeze() error {
 	mode := s.in.Nodes.Modes[s.Node]
 	expectedBack := mode == ha.ModeRestart || mode == ha.ModeMaintenance
+	stoppedInMaintenance := mode == ha.ModeMaintenance && s.isMember(s.Node) && fence.FoundStopped(s.in.Nodes.LRMs[s.Node], s.sid)
 	switch {
-	case mode == ha.ModeActive:
+	case mode == ha.ModeActive, stoppedInMaintenance:
 		return s.move(s.wanted())
 	case s.isMember(s.Node):
 		return nil

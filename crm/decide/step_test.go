@@ -59,3 +59,33 @@ func TestRoundEndsThoughServicesDoNotComeToRest(t *testing.T) {
 	require.Contains(t, lines, "err: services do not come to rest, going on in the next round")
 	require.Less(t, len(lines), 10*maxPasses)
 }
+
+func TestOnlyAStoppedGuestIsThawedInMaintenance(t *testing.T) {
+	const sid = "vm:1"
+	for name, c := range map[string]struct {
+		guests map[ha.SID]ha.Presence
+		absent bool
+		want   ha.ServiceState
+	}{
+		"it is stopped":           {guests: map[ha.SID]ha.Presence{}, want: ha.Started},
+		"it runs":                 {guests: map[ha.SID]ha.Presence{sid: {}}, want: ha.Freeze},
+		"the LRM lists no guests": {want: ha.Freeze},
+		"the node is absent":      {guests: map[ha.SID]ha.Presence{}, absent: true, want: ha.Freeze},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := cluster(map[ha.SID]*ha.ServiceStatus{sid: {State: ha.Freeze, Node: "node1", UID: "order"}})
+			in.Services[sid] = configured("node1", ha.RequestStarted)
+			if c.absent {
+				leave(in, "node1")
+			}
+			in.Status.NodeStatus["node1"] = ha.NodeMaintenance
+			in.Nodes.Modes["node1"] = ha.ModeMaintenance
+			in.Nodes.LRMs["node1"] = &ha.LRMStatus{Mode: ha.ModeMaintenance, Guests: c.guests}
+			r := newRound(in, &Facts{LRMs: in.Nodes.LRMs})
+			r.preparePlacement()
+			s := r.service(sid)
+			require.NoError(t, s.advance())
+			require.Equal(t, c.want, s.State)
+		})
+	}
+}
