@@ -32,7 +32,7 @@ type evaluation struct {
 
 // pastUplink is what is remembered of an interface that has had an uplink.
 type pastUplink struct {
-	declared bool // the network configuration has named ports for it
+	Declared bool `json:"declared,omitempty"` // the network configuration has named ports for it
 }
 
 func (e evaluation) ofInterface(name string) observation {
@@ -40,11 +40,11 @@ func (e evaluation) ofInterface(name string) observation {
 	found := e.follow(l, nil)
 	past, hadUplink := e.hadUplink[name]
 	declared := len(e.declared[name]) > 0
-	if past.declared && !declared && found.reach == noUplink { // the administrator has removed its ports
+	if past.Declared && !declared && found.reach == noUplink { // the administrator has removed its ports
 		hadUplink = false
 	}
 	if hadUplink || found.reach == working || found.reach == broken {
-		e.remembered[name] = pastUplink{declared: declared || past.declared}
+		e.remembered[name] = pastUplink{Declared: declared || past.Declared}
 	}
 	switch {
 	case !exists:

@@ -24,8 +24,10 @@ type MonitorConfig struct {
 	Bridges bool
 	// Interfaces is the path of [InterfacesFile], or "" if the node has no such file.
 	Interfaces string
-	NetNS      int // see [Config]
-	Log        func(ha.Entry)
+	// Uplinks is the path of a file in /run that keeps the known uplinks across a restart, or "".
+	Uplinks string
+	NetNS   int // see [Config]
+	Log     func(ha.Entry)
 	// Observed is called when a link has changed, even if it flaps and the change is not reported. It may be nil.
 	Observed func()
 }
@@ -42,13 +44,17 @@ type Monitor struct {
 
 	// These belong to the goroutine of Run.
 	hadUplink map[string]pastUplink
+	saved     uplinkFile
 	guests    guestLinks
 	dampers   map[string]damper
 }
 
 // NewMonitor returns a monitor, which knows nothing until it runs.
 func NewMonitor(config MonitorConfig) *Monitor {
-	return &Monitor{config: config, work: make(chan struct{}, 1), changed: make(chan struct{}, 1)}
+	m := &Monitor{config: config, work: make(chan struct{}, 1), changed: make(chan struct{}, 1)}
+	m.saved = uplinkFile{path: config.Uplinks, log: config.Log}
+	m.hadUplink = m.saved.load()
+	return m
 }
 
 // Conditions returns the state of the links.
@@ -143,6 +149,7 @@ func (m *Monitor) observe(now time.Time) (observed map[string]observation, next 
 		}
 	}
 	m.hadUplink = e.remembered
+	m.saved.save(m.hadUplink)
 	return observed, next
 }
 
