@@ -60,8 +60,9 @@ type verdicts struct {
 	*round
 	history.Compared
 	before, perl map[string]string
-	native       []outcome // the decision of pve-ha-go for each sample
-	balanced     bool      // rebalancing was enabled for at least one sample
+	native       []outcome           // the decision of pve-ha-go for each sample
+	slow         []map[string]string // the same for each earlier sample; nil until it is needed
+	balanced     bool                // rebalancing was enabled for at least one sample
 	trials       []trial
 	lasting      map[history.Difference]bool
 }
@@ -156,14 +157,15 @@ func (v *verdicts) judgeOne(subject string) (found bool) {
 	if k := v.kindOf(subject); k != nil {
 		d.Kind, d.Why = k.Name, k.Why
 	}
+	if d.Kind == "" && !v.Comparer.lasting[d] && v.inputsChanged(subject) {
+		v.unseen(unseenChange) // if the difference is real, the next status has it too
+		return false
+	}
 	v.lasting[d] = true
 	switch {
 	case v.Comparer.lasting[d]: // the same difference was already counted for the previous status
 	case d.Kind == "" && v.queue.missed():
 		v.unseen(unseenCommand)
-	case d.Kind == "" && slices.ContainsFunc(v.native, func(o outcome) bool { return o.words[subject] != native }),
-		d.Kind == "" && v.takenAway(sid) && v.home(sid) != v.samples[0].in.Services[sid].Node:
-		v.unseen(unseenChange)
 	case d.Kind == "" && v.byLoad(sid):
 		v.unseen(unseenLoad)
 	default:
@@ -171,6 +173,20 @@ func (v *verdicts) judgeOne(subject string) (found bool) {
 		return d.Kind == ""
 	}
 	return false
+}
+
+// inputsChanged reports whether the decision on a subject depends on the moment at which the master read the cluster.
+func (v *verdicts) inputsChanged(subject string) bool {
+	if v.slow == nil {
+		for _, l := range v.earlier {
+			v.slow = append(v.slow, words(v.decide(v.inputs(l, false)).status))
+		}
+	}
+	sid := ha.SID(subject)
+	differsFromFirst := func(o outcome) bool { return o.words[subject] != v.native[0].words[subject] }
+	agreesWithPerl := func(decided map[string]string) bool { return decided[subject] == v.perl[subject] }
+	configMoved := v.takenAway(sid) && v.home(sid) != v.samples[0].in.Services[sid].Node
+	return configMoved || slices.ContainsFunc(v.native, differsFromFirst) || slices.ContainsFunc(v.slow, agreesWithPerl)
 }
 
 // byLoad reports whether the Perl master may have chosen a node from different load data than

@@ -1,7 +1,8 @@
 // Package compare determines what [decide.Round] would have decided in the place of a Perl master.
 //
 // The moment at which that master reads the cluster cannot be observed. A [Comparer] therefore samples the
-// cluster shortly before each status is due and again when it arrives, and decides with each sample. Locks
+// cluster shortly before each status is due and again when it arrives, and decides with each sample. A difference
+// counts as unexplained only if the earlier samples of that round do not explain it either. Locks
 // cannot be observed at all, so the time of a fencing is taken from the Perl master. Each comparison
 // starts from that master's last status, so one difference does not cause further ones.
 package compare
@@ -47,6 +48,7 @@ type Comparer struct {
 	newest  *clusterSample   // the most recent sample
 	last    *clusterSample   // the sample that found the last status
 	samples []*clusterSample // the recent samples that may match what the master read
+	earlier []*clusterSample // those before them, which a slow master may have read
 	blind   bool             // a status may have been missed since the last one
 	queue   queue
 
@@ -96,11 +98,7 @@ func (c *Comparer) Look() (next ha.Epoch, err error) {
 	if now.status.MasterNode == "" { // this also happens briefly while the file is being replaced
 		return afterStatus, nil
 	}
-	// Keep only recent samples, because the master reads the cluster a second or two before it
-	// writes its status.
-	for c.samples = append(c.samples, now); len(c.samples) > 1 && c.samples[1].at < now.at-1; {
-		c.samples = c.samples[1:]
-	}
+	c.addSample(now)
 	if c.last != nil && c.last.status.Timestamp == now.status.Timestamp && c.last.status.MasterNode == now.status.MasterNode {
 		if age := now.at - c.last.at; age < afterStatus {
 			return afterStatus - age, nil
@@ -113,8 +111,31 @@ func (c *Comparer) Look() (next ha.Epoch, err error) {
 	}
 	c.nodes.noteStatus(now)
 	c.last, c.samples, c.blind = now, []*clusterSample{now}, late
+	c.earlier = nil
 	c.queue = queue{waiting: c.queue.waiting, writes: c.queue.writes, known: true}
 	return afterStatus, nil
+}
+
+// The time from the master's reading of the cluster to its status, in seconds.
+const (
+	usualRound = 1
+	slowRound  = 10
+)
+
+// addSample keeps the samples that show the cluster as the master may have read it for a status that is written now.
+func (c *Comparer) addSample(now *clusterSample) {
+	c.samples = append(c.samples, now)
+	for len(c.samples) > 1 && c.samples[1].at < now.at-usualRound {
+		c.earlier = append(c.earlier, c.samples[0])
+		c.samples = c.samples[1:]
+	}
+	isTooOld := func(next *clusterSample) bool { return next.at < now.at-slowRound }
+	for len(c.earlier) > 1 && isTooOld(c.earlier[1]) {
+		c.earlier = c.earlier[1:]
+	}
+	if isTooOld(c.samples[0]) {
+		c.earlier = nil
+	}
 }
 
 // Seen returns the last successful sample, and its time on the monotonic clock. The caller must not
