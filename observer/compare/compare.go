@@ -179,7 +179,8 @@ func (v *verdicts) judgeOne(subject string) (found bool) {
 func (v *verdicts) inputsChanged(subject string) bool {
 	if v.slow == nil {
 		for _, l := range v.earlier {
-			v.slow = append(v.slow, words(v.decide(v.inputs(l, false)).status))
+			balance := l.in.Scheduling.AutoRebalance.Enabled && v.balances(l)
+			v.slow = append(v.slow, words(v.decide(v.inputs(l, balance)).status))
 		}
 	}
 	sid := ha.SID(subject)
