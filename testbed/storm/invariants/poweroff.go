@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/testbed/storm/cluster"
 	"pveha/testbed/storm/scenario"
 )
@@ -134,6 +135,23 @@ func (v *acknowledgements) acknowledge(sid ha.SID, n *cluster.Node, does bool) {
 		v.acknowledged[sid] = map[*cluster.Node]bool{}
 	}
 	v.acknowledged[sid][n] = does
+}
+
+// forgetRolledBack is called when another manager status has won a join. It forgets the acknowledgements that neither
+// this status nor that of the LRM records in the files of a member, because no master can know of them.
+func (v *acknowledgements) forgetRolledBack(member *cluster.Node) {
+	for sid, nodes := range v.acknowledged {
+		s := v.a.status.ServiceStatus[sid]
+		maps.DeleteFunc(nodes, func(n *cluster.Node, _ bool) bool {
+			if s == nil {
+				return true
+			}
+			lrm, err := ha.ParseLRMStatus("lrm_status", member.Emu.Disk().File(store.LRMStatusFile(n.Name)))
+			inLRMStatus := err == nil && lrm.HasAcknowledged(s.UID)
+			inManagerStatus := s.Node == n.Name && v.a.status.IsProtected(sid)
+			return !inLRMStatus && !inManagerStatus
+		})
+	}
 }
 
 // noteProtection is called with a new manager status. It follows why each service is not protected.

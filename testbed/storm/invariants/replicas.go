@@ -56,6 +56,7 @@ func (a *Audit) followJoin() {
 	}
 	a.c.Logf("...", "the status of %s has won a join", won.MasterNode)
 	a.adopt(a.of(first).copy)
+	a.acks.forgetRolledBack(first)
 }
 
 // rollback tracks whether the cluster has lost the last status that a node's LRM wrote.
