@@ -104,6 +104,12 @@ var nativeKinds = []kind{
 		native:  "lrm: got lock 'ha_agent_",
 	},
 	{
+		name:    "frozen guest in maintenance",
+		product: "A frozen guest that is stopped is thawed on a node in maintenance too, and then moved away or started there.",
+		why:     "With the Perl stack it stays down until the maintenance ends.",
+		native:  "crm: service '.*': state changed from 'freeze' to '(started|request_stop)'", after: "maintenance",
+	},
+	{
 		name:    "restart during a move",
 		product: "A restarting LRM still executes the moves that were requested earlier.",
 		why:     "Otherwise the master would wait for their results while the LRM waits for the master.",
