@@ -11,7 +11,7 @@ const absentNoticeDelay = 90
 
 // absentWait is the current wait of the CRM for absent nodes that may have newer files.
 type absentWait struct {
-	since    ha.Epoch // 0: there is none
+	since    ha.Instant // 0: there is none
 	notified bool
 }
 
@@ -28,7 +28,7 @@ func (c *CRM) notifyOfAbsent() {
 	if c.absent.since == 0 {
 		c.absent.since = now
 	}
-	if c.absent.notified || now-c.absent.since < absentNoticeDelay {
+	if c.absent.notified || now.Sub(c.absent.since) < absentNoticeDelay {
 		return
 	}
 	node := c.env.NodeName()

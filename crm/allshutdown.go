@@ -25,7 +25,7 @@ func (c *CRM) allMembersShutDown() bool {
 	if err != nil || own.Mode != ha.ModeShutdown {
 		return false
 	}
-	if age := c.env.Now() - own.Timestamp; age < 0 || age > shutdownStatusAge {
+	if age := c.env.Now().Sub(own.Timestamp); age < 0 || age > shutdownStatusAge {
 		return false
 	}
 	members := c.monitor.Watch.Members()

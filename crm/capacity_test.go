@@ -22,13 +22,13 @@ type crowded struct {
 	*lrms
 	crm   *CRM
 	nodes []string
-	died  map[string]ha.Epoch
+	died  map[string]ha.Instant
 }
 
 const crowdedSize = 8 << 10
 
 func newCrowded(t *testing.T) *crowded {
-	c := &crowded{nodes: []string{"node1", "node2", "n3", "a-node-with-a-long-name"}, died: map[string]ha.Epoch{}}
+	c := &crowded{nodes: []string{"node1", "node2", "n3", "a-node-with-a-long-name"}, died: map[string]ha.Instant{}}
 	c.lrms = newLRMs(newFake(c.nodes...))
 	for i := range 70 {
 		c.guest(ha.SID(fmt.Sprint("vm:", 100+i)), c.nodes[i%3], ha.RequestStarted)

@@ -79,7 +79,7 @@ type CRM struct {
 	// seen is when each node was online last. It is empty without quorum. So when a node died together
 	// with the master, the next master need not wait for the whole fence delay again.
 	seen        nodestate.LastSeen
-	seenUpdated ha.Epoch
+	seenUpdated ha.Instant
 	// returned has the nodes whose agent lock this node has certainly released, see
 	// returnLocks.
 	returned map[string]bool
@@ -87,9 +87,9 @@ type CRM struct {
 	takeover *takeover
 	absent   absentWait
 
-	abstainUntil   ha.Epoch // see stepDownIfStuck
-	stepDownNotice ha.Epoch // when it last sent a notice of that
-	declineAt      ha.Epoch // see DeclineSuccession
+	abstainUntil   ha.Instant // see stepDownIfStuck
+	stepDownNotice ha.Instant // when it last sent a notice of that
+	declineAt      ha.Instant // see DeclineSuccession
 
 	repeats     repeatFilter
 	statusError string // why the manager status cannot be read, as the log says already
@@ -192,7 +192,7 @@ func (c *CRM) Iterate() (alive bool, err error) {
 }
 
 // roundTime is the time between full rounds in the state that the CRM is in.
-func (c *CRM) roundTime() ha.Epoch {
+func (c *CRM) roundTime() ha.Seconds {
 	if c.state == ha.CRMMaster {
 		return masterRoundTime
 	}
@@ -290,7 +290,7 @@ func (c *CRM) enter(state ha.CRMState) {
 
 func (c *CRM) takeOver() (*Manager, error) {
 	seen := c.seen
-	if c.env.Monotonic()-c.seenUpdated > maxSeenGap {
+	if c.env.Monotonic().Sub(c.seenUpdated) > maxSeenGap {
 		seen = nil
 	}
 	m, err := newManager(c.env, c.cfg, c.lock, c.monitor, seen)

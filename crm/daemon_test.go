@@ -122,21 +122,21 @@ func TestMasterStopsTryingBeforeItsWatchdogExpires(t *testing.T) {
 	f.Sleep(int64(timeout) - 4)
 	f.managerLock = func() bool { return false }
 	require.False(t, c.takeLock())
-	require.Less(t, f.Monotonic(), fed+timeout)
+	require.Less(t, f.Monotonic(), fed.Add(timeout))
 }
 
 // After more than five seconds there are no more tries, but the pause before
 // the last try may end later.
 func TestLockIsNotTriedForLongerThanFiveSeconds(t *testing.T) {
 	for _, test := range []struct {
-		seconds ha.Epoch // duration of a try
+		seconds ha.Seconds // duration of a try
 		want    int
 	}{{0, 6}, {1, 4}, {2, 3}, {5, 2}, {6, 1}} {
 		f := newFake("node1")
 		tries := 0
 		f.managerLock = func() bool {
 			tries++
-			f.now += test.seconds
+			f.now = f.now.Add(test.seconds)
 			return false
 		}
 		c := New(f, f.config())

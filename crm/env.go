@@ -144,7 +144,7 @@ type Waiter interface {
 // Limiter is an environment whose calls to the cluster store can hang.
 type Limiter interface {
 	// Limit makes them fail at a time on the monotonic clock. Zero removes the limit.
-	Limit(t ha.Epoch)
+	Limit(t ha.Instant)
 }
 
 // EarlyLocks takes locks from a fenced node before they expire. The caller must have confirmed the

@@ -250,7 +250,7 @@ func TestEvacuate(t *testing.T) {
 
 	t.Run("recovery prefers the newest replica", func(t *testing.T) {
 		for name, c := range map[string]struct {
-			older ha.Epoch // the replica on node2
+			older ha.Seconds // the replica on node2
 			want  string
 		}{
 			"the same run": {20, "node2"},
@@ -261,7 +261,7 @@ func TestEvacuate(t *testing.T) {
 			s.config = "scsi0: tank:vm-1-disk-0\n"
 			s.jobs = "local: 1-0\n\ttarget node2\n\nlocal: 1-1\n\ttarget node3\n"
 			synced := s.Now() - 3*24*3600
-			s.conditions["node1"].Replicas = map[string]map[string]ha.Replica{"1": {"node2": {LastSync: synced - c.older}, "node3": {LastSync: synced}}}
+			s.conditions["node1"].Replicas = map[string]map[string]ha.Replica{"1": {"node2": {LastSync: synced.Add(-c.older)}, "node3": {LastSync: synced}}}
 			s.node = "node2"
 			s.members["node1"] = false
 			s.m.file.status.NodeStatus["node1"] = ha.NodeUnknown

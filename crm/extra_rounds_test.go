@@ -134,7 +134,7 @@ func TestExtraRoundsCountNothing(t *testing.T) {
 
 // wakeful runs a daemon that is woken every few seconds, and counts what it
 // does.
-func wakeful(t *testing.T, every, seconds ha.Epoch) (f *fake, c *CRM, count map[string]int) {
+func wakeful(t *testing.T, every, seconds ha.Seconds) (f *fake, c *CRM, count map[string]int) {
 	t.Helper()
 	f = newFake("node1")
 	c = crmIn(t, f, ha.CRMMaster)
@@ -142,7 +142,7 @@ func wakeful(t *testing.T, every, seconds ha.Epoch) (f *fake, c *CRM, count map[
 	f.wake = every
 	f.taken()
 	count = map[string]int{}
-	for end := f.now + seconds; f.now < end; {
+	for end := f.now.Add(seconds); f.now < end; {
 		mustIterate(t, c)
 		count["rounds"]++
 		for _, line := range f.taken() {
@@ -153,7 +153,7 @@ func wakeful(t *testing.T, every, seconds ha.Epoch) (f *fake, c *CRM, count map[
 }
 
 func TestExtraRoundsDoNotRefreshTheLock(t *testing.T) {
-	for _, every := range []ha.Epoch{0, 1, 3, 7, 9} {
+	for _, every := range []ha.Seconds{0, 1, 3, 7, 9} {
 		_, c, count := wakeful(t, every, 600)
 		require.Equal(t, 60, count["manager lock: yes"])
 		require.Equal(t, 60, count["update watchdog"])
@@ -165,7 +165,7 @@ func TestExtraRoundsDoNotRefreshTheLock(t *testing.T) {
 }
 
 func TestMasterGoesIdleAfterTheSameTimeHoweverOftenItIsWoken(t *testing.T) {
-	for _, every := range []ha.Epoch{0, 1, 4} {
+	for _, every := range []ha.Seconds{0, 1, 4} {
 		f, c, _ := wakeful(t, every, 890)
 		require.Equal(t, ha.CRMMaster, c.State())
 		for end := f.now + 20; f.now < end; {

@@ -19,16 +19,16 @@ func failingBack(t *testing.T) (*fake, *Manager) {
 
 // failMoves lets n moves of vm:1 fail at once, with a round in every second. It returns the seconds
 // between them.
-func failMoves(t *testing.T, f *fake, m *Manager, n int) (pauses []ha.Epoch) {
+func failMoves(t *testing.T, f *fake, m *Manager, n int) (pauses []ha.Seconds) {
 	t.Helper()
-	for last, end := ha.Epoch(0), f.now+10000; n > 0; f.now++ {
+	for last, end := ha.Instant(0), f.now+10000; n > 0; f.now++ {
 		require.Less(t, f.now, end)
 		require.NoError(t, m.ExtraRound())
 		if s := m.entries()["vm:1"]; s.State == ha.Migrate {
 			f.report("node1", s.UID, ha.ExitError)
 			require.NoError(t, m.ExtraRound())
 			if last != 0 {
-				pauses = append(pauses, f.now-last)
+				pauses = append(pauses, f.now.Sub(last))
 			}
 			last, n = f.now, n-1
 		}
@@ -39,7 +39,7 @@ func failMoves(t *testing.T, f *fake, m *Manager, n int) (pauses []ha.Epoch) {
 func TestFailedMovePause(t *testing.T) {
 	t.Run("move that keeps failing is tried with growing pauses", func(t *testing.T) {
 		f, m := failingBack(t)
-		require.Equal(t, []ha.Epoch{10, 20, 40, 80, 160, 320, 600, 600}, failMoves(t, f, m, 9))
+		require.Equal(t, []ha.Seconds{10, 20, 40, 80, 160, 320, 600, 600}, failMoves(t, f, m, 9))
 		require.Equal(t, ha.Started, m.entries()["vm:1"].State, "it is kept running meanwhile")
 
 		e, err := rationale.Explain(f, "vm:1")

@@ -51,7 +51,7 @@ func yes(b bool) string {
 // fakeWatchdog is a connection to the multiplexer.
 type fakeWatchdog struct {
 	*fake
-	fed ha.Epoch
+	fed ha.Instant
 }
 
 func (f *fake) OpenWatchdog() (ha.Watchdog, error) {
@@ -170,7 +170,7 @@ func (f *fake) BreakAgentLock(node string, _ ha.Epoch) bool {
 // Self-fencing timeouts and fence devices need a whole cluster. They are tested in testbed/storm.
 
 func (*fakeWatchdog) Negotiate() (ha.Timeouts, bool)        { return ha.Timeouts{}, false }
-func (w *fakeWatchdog) Fed() ha.Epoch                       { return w.fed }
+func (w *fakeWatchdog) Fed() ha.Instant                     { return w.fed }
 func (f *fake) Fencing() (fence.Config, error)              { return f.fencing, f.fencingErr }
 func (*fake) AgentLockStamp(string) (ha.Epoch, error)       { return 0, nil }
 func (*fake) ManagerLockStamp() (ha.Epoch, error)           { return 0, nil }

@@ -36,8 +36,8 @@ type fake struct {
 	fencing    fence.Config
 	fencingErr error
 
-	now      ha.Epoch
-	wallStep ha.Epoch // how far the wall clock was set
+	now      ha.Instant
+	wallStep ha.Seconds // how far the wall clock was set
 
 	node    string // the local one
 	quorate bool
@@ -75,7 +75,7 @@ type fake struct {
 	// time.
 	takes func(name string)
 	// wake is after how many seconds the next wait ends early; 0: it does not.
-	wake ha.Epoch
+	wake ha.Seconds
 
 	quiet   bool // no trace
 	onWrite func(s *ha.ManagerStatus)
@@ -202,20 +202,20 @@ func get[T any](f *fake, name string, value func() T) (got T, err error) {
 	return got, nil
 }
 
-func (f *fake) Now() ha.Epoch { return f.now + f.wallStep }
+func (f *fake) Now() ha.Epoch { return ha.Epoch(f.now.Add(f.wallStep)) }
 
-func (f *fake) Monotonic() ha.Epoch { return f.now }
+func (f *fake) Monotonic() ha.Instant { return f.now }
 
 func (f *fake) Sleep(seconds int64) {
 	f.note("sleep %d", seconds)
-	f.now += ha.Epoch(seconds)
+	f.now = f.now.Add(ha.Seconds(seconds))
 }
 
-func (f *fake) SleepUntil(t ha.Epoch) (woken bool) {
-	f.note("sleep until +%d", max(0, t-f.Monotonic()))
-	woken = f.wake > 0 && f.now+f.wake < t
+func (f *fake) SleepUntil(t ha.Instant) (woken bool) {
+	f.note("sleep until +%d", max(0, t.Sub(f.Monotonic())))
+	woken = f.wake > 0 && f.now.Add(f.wake) < t
 	if woken {
-		t = f.now + f.wake
+		t = f.now.Add(f.wake)
 	}
 	f.now = max(f.now, t)
 	return woken

@@ -24,7 +24,7 @@ import (
 type faultRun struct {
 	*lrms
 	crm  *CRM
-	died ha.Epoch // when node2 died
+	died ha.Instant // when node2 died
 }
 
 // historyRounds is the number of rounds, including the time to recover from a

@@ -24,7 +24,7 @@ type fencer struct {
 	returned map[string]bool           // shared with the CRM, see CRM.returned
 
 	in    *decide.Inputs  // of this round
-	began ha.Epoch        // when this round began
+	began ha.Instant      // when this round began
 	down  map[string]bool // see [fence.Cluster.Down]
 }
 

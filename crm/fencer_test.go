@@ -132,6 +132,6 @@ func TestAgentLockOfFencedNode(t *testing.T) {
 			mustIterate(t, c)
 		}
 		require.InDelta(t, int64(gone+fence.MinAbsence), int64(f.now), masterRoundTime)
-		require.GreaterOrEqual(t, f.now-gone+masterRoundTime, ha.Epoch(fence.MinAbsence))
+		require.GreaterOrEqual(t, f.now.Sub(gone)+masterRoundTime, ha.Seconds(fence.MinAbsence))
 	})
 }

@@ -32,20 +32,20 @@ func following(t *testing.T) (*fake, *CRM) {
 
 // die takes node2, the master, and node3 offline, and runs the CRM until it
 // gets the manager lock.
-func die(t *testing.T, f *fake, c *CRM, after ha.Epoch) {
+func die(t *testing.T, f *fake, c *CRM, after ha.Seconds) {
 	t.Helper()
 	f.members["node2"], f.members["node3"] = false, false
 	f.members["node4"], f.members["node5"] = true, true // the majority
 	died := f.now
-	f.managerLock = func() bool { return f.now >= died+after }
-	f.agentLock = f.lockOfTheDead(died + after + 5)
+	f.managerLock = func() bool { return f.now >= died.Add(after) }
+	f.agentLock = f.lockOfTheDead(died.Add(after) + 5)
 	for c.State() != ha.CRMMaster {
 		mustIterate(t, c)
 	}
-	require.LessOrEqual(t, f.now, died+after+15)
+	require.LessOrEqual(t, f.now, died.Add(after)+15)
 }
 
-func (f *fake) lockOfTheDead(free ha.Epoch) func(string) bool {
+func (f *fake) lockOfTheDead(free ha.Instant) func(string) bool {
 	return func(string) bool { return f.now >= free }
 }
 
@@ -59,7 +59,7 @@ func TestNextMasterKnowsWhoIsAwayForLong(t *testing.T) {
 	for f.manager.ServiceStatus["vm:1"].Node == "node3" {
 		mustIterate(t, c)
 	}
-	require.LessOrEqual(t, f.now-begin, ha.Epoch(120+10))
+	require.LessOrEqual(t, f.now.Sub(begin), ha.Seconds(120+10))
 }
 
 // While another node is known to hold the lock, a standby CRM tries only once per
@@ -162,13 +162,13 @@ func TestMasterTriesForTheLockOfADeadNodeEveryOtherSecond(t *testing.T) {
 		mustIterate(t, c)
 	}
 	f.members["node3"] = false
-	var tries []ha.Epoch
+	var tries []ha.Instant
 	f.agentLock = func(string) bool { tries = append(tries, f.now); return len(tries) == 20 }
 	for len(tries) < 20 {
 		mustIterate(t, c)
 	}
 	for i := 1; i < len(tries); i++ {
-		require.LessOrEqual(t, tries[i]-tries[i-1], ha.Epoch(fencingRoundTime))
+		require.LessOrEqual(t, tries[i].Sub(tries[i-1]), ha.Seconds(fencingRoundTime))
 	}
 	require.Equal(t, "node1", f.manager.ServiceStatus["vm:1"].Node, "and takes it over in the same round")
 	f.taken()
@@ -179,7 +179,7 @@ func TestMasterTriesForTheLockOfADeadNodeEveryOtherSecond(t *testing.T) {
 // If an administrator or a time server sets the clock, this neither fences a
 // node nor delays fencing, and the master does not sleep longer.
 func TestStepOfTheWallClockChangesNothingButTimeStamps(t *testing.T) {
-	for _, step := range []ha.Epoch{0, 3600, -3600, 1e9, -1e9} {
+	for _, step := range []ha.Seconds{0, 3600, -3600, 1e9, -1e9} {
 		f, c := following(t)
 		f.managerLock = func() bool { return true }
 		for range 3 {
@@ -201,7 +201,7 @@ func TestStepOfTheWallClockChangesNothingButTimeStamps(t *testing.T) {
 			mustIterate(t, c)
 		}
 		require.Equal(t, died+130, f.now)
-		require.InDelta(t, int64(f.now-step), int64(f.manager.Timestamp), 10, "the status has the wall clock")
+		require.InDelta(t, int64(f.now.Add(-step)), int64(f.manager.Timestamp), 10, "the status has the wall clock")
 	}
 }
 
@@ -249,7 +249,7 @@ func TestFenceDelayOfLostNode(t *testing.T) {
 			mustIterate(t, c)
 		}
 		require.InDelta(t, int64(died+fence.MinAbsence), int64(f.now), masterRoundTime)
-		require.GreaterOrEqual(t, f.now-died+masterRoundTime, ha.Epoch(fence.MinAbsence), "since it was seen last")
+		require.GreaterOrEqual(t, f.now.Sub(died)+masterRoundTime, ha.Seconds(fence.MinAbsence), "since it was seen last")
 	})
 
 	// The time offline does not count for a node that is back. But once the node
@@ -257,7 +257,7 @@ func TestFenceDelayOfLostNode(t *testing.T) {
 	t.Run("node that is back before it is fenced is fenced all the same", func(t *testing.T) {
 		f, c := following(t)
 		f.managerLock = func() bool { return true }
-		free := ha.Epoch(0)
+		free := ha.Instant(0)
 		f.agentLock = func(string) bool { return free > 0 && f.now >= free }
 		mustIterate(t, c)
 		f.members["node3"] = false
@@ -285,6 +285,6 @@ func TestCRMLooksSeldomWithoutWork(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, alive)
 		require.Equal(t, ha.CRMWaitForQuorum, c.State())
-		require.Equal(t, ha.Epoch(10), f.now-before)
+		require.Equal(t, ha.Seconds(10), f.now.Sub(before))
 	}
 }

@@ -115,7 +115,7 @@ func TestReturnDuringTheAnnouncementRestartsTheSelfFencingTimeout(t *testing.T) 
 	published := ha.Timeouts{Grace: 0, Client: 15, Device: 5}
 	r.lrms["node3"].Promise, r.lrms["node3"].Watchdog = ha.LegacyTimeoutKey(published), published
 	r.setOnline(false)
-	var returned ha.Epoch
+	var returned ha.Instant
 	r.onWrite = func(s *ha.ManagerStatus) {
 		if s.NodeStatus["node3"] == ha.NodeFence && returned == 0 {
 			returned = r.now
@@ -124,7 +124,7 @@ func TestReturnDuringTheAnnouncementRestartsTheSelfFencingTimeout(t *testing.T) 
 	}
 	r.onSteal = func(ha.SID, string) {
 		require.NotZero(t, returned)
-		require.Greater(t, r.now, returned+published.SelfFenceTimeout(), "the node may still run")
+		require.Greater(t, r.now, returned.Add(published.SelfFenceTimeout()), "the node may still run")
 	}
 	r.until(r.recovered("vm:1"))
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // failover returns how long after a node was last seen its guest is recovered, if its lock is free.
-func failover(t *testing.T, goingDown ha.Farewell, age ha.Epoch) ha.Epoch {
+func failover(t *testing.T, goingDown ha.Farewell, age ha.Seconds) ha.Seconds {
 	t.Helper()
 	r := newRack(t, fence.Config{FenceOptions: hacfg.DefaultFenceOptions()})
 	seen := r.now - masterRoundTime
@@ -21,16 +21,16 @@ func failover(t *testing.T, goingDown ha.Farewell, age ha.Epoch) ha.Epoch {
 	r.agentLock = func(string) bool { return true }
 	r.lrms["node3"] = &ha.LRMStatus{Mode: ha.ModeShutdown, Guests: guestList{}, WatchdogClosed: true, Farewell: goingDown}
 	r.setOnline(false)
-	r.lrms["node3"].Timestamp -= age
+	r.lrms["node3"].Timestamp = r.lrms["node3"].Timestamp.Add(-age)
 	r.until(r.recovered("vm:1"))
-	return r.now - seen
+	return r.now.Sub(seen)
 }
 
 func TestNeedForFencing(t *testing.T) {
 	t.Run("node that has shut down in order is fenced without a delay", func(t *testing.T) {
 		off, reboot, silent := failover(t, ha.FarewellOff, 0), failover(t, ha.FarewellReboot, 0), failover(t, "", 0)
 		require.Less(t, off, reboot/2)
-		require.GreaterOrEqual(t, reboot, ha.Epoch(60), "the shutdown policy promises that")
+		require.GreaterOrEqual(t, reboot, ha.Seconds(60), "the shutdown policy promises that")
 		require.Less(t, reboot, silent)
 		require.Equal(t, silent, failover(t, ha.FarewellOff, 1000), "one from before the node has joined is of another boot")
 	})

@@ -21,7 +21,7 @@ func backInStateFence(t *testing.T) (r *rack, order string) {
 func TestNodeThatReturnsWithoutItsGuestsIsFencedAtOnce(t *testing.T) {
 	for name, tc := range map[string]struct {
 		orderSuffix string
-		resetIn     ha.Epoch
+		resetIn     ha.Seconds
 		rolledBack  bool
 		broken      int
 	}{
@@ -49,14 +49,14 @@ func TestReturnedNode(t *testing.T) {
 		r.setOnline(false) // before it could answer a sync barrier
 		r.rolledBack = true
 		announced := r.now
-		var taken ha.Epoch
+		var taken ha.Instant
 		r.agentLock = func(string) bool {
 			taken = r.now
 			return true
 		}
 		r.until(func() bool { return taken != 0 })
-		require.GreaterOrEqual(t, taken-announced, ha.Epoch(30+fence.Margin))
-		require.Less(t, taken-announced, ha.Epoch(50))
+		require.GreaterOrEqual(t, taken.Sub(announced), ha.Seconds(30+fence.Margin))
+		require.Less(t, taken.Sub(announced), ha.Seconds(50))
 	})
 
 	t.Run("new master adopts a standing confirmation", func(t *testing.T) {

@@ -50,7 +50,7 @@ type journal struct {
 	problems map[string]bool // already logged; true if this round has found them too
 	dropped  []string        // commands of this round that were not understood, quoted
 	notice   string          // the text of the last notice about such
-	noticeAt ha.Epoch
+	noticeAt ha.Instant
 }
 
 func (j *journal) beginRound(full bool) {
@@ -144,7 +144,7 @@ func (j *journal) announceDropped(nodes []string) {
 		named, n.Master, release.Equal, j.writerAndAdvice(nodes))
 	j.dropped = nil
 	j.env.Log(ha.Entry{Level: ha.LevelErr, Text: n.Text})
-	if now := j.env.Monotonic(); n.Text != j.notice || now-j.noticeAt >= noticePause {
+	if now := j.env.Monotonic(); n.Text != j.notice || now.Sub(j.noticeAt) >= noticePause {
 		j.notice, j.noticeAt = n.Text, now
 		j.env.Announce(n)
 	}

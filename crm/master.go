@@ -15,7 +15,7 @@ func (c *CRM) masterRound() (alive bool) {
 		if c.manager != nil && !c.manager.powersOff {
 			if wait := c.manager.file.settlesIn(); wait > 0 {
 				c.logRepeated(ha.LevelInfo, fmt.Sprintf("manager status has just changed, keeping the manager lock for %d more seconds", wait))
-				c.sleepUntil(c.env.Monotonic() + wait)
+				c.sleepUntil(c.env.Monotonic().Add(wait))
 				return true
 			}
 		}
@@ -129,7 +129,7 @@ const stepDownTime = 2
 // watchdogIsDue reports whether another try could end in a reset, which stepping down avoids.
 func (c *CRM) watchdogIsDue() bool {
 	fed, timeout, armed := c.lock.Fed()
-	return armed && c.env.Monotonic()+stepDownTime >= fed+timeout
+	return armed && c.env.Monotonic()+stepDownTime >= fed.Add(timeout)
 }
 
 // limitCalls makes every call to the cluster store fail in the last second of the watchdog. Calls that hang add up
@@ -140,7 +140,7 @@ func (c *CRM) limitCalls() {
 		return
 	}
 	if fed, timeout, armed := c.lock.Fed(); armed {
-		env.Limit(fed + timeout - 1)
+		env.Limit(fed.Add(timeout) - 1)
 	} else {
 		env.Limit(0)
 	}

@@ -13,9 +13,9 @@ import (
 )
 
 // runFor runs a CRM for so many seconds.
-func (f *fake) runFor(t *testing.T, c *CRM, seconds ha.Epoch) {
+func (f *fake) runFor(t *testing.T, c *CRM, seconds ha.Seconds) {
 	t.Helper()
-	for end := f.now + seconds; f.now < end; {
+	for end := f.now.Add(seconds); f.now < end; {
 		mustIterate(t, c)
 	}
 }

@@ -88,8 +88,8 @@ func TestLostLRM(t *testing.T) {
 			}
 			f.agentLock = func(string) bool { return true }
 			c := New(f, f.config())
-			run := func(seconds ha.Epoch) {
-				for end := f.now + seconds; f.now < end; {
+			run := func(seconds ha.Seconds) {
+				for end := f.now.Add(seconds); f.now < end; {
 					mustIterate(t, c)
 				}
 			}

@@ -17,8 +17,8 @@ const (
 
 // protection tracks the lock and the watchdog of a master.
 type protection struct {
-	locked, fed ha.Epoch
-	worst       ha.Epoch // longest time between two updates of the watchdog
+	locked, fed ha.Instant
+	worst       ha.Seconds // longest time between two updates of the watchdog
 	unsafe      []string
 }
 
@@ -41,7 +41,7 @@ func (f *fake) watch(t testing.TB, perSecond int) *protection {
 			}
 			p.fed = f.now
 		}
-		p.worst = max(p.worst, f.now-p.fed)
+		p.worst = max(p.worst, f.now.Sub(p.fed))
 	}
 	return p
 }
@@ -68,8 +68,8 @@ func TestSlowRoundThatGetsOnKeepsItsWatchdog(t *testing.T) {
 	p := f.watch(t, 5)
 	begin := f.now
 	mustIterate(t, c)
-	require.Greater(t, f.now-begin, ha.Epoch(350), "it was slow indeed")
-	require.Less(t, p.worst, ha.Epoch(20))
+	require.Greater(t, f.now.Sub(begin), ha.Seconds(350), "it was slow indeed")
+	require.Less(t, p.worst, ha.Seconds(20))
 	require.Empty(t, p.unsafe)
 	for _, s := range f.manager.ServiceStatus {
 		require.Equal(t, "node1", s.Node)
@@ -119,12 +119,12 @@ func TestRoundThatHangsDoesNotFeedTheWatchdog(t *testing.T) {
 	}
 	f.commands = "enable-node-maintenance node2\n"
 	mustIterate(t, c)
-	require.GreaterOrEqual(t, p.worst, ha.Epoch(300))
+	require.GreaterOrEqual(t, p.worst, ha.Seconds(300))
 	require.Empty(t, p.unsafe)
 }
 
 // passTime moves the clock while the master has no round, but keeps its lock and its watchdog.
-func (f *fake) passTime(c *CRM, seconds ha.Epoch) {
+func (f *fake) passTime(c *CRM, seconds ha.Seconds) {
 	for range seconds / 10 {
 		f.now += 10
 		c.manager.lock.Confirm()

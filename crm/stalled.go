@@ -35,10 +35,10 @@ type stalledMembers struct {
 
 // silentMember is a member whose LRM has done nothing for some time.
 type silentMember struct {
-	since     ha.Epoch // by the monotonic clock
-	booted    bool     // it has booted since its LRM wrote
-	stamp     ha.Epoch // of its agent lock
-	keepsLock bool     // the silence counts from a refresh of that lock, so no fencing is expected
+	since     ha.Instant // by the monotonic clock
+	booted    bool       // it has booted since its LRM wrote
+	stamp     ha.Epoch   // of its agent lock
+	keepsLock bool       // the silence counts from a refresh of that lock, so no fencing is expected
 	notified  bool
 }
 
@@ -66,7 +66,7 @@ func (m *stalledMembers) update(in *decide.Inputs) {
 			s = &silentMember{since: now, booted: booted, stamp: stamp, keepsLock: refreshedLock, notified: s != nil && s.notified}
 		}
 		lazymap.Set(&m.silences, node, s)
-		switch silence := now - s.since; {
+		switch silence := now.Sub(s.since); {
 		case booted && silence >= nodestate.FenceDelay:
 			lazymap.Set(&in.Stalled, node, true)
 			m.notify(node, s)

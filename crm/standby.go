@@ -14,7 +14,7 @@ import (
 type lrmWatch struct {
 	env     Env
 	tracker *nodestate.Tracker // nil unless the master is offline
-	readAt  ha.Epoch
+	readAt  ha.Instant
 }
 
 // update reads the statuses of the online nodes, at most as often as a master does.
@@ -25,7 +25,7 @@ func (w *lrmWatch) update(master string, members map[string]nodestate.Member) {
 	}
 	if !w.isRecent() {
 		w.tracker = nodestate.NewTracker(nil)
-	} else if w.env.Monotonic()-w.readAt < masterRoundTime {
+	} else if w.env.Monotonic().Sub(w.readAt) < masterRoundTime {
 		return
 	}
 	w.readAt = w.env.Monotonic()
@@ -36,7 +36,7 @@ func (w *lrmWatch) update(master string, members map[string]nodestate.Member) {
 
 // isRecent reports whether the statuses were read lately. A change since an older reading may be old itself.
 func (w *lrmWatch) isRecent() bool {
-	return w.tracker != nil && w.env.Monotonic()-w.readAt <= maxSeenGap
+	return w.tracker != nil && w.env.Monotonic().Sub(w.readAt) <= maxSeenGap
 }
 
 // handOver passes what was seen to the tracker of a new master.

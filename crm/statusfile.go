@@ -30,7 +30,7 @@ type statusFile struct {
 	waits  map[ha.SID]ha.Wait // of the last round
 
 	text    []byte                  // as it was written, without time and imbalance; nil before the first write
-	changed ha.Epoch                // when another text was written, or may have been
+	changed ha.Instant              // when another text was written, or may have been
 	nodes   map[string]ha.NodeState // in the file; before the first write those of the last master
 	locked  map[string]bool         // nodes whose agent lock this master has taken since
 	failure writeFailure
@@ -40,7 +40,7 @@ type statusFile struct {
 // writeFailure is a series of failed writes of a master, since it last wrote its status.
 type writeFailure struct {
 	err    error // the last one; nil: there is no series
-	since  ha.Epoch
+	since  ha.Instant
 	status bool // a write of the status was among them
 }
 
@@ -172,9 +172,9 @@ const settleTime = 7
 
 // settlesIn returns for how many seconds the lock must still be kept because of
 // settleTime, zero or less when it may be released.
-func (f *statusFile) settlesIn() ha.Epoch {
+func (f *statusFile) settlesIn() ha.Seconds {
 	if f.text == nil {
 		return 0
 	}
-	return f.changed + settleTime - f.env.Monotonic()
+	return (f.changed + settleTime).Sub(f.env.Monotonic())
 }

@@ -24,17 +24,17 @@ func (c *CRM) stepDownIfStuck() {
 		return
 	}
 	failure, now := c.manager.file.failure, c.env.Monotonic()
-	if failure.err == nil || now-failure.since < maxWriteFailure {
+	if failure.err == nil || now.Sub(failure.since) < maxWriteFailure {
 		return
 	}
 	n := Notice{Master: c.env.NodeName(), Subject: "HA master cannot write", Type: decide.NoticeStatus}
 	n.Text = fmt.Sprintf("the master on node '%s' could not write for %d seconds, so no node was fenced and no service moved. "+
-		"It leaves the manager lock to another node - %v", n.Master, now-failure.since, failure.err)
+		"It leaves the manager lock to another node - %v", n.Master, now.Sub(failure.since), failure.err)
 	c.log(ha.LevelErr, n.Text)
 	c.releaseLock()
 	c.closeWatchdog()
 	c.enter(ha.CRMWaitForQuorum)
-	if c.stepDownNotice == 0 || now-c.stepDownNotice >= noticePause {
+	if c.stepDownNotice == 0 || now.Sub(c.stepDownNotice) >= noticePause {
 		c.stepDownNotice = now
 		c.env.Announce(n)
 	}
@@ -61,13 +61,13 @@ func (c *CRM) StepDown() bool {
 }
 
 func (c *CRM) handOver() {
-	var pause ha.Epoch = abstention
+	var pause ha.Seconds = abstention
 	if c.withdrawTimeouts() && c.env.ReleaseManagerLock() {
 		pause = handOverTime
 	}
 	c.closeWatchdog()
 	c.enter(ha.CRMWaitForQuorum)
-	c.abstainUntil = c.env.Monotonic() + pause
+	c.abstainUntil = c.env.Monotonic().Add(pause)
 }
 
 // DeclineSuccession keeps a CRM that crashes repeatedly from continuing the term of its previous process. The lock

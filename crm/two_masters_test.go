@@ -56,11 +56,11 @@ func TestTwoMasters(t *testing.T) {
 			f.lrms["node2"].Guests = map[ha.SID]ha.Presence{"vm:100": {}}
 			f.members["node2"] = online
 			c, began := New(f, f.config()), f.Monotonic()
-			for f.Monotonic()-began < 90 {
+			for f.Monotonic().Sub(began) < 90 {
 				mustIterate(t, c)
 				require.Equal(t, "node2", f.manager.ServiceStatus["vm:100"].Node)
 			}
-			for f.Monotonic()-began < 150 {
+			for f.Monotonic().Sub(began) < 150 {
 				f.lrms["node1"].Timestamp = f.Now()
 				mustIterate(t, c)
 			}

@@ -14,7 +14,7 @@ func (m *Manager) updateWaits(trace *decide.Trace, plan *decide.Plan) {
 	waits := map[ha.SID]ha.Wait{}
 	for sid, wait := range plan.Waits {
 		if in.Services[sid].State == ha.RequestStarted {
-			waits[sid] = wait.Shifted(now - wall)
+			waits[sid] = wait
 		}
 	}
 	if len(trace.Facts.Lost)+len(waits) > 0 || nodestate.States(plan.Status.NodeStatus).AnyInFence() {
@@ -27,7 +27,7 @@ func (m *Manager) updateWaits(trace *decide.Trace, plan *decide.Plan) {
 	}
 }
 
-func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, trace *decide.Trace, now ha.Epoch) {
+func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, trace *decide.Trace, now ha.Instant) {
 	in := trace.Inputs
 	status := m.file.status
 	byNode := map[string]ha.Wait{}
@@ -51,7 +51,7 @@ func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, trace *decide.Trace,
 
 // fencingWait returns the wait for the fencing of a node. Once the self-fencing timeout has passed,
 // the rest depends on a fence agent or on pmxcfs, and has no predictable end.
-func (m *Manager) fencingWait(node string, now ha.Epoch) ha.Wait {
+func (m *Manager) fencingWait(node string, now ha.Instant) ha.Wait {
 	state := m.file.status.NodeStatus[node]
 	deadline := m.fencer.term.ExpectedBy(m.fencer.cluster(m.file.status), node, now)
 	switch {

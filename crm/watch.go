@@ -33,7 +33,7 @@ func (c *CRM) watchNodes() {
 // not known, and whether they have changed.
 func (c *CRM) observeNodes() (members map[string]nodestate.Member, changed bool) {
 	now := c.env.Monotonic()
-	if now-c.seenUpdated > maxSeenGap {
+	if now.Sub(c.seenUpdated) > maxSeenGap {
 		c.forgetNodes()
 	}
 	// If pmxcfs hangs, only the first call may wait for it: the master needs the time to
@@ -75,7 +75,7 @@ func (c *CRM) forgetNodes() {
 
 // sleepUntil ends a round. It waits for a deadline, an event, or the moment at which a fencing can
 // proceed. Meanwhile it samples the members and locks, and the master refreshes its own lock.
-func (c *CRM) sleepUntil(end ha.Epoch) {
+func (c *CRM) sleepUntil(end ha.Instant) {
 	c.monitor.powerOnFencedNodes(func(node string) bool {
 		if node == c.takeover.target {
 			return true
@@ -84,14 +84,14 @@ func (c *CRM) sleepUntil(end ha.Epoch) {
 	})
 	c.takeover.end()
 	end = c.monitor.TakeDeadline(end)
-	sleep, interval := c.env.SleepUntil, ha.Epoch(sampleInterval)
+	sleep, interval := c.env.SleepUntil, ha.Seconds(sampleInterval)
 	if c.state == ha.CRMMaster {
 		sleep = c.lock.SleepUntil
 	}
 	if c.monitor.Config().Mode.UsesDevices() {
 		interval = deviceSampleInterval
 	}
-	for next := c.env.Monotonic() + interval; next < end && c.monitor.Watch.HasMaster(); next = max(next, c.env.Monotonic()) + interval {
+	for next := c.env.Monotonic().Add(interval); next < end && c.monitor.Watch.HasMaster(); next = max(next, c.env.Monotonic()).Add(interval) {
 		if woken := sleep(next); woken {
 			return
 		}

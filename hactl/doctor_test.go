@@ -83,7 +83,7 @@ type onlyDescribing struct {
 	t *testing.T
 }
 
-func (a onlyDescribing) Status(context.Context, hacfg.FenceCommand, ha.Epoch) fence.Answer {
+func (a onlyDescribing) Status(context.Context, hacfg.FenceCommand, ha.Seconds) fence.Answer {
 	a.t.Error("a device was asked")
 	return fence.Answer{}
 }

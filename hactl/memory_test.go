@@ -77,7 +77,7 @@ func (m *Memory) WatchdogSettings() (wdconfig.Settings, error) { return m.Watchd
 func (m *Memory) Access(context.Context) error { return m.AccessErr }
 
 // ConfigLockStamp reports a free lock.
-func (m *Memory) ConfigLockStamp(context.Context) (ha.Epoch, error) { return 0, nil }
+func (m *Memory) ConfigLockStamp(context.Context) (ha.Seconds, error) { return 0, nil }
 
 // Read implements Cluster.
 func (m *Memory) Read(_ context.Context, name string) ([]byte, error) {

@@ -52,7 +52,7 @@ func TestMonitoringViews(t *testing.T) {
 		m := watchedLab(func(c watched) {
 			counting(c)
 			c.Offline = []string{"node2"}
-			c.manager.Proofs.Waits = ha.GroupedWaits{"ct:200": ha.WaitFencing.Until(c.manager.Timestamp+60, "node2")}
+			c.manager.Proofs.Waits = ha.GroupedWaits{"ct:200": ha.WaitFencing.UntilEpoch(c.manager.Timestamp+60, "node2")}
 		})
 		for _, text := range []string{m.call("status").stdout, m.call("doctor", "--json").stdout, m.explanation("ct:200")} {
 			require.Contains(t, text, "until node 'node2' is fenced")

@@ -169,9 +169,9 @@ func (l *localNode) LockedFile(ctx context.Context, name string, waiting func(st
 func (l *localNode) Remove(ctx context.Context, name string) error { return l.cfg.FS.Remove(ctx, name) }
 
 // ConfigLockStamp implements the ConfigLockSource of package snapshot.
-func (l *localNode) ConfigLockStamp(ctx context.Context) (ha.Epoch, error) {
+func (l *localNode) ConfigLockStamp(ctx context.Context) (ha.Seconds, error) {
 	stamp, err := l.cfg.FS.NodeLock(store.DomainLock(store.HADomain)).Stamp(ctx)
-	return ha.Epoch(stamp), err
+	return ha.Seconds(stamp), err
 }
 
 // changeTick is how often a change is reported even if there is none. See

@@ -17,10 +17,10 @@ import (
 )
 
 // waiting lets the guest of ct:200, which has run, be down for so many seconds.
-func waiting(kind ha.WaitKind, what string, seconds ha.Epoch) func(watched) {
+func waiting(kind ha.WaitKind, what string, seconds ha.Seconds) func(watched) {
 	return func(c watched) {
 		lrm := c.lrm["node2"]
-		lrm.Waits = map[ha.SID]ha.Wait{"ct:200": {For: kind, What: what, Since: lrm.Timestamp - seconds}}
+		lrm.Waits = map[ha.SID]ha.Wait{"ct:200": {For: kind, What: what, Since: lrm.Timestamp.Add(-seconds)}}
 	}
 }
 

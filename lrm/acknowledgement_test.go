@@ -37,7 +37,7 @@ func TestAcknowledgement(t *testing.T) {
 	// A status that says "active" may be from before a reset of the target.
 	t.Run("target that acknowledges commands must name the move", func(t *testing.T) {
 		w, l := moving(t)
-		w.target = &ha.LRMStatus{State: ha.LRMActive, Timestamp: w.now, Guards: []string{}}
+		w.target = &ha.LRMStatus{State: ha.LRMActive, Timestamp: w.Now(), Guards: []string{}}
 		w.round(l)
 		require.False(t, w.moved())
 		w.target.Guards = []string{"b"}

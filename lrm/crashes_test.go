@@ -15,7 +15,7 @@ func TestGuestThatKeepsCrashingMovesOn(t *testing.T) {
 	for name, test := range map[string]struct {
 		policy      string
 		maxRelocate int
-		pause       ha.Epoch
+		pause       ha.Seconds
 		want        []ha.ExitCode
 	}{
 		"at its limit":             {limited, 1, 0, []ha.ExitCode{ok, ok, fails, ok}},
@@ -28,7 +28,7 @@ func TestGuestThatKeepsCrashingMovesOn(t *testing.T) {
 		w.services["vm:100"] = ha.ServiceConfig{Node: here, State: ha.RequestStarted, MaxRelocate: test.maxRelocate}
 		var got []ha.ExitCode
 		for range test.want {
-			for end := w.now + test.pause; w.now < end; {
+			for end := w.now.Add(test.pause); w.now < end; {
 				w.round(l)
 			}
 			w.assignAgain()

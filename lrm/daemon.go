@@ -45,7 +45,7 @@ type LRM struct {
 	cfg   Config
 
 	state      ha.LRMState // changed only by enter
-	stateSince ha.Epoch    // on the monotonic clock
+	stateSince ha.Instant  // on the monotonic clock
 
 	round      *view.Round
 	lock       *selffence.Lock
@@ -151,7 +151,7 @@ func (l *LRM) readManager() bool {
 }
 
 // roundTime returns the time between full rounds in the current state.
-func (l *LRM) roundTime() ha.Epoch {
+func (l *LRM) roundTime() ha.Seconds {
 	switch {
 	case l.State() == ha.LRMActive:
 		return activeRoundTime
@@ -171,7 +171,7 @@ func (l *LRM) endRound() (alive bool, err error) {
 	until := l.pace.Next(l.roundTime())
 	now := l.env.Monotonic()
 	if l.round.Full && !l.lock.HoldsLock() && l.State() != ha.LRMMaintenance {
-		until = now + l.roundTime() // the attempts to take the lock may have used up the interval
+		until = now.Add(l.roundTime()) // the attempts to take the lock may have used up the interval
 	}
 	if l.State() == ha.LRMLostAgentLock && !l.onlyAwaitsReset() {
 		until = min(until, now+1) // the watchdog is about to expire, and a master may be waiting for a reply

@@ -69,7 +69,7 @@ func TestExtraRounds(t *testing.T) {
 	// Without events for deaths, a worker checks the guest every ten seconds, as in the Perl
 	// stack, however often the LRM is woken.
 	t.Run("guest that is not watched is looked after every ten seconds", func(t *testing.T) {
-		for _, wake := range []ha.Epoch{0, 1, 4} {
+		for _, wake := range []ha.Seconds{0, 1, 4} {
 			w, l := protected(t)
 			w.watched, w.wake = false, wake
 			looked := 0
@@ -121,10 +121,10 @@ func TestExtraRounds(t *testing.T) {
 	// even if the master gives a new command. Otherwise a try that fails at once would be
 	// repeated many times per second.
 	t.Run("what failed is left alone for a while", func(t *testing.T) {
-		for state, pause := range map[ha.ServiceState]ha.Epoch{ha.Started: 10, ha.Migrate: 5, ha.Relocate: 5} {
+		for state, pause := range map[ha.ServiceState]ha.Seconds{ha.Started: 10, ha.Migrate: 5, ha.Relocate: 5} {
 			w, l := protected(t)
 			w.wake = 1
-			tries := []ha.Epoch{}
+			tries := []ha.Instant{}
 			w.onStart = func(o action.Command) {
 				tries = append(tries, w.now)
 				w.end(o.SID, ha.ExitError)
@@ -138,7 +138,7 @@ func TestExtraRounds(t *testing.T) {
 			}
 			require.GreaterOrEqual(t, len(tries), int(60/(pause+1)), "it is tried again as soon as it may be")
 			for i := 1; i < len(tries); i++ {
-				require.GreaterOrEqual(t, tries[i]-tries[i-1], pause)
+				require.GreaterOrEqual(t, tries[i].Sub(tries[i-1]), pause)
 			}
 		}
 	})
@@ -218,7 +218,7 @@ func TestExtraRounds(t *testing.T) {
 }
 
 func TestExtraRoundsNeitherCountNorRefresh(t *testing.T) {
-	for _, wake := range []ha.Epoch{0, 1, 3, 7} {
+	for _, wake := range []ha.Seconds{0, 1, 3, 7} {
 		w := newWorld(t)
 		l := w.active()
 		w.drop("vm:100")

@@ -29,10 +29,10 @@ func checkingContainer(t *testing.T, policy string, maxRelocate int) (*world, *l
 
 // checkGives lets the check give one answer for some time, under a master that finds no other node. It returns the
 // reactions of the LRM.
-func (w *world) checkGives(l *lrm.LRM, answer health.Answer, seconds ha.Epoch) (reactions []string) {
+func (w *world) checkGives(l *lrm.LRM, answer health.Answer, seconds ha.Seconds) (reactions []string) {
 	o, entry := w.inside[checkedContainer], w.manager.ServiceStatus[checkedContainer]
 	o.Answer = answer
-	for end := w.now + seconds; w.now < end; {
+	for end := w.now.Add(seconds); w.now < end; {
 		w.inside[checkedContainer] = o
 		w.round(l)
 		if len(w.only("agent shutdown")) > 0 {
@@ -80,7 +80,7 @@ func TestHealthFailover(t *testing.T) {
 		w.checkGives(l, health.Answered, 30)
 		passed := w.written.Health[checkedContainer]
 		failedOver := passed
-		failedOver.Failover = w.now
+		failedOver.Failover = w.Now()
 
 		for name, c := range map[string]struct {
 			policy    string
@@ -105,7 +105,7 @@ func TestHealthFailover(t *testing.T) {
 			w.round(l)
 			require.Equal(t, w.conditions, w.written.Conditions)
 		}
-		w.conditions.Replicas = map[string]map[string]ha.Replica{"100": {elsewhere: {LastSync: w.now}}}
+		w.conditions.Replicas = map[string]map[string]ha.Replica{"100": {elsewhere: {LastSync: w.Now()}}}
 		w.round(l)
 		require.Empty(t, w.written.Conditions.Replicas)
 		w.round(l)

@@ -31,11 +31,11 @@ type world struct {
 	t      *testing.T
 	record []string
 
-	now      ha.Epoch
-	wallStep ha.Epoch // how far the wall clock was set
-	wake     ha.Epoch // after how many seconds a wait ends early; 0: it does not
-	watched  bool     // the deaths of guests are noticed
-	onSleep  func()   // in every second of a wait
+	now      ha.Instant
+	wallStep ha.Seconds // how far the wall clock was set
+	wake     ha.Seconds // after how many seconds a wait ends early; 0: it does not
+	watched  bool       // the deaths of guests are noticed
+	onSleep  func()     // in every second of a wait
 
 	quorate bool
 	refresh bool
@@ -190,27 +190,27 @@ func (w *world) only(kinds ...string) []string {
 	return picked
 }
 
-func (w *world) Now() ha.Epoch { return w.now + w.wallStep }
+func (w *world) Now() ha.Epoch { return ha.Epoch(w.now.Add(w.wallStep)) }
 
-func (w *world) Monotonic() ha.Epoch { return w.now }
+func (w *world) Monotonic() ha.Instant { return w.now }
 
 func (w *world) Sleep(seconds int64) {
 	w.add("sleep %d", seconds)
-	w.pass(w.now + ha.Epoch(seconds))
+	w.pass(w.now.Add(ha.Seconds(seconds)))
 }
 
-func (w *world) SleepUntil(t ha.Epoch) (woken bool) {
+func (w *world) SleepUntil(t ha.Instant) (woken bool) {
 	w.add("sleep until %d", t)
-	woken = w.wake > 0 && w.now+w.wake <= t
+	woken = w.wake > 0 && w.now.Add(w.wake) <= t
 	if woken {
-		t = w.now + w.wake
+		t = w.now.Add(w.wake)
 	}
 	w.pass(t)
 	return woken
 }
 
 // pass advances the time, second by second.
-func (w *world) pass(until ha.Epoch) {
+func (w *world) pass(until ha.Instant) {
 	for w.now < until {
 		w.now++
 		if w.onSleep != nil {
@@ -268,7 +268,7 @@ func (w *world) TakeAgentLock() bool {
 	if w.onLock != nil {
 		w.onLock()
 	}
-	w.now += ha.Epoch(w.lockTime)
+	w.now = w.now.Add(ha.Seconds(w.lockTime))
 	if w.lockTaken {
 		w.add("lock")
 	} else {
@@ -322,7 +322,7 @@ func (w *world) StartWorker(o action.Command) error {
 	if w.busy == o.SID {
 		return errBroken
 	}
-	w.now += ha.Epoch(w.startTime)
+	w.now = w.now.Add(ha.Seconds(w.startTime))
 	w.add("worker %s %s %s", o.SID, o.State, o.UID)
 	if w.onStart != nil {
 		w.onStart(o)
@@ -363,7 +363,7 @@ func (a *agent) Handles(serviceType string) bool {
 
 func (a *agent) act(text string, err error, do func()) error {
 	sid := ha.SID(strings.Fields(text)[1])
-	a.w.now += ha.Epoch(a.startTime)
+	a.w.now = a.w.now.Add(ha.Seconds(a.startTime))
 	a.w.add("agent %s", text)
 	a.runningErr = a.laterErr
 	if err == nil && !a.refuse && a.locks[sid] == "" {
@@ -403,6 +403,6 @@ func (a *agent) Migrate(sid ha.SID, target string, online bool, options ha.Migra
 }
 
 func (watchdog) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false }
-func (watchdog) Fed() ha.Epoch                  { return 0 }
+func (watchdog) Fed() ha.Instant                { return 0 }
 
 func (a *agent) CheckTarget(ha.SID, string, bool) error { return a.checkErr }

@@ -10,7 +10,7 @@ import (
 )
 
 // outage runs an active node that loses the cluster file system for a while.
-func outage(t *testing.T, after, seconds ha.Epoch, lose func(w *world, lost bool)) (s *silence, l *lrm.LRM, w *world) {
+func outage(t *testing.T, after, seconds ha.Seconds, lose func(w *world, lost bool)) (s *silence, l *lrm.LRM, w *world) {
 	t.Helper()
 	w = newWorld(t)
 	w.assign("vm:100", ha.Started, "uid100")
@@ -18,15 +18,15 @@ func outage(t *testing.T, after, seconds ha.Epoch, lose func(w *world, lost bool
 	l = w.lrm()
 	w.round(l)
 	s = w.follow()
-	begin := w.now + after
+	begin := w.now.Add(after)
 	w.onSleep = func() {
-		lost := w.now >= begin && w.now < begin+seconds
+		lost := w.now >= begin && w.now < begin.Add(seconds)
 		lose(w, lost)
-		if client := w.now - s.fed; client > s.worst {
+		if client := w.now.Sub(s.fed); client > s.worst {
 			s.worst = client
 		}
 	}
-	for w.now < begin+seconds+30 {
+	for w.now < begin.Add(seconds)+30 {
 		w.round(l)
 	}
 	return s, l, w
@@ -46,9 +46,9 @@ func TestGracePeriod(t *testing.T) {
 			},
 		} {
 			t.Run(name, func(t *testing.T) {
-				for after := ha.Epoch(100); after < 110; after++ {
+				for after := ha.Seconds(100); after < 110; after++ {
 					s, l, w := outage(t, after, 60, lose)
-					require.Less(t, s.worst, ha.Epoch(clientTimeout))
+					require.Less(t, s.worst, ha.Seconds(clientTimeout))
 					require.Empty(t, s.unsafe)
 					require.Equal(t, ha.LRMActive, l.State())
 					require.True(t, w.guests.running["vm:100"])
@@ -62,7 +62,7 @@ func TestGracePeriod(t *testing.T) {
 	t.Run("grace period of the watchdog is short", func(t *testing.T) {
 		s, l, _ := outage(t, 100, 300, func(w *world, lost bool) { w.lockTaken, w.quorate = !lost, !lost })
 		require.Empty(t, s.unsafe)
-		require.Less(t, s.fed-s.locked, ha.Epoch(ha.DefaultGrace))
+		require.Less(t, s.fed.Sub(s.locked), ha.Seconds(ha.DefaultGrace))
 		require.Equal(t, ha.LRMLostAgentLock, l.State(), "its watchdog has expired, so it does not take the lock again")
 	})
 
@@ -110,7 +110,7 @@ func TestGracePeriod(t *testing.T) {
 		require.Equal(t, ha.LRMLostAgentLock, l.State())
 		before := w.now
 		w.round(l)
-		require.Equal(t, ha.Epoch(1), w.now-before)
+		require.Equal(t, ha.Seconds(1), w.now.Sub(before))
 		w.lockTaken, w.quorate = true, true
 		w.round(l)
 		require.Equal(t, ha.LRMActive, l.State())

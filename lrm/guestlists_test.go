@@ -32,7 +32,7 @@ func TestGuestLists(t *testing.T) {
 
 	t.Run("last list of a fenced node holds nothing back", func(t *testing.T) {
 		for name, tc := range map[string]struct {
-			fencedAfter ha.Epoch
+			fencedAfter ha.Seconds
 			closed      bool
 			starts      bool
 		}{
@@ -46,7 +46,7 @@ func TestGuestLists(t *testing.T) {
 				w.lists(listed{"vm:101": {Role: ha.RoleIncoming}})
 				w.target.WatchdogClosed = tc.closed
 				w.offline = true
-				w.manager.Fenced = map[string]ha.Fenced{elsewhere: {Away: true, Times: []ha.Epoch{w.Now() + tc.fencedAfter}}}
+				w.manager.Fenced = map[string]ha.Fenced{elsewhere: {Away: true, Times: []ha.Epoch{w.Now().Add(tc.fencedAfter)}}}
 				w.assign("vm:101", ha.Started, "uid")
 				w.rounds(l, 3)
 				require.Equal(t, tc.starts, w.guests.running["vm:101"])
@@ -65,6 +65,6 @@ func TestGuestLists(t *testing.T) {
 		w.rounds(l, 2)
 		ack := w.written.Answer.Fence
 		require.Equal(t, "fence-order", ack.Command)
-		require.InDelta(t, float64(s.fed+resetBy+2), float64(answered+ack.ResetIn), 1)
+		require.InDelta(t, float64(s.fed+resetBy+2), float64(answered.Add(ack.ResetIn)), 1)
 	})
 }

@@ -41,10 +41,10 @@ func (w *world) setState(state health.RunState) {
 }
 
 // keepDying plays rounds in which the guest panics after each start, and returns when it was stopped.
-func (w *world) keepDying(l *lrm.LRM, seconds ha.Epoch) (stops []ha.Epoch) {
+func (w *world) keepDying(l *lrm.LRM, seconds ha.Seconds) (stops []ha.Epoch) {
 	w.setState(health.Panicked)
-	for end := w.now + seconds; w.now < end; {
-		began := w.now
+	for end := w.now.Add(seconds); w.now < end; {
+		began := w.Now()
 		w.round(l)
 		if len(w.only("agent shutdown")) > 0 {
 			stops = append(stops, began)
@@ -72,7 +72,7 @@ func TestHealthRestart(t *testing.T) {
 		w.setState(health.Panicked)
 		w.onStart = func(o action.Command) {
 			require.Equal(t, action.Command{SID: "vm:100", State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, o)
-			require.Equal(t, []ha.Epoch{w.now}, w.written.Health["vm:100"].Restarts)
+			require.Equal(t, []ha.Instant{w.now}, w.written.Health["vm:100"].Restarts)
 		}
 		w.round(l)
 		require.Equal(t, []string{"lock", "write active active", "lock", "worker vm:100 request_stop "}, w.only("lock", "write", "worker")[:4])
@@ -167,13 +167,13 @@ func TestRestartsAreLimited(t *testing.T) {
 	stops = append(stops, w.keepDying(l, 3*3600)...)
 	require.Len(t, stops, 12)
 	for i := range stops[3:] {
-		require.GreaterOrEqual(t, stops[i+3]-stops[i], ha.Epoch(3600))
+		require.GreaterOrEqual(t, stops[i+3].Sub(stops[i]), ha.Seconds(3600))
 	}
 }
 
 func TestRestartsOfOtherNodesCount(t *testing.T) {
 	w, l := checking(t)
-	w.healthOf = map[string]map[ha.SID]ha.GuestHealth{elsewhere: {"vm:100": {Restarts: []ha.Epoch{w.now - 4000, w.now - 100, w.now - 50}}}}
+	w.healthOf = map[string]map[ha.SID]ha.GuestHealth{elsewhere: {"vm:100": {Restarts: []ha.Epoch{w.Now() - 4000, w.Now() - 100, w.Now() - 50}}}}
 	require.Len(t, w.keepDying(l, 3000), 1)
 	w.drop("vm:100")
 	w.round(l)

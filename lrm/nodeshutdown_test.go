@@ -31,16 +31,16 @@ func goingDown(t *testing.T, policy ha.ShutdownPolicy, e ending, prepare func(*w
 
 // downIn runs rounds until the daemon ends, and returns how long that took. If
 // there is a master, it freezes the services of an LRM that restarts.
-func (w *world) downIn(l *lrm.LRM, limit ha.Epoch, master bool) ha.Epoch {
+func (w *world) downIn(l *lrm.LRM, limit ha.Seconds, master bool) ha.Seconds {
 	w.t.Helper()
 	begin := w.now
 	for {
 		alive, err := l.Iterate()
 		require.NoError(w.t, err)
 		if !alive {
-			return w.now - begin
+			return w.now.Sub(begin)
 		}
-		require.Less(w.t, w.now, begin+limit, "%s", strings.Join(w.record, "\n"))
+		require.Less(w.t, w.now, begin.Add(limit), "%s", strings.Join(w.record, "\n"))
 		if master && l.Mode() == ha.ModeRestart {
 			for _, s := range w.manager.ServiceStatus {
 				if s.Node == here && s.State == ha.Started {
@@ -83,7 +83,7 @@ func TestNodeShutdown(t *testing.T) {
 				} {
 					t.Run(string(policy)+", "+string(e)+" "+name, func(t *testing.T) {
 						w, l := goingDown(t, policy, e, prepare)
-						require.LessOrEqual(t, w.downIn(l, 300, true), ha.Epoch(20))
+						require.LessOrEqual(t, w.downIn(l, 300, true), ha.Seconds(20))
 						w.leftNothing()
 						require.Empty(t, w.named())
 					})
@@ -95,7 +95,7 @@ func TestNodeShutdown(t *testing.T) {
 	t.Run("locked guest is stopped in the end", func(t *testing.T) {
 		w, l := goingDown(t, ha.PolicyFailover, poweroff, func(w *world) { w.guests.locks["vm:100"] = "backup" })
 		took := w.downIn(l, 600, true)
-		require.GreaterOrEqual(t, took, ha.Epoch(120), "the lock had time to go")
+		require.GreaterOrEqual(t, took, ha.Seconds(120), "the lock had time to go")
 		w.leftNothing()
 		require.Contains(t, w.record, "agent halt vm:100")
 		said := w.named()
@@ -105,7 +105,7 @@ func TestNodeShutdown(t *testing.T) {
 		w, l = goingDown(t, ha.PolicyFailover, poweroff, func(w *world) { w.guests.locks["vm:100"] = "backup" })
 		w.round(l)
 		delete(w.guests.locks, "vm:100")
-		require.LessOrEqual(t, w.downIn(l, 600, true), ha.Epoch(20))
+		require.LessOrEqual(t, w.downIn(l, 600, true), ha.Seconds(20))
 		w.leftNothing()
 		require.NotContains(t, w.record, "agent halt vm:100", "and not by force when the lock goes")
 	})
@@ -125,7 +125,7 @@ func TestNodeShutdown(t *testing.T) {
 			t.Run(string(e), func(t *testing.T) {
 				w, l := goingDown(t, ha.PolicyMigrate, e, nil)
 				took := w.downIn(l, 900, true)
-				require.GreaterOrEqual(t, took, ha.Epoch(300), "another node may come back")
+				require.GreaterOrEqual(t, took, ha.Seconds(300), "another node may come back")
 				w.leftNothing()
 				require.Equal(t, mode, l.Mode())
 				require.Contains(t, w.record, "warning: service 'vm:100' found no other node for 5m, stopping it here")
@@ -144,7 +144,7 @@ func TestNodeShutdown(t *testing.T) {
 			w.assign(unit, ha.Started, "u")
 			w.guests.running[unit] = true
 		})
-		require.GreaterOrEqual(t, w.downIn(l, 90, true), ha.Epoch(30))
+		require.GreaterOrEqual(t, w.downIn(l, 90, true), ha.Seconds(30))
 		w.leftNothing()
 		require.Contains(t, w.record, "warning: service 'unit:web.service' found no other node for 30s, stopping it here")
 	})
@@ -185,7 +185,7 @@ func TestNodeShutdown(t *testing.T) {
 	t.Run("node does not wait for a master without end", func(t *testing.T) {
 		w, l := goingDown(t, ha.PolicyFreeze, reboot, nil)
 		took := w.downIn(l, 600, false)
-		require.GreaterOrEqual(t, took, ha.Epoch(120))
+		require.GreaterOrEqual(t, took, ha.Seconds(120))
 		w.leftNothing()
 		require.Equal(t, "'vm:100': it is stopped, and the master has not recorded that yet", w.named()[0])
 	})
@@ -202,13 +202,13 @@ func TestGuestsThatLeaveOneByOneAreNotStopped(t *testing.T) {
 	begin := w.now
 	w.onSleep = func() {
 		for i, sid := range []ha.SID{"vm:100", "vm:101", "vm:102", "vm:103"} {
-			if w.now == begin+ha.Epoch(250*(i+1)) {
+			if w.now == begin.Add(ha.Seconds(250*(i+1))) {
 				delete(w.guests.running, sid)
 				w.drop(sid)
 			}
 		}
 	}
-	require.GreaterOrEqual(t, w.downIn(l, 1200, true), ha.Epoch(1000))
+	require.GreaterOrEqual(t, w.downIn(l, 1200, true), ha.Seconds(1000))
 	w.leftNothing()
 	require.False(t, slices.ContainsFunc(w.record, func(line string) bool { return strings.HasPrefix(line, "agent ") }))
 }
@@ -227,7 +227,7 @@ func TestGuestsAreStoppedWithoutQuorum(t *testing.T) {
 					}
 				})
 				cut(w)
-				require.LessOrEqual(t, w.downIn(l, 300, false), ha.Epoch(40))
+				require.LessOrEqual(t, w.downIn(l, 300, false), ha.Seconds(40))
 				w.leftNothing()
 				require.NotContains(t, w.record, "release lock")
 			})

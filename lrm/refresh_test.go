@@ -10,10 +10,10 @@ import (
 )
 
 // writes runs the LRM and returns the times when it wrote its status.
-func (w *world) writes(l *lrm.LRM, seconds ha.Epoch) (at []ha.Epoch) {
+func (w *world) writes(l *lrm.LRM, seconds ha.Seconds) (at []ha.Instant) {
 	w.t.Helper()
 	w.take()
-	for end := w.now + seconds; w.now < end; {
+	for end := w.now.Add(seconds); w.now < end; {
 		before := w.now
 		w.round(l)
 		if len(w.only("write")) > 0 {
@@ -26,14 +26,14 @@ func (w *world) writes(l *lrm.LRM, seconds ha.Epoch) (at []ha.Epoch) {
 func TestStatusRefresh(t *testing.T) {
 	// The Perl LRM writes 17,280 times a day.
 	t.Run("idle node seldom writes its status", func(t *testing.T) {
-		for _, wake := range []ha.Epoch{0, 1, 3} {
+		for _, wake := range []ha.Seconds{0, 1, 3} {
 			w := newWorld(t)
 			w.wake = wake
 			l := w.lrm()
 			at := w.writes(l, 24*3600)
 			require.LessOrEqual(t, len(at), 24*3600/20+1)
 			for i := 1; i < len(at); i++ {
-				require.LessOrEqual(t, at[i]-at[i-1], 20+wake, "or people take it for dead where clocks differ")
+				require.LessOrEqual(t, at[i].Sub(at[i-1]), 20+wake, "or people take it for dead where clocks differ")
 			}
 		}
 	})
@@ -47,19 +47,19 @@ func TestStatusRefresh(t *testing.T) {
 		for range 100 {
 			before := w.now
 			w.round(l)
-			require.Equal(t, ha.Epoch(10), w.now-before)
+			require.Equal(t, ha.Seconds(10), w.now.Sub(before))
 		}
 		at := w.writes(l, 3600)
 		require.LessOrEqual(t, len(at), 3600/20)
 		for i := 1; i < len(at); i++ {
-			require.LessOrEqual(t, at[i]-at[i-1], ha.Epoch(20))
+			require.LessOrEqual(t, at[i].Sub(at[i-1]), ha.Seconds(20))
 		}
 		w.assign("vm:100", ha.Started, "a")
 		w.lockTaken = false
 		before := w.now
 		w.round(l)
 		require.Equal(t, ha.LRMWaitForAgentLock, l.State())
-		require.LessOrEqual(t, w.now-before, ha.Epoch(10), "the tries for the lock, and five seconds")
+		require.LessOrEqual(t, w.now.Sub(before), ha.Seconds(10), "the tries for the lock, and five seconds")
 	})
 
 	// A round of an active LRM takes ten seconds, so the next round would be too late.
@@ -73,7 +73,7 @@ func TestStatusRefresh(t *testing.T) {
 		require.Equal(t, ha.LRMActive, l.State())
 		require.Greater(t, len(at), 3600/25-1)
 		for i := 2; i < len(at); i++ {
-			require.Equal(t, ha.Epoch(20), at[i]-at[i-1])
+			require.Equal(t, ha.Seconds(20), at[i].Sub(at[i-1]))
 		}
 	})
 
@@ -94,7 +94,7 @@ func TestStatusRefresh(t *testing.T) {
 				require.Empty(t, w.writes(l, 4))
 				change(w)
 				now := w.now
-				require.Equal(t, []ha.Epoch{now}, w.writes(l, 1))
+				require.Equal(t, []ha.Instant{now}, w.writes(l, 1))
 			})
 		}
 	})
@@ -120,7 +120,7 @@ func TestStatusRefresh(t *testing.T) {
 	// If the wall clock was set, an old timestamp would look like a dead LRM, and a timestamp
 	// in the future like a wrong clock.
 	t.Run("step of the wall clock is followed by a write", func(t *testing.T) {
-		for _, step := range []ha.Epoch{60, -60, 1e6, -1e6} {
+		for _, step := range []ha.Seconds{60, -60, 1e6, -1e6} {
 			w := newWorld(t)
 			l := w.lrm()
 			w.round(l)
@@ -128,7 +128,7 @@ func TestStatusRefresh(t *testing.T) {
 			w.wallStep = step
 			w.round(l)
 			require.Len(t, w.only("write"), 1)
-			require.Equal(t, w.now+step-10, w.written.Timestamp)
+			require.Equal(t, w.now.Add(step)-10, w.written.Timestamp)
 			w.round(l)
 			require.Empty(t, w.only("write"))
 		}
@@ -136,7 +136,7 @@ func TestStatusRefresh(t *testing.T) {
 
 	// A step of the wall clock must neither shorten nor extend the waits of an LRM.
 	t.Run("step of the wall clock changes no delay", func(t *testing.T) {
-		for _, step := range []ha.Epoch{3600, -3600} {
+		for _, step := range []ha.Seconds{3600, -3600} {
 			w := newWorld(t)
 			l := w.active()
 			w.drop("vm:100")
@@ -145,7 +145,7 @@ func TestStatusRefresh(t *testing.T) {
 				w.wallStep = step - w.wallStep
 				w.round(l)
 			}
-			require.InDelta(t, 610, int64(w.now-begin), 10)
+			require.InDelta(t, 610, int64(w.now.Sub(begin)), 10)
 
 			w = newWorld(t)
 			l = w.active()
@@ -160,7 +160,7 @@ func TestStatusRefresh(t *testing.T) {
 			for alive := true; alive; {
 				alive, _ = l.Iterate()
 			}
-			require.InDelta(t, 90, int64(w.now-lost), 15)
+			require.InDelta(t, 90, int64(w.now.Sub(lost)), 15)
 		}
 	})
 }

@@ -41,7 +41,7 @@ type runner struct {
 func newRunner(l *LRM) *runner {
 	retries := &retries{
 		env: l.env, round: l.round, queue: l.queue, migrations: l.migrations,
-		failedStarts: map[ha.SID]int{}, notBefore: map[attempt]ha.Epoch{}, held: map[ha.SID]pausedCommand{},
+		failedStarts: map[ha.SID]int{}, notBefore: map[attempt]ha.Instant{}, held: map[ha.SID]pausedCommand{},
 		unfinished: map[attempt]*unfinishedCommand{}, delayed: map[string]delayedResult{},
 		unverified: map[ha.SID]unverifiedStop{},
 	}
@@ -194,14 +194,14 @@ func (r *runner) run() error {
 		now := r.env.Monotonic()
 		turn := r.nextTurn(now+2) < now+2 // before the sleep, because the result is relative to the current time
 		woken = r.lock.SleepUntil(now+1) || turn
-		if !woken && r.env.Monotonic()-start > workSlice {
+		if !woken && r.env.Monotonic().Sub(start) > workSlice {
 			return nil
 		}
 	}
 }
 
 // nextWakeup returns the earliest of until, the next retry and the next check of the start order.
-func (r *runner) nextWakeup(now, until ha.Epoch) ha.Epoch {
+func (r *runner) nextWakeup(now, until ha.Instant) ha.Instant {
 	for _, end := range r.retries.notBefore {
 		if end > now {
 			until = min(until, end)
@@ -215,7 +215,7 @@ func (r *runner) nextWakeup(now, until ha.Epoch) ha.Epoch {
 	return r.nextTurn(until)
 }
 
-func (r *runner) nextTurn(until ha.Epoch) ha.Epoch {
+func (r *runner) nextTurn(until ha.Instant) ha.Instant {
 	if !r.lock.HoldsLock() {
 		return until
 	}

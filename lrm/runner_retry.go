@@ -37,7 +37,7 @@ const (
 // for a backup, which can take most of a day, while the guest runs. A start waits for a
 // rollback or a restore, which take less. A move fails soon: the guest runs, and the master
 // decides again.
-func lockLimit(state ha.ServiceState) ha.Epoch {
+func lockLimit(state ha.ServiceState) ha.Seconds {
 	const minute, hour = 60, 3600
 	switch state {
 	case ha.RequestStop, ha.Stopped:
@@ -59,7 +59,7 @@ type retries struct {
 	migrations *inventory.Migrations
 
 	failedStarts map[ha.SID]int                 // consecutive failures
-	notBefore    map[attempt]ha.Epoch           // end of the pause after a failure
+	notBefore    map[attempt]ha.Instant         // end of the pause after a failure
 	held         map[ha.SID]pausedCommand       // the reason of the last pause
 	unfinished   map[attempt]*unfinishedCommand // commands that have no result yet
 	delayed      map[string]delayedResult       // by UID
@@ -74,20 +74,20 @@ type attempt struct {
 
 // unfinishedCommand is the state of a command that is tried again until it has a result.
 type unfinishedCommand struct {
-	lostWorkers int      // workers in a row that ended without a result
-	lock        string   // the lock of the guest
-	since       ha.Epoch // when this lock was first seen
-	pause       ha.Epoch // before the next try
-	loggedAt    ha.Epoch // when the lock was last logged
-	noAPI       bool     // the last try could not load the API
-	noAPISince  ha.Epoch // the first such try in a row
-	hindrance   ha.Wait  // the state of the host that has made the last try fail
+	lostWorkers int        // workers in a row that ended without a result
+	lock        string     // the lock of the guest
+	since       ha.Instant // when this lock was first seen
+	pause       ha.Seconds // before the next try
+	loggedAt    ha.Instant // when the lock was last logged
+	noAPI       bool       // the last try could not load the API
+	noAPISince  ha.Instant // the first such try in a row
+	hindrance   ha.Wait    // the state of the host that has made the last try fail
 }
 
 // delayedResult is a result that is reported to the master later.
 type delayedResult struct {
 	result ha.Result
-	due    ha.Epoch
+	due    ha.Instant
 }
 
 // prepareCommand builds the command for a service entry, including what the worker must know about earlier
@@ -148,7 +148,7 @@ func (r *retries) handleOutcome(cmd action.Command, out action.Outcome, maxResta
 			r.migrations.Adopt(cmd.SID)
 		}
 		if r.awaitLock(cmd, w, out.Lock) {
-			r.pause(cmd, now+w.pause, w.obstacle(cmd.State))
+			r.pause(cmd, now.Add(w.pause), w.obstacle(cmd.State))
 			return
 		}
 		out = action.Outcome{Code: ha.ExitError}
@@ -222,7 +222,7 @@ func (r *retries) awaitAPI(cmd action.Command, w *unfinishedCommand, out action.
 		w.noAPISince = now
 		r.round.Logf(ha.LevelWarning, cmd.SID, "service '%s' waits for the API of Proxmox VE to load, trying again for up to %s (%s)", cmd.SID, view.Duration(apiLimit), cmd.State)
 	}
-	if waited := now - w.noAPISince; waited >= apiLimit {
+	if waited := now.Sub(w.noAPISince); waited >= apiLimit {
 		r.round.Logf(ha.LevelErr, cmd.SID, "service '%s' has waited %s for the API of Proxmox VE to load, giving up (%s)", cmd.SID, view.Duration(waited), cmd.State)
 		return false
 	}
@@ -236,13 +236,13 @@ func (r *retries) awaitLock(cmd action.Command, w *unfinishedCommand, lock strin
 	if w.lock != lock {
 		*w = unfinishedCommand{lock: lock, since: now}
 	}
-	waited, limit := now-w.since, lockLimit(cmd.State)
+	waited, limit := now.Sub(w.since), lockLimit(cmd.State)
 	if waited >= limit {
 		r.round.Logf(ha.LevelErr, cmd.SID, "service '%s' is locked (%s) for %s, giving up (%s)", cmd.SID, lock, view.Duration(waited), cmd.State)
 		return false
 	}
 	w.pause = min(max(2*w.pause, lockPause), maxLockPause)
-	if w.loggedAt == 0 || now-w.loggedAt >= w.loggedAt-w.since+lockPause {
+	if w.loggedAt == 0 || now.Sub(w.loggedAt) >= w.loggedAt.Sub(w.since)+lockPause {
 		w.loggedAt = now
 		r.round.Logf(ha.LevelWarning, cmd.SID, "service '%s' is locked (%s), trying again for up to %s (%s)", cmd.SID, lock, view.Duration(limit-waited), cmd.State)
 	}
@@ -253,7 +253,7 @@ func (r *retries) awaitLock(cmd action.Command, w *unfinishedCommand, lock strin
 // has replaced.
 func (r *retries) prune() {
 	now := r.env.Monotonic()
-	maps.DeleteFunc(r.notBefore, func(_ attempt, end ha.Epoch) bool { return now >= end })
+	maps.DeleteFunc(r.notBefore, func(_ attempt, end ha.Instant) bool { return now >= end })
 	maps.DeleteFunc(r.failedStarts, func(sid ha.SID, _ int) bool { return r.round.Services[sid] == nil })
 	maps.DeleteFunc(r.unverified, func(sid ha.SID, _ unverifiedStop) bool { return r.round.LocalServices[sid] == nil })
 	maps.DeleteFunc(r.delayed, func(uid string, v delayedResult) bool {

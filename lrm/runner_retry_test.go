@@ -32,17 +32,17 @@ func (w *world) worked(execute func(action.Command) action.Outcome) {
 
 // tries runs rounds for some seconds and returns when workers were started for
 // vm:101, in seconds from now.
-func (w *world) tries(l *lrm.LRM, seconds ha.Epoch) []ha.Epoch {
+func (w *world) tries(l *lrm.LRM, seconds ha.Seconds) []ha.Seconds {
 	w.t.Helper()
-	var at []ha.Epoch
+	var at []ha.Seconds
 	begin, next := w.now, w.onStart
 	w.onStart = func(o action.Command) {
 		if o.SID == "vm:101" {
-			at = append(at, w.now-begin)
+			at = append(at, w.now.Sub(begin))
 		}
 		next(o)
 	}
-	for w.now < begin+seconds {
+	for w.now < begin.Add(seconds) {
 		w.round(l)
 	}
 	w.onStart = next
@@ -51,8 +51,8 @@ func (w *world) tries(l *lrm.LRM, seconds ha.Epoch) []ha.Epoch {
 
 // pauses returns the times between the end of a try and the start of the next
 // one. A worker takes one second.
-func pauses(at []ha.Epoch) []ha.Epoch {
-	between := []ha.Epoch{}
+func pauses(at []ha.Seconds) []ha.Seconds {
+	between := []ha.Seconds{}
 	for i := range at[1:] {
 		between = append(between, at[i+1]-at[i]-1)
 	}
@@ -70,7 +70,7 @@ func TestRetryOfCommand(t *testing.T) {
 					locks = append(locks, o.Lock)
 					return action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}
 				})
-				require.Equal(t, []ha.Epoch{5, 10, 20, 40}, pauses(w.tries(l, 110)))
+				require.Equal(t, []ha.Seconds{5, 10, 20, 40}, pauses(w.tries(l, 110)))
 				require.Equal(t, []string{"", "backup", "backup", "backup", "backup"}, locks)
 				require.NotContains(t, w.written.Results, "b", "the master is told of no try")
 
@@ -82,7 +82,7 @@ func TestRetryOfCommand(t *testing.T) {
 	})
 
 	t.Run("lock that stays is an error in the end", func(t *testing.T) {
-		for state, limit := range map[ha.ServiceState]ha.Epoch{
+		for state, limit := range map[ha.ServiceState]ha.Seconds{
 			ha.Started: 3600, ha.RequestStop: 24 * 3600, ha.Migrate: 120, ha.Relocate: 120, ha.RequestStartBalance: 0,
 		} {
 			t.Run(string(state), func(t *testing.T) {
@@ -91,10 +91,10 @@ func TestRetryOfCommand(t *testing.T) {
 				w.worked(func(action.Command) action.Outcome { return action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"} })
 				begin := w.now
 				for w.written.Results["b"].ExitCode != ha.ExitError {
-					require.Less(t, w.now, begin+2*limit+1000)
+					require.Less(t, w.now, begin.Add(2*limit)+1000)
 					w.round(l)
 				}
-				require.GreaterOrEqual(t, w.now, begin+limit)
+				require.GreaterOrEqual(t, w.now, begin.Add(limit))
 				said := w.only("warning", "err")
 				giveUp := slices.IndexFunc(said, func(line string) bool {
 					return strings.HasPrefix(line, "err: service 'vm:101' is locked (backup) for ")
@@ -116,7 +116,7 @@ func TestRetryOfCommand(t *testing.T) {
 			}
 			return action.Outcome{Code: ha.ExitNotRun, Signal: 9}
 		})
-		require.Equal(t, []ha.Epoch{1}, pauses(w.tries(l, 30)))
+		require.Equal(t, []ha.Seconds{1}, pauses(w.tries(l, 30)))
 		require.False(t, orders[0].Lost)
 		require.True(t, orders[1].Lost)
 		require.Equal(t, ha.ExitSuccess, w.written.Results["b"].ExitCode)
@@ -149,7 +149,7 @@ func TestRetryOfCommand(t *testing.T) {
 			w.guests.running["vm:101"] = true
 			return action.Outcome{}
 		})
-		require.Equal(t, []ha.Epoch{0}, w.tries(l, 30))
+		require.Equal(t, []ha.Seconds{0}, w.tries(l, 30))
 	})
 
 	// While packages are upgraded, the API may not load. Nothing is tried with the guest then.
@@ -161,7 +161,7 @@ func TestRetryOfCommand(t *testing.T) {
 				w.services["vm:101"] = ha.ServiceConfig{Node: here} // without a restart
 				w.wake = 1
 				w.worked(noAPI)
-				require.Equal(t, slices.Repeat([]ha.Epoch{10}, 20), pauses(w.tries(l, 225)))
+				require.Equal(t, slices.Repeat([]ha.Seconds{10}, 20), pauses(w.tries(l, 225)))
 				require.NotContains(t, w.written.Results, "b")
 				require.Len(t, w.only("warning"), 1)
 				w.worked(func(o action.Command) action.Outcome {
@@ -208,13 +208,13 @@ func TestFailingStartsHaveTheTimeOfThePerlStack(t *testing.T) {
 			w.wake = 1 // events come all the time
 			w.worked(func(action.Command) action.Outcome { return action.Outcome{Code: ha.ExitError} })
 			begin := w.now
-			require.Equal(t, slices.Repeat([]ha.Epoch{10}, maxRestart), pauses(w.tries(l, ha.Epoch(11*maxRestart+9))))
+			require.Equal(t, slices.Repeat([]ha.Seconds{10}, maxRestart), pauses(w.tries(l, ha.Seconds(11*maxRestart+9))))
 			require.NotContains(t, w.written.Results, "b")
 			for w.written.Results["b"].ExitCode != ha.ExitError {
 				require.Less(t, w.now, begin+1000)
 				w.round(l)
 			}
-			require.GreaterOrEqual(t, w.now, begin+ha.Epoch(10*(maxRestart+1)))
+			require.GreaterOrEqual(t, w.now, begin.Add(ha.Seconds(10*(maxRestart+1))))
 		})
 	}
 }

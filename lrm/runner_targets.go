@@ -94,10 +94,10 @@ const maxStatusAge = 60
 
 // pendingMove is a move that waits for its target.
 type pendingMove struct {
-	since       ha.Epoch
-	firstStatus ha.Epoch // the first timestamp seen in the target's status
-	lastStatus  ha.Epoch // the latest one
-	changedAt   ha.Epoch // when that was first seen
+	since       ha.Instant
+	firstStatus ha.Epoch   // the first timestamp seen in the target's status
+	lastStatus  ha.Epoch   // the latest one
+	changedAt   ha.Instant // when that was first seen
 }
 
 // admit reports whether a command may be queued. It pauses a live migration until the LRM of the target holds its
@@ -146,7 +146,7 @@ func (t *targets) admit(cmd action.Command) (ready bool) {
 		move.lastStatus, move.changedAt = status.Timestamp, now
 	}
 	t.moves[cmd.UID] = move
-	age := t.env.Now() - status.Timestamp
+	age := t.env.Now().Sub(status.Timestamp)
 	acknowledged := status.HasAcknowledged(cmd.UID)
 	exitsWithoutGuest := status.Mode == ha.ModeRestart && !acknowledged
 	stays := status.Mode != ha.ModeShutdown && !exitsWithoutGuest
@@ -157,13 +157,13 @@ func (t *targets) admit(cmd action.Command) (ready bool) {
 	}
 	holdsLock := status.State == ha.LRMActive || status.State == ha.LRMMaintenance
 	olderLRMExits := status.Mode == ha.ModeRestart && status.Version == "" && status.State == ha.LRMActive
-	restarts := olderLRMExits && now-move.changedAt <= maxStatusAge
-	deadlocked := restarts && now-move.since >= restartTimeout && move.changedAt == now
+	restarts := olderLRMExits && now.Sub(move.changedAt) <= maxStatusAge
+	deadlocked := restarts && now.Sub(move.since) >= restartTimeout && move.changedAt == now
 	switch {
 	case runs && holdsLock, deadlocked:
 		delete(t.moves, cmd.UID)
 		return true
-	case now-move.since >= targetTimeout && !restarts:
+	case now.Sub(move.since) >= targetTimeout && !restarts:
 		delete(t.moves, cmd.UID)
 		t.round.Logf(ha.LevelErr, cmd.SID, "service '%s' not moved: the LRM of node '%s' has no lock to protect it there", cmd.SID, cmd.Target)
 		t.queue.Complete(cmd, t.retries.failureCode(cmd))

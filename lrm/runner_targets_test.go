@@ -32,7 +32,7 @@ func TestMoveToTarget(t *testing.T) {
 			w.round(l)
 		}
 		require.False(t, w.moved())
-		w.target = &ha.LRMStatus{State: ha.LRMActive, Timestamp: w.now}
+		w.target = &ha.LRMStatus{State: ha.LRMActive, Timestamp: w.Now()}
 		w.round(l)
 		require.Equal(t, ha.ExitSuccess, w.written.Results["b"].ExitCode)
 	})
@@ -40,9 +40,9 @@ func TestMoveToTarget(t *testing.T) {
 	// The target was reset, and its LRM has not written its status since then, so it may have
 	// no lock. If only the clock of the target is wrong, its status still changes.
 	t.Run("old status of the target is no evidence", func(t *testing.T) {
-		for _, wrong := range []ha.Epoch{-500, 500} {
+		for _, wrong := range []ha.Seconds{-500, 500} {
 			w, l := moving(t)
-			w.target = &ha.LRMStatus{State: ha.LRMActive, Timestamp: w.now + wrong}
+			w.target = &ha.LRMStatus{State: ha.LRMActive, Timestamp: ha.Epoch(w.now.Add(wrong))}
 			for range 5 {
 				w.round(l)
 			}
@@ -56,7 +56,7 @@ func TestMoveToTarget(t *testing.T) {
 	t.Run("no VM moves to an LRM that ends", func(t *testing.T) {
 		for _, mode := range []ha.LRMMode{ha.ModeShutdown, ha.ModeRestart} {
 			w, l := moving(t)
-			w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: mode, Timestamp: w.now}
+			w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: mode, Timestamp: w.Now()}
 			w.round(l)
 			require.False(t, w.moved(), mode)
 		}
@@ -77,16 +77,16 @@ func TestMoveToTarget(t *testing.T) {
 
 	// A restart waits for every move to its node. A reboot gives up after a while.
 	t.Run("VM moves in the end to an LRM that waits for it", func(t *testing.T) {
-		for waits, want := range map[ha.Epoch]ha.ExitCode{1000: ha.ExitSuccess, 290: ha.ExitError} {
+		for waits, want := range map[ha.Seconds]ha.ExitCode{1000: ha.ExitSuccess, 290: ha.ExitError} {
 			w, l := moving(t)
 			begin := w.now
 			for w.written.Results["b"].SID == "" {
-				w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeRestart, Timestamp: min(w.now, begin+waits)}
+				w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeRestart, Timestamp: ha.Epoch(min(w.now, begin.Add(waits)))}
 				w.round(l)
-				require.Less(t, w.now-begin, ha.Epoch(400))
+				require.Less(t, w.now.Sub(begin), ha.Seconds(400))
 			}
 			require.Equal(t, want, w.written.Results["b"].ExitCode)
-			require.GreaterOrEqual(t, w.now-begin, ha.Epoch(300))
+			require.GreaterOrEqual(t, w.now.Sub(begin), ha.Seconds(300))
 		}
 	})
 
@@ -95,10 +95,10 @@ func TestMoveToTarget(t *testing.T) {
 		begin := w.now
 		for w.written.Results["b"].SID == "" {
 			w.round(l)
-			require.Less(t, w.now-begin, ha.Epoch(200))
+			require.Less(t, w.now.Sub(begin), ha.Seconds(200))
 		}
 		require.Equal(t, ha.ExitError, w.written.Results["b"].ExitCode)
-		require.Greater(t, w.now-begin, ha.Epoch(120), "the lock may still come free")
+		require.Greater(t, w.now.Sub(begin), ha.Seconds(120), "the lock may still come free")
 		require.False(t, w.moved())
 	})
 

@@ -13,11 +13,11 @@ import (
 )
 
 // newRunnerNode also returns a function that runs the commands for some seconds.
-func newRunnerNode(t *testing.T) (*testNode, *queue.Queue, func(seconds ha.Epoch)) {
+func newRunnerNode(t *testing.T) (*testNode, *queue.Queue, func(seconds ha.Seconds)) {
 	n, l := newTestNode()
 	l.activate()
-	return n, l.queue, func(seconds ha.Epoch) {
-		for end := n.Time + seconds; n.Time < end; n.Time++ {
+	return n, l.queue, func(seconds ha.Seconds) {
+		for end := n.Time.Add(seconds); n.Time < end; n.Time++ {
 			l.runner.prune()
 			l.startOrder.Update()
 			l.runner.queueCommands(false)
@@ -30,7 +30,7 @@ func TestRunner(t *testing.T) {
 	t.Run("command runs once and only if the inventory allows it", func(t *testing.T) {
 		n, q, run := newRunnerNode(t)
 		n.Assign("vm:100", ha.Started, "a")
-		n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Time, Guests: map[ha.SID]ha.Presence{"vm:100": {}}}
+		n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Now(), Guests: map[ha.SID]ha.Presence{"vm:100": {}}}
 		run(5)
 		require.Empty(t, n.started)
 		clear(n.Statuses[lrmtest.Elsewhere].Guests)
@@ -40,7 +40,7 @@ func TestRunner(t *testing.T) {
 	})
 
 	t.Run("slow worker does not delay the turn of another guest", func(t *testing.T) {
-		round := func(waits bool) ha.Epoch {
+		round := func(waits bool) ha.Seconds {
 			n, _, run := newRunnerNode(t)
 			n.slow = true
 			n.Assign("vm:100", ha.Started, "a")
@@ -53,7 +53,7 @@ func TestRunner(t *testing.T) {
 			begin := n.Time
 			run(1)
 			require.Len(t, n.started, 1)
-			return n.Time - begin
+			return n.Time.Sub(begin)
 		}
 		require.Less(t, 4*round(true), round(false))
 	})
@@ -73,7 +73,7 @@ func TestRunner(t *testing.T) {
 	t.Run("running VM moves only to a node that protects it", func(t *testing.T) {
 		n, _, run := newRunnerNode(t)
 		n.Assign("vm:100", ha.Migrate, "a").Target, n.Runs["vm:100"] = lrmtest.Elsewhere, true
-		target := &ha.LRMStatus{State: ha.LRMActive, Timestamp: n.Time, Guards: []string{}}
+		target := &ha.LRMStatus{State: ha.LRMActive, Timestamp: n.Now(), Guards: []string{}}
 		n.Statuses[lrmtest.Elsewhere] = target
 		run(5)
 		require.Empty(t, n.started)

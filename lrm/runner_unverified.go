@@ -17,7 +17,7 @@ const unverifiedMoveLimit = 120
 // unverifiedStop is a service that has ended or was killed, but may still write. See [action.StopVerifier].
 type unverifiedStop struct {
 	remains string
-	since   ha.Epoch
+	since   ha.Instant
 }
 
 // isUnverified reports whether the stop of a service is unverified. A process that cannot exit looks alive meanwhile.
@@ -31,7 +31,7 @@ func (r *retries) noteVerification(sid ha.SID, out action.Outcome) {
 	stop, known := r.unverified[sid]
 	if out.Remains == "" {
 		if known && !out.Unknown() {
-			r.round.Logf(ha.LevelInfo, sid, "the stop of service '%s' is verified after %s", sid, view.Duration(r.env.Monotonic()-stop.since))
+			r.round.Logf(ha.LevelInfo, sid, "the stop of service '%s' is verified after %s", sid, view.Duration(r.env.Monotonic().Sub(stop.since)))
 			delete(r.unverified, sid)
 		}
 		return
@@ -50,7 +50,7 @@ func (r *retries) noteVerification(sid ha.SID, out action.Outcome) {
 // awaitVerification reports whether to retry a command that has met an unverified stop.
 func (r *retries) awaitVerification(cmd action.Command) bool {
 	stop := r.unverified[cmd.SID]
-	if cmd.State.Moves() && r.env.Monotonic()-stop.since >= unverifiedMoveLimit {
+	if cmd.State.Moves() && r.env.Monotonic().Sub(stop.since) >= unverifiedMoveLimit {
 		r.round.Logf(ha.LevelErr, cmd.SID, "service '%s' not moved: %s", cmd.SID, stop.remains)
 		return false
 	}

@@ -11,7 +11,7 @@ import (
 // pausedCommand is a delayed command with the reason and the end of the delay.
 type pausedCommand struct {
 	queue.Hold
-	until ha.Epoch
+	until ha.Instant
 }
 
 // renewalTime is the maximum number of seconds from the end of a pause until the command is considered again. If
@@ -21,13 +21,13 @@ const renewalTime = 15
 // pause delays this kind of command for its service until the given time. It is the runner's only way to delay a
 // command of the master, which ensures that every delay has a published reason. The reason remains until the
 // command is due.
-func (r *retries) pause(cmd action.Command, until ha.Epoch, reason ha.Wait) {
+func (r *retries) pause(cmd action.Command, until ha.Instant, reason ha.Wait) {
 	r.notBefore[attempt{cmd.SID, cmd.State}] = until
 	r.held[cmd.SID] = pausedCommand{queue.Hold{Command: cmd, Wait: reason}, until}
 }
 
 // pauseAfterFailure is pause for a command that is tried again at that time.
-func (r *retries) pauseAfterFailure(cmd action.Command, until ha.Epoch) {
+func (r *retries) pauseAfterFailure(cmd action.Command, until ha.Instant) {
 	r.pause(cmd, until, ha.WaitNextTry.Until(until))
 }
 
@@ -37,7 +37,7 @@ func (w *unfinishedCommand) obstacle(state ha.ServiceState) ha.Wait {
 	case w.noAPI:
 		return ha.WaitAPI.Until(w.noAPISince + apiLimit)
 	case w.lock != "":
-		return ha.WaitLock.Until(w.since+lockLimit(state), w.lock)
+		return ha.WaitLock.Until(w.since.Add(lockLimit(state)), w.lock)
 	}
 	return w.hindrance
 }
@@ -66,7 +66,7 @@ func (r *runner) collectWaits() map[ha.SID]ha.Wait {
 	}
 	// A lock remains the reason while a worker checks whether it is still there.
 	for key, try := range r.retries.unfinished {
-		if j, _ := r.queue.Job(key.sid); j.Running && r.env.Monotonic()-j.Began > checkTime {
+		if j, _ := r.queue.Job(key.sid); j.Running && r.env.Monotonic().Sub(j.Began) > checkTime {
 			continue
 		}
 		s, wait := r.round.Services[key.sid], try.obstacle(key.state)
@@ -80,7 +80,7 @@ func (r *runner) collectWaits() map[ha.SID]ha.Wait {
 		}
 	}
 	for sid, stop := range r.retries.unverified {
-		if j, _ := r.queue.Job(sid); !j.Running || r.env.Monotonic()-j.Began <= checkTime {
+		if j, _ := r.queue.Job(sid); !j.Running || r.env.Monotonic().Sub(j.Began) <= checkTime {
 			all[sid] = ha.WaitStop.UntilEvent(stop.remains)
 		}
 	}

@@ -390,7 +390,7 @@ func TestShutdownStops(t *testing.T) {
 				w.onStart = func(o action.Command) { w.ended = []action.Finished{{SID: o.SID, Result: out}} }
 				w.take()
 				for alive, begin := true, w.now; alive; alive, _ = l.Iterate() {
-					require.Less(t, w.now-begin, ha.Epoch(300), "the LRM gives up")
+					require.Less(t, w.now.Sub(begin), ha.Seconds(300), "the LRM gives up")
 				}
 				require.Empty(t, w.only("watchdog close", "release"), "the guest may still run")
 			})

@@ -102,7 +102,7 @@ func TestMigrationDuringShutdown(t *testing.T) {
 				}
 				w.offline = c.offline
 				w.target = &c.target
-				w.target.State, w.target.Mode, w.target.Timestamp = ha.LRMActive, ha.ModeRestart, w.now
+				w.target.State, w.target.Mode, w.target.Timestamp = ha.LRMActive, ha.ModeRestart, w.Now()
 				w.round(l)
 				result, ended := w.written.Results["b"]
 				require.Equal(t, c.want != waits, ended)
@@ -117,7 +117,7 @@ func TestMigrationDuringShutdown(t *testing.T) {
 		for _, e := range []ending{poweroff, reboot} {
 			w, l := moving(t)
 			w.round(l)
-			w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeShutdown, Timestamp: w.now}
+			w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeShutdown, Timestamp: w.Now()}
 			w.request(l, e)
 			w.downIn(l, 300, true)
 			require.Equal(t, ha.ExitError, w.written.Results["b"].ExitCode, e)

@@ -20,8 +20,9 @@ const (
 
 // silence tracks the lock and the watchdog of a node.
 type silence struct {
-	locked, fed, worst ha.Epoch
-	unsafe             []string
+	locked, fed ha.Instant
+	worst       ha.Seconds
+	unsafe      []string
 }
 
 // follow starts to track the LRM. It must be called before anything that takes
@@ -34,7 +35,7 @@ func (w *world) follow() *silence {
 		}
 	}
 	w.onUpdate = func() {
-		s.worst = max(s.worst, w.now-s.fed)
+		s.worst = max(s.worst, w.now.Sub(s.fed))
 		s.fed = w.now
 		if w.now+resetBy > s.locked+lockLifetime {
 			s.unsafe = append(s.unsafe, fmt.Sprintf("at %d the watchdog is fed for a lock of %d", w.now, s.locked))
@@ -60,8 +61,8 @@ func TestSlowRound(t *testing.T) {
 				s := w.follow()
 				begin := w.now
 				w.round(l)
-				require.Greater(t, w.now-begin, ha.Epoch(999))
-				require.Less(t, s.worst, ha.Epoch(20))
+				require.Greater(t, w.now.Sub(begin), ha.Seconds(999))
+				require.Less(t, s.worst, ha.Seconds(20))
 				require.Empty(t, s.unsafe)
 				require.Equal(t, ha.LRMActive, l.State())
 			})
@@ -76,8 +77,8 @@ func TestSlowRound(t *testing.T) {
 		s := w.follow()
 		w.round(l)
 		w.round(l)
-		require.GreaterOrEqual(t, w.now-s.fed, ha.Epoch(300))
-		require.GreaterOrEqual(t, w.now-s.locked, ha.Epoch(300), "nor is the lock refreshed after the watchdog has expired")
+		require.GreaterOrEqual(t, w.now.Sub(s.fed), ha.Seconds(300))
+		require.GreaterOrEqual(t, w.now.Sub(s.locked), ha.Seconds(300), "nor is the lock refreshed after the watchdog has expired")
 		require.Empty(t, s.unsafe)
 	})
 
@@ -101,7 +102,7 @@ func TestSlowRound(t *testing.T) {
 		begin := w.now
 		w.round(l)
 		fed := s.fed
-		require.Less(t, fed-begin, ha.Epoch(ha.DefaultGrace))
+		require.Less(t, fed.Sub(begin), ha.Seconds(ha.DefaultGrace))
 		require.Greater(t, tries, 5)
 		w.round(l)
 		require.Equal(t, ha.LRMLostAgentLock, l.State())

@@ -31,8 +31,8 @@ type statusFile struct {
 	wait    ha.Wait            // the node-wide wait, which is written with the answer
 	content *significantStatus // the significant part of the last write; nil if unknown
 	failing bool               // the last write has failed
-	at      ha.Epoch           // the time of that write on the monotonic clock
-	ahead   ha.Epoch           // wall clock minus monotonic clock at that time
+	at      ha.Instant         // the time of that write on the monotonic clock
+	ahead   ha.Seconds         // wall clock minus monotonic clock at that time
 }
 
 // newStatusFile returns a file whose content is unknown.
@@ -85,15 +85,15 @@ func (f *statusFile) setNodeWait(wait ha.Wait) { f.wait = wait }
 
 // outdated reports whether the current status differs from the file, or the file would be too old in the next
 // full round, which is due after roundTime.
-func (f *statusFile) outdated(current func() *ha.LRMStatus, roundTime ha.Epoch) bool {
+func (f *statusFile) outdated(current func() *ha.LRMStatus, roundTime ha.Seconds) bool {
 	now := f.env.Monotonic()
-	step := f.env.Now() - now - f.ahead
+	step := ha.ClockOffset(f.env.Now(), now) - f.ahead
 	changed := f.content == nil || !f.content.equal(f.significant(current())) ||
 		max(step, -step) > view.ClockSlack // with the old timestamp the LRM would seem dead
 	// A node that is waiting for a newer replica skips the periodic write. In a join the replica with the most
 	// writes wins, so each write would favour its stale one.
 	awaitsReplica := f.answer.Awaits != nil && !f.lock.HoldsLock()
-	periodicWriteDue := f.round.Full && now+roundTime-f.at > maxUnchangedAge && !awaitsReplica
+	periodicWriteDue := f.round.Full && now.Add(roundTime).Sub(f.at) > maxUnchangedAge && !awaitsReplica
 	return changed || periodicWriteDue
 }
 
@@ -108,7 +108,7 @@ func (f *statusFile) significant(s *ha.LRMStatus) *significantStatus {
 	reduced.NodeWait = ha.Wait{}
 	reduced.Waits = map[ha.SID]ha.Wait{}
 	for sid, wait := range s.Waits {
-		lasting := wait.For == ha.WaitLists && f.env.Now()-wait.Since >= lastingWait
+		lasting := wait.For == ha.WaitLists && f.env.Now().Sub(wait.Since) >= lastingWait
 		if entry := f.round.Services[sid]; (wait.For.PerGuest() || lasting) && entry != nil && entry.State == ha.Started {
 			reduced.Waits[sid] = ha.Wait{For: wait.For, What: wait.What}
 		}
@@ -143,7 +143,7 @@ func (f *statusFile) write(s *ha.LRMStatus) bool {
 	f.content = nil
 	now, content := f.env.Monotonic(), f.significant(s)
 	s.Timestamp = f.env.Now()
-	ahead := s.Timestamp - now
+	ahead := ha.ClockOffset(s.Timestamp, now)
 	if err := f.lock.Publish(s.Guards, func() error { return f.put(s) }); err != nil {
 		f.logWriteError(err)
 		return false

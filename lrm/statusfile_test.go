@@ -38,7 +38,7 @@ func TestStatusFile(t *testing.T) {
 		for ; n.Time < began+2*ha.LongWait; n.Time += 10 {
 			update()
 		}
-		require.Equal(t, ha.Wait{For: ha.WaitGuest, What: "vm:101", Since: began}, w.guests()["vm:100"])
+		require.Equal(t, ha.Wait{For: ha.WaitGuest, What: "vm:101", Since: ha.Epoch(began)}, w.guests()["vm:100"])
 		n.Runs["vm:100"] = true
 		update()
 		require.Empty(t, w.guests())
@@ -51,7 +51,7 @@ func TestStatusFile(t *testing.T) {
 		require.True(t, f.write(&ha.LRMStatus{}))
 		for kind, writes := range map[ha.WaitKind]bool{ha.WaitCurrent: false, ha.WaitLists: false, ha.WaitLock: true} {
 			wait := kind.Until(n.Time + 60)
-			wait.Since = n.Time
+			wait.Since = n.Now()
 			s := &ha.LRMStatus{NodeWait: wait, Waits: map[ha.SID]ha.Wait{"vm:100": wait}}
 			require.Equal(t, writes, f.outdated(func() *ha.LRMStatus { return s }, 10), kind)
 		}
@@ -63,7 +63,7 @@ func TestStatusFile(t *testing.T) {
 		began := n.Time
 		waitingFor := func(nodes ...string) func() *ha.LRMStatus {
 			wait := ha.WaitLists.Until(began+120, nodes...)
-			wait.Since = began
+			wait.Since = ha.Epoch(began)
 			return func() *ha.LRMStatus { return &ha.LRMStatus{Waits: map[ha.SID]ha.Wait{"vm:100": wait}} }
 		}
 		require.True(t, l.file.write(waitingFor("n2", "n3")()))

@@ -17,13 +17,13 @@ type afterCrash struct {
 
 type inheritedWatchdog struct {
 	watchdog
-	fed, scheduled ha.Epoch
+	fed, scheduled ha.Instant
 	abandoned      bool
 }
 
-func (d *inheritedWatchdog) Fed() ha.Epoch       { return d.fed }
-func (d *inheritedWatchdog) UpdateAt(t ha.Epoch) { d.scheduled = t }
-func (d *inheritedWatchdog) Abandon()            { d.abandoned = true }
+func (d *inheritedWatchdog) Fed() ha.Instant       { return d.fed }
+func (d *inheritedWatchdog) UpdateAt(t ha.Instant) { d.scheduled = t }
+func (d *inheritedWatchdog) Abandon()              { d.abandoned = true }
 
 func (w afterCrash) InheritWatchdog() (ha.Watchdog, ha.Timeouts) { return w.dog, ha.DefaultTimeouts }
 

@@ -14,9 +14,9 @@ type testNode struct {
 	*lrmtest.Node
 	unimplemented
 
-	refused bool     // the lock cannot be taken
-	open    bool     // the watchdog is open
-	fed     ha.Epoch // its last update
+	refused bool       // the lock cannot be taken
+	open    bool       // the watchdog is open
+	fed     ha.Instant // its last update
 
 	applied  *policy.Applied
 	code     ha.ExitCode // of every worker
@@ -43,7 +43,7 @@ func (n *testNode) OpenWatchdog() (ha.Watchdog, error) { n.open = true; return n
 func (n *testNode) Update() error                      { n.fed = n.Time; return nil }
 func (n *testNode) Close() error                       { n.open = false; return nil }
 func (*testNode) Negotiate() (ha.Timeouts, bool)       { return ha.DefaultTimeouts, true }
-func (*testNode) Fed() ha.Epoch                        { return 0 }
+func (*testNode) Fed() ha.Instant                      { return 0 }
 func (n *testNode) Policies() *policy.Applied          { return n.applied }
 func (*testNode) Traits(ha.SID) guest.Traits           { return guest.Traits{} }
 

@@ -83,8 +83,8 @@ type waitReporter struct {
 	node    ha.Wait            // the published wait of the node
 	tracker ha.WaitTracker
 
-	waiting ha.Epoch // since when the node has needed the administrator, or 0
-	alerted bool     // the administrator has been notified of that
+	waiting ha.Instant // since when the node has needed the administrator, or 0
+	alerted bool       // the administrator has been notified of that
 }
 
 // newWaitReporter returns a reporter without any waits.
@@ -103,7 +103,7 @@ func (w *waitReporter) update(node ha.Wait, current map[ha.SID]ha.Wait) {
 	node.Since = cmp.Or(w.node.Since, wall)
 	w.node = ha.Wait{}
 	if node.For == ha.WaitCurrent {
-		w.node = node.Shifted(wall - now)
+		w.node = node.Published(wall, now)
 	}
 	w.of = w.tracker.Update(current, wall, now)
 	for _, line := range w.tracker.TakeLines(w.round.Node) {
@@ -144,7 +144,7 @@ func (w *waitReporter) alertOfAbsent(a ha.Answer) {
 		w.waiting, w.alerted = 0, false
 	case w.waiting == 0:
 		w.waiting = now
-	case !w.alerted && now-w.waiting >= alertDelay:
+	case !w.alerted && now.Sub(w.waiting) >= alertDelay:
 		if services, _, err := w.env.Services(); err == nil && len(services) == 0 {
 			w.waiting = now // HA is not in use
 			return

@@ -94,9 +94,9 @@ func TestPublishedWaits(t *testing.T) {
 		w.assign("vm:100", ha.Started, "uid")
 		w.awaits = []string{elsewhere}
 		l := w.lrm()
-		run := func(seconds ha.Epoch, quorate bool) {
+		run := func(seconds ha.Seconds, quorate bool) {
 			w.quorate = quorate
-			for end := w.Now() + seconds; w.Now() < end; {
+			for end := w.Now().Add(seconds); w.Now() < end; {
 				w.round(l)
 			}
 		}

@@ -152,9 +152,9 @@ func (t *timekeeper) Boot() time.Duration { return t.clock.Boot() }
 func (t *timekeeper) Now() ha.Epoch { return ha.Epoch(t.clock.Now().Unix()) }
 
 // Monotonic is Boot in whole seconds.
-func (t *timekeeper) Monotonic() ha.Epoch { return wholeSeconds(t.clock.Boot()) }
+func (t *timekeeper) Monotonic() ha.Instant { return wholeSeconds(t.clock.Boot()) }
 
-func wholeSeconds(d time.Duration) ha.Epoch { return ha.Epoch(d / time.Second) }
+func wholeSeconds(d time.Duration) ha.Instant { return ha.Instant(d / time.Second) }
 
 // Sleep waits for the whole time, unless the environment is closed.
 func (t *timekeeper) Sleep(seconds int64) {
@@ -163,7 +163,7 @@ func (t *timekeeper) Sleep(seconds int64) {
 }
 
 // SleepUntil waits until Monotonic is end, or until the daemon is woken.
-func (t *timekeeper) SleepUntil(end ha.Epoch) (woken bool) {
+func (t *timekeeper) SleepUntil(end ha.Instant) (woken bool) {
 	t.measureRound()
 	left := func() time.Duration { return time.Duration(end)*time.Second - t.clock.Boot() }
 	took := t.clock.Boot() - t.round

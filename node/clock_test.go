@@ -35,7 +35,7 @@ func inBubble(t *testing.T, f func(t *testing.T, k *timekeeper, at func() time.D
 
 func TestSleepUntilCountsFullSeconds(t *testing.T) {
 	inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
-		require.Equal(t, ha.Epoch(1000), k.Monotonic())
+		require.Equal(t, ha.Instant(1000), k.Monotonic())
 		require.False(t, k.SleepUntil(k.Monotonic()+3))
 		require.Equal(t, 2600*time.Millisecond, at())
 		require.False(t, k.SleepUntil(k.Monotonic()))

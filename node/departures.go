@@ -24,8 +24,8 @@ const (
 	baselineLife = 30 * time.Minute
 
 	// The longest time between two signs of life of a healthy LRM, with and without its lock.
-	activeInterval ha.Epoch = 12
-	idleInterval   ha.Epoch = 22
+	activeInterval ha.Seconds = 12
+	idleInterval   ha.Seconds = 22
 )
 
 // departures measures the silence of the nodes that leave the cluster.
@@ -37,15 +37,19 @@ type departures struct {
 
 // baseline is the smallest age of a node's signs of life.
 type baseline struct {
-	age ha.Epoch
+	age ha.Seconds
 	at  time.Duration // by Boot
 }
 
 // signOfLife is the last status or lock refresh of an LRM.
 type signOfLife struct {
-	time     ha.Epoch // by the clock of its node
-	interval ha.Epoch // after which the next one is due
+	time     ha.Epoch   // by the clock of its node
+	interval ha.Seconds // after which the next one is due
 }
+
+// age returns the age of the sign, plus the unknown offset between its clock and the local one. Only the difference of
+// two ages has a meaning.
+func (s signOfLife) age(now ha.Instant) ha.Seconds { return -ha.ClockOffset(s.time, now) }
 
 // lastSign returns false if the sign is unknown, or if the LRM was stopped on purpose.
 func (n *Node) lastSign(node string) (sign signOfLife, known bool, err error) {
@@ -95,7 +99,7 @@ func (d *departures) sample(n *Node, busy bool) {
 		if err != nil {
 			return // further calls may hang too
 		}
-		age := wholeSeconds(n.clock.Boot()) - sign.time
+		age := sign.age(wholeSeconds(n.clock.Boot()))
 		old, had := d.baselines[node]
 		if known && (!had || age <= old.age || now-old.at > baselineLife) {
 			d.baselines[node] = baseline{age, now}
@@ -125,7 +129,7 @@ func (d *departures) annotate(n *Node, view history.View, behind bool) history.V
 
 // unusualSilence returns for how long a node's LRM has been silent at least. It returns 0 if that is unknown, or no
 // longer than the cluster may need to notice a power cut.
-func (d *departures) unusualSilence(n *Node, node string) ha.Epoch {
+func (d *departures) unusualSilence(n *Node, node string) ha.Seconds {
 	now := wholeSeconds(n.clock.Boot())
 	base, sampled := d.baselines[node]
 	if !sampled {
@@ -136,8 +140,8 @@ func (d *departures) unusualSilence(n *Node, node string) ha.Epoch {
 		return 0
 	}
 	corosync, err := n.Corosync()
-	silent := now - sign.time - base.age
-	if err != nil || silent <= sign.interval+wholeSeconds(corosync.Hang(len(d.view.Nodes))) {
+	silent := sign.age(now) - base.age
+	if err != nil || silent <= sign.interval+ha.Seconds(corosync.Hang(len(d.view.Nodes))/time.Second) {
 		return 0
 	}
 	return silent

@@ -13,9 +13,11 @@ import (
 
 func TestSilenceBeforeADeparture(t *testing.T) {
 	for name, c := range map[string]struct {
-		skew, silent, want ha.Epoch
-		mode               ha.LRMMode
-		bothSilent         bool
+		skew       ha.Seconds
+		silent     ha.Epoch
+		want       ha.Seconds
+		mode       ha.LRMMode
+		bothSilent bool
 	}{
 		"power cut":                    {silent: 30},
 		"power cut with a slow clock":  {silent: 30, skew: -500},
@@ -35,7 +37,7 @@ func TestSilenceBeforeADeparture(t *testing.T) {
 			}
 			observe := n.WatchDepartures()
 			write("node1", ha.LRMStatus{Timestamp: n.Now()})
-			write("node2", ha.LRMStatus{Timestamp: n.Now() + c.skew, Mode: c.mode})
+			write("node2", ha.LRMStatus{Timestamp: n.Now().Add(c.skew), Mode: c.mode})
 			observe(view(true))
 			w.Advance(int64(c.silent))
 			if !c.bothSilent {

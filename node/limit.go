@@ -16,7 +16,7 @@ type limit struct {
 
 // Limit sets a deadline, on the Monotonic clock, for calls to the store that use [Node.Context]. A call that hangs
 // fails at that time. Zero removes the deadline.
-func (n *Node) Limit(t ha.Epoch) {
+func (n *Node) Limit(t ha.Instant) {
 	if t == 0 {
 		n.limit.Store(nil)
 		return

@@ -30,7 +30,7 @@ type policyEnv interface {
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	Datacenter() (*hacfg.Datacenter, error)
 	fileVersions() (store.Versions, error)
-	Monotonic() ha.Epoch
+	Monotonic() ha.Instant
 	Logf(level ha.Level, format string, args ...any)
 	LogProblems(problems []hacfg.Problem)
 }
@@ -48,8 +48,8 @@ type cachedPolicies struct {
 	from    policyInputs
 
 	traits     map[uint32]readTraits
-	period     ha.Epoch // the period in which deleted guests were last removed from traits
-	pausedTill ha.Epoch
+	period     ha.Instant // the period in which deleted guests were last removed from traits
+	pausedTill ha.Instant
 	misses     int // calls of Traits that could not read
 }
 
@@ -61,13 +61,13 @@ type policyInputs struct {
 	rules      *hacfg.Rules // only if a policy has "after"
 	pools      *hacfg.Pools // only if a policy has "pool"
 	guests     int64        // version of the guest list
-	period     ha.Epoch     // changes after traitsAge
+	period     ha.Instant   // changes after traitsAge
 }
 
 type readTraits struct {
 	guest.Traits
 	of     store.Guest
-	period ha.Epoch // in which they were read
+	period ha.Instant // in which they were read
 }
 
 var _ policy.Source = (*Node)(nil)

@@ -16,7 +16,7 @@ type cachedPools struct {
 
 type poolsVersion struct {
 	start, changes int64 // a restart of pmxcfs resets the counter
-	period         ha.Epoch
+	period         ha.Instant
 }
 
 // read returns the same value for as long as the file is unchanged.

@@ -20,8 +20,8 @@ type watchdog struct {
 
 	mu     sync.Mutex // for the fields below, which the timer uses too
 	client *wdclient.Client
-	due    ha.Epoch // when the timer updates the watchdog; 0: never
-	timing bool     // the timer runs
+	due    ha.Instant // when the timer updates the watchdog; 0: never
+	timing bool       // the timer runs
 }
 
 var (
@@ -108,7 +108,7 @@ func (w *watchdog) Update() error {
 }
 
 // Fed returns when the last update was sent to the multiplexer.
-func (w *watchdog) Fed() ha.Epoch {
+func (w *watchdog) Fed() ha.Instant {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return wholeSeconds(w.client.Sent())

@@ -8,7 +8,7 @@ import (
 )
 
 // UpdateAt implements [lease.Timer]. A time before the one that it replaces is dropped.
-func (w *watchdog) UpdateAt(t ha.Epoch) {
+func (w *watchdog) UpdateAt(t ha.Instant) {
 	w.mu.Lock()
 	w.due = t
 	starts := t != 0 && !w.timing

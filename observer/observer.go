@@ -31,7 +31,7 @@ func newObserver(master *pve.CRM, boot string, record history.Sink) *observer {
 }
 
 // Look is [compare.Comparer.Look] with the forecast.
-func (o *observer) Look() (next ha.Epoch, err error) {
+func (o *observer) Look() (next ha.Seconds, err error) {
 	next, err = o.Comparer.Look()
 	if errors.Is(err, errNoQuorum) {
 		members, _ := o.master.Files.Members(o.master.Context()) // the forecast can do without

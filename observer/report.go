@@ -97,7 +97,7 @@ func (r *Report) add(at time.Time, c *history.Compared) {
 	}
 }
 
-func secondsBefore(at time.Time, seconds ha.Epoch) time.Time {
+func secondsBefore(at time.Time, seconds ha.Seconds) time.Time {
 	return at.Add(-time.Duration(seconds) * time.Second)
 }
 

@@ -51,7 +51,7 @@ func (i Intervention) text() string {
 }
 
 // latest returns the upper end of the forecast. A record of 0.18 has none.
-func (c Recovery) latest() ha.Epoch { return max(c.Native, c.NativeAtMost) }
+func (c Recovery) latest() ha.Seconds { return max(c.Native, c.NativeAtMost) }
 
 func (c Recovery) text() string {
 	done := "recovered"
@@ -74,7 +74,7 @@ func beginning(node string, sinceQuorum bool) string {
 	return node + " had left"
 }
 
-func difference(native, perl ha.Epoch) string {
+func difference(native, perl ha.Seconds) string {
 	switch {
 	case native > perl+precision:
 		return fmt.Sprintf("about %d s later", native-perl)

@@ -57,7 +57,7 @@ func observe(t *testing.T, h *scenario.Scenario, stack scenario.Stack, on string
 		})
 		var last store.Members
 		var lastStatus int64
-		var due ha.Epoch
+		var due ha.Instant
 		for running := true; running; running = pause(time.Second) {
 			members, _ := master.Files.Members(t.Context()) // empty while pmxcfs is down
 			versions, _ := master.Files.Versions(t.Context())
@@ -65,7 +65,7 @@ func observe(t *testing.T, h *scenario.Scenario, stack scenario.Stack, on string
 			status := versions.Files[store.ManagerStatusFile]
 			if members.Version != last.Version || status != lastStatus || master.Monotonic() >= due {
 				next, _ := o.Look() // it fails without quorum
-				due = master.Monotonic() + next
+				due = master.Monotonic().Add(next)
 			}
 			last, lastStatus = members, status
 		}

@@ -27,7 +27,7 @@ type witness struct {
 	masters  []string
 	problems []string
 	states   map[ha.ServiceState]bool
-	oldest   ha.Epoch // age of the manager status
+	oldest   ha.Seconds // age of the manager status
 }
 
 func watch(c *cluster) *witness {
@@ -55,7 +55,7 @@ func (w *witness) look() {
 	if len(w.masters) == 0 || w.masters[len(w.masters)-1] != status.MasterNode {
 		w.masters = append(w.masters, status.MasterNode)
 	}
-	w.oldest = max(w.oldest, ha.Epoch(time.Now().Unix())-status.Timestamp)
+	w.oldest = max(w.oldest, ha.Epoch(time.Now().Unix()).Sub(status.Timestamp))
 	for node, state := range status.NodeStatus {
 		if state != ha.NodeOnline {
 			w.note("%s is %s", node, state)

@@ -49,7 +49,7 @@ func (a agent) Start(sid ha.SID, _ bool) error {
 	}
 	a.Sleep(actionSeconds)
 	a.node.running[sid] = true
-	a.node.started[sid] = a.now + ha.Epoch(a.spent)
+	a.node.started[sid] = a.now.Add(ha.Seconds(a.spent))
 	return nil
 }
 

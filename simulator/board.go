@@ -77,12 +77,13 @@ func (b boardAgent) StartAgent(call fence.Call) fence.AgentRun {
 
 // hangingAgent is a fence agent that runs into its timeout.
 type hangingAgent struct {
-	by               *process
-	started, timeout ha.Epoch
+	by      *process
+	started ha.Epoch
+	timeout ha.Seconds
 }
 
 func (a hangingAgent) Answer() (fence.Answer, bool) {
-	return fence.Answer{Err: fmt.Errorf("no answer within %d s", a.timeout)}, a.by.now-a.started >= a.timeout
+	return fence.Answer{Err: fmt.Errorf("no answer within %d s", a.timeout)}, a.by.now.Sub(a.started) >= a.timeout
 }
 
 func (hangingAgent) Cancel() {}

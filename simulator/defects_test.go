@@ -138,13 +138,13 @@ func (alwaysLocks) ManagerLock() bool { return true }
 // agesLocks changes the time of the last refresh.
 type agesLocks struct {
 	*env
-	by ha.Epoch
+	by ha.Seconds
 }
 
 func (d agesLocks) ManagerLock() bool {
 	got := d.env.ManagerLock()
 	if got {
-		d.cfs.locks[managerLock].since += d.by
+		d.cfs.locks[managerLock].since = d.cfs.locks[managerLock].since.Add(d.by)
 	}
 	return got
 }
@@ -349,11 +349,11 @@ func (d forgetsSleep) Sleep(seconds int64) { d.spent = seconds }
 
 type sleepsAlways struct{ *env }
 
-func (d sleepsAlways) SleepUntil(t ha.Epoch) (woken bool) {
+func (d sleepsAlways) SleepUntil(t ha.Instant) (woken bool) {
 	woken = d.env.SleepUntil(t)
 	d.Sleep(1)
 	return woken
 }
 
 func (fakeDog) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false }
-func (fakeDog) Fed() ha.Epoch                  { return 0 }
+func (fakeDog) Fed() ha.Instant                { return 0 }

@@ -12,7 +12,7 @@ const (
 )
 
 // resetAfter returns how long a client of the watchdog can be silent before its node is reset.
-func (h *hardware) resetAfter() ha.Epoch {
+func (h *hardware) resetAfter() ha.Seconds {
 	if h.realDelays {
 		return watchdogTimeout + deviceTimeout - 1 // checkWatchdogs resets a second after its limit
 	}

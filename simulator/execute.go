@@ -26,7 +26,7 @@ func (c *Cluster) Execute(cmd Command, from string) error {
 		return c.cfs.executeConfig(cmd)
 	case VerbDelay:
 		c.logf(ha.LevelInfo, logCommands, "execute %s", cmd.Text)
-		c.nextStepAt = c.now + ha.Epoch(cmd.Number)
+		c.nextStepAt = c.now.Add(ha.Seconds(cmd.Number))
 		return nil
 	case VerbSkipRound:
 		c.logf(ha.LevelInfo, logCommands, "execute %s", cmd.Text)

@@ -44,9 +44,9 @@ func (a agent) endLife(sid ha.SID) {
 }
 
 // isYounger reports whether a guest was started less than some seconds ago.
-func (in *guestProbe) isYounger(sid ha.SID, seconds ha.Epoch) bool {
+func (in *guestProbe) isYounger(sid ha.SID, seconds ha.Seconds) bool {
 	start, known := in.lrm.node.started[sid]
-	return known && in.lrm.Now() < start+seconds
+	return known && in.lrm.Now() < start.Add(seconds)
 }
 
 // Life names the life of a guest by its start. The only task is a live migration.

@@ -19,7 +19,7 @@ type isolator struct{ *env }
 var _ isolation.Env = isolator{}
 
 // IsolationPolicy leaves the time of a round for the stop, so that the LRM has a turn in it.
-func (i isolator) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch, err error) {
+func (i isolator) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Seconds, err error) {
 	policy = ha.IsolationPolicy{Stop: i.cfs.dc.onIsolation == isolationStop, StopTime: 2 * fullRoundTime}
 	if i.hw.byEvents {
 		policy.StopTime = ha.DefaultStopTime
@@ -34,13 +34,13 @@ func (i isolator) HasPerlDaemons() (bool, error) { return false, nil }
 func (i isolator) LastServices() map[ha.SID]ha.ServiceConfig { return nil } // the files are never out of reach
 
 // Limit has nothing to do, as no call hangs.
-func (i isolator) Limit(ha.Epoch) {}
+func (i isolator) Limit(ha.Instant) {}
 
 // Killed is never so, as no write outlives its guest.
 func (i isolator) Killed(ha.SID) bool { return false }
 
 // Quiesce implements [isolation.Env].
-func (i isolator) Quiesce(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID, error) {
+func (i isolator) Quiesce(guests []ha.SID, _ ha.Instant, _ func() bool) ([]ha.SID, error) {
 	ended := slices.DeleteFunc(slices.Clone(guests), func(sid ha.SID) bool { return !i.node.hasProcess(sid) })
 	for _, sid := range ended {
 		delete(i.node.running, sid)

@@ -28,7 +28,7 @@ func (l locker) take(name string) bool {
 	}
 	held := l.table[name]
 	switch {
-	case held == nil || l.by.now-held.since > ha.LockLifetime:
+	case held == nil || l.by.now.Sub(held.since) > ha.LockLifetime:
 		l.by.info("got lock '" + name + "'")
 	case held.holder != l.by.node.name:
 		return false
@@ -47,7 +47,7 @@ func (l locker) release(name string) bool {
 	switch {
 	case held == nil:
 		return false
-	case l.by.now-held.since > ha.LockLifetime:
+	case l.by.now.Sub(held.since) > ha.LockLifetime:
 		return true
 	case held.holder != l.by.node.name:
 		return false

@@ -83,9 +83,9 @@ func (n night) never(texts ...string) {
 }
 
 // gap checks the time from one line to another.
-func (n night) gap(first, then string, least, most ha.Epoch) {
+func (n night) gap(first, then string, least, most ha.Seconds) {
 	n.t.Helper()
-	gap := n.at(then) - n.at(first)
+	gap := n.at(then).Sub(n.at(first))
 	require.True(n.t, least <= gap && gap <= most, "%q comes %d s after %q in\n%s", then, gap, first, n)
 }
 

@@ -24,9 +24,9 @@ func (c Command) forCluster(now ha.Epoch) (ha.Command, error) {
 		case err != nil:
 			return command, err
 		case i < len(names)-1:
-			command.Deadline = now + ha.Epoch(n)
+			command.Deadline = now.Add(ha.Seconds(n))
 		default:
-			command.Wait, command.AtBoot = ha.Epoch(n), optional > 0
+			command.Wait, command.AtBoot = ha.Seconds(n), optional > 0
 		}
 	}
 	return command, nil

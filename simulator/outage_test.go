@@ -113,7 +113,7 @@ func TestShutdownAndStartCanBeInterruptedAndRepeated(t *testing.T) {
 			"2000; "+comeUp, "2001; "+comeUp, "2010; crm node1 start; crm node2 stop")
 		n.noHarm()
 		n.at("the start of the cluster is over")
-		require.Greater(t, n.at(starting(app1))-n.at(starting(database)), ha.Epoch(30))
+		require.Greater(t, n.at(starting(app1)).Sub(n.at(starting(database))), ha.Seconds(30))
 		require.Equal(t, wholeShop, n.running())
 	})
 	t.Run("the power is back in time", func(t *testing.T) {

@@ -30,20 +30,20 @@ func (p *process) sync() {
 // round of the LRM, because the workers continue.
 func (p *process) Now() ha.Epoch {
 	if p.dc.maxWorkers > 0 && p.daemon == daemonLRM {
-		return p.now + ha.Epoch(p.spent)
+		return p.now.Add(ha.Seconds(p.spent))
 	}
 	return p.now
 }
 
 // Monotonic is the same as Now, because the clock of the simulation is never set.
-func (p *process) Monotonic() ha.Epoch { return p.Now() }
+func (p *process) Monotonic() ha.Instant { return ha.Instant(p.Now()) }
 
 // Sleep makes the round longer.
 func (p *process) Sleep(seconds int64) { p.spent += seconds }
 
 // SleepUntil makes the round last at least until t. There are no events meanwhile. Where
 // events wake the daemons, the LRM does not wait: the end of a worker begins its next round.
-func (p *process) SleepUntil(t ha.Epoch) (woken bool) {
+func (p *process) SleepUntil(t ha.Instant) (woken bool) {
 	if p.hw.byEvents && p.daemon == daemonLRM {
 		return true
 	}

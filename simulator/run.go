@@ -23,7 +23,7 @@ const (
 
 // loopTime returns the time for a round of n nodes in seconds: one second for each
 // daemon.
-func loopTime(n int) ha.Epoch { return max(2*ha.Epoch(n), minLoopTime) }
+func loopTime(n int) ha.Seconds { return max(2*ha.Seconds(n), minLoopTime) }
 
 // Run runs the scenario to its end.
 func (c *Cluster) Run() error {
@@ -76,7 +76,7 @@ func (c *Cluster) RoundEnd() ha.Epoch {
 	if c.byEvents {
 		return max(c.now, c.daemons.nextEvent)
 	}
-	return max(c.now, c.roundStart+loopTime(len(c.names)))
+	return max(c.now, c.roundStart.Add(loopTime(len(c.names))))
 }
 
 // CutRound advances the time to t, or to the end of the round if that comes first. It
@@ -133,7 +133,7 @@ func (c *Cluster) step() (done bool, err error) {
 		return false, nil
 	}
 	if c.nextStep >= len(c.scenario.Steps) {
-		return c.now-c.lastCommand > settleTime, nil
+		return c.now.Sub(c.lastCommand) > settleTime, nil
 	}
 	return c.nextCommands()
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // at sets the time of a world.
-func (w *world) at(now ha.Epoch) { w.Advance(int64(now - w.now)) }
+func (w *world) at(now ha.Epoch) { w.Advance(int64(now.Sub(w.now))) }
 
 func TestLockLifetimeToTheSecond(t *testing.T) {
 	w := newWorld(t, false)

@@ -24,7 +24,7 @@ type idleQEMU struct{ state string }
 
 // transferSteps has each step with the seconds before it. One that returns false ends the task as failed.
 var transferSteps = []struct {
-	after ha.Epoch
+	after ha.Seconds
 	do    func(t *transfer, source agent) bool
 }{
 	{0, (*transfer).prepare},
@@ -43,7 +43,7 @@ func (e *env) stepMigrations() {
 			ok := transferSteps[t.next].do(t, agent{e})
 			t.next++
 			if ok && t.next < len(transferSteps) {
-				w.until += transferSteps[t.next].after
+				w.until = w.until.Add(transferSteps[t.next].after)
 				continue
 			}
 			w.task, w.Result = nil, (action.Outcome{Code: ha.ExitSuccess, Acted: true})

@@ -35,9 +35,9 @@ func migrating(t *testing.T, from, to string, daemons ...string) *lab {
 }
 
 // pass lets some seconds go by, in which the migrant never runs twice.
-func (l *lab) pass(seconds ha.Epoch) {
+func (l *lab) pass(seconds ha.Seconds) {
 	l.t.Helper()
-	for end := l.now + seconds; l.now < end; {
+	for end := l.now.Add(seconds); l.now < end; {
 		if l.now >= l.RoundEnd() || l.now == 0 {
 			require.NoError(l.t, l.Round())
 		}
@@ -144,8 +144,8 @@ func TestLiveMigration(t *testing.T) {
 		for _, ends := range ways[:sample.Size(len(ways))] {
 			for _, node := range ends {
 				for _, fault := range faults {
-					for second := range ha.Epoch(11) {
-						for _, away := range []ha.Epoch{3, 400} {
+					for second := range ha.Seconds(11) {
+						for _, away := range []ha.Seconds{3, 400} {
 							t.Run(fmt.Sprintf("%v %s at %d for %d", ends, fmt.Sprintf(fault[0], node), second, away), func(t *testing.T) {
 								l := migrating(t, ends[0], ends[1], ByEvents)
 								l.pass(second)

@@ -20,7 +20,7 @@ type watchdog struct {
 	updated ha.Epoch
 }
 
-func (w *watchdog) expired() bool { return w.hw.now-w.updated > watchdogTimeout }
+func (w *watchdog) expired() bool { return w.hw.now.Sub(w.updated) > watchdogTimeout }
 
 func (w *watchdog) check() error {
 	switch {
@@ -42,7 +42,7 @@ func (w *watchdog) Update() error {
 }
 
 // Fed returns the time of the last update.
-func (w *watchdog) Fed() ha.Epoch { return w.updated }
+func (w *watchdog) Fed() ha.Instant { return ha.Instant(w.updated) }
 
 // Negotiate returns the default timeouts. The rounds of the simulation are too long for
 // shorter ones.
@@ -66,10 +66,10 @@ func (p *process) OpenWatchdog() (ha.Watchdog, error) {
 
 // checkWatchdogs resets every node with a client that has been silent for more than limit
 // seconds.
-func (h *hardware) checkWatchdogs(limit ha.Epoch) {
+func (h *hardware) checkWatchdogs(limit ha.Seconds) {
 	for _, name := range h.names {
 		n := h.nodes[name]
-		if !slices.ContainsFunc(n.watchdogs, func(w *watchdog) bool { return h.now-w.updated > limit }) {
+		if !slices.ContainsFunc(n.watchdogs, func(w *watchdog) bool { return h.now.Sub(w.updated) > limit }) {
 			continue
 		}
 		h.logf(ha.LevelInfo, logWatchdog, "execute power %s off", name)

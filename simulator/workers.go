@@ -30,7 +30,7 @@ func (e *env) StartWorker(o action.Command) error {
 	out := e.daemons.execute(w, agent{w}, o, cfg, ok)
 	e.node.workers = append(e.node.workers, worker{
 		Finished: action.Finished{SID: o.SID, Result: out},
-		until:    e.Now() + ha.Epoch(w.spent),
+		until:    e.Now().Add(ha.Seconds(w.spent)),
 		task:     w.task,
 	})
 	e.stepMigrations()

@@ -18,7 +18,7 @@ const (
 	shortestRest = 3
 )
 
-func seconds(d time.Duration) ha.Epoch { return ha.Epoch((d + time.Second - 1) / time.Second) }
+func seconds(d time.Duration) ha.Seconds { return ha.Seconds((d + time.Second - 1) / time.Second) }
 
 func (d *Daemon) logf(format string, args ...any) { d.Journal.Log(fmt.Sprintf(format, args...)) }
 
@@ -78,9 +78,9 @@ func (d *Daemon) arm(device Device, drills pastDrills) (drill.Armed, error) {
 }
 
 // setTimeout returns the timeout of the device as it was read back.
-func (d *Daemon) setTimeout(device Device, wanted ha.Epoch) (ha.Epoch, error) {
+func (d *Daemon) setTimeout(device Device, wanted ha.Seconds) (ha.Seconds, error) {
 	info := device.Info()
-	wanted = min(wanted, longestAsked/ha.Epoch(info.Driver().Factor))
+	wanted = min(wanted, longestAsked/ha.Seconds(info.Driver().Factor))
 	wanted = max(wanted, seconds(info.Pretimeout)+shortestRest)
 	got, err := device.SetTimeout(time.Duration(wanted) * time.Second)
 	switch {
@@ -99,9 +99,9 @@ func (d *Daemon) setTimeout(device Device, wanted ha.Epoch) (ha.Epoch, error) {
 
 // worstCase returns the worst that the table of drivers and the drills say of a device. The error
 // is for one that never resets the machine: with it, not even the lock confirms the fencing.
-func (d *Daemon) worstCase(info watchdog.Info, timeout ha.Epoch, drills pastDrills) (drill.Armed, error) {
+func (d *Daemon) worstCase(info watchdog.Info, timeout ha.Seconds, drills pastDrills) (drill.Armed, error) {
 	driver := info.Driver()
-	armed := drill.Armed{Driver: info.Identity, Timeout: timeout, Reset: timeout * ha.Epoch(driver.Factor), Why: driver.Why}
+	armed := drill.Armed{Driver: info.Identity, Timeout: timeout, Reset: timeout * ha.Seconds(driver.Factor), Why: driver.Why}
 	switch {
 	case info.Harmless == watchdog.ActionUnknown:
 		armed.NoPromise = info.Harmless + ", so its guests may run twice when it is cut off"

@@ -27,7 +27,9 @@ func drilled(driver string, alive float64, survived bool) string {
 func TestArm(t *testing.T) {
 	t.Run("watchdog is believed as far as it is known", func(t *testing.T) {
 		fast, long := wdconfig.Settings{wdconfig.Profile: "fast"}, wdconfig.Settings{wdconfig.DeviceTimeout: "20"}
-		usual := func(grace, device ha.Epoch) ha.Timeouts { return ha.Timeouts{Grace: grace, Client: 60, Device: device} }
+		usual := func(grace, device ha.Seconds) ha.Timeouts {
+			return ha.Timeouts{Grace: grace, Client: 60, Device: device}
+		}
 		for name, test := range map[string]struct {
 			driver, harmless, record string
 			settings                 wdconfig.Settings
@@ -91,13 +93,13 @@ func TestArm(t *testing.T) {
 	})
 
 	t.Run("reset comes before the lock expires", func(t *testing.T) {
-		for grace := range ha.Epoch(ha.DefaultGrace + 1) {
-			for device := ha.Epoch(1); device < 200; device++ {
+		for grace := range ha.Seconds(ha.DefaultGrace + 1) {
+			for device := ha.Seconds(1); device < 200; device++ {
 				fitted := ha.Timeouts{Grace: grace, Client: 15, Device: device}.FitLock()
-				sum := func(grace ha.Epoch) ha.Epoch { return 10 + max(grace, 3) + 60 + device + 2 }
+				sum := func(grace ha.Seconds) ha.Seconds { return 10 + max(grace, 3) + 60 + device + 2 }
 				require.Equal(t, sum(0) <= 115, checkLock(fitted) == nil, "only what cannot be made safe is refused: %s", fitted)
 				if checkLock(fitted) == nil {
-					require.LessOrEqual(t, sum(fitted.Grace), ha.Epoch(115))
+					require.LessOrEqual(t, sum(fitted.Grace), ha.Seconds(115))
 					require.True(t, fitted.Grace == grace || sum(fitted.Grace+1) > 115, "shortened too much: %s", fitted)
 				}
 			}

@@ -21,11 +21,11 @@ const (
 // client is a slot for a client.
 type client struct {
 	used            bool
-	warned          bool     // its expiry was announced in the log
-	magic           bool     // the last byte was magicByte
-	abandons        bool     // the last byte was succession.AbandonByte
-	halfClosed      bool     // it can send no more
-	answeredTimeout ha.Epoch // the client timeout in the last answer; 0: it has got none
+	warned          bool       // its expiry was announced in the log
+	magic           bool       // the last byte was magicByte
+	abandons        bool       // the last byte was succession.AbandonByte
+	halfClosed      bool       // it can send no more
+	answeredTimeout ha.Seconds // the client timeout in the last answer; 0: it has got none
 	pid             int32
 	role            succession.Role
 	lastByte        time.Duration // time of its last byte, or of the connection
@@ -202,7 +202,7 @@ func (c *Core) bytes(e Event) {
 // must not publish a timeout.
 func (c *Core) answer(e Event, cl *client) {
 	t := c.config.Timeouts
-	t.Client = max(t.Client, min(ha.Epoch(e.Least), ha.DefaultClientTimeout))
+	t.Client = max(t.Client, min(ha.Seconds(e.Least), ha.DefaultClientTimeout))
 	if t.Client <= cl.answeredTimeout || c.config.Timeouts == (ha.Timeouts{}) || c.config.StopsOnClose {
 		return
 	}

@@ -51,7 +51,7 @@ func TestNegotiation(t *testing.T) {
 		c, _ := asked(CoreConfig{}, false)
 		for _, step := range []struct {
 			least  byte
-			answer ha.Epoch // 0: none
+			answer ha.Seconds // 0: none
 		}{{3, 15}, {29, 29}, {29, 0}, {20, 0}, {127, 60}} {
 			var want []Action
 			if step.answer != 0 {

@@ -11,12 +11,12 @@ import (
 // FenceOptions is the content of fence-options.cfg. The settings have a file of their own
 // because Proxmox VE drops unknown ones from datacenter.cfg. Times are in seconds.
 type FenceOptions struct {
-	Delay     ha.Epoch // a node with devices is fenced when it has been offline for this long
-	Timeout   ha.Epoch // limit of one call of a fence agent
-	Retries   int      // how often the devices of a node are tried again after all have failed
-	PowerOn   bool     // switch a node on again once it is fenced
-	BootDelay ha.Epoch // for this long after its start, a CRM holds back with devices
-	Promises  bool     // the option "promises": a node counts as fenced after its self-fencing timeout
+	Delay     ha.Seconds // a node with devices is fenced when it has been offline for this long
+	Timeout   ha.Seconds // limit of one call of a fence agent
+	Retries   int        // how often the devices of a node are tried again after all have failed
+	PowerOn   bool       // switch a node on again once it is fenced
+	BootDelay ha.Seconds // for this long after its start, a CRM holds back with devices
+	Promises  bool       // the option "promises": a node counts as fenced after its self-fencing timeout
 	// StartAlone lets nodes go on without those that may have newer files, once these have had the time to die.
 	StartAlone bool
 	Isolation  ha.IsolationPolicy
@@ -63,13 +63,13 @@ func ParseFenceOptions(file string, raw []byte) (FenceOptions, []Problem) {
 		number, _ := strconv.Atoi(text) // checked before
 		switch key {
 		case "delay":
-			o.Delay, o.DelayGiven = ha.Epoch(number), true
+			o.Delay, o.DelayGiven = ha.Seconds(number), true
 		case "timeout":
-			o.Timeout = ha.Epoch(number)
+			o.Timeout = ha.Seconds(number)
 		case "retries":
 			o.Retries = number
 		case "boot-delay":
-			o.BootDelay = ha.Epoch(number)
+			o.BootDelay = ha.Seconds(number)
 		case "power-on":
 			o.PowerOn = number == 1
 		case "promises":
@@ -80,9 +80,9 @@ func ParseFenceOptions(file string, raw []byte) (FenceOptions, []Problem) {
 		case "on-isolation":
 			o.Isolation.Stop = text == "stop"
 		case "isolation-stop-time":
-			o.Isolation.StopTime = ha.Epoch(number)
+			o.Isolation.StopTime = ha.Seconds(number)
 		case "isolation-reset-minutes":
-			o.Isolation.ResetAfter = 60 * ha.Epoch(number)
+			o.Isolation.ResetAfter = 60 * ha.Seconds(number)
 		}
 	}
 	return o, problems

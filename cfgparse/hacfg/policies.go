@@ -77,21 +77,21 @@ type Policy struct {
 
 	// Of an order policy.
 	After      []Named
-	AwaitAgent bool     // a VM in After is ready when its agent answers, and not when it runs
-	Timeout    ha.Epoch // how long one guest is waited for
+	AwaitAgent bool       // a VM in After is ready when its agent answers, and not when it runs
+	Timeout    ha.Seconds // how long one guest is waited for
 
 	// Of a health policy.
-	Silence     ha.Epoch
-	MaxRestarts int       // within an hour
-	Command     string    // runs in a container, or for a unit on its node; the file has it as it is, without any encoding
-	TCP, HTTP   string    // for a unit: a port or HOST:PORT, and a URL
-	MaxCrashes  *int      // see [Policy.CrashLimit]
-	MoveAfter   *ha.Epoch // see [Policy.MoveDelay]
+	Silence     ha.Seconds
+	MaxRestarts int         // within an hour
+	Command     string      // runs in a container, or for a unit on its node; the file has it as it is, without any encoding
+	TCP, HTTP   string      // for a unit: a port or HOST:PORT, and a URL
+	MaxCrashes  *int        // see [Policy.CrashLimit]
+	MoveAfter   *ha.Seconds // see [Policy.MoveDelay]
 	// Interfaces and Mounts are the network interfaces and the mount points that a unit needs on its node.
 	Interfaces, Mounts []string
 
 	// Of a retry policy.
-	Pause, MaxPause ha.Epoch
+	Pause, MaxPause ha.Seconds
 	Tries           int // 0: no limit
 
 	entry *cfgparse.Entry
@@ -195,18 +195,18 @@ func newPolicy(entry *cfgparse.Entry) *Policy {
 		ID: entry.ID, Type: PolicyType(entry.Type), Line: entry.Line, entry: entry,
 		Services: parseNamed(text("services")), Tag: text("tag"), Pool: text("pool"), All: text("all") == "1",
 		Disabled: text("disable") == "1", Comment: cfgparse.DecodeText(text("comment")),
-		After: parseNamed(text("after")), AwaitAgent: text("ready") == "agent", Timeout: ha.Epoch(number("timeout", DefaultOrderTimeout)),
+		After: parseNamed(text("after")), AwaitAgent: text("ready") == "agent", Timeout: ha.Seconds(number("timeout", DefaultOrderTimeout)),
 		TCP: text("tcp"), HTTP: text("http"), MaxRestarts: number("max-restarts", DefaultMaxRestarts), Command: text("command"),
-		Pause: ha.Epoch(pause), MaxPause: ha.Epoch(number("max-pause", max(pause, DefaultMaxPause))), Tries: number("tries", 0),
+		Pause: ha.Seconds(pause), MaxPause: ha.Seconds(number("max-pause", max(pause, DefaultMaxPause))), Tries: number("tries", 0),
 	}
-	p.Silence = ha.Epoch(number("silence", DefaultSilence))
+	p.Silence = ha.Seconds(number("silence", DefaultSilence))
 	if p.forUnits() {
-		p.Silence = ha.Epoch(number("silence", DefaultUnitSilence))
+		p.Silence = ha.Seconds(number("silence", DefaultUnitSilence))
 	}
 	if n := number("max-crashes", -1); n >= 0 {
 		p.MaxCrashes = &n
 	}
-	if seconds := ha.Epoch(number("move-after", -1)); seconds >= 0 {
+	if seconds := ha.Seconds(number("move-after", -1)); seconds >= 0 {
 		p.MoveAfter = &seconds
 	}
 	p.Interfaces = cfgparse.SplitList(text("interfaces"))
@@ -254,7 +254,7 @@ func (p *Policy) Scope() (scope []Setting) {
 // Settings returns the properties of the policy's type, with their defaults and without marks. Those
 // that have no value are left out.
 func (p *Policy) Settings() (all []Setting) {
-	number := func(key string, n ha.Epoch) Setting { return Setting{key, strconv.FormatInt(int64(n), 10)} }
+	number := func(key string, n ha.Seconds) Setting { return Setting{key, strconv.FormatInt(int64(n), 10)} }
 	switch p.Type {
 	case OrderPolicy:
 		all = []Setting{{"after", joinNamed(p.After, false)}, {"ready", "running"}, number("timeout", p.Timeout)}

@@ -18,7 +18,7 @@ func (p *Policy) forUnits() bool {
 }
 
 // SilenceOf returns the silence after which a service is dead. A guest never gets less than the default.
-func (p *Policy) SilenceOf(sid ha.SID) ha.Epoch {
+func (p *Policy) SilenceOf(sid ha.SID) ha.Seconds {
 	if sid.Guestless() {
 		return p.Silence
 	}
@@ -38,7 +38,7 @@ func (p *Policy) CrashLimit(sid ha.SID) int {
 
 // MoveDelay returns after how many seconds a service leaves a node that lacks its link or storage, 0 for never. p is
 // its health policy, or nil.
-func (p *Policy) MoveDelay(sid ha.SID) ha.Epoch {
+func (p *Policy) MoveDelay(sid ha.SID) ha.Seconds {
 	switch {
 	case p != nil && p.MoveAfter != nil:
 		return *p.MoveAfter

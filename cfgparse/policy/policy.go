@@ -47,7 +47,7 @@ type Applied struct {
 }
 
 // MoveDelay is [hacfg.Policy.MoveDelay] for the health policy of a service.
-func (a *Applied) MoveDelay(sid ha.SID) ha.Epoch {
+func (a *Applied) MoveDelay(sid ha.SID) ha.Seconds {
 	if a.Unknown {
 		return 0
 	}

@@ -30,7 +30,7 @@ type onlooker struct {
 	comparer *comparing.Comparer
 	events   []history.Event
 
-	now, due ha.Epoch
+	now, due ha.Instant
 	queue    string
 	status   *ha.ManagerStatus
 	written  []*ha.ManagerStatus
@@ -38,8 +38,8 @@ type onlooker struct {
 	done     bool                                            // it has seen a forged status
 }
 
-func (o *onlooker) Now() ha.Epoch                                 { return o.now }
-func (o *onlooker) Monotonic() ha.Epoch                           { return o.now }
+func (o *onlooker) Now() ha.Epoch                                 { return ha.Epoch(o.now) }
+func (o *onlooker) Monotonic() ha.Instant                         { return o.now }
 func (o *onlooker) Queue() (string, int64, error)                 { return o.queue, 0, nil }
 func (o *onlooker) ReadManagerStatus() (*ha.ManagerStatus, error) { return o.status, nil }
 
@@ -53,9 +53,9 @@ func (o *onlooker) Members() (map[string]nodestate.Member, error) {
 // lookUntil looks whenever that is due, and at a time.
 func (o *onlooker) lookUntil(at ha.Epoch) {
 	for last := o.done; !last; {
-		o.now, last = max(o.now, min(o.due, at)), o.due >= at
+		o.now, last = max(o.now, min(o.due, ha.Instant(at))), o.due >= ha.Instant(at)
 		next, _ := o.comparer.Look() // a recording may fail every read
-		o.due = o.now + next
+		o.due = o.now.Add(next)
 	}
 }
 
@@ -68,7 +68,7 @@ type watchedEnv struct {
 // ManagerLock begins a round.
 func (e watchedEnv) ManagerLock() bool {
 	held := e.Env.ManagerLock()
-	if held && e.o.now < e.Now()-2 {
+	if held && e.o.Now() < e.Now()-2 {
 		e.o.Env = e.Env
 		e.o.lookUntil(e.Now() - 2)
 	}
@@ -89,7 +89,7 @@ func (e watchedEnv) WriteManagerStatus(s *ha.ManagerStatus) error {
 		o.Env, o.status = e.Env, s.Clone()
 		forged := o.falsify != nil && o.falsify(len(o.written), o.status)
 		o.written = append(o.written, o.status)
-		o.due = max(o.due, e.Now())
+		o.due = max(o.due, ha.Instant(e.Now()))
 		o.lookUntil(e.Now())
 		o.done = o.done || forged
 	}

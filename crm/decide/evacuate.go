@@ -78,9 +78,9 @@ func (r *round) evacuate() error {
 }
 
 // faultAge returns for how long a fault has lasted, by the clock of its node.
-func (r *round) faultAge(node string, impairment Impairment) ha.Epoch {
+func (r *round) faultAge(node string, impairment Impairment) ha.Seconds {
 	if lrm := r.in.Nodes.LRMs[node]; lrm != nil {
-		return lrm.Timestamp - impairment.Since
+		return lrm.Timestamp.Sub(impairment.Since)
 	}
 	return 0
 }

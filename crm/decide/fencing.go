@@ -178,7 +178,7 @@ func (r *round) confirmationHolds(node string, c ha.Confirmation) bool {
 	if r.isMember(node) {
 		return false
 	}
-	givenWhileAway := r.in.Now-c.Time <= r.in.Nodes.Away[node]+confirmationSlack
+	givenWhileAway := r.in.Now.Sub(c.Time) <= r.in.Nodes.Away[node]+confirmationSlack
 	return stands || givenWhileAway
 }
 

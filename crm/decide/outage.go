@@ -68,7 +68,7 @@ func (o *clusterOutage) shutDown(cmd ha.Command, line string) {
 		c.Phase, c.Since, c.Deadline = old.Phase, old.Since, min(old.Deadline, c.Deadline)
 	default:
 		o.enter(ha.ClusterStopping)
-		o.report(ha.LevelWarning, "the cluster shuts down, within %d s", c.Deadline-c.Since)
+		o.report(ha.LevelWarning, "the cluster shuts down, within %d s", c.Deadline.Sub(c.Since))
 	}
 }
 
@@ -115,8 +115,8 @@ func (o *clusterOutage) step() error {
 // adjust updates the record after a clock step, a reboot, the return of a node or a change of master.
 func (o *clusterOutage) adjust(c *ha.Cluster) {
 	c.Absent = o.offlineOf(c.Absent)
-	if back := c.Since - o.in.Now; back > 0 { // the clock was set back
-		c.Since, c.Deadline, c.Ready = c.Since-back, c.Deadline-back, 0
+	if back := c.Since.Sub(o.in.Now); back > 0 { // the clock was set back
+		c.Since, c.Deadline, c.Ready = c.Since.Add(-back), c.Deadline.Add(-back), 0
 	}
 	switch inherited := !o.memory.Established; {
 	case c.AtBoot && o.status.Cluster().GoingDown() && o.hasRebooted(c):
@@ -126,7 +126,7 @@ func (o *clusterOutage) adjust(c *ha.Cluster) {
 		c.Since = o.in.Now // the power may have failed again, so the wait begins anew
 	case inherited && c.Stopping() && o.in.Now >= c.GracefulUntil():
 		// The last master has not finished. Whatever runs now may have been started after a power cut.
-		c.Since, c.Deadline = o.in.Now, o.in.Now+c.Deadline-c.Since
+		c.Since, c.Deadline = o.in.Now, o.in.Now.Add(c.Deadline.Sub(c.Since))
 		o.report(ha.LevelWarning, "the shutdown of the cluster was interrupted, and begins again")
 	}
 }

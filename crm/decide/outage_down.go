@@ -68,11 +68,11 @@ func (o *clusterOutage) awaitsFencing(c *ha.Cluster) bool {
 		if lrm := o.in.Nodes.LRMs[s.Node]; lrm != nil && lrm.Farewell != "" { // a node that was shut down is fenced at once
 			return true
 		}
-		need := ha.Epoch(ha.LockLifetime)
+		need := ha.Seconds(ha.LockLifetime)
 		if timeouts := o.in.Nodes.SelfFencingTimeouts(s.Node); timeouts != (ha.Timeouts{}) {
 			need = timeouts.SelfFenceTimeout() + fence.Margin
 		}
-		return o.in.Nodes.Away[s.Node]+c.DisarmAt()-o.in.Now > need
+		return o.in.Nodes.Away[s.Node]+c.DisarmAt().Sub(o.in.Now) > need
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 // await arms HA when the expected nodes and their storage are available, or the wait for them has timed out.
 func (o *clusterOutage) await(c *ha.Cluster) {
 	c.Awaits = o.reader.StartBlockers(o.status)
-	if c.Awaits != nil && o.in.Now-c.Since < c.Wait {
+	if c.Awaits != nil && o.in.Now.Sub(c.Since) < c.Wait {
 		return
 	}
 	if c.Awaits != nil {

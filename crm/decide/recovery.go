@@ -119,7 +119,7 @@ func (s *service) reportReplica(node string) {
 	if fit.ReplicaTime == 0 {
 		return
 	}
-	text := fmt.Sprintf("starts on node '%s' from a replica that is %s old; later writes are lost", node, ha.Span(max(s.in.Now-fit.ReplicaTime, 0)))
+	text := fmt.Sprintf("starts on node '%s' from a replica that is %s old; later writes are lost", node, ha.Span(max(s.in.Now.Sub(fit.ReplicaTime), 0)))
 	s.log(ha.LevelWarning, "service '%s' %s", s.sid, text)
 	s.remark(s.sid, history.Remark{Subject: history.SubjectPlacement, Text: fmt.Sprintf("%s %s", s.sid, text)})
 }

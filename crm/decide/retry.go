@@ -49,7 +49,7 @@ func (s *service) startsFailed() error {
 	if c := s.retryCase(); c.Obstacle() == RetryExhausted {
 		s.remarkRetry(ha.LevelErr, "stays in state error: it has had its "+FormatTries(c.Record.Tries))
 	} else {
-		s.remarkRetry(ha.LevelInfo, fmt.Sprintf("is tried again in %v", time.Duration(c.Due()-c.Now)*time.Second))
+		s.remarkRetry(ha.LevelInfo, fmt.Sprintf("is tried again in %v", time.Duration(c.Due().Sub(c.Now))*time.Second))
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func (s *service) tryAgain() error {
 	}
 	if !s.in.Recoverable(s.status, s.ServiceStatus) {
 		if why := s.reader.WhyNotStopped(s.sid, s.Node, s.Retry.Failed); why != "" {
-			if c.Now-c.Due() >= reportTime && s.noteHoldReason(why) {
+			if c.Now.Sub(c.Due()) >= reportTime && s.noteHoldReason(why) {
 				s.remarkRetry(ha.LevelInfo, "is not tried again while "+why)
 			}
 			return s.delay(retryWait(c))

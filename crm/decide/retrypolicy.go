@@ -11,7 +11,7 @@ import (
 // RetryPolicy is what a retry policy asks for. Times are in seconds. The zero value is no policy.
 type RetryPolicy struct {
 	ID              string
-	Pause, MaxPause ha.Epoch
+	Pause, MaxPause ha.Seconds
 	Tries           int // 0: no limit
 }
 
@@ -19,7 +19,7 @@ type RetryPolicy struct {
 const RetryResetAfter = 600
 
 // PauseAfter returns the pause that follows so many tries. Each is twice as long as the one before.
-func (p RetryPolicy) PauseAfter(tries int) ha.Epoch {
+func (p RetryPolicy) PauseAfter(tries int) ha.Seconds {
 	pause := p.Pause
 	for ; tries > 0 && pause > 0 && pause < p.MaxPause; tries-- {
 		pause *= 2
@@ -53,7 +53,7 @@ type RetryCase struct {
 }
 
 // Due returns when the pause is over.
-func (c RetryCase) Due() ha.Epoch { return c.Record.Failed + c.Policy.PauseAfter(c.Record.Tries) }
+func (c RetryCase) Due() ha.Epoch { return c.Record.Failed.Add(c.Policy.PauseAfter(c.Record.Tries)) }
 
 // Obstacle returns the most permanent reason against a retry. Even if there is none, the caller has
 // to verify that the guest is stopped.
@@ -97,7 +97,7 @@ func ageRetry(r ha.Retry, running bool, now ha.Epoch) ha.Retry {
 		r.Runs = 0
 	case r.Runs == 0 || r.Runs > now:
 		r.Runs = now
-	case now-r.Runs >= RetryResetAfter:
+	case now.Sub(r.Runs) >= RetryResetAfter:
 		return ha.Retry{}
 	}
 	return r

@@ -11,11 +11,11 @@ import (
 
 func TestPausesGrowUpToTheLongest(t *testing.T) {
 	p := RetryPolicy{Pause: 60, MaxPause: 400}
-	var got []ha.Epoch
+	var got []ha.Seconds
 	for _, tries := range []int{-1, 0, 1, 2, 3, math.MaxInt} {
 		got = append(got, p.PauseAfter(tries))
 	}
-	require.Equal(t, []ha.Epoch{60, 60, 120, 240, 400, 400}, got)
+	require.Equal(t, []ha.Seconds{60, 60, 120, 240, 400, 400}, got)
 	require.EqualValues(t, 7200, RetryPolicy{Pause: 7200, MaxPause: 3600}.PauseAfter(3), "the first pause is never cut")
 }
 

@@ -15,7 +15,7 @@ func (s *service) delay(reason ha.Wait) error {
 func retryWait(c RetryCase) ha.Wait {
 	switch c.Obstacle() {
 	case RetryPausing:
-		return ha.WaitRetry.Until(c.Due(), c.Policy.ID)
+		return ha.WaitRetry.UntilEpoch(c.Due(), c.Policy.ID)
 	case RetryAllowed, RetryDisarmed, RetryNodeAway:
 		return ha.WaitRetry.UntilEvent(c.Policy.ID)
 	case RetryNoPolicy, RetryNoRecord, RetryExhausted, RetryNotWanted, RetryMoved:

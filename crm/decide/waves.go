@@ -18,18 +18,18 @@ const waveLimit = 300
 
 // Waves is the order of all guests. It is stored with the rounds of the master.
 type Waves struct {
-	Waves [][]ha.SID          `json:"waves"`          // the first to start first
-	Up    map[ha.SID]ha.Epoch `json:"up,omitempty"`   // pauses after a start
-	Down  map[ha.SID]ha.Epoch `json:"down,omitempty"` // timeouts other than the default
+	Waves [][]ha.SID            `json:"waves"`          // the first to start first
+	Up    map[ha.SID]ha.Seconds `json:"up,omitempty"`   // pauses after a start
+	Down  map[ha.SID]ha.Seconds `json:"down,omitempty"` // timeouts other than the default
 }
 
 // NewWaves returns the plan for some guests. The pauses that tenants may have set share one allowance.
 func NewWaves(guests map[ha.SID]order.Guest) *Waves {
 	all := order.New(guests)
-	p := &Waves{Waves: all.Waves(), Up: map[ha.SID]ha.Epoch{}, Down: map[ha.SID]ha.Epoch{}}
-	var spent ha.Epoch
+	p := &Waves{Waves: all.Waves(), Up: map[ha.SID]ha.Seconds{}, Down: map[ha.SID]ha.Seconds{}}
+	var spent ha.Seconds
 	for _, wave := range p.Waves {
-		var longest ha.Epoch
+		var longest ha.Seconds
 		for _, sid := range wave {
 			g, _ := all.Guest(sid)
 			if order.TenantSets(sid) {
@@ -59,7 +59,7 @@ const (
 	WaveUp
 )
 
-func (p *Waves) down(sid ha.SID) ha.Epoch {
+func (p *Waves) down(sid ha.SID) ha.Seconds {
 	if seconds, given := p.Down[sid]; given {
 		return seconds
 	}
@@ -67,8 +67,8 @@ func (p *Waves) down(sid ha.SID) ha.Epoch {
 }
 
 // Timeout returns the timeout for the stop of a guest that begins now, in seconds. 0 is a hard stop.
-func (p *Waves) Timeout(c *ha.Cluster, now ha.Epoch, sid ha.SID) ha.Epoch {
-	left := c.GracefulUntil() - now
+func (p *Waves) Timeout(c *ha.Cluster, now ha.Epoch, sid ha.SID) ha.Seconds {
+	left := c.GracefulUntil().Sub(now)
 	// Each stop occupies a worker. A timeout that a tenant has set is therefore capped, so that the
 	// guests queued behind it still get the default timeout.
 	if order.TenantSets(sid) && len(p.Waves) > 0 && !slices.Equal(p.Waves[0], []ha.SID{sid}) {
@@ -80,14 +80,14 @@ func (p *Waves) Timeout(c *ha.Cluster, now ha.Epoch, sid ha.SID) ha.Epoch {
 // Stop returns the guests whose turn to stop has not come, and whether all are down.
 func (p *Waves) Stop(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState) (spared []ha.SID, done bool) {
 	var waves [][]ha.SID
-	var needs []ha.Epoch // of each wave: its longest timeout
-	var total ha.Epoch
+	var needs []ha.Seconds // of each wave: its longest timeout
+	var total ha.Seconds
 	for _, wave := range slices.Backward(p.Waves) {
 		wave = slices.DeleteFunc(slices.Clone(wave), func(sid ha.SID) bool { return state(sid) == WaveSkipped })
 		if len(wave) == 0 {
 			continue
 		}
-		var need ha.Epoch
+		var need ha.Seconds
 		for _, sid := range wave {
 			need = max(need, p.down(sid))
 		}
@@ -99,9 +99,9 @@ func (p *Waves) Stop(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState) 
 		// waves. If there never was that much time, the waves are spread evenly, and the last one
 		// keeps its timeout or half of the time.
 		if !done {
-			window := c.GracefulUntil() - c.Since
+			window := c.GracefulUntil().Sub(c.Since)
 			spread := window - min(needs[len(needs)-1], window/2)
-			if now < max(c.GracefulUntil()-total, c.Since+spread*ha.Epoch(i)/ha.Epoch(len(waves)-1)) {
+			if now < max(c.GracefulUntil().Add(-total), c.Since.Add(spread*ha.Seconds(i)/ha.Seconds(len(waves)-1))) {
 				spared = append(spared, wave...)
 			}
 		}
@@ -131,7 +131,7 @@ func (p *Waves) Start(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState)
 // through reports whether the most recently released wave is running and its delay has passed. late
 // has the guests of that wave that have just timed out.
 func (p *Waves) through(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState) (through bool, late []ha.SID) {
-	var pause ha.Epoch
+	var pause ha.Seconds
 	for _, sid := range p.Waves[c.Next-1] {
 		switch state(sid) {
 		case WaveUp:
@@ -144,10 +144,10 @@ func (p *Waves) through(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveStat
 	switch {
 	case c.Ready != 0:
 		late = nil
-	case late != nil && now-c.Since < waveLimit:
+	case late != nil && now.Sub(c.Since) < waveLimit:
 		return false, nil
 	default:
 		c.Ready = now
 	}
-	return now-c.Ready >= pause || c.Next == len(p.Waves), late
+	return now.Sub(c.Ready) >= pause || c.Next == len(p.Waves), late
 }

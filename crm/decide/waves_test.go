@@ -47,7 +47,7 @@ func TestWaves(t *testing.T) {
 				}
 			}
 			for i, sid := range sids {
-				require.GreaterOrEqual(t, p.Timeout(c, reported[sid], sid), min(p.Down[sid], p.Down[sids[0]], (c.GracefulUntil()-c.Since)/2), "seed %d", seed)
+				require.GreaterOrEqual(t, p.Timeout(c, reported[sid], sid), min(p.Down[sid], p.Down[sids[0]], (c.GracefulUntil().Sub(c.Since))/2), "seed %d", seed)
 				require.True(t, reported[sid] != 0 && (i == 0 || reported[sid] <= reported[sids[i-1]]), "seed %d", seed)
 			}
 		}
@@ -102,15 +102,15 @@ func TestContainersShareOneAllowance(t *testing.T) {
 		guests[sid] = order.Guest{Startup: startup}
 	}
 	p := decide.NewWaves(guests)
-	require.Equal(t, map[ha.SID]ha.Epoch{"ct:1": 200, "ct:2": 100, "ct:3": 50, "vm:5": 900}, p.Up)
+	require.Equal(t, map[ha.SID]ha.Seconds{"ct:1": 200, "ct:2": 100, "ct:3": 50, "vm:5": 900}, p.Up)
 
-	timeouts := func(seconds ha.Epoch) (all []ha.Epoch) {
+	timeouts := func(seconds ha.Epoch) (all []ha.Seconds) {
 		for _, sid := range []ha.SID{"ct:1", "ct:2", "ct:3", "vm:5"} {
 			all = append(all, p.Timeout(&ha.Cluster{Deadline: seconds}, 0, sid))
 		}
 		return all
 	}
-	require.Equal(t, []ha.Epoch{300, 300, 60, 900}, timeouts(3600))
-	require.Equal(t, []ha.Epoch{140, 80, 60, 140}, timeouts(180), "only the last to stop may use up the time")
-	require.Equal(t, []ha.Epoch{40, 40, 40, 40}, timeouts(60))
+	require.Equal(t, []ha.Seconds{300, 300, 60, 900}, timeouts(3600))
+	require.Equal(t, []ha.Seconds{140, 80, 60, 140}, timeouts(180), "only the last to stop may use up the time")
+	require.Equal(t, []ha.Seconds{40, 40, 40, 40}, timeouts(60))
 }

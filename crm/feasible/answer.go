@@ -65,7 +65,7 @@ type Answer struct {
 	// ReplicaTime is the time of the replica from which a recovery would start the guest, if that is known.
 	ReplicaTime ha.Epoch `json:"replica_time,omitempty"`
 	// ReplicaLag is by how many seconds another node's replica is newer than that one.
-	ReplicaLag ha.Epoch `json:"-"`
+	ReplicaLag ha.Seconds `json:"-"`
 
 	oneWay bool // see [OneWay]
 }
@@ -123,7 +123,8 @@ type check struct {
 	noLink    bool
 	oneWay    bool
 	// See [Answer.ReplicaTime] and [Answer.ReplicaLag].
-	replicaTime, replicaLag ha.Epoch
+	replicaTime ha.Epoch
+	replicaLag  ha.Seconds
 	// inactive has the storages that are enabled, and not known to be active.
 	inactive []string
 	// replicated caches the results of [check.replicates].

@@ -12,11 +12,11 @@ type Lag ha.Epoch
 
 // Clock returns by how much the clock of the node is known to be behind, or 0. pmxcfs would have dropped data
 // that is really as old as that.
-func (l Lag) Clock() ha.Epoch {
+func (l Lag) Clock() ha.Seconds {
 	if l <= rowLifetime {
 		return 0
 	}
-	return ha.Epoch(l)
+	return ha.Seconds(l)
 }
 
 // Lag returns the lag of a node, or 0 if it has sent no usage data.
@@ -25,5 +25,5 @@ func (c *Cluster) Lag(node string) Lag {
 	if sent == 0 {
 		return 0
 	}
-	return Lag(max(0, c.src.Now()-sent))
+	return Lag(max(0, c.src.Now().Sub(sent)))
 }

@@ -144,7 +144,7 @@ func (c *Cluster) addLRMStatus(h *host, node string) {
 const recent = 60
 
 func (c *Cluster) isRecent(sent ha.Epoch) bool {
-	age := c.src.Now() - sent
+	age := c.src.Now().Sub(sent)
 	return max(age, -age) <= recent
 }
 

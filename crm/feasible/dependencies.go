@@ -170,7 +170,7 @@ func (c *Cluster) storageOn(node, id string) Dependency {
 	if storage, known := h.conditions.Storages[id]; known {
 		return d.observed(storage, "storage '"+id+"' has failed")
 	}
-	switch age := c.src.Now() - sent; {
+	switch age := c.src.Now().Sub(sent); {
 	case s != nil && s.Kind == "iscsidirect": // pvestatd reports it even if the portal is unreachable
 	case max(age, -age) <= StorageReportAge:
 		d.State = Working

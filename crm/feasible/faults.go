@@ -150,5 +150,5 @@ func (r Replica) describe(sid ha.SID, now ha.Epoch) string {
 	case r.LastSync == 0:
 		return fmt.Sprintf("%s has no replica of %s", r.Target, sid)
 	}
-	return fmt.Sprintf("the replica of %s on %s is %s old", sid, r.Target, ha.Span(max(now-r.LastSync, 0)))
+	return fmt.Sprintf("the replica of %s on %s is %s old", sid, r.Target, ha.Span(max(now.Sub(r.LastSync), 0)))
 }

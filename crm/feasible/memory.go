@@ -114,6 +114,6 @@ func (c *Cluster) InNodeReport(sid ha.SID, node string) bool {
 	if sent == 0 || row[guestStatus] == "stopped" || sent < nodeSent-reportSpan {
 		return false
 	}
-	started := sent - ha.Epoch(column(row, guestUptime))
+	started := sent.Add(-ha.Seconds(column(row, guestUptime)))
 	return started <= nodeSent
 }

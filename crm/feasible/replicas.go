@@ -73,7 +73,7 @@ func (c *Cluster) replicaOf(job *section, sid ha.SID, node string) (r Replica, k
 		r.Problem = "has not completed a run yet"
 	default:
 		plan := c.schedule(job.Get("schedule"))
-		r.Problem = plan.judge(h.replicasAt-state.LastSync, state.Running)
+		r.Problem = plan.judge(h.replicasAt.Sub(state.LastSync), state.Running)
 		r.Unchecked = plan.notUnderstood
 	}
 	return r, true
@@ -99,7 +99,7 @@ func (k *check) startsFromReplica(v volume) {
 		return
 	}
 	k.replicaTime = r.LastSync
-	switch age := ha.Span(max(k.src.Now()-r.LastSync, 0)); {
+	switch age := ha.Span(max(k.src.Now().Sub(r.LastSync), 0)); {
 	case r.lost:
 		k.risk(Storage, "its replica there is old or missing: the replication job %s %s", r.Job, r.Problem)
 	case r.LastSync == 0:
@@ -116,7 +116,7 @@ func (k *check) startsFromReplica(v volume) {
 // rankReplica notes how much data a recovery to the node loses in comparison with the newest replica. A replica of
 // unknown age, such as that of a disabled job, ranks behind all known ones.
 func (k *check) rankReplica() {
-	if r, newest, _ := k.replicaOnTarget(); newest-r.LastSync > sameAge {
-		k.replicaLag = newest - r.LastSync
+	if r, newest, _ := k.replicaOnTarget(); newest.Sub(r.LastSync) > sameAge {
+		k.replicaLag = newest.Sub(r.LastSync)
 	}
 }

@@ -24,7 +24,7 @@ const (
 
 // schedule is what the schedule of a replication job says about the age of its replica.
 type schedule struct {
-	maxAge        ha.Epoch
+	maxAge        ha.Seconds
 	ended         bool
 	notUnderstood string // a clause
 }
@@ -40,7 +40,7 @@ func (c *Cluster) schedule(text string) schedule {
 		s.notUnderstood = inert.Line(fmt.Sprintf("the schedule '%.128s' is not understood (%v)", text, err))
 	} else {
 		longest, continues := events.LongestPause(time.Unix(int64(c.src.Now()), 0))
-		pause := ha.Epoch(longest / time.Second)
+		pause := ha.Seconds(longest / time.Second)
 		s.maxAge = max(pause+pause/4+daylightSaving, leastOverdue)
 		s.ended = !continues
 	}
@@ -49,7 +49,7 @@ func (c *Cluster) schedule(text string) schedule {
 }
 
 // judge returns [Replica.Problem] for a job whose last successful run began age seconds ago.
-func (s schedule) judge(age ha.Epoch, running bool) string {
+func (s schedule) judge(age ha.Seconds, running bool) string {
 	switch {
 	case s.notUnderstood != "":
 		return ""

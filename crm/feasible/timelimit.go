@@ -24,7 +24,7 @@ func (c *Cluster) Spent() bool {
 // timeLimitedSource is a Source that adds up the time spent in its calls, by a clock with whole seconds.
 type timeLimitedSource struct {
 	Source
-	waited ha.Epoch
+	waited ha.Seconds
 }
 
 func timed[T any](h *timeLimitedSource, call func() (T, error)) (none T, _ error) {
@@ -32,7 +32,7 @@ func timed[T any](h *timeLimitedSource, call func() (T, error)) (none T, _ error
 		return none, errNoTime
 	}
 	began := h.Now()
-	defer func() { h.waited += max(h.Now()-began, 0) }()
+	defer func() { h.waited += max(h.Now().Sub(began), 0) }()
 	return call()
 }
 

@@ -67,7 +67,7 @@ type Action struct {
 // Observation is the input of the state machine: the result of the last action.
 type Observation struct {
 	// At is the monotonic time after the action. Like Devices, it is set in every observation.
-	At      ha.Epoch
+	At      ha.Instant
 	Devices DeviceProgress
 
 	OK      bool

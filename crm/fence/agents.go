@@ -26,7 +26,7 @@ type Call struct {
 	hacfg.FenceCommand
 	Node    string // the one to fence
 	Action  AgentAction
-	Timeout ha.Epoch // seconds after which the agent is killed, and has failed
+	Timeout ha.Seconds // seconds after which the agent is killed, and has failed
 }
 
 // AgentRun is a fence agent that was started.

@@ -63,8 +63,8 @@ type Attempt struct {
 	// breakBy is the method that allows to break the lock, and takeBy the one that applies if the lock is free.
 	// Either is "" if there is none.
 	breakBy, takeBy Method
-	stamp           ha.Epoch // of the lock of a node that has rejoined
-	lockedAt        ha.Epoch // when the last refresh of the takeover lock began
+	stamp           ha.Epoch   // of the lock of a node that has rejoined
+	lockedAt        ha.Instant // when the last refresh of the takeover lock began
 }
 
 // Run steps the attempt to its end, and has the caller execute each action.

@@ -13,7 +13,7 @@ import (
 // fencingCase is an attempt on node b, which left at the time 1000, and the results that its actions get.
 type fencingCase struct {
 	goal    Goal
-	away    ha.Epoch
+	away    ha.Instant
 	suspect Suspect
 	devices DeviceProgress // after a power-off
 	fails   ActionKind     // for ReadMembership: the membership has changed
@@ -25,10 +25,10 @@ type fencingCase struct {
 func (c fencingCase) check(t *testing.T) {
 	const left = 1000
 	now := left + c.away
-	version := func(at ha.Epoch) VersionSample { return VersionSample{Known: true, Began: at, Ended: at} }
+	version := func(at ha.Instant) VersionSample { return VersionSample{Known: true, Began: at, Ended: at} }
 	detector := NewDetector("a", 0, nil)
 	detector.Observe(Sample{Members: members(), At: left})
-	for _, at := range []ha.Epoch{left, now} {
+	for _, at := range []ha.Instant{left, now} {
 		detector.Observe(Sample{Members: members("b"), At: at, Version: version(at)})
 	}
 	c.suspect.Node = "b"

@@ -13,7 +13,7 @@ type ControllerEnv interface {
 	ha.Journal
 	NodeName() string
 	Now() ha.Epoch
-	Monotonic() ha.Epoch
+	Monotonic() ha.Instant
 }
 
 // Controller switches nodes off with their fence devices, and on again. None of its methods

@@ -18,16 +18,16 @@ type Detector struct {
 	log           func(ha.Entry)
 	config        Config
 	unread        bool              // every try to read config has failed
-	hangSeen      ha.Epoch          // when corosync.conf last had config.RecentHang
+	hangSeen      ha.Instant        // when corosync.conf last had config.RecentHang
 	risk          string            // the current split-brain risk, "" for none
 	inhibits      map[string]string // by node: why its devices are not used, as it was last logged
-	absentRetryAt ha.Epoch          // the end of the pause after a failure of [Detector.PowerOffAbsent]
-	deadline      ha.Epoch          // when the next round is needed; 0: no need
+	absentRetryAt ha.Instant        // the end of the pause after a failure of [Detector.PowerOffAbsent]
+	deadline      ha.Instant        // when the next round is needed; 0: no need
 	perlPeer      bool              // see [Detector.ObservePeer]
 }
 
 // NewDetector returns the detector of a node that has seen nothing yet. log may be nil.
-func NewDetector(self string, now ha.Epoch, log func(ha.Entry)) *Detector {
+func NewDetector(self string, now ha.Instant, log func(ha.Entry)) *Detector {
 	return &Detector{Watch: NewWatch(self, now), log: log, inhibits: map[string]string{}}
 }
 
@@ -42,9 +42,9 @@ func (d *Detector) Config() Config { return d.config }
 
 // Configure applies a configuration. A lost node may still use the timeouts for an earlier corosync.conf, so the
 // longest hang is remembered for the lifetime of a lock.
-func (d *Detector) Configure(config Config, now ha.Epoch) {
+func (d *Detector) Configure(config Config, now ha.Instant) {
 	config.RecentHang = d.config.RecentHang
-	if hang := config.Corosync.Hang(0); hang >= config.RecentHang || now-d.hangSeen > ha.LockLifetime {
+	if hang := config.Corosync.Hang(0); hang >= config.RecentHang || now.Sub(d.hangSeen) > ha.LockLifetime {
 		config.RecentHang = hang
 		d.hangSeen = now
 	}
@@ -92,7 +92,7 @@ func (d *Detector) updateRisk(members Members) {
 }
 
 // checkTime reports whether a time has come.
-func (d *Detector) checkTime(t, now ha.Epoch) bool {
+func (d *Detector) checkTime(t, now ha.Instant) bool {
 	if now < t {
 		d.WakeAt(t)
 	}
@@ -100,14 +100,14 @@ func (d *Detector) checkTime(t, now ha.Epoch) bool {
 }
 
 // WakeAt asks for a round at a time.
-func (d *Detector) WakeAt(t ha.Epoch) {
+func (d *Detector) WakeAt(t ha.Instant) {
 	if d.deadline == 0 || t < d.deadline {
 		d.deadline = t
 	}
 }
 
 // TakeDeadline returns when the next round is needed, at the latest at end, and forgets the requests for it.
-func (d *Detector) TakeDeadline(end ha.Epoch) ha.Epoch {
+func (d *Detector) TakeDeadline(end ha.Instant) ha.Instant {
 	d.WakeAt(end)
 	deadline := d.deadline
 	d.deadline = 0
@@ -135,7 +135,7 @@ type Suspect struct {
 	cleanShutdown ha.Farewell // what its LRM wrote at the end of the boot in which it was last seen
 	timeouts      ha.Timeouts // of its LRM's watchdog
 	ack           ha.FenceAck // of the current fencing; zero for none
-	resetBy       ha.Epoch    // when the reset that its LRM has announced is over; 0 for none
+	resetBy       ha.Instant  // when the reset that its LRM has announced is over; 0 for none
 }
 
 // CheckSelfFenced reports whether the suspect's watchdog has certainly reset it.
@@ -143,13 +143,13 @@ type Suspect struct {
 // A daemon updates its watchdog only while it can refresh its lock, which needs quorum. So the node is reset once
 // it has been without quorum for its self-fencing timeout. That time counts only while the membership is stable,
 // because any change may have been a short return. It does not count at all if the node may have its own quorum.
-func (d *Detector) CheckSelfFenced(s Suspect, now ha.Epoch) bool {
+func (d *Detector) CheckSelfFenced(s Suspect, now ha.Instant) bool {
 	if !s.lostWithLock || s.Plan.SelfFenceTime == 0 || d.config.SplitBrainRisk(d.Watch.Members()) != "" {
 		return false
 	}
 	from, until := d.Watch.StableInterval(now)
-	if until-from < s.Plan.SelfFenceTime {
-		d.WakeAt(max(from+s.Plan.SelfFenceTime, now+1))
+	if until.Sub(from) < s.Plan.SelfFenceTime {
+		d.WakeAt(max(from.Add(s.Plan.SelfFenceTime), now+1))
 		return false
 	}
 	return true
@@ -165,14 +165,14 @@ const (
 	devicesDue                                 // the node is to be powered off, unless that is inhibited
 )
 
-func (d *Detector) checkDevices(s Suspect, now ha.Epoch) deviceReadiness {
+func (d *Detector) checkDevices(s Suspect, now ha.Instant) deviceReadiness {
 	since, absent := d.Watch.Absent(s.Node)
 	perlNodeOfPair := d.perlPeer && len(d.Watch.Members()) == PairSize
 	short := s.lostWithLock && s.Active && !perlNodeOfPair
 	switch {
 	case len(s.Plan.Levels) == 0 || !absent:
 		return devicesUnusable
-	case d.checkTime(since+d.config.DeviceDelay(short, d.Watch.Members()), now):
+	case d.checkTime(since.Add(d.config.DeviceDelay(short, d.Watch.Members())), now):
 		return devicesDue
 	case d.mayQuery(s, now):
 		return devicesMayBeQueried
@@ -181,18 +181,18 @@ func (d *Detector) checkDevices(s Suspect, now ha.Epoch) deviceReadiness {
 }
 
 // mayQuery reports whether the devices are asked for the power state before their delay is over.
-func (d *Detector) mayQuery(s Suspect, now ha.Epoch) bool {
+func (d *Detector) mayQuery(s Suspect, now ha.Instant) bool {
 	lostWhileActive := s.lostWithLock && s.Active
 	return s.Plan.OffSuffices && lostWhileActive && d.config.Inhibit(s.Node, d.Watch, s.Records, now) == ""
 }
 
 // checkPowerOffDue reports whether the delay of the devices is over, and nothing inhibits them.
-func (d *Detector) checkPowerOffDue(s Suspect, now ha.Epoch) bool {
+func (d *Detector) checkPowerOffDue(s Suspect, now ha.Instant) bool {
 	return d.checkDevices(s, now) == devicesDue && !d.checkInhibit(s, now)
 }
 
 // checkInhibit reports whether the devices of the suspect must not be used now.
-func (d *Detector) checkInhibit(s Suspect, now ha.Epoch) bool {
+func (d *Detector) checkInhibit(s Suspect, now ha.Instant) bool {
 	config := d.config
 	if s.lostBeforeBoot {
 		config.BootDelay = 0

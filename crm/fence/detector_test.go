@@ -11,7 +11,7 @@ import (
 )
 
 func TestLongestHangIsKeptForTheLifeOfALock(t *testing.T) {
-	now := ha.Epoch(1000)
+	now := ha.Instant(1000)
 	p := NewDetector("node1", now, nil)
 	hangWith := func(token string) time.Duration {
 		p.Configure(Config{Corosync: hacfg.ParseCorosync([]byte("totem {\ntoken: " + token + "\n}\n"))}, now)

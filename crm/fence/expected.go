@@ -9,19 +9,19 @@ const RoundTime = 10
 
 // ExpectedBy returns when a lost node should be fenced if nothing else happens. A fence device may be faster.
 // This is a forecast for the administrator, and no decision depends on it.
-func (t *Term) ExpectedBy(c Cluster, node string, now ha.Epoch) ha.Epoch {
+func (t *Term) ExpectedBy(c Cluster, node string, now ha.Instant) ha.Instant {
 	s := t.suspect(c, node)
 	// The lock is refreshed until the node leaves, or until its LRM reads that it is to be fenced.
-	refreshed := now - t.Nodes.Away(node, now)
+	refreshed := now.Add(-t.Nodes.Away(node, now))
 	if c.Status.NodeStatus[node] == ha.NodeFence {
 		refreshed = min(refreshed, max(t.fencingSince[node], t.began))
 	}
-	expected := refreshed + max(ha.LockLifetime, ResetBound(s.timeouts))
+	expected := refreshed.Add(max(ha.LockLifetime, ResetBound(s.timeouts)))
 	// Even a free lock counts only when the node cannot have been back within its self-fencing timeout.
-	expected = max(expected, t.Detector.Watch.GoneSince(node)+ResetBound(s.timeouts))
+	expected = max(expected, t.Detector.Watch.GoneSince(node).Add(ResetBound(s.timeouts)))
 	if s.lostWithLock && s.Plan.SelfFenceTime > 0 {
 		stable, _ := t.Detector.Watch.StableInterval(now)
-		expected = min(expected, stable+s.Plan.SelfFenceTime)
+		expected = min(expected, stable.Add(s.Plan.SelfFenceTime))
 	}
 	return expected + RoundTime
 }

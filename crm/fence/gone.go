@@ -15,14 +15,14 @@ import (
 type changeCounter struct {
 	members Members
 	version MembersVersion
-	gone    map[string]ha.Epoch // by offline node: since when it cannot have been back
-	until   ha.Epoch
+	gone    map[string]ha.Instant // by offline node: since when it cannot have been back
+	until   ha.Instant
 }
 
 // countChanges is called after a sample at the members.
-func (w *Watch) countChanges(now ha.Epoch) {
+func (w *Watch) countChanges(now ha.Instant) {
 	t := &w.changes
-	maps.DeleteFunc(t.gone, func(node string, _ ha.Epoch) bool { return w.away[node] == nil })
+	maps.DeleteFunc(t.gone, func(node string, _ ha.Instant) bool { return w.away[node] == nil })
 	if len(w.away) == 0 || !w.stable.known {
 		return
 	}
@@ -32,7 +32,7 @@ func (w *Watch) countChanges(now ha.Epoch) {
 	}
 	unseenChange := w.stable.version != expected && w.stable.version != t.version
 	if t.gone == nil || unseenChange {
-		t.gone = map[string]ha.Epoch{}
+		t.gone = map[string]ha.Instant{}
 	}
 	for node := range w.away {
 		if _, known := t.gone[node]; !known {
@@ -43,11 +43,11 @@ func (w *Watch) countChanges(now ha.Epoch) {
 }
 
 // GoneSince returns since when an offline node cannot have been back, or 0 if that is not known.
-func (w *Watch) GoneSince(node string) ha.Epoch { return w.changes.gone[node] }
+func (w *Watch) GoneSince(node string) ha.Instant { return w.changes.gone[node] }
 
 // MayHaveRejoined reports whether an offline node may have been back within so many seconds, too shortly to
 // be seen. Unlike [Watch.StableInterval], it is not misled when another node is seen to join or leave.
-func (w *Watch) MayHaveRejoined(node string, within ha.Epoch) bool {
+func (w *Watch) MayHaveRejoined(node string, within ha.Seconds) bool {
 	since, offline := w.changes.gone[node]
-	return offline && w.changes.until-since < within
+	return offline && w.changes.until.Sub(since) < within
 }

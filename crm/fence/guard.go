@@ -57,7 +57,7 @@ type ownPowerOff struct {
 	fencestate.PowerOff
 
 	switching bool                   // the agents have not ended
-	until     ha.Epoch               // after they have: how long the loss of a member is blamed on it
+	until     ha.Instant             // after they have: how long the loss of a member is blamed on it
 	verified  bool                   // the device has reported "off", and all members have survived
 	harm      *fencestate.Suspension // not written yet
 }
@@ -221,7 +221,7 @@ func (g *Guard) beginPowerOff(level hacfg.FenceLevel, node string) error {
 	}
 	members := g.members
 	record := fencestate.PowerOff{
-		Device: device, Node: node, By: g.env.NodeName(), Time: g.env.Now(), Due: g.env.Now() + g.patience(),
+		Device: device, Node: node, By: g.env.NodeName(), Time: g.env.Now(), Due: g.env.Now().Add(g.patience()),
 		Members: members.online(), Membership: g.membership(), Proven: g.state.IsProven(node, level),
 	}
 	p := g.find(record)
@@ -246,18 +246,18 @@ func (g *Guard) endPowerOff(node string) {
 	for _, p := range g.own {
 		if p.Node == node && p.switching {
 			p.switching = false
-			p.until = g.env.Monotonic() + g.blameTime()
+			p.until = g.env.Monotonic().Add(g.blameTime())
 		}
 	}
 }
 
 // blameTime is for how many seconds after a power-off the loss of a member is attributed to it. It covers the time
 // that the cluster needs to notice a loss.
-func (g *Guard) blameTime() ha.Epoch { return g.config.SafeDelay(len(g.members)) }
+func (g *Guard) blameTime() ha.Seconds { return g.config.SafeDelay(len(g.members)) }
 
 // patience is how long the result of a power-off may be open. Its author needs the time for two agents, and then watches
 // the members. It gets twice the time for the latter.
-func (g *Guard) patience() ha.Epoch { return 2 * (g.config.Timeout + g.blameTime()) }
+func (g *Guard) patience() ha.Seconds { return 2 * (g.config.Timeout + g.blameTime()) }
 
 // verifyOff returns nil if a device's report that a node is off can be trusted. cutsPower is false for a device that may
 // leave the node running.

@@ -24,7 +24,7 @@ const (
 type foreignPowerOff struct {
 	fencestate.PowerOff
 
-	seen     ha.Epoch // when it was first read
+	seen     ha.Instant // when it was first read
 	notified bool
 }
 
@@ -87,7 +87,7 @@ func (g *Guard) noteForeign() {
 		switch {
 		case g.find(record) != nil:
 		case fromThisNode && record.Membership == g.membership():
-			g.own = append(g.own, &ownPowerOff{PowerOff: record, until: now + g.blameTime()})
+			g.own = append(g.own, &ownPowerOff{PowerOff: record, until: now.Add(g.blameTime())})
 		case i >= 0:
 			g.foreign = append(g.foreign, known[i])
 		default:
@@ -110,7 +110,7 @@ func (g *Guard) settleOwn(p *ownPowerOff) (done bool) {
 }
 
 func (g *Guard) settleForeign(f *foreignPowerOff, role Role) {
-	age := g.env.Monotonic() - f.seen
+	age := g.env.Monotonic().Sub(f.seen)
 	suspension := f.Harm(g.isOnline)
 	if suspension == nil && age >= g.patience() {
 		suspension = f.Abandoned()

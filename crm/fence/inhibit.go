@@ -8,9 +8,9 @@ const fencingLoopWindow = 3600
 
 // Inhibit returns why this node must not switch off another one now, or "". An inhibit prevents
 // a fence race. While one holds, self-fencing and the expiry of the lock still count.
-func (c Config) Inhibit(node string, w *Watch, records map[string]ha.FenceRecord, now ha.Epoch) string {
+func (c Config) Inhibit(node string, w *Watch, records map[string]ha.FenceRecord, now ha.Instant) string {
 	self, veto := w.self, c.QuorumInhibit(w.Members())
-	booting := now-w.started < c.BootDelay
+	booting := now.Sub(w.started) < c.BootDelay
 	switch _, away := w.Absent(node); {
 	case node == self:
 		return "it is this node"
@@ -31,7 +31,7 @@ func (c Config) Inhibit(node string, w *Watch, records map[string]ha.FenceRecord
 func fencedInTurn(self string, records map[string]ha.FenceRecord) bool {
 	own, fenced := records[self]
 	for _, r := range records {
-		shortlyBefore := r.Time <= own.Time && own.Time-r.Time <= fencingLoopWindow
+		shortlyBefore := r.Time <= own.Time && own.Time.Sub(r.Time) <= fencingLoopWindow
 		if fenced && r.By == self && shortlyBefore {
 			return true
 		}

@@ -33,7 +33,7 @@ type job struct {
 	foundOn     bool // every part of the device in use said "on" when it was asked first
 	offFailures int  // of any device; the remainder by the number of levels is the next to try
 	onFailures  int
-	notBefore   ha.Epoch // end of the pause before a retry
+	notBefore   ha.Instant // end of the pause before a retry
 	lastError   string
 	switched    []hacfg.FenceLevel // to switch on in the end
 }
@@ -202,7 +202,7 @@ func (j *job) start(step ha.FenceStep, action AgentAction) {
 	j.runs = j.startAgents(j.node, j.device, action, j.options.Timeout)
 }
 
-func (s *Controller) startAgents(node string, device hacfg.FenceLevel, action AgentAction, timeout ha.Epoch) (runs []AgentRun) {
+func (s *Controller) startAgents(node string, device hacfg.FenceLevel, action AgentAction, timeout ha.Seconds) (runs []AgentRun) {
 	for _, command := range device.Commands {
 		runs = append(runs, s.env.StartAgent(Call{FenceCommand: command, Node: node, Action: action, Timeout: timeout}))
 	}

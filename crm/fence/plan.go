@@ -26,7 +26,7 @@ const Margin = 6
 const MinAbsence = 100
 
 // ResetBound returns that time for a node that has published these timeouts; zero for none.
-func ResetBound(published ha.Timeouts) ha.Epoch {
+func ResetBound(published ha.Timeouts) ha.Seconds {
 	return max(MinAbsence, published.SelfFenceTimeout()+Margin)
 }
 
@@ -67,7 +67,7 @@ func (m Method) Name() string {
 type Plan struct {
 	// SelfFenceTime is the number of seconds offline after which the holder has been reset. It is
 	// zero if the holder has published no usable timeout.
-	SelfFenceTime ha.Epoch
+	SelfFenceTime ha.Seconds
 	// Levels are the fence devices to use.
 	Levels []hacfg.FenceLevel
 	// OffSuffices means that a confirmed power-off completes the fencing without a wait for the
@@ -104,12 +104,12 @@ func (c Config) Plan(node string, published ha.Timeouts) Plan {
 func (p Plan) NeedsBoth() bool { return len(p.Levels) > 0 && !p.OffSuffices }
 
 // LongDelay is the delay of the Perl stack before it fences a node.
-const LongDelay ha.Epoch = nodestate.FenceDelay
+const LongDelay ha.Seconds = nodestate.FenceDelay
 
 // DeviceDelay returns for how many seconds a node must have been offline before it is switched
 // off. The short delay is for a node that was lost while its LRM was active and kept its
 // lock. Any other node may just be booting or shutting down.
-func (c Config) DeviceDelay(active bool, members Members) ha.Epoch {
+func (c Config) DeviceDelay(active bool, members Members) ha.Seconds {
 	delay := LongDelay
 	switch {
 	case !active:
@@ -142,9 +142,9 @@ func IsPerlNodeOfPair(lrm *ha.LRMStatus, nodes int) bool {
 
 // SafeDelay returns for how many seconds a healthy node may be offline: while its corosync
 // restarts, or when corosync has dropped it for a round.
-func (c Config) SafeDelay(nodes int) ha.Epoch {
+func (c Config) SafeDelay(nodes int) ha.Seconds {
 	dropped := c.Corosync.Detection(nodes) + hacfg.Reconnect
-	return max(hacfg.DefaultFenceOptions().Delay, ha.Epoch(math.Ceil(dropped.Seconds())))
+	return max(hacfg.DefaultFenceOptions().Delay, ha.Seconds(math.Ceil(dropped.Seconds())))
 }
 
 // Estimate predicts how a node would be fenced. Scripts read its JSON form.
@@ -153,9 +153,9 @@ type Estimate struct {
 	Method Method `json:"proof"`
 	// Seconds count from the failure. They include the run time of fence agents only if a drill has
 	// measured it, and are zero if the administrator has to confirm the fencing.
-	Seconds ha.Epoch `json:"seconds"`
+	Seconds ha.Seconds `json:"seconds"`
 	// Fallback is the same if all devices fail.
-	Fallback ha.Epoch `json:"fallback_seconds"`
+	Fallback ha.Seconds `json:"fallback_seconds"`
 }
 
 // String returns "by self-fencing timeout after 106 s" and the like.
@@ -178,7 +178,7 @@ func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatu
 	e := Estimate{Node: node, Method: ByLock, Seconds: ha.LockLifetime, Fallback: ha.LockLifetime}
 	members := after(master, node)
 	c = c.among(members)
-	detection := ha.Epoch(c.Corosync.Detection(len(members)).Round(time.Second).Seconds())
+	detection := ha.Seconds(c.Corosync.Detection(len(members)).Round(time.Second).Seconds())
 	p, isMaster := c.Plan(node, lrm.PublishedTimeouts()), node == master.MasterNode
 	silence := p.SelfFenceTime
 	if own := c.Plan(node, master.PublishedTimeouts()).SelfFenceTime; isMaster && silence > 0 {

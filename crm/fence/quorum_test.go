@@ -32,8 +32,8 @@ func TestVotes(t *testing.T) {
 	t.Run("what the votes allow", func(t *testing.T) {
 		for _, c := range []struct {
 			votes, quorum string
-			lock          bool     // confirms the fencing
-			delay         ha.Epoch // before a device switches; 0: it never does
+			lock          bool       // confirms the fencing
+			delay         ha.Seconds // before a device switches; 0: it never does
 		}{
 			{"1 1 1-", "", true, 15},
 			{"1 1 1-", "two_node: 0;expected_votes: 3", true, 15},
@@ -91,7 +91,7 @@ func TestVotes(t *testing.T) {
 			d.Observe(Sample{Members: Members{"node1": {Online: true}, "node2": {}}})
 			d.ObservePeer(lrm)
 			suspect := Suspect{Node: "node2", Plan: Plan{Levels: c.Levels("node2")}, Active: true, lostWithLock: true}
-			require.Equal(t, want, d.checkDevices(suspect, LongDelay-1))
+			require.Equal(t, want, d.checkDevices(suspect, ha.Instant(LongDelay-1)))
 		}
 	})
 }

@@ -11,7 +11,7 @@ import (
 // announcedReset is the latest acknowledgement of a node whose watchdog is about to expire.
 type announcedReset struct {
 	ack     ha.FenceAck
-	resetBy ha.Epoch
+	resetBy ha.Instant
 }
 
 // acknowledges reports whether an acknowledgement belongs to the current fencing of a node.
@@ -53,7 +53,7 @@ func (a *Attempt) acceptAck() Action {
 		return a.enter(readingLock, ReadAgentLock)
 	}
 	if node := a.suspect.Node; a.term.resets[node].ack != ack {
-		a.term.resets[node] = announcedReset{ack: ack, resetBy: a.observed.At + ack.ResetIn + Margin}
+		a.term.resets[node] = announcedReset{ack: ack, resetBy: a.observed.At.Add(ack.ResetIn) + Margin}
 	}
 	return a.tryBreak()
 }

@@ -28,7 +28,7 @@ func (d *Detector) SuspectMaster(status *ha.ManagerStatus) (master Suspect, lost
 }
 
 // CheckMasterDevices reports whether fence devices can be used now to replace a lost master.
-func (d *Detector) CheckMasterDevices(master Suspect, status *ha.ManagerStatus, now ha.Epoch) bool {
+func (d *Detector) CheckMasterDevices(master Suspect, status *ha.ManagerStatus, now ha.Instant) bool {
 	if !master.Plan.OffSuffices || !MasterNeedsOff(status) {
 		return false
 	}
@@ -95,7 +95,7 @@ func (a *Attempt) stepTakeover() Action {
 // all messages up to the start of that refresh, and may lack later ones.
 func (a *Attempt) mayBreakManagerLock() bool {
 	now := a.observed.At
-	return now-a.lockedAt <= maxViewAge && now+expiryMargin <= a.suspect.Lock.Expires
+	return now.Sub(a.lockedAt) <= maxViewAge && now+expiryMargin <= a.suspect.Lock.Expires
 }
 
 // concludeAbsentOff trusts the devices as far as [Attempt.concludePowerOff] does.

@@ -12,9 +12,9 @@ type Term struct {
 	Detector *Detector
 	Nodes    *nodestate.Tracker
 
-	began        ha.Epoch                  // when this master took over
-	fencingSince map[string]ha.Epoch       // when this master began to fence a node
-	retryAt      map[string]ha.Epoch       // when the devices of a node are tried again for [GoalPowerOff]
+	began        ha.Instant                // when this master took over
+	fencingSince map[string]ha.Instant     // when this master began to fence a node
+	retryAt      map[string]ha.Instant     // when the devices of a node are tried again for [GoalPowerOff]
 	poweringOff  map[string]bool           // the nodes whose devices work for that goal in this round
 	inherited    map[string]bool           // the UIDs of the services that it found in state recovery
 	resets       map[string]announcedReset // by node
@@ -32,13 +32,13 @@ type Cluster struct {
 }
 
 // NewTerm returns the term of a master that takes over a status. seen is what its CRM has seen before.
-func NewTerm(d *Detector, status *ha.ManagerStatus, seen nodestate.LastSeen, now ha.Epoch) *Term {
+func NewTerm(d *Detector, status *ha.ManagerStatus, seen nodestate.LastSeen, now ha.Instant) *Term {
 	t := &Term{
 		Detector:     d,
 		Nodes:        nodestate.NewTracker(seen),
 		began:        now,
-		fencingSince: map[string]ha.Epoch{},
-		retryAt:      map[string]ha.Epoch{},
+		fencingSince: map[string]ha.Instant{},
+		retryAt:      map[string]ha.Instant{},
 		poweringOff:  map[string]bool{},
 		inherited:    map[string]bool{},
 		resets:       map[string]announcedReset{},
@@ -54,7 +54,7 @@ func NewTerm(d *Detector, status *ha.ManagerStatus, seen nodestate.LastSeen, now
 // BeginRound returns why the offline nodes may have quorum too, or "".
 func (t *Term) BeginRound(members Members) (splitBrainRisk string) {
 	clear(t.poweringOff)
-	maps.DeleteFunc(t.retryAt, func(node string, _ ha.Epoch) bool { return members[node].Online })
+	maps.DeleteFunc(t.retryAt, func(node string, _ ha.Instant) bool { return members[node].Online })
 	t.Detector.updateRisk(members)
 	return t.Detector.risk
 }
@@ -63,7 +63,7 @@ func (t *Term) BeginRound(members Members) (splitBrainRisk string) {
 //
 // This master has not seen the fencing behind a state recovery that it inherited. The state may come from a stale
 // copy of the files that replaced the newer one in a join, after the node had returned and started the guest.
-func (t *Term) Revived(c Cluster, now ha.Epoch) map[ha.SID]bool {
+func (t *Term) Revived(c Cluster, now ha.Instant) map[ha.SID]bool {
 	if len(t.inherited) == 0 {
 		return nil
 	}
@@ -87,7 +87,7 @@ func (t *Term) Revived(c Cluster, now ha.Epoch) map[ha.SID]bool {
 //
 // A node gets the fence delay, so that a reboot causes no recovery. The delay ends early if the node is known to
 // be down, or if its fence devices are due. For a node that was never seen online, it starts with the first call.
-func (t *Term) CheckLost(c Cluster, node string, now ha.Epoch) bool {
+func (t *Term) CheckLost(c Cluster, node string, now ha.Instant) bool {
 	s := t.suspect(c, node)
 	if cluster := c.Status.Cluster(); cluster.GoingDown() {
 		return cluster.Stopping() && t.checkFencedAtOnce(s, now)
@@ -109,7 +109,7 @@ func (t *Term) CheckLost(c Cluster, node string, now ha.Epoch) bool {
 
 // checkFencedAtOnce reports whether a fencing that begins now would end in the same round. No other one begins during
 // a cluster shutdown, because it would defer the disarm.
-func (t *Term) checkFencedAtOnce(s Suspect, now ha.Epoch) bool {
+func (t *Term) checkFencedAtOnce(s Suspect, now ha.Instant) bool {
 	lockHasExpired := t.Nodes.Away(s.Node, now) > ha.LockLifetime && t.hadTimeToReset(s, now)
 	knownToBeOff := s.Confirmed || s.cleanShutdown != ""
 	return knownToBeOff || t.Detector.CheckSelfFenced(s, now) || lockHasExpired
@@ -120,13 +120,13 @@ const riskSettleTime = 5
 
 // riskMayPass reports whether a split-brain risk may only reflect a membership that is still forming. The
 // administrator should not be called for that.
-func (t *Term) riskMayPass(node string, now ha.Epoch) bool {
+func (t *Term) riskMayPass(node string, now ha.Instant) bool {
 	since, _ := t.Detector.Watch.Absent(node)
-	return t.Detector.risk != "" && now-since < riskSettleTime
+	return t.Detector.risk != "" && now.Sub(since) < riskSettleTime
 }
 
 // Start returns the attempt that serves a request.
-func (t *Term) Start(r Request, c Cluster, now ha.Epoch) *Attempt {
+func (t *Term) Start(r Request, c Cluster, now ha.Instant) *Attempt {
 	if r.Began {
 		t.fencingSince[r.Node] = now
 	}
@@ -209,7 +209,7 @@ const minFencing = 110
 // count, because a lock can expire early, see [MinAbsence]. The Perl stack relies on the lock alone.
 //
 // For a node that was already in state fence when this master took over, the time counts from the takeover.
-func (t *Term) hadTimeToReset(s Suspect, now ha.Epoch) bool {
+func (t *Term) hadTimeToReset(s Suspect, now ha.Instant) bool {
 	if s.resetBy != 0 && now >= s.resetBy {
 		return true
 	}
@@ -220,9 +220,9 @@ func (t *Term) hadTimeToReset(s Suspect, now ha.Epoch) bool {
 	bound := ResetBound(s.timeouts)
 	stayedAway := t.Nodes.Away(s.Node, now) >= bound && !t.Detector.Watch.MayHaveRejoined(s.Node, bound)
 	knownToBeDown := s.cleanShutdown != "" || s.down
-	fencedForLong := now-since >= minFencing
+	fencedForLong := now.Sub(since) >= minFencing
 	return knownToBeDown || stayedAway || fencedForLong
 }
 
 // devicesPaused reports whether the devices of a node are in their [deviceRetryPause].
-func (t *Term) devicesPaused(node string, now ha.Epoch) bool { return now < t.retryAt[node] }
+func (t *Term) devicesPaused(node string, now ha.Instant) bool { return now < t.retryAt[node] }

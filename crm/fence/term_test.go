@@ -34,7 +34,7 @@ func TestHadTimeToReset(t *testing.T) {
 			detector.Watch = watch
 			status := &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"b": ha.NodeFence}}
 			term := NewTerm(detector, status, nil, w.now)
-			readings := map[string]nodestate.Reading{"b": {Status: tc.lrm, At: w.now, Wall: w.now}}
+			readings := map[string]nodestate.Reading{"b": {Status: tc.lrm, At: w.now, Wall: ha.Epoch(w.now)}}
 			c := Cluster{Status: status, Nodes: term.Nodes.View(status.NodeStatus, members("b"), readings, w.now), Down: map[string]bool{"b": tc.down}}
 			require.Equal(t, tc.want, term.hadTimeToReset(term.suspect(c, "b"), w.now))
 		})
@@ -75,7 +75,7 @@ func TestCheckLost(t *testing.T) {
 			}
 			term := NewTerm(detector, status, nil, w.now)
 			lrm := &ha.LRMStatus{Timestamp: 1015, Mode: tc.mode, Farewell: tc.farewell, Guests: map[ha.SID]ha.Presence{}}
-			readings := map[string]nodestate.Reading{"b": {Status: lrm, At: w.now, Wall: w.now}}
+			readings := map[string]nodestate.Reading{"b": {Status: lrm, At: w.now, Wall: ha.Epoch(w.now)}}
 			c := Cluster{Status: status, Nodes: term.Nodes.View(status.NodeStatus, members("b"), readings, w.now), Down: map[string]bool{"b": tc.down}}
 			require.Equal(t, tc.want, term.CheckLost(c, "b", w.now))
 		})
@@ -99,7 +99,7 @@ func TestCheckLostOfUnseenNode(t *testing.T) {
 			status := &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"b": ha.NodeUnknown}}
 			term := NewTerm(detector, status, nil, w.now)
 			lrm := &ha.LRMStatus{Mode: tc.mode, Guests: map[ha.SID]ha.Presence{}}
-			readings := map[string]nodestate.Reading{"b": {Status: lrm, At: w.now, Wall: w.now}}
+			readings := map[string]nodestate.Reading{"b": {Status: lrm, At: w.now, Wall: ha.Epoch(w.now)}}
 			c := Cluster{Status: status, Nodes: term.Nodes.View(status.NodeStatus, members("b"), readings, w.now), Down: map[string]bool{"b": tc.down}}
 			require.Equal(t, tc.want, term.CheckLost(c, "b", w.now))
 		})
@@ -113,7 +113,7 @@ func TestShutdownBesideAPassingRiskDoesNotEndTheFenceDelay(t *testing.T) {
 	status := &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"b": ha.NodeUnknown}}
 	term := NewTerm(detector, status, nil, w.now)
 	lrm := &ha.LRMStatus{Timestamp: 1015, Mode: ha.ModeShutdown, Farewell: ha.FarewellOff}
-	readings := map[string]nodestate.Reading{"b": {Status: lrm, At: w.now, Wall: w.now}}
+	readings := map[string]nodestate.Reading{"b": {Status: lrm, At: w.now, Wall: ha.Epoch(w.now)}}
 	c := Cluster{Status: status, Nodes: term.Nodes.View(status.NodeStatus, members("b"), readings, w.now)}
 	left, _ := watch.Absent("b")
 	require.True(t, term.CheckLost(c, "b", left))

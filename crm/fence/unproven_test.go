@@ -51,7 +51,7 @@ func TestEstimateGoesByTheDrill(t *testing.T) {
 	}
 	lrm := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Watchdog: ha.DefaultTimeouts, Promise: ha.LegacyTimeoutKey(ha.DefaultTimeouts)}
 	c := withDevices(t, hacfg.FencingHardware, withBMC)
-	after := func(seconds ha.Epoch) Estimate {
+	after := func(seconds ha.Seconds) Estimate {
 		c.Wiring.Prove("b", c.Levels("b")[0], 1, seconds)
 		return c.Estimate("b", master, lrm)
 	}

@@ -17,7 +17,7 @@ type MembersVersion struct {
 // lock's holder at the last refresh that reached this node, and is 0 for a free lock.
 type Sample struct {
 	Members Members
-	At      ha.Epoch            // after the members were read, and before the stamps
+	At      ha.Instant          // after the members were read, and before the stamps
 	Manager *ha.Epoch           // the stamp of the manager lock; nil if it could not be read
 	Wall    ha.Epoch            // the wall clock after that
 	Agents  map[string]ha.Epoch // the stamps of offline nodes that could be read
@@ -28,7 +28,7 @@ type Sample struct {
 type VersionSample struct {
 	MembersVersion
 	Known        bool
-	Began, Ended ha.Epoch
+	Began, Ended ha.Instant
 }
 
 // Watch measures how long other nodes have been offline. Every CRM has one, because each may have
@@ -36,7 +36,7 @@ type VersionSample struct {
 // sample can only delay a fencing.
 type Watch struct {
 	self       string
-	started    ha.Epoch
+	started    ha.Instant
 	seenOnline map[string]bool     // nodes that were online at some time since then
 	joinedAt   map[string]ha.Epoch // since when each was last seen online without a break, by the wall clock
 	members    Members
@@ -51,12 +51,12 @@ type Watch struct {
 type stableInterval struct {
 	version     MembersVersion
 	known       bool
-	from, until ha.Epoch
+	from, until ha.Instant
 }
 
 // absence is what was seen of an offline node.
 type absence struct {
-	since          ha.Epoch    // when it was first seen offline
+	since          ha.Instant  // when it was first seen offline
 	lost           bool        // it was online before
 	agent, manager LockHistory // of its own lock, and of the manager lock
 }
@@ -67,7 +67,7 @@ type LockHistory struct {
 	// Expires is a time before which the manager lock does not expire. Until a refresh has been
 	// observed it is derived from wall clocks, so it must never be used to conclude that a node is
 	// fenced.
-	Expires ha.Epoch
+	Expires ha.Instant
 
 	known, changed bool
 }
@@ -84,11 +84,11 @@ func (s *LockHistory) note(stamp ha.Epoch) {
 type managerLock struct {
 	stamp           ha.Epoch
 	known           bool
-	looked, expires ha.Epoch
+	looked, expires ha.Instant
 }
 
 // NewWatch returns the watch of a node that has seen nothing.
-func NewWatch(self string, now ha.Epoch) *Watch {
+func NewWatch(self string, now ha.Instant) *Watch {
 	return &Watch{self: self, started: now, seenOnline: map[string]bool{}, joinedAt: map[string]ha.Epoch{}, away: map[string]*absence{}, deleted: map[string]bool{}}
 }
 
@@ -151,10 +151,10 @@ func (w *Watch) noteDeleted(members Members) {
 	})
 }
 
-func (m *managerLock) note(stamp, at, wall ha.Epoch) {
+func (m *managerLock) note(stamp ha.Epoch, at ha.Instant, wall ha.Epoch) {
 	switch {
 	case !m.known:
-		m.expires = at - max(0, wall-stamp) + ha.LockLifetime
+		m.expires = at.Add(-max(0, wall.Sub(stamp))) + ha.LockLifetime
 	case stamp != m.stamp:
 		m.expires = m.looked + ha.LockLifetime // the refresh came after the last sample
 	}
@@ -177,7 +177,7 @@ func (w *Watch) ConfirmStable(look VersionSample) bool {
 // StableInterval returns the time in which the offline nodes have certainly been away without a break. It
 // begins at the last change of the membership: that may have been the return of any of them, too
 // short to be seen and long enough for a refresh.
-func (w *Watch) StableInterval(now ha.Epoch) (from, until ha.Epoch) {
+func (w *Watch) StableInterval(now ha.Instant) (from, until ha.Instant) {
 	if !w.stable.known {
 		return now, now
 	}
@@ -191,7 +191,7 @@ func (w *Watch) Members() Members { return w.members }
 func (w *Watch) HasMaster() bool { return w.manager.stamp != 0 }
 
 // Absent reports whether a node is known to be offline, and since when.
-func (w *Watch) Absent(node string) (since ha.Epoch, absent bool) {
+func (w *Watch) Absent(node string) (since ha.Instant, absent bool) {
 	if a := w.away[node]; a != nil {
 		return a.since, true
 	}
@@ -240,8 +240,8 @@ func (w *Watch) ManagerLock(status *ha.ManagerStatus) (s LockHistory, lostWith b
 
 // lostWith reports whether the node was seen to leave, and a lock is as it was then. A node that
 // is shown as offline and still refreshes it has not really left.
-func (a *absence) lostWith(lock LockHistory, written, lag ha.Epoch) bool {
+func (a *absence) lostWith(lock LockHistory, written ha.Epoch, lag ha.Seconds) bool {
 	heldSinceThen := lock.Stamp != 0 && !lock.changed
-	bySameDaemon := max(lock.Stamp-written, written-lock.Stamp) <= lag
+	bySameDaemon := max(lock.Stamp.Sub(written), written.Sub(lock.Stamp)) <= lag
 	return a.lost && heldSinceThen && bySameDaemon
 }

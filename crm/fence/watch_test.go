@@ -14,7 +14,7 @@ import (
 
 // watched returns a watch after steps, ten seconds apart, of node b, which is master.
 func watched(steps string) (*Watch, *world) {
-	w := &world{now: 1000, stamps: map[string]ha.Epoch{"b": 990, "": 990}}
+	w := &world{now: 1000, stamps: map[string]ha.Instant{"b": 990, "": 990}}
 	watch := NewWatch("a", w.now)
 	var offline []string
 	for step := range strings.FieldsSeq(steps) {
@@ -57,15 +57,15 @@ func TestSelfFenceTimeout(t *testing.T) {
 			"join refresh leave forget":             false,
 		} {
 			watch, w := watched(steps)
-			_, holds := watch.AgentLock("b", w.stamps["b"])
+			_, holds := watch.AgentLock("b", ha.Epoch(w.stamps["b"]))
 			require.Equal(t, want, holds, steps)
-			_, holds = watch.AgentLock("b", w.stamps["b"]-60)
+			_, holds = watch.AgentLock("b", ha.Epoch(w.stamps["b"]-60))
 			require.False(t, holds, "the status is from an earlier LRM")
 		}
 	})
 
 	t.Run("counts from the last change of the members", func(t *testing.T) {
-		for steps, want := range map[string]ha.Epoch{
+		for steps, want := range map[string]ha.Seconds{
 			"join refresh wait wait leave":         0, // a later refresh may have gone unseen
 			"join refresh leave wait wait":         20,
 			"join refresh leave wait blink wait":   10,
@@ -76,7 +76,7 @@ func TestSelfFenceTimeout(t *testing.T) {
 		} {
 			watch, w := watched(steps)
 			from, until := watch.StableInterval(w.now)
-			require.Equal(t, want, until-from, steps)
+			require.Equal(t, want, until.Sub(from), steps)
 		}
 		watch, w := watched("join leave wait")
 		require.True(t, watch.ConfirmStable(w.versionSample()))
@@ -86,7 +86,7 @@ func TestSelfFenceTimeout(t *testing.T) {
 
 	t.Run("how long it takes", func(t *testing.T) {
 		c := configWith("totem {\n token: 1000\n}\n")
-		for published, want := range map[ha.Timeouts]ha.Epoch{
+		for published, want := range map[ha.Timeouts]ha.Seconds{
 			{}: 0, ha.FastTimeouts: 31, ha.DefaultTimeouts: 98, {Grace: 20, Client: 60, Device: 20}: 108, {Grace: 20, Client: 60, Device: 40}: 0,
 		} {
 			require.Equal(t, want, c.Plan("b", published).SelfFenceTime, published)
@@ -106,13 +106,13 @@ func TestSelfFenceTimeout(t *testing.T) {
 				delete(look.Members, "b")
 				watch.Update(look)
 			}
-			require.Equal(t, want, watch.LeftAfter("b", w.now+1), steps)
+			require.Equal(t, want, watch.LeftAfter("b", ha.Epoch(w.now+1)), steps)
 		}
 	})
 }
 
 func TestWhoseManagerLockItIs(t *testing.T) {
-	lostWith := func(steps, master string, written, selfFenceTimeout ha.Epoch) bool {
+	lostWith := func(steps, master string, written ha.Epoch, selfFenceTimeout ha.Seconds) bool {
 		watch, _ := watched(steps)
 		_, lost := watch.ManagerLock(&ha.ManagerStatus{MasterNode: master, Timestamp: written, Promise: selfFenceTimeout})
 		return lost
@@ -137,7 +137,7 @@ func TestLimitsOnFencing(t *testing.T) {
 	require.Contains(t, c.Inhibit("c", watch, nil, w.now), "not known to be offline")
 	require.Contains(t, c.Inhibit("b", watch, fight, w.now), "fenced in turn")
 	require.Empty(t, c.Inhibit("b", watch, map[string]ha.FenceRecord{"a": fight["a"], "b": {By: "a", Time: 500}}, w.now), "its first fence")
-	w.now += c.BootDelay
+	w.now = w.now.Add(c.BootDelay)
 	require.Empty(t, c.Inhibit("b", watch, fight, w.now))
 	watch.Update(w.look("b", "c"))
 	require.Empty(t, c.Inhibit("b", watch, nil, w.now))
@@ -146,6 +146,6 @@ func TestLimitsOnFencing(t *testing.T) {
 
 	watch, w = watched("leave")
 	require.Contains(t, c.Inhibit("b", watch, nil, w.now), "not seen it online")
-	w.now += c.BootDelay
+	w.now = w.now.Add(c.BootDelay)
 	require.Empty(t, c.Inhibit("b", watch, nil, w.now))
 }

@@ -13,8 +13,8 @@ import (
 
 // world is the environment of the CRM on node a. Its fence agents end when the test says so.
 type world struct {
-	now     ha.Epoch
-	stamps  map[string]ha.Epoch // by node; under "" that of the manager lock
+	now     ha.Instant
+	stamps  map[string]ha.Instant // by node; under "" that of the manager lock
 	version MembersVersion
 	blind   error // of a sample at the version
 	running []*run
@@ -29,10 +29,10 @@ type run struct {
 func (r *run) Answer() (Answer, bool) { return *cmp.Or(r.answer, &Answer{}), r.answer != nil }
 func (r *run) Cancel()                { r.cancelled = true }
 
-func (w *world) NodeName() string    { return "a" }
-func (w *world) Now() ha.Epoch       { return w.now }
-func (w *world) Monotonic() ha.Epoch { return w.now }
-func (w *world) Log(ha.Entry)        {}
+func (w *world) NodeName() string      { return "a" }
+func (w *world) Now() ha.Epoch         { return ha.Epoch(w.now) }
+func (w *world) Monotonic() ha.Instant { return w.now }
+func (w *world) Log(ha.Entry)          {}
 
 func (w *world) versionSample() VersionSample {
 	return VersionSample{w.version, w.blind == nil, w.now, w.now}
@@ -40,9 +40,9 @@ func (w *world) versionSample() VersionSample {
 
 // look is one at which the given nodes are offline.
 func (w *world) look(offline ...string) Sample {
-	l := Sample{Members: members(offline...), At: w.now, Wall: w.now, Manager: new(w.stamps[""]), Agents: map[string]ha.Epoch{}}
+	l := Sample{Members: members(offline...), At: w.now, Wall: ha.Epoch(w.now), Manager: new(ha.Epoch(w.stamps[""])), Agents: map[string]ha.Epoch{}}
 	for _, node := range offline {
-		l.Agents[node], l.Version = w.stamps[node], w.versionSample()
+		l.Agents[node], l.Version = ha.Epoch(w.stamps[node]), w.versionSample()
 	}
 	return l
 }

@@ -41,7 +41,7 @@ func (m *Metadata) Advice(args []string) (texts []string) {
 // agents sleep for "delay", log in, switch the power, sleep for "power_wait", and then poll the
 // state "power_timeout" times, at least a second apart (lib/fencing.py.py,
 // async_set_multi_power_fn).
-func (m *Metadata) Slowness(args []string, timeout ha.Epoch) string {
+func (m *Metadata) Slowness(args []string, timeout ha.Seconds) string {
 	options, _ := m.options(args)
 	var sum, usual float64
 	for _, name := range []string{"delay", "login_timeout", "power_wait", "power_timeout"} {

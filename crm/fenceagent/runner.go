@@ -50,7 +50,7 @@ func (r *Runner) Run(ctx context.Context, call fence.Call) fence.Answer {
 }
 
 // Status asks a device for the state of a node. The timeout is in seconds.
-func (r *Runner) Status(ctx context.Context, command hacfg.FenceCommand, timeout ha.Epoch) fence.Answer {
+func (r *Runner) Status(ctx context.Context, command hacfg.FenceCommand, timeout ha.Seconds) fence.Answer {
 	return r.Run(ctx, fence.Call{FenceCommand: command, Action: fence.Status, Timeout: timeout})
 }
 

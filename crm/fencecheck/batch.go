@@ -12,8 +12,8 @@ import (
 
 // Batch is a list of queries for one node to ask. A test sends it from node to node, as JSON.
 type Batch struct {
-	Queries []Query  `json:"queries"`
-	Timeout ha.Epoch `json:"timeout"` // for each of them, in seconds
+	Queries []Query    `json:"queries"`
+	Timeout ha.Seconds `json:"timeout"` // for each of them, in seconds
 	// Failures counts by address how many queries have failed in a row, on the nodes before.
 	Failures map[string]int `json:"failures,omitempty"`
 }

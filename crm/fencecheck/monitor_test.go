@@ -94,7 +94,7 @@ func (agentsOn) Describe(context.Context, string) (*fenceagent.Metadata, error) 
 	return &fenceagent.Metadata{}, nil
 }
 
-func (a agentsOn) Status(_ context.Context, command hacfg.FenceCommand, _ ha.Epoch) fence.Answer {
+func (a agentsOn) Status(_ context.Context, command hacfg.FenceCommand, _ ha.Seconds) fence.Answer {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.logins[strings.TrimPrefix(command.Args[0], "ip=")]++

@@ -73,11 +73,11 @@ func (r Reply) MayBeWrongLogin() bool { return r.Error != "" && !r.NoLogin }
 // Agents runs the fence agents of this node. It is safe for concurrent use.
 type Agents interface {
 	Describe(ctx context.Context, agent string) (*fenceagent.Metadata, error)
-	Status(ctx context.Context, command hacfg.FenceCommand, timeout ha.Epoch) fence.Answer
+	Status(ctx context.Context, command hacfg.FenceCommand, timeout ha.Seconds) fence.Answer
 }
 
 // Ask runs the agent for a query. The timeout is in seconds.
-func (q Query) Ask(ctx context.Context, agents Agents, timeout ha.Epoch) Reply {
+func (q Query) Ask(ctx context.Context, agents Agents, timeout ha.Seconds) Reply {
 	if _, err := agents.Describe(ctx, q.Command.Agent); err != nil {
 		return Reply{Error: err.Error(), NoLogin: true}
 	}

@@ -38,7 +38,7 @@ func (r Reply) fault() string {
 }
 
 // age is also large for a result from the far future, which a wrong clock has left.
-func (r Result) age(now ha.Epoch) ha.Epoch { return max(now-r.Time, r.Time-now) }
+func (r Result) age(now ha.Epoch) ha.Seconds { return max(now.Sub(r.Time), r.Time.Sub(now)) }
 
 func (r Result) hasExpired(now ha.Epoch) bool {
 	if r.fault() != "" {

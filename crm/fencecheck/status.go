@@ -26,16 +26,16 @@ const (
 
 // Connection is what is known of one device of one node. Scripts read its JSON form.
 type Connection struct {
-	Device    string    `json:"device"`
-	Node      string    `json:"node"`
-	Condition Condition `json:"state"`
-	Reason    string    `json:"reason,omitempty"`
-	Checked   ha.Epoch  `json:"checked,omitempty"`    // the time of the latest result
-	FailingOn []string  `json:"failing_on,omitempty"` // the nodes from which it does not work
-	Proven    ha.Epoch  `json:"proven,omitempty"`     // the time of its drill
-	Seconds   ha.Epoch  `json:"seconds,omitempty"`    // how long a power-off takes, by that drill
-	Trusted   ha.Epoch  `json:"trusted,omitempty"`    // when an administrator has vouched for it instead
-	TrustedBy string    `json:"trusted_by,omitempty"`
+	Device    string     `json:"device"`
+	Node      string     `json:"node"`
+	Condition Condition  `json:"state"`
+	Reason    string     `json:"reason,omitempty"`
+	Checked   ha.Epoch   `json:"checked,omitempty"`    // the time of the latest result
+	FailingOn []string   `json:"failing_on,omitempty"` // the nodes from which it does not work
+	Proven    ha.Epoch   `json:"proven,omitempty"`     // the time of its drill
+	Seconds   ha.Seconds `json:"seconds,omitempty"`    // how long a power-off takes, by that drill
+	Trusted   ha.Epoch   `json:"trusted,omitempty"`    // when an administrator has vouched for it instead
+	TrustedBy string     `json:"trusted_by,omitempty"`
 }
 
 // IsUnproven reports whether neither a drill nor an administrator vouches for the connection.

@@ -23,13 +23,13 @@ type Proof struct {
 	Time     ha.Epoch `json:"time"`
 	Settings string   `json:"settings"` // see [Fingerprint]
 	// Seconds is how long the agents need for a power-off, as the drill has measured it. Release 0.21 did not.
-	Seconds ha.Epoch `json:"seconds,omitempty"`
+	Seconds ha.Seconds `json:"seconds,omitempty"`
 	// By is the administrator who trusts the connection.
 	By string `json:"by,omitempty"`
 }
 
 // Prove records a drill that a node's connection has passed.
-func (w *Wiring) Prove(node string, level hacfg.FenceLevel, now, seconds ha.Epoch) {
+func (w *Wiring) Prove(node string, level hacfg.FenceLevel, now ha.Epoch, seconds ha.Seconds) {
 	proof := newProof(node, level, now)
 	proof.Seconds = seconds
 	w.Forget(level.Device, node)

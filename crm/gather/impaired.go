@@ -20,9 +20,9 @@ const maxRoundGap = 30
 // known not to have it. A fault that hits or leaves all nodes therefore moves nothing, even though the nodes do not
 // report it at the same moment. The delay is measured with the master's monotonic clock, and a new master starts over.
 type Impairments struct {
-	began     map[delayKey]ha.Epoch
-	lastRound ha.Epoch
-	nextDue   ha.Epoch
+	began     map[delayKey]ha.Instant
+	lastRound ha.Instant
+	nextDue   ha.Instant
 }
 
 // delayKey identifies a running delay.
@@ -38,7 +38,7 @@ type delayKey struct {
 
 // TakeDeadline returns the monotonic time at which the next delay ends, or false if none is running. It returns each
 // deadline once, so that a master whose rounds fail does not repeat them without a pause.
-func (t *Impairments) TakeDeadline() (due ha.Epoch, running bool) {
+func (t *Impairments) TakeDeadline() (due ha.Instant, running bool) {
 	due = t.nextDue
 	t.nextDue = 0
 	return due, due != 0
@@ -46,9 +46,9 @@ func (t *Impairments) TakeDeadline() (due ha.Epoch, running bool) {
 
 // Update returns the value for [decide.Inputs.Impaired] in the round that g has begun. It reads nothing unless an LRM
 // reports a fault.
-func (t *Impairments) Update(g *Guests, now ha.Epoch) (impaired map[ha.SID]decide.Impairment) {
+func (t *Impairments) Update(g *Guests, now ha.Instant) (impaired map[ha.SID]decide.Impairment) {
 	previous := t.began
-	if now-t.lastRound > maxRoundGap {
+	if now.Sub(t.lastRound) > maxRoundGap {
 		previous = nil
 	}
 	*t = Impairments{lastRound: now}
@@ -105,13 +105,13 @@ func (g *Guests) addUntested(impaired map[ha.SID]decide.Impairment, withoutPolic
 }
 
 // advance starts or continues a delay, and reports whether it is over.
-func (t *Impairments) advance(previous map[delayKey]ha.Epoch, key delayKey, delay ha.Epoch) (over bool) {
+func (t *Impairments) advance(previous map[delayKey]ha.Instant, key delayKey, delay ha.Seconds) (over bool) {
 	began, running := previous[key]
 	if !running {
 		began = t.lastRound
 	}
 	lazymap.Set(&t.began, key, began)
-	due := began + delay + 1 // the clock has whole seconds, and the first one may have been almost over
+	due := began.Add(delay) + 1 // the clock has whole seconds, and the first one may have been almost over
 	if due > t.lastRound && (t.nextDue == 0 || due < t.nextDue) {
 		t.nextDue = due
 	}

@@ -31,21 +31,21 @@ type Guests struct {
 
 	fits       map[feasible.Question]placement.Fit
 	unaffected map[feasible.Question]bool // see failedDependencies
-	since      ha.Epoch                   // when these two caches were cleared
+	since      ha.Instant                 // when these two caches were cleared
 	faults     map[nodeFault]bool         // as of then
 
-	nextSpreadSearch ha.Epoch // see spreadSearchPause
+	nextSpreadSearch ha.Instant // see spreadSearchPause
 
-	began    ha.Epoch         // when this round began
+	began    ha.Instant       // when this round began
 	in       *decide.Inputs   // of this round
 	advisor  feasible.Advisor // of this round; nil until it is needed
 	policies *policy.Applied  // likewise
 }
 
 // Begin begins a round at a time of the monotonic clock.
-func (g *Guests) Begin(in *decide.Inputs, now ha.Epoch) {
+func (g *Guests) Begin(in *decide.Inputs, now ha.Instant) {
 	faults := reportedFaults(in.Nodes.LRMs)
-	if g.fits == nil || now-g.since >= fitAge || !maps.Equal(faults, g.faults) {
+	if g.fits == nil || now.Sub(g.since) >= fitAge || !maps.Equal(faults, g.faults) {
 		g.faults = faults
 		g.unaffected = nil
 		g.fits = map[feasible.Question]placement.Fit{}

@@ -32,7 +32,7 @@ func Status(store StatusReader) (*ha.ManagerStatus, error) {
 // LRMReader reads the status of LRMs.
 type LRMReader interface {
 	Now() ha.Epoch
-	Monotonic() ha.Epoch
+	Monotonic() ha.Instant
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
 }
 

@@ -11,8 +11,8 @@ import (
 
 func TestInheritedChangeCountsWhateverTheClockOfTheNodeSays(t *testing.T) {
 	const wall = 10_000
-	silent := func(tracker *nodestate.Tracker, written, now ha.Epoch) bool {
-		readings := map[string]nodestate.Reading{"a": {Status: &ha.LRMStatus{Timestamp: written}, At: now, Wall: wall + now}}
+	silent := func(tracker *nodestate.Tracker, written ha.Epoch, now ha.Instant) bool {
+		readings := map[string]nodestate.Reading{"a": {Status: &ha.LRMStatus{Timestamp: written}, At: now, Wall: ha.Epoch(wall + now)}}
 		return tracker.View(nil, map[string]nodestate.Member{"a": {Online: true}}, readings, now).Silent("a")
 	}
 	standby := nodestate.NewTracker(nil)

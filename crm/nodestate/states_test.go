@@ -45,7 +45,7 @@ func outcome(t *testing.T, state ha.NodeState, member string, mode ha.LRMMode, s
 	}
 	tracker := (&world{now: now}).tracker(initial)
 	if since != never {
-		tracker.Tracker = nodestate.NewTracker(nodestate.LastSeen{"X": ha.Epoch(now - since)})
+		tracker.Tracker = nodestate.NewTracker(nodestate.LastSeen{"X": ha.Instant(now - since)})
 	}
 
 	cluster := map[string]nodestate.Member{}

@@ -16,7 +16,7 @@ type Tracker struct {
 	// lastOnline is when a node was last seen online or, if it never was, when it was first asked
 	// about. It is not part of the manager status.
 	lastOnline LastSeen
-	updated    ha.Epoch // by the last View; 0 before the first
+	updated    ha.Instant // by the last View; 0 before the first
 	lrms       map[string]*lrm
 }
 
@@ -24,8 +24,8 @@ type Tracker struct {
 type lrm struct {
 	known     bool       // its status could be read at least once
 	written   ha.Epoch   // time stamp of the status, by the wall clock of its node
-	changedAt ha.Epoch   // when the time stamp changed last, by our own clock
-	awayUntil ha.Epoch   // when its node was last seen offline, by our own clock; 0: never
+	changedAt ha.Instant // when the time stamp changed last, by our own clock
+	awayUntil ha.Instant // when its node was last seen offline, by our own clock; 0: never
 	mode      ha.LRMMode // as read last, "" for never
 }
 
@@ -40,20 +40,21 @@ func NewTracker(seen LastSeen) *Tracker {
 // Reading is the status of an LRM with the monotonic and wall-clock time at which it was read. Each
 // reading has its own times because a round may take longer than [SilentAfter].
 type Reading struct {
-	Status   *ha.LRMStatus // nil if it is corrupt
-	At, Wall ha.Epoch
+	Status *ha.LRMStatus // nil if it is corrupt
+	At     ha.Instant
+	Wall   ha.Epoch
 }
 
 // View notes the members and what was read of the LRMs, and returns what is known of the nodes now.
 // states are those before this round.
-func (t *Tracker) View(states States, members map[string]Member, readings map[string]Reading, now ha.Epoch) *View {
+func (t *Tracker) View(states States, members map[string]Member, readings map[string]Reading, now ha.Instant) *View {
 	v := &View{
 		Members: members, LRMs: map[string]*ha.LRMStatus{}, Joined: map[string]*ha.LRMStatus{}, Modes: map[string]ha.LRMMode{},
-		Away: map[string]ha.Epoch{}, Heard: map[string]bool{}, Booting: map[string]bool{},
+		Away: map[string]ha.Seconds{}, Heard: map[string]bool{}, Booting: map[string]bool{},
 	}
 	t.see(states, members, now)
 	for node, since := range t.lastOnline {
-		v.Away[node] = now - since
+		v.Away[node] = now.Sub(since)
 		if states[node] == ha.NodeGone && v.Away[node] >= ForgetDelay {
 			delete(t.lastOnline, node) // it is forgotten in this round
 		}
@@ -65,7 +66,7 @@ func (t *Tracker) View(states States, members map[string]Member, readings map[st
 		if configured && !member.Online {
 			l.awayUntil = now
 		}
-		if member.Online && l.awayUntil != 0 && now-l.awayUntil <= SilentAfter {
+		if member.Online && l.awayUntil != 0 && now.Sub(l.awayUntil) <= SilentAfter {
 			v.Booting[node] = true
 		}
 		lrms, known := v.Joined, states[node] != ""
@@ -74,7 +75,7 @@ func (t *Tracker) View(states States, members map[string]Member, readings map[st
 		}
 		if r.Status != nil {
 			l.note(r)
-			lrms[node], v.Heard[node] = r.Status, r.At-l.changedAt <= SilentAfter
+			lrms[node], v.Heard[node] = r.Status, r.At.Sub(l.changedAt) <= SilentAfter
 		}
 		if !known {
 			continue
@@ -88,7 +89,7 @@ func (t *Tracker) View(states States, members map[string]Member, readings map[st
 	return v
 }
 
-func (t *Tracker) see(states States, members map[string]Member, now ha.Epoch) {
+func (t *Tracker) see(states States, members map[string]Member, now ha.Instant) {
 	if t.updated != 0 {
 		t.lastOnline.DiscountPause(t.updated, now)
 	}
@@ -111,7 +112,7 @@ func (t *Tracker) see(states States, members map[string]Member, now ha.Epoch) {
 func (l *lrm) note(r Reading) {
 	switch written := r.Status.Timestamp; {
 	case !l.known:
-		l.changedAt = r.At - max(r.Wall-written, 0)
+		l.changedAt = r.At.Add(-max(r.Wall.Sub(written), 0))
 	case l.written != written:
 		l.changedAt = r.At
 	}
@@ -126,7 +127,7 @@ func (t *Tracker) Written(node string) ha.Epoch { return cmp.Or(t.lrms[node], &l
 
 // CheckFenceDelay reports whether an offline node has been away for [FenceDelay]. If it was neither seen online
 // nor asked about before, the delay starts with this call.
-func (t *Tracker) CheckFenceDelay(node string, now ha.Epoch) bool {
+func (t *Tracker) CheckFenceDelay(node string, now ha.Instant) bool {
 	if _, running := t.lastOnline[node]; !running {
 		t.lastOnline[node] = now
 	}
@@ -135,9 +136,9 @@ func (t *Tracker) CheckFenceDelay(node string, now ha.Epoch) bool {
 
 // Away returns for how many seconds a node has not been seen online, or 0 if
 // that is not known.
-func (t *Tracker) Away(node string, now ha.Epoch) ha.Epoch {
+func (t *Tracker) Away(node string, now ha.Instant) ha.Seconds {
 	if since, known := t.lastOnline[node]; known {
-		return now - since
+		return now.Sub(since)
 	}
 	return 0
 }

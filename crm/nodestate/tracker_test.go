@@ -11,7 +11,7 @@ import (
 
 // world is a clock and a log, with a tracker and the states that follow from its views.
 type world struct {
-	now    ha.Epoch
+	now    ha.Instant
 	events []string
 	*nodestate.Tracker
 	nodestate.States
@@ -89,7 +89,7 @@ func TestNodeRemovedFromTheCluster(t *testing.T) {
 	require.NoError(t, tracker.Update(both, nil))
 
 	for _, c := range []struct {
-		at   ha.Epoch
+		at   ha.Instant
 		want ha.NodeState
 	}{{10, ha.NodeUnknown}, {20, ha.NodeGone}, {3599, ha.NodeGone}} {
 		w.now = c.at

@@ -13,7 +13,7 @@ type View struct {
 	LRMs    map[string]*ha.LRMStatus // those that could be read
 	Results map[string]ha.Result     // of all of them, see [Results]
 	Modes   map[string]ha.LRMMode    // of the LRMs; the last known one where the status cannot be read
-	Away    map[string]ha.Epoch      // for how long a node has not been seen online; 0 if that is not known
+	Away    map[string]ha.Seconds    // for how long a node has not been seen online; 0 if that is not known
 	// Joined holds the LRM status of nodes that had no state before this round. These nodes are
 	// absent from LRMs. They may receive services, but their reports count only from the next round
 	// on.

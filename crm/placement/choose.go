@@ -131,7 +131,7 @@ func (p *Placer) AvoidedFor(node string) time.Duration {
 	if !fenced {
 		return 0
 	}
-	return time.Duration(max(FailbackHeldUntil(f, p.Now)-p.Now, 0)) * time.Second
+	return time.Duration(max(FailbackHeldUntil(f, p.Now).Sub(p.Now), 0)) * time.Second
 }
 
 // maxPassed is how many of the nodes that were passed over a decision names.

@@ -29,7 +29,7 @@ func (p *Placer) UpdateEvacuations(sid ha.SID) {
 	s := p.Status.ServiceStatus[sid]
 	for _, node := range slices.Sorted(maps.Keys(s.Evacuated)) {
 		record := s.Evacuated[node]
-		switch age := p.Now - record.Time; {
+		switch age := p.Now.Sub(record.Time); {
 		case age < 0, age >= faultTimeStep && p.hasFault(sid, node): // a negative age means that the clock was set back
 			record.Time = p.Now
 			s.Evacuated[node] = record
@@ -48,20 +48,20 @@ func (p *Placer) hasFault(sid ha.SID, node string) bool {
 }
 
 // HoldDown returns for how many more seconds a service is not evacuated to a node.
-func (p *Placer) HoldDown(sid ha.SID, node string) ha.Epoch { return p.holdLeft(sid, node, 0) }
+func (p *Placer) HoldDown(sid ha.SID, node string) ha.Seconds { return p.holdLeft(sid, node, 0) }
 
 // FailbackHold returns for how many more seconds all other placement decisions avoid that node.
-func (p *Placer) FailbackHold(sid ha.SID, node string) ha.Epoch {
+func (p *Placer) FailbackHold(sid ha.SID, node string) ha.Seconds {
 	return p.holdLeft(sid, node, leastFailbackHold)
 }
 
-func (p *Placer) holdLeft(sid ha.SID, node string, least ha.Epoch) (left ha.Epoch) {
+func (p *Placer) holdLeft(sid ha.SID, node string, least ha.Seconds) (left ha.Seconds) {
 	for _, member := range p.Group(sid) {
 		s := p.Status.ServiceStatus[member]
 		record, evacuated := s.Evacuated[node]
 		staysThere := s.Node == node && s.Target == "" && s.Cmd == nil
 		if evacuated && !staysThere && s.Target != node {
-			left = max(left, record.Time+max(backoff(firstHoldDown, maxHoldDown, record.Count), least)-p.Now)
+			left = max(left, record.Time.Add(max(backoff(firstHoldDown, maxHoldDown, record.Count), least)).Sub(p.Now))
 		}
 	}
 	return left
@@ -69,7 +69,7 @@ func (p *Placer) holdLeft(sid ha.SID, node string, least ha.Epoch) (left ha.Epoc
 
 // RetryDelay returns for how long a new fault must last before a service is evacuated again, if the last attempt has
 // interrupted it in vain. Otherwise each fault of a flapping link would restart the service.
-func RetryDelay(record ha.Evacuation) ha.Epoch {
+func RetryDelay(record ha.Evacuation) ha.Seconds {
 	if record.Setback.Kind != ha.SetbackAbandoned {
 		return 0
 	}

@@ -106,7 +106,7 @@ func (p *Placer) failedForGroup(policy string) map[string]bool {
 	nodes := map[string]bool{}
 	for _, sid := range p.spread().groups[policy] {
 		for node, at := range p.Status.ServiceStatus[sid].FailedStarts {
-			nodes[node] = nodes[node] || p.Now-at < groupStartHold
+			nodes[node] = nodes[node] || p.Now.Sub(at) < groupStartHold
 		}
 	}
 	return nodes
@@ -146,7 +146,7 @@ func (p *Placer) movableWith(sid ha.SID) (services []ha.SID, obstacle string) {
 			return nil, fmt.Sprintf("%s, which stays with %s, does not run beside it", member, sid)
 		case !s.config.AutoRebalance:
 			return nil, fmt.Sprintf("%s has 'auto-rebalance 0'", member)
-		case s.Commanded != 0 && p.Now-s.Commanded < CommandHold:
+		case s.Commanded != 0 && p.Now.Sub(s.Commanded) < CommandHold:
 			return nil, fmt.Sprintf("%s was moved by a command within the last hour", member)
 		}
 		services = append(services, member)
@@ -186,12 +186,12 @@ func (p *Placer) objection(move *SpreadMove) string {
 // counts from now.
 func ForgetSpreadHolds(s *ha.ServiceStatus, now ha.Epoch) {
 	s.Commanded = min(s.Commanded, now)
-	if now-s.Commanded >= CommandHold {
+	if now.Sub(s.Commanded) >= CommandHold {
 		s.Commanded = 0
 	}
 	for node, at := range s.FailedStarts {
 		s.FailedStarts[node] = min(at, now)
-		if now-at >= ownStartHold {
+		if now.Sub(at) >= ownStartHold {
 			delete(s.FailedStarts, node)
 		}
 	}

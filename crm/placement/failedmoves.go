@@ -19,7 +19,7 @@ const (
 )
 
 // backoff returns a pause that is first after one failure, and doubles with each further one up to a limit.
-func backoff(first, limit ha.Epoch, failures int) ha.Epoch {
+func backoff(first, limit ha.Seconds, failures int) ha.Seconds {
 	pause := first
 	for ; failures > 1 && pause < limit; failures-- {
 		pause *= 2
@@ -42,7 +42,7 @@ func ForgetFailedMoves(moves map[string]ha.FailedMove, now ha.Epoch) map[string]
 // PauseLeft returns for how many seconds the master does not move a service to target by itself.
 // Any failure holds up the moves to all nodes for the first pause. A command is never held up.
 // A unit or address also waits for the members of its group that are on its node.
-func (p *Placer) PauseLeft(sid ha.SID, target string) (left ha.Epoch) {
+func (p *Placer) PauseLeft(sid ha.SID, target string) (left ha.Seconds) {
 	if !sid.Guestless() {
 		return p.ownPauseLeft(sid, target)
 	}
@@ -54,16 +54,16 @@ func (p *Placer) PauseLeft(sid ha.SID, target string) (left ha.Epoch) {
 	return left
 }
 
-func (p *Placer) ownPauseLeft(sid ha.SID, target string) (left ha.Epoch) {
+func (p *Placer) ownPauseLeft(sid ha.SID, target string) (left ha.Seconds) {
 	for node, move := range p.Status.ServiceStatus[sid].FailedMoves {
-		pause := ha.Epoch(firstMovePause)
+		pause := ha.Seconds(firstMovePause)
 		if sid.Guestless() && len(p.Group(sid)) > 1 {
 			pause = firstGroupPause
 		}
 		if node == target {
 			pause = backoff(pause, maxMovePause, move.Count)
 		}
-		left = max(left, move.Time+pause-p.Now)
+		left = max(left, move.Time.Add(pause).Sub(p.Now))
 	}
 	return left
 }

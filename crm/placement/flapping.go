@@ -31,14 +31,14 @@ func FencingsMatter(f ha.Fenced, now ha.Epoch) bool {
 	if len(f.Times) == 0 {
 		return false
 	}
-	age := now - f.Times[len(f.Times)-1]
+	age := now.Sub(f.Times[len(f.Times)-1])
 	return age >= -clockSlack && age < Window
 }
 
 // FailbackHeldUntil returns until when a node is flapping, 0 if it is not.
 func FailbackHeldUntil(f ha.Fenced, now ha.Epoch) ha.Epoch {
 	n := len(f.Times)
-	if n < FlappingFences || !FencingsMatter(f, now) || f.Times[n-1]-f.Times[n-FlappingFences] > Window {
+	if n < FlappingFences || !FencingsMatter(f, now) || f.Times[n-1].Sub(f.Times[n-FlappingFences]) > Window {
 		return 0
 	}
 	return f.Times[n-1] + Window

@@ -32,8 +32,9 @@ type Fit struct {
 	Flaw Flaw
 	Why  string // a clause in which "it" is the guest, and "there" the node
 	// ReplicaTime and ReplicaLag are those of [feasible.Answer].
-	ReplicaTime, ReplicaLag ha.Epoch
-	Misgiving               Misgiving
+	ReplicaTime ha.Epoch
+	ReplicaLag  ha.Seconds
+	Misgiving   Misgiving
 }
 
 // FitOf returns what an answer means for the choice of a node.

@@ -22,7 +22,7 @@ func (c *CRM) usableDevices(written *hacfg.Fence) *hacfg.Fence {
 		return fenceagent.Check(written, func(agent string) (*fenceagent.Metadata, error) { return c.fenceAgents.Describe(c.Lifetime(), agent) }).Usable
 	}
 	now := c.Monotonic()
-	if written == c.fencing.written && now-c.fencing.reviewedAt < reviewInterval {
+	if written == c.fencing.written && now.Sub(c.fencing.reviewedAt) < reviewInterval {
 		return c.fencing.usable
 	}
 	review := c.fenceAgents.Known(c.Lifetime(), written)

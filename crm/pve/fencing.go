@@ -23,7 +23,7 @@ type fencingFiles struct {
 	faults  []string     // of these, as they were logged
 
 	usable     *hacfg.Fence // written, without those devices
-	reviewedAt ha.Epoch     // on the monotonic clock
+	reviewedAt ha.Instant   // on the monotonic clock
 
 	latest atomic.Pointer[fence.Config] // for the monitor of the devices
 }

@@ -185,18 +185,18 @@ func (unadvised) Ask(feasible.Question) feasible.Answer { return feasible.Answer
 func (unadvised) FreeMemory(string) (int64, bool)       { return 0, false }
 func (unadvised) Spent() bool                           { return false }
 
-func (l *large) SleepUntil(ha.Epoch) bool           { return false }
+func (l *large) SleepUntil(ha.Instant) bool         { return false }
 func (l *large) Notify(nodestate.FenceNotification) {}
 func (l *large) ManagerLock() bool                  { return true }
 func (l *large) AgentLock(string) bool              { return true }
 func (l *large) ReturnAgentLock(string) bool        { return true }
 func (l *large) OpenWatchdog() (ha.Watchdog, error) { return noWatchdog{l.Monotonic}, nil }
 
-type noWatchdog struct{ now func() ha.Epoch }
+type noWatchdog struct{ now func() ha.Instant }
 
 func (noWatchdog) Update() error                  { return nil }
 func (noWatchdog) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false }
-func (w noWatchdog) Fed() ha.Epoch                { return w.now() }
+func (w noWatchdog) Fed() ha.Instant              { return w.now() }
 func (noWatchdog) Close() error                   { return nil }
 
 func TestRoundReadsOnlyGuestsThatMove(t *testing.T) {

@@ -169,7 +169,7 @@ func (x *Explainer) notTakenUp(sid ha.SID, cfg ha.ServiceConfig) string {
 		return "it is requested to be ignored"
 	case !x.cluster.Quorate:
 		return "there is no quorum"
-	case status.MasterNode == "" || x.Now-status.Timestamp > nodestate.SilentAfter:
+	case status.MasterNode == "" || x.Now.Sub(status.Timestamp) > nodestate.SilentAfter:
 		return "there is no master: the journal of pve-ha-crm on each node says why"
 	case status.Disarm != nil:
 		return "the HA stack is disarmed"

@@ -35,7 +35,7 @@ func (x *Explainer) Held() map[ha.SID]placement.SkippedNode {
 	return held
 }
 
-func seconds(n ha.Epoch) time.Duration { return time.Duration(n) * time.Second }
+func seconds(n ha.Seconds) time.Duration { return time.Duration(n) * time.Second }
 
 // explainRetry adds what a retry policy does for the service.
 func (x *service) explainRetry(e *Explanation) {
@@ -75,7 +75,7 @@ func (x *service) explainRetry(e *Explanation) {
 	e.NextTry = max(c.Due(), c.Now)
 	when := "with the master's next round"
 	if c.Now < c.Due() {
-		when = platform.Sprintf("in %v, if its {guest} is stopped then", seconds(c.Due()-c.Now))
+		when = platform.Sprintf("in %v, if its {guest} is stopped then", seconds(c.Due().Sub(c.Now)))
 	}
 	try := fmt.Sprintf("try %d", c.Record.Tries+1)
 	if c.Policy.Tries > 0 {

@@ -20,22 +20,22 @@ const fileAdvice = "round/advice"
 
 // advice is the entry of one guest in fileAdvice.
 type advice struct {
-	Flaws  map[string]string   `json:"flaws,omitempty"`  // by "WAY/FROM/TO"
-	Lags   map[string]ha.Epoch `json:"lags,omitempty"`   // of older replicas, by the same keys
-	Doubts map[string]string   `json:"doubts,omitempty"` // by the same keys
-	Failed map[string]int      `json:"failed,omitempty"` // the numbers of failed moves, by the same keys
-	Retry  *retryPolicy        `json:"retry,omitempty"`
-	Memory int64               `json:"memory,omitempty"` // the bytes that it needs
-	Spread string              `json:"spread,omitempty"` // the ID of its spread policy
-	AtRest bool                `json:"at_rest,omitempty"`
+	Flaws  map[string]string     `json:"flaws,omitempty"`  // by "WAY/FROM/TO"
+	Lags   map[string]ha.Seconds `json:"lags,omitempty"`   // of older replicas, by the same keys
+	Doubts map[string]string     `json:"doubts,omitempty"` // by the same keys
+	Failed map[string]int        `json:"failed,omitempty"` // the numbers of failed moves, by the same keys
+	Retry  *retryPolicy          `json:"retry,omitempty"`
+	Memory int64                 `json:"memory,omitempty"` // the bytes that it needs
+	Spread string                `json:"spread,omitempty"` // the ID of its spread policy
+	AtRest bool                  `json:"at_rest,omitempty"`
 }
 
 // retryPolicy is the stored form of [decide.RetryPolicy].
 type retryPolicy struct {
-	ID       string   `json:"id"`
-	Pause    ha.Epoch `json:"pause"`
-	MaxPause ha.Epoch `json:"max_pause"`
-	Tries    int      `json:"tries,omitempty"`
+	ID       string     `json:"id"`
+	Pause    ha.Seconds `json:"pause"`
+	MaxPause ha.Seconds `json:"max_pause"`
+	Tries    int        `json:"tries,omitempty"`
 }
 
 var (

@@ -40,7 +40,7 @@ type round struct {
 	Extra       bool                         `json:"extra,omitempty"`
 	Inherited   bool                         `json:"inherited,omitempty"`
 	Commands    []string                     `json:"commands,omitempty"`
-	Away        map[string]ha.Epoch          `json:"away,omitempty"`
+	Away        map[string]ha.Seconds        `json:"away,omitempty"`
 	Uneven      int                          `json:"uneven,omitempty"`
 	Recovered   map[ha.SID]bool              `json:"recovered,omitempty"`
 	Booting     map[string]bool              `json:"booting,omitempty"`
@@ -169,7 +169,7 @@ func Store(before, after *ha.ManagerStatus, trace *decide.Trace) []history.Event
 		InheritedFencings: in.Memory.InheritedFencings, SpreadDue: in.SpreadDue && len(trace.Facts.Spread) > 0, FreeMemory: trace.Facts.Free,
 	}
 	r.setResults(trace)
-	maps.DeleteFunc(r.Away, func(node string, _ ha.Epoch) bool { return in.Nodes.Members[node].Online })
+	maps.DeleteFunc(r.Away, func(node string, _ ha.Seconds) bool { return in.Nodes.Members[node].Online })
 	for _, line := range ha.CommandLines(in.Commands) {
 		if _, err := ha.ParseCommand(line); err == nil { // an invalid line has no effect and may contain anything
 			r.Commands = append(r.Commands, line)

@@ -48,7 +48,7 @@ func TestOneWayCut(t *testing.T) {
 func (c *cluster) outlast() {
 	first := c.status().Timestamp
 	require.NotZero(c.t, first)
-	c.eventually("the master goes on", func() bool { return c.status().Timestamp > first+ha.FastTimeouts.SelfFenceTimeout() })
+	c.eventually("the master goes on", func() bool { return c.status().Timestamp > first.Add(ha.FastTimeouts.SelfFenceTimeout()) })
 }
 
 // The leader's node runs web, so it has to outlive its own member.

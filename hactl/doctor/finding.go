@@ -213,4 +213,4 @@ func (f *Facts) Run(command Command) []Finding {
 func sorted[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
 // span returns a number of seconds for display.
-func span(seconds int64) string { return ha.Span(ha.Epoch(seconds)) }
+func span(seconds int64) string { return ha.Span(ha.Seconds(seconds)) }

@@ -54,7 +54,7 @@ func offline(nodes ...string) func(*world) {
 	}
 }
 
-func lockedFor(seconds ha.Epoch) func(*world) { return func(w *world) { w.locked = now - seconds } }
+func lockedFor(seconds ha.Seconds) func(*world) { return func(w *world) { w.locked = now - seconds } }
 
 // clockBehind dates back everything that a node writes.
 func clockBehind(node string, seconds ha.Epoch) func(*world) {

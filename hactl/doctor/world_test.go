@@ -51,7 +51,7 @@ type world struct {
 	release map[string]string
 	quorate bool
 	usage   map[string]store.UsageRow
-	locked  ha.Epoch // when the lock of the configuration was taken
+	locked  ha.Seconds // when the lock of the configuration was taken
 
 	outOfTime bool // monitoring cannot read the files of the guests
 
@@ -186,7 +186,9 @@ func (w *world) run(name string, args ...string) (string, error) {
 
 func (w *world) Quorate(context.Context) (bool, error) { return w.quorate, nil }
 
-func (w *world) ConfigLockStamp(context.Context) (ha.Epoch, error) { return w.locked, w.fails["lock"] }
+func (w *world) ConfigLockStamp(context.Context) (ha.Seconds, error) {
+	return w.locked, w.fails["lock"]
+}
 
 func (w *world) Read(_ context.Context, name string) ([]byte, error) {
 	w.reads[name]++

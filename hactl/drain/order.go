@@ -42,9 +42,9 @@ func (g orderedGuest) precedes(later orderedGuest) bool {
 }
 
 // defaultShutdownTimeout is what the shutdown of a node gives a guest whose setting startup has no value for it.
-const defaultShutdownTimeout ha.Epoch = 180
+const defaultShutdownTimeout ha.Seconds = 180
 
-func shutdownTimeout(startup guest.Startup) ha.Epoch {
+func shutdownTimeout(startup guest.Startup) ha.Seconds {
 	if startup.Down != nil && *startup.Down > 0 {
 		return *startup.Down
 	}

@@ -173,7 +173,7 @@ func (bmcs) Describe(_ context.Context, agent string) (*fenceagent.Metadata, err
 	return meta, xml.Unmarshal([]byte(text), meta)
 }
 
-func (b bmcs) Status(ctx context.Context, command hacfg.FenceCommand, _ ha.Epoch) fence.Answer {
+func (b bmcs) Status(ctx context.Context, command hacfg.FenceCommand, _ ha.Seconds) fence.Answer {
 	return b.Run(ctx, fence.Call{FenceCommand: command, Action: fence.Status})
 }
 

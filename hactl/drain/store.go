@@ -79,7 +79,7 @@ func (e *Env) renew(ctx context.Context, run *record.Record) error {
 
 // lapse returns a [haltError] if the driver on this node has been silent for too long since it wrote a record.
 func (e *Env) lapse(written *record.Record) error {
-	if why := written.Lapse(e.now() - written.Driver.Seen); why != "" {
+	if why := written.Lapse(e.now().Sub(written.Driver.Seen)); why != "" {
 		return haltf("%s", why)
 	}
 	return nil

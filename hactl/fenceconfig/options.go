@@ -41,7 +41,7 @@ type Option struct {
 	value func(c fence.Config) string
 }
 
-func number[T ha.Epoch | int](n T) string { return strconv.Itoa(int(n)) }
+func number[T ha.Seconds | int](n T) string { return strconv.Itoa(int(n)) }
 
 // optionTable has templates for package platform.
 var optionTable = []Option{

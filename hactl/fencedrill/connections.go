@@ -30,9 +30,9 @@ type connection struct {
 
 // powerOffSeconds estimates how long a master needs for its three calls: query, power off, and query again. An agent
 // takes the same steps to power on, so that order is as good a measure as the other.
-func (c connection) powerOffSeconds() ha.Epoch {
+func (c connection) powerOffSeconds() ha.Seconds {
 	total := 2*c.queryTime + max(c.orderTime, c.queryTime)
-	return ha.Epoch(math.Ceil(total.Seconds()))
+	return ha.Seconds(math.Ceil(total.Seconds()))
 }
 
 // power is what all parts of a device report.

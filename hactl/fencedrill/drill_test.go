@@ -120,7 +120,7 @@ func (*rack) Describe(_ context.Context, agent string) (*fenceagent.Metadata, er
 	return meta, xml.Unmarshal([]byte(text), meta)
 }
 
-func (r *rack) Status(ctx context.Context, command hacfg.FenceCommand, _ ha.Epoch) fence.Answer {
+func (r *rack) Status(ctx context.Context, command hacfg.FenceCommand, _ ha.Seconds) fence.Answer {
 	return r.Run(ctx, fence.Call{FenceCommand: command, Action: fence.Status})
 }
 

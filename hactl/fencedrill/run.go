@@ -173,7 +173,7 @@ func (d *drill) change(ctx context.Context, change func(*fencestate.State)) (err
 
 // hold keeps the master from using the node's devices.
 func (d *drill) hold(ctx context.Context) error {
-	if d.heldUntil-d.now() > holdTime/2 {
+	if d.heldUntil.Sub(d.now()) > holdTime/2 {
 		return nil
 	}
 	until := d.now() + holdTime

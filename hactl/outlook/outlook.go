@@ -65,7 +65,7 @@ func hasAnnouncedAbsence(lrm *ha.LRMStatus) bool {
 // predict lets the lost nodes fail in a simulation. Where services already wait for a confirmation, the fence devices
 // have had their turn, so that node merely stays offline.
 func (c *cluster) predict(model *whatif.Model) {
-	isStarting := c.Epoch()-c.StoreStarted < patience && c.HasOldStatus(c.Node) // the LRMs have yet to write
+	isStarting := c.Epoch().Sub(c.StoreStarted) < patience && c.HasOldStatus(c.Node) // the LRMs have yet to write
 	if model == nil || isStarting {
 		return
 	}

@@ -17,7 +17,7 @@ func (c *cluster) hasSlipped(node string, plan schedule) bool {
 	}
 	e := c.estimate(node)
 	oneWait := max(e.Seconds, e.Fallback, ha.LockLifetime)
-	return max(plan.at, c.Epoch()) > seen+2*oneWait+patience
+	return max(plan.at, c.Epoch()) > seen.Add(2*oneWait)+patience
 }
 
 // automaticRemedy returns the remedy for what the cluster does by itself about a lost node.

@@ -95,7 +95,7 @@ func (c *cluster) withSuccessor(plan schedule, node string) schedule {
 	}
 	byPerl := c.failedAt(c.Manager.MasterNode) + ha.LockLifetime
 	if len(c.lost[node]) > 0 {
-		byPerl += fence.LongDelay + halfRound
+		byPerl = byPerl.Add(fence.LongDelay + halfRound)
 	}
 	goIsFirst := plan.method == fence.BySelfFencing || plan.usesDevice()
 	switch {
@@ -120,7 +120,7 @@ func (c *cluster) fencing(node string) schedule {
 	case isGoMaster && lrm.Farewell == ha.FarewellOff:
 		return schedule{method: fence.ByShutdown, withoutTime: inAMoment}
 	case isGoMaster && lrm.Farewell == ha.FarewellReboot:
-		return schedule{method: fence.ByShutdown, at: seen + fence.LongDelay + halfRound, began: published.Since}
+		return schedule{method: fence.ByShutdown, at: seen.Add(fence.LongDelay) + halfRound, began: published.Since}
 	case published.Deadline == 0 && (seen == 0 || seen > now+halfRound): // the clocks differ
 		return schedule{method: e.Method, withoutTime: " within a few minutes"}
 	case c.hasLatePerlMaster(node):
@@ -128,10 +128,10 @@ func (c *cluster) fencing(node string) schedule {
 	}
 	plan := schedule{method: e.Method, at: c.withoutDevice(node, e, published), began: published.Since}
 	if !c.Manager.TracksProtection() && !c.isMasterLost() {
-		plan.began = c.failedAt(node) + ha.LockLifetime + fence.LongDelay // it may have taken over that late
-		plan.at += halfRound                                              // a Perl master tries the lock only once in a round
+		plan.began = (c.failedAt(node) + ha.LockLifetime).Add(fence.LongDelay) // it may have taken over that late
+		plan.at += halfRound                                                   // a Perl master tries the lock only once in a round
 	}
-	switch byDevice := c.failedAt(node) + e.Seconds + agentTime; {
+	switch byDevice := c.failedAt(node).Add(e.Seconds) + agentTime; {
 	case e.Method == fence.ByBoth:
 		plan.at = max(plan.at, byDevice)
 	case !plan.usesDevice():
@@ -158,7 +158,7 @@ func (c *cluster) withoutDevice(node string, e fence.Estimate, published ha.Wait
 	if published.Deadline != 0 {
 		return published.Deadline - fence.RoundTime
 	}
-	byLock := c.failedAt(node) + max(e.Fallback, ha.LockLifetime)
+	byLock := c.failedAt(node).Add(max(e.Fallback, ha.LockLifetime))
 	if e.Fallback == 0 {
 		return byLock
 	}
@@ -169,7 +169,7 @@ func (c *cluster) withoutDevice(node string, e fence.Estimate, published ha.Wait
 			lastChange = max(lastChange, c.failedAt(other))
 		}
 	}
-	return min(byLock, lastChange+e.Fallback)
+	return min(byLock, lastChange.Add(e.Fallback))
 }
 
 // publishedWait returns what a master that works has published about the fencing of a node, if anything.
@@ -204,7 +204,7 @@ func (c *cluster) hasDeviceFailed(node string) bool {
 // delay. No file shows when that delay began.
 func (c *cluster) hasLatePerlMaster(node string) bool {
 	isPerlMaster := !c.Manager.TracksProtection() && !c.isMasterLost()
-	delayIsOver := c.Epoch() > c.failedAt(node)+fence.LongDelay+patience
+	delayIsOver := c.Epoch() > c.failedAt(node).Add(fence.LongDelay)+patience
 	return isPerlMaster && delayIsOver && c.Manager.NodeStatus[node] != ha.NodeFence
 }
 

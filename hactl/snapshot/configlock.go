@@ -12,7 +12,7 @@ import (
 type ConfigLockSource interface {
 	// ConfigLockStamp returns when the lock was taken, by the wall clock of its holder. It returns 0 if the lock is
 	// free, and in a store that removes the lock of a dead holder by itself.
-	ConfigLockStamp(ctx context.Context) (ha.Epoch, error)
+	ConfigLockStamp(ctx context.Context) (ha.Seconds, error)
 }
 
 // stuckAfter is the age in seconds from which the lock counts as stuck. It is normally held for milliseconds,

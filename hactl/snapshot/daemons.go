@@ -190,7 +190,7 @@ func (s *Snapshot) ClusterState() remedy.Remedy {
 		}
 		return remedy.New("is shut down: %s starts it", remedy.ClusterStart())
 	case ha.ClusterWaiting:
-		return remedy.Plain(fmt.Sprintf("is to start, and waits for %s until %s", strings.Join(c.Awaits, ", "), s.Time(c.Since+c.Wait)))
+		return remedy.Plain(fmt.Sprintf("is to start, and waits for %s until %s", strings.Join(c.Awaits, ", "), s.Time(c.Since.Add(c.Wait))))
 	case ha.ClusterStarting:
 		return remedy.New("starts its {guests} in their order")
 	}

@@ -45,7 +45,7 @@ func (s *Snapshot) IsOnline(node string) bool {
 
 // isRecent reports whether the time of a status shows that its daemon is active. One in the future does not.
 func (s *Snapshot) isRecent(node string, written ha.Epoch) bool {
-	return s.StatusAge(node, written) <= lateAfter && written-s.Epoch() <= moment
+	return s.StatusAge(node, written) <= lateAfter && written.Sub(s.Epoch()) <= moment
 }
 
 // Delay is the wait of a service.
@@ -89,7 +89,7 @@ func (s *Snapshot) service(sid ha.SID, home string) service {
 func (s service) delay() (Delay, bool) {
 	sid := s.sid
 	if wait := s.publishedByLRM(); wait.Holds() {
-		seconds := max(0, s.lrm.Timestamp-cmp.Or(wait.Since, s.lrm.Timestamp))
+		seconds := max(0, s.lrm.Timestamp.Sub(cmp.Or(wait.Since, s.lrm.Timestamp)))
 		down := s.State == ha.Started && wait.For.Alerts() || wait.For == ha.WaitStop
 		return Delay{Wait: wait, Node: s.node, Seconds: int64(seconds), Down: down}, true
 	}
@@ -97,10 +97,10 @@ func (s service) delay() (Delay, bool) {
 		return Delay{}, false
 	}
 	if wait := s.Manager.WaitOf(sid); wait.For == ha.WaitStalled && s.isStillStalled() {
-		return Delay{Wait: wait, Node: s.node, Seconds: int64(max(0, s.Epoch()-cmp.Or(wait.Since, s.Epoch()))), Down: true}, true
+		return Delay{Wait: wait, Node: s.node, Seconds: int64(max(0, s.Epoch().Sub(cmp.Or(wait.Since, s.Epoch())))), Down: true}, true
 	}
 	wait := s.derive()
-	seconds := max(0, s.Epoch()-cmp.Or(wait.Since, s.Epoch()))
+	seconds := max(0, s.Epoch().Sub(cmp.Or(wait.Since, s.Epoch())))
 	return Delay{Wait: wait, Node: s.node, Seconds: int64(seconds), IfDown: s.mayRun()}, wait.Holds()
 }
 
@@ -129,7 +129,7 @@ func (s service) publishedByLRM() ha.Wait {
 		return ha.Wait{} // it is about the start before
 	case !wait.For.Alerts() && s.StatusAge(s.node, s.lrm.Timestamp) > lateAfter:
 		return ha.Wait{} // a short wait that is probably over
-	case !wait.For.PerGuest() && max(s.Epoch(), s.lrm.Timestamp)-wait.Since < moment:
+	case !wait.For.PerGuest() && max(s.Epoch(), s.lrm.Timestamp).Sub(wait.Since) < moment:
 		return ha.Wait{}
 	}
 	return wait
@@ -214,7 +214,7 @@ func (s *Snapshot) staleFiles(node string) ha.Wait {
 	if lrm.NodeWait.For == ha.WaitCurrent {
 		wait.Since, wait.Deadline = lrm.NodeWait.Since, lrm.NodeWait.Deadline
 	}
-	if wait.Deadline != 0 && s.Epoch()-wait.Deadline > lateAfter {
+	if wait.Deadline != 0 && s.Epoch().Sub(wait.Deadline) > lateAfter {
 		return ha.Wait{} // an LRM that is active would have written by now
 	}
 	return wait
@@ -271,8 +271,8 @@ func (s *Snapshot) MasterWait() ha.Wait {
 	if s.HasMaster() && !s.IsOnline(m.MasterNode) {
 		locked = max(locked, s.StoreStarted)
 	}
-	if age := s.Epoch() - locked; age >= -moment && age <= takeoverTime { // otherwise the files do not show when the lock expires
-		wait = ha.WaitMaster.Until(locked + takeoverTime)
+	if age := s.Epoch().Sub(locked); age >= -moment && age <= takeoverTime { // otherwise the files do not show when the lock expires
+		wait = ha.WaitMaster.UntilEpoch(locked + takeoverTime)
 	}
 	if wait.Deadline != 0 && s.HasMaster() && !s.IsOnline(m.MasterNode) {
 		wait.What = m.MasterNode
@@ -296,7 +296,7 @@ func (s service) heldByMaster() ha.Wait {
 		wait.Since = published.Since
 		return wait
 	case outage != nil && outage.Phase == ha.ClusterWaiting:
-		wait := ha.WaitClusterStart.Until(outage.Since + outage.Wait)
+		wait := ha.WaitClusterStart.UntilEpoch(outage.Since.Add(outage.Wait))
 		wait.Since = outage.Since
 		return wait
 	case published.Holds() && published.For != ha.WaitStalled: // that one is over, see isStillStalled

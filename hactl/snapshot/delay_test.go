@@ -38,15 +38,15 @@ func newCluster() *cluster {
 	return c
 }
 
-func (c *cluster) awaitLists(seconds ha.Epoch) {
-	wait := ha.WaitLists.Until(now+60, "node3")
-	wait.Since = now - seconds
+func (c *cluster) awaitLists(seconds ha.Seconds) {
+	wait := ha.WaitLists.UntilEpoch(now+60, "node3")
+	wait.Since = now.Add(-seconds)
 	c.lrm.Waits = map[ha.SID]ha.Wait{sid: wait}
 }
 
 func (c *cluster) fence() {
 	c.Online["node2"] = false
-	c.Manager.Proofs.Waits = ha.GroupedWaits{sid: ha.WaitFencing.Until(now+40, "node2")}
+	c.Manager.Proofs.Waits = ha.GroupedWaits{sid: ha.WaitFencing.UntilEpoch(now+40, "node2")}
 }
 
 func TestReasons(t *testing.T) {
@@ -56,8 +56,8 @@ func TestReasons(t *testing.T) {
 	}{
 		"no reason is made up":    {func(*cluster) {}, ha.Wait{}},
 		"a hold of a moment":      {func(c *cluster) { c.awaitLists(2) }, ha.Wait{}},
-		"published by the LRM":    {func(c *cluster) { c.awaitLists(20) }, ha.WaitLists.Until(now+60, "node3")},
-		"published by the master": {(*cluster).fence, ha.WaitFencing.Until(now+40, "node2")},
+		"published by the LRM":    {func(c *cluster) { c.awaitLists(20) }, ha.WaitLists.UntilEpoch(now+60, "node3")},
+		"published by the master": {(*cluster).fence, ha.WaitFencing.UntilEpoch(now+40, "node2")},
 		"no quorum":               {func(c *cluster) { c.Quorate = false }, ha.WaitQuorum.UntilEvent()},
 		"no master yet":           {func(c *cluster) { c.Manager = &ha.ManagerStatus{} }, ha.WaitMaster.UntilEvent()},
 		"frozen":                  {func(c *cluster) { c.entry.State = ha.Freeze }, ha.WaitFrozen.UntilEvent("node2")},
@@ -75,7 +75,7 @@ func TestReasons(t *testing.T) {
 		"the master has died since": {func(c *cluster) {
 			c.fence()
 			c.Online["node1"] = false
-		}, ha.WaitMaster.Until(now+125, "node1")},
+		}, ha.WaitMaster.UntilEpoch(now+125, "node1")},
 		"no proof": {func(c *cluster) {
 			c.fence()
 			c.Manager.Proofs.Waiting = []ha.SID{sid}
@@ -83,8 +83,8 @@ func TestReasons(t *testing.T) {
 		"a node that waits for files writes nothing": {func(c *cluster) {
 			c.lrm.Timestamp = now - 100
 			c.lrm.Answer = ha.Answer{Awaits: []string{"node3"}, Timed: true}
-			c.lrm.NodeWait = ha.WaitCurrent.Until(now+20, "node3")
-		}, ha.WaitCurrent.Until(now+20, "node3")},
+			c.lrm.NodeWait = ha.WaitCurrent.UntilEpoch(now+20, "node3")
+		}, ha.WaitCurrent.UntilEpoch(now+20, "node3")},
 		"the node of the master has just begun to wait for files": {func(c *cluster) {
 			c.Online["node2"] = false
 			c.LRMs["node1"] = &ha.LRMStatus{Timestamp: now, Answer: ha.Answer{Awaits: []string{"node2"}}}
@@ -97,7 +97,7 @@ func TestReasons(t *testing.T) {
 		"that wait is long over": {func(c *cluster) {
 			c.lrm.Timestamp = now - 200
 			c.lrm.Answer = ha.Answer{Awaits: []string{"node3"}, Timed: true}
-			c.lrm.NodeWait = ha.WaitCurrent.Until(now-80, "node3")
+			c.lrm.NodeWait = ha.WaitCurrent.UntilEpoch(now-80, "node3")
 		}, ha.WaitLRM.UntilEvent("node2")},
 		"the clock was set back": {func(c *cluster) { c.Manager.Timestamp = now + 900 }, ha.WaitMaster.UntilEvent()},
 		"a disarm outlasts the hold": {func(c *cluster) {
@@ -107,7 +107,7 @@ func TestReasons(t *testing.T) {
 		"the cluster starts": {func(c *cluster) {
 			c.Manager.Disarm = &ha.Disarm{}
 			c.Manager.Proofs.Cluster = &ha.Cluster{Phase: ha.ClusterWaiting, Since: now - 10, Wait: 300}
-		}, ha.WaitClusterStart.Until(now + 290)},
+		}, ha.WaitClusterStart.UntilEpoch(now + 290)},
 		"only Perl daemons": {func(c *cluster) {
 			c.fence()
 			c.Manager.Proofs, c.lrm.Guests = nil, nil
@@ -136,7 +136,7 @@ func TestDelayOf(t *testing.T) {
 	})
 
 	t.Run("missed deadline is shown", func(t *testing.T) {
-		d := snapshot.Delay{Wait: ha.WaitFencing.Until(60, "node2")}
+		d := snapshot.Delay{Wait: ha.WaitFencing.UntilEpoch(60, "node2")}
 		require.Equal(t, "expected to end by 00:01:00", d.Outlook(time.Unix(60, 0).UTC()))
 		require.Equal(t, "overdue since 00:01:00", d.Outlook(time.Unix(61, 0).UTC()))
 	})

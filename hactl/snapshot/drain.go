@@ -28,7 +28,7 @@ func (s *Snapshot) DriverLost() string {
 	if r == nil || !s.Quorate { // the record may be stale
 		return ""
 	}
-	silence := ha.Epoch(s.StatusAge(r.Driver.Node, r.Driver.Seen))
+	silence := ha.Seconds(s.StatusAge(r.Driver.Node, r.Driver.Seen))
 	return r.Lapse(silence - record.ClockTolerance)
 }
 

@@ -11,7 +11,7 @@ import (
 type silence struct {
 	witness string
 	left    history.Time
-	seconds ha.Epoch
+	seconds ha.Seconds
 }
 
 // addSilences adds these observations to the loss of a node, and to its next boot if the node itself has recorded no

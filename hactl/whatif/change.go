@@ -63,7 +63,7 @@ func (s *Model) Change(c Config) (*Report, error) {
 // snapshot returns the state that a world has reached.
 func (w *world) snapshot() *Model {
 	s := *w.Model
-	s.now, s.status, s.services, s.lrms = w.clock, w.status, w.services, map[string]*ha.LRMStatus{}
+	s.now, s.status, s.services, s.lrms = w.wall(), w.status, w.services, map[string]*ha.LRMStatus{}
 	for node := range w.lrms {
 		s.lrms[node] = w.lrm(node)
 	}

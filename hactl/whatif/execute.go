@@ -60,7 +60,7 @@ func (m *master) execute(plan *decide.Plan) (results decide.Results) {
 
 // executeFencing lets the master take only a lock that has expired.
 func (m *master) executeFencing(action fence.Action) fence.Observation {
-	expired := !m.members[action.Node].Online || m.down[action.Node] && m.clock-m.now > ha.LockLifetime
+	expired := !m.members[action.Node].Online || m.down[action.Node] && m.wall().Sub(m.now) > ha.LockLifetime
 	succeeds := action.Kind == fence.PublishOffline || action.Kind == fence.TakeAgentLock && expired
 	return fence.Observation{At: m.clock, OK: succeeds}
 }

@@ -35,7 +35,7 @@ func (s *Model) Fail(nodes ...string) (*Report, error) {
 		return nil, err
 	}
 	w := newWorld(s)
-	var confirmed ha.Epoch // seconds until fencing is confirmed for all failed nodes
+	var confirmed ha.Seconds // seconds until fencing is confirmed for all failed nodes
 	for _, node := range r.Failed {
 		if e := rationale.EstimateFencing(&s.fenceConfig, s.status, s.lrms[node], node); e != nil && r.CanWrite() {
 			r.Fencing, confirmed = append(r.Fencing, *e), max(confirmed, cmp.Or(e.Seconds, ha.LockLifetime))

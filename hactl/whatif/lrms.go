@@ -28,7 +28,7 @@ func (w *world) work() (busy bool) {
 	for _, sid := range slices.Sorted(maps.Keys(w.status.ServiceStatus)) { // sorted, because the first guest gets a contested device
 		s := w.status.ServiceStatus[sid]
 		lrm := w.lrms[s.Node]
-		if lrm == nil || !w.isUp(s.Node) || s.UID == "" || w.now-lrm.Timestamp > nodestate.SilentAfter {
+		if lrm == nil || !w.isUp(s.Node) || s.UID == "" || w.now.Sub(lrm.Timestamp) > nodestate.SilentAfter {
 			continue
 		}
 		if !s.Guarded {

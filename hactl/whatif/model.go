@@ -141,7 +141,7 @@ func (s *Model) takeState(cluster *snapshot.Snapshot) error {
 	}
 	// A master sees the times change, and so knows that the daemons work even if their clock is behind.
 	local := func(node string, written ha.Epoch) ha.Epoch {
-		return s.now - ha.Epoch(cluster.StatusAge(node, written))
+		return s.now.Add(-ha.Seconds(cluster.StatusAge(node, written)))
 	}
 	s.status = cluster.Manager.Clone()
 	s.status.Timestamp = local(s.status.MasterNode, s.status.Timestamp)
@@ -247,7 +247,7 @@ func (s *Model) Imbalance() (imbalance float64, known bool) {
 }
 
 func (s *Model) hasMaster() bool {
-	return s.status.MasterNode != "" && s.now-s.status.Timestamp <= nodestate.SilentAfter
+	return s.status.MasterNode != "" && s.now.Sub(s.status.Timestamp) <= nodestate.SilentAfter
 }
 
 // cloneRules returns a copy of the rules that the caller may modify.

@@ -69,7 +69,7 @@ func TestFail(t *testing.T) {
 	})
 
 	t.Run("node whose clock is behind takes services while its LRM works", func(t *testing.T) {
-		for silence, takes := range map[ha.Epoch]bool{5: true, 90: false} {
+		for silence, takes := range map[ha.Seconds]bool{5: true, 90: false} {
 			s, err := whatiftest.Take(behind{cluster(t, threeNodes()), silence})
 			require.NoError(t, err)
 			r, err := s.Fail("node3")
@@ -100,7 +100,7 @@ func TestFail(t *testing.T) {
 // its pvestatd last sent data.
 type behind struct {
 	whatiftest.Env
-	silence ha.Epoch
+	silence ha.Seconds
 }
 
 const year = 365 * 24 * 3600
@@ -111,7 +111,7 @@ func (b behind) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 		return s, err
 	}
 	s = s.Clone()
-	s.Timestamp = b.Env.Now() - b.silence
+	s.Timestamp = b.Env.Now().Add(-b.silence)
 	return s, nil
 }
 

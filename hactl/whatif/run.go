@@ -35,15 +35,15 @@ type master struct {
 	load     placement.Load
 	pace     ha.Pace
 	memory   decide.Memory
-	commands string   // for the next round
-	issued   int      // the number of commands issued, for generating UIDs
-	changed  ha.Epoch // when the last round began in which a service changed its state; 0: never
+	commands string     // for the next round
+	issued   int        // the number of commands issued, for generating UIDs
+	changed  ha.Instant // when the last round began in which a service changed its state; 0: never
 }
 
 // run simulates a master until nothing changes any more, and returns how many seconds that takes.
 // The wait for the fencing of lost nodes is skipped; the argument proven gives its duration in
 // seconds.
-func (w *world) run(confirmed ha.Epoch) (ha.Epoch, error) {
+func (w *world) run(confirmed ha.Seconds) (ha.Seconds, error) {
 	if w.status.Extra["disarm"] != nil { // no pve-ha-go master would take over
 		return 0, nil
 	}
@@ -62,24 +62,24 @@ func (w *world) run(confirmed ha.Epoch) (ha.Epoch, error) {
 	// Run at least two rounds before advancing the clock. A master interprets a time jump right
 	// after it first sees a node loss as a stall of its own process.
 	if err := m.settle(2); err != nil || !w.waitsForLostNode() {
-		return max(m.changed-w.now, 0), err
+		return max(m.changed.Sub(w.began()), 0), err
 	}
 	before := m.changed
-	w.clock += max(ha.LockLifetime, fence.ResetBound(w.longestSelfFenceTimeout()))
+	w.clock = w.clock.Add(max(ha.LockLifetime, fence.ResetBound(w.longestSelfFenceTimeout())))
 	resumed := w.clock
 	if err := m.settle(1); err != nil {
 		return 0, err
 	}
-	took := m.changed - resumed
+	took := m.changed.Sub(resumed)
 	if m.confirmFencing() {
 		resumed = w.clock
 		if err := m.settle(1); err != nil {
 			return 0, err
 		}
-		took = max(took, m.changed-resumed)
+		took = max(took, m.changed.Sub(resumed))
 	}
 	if m.changed == before {
-		return max(m.changed-w.now, 0), nil
+		return max(m.changed.Sub(w.began()), 0), nil
 	}
 	return confirmed + fencingRound + max(took, 0), nil
 }
@@ -117,7 +117,7 @@ func (m *master) round() error {
 	m.status = plan.Status
 	m.memory = plan.Memory
 	m.commands = ""
-	m.status.Timestamp, m.memory.Established = m.clock, true
+	m.status.Timestamp, m.memory.Established = m.wall(), true
 	next := m.pace.Next(fullRound)
 	if decide.NeedsEarlyRound(m.status, m.memory) {
 		next = min(next, m.clock+fencingRound)
@@ -172,7 +172,7 @@ func (m *master) confirmFencing() bool {
 		asked[node] = true
 		switches := now.TracksProtection() && now.Promise != 0 && m.HasDevice(node) && c.QuorumInhibit(members) == ""
 		if m.down[node] && (trusts || switches) { // for a node that was already lost in the snapshot, these methods have evidently failed
-			m.commands += ha.Command{Kind: ha.CommandConfirm, Node: node, Confirmation: ha.Confirmation{By: "whatif", Time: m.clock}}.String() + "\n"
+			m.commands += ha.Command{Kind: ha.CommandConfirm, Node: node, Confirmation: ha.Confirmation{By: "whatif", Time: m.wall()}}.String() + "\n"
 		}
 	}
 	return m.commands != ""

@@ -53,8 +53,8 @@ func (c *underWay) do(text string) {
 	require.NoError(c.t, c.Execute(command, "test"))
 }
 
-func (c *underWay) pass(seconds ha.Epoch) {
-	for end := c.Now() + seconds; c.Now() < end; {
+func (c *underWay) pass(seconds ha.Seconds) {
+	for end := c.Now().Add(seconds); c.Now() < end; {
 		require.NoError(c.t, c.Round())
 		c.CutRound(end)
 	}

@@ -15,7 +15,7 @@ import (
 // instantly, and an action fails only if something that the guest requires is missing.
 type world struct {
 	*Model
-	clock ha.Epoch
+	clock ha.Instant
 
 	status   *ha.ManagerStatus
 	services map[ha.SID]ha.ServiceConfig
@@ -32,7 +32,7 @@ type world struct {
 func newWorld(s *Model) *world {
 	w := &world{
 		Model:    s,
-		clock:    s.now,
+		clock:    ha.Instant(s.now),
 		status:   s.status,
 		services: maps.Clone(s.services),
 		lrms:     map[string]*ha.LRMStatus{},
@@ -63,11 +63,11 @@ func (w *world) remaining() map[string]nodestate.Member {
 // advances with the simulated clock, unless its LRM was already silent in the snapshot.
 func (w *world) lrm(node string) *ha.LRMStatus {
 	lrm := w.lrms[node]
-	if lrm == nil || !w.isUp(node) || w.now-lrm.Timestamp > nodestate.SilentAfter {
+	if lrm == nil || !w.isUp(node) || w.now.Sub(lrm.Timestamp) > nodestate.SilentAfter {
 		return lrm
 	}
 	written := *lrm
-	written.Timestamp += w.clock - w.now
+	written.Timestamp = written.Timestamp.Add(w.clock.Sub(w.began()))
 	return &written
 }
 
@@ -75,10 +75,10 @@ func (w *world) lrm(node string) *ha.LRMStatus {
 func (w *world) inputs(t *nodestate.Tracker) *decide.Inputs {
 	readings := map[string]nodestate.Reading{}
 	for _, node := range w.nodes() {
-		readings[node] = nodestate.Reading{Status: w.lrm(node), At: w.clock, Wall: w.clock}
+		readings[node] = nodestate.Reading{Status: w.lrm(node), At: w.clock, Wall: w.wall()}
 	}
 	return &decide.Inputs{
-		Status: new(*w.status), Now: w.clock, Nodes: t.View(w.status.NodeStatus, w.remaining(), readings, w.clock),
+		Status: new(*w.status), Now: w.wall(), Nodes: t.View(w.status.NodeStatus, w.remaining(), readings, w.clock),
 		Services: w.services, Rules: w.compiled, Scheduling: w.scheduling, Load: w.load,
 	}
 }
@@ -100,3 +100,9 @@ func (w *world) place(sid ha.SID, node string) {
 	cfg.Node = node
 	w.services[sid] = cfg
 }
+
+// began returns the simulated monotonic time of the snapshot. Both simulated clocks start at its wall time.
+func (w *world) began() ha.Instant { return ha.Instant(w.now) }
+
+// wall returns the simulated wall clock, which is never set.
+func (w *world) wall() ha.Epoch { return w.now.Add(w.clock.Sub(w.began())) }

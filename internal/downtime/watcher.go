@@ -28,7 +28,7 @@ const (
 // Source reads the cluster.
 type Source interface {
 	NodeName() string
-	Monotonic() ha.Epoch
+	Monotonic() ha.Instant
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	ReadManagerStatus() (*ha.ManagerStatus, error)
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
@@ -36,7 +36,7 @@ type Source interface {
 
 // Watcher measures for how long guests have been down. The zero value is ready for use.
 type Watcher struct {
-	checked ha.Epoch
+	checked ha.Instant
 	master  heartbeat
 	lrms    map[string]heartbeat
 	outages map[ha.SID]outage
@@ -45,29 +45,32 @@ type Watcher struct {
 // outage is a time in which a guest was not seen running.
 type outage struct {
 	finding
-	seconds  ha.Epoch // without the time in which the cluster could not be read
+	seconds  ha.Seconds // without the time in which the cluster could not be read
 	notified bool
 }
 
 // heartbeat follows the timestamp of a status, so that the clocks of the nodes need not agree.
-type heartbeat struct{ stamp, changed ha.Epoch }
+type heartbeat struct {
+	stamp   ha.Epoch
+	changed ha.Instant
+}
 
 // note records a timestamp, and reports whether it has changed lately.
-func (h *heartbeat) note(stamp, now ha.Epoch) (alive bool) {
+func (h *heartbeat) note(stamp ha.Epoch, now ha.Instant) (alive bool) {
 	if stamp != h.stamp {
 		*h = heartbeat{stamp, now}
 	}
-	return stamp != 0 && now-h.changed < silenceLimit
+	return stamp != 0 && now.Sub(h.changed) < silenceLimit
 }
 
 // Due reports whether it is time for [Watcher.Check].
-func (w *Watcher) Due(now ha.Epoch) bool { return now-w.checked >= interval }
+func (w *Watcher) Due(now ha.Instant) bool { return now.Sub(w.checked) >= interval }
 
 // Check looks at a cluster that has quorum, and returns the notification to send, if any. An LRM passes its current
 // status as own, because its file may be older. The master passes nil.
 func (w *Watcher) Check(src Source, online map[string]bool, own *ha.LRMStatus) (n Notice, due bool) {
 	now := src.Monotonic()
-	elapsed := min(now-w.checked, silenceLimit)
+	elapsed := min(now.Sub(w.checked), silenceLimit)
 	w.checked = now
 	c := &cluster{online: online}
 	if err := w.read(src, c, own); err != nil {

@@ -12,7 +12,7 @@ import (
 
 // world has three nodes, and runs vm:1 and vm:2 on n3. Its LRMs and its master each have a watcher.
 type world struct {
-	now      ha.Epoch
+	now      ha.Instant
 	caller   string
 	online   map[string]bool
 	silent   map[string]bool // by node for an LRM, or "master"
@@ -46,12 +46,12 @@ func newWorld() *world {
 }
 
 func (w *world) NodeName() string                                       { return w.caller }
-func (w *world) Monotonic() ha.Epoch                                    { return w.now }
+func (w *world) Monotonic() ha.Instant                                  { return w.now }
 func (w *world) Services() (map[ha.SID]ha.ServiceConfig, string, error) { return w.services, "", nil }
 func (w *world) ReadManagerStatus() (*ha.ManagerStatus, error)          { return &w.status, nil }
 func (w *world) ReadLRMStatus(node string) (*ha.LRMStatus, error)       { return w.lrms[node], nil }
 
-func (w *world) run(seconds ha.Epoch) {
+func (w *world) run(seconds ha.Seconds) {
 	for range seconds / 10 {
 		w.now += 10
 		for _, w.caller = range []string{"n1", "n2", "n3", master} {
@@ -64,9 +64,9 @@ func (w *world) run(seconds ha.Epoch) {
 
 func (w *world) round(watcher *downtime.Watcher, own *ha.LRMStatus) {
 	if own == nil {
-		w.status.Timestamp = w.now
+		w.status.Timestamp = ha.Epoch(w.now)
 	} else {
-		own.Timestamp = w.now
+		own.Timestamp = ha.Epoch(w.now)
 	}
 	isOlder := own != nil && own.Version != version.Number
 	if isOlder || !watcher.Due(w.now) {

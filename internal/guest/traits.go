@@ -27,9 +27,9 @@ type Traits struct {
 
 // Startup is the setting "startup". Times are in seconds.
 type Startup struct {
-	Order *int      // nil: after all that have one
-	Up    ha.Epoch  // pause after its start
-	Down  *ha.Epoch // timeout of its shutdown; nil: the default
+	Order *int        // nil: after all that have one
+	Up    ha.Seconds  // pause after its start
+	Down  *ha.Seconds // timeout of its shutdown; nil: the default
 }
 
 // Rank returns the order as a number that sorts.
@@ -62,9 +62,9 @@ func ParseStartup(value string) (s Startup, valid bool) {
 		case "order":
 			s.Order = new(int(n))
 		case "up":
-			s.Up = ha.Epoch(n)
+			s.Up = ha.Seconds(n)
 		case "down":
-			s.Down = new(ha.Epoch(n))
+			s.Down = new(ha.Seconds(n))
 		default:
 			return Startup{}, false
 		}

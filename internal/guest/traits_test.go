@@ -12,9 +12,9 @@ import (
 // The rules are those of pve_parse_startup_order in pve-common.
 func TestStartup(t *testing.T) {
 	for value, want := range map[string]Startup{
-		"order=2,up=30,down=120":  {Order: new(2), Up: 30, Down: new(ha.Epoch(120))},
+		"order=2,up=30,down=120":  {Order: new(2), Up: 30, Down: new(ha.Seconds(120))},
 		"2,, ,up=30":              {Order: new(2), Up: 30},
-		"order=0,down=0":          {Order: new(0), Down: new(ha.Epoch(0))},
+		"order=0,down=0":          {Order: new(0), Down: new(ha.Seconds(0))},
 		"1,order=007":             {Order: new(7)},
 		"up=99999999999999999999": {Up: 1<<31 - 1},
 		"":                        {},

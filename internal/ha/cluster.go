@@ -27,7 +27,7 @@ type Cluster struct {
 	Phase    ClusterPhase      `json:"phase"`
 	Ready    Epoch             `json:"ready,omitempty"` // since when the wave before Next runs
 	Since    Epoch             `json:"since"`           // when the phase began, or the wave before Next
-	Wait     Epoch             `json:"wait,omitempty"`  // how long the start waits for nodes and storage, in seconds
+	Wait     Seconds           `json:"wait,omitempty"`  // how long the start waits for nodes and storage, in seconds
 }
 
 // Cluster returns the record of a shutdown of the cluster, nil if there is none.
@@ -46,10 +46,10 @@ func (c *Cluster) GoingDown() bool { return c.Stopping() || c != nil && c.Phase 
 
 // margin returns the seconds reserved for forced stops. The same time is reserved again for
 // disarming. An LRM of the Perl stack needs up to two rounds for each step.
-func (c *Cluster) margin() Epoch { return min(20, (c.Deadline-c.Since)/6) }
+func (c *Cluster) margin() Seconds { return min(20, (c.Deadline.Sub(c.Since))/6) }
 
 // GracefulUntil returns when guests that still run are stopped by force.
-func (c *Cluster) GracefulUntil() Epoch { return c.Deadline - 2*c.margin() }
+func (c *Cluster) GracefulUntil() Epoch { return c.Deadline.Add(-2 * c.margin()) }
 
 // DisarmAt returns when the stack is disarmed even if guests still run.
-func (c *Cluster) DisarmAt() Epoch { return c.Deadline - c.margin() }
+func (c *Cluster) DisarmAt() Epoch { return c.Deadline.Add(-c.margin()) }

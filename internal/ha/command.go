@@ -36,8 +36,9 @@ type Command struct {
 	Confirmation Confirmation   // of Confirm
 
 	// The parameters of ClusterShutdown, described at [Cluster]. ClusterStart uses only Wait.
-	Deadline, Wait Epoch
-	AtBoot         bool
+	Deadline Epoch
+	Wait     Seconds
+	AtBoot   bool
 }
 
 // String returns the line for the command, without a newline. With options it is JSON, which an
@@ -119,9 +120,9 @@ func ParseCommand(line string) (Command, error) {
 // startAtBoot is the word in a line of [CommandClusterShutdown] that sets [Command.AtBoot].
 const startAtBoot = "start-at-boot"
 
-func readSeconds(word string, into *Epoch) (ok bool) {
+func readSeconds[T Epoch | Seconds](word string, into *T) (ok bool) {
 	n, err := strconv.ParseUint(word, 10, 40)
-	*into = Epoch(n)
+	*into = T(n)
 	return err == nil
 }
 

@@ -7,7 +7,7 @@ type Clock interface {
 	Now() Epoch
 	// Monotonic is the time since a fixed moment. It never jumps, and it includes the
 	// time the machine was suspended.
-	Monotonic() Epoch
+	Monotonic() Instant
 	// Sleep waits for the whole time.
 	Sleep(seconds int64)
 	// SleepUntil waits until Monotonic is t. It returns early, with true, when an event
@@ -17,7 +17,7 @@ type Clock interface {
 	// The environment decides what an event is. It may miss some, because rounds also
 	// come by time, and it may wake the daemon without need. It must limit the rate of
 	// rounds, so that many events do not keep the machine busy.
-	SleepUntil(t Epoch) (woken bool)
+	SleepUntil(t Instant) (woken bool)
 }
 
 // Journal takes the log lines.

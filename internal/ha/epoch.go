@@ -7,8 +7,14 @@ import "fmt"
 // finer clock would give other results at the limits.
 type Epoch int64
 
+// Add returns the time that is d later.
+func (t Epoch) Add(d Seconds) Epoch { return t + Epoch(d) }
+
+// Sub returns how much later t is than u. The result is wrong if the clock was set in between.
+func (t Epoch) Sub(u Epoch) Seconds { return Seconds(t - u) }
+
 // Span formats a number of seconds in a unit that suits its size.
-func Span(seconds Epoch) string {
+func Span(seconds Seconds) string {
 	const minute, hour, day = 60, 3600, 86400
 	switch {
 	case seconds < 5*minute:

@@ -10,5 +10,5 @@ type FenceAck struct {
 	// ResetIn is the number of seconds within which the watchdog resets the node. Zero means that
 	// the guests are already gone, because the node has rebooted or has stopped them to avoid a
 	// reset.
-	ResetIn Epoch `json:"reset_in,omitempty"`
+	ResetIn Seconds `json:"reset_in,omitempty"`
 }

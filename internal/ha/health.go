@@ -56,12 +56,12 @@ func (h GuestHealth) RecentRestarts(now Epoch) (recent []Epoch) {
 
 // FailedOver reports whether Failover is within [RestartWindow] of now.
 func (h GuestHealth) FailedOver(now Epoch) bool {
-	return h.Failover != 0 && max(now-h.Failover, h.Failover-now) < RestartWindow
+	return h.Failover != 0 && max(now.Sub(h.Failover), h.Failover.Sub(now)) < RestartWindow
 }
 
 // Describe returns a one-line description of the guest's health, without a full stop.
 func (h GuestHealth) Describe(now Epoch) string {
-	span := func(seconds Epoch) time.Duration { return time.Duration(max(seconds, 0)) * time.Second }
+	span := func(seconds Seconds) time.Duration { return time.Duration(max(seconds, 0)) * time.Second }
 	var text string
 	switch h.Verdict {
 	case "":
@@ -73,15 +73,15 @@ func (h GuestHealth) Describe(now Epoch) string {
 	case VerdictHeld:
 		text = "left alone"
 	case VerdictSilent:
-		text = fmt.Sprintf("suspect for %v", span(now-h.Since))
+		text = fmt.Sprintf("suspect for %v", span(now.Sub(h.Since)))
 	case VerdictUnsure:
 		text = "not restarted, as it may be frozen"
 	case VerdictIOError:
-		text = fmt.Sprintf("paused for %v, and not restarted", span(now-h.Since))
+		text = fmt.Sprintf("paused for %v, and not restarted", span(now.Sub(h.Since)))
 	case VerdictDead:
 		text = "dead, and to be restarted"
 	case VerdictLimit:
-		text = fmt.Sprintf("dead, and at its limit of restarts for another %v", span(h.Until-now))
+		text = fmt.Sprintf("dead, and at its limit of restarts for another %v", span(h.Until.Sub(now)))
 	case VerdictUnknown:
 		text = "unknown"
 	default:

@@ -9,9 +9,9 @@ import (
 // IsolationPolicy determines what a node does when its watchdog is about to expire. With the zero
 // value, the node is reset.
 type IsolationPolicy struct {
-	Stop       bool  // stop the guests and stay up
-	StopTime   Epoch // the seconds allowed for stopping the guests
-	ResetAfter Epoch // reset anyway if still without quorum after this many seconds; 0 means never
+	Stop       bool    // stop the guests and stay up
+	StopTime   Seconds // the seconds allowed for stopping the guests
+	ResetAfter Seconds // reset anyway if still without quorum after this many seconds; 0 means never
 }
 
 // DefaultStopTime is the default of [IsolationPolicy.StopTime], in seconds.
@@ -19,7 +19,7 @@ const DefaultStopTime = 10
 
 // Lead returns how many seconds before the client timeout expires the node begins to stop its
 // guests. It is at most a third of the timeout, which leaves most of the time for regaining quorum.
-func (p IsolationPolicy) Lead(client Epoch) Epoch {
+func (p IsolationPolicy) Lead(client Seconds) Seconds {
 	if !p.Stop {
 		return 0
 	}
@@ -32,7 +32,7 @@ func (p IsolationPolicy) Lead(client Epoch) Epoch {
 // The first estimate assumes that a hanging refresh uses up the grace period. Without a grace
 // period, the last watchdog update may precede the outage by one refresh period. Rejoining the
 // cluster takes a few more seconds.
-func (p IsolationPolicy) Outage(t Timeouts) (survived, stopped Epoch) {
+func (p IsolationPolicy) Outage(t Timeouts) (survived, stopped Seconds) {
 	const join = 5
 	left := t.Client - p.Lead(t.Client)
 	return max(left+min(t.Grace-t.Period(), 0)-join, 0), t.Grace + left
@@ -44,10 +44,10 @@ const IsolationFile = "/run/pve-ha-lrm/isolation.json"
 // Isolation is the record of a node that has stopped its guests in place of a reset, and is not back in the
 // cluster. Times are by its wall clock.
 type Isolation struct {
-	Since   Epoch `json:"since" doc:"When it has stopped them, in seconds since 1970."`
-	Stopped []SID `json:"stopped" doc:"The services that it has stopped."`
-	ResetAt Epoch `json:"reset_at,omitempty" doc:"When it lets its watchdog run out if it is still without quorum; absent for never."`
-	Uptime  Epoch `json:"uptime" doc:"The same moment as since, in seconds since its boot."`
+	Since   Epoch   `json:"since" doc:"When it has stopped them, in seconds since 1970."`
+	Stopped []SID   `json:"stopped" doc:"The services that it has stopped."`
+	ResetAt Epoch   `json:"reset_at,omitempty" doc:"When it lets its watchdog run out if it is still without quorum; absent for never."`
+	Uptime  Instant `json:"uptime" doc:"The same moment as since, in seconds since its boot."`
 }
 
 // ParseIsolation reads the content of a file such as [IsolationFile].

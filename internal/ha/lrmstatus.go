@@ -21,7 +21,7 @@ type LRMStatus struct {
 	// Version is the release of pve-ha-go. It is "" for an LRM of the Perl stack or of a release before 0.20.
 	Version string
 	// Promise and Watchdog are read with [LRMStatus.PublishedTimeouts].
-	Promise  Epoch
+	Promise  Seconds
 	Watchdog Timeouts
 	// HardwareFencing means that the cluster is set to use fence devices, and that this
 	// node would use them as master. The Perl stack ignores these three keys.

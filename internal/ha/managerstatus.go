@@ -21,7 +21,7 @@ type ManagerStatus struct {
 	Imbalance *float64
 	// Promise is zero if the master goes by the lock alone, or has released its own. Watchdog is
 	// read with [ManagerStatus.PublishedTimeouts].
-	Promise  Epoch
+	Promise  Seconds
 	Watchdog Timeouts
 	// Fencing has a record for each node whose fence devices were used. A master of the
 	// Perl stack drops these three keys.

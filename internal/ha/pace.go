@@ -6,14 +6,14 @@ package ha
 // change only how soon something happens. Times are from a monotonic clock. The zero
 // value is ready to use: its first round is a full one.
 type Pace struct {
-	last  Epoch
+	last  Instant
 	begun bool
 }
 
 // Full reports whether the round that begins now is a full one, because the last full
 // one began at least a period ago.
-func (p *Pace) Full(now, period Epoch) bool {
-	if p.begun && now-p.last < period {
+func (p *Pace) Full(now Instant, period Seconds) bool {
+	if p.begun && now.Sub(p.last) < period {
 		return false
 	}
 	p.last, p.begun = now, true
@@ -21,7 +21,7 @@ func (p *Pace) Full(now, period Epoch) bool {
 }
 
 // Next is when the next full round is due.
-func (p *Pace) Next(period Epoch) Epoch { return p.last + period }
+func (p *Pace) Next(period Seconds) Instant { return p.last.Add(period) }
 
 // Reset makes the next round a full one.
 func (p *Pace) Reset() { p.begun = false }

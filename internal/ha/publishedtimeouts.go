@@ -12,7 +12,7 @@ import (
 // the lock. Those releases withdraw the timeout by removing "promise" alone.
 
 // LegacyTimeoutKey returns the value of "promise" that goes with these timeouts, which may be zero.
-func LegacyTimeoutKey(t Timeouts) Epoch {
+func LegacyTimeoutKey(t Timeouts) Seconds {
 	if t == (Timeouts{}) {
 		return 0
 	}
@@ -25,7 +25,7 @@ func (l *LRMStatus) PublishedTimeouts() Timeouts { return publishedTimeouts(l.Pr
 // PublishedTimeouts returns the timeouts after which the master is dead or has stepped down; zero for none.
 func (m *ManagerStatus) PublishedTimeouts() Timeouts { return publishedTimeouts(m.Promise, m.Watchdog) }
 
-func publishedTimeouts(key Epoch, t Timeouts) Timeouts {
+func publishedTimeouts(key Seconds, t Timeouts) Timeouts {
 	if key == 0 || !t.plausible() {
 		return Timeouts{}
 	}
@@ -37,7 +37,7 @@ func publishedTimeouts(key Epoch, t Timeouts) Timeouts {
 func (p *statusParser) watchdog() Timeouts {
 	var raw map[string]json.RawMessage
 	p.Extra(&raw, "watchdog")
-	var seconds map[string]Epoch
+	var seconds map[string]Seconds
 	if json.Unmarshal(raw["watchdog"], &seconds) != nil {
 		return Timeouts{}
 	}

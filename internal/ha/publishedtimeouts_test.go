@@ -50,14 +50,14 @@ func TestPublishedTimeouts(t *testing.T) {
 
 func TestShortTimeoutsOutlastEveryHangThatTheDefaultsDo(t *testing.T) {
 	for hang := time.Duration(0); hang < 2*time.Minute; hang += 300 * time.Millisecond {
-		for device := Epoch(3); device <= 40; device++ {
+		for device := Seconds(3); device <= 40; device++ {
 			running := Timeouts{Client: FastTimeouts.Client, Device: device}.Fit(hang)
 			require.Zero(t, running.Grace, "a master of 0.18 anticipates only a longer client timeout")
 
 			started := running.FitGrace(hang)
 			defaults := Timeouts{Grace: DefaultGrace, Client: DefaultClientTimeout, Device: device}.FitLock()
 			require.Equal(t, defaults.Outlasts(hang), started.Outlasts(hang), "%s for %s", started, hang)
-			require.LessOrEqual(t, 10+started.SelfFenceTimeout(), Epoch(115), "the reset comes before the lock expires: %s", started)
+			require.LessOrEqual(t, 10+started.SelfFenceTimeout(), Seconds(115), "the reset comes before the lock expires: %s", started)
 			if running.Outlasts(hang) {
 				require.Equal(t, running, started)
 			}

@@ -163,8 +163,8 @@ func (p *statusParser) imbalance(m *ManagerStatus, key string) {
 }
 
 // legacyTimeout reads a self-fencing timeout in seconds. Any other value counts as missing.
-func (p *statusParser) legacyTimeout() (seconds Epoch) {
-	if p.Attempt(func() { seconds = Epoch(p.Int("a time in seconds")) }) != nil {
+func (p *statusParser) legacyTimeout() (seconds Seconds) {
+	if p.Attempt(func() { seconds = Seconds(p.Int("a time in seconds")) }) != nil {
 		return 0
 	}
 	return max(seconds, 0)

@@ -165,7 +165,7 @@ func (p *Proofs) write(w *perljson.Writer) {
 	w.Close()
 }
 
-func writeSeconds(w *perljson.Writer, key string, t Epoch) {
+func writeSeconds[T Epoch | Seconds](w *perljson.Writer, key string, t T) {
 	if t != 0 {
 		w.Int(key, int64(t))
 	}

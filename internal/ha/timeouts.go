@@ -12,9 +12,9 @@ const LockLifetime = 120
 // Timeouts say how soon a node is reset when a daemon cannot refresh its lock. All are
 // in seconds.
 type Timeouts struct {
-	Grace  Epoch // the LRM still updates its watchdog for this long after the last refresh
-	Client Epoch // a client of the multiplexer may be silent for this long
-	Device Epoch // from the last keep-alive of the multiplexer until the reset, at worst
+	Grace  Seconds // the LRM still updates its watchdog for this long after the last refresh
+	Client Seconds // a client of the multiplexer may be silent for this long
+	Device Seconds // from the last keep-alive of the multiplexer until the reset, at worst
 }
 
 // The default timeouts, in seconds.
@@ -54,20 +54,20 @@ const (
 
 // FeedLimit returns for how long after a lock refresh the watchdog may be updated. The time counts
 // from before the call that refreshed the lock, because that call may have been slow.
-func (t Timeouts) FeedLimit() Epoch { return max(t.Grace, minFeedLimit) }
+func (t Timeouts) FeedLimit() Seconds { return max(t.Grace, minFeedLimit) }
 
 // Period returns the time between two refreshes of a lock.
-func (t Timeouts) Period() Epoch { return t.Client / refreshesPerTimeout }
+func (t Timeouts) Period() Seconds { return t.Client / refreshesPerTimeout }
 
 // SelfFenceTimeout returns the longest time from the start of a node's last
 // successful lock refresh until its reset. Other nodes may not have seen that refresh, but no
 // refresh succeeds after they have seen the node leave, so they count from then.
-func (t Timeouts) SelfFenceTimeout() Epoch { return t.FeedLimit() + t.Client + t.Device + resetSlack }
+func (t Timeouts) SelfFenceTimeout() Seconds { return t.FeedLimit() + t.Client + t.Device + resetSlack }
 
 // Promise is the former name of [Timeouts.SelfFenceTimeout]. The API of package watchdogmux includes it.
 //
 // Deprecated: Use SelfFenceTimeout.
-func (t Timeouts) Promise() Epoch { return t.SelfFenceTimeout() }
+func (t Timeouts) Promise() Seconds { return t.SelfFenceTimeout() }
 
 // Outlasts reports whether a node survives if it cannot refresh its lock for so long.
 func (t Timeouts) Outlasts(hang time.Duration) bool {
@@ -77,7 +77,7 @@ func (t Timeouts) Outlasts(hang time.Duration) bool {
 // LeastClientTimeout returns the shortest client timeout with which a node survives writes that
 // hang for the given time, or the maximum timeout if none is enough. It ignores the grace period,
 // because a daemon that is blocked in a call cannot use it.
-func LeastClientTimeout(hang time.Duration) Epoch {
+func LeastClientTimeout(hang time.Duration) Seconds {
 	t := FastTimeouts
 	for t.Client < DefaultClientTimeout && !t.Outlasts(hang) {
 		t.Client++
@@ -111,7 +111,7 @@ func (t Timeouts) FitGrace(hang time.Duration) Timeouts {
 
 // LockOverrun returns by how many seconds the reset can exceed lockBudget, or 0. It assumes the
 // worst case: the last refresh succeeded only on this node, and the client has the longest timeout.
-func (t Timeouts) LockOverrun() Epoch {
+func (t Timeouts) LockOverrun() Seconds {
 	t.Client = DefaultClientTimeout
 	return max(0, t.Period()+t.SelfFenceTimeout()-lockBudget)
 }
@@ -134,7 +134,7 @@ func (t Timeouts) plausible() bool {
 func (t Timeouts) Check() error {
 	for _, r := range []struct {
 		name             string
-		value, low, high Epoch
+		value, low, high Seconds
 	}{
 		{"grace period", t.Grace, 0, DefaultTimeouts.Grace},
 		{"client timeout", t.Client, FastTimeouts.Client, DefaultTimeouts.Client},

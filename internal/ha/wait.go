@@ -8,7 +8,7 @@ import (
 // Wait is why a start, a move or a recovery is delayed. Code that delays one returns a Wait instead of a
 // truth value, and the zero Wait means that nothing is delayed.
 //
-// A Wait is made by one of three methods of its kind, which differ in how it ends: [WaitKind.Until],
+// A Wait is made by a method of its kind, and these differ in how it ends: [WaitKind.Until] or [WaitKind.UntilEpoch],
 // [WaitKind.UntilEvent] and [WaitKind.UntilAdminActs]. The kind also determines the remedy.
 //
 // In a file, the times are by the wall clock of the writer. The parts of a daemon give deadlines by the
@@ -19,10 +19,17 @@ type Wait struct {
 	For      WaitKind `json:"for"`
 	Since    Epoch    `json:"since"`          // set when the wait is published
 	What     string   `json:"what,omitempty"` // the lock, the guest, or the nodes separated by commas
+
+	Due Instant `json:"-"` // the deadline by the monotonic clock, until the wait is published
 }
 
 // Until returns a wait that is expected to end by itself at the deadline, or before.
-func (k WaitKind) Until(deadline Epoch, what ...string) Wait {
+func (k WaitKind) Until(deadline Instant, what ...string) Wait {
+	return Wait{For: k, What: strings.Join(what, ","), Due: deadline}
+}
+
+// UntilEpoch is [WaitKind.Until] for a deadline by the wall clock.
+func (k WaitKind) UntilEpoch(deadline Epoch, what ...string) Wait {
 	return Wait{For: k, What: strings.Join(what, ","), Deadline: deadline}
 }
 
@@ -40,10 +47,10 @@ func (k WaitKind) UntilAdminActs(what ...string) Wait {
 // Holds reports whether anything is delayed.
 func (w Wait) Holds() bool { return w.For != "" }
 
-// Shifted converts the deadline to a clock that is ahead by some seconds.
-func (w Wait) Shifted(ahead Epoch) Wait {
-	if w.Deadline != 0 {
-		w.Deadline += ahead
+// Published returns the wait with its deadline by the wall clock. wall and now are the current time by both clocks.
+func (w Wait) Published(wall Epoch, now Instant) Wait {
+	if w.Due != 0 {
+		w.Deadline, w.Due = wall.Add(w.Due.Sub(now)), 0
 	}
 	return w
 }
@@ -61,9 +68,9 @@ func (w Wait) Ending(now Epoch) string {
 	case w.Deadline == 0:
 		return "no deadline"
 	case w.Deadline < now:
-		return fmt.Sprintf("%d s overdue", now-w.Deadline)
+		return fmt.Sprintf("%d s overdue", now.Sub(w.Deadline))
 	}
-	return fmt.Sprintf("up to %d s more", w.Deadline-now)
+	return fmt.Sprintf("up to %d s more", w.Deadline.Sub(now))
 }
 
 // LongWait is the number of seconds after which the administrator is notified of a guest that is down.

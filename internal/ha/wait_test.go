@@ -33,12 +33,12 @@ func TestWaitStorage(t *testing.T) {
 		var tracker ha.WaitTracker
 		var lines []string
 		lists := ha.WaitLists.Until(120, "node2")
-		for now := range ha.Epoch(100) {
+		for now := range ha.Instant(100) {
 			waits := map[ha.SID]ha.Wait{"vm:1": lists, "vm:2": lists}
 			if now%10 != 0 {
 				waits["vm:3"] = ha.WaitWorker.UntilEvent()
 			}
-			tracker.Update(waits, 5000+now, now)
+			tracker.Update(waits, 5000+ha.Epoch(now), now)
 			lines = append(lines, tracker.TakeLines("node1")...)
 		}
 		require.Equal(t, []string{

@@ -8,14 +8,15 @@ import (
 
 // WaitTracker follows the waits of one daemon over time. The zero value is ready for use.
 type WaitTracker struct {
-	tracked   map[SID]*trackedWait
-	wall, now Epoch // of the last update
+	tracked map[SID]*trackedWait
+	wall    Epoch
+	now     Instant // of the last update
 }
 
 // trackedWait is what is remembered of a service for as long as it waits for anything.
 type trackedWait struct {
-	wait   Wait  // as it is published
-	began  Epoch // by the monotonic clock
+	wait   Wait    // as it is published
+	began  Instant // by the monotonic clock
 	logged []WaitKind
 }
 
@@ -28,7 +29,7 @@ const (
 
 // Update takes the current waits, with deadlines by the monotonic clock, and the time by both clocks. It
 // returns the waits as they are to be published.
-func (t *WaitTracker) Update(current map[SID]Wait, wall, now Epoch) map[SID]Wait {
+func (t *WaitTracker) Update(current map[SID]Wait, wall Epoch, now Instant) map[SID]Wait {
 	t.wall, t.now = wall, now
 	if t.tracked == nil {
 		t.tracked = map[SID]*trackedWait{}
@@ -40,9 +41,9 @@ func (t *WaitTracker) Update(current map[SID]Wait, wall, now Epoch) map[SID]Wait
 			t.tracked[sid] = &trackedWait{wait: Wait{Since: wall}, began: now}
 		}
 		tracked := t.tracked[sid]
-		wait = wait.Shifted(wall - now)
+		wait = wait.Published(wall, now)
 		wait.Deadline = steady(tracked.wait.Deadline, wait.Deadline)
-		wait.Since = steady(tracked.wait.Since, wall-(now-tracked.began)) // it changes if the clock is set
+		wait.Since = steady(tracked.wait.Since, wall.Add(-now.Sub(tracked.began))) // it changes if the clock is set
 		tracked.wait = wait
 		published[sid] = wait
 	}
@@ -51,7 +52,7 @@ func (t *WaitTracker) Update(current map[SID]Wait, wall, now Epoch) map[SID]Wait
 
 // steady returns the next value of a time, or the last one if only rounding has changed it.
 func steady(last, next Epoch) Epoch {
-	if max(next-last, last-next) <= deadlineSlack {
+	if max(next.Sub(last), last.Sub(next)) <= deadlineSlack {
 		return last
 	}
 	return next
@@ -64,7 +65,7 @@ func (t *WaitTracker) TakeLines(node string) (lines []string) {
 	due := map[SID]Wait{}
 	for sid, tracked := range t.tracked {
 		wait := tracked.wait
-		if waitTexts[wait.For].ownMessage || t.now-tracked.began < waitLogDelay || slices.Contains(tracked.logged, wait.For) {
+		if waitTexts[wait.For].ownMessage || t.now.Sub(tracked.began) < waitLogDelay || slices.Contains(tracked.logged, wait.For) {
 			continue
 		}
 		tracked.logged = append(tracked.logged, wait.For)

@@ -6,7 +6,7 @@ type Watchdog interface {
 	// Update restarts the timeout.
 	Update() error
 	// Fed returns when the timeout last began, by the monotonic clock. Not every update is sent.
-	Fed() Epoch
+	Fed() Instant
 	// Negotiate asks the multiplexer to apply the timeouts of the node to this client,
 	// and returns them. A later call may lengthen them, if the cluster has grown. It returns
 	// false as long as there is no answer. The multiplexers of the Perl stack and of releases

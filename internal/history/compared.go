@@ -27,14 +27,14 @@ type Difference struct {
 
 // Recovery is the end of a node's outage. Its times count from when the node was seen to leave.
 type Recovery struct {
-	Node string   `json:"node"`
-	SIDs []ha.SID `json:"resources"`
-	Perl ha.Epoch `json:"perl_seconds"`
+	Node string     `json:"node"`
+	SIDs []ha.SID   `json:"resources"`
+	Perl ha.Seconds `json:"perl_seconds"`
 	// Native is the estimated recovery time if all nodes ran pve-ha-go.
-	Native ha.Epoch `json:"our_seconds"`
+	Native ha.Seconds `json:"our_seconds"`
 	// NativeAtMost is the estimate for the case that a node that rebooted had been cut off rather
 	// than crashed. Release 0.18 does not record it.
-	NativeAtMost ha.Epoch `json:"our_seconds_at_most,omitempty"`
+	NativeAtMost ha.Seconds `json:"our_seconds_at_most,omitempty"`
 	// Method is the fencing method that a pve-ha-go master would have used. It is "" if the node
 	// would have restarted the guests itself.
 	Method string `json:"our_proof,omitempty"`
@@ -44,7 +44,7 @@ type Recovery struct {
 	SinceQuorum bool `json:"since_quorum,omitempty"`
 	// Ago is how long before the event the Perl stack ended the outage. The event is recorded only when the
 	// forecast has ended too. Release 0.19 does not record it.
-	Ago ha.Epoch `json:"seconds_ago,omitempty"`
+	Ago ha.Seconds `json:"seconds_ago,omitempty"`
 }
 
 // Intervention is a [Recovery] by the Perl stack for which pve-ha-go would have needed an
@@ -52,11 +52,11 @@ type Recovery struct {
 type Intervention struct {
 	Node        string            `json:"node"`
 	SIDs        []ha.SID          `json:"resources"`
-	Perl        ha.Epoch          `json:"perl_seconds"`
+	Perl        ha.Seconds        `json:"perl_seconds"`
 	SinceQuorum bool              `json:"since_quorum,omitempty"`
 	Cause       InterventionCause `json:"cause"`
 	Confirm     []string          `json:"confirm"`               // the nodes that would have had to be confirmed off
-	Ago         ha.Epoch          `json:"seconds_ago,omitempty"` // as in a [Recovery]
+	Ago         ha.Seconds        `json:"seconds_ago,omitempty"` // as in a [Recovery]
 }
 
 // InterventionCause is why an administrator would have been needed.

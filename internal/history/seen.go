@@ -8,7 +8,7 @@ type View struct {
 	Quorate bool              `json:"quorate,omitempty"`
 	Nodes   map[string]Member `json:"nodes,omitempty"`
 	// Silent has the nodes that have just left after an unusually long silence of their LRM, with a lower bound of it.
-	Silent map[string]ha.Epoch `json:"silent,omitempty"`
+	Silent map[string]ha.Seconds `json:"silent,omitempty"`
 }
 
 // Member is a node of the cluster.

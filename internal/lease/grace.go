@@ -6,11 +6,11 @@ import "pveha/internal/ha"
 type Timer interface {
 	// UpdateAt replaces the scheduled update by one during the given second. If the process does not run in that
 	// second, the update is dropped. Zero schedules none.
-	UpdateAt(t ha.Epoch)
+	UpdateAt(t ha.Instant)
 }
 
 // graceEnd returns the first second after the grace period of the last refresh.
-func (l *Lease) graceEnd() ha.Epoch { return l.refreshed + min(l.cfg.Grace, l.timeouts.Grace) }
+func (l *Lease) graceEnd() ha.Instant { return l.refreshed.Add(min(l.cfg.Grace, l.timeouts.Grace)) }
 
 // scheduleGrace schedules an update for the last second of the grace period. The daemon cannot be relied on to call
 // [Lease.UpdateInGrace] in time, because a single write may hang for longer than that period.
@@ -26,7 +26,7 @@ func (l *Lease) scheduleGrace() {
 // lock is released.
 func (l *Lease) CancelGrace() { l.schedule(0) }
 
-func (l *Lease) schedule(t ha.Epoch) {
+func (l *Lease) schedule(t ha.Instant) {
 	if timer, schedules := l.watchdog.(Timer); schedules {
 		timer.UpdateAt(t)
 	}

@@ -27,9 +27,9 @@ var ErrRefused = errors.New("the lock was refused")
 
 // Env is the clock and the watchdog of the daemon.
 type Env interface {
-	Monotonic() ha.Epoch
+	Monotonic() ha.Instant
 	Sleep(seconds int64)
-	SleepUntil(t ha.Epoch) (woken bool)
+	SleepUntil(t ha.Instant) (woken bool)
 	OpenWatchdog() (ha.Watchdog, error)
 }
 
@@ -41,10 +41,10 @@ type Config struct {
 	// updated for this long after the last refresh, so the node survives a correspondingly longer
 	// outage of the cluster file system. The node's configured grace period is the upper limit. If
 	// Grace is zero, the watchdog is updated only after a successful refresh.
-	Grace ha.Epoch
+	Grace ha.Seconds
 	// Patience limits how long a refresh may take, in seconds, if the watchdog is to be updated
 	// after it. That shortens the self-fencing timeout. Zero: the node's grace period is the limit.
-	Patience ha.Epoch
+	Patience ha.Seconds
 	// RetryIsUseless reports whether further attempts to take the lock in this round are pointless. A nil
 	// function counts as false, here and for Exempt and InUse.
 	RetryIsUseless func() bool
@@ -68,17 +68,17 @@ type Lease struct {
 	cfg Config
 
 	watchdog  ha.Watchdog // nil: none is open
-	updated   ha.Epoch    // when the watchdog was last updated or opened
+	updated   ha.Instant  // when the watchdog was last updated or opened
 	updateErr error       // the result of that update
-	tried     ha.Epoch    // the time of the last attempt to refresh the lock
-	refreshed ha.Epoch    // the start of the last refresh that succeeded
+	tried     ha.Instant  // the time of the last attempt to refresh the lock
+	refreshed ha.Instant  // the start of the last refresh that succeeded
 	kept      bool        // a refresh has succeeded since a watchdog was last closed
 	lapsed    bool        // the last attempt to refresh the lock failed
 	inherited bool        // see [Lease.Inherited]
 
 	timeouts   ha.Timeouts
-	negotiated bool     // the multiplexer has confirmed the timeouts
-	answerBy   ha.Epoch // when to stop polling for the multiplexer's answer; 0 before the request
+	negotiated bool       // the multiplexer has confirmed the timeouts
+	answerBy   ha.Instant // when to stop polling for the multiplexer's answer; 0 before the request
 }
 
 // New returns a lease without lock and watchdog.
@@ -99,7 +99,7 @@ func New(env Env, cfg Config) *Lease {
 func (l *Lease) Armed() bool { return l.watchdog != nil }
 
 // Fed returns when the watchdog was last updated, and after how many seconds from then it runs out.
-func (l *Lease) Fed() (at, timeout ha.Epoch, armed bool) {
+func (l *Lease) Fed() (at ha.Instant, timeout ha.Seconds, armed bool) {
 	if l.watchdog == nil {
 		return 0, 0, false
 	}
@@ -107,12 +107,12 @@ func (l *Lease) Fed() (at, timeout ha.Epoch, armed bool) {
 }
 
 // ResetBy returns when the node is reset at the latest, if the open watchdog is not updated again.
-func (l *Lease) ResetBy() ha.Epoch {
-	return l.lastUpdate() + l.timeouts.SelfFenceTimeout() - l.timeouts.FeedLimit()
+func (l *Lease) ResetBy() ha.Instant {
+	return l.lastUpdate().Add(l.timeouts.SelfFenceTimeout()).Add(-l.timeouts.FeedLimit())
 }
 
 // lastUpdate returns when the open watchdog was last updated, or may have been.
-func (l *Lease) lastUpdate() ha.Epoch { return max(l.updated, l.watchdog.Fed()) }
+func (l *Lease) lastUpdate() ha.Instant { return max(l.updated, l.watchdog.Fed()) }
 
 // Expired reports whether the watchdog has run out. Nothing can prevent the reset then, and a refresh would
 // only make the other nodes wait for a whole lifetime of the lock again.
@@ -123,7 +123,7 @@ func (l *Lease) Expired() bool {
 	if l.watchdog == nil || l.updateErr != nil {
 		return false
 	}
-	return l.env.Monotonic()-l.lastUpdate() > l.timeouts.Client+rounding
+	return l.env.Monotonic().Sub(l.lastUpdate()) > l.timeouts.Client+rounding
 }
 
 // Lapsed reports whether the last refresh within a round has failed.
@@ -140,7 +140,9 @@ func (l *Lease) PublishedTimeouts() ha.Timeouts {
 
 // fresh reports whether the watchdog may be updated after a refresh that began at this
 // time.
-func (l *Lease) fresh(begin ha.Epoch) bool { return l.env.Monotonic()-begin < l.timeouts.FeedLimit() }
+func (l *Lease) fresh(begin ha.Instant) bool {
+	return l.env.Monotonic().Sub(begin) < l.timeouts.FeedLimit()
+}
 
 // Take acquires or refreshes the lock, and opens or updates its watchdog. It returns [ErrRefused]
 // if it does not get the lock. After any other error the lock is held without a watchdog, so the
@@ -162,7 +164,7 @@ func (l *Lease) Take() error {
 			continue // the refresh was too slow to permit a watchdog update, so try again
 		}
 		l.UpdateInGrace()
-		if try == MaxTries || l.env.Monotonic()-start > maxSeconds || l.cfg.RetryIsUseless() {
+		if try == MaxTries || l.env.Monotonic().Sub(start) > maxSeconds || l.cfg.RetryIsUseless() {
 			return ErrRefused
 		}
 		l.env.Sleep(1)
@@ -177,7 +179,7 @@ func (l *Lease) negotiate() {
 		return
 	}
 	if l.answerBy == 0 {
-		l.answerBy = l.env.Monotonic() + ha.FastTimeouts.Client
+		l.answerBy = l.env.Monotonic().Add(ha.FastTimeouts.Client)
 	}
 	var t ha.Timeouts
 	t, l.negotiated = l.watchdog.Negotiate()
@@ -198,7 +200,7 @@ func (l *Lease) lookForAnswer() {
 }
 
 // refresh tries once to refresh the lock. begin is the current time.
-func (l *Lease) refresh(begin ha.Epoch) bool {
+func (l *Lease) refresh(begin ha.Instant) bool {
 	got := !l.Expired() && l.cfg.Refresh()
 	if got && l.mustBeSeen(begin) {
 		l.env.Sleep(1) // longer than a node holds the corosync token
@@ -218,9 +220,9 @@ func (l *Lease) refresh(begin ha.Epoch) bool {
 // A refresh can succeed only locally when a node rejoins for a moment, and a master of the Perl
 // stack would not notice. The caller therefore repeats such a refresh. A node that cannot send does
 // not get the corosync token again, so its second refresh fails.
-func (l *Lease) mustBeSeen(begin ha.Epoch) bool {
+func (l *Lease) mustBeSeen(begin ha.Instant) bool {
 	protectsLock := l.kept && l.Armed()
-	resetAfterExpiry := begin+l.timeouts.SelfFenceTimeout() > l.refreshed+ha.LockLifetime
+	resetAfterExpiry := begin.Add(l.timeouts.SelfFenceTimeout()) > l.refreshed+ha.LockLifetime
 	return l.cfg.Grace > 0 && protectsLock && resetAfterExpiry
 }
 
@@ -229,7 +231,7 @@ func (l *Lease) mustBeSeen(begin ha.Epoch) bool {
 // the watchdog resets the node.
 func (l *Lease) Progress() {
 	l.lookForAnswer()
-	if l.env.Monotonic()-l.tried >= l.period() {
+	if l.env.Monotonic().Sub(l.tried) >= l.period() {
 		l.Confirm()
 	}
 }
@@ -239,7 +241,7 @@ func (l *Lease) short() bool { return l.timeouts.Period() < ha.DefaultTimeouts.P
 
 // period returns the time from one try to the next. Short timeouts leave no time to pause
 // after a failure.
-func (l *Lease) period() ha.Epoch {
+func (l *Lease) period() ha.Seconds {
 	if l.lapsed && l.short() {
 		return 1
 	}
@@ -262,14 +264,14 @@ func (l *Lease) Confirm() bool {
 
 // SleepUntil is [ha.Clock.SleepUntil] for a daemon that holds its lock. With short timeouts
 // one refresh in each full round is not enough, so it refreshes the lock while it waits.
-func (l *Lease) SleepUntil(end ha.Epoch) (woken bool) {
+func (l *Lease) SleepUntil(end ha.Instant) (woken bool) {
 	l.lookForAnswer()
 	if !l.short() {
 		return l.env.SleepUntil(end)
 	}
 	for {
 		l.Progress()
-		next := min(end, l.tried+l.period())
+		next := min(end, l.tried.Add(l.period()))
 		if woken := l.env.SleepUntil(next); woken || next == end {
 			return woken
 		}

@@ -25,11 +25,11 @@ const period = 10
 // world is a lock server and a watchdog that are slow, fail and hang.
 type world struct {
 	*rand.Rand
-	now       ha.Epoch
-	steady    bool     // everything works at once
-	refreshed ha.Epoch // when the server heard of the last refresh
+	now       ha.Instant
+	steady    bool       // everything works at once
+	refreshed ha.Instant // when the server heard of the last refresh
 	armed     bool
-	fed       ha.Epoch
+	fed       ha.Instant
 	updates   int
 	timeouts  ha.Timeouts // of the multiplexer; zero: it does not answer
 	failed    error       // what the model has found
@@ -37,18 +37,18 @@ type world struct {
 
 var _ lease.Env = (*world)(nil)
 
-func (w *world) Monotonic() ha.Epoch { return w.now }
-func (w *world) Sleep(seconds int64) { w.pass(ha.Epoch(seconds)) }
+func (w *world) Monotonic() ha.Instant { return w.now }
+func (w *world) Sleep(seconds int64)   { w.pass(ha.Seconds(seconds)) }
 
-func (w *world) SleepUntil(t ha.Epoch) bool {
-	w.pass(max(0, t-w.now))
+func (w *world) SleepUntil(t ha.Instant) bool {
+	w.pass(max(0, t.Sub(w.now)))
 	return false
 }
 
 // pass lets time pass. A machine that its watchdog does not reset before another
 // node can have the lock breaks the self-fencing timeout.
-func (w *world) pass(d ha.Epoch) {
-	w.now += d
+func (w *world) pass(d ha.Seconds) {
+	w.now = w.now.Add(d)
 	if w.armed && w.fed+resetTime >= w.refreshed+lockLifetime && w.failed == nil {
 		w.failed = fmt.Errorf("updated at %d, the last refresh was at %d", w.fed, w.refreshed)
 	}
@@ -59,9 +59,9 @@ func (w *world) dawdle() {
 	switch {
 	case w.steady:
 	case w.IntN(20) == 0:
-		w.pass(ha.Epoch(w.IntN(150)))
+		w.pass(ha.Seconds(w.IntN(150)))
 	case w.IntN(4) == 0:
-		w.pass(ha.Epoch(w.IntN(10)))
+		w.pass(ha.Seconds(w.IntN(10)))
 	}
 }
 
@@ -101,7 +101,7 @@ func (d watchdog) Update() error {
 }
 
 func (d watchdog) Negotiate() (ha.Timeouts, bool) { return d.w.timeouts, d.w.timeouts.Client != 0 }
-func (watchdog) Fed() ha.Epoch                    { return 0 }
+func (watchdog) Fed() ha.Instant                  { return 0 }
 
 func (d watchdog) Close() error {
 	d.w.armed = false
@@ -116,7 +116,7 @@ func TestLease(t *testing.T) {
 			w := &world{Rand: rand.New(rand.NewPCG(seed, 1))}
 			l := lease.New(w, lease.Config{
 				Refresh:        w.refresh,
-				Grace:          ha.Epoch(w.IntN(2)) * ha.DefaultGrace,
+				Grace:          ha.Seconds(w.IntN(2)) * ha.DefaultGrace,
 				InUse:          func() bool { return w.IntN(2) == 0 },
 				RetryIsUseless: func() bool { return w.IntN(4) == 0 },
 				Complain:       func(string, ...any) {},
@@ -133,7 +133,7 @@ func TestLease(t *testing.T) {
 				case 5:
 					l.UpdateInGrace()
 				case 6:
-					w.pass(ha.Epoch(w.IntN(30)))
+					w.pass(ha.Seconds(w.IntN(30)))
 				case 7:
 					if w.IntN(4) == 0 {
 						require.NoError(t, l.Disarm())
@@ -155,10 +155,10 @@ func TestLease(t *testing.T) {
 			l := lease.New(w, lease.Config{Refresh: w.refresh})
 			require.NoError(t, l.Take())
 			for w.now < 3600 {
-				w.pass(ha.Epoch(w.IntN(period)))
+				w.pass(ha.Seconds(w.IntN(period)))
 				l.Progress()
-				require.Less(t, w.now-w.fed, ha.Epoch(2*period))
-				require.Less(t, w.now-w.refreshed, ha.Epoch(2*period))
+				require.Less(t, w.now.Sub(w.fed), ha.Seconds(2*period))
+				require.Less(t, w.now.Sub(w.refreshed), ha.Seconds(2*period))
 			}
 			require.False(t, l.Lapsed())
 		}
@@ -166,7 +166,7 @@ func TestLease(t *testing.T) {
 
 	// The cluster file system may be away for as long as the grace period.
 	t.Run("watchdog is updated in the grace period", func(t *testing.T) {
-		for _, grace := range []ha.Epoch{0, ha.DefaultGrace} {
+		for _, grace := range []ha.Seconds{0, ha.DefaultGrace} {
 			w, there := &world{Rand: rand.New(rand.NewPCG(1, 3)), steady: true}, true
 			l := lease.New(w, lease.Config{Refresh: func() bool { return there && w.refresh() }, Grace: grace})
 			require.NoError(t, l.Take())
@@ -186,7 +186,7 @@ func TestLease(t *testing.T) {
 	// A try may hang for almost as long as the multiplexer waits. The watchdog is updated
 	// before it, and not once more when the lock comes at once.
 	t.Run("watchdog is updated before a try that may hang", func(t *testing.T) {
-		w, hang := &world{Rand: rand.New(rand.NewPCG(1, 5)), steady: true}, ha.Epoch(0)
+		w, hang := &world{Rand: rand.New(rand.NewPCG(1, 5)), steady: true}, ha.Seconds(0)
 		l := lease.New(w, lease.Config{Grace: ha.DefaultGrace, Refresh: func() bool {
 			if hang > 0 {
 				require.Equal(t, w.now, w.fed, "updated before")
@@ -226,7 +226,7 @@ func TestLease(t *testing.T) {
 			for range 60 {
 				w.steady = w.IntN(3) == 0
 				[]func(){l.Progress, l.UpdateInGrace, func() { l.Confirm() }, func() { l.SleepUntil(w.now + 7) }}[w.IntN(4)]()
-				require.Less(t, w.fed+w.timeouts.Client+w.timeouts.Device, w.refreshed+l.PublishedTimeouts().SelfFenceTimeout(), "seed %d", seed)
+				require.Less(t, w.fed.Add(w.timeouts.Client).Add(w.timeouts.Device), w.refreshed.Add(l.PublishedTimeouts().SelfFenceTimeout()), "seed %d", seed)
 			}
 			require.NoError(t, l.Disarm())
 			require.Zero(t, l.PublishedTimeouts())
@@ -244,13 +244,13 @@ func TestLease(t *testing.T) {
 	})
 
 	t.Run("late refresh counts only when it is repeated", func(t *testing.T) {
-		for pause, want := range map[ha.Epoch]bool{10: true, 28: true, 29: false} {
+		for pause, want := range map[ha.Seconds]bool{10: true, 28: true, 29: false} {
 			w, answers := &world{timeouts: ha.DefaultTimeouts, steady: true}, 2
 			l := lease.New(w, lease.Config{Refresh: func() bool { answers--; return answers >= 0 }, Grace: ha.DefaultGrace})
 			require.NoError(t, l.Take())
-			w.now += pause
+			w.now = w.now.Add(pause)
 			require.Equal(t, want, l.Confirm(), pause)
-			require.Equal(t, want, w.fed >= pause, pause)
+			require.Equal(t, want, w.fed >= ha.Instant(pause), pause)
 		}
 	})
 
@@ -265,7 +265,7 @@ func TestLease(t *testing.T) {
 			w.timeouts = ha.FastTimeouts
 			for range 2 * period {
 				wait(w, l)
-				require.LessOrEqual(t, w.now-w.fed, ha.FastTimeouts.Period(), name)
+				require.LessOrEqual(t, w.now.Sub(w.fed), ha.FastTimeouts.Period(), name)
 			}
 			require.Equal(t, ha.FastTimeouts, l.PublishedTimeouts(), name)
 		}

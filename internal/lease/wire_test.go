@@ -16,7 +16,7 @@ import (
 // wire is a multiplexer of this release with the default timeouts, and the daemon's clock.
 type wire struct {
 	*wdclient.Client
-	now, heard, due ha.Epoch
+	now, heard, due ha.Instant
 	asked           bool
 }
 
@@ -43,13 +43,13 @@ func (c wireConn) Read(b []byte) (int, error) {
 	return copy(b, ha.DefaultTimeouts.String()+"\n"), nil
 }
 
-func (w *wire) Monotonic() ha.Epoch            { return w.now }
-func (w *wire) Sleep(s int64)                  { w.SleepUntil(w.now + ha.Epoch(s)) }
+func (w *wire) Monotonic() ha.Instant          { return w.now }
+func (w *wire) Sleep(s int64)                  { w.SleepUntil(w.now.Add(ha.Seconds(s))) }
 func (w *wire) Close() error                   { return nil }
-func (w *wire) Fed() ha.Epoch                  { return ha.Epoch(w.Sent() / time.Second) }
+func (w *wire) Fed() ha.Instant                { return ha.Instant(w.Sent() / time.Second) }
 func (w *wire) Negotiate() (ha.Timeouts, bool) { return w.Client.Negotiate(15) }
-func (w *wire) UpdateAt(t ha.Epoch)            { w.due = t }
-func (w *wire) SleepUntil(t ha.Epoch) bool {
+func (w *wire) UpdateAt(t ha.Instant)          { w.due = t }
+func (w *wire) SleepUntil(t ha.Instant) bool {
 	for w.now < t {
 		if w.now++; w.now == w.due { // as node/watchdogtimer.go does
 			_ = w.Update()
@@ -81,7 +81,7 @@ func TestWholeGracePeriod(t *testing.T) {
 		w.Sleep(1)
 		l.UpdateInGrace()
 	}
-	require.EqualValues(t, ha.DefaultGrace-1, w.heard-refreshed, "from the last refresh to the last keep-alive")
+	require.EqualValues(t, ha.DefaultGrace-1, w.heard.Sub(refreshed), "from the last refresh to the last keep-alive")
 	w.SleepUntil(w.heard + ha.DefaultClientTimeout + 2)
 	require.True(t, l.Expired(), "the multiplexer has given up, so the lease must not take the lock again")
 }

@@ -20,7 +20,7 @@ type Guest struct {
 	// Ranked means that its order and its pause hold across the nodes. Only such a guest waits.
 	Ranked  bool
 	After   []Need
-	Timeout ha.Epoch // how long it waits for one other guest, in seconds
+	Timeout ha.Seconds // how long it waits for one other guest, in seconds
 }
 
 // Need is a guest that has to be ready first.
@@ -42,9 +42,9 @@ type Plan struct {
 type step struct {
 	Guest
 	rank       int
-	dependents []ha.SID // those that name it
-	neighbours []ha.SID // those of them that stay with it
-	agentWait  ha.Epoch // the longest time that one of them waits for its agent
+	dependents []ha.SID   // those that name it
+	neighbours []ha.SID   // those of them that stay with it
+	agentWait  ha.Seconds // the longest time that one of them waits for its agent
 }
 
 // New returns the plan for some guests. A name that is not among them is ignored.
@@ -144,7 +144,7 @@ func (p *Plan) Rank(sid ha.SID) int { return p.steps[sid].rank }
 func (p *Plan) Neighbours(sid ha.SID) []ha.SID { return p.steps[sid].neighbours }
 
 // AgentWait returns for how long other guests wait for the agent of a guest of the plan, in seconds.
-func (p *Plan) AgentWait(sid ha.SID) ha.Epoch { return p.steps[sid].agentWait }
+func (p *Plan) AgentWait(sid ha.SID) ha.Seconds { return p.steps[sid].agentWait }
 
 // Waves returns the guests in groups that can start together, the first first. Here every guest counts
 // as ranked.

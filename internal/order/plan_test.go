@@ -50,7 +50,7 @@ func TestPlan(t *testing.T) {
 			guests, broken := map[ha.SID]order.Guest{}, map[ha.SID]bool{}
 			for i := range 8 {
 				g := ranked(rnd.IntN(4), []ha.SID{name(rnd.IntN(8)), name(rnd.IntN(8))}[:rnd.IntN(3)]...)
-				g.Up = ha.Epoch(rnd.IntN(2) * 2 * timeout) // a pause is no reason to give up
+				g.Up = ha.Seconds(rnd.IntN(2) * 2 * timeout) // a pause is no reason to give up
 				guests[name(i)] = g
 				if rnd.IntN(8) == 0 {
 					broken[name(i)] = true
@@ -82,7 +82,7 @@ func TestPlan(t *testing.T) {
 	t.Run("broken guest costs those behind it one timeout", func(t *testing.T) {
 		p := order.New(map[ha.SID]order.Guest{"a": ranked(1), "b": ranked(2), "c": ranked(3, "a")})
 		went, _ := row(t, &p, order.Up, map[ha.SID]bool{"a": true})
-		require.Equal(t, map[ha.SID]ha.Epoch{"a": 1, "b": 1 + timeout, "c": 3 + timeout}, went)
+		require.Equal(t, map[ha.SID]ha.Instant{"a": 1, "b": 1 + timeout, "c": 3 + timeout}, went)
 	})
 
 	t.Run("no guest waits longer than the limit", func(t *testing.T) {
@@ -96,12 +96,12 @@ func TestPlan(t *testing.T) {
 
 // row plays all guests of a plan on their way. Each takes two seconds, and then has its pause; a broken one
 // never gets through. It returns when each went, and when it was through.
-func row(t *testing.T, p *order.Plan, way order.Way, broken map[ha.SID]bool) (went, through map[ha.SID]ha.Epoch) {
+func row(t *testing.T, p *order.Plan, way order.Way, broken map[ha.SID]bool) (went, through map[ha.SID]ha.Instant) {
 	t.Helper()
-	went, through = map[ha.SID]ha.Epoch{}, map[ha.SID]ha.Epoch{}
+	went, through = map[ha.SID]ha.Instant{}, map[ha.SID]ha.Instant{}
 	var q order.Queue
-	for now := ha.Epoch(1); len(went) < len(p.SIDs()); now++ {
-		require.LessOrEqual(t, now, ha.Epoch(order.MaxWait+1))
+	for now := ha.Instant(1); len(went) < len(p.SIDs()); now++ {
+		require.LessOrEqual(t, now, ha.Instant(order.MaxWait+1))
 		want := slices.DeleteFunc(slices.Clone(p.SIDs()), func(sid ha.SID) bool { return went[sid] != 0 })
 		for sid, v := range q.Decide(p, way, now, want, func(sid ha.SID) ha.Stage {
 			switch {
@@ -115,7 +115,7 @@ func row(t *testing.T, p *order.Plan, way order.Way, broken map[ha.SID]bool) (we
 			return ""
 		}) {
 			if g, _ := p.Guest(sid); v.For == "" {
-				went[sid], through[sid] = now, now+2+g.Up
+				went[sid], through[sid] = now, (now + 2).Add(g.Up)
 			}
 		}
 	}

@@ -15,7 +15,7 @@ func TenantSets(sid ha.SID) bool { return sid.Type() == "ct" }
 
 // Allowance returns for how long an administrator lets a guest of the plan delay others, in seconds: the
 // longest timeout of its policy and of the guests that name it.
-func (p *Plan) Allowance(sid ha.SID) ha.Epoch {
+func (p *Plan) Allowance(sid ha.SID) ha.Seconds {
 	s := p.steps[sid]
 	longest := s.Timeout
 	for _, other := range s.dependents {

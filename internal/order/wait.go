@@ -27,20 +27,20 @@ const (
 // But a tenant can give any number of guests any rank and pause, see [TenantSets]. So their pauses count, and
 // all of them together cost a guest that does not name them one timeout.
 type Queue struct {
-	waited map[ha.SID]ha.Epoch // for a guest, since anything waits
+	waited map[ha.SID]ha.Seconds // for a guest, since anything waits
 	waits  map[ha.SID]wait
-	last   ha.Epoch
+	last   ha.Instant
 }
 
 // wait is that of a guest that wants to go.
 type wait struct {
-	since   ha.Epoch
-	tenants ha.Epoch // for how long guests of tenants were under way before it
+	since   ha.Instant
+	tenants ha.Seconds // for how long guests of tenants were under way before it
 }
 
 // patience is what a guest waits for.
 type patience struct {
-	timeout ha.Epoch
+	timeout ha.Seconds
 	tenants bool // their guests too
 }
 
@@ -54,7 +54,7 @@ type Verdict struct {
 type underWay struct {
 	sid    ha.SID
 	rank   int
-	waited ha.Epoch
+	waited ha.Seconds
 }
 
 // evaluation is one call of [Queue.Decide].
@@ -69,13 +69,13 @@ type evaluation struct {
 
 // Decide returns a verdict for each guest that wants to go now. stage tells how far a guest is on this way:
 // "" if it is through, or not under way.
-func (q *Queue) Decide(p *Plan, way Way, now ha.Epoch, want []ha.SID, stage func(ha.SID) ha.Stage) map[ha.SID]Verdict {
+func (q *Queue) Decide(p *Plan, way Way, now ha.Instant, want []ha.SID, stage func(ha.SID) ha.Stage) map[ha.SID]Verdict {
 	if len(want) == 0 {
 		*q = Queue{}
 		return nil
 	}
 	l := evaluation{Queue: q, plan: p, way: way, stages: map[ha.SID]ha.Stage{}, firsts: map[patience]underWay{}}
-	waited := map[ha.SID]ha.Epoch{}
+	waited := map[ha.SID]ha.Seconds{}
 	for _, sid := range p.sids {
 		at := stage(sid)
 		if at == "" {
@@ -83,7 +83,7 @@ func (q *Queue) Decide(p *Plan, way Way, now ha.Epoch, want []ha.SID, stage func
 		}
 		time, known := q.waited[sid]
 		if known && at != ha.StageWaiting && (at != ha.StagePause || TenantSets(sid)) {
-			time += now - q.last
+			time += now.Sub(q.last)
 		}
 		waited[sid], l.stages[sid] = time, at
 		if s := p.steps[sid]; s.Ranked && at != ha.StageAgent { // only those that name it wait for its agent
@@ -100,10 +100,10 @@ func (q *Queue) Decide(p *Plan, way Way, now ha.Epoch, want []ha.SID, stage func
 		if s := p.steps[sid]; !known {
 			w.since = now
 		} else if s != nil && tenant >= 0 && l.compare(l.ranked[tenant].rank, s.rank) < 0 {
-			w.tenants += now - q.last
+			w.tenants += now.Sub(q.last)
 		}
 		v := l.verdict(sid, w)
-		if v.For != "" && now-w.since >= MaxWait {
+		if v.For != "" && now.Sub(w.since) >= MaxWait {
 			v = Verdict{GaveUp: v.For}
 		}
 		verdicts[sid], waits[sid] = v, w
@@ -113,7 +113,7 @@ func (q *Queue) Decide(p *Plan, way Way, now ha.Epoch, want []ha.SID, stage func
 }
 
 // Waited returns how much of the timeout for a guest has been used up.
-func (q *Queue) Waited(sid ha.SID) ha.Epoch { return q.waited[sid] }
+func (q *Queue) Waited(sid ha.SID) ha.Seconds { return q.waited[sid] }
 
 // compare is negative if the first rank goes before the second.
 func (l *evaluation) compare(a, b int) int {

@@ -15,7 +15,7 @@ type Listing struct {
 	// watchdog has reset it.
 	Silent bool
 	// Seen is when this node first saw the listing, on its monotonic clock.
-	Seen ha.Epoch
+	Seen ha.Instant
 	// Current means that the node has answered the latest sync barrier.
 	Current bool
 	// Void means that the node has the target process of a migration from this node, and will never resume it.
@@ -46,7 +46,7 @@ func (l Listing) mayRun() bool {
 // Holder returns a node whose listing forbids starting the guest, or "". wanted is when the start was first
 // considered. An empty migration target counts too unless it was listed again after that time, because it may have
 // received the guest in the meantime.
-func Holder(others []Listing, wanted ha.Epoch) string {
+func Holder(others []Listing, wanted ha.Instant) string {
 	holds := func(l Listing) bool {
 		mayHaveReceived := !l.Silent && l.State == ha.RunStateEmpty && l.Seen <= wanted
 		return l.mayRun() || mayHaveReceived

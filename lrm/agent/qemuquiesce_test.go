@@ -76,21 +76,21 @@ func (l *lonely) show(pid int) {
 	require.NoError(l.t, os.Symlink("/proc/"+name, filepath.Join(l.quiescer.Proc, name)))
 }
 
-func (l *lonely) Now() ha.Epoch                             { return 0 }
-func (l *lonely) Monotonic() ha.Epoch                       { return 50 }
-func (l *lonely) LastServices() map[ha.SID]ha.ServiceConfig { return nil }
-func (l *lonely) Killed(sid ha.SID) bool                    { return l.watcher.Killed(sid) }
-func (l *lonely) LoadIsolation() *ha.Isolation              { return nil }
-func (l *lonely) SaveIsolation(*ha.Isolation)               {}
-func (l *lonely) Rejoin()                                   {}
-func (l *lonely) Fed() (at, timeout ha.Epoch, armed bool)   { return 0, 60, true }
-func (l *lonely) OnFeed(func())                             {}
-func (l *lonely) SetAlarm(ha.Epoch)                         {}
-func (l *lonely) Managed() []ha.SID                         { return []ha.SID{theVM} }
-func (l *lonely) Processes() ([]ha.SID, error)              { return l.Managed(), nil }
-func (l *lonely) Incoming() []ha.SID                        { return nil }
+func (l *lonely) Now() ha.Epoch                                        { return 0 }
+func (l *lonely) Monotonic() ha.Instant                                { return 50 }
+func (l *lonely) LastServices() map[ha.SID]ha.ServiceConfig            { return nil }
+func (l *lonely) Killed(sid ha.SID) bool                               { return l.watcher.Killed(sid) }
+func (l *lonely) LoadIsolation() *ha.Isolation                         { return nil }
+func (l *lonely) SaveIsolation(*ha.Isolation)                          {}
+func (l *lonely) Rejoin()                                              {}
+func (l *lonely) Fed() (at ha.Instant, timeout ha.Seconds, armed bool) { return 0, 60, true }
+func (l *lonely) OnFeed(func())                                        {}
+func (l *lonely) SetAlarm(ha.Instant)                                  {}
+func (l *lonely) Managed() []ha.SID                                    { return []ha.SID{theVM} }
+func (l *lonely) Processes() ([]ha.SID, error)                         { return l.Managed(), nil }
+func (l *lonely) Incoming() []ha.SID                                   { return nil }
 
-func (l *lonely) Quiesce(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID, error) {
+func (l *lonely) Quiesce(guests []ha.SID, _ ha.Instant, _ func() bool) ([]ha.SID, error) {
 	ctx, cancel := context.WithTimeout(l.t.Context(), l.limit)
 	defer cancel()
 	return l.quiescer.Quiesce(ctx, guests)

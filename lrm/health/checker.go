@@ -20,7 +20,7 @@ const alertPause = 600
 // Env is the part of lrm.Env that the checks need.
 type Env interface {
 	Now() ha.Epoch
-	Monotonic() ha.Epoch
+	Monotonic() ha.Instant
 	ReadManagerStatus() (*ha.ManagerStatus, error)
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	policy.Source
@@ -70,14 +70,14 @@ type checked struct {
 	policy *hacfg.Policy
 
 	finding      Finding
-	since        ha.Epoch // on the wall clock
-	limitedUntil ha.Epoch // on the monotonic clock
-	until        ha.Epoch // the same on the wall clock
+	since        ha.Epoch   // on the wall clock
+	limitedUntil ha.Instant // on the monotonic clock
+	until        ha.Epoch   // the same on the wall clock
 
-	nextLookup ha.Epoch // when the other nodes may be asked again whether the check has succeeded there
+	nextLookup ha.Instant // when the other nodes may be asked again whether the check has succeeded there
 
 	reported   ha.Verdict // the problem last reported, until the guest is healthy again
-	reportedAt map[ha.Verdict]ha.Epoch
+	reportedAt map[ha.Verdict]ha.Instant
 }
 
 // alert is a line of a notification.
@@ -135,7 +135,7 @@ func (c *Checker) applyPolicies() {
 	for sid, p := range policies {
 		g := c.guests[sid]
 		if g == nil && c.isChecked(sid) {
-			g = &checked{watch: NewWatch(sid, c.env.Monotonic()), policy: p, reportedAt: map[ha.Verdict]ha.Epoch{}}
+			g = &checked{watch: NewWatch(sid, c.env.Monotonic()), policy: p, reportedAt: map[ha.Verdict]ha.Instant{}}
 			c.guests[sid] = g
 		}
 		if g == nil {
@@ -183,10 +183,10 @@ func (c *Checker) noteFinding(sid ha.SID, g *checked) {
 	case ha.VerdictLimit:
 		subject = "is dead and is not restarted"
 		text = fmt.Sprintf("is dead: %s. It is not restarted for %s, as it has reached its limit of %d an hour",
-			f.Reason, view.Duration(g.limitedUntil-now), g.policy.MaxRestarts)
+			f.Reason, view.Duration(g.limitedUntil.Sub(now)), g.policy.MaxRestarts)
 	case ha.VerdictHeld, ha.VerdictSilent, ha.VerdictDead, ha.VerdictUnknown:
 	}
-	if at, before := g.reportedAt[f.Verdict]; text != "" && g.reported != f.Verdict && (!before || now-at >= alertPause) {
+	if at, before := g.reportedAt[f.Verdict]; text != "" && g.reported != f.Verdict && (!before || now.Sub(at) >= alertPause) {
 		g.reported, g.reportedAt[f.Verdict] = f.Verdict, now
 		c.report(sid, g.policy.ID, subject, text)
 	}

@@ -12,14 +12,14 @@ import (
 // that as a failed start and relocates the service, within the limit of max_relocate.
 
 // crashes has the times at which services were started again on this node, by the monotonic clock.
-type crashes map[ha.SID][]ha.Epoch
+type crashes map[ha.SID][]ha.Instant
 
-func (all crashes) add(sid ha.SID, n int, now ha.Epoch) {
-	all[sid] = append(all.recent(sid, now), slices.Repeat([]ha.Epoch{now}, min(n, 100))...)
+func (all crashes) add(sid ha.SID, n int, now ha.Instant) {
+	all[sid] = append(all.recent(sid, now), slices.Repeat([]ha.Instant{now}, min(n, 100))...)
 }
 
-func (all crashes) recent(sid ha.SID, now ha.Epoch) []ha.Epoch {
-	return slices.DeleteFunc(slices.Clone(all[sid]), func(at ha.Epoch) bool { return now-at >= ha.RestartWindow })
+func (all crashes) recent(sid ha.SID, now ha.Instant) []ha.Instant {
+	return slices.DeleteFunc(slices.Clone(all[sid]), func(at ha.Instant) bool { return now.Sub(at) >= ha.RestartWindow })
 }
 
 // RecordCrash counts a restart after a crash, and reports whether the service should be relocated.
@@ -36,7 +36,7 @@ func (c *Checker) RecordCrash(sid ha.SID) (relocate bool) {
 // relocateCrashing fails the commands of services that keep crashing and are restarted by something other than the
 // LRM.
 func (c *Checker) relocateCrashing(workers Workers) {
-	maps.DeleteFunc(c.crashes, func(sid ha.SID, _ []ha.Epoch) bool {
+	maps.DeleteFunc(c.crashes, func(sid ha.SID, _ []ha.Instant) bool {
 		s := c.round.Services[sid]
 		return s == nil || s.Node != c.round.Node || s.State != ha.Started
 	})

@@ -13,8 +13,8 @@ import (
 // the next process and for other nodes. Each node publishes only its own restarts, so none is counted twice.
 type restarts struct {
 	of             map[ha.SID][]ha.Epoch // on the wall clock; nil until the old status was read
-	ahead          ha.Epoch              // wall clock minus monotonic clock
-	noRestartUntil ha.Epoch              // if the old status was lost, no restart is allowed before this monotonic time
+	ahead          ha.Seconds            // wall clock minus monotonic clock
+	noRestartUntil ha.Instant            // if the old status was lost, no restart is allowed before this monotonic time
 }
 
 // refreshRestarts drops expired restarts and returns the rest. It must first be called before the status is first
@@ -28,14 +28,14 @@ func (c *Checker) refreshRestarts() map[ha.SID][]ha.Epoch {
 		return nil
 	}
 	now := c.env.Now()
-	step := now - c.env.Monotonic() - r.ahead
+	step := ha.ClockOffset(now, c.env.Monotonic()) - r.ahead
 	if max(step, -step) <= view.ClockSlack {
 		step = 0
 	}
 	r.ahead += step
 	for sid, times := range r.of {
 		for i := range times {
-			times[i] += step // setting the clock must not change the age of a restart
+			times[i] = times[i].Add(step) // setting the clock must not change the age of a restart
 		}
 		r.of[sid] = (ha.GuestHealth{Restarts: times}).RecentRestarts(now)
 		if r.of[sid] == nil {
@@ -57,7 +57,7 @@ func (c *Checker) loadRestarts() {
 	if err != nil {
 		return
 	}
-	r.of, r.ahead = map[ha.SID][]ha.Epoch{}, c.env.Now()-c.env.Monotonic()
+	r.of, r.ahead = map[ha.SID][]ha.Epoch{}, ha.ClockOffset(c.env.Now(), c.env.Monotonic())
 	for sid, h := range published {
 		r.of[sid] = slices.Clone(h.Restarts)
 		c.records[sid] = checkRecord{passed: h.Passed, failover: h.Failover}
@@ -95,7 +95,7 @@ func (c *Checker) publishedByOthers(sid ha.SID) (all []ha.GuestHealth, err error
 }
 
 // restartWait returns how many seconds remain until the limit allows another restart of a guest.
-func (c *Checker) restartWait(sid ha.SID, limit int) (ha.Epoch, error) {
+func (c *Checker) restartWait(sid ha.SID, limit int) (ha.Seconds, error) {
 	times := slices.Clone(c.refreshRestarts()[sid])
 	others, err := c.publishedByOthers(sid)
 	if err != nil {
@@ -108,7 +108,7 @@ func (c *Checker) restartWait(sid ha.SID, limit int) (ha.Epoch, error) {
 		times = append(times, h.Restarts...)
 	}
 	now := c.env.Now()
-	return max(AllowedFrom(times, limit, now)-now, c.restarts.noRestartUntil-c.env.Monotonic()), nil
+	return max(AllowedFrom(times, limit, now).Sub(now), c.restarts.noRestartUntil.Sub(c.env.Monotonic())), nil
 }
 
 // countRestart counts a restart, and returns a function that takes it back.
@@ -116,7 +116,7 @@ func (c *Checker) countRestart(sid ha.SID) (undo func()) {
 	r := &c.restarts
 	now := c.env.Now()
 	if len(c.refreshRestarts()) == 0 {
-		r.ahead = now - c.env.Monotonic()
+		r.ahead = ha.ClockOffset(now, c.env.Monotonic())
 	}
 	r.of[sid] = append(r.of[sid], now)
 	return func() {

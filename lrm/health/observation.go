@@ -5,9 +5,9 @@ import "pveha/internal/ha"
 // Request asks for one health check of a guest.
 type Request struct {
 	SID       ha.SID
-	At        ha.Epoch // when it was made, on the monotonic clock; in an observation, when the check began
-	Command   string   // to run in a container, or for a unit on its node
-	TCP, HTTP string   // to connect to, for a unit
+	At        ha.Instant // when it was made, on the monotonic clock; in an observation, when the check began
+	Command   string     // to run in a container, or for a unit on its node
+	TCP, HTTP string     // to connect to, for a unit
 	// Ask allows a query to the guest agent of a VM. Queries are rationed, because an unanswered one stays queued
 	// in the guest and disturbs other clients when the agent is back.
 	Ask bool

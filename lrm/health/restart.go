@@ -47,7 +47,7 @@ func (c *Checker) stopIfDead(sid ha.SID, g *checked, workers Workers, publish fu
 		return
 	}
 	if wait > 0 {
-		g.limitedUntil, g.until = c.env.Monotonic()+wait, c.env.Now()+wait
+		g.limitedUntil, g.until = c.env.Monotonic().Add(wait), c.env.Now().Add(wait)
 		g.watch.Postpone(g.limitedUntil)
 		return
 	}

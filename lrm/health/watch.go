@@ -32,7 +32,7 @@ const (
 
 // Rule is what a policy asks for.
 type Rule struct {
-	Silence   ha.Epoch
+	Silence   ha.Seconds
 	Command   string // for a container or a unit
 	TCP, HTTP string // for a unit
 }
@@ -53,11 +53,11 @@ type Watch struct {
 	rule Rule
 
 	life          string
-	seen          ha.Epoch // the time of the last conclusive observation, or of the creation of the watch
+	seen          ha.Instant // the time of the last conclusive observation, or of the creation of the watch
 	finding       Finding
-	trouble       string   // why the last observation is unknown
-	confirmedDead bool     // the last observation shows that the guest is dead
-	notBefore     ha.Epoch // no restart before
+	trouble       string     // why the last observation is unknown
+	confirmedDead bool       // the last observation shows that the guest is dead
+	notBefore     ha.Instant // no restart before
 
 	// hasSucceeded means that the rule's commands have succeeded in some run of the service, here or on another node.
 	// Their failure then counts even in a run in which they have not succeeded yet.
@@ -72,20 +72,20 @@ type agent struct {
 	frozen      bool // by its last answer
 	maybeFrozen bool // a freeze may have begun since its last answer, and may keep it busy
 	misses      int  // questions since its last answer
-	asked       ha.Epoch
+	asked       ha.Instant
 	silence     *silence // nil: silence is not counted now
 }
 
 // silence is a time without answers and without disk I/O.
 type silence struct {
-	since    ha.Epoch
+	since    ha.Instant
 	requests uint64
 	misses   int
 	enough   bool // it has lasted as long as the rule asks
 }
 
 // NewWatch returns the watch of a guest of which nothing is known yet.
-func NewWatch(sid ha.SID, now ha.Epoch) *Watch { return &Watch{sid: sid, seen: now} }
+func NewWatch(sid ha.SID, now ha.Instant) *Watch { return &Watch{sid: sid, seen: now} }
 
 // Apply sets the rule. A new command has to succeed before its failure counts.
 func (w *Watch) Apply(rule Rule) {
@@ -110,7 +110,7 @@ func (w *Watch) Apply(rule Rule) {
 func (w *Watch) container() bool { return w.sid.Type() == "ct" || w.sid.Type() == ha.UnitType }
 
 // limit returns for how long the service may be silent.
-func (w *Watch) limit() ha.Epoch {
+func (w *Watch) limit() ha.Seconds {
 	if w.agent.answered {
 		return w.rule.Silence
 	}
@@ -118,37 +118,37 @@ func (w *Watch) limit() ha.Epoch {
 }
 
 // Request returns the next check to run, or false if the rule checks nothing.
-func (w *Watch) Request(now ha.Epoch) (Request, bool) {
+func (w *Watch) Request(now ha.Instant) (Request, bool) {
 	a, q := w.agent, w.agent.silence
 	r := Request{SID: w.sid, At: now, Command: w.rule.Command, TCP: w.rule.TCP, HTTP: w.rule.HTTP, Counters: a.answered && a.misses > 0}
-	if q != nil && now-q.since >= w.limit() && now >= w.notBefore {
-		r.Decisive = !q.enough || w.container() || !a.maybeFrozen && now-a.asked >= retryPause
+	if q != nil && now.Sub(q.since) >= w.limit() && now >= w.notBefore {
+		r.Decisive = !q.enough || w.container() || !a.maybeFrozen && now.Sub(a.asked) >= retryPause
 	}
-	r.Ask = w.container() || r.Decisive || a.misses == 0 || now-a.asked >= Pause(a.misses, firstPause)
+	r.Ask = w.container() || r.Decisive || a.misses == 0 || now.Sub(a.asked) >= Pause(a.misses, firstPause)
 	return r, w.sid.Type() != ha.AddressType && (!w.container() || !w.rule.empty())
 }
 
 // Pause returns the delay before the next query, after a number of unanswered ones. It doubles each time, so that
 // few queries pile up in the guest.
-func Pause(misses int, first ha.Epoch) ha.Epoch {
+func Pause(misses int, first ha.Seconds) ha.Seconds {
 	const enough = 20 // doublings
 	return min(first<<min(max(misses-1, 0), enough), maxPause)
 }
 
 // Observe processes an observation. Observations must arrive in the sequence of their requests.
-func (w *Watch) Observe(o Observation, now ha.Epoch) {
+func (w *Watch) Observe(o Observation, now ha.Instant) {
 	w.confirmedDead, w.trouble = false, o.Trouble
-	if o.State == "" || [...]string{o.Command, o.TCP, o.HTTP} != w.rule.checks() || now-o.At > MaxGap {
+	if o.State == "" || [...]string{o.Command, o.TCP, o.HTTP} != w.rule.checks() || now.Sub(o.At) > MaxGap {
 		w.agent.silence = nil
 		return
 	}
 	if o.Life != w.life {
 		w.life, w.agent = o.Life, agent{}
 	}
-	if o.At-w.seen > MaxGap && !w.container() {
+	if o.At.Sub(w.seen) > MaxGap && !w.container() {
 		w.agent.suspectFreeze()
 	}
-	if o.At-w.seen > MaxGap || o.Hold != "" {
+	if o.At.Sub(w.seen) > MaxGap || o.Hold != "" {
 		w.agent.silence = nil
 	}
 	w.seen, w.trouble = o.At, ""
@@ -194,7 +194,7 @@ func (a *agent) observe(o Observation) {
 	}
 }
 
-func (w *Watch) judgeRunning(o Observation, now ha.Epoch) Finding {
+func (w *Watch) judgeRunning(o Observation, now ha.Instant) Finding {
 	a, words := &w.agent, agentWords
 	if w.container() {
 		words = commandWords
@@ -237,7 +237,7 @@ func (w *Watch) judgeRunning(o Observation, now ha.Epoch) Finding {
 
 // count measures the period without answers and disk I/O. The period runs from the arrival of the first observation
 // to the request of the last one, so it is never overestimated.
-func (w *Watch) count(o Observation, now ha.Epoch) {
+func (w *Watch) count(o Observation, now ha.Instant) {
 	a := &w.agent
 	if o.DiskRequests == 0 && !w.container() {
 		a.silence = nil
@@ -248,7 +248,7 @@ func (w *Watch) count(o Observation, now ha.Epoch) {
 	}
 	if q := a.silence; o.Answer == Silent {
 		q.misses++
-		q.enough = q.misses >= deadMisses && o.At-q.since >= w.limit()
+		q.enough = q.misses >= deadMisses && o.At.Sub(q.since) >= w.limit()
 	}
 }
 
@@ -267,13 +267,13 @@ var (
 )
 
 // Finding returns the verdict, which is "" before the first observation.
-func (w *Watch) Finding(now ha.Epoch) Finding {
+func (w *Watch) Finding(now ha.Instant) Finding {
 	switch {
 	case w.sid.Type() == ha.AddressType || w.sid.Guestless() && w.rule.empty():
 		return Finding{}
 	case w.container() && w.rule.empty():
 		return Finding{ha.VerdictUnconfirmed, "the policy has no command, so nothing is checked"}
-	case now-w.seen > MaxGap:
+	case now.Sub(w.seen) > MaxGap:
 		return Finding{ha.VerdictUnknown, fmt.Sprintf("%.120s", w.trouble)}
 	}
 	return w.finding
@@ -281,14 +281,14 @@ func (w *Watch) Finding(now ha.Epoch) Finding {
 
 // Due reports whether the guest has just been found dead and may be restarted. life identifies the run that was
 // found dead.
-func (w *Watch) Due(now ha.Epoch) (life string, due bool) {
-	return w.life, w.confirmedDead && now-w.seen <= maxAge && now >= w.notBefore
+func (w *Watch) Due(now ha.Instant) (life string, due bool) {
+	return w.life, w.confirmedDead && now.Sub(w.seen) <= maxAge && now >= w.notBefore
 }
 
 // RecordAttempt records an attempt to restart the guest. If the guest survives it, the next attempt needs a pause
 // and a new finding.
-func (w *Watch) RecordAttempt(now ha.Epoch) { w.Postpone(now + retryPause) }
+func (w *Watch) RecordAttempt(now ha.Instant) { w.Postpone(now + retryPause) }
 
 // Postpone prevents a restart before the given time. Until then the agent gets no extra queries to confirm that it
 // is dead.
-func (w *Watch) Postpone(until ha.Epoch) { w.notBefore, w.confirmedDead = until, false }
+func (w *Watch) Postpone(until ha.Instant) { w.notBefore, w.confirmedDead = until, false }

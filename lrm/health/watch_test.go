@@ -15,7 +15,7 @@ const silence = 120
 // watched is a watched guest, with a round every ten seconds.
 type watched struct {
 	*health.Watch
-	now       ha.Epoch
+	now       ha.Instant
 	is        health.Observation // what the probe would see if it asked
 	busy      bool
 	questions int // without an answer
@@ -32,8 +32,8 @@ func newGuest(sid ha.SID) *watched {
 }
 
 // play returns after how many seconds a restart is due, or 0 if it is not within the given ones.
-func (g *watched) play(seconds ha.Epoch) ha.Epoch {
-	for passed := ha.Epoch(10); passed <= seconds; passed += 10 {
+func (g *watched) play(seconds ha.Seconds) ha.Seconds {
+	for passed := ha.Seconds(10); passed <= seconds; passed += 10 {
 		g.now += 10
 		if g.busy {
 			g.is.DiskRequests++
@@ -77,12 +77,12 @@ func TestSilenceWithoutDiskIOIsDeath(t *testing.T) {
 		require.Equal(t, ha.VerdictWell, g.verdict())
 		require.Zero(t, g.play(20))
 		require.Equal(t, ha.VerdictSilent, g.verdict())
-		require.Equal(t, ha.Epoch(silence-10), g.play(day))
+		require.Equal(t, ha.Seconds(silence-10), g.play(day))
 		require.Equal(t, health.Finding{Verdict: ha.VerdictDead, Reason: reason}, g.Finding(g.now))
 		_, due := g.Due(g.now + 20)
 		require.False(t, due, "the proof is too old")
 		g.RecordAttempt(g.now)
-		require.Equal(t, ha.Epoch(60), g.play(day), "it lives on")
+		require.Equal(t, ha.Seconds(60), g.play(day), "it lives on")
 	}
 }
 
@@ -118,14 +118,14 @@ func TestHealthWatch(t *testing.T) {
 			require.Zero(t, g.play(silence-10))
 			interrupt(g)
 			after := g.play(day)
-			require.Greater(t, after, ha.Epoch(silence), name)
-			require.LessOrEqual(t, after, ha.Epoch(silence+30), name)
+			require.Greater(t, after, ha.Seconds(silence), name)
+			require.LessOrEqual(t, after, ha.Seconds(silence+30), name)
 		}
 	})
 
 	t.Run("observation that comes late is no evidence", func(t *testing.T) {
 		w := health.NewWatch("vm:100", 0)
-		for _, late := range []ha.Epoch{20, 100} {
+		for _, late := range []ha.Instant{20, 100} {
 			w.Observe(health.Observation{Request: health.Request{At: 10}, Life: "1", State: health.Panicked}, 10+late)
 			_, due := w.Due(10 + late)
 			require.False(t, due)
@@ -155,7 +155,7 @@ func TestHealthWatch(t *testing.T) {
 					if g.play(10) > 0 {
 						restarts++
 						require.True(t, answered, seed)
-						require.GreaterOrEqual(t, g.now-since, ha.Epoch(silence), seed)
+						require.GreaterOrEqual(t, g.now.Sub(since), ha.Seconds(silence), seed)
 					}
 					continue
 				}
@@ -214,7 +214,7 @@ func TestSilenceThatIsNoEvidence(t *testing.T) {
 		g.busy, g.is = false, o{Life: "3", State: health.Running, Answer: health.Answered, DiskRequests: 5}
 		g.play(20)
 		g.is.Answer = health.Silent
-		require.Equal(t, ha.Epoch(silence+10), g.play(day), "%s: after an answer all counts again", name)
+		require.Equal(t, ha.Seconds(silence+10), g.play(day), "%s: after an answer all counts again", name)
 	}
 }
 

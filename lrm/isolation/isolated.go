@@ -22,7 +22,7 @@ type Cleaner interface {
 func (k *Handler) recordStop(stopped []ha.SID) {
 	now := &ha.Isolation{Since: k.env.Now(), Uptime: k.env.Monotonic(), Stopped: stopped}
 	if k.policy.ResetAfter > 0 {
-		now.ResetAt = now.Since + k.policy.ResetAfter
+		now.ResetAt = now.Since.Add(k.policy.ResetAfter)
 	}
 	if k.isolated == nil {
 		k.isolated = now
@@ -33,7 +33,7 @@ func (k *Handler) recordStop(stopped []ha.SID) {
 
 // resetDue reports whether the node has been isolated for longer than the policy allows.
 func (k *Handler) resetDue() bool {
-	return k.isolated != nil && k.isolated.ResetAt != 0 && k.env.Monotonic()-k.isolated.Uptime >= k.isolated.ResetAt-k.isolated.Since
+	return k.isolated != nil && k.isolated.ResetAt != 0 && k.env.Monotonic().Sub(k.isolated.Uptime) >= k.isolated.ResetAt.Sub(k.isolated.Since)
 }
 
 // resetIfDue opens the watchdog and lets it expire if the node has been isolated for too long. A node that regains
@@ -74,4 +74,4 @@ func (k *Handler) finishIsolation() {
 	k.env.SaveIsolation(nil)
 }
 
-func (k *Handler) duration() string { return view.Duration(k.env.Monotonic() - k.isolated.Uptime) }
+func (k *Handler) duration() string { return view.Duration(k.env.Monotonic().Sub(k.isolated.Uptime)) }

@@ -26,7 +26,7 @@ type Env interface {
 	EnsureCurrent() bool
 	// IsolationPolicy returns the policy, and the shortest watchdog timeout that outlasts the stall which the
 	// failure of other nodes can cause.
-	IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch, err error)
+	IsolationPolicy() (policy ha.IsolationPolicy, least ha.Seconds, err error)
 	// HasPerlDaemons reports whether a CRM of the Perl stack is master or may become so.
 	HasPerlDaemons() (bool, error)
 	// Processes returns the guests that may have a process on this node, managed or not.
@@ -34,14 +34,14 @@ type Env interface {
 	// LastServices returns the services as they were read last. It does not block.
 	LastServices() map[ha.SID]ha.ServiceConfig
 	// Limit sets a deadline for all calls to the cluster store, including those in progress. Zero removes it.
-	Limit(t ha.Epoch)
+	Limit(t ha.Instant)
 	// Killed reports whether the last run of a guest on this node ended without flushing its writes.
 	Killed(sid ha.SID) bool
 	// Quiesce stops the guests and every task that works on them, and returns the guests for which it found a
 	// process. A nil error confirms that none of them runs, none will write, and nothing is left that could start
 	// one. It does not use the cluster store. It returns by the given time, or as soon as giveUp returns true,
 	// which it calls once a second.
-	Quiesce(guests []ha.SID, by ha.Epoch, giveUp func() bool) (ended []ha.SID, err error)
+	Quiesce(guests []ha.SID, by ha.Instant, giveUp func() bool) (ended []ha.SID, err error)
 	// Rejoin discards what a boot would discard: the results of workers, and the knowledge that the local replica
 	// is current.
 	Rejoin()
@@ -57,9 +57,9 @@ type Env interface {
 
 // Watchdog is the part of selffence.Lock that the handler uses. The methods are documented there.
 type Watchdog interface {
-	Fed() (at, timeout ha.Epoch, armed bool)
+	Fed() (at ha.Instant, timeout ha.Seconds, armed bool)
 	OnFeed(fed func())
-	SetAlarm(t ha.Epoch)
+	SetAlarm(t ha.Instant)
 	Managed() []ha.SID
 	Incoming() []ha.SID
 	ForgetUnmanaged()
@@ -77,11 +77,11 @@ type Handler struct {
 
 	policyRead bool // the policy has been read at least once
 	policy     ha.IsolationPolicy
-	minTimeout ha.Epoch
-	noPerl     bool     // no CRM of the Perl stack can become master
-	alarm      ha.Epoch // when the guests are stopped; 0: never
-	postponed  ha.Epoch // the earliest time for the alarm
-	stopping   bool     // the stop has begun and is not confirmed yet
+	minTimeout ha.Seconds
+	noPerl     bool       // no CRM of the Perl stack can become master
+	alarm      ha.Instant // when the guests are stopped; 0: never
+	postponed  ha.Instant // the earliest time for the alarm
+	stopping   bool       // the stop has begun and is not confirmed yet
 	isolated   *ha.Isolation
 }
 
@@ -129,8 +129,8 @@ func (k *Handler) Update() {
 // beyond that time.
 func (k *Handler) setAlarm() {
 	fed, timeout, armed := k.watchdog.Fed()
-	alarm := max(fed+timeout-k.policy.Lead(timeout), k.postponed)
-	if !armed || alarm >= fed+timeout || k.resetDue() {
+	alarm := max(fed.Add(timeout).Add(-k.policy.Lead(timeout)), k.postponed)
+	if !armed || alarm >= fed.Add(timeout) || k.resetDue() {
 		alarm = 0
 	}
 	if alarm != k.alarm {
@@ -141,7 +141,7 @@ func (k *Handler) setAlarm() {
 }
 
 // postpone delays the alarm until the given time.
-func (k *Handler) postpone(until ha.Epoch) {
+func (k *Handler) postpone(until ha.Instant) {
 	k.postponed = until
 	k.setAlarm()
 }
@@ -149,9 +149,9 @@ func (k *Handler) postpone(until ha.Epoch) {
 // postponeIfQuorate delays the alarm briefly to check for quorum, and reports whether the stop should wait. The
 // calls of a quorate node may be stalled only because other nodes have failed. A short watchdog timeout barely
 // outlasts such a stall, so the alarm can fall within it.
-func (k *Handler) postponeIfQuorate(fed ha.Epoch) bool {
+func (k *Handler) postponeIfQuorate(fed ha.Instant) bool {
 	now := k.env.Monotonic()
-	if now >= fed+k.minTimeout || k.round.FenceRequested() {
+	if now >= fed.Add(k.minTimeout) || k.round.FenceRequested() {
 		return false
 	}
 	k.postpone(now + clusterCheckTime)
@@ -166,14 +166,14 @@ const clusterCheckTime = 2
 const regainTime = clusterCheckTime + 1
 
 // StopDueWithin reports whether the stop has begun or is due within the given number of seconds.
-func (k *Handler) StopDueWithin(seconds ha.Epoch) bool {
+func (k *Handler) StopDueWithin(seconds ha.Seconds) bool {
 	if k.stopping {
 		return true
 	}
 	if k.alarm != 0 {
 		k.setAlarm() // the update at the end of the grace period comes from a timer
 	}
-	return k.alarm != 0 && k.env.Monotonic()+seconds >= k.alarm
+	return k.alarm != 0 && k.env.Monotonic().Add(seconds) >= k.alarm
 }
 
 // StopGuests tries to quiesce the guests and close the watchdog. If it returns true, the LRM must start over.
@@ -190,17 +190,17 @@ func (k *Handler) StopGuests() (closed bool) {
 	if k.postponeIfQuorate(fed) {
 		return false
 	}
-	if err := k.obstacle(guests, fed+timeout); err != nil { // the cluster may still return in time
+	if err := k.obstacle(guests, fed.Add(timeout)); err != nil { // the cluster may still return in time
 		k.report(ha.LevelErr, "%s does not stop its services, and is reset if its watchdog runs out: %v", k.round.Node, err)
-		k.postpone(fed + timeout)
+		k.postpone(fed.Add(timeout))
 		return false
 	}
-	k.round.Logf(ha.LevelWarning, "", "the watchdog runs out in %d seconds: stopping all services of this node", fed+timeout-k.env.Monotonic())
+	k.round.Logf(ha.LevelWarning, "", "the watchdog runs out in %d seconds: stopping all services of this node", fed.Add(timeout).Sub(k.env.Monotonic()))
 	k.stopping = true
-	ended, err := k.env.Quiesce(guests, fed+timeout, func() bool {
+	ended, err := k.env.Quiesce(guests, fed.Add(timeout), func() bool {
 		// The stop may finish while this check hangs, and closing the watchdog then needs the last second.
 		now := k.env.Monotonic()
-		limit := min(now+regainTime, fed+timeout-1)
+		limit := min(now+regainTime, fed.Add(timeout)-1)
 		return limit > now && k.tryRegainLock(limit)
 	})
 	if k.stopping || ended != nil {
@@ -210,7 +210,7 @@ func (k *Handler) StopGuests() (closed bool) {
 		return false
 	}
 	if err == nil {
-		err = k.obstacle(guests, fed+timeout)
+		err = k.obstacle(guests, fed.Add(timeout))
 	}
 	if err == nil {
 		err = k.watchdog.CloseAfterQuiesce(guests)
@@ -226,7 +226,7 @@ func (k *Handler) StopGuests() (closed bool) {
 
 // tryRegainLock tries to refresh the lock during a stop, and reports whether that has updated the watchdog. If so,
 // the stop is abandoned: a node that is back in time must not be reset because a guest is slow to stop.
-func (k *Handler) tryRegainLock(limit ha.Epoch) bool {
+func (k *Handler) tryRegainLock(limit ha.Instant) bool {
 	fed, _, _ := k.watchdog.Fed()
 	k.env.Limit(limit)
 	if k.env.Quorate() && k.round.Reload() {
@@ -254,7 +254,7 @@ func (k *Handler) guests() []ha.SID {
 }
 
 // obstacle returns why the guests cannot be confirmed as quiesced before the watchdog expires at end, or nil.
-func (k *Handler) obstacle(guests []ha.SID, end ha.Epoch) error {
+func (k *Handler) obstacle(guests []ha.SID, end ha.Instant) error {
 	if coming := k.watchdog.Incoming(); len(coming) > 0 {
 		return fmt.Errorf("a migration may bring %s here at any moment", coming[0])
 	}

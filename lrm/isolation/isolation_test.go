@@ -14,32 +14,32 @@ import (
 type node struct {
 	isolation.Env
 	isolation.Watchdog
-	time, limit ha.Epoch
+	time, limit ha.Instant
 	closed      bool
 	fed         func()
 }
 
-func (n *node) Now() ha.Epoch                             { return n.time }
-func (n *node) Monotonic() ha.Epoch                       { return n.time }
-func (n *node) Quorate() bool                             { return false }
-func (n *node) LastServices() map[ha.SID]ha.ServiceConfig { return nil }
-func (n *node) Limit(t ha.Epoch)                          { n.limit = t }
-func (n *node) LoadIsolation() *ha.Isolation              { return nil }
-func (n *node) SaveIsolation(*ha.Isolation)               {}
-func (n *node) HasPerlDaemons() (bool, error)             { return false, nil }
-func (n *node) Rejoin()                                   {}
-func (n *node) Fed() (at, timeout ha.Epoch, armed bool)   { return 1000, 15, !n.closed }
-func (n *node) OnFeed(fed func())                         { n.fed = fed }
-func (n *node) SetAlarm(ha.Epoch)                         {}
-func (n *node) Managed() []ha.SID                         { return nil }
-func (n *node) Incoming() []ha.SID                        { return nil }
-func (n *node) ForgetUnmanaged()                          {}
+func (n *node) Now() ha.Epoch                                        { return ha.Epoch(n.time) }
+func (n *node) Monotonic() ha.Instant                                { return n.time }
+func (n *node) Quorate() bool                                        { return false }
+func (n *node) LastServices() map[ha.SID]ha.ServiceConfig            { return nil }
+func (n *node) Limit(t ha.Instant)                                   { n.limit = t }
+func (n *node) LoadIsolation() *ha.Isolation                         { return nil }
+func (n *node) SaveIsolation(*ha.Isolation)                          {}
+func (n *node) HasPerlDaemons() (bool, error)                        { return false, nil }
+func (n *node) Rejoin()                                              {}
+func (n *node) Fed() (at ha.Instant, timeout ha.Seconds, armed bool) { return 1000, 15, !n.closed }
+func (n *node) OnFeed(fed func())                                    { n.fed = fed }
+func (n *node) SetAlarm(ha.Instant)                                  {}
+func (n *node) Managed() []ha.SID                                    { return nil }
+func (n *node) Incoming() []ha.SID                                   { return nil }
+func (n *node) ForgetUnmanaged()                                     {}
 
-func (n *node) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch, err error) {
+func (n *node) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Seconds, err error) {
 	return ha.IsolationPolicy{Stop: true, StopTime: ha.DefaultStopTime}, 15, nil
 }
 
-func (n *node) Quiesce(_ []ha.SID, _ ha.Epoch, giveUp func() bool) ([]ha.SID, error) {
+func (n *node) Quiesce(_ []ha.SID, _ ha.Instant, giveUp func() bool) ([]ha.SID, error) {
 	n.time++
 	giveUp()
 	return nil, nil
@@ -52,12 +52,12 @@ func (n *node) CloseAfterQuiesce([]ha.SID) error {
 }
 
 func TestStoreCanBeCalledAgainAfterAStopAtAnyMoment(t *testing.T) {
-	for begin := ha.Epoch(1010); begin < 1014; begin++ {
+	for begin := ha.Instant(1010); begin < 1014; begin++ {
 		n, round := &node{time: 1000}, lrmtest.New().Round
 		round.Begin(true, true)
 		k := isolation.New(n, round, n, nil)
 		k.Update()
-		require.Equal(t, ha.Epoch(1010), n.limit, "a third of the timeout is for the stop")
+		require.Equal(t, ha.Instant(1010), n.limit, "a third of the timeout is for the stop")
 		n.time = begin
 		require.True(t, k.StopGuests())
 		require.Zero(t, n.limit, "from %d", begin)

@@ -36,7 +36,7 @@ func (p *Probe) PollAgent(sid ha.SID) bool {
 func (p *Probe) await(sid ha.SID) {
 	var life string
 	var misses int
-	var rest ha.Epoch // pauses until the next question
+	var rest ha.Seconds // pauses until the next question
 	for p.continueWait(sid) {
 		o := p.runInSlot(p.vms, health.Request{SID: sid, Ask: rest <= 0}, func(o *health.Observation) error { return p.examineVM(o, true) })
 		rest--

@@ -69,7 +69,7 @@ func BenchmarkHundredVMs(b *testing.B) {
 		require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
 		return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 	}
-	now, before := ha.Epoch(0), cpu()
+	now, before := ha.Instant(0), cpu()
 	for b.Loop() {
 		now += 10
 		var requests []health.Request

@@ -25,7 +25,7 @@ type crowd struct {
 	seen    chan health.Observation
 }
 
-func (c *crowd) now() ha.Epoch { return ha.Epoch(time.Since(c.began) / time.Second) }
+func (c *crowd) now() ha.Instant { return ha.Instant(time.Since(c.began) / time.Second) }
 
 func (c *crowd) look(o *health.Observation) error {
 	if o.At > c.now() || o.At < c.now()-1 {
@@ -41,8 +41,8 @@ func (c *crowd) look(o *health.Observation) error {
 
 // play has a full round every ten seconds, and another for each urgent observation. Four workers take a minute
 // for each restart. It returns when all are restarted, or after the limit.
-func (c *crowd) play(limit ha.Epoch) {
-	var workers [4]ha.Epoch // busy until
+func (c *crowd) play(limit ha.Instant) {
+	var workers [4]ha.Instant // busy until
 	var waiting []health.Observation
 	for rounds := time.Tick(10 * time.Second); len(c.watches) > 0 && c.now() < limit; {
 		full := false
@@ -62,7 +62,7 @@ func (c *crowd) play(limit ha.Epoch) {
 		}
 		waiting = nil
 		for _, sid := range slices.Sorted(maps.Keys(c.watches)) {
-			free := slices.IndexFunc(workers[:], func(until ha.Epoch) bool { return until <= c.now() })
+			free := slices.IndexFunc(workers[:], func(until ha.Instant) bool { return until <= c.now() })
 			if _, due := c.watches[sid].Due(c.now()); due && free >= 0 {
 				workers[free] = c.now() + 60
 				delete(c.watches, sid)
@@ -85,7 +85,7 @@ func TestManyHungContainersAreRestarted(t *testing.T) {
 				c.watches[sid] = health.NewWatch(sid, 0)
 				c.watches[sid].Apply(health.Rule{Silence: 120, Command: "check"})
 			}
-			c.play(ha.Epoch(300 + 20*count))
+			c.play(ha.Instant(300 + 20*count))
 			require.Empty(t, slices.Collect(maps.Keys(c.watches)), "of %d", count)
 		})
 	}

@@ -164,7 +164,7 @@ func (p *Probe) runInSlot(slots chan struct{}, r health.Request, look func(*heal
 	free := sync.OnceFunc(func() { <-slots })
 	defer free()
 	defer supervise.AfterFunc(supervise.Health, slotTime, free).Stop()
-	r.At += ha.Epoch(time.Since(asked) / time.Second)
+	r.At = r.At.Add(ha.Seconds(time.Since(asked) / time.Second))
 	o := health.Observation{Request: r}
 	err := errors.New("the health probes have failed")
 	supervise.Step(supervise.Health, func() { err = look(&o) })

@@ -47,7 +47,7 @@ type machine struct {
 	other   *proxmox
 
 	watch *health.Watch
-	now   ha.Epoch
+	now   ha.Instant
 }
 
 func boot(t *testing.T, devices ...string) *machine {
@@ -146,7 +146,7 @@ func TestQemuKernelPanicIsRestarted(t *testing.T) {
 	for name, c := range map[string]struct {
 		devices []string
 		reason  string
-		least   ha.Epoch
+		least   ha.Seconds
 	}{
 		"with pvpanic":    {[]string{"-device", "pvpanic"}, "QEMU reports the state 'guest-panicked'", 0},
 		"without pvpanic": {nil, "its agent was silent for 120 s, without any disk I/O", hacfg.DefaultSilence},
@@ -159,8 +159,8 @@ func TestQemuKernelPanicIsRestarted(t *testing.T) {
 			await.True(t, "the panic", func() bool { return strings.Contains(m.text(), "Kernel panic") })
 			began := m.now
 			await.True(t, "the restart", m.round)
-			t.Logf("due %d s after the panic, by the clock of the test", m.now-began)
-			require.GreaterOrEqual(t, m.now-began, c.least)
+			t.Logf("due %d s after the panic, by the clock of the test", m.now.Sub(began))
+			require.GreaterOrEqual(t, m.now.Sub(began), c.least)
 			require.Equal(t, health.Finding{Verdict: ha.VerdictDead, Reason: c.reason}, m.watch.Finding(m.now))
 
 			m.watch.RecordAttempt(m.now)

@@ -36,7 +36,7 @@ type Isolation struct {
 var _ isolation.Env = Isolation{}
 
 // IsolationPolicy implements [isolation.Env].
-func (i Isolation) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch, err error) {
+func (i Isolation) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Seconds, err error) {
 	text, err := i.Read(store.FenceOptionsFile)
 	options, _ := hacfg.ParseFenceOptions(store.FenceOptionsFile, text) // the master logs the problems
 	if err != nil || !options.Isolation.Stop {
@@ -51,7 +51,7 @@ func (i Isolation) Killed(sid ha.SID) bool { return i.Quiescer.Killed(sid) }
 
 // Quiesce implements [isolation.Env]. It returns slightly early, so that the reason for a reset can still be
 // recorded.
-func (i Isolation) Quiesce(guests []ha.SID, by ha.Epoch, giveUp func() bool) (ended []ha.SID, err error) {
+func (i Isolation) Quiesce(guests []ha.SID, by ha.Instant, giveUp func() bool) (ended []ha.SID, err error) {
 	const early = 100 * time.Millisecond
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(by)*time.Second-i.Boot()-early)
 	defer cancel()

@@ -49,9 +49,9 @@ func TestDiskTests(t *testing.T) {
 			testing int32
 		}{
 			{"no policy", nil, 0},
-			{"move-after 30", &hacfg.Policy{MoveAfter: new(ha.Epoch(30))}, 1},
-			{"move-after 0", &hacfg.Policy{MoveAfter: new(ha.Epoch(0))}, 0},
-			{"move-after 1", &hacfg.Policy{MoveAfter: new(ha.Epoch(1))}, 1},
+			{"move-after 30", &hacfg.Policy{MoveAfter: new(ha.Seconds(30))}, 1},
+			{"move-after 0", &hacfg.Policy{MoveAfter: new(ha.Seconds(0))}, 0},
+			{"move-after 1", &hacfg.Policy{MoveAfter: new(ha.Seconds(1))}, 1},
 			{"a policy without it", &hacfg.Policy{}, 0},
 		} {
 			n.SetPolicies(&policy.Applied{Health: map[ha.SID]*hacfg.Policy{"vm:100": step.policy}})

@@ -19,16 +19,16 @@ import (
 //   - A conclusion that is not in contacts ends at the next join, and no other node learns of it.
 type absentNodes struct {
 	contacts map[string]ha.Contact // the record of contacts
-	watched  ha.Epoch              // when the membership was last read
+	watched  ha.Instant            // when the membership was last read
 	// resumedAt is the version of the membership in which the previous process has handed over, until the first view.
 	resumedAt int64
 
-	since     map[string]ha.Epoch // since when this node has had quorum without each offline node
-	concluded map[string]bool     // the nodes that were found to be down since the last join
+	since     map[string]ha.Instant // since when this node has had quorum without each offline node
+	concluded map[string]bool       // the nodes that were found to be down since the last join
 }
 
 func newAbsentNodes() absentNodes {
-	return absentNodes{contacts: map[string]ha.Contact{}, since: map[string]ha.Epoch{}, concluded: map[string]bool{}}
+	return absentNodes{contacts: map[string]ha.Contact{}, since: map[string]ha.Instant{}, concluded: map[string]bool{}}
 }
 
 // resume continues the record of the previous process.
@@ -46,8 +46,8 @@ func (a *absentNodes) isDownOnRecord(node string) bool {
 }
 
 // watch is called whenever the membership has been read.
-func (a *absentNodes) watch(now ha.Epoch) {
-	if now-a.watched >= seal.MaxGap {
+func (a *absentNodes) watch(now ha.Instant) {
+	if now.Sub(a.watched) >= seal.MaxGap {
 		clear(a.contacts)
 	}
 	a.watched = now
@@ -141,7 +141,7 @@ func (a *absentNodes) hasEvidence(in inputs, s *survivor, node string) bool {
 		return true
 	case in.alwaysConsistent():
 		return false
-	case in.now-a.since[node] >= SelfFenceTimeout:
+	case in.now.Sub(a.since[node]) >= SelfFenceTimeout:
 		return true
 	case a.stayedDown(in, s, node):
 		return true

@@ -12,15 +12,15 @@ import (
 
 const (
 	// atOnce is the time that the answers and the reports need to arrive, at most.
-	atOnce ha.Epoch = 6
+	atOnce ha.Seconds = 6
 	// fullWait is what a node waits that has no evidence.
-	fullWait ha.Epoch = barrier.SelfFenceTimeout
+	fullWait ha.Seconds = barrier.SelfFenceTimeout
 	// longAgo is enough for the members to conclude that a node is down.
 	longAgo = fullWait + 10
 )
 
 // withLostNode returns three nodes with a guest on the third, which the other two have not seen for some seconds.
-func withLostNode(t *testing.T, seconds ha.Epoch) (*cluster, []*node) {
+func withLostNode(t *testing.T, seconds ha.Seconds) (*cluster, []*node) {
 	c, n := running(t, 3, plain)
 	n[2].start("vm:100")
 	c.run(10)
@@ -63,7 +63,7 @@ func TestColdStartBesideAnAbsentNode(t *testing.T) {
 	}
 	for name, tc := range map[string]struct {
 		history func(c *cluster, n *node)
-		want    ha.Epoch
+		want    ha.Seconds
 	}{
 		"clean shutdown": {history: func(_ *cluster, n *node) { n.shutDown() }},
 		"clean shutdown after a time without quorum": {history: func(c *cluster, n *node) {
@@ -120,7 +120,7 @@ func TestColdStartSoonAfterALossWaits(t *testing.T) {
 }
 
 func TestConclusionOfAnOlderReleaseIsNoEvidence(t *testing.T) {
-	for legacy, want := range map[bool]ha.Epoch{false: 0, true: fullWait} {
+	for legacy, want := range map[bool]ha.Seconds{false: 0, true: fullWait} {
 		c, n := running(t, 5, plain)
 		for _, other := range n[1:] {
 			other.legacy = legacy
@@ -134,7 +134,7 @@ func TestConclusionOfAnOlderReleaseIsNoEvidence(t *testing.T) {
 }
 
 func TestRestartedLRMNeedsNoOtherRecord(t *testing.T) {
-	for changed, want := range map[bool]ha.Epoch{false: 0, true: fullWait} {
+	for changed, want := range map[bool]ha.Seconds{false: 0, true: fullWait} {
 		c, n := withLostNode(t, longAgo)
 		n[1].legacy = true
 		n[0].StopWatching()

@@ -19,7 +19,7 @@ func (b *Barrier) PrepareAnswer() (ha.Answer, bool) {
 	}
 	requests, err := b.env.Read(store.BarrierFile)
 	m := b.members
-	wasSuspended := b.env.Monotonic()-m.now > m.maxStall() // the requests may be much newer than the view
+	wasSuspended := b.env.Monotonic().Sub(m.now) > m.maxStall() // the requests may be much newer than the view
 	if err != nil || wasSuspended {
 		return ha.Answer{}, false
 	}

@@ -15,7 +15,7 @@ type Env interface {
 	ReportStore
 	seal.Source
 	Now() ha.Epoch
-	Monotonic() ha.Epoch
+	Monotonic() ha.Instant
 	// Poll schedules another round soon, because the arrival of an answer raises no event.
 	Poll()
 	// NewWord returns a nonce that no daemon has used before.
@@ -69,11 +69,11 @@ type Barrier struct {
 
 // done remembers the I/O that need not be repeated.
 type done struct {
-	tookOver         bool     // the handover of the previous LRM has been read
-	reviewed         ha.Epoch // when the members were last asked about the absent nodes
-	echo             string   // the digest of the requests for which reports were last exchanged
-	savedFingerprint string   // the content of survivorFile, if this process has written it
-	logged           string   // the last warning about a wait
+	tookOver         bool       // the handover of the previous LRM has been read
+	reviewed         ha.Instant // when the members were last asked about the absent nodes
+	echo             string     // the digest of the requests for which reports were last exchanged
+	savedFingerprint string     // the content of survivorFile, if this process has written it
+	logged           string     // the last warning about a wait
 }
 
 // New returns the barrier of a daemon that has just started. boot identifies the node's current
@@ -81,7 +81,7 @@ type done struct {
 func New(env Env, node, daemon, boot string) *Barrier {
 	b := &Barrier{
 		env: env, node: node, daemon: daemon, boot: boot,
-		members:   membership{lastOnline: map[string]ha.Epoch{}},
+		members:   membership{lastOnline: map[string]ha.Instant{}},
 		absent:    newAbsentNodes(),
 		lists:     newGuestLists(),
 		exchange:  exchange{env: env, node: node, daemon: daemon, boot: boot, reports: newReports()},

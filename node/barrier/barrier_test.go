@@ -10,7 +10,7 @@ import (
 	"pveha/node/barrier"
 )
 
-const forever ha.Epoch = 10 * barrier.SelfFenceTimeout
+const forever ha.Seconds = 10 * barrier.SelfFenceTimeout
 
 func TestNodesThatBootTogetherAreCurrentByTheirAnswers(t *testing.T) {
 	for size, quorum := range map[int]string{2: qdevice, 3: plain, 4: qdevice, 5: plain} {
@@ -49,7 +49,7 @@ func TestEnsureCurrent(t *testing.T) {
 
 	t.Run("daemon that has not looked for long asks again", func(t *testing.T) {
 		c, n := running(t, 3, plain)
-		c.now += forever
+		c.now = c.now.Add(forever)
 		require.False(t, n[0].EnsureCurrent())
 	})
 
@@ -125,7 +125,7 @@ func TestEnsureCurrent(t *testing.T) {
 	t.Run("node without daemons counts once it has stayed online", func(t *testing.T) {
 		c, n := newCluster(t, 2, qdevice)
 		n[1].idle = true
-		c.run(ha.Epoch(c.corosync.Hang(2).Seconds()))
+		c.run(ha.Seconds(c.corosync.Hang(2).Seconds()))
 		require.False(t, n[0].EnsureCurrent())
 		c.run(30)
 		require.True(t, n[0].EnsureCurrent())
@@ -244,7 +244,7 @@ func TestLocalMasterConfirmsTheFiles(t *testing.T) {
 		for range 2 {
 			c.run(10)
 			require.False(t, n[0].EnsureCurrent())
-			c.manager = ha.ManagerStatus{MasterNode: "n1", Timestamp: c.now, Proofs: records}
+			c.manager = ha.ManagerStatus{MasterNode: "n1", Timestamp: ha.Epoch(c.now), Proofs: records}
 		}
 		require.Equal(t, records != nil, n[0].EnsureCurrent())
 	}

@@ -108,7 +108,7 @@ func (b *Barrier) CollectClaims() ([]ha.Claim, error) {
 	for _, node := range slices.Sorted(maps.Keys(x.lists)) {
 		list := x.lists[node]
 		// A node that has answered since the last join has a list in the files that was not rolled back.
-		if b.lists.answered[node] || b.IsDown(node) || b.env.Monotonic()-list.since > SelfFenceTimeout+exchangeInterval {
+		if b.lists.answered[node] || b.IsDown(node) || b.env.Monotonic().Sub(list.since) > SelfFenceTimeout+exchangeInterval {
 			continue
 		}
 		for _, sid := range list.Guests {

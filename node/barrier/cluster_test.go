@@ -28,7 +28,7 @@ const (
 // sender is mute, as facts about pmxcfs have it. Which copy wins a join is up to the test.
 type cluster struct {
 	t        *testing.T
-	now      ha.Epoch
+	now      ha.Instant
 	words    int
 	corosync hacfg.Corosync
 	nodes    []*node
@@ -116,8 +116,8 @@ func (n *node) boot() {
 func (n *node) restart() { n.Barrier = barrier.New(n, n.name, "lrm", fmt.Sprint("boot", n.boots)) }
 
 // run lets each LRM answer once a second, and write if it has news.
-func (c *cluster) run(seconds ha.Epoch) {
-	for end := c.now + seconds; c.now < end; c.now++ {
+func (c *cluster) run(seconds ha.Seconds) {
+	for end := c.now.Add(seconds); c.now < end; c.now++ {
 		for _, n := range c.nodes {
 			if n.idle {
 				continue
@@ -129,7 +129,7 @@ func (c *cluster) run(seconds ha.Epoch) {
 				answer.Protocol = 0
 			}
 			answer.Report = n.ReportUnprotected(n.unprotected)
-			if last, _ := n.ReadLRMStatus(n.name); known && (!last.Answer.Equal(answer) || c.now-last.Timestamp >= 5) {
+			if last, _ := n.ReadLRMStatus(n.name); known && (!last.Answer.Equal(answer) || c.now.Sub(ha.Instant(last.Timestamp)) >= 5) {
 				n.publish(ha.LRMStatus{Answer: answer, Guests: n.guests})
 			}
 		}
@@ -138,13 +138,13 @@ func (c *cluster) run(seconds ha.Epoch) {
 
 // publish writes the status of the LRM. Without an answer and guests it is that of the Perl stack.
 func (n *node) publish(status ha.LRMStatus) {
-	status.Timestamp = n.c.now
+	status.Timestamp = ha.Epoch(n.c.now)
 	require.NoError(n.c.t, n.Write(store.LRMStatusFile(n.name), status.Encode()))
 }
 
 func (n *node) Log(e ha.Entry)                          { n.log = append(n.log, e.Text) }
-func (n *node) Now() ha.Epoch                           { return n.c.now }
-func (n *node) Monotonic() ha.Epoch                     { return n.c.now }
+func (n *node) Now() ha.Epoch                           { return ha.Epoch(n.c.now) }
+func (n *node) Monotonic() ha.Instant                   { return n.c.now }
 func (n *node) Poll()                                   {}
 func (n *node) Corosync() (hacfg.Corosync, error)       { return n.c.corosync, nil }
 func (n *node) Read(name string) ([]byte, error)        { return n.files[name], nil }

@@ -52,9 +52,9 @@ type exchange struct {
 	node, daemon, boot string
 
 	reports
-	saved []byte   // as it was last handed to the disk
-	last  ha.Epoch // when the last exchange began
-	next  ha.Epoch // when the next exchange is due
+	saved []byte     // as it was last handed to the disk
+	last  ha.Instant // when the last exchange began
+	next  ha.Instant // when the next exchange is due
 
 	issues      bool     // this daemon is the LRM, and has looked at its guests
 	unprotected []ha.SID // what its report has to say
@@ -216,7 +216,7 @@ func (x *exchange) save() {
 func (x *exchange) publish(v view, published []byte) error {
 	text := reportMessage{Reports: x.table, Unwritten: x.unwritten}.encodeToFit(x.node, v.online)
 	own := x.table[x.node]
-	isNew := x.issues && x.env.Now()-own.Time < 2*exchangeInterval
+	isNew := x.issues && x.env.Now().Sub(own.Time) < 2*exchangeInterval
 	if bytes.Equal(text, published) && len(own.Guests) == 0 && !isNew {
 		return nil
 	}

@@ -156,7 +156,7 @@ func (b *Barrier) CollectReplies() ha.Replies {
 	replies := ha.Replies{Current: map[string]bool{}, Complete: b.awaitAll()}
 	for node, seen := range b.request.nodes {
 		if seen.lastWrite != 0 {
-			replies.Current[node] = b.members.isOnline(node) && b.env.Monotonic()-seen.lastWrite <= maxAnswerAge
+			replies.Current[node] = b.members.isOnline(node) && b.env.Monotonic().Sub(seen.lastWrite) <= maxAnswerAge
 		}
 	}
 	return replies

@@ -118,7 +118,7 @@ func (b *Barrier) readConfirmation(node string) confirmation {
 func (b *Barrier) readOwnAbsence(v view) ownAbsence {
 	c := ownAbsence{boot: b.boot}
 	if b.members.online != nil {
-		c.unobserved = v.now - b.members.now
+		c.unobserved = v.now.Sub(b.members.now)
 	}
 	if !v.alwaysConsistent() {
 		saved, _ := b.env.LoadLocal(survivorFile)
@@ -182,7 +182,7 @@ func (b *Barrier) writeProbe() {
 		return
 	}
 	err = b.env.Write(store.BarrierFile, requests)
-	if now := b.env.Monotonic(); err == nil && now-began <= 1 {
+	if now := b.env.Monotonic(); err == nil && now.Sub(began) <= 1 {
 		b.request.probed = now
 	}
 }

@@ -32,7 +32,7 @@ type guestLists struct {
 
 // silence records since when a member has not answered, and what it wrote last.
 type silence struct {
-	since   ha.Epoch
+	since   ha.Instant
 	written ha.Epoch
 	version int64
 }
@@ -129,7 +129,7 @@ func (l *guestLists) canSkip(in inputs, outstanding []string, stayedEnded func(n
 			return stayedEnded(node)
 		}
 		// An open watchdog would have reset it, however many nodes have joined meanwhile.
-		silentForLong := in.statuses[node].ListsGuests() && in.now-l.silent[node].since >= SelfFenceTimeout
+		silentForLong := in.statuses[node].ListsGuests() && in.now.Sub(l.silent[node].since) >= SelfFenceTimeout
 		return silentForLong || in.hasInactiveLRM(node)
 	})
 }

@@ -6,10 +6,10 @@ import "pveha/internal/ha"
 // from the monotonic clock.
 type membership struct {
 	view
-	quorateSince ha.Epoch            // the start of the current period of quorum
-	stableSince  ha.Epoch            // the last change of the members, or quorateSince if that is later
-	joinEnds     ha.Epoch            // the lifetime of a lock after the last change that may have replaced the files
-	lastOnline   map[string]ha.Epoch // when each node was last seen online
+	quorateSince ha.Instant            // the start of the current period of quorum
+	stableSince  ha.Instant            // the last change of the members, or quorateSince if that is later
+	joinEnds     ha.Instant            // the lifetime of a lock after the last change that may have replaced the files
+	lastOnline   map[string]ha.Instant // when each node was last seen online
 }
 
 // change is the difference between two views. Each value has the consequences of the lower ones too.
@@ -24,7 +24,7 @@ const (
 
 // classify compares a view with the latest one. lostQuorum says whether the node was found without quorum in between.
 func (m membership) classify(v view, lostQuorum bool) change {
-	mayHaveMissedALoss := v.now-m.now > v.maxStall()
+	mayHaveMissedALoss := v.now.Sub(m.now) > v.maxStall()
 	becameMinority := v.version != m.version && v.isMinority()
 	switch {
 	case lostQuorum, mayHaveMissedALoss, becameMinority:
@@ -57,7 +57,7 @@ func (m *membership) advance(v view, c change) {
 }
 
 // seenSince reports whether this process has seen a node online at or after a time.
-func (m membership) seenSince(node string, since ha.Epoch) bool {
+func (m membership) seenSince(node string, since ha.Instant) bool {
 	at, seen := m.lastOnline[node]
 	return seen && at >= since
 }

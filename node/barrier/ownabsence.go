@@ -11,11 +11,11 @@ import (
 // the last answer of the node's LRM, it decides whether the node is the [survivor].
 type ownAbsence struct {
 	boot             string
-	sealed           bool     // the previous boot ended in a clean shutdown, see package seal
-	wall             ha.Epoch // the time by the wall clock
-	lockRefreshed    ha.Epoch // when the LRM has last refreshed its lock, by the same clock
-	unobserved       ha.Epoch // the seconds since this process last saw a quorum; 0 for a new process
-	savedFingerprint string   // the content of survivorFile
+	sealed           bool       // the previous boot ended in a clean shutdown, see package seal
+	wall             ha.Epoch   // the time by the wall clock
+	lockRefreshed    ha.Epoch   // when the LRM has last refreshed its lock, by the same clock
+	unobserved       ha.Seconds // the seconds since this process last saw a quorum; 0 for a new process
+	savedFingerprint string     // the content of survivorFile
 }
 
 // survivorFile on the local disk repeats the fingerprint of the record, or has noRecord. pmxcfs does not sync each
@@ -65,7 +65,7 @@ func (c ownAbsence) agreesWithDisk(last ha.Answer) bool {
 
 // wasCurrentJustNow reports whether no other node has had the time to return and continue alone.
 func (c ownAbsence) wasCurrentJustNow(own *ha.LRMStatus) bool {
-	age := c.wall - own.Timestamp
+	age := c.wall.Sub(own.Timestamp)
 	return own.Answer.Boot == c.boot && own.Answer.Current && max(age, -age) < minRejoinTime
 }
 
@@ -73,7 +73,7 @@ func (c ownAbsence) wasCurrentJustNow(own *ha.LRMStatus) bool {
 // the files need not be the last one that the LRM has written.
 func (c ownAbsence) wasAwayBriefly(own *ha.LRMStatus) bool {
 	isLastStatus := own.Answer.Boot == c.boot || c.sealed
-	absence := c.wall - max(own.Timestamp, c.lockRefreshed)
+	absence := c.wall.Sub(max(own.Timestamp, c.lockRefreshed))
 	brief := absence >= 0 && max(absence, c.unobserved) <= shortAbsence
 	return isLastStatus && own.Answer.Current && brief
 }
@@ -112,7 +112,7 @@ func (c ownAbsence) continuedAsMaster(in inputs, absent []string) bool {
 // wasJustUpgraded reports whether this node ran the Perl stack or an early release until a moment ago.
 func (c ownAbsence) wasJustUpgraded(in inputs) bool {
 	own := in.statuses[in.local]
-	age := c.wall - in.master.Timestamp
+	age := c.wall.Sub(in.master.Timestamp)
 	mayBeSameBoot := own.Boot == "" || own.Boot == c.boot
 	return in.ranLegacyLRM() && mayBeSameBoot && max(age, -age) < minRejoinTime
 }
@@ -125,7 +125,7 @@ func (in inputs) ranLegacyLRM() bool {
 // masterOutlived reports whether a master has continued without a node. The minority of a partition may also write
 // that the other node is lost, but not a minute later.
 func (f files) masterOutlived(node string) bool {
-	silence := f.master.Timestamp - f.statuses[node].Timestamp
+	silence := f.master.Timestamp.Sub(f.statuses[node].Timestamp)
 	return f.master.NodeStatus[node] != ha.NodeOnline && silence > minRejoinTime+maxAnswerAge
 }
 
@@ -139,7 +139,7 @@ func (c ownAbsence) wasResetWithGuests(in inputs) bool {
 	}
 	// Without a fence device, no master recovers a guest before the self-fencing timeout of its node has run out.
 	selfFenceTimeout := cmp.Or(own.PublishedTimeouts(), ha.DefaultTimeouts).SelfFenceTimeout()
-	if absence := c.wall - own.Timestamp; absence >= 0 && absence < selfFenceTimeout && !own.HardwareFencing {
+	if absence := c.wall.Sub(own.Timestamp); absence >= 0 && absence < selfFenceTimeout && !own.HardwareFencing {
 		return false
 	}
 	for _, s := range in.master.ServiceStatus {

@@ -18,8 +18,8 @@ import "pveha/internal/ha"
 const probeDelay = 5
 
 // needsProbe reports whether the probe is due.
-func (r *request) needsProbe(now ha.Epoch) bool {
-	if r.probed != 0 || now-r.sent <= probeDelay {
+func (r *request) needsProbe(now ha.Instant) bool {
+	if r.probed != 0 || now.Sub(r.sent) <= probeDelay {
 		return false
 	}
 	for _, seen := range r.nodes {
@@ -41,7 +41,7 @@ func (in inputs) stayedAfterProbe(node string) bool {
 // about a node that may still be waiting for the files after a join.
 func (in inputs) reachedByProbe(node string, answeredSinceJoin bool) bool {
 	lastJoin := in.joinEnds - ha.LockLifetime
-	hasFiles := answeredSinceJoin || in.request.sent-lastJoin > in.maxStall()
+	hasFiles := answeredSinceJoin || in.request.sent.Sub(lastJoin) > in.maxStall()
 	return hasFiles && in.stayedAfterProbe(node)
 }
 

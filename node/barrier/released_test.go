@@ -36,7 +36,7 @@ func bootReleased(t *testing.T, dir, quorum string) *node {
 	n[0].disk = readTree(t, filepath.Join(dir, "disk"))
 	last, err := n[0].ReadLRMStatus("n1")
 	require.NoError(t, err)
-	c.now = last.Timestamp
+	c.now = ha.Instant(last.Timestamp)
 	c.words = 100 // the stored requests have lower ones
 	c.bootAlone(n[0], absence)
 	return n[0]
@@ -98,7 +98,7 @@ func coldStartReleased(t *testing.T, dir string) []*node {
 	}
 	last, err := n[0].ReadLRMStatus("n1")
 	require.NoError(t, err)
-	c.now = last.Timestamp + 5
+	c.now = ha.Instant(last.Timestamp + 5)
 	c.words = 100 // the stored requests have lower ones
 	c.coldStart()
 	return n
@@ -164,7 +164,7 @@ func TestReleasedContestedRecordKeepsTheWatchdogOpen(t *testing.T) {
 		n.disk = readTree(t, filepath.Join(dir, "disk"))
 		last, err := n.ReadLRMStatus("n2")
 		require.NoError(t, err)
-		c.now = last.Timestamp + 5
+		c.now = ha.Instant(last.Timestamp + 5)
 		c.words = 100 // the stored requests have lower ones
 		c.form(n)
 		require.Less(t, n.secondsUntilStart(), forever)

@@ -15,8 +15,8 @@ type replica struct {
 	current bool
 	awaits  []string // the offline nodes that may have continued without this one
 	// timedSince is the time since which that wait needs no administrator, or 0 while it does.
-	timedSince ha.Epoch
-	waitEnds   ha.Epoch // valid if the wait is timed
+	timedSince ha.Instant
+	waitEnds   ha.Instant // valid if the wait is timed
 }
 
 func (r *replica) waitIsTimed() bool { return len(r.awaits) > 0 && r.timedSince != 0 }

@@ -87,7 +87,7 @@ type unwrittenList struct {
 // seenList is an unwritten list, and when this daemon first saw it.
 type seenList struct {
 	unwrittenList
-	since ha.Epoch
+	since ha.Instant
 }
 
 // reports is what the last exchange has found.

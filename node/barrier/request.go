@@ -10,18 +10,18 @@ import (
 //
 // Invariant: everything in nodes was read from a replica that had the nonce both before and afterwards.
 type request struct {
-	until    ha.Epoch // when silent nodes have had the time to fence themselves
-	complete bool     // see [ha.Replies.Complete]
-	nonce    string   // "" until it is written
-	sent     ha.Epoch // when that was
-	probed   ha.Epoch // when the probe was written; 0: not yet
+	until    ha.Instant // when silent nodes have had the time to fence themselves
+	complete bool       // see [ha.Replies.Complete]
+	nonce    string     // "" until it is written
+	sent     ha.Instant // when that was
+	probed   ha.Instant // when the probe was written; 0: not yet
 	nodes    map[string]reply
 }
 
 // reply is what has been seen of one node since the request.
 type reply struct {
 	answer    *ha.Answer // the latest one; nil if it has not answered
-	lastWrite ha.Epoch   // when its status was last seen to be newer than the request; 0: never
+	lastWrite ha.Instant // when its status was last seen to be newer than the request; 0: never
 
 	// A node that does not answer may still show by its writes that it shares the files.
 	stamps       *writeStamps // as they were last seen
@@ -52,7 +52,7 @@ func hasEnded(status *ha.LRMStatus) bool {
 }
 
 // begin records that the request has been written.
-func (r *request) begin(nonce string, now ha.Epoch) {
+func (r *request) begin(nonce string, now ha.Instant) {
 	r.nonce = nonce
 	r.sent = now
 	r.nodes = map[string]reply{}
@@ -139,7 +139,7 @@ func (r *reply) observeMember(node, echo string, v view, f files) {
 // observeLegacyLRM determines whether the status of an LRM without barrier support is newer than the request. Its
 // first write may conclude a round that began earlier, so it takes two. The Perl LRM starts guests as soon as it has
 // its lock, but reports that it is active only at the end of that round.
-func (r *reply) observeLegacyLRM(status *ha.LRMStatus, rewritten bool, now ha.Epoch) {
+func (r *reply) observeLegacyLRM(status *ha.LRMStatus, rewritten bool, now ha.Instant) {
 	if rewritten {
 		r.statusWrites++
 	}
@@ -159,7 +159,7 @@ func (r *reply) observeLegacyLRM(status *ha.LRMStatus, rewritten bool, now ha.Ep
 // first write may have been in flight by then, so it always takes two.
 func (r *request) hasReached(m membership, node string, writes int) bool {
 	seen := r.nodes[node]
-	stayedOnline := m.isOnline(node) && m.now-max(r.sent, m.stableSince) > m.maxStall()
+	stayedOnline := m.isOnline(node) && m.now.Sub(max(r.sent, m.stableSince)) > m.maxStall()
 	switch {
 	case node == m.local, stayedOnline:
 		return true

@@ -14,8 +14,8 @@ import (
 // These tests give each part its inputs directly. The local node is a, and the node in question is b.
 
 const (
-	testTime   ha.Epoch = 1000
-	testReport int64    = 7
+	testTime   ha.Instant = 1000
+	testReport int64      = 7
 )
 
 // inputsOf returns a cluster with one-letter names whose members have had quorum for ten seconds, and have answered. A
@@ -24,7 +24,7 @@ func inputsOf(nodes, online string) inputs {
 	known := newReports()
 	known.firstHand = map[string]int64{}
 	in := inputs{request: &request{}, reports: &known}
-	in.membership = membership{quorateSince: testTime - 10, stableSince: testTime - 10, lastOnline: map[string]ha.Epoch{}}
+	in.membership = membership{quorateSince: testTime - 10, stableSince: testTime - 10, lastOnline: map[string]ha.Instant{}}
 	in.view = view{local: "a", now: testTime, version: 5, online: map[string]bool{}}
 	in.files = files{master: &ha.ManagerStatus{}, statuses: map[string]*ha.LRMStatus{}, confirmations: map[string]confirmation{}}
 	in.request.begin("nonce", in.stableSince)
@@ -33,7 +33,7 @@ func inputsOf(nodes, online string) inputs {
 	for node := range strings.SplitSeq(nodes, "") {
 		conf.WriteString("node {\nname: " + node + "\n}\n")
 		answer := ha.Answer{Boot: "boot", Current: true, Report: testReport, Protocol: ha.AnswerProtocol}
-		in.statuses[node] = &ha.LRMStatus{Timestamp: testTime, Guests: map[ha.SID]ha.Presence{}, Answer: answer}
+		in.statuses[node] = &ha.LRMStatus{Timestamp: ha.Epoch(testTime), Guests: map[ha.SID]ha.Presence{}, Answer: answer}
 		in.reports.table[node] = report{Version: testReport}
 		in.online[node] = strings.Contains(online, node)
 		if in.online[node] {
@@ -66,7 +66,7 @@ func hasGuest(in *inputs)     { in.statuses["b"].Guests["vm:100"] = ha.Presence{
 func laterReport(in *inputs)  { in.reports.table["b"] = report{Version: testReport + 1} }
 func justSeen(in *inputs)     { in.lastOnline["b"] = in.now - 1 }
 func olderRelease(in *inputs) { in.statuses["b"].Answer.Protocol = 0 }
-func perlStack(in *inputs)    { in.statuses["b"] = &ha.LRMStatus{Timestamp: testTime} }
+func perlStack(in *inputs)    { in.statuses["b"] = &ha.LRMStatus{Timestamp: ha.Epoch(testTime)} }
 func timePasses(in *inputs)   { in.now += SelfFenceTimeout }
 
 func TestEvidenceThatANodeIsDown(t *testing.T) {
@@ -118,7 +118,7 @@ func TestRecordOfContacts(t *testing.T) {
 		online, next string
 		stale        bool
 		change       change
-		gap          ha.Epoch
+		gap          ha.Seconds
 		want         ha.Contact
 	}{
 		"a join":                 {online: "ac", next: "ac", change: join, gap: seal.MaxGap - 1, want: kept},
@@ -134,7 +134,7 @@ func TestRecordOfContacts(t *testing.T) {
 			a.concluded["b"] = true
 			a.record(in.membership, in.reports, !tc.stale)
 			next := inputsOf("abc", tc.next).view
-			next.now += tc.gap
+			next.now = next.now.Add(tc.gap)
 			a.advance(in.view, next, tc.change)
 			require.Equal(t, tc.want, a.contacts["b"])
 			require.Equal(t, tc.want == kept, a.isDown("b"))
@@ -187,7 +187,7 @@ func TestComebackOfOneOfAPair(t *testing.T) {
 	wasShuttingDown := func(in *inputs) { in.statuses["a"].Farewell = ha.FarewellOff }
 	for name, tc := range map[string]struct {
 		edits               edits
-		absence, unobserved ha.Epoch
+		absence, unobserved ha.Seconds
 		booted, sealed      bool
 		wait                string
 	}{
@@ -210,7 +210,7 @@ func TestComebackOfOneOfAPair(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := tc.edits.applyTo(inputsOf("ab", "a"))
-			back := ownAbsence{boot: "boot", sealed: tc.sealed, wall: testTime + tc.absence, unobserved: tc.unobserved, savedFingerprint: noRecord}
+			back := ownAbsence{boot: "boot", sealed: tc.sealed, wall: ha.Epoch(testTime.Add(tc.absence)), unobserved: tc.unobserved, savedFingerprint: noRecord}
 			if tc.booted {
 				back.boot = "next boot"
 			}

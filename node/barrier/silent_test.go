@@ -97,7 +97,7 @@ func TestSilentNodes(t *testing.T) {
 	t.Run("reboot beside a stopped partner", func(t *testing.T) {
 		for name, tc := range map[string]struct {
 			meanwhile func(c *cluster, n *node)
-			want      ha.Epoch
+			want      ha.Seconds
 		}{
 			"it has done nothing":    {func(*cluster, *node) {}, 8},
 			"it has lost its report": {func(_ *cluster, n *node) { n.boot() }, barrier.SelfFenceTimeout},

@@ -140,7 +140,7 @@ func (s *survivor) settle(in inputs) {
 	}
 	switch {
 	case !in.quorumAlternates(): // they keep their quorum, so this node's watchdog would not help
-	case s.settlesByTime() && in.now-in.stableSince >= SelfFenceTimeout: // their loss of quorum is no longer short
+	case s.settlesByTime() && in.now.Sub(in.stableSince) >= SelfFenceTimeout: // their loss of quorum is no longer short
 	case !slices.ContainsFunc(s.left, mayContest):
 	case slices.ContainsFunc(in.nodes(in.isOnline), hasSettled):
 	default:
@@ -164,6 +164,6 @@ func (in inputs) hasShutDown(node string) bool {
 // guests without a wait. The LRMs that issue guest reports do that.
 func (in inputs) mayReturnAsSurvivor(node string) bool {
 	mayHaveContinued := in.quorumAlternates() && !in.seenSince(node, in.quorateSince)
-	absenceIsShort := in.now-in.quorateSince < SelfFenceTimeout
+	absenceIsShort := in.now.Sub(in.quorateSince) < SelfFenceTimeout
 	return mayHaveContinued && absenceIsShort && in.statuses[node].Answer.Report != 0
 }

@@ -20,15 +20,15 @@ func survivor(t *testing.T, quorum string) (*cluster, []*node) {
 }
 
 // bootAlone cuts the power of all nodes for some seconds, after which only one returns.
-func (c *cluster) bootAlone(n *node, after ha.Epoch) {
+func (c *cluster) bootAlone(n *node, after ha.Seconds) {
 	c.powerCut()
-	c.now += after
+	c.now = c.now.Add(after)
 	n.powerOn()
 	c.form(n)
 }
 
 // secondsUntilStart returns after how long a node may start guests, or forever.
-func (n *node) secondsUntilStart() ha.Epoch {
+func (n *node) secondsUntilStart() ha.Seconds {
 	for waited := range forever {
 		if n.EnsureCurrent() && n.EnsureGuestLists() {
 			return waited
@@ -42,7 +42,7 @@ func (n *node) secondsUntilStart() ha.Epoch {
 func (n *node) confirmOff(other *node) {
 	status, err := n.ReadLRMStatus(other.name)
 	require.NoError(n.c.t, err)
-	given := ha.Confirmation{By: "root@" + n.name, Time: n.c.now}
+	given := ha.Confirmation{By: "root@" + n.name, Time: ha.Epoch(n.c.now)}
 	text := barrier.Confirmation(given, other.name, n.files[store.BarrierFile], status)
 	require.NoError(n.c.t, n.Write(store.ConfirmedFile(other.name), text))
 }
@@ -52,7 +52,7 @@ func TestSurvivor(t *testing.T) {
 		const timed = barrier.SelfFenceTimeout + 1
 		for name, tc := range map[string]struct {
 			quorum        string
-			absence, want ha.Epoch
+			absence, want ha.Seconds
 		}{
 			"after a short absence":        {quorum: qdevice, absence: 100},
 			"after a long absence":         {quorum: qdevice, absence: 111, want: timed},
@@ -92,7 +92,7 @@ func TestSurvivor(t *testing.T) {
 	t.Run("manager status shows a survivor too", func(t *testing.T) {
 		for name, tc := range map[string]struct {
 			master       string
-			silence, age ha.Epoch
+			silence, age ha.Seconds
 			current      bool
 			awaited      []string
 		}{
@@ -105,10 +105,10 @@ func TestSurvivor(t *testing.T) {
 				c, n := newCluster(t, 2, qdevice)
 				n[1].publish(ha.LRMStatus{})
 				c.form(n[0])
-				c.now += tc.silence
+				c.now = c.now.Add(tc.silence)
 				n[0].publish(ha.LRMStatus{})
-				c.manager = ha.ManagerStatus{MasterNode: tc.master, Timestamp: c.now, NodeStatus: map[string]ha.NodeState{"n2": ha.NodeUnknown}}
-				c.now += tc.age
+				c.manager = ha.ManagerStatus{MasterNode: tc.master, Timestamp: ha.Epoch(c.now), NodeStatus: map[string]ha.NodeState{"n2": ha.NodeUnknown}}
+				c.now = c.now.Add(tc.age)
 				require.Equal(t, tc.current, n[0].EnsureCurrent())
 				require.Equal(t, tc.awaited, n[0].Awaited())
 			})
@@ -141,7 +141,7 @@ func TestSurvivor(t *testing.T) {
 		c, n := running(t, 3, plain)
 		c.form(n[0], n[1])
 		c.run(200)
-		c.manager = ha.ManagerStatus{Timestamp: c.now, NodeStatus: map[string]ha.NodeState{"n2": ha.NodeOnline, "n3": ha.NodeUnknown}}
+		c.manager = ha.ManagerStatus{Timestamp: ha.Epoch(c.now), NodeStatus: map[string]ha.NodeState{"n2": ha.NodeOnline, "n3": ha.NodeUnknown}}
 		c.bootAlone(n[0], 0) // with "pvecm expected 1"
 		c.run(200)
 		require.Equal(t, []string{"n2"}, n[0].Awaited())
@@ -162,7 +162,7 @@ func TestSurvivor(t *testing.T) {
 	t.Run("master whose LRM was stopped is the survivor only with its own disk", func(t *testing.T) {
 		for name, tc := range map[string]struct {
 			reinstalled bool
-			want        ha.Epoch
+			want        ha.Seconds
 		}{
 			"rebooted":    {want: barrier.SelfFenceTimeout + 1},
 			"reinstalled": {reinstalled: true, want: forever},
@@ -186,7 +186,7 @@ func TestRecordEndsEvenIfNoDaemonSeesTheReturn(t *testing.T) {
 	c, n := survivor(t, qdevice)
 	n[0].idle = true
 	c.form(n...)
-	require.LessOrEqual(t, n[1].secondsUntilStart(), ha.Epoch(barrier.SelfFenceTimeout), "the stopped LRM does not block its partner")
+	require.LessOrEqual(t, n[1].secondsUntilStart(), ha.Seconds(barrier.SelfFenceTimeout), "the stopped LRM does not block its partner")
 
 	n[0].idle = false
 	c.bootAlone(n[0], 0)
@@ -196,7 +196,7 @@ func TestRecordEndsEvenIfNoDaemonSeesTheReturn(t *testing.T) {
 // continuedAsMaster is the manager status of n1 after it has fenced n2.
 func (c *cluster) continuedAsMaster() {
 	c.manager = ha.ManagerStatus{
-		MasterNode: "n1", Timestamp: c.now, NodeStatus: map[string]ha.NodeState{"n2": ha.NodeUnknown},
+		MasterNode: "n1", Timestamp: ha.Epoch(c.now), NodeStatus: map[string]ha.NodeState{"n2": ha.NodeUnknown},
 		Fenced: map[string]ha.Fenced{"n2": {Away: true}},
 	}
 }
@@ -234,7 +234,7 @@ func TestNodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor(t *testing.T) {
 	}
 	for name, tc := range map[string]struct {
 		before        func(c *cluster, n []*node)
-		absence, want ha.Epoch
+		absence, want ha.Seconds
 	}{
 		"after a short absence": {absence: 30, want: barrier.SelfFenceTimeout + 1},
 		"after a long absence":  {absence: 200, want: barrier.SelfFenceTimeout + 1},

@@ -11,7 +11,7 @@ import (
 // view is the cluster as a node with quorum sees it.
 type view struct {
 	local    string
-	now      ha.Epoch        // when it was read, by the monotonic clock
+	now      ha.Instant      // when it was read, by the monotonic clock
 	online   map[string]bool // of all nodes
 	version  int64           // counts the changes of online, even those that are undone at once
 	corosync hacfg.Corosync
@@ -81,7 +81,9 @@ func (v view) joinedSince(earlier view) bool {
 }
 
 // maxStall returns a time that is longer than corosync may hold writes, or show a node as online that is not.
-func (v view) maxStall() ha.Epoch { return ha.Epoch(v.corosync.Hang(len(v.online)).Seconds()) + slack }
+func (v view) maxStall() ha.Seconds {
+	return ha.Seconds(v.corosync.Hang(len(v.online)).Seconds()) + slack
+}
 
 // all reports whether a condition holds for each of the nodes.
 func all(nodes []string, holds func(node string) bool) bool {

@@ -20,7 +20,7 @@ func TestBarrierWait(t *testing.T) {
 		for !n[0].EnsureGuestLists() {
 			c.run(1)
 		}
-		require.Equal(t, wait.Deadline, n[0].Monotonic())
+		require.Equal(t, wait.Due, n[0].Monotonic())
 	})
 
 	t.Run("wait for an absent peer needs the administrator", func(t *testing.T) {

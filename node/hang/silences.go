@@ -81,7 +81,7 @@ func seemsToHang(ctx context.Context, files Files, node string, status, localSta
 		return false
 	}
 	sent := lastUsage(ctx, files, node)
-	return sent != 0 && max(sent-lrm.Timestamp, lrm.Timestamp-sent) <= together
+	return sent != 0 && max(sent.Sub(lrm.Timestamp), lrm.Timestamp.Sub(sent)) <= together
 }
 
 // lastUsage returns when the pvestatd of a node last sent its data, or 0 if that is not known.

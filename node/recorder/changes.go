@@ -90,10 +90,10 @@ func (w *ChangeRecorder) NeedsEveryStatus() bool { return w.behind || w.unconfir
 func (w *ChangeRecorder) ObserveStatus(status *ha.ManagerStatus) (changed bool) {
 	w.releaseHeld(status)
 	var events []history.Event
-	var age ha.Epoch
+	var age ha.Seconds
 	mayBeStale := w.behind
 	if w.status != nil {
-		age = status.Timestamp - w.status.Timestamp
+		age = status.Timestamp.Sub(w.status.Timestamp)
 		mayBeStale = w.behind || w.unconfirmed && status.MasterNode == w.status.MasterNode
 	}
 	if w.status == nil || mayBeStale && (age < 0 || age > consecutive) {

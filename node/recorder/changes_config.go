@@ -131,7 +131,7 @@ func (w *ChangeRecorder) addRules(move *history.Event) {
 	if now.Rules == "" && now.Groups == "" && w.rules.Nodes == nil {
 		return
 	}
-	age := move.Stamp - w.rulesAt
+	age := move.Stamp.Sub(w.rulesAt)
 	if age < 0 || age > rulesLast || now.Rules != w.rules.Rules || now.Groups != w.rules.Groups || !maps.Equal(now.Nodes, w.rules.Nodes) {
 		w.rules, w.rulesAt = now, move.Stamp
 		w.sink(history.Event{Kind: history.KindRules, Rules: &now})

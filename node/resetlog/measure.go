@@ -58,7 +58,7 @@ func (l *Log) measure(f func(m *gaps.Meter, now time.Duration)) {
 	}
 }
 
-func (l *Log) clientTimeout() ha.Epoch { return ha.Epoch(l.silence.timeout / time.Second) }
+func (l *Log) clientTimeout() ha.Seconds { return ha.Seconds(l.silence.timeout / time.Second) }
 
 // addSample is called with mu held.
 func (l *Log) addSample(sample gaps.Sample) {

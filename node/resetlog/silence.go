@@ -33,7 +33,7 @@ type silence struct {
 func (s *silence) limit() time.Duration { return s.timeout * 5 / 6 }
 
 // SetTimeout sets the client timeout that the multiplexer has confirmed. Zero means the default.
-func (l *Log) SetTimeout(seconds ha.Epoch) {
+func (l *Log) SetTimeout(seconds ha.Seconds) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s, timeout := &l.silence, time.Duration(seconds)*time.Second

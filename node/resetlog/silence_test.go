@@ -18,7 +18,7 @@ const noProblem = unknown
 
 // reason plays a log that begins at 00:00:00 with a watchdog and ends with the end of the
 // machine. It returns what the next boot says.
-func reason(t *testing.T, timeout ha.Epoch, journal func(*Log)) (text string) {
+func reason(t *testing.T, timeout ha.Seconds, journal func(*Log)) (text string) {
 	t.Helper()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
@@ -62,7 +62,7 @@ func TestSilenceRecord(t *testing.T) {
 				l.LinksChanged()
 			},
 		} {
-			outage := func(timeout ha.Epoch, lasts, asleep, after int) string {
+			outage := func(timeout ha.Seconds, lasts, asleep, after int) string {
 				return reason(t, timeout, func(l *Log) {
 					pass(1)
 					l.config.LinksDown = func() map[string]time.Time {

@@ -59,7 +59,7 @@ func (m Machine) run(args []string, c command) int {
 	}
 	// Without a ring ID the command still has to run, because it then removes the record.
 	ring, ringErr := readRing(m.Root)
-	host := seal.Host{Boot: m.Boot, Now: ha.Epoch(m.Clock.Boot() / time.Second), Ring: ring}
+	host := seal.Host{Boot: m.Boot, Now: ha.Instant(m.Clock.Boot() / time.Second), Ring: ring}
 	done, err := c.apply(directory(filepath.Join(m.Root, node.DefaultStateDir)), host)
 	if err := errors.Join(ringErr, err); err != nil {
 		fmt.Fprintf(m.Stderr, "unable to %s the record of contacts - %v\n", c.name, err)

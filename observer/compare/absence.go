@@ -9,10 +9,10 @@ import (
 // absences tracks since when each node is offline, on the monotonic clock. It omits nodes whose departure
 // was not observed.
 type absences struct {
-	counted map[string]ha.Epoch // by node: the time of the last status at which the node was online
+	counted map[string]ha.Instant // by node: the time of the last status at which the node was online
 
 	master      string
-	since, last ha.Epoch // the first and last status of the master's current uninterrupted series with HA armed
+	since, last ha.Instant // the first and last status of the master's current uninterrupted series with HA armed
 }
 
 func (a *absences) noteStatus(l *clusterSample) {
@@ -30,7 +30,7 @@ func (a *absences) noteStatus(l *clusterSample) {
 // continues reports whether a status comes from the same master as the previous one, without an
 // interruption.
 func (a *absences) continues(l *clusterSample) bool {
-	return a.master == l.status.MasterNode && l.at-a.last <= 2*slack
+	return a.master == l.status.MasterNode && l.at.Sub(a.last) <= 2*slack
 }
 
 // slack is the tolerance, in seconds, with which the fence delay can be observed. It covers one
@@ -42,8 +42,8 @@ const slack = 15
 // fenced. Package forecast reports when pve-ha-go would fence.
 func (a *absences) lost(node string, now *clusterSample, fenced bool) bool {
 	counted, seen := a.counted[node]
-	if away := now.at - counted; seen && away < nodestate.FenceDelay-slack {
+	if away := now.at.Sub(counted); seen && away < nodestate.FenceDelay-slack {
 		return false
 	}
-	return fenced || a.continues(now) && now.at-max(counted, a.since) > nodestate.FenceDelay+slack
+	return fenced || a.continues(now) && now.at.Sub(max(counted, a.since)) > nodestate.FenceDelay+slack
 }

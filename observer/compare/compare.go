@@ -40,7 +40,7 @@ func (c *Comparer) compare(now *clusterSample, late bool) {
 	v := &verdicts{round: r, before: replay.Describe(r.before), perl: replay.Describe(r.after), lasting: map[history.Difference]bool{}}
 	var err error
 	switch r.fencing, err = c.src.Fencing(); {
-	case c.blind && r.after.Timestamp-r.before.Timestamp > consecutive:
+	case c.blind && r.after.Timestamp.Sub(r.before.Timestamp) > consecutive:
 		v.skip(unseenStatus)
 	case late:
 		v.skip(unseenLate)

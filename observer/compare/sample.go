@@ -68,7 +68,7 @@ func New(src Source, record history.Sink) *Comparer {
 // clusterSample is a sample of the cluster at one moment. Its inputs do not include the commands, the load
 // or the results of fencing.
 type clusterSample struct {
-	at     ha.Epoch // by the monotonic clock
+	at     ha.Instant // by the monotonic clock
 	status *ha.ManagerStatus
 	in     decide.Inputs
 }
@@ -82,15 +82,15 @@ const (
 
 // Look samples the cluster, and compares the manager status if it is new. The caller must call Look
 // again when the status or the membership changes, and after next seconds at the latest.
-func (c *Comparer) Look() (next ha.Epoch, err error) {
+func (c *Comparer) Look() (next ha.Seconds, err error) {
 	now, err := c.read()
 	if err != nil {
 		c.blind = true
 		return afterStatus, err
 	}
-	if n := len(c.samples); n > 0 && now.at-c.samples[n-1].at > longestGap {
+	if n := len(c.samples); n > 0 && now.at.Sub(c.samples[n-1].at) > longestGap {
 		c.blind = true
-		if now.at-c.samples[n-1].at > 2*longestGap { // one missed round is within the slack
+		if now.at.Sub(c.samples[n-1].at) > 2*longestGap { // one missed round is within the slack
 			c.nodes = absences{}
 		}
 	}
@@ -100,12 +100,12 @@ func (c *Comparer) Look() (next ha.Epoch, err error) {
 	}
 	c.addSample(now)
 	if c.last != nil && c.last.status.Timestamp == now.status.Timestamp && c.last.status.MasterNode == now.status.MasterNode {
-		if age := now.at - c.last.at; age < afterStatus {
+		if age := now.at.Sub(c.last.at); age < afterStatus {
 			return afterStatus - age, nil
 		}
 		return meanwhile, nil
 	}
-	late := max(now.in.Now-now.status.Timestamp, now.status.Timestamp-now.in.Now) > maxAge
+	late := max(now.in.Now.Sub(now.status.Timestamp), now.status.Timestamp.Sub(now.in.Now)) > maxAge
 	if c.last != nil && !now.status.TracksProtection() {
 		c.compare(now, late)
 	}
@@ -140,7 +140,7 @@ func (c *Comparer) addSample(now *clusterSample) {
 
 // Seen returns the last successful sample, and its time on the monotonic clock. The caller must not
 // modify the results.
-func (c *Comparer) Seen() (status *ha.ManagerStatus, in *decide.Inputs, at ha.Epoch) {
+func (c *Comparer) Seen() (status *ha.ManagerStatus, in *decide.Inputs, at ha.Instant) {
 	return c.newest.status, &c.newest.in, c.newest.at
 }
 

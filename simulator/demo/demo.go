@@ -101,7 +101,7 @@ func (p *player) play() error {
 		switch {
 		case p.lines > before:
 			pause = busyPause
-		case !done && v.Now-shown < quietStep:
+		case !done && v.Now.Sub(shown) < quietStep:
 			continue
 		}
 		shown = v.Now

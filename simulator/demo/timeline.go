@@ -145,7 +145,7 @@ func (t *timeline) news(now ha.Epoch) string {
 	case o.detected != 0:
 		what = "the master no longer sees it"
 	}
-	return fmt.Sprintf("%s lost for %d s: %s", o.node, now-o.cut, what)
+	return fmt.Sprintf("%s lost for %d s: %s", o.node, now.Sub(o.cut), what)
 }
 
 type timelineRow struct {
@@ -181,7 +181,7 @@ func (t *timeline) print(w io.Writer) {
 		// A lost master is reset before its successor sees that it is gone.
 		slices.SortStableFunc(rows, func(a, b timelineRow) int { return cmp.Compare(a.at, b.at) })
 		for _, r := range rows {
-			fmt.Fprintf(w, "  %6d  %+5d  %s\n", r.at, r.at-o.cut, r.what)
+			fmt.Fprintf(w, "  %6d  %+5d  %s\n", r.at, r.at.Sub(o.cut), r.what)
 		}
 	}
 }

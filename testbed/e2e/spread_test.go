@@ -105,7 +105,7 @@ func (c *cluster) staysQuiet() {
 	require.NoError(c.t, err, quietVariable)
 	status, err := c.status()
 	require.NoError(c.t, err)
-	before, end := c.places(), status.Timestamp+ha.Epoch(seconds)
+	before, end := c.places(), status.Timestamp.Add(ha.Seconds(seconds))
 	for now := status.Timestamp; now < end; {
 		c.awaitStatus("the next round", func(s *ha.ManagerStatus) bool {
 			for sid, service := range s.ServiceStatus {

@@ -306,7 +306,7 @@ func (w *World) Advance(seconds int64) {
 func (w *World) Took(clock ha.Clock, f func()) int64 {
 	before := clock.Monotonic()
 	f()
-	return int64(clock.Monotonic() - before)
+	return int64(clock.Monotonic().Sub(before))
 }
 
 // Queue implements [contract.World].

@@ -22,7 +22,7 @@ var ErrRefused = errors.New("the lock was refused")
 
 // LockEnv is the clock and the watchdog of the daemon.
 type LockEnv interface {
-	Monotonic() ha.Epoch
+	Monotonic() ha.Instant
 	Sleep(seconds int64)
 	OpenWatchdog() (ha.Watchdog, error)
 }
@@ -47,9 +47,9 @@ type Lock struct {
 	cfg LockConfig
 
 	watchdog  ha.Watchdog // nil: none is open
-	updated   ha.Epoch    // the last update, or when it was opened
+	updated   ha.Instant  // the last update, or when it was opened
 	updateErr error       // of that update
-	tried     ha.Epoch    // the last try to refresh the lock
+	tried     ha.Instant  // the last try to refresh the lock
 	lapsed    bool        // it has failed
 }
 
@@ -74,7 +74,7 @@ func (l *Lock) Take() error {
 		if !l.lapsed && try < maxTries {
 			continue // the refresh was slow, the next may not be
 		}
-		if try == maxTries || l.env.Monotonic()-start > maxSeconds {
+		if try == maxTries || l.env.Monotonic().Sub(start) > maxSeconds {
 			return ErrRefused
 		}
 		l.env.Sleep(1)
@@ -83,7 +83,7 @@ func (l *Lock) Take() error {
 
 // Progress refreshes the lock and updates the watchdog within a long round.
 func (l *Lock) Progress() {
-	if l.env.Monotonic()-l.tried >= period && l.refresh() {
+	if l.env.Monotonic().Sub(l.tried) >= period && l.refresh() {
 		_ = l.update() // update has logged the error
 	}
 }
@@ -92,7 +92,7 @@ func (l *Lock) Progress() {
 func (l *Lock) refresh() bool {
 	l.tried = l.env.Monotonic()
 	l.lapsed = !l.cfg.Refresh()
-	return !l.lapsed && l.env.Monotonic()-l.tried < slowRefresh
+	return !l.lapsed && l.env.Monotonic().Sub(l.tried) < slowRefresh
 }
 
 // update updates the watchdog, if there is one, at most once per second.

@@ -13,22 +13,23 @@ import (
 // machine is a clock, a lock and a watchdog, which note what is done to them.
 type machine struct {
 	ha.Watchdog
-	now, slow      ha.Epoch
+	now            ha.Instant
+	slow           ha.Seconds
 	refused, inUse bool
 	updateErr      error
 	calls          []string
 }
 
 func (m *machine) note(call string)                   { m.calls = append(m.calls, call) }
-func (m *machine) Monotonic() ha.Epoch                { return m.now }
-func (m *machine) Sleep(seconds int64)                { m.now += ha.Epoch(seconds) }
+func (m *machine) Monotonic() ha.Instant              { return m.now }
+func (m *machine) Sleep(seconds int64)                { m.now = m.now.Add(ha.Seconds(seconds)) }
 func (m *machine) OpenWatchdog() (ha.Watchdog, error) { m.note("open"); return m, nil }
 func (m *machine) Update() error                      { m.note("update"); return m.updateErr }
 func (m *machine) Close() error                       { m.note("close"); return nil }
 
 func (m *machine) refresh() bool {
 	m.note("refresh")
-	m.now, m.slow = m.now+m.slow, 0
+	m.now, m.slow = m.now.Add(m.slow), 0
 	return !m.refused
 }
 

@@ -29,7 +29,7 @@ var absentMutations = []mutation{
 	{
 		name: "stopped LRM keeps its record", test: coldStartTest,
 		rule: "Only a recent handover is sealed.",
-		edit: edit{barrierSeal, "now-h.Stopped < MaxGap", "true"},
+		edit: edit{barrierSeal, "now.Sub(h.Stopped) < MaxGap", "true"},
 	},
 	{
 		name: "seal outlasts a cluster", test: coldStartTest,

@@ -60,5 +60,5 @@ const fencePlan = "crm/fence/plan.go"
 
 var fromLastStamp = edit{
 	"crm/fence/watch.go", "\tw.countChanges(look.Version.Ended)\n",
-	"\tw.countChanges(look.Version.Ended)\n\tfor _, a := range w.away {\n\t\tw.stable.from = min(w.stable.from, look.At-(look.Wall-a.agent.Stamp))\n\t}\n",
+	"\tw.countChanges(look.Version.Ended)\n\tfor _, a := range w.away {\n\t\tw.stable.from = min(w.stable.from, look.At.Add(-look.Wall.Sub(a.agent.Stamp)))\n\t}\n",
 }

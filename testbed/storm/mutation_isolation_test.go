@@ -13,7 +13,7 @@ var isolationMutations = []mutation{
 	{
 		name: "watchdog is closed without the verified stop", scenario: "isolation-with-storage-that-hangs", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "The watchdog is closed in place of a reset only with the proof that the guests are quiet.",
-		edit: edit{lrmIsolation, "\tif err == nil {\n\t\terr = k.obstacle(guests, fed+timeout)\n\t}\n", "\terr = nil\n"},
+		edit: edit{lrmIsolation, "\tif err == nil {\n\t\terr = k.obstacle(guests, fed.Add(timeout))\n\t}\n", "\terr = nil\n"},
 	},
 	{
 		name: "crashed guest counts as quiet", scenario: "isolation-after-a-crash", breaks: []string{invariants.NoLateWrite},

@@ -32,6 +32,6 @@ var rebootMutations = []mutation{
 	{
 		name: "a driver continues a run that has lapsed", scenario: "halted-reboot-stays-halted", breaks: []string{invariants.HaltHolds},
 		rule: "A run that has been shown as halted continues only by a command.",
-		edit: edit{"hactl/drain/store.go", "written.Lapse(e.now() - written.Driver.Seen)", "written.Lapse(0)"},
+		edit: edit{"hactl/drain/store.go", "written.Lapse(e.now().Sub(written.Driver.Seen))", "written.Lapse(0)"},
 	},
 }

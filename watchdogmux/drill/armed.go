@@ -18,8 +18,8 @@ import (
 // Armed is what the running multiplexer believes of its device. Times are in seconds.
 type Armed struct {
 	Driver    string      `json:"driver"`
-	Timeout   ha.Epoch    `json:"timeout"` // as the driver reports it
-	Reset     ha.Epoch    `json:"reset"`   // from the last keep-alive to the reset, at most
+	Timeout   ha.Seconds  `json:"timeout"` // as the driver reports it
+	Reset     ha.Seconds  `json:"reset"`   // from the last keep-alive to the reset, at most
 	Why       string      `json:"why"`     // the reason for Reset
 	NoPromise string      `json:"no_promise,omitempty"`
 	Timeouts  ha.Timeouts `json:"-"` // for the clients; zero with NoPromise

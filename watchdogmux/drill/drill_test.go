@@ -87,7 +87,7 @@ func (b *bench) run() (results []Result, err error) {
 func TestDrill(t *testing.T) {
 	t.Run("drill measures from the last keep alive", func(t *testing.T) {
 		dir, drills := t.TempDir(), 0
-		for takes, counts := range map[time.Duration]ha.Epoch{3 * time.Second: 3, 5760 * time.Millisecond: 6} {
+		for takes, counts := range map[time.Duration]ha.Seconds{3 * time.Second: 3, 5760 * time.Millisecond: 6} {
 			for _, wait := range []time.Duration{0, 950 * time.Millisecond} {
 				synctest.Test(t, func(t *testing.T) {
 					b := newBench(t, dir, takes)

@@ -14,9 +14,9 @@ import (
 
 // Result is the outcome of one drill. Times are in seconds.
 type Result struct {
-	Began   time.Time `json:"began"`
-	Driver  string    `json:"driver"`
-	Timeout ha.Epoch  `json:"timeout"` // as the driver reported it
+	Began   time.Time  `json:"began"`
+	Driver  string     `json:"driver"`
+	Timeout ha.Seconds `json:"timeout"` // as the driver reported it
 	// Alive is the time from the last keep-alive to the last sign of life. The machine was
 	// gone before Gone, or another sign would have reached the disk.
 	Alive float64 `json:"alive"`
@@ -82,9 +82,9 @@ const tolerance = 0.5
 
 // Reset returns how long the reset takes with a timeout, going by this drill. With another
 // timeout than the drill's, the excess may be a fixed delay or a factor: the worse counts.
-func (r Result) Reset(timeout ha.Epoch) ha.Epoch {
+func (r Result) Reset(timeout ha.Seconds) ha.Seconds {
 	took := r.Gone - tolerance
-	return ha.Epoch(math.Ceil(max(took+float64(timeout-r.Timeout), took*float64(timeout)/float64(r.Timeout))))
+	return ha.Seconds(math.Ceil(max(took+float64(timeout-r.Timeout), took*float64(timeout)/float64(r.Timeout))))
 }
 
 // Date returns when the drill began.

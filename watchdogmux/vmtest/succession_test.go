@@ -135,11 +135,11 @@ func reportOOMScores() int {
 
 type daemonEnv struct{ role succession.Role }
 
-func (daemonEnv) Monotonic() ha.Epoch { return ha.Epoch(up()) }
-func (daemonEnv) Sleep(seconds int64) { time.Sleep(time.Duration(seconds) * time.Second) }
+func (daemonEnv) Monotonic() ha.Instant { return ha.Instant(up()) }
+func (daemonEnv) Sleep(seconds int64)   { time.Sleep(time.Duration(seconds) * time.Second) }
 
-func (e daemonEnv) SleepUntil(t ha.Epoch) bool {
-	e.Sleep(int64(t - e.Monotonic()))
+func (e daemonEnv) SleepUntil(t ha.Instant) bool {
+	e.Sleep(int64(t.Sub(e.Monotonic())))
 	return false
 }
 
@@ -162,5 +162,5 @@ func (e daemonEnv) InheritWatchdog() (ha.Watchdog, ha.Timeouts) {
 
 type daemonWatchdog struct{ *wdclient.Client }
 
-func (w daemonWatchdog) Fed() ha.Epoch                  { return ha.Epoch(w.Sent() / time.Second) }
+func (w daemonWatchdog) Fed() ha.Instant                { return ha.Instant(w.Sent() / time.Second) }
 func (w daemonWatchdog) Negotiate() (ha.Timeouts, bool) { return w.Client.Negotiate(0) }

@@ -88,7 +88,7 @@ type Client struct {
 
 	inherited bool // the last keep-alive is that of a predecessor
 
-	asked    ha.Epoch    // the least client timeout that was asked for on conn; 0: none
+	asked    ha.Seconds  // the least client timeout that was asked for on conn; 0: none
 	timeouts ha.Timeouts // the answer; zero: none yet
 }
 
@@ -116,7 +116,7 @@ func (c *Client) connect() error {
 
 // Negotiate asks for the timeouts of the node, with a client timeout of at least so many
 // seconds, up to the default. It returns false while it does not know which ones apply.
-func (c *Client) Negotiate(least ha.Epoch) (ha.Timeouts, bool) {
+func (c *Client) Negotiate(least ha.Seconds) (ha.Timeouts, bool) {
 	if c.closed || c.lost != nil {
 		return ha.Timeouts{}, false
 	}
@@ -132,7 +132,7 @@ func (c *Client) Negotiate(least ha.Epoch) (ha.Timeouts, bool) {
 
 // ask notes the answer of the multiplexer, if there is one. If the connection is broken, the
 // next Update reports that.
-func (c *Client) ask(least ha.Epoch) {
+func (c *Client) ask(least ha.Seconds) {
 	wait := answerCheck
 	if c.asked < least && c.write(askByte+byte(least)) == nil {
 		c.asked, wait = least, answerWait

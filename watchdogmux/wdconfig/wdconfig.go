@@ -88,7 +88,7 @@ func (s Settings) timeouts() (ha.Timeouts, error) {
 	}
 	for _, v := range []struct {
 		key   string
-		field *ha.Epoch
+		field *ha.Seconds
 	}{{Grace, &t.Grace}, {ClientTimeout, &t.Client}, {DeviceTimeout, &t.Device}} {
 		if s[v.key] == "" {
 			continue
@@ -97,7 +97,7 @@ func (s Settings) timeouts() (ha.Timeouts, error) {
 		if err != nil {
 			return t, fmt.Errorf("%s is %+q, and must be a number of seconds", v.key, s[v.key])
 		}
-		*v.field = ha.Epoch(seconds)
+		*v.field = ha.Seconds(seconds)
 	}
 	return t, t.Check()
 }

@@ -44,7 +44,7 @@ func TestModule(t *testing.T) {
 }
 
 func TestTimeouts(t *testing.T) {
-	for selfFenceTimeout, s := range map[ha.Epoch]Settings{
+	for selfFenceTimeout, s := range map[ha.Seconds]Settings{
 		92: nil,
 		25: {Profile: "fast"},
 		30: {Profile: "fast", ClientTimeout: "20"},

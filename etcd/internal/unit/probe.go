@@ -92,7 +92,7 @@ func (p *Probe) follow(sid ha.SID) {
 		p.mu.Lock()
 		r := p.requests[sid]
 		p.mu.Unlock()
-		r.At += ha.Epoch(time.Since(r.came) / second)
+		r.At = r.At.Add(ha.Seconds(time.Since(r.came) / second))
 		var o health.Observation
 		if !supervise.Step(supervise.Health, func() { o = p.observe(r.Request) }) {
 			return

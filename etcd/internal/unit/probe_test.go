@@ -82,21 +82,21 @@ func TestProbe(t *testing.T) {
 		file, problems := hacfg.ParsePolicies("", []byte("health: web\n\tservices unit:"+web+"\n\ttcp 80\n"))
 		require.Empty(t, problems)
 		p := file.List[0]
-		require.Equal(t, ha.Epoch(hacfg.DefaultSilence), p.SilenceOf("vm:100"))
+		require.Equal(t, ha.Seconds(hacfg.DefaultSilence), p.SilenceOf("vm:100"))
 		watch := health.NewWatch(webSID, 0)
 		watch.Apply(health.Rule{Silence: p.SilenceOf(webSID), TCP: p.TCP})
-		deadAt := func(from ha.Epoch, answer health.Answer) ha.Epoch {
+		deadAt := func(from ha.Instant, answer health.Answer) ha.Seconds {
 			for now := from; now < from+100; now++ {
 				r, _ := watch.Request(now)
 				watch.Observe(health.Observation{Request: r, Life: "1", State: health.Running, Answer: answer}, now)
 				if _, due := watch.Due(now); due {
-					return now - from
+					return now.Sub(from)
 				}
 			}
 			return 0
 		}
 		require.Zero(t, deadAt(0, health.Silent), "it has never answered")
 		require.Zero(t, deadAt(100, health.Answered))
-		require.Equal(t, ha.Epoch(hacfg.DefaultUnitSilence), deadAt(200, health.Silent))
+		require.Equal(t, ha.Seconds(hacfg.DefaultUnitSilence), deadAt(200, health.Silent))
 	})
 }

@@ -44,7 +44,7 @@ func (m machine) fillRecord(b *testing.B) (size int64) {
 				}
 				now = e.Time.Time().Add(shift)
 				if e.Stamp != 0 {
-					e.Stamp += 3600 * ha.Epoch(hour)
+					e.Stamp = e.Stamp.Add(3600 * ha.Seconds(hour))
 				}
 				r.Record(e)
 			}

@@ -9,18 +9,18 @@ import (
 // The limits of a driver's silence, in seconds. A driver writes the record every 30 s, unless it is waiting for the answer of
 // another program.
 const (
-	maxSilence    ha.Epoch = 240
-	maxStartDelay ha.Epoch = 60
+	maxSilence    ha.Seconds = 240
+	maxStartDelay ha.Seconds = 60
 )
 
 // ClockTolerance is how much longer than the driver a reader waits, because its clock may be ahead.
-const ClockTolerance ha.Epoch = 30
+const ClockTolerance ha.Seconds = 30
 
 // Lapse returns why a run is halted after its driver has not written the record for some time, or "" if it is not.
 //
 // The driver and all readers apply this one rule, so a run that has been shown as halted never continues by itself. It
 // depends only on time, because a driver cannot know whether other nodes have seen it offline.
-func (r *Record) Lapse(silence ha.Epoch) string {
+func (r *Record) Lapse(silence ha.Seconds) string {
 	node := r.Driver.Node
 	switch {
 	case r.RebootsDriver() && silence > r.Options.Timeout:

@@ -97,7 +97,7 @@ type Options struct {
 	Stop      []ha.SID `json:"stop,omitempty"`
 	CopyDisks bool     `json:"with_local_disks,omitempty"`
 	// Timeout is how many seconds the driver waits for something that makes no progress.
-	Timeout ha.Epoch `json:"timeout"`
+	Timeout ha.Seconds `json:"timeout"`
 	// Restart has the VMs that are moved with a shutdown.
 	Restart []ha.SID `json:"restart,omitempty"`
 	// Step halts the run after each node.
@@ -161,9 +161,9 @@ type Task struct {
 	SID    ha.SID `json:"sid"`
 	Node   string `json:"node"` // where the guest is
 
-	Target     string   `json:"target,omitempty"`      // of a migration
-	LocalDisks bool     `json:"local_disks,omitempty"` // the migration may take local disks along
-	Timeout    ha.Epoch `json:"timeout,omitempty"`     // of a shutdown, also that of a container for its migration
+	Target     string     `json:"target,omitempty"`      // of a migration
+	LocalDisks bool       `json:"local_disks,omitempty"` // the migration may take local disks along
+	Timeout    ha.Seconds `json:"timeout,omitempty"`     // of a shutdown, also that of a container for its migration
 	// Conntrack means that a live migration takes the state of the firewall's connections along.
 	Conntrack bool `json:"conntrack,omitempty"`
 	// Runs means that the guest is to run afterwards.

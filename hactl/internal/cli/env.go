@@ -96,7 +96,7 @@ type Host interface {
 type Agents interface {
 	doctor.Agents
 	Installed() []string
-	Status(ctx context.Context, command hacfg.FenceCommand, timeout ha.Epoch) fence.Answer
+	Status(ctx context.Context, command hacfg.FenceCommand, timeout ha.Seconds) fence.Answer
 }
 
 // Cluster reads the cluster file system. File names are relative to its root:

@@ -36,9 +36,9 @@ func secondsOption(name string, least, absent int, help string) cmdline.Option {
 	})
 }
 
-func secondsOf(p cmdline.Params, name string, absent ha.Epoch) ha.Epoch {
+func secondsOf(p cmdline.Params, name string, absent ha.Seconds) ha.Seconds {
 	if n, err := strconv.Atoi(p.Get(name)); err == nil {
-		return ha.Epoch(n)
+		return ha.Seconds(n)
 	}
 	return absent
 }
@@ -79,7 +79,7 @@ var errCalledOff = errors.New("called off: nothing was changed")
 
 func clusterShutdown(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	limit := secondsOf(p, "timeout", defaultShutdownLimit)
-	command := ha.Command{Kind: ha.CommandClusterShutdown, Deadline: ha.Epoch(e.Clock.Now().Unix()) + limit}
+	command := ha.Command{Kind: ha.CommandClusterShutdown, Deadline: ha.Epoch(e.Clock.Now().Unix()).Add(limit)}
 	command.AtBoot = p.Flag("start-at-boot")
 	if command.AtBoot {
 		command.Wait = secondsOf(p, "node-wait", defaultNodeWait)

@@ -21,7 +21,7 @@ import (
 
 // ShutdownPreview is the output of "cluster shutdown --dry-run".
 type ShutdownPreview struct {
-	Timeout     ha.Epoch      `json:"timeout"`
+	Timeout     ha.Seconds    `json:"timeout"`
 	StartAtBoot bool          `json:"start_at_boot"`
 	Stops       []PlannedStop `json:"stops"`        // in their order
 	Outside     []ha.SID      `json:"not_under_ha"` // they are left to the shutdown of their nodes
@@ -30,14 +30,14 @@ type ShutdownPreview struct {
 
 // PlannedStop is a guest that would be stopped.
 type PlannedStop struct {
-	Step    int      `json:"step"` // from 1; the guests of a step stop together
-	SID     ha.SID   `json:"sid"`
-	Node    string   `json:"node"`
-	Timeout ha.Epoch `json:"timeout"` // at most, until it is stopped by force
+	Step    int        `json:"step"` // from 1; the guests of a step stop together
+	SID     ha.SID     `json:"sid"`
+	Node    string     `json:"node"`
+	Timeout ha.Seconds `json:"timeout"` // at most, until it is stopped by force
 }
 
 // previewShutdown works out what the master would do with a command.
-func previewShutdown(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, command ha.Command, limit ha.Epoch) (*ShutdownPreview, error) {
+func previewShutdown(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, command ha.Command, limit ha.Seconds) (*ShutdownPreview, error) {
 	guests, err := q.Guests(ctx)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func previewShutdown(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, co
 			case !s.Online[l.Status.Node] && l.Status.Node != s.Node:
 				r.Notes = append(r.Notes, fmt.Sprintf("%s would not be stopped: its node %s is offline", sid, l.Status.Node))
 			default:
-				r.Stops = append(r.Stops, PlannedStop{step, sid, l.Status.Node, plan.Timeout(&ha.Cluster{Deadline: limit}, 0, sid)})
+				r.Stops = append(r.Stops, PlannedStop{step, sid, l.Status.Node, plan.Timeout(&ha.Cluster{Deadline: ha.Epoch(0).Add(limit)}, 0, sid)})
 			}
 		}
 		if len(r.Stops) > before {

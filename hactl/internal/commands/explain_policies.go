@@ -64,9 +64,9 @@ type explainedPolicy struct {
 
 // explainedStartup is [guest.Startup].
 type explainedStartup struct {
-	Order *int      `json:"order,omitempty"`
-	Up    ha.Epoch  `json:"up,omitempty"`
-	Down  *ha.Epoch `json:"down,omitempty"`
+	Order *int        `json:"order,omitempty"`
+	Up    ha.Seconds  `json:"up,omitempty"`
+	Down  *ha.Seconds `json:"down,omitempty"`
 }
 
 type awaitedResource struct {

@@ -62,7 +62,7 @@ type deviceTest struct {
 	inUse   bool // the fencing mode uses devices
 }
 
-func newDeviceTest(ctx context.Context, q *cli.Query, parts []testedPart, timeout ha.Epoch) (*deviceTest, error) {
+func newDeviceTest(ctx context.Context, q *cli.Query, parts []testedPart, timeout ha.Seconds) (*deviceTest, error) {
 	online, err := q.Members(ctx)
 	if err != nil {
 		return nil, err

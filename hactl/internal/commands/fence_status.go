@@ -33,11 +33,11 @@ type FenceStatusReport struct {
 // FenceNodeReport is one node of a [FenceStatusReport].
 type FenceNodeReport struct {
 	fence.Estimate
-	Online           bool     `json:"online"`             // it is a member of the cluster, as this node sees it
-	SelfFenceTimeout ha.Epoch `json:"promise"`            // the self-fencing timeout in seconds, or 0
-	Timeouts         string   `json:"timeouts,omitempty"` // the watchdog timeouts that determine it
+	Online           bool       `json:"online"`             // it is a member of the cluster, as this node sees it
+	SelfFenceTimeout ha.Seconds `json:"promise"`            // the self-fencing timeout in seconds, or 0
+	Timeouts         string     `json:"timeouts,omitempty"` // the watchdog timeouts that determine it
 	// Survives is the longest outage, in seconds, that stops no guest with `on-isolation: stop`.
-	Survives *ha.Epoch        `json:"outage_survived,omitempty"`
+	Survives *ha.Seconds      `json:"outage_survived,omitempty"`
 	Devices  []string         `json:"devices"` // by priority
 	Unusable []unusableDevice `json:"unusable_devices,omitempty"`
 	Step     string           `json:"step,omitempty"`
@@ -318,7 +318,7 @@ func obstacleLines(nodes map[string][]string) (lines []string) {
 }
 
 // secondsOrManual formats a time of an estimate.
-func secondsOrManual(seconds ha.Epoch) string {
+func secondsOrManual(seconds ha.Seconds) string {
 	if seconds == 0 {
 		return "manual"
 	}

@@ -41,7 +41,7 @@ func readGapReport(ctx context.Context, q *cli.Query) GapReport {
 	for _, boot := range incidents.LRM.UnplannedSince(since) {
 		r.UnplannedBoots = append(r.UnplannedBoots, boot.Summary())
 	}
-	var client ha.Epoch
+	var client ha.Seconds
 	switch {
 	case err != nil:
 		r.NoForecast = "the record cannot be read: " + err.Error()
@@ -58,7 +58,7 @@ func readGapReport(ctx context.Context, q *cli.Query) GapReport {
 
 // fastClientTimeout returns the client timeout that the daemons would negotiate with the fast profile, or else why
 // there is nothing to forecast.
-func fastClientTimeout(ctx context.Context, q *cli.Query) (client ha.Epoch, whyNot string) {
+func fastClientTimeout(ctx context.Context, q *cli.Query) (client ha.Seconds, whyNot string) {
 	data, err := q.Read(ctx, store.CorosyncFile)
 	if err != nil {
 		return 0, "its timeouts are not known: " + err.Error()
@@ -113,4 +113,4 @@ func (r *GapReport) verdict(zone *time.Location) string {
 	return "would not have reset this node"
 }
 
-func watchedFor(watched gaps.Seconds) string { return ha.Span(ha.Epoch(watched)) }
+func watchedFor(watched gaps.Seconds) string { return ha.Span(ha.Seconds(watched)) }

@@ -69,7 +69,7 @@ func replicaAges(r *Reading, out *samples) {
 	for _, sid := range slices.Sorted(maps.Keys(c.Replicas)) {
 		for _, replica := range c.Replicas[sid] {
 			if replica.LastSync != 0 {
-				out.add(float64(ha.Epoch(c.Now.Unix())-replica.LastSync), guestID(sid), replica.Target)
+				out.add(float64(ha.Epoch(c.Now.Unix()).Sub(replica.LastSync)), guestID(sid), replica.Target)
 			}
 		}
 	}

@@ -215,7 +215,7 @@ func eachEstimate(f func(p FenceEstimate, id string, out *samples)) collector {
 	}
 }
 
-func secondsOrNever(seconds ha.Epoch) float64 {
+func secondsOrNever(seconds ha.Seconds) float64 {
 	if seconds == 0 {
 		return math.Inf(1)
 	}

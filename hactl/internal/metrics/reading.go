@@ -54,7 +54,7 @@ type Votes struct{ Present, Needed int }
 // FenceEstimate describes how and how soon a node would be fenced.
 type FenceEstimate struct {
 	fence.Estimate
-	SelfFenceTimeout ha.Epoch // 0: none
+	SelfFenceTimeout ha.Seconds // 0: none
 }
 
 // Loss says whether the cluster would survive the loss of a node.

@@ -26,7 +26,7 @@ import (
 
 // Env is the part of lrm.Env that the inventory needs.
 type Env interface {
-	Monotonic() ha.Epoch
+	Monotonic() ha.Instant
 	EnsureCurrent() bool
 	RestartBarrier()
 	EnsureGuestLists() bool
@@ -76,7 +76,7 @@ type Inventory struct {
 // pendingStart identifies a start command, and records when the guest lists were first read for it.
 type pendingStart struct {
 	uid   string
-	since ha.Epoch
+	since ha.Instant
 }
 
 // New returns an inventory that has not scanned the node yet.

@@ -29,7 +29,7 @@ func (*node) AlertFencing(_, _ string) {}
 func newNode(listed map[ha.SID]ha.Presence) (*node, *inventory.Inventory) {
 	n := &node{Node: lrmtest.New()}
 	n.Assign("vm:100", ha.Started, "a")
-	n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Time, Guests: listed}
+	n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Now(), Guests: listed}
 	return n, inventory.New(n, n.Round, queue.New(nil), inventory.NewMigrations(n, n.Round), nil)
 }
 

@@ -14,11 +14,11 @@ import (
 type seenStatus struct {
 	written ha.Epoch
 	echo    string
-	since   ha.Epoch
+	since   ha.Instant
 }
 
 // observeStatus reads the status of another LRM, and returns for how long this node has seen it unchanged.
-func (inv *Inventory) observeStatus(node string) (*ha.LRMStatus, ha.Epoch, error) {
+func (inv *Inventory) observeStatus(node string) (*ha.LRMStatus, ha.Seconds, error) {
 	lrm, err := inv.env.ReadLRMStatus(node)
 	if ha.OfOneFile(err) {
 		lrm = &ha.LRMStatus{} // the master reports the corrupt file
@@ -29,7 +29,7 @@ func (inv *Inventory) observeStatus(node string) (*ha.LRMStatus, ha.Epoch, error
 	if last, known := inv.statuses[node]; !known || last.written != lrm.Timestamp || last.echo != lrm.Answer.Echo {
 		inv.statuses[node] = seenStatus{lrm.Timestamp, lrm.Answer.Echo, now}
 	}
-	return lrm, now - inv.statuses[node].since, nil
+	return lrm, now.Sub(inv.statuses[node].since), nil
 }
 
 // listings holds what the other nodes have published about their guests. It is evaluated guest by guest, because a

@@ -18,7 +18,7 @@ const (
 
 // Node is the node [Here]. It has quorum and current files, and knows which guests run.
 type Node struct {
-	Time     ha.Epoch // of both clocks
+	Time     ha.Instant // of both clocks
 	Manager  ha.ManagerStatus
 	ReadErr  error // of the manager status
 	Configs  map[ha.SID]ha.ServiceConfig
@@ -56,16 +56,16 @@ func (n *Node) Assign(sid ha.SID, state ha.ServiceState, uid string) *ha.Service
 }
 
 // Now is the wall clock.
-func (n *Node) Now() ha.Epoch { return n.Time }
+func (n *Node) Now() ha.Epoch { return ha.Epoch(n.Time) }
 
 // Monotonic returns the same time as Now.
-func (n *Node) Monotonic() ha.Epoch { return n.Time }
+func (n *Node) Monotonic() ha.Instant { return n.Time }
 
 // Sleep lets the time pass.
-func (n *Node) Sleep(seconds int64) { n.Time += ha.Epoch(seconds) }
+func (n *Node) Sleep(seconds int64) { n.Time = n.Time.Add(ha.Seconds(seconds)) }
 
 // SleepUntil advances the time to t. No event interrupts it.
-func (n *Node) SleepUntil(t ha.Epoch) (woken bool) {
+func (n *Node) SleepUntil(t ha.Instant) (woken bool) {
 	n.Time = max(n.Time, t)
 	return false
 }

@@ -19,9 +19,9 @@ type Job struct {
 	Running  bool
 	ThenStop bool // the node goes down: stop the service after this command
 
-	Began     ha.Epoch // when it got its worker
-	Tries     int      // times the service was considered for a worker
-	NotBefore ha.Epoch // end of the pause after a failure
+	Began     ha.Instant // when it got its worker
+	Tries     int        // times the service was considered for a worker
+	NotBefore ha.Instant // end of the pause after a failure
 }
 
 // Stops reports whether the job includes a stop that the LRM has issued itself.
@@ -96,7 +96,7 @@ func (q *Queue) Results() map[string]ha.Result { return maps.Clone(q.results) }
 func (q *Queue) Add(cmd action.Command) { q.AddLater(cmd, 0) }
 
 // AddLater is Add for a command that must not begin before a time.
-func (q *Queue) AddLater(cmd action.Command, notBefore ha.Epoch) {
+func (q *Queue) AddLater(cmd action.Command, notBefore ha.Instant) {
 	waiting, _ := q.Job(cmd.SID)
 	if !waiting.Running && (!q.HasResult(cmd) || cmd.UID == "" || cmd.State == ha.Stopped) {
 		q.jobs[cmd.SID] = &Job{Command: cmd, Tries: waiting.Tries, NotBefore: notBefore}
@@ -159,7 +159,7 @@ func (q *Queue) Complete(cmd action.Command, code ha.ExitCode) {
 }
 
 // Due returns the commands that can begin, the longest waiting first.
-func (q *Queue) Due(now ha.Epoch) []action.Command {
+func (q *Queue) Due(now ha.Instant) []action.Command {
 	jobs := make([]*Job, 0, len(q.jobs))
 	for _, j := range q.jobs {
 		if !j.Running && now >= j.NotBefore {

@@ -12,7 +12,7 @@ import (
 
 // Fed returns when the watchdog was last updated, and how many seconds after that it expires. It leaves out
 // the watchdog of a predecessor while that could not be closed after a stop of the guests.
-func (p *Lock) Fed() (at, timeout ha.Epoch, armed bool) {
+func (p *Lock) Fed() (at ha.Instant, timeout ha.Seconds, armed bool) {
 	if p.inheritance == unpublished {
 		return 0, 0, false
 	}
@@ -24,7 +24,7 @@ func (p *Lock) Fed() (at, timeout ha.Epoch, armed bool) {
 func (p *Lock) OnFeed(fed func()) { p.onFeed = fed }
 
 // SetAlarm sets a time after which the LRM stops sleeping and stops retrying its lock. Zero clears the alarm.
-func (p *Lock) SetAlarm(t ha.Epoch) { p.alarm = t }
+func (p *Lock) SetAlarm(t ha.Instant) { p.alarm = t }
 
 func (p *Lock) alarmDue() bool { return p.alarm != 0 && p.env.Monotonic() >= p.alarm }
 

@@ -40,8 +40,8 @@ type disarmCheck struct {
 	acknowledged   []string
 	barrierStarted bool // a barrier was started after reading a status that allows the close
 
-	refusedSince, lastRun ha.Epoch // the start of the current series of refusals, and the last call of run
-	loggedReason          string   // the last reason for a refusal that was logged
+	refusedSince, lastRun ha.Instant // the start of the current series of refusals, and the last call of run
+	loggedReason          string     // the last reason for a refusal that was logged
 }
 
 // refusalLogDelay is how many seconds the check must keep refusing before the reason is logged.
@@ -98,9 +98,9 @@ func (d *disarmCheck) run() bool {
 	d.running = guests
 	why := d.evaluate(status, guests)
 	switch now := d.env.Monotonic(); {
-	case why == "" || now-d.lastRun > refusalLogDelay:
+	case why == "" || now.Sub(d.lastRun) > refusalLogDelay:
 		d.refusedSince, d.loggedReason = now, ""
-	case now-d.refusedSince >= refusalLogDelay && why != d.loggedReason:
+	case now.Sub(d.refusedSince) >= refusalLogDelay && why != d.loggedReason:
 		d.loggedReason = why
 		d.round.Logf(ha.LevelWarning, "", "the watchdog stays open while %s runs here: %s", guests[0], why)
 	}

@@ -25,7 +25,7 @@ func (p *Lock) AcknowledgeFence(vacant bool) ha.FenceAck {
 	// The remaining time is not counted down, because each change would cause another status write.
 	if resetBy := p.lease.ResetBy(); uid != p.fenceAck.Command || resetBy != p.resetBy {
 		p.resetBy = resetBy
-		p.fenceAck = ha.FenceAck{Command: uid, ResetIn: max(resetBy-p.env.Monotonic(), 1)}
+		p.fenceAck = ha.FenceAck{Command: uid, ResetIn: max(resetBy.Sub(p.env.Monotonic()), 1)}
 	}
 	return p.fenceAck
 }

@@ -67,13 +67,13 @@ type Lock struct {
 	reported    bool        // this process has made a report
 	listedArmed bool        // a status was written since the watchdog was opened
 	fenceAck    ha.FenceAck // the last acknowledgement that announced a reset
-	resetBy     ha.Epoch    // when that reset is due
+	resetBy     ha.Instant  // when that reset is due
 
 	// watchdogFailed means that the last attempt got the lock but not the watchdog. No other node holds the lock then.
 	watchdogFailed bool
 
-	alarm  ha.Epoch // see SetAlarm
-	onFeed func()   // see OnFeed
+	alarm  ha.Instant // see SetAlarm
+	onFeed func()     // see OnFeed
 }
 
 // New returns a Lock that is not held and whose watchdog is closed.
@@ -135,7 +135,7 @@ func (p *Lock) Progress() {
 
 // SleepUntil sleeps until t, an event or the alarm, and reports whether an event or the alarm ended the sleep. It
 // keeps refreshing a lock that the LRM holds.
-func (p *Lock) SleepUntil(t ha.Epoch) (woken bool) {
+func (p *Lock) SleepUntil(t ha.Instant) (woken bool) {
 	if p.alarm != 0 {
 		t = min(t, p.alarm)
 	}

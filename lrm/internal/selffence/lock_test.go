@@ -28,7 +28,7 @@ func (n *node) OpenWatchdog() (ha.Watchdog, error) { n.open = true; return n, ni
 func (n *node) Update() error                      { return nil }
 func (n *node) Close() error                       { n.open = false; return nil }
 func (n *node) Negotiate() (ha.Timeouts, bool)     { return ha.DefaultTimeouts, true }
-func (*node) Fed() ha.Epoch                        { return 0 }
+func (*node) Fed() ha.Instant                      { return 0 }
 
 func (n *node) Requested() bool        { return false }
 func (n *node) Mode() ha.LRMMode       { return n.Round.Mode }

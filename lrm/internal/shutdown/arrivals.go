@@ -67,7 +67,7 @@ func (s *Shutdown) TickArrivalTimeout() bool {
 	if s.node.arrivalsSince == 0 {
 		s.node.arrivalsSince = now
 	}
-	return now-s.node.arrivalsSince >= arrivalTimeout
+	return now.Sub(s.node.arrivalsSince) >= arrivalTimeout
 }
 
 // WithoutRejected returns a guest list without the expected guests whose target process this shutdown has ended. They

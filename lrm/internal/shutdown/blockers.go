@@ -12,7 +12,7 @@ import (
 // LogBlockers logs for which guests the shutdown waits, and why.
 func (s *Shutdown) LogBlockers() {
 	d := s.node
-	if d == nil || s.env.Monotonic()-d.loggedAt < blockerLogInterval {
+	if d == nil || s.env.Monotonic().Sub(d.loggedAt) < blockerLogInterval {
 		return
 	}
 	d.loggedAt = s.env.Monotonic()
@@ -43,12 +43,12 @@ func (s *Shutdown) blockedBy(sid ha.SID) string {
 	case d.held[sid].For != "":
 		return fmt.Sprintf("it stops after %s", d.held[sid].For)
 	case queued && try != nil && try.lock != "":
-		return fmt.Sprintf("it is locked (%s), and is stopped by force in %s", try.lock, view.Duration(max(try.since+d.lockedDelay()-now, 0)))
+		return fmt.Sprintf("it is locked (%s), and is stopped by force in %s", try.lock, view.Duration(max(try.since.Add(d.lockedDelay()).Sub(now), 0)))
 	case queued:
 		return "it has not stopped yet"
 	case s.mode == ha.ModeMaintenance:
 		return fmt.Sprintf("no other node can take it so far, it is stopped here in %s (see ha-manager explain %s)",
-			view.Duration(max(d.progress.at+s.moveTimeout()-now, 0)), sid)
+			view.Duration(max(d.progress.at.Add(s.moveTimeout()).Sub(now), 0)), sid)
 	default:
 		return "it is stopped, and the master has not recorded that yet"
 	}

@@ -43,24 +43,24 @@ const (
 // nodeShutdown is the state of a shutdown or reboot of the node.
 type nodeShutdown struct {
 	reboot     bool
-	began      ha.Epoch
-	loggedAt   ha.Epoch // when LogBlockers last logged
+	began      ha.Instant
+	loggedAt   ha.Instant // when LogBlockers last logged
 	progress   progress
-	lockLost   bool     // StopWithoutLock was called
-	stopsEnded ha.Epoch // when all stops had ended; 0: not yet
+	lockLost   bool       // StopWithoutLock was called
+	stopsEnded ha.Instant // when all stops had ended; 0: not yet
 	stops      map[ha.SID]*stop
 	queue      order.Queue
 	held       map[ha.SID]order.Verdict // stops that wait for another
 
-	releasesFrozen bool     // see [Shutdown.ReleasesFrozen]
-	arrivalsSince  ha.Epoch // when only incoming migrations were left to wait for; 0: not yet
+	releasesFrozen bool       // see [Shutdown.ReleasesFrozen]
+	arrivalsSince  ha.Instant // when only incoming migrations were left to wait for; 0: not yet
 }
 
 // stop tracks the attempts to stop one guest for the shutdown.
 type stop struct {
-	lock   string   // of the guest; "" for none
-	since  ha.Epoch // end of the first try
-	forced int      // the number of forced attempts
+	lock   string     // of the guest; "" for none
+	since  ha.Instant // end of the first try
+	forced int        // the number of forced attempts
 	done   bool
 }
 
@@ -73,7 +73,7 @@ func (d *nodeShutdown) name() string {
 }
 
 // lockedDelay returns for how long a locked guest is left alone.
-func (d *nodeShutdown) lockedDelay() ha.Epoch {
+func (d *nodeShutdown) lockedDelay() ha.Seconds {
 	if d.lockLost {
 		return urgentLockedStopDelay
 	}
@@ -114,7 +114,7 @@ func (s *Shutdown) beginNodeShutdown(reboot bool) {
 
 // RepairTimeOver reports whether the node has been going down for repairTime.
 func (s *Shutdown) RepairTimeOver() bool {
-	return s.node != nil && s.env.Monotonic()-s.node.began >= repairTime
+	return s.node != nil && s.env.Monotonic().Sub(s.node.began) >= repairTime
 }
 
 // ownServices returns the services of this node that are not frozen or otherwise inactive.
@@ -149,7 +149,7 @@ func (s *Shutdown) HandleStopOutcome(cmd action.Command, out action.Outcome) {
 		return
 	}
 	later := out.Unknown() || out.Code == ha.ExitTryAgain
-	if !later || now-try.since >= s.node.lockedDelay() {
+	if !later || now.Sub(try.since) >= s.node.lockedDelay() {
 		if try.forced == stopTries {
 			s.round.Logf(ha.LevelErr, cmd.SID, "service '%s' cannot be stopped: the watchdog of this node stays open", cmd.SID)
 			s.failedStops++
@@ -172,7 +172,7 @@ func (s *Shutdown) TickMoveTimeout() bool {
 	return len(s.ownServices()) > 0 && idle >= s.moveTimeout()
 }
 
-func (s *Shutdown) moveTimeout() ha.Epoch {
+func (s *Shutdown) moveTimeout() ha.Seconds {
 	if slices.ContainsFunc(s.ownServices(), func(sid ha.SID) bool { return sid.Type() == "vm" || sid.Type() == "ct" }) {
 		return moveTimeout
 	}
@@ -249,5 +249,5 @@ func (s *Shutdown) TickFreezeTimeout() bool {
 	if d.stopsEnded == 0 {
 		d.stopsEnded = now
 	}
-	return now-d.stopsEnded >= freezeTimeout
+	return now.Sub(d.stopsEnded) >= freezeTimeout
 }

@@ -16,7 +16,7 @@ const disarmedStallTimeout = 15
 
 // progress tracks when a node shutdown has last advanced.
 type progress struct {
-	at         ha.Epoch         // when a guest last left, or a job last ran
+	at         ha.Instant       // when a guest last left, or a job last ran
 	guests     int              // the number of guests at the last check
 	firstMoves map[route]string // the UID of the first attempt at each move
 	stalled    bool
@@ -30,7 +30,7 @@ type route struct {
 
 // noteProgress returns for how long no guest has left and no job has run. A move counts only at its first attempt,
 // because the master repeats a failing one without end.
-func (s *Shutdown) noteProgress() (idle ha.Epoch) {
+func (s *Shutdown) noteProgress() (idle ha.Seconds) {
 	p, now := &s.node.progress, s.env.Monotonic()
 	guests := len(s.ownServices())
 	if guests < p.guests {
@@ -42,7 +42,7 @@ func (s *Shutdown) noteProgress() (idle ha.Epoch) {
 			p.at = now
 		}
 	}
-	return now - p.at
+	return now.Sub(p.at)
 }
 
 // noteAttempt records a running command, and reports whether it repeats a move.
@@ -63,7 +63,7 @@ func (s *Shutdown) TickStallTimeout() bool {
 		return false
 	}
 	p := &s.node.progress
-	var timeout ha.Epoch = stallTimeout
+	var timeout ha.Seconds = stallTimeout
 	if s.mode == ha.ModeDisarm {
 		timeout = disarmedStallTimeout
 	}

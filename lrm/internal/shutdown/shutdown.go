@@ -17,7 +17,7 @@ import (
 
 // Env is the part of lrm.Env that a shutdown needs.
 type Env interface {
-	Monotonic() ha.Epoch
+	Monotonic() ha.Instant
 	NodeShutdown() (shutdown, reboot bool, err error)
 	ShutdownPolicy() (ha.ShutdownPolicy, error)
 }

@@ -58,7 +58,7 @@ func (t *Sequencer) setStopTimeout(cmd *action.Command) {
 	if !t.round.Cluster.Stopping() {
 		return
 	}
-	left := max(t.round.Cluster.GracefulUntil()-t.round.MasterTime(), 0)
+	left := max(t.round.Cluster.GracefulUntil().Sub(t.round.MasterTime()), 0)
 	seconds, err := strconv.ParseInt(cmd.Timeout, 10, 64)
 	if err != nil {
 		seconds = ha.DefaultStopTimeout

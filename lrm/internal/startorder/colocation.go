@@ -11,7 +11,7 @@ import (
 // missing returns a colocated dependency of sid that is not ready on this node, or "". A guest waits up to its
 // timeout for a dependency that is meant to run. A unit or an address never starts without it: a database, for
 // example, would write into the empty mount point of its disk.
-func (v stages) missing(sid ha.SID, since ha.Epoch) ha.SID {
+func (v stages) missing(sid ha.SID, since ha.Instant) ha.SID {
 	g, _ := v.plan.Guest(sid)
 	for _, n := range g.After {
 		s := v.round.Services[n.SID]
@@ -21,7 +21,7 @@ func (v stages) missing(sid ha.SID, since ha.Epoch) ha.SID {
 			if s == nil || s.Node != v.round.Node || s.State != ha.Started || v.up(n.SID) != "" {
 				return n.SID
 			}
-		case s != nil && s.Node != v.round.Node && (s.State == ha.Started || s.State.Moves()) && v.env.Monotonic()-since < g.Timeout:
+		case s != nil && s.Node != v.round.Node && (s.State == ha.Started || s.State.Moves()) && v.env.Monotonic().Sub(since) < g.Timeout:
 			return n.SID
 		}
 	}

@@ -26,7 +26,7 @@ func newPair(t *testing.T, first, next ha.SID, state ha.ServiceState, together b
 	n := &node{Node: lrmtest.New()}
 	n.Assign(first, state, "a")
 	n.Assign(next, state, "b")
-	n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Time}
+	n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Now()}
 	file, problems := hacfg.ParsePolicies("", fmt.Appendf(nil, "order: app\n\tservices %s\n\tafter %s\n", next, first))
 	require.Empty(t, problems)
 	cluster := policy.Cluster{Services: n.Configs, Traits: n.Traits}

@@ -21,7 +21,7 @@ import (
 type Env interface {
 	policy.Source
 	Now() ha.Epoch
-	Monotonic() ha.Epoch
+	Monotonic() ha.Instant
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	GuestAlive(sid ha.SID) (alive, known bool)
@@ -38,14 +38,14 @@ type Sequencer struct {
 	began    ha.Epoch // the start of this LRM on the wall clock
 	plan     *order.Plan
 	policies map[ha.SID]*hacfg.Policy
-	queues   [2]order.Queue       // indexed by order.Up and order.Down
-	held     map[ha.SID]ha.SID    // the guest that each delayed guest waits for
-	waits    map[ha.SID]ha.Wait   // the same for starts, with the deadline
-	decided  ha.Epoch             // when waits was computed
-	since    map[ha.SID]ha.Epoch  // when each start began to wait
-	released map[ha.SID]string    // the UID of the last command that was let through; its retries do not wait again
-	starting map[ha.SID]*ha.Epoch // guests that are not ready, with their start time, or nil if they are down
-	own      map[ha.SID]ha.Turn   // as published
+	queues   [2]order.Queue         // indexed by order.Up and order.Down
+	held     map[ha.SID]ha.SID      // the guest that each delayed guest waits for
+	waits    map[ha.SID]ha.Wait     // the same for starts, with the deadline
+	decided  ha.Instant             // when waits was computed
+	since    map[ha.SID]ha.Instant  // when each start began to wait
+	released map[ha.SID]string      // the UID of the last command that was let through; its retries do not wait again
+	starting map[ha.SID]*ha.Instant // guests that are not ready, with their start time, or nil if they are down
+	own      map[ha.SID]ha.Turn     // as published
 	wanted   map[ha.SID]ha.ServiceConfig
 }
 
@@ -87,7 +87,7 @@ func (t *Sequencer) Update() (changed bool) {
 		return len(before) > 0
 	}
 	var want [2][]ha.SID
-	starting := map[ha.SID]*ha.Epoch{}
+	starting := map[ha.SID]*ha.Instant{}
 	t.own = map[ha.SID]ha.Turn{}
 	for _, sid := range t.plan.SIDs() {
 		s := t.round.Services[sid]
@@ -142,7 +142,7 @@ func (t *Sequencer) isDown(sid ha.SID, running bool) bool {
 
 // trackStartup returns the startup stage of a local guest, and adds it to starting unless it is ready. A guest that
 // this LRM has never seen down counts as ready.
-func (t *Sequencer) trackStartup(sid ha.SID, s *ha.ServiceStatus, starting map[ha.SID]*ha.Epoch) ha.Stage {
+func (t *Sequencer) trackStartup(sid ha.SID, s *ha.ServiceStatus, starting map[ha.SID]*ha.Instant) ha.Stage {
 	now := t.env.Monotonic()
 	since, unready := t.starting[sid]
 	if j, _ := t.queue.Job(sid); t.isDown(sid, s.Running) || unready && since == nil && j.Running {
@@ -157,10 +157,10 @@ func (t *Sequencer) trackStartup(sid ha.SID, s *ha.ServiceStatus, starting map[h
 	}
 	g, _ := t.plan.Guest(sid)
 	switch {
-	case now-*since < g.Up:
+	case now.Sub(*since) < g.Up:
 		starting[sid] = since
 		return ha.StagePause
-	case now-*since < g.Up+t.plan.AgentWait(sid) && t.plan.AgentWait(sid) > 0 && !t.env.PollAgent(sid):
+	case now.Sub(*since) < g.Up+t.plan.AgentWait(sid) && t.plan.AgentWait(sid) > 0 && !t.env.PollAgent(sid):
 		starting[sid] = since
 		return ha.StageAgent
 	}
@@ -169,7 +169,7 @@ func (t *Sequencer) trackStartup(sid ha.SID, s *ha.ServiceStatus, starting map[h
 
 // hold decides which of the wanted starts and stops must wait, and logs the changes.
 func (t *Sequencer) hold(want [2][]ha.SID) {
-	held, since := map[ha.SID]ha.SID{}, map[ha.SID]ha.Epoch{}
+	held, since := map[ha.SID]ha.SID{}, map[ha.SID]ha.Instant{}
 	all := stages{Sequencer: t, statuses: map[string]*ha.LRMStatus{}}
 	for way, stage := range []func(ha.SID) ha.Stage{order.Up: all.up, order.Down: all.down} {
 		verdicts := t.queues[way].Decide(t.plan, order.Way(way), t.env.Monotonic(), want[way], stage)
@@ -228,7 +228,7 @@ func (t *Sequencer) reportWait(sid ha.SID, way order.Way, v order.Verdict) {
 
 // NextWakeup returns until, or an earlier time if a guest is waiting or not ready. The LRM has to poll then,
 // because no event signals the end of a start delay or a new status of another LRM.
-func (t *Sequencer) NextWakeup(until ha.Epoch) ha.Epoch {
+func (t *Sequencer) NextWakeup(until ha.Instant) ha.Instant {
 	for sid, turn := range t.own {
 		if s := t.round.Services[sid]; turn.Stage != ha.StageStarting || s != nil && !t.queue.Has(sid) && !t.isDown(sid, s.Running) {
 			return min(until, t.env.Monotonic()+1)

@@ -52,7 +52,7 @@ func TestSequencer(t *testing.T) {
 		n, turns := newNode(t)
 		other := n.Manager.ServiceStatus["vm:101"]
 		other.Node, other.Running = lrmtest.Elsewhere, true
-		n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Time - 1}
+		n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: ha.Epoch(n.Time - 1)}
 		turns.Update()
 		require.NotEmpty(t, turns.Held())
 		n.Statuses[lrmtest.Elsewhere].Timestamp++

@@ -84,7 +84,7 @@ const waitLifetime = 15
 
 // Waits returns why starts are held back. The caller must not change the map.
 func (t *Sequencer) Waits() map[ha.SID]ha.Wait {
-	if t.env.Monotonic()-t.decided > waitLifetime {
+	if t.env.Monotonic().Sub(t.decided) > waitLifetime {
 		return nil
 	}
 	return t.waits
@@ -99,5 +99,5 @@ func (v stages) waitFor(sid, other ha.SID) ha.Wait {
 	if left <= 0 || sid.Guestless() || stage != ha.StageStarting && stage != ha.StageAgent {
 		return ha.WaitGuest.UntilEvent(string(other))
 	}
-	return ha.WaitGuest.Until(v.env.Monotonic()+left, string(other))
+	return ha.WaitGuest.Until(v.env.Monotonic().Add(left), string(other))
 }

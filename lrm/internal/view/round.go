@@ -16,7 +16,7 @@ import (
 type Env interface {
 	ha.Journal
 	NodeName() string
-	Monotonic() ha.Epoch
+	Monotonic() ha.Instant
 	ReadManagerStatus() (*ha.ManagerStatus, error)
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	GuestAlive(sid ha.SID) (alive, known bool)
@@ -44,7 +44,7 @@ type Round struct {
 	env         Env
 	onRead      []func(*ha.ManagerStatus)
 	stamp       ha.Epoch        // the time in the manager status
-	stampRead   ha.Epoch        // when that was first read, by the monotonic clock
+	stampRead   ha.Instant      // when that was first read, by the monotonic clock
 	statusError string          // the last error of the manager status that was logged
 	logged      map[string]bool // problems logged since the last full round began
 }
@@ -156,7 +156,7 @@ func (r *Round) updateServices() {
 }
 
 // MasterTime estimates the current time on the master's clock.
-func (r *Round) MasterTime() ha.Epoch { return r.stamp + r.env.Monotonic() - r.stampRead }
+func (r *Round) MasterTime() ha.Epoch { return r.stamp.Add(r.env.Monotonic().Sub(r.stampRead)) }
 
 // ClockSlack is how many seconds the offset between the wall clock and the monotonic clock may change through
 // rounding. A larger change means that the wall clock was set.
@@ -181,7 +181,7 @@ func (r *Round) LogProblem(level ha.Level, sid ha.SID, format string, args ...an
 func (r *Round) ResetLoggedProblems() { clear(r.logged) }
 
 // Duration formats a time as 24h, 4m15s or 55s.
-func Duration(seconds ha.Epoch) string {
+func Duration(seconds ha.Seconds) string {
 	text := (time.Duration(seconds) * time.Second).String()
 	if strings.HasSuffix(text, "m0s") {
 		text = strings.TrimSuffix(text, "0s")

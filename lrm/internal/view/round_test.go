@@ -53,7 +53,7 @@ func TestRoundView(t *testing.T) {
 }
 
 func TestDuration(t *testing.T) {
-	for seconds, want := range map[ha.Epoch]string{55: "55s", 255: "4m15s", 300: "5m", 86400: "24h"} {
+	for seconds, want := range map[ha.Seconds]string{55: "55s", 255: "4m15s", 300: "5m", 86400: "24h"} {
 		require.Equal(t, want, view.Duration(seconds))
 	}
 }

@@ -41,7 +41,7 @@ const MaxGap = ha.LockLifetime / 2
 type Handover struct {
 	Boot string `json:"boot"`
 	// Stopped is when the membership was last watched, by the monotonic clock of that boot.
-	Stopped ha.Epoch `json:"stopped"`
+	Stopped ha.Instant `json:"stopped"`
 	// Membership is the version of the membership at that time. It is 0 after a boot.
 	Membership int64 `json:"membership,omitempty"`
 	// Ring is corosync's ring ID. It is set only while the record is sealed.
@@ -72,18 +72,18 @@ type Disk interface {
 // Host is the state of the local node.
 type Host struct {
 	Boot string
-	Now  ha.Epoch // by the monotonic clock
-	Ring string   // identifies the ring ID that corosync has stored last; "" if that is unknown
+	Now  ha.Instant // by the monotonic clock
+	Ring string     // identifies the ring ID that corosync has stored last; "" if that is unknown
 }
 
 // Take removes the handover, and returns it if it is from this boot and recent. Otherwise it returns nil.
-func Take(source Source, boot string, now ha.Epoch) (*Handover, error) {
+func Take(source Source, boot string, now ha.Instant) (*Handover, error) {
 	h, err := remove(source)
 	if err != nil {
 		return nil, err
 	}
 	ofThisBoot := h.Contacts != nil && h.Boot == boot
-	recent := h.Stopped <= now && now-h.Stopped < MaxGap
+	recent := h.Stopped <= now && now.Sub(h.Stopped) < MaxGap
 	if !ofThisBoot || !recent {
 		return nil, nil
 	}

@@ -19,8 +19,8 @@ const (
 
 // Forecast is what the records of a node show about shorter timeouts. Scripts read its JSON form.
 type Forecast struct {
-	ClientTimeout ha.Epoch `json:"client_timeout"`
-	Reset         Verdict  `json:"reset"`
+	ClientTimeout ha.Seconds `json:"client_timeout"`
+	Reset         Verdict    `json:"reset"`
 	// Watched is that of the daemon that has measured for longest.
 	Watched Seconds `json:"watched"`
 	// Day is the last one with the verdict [Possibly] or [Yes], whichever Reset is.
@@ -28,7 +28,7 @@ type Forecast struct {
 }
 
 // Predict applies a client timeout without a grace period to the records of a node's daemons.
-func Predict(client ha.Epoch, records ...Record) Forecast {
+func Predict(client ha.Seconds, records ...Record) Forecast {
 	rank := func(v Verdict) int { return slices.Index([]Verdict{Unknown, No, Possibly, Yes}, v) }
 	f := Forecast{ClientTimeout: client, Reset: Unknown}
 	for _, r := range records {
@@ -48,7 +48,7 @@ func Predict(client ha.Epoch, records ...Record) Forecast {
 	return f
 }
 
-func judge(s Sample, client ha.Epoch) Verdict {
+func judge(s Sample, client ha.Seconds) Verdict {
 	const rounding = 2 // both the daemon and the multiplexer count whole seconds
 	switch {
 	case s.Watched <= 0:

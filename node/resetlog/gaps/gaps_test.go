@@ -24,13 +24,13 @@ type host struct {
 	record   Record
 }
 
-func (h *host) Monotonic() ha.Epoch            { return ha.Epoch(h.now / time.Second) }
+func (h *host) Monotonic() ha.Instant          { return ha.Instant(h.now / time.Second) }
 func (h *host) Sleep(seconds int64)            { h.now += time.Duration(seconds) * time.Second }
-func (h *host) Fed() ha.Epoch                  { return ha.Epoch(h.fed / time.Second) }
+func (h *host) Fed() ha.Instant                { return ha.Instant(h.fed / time.Second) }
 func (h *host) Negotiate() (ha.Timeouts, bool) { return h.timeouts, true }
 func (h *host) Close() error                   { return nil }
 
-func (h *host) SleepUntil(t ha.Epoch) bool {
+func (h *host) SleepUntil(t ha.Instant) bool {
 	h.now = max(h.now, time.Duration(t)*time.Second)
 	return false
 }
@@ -66,7 +66,7 @@ func run(timeouts ha.Timeouts, meet trouble, begin, end time.Duration) *host {
 		return got
 	}})
 	for h.now < end+time.Minute {
-		next := h.Monotonic() + ha.DefaultTimeouts.Period()
+		next := h.Monotonic().Add(ha.DefaultTimeouts.Period())
 		_ = l.Take() // the next round tries again
 		l.SleepUntil(next)
 	}
@@ -87,7 +87,7 @@ func TestForecastAgreesWithAFastNode(t *testing.T) {
 		for begin := 100 * time.Second; begin < 130*time.Second; begin += 1300 * time.Millisecond {
 			for end := begin; end < begin+50*time.Second; end += 700 * time.Millisecond {
 				record := run(ha.DefaultTimeouts, meet, begin, end).record
-				for _, client := range []ha.Epoch{15, 26, 29, 43} {
+				for _, client := range []ha.Seconds{15, 26, 29, 43} {
 					verdict := Predict(client, record).Reset
 					verdicts[verdict]++
 					wasReset := run(ha.Timeouts{Client: client, Device: 5}, meet, begin, end).hasExpired()

@@ -42,7 +42,7 @@ func (s *Sample) Add(other Sample) {
 func (s *Sample) IsOrdinary() bool { return ha.FastTimeouts.Outlasts(s.MaxStall.Duration()) }
 
 // IsNearMiss reports whether a gap has reached half of the client timeout.
-func (s *Sample) IsNearMiss(timeout ha.Epoch) bool {
+func (s *Sample) IsNearMiss(timeout ha.Seconds) bool {
 	return max(s.Refresh, s.Update) >= Seconds(timeout)/2
 }
 
@@ -72,7 +72,7 @@ func (m *Meter) Inherit(updated time.Duration) {
 }
 
 // Refresh takes an attempt to refresh the lock.
-func (m *Meter) Refresh(began, now time.Duration, got bool, timeout ha.Epoch) {
+func (m *Meter) Refresh(began, now time.Duration, got bool, timeout ha.Seconds) {
 	if !m.open || !m.holds {
 		m.holds = got
 		m.complete = got

@@ -31,11 +31,11 @@ type Day struct {
 
 // NearMiss is a stall for which [Sample.IsNearMiss] holds.
 type NearMiss struct {
-	Time    time.Time `json:"time"` // of its end
-	Program string    `json:"program"`
-	Refresh Seconds   `json:"refresh"`
-	Update  Seconds   `json:"update"`
-	Timeout ha.Epoch  `json:"timeout"`
+	Time    time.Time  `json:"time"` // of its end
+	Program string     `json:"program"`
+	Refresh Seconds    `json:"refresh"`
+	Update  Seconds    `json:"update"`
+	Timeout ha.Seconds `json:"timeout"`
 }
 
 // String describes the near miss in a clause.

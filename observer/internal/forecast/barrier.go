@@ -90,7 +90,7 @@ func (r *syncBarrier) step(s *Sample, fenced map[string]ha.Fenced) permission {
 }
 
 // watchWithoutQuorum lets the record of contacts continue while the node has no quorum.
-func (r *syncBarrier) watchWithoutQuorum(members store.Members, at ha.Epoch) {
+func (r *syncBarrier) watchWithoutQuorum(members store.Members, at ha.Instant) {
 	s := &Sample{At: at, Members: fence.Members{}, Version: fence.MembersVersion{Changes: members.Version}}
 	for node, m := range members.Nodes {
 		s.Members[node] = nodestate.Member{Online: m.Online}
@@ -107,7 +107,7 @@ func (r *syncBarrier) save() {
 		r.savedContacts = maps.Clone(h.Contacts)
 	}
 	own := r.env.own
-	isDue := len(own.Answer.Left) > 0 && own.Timestamp-r.saved.Timestamp >= savePeriod
+	isDue := len(own.Answer.Left) > 0 && own.Timestamp.Sub(r.saved.Timestamp) >= savePeriod
 	hasChanged := own.Boot != r.saved.Boot || own.Mode != r.saved.Mode || !slices.Equal(own.Answer.Left, r.saved.Answer.Left)
 	if isDue || hasChanged {
 		r.disk.SaveLocal(statusFile, own.Encode())

@@ -37,8 +37,8 @@ const reportVersion = 1
 // noGuests marks a status as that of an LRM that lists its guests.
 var noGuests = map[ha.SID]ha.Presence{}
 
-func (e *barrierEnv) Now() ha.Epoch       { return e.sample.Wall }
-func (e *barrierEnv) Monotonic() ha.Epoch { return e.sample.At }
+func (e *barrierEnv) Now() ha.Epoch         { return e.sample.Wall }
+func (e *barrierEnv) Monotonic() ha.Instant { return e.sample.At }
 
 func (e *barrierEnv) NewWord() string {
 	e.words++
@@ -85,7 +85,7 @@ func (e *barrierEnv) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 	perl := e.sample.lrm(node)
 	status := nativeStatus(perl, e.sample.Policy)
 	status.WatchdogClosed = !keptLock(perl)
-	isRunning := !hasEnded(perl) && e.sample.Wall-perl.Timestamp <= recentStatus
+	isRunning := !hasEnded(perl) && e.sample.Wall.Sub(perl.Timestamp) <= recentStatus
 	if e.sample.online(node) && (isRunning || e.sample.Status.NodeStatus[node] == ha.NodeFence) {
 		status.Answer.Echo = e.own.Answer.Echo
 		e.addAbsences(&status.Answer)
@@ -104,7 +104,7 @@ func (e *barrierEnv) addAbsences(answer *ha.Answer) {
 	answer.Contacts = map[string]ha.Contact{}
 	for node := range s.Members {
 		if !s.online(node) {
-			down := s.Wall-s.lrm(node).Timestamp >= barrier.SelfFenceTimeout
+			down := s.Wall.Sub(s.lrm(node).Timestamp) >= barrier.SelfFenceTimeout
 			answer.Contacts[node] = ha.Contact{Down: down, Quorate: true, Report: reportVersion}
 		}
 	}

@@ -19,7 +19,8 @@ import (
 
 // Sample is the cluster at one moment, as a node with quorum sees it.
 type Sample struct {
-	At, Wall ha.Epoch // by the monotonic clock and the wall clock
+	At       ha.Instant
+	Wall     ha.Epoch // by the monotonic clock and the wall clock
 	Members  fence.Members
 	Version  fence.MembersVersion
 	Status   *ha.ManagerStatus
@@ -44,11 +45,13 @@ func (s *Sample) lrm(node string) *ha.LRMStatus {
 }
 
 // monotonic converts the time of a status.
-func (s *Sample) monotonic(written ha.Epoch) ha.Epoch { return s.At - max(0, s.Wall-written) }
+func (s *Sample) monotonic(written ha.Epoch) ha.Instant {
+	return s.At.Add(-max(0, s.Wall.Sub(written)))
+}
 
 // lockHasExpired reports whether a lock with this last refresh is free. A pmxcfs that has restarted gives
 // every lock its whole lifetime again.
-func (s *Sample) lockHasExpired(refreshed ha.Epoch) bool {
+func (s *Sample) lockHasExpired(refreshed ha.Instant) bool {
 	return s.At >= max(refreshed, s.monotonic(ha.Epoch(s.Version.Start)))+ha.LockLifetime
 }
 
@@ -56,7 +59,7 @@ func (s *Sample) lockHasExpired(refreshed ha.Epoch) bool {
 func (s *Sample) runsWithout(node string) bool {
 	others := func(other string) bool { return other != node && s.online(other) }
 	votes, needed := s.Fencing.Corosync.Quorum(others, slices.Collect(maps.Keys(s.Members)))
-	return votes >= needed && s.Status.MasterNode != node && s.Wall-s.Status.Timestamp <= recentStatus
+	return votes >= needed && s.Status.MasterNode != node && s.Wall.Sub(s.Status.Timestamp) <= recentStatus
 }
 
 // Disk keeps small files across a boot of the observer's node.
@@ -83,8 +86,8 @@ type Forecaster struct {
 	barrier *syncBarrier
 
 	last    *Sample // nil: there was no quorum, or a gap
-	began   ha.Epoch
-	changed ha.Epoch // when the membership has changed last
+	began   ha.Instant
+	changed ha.Instant // when the membership has changed last
 	// hadNoQuorum is set from a boot or a loss of quorum until the next sample.
 	hadNoQuorum bool
 	outages     map[string]*outage // by node
@@ -101,7 +104,7 @@ func New(node, boot string, own *ha.LRMStatus, disk Disk, record history.Sink) *
 }
 
 // NoQuorum notes that the node has no quorum, and which members it sees at a time of the monotonic clock.
-func (f *Forecaster) NoQuorum(members store.Members, at ha.Epoch) {
+func (f *Forecaster) NoQuorum(members store.Members, at ha.Instant) {
 	f.last = nil
 	f.hadNoQuorum = true
 	f.barrier.watchWithoutQuorum(members, at)
@@ -110,7 +113,7 @@ func (f *Forecaster) NoQuorum(members store.Members, at ha.Epoch) {
 // AwaitsLRM reports whether the LRM of a node is expected to start. No event signals that, so samples
 // should be frequent.
 func (f *Forecaster) AwaitsLRM() bool {
-	if f.last == nil || f.last.At-f.changed > eagerTime {
+	if f.last == nil || f.last.At.Sub(f.changed) > eagerTime {
 		return false
 	}
 	return slices.ContainsFunc(slices.Collect(maps.Keys(f.outages)), f.last.online)
@@ -118,7 +121,7 @@ func (f *Forecaster) AwaitsLRM() bool {
 
 // Add takes the next sample. There must be one for each change of the membership.
 func (f *Forecaster) Add(s *Sample) {
-	if f.last == nil || s.At-f.last.At > maxGap {
+	if f.last == nil || s.At.Sub(f.last.At) > maxGap {
 		f.begin(s)
 	}
 	f.catchUp(s.At)
@@ -132,7 +135,7 @@ func (f *Forecaster) Add(s *Sample) {
 	}
 	for _, o := range f.outages {
 		o.follow(s)
-		if o.sinceQuorum && s.At-f.began <= recentStatus && s.runsWithout(f.node) {
+		if o.sinceQuorum && s.At.Sub(f.began) <= recentStatus && s.runsWithout(f.node) {
 			o.joinedLate = true
 		}
 	}
@@ -159,7 +162,7 @@ func (f *Forecaster) begin(s *Sample) {
 }
 
 // catchUp plays the seconds since the last sample, because the daemons act as soon as a timeout ends.
-func (f *Forecaster) catchUp(until ha.Epoch) {
+func (f *Forecaster) catchUp(until ha.Instant) {
 	s := *f.last
 	for len(f.outages) > 0 && s.At+1 < until {
 		s.At++

@@ -19,7 +19,7 @@ var timeouts = ha.DefaultTimeouts
 type master struct {
 	term *fence.Term
 	// resetDelay is how much later than the Perl node a pve-ha-go node would have gone down.
-	resetDelay ha.Epoch
+	resetDelay ha.Seconds
 	// lost is the last status of a master that was lost with its lock, until another has taken over.
 	lost       *ha.ManagerStatus
 	replaced   ha.Epoch // the time stamp of the last such status
@@ -35,10 +35,10 @@ type recovery struct {
 
 	method fence.Method // "": the node is not fenced
 	done   bool         // the guests may start
-	at     ha.Epoch
+	at     ha.Instant
 }
 
-func newMaster(node string, s *Sample, resetDelay ha.Epoch) *master {
+func newMaster(node string, s *Sample, resetDelay ha.Seconds) *master {
 	term := fence.NewTerm(fence.NewDetector(node, s.At, nil), &ha.ManagerStatus{}, nil, s.At)
 	return &master{term: term, resetDelay: resetDelay, recoveries: map[*outage]*recovery{}}
 }
@@ -203,11 +203,11 @@ func (r *recovery) markForFencing(o *outage, in *decide.Inputs) {
 // acknowledge returns the answer of a pve-ha-go LRM whose node is back in state fence: its guests are gone if it has
 // booted, and otherwise its watchdog is running out.
 func (m *master) acknowledge(o *outage, r *recovery, s *Sample) ha.FenceAck {
-	if o.booted && s.At >= o.bootedAt+m.resetDelay {
+	if o.booted && s.At >= o.bootedAt.Add(m.resetDelay) {
 		return ha.FenceAck{Command: r.fenceUID}
 	}
 	if r.ack.Command == "" {
-		r.ack = ha.FenceAck{Command: r.fenceUID, ResetIn: max(1, o.written+timeouts.SelfFenceTimeout()-s.At)}
+		r.ack = ha.FenceAck{Command: r.fenceUID, ResetIn: max(1, o.written.Add(timeouts.SelfFenceTimeout()).Sub(s.At))}
 	}
 	return r.ack
 }

@@ -21,7 +21,7 @@ const (
 // outage is what was observed of a node whose guests may be down.
 type outage struct {
 	node  string
-	began ha.Epoch // by the monotonic clock, as all times here
+	began ha.Instant // by the monotonic clock, as all times here
 	// sinceQuorum means that it began when the observer's node got quorum, and not when this node left.
 	sinceQuorum bool
 	// joinedLate means that a master was running then, so that the time of a fencing is not known.
@@ -30,13 +30,13 @@ type outage struct {
 	// services are those of the node that are wanted started, as they were first seen.
 	services map[ha.SID]*ha.ServiceStatus
 	before   *ha.LRMStatus // the last status from before the outage
-	written  ha.Epoch      // when that was
+	written  ha.Instant    // when that was
 	booted   bool          // an LRM has started since
-	bootedAt ha.Epoch
+	bootedAt ha.Instant
 	absent   []string // the nodes that an administrator would have had to confirm off before any start
 
 	end   ending
-	ended ha.Epoch
+	ended ha.Instant
 	sids  []ha.SID // that were moved or restarted
 }
 
@@ -49,7 +49,7 @@ func newOutageSinceQuorum(node string, s *Sample) *outage {
 	o := newOutage(node, s)
 	o.sinceQuorum = true
 	// The LRM may have been quicker than the observer.
-	if s.online(node) && isStarting(o.before) && s.Wall-o.before.Timestamp <= recentStatus {
+	if s.online(node) && isStarting(o.before) && s.Wall.Sub(o.before.Timestamp) <= recentStatus {
 		o.booted = true
 		o.bootedAt = s.At
 	}
@@ -108,7 +108,7 @@ func (o *outage) noteServices(s *Sample) {
 	}
 	maps.DeleteFunc(o.services, func(sid ha.SID, first *ha.ServiceStatus) bool {
 		entry := history.EntryOf(s.Status.ServiceStatus[sid])
-		migrated := first.Target != "" && entry.Node == first.Target && s.At-o.began <= recentStatus
+		migrated := first.Target != "" && entry.Node == first.Target && s.At.Sub(o.began) <= recentStatus
 		return s.Services[sid].State != ha.RequestStarted || entry.State == ha.Error || migrated
 	})
 }
@@ -119,16 +119,16 @@ func (o *outage) finish(end ending, sids []ha.SID, s *Sample) {
 	o.sids = sids
 }
 
-func (o *outage) recovery(soonest, latest *recovery, now ha.Epoch) history.Recovery {
+func (o *outage) recovery(soonest, latest *recovery, now ha.Instant) history.Recovery {
 	return history.Recovery{
-		Node: o.node, SIDs: o.sids, Perl: o.ended - o.began, Restarted: o.end == restarted, SinceQuorum: o.sinceQuorum,
-		Native: soonest.at - o.began, NativeAtMost: max(soonest.at, latest.at) - o.began, Method: string(soonest.method),
-		Ago: now - o.ended,
+		Node: o.node, SIDs: o.sids, Perl: o.ended.Sub(o.began), Restarted: o.end == restarted, SinceQuorum: o.sinceQuorum,
+		Native: soonest.at.Sub(o.began), NativeAtMost: max(soonest.at, latest.at).Sub(o.began), Method: string(soonest.method),
+		Ago: now.Sub(o.ended),
 	}
 }
 
-func (o *outage) intervention(cause history.InterventionCause, confirm []string, now ha.Epoch) history.Intervention {
+func (o *outage) intervention(cause history.InterventionCause, confirm []string, now ha.Instant) history.Intervention {
 	return history.Intervention{
-		Node: o.node, SIDs: o.sids, Perl: o.ended - o.began, SinceQuorum: o.sinceQuorum, Cause: cause, Confirm: confirm, Ago: now - o.ended,
+		Node: o.node, SIDs: o.sids, Perl: o.ended.Sub(o.began), SinceQuorum: o.sinceQuorum, Cause: cause, Confirm: confirm, Ago: now.Sub(o.ended),
 	}
 }

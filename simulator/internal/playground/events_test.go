@@ -10,20 +10,20 @@ import (
 )
 
 // until runs round by round until something is true, and returns how many simulated seconds that took.
-func (s *Session) until(t testing.TB, done func(*state) bool) ha.Epoch {
+func (s *Session) until(t testing.TB, done func(*state) bool) ha.Seconds {
 	t.Helper()
 	start := s.play.cluster.Now()
 	for !done(&s.play.history.now) {
-		require.Less(t, s.play.cluster.Now()-start, ha.Epoch(1000), "it does not happen")
+		require.Less(t, s.play.cluster.Now().Sub(start), ha.Seconds(1000), "it does not happen")
 		require.NoError(t, s.Step(1))
 	}
-	return s.play.cluster.Now() - start
+	return s.play.cluster.Now().Sub(start)
 }
 
 // playFor runs the session for some simulated seconds.
-func (s *Session) playFor(t testing.TB, seconds ha.Epoch) {
+func (s *Session) playFor(t testing.TB, seconds ha.Seconds) {
 	t.Helper()
-	for end := s.play.cluster.Now() + seconds; s.play.cluster.Now() < end; {
+	for end := s.play.cluster.Now().Add(seconds); s.play.cluster.Now() < end; {
 		require.NoError(t, s.Step(1))
 	}
 }
@@ -50,7 +50,7 @@ func TestRoundsByEvents(t *testing.T) {
 			l.playFor(t, 100)
 			for _, node := range []string{"node3", "node2", "node1"} {
 				l.do("service vm:101 migrate " + node)
-				require.LessOrEqual(t, l.until(t, runsOn("vm:101", node)), ha.Epoch(13))
+				require.LessOrEqual(t, l.until(t, runsOn("vm:101", node)), ha.Seconds(13))
 				l.playFor(t, 13)
 			}
 			l.checkRecording()
@@ -81,8 +81,8 @@ func TestMemoryDoesNotGrowWithHours(t *testing.T) {
 	require.NoError(t, err)
 	p, err := newPlay(files)
 	require.NoError(t, err)
-	after := func(hours ha.Epoch) int64 {
-		for p.cluster.Now() < hours*3600 {
+	after := func(hours ha.Seconds) int64 {
+		for p.cluster.Now() < ha.Epoch(hours*3600) {
 			p.next()
 			p.history.add(p.frame())
 		}

@@ -17,7 +17,7 @@ type damaged struct {
 }
 
 func (d damaged) NodeName() string                { return "node1" }
-func (d damaged) Monotonic() ha.Epoch             { return 0 }
+func (d damaged) Monotonic() ha.Instant           { return 0 }
 func (d damaged) ManagerLock() bool               { return true }
 func (d damaged) Scheduling() (scheduling, error) { return scheduling{Mode: modeBasic}, nil }
 func (d damaged) Members() (map[string]member, error) {

@@ -41,9 +41,9 @@ type CRM struct {
 	lock     *perlstack.Lock
 	disarmed bool // the stack is fully disarmed: no watchdog needed
 
-	began     ha.Epoch // of this round
-	refreshed bool     // the view of the cluster file system is consistent
-	idle      int      // rounds as master without anything to manage
+	began     ha.Instant // of this round
+	refreshed bool       // the view of the cluster file system is consistent
+	idle      int        // rounds as master without anything to manage
 	stopping  bool
 }
 

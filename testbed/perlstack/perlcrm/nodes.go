@@ -24,11 +24,11 @@ type nodeStates struct {
 	states map[string]ha.NodeState
 	// lastOnline is when a node was last seen online or, if it never was, first asked about. So a new master
 	// gives every node the full delay again.
-	lastOnline map[string]ha.Epoch
+	lastOnline map[string]ha.Instant
 }
 
 func newNodeStates(env Env, initial map[string]ha.NodeState) *nodeStates {
-	n := &nodeStates{env: env, log: loggerOf(env, ""), states: map[string]ha.NodeState{}, lastOnline: map[string]ha.Epoch{}}
+	n := &nodeStates{env: env, log: loggerOf(env, ""), states: map[string]ha.NodeState{}, lastOnline: map[string]ha.Instant{}}
 	maps.Copy(n.states, initial)
 	return n
 }
@@ -58,7 +58,7 @@ func (n *nodeStates) changed(members map[string]member) bool {
 // lost reports whether a node has been offline for long enough to be fenced.
 func (n *nodeStates) lost(node string) bool { return n.offlineFor(node, fenceDelay) }
 
-func (n *nodeStates) offlineFor(node string, delay ha.Epoch) bool {
+func (n *nodeStates) offlineFor(node string, delay ha.Seconds) bool {
 	if n.online(node) {
 		return false
 	}
@@ -66,7 +66,7 @@ func (n *nodeStates) offlineFor(node string, delay ha.Epoch) bool {
 	if _, known := n.lastOnline[node]; !known {
 		n.lastOnline[node] = now
 	}
-	return now-n.lastOnline[node] >= delay
+	return now.Sub(n.lastOnline[node]) >= delay
 }
 
 // update follows the members of the cluster and the modes of their LRMs.

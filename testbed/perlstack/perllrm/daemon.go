@@ -41,7 +41,7 @@ type LRM struct {
 	queue   *queue
 
 	state      ha.LRMState
-	stateSince ha.Epoch
+	stateSince ha.Instant
 	mode       ha.LRMMode
 	written    []byte // the last status without its time; nil: unknown
 	consistent bool   // the view of the cluster file system is consistent in this round
@@ -148,7 +148,7 @@ func (l *LRM) workLost() (done bool, err error) {
 	if n > 0 && l.round.full {
 		l.round.log(ha.LevelErr, "got shutdown request in state 'lost_agent_lock' - detected %d running services", n)
 	}
-	done = l.mode == ha.ModeRestart && l.env.Monotonic()-l.stateSince > lostLockTimeout
+	done = l.mode == ha.ModeRestart && l.env.Monotonic().Sub(l.stateSince) > lostLockTimeout
 	if done {
 		l.round.log(ha.LevelErr, "lost agent lock and restart request for over %d seconds - giving up!", lostLockTimeout)
 	}
@@ -179,7 +179,7 @@ func (l *LRM) workMaintenance() (done bool, err error) {
 	return done, nil
 }
 
-func (l *LRM) roundTime() ha.Epoch {
+func (l *LRM) roundTime() ha.Seconds {
 	if l.state == ha.LRMActive {
 		return activeRoundTime
 	}

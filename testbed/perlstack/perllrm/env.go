@@ -62,7 +62,7 @@ type rounds struct {
 	logged  map[string]bool // errors since the last full round began
 }
 
-func (r *rounds) begin(now, period ha.Epoch) {
+func (r *rounds) begin(now ha.Instant, period ha.Seconds) {
 	r.full = r.pace.Full(now, period)
 	if r.full {
 		clear(r.logged)

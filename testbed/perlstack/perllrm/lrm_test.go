@@ -20,7 +20,7 @@ var errBroken = errors.New("broken")
 type node struct {
 	Env
 	ha.Watchdog
-	now          ha.Epoch
+	now          ha.Instant
 	entry        ha.ServiceStatus
 	out          outcome
 	ended        []finished
@@ -32,10 +32,10 @@ type node struct {
 func (n *node) say(text string)                            { n.said = append(n.said, text) }
 func (n *node) Log(e ha.Entry)                             { n.say(e.Text) }
 func (n *node) NodeName() string                           { return "node1" }
-func (n *node) Now() ha.Epoch                              { return n.now }
-func (n *node) Monotonic() ha.Epoch                        { return n.now }
-func (n *node) Sleep(seconds int64)                        { n.now += ha.Epoch(seconds) }
-func (n *node) SleepUntil(t ha.Epoch) bool                 { n.now = max(n.now, t); return false }
+func (n *node) Now() ha.Epoch                              { return ha.Epoch(n.now) }
+func (n *node) Monotonic() ha.Instant                      { return n.now }
+func (n *node) Sleep(seconds int64)                        { n.now = n.now.Add(ha.Seconds(seconds)) }
+func (n *node) SleepUntil(t ha.Instant) bool               { n.now = max(n.now, t); return false }
 func (n *node) Quorate() bool                              { return true }
 func (n *node) Refresh() bool                              { return true }
 func (n *node) NodeShutdown() (down, back bool, err error) { return n.down, false, nil }

@@ -25,10 +25,10 @@ type queue struct {
 	progress func() // is called after each step
 
 	jobs         map[ha.SID]*job
-	results      map[string]ha.Result // by the UID of the order
-	notBefore    map[attempt]ha.Epoch // end of the pause after a failure
-	failedStarts map[ha.SID]int       // in a row
-	failedStops  int                  // of those that the LRM ordered itself
+	results      map[string]ha.Result   // by the UID of the order
+	notBefore    map[attempt]ha.Instant // end of the pause after a failure
+	failedStarts map[ha.SID]int         // in a row
+	failedStops  int                    // of those that the LRM ordered itself
 }
 
 // job is an order that waits or is being carried out.
@@ -51,14 +51,14 @@ type configs = map[ha.SID]ha.ServiceConfig
 func newQueue(env Env, agent Agent, round *rounds, master *assignment, progress func()) *queue {
 	return &queue{
 		env: env, agent: agent, round: round, master: master, progress: progress,
-		jobs: map[ha.SID]*job{}, results: map[string]ha.Result{}, notBefore: map[attempt]ha.Epoch{}, failedStarts: map[ha.SID]int{},
+		jobs: map[ha.SID]*job{}, results: map[string]ha.Result{}, notBefore: map[attempt]ha.Instant{}, failedStarts: map[ha.SID]int{},
 	}
 }
 
 // follow queues the master's orders for services of this node, and runs them.
 func (q *queue) follow(mode ha.LRMMode) error {
 	now := q.env.Monotonic()
-	maps.DeleteFunc(q.notBefore, func(_ attempt, end ha.Epoch) bool { return now >= end })
+	maps.DeleteFunc(q.notBefore, func(_ attempt, end ha.Instant) bool { return now >= end })
 	maps.DeleteFunc(q.failedStarts, func(sid ha.SID, _ int) bool { return q.master.services[sid] == nil })
 	for sid, s := range q.master.own() {
 		_, answered := q.results[s.UID]
@@ -130,7 +130,7 @@ func (q *queue) run() (int, error) {
 			break
 		}
 		woken = q.env.SleepUntil(q.env.Monotonic() + 1)
-		if !woken && q.env.Monotonic()-start > workSlice {
+		if !woken && q.env.Monotonic().Sub(start) > workSlice {
 			break
 		}
 	}

@@ -23,7 +23,7 @@ func (k *clocks) Up() time.Duration {
 }
 
 // lasts converts seconds on this machine's clock to true simulated time.
-func (k *clocks) lasts(seconds ha.Epoch) time.Duration {
+func (k *clocks) lasts(seconds ha.Seconds) time.Duration {
 	return time.Duration(float64(seconds) * float64(time.Second) / k.rate)
 }
 

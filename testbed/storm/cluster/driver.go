@@ -15,7 +15,7 @@ func (n *Node) Driver() scenario.Driver {
 }
 
 // resetTime returns how long the device of a node really takes, if it reports these seconds.
-func (n *Node) resetTime(reported ha.Epoch) time.Duration {
+func (n *Node) resetTime(reported ha.Seconds) time.Duration {
 	return n.Clocks.lasts(reported * n.Driver().Factor)
 }
 
@@ -23,6 +23,6 @@ func (n *Node) resetTime(reported ha.Epoch) time.Duration {
 // the product's table of drivers, not from the simulated device.
 func (n *Node) believed() ha.Timeouts {
 	t := n.Watchdog
-	t.Device *= ha.Epoch(watchdog.Info{Identity: n.Driver().Identity}.Driver().Factor)
+	t.Device *= ha.Seconds(watchdog.Info{Identity: n.Driver().Identity}.Driver().Factor)
 	return t
 }

@@ -77,12 +77,12 @@ func (e isolatedEnv) SaveIsolation(record *ha.Isolation) { e.lrm.Host.IsolationR
 func (e isolatedEnv) AlertIsolation(subject, _ string) { e.lrm.Printf("email %s", subject) }
 
 // Quiesce simulates package lrm/quiesce.
-func (e isolatedEnv) Quiesce(guests []ha.SID, by ha.Epoch, giveUp func() bool) ([]ha.SID, error) {
+func (e isolatedEnv) Quiesce(guests []ha.SID, by ha.Instant, giveUp func() bool) ([]ha.SID, error) {
 	p, n := e.lrm.Process, e.lrm.Host
 	n.Cluster.Observer.StopBegins(n)
 	s := &stopAttempt{Process: p, err: errors.New("the time is over")}
 	p.Go(func() { s.run(guests) })
-	for end := n.Cluster.Loop.Now() + n.Clocks.lasts(by-e.Monotonic()-1); !s.over; {
+	for end := n.Cluster.Loop.Now() + n.Clocks.lasts(by.Sub(e.Monotonic())-1); !s.over; {
 		if !p.Wait(min(end, n.Cluster.Loop.Now()+time.Second), func() bool { return s.over }) {
 			s.over = n.Cluster.Loop.Now() >= end || giveUp() || s.over
 		}

@@ -93,7 +93,7 @@ type muxClient struct {
 	process      *Process
 	place        watchdogmux.ClientID
 	open         bool
-	timeout      ha.Epoch
+	timeout      ha.Seconds
 	answer       string // not read yet
 	last         byte   // of those sent
 	predecessors []*Process
@@ -232,7 +232,7 @@ func (m *mux) HasInheritedDeadline(p *Process) bool {
 }
 
 // TimeoutOf returns for how long a process may be silent.
-func (m *mux) TimeoutOf(p *Process) ha.Epoch {
+func (m *mux) TimeoutOf(p *Process) ha.Seconds {
 	for _, c := range m.clients {
 		if c != nil && c.process == p {
 			return c.timeout

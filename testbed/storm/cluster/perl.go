@@ -24,13 +24,13 @@ type perlNode struct {
 // perlLock is what a daemon remembers about a lock.
 type perlLock struct{ taken time.Time }
 
-func (p perlNode) Now() ha.Epoch       { return ha.Epoch(p.Host.Clocks.Wall().Unix()) }
-func (p perlNode) Monotonic() ha.Epoch { return p.Now() }
+func (p perlNode) Now() ha.Epoch         { return ha.Epoch(p.Host.Clocks.Wall().Unix()) }
+func (p perlNode) Monotonic() ha.Instant { return ha.Instant(p.Now()) }
 
 func (p perlNode) Sleep(seconds int64) { p.Pause(time.Duration(seconds) * time.Second) }
 
-func (p perlNode) SleepUntil(t ha.Epoch) (woken bool) {
-	for p.Now() < t {
+func (p perlNode) SleepUntil(t ha.Instant) (woken bool) {
+	for p.Monotonic() < t {
 		p.Sleep(1)
 	}
 	return false
@@ -80,14 +80,14 @@ type perlCRM struct {
 	perlNode
 }
 
-func (e perlCRM) Now() ha.Epoch                      { return e.perlNode.Now() }
-func (e perlCRM) Monotonic() ha.Epoch                { return e.perlNode.Monotonic() }
-func (e perlCRM) Sleep(seconds int64)                { e.perlNode.Sleep(seconds) }
-func (e perlCRM) SleepUntil(t ha.Epoch) (woken bool) { return e.perlNode.SleepUntil(t) }
-func (e perlCRM) ManagerLock() bool                  { return e.take(store.ManagerLock) }
-func (e perlCRM) ReleaseManagerLock() bool           { return e.release(store.ManagerLock) }
-func (e perlCRM) ManagerLockKept() bool              { return false }
-func (e perlCRM) AgentLock(node string) bool         { return e.take(store.AgentLock(node)) }
+func (e perlCRM) Now() ha.Epoch                        { return e.perlNode.Now() }
+func (e perlCRM) Monotonic() ha.Instant                { return e.perlNode.Monotonic() }
+func (e perlCRM) Sleep(seconds int64)                  { e.perlNode.Sleep(seconds) }
+func (e perlCRM) SleepUntil(t ha.Instant) (woken bool) { return e.perlNode.SleepUntil(t) }
+func (e perlCRM) ManagerLock() bool                    { return e.take(store.ManagerLock) }
+func (e perlCRM) ReleaseManagerLock() bool             { return e.release(store.ManagerLock) }
+func (e perlCRM) ManagerLockKept() bool                { return false }
+func (e perlCRM) AgentLock(node string) bool           { return e.take(store.AgentLock(node)) }
 
 func (d *Daemon) perlCRM() iterator {
 	env, err := crmpve.New(crmpve.Config{Config: d.patientEnvironment()})
@@ -105,11 +105,11 @@ type perlLRM struct {
 	workers *Workers
 }
 
-func (e perlLRM) Now() ha.Epoch                      { return e.perlNode.Now() }
-func (e perlLRM) Monotonic() ha.Epoch                { return e.perlNode.Monotonic() }
-func (e perlLRM) Sleep(seconds int64)                { e.perlNode.Sleep(seconds) }
-func (e perlLRM) SleepUntil(t ha.Epoch) (woken bool) { return e.perlNode.SleepUntil(t) }
-func (e perlLRM) TakeAgentLock() bool                { return e.take(store.AgentLock(e.perlNode.Host.Name)) }
+func (e perlLRM) Now() ha.Epoch                        { return e.perlNode.Now() }
+func (e perlLRM) Monotonic() ha.Instant                { return e.perlNode.Monotonic() }
+func (e perlLRM) Sleep(seconds int64)                  { e.perlNode.Sleep(seconds) }
+func (e perlLRM) SleepUntil(t ha.Instant) (woken bool) { return e.perlNode.SleepUntil(t) }
+func (e perlLRM) TakeAgentLock() bool                  { return e.take(store.AgentLock(e.perlNode.Host.Name)) }
 
 func (e perlLRM) ReleaseAgentLock() bool                { return e.release(store.AgentLock(e.perlNode.Host.Name)) }
 func (e perlLRM) GuestAlive(ha.SID) (alive, known bool) { return false, false }

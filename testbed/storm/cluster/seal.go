@@ -16,7 +16,7 @@ import (
 func (n *Node) bootID() string { return fmt.Sprintf("%08x", n.Boots) }
 
 func (n *Node) sealHost() seal.Host {
-	return seal.Host{Boot: n.bootID(), Now: ha.Epoch(n.Clocks.Up() / time.Second), Ring: strconv.Itoa(n.local.ring)}
+	return seal.Host{Boot: n.bootID(), Now: ha.Instant(n.Clocks.Up() / time.Second), Ring: strconv.Itoa(n.local.ring)}
 }
 
 // openSeal is called just before corosync starts in a boot. corosync then stores a new ring ID (exec/totemsrp.c).

@@ -95,7 +95,7 @@ func NewAudit(c *cluster.Cluster) *Audit {
 func (a *Audit) of(n *cluster.Node) *nodeRecord { return a.records[n.ID-1] }
 
 // SelfFenceTimeout returns the timeout that the LRM of a node has published since its boot, or 0.
-func (a *Audit) SelfFenceTimeout(n *cluster.Node) ha.Epoch { return a.of(n).selfFenceTimeout }
+func (a *Audit) SelfFenceTimeout(n *cluster.Node) ha.Seconds { return a.of(n).selfFenceTimeout }
 
 // Violations returns the first violation of each invariant by pve-ha-go so far.
 func (a *Audit) Violations() []Violation { return a.found }

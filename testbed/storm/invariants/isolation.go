@@ -102,7 +102,7 @@ func (a *stopAudit) obstacle(n *cluster.Node) string {
 		return "as the LRM had died"
 	case a.of(n).stop.informed != n.LRM:
 		return "as the LRM had not read the setting"
-	case n.IsolationRecord != nil && n.IsolationRecord.ResetAt != 0 && n.Clocks.Up() >= time.Duration(n.IsolationRecord.Uptime+a.c.Fencing.Isolation.ResetAfter)*time.Second:
+	case n.IsolationRecord != nil && n.IsolationRecord.ResetAt != 0 && n.Clocks.Up() >= time.Duration(n.IsolationRecord.Uptime.Add(a.c.Fencing.Isolation.ResetAfter))*time.Second:
 		return "by isolation-reset-minutes"
 	case answers && n.Mux.TimeoutOf(n.LRM.Process) < ha.LeastClientTimeout(a.c.Fencing.Corosync.Hang(0))+ha.DefaultStopTime:
 		return "of a member with a short timeout"

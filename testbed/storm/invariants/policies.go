@@ -129,9 +129,9 @@ func (w *policies) noteRetries(status *ha.ManagerStatus) {
 		w.counts.Retries++
 		failed := w.a.status.ServiceStatus[sid].Retry.Failed
 		if !w.allowed(hacfg.RetryPolicy, sid, func(p *hacfg.Policy) bool {
-			return failed != 0 && (p.Tries == 0 || s.Retry.Tries <= p.Tries) && (status.Timestamp-failed >= p.Pause || w.clockSteps() > 0)
+			return failed != 0 && (p.Tries == 0 || s.Retry.Tries <= p.Tries) && (status.Timestamp.Sub(failed) >= p.Pause || w.clockSteps() > 0)
 		}) {
-			w.a.violated(PolicyLimits, "%s has try %d, %d s after it failed", sid, s.Retry.Tries, status.Timestamp-failed)
+			w.a.violated(PolicyLimits, "%s has try %d, %d s after it failed", sid, s.Retry.Tries, status.Timestamp.Sub(failed))
 		}
 	}
 }

@@ -52,7 +52,7 @@ func (f reasonFacts) beyondDaemons(lrm *ha.LRMStatus) bool {
 	switch {
 	case perlLRM && f.present(f.host) && f.isTurnOfLRM():
 		return true
-	case f.host.LRM != nil && f.host.LRM.Frozen() && f.isTurnOfLRM() && ha.Epoch(f.viewer.Clocks.Wall().Unix())-lrm.Timestamp <= 22:
+	case f.host.LRM != nil && f.host.LRM.Frozen() && f.isTurnOfLRM() && ha.Epoch(f.viewer.Clocks.Wall().Unix()).Sub(lrm.Timestamp) <= 22:
 		return true // it is suspended, and its next status is not due yet
 	case !f.status.TracksProtection() && (perlLRM || !lrm.ListsGuests() || turnOfMaster):
 		return true

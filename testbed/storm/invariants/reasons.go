@@ -119,7 +119,7 @@ func (f reasonFacts) flawOf(shown *snapshot.Snapshot) string {
 	case f.isShownAsPaused():
 	case !delayed:
 		return "no reason"
-	case d.Deadline != 0 && shown.Epoch()-d.Deadline > overdueLimit:
+	case d.Deadline != 0 && shown.Epoch().Sub(d.Deadline) > overdueLimit:
 		return fmt.Sprintf("a wait %s that is %s", d.Wait, d.Ending(shown.Epoch()))
 	case !f.supports(d.Wait):
 		return fmt.Sprintf("a wait %s, which is not true", d.Wait)

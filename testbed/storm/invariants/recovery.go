@@ -54,7 +54,7 @@ func (r *recovery) expectRecovery(n *cluster.Node) {
 			estimate.Seconds = max(estimate.Seconds, ha.LockLifetime)
 		}
 	} else if n.Clocks.SetBack && !r.a.c.Scenario.CorosyncSettings().TwoNode || n == r.a.c.Master() && r.a.c.HasPerlCRM() {
-		byLock := ha.Epoch(ha.LockLifetime)
+		byLock := ha.Seconds(ha.LockLifetime)
 		if n.Clocks.SetBack {
 			byLock = max(byLock, estimate.Fallback) // a slow watchdog outlasts the lock
 		}

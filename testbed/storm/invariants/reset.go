@@ -42,7 +42,7 @@ type nodeRecord struct {
 	rollback         rollback
 	copy             statusCopy    // see ownStatus
 	armed            time.Duration // when the status that last armed the stack reached this node
-	selfFenceTimeout ha.Epoch      // the self-fencing timeout that its LRM has published since the boot
+	selfFenceTimeout ha.Seconds    // the self-fencing timeout that its LRM has published since the boot
 
 	shutdown shutdownWait
 }

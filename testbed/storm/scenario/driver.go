@@ -5,7 +5,7 @@ import "pveha/internal/ha"
 // Driver describes the kernel driver of a watchdog device.
 type Driver struct {
 	Identity string
-	Factor   ha.Epoch // the device resets the node after so many times the timeout that it reports
+	Factor   ha.Seconds // the device resets the node after so many times the timeout that it reports
 }
 
 // Drivers are the drivers that a scenario can name.
