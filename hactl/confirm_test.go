@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/testbed/kit/golden"
 )
 
@@ -214,4 +215,13 @@ func TestConfirmThatIsSuggestedNeedsNoMaster(t *testing.T) {
 			require.Contains(t, m.Files["ha/go-confirmed-node2"], "node1 lrm word")
 		})
 	}
+}
+
+func TestConfirmNeedsAListOfMembers(t *testing.T) {
+	m := aloneLab(func(c watched) { c.Offline = c.NodeNames })
+	a := m.call("fence", "confirm", "node2", "--yes")
+	require.NotZero(t, a.exit)
+	require.Contains(t, a.stderr, "systemctl restart pve-cluster")
+	require.NotContains(t, m.Files, store.ConfirmedFile("node2"))
+	require.Empty(t, m.Files[commandsFile])
 }

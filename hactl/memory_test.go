@@ -93,7 +93,7 @@ func (m *Memory) Quorate(context.Context) (bool, error) { return m.HasQuorum, ni
 
 // Members implements Cluster.
 func (m *Memory) Members(context.Context) (store.Members, error) {
-	members := store.Members{Nodes: map[string]store.Member{}}
+	members := store.Members{Node: m.NodeName, Cluster: &store.Cluster{Quorate: m.HasQuorum}, Nodes: map[string]store.Member{}}
 	for _, node := range m.NodeNames {
 		members.Nodes[node] = store.Member{Online: !slices.Contains(m.Offline, node)}
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -35,7 +36,7 @@ type site struct {
 	status  *ha.ManagerStatus
 	lrms    map[string]*ha.LRMStatus
 	guests  []string // "ID TYPE NODE"
-	offline string
+	offline string   // separated by spaces
 	usage   string
 	memory  map[string]map[string]string
 	record  string // directory of the history
@@ -102,7 +103,7 @@ func (s *site) answers() *nodes.Answers {
 		name := "nodes/" + node + "/lrm_status"
 		a.Files[name] = cmp.Or(s.files[name], string(s.lrms[node].Encode()))
 		a.KV[node+"/kv/static-info"] = `{"cpus":8,"memory":17179869184}`
-		members = append(members, fmt.Sprintf(`%q:{"id":%d,"online":%d}`, node, i+1, map[bool]int{true: 1}[node != s.offline]))
+		members = append(members, fmt.Sprintf(`%q:{"id":%d,"online":%d}`, node, i+1, map[bool]int{true: 1}[!slices.Contains(strings.Fields(s.offline), node)]))
 	}
 	a.Members = `{"nodename":"node1","version":3,"cluster":{"name":"lab","version":3,"nodes":3,"quorate":1},"nodelist":{` + strings.Join(members, ",") + "}}"
 	return a

@@ -115,7 +115,7 @@ func (f *Facts) InUse() bool {
 }
 
 // isCurrent reports whether the status files on this node say something about the cluster as it is now.
-func (f *Facts) isCurrent() bool { return f.Quorate && !f.HasOldFiles() }
+func (f *Facts) isCurrent() bool { return f.Quorate && !f.HasOldFiles() && !f.LacksMembers() }
 
 // AcceptedRisks returns the warnings that an administrator has accepted.
 func (f *Facts) AcceptedRisks() *risks.File { return f.accepted }

@@ -70,7 +70,7 @@ func Gather(ctx context.Context, src Sources) *Facts {
 		g.guests(read)
 		g.faults(ctx, read)
 	}
-	if src.Losses != nil && f.Quorate && f.hasResources() && !f.Manager.Cluster().GoingDown() {
+	if src.Losses != nil && f.Quorate && !f.LacksMembers() && f.hasResources() && !f.Manager.Cluster().GoingDown() {
 		f.losses, f.lossesErr = src.Losses(f.Snapshot)
 	}
 	return f

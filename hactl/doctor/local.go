@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/hactl/snapshot"
 	"pveha/internal/platform"
 )
 
@@ -60,7 +61,9 @@ func unreadable(x *checkRun) {
 		return
 	}
 	for _, u := range x.Unread {
-		x.say("%v; the checks that need it were left out", u.Err)
+		if isExplained := u.Name == snapshot.MemberList && x.LacksMembers(); !isExplained {
+			x.say("%v; the checks that need it were left out", u.Err)
+		}
 	}
 }
 

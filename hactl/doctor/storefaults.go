@@ -7,7 +7,7 @@ const storeCheck = "pmxcfs"
 func storeFaults(x *checkRun) {
 	for _, f := range x.StoreFaults {
 		text := f.Text
-		if f.Node == x.Node && x.HasOldFiles() {
+		if f.Node == x.Node && (x.HasOldFiles() || x.LacksMembers()) {
 			text += ". The checks of the other nodes and of the resources were left out"
 		}
 		x.say("%s", text).on(f.Node).do(f.Remedy)

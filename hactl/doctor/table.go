@@ -96,7 +96,7 @@ var Checks = []Check{
 	},
 	{
 		Name: storeCheck, Severity: Critical, By: Doctor, run: storeFaults, words: storeWords,
-		Finds: "on Proxmox VE, [{the cluster file system} of a member hangs](../tasks/hung-member.md), or no longer receives changes",
+		Finds: "on Proxmox VE, [{the cluster file system} of a member hangs](../tasks/hung-member.md), no longer receives changes, or lists every node as offline",
 	},
 	{
 		Name: "unreadable", Severity: Critical, By: Doctor, run: unreadable, words: ownText,

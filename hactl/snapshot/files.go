@@ -14,6 +14,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/store"
+	"pveha/node/hang"
 )
 
 // Source reads the cluster file system. Every [store.Store] implements it.
@@ -206,10 +207,14 @@ func (files Files) PendingCommands(ctx context.Context) ([]string, error) {
 	return ha.CommandLines(string(data)), err
 }
 
-// Members reports for each node of the cluster whether it is in this node's partition.
+// Members reports for each node of the cluster whether it is in this node's partition. It fails if the store does not
+// know that.
 func (files Files) Members(ctx context.Context) (map[string]bool, error) {
 	members, err := files.Source.Members(ctx)
 	online := map[string]bool{}
+	if err == nil && members.IsIncomplete() {
+		return online, memberlessError{hang.MemberlessFault(members.Node)}
+	}
 	for node, m := range members.Nodes {
 		online[node] = m.Online
 	}
@@ -218,8 +223,8 @@ func (files Files) Members(ctx context.Context) (map[string]bool, error) {
 
 // Nodes returns the names of the cluster's nodes, sorted.
 func (files Files) Nodes(ctx context.Context) ([]string, error) {
-	members, err := files.Members(ctx)
-	return slices.Sorted(maps.Keys(members)), err
+	members, err := files.Source.Members(ctx)
+	return slices.Sorted(maps.Keys(members.Nodes)), cannot("list the nodes", err)
 }
 
 // Guests returns all guests of the cluster by ID.

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -15,18 +16,39 @@ type ConditionSource interface {
 	StoreConditions(ctx context.Context) (map[string]hang.Condition, store.Members, error)
 }
 
-// readStoreFaults sets StoreFaults and StoreFaultsErr. It needs Now, Corosync and the statuses.
+// readStoreFaults sets StoreFaults and StoreFaultsErr. It needs Now, Corosync, the members and the statuses.
 func (s *Snapshot) readStoreFaults(ctx context.Context, source Source) {
-	surveyor, isKnown := source.(ConditionSource)
-	if !isKnown {
-		return
+	conditions := s.memberlessNodes()
+	var members store.Members
+	if surveyor, isKnown := source.(ConditionSource); isKnown {
+		var surveyed map[string]hang.Condition
+		surveyed, members, s.StoreFaultsErr = surveyor.StoreConditions(ctx)
+		maps.DeleteFunc(surveyed, func(node string, c hang.Condition) bool {
+			return c == hang.Detached && !s.HasOldStatus(node) // its pmxcfs may just be starting or stopping
+		})
+		maps.Copy(conditions, surveyed)
 	}
-	conditions, members, err := surveyor.StoreConditions(ctx)
-	maps.DeleteFunc(conditions, func(node string, c hang.Condition) bool {
-		return c == hang.Detached && !s.HasOldStatus(node) // its pmxcfs may just be starting or stopping
-	})
 	s.StoreFaults = hang.Describe(conditions, members, s.Corosync)
-	s.StoreFaultsErr = err
+}
+
+// memberlessNodes returns the nodes whose pmxcfs lists every node as offline. Other nodes report that in their status.
+func (s *Snapshot) memberlessNodes() map[string]hang.Condition {
+	conditions := map[string]hang.Condition{}
+	if s.LacksMembers() {
+		conditions[s.Node] = hang.Memberless
+	}
+	for node, lrm := range s.LRMs {
+		if node != s.Node && lrm.Answer.Memberless && s.Online[node] && !s.HasOldStatus(node) {
+			conditions[node] = hang.Memberless
+		}
+	}
+	return conditions
+}
+
+// LacksMembers reports whether the local pmxcfs lists every node as offline, so that nothing is known of the others.
+func (s *Snapshot) LacksMembers() bool {
+	_, isMemberless := errors.AsType[memberlessError](s.MembersErr)
+	return isMemberless
 }
 
 // StoreFault returns what is wrong with the pmxcfs of a node, or the zero value.
@@ -57,3 +79,8 @@ type hungError struct{ fault hang.Fault }
 
 func (e hungError) Error() string { return e.fault.Text + ". " + e.fault.Remedy }
 func (hungError) Unwrap() error   { return store.ErrTimeout }
+
+// memberlessError is the error of a report on a node whose pmxcfs lists every node as offline.
+type memberlessError struct{ fault hang.Fault }
+
+func (e memberlessError) Error() string { return e.fault.Text + ". " + e.fault.Remedy }

@@ -18,6 +18,9 @@ func Take(ctx context.Context, files Files, node string, now func() time.Time) (
 	if f := s.StoreFault(node); f.Condition == hang.Hung && s.TimedOut() {
 		return nil, hungError{f}
 	}
+	if s.LacksMembers() {
+		return nil, s.MembersErr
+	}
 	if s.QuorumErr != nil {
 		return nil, cannot("ask for quorum", s.QuorumErr)
 	}

@@ -44,6 +44,8 @@ type Answer struct {
 	Left []string `json:"left,omitempty"`
 	// Lost has the offline nodes that this one has seen within the self-fencing timeout.
 	Lost []string `json:"lost,omitempty"`
+	// Memberless means that the node's pmxcfs keeps listing every node as offline. It is only for reports.
+	Memberless bool `json:"memberless,omitempty"`
 	// Protocol is 1 if the LRM follows the rules for Contested, which it does from release 0.21 on.
 	Protocol int `json:"protocol,omitempty"`
 	// Released has the services that have left the manager status while Holds was set, or before. It is sorted.
@@ -68,7 +70,7 @@ func (a Answer) Equal(b Answer) bool {
 	return a.Boot == b.Boot && a.Current == b.Current && a.Echo == b.Echo && a.Timed == b.Timed &&
 		a.Exited == b.Exited && a.Report == b.Report && a.Fence == b.Fence && a.Fingerprint == b.Fingerprint &&
 		a.Contested == b.Contested && a.Protocol == b.Protocol && maps.Equal(a.Contacts, b.Contacts) &&
-		a.Holds == b.Holds && slices.Equal(a.Released, b.Released) && a.StartAlone == b.StartAlone &&
+		a.Holds == b.Holds && slices.Equal(a.Released, b.Released) && a.StartAlone == b.StartAlone && a.Memberless == b.Memberless &&
 		slices.Equal(a.Down, b.Down) && maps.Equal(a.Watched, b.Watched) && maps.EqualFunc(a.Absent, b.Absent, Absence.equal) &&
 		slices.Equal(a.Awaits, b.Awaits) && slices.Equal(a.Left, b.Left) && slices.Equal(a.Lost, b.Lost)
 }

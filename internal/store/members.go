@@ -29,6 +29,14 @@ type Member struct {
 // Quorate reports whether the local node has quorum. A node that stands alone always has.
 func (m Members) Quorate() bool { return !m.ReadOnly && (m.Cluster == nil || m.Cluster.Quorate) }
 
+// IsIncomplete reports whether the local node has quorum but is itself listed as offline. Such a list says nothing
+// about the other nodes. pmxcfs has it for a moment when it starts. It keeps it until the next change of the membership
+// if it has learned of its members before it could read the list of nodes (dfsm_confchg in status.c).
+func (m Members) IsIncomplete() bool {
+	local, isListed := m.Nodes[m.Node]
+	return m.Quorate() && isListed && !local.Online
+}
+
 // Versions are the change counters of this node's store. A restart of the store resets them and changes StartTime.
 type Versions struct {
 	StartTime int64            // when the store was started, seconds since 1970

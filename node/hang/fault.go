@@ -15,10 +15,11 @@ type Condition string
 
 // The conditions.
 const (
-	Hung      Condition = "hung"      // it does not answer on its own node
-	Suspected Condition = "suspected" // the node cannot report a hang, but has fallen silent as it would in one
-	Detached  Condition = "detached"  // it answers, but no longer receives changes
-	Blocked   Condition = "blocked"   // it answers, but its writes wait for other nodes
+	Hung       Condition = "hung"       // it does not answer on its own node
+	Suspected  Condition = "suspected"  // the node cannot report a hang, but has fallen silent as it would in one
+	Detached   Condition = "detached"   // it answers, but no longer receives changes
+	Blocked    Condition = "blocked"    // it answers, but its writes wait for other nodes
+	Memberless Condition = "memberless" // it answers, but lists every node as offline
 )
 
 // Endangers reports whether the next change of the membership would block the other nodes.
@@ -27,15 +28,21 @@ func (c Condition) Endangers() bool { return c == Hung || c == Suspected }
 // Fault is a node whose pmxcfs does not work. Scripts read its JSON form.
 type Fault struct {
 	Node      string    `json:"node" doc:"The node."`
-	Condition Condition `json:"condition" doc:"hung, suspected (of hanging), detached (it receives no changes) or blocked (its writes wait)."`
+	Condition Condition `json:"condition" doc:"hung, suspected (of hanging), detached (it receives no changes), blocked (its writes wait) or memberless (it lists every node as offline)."`
 	Text      string    `json:"text" doc:"What is wrong and what follows from it, in words."`
 	Remedy    string    `json:"remedy" doc:"What the administrator can do."`
+}
+
+// MemberlessFault returns the fault of a node whose list of members is incomplete; see [store.Members.IsIncomplete].
+func MemberlessFault(node string) Fault {
+	return Describe(map[string]Condition{node: Memberless}, store.Members{}, hacfg.Corosync{})[0]
 }
 
 // Headline names the node and its condition.
 func (f Fault) Headline() string {
 	predicates := map[Condition]string{
 		Hung: "hangs", Suspected: "seems to hang", Detached: "no longer receives changes", Blocked: "does not complete writes",
+		Memberless: "lists every node as offline, even its own",
 	}
 	return platform.Sprintf("{pmxcfs} on node '%s' %s", f.Node, predicates[f.Condition])
 }
@@ -61,6 +68,9 @@ func Describe(conditions map[string]Condition, members store.Members, corosync h
 		case Blocked:
 			f.Text = f.Headline() + ", so the statuses may be old"
 			f.Remedy = unblocking(conditions)
+		case Memberless:
+			f.Text = f.Headline() + platform.Text(". That node starts no {guest}, and does not know which nodes are running")
+			f.Remedy = "Unless it has just started, run 'systemctl restart pve-cluster' on that node"
 		}
 		faults = append(faults, f)
 	}
