@@ -106,7 +106,7 @@ func TestStatusOfNewerMaster(t *testing.T) {
 			var orders []action.Command
 			w.workers, w.onStart = 1, func(o action.Command) { orders = append(orders, o) }
 			w.round(w.lrm())
-			require.Equal(t, []action.Command{{SID: "vm:100", UID: "u", State: ha.Migrate, Target: "node2", Options: `{"a":1}`, Migration: ha.Migration{From: here}}}, orders)
+			require.Equal(t, []action.Command{{SID: "vm:100", UID: "u", State: ha.Migrate, Target: "node2", Options: `{"a":1}`, Migration: ha.Migration{From: here, ResumeOn: "node2"}}}, orders)
 		}
 	})
 

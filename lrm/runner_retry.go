@@ -117,6 +117,10 @@ func (r *retries) handleOutcome(cmd action.Command, out action.Outcome, maxResta
 		w = &unfinishedCommand{}
 		r.unfinished[key] = w
 	}
+	taskHasSucceeded := out.Code == ha.ExitSuccess && out.Acted && out.TaskError == ""
+	if cmd.State.Moves() && taskHasSucceeded {
+		r.migrations.NoteSuccess(cmd.SID)
+	}
 	now := r.env.Monotonic()
 	w.hindrance = ha.Wait{}
 	if out.Hindrance != "" { // this uses up no attempt, and the master gets no result

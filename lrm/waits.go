@@ -63,7 +63,10 @@ func (l *LRM) nodeWait() ha.Wait {
 // awaitsRepair reports whether an interrupted migration has left a QEMU process that does not run its guest.
 func (l *LRM) awaitsRepair(sid ha.SID) bool {
 	s := l.round.Services[sid]
-	if s == nil || !s.State.KeepsWatchdog() || s.Node != l.round.Node || !l.round.IsRunning(sid) || l.migrations.Of(sid).Paused {
+	if s == nil || !s.State.KeepsWatchdog() || s.Node != l.round.Node || !l.round.IsRunning(sid) {
+		return false
+	}
+	if record := l.migrations.Of(sid); record.Paused && !record.Void {
 		return false
 	}
 	state := l.env.RunState(sid)

@@ -17,6 +17,7 @@ type transfer struct {
 	from, to *node
 	receiver *idleQEMU // the QEMU that it has started on the target
 	next     int       // in transferSteps
+	problem  string    // the error of a step after which the task continues
 }
 
 // idleQEMU is a QEMU that does not run its guest.
@@ -46,7 +47,7 @@ func (e *env) stepMigrations() {
 				w.until = w.until.Add(transferSteps[t.next].after)
 				continue
 			}
-			w.task, w.Result = nil, (action.Outcome{Code: ha.ExitSuccess, Acted: true})
+			w.task, w.Result = nil, (action.Outcome{Code: ha.ExitSuccess, Acted: true, TaskError: t.problem})
 			if !ok {
 				w.Result.Code = ha.ExitError
 				agent{e}.logf(ha.LevelErr, "service %s not moved (migration error)", t.sid)
@@ -120,10 +121,12 @@ func (t *transfer) moveConfig(source agent) bool {
 }
 
 func (t *transfer) resume(source agent) bool {
-	if t.received() {
-		t.to.resume(t.sid)
-		t.say(source, "resumed")
+	if !t.received() {
+		t.problem = "migration problems"
+		return true
 	}
+	t.to.resume(t.sid)
+	t.say(source, "resumed")
 	return true
 }
 

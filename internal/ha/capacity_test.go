@@ -86,7 +86,7 @@ func TestLRMStatusKeepsMigrations(t *testing.T) {
 		size += (&ha.ServiceStatus{State: ha.Migrate, Node: from, Target: to, UID: uid, Guarded: true}).Size(sid)
 		source.Results[uid] = ha.Result{SID: sid, State: ha.Migrate, ExitCode: ha.ExitError}
 		source.Guests[sid] = ha.Presence{}
-		source.Migrations[sid] = ha.Migration{From: from, Paused: true}
+		source.Migrations[sid] = ha.Migration{From: from, ResumeOn: to}
 		target.Guards = append(target.Guards, uid)
 		target.Guests[sid] = ha.Presence{Role: ha.RoleIncoming}
 		target.Migrations[sid] = ha.Migration{From: from, Void: true}

@@ -11,6 +11,9 @@ type Migration struct {
 	From string `json:"from"`
 	// Paused means that the VM was paused on its source, and so is to stay paused.
 	Paused bool `json:"paused,omitempty"`
+	// ResumeOn names the target if it has to resume a VM that it finds paused. The source sets it when it sees the VM run,
+	// and withdraws it when its task has succeeded. In the record of the target it is the conclusion of that node.
+	ResumeOn string `json:"resume,omitempty"`
 	// Void means that the QEMU on this node must not be resumed. The source may not have handed the guest
 	// over, and may have continued writing to its disks.
 	Void bool `json:"void,omitempty"`

@@ -74,7 +74,7 @@ type Outcome struct {
 	Remains string
 	// Hindrance is the state of the host that has made a start fail, with [ha.ExitTryAgain]. See [Hindered].
 	Hindrance ha.WaitKind
-	// TaskError is the error of the task of a move. It is for the history, and has no effect on Code.
+	// TaskError is the error of the task of a move. It has no effect on Code.
 	TaskError string
 }
 

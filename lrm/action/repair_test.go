@@ -38,7 +38,7 @@ func (m *repairer) Unlock(sid ha.SID) error {
 func TestRepair(t *testing.T) {
 	t.Run("command repairs what a migration has left", func(t *testing.T) {
 		const sid, done, again = ha.SID("vm:100"), ha.ExitSuccess, ha.ExitTryAgain
-		came, void := ha.Migration{From: elsewhere}, ha.Migration{From: elsewhere, Void: true}
+		came, void := ha.Migration{From: elsewhere, ResumeOn: here}, ha.Migration{From: elsewhere, Void: true}
 		for name, c := range map[string]struct {
 			vm     repairer
 			lock   string
@@ -52,6 +52,8 @@ func TestRepair(t *testing.T) {
 			"one that does not resume":     {repairer{state: ha.RunStatePaused, resumeErr: errBroken}, ha.LockMigrate, came, again, []string{"resume", "kill", "unlock"}},
 			"one that was paused":          {repairer{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{From: elsewhere, Paused: true}, done, []string{"unlock"}},
 			"one whose resume was lost":    {repairer{state: ha.RunStatePaused}, "", came, done, []string{"resume"}},
+			"no evidence for a resume":     {repairer{state: ha.RunStatePaused}, "", ha.Migration{From: elsewhere}, done, nil},
+			"a paused VM that may be old":  {repairer{state: ha.RunStatePaused}, "", ha.Migration{From: elsewhere, Paused: true, Void: true}, again, []string{"kill"}},
 			"one that runs":                {repairer{state: ha.RunStateRunning}, ha.LockMigrate, came, done, []string{"unlock"}},
 			"no QEMU":                      {repairer{}, ha.LockMigrate, came, done, []string{"unlock", "start"}},
 			"a source that has sent it":    {repairer{state: ha.RunStateHanded}, ha.LockMigrate, ha.Migration{From: here}, again, []string{"unlock"}},

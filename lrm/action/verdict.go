@@ -108,7 +108,7 @@ func judgeLeftover(c GuestCopy, e Evidence) (Verdict, string) {
 		}
 		return VerdictKill, c.Owner
 	}
-	if c.Migration.Paused {
+	if c.Migration.Paused && c.Owner == c.Migration.From {
 		return judgeStray(c, e) // the source has not run it since, so the memory matches the disks
 	}
 	return VerdictKill, c.Owner
@@ -151,9 +151,10 @@ func judgeSource(c GuestCopy, e Evidence) (Verdict, string) {
 	}
 }
 
-// judgeTarget judges a QEMU process whose configuration has arrived on this node.
+// judgeTarget judges a QEMU process whose configuration has arrived on this node. QEMU shows a lost resume and a pause by
+// the administrator as the same state, so a paused copy stays paused unless there is evidence for the former.
 func judgeTarget(c GuestCopy) Verdict {
-	arrived := c.State == ha.RunStatePaused && c.Migration.From != c.Here && !c.Migration.Paused
+	arrived := c.State == ha.RunStatePaused && c.Migration.From != c.Here
 	switch {
 	case ha.Presence{State: c.State}.HoldsNoGuest():
 		return VerdictKill
@@ -161,7 +162,9 @@ func judgeTarget(c GuestCopy) Verdict {
 		return VerdictKeep
 	case c.Migration.Void || c.ResumeFailed:
 		return VerdictKill
-	default:
+	case c.Migration.ResumeOn == c.Here:
 		return VerdictResume
+	default:
+		return VerdictKeep
 	}
 }

@@ -27,7 +27,7 @@ func complete(listings ...action.Listing) action.Evidence {
 var (
 	running  = action.GuestCopy{Here: "here", Owner: "owner", State: ha.RunStateRunning}
 	empty    = action.GuestCopy{Here: "here", Owner: "owner", State: ha.RunStateEmpty, Leftover: true}
-	received = action.GuestCopy{Here: "here", Owner: "owner", State: ha.RunStatePaused, Leftover: true}
+	received = action.GuestCopy{Here: "here", Owner: "owner", State: ha.RunStatePaused, Leftover: true, Migration: ha.Migration{From: "owner"}}
 	source   = action.GuestCopy{Here: "here", Owner: "here", State: ha.RunStateHanded, Migration: ha.Migration{From: "here"}}
 )
 
@@ -37,6 +37,8 @@ func wasPaused(c action.GuestCopy) action.GuestCopy {
 }
 
 func TestVerdicts(t *testing.T) {
+	recovered := received
+	recovered.Owner = "third"
 	intact := voided(answer("target", ha.RoleIncoming, ha.RunStatePaused))
 	for name, c := range map[string]struct {
 		copy     action.GuestCopy
@@ -59,6 +61,7 @@ func TestVerdicts(t *testing.T) {
 		"its source may have gone on":   {received, complete(), action.VerdictKill, "owner"},
 		"its source is still to resume": {received, complete(answer("owner", ha.RoleOwn, ha.RunStateHanded)), action.VerdictWait, "owner"},
 		"the last copy of a paused VM":  {wasPaused(received), complete(), action.VerdictReclaim, ""},
+		"its source was fenced":         {wasPaused(recovered), complete(), action.VerdictKill, "third"},
 
 		"the target has never run":      {source, complete(intact), action.VerdictResume, "target"},
 		"that is a stale list":          {source, complete(voided(online("target", ha.RoleIncoming, ha.RunStatePaused))), action.VerdictWait, "target"},

@@ -71,7 +71,11 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 		require.NoError(t, guest.Steal(t.Context(), b.files, theVM, sourceNode, b.NodeName()))
 	}
 	// As review in lrm/internal/inventory/migrations.go: void if the source is gone and the configuration has not come with its lock.
-	return target, ha.Migration{From: sourceNode, Paused: paused, Void: when < afterHandover}
+	record := ha.Migration{From: sourceNode, Paused: paused, Void: when < afterHandover}
+	if !record.Paused && !record.Void {
+		record.ResumeOn = target.NodeName()
+	}
+	return target, record
 }
 
 // command executes the master's command to start the service, and repeats it as the LRM does.

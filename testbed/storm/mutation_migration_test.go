@@ -60,6 +60,21 @@ var migrationMutations = []mutation{
 		edit: edit{lrmJudge, "return VerdictResume, target", "return VerdictKill, target"},
 	},
 	{
+		name: "paused copy is resumed without evidence", scenario: "pause-as-a-migration-ends", breaks: []string{invariants.PolicyLimits},
+		rule: "A paused VM is resumed only on evidence that its migration has broken off.",
+		edit: edit{"lrm/internal/inventory/resume.go", "(requested || lockIsLeft) &&", "(requested || true) &&"},
+	},
+	{
+		name: "source requests no resume", scenario: "resume-of-a-migration-is-lost", breaks: []string{invariants.Runs},
+		rule: "A source whose task has failed has the target resume the VM.",
+		edit: edit{"lrm/runner_retry.go", ` && out.TaskError == ""`, ""},
+	},
+	{
+		name: "void copy of a paused VM is kept", test: "./lrm/action TestRepair",
+		rule: "A copy whose memory may be older than the disks is killed, even if the administrator had paused it.",
+		edit: edit{lrmJudge, "case c.Migration.Void || c.ResumeFailed:", "case c.Migration.Void && !c.Migration.Paused || c.ResumeFailed:"},
+	},
+	{
 		name: "leftover needs no answer", scenario: "vm-is-added-during-a-migration", breaks: []string{invariants.JustifiedKill},
 		rule: "An incoming QEMU is killed only when its source has answered.",
 		edit: edit{lrmJudge, "if !e.OwnerAnswered {", "if false {"},

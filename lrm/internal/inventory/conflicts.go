@@ -96,6 +96,9 @@ func (inv *Inventory) resolve(sid ha.SID, d conflict, evidence action.Evidence) 
 		err = inv.env.Kill(sid)
 	case action.VerdictReclaim:
 		err = inv.env.Reclaim(sid, c.Owner)
+		if err == nil {
+			inv.migrations.noteReclaim(sid)
+		}
 		if err == nil && c.State == ha.RunStateRunning {
 			inv.migrations.Adopt(sid) // the owner may have locked the configuration for a move
 		}

@@ -20,11 +20,12 @@ type Migrations struct {
 	// seenAtRest holds the services that this process has seen without a command to move. For any other service, a
 	// missing record may have been lost with the previous process.
 	seenAtRest map[ha.SID]bool
+	arrivals   map[ha.SID]arrival // of the processes that migrations have brought here
 }
 
 // NewMigrations returns records that have not been loaded yet.
 func NewMigrations(env Env, round *view.Round) *Migrations {
-	return &Migrations{env: env, round: round}
+	return &Migrations{env: env, round: round, arrivals: map[ha.SID]arrival{}}
 }
 
 // Of returns the record of a guest, which is zero if there is none.
@@ -72,6 +73,7 @@ func (m *Migrations) Update() (changed bool) {
 			m.seenAtRest[sid] = true
 		}
 	}
+	maps.DeleteFunc(m.arrivals, func(sid ha.SID, _ arrival) bool { return m.open[sid].From == "" })
 	if len(m.open) == 0 {
 		return false
 	}
@@ -104,8 +106,8 @@ func (m *Migrations) awaitsRepair(sid ha.SID, record ha.Migration) bool {
 	if alive && record.From != m.round.Node {
 		state = m.env.RunState(sid)
 	}
-	notResumed := state == ha.RunStatePaused && !record.Paused
-	return ha.Presence{State: state}.HoldsNoGuest() || notResumed
+	staysPaused := record.Paused && !record.Void
+	return ha.Presence{State: state}.HoldsNoGuest() || state == ha.RunStatePaused && !staysPaused
 }
 
 // review updates or drops one record. owner is the node with the configuration, or "" if the service is gone.
@@ -123,47 +125,39 @@ func (m *Migrations) review(sid ha.SID, owner string, commanded, sourceOnline bo
 	if alive || !known {
 		state = m.env.RunState(sid)
 	}
+	seen := sighting{owner: owner, locked: lock == ha.LockMigrate, state: state, alive: alive, commanded: commanded, sourceOnline: sourceOnline}
+	m.noteArrival(sid, record, seen)
 	switch {
 	case state == ha.RunStateRunning:
 		record.Void = false
 		record.Paused = record.Paused && !alive && record.From == here
+		record.ResumeOn = m.nodeToResume(sid, record, seen)
 	case record.From == here:
 		record.Paused = record.Paused || state == ha.RunStatePaused || state == ha.RunStateUnstarted
+		record.ResumeOn = m.nodeToResume(sid, record, seen)
 	default:
-		// Only the source moves the configuration with the lock in it. A master that recovers the guest removes the
-		// lock first.
-		handedOver := owner == here && lock == ha.LockMigrate
-		sourceLostEarly := !sourceOnline && !handedOver
-		withdrawn := !commanded && owner != here
-		record.Void = record.Void || sourceLostEarly || withdrawn
-		if source, err := m.env.ReadLRMStatus(record.From); err == nil && source.Migrations[sid].From != "" {
-			record.Paused = source.Migrations[sid].Paused
-			// If the source has abandoned the migration, it resumes its own copy once this one is marked as void.
-			abandoned := owner == record.From && lock != ha.LockMigrate && source.Guests[sid].State == ha.RunStateHanded
-			record.Void = record.Void || abandoned
-		}
+		record = m.reviewTarget(sid, record, seen)
 	}
 	m.open[sid] = record
 	switch {
 	case commanded, m.hasMoveJob(sid): // the migration is not over
-	case lock == ha.LockMigrate:
-	case alive && needsVerdict(record, state, owner == here):
+	case seen.locked:
+	case record.ResumeOn != "" && record.ResumeOn != here: // the target has yet to act on it
+	case alive && needsVerdict(record, state):
 	default:
 		delete(m.open, sid)
 	}
 }
 
 // needsVerdict reports whether a process in this run state may be what a migration has left behind.
-func needsVerdict(record ha.Migration, state string, hasConfiguration bool) bool {
+func needsVerdict(record ha.Migration, state string) bool {
 	switch {
 	case state == "": // QEMU has not answered yet
 		return true
 	case ha.Presence{State: state}.HoldsNoGuest():
 		return true
-	case record.Paused: // by the administrator
-		return record.Void && !hasConfiguration
 	}
-	return record.Void || state == ha.RunStatePaused // the source may unlock after a resume that was lost
+	return record.Void || state == ha.RunStatePaused && record.ResumeOn != ""
 }
 
 // hasMoveJob reports whether a job is going to move a guest. It may lock the guest after the master has withdrawn

@@ -66,13 +66,13 @@ func (e evacuator) CheckHandOver(sid ha.SID, _ string, _ []string) error {
 	return err
 }
 
-// Migrate implements [action.Agent].
-func (e evacuator) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (bool, error) {
+// MigrateAndReport implements [action.MoveReporter].
+func (e evacuator) MigrateAndReport(sid ha.SID, target string, online bool, options ha.MigrateOptions) (action.MoveReport, error) {
 	live := online && sid.Type() == "vm"
 	if to := e.Host.Cluster.ByName[target]; to != nil && !live && e.Host.Guests[sid] != nil {
 		e.Host.Cluster.Observer.StopsToMigrate(e.Host, to, sid)
 	}
-	return e.Agent.Migrate(sid, target, online, options)
+	return e.Agent.MigrateAndReport(sid, target, online, options)
 }
 
 // StopToMove implements [action.Evacuator].

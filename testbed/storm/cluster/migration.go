@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -50,21 +51,27 @@ type Migration struct {
 	hasProblems bool // a step has failed after the configuration was moved
 }
 
-// Migrate implements [action.Agent]. The task outlives the worker.
-func (a Agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
+// Migrate implements [action.Agent].
+func (a Agent) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (moved bool, err error) {
+	report, err := a.MigrateAndReport(sid, target, online, options)
+	return report.Moved, err
+}
+
+// MigrateAndReport implements [action.MoveReporter]. The task outlives the worker.
+func (a Agent) MigrateAndReport(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (report action.MoveReport, err error) {
 	n, to := a.Host, a.Host.Cluster.ByName[target]
 	if err := a.unlocked(sid); err != nil {
-		return false, err
+		return report, err
 	}
 	online = online && n.HasProcess(sid) && sid.Type() == "vm"
 	if n.HasProcess(sid) && !online {
 		if err := a.Shutdown(sid, ""); err != nil || n.HasProcess(sid) {
-			return false, err
+			return report, err
 		}
 	}
 	a.Printf("info moves %s to %s", sid, target)
 	if to == nil || to == n {
-		return false, nil
+		return report, nil
 	}
 	n.Cluster.noteParticipants(sid, a.Name == NameAdmin, n, to)
 	n.Tasks[sid] = true
@@ -72,13 +79,19 @@ func (a Agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptio
 		p.peer, p.moves = to, sid
 		m := &Migration{Agent: Agent{p}, SID: sid, To: to, boots: to.Boots, ownNetwork: p.rand.IntN(2) == 0}
 		m.task = p.BeginTask(n, TaskMigrate, sid)
-		moved = m.awaitReplication() && m.run(online)
-		m.task.End(moved && !m.hasProblems)
+		report.Moved = m.awaitReplication() && m.run(online)
+		switch {
+		case !report.Moved:
+			report.TaskError = cmp.Or(m.task.Error, "migration aborted")
+		case m.hasProblems:
+			report.TaskError = "migration problems"
+		}
+		m.task.End(report.Moved && !m.hasProblems)
 		m.over = true
 		delete(n.Tasks, sid)
 	})
 	a.awaitTask(sid)
-	return moved, nil
+	return report, nil
 }
 
 func (a Agent) awaitTask(sid ha.SID) { a.Wait(vtime.Never, func() bool { return !a.Host.Tasks[sid] }) }
