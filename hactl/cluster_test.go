@@ -108,6 +108,19 @@ The nodes can be switched off in any order;
 	require.Empty(t, o.Files[store.CommandsFile])
 }
 
+func TestClusterShutdownNamesTheBackupThatItWaitsFor(t *testing.T) {
+	o := newOutageLab()
+	o.play(map[int]func(){1: func() {
+		o.step(ha.ClusterStopping, ha.Stopped, ha.RequestStop)()
+		lrm := ha.LRMStatus{State: ha.LRMActive, Timestamp: ha.Epoch(o.Time.Unix()), Guests: map[ha.SID]ha.Presence{}}
+		lrm.Waits = map[ha.SID]ha.Wait{"vm:101": ha.WaitLock.UntilEvent(ha.LockBackup)}
+		o.Files[store.LRMStatusFile("node2")] = string(lrm.Encode())
+	}})
+	a := o.call("cluster", "shutdown", "--timeout", "30")
+	require.Contains(t, a.stdout, "[   1 s] waiting for the backup of vm:101 (node2); 'vzdump --stop' on that node ends it\n")
+	require.Equal(t, cli.ExitProblem, a.exit)
+}
+
 func TestClusterShutdownSaysWhatWentWrong(t *testing.T) {
 	for want, test := range map[string]struct {
 		exit     int

@@ -95,6 +95,8 @@ type delayedResult struct {
 func (r *retries) prepareCommand(sid ha.SID, s *ha.ServiceStatus) action.Command {
 	cmd := action.Command{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout, Options: s.MigrateOptions}
 	cmd.Ended = s.State == ha.Started && s.Running
+	// A cluster shutdown closes the watchdogs, and relies on the guests that were reported as stopped to stay so.
+	cmd.AwaitsBackup = s.State == ha.RequestStop && r.round.Cluster.Stopping()
 	cmd.Migration = r.migrations.Of(sid)
 	if w := r.unfinished[attempt{sid, s.State}]; w != nil {
 		if r.round.IsRunning(sid) && s.State == ha.Started {

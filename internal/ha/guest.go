@@ -12,6 +12,10 @@ var ErrNoResult = errors.New("no result")
 // not be loaded. The error is temporary if a package upgrade is in progress.
 var ErrNoAPI = fmt.Errorf("%w: the API is not available", ErrNoResult)
 
+// LockBackup is the lock that a backup job writes into the configuration of a guest. A job that has found the guest
+// running starts it again if it has ended in the meantime.
+const LockBackup = "backup"
+
 // Guest is the actual state of a service's guest on one node, independent of what was
 // ordered and what the API returned.
 type Guest struct {

@@ -29,6 +29,8 @@ type Command struct {
 	Lost  bool   // the last worker for this command ended without a result
 	Lock  string // the lock of the guest that prevented the last try
 	Force bool   // stop the guest even if it is locked
+	// AwaitsBackup means that a stop is not done while a backup job has the guest locked, and may start it again.
+	AwaitsBackup bool `json:",omitempty"`
 	// DeadLife identifies the run of the guest that a health check found dead, see [Agent.Life]. Releases before
 	// 0.17 treat the command as a plain stop.
 	DeadLife string `json:",omitempty"`

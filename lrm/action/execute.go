@@ -46,6 +46,8 @@ func Execute(env Env, agent Agent, cmd Command, cfg ha.ServiceConfig, configured
 	case out.Code != ha.ExitError && out.Lock == "":
 		x.logSkipped(out.Code)
 		return out
+	case awaitsBackup(cmd, before):
+		return out // there is nothing to stop
 	case out.Lock != "" && out.Lock == cmd.Lock && !cmd.Force:
 		return out // the API has already refused it because of this lock
 	case cmd.Lost && cmd.State == ha.Started:

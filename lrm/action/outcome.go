@@ -12,6 +12,9 @@ func outcomeOf(cmd Command, node, listed string, g ha.Guest) Outcome {
 			return Outcome{Code: ha.ExitSuccess}
 		}
 	case ha.RequestStop, ha.Stopped:
+		if awaitsBackup(cmd, g) {
+			return Outcome{Code: ha.ExitTryAgain, Lock: g.Lock}
+		}
 		if !g.Runs {
 			return Outcome{Code: ha.ExitSuccess} // also if it has left the node
 		}
@@ -43,4 +46,9 @@ func outcomeOf(cmd Command, node, listed string, g ha.Guest) Outcome {
 		return Outcome{Code: ha.ExitTryAgain, Lock: g.Lock}
 	}
 	return Outcome{Code: ha.ExitError}
+}
+
+// awaitsBackup reports whether a guest has ended, but its stop has to outlast a backup job.
+func awaitsBackup(cmd Command, g ha.Guest) bool {
+	return cmd.AwaitsBackup && g.Here && !g.Runs && g.Lock == ha.LockBackup
 }

@@ -76,3 +76,12 @@ func TestJudge(t *testing.T) {
 	require.Equal(t, success, outcomeOf(Command{State: ha.Relocate, Target: node}, node, node, rests), "it is there already")
 	require.Equal(t, failed, outcomeOf(Command{State: ha.Migrate}, node, node, runs), "to nowhere")
 }
+
+func TestStopAwaitsOnlyTheLockOfABackup(t *testing.T) {
+	outcome := func(awaits bool, lock string) Outcome {
+		return outcomeOf(Command{State: ha.RequestStop, AwaitsBackup: awaits}, "node1", "node1", ha.Guest{Here: true, Lock: lock})
+	}
+	require.Equal(t, Outcome{Code: ha.ExitTryAgain, Lock: ha.LockBackup}, outcome(true, ha.LockBackup))
+	require.Equal(t, Outcome{Code: ha.ExitSuccess}, outcome(true, "suspended"))
+	require.Equal(t, Outcome{Code: ha.ExitSuccess}, outcome(false, ha.LockBackup))
+}

@@ -21,6 +21,11 @@ var policyMutations = []mutation{
 		edit: edit{"crm/decide/outage_down.go", "allStopped := done && !o.awaitsFencing(c)", "allStopped := done || true"},
 	},
 	{
+		name: "cluster shutdown ignores a backup", scenario: "backup-outlasts-a-cluster-shutdown", breaks: []string{invariants.Protected},
+		rule: "In a cluster shutdown, a guest counts as stopped only when its backup job has ended.",
+		edit: edit{"lrm/action/outcome.go", "return cmd.AwaitsBackup && g.Here", "return false && g.Here"},
+	},
+	{
 		name: "spread ignores the rules", profile: withPolicies, seed: 5, breaks: []string{invariants.ComesToRest},
 		rule: "A spread policy moves a guest only to a node on which the rules leave it.",
 		edit: edit{"crm/placement/evenout.go", "case !slices.Contains(allowed, move.To):", "case allowed == nil:"},

@@ -50,6 +50,9 @@ func (w *clusterWatch) shutdown(ctx context.Context, s *snapshot.Snapshot, waite
 		return Progress{Err: errors.New("the shutdown was called off: by a command, or by a master that does not know it")}
 	}
 	v.Lines = clusterProgress(s, "stopped", func(l snapshot.Service) bool { return l.Status.State == ha.Stopped }, "stopping", ha.RequestStop)
+	if guests := guestsInBackup(s); guests != nil {
+		v.Lines = append(v.Lines, fmt.Sprintf("waiting for the backup of %s; 'vzdump --stop' on that node ends it", snapshot.SomeOf(guests)))
+	}
 	if c.Phase == ha.ClusterOff {
 		armed := w.armedNodes(ctx, s)
 		if armed != nil {
@@ -61,6 +64,17 @@ func (w *clusterWatch) shutdown(ctx context.Context, s *snapshot.Snapshot, waite
 	}
 	v.Blockers = v.Lines
 	return v
+}
+
+// guestsInBackup returns the guests whose stop waits for a backup job, with their nodes.
+func guestsInBackup(s *snapshot.Snapshot) (guests []string) {
+	for _, l := range s.ServiceList() {
+		wait := s.LRM(l.Status.Node).Waits[l.SID]
+		if l.Status.State == ha.RequestStop && wait.For == ha.WaitLock && wait.What == ha.LockBackup {
+			guests = append(guests, fmt.Sprintf("%s (%s)", l.SID, l.Place()))
+		}
+	}
+	return guests
 }
 
 // armedNodes returns the nodes that would be reset if they lost quorum.
