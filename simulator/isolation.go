@@ -1,6 +1,8 @@
 package simulator
 
 import (
+	"time"
+
 	"slices"
 
 	"pveha/internal/ha"
@@ -19,7 +21,7 @@ type isolator struct{ *env }
 var _ isolation.Env = isolator{}
 
 // IsolationPolicy leaves the time of a round for the stop, so that the LRM has a turn in it.
-func (i isolator) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Seconds, err error) {
+func (i isolator) IsolationPolicy() (policy ha.IsolationPolicy, hang time.Duration, err error) {
 	policy = ha.IsolationPolicy{Stop: i.cfs.dc.onIsolation == isolationStop, StopTime: 2 * fullRoundTime}
 	if i.hw.byEvents {
 		policy.StopTime = ha.DefaultStopTime

@@ -40,6 +40,13 @@ func bare(t runner) *cluster {
 	return c
 }
 
+// bareWithTimeToStop is bare with a client timeout that leaves time for `on-isolation: stop`.
+func bareWithTimeToStop(t runner) *cluster {
+	c := bare(t)
+	c.everywhere("echo WATCHDOG_CLIENT_TIMEOUT=25 >>/etc/default/pve-ha-manager")
+	return c
+}
+
 // machines boots three. At the end no unit may have run twice, and no node
 // that the test has spared may have been reset.
 func machines(t runner) *cluster {

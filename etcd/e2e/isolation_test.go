@@ -12,7 +12,7 @@ import (
 
 func TestIsolationStopsUnitsAndSparesTheNode(t *testing.T) {
 	t.Parallel()
-	c := bare(t).found("")
+	c := bareWithTimeToStop(t).found("")
 	c.put(store.FenceOptionsFile, "on-isolation: stop\n")
 	node := c.serve(false)
 	c.everywhere("printf '[Service]\\nExecStart=sleep inf\\n' >/etc/systemd/system/app.service")

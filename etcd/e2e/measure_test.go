@@ -110,7 +110,7 @@ func BenchmarkSwitchOutage(b *testing.B) {
 }
 
 func switchOutages(b *testing.B, cut, mend func(c *cluster, node string) error) {
-	c := bare(b).found("")
+	c := bareWithTimeToStop(b).found("")
 	c.put(store.FenceOptionsFile, "on-isolation: stop\n")
 	c.serve(false)
 	c.outlast() // the LRMs have read the setting

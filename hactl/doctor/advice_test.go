@@ -79,6 +79,7 @@ var adviceActions = []adviceAction{
 	{"more members than nodes", does(spreadsOut)},
 	{"Repair the network", does(rejoins)},
 	{"--on-isolation stop", does(options("on-isolation: stop"))},
+	{"WATCHDOG_CLIENT_TIMEOUT=41", does(clientTimeout(41))},
 	{"different switches", corrects},
 	{"Bring it back", does(offline())},
 	{"Bring the offline nodes back", does(offline())},

@@ -1,11 +1,13 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
 	"time"
 
+	"pveha/crm/fence"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -36,6 +38,12 @@ func IsolationText(i *ha.Isolation, now time.Time) string {
 // StopsOnIsolation reports whether the LRM that has written a status knows the setting.
 func StopsOnIsolation(lrm *ha.LRMStatus) bool { return lrm.ListsGuests() }
 
+// LacksTimeToStop reports whether the watchdog of an LRM that knows the setting expires too soon after the longest stall.
+func LacksTimeToStop(lrm *ha.LRMStatus, c fence.Config) bool {
+	timeouts := cmp.Or(lrm.PublishedTimeouts(), ha.DefaultTimeouts)
+	return c.Isolation.Stop && StopsOnIsolation(lrm) && c.Isolation.Lead(timeouts, c.Corosync.Hang(0)) == 0
+}
+
 func isolated(x *checkRun) {
 	if i := x.local.isolation; i != nil {
 		x.say("this node has %s", IsolationText(i, x.Now)).on(x.Node).about(i.Stopped)
@@ -53,6 +61,21 @@ func isolationIgnored(x *checkRun) {
 	const file = store.FenceOptionsFile
 	if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return !StopsOnIsolation(lrm) }); x.fencing.Isolation.Stop && nodes != nil {
 		x.at(file, 0, "'on-isolation: stop' has no effect on %s, whose LRM does not know it", snapshot.SomeOf(nodes)).on(nodes...)
+	}
+}
+
+func isolationWithoutTime(x *checkRun) {
+	c := x.fencing
+	nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return LacksTimeToStop(lrm, c) })
+	if nodes == nil {
+		return
+	}
+	hang := c.Corosync.Hang(0)
+	finding := x.at(store.FenceOptionsFile, 0, "'on-isolation: stop' has no effect on %s: writes can hang for %.0f s, and the watchdog leaves no time for a stop after that",
+		snapshot.SomeOf(nodes), hang.Seconds()).on(nodes...)
+	needed := hang + time.Duration(c.Isolation.StopTime)*time.Second
+	if client := ha.LeastClientTimeout(needed); (ha.Timeouts{Client: client}).Outlasts(needed) {
+		finding.do(fmt.Sprintf("Set WATCHDOG_CLIENT_TIMEOUT=%d in /etc/default/pve-ha-manager there, and reboot", client))
 	}
 }
 

@@ -377,6 +377,11 @@ var Checks = []Check{
 		Advice: remedy.New(upgradeThere),
 	},
 	{
+		Name: "isolation-no-time", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: isolationWithoutTime, Except: setUp,
+		Finds:  "the watchdog's timeouts leave no time for `on-isolation: stop`",
+		Advice: remedy.New("Use the default timeouts of the watchdog, and shorten those of {corosync}"),
+	},
+	{
 		Name: "isolation-limit", Severity: Note, By: Doctor, run: isolationLimits,
 		Finds:  "`on-isolation: stop` is limited by {guests} on shared storage, fence devices or a master of the Perl stack",
 		Advice: remedy.New("Give the storage and {corosync} different switches"),

@@ -213,6 +213,15 @@ func listsGuests(w *world) {
 	}
 }
 
+// clientTimeout gives node2 the fast profile with this client timeout.
+func clientTimeout(seconds ha.Seconds) func(*world) {
+	return func(w *world) {
+		lrm := w.lrms["node2"]
+		lrm.Watchdog = ha.Timeouts{Client: seconds, Device: ha.FastTimeouts.Device}
+		lrm.Promise = ha.LegacyTimeoutKey(lrm.Watchdog)
+	}
+}
+
 // harmless is a problem of a loss that is no finding.
 var harmless = problem(whatif.Outside, "vm:900", "not under HA")
 
@@ -224,6 +233,7 @@ var checkCases = []checkCase{
 	}, rejoins},
 	{"isolation-reset", both(listsGuests, func(w *world) { w.replace(store.CorosyncFile, "ring1", "# ring1") }), options("on-isolation: stop")},
 	{"isolation-ignored", both(listsGuests, options("on-isolation: stop"), func(w *world) { w.lrms["node2"].Guests = nil }), listsGuests},
+	{"isolation-no-time", both(listsGuests, options("on-isolation: stop"), clientTimeout(29)), clientTimeout(42)},
 	{"isolation-limit", both(listsGuests, options("on-isolation: stop"), file("storage.cfg", "rbd: ceph\n\tcontent images\n"), guestFile("scsi0: ceph:vm-101-disk-0")), guestFile("scsi0: local:101/a.raw")},
 	{"runs-twice", both(lists("node2", ha.RoleOwn), lists("node3", ha.RoleStray)), lists("node3", ha.RoleIncoming)},
 	{"stray-guest", lists("node3", ha.RoleStray), lists("node3", ha.RoleMoving)},

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 )
 
 // IsolationPolicy determines what a node does when its watchdog is about to expire. With the zero
@@ -17,13 +18,24 @@ type IsolationPolicy struct {
 // DefaultStopTime is the default of [IsolationPolicy.StopTime], in seconds.
 const DefaultStopTime = 10
 
-// Lead returns how many seconds before the client timeout expires the node begins to stop its
-// guests. It is at most a third of the timeout, which leaves most of the time for regaining quorum.
-func (p IsolationPolicy) Lead(client Seconds) Seconds {
+// MinStopTime is the least time in which a stop of the guests is attempted, in seconds.
+const MinStopTime = 3
+
+// Lead returns how many seconds before the client timeout expires the node begins to stop its guests, or 0 if it is
+// reset instead. It is at most a third of the timeout, which leaves most of the time for regaining quorum.
+//
+// hang is how long the failure of other nodes can stall writes, with or without a loss of quorum. A node has to outlast
+// that with its guests, so only the time beyond it is available for the stop.
+func (p IsolationPolicy) Lead(t Timeouts, hang time.Duration) Seconds {
 	if !p.Stop {
 		return 0
 	}
-	return min(p.StopTime, client/3)
+	for lead := min(p.StopTime, t.Client/3); lead >= MinStopTime; lead-- {
+		if t.Outlasts(hang + time.Duration(lead)*time.Second) {
+			return lead
+		}
+	}
+	return 0
 }
 
 // Outage estimates the longest network outage that a node with these timeouts survives without
@@ -32,9 +44,9 @@ func (p IsolationPolicy) Lead(client Seconds) Seconds {
 // The first estimate assumes that a hanging refresh uses up the grace period. Without a grace
 // period, the last watchdog update may precede the outage by one refresh period. Rejoining the
 // cluster takes a few more seconds.
-func (p IsolationPolicy) Outage(t Timeouts) (survived, stopped Seconds) {
+func (p IsolationPolicy) Outage(t Timeouts, hang time.Duration) (survived, stopped Seconds) {
 	const join = 5
-	left := t.Client - p.Lead(t.Client)
+	left := t.Client - p.Lead(t, hang)
 	return max(left+min(t.Grace-t.Period(), 0)-join, 0), t.Grace + left
 }
 

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -24,9 +25,8 @@ type Env interface {
 	ha.Clock
 	Quorate() bool
 	EnsureCurrent() bool
-	// IsolationPolicy returns the policy, and the shortest watchdog timeout that outlasts the stall which the
-	// failure of other nodes can cause.
-	IsolationPolicy() (policy ha.IsolationPolicy, least ha.Seconds, err error)
+	// IsolationPolicy returns the policy, and how long the failure of other nodes can stall writes.
+	IsolationPolicy() (policy ha.IsolationPolicy, hang time.Duration, err error)
 	// HasPerlDaemons reports whether a CRM of the Perl stack is master or may become so.
 	HasPerlDaemons() (bool, error)
 	// Processes returns the guests that may have a process on this node, managed or not.
@@ -58,6 +58,7 @@ type Env interface {
 // Watchdog is the part of selffence.Lock that the handler uses. The methods are documented there.
 type Watchdog interface {
 	Fed() (at ha.Instant, timeout ha.Seconds, armed bool)
+	Timeouts() ha.Timeouts
 	OnFeed(fed func())
 	SetAlarm(t ha.Instant)
 	Managed() []ha.SID
@@ -77,7 +78,7 @@ type Handler struct {
 
 	policyRead bool // the policy has been read at least once
 	policy     ha.IsolationPolicy
-	minTimeout ha.Seconds
+	hang       time.Duration
 	noPerl     bool       // no CRM of the Perl stack can become master
 	alarm      ha.Instant // when the guests are stopped; 0: never
 	postponed  ha.Instant // the earliest time for the alarm
@@ -105,8 +106,8 @@ func (k *Handler) Update() {
 	mayBeNeeded := armed && k.round.Full
 	readDue := !k.policyRead || mayBeNeeded
 	if k.round.Consistent && readDue {
-		if policy, least, err := k.env.IsolationPolicy(); err == nil {
-			k.policy, k.minTimeout, k.policyRead = policy, least, true
+		if policy, hang, err := k.env.IsolationPolicy(); err == nil {
+			k.policy, k.hang, k.policyRead = policy, hang, true
 		}
 		if k.policy.Stop {
 			k.detectPerl()
@@ -129,7 +130,7 @@ func (k *Handler) Update() {
 // beyond that time.
 func (k *Handler) setAlarm() {
 	fed, timeout, armed := k.watchdog.Fed()
-	alarm := max(fed.Add(timeout).Add(-k.policy.Lead(timeout)), k.postponed)
+	alarm := max(fed.Add(timeout).Add(-k.lead()), k.postponed)
 	if !armed || alarm >= fed.Add(timeout) || k.resetDue() {
 		alarm = 0
 	}
@@ -146,24 +147,18 @@ func (k *Handler) postpone(until ha.Instant) {
 	k.setAlarm()
 }
 
-// postponeIfQuorate delays the alarm briefly to check for quorum, and reports whether the stop should wait. The
-// calls of a quorate node may be stalled only because other nodes have failed. A short watchdog timeout barely
-// outlasts such a stall, so the alarm can fall within it.
-func (k *Handler) postponeIfQuorate(fed ha.Instant) bool {
-	now := k.env.Monotonic()
-	if now >= fed.Add(k.minTimeout) || k.round.FenceRequested() {
-		return false
+// lead returns how many seconds before the watchdog expires the stop begins. A node that is to be fenced does not wait for
+// the end of a stall, because it is going to lose its guests anyway.
+func (k *Handler) lead() ha.Seconds {
+	if k.round.FenceRequested() {
+		return k.policy.Lead(k.watchdog.Timeouts(), 0)
 	}
-	k.postpone(now + clusterCheckTime)
-	return k.env.Quorate()
+	return k.policy.Lead(k.watchdog.Timeouts(), k.hang)
 }
 
-// clusterCheckTime is how many seconds a call to the cluster may take once the stop is due.
-const clusterCheckTime = 2
-
-// regainTime is the same for an attempt to regain the lock. A lock that was lost for long is refreshed twice, one
-// second apart. With clusterCheckTime, that pause could use up all that rounding to whole seconds has left.
-const regainTime = clusterCheckTime + 1
+// regainTime is how many seconds an attempt to regain the lock may take during the stop. A lock that was lost for long is
+// refreshed twice, one second apart, and rounding to whole seconds can cost another second.
+const regainTime = 3
 
 // StopDueWithin reports whether the stop has begun or is due within the given number of seconds.
 func (k *Handler) StopDueWithin(seconds ha.Seconds) bool {
@@ -187,9 +182,6 @@ func (k *Handler) StopGuests() (closed bool) {
 	}
 	guests := k.guests()
 	fed, timeout, _ := k.watchdog.Fed()
-	if k.postponeIfQuorate(fed) {
-		return false
-	}
 	if err := k.obstacle(guests, fed.Add(timeout)); err != nil { // the cluster may still return in time
 		k.report(ha.LevelErr, "%s does not stop its services, and is reset if its watchdog runs out: %v", k.round.Node, err)
 		k.postpone(fed.Add(timeout))

@@ -2,6 +2,7 @@ package isolation_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -15,6 +16,7 @@ type node struct {
 	isolation.Env
 	isolation.Watchdog
 	time, limit ha.Instant
+	hang        time.Duration
 	closed      bool
 	fed         func()
 }
@@ -29,14 +31,15 @@ func (n *node) SaveIsolation(*ha.Isolation)                          {}
 func (n *node) HasPerlDaemons() (bool, error)                        { return false, nil }
 func (n *node) Rejoin()                                              {}
 func (n *node) Fed() (at ha.Instant, timeout ha.Seconds, armed bool) { return 1000, 15, !n.closed }
+func (n *node) Timeouts() ha.Timeouts                                { return ha.FastTimeouts }
 func (n *node) OnFeed(fed func())                                    { n.fed = fed }
 func (n *node) SetAlarm(ha.Instant)                                  {}
 func (n *node) Managed() []ha.SID                                    { return nil }
 func (n *node) Incoming() []ha.SID                                   { return nil }
 func (n *node) ForgetUnmanaged()                                     {}
 
-func (n *node) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Seconds, err error) {
-	return ha.IsolationPolicy{Stop: true, StopTime: ha.DefaultStopTime}, 15, nil
+func (n *node) IsolationPolicy() (policy ha.IsolationPolicy, hang time.Duration, err error) {
+	return ha.IsolationPolicy{Stop: true, StopTime: ha.DefaultStopTime}, n.hang, nil
 }
 
 func (n *node) Quiesce(_ []ha.SID, _ ha.Instant, giveUp func() bool) ([]ha.SID, error) {
@@ -61,5 +64,27 @@ func TestStoreCanBeCalledAgainAfterAStopAtAnyMoment(t *testing.T) {
 		n.time = begin
 		require.True(t, k.StopGuests())
 		require.Zero(t, n.limit, "from %d", begin)
+	}
+}
+
+func TestNoStopBeforeTheLongestStall(t *testing.T) {
+	for name, c := range map[string]struct {
+		hang   time.Duration
+		fenced bool
+		alarm  ha.Instant
+	}{
+		"enough time":                  {hang: 6 * time.Second, alarm: 1010},
+		"less time":                    {hang: 8 * time.Second, alarm: 1012},
+		"too little time":              {hang: 9 * time.Second},
+		"the node is fenced meanwhile": {hang: 9 * time.Second, fenced: true, alarm: 1010},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n, cluster := &node{time: 1000, hang: c.hang}, lrmtest.New()
+			if c.fenced {
+				cluster.Assign("vm:100", ha.Fence, "uid")
+			}
+			isolation.New(n, cluster.Round, n, nil).Update()
+			require.Equal(t, c.alarm, n.limit)
+		})
 	}
 }

@@ -36,14 +36,14 @@ type Isolation struct {
 var _ isolation.Env = Isolation{}
 
 // IsolationPolicy implements [isolation.Env].
-func (i Isolation) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Seconds, err error) {
+func (i Isolation) IsolationPolicy() (policy ha.IsolationPolicy, hang time.Duration, err error) {
 	text, err := i.Read(store.FenceOptionsFile)
 	options, _ := hacfg.ParseFenceOptions(store.FenceOptionsFile, text) // the master logs the problems
 	if err != nil || !options.Isolation.Stop {
 		return policy, 0, err
 	}
 	corosync, err := i.Corosync()
-	return options.Isolation, ha.LeastClientTimeout(corosync.Hang(0)), err
+	return options.Isolation, corosync.Hang(0), err
 }
 
 // Killed implements [isolation.Env].

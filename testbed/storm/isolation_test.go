@@ -34,6 +34,12 @@ const (
 	isSpared = "node1 could not refresh its lock, has stopped vm:100, and is not reset"
 )
 
+func TestTimeoutThatLeavesNoTimeForTheStopEndsInAReset(t *testing.T) {
+	r := lonely(t, "", "watchdog node1 grace 0 s, client 15 s, device 5 s\nat 300 cut 1\nat 899 must-run vm:100")
+	require.Empty(t, r.times("stopping all services"), r.Log())
+	require.Len(t, r.times(isReset), 1, r.Log())
+}
+
 func TestIsolationSparesTheNode(t *testing.T) {
 	for name, c := range map[string]struct{ events, home string }{
 		"all links":            {"at 300 cut 1 2 3\nat 480 cut", "node1"},
@@ -42,7 +48,7 @@ func TestIsolationSparesTheNode(t *testing.T) {
 		"pmxcfs hangs":         {"at 300 stall node1 180", "node1"},
 		"pmxcfs is killed":     {"at 300 fs-kill node1 180", "node2"},
 		"the LRM is restarted": {"at 300 cut 1 2 3\nat 330 restart node1/lrm\nat 480 cut", "node1"},
-		"a short timeout":      {"watchdog node1 grace 0 s, client 15 s, device 5 s\nat 300 stall node1 180", "node1"},
+		"a short timeout":      {"watchdog node1 grace 0 s, client 42 s, device 5 s\nat 300 stall node1 180", "node1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

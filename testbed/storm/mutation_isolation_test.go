@@ -11,6 +11,11 @@ const (
 // isolationMutations are the rules for a stop in place of a reset.
 var isolationMutations = []mutation{
 	{
+		name: "stop begins within a stall", scenario: "fast-node-stops-early-after-a-restart", breaks: []string{invariants.Survives},
+		rule: "No stop begins before the longest stall that the failure of other nodes can cause.",
+		edit: edit{lrmIsolation, "k.watchdog.Timeouts(), k.hang)", "k.watchdog.Timeouts(), 0)"},
+	},
+	{
 		name: "watchdog is closed without the verified stop", scenario: "isolation-with-storage-that-hangs", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "The watchdog is closed in place of a reset only with the proof that the guests are quiet.",
 		edit: edit{lrmIsolation, "\tif err == nil {\n\t\terr = k.obstacle(guests, fed.Add(timeout))\n\t}\n", "\terr = nil\n"},

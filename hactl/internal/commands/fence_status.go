@@ -122,7 +122,7 @@ func fenceNodeReport(s *snapshot.Snapshot, c fence.Config, node string) FenceNod
 		n.SelfFenceTimeout, n.Timeouts = t.SelfFenceTimeout(), t.String()
 	}
 	if c.Isolation.Stop && doctor.StopsOnIsolation(lrm) {
-		survived, _ := c.Isolation.Outage(cmp.Or(lrm.PublishedTimeouts(), ha.DefaultTimeouts))
+		survived, _ := c.Isolation.Outage(cmp.Or(lrm.PublishedTimeouts(), ha.DefaultTimeouts), c.Corosync.Hang(0))
 		n.Survives = &survived
 	}
 	if record, ok := s.Manager.Fencing[node]; ok {
@@ -203,17 +203,25 @@ func isolationNotes(s *snapshot.Snapshot, c fence.Config) (notes []string) {
 	}
 	nodes := map[string][]string{}
 	for _, node := range s.ManagedNodes() {
-		text := "the LRM does not know it, so the node is reset"
-		if lrm := s.LRM(node); doctor.StopsOnIsolation(lrm) {
-			survived, stopped := c.Isolation.Outage(cmp.Or(lrm.PublishedTimeouts(), ha.DefaultTimeouts))
-			text = fmt.Sprintf("the resources survive an outage of about %d s; after %d s at most they are stopped, and the node stays up", survived, stopped)
-		}
+		text := isolationNote(s.LRM(node), c)
 		nodes[text] = append(nodes[text], node)
 	}
 	for _, text := range slices.Sorted(maps.Keys(nodes)) {
 		notes = append(notes, fmt.Sprintf("'on-isolation: stop' on %s: %s", snapshot.SomeOf(nodes[text]), text))
 	}
 	return notes
+}
+
+// isolationNote says what `on-isolation: stop` does on the node of one LRM.
+func isolationNote(lrm *ha.LRMStatus, c fence.Config) string {
+	switch {
+	case !doctor.StopsOnIsolation(lrm):
+		return "the LRM does not know it, so the node is reset"
+	case doctor.LacksTimeToStop(lrm, c):
+		return "the watchdog's timeout leaves no time for the stop, so the node is reset"
+	}
+	survived, stopped := c.Isolation.Outage(cmp.Or(lrm.PublishedTimeouts(), ha.DefaultTimeouts), c.Corosync.Hang(0))
+	return fmt.Sprintf("the resources survive an outage of about %d s; after %d s at most they are stopped, and the node stays up", survived, stopped)
 }
 
 // runsGoStack reports whether the LRM of a node writes any key that the Perl stack does not have.

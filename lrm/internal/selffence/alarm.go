@@ -1,6 +1,7 @@
 package selffence
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -18,6 +19,9 @@ func (p *Lock) Fed() (at ha.Instant, timeout ha.Seconds, armed bool) {
 	}
 	return p.lease.Fed()
 }
+
+// Timeouts returns the timeouts that apply to the open watchdog.
+func (p *Lock) Timeouts() ha.Timeouts { return cmp.Or(p.lease.PublishedTimeouts(), ha.DefaultTimeouts) }
 
 // OnFeed registers the function that is called whenever the watchdog is opened, updated or closed. Updates also
 // happen in the middle of a sleep or a long round, and the alarm has to move with each of them.

@@ -231,14 +231,16 @@ func (m *mux) HasInheritedDeadline(p *Process) bool {
 	return slices.ContainsFunc(m.clients, func(c *muxClient) bool { return c.covers(p) && c.predecessors != nil && !c.hasSent })
 }
 
-// TimeoutOf returns for how long a process may be silent.
-func (m *mux) TimeoutOf(p *Process) ha.Seconds {
+// TimeoutsOf returns the timeouts of the node, with the client timeout that a process has negotiated.
+func (m *mux) TimeoutsOf(p *Process) ha.Timeouts {
+	t := m.timeouts
+	t.Client = ha.DefaultClientTimeout
 	for _, c := range m.clients {
 		if c != nil && c.process == p {
-			return c.timeout
+			t.Client = c.timeout
 		}
 	}
-	return ha.DefaultClientTimeout
+	return t
 }
 
 // openWatchdog returns the watchdog of a daemon, with the same client that real daemons

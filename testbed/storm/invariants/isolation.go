@@ -53,16 +53,10 @@ type stop struct {
 	sound       int             // for how many consecutive seconds the LRM could read the setting
 }
 
-// stopBegins is called when an LRM begins to stop its guests. A stop needs the same justification
-// as a reset. The exception is a node that lost quorum because other nodes left: it may give up
-// waiting for them earlier, by the time that the stop needs.
+// stopBegins is called when an LRM begins to stop its guests. A stop needs the same justification as a reset.
 func (a *stopAudit) stopBegins(n *cluster.Node) {
 	a.count.Begun++
-	now, h := a.c.Loop.Now(), a.of(n).health
-	waited := now-h.hang.begin+ha.DefaultStopTime*time.Second >= a.c.Scenario.ExplainedHang()
-	if left := !n.Emu.Member() && now-h.restarted > settleTime; !left || !waited {
-		a.checkSurvives(n, "stopping its guests")
-	}
+	a.checkSurvives(n, "stopping its guests")
 	a.of(n).stop.unconfirmed = true
 }
 
@@ -94,7 +88,6 @@ func (a *stopAudit) lookForObstacles(n *cluster.Node) {
 
 // obstacle returns why a node cannot stop its guests now, or "".
 func (a *stopAudit) obstacle(n *cluster.Node) string {
-	answers := n.StalledUntil <= a.c.Loop.Now() && n.Emu.State() == cfsemu.StateRunning && n.Emu.Quorate()
 	switch {
 	case n.LRM.Frozen():
 		return "as the LRM stood still"
@@ -104,8 +97,8 @@ func (a *stopAudit) obstacle(n *cluster.Node) string {
 		return "as the LRM had not read the setting"
 	case n.IsolationRecord != nil && n.IsolationRecord.ResetAt != 0 && n.Clocks.Up() >= time.Duration(n.IsolationRecord.Uptime.Add(a.c.Fencing.Isolation.ResetAfter))*time.Second:
 		return "by isolation-reset-minutes"
-	case answers && n.Mux.TimeoutOf(n.LRM.Process) < ha.LeastClientTimeout(a.c.Fencing.Corosync.Hang(0))+ha.DefaultStopTime:
-		return "of a member with a short timeout"
+	case !n.Mux.TimeoutsOf(n.LRM.Process).Outlasts(a.c.Fencing.Corosync.Hang(0) + ha.MinStopTime*time.Second):
+		return "with a short timeout"
 	case n.LRM.LastStatus == nil:
 		return ""
 	case a.sparesUnmanagedBesidePerl(n):
