@@ -200,7 +200,7 @@ func TestConfirmThatIsSuggestedNeedsNoMaster(t *testing.T) {
 		first string // the node that is confirmed before
 	}{
 		"another node was confirmed": {lrm: ha.LRMStatus{Answer: ha.Answer{Awaits: []string{"node3"}}}, first: "node3"},
-		"its guest list is awaited":  {lrm: ha.LRMStatus{Waits: map[ha.SID]ha.Wait{"vm:100": ha.WaitLists.Until(1, "node2", "node3")}}},
+		"its guest list is awaited":  {lrm: ha.LRMStatus{Waits: map[ha.SID]ha.Wait{"vm:100": ha.WaitLists.UntilEpoch(1, "node2", "node3")}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := waitingLab(func(s *ha.ManagerStatus) { s.Timestamp -= 600 })

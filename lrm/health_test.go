@@ -72,7 +72,7 @@ func TestHealthRestart(t *testing.T) {
 		w.setState(health.Panicked)
 		w.onStart = func(o action.Command) {
 			require.Equal(t, action.Command{SID: "vm:100", State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, o)
-			require.Equal(t, []ha.Instant{w.now}, w.written.Health["vm:100"].Restarts)
+			require.Equal(t, []ha.Epoch{w.Now()}, w.written.Health["vm:100"].Restarts)
 		}
 		w.round(l)
 		require.Equal(t, []string{"lock", "write active active", "lock", "worker vm:100 request_stop "}, w.only("lock", "write", "worker")[:4])

@@ -128,7 +128,7 @@ func TestStatusRefresh(t *testing.T) {
 			w.wallStep = step
 			w.round(l)
 			require.Len(t, w.only("write"), 1)
-			require.Equal(t, w.now.Add(step)-10, w.written.Timestamp)
+			require.Equal(t, ha.Epoch(w.now.Add(step)-10), w.written.Timestamp)
 			w.round(l)
 			require.Empty(t, w.only("write"))
 		}

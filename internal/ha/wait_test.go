@@ -12,9 +12,9 @@ import (
 
 func TestWaitStorage(t *testing.T) {
 	t.Run("wait of many guests is stored once", func(t *testing.T) {
-		waits := map[ha.SID]ha.Wait{"ct:100": ha.WaitLock.Until(900, "backup")}
+		waits := map[ha.SID]ha.Wait{"ct:100": ha.WaitLock.UntilEpoch(900, "backup")}
 		for id := range 3000 {
-			waits[ha.SID(fmt.Sprint("vm:", 1000+id))] = ha.WaitLists.Until(500, "node2", "node3")
+			waits[ha.SID(fmt.Sprint("vm:", 1000+id))] = ha.WaitLists.UntilEpoch(500, "node2", "node3")
 		}
 		text := (&ha.LRMStatus{State: ha.LRMActive, Waits: waits}).Encode()
 		require.Equal(t, 1, strings.Count(string(text), "node2,node3"))
