@@ -334,7 +334,7 @@ lint: $(LINT) lint-js lint-workflows ## run go vet and the linters, and check th
 	$(GO) vet -trimpath -tags '$(TAGS)$(if $(FULL), prometheus)' ./...
 	$(LINT) run $(if $(FULL),--build-tags prometheus)
 	$(GO) vet -trimpath -tags faults ./internal/supervise
-	$(GO) test -trimpath -run TestGoroutinesAreSupervised ./testbed/repocheck
+	$(GO) test -trimpath -run 'TestGoroutinesAreSupervised|TestDangerousActsNeedAPermit' ./testbed/repocheck
 	$(GO) vet -C etcd -trimpath -tags e2e ./...
 	cd etcd && ../$(LINT) run
 

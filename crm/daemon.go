@@ -179,8 +179,7 @@ func (c *CRM) Iterate() (alive bool, err error) {
 	case ha.CRMMaster:
 		return c.masterRound(), nil
 	case ha.CRMLostManagerLock:
-		// From here on the manager runs no more rounds.
-		c.closeWatchdog()
+		c.endTerm()
 		if c.stopping {
 			return false, nil
 		}
@@ -262,7 +261,7 @@ func (c *CRM) stayMaster() {
 	c.idle = 0
 	c.log(ha.LevelInfo, fmt.Sprintf("cluster had no service configured for %d rounds, going idle.", idleRounds))
 	c.releaseLock()
-	c.closeWatchdog()
+	c.endTerm()
 	c.enter(ha.CRMWaitForQuorum)
 }
 

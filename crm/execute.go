@@ -66,7 +66,7 @@ func (m *Manager) steal(e decide.Steal) error {
 	if err := m.unlock(e.SID, e.From, e.Locks); err != nil {
 		return err
 	}
-	return m.env.Steal(e.SID, e.From, e.To)
+	return e.Permit.Steal(m.env, e.SID, e.From, e.To)
 }
 
 func (m *Manager) unlock(sid ha.SID, node string, locks []string) error {

@@ -6,6 +6,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/lease"
+	"pveha/internal/safety"
 )
 
 // masterRound does the work of the master. It logs any error of the manager's round,
@@ -70,8 +71,8 @@ func (c *CRM) manage() error {
 	switch disarmed := c.manager.FullyDisarmed(); {
 	case disarmed && !c.disarmed:
 		c.log(ha.LevelInfo, "HA stack fully disarmed, releasing CRM watchdog")
-		c.closeWatchdog()
 		c.disarmed = true
+		c.closeWatchdog()
 	case !disarmed && c.disarmed:
 		// takeLock opens the watchdog again in the next round.
 		c.log(ha.LevelInfo, "re-arming HA stack")
@@ -84,7 +85,7 @@ func (c *CRM) manage() error {
 // waiting until the lock expires.
 func (c *CRM) resign() {
 	withdrawn := c.withdrawTimeouts() // a write to the status needs the watchdog
-	c.closeWatchdog()
+	c.endTerm()
 	c.log(ha.LevelInfo, "voluntary release CRM lock")
 	if !withdrawn || !c.env.ReleaseManagerLock() {
 		c.log(ha.LevelNotice, "CRM lock release failed, let the lock timeout")
@@ -161,11 +162,19 @@ func (c *CRM) adoptDisarm() bool {
 	return true
 }
 
-// closeWatchdog ends the self-fencing of the CRM, so that a node whose LRM is idle is not
-// reset needlessly. This is safe because the CRM runs no service itself. But the manager
-// must not run another round afterwards.
+// endTerm discards the manager, so that it runs no further round, and closes the watchdog.
+func (c *CRM) endTerm() {
+	c.manager = nil
+	c.closeWatchdog()
+}
+
+// closeWatchdog ends the self-fencing of the CRM, so that a node whose LRM is idle is not reset needlessly.
 func (c *CRM) closeWatchdog() {
-	if err := c.lock.Disarm(); err != nil {
+	permit, err := safety.PermitMasterClose(c.manager == nil, c.disarmed)
+	if err == nil {
+		err = c.lock.Disarm(permit)
+	}
+	if err != nil {
 		c.log(ha.LevelErr, fmt.Sprintf("watchdog close failed - %v", err))
 	}
 }
@@ -194,18 +203,15 @@ func (c *CRM) releaseLock() {
 // file. LRMs may have acted on either status. It continues from the file, and treats a service as
 // protected only if both statuses say so.
 func (c *CRM) reloadStatus() {
-	own := c.manager.file.status.ServiceStatus
+	own := c.manager.file.status
 	m, err := c.takeOver()
 	if err != nil {
 		c.log(ha.LevelErr, fmt.Sprintf("could not read manager status: %v", err))
 		return
 	}
 	c.log(ha.LevelWarning, "another master has written the manager status, reading it again")
-	for sid, s := range m.file.status.ServiceStatus {
-		protectedInOwn := own[sid] != nil && own[sid].Guarded && own[sid].Node == s.Node
-		if s.Guarded && !protectedInOwn {
-			s.Guarded, s.UID = false, c.cfg.NewUID(s.State)
-		}
+	for _, s := range safety.DistrustProtection(own, m.file.status) {
+		s.UID = c.cfg.NewUID(s.State)
 	}
 	c.manager = m
 }

@@ -11,6 +11,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/lazymap"
 	"pveha/internal/platform"
+	"pveha/internal/safety"
 )
 
 // A node can be a member and yet be unable to work. If the disk under pmxcfs is full, for example, the watchdog resets
@@ -99,7 +100,7 @@ func (m *stalledMembers) addWaits(waits map[ha.SID]ha.Wait, status *ha.ManagerSt
 	}
 	for sid, s := range status.ServiceStatus {
 		wanted := s.State != ha.Error && in.Services[sid].State == ha.RequestStarted
-		recoverable := s.State != ha.Freeze && fence.LockSuffices(s, in.SplitBrainRisk)
+		recoverable := s.State != ha.Freeze && safety.LockSuffices(s, in.SplitBrainRisk)
 		switch {
 		case !wanted || !m.hasBooted(s.Node) || waits[sid].Holds():
 		case recoverable && !m.silences[s.Node].keepsLock:

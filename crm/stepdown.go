@@ -32,7 +32,7 @@ func (c *CRM) stepDownIfStuck() {
 		"It leaves the manager lock to another node - %v", n.Master, now.Sub(failure.since), failure.err)
 	c.log(ha.LevelErr, n.Text)
 	c.releaseLock()
-	c.closeWatchdog()
+	c.endTerm()
 	c.enter(ha.CRMWaitForQuorum)
 	if c.stepDownNotice == 0 || now.Sub(c.stepDownNotice) >= noticePause {
 		c.stepDownNotice = now
@@ -65,7 +65,7 @@ func (c *CRM) handOver() {
 	if c.withdrawTimeouts() && c.env.ReleaseManagerLock() {
 		pause = handOverTime
 	}
-	c.closeWatchdog()
+	c.endTerm()
 	c.enter(ha.CRMWaitForQuorum)
 	c.abstainUntil = c.env.Monotonic().Add(pause)
 }

@@ -24,7 +24,7 @@ func TestDefectiveMasterStepsDownAndReturnsIfNobodyFollows(t *testing.T) {
 func TestCRMInACrashLoopDoesNotKeepTheLock(t *testing.T) {
 	c := newCrowded(t)
 	c.rounds(t, 3)
-	c.crm.closeWatchdog()
+	c.crm.endTerm()
 	c.taken()
 	for range 5 {
 		c.crm = New(c.fake, c.crm.cfg)

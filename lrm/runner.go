@@ -183,12 +183,12 @@ func (r *runner) run() error {
 	}
 	for woken := false; ; {
 		r.collect(services)
-		r.holdBack(services)
+		due := r.admit(services)
 		if limit <= 0 {
-			r.runAllInline(services)
+			r.runAllInline(due, services)
 			return nil
 		}
-		if r.startWorkers(limit, services) == 0 || woken {
+		if r.startWorkers(due, limit, services) == 0 || woken {
 			return nil // the next round handles the event
 		}
 		now := r.env.Monotonic()
@@ -222,26 +222,37 @@ func (r *runner) nextTurn(until ha.Instant) ha.Instant {
 	return r.startOrder.NextWakeup(until)
 }
 
-// holdBack removes the commands from the queue that the inventory does not allow yet. A later round queues them
-// again. A held start whose configuration is on another node fails right here: a worker might find that the
-// configuration has arrived, and start the guest unchecked.
-func (r *runner) holdBack(services map[ha.SID]ha.ServiceConfig) {
+// admit returns the commands that may begin now, the starts with their permits. No other command of the queue is executed.
+func (r *runner) admit(services map[ha.SID]ha.ServiceConfig) []action.Command {
 	due := r.prepareDue()
 	for _, cmd := range due {
 		delete(r.retries.held, cmd.SID)
 	}
-	for _, hold := range r.inventory.HoldBack(due) {
-		cmd := hold.Command
-		j := r.queue.Get(cmd.SID)
-		if owner := services[cmd.SID].Node; cmd.State == ha.Started && owner != "" && owner != r.round.Node {
-			r.finish(j, action.Outcome{Code: ha.ExitWrongNode}, services)
-			continue
-		}
-		r.queue.Remove(cmd.SID)
-		r.retries.pause(cmd, r.env.Monotonic()+1, hold.Wait)
-		if j.ThenStop {
-			r.queue.Stop(cmd.SID)
-		}
+	admitted, holds := r.inventory.Admit(due, r.lock.Armed())
+	stopFollows := false
+	for _, hold := range holds {
+		stopFollows = stopFollows || r.queue.Get(hold.Command.SID).ThenStop
+		r.holdBack(hold, services)
+	}
+	if stopFollows {
+		return r.admit(services) // that stop has to take its place in the order
+	}
+	return admitted
+}
+
+// holdBack removes a command from the queue that may not begin yet. A later round queues it again. A held start
+// whose configuration is on another node fails right here, so that the master corrects its location.
+func (r *runner) holdBack(hold queue.Hold, services map[ha.SID]ha.ServiceConfig) {
+	cmd := hold.Command
+	j := r.queue.Get(cmd.SID)
+	if owner := services[cmd.SID].Node; cmd.State == ha.Started && owner != "" && owner != r.round.Node {
+		r.finish(j, action.Outcome{Code: ha.ExitWrongNode}, services)
+		return
+	}
+	r.queue.Remove(cmd.SID)
+	r.retries.pause(cmd, r.env.Monotonic()+1, hold.Wait)
+	if j.ThenStop {
+		r.queue.Stop(cmd.SID)
 	}
 }
 
@@ -273,10 +284,10 @@ func (r *runner) mayRepair(cmd action.Command) bool {
 	return atRest && r.lock.HoldsLock() && r.env.EnsureCurrent()
 }
 
-// startWorkers starts waiting jobs up to the limit, and returns how many run.
-func (r *runner) startWorkers(limit int, services map[ha.SID]ha.ServiceConfig) int {
+// startWorkers starts the admitted commands up to the limit, and returns how many run.
+func (r *runner) startWorkers(due []action.Command, limit int, services map[ha.SID]ha.ServiceConfig) int {
 	running := r.queue.Running()
-	for _, cmd := range r.prepareDue() {
+	for _, cmd := range due {
 		j := r.queue.Get(cmd.SID)
 		j.Tries++
 		if running >= limit {
@@ -328,9 +339,8 @@ func outcomeWithoutWorker(cmd action.Command, err error) action.Outcome {
 	return action.Outcome{Code: ha.ExitError}
 }
 
-// runAllInline executes all waiting commands within the round.
-func (r *runner) runAllInline(services map[ha.SID]ha.ServiceConfig) {
-	due := r.prepareDue()
+// runAllInline executes the admitted commands within the round.
+func (r *runner) runAllInline(due []action.Command, services map[ha.SID]ha.ServiceConfig) {
 	for _, cmd := range due {
 		cfg, ok := services[cmd.SID]
 		out := action.Execute(r.env, r.agent, cmd, cfg, ok)

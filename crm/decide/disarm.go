@@ -3,10 +3,10 @@ package decide
 import (
 	"fmt"
 
-	"pveha/crm/fence"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/release"
+	"pveha/internal/safety"
 )
 
 // requestDisarm starts to suspend the HA stack.
@@ -77,7 +77,7 @@ func (r *round) rearm() {
 	if r.status.Disarm.Mode == ha.DisarmIgnore {
 		r.followManualMoves()
 	}
-	fence.DropProtection(r.status, r.in.Nodes)
+	safety.DropProtection(r.status, r.in.Nodes)
 	for _, sid := range r.sids() { // an acknowledgement from before the disarm must not count as protection
 		if s := r.services[sid]; s.Raw == nil {
 			r.renewCommand(s)
@@ -100,7 +100,7 @@ func (r *round) followManualMoves() {
 		r.log(ha.LevelInfo, sid, "service '%s': updating node '%s' => '%s' (changed while disarmed)",
 			sid, s.Node, cfg.Node)
 		r.recordDecision(sid, cfg.Node, history.Reason{Cause: history.CauseFound})
-		s.Node, s.Guarded = cfg.Node, false
+		safety.FoundOn(s, cfg.Node)
 		r.renewCommand(s) // the results of the old node do not count for the new one
 	}
 }
@@ -157,11 +157,11 @@ func (r *round) deferDisarm() (busy []ha.SID) {
 // the like, so that the service starts afresh when the stack is armed again. Only the
 // node to return to after maintenance is kept.
 func (s *service) suspend(mode ha.DisarmMode) error {
-	if s.reportIfUnreadable() || fence.StaysStopped(s.status, s.ServiceStatus, s.in.Nodes) {
+	if s.reportIfUnreadable() || safety.StaysStopped(s.status, s.ServiceStatus, s.in.Nodes) {
 		return nil
 	}
 	kept := ha.ServiceStatus{State: s.State, Node: s.Node, UID: s.UID, MaintenanceNode: s.MaintenanceNode}
-	kept.Guarded = s.Guarded && mode == ha.DisarmFreeze && fence.MissesDisarm(s.ServiceStatus, s.in.Nodes)
+	safety.CarryIntoDisarm(s.ServiceStatus, &kept, mode, s.in.Nodes)
 	if mode == ha.DisarmIgnore {
 		if s.Target != "" || s.Timeout != "" {
 			// Without these fields it is a different command, to which the old result must not

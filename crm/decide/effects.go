@@ -7,6 +7,7 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/safety"
 )
 
 // Effect is something that a master does beside writing its status.
@@ -23,6 +24,7 @@ type (
 		SID      ha.SID
 		From, To string
 		Locks    []string
+		Permit   safety.TakePermit
 	}
 	// RequestStop sets the state of a service in its configuration to stopped.
 	RequestStop struct{ SID ha.SID }

@@ -13,6 +13,7 @@ import (
 	"pveha/internal/history"
 	"pveha/internal/lazymap"
 	"pveha/internal/platform"
+	"pveha/internal/safety"
 )
 
 // This file has what follows from the loss and the fencing of a node. Package fence decides when either is certain.
@@ -47,7 +48,7 @@ func (s *service) markIfLost() (marked bool, err error) {
 // markIfStalled does the same for a member that has booted and does not work. It is fenced like a lost node, by its
 // lock. No device and no administrator can confirm that a member is off, so an unprotected guest stays.
 func (s *service) markIfStalled() (marked bool, err error) {
-	if !s.in.Stalled[s.Node] || !fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk) || s.status.Cluster().GoingDown() {
+	if !s.in.Stalled[s.Node] || !safety.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk) || s.status.Cluster().GoingDown() {
 		return false, nil
 	}
 	return true, s.move(ha.Fence)
@@ -60,7 +61,7 @@ func (s *service) markIfStalled() (marked bool, err error) {
 // administrator confirms it, the guest runs nowhere, which is as good as being protected.
 func (s *service) ensureFenceable() bool {
 	switch {
-	case fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):
+	case safety.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):
 		return true
 	case s.config.Node != s.Node: // the guest has migrated, or the administrator has moved it
 		s.fixLocation()
@@ -68,7 +69,7 @@ func (s *service) ensureFenceable() bool {
 	}
 	switch s.in.Results.Off[s.Node] {
 	case fence.Confirmed:
-		s.Guarded = true
+		safety.ProtectStopped(s.ServiceStatus)
 		return true
 	case fence.Failed:
 		lazymap.Set(&s.unconfirmed, s.sid, true)
@@ -201,7 +202,7 @@ func (r *round) confirmOff(node string, c ha.Confirmation, line string) {
 func (r *round) reportWaiting() {
 	over := func(sid ha.SID) bool {
 		s := r.services[sid]
-		return s == nil || fence.LockSuffices(s, r.in.SplitBrainRisk) || r.isMember(s.Node)
+		return s == nil || safety.LockSuffices(s, r.in.SplitBrainRisk) || r.isMember(s.Node)
 	}
 	waiting, news := slices.DeleteFunc(r.status.Proofs.Waiting, over), map[string][]ha.SID{}
 	for _, sid := range slices.DeleteFunc(slices.Sorted(maps.Keys(r.unconfirmed)), over) {

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"pveha/crm/fence"
 	"pveha/internal/ha"
+	"pveha/internal/safety"
 )
 
 // Edge is one allowed change of a service's state. From is "" for a service
@@ -97,7 +97,7 @@ func (s *service) enter(next ha.ServiceStatus) error {
 	}
 	s.emit(Change{SID: s.sid, From: s.State, To: next.State})
 	delete(s.memory.HoldReasons, s.sid)
-	keeps := fence.KeepsTarget(s.sid, s.ServiceStatus, next.State)
+	keeps := safety.KeepsTarget(s.sid, s.ServiceStatus, next.State)
 	if keeps {
 		next.Target, next.UID = s.Target, s.UID
 	}
@@ -150,7 +150,7 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 	if next.Node == s.Node {
 		next.FailedMoves = s.FailedMoves
 	}
-	next.Guarded = fence.StaysProtected(s.sid, s.ServiceStatus, &next, s.in.Nodes)
+	safety.CarryProtection(s.sid, s.ServiceStatus, &next, s.in.Nodes)
 	if err := s.enter(next); err != nil {
 		return err
 	}

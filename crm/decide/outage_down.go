@@ -9,6 +9,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/platform"
+	"pveha/internal/safety"
 )
 
 func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
@@ -62,7 +63,7 @@ func (o *clusterOutage) awaitsFencing(c *ha.Cluster) bool {
 	return slices.ContainsFunc(o.sids(), func(sid ha.SID) bool {
 		s := o.services[sid]
 		needsNoStop := s.State == ha.Stopped || s.State == ha.Error
-		if o.isMember(s.Node) || needsNoStop || !fence.LockSuffices(s, o.in.SplitBrainRisk) {
+		if o.isMember(s.Node) || needsNoStop || !safety.LockSuffices(s, o.in.SplitBrainRisk) {
 			return false
 		}
 		if lrm := o.in.Nodes.LRMs[s.Node]; lrm != nil && lrm.Farewell != "" { // a node that was shut down is fenced at once

@@ -4,12 +4,12 @@ import (
 	"fmt"
 
 	"pveha/crm/feasible"
-	"pveha/crm/fence"
 	"pveha/crm/internal/capacity"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/lazymap"
+	"pveha/internal/safety"
 )
 
 // removableLocks are the guest locks that the reset of a node makes void: the
@@ -26,7 +26,6 @@ func (s *service) stepRecovery() error {
 	if s.config.Node != fenced {
 		return s.recoverInPlace()
 	}
-	// The master takes a configuration from a node only below this check, which is what prevents a split-brain.
 	fenceable := s.ensureFenceable()
 	if !fenceable || s.in.Revived[s.sid] {
 		if s.isMember(fenced) {
@@ -38,7 +37,7 @@ func (s *service) stepRecovery() error {
 		return s.delay(ha.WaitFencing.UntilEvent(fenced))
 	}
 	choice := placement.Choice{Node: s.Target}
-	migrated := s.ArrivesAt(s.Target) && fence.MayHaveGuest(s.targetLRM(), s.sid)
+	migrated := s.ArrivesAt(s.Target) && safety.MayHaveGuest(s.targetLRM(), s.sid)
 	switch {
 	case migrated:
 	case s.status.Cluster().GoingDown():
@@ -106,11 +105,19 @@ func (s *service) planSteal(to string) bool {
 		wait:    ha.WaitRecoveryError.UntilEvent(),
 		message: fmt.Sprintf("recovering service '%s' from fenced node '%s' failed", s.sid, s.Node),
 	}
+	permit, err := safety.PermitRecovery(safety.Recovery{
+		SID: s.sid, Entry: s.ServiceStatus, Owner: s.config.Node, To: to,
+		Revived: s.in.Revived[s.sid], SplitBrainRisk: s.in.SplitBrainRisk,
+	})
+	if err != nil {
+		s.fallBack(otherwise, err)
+		return false
+	}
 	if !s.budget.Recover(s.Node, to) {
 		s.fallBack(otherwise, capacity.ErrFull)
 		return false
 	}
-	return s.planChange(Steal{SID: s.sid, From: s.Node, To: to, Locks: removableLocks}, otherwise)
+	return s.planChange(Steal{SID: s.sid, From: s.Node, To: to, Locks: removableLocks, Permit: permit}, otherwise)
 }
 
 // reportReplica logs and records the age of the replica from which a guest is recovered, if that is known.

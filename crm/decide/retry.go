@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/safety"
 )
 
 // A retry policy only ever restarts a failed service on its current node. That is harmless if the
@@ -31,7 +31,7 @@ func (in *Inputs) RetryCase(status *ha.ManagerStatus, s *ha.ServiceStatus, confi
 // Recoverable reports whether the guest of a service in state error is known to be stopped on a node that
 // is lost. A try then leads to its recovery.
 func (in *Inputs) Recoverable(status *ha.ManagerStatus, s *ha.ServiceStatus) bool {
-	return fence.LockSuffices(s, in.SplitBrainRisk) && !nodestate.States(status.NodeStatus).Operational(s.Node) && in.Nodes.Modes[s.Node] != ha.ModeRestart
+	return safety.LockSuffices(s, in.SplitBrainRisk) && !nodestate.States(status.NodeStatus).Operational(s.Node) && in.Nodes.Modes[s.Node] != ha.ModeRestart
 }
 
 func (s *service) retryCase() RetryCase {

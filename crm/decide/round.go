@@ -6,12 +6,12 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/crm/fence"
 	"pveha/crm/internal/capacity"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/safety"
 )
 
 // round is the status while a round works on it.
@@ -84,7 +84,7 @@ func (r *round) run() error {
 	if r.in.followUp != nil {
 		return r.runFollowUp(r.in.followUp)
 	}
-	fence.AdoptProtection(r.status, r.in.Nodes)
+	safety.AdoptProtection(r.status, r.in.Nodes)
 	r.expireFenceRecords()
 	if r.status.Disarm == nil {
 		if err := r.syncServices(); err != nil {
@@ -100,8 +100,8 @@ func (r *round) run() error {
 	if err := r.outage.step(); err != nil {
 		return err
 	}
-	fence.UpdateProtection(r.status, r.in.Nodes)
-	fence.RevokeProtection(r.status, r.in.Unprotected)
+	safety.UpdateProtection(r.status, r.in.Nodes)
+	safety.RevokeProtection(r.status, r.in.Unprotected)
 
 	switch disarm := r.status.Disarm; {
 	case disarm == nil:

@@ -1,11 +1,11 @@
 package decide
 
 import (
-	"pveha/crm/fence"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/lazymap"
+	"pveha/internal/safety"
 )
 
 // service is one service in a round.
@@ -95,23 +95,25 @@ func (s *service) targetLRM() *ha.LRMStatus {
 	return s.reader.TargetLRM(Target{SID: s.sid, Node: s.Target, Fenced: s.State == ha.Recovery})
 }
 
-// arrive assigns the service to the target of its migration, where the guest may already run. It
-// counts as protected if the target has acknowledged the command and HA is not being disarmed. A
-// source with an older release may have sent the guest to a node that has rebooted since that
-// acknowledgement.
+// arrive assigns the service to the target of its migration, where the guest may already run.
 func (s *service) arrive(state ha.ServiceState, params ...param) error {
-	isProtected := s.status.Disarm == nil && s.in.Nodes.LRMs[s.Node].ListsGuests() && fence.TargetAcknowledged(s.targetLRM(), s.UID)
-	err := s.move(state, append([]param{onNode(s.Target)}, params...)...)
-	s.Guarded = isProtected && err == nil
-	return err
+	arrival := safety.JudgeArrival(s.status, s.ServiceStatus, s.in.Nodes, s.targetLRM)
+	if err := s.move(state, append([]param{onNode(s.Target)}, params...)...); err != nil {
+		safety.Unprotect(s.ServiceStatus)
+		return err
+	}
+	arrival.Apply(s.ServiceStatus)
+	return nil
 }
 
-// place gives the service a new node while its guest runs nowhere. It is protected there at
-// once, because an LRM starts a guest only with an open watchdog.
+// place gives the service a new node while its guest runs nowhere.
 func (s *service) place(node string) error {
-	err := s.move(s.wanted(), onNode(node))
-	s.Guarded = err == nil
-	return err
+	if err := s.move(s.wanted(), onNode(node)); err != nil {
+		safety.Unprotect(s.ServiceStatus)
+		return err
+	}
+	safety.ProtectStopped(s.ServiceStatus)
+	return nil
 }
 
 // fixLocation makes the node that has the guest's configuration the node of the service. The
@@ -119,6 +121,7 @@ func (s *service) place(node string) error {
 func (s *service) fixLocation() {
 	s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, s.config.Node)
 	s.recordDecision(s.sid, s.config.Node, history.Reason{Cause: history.CauseFound})
-	s.Node, s.Guarded, s.Running = s.config.Node, false, false
+	safety.FoundOn(s.ServiceStatus, s.config.Node)
+	s.Running = false
 	s.renewCommand(s.ServiceStatus)
 }

@@ -3,10 +3,10 @@ package decide
 import (
 	"fmt"
 
-	"pveha/crm/fence"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/lazymap"
+	"pveha/internal/safety"
 )
 
 // advance takes a service through one pass of a round.
@@ -293,7 +293,7 @@ func (s *service) fenceIfLost() error {
 func (s *service) stepFreeze() error {
 	mode := s.in.Nodes.Modes[s.Node]
 	expectedBack := mode == ha.ModeRestart || mode == ha.ModeMaintenance
-	stoppedInMaintenance := mode == ha.ModeMaintenance && s.isMember(s.Node) && fence.FoundStopped(s.in.Nodes.LRMs[s.Node], s.sid)
+	stoppedInMaintenance := mode == ha.ModeMaintenance && s.isMember(s.Node) && safety.FoundStopped(s.in.Nodes.LRMs[s.Node], s.sid)
 	switch {
 	case mode == ha.ModeActive, stoppedInMaintenance:
 		return s.move(s.wanted())

@@ -5,6 +5,7 @@ import (
 
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
+	"pveha/internal/safety"
 )
 
 // Term is what one master remembers about lost nodes, from its takeover until it loses the manager lock.
@@ -70,7 +71,7 @@ func (t *Term) Revived(c Cluster, now ha.Instant) map[ha.SID]bool {
 	revived := map[ha.SID]bool{}
 	for sid, s := range c.Status.ServiceStatus {
 		lrm := c.Nodes.LRMs[s.Node]
-		if !t.inherited[s.UID] || !MayHaveGuest(lrm, sid) {
+		if !t.inherited[s.UID] || !safety.MayHaveGuest(lrm, sid) {
 			continue
 		}
 		switch {
@@ -192,9 +193,9 @@ func (t *Term) needsOff(c Cluster, suspect Suspect) bool {
 			continue
 		}
 		lrmWasIdle := lrm != nil && lrm.State == ha.LRMWaitForAgentLock
-		mayRun := !lrmWasIdle && !FoundStopped(lrm, sid)
+		mayRun := !lrmWasIdle && !safety.FoundStopped(lrm, sid)
 		wanted := c.Services[sid].State == ha.RequestStarted && suspect.cleanShutdown == ""
-		if mayRun || wanted || !LockSuffices(s, t.Detector.risk) {
+		if mayRun || wanted || !safety.LockSuffices(s, t.Detector.risk) {
 			return true
 		}
 	}

@@ -24,6 +24,12 @@ type View struct {
 	Booting map[string]bool
 }
 
+// LRM returns the status of the LRM of a node, or nil if it could not be read.
+func (v *View) LRM(node string) *ha.LRMStatus { return v.LRMs[node] }
+
+// Online reports whether a node is a member.
+func (v *View) Online(node string) bool { return v.Members[node].Online }
+
 func (v *View) online() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Members)), func(node string) bool { return !v.Members[node].Online })
 }

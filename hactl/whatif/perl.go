@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
+	"pveha/internal/safety"
 )
 
 // WithPerlMasters returns a snapshot that assumes that a Perl master is succeeded by another Perl
@@ -32,7 +32,7 @@ func (s *Model) switched() *Model {
 	native.fenceConfig.OnlyPerl = false
 	native.status = s.status.Clone()
 	native.lrms = map[string]*ha.LRMStatus{}
-	fence.AdoptProtection(native.status, &nodestate.View{Members: s.members, LRMs: s.lrms})
+	safety.AdoptProtection(native.status, &nodestate.View{Members: s.members, LRMs: s.lrms})
 	native.status.Promise, native.status.Watchdog = key, ha.DefaultTimeouts
 	for node, lrm := range s.lrms {
 		native.lrms[node] = new(*lrm)

@@ -14,6 +14,7 @@ import (
 	"errors"
 
 	"pveha/internal/ha"
+	"pveha/internal/safety"
 )
 
 // MaxTries is how often a round tries to take the lock, one second apart.
@@ -304,11 +305,15 @@ func (l *Lease) update() error {
 // protect updates the watchdog, or opens one.
 func (l *Lease) protect() error {
 	if l.watchdog != nil {
-		if l.update() == nil || l.cfg.InUse() {
+		if l.update() == nil {
 			return nil
 		}
 		// The multiplexer may have been restarted, so it needs a new client.
-		if err := l.Disarm(); err != nil {
+		permit, isGranted := safety.PermitReplacement(l.cfg.InUse())
+		if !isGranted {
+			return nil
+		}
+		if err := l.Disarm(permit); err != nil {
 			l.cfg.Complain("watchdog close failed - %v", err)
 		}
 	}
@@ -346,11 +351,13 @@ func (l *Lease) UpdateWithoutLock() error {
 	return l.watchdog.Update()
 }
 
-// Disarm closes the watchdog, even if it returns an error. It must not be called while
-// anything runs that the lock protects.
-func (l *Lease) Disarm() error {
+// Disarm closes the watchdog. With a valid permit it does so even if it returns an error.
+func (l *Lease) Disarm(permit safety.ClosePermit) error {
 	if l.watchdog == nil {
 		return nil
+	}
+	if err := permit.Check(); err != nil {
+		return err
 	}
 	l.CancelGrace()
 	l.inherited = false
@@ -358,5 +365,5 @@ func (l *Lease) Disarm() error {
 	l.watchdog, l.updateErr, l.kept = nil, nil, false
 	l.timeouts, l.negotiated, l.answerBy = ha.DefaultTimeouts, false, 0
 	l.cfg.Fed()
-	return watchdog.Close()
+	return permit.Close(watchdog)
 }

@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/lease"
+	"pveha/internal/safety/safetytest"
 )
 
 // How long the machine lives after the last update of its watchdog, and a lock after
@@ -136,7 +137,7 @@ func TestLease(t *testing.T) {
 					w.pass(ha.Seconds(w.IntN(30)))
 				case 7:
 					if w.IntN(4) == 0 {
-						require.NoError(t, l.Disarm())
+						require.NoError(t, l.Disarm(safetytest.Close()))
 					}
 				}
 				require.Equal(t, w.armed, l.Armed())
@@ -228,7 +229,7 @@ func TestLease(t *testing.T) {
 				[]func(){l.Progress, l.UpdateInGrace, func() { l.Confirm() }, func() { l.SleepUntil(w.now + 7) }}[w.IntN(4)]()
 				require.Less(t, w.fed.Add(w.timeouts.Client).Add(w.timeouts.Device), w.refreshed.Add(l.PublishedTimeouts().SelfFenceTimeout()), "seed %d", seed)
 			}
-			require.NoError(t, l.Disarm())
+			require.NoError(t, l.Disarm(safetytest.Close()))
 			require.Zero(t, l.PublishedTimeouts())
 		}
 	})

@@ -1,8 +1,5 @@
 // Package action executes one command for one guest and determines its outcome, usually in a worker process. It
 // keeps no state, and knows nothing of the agent lock or of other commands.
-//
-// It also has [JudgeCopy], the rule for duplicate guests and for the remains of migrations, which the workers share
-// with the daemon.
 package action
 
 import (
@@ -10,6 +7,7 @@ import (
 	"reflect"
 
 	"pveha/internal/ha"
+	"pveha/internal/safety"
 )
 
 // Command asks for one service to be brought into a state. It is stored in the records of workers, so its field
@@ -25,6 +23,9 @@ type Command struct {
 
 	// Only [Execute] uses the fields below.
 
+	// Permit is required to start the guest. It is not stored, see [safety.DelegatedStart].
+	Permit safety.StartPermit `json:"-"`
+
 	Ended bool   // the guest to start has only just exited
 	Lost  bool   // the last worker for this command ended without a result
 	Lock  string // the lock of the guest that prevented the last try
@@ -37,7 +38,7 @@ type Command struct {
 	// Migration is the record of a migration that may have left a lock or a process behind.
 	Migration ha.Migration `json:",omitzero"`
 	// Evidence is what the other nodes have published about the migrated guest, or nil if that is not known yet.
-	Evidence *Evidence `json:",omitempty"`
+	Evidence *safety.Evidence `json:",omitempty"`
 	// LostStorages are the keys of [ha.Conditions.Storages] that have a fault, sorted. They are set only for a move
 	// of a service whose health policy has move-after.
 	LostStorages []string `json:",omitempty"`
@@ -49,9 +50,10 @@ type Command struct {
 	Mounts []string `json:",omitempty"`
 }
 
-// Same reports whether two commands differ at most in what they say about storage.
+// Same reports whether two commands differ at most in their permits and in what they say about storage.
 func (c Command) Same(other Command) bool {
 	c.LostStorages, c.DiskFault, c.Mounts = other.LostStorages, other.DiskFault, other.Mounts
+	c.Permit = other.Permit
 	return c.Evidence == other.Evidence && reflect.DeepEqual(c, other)
 }
 

@@ -152,7 +152,7 @@ func (x *execution) act(g ha.Guest) error {
 	switch x.State {
 	case ha.Started:
 		x.log(ha.LevelInfo, "starting service %s", x.SID)
-		return x.agent.Start(x.SID, x.Ended)
+		return x.Permit.Start(x.agent, x.SID, x.Ended)
 	case ha.RequestStop, ha.Stopped:
 		x.logStopping()
 		if x.Force {

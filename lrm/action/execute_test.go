@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/safety/safetytest"
 	"pveha/lrm/action"
 )
 
@@ -170,6 +171,7 @@ func TestExecute(t *testing.T) {
 			test.out.Acted = slices.ContainsFunc(test.want, func(line string) bool {
 				return strings.HasPrefix(line, "agent ") || strings.Contains(line, "missing target")
 			}) && test.out.Err == nil
+			test.command.Permit = safetytest.Start(sid)
 			require.Equal(t, test.out, action.Execute(w, &w.guests, test.command, w.services[sid], true))
 			require.Equal(t, test.want, w.take())
 		})

@@ -5,6 +5,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/safety"
 )
 
 // Proxmox VE relies on the migration task on the source to clean up on both nodes. If that task dies, it leaves a
@@ -55,7 +56,7 @@ func (x *execution) repair(repairer Repairer, g ha.Guest) (after ha.Guest, out *
 		return g, nil, nil
 	}
 	stopping := x.State == ha.RequestStop || x.State == ha.Stopped
-	verdict, err := x.applyVerdict(repairer, GuestCopy{Here: here, Owner: here, State: state, Migration: x.Migration, Stopping: stopping})
+	verdict, err := x.applyVerdict(repairer, safety.GuestCopy{Here: here, Owner: here, State: state, Migration: x.Migration, Stopping: stopping})
 	if err != nil {
 		return g, nil, err
 	}
@@ -68,53 +69,57 @@ func (x *execution) repair(repairer Repairer, g ha.Guest) (after ha.Guest, out *
 	}
 	guestHasLeft := ha.Presence{State: state}.HoldsNoGuest() || !g.Runs
 	switch {
-	case verdict == VerdictWait:
+	case verdict == safety.VerdictWait:
 		if locked {
 			x.log(ha.LevelWarning, "service '%s' stays paused until the target of its migration has answered, or has fenced itself", x.SID)
 		}
 		out = &Outcome{Code: ha.ExitTryAgain}
 	case x.State == ha.Migrate && x.Migration.From == here && guestHasLeft:
 		out = &Outcome{Code: ha.ExitError} // the target may still have a QEMU, which a Perl LRM would take for the guest
-	case verdict == VerdictKill:
+	case verdict == safety.VerdictKill:
 		out = &Outcome{Code: ha.ExitTryAgain} // the command was admitted as a check, but a start must pass duplicate detection
 	}
 	return g, out, nil
 }
 
 // applyVerdict obtains, executes and returns the verdict on a process whose configuration is here.
-func (x *execution) applyVerdict(repairer Repairer, c GuestCopy) (Verdict, error) {
-	var evidence Evidence
+func (x *execution) applyVerdict(repairer Repairer, c safety.GuestCopy) (safety.Verdict, error) {
+	var evidence safety.Evidence
 	if x.Evidence != nil {
 		evidence = *x.Evidence
 	}
-	verdict, other := JudgeCopy(c, evidence)
+	verdict, other := safety.JudgeCopy(c, evidence)
 	switch verdict {
-	case VerdictKill:
+	case safety.VerdictKill:
 		x.log(ha.LevelWarning, LeftoverText, x.SID, c.State)
 		return verdict, repairer.Kill(x.SID)
-	case VerdictResume:
+	case safety.VerdictResume:
 		if c.State == ha.RunStateHanded {
 			x.log(ha.LevelWarning, platform.Text("the migration of service %s was interrupted, and the {guest} has not run on node '%s': resuming it here"), x.SID, other)
 		} else {
 			x.log(ha.LevelWarning, platform.Text("the migration of service %s was interrupted after the {guest} had arrived: resuming it"), x.SID)
 		}
-		return x.resume(repairer, c)
-	case VerdictWait, VerdictKeep, VerdictReclaim:
+		return x.resume(repairer, c, evidence)
+	case safety.VerdictWait, safety.VerdictKeep, safety.VerdictReclaim:
 	}
 	return verdict, nil
 }
 
 // resume resumes a copy. If that fails, the copy is judged again in its new state.
-func (x *execution) resume(repairer Repairer, c GuestCopy) (Verdict, error) {
-	err := repairer.Resume(x.SID)
+func (x *execution) resume(repairer Repairer, c safety.GuestCopy, evidence safety.Evidence) (safety.Verdict, error) {
+	permit, err := safety.PermitResume(x.SID, c, evidence)
+	if err != nil {
+		return safety.VerdictWait, err
+	}
+	err = permit.Resume(repairer, x.SID)
 	if err == nil || errors.Is(err, ha.ErrNoResult) { // the command is repeated if the API has not answered
-		return VerdictResume, err
+		return safety.VerdictResume, err
 	}
 	x.log(ha.LevelErr, "unable to resume service %s - %v", x.SID, err)
 	c.ResumeFailed = true
 	c.State, err = repairer.RunState(x.SID)
 	if err != nil {
-		return VerdictWait, err
+		return safety.VerdictWait, err
 	}
 	return x.applyVerdict(repairer, c)
 }
@@ -135,8 +140,8 @@ func (x *execution) stateAfterTask(repairer Repairer, g ha.Guest) (state string,
 // the source.
 func (x *execution) rejectIncoming(repairer Repairer, g ha.Guest) (ha.Guest, error) {
 	state, _ := repairer.RunState(x.SID) // after an error it is tried again
-	c := GuestCopy{Here: x.env.NodeName(), State: state, Stopping: true, Forced: x.Force}
-	if verdict, _ := JudgeCopy(c, Evidence{}); verdict != VerdictKill {
+	c := safety.GuestCopy{Here: x.env.NodeName(), State: state, Stopping: true, Forced: x.Force}
+	if verdict, _ := safety.JudgeCopy(c, safety.Evidence{}); verdict != safety.VerdictKill {
 		return g, nil
 	}
 	x.log(ha.LevelInfo, "killing the QEMU of service %s, whose configuration is on another node", x.SID)

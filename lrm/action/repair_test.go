@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/safety"
+	"pveha/internal/safety/safetytest"
 	"pveha/lrm/action"
 )
 
@@ -64,7 +66,7 @@ func TestRepair(t *testing.T) {
 			w.services[sid] = ha.ServiceConfig{Node: here}
 			c.vm.agent = &w.guests
 			w.guests.running[sid], w.guests.locks[sid] = c.vm.state != "", c.lock
-			out := action.Execute(w, &c.vm, action.Command{SID: sid, UID: "uid", State: ha.Started, Migration: c.record}, w.services[sid], true)
+			out := action.Execute(w, &c.vm, action.Command{SID: sid, UID: "uid", State: ha.Started, Migration: c.record, Permit: safetytest.Start(sid)}, w.services[sid], true)
 			var want []string
 			for _, act := range c.want {
 				want = append(want, "agent "+act+" vm:100")
@@ -77,10 +79,10 @@ func TestRepair(t *testing.T) {
 	t.Run("source of a migration is judged by the evidence", func(t *testing.T) {
 		const sid = ha.SID("vm:100")
 		paused := ha.Presence{Role: ha.RoleIncoming, State: ha.RunStatePaused}
-		intact := &action.Evidence{Listings: []action.Listing{{Presence: paused, Node: elsewhere, Online: true, Current: true, Void: true}}}
+		intact := &safety.Evidence{Listings: []safety.Listing{{Presence: paused, Node: elsewhere, Online: true, Current: true, Void: true}}}
 		for name, c := range map[string]struct {
 			command   ha.ServiceState
-			evidence  *action.Evidence
+			evidence  *safety.Evidence
 			resumeErr error
 			code      ha.ExitCode
 			want      []string
@@ -90,7 +92,7 @@ func TestRepair(t *testing.T) {
 			"a start succeeds":        {ha.Started, intact, nil, ha.ExitSuccess, []string{"agent resume vm:100"}},
 			"the resume is refused":   {ha.Started, intact, errBroken, ha.ExitTryAgain, []string{"agent resume vm:100", "agent kill vm:100"}},
 			"the API does not answer": {ha.Started, intact, ha.ErrNoResult, ha.ExitNotRun, []string{"agent resume vm:100"}},
-			"the target may have run": {ha.Started, &action.Evidence{Complete: true}, nil, ha.ExitTryAgain, []string{"agent kill vm:100"}},
+			"the target may have run": {ha.Started, &safety.Evidence{Complete: true}, nil, ha.ExitTryAgain, []string{"agent kill vm:100"}},
 			"it is to be stopped":     {ha.RequestStop, nil, nil, ha.ExitTryAgain, []string{"agent kill vm:100"}},
 		} {
 			w := newWorld()
@@ -98,6 +100,7 @@ func TestRepair(t *testing.T) {
 			w.guests.running[sid] = true
 			vm := &repairer{agent: &w.guests, state: ha.RunStateHanded, resumeErr: c.resumeErr}
 			order := action.Command{SID: sid, UID: "uid", State: c.command, Migration: ha.Migration{From: here}, Evidence: c.evidence}
+			order.Permit = safetytest.Start(order.SID)
 			out := action.Execute(w, vm, order, w.services[sid], true)
 			require.ElementsMatch(t, c.want, w.acts(), name)
 			require.Equal(t, c.code, out.Code, name)

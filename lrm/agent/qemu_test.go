@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/safety/safetytest"
 	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
 )
@@ -73,7 +74,7 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 	// As review in lrm/internal/inventory/migrations.go: void if the source is gone and the configuration has not come with its lock.
 	record := ha.Migration{From: sourceNode, Paused: paused, Void: when < afterHandover}
 	if !record.Paused && !record.Void {
-		record.ResumeOn = target.NodeName()
+		record.ResumeOn = b.NodeName()
 	}
 	return target, record
 }
@@ -82,6 +83,7 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 func (b *bed) command(record ha.Migration) {
 	o := action.Command{SID: theVM, UID: "uid", State: ha.Started, Migration: record}
 	await.True(b.t, "the end of the order", func() bool {
+		o.Permit = safetytest.Start(o.SID)
 		out := action.Execute(b, b.agent, o, ha.ServiceConfig{Node: b.NodeName()}, true)
 		require.NoError(b.t, out.Err)
 		o.Lock = out.Lock

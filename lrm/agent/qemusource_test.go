@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/safety"
+	"pveha/internal/safety/safetytest"
 	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
 )
@@ -105,23 +107,24 @@ func (s *switchOver) endTarget() {
 }
 
 // work lets a worker on the source execute the command to migrate once more, as the LRM does when the task has died.
-func (s *switchOver) work(evidence *action.Evidence) ha.ExitCode {
+func (s *switchOver) work(evidence *safety.Evidence) ha.ExitCode {
 	o := action.Command{SID: theVM, UID: "uid", State: ha.Migrate, Target: "node2", Migration: ha.Migration{From: s.NodeName()}, Evidence: evidence}
+	o.Permit = safetytest.Start(o.SID)
 	out := action.Execute(s.bed, s.agent, o, ha.ServiceConfig{Node: s.NodeName()}, true)
 	require.NoError(s.t, out.Err)
 	return out.Code
 }
 
 // answerOf returns the current answer of a node, with the state that its QEMU is in. The test stands in for the sync barrier.
-func (s *switchOver) answerOf(node string, role ha.Role, q *qemu) action.Evidence {
-	l := action.Listing{Presence: ha.Presence{Role: role, State: s.state(q)}, Node: node, Online: true, Current: true, Void: q == s.target}
-	return action.Evidence{Listings: []action.Listing{l}, OwnerAnswered: true, Complete: true}
+func (s *switchOver) answerOf(node string, role ha.Role, q *qemu) safety.Evidence {
+	l := safety.Listing{Presence: ha.Presence{Role: role, State: s.state(q)}, Node: node, Online: true, Current: true, Void: q == s.target}
+	return safety.Evidence{Listings: []safety.Listing{l}, OwnerAnswered: true, Complete: true}
 }
 
 // judgeTarget returns the verdict of the target's LRM on its QEMU.
-func (s *switchOver) judgeTarget() action.Verdict {
-	c := action.GuestCopy{Here: "node2", Owner: s.NodeName(), State: s.state(s.target), Leftover: true}
-	verdict, _ := action.JudgeCopy(c, s.answerOf(s.NodeName(), ha.RoleOwn, s.source))
+func (s *switchOver) judgeTarget() safety.Verdict {
+	c := safety.GuestCopy{Here: "node2", Owner: s.NodeName(), State: s.state(s.target), Leftover: true}
+	verdict, _ := safety.JudgeCopy(c, s.answerOf(s.NodeName(), ha.RoleOwn, s.source))
 	return verdict
 }
 
@@ -141,12 +144,12 @@ func TestQemuSourceKeepsMemory(t *testing.T) {
 				s := newSwitchOver(t, attach, disk)
 				before := s.wipeDisk()
 				require.Equal(t, ha.ExitTryAgain, s.work(nil))
-				require.Equal(t, action.VerdictWait, s.judgeTarget())
+				require.Equal(t, safety.VerdictWait, s.judgeTarget())
 				require.Zero(t, s.counters(), "neither QEMU has run since the transfer")
 
 				answer := s.answerOf("node2", ha.RoleIncoming, s.target)
 				require.Equal(t, ha.ExitError, s.work(&answer), "the migration has failed")
-				require.Equal(t, action.VerdictKill, s.judgeTarget())
+				require.Equal(t, safety.VerdictKill, s.judgeTarget())
 				s.endTarget()
 
 				await.True(t, "the guest counts on", func() bool { return s.counters().Steps > before.Steps })

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
+	"pveha/internal/safety/safetytest"
 	"pveha/lrm/action"
 	"pveha/lrm/remains"
 	"pveha/testbed/kit/await"
@@ -43,6 +44,7 @@ var (
 func (b *bed) work(cmd action.Command, patience time.Duration) action.Outcome {
 	cfg := b.agent.cfg
 	cfg.Remains = &remains.Tracker{Dir: b.locks, Patience: patience}
+	cmd.Permit = safetytest.Start(cmd.SID)
 	return action.Execute(b, New(cfg), cmd, ha.ServiceConfig{Node: "node1"}, true)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/safety"
 	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
 )
@@ -43,7 +44,7 @@ func TestRunningWorkerIsAdopted(t *testing.T) {
 	killedDaemon(t, dir, j)
 
 	p, _ := open(t, dir)
-	require.Equal(t, []action.Command{j.Command}, p.ClaimAdopted())
+	require.Equal(t, []action.Command{stored(j.Command)}, p.ClaimAdopted())
 	require.Empty(t, p.ClaimAdopted(), "asked for once")
 	require.Equal(t, 1, p.Running())
 	require.ErrorIs(t, p.Start(job("vm:100", "u2", "succeed")), ErrBusy)
@@ -86,7 +87,7 @@ func TestResultOutlivesTheDaemon(t *testing.T) {
 			for range 2 {
 				p, err := Open(config(dir, nil))
 				require.NoError(t, err)
-				require.Equal(t, []action.Command{j.Command}, p.ClaimAdopted())
+				require.Equal(t, []action.Command{stored(j.Command)}, p.ClaimAdopted())
 				require.Equal(t, []action.Finished{{SID: "vm:100", Result: c.want}}, finished(t, p))
 				require.NoError(t, p.Close())
 			}
@@ -221,4 +222,10 @@ func TestCloseLeavesNothingAndChildrenGoOn(t *testing.T) {
 	for n < 2 {
 		n += len(finished(t, p))
 	}
+}
+
+// stored returns a command as it is read from its record.
+func stored(cmd action.Command) action.Command {
+	cmd.Permit = safety.StartPermit{}
+	return cmd
 }

@@ -11,6 +11,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/process"
+	"pveha/internal/safety"
 	"pveha/lrm/action"
 )
 
@@ -38,6 +39,9 @@ func Child(recordFile string, run func(Job) action.Outcome, log func(ha.Entry)) 
 	defer signal.Stop(ignored)
 
 	job := r.Job
+	if job.Command.State == ha.Started {
+		job.Command.Permit = safety.DelegatedStart(job.Command.SID)
+	}
 	if r.Unfiled != "" && job.Command.State == ha.Started {
 		// Do not start a guest while /run is full. Without its PID file, a running guest would look stopped.
 		job.Command.Lost = true

@@ -106,6 +106,11 @@ func (p *Pool) ClaimAdopted() []action.Command {
 // But if that is the child of an earlier daemon with the same command, Start adopts it. If
 // the machine cannot start one, the error is a [*action.NoWorkerError].
 func (p *Pool) Start(j Job) error {
+	if j.Command.State == ha.Started {
+		if err := j.Command.Permit.Check(j.Command.SID); err != nil {
+			return err
+		}
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {

@@ -16,6 +16,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/internal/safety/safetytest"
 	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
 )
@@ -42,6 +43,7 @@ func daemon(dir string) int {
 		err = json.NewDecoder(os.Stdin).Decode(&j)
 	}
 	if err == nil {
+		j.Command.Permit = safetytest.Start(j.Command.SID)
 		err = p.Start(j)
 	}
 	fmt.Println(err)
@@ -124,7 +126,7 @@ func open(t *testing.T, dir string) (*Pool, journal) {
 
 func job(sid ha.SID, uid, play string) Job {
 	return Job{
-		Command:    action.Command{SID: sid, UID: uid, State: ha.Started},
+		Command:    action.Command{SID: sid, UID: uid, State: ha.Started, Permit: safetytest.Start(sid)},
 		Service:    ha.ServiceConfig{Node: "node1", State: ha.RequestStarted, Group: play},
 		Configured: true,
 	}

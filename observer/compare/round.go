@@ -15,6 +15,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/lazymap"
+	"pveha/internal/safety"
 )
 
 // round is one round of the Perl master, which pve-ha-go decides again.
@@ -79,7 +80,7 @@ func (r *round) inputs(l *clusterSample, balance bool) *inputs {
 	in.advisor, in.memory = r.advisor, r.advisor
 	in.Status, in.Commands, in.Load = r.before.Clone(), r.queue.taken, r.load
 	in.Status.MasterNode, in.Memory.Established = r.after.MasterNode, true
-	fence.AdoptProtection(in.Status, in.Nodes)
+	safety.AdoptProtection(in.Status, in.Nodes)
 	for _, s := range in.Status.ServiceStatus { // missing protection was already reported when the fencing began
 		s.Guarded = s.Guarded || s.State.BeingFenced()
 	}

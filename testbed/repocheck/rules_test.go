@@ -54,11 +54,11 @@ var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lr
 var testKits = []pattern{
 	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/fake", "lrm/internal/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
 	"testbed/kit/stallfs", "hactl/whatif/whatiftest", "crm/internal/truthtable", "testbed/contract", "testbed/nodes", "etcd/internal/etcdtest",
-	"testbed/e2e/bed",
+	"testbed/e2e/bed", "internal/safety/safetytest",
 }
 
 // deciding are the packages in which the master decides.
-var deciding = []pattern{"crm/decide", "crm/fence", "crm/nodestate", "crm/placement", "crm/internal/capacity"}
+var deciding = []pattern{"crm/decide", "crm/fence", "crm/nodestate", "crm/placement", "crm/internal/capacity", "internal/safety"}
 
 var bans = []ban{
 	{

@@ -9,8 +9,9 @@ const (
 	lrmDisarm    = "lrm/internal/selffence/disarm.go"
 	lrmProtected = "lrm/internal/selffence/protected.go"
 	lrmConflicts = "lrm/internal/inventory/conflicts.go"
-	lrmJudge     = "lrm/action/verdict.go"
-	lrmInventory = "lrm/internal/inventory/inventory.go"
+	lrmJudge     = "internal/safety/verdict.go"
+	safetyStart  = "internal/safety/start.go"
+	safetyClose  = "internal/safety/close.go"
 )
 
 // lrmMutations are the safety rules of the LRM.
@@ -45,8 +46,9 @@ var lrmMutations = []mutation{
 		rule: "An LRM that has lost its lock does not close the watchdog while guests run.",
 		edit: edit{
 			"lrm/internal/selffence/lock.go", "UpdateInGrace() { p.lease.UpdateInGrace() }",
-			"UpdateInGrace() {\n\tif p.state() == ha.LRMLostAgentLock && p.shutdown.Requested() {\n\t\t_ = p.lease.Disarm()\n\t}\n\tp.lease.UpdateInGrace()\n}",
+			"UpdateInGrace() {\n\tif p.state() == ha.LRMLostAgentLock && p.shutdown.Requested() {\n\t\tpermit, _ := p.permitClose()\n\t\t_ = p.lease.Disarm(permit)\n\t}\n\tp.lease.UpdateInGrace()\n}",
 		},
+		assertion: edit{safetyClose, "if !p.isGranted {", "if false {"},
 	},
 	{
 		name: "LRM answers without its watchdog", test: "./lrm TestAcknowledgementWithoutALockOnlyStoppedGuestsAreAcknowledged",
@@ -71,12 +73,12 @@ var lrmMutations = []mutation{
 	{
 		name: "watchdog is closed by a status that no other node has", scenario: "freeze-that-no-other-node-has", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "The watchdog is closed over a guest only when other nodes are known to have the status that allows it.",
-		edit: edit{lrmDisarm, "!d.env.EnsureReplicated()", "false"},
+		edit: edit{safetyClose, "!facts.IsReplicated()", "false"},
 	},
 	{
 		name: "watchdog is closed although a stop has failed", test: "./lrm TestWatchdogStaysOpenOverAGuestWhoseStopHasFailed",
 		rule: "The watchdog stays open over a guest that the master counts as guarded.",
-		edit: edit{lrmDisarm, `return "the master relies on the watchdog"`, `return ""`},
+		edit: edit{safetyClose, "return MasterRelies", "return MayClose"},
 	},
 	{
 		name: "guests that run are not listed", scenario: "qdevice-device-answers-for-the-absent-node", breaks: []string{invariants.NotTwice},
@@ -86,12 +88,27 @@ var lrmMutations = []mutation{
 	{
 		name: "guest that another node lists is started", test: "./lrm TestStartIsHeldBack",
 		rule: "No LRM starts a guest that another lists.",
-		edit: edit{lrmInventory, `if holder == "" {`, "if true {"},
+		edit: edit{safetyStart, `holder != "" {`, "false {"},
+	},
+	{
+		name: "start is not admitted", test: "./lrm TestDelayedStartPassesTheInventory",
+		rule: "Only the commands that were admitted get a worker.",
+		edit: edit{"lrm/runner.go", "r.startWorkers(due, limit,", "r.startWorkers(r.prepareDue(), limit,"},
+	},
+	{
+		name: "start needs no permit", test: "./internal/safety TestActNeedsItsPermit",
+		rule: "A guest is started only with the permit for that guest.",
+		edit: edit{safetyStart, `p.sid == "" || p.sid != sid`, `p.sid == ""`},
+	},
+	{
+		name: "recovery is not asserted", test: "./internal/safety TestRulesAssertTheirConditions",
+		rule: "A configuration is taken only from the node that was fenced.",
+		edit: edit{"internal/safety/take.go", "r.Entry.Node != r.Owner", "false"},
 	},
 	{
 		name: "stray keeps no configuration", test: "./lrm TestGuestInventoryOnlyCopyGetsItsConfigurationBack",
 		rule: "The only copy of a guest gets its configuration back.",
-		edit: edit{lrmConflicts, "err = inv.env.Reclaim(sid, c.Owner)", ""},
+		edit: edit{lrmConflicts, "err = inv.reclaim(sid, c, evidence)", ""},
 	},
 	{
 		name: "second copy runs on", test: "./lrm TestSecondCopyIsStopped",

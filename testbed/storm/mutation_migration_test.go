@@ -7,17 +7,17 @@ var migrationMutations = []mutation{
 	{
 		name: "target of a lost source is forgotten", test: "./crm TestVMWhoseSourceIsLostGoesToItsTarget",
 		rule: "A VM whose source is lost goes to its target.",
-		edit: edit{"crm/fence/protection_target.go", `return sid.Type() == "vm" &&`, "return false &&"},
+		edit: edit{"internal/safety/protection_target.go", `return sid.Type() == "vm" &&`, "return false &&"},
 	},
 	{
 		name: "answer of the target does not protect", scenario: "target-dies-after-the-switchover", breaks: []string{invariants.NoWait},
 		rule: "The answer of the target guards the service there.",
-		edit: edit{crmService, "s.Guarded = isProtected && err == nil", "s.Guarded = isProtected && false"},
+		edit: edit{safetyChange, "s.Guarded = a.isProtected", "s.Guarded = false"},
 	},
 	{
 		name: "old answer of the target protects", test: "./crm TestAnswerThatIsWithdrawnDuringTheRoundDoesNotProtect",
 		rule: "That answer is read after the source has ended.",
-		edit: edit{crmService, "fence.TargetAcknowledged(s.targetLRM(),", "fence.TargetAcknowledged(s.in.Nodes.LRMs[s.Target],"},
+		edit: edit{crmService, "s.in.Nodes, s.targetLRM)", "s.in.Nodes, func() *ha.LRMStatus { return s.in.Nodes.LRMs[s.Target] })"},
 	},
 	{
 		name: "shutdown acknowledges no command", scenario: "migration-target-is-shut-down", breaks: []string{invariants.Runs},

@@ -4,7 +4,8 @@ import "pveha/testbed/storm/invariants"
 
 // Files with several clauses.
 const (
-	crmProtection = "crm/fence/protection.go"
+	crmProtection = "internal/safety/protection.go"
+	safetyChange  = "internal/safety/protection_change.go"
 	crmService    = "crm/decide/service.go"
 )
 
@@ -49,7 +50,7 @@ var protectionMutations = []mutation{
 	{
 		name: "protection is not checked", scenario: "added-on-cut-off-node", breaks: []string{invariants.NotTwice},
 		rule: "Only a guarded service is fenced and recovered.",
-		edit: edit{crmFencing, "case fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):", "case true:"},
+		edit: edit{crmProtection, "\tif !s.Guarded {\n\t\treturn false\n\t}\n", ""},
 	},
 	{
 		name: "new service is protected", scenario: "added-on-cut-off-node", breaks: []string{invariants.Protected, invariants.NotTwice},
@@ -61,7 +62,7 @@ var protectionMutations = []mutation{
 		// the LRM keeps its watchdog open until then.
 		name: "frozen service stays protected", test: "./crm TestProtectionWhatEndsIt",
 		rule: "State freeze ends the guard.",
-		edit: edit{crmProtection, "\tcase next.State == ha.Freeze:\n\t\treturn false\n", ""},
+		edit: edit{safetyChange, "\tcase next.State == ha.Freeze:\n\t\treturn false\n", ""},
 	},
 	{
 		name: "failed service stays protected", test: "./crm TestProtectionWhatEndsIt",
@@ -71,12 +72,12 @@ var protectionMutations = []mutation{
 	{
 		name: "migrated service stays protected", scenario: "migrated-to-perl-lrm-that-hangs", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "The guard of its source does not follow a guest in a live migration.",
-		edit: edit{crmService, "isProtected := s.status.Disarm == nil", "isProtected := s.Guarded || s.status.Disarm == nil"},
+		edit: edit{safetyChange, "isProtected: canBeProtected &&", "isProtected: s.Guarded || canBeProtected &&"},
 	},
 	{
 		name: "service that is elsewhere stays protected", test: "./crm TestProtectionWhatEndsIt",
 		rule: "A guest that is found on another node is not guarded there.",
-		edit: edit{crmService, "s.Node, s.Guarded, s.Running = s.config.Node, false, false", "s.Node, s.Running = s.config.Node, false"},
+		edit: edit{safetyChange, "s.Node = node\n\ts.Guarded = false", "s.Node = node"},
 	},
 	{
 		name: "guest is relocated to where it runs", test: "./crm TestGuestIsNotRelocatedToWhereItRuns",
@@ -86,7 +87,7 @@ var protectionMutations = []mutation{
 	{
 		name: "disarmed service stays protected", scenario: "started-by-hand-while-fenced", breaks: []string{invariants.HolderDead, invariants.NotTwice},
 		rule: "A disarm ends the guard.",
-		edit: edit{crmProtection, "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n", "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n\treturn\n"},
+		edit: edit{crmProtection, "func DropProtection(status *ha.ManagerStatus, nodes Nodes) {\n", "func DropProtection(status *ha.ManagerStatus, nodes Nodes) {\n\treturn\n"},
 	},
 	{
 		name: "service that can be started by hand stays protected", scenario: "started-by-hand-while-fenced", breaks: []string{invariants.HolderDead, invariants.NotTwice},
@@ -144,8 +145,8 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/fence/plan.go", "\treturn delay\n", "\treturn 0\n"},
 	},
 	{
-		name: "earlier shutdown protects", test: "./crm/fence TestUpdateProtection",
+		name: "earlier shutdown protects", test: "./internal/safety TestUpdateProtection",
 		rule: "A frozen service is protected by the shutdown of its node only if the LRM has acknowledged its current command.",
-		edit: edit{"crm/fence/protection.go", "(sid, s, lrm) && lrm.HasAcknowledged(s.UID)", "(sid, s, lrm)"},
+		edit: edit{"internal/safety/protection.go", "(sid, s, lrm) && lrm.HasAcknowledged(s.UID)", "(sid, s, lrm)"},
 	},
 }

@@ -34,7 +34,7 @@ var replicaMutations = []mutation{
 	{
 		name: "master ignores reports", scenario: "stale-copy-loses-a-freeze", breaks: []string{invariants.Protected, invariants.NotTwice},
 		rule: "A guest in a report that the files have lost is not guarded.",
-		edit: edit{"crm/decide/round.go", "fence.RevokeProtection(r.status, r.in.Unprotected)", ""},
+		edit: edit{"crm/decide/round.go", "safety.RevokeProtection(r.status, r.in.Unprotected)", ""},
 	},
 	{
 		name: "unwritten list is not published", scenario: "stale-copy-wins-beside-an-lrm-that-cannot-write", breaks: []string{invariants.NotTwice},

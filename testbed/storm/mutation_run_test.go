@@ -147,11 +147,15 @@ func optionsOf(p faults.Profile) []string {
 func (m mutation) overlay(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	original, err := filepath.Abs(filepath.Join(root, m.edit.file))
-	require.NoError(t, err)
-	mutated, overlay := filepath.Join(dir, "mutated.go"), filepath.Join(dir, "overlay.json")
-	require.NoError(t, os.WriteFile(mutated, []byte(m.edit.apply(t)), 0o600))
-	list, err := json.Marshal(struct{ Replace map[string]string }{map[string]string{original: mutated}})
+	replacements := map[string]string{}
+	for i, e := range m.edits() {
+		original, err := filepath.Abs(filepath.Join(root, e.file))
+		require.NoError(t, err)
+		replacements[original] = filepath.Join(dir, "mutated"+strconv.Itoa(i)+".go")
+		require.NoError(t, os.WriteFile(replacements[original], []byte(e.apply(t)), 0o600))
+	}
+	overlay := filepath.Join(dir, "overlay.json")
+	list, err := json.Marshal(struct{ Replace map[string]string }{replacements})
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(overlay, list, 0o600))
 	return overlay

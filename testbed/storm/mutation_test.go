@@ -22,6 +22,8 @@ type mutation struct {
 	name string
 	rule string
 	edit edit // removes the rule
+	// assertion removes the assertion of package safety that would otherwise refuse the act, if there is one.
+	assertion edit
 	// breaks has the invariants that must each be violated without the rule. The run continues after a
 	// violation, so that one invariant does not hide another.
 	breaks []string
@@ -35,6 +37,13 @@ type mutation struct {
 }
 
 func (m mutation) scenarioFile() string { return filepath.Join("testdata", m.scenario+".storm") }
+
+func (m mutation) edits() []edit {
+	if m.assertion.file == "" {
+		return []edit{m.edit}
+	}
+	return []edit{m.edit, m.assertion}
+}
 
 func allMutations() []mutation {
 	return slices.Concat(
@@ -68,7 +77,9 @@ func TestMutationsFitTheCode(t *testing.T) {
 			if m.scenario != "" {
 				require.FileExists(t, m.scenarioFile())
 			}
-			require.NotEmpty(t, m.edit.apply(t))
+			for _, e := range m.edits() {
+				require.NotEmpty(t, e.apply(t))
+			}
 		})
 	}
 }
@@ -102,8 +113,9 @@ var (
 var mutations = []mutation{
 	{
 		name: "watchdog is not armed", scenario: "fast-node-fails", breaks: []string{invariants.Protected, invariants.NotTwice},
-		rule: "A lock counts only with an armed watchdog.",
-		edit: edit{leaseLease, "err := l.protect()", "var err error"},
+		rule:      "A lock counts only with an armed watchdog.",
+		edit:      edit{leaseLease, "err := l.protect()", "var err error"},
+		assertion: edit{safetyStart, "!facts.WatchdogIsOpen()", "false"},
 	},
 	{
 		name: "watchdog is updated without the lock", scenario: "restart-without-the-lock", breaks: []string{invariants.Locked, invariants.NotTwice},

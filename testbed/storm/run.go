@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pveha/internal/history"
+	"pveha/internal/safety"
 	"pveha/testbed/storm/cluster"
 	"pveha/testbed/storm/faults"
 	"pveha/testbed/storm/invariants"
@@ -106,3 +107,6 @@ func (s *simulation) everySecond() {
 	s.audit.EverySecond()
 	s.Loop.After(time.Second, s.everySecond)
 }
+
+// A violated assertion of the daemons fails a run like any other panic, although a real daemon would only refuse the act.
+func init() { safety.PanicOnViolation() }

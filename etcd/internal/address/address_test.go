@@ -18,6 +18,7 @@ import (
 	"pveha/etcd/internal/etcdtest"
 	"pveha/etcd/internal/owner"
 	"pveha/internal/ha"
+	"pveha/internal/safety/safetytest"
 	"pveha/internal/store"
 	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
@@ -246,6 +247,7 @@ func (m *machine) has() bool {
 func (m *machine) expect(code ha.ExitCode, o action.Command) {
 	m.t.Helper()
 	o.SID, o.UID = sid, "uid"
+	o.Permit = safetytest.Start(o.SID)
 	out := action.Execute(m, address.Agent{Config: m.cfg, Command: o}, o, ha.ServiceConfig{Node: "n1"}, true)
 	require.Equal(m.t, code, out.Code, "%v\n%q", out.Err, m.Texts())
 }

@@ -10,6 +10,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/etcd/internal/etcdstore"
 	"pveha/internal/ha"
+	"pveha/internal/safety"
 	"pveha/internal/store"
 )
 
@@ -54,7 +55,8 @@ func (b Backup) Fresh(founder string) (Fresh, error) {
 		case sid == "": // no master moves it, and its node may never return
 			file = strings.Replace(file, "nodes/"+node, "nodes/"+founder, 1)
 		case node != founder && !fresh.Disarmed:
-			status.ServiceStatus[sid] = &ha.ServiceStatus{State: ha.Recovery, Node: node, UID: rand.Text(), Guarded: true}
+			status.ServiceStatus[sid] = &ha.ServiceStatus{State: ha.Recovery, Node: node, UID: rand.Text()}
+			safety.ProtectStopped(status.ServiceStatus[sid])
 		}
 		fresh.Files[file] = data
 	}

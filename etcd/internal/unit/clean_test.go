@@ -10,6 +10,7 @@ import (
 
 	"pveha/etcd/internal/unit"
 	"pveha/internal/ha"
+	"pveha/internal/safety/safetytest"
 	"pveha/internal/store"
 	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
@@ -113,6 +114,7 @@ func TestCleanStop(t *testing.T) {
 					o := action.Command{SID: site, UID: "uid", State: ha.Started}
 					agent := unit.NewAgent(n1.cfg, o)
 					defer agent.Close()
+					o.Permit = safetytest.Start(o.SID)
 					return action.Execute(n1, agent, o, ha.ServiceConfig{Node: "n1"}, true)
 				}
 				require.Equal(t, action.Outcome{Acted: true}, do())

@@ -14,6 +14,7 @@ import (
 	"pveha/etcd/internal/etcdtest"
 	"pveha/etcd/internal/unit"
 	"pveha/internal/ha"
+	"pveha/internal/safety/safetytest"
 	"pveha/internal/store"
 	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
@@ -84,6 +85,7 @@ func (m *machine) do(o action.Command) action.Outcome {
 	o.SID, o.UID = webSID, "uid"
 	agent := unit.NewAgent(m.cfg, o)
 	defer agent.Close()
+	o.Permit = safetytest.Start(o.SID)
 	return action.Execute(m, agent, o, ha.ServiceConfig{Node: "n1"}, true)
 }
 

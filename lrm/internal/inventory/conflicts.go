@@ -8,6 +8,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/platform"
+	"pveha/internal/safety"
 	"pveha/lrm/action"
 )
 
@@ -42,7 +43,7 @@ func (inv *Inventory) ResolveConflicts() {
 		if inv.announced[sid] != d {
 			continue
 		}
-		evidence := action.Evidence{Listings: others.of(sid), OwnerAnswered: replies.Current[d.owner], Complete: replies.Complete}
+		evidence := safety.Evidence{Listings: others.of(sid), OwnerAnswered: replies.Current[d.owner], Complete: replies.Complete}
 		if d.kind != abandonedSource {
 			inv.resolve(sid, d, evidence)
 		} else if inv.env.EnsureGuestLists() { // a resume has the same precondition as a start
@@ -84,25 +85,25 @@ func (inv *Inventory) abandonedTargets() []ha.SID {
 
 // Evidence returns what a worker needs to decide about the source of an interrupted migration, or nil. The decision
 // is left to a worker because a resume calls the API.
-func (inv *Inventory) Evidence(sid ha.SID) *action.Evidence { return inv.evidence[sid] }
+func (inv *Inventory) Evidence(sid ha.SID) *safety.Evidence { return inv.evidence[sid] }
 
 // resolve obtains and executes the verdict on a process whose configuration is on another node.
-func (inv *Inventory) resolve(sid ha.SID, d conflict, evidence action.Evidence) {
-	c := action.GuestCopy{Here: inv.round.Node, Owner: d.owner, State: inv.guests[sid].State, Migration: inv.migrations.Of(sid), Leftover: d.kind == leftover}
-	verdict, other := action.JudgeCopy(c, evidence)
+func (inv *Inventory) resolve(sid ha.SID, d conflict, evidence safety.Evidence) {
+	c := safety.GuestCopy{Here: inv.round.Node, Owner: d.owner, State: inv.guests[sid].State, Migration: inv.migrations.Of(sid), Leftover: d.kind == leftover}
+	verdict, other := safety.JudgeCopy(c, evidence)
 	var err error
 	switch verdict {
-	case action.VerdictKill:
+	case safety.VerdictKill:
 		err = inv.env.Kill(sid)
-	case action.VerdictReclaim:
-		err = inv.env.Reclaim(sid, c.Owner)
+	case safety.VerdictReclaim:
+		err = inv.reclaim(sid, c, evidence)
 		if err == nil {
 			inv.migrations.noteReclaim(sid)
 		}
 		if err == nil && c.State == ha.RunStateRunning {
 			inv.migrations.Adopt(sid) // the owner may have locked the configuration for a move
 		}
-	case action.VerdictWait, action.VerdictKeep, action.VerdictResume:
+	case safety.VerdictWait, safety.VerdictKeep, safety.VerdictResume:
 		if c.Leftover || !evidence.Complete {
 			return
 		}
@@ -111,7 +112,7 @@ func (inv *Inventory) resolve(sid ha.SID, d conflict, evidence action.Evidence) 
 	if err != nil {
 		failure = fmt.Sprintf(" has failed - %v", err)
 	}
-	if c.Leftover && verdict == action.VerdictKill {
+	if c.Leftover && verdict == safety.VerdictKill {
 		if text := fmt.Sprintf(action.LeftoverText, sid, c.State) + failure; inv.markLogged(sid, text) {
 			inv.round.Logf(ha.LevelWarning, sid, "%s", text)
 		}
@@ -126,19 +127,27 @@ func (inv *Inventory) resolve(sid ha.SID, d conflict, evidence action.Evidence) 
 	}
 }
 
+func (inv *Inventory) reclaim(sid ha.SID, c safety.GuestCopy, evidence safety.Evidence) error {
+	permit, err := safety.PermitReclaim(sid, c, evidence)
+	if err != nil {
+		return err
+	}
+	return permit.Reclaim(inv.env, sid, c.Owner, c.Here)
+}
+
 // describe returns what is done about a guest without its configuration, and why.
-func describe(sid ha.SID, verdict action.Verdict, other string) (step, explanation string) {
+func describe(sid ha.SID, verdict safety.Verdict, other string) (step, explanation string) {
 	switch verdict {
-	case action.VerdictReclaim:
+	case safety.VerdictReclaim:
 		return "moving its configuration here",
 			platform.Text("It ran without its configuration, and no other node runs it. {The cluster file system|The cluster store} may have lost other changes of that time too.")
-	case action.VerdictKill:
+	case safety.VerdictKill:
 		explanation = fmt.Sprintf("It runs on node '%s' too.", other)
 		if sid.Type() != ha.AddressType {
 			explanation += " Check its disks: both copies may have written to them."
 		}
 		return "stopping it here", explanation
-	case action.VerdictWait, action.VerdictKeep, action.VerdictResume:
+	case safety.VerdictWait, safety.VerdictKeep, safety.VerdictResume:
 	}
 	return fmt.Sprintf("waiting for node '%s'", other),
 		fmt.Sprintf("It runs without its configuration. No node starts it meanwhile, and it is left alone until it is clear whether it runs on node '%s' too.", other)

@@ -4,9 +4,9 @@
 // back the move of a configuration, and the administrator can start a systemd unit on any node. As a second
 // safeguard, each LRM publishes the guests that it actually has ([ha.LRMStatus.Guests]), and follows two rules:
 //
-//   - It does not start a guest that another node lists ([Inventory.HoldBack]).
+//   - It does not start a guest that another node lists ([Inventory.Admit]).
 //   - A stray, which is a guest that runs without its configuration, gets the configuration back if it is the only
-//     copy, and is killed otherwise ([Inventory.ResolveConflicts]). [action.JudgeCopy] makes that decision.
+//     copy, and is killed otherwise ([Inventory.ResolveConflicts]). [safety.JudgeCopy] makes that decision.
 //
 // [Migrations] records the migrations of this node, so that the remains of an interrupted one can be recognized.
 package inventory
@@ -14,12 +14,11 @@ package inventory
 import (
 	"fmt"
 	"maps"
-	"slices"
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/platform"
-	"pveha/lrm/action"
+	"pveha/internal/safety"
 	"pveha/lrm/internal/queue"
 	"pveha/lrm/internal/view"
 )
@@ -67,7 +66,7 @@ type Inventory struct {
 	protected bool            // the watchdog is open
 
 	announced map[ha.SID]conflict // the conflicts that were published before the last barrier
-	evidence  map[ha.SID]*action.Evidence
+	evidence  map[ha.SID]*safety.Evidence
 	starts    map[ha.SID]pendingStart // starts for which the lists were read
 	logged    map[ha.SID]string       // the last message about a stray or a delayed start
 	holders   map[ha.SID]ha.Wait      // why starts are waiting for another node
@@ -84,7 +83,7 @@ func New(env Env, round *view.Round, queue *queue.Queue, migrations *Migrations,
 	inv := &Inventory{
 		env: env, round: round, queue: queue, migrations: migrations, guests: map[ha.SID]ha.Presence{}, statuses: map[string]seenStatus{},
 		exclusive: map[ha.SID]bool{},
-		record:    record, evidence: map[ha.SID]*action.Evidence{}, starts: map[ha.SID]pendingStart{}, logged: map[ha.SID]string{}, holders: map[ha.SID]ha.Wait{},
+		record:    record, evidence: map[ha.SID]*safety.Evidence{}, starts: map[ha.SID]pendingStart{}, logged: map[ha.SID]string{}, holders: map[ha.SID]ha.Wait{},
 	}
 	migrations.queue = queue
 	round.OnRead(inv.dropExclusive)
@@ -107,76 +106,8 @@ func (inv *Inventory) HasStrays() bool {
 // HasConflicts reports whether any process waits for a verdict.
 func (inv *Inventory) HasConflicts() bool { return len(inv.announced) > 0 }
 
-// HoldBack returns the commands that must wait, each with its reason. It modifies its argument.
-//
-// While the local replica may be stale, no command of the master is executed except the check of a guest that
-// already runs here. A start additionally requires fresh guest lists, unless the guest is exclusive to this node,
-// and it requires that no other node lists the guest.
-func (inv *Inventory) HoldBack(held []action.Command) []queue.Hold {
-	held = slices.DeleteFunc(held, func(cmd action.Command) bool {
-		if cmd.State != ha.Started {
-			return cmd.UID == ""
-		}
-		return inv.round.IsRunning(cmd.SID) && cmd.Migration.From == "" // after a migration the command may resume the guest
-	})
-	if len(held) == 0 {
-		return nil
-	}
-	if !inv.env.EnsureCurrent() {
-		return inv.holdAll(held, inv.env.ExplainNotCurrent())
-	}
-	held = slices.DeleteFunc(held, func(cmd action.Command) bool { return cmd.State != ha.Started || inv.round.IsRunning(cmd.SID) })
-	if len(held) == 0 {
-		return nil
-	}
-	inv.reportGuests()
-	var holds []queue.Hold
-	if !inv.env.EnsureGuestLists() {
-		unverified := slices.DeleteFunc(slices.Clone(held), func(cmd action.Command) bool { return inv.exclusive[cmd.SID] })
-		holds = inv.holdAll(unverified, inv.env.ExplainNotListed())
-		held = slices.DeleteFunc(held, func(cmd action.Command) bool { return !inv.exclusive[cmd.SID] })
-	}
-	if len(held) == 0 {
-		return holds
-	}
-	others, err := inv.collectListings(nil)
-	if err != nil {
-		return append(holds, inv.holdAll(held, ha.WaitStore.UntilEvent())...)
-	}
-	for _, cmd := range held {
-		if wait := inv.awaitHolder(cmd, others.of(cmd.SID)); wait.Holds() {
-			holds = append(holds, queue.Hold{Command: cmd, Wait: wait})
-		}
-	}
-	return holds
-}
-
-// holdAll holds all commands for the same reason. A start that is known to need the administrator keeps that
-// reason, because it will last longer.
-func (inv *Inventory) holdAll(held []action.Command, wait ha.Wait) []queue.Hold {
-	holds := make([]queue.Hold, len(held))
-	for i, cmd := range held {
-		holds[i] = queue.Hold{Command: cmd, Wait: wait}
-		if known := inv.holders[cmd.SID]; known.Admin {
-			holds[i].Wait = known
-		}
-	}
-	return holds
-}
-
-// awaitHolder returns why a start must wait for another node that may have the guest, or the zero value. It logs a
-// new reason.
-func (inv *Inventory) awaitHolder(cmd action.Command, listings []action.Listing) ha.Wait {
-	sid := cmd.SID
-	if inv.starts[sid].uid != cmd.UID {
-		inv.starts[sid] = pendingStart{cmd.UID, inv.env.Monotonic()}
-	}
-	holder := action.Holder(listings, inv.starts[sid].since)
-	if holder == "" {
-		delete(inv.holders, sid)
-		delete(inv.logged, sid)
-		return ha.Wait{}
-	}
+// awaitHolder returns the wait of a start for another node that may have the guest. It logs a new reason.
+func (inv *Inventory) awaitHolder(sid ha.SID, holder string, listings []safety.Listing) ha.Wait {
 	wait := waitForHolder(holder, listings)
 	inv.holders[sid] = wait
 	if _, hasProcess := inv.origins[sid]; hasProcess { // the command is only a check
@@ -189,7 +120,7 @@ func (inv *Inventory) awaitHolder(cmd action.Command, listings []action.Listing)
 
 // waitForHolder describes how the wait for a node will end. The guest list of an offline node expires, because that
 // node fences itself. Its report of an unprotected guest does not expire. An online node has to withdraw its entry.
-func waitForHolder(holder string, listings []action.Listing) ha.Wait {
+func waitForHolder(holder string, listings []safety.Listing) ha.Wait {
 	wait := ha.WaitNode.UntilEvent(holder)
 	for _, l := range listings {
 		switch {

@@ -39,9 +39,14 @@ func TestInventory(t *testing.T) {
 		listed := map[ha.SID]ha.Presence{"vm:100": {}}
 		_, w := newNode(listed)
 		hold := queue.Hold{Command: start, Wait: ha.WaitNode.UntilEvent(lrmtest.Elsewhere)}
-		require.Equal(t, []queue.Hold{hold}, w.HoldBack([]action.Command{start, action.OwnStop("vm:101")}))
+		admitted, holds := w.Admit([]action.Command{start, action.OwnStop("vm:101")}, true)
+		require.Equal(t, []queue.Hold{hold}, holds)
+		require.Equal(t, []action.Command{action.OwnStop("vm:101")}, admitted)
 		clear(listed)
-		require.Empty(t, w.HoldBack([]action.Command{start}))
+		admitted, holds = w.Admit([]action.Command{start}, true)
+		require.Empty(t, holds)
+		require.Len(t, admitted, 1)
+		require.NoError(t, admitted[0].Permit.Check("vm:100"))
 	})
 
 	t.Run("stray is reclaimed unless it is the second copy", func(t *testing.T) {

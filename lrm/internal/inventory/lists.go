@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
-	"pveha/lrm/action"
+	"pveha/internal/safety"
 )
 
 // seenStatus identifies a version of another LRM's status, and records when this node first saw it, on the
@@ -36,13 +36,13 @@ func (inv *Inventory) observeStatus(node string) (*ha.LRMStatus, ha.Seconds, err
 // round asks about only a few of them.
 type listings struct {
 	here   string
-	claims map[ha.SID][]action.Listing // from the guest reports
+	claims map[ha.SID][]safety.Listing // from the guest reports
 	lists  []guestList                 // sorted by node
 }
 
 // guestList is the guest list of one other node.
 type guestList struct {
-	base        action.Listing // the fields that all its listings share
+	base        safety.Listing // the fields that all its listings share
 	guests      map[ha.SID]ha.Presence
 	migrations  map[ha.SID]ha.Migration
 	dead        bool // the node is fenced, or has had the time to fence itself
@@ -50,7 +50,7 @@ type guestList struct {
 	unprotected bool // its watchdog may be closed
 }
 
-// isSilent reports whether an entry of the list is too old to count, see [action.Listing.Silent].
+// isSilent reports whether an entry of the list is too old to count, see [safety.Listing.Silent].
 func (list guestList) isSilent(p ha.Presence) bool {
 	onlyExpected := p.Role == ha.RoleIncoming && p.State == ""
 	switch {
@@ -65,7 +65,7 @@ func (list guestList) isSilent(p ha.Presence) bool {
 }
 
 // of returns what the other nodes have published about one guest.
-func (all *listings) of(sid ha.SID) []action.Listing {
+func (all *listings) of(sid ha.SID) []safety.Listing {
 	found := slices.Clone(all.claims[sid])
 	for _, list := range all.lists {
 		p, listed := list.guests[sid]
@@ -92,10 +92,10 @@ func (inv *Inventory) collectListings(current map[string]bool) (*listings, error
 	if err != nil {
 		return nil, err
 	}
-	all := &listings{here: inv.round.Node, claims: map[ha.SID][]action.Listing{}}
+	all := &listings{here: inv.round.Node, claims: map[ha.SID][]safety.Listing{}}
 	for _, claim := range claims {
 		if claim.Node != inv.round.Node && inv.claimStands(claim, nodes[claim.Node]) {
-			l := action.Listing{Node: claim.Node, Online: nodes[claim.Node], Claimed: true, Unprotected: claim.Unprotected}
+			l := safety.Listing{Node: claim.Node, Online: nodes[claim.Node], Claimed: true, Unprotected: claim.Unprotected}
 			all.claims[claim.SID] = append(all.claims[claim.SID], l)
 		}
 	}
@@ -103,7 +103,7 @@ func (inv *Inventory) collectListings(current map[string]bool) (*listings, error
 		if node == inv.round.Node {
 			continue
 		}
-		if err := inv.addList(all, action.Listing{Node: node, Online: nodes[node], Current: current[node]}); err != nil {
+		if err := inv.addList(all, safety.Listing{Node: node, Online: nodes[node], Current: current[node]}); err != nil {
 			return nil, err
 		}
 	}
@@ -122,7 +122,7 @@ func (inv *Inventory) isDead(node string) bool {
 }
 
 // addList adds the guests from the status of one node. base has the fields that all its listings share.
-func (inv *Inventory) addList(all *listings, base action.Listing) error {
+func (inv *Inventory) addList(all *listings, base safety.Listing) error {
 	lrm, age, err := inv.observeStatus(base.Node)
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func (inv *Inventory) fencedSinceItsList(node string) bool {
 //
 // The node runs such a guest if its status has a successful start result, which it renews in every round. It starts
 // nothing while it waits for its lock. In all other cases the guest may be about to run there.
-func (inv *Inventory) addInferred(all *listings, base action.Listing, lrm *ha.LRMStatus) {
+func (inv *Inventory) addInferred(all *listings, base safety.Listing, lrm *ha.LRMStatus) {
 	if base.Current && lrm.State == ha.LRMWaitForAgentLock {
 		return
 	}

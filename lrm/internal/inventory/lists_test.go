@@ -6,11 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/lrm/action"
+	"pveha/internal/safety"
 )
 
 func TestIsSilent(t *testing.T) {
-	online := action.Listing{Online: true}
+	online := safety.Listing{Online: true}
 	expected := ha.Presence{Role: ha.RoleIncoming}
 	for name, c := range map[string]struct {
 		list  guestList

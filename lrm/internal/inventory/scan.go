@@ -18,7 +18,7 @@ const (
 	resident             // the guest has run in it
 )
 
-// conflict is the reason why a process needs a verdict from [action.JudgeCopy].
+// conflict is the reason why a process needs a verdict from [safety.JudgeCopy].
 type conflict struct {
 	kind  conflictKind
 	owner string // the node that has the configuration
@@ -28,7 +28,7 @@ type conflictKind int
 
 const (
 	strayGuest      conflictKind = iota + 1 // it runs without its configuration
-	leftover                                // see [action.GuestCopy.Leftover]
+	leftover                                // see [safety.GuestCopy.Leftover]
 	abandonedSource                         // it has sent the guest, and the task has ended without moving the configuration
 )
 

@@ -6,19 +6,12 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/safety"
 	"pveha/lrm/internal/queue"
 	"pveha/lrm/internal/view"
 )
 
-// disarmCheck decides whether the watchdog may be closed.
-//
-// A master that obtains the agent lock concludes that all watchdog-protected guests of this node have stopped, and
-// starts them elsewhere. The watchdog must therefore stay open while a guest runs here that any present or future
-// master may consider protected.
-//
-// It is not enough that the local manager status releases the guest, for example by freezing it. That write may
-// have reached only a minority of the nodes, and the others could elect a master that has never seen it. So the
-// check also requires the sync barrier to confirm that every possible quorum has this status.
+// disarmCheck is what the LRM remembers in order to answer the questions of [safety.PermitLRMClose].
 type disarmCheck struct {
 	env     Env
 	round   *view.Round
@@ -33,14 +26,14 @@ type disarmCheck struct {
 	// quiesced holds the guests that are confirmed to have stopped, with all their tasks and writes. It is sorted.
 	quiesced    []ha.SID
 	isQuiescing bool // the close is that after such a stop
-	// running holds the guests that the last call of run found.
+	// running holds the guests that the last check found.
 	running []ha.SID
 	// acknowledged holds the UIDs of protected commands that the master may have read: those of the last successful
 	// status write, and of all failed writes since then.
 	acknowledged   []string
 	barrierStarted bool // a barrier was started after reading a status that allows the close
 
-	refusedSince, lastRun ha.Instant // the start of the current series of refusals, and the last call of run
+	refusedSince, lastRun ha.Instant // the start of the current series of refusals, and the last check
 	loggedReason          string     // the last reason for a refusal that was logged
 }
 
@@ -57,22 +50,73 @@ func (d *disarmCheck) observe(status *ha.ManagerStatus) {
 		d.managed[sid] = true
 	}
 	d.leaving = slices.DeleteFunc(d.leaving, func(sid ha.SID) bool { return status.ServiceStatus[sid] != nil })
-	if slices.ContainsFunc(d.running, func(sid ha.SID) bool { return needsWatchdog(status, sid, d.round.Node) }) {
+	if slices.ContainsFunc(d.running, func(sid ha.SID) bool { return safety.ReliesOnWatchdog(status, sid, d.round.Node) }) {
 		d.barrierStarted = false // it does not cover a later status that releases them again
 	}
 }
 
-// run performs the check and reports whether the watchdog may be closed now. That is the case if no managed guest
-// has a process here, or if a replicated manager status releases all that have one. It may start a sync barrier, in
-// which case a later call can succeed.
+// permitClose asks whether the watchdog may be closed now. It may start a sync barrier, in which case a later call can
+// succeed. A watchdog that is closed already needs no permit.
+func (p *Lock) permitClose() (permit safety.ClosePermit, mayClose bool) {
+	if !p.lease.Armed() {
+		return permit, true
+	}
+	facts := &closeFacts{lock: p}
+	permit, refusal := safety.PermitLRMClose(p.round.Node, facts)
+	if refusal != safety.GuestsUnknown {
+		p.disarm.barrierStarted = facts.usesBarrier // a barrier only covers what was read before it started
+		p.disarm.logRefusal(refusalText(refusal))
+	}
+	if refusal == safety.PeerRelies {
+		p.logHold()
+	}
+	return permit, refusal == safety.MayClose
+}
+
+// closeFacts implements [safety.CloseFacts] for one check.
+type closeFacts struct {
+	lock        *Lock
+	usesBarrier bool // the manager status releases all guests, so the check has got as far as the barrier
+}
+
+func (f *closeFacts) Guests() (guests []ha.SID, known bool) {
+	if !f.lock.inheritanceAllowsClose() {
+		return nil, false
+	}
+	f.lock.disarm.running = f.lock.disarm.findGuests()
+	return f.lock.disarm.running, true
+}
+
+func (f *closeFacts) Status() *ha.ManagerStatus { return f.lock.disarm.status() }
+
+func (f *closeFacts) HasStray(guests []ha.SID) bool {
+	return f.lock.disarm.hasStray(f.Status(), guests)
+}
+
+func (f *closeFacts) IsReplicated() bool {
+	d := &f.lock.disarm
+	if !d.barrierStarted {
+		d.env.RestartBarrier()
+	}
+	f.usesBarrier = true
+	return d.env.EnsureReplicated()
+}
+
+func (f *closeFacts) IsHeld() bool { return f.lock.IsHeld() }
+
+// status returns the manager status, or nil if the last read has failed.
+func (d *disarmCheck) status() *ha.ManagerStatus {
+	if d.round.ReadFailed {
+		return nil
+	}
+	return d.round.Manager
+}
+
+// findGuests returns the managed guests that have a process here.
 //
 // A guest that a worker is starting or that a migration is bringing counts as having a process. A guest that was
 // stopped for a node shutdown or was quiesced does not.
-func (d *disarmCheck) run() bool {
-	status := d.round.Manager
-	if d.round.ReadFailed {
-		status = nil
-	}
+func (d *disarmCheck) findGuests() []ha.SID {
 	managed := func(sid ha.SID) bool { return d.managed[sid] }
 	all := maps.Keys(d.managed)
 	if len(d.managed) == 0 { // no status has listed a service, so fall back on the configuration
@@ -94,18 +138,35 @@ func (d *disarmCheck) run() bool {
 		_, quiesced := slices.BinarySearch(d.quiesced, sid)
 		return quiesced
 	})
-	guests = append(guests, d.incoming(status)...)
-	d.running = guests
-	why := d.evaluate(status, guests)
+	return append(guests, d.incoming(d.status())...)
+}
+
+// refusalText returns why a running guest keeps the watchdog open, or "" if the refusal is not about a guest.
+func refusalText(refusal safety.CloseRefusal) string {
+	switch refusal {
+	case safety.StatusUnknown:
+		return "the manager status is missing or cannot be read"
+	case safety.MasterRelies:
+		return "the master relies on the watchdog"
+	case safety.StrayMayRun:
+		return platform.Text("a {guest} may run without its configuration")
+	case safety.NotReplicated:
+		return "too few other nodes are known to have the manager status"
+	case safety.MayClose, safety.GuestsUnknown, safety.PeerRelies:
+	}
+	return ""
+}
+
+// logRefusal is called after each check, and logs a reason that has lasted for refusalLogDelay.
+func (d *disarmCheck) logRefusal(why string) {
 	switch now := d.env.Monotonic(); {
 	case why == "" || now.Sub(d.lastRun) > refusalLogDelay:
 		d.refusedSince, d.loggedReason = now, ""
 	case now.Sub(d.refusedSince) >= refusalLogDelay && why != d.loggedReason:
 		d.loggedReason = why
-		d.round.Logf(ha.LevelWarning, "", "the watchdog stays open while %s runs here: %s", guests[0], why)
+		d.round.Logf(ha.LevelWarning, "", "the watchdog stays open while %s runs here: %s", d.running[0], why)
 	}
 	d.lastRun = d.env.Monotonic()
-	return why == ""
 }
 
 // incoming returns the guests whose migration to this node the LRM has acknowledged. They may arrive at any moment,
@@ -123,35 +184,7 @@ func (d *disarmCheck) incoming(status *ha.ManagerStatus) (guests []ha.SID) {
 	return guests
 }
 
-// evaluate returns why the watchdog must stay open while the given guests run, or "" if it need not.
-//
-// Once the status releases all of them, it starts a sync barrier and polls it. Any other refusal discards that
-// barrier, because a barrier only covers what was read before it started.
-func (d *disarmCheck) evaluate(status *ha.ManagerStatus, guests []ha.SID) string {
-	started := d.barrierStarted
-	d.barrierStarted = false
-	switch {
-	case len(guests) == 0:
-		return ""
-	case status == nil || status.MasterNode == "":
-		return "the manager status is missing or cannot be read"
-	case slices.ContainsFunc(guests, func(sid ha.SID) bool { return needsWatchdog(status, sid, d.round.Node) }):
-		return "the master relies on the watchdog"
-	case d.hasStray(status, guests):
-		return platform.Text("a {guest} may run without its configuration")
-	case !started:
-		d.env.RestartBarrier()
-	}
-	d.barrierStarted = true
-	if !d.env.EnsureReplicated() {
-		return "too few other nodes are known to have the manager status"
-	}
-	return ""
-}
-
 // hasStray reports whether one of the guests may be running here although the cluster files place it elsewhere.
-// Such a guest needs the watchdog: other nodes start it once this node has been silent for the self-fencing
-// timeout.
 func (d *disarmCheck) hasStray(status *ha.ManagerStatus, guests []ha.SID) bool {
 	configured, _, err := d.env.Services()
 	return err != nil || slices.ContainsFunc(guests, func(sid ha.SID) bool {
@@ -172,20 +205,5 @@ func (d *disarmCheck) reset(peerIsBehind bool) {
 		clear(d.managed)
 		d.observed = nil
 		d.observe(d.round.Manager)
-	}
-}
-
-// needsWatchdog reports whether a manager status relies on the watchdog of node for a guest that runs there.
-func needsWatchdog(status *ha.ManagerStatus, sid ha.SID, node string) bool {
-	switch s := status.ServiceStatus[sid]; {
-	case s == nil:
-		return false
-	case s.Node == node && status.IsProtected(sid):
-		return true
-	case status.Disarm != nil:
-		return false
-	default: // a master that keeps no flags relies on it for every active service
-		concernsNode := s.Node == node || s.Target == node
-		return concernsNode && s.State.Active()
 	}
 }

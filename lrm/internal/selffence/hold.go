@@ -61,13 +61,12 @@ func (p *Lock) IsHeld() bool {
 	return p.hold.active && !isOutOfService
 }
 
-// holdAllowsClose is the last condition for closing the watchdog.
-func (p *Lock) holdAllowsClose() bool {
-	if p.IsHeld() && !p.hold.logged {
+// logHold says once why the watchdog of a held node is not closed.
+func (p *Lock) logHold() {
+	if !p.hold.logged {
 		p.hold.logged = true
 		p.round.Logf(ha.LevelNotice, "", "the watchdog stays open until the absent nodes are back or confirmed off, because they may still continue alone")
 	}
-	return !p.IsHeld()
 }
 
 // heldGuest returns a running guest that the absent peer may start too, or "". After a boot, the guests that have left

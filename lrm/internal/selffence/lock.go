@@ -5,9 +5,9 @@
 // updates of the watchdog stop early enough for the reset to precede the expiry of the lock; package lease
 // implements that timing.
 //
-// The open watchdog is private to this package. [Lock.CloseWatchdog] is the only way for the LRM to close it, and
-// always runs the disarm check (disarm.go) first. It also refuses while an absent peer may continue alone (hold.go).
-// The state machine in package lrm decides when to try.
+// The open watchdog is private to this package. [Lock.CloseWatchdog] is the only way for the LRM to close it, and needs
+// a permit from [safety.PermitLRMClose]. disarm.go collects the facts for that rule, and hold.go knows whether an absent
+// peer may continue alone. The state machine in package lrm decides when to try.
 package selffence
 
 import (
@@ -158,19 +158,18 @@ func (p *Lock) Confirm() bool {
 	return !p.round.FenceRequested() && p.lease.Armed() && p.lease.Confirm()
 }
 
-// PrepareClose runs the disarm check and reports whether the watchdog may be closed now. The check may start a sync
-// barrier, which writes to the cluster, so a caller that is refused tries again in a later round.
+// PrepareClose reports whether the watchdog may be closed now. The check may start a sync barrier, which writes to the
+// cluster, so a caller that is refused tries again in a later round.
 func (p *Lock) PrepareClose() bool {
-	if !p.lease.Armed() {
-		return true
-	}
-	return p.inheritanceAllowsClose() && p.disarm.run() && p.holdAllowsClose()
+	_, mayClose := p.permitClose()
+	return mayClose
 }
 
-// CloseWatchdog closes the watchdog if the disarm check allows it. Guests that keep running are first reported to
+// CloseWatchdog closes the watchdog if that is permitted. Guests that keep running are first reported to
 // the other nodes as unprotected. If closed is true, the LRM no longer has a watchdog, even if err is not nil.
 func (p *Lock) CloseWatchdog() (closed bool, err error) {
-	if !p.PrepareClose() {
+	permit, mayClose := p.permitClose()
+	if !mayClose {
 		return false, nil
 	}
 	if p.lease.Armed() && len(p.disarm.running) > 0 {
@@ -179,10 +178,10 @@ func (p *Lock) CloseWatchdog() (closed bool, err error) {
 	p.listedArmed = false
 	p.inheritance = settled
 	p.disarm.reset(p.hold.active)
-	return true, p.lease.Disarm()
+	return true, p.lease.Disarm(permit)
 }
 
-// CloseAndRelease closes the watchdog if the disarm check allows it, and then releases the lock.
+// CloseAndRelease closes the watchdog if that is permitted, and then releases the lock.
 func (p *Lock) CloseAndRelease() (closed bool, err error) {
 	if closed, err = p.CloseWatchdog(); closed && err == nil {
 		p.env.ReleaseAgentLock()

@@ -9,6 +9,7 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/safety"
 )
 
 // timeouts are the watchdog timeouts that every node is assumed to publish.
@@ -156,10 +157,10 @@ func (m *master) track(o *outage, s *Sample, view *nodestate.View) *recovery {
 		}
 	}
 	if isNew {
-		fence.AdoptProtection(r.status, view)
+		safety.AdoptProtection(r.status, view)
 	}
 	r.status.Disarm = s.Status.Disarm
-	fence.UpdateProtection(r.status, view)
+	safety.UpdateProtection(r.status, view)
 	return r
 }
 
@@ -189,7 +190,7 @@ func (r *recovery) markForFencing(o *outage, in *decide.Inputs) {
 	for _, entry := range r.status.ServiceStatus {
 		switch {
 		case o.before.Mode == ha.ModeRestart && o.end != moved:
-		case fence.LockSuffices(entry, in.SplitBrainRisk):
+		case safety.LockSuffices(entry, in.SplitBrainRisk):
 			entry.State = ha.Fence
 			r.fenceUID = entry.UID
 		case in.SplitBrainRisk != "":

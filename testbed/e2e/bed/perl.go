@@ -12,6 +12,7 @@ import (
 	crmpve "pveha/crm/pve"
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
+	"pveha/internal/safety"
 	"pveha/lrm/action"
 	"pveha/lrm/agent"
 	lrmpve "pveha/lrm/pve"
@@ -125,7 +126,7 @@ func openPerlLRM() (perlDaemon, error) {
 	if err != nil {
 		return perlDaemon{}, err
 	}
-	env, err := lrmpve.New(lrmpve.Config{Config: cfg, Workers: lrmpve.PoolWorkers{Pool: pool}})
+	env, err := lrmpve.New(lrmpve.Config{Config: cfg, Workers: perlWorkers{lrmpve.PoolWorkers{Pool: pool}}})
 	if err != nil {
 		return perlDaemon{}, err
 	}
@@ -161,3 +162,11 @@ type place struct{ cfg hanode.Config }
 
 func (p place) Log(e ha.Entry)   { p.cfg.Log(e) }
 func (p place) NodeName() string { return p.cfg.Node }
+
+// perlWorkers starts guests without any check, as the Perl LRM does.
+type perlWorkers struct{ lrmpve.PoolWorkers }
+
+func (w perlWorkers) Start(cmd action.Command, services map[ha.SID]ha.ServiceConfig) error {
+	cmd.Permit = safety.DelegatedStart(cmd.SID)
+	return w.PoolWorkers.Start(cmd, services)
+}

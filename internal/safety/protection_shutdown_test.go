@@ -1,11 +1,10 @@
-package fence
+package safety
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
 
@@ -16,9 +15,9 @@ func TestGuestThatRunsAfterAClusterShutdownLosesItsProtection(t *testing.T) {
 		status := &ha.ManagerStatus{
 			Disarm:        &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed},
 			Proofs:        &ha.Proofs{Cluster: &ha.Cluster{Phase: ha.ClusterOff}},
-			ServiceStatus: map[ha.SID]*ha.ServiceStatus{sid: {State: ha.Stopped, Node: "node1", Guarded: true}},
+			ServiceStatus: map[ha.SID]*ha.ServiceStatus{sid: {State: ha.Stopped, Node: "b", Guarded: true}},
 		}
-		DropProtection(status, &nodestate.View{LRMs: map[string]*ha.LRMStatus{"node1": {WatchdogClosed: true, Guests: guests}}})
+		DropProtection(status, oneNode{lrm: &ha.LRMStatus{WatchdogClosed: true, Guests: guests}})
 		return status.ServiceStatus[sid].Guarded
 	}
 	require.True(t, staysProtected(map[ha.SID]ha.Presence{}))

@@ -1,7 +1,6 @@
-package fence
+package safety
 
 import (
-	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
 
@@ -19,24 +18,30 @@ import (
 // manager status, the master reads an old LRM status, or the master changes. crm/model checks these
 // steps.
 //
-// Package decide also sets the flag for a guest that runs nowhere, and clears it for one that is
-// found on another node.
+// No other package assigns the flag. protection_change.go has the changes that go with the master's decisions.
+
+// Nodes is what the master knows about the nodes in one round.
+type Nodes interface {
+	// LRM returns the status of the node's LRM, or nil if it could not be read.
+	LRM(node string) *ha.LRMStatus
+	Online(node string) bool
+}
 
 // UpdateProtection sets and clears the flags according to the LRMs' reports. It runs in every
 // round, after the CRM commands and before any service changes state.
-func UpdateProtection(status *ha.ManagerStatus, v *nodestate.View) {
+func UpdateProtection(status *ha.ManagerStatus, nodes Nodes) {
 	if status.Disarm != nil {
-		protectStoppedForShutdown(status, v)
-		DropProtection(status, v)
+		protectStoppedForShutdown(status, nodes)
+		DropProtection(status, nodes)
 		return
 	}
 	for sid, s := range status.ServiceStatus {
-		lrm := v.LRMs[s.Node]
+		lrm := nodes.LRM(s.Node)
 		switch {
 		case s.State == ha.Error && !FoundStopped(lrm, sid): // the LRM may close its watchdog while the guest runs
 			s.Guarded = false
 		case isStoppedForShutdown(sid, s, lrm): // it keeps its flag
-		case s.State == ha.Freeze && !MissesDisarm(s, v): // the same
+		case s.State == ha.Freeze && !MissesDisarm(s, nodes): // the same
 			s.Guarded = false
 		case !s.Guarded:
 			s.Guarded = acknowledged(lrm, s)
@@ -83,39 +88,25 @@ func hadLock(lrm *ha.LRMStatus) bool {
 // FoundStopped reports whether an LRM lists its guests, and not this one.
 func FoundStopped(lrm *ha.LRMStatus, sid ha.SID) bool { return !MayHaveGuest(lrm, sid) }
 
-// StaysProtected reports whether a service remains protected when its entry is replaced by next. An
-// LRM may close its watchdog while the guest of a frozen or failed service runs.
-func StaysProtected(sid ha.SID, s, next *ha.ServiceStatus, v *nodestate.View) bool {
-	switch {
-	case next.Node != s.Node: // the LRM of the new node has not acknowledged it yet
-		return false
-	case next.State == ha.Freeze:
-		return false
-	case next.State == ha.Error && !FoundStopped(v.LRMs[s.Node], sid):
-		return false
-	}
-	return s.Guarded
-}
-
 // DropProtection clears the flags while HA is disarmed, because LRMs then close their watchdogs.
-func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {
+func DropProtection(status *ha.ManagerStatus, nodes Nodes) {
 	for sid, s := range status.ServiceStatus {
-		s.Guarded = s.Guarded && survivesDisarm(status, sid, v)
+		s.Guarded = s.Guarded && survivesDisarm(status, sid, nodes)
 	}
 }
 
 // survivesDisarm reports whether a protected service remains so while HA is disarmed.
-func survivesDisarm(status *ha.ManagerStatus, sid ha.SID, v *nodestate.View) bool {
+func survivesDisarm(status *ha.ManagerStatus, sid ha.SID, nodes Nodes) bool {
 	s := status.ServiceStatus[sid]
 	frozen := status.Disarm.Mode == ha.DisarmFreeze
-	lostBeforeDisarm := frozen && MissesDisarm(s, v)
-	adminCanStart := !frozen && v.Members[s.Node].Online
+	lostBeforeDisarm := frozen && MissesDisarm(s, nodes)
+	adminCanStart := !frozen && nodes.Online(s.Node)
 	switch {
-	case s.State == ha.Stopped && runsWithoutWatchdog(v.LRMs[s.Node], sid): // a backup job has started it again
+	case s.State == ha.Stopped && runsWithoutWatchdog(nodes.LRM(s.Node), sid): // a backup job has started it again
 		return false
-	case StaysStopped(status, s, v):
+	case StaysStopped(status, s, nodes):
 		return true
-	case frozen && isStoppedForShutdown(sid, s, v.LRMs[s.Node]):
+	case frozen && isStoppedForShutdown(sid, s, nodes.LRM(s.Node)):
 		return true
 	case lostBeforeDisarm:
 		return true
@@ -127,9 +118,9 @@ func survivesDisarm(status *ha.ManagerStatus, sid ha.SID, v *nodestate.View) boo
 
 // protectStoppedForShutdown sets the flag of the frozen services whose guests a disarmed LRM has stopped for the
 // shutdown of its node. Only a command to an LRM starts them again, as with [StaysStopped].
-func protectStoppedForShutdown(status *ha.ManagerStatus, v *nodestate.View) {
+func protectStoppedForShutdown(status *ha.ManagerStatus, nodes Nodes) {
 	for sid, s := range status.ServiceStatus {
-		if lrm := v.LRMs[s.Node]; isStoppedForShutdown(sid, s, lrm) && lrm.HasAcknowledged(s.UID) {
+		if lrm := nodes.LRM(s.Node); isStoppedForShutdown(sid, s, lrm) && lrm.HasAcknowledged(s.UID) {
 			s.Guarded = true
 		}
 	}
@@ -153,10 +144,10 @@ func runsWithoutWatchdog(lrm *ha.LRMStatus, sid ha.SID) bool {
 // The watchdog of that node resets it as usual, so the service can be recovered once HA is armed again. If the
 // node returns, the pve-ha-go LRM keeps its watchdog open until the master has cleared the flag. This holds only
 // in the mode freeze: with ignore, the node may boot and an administrator may start the guest there.
-func MissesDisarm(s *ha.ServiceStatus, v *nodestate.View) bool {
-	lrm := v.LRMs[s.Node]
+func MissesDisarm(s *ha.ServiceStatus, nodes Nodes) bool {
+	lrm := nodes.LRM(s.Node)
 	switch {
-	case v.Members[s.Node].Online:
+	case nodes.Online(s.Node):
 		return false
 	case s.State.Moves(): // the guest may be on the target
 		return false
@@ -167,12 +158,12 @@ func MissesDisarm(s *ha.ServiceStatus, v *nodestate.View) bool {
 // StaysStopped reports whether a service stays stopped through a disarm: after a shutdown of the cluster, or while
 // its node is away. It is not frozen, and keeps its flag: its guest does not run, and only a command to an
 // LRM starts it. So it can be recovered if its node does not come back.
-func StaysStopped(status *ha.ManagerStatus, s *ha.ServiceStatus, v *nodestate.View) bool {
+func StaysStopped(status *ha.ManagerStatus, s *ha.ServiceStatus, nodes Nodes) bool {
 	if s.State != ha.Stopped || status.Disarm.Mode != ha.DisarmFreeze {
 		return false
 	}
 	clusterIsShutDown := status.Cluster() != nil
-	nodeIsAway := s.Guarded && !v.Members[s.Node].Online
+	nodeIsAway := s.Guarded && !nodes.Online(s.Node)
 	return clusterIsShutDown || nodeIsAway
 }
 
@@ -189,20 +180,20 @@ func LockSuffices(s *ha.ServiceStatus, splitBrainRisk string) bool {
 
 // AdoptProtection works out the flags once if the last master did not keep them: one of the Perl
 // stack, or of a release before 0.17.
-func AdoptProtection(status *ha.ManagerStatus, v *nodestate.View) {
+func AdoptProtection(status *ha.ManagerStatus, nodes Nodes) {
 	if status.TracksProtection() {
 		return
 	}
 	status.Proofs = &ha.Proofs{}
 	for _, s := range status.ServiceStatus {
-		lrm := v.LRMs[s.Node]
+		lrm := nodes.LRM(s.Node)
 		if !wasProtected(lrm, s) {
 			s.Guarded = false
 			continue
 		}
 		// An LRM without its lock does not stop a guest that the administrator started while HA was disarmed. If its
 		// node is there, it can still be asked.
-		s.Guarded = hadLock(lrm) || !v.Members[s.Node].Online
+		s.Guarded = hadLock(lrm) || !nodes.Online(s.Node)
 	}
 }
 

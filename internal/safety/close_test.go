@@ -1,4 +1,4 @@
-package selffence
+package safety
 
 import (
 	"testing"
@@ -8,7 +8,7 @@ import (
 	"pveha/internal/ha"
 )
 
-func TestNeedsWatchdog(t *testing.T) {
+func TestReliesOnWatchdog(t *testing.T) {
 	for name, c := range map[string]struct {
 		entry    *ha.ServiceStatus
 		disarmed bool
@@ -28,7 +28,7 @@ func TestNeedsWatchdog(t *testing.T) {
 			if c.disarmed {
 				status.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze}
 			}
-			require.Equal(t, c.want, needsWatchdog(status, "vm:100", "here"))
+			require.Equal(t, c.want, ReliesOnWatchdog(status, "vm:100", "here"))
 		})
 	}
 }

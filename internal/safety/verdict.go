@@ -1,4 +1,4 @@
-package action
+package safety
 
 import "pveha/internal/ha"
 

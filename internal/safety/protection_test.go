@@ -1,11 +1,10 @@
-package fence
+package safety
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
 
@@ -46,7 +45,7 @@ type protectionCase struct {
 	want      bool
 }
 
-func (c protectionCase) build() (*ha.ManagerStatus, *nodestate.View) {
+func (c protectionCase) build() (*ha.ManagerStatus, oneNode) {
 	entry := &ha.ServiceStatus{State: c.state, Node: "b", UID: "o", Guarded: c.protected}
 	status := &ha.ManagerStatus{Proofs: &ha.Proofs{}, ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:100": entry}}
 	if c.disarm != "" {
@@ -55,12 +54,23 @@ func (c protectionCase) build() (*ha.ManagerStatus, *nodestate.View) {
 	if c.shutDown {
 		status.Proofs.Cluster = &ha.Cluster{Phase: ha.ClusterOff}
 	}
-	view := &nodestate.View{
-		Members: map[string]nodestate.Member{"b": {Online: !c.offline}},
-		LRMs:    map[string]*ha.LRMStatus{"b": c.lrm},
-	}
-	return status, view
+	return status, oneNode{lrm: c.lrm, online: !c.offline}
 }
+
+// oneNode is a cluster that has only the node "b".
+type oneNode struct {
+	lrm    *ha.LRMStatus
+	online bool
+}
+
+func (n oneNode) LRM(node string) *ha.LRMStatus {
+	if node != "b" {
+		return nil
+	}
+	return n.lrm
+}
+
+func (n oneNode) Online(node string) bool { return node == "b" && n.online }
 
 // listing returns the status of an active pve-ha-go LRM that has these guests.
 func listing(guests ...ha.SID) *ha.LRMStatus {
@@ -162,9 +172,9 @@ func TestStaysProtected(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			status, view := protectionCase{state: ha.Started, protected: true, lrm: c.lrm}.build()
 			entry := status.ServiceStatus["vm:100"]
-			require.Equal(t, c.want, StaysProtected("vm:100", entry, &c.next, view))
+			require.Equal(t, c.want, staysProtected("vm:100", entry, &c.next, view))
 			entry.Guarded = false
-			require.False(t, StaysProtected("vm:100", entry, &c.next, view), "it was not protected")
+			require.False(t, staysProtected("vm:100", entry, &c.next, view), "it was not protected")
 		})
 	}
 }

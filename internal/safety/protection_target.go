@@ -1,4 +1,4 @@
-package fence
+package safety
 
 import "pveha/internal/ha"
 

@@ -1,4 +1,4 @@
-package action_test
+package safety_test
 
 import (
 	"testing"
@@ -6,20 +6,20 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/lrm/action"
+	"pveha/internal/safety"
 )
 
-func online(node string, role ha.Role, state string) action.Listing {
-	return action.Listing{Presence: ha.Presence{Role: role, State: state}, Node: node, Online: true}
+func online(node string, role ha.Role, state string) safety.Listing {
+	return safety.Listing{Presence: ha.Presence{Role: role, State: state}, Node: node, Online: true}
 }
 
-func offline(node string, role ha.Role, silent bool) action.Listing {
-	return action.Listing{Presence: ha.Presence{Role: role}, Node: node, Silent: silent}
+func offline(node string, role ha.Role, silent bool) safety.Listing {
+	return safety.Listing{Presence: ha.Presence{Role: role}, Node: node, Silent: silent}
 }
 
 func TestListingHoldsBackStart(t *testing.T) {
 	for name, c := range map[string]struct {
-		listing action.Listing
+		listing safety.Listing
 		holds   bool
 	}{
 		"it runs there":                    {online("n", ha.RoleOwn, ""), true},
@@ -35,8 +35,8 @@ func TestListingHoldsBackStart(t *testing.T) {
 		"that node after the time to die":  {offline("n", ha.RoleStray, true), false},
 		"the lost target of its migration": {offline("n", ha.RoleIncoming, false), true},
 	} {
-		require.Equal(t, c.holds, action.Holder([]action.Listing{c.listing}, -1) == "n", name)
+		require.Equal(t, c.holds, safety.Holder([]safety.Listing{c.listing}, -1) == "n", name)
 	}
-	require.Empty(t, action.Holder(nil, 0))
-	require.Equal(t, "n", action.Holder([]action.Listing{online("n", ha.RoleMoving, ha.RunStateEmpty)}, 0), "it has not said so since")
+	require.Empty(t, safety.Holder(nil, 0))
+	require.Equal(t, "n", safety.Holder([]safety.Listing{online("n", ha.RoleMoving, ha.RunStateEmpty)}, 0), "it has not said so since")
 }

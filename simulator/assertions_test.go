@@ -1,0 +1,3 @@
+package simulator
+
+import _ "pveha/internal/safety/safetytest" // a violated assertion panics
