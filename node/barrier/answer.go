@@ -33,14 +33,14 @@ func (b *Barrier) PrepareAnswer() (ha.Answer, bool) {
 		Awaits:      b.replica.awaits,
 		Boot:        b.survivor.boot,
 		Contacts:    b.absent.published(m.view),
-		Contested:   b.survivor.contested,
+		Contested:   b.survivor.isContested(),
 		Current:     current,
 		Down:        m.nodes(b.absent.isDownOnRecord),
 		Echo:        b.echo,
 		Fingerprint: b.survivor.fingerprint,
 		Left:        slices.Clone(b.survivor.left),
 		Lost:        m.nodes(m.isLost),
-		StartAlone:  b.survivor.startAlone,
+		StartAlone:  b.survivor.hasStartAlone(),
 		Timed:       b.replica.waitIsTimed(),
 	}
 	if !m.alwaysConsistent() {
@@ -61,7 +61,7 @@ func (b *Barrier) updateSurvivor() bool {
 			recordsDeparture = !m.isMinority() && !slices.Equal(s.left, m.nodes(m.isOffline))
 		}
 	}
-	if !recordsDeparture && !s.contested && !s.lacksFingerprint() {
+	if !recordsDeparture && !s.isContested() && !s.lacksFingerprint() {
 		return true
 	}
 	f, err := b.readFiles(m.view)

@@ -145,7 +145,7 @@ func (b *Barrier) reloadSurvivor(v view, c change) error {
 	in.view = v
 	back := b.readOwnAbsence(v)
 	b.survivor = back.restore(in)
-	if !b.survivor.recent {
+	if !b.survivor.missedNothing {
 		b.lists.noteLongAbsence(back.wasResetWithGuests(in))
 	}
 	return nil

@@ -26,34 +26,48 @@ const (
 	noRecord     = "none"
 )
 
-// restore returns the record with which a period of quorum begins.
+// restore returns the survivor with which a period of quorum begins. A node that has published no record may still
+// have continued alone: its LRM may have been stopped, may not have known the barrier, or may have gone down just after
+// the others.
 func (c ownAbsence) restore(in inputs) survivor {
+	offline := in.nodes(in.isOffline)
+	switch {
+	case !c.mayInferRecord(in):
+	case in.outlivedShutdown(offline):
+		s := survivor{state: returnedSettled, left: offline}
+		if in.startAlone {
+			s.state = returnedContested
+		}
+		s.missedNothing = c.wasAwayBriefly(in.statuses[in.local])
+		return s
+	case c.continuedAsMaster(in, offline):
+		return survivor{state: returnedContested, left: offline, comeback: comeback{missedNothing: c.wasJustUpgraded(in)}}
+	}
+	return c.restorePublished(in)
+}
+
+// mayInferRecord reports whether this node lacks a record that it needs, and other files may take its place.
+func (c ownAbsence) mayInferRecord(in inputs) bool {
+	last := in.statuses[in.local].Answer
+	lacksRecord := len(last.Left) == 0 && !in.alwaysConsistent() && in.canHaveQuorum(in.isOffline)
+	// An LRM that waits for the administrator has already refused the record in these files.
+	refused := len(last.Awaits) > 0 && !last.Timed
+	return lacksRecord && !refused && c.agreesWithDisk(last)
+}
+
+// restorePublished takes the record, if any, from the last answer of this node.
+func (c ownAbsence) restorePublished(in inputs) survivor {
 	own := in.statuses[in.local]
 	last := own.Answer
 	sameBoot := last.Boot == c.boot
 	outlastsBoot := in.quorumAlternates() && c.agreesWithDisk(last)
 	var s survivor
 	if sameBoot || outlastsBoot {
-		s = survivor{boot: last.Boot, left: slices.Clone(last.Left), fingerprint: last.Fingerprint, contested: last.Contested}
-		s.startAlone = last.StartAlone
+		s = survivor{state: publishedState(last), boot: last.Boot, left: slices.Clone(last.Left), fingerprint: last.Fingerprint}
 		s.dropIfRewritten(in.files)
 	}
-	s.recent = c.wasCurrentJustNow(own) || c.survivorWasAwayBriefly(in, &s)
-	s.shortLoss = sameBoot && c.wasAwayBriefly(own) && own.Farewell == ""
-
-	// The LRM may have been stopped, may not have known the barrier, or may have gone down just after the others.
-	lacksRecord := len(last.Left) == 0 && !in.alwaysConsistent() && in.canHaveQuorum(in.isOffline)
-	// An LRM that waits for the administrator has already refused the record in these files.
-	refused := len(last.Awaits) > 0 && !last.Timed
-	if !lacksRecord || refused || !c.agreesWithDisk(last) {
-		return s
-	}
-	switch absent := in.nodes(in.isOffline); {
-	case in.outlivedShutdown(absent):
-		return survivor{left: absent, recent: c.wasAwayBriefly(own), contested: in.startAlone}
-	case c.continuedAsMaster(in, absent):
-		return survivor{left: absent, recent: c.wasJustUpgraded(in), contested: true}
-	}
+	s.missedNothing = c.wasCurrentJustNow(own) || c.survivorWasAwayBriefly(in, &s)
+	s.mayResume = sameBoot && c.wasAwayBriefly(own) && own.Farewell == ""
 	return s
 }
 

@@ -244,10 +244,13 @@ func TestContestedRecord(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := tc.edits.applyTo(inputsOf("ab", "a"))
-			s := survivor{hadMajority: tc.hadMajority}
+			var s survivor
+			if tc.hadMajority {
+				s.apply(shared)
+			}
 			s.setLeft([]string{"b"})
 			s.settle(in)
-			in.statuses["a"].Answer = ha.Answer{Left: s.left, Contested: s.contested, Fingerprint: in.fingerprintOf(s.left)}
+			in.statuses["a"].Answer = ha.Answer{Left: s.left, Contested: s.isContested(), Fingerprint: in.fingerprintOf(s.left)}
 			require.Equal(t, tc.settled, in.isReplicated("a", nil), "whether the watchdog may be closed")
 		})
 	}

@@ -11,7 +11,8 @@ import (
 // Each half of a cluster with a QDevice can get quorum, so a half that comes up alone cannot tell from the votes
 // whether its files are the newest. The half that has continued records the other one in [ha.Answer.Left], as a Galera
 // node does with safe_to_bootstrap. The record is in the node's own replica, so it is lost together with the data that
-// it describes if a join replaces that. ownabsence.go decides what remains of it after an absence.
+// it describes if a join replaces that. states.go has its states, and ownabsence.go decides what remains of it
+// after an absence.
 //
 // The record does not prove that the other half has stayed off. That half has lost quorum by the time this one has it,
 // so the record only allows a timed wait in place of a wait for the administrator.
@@ -22,19 +23,20 @@ import (
 //     contested record keeps its watchdog open, so the timed wait of the other half is safe.
 //   - With start-alone, the other half needs no record to continue. The record then stays contested until that half
 //     is back or confirmed off, even if the option is removed from the local replica.
-//   - A half that is not recent starts no guest in its first SelfFenceTimeout seconds with quorum, even after a
-//     confirmation.
+//   - A half that may have missed something starts no guest in its first SelfFenceTimeout seconds with quorum, even
+//     after a confirmation.
 type survivor struct {
+	state
 	boot        string   // see [ha.Answer.Boot]
 	left        []string // see [ha.Answer.Left]; sorted
 	fingerprint string   // of the nodes in left; "" until it is taken
-	contested   bool     // see [ha.Answer.Contested]
-	startAlone  bool     // see [ha.Answer.StartAlone]
+	comeback
+}
 
-	// These describe the current period of quorum.
-	recent      bool // it began so soon after the last one that the nodes in left cannot have started a guest
-	shortLoss   bool // it began so soon that no other half can have an uncontested record
-	hadMajority bool // at some time in it, so many nodes had this replica that the rest were no quorum
+// comeback is what the length of this node's absence proves, for the period of quorum that has followed it.
+type comeback struct {
+	missedNothing bool // the nodes in the record cannot have started a guest meanwhile
+	mayResume     bool // no other half can have got a settled record meanwhile
 }
 
 // shortAbsence is the longest absence that another half cannot have used, in seconds. The margin is the time for which
@@ -46,16 +48,18 @@ func (s *survivor) hasLeft(node string) bool { return slices.Contains(s.left, no
 func (s *survivor) lacksFingerprint() bool { return len(s.left) > 0 && s.fingerprint == "" }
 
 // hasMissedNothingOf reports whether this node has continued without another, which cannot have started a guest since.
-func (s *survivor) hasMissedNothingOf(node string) bool { return s.recent && s.hasLeft(node) }
+func (s *survivor) hasMissedNothingOf(node string) bool { return s.missedNothing && s.hasLeft(node) }
 
-// setLeft changes the record. A record that gains a node is contested until [survivor.settle] finds otherwise.
+// setLeft changes the nodes of the record.
 func (s *survivor) setLeft(nodes []string) {
-	if slices.Equal(s.left, nodes) {
+	switch {
+	case slices.Equal(s.left, nodes):
 		return
+	case len(nodes) == 0:
+		s.apply(recordEnded)
+	case !all(nodes, s.hasLeft):
+		s.apply(nodeAdded)
 	}
-	gains := slices.ContainsFunc(nodes, func(node string) bool { return !s.hasLeft(node) })
-	s.contested = len(nodes) > 0 && (s.contested || gains)
-	s.startAlone = s.startAlone && s.contested
 	s.left = nodes
 	s.fingerprint = ""
 }
@@ -82,12 +86,12 @@ func (s *survivor) resumeAfterShortLoss(in inputs) {
 		status := in.statuses[node]
 		return in.damaged[node] || status.ListsGuests() && !knowsContestedRecords(status)
 	}
-	if !s.shortLoss || len(s.left) > 0 {
+	if !s.mayResume || len(s.left) > 0 {
 		return
 	}
 	if in.quorumAlternates() && !slices.ContainsFunc(absent, hasOlderRelease) {
 		s.setLeft(absent)
-		s.recent = false
+		s.missedNothing = false
 	}
 }
 
@@ -99,8 +103,9 @@ func knowsContestedRecords(status *ha.LRMStatus) bool {
 // that is merely online may still have a record of its own, until the request reaches it.
 func (s *survivor) rejoin(m membership, r *request) {
 	s.setLeft(nil)
-	if !s.hadMajority && r.nonce != "" {
-		s.hadMajority = m.excludeQuorum(func(node string) bool { return r.hasReached(m, node, 2) })
+	hasReplica := func(node string) bool { return r.hasReached(m, node, 2) }
+	if s.reactsTo(shared) && r.nonce != "" && m.excludeQuorum(hasReplica) {
+		s.apply(shared)
 	}
 }
 
@@ -118,9 +123,22 @@ func (s *survivor) addDeparted(in inputs) {
 	}))
 }
 
-// settle makes the record uncontested if the other half can neither have one nor get one by itself.
+// settle applies the events that concern a contested record.
 func (s *survivor) settle(in inputs) {
-	s.startAlone = s.contested && (s.startAlone || in.startAlone)
+	if in.startAlone {
+		s.apply(optionSeen)
+	}
+	if in.now.Sub(in.stableSince) >= SelfFenceTimeout { // the other half's loss of quorum is no longer short
+		s.apply(quorumKept)
+	}
+	if s.cannotBeContested(in) {
+		s.apply(cannotContest)
+	}
+}
+
+// cannotBeContested reports whether an open watchdog here would add nothing, because the other half either waits for
+// this node, or does not depend on a timed wait.
+func (s *survivor) cannotBeContested(in inputs) bool {
 	mayContest := func(node string) bool {
 		status, inCluster := in.statuses[node]
 		if !inCluster {
@@ -128,7 +146,7 @@ func (s *survivor) settle(in inputs) {
 		}
 		confirmedOff := in.isConfirmed(node) || in.hasStandingConfirmation(node)
 		hasOlderRelease := !in.damaged[node] && !knowsContestedRecords(status)
-		wouldWait := in.hasShutDown(node) && !s.startAlone
+		wouldWait := in.hasShutDown(node) && !s.hasStartAlone()
 		return !confirmedOff && !hasOlderRelease && !wouldWait
 	}
 	hasSettled := func(member string) bool {
@@ -138,20 +156,9 @@ func (s *survivor) settle(in inputs) {
 		}
 		return answer.Current && !answer.Contested && slices.Equal(answer.Left, s.left)
 	}
-	switch {
-	case !in.quorumAlternates(): // they keep their quorum, so this node's watchdog would not help
-	case s.settlesByTime() && in.now.Sub(in.stableSince) >= SelfFenceTimeout: // their loss of quorum is no longer short
-	case !slices.ContainsFunc(s.left, mayContest):
-	case slices.ContainsFunc(in.nodes(in.isOnline), hasSettled):
-	default:
-		return
-	}
-	s.contested = false
-	s.startAlone = false
+	othersKeepQuorum := !in.quorumAlternates()
+	return othersKeepQuorum || !slices.ContainsFunc(s.left, mayContest) || slices.ContainsFunc(in.nodes(in.isOnline), hasSettled)
 }
-
-// settlesByTime reports whether the contest ends if this node keeps its quorum for long enough.
-func (s *survivor) settlesByTime() bool { return s.hadMajority && !s.startAlone }
 
 // hasShutDown reports whether the last known LRM of a node has ended for a shutdown, without being a survivor.
 func (in inputs) hasShutDown(node string) bool {

@@ -61,11 +61,11 @@ func (b *Barrier) logWait(in inputs) {
 
 // logContest explains why a contested record keeps the watchdog open.
 func (b *Barrier) logContest() {
-	if !b.survivor.contested || !b.replica.current {
+	if !b.survivor.isContested() || !b.replica.current {
 		return
 	}
 	text := ha.Answer{Left: b.survivor.left, Contested: true}.Contest()
-	if b.survivor.settlesByTime() {
+	if b.survivor.reactsTo(quorumKept) {
 		text += fmt.Sprintf(". Otherwise the wait ends within %d seconds", SelfFenceTimeout)
 	}
 	b.warnOnce(text)

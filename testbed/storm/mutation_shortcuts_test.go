@@ -5,6 +5,7 @@ import "pveha/testbed/storm/invariants"
 const (
 	barrierLists      = "node/barrier/lists.go"
 	barrierOwnAbsence = "node/barrier/ownabsence.go"
+	barrierStates     = "node/barrier/states.go"
 	barrierSurvivor   = "node/barrier/survivor.go"
 )
 
@@ -53,7 +54,7 @@ var shortcutMutations = []mutation{
 	{
 		name: "refused record returns", test: "./node/barrier TestRestoredDatabaseMakesNoSurvivor",
 		rule: "The manager status does not replace a record that the LRM has refused.",
-		edit: edit{barrierOwnAbsence, "|| refused || ", "|| refused && false || "},
+		edit: edit{barrierOwnAbsence, "&& !refused && ", "&& (!refused || true) && "},
 	},
 	{
 		name: "crash is a short absence", test: "./node/barrier TestComebackOfOneOfAPair",
@@ -68,17 +69,17 @@ var shortcutMutations = []mutation{
 	{
 		name: "time settles every record", test: "./node/barrier TestShortLossOfQuorumInAPair",
 		rule: "Time settles a record only on a node that has kept its quorum since its peer left.",
-		edit: edit{barrierSurvivor, "return s.hadMajority && ", "return "},
+		edit: edit{barrierStates, "cannotContest: returnedSettled},\n\treturnedStartAlone:", "cannotContest: returnedSettled, quorumKept: returnedSettled},\n\treturnedStartAlone:"},
 	},
 	{
 		name: "time settles a record with start-alone", scenario: "start-alone-beside-stopped-daemons", breaks: []string{invariants.NotTwice},
 		rule: "With start-alone, only the return of the peer or a confirmation settles a record.",
-		edit: edit{barrierSurvivor, "s.hadMajority && !s.startAlone", "s.hadMajority"},
+		edit: edit{barrierStates, "stayed, cannotContest: stayedSettled}", "stayed, cannotContest: stayedSettled, quorumKept: stayedSettled}"},
 	},
 	{
 		name: "start-alone is forgotten", scenario: "start-alone-is-removed-on-the-lone-node", breaks: []string{invariants.NotTwice},
 		rule: "The peer keeps the option in its files, whatever the lone node writes.",
-		edit: edit{barrierSurvivor, "(s.startAlone || in.startAlone)", "in.startAlone"},
+		edit: edit{barrierSurvivor, "s.apply(optionSeen)\n\t}", "s.apply(optionSeen)\n\t} else if s.hasStartAlone() {\ns.state += returnedContested - returnedStartAlone\n}"},
 	},
 	{
 		name: "hold ends with a boot", scenario: "contested-survivor-boots-without-a-watchdog", breaks: []string{invariants.Protected, invariants.NotTwice},
