@@ -166,9 +166,8 @@ func (a *absentNodes) stayedDown(in inputs, s *survivor, node string) bool {
 func (a *absentNodes) stayedEnded(in inputs, s *survivor, node string) bool {
 	status := in.statuses[node]
 	entries, latest := a.collect(in, node)
-	isLatest := status.Answer.Report != 0 && status.Answer.Report >= latest && !in.reports.failed
-	endedWithList := hasEnded(status) && status.ListsGuests()
-	return isLatest && endedWithList && coverEveryQuorum(entries, in.view, s.hasMissedNothingOf(node))
+	isLatest := isAsRecentAs(status, latest) && !in.reports.failed
+	return isLatest && hasEnded(status) && coverEveryQuorum(entries, in.view, s.hasMissedNothingOf(node))
 }
 
 // collect returns the entries for a node by member, and the highest version of its guest report that any of them has.

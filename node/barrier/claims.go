@@ -144,7 +144,7 @@ func (b *Barrier) collectSkippedLists() ([]ha.Claim, error) {
 // ListIsVoid reports whether a node has been off since its LRM wrote a status, and has taken on no guest since.
 func (b *Barrier) ListIsVoid(node string, status *ha.LRMStatus) bool {
 	report := b.exchange.table[node]
-	return report.Void && report.Version == status.Answer.Report
+	return report.Void && report.Version == trustedReport(status)
 }
 
 // HasBootedSince reports whether a node has been off since its LRM wrote a status. The reports show that even if

@@ -130,7 +130,7 @@ func (c *cluster) run(seconds ha.Seconds) {
 			}
 			answer.Report = n.ReportUnprotected(n.unprotected)
 			if last, _ := n.ReadLRMStatus(n.name); known && (!last.Answer.Equal(answer) || c.now.Sub(ha.Instant(last.Timestamp)) >= 5) {
-				n.publish(ha.LRMStatus{Answer: answer, Guests: n.guests})
+				n.publish(ha.LRMStatus{Version: "0.20.0", Answer: answer, Guests: n.guests})
 			}
 		}
 	}

@@ -79,26 +79,26 @@ func (l *guestLists) outstanding(v view, r *request, isDown func(node string) bo
 		switch {
 		case node == v.local, r.isAnsweredBy(node), isDown(node):
 			return false
-		case r.nodes[node].legacy:
-			return l.awaitsLegacyLRM(v, r, node)
+		case r.nodes[node].perlLike:
+			return l.awaitsPerlLike(v, r, node)
 		}
 		return v.isOnline(node) || !v.alwaysConsistent()
 	})
 }
 
-// awaitsLegacyLRM decides about a node whose LRM publishes no list, such as the Perl one. While this
+// awaitsPerlLike decides about a node whose LRM publishes no list, such as the Perl one. While this
 // node was away, it may have started guests by commands that a join has discarded.
 //
 // After a crash the Perl LRM waits until its old lock has expired, so this one waits as long. Otherwise
 // a wait helps only if the join has cost that node its lock, so that it is about to be reset. An LRM
 // in that state no longer writes its status.
-func (l *guestLists) awaitsLegacyLRM(v view, r *request, node string) bool {
+func (l *guestLists) awaitsPerlLike(v view, r *request, node string) bool {
 	seen := r.nodes[node]
 	hasEverWritten := seen.stamps != nil && seen.stamps.lrm != 0
 	if !l.wasAwayLong || !hasEverWritten {
 		return false
 	}
-	ignoresBarrier := func(other string) bool { return r.nodes[other].legacy || v.isOffline(other) }
+	ignoresBarrier := func(other string) bool { return r.nodes[other].perlLike || v.isOffline(other) }
 	mayAwaitReset := v.canHaveQuorum(ignoresBarrier) && seen.statusWrites < 2
 	return l.wasReset || mayAwaitReset
 }
@@ -119,7 +119,7 @@ func (l *guestLists) timeSilence(in inputs, outstanding []string) {
 func (l *guestLists) canSkip(in inputs, outstanding []string, stayedEnded func(node string) bool) bool {
 	// An LRM without lists keeps no record of contacts that this node would have to end.
 	hasNoticed := func(node string) bool {
-		return node == in.local || in.request.isAnsweredBy(node) || in.request.nodes[node].legacy
+		return node == in.local || in.request.isAnsweredBy(node) || in.request.nodes[node].perlLike
 	}
 	if !in.canHaveQuorum(hasNoticed) || !in.reports.haveArrived(in.membership) {
 		return false
@@ -129,7 +129,7 @@ func (l *guestLists) canSkip(in inputs, outstanding []string, stayedEnded func(n
 			return stayedEnded(node)
 		}
 		// An open watchdog would have reset it, however many nodes have joined meanwhile.
-		silentForLong := in.statuses[node].ListsGuests() && in.now.Sub(l.silent[node].since) >= SelfFenceTimeout
+		silentForLong := in.generation(node) >= answering && in.now.Sub(l.silent[node].since) >= SelfFenceTimeout
 		return silentForLong || in.hasInactiveLRM(node)
 	})
 }
@@ -148,6 +148,5 @@ func (in inputs) hasInactiveLRM(member string) bool {
 	isSilent := func(node string) bool { return node != in.local && !in.request.isAnsweredBy(node) }
 	versionIsCertain := in.reports.firstHand[member] == latest || !in.canHaveQuorum(isSilent)
 	status := in.statuses[member]
-	endedWithList := hasEnded(status) && status.ListsGuests()
-	return endedWithList && status.Answer.Report == latest && versionIsCertain
+	return hasEnded(status) && trustedReport(status) == latest && versionIsCertain
 }

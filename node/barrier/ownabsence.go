@@ -52,7 +52,7 @@ func (c ownAbsence) mayInferRecord(in inputs) bool {
 	lacksRecord := len(last.Left) == 0 && !in.alwaysConsistent() && in.canHaveQuorum(in.isOffline)
 	// An LRM that waits for the administrator has already refused the record in these files.
 	refused := len(last.Awaits) > 0 && !last.Timed
-	return lacksRecord && !refused && c.agreesWithDisk(last)
+	return lacksRecord && !refused && c.agreesWithDisk(in.statuses[in.local])
 }
 
 // restorePublished takes the record, if any, from the last answer of this node.
@@ -60,7 +60,7 @@ func (c ownAbsence) restorePublished(in inputs) survivor {
 	own := in.statuses[in.local]
 	last := own.Answer
 	sameBoot := last.Boot == c.boot
-	outlastsBoot := in.quorumAlternates() && c.agreesWithDisk(last)
+	outlastsBoot := in.quorumAlternates() && c.agreesWithDisk(own)
 	var s survivor
 	if sameBoot || outlastsBoot {
 		s = survivor{state: publishedState(last), boot: last.Boot, left: slices.Clone(last.Left), fingerprint: last.Fingerprint}
@@ -71,9 +71,10 @@ func (c ownAbsence) restorePublished(in inputs) survivor {
 	return s
 }
 
-// agreesWithDisk reports whether an answer of this node is from the current boot, or is not refuted by the local disk.
-func (c ownAbsence) agreesWithDisk(last ha.Answer) bool {
-	keptNoFile := last.Report == 0 && last.Fingerprint == "" // the Perl stack, or a release before 0.19
+// agreesWithDisk reports whether the answer of this node is from the current boot, or is not refuted by the local disk.
+func (c ownAbsence) agreesWithDisk(own *ha.LRMStatus) bool {
+	last := own.Answer
+	keptNoFile := generationOf(own) == perlLike && last.Fingerprint == ""
 	return last.Boot == c.boot || keptNoFile || c.savedFingerprint == cmp.Or(last.Fingerprint, noRecord)
 }
 
@@ -92,12 +93,11 @@ func (c ownAbsence) wasAwayBriefly(own *ha.LRMStatus) bool {
 	return isLastStatus && own.Answer.Current && brief
 }
 
-// survivorWasAwayBriefly reports whether the nodes of a record cannot have started a guest during the absence. Only
-// LRMs that issue guest reports wait for that long.
+// survivorWasAwayBriefly reports whether the nodes of a record cannot have started a guest during the absence.
 func (c ownAbsence) survivorWasAwayBriefly(in inputs, s *survivor) bool {
-	doesNotWait := func(node string) bool { return in.statuses[node] == nil || in.statuses[node].Answer.Report == 0 }
+	waits := func(node string) bool { return in.generation(node) >= reporting }
 	hasRecord := s.fingerprint != "" && s.fingerprint == c.savedFingerprint
-	othersWait := in.quorumAlternates() && !slices.ContainsFunc(s.left, doesNotWait)
+	othersWait := in.quorumAlternates() && all(s.left, waits)
 	return hasRecord && othersWait && c.wasAwayBriefly(in.statuses[in.local])
 }
 
@@ -118,7 +118,7 @@ func (c ownAbsence) continuedAsMaster(in inputs, absent []string) bool {
 		return false
 	}
 	return all(absent, func(node string) bool {
-		departureIsKnown := in.ranLegacyLRM() || in.master.Fenced[node].Away
+		departureIsKnown := in.ranPerlLike() || in.master.Fenced[node].Away
 		return departureIsKnown && in.masterOutlived(node)
 	})
 }
@@ -128,12 +128,11 @@ func (c ownAbsence) wasJustUpgraded(in inputs) bool {
 	own := in.statuses[in.local]
 	age := c.wall.Sub(in.master.Timestamp)
 	mayBeSameBoot := own.Boot == "" || own.Boot == c.boot
-	return in.ranLegacyLRM() && mayBeSameBoot && max(age, -age) < minRejoinTime
+	return in.ranPerlLike() && mayBeSameBoot && max(age, -age) < minRejoinTime
 }
 
-func (in inputs) ranLegacyLRM() bool {
-	own := in.statuses[in.local]
-	return !own.ListsGuests() && own.Timestamp != 0
+func (in inputs) ranPerlLike() bool {
+	return in.generation(in.local) == perlLike && in.statuses[in.local].Timestamp != 0
 }
 
 // masterOutlived reports whether a master has continued without a node. The minority of a partition may also write
@@ -148,7 +147,7 @@ func (f files) masterOutlived(node string) bool {
 // had not been started yet, so the node's own guest list is not used.
 func (c ownAbsence) wasResetWithGuests(in inputs) bool {
 	own := in.statuses[in.local]
-	if own.Boot == c.boot || own.WatchdogClosed || !own.ListsGuests() {
+	if own.Boot == c.boot || own.WatchdogClosed || generationOf(own) == perlLike {
 		return false
 	}
 	// Without a fence device, no master recovers a guest before the self-fencing timeout of its node has run out.

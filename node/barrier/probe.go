@@ -48,7 +48,7 @@ func (in inputs) reachedByProbe(node string, answeredSinceJoin bool) bool {
 // hasNothingNewer reports whether a node without an LRM can count as having answered right after a join. Its
 // report shows that these files have the last write of that LRM, so it has started no guest that they lack.
 func (in inputs) hasNothingNewer(node string) bool {
-	version := in.statuses[node].Answer.Report
+	version := trustedReport(in.statuses[node])
 	hasLastWrite := version != 0 && version == in.reports.firstHand[node]
 	return hasLastWrite && in.stayedAfterProbe(node) && in.reports.haveArrived(in.membership)
 }

@@ -28,7 +28,7 @@ type reply struct {
 	writes       int          // how often they have changed
 	statusWrites int          // how often the time in its LRM status has
 
-	legacy         bool // its LRM lists no guests, as that of the Perl stack
+	perlLike       bool // its generation
 	ended          bool // its LRM has announced its exit
 	continuedAlone bool // it has continued without this node, and has not seen it return
 
@@ -102,7 +102,7 @@ func (r *reply) observeLocalMaster(local string, master *ha.ManagerStatus) {
 // observeMember records the answer of another online node or, if it has not answered, whether it has written anything.
 func (r *reply) observeMember(node, echo string, v view, f files) {
 	status := f.statuses[node]
-	r.legacy = !status.ListsGuests()
+	r.perlLike = generationOf(status) == perlLike
 	r.ended = hasEnded(status)
 	r.continuedAlone = slices.Contains(status.Answer.Left, v.local)
 	rewritten := r.stamps != nil && r.stamps.lrm != status.Timestamp
@@ -131,15 +131,15 @@ func (r *reply) observeMember(node, echo string, v view, f files) {
 		r.writes++
 	}
 	r.stamps = &stamps
-	if r.legacy {
-		r.observeLegacyLRM(status, rewritten, v.now)
+	if r.perlLike {
+		r.observePerlLike(status, rewritten, v.now)
 	}
 }
 
-// observeLegacyLRM determines whether the status of an LRM without barrier support is newer than the request. Its
+// observePerlLike determines whether the status of an LRM without barrier support is newer than the request. Its
 // first write may conclude a round that began earlier, so it takes two. The Perl LRM starts guests as soon as it has
 // its lock, but reports that it is active only at the end of that round.
-func (r *reply) observeLegacyLRM(status *ha.LRMStatus, rewritten bool, now ha.Instant) {
+func (r *reply) observePerlLike(status *ha.LRMStatus, rewritten bool, now ha.Instant) {
 	if rewritten {
 		r.statusWrites++
 	}

@@ -33,7 +33,7 @@ func inputsOf(nodes, online string) inputs {
 	for node := range strings.SplitSeq(nodes, "") {
 		conf.WriteString("node {\nname: " + node + "\n}\n")
 		answer := ha.Answer{Boot: "boot", Current: true, Report: testReport, Protocol: ha.AnswerProtocol}
-		in.statuses[node] = &ha.LRMStatus{Timestamp: ha.Epoch(testTime), Guests: map[ha.SID]ha.Presence{}, Answer: answer}
+		in.statuses[node] = &ha.LRMStatus{Timestamp: ha.Epoch(testTime), Version: "0.20.0", Guests: map[ha.SID]ha.Presence{}, Answer: answer}
 		in.reports.table[node] = report{Version: testReport}
 		in.online[node] = strings.Contains(online, node)
 		if in.online[node] {
@@ -66,6 +66,7 @@ func hasGuest(in *inputs)     { in.statuses["b"].Guests["vm:100"] = ha.Presence{
 func laterReport(in *inputs)  { in.reports.table["b"] = report{Version: testReport + 1} }
 func justSeen(in *inputs)     { in.lastOnline["b"] = in.now - 1 }
 func olderRelease(in *inputs) { in.statuses["b"].Answer.Protocol = 0 }
+func release019(in *inputs)   { in.statuses["b"].Answer.Protocol, in.statuses["b"].Version = 0, "" }
 func perlStack(in *inputs)    { in.statuses["b"] = &ha.LRMStatus{Timestamp: ha.Epoch(testTime)} }
 func timePasses(in *inputs)   { in.now += SelfFenceTimeout }
 
@@ -93,6 +94,8 @@ func TestEvidenceThatANodeIsDown(t *testing.T) {
 		"it was seen after the request": {other: downInQuorum, edits: edits{justSeen}},
 		"its LRM has not ended":         {own: known, other: known},
 		"ended":                         {own: known, other: known, edits: edits{ended}, down: true},
+		"ended, with 0.20":              {own: known, other: known, edits: edits{ended, olderRelease}, down: true},
+		"ended, with 0.19":              {own: known, other: known, edits: edits{ended, release019}},
 		"ended with a guest":            {own: known, other: known, edits: edits{ended, hasGuest}},
 		"ended, with one record":        {own: known, edits: edits{ended}},
 		"ended, and has run since":      {own: known, other: knownLater, edits: edits{ended}},
@@ -196,6 +199,10 @@ func TestComebackOfOneOfAPair(t *testing.T) {
 		"long loss of quorum":           {absence: shortAbsence + 1, wait: administrator},
 		"the clock was set back":        {absence: 5, unobserved: shortAbsence + 1, wait: administrator},
 		"short loss, beside 0.20":       {edits: edits{olderRelease}, wait: administrator},
+		"short loss, beside 0.19":       {edits: edits{release019}, wait: administrator},
+		"survivor of 0.20 reboots":      {edits: edits{olderRelease, hasRecord}, booted: true, sealed: true, wait: none},
+		"survivor of 0.19 reboots":      {edits: edits{release019, hasRecord}, booted: true, sealed: true, wait: timed},
+		"crash after the end of 0.19":   {edits: edits{release019, shutDown}, booted: true, wait: administrator},
 		"short loss, beside Perl":       {edits: edits{perlStack}, wait: timed},
 		"short loss of a stale node":    {edits: edits{wasStale}, wait: administrator},
 		"short loss after its shutdown": {edits: edits{wasShuttingDown}, wait: administrator},
@@ -271,6 +278,7 @@ func TestSkippingASilentMember(t *testing.T) {
 		"for the self-fencing timeout":   {edits: edits{timePasses}, skipped: true},
 		"and has issued a report":        {edits: edits{timePasses, laterReport}},
 		"its LRM has ended":              {edits: edits{ended}, skipped: true},
+		"its LRM of 0.19 has ended":      {edits: edits{ended, release019}},
 		"that status was rolled back":    {edits: edits{ended, laterReport}},
 		"its report may not be here":     {edits: edits{ended, justJoined}},
 		"no quorum has answered":         {edits: edits{ended, noQuorumAnswers}},

@@ -1,10 +1,6 @@
 package barrier
 
-import (
-	"slices"
-
-	"pveha/internal/ha"
-)
+import "slices"
 
 // survivor is the record of a node that continues without nodes that could have quorum by themselves.
 //
@@ -81,22 +77,15 @@ func (s *survivor) dropIfRewritten(f files) {
 // regained it first. A half with release 0.18 to 0.20 does not expect that, and may have closed its watchdog. The Perl
 // stack closes it in any case.
 func (s *survivor) resumeAfterShortLoss(in inputs) {
-	absent := in.nodes(in.isOffline)
-	hasOlderRelease := func(node string) bool {
-		status := in.statuses[node]
-		return in.damaged[node] || status.ListsGuests() && !knowsContestedRecords(status)
-	}
+	offline := in.nodes(in.isOffline)
+	expectsNoContest := func(node string) bool { return in.generation(node) != perlLike && in.generation(node) != contesting }
 	if !s.mayResume || len(s.left) > 0 {
 		return
 	}
-	if in.quorumAlternates() && !slices.ContainsFunc(absent, hasOlderRelease) {
-		s.setLeft(absent)
+	if in.quorumAlternates() && !slices.ContainsFunc(offline, expectsNoContest) {
+		s.setLeft(offline)
 		s.missedNothing = false
 	}
-}
-
-func knowsContestedRecords(status *ha.LRMStatus) bool {
-	return status.Answer.Protocol >= ha.AnswerProtocol
 }
 
 // rejoin ends the record of a node with a current replica, because the offline nodes cannot continue alone. A node
@@ -140,14 +129,14 @@ func (s *survivor) settle(in inputs) {
 // this node, or does not depend on a timed wait.
 func (s *survivor) cannotBeContested(in inputs) bool {
 	mayContest := func(node string) bool {
-		status, inCluster := in.statuses[node]
+		_, inCluster := in.statuses[node]
 		if !inCluster {
 			return false
 		}
 		confirmedOff := in.isConfirmed(node) || in.hasStandingConfirmation(node)
-		hasOlderRelease := !in.damaged[node] && !knowsContestedRecords(status)
+		knowsContests := in.generation(node) == contesting || in.generation(node) == unreadable
 		wouldWait := in.hasShutDown(node) && !s.hasStartAlone()
-		return !confirmedOff && !hasOlderRelease && !wouldWait
+		return knowsContests && !confirmedOff && !wouldWait
 	}
 	hasSettled := func(member string) bool {
 		answer := in.request.nodes[member].answer
@@ -163,14 +152,14 @@ func (s *survivor) cannotBeContested(in inputs) bool {
 // hasShutDown reports whether the last known LRM of a node has ended for a shutdown, without being a survivor.
 func (in inputs) hasShutDown(node string) bool {
 	status := in.statuses[node]
-	isLatest := status.Answer.Report != 0 && status.Answer.Report >= in.reports.table[node].Version
+	isLatest := isAsRecentAs(status, in.reports.table[node].Version)
 	return isLatest && status.Farewell != "" && len(status.Answer.Left) == 0
 }
 
 // mayReturnAsSurvivor reports whether an offline node could still come back from a short absence, and start
-// guests without a wait. The LRMs that issue guest reports do that.
+// guests without a wait. A Perl LRM waits for its old lock instead.
 func (in inputs) mayReturnAsSurvivor(node string) bool {
-	mayHaveContinued := in.quorumAlternates() && !in.seenSince(node, in.quorateSince)
+	mayHaveContinued := !in.alwaysConsistent() && in.quorumAlternates() && !in.seenSince(node, in.quorateSince)
 	absenceIsShort := in.now.Sub(in.quorateSince) < SelfFenceTimeout
-	return mayHaveContinued && absenceIsShort && in.statuses[node].Answer.Report != 0
+	return mayHaveContinued && absenceIsShort && in.generation(node) != perlLike
 }

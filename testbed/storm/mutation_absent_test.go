@@ -59,12 +59,12 @@ var absentMutations = []mutation{
 	{
 		name: "member's LRM stays ended", test: "./node/barrier TestSkippingASilentMember",
 		rule: "The status of a member's ended LRM counts only if it has the latest report.",
-		edit: edit{barrierLists, " && status.Answer.Report == latest", ""},
+		edit: edit{barrierLists, " && trustedReport(status) == latest", ""},
 	},
 	{
 		name: "old shutdown record makes a survivor", test: "./node/barrier TestNodeThatOutlivesTheShutdownOfItsPeerIsTheSurvivor",
 		rule: "The shutdown of the peer counts only if it has issued no report since.",
-		edit: edit{barrierSurvivor, " && status.Answer.Report >= in.reports.table[node].Version", ""},
+		edit: edit{barrierSurvivor, "in.reports.table[node].Version)", "0)"},
 	},
 	{
 		name: "Perl node is down by the record", test: "./crm/fence TestHadTimeToReset",

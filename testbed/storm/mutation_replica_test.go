@@ -19,7 +19,7 @@ var replicaMutations = []mutation{
 	{
 		name: "Perl node is not awaited", scenario: "our-lrm-starts-second-beside-a-perl-node", breaks: []string{invariants.NotTwice},
 		rule: "Beside a Perl node, our LRM starts no guest sooner than the Perl LRM would.",
-		edit: edit{"node/barrier/lists.go", "return l.awaitsLegacyLRM(v, r, node)", "return false"},
+		edit: edit{"node/barrier/lists.go", "return l.awaitsPerlLike(v, r, node)", "return false"},
 	},
 	{
 		name: "reports are not published", scenario: "stopped-lrm-and-returning-files-run-a-guest-twice", breaks: []string{invariants.NotTwice},

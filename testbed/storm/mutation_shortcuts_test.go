@@ -19,7 +19,7 @@ var shortcutMutations = []mutation{
 	{
 		name: "ended LRM is believed", scenario: "stale-copy-shows-a-stopped-lrm", breaks: []string{invariants.NotTwice},
 		rule: "A list is intact only if it has the version of the latest report.",
-		edit: edit{barrierAbsent, "status.Answer.Report >= latest", "latest >= 0"},
+		edit: edit{barrierAbsent, "isAsRecentAs(status, latest)", "isAsRecentAs(status, 0*latest)"},
 	},
 	{
 		name: "every absence is short", scenario: "overruled-survivor-returns-alone", breaks: []string{invariants.NotTwice},
@@ -29,7 +29,7 @@ var shortcutMutations = []mutation{
 	{
 		name: "only running guests count after a crash", scenario: "rollback-before-a-start-beside-a-perl-node", breaks: []string{invariants.NotTwice},
 		rule: "Beside a Perl node, a node that has crashed also waits for guests that it had not started yet.",
-		edit: edit{barrierOwnAbsence, "|| !own.ListsGuests() {", "|| len(own.Guests) == 0 {"},
+		edit: edit{barrierOwnAbsence, "|| generationOf(own) == perlLike {", "|| len(own.Guests) == 0 {"},
 	},
 	{
 		name: "fenced survivor stays off", scenario: "confirmed-survivor-is-back-at-once", breaks: []string{invariants.NotTwice},
