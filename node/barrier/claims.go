@@ -79,66 +79,91 @@ func (b *Barrier) VoidReport(node string) {
 // in the knowledge of it. In a cluster whose files were never rolled back, reports delay nothing.
 func (b *Barrier) CollectClaims() ([]ha.Claim, error) {
 	x := &b.exchange
-	claims, err := b.collectSkippedLists()
+	statuses, err := b.readClaimants()
 	if err != nil {
 		return nil, err
 	}
-	for _, node := range slices.Sorted(maps.Keys(x.table)) {
-		if len(x.table[node].Guests) == 0 {
-			continue
-		}
-		status, _, err := b.readStatus(node)
-		if err != nil {
-			return nil, err
-		}
-		guests := x.table[node].missingFrom(status)
-		if len(guests) > 0 && b.members.isOffline(node) {
-			if in, answered := b.collectAnswers(); answered && in.isConfirmed(node) {
-				b.VoidReport(node)
-				continue
-			}
-		}
-		if len(guests) > 0 {
-			x.next = min(x.next, b.env.Monotonic()+1) // another daemon may know that the claim has ended
-		}
-		for _, sid := range guests {
-			claims = append(claims, ha.Claim{SID: sid, Node: node, Unprotected: true})
-		}
+	b.voidConfirmedReports(statuses)
+	unprotected := x.table.claims(statuses)
+	if len(unprotected) > 0 {
+		x.next = min(x.next, b.env.Monotonic()+1) // another daemon may know that the claim has ended
 	}
-	for _, node := range slices.Sorted(maps.Keys(x.lists)) {
-		list := x.lists[node]
-		// A node that has answered since the last join has a list in the files that was not rolled back.
-		if b.lists.answered[node] || b.IsDown(node) || b.env.Monotonic().Sub(list.since) > SelfFenceTimeout+exchangeInterval {
-			continue
-		}
-		for _, sid := range list.Guests {
-			claims = append(claims, ha.Claim{SID: sid, Node: node})
-		}
-	}
-	return claims, nil
+	return slices.Concat(b.skippedClaims(statuses), unprotected, b.unwrittenClaims(b.env.Monotonic())), nil
 }
 
-// collectSkippedLists returns the guests of the nodes that were not waited for, until those have answered or
-// have had the time to fence themselves.
-func (b *Barrier) collectSkippedLists() ([]ha.Claim, error) {
-	var claims []ha.Claim
-	for _, node := range b.lists.skipped {
-		if b.lists.answered[node] || b.IsDown(node) || !b.JoinedRecently() {
+// readClaimants reads the statuses of the nodes that report unprotected guests, or whose lists still count although
+// they were skipped.
+func (b *Barrier) readClaimants() (map[string]*ha.LRMStatus, error) {
+	statuses := map[string]*ha.LRMStatus{}
+	for _, node := range slices.Concat(b.lists.skipped, slices.Sorted(maps.Keys(b.exchange.table))) {
+		mayClaim := b.isSkipped(node) || len(b.exchange.table[node].Guests) > 0
+		if !mayClaim || statuses[node] != nil {
 			continue
 		}
 		status, _, err := b.readStatus(node)
 		if err != nil {
 			return nil, err
 		}
-		hasUnwrittenList := b.exchange.lists[node].Blocked != 0
-		if hasUnwrittenList || b.ListIsVoid(node, status) {
+		statuses[node] = status
+	}
+	return statuses, nil
+}
+
+// voidConfirmedReports ends the claims of the nodes that are confirmed off.
+func (b *Barrier) voidConfirmedReports(statuses map[string]*ha.LRMStatus) {
+	for _, node := range slices.Sorted(maps.Keys(statuses)) {
+		if b.members.isOnline(node) || len(b.exchange.table[node].missingFrom(statuses[node])) == 0 {
 			continue
 		}
-		for _, sid := range slices.Sorted(maps.Keys(status.Guests)) {
-			claims = append(claims, ha.Claim{SID: sid, Node: node})
+		if in, answered := b.collectAnswers(); answered && in.isConfirmed(node) {
+			b.VoidReport(node)
 		}
 	}
-	return claims, nil
+}
+
+// mayHaveStaleList reports whether a join may have rolled back the list of a node that may run guests.
+func (b *Barrier) mayHaveStaleList(node string) bool {
+	return !b.lists.answered[node] && !b.IsDown(node)
+}
+
+// isSkipped reports whether a node was not waited for, and has neither answered nor had the time to fence itself.
+func (b *Barrier) isSkipped(node string) bool {
+	return slices.Contains(b.lists.skipped, node) && b.mayHaveStaleList(node) && b.JoinedRecently()
+}
+
+func (b *Barrier) skippedClaims(statuses map[string]*ha.LRMStatus) (claims []ha.Claim) {
+	for _, node := range slices.Sorted(maps.Keys(statuses)) {
+		hasUnwrittenList := b.exchange.lists[node].Blocked != 0
+		if b.isSkipped(node) && !hasUnwrittenList && !b.ListIsVoid(node, statuses[node]) {
+			claims = append(claims, claimsOf(ha.Claim{Node: node}, slices.Sorted(maps.Keys(statuses[node].Guests)))...)
+		}
+	}
+	return claims
+}
+
+func (b *Barrier) unwrittenClaims(now ha.Instant) (claims []ha.Claim) {
+	for _, node := range slices.Sorted(maps.Keys(b.exchange.lists)) {
+		list := b.exchange.lists[node]
+		if b.mayHaveStaleList(node) && now.Sub(list.since) <= SelfFenceTimeout+exchangeInterval {
+			claims = append(claims, claimsOf(ha.Claim{Node: node}, list.Guests)...)
+		}
+	}
+	return claims
+}
+
+// claims returns the guests in the reports that the statuses of their nodes do not account for.
+func (t reportTable) claims(statuses map[string]*ha.LRMStatus) (claims []ha.Claim) {
+	for _, node := range slices.Sorted(maps.Keys(statuses)) {
+		claims = append(claims, claimsOf(ha.Claim{Node: node, Unprotected: true}, t[node].missingFrom(statuses[node]))...)
+	}
+	return claims
+}
+
+func claimsOf(claim ha.Claim, guests []ha.SID) (claims []ha.Claim) {
+	for _, claim.SID = range guests {
+		claims = append(claims, claim)
+	}
+	return claims
 }
 
 // ListIsVoid reports whether a node has been off since its LRM wrote a status, and has taken on no guest since.
