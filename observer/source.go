@@ -23,6 +23,9 @@ func (s source) Members() (map[string]nodestate.Member, error) {
 	if err == nil && !all.Quorate() {
 		return nil, errNoQuorum
 	}
+	if err == nil && all.IsIncomplete() {
+		return nil, store.ErrIncompleteMembers
+	}
 	members := map[string]nodestate.Member{s.NodeName(): {Online: true}}
 	for name, m := range all.Nodes {
 		members[name] = nodestate.Member{Online: m.Online}

@@ -34,15 +34,18 @@ func (c *CRM) CurrentMembers() (fence.Members, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.membersOf(all), nil
+	return c.membersOf(all)
 }
 
 // membersOf converts the members of the store. The local node is always online.
-func (c *CRM) membersOf(all store.Members) fence.Members {
+func (c *CRM) membersOf(all store.Members) (fence.Members, error) {
+	if all.IsIncomplete() {
+		return nil, store.ErrIncompleteMembers
+	}
 	members := make(fence.Members, len(all.Nodes)+1)
 	for name, m := range all.Nodes {
 		members[name] = nodestate.Member{Online: m.Online}
 	}
 	members[c.NodeName()] = nodestate.Member{Online: true}
-	return members
+	return members, nil
 }

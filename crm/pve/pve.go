@@ -90,7 +90,10 @@ func (c *CRM) Members() (map[string]nodestate.Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	members := c.membersOf(all)
+	members, err := c.membersOf(all)
+	if err != nil {
+		return nil, err
+	}
 	c.mu.Lock()
 	c.members = slices.Sorted(maps.Keys(members))
 	c.mu.Unlock()

@@ -1,5 +1,7 @@
 package store
 
+import "errors"
+
 // Members is the membership of the cluster.
 type Members struct {
 	Node    string // the local node
@@ -28,6 +30,9 @@ type Member struct {
 
 // Quorate reports whether the local node has quorum. A node that stands alone always has.
 func (m Members) Quorate() bool { return !m.ReadOnly && (m.Cluster == nil || m.Cluster.Quorate) }
+
+// ErrIncompleteMembers is the error of a caller that cannot use a list for which [Members.IsIncomplete] holds.
+var ErrIncompleteMembers = errors.New("every node is listed as offline, even this one")
 
 // IsIncomplete reports whether the local node has quorum but is itself listed as offline. Such a list says nothing
 // about the other nodes. pmxcfs has it for a moment when it starts. It keeps it until the next change of the membership

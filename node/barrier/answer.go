@@ -40,6 +40,7 @@ func (b *Barrier) PrepareAnswer() (ha.Answer, bool) {
 		Fingerprint: b.survivor.fingerprint,
 		Left:        slices.Clone(b.survivor.left),
 		Lost:        m.nodes(m.isLost),
+		Memberless:  m.staysMemberless(),
 		StartAlone:  b.survivor.hasStartAlone(),
 		Timed:       b.replica.waitIsTimed(),
 	}

@@ -94,7 +94,8 @@ func New(env Env, node, daemon, boot string) *Barrier {
 // Invalidate withdraws all guarantees. It must be called whenever the node is found without quorum.
 func (b *Barrier) Invalidate() { b.invalidated.Store(true) }
 
-// refresh reads the membership, passes any change on to the parts, and reports whether this node has quorum.
+// refresh reads the membership, passes any change on to the parts, and reports whether this node has quorum and
+// knows its members.
 func (b *Barrier) refresh() bool {
 	v, quorate := b.readView()
 	if !quorate {
@@ -123,7 +124,8 @@ func (b *Barrier) refresh() bool {
 	if b.exchange.runIfDue(b.members, c) {
 		b.recordContacts()
 	}
-	return true
+	b.logMemberless()
+	return b.pollUnless(!v.memberless)
 }
 
 // reloadSurvivor compares the record of the survivor with files that a join may have replaced. In a new period of

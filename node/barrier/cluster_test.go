@@ -45,6 +45,7 @@ type node struct {
 	members []*node // nil: it has no quorum
 	version int64
 	noVote  bool // it has lost the vote of the QDevice, which changes neither the members nor their version
+	blind   bool // its pmxcfs lists every node as offline
 	mute    bool // its writes succeed, and reach no other node
 	idle    bool // its LRM does not run
 	legacy  bool // its LRM answers as release 0.20 does
@@ -160,9 +161,9 @@ func (n *node) NewWord() string {
 }
 
 func (n *node) ClusterMembers() (store.Members, error) {
-	m := store.Members{Version: n.version, Cluster: &store.Cluster{Quorate: n.members != nil && !n.noVote}, Nodes: map[string]store.Member{}}
+	m := store.Members{Node: n.name, Version: n.version, Cluster: &store.Cluster{Quorate: n.members != nil && !n.noVote}, Nodes: map[string]store.Member{}}
 	for _, other := range n.c.nodes {
-		m.Nodes[other.name] = store.Member{Online: slices.Contains(n.members, other)}
+		m.Nodes[other.name] = store.Member{Online: slices.Contains(n.members, other) && !n.blind}
 	}
 	return m, nil
 }

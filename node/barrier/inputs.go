@@ -39,6 +39,7 @@ func (b *Barrier) readView() (view, bool) {
 		return view{}, false
 	}
 	v := view{local: b.node, now: b.env.Monotonic(), version: members.Version, corosync: corosync}
+	v.memberless = members.IsIncomplete()
 	v.online = map[string]bool{b.node: true}
 	for node, m := range members.Nodes {
 		v.online[node] = m.Online || node == b.node

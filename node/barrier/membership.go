@@ -25,11 +25,11 @@ const (
 // classify compares a view with the latest one. lostQuorum says whether the node was found without quorum in between.
 func (m membership) classify(v view, lostQuorum bool) change {
 	mayHaveMissedALoss := v.now.Sub(m.now) > v.maxStall()
-	becameMinority := v.version != m.version && v.isMinority()
+	becameMinority := v.version != m.version && v.isMinority() || v.memberless && !m.memberless
 	switch {
 	case lostQuorum, mayHaveMissedALoss, becameMinority:
 		return newQuorum
-	case v.joinedSince(m.view):
+	case v.joinedSince(m.view), m.memberless && !v.memberless:
 		return join
 	case v.version != m.version:
 		return departure
@@ -61,6 +61,9 @@ func (m membership) seenSince(node string, since ha.Instant) bool {
 	at, seen := m.lastOnline[node]
 	return seen && at >= since
 }
+
+// staysMemberless reports whether the list of members has been incomplete for longer than a start of pmxcfs explains.
+func (m membership) staysMemberless() bool { return m.memberless && m.now.Sub(m.stableSince) >= slack }
 
 // isLost reports whether a node is offline, and was seen so recently that it may still run guests.
 func (m membership) isLost(node string) bool {

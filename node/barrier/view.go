@@ -15,6 +15,9 @@ type view struct {
 	online   map[string]bool // of all nodes
 	version  int64           // counts the changes of online, even those that are undone at once
 	corosync hacfg.Corosync
+	// memberless means that the list of members is incomplete, so that online says nothing about the other nodes. No
+	// guarantee holds on such a view. See [pveha/internal/store.Members.IsIncomplete].
+	memberless bool
 }
 
 // all returns the nodes of the cluster, sorted.
@@ -50,8 +53,9 @@ func (v view) excludeQuorum(part func(node string) bool) bool {
 }
 
 // isMinority reports whether the members lack the votes that corosync.conf requires. They then have quorum by
-// "pvecm expected", or by nodes whose corosync runs without pmxcfs. Other nodes may continue without them.
-func (v view) isMinority() bool { return !v.canHaveQuorum(v.isOnline) }
+// "pvecm expected", or by nodes whose corosync runs without pmxcfs. Other nodes may continue without them. A
+// memberless view shows no votes at all.
+func (v view) isMinority() bool { return v.memberless || !v.canHaveQuorum(v.isOnline) }
 
 // quorumAlternates reports whether both the online and the offline nodes can have quorum, but never at the same
 // time. Only then does waiting with quorum show that the others have fenced themselves.

@@ -15,6 +15,8 @@ import (
 func (b *Barrier) ExplainNotCurrent() ha.Wait {
 	m, r := b.members, &b.replica
 	switch {
+	case m.memberless:
+		return ha.WaitStore.UntilEvent()
 	case len(r.awaits) == 0:
 		silent := m.nodes(func(node string) bool { return m.isOnline(node) && !b.request.hasReached(m, node, 1) })
 		return ha.WaitCurrent.UntilEvent(silent...)
@@ -56,6 +58,12 @@ func (b *Barrier) logWait(in inputs) {
 		b.env.Log(ha.Entry{Level: ha.LevelNotice, Text: text})
 	case wait != "" && in.now >= in.stableSince+membersLag:
 		b.warnOnce(wait)
+	}
+}
+
+func (b *Barrier) logMemberless() {
+	if b.members.staysMemberless() {
+		b.warnOnce("pmxcfs lists every node as offline, even this one, so no guest is started here; run 'systemctl restart pve-cluster' on this node")
 	}
 }
 
