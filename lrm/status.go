@@ -39,6 +39,16 @@ func (l *LRM) inherit() {
 	}
 }
 
+// publishExit writes the mode in which the LRM exits. If that is the first status of this process, it needs an answer
+// to the sync barrier: the old one shows the next process for how short a time this node was away.
+func (l *LRM) publishExit() bool {
+	if !l.announced {
+		l.inherit()
+		l.prepareStatus()
+	}
+	return l.publish()
+}
+
 // writeStatus writes state, mode and results for the master if they have changed, or if the
 // status is about to become too old.
 func (l *LRM) writeStatus() {

@@ -14,7 +14,7 @@ func (b *Barrier) PrepareAnswer() (ha.Answer, bool) {
 	if current {
 		b.awaitAll() // a node that is lost later cannot answer any more
 	}
-	if b.invalidated.Load() || !b.updateSurvivor() {
+	if !b.hasView() || !b.updateSurvivor() {
 		return ha.Answer{}, false
 	}
 	requests, err := b.env.Read(store.BarrierFile)

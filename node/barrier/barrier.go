@@ -63,13 +63,15 @@ type Barrier struct {
 	lists    guestLists
 	exchange exchange
 
+	inherited progress                   // of the previous process, until the first view
 	withdrawn map[string]ha.Confirmation // the last confirmation after which each node was seen
 	done
 }
 
 // done remembers the I/O that need not be repeated.
 type done struct {
-	tookOver         bool       // the handover of the previous LRM has been read
+	tookOver         bool       // the files of the previous process have been read
+	progressSaved    ha.Instant // when this process has saved its progress; 0 if the file has none
 	reviewed         ha.Instant // when the members were last asked about the absent nodes
 	echo             string     // the digest of the requests for which reports were last exchanged
 	savedFingerprint string     // the content of survivorFile, if this process has written it
@@ -87,12 +89,14 @@ func New(env Env, node, daemon, boot string) *Barrier {
 		exchange:  exchange{env: env, node: node, daemon: daemon, boot: boot, reports: newReports()},
 		withdrawn: map[string]ha.Confirmation{},
 	}
-	b.Invalidate()
 	return b
 }
 
 // Invalidate withdraws all guarantees. It must be called whenever the node is found without quorum.
 func (b *Barrier) Invalidate() { b.invalidated.Store(true) }
+
+// hasView reports whether the latest view is from the current period of quorum.
+func (b *Barrier) hasView() bool { return b.members.online != nil && !b.invalidated.Load() }
 
 // refresh reads the membership, passes any change on to the parts, and reports whether this node has quorum and
 // knows its members.
@@ -100,10 +104,15 @@ func (b *Barrier) refresh() bool {
 	v, quorate := b.readView()
 	if !quorate {
 		b.Invalidate()
+		b.withdrawProgress()
 		return false
 	}
 	b.takeOver()
-	c := b.members.classify(v, b.invalidated.Swap(false))
+	lostQuorum := b.invalidated.Swap(false)
+	if lostQuorum {
+		b.withdrawProgress()
+	}
+	c := b.members.classify(v, lostQuorum)
 	if c >= join && b.reloadSurvivor(v, c) != nil {
 		b.Invalidate()
 		return false
@@ -121,6 +130,8 @@ func (b *Barrier) refresh() bool {
 	b.absent.advance(b.members.view, v, c)
 	b.lists.advance(v, c)
 	b.members.advance(v, c)
+	b.continueProgress()
+	b.saveProgress()
 	if b.exchange.runIfDue(b.members, c) {
 		b.recordContacts()
 	}

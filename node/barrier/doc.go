@@ -43,13 +43,14 @@
 // # Files
 //
 // Only [Barrier] and its exchange of reports (exchange.go) do I/O. Barrier reads the files once for each decision
-// (inputs.go), and passes them to parts that do none. Each part states its invariants:
+// (inputs.go), and passes them to parts whose rules do none. Each part states its invariants:
 //
 //	membership.go  what has changed since the last view of the cluster (with view.go)
 //	generation.go  which rules another node follows
 //	request.go     which nodes have answered, or have the request (with probe.go)
 //	replica.go     whether the local replica is current, and whether it is replicated
 //	survivor.go    whether one half may continue alone (with states.go and ownabsence.go)
+//	progress.go    whether a restarted daemon continues the waits of the previous one
 //	absent.go      which offline nodes are down; package seal keeps that across a clean reboot
 //	lists.go       whether the guest lists can be trusted
 //	report.go      which guest report is the latest, and what it claims

@@ -5,22 +5,28 @@ import "pveha/node/barrier/seal"
 // WatchMembers keeps the record of contacts valid while the node has no quorum, and the daemon has no other use for
 // the barrier. A node without quorum helps no other node to one.
 func (b *Barrier) WatchMembers() {
-	if !b.invalidated.Load() {
+	if b.hasView() {
 		return
 	}
 	if members, err := b.env.ClusterMembers(); err == nil && !members.Quorate() {
+		b.Invalidate()
 		b.takeOver()
+		b.withdrawProgress()
 		b.absent.watch(b.env.Monotonic())
 		b.absent.loseQuorum()
 	}
 }
 
-// takeOver lets a new LRM continue the record of contacts of the last one.
+// takeOver reads what the previous process has left: its progress and, for an LRM, its record of contacts.
 func (b *Barrier) takeOver() {
-	if b.tookOver || b.daemon != lrmDaemon {
+	if b.tookOver {
 		return
 	}
 	b.tookOver = true
+	b.inherited = b.takeProgress()
+	if b.daemon != lrmDaemon {
+		return
+	}
 	h, err := seal.Take(b.env, b.boot, b.env.Monotonic())
 	if err != nil {
 		b.exchange.warn("ignoring %s, so starts may wait longer for absent nodes - %v", seal.File, err)
@@ -33,7 +39,7 @@ func (b *Barrier) takeOver() {
 // Handover returns the record of contacts as the next LRM would get it if this one exited now.
 func (b *Barrier) Handover() seal.Handover {
 	h := seal.Handover{Boot: b.boot, Stopped: b.absent.watched, Contacts: b.absent.contacts}
-	if !b.invalidated.Load() {
+	if b.hasView() {
 		h.Membership = b.members.version
 	}
 	return h

@@ -27,7 +27,7 @@ func (m membership) classify(v view, lostQuorum bool) change {
 	mayHaveMissedALoss := v.now.Sub(m.now) > v.maxStall()
 	becameMinority := v.version != m.version && v.isMinority() || v.memberless && !m.memberless
 	switch {
-	case lostQuorum, mayHaveMissedALoss, becameMinority:
+	case m.online == nil, lostQuorum, mayHaveMissedALoss, becameMinority:
 		return newQuorum
 	case v.joinedSince(m.view), m.memberless && !v.memberless:
 		return join

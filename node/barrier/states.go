@@ -29,7 +29,7 @@ const (
 type event int
 
 const (
-	shared        event = iota // so many nodes have had this replica that the rest were no quorum
+	shared        event = iota // so many nodes have had this replica that the rest were no quorum; see also [progress]
 	nodeAdded                  // the record has gained a node
 	recordEnded                // its nodes are online again, have written since, or can have no quorum
 	optionSeen                 // the local replica has the option start-alone
@@ -41,9 +41,9 @@ const (
 // writes it into docs/design/sync-barrier.md.
 var transitions = map[state]map[event]state{
 	returned:           {shared: stayed, nodeAdded: returnedContested},
-	returnedContested:  {recordEnded: returned, optionSeen: returnedStartAlone, cannotContest: returnedSettled},
-	returnedStartAlone: {recordEnded: returned, cannotContest: returnedSettled},
-	returnedSettled:    {recordEnded: returned, nodeAdded: returnedContested},
+	returnedContested:  {shared: stayedContested, recordEnded: returned, optionSeen: returnedStartAlone, cannotContest: returnedSettled},
+	returnedStartAlone: {shared: stayedStartAlone, recordEnded: returned, cannotContest: returnedSettled},
+	returnedSettled:    {shared: stayedSettled, recordEnded: returned, nodeAdded: returnedContested},
 	stayed:             {nodeAdded: stayedContested},
 	stayedContested:    {recordEnded: stayed, optionSeen: stayedStartAlone, cannotContest: stayedSettled, quorumKept: stayedSettled},
 	stayedStartAlone:   {recordEnded: stayed, cannotContest: stayedSettled},
@@ -60,6 +60,8 @@ func (s *state) apply(e event) {
 		*s = transitions[*s][e]
 	}
 }
+
+func (s state) hasStayed() bool { return s >= stayed }
 
 func (s state) hasStartAlone() bool { return s == returnedStartAlone || s == stayedStartAlone }
 

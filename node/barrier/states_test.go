@@ -25,7 +25,7 @@ var (
 
 // past is what a sequence of events implies, without a look at the table.
 type past struct {
-	wasShared bool // at a time without a record
+	wasShared bool
 	hasRecord bool
 	settled   bool
 	option    bool // start-alone was seen during the contest
@@ -34,7 +34,7 @@ type past struct {
 func (p past) after(e event) past {
 	isContested := p.hasRecord && !p.settled
 	switch {
-	case e == shared && !p.hasRecord:
+	case e == shared:
 		p.wasShared = true
 	case e == nodeAdded:
 		p.hasRecord, p.settled = true, false
@@ -61,6 +61,7 @@ func TestEverySequenceOfEvents(t *testing.T) {
 			next.apply(e)
 			step := fmt.Sprintf("%q in the state %q", eventNames[e], stateNames[reached[i].state])
 			require.Equal(t, next.hasRecord && !next.settled, next.isContested(), step)
+			require.Equal(t, next.wasShared, next.hasStayed(), step)
 			require.Equal(t, next.option, next.hasStartAlone(), step)
 			if !slices.Contains(reached, next) {
 				reached = append(reached, next)

@@ -93,7 +93,7 @@ func (s *survivor) resumeAfterShortLoss(in inputs) {
 func (s *survivor) rejoin(m membership, r *request) {
 	s.setLeft(nil)
 	hasReplica := func(node string) bool { return r.hasReached(m, node, 2) }
-	if s.reactsTo(shared) && r.nonce != "" && m.excludeQuorum(hasReplica) {
+	if !s.hasStayed() && r.nonce != "" && m.excludeQuorum(hasReplica) {
 		s.apply(shared)
 	}
 }

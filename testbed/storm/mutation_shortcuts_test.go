@@ -5,6 +5,7 @@ import "pveha/testbed/storm/invariants"
 const (
 	barrierLists      = "node/barrier/lists.go"
 	barrierOwnAbsence = "node/barrier/ownabsence.go"
+	barrierProgress   = "node/barrier/progress.go"
 	barrierStates     = "node/barrier/states.go"
 	barrierSurvivor   = "node/barrier/survivor.go"
 )
@@ -102,6 +103,26 @@ var shortcutMutations = []mutation{
 		edit: edit{lrmHold, "answer.Contested && p.hold.relied", "answer.Contested"},
 	},
 	{
+		name: "unwatched wait is continued", test: progressTest,
+		rule: "A restarted daemon continues a wait only if the last one was watching until a moment ago.",
+		edit: edit{barrierProgress, " && gap <= maxProgressGap", ""},
+	},
+	{
+		name: "wait is continued among other members", test: progressTest,
+		rule: "A restarted daemon continues a wait only if no node has come or gone since.",
+		edit: edit{barrierProgress, " && p.Membership == v.version", ""},
+	},
+	{
+		name: "wait outlasts a loss of quorum", test: progressTest,
+		rule: "A daemon that finds no quorum withdraws the progress of its wait.",
+		edit: edit{barrierProgress, "if b.progressSaved != 0 {", "if false {"},
+	},
+	{
+		name: "incomplete list is a view", test: "./node/barrier TestListInWhichTheLocalNodeIsOffline",
+		rule: "No guarantee holds on a list of members in which the local node is offline.",
+		edit: edit{"node/barrier/barrier.go", "b.pollUnless(!v.memberless)", "true"},
+	},
+	{
 		name: "member is skipped without a quorum", test: "./node/barrier TestSkippingASilentMember",
 		rule: "No node is skipped until a quorum has answered.",
 		edit: edit{barrierLists, "!in.canHaveQuorum(hasNoticed)", "!hasNoticed(in.local)"},
@@ -113,4 +134,7 @@ var shortcutMutations = []mutation{
 	},
 }
 
-const lrmHold = "lrm/internal/selffence/hold.go"
+const (
+	lrmHold      = "lrm/internal/selffence/hold.go"
+	progressTest = "./node/barrier TestWaitOfALoneNodeAfterARestart"
+)

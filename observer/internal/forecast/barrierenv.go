@@ -133,7 +133,7 @@ func (e *barrierEnv) LoadLocal(name string) ([]byte, error) {
 // TakeLocal returns the saved record of contacts as if it had just been handed over.
 func (e *barrierEnv) TakeLocal(name string) ([]byte, error) {
 	text, err := e.LoadLocal(name)
-	if text == nil || !e.keptRecord {
+	if text == nil || !e.keptRecord || name != seal.File {
 		return nil, err
 	}
 	var saved seal.Handover

@@ -15,7 +15,7 @@ type localDisk struct {
 	n            *Node
 	files        map[string][]byte
 	ring         int // corosync's ring ID
-	handedOverIn int // the last boot in which an LRM has saved a handover
+	handedOverIn int // the last boot in which the seal was opened or an LRM has saved a handover
 }
 
 func (d *localDisk) LoadLocal(name string) ([]byte, error) { return d.files[name], nil }

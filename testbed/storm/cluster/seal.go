@@ -23,6 +23,7 @@ func (n *Node) sealHost() seal.Host {
 func (n *Node) openSeal() {
 	lrmStarts := n.Cluster.Loop.Now() >= n.Units.stoppedUntil[NameLRM]
 	if lrmStarts && n.Units.installed[NameLRM] != scenario.Perl {
+		n.local.handedOverIn = n.Boots
 		if _, err := seal.Open(n.local, n.sealHost()); err != nil {
 			n.logf("seal", "%v", err)
 		}
@@ -30,7 +31,8 @@ func (n *Node) openSeal() {
 	n.local.ring++
 }
 
-// closeSeal is called at the end of a clean shutdown. The unit is active if a native LRM has left a handover.
+// closeSeal is called at the end of a clean shutdown. The unit is active if it was started in this boot, or with a
+// native LRM that has left a handover.
 func (n *Node) closeSeal() {
 	if n.local.handedOverIn != n.Boots {
 		return
