@@ -421,6 +421,14 @@ systematic: build ## the same daemons, with a cut or a power loss at each call o
 combinations: build ## compare sequences of two ordinary events with the Perl stack; SAMPLE=n (16000; 0 is all), SEED=n
 	bin/pve-ha-storm compare --combinations --sample $(or $(SAMPLE),16000) --seed $(or $(SEED),1) --jobs $$(nproc) $(STORMFLAGS)
 
+.PHONY: combinations-update
+combinations-update: build ## accept their current results, and list what has become worse or better; SHARD=i/n plays a part
+	bin/pve-ha-storm combinations --update --shard $(or $(SHARD),1/1) --jobs $$(nproc) $(STORMFLAGS)
+
+.PHONY: perl-report
+perl-report: build ## report how such sequences compare with the Perl stack; SAMPLE=n (4000; 0 is all), SEED=n
+	bin/pve-ha-storm compare --combinations --sample $(or $(SAMPLE),4000) --seed $(or $(SEED),1) --jobs $$(nproc) $(STORMFLAGS)
+
 .PHONY: model
 model: ## check the models of the safety rules, and that each clause is needed (needs spin and gcc)
 	$(GO) test -trimpath -count=1 -timeout 60m -tags model $(TESTFLAGS) ./crm/model

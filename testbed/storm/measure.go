@@ -2,6 +2,7 @@ package storm
 
 import (
 	"pveha/testbed/storm/cluster"
+	"pveha/testbed/storm/invariants"
 	"pveha/testbed/storm/measure"
 	"pveha/testbed/storm/scenario"
 )
@@ -12,9 +13,20 @@ func Measure(h *scenario.Scenario) (*measure.Measurement, error) { return Measur
 
 // MeasureWith is [Measure] with a bystander on every node.
 func MeasureWith(h *scenario.Scenario, bystander cluster.Bystander) (*measure.Measurement, error) {
+	m, _, err := measureAndAudit(h, bystander)
+	return m, err
+}
+
+// MeasureAndAudit is [Measure], and also returns the first violation of each invariant by either stack. It does not
+// check the history.
+func MeasureAndAudit(h *scenario.Scenario) (*measure.Measurement, []invariants.Violation, error) {
+	return measureAndAudit(h, nil)
+}
+
+func measureAndAudit(h *scenario.Scenario, bystander cluster.Bystander) (*measure.Measurement, []invariants.Violation, error) {
 	c, err := newSimulation(h)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	c.Bystander = bystander
 	c.SkipsRecorders = true
@@ -22,15 +34,12 @@ func MeasureWith(h *scenario.Scenario, bystander cluster.Bystander) (*measure.Me
 	if len(h.Events) > 0 {
 		c.Loop.At(h.Events[0].At, meter.Restart)
 	}
-	for _, e := range h.Events {
-		c.Loop.At(e.At, meter.NoteEvent)
-	}
 	r, err := c.play()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if r.Violation != nil { // a daemon has panicked
-		return nil, r.Violation
+		return nil, nil, r.Violation
 	}
-	return meter.Result, nil
+	return meter.Result, r.PerlFaults, nil // a measurement lists all violations there
 }

@@ -1,151 +1,117 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"maps"
 	"math/rand/v2"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"pveha/testbed/storm/availability"
 	"pveha/testbed/storm/scenario"
 )
 
-// combinationOptions are the options of "compare --combinations".
+// combinationOptions are the options of both commands that play combinations.
 type combinationOptions struct {
 	match   regexp.Regexp
 	sample  uint
 	seed    uint64
+	shard   shard
 	jobs    int
 	keep    string
 	verbose bool
 }
 
-// compareCombinations plays sequences of two ordinary events on both stacks. It prints those in which pve-ha-go
-// does worse, and the counts by cluster and grade.
-func compareCombinations(args []string, stdout, stderr io.Writer) int {
-	var o combinationOptions
-	flags := flag.NewFlagSet("compare", flag.ContinueOnError)
+func (o *combinationOptions) flags() *flag.FlagSet {
+	o.shard = shard{1, 1}
+	flags := flag.NewFlagSet("combinations", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.TextVar(&o.match, "match", regexp.MustCompile(""), "")
 	flags.UintVar(&o.sample, "sample", 0, "")
 	flags.Uint64Var(&o.seed, "seed", 1, "")
+	flags.Func("shard", "", o.shard.set)
 	flags.IntVar(&o.jobs, "jobs", 1, "")
 	flags.StringVar(&o.keep, "keep", "", "")
 	flags.BoolVar(&o.verbose, "verbose", false, "")
+	return flags
+}
+
+// parse reads the arguments, and returns the combinations that they select, in an order that the seed determines.
+func (o *combinationOptions) parse(flags *flag.FlagSet, args []string, all []availability.Combination) ([]availability.Combination, error) {
 	if err := flags.Parse(args); err != nil {
-		return misuse(stderr, "%v", err)
+		return nil, err
 	}
 	if flags.NArg() > 0 {
-		return misuse(stderr, "unexpected argument %q", flags.Arg(0))
+		return nil, fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	}
-	selected := o.selection()
+	selected := slices.DeleteFunc(partOf(all, o.shard), func(c availability.Combination) bool { return !o.match.MatchString(c.String()) })
 	if len(selected) == 0 {
-		return misuse(stderr, "no combination matches %q", o.match.String())
+		return nil, fmt.Errorf("no combination matches %q", o.match.String())
 	}
-	tally := &combinationTally{out: stdout, total: len(selected), verbose: o.verbose, counts: map[string]map[availability.Verdict]int{}}
-	if err := o.play(selected, tally); err != nil {
-		fmt.Fprintln(stderr, "pve-ha-storm:", err)
-		return exitBroken
+	rand.New(rand.NewPCG(o.seed, 0)).Shuffle(len(selected), func(i, j int) { selected[i], selected[j] = selected[j], selected[i] })
+	if o.sample > 0 && o.sample < uint(len(selected)) {
+		return selected[:o.sample], nil
 	}
-	tally.printSummary()
-	if tally.worse > 0 {
-		return exitBroken
-	}
-	return exitOK
+	return selected, nil
 }
 
-// selection returns the combinations to play, in an order that the seed determines.
-func (o *combinationOptions) selection() []availability.Combination {
-	all := slices.DeleteFunc(availability.Combinations(), func(c availability.Combination) bool {
-		return !o.match.MatchString(c.String())
-	})
-	rand.New(rand.NewPCG(o.seed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	if o.sample > 0 && o.sample < uint(len(all)) {
-		return all[:o.sample]
-	}
-	return all
-}
-
-func (o *combinationOptions) play(selected []availability.Combination, tally *combinationTally) error {
-	errs := make([]error, max(o.jobs, 1))
-	var jobs sync.WaitGroup
+// playAll plays the combinations in several jobs, and prints the progress. It ends at the first error.
+func playAll[T any](selected []availability.Combination, jobs int, stdout io.Writer, play func(availability.Combination) (T, error)) ([]T, error) {
+	var (
+		results = make([]T, len(selected))
+		errs    = make([]error, max(jobs, 1))
+		failed  atomic.Bool
+		mu      sync.Mutex // guards played and stdout
+		played  int
+		running sync.WaitGroup
+	)
 	for job := range errs {
-		jobs.Go(func() {
-			for i := job; i < len(selected) && errs[job] == nil; i += len(errs) {
-				errs[job] = o.playOne(selected[i], tally)
+		running.Go(func() {
+			for i := job; i < len(selected) && !failed.Load(); i += len(errs) {
+				if results[i], errs[job] = play(selected[i]); errs[job] != nil {
+					failed.Store(true)
+				}
+				mu.Lock()
+				played++
+				if played%(len(selected)/progressLines+1) == 0 {
+					fmt.Fprintf(stdout, "%d of %d played\n", played, len(selected))
+				}
+				mu.Unlock()
 			}
 		})
 	}
-	jobs.Wait()
-	return errors.Join(errs...)
+	running.Wait()
+	return results, errors.Join(errs...)
 }
 
-func (o *combinationOptions) playOne(c availability.Combination, tally *combinationTally) error {
-	verdict, err := c.Judge(o.seed)
-	if err != nil {
-		return err
-	}
-	tally.add(c, verdict)
-	listed := verdict.Grade.Fails() || o.verbose && verdict.Grade != availability.NoWorse
-	if o.keep == "" || !listed {
+// keepRun saves the scenario of a run for "replay", if --keep was given.
+func (o *combinationOptions) keepRun(name string, stack scenario.Stack, run availability.Run) error {
+	if o.keep == "" {
 		return nil
 	}
-	for _, stack := range []scenario.Stack{scenario.Native, scenario.Perl} {
-		h, err := c.Played(stack, o.seed)
-		if err != nil {
-			return err
-		}
-		if err := save(h, filepath.Join(o.keep, fmt.Sprintf("%s-%s.storm", c, stack))); err != nil {
-			return err
-		}
-	}
-	return nil
+	return save(run.Scenario, filepath.Join(o.keep, fmt.Sprintf("%s-%s.storm", name, stack)))
 }
 
-// combinationTally counts and prints the verdicts. Its method add is safe for concurrent use.
-type combinationTally struct {
-	mu                   sync.Mutex
-	out                  io.Writer
-	total, played, worse int
-	verbose              bool
-	counts               map[string]map[availability.Verdict]int // by cluster, and without the details
+// reportViolations prints the invariants that a run of pve-ha-go has violated, and saves it.
+func (o *combinationOptions) reportViolations(name string, run availability.Run, stdout io.Writer) error {
+	for _, v := range run.Violations {
+		fmt.Fprintf(stdout, "FAIL %s: %v\n", name, &v)
+	}
+	return o.keepRun(name, scenario.Native, run)
 }
 
-func (t *combinationTally) add(c availability.Combination, v availability.Verdict) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.counts[c.Cluster()] == nil {
-		t.counts[c.Cluster()] = map[availability.Verdict]int{}
+// exitStatus prints an error, and returns the exit status of a command that has played combinations.
+func exitStatus(passed bool, err error, stderr io.Writer) int {
+	if err != nil {
+		fmt.Fprintln(stderr, "pve-ha-storm:", err)
 	}
-	t.counts[c.Cluster()][availability.Verdict{Grade: v.Grade, Name: v.Name}]++
-	t.played++
-	switch {
-	case v.Grade.Fails():
-		t.worse++
-		fmt.Fprintf(t.out, "FAIL %s: %s: %s\n", c, v.Outcome(), v.Detail)
-	case t.verbose && v.Grade != availability.NoWorse:
-		fmt.Fprintf(t.out, "explained %s: %s: %s\n", c, v.Outcome(), v.Detail)
+	if err != nil || !passed {
+		return exitBroken
 	}
-	if t.played%(t.total/progressLines+1) == 0 {
-		fmt.Fprintf(t.out, "%d of %d played, %d worse\n", t.played, t.total, t.worse)
-	}
-}
-
-func (t *combinationTally) printSummary() {
-	byGrade := func(a, b availability.Verdict) int {
-		return cmp.Or(cmp.Compare(a.Grade, b.Grade), cmp.Compare(a.Name, b.Name))
-	}
-	for _, cluster := range slices.Sorted(maps.Keys(t.counts)) {
-		for _, v := range slices.SortedFunc(maps.Keys(t.counts[cluster]), byGrade) {
-			fmt.Fprintf(t.out, "%s, %s: %d\n", cluster, v.Outcome(), t.counts[cluster][v])
-		}
-	}
-	fmt.Fprintf(t.out, "%d of %d combinations are worse than with Perl without an explanation; %.0f s of processor time\n", t.worse, t.total, processorTime().Seconds())
+	return exitOK
 }

@@ -42,5 +42,6 @@ func TestCompareRandomPlaysBothStacks(t *testing.T) {
 func TestCompareCombinations(t *testing.T) {
 	status, stdout, stderr := command("compare", "--combinations", "--match", "^3-nodes-dies-2-guest", "--sample", "3", "--jobs", "2")
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "3-nodes, no worse: 3\n0 of 3 combinations are worse")
+	require.Contains(t, stdout, "\n| 3-nodes | 3 | ")
+	require.Contains(t, stdout, "\n| all | 3 | ")
 }

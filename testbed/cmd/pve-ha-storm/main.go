@@ -28,11 +28,13 @@ const usage = `usage: pve-ha-storm [OPTION...]      play random scenarios
                                      play saved scenarios, and print their logs
        pve-ha-storm survey [--seeds N] FILE...
                                      count how many of N seeds (20) reach their cases
+       pve-ha-storm combinations [--update] [--golden FILE] [SELECTION...]
+                                     compare two ordinary events in a row with the
+                                     accepted results, or accept the new ones
        pve-ha-storm compare [EVENT...]
                                      compare ordinary events with the Perl stack
-       pve-ha-storm compare --combinations [--match REGEXP] [--sample N]
-                    [--seed N] [--jobs N] [--keep DIR] [--verbose]
-                                     the same for any two such events in a row
+       pve-ha-storm compare --combinations [SELECTION...]
+                                     report the same for two such events in a row
        pve-ha-storm compare-random [--scenarios N] [--seed N] [--qdevice]
                     [--stack native|perl] [--keep DIR] [--verbose]
                                      compare N random scenarios (200) with it
@@ -59,6 +61,9 @@ Options:
   --keep DIR    directory for the shortest scenario of each broken invariant (.)
   --shrink N    hours that the search for each such scenario may play (20)
 
+A SELECTION is --match REGEXP, --shard I/N, --sample N, --seed N (which chooses only the
+sample), --jobs N, --keep DIR or --verbose.
+
 Modes: native is pve-ha-go on all nodes. In mixed some nodes have the Perl stack. In
 masters all CRMs are the Perl stack's and most LRMs are native.
 
@@ -67,7 +72,7 @@ clearly more often beside our daemons than in an all-Perl cluster.
 
 Exit status: 0 our daemons broke nothing; 1 they did, even if that is a known
 issue, or a scenario has missed its case, or an ordinary event is worse than
-with the Perl stack; 2 wrong usage.
+with the Perl stack, or a combination worse than its accepted result; 2 wrong usage.
 `
 
 // Exit statuses.
@@ -111,6 +116,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 	debug.SetGCPercent(1000) // clusters are small, and many run one after the other
 	if len(args) > 1 && args[0] == "survey" {
 		return survey(args[1:], stdout, stderr)
+	}
+	if len(args) > 0 && args[0] == "combinations" {
+		return checkCombinations(args[1:], stdout, stderr)
 	}
 	if len(args) > 1 && args[0] == "compare" && args[1] == "--combinations" {
 		return compareCombinations(args[2:], stdout, stderr)

@@ -15,7 +15,7 @@ import (
 	"pveha/testbed/storm"
 )
 
-// shard is one of several equal parts of the trials. Each part has trials of all operations.
+// shard is one of several equal parts of the trials or the combinations.
 type shard struct {
 	number int // from 1
 	count  int
@@ -31,14 +31,14 @@ func (s *shard) set(text string) error {
 	return nil
 }
 
-// of returns the trials of the shard. They are dealt out in a fixed random order, because the list repeats
-// the same sequence of faults, and every n-th trial could have the same one.
-func (s shard) of(all []storm.Trial) (trials []storm.Trial) {
+// partOf returns the elements of a shard. They are dealt out in a fixed random order, because the list repeats
+// the same sequence of faults, and every n-th element could have the same one.
+func partOf[T any](all []T, s shard) (part []T) {
 	order := rand.New(rand.NewPCG(0, 0)).Perm(len(all))
 	for i := s.number - 1; i < len(order); i += s.count {
-		trials = append(trials, all[order[i]])
+		part = append(part, all[order[i]])
 	}
-	return trials
+	return part
 }
 
 // progressLines is how often the progress is printed.
@@ -51,7 +51,7 @@ func (o *options) playTrials(stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "pve-ha-storm:", err)
 		return exitBroken
 	}
-	trials := o.shard.of(all)
+	trials := partOf(all, o.shard)
 	fmt.Fprintf(stdout, "systematic: seed %d, shard %d/%d, %d of %d trials\n", o.seed, o.shard.number, o.shard.count, len(trials), len(all))
 	var (
 		mu     sync.Mutex // guards the output and the following variables

@@ -16,7 +16,7 @@ func TestShardsHaveEachTrialOnce(t *testing.T) {
 	}
 	const count = 9
 	for number := 1; number <= count; number++ {
-		part := shard{number, count}.of(all)
+		part := partOf(all, shard{number, count})
 		require.InDelta(t, len(all)/count, len(part), 1)
 		dealt = append(dealt, part...)
 	}

@@ -2,6 +2,8 @@ package availability
 
 import (
 	"fmt"
+	"hash/crc32"
+	"slices"
 	"strings"
 
 	"pveha/testbed/storm"
@@ -22,9 +24,6 @@ type kind struct {
 	// write adds the event to a scenario. node is the number of its node.
 	write func(s *script, node int)
 }
-
-// clusterShutdown is the name of the event that uses "cluster shutdown --start-at-boot".
-const clusterShutdown = "ups"
 
 var kinds = []kind{
 	{name: "dies", write: func(s *script, node int) { s.add(0, "leave node%d off", node) }},
@@ -62,7 +61,7 @@ var kinds = []kind{
 			s.add(0, "shutdown-for node%d %d", i+1, switchedOffFor)
 		}
 	}},
-	{name: clusterShutdown, wholeCluster: true, write: func(s *script, _ int) { s.add(0, "cluster-shutdown-for %d", switchedOffFor) }},
+	{name: "ups", wholeCluster: true, write: func(s *script, _ int) { s.add(0, "cluster-shutdown-for %d", switchedOffFor) }},
 	{name: "disarm", wholeCluster: true, write: func(s *script, _ int) { s.add(0, "when-up any disarm-for 80") }},
 	{name: "added", wholeCluster: true, changesNodeList: true, write: func(s *script, _ int) {
 		s.added++
@@ -71,7 +70,14 @@ var kinds = []kind{
 }
 
 var (
-	starts = []start{{Nodes: pairSize}, {Nodes: 3}, {Nodes: 5}, {Nodes: pairSize, dead: 1}, {Nodes: 3, dead: 1}, {Nodes: 5, dead: 1}}
+	starts = []start{
+		{Nodes: pairSize, stride: 1},
+		{Nodes: 3, stride: 2},
+		{Nodes: 5, stride: 6},
+		{Nodes: pairSize, dead: 1, stride: 1},
+		{Nodes: 3, dead: 1, stride: 2},
+		{Nodes: 5, dead: 1, stride: 6},
+	}
 	// gaps are the seconds from the first event to the second.
 	gaps = []int{4, 12, 30, 60, 100, 300}
 	// places are the nodes of the two events. node1 is the master.
@@ -85,6 +91,8 @@ const pairSize = 2
 type start struct {
 	Nodes int
 	dead  int // so many of the last nodes were fenced long ago, and stay off
+	// stride means that the golden file has every stride-th gap of each sequence. Large clusters take long to simulate.
+	stride int
 }
 
 func (s start) alive() int { return s.Nodes - s.dead }
@@ -152,6 +160,20 @@ func Combinations() (all []Combination) {
 	return all
 }
 
+// Recorded returns the combinations that the golden file has. They include every sequence of events on every cluster.
+func Recorded() []Combination {
+	return slices.DeleteFunc(Combinations(), func(c Combination) bool {
+		sequence := fmt.Sprintf("%s-%s-%s", c.Cluster(), c.first, c.second)
+		return slices.Index(gaps, c.gap)%c.stride != choose(sequence, c.stride)
+	})
+}
+
+// seeds is how many seeds the combinations choose from. With a shared seed, chance would favour or harm them together.
+const seeds = 1_000_003
+
+// choose returns a number below n that depends only on a name.
+func choose(name string, n int) int { return int(crc32.ChecksumIEEE([]byte(name)) % uint32(n)) }
+
 // sequences returns each ordered pair of events in each of the places.
 func sequences() (all [][2]step) {
 	seen := map[[2]step]bool{}
@@ -196,8 +218,14 @@ func (s *script) add(delay int, format string, args ...any) {
 	fmt.Fprintf(&s.lines, "at %d %s\n", s.now+delay, fmt.Sprintf(format, args...))
 }
 
-// Scenario returns the combination on one stack.
-func (c Combination) Scenario(stack scenario.Stack) (scenario.Scenario, error) {
+// Scenario returns the combination on one stack. The name determines its seed, and at which phase of the daemons'
+// round its events come.
+func (c Combination) Scenario(stack scenario.Stack) (*scenario.Scenario, error) {
+	return c.shiftedScenario(stack, 0)
+}
+
+// shiftedScenario is Scenario with a phase that is later by shift.
+func (c Combination) shiftedScenario(stack scenario.Stack, shift int) (*scenario.Scenario, error) {
 	s := &script{nodes: c.Nodes, now: firstEventAt}
 	s.add(0, "on-call")
 	for node := c.alive() + 1; node <= c.Nodes; node++ {
@@ -212,7 +240,7 @@ func (c Combination) Scenario(stack scenario.Stack) (scenario.Scenario, error) {
 	s.add(0, "end-when-running %d", undisturbedFor)
 
 	text := &s.lines
-	fmt.Fprintf(text, "seed 1\nmaster node1\nsteady 3\nend %d\n", s.last+longestRun)
+	fmt.Fprintf(text, "seed %d\nmaster node1\nsteady 3\nend %d\n", choose(c.String(), seeds), s.last+longestRun)
 	for i := range c.Nodes + s.added {
 		fmt.Fprintf(text, "node node%d %[2]s %[2]s\n", i+1, stack)
 	}
@@ -225,7 +253,7 @@ func (c Combination) Scenario(stack scenario.Stack) (scenario.Scenario, error) {
 	}
 	h, err := storm.Decode(strings.NewReader(text.String()))
 	if err != nil {
-		return scenario.Scenario{}, fmt.Errorf("%s: %w", c, err)
+		return nil, fmt.Errorf("%s: %w", c, err)
 	}
-	return h.OnStack(stack), nil
+	return atPhase(h.OnStack(stack), choose(c.String(), phases)+shift), nil
 }

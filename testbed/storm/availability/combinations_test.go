@@ -29,6 +29,18 @@ func TestCombinations(t *testing.T) {
 	require.Len(t, sequences, len(kinds)*len(kinds))
 }
 
+func TestEverySequenceIsRecordedOnEveryCluster(t *testing.T) {
+	sequencesOf := func(combinations []Combination) map[Combination]bool {
+		all := map[Combination]bool{}
+		for _, c := range combinations {
+			c.gap = 0
+			all[c] = true
+		}
+		return all
+	}
+	require.Len(t, sequencesOf(Recorded()), len(sequencesOf(Combinations())))
+}
+
 func TestCombinationsDrawEveryProcedure(t *testing.T) {
 	s := &script{nodes: 3}
 	for _, k := range kinds {
@@ -58,7 +70,7 @@ func TestScenario(t *testing.T) {
 				t.Parallel()
 				h, err := byName[name].Scenario(stack)
 				require.NoError(t, err)
-				r, err := storm.Run(&h)
+				r, err := storm.Run(h)
 				require.NoError(t, err)
 				require.Nil(t, r.Violation)
 				require.Less(t, r.Time, h.End, "the run ends when the guests run again")

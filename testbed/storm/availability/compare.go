@@ -37,8 +37,8 @@ func playBoth(name string) (outcome, error) {
 type Comparison struct {
 	Event
 	outcome
-	hazard       outcome  // if the event has an exception
-	uncleanWaits []excuse // if it is marked as unclean
+	hazard         outcome // if the event has an exception
+	hasUncleanWait bool    // if it is marked as unclean
 }
 
 // Compare plays an event, and the hazard that it names, on both stacks.
@@ -53,7 +53,7 @@ func Compare(e Event) (*Comparison, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.uncleanWaits = findUncleanWaits(whole)
+		c.hasUncleanWait = hasUncleanWait(whole)
 	}
 	if e.Exception != nil {
 		c.hazard, err = playBoth("hazards/" + e.Exception.Hazard)
@@ -91,7 +91,7 @@ func (c *Comparison) uncleanFailures() []string {
 	if len(c.delays(tolerance)) == 0 {
 		failures = append(failures, "the wait after an unclean event is not needed")
 	}
-	if len(c.uncleanWaits) == 0 {
+	if !c.hasUncleanWait {
 		failures = append(failures, "no join follows an unclean event")
 	}
 	return failures

@@ -36,7 +36,7 @@ func TestVerdictOnEvent(t *testing.T) {
 		},
 		"vm:102 runs again after 111 s, with Perl 100 s":   func(m *measure.Measurement) { m.Recovered["vm:102"] = 111 * time.Second },
 		"the daemons of node1 stop in 11 s, with Perl 0 s": func(m *measure.Measurement) { m.Stopping["node1"] = 11 * time.Second },
-		"1 resets in 1 runs, with Perl 0":                  func(m *measure.Measurement) { m.Resets = []measure.NodeSecond{{}} },
+		"1 resets in 1 runs, with Perl 0":                  func(m *measure.Measurement) { m.Resets = []string{"node1"} },
 		"the administrator is called":                      func(m *measure.Measurement) { m.Calls = []*measure.Call{{}} },
 		"a guest runs twice":                               func(m *measure.Measurement) { m.DoubleRuns++ },
 		"a guest is still down at the end":                 func(m *measure.Measurement) { m.StillDown = []ha.SID{"vm:101"} },
@@ -63,7 +63,7 @@ func TestVerdictOnException(t *testing.T) {
 		"2 calls for an administrator, and the exception allows 1": func(c *Comparison) { c.native[0].Calls = []*measure.Call{{}, {}} },
 		"the Perl stack runs no guest twice in split":              func(c *Comparison) { c.hazard.perl[0].DoubleRuns = 0 },
 		"the wait does not prevent the double run in split":        func(c *Comparison) { c.hazard.native[0].DoubleRuns = 1 },
-		"1 resets in 1 runs, with Perl 0":                          func(c *Comparison) { c.native[0].Resets = []measure.NodeSecond{{}} },
+		"1 resets in 1 runs, with Perl 0":                          func(c *Comparison) { c.native[0].Resets = []string{"node1"} },
 	} {
 		c := justified()
 		change(c)
@@ -75,7 +75,7 @@ func TestVerdictOnUncleanEvent(t *testing.T) {
 	accepted := func() *Comparison {
 		c := equalStacks()
 		c.Unclean = true
-		c.uncleanWaits = []excuse{{}}
+		c.hasUncleanWait = true
 		c.native[0].Down["vm:101"] += selfFencing
 		return c
 	}
@@ -84,7 +84,7 @@ func TestVerdictOnUncleanEvent(t *testing.T) {
 	for failure, change := range map[string]func(*Comparison){
 		"vm:101 is down for 231 s, with Perl 100 s":     func(c *Comparison) { c.native[0].Down["vm:101"] = 231 * time.Second },
 		"the wait after an unclean event is not needed": func(c *Comparison) { c.native[0].Down["vm:101"] = 0 },
-		"no join follows an unclean event":              func(c *Comparison) { c.uncleanWaits = nil },
+		"no join follows an unclean event":              func(c *Comparison) { c.hasUncleanWait = false },
 		"the administrator is called":                   func(c *Comparison) { c.native[0].Calls = []*measure.Call{{}} },
 	} {
 		c := accepted()

@@ -1,10 +1,10 @@
-// Package availability compares pve-ha-go with the Perl stack in the simulation: how long guests
-// are down, how often nodes are reset, and how often the administrator is called. A wait fails the
-// comparison even if it is intended, unless it is needed against a hazard or is one of the accepted
-// costs, which are counted by name.
+// Package availability measures in the simulation how long guests are down, how often nodes are reset, and how often
+// the administrator is called.
 //
-// The directory "events" has a scenario for each ordinary event. The directory "hazards" has the
-// scenarios that justify the exceptions, and "unclean" has double runs that the accepted wait after
-// an unclean event prevents. "pve-ha-storm replay" shows any of them.
-// [Combinations] generates further scenarios, each with two events in a row.
+// The directory "events" has a scenario for each ordinary event. [Compare] fails if pve-ha-go does worse in one than
+// the Perl stack, unless the wait is needed against a double run: the directories "hazards" and "unclean" have the
+// scenarios that show this. "pve-ha-storm replay" plays any of them.
+//
+// [Combinations] generates further scenarios, each with two events in a row. Those are compared with the earlier
+// results of pve-ha-go in a [Golden] file, and [PerlReport] compares them with the Perl stack.
 package availability

@@ -50,14 +50,8 @@ func TestEventFilesAreAllPlayed(t *testing.T) {
 	var played []string
 	for _, e := range Events {
 		played = append(played, "events/"+e.Name+".storm")
-		if e.Exception != nil {
-			played = append(played, "hazards/"+e.Exception.Hazard+".storm")
-		}
 	}
-	for _, name := range combinationHazards {
-		played = append(played, "hazards/"+name+".storm")
-	}
-	played = append(played, uncleanScenarios(t)...)
+	played = slices.Concat(played, hazardScenarios(t), uncleanScenarios(t))
 	files, err := fs.Glob(scenarios, "*/*")
 	require.NoError(t, err)
 	require.Subset(t, played, files)

@@ -10,12 +10,22 @@ import (
 // protocol could show that the node is off. That is an accepted cost, and no hazard. An event is unclean if a node
 // goes off without a shutdown, or loses its network.
 
-// uncleanWait is the name under which that cost is counted.
+// uncleanWait is the name of that cost in the table.
 const uncleanWait = "wait-after-an-unclean-event"
 
-// findUncleanWaits excuses the self-fencing timeout from each join that follows an unclean event, for as long as a
-// node is absent. The event no longer counts once all nodes are together, or a quorum has outlasted that timeout.
-func findUncleanWaits(m *measure.Measurement) (found []excuse) {
+// Times in seconds.
+const (
+	// selfFencingWait is the time that a node gets to fence itself, and for the start of a guest after that.
+	selfFencingWait = 125
+	// joinTime is how long the daemons need to verify their files after a join.
+	joinTime = 10
+	// detectionTime is how long corosync needs to drop a node.
+	detectionTime = 15
+)
+
+// hasUncleanWait reports whether a join follows an unclean event while a node is absent. The event no longer counts
+// once all nodes are together, or a quorum has outlasted the self-fencing timeout.
+func hasUncleanWait(m *measure.Measurement) bool {
 	var (
 		unclean bool
 		quiet   int // the seconds with quorum since the last unclean event or join
@@ -35,12 +45,14 @@ func findUncleanWaits(m *measure.Measurement) (found []excuse) {
 			unclean = false
 		}
 		if unclean && hasJoin(before, now) && !isComplete(m.At(second+joinTime)) {
-			end := min(second+selfFencingWait, firstSecond(m, second+joinTime, isComplete)+joinTime)
-			found = append(found, excuse{reason: acceptedCost(uncleanWait), from: second, to: end})
+			return true
 		}
 	}
-	return found
+	return false
 }
+
+// hasQuorum reports whether enough members are running. A minority remains members until corosync has noticed the loss.
+func hasQuorum(m measure.Moment) bool { return 2*len(m.Members()) >= len(m) }
 
 func hasUncleanEvent(before, now measure.Moment) bool {
 	return slices.ContainsFunc(now, func(n measure.Machine) bool {

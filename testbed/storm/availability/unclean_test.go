@@ -38,7 +38,7 @@ func TestUncleanWaitCoversNoCleanEvent(t *testing.T) {
 			require.NoError(t, err)
 			m, err := measureWithSetup(*h)
 			require.NoError(t, err)
-			require.Empty(t, findUncleanWaits(m))
+			require.False(t, hasUncleanWait(m))
 		})
 	}
 }

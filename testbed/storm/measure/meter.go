@@ -26,18 +26,10 @@ type Measurement struct {
 	Stopping map[string]time.Duration
 	// Timeline has the state of the cluster in each second. It begins just before the first event.
 	Timeline []Moment
-	// AtEvents has its state just before the events, by their time since the beginning.
-	AtEvents map[time.Duration]Moment
 
 	DoubleRuns int
-	Resets     []NodeSecond
+	Resets     []string // the nodes
 	Calls      []*Call
-}
-
-// NodeSecond is a node during one second of a measurement.
-type NodeSecond struct {
-	Node   string
-	Second int // the index of the next moment in the timeline
 }
 
 // TotalDown returns the downtime of all guests together.
@@ -77,7 +69,6 @@ func (m *Meter) Restart() {
 		fresh.DoubleRuns = m.Result.DoubleRuns
 	}
 	fresh.Timeline = []Moment{momentOf(m.c)}
-	fresh.AtEvents = map[time.Duration]Moment{}
 	m.Result = fresh
 	m.began = m.c.Loop.Now()
 }
@@ -121,9 +112,6 @@ func (m *Meter) readWanted() {
 	}
 }
 
-// NoteEvent is called just before each event of the scenario.
-func (m *Meter) NoteEvent() { m.Result.AtEvents[m.c.Loop.Now()-m.began] = momentOf(m.c) }
-
 // NoteSwitch is called when a node is switched on or off.
 func (m *Meter) NoteSwitch() {
 	if m != nil {
@@ -134,7 +122,7 @@ func (m *Meter) NoteSwitch() {
 // CountReset is called when a node is reset or fenced.
 func (m *Meter) CountReset(n *cluster.Node) {
 	if m != nil {
-		m.Result.Resets = append(m.Result.Resets, NodeSecond{Node: n.Name, Second: len(m.Result.Timeline)})
+		m.Result.Resets = append(m.Result.Resets, n.Name)
 	}
 }
 
@@ -148,7 +136,6 @@ func (m *Meter) CountDoubleRun() {
 // CountCall is called with each new call for the administrator.
 func (m *Meter) CountCall(call *Call) {
 	if m != nil {
-		call.Second = len(m.Result.Timeline)
 		m.Result.Calls = append(m.Result.Calls, call)
 	}
 }
@@ -156,10 +143,9 @@ func (m *Meter) CountCall(call *Call) {
 // Call is a notification that asks the administrator to confirm that a node is off. Further notifications
 // about that node belong to the same call, until the node is back or has been confirmed.
 type Call struct {
-	At     time.Duration
-	Second int // as in [NodeSecond]
-	Node   string
-	Cause  string
+	At    time.Duration
+	Node  string
+	Cause string
 	// Needed means that a guest ran on the node, or that it had a newer manager status than the caller.
 	// The caller cannot know either.
 	Needed bool
