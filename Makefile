@@ -410,8 +410,8 @@ drift: build ## compare with checkouts of the Perl stack: PVE_HA_MANAGER=DIR, QE
 ##@ Safety
 
 .PHONY: fault-injection
-fault-injection: build ## run the real daemons in simulated clusters with random faults; HOURS=n, SEED=n
-	bin/pve-ha-storm --hours $(or $(HOURS),1000) --seed $(or $(SEED),1) --jobs $$(nproc) $(STORMFLAGS)
+fault-injection: build ## run the real daemons in simulated clusters with random faults; HOURS=n, SEED=n, MODE=native, mixed or masters
+	bin/pve-ha-storm --hours $(or $(HOURS),1000) --seed $(or $(SEED),1) $(if $(MODE),--mode $(MODE)) --jobs $$(nproc) $(STORMFLAGS)
 
 .PHONY: systematic
 systematic: build ## the same daemons, with a cut or a power loss at each call of each operation; SHARD=i/n plays a part, SEED=n

@@ -3,7 +3,8 @@
 # What each tier contains, and what each section runs. Sourced by .ci/run.
 
 # A section has the name of the make target that it runs, with a suffix if it is a variant. Only "generated" has no target.
-simulations=(fault-injection{,-policies,-qdevice,-isolation,-partial,-reboots,-patch-day,-miswired,-lifecycle} combinations)
+fault_variants=(fault-injection{,-policies,-qdevice,-isolation,-partial,-reboots,-patch-day,-miswired,-lifecycle})
+simulations=("${fault_variants[@]}" fault-injection-mixed combinations)
 comparisons=(scenarios formats cli-recordings upstream)
 
 # The sections that only compute, and whose results depend on no clock. The gate runs them in the background.
@@ -44,16 +45,8 @@ run_section() {
     upstream) upstream ;;
     demo) demo ;;
     fuzz) make fuzz FUZZTIME=6s ;;
-    # The simulated hours in the gate, the nightly tier and a sweep.
-    fault-injection) inject_faults "$(by_tier 24 400 2400)" ;;
-    fault-injection-policies) inject_faults "$(by_tier 6 150 1000)" --policies ;;
-    fault-injection-qdevice) inject_faults "$(by_tier 6 150 600)" --qdevice ;;
-    fault-injection-isolation) inject_faults "$(by_tier 6 100 330)" --isolation ;;
-    fault-injection-partial) inject_faults "$(by_tier 6 100 300)" --partial ;;
-    fault-injection-lifecycle) inject_faults "$(by_tier 6 100 500)" --lifecycle ;;
-    fault-injection-reboots) inject_faults "$(by_tier 6 100 300)" "--reboots --policies" ;;
-    fault-injection-patch-day) inject_faults "$(by_tier 3 50 100)" --patch-day ;;
-    fault-injection-miswired) inject_faults "$(by_tier 3 50 100)" --miswired ;;
+    fault-injection-mixed) inject_faults_beside_perl ;;
+    fault-injection*) inject_faults "$1" native ;;
     combinations) make combinations SAMPLE="$(by_tier 150 2000 4000)" SEED="$seed" STORMFLAGS="--keep $logs" ;;
     systematic) systematic ;;
     e2e)
@@ -89,9 +82,34 @@ by_tier() {
     esac
 }
 
-# inject_faults HOURS [OPTION] runs the fault injection. The shortest scenario for each failure is saved with the logs.
+# inject_faults VARIANT MODE runs the fault injection. The shortest scenario for each failure is saved with the logs.
 inject_faults() {
-    make fault-injection HOURS="$1" SEED="$seed" STORMFLAGS="${2-} --keep $logs"
+    local hours options=
+    # The simulated hours of each mode in the gate, the nightly tier and a sweep.
+    case $1 in
+    fault-injection) hours=$(by_tier 8 134 800) ;;
+    *-policies) hours=$(by_tier 2 50 334) options=--policies ;;
+    *-qdevice) hours=$(by_tier 2 50 200) options=--qdevice ;;
+    *-isolation) hours=$(by_tier 2 34 110) options=--isolation ;;
+    *-partial) hours=$(by_tier 2 34 100) options=--partial ;;
+    *-lifecycle) hours=$(by_tier 2 34 167) options=--lifecycle ;;
+    *-reboots) hours=$(by_tier 2 34 100) options="--reboots --policies" ;;
+    *-patch-day) hours=$(by_tier 1 17 34) options=--patch-day ;;
+    *-miswired) hours=$(by_tier 1 17 34) options=--miswired ;;
+    esac
+    make fault-injection HOURS="$hours" SEED="$seed" MODE="$2" STORMFLAGS="$options --keep $logs"
+}
+
+# Clusters with Perl daemons can fail for a known issue of the Perl stack. They have a section of their own, so that
+# such a failure does not hide one of the other sections, where every failure is new.
+inject_faults_beside_perl() {
+    local variant mode failed=()
+    for variant in "${fault_variants[@]}"; do
+        for mode in mixed masters; do
+            inject_faults "$variant" $mode || failed+=("$variant/$mode")
+        done
+    done
+    [ ${#failed[@]} = 0 ] || { echo "failed: ${failed[*]}"; return 1; }
 }
 
 # The nightly tier plays the tenth of the trials that its seed selects.
