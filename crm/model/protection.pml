@@ -27,6 +27,7 @@ bit unwritten;      /* mem has a command, with a new UID, that is not in file ye
 bit hasLock;        /* the master holds the lock of A */
 bit confirmed;      /* a fence device or the administrator has confirmed that A is off */
 bit readVouch; mtype readResult = NONE;  /* A's acknowledgement and result for the command in mem, as last read */
+byte announced;     /* 1 if the master has read that A is about to be reset, 2 if that time has passed */
 byte seen;          /* while disarmed: 1 if the master has seen A as a member, 2 if it has also written since */
 
 bit config;         /* the node that has the guest's configuration */
@@ -67,7 +68,7 @@ bit oldBoot;                             /* A acknowledged the migration before 
 
 inline copy(from, to) { to.state = from.state; to.node = from.node; to.guarded = from.guarded; to.disarm = from.disarm }
 
-inline newUID() { unwritten = 1; readVouch = 0; readResult = NONE }
+inline newUID() { announced = (NO_ANNOUNCEMENT_ENDS -> announced : 0); unwritten = 1; readVouch = 0; readResult = NONE }
 
 inline move(to) {
   mem.guarded = mem.guarded && (to != FREEZE || missesDisarm || NO_FREEZE) && (to != ERROR || !PERL || NO_ERROR);
@@ -111,7 +112,7 @@ inline masterWrites() {
 
 inline newMaster() {
   copy(file, mem); mem.guarded = mem.guarded && !NO_FILE;
-  unwritten = 0; hasLock = 0; readVouch = 0; readResult = NONE; seen = (seen == 1 -> 0 : seen)
+  unwritten = 0; hasLock = 0; announced = 0; readVouch = 0; readResult = NONE; seen = (seen == 1 -> 0 : seen)
 }
 
 #define mayFence (mem.node == A && link != UP && stepped && !NO_FENCING && (provable || confirmed) && \
@@ -119,8 +120,9 @@ inline newMaster() {
 inline fence() { mem.guarded = mem.guarded || confirmed; move(FENCE) }
 
 /* This is the only timing assumption: an open watchdog resets its node before the master gets the
- * lock. */
-#define mayTakeLock (mem.state == FENCE && mem.node == A && !watchdog)
+ * lock. The master skips that wait when a reset that A has announced is over, and then relies on the
+ * expiry of the lock alone. */
+#define mayTakeLock (mem.state == FENCE && mem.node == A && (!watchdog || announced == 2 && link == CUT))
 inline takeLock() { hasLock = 1; move(RECOVERY) }
 
 #define mayRecover (mem.state == RECOVERY && mem.node == A && (config == B || provable || confirmed))
@@ -259,6 +261,10 @@ end:
        if :: mem.state != NONE && !fenced(mem.state) && mem.node != config -> arrive(config, 0) :: else fi }
   :: d_step { mayFence -> step("the master begins to fence"); fence() }
   :: d_step { mem.state == FENCE && (mem.node == A && link == UP || mem.node == B && !stray) -> step("the master withdraws the fencing"); move(STARTED) }
+  :: d_step { mem.state == FENCE && mem.node == A && !unwritten && announced == 0 && link == UP && watchdog && view == FENCE && viewCurrent ->
+       step("A is back in state fence, and announces its reset"); announced = 1 }
+  :: d_step { announced == 1 && (!watchdog || alive && view != FENCE) -> /* an LRM that has read the withdrawal updates its watchdog again */
+       step("the time of the announced reset passes"); announced = 2 }
   :: d_step { mayTakeLock -> step("the master gets the lock of A"); takeLock() }
   :: d_step { mayRecover -> step("the master recovers the guest to B"); recover() }
   :: d_step { mem.state == RECOVERY && mem.node == A && link == UP -> step("the master leaves the guest on A"); move(STARTED) }
