@@ -124,8 +124,9 @@ func (c *CRM) oneTryIsEnough() bool {
 	return c.isStandby() || c.env.ManagerLockKept() || c.watchdogIsDue()
 }
 
-// stepDownTime is how many seconds before the end of its watchdog a master stops trying for its lock.
-const stepDownTime = 2
+// stepDownTime is how many seconds before the end of its watchdog a master gives up its lock and its calls. Closing the watchdog
+// takes far less, but the node is overloaded when that becomes necessary.
+const stepDownTime = 5
 
 // watchdogIsDue reports whether another try could end in a reset, which stepping down avoids.
 func (c *CRM) watchdogIsDue() bool {
@@ -133,15 +134,15 @@ func (c *CRM) watchdogIsDue() bool {
 	return armed && c.env.Monotonic()+stepDownTime >= fed.Add(timeout)
 }
 
-// limitCalls makes every call to the cluster store fail in the last second of the watchdog. Calls that hang add up
-// to more than its timeout, and the master needs that second to step down.
+// limitCalls makes every call to the cluster store fail once the master has to step down. Calls that hang add up
+// to more than the timeout of the watchdog.
 func (c *CRM) limitCalls() {
 	env, limits := c.env.(Limiter)
 	if !limits {
 		return
 	}
 	if fed, timeout, armed := c.lock.Fed(); armed {
-		env.Limit(fed.Add(timeout) - 1)
+		env.Limit(fed.Add(timeout) - stepDownTime)
 	} else {
 		env.Limit(0)
 	}
