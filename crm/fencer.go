@@ -57,6 +57,11 @@ func (f *fencer) beginRound(in *decide.Inputs) {
 			lazymap.Set(&in.Confirmed, node, c)
 		}
 	}
+	for node, state := range in.Status.NodeStatus {
+		if state == ha.NodeFence && !f.monitor.devices.WasOrderedOff(node) {
+			lazymap.Set(&in.Withdrawable, node, true)
+		}
+	}
 	f.stalled.update(in)
 	in.Revived = f.term.Revived(f.cluster(in.Status), f.env.Monotonic())
 }

@@ -79,6 +79,7 @@ const (
 	NoticeStatus  = "ha-status"  // about the manager status
 	NoticeCluster = "ha-cluster" // about the start of the cluster
 	NoticeHealth  = "ha-health"  // about a service that cannot serve on its node, or cannot leave it
+	NoticeFencing = "fencing"    // the type of the notifications about a fencing
 )
 
 // output collects what a round returns beside the status.

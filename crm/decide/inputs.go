@@ -20,6 +20,8 @@ type Inputs struct {
 	SplitBrainRisk string // why offline nodes may have quorum too; a free lock then confirms nothing
 	// Revived has the services in state recovery whose guest may run on its node again.
 	Revived map[ha.SID]bool
+	// Withdrawable has the nodes in state fence that no fence device of this master has been ordered to switch off.
+	Withdrawable map[string]bool
 	// Unprotected has the services whose node has reported that it runs them without a watchdog, while the
 	// files have been rolled back to a time before that.
 	Unprotected map[ha.SID]bool
@@ -64,8 +66,6 @@ type Memory struct {
 	Disarmed         bool              // every LRM has released its lock, so that the master needs no watchdog
 	Full             bool              // services wait for space in the status
 	HoldReasons      map[ha.SID]string // the last logged reason for leaving a service unchanged
-	// InheritedFencings has the nodes that have been in state fence since this master took over.
-	InheritedFencings map[string]bool
 
 	sids []ha.SID // cache of the sorted service IDs
 }

@@ -9,50 +9,46 @@ import (
 	"pveha/internal/platform"
 )
 
-// A stale replica that wins a join can bring back the state fence of a node that has long returned and runs its guests
-// again. Its LRM then stops updating the watchdog, and announces the reset. A master that has not begun this fencing
-// itself withdraws it, and the LRM continues when it reads that.
+// A node can be back with its guests while it is in state fence: its outage was longer than the fence delay and shorter than its
+// watchdog timeout, or a stale replica has brought that state back. Its LRM then stops updating the watchdog, and announces the
+// reset. The master withdraws the fencing, and the LRM continues when it reads that.
 //
-// This is safe whether or not the state was stale: the services stay on their node, and nothing has been concluded
-// from the fencing yet. If the withdrawal comes too late, the node is lost again in the usual way. A fencing that this
-// master has begun is not withdrawn, because its fence device may still act.
+// This is safe because the services stay on their node, and nothing has been concluded from the fencing yet: a master that has
+// got the node's lock has also left the state fence. The announcement names a command that the withdrawal replaces, so it does not
+// count for a later fencing. If the withdrawal comes too late, the node is lost again in the usual way. crm/model checks this.
 
 // withdrawFencings takes nodes out of the state fence, and returns them. It must run before the placement is prepared.
 func (r *round) withdrawFencings() (withdrawn map[string]bool) {
-	r.updateInheritedFencings()
-	for _, node := range slices.Sorted(maps.Keys(r.memory.InheritedFencings)) {
-		if !r.announcesReset(node) {
+	for _, node := range slices.Sorted(maps.Keys(r.in.Withdrawable)) {
+		if r.states[node] != ha.NodeFence || !r.canBeSpared(node) {
 			continue
 		}
-		text := platform.Sprintf("fencing: node '%s' is online with its {guests}, withdrawing the fencing that an earlier master began", node)
+		text := platform.Sprintf("fencing: node '%s' is online with its {guests}, withdrawing its fencing", node)
 		r.emit(Log{Level: ha.LevelWarning, Node: node, Text: text})
+		r.emit(Announce{
+			Type:    NoticeFencing,
+			Subject: "WITHDRAWN: node '" + node + "' is back, and is not fenced",
+			Text:    platform.Sprintf("Node '%s' has returned before its watchdog expired. Its {guests} stay there. Find out why it was away.", node),
+		})
 		state := ha.NodeOnline
 		if r.in.Nodes.Modes[node] == ha.ModeMaintenance {
 			state = ha.NodeMaintenance
 		}
 		r.emit(Log(r.states.Move(node, state)))
-		delete(r.memory.InheritedFencings, node)
 		lazymap.Set(&withdrawn, node, true)
 	}
 	return withdrawn
 }
 
-// updateInheritedFencings keeps [Memory.InheritedFencings] up to date.
-func (r *round) updateInheritedFencings() {
-	inherited := maps.Clone(r.memory.InheritedFencings)
-	for node, state := range r.states {
-		if state == ha.NodeFence && !r.memory.Established {
-			lazymap.Set(&inherited, node, true)
-		}
-	}
-	maps.DeleteFunc(inherited, func(node string, _ bool) bool { return r.states[node] != ha.NodeFence })
-	r.memory.InheritedFencings = inherited
-}
-
-// announcesReset reports whether a node is a member, and its LRM says that its open watchdog is about to expire.
-func (r *round) announcesReset(node string) bool {
+// canBeSpared reports whether a node is a member, and its LRM announces a reset that it can still prevent. Withdrawing any later
+// would only make the guests wait for a second fencing.
+func (r *round) canBeSpared(node string) bool {
 	lrm := r.in.Nodes.LRMs[node]
-	return r.isMember(node) && lrm != nil && lrm.Answer.Fence.ResetIn > 0
+	if !r.isMember(node) || lrm == nil {
+		return false
+	}
+	ack := lrm.Answer.Fence
+	return ack.ResetIn > 0 && !ack.TooLate
 }
 
 // resumeServices takes the services of nodes whose fencing was withdrawn out of the state fence.

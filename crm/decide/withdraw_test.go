@@ -9,14 +9,15 @@ import (
 	"pveha/internal/ha"
 )
 
-// inheritedFencing returns the first inputs of a master that finds node3 in state fence, although it is a member.
-func inheritedFencing() *Inputs {
+// fencingOfAMember returns inputs in which node3 is in state fence, although it is a member.
+func fencingOfAMember() *Inputs {
 	in := cluster(map[ha.SID]*ha.ServiceStatus{
 		"vm:1": {State: ha.Fence, Node: "node3", UID: "a", Guarded: true},
 		"vm:2": {State: ha.Fence, Node: "node3", UID: "b", Guarded: true},
 	})
 	in.Status.NodeStatus["node3"] = ha.NodeFence
 	in.Services["vm:2"] = configured("node3", ha.RequestStopped)
+	in.Withdrawable = map[string]bool{"node3": true}
 	return in
 }
 
@@ -31,8 +32,8 @@ func requireStillFencing(t *testing.T, plan *Plan) {
 	require.Equal(t, []fence.Request{{Node: "node3", Goal: fence.GoalAgentLock}}, plan.Fencing)
 }
 
-func TestInheritedFencingOfARunningNodeIsWithdrawn(t *testing.T) {
-	in := inheritedFencing()
+func TestFencingOfARunningNodeIsWithdrawn(t *testing.T) {
+	in := fencingOfAMember()
 	plan := mustDecide(t, in, &Facts{})
 	requireStillFencing(t, plan)
 
@@ -45,18 +46,17 @@ func TestInheritedFencingOfARunningNodeIsWithdrawn(t *testing.T) {
 	require.Equal(t, "node3", plan.Status.ServiceStatus["vm:1"].Node)
 	require.Equal(t, ha.RequestStop, plan.Status.ServiceStatus["vm:2"].State)
 	require.Empty(t, plan.Fencing)
-	require.Empty(t, plan.Memory.InheritedFencings)
-	require.Contains(t, in.Memory.InheritedFencings, "node3", "a round changes no input")
 }
 
 func TestOtherFencingsAreNotWithdrawn(t *testing.T) {
 	for name, change := range map[string]func(*Inputs){
-		"this master has begun it": func(in *Inputs) { in.Memory.Established = true },
-		"the node is offline":      func(in *Inputs) { delete(in.Nodes.Members, "node3") },
-		"its guests are gone":      func(in *Inputs) { in.Nodes.LRMs["node3"].Answer.Fence.ResetIn = 0 },
+		"a device has its order":        func(in *Inputs) { in.Withdrawable = nil },
+		"the reset cannot be prevented": func(in *Inputs) { in.Nodes.LRMs["node3"].Answer.Fence.TooLate = true },
+		"the node is offline":           func(in *Inputs) { delete(in.Nodes.Members, "node3") },
+		"its guests are gone":           func(in *Inputs) { in.Nodes.LRMs["node3"].Answer.Fence.ResetIn = 0 },
 	} {
 		t.Run(name, func(t *testing.T) {
-			in := inheritedFencing()
+			in := fencingOfAMember()
 			announceReset(in)
 			change(in)
 			requireStillFencing(t, mustDecide(t, in, &Facts{}))

@@ -50,6 +50,7 @@ func (s *Controller) Begin(node string, cfg Config, planned bool) {
 	if last := s.jobs[node]; last != nil {
 		last.cancel()
 		next.switched = last.switched
+		next.ordered = last.ordered
 	}
 	s.jobs[node] = next
 	s.cancelQuery(node)
@@ -74,6 +75,12 @@ func (s *Controller) PowerOff(node string) Outcome { return s.jobs[node].switchO
 // FoundOn reports whether every part of the device that has confirmed "off" said "on" at first.
 func (s *Controller) FoundOn(node string) bool { return s.Running(node) && s.jobs[node].foundOn }
 
+// WasOrderedOff reports whether a device has got the order to switch off a node since the last End. It may still act on that, even
+// if its agent has failed or was killed.
+func (s *Controller) WasOrderedOff(node string) bool {
+	return s.jobs[node] != nil && s.jobs[node].ordered
+}
+
 // Exhausted reports whether every try to switch off a node has failed since Begin.
 func (s *Controller) Exhausted(node string) bool { return s.Running(node) && s.jobs[node].exhausted() }
 
@@ -95,7 +102,12 @@ func (s *Controller) Stop(node string) {
 // options ask for that. The caller repeats it while the node is among Nodes.
 func (s *Controller) End(node string) {
 	s.Stop(node)
-	if j := s.jobs[node]; j != nil && j.switchOn() {
+	j := s.jobs[node]
+	if j == nil {
+		return
+	}
+	j.ordered = false
+	if j.switchOn() {
 		delete(s.jobs, node)
 	}
 }

@@ -22,6 +22,7 @@ type job struct {
 	levels  []hacfg.FenceLevel
 	planned bool // see Controller.Begin
 	wanted  bool // the node is still to be switched off
+	ordered bool // see Controller.WasOrderedOff
 
 	onlyQuery  bool // see Controller.ForbidSwitching
 	lastResort bool // see Config.AsLastResort
@@ -139,6 +140,7 @@ func (j *job) proceed(answers []Answer) error {
 			return err
 		}
 		j.noteSwitched(answers)
+		j.ordered = true
 		j.start(ha.FenceSwitchingOff, Off)
 	default:
 		return errStillOn

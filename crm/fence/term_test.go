@@ -122,3 +122,17 @@ func TestShutdownBesideAPassingRiskDoesNotEndTheFenceDelay(t *testing.T) {
 	require.False(t, term.CheckLost(c, "b", left))
 	require.True(t, term.CheckLost(c, "b", left+riskSettleTime))
 }
+
+func TestAnnouncedResetEndsWithItsFencing(t *testing.T) {
+	watch, w := watched("leave")
+	detector := NewDetector("a", w.now, nil)
+	detector.Watch = watch
+	entry := &ha.ServiceStatus{State: ha.Fence, Node: "b", UID: "first"}
+	status := &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"b": ha.NodeFence}, ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:1": entry}}
+	term := NewTerm(detector, status, nil, w.now)
+	term.resets["b"] = announcedReset{ack: ha.FenceAck{Command: "first", ResetIn: 20}, resetBy: w.now}
+	c := Cluster{Status: status, Nodes: term.Nodes.View(status.NodeStatus, members("b"), nil, w.now)}
+	require.True(t, term.hadTimeToReset(term.suspect(c, "b"), w.now))
+	entry.UID = "second"
+	require.False(t, term.hadTimeToReset(term.suspect(c, "b"), w.now))
+}

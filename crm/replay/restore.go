@@ -63,7 +63,7 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 		Scheduling: placement.Scheduling{Mode: set.Scheduler, RebalanceOnStart: set.RebalanceOnStart, AutoRebalance: placement.AutoRebalance(set.AutoRebalance)},
 	}
 	in.Status.MasterNode = set.Master
-	in.Memory.InheritedFencings = r.InheritedFencings
+	in.Withdrawable = r.Withdrawable
 	rec.inputs = in
 	rec.facts = decide.Facts{Outage: set.Outage, Blockers: set.Awaits, Free: r.FreeMemory}
 	rec.restoreResults(&r)

@@ -50,7 +50,8 @@ type round struct {
 	Stalled     map[string]bool              `json:"stalled,omitempty"`
 	Impaired    map[ha.SID]decide.Impairment `json:"impaired,omitempty"`
 
-	InheritedFencings map[string]bool `json:"inherited_fencings,omitempty"`
+	// Releases before 0.22 withdrew only inherited fencings, hence the key.
+	Withdrawable map[string]bool `json:"inherited_fencings,omitempty"`
 
 	SpreadDue  bool             `json:"spread_due,omitempty"` // only if there is a spread policy
 	FreeMemory map[string]int64 `json:"free_memory,omitempty"`
@@ -166,7 +167,7 @@ func Store(before, after *ha.ManagerStatus, trace *decide.Trace) []history.Event
 		Now: in.Now, Extra: in.Extra, Inherited: !in.Memory.Established, Uneven: in.Memory.ImbalancedRounds, Recovered: in.Memory.Recovered,
 		Revived: in.Revived, Unprotected: in.Unprotected, Confirmed: in.Confirmed, Booting: in.Nodes.Booting,
 		Away: maps.Clone(in.Nodes.Away), Stalled: in.Stalled, Impaired: in.Impaired, Sum: sum(files, set),
-		InheritedFencings: in.Memory.InheritedFencings, SpreadDue: in.SpreadDue && len(trace.Facts.Spread) > 0, FreeMemory: trace.Facts.Free,
+		Withdrawable: in.Withdrawable, SpreadDue: in.SpreadDue && len(trace.Facts.Spread) > 0, FreeMemory: trace.Facts.Free,
 	}
 	r.setResults(trace)
 	maps.DeleteFunc(r.Away, func(node string, _ ha.Seconds) bool { return in.Nodes.Members[node].Online })

@@ -11,4 +11,6 @@ type FenceAck struct {
 	// the guests are already gone, because the node has rebooted or has stopped them to avoid a
 	// reset.
 	ResetIn Seconds `json:"reset_in,omitempty"`
+	// TooLate means that the reset would come even if the master withdrew the fencing now. Releases before 0.22 never set it.
+	TooLate bool `json:"too_late,omitempty"`
 }

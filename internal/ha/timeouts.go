@@ -30,7 +30,7 @@ const (
 
 // The profiles.
 var (
-	// DefaultTimeouts let a node survive a network outage of about 50 seconds.
+	// DefaultTimeouts let a node survive a network outage of about a minute.
 	DefaultTimeouts = Timeouts{Grace: DefaultGrace, Client: DefaultClientTimeout, Device: DefaultDeviceTimeout}
 	// FastTimeouts are the shortest. Most clusters need a longer client timeout, see
 	// [LeastClientTimeout].

@@ -189,6 +189,23 @@ func TestRealShortCuts(t *testing.T) {
 	})
 }
 
+// The fence delay ends after at most 60 seconds, and the watchdog expires after at least 69.
+func TestRealFencingIsWithdrawn(t *testing.T) {
+	t.Parallel()
+	c := newReal(t, bed.Real{Nodes: names})
+	master, node, cut := c.master(), c.pick(false, 0), time.Now()
+	c.cutOff([]string{node}, time.Now(), func() {
+		c.eventually("the fencing of "+node, func() (bool, error) {
+			began, err := c.Node(master).Said("pve-ha-crm", "=> 'fence'", cut)
+			return !began.IsZero(), err
+		})
+	})
+	c.ranOnceMore(nil, nil, cut)
+	withdrawn, err := c.Node(master).Said("pve-ha-crm", "withdrawing its fencing", cut)
+	require.NoError(t, err)
+	require.NotZero(t, withdrawn)
+}
+
 // The second node fails while corosync forms the membership without the first.
 func TestRealDoubleFailures(t *testing.T) {
 	t.Parallel()

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -57,11 +58,14 @@ func TestTimeToFailOver(t *testing.T) {
 	}
 }
 
+// defaultOutages are the lengths that are tried with the default settings, in seconds.
+var defaultOutages = []int{50, 55, 60, 64, 67, 70, 73, 76}
+
 // TestTimeSurvived cuts a node off for longer and longer, until it no longer survives.
 func TestTimeSurvived(t *testing.T) {
 	t.Parallel()
 	for setting, lengths := range map[string][]int{
-		"defaults":                {50, 55, 60, 65, 70, 75},
+		"defaults":                defaultOutages,
 		"fast":                    {16, 19, 22, 25, 28, 31},
 		"fast with a short token": {7, 9, 11, 13, 15, 17},
 		"device":                  {15, 18, 21, 24, 27, 30},
@@ -77,5 +81,22 @@ func TestTimeSurvived(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// TestTimeSurvivedWithoutQuorum does the same for all nodes at once, as when their switch reboots.
+func TestTimeSurvivedWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	c := settings["defaults"](t)
+	for _, seconds := range defaultOutages {
+		back := time.Now().Add(time.Duration(seconds) * time.Second)
+		c.cutOff(names, back, func() {})
+		time.Sleep(time.Until(back.Add(recovery)))
+		survived := !slices.ContainsFunc(c.Nodes(), func(n *bed.Node) bool { return !n.On() })
+		c.measured("all nodes cut off for %d s, survived: %t", seconds, survived)
+		if !survived {
+			return
+		}
+		c.settle()
 	}
 }

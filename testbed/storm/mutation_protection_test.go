@@ -28,9 +28,19 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/fence/detector.go", "if !s.lostWithLock || s.Plan.SelfFenceTime == 0 ||", "if true ||"},
 	},
 	{
-		name: "inherited fencing is not withdrawn", scenario: "stale-replica-shows-a-running-node-as-fenced", breaks: []string{invariants.NoReset},
-		rule: "A master withdraws a fencing that it has not begun, if the node is online with its guests.",
-		edit: edit{"crm/decide/withdraw.go", "if !r.announcesReset(node) {", "if true {"},
+		name: "fencing is not withdrawn", scenario: "stale-replica-shows-a-running-node-as-fenced", breaks: []string{invariants.NoReset},
+		rule: "A master withdraws a fencing that has touched nothing, if the node is online with its guests.",
+		edit: edit{"crm/decide/withdraw.go", "!r.canBeSpared(node) {", "true {"},
+	},
+	{
+		name: "fencing is withdrawn too late", scenario: "node-returns-too-late-to-be-spared", breaks: []string{invariants.Runs},
+		rule: "It does not withdraw it if the reset can no longer be prevented.",
+		edit: edit{"crm/decide/withdraw.go", " && !ack.TooLate", ""},
+	},
+	{
+		name: "announced reset outlives its fencing", test: "./crm/fence TestAnnouncedResetEndsWithItsFencing",
+		rule: "An announced reset does not count for a later fencing.",
+		edit: edit{fenceTerm, "acknowledges(c.Status, node, reset.ack) {", `reset.ack.Command != "" {`},
 	},
 	{
 		name: "awaited node is switched off", scenario: "slow-device-acts-during-a-disarm", breaks: []string{invariants.Unarmed},

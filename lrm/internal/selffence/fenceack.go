@@ -27,8 +27,14 @@ func (p *Lock) AcknowledgeFence(vacant bool) ha.FenceAck {
 		p.resetBy = resetBy
 		p.fenceAck = ha.FenceAck{Command: uid, ResetIn: max(resetBy.Sub(p.env.Monotonic()), 1)}
 	}
+	fed, timeout, _ := p.lease.Fed()
+	p.fenceAck.TooLate = p.env.Monotonic()+resumeTime > fed.Add(timeout)
 	return p.fenceAck
 }
+
+// resumeTime is how many seconds it takes to withdraw a fencing: the master reads the acknowledgement and writes its status, and
+// the LRM refreshes its lock twice.
+const resumeTime = 2
 
 // fenceCommand returns the lowest UID of the services of this node that are in state fence, or "".
 func (p *Lock) fenceCommand() (uid string) {
