@@ -21,7 +21,7 @@ type rack struct {
 	stamp   ha.Epoch // of the lock of node3
 	broken  int      // how often that lock was broken
 	on      bool     // node3 has power
-	hangs   bool     // agents do not end
+	hangs   bool     // agents do not end, unless they are marked
 	agents  []*agentRun
 }
 
@@ -30,9 +30,10 @@ type agentRun struct {
 	rack   *rack
 	answer fence.Answer
 	killed bool
+	ends   bool // even if the others hang
 }
 
-func (a *agentRun) Answer() (fence.Answer, bool) { return a.answer, !a.rack.hangs }
+func (a *agentRun) Answer() (fence.Answer, bool) { return a.answer, a.ends || !a.rack.hangs }
 func (a *agentRun) Cancel()                      { a.killed = true }
 
 func (r *rack) StartAgent(call fence.Call) fence.AgentRun {

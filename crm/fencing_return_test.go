@@ -28,12 +28,12 @@ func TestNodeThatReturnsWithoutItsGuestsIsFencedAtOnce(t *testing.T) {
 		"its guests are gone":              {broken: 1},
 		"it answers an earlier fencing":    {orderSuffix: "-earlier"},
 		"its answer may be from old files": {rolledBack: true},
-		"it only announces its reset":      {resetIn: 1},
+		"it announces a certain reset":     {resetIn: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, order := backInStateFence(t)
 			r.rolledBack = tc.rolledBack
-			r.lrms["node3"].Answer.Fence = ha.FenceAck{Command: order + tc.orderSuffix, ResetIn: tc.resetIn}
+			r.lrms["node3"].Answer.Fence = ha.FenceAck{Command: order + tc.orderSuffix, ResetIn: tc.resetIn, TooLate: tc.resetIn > 0}
 			end := r.now + 30
 			r.until(func() bool { return r.now > end })
 			require.Equal(t, tc.broken, r.broken)
@@ -66,4 +66,24 @@ func TestReturnedNode(t *testing.T) {
 		r.until(r.recovered("vm:1"))
 		require.Equal(t, r.standing, r.manager.Proofs.Confirmed)
 	})
+}
+
+func TestFencingIsWithdrawnUnlessADeviceHasItsOrder(t *testing.T) {
+	for name, isOrdered := range map[string]bool{"the device was only asked": false, "the device has the order": true} {
+		t.Run(name, func(t *testing.T) {
+			r := newRack(t, withDevice(t))
+			r.hangs = true
+			r.setOnline(false)
+			r.until(func() bool { return r.manager.NodeStatus["node3"] == ha.NodeFence })
+			if asked := len(r.agents); isOrdered {
+				r.agents[asked-1].ends = true
+				r.until(func() bool { return len(r.agents) > asked })
+			}
+			r.setOnline(true)
+			r.lrms["node3"].Answer.Fence = ha.FenceAck{Command: r.manager.ServiceStatus["vm:1"].UID, ResetIn: 60}
+			end := r.now + 20
+			r.until(func() bool { return r.now > end })
+			require.Equal(t, isOrdered, r.manager.NodeStatus["node3"] == ha.NodeFence)
+		})
+	}
 }

@@ -38,6 +38,11 @@ var protectionMutations = []mutation{
 		edit: edit{"crm/decide/withdraw.go", " && !ack.TooLate", ""},
 	},
 	{
+		name: "fencing is withdrawn after an order to a device", test: "./crm TestFencingIsWithdrawnUnlessADeviceHasItsOrder",
+		rule: "Nor does it withdraw it while a fence device may still act.",
+		edit: edit{"crm/fencer.go", " && !f.monitor.devices.WasOrderedOff(node)", ""},
+	},
+	{
 		name: "announced reset outlives its fencing", test: "./crm/fence TestAnnouncedResetEndsWithItsFencing",
 		rule: "An announced reset does not count for a later fencing.",
 		edit: edit{fenceTerm, "acknowledges(c.Status, node, reset.ack) {", `reset.ack.Command != "" {`},
