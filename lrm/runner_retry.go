@@ -26,7 +26,7 @@ const (
 	// lockPause is the first pause for a locked guest, in seconds. It doubles up to
 	// maxLockPause.
 	lockPause    = 5
-	maxLockPause = 60
+	maxLockPause = 10
 	// apiLimit is how long a command waits for an API that cannot be loaded, in seconds, as
 	// happens while its packages are upgraded. apiPause is the time between the tries.
 	apiLimit = 300

@@ -60,7 +60,7 @@ func pauses(at []ha.Seconds) []ha.Seconds {
 }
 
 func TestRetryOfCommand(t *testing.T) {
-	t.Run("locked guest is tried again less and less often", func(t *testing.T) {
+	t.Run("locked guest is tried again every ten seconds", func(t *testing.T) {
 		for _, state := range []ha.ServiceState{ha.Started, ha.RequestStop, ha.Migrate} {
 			t.Run(string(state), func(t *testing.T) {
 				w, l := heeding(t, state)
@@ -70,7 +70,7 @@ func TestRetryOfCommand(t *testing.T) {
 					locks = append(locks, o.Lock)
 					return action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}
 				})
-				require.Equal(t, []ha.Seconds{5, 10, 20, 40}, pauses(w.tries(l, 110)))
+				require.Equal(t, []ha.Seconds{5, 10, 10, 10}, pauses(w.tries(l, 40)))
 				require.Equal(t, []string{"", "backup", "backup", "backup", "backup"}, locks)
 				require.NotContains(t, w.written.Results, "b", "the master is told of no try")
 
