@@ -13,6 +13,8 @@ import (
 const (
 	incoming    = ha.SID("vm:200")
 	incomingUID = "move"
+	// stopOfIncoming is how the record shows a stop that the LRM has issued itself.
+	stopOfIncoming = "worker vm:200 request_stop "
 )
 
 // expectGuest requests a live migration to this node.
@@ -20,6 +22,12 @@ func (w *world) expectGuest() {
 	w.manager.Proofs = &ha.Proofs{}
 	w.services[incoming] = ha.ServiceConfig{Node: elsewhere}
 	w.manager.ServiceStatus[incoming] = &ha.ServiceStatus{State: ha.Migrate, Node: elsewhere, Target: here, UID: incomingUID}
+}
+
+// receiveGuest is expectGuest for a migration whose transfer has begun.
+func (w *world) receiveGuest() {
+	w.expectGuest()
+	w.watched, w.guests.running[incoming], w.runState = true, true, ha.RunStateEmpty
 }
 
 func TestMigrationDuringShutdownOnlyAnLRMThatKeepsItsWatchdogAcknowledgesAMigration(t *testing.T) {
@@ -57,6 +65,35 @@ func TestMigrationDuringShutdown(t *testing.T) {
 		w.leftNothing()
 		require.Contains(t, w.written.Guards, "arrived")
 		require.Equal(t, ha.FarewellOff, w.written.Farewell)
+	})
+
+	t.Run("transfer that has begun may take longer than any timeout", func(t *testing.T) {
+		for _, e := range []ending{poweroff, reboot} {
+			w, l := goingDown(t, ha.PolicyConditional, e, (*world).receiveGuest)
+			w.rounds(l, 100)
+			require.True(t, w.guests.running[incoming], e)
+			require.NotContains(t, w.record, "watchdog close", e)
+			require.NotContains(t, w.record, stopOfIncoming, e)
+			w.assign(incoming, ha.Started, "arrived")
+			w.runState = ha.RunStateRunning
+			w.downIn(l, 300, true)
+			w.leftNothing()
+		}
+	})
+
+	t.Run("shutdown does not wait for a source that has ended", func(t *testing.T) {
+		for name, end := range map[string]func(*world){
+			"it is lost": func(w *world) { w.offline = true },
+			"it has a result": func(w *world) {
+				w.target = &ha.LRMStatus{Results: map[string]ha.Result{incomingUID: {ExitCode: ha.ExitError}}}
+			},
+		} {
+			w, l := goingDown(t, ha.PolicyConditional, poweroff, (*world).receiveGuest)
+			w.rounds(l, 3)
+			end(w)
+			w.downIn(l, 300, true)
+			require.Contains(t, w.record, stopOfIncoming, name)
+		}
 	})
 
 	t.Run("reboot gives up on a migration before it gives up on the master", func(t *testing.T) {

@@ -136,8 +136,8 @@ func (x *execution) stateAfterTask(repairer Repairer, g ha.Guest) (state string,
 	return state, err == nil && task == ""
 }
 
-// rejectIncoming kills the target process of a migration on a node that is going down. The guest keeps running on
-// the source.
+// rejectIncoming kills the target process of a migration for which a node that is going down cannot wait, because the
+// source or the lock is lost.
 func (x *execution) rejectIncoming(repairer Repairer, g ha.Guest) (ha.Guest, error) {
 	state, _ := repairer.RunState(x.SID) // after an error it is tried again
 	c := safety.GuestCopy{Here: x.env.NodeName(), State: state, Stopping: true, Forced: x.Force}

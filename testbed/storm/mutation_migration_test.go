@@ -45,6 +45,11 @@ var migrationMutations = []mutation{
 		edit: edit{lrmProtected, "return protects && p.shutdown.AcceptsGuests()", "return protects"},
 	},
 	{
+		name: "shutdown ends a transfer", test: "./lrm TestMigrationDuringShutdown",
+		rule: "A node that shuts down lets an incoming migration finish that has begun.",
+		edit: edit{"lrm/internal/shutdown/arrivals.go", "len(s.transfers()) > 0", "len(s.transfers()) > 99"},
+	},
+	{
 		name: "expected guest is not listed after a shutdown", test: "./lrm TestShutdownGivesUpOnAMigrationThatDoesNotEnd",
 		rule: "An incoming guest stays listed unless its target process was ended.",
 		edit: edit{"lrm/internal/shutdown/arrivals.go", " && s.HasStopped(sid) && ", " && "},

@@ -52,7 +52,7 @@ func (inv *Inventory) ResolveConflicts() {
 	}
 }
 
-// KillAbandonedTargets kills the paused QEMU processes that have received a guest, but not its configuration, from a
+// KillAbandonedTargets kills the QEMU processes that wait for a guest, or have received it without its configuration, from a
 // migration that is no longer requested. It is for a node that is going down.
 //
 // Such a process gets no verdict if the source keeps its lock, as a Perl LRM does. It would keep the watchdog open,
@@ -75,7 +75,8 @@ func (inv *Inventory) abandonedTargets() []ha.SID {
 		managed := inv.round.Manager.ServiceStatus[sid] != nil
 		p := inv.guests[sid]
 		neverResumed := p.State == ha.RunStatePaused && inv.origins[sid] == received
-		if managed && p.Role == ha.RoleMoving && neverResumed {
+		neverRan := neverResumed || p.State == ha.RunStateEmpty
+		if managed && p.Role == ha.RoleMoving && neverRan {
 			targets = append(targets, sid)
 		}
 	}

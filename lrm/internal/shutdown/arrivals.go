@@ -8,9 +8,10 @@ import (
 )
 
 // A node that stops its guests takes no new one. It withdraws its acknowledgement of every incoming migration, which
-// makes the source fail a migration that has not begun, and it kills the target process of one that has.
+// makes the source fail a migration that has not begun. It lets one finish that has begun, because a target process that is
+// killed at the end of the transfer takes the guest with it.
 //
-// The guest may arrive nevertheless. The master then assigns the service to this node as unprotected, and could not
+// A guest may therefore arrive. The master then assigns the service to this node as unprotected, and could not
 // recover it without the administrator. The LRM therefore stays until the master has ended the migration, stops the
 // guest, and acknowledges the command that follows.
 
@@ -44,17 +45,34 @@ func (s *Shutdown) RefusedArrivals() []ha.SID {
 	return arrivals
 }
 
-// RejectArrivals queues a stop for the target process of each refused migration. It does not wait for the stops of the
-// node's own guests, because a guest that has not arrived yet keeps running on its source.
-func (s *Shutdown) RejectArrivals() {
-	if s.Failed() {
-		return
+// ReceivesGuest reports whether the shutdown has to wait for the source of a migration that has begun.
+func (s *Shutdown) ReceivesGuest() bool { return !s.Failed() && len(s.transfers()) > 0 }
+
+// transfers returns the services that have their target process here, and whose source is still sending them.
+func (s *Shutdown) transfers() []ha.SID {
+	return slices.DeleteFunc(s.RefusedArrivals(), func(sid ha.SID) bool {
+		entry := s.round.LocalServices[sid]
+		return entry.State != ha.Migrate || s.round.HasNoProcess(sid) || s.hasArrived(sid) || s.sourceHasEnded(entry)
+	})
+}
+
+// hasArrived reports whether the configuration is known to be here. A stop then waits for the lock of the migration.
+func (s *Shutdown) hasArrived(sid ha.SID) bool {
+	configured, _, err := s.env.Services()
+	return err == nil && configured[sid].Node == s.round.Node
+}
+
+// sourceHasEnded reports whether the source of a migration is known to have left the cluster or to have a result.
+func (s *Shutdown) sourceHasEnded(entry *ha.ServiceStatus) bool {
+	if online, err := s.env.Online(); err == nil && !online[entry.Node] {
+		return true
 	}
-	for _, sid := range s.RefusedArrivals() {
-		if s.round.IsRunning(sid) && !s.queue.Has(sid) {
-			s.queue.Stop(sid)
-		}
+	source, err := s.env.ReadLRMStatus(entry.Node)
+	if err != nil {
+		return false
 	}
+	_, hasResult := source.Results[entry.UID]
+	return hasResult
 }
 
 // TickArrivalTimeout reports whether the LRM has no more reason to wait for incoming migrations: all have ended, or

@@ -28,8 +28,8 @@ type route struct {
 	target string
 }
 
-// noteProgress returns for how long no guest has left and no job has run. A move counts only at its first attempt,
-// because the master repeats a failing one without end.
+// noteProgress returns for how long no guest has left or been received, and no job has run. A move counts only at its
+// first attempt, because the master repeats a failing one without end.
 func (s *Shutdown) noteProgress() (idle ha.Seconds) {
 	p, now := &s.node.progress, s.env.Monotonic()
 	guests := len(s.ownServices())
@@ -39,6 +39,11 @@ func (s *Shutdown) noteProgress() (idle ha.Seconds) {
 	p.guests = guests
 	for sid, j := range s.queue.All() {
 		if j.Running && !p.noteAttempt(route{sid, j.Command.Target}, j.Command.UID) {
+			p.at = now
+		}
+	}
+	for _, sid := range s.transfers() {
+		if s.round.Consistent && !p.noteAttempt(route{sid, s.round.Node}, s.round.LocalServices[sid].UID) {
 			p.at = now
 		}
 	}

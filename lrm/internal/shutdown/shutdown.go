@@ -18,6 +18,9 @@ import (
 // Env is the part of lrm.Env that a shutdown needs.
 type Env interface {
 	Monotonic() ha.Instant
+	Online() (map[string]bool, error)
+	ReadLRMStatus(node string) (*ha.LRMStatus, error)
+	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	NodeShutdown() (shutdown, reboot bool, err error)
 	ShutdownPolicy() (ha.ShutdownPolicy, error)
 }
