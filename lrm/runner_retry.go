@@ -3,6 +3,7 @@ package lrm
 import (
 	"errors"
 	"maps"
+	"slices"
 
 	"pveha/internal/ha"
 	"pveha/lrm/action"
@@ -253,6 +254,17 @@ func (r *retries) awaitLock(cmd action.Command, w *unfinishedCommand, lock strin
 		r.round.Logf(ha.LevelWarning, cmd.SID, "service '%s' is locked (%s), trying again for up to %s (%s)", cmd.SID, lock, view.Duration(limit-waited), cmd.State)
 	}
 	return true
+}
+
+// lockedStops returns [ha.LRMStatus.LockedStops].
+func (r *retries) lockedStops() (sids []ha.SID) {
+	for key, w := range r.unfinished {
+		if key.state == ha.RequestStop && w.lock != "" {
+			sids = append(sids, key.sid)
+		}
+	}
+	slices.Sort(sids)
+	return sids
 }
 
 // prune reports delayed results that are due, and forgets commands that the master

@@ -95,7 +95,7 @@ func (l *LRM) collectStatus() *ha.LRMStatus {
 		Promise: ha.LegacyTimeoutKey(timeouts), Watchdog: timeouts, Guards: l.lock.ProtectedCommands(), WatchdogClosed: !l.lock.Armed(),
 		Results: l.queue.Results(), Guests: l.inventory.Guests(), Answer: l.file.answer, Migrations: l.migrations.All(),
 		Waits: l.waits.guests(), NodeWait: l.waits.node, Order: l.startOrder.Unready(), Health: l.health.CollectStatus(),
-		Conditions: l.env.Conditions(),
+		Conditions: l.env.Conditions(), LockedStops: l.runner.retries.lockedStops(),
 	}
 	if s.WatchdogClosed {
 		s.Guests = l.shutdown.WithoutRejected(s.Guests)

@@ -2,6 +2,7 @@ package decide
 
 import (
 	"fmt"
+	"slices"
 
 	"pveha/crm/placement"
 	"pveha/internal/ha"
@@ -279,7 +280,21 @@ func (s *service) stepRequestStop() error {
 		s.log(ha.LevelErr, "service '%s' stop failed (exit code %d)", s.sid, s.result.ExitCode)
 		return s.move(ha.Error)
 	}
+	if s.stopIsObsolete() {
+		s.log(ha.LevelInfo, "service '%s' is requested to run again, withdrawing the stop that waits for its lock", s.sid)
+		return s.move(ha.Started)
+	}
 	return s.fenceIfLost()
+}
+
+// stopIsObsolete reports whether a service is to run again while its stop still waits for a locked guest, which can take
+// as long as a backup. If the stop has begun in the meantime, the command to start follows it.
+func (s *service) stopIsObsolete() bool {
+	if s.config.State != ha.RequestStarted || s.status.Cluster().GoingDown() || !s.isMember(s.Node) {
+		return false
+	}
+	lrm := s.in.Nodes.LRMs[s.Node]
+	return lrm != nil && slices.Contains(lrm.LockedStops, s.sid)
 }
 
 func (s *service) fenceIfLost() error {

@@ -89,3 +89,28 @@ func TestOnlyAStoppedGuestIsThawedInMaintenance(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAStopThatWaitsForALockIsWithdrawn(t *testing.T) {
+	const sid = "vm:1"
+	for name, c := range map[string]struct {
+		request ha.RequestState
+		locked  []ha.SID
+		want    ha.ServiceState
+	}{
+		"it is to run again":       {ha.RequestStarted, []ha.SID{sid}, ha.Started},
+		"it is still to stop":      {ha.RequestStopped, []ha.SID{sid}, ha.RequestStop},
+		"the stop may have begun":  {ha.RequestStarted, []ha.SID{"vm:2"}, ha.RequestStop},
+		"the LRM does not know it": {ha.RequestStarted, nil, ha.RequestStop},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := cluster(map[ha.SID]*ha.ServiceStatus{sid: {State: ha.RequestStop, Node: "node1", UID: "order"}})
+			in.Services[sid] = configured("node1", c.request)
+			in.Nodes.LRMs["node1"] = &ha.LRMStatus{LockedStops: c.locked}
+			r := newRound(in, &Facts{LRMs: in.Nodes.LRMs})
+			r.preparePlacement()
+			s := r.service(sid)
+			require.NoError(t, s.advance())
+			require.Equal(t, c.want, s.State)
+		})
+	}
+}

@@ -47,6 +47,9 @@ type LRMStatus struct {
 	// Migrations has the moves of which something may be left, and Waits the services that are delayed.
 	Migrations map[SID]Migration
 	Waits      map[SID]Wait
+	// LockedStops has the services whose stop has not begun because the guest is locked, sorted. The master may still
+	// withdraw such a stop. It is nil for an LRM of the Perl stack or of a release before 0.22.
+	LockedStops []SID
 	// NodeWait is set while the node waits for current files, which delays services of other nodes too.
 	NodeWait Wait
 	// WatchdogClosed is set by an LRM that lists its guests while it has no watchdog open.
@@ -100,6 +103,7 @@ type Result struct {
 func (l *LRMStatus) Clone() *LRMStatus {
 	c := *l
 	c.Guards, c.Bridges = slices.Clone(l.Guards), slices.Clone(l.Bridges)
+	c.LockedStops = slices.Clone(l.LockedStops)
 	c.Conditions = l.Conditions.Clone()
 	c.Migrations, c.Waits = maps.Clone(l.Migrations), maps.Clone(l.Waits)
 	c.Order, c.Health = maps.Clone(l.Order), maps.Clone(l.Health)

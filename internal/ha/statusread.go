@@ -296,6 +296,11 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	case "guests":
 		l.Guests = ownKey[map[SID]Presence](p, key)
 		return false
+	case "locked_stops":
+		if sids := ownKey[[]SID](p, key); len(sids) > 0 {
+			l.LockedStops = sids
+		}
+		return false
 	case "migrations":
 		l.Migrations = ownMap[SID, Migration](p, key)
 		return false

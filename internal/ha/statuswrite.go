@@ -68,6 +68,9 @@ func (l *LRMStatus) Encode() []byte {
 	}
 	w.Flag("hardware_fencing", l.HardwareFencing)
 	writeOwnMap(w, "health", l.Health)
+	if len(l.LockedStops) > 0 {
+		writeOwnKey(w, "locked_stops", l.LockedStops)
+	}
 	writeOwnMap(w, "migrations", l.Migrations)
 	w.Optional("mode", string(l.Mode))
 	writeOwnMap(w, "order", l.Order)
