@@ -24,7 +24,8 @@ type Evacuator interface {
 	TestDisks(sid ha.SID, storages []string) DiskResult
 	// CheckSSH returns an error only if the target is known to be unreachable.
 	CheckSSH(sid ha.SID, target string) error
-	// CheckStop checks that the stop of a running guest could be verified now.
+	// CheckStop checks that the stop of a running guest could be verified now. The error is a [HangingVolumeError] if
+	// it is known that it could not.
 	CheckStop(sid ha.SID) error
 	// CheckHandOver checks that the configuration is all that has to move, and that moving it harms no other guest.
 	CheckHandOver(sid ha.SID, target string, lostStorages []string) error
@@ -34,6 +35,13 @@ type Evacuator interface {
 	KillToMove(sid ha.SID) error
 	// HandOver moves the configuration of a guest whose stop is verified.
 	HandOver(sid ha.SID, target string) error
+}
+
+// HangingVolumeError means that a volume of a running guest has not answered a flush.
+type HangingVolumeError struct{ Path string }
+
+func (e HangingVolumeError) Error() string {
+	return fmt.Sprintf("its stop could not be verified, because %q cannot be flushed", e.Path)
 }
 
 // DiskResult is the result of [Evacuator.TestDisks].
@@ -182,7 +190,29 @@ func (m mover) relocate() error {
 	if err := m.CheckSSH(m.SID, m.Target); err != nil {
 		return m.leftRunning(err)
 	}
+	if err := m.checkVolumes(); err != nil {
+		return m.leftRunning(err)
+	}
 	return m.moveByAPI()
+}
+
+// volumeChecks is how often a relocation waits for the flush of a volume. Without a reported fault, the storage is more
+// likely to be busy than lost.
+const volumeChecks = 3
+
+// checkVolumes returns an error only if a volume is known to hang. The guest would stay down after its stop.
+func (m mover) checkVolumes() (err error) {
+	for range volumeChecks {
+		err = m.CheckStop(m.SID)
+		if err == nil {
+			return nil
+		}
+		if !errors.As(err, &HangingVolumeError{}) {
+			m.log(ha.LevelWarning, "service %s: its volumes are not checked before the move - %v", m.SID, err)
+			return nil
+		}
+	}
+	return err
 }
 
 func (m mover) leaveWithoutSSH(unreachable error) error {

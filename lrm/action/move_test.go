@@ -59,15 +59,18 @@ func TestMove(t *testing.T) {
 		want    []string // nil: it is left running
 	}{
 		"an administrator's migration never stops the VM": {cmd: migration, node: evacuator{noSSH: no}, want: migrated},
-		"a relocation":                     {cmd: relocation, want: relocated},
-		"a relocation without ssh":         {cmd: relocation, node: evacuator{noSSH: no}},
-		"a lost link":                      {cmd: liveForLink, want: migrated},
-		"a lost link without ssh":          {cmd: liveForLink, node: evacuator{noSSH: no}, want: shutDown},
-		"without ssh and shared volumes":   {cmd: liveForLink, node: evacuator{noSSH: no, noHandOver: no}},
-		"without ssh, and NFS hangs":       {cmd: liveForLink, node: evacuator{noSSH: no, noStop: no}},
-		"offline with ssh and local disks": {cmd: forLink, node: evacuator{noHandOver: no}, want: relocated},
-		"offline with ssh, and NFS hangs":  {cmd: forLink, node: evacuator{noStop: no}},
-		"stopped, without ssh":             {cmd: forLink, node: evacuator{noSSH: no}, stopped: true, want: handedOver},
+		"a relocation":                       {cmd: relocation, want: relocated},
+		"a relocation without ssh":           {cmd: relocation, node: evacuator{noSSH: no}},
+		"a relocation with a hanging volume": {cmd: relocation, node: evacuator{noStop: action.HangingVolumeError{Path: "/mnt/nas"}}},
+		"a relocation with unknown volumes":  {cmd: relocation, node: evacuator{noStop: no}, want: relocated},
+		"a migration with a hanging volume":  {cmd: migration, node: evacuator{noStop: action.HangingVolumeError{Path: "/mnt/nas"}}, want: migrated},
+		"a lost link":                        {cmd: liveForLink, want: migrated},
+		"a lost link without ssh":            {cmd: liveForLink, node: evacuator{noSSH: no}, want: shutDown},
+		"without ssh and shared volumes":     {cmd: liveForLink, node: evacuator{noSSH: no, noHandOver: no}},
+		"without ssh, and NFS hangs":         {cmd: liveForLink, node: evacuator{noSSH: no, noStop: no}},
+		"offline with ssh and local disks":   {cmd: forLink, node: evacuator{noHandOver: no}, want: relocated},
+		"offline with ssh, and NFS hangs":    {cmd: forLink, node: evacuator{noStop: no}},
+		"stopped, without ssh":               {cmd: forLink, node: evacuator{noSSH: no}, stopped: true, want: handedOver},
 
 		"a hung disk":                    {cmd: forStorage, node: evacuator{disks: action.DisksFail}, want: killed},
 		"a disk that is idle again":      {cmd: forStorage, node: evacuator{disks: action.DisksUnknown}},
@@ -106,5 +109,15 @@ func TestGuestIsNotHandedOverAfterAFailedStop(t *testing.T) {
 		out := action.Execute(w, &evacuator{agent: &w.guests, disks: action.DisksFail, noSSH: errBroken}, cmd, w.services[cmd.SID], true)
 		require.Equal(t, ha.ExitError, out.Code)
 		require.Equal(t, here, w.services[cmd.SID].Node)
+	}
+}
+
+func TestHangingVolumeDoesNotPreventAStop(t *testing.T) {
+	for _, cmd := range []action.Command{{SID: "vm:100", UID: "1", State: ha.RequestStop}, action.OwnStop("vm:100")} {
+		w := newWorld()
+		w.services[cmd.SID] = ha.ServiceConfig{Node: here}
+		w.guests.running[cmd.SID] = true
+		node := &evacuator{agent: &w.guests, noStop: action.HangingVolumeError{Path: "/mnt/nas"}}
+		require.Equal(t, ha.ExitSuccess, action.Execute(w, node, cmd, w.services[cmd.SID], true).Code)
 	}
 }

@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/lrm/action"
 	"pveha/lrm/internal/storagecfg"
+	"pveha/lrm/remains"
 )
 
 // This file has the checks of [action.Evacuator] that establish whether a guest can leave the node.
@@ -34,7 +36,11 @@ func (a *Agent) CheckStop(sid ha.SID) error {
 	if err != nil {
 		return err
 	}
-	return a.cfg.Remains.TryFlush(sid, instance)
+	err = a.cfg.Remains.TryFlush(sid, instance)
+	if unflushed, hangs := errors.AsType[remains.UnflushedError](err); hangs {
+		return action.HangingVolumeError{Path: unflushed.Path}
+	}
+	return err
 }
 
 // CheckHandOver implements [action.Evacuator]. The target may be "", for any node.

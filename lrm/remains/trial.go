@@ -12,6 +12,11 @@ import (
 	"pveha/internal/ha"
 )
 
+// UnflushedError is the error of [Tracker.TryFlush] for a volume that has not answered.
+type UnflushedError struct{ Path string }
+
+func (e UnflushedError) Error() string { return fmt.Sprintf("%q cannot be flushed", e.Path) }
+
 // TryFlush finds out whether the stop of a running service could be verified now. It flushes the volumes as the
 // verification would, and returns an error if one has not answered within half of [Tracker.Patience].
 //
@@ -37,7 +42,7 @@ func (t *Tracker) TryFlush(sid ha.SID, in Instance) error {
 			return err
 		}
 		if time.Since(began) >= patience {
-			return fmt.Errorf("its stop could not be verified, because %q cannot be flushed", volumes[info.Size()].Path)
+			return UnflushedError{volumes[info.Size()].Path}
 		}
 	}
 }

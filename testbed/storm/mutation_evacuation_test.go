@@ -10,6 +10,11 @@ const (
 // evacuationMutations are the rules that keep an evacuation from making a partial failure worse.
 var evacuationMutations = []mutation{
 	{
+		name: "relocation checks no volume", scenario: "relocation-with-a-hanging-mount", breaks: []string{invariants.NoHarm},
+		rule: "A guest whose volume hangs is not stopped for a relocation.",
+		edit: edit{"lrm/action/move.go", "m.checkVolumes(); err != nil {", "m.checkVolumes(); err != nil && false {"},
+	},
+	{
 		name: "failed probe is evidence", scenario: "probes-of-a-working-storage-fail", breaks: []string{invariants.Evacuates},
 		rule: "A guest leaves a failed storage only if its own requests hang or fail.",
 		edit: edit{decideSetback, "r.in.Impaired[sid].Unconfirmed", "false"},

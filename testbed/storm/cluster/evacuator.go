@@ -15,7 +15,7 @@ type evacuator struct{ Agent }
 var _ action.Evacuator = evacuator{}
 
 var (
-	errMountHangs = errors.New("its mount hangs")
+	errMountHangs = action.HangingVolumeError{Path: "/mnt/pve/nas"}
 	errNoRoute    = errors.New("no route to host")
 )
 

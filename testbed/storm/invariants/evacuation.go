@@ -94,4 +94,7 @@ func (a *Audit) StopsToMigrate(n, to *cluster.Node, sid ha.SID) {
 	if a.hasLasted(n.Partial.SSH) || a.hasLasted(to.Partial.SSH) {
 		a.violated(NoHarm, "%s is stopped on %s, which cannot reach %s by ssh", sid, n.Name, to.Name)
 	}
+	if a.hasLasted(n.Partial.Mount) {
+		a.violated(NoHarm, "%s is stopped on %s, where its stop cannot be verified", sid, n.Name)
+	}
 }
