@@ -31,7 +31,7 @@ func (a *Agent) StopToMove(sid ha.SID) error {
 	if err := a.discardUnsentData(sid); err != nil {
 		return err
 	}
-	if err := a.shutDownToMove(sid); err != nil {
+	if err := a.stopToLeave(sid, a.shutDownToMove); err != nil {
 		return err
 	}
 	return a.completeStop(sid)
@@ -46,7 +46,7 @@ func (a *Agent) KillToMove(sid ha.SID) error {
 	if sid.Type() == "ct" {
 		kill = a.killContainer
 	}
-	if err := kill(sid); err != nil {
+	if err := a.stopToLeave(sid, kill); err != nil {
 		return err
 	}
 	return a.completeStop(sid)

@@ -37,7 +37,7 @@ func (a *Agent) Migrate(sid ha.SID, target string, online bool, options ha.Migra
 func (a *Agent) MigrateAndReport(sid ha.SID, target string, online bool, options ha.MigrateOptions) (report action.MoveReport, err error) {
 	online = online && sid.Type() == "vm"
 	if !online {
-		if err := a.shutDownToMove(sid); err != nil {
+		if err := a.stopToLeave(sid, a.shutDownToMove); err != nil {
 			return report, err
 		}
 	}

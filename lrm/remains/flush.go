@@ -80,7 +80,7 @@ func FlushMain(args []string) int {
 			fmt.Fprintf(os.Stderr, "usage: %s VOLUME... (the daemon calls it)\n", FlushVerb)
 			return 2
 		}
-		for pause := pollInterval; !v.flush(); pause = min(2*pause, maxFlushPause) {
+		for pause := pollInterval; !v.flush() && !v.flushShared(); pause = min(2*pause, maxFlushPause) {
 			var progress unix.Stat_t
 			if unix.Fstat(progressDescriptor, &progress) != nil || progress.Nlink == 0 {
 				return 1

@@ -132,7 +132,7 @@ func (t *Tracker) check(sid ha.SID, r *record) (remains string, err error) {
 	if remains, err := r.activity(); err != nil || remains != "" {
 		return remains, err
 	}
-	if remains, err := t.flush(sid, r.Volumes); err != nil || remains != "" {
+	if remains, err := t.flush(sid, r.ownedVolumes()); err != nil || remains != "" {
 		return remains, err
 	}
 	return "", t.clear(sid, r)

@@ -39,6 +39,8 @@ type Volume struct {
 	OfHelper bool   `json:",omitempty"` // a helper process had it open
 	// InUse means that the service still runs, so the flush only shows that the storage answers.
 	InUse bool `json:",omitempty"`
+	// Container is the ID of the container that had the device mounted, if other containers may keep it mounted.
+	Container string `json:",omitempty"`
 }
 
 // localTypes are the file systems that no other node can access except through this node's page cache.

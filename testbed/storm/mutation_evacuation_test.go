@@ -10,6 +10,11 @@ const (
 // evacuationMutations are the rules that keep an evacuation from making a partial failure worse.
 var evacuationMutations = []mutation{
 	{
+		name: "any holder of a device is another container", test: "./lrm/remains TestDeviceThatAnotherContainerHasMounted",
+		rule: "A device that stays mounted is no remainder only if other containers alone have it mounted.",
+		edit: edit{"lrm/remains/shared.go", "if !onlyThese {", "if !onlyThese && false {"},
+	},
+	{
 		name: "relocation checks no volume", scenario: "relocation-with-a-hanging-mount", breaks: []string{invariants.NoHarm},
 		rule: "A guest whose volume hangs is not stopped for a relocation.",
 		edit: edit{"lrm/action/move.go", "m.checkVolumes(); err != nil {", "m.checkVolumes(); err != nil && false {"},
