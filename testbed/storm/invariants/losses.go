@@ -59,8 +59,8 @@ func (a *Audit) lookForLoss(n *cluster.Node) {
 	if !n.Emu.Member() {
 		return
 	}
-	if asker := a.of(n).loss.asker; asker != nil && asker.Power && !asker.Emu.Member() {
-		return // it has quorum by itself, and the node that has asked still misses it
+	if asker := a.of(n).loss.asker; asker != nil && asker.Power && (!asker.Emu.Member() || !a.c.Reaches(asker, n)) {
+		return // it has quorum by itself or has yet to notice a cut, and the node that has asked still misses it
 	}
 	now := a.c.Loop.Now()
 	if a.of(n).loss.services && now-a.of(n).loss.since > longAbsence {
