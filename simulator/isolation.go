@@ -1,9 +1,8 @@
 package simulator
 
 import (
-	"time"
-
 	"slices"
+	"time"
 
 	"pveha/internal/ha"
 	"pveha/lrm/isolation"

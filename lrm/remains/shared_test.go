@@ -47,7 +47,7 @@ func TestDeviceThatAnotherContainerHasMounted(t *testing.T) {
 	}{{"lxc/101", true}, {"lxc.monitor/101", true}, {"lxc.monitor/100", false}, {"user.slice", false}} {
 		text := fmt.Sprintf("the last write of run %d", i)
 		releaseNeighbour, release, kill := mountIn("lxc/102", ""), mountIn(c.holder, ""), mountIn("lxc/100", text)
-		instance, err := remains.OfContainer(filepath.Join(groups, "lxc/100"))
+		instance, err := remains.OfContainer(filepath.Join(groups, "lxc", "100"))
 		require.NoError(t, err)
 		instance.Volumes = slices.DeleteFunc(instance.Volumes, func(v remains.Volume) bool { return v.Path != device })
 		require.Len(t, instance.Volumes, 1)
