@@ -71,7 +71,7 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 		require.NoError(t, err)
 		require.NoError(t, guest.Steal(t.Context(), b.files, theVM, sourceNode, b.NodeName()))
 	}
-	// As review in lrm/internal/inventory/migrations.go: void if the source is gone and the configuration has not come with its lock.
+	// As reviewTarget in lrm/internal/inventory/resume.go: void if the source is gone and the configuration has not come with its lock.
 	record := ha.Migration{From: sourceNode, Paused: paused, Void: when < afterHandover}
 	if !record.Paused && !record.Void {
 		record.ResumeOn = b.NodeName()
@@ -147,18 +147,25 @@ func TestQemuRunsOnce(t *testing.T) {
 }
 
 func TestQemuStaysPaused(t *testing.T) {
-	for name, when := range map[string]moment{"after the transfer": afterTransfer, "after the handover": afterHandover} {
-		t.Run(name, func(t *testing.T) {
-			b := newBed(t)
-			left, record := b.breakOff(when, true)
-			before := b.counters()
-			b.command(record)
-			require.Same(t, left, b.theOne())
-			require.Equal(t, ha.RunStatePaused, b.state(left))
-			require.Equal(t, before, b.counters())
+	b := newBed(t)
+	left, record := b.breakOff(afterHandover, true)
+	before := b.counters()
+	b.command(record)
+	require.Same(t, left, b.theOne())
+	require.Equal(t, ha.RunStatePaused, b.state(left))
+	require.Equal(t, before, b.counters())
 
-			require.NoError(t, b.task("vm_resume", false), "an administrator can resume it")
-			require.Equal(t, before.Boots, b.progress().Boots)
-		})
-	}
+	require.NoError(t, b.task("vm_resume", false), "an administrator can resume it")
+	require.Equal(t, before.Boots, b.progress().Boots)
+}
+
+// The source may have run the VM since the transfer, so the paused memory may be older than the disk.
+func TestQemuPausedWithoutAHandoverBootsAgain(t *testing.T) {
+	b := newBed(t)
+	left, record := b.breakOff(afterTransfer, true)
+	b.command(record)
+	q := b.theOne("vm_start: OK")
+	require.NotSame(t, left, q)
+	require.Equal(t, ha.RunStateRunning, b.state(q))
+	require.Equal(t, uint32(2), b.progress().Boots)
 }
