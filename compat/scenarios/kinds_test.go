@@ -39,6 +39,12 @@ var nativeKinds = []kind{
 		words:   "has lost its lock, stopping all services here|unable to write lrm status file",
 	},
 	{
+		name:    "node without guests loses quorum",
+		product: "If no managed guest runs there, its LRM closes the watchdog, and the node stays up.",
+		why:     "The Perl LRM lets the node be reset, which stops only the guests outside HA.",
+		native:  "lost_agent_lock => wait_for_agent_lock", words: "lost_agent_lock => wait_for_agent_lock",
+	},
+	{
 		name:    "guest that delays a shutdown",
 		product: "The LRM logs the guest, retries the stop and eventually forces it. Guests that no other node can take are stopped.",
 		why:     "The Perl LRM either exits while a guest still runs, or waits forever without logging why.",

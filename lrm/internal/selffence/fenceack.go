@@ -52,11 +52,9 @@ func (p *Lock) fenceCommand() (uid string) {
 	return uid
 }
 
-// CloseIfVacant closes the watchdog of a node that has rejoined, is to be fenced and has no guests. A reset would
-// stop nothing there, and the acknowledgement lets the master recover the services at once.
+// CloseIfVacant closes the watchdog of a node that has lost its lock and has no guests. A reset would stop nothing there.
 func (p *Lock) CloseIfVacant() (closed bool, err error) {
-	rejoined := p.env.Quorate() && p.env.JoinedRecently()
-	if !rejoined || p.queue.Len() > 0 || len(p.round.Guests(true)) > 0 {
+	if p.queue.Len() > 0 || len(p.round.Guests(true)) > 0 {
 		return false, nil
 	}
 	if !p.PrepareClose() || len(p.disarm.running) > 0 {
