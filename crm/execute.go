@@ -60,6 +60,9 @@ func (m *Manager) steal(e decide.Steal) error {
 	if m.lock.Lapsed() {
 		return errLockLost
 	}
+	if err := m.lock.Arm(); err != nil { // it is still closed in the round that arms HA
+		return err
+	}
 	if !m.file.retryFailedWrite() {
 		return errWriteFailed
 	}

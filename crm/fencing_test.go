@@ -38,6 +38,7 @@ func TestServicesOfALostNodeAreRecoveredOnceItsLockIsHad(t *testing.T) {
 
 	f.agentLock = func(node string) bool { return node == "node3" }
 	f.guestLocks["vm:1"] = "snapshot-delete"
+	require.NoError(t, m.lock.Arm())
 	f.taken()
 	require.NoError(t, m.Round())
 	require.Equal(t, []string{

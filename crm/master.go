@@ -69,7 +69,7 @@ func (c *CRM) manage() error {
 		return err
 	}
 	switch disarmed := c.manager.FullyDisarmed(); {
-	case disarmed && !c.disarmed:
+	case disarmed && (!c.disarmed || c.lock.Armed()):
 		c.log(ha.LevelInfo, "HA stack fully disarmed, releasing CRM watchdog")
 		c.disarmed = true
 		c.closeWatchdog()

@@ -54,6 +54,16 @@ func TestProtection(t *testing.T) {
 		require.Equal(t, "node2", f.services["vm:1"].Node)
 	})
 
+	t.Run("master takes a guest only with an open watchdog", func(t *testing.T) {
+		f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node2", Guarded: true}})
+		f.members["node2"] = false
+		require.False(t, m.lock.Armed(), "as in the round that arms HA")
+		wasArmed := false
+		f.onSteal = func(ha.SID, string) { wasArmed = m.lock.Armed() }
+		require.NoError(t, m.Round())
+		require.True(t, wasArmed)
+	})
+
 	t.Run("master that has lost its lock takes no guest", func(t *testing.T) {
 		f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node2", Guarded: true}})
 		f.members["node2"] = false
