@@ -1,6 +1,7 @@
 package lrm_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -217,4 +218,22 @@ func TestAmendedStatusAcknowledgesNothing(t *testing.T) {
 	w.round(w.lrm())
 	require.Equal(t, ha.ModeRestart, w.written.Mode)
 	require.Equal(t, []string{}, w.written.Guards)
+}
+
+func TestUnreadableStatusWithdrawsNoAcknowledgement(t *testing.T) {
+	w := newWorld(t)
+	w.expectGuest()
+	l := w.lrm()
+	w.round(l)
+	w.round(l)
+	require.Contains(t, w.written.Guards, incomingUID)
+
+	w.lockTaken = false
+	w.readErr = errors.New("connection refused")
+	w.quorate = false
+	for range 3 {
+		w.round(l)
+		require.NotContains(t, w.record, "watchdog close", "the source may send the guest at any moment")
+	}
+	require.Equal(t, ha.LRMLostAgentLock, l.State())
 }

@@ -55,6 +55,11 @@ var migrationMutations = []mutation{
 		edit: edit{"lrm/internal/shutdown/arrivals.go", " && s.HasStopped(sid) && ", " && "},
 	},
 	{
+		name: "failed read hides an incoming guest", test: "./lrm TestUnreadableStatusWithdrawsNoAcknowledgement",
+		rule: "An acknowledged migration keeps the watchdog open even if the manager status cannot be read.",
+		edit: edit{lrmDisarm, "d.incoming(d.round.Manager)...", "d.incoming(&ha.ManagerStatus{})..."},
+	},
+	{
 		name: "acknowledgement outlives a boot", test: "./lrm TestAmendedStatusAcknowledgesNothing",
 		rule: "An LRM that amends the status of its predecessor withdraws the acknowledgements in it.",
 		edit: edit{"lrm/statusfile.go", "\t\ts.Guards = s.Guards[:0]\n", ""},

@@ -138,7 +138,7 @@ func (d *disarmCheck) findGuests() []ha.SID {
 		_, quiesced := slices.BinarySearch(d.quiesced, sid)
 		return quiesced
 	})
-	return append(guests, d.incoming(d.status())...)
+	return append(guests, d.incoming(d.round.Manager)...) // a failed read withdraws no acknowledgement
 }
 
 // refusalText returns why a running guest keeps the watchdog open, or "" if the refusal is not about a guest.
@@ -172,7 +172,7 @@ func (d *disarmCheck) logRefusal(why string) {
 // incoming returns the guests whose migration to this node the LRM has acknowledged. They may arrive at any moment,
 // and the master then relies on the watchdog.
 func (d *disarmCheck) incoming(status *ha.ManagerStatus) (guests []ha.SID) {
-	if status == nil || len(d.acknowledged) == 0 {
+	if len(d.acknowledged) == 0 {
 		return nil
 	}
 	for sid, s := range status.ServiceStatus {
