@@ -140,7 +140,7 @@ type Suspect struct {
 
 // CheckSelfFenced reports whether the suspect's watchdog has certainly reset it.
 //
-// A daemon updates its watchdog only while it can refresh its lock, which needs quorum. So the node is reset once
+// A daemon updates its watchdog only while it has quorum, and for the grace period after that. So the node is reset once
 // it has been without quorum for its self-fencing timeout. That time counts only while the membership is stable,
 // because any change may have been a short return. It does not count at all if the node may have its own quorum.
 func (d *Detector) CheckSelfFenced(s Suspect, now ha.Instant) bool {

@@ -203,7 +203,9 @@ func (t *Term) needsOff(c Cluster, suspect Suspect) bool {
 }
 
 // minFencing replaces [MinAbsence] for a node that has rejoined during its fencing. It counts from the start of
-// the fencing, which the node's LRM reads within a round.
+// the fencing. An LRM reads the status before each full round's refresh, and refreshes nothing once it has read the state fence. So
+// its last refresh begins at most 10 seconds later, however late the node returns, and 92 seconds and the [Margin] remain. One that
+// cannot read the status goes on refreshing its lock, which is then not free.
 const minFencing = 110
 
 // hadTimeToReset reports whether the watchdog of a node has had the time to reset it. Only then does a free lock

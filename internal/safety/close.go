@@ -111,8 +111,8 @@ func ReliesOnWatchdog(status *ha.ManagerStatus, sid ha.SID, node string) bool {
 }
 
 // PermitMasterClose is the rule for the watchdog of a CRM. That watchdog protects no guest. It keeps a master that hangs from
-// continuing its round after another one has taken over. So the term of this CRM must have ended, unless HA is fully disarmed and
-// its rounds fence and recover nothing.
+// continuing its round after another one has taken over. So the term of this CRM must have ended, unless HA is fully disarmed. The
+// master opens it again before it takes a configuration.
 func PermitMasterClose(termHasEnded, isDisarmed bool) (ClosePermit, error) {
 	if !termHasEnded && !isDisarmed {
 		return ClosePermit{}, violated(closeAct, "this CRM is still the master")
@@ -120,8 +120,10 @@ func PermitMasterClose(termHasEnded, isDisarmed bool) (ClosePermit, error) {
 	return ClosePermit{isGranted: true}, nil
 }
 
-// PermitReplacement is the rule for a watchdog that can no longer be updated, because the multiplexer has been restarted. A daemon
-// may close it and open another, unless it protects anything at the moment. The node is then left to be reset.
+// PermitReplacement is the rule for a watchdog whose update has failed, which means that the multiplexer has died or hangs. Closing
+// that connection removes no protection: the device is no longer fed, and resets the node if its driver outlasts the multiplexer. A
+// daemon without services therefore replaces it, in case a new multiplexer has started. One with services keeps it, and stays
+// with that reset.
 func PermitReplacement(isInUse bool) (permit ClosePermit, isGranted bool) {
 	return ClosePermit{isGranted: !isInUse}, !isInUse
 }

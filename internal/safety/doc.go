@@ -23,6 +23,14 @@
 //     guest (start.go). Package barrier decides when files are current.
 //  5. If a guest is found without its configuration after all, the nodes agree on the one copy that survives (verdict.go).
 //
+// A migration is none of these acts, because the node that has the guest gives it away itself. Proxmox VE pauses a VM on the source
+// before it resumes it on the target, and the LRM sends it only to a node that has acknowledged it (lrm/runner_targets.go). An LRM
+// also hands over the configuration of a guest whose stop it has verified (lrm/action/move.go).
+//
+// The argument has assumptions, which docs/design/safety.md lists. The least obvious one concerns step 3: a later join can roll
+// back the status that has released a guest. The LRM therefore also reports the guest outside the files, and at least one other
+// node has to receive that report ([RevokeProtection]).
+//
 // # Assertions
 //
 // A rule refuses if its conditions do not hold yet, which is normal. An assertion fails only if the caller has a defect, for

@@ -142,6 +142,7 @@ func TestPermitStart(t *testing.T) {
 		"unreadable lists":               {unreadable: true, want: ListsUnreadable},
 		"listed by another node":         {others: listed, want: ListedElsewhere},
 		"closed watchdog":                {closed: true, want: WatchdogClosed},
+		"closed watchdog, and it runs":   {closed: true, runs: true, want: WatchdogClosed},
 		"exclusive, with stale lists":    {exclusive: true, staleLists: true},
 		"exclusive, with stale files":    {exclusive: true, staleFiles: true, want: FilesMayBeStale},
 		"exclusive, but listed":          {exclusive: true, others: listed, want: ListedElsewhere},

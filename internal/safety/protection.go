@@ -60,8 +60,8 @@ func RevokeProtection(status *ha.ManagerStatus, unprotected map[ha.SID]bool) {
 }
 
 // acknowledged reports whether an LRM has read the current command of a service with its watchdog
-// open, or has found the guest stopped. A pve-ha-go LRM publishes that before it acts. For any
-// other LRM, it is inferred from the result of the command.
+// open, or has found the guest stopped. A pve-ha-go LRM publishes that before it acts. The result of
+// the command shows the same, and is all that a Perl LRM publishes. It may be from before a boot, which has ended the guest.
 func acknowledged(lrm *ha.LRMStatus, s *ha.ServiceStatus) bool {
 	if lrm == nil || s.UID == "" {
 		return false

@@ -58,32 +58,39 @@ type StartDecision struct {
 // configuration. The guest lists show what really runs. An exclusive guest need not wait for fresh ones: a master could have given
 // it to another node only by a command to this LRM, or after a reset of this node.
 func PermitStart(sid ha.SID, wasMigrated bool, facts StartFacts) StartDecision {
-	granted := StartDecision{Permit: StartPermit{sid: sid}}
+	if refusal, holder := checkRunsNowhereElse(sid, wasMigrated, facts); refusal != MayStart {
+		return StartDecision{Refusal: refusal, Holder: holder}
+	}
+	if !facts.WatchdogIsOpen() { // an LRM takes the master's starts only with its lock and its watchdog
+		return StartDecision{Refusal: WatchdogClosed, Err: violated(startAct(sid), "the watchdog is closed")}
+	}
+	return StartDecision{Permit: StartPermit{sid: sid}}
+}
+
+func checkRunsNowhereElse(sid ha.SID, wasMigrated bool, facts StartFacts) (refusal StartRefusal, holder string) {
 	switch {
 	case facts.RunsHere(sid) && !wasMigrated:
-		return granted
+		return MayStart, ""
 	case !facts.FilesAreCurrent():
-		return StartDecision{Refusal: FilesMayBeStale}
+		return FilesMayBeStale, ""
 	case facts.RunsHere(sid):
-		return granted
+		return MayStart, ""
 	case !facts.ListsAreFresh() && !facts.IsExclusive(sid):
-		return StartDecision{Refusal: ListsMayBeStale}
+		return ListsMayBeStale, ""
 	}
 	others, wanted, err := facts.Listings(sid)
 	if err != nil {
-		return StartDecision{Refusal: ListsUnreadable}
+		return ListsUnreadable, ""
 	}
 	if holder := Holder(others, wanted); holder != "" {
-		return StartDecision{Refusal: ListedElsewhere, Holder: holder}
+		return ListedElsewhere, holder
 	}
-	if !facts.WatchdogIsOpen() { // an LRM takes the master's commands only with its lock and its watchdog
-		return StartDecision{Refusal: WatchdogClosed, Err: violated(startAct(sid), "the watchdog is closed")}
-	}
-	return granted
+	return MayStart, ""
 }
 
 // PermitResume returns the permit to resume a VM that a migration has left paused. It asserts that this is the verdict of
-// [JudgeCopy].
+// [JudgeCopy]. It need not ask for the watchdog: the paused process already counts as a guest of this node, both in its list and
+// for [PermitLRMClose].
 func PermitResume(sid ha.SID, c GuestCopy, e Evidence) (StartPermit, error) {
 	if verdict, _ := JudgeCopy(c, e); verdict != VerdictResume {
 		return StartPermit{}, violated(startAct(sid), "another copy may have run since this one was paused")

@@ -26,24 +26,28 @@ type chapter struct {
 
 // auditList generates the table in ARCHITECTURE.md.
 var auditList = []chapter{
-	{question: "When may a guest start, lose its configuration, or lose its watchdog?", files: []string{"internal/safety"}},
-	{question: "Is a node that cannot refresh its lock reset in time?", files: []string{
-		"internal/ha: timeouts", "internal/lease", "node: watchdog watchdogtimer", "watchdogmux: core vacancy arm", "watchdogmux/watchdog: drivers",
+	{question: "When may a guest start, lose its configuration, or lose its watchdog?", files: []string{
+		"internal/safety", "internal/ha: states counts protection presence migration",
 	}},
-	{question: "Who holds a lock, and who has quorum?", files: []string{"pmxcfsio: lock", "cfgparse/hacfg: corosync"}},
+	{question: "Is a node that cannot refresh its lock reset in time?", files: []string{
+		"internal/ha: timeouts", "internal/lease", "node: watchdog watchdogtimer", "watchdogmux/wdclient",
+		"watchdogmux: core vacancy arm", "watchdogmux/watchdog: drivers",
+	}},
+	{question: "Who holds a lock, and who has quorum?", files: []string{"pmxcfsio: lock break observation", "node: locks", "cfgparse/hacfg: corosync votes"}},
 	{question: "When does a lost node count as fenced?", files: []string{
-		"crm/fence: doc action attempt term detector watch gone plan quorum rejoin takeover", "crm: fencer monitor takeover",
+		"crm/fence: doc action attempt term detector watch gone plan quorum poweroff rejoin takeover", "crm/nodestate: tracker",
+		"crm: fencer monitor takeover stalled",
 	}},
 	{question: "Does the master recover only from such a node?", files: []string{
-		"crm/decide: round fencing recovery withdraw service lifecycle step step_started disarm", "crm: master execute statusfile", "internal/guest: recovery",
+		"crm/decide: round fencing recovery withdraw service lifecycle step step_started disarm", "crm: daemon master execute reader statusfile", "internal/guest: recovery",
 	}},
 	{question: "Does the LRM hold its watchdog, and publish only what is true?", files: []string{
 		"lrm: statemachine daemon status statusfile runner runner_targets", "lrm/internal/selffence", "lrm/internal/view", "lrm/internal/shutdown: arrivals",
-		"lrm/internal/inventory: admit exclusive lists scan conflicts", "lrm/action: outcome repair",
+		"lrm/internal/queue", "lrm/internal/inventory: admit exclusive lists scan conflicts", "lrm/action: execute outcome repair",
 	}},
 	{question: "Are a node's files and guest lists current?", files: []string{"node/barrier", "node/barrier/seal"}},
 	{question: "With fence devices: is the right node off?", optional: true, files: []string{
-		"crm/fence: poweroff controller job unproven guard guard_settle", "crm/fencestate",
+		"crm/fence: controller job unproven guard guard_settle", "crm/fencestate",
 	}},
 	{question: "With `on-isolation: stop` or `move-after`: can a stopped guest still write?", optional: true, files: []string{
 		"lrm/isolation", "lrm/quiesce", "lrm/remains", "lrm/action: move",
@@ -60,7 +64,7 @@ var againstDoubleRuns = []string{
 // rules a guest stays down or moves needlessly, or a node is reset, and none runs twice.
 var onlyAvailability = []string{
 	"failed evacuation is repeated", "spread forgets failed starts", "balancing worsens a spread", "a reboot ignores a guest that was started",
-	"empty QEMU is migrated", "silent member is stalled",
+	"empty QEMU is migrated",
 }
 
 func TestAuditList(t *testing.T) {

@@ -88,7 +88,7 @@ var lrmMutations = []mutation{
 	{
 		name: "guest that another node lists is started", test: "./lrm TestStartIsHeldBack",
 		rule: "No LRM starts a guest that another lists.",
-		edit: edit{safetyStart, `holder != "" {`, "false {"},
+		edit: edit{safetyStart, `; holder != "" {`, "; false {"},
 	},
 	{
 		name: "start is not admitted", test: "./lrm TestDelayedStartPassesTheInventory",

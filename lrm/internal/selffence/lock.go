@@ -5,8 +5,8 @@
 // updates of the watchdog stop early enough for the reset to precede the expiry of the lock; package lease
 // implements that timing.
 //
-// The open watchdog is private to this package. [Lock.CloseWatchdog] is the only way for the LRM to close it, and needs
-// a permit from [safety.PermitLRMClose]. disarm.go collects the facts for that rule, and hold.go knows whether an absent
+// The open watchdog is private to this package. [Lock.CloseWatchdog] is the only way for the LRM to close one that
+// works, and needs a permit from [safety.PermitLRMClose]. disarm.go collects the facts for that rule, and hold.go knows whether an absent
 // peer may continue alone. The state machine in package lrm decides when to try.
 package selffence
 
@@ -112,8 +112,8 @@ func (p *Lock) Steady() bool {
 // Take takes or refreshes the agent lock, and opens or updates the watchdog. It returns true only if both succeed.
 //
 // With a closed watchdog it first requires the local replica to be current, because the guests may have been
-// recovered elsewhere. An open watchdog shows that the node has not been fenced in the meantime, so no guest was
-// taken from it, and waiting for the barrier would risk a needless reset.
+// recovered elsewhere. With an open one, waiting for the barrier would risk a needless reset. That is safe because holding
+// the lock starts nothing: each start needs current files again.
 func (p *Lock) Take() bool {
 	if !p.lease.Armed() && !p.env.EnsureCurrent() {
 		return false
