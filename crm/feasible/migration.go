@@ -44,7 +44,7 @@ func (k *check) liveState() {
 	}
 }
 
-// threadedRBD notes a fault of the QEMU of Proxmox VE 9.0, which is described in docs/design/known-issues.md. It is no doubt,
+// threadedRBD notes a fault of the QEMU of Proxmox VE 9.0, which is described in docs/design/limits.md. It is no doubt,
 // because it depends neither on the target nor on anything that a node publishes about the running QEMU.
 func (k *check) threadedRBD() {
 	if k.host(k.From).release != "9.0" {

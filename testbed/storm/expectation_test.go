@@ -74,7 +74,7 @@ func TestVerify(t *testing.T) {
 		"no violation":           {},
 		"violation":              {result: Result{Findings: invariants.Findings{Violation: reset}}, want: "node1 is reset"},
 		"known issue":            {scenario: scenario.Scenario{KnownIssue: known}, result: Result{Findings: invariants.Findings{Violation: reset}}},
-		"known issue is gone":    {scenario: scenario.Scenario{KnownIssue: known}, want: "remove it here and in docs/design/known-issues.md#resets"},
+		"known issue is gone":    {scenario: scenario.Scenario{KnownIssue: known}, want: "remove it here and in docs/known-issues.md#resets"},
 		"other violation":        {scenario.Scenario{KnownIssue: known}, Result{Findings: invariants.Findings{Violation: &invariants.Violation{Invariant: invariants.NotTwice}}}, "not the known issue I8"},
 		"Perl fault":             {scenario: scenario.Scenario{Breaks: "I8"}, result: Result{Findings: invariants.Findings{PerlFaults: []invariants.Violation{*reset}}}},
 		"Perl fault is gone":     {scenario: scenario.Scenario{Breaks: "I8"}, want: "missed its case"},
@@ -96,32 +96,41 @@ func TestVerify(t *testing.T) {
 
 var replayCommand = regexp.MustCompile("`bin/pve-ha-storm replay testbed/storm/testdata/([a-z-]+)\\.storm`")
 
-// Together with TestLongSavedScenarios, this checks that each command on the page shows its fault.
+// Together with TestLongSavedScenarios, this checks that each command on the two pages shows its fault.
 func TestKnownIssuesHaveTheirScenarios(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs", "design", "known-issues.md"))
-	require.NoError(t, err)
-	require.NotContains(t, string(page), "fault-injection", "the scenario of a seed changes with the generator: save it as a scenario")
 	scenarios := savedScenarios(t)
-	anchor := ""
-	for line := range strings.Lines(string(page)) {
-		if strings.HasPrefix(line, "#") {
-			anchor = strings.ToLower(strings.Join(strings.Fields(line)[1:], "-"))
+	for name, h := range scenarios {
+		if h.KnownIssue != nil && h.KnownIssue.IsLimit {
+			text, err := os.ReadFile(filepath.Join("testdata", name+".storm"))
+			require.NoError(t, err)
+			require.Regexp(t, `(?m)^(node|at) .*\bperl\b`, string(text), "%s has no Perl daemon, so it shows a known issue", name)
 		}
-		match := replayCommand.FindStringSubmatch(line)
-		if match == nil {
-			require.NotContains(t, line, "pve-ha-storm")
-			continue
+	}
+	for _, file := range []string{"docs/known-issues.md", "docs/design/limits.md"} {
+		page, err := os.ReadFile(filepath.Join(root, file))
+		require.NoError(t, err)
+		require.NotContains(t, string(page), "fault-injection", "the scenario of a seed changes with the generator: save it as a scenario")
+		anchor := ""
+		for line := range strings.Lines(string(page)) {
+			if strings.HasPrefix(line, "#") {
+				anchor = strings.ToLower(strings.Join(strings.Fields(line)[1:], "-"))
+			}
+			match := replayCommand.FindStringSubmatch(line)
+			if match == nil {
+				require.NotContains(t, line, "pve-ha-storm")
+				continue
+			}
+			h := scenarios[match[1]]
+			require.NotNil(t, h, match[1])
+			if h.KnownIssue == nil {
+				require.NotEmpty(t, h.Breaks, "%s shows no fault", match[1])
+			} else {
+				require.Equal(t, file+"#"+anchor, h.KnownIssue.Link(), match[1])
+			}
+			delete(scenarios, match[1])
 		}
-		h := scenarios[match[1]]
-		require.NotNil(t, h, match[1])
-		if h.KnownIssue == nil {
-			require.NotEmpty(t, h.Breaks, "%s shows no fault", match[1])
-		} else {
-			require.Equal(t, anchor, h.KnownIssue.Anchor, match[1])
-		}
-		delete(scenarios, match[1])
 	}
 	for name, h := range scenarios {
-		require.Nil(t, h.KnownIssue, "the page does not mention %s", name)
+		require.Nil(t, h.KnownIssue, "no page mentions %s", name)
 	}
 }

@@ -58,7 +58,8 @@ func TestSweepSaysHowMuchItPlayed(t *testing.T) {
 func TestReplayFailsWithAKnownIssueOrAMissedCase(t *testing.T) {
 	const scenario = "node node1 native native\nguest vm:100 node1 stopped\nend 120\n"
 	for lines, want := range map[string]string{
-		"at 100 must-run vm:100\nknown-issue I6 down": "this is a known issue, see docs/design/known-issues.md#down",
+		"at 100 must-run vm:100\nknown-issue I6 down": "this is a known issue, see docs/known-issues.md#down",
+		"at 100 must-run vm:100\nlimit I6 down":       "this is a limit of mixed clusters, see docs/design/limits.md#down",
 		"known-issue I6 down":                         "the known issue I6 has not occurred",
 		"expect vm:100 runs":                          "the run has missed its case",
 	} {

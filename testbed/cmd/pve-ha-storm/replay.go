@@ -83,6 +83,8 @@ func verdict(h *scenario.Scenario, r *storm.Result) (lines []string, passed bool
 		return lines, false
 	case mismatch != nil:
 		return append(lines, mismatch.Error()), false
+	case h.KnownIssue != nil && h.KnownIssue.IsLimit:
+		return append(lines, "this is a limit of mixed clusters, see "+h.KnownIssue.Link()), false
 	case h.KnownIssue != nil:
 		return append(lines, "this is a known issue, see "+h.KnownIssue.Link()), false
 	case len(r.PerlFaults) > 0:

@@ -28,7 +28,7 @@ func newConvergedCluster(t *testing.T) (*cluster, *guest) {
 }
 
 // migrationCrashesQEMU reports whether the nodes have the QEMU that can crash when it migrates a VM on RBD with an I/O
-// thread, even without any HA stack. See the known issues.
+// thread, even without any HA stack. See docs/design/limits.md.
 func migrationCrashesQEMU(t *testing.T) bool {
 	t.Helper()
 	root := filepath.Join(os.Getenv("PVEHA_E2E_ROOT"), "root")

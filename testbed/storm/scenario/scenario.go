@@ -124,11 +124,26 @@ func NodeName(i int) string { return "node" + strconv.Itoa(i+1) }
 // scenario must end with that violation, and any other scenario that has it fails.
 type KnownIssue struct {
 	Invariant string // its number, such as "I17"
-	Anchor    string // of a heading in docs/design/known-issues.md
+	Anchor    string // of a heading on its page
+	// IsLimit means that the violation follows from a Perl daemon in the cluster, and that the project does not mean to fix it.
+	IsLimit bool
 }
 
 // Link returns the place in the manual that describes the fault.
-func (k *KnownIssue) Link() string { return "docs/design/known-issues.md#" + k.Anchor }
+func (k *KnownIssue) Link() string {
+	if k.IsLimit {
+		return "docs/design/limits.md#" + k.Anchor
+	}
+	return "docs/known-issues.md#" + k.Anchor
+}
+
+// Keyword returns the word that begins its line in a scenario.
+func (k *KnownIssue) Keyword() string {
+	if k.IsLimit {
+		return "limit"
+	}
+	return "known-issue"
+}
 
 // SpareNodes returns the nodes that are outside the cluster until an event adds them.
 func (h *Scenario) SpareNodes() (spare []string) {

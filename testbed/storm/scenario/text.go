@@ -53,7 +53,7 @@ func (h *Scenario) Encode(w io.Writer) error {
 		fmt.Fprintf(&b, "breaks %s\n", h.Breaks)
 	}
 	if known := h.KnownIssue; known != nil {
-		fmt.Fprintf(&b, "known-issue %s %s\n", known.Invariant, known.Anchor)
+		fmt.Fprintf(&b, "%s %s %s\n", known.Keyword(), known.Invariant, known.Anchor)
 	}
 	for _, g := range h.Guests {
 		fmt.Fprintf(&b, "guest %s %s %s\n", g.SID, g.Node, g.State)
@@ -123,8 +123,8 @@ func (h *Scenario) line(text string, checkInvariants func(numbers ...string) err
 	case word == "breaks" && len(fields) == 1:
 		h.Breaks = fields[0]
 		err = checkInvariants(h.Breaks)
-	case word == "known-issue" && len(fields) == 2:
-		h.KnownIssue = &KnownIssue{Invariant: fields[0], Anchor: fields[1]}
+	case (word == "known-issue" || word == "limit") && len(fields) == 2:
+		h.KnownIssue = &KnownIssue{Invariant: fields[0], Anchor: fields[1], IsLimit: word == "limit"}
 		err = checkInvariants(fields[0])
 	case word == "expect" && len(fields) > 0:
 		h.Expected = append(h.Expected, strings.TrimSpace(rest))
