@@ -81,11 +81,25 @@ func TestClusterShutdown(t *testing.T) {
 		require.LessOrEqual(t, n.at("fully disarmed"), ha.Epoch(1120))
 	})
 
-	t.Run("failed stop is repeated by force and a backup does not hold it up", func(t *testing.T) {
-		n := playShop(t, "", "999; service ct:103 fail stop 1; service vm:102 lock backup", goDown)
+	t.Run("failed stop is repeated by force", func(t *testing.T) {
+		n := playShop(t, "", "999; service ct:103 fail stop 1", goDown)
 		n.at(stopping(app2) + " (timeout=0)")
 		n.gap("the cluster shuts down", "all guests are stopped", 0, 60)
 		n.noHarm()
+		require.Empty(t, n.running())
+	})
+
+	t.Run("guest counts as stopped only when its backup has ended", func(t *testing.T) {
+		n := playShop(t, "", "999; service vm:102 lock backup", goDown, "1050; service vm:102 unlock")
+		n.gap("the cluster shuts down", "all guests are stopped", 50, 90)
+		n.noHarm()
+		require.Empty(t, n.running())
+	})
+
+	t.Run("backup that outlasts the timeout leaves no guest running and no watchdog open", func(t *testing.T) {
+		n := playShop(t, "", "999; service vm:102 lock backup", goDown)
+		n.at("these guests may still run: vm:102")
+		n.gap("the cluster shuts down", "fully disarmed", 0, 300)
 		require.Empty(t, n.running())
 	})
 
