@@ -26,7 +26,7 @@ func checkCombinations(args []string, stdout, stderr io.Writer) int {
 	flags := o.flags()
 	flags.StringVar(&o.file, "golden", availability.GoldenFile, "")
 	flags.BoolVar(&o.update, "update", false, "")
-	selected, err := o.parse(flags, args, availability.Recorded())
+	selected, err := o.parse(flags, args, availability.Combinations())
 	if err != nil {
 		return misuse(stderr, "%v", err)
 	}

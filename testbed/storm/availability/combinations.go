@@ -3,7 +3,6 @@ package availability
 import (
 	"fmt"
 	"hash/crc32"
-	"slices"
 	"strings"
 
 	"pveha/testbed/storm"
@@ -71,12 +70,12 @@ var kinds = []kind{
 
 var (
 	starts = []start{
-		{Nodes: pairSize, stride: 1},
-		{Nodes: 3, stride: 2},
-		{Nodes: 5, stride: 6},
-		{Nodes: pairSize, dead: 1, stride: 1},
-		{Nodes: 3, dead: 1, stride: 2},
-		{Nodes: 5, dead: 1, stride: 6},
+		{Nodes: pairSize},
+		{Nodes: 3},
+		{Nodes: 5},
+		{Nodes: pairSize, dead: 1},
+		{Nodes: 3, dead: 1},
+		{Nodes: 5, dead: 1},
 	}
 	// gaps are the seconds from the first event to the second.
 	gaps = []int{4, 12, 30, 60, 100, 300}
@@ -91,8 +90,6 @@ const pairSize = 2
 type start struct {
 	Nodes int
 	dead  int // so many of the last nodes were fenced long ago, and stay off
-	// stride means that the golden file has every stride-th gap of each sequence. Large clusters take long to simulate.
-	stride int
 }
 
 func (s start) alive() int { return s.Nodes - s.dead }
@@ -158,14 +155,6 @@ func Combinations() (all []Combination) {
 		}
 	}
 	return all
-}
-
-// Recorded returns the combinations that the golden file has. They include every sequence of events on every cluster.
-func Recorded() []Combination {
-	return slices.DeleteFunc(Combinations(), func(c Combination) bool {
-		sequence := fmt.Sprintf("%s-%s-%s", c.Cluster(), c.first, c.second)
-		return slices.Index(gaps, c.gap)%c.stride != choose(sequence, c.stride)
-	})
 }
 
 // seeds is how many seeds the combinations choose from. With a shared seed, chance would favour or harm them together.

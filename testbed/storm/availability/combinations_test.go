@@ -29,18 +29,6 @@ func TestCombinations(t *testing.T) {
 	require.Len(t, sequences, len(kinds)*len(kinds))
 }
 
-func TestEverySequenceIsRecordedOnEveryCluster(t *testing.T) {
-	sequencesOf := func(combinations []Combination) map[Combination]bool {
-		all := map[Combination]bool{}
-		for _, c := range combinations {
-			c.gap = 0
-			all[c] = true
-		}
-		return all
-	}
-	require.Len(t, sequencesOf(Recorded()), len(sequencesOf(Combinations())))
-}
-
 func TestCombinationsDrawEveryProcedure(t *testing.T) {
 	s := &script{nodes: 3}
 	for _, k := range kinds {

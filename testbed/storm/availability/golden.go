@@ -130,7 +130,7 @@ func (v Verdict) tryOtherTimings(play func(shift int) (Run, error)) (Verdict, er
 	return v, nil
 }
 
-// Update accepts the results of the verdicts, and drops the combinations that are not recorded any more. An unchanged
+// Update accepts the results of the verdicts, and drops the combinations that no longer exist. An unchanged
 // result keeps its line, so that a diff shows only what matters, and small delays cannot add up unnoticed.
 func (g Golden) Update(verdicts []Verdict) {
 	for _, v := range verdicts {
@@ -138,11 +138,11 @@ func (g Golden) Update(verdicts []Verdict) {
 			g[v.Name] = v.Result
 		}
 	}
-	isRecorded := map[string]bool{}
-	for _, c := range Recorded() {
-		isRecorded[c.String()] = true
+	exists := map[string]bool{}
+	for _, c := range Combinations() {
+		exists[c.String()] = true
 	}
-	maps.DeleteFunc(g, func(name string, _ Result) bool { return !isRecorded[name] })
+	maps.DeleteFunc(g, func(name string, _ Result) bool { return !exists[name] })
 }
 
 // Changes counts verdicts.

@@ -61,7 +61,7 @@ func TestUnsteadyResultsFailOnlyInExcess(t *testing.T) {
 }
 
 func TestUpdateChangesOnlyWhatMatters(t *testing.T) {
-	recorded := Recorded()
+	recorded := Combinations()
 	unchanged, worse, unplayed := recorded[0].String(), recorded[1].String(), recorded[2].String()
 	g := Golden{unchanged: result(t, "100"), worse: {}, unplayed: result(t, "7"), "removed": {}}
 	g.Update([]Verdict{
