@@ -35,6 +35,9 @@ func (l *LRM) inherit() {
 	if last := l.file.inherit(); last != nil {
 		l.inherited = true
 		l.lock.InheritHold(last)
+		if !l.cleanStart && last.Boot == l.cfg.Boot {
+			l.inventory.NotePredecessor()
+		}
 		l.cleanStart = l.cleanStart || last.Boot != l.cfg.Boot || last.WatchdogClosed
 	}
 }
@@ -72,7 +75,7 @@ func (l *LRM) prepareStatus() bool {
 	l.migrations.Update()
 	l.updateWaits()
 	listed := l.inventory.Scan()
-	noGuests := listed && len(l.inventory.Guests()) == 0
+	noGuests := listed && l.inventory.IsVacant()
 	noTasks := l.cleanStart && l.queue.Len() == 0
 	vacant := noGuests && noTasks
 	l.file.setFence(l.lock.AcknowledgeFence(vacant))

@@ -43,7 +43,7 @@ var auditList = []chapter{
 	}},
 	{question: "Does the LRM hold its watchdog, and publish only what is true?", files: []string{
 		"lrm: statemachine daemon status statusfile runner runner_targets", "lrm/internal/selffence", "lrm/internal/view", "lrm/internal/shutdown: arrivals",
-		"lrm/internal/queue", "lrm/internal/inventory: admit exclusive lists scan conflicts", "lrm/action: execute outcome repair",
+		"lrm/internal/queue", "lrm/internal/inventory: admit exclusive lists scan conflicts vacant", "lrm/action: execute outcome repair",
 	}},
 	{question: "Are a node's files and guest lists current?", files: []string{"node/barrier", "node/barrier/seal"}},
 	{question: "With fence devices: is the right node off?", optional: true, files: []string{

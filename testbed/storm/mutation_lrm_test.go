@@ -91,6 +91,11 @@ var lrmMutations = []mutation{
 		edit: edit{safetyStart, `; holder != "" {`, "; false {"},
 	},
 	{
+		name: "empty list counts as vacant", scenario: "crashed-guest-still-writes-after-a-return", breaks: []string{invariants.NoLateWrite},
+		rule: "A node reports that its guests are gone only if none has run since its boot.",
+		edit: edit{"lrm/internal/inventory/vacant.go", "!inv.mayHaveWrites && ", ""},
+	},
+	{
 		name: "start is not admitted", test: "./lrm TestDelayedStartPassesTheInventory",
 		rule: "Only the commands that were admitted get a worker.",
 		edit: edit{"lrm/runner.go", "r.startWorkers(due, limit,", "r.startWorkers(r.prepareDue(), limit,"},

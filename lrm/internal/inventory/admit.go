@@ -56,6 +56,7 @@ func (f *startFacts) admitStart(cmd action.Command) (safety.StartPermit, ha.Wait
 	decision := safety.PermitStart(sid, cmd.Migration.From != "", f)
 	switch decision.Refusal {
 	case safety.MayStart:
+		inv.mayHaveWrites = true // the guest may end again before the next scan
 		if f.wasListed {
 			delete(inv.holders, sid)
 			delete(inv.logged, sid)

@@ -62,6 +62,8 @@ type Inventory struct {
 	conflicts map[ha.SID]conflict
 	statuses  map[string]seenStatus // of the other LRMs
 
+	mayHaveWrites bool // see [Inventory.IsVacant]
+
 	exclusive map[ha.SID]bool // see exclusive.go
 	protected bool            // the watchdog is open
 

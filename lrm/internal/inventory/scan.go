@@ -72,6 +72,7 @@ func (inv *Inventory) Scan() bool {
 		}
 	}
 	inv.guests, inv.origins = guests, origins
+	inv.mayHaveWrites = inv.mayHaveWrites || len(sids) > 0
 	inv.updateExclusive()
 	inv.reportGuests()
 	return true

@@ -6,7 +6,7 @@ import (
 
 // AcknowledgeFence returns the reply to a master that wants this node fenced, or the zero value if there is none.
 // The reply says either that no guest is left, or when the watchdog will have reset the node. vacant means that no
-// managed guest has a process here and that no earlier task can still start one.
+// managed guest has run here since the boot, and that no earlier task can still start one.
 //
 // The reply remains true after it is written, because an LRM that has read the state fence takes no lock, starts no
 // guest and does not update its watchdog until that state is over.
