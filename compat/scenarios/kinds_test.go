@@ -40,7 +40,7 @@ var nativeKinds = []kind{
 	},
 	{
 		name:    "node without guests loses quorum",
-		product: "If no managed guest runs there, its LRM closes the watchdog, and the node stays up.",
+		product: "If no managed guest has run there since its boot, its LRM closes the watchdog, and the node stays up.",
 		why:     "The Perl LRM lets the node be reset, which stops only the guests outside HA.",
 		native:  "lost_agent_lock => wait_for_agent_lock", words: "lost_agent_lock => wait_for_agent_lock",
 	},
@@ -54,9 +54,9 @@ var nativeKinds = []kind{
 	},
 	{
 		name:    "locked guest",
-		product: "A move is retried for 2 minutes, a start for an hour, and a stop for a day.",
+		product: "A move is retried for 2 minutes, a start for an hour, and a stop for a day or until `started` is requested.",
 		why:     "The Perl stack treats the service as failed, although the lock of a backup goes away by itself.",
-		native:  "is locked .*, trying again", words: "is locked .*(trying again|giving up)",
+		native:  "is locked .*, trying again", words: "is locked .*(trying again|giving up)|withdrawing the stop that waits|from 'request_stop' to 'started'",
 	},
 	{
 		name:    "failed start",

@@ -72,6 +72,9 @@ func TestRunsRepeatAndTakeEveryEdge(t *testing.T) {
 		if e.From == ha.Fence && e.To == ha.Started {
 			continue // nor does it withdraw a fencing
 		}
+		if e.From == ha.RequestStop && e.To == ha.Started {
+			continue // nor does a stop wait for a lock there, so that it could be withdrawn
+		}
 		by := taken[[2]ha.ServiceState{e.From, e.To}]
 		assert.NotEmpty(t, by, "no scenario takes the edge from %q to %q", e.From, e.To)
 		t.Logf("%-20s -> %-20s %s", e.From, e.To, by)
