@@ -50,7 +50,7 @@ var Lifecycle = []Edge{
 	{From: ha.Started, To: ha.Error, Why: "its start failed for good"},
 
 	{From: ha.RequestStop, To: ha.Stopped, Why: "the LRM stopped it"},
-	{From: ha.RequestStop, To: ha.Started, Why: "wanted started while the stop waits for a locked guest"},
+	{From: ha.RequestStop, To: ha.Started, Why: "wanted started while the stop waits for a lock"},
 	{From: ha.RequestStop, To: ha.Error, Why: "the LRM could not stop it"},
 	{From: ha.RequestStop, To: ha.Fence, Why: "its node is lost"},
 	{From: ha.RequestStop, To: ha.Freeze, Why: "its LRM restarts, or the stack is disarmed"},

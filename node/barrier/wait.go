@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // These methods explain why the last call of EnsureCurrent or EnsureGuestLists returned false. They read no files.
@@ -63,7 +64,8 @@ func (b *Barrier) logWait(in inputs) {
 
 func (b *Barrier) logMemberless() {
 	if b.members.staysMemberless() {
-		b.warnOnce("pmxcfs lists every node as offline, even this one, so no guest is started here; run 'systemctl restart pve-cluster' on this node")
+		b.warnOnce(platform.Text("{pmxcfs|the cluster store} lists every node as offline, even this one, so no {guest} is started here" +
+			"{; run 'systemctl restart pve-cluster' on this node|}"))
 	}
 }
 
