@@ -133,7 +133,7 @@ func TestForecastAgreesWithOurDaemons(t *testing.T) {
 		{event: "crash-and-boot-30", observer: "node3", guest: "vm:103"},
 		{event: "crash-and-boot-85", observer: "node2", guest: "vm:103"},
 		{event: "master-crash-and-boot-85", observer: "node2", guest: "vm:101"},
-		{event: "cut-65", observer: "node2", guest: "vm:103", cutOff: true},
+		{event: "cut-90", observer: "node2", guest: "vm:103", cutOff: true},
 		{event: "flapping-link", observer: "node2", guest: "vm:103", cutOff: true},
 		{event: "death-during-reboot", observer: "node1", guest: "vm:102"},
 		{event: "death-during-reboot", observer: "node1", guest: "vm:103"},

@@ -58,7 +58,7 @@ var ordinaryEvents = []ordinaryEvent{
 	}},
 	{name: "crash-and-boot-85", play: func(c *attended) { c.crashAndBoot("n3", 85*time.Second) }},
 	{name: "master-crash-and-boot-85", play: func(c *attended) { c.crashAndBoot("n1", 85*time.Second) }},
-	{name: "cut-65", resets: 1, play: func(c *attended) { c.disconnect("n3", 1, 65*time.Second, recovery) }},
+	{name: "cut-90", resets: 1, play: func(c *attended) { c.disconnect("n3", 1, 90*time.Second, recovery) }},
 	{name: "cut-65-isolation-stop", isolationStop: true, play: func(c *attended) { c.disconnect("n3", 1, 65*time.Second, recovery) }},
 	{name: "flapping-link", resets: 1, play: func(c *attended) { c.disconnect("n3", 3, 75*time.Second, 15*time.Second) }},
 	{name: "stopped-daemons-reboot", play: func(c *attended) {

@@ -49,6 +49,7 @@ var Events = []Event{
 	{Name: "death-during-reboot", Title: "a node dies while another reboots", Unclean: true},
 	{Name: "cut-20", Title: "a node is cut off for 20 s"},
 	{Name: "cut-65", Title: "a node is cut off for 65 s"},
+	{Name: "cut-90", Title: "a node is cut off for 90 s"},
 	{Name: "cut-65-isolation-stop", Title: "a node with `on-isolation: stop` is cut off for 65 s"},
 	{Name: "flapping-link", Title: "a link flaps: down 75 s, up 15 s"},
 	{Name: "flapping-link-at-a-join", Title: "a link flaps, and goes down just as the node has rejoined"},
