@@ -183,13 +183,16 @@ func (r *runner) run() error {
 	}
 	for woken := false; ; {
 		r.collect(services)
-		due := r.admit(services)
+		due, someWait := r.admit(services)
 		if limit <= 0 {
 			r.runAllInline(due, services)
 			return nil
 		}
 		if r.startWorkers(due, limit, services) == 0 || woken {
 			return nil // the next round handles the event
+		}
+		if someWait {
+			return nil // only a round publishes the reason, and tries again
 		}
 		now := r.env.Monotonic()
 		turn := r.nextTurn(now+2) < now+2 // before the sleep, because the result is relative to the current time
@@ -223,7 +226,8 @@ func (r *runner) nextTurn(until ha.Instant) ha.Instant {
 }
 
 // admit returns the commands that may begin now, the starts with their permits. No other command of the queue is executed.
-func (r *runner) admit(services map[ha.SID]ha.ServiceConfig) []action.Command {
+// someWait means that a command was held back.
+func (r *runner) admit(services map[ha.SID]ha.ServiceConfig) (admitted []action.Command, someWait bool) {
 	due := r.prepareDue()
 	for _, cmd := range due {
 		delete(r.retries.held, cmd.SID)
@@ -235,9 +239,9 @@ func (r *runner) admit(services map[ha.SID]ha.ServiceConfig) []action.Command {
 		r.holdBack(hold, services)
 	}
 	if stopFollows {
-		return r.admit(services) // that stop has to take its place in the order
+		admitted, _ = r.admit(services) // that stop has to take its place in the order
 	}
-	return admitted
+	return admitted, len(holds) > 0
 }
 
 // holdBack removes a command from the queue that may not begin yet. A later round queues it again. A held start

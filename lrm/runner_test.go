@@ -39,6 +39,22 @@ func TestRunner(t *testing.T) {
 		require.Equal(t, map[string]ha.Result{"a": {SID: "vm:100", State: ha.Started}}, q.Results())
 	})
 
+	t.Run("slow worker does not delay the next try of a start that is held back", func(t *testing.T) {
+		round := func(isListed bool) ha.Seconds {
+			n, _, run := newRunnerNode(t)
+			n.slow = true
+			n.Assign("vm:100", ha.Started, "a")
+			n.Assign("vm:101", ha.Started, "b")
+			if isListed {
+				n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Now(), Guests: map[ha.SID]ha.Presence{"vm:101": {}}}
+			}
+			began := n.Time
+			run(1)
+			return n.Time.Sub(began)
+		}
+		require.Less(t, 2*round(true), round(false))
+	})
+
 	t.Run("slow worker does not delay the turn of another guest", func(t *testing.T) {
 		round := func(waits bool) ha.Seconds {
 			n, _, run := newRunnerNode(t)
