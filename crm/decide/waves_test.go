@@ -47,7 +47,7 @@ func TestWaves(t *testing.T) {
 				}
 			}
 			for i, sid := range sids {
-				require.GreaterOrEqual(t, p.Timeout(c, reported[sid], sid), min(p.Down[sid], p.Down[sids[0]], (c.GracefulUntil().Sub(c.Since))/2), "seed %d", seed)
+				require.GreaterOrEqual(t, p.Timeout(c, reported[sid], sid), min(p.Down[sid], p.Down[sids[0]], c.GracefulUntil().Sub(c.Since)/2), "seed %d", seed)
 				require.True(t, reported[sid] != 0 && (i == 0 || reported[sid] <= reported[sids[i-1]]), "seed %d", seed)
 			}
 		}

@@ -46,7 +46,7 @@ func (c *Cluster) GoingDown() bool { return c.Stopping() || c != nil && c.Phase 
 
 // margin returns the seconds reserved for forced stops. The same time is reserved again for
 // disarming. An LRM of the Perl stack needs up to two rounds for each step.
-func (c *Cluster) margin() Seconds { return min(20, (c.Deadline.Sub(c.Since))/6) }
+func (c *Cluster) margin() Seconds { return min(20, c.Deadline.Sub(c.Since)/6) }
 
 // GracefulUntil returns when guests that still run are stopped by force.
 func (c *Cluster) GracefulUntil() Epoch { return c.Deadline.Add(-2 * c.margin()) }

@@ -104,7 +104,7 @@ func expandAuditEntry(t *testing.T, entry string) (files []string, cell string) 
 		for name := range strings.FieldsSeq(names) {
 			files = append(files, path.Join(dir, name+".go"))
 		}
-		return files, fmt.Sprintf("`%s` (%s)", dir, strings.Join(strings.Fields(names), ", "))
+		return files, fmt.Sprintf("%#q (%s)", dir, strings.Join(strings.Fields(names), ", "))
 	}
 	entries, err := os.ReadDir(filepath.Join(root, dir))
 	require.NoError(t, err)

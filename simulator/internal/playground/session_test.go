@@ -265,7 +265,7 @@ func TestRandomSessionsRepeat(t *testing.T) {
 				require.NoError(t, err)
 				at := p.cluster.Now()
 				if p.open {
-					at = at.Add((p.cluster.RoundEnd().Sub(at)) / 2)
+					at = at.Add(p.cluster.RoundEnd().Sub(at) / 2)
 				}
 				_, _ = p.execute(at, commands)
 				p.history.add(p.frame())
