@@ -184,29 +184,44 @@ func (l *Log) RecordUpdate(err error) {
 	}
 }
 
-// note records whether something is wrong now, and when it first was.
+// note records whether something is wrong now, and when it first was. If it was over and the watchdog has been updated
+// since, this is another outage.
 func (l *Log) note(since *time.Time, still *bool, wrong bool) {
-	*still = wrong
-	if wrong && since.IsZero() {
+	beginsAgain := !*still && since.Before(l.silence.last)
+	if wrong && (since.IsZero() || beginsAgain) {
 		*since = l.config.Now()
 	}
+	*still = wrong
 }
 
-// forget drops the problems that are over.
-func (l *Log) forget() {
+// forget drops the problems that are over, and had begun by the time of an update that the node has outlived.
+func (l *Log) forget(fed time.Time) {
 	r := &l.record
+	r.Fed = fed
 	drop := func(since *time.Time, still bool) {
-		if !still {
+		if !still && !since.After(fed) {
 			*since = time.Time{}
 		}
 	}
 	drop(&r.QuorumLost, l.still.quorum)
 	drop(&r.FilesLost, l.still.files)
 	drop(&r.Fence, l.still.fence)
-	if !l.still.lock {
-		r.Lock, r.LockLost = "", time.Time{}
+	drop(&r.LockLost, l.still.lock)
+	drop(&r.Hung, false)
+	if r.LockLost.IsZero() {
+		r.Lock = ""
 	}
-	r.LinksDown, r.Watchdog, r.Call, r.Hung, r.Overdue = l.still.links, "", "", time.Time{}, false
+	if r.Hung.IsZero() {
+		r.Call = ""
+	}
+	links := map[string]time.Time{} // a new map, because earlier copies of the record share theirs
+	maps.Copy(links, l.still.links)
+	for link, since := range r.LinksDown {
+		if since.After(fed) {
+			links[link] = since
+		}
+	}
+	r.LinksDown, r.Watchdog, r.Overdue = links, "", false
 }
 
 // update changes the record. It writes the file unless only the time of the last

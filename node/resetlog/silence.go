@@ -55,8 +55,7 @@ func (l *Log) noteUpdate() {
 	}
 	s.last = now
 	if now.Sub(s.lateAt) >= outlived {
-		l.record.Fed = now
-		l.forget()
+		l.forget(now)
 	}
 	l.awaitUpdate(now)
 }
@@ -81,6 +80,10 @@ func (s *silence) stop() {
 
 func (l *Log) noteOverdue() {
 	l.update(func(r *record) {
+		if s := &l.silence; r.Fed.Before(s.last) && l.config.Now().Sub(s.lateAt) >= outlived {
+			l.forget(s.last) // an earlier outage had made that update late
+			l.store()
+		}
 		r.Overdue = true
 		l.noteHang()
 	})

@@ -86,6 +86,21 @@ func TestSilenceRecord(t *testing.T) {
 		}
 	})
 
+	t.Run("outage that was survived is not blamed for the next one", func(t *testing.T) {
+		text := reason(t, 0, func(l *Log) {
+			pass(1)
+			l.RecordQuorum(false)
+			l.RecordFence(true)
+			pass(55)
+			l.RecordQuorum(true)
+			l.RecordFence(false)
+			healthy(l, 30)
+			l.RecordQuorum(false)
+			pass(60)
+		})
+		require.Equal(t, "quorum lost at 01:26, watchdog last updated at 01:24", text)
+	})
+
 	t.Run("call that hangs is named", func(t *testing.T) {
 		const want = "a write began to hang at 00:03, watchdog last updated at 00:02"
 		hangs := func(seconds int, then func(l *Log, done func())) string {
