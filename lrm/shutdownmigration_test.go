@@ -221,10 +221,7 @@ func TestAmendedStatusAcknowledgesNothing(t *testing.T) {
 }
 
 func TestUnreadableStatusWithdrawsNoAcknowledgement(t *testing.T) {
-	w := newWorld(t)
-	w.expectGuest()
-	l := w.lrm()
-	w.round(l)
+	w, l := goingDown(t, ha.PolicyMigrate, poweroff, (*world).expectGuest)
 	w.round(l)
 	require.Contains(t, w.written.Guards, incomingUID)
 
