@@ -29,3 +29,14 @@ func TestReportsAfterAClusterShutdown(t *testing.T) {
 	o.write()
 	require.NotEmpty(t, report().By)
 }
+
+func TestGuestThatAShutdownHasNotStoppedIsNamed(t *testing.T) {
+	o := newOutageLab()
+	o.step(ha.ClusterOff, ha.Stopped, ha.Stopped)()
+	require.NotContains(t, o.call("status").stdout, "may still run")
+	require.Contains(t, o.call("doctor").stdout, "the guests are stopped")
+
+	o.step(ha.ClusterOff, ha.Stopped, ha.Freeze)()
+	require.Contains(t, o.call("status").stdout, "starts it; vm:101 may still run without a watchdog")
+	require.Contains(t, o.call("doctor").stdout, "was run: vm:101 may still run")
+}

@@ -18,7 +18,7 @@ func quorum(x *checkRun) {
 	case x.QuorumErr != nil:
 		x.say("cannot ask for quorum: %v", x.QuorumErr).on(x.Node)
 	case !x.Quorate:
-		fate := platform.Text("is reset if it runs HA {guests}")
+		fate := platform.Text("is reset if HA {guests} run or have run on it")
 		if x.fencing.Isolation.Stop {
 			fate = platform.Text("stops its HA {guests}")
 		}

@@ -5,6 +5,7 @@ import (
 
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/remedy"
 	"pveha/internal/store"
 )
@@ -164,7 +165,11 @@ func clocksAhead(x *checkRun) {
 
 func disarmed(x *checkRun) {
 	if x.Manager.Cluster().GoingDown() {
-		x.say("{'ha-manager cluster shutdown'} was run: the {guests} are stopped, and none is recovered").
+		guests := platform.Text("the {guests} are stopped")
+		if left := x.LeftByShutdown(); left != nil {
+			guests = snapshot.SomeOf(left) + " may still run"
+		}
+		x.say("{'ha-manager cluster shutdown'} was run: %s, and none is recovered", guests).
 			advise(remedy.New("When the {guests} are to run again, {run} %s", remedy.ClusterStart()))
 	} else if d := x.Manager.Disarm; d != nil {
 		found := x.say("HA is %s (resource mode %s): no node is fenced, and no {guest} recovered", d.State, d.Mode)

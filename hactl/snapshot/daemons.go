@@ -185,10 +185,14 @@ func (s *Snapshot) ClusterState() remedy.Remedy {
 	case ha.ClusterStopping:
 		return remedy.Plain("shuts down, until " + s.Time(c.Deadline))
 	case ha.ClusterOff:
+		state := remedy.New("is shut down: %s starts it", remedy.ClusterStart())
 		if c.AtBoot {
-			return remedy.Plain("is shut down, and starts after the next boot")
+			state = remedy.Plain("is shut down, and starts after the next boot")
 		}
-		return remedy.New("is shut down: %s starts it", remedy.ClusterStart())
+		if left := s.LeftByShutdown(); left != nil {
+			return remedy.New("%s; %s may still run without a watchdog", state, remedy.Text(SomeOf(left)))
+		}
+		return state
 	case ha.ClusterWaiting:
 		return remedy.Plain(fmt.Sprintf("is to start, and waits for %s until %s", strings.Join(c.Awaits, ", "), s.Time(c.Since.Add(c.Wait))))
 	case ha.ClusterStarting:
