@@ -418,8 +418,8 @@ systematic: build ## the same daemons, with a cut or a power loss at each call o
 	bin/pve-ha-storm --systematic --shard $(or $(SHARD),1/1) --seed $(or $(SEED),1) --jobs $$(nproc) $(STORMFLAGS)
 
 .PHONY: combinations
-combinations: build ## compare sequences of two ordinary events with the Perl stack; SAMPLE=n (16000; 0 is all), SEED=n
-	bin/pve-ha-storm compare --combinations --sample $(or $(SAMPLE),16000) --seed $(or $(SEED),1) --jobs $$(nproc) $(STORMFLAGS)
+combinations: build ## compare sequences of two ordinary events with their accepted results; SAMPLE=n plays a part, which SEED=n chooses
+	bin/pve-ha-storm combinations --sample $(or $(SAMPLE),0) --seed $(or $(SEED),1) --jobs $$(nproc) $(STORMFLAGS)
 
 .PHONY: combinations-update
 combinations-update: build ## accept their current results, and list what has become worse or better; SHARD=i/n plays a part

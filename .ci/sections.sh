@@ -47,7 +47,7 @@ run_section() {
     fuzz) make fuzz FUZZTIME=6s ;;
     fault-injection-mixed) inject_faults_beside_perl ;;
     fault-injection*) inject_faults "$1" native ;;
-    combinations) make combinations SAMPLE="$(by_tier 150 2000 4000)" SEED="$seed" STORMFLAGS="--keep $logs" ;;
+    combinations) make combinations SAMPLE="$(by_tier 250 3000 0)" SEED="$seed" STORMFLAGS="--keep $logs" ;;
     systematic) systematic ;;
     e2e)
         if [ "$tier" = gate ]; then

@@ -1,6 +1,8 @@
 package availability
 
 import (
+	"os"
+	"path"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,6 +15,19 @@ func result(t *testing.T, text string) Result {
 	r, err := parseResult(text)
 	require.NoError(t, err)
 	return r
+}
+
+func TestGoldenFileHasAllCombinations(t *testing.T) {
+	text, err := os.ReadFile(path.Base(GoldenFile))
+	require.NoError(t, err)
+	g, err := ParseGolden(text)
+	require.NoError(t, err)
+	recorded := Combinations()
+	for _, c := range recorded {
+		_, isInFile := g[c.String()]
+		require.True(t, isInFile, "%s is missing: run make combinations-update", c)
+	}
+	require.Equal(t, len(recorded), len(g), "some lines belong to no combination: run make combinations-update")
 }
 
 func TestJudge(t *testing.T) {
