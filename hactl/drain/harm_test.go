@@ -102,6 +102,24 @@ func TestCrashInAMigrationHalts(t *testing.T) {
 			require.Len(c.t, c.happened("live"), 1)
 		})
 	}
+	t.Run("that an earlier driver has begun", func(t *testing.T) {
+		withCluster(t, 3, func(c *cluster) {
+			g := c.addService("vm:100", "node2")
+			c.do(func() {
+				g.failure = "late"
+				c.afterWrite = func(_ int, _ *record.Record, p *process) {
+					if g.lock == "migrate" {
+						c.afterWrite = nil
+						p.die()
+					}
+				}
+			})
+			c.says(1, "cluster reboot", "has ended unexpectedly")
+			require.Equal(t, "migrate", c.state().guests["vm:100"].lock)
+			c.says(1, "cluster reboot --resume", "vm:100 has gone down, and was started again")
+			require.Empty(t, c.happened("reboot"))
+		})
+	})
 	inAndOutsideHA(t, "even if that VM may stay down", func(c *cluster, add adder) {
 		g := add("vm:100", "node2")
 		c.do(func() { g.failure = "crash" })

@@ -14,6 +14,9 @@ import (
 func (d *driver) check(ctx context.Context) error {
 	turn := &d.run.Turn
 	err := d.awaitView(ctx, func(ctx context.Context, v view) (p pending, _ error) {
+		for _, g := range turn.Guests { // a resumed turn waits here for the migrations that it had begun
+			d.watchRestarts(ctx, v, g.SID)
+		}
 		if _, err := d.requireNoWorse(ctx, &p, v); err != nil {
 			return p, err
 		}

@@ -59,15 +59,41 @@ func (w *restartWatch) read(sid ha.SID, node string, host Host) (hasRestarted bo
 	return hasRestarted
 }
 
+// unwatchedTarget returns the target of a live migration that HA has begun before the watch, and otherwise "". That node does
+// not list the guest yet, although it may have its process.
+func (w *restartWatch) unwatchedTarget(v view, sid ha.SID) string {
+	entry := v.Manager.ServiceStatus[sid]
+	if entry == nil || entry.State != ha.Migrate || !v.host(entry.Node).isWorkingOn(sid) {
+		return ""
+	}
+	if _, isWatched := w.hasProcess[entry.Target]; isWatched {
+		return ""
+	}
+	return entry.Target
+}
+
+// hasStarted reports whether the latest task of a guest on this node is a start that has not failed.
+func (h Host) hasStarted(sid ha.SID) bool {
+	for _, task := range slices.Backward(h.Tasks) {
+		if task.VMID == sid.Name() && task.Kind != OtherTask {
+			return task.Kind == StartTask && task.Error == ""
+		}
+	}
+	return false
+}
+
 // watchRestarts notes the harm if a VM that was to be migrated live has restarted, or if a migration has failed after the
 // point at which the guest left its source.
 func (d *driver) watchRestarts(ctx context.Context, v view, sid ha.SID) {
 	p := d.progressOf(sid)
-	restartedOn := ""
+	restartedOn, target := "", p.restarts.unwatchedTarget(v, sid)
 	for _, node := range slices.Sorted(maps.Keys(v.hosts)) {
 		if host := v.hosts[node]; host.Err == nil && p.restarts.read(sid, node, host) {
 			restartedOn = node
 		}
+	}
+	if target != "" && v.host(target).Err == nil && v.host(target).hasStarted(sid) {
+		p.restarts.hasProcess[target] = true
 	}
 	if _, isKnown := v.guest(sid); isKnown {
 		d.judgeMigrations(ctx, v, sid)
