@@ -18,6 +18,8 @@ const (
 	lateAfter = 25
 	// moment is how long a hold may last in normal operation without being shown.
 	moment = 5
+	// masterRound is the longest time between two regular rounds of the master.
+	masterRound = 10
 	// takeoverTime is how long after the last write of a master another CRM should have its lock.
 	takeoverTime = ha.LockLifetime + 10
 )
@@ -181,7 +183,17 @@ func (s service) derive() ha.Wait {
 	if wait := s.MasterWait(); wait.Holds() {
 		return wait
 	}
-	return cmp.Or(s.heldByMaster(), s.offlineMove())
+	return cmp.Or(s.heldByMaster(), s.offlineMove(), s.failedStart())
+}
+
+// failedStart returns the wait of a guest that its LRM has given up starting. The master chooses the next step in its
+// next round.
+func (s service) failedStart() ha.Wait {
+	hasFailed := s.State == ha.Started && s.lrm.Results[s.UID].ExitCode == ha.ExitError
+	if !hasFailed || !s.isListedAsStopped() {
+		return ha.Wait{}
+	}
+	return ha.WaitNextTry.UntilEpoch(s.Manager.Timestamp + masterRound)
 }
 
 // offlineMove returns the wait for the move of a stopped guest. The start of that task changes nothing in the

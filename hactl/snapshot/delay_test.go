@@ -64,6 +64,14 @@ func TestReasons(t *testing.T) {
 		"error":                   {func(c *cluster) { c.entry.State = ha.Error }, ha.WaitError.UntilAdminActs()},
 		"disarmed":                {func(c *cluster) { c.Manager.Disarm = &ha.Disarm{} }, ha.WaitDisarmed.UntilAdminActs()},
 		"its node goes down":      {func(c *cluster) { c.lrm.Mode = ha.ModeShutdown }, ha.WaitShutdown.UntilEvent("node2")},
+		"the master has yet to see a failed start": {func(c *cluster) {
+			c.entry.UID = "a"
+			c.lrm.Results = map[string]ha.Result{"a": {SID: sid, State: ha.Started, ExitCode: ha.ExitError}}
+		}, ha.WaitNextTry.UntilEpoch(now + 5)},
+		"an earlier start has failed": {func(c *cluster) {
+			c.entry.UID = "b"
+			c.lrm.Results = map[string]ha.Result{"a": {SID: sid, State: ha.Started, ExitCode: ha.ExitError}}
+		}, ha.Wait{}},
 		"the LRM has died since": {func(c *cluster) {
 			c.awaitLists(50)
 			c.lrm.Timestamp = now - 31
