@@ -84,6 +84,7 @@ func (l *lonely) LoadIsolation() *ha.Isolation                         { return 
 func (l *lonely) SaveIsolation(*ha.Isolation)                          {}
 func (l *lonely) Rejoin()                                              {}
 func (l *lonely) Fed() (at ha.Instant, timeout ha.Seconds, armed bool) { return 0, 60, true }
+func (l *lonely) Timeouts() ha.Timeouts                                { return ha.DefaultTimeouts }
 func (l *lonely) OnFeed(func())                                        {}
 func (l *lonely) SetAlarm(ha.Instant)                                  {}
 func (l *lonely) Managed() []ha.SID                                    { return []ha.SID{theVM} }

@@ -42,11 +42,20 @@ var (
 
 // work executes a command like a new worker, which knows only what is in /run.
 func (b *bed) work(cmd action.Command, patience time.Duration) action.Outcome {
+	cmd.Permit = safetytest.Start(cmd.SID)
+	return action.Execute(b, b.newWorker(patience), cmd, ha.ServiceConfig{Node: "node1"}, true)
+}
+
+func (b *bed) newWorker(patience time.Duration) *Agent {
 	cfg := b.agent.cfg
 	cfg.Remains = &remains.Tracker{Dir: b.locks, Patience: patience}
-	cmd.Permit = safetytest.Start(cmd.SID)
-	return action.Execute(b, New(cfg), cmd, ha.ServiceConfig{Node: "node1"}, true)
+	return New(cfg)
 }
+
+// stallAfterCheck is an agent whose check before a stop has passed, because the storage stalled only afterwards.
+type stallAfterCheck struct{ *Agent }
+
+func (stallAfterCheck) CheckStop(ha.SID) error { return nil }
 
 // bootFrom starts the old copy. It returns when the guest writes.
 func (b *bed) bootFrom(drive []string) *qemu {
@@ -193,7 +202,8 @@ func TestQemuStaysWhileItCanWrite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newBed(t)
 			restore := c.stall(b)
-			require.NotEmpty(t, b.work(relocation, 300*time.Millisecond).Remains)
+			worker := stallAfterCheck{b.newWorker(300 * time.Millisecond)}
+			require.NotEmpty(t, action.Execute(b, worker, relocation, ha.ServiceConfig{Node: "node1"}, true).Remains)
 			await.True(t, c.remains, func() bool { return regexp.MustCompile(c.remains).MatchString(b.work(evacuation, time.Hour).Remains) })
 			for _, state := range []ha.ServiceState{ha.Started, ha.RequestStop, ha.Migrate, ha.RequestStartBalance} {
 				out := b.work(action.Command{SID: theVM, UID: "2", State: state, Target: "node2"}, time.Hour)
@@ -207,6 +217,17 @@ func TestQemuStaysWhileItCanWrite(t *testing.T) {
 			require.False(t, b.writesLate(restore))
 		})
 	}
+}
+
+func TestQemuWithAHangingVolumeIsNotStoppedForARelocation(t *testing.T) {
+	b := newBed(t)
+	restore := stallFile(b, "threads")
+	require.Equal(t, ha.ExitError, b.work(relocation, 300*time.Millisecond).Code)
+	require.Empty(t, b.tasks)
+	require.Contains(t, b.files.Text, vmConfig)
+
+	restore()
+	b.progress()
 }
 
 func TestQemuLeavesALostStorage(t *testing.T) {
