@@ -177,8 +177,8 @@ func (c *wired) awaitDrillable() {
 func TestRealDevicesAreMonitored(t *testing.T) {
 	t.Parallel()
 	c := newWired(t, 3)
+	c.run("n2", "mv", "/usr/sbin/fence_ipmilan", "/root") // before its first check, which is not repeated soon if it passes
 	c.trust()
-	c.run("n2", "mv", "/usr/sbin/fence_ipmilan", "/root")
 	c.awaitOutput("n1", "does not work from n2", "ha-manager", "doctor")
 	require.Contains(t, c.report("n1", "fence test n3"), "ipmi n3 from n2: FAILED")
 	require.NotContains(t, c.report("n1", "simulate --fail n3"), "by fence device")
