@@ -131,10 +131,14 @@ var ordinaryEvents = []ordinaryEvent{
 		require.NoError(c.t, c.Ledger.SetBehaviour(own, ""))
 		c.awaitOff("n3")
 	}},
-	{name: "migration-target-shuts-down-first", play: func(c *attended) {
+	{name: "migration-target-waits-for-a-long-transfer", play: func(c *attended) {
+		guest := c.guestsOn("n2")[0]
 		finish := c.beginMigration("n2", "n3")
-		c.shutDown("n3")
+		c.powerOffSoon("n3")
+		c.attendFor(time.Minute)
+		require.Contains(c.t, c.run("n3", "journalctl", "-u", "pve-ha-lrm"), "shutdown waits for service '"+guest+"'")
 		finish()
+		c.awaitOff("n3")
 	}},
 }
 
