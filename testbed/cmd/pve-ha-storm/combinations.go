@@ -49,7 +49,8 @@ func (o *combinationOptions) parse(flags *flag.FlagSet, args []string, all []ava
 	if flags.NArg() > 0 {
 		return nil, fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	}
-	selected := slices.DeleteFunc(partOf(all, o.shard), func(c availability.Combination) bool { return !o.match.MatchString(c.String()) })
+	matching := slices.DeleteFunc(slices.Clone(all), func(c availability.Combination) bool { return !o.match.MatchString(c.String()) })
+	selected := partOf(matching, o.shard)
 	if len(selected) == 0 {
 		return nil, fmt.Errorf("no combination matches %q", o.match.String())
 	}
