@@ -225,8 +225,8 @@ func TestOutageOf(t *testing.T) {
 	}
 }
 
-// A node without pmxcfs is offline, so after the fence delay it is fenced like any other. It is reset even if it
-// returns before that, as with the Perl stack.
+// A node without pmxcfs is offline, so after the fence delay it is fenced like any other. Its watchdog resets it,
+// unless pmxcfs returns in time for the master to withdraw the fencing, as in TestRealFencingIsWithdrawn.
 func TestOutageOfANodeBeyondTheFenceDelay(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, spread)
@@ -235,9 +235,6 @@ func TestOutageOfANodeBeyondTheFenceDelay(t *testing.T) {
 	require.NoError(t, c.Files.Stop(node))
 	c.awaitStatus("the fencing of "+node, func(s *ha.ManagerStatus) bool { return s.NodeStatus[node] == ha.NodeFence })
 	require.Greater(t, time.Since(stopped), toleratedAbsence)
-	if c.Node(node).On() {
-		require.NoError(t, c.Files.Start(node))
-	}
 	c.elsewhere(guestOn(node), node, stopped)
 	c.settle()
 	require.True(t, c.Node(node).WatchdogFired().After(stopped))
