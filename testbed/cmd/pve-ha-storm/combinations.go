@@ -50,9 +50,12 @@ func (o *combinationOptions) parse(flags *flag.FlagSet, args []string, all []ava
 		return nil, fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	}
 	matching := slices.DeleteFunc(slices.Clone(all), func(c availability.Combination) bool { return !o.match.MatchString(c.String()) })
+	if len(matching) == 0 {
+		return nil, fmt.Errorf("no combination matches %q", o.match.String())
+	}
 	selected := partOf(matching, o.shard)
 	if len(selected) == 0 {
-		return nil, fmt.Errorf("no combination matches %q", o.match.String())
+		return nil, fmt.Errorf("shard %d/%d is empty: the number of matching combinations is %d", o.shard.number, o.shard.count, len(matching))
 	}
 	rand.New(rand.NewPCG(o.seed, 0)).Shuffle(len(selected), func(i, j int) { selected[i], selected[j] = selected[j], selected[i] })
 	if o.sample > 0 && o.sample < uint(len(selected)) {

@@ -55,3 +55,13 @@ func TestShardsOfAnUpdateAddUp(t *testing.T) {
 	}
 	require.Equal(t, update("1/1"), update("2/2", "1/2"))
 }
+
+func TestEmptySelectionNamesItsCause(t *testing.T) {
+	status, _, stderr := command("combinations", "--match", "^none$")
+	require.NotEqual(t, exitOK, status)
+	require.Contains(t, stderr, `no combination matches "^none$"`)
+
+	status, _, stderr = command("combinations", "--match", "^2-nodes-cut80-2-guest-1-after-30$", "--shard", "2/2")
+	require.NotEqual(t, exitOK, status)
+	require.Contains(t, stderr, "shard 2/2 is empty: the number of matching combinations is 1")
+}
