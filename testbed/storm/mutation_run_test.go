@@ -134,7 +134,7 @@ func optionsOf(p faults.Profile) []string {
 	for option, set := range map[string]bool{
 		"--benign": p.Benign, "--severe": !p.Benign,
 		"--qdevice": p.QDevice, "--policies": p.Policies, "--isolation": p.Isolation, "--partial": p.Partial,
-		"--lifecycle": p.Lifecycle,
+		"--lifecycle": p.Lifecycle, "--obstacles": p.Obstacles,
 	} {
 		if set {
 			options = append(options, option)

@@ -50,6 +50,7 @@ Options:
   --policies    add random policies, sick guests and shutdowns of the cluster
   --isolation   set 'on-isolation: stop', and add storage that hangs
   --partial     add nodes that lose a link or storage, and the policy that moves their guests
+  --obstacles   add unfit nodes, failed storages, local disks, loose rules and wrong predictions
   --reboots     add 'cluster reboot', 'node drain' and guests outside HA
   --patch-day   the same with only the faults of a bad update, so that many runs end
   --miswired    two nodes with swapped BMCs, in place of the ordinary faults
@@ -94,6 +95,7 @@ type options struct {
 	policies       bool
 	isolation      bool
 	partial        bool
+	obstacles      bool
 	reboots        bool
 	patchDay       bool
 	miswired       bool
@@ -140,6 +142,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.systematic, "systematic", false, "")
 	flags.BoolVar(&o.policies, "policies", false, "")
 	flags.BoolVar(&o.partial, "partial", false, "")
+	flags.BoolVar(&o.obstacles, "obstacles", false, "")
 	flags.BoolVar(&o.patchDay, "patch-day", false, "")
 	flags.BoolVar(&o.miswired, "miswired", false, "")
 	flags.BoolVar(&o.reboots, "reboots", false, "")
@@ -187,7 +190,7 @@ func (o *options) profiles() []faults.Profile {
 				all = append(all, faults.Profile{
 					Mode: mode, Benign: benign, QDevice: o.qdevice, Policies: o.policies,
 					Isolation: o.isolation, Partial: o.partial, Reboots: o.reboots, PatchDay: o.patchDay,
-					Miswired: o.miswired, Lifecycle: o.lifecycle, Ignored: ignored,
+					Miswired: o.miswired, Lifecycle: o.lifecycle, Obstacles: o.obstacles, Ignored: ignored,
 				})
 			}
 		}

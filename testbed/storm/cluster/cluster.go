@@ -22,6 +22,7 @@ type Cluster struct {
 	Observer       Observer
 	SkipsRecorders bool      // the change recorders observe nothing, which saves time
 	HasPolicies    bool      // a policy file has been written
+	HasObstacles   bool      // see [scenario.Scenario.HasObstacles]
 	Bystander      Bystander // may be nil
 	DrainUnit      Unit      // pve-ha-drain.service; nil until a scenario uses it
 
@@ -49,6 +50,7 @@ type Cluster struct {
 	// MigrationCrashes holds, by guest, how its next live migration crashes it.
 	MigrationCrashes map[ha.SID]MigrationCrash
 	Fencing          fence.Config
+	needs            map[ha.SID]needs
 	trigger          *trigger // nil: none
 	Locks            locks
 	notifier         notifier
@@ -157,8 +159,12 @@ func New(h *scenario.Scenario) (*Cluster, error) {
 		n.local = &localDisk{n: n, files: map[string][]byte{}}
 		n.Ended = map[ha.SID]time.Duration{}
 		n.Results.all = map[string]bool{}
+		n.defects.loops = map[string]crashLoop{}
+		n.obstacles = obstacles{files: map[string]*Outage{}, fileReports: map[string]*Outage{}}
 		c.Nodes, c.ByName[name] = append(c.Nodes, n), n
 	}
+	c.HasObstacles = h.HasObstacles()
+	c.readNeeds()
 	if err := c.fill(); err != nil {
 		return nil, err
 	}

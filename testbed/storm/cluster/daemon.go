@@ -26,6 +26,7 @@ type Daemon struct {
 	loop      iterator      // nil until it is open
 	signalled bool          // SIGTERM was sent, but not handled yet
 	Stopping  bool          // SIGTERM was sent at some time
+	hasExited bool          // in order
 	State     func() string
 
 	LastStatus *ha.ManagerStatus // the status that a pve-ha-go LRM read last
@@ -55,6 +56,7 @@ const errorPause = 5 * time.Second
 
 // run is the main function of a daemon's process.
 func (d *Daemon) run(open func(*Daemon) iterator) {
+	d.reach(AfterStart)
 	d.loop = open(d)
 	for {
 		if d.signalled {
@@ -70,6 +72,7 @@ func (d *Daemon) run(open func(*Daemon) iterator) {
 				d.record(history.Event{Kind: history.KindStop})
 			}
 			d.recording = false
+			d.hasExited = true
 			return
 		}
 		if err != nil {
@@ -154,6 +157,9 @@ func (d *Daemon) nativeCRM() iterator {
 		panic(err) // the configuration is correct
 	}
 	c := crm.New(crmEnv{env, d}, crm.Config{NewUID: d.uid, Record: cfg.Record, Observer: roundRecorder{replay.NewRecorder(cfg.Record), d}})
+	if d.crashesRepeatedly() {
+		c.DeclineSuccession()
+	}
 	d.State = func() string { return string(c.State()) }
 	return c
 }
@@ -189,7 +195,10 @@ func (e lrmEnv) NodeShutdown() (down, back bool, err error) {
 
 func (d *Daemon) nativeLRM() iterator {
 	cfg := d.environment()
-	env, err := lrmpve.New(lrmpve.Config{Config: cfg, Workers: d.Host.Workers, Guests: guestWatcher{d.Host}, Probe: &prober{lrm: d}, Monitors: d.Host.monitors()})
+	env, err := lrmpve.New(lrmpve.Config{
+		Config: cfg, Workers: d.Host.Workers, Guests: guestWatcher{d.Host}, Probe: &prober{lrm: d}, Monitors: d.Host.monitors(),
+		Bridges: d.Host.bridges(),
+	})
 	if err != nil {
 		panic(err) // the configuration is correct
 	}

@@ -8,8 +8,8 @@ import (
 	"pveha/lrm/action"
 )
 
-// evacuator is the agent of a pve-ha-go worker in a scenario with partial failures. All its guests have their only disk
-// on the shared storage.
+// evacuator is the agent of a pve-ha-go worker in a scenario with partial failures or obstacles. All its guests have a
+// disk on the shared storage.
 type evacuator struct{ Agent }
 
 var _ action.Evacuator = evacuator{}
@@ -21,7 +21,7 @@ var (
 
 // agentOfWorker returns a plain agent in other scenarios, so that their sequence of calls does not change.
 func agentOfWorker(p *Process) action.Agent {
-	if p.Host.Cluster.Scenario.HasPartialFailures() {
+	if p.Host.Cluster.Scenario.HasPartialFailures() || p.Host.Cluster.HasObstacles {
 		return evacuator{Agent{p}}
 	}
 	return Agent{p}
@@ -59,6 +59,9 @@ func (e evacuator) CheckStop(ha.SID) error {
 
 // CheckHandOver implements [action.Evacuator].
 func (e evacuator) CheckHandOver(sid ha.SID, _ string, _ []string) error {
+	if e.Host.Cluster.usesLocalVolume(sid) {
+		return errors.New("one of its volumes is not on shared storage")
+	}
 	_, text, err := e.config(sid)
 	if err == nil && (LockIn(text) != "" || e.Host.Tasks[sid]) {
 		return errors.New("it is locked")

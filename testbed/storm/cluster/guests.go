@@ -194,9 +194,13 @@ func (a Agent) Start(sid ha.SID, _ bool) error {
 	task := a.BeginTask(a.Host, TaskStart, sid)
 	a.take(startTime)
 	a.Host.Disks.await(a.Process)
-	if c := a.Host.Cluster; c.Loop.Now() < c.StartsFail[sid] {
+	switch c := a.Host.Cluster; {
+	case c.Loop.Now() < c.StartsFail[sid]:
 		c.MayFail[sid] = false
-	} else if !a.fails() {
+	case a.failsAtObstacle(sid, task):
+	case a.fails():
+		a.Host.noteFailedStart(sid, false)
+	default:
 		a.Host.RunGuest(sid)
 	}
 	task.End(a.Host.HasProcess(sid))

@@ -42,6 +42,7 @@ func (l *locks) taken(p *Process, path string) {
 		l.Master = l.c.Loop.Now()
 	}
 	p.Printf("has taken %s", path)
+	p.reach(AfterLock)
 	l.c.Observer.LockTaken(p, path)
 }
 
@@ -57,6 +58,7 @@ func (l *locks) refreshed(p *Process, path string) {
 	}
 	l.noteOtherHolder(p, path)
 	*h = HeldLock{Owner: p.Host, Refreshed: l.c.Loop.Now(), By: p}
+	p.reach(AfterLock)
 }
 
 func (l *locks) noteOtherHolder(p *Process, path string) {

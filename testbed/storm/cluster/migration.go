@@ -116,6 +116,11 @@ func (m *Migration) run(online bool) (moved bool) {
 		return false
 	}
 	m.step("is locked")
+	if m.task.Error = m.obstacle(online); m.task.Error != "" {
+		m.Printf("%s: %s", m.SID, m.task.Error)
+		m.abort()
+		return false
+	}
 	if !m.transfer(online) {
 		m.abort()
 		return false
@@ -127,6 +132,7 @@ func (m *Migration) run(online bool) (moved bool) {
 		return false
 	}
 	// From here on it continues whatever the target does.
+	m.takeDiskAlong()
 	m.step("its configuration has moved")
 	if online {
 		m.Pause(resumeDelay)

@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"time"
 
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu/direct"
 )
@@ -114,6 +115,9 @@ func (m mount) Rename(from, to string) error {
 		err := m.Host.Emu.Rename(from, to)
 		if err == nil {
 			m.Host.Cluster.renamed(m.Process, from, to)
+		}
+		if err == nil && (to == store.ManagerStatusFile || to == store.LRMStatusFile(m.Host.Name)) {
+			m.reach(AfterStatus)
 		}
 		return err
 	})

@@ -27,6 +27,7 @@ type mux struct {
 	core      *watchdogmux.Core
 	clients   []*muxClient          // by slot
 	vacant    map[string]*muxClient // by daemon: the clients that have died, and whose place is kept
+	absent    bool                  // its process does not run
 	Resetting bool
 	Expired   scenario.Stack // the stack of the daemon whose watchdog expired
 	timeouts  ha.Timeouts
@@ -119,6 +120,9 @@ var errNoMux = errors.New("connect: no such file or directory")
 
 // dial connects a process.
 func (m *mux) dial(p *Process, claim succession.Claim) (net.Conn, error) {
+	if m.absent {
+		return nil, errNoMux
+	}
 	dead := m.vacant[p.Name]
 	if claim.Successor && dead == nil {
 		return nil, wdclient.ErrNoPredecessor

@@ -24,6 +24,8 @@ type Node struct {
 	Disks        disks
 
 	Partial         partialFaults
+	obstacles       obstacles
+	defects         defects
 	local           *localDisk
 	IsolationRecord *ha.Isolation // the isolation record in its run directory
 
@@ -105,6 +107,7 @@ func (n *Node) SwitchOn() {
 	n.Clocks.uptime = time.Duration(random.IntN(60)) * time.Second
 	n.StalledUntil, n.HangsUntil = 0, 0
 	n.attributes = map[string]attributes{}
+	n.defects.crashes = map[string][]time.Duration{}
 	n.forgetGuests()
 	n.Workers = newWorkers(n)
 	n.Cluster.Logf(n.Name, "is switched on")
@@ -124,6 +127,7 @@ func (n *Node) SwitchOn() {
 			return
 		}
 		n.Mux = newMux(n)
+		n.Mux.endIfDefective()
 		n.openSeal()
 		if n.Cluster.Scenario.Corosync == nil {
 			n.Cluster.Must(n.Cluster.Emu.PowerOn(n.Name)) // both at once

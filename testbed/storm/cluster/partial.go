@@ -99,7 +99,7 @@ func (n *Node) wakeLRMAfter(delays ...time.Duration) {
 type monitor struct{ node *Node }
 
 func (n *Node) monitors() []lrmpve.Monitor {
-	if !n.Cluster.Scenario.HasPartialFailures() {
+	if !n.Cluster.Scenario.HasPartialFailures() && !n.Cluster.HasObstacles {
 		return nil
 	}
 	return []lrmpve.Monitor{monitor{n}}

@@ -13,13 +13,14 @@ import (
 // the process may be suspended or killed.
 type Process struct {
 	*vtime.Process
-	Host    *Node
-	Name    string
-	rand    *rand.Rand // for the durations and results of its actions
-	delays  *rand.Rand // for the delays of its calls, so that their number does not affect rand
-	calls   int
-	traps   []trap
-	Closers []func() // called when the process has ended, like the kernel closing its files
+	Host     *Node
+	Name     string
+	rand     *rand.Rand // for the durations and results of its actions
+	delays   *rand.Rand // for the delays of its calls, so that their number does not affect rand
+	calls    int
+	traps    []trap
+	doomedAt int      // the call at which a crash loop kills it; 0: none
+	Closers  []func() // called when the process has ended, like the kernel closing its files
 
 	HasReadStatus bool   // it has read the manager status
 	peer          *Node  // the target of its migration
@@ -97,6 +98,7 @@ func (p *Process) point() {
 		p.traps = p.traps[1:]
 		t.what(p)
 	}
+	p.dieIfDoomed()
 	if p.Host.Cluster.logWatch.due {
 		p.Pause(time.Nanosecond)
 	}

@@ -64,7 +64,7 @@ func (u *units) startLRM() {
 
 // startDaemon starts a daemon that is not running, like systemd.
 func (u *units) startDaemon(slot **Daemon, name string, native, perl func(*Daemon) iterator, ended func(*Daemon)) {
-	if *slot != nil || u.Shutdown != "" || u.n.Cluster.Loop.Now() < u.stoppedUntil[name] {
+	if *slot != nil || u.Shutdown != "" || u.n.Cluster.Loop.Now() < u.stoppedUntil[name] || u.n.isDisabled(name) {
 		return
 	}
 	if name == NameLRM && u.n.Stacks[name] != u.installed[name] {
@@ -83,7 +83,7 @@ func (u *units) startDaemon(slot **Daemon, name string, native, perl func(*Daemo
 		open = perl
 	}
 	d.Process = u.n.Start(name, func(*Process) { d.run(open) })
-	d.Closers = append(d.Closers, d.endRecord, func() { ended(d) })
+	d.Closers = append(d.Closers, d.endRecord, d.noteEnd, func() { ended(d) })
 }
 
 func (u *units) crmEnded(d *Daemon) {

@@ -98,6 +98,19 @@ var actions = map[string]verb{
 	"disk-test-wrong": {"NODE SECONDS", func(_ *Injector, a args) {
 		a.node.FailProbe(a.d, true)
 	}},
+	// The next eight are the [scenario.ObstacleVerbs]. The daemon of a crash loop dies N calls after a [cluster.CrashMoment].
+	"crash-loop": {"DAEMON start|status|lock N SECONDS", func(_ *Injector, a args) {
+		a.node.BeginCrashLoop(a.daemon, cluster.CrashMoment(a.words[0]), a.number, a.d)
+	}},
+	"mux-down":          {"NODE SECONDS", func(_ *Injector, a args) { a.node.LoseMux(a.d) }},
+	"crm-disabled":      {"NODE SECONDS", func(_ *Injector, a args) { a.node.DisableCRM(a.d) }},
+	"storage-offline":   {"NODE fails|hangs SECONDS", func(_ *Injector, a args) { a.node.TakeStorageOffline(a.d, a.words[0] == "hangs") }},
+	"bridge-missing":    {"NODE SECONDS", func(_ *Injector, a args) { a.node.RemoveBridge(a.d) }},
+	"file-missing":      {"NODE GUEST SECONDS", func(_ *Injector, a args) { a.node.RemoveFile(a.sid, a.d) }},
+	"file-report-wrong": {"NODE GUEST SECONDS", func(_ *Injector, a args) { a.node.MisreportFile(a.sid, a.d) }},
+	"host-refuses":      {"NODE SECONDS", func(_ *Injector, a args) { a.node.RefuseStarts(a.d) }},
+	// The local disk of the guest exists on that node too.
+	"copy-disk": {"GUEST NODE", func(_ *Injector, a args) { a.node.CopyDisk(a.sid) }},
 	// SECONDS is the duration of the hook script.
 	"backup": {"NODE SECONDS", func(_ *Injector, a args) { a.node.BackUp(a.d) }},
 	// When the guest has next been transferred, pmxcfs stops on its source.

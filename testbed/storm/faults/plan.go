@@ -39,6 +39,9 @@ type Profile struct {
 	Isolation bool
 	// Partial adds nodes that lose the link or storage of their guests, and the option move-after.
 	Partial bool
+	// Obstacles adds unfit nodes, starts that fail on some nodes, and wrong reports of that. Scenarios with an even
+	// seed then have no ordinary faults.
+	Obstacles bool
 	// Reboots adds reboots of the whole cluster, drains of single nodes, and guests outside HA.
 	Reboots bool
 	// PatchDay is Reboots without the ordinary faults, so that many runs come to their end.
@@ -98,6 +101,8 @@ func (w Profile) Random(seed uint64) *scenario.Scenario {
 		p.addMiswiredPeriods()
 	case w.Lifecycle:
 		p.addLifecyclePeriods()
+	case p.hasOnlyObstacles():
+		p.addEmptyPeriods()
 	default:
 		p.addPeriods()
 	}
@@ -116,6 +121,9 @@ func (w Profile) Random(seed uint64) *scenario.Scenario {
 	p.addTasks()
 	if w.Partial {
 		p.addPartialFailures()
+	}
+	if w.Obstacles {
+		p.addObstacles()
 	}
 	if w.Reboots || w.PatchDay {
 		p.addReboots()

@@ -15,6 +15,7 @@ func TestGeneratorsDrawEveryAction(t *testing.T) {
 		{Mode: AllNative, Isolation: true, Partial: true, Reboots: true},
 		{Mode: AllNative, Lifecycle: true},
 		{Mode: AllNative, Miswired: true},
+		{Mode: AllNative, Obstacles: true},
 	} {
 		for seed := range uint64(100) {
 			for _, e := range profile.Random(seed).Events {

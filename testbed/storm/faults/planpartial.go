@@ -17,12 +17,7 @@ import (
 // its own random number generator, so a seed keeps its other faults.
 func (p *planner) addPartialFailures() {
 	p.Rand = rand.New(rand.NewPCG(p.h.Seed, 68))
-	for _, g := range p.h.Guests {
-		name, _ := guest.ConfigName(g.SID, g.Node)
-		disk := map[string]string{"vm": "scsi0", "ct": "rootfs"}[g.SID.Type()]
-		p.appendToFile(name, fmt.Sprintf("net0: bridge=%s\n%s: %s:disk\n", cluster.ServiceBridge, disk, cluster.ServiceStorage))
-	}
-	p.appendToFile("storage.cfg", "nfs: "+cluster.ServiceStorage+"\n")
+	p.addGuestConfigs()
 	p.appendToFile(store.PoliciesFile, movePolicy(pick(p, "all", "all", "services "+p.sid()), 1+p.IntN(40)))
 	for _, faulty := range p.periods {
 		for p.at = faulty.begin + p.between(0, time.Minute); p.at < faulty.end; p.at += p.between(time.Second, 5*time.Minute) {
@@ -33,6 +28,16 @@ func (p *planner) addPartialFailures() {
 	if p.Mode == AllNative && p.Benign && !p.h.Corosync.TwoNode && !p.Policies {
 		p.partialFailuresAlone()
 	}
+}
+
+// addGuestConfigs gives every guest a network device, and a disk on the shared storage.
+func (p *planner) addGuestConfigs() {
+	for _, g := range p.h.Guests {
+		name, _ := guest.ConfigName(g.SID, g.Node)
+		disk := map[string]string{"vm": "scsi0", "ct": "rootfs"}[g.SID.Type()]
+		p.appendToFile(name, fmt.Sprintf("net0: bridge=%s\n%s: %s:disk\n", cluster.ServiceBridge, disk, cluster.ServiceStorage))
+	}
+	p.appendToFile("storage.cfg", "nfs: "+cluster.ServiceStorage+"\n")
 }
 
 func movePolicy(scope string, delay int) string {

@@ -51,6 +51,7 @@ type Audit struct {
 	latest  statusCopy    // status, with its text
 
 	resources parsed[*hacfg.Resources]
+	rules     parsed[*hacfg.Rules]
 
 	failures map[string]bool // the UIDs of errors that the administrator may clear
 	wroteAt  time.Duration   // when a master last wrote the status
@@ -71,6 +72,7 @@ type Audit struct {
 	reboots     rebootAudit
 	wiring      wiringAudit
 	calmMoves   map[ha.SID]int // changes of the node since the faults ended
+	calmStarts  map[ha.SID]int // starts since then
 }
 
 // NewAudit returns the audit of a cluster that has not run yet, and makes it the observer of that cluster.

@@ -32,6 +32,7 @@ func (a *Audit) blame(stack scenario.Stack, invariant, format string, args ...an
 // GuestRuns is called when a guest begins to run on a node. A double run belongs to the master that took the
 // configuration from a running guest, or else to the LRM that made the second start.
 func (a *Audit) GuestRuns(second *cluster.Instance) {
+	a.countStart(second.SID)
 	for _, n := range a.c.Nodes {
 		first := n.Guests[second.SID]
 		if first == nil || first == second {

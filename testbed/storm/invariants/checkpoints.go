@@ -11,6 +11,7 @@ import (
 func (a *Audit) NoteEndOfFaults() {
 	a.recovery.faultsEndedAt = a.c.Loop.Now()
 	a.calmMoves = map[ha.SID]int{}
+	a.calmStarts = map[ha.SID]int{}
 }
 
 // CheckSettled checks what must hold when there have been no faults for a while.

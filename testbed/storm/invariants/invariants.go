@@ -46,6 +46,7 @@ const (
 	HaltHolds       = "I34 a run that has been shown as halted orders no reboot until it is resumed"
 	HarmsOnce       = "I35 a miswired fence device switches off a member at most once, and the administrator is notified"
 	LastResort      = "I36 an unproven fence device switches a node off only where self-fencing cannot recover its guests"
+	RunsIfItCan     = "I37 a wanted guest that some node can safely run runs without help, and an unfit node is not reset"
 )
 
 // All lists the invariants in the order of their numbers.
@@ -53,7 +54,7 @@ var All = []string{
 	NoDefect, NotTwice, Locked, Watched, HolderDead, OnePlace, Runs, Readable, NoReset, NoRoguePowerOff,
 	Protected, InTime, Survives, Margin, TrueCauses, PolicyLimits, CleanShutdown, Unarmed, PowerKept, NoWait,
 	NoLateWrite, NotReset, JustifiedKill, NoWorse, Explained, Evacuates, NoHarm, StopsOnDemand, StatusIsTrue, OneWorker,
-	ComesToRest, SafeReboot, ShutdownEnds, NoGuestWorseOff, HaltHolds, HarmsOnce, LastResort,
+	ComesToRest, SafeReboot, ShutdownEnds, NoGuestWorseOff, HaltHolds, HarmsOnce, LastResort, RunsIfItCan,
 }
 
 // CheckNumbers returns an error if one of the numbers, such as "I3", is not that of an invariant.

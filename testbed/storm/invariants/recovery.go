@@ -65,6 +65,10 @@ func (r *recovery) expectRecovery(n *cluster.Node) {
 		if s := r.a.serviceOn(sid, n); s == nil || s.State != ha.Started || !s.Running {
 			continue
 		}
+		if r.a.meetsObstacles(sid) {
+			r.expectDetour(sid)
+			continue
+		}
 		if r.a.status.TracksProtection() && !r.a.status.IsProtected(sid) {
 			r.a.violated(InTime, "%s runs on %s of a settled cluster, and is not protected", sid, n.Name)
 		}
@@ -128,6 +132,7 @@ func (r *recovery) recovered() {
 		n := r.a.c.ByName[s.Node]
 		switch {
 		case n == nil || !n.StaysOff && !n.StaysCutOff, s.State == ha.Stopped, s.State == ha.Freeze, s.State == ha.Error, r.waitIsJustified(n):
+		case r.a.meetsObstacles(sid): // see checkRunsIfItCan
 		case !r.a.status.TracksProtection() || s.Guarded && !r.a.c.Scenario.CorosyncSettings().TwoNode: // with two_node, a lock does not confirm fencing
 			r.a.blame(r.a.blameForOutage(), InTime, "%s is still on %s, in state %s", sid, n.Name, s.State)
 		case !r.a.status.AwaitsConfirmation(sid):
@@ -151,7 +156,10 @@ func (r *recovery) followRecovery() {
 		return
 	}
 	_, started := r.a.wanted()
-	if r.a.c.Quorate() == nil || slices.ContainsFunc(started, func(sid ha.SID) bool { return r.a.c.RunsOn(sid) == nil }) {
+	isMissing := func(sid ha.SID) bool {
+		return r.a.c.RunsOn(sid) == nil && (!r.a.c.HasObstacles || r.a.ableNodes(sid) != nil)
+	}
+	if r.a.c.Quorate() == nil || slices.ContainsFunc(started, isMissing) {
 		r.missing = r.a.c.Loop.Now()
 	}
 }
@@ -159,6 +167,9 @@ func (r *recovery) followRecovery() {
 // settled checks what must hold when there have been no faults for a while.
 func (r *recovery) settled() {
 	r.took = append(r.took, max(0, r.missing-r.faultsEndedAt))
+	if r.a.c.Quorate() == nil && r.a.hasCrashResets() {
+		return
+	}
 	if r.a.c.Quorate() == nil {
 		r.a.violated(Runs, "there is no quorum")
 		return
@@ -178,6 +189,10 @@ func (r *recovery) settled() {
 			state = s.State
 		}
 		runs, files := r.a.c.RunsOn(sid), r.a.c.FilesOn(sid)
+		if r.a.c.HasObstacles && runs == nil && !r.awaitsConfirmation(sid) {
+			r.a.checkRunsIfItCan(sid)
+			continue
+		}
 		if (len(runs) != 1 || !slices.Equal(runs, files)) && !r.awaitsConfirmation(sid) {
 			r.a.blame(r.a.blameForUnsettled(sid), Runs, "%s runs on [%s], its configuration is on [%s], its state is %s",
 				sid, strings.Join(runs, " "), strings.Join(files, " "), state)

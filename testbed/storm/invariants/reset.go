@@ -30,9 +30,10 @@ type nodeRecord struct {
 	n           *cluster.Node
 	trouble     trouble       // the last one
 	absence     trouble       // see lookForAbsence
-	noLRM       time.Duration // when the LRM was last not running, suspended, or without a list of services
+	noLRM       time.Duration // when the LRM was last not running, suspended, unfit, or without a list of services
 	noFiles     time.Duration // when pmxcfs was last not running, or not a member
 	slow        time.Duration // when messages were last delayed
+	crashReset  time.Duration // when it was last reset during a crash loop
 	health      health
 	barrierWait barrierWait
 	need        need
@@ -53,7 +54,7 @@ type nodeRecord struct {
 func (v *nodeRecord) lookForTrouble() {
 	now := v.n.Cluster.Loop.Now()
 	dead := v.n.LRM == nil && v.n.Stacks[cluster.NameLRM] == scenario.Perl
-	if v.n.LRM == nil || v.n.LRM.Frozen() || !v.n.LRM.HasReadStatus {
+	if v.n.LRM == nil || v.n.LRM.Frozen() || !v.n.LRM.HasReadStatus || !v.n.CanRunGuests() {
 		v.noLRM = now
 	}
 	if !v.n.Power || v.n.Emu.State() != cfsemu.StateRunning || !v.n.Emu.Member() {
@@ -101,6 +102,9 @@ func (a *Audit) Resets(n *cluster.Node, why string) {
 		a.violated(Unarmed, "%s is %s", n.Name, why)
 	}
 	a.checkSurvives(n, why)
+	if a.of(n).hasCrashLoop() {
+		a.of(n).crashReset = a.c.Loop.Now()
+	}
 	fatal := max(a.of(n).trouble.fatal, a.of(n).absence.fatal)
 	excused := n.Units.LeftOpen || fatal > 0 && a.c.Loop.Now()-fatal < resetDeadlineOf(n)
 	if a.c.Scenario.Benign && !excused {

@@ -37,7 +37,9 @@ func (v *nodeRecord) noteFault(d time.Duration) {
 func (v *nodeRecord) lookAtHealth() {
 	now := v.n.Cluster.Loop.Now()
 	isImpaired := func(d *cluster.Daemon) bool { return d == nil || d.Stopping || d.Frozen() }
-	if !v.n.Power || v.n.Units.Shutdown != "" || isImpaired(v.n.CRM) || isImpaired(v.n.LRM) || v.n.Delay > 0 ||
+	crmFails := isImpaired(v.n.CRM) && !v.isHarmlesslyBroken(cluster.NameCRM)
+	lrmFails := isImpaired(v.n.LRM) && !v.isHarmlesslyBroken(cluster.NameLRM)
+	if !v.n.Power || v.n.Units.Shutdown != "" || crmFails || lrmFails || v.n.Delay > 0 ||
 		max(v.n.StalledUntil, v.n.HangsUntil, v.n.WritesFailUntil) > now || v.n.HasLinkDown() {
 		v.noteFault(0)
 	}
@@ -89,6 +91,6 @@ func (v *nodeRecord) hadRecentFault() bool {
 // checkSurvives checks a node that is about to be reset or switched off.
 func (a *Audit) checkSurvives(n *cluster.Node, why string) {
 	if !a.of(n).hadRecentFault() {
-		a.blame(a.blameForReset(n), Survives, "%s is %s", n.Name, why)
+		a.blame(a.blameForReset(n), survivalInvariant(n), "%s is %s", n.Name, why)
 	}
 }

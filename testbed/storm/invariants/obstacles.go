@@ -1,0 +1,157 @@
+package invariants
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/ha"
+	"pveha/internal/store"
+	"pveha/testbed/storm/cluster"
+	"pveha/testbed/storm/scenario"
+)
+
+// This file checks [RunsIfItCan]. It asks the simulated machines what would really happen, and never the predictions
+// of the daemons.
+
+// checkRunsIfItCan checks a wanted guest that is down although the faults have passed.
+func (a *Audit) checkRunsIfItCan(sid ha.SID) {
+	able := a.ableNodes(sid)
+	if len(able) == 0 {
+		return
+	}
+	state := ha.ServiceState("unknown")
+	if s := a.status.ServiceStatus[sid]; s != nil {
+		state = s.State
+	}
+	a.blame(a.blameForOutage(), RunsIfItCan, "%s is down on [%s] in state %s, and could run on [%s]",
+		sid, strings.Join(a.c.FilesOn(sid), " "), state, strings.Join(able, " "))
+}
+
+// ableNodes returns the nodes that could run a guest now, if a master sent it there.
+func (a *Audit) ableNodes(sid ha.SID) (able []string) {
+	if !a.hasAbleMaster() {
+		return nil
+	}
+	text := a.c.Quorate().Emu.Disk().File(store.RulesFile)
+	rules := a.rules.get(text, func() *hacfg.Rules {
+		rules, _ := hacfg.ParseRules(store.RulesFile, text) // the scenarios have valid rules
+		return rules
+	})
+	for _, n := range a.c.Nodes {
+		if a.startWorks(sid, n) && a.rulesAllow(rules, sid, n) {
+			able = append(able, n.Name)
+		}
+	}
+	return able
+}
+
+// hasAbleMaster reports whether a member has a CRM that can be master, and a quorum that no crash loop keeps resetting.
+func (a *Audit) hasAbleMaster() bool {
+	var stable []*cluster.Node
+	for _, n := range a.c.Nodes {
+		if n.Emu.Member() && !a.of(n).isResetByCrashLoop() {
+			stable = append(stable, n)
+		}
+	}
+	return a.c.HaveQuorum(stable) && slices.ContainsFunc(stable, (*cluster.Node).CanBeMaster)
+}
+
+func (a *Audit) startWorks(sid ha.SID, n *cluster.Node) bool {
+	return n.Emu.Member() && n.CanRunGuests() && !a.of(n).isResetByCrashLoop() && n.StartError(sid).Text == ""
+}
+
+// rulesAllow reports whether a guest may run on a node while the other guests stay where they are.
+func (a *Audit) rulesAllow(rules *hacfg.Rules, sid ha.SID, n *cluster.Node) bool {
+	for _, rule := range rules.ByID {
+		if rule.Resources[sid] && !a.ruleAllows(rule, sid, n) {
+			return false
+		}
+	}
+	return true
+}
+
+func (a *Audit) ruleAllows(rule *hacfg.Rule, sid ha.SID, n *cluster.Node) bool {
+	if rule.Nodes != nil {
+		_, isListed := rule.Nodes[n.Name]
+		return isListed || !rule.IsStrict()
+	}
+	keepsApart := rule.Affinity == "negative"
+	isInTheWay := func(other ha.SID) bool {
+		if other == sid {
+			return false
+		}
+		if keepsApart {
+			return slices.Contains(a.c.FilesOn(other), n.Name)
+		}
+		runsElsewhere := a.c.RunsOn(other) != nil && n.Guests[other] == nil
+		return runsElsewhere || n.Guests[other] == nil && !a.startWorks(other, n)
+	}
+	return !slices.ContainsFunc(slices.Collect(maps.Keys(rule.Resources)), isInTheWay)
+}
+
+// meetsObstacles reports whether the recovery of a guest may have to avoid a node, or wait for one.
+func (a *Audit) meetsObstacles(sid ha.SID) bool {
+	return a.c.HasObstacles && slices.ContainsFunc(a.c.Nodes, func(n *cluster.Node) bool { return n.HasObstacle(sid) })
+}
+
+// expectDetour is expectRecovery for such a guest. It has no forecast, and must run before its node returns.
+func (r *recovery) expectDetour(sid ha.SID) {
+	r.a.c.Loop.After(scenario.FailureTime-time.Second, func() {
+		if r.a.c.RunsOn(sid) == nil && !r.awaitsConfirmation(sid) {
+			r.a.checkRunsIfItCan(sid)
+		}
+	})
+}
+
+// mostStarts is how often a guest may begin to run while there are no faults. It leaves room for [mostMoves], and for a
+// few moves that stop the guest and then fail.
+const mostStarts = mostMoves + 4
+
+// countStart is called when a guest begins to run.
+func (a *Audit) countStart(sid ha.SID) {
+	if !a.c.HasObstacles || !a.c.FaultFree || a.calmStarts == nil || a.c.HasPerlCRM() {
+		return
+	}
+	if a.hasCrashResets() {
+		return
+	}
+	a.calmStarts[sid]++
+	if a.calmStarts[sid] > mostStarts {
+		a.violated(RunsIfItCan, "%s has been started %d times since the last fault", sid, a.calmStarts[sid])
+	}
+}
+
+// crashResetMemory is for how long a node counts as unstable after a crash loop has reset it.
+const crashResetMemory = 5 * time.Minute
+
+// isResetByCrashLoop reports whether a crash loop that still lasts has recently reset the node.
+func (v *nodeRecord) isResetByCrashLoop() bool {
+	return v.hasCrashLoop() && v.crashReset > 0 && v.n.Cluster.Loop.Now()-v.crashReset < crashResetMemory
+}
+
+// hasCrashResets reports whether that is true of any node.
+func (a *Audit) hasCrashResets() bool {
+	return slices.ContainsFunc(a.records, (*nodeRecord).isResetByCrashLoop)
+}
+
+func (v *nodeRecord) hasCrashLoop() bool {
+	return v.n.InCrashLoop(cluster.NameLRM) || v.n.InCrashLoop(cluster.NameCRM)
+}
+
+// isHarmlesslyBroken reports whether a daemon is in a crash loop, and nothing depends on it: it has no watchdog, and its
+// node has no service. Its crashes are then no excuse for a reset.
+func (v *nodeRecord) isHarmlesslyBroken(daemon string) bool {
+	n := v.n
+	return n.InCrashLoop(daemon) && n.Mux != nil && !n.Mux.Armed(daemon) && (daemon == cluster.NameCRM || !v.a.hasServices(n))
+}
+
+// survivalInvariant returns the invariant that a needless reset of a node violates.
+func survivalInvariant(n *cluster.Node) string {
+	if n.IsUnfit() {
+		return RunsIfItCan
+	}
+	return Survives
+}
