@@ -38,12 +38,13 @@ type stalledMembers struct {
 type silentMember struct {
 	since     ha.Instant // by the monotonic clock
 	booted    bool       // it has booted since its LRM wrote
+	idle      bool       // it has not booted, but had no guest when its LRM wrote
 	stamp     ha.Epoch   // of its agent lock
 	keepsLock bool       // the silence counts from a refresh of that lock, so no fencing is expected
 	notified  bool
 }
 
-// update fills in [decide.Inputs.Stalled]. A booting node gets the usual fence delay to start its LRM.
+// update fills in [decide.Inputs.Stalled] and [decide.Inputs.Dormant]. A booting node gets the usual fence delay to start its LRM.
 func (m *stalledMembers) update(in *decide.Inputs) {
 	now := m.env.Monotonic()
 	earlier := m.silences
@@ -71,10 +72,19 @@ func (m *stalledMembers) update(in *decide.Inputs) {
 		case booted && silence >= nodestate.FenceDelay:
 			lazymap.Set(&in.Stalled, node, true)
 			m.notify(node, s)
+		case isIdle(lrm) && silence >= nodestate.FenceDelay:
+			s.idle = true
+			lazymap.Set(&in.Dormant, node, true)
+			m.notify(node, s)
 		case silence >= silenceNoticeDelay:
 			m.notify(node, s)
 		}
 	}
+}
+
+// isIdle reports whether an LRM had neither a guest nor a watchdog when it last wrote its status.
+func isIdle(lrm *ha.LRMStatus) bool {
+	return lrm.ReportsFitness() && lrm.Mode == ha.ModeActive && lrm.WatchdogClosed && lrm.ListsGuests() && len(lrm.Guests) == 0
 }
 
 // awaitsLRM reports whether a node has a service whose guest may be down for want of an LRM. A frozen guest keeps
@@ -126,6 +136,8 @@ func (m *stalledMembers) notify(node string, s *silentMember) {
 	harm := platform.Text("Its {guests} may be down, and are not recovered")
 	if s.booted {
 		harm = platform.Text("The node has booted, so its {guests} are down. Those that its watchdog protected are recovered elsewhere")
+	} else if s.idle {
+		harm = platform.Text("The {guests} that it has not started are recovered elsewhere")
 	}
 	n.Text = fmt.Sprintf("%s. %s. %s.", n.Subject, harm, ha.WaitStalled.UntilEvent(node).Remedy(node))
 	m.env.Log(ha.Entry{Level: ha.LevelErr, Node: node, Text: n.Text})

@@ -57,6 +57,7 @@ type LRM struct {
 	inventory  *inventory.Inventory
 	migrations *inventory.Migrations
 	file       *statusFile
+	fitness    *fitness
 	waits      *waitReporter
 	isolation  *isolation.Handler
 	downtime   downtime.Watcher
@@ -92,7 +93,8 @@ func (l *LRM) reset(env Env, agent action.Agent, cfg Config) {
 	l.health = health.NewChecker(env, round, l.lock, cfg.Record)
 	l.migrations = inventory.NewMigrations(env, round)
 	l.inventory = inventory.New(env, round, jobs, l.migrations, cfg.Record)
-	l.file = newStatusFile(env, round, l.lock)
+	l.fitness = newFitness(env)
+	l.file = newStatusFile(env, round, l.lock, l.fitness)
 	l.waits = newWaitReporter(env, round)
 	l.runner = newRunner(l)
 }
@@ -123,7 +125,11 @@ func (l *LRM) Iterate() (alive bool, err error) {
 		l.lock.UpdateInGrace()
 	}
 	l.isolation.Update()
-	if alive, err = l.runRound(); err != nil {
+	l.fitness.beginRound()
+	l.checkFitness()
+	alive, err = l.runRound()
+	l.fitness.endRound()
+	if err != nil {
 		l.pace.Reset() // so that the next round is a full one
 	}
 	if err != nil && l.isolation.StopDueWithin(activeRoundTime) { // the caller's pause would last beyond the alarm
@@ -167,6 +173,9 @@ func (l *LRM) onlyAwaitsReset() bool { return l.round.FenceRequested() && !l.env
 
 // endRound sleeps until the next full round, the next retry or an event. It always returns true and no error.
 func (l *LRM) endRound() (alive bool, err error) {
+	if l.round.Full {
+		l.fitness.noteFullRound()
+	}
 	l.shutdown.LogBlockers()
 	until := l.pace.Next(l.roundTime())
 	now := l.env.Monotonic()

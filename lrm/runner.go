@@ -74,6 +74,9 @@ func (r *runner) queueCommands(disarmed bool) {
 		case ha.Stopped, ha.RequestStop, ha.RequestStartBalance, ha.Started,
 			ha.Fence, ha.Migrate, ha.Relocate, ha.Error:
 		}
+		if r.withholdReassigned(sid) {
+			continue
+		}
 		cmd := r.retries.prepareCommand(sid, s)
 		r.reopenForLostAddress(cmd)
 		if r.startOrder.Held()[sid] != "" || !r.isDue(cmd, s.Running) {
@@ -102,7 +105,7 @@ func (r *runner) reopenForLostAddress(cmd action.Command) {
 func (r *runner) queueMoves() {
 	for _, sid := range r.commandedServices() {
 		s := r.round.Services[sid]
-		if !s.State.Moves() {
+		if !s.State.Moves() || r.withholdReassigned(sid) {
 			continue
 		}
 		// If the node goes down too, a service that could not be moved must be stopped.
@@ -291,7 +294,7 @@ func (r *runner) mayRepair(cmd action.Command) bool {
 // startWorkers starts the admitted commands up to the limit, and returns how many run.
 func (r *runner) startWorkers(due []action.Command, limit int, services map[ha.SID]ha.ServiceConfig) int {
 	running := r.queue.Running()
-	for _, cmd := range due {
+	for _, cmd := range r.promisingFirst(due, limit) {
 		j := r.queue.Get(cmd.SID)
 		j.Tries++
 		if running >= limit {
@@ -335,7 +338,7 @@ func (r *runner) failsWithoutWorker(cmd action.Command, cfg ha.ServiceConfig, er
 	return r.round.IsStopped(cmd.SID)
 }
 
-// outcomeWithoutWorker lets a start wait for processes, because a relocation would need one too.
+// outcomeWithoutWorker makes a start that lacks a process a hindered one.
 func outcomeWithoutWorker(cmd action.Command, err error) action.Outcome {
 	if cmd.State == ha.Started && errors.Is(err, action.ErrNoProcess) {
 		return action.Hindered(ha.WaitProcesses)

@@ -82,7 +82,7 @@ type unfinishedCommand struct {
 	loggedAt    ha.Instant // when the lock was last logged
 	noAPI       bool       // the last try could not load the API
 	noAPISince  ha.Instant // the first such try in a row
-	hindrance   ha.Wait    // the state of the host that has made the last try fail
+	hindered    hinderedStart
 }
 
 // delayedResult is a result that is reported to the master later.
@@ -125,12 +125,11 @@ func (r *retries) handleOutcome(cmd action.Command, out action.Outcome, maxResta
 		r.migrations.NoteSuccess(cmd.SID)
 	}
 	now := r.env.Monotonic()
-	w.hindrance = ha.Wait{}
-	if out.Hindrance != "" { // this uses up no attempt, and the master gets no result
-		*w = unfinishedCommand{hindrance: out.Hindrance.UntilEvent(r.round.Node)}
-		r.pause(cmd, now+retryPause, w.hindrance)
+	if wait := r.hindrance(cmd, out); wait.Holds() {
+		r.repeatHindered(cmd, w, wait)
 		return
 	}
+	w.hindered = hinderedStart{}
 	if r.awaitAPI(cmd, w, out) {
 		r.pause(cmd, now+apiPause, w.obstacle(cmd.State))
 		return
@@ -290,7 +289,8 @@ func (r *retries) prune() {
 		isUp := key.state == ha.Started && r.round.Services[key.sid].Running && r.round.IsRunning(key.sid)
 		if isUp {
 			w.lock = "" // the holder of the lock has started the guest, so the command is not tried again
-			w.hindrance = ha.Wait{}
+			w.hindered = hinderedStart{}
 		}
+		r.resumeHindered(key, w)
 	}
 }

@@ -1,7 +1,10 @@
 package lrm
 
 import (
+	"fmt"
+
 	"pveha/internal/ha"
+	"pveha/internal/inert"
 	"pveha/lrm/action"
 	"pveha/lrm/internal/queue"
 	"pveha/lrm/internal/view"
@@ -49,6 +52,9 @@ func (t *targets) failIfRefused(cmd action.Command) bool {
 func (t *targets) refusal(cmd action.Command, status *ha.LRMStatus) string {
 	if status.Mode == ha.ModeShutdown {
 		return "shuts down"
+	}
+	if why := status.WhyUnfit(); why != "" && !t.round.IsStopped(cmd.SID) {
+		return fmt.Sprintf("cannot run guests, because %.200s", inert.Line(why))
 	}
 	live := cmd.State == ha.Migrate && !t.round.IsStopped(cmd.SID)
 	if status.Mode != ha.ModeRestart || !live {

@@ -60,15 +60,16 @@ func (r *retries) awaitVerification(cmd action.Command) bool {
 // addStorageFacts adds what the worker of a move must know about the storage of its service.
 func (r *retries) addStorageFacts(cmd *action.Command) {
 	policy := r.env.Policies().Health[cmd.SID]
-	if policy == nil {
-		return
+	if policy != nil {
+		cmd.Mounts = policy.Mounts
 	}
-	cmd.Mounts = policy.Mounts
-	if policy.MoveDelay(cmd.SID) == 0 {
+	hasMoveAfter := policy != nil && policy.MoveDelay(cmd.SID) != 0
+	mayBeHindered := r.round.Manager.MovesUnstarted() && r.round.IsStopped(cmd.SID)
+	if !hasMoveAfter && !mayBeHindered {
 		return
 	}
 	conditions := r.env.Conditions()
-	if disk := conditions.Disks[cmd.SID]; disk.Fault != "" {
+	if disk := conditions.Disks[cmd.SID]; disk.Fault != "" && hasMoveAfter {
 		cmd.DiskFault = disk
 	}
 	for name, condition := range conditions.Storages {

@@ -31,7 +31,7 @@ func (r *retries) pauseAfterFailure(cmd action.Command, until ha.Instant) {
 	r.pause(cmd, until, ha.WaitNextTry.Until(until))
 }
 
-// obstacle returns what the last try of a command has run into, if that was a lock, the API or the host.
+// obstacle returns what the last try of a command has run into, if that was a lock, the API or a hindrance.
 func (w *unfinishedCommand) obstacle(state ha.ServiceState) ha.Wait {
 	switch {
 	case w.noAPI:
@@ -39,7 +39,7 @@ func (w *unfinishedCommand) obstacle(state ha.ServiceState) ha.Wait {
 	case w.lock != "":
 		return ha.WaitLock.Until(w.since.Add(lockLimit(state)), w.lock)
 	}
-	return w.hindrance
+	return w.hindered.wait
 }
 
 // checkTime is how many seconds a worker may need to find that a guest is locked. A worker that runs longer is

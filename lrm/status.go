@@ -38,6 +38,11 @@ func (l *LRM) inherit() {
 		if !l.cleanStart && last.Boot == l.cfg.Boot {
 			l.inventory.NotePredecessor()
 		}
+		announcedExit := last.Mode == ha.ModeRestart || last.Mode == ha.ModeShutdown
+		if last.Boot == l.cfg.Boot && (!announcedExit || last.Fitness.Starts > 0) {
+			l.fitness.inherit(last.Fitness)
+			l.checkFitness()
+		}
 		l.cleanStart = l.cleanStart || last.Boot != l.cfg.Boot || last.WatchdogClosed
 	}
 }
@@ -99,6 +104,7 @@ func (l *LRM) collectStatus() *ha.LRMStatus {
 		Results: l.queue.Results(), Guests: l.inventory.Guests(), Answer: l.file.answer, Migrations: l.migrations.All(),
 		Waits: l.waits.guests(), NodeWait: l.waits.node, Order: l.startOrder.Unready(), Health: l.health.CollectStatus(),
 		Conditions: l.env.Conditions(), LockedStops: l.runner.retries.lockedStops(),
+		Fitness: l.fitness.current, Hindered: l.runner.retries.hinderedStarts(), Yielded: l.yielded(),
 	}
 	if s.WatchdogClosed {
 		s.Guests = l.shutdown.WithoutRejected(s.Guests)

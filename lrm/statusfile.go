@@ -27,6 +27,8 @@ type statusFile struct {
 	round *view.Round
 	lock  *selffence.Lock
 
+	fitness *fitness
+
 	answer  ha.Answer          // the answer to the sync barrier
 	wait    ha.Wait            // the node-wide wait, which is written with the answer
 	content *significantStatus // the significant part of the last write; nil if unknown
@@ -36,8 +38,8 @@ type statusFile struct {
 }
 
 // newStatusFile returns a file whose content is unknown.
-func newStatusFile(env Env, round *view.Round, lock *selffence.Lock) *statusFile {
-	return &statusFile{env: env, round: round, lock: lock}
+func newStatusFile(env Env, round *view.Round, lock *selffence.Lock, fitness *fitness) *statusFile {
+	return &statusFile{env: env, round: round, lock: lock, fitness: fitness}
 }
 
 // updateAnswer computes this LRM's answer to the sync barrier, and reports whether it could. For a new request it
@@ -113,7 +115,10 @@ func (f *statusFile) significant(s *ha.LRMStatus) *significantStatus {
 			reduced.Waits[sid] = ha.Wait{For: wait.For, What: wait.What}
 		}
 	}
-	reduced.Conditions.Replicas = nil // they change with every run of a job
+	reduced.Conditions.Replicas = nil        // they change with every run of a job
+	if reduced.Fitness.Unfit().Fault == "" { // that a new process works can wait for the next write
+		reduced.Fitness.Rounds, reduced.Fitness.Starts = nil, 0
+	}
 	reduced.Results = nil
 	reduced.Guests = nil
 	return &significantStatus{results: s.Results, guests: s.Guests, rest: reduced.Encode()}
@@ -164,6 +169,7 @@ func (f *statusFile) amend(guests map[ha.SID]ha.Presence) bool {
 		s.Promise, s.Watchdog, s.Answer, s.Guests, s.Farewell = 0, ha.Timeouts{}, f.answer, guests, ""
 		s.NodeWait = f.wait
 		s.Guards = s.Guards[:0]
+		s.Fitness = f.fitness.current
 		err = f.put(s)
 	}
 	if err != nil && !ha.OfOneFile(err) { // the master cannot read timeouts from a corrupt file either
@@ -204,7 +210,7 @@ func (f *statusFile) answeredIn(s *ha.LRMStatus, guests map[ha.SID]ha.Presence) 
 
 // needsAmendment reports whether the status of the previous process says something that no longer holds.
 func (f *statusFile) needsAmendment(old *ha.LRMStatus, guests map[ha.SID]ha.Presence) bool {
-	return old.Promise != 0 || old.Farewell != "" || !f.answeredIn(old, guests)
+	return old.Promise != 0 || old.Farewell != "" || old.Fitness.Starts < f.fitness.current.Starts || !f.answeredIn(old, guests)
 }
 
 func (f *statusFile) put(s *ha.LRMStatus) error {

@@ -57,6 +57,9 @@ func (l *LRM) nodeWait() ha.Wait {
 	case !l.servicesNeedLock():
 		return ha.Wait{}
 	}
+	if why := l.fitness.current.Unfit().Fault; why != "" {
+		return ha.WaitUnfit.UntilEvent(why)
+	}
 	return ha.WaitAgentLock.UntilEvent()
 }
 

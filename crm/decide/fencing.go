@@ -47,8 +47,10 @@ func (s *service) markIfLost() (marked bool, err error) {
 
 // markIfStalled does the same for a member that has booted and does not work. It is fenced like a lost node, by its
 // lock. No device and no administrator can confirm that a member is off, so an unprotected guest stays.
+// A guest that was sent to an idle LRM which has stopped working is treated alike.
 func (s *service) markIfStalled() (marked bool, err error) {
-	if !s.in.Stalled[s.Node] || !safety.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk) || s.status.Cluster().GoingDown() {
+	neverStarted := s.in.Dormant[s.Node] && s.State == ha.Started && !s.Running
+	if !s.in.Stalled[s.Node] && !neverStarted || !safety.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk) || s.status.Cluster().GoingDown() {
 		return false, nil
 	}
 	return true, s.move(ha.Fence)

@@ -29,6 +29,8 @@ type Inputs struct {
 	Confirmed map[string]ha.Confirmation
 	// Stalled has the members that have booted, and whose LRM has neither written nor taken its lock since.
 	Stalled map[string]bool
+	// Dormant has the members whose LRM had no guest, and has neither written nor taken its lock since.
+	Dormant map[string]bool
 	// Impaired has the services that are to leave a node which has lost their link or storage.
 	Impaired map[ha.SID]Impairment
 

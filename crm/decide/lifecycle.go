@@ -44,13 +44,13 @@ var Lifecycle = []Edge{
 
 	{From: ha.Started, To: ha.RequestStop, Why: "wanted stopped or disabled, or command stop"},
 	{From: ha.Started, To: ha.Migrate, Why: "another node fits better, or command migrate"},
-	{From: ha.Started, To: ha.Relocate, Why: "another node fits better, or command relocate"},
+	{From: ha.Started, To: ha.Relocate, Why: "another node fits better, its own cannot start it, or command relocate"},
 	{From: ha.Started, To: ha.Fence, Why: "its node is lost"},
 	{From: ha.Started, To: ha.Freeze, Why: "its LRM restarts, or the stack is disarmed"},
 	{From: ha.Started, To: ha.Error, Why: "its start failed for good"},
 
 	{From: ha.RequestStop, To: ha.Stopped, Why: "the LRM stopped it"},
-	{From: ha.RequestStop, To: ha.Started, Why: "wanted started while the stop waits for a lock"},
+	{From: ha.RequestStop, To: ha.Started, Why: "wanted started while the stop waits for a lock or an unfit node"},
 	{From: ha.RequestStop, To: ha.Error, Why: "the LRM could not stop it"},
 	{From: ha.RequestStop, To: ha.Fence, Why: "its node is lost"},
 	{From: ha.RequestStop, To: ha.Freeze, Why: "its LRM restarts, or the stack is disarmed"},
@@ -119,7 +119,7 @@ func withTimeout(seconds string) param { return param{"timeout", seconds} }
 func withOptions(options ha.MigrateOptions) param { return param{"migrate-options", string(options)} }
 
 // move changes the state of a service. It keeps only the node, the failed nodes and moves, the
-// maintenance node, the evacuation, spread and retry records and the watchdog protection. The params set
+// maintenance node, the origin, the evacuation, spread and retry records and the watchdog protection. The params set
 // further fields, and must be sorted by key. Unknown keys belong to the old command and are dropped,
 // as in the Perl stack.
 func (s *service) move(to ha.ServiceState, ps ...param) error {
@@ -151,6 +151,7 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 	if next.Node == s.Node {
 		next.FailedMoves = s.FailedMoves
 	}
+	next.Unstarted = carryUnstarted(s.Unstarted, next.Node)
 	safety.CarryProtection(s.sid, s.ServiceStatus, &next, s.in.Nodes)
 	if err := s.enter(next); err != nil {
 		return err

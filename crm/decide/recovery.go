@@ -68,6 +68,7 @@ func (s *service) stepRecovery() error {
 	} else {
 		s.recordChoice(choice)
 		s.reportReplica(node)
+		s.noteOrigin(node)
 	}
 	if s.status.Disarm != nil {
 		lazymap.Set(&s.memory.Recovered, s.sid, true)
@@ -122,7 +123,7 @@ func (s *service) planSteal(to string) bool {
 
 // reportReplica logs and records the age of the replica from which a guest is recovered, if that is known.
 func (s *service) reportReplica(node string) {
-	fit := s.reader.GuestFit(feasible.Question{SID: s.sid, From: s.Node, To: node, Way: feasible.Recovery})
+	fit := s.reader.GuestFit(feasible.Question{SID: s.sid, From: s.Node, To: node, Way: feasible.Recovery, Origin: s.Unstarted.Origin})
 	if fit.ReplicaTime == 0 {
 		return
 	}

@@ -85,6 +85,7 @@ func (r *round) run() error {
 		return r.runFollowUp(r.in.followUp)
 	}
 	safety.AdoptProtection(r.status, r.in.Nodes)
+	r.adoptUnstarted()
 	r.expireFenceRecords()
 	if r.status.Disarm == nil {
 		if err := r.syncServices(); err != nil {

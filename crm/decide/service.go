@@ -122,6 +122,7 @@ func (s *service) fixLocation() {
 	s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, s.config.Node)
 	s.recordDecision(s.sid, s.config.Node, history.Reason{Cause: history.CauseFound})
 	safety.FoundOn(s.ServiceStatus, s.config.Node)
+	s.Unstarted = ha.Unstarted{}
 	s.Running = false
 	s.renewCommand(s.ServiceStatus)
 }

@@ -171,6 +171,10 @@ func (s *service) stepRequestStart() error {
 }
 
 func (s *service) stepMoving() error {
+	s.beginReassignment()
+	if s.Unstarted.Reassign && s.result == nil && s.tracksUnstarted() && s.isMember(s.Node) {
+		return s.stepReassignment()
+	}
 	// The Perl stack orders a move to no node if none is allowed, and a disarm drops the target.
 	aimless := s.State == ha.RequestStartBalance && s.Target == ""
 	if s.followGuest() || aimless {
@@ -209,6 +213,9 @@ func (s *service) stepMoving() error {
 // back on the source since. A stopped guest is then there again, whereas a migrated one may run on the target.
 func (s *service) moveSucceeded() error {
 	undone := s.config.Node == s.Node && s.Target != s.Node
+	if !undone {
+		s.Unstarted = ha.Unstarted{} // the move has taken its local disks along
+	}
 	onThirdNode := s.config.Node != "" && s.config.Node != s.Node && s.config.Node != s.Target
 	switch {
 	case onThirdNode && !s.mayRunOnTarget(): // that node runs the guest, and has taken the configuration during the move
@@ -279,6 +286,10 @@ func (s *service) stepRequestStop() error {
 		}
 		s.log(ha.LevelErr, "service '%s' stop failed (exit code %d)", s.sid, s.result.ExitCode)
 		return s.move(ha.Error)
+	}
+	if s.config.State == ha.RequestStarted && !s.status.Cluster().GoingDown() && s.isBlocked() {
+		s.log(ha.LevelInfo, "service '%s' is requested to run again, withdrawing the stop that its node has not answered", s.sid)
+		return s.move(ha.Started)
 	}
 	if s.stopIsObsolete() {
 		s.log(ha.LevelInfo, "service '%s' is requested to run again, withdrawing the stop that waits for its lock", s.sid)

@@ -37,7 +37,7 @@ func (s *service) runCommand() (moved bool, err error) {
 		if options != "" {
 			params = slices.Insert(params, 0, withOptions(options))
 		}
-		return true, s.move(ha.ServiceState(task), params...)
+		return true, s.move(s.moveState(ha.ServiceState(task), arg), params...)
 	case task == taskStop && stopped:
 		s.log(ha.LevelInfo, "ignore service '%s' %s request - service already stopped", s.sid, task)
 	case task == taskStop && !s.reserveSpace(ha.ServiceStatus{State: ha.RequestStop, Timeout: arg}):
@@ -97,6 +97,8 @@ func (s *service) admitMove(task, target string, options ha.MigrateOptions) bool
 		why = "the LRM of node '" + target + "' is silent"
 	case s.in.Nodes.Modes[target] == ha.ModeShutdown:
 		why = "node '" + target + "' shuts down"
+	case s.in.Nodes.Unfit(target) && s.State == ha.Started:
+		why = "node '" + target + "' cannot run guests, because " + s.whyUnfit(target)
 	case s.in.Nodes.Modes[s.Node] == ha.ModeRestart:
 		why = "the LRM of node '" + s.Node + "' restarts"
 	case !s.reserveSpace(ha.ServiceStatus{State: ha.ServiceState(task), Target: target, MigrateOptions: options}):

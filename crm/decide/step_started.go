@@ -44,10 +44,15 @@ func (s *service) stepStarted() error {
 		}
 		return s.moveOrRenew(placement.Stay, true)
 	}
+	s.updateObstacle()
 	pref, failed, err := s.handleStart()
 	if failed || err != nil {
 		return err
 	}
+	if pref == placement.Stay && s.isBlocked() && s.states.Online(s.Node) {
+		return s.stepBlocked()
+	}
+	s.Unstarted.Since, s.Unstarted.Better = 0, 0
 	// With a new command the LRM starts the service again when it dies. The result
 	// of the last command has been handled, so none is lost.
 	renew := s.result != nil
@@ -105,10 +110,16 @@ func (s *service) handleStart() (pref placement.Preference, failed bool, err err
 	case ha.ExitError:
 		s.Running = false
 		s.noteFailedStart()
+		if s.excuseFailedStart() {
+			return placement.Stay, false, nil
+		}
 		s.FailedNodes = append(s.FailedNodes, s.Node)
 		if len(s.FailedNodes) <= s.config.MaxRelocate {
 			s.log(ha.LevelWarning, "starting service %s on node '%s' failed, relocating service.", s.sid, s.Node)
 			return placement.Another, false, nil
+		}
+		if s.excuseFailedStart() { // the last attempt leaves one more explanation, see obstacleAtHome
+			return placement.Stay, false, nil
 		}
 		s.log(ha.LevelErr, "recovery policy for service %s failed, entering error state. Failed nodes: %s",
 			s.sid, strings.Join(s.FailedNodes, ", "))
@@ -136,7 +147,7 @@ func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 		s.recordChoice(choice)
 		s.dropMaintenanceNode(node)
 		task, text := ha.Relocate, fmt.Sprintf("relocate service '%s' to node '%s'", s.sid, node)
-		if s.sid.Type() == "vm" {
+		if s.sid.Type() == "vm" && !s.isReassignable(node) {
 			task, text = ha.Migrate, fmt.Sprintf("migrate service '%s' to node '%s' (running)", s.sid, node)
 		}
 		s.log(ha.LevelInfo, "%s", text)

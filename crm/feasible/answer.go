@@ -66,6 +66,9 @@ type Answer struct {
 	ReplicaTime ha.Epoch `json:"replica_time,omitempty"`
 	// ReplicaLag is by how many seconds another node's replica is newer than that one.
 	ReplicaLag ha.Seconds `json:"-"`
+	// LeavesData means that the guest has disks or directories that are not known to be shared, and that the question is about another
+	// node than theirs. It is also set if that cannot be determined.
+	LeavesData bool `json:"-"`
 
 	oneWay bool // see [OneWay]
 }
@@ -110,6 +113,8 @@ type Question struct {
 	SID      ha.SID
 	From, To string
 	Way      Way
+	// Origin is set for a guest that has not run since a recovery. Its local disks are then on that node, and not on From.
+	Origin string
 }
 
 // check collects the reasons for one question.
@@ -122,6 +127,8 @@ type check struct {
 	noReplica bool
 	noLink    bool
 	oneWay    bool
+	// See [Answer.LeavesData].
+	leavesData bool
 	// See [Answer.ReplicaTime] and [Answer.ReplicaLag].
 	replicaTime ha.Epoch
 	replicaLag  ha.Seconds
@@ -142,6 +149,7 @@ func (c *Cluster) ask(q Question, more func(*check)) Answer {
 	k := c.check(q)
 	if k.guest.err != nil {
 		k.addUnknown(Setting, "its configuration cannot be read: %v", k.guest.err)
+		k.leavesData = !k.atHome()
 		return k.answer()
 	}
 	k.settings()
@@ -158,7 +166,10 @@ func (c *Cluster) ask(q Question, more func(*check)) Answer {
 
 func (c *Cluster) check(q Question) *check {
 	k := &check{Cluster: c, Question: q, guest: c.config(q.SID, q.From)}
-	if q.Way == Migration && !k.isVM() {
+	if q.Origin != "" {
+		k.From, k.Way = q.Origin, Recovery
+	}
+	if k.Way == Migration && !k.isVM() {
 		k.Way = Relocation
 	}
 	k.values = k.guest.next
@@ -172,6 +183,7 @@ func (k *check) answer() Answer {
 	slices.SortStableFunc(k.reasons, func(a, b Reason) int { return cmp.Compare(worstFirst[a.Verdict], worstFirst[b.Verdict]) })
 	a := Answer{Verdict: Yes, Reasons: k.reasons, NoReplica: k.noReplica, NoLink: k.noLink, ReplicaTime: k.replicaTime, ReplicaLag: k.replicaLag}
 	a.oneWay = k.oneWay
+	a.LeavesData = k.leavesData
 	if len(k.reasons) > 0 {
 		a.Verdict = k.reasons[0].Verdict
 	}

@@ -46,13 +46,20 @@ func (k *check) port(key, value string) {
 }
 
 // deviceNode checks a device of a container.
-func (k *check) deviceNode(key, value string) { k.raw(key, guestconf.Options(value, "path")["path"]) }
+func (k *check) deviceNode(key, value string) {
+	if path := guestconf.Options(value, "path")["path"]; !k.nodeFile(key, path) {
+		k.raw(key, path)
+	}
+}
 
 // raw checks a device that is passed through by its host address. On another node, the same address
 // may belong to a different device. qemu-server permits the migration because HA passes "force".
 // This also applies to a running VM: prepare in QemuMigrate.pm tests $self->{running}, which is
 // only set afterwards.
 func (k *check) raw(key, address string) {
+	if k.lacksFile(key, address) {
+		return
+	}
 	k.local(Device, "%s (%s) is a device of its own node, without a mapping", key, address)
 }
 

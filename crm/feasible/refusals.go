@@ -1,6 +1,8 @@
 package feasible
 
 import (
+	"slices"
+
 	"pveha/internal/platform"
 )
 
@@ -48,6 +50,7 @@ const (
 	replicaLive
 	sharedMemory
 	isTemplate
+	fileMissing
 )
 
 const (
@@ -163,6 +166,26 @@ var Refusals = [...]Refusal{
 		"template", Setting, "only in predictions of a start: the {guest} is a template", "QemuServer.pm `vm_start`, API2/LXC/Status.pm `vm_start`",
 		"it is a template",
 	},
+	fileMissing: {
+		"file-missing", Storage, "the node's LRM does not find its ISO image, hook script, bind mount or device",
+		"QemuServer.pm `config_to_command`, GuestHelpers.pm `check_hookscript`, LXC.pm `__mountpoint_mount` and `device_passthrough_hotplug`",
+		"%s of %s does not exist there",
+	},
+}
+
+// ownDefects are the rules that apply on every node until the administrator corrects a configuration.
+var ownDefects = []rule{storageMissing, wrongContent, mappingMissing, isTemplate}
+
+// IsOwnDefect reports whether the guest cannot start on any node, whatever else is repaired.
+func (a Answer) IsOwnDefect() bool { return slices.ContainsFunc(ownDefects, a.isRefusedBy) }
+
+// LacksDisks reports whether the guest cannot start because its disks are on another node.
+func (a Answer) LacksDisks() bool {
+	return a.isRefusedBy(diskLeftBehind) || a.LeavesData && a.isRefusedBy(storageElsewhere)
+}
+
+func (a Answer) isRefusedBy(by rule) bool {
+	return slices.ContainsFunc(a.Reasons, func(r Reason) bool { return r.Rule == Refusals[by].Name })
 }
 
 // refuse gives the verdict [No].

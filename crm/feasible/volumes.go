@@ -69,20 +69,24 @@ func (k *check) attached(v volume) {
 		k.addUnknown(Setting, "its setting '%s' is not understood", v.key)
 		return
 	case v.IsPath():
-		if !v.Shared {
+		k.leavesData = k.leavesData || !v.Shared && !v.CD && !k.atHome()
+		if !k.lacksFile(v.key, v.ID) && !v.Shared {
 			k.local(Storage, "%s of %s is a path of its own node", v.ID, v.key)
 		}
 		return
 	}
 	s, usable := k.usable(v.Storage)
+	isShared := s != nil && s.shared() == Yes && s.ID != "local"
+	k.leavesData = k.leavesData || v.isDisk() && !isShared && !k.atHome()
 	if s != nil && s.Kind == "zfspool" && v.isDisk() && v.Replicate && !k.atHome() {
 		k.noReplica = k.replicatedElsewhere()
 	}
 	mountsDir := !k.isVM() && strings.Contains(v.File, "subvol-") // a start does not check its content type
 	switch {
-	case !usable, !mountsDir && !k.holds(s, v), v.isCloudInit(), k.atHome():
+	case !usable, !mountsDir && !k.holds(s, v), v.isCloudInit():
 	case v.CD:
 		k.sameFile(s, v)
+	case k.atHome():
 	case s.ID == "local" && s.Flag("shared"):
 		k.risk(Storage, "storage 'local' is marked as shared, but /var/lib/vz is a directory of each node")
 	case s.shared() == Yes, k.moves(): // a migration copies it
@@ -97,7 +101,8 @@ func (k *check) attached(v volume) {
 
 // sameFile checks a file that an administrator may have copied to every node.
 func (k *check) sameFile(s *section, v volume) {
-	if s.shared() != Yes || s.ID == "local" {
+	isShared := s.shared() == Yes && s.ID != "local"
+	if !isShared && !k.nodeFile(v.key, v.ID) {
 		k.local(Storage, "%s:%s may be missing there: that storage is not shared", v.Storage, v.File)
 	}
 }
@@ -109,7 +114,8 @@ func (k *check) hookScript(key, value string) {
 	inner.snippet(key, value)
 	k.inactive = append(k.inactive, inner.inactive...)
 	for _, r := range inner.reasons {
-		if r.Verdict == No && r.Rule != Refusals[storageMissing].Name {
+		isCertain := r.Rule == Refusals[storageMissing].Name || r.Rule == Refusals[fileMissing].Name
+		if r.Verdict == No && !isCertain {
 			k.risk(Storage, "its hook script may be missing: %s", r.Text)
 		} else {
 			k.add(r)

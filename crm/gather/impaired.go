@@ -140,14 +140,19 @@ func describe(failed []feasible.Dependency) (impairment decide.Impairment) {
 	return impairment
 }
 
-// nodeFault is a link or a storage that an LRM reports as failed.
-type nodeFault struct{ node, link, storage string }
+// nodeFault is a link, a storage or a file that an LRM reports as failed.
+type nodeFault struct{ node, link, storage, file string }
 
 func reportedFaults(lrms map[string]*ha.LRMStatus) (faults map[nodeFault]bool) {
 	for node, lrm := range lrms {
 		for name, link := range lrm.Conditions.Links {
 			if link.Fault != "" {
 				lazymap.Set(&faults, nodeFault{node: node, link: name}, true)
+			}
+		}
+		for id, file := range lrm.Conditions.Files {
+			if file.Fault != "" {
+				lazymap.Set(&faults, nodeFault{node: node, file: id}, true)
 			}
 		}
 		for name, storage := range lrm.Conditions.Storages {
@@ -166,7 +171,12 @@ func (g *Guests) onFaultyNodes() (sids []ha.SID) {
 	}
 	faulty := map[string]bool{}
 	for fault := range g.faults {
-		faulty[fault.node] = g.in.Nodes.Members[fault.node].Online
+		if fault.file == "" { // only a start needs a file
+			faulty[fault.node] = g.in.Nodes.Members[fault.node].Online
+		}
+	}
+	if len(faulty) == 0 {
+		return nil
 	}
 	for sid, s := range g.in.Status.ServiceStatus {
 		if s.State == ha.Started && faulty[s.Node] {

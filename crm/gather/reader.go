@@ -24,6 +24,9 @@ type GuestReader interface {
 // whose move is held back would be read in every round.
 const fitAge = 60
 
+// obstacleAge is the same for the result that a guest cannot start on its own node. Its start is repeated as soon as that has changed.
+const obstacleAge = 8
+
 // Guests is the part of a [decide.Reader] that reads guests and their policies.
 type Guests struct {
 	Source   GuestReader
@@ -32,6 +35,7 @@ type Guests struct {
 	fits       map[feasible.Question]placement.Fit
 	unaffected map[feasible.Question]bool // see failedDependencies
 	since      ha.Instant                 // when these two caches were cleared
+	obstacles  ha.Instant                 // when the results of obstacleAge were dropped
 	faults     map[nodeFault]bool         // as of then
 
 	nextSpreadSearch ha.Instant // see spreadSearchPause
@@ -50,6 +54,12 @@ func (g *Guests) Begin(in *decide.Inputs, now ha.Instant) {
 		g.unaffected = nil
 		g.fits = map[feasible.Question]placement.Fit{}
 		g.since = now
+	}
+	if now.Sub(g.obstacles) >= obstacleAge {
+		g.obstacles = now
+		maps.DeleteFunc(g.fits, func(q feasible.Question, fit placement.Fit) bool {
+			return q.From == q.To && fit.Flaw == placement.CannotStart
+		})
 	}
 	g.began = now
 	g.in = in

@@ -1,6 +1,7 @@
 package nodestate
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -48,11 +49,17 @@ func (v *View) Leaving(node string) bool {
 // Closed reports whether the master sends no service to a node although it is online.
 func (v *View) Closed(node string) bool { return v.Silent(node) || v.Leaving(node) }
 
-// TakesNoService is Closed for the targets of a move. It also covers a node in maintenance that has just returned, and
+// IsAway is Closed for the targets of a move. It also covers a node in maintenance that has just returned, and
 // is in state online for one round.
-func (v *View) TakesNoService(node string) bool {
+func (v *View) IsAway(node string) bool {
 	return v.Closed(node) || v.Modes[node] == ha.ModeMaintenance
 }
+
+// Unfit reports whether the LRM of a node says that it cannot run guests, see [ha.Fitness].
+func (v *View) Unfit(node string) bool { return cmp.Or(v.LRMs[node], v.Joined[node]).WhyUnfit() != "" }
+
+// TakesNoService reports whether a node is ruled out as the target of a move.
+func (v *View) TakesNoService(node string) bool { return v.IsAway(node) || v.Unfit(node) }
 
 // Read returns the status of every LRM that could be read.
 func (v *View) Read() map[string]*ha.LRMStatus {

@@ -24,6 +24,28 @@ type Choice struct {
 func (p *Placer) Choose(sid ha.SID, pref Preference) Choice {
 	s := p.guest(sid)
 	targets := p.Targets(s.Node)
+	if s.State != ha.Recovery || p.noneClosed {
+		return p.chooseFrom(s, targets, pref)
+	}
+	// An unfit node is the last resort of a recovery: it may be repaired, and the guest leaves it again if another node turns up.
+	isUnfit := p.Nodes.Unfit
+	choice := p.chooseFrom(s, slices.DeleteFunc(slices.Clone(targets), isUnfit), pref)
+	canStart := func(c Choice) bool { return c.Node != "" && p.fit(sid, c.Node, feasible.Recovery).Flaw != CannotStart }
+	if canStart(choice) {
+		return choice
+	}
+	onlyUnfit := slices.DeleteFunc(slices.Clone(p.Usage.Nodes()), func(node string) bool {
+		return !isUnfit(node) || node != s.Node && p.Nodes.IsAway(node)
+	})
+	if lastResort := p.chooseFrom(s, onlyUnfit, pref); choice.Node == "" || canStart(lastResort) {
+		return lastResort
+	}
+	return choice
+}
+
+// chooseFrom is [Placer.Choose] among some nodes.
+func (p *Placer) chooseFrom(s guest, targets []string, pref Preference) Choice {
+	sid := s.sid
 	first := p.chooseAmong(s, targets, pref)
 	if pref == Stay && first == s.Node || pref != Another && first == "" {
 		return Choice{Node: first, pref: pref}
@@ -79,14 +101,15 @@ func Way(s *ha.ServiceStatus) feasible.Way {
 }
 
 func (p *Placer) fit(sid ha.SID, node string, way feasible.Way) Fit {
-	return p.Fit(feasible.Question{SID: sid, From: p.guest(sid).config.Node, To: node, Way: way})
+	origin := p.Status.UnstartedOf(sid).Origin
+	return p.Fit(feasible.Question{SID: sid, From: p.guest(sid).config.Node, To: node, Way: way, Origin: origin})
 }
 
 // Grade rates a node for a service and for the services that must stay with it. If one of them is
 // already there, the affinity rule takes precedence, unless the others were evacuated from there.
 func (p *Placer) Grade(sid ha.SID, node string, way feasible.Way, partners rules.Placement) (g Grade) {
 	if p.FailbackHold(sid, node) > 0 {
-		g.Add(Fit{Flaw: Flapping, Why: "its link or storage has recently failed there"})
+		g.Add(Fit{Flaw: Flapping, Why: "it has recently had to leave that node because of a fault"})
 	}
 	if partners.Gathers(node) {
 		return g

@@ -92,6 +92,7 @@ func (p *Placer) chooseAmong(s guest, targets []string, pref Preference) string 
 		return ""
 	}
 	partners := p.Rules.ResourceAffinity(s.sid, p.Places)
+	preferred = p.PreferredApart(s.sid, targets, partners)
 
 	// Without failback any allowed node will do, so that no service moves needlessly.
 	if pref == Stay && !s.config.Failback &&
@@ -129,6 +130,16 @@ func (p *Placer) chooseAmong(s guest, targets []string, pref Preference) string 
 		return p.Budget.Affordable(s.Node, ranked)
 	}
 	return ranked[0]
+}
+
+// PreferredApart returns the nodes of the highest priority. If the service must be kept apart from all of them, it returns those of the
+// highest priority that the separation leaves.
+func (p *Placer) PreferredApart(sid ha.SID, nodes []string, partners rules.Placement) []string {
+	_, preferred := p.Rules.NodeAffinity(sid, nodes)
+	if len(partners.KeepApart(preferred)) == 0 {
+		_, preferred = p.Rules.NodeAffinity(sid, partners.KeepApart(nodes))
+	}
+	return preferred
 }
 
 // failedForPartners returns the nodes on which the services that stay with one could not start.

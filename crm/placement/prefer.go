@@ -35,12 +35,15 @@ type Fit struct {
 	ReplicaTime ha.Epoch
 	ReplicaLag  ha.Seconds
 	Misgiving   Misgiving
+	// These are the field and the methods of [feasible.Answer].
+	LeavesData, LacksDisks, IsOwnDefect bool
 }
 
 // FitOf returns what an answer means for the choice of a node.
 func FitOf(a feasible.Answer) Fit {
 	doubt := a.WorstDoubt()
 	fit := Fit{ReplicaTime: a.ReplicaTime, Misgiving: Misgiving{Doubt: doubt.Doubt, Reason: doubt.Text}}
+	fit.LeavesData, fit.LacksDisks, fit.IsOwnDefect = a.LeavesData, a.LacksDisks(), a.IsOwnDefect()
 	switch {
 	case a.Verdict == feasible.No:
 		fit.Flaw, fit.Why = CannotStart, strings.Join(a.Why(), ", and ")

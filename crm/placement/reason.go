@@ -51,8 +51,8 @@ func (p *Placer) lastChoice(s guest, c Choice) (history.Choice, []string) {
 	for _, passed := range c.Passed {
 		targets = Without(targets, passed.Node)
 	}
-	_, preferred := p.Rules.NodeAffinity(s.sid, targets)
 	partners := p.Rules.ResourceAffinity(s.sid, p.Places)
+	preferred := p.PreferredApart(s.sid, targets, partners)
 	free := partners.KeepApart(preferred)
 	several := func(nodes []string) bool { return len(Without(nodes, out...)) > 1 }
 	switch {

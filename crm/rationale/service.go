@@ -50,8 +50,9 @@ func (x *service) explain() *Explanation {
 // rankNodes does the same as [placement.Placer.Choose] and keeps the results.
 func (x *service) rankNodes() {
 	targets := x.Targets(x.Node)
-	x.allowed, x.preferred = x.Rules.NodeAffinity(x.sid, targets)
+	x.allowed, _ = x.Rules.NodeAffinity(x.sid, targets)
 	x.partners = x.Rules.ResourceAffinity(x.sid, x.Places)
+	x.preferred = x.PreferredApart(x.sid, targets, x.partners)
 	x.ranked = x.Rank(x.sid, x.partners.KeepTogether(x.partners.KeepApart(x.preferred)))
 	x.scores = map[string]float64{}
 	scores, err := x.Usage.Scores(x.sid)
@@ -105,8 +106,13 @@ func (x *service) says(node string) []string {
 		add("it is in state '%s', and takes no services", state)
 	} else if x.Nodes.Silent(node) {
 		add("its LRM is silent: it has not written its status for more than %d seconds, and takes no services", nodestate.SilentAfter)
-	} else if x.Nodes.TakesNoService(node) {
+	} else if x.Nodes.IsAway(node) {
 		add("its LRM is in mode '%s', and takes no services", x.Nodes.Modes[node])
+	} else if x.Nodes.Unfit(node) {
+		add(platform.Text("it cannot run {guests}, because %.200s"), x.Nodes.LRM(node).WhyUnfit())
+	}
+	if x.Status.UnstartedOf(x.sid).Origin == node && x.HasDataOnOrigin(x.sid) {
+		add("its local disks have stayed there in a recovery")
 	}
 	if text := x.failures(node); text != "" {
 		add("%s", text)
@@ -115,7 +121,7 @@ func (x *service) says(node string) []string {
 		add(platform.Text("it was fenced %d times within an hour: for another %v it gets only {guests} that no other node suits"), placement.FlappingFences, left)
 	}
 	if left := x.FailbackHold(x.sid, node); left > 0 {
-		add("the service left it after a link or storage failure, and avoids it for another %v", time.Duration(left)*time.Second)
+		add("the service left it because of a fault, and avoids it for another %v", time.Duration(left)*time.Second)
 	}
 	for _, rule := range x.applied {
 		switch rule.Type {
@@ -146,6 +152,9 @@ func (x *service) refusal(node string) string {
 	}
 	if x.Nodes.Modes[node] == ha.ModeShutdown {
 		return "it shuts down"
+	}
+	if x.Nodes.Unfit(node) && x.State == ha.Started {
+		return platform.Text("it cannot run {guests}")
 	}
 	allowed, _ := x.Rules.NodeAffinity(x.sid, x.Usage.Nodes())
 	motion := x.Motion(x.sid, node)
@@ -344,7 +353,7 @@ func (x *service) afterLoss(way feasible.Way) string {
 		return used.Current, used.Target
 	})
 	among := func(nodes []string) string {
-		_, preferred := x.Rules.NodeAffinity(x.sid, nodes)
+		preferred := x.PreferredApart(x.sid, nodes, partners)
 		return append(x.Rank(x.sid, partners.KeepTogether(partners.KeepApart(preferred))), "")[0]
 	}
 	next := func(tried []string) string { return among(placement.Without(partners.KeepApart(left), tried...)) }

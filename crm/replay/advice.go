@@ -20,14 +20,22 @@ const fileAdvice = "round/advice"
 
 // advice is the entry of one guest in fileAdvice.
 type advice struct {
-	Flaws  map[string]string     `json:"flaws,omitempty"`  // by "WAY/FROM/TO"
+	Flaws  map[string]string     `json:"flaws,omitempty"`  // by "WAY/FROM/TO", and "/ORIGIN" if there is one
 	Lags   map[string]ha.Seconds `json:"lags,omitempty"`   // of older replicas, by the same keys
 	Doubts map[string]string     `json:"doubts,omitempty"` // by the same keys
 	Failed map[string]int        `json:"failed,omitempty"` // the numbers of failed moves, by the same keys
+	Traits map[string]traits     `json:"traits,omitempty"` // by the same keys
 	Retry  *retryPolicy          `json:"retry,omitempty"`
 	Memory int64                 `json:"memory,omitempty"` // the bytes that it needs
 	Spread string                `json:"spread,omitempty"` // the ID of its spread policy
 	AtRest bool                  `json:"at_rest,omitempty"`
+}
+
+// traits is the stored form of the flags of a [placement.Fit].
+type traits struct {
+	LeavesData  bool `json:"leaves_data,omitempty"`
+	LacksDisks  bool `json:"lacks_disks,omitempty"`
+	IsOwnDefect bool `json:"own_defect,omitempty"`
 }
 
 // retryPolicy is the stored form of [decide.RetryPolicy].
@@ -58,6 +66,12 @@ func adviceText(facts *decide.Facts) string {
 	}
 	for q, fit := range facts.Fits {
 		key := ways[q.Way] + "/" + q.From + "/" + q.To
+		if q.Origin != "" {
+			key += "/" + q.Origin
+		}
+		if t := (traits{fit.LeavesData, fit.LacksDisks, fit.IsOwnDefect}); t != (traits{}) {
+			lazymap.Set(&of(q.SID).Traits, key, t)
+		}
 		if fit.Flaw != placement.NoFlaw {
 			of(q.SID).Flaws[key] = flaws[fit.Flaw]
 		}
@@ -127,9 +141,11 @@ func restoreAdvice(facts *decide.Facts, text string) error {
 func (a advice) restoreFits(facts *decide.Facts, sid ha.SID) error {
 	keys := slices.Collect(maps.Keys(a.Flaws))
 	keys = slices.AppendSeq(keys, maps.Keys(a.Doubts))
+	keys = slices.AppendSeq(keys, maps.Keys(a.Traits))
 	for _, key := range slices.AppendSeq(keys, maps.Keys(a.Failed)) {
 		wayWord, nodes, _ := strings.Cut(key, "/")
 		from, to, _ := strings.Cut(nodes, "/")
+		to, origin, _ := strings.Cut(to, "/")
 		way, knownWay := keyOf(ways, wayWord)
 		flaw, _ := keyOf(flaws, a.Flaws[key])
 		doubt, _ := keyOf(doubts, a.Doubts[key])
@@ -137,7 +153,9 @@ func (a advice) restoreFits(facts *decide.Facts, sid ha.SID) error {
 			return fmt.Errorf("the answer %.40q to %.100q is of a newer release", strings.TrimSpace(a.Flaws[key]+" "+a.Doubts[key]), key)
 		}
 		fit := placement.Fit{Flaw: flaw, ReplicaLag: a.Lags[key], Misgiving: placement.Misgiving{Doubt: doubt, Failures: a.Failed[key]}}
-		lazymap.Set(&facts.Fits, feasible.Question{SID: sid, From: from, To: to, Way: way}, fit)
+		t := a.Traits[key]
+		fit.LeavesData, fit.LacksDisks, fit.IsOwnDefect = t.LeavesData, t.LacksDisks, t.IsOwnDefect
+		lazymap.Set(&facts.Fits, feasible.Question{SID: sid, From: from, To: to, Way: way, Origin: origin}, fit)
 	}
 	return nil
 }

@@ -55,6 +55,7 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 		Status: new(*rec.before), Now: r.Now, Extra: r.Extra, SplitBrainRisk: set.Uncertainty, Revived: r.Revived, Unprotected: r.Unprotected,
 		Confirmed:  r.Confirmed,
 		Stalled:    r.Stalled,
+		Dormant:    r.Dormant,
 		Impaired:   r.Impaired,
 		SpreadDue:  r.SpreadDue,
 		Commands:   strings.Join(r.Commands, "\n"),

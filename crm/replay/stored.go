@@ -48,6 +48,7 @@ type round struct {
 	Unprotected map[ha.SID]bool              `json:"unprotected,omitempty"`
 	Confirmed   map[string]ha.Confirmation   `json:"confirmed,omitempty"`
 	Stalled     map[string]bool              `json:"stalled,omitempty"`
+	Dormant     map[string]bool              `json:"dormant,omitempty"`
 	Impaired    map[ha.SID]decide.Impairment `json:"impaired,omitempty"`
 
 	// Releases before 0.22 withdrew only inherited fencings, hence the key.
@@ -166,7 +167,7 @@ func Store(before, after *ha.ManagerStatus, trace *decide.Trace) []history.Event
 	r := round{
 		Now: in.Now, Extra: in.Extra, Inherited: !in.Memory.Established, Uneven: in.Memory.ImbalancedRounds, Recovered: in.Memory.Recovered,
 		Revived: in.Revived, Unprotected: in.Unprotected, Confirmed: in.Confirmed, Booting: in.Nodes.Booting,
-		Away: maps.Clone(in.Nodes.Away), Stalled: in.Stalled, Impaired: in.Impaired, Sum: sum(files, set),
+		Away: maps.Clone(in.Nodes.Away), Stalled: in.Stalled, Dormant: in.Dormant, Impaired: in.Impaired, Sum: sum(files, set),
 		Withdrawable: in.Withdrawable, SpreadDue: in.SpreadDue && len(trace.Facts.Spread) > 0, FreeMemory: trace.Facts.Free,
 	}
 	r.setResults(trace)
@@ -233,6 +234,9 @@ func lrmText(status *ha.LRMStatus, orders map[string]string) string {
 		if sid, current := orders[uid]; current {
 			s.Guards = append(s.Guards, sid)
 		}
+	}
+	for sid, uid := range status.Yielded {
+		s.Yielded[sid] = cmp.Or(orders[uid], supersededUID)
 	}
 	if len(s.Guards) == 0 && len(status.Guards) > 0 {
 		s.Guards = []string{supersededUID}

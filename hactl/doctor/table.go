@@ -187,6 +187,16 @@ var Checks = []Check{
 		Advice: remedy.New("See 'systemctl status pve-ha-lrm' there, and compare the clocks"),
 	},
 	{
+		Name: "node-unfit", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: unfitNodes, words: says("cannot run guests"),
+		Finds:  "a node says that it cannot open a watchdog, or that its LRM does not complete its rounds",
+		Advice: remedy.New("See 'journalctl -u watchdog-mux -u pve-ha-lrm' there. The node gets {guests} again when that is repaired"),
+	},
+	{
+		Name: "cannot-lead", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: nodesThatCannotLead, words: says("cannot become master"),
+		Finds:  "a node says that its CRM has not worked for 30 s",
+		Advice: remedy.New("See 'systemctl status pve-ha-crm' there"),
+	},
+	{
 		Name: NodeOffline, Severity: Warning, By: shared, run: offlineNodes,
 		Alert: "NodeOffline", Rated: criticalWithServices, words: offlineWords,
 		Finds: "a node is offline",

@@ -16,12 +16,12 @@ func (s *Model) Explain(sid ha.SID) (*rationale.Explanation, error) {
 	if err != nil || s.needs == nil {
 		return e, err
 	}
-	home := s.services[sid].Node
+	home, origin := s.services[sid].Node, s.status.UnstartedOf(sid).Origin
 	for i, v := range e.Nodes {
-		answer := s.needs.Ask(feasible.Question{SID: sid, From: home, To: v.Node})
+		answer := s.needs.Ask(feasible.Question{SID: sid, From: home, To: v.Node, Origin: origin})
 		e.Nodes[i].Start = &answer
 		if v.Node == e.Choice && v.Node != home {
-			moved := s.needs.Ask(feasible.Question{SID: sid, From: home, To: v.Node, Way: feasible.Migration})
+			moved := s.needs.Ask(feasible.Question{SID: sid, From: home, To: v.Node, Way: feasible.Migration, Origin: origin})
 			if moved.Verdict == feasible.No && e.State == ha.Started {
 				e.Notes = append(e.Notes, fmt.Sprintf("the move to '%s' will fail: %s", v.Node, strings.Join(moved.Why(), ", and ")))
 			}

@@ -70,16 +70,17 @@ func (j *judgement) service(sid ha.SID) {
 		c.To = ""
 	}
 	stays := j.Event != Failure && j.leaves(c.To)
-	c.Lost = j.wanted(sid) && (c.To == "" || after.State == ha.Error)
+	c.Lost = j.wanted(sid) && (c.To == "" || after.State == ha.Error || j.world.blocked[sid])
 	if (c.To == "" || stays && j.wanted(sid)) && j.canWrite {
 		c.Blocked = j.blocked(sid, after)
 	}
-	if down := j.downAlready(before); down != "" && j.wanted(sid) {
+	if down := j.downAlready(sid, before); down != "" && j.wanted(sid) {
 		j.note(Down, sid, before.Node, down)
 	} else if j.wanted(sid) {
 		j.problems(c, after, stays)
 	}
-	if c.From != c.To || c.Lost && (before.State != ha.Error || j.leaves(c.From)) {
+	wasDown := before.State == ha.Error || j.Model.status.UnstartedOf(sid).Since != 0
+	if c.From != c.To || c.Lost && (!wasDown || j.leaves(c.From)) {
 		j.Services = append(j.Services, c)
 	}
 }
@@ -100,12 +101,14 @@ func (j *judgement) existingFaults() {
 }
 
 // downAlready returns why a service does not run in the snapshot, or "".
-func (j *judgement) downAlready(s *ha.ServiceStatus) string {
+func (j *judgement) downAlready(sid ha.SID, s *ha.ServiceStatus) string {
 	switch {
 	case s.State == ha.Error:
 		return "in state error, from which nothing is recovered"
 	case s.State == ha.Fence, s.State == ha.Recovery, !j.members[s.Node].Online:
 		return "down already, since " + s.Node + " has failed"
+	case s.State == ha.Started && j.Model.status.UnstartedOf(sid).Since != 0:
+		return "down already, since " + s.Node + " cannot start it"
 	}
 	return ""
 }

@@ -23,8 +23,10 @@ func (w *world) work() (busy bool) {
 	for node, lrm := range w.lrms {
 		if w.isUp(node) {
 			lrm.Results, lrm.Guards = map[string]ha.Result{}, nil
+			lrm.Hindered, lrm.Yielded = nil, nil
 		}
 	}
+	clear(w.blocked)
 	for _, sid := range slices.Sorted(maps.Keys(w.status.ServiceStatus)) { // sorted, because the first guest gets a contested device
 		s := w.status.ServiceStatus[sid]
 		lrm := w.lrms[s.Node]
@@ -34,6 +36,10 @@ func (w *world) work() (busy bool) {
 		if !s.Guarded {
 			lrm.Guards = append(lrm.Guards, s.UID)
 		}
+		if w.withholds(sid, s, lrm) {
+			busy = busy || s.Unstarted.Reassign || w.blocked[sid] && w.leavesSoon(sid)
+			continue
+		}
 		done := true
 		switch s.State {
 		case ha.Started:
@@ -41,6 +47,10 @@ func (w *world) work() (busy bool) {
 				continue
 			}
 			done = w.start(sid, s.Node)
+			if !done && w.hinders(sid, s, lrm) {
+				busy = busy || w.leavesSoon(sid)
+				continue
+			}
 		case ha.RequestStop:
 			w.runs[sid] = ""
 		case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
@@ -67,7 +77,7 @@ func (w *world) ask(sid ha.SID, node string, way feasible.Way) feasible.Answer {
 	if w.stolen[sid] {
 		way = feasible.Recovery
 	}
-	q := feasible.Question{SID: sid, From: home, To: node, Way: way}
+	q := feasible.Question{SID: sid, From: home, To: node, Way: way, Origin: w.Model.status.UnstartedOf(sid).Origin}
 	answer := w.answer(q)
 	if answer.Verdict != feasible.No {
 		if free := w.needs.Free(q, w.runningOn(node)); free.Verdict == feasible.No {

@@ -25,6 +25,7 @@ type world struct {
 	queued   string          // the commands that the master finds in its first round
 
 	stolen    map[ha.SID]bool     // guests whose configuration the master has moved
+	blocked   map[ha.SID]bool     // guests that their node cannot start, and that are not in state error
 	obstacles map[ha.SID]obstacle // the first obstacle of each guest
 	runs      map[ha.SID]string   // the node of each guest that was started, moved or stopped; "": it does not run
 }
@@ -39,12 +40,14 @@ func newWorld(s *Model) *world {
 		down:     map[string]bool{},
 
 		stolen:    map[ha.SID]bool{},
+		blocked:   map[ha.SID]bool{},
 		obstacles: map[ha.SID]obstacle{},
 		runs:      map[ha.SID]string{},
 	}
 	for node, lrm := range s.lrms {
 		w.lrms[node] = new(*lrm) // a shallow copy suffices, because fields are replaced and never modified in place
 	}
+	w.forgetFitness()
 	return w
 }
 

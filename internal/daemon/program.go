@@ -74,6 +74,12 @@ func (p *Program) lock() (*os.File, error) {
 	return p.pidFile().lock(cmp.Or(p.lockPause, time.Second))
 }
 
+// IsRunning reports whether the daemon with this name runs on the local node, whichever stack it belongs to.
+func IsRunning(name string) bool {
+	_, running := (&Program{Name: name}).pidFile().running()
+	return running
+}
+
 func (p *Program) pidFile() pidFile {
 	if p.PIDFile != "" {
 		return pidFile(p.PIDFile)

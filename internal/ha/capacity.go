@@ -126,7 +126,7 @@ func (s *ServiceStatus) LeastSize(sid SID) (now, atRest int) {
 // the manager status that contains these commands.
 func (l *LRMStatus) Shrink(size int) {
 	const largest = 256 // a generous upper bound for one entry, in bytes
-	if largest*(4+len(l.Results)+len(l.Guards)+len(l.Guests)+len(l.Migrations)) <= size || len(l.Encode())+len(`"timestamp":12345678901,`) <= size {
+	if largest*(4+len(l.Results)+len(l.Guards)+len(l.Guests)+len(l.Migrations)+len(l.Hindered)+len(l.Yielded)) <= size || len(l.Encode())+len(`"timestamp":12345678901,`) <= size {
 		return
 	}
 	for uid, result := range l.Results {

@@ -11,6 +11,9 @@ import (
 type Conditions struct {
 	// Disks has the local services whose own disks were tested, because a storage of theirs seems to have failed.
 	Disks map[SID]Disk `json:"disks,omitempty"`
+	// Files has the files and devices that HA guests need and that each node has for itself. It is indexed by the path or the ID of
+	// the volume, as the configuration of the guest has it.
+	Files map[string]Condition `json:"files,omitempty"`
 	// Links is indexed by the name of a bridge, or by the ID of the unit or address that needs the link. The bridge of
 	// a VLAN tag and the network device of a guest have an entry only while they have a fault of their own.
 	Links map[string]Condition `json:"links,omitempty"`
@@ -45,7 +48,7 @@ type Replica struct {
 
 // Empty reports whether nothing is known.
 func (c Conditions) Empty() bool {
-	return len(c.Disks)+len(c.Links)+len(c.Replicas)+len(c.Storages) == 0 && c.ReplicationFault == ""
+	return len(c.Disks)+len(c.Files)+len(c.Links)+len(c.Replicas)+len(c.Storages) == 0 && c.ReplicationFault == ""
 }
 
 // HasFault reports whether any link or storage has a fault.
@@ -77,6 +80,7 @@ func (c Conditions) NewestFault() (since Epoch) {
 func (c Conditions) Clone() Conditions {
 	clone := Conditions{Links: maps.Clone(c.Links), Replicas: maps.Clone(c.Replicas), Storages: maps.Clone(c.Storages)}
 	clone.Disks = maps.Clone(c.Disks)
+	clone.Files = maps.Clone(c.Files)
 	clone.ReplicationFault = c.ReplicationFault
 	for guest, replicas := range clone.Replicas {
 		clone.Replicas[guest] = maps.Clone(replicas)
@@ -87,6 +91,7 @@ func (c Conditions) Clone() Conditions {
 // Merge adds the entries of other to c.
 func (c *Conditions) Merge(other Conditions) {
 	c.Disks = merged(c.Disks, other.Disks)
+	c.Files = merged(c.Files, other.Files)
 	c.Links = merged(c.Links, other.Links)
 	c.Replicas = merged(c.Replicas, other.Replicas)
 	c.ReplicationFault = cmp.Or(other.ReplicationFault, c.ReplicationFault)

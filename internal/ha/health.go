@@ -107,7 +107,7 @@ func (l *LRMStatus) DropAdvice(size int) {
 	const largest = 512 // a generous upper bound for one entry, in bytes
 	fits := func() bool {
 		advice := len(l.Order) + len(l.Health) + len(l.Waits)
-		advice += len(l.Conditions.Disks) + len(l.Conditions.Links) + len(l.Conditions.Storages)
+		advice += len(l.Conditions.Disks) + len(l.Conditions.Files) + len(l.Conditions.Links) + len(l.Conditions.Storages)
 		for _, replicas := range l.Conditions.Replicas {
 			advice += len(replicas)
 		}

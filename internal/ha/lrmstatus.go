@@ -35,6 +35,12 @@ type LRMStatus struct {
 	Bridges []string
 	// Conditions is empty for an LRM of the Perl stack or of a release before 0.19.
 	Conditions Conditions
+	// Fitness is zero unless [LRMStatus.ReportsFitness].
+	Fitness Fitness
+	// Hindered has the services whose last start has failed for a known cause outside the guest, sorted. Such a start has no result.
+	Hindered []SID
+	// Yielded has the UID of each reassignment that the LRM has read, and of whose guest nothing is left on the node.
+	Yielded map[SID]string
 	// Boot differs for each boot of the node. It is "" for an LRM of the Perl stack or of a release before 0.17.
 	Boot string
 	// Order and Health have guests of the node with such a policy. The Perl stack ignores both keys.
@@ -99,11 +105,12 @@ type Result struct {
 	Extra map[string]json.RawMessage
 }
 
-// Clone returns a copy that shares nothing with l.
+// Clone returns a copy that shares nothing with l, except the conditions in Fitness, which are never modified.
 func (l *LRMStatus) Clone() *LRMStatus {
 	c := *l
 	c.Guards, c.Bridges = slices.Clone(l.Guards), slices.Clone(l.Bridges)
 	c.LockedStops = slices.Clone(l.LockedStops)
+	c.Hindered, c.Yielded = slices.Clone(l.Hindered), maps.Clone(l.Yielded)
 	c.Conditions = l.Conditions.Clone()
 	c.Migrations, c.Waits = maps.Clone(l.Migrations), maps.Clone(l.Waits)
 	c.Order, c.Health = maps.Clone(l.Order), maps.Clone(l.Health)

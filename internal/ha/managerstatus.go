@@ -78,6 +78,8 @@ type ServiceStatus struct {
 	Guarded bool
 	// Retry is zero unless the service has a retry policy, and its starts have failed.
 	Retry Retry
+	// Unstarted is zero once the guest runs. The Perl stack drops the key.
+	Unstarted Unstarted
 	// Commanded is when a command last asked to move the service, and FailedStarts when it last failed to start on each
 	// node. Both are kept only for members of a spread policy, by the master's wall clock. The Perl stack drops the keys.
 	Commanded    Epoch
@@ -122,6 +124,7 @@ func (m *ManagerStatus) Clone() *ManagerStatus {
 	if m.Proofs != nil {
 		c.Proofs = &Proofs{Confirmed: maps.Clone(m.Proofs.Confirmed), Waiting: slices.Clone(m.Proofs.Waiting)}
 		c.Proofs.Waits = maps.Clone(m.Proofs.Waits)
+		c.Proofs.MovesUnstarted = m.Proofs.MovesUnstarted
 		if cluster := m.Proofs.Cluster; cluster != nil {
 			c.Proofs.Cluster = new(*cluster)
 			c.Proofs.Cluster.Absent = slices.Clone(cluster.Absent)

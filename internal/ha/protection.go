@@ -16,6 +16,9 @@ type Proofs struct {
 	Cluster *Cluster `json:"cluster,omitempty"`
 	// Confirmed has the lost nodes that the administrator has declared to be off.
 	Confirmed map[string]Confirmation `json:"confirmed"`
+	// MovesUnstarted is set by a master that maintains [ServiceStatus.Unstarted]. It is stored inside Proofs so that any other
+	// master drops it.
+	MovesUnstarted bool `json:"moves_unstarted,omitempty"`
 	// Waiting has the services that are on a lost node and not protected, sorted.
 	Waiting []SID `json:"waiting"`
 	// Waits holds the reasons for which the master delays services. It is stored inside Proofs so

@@ -82,6 +82,8 @@ func (p *statusParser) service() *ServiceStatus {
 			s.FailedStarts = ownMap[string, Epoch](p, key)
 		case "retry":
 			s.Retry = ownKey[Retry](p, key)
+		case "unstarted":
+			s.Unstarted = ownKey[Unstarted](p, key)
 		case "maintenance_node":
 			s.MaintenanceNode = field(p, &s.Extra, key, "the name of a node", p.Scalar)
 		case "timeout":

@@ -296,6 +296,17 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	case "guests":
 		l.Guests = ownKey[map[SID]Presence](p, key)
 		return false
+	case "fitness":
+		l.Fitness = ownKey[Fitness](p, key)
+		return false
+	case "hindered":
+		if sids := ownKey[[]SID](p, key); len(sids) > 0 {
+			l.Hindered = sids
+		}
+		return false
+	case "yielded":
+		l.Yielded = ownMap[SID, string](p, key)
+		return false
 	case "locked_stops":
 		if sids := ownKey[[]SID](p, key); len(sids) > 0 {
 			l.LockedStops = sids

@@ -62,12 +62,18 @@ func (l *LRMStatus) Encode() []byte {
 		writeOwnKey(w, "conditions", l.Conditions)
 	}
 	w.Optional("farewell", string(l.Farewell))
+	if l.Fitness != (Fitness{}) {
+		writeOwnKey(w, "fitness", l.Fitness)
+	}
 	w.Strings("guards", l.Guards)
 	if l.Guests != nil {
 		writeOwnKey(w, "guests", l.Guests)
 	}
 	w.Flag("hardware_fencing", l.HardwareFencing)
 	writeOwnMap(w, "health", l.Health)
+	if len(l.Hindered) > 0 {
+		writeOwnKey(w, "hindered", l.Hindered)
+	}
 	if len(l.LockedStops) > 0 {
 		writeOwnKey(w, "locked_stops", l.LockedStops)
 	}
@@ -96,6 +102,7 @@ func (l *LRMStatus) Encode() []byte {
 	l.writeWaits(w)
 	writeWatchdog(w, l.Watchdog)
 	w.Flag("watchdog_closed", l.WatchdogClosed)
+	writeOwnMap(w, "yielded", l.Yielded)
 	w.Close()
 	return w.Out
 }
@@ -132,6 +139,9 @@ func (s *ServiceStatus) write(w *perljson.Writer) {
 	w.Optional("target", s.Target)
 	w.Optional("timeout", s.Timeout)
 	w.Optional("uid", s.UID)
+	if s.Unstarted != (Unstarted{}) {
+		writeOwnKey(w, "unstarted", s.Unstarted)
+	}
 	w.Close()
 }
 
@@ -158,6 +168,9 @@ func (p *Proofs) write(w *perljson.Writer) {
 			writeSeconds(w, "time", c.Time)
 			w.Close()
 		})
+	}
+	if p.MovesUnstarted {
+		writeOwnKey(w, "moves_unstarted", true)
 	}
 	writeWaitGroups(w, p.Waits)
 	var waiting []string

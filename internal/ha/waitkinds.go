@@ -24,6 +24,9 @@ const (
 	WaitAgentLock WaitKind = "agent-lock"  // the LRM does not have its lock
 	WaitWorker    WaitKind = "worker"      // all workers are busy
 	WaitProcesses WaitKind = "processes"   // the node cannot create a process
+	WaitObstacle  WaitKind = "obstacle"    // its start fails, because the node lacks something that it needs
+	WaitDisks     WaitKind = "disks"       // the same, and that is the disks which it had on a lost node
+	WaitUnfit     WaitKind = "unfit"       // the node cannot run any guest
 	WaitTask      WaitKind = "task"        // a worker is carrying out the command
 	WaitNextTry   WaitKind = "next-try"    // the pause after a failure
 	WaitTarget    WaitKind = "target"      // the migration target has yet to arm its watchdog
@@ -61,7 +64,12 @@ const (
 // kinds belong to normal operation, or their cause has an alert of its own.
 func (k WaitKind) Alerts() bool {
 	_, known := waitTexts[k]
-	return !known || k.PerGuest() || k == WaitLists || k == WaitStore || k == WaitAgentLock || k == WaitStop || k == WaitProcesses
+	return !known || k.PerGuest() || k == WaitLists || k == WaitStore || k == WaitAgentLock || k == WaitStop || k.BlocksNode()
+}
+
+// BlocksNode reports whether the kind means that the node of a service cannot start it, whereas another node might.
+func (k WaitKind) BlocksNode() bool {
+	return k == WaitProcesses || k == WaitObstacle || k == WaitDisks || k == WaitUnfit
 }
 
 // waitText describes a kind. In the texts, {what} stands for [Wait.What], {nodes} for the nodes in it,
@@ -132,6 +140,18 @@ var waitTexts = map[WaitKind]waitText{
 	WaitProcesses: {
 		reason: "until {nodes} can create processes again",
 		remedy: "Free memory on {here}, or end what has reached the task limit; see 'systemctl status pve-ha-lrm' there",
+	},
+	WaitObstacle: {
+		reason: "until it can start on its node: {what}",
+		remedy: "Repair that on {here}, and the {guest} starts by itself. {explain} says what it lacks on the other nodes",
+	},
+	WaitDisks: {
+		reason: "for {nodes}, where its recovery has left its disks",
+		remedy: "Bring {nodes} back, and the {guest} starts there by itself. If that node is gone for good, restore the {guest} from a backup",
+	},
+	WaitUnfit: {
+		reason: "until its node can run {guests}: {what}",
+		remedy: "See 'journalctl -u watchdog-mux -u pve-ha-lrm' on {here}. {explain} says whether another node can take the {guest}",
 	},
 	WaitTask: {
 		reason:     "for the end of its {what} task",

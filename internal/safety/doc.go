@@ -2,7 +2,7 @@
 //
 //	act                                  permit         rule
 //	start a guest, or resume a VM        [StartPermit]  [PermitStart], [PermitResume]
-//	take a configuration from a node     [TakePermit]   [PermitRecovery], [PermitReclaim]
+//	take a configuration from a node     [TakePermit]   [PermitRecovery], [PermitReassignment], [PermitReclaim]
 //	close a watchdog                     [ClosePermit]  [PermitLRMClose], [PermitMasterClose], [PermitReplacement]
 //
 // The fields of a permit are private, so only a rule can make a valid one, and each act is a method of its permit.
@@ -17,6 +17,7 @@
 //
 //  1. The master takes a configuration only from a node that it has fenced, and only if the service is protected: its guest
 //     does not run there, or runs under the watchdog of that node (take.go). Package fence decides when a node is fenced.
+//     The one exception is a stopped guest that the LRM of its node has yielded (reassign.go).
 //  2. A service is protected only while the LRM of its node has to keep its watchdog open (protection.go).
 //  3. An LRM closes its watchdog only when no present or future master can rely on it (close.go).
 //  4. An LRM starts a guest only with an open watchdog, from current files, and if no other node says that it has the

@@ -40,9 +40,9 @@ type Command struct {
 	// Evidence is what the other nodes have published about the migrated guest, or nil if that is not known yet.
 	Evidence *safety.Evidence `json:",omitempty"`
 	// LostStorages are the keys of [ha.Conditions.Storages] that have a fault, sorted. They are set only for a move
-	// of a service whose health policy has move-after.
+	// of a stopped guest, or of a service whose health policy has move-after.
 	LostStorages []string `json:",omitempty"`
-	// DiskFault is the entry of [ha.Conditions.Disks] if that has a fault, under the same conditions.
+	// DiskFault is the entry of [ha.Conditions.Disks] if that has a fault. It is set only with move-after.
 	DiskFault ha.Disk `json:",omitzero"`
 	// Evacuation is "" unless the master moves the service because of a fault.
 	Evacuation ha.EvacuationCause `json:",omitempty"`
@@ -78,7 +78,7 @@ type Outcome struct {
 	Remains string
 	// Hindrance is the state of the host that has made a start fail, with [ha.ExitTryAgain]. See [Hindered].
 	Hindrance ha.WaitKind
-	// TaskError is the error of the task of a move. It has no effect on Code.
+	// TaskError is the error of the task of a move, or that of a start if it names a missing resource. It has no effect on Code.
 	TaskError string
 }
 

@@ -3,8 +3,10 @@ package action
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"pveha/internal/ha"
+	"pveha/internal/inert"
 )
 
 // Env is the environment of [Execute].
@@ -89,6 +91,9 @@ func Execute(env Env, agent Agent, cmd Command, cfg ha.ServiceConfig, configured
 		return Outcome{Code: ha.ExitTryAgain, Acted: true}
 	}
 	out.TaskError = x.taskError
+	if startHasFailed && apiErr != nil && NamesMissingResource(apiErr.Error()) {
+		out.TaskError = fmt.Sprintf("%.200s", inert.Line(strings.TrimSpace(apiErr.Error())))
+	}
 	x.report(apiErr, out)
 	out.Acted = true
 	return out

@@ -76,6 +76,9 @@ func (a *Agent) runTask(sid ha.SID, name string, params ...string) (status strin
 	if name == "start" && x.shortage != "" {
 		return x.status, errors.Join(err, fmt.Errorf("%s: %s", x.what, x.shortage))
 	}
+	if name == "start" && err == nil && action.NamesMissingResource(x.status) {
+		return x.status, errors.New(x.status)
+	}
 	return x.status, err
 }
 

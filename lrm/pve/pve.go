@@ -26,6 +26,8 @@ type Config struct {
 	Guests Guests
 	// Probe runs health checks. If it is nil, the health of guests is unknown.
 	Probe Probe
+	// Host examines the node. If it is nil, the LRM does not say whether its node can run guests.
+	Host lrm.Host
 	// Monitors provide the conditions for the node's status.
 	Monitors []Monitor
 	// OnPolicies gets the policies whenever the daemon has read them. It must not block, and may be nil.
@@ -73,6 +75,7 @@ type LRM struct {
 	workers        Workers
 	guests         Guests
 	probe          Probe
+	host           lrm.Host
 	monitors       []Monitor
 	onPolicies     func(*policy.Applied)
 	bridges        func() []string
@@ -102,6 +105,7 @@ func New(cfg Config) (*LRM, error) {
 		workers:  cfg.Workers,
 		guests:   cfg.Guests,
 		probe:    cfg.Probe,
+		host:     cfg.Host,
 		monitors: cfg.Monitors,
 		bridges:  cfg.Bridges,
 		systemd:  systemd.New(cfg.SystemBus, n.Log),
@@ -112,6 +116,9 @@ func New(cfg Config) (*LRM, error) {
 		notifications: notify.New(cfg.Notify, n.Log),
 	}, nil
 }
+
+// LocalHost implements [lrm.HostChecker].
+func (l *LRM) LocalHost() lrm.Host { return l.host }
 
 // Policies implements [policy.Source].
 func (l *LRM) Policies() *policy.Applied {

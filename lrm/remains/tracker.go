@@ -80,6 +80,12 @@ func (t *Tracker) Unverified(sid ha.SID) bool {
 	return err != nil || r.unverified()
 }
 
+// HasRecord reports whether a service has run since the boot, and its stop has not been verified since.
+func (t *Tracker) HasRecord(sid ha.SID) bool {
+	r, err := t.load(sid)
+	return err != nil || r.encode() != (&record{}).encode()
+}
+
 // AllUnverified returns the services for which Unverified is true.
 func (t *Tracker) AllUnverified() []ha.SID { return t.servicesWith(markerSuffix) }
 

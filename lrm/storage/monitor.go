@@ -52,7 +52,7 @@ type MonitorConfig struct {
 	ReplicationState string
 }
 
-// Monitor provides [ha.Conditions.Storages], [ha.Conditions.Disks] and [ha.Conditions.Replicas]. It probes a storage
+// Monitor provides [ha.Conditions.Storages], [ha.Conditions.Disks], [ha.Conditions.Files] and [ha.Conditions.Replicas]. It probes a storage
 // only while an HA guest on any node has a disk there and pvestatd has no fresh figures for it. It watches the disks of
 // the local guests only while that probe fails or hangs.
 type Monitor struct {
@@ -63,10 +63,12 @@ type Monitor struct {
 
 	nextCheck time.Time
 	disks     diskWatches
+	files     nodeFiles
 	probes    map[string]*probed
 	activated map[string]bool // the storages that have worked or been in use on this node
 	users     map[string][]ha.SID
 	configs   map[ha.SID]guestStorages
+	resources resourceList
 }
 
 // NewMonitor returns a monitor that knows nothing until it runs.
@@ -95,6 +97,7 @@ func (m *Monitor) Changed() <-chan struct{} { return m.changed }
 // Run observes until the context is done.
 func (m *Monitor) Run(ctx context.Context) {
 	defer m.setProbes(nil)
+	defer m.files.setPaths(m.cfg.Probe, nil)
 	ctx, endDiskWatches := context.WithCancel(ctx)
 	defer endDiskWatches()
 	for supervise.Step(supervise.Storage, func() { m.step(ctx, time.Now()) }) {
@@ -135,8 +138,9 @@ func (m *Monitor) step(ctx context.Context, now time.Time) {
 		}
 	}
 	next.Disks = disks.onFailed(next.Storages)
+	next.Files = m.updateFiles(ctx, now)
 	m.current.Store(&next)
-	if !maps.Equal(last.Storages, next.Storages) || !maps.Equal(last.Disks, next.Disks) {
+	if !maps.Equal(last.Storages, next.Storages) || !maps.Equal(last.Disks, next.Disks) || !maps.Equal(last.Files, next.Files) {
 		select {
 		case m.changed <- struct{}{}:
 		default:

@@ -1,9 +1,12 @@
 package storage
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
+	"slices"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
@@ -15,6 +18,21 @@ import (
 type guestStorages struct {
 	config   store.Guest
 	storages []string
+	files    []string // see [storagecfg.NodeFiles]
+}
+
+// resourceList has the IDs in resources.cfg.
+type resourceList struct {
+	text []byte
+	sids []ha.SID
+}
+
+// update parses the file if it has changed.
+func (l *resourceList) update(text []byte) {
+	if !bytes.Equal(l.text, text) {
+		resources, _ := hacfg.ParseResources(store.ResourcesFile, text) // the daemon logs the problems
+		*l = resourceList{text: text, sids: slices.Collect(maps.Keys(resources.ByID))}
+	}
 }
 
 // updateUsers finds the HA guests of the cluster that have a disk on each storage. It reads only the configurations
@@ -28,9 +46,9 @@ func (m *Monitor) updateUsers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	resources, _ := hacfg.ParseResources(store.ResourcesFile, text) // the daemon logs the problems
+	m.resources.update(text)
 	users, configs := map[string][]ha.SID{}, map[ha.SID]guestStorages{}
-	for sid := range resources.ByID {
+	for _, sid := range m.resources.sids {
 		current, exists := guests.Named(sid.Name())
 		if !exists {
 			continue
@@ -51,12 +69,12 @@ func (m *Monitor) updateUsers(ctx context.Context) error {
 }
 
 func (m *Monitor) readStorages(ctx context.Context, sid ha.SID, config store.Guest) (guestStorages, error) {
-	volumes, err := storagecfg.Volumes(ctx, m.cfg.Files, sid, config.Node)
+	text, err := storagecfg.ReadConfig(ctx, m.cfg.Files, sid, config.Node)
 	if errors.Is(err, fs.ErrNotExist) { // it has just moved, so the next check reads it
 		return guestStorages{}, nil
 	}
-	found := guestStorages{config: config}
-	for _, v := range volumes {
+	found := guestStorages{config: config, files: storagecfg.NodeFiles(sid.Type(), text)}
+	for _, v := range storagecfg.VolumesIn(sid.Type(), text) {
 		if v.Attached {
 			found.storages = append(found.storages, v.Storage)
 		}

@@ -67,6 +67,7 @@ var omissions = []func(s *ha.ServiceStatus){
 	func(s *ha.ServiceStatus) { s.FailedStarts = nil },
 	func(s *ha.ServiceStatus) { s.Evacuated = nil },
 	func(s *ha.ServiceStatus) { s.Evacuating = "" },
+	func(s *ha.ServiceStatus) { s.Unstarted = ha.Unstarted{} },
 	func(s *ha.ServiceStatus) { s.Retry = ha.Retry{} },
 	func(s *ha.ServiceStatus) { s.FailedNodes = nil },
 	func(s *ha.ServiceStatus) { s.Cmd, s.CmdOptions = nil, "" },

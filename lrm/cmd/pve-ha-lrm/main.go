@@ -55,6 +55,7 @@ func open(cfg *pve.Config) (pve.Services, error) {
 	cfg.Workers = workers
 	cfg.Forgetters = append(cfg.Forgetters, workers.forget, guests.Forget)
 	cfg.Guests, cfg.Probe = guests, prober
+	cfg.Host = host{watchdogSocket: cfg.WatchdogSocket, guests: agent.New(agents)}
 	cfg.Bridges = func() []string { return pve.ListBridges(pve.SysClassNet) }
 	stopStorage, err := monitorStorage(cfg)
 	if err != nil {

@@ -71,6 +71,7 @@ type Lock struct {
 
 	// watchdogFailed means that the last attempt got the lock but not the watchdog. No other node holds the lock then.
 	watchdogFailed bool
+	unfit          bool // see SetUnfit
 
 	alarm  ha.Instant // see SetAlarm
 	onFeed func()     // see OnFeed

@@ -14,10 +14,16 @@ import (
 
 // FrozenWithoutLock reports whether this node has frozen services while the LRM does not hold its lock. The LRM
 // must not write a new status in that situation: the master would unfreeze the services, and they would run
-// unprotected.
+// unprotected. An unfit node without guests is the exception, because only unfrozen services can leave it.
 func (p *Lock) FrozenWithoutLock() bool {
+	if p.unfit && len(p.round.Guests(true)) == 0 {
+		return false
+	}
 	return p.shutdown.Mode() == ha.ModeActive && !p.HoldsLock() && p.round.HasFrozen()
 }
+
+// SetUnfit records whether the node is unable to run guests, see [ha.Fitness].
+func (p *Lock) SetUnfit(unfit bool) { p.unfit = unfit }
 
 // MayBeUnfrozen reports whether the master may have unfrozen services that this node still sees as frozen. That is
 // possible until the LRM has published its current mode: as long as its status says "active", the master unfreezes

@@ -74,20 +74,31 @@ type Volume struct {
 
 // Volumes returns the volumes of a guest whose configuration is on node.
 func Volumes(ctx context.Context, files Reader, sid ha.SID, node string) (volumes []Volume, err error) {
+	text, err := ReadConfig(ctx, files, sid, node)
+	return VolumesIn(sid.Type(), text), err
+}
+
+// ReadConfig returns the configuration of a guest that is on node.
+func ReadConfig(ctx context.Context, files Reader, sid ha.SID, node string) (string, error) {
 	name, err := guest.ConfigName(sid, node)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	text, err := files.Read(ctx, name)
-	for line := range guestconf.Lines(string(text)) {
-		if !line.Counts() || !guestconf.IsVolume(sid.Type(), line.Key) {
+	return string(text), err
+}
+
+// VolumesIn returns the volumes in the text of a configuration.
+func VolumesIn(guestType, config string) (volumes []Volume) {
+	for line := range guestconf.Lines(config) {
+		if !line.Counts() || !guestconf.IsVolume(guestType, line.Key) {
 			continue
 		}
 		if v := guestconf.ParseVolume(line.Key, line.Value); v.ID != "none" {
 			volumes = append(volumes, volumeOf(line, v))
 		}
 	}
-	return volumes, err
+	return volumes
 }
 
 func volumeOf(line guestconf.Line, v guestconf.Volume) Volume {

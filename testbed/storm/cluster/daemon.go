@@ -197,7 +197,7 @@ func (d *Daemon) nativeLRM() iterator {
 	cfg := d.environment()
 	env, err := lrmpve.New(lrmpve.Config{
 		Config: cfg, Workers: d.Host.Workers, Guests: guestWatcher{d.Host}, Probe: &prober{lrm: d}, Monitors: d.Host.monitors(),
-		Bridges: d.Host.bridges(),
+		Bridges: d.Host.bridges(), Host: localHost{d.Host},
 	})
 	if err != nil {
 		panic(err) // the configuration is correct

@@ -1,0 +1,119 @@
+package lrm
+
+import (
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/lrm/action"
+)
+
+// A start is hindered if it fails for a known cause outside the guest: the host cannot create a process, the error of Proxmox VE names
+// a storage or a bridge, or the master expects it to fail ([ha.Unstarted.Obstacle]). Such a start uses up no attempt and has no
+// result. It is repeated for as long as it takes, because the known cause may be the wrong one. The master moves the guest if another
+// node is more promising.
+
+// The pause between two hindered starts doubles from retryPause up to one of these limits, in seconds.
+const (
+	maxHinderedPause = 20
+	// maxWatchedPause applies while the master names an obstacle, because its end then ends the pause.
+	maxWatchedPause = 300
+)
+
+// hinderedStart is the state of a start whose last try was hindered.
+type hinderedStart struct {
+	wait     ha.Wait
+	pause    ha.Seconds
+	expected ha.Obstacle // what the master named at that time
+}
+
+// hindrance returns why the outcome of a command is that of a hindered start, or the zero value.
+func (r *retries) hindrance(cmd action.Command, out action.Outcome) ha.Wait {
+	if out.Hindrance != "" {
+		return out.Hindrance.UntilEvent(r.round.Node)
+	}
+	startHasFailed := cmd.State == ha.Started && out.Code == ha.ExitError && !out.Unknown()
+	if !startHasFailed || !r.round.Manager.MovesUnstarted() { // any other master moves a guest only after a result
+		return ha.Wait{}
+	}
+	if expected := r.round.Manager.UnstartedOf(cmd.SID).Obstacle; expected.For != "" {
+		return expected.Wait()
+	}
+	if action.NamesMissingResource(out.TaskError) {
+		return ha.WaitObstacle.UntilEvent(out.TaskError)
+	}
+	return ha.Wait{}
+}
+
+// repeatHindered schedules the next try of a hindered start.
+func (r *retries) repeatHindered(cmd action.Command, w *unfinishedCommand, wait ha.Wait) {
+	next := hinderedStart{wait: wait, expected: r.round.Manager.UnstartedOf(cmd.SID).Obstacle}
+	limit := ha.Seconds(maxHinderedPause)
+	if next.expected.For != "" {
+		limit = maxWatchedPause
+	}
+	next.pause = min(max(2*w.hindered.pause, retryPause), limit)
+	*w = unfinishedCommand{hindered: next}
+	r.pause(cmd, r.env.Monotonic().Add(next.pause), wait)
+}
+
+// resumeHindered ends the pause of a start if the obstacle that the master had named is gone, or is another one now.
+func (r *retries) resumeHindered(key attempt, w *unfinishedCommand) {
+	if w.hindered.expected.For == "" {
+		return
+	}
+	if now := r.round.Manager.UnstartedOf(key.sid).Obstacle; now != w.hindered.expected {
+		w.hindered.expected = now
+		w.hindered.pause = 0
+		delete(r.notBefore, key)
+	}
+}
+
+// hinderedStarts returns [ha.LRMStatus.Hindered].
+func (r *retries) hinderedStarts() (sids []ha.SID) {
+	for key, w := range r.unfinished {
+		if w.hindered.wait.Holds() {
+			sids = append(sids, key.sid)
+		}
+	}
+	slices.Sort(sids)
+	return sids
+}
+
+// isUnpromising reports whether a command is a start that is expected to fail.
+func (r *retries) isUnpromising(cmd action.Command) bool {
+	if cmd.State != ha.Started {
+		return false
+	}
+	if r.round.Manager.UnstartedOf(cmd.SID).Obstacle.For != "" {
+		return true
+	}
+	w := r.unfinished[attempt{cmd.SID, cmd.State}]
+	return w != nil && w.hindered.wait.Holds() && w.hindered.pause > 0
+}
+
+// promisingFirst returns the commands for which workers may be started, in that order. A start that is expected to fail can take
+// minutes to do so. Such starts therefore come last, and get at most half of the workers.
+func (r *runner) promisingFirst(due []action.Command, workers int) []action.Command {
+	var promising, unpromising []action.Command
+	for _, cmd := range due {
+		if r.retries.isUnpromising(cmd) {
+			unpromising = append(unpromising, cmd)
+		} else {
+			promising = append(promising, cmd)
+		}
+	}
+	if unpromising == nil {
+		return due
+	}
+	free := max(workers/2, 1)
+	for _, j := range r.queue.All() {
+		if j.Running && r.retries.isUnpromising(j.Command) {
+			free--
+		}
+	}
+	admitted := min(max(free, 0), len(unpromising))
+	for _, cmd := range unpromising[admitted:] {
+		r.queue.Get(cmd.SID).Tries++ // so that each gets its turn
+	}
+	return append(promising, unpromising[:admitted]...)
+}
