@@ -8,6 +8,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/pvecfg"
 	"pveha/cfgparse/risks"
 	"pveha/crm/fenceagent"
 	"pveha/hactl/snapshot"
@@ -62,6 +63,9 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	g.setUp(ctx)
 	read := g.cachedReader(ctx)
 	g.policies(read)
+	if f.offersStartAlone() {
+		_, _ = read(pvecfg.ReplicationFile) // the facts keep its content, or the error
+	}
 	if src.Machine != nil {
 		src.Machine.gatherUnits(f)
 		src.Machine.gatherAddressConflicts(f)

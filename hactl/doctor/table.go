@@ -358,8 +358,8 @@ var Checks = []Check{
 		Advice: remedy.New("Run 'pvecm qdevice remove'"),
 	},
 	{
-		Name: "start-alone", Severity: Note, By: shared, run: startAlone,
-		Finds: "a node that boots alone can have quorum: whether it waits, and what `start-alone` changes. With a QDevice it is always shown until [you have chosen](../tasks/switch.md#two-nodes-with-a-qdevice)",
+		Name: StartAlone, Severity: Note, By: shared, run: startAlone,
+		Finds: "a node that boots alone can have quorum: whether it waits, and what `start-alone` changes. It recommends that option unless an HA {guest} is replicated. With a QDevice it is always shown until [you have chosen](../tasks/switch.md#two-nodes-with-a-qdevice)",
 	},
 	{
 		Name: "start-alone-unsafe", Severity: Warning, By: Doctor, Needs: Resources, run: unsafeStartAlone, Except: setUp,
