@@ -152,6 +152,8 @@ func (w *world) perform(name string, args []string) (string, error) {
 		}
 	case name == "systemctl":
 		return w.systemctl(args)
+	case name+" "+strings.Join(args, " ") == setCommand+last:
+		w.files[store.FenceOptionsFile] = "start-alone: " + last + "\n"
 	case name == "corosync-cfgtool":
 		return w.links, nil
 	default:

@@ -129,7 +129,11 @@ func obey(node *switchover.Node, verb string, here bool, diag io.Writer) int {
 		return exitUsage
 	}
 	if !here && booted() {
-		return elsewhere(verb, node.Force, diag)
+		status := elsewhere(verb, node.Force, diag)
+		if status == exitOK && isAttended(os.Stdin, os.Stdout) {
+			node.OfferStartAlone(context.Background(), terminal{os.Stdin, node.Out, answerTime}.ask)
+		}
+		return status
 	}
 	to, choice := switchover.Stack(verb), true
 	switch verb {
