@@ -137,6 +137,7 @@ func (l *LRM) Iterate() (alive bool, err error) {
 		return l.endRound()
 	}
 	if !alive {
+		l.announceExit()
 		l.lock.Abandon()
 		l.env.StopWatching()
 	}

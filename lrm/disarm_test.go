@@ -178,7 +178,8 @@ func TestDisarmedNode(t *testing.T) {
 		w.take()
 		w.request(l, restart)
 		w.lastRound(l)
-		require.Equal(t, []string{"info: got shutdown request while HA stack is disarmed - safely exiting"}, w.take())
+		require.Equal(t, []string{"info: got shutdown request while HA stack is disarmed - safely exiting", "write wait_for_agent_lock disarm"}, w.take())
+		require.True(t, w.written.HasEnded())
 		require.True(t, w.guests.running["vm:100"])
 	})
 

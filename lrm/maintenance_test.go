@@ -228,6 +228,7 @@ func TestMaintenanceMode(t *testing.T) {
 			w.take()
 			w.lastRound(l)
 			require.Equal(t, []string{"watchdog close", "release lock", "write maintenance maintenance"}, w.take())
+			require.True(t, w.written.HasEnded())
 		}
 	})
 

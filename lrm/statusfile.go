@@ -35,6 +35,8 @@ type statusFile struct {
 	failing bool               // the last write has failed
 	at      ha.Instant         // the time of that write on the monotonic clock
 	ahead   ha.Seconds         // wall clock minus monotonic clock at that time
+
+	showsEnd bool // the last write has succeeded, and [ha.LRMStatus.HasEnded] holds for it
 }
 
 // newStatusFile returns a file whose content is unknown.
@@ -216,6 +218,7 @@ func (f *statusFile) needsAmendment(old *ha.LRMStatus, guests map[ha.SID]ha.Pres
 func (f *statusFile) put(s *ha.LRMStatus) error {
 	err := f.env.WriteLRMStatus(s)
 	f.failing = err != nil
+	f.showsEnd = err == nil && s.HasEnded()
 	return err
 }
 

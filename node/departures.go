@@ -73,8 +73,7 @@ func (n *Node) lastSign(node string) (sign signOfLife, known bool, err error) {
 }
 
 func isExpectedToWrite(status *ha.LRMStatus) bool {
-	isExiting := status.Mode == ha.ModeRestart || status.Mode == ha.ModeShutdown || status.Answer.Exited
-	return status.Timestamp != 0 && !isExiting && status.Answer.Awaits == nil
+	return status.Timestamp != 0 && !status.HasEnded() && status.Answer.Awaits == nil
 }
 
 // sample updates the baselines if that is due. busy means that something has just changed in the cluster.

@@ -68,6 +68,12 @@ type LRMStatus struct {
 	Extra map[string]json.RawMessage // keys this version does not know
 }
 
+// HasEnded reports whether the LRM has announced that it exits. It starts no guest after that.
+func (l *LRMStatus) HasEnded() bool {
+	isExiting := l.Mode == ModeRestart || l.Mode == ModeShutdown
+	return isExiting || l.Farewell != "" || l.Answer.Exited
+}
+
 // Farewell is how a node goes down.
 type Farewell string
 

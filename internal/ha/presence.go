@@ -30,7 +30,8 @@ type Answer struct {
 	Down []string `json:"down,omitempty"`
 	// Echo is the digest of the barrier requests that the LRM has read.
 	Echo string `json:"echo,omitempty"`
-	// Exited marks the last status of a disarmed LRM whose node goes down. Its mode does not show that.
+	// Exited marks the last status of an LRM that has ended with a closed watchdog, if its mode does not show that.
+	// Release 0.21 sets it only if HA is disarmed and the node goes down.
 	Exited bool `json:"exited,omitempty"`
 	// Fence is set while the master wants this node fenced.
 	Fence FenceAck `json:"fence,omitzero"`

@@ -167,7 +167,7 @@ func (a *absentNodes) stayedEnded(in inputs, s *survivor, node string) bool {
 	status := in.statuses[node]
 	entries, latest := a.collect(in, node)
 	isLatest := isAsRecentAs(status, latest) && !in.reports.failed
-	return isLatest && hasEnded(status) && coverEveryQuorum(entries, in.view, s.hasMissedNothingOf(node))
+	return isLatest && status.HasEnded() && coverEveryQuorum(entries, in.view, s.hasMissedNothingOf(node))
 }
 
 // collect returns the entries for a node by member, and the highest version of its guest report that any of them has.

@@ -148,5 +148,5 @@ func (in inputs) hasInactiveLRM(member string) bool {
 	isSilent := func(node string) bool { return node != in.local && !in.request.isAnsweredBy(node) }
 	versionIsCertain := in.reports.firstHand[member] == latest || !in.canHaveQuorum(isSilent)
 	status := in.statuses[member]
-	return hasEnded(status) && trustedReport(status) == latest && versionIsCertain
+	return status.HasEnded() && trustedReport(status) == latest && versionIsCertain
 }

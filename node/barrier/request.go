@@ -45,12 +45,6 @@ func answers(status *ha.LRMStatus, echo, local string) bool {
 	return status.Answer.Echo == echo && !slices.Contains(status.Answer.Left, local)
 }
 
-// hasEnded reports whether an LRM has announced that it exits. It starts no guest after that.
-func hasEnded(status *ha.LRMStatus) bool {
-	isExiting := status.Mode == ha.ModeRestart || status.Mode == ha.ModeShutdown
-	return isExiting || status.Farewell != "" || status.Answer.Exited
-}
-
 // begin records that the request has been written.
 func (r *request) begin(nonce string, now ha.Instant) {
 	r.nonce = nonce
@@ -103,7 +97,7 @@ func (r *reply) observeLocalMaster(local string, master *ha.ManagerStatus) {
 func (r *reply) observeMember(node, echo string, v view, f files) {
 	status := f.statuses[node]
 	r.perlLike = generationOf(status) == perlLike
-	r.ended = hasEnded(status)
+	r.ended = status.HasEnded()
 	r.continuedAlone = slices.Contains(status.Answer.Left, v.local)
 	rewritten := r.stamps != nil && r.stamps.lrm != status.Timestamp
 	if answers(status, echo, v.local) {

@@ -24,7 +24,7 @@ var lrmMutations = []mutation{
 	{
 		name: "maintenance does not wait for guests", test: "./lrm TestMaintenanceKeepsTheLockForAGuestThatIsDown",
 		rule: "In maintenance an LRM keeps lock and watchdog until its last guest has left.",
-		edit: edit{lrmStates, "\tdone := false\n\tif l.round.ActiveServices() == 0 {", "\tdone := false\n\tif true {"},
+		edit: edit{lrmStates, "\t}\n\tif l.round.ActiveServices() == 0 {", "\t}\n\tif true {"},
 	},
 	{
 		name: "guest moves to a node without protection", scenario: "status-from-before-the-reset", breaks: []string{invariants.Watched},
