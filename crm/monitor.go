@@ -17,6 +17,7 @@ type monitor struct {
 	env     Env
 	guard   *fence.Guard
 	devices *fence.Controller
+	saved   *progressFile
 }
 
 func newMonitor(env Env, record history.Sink) *monitor {
@@ -27,7 +28,7 @@ func newMonitor(env Env, record history.Sink) *monitor {
 		env.Announce(SuspensionNotice(env.NodeName(), s))
 	})
 	detector := fence.NewDetector(env.NodeName(), env.Monotonic(), env.Log)
-	return &monitor{Detector: detector, env: env, guard: guard, devices: fence.NewController(env, guard)}
+	return &monitor{Detector: detector, env: env, guard: guard, devices: fence.NewController(env, guard), saved: newProgressFile(env)}
 }
 
 // readConfig reads the fencing configuration. After an error the file system is away, which the round logs.
@@ -41,8 +42,8 @@ func (m *monitor) readConfig() {
 }
 
 // observe looks at the locks, and stops switching off nodes that are back. It reports whether
-// a node has joined or left.
-func (m *monitor) observe(members map[string]nodestate.Member) (changed bool) {
+// a node has joined or left. The first call adds to seen what the previous CRM of this node has seen.
+func (m *monitor) observe(members map[string]nodestate.Member, seen nodestate.LastSeen) (changed bool) {
 	sample := fence.Sample{Members: members, At: m.env.Monotonic()}
 	if stamp, err := m.env.ManagerLockStamp(); err == nil {
 		sample.Manager = &stamp
@@ -63,10 +64,12 @@ func (m *monitor) observe(members map[string]nodestate.Member) (changed bool) {
 	if offline != nil {
 		sample.Version = m.version()
 	}
+	m.saved.resume(m.Detector, sample, seen)
 	changed = m.Observe(sample)
 	if changed && len(members) == fence.PairSize && len(offline) == 1 {
 		m.observePeer(offline[0])
 	}
+	m.saved.save(m.Detector, sample.At, seen)
 	for _, node := range m.devices.Nodes() {
 		if members[node].Online {
 			m.devices.Stop(node)

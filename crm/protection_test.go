@@ -220,7 +220,7 @@ func TestConfirmation(t *testing.T) {
 		require.Empty(t, about(f.rounds(t, m, 30), "fence"))
 		members, err := f.Members()
 		require.NoError(t, err)
-		m.fencer.monitor.observe(members) // as the daemon does before each round
+		m.fencer.monitor.observe(members, nil) // as the daemon does before each round
 		f.confirm("node2")
 		log := f.rounds(t, m, 1)
 		require.NotEqual(t, "node2", f.services["vm:1"].Node, log)

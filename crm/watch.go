@@ -45,12 +45,13 @@ func (c *CRM) observeNodes() (members map[string]nodestate.Member, changed bool)
 	c.monitor.guard.Observe(members)
 	if !c.refreshed || err != nil || !c.env.Quorate() {
 		c.forgetNodes()
+		c.monitor.saved.withdraw()
 		return nil, false
 	}
 	c.seen.DiscountPause(c.seenUpdated, now)
 	c.seen.Update(members, now)
 	c.seenUpdated = now
-	return members, c.monitor.observe(members)
+	return members, c.monitor.observe(members, c.seen)
 }
 
 // guardDevices settles the recorded power-offs, and determines which fence devices this round may use.

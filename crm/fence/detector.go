@@ -3,6 +3,7 @@ package fence
 import (
 	"fmt"
 	"maps"
+	"time"
 
 	"pveha/internal/ha"
 )
@@ -19,6 +20,7 @@ type Detector struct {
 	config        Config
 	unread        bool              // every try to read config has failed
 	hangSeen      ha.Instant        // when corosync.conf last had config.RecentHang
+	inheritedHang time.Duration     // config.RecentHang of the previous CRM, until the next configuration is applied
 	risk          string            // the current split-brain risk, "" for none
 	inhibits      map[string]string // by node: why its devices are not used, as it was last logged
 	absentRetryAt ha.Instant        // the end of the pause after a failure of [Detector.PowerOffAbsent]
@@ -43,7 +45,8 @@ func (d *Detector) Config() Config { return d.config }
 // Configure applies a configuration. A lost node may still use the timeouts for an earlier corosync.conf, so the
 // longest hang is remembered for the lifetime of a lock.
 func (d *Detector) Configure(config Config, now ha.Instant) {
-	config.RecentHang = d.config.RecentHang
+	config.RecentHang = max(d.config.RecentHang, d.inheritedHang)
+	d.inheritedHang = 0
 	if hang := config.Corosync.Hang(0); hang >= config.RecentHang || now.Sub(d.hangSeen) > ha.LockLifetime {
 		config.RecentHang = hang
 		d.hangSeen = now

@@ -9,8 +9,8 @@ import (
 // MembersVersion changes with every change of the membership, even with one that is undone at
 // once.
 type MembersVersion struct {
-	Start   int64 // of the local pmxcfs, whose restart resets Changes
-	Changes int64
+	Start   int64 `json:"start"` // of the local pmxcfs, whose restart resets Changes
+	Changes int64 `json:"changes"`
 }
 
 // Sample is what a CRM has read of the members and the locks at one time. A stamp is the wall clock of a
@@ -205,7 +205,12 @@ func (w *Watch) wasLost(node string) bool { return w.away[node] != nil && w.away
 // joined. An older one may be from before a boot.
 func (w *Watch) LeftAfter(node string, written ha.Epoch) bool {
 	seenToLeave := w.wasLost(node) || w.deleted[node]
-	return seenToLeave && written > w.joinedAt[node]
+	return seenToLeave && w.JoinedBefore(node, written)
+}
+
+// JoinedBefore reports whether a node was seen online, and has not been seen to join since it wrote a status with this time.
+func (w *Watch) JoinedBefore(node string, written ha.Epoch) bool {
+	return w.seenOnline[node] && written > w.joinedAt[node]
 }
 
 // A status and a lock were left by the same daemon only if their times are close. Both are

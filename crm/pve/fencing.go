@@ -92,3 +92,12 @@ func (c *CRM) parseFence(raw []byte) *hacfg.Fence {
 func (c *CRM) StartAgent(call fence.Call) fence.AgentRun {
 	return c.fenceAgents.Start(c.Lifetime(), c.fencing.written, call, c.Wake)
 }
+
+// progressFile is the local file with the [fence.Progress].
+const progressFile = "fencing-progress.json"
+
+// LoadProgress returns what the previous CRM of this node has observed of the offline nodes.
+func (c *CRM) LoadProgress() ([]byte, error) { return c.LocalFiles().LoadLocal(progressFile) }
+
+// SaveProgress keeps that for the next one.
+func (c *CRM) SaveProgress(text []byte) { c.LocalFiles().SaveLocal(progressFile, text) }

@@ -6,7 +6,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// progress is how far the timed waits of a node that is alone have come. A daemon keeps saving it while they run, so
+// progress is how far the timed waits for the offline nodes have come. A daemon keeps saving it while they run, so
 // that its successor need not begin them again, even after a crash.
 //
 // Invariant: the successor continues only where one process would have done so too. The boot and the members are the
@@ -33,7 +33,7 @@ func progressFile(daemon string) string { return "wait-" + daemon + ".json" }
 // isContinuedBy reports whether the first view of a process belongs to the same period of quorum.
 func (p progress) isContinuedBy(v view, boot string) bool {
 	gap := v.now.Sub(p.Watched)
-	return p.Watched != 0 && p.Boot == boot && p.Membership == v.version && gap >= 0 && gap <= maxProgressGap && v.isAlone()
+	return p.Watched != 0 && p.Boot == boot && p.Membership == v.version && gap >= 0 && gap <= maxProgressGap && v.lacksNodes()
 }
 
 // takeProgress removes the file of the previous process, and returns the zero value if it cannot be used.
@@ -65,7 +65,7 @@ func (b *Barrier) continueProgress() {
 // saveProgress renews the file while a wait may run.
 func (b *Barrier) saveProgress() {
 	m := b.members
-	mayWait := m.isAlone() && m.now.Sub(m.stableSince) <= SelfFenceTimeout+slack
+	mayWait := m.lacksNodes() && m.now.Sub(m.stableSince) <= SelfFenceTimeout+slack
 	if !mayWait || m.now.Sub(b.progressSaved) < progressInterval {
 		return
 	}

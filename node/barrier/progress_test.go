@@ -50,6 +50,28 @@ func TestWaitOfALoneNodeAfterARestart(t *testing.T) {
 	}
 }
 
+func TestWaitAfterABlackoutAndARestart(t *testing.T) {
+	const waited = 100
+	for name, tc := range map[string]struct {
+		gap  ha.Seconds
+		want ha.Seconds
+	}{
+		"at once":                        {want: fullWait - waited},
+		"nobody has watched for a while": {gap: 16, want: fullWait},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, n := running(t, 3, plain)
+			c.powerCut()
+			c.form(n[0], n[1])
+			c.run(waited)
+			c.now = c.now.Add(tc.gap)
+			n[0].restart()
+			n[1].restart()
+			require.Equal(t, tc.want, n[0].secondsUntilStart())
+		})
+	}
+}
+
 func TestContestAfterARestart(t *testing.T) {
 	for name, tc := range map[string]struct {
 		gap     ha.Instant

@@ -57,9 +57,9 @@ func (v view) excludeQuorum(part func(node string) bool) bool {
 // memberless view shows no votes at all.
 func (v view) isMinority() bool { return v.memberless || !v.canHaveQuorum(v.isOnline) }
 
-// isAlone reports whether the members have the votes for a quorum, and the offline nodes could have them too.
-func (v view) isAlone() bool {
-	return !v.alwaysConsistent() && !v.isMinority() && v.canHaveQuorum(v.isOffline)
+// lacksNodes reports whether the members have the votes for a quorum, and there are offline nodes to wait for.
+func (v view) lacksNodes() bool {
+	return !v.alwaysConsistent() && !v.isMinority() && len(v.nodes(v.isOffline)) > 0
 }
 
 // quorumAlternates reports whether both the online and the offline nodes can have quorum, but never at the same

@@ -124,8 +124,9 @@ type crmEnv struct {
 }
 
 var (
-	_ crm.Env    = crmEnv{}
-	_ crm.Waiter = crmEnv{}
+	_ crm.Env           = crmEnv{}
+	_ crm.Waiter        = crmEnv{}
+	_ crm.ProgressStore = crmEnv{}
 )
 
 // OpenWatchdog implements [crm.WatchdogOpener].
