@@ -162,7 +162,7 @@ func (t *Term) suspect(c Cluster, node string) Suspect {
 	lrm := c.Nodes.LRMs[node]
 	// A Perl LRM starts guests without the sync barrier, so a return of a moment could be enough for that.
 	s.down = c.Down[node] && lrm.ListsGuests()
-	if lrm != nil && watch.LeftAfter(node, lrm.Timestamp) {
+	if lrm != nil && t.isLastStatus(s, lrm) {
 		s.cleanShutdown = lrm.Farewell
 	}
 	if lrm != nil && acknowledges(c.Status, node, lrm.Answer.Fence) {
@@ -173,6 +173,16 @@ func (t *Term) suspect(c Cluster, node string) Suspect {
 	}
 	s.Plan = t.plan(c, s, false)
 	return s
+}
+
+// isLastStatus reports whether an offline node has run no guest since its LRM wrote a status, and this CRM has seen it
+// online at that time. If its departure has ended the quorum, only the sync barrier knows that it has not been back.
+//
+// A node that this CRM has never seen keeps its fence delay, because it may be slower to boot after a cold start.
+func (t *Term) isLastStatus(s Suspect, lrm *ha.LRMStatus) bool {
+	watch := t.Detector.Watch
+	stayedDown := s.down && watch.JoinedBefore(s.Node, lrm.Timestamp)
+	return stayedDown || watch.LeftAfter(s.Node, lrm.Timestamp)
 }
 
 // plan is [Detector.plan], without the devices if no guest needs them.

@@ -5,7 +5,8 @@ package ha
 type Contact struct {
 	// Down means that the other node ran no guest under its watchdog, and has not been seen since.
 	Down bool `json:"down,omitempty"`
-	// Quorate means that this node has had quorum ever since the entry was made, so no other quorum has existed.
+	// Quorate means that the other node has got no guest in a quorum without this one either. This node has had quorum
+	// ever since the entry was made, or has lost it so briefly that any other quorum was still waiting for it.
 	Quorate bool  `json:"quorate,omitempty"`
 	Report  int64 `json:"report,omitempty"`
 }

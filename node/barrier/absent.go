@@ -22,6 +22,8 @@ type absentNodes struct {
 	watched  ha.Instant            // when the membership was last read
 	// resumedAt is the version of the membership in which the previous process has handed over, until the first view.
 	resumedAt int64
+	// interruption is the current loss of quorum, if the record may outlast it.
+	interruption *interruption
 
 	since     map[string]ha.Instant // since when this node has had quorum without each offline node
 	concluded map[string]bool       // the nodes that were found to be down since the last join

@@ -125,11 +125,13 @@ func (b *Barrier) refresh() bool {
 	}
 	if c >= newQuorum {
 		b.replica = replica{}
+		b.absent.interrupt(b.members, &b.lists)
 	}
 	b.survivor.dropOnline(v)
 	b.absent.advance(b.members.view, v, c)
 	b.lists.advance(v, c)
 	b.members.advance(v, c)
+	b.endInterruption()
 	b.continueProgress()
 	b.saveProgress()
 	if b.exchange.runIfDue(b.members, c) {

@@ -49,6 +49,7 @@ type node struct {
 	mute    bool // its writes succeed, and reach no other node
 	idle    bool // its LRM does not run
 	legacy  bool // its LRM answers as release 0.20 does
+	locked  bool // its LRM holds the agent lock, and so publishes its timeouts
 	log     []string
 
 	values      map[string]map[string][]byte // its status store, by owner and key
@@ -131,10 +132,20 @@ func (c *cluster) run(seconds ha.Seconds) {
 			}
 			answer.Report = n.ReportUnprotected(n.unprotected)
 			if last, _ := n.ReadLRMStatus(n.name); known && (!last.Answer.Equal(answer) || c.now.Sub(ha.Instant(last.Timestamp)) >= 5) {
-				n.publish(ha.LRMStatus{Version: "0.20.0", Answer: answer, Guests: n.guests})
+				n.publish(n.status(answer))
 			}
 		}
 	}
+}
+
+func (n *node) status(answer ha.Answer) ha.LRMStatus {
+	status := ha.LRMStatus{Version: "0.20.0", Answer: answer, Guests: n.guests}
+	if n.locked {
+		status.Boot = n.host().Boot
+		status.Watchdog = ha.DefaultTimeouts
+		status.Promise = ha.LegacyTimeoutKey(status.Watchdog)
+	}
+	return status
 }
 
 // publish writes the status of the LRM. Without an answer and guests it is that of the Perl stack.

@@ -52,6 +52,7 @@
 //	survivor.go    whether one half may continue alone (with states.go and ownabsence.go)
 //	progress.go    whether a restarted daemon continues the waits of the previous one
 //	absent.go      which offline nodes are down; package seal keeps that across a clean reboot
+//	interruption.go  whether the record of contacts outlasts a short loss of quorum
 //	lists.go       whether the guest lists can be trusted
 //	report.go      which guest report is the latest, and what it claims
 //

@@ -13,6 +13,7 @@ func (b *Barrier) WatchMembers() {
 		b.takeOver()
 		b.withdrawProgress()
 		b.absent.watch(b.env.Monotonic())
+		b.absent.interrupt(b.members, &b.lists)
 		b.absent.loseQuorum()
 	}
 }
