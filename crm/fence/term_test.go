@@ -106,6 +106,37 @@ func TestCheckLostOfUnseenNode(t *testing.T) {
 	}
 }
 
+// The shutdown of node b has ended the quorum, so this CRM has not seen it leave.
+func TestShutdownThatEndedTheQuorum(t *testing.T) {
+	for name, tc := range map[string]struct {
+		steps      string
+		down, want bool
+		expectedIn ha.Seconds
+	}{
+		"it has stayed down":           {steps: "join release", down: true, want: true},
+		"it may have been back":        {steps: "join release", expectedIn: MinAbsence},
+		"the CRM has started since":    {steps: "leave release", down: true, expectedIn: nodestate.FenceDelay},
+		"it has joined since it wrote": {steps: "join leave join release", down: true, expectedIn: nodestate.FenceDelay},
+	} {
+		t.Run(name, func(t *testing.T) {
+			watch, w := watched(tc.steps)
+			detector := NewDetector("a", w.now, nil)
+			detector.Watch = watch
+			watch.Forget()
+			detector.Observe(w.look("b"))
+			status := &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"b": ha.NodeUnknown}}
+			term := NewTerm(detector, status, nil, w.now)
+			lrm := &ha.LRMStatus{Timestamp: 1015, Mode: ha.ModeShutdown, Farewell: ha.FarewellOff, Guests: map[ha.SID]ha.Presence{}}
+			readings := map[string]nodestate.Reading{"b": {Status: lrm, At: w.now, Wall: ha.Epoch(w.now)}}
+			c := Cluster{Status: status, Nodes: term.Nodes.View(status.NodeStatus, members("b"), readings, w.now), Down: map[string]bool{"b": tc.down}}
+			require.Equal(t, tc.want, term.CheckLost(c, "b", w.now))
+			if !tc.want {
+				require.Equal(t, tc.expectedIn+RoundTime, term.ExpectedBy(c, "b", w.now).Sub(w.now))
+			}
+		})
+	}
+}
+
 func TestShutdownBesideAPassingRiskDoesNotEndTheFenceDelay(t *testing.T) {
 	watch, w := watched("join leave")
 	detector := NewDetector("a", w.now, nil)

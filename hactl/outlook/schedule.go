@@ -117,6 +117,8 @@ func (c *cluster) fencing(node string) schedule {
 	switch {
 	case !c.isMasterLost() && c.isFenced(node):
 		return schedule{withoutTime: inAMoment}
+	case published.Deadline != 0 && lrm.Farewell != "": // the master may not know that this status is the last one
+		return schedule{method: fence.ByShutdown, at: published.Deadline - fence.RoundTime, began: published.Since}
 	case isGoMaster && lrm.Farewell == ha.FarewellOff:
 		return schedule{method: fence.ByShutdown, withoutTime: inAMoment}
 	case isGoMaster && lrm.Farewell == ha.FarewellReboot:

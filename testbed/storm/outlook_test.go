@@ -281,6 +281,29 @@ func TestAnnouncedRecoveryAfterABlackout(t *testing.T) {
 	}
 }
 
+// node1 shuts down beside a dead node, and the node that remains is reset before the dead one returns. The new master
+// cannot know that node1 has stayed off, so the announced time must be that of its wait.
+func TestAnnouncedRecoveryAfterAShutdownThatEndedTheQuorum(t *testing.T) {
+	const returnsAt = 300
+	i := incident{stacks: "ggg", setup: fmt.Sprintf("at 20 leave node3 off\nat 170 shutdown-for node1 1000\nat %d revive node3\n", returnsAt)}
+	seen := i.observe(t, 0)
+	timed := 0
+	for answer, outcome := range seen.about("vm:101") {
+		context := fmt.Sprintf("second %d, runs from %d: %+v", answer.second, seen.runsFrom["vm:101"], outcome)
+		hasMaster := answer.second > returnsAt+tolerance
+		if !hasMaster || outcome.Result != outlook.Automatic {
+			continue
+		}
+		if outcome.At == 0 {
+			require.LessOrEqual(t, seen.runsFrom["vm:101"]-answer.second, tolerance, context)
+			continue
+		}
+		timed++
+		require.LessOrEqual(t, miss(answer, outcome, seen.runsFrom["vm:101"]), tolerance, context)
+	}
+	require.Positive(t, timed)
+}
+
 func TestOverdueTakeover(t *testing.T) {
 	i := incident{stacks: "ggg", lost: []string{"node1"}, setup: "at 150 stop node2/crm 1000\nat 150 stop node3/crm 1000\n"}
 	seen := i.observe(t, 0)
