@@ -35,8 +35,8 @@ var auditList = []chapter{
 	}},
 	{question: "Who holds a lock, and who has quorum?", files: []string{"pmxcfsio: lock break observation", "node: locks", "cfgparse/hacfg: corosync votes"}},
 	{question: "When does a lost node count as fenced?", files: []string{
-		"crm/fence: doc action attempt term detector watch gone plan quorum poweroff rejoin takeover", "crm/nodestate: tracker",
-		"crm: fencer monitor takeover stalled",
+		"crm/fence: doc action attempt term detector watch gone progress plan quorum poweroff rejoin takeover", "crm/nodestate: tracker",
+		"crm: watch monitor progress fencer takeover stalled",
 	}},
 	{question: "Does the master recover only from such a node?", files: []string{
 		"crm/decide: round fencing recovery withdraw service lifecycle step step_started disarm", "crm: daemon master execute reader statusfile", "internal/guest: recovery",
