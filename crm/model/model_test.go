@@ -61,6 +61,13 @@ var models = []model{{
 		"mem.guarded": "a guest on a working node does not become guarded",
 	},
 }, {
+	file:     "reassign.pml",
+	searches: []search{{"reassignment", nil}},
+	properties: map[string]string{
+		"runs":      "the configuration is taken from a node that may run the guest",
+		"readYield": "a stopped guest does not leave",
+	},
+}, {
 	file:     "absent.pml",
 	searches: []search{{"absent node", nil}},
 	properties: map[string]string{
