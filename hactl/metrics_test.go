@@ -278,7 +278,7 @@ func TestMetricOfAGuestThatWaits(t *testing.T) {
 	for _, kind := range ha.WaitKinds {
 		all := of(waiting(kind, "x", 70))
 		require.Equal(t, "70", all[`pveha_service_delay_seconds{cluster="lab",id="lxc/200",reason="`+string(kind)+`",ends="event"}`], kind)
-		alerts := slices.Contains([]ha.WaitKind{"lock", "api", "guest", "node", "guest-lists", "agent-lock", "store", "stop", "processes"}, kind)
+		alerts := slices.Contains([]ha.WaitKind{"lock", "api", "guest", "node", "guest-lists", "agent-lock", "store", "stop", "processes", "obstacle", "disks", "unfit"}, kind)
 		require.Equal(t, alerts, all[name+`"`+string(kind)+`"}`] == "70", kind)
 	}
 	require.Contains(t, of(waiting("a\"}\n 1", "", 70)), name+"\"a\\\"}\uFFFD_1\"}")

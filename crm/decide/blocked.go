@@ -52,6 +52,9 @@ func (s *service) tracksUnstarted() bool {
 
 // hasProcess reports whether the LRM lists a process of the guest.
 func (s *service) hasProcess() bool {
+	if s.lrm() == nil {
+		return false
+	}
 	presence, listed := s.lrm().Guests[s.sid]
 	return listed && presence.Role != ha.RoleStarting
 }
@@ -72,19 +75,12 @@ func (s *service) updateObstacle() {
 	hasSucceeded := s.result != nil && s.result.ExitCode == ha.ExitSuccess
 	seemsToRun := s.Running && !hasFailed && !s.isBlocked()
 	switch {
-	case hasSucceeded, seemsToRun, !s.tracksUnstarted(), s.hasProcess():
-		s.forgetStartedGuest(hasSucceeded || seemsToRun)
+	case hasSucceeded, seemsToRun, s.hasProcess():
+		s.Unstarted = ha.Unstarted{}
+	case !s.tracksUnstarted():
+		s.Unstarted = ha.Unstarted{Origin: s.Unstarted.Origin}
 	case s.config.Node == s.Node:
 		s.Unstarted.Obstacle = s.obstacleAtHome()
-	}
-}
-
-// forgetStartedGuest drops the record of a guest that has started. Of one that may yet fail to, it keeps the origin.
-func (s *service) forgetStartedGuest(hasStarted bool) {
-	if hasStarted {
-		s.Unstarted = ha.Unstarted{}
-	} else {
-		s.Unstarted = ha.Unstarted{Origin: s.Unstarted.Origin}
 	}
 }
 

@@ -48,6 +48,18 @@ func (s *service) beginReassignment() {
 	s.renewCommand(s.ServiceStatus)
 }
 
+// renewInheritedReassignments keeps a new master from relying on an answer that a join has brought back.
+func (r *round) renewInheritedReassignments() {
+	if r.in.Memory.Established {
+		return
+	}
+	for _, sid := range r.sids() {
+		if s := r.services[sid]; s.Unstarted.Reassign {
+			r.renewCommand(s)
+		}
+	}
+}
+
 // stepReassignment completes a reassignment, or gives it up. Giving up is safe at any time, because the LRM does not execute the command.
 func (s *service) stepReassignment() error {
 	if s.config.Node != s.Node {
@@ -67,9 +79,6 @@ func (s *service) stepReassignment() error {
 	})
 	if isGranted {
 		return s.reassign(permit)
-	}
-	if inherited && s.UID != "" {
-		s.renewCommand(s.ServiceStatus)
 	}
 	s.Unstarted.Since = sinceWhen(s.Unstarted.Since, s.in.Now)
 	if _, hasWorker := s.lrm().Guests[s.sid]; hasWorker || inherited {

@@ -86,6 +86,7 @@ func (r *round) run() error {
 	}
 	safety.AdoptProtection(r.status, r.in.Nodes)
 	r.adoptUnstarted()
+	r.renewInheritedReassignments()
 	r.expireFenceRecords()
 	if r.status.Disarm == nil {
 		if err := r.syncServices(); err != nil {

@@ -46,11 +46,7 @@ func (k *check) port(key, value string) {
 }
 
 // deviceNode checks a device of a container.
-func (k *check) deviceNode(key, value string) {
-	if path := guestconf.Options(value, "path")["path"]; !k.nodeFile(key, path) {
-		k.raw(key, path)
-	}
-}
+func (k *check) deviceNode(key, value string) { k.raw(key, guestconf.Options(value, "path")["path"]) }
 
 // raw checks a device that is passed through by its host address. On another node, the same address
 // may belong to a different device. qemu-server permits the migration because HA passes "force".

@@ -10,7 +10,7 @@ func (k *check) nodeFile(key, id string) (isKnown bool) {
 	return isKnown
 }
 
-// lacksFile is nodeFile for a path whose existence does not show that it has the guest's data.
+// lacksFile is nodeFile for a path whose existence does not show that it is the same device, or has the guest's data.
 func (k *check) lacksFile(key, id string) bool {
 	return k.nodeFile(key, id) && k.host(k.To).conditions.Files[id].Fault != ""
 }

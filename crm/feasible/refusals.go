@@ -168,7 +168,7 @@ var Refusals = [...]Refusal{
 	},
 	fileMissing: {
 		"file-missing", Storage, "the node's LRM does not find its ISO image, hook script, bind mount or device",
-		"QemuServer.pm `config_to_command`, GuestHelpers.pm `check_hookscript`, LXC.pm `__mountpoint_mount` and `device_passthrough_hotplug`",
+		"Storage/Plugin.pm `activate_volume`, QemuServer.pm `config_to_command`, GuestHelpers.pm `check_hookscript`, LXC.pm `__mountpoint_mount`, LXC/Tools.pm `get_device_mode_and_rdev`",
 		"%s of %s does not exist there",
 	},
 }

@@ -49,6 +49,7 @@ func TestRefusals(t *testing.T) {
 			"clipboard-live":      {config: "vga: std,clipboard=vnc\nmachine: pc-q35-9.2", way: feasible.Migration},
 			"replica-live":        {config: "scsi0: ceph:a", jobs: "local: 100-0\n\ttarget node2\n\tdisable\n", way: feasible.Migration},
 			"ivshmem":             {config: "ivshmem: size=32", way: feasible.Relocation},
+			"file-missing":        {config: "ide2: local:iso/gone.iso,media=cdrom"},
 			"template":            {config: "template: 1"},
 		}
 		for _, refusal := range feasible.Refusals {
@@ -59,6 +60,7 @@ func TestRefusals(t *testing.T) {
 			c.rows["pve-storage-9.0/node3/zfs"] = []string{ago(12)}
 			c.files["mapping/pci.cfg"], c.files["replication.cfg"] = "nic\n\tmap node=node3,path=0000:01:00.0\n", example.jobs
 			c.published["node1/version-info"], c.published["node3/version-info"] = `{"release":"9.1"}`, `{"release":"8.4"}`
+			c.lrms["node3"].Conditions.Files = map[string]ha.Condition{"local:iso/gone.iso": {Fault: "it does not exist"}}
 			a := c.ask("vm:100", example.config, "node3", example.way)
 			if refusal.Name == "pci-taken" {
 				require.Equal(t, feasible.Yes, a.Verdict, "the master does not go by it")

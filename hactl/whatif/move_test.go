@@ -163,7 +163,7 @@ func TestFaultOfTarget(t *testing.T) {
 	require.Empty(t, s.first().Blocked, "the move makes it no worse")
 
 	s.status.ServiceStatus["vm:100"].Evacuated = map[string]ha.Evacuation{"node2": {Count: 1, Time: ha.Epoch(s.now)}}
-	require.Contains(t, returning(true), "has recently failed there")
+	require.Contains(t, returning(true), "has recently had to leave that node")
 
 	s.lrms["node2"].Conditions.Storages = map[string]ha.Condition{"nas": {Fault: "it hangs"}}
 	require.Contains(t, s.first().Blocked, "is not active")

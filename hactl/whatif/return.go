@@ -61,6 +61,9 @@ func (s *Model) arrival(guest Returning, node string) (d Departure, accepted []P
 	if why := s.recentFault(guest.SID, node); why != "" && guest.Running {
 		objections = append(objections, d.objection("", "is not moved to %s: %s", node, why))
 	}
+	if why := s.lrms[node].WhyUnfit(); why != "" && guest.Running && d.Managed {
+		objections = append(objections, d.objection("", "cannot move to %s: %.200s", node, why))
+	}
 	if !s.members[node].Online {
 		objections = []Problem{d.objection("", "cannot move to %s: that node is offline", node)}
 	}

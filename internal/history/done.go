@@ -14,7 +14,7 @@ const (
 	CauseSpread      Cause = "spread"       // a spread policy had too many members on its node
 	CauseStart       Cause = "start"        // another node was better when it was to start
 	CauseFailedStart Cause = "failed-start" // it did not start on its node
-	CauseFault       Cause = "fault"        // its node has lost its network link or its storage
+	CauseFault       Cause = "fault"        // its node has lost its network link or its storage, or cannot run guests
 	CauseMaintenance Cause = "maintenance"  // its node went into maintenance
 	CauseReturn      Cause = "return"       // its previous node is back from maintenance
 	CauseRule        Cause = "rule"         // a rule forbids its node, or a new one prefers another

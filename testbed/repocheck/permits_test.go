@@ -56,6 +56,7 @@ var restrictions = []restriction{
 	{"makes a permit", `^internal/safety\.DelegatedStart\(`, []string{"lrm/worker.Child"}},
 	{"makes a permit", `^internal/safety\.PermitResume\(`, []string{"lrm/action.execution.resume"}},
 	{"makes a permit", `^internal/safety\.PermitRecovery\(`, []string{"crm/decide.service.planSteal"}},
+	{"makes a permit", `^internal/safety\.PermitReassignment\(`, []string{"crm/decide.service.stepReassignment"}},
 	{"makes a permit", `^internal/safety\.PermitReclaim\(`, []string{"lrm/internal/inventory.Inventory.reclaim"}},
 	{"makes a permit", `^internal/safety\.PermitLRMClose\(`, []string{"lrm/internal/selffence.Lock.permitClose"}},
 	{"makes a permit", `^internal/safety\.PermitMasterClose\(`, []string{"crm.CRM.closeWatchdog"}},

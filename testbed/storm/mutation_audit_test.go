@@ -45,6 +45,9 @@ var auditList = []chapter{
 		"lrm: statemachine daemon status statusfile runner runner_targets", "lrm/internal/selffence", "lrm/internal/view", "lrm/internal/shutdown: arrivals",
 		"lrm/internal/queue", "lrm/internal/inventory: admit exclusive lists scan conflicts vacant", "lrm/action: execute outcome repair",
 	}},
+	{question: "Is nothing left of a guest that the master takes from a member?", files: []string{
+		"crm/decide: reassign", "lrm: yield", "lrm/agent: traces",
+	}},
 	{question: "Are a node's files and guest lists current?", files: []string{"node/barrier", "node/barrier/seal"}},
 	{question: "With fence devices: is the right node off?", optional: true, files: []string{
 		"crm/fence: controller job unproven guard guard_settle", "crm/fencestate",

@@ -49,7 +49,7 @@ func allMutations() []mutation {
 	return slices.Concat(
 		mutations, protectionMutations, corosyncMutations, fencingMutations, replicaMutations, shortcutMutations, absentMutations,
 		migrationMutations, lrmMutations, successionMutations, isolationMutations, reasonMutations, evacuationMutations,
-		commandMutations, policyMutations, rebootMutations, obstacleMutations, continuationMutations,
+		commandMutations, policyMutations, rebootMutations, reassignMutations, obstacleMutations, continuationMutations,
 	)
 }
 
