@@ -50,7 +50,7 @@ func TestBlockDevices(t *testing.T) {
 	c.run(victim, "sh", "-ec", createLogicalVolume, "sh", filepath.Join(bed.SharedInside, onLVM.imageName()), onLVM.volume())
 	c.run(victim, "sh", "-ec", createDRBDDevice, "sh", filepath.Join(bed.SharedInside, onDRBD.imageName()), strconv.Itoa(onDRBD.id))
 	c.guests = []*guest{onLVM, onDRBD}
-	c.startGuests(true)
+	c.startGuests(setup{kernel: true})
 
 	t.Run("a VM leaves a DRBD device that refuses to open", func(t *testing.T) { c.inSubtest(t).relocateFromDRBD(onDRBD) })
 	t.Run("a logical volume is deactivated when its path returns", func(t *testing.T) { c.inSubtest(t).outlastFailedPath(onLVM) })

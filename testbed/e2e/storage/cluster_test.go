@@ -38,6 +38,8 @@ type setup struct {
 	network []string
 	// converged runs Ceph on the nodes instead of the server.
 	converged bool
+	// relocate leaves max_relocate at its default, so that a guest that fails to start is tried on another node.
+	relocate bool
 }
 
 // cluster is a running cluster with its test.
@@ -70,7 +72,7 @@ func newCluster(t *testing.T, s setup) *cluster {
 	require.NoError(t, <-booted)
 	require.NoError(t, c.ConnectSSH())
 	c.onAllNodes("systemctl", "start", "pvestatd")
-	c.startGuests(s.kernel)
+	c.startGuests(s)
 	t.Logf("the guests run after %.0f s", time.Since(began).Seconds())
 	return c
 }
@@ -113,8 +115,8 @@ func (c *cluster) prepare(inner *bed.Cluster, s setup) (err error) {
 	return errors.Join(problems...)
 }
 
-// startGuests starts one guest at a time if the node is slow.
-func (c *cluster) startGuests(slowNode bool) {
+// startGuests starts one guest at a time if the node is a virtual machine, which is slow.
+func (c *cluster) startGuests(s setup) {
 	c.t.Helper()
 	for _, g := range c.guests {
 		socket, err := c.server.ListenUDP(heartbeatPort(g.id))
@@ -125,8 +127,12 @@ func (c *cluster) startGuests(slowNode bool) {
 		c.write(g.config())
 	}
 	for _, g := range c.guests {
-		c.run(spare, "ha-manager", "add", g.sid(), "--max_relocate", "0")
-		if slowNode {
+		add := []string{"ha-manager", "add", g.sid()}
+		if !s.relocate {
+			add = append(add, "--max_relocate", "0")
+		}
+		c.run(spare, add...)
+		if s.kernel {
 			c.settle(g)
 		}
 	}
@@ -147,8 +153,11 @@ func (c *cluster) close() {
 	}
 	assert.NoError(c.t, c.Problems())
 	if c.t.Failed() {
-		tasks, _ := c.Node(victim).Run("sh", "-c", "tail /var/log/pve/tasks/*/UPID*") // only a real Proxmox VE has them
-		c.t.Logf("notifications:\n%s%s\n---- %s: tasks\n%s", strings.Join(c.notifications(), ""), c.Report(), victim, tasks)
+		c.t.Logf("notifications:\n%s%s", strings.Join(c.notifications(), ""), c.Report())
+		for _, n := range c.Nodes() {
+			tasks, _ := n.Run("sh", "-c", "tail /var/log/pve/tasks/*/UPID*") // only a real Proxmox VE has them
+			c.t.Logf("---- %s: tasks\n%s", n.Name, tasks)
+		}
 	}
 	assert.NoError(c.t, shell(`umount --lazy "$1"`, c.Shared(exportName)))
 	assert.NoError(c.t, c.Close())

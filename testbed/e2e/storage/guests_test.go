@@ -75,7 +75,7 @@ func (g *guest) config() (name, text string) {
 }
 
 // imageName returns the name, in [bed.SharedInside], of the file that a server exports as the guest's disk. For
-// Ceph, it is a copy.
+// Ceph and a local disk, it is a copy.
 func (g *guest) imageName() string {
 	if g.storage == nfs || g.storage == sharedDir {
 		return filepath.Join(string(g.storage), "images", g.volume())
@@ -124,7 +124,7 @@ func (c *cluster) createDisk(g *guest) {
 		})
 		c.run(victim, "install", "-D", inside, cephFSPath+"/images/"+g.volume())
 	case g.storage == local:
-		c.run(victim, "install", "-D", inside, "/var/lib/vz/images/"+g.volume())
+		c.run(victim, "install", "-D", inside, localImages+g.volume())
 	}
 	if g.tpm {
 		c.serve("rbd", "create", "--size", "4M", g.tpmVolume())
@@ -138,11 +138,15 @@ type record struct {
 	Clean   uint32 // 1 after a shutdown
 }
 
-// records returns what each boot of a VM has written to its shared disk.
+// records returns what each boot of a VM has written to its disk.
 func (c *cluster) records(g *guest) []record {
 	c.t.Helper()
-	if g.onRBD() {
-		c.serve("sh", "-c", `rbd export --no-progress "$0" - >"$1"`, g.volume(), filepath.Join(bed.SharedInside, g.imageName()))
+	exported := filepath.Join(bed.SharedInside, g.imageName())
+	switch {
+	case g.onRBD():
+		c.serve("sh", "-c", `rbd export --no-progress "$0" - >"$1"`, g.volume(), exported)
+	case g.storage == local:
+		c.run(victim, "cp", localImages+g.volume(), exported)
 	}
 	image, err := os.ReadFile(c.Shared(g.imageName()))
 	require.NoError(c.t, err)

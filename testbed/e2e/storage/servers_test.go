@@ -33,6 +33,7 @@ const (
 const (
 	iscsiTarget = "iqn.2026-01.invalid.test:disks"
 	cephFSPath  = "/mnt/pve/cephfs"
+	localImages = "/var/lib/vz/images/"
 	// exportName is the directory in [bed.SharedInside] that the NFS server exports.
 	exportName = "nas"
 	exportPath = bed.SharedInside + "/" + exportName

@@ -96,6 +96,10 @@ my sub tpm_commands {
     );
 }
 
+# The timeout for a small VM with one network card: QemuServer/Helpers.pm, config_aware_timeout. It kills only the
+# process that waits for the daemon, so a QEMU that cannot open its disk stays. The emulated machine is too slow for it.
+my sub start_timeout { return -e '/run/systemd/container' ? 35 : 0 }
+
 sub start {
     my ($self, $config, @more) = @_;
 
@@ -120,7 +124,8 @@ sub start {
     local $ENV{STANDIN_BRIDGE} = $config->{net0} =~ s/.*\bbridge=([^,]+).*/$1/r;
     PVE::Tools::run_command([qw(systemctl stop), "$id.scope"], noerr => 1, errfunc => sub { });
     my @scope = (qw(systemd-run --quiet --collect --scope --slice=qemu --property=KillMode=process --property=SendSIGKILL=no), "--unit=$id");
-    PVE::Tools::run_command([@scope, 'sh', '-c', "$helper && exec \"\$@\"", 'sh', @qemu]);
+    eval { PVE::Tools::run_command([@scope, 'sh', '-c', "$helper && exec \"\$@\"", 'sh', @qemu], timeout => start_timeout()) };
+    die "start failed: $@" if $@;
     PVE::Tools::file_set_contents($self->file('cleanup'), '');
 }
 

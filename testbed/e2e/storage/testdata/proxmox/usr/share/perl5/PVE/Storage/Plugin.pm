@@ -51,7 +51,11 @@ sub qemu_blockdev_options {
     return { driver => -b $path ? 'host_device' : 'file', filename => $path };
 }
 
-sub activate_volume { }
+sub activate_volume {
+    my ($class, $id, $storage, $name) = @_;
+    die "volume '$id:$name' does not exist\n" if $storage->{path} && !-e $class->path($id, $storage, $name);
+}
+
 sub deactivate_volume { }
 
 1;
