@@ -30,6 +30,11 @@ func (e barrierEnv) NewWord() string {
 	return strconv.FormatInt(e.clock.Now().UnixNano(), 36) + "-" + strconv.FormatInt(int64(e.clock.Boot()), 36)
 }
 
+func (e barrierEnv) StoreStart() (int64, error) {
+	versions, err := e.fileVersions()
+	return versions.StartTime, err
+}
+
 func (e barrierEnv) Write(name string, text []byte) error {
 	defer e.MayHang("the write of " + name)()
 	err := e.Files.Write(e.Context(), name, text)

@@ -21,6 +21,8 @@ type Env interface {
 	// NewWord returns a nonce that no daemon has used before.
 	NewWord() string
 	ClusterMembers() (store.Members, error)
+	// StoreStart returns when the local pmxcfs was started. The version of the membership begins anew with each start.
+	StoreStart() (int64, error)
 	Corosync() (hacfg.Corosync, error)
 	// Read returns nil for a file that does not exist.
 	Read(name string) ([]byte, error)

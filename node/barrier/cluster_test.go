@@ -44,12 +44,13 @@ type node struct {
 	files   map[string][]byte
 	members []*node // nil: it has no quorum
 	version int64
-	noVote  bool // it has lost the vote of the QDevice, which changes neither the members nor their version
-	blind   bool // its pmxcfs lists every node as offline
-	mute    bool // its writes succeed, and reach no other node
-	idle    bool // its LRM does not run
-	legacy  bool // its LRM answers as release 0.20 does
-	locked  bool // its LRM holds the agent lock, and so publishes its timeouts
+	started int64 // of its pmxcfs
+	noVote  bool  // it has lost the vote of the QDevice, which changes neither the members nor their version
+	blind   bool  // its pmxcfs lists every node as offline
+	mute    bool  // its writes succeed, and reach no other node
+	idle    bool  // its LRM does not run
+	legacy  bool  // its LRM answers as release 0.20 does
+	locked  bool  // its LRM holds the agent lock, and so publishes its timeouts
 	log     []string
 
 	values      map[string]map[string][]byte // its status store, by owner and key
@@ -157,6 +158,7 @@ func (n *node) publish(status ha.LRMStatus) {
 func (n *node) Log(e ha.Entry)                          { n.log = append(n.log, e.Text) }
 func (n *node) Now() ha.Epoch                           { return ha.Epoch(n.c.now) }
 func (n *node) Monotonic() ha.Instant                   { return n.c.now }
+func (n *node) StoreStart() (int64, error)              { return n.started, nil }
 func (n *node) Poll()                                   {}
 func (n *node) Corosync() (hacfg.Corosync, error)       { return n.c.corosync, nil }
 func (n *node) Read(name string) ([]byte, error)        { return n.files[name], nil }

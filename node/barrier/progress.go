@@ -9,13 +9,14 @@ import (
 // progress is how far the timed waits for the offline nodes have come. A daemon keeps saving it while they run, so
 // that its successor need not begin them again, even after a crash.
 //
-// Invariant: the successor continues only where one process would have done so too. The boot and the members are the
-// same, and the time since the last saved view is too short for [membership.classify] to suspect a loss of quorum. A
+// Invariant: the successor continues only where one process would have done so too. The boot, pmxcfs and the members are
+// the same, and the time since the last saved view is too short for [membership.classify] to suspect a loss of quorum. A
 // save that fails therefore only costs a wait. A loss that either process has seen withdraws the progress.
 type progress struct {
 	Boot         string     `json:"boot"`
-	Membership   int64      `json:"membership"` // its version
-	Watched      ha.Instant `json:"watched"`    // the time of the last view
+	StoreStart   int64      `json:"store_start"` // see [Env]
+	Membership   int64      `json:"membership"`  // its version
+	Watched      ha.Instant `json:"watched"`     // the time of the last view
 	QuorateSince ha.Instant `json:"quorate_since"`
 	StableSince  ha.Instant `json:"stable_since"`
 	Stayed       bool       `json:"stayed,omitempty"` // see [state]
@@ -53,6 +54,9 @@ func (b *Barrier) continueProgress() {
 	if !p.isContinuedBy(b.members.view, b.boot) {
 		return
 	}
+	if start, err := b.env.StoreStart(); err != nil || start != p.StoreStart {
+		return
+	}
 	b.members.quorateSince, b.members.stableSince = p.QuorateSince, p.StableSince
 	for node := range b.absent.since {
 		b.absent.since[node] = p.StableSince
@@ -69,9 +73,14 @@ func (b *Barrier) saveProgress() {
 	if !mayWait || m.now.Sub(b.progressSaved) < progressInterval {
 		return
 	}
+	start, err := b.env.StoreStart()
+	if err != nil {
+		return
+	}
 	b.progressSaved = m.now
 	text, _ := json.Marshal(progress{ // it has only strings and numbers
-		Boot: b.boot, Membership: m.version, Watched: m.now, QuorateSince: m.quorateSince, StableSince: m.stableSince, Stayed: b.survivor.hasStayed(),
+		Boot: b.boot, StoreStart: start, Membership: m.version, Watched: m.now,
+		QuorateSince: m.quorateSince, StableSince: m.stableSince, Stayed: b.survivor.hasStayed(),
 	})
 	b.env.SaveLocal(progressFile(b.daemon), text)
 }

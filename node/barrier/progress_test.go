@@ -28,6 +28,7 @@ func TestWaitOfALoneNodeAfterARestart(t *testing.T) {
 		"twice":                           {after: func(c *cluster, n *node) { c.run(5); n.restart() }, want: whole - waited - 5},
 		"nobody has watched for a while":  {before: pause(16), want: whole},
 		"the members have changed":        {before: func(_ *cluster, n *node) { n.version += 2 }, want: whole},
+		"pmxcfs has restarted":            {before: func(_ *cluster, n *node) { n.started++ }, want: whole},
 		"the old process has lost quorum": {before: loseVote, want: whole},
 		"the new process has lost quorum": {after: loseVote, want: whole},
 		"the node has booted":             {before: func(_ *cluster, n *node) { n.boot() }, want: whole},

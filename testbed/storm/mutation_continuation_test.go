@@ -9,7 +9,7 @@ const (
 	fenceProgressTest   = "./crm/fence TestProgressThatIsNotContinued"
 )
 
-// continuationMutations are the conditions under which an observation outlasts a loss of quorum or a restart of the CRM.
+// continuationMutations are the conditions under which an observation outlasts a loss of quorum or a restart of a daemon.
 var continuationMutations = []mutation{
 	{
 		name: "every loss of quorum is short", test: interruptionTest,
@@ -85,6 +85,11 @@ var continuationMutations = []mutation{
 		name: "fencing outlasts a loss of quorum", test: "./crm TestAbsenceAfterARestart",
 		rule: "A CRM that finds no quorum withdraws the progress of its fencings.",
 		edit: edit{"crm/watch.go", "c.monitor.saved.withdraw()", ""},
+	},
+	{
+		name: "wait outlasts a restart of pmxcfs", test: progressTest,
+		rule: "The version of the membership shows that no node has come or gone only while pmxcfs keeps running.",
+		edit: edit{barrierProgress, "start != p.StoreStart", "start < 0"},
 	},
 	{
 		name: "exit is not announced", scenario: "start-while-a-drained-node-boots", breaks: []string{invariants.Runs},

@@ -56,6 +56,8 @@ func (e *barrierEnv) ClusterMembers() (store.Members, error) {
 	return members, nil
 }
 
+func (e *barrierEnv) StoreStart() (int64, error) { return e.sample.Version.Start, nil }
+
 func (e *barrierEnv) Corosync() (hacfg.Corosync, error) { return e.sample.Fencing.Corosync, nil }
 
 func (e *barrierEnv) Read(name string) ([]byte, error) {
