@@ -204,6 +204,9 @@ func (a Agent) Start(sid ha.SID, _ bool) error {
 		a.Host.RunGuest(sid)
 	}
 	task.End(a.Host.HasProcess(sid))
+	if task.Error != "" {
+		return errors.New(task.Error)
+	}
 	return nil
 }
 
