@@ -95,3 +95,24 @@ func TestInferredCausesAreMostlyRight(t *testing.T) {
 	require.Greater(t, causes[invariants.InferredRight], 19*causes[invariants.InferredWrong])
 	require.Greater(t, causes[invariants.InferredRight], 4*causes[history.CauseUnknown])
 }
+
+func TestAuditAcceptsARuleAsTheCauseOnlyOfAFailbackThatSeparates(t *testing.T) {
+	for partnerNode, isAccepted := range map[string]bool{"node1": true, "node2": false} {
+		h, err := Decode(strings.NewReader("node node1 native native\nnode node2 native native\nnode node3 native native\nsteady 3\n" +
+			"guest vm:101 node1 started\nguest vm:102 " + partnerNode + " started\n" +
+			`file ha/rules.cfg "node-affinity: home\n\tnodes node3\n\tresources vm:101\n\n` +
+			`resource-affinity: apart\n\taffinity negative\n\tresources vm:101,vm:102\n"` + "\nend 200"))
+		require.NoError(t, err)
+		c, err := newSimulation(h)
+		require.NoError(t, err)
+		r, err := c.play()
+		require.NoError(t, err)
+		require.Nil(t, r.Violation)
+
+		lines := timeline.Build(c.Records.Events)
+		i := slices.IndexFunc(lines, func(l timeline.Line) bool { return l.SID == "vm:101" && l.What == timeline.Moving })
+		lines[i].Cause = history.CauseRule
+		problems := c.audit.JudgeTimeline(lines)
+		require.Equal(t, isAccepted, len(problems) == 0, "partner on %s: %v", partnerNode, problems)
+	}
+}

@@ -53,6 +53,8 @@ type trueMove struct {
 	at       time.Duration
 	cause    history.Cause
 	possible []history.Cause // all whose conditions held at that time
+	// separates means that a failback also ends the stay beside a service from which a rule keeps this one apart.
+	separates bool
 
 	term      *term
 	native    bool      // a pve-ha-go master decided on the move
@@ -66,6 +68,11 @@ type trueMove struct {
 // String returns the time, the nodes and the cause.
 func (m *trueMove) String() string {
 	return fmt.Sprintf("%.2f %s>%s %s", m.at.Seconds(), m.from, m.to, m.cause)
+}
+
+// hasCause reports whether that is the cause of the move. A failback that separates two services has two.
+func (m *trueMove) hasCause(cause history.Cause) bool {
+	return cause == m.cause || m.separates && cause == history.CauseRule
 }
 
 // isRecorded reports whether a pve-ha-go master has written a status with the move, and has lived to record it.

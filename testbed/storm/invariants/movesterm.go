@@ -183,6 +183,7 @@ func (m *term) decided(r route) *trueMove {
 	holds(prefers, history.CauseFailback)
 	holds(binds || move.possible == nil, history.CauseRule)
 	move.cause = move.possible[0]
+	move.separates = move.cause == history.CauseFailback && m.sharesNode(r)
 	move.inherited = obeys && s.asked.inherited
 	holds(obeys || wasAsked(m.log.c, append(partners, r.sid), r.to), history.CauseCommand)
 	return move
@@ -207,6 +208,29 @@ func (m *term) rulesAbout(r route) (prefers, binds bool, partners []ha.SID) {
 		}
 	}
 	return prefers, binds, partners
+}
+
+// sharesNode reports whether the source of a move has or awaits a service from which a rule keeps the moved one apart.
+func (m *term) sharesNode(r route) bool {
+	rules, _ := hacfg.ParseRules(store.RulesFile, m.node.Emu.Disk().File(store.RulesFile)) // there may be none
+	for _, rule := range rules.ByID {
+		if !rule.Resources[r.sid] || !keepsApart(rule) {
+			continue
+		}
+		for other := range rule.Resources {
+			s := m.status.ServiceStatus[other]
+			isListedThere := s != nil && (s.Node == r.from || s.Target == r.from)
+			isAddedThere := s == nil && slices.Contains(m.log.c.FilesOn(other), r.from)
+			if other != r.sid && (isListedThere || isAddedThere) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func keepsApart(rule *hacfg.Rule) bool {
+	return rule.Type != hacfg.NodeAffinity && rule.Affinity == hacfg.Negative
 }
 
 // command returns the move for a UID that a status of this master has for the first time.

@@ -74,16 +74,15 @@ func (a *Audit) rulesAllow(rules *hacfg.Rules, sid ha.SID, n *cluster.Node) bool
 }
 
 func (a *Audit) ruleAllows(rule *hacfg.Rule, sid ha.SID, n *cluster.Node) bool {
-	if rule.Nodes != nil {
+	if rule.Type == hacfg.NodeAffinity {
 		_, isListed := rule.Nodes[n.Name]
-		return isListed || !rule.IsStrict()
+		return isListed != (rule.Affinity == hacfg.Negative) || !rule.IsStrict()
 	}
-	keepsApart := rule.Affinity == "negative"
 	isInTheWay := func(other ha.SID) bool {
 		if other == sid {
 			return false
 		}
-		if keepsApart {
+		if keepsApart(rule) {
 			return slices.Contains(a.c.FilesOn(other), n.Name)
 		}
 		runsElsewhere := a.c.RunsOn(other) != nil && n.Guests[other] == nil

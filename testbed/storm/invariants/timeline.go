@@ -139,7 +139,7 @@ func (h *timelineCheck) faultOfCommand(line timeline.Line, r route) string {
 		return "that order has a line already"
 	}
 	h.begun[m] = line
-	h.count(line, line.Cause == m.cause)
+	h.count(line, m.hasCause(line.Cause))
 	return faultOfCause(line, m)
 }
 
@@ -149,7 +149,7 @@ func faultOfCause(line timeline.Line, m *trueMove) string {
 		return ""
 	case !line.Probably && !m.native:
 		return "no pve-ha-go master has recorded that"
-	case !line.Probably && line.Cause != m.cause:
+	case !line.Probably && !m.hasCause(line.Cause):
 		return "that was not the cause"
 	case !slices.Contains(m.possible, line.Cause):
 		return "that could not have been the cause"
@@ -205,7 +205,7 @@ func (h *timelineCheck) omissionOf(m *trueMove) string {
 	switch {
 	case !shown:
 		return "is not shown"
-	case m.hasRecordedCause() && (line.Probably || line.Cause != m.cause):
+	case m.hasRecordedCause() && (line.Probably || !m.hasCause(line.Cause)):
 		return "is shown without its recorded cause: " + line.Text
 	}
 	return ""
