@@ -113,13 +113,19 @@ func (d *Daemon) noteEnd() {
 	crashes[d.Name] = append(crashes[d.Name], d.Host.Cluster.Loop.Now())
 }
 
-// crashesRepeatedly stands for the crash record of package launch, which the simulation does not run: there have been
-// three crashes within an hour. It is false in scenarios without obstacles, so that their course does not change.
+// repeatedCrashes is the number from which the crash record of a real node counts as repeated.
+const repeatedCrashes = 3
+
+// crashesSince stands for that record, which package launch keeps. The simulation does not run that package.
+func (n *Node) crashesSince(daemon string, age time.Duration) int {
+	crashes := n.defects.crashes[daemon]
+	older, _ := slices.BinarySearch(crashes, n.Cluster.Loop.Now()-age)
+	return len(crashes) - older
+}
+
+// crashesRepeatedly is false in scenarios without obstacles, so that their course does not change.
 func (d *Daemon) crashesRepeatedly() bool {
-	c := d.Host.Cluster
-	recent := slices.DeleteFunc(d.Host.defects.crashes[d.Name], func(at time.Duration) bool { return c.Loop.Now()-at > time.Hour })
-	d.Host.defects.crashes[d.Name] = recent
-	return c.HasObstacles && len(recent) >= 3
+	return d.Host.Cluster.HasObstacles && d.Host.crashesSince(d.Name, time.Hour) >= repeatedCrashes
 }
 
 // CanRunGuests reports whether the node's LRM can work and open a watchdog.

@@ -47,6 +47,7 @@ func (n *Node) runAs(m *Instance) {
 	m.Node, m.Since, n.Guests[sid] = n, n.Cluster.Loop.Now(), m
 	n.logf("guest", "%s runs", sid)
 	delete(n.Disks.Killed, sid)
+	n.unverified[sid] = true
 	n.Cluster.Paused[sid] = m.Paused
 	for _, other := range n.Cluster.Nodes {
 		if h := other.IdleQEMUs[sid]; h != nil {
@@ -166,6 +167,7 @@ func (a Agent) Look(sid ha.SID) (ha.Guest, error) {
 	if err != nil {
 		return ha.Guest{}, err
 	}
+	a.Host.verifyStop(sid)
 	_, text, err := a.config(sid)
 	// The real agent uses Exists of pmxcfsio, which does not report a file as absent while pmxcfs
 	// is not mounted.

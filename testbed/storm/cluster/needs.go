@@ -12,7 +12,7 @@ import (
 // LocalFile is a file or device outside the shared storages that a guest needs.
 type LocalFile struct {
 	Setting string // the line of the guest's configuration
-	Path    string
+	ID      string // the path, or the ID of the volume
 	// A migration refuses a local CD image, and a bind mount without shared=1. It refuses a device of the host only
 	// if the VM runs (QemuMigrate.pm in qemu-server, LXC/Migrate.pm in pve-container).
 	movesOffline, movesLive bool
@@ -21,12 +21,12 @@ type LocalFile struct {
 // The local files that the simulation knows, by the type of the guest.
 var (
 	VMFiles = []LocalFile{
-		{Setting: "ide2: local:iso/setup.iso,media=cdrom", Path: "/var/lib/vz/template/iso/setup.iso"},
-		{Setting: "serial0: /dev/ttyS0", Path: "/dev/ttyS0", movesOffline: true},
+		{Setting: "ide2: local:iso/setup.iso,media=cdrom", ID: "local:iso/setup.iso"},
+		{Setting: "serial0: /dev/ttyS0", ID: "/dev/ttyS0", movesOffline: true},
 	}
 	ContainerFiles = []LocalFile{
-		{Setting: "mp0: /srv/own,mp=/data", Path: "/srv/own"},
-		{Setting: "mp0: /srv/common,mp=/data,shared=1", Path: "/srv/common", movesOffline: true, movesLive: true},
+		{Setting: "mp0: /srv/own,mp=/data", ID: "/srv/own"},
+		{Setting: "mp0: /srv/common,mp=/data,shared=1", ID: "/srv/common", movesOffline: true, movesLive: true},
 	}
 )
 
@@ -73,8 +73,11 @@ func (n *Node) CopyDisk(sid ha.SID) {
 	}
 }
 
+// HasDiskOf reports whether the node has a local disk of a guest.
+func (n *Node) HasDiskOf(sid ha.SID) bool { return n.Cluster.needs[sid].diskOn[n] }
+
 func (n *Node) lacksDisk(sid ha.SID) bool {
-	return n.Cluster.HasLocalDisk(sid) && !n.Cluster.needs[sid].diskOn[n]
+	return n.Cluster.HasLocalDisk(sid) && !n.HasDiskOf(sid)
 }
 
 // takeDiskAlong moves the local disk of a migrated guest. The HA stack migrates with the option with-local-disks.

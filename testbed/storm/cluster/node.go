@@ -67,6 +67,7 @@ type Node struct {
 	IdleQEMUs    map[ha.SID]*IdleQEMU
 	Tasks        map[ha.SID]bool          // migrations from here
 	Ended        map[ha.SID]time.Duration // when each guest last stopped running here
+	unverified   map[ha.SID]bool          // see HasUnverifiedStop
 	places       map[string]string        // by VMID, see placeOf
 }
 
@@ -144,6 +145,7 @@ func (n *Node) forgetGuests() {
 		n.Ended[sid] = n.Cluster.Loop.Now()
 	}
 	n.Guests, n.IdleQEMUs, n.Tasks = map[ha.SID]*Instance{}, map[ha.SID]*IdleQEMU{}, map[ha.SID]bool{}
+	n.unverified = map[ha.SID]bool{}
 	n.Disks.Late, n.Disks.Killed, n.IsolationRecord = map[ha.SID]bool{}, map[ha.SID]bool{}, nil
 }
 

@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 	"pveha/testbed/storm/scenario"
 )
 
@@ -18,7 +20,7 @@ type obstacles struct {
 	refusal    Outage // every start fails, for a reason that nothing reports
 	// files has the periods in which the [LocalFile] of a guest is missing, and fileReports those in which the node's
 	// check says so, rightly or not.
-	files, fileReports map[string]*Outage // by path
+	files, fileReports map[string]*Outage // by ID
 }
 
 // hangingStartTime is how long each futile start took in the public log of a failover drill.
@@ -58,16 +60,16 @@ func (n *Node) extendFileOutage(outages map[string]*Outage, sid ha.SID, lasts ti
 	if file == nil {
 		return
 	}
-	if outages[file.Path] == nil {
-		outages[file.Path] = &Outage{}
+	if outages[file.ID] == nil {
+		outages[file.ID] = &Outage{}
 	}
-	outages[file.Path].extend(n.Cluster.Loop.Now(), lasts)
+	outages[file.ID].extend(n.Cluster.Loop.Now(), lasts)
 }
 
 // lacksFile reports whether one of these outages affects the local file of a guest now.
 func (n *Node) lacksFile(outages map[string]*Outage, sid ha.SID) bool {
 	file := n.Cluster.needs[sid].file
-	return file != nil && outages[file.Path] != nil && outages[file.Path].Lasts(n.Cluster.Loop.Now())
+	return file != nil && outages[file.ID] != nil && outages[file.ID].Lasts(n.Cluster.Loop.Now())
 }
 
 func (n *Node) lacksStorage(sid ha.SID) bool {
@@ -88,6 +90,21 @@ func (n *Node) bridges() func() []string {
 	}
 }
 
+// fileConditions returns what the node's check of the local files has found.
+func (n *Node) fileConditions() (files map[string]ha.Condition) {
+	for sid, needed := range n.Cluster.needs {
+		if needed.file == nil {
+			continue
+		}
+		var found ha.Condition
+		if n.lacksFile(n.obstacles.fileReports, sid) {
+			found = n.obstacles.fileReports[needed.file.ID].condition(n.Cluster.Loop.Now(), 0)
+		}
+		lazymap.Set(&files, needed.file.ID, found)
+	}
+	return files
+}
+
 // StartError is why the start of a guest fails on a node.
 type StartError struct {
 	Text string // the error of the task, "" if the start works
@@ -104,7 +121,7 @@ func (n *Node) StartError(sid ha.SID) StartError {
 	case needed.bridge && n.obstacles.bridge.Lasts(now):
 		return StartError{fmt.Sprintf("bridge '%s' does not exist", ServiceBridge), true}
 	case n.lacksFile(n.obstacles.files, sid):
-		return StartError{fmt.Sprintf("'%s' does not exist", needed.file.Path), true}
+		return StartError{fmt.Sprintf("'%s' does not exist", needed.file.ID), true}
 	case n.lacksStorage(sid):
 		isReported := n.Partial.probe.condition(now, n.storageProbeTime()).Fault != ""
 		return StartError{fmt.Sprintf("storage '%s' is not online", ServiceStorage), isReported}
@@ -156,7 +173,7 @@ func (m *Migration) obstacle(online bool) string {
 	case m.Host.lacksStorage(m.SID), m.To.lacksStorage(m.SID):
 		return fmt.Sprintf("storage '%s' is not online", ServiceStorage)
 	case file != nil && (!file.movesOffline || online && !file.movesLive):
-		return fmt.Sprintf("can't migrate the local resource '%s'", file.Path)
+		return fmt.Sprintf("can't migrate the local resource '%s'", file.ID)
 	case online && m.To.refusesArrival(m.SID):
 		return "the start on the target has failed"
 	}
@@ -170,9 +187,18 @@ func (n *Node) refusesArrival(sid ha.SID) bool {
 	return lacksBridge || n.lacksFile(n.obstacles.files, sid) || n.obstacles.refusal.Lasts(now)
 }
 
+// HadObstacle reports whether the node lacks something that a guest needs, or reports that it does, or did so
+// within the given time.
+func (n *Node) HadObstacle(sid ha.SID, within time.Duration) bool {
+	since := max(n.Cluster.Loop.Now()-within, 0)
+	outages := []Outage{n.obstacles.storage, n.obstacles.bridge, n.Partial.probe}
+	if file := n.Cluster.needs[sid].file; file != nil && n.obstacles.fileReports[file.ID] != nil {
+		outages = append(outages, *n.obstacles.fileReports[file.ID])
+	}
+	return slices.ContainsFunc(outages, func(o Outage) bool { return o.Lasts(since) })
+}
+
 // HasObstacle reports whether anything keeps guests from starting on the node now, or is reported to.
 func (n *Node) HasObstacle(sid ha.SID) bool {
-	now := n.Cluster.Loop.Now()
-	isSuspect := n.Partial.probe.Lasts(now) || n.lacksFile(n.obstacles.fileReports, sid)
-	return isSuspect || n.IsUnfit() || n.StartError(sid).Text != ""
+	return n.HadObstacle(sid, 0) || n.IsUnfit() || n.StartError(sid).Text != ""
 }

@@ -109,6 +109,7 @@ func (n *Node) monitors() []lrmpve.Monitor {
 func (m monitor) Conditions() ha.Conditions {
 	n, now := m.node, m.node.Cluster.Loop.Now()
 	conditions := ha.Conditions{
+		Files:    n.fileConditions(),
 		Links:    map[string]ha.Condition{ServiceBridge: n.Partial.Link.condition(now, 0)},
 		Storages: map[string]ha.Condition{ServiceStorage: n.Partial.probe.condition(now, n.storageProbeTime())},
 	}

@@ -171,8 +171,12 @@ func (t *moveLog) renamed(p *cluster.Process, sid ha.SID, from, to string) {
 		return
 	}
 	r, now := route{sid, from, to}, t.c.Loop.Now()
+	master := t.terms[p.Host.Name]
+	if master != nil && master.reassigns(r) { // that is the end of a command, and no recovery
+		return
+	}
 	t.recoveries[r]++
-	if master := t.terms[p.Host.Name]; master != nil {
+	if master != nil {
 		master.recovered(r)
 	}
 	if p.Host.Stacks[cluster.NameCRM] == scenario.Native {

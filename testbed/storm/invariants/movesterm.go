@@ -49,6 +49,7 @@ type request struct {
 var (
 	acceptedLine = regexp.MustCompile(`^got crm command: (?:migrate|relocate) \S+ (\S+)$|^crm command '.*' - \w+ service '\S+' to node '(\S+)' \(service`)
 	alongLine    = regexp.MustCompile(`^service '\S+' goes to node '(\S+)' with service`)
+	blockedLine  = regexp.MustCompile(`^relocate service '\S+' to node '(\S+)' - on node '\S+', (it cannot start there)?`)
 	changedLine  = regexp.MustCompile(`^service '\S+': state changed from '\w+' to '(\w+)'(?:.*node = (\w+), target = (\w*))?`)
 	foundLine    = regexp.MustCompile(`^(?:fixup service '\S+' location \(|service '\S+': updating node ')(\w+)'? => '?(\w+)`)
 	nodeLine     = regexp.MustCompile(`^node '(\S+)': state changed from '\w+' => '(\w+)'`)
@@ -124,6 +125,12 @@ func (m *term) loggedAbout(sid ha.SID, text string) {
 	if match := spreadLine.FindStringSubmatch(text); match != nil {
 		s.asked = request{target: match[1], cause: history.CauseSpread}
 	}
+	if match := blockedLine.FindStringSubmatch(text); match != nil {
+		s.asked = request{target: match[1], cause: history.CauseFault}
+		if match[2] != "" {
+			s.asked.cause = history.CauseFailedStart
+		}
+	}
 	if match := alongLine.FindStringSubmatch(text); match != nil {
 		s.asked = request{target: match[1], cause: history.CauseRule}
 	}
@@ -142,6 +149,12 @@ func (m *term) found(r route) {
 		m.log.foundAfterLoss[r]++
 		m.service(r.sid).lostOn = r.from
 	}
+}
+
+// reassigns reports whether the master has ordered a move whose configuration it moves itself.
+func (m *term) reassigns(r route) bool {
+	s := m.status.ServiceStatus[r.sid]
+	return s != nil && s.Unstarted.Reassign && s.Node == r.from && s.Target == r.to
 }
 
 // recovered notes a recovery. If the master has only just found the guest on that node, no status ever shows it there, and

@@ -32,7 +32,7 @@ func (a *Audit) checkRunsIfItCan(sid ha.SID) {
 
 // ableNodes returns the nodes that could run a guest now, if a master sent it there.
 func (a *Audit) ableNodes(sid ha.SID) (able []string) {
-	if !a.hasAbleMaster() {
+	if !a.hasAbleMaster() || a.isStuckOnUnfitNode(sid) {
 		return nil
 	}
 	text := a.c.Quorate().Emu.Disk().File(store.RulesFile)
@@ -46,6 +46,15 @@ func (a *Audit) ableNodes(sid ha.SID) (able []string) {
 		}
 	}
 	return able
+}
+
+// isStuckOnUnfitNode reports whether a guest could leave a member only with the help of a worker, which that member
+// cannot run: its stop has yet to be verified, or its disk would have to be copied.
+func (a *Audit) isStuckOnUnfitNode(sid ha.SID) bool {
+	return slices.ContainsFunc(a.c.FilesOn(sid), func(name string) bool {
+		n := a.c.ByName[name]
+		return n.Emu.Member() && !n.CanRunGuests() && (n.HasUnverifiedStop(sid) || n.HasDiskOf(sid))
+	})
 }
 
 // hasAbleMaster reports whether a member has a CRM that can be master, and a quorum that no crash loop keeps resetting.

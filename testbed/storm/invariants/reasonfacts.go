@@ -150,6 +150,12 @@ func (f reasonFacts) supports(w ha.Wait) bool {
 		return f.status.Disarm != nil
 	case ha.WaitClusterOff, ha.WaitClusterStart:
 		return f.status.Cluster() != nil
+	case ha.WaitObstacle: // the LRM learns of its end only by the next start
+		return f.host.HadObstacle(f.sid, overdueLimit*time.Second)
+	case ha.WaitDisks:
+		return f.c.HasLocalDisk(f.sid) && f.anyNamed(w, func(n *cluster.Node) bool { return n != f.host })
+	case ha.WaitUnfit:
+		return !f.host.CanRunGuests() || !f.lrmWorks(f.host)
 	case ha.WaitProcesses: // the simulation has no task limit
 	case ha.WaitStop: // the simulated agent does not verify stops
 	case ha.WaitAPI, ha.WaitQuorum: // the simulation has no API, and the viewer has quorum
