@@ -81,6 +81,11 @@ func (c *CRM) declinesSuccession() bool {
 		return false
 	}
 	status, err := c.env.ReadManagerStatus()
+	if err == nil && c.isAbandoned(status) {
+		c.declineAt = 0
+		c.abstainUntil = c.env.Monotonic() + abstention
+		return true
+	}
 	wasMaster := err == nil && status.MasterNode == c.env.NodeName()
 	if wasMaster && c.env.Monotonic() < c.declineAt {
 		return true
@@ -91,4 +96,13 @@ func (c *CRM) declinesSuccession() bool {
 		c.handOver()
 	}
 	return wasMaster
+}
+
+// abandonedStatusAge is for how many seconds no status has been written if the processes of a CRM die too early to release the lock.
+const abandonedStatusAge = ha.LockLifetime
+
+// isAbandoned reports whether no master gets as far as writing its status. A CRM that crashes repeatedly must then let the lock
+// expire, because even an attempt to release it begins with a refresh.
+func (c *CRM) isAbandoned(status *ha.ManagerStatus) bool {
+	return status.Timestamp != 0 && c.env.Now().Sub(status.Timestamp) >= abandonedStatusAge
 }

@@ -38,3 +38,17 @@ func TestCRMInACrashLoopDoesNotKeepTheLock(t *testing.T) {
 	c.rounds(t, 3)
 	require.Equal(t, ha.CRMMaster, c.crm.State())
 }
+
+func TestCRMThatNeverWritesItsStatusLetsTheLockExpire(t *testing.T) {
+	c := newCrowded(t)
+	c.rounds(t, 3)
+	c.crm.endTerm()
+	c.now += abandonedStatusAge
+	c.taken()
+	c.crm = New(c.fake, c.crm.cfg)
+	c.crm.DeclineSuccession()
+	c.rounds(t, ha.LockLifetime/masterRoundTime)
+	require.Zero(t, linesWith(c.taken(), "manager lock"))
+	c.rounds(t, 4)
+	require.Equal(t, ha.CRMMaster, c.crm.State(), "no other CRM has taken it")
+}
