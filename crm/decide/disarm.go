@@ -172,6 +172,10 @@ func (s *service) suspend(mode ha.DisarmMode) error {
 		*s.ServiceStatus = kept
 		return nil
 	}
+	if s.tracksUnstarted() && s.hasProcess() {
+		s.Unstarted = ha.Unstarted{}
+	}
+	kept.Unstarted.Origin = s.Unstarted.Origin // nobody can start a frozen guest, so its disks stay where they are
 	switch s.State {
 	case ha.Started, ha.Stopped, ha.RequestStop, ha.RequestStart, ha.RequestStartBalance:
 		s.log(ha.LevelInfo, "disarm: freezing service '%s' (was '%s')", s.sid, s.State)
