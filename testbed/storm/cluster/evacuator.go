@@ -59,7 +59,7 @@ func (e evacuator) CheckStop(ha.SID) error {
 
 // CheckHandOver implements [action.Evacuator].
 func (e evacuator) CheckHandOver(sid ha.SID, _ string, _ []string) error {
-	if e.Host.Cluster.usesLocalVolume(sid) {
+	if e.Host.Cluster.UsesLocalVolume(sid) {
 		return errors.New("one of its volumes is not on shared storage")
 	}
 	_, text, err := e.config(sid)

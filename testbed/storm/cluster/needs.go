@@ -73,11 +73,8 @@ func (n *Node) CopyDisk(sid ha.SID) {
 	}
 }
 
-// HasDiskOf reports whether the node has a local disk of a guest.
-func (n *Node) HasDiskOf(sid ha.SID) bool { return n.Cluster.needs[sid].diskOn[n] }
-
 func (n *Node) lacksDisk(sid ha.SID) bool {
-	return n.Cluster.HasLocalDisk(sid) && !n.HasDiskOf(sid)
+	return n.Cluster.HasLocalDisk(sid) && !n.Cluster.needs[sid].diskOn[n]
 }
 
 // takeDiskAlong moves the local disk of a migrated guest. The HA stack migrates with the option with-local-disks.
@@ -86,8 +83,8 @@ func (m *Migration) takeDiskAlong() {
 	delete(m.Host.Cluster.needs[m.SID].diskOn, m.Host)
 }
 
-// usesLocalVolume reports whether a guest has a volume that is neither on a shared storage nor marked as shared.
-func (c *Cluster) usesLocalVolume(sid ha.SID) bool {
+// UsesLocalVolume reports whether a guest has a volume that is neither on a shared storage nor marked as shared.
+func (c *Cluster) UsesLocalVolume(sid ha.SID) bool {
 	file := c.needs[sid].file
 	return c.HasLocalDisk(sid) || file != nil && !file.movesOffline
 }

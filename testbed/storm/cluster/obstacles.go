@@ -26,6 +26,8 @@ type obstacles struct {
 // hangingStartTime is how long each futile start took in the public log of a failover drill.
 const hangingStartTime = 300 * time.Second
 
+const storageIsOffline = "storage '" + ServiceStorage + "' is not online"
+
 // TakeStorageOffline lets every activation of the shared storage fail for a while.
 func (n *Node) TakeStorageOffline(lasts time.Duration, startsHang bool) {
 	if startsHang {
@@ -124,7 +126,7 @@ func (n *Node) StartError(sid ha.SID) StartError {
 		return StartError{fmt.Sprintf("'%s' does not exist", needed.file.ID), true}
 	case n.lacksStorage(sid):
 		isReported := n.Partial.probe.condition(now, n.storageProbeTime()).Fault != ""
-		return StartError{fmt.Sprintf("storage '%s' is not online", ServiceStorage), isReported}
+		return StartError{storageIsOffline, isReported}
 	case n.obstacles.refusal.Lasts(now):
 		return StartError{Text: "QEMU exited with code 1"}
 	}
@@ -163,21 +165,33 @@ func (n *Node) noteFailedStart(sid ha.SID, causeIsKnown bool) {
 	}
 }
 
+// WhyNoMigration returns the error with which any migration of a guest from the node would fail now, or "".
+func (n *Node) WhyNoMigration(sid ha.SID) string {
+	file := n.Cluster.needs[sid].file
+	switch {
+	case n.lacksDisk(sid):
+		return n.StartError(sid).Text
+	case n.lacksStorage(sid):
+		return storageIsOffline
+	case file != nil && !file.movesOffline:
+		return fmt.Sprintf("can't migrate the local volume '%s'", file.ID)
+	}
+	return ""
+}
+
 // obstacle returns the error with which a migration fails before it has copied anything, or "". It activates the volumes
 // on both nodes. Only a live migration starts the guest on its target.
 func (m *Migration) obstacle(online bool) string {
 	file := m.Host.Cluster.needs[m.SID].file
 	switch {
-	case m.Host.lacksDisk(m.SID):
-		return m.Host.StartError(m.SID).Text
-	case m.Host.lacksStorage(m.SID), m.To.lacksStorage(m.SID):
-		return fmt.Sprintf("storage '%s' is not online", ServiceStorage)
-	case file != nil && (!file.movesOffline || online && !file.movesLive):
+	case m.To.lacksStorage(m.SID):
+		return storageIsOffline
+	case online && file != nil && !file.movesLive:
 		return fmt.Sprintf("can't migrate the local resource '%s'", file.ID)
 	case online && m.To.refusesArrival(m.SID):
 		return "the start on the target has failed"
 	}
-	return ""
+	return m.Host.WhyNoMigration(m.SID)
 }
 
 // refusesArrival reports whether the QEMU for a live migration fails to start. The migration brings the local disk.

@@ -73,6 +73,8 @@ type Audit struct {
 	wiring      wiringAudit
 	calmMoves   map[ha.SID]int // changes of the node since the faults ended
 	calmStarts  map[ha.SID]int // starts since then
+	// homes has the node to which the local volumes of each guest belong: where it has last run, or was migrated to.
+	homes map[ha.SID]string
 }
 
 // NewAudit returns the audit of a cluster that has not run yet, and makes it the observer of that cluster.
@@ -81,6 +83,10 @@ func NewAudit(c *cluster.Cluster) *Audit {
 	a.recovery.a, a.policies.a, a.evacuations.a, a.stops.Audit = a, a, a, a
 	a.acks = acknowledgements{a: a, unprotected: map[ha.SID]string{}, acknowledged: map[ha.SID]map[*cluster.Node]bool{}}
 	a.commands = newCommandAudit(a)
+	a.homes = map[ha.SID]string{}
+	for _, g := range c.Scenario.Guests {
+		a.homes[g.SID] = g.Node
+	}
 	for _, n := range c.Nodes {
 		a.records = append(a.records, &nodeRecord{a: a, n: n})
 	}
@@ -173,6 +179,9 @@ func (a *Audit) Moved(p *cluster.Process, sid ha.SID, old, to string) {
 	a.countMove(sid)
 	a.commands.left[location{sid, old}] = a.c.Loop.Now()
 	a.commands.handed[location{sid, to}] = a.c.Loop.Now()
+	if p.Name != cluster.NameCRM {
+		a.homes[sid] = to
+	}
 	if p.Name == cluster.NameCRM {
 		p.Printf("takes %s from %s to %s", sid, from.Name, to)
 		a.stops.recoveredFrom(from, sid, p)
@@ -251,6 +260,7 @@ func (a *Audit) adopt(latest statusCopy) {
 			a.of(n).armed = a.armed + n.Delay
 		}
 	}
+	a.followHomes(status)
 	now := map[ha.SID]active{}
 	for sid, s := range status.ServiceStatus {
 		if s.State == ha.Error && !a.was(sid, ha.Error) && !status.TracksProtection() {

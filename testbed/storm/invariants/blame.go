@@ -33,6 +33,7 @@ func (a *Audit) blame(stack scenario.Stack, invariant, format string, args ...an
 // configuration from a running guest, or else to the LRM that made the second start.
 func (a *Audit) GuestRuns(second *cluster.Instance) {
 	a.countStart(second.SID)
+	a.homes[second.SID] = second.Node.Name
 	for _, n := range a.c.Nodes {
 		first := n.Guests[second.SID]
 		if first == nil || first == second {

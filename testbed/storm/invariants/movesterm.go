@@ -44,6 +44,7 @@ type request struct {
 	target    string
 	cause     history.Cause
 	inherited bool
+	blocked   bool // the master moves a guest that its node cannot start
 }
 
 var (
@@ -114,7 +115,9 @@ func (m *term) loggedAbout(sid ha.SID, text string) {
 		s.failed = false
 	case strings.HasSuffix(text, "node came back from maintenance."):
 		s.returns = true
-		s.asked = request{} // a command would have come first, so a disarm has dropped it
+		if !s.asked.blocked {
+			s.asked = request{} // a command would have come first, so a disarm has dropped it
+		}
 	}
 	if match := acceptedLine.FindStringSubmatch(text); match != nil {
 		s.asked = request{target: match[1] + match[2], cause: history.CauseCommand}
@@ -126,7 +129,7 @@ func (m *term) loggedAbout(sid ha.SID, text string) {
 		s.asked = request{target: match[1], cause: history.CauseSpread}
 	}
 	if match := blockedLine.FindStringSubmatch(text); match != nil {
-		s.asked = request{target: match[1], cause: history.CauseFault}
+		s.asked = request{target: match[1], cause: history.CauseFault, blocked: true}
 		if match[2] != "" {
 			s.asked.cause = history.CauseFailedStart
 		}
@@ -233,8 +236,8 @@ func (m *term) sharesNode(r route) bool {
 		for other := range rule.Resources {
 			s := m.status.ServiceStatus[other]
 			isListedThere := s != nil && (s.Node == r.from || s.Target == r.from)
-			isAddedThere := s == nil && slices.Contains(m.log.c.FilesOn(other), r.from)
-			if other != r.sid && (isListedThere || isAddedThere) {
+			isFoundThere := slices.Contains(m.log.c.FilesOn(other), r.from)
+			if other != r.sid && (isListedThere || isFoundThere) {
 				return true
 			}
 		}

@@ -32,29 +32,57 @@ func (a *Audit) checkRunsIfItCan(sid ha.SID) {
 
 // ableNodes returns the nodes that could run a guest now, if a master sent it there.
 func (a *Audit) ableNodes(sid ha.SID) (able []string) {
-	if !a.hasAbleMaster() || a.isStuckOnUnfitNode(sid) {
+	if !a.hasAbleMaster() {
 		return nil
 	}
+	mustStay := a.mustStay(sid)
 	text := a.c.Quorate().Emu.Disk().File(store.RulesFile)
 	rules := a.rules.get(text, func() *hacfg.Rules {
 		rules, _ := hacfg.ParseRules(store.RulesFile, text) // the scenarios have valid rules
 		return rules
 	})
 	for _, n := range a.c.Nodes {
-		if a.startWorks(sid, n) && a.rulesAllow(rules, sid, n) {
+		isReachable := !mustStay || slices.Contains(a.c.FilesOn(sid), n.Name)
+		if isReachable && a.startWorks(sid, n) && a.rulesAllow(rules, sid, n) {
 			able = append(able, n.Name)
 		}
 	}
 	return able
 }
 
-// isStuckOnUnfitNode reports whether a guest could leave a member only with the help of a worker, which that member
-// cannot run: its stop has yet to be verified, or its disk would have to be copied.
-func (a *Audit) isStuckOnUnfitNode(sid ha.SID) bool {
+// mustStay reports whether no other node can safely take a guest from the member that has it. Its stop has yet to be
+// verified by a worker, which an unfit node cannot run. Or it has local volumes there, which only a migration can take
+// along, and that would fail.
+func (a *Audit) mustStay(sid ha.SID) bool {
 	return slices.ContainsFunc(a.c.FilesOn(sid), func(name string) bool {
 		n := a.c.ByName[name]
-		return n.Emu.Member() && !n.CanRunGuests() && (n.HasUnverifiedStop(sid) || n.HasDiskOf(sid))
+		isUnfit := !n.CanRunGuests()
+		hasVolumesThere := a.c.UsesLocalVolume(sid) && a.homes[sid] == name
+		switch {
+		case !n.Emu.Member():
+			return false
+		case isUnfit:
+			return hasVolumesThere || n.HasUnverifiedStop(sid)
+		}
+		return hasVolumesThere && n.WhyNoMigration(sid) != ""
 	})
+}
+
+// followHomes notes the node of each guest that HA does not manage. The administrator may start or move it then, so a
+// master has to assume that its volumes are where it finds it.
+func (a *Audit) followHomes(status *ha.ManagerStatus) {
+	if !a.c.HasObstacles {
+		return
+	}
+	ignoresAll := status.Disarm != nil && status.Disarm.Mode == ha.DisarmIgnore
+	for _, g := range a.c.Scenario.Guests {
+		if !ignoresAll && status.ServiceStatus[g.SID] != nil {
+			continue
+		}
+		for _, name := range a.c.FilesOn(g.SID) {
+			a.homes[g.SID] = name
+		}
+	}
 }
 
 // hasAbleMaster reports whether a member has a CRM that can be master, and a quorum that no crash loop keeps resetting.
