@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // HostChecker is an [Env] that can examine its node. Without one, the LRM publishes no [ha.Fitness].
@@ -137,9 +138,9 @@ func (l *LRM) checkFitness() {
 	switch {
 	case why == l.fitness.logged:
 	case why != "":
-		l.round.Logf(ha.LevelErr, "", "this node cannot run guests, because %s", why)
+		l.round.Logf(ha.LevelErr, "", platform.Text("this node cannot run {guests}, because %s"), why)
 	default:
-		l.round.Logf(ha.LevelInfo, "", "this node can run guests again")
+		l.round.Logf(ha.LevelInfo, "", "%s", platform.Text("this node can run {guests} again"))
 	}
 	l.fitness.logged = why
 }

@@ -1,10 +1,9 @@
 package lrm
 
 import (
-	"fmt"
-
 	"pveha/internal/ha"
 	"pveha/internal/inert"
+	"pveha/internal/platform"
 	"pveha/lrm/action"
 	"pveha/lrm/internal/queue"
 	"pveha/lrm/internal/view"
@@ -54,7 +53,7 @@ func (t *targets) refusal(cmd action.Command, status *ha.LRMStatus) string {
 		return "shuts down"
 	}
 	if why := status.WhyUnfit(); why != "" && !t.round.IsStopped(cmd.SID) {
-		return fmt.Sprintf("cannot run guests, because %.200s", inert.Line(why))
+		return platform.Sprintf("cannot run {guests}, because %.200s", inert.Line(why))
 	}
 	live := cmd.State == ha.Migrate && !t.round.IsStopped(cmd.SID)
 	if status.Mode != ha.ModeRestart || !live {

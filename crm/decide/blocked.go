@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 
 	"pveha/crm/placement"
@@ -97,7 +98,7 @@ func (s *service) obstacleAtHome() ha.Obstacle {
 	case fit.LacksDisks, attemptsAreUsedUp && s.placer.HasDataOnOrigin(s.sid):
 		return ha.Obstacle{For: ha.WaitDisks, What: s.Unstarted.Origin}
 	case fit.Flaw == placement.CannotStart:
-		return ha.Obstacle{For: ha.WaitObstacle, What: fmt.Sprintf("%.100s", fit.Why)}
+		return ha.Obstacle{For: ha.WaitObstacle, What: ha.Abridged(fit.Why)}
 	}
 	return ha.Obstacle{}
 }
@@ -125,7 +126,8 @@ func (s *service) stepBlocked() error {
 	isDue := now.Sub(record.Since) >= unpromisingDelay
 	if escape.IsPromising {
 		record.Better = sinceWhen(record.Better, now)
-		isDue = now.Sub(record.Better) >= promisingDelay
+		hasItsDisks := record.Obstacle.For == ha.WaitDisks && escape.Node == record.Origin
+		isDue = hasItsDisks || now.Sub(record.Better) >= promisingDelay
 	} else {
 		record.Better = 0
 	}
@@ -176,12 +178,13 @@ func (s *service) chooseEscape() placement.Escape {
 // leaveBlockedNode begins the move. The guest then avoids this node like one that it was evacuated from.
 func (s *service) leaveBlockedNode(escape placement.Escape) error {
 	why := s.placer.Reason(s.sid, escape.Choice, s.in.NewRules)
-	clause := "it cannot start there"
+	clause := "it has waited " + cmp.Or(s.Unstarted.Obstacle.Wait(), s.lrm().Waits[s.sid], ha.WaitNextTry.UntilEvent()).String()
 	if unfit := s.whyUnfit(s.Node); unfit != "" {
 		why = history.Reason{Cause: history.CauseFault, Fault: unfit}
-		clause = unfit
+		clause = "that node is unfit, because " + unfit
 	}
-	s.log(ha.LevelWarning, "relocate service '%s' to node '%s' - on node '%s', %s", s.sid, escape.Node, s.Node, clause)
+	s.log(ha.LevelWarning, "service '%s' cannot start on node '%s': %s", s.sid, s.Node, clause)
+	s.log(ha.LevelInfo, "relocate service '%s' to node '%s'", s.sid, escape.Node)
 	s.recordDecision(s.sid, escape.Node, why)
 	lazymap.Set(&s.Evacuated, s.Node, ha.Evacuation{Count: s.Evacuated[s.Node].Count + 1, Time: s.in.Now})
 	s.dropMaintenanceNode(escape.Node)

@@ -342,7 +342,7 @@ func TestGuestGoesBackToItsDisks(t *testing.T) {
 
 			c.in.Memory = Memory{} // another master takes over
 			c.in.Status.NodeStatus["node1"], c.in.Nodes.Members["node1"] = ha.NodeOnline, nodestate.Member{Online: true}
-			c.roundsFor(promisingDelay)
+			c.round()
 			require.Equal(t, "relocate from node2 to node1", c.where())
 			c.yield()
 			c.round()

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // The tasks of a CRM command for a service.
@@ -98,7 +99,7 @@ func (s *service) admitMove(task, target string, options ha.MigrateOptions) bool
 	case s.in.Nodes.Modes[target] == ha.ModeShutdown:
 		why = "node '" + target + "' shuts down"
 	case s.in.Nodes.Unfit(target) && s.State == ha.Started:
-		why = "node '" + target + "' cannot run guests, because " + s.whyUnfit(target)
+		why = platform.Sprintf("node '%s' cannot run {guests}, because %s", target, s.whyUnfit(target))
 	case s.in.Nodes.Modes[s.Node] == ha.ModeRestart:
 		why = "the LRM of node '" + s.Node + "' restarts"
 	case !s.reserveSpace(ha.ServiceStatus{State: ha.ServiceState(task), Target: target, MigrateOptions: options}):

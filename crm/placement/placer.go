@@ -87,12 +87,12 @@ func (p *Placer) Targets(current string) []string {
 // chooseAmong returns the one of the targets on which the service should be by rules
 // and load, "" when none is allowed.
 func (p *Placer) chooseAmong(s guest, targets []string, pref Preference) string {
-	allowed, preferred := p.Rules.NodeAffinity(s.sid, targets)
-	if len(preferred) == 0 {
+	allowed, _ := p.Rules.NodeAffinity(s.sid, targets)
+	if len(allowed) == 0 {
 		return ""
 	}
 	partners := p.Rules.ResourceAffinity(s.sid, p.Places)
-	preferred = p.PreferredApart(s.sid, targets, partners)
+	preferred := p.PreferredApart(s.sid, allowed, partners)
 
 	// Without failback any allowed node will do, so that no service moves needlessly.
 	if pref == Stay && !s.config.Failback &&
@@ -136,7 +136,7 @@ func (p *Placer) chooseAmong(s guest, targets []string, pref Preference) string 
 // highest priority that the separation leaves.
 func (p *Placer) PreferredApart(sid ha.SID, nodes []string, partners rules.Placement) []string {
 	_, preferred := p.Rules.NodeAffinity(sid, nodes)
-	if len(partners.KeepApart(preferred)) == 0 {
+	if len(partners.KeepApart(preferred)) == 0 && !p.Rules.keepsPriority {
 		_, preferred = p.Rules.NodeAffinity(sid, partners.KeepApart(nodes))
 	}
 	return preferred

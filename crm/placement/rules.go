@@ -14,6 +14,16 @@ type Rules struct {
 	*rules.Compiled
 	Book      *rules.Book // the same rules as they are configured
 	Conflicts []string    // why some are not applied
+
+	keepsPriority bool // see [Rules.OfOlderMaster]
+}
+
+// OfOlderMaster returns the rules as the Perl stack and releases before 0.22 apply them: a service gets no node of a lower priority
+// merely because it must be kept apart from those of the highest.
+func (r *Rules) OfOlderMaster() *Rules {
+	older := *r
+	older.keepsPriority = true
+	return &older
 }
 
 // Compile compiles rules and groups. It changes both.

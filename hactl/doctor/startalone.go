@@ -62,13 +62,13 @@ func (f *Facts) StartAloneAdvice() string {
 	case len(replicated) > 0:
 		subject := string(replicated[0]) + " is"
 		if len(replicated) > 1 {
-			subject = fmt.Sprintf("%d HA guests are", len(replicated))
+			subject = fmt.Sprintf(platform.Text("%d HA {guests} are"), len(replicated))
 		}
-		return subject + " replicated: with 'start-alone: 1', a guest may start from an old replica and lose what it has written on the other node"
+		return subject + platform.Text(" replicated: with 'start-alone: 1', a {guest} may start from an old replica and lose what it has written on the other node")
 	case !known:
-		return "Whether an HA guest is replicated is not known: with 'start-alone: 1', such a guest may start from an old replica"
+		return platform.Text("Whether an HA {guest} is replicated is not known: with 'start-alone: 1', such a {guest} may start from an old replica")
 	}
-	return "No HA guest is replicated, so none can start from an old replica: 'start-alone: 1' is recommended"
+	return platform.Text("No HA {guest} is replicated, so none can start from an old replica: 'start-alone: 1' is recommended")
 }
 
 // replicatedGuests returns the HA guests that have a replication job, and whether the files show that there are no

@@ -187,7 +187,7 @@ var Checks = []Check{
 		Advice: remedy.New("See 'systemctl status pve-ha-lrm' there, and compare the clocks"),
 	},
 	{
-		Name: "node-unfit", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: unfitNodes, words: says("cannot run guests"),
+		Name: "node-unfit", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: unfitNodes, words: says("cannot run services"),
 		Finds:  "a node says that it cannot open a watchdog, or that its LRM does not complete its rounds",
 		Advice: remedy.New("See 'journalctl -u watchdog-mux -u pve-ha-lrm' there. The node gets {guests} again when that is repaired"),
 	},

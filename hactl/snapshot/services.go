@@ -110,7 +110,7 @@ func VerboseState(status ha.ServiceStatus, config *ha.ServiceConfig) string {
 
 // DownReport says what a guest waits for.
 type DownReport struct {
-	Reason ha.WaitKind `json:"reason" doc:"What it waits for: lock/api/guest/node/guest-lists/agent-lock/store/stop/processes/obstacle/disks/unfit. A later release may add others."`
+	Reason ha.WaitKind `json:"reason" doc:"What it waits for: lock/api/guest/node/guest-lists/agent-lock/store/stop/processes, or obstacle/disks/unfit if its node cannot start it. A later release may add others."`
 	What   string      `json:"what,omitempty" doc:"The name of that lock, {guest} or node."`
 	Since  int64       `json:"since" doc:"When it began to wait, in seconds since 1970, by the clock of its node."`
 	Text   string      `json:"text" doc:"The reason in words."`

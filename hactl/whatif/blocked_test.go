@@ -68,3 +68,15 @@ func TestNoReturnToAnUnfitNode(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, plan.Guests[0].Blocked, "cannot open a watchdog")
 }
+
+func TestPreferenceGivesWayOnlyUnderThisRelease(t *testing.T) {
+	for master, survives := range map[string]bool{"0.22.0": true, "0.21.0": false} {
+		s := newSite(t, 3)
+		s.service("vm:100", "node2")
+		s.service("vm:101", "node3")
+		s.files["ha/rules.cfg"] = "node-affinity: loose\n\tnodes node2,node3\n\tresources vm:100,vm:101\n\n" +
+			"resource-affinity: apart\n\taffinity negative\n\tresources vm:100,vm:101\n"
+		s.lrms["node1"].Version = master
+		require.Equal(t, survives, s.fail("node3").Survived(), master)
+	}
+}

@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"pveha/crm/nodestate"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
+	"pveha/internal/release"
 	"pveha/internal/safety"
 )
 
@@ -24,6 +26,17 @@ func (s *Model) WithPerlMasters() *Model {
 // staysPlain reports whether the simulated master is a Perl master, which does not check whether a
 // guest can start on a node.
 func (w *world) staysPlain() bool { return w.fenceConfig.OnlyPerl || w.isUp(w.plainMaster) }
+
+// mastersRules returns the rules as the simulated master applies them.
+func (w *world) mastersRules() *placement.Rules {
+	master := w.Model.status.MasterNode
+	lrm := w.Model.lrms[master]
+	isOlderRelease := w.isUp(master) && lrm != nil && lrm.Version != "" && !release.AtLeast(lrm.Version, "0.22.0")
+	if w.staysPlain() || isOlderRelease {
+		return w.compiled.OfOlderMaster()
+	}
+	return w.compiled
+}
 
 // switched returns the snapshot after all nodes have switched to pve-ha-go.
 func (s *Model) switched() *Model {

@@ -82,7 +82,7 @@ func (w *world) inputs(t *nodestate.Tracker) *decide.Inputs {
 	}
 	return &decide.Inputs{
 		Status: new(*w.status), Now: w.wall(), Nodes: t.View(w.status.NodeStatus, w.remaining(), readings, w.clock),
-		Services: w.services, Rules: w.compiled, Scheduling: w.scheduling, Load: w.load,
+		Services: w.services, Rules: w.mastersRules(), Scheduling: w.scheduling, Load: w.load,
 	}
 }
 

@@ -1,6 +1,10 @@
 package ha
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+	"unicode/utf8"
+)
 
 // Unstarted is what the master remembers about a guest until it runs. It counts only while [Proofs.MovesUnstarted] is set, because
 // other masters keep the key without maintaining it. Times are by the master's wall clock. The fields are sorted by their JSON keys.
@@ -47,4 +51,16 @@ func (l *LRMStatus) IsHindered(sid SID) bool {
 	}
 	_, hindered := slices.BinarySearch(l.Hindered, sid)
 	return hindered
+}
+
+// maxWhat is how many characters of [Wait.What] are shown.
+const maxWhat = 160
+
+// Abridged returns a text for [Wait.What], with a mark if its end is cut off.
+func Abridged(text string) string {
+	if utf8.RuneCountInString(text) <= maxWhat {
+		return text
+	}
+	const mark = "..."
+	return fmt.Sprintf("%.*s%s", maxWhat-len(mark), text, mark)
 }

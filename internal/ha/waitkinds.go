@@ -316,7 +316,7 @@ func (w Wait) expand(text, here string) remedy.Remedy {
 		nodes = "nodes " + strings.Join(quoted, ", ")
 	}
 	return remedy.Named(text, map[string]remedy.Value{
-		"what":          remedy.Text(fmt.Sprintf("%.100s", w.What)),
+		"what":          remedy.Text(Abridged(w.What)),
 		"nodes":         remedy.Text(nodes),
 		"here":          remedy.Text(here),
 		"confirm":       remedy.ConfirmAllOff(limited),

@@ -100,7 +100,7 @@ func (f *nodeFiles) setPaths(cfg storageprobe.Config, paths map[string]string) {
 	}
 	found := &atomic.Pointer[map[string]ha.Condition]{}
 	f.found = found
-	f.probe = storageprobe.Command(cfg, "the files of guests", command, func(output string, succeeded bool) storageprobe.Result {
+	f.probe = storageprobe.Command(cfg, "node-files", command, func(output string, succeeded bool) storageprobe.Result {
 		if !succeeded || len(output) != len(ids) {
 			return storageprobe.Result{}
 		}

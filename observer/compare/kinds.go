@@ -60,6 +60,14 @@ var Kinds = []Kind{
 		without: func(in *inputs) { in.advisor = nil },
 	},
 	{
+		Name: "node that is unfit", Why: "pve-ha-go sends no service to a node that cannot open a watchdog or whose LRM keeps crashing, and moves those that cannot start",
+		without: hideFitness,
+	},
+	{
+		Name: "preference that gives way", Why: "if a guest must be kept apart from all nodes of the highest priority, pve-ha-go uses the next priority",
+		without: func(in *inputs) { in.Rules = in.Rules.OfOlderMaster() },
+	},
+	{
 		Name: "node without enough memory", Why: "when a guest must leave its node, pve-ha-go prefers a node with enough free memory",
 		without: func(in *inputs) { in.memory = nil },
 	},
@@ -110,6 +118,16 @@ func leaveBehind(_ *inputs, native, perl *ha.ServiceStatus, partners []*ha.Servi
 	}
 	if moving(native) && perl.State == ha.Started && slices.ContainsFunc(partners, leads) {
 		native.State, native.Target, native.Running = ha.Started, "", perl.Running
+	}
+}
+
+// hideFitness hides from the round what the LRMs say about their nodes.
+func hideFitness(in *inputs) {
+	in.Nodes.LRMs = maps.Clone(in.Nodes.LRMs)
+	for node, lrm := range in.Nodes.LRMs {
+		without := *lrm
+		without.Fitness = ha.Fitness{}
+		in.Nodes.LRMs[node] = &without
 	}
 }
 
