@@ -117,7 +117,7 @@ linters:
         path: ^(etcd/internal/member|etcd/internal/etcdstore)/[^/]+$
       # System calls stay behind the packages named for what they do.
       - text: import 'golang.org/x/sys[/']
-        path: ^(etcd/internal/member|watchdogmux|watchdogmux/watchdog|pmxcfsio(/.+)?|node/linkwatch|crm/fenceagent|testbed/cfsemu(/.+)?|testbed/e2e(/.+)?|testbed/nodes|internal/(clock|daemon|journal|process|sdnotify)|lrm/(agent|quiesce|remains|worker))/[^/]+$
+        path: ^(etcd/internal/member|watchdogmux|watchdogmux/watchdog|pmxcfsio(/.+)?|node/linkwatch|crm/fenceagent|packaging/terminal|testbed/cfsemu(/.+)?|testbed/e2e(/.+)?|testbed/nodes|internal/(clock|daemon|journal|process|sdnotify)|lrm/(agent|quiesce|remains|worker))/[^/]+$
       # Only what draws on a terminal asks about it.
       - text: import 'golang.org/x/term[/']
         path: ^(simulator/demo|compat/cmd/[^/]+|hactl)/[^/]+$

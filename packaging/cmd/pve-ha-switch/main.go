@@ -21,6 +21,7 @@ import (
 	"pveha/internal/version"
 	"pveha/node"
 	"pveha/packaging/switchover"
+	"pveha/packaging/terminal"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 )
@@ -130,8 +131,9 @@ func obey(node *switchover.Node, verb string, here bool, diag io.Writer) int {
 	}
 	if !here && booted() {
 		status := elsewhere(verb, node.Force, diag)
-		if status == exitOK && isAttended(os.Stdin, os.Stdout) {
-			node.OfferStartAlone(context.Background(), terminal{os.Stdin, node.Out, answerTime}.ask)
+		if status == exitOK && terminal.IsAttended(os.Stdin, os.Stdout) {
+			dialog := terminal.Dialog{In: os.Stdin, Out: node.Out, Timeout: time.Minute}
+			node.OfferStartAlone(context.Background(), dialog.Ask)
 		}
 		return status
 	}

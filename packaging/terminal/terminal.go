@@ -1,4 +1,5 @@
-package main
+// Package terminal asks the administrator a question, without ever blocking an unattended installation.
+package terminal
 
 import (
 	"bufio"
@@ -12,12 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// answerTime is how long a question waits. An installation may have a terminal that nobody watches.
-const answerTime = time.Minute
-
-// isAttended reports whether somebody can see a question and answer it. A job in the background cannot ask, because
+// IsAttended reports whether somebody can see a question and answer it. A job in the background cannot ask, because
 // the kernel would stop it when it reads.
-func isAttended(in, out *os.File) bool {
+func IsAttended(in, out *os.File) bool {
 	// debconf accepts the name of a frontend in any case.
 	if strings.EqualFold(os.Getenv("DEBIAN_FRONTEND"), "noninteractive") {
 		return false
@@ -31,28 +29,30 @@ func isInForeground(f *os.File) bool {
 	return err == nil && int(group) == unix.Getpgrp()
 }
 
-// terminal asks questions.
-type terminal struct {
-	in      *os.File
-	out     io.Writer
-	timeout time.Duration
+// Dialog asks questions on a terminal for which [IsAttended] holds.
+type Dialog struct {
+	In  *os.File
+	Out io.Writer
+	// Timeout is how long a question waits, because an installation may have a terminal that nobody watches.
+	Timeout time.Duration
 }
 
-// ask is a [switchover.Ask]. After it has returned without an answer, it must not be called again.
-func (t terminal) ask(prompt string) string {
+// Ask shows a prompt and returns the line that is entered. It returns "" after the timeout, Ctrl-C or Ctrl-D, and must
+// not be called again then. It leaves SIGINT ignored.
+func (d Dialog) Ask(prompt string) string {
 	interrupt := make(chan os.Signal, 1)
 	signal.Notify(interrupt, unix.SIGINT)
 	defer signal.Ignore(unix.SIGINT)
 
 	// What was typed during the switch is no answer to this question.
-	if err := unix.IoctlSetInt(int(t.in.Fd()), unix.TCFLSH, unix.TCIFLUSH); err != nil {
+	if err := unix.IoctlSetInt(int(d.In.Fd()), unix.TCFLSH, unix.TCIFLUSH); err != nil {
 		return ""
 	}
-	fmt.Fprint(t.out, prompt)
+	fmt.Fprint(d.Out, prompt)
 	lines := make(chan string, 1)
 	go func() {
 		defer close(lines)
-		if line, err := bufio.NewReader(t.in).ReadString('\n'); err == nil {
+		if line, err := bufio.NewReader(d.In).ReadString('\n'); err == nil {
 			lines <- line
 		}
 	}()
@@ -62,10 +62,10 @@ func (t terminal) ask(prompt string) string {
 			return line
 		}
 	case <-interrupt:
-	case <-time.After(t.timeout):
+	case <-time.After(d.Timeout):
 		// Or the shell would get half an answer as the beginning of its next command.
-		_ = unix.IoctlSetInt(int(t.in.Fd()), unix.TCFLSH, unix.TCIFLUSH)
+		_ = unix.IoctlSetInt(int(d.In.Fd()), unix.TCFLSH, unix.TCIFLUSH)
 	}
-	fmt.Fprintln(t.out)
+	fmt.Fprintln(d.Out)
 	return ""
 }

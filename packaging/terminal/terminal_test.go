@@ -1,4 +1,4 @@
-package main
+package terminal
 
 import (
 	"fmt"
@@ -23,11 +23,11 @@ func TestMain(m *testing.M) {
 	if err != nil {
 		os.Exit(m.Run())
 	}
-	if !isAttended(os.Stdin, os.Stdout) {
+	if !IsAttended(os.Stdin, os.Stdout) {
 		fmt.Fprintln(os.Stderr, "result: not asked.")
 		return
 	}
-	fmt.Fprintf(os.Stderr, "result: %q.\n", terminal{os.Stdin, os.Stdout, timeout}.ask(prompt))
+	fmt.Fprintf(os.Stderr, "result: %q.\n", Dialog{os.Stdin, os.Stdout, timeout}.Ask(prompt))
 }
 
 // session is a shell on a pseudo-terminal.
