@@ -147,7 +147,7 @@ func compareIdleCost(t *testing.T, stoppedGuests int) {
 		writes[i] = after.writes - before[i].writes
 		c.measured("%s release: %d changes in pmxcfs", release, writes[i])
 	}
-	require.LessOrEqual(t, float64(cpu[1])/float64(cpu[0]), 1.25, "CPU")
+	require.LessOrEqual(t, float64(cpu[1])/float64(cpu[0]), 1.15, "CPU")
 	require.LessOrEqual(t, float64(memory[1])/float64(memory[0]), 1.25, "memory")
 	require.LessOrEqual(t, writes[1], writes[0]+edgeWrites)
 }
