@@ -113,9 +113,12 @@ func TestObserverOnRecordedScenarios(t *testing.T) {
 	counts := observe(t, sample.Of(cases))
 	if !testing.Short() {
 		for _, k := range comparing.Kinds {
-			// No recording has corosync.conf, storages, policies or pvestatd, see TestKindsOfNoScenario and
-			// TestKindsOfPlacementPreferences in observer.
-			unrecorded := []string{"two quorums", "node that does not suit", "node without enough memory", "spread policy"}
+			// No recording has corosync.conf, storages, policies, pvestatd, an LRM that reports its fitness, or a preference that
+			// separation defeats. The tests of observer whose names begin with TestKind have these.
+			unrecorded := []string{
+				"two quorums", "node that does not suit", "node without enough memory", "spread policy",
+				"node that is unfit", "preference that gives way",
+			}
 			assert.Equal(t, slices.Contains(unrecorded, k.Name), counts[k.Name] == 0, k.Name)
 		}
 	}
