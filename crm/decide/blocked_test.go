@@ -393,3 +393,16 @@ func TestGuestOfADormantLRMIsFenced(t *testing.T) {
 		require.Equal(t, want, c.entry().State)
 	}
 }
+
+func TestStopOfABlockedGuest(t *testing.T) {
+	c := newBlockedCluster(t)
+	c.breakWatchdog("node1")
+	c.entry().Cmd = []string{taskStop, "60"}
+	c.round()
+	require.Equal(t, ha.RequestStop, c.entry().State)
+	require.EqualValues(t, "60", c.entry().Timeout)
+
+	// The configuration of this cluster still has the state started, as after a new request.
+	c.round()
+	require.Equal(t, "started on node1", c.where())
+}

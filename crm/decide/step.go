@@ -287,7 +287,11 @@ func (s *service) stepRequestStop() error {
 		s.log(ha.LevelErr, "service '%s' stop failed (exit code %d)", s.sid, s.result.ExitCode)
 		return s.move(ha.Error)
 	}
-	if s.config.State == ha.RequestStarted && !s.status.Cluster().GoingDown() && s.isBlocked() {
+	// After 'crm-command stop', the configuration shows the request only in the next round.
+	before := s.in.Status.ServiceStatus[s.sid]
+	isPublished := before != nil && before.State == ha.RequestStop
+	isWantedAgain := s.config.State == ha.RequestStarted && !s.status.Cluster().GoingDown()
+	if isPublished && isWantedAgain && s.isBlocked() {
 		s.log(ha.LevelInfo, "service '%s' is requested to run again, withdrawing the stop that its node has not answered", s.sid)
 		return s.move(ha.Started)
 	}
