@@ -68,6 +68,19 @@ func (r *retries) resumeHindered(key attempt, w *unfinishedCommand) {
 	}
 }
 
+// forgetReplacedStarts ends the pause of each hindered start that the master no longer wants here. It would otherwise delay the next
+// start, which has no hindrance to show for it.
+func (r *retries) forgetReplacedStarts() {
+	for key, w := range r.unfinished {
+		s := r.round.Services[key.sid]
+		isWanted := s != nil && s.State == key.state && s.Node == r.round.Node
+		if w.hindered.wait.Holds() && !isWanted {
+			delete(r.unfinished, key)
+			delete(r.notBefore, key)
+		}
+	}
+}
+
 // hinderedStarts returns [ha.LRMStatus.Hindered].
 func (r *retries) hinderedStarts() (sids []ha.SID) {
 	for key, w := range r.unfinished {

@@ -281,6 +281,7 @@ func (r *retries) prune() {
 		}
 		return stale || now >= v.due
 	})
+	r.forgetReplacedStarts()
 	maps.DeleteFunc(r.unfinished, func(key attempt, _ *unfinishedCommand) bool {
 		s := r.round.Services[key.sid]
 		return s == nil || s.State != key.state

@@ -137,6 +137,11 @@ func (s *service) stepBlocked() error {
 	if s.result != nil {
 		s.renewCommand(s.ServiceStatus)
 	}
+	return s.delayIfUnfit()
+}
+
+// delayIfUnfit publishes the wait for an unfit node, whose LRM may be unable to.
+func (s *service) delayIfUnfit() error {
 	if why := s.whyUnfit(s.Node); why != "" {
 		return s.delay(ha.WaitUnfit.UntilEvent(why))
 	}

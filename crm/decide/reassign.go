@@ -88,7 +88,7 @@ func (s *service) stepReassignment() error {
 		s.log(ha.LevelErr, "service '%s' not moved: node '%s' cannot establish that nothing of it is left there", s.sid, s.Node)
 		return s.moveFailed()
 	}
-	return nil
+	return s.delayIfUnfit()
 }
 
 // reassign plans the move of the configuration.
