@@ -75,8 +75,9 @@ func (s *service) updateObstacle() {
 	hasFailed := s.result != nil && s.result.ExitCode == ha.ExitError
 	hasSucceeded := s.result != nil && s.result.ExitCode == ha.ExitSuccess
 	seemsToRun := s.Running && !hasFailed && !s.isBlocked()
+	isListedAsRunning := s.hasProcess() && s.lrm().Guests[s.sid].Role != ha.RoleIncoming // an LRM lists a guest that it only awaits
 	switch {
-	case hasSucceeded, seemsToRun, s.hasProcess():
+	case hasSucceeded, seemsToRun, isListedAsRunning:
 		s.Unstarted = ha.Unstarted{}
 	case !s.tracksUnstarted():
 		s.Unstarted = ha.Unstarted{Origin: s.Unstarted.Origin}

@@ -60,6 +60,15 @@ func (r *round) renewInheritedReassignments() {
 	}
 }
 
+// isStrandedMigration reports whether a live migration waits for an unfit node, on which its guest has since ended.
+func (s *service) isStrandedMigration() bool {
+	if s.State != ha.Migrate || s.result != nil || s.whyUnfit(s.Node) == "" || !s.isBlocked() {
+		return false
+	}
+	_, hasWorker := s.lrm().Guests[s.sid]
+	return !hasWorker && s.isReassignable(s.Target)
+}
+
 // stepReassignment completes a reassignment, or gives it up. Giving up is safe at any time, because the LRM does not execute the command.
 func (s *service) stepReassignment() error {
 	if s.config.Node != s.Node {

@@ -68,8 +68,8 @@ func (s *service) stepRecovery() error {
 	} else {
 		s.recordChoice(choice)
 		s.reportReplica(node)
-		s.noteOrigin(node)
 	}
+	s.noteOrigin(node)
 	if s.status.Disarm != nil {
 		lazymap.Set(&s.memory.Recovered, s.sid, true)
 	}

@@ -175,6 +175,10 @@ func (s *service) stepMoving() error {
 	if s.Unstarted.Reassign && s.result == nil && s.tracksUnstarted() && s.isMember(s.Node) {
 		return s.stepReassignment()
 	}
+	if s.isStrandedMigration() {
+		s.log(ha.LevelInfo, "service '%s' does not run, withdrawing the migration that node '%s' cannot carry out", s.sid, s.Node)
+		return s.move(s.wanted(), onNode(s.Node))
+	}
 	// The Perl stack orders a move to no node if none is allowed, and a disarm drops the target.
 	aimless := s.State == ha.RequestStartBalance && s.Target == ""
 	if s.followGuest() || aimless {
@@ -205,6 +209,9 @@ func (s *service) stepMoving() error {
 	// migration.
 	if s.ArrivesAt(s.config.Node) && !s.isMember(s.Node) && s.in.Nodes.LRMs[s.Target].ListsGuests() {
 		return s.arrive(s.wanted())
+	}
+	if s.result == nil && s.isBlocked() && s.whyUnfit(s.Node) != "" {
+		return s.delayIfUnfit()
 	}
 	return s.fenceIfLost()
 }
