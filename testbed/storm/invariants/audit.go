@@ -71,8 +71,9 @@ type Audit struct {
 	commands    commandAudit
 	reboots     rebootAudit
 	wiring      wiringAudit
-	calmMoves   map[ha.SID]int // changes of the node since the faults ended
-	calmStarts  map[ha.SID]int // starts since then
+	calmMoves   map[ha.SID]int   // changes of the node since the faults ended
+	calmStarts  map[ha.SID]int   // starts since then
+	calmVisits  map[location]int // moves of blocked guests since then, by their target
 	// homes has the node to which the local volumes of each guest belong: where it has last run, or was migrated to.
 	homes map[ha.SID]string
 }
@@ -176,7 +177,11 @@ func (a *Audit) Moved(p *cluster.Process, sid ha.SID, old, to string) {
 	if from == nil || old == to {
 		return
 	}
-	a.countMove(sid)
+	if isBlockedOn(from, sid) {
+		a.countVisit(location{sid, to})
+	} else {
+		a.countMove(sid)
+	}
 	a.commands.left[location{sid, old}] = a.c.Loop.Now()
 	a.commands.handed[location{sid, to}] = a.c.Loop.Now()
 	if p.Name != cluster.NameCRM {

@@ -12,6 +12,7 @@ func (a *Audit) NoteEndOfFaults() {
 	a.recovery.faultsEndedAt = a.c.Loop.Now()
 	a.calmMoves = map[ha.SID]int{}
 	a.calmStarts = map[ha.SID]int{}
+	a.calmVisits = map[location]int{}
 }
 
 // CheckSettled checks what must hold when there have been no faults for a while.

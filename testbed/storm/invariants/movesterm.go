@@ -35,6 +35,8 @@ type followed struct {
 	returns   bool      // to the node that it has left for a maintenance
 	move      *trueMove // the last one
 	written   bool      // a status has that move
+	// blocked is the cause of the move on which the master is deciding, if its node cannot start the guest.
+	blocked history.Cause
 	// lostOn is the lost node on which the last status has it, if the master has found it elsewhere since.
 	lostOn string
 }
@@ -44,13 +46,12 @@ type request struct {
 	target    string
 	cause     history.Cause
 	inherited bool
-	blocked   bool // the master moves a guest that its node cannot start
 }
 
 var (
 	acceptedLine = regexp.MustCompile(`^got crm command: (?:migrate|relocate) \S+ (\S+)$|^crm command '.*' - \w+ service '\S+' to node '(\S+)' \(service`)
 	alongLine    = regexp.MustCompile(`^service '\S+' goes to node '(\S+)' with service`)
-	blockedLine  = regexp.MustCompile(`^relocate service '\S+' to node '(\S+)' - on node '\S+', (it cannot start there)?`)
+	blockedLine  = regexp.MustCompile(`^service '\S+' cannot start on node '\S+': (that node is unfit)?`)
 	changedLine  = regexp.MustCompile(`^service '\S+': state changed from '\w+' to '(\w+)'(?:.*node = (\w+), target = (\w*))?`)
 	foundLine    = regexp.MustCompile(`^(?:fixup service '\S+' location \(|service '\S+': updating node ')(\w+)'? => '?(\w+)`)
 	nodeLine     = regexp.MustCompile(`^node '(\S+)': state changed from '\w+' => '(\w+)'`)
@@ -115,9 +116,7 @@ func (m *term) loggedAbout(sid ha.SID, text string) {
 		s.failed = false
 	case strings.HasSuffix(text, "node came back from maintenance."):
 		s.returns = true
-		if !s.asked.blocked {
-			s.asked = request{} // a command would have come first, so a disarm has dropped it
-		}
+		s.asked = request{} // a command would have come first, so a disarm has dropped it
 	}
 	if match := acceptedLine.FindStringSubmatch(text); match != nil {
 		s.asked = request{target: match[1] + match[2], cause: history.CauseCommand}
@@ -129,9 +128,9 @@ func (m *term) loggedAbout(sid ha.SID, text string) {
 		s.asked = request{target: match[1], cause: history.CauseSpread}
 	}
 	if match := blockedLine.FindStringSubmatch(text); match != nil {
-		s.asked = request{target: match[1], cause: history.CauseFault, blocked: true}
-		if match[2] != "" {
-			s.asked.cause = history.CauseFailedStart
+		s.blocked = history.CauseFailedStart
+		if match[1] != "" {
+			s.blocked = history.CauseFault
 		}
 	}
 	if match := alongLine.FindStringSubmatch(text); match != nil {
@@ -176,6 +175,7 @@ func (m *term) changed(r route, state ha.ServiceState) {
 		s.move, s.written = m.decided(r), false
 	}
 	s.asked, s.failed, s.returns = request{}, false, false
+	s.blocked = ""
 }
 
 // decided returns the move on which the master decides now. Its conditions are listed in the order in which a
@@ -191,6 +191,7 @@ func (m *term) decided(r route) *trueMove {
 	obeys := s.asked.target != "" && s.asked.target == r.to
 	prefers, binds, partners := m.rulesAbout(r)
 	holds(s.state == ha.RequestStartBalance, history.CauseStart)
+	holds(s.blocked != "", s.blocked)
 	holds(obeys, s.asked.cause)
 	holds(s.failed, history.CauseFailedStart)
 	holds(m.nodes[r.from] == ha.NodeMaintenance, history.CauseMaintenance)

@@ -51,8 +51,8 @@ func (a *Audit) ableNodes(sid ha.SID) (able []string) {
 }
 
 // mustStay reports whether no other node can safely take a guest from the member that has it. Its stop has yet to be
-// verified by a worker, which an unfit node cannot run. Or it has local volumes there, which only a migration can take
-// along, and that would fail.
+// verified, or its migration to be cleaned up, by a worker that an unfit node cannot run. Or it has local volumes there,
+// which only a migration can take along, and that would fail.
 func (a *Audit) mustStay(sid ha.SID) bool {
 	return slices.ContainsFunc(a.c.FilesOn(sid), func(name string) bool {
 		n := a.c.ByName[name]
@@ -62,7 +62,7 @@ func (a *Audit) mustStay(sid ha.SID) bool {
 		case !n.Emu.Member():
 			return false
 		case isUnfit:
-			return hasVolumesThere || n.HasUnverifiedStop(sid)
+			return hasVolumesThere || n.HasUnverifiedStop(sid) || n.HasLocked(sid)
 		}
 		return hasVolumesThere && n.WhyNoMigration(sid) != ""
 	})
@@ -140,6 +140,26 @@ func (r *recovery) expectDetour(sid ha.SID) {
 			r.a.checkRunsIfItCan(sid)
 		}
 	})
+}
+
+// mostVisits is how often a guest may be sent to the same node by nodes that cannot start it, while there are no faults:
+// on a prediction, in spite of one, and back to its disks.
+const mostVisits = 3
+
+// isBlockedOn reports whether a node cannot start a guest. Such a guest may have to try every node.
+func isBlockedOn(n *cluster.Node, sid ha.SID) bool {
+	return !n.HasProcess(sid) && (!n.CanRunGuests() || n.StartError(sid).Text != "")
+}
+
+// countVisit checks [ComesToRest] for a guest that leaves such a node.
+func (a *Audit) countVisit(target location) {
+	if !a.c.FaultFree || a.calmVisits == nil {
+		return
+	}
+	a.calmVisits[target]++
+	if a.calmVisits[target] > mostVisits {
+		a.violated(ComesToRest, "%s has been sent to %s %d times since the last fault", target.sid, target.node, a.calmVisits[target])
+	}
 }
 
 // mostStarts is how often a guest may begin to run while there are no faults. It leaves room for [mostMoves], and for a

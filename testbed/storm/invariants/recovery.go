@@ -206,7 +206,8 @@ func (r *recovery) lookForRemains(sid ha.SID) {
 		return
 	}
 	for _, n := range r.a.c.Nodes {
-		if n.Emu.Member() && n.IdleQEMUs[sid] != nil || n.HasLocked(sid) {
+		hasRemains := n.Emu.Member() && n.IdleQEMUs[sid] != nil || n.HasLocked(sid)
+		if hasRemains && n.CanRunGuests() {
 			r.a.violated(Runs, "a migration of %s has left a QEMU or its lock on %s", sid, n.Name)
 		}
 	}
