@@ -107,4 +107,7 @@ func rebootSurvivor(c *attended) {
 	booted := time.Now()
 	c.awaitGuests()
 	assert.Less(c.t, time.Since(booted), c.failover, "the survivor has waited for its peer")
+	lost, err := c.Node("n1").Said("pve-ha-lrm", "the node goes down and has lost its lock", c.began)
+	require.NoError(c.t, err)
+	assert.Zero(c.t, lost, "the QDevice was stopped before the LRM")
 }

@@ -197,7 +197,7 @@ Restart=no
 const daemonUnit = `[Unit]
 Description=%[1]s
 Wants=pve-cluster.service watchdog-mux.service
-After=pve-cluster.service watchdog-mux.service
+After=pve-cluster.service watchdog-mux.service corosync-qdevice.service
 StartLimitIntervalSec=0
 [Service]
 Type=forking
