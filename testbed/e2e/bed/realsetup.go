@@ -46,11 +46,12 @@ func (l *Layer) Pmxcfs(program string) error {
 		return fmt.Errorf("ldd %s: %w: %s", program, err, out)
 	}
 	const afterCorosync = "[Unit]\nAfter=corosync.service\n"
+	const afterCRM = "After=pve-ha-crm.service\n" // as in debian/pve-ha-lrm.service of pve-ha-manager
 	problems := []error{
 		l.Copy(program, "usr/bin/pmxcfs"),
 		l.Write("usr/lib/systemd/system/pve-cluster.service", pmxcfsUnit, 0o644),
 		l.Write("etc/systemd/system/pve-ha-crm.service.d/order.conf", afterCorosync, 0o644),
-		l.Write("etc/systemd/system/pve-ha-lrm.service.d/order.conf", afterCorosync, 0o644),
+		l.Write("etc/systemd/system/pve-ha-lrm.service.d/order.conf", afterCorosync+afterCRM, 0o644),
 		l.Write("etc/systemd/system/service.d/withheld.conf", "[Unit]\nConditionPathExists=!"+withheld+"/%N\n", 0o644),
 		l.Link("/dev/null", "etc/systemd/system/corosync-qnetd.service"), // it has a host of its own
 	}
