@@ -384,6 +384,19 @@ func TestPreferenceGivesWayToSeparation(t *testing.T) {
 	}
 }
 
+func TestOnlyOneOfTwoGuestsLeavesTheirPreferredNode(t *testing.T) {
+	for _, preferred := range []string{"node1", "node1,node2"} {
+		c := newBlockedCluster(t)
+		c.in.Status.ServiceStatus["vm:2"] = &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: "other", Running: true}
+		c.in.Services["vm:2"] = configured("node1", ha.RequestStarted)
+		c.setRules("node-affinity: both\n\tnodes " + preferred + "\n\tresources vm:1,vm:2\n\n" +
+			"resource-affinity: apart\n\taffinity negative\n\tresources vm:1,vm:2\n")
+		c.round()
+		require.NotEmpty(t, c.entry().Target, preferred)
+		require.Equal(t, ha.Started, c.in.Status.ServiceStatus["vm:2"].State, preferred)
+	}
+}
+
 func TestGuestOfADormantLRMIsFenced(t *testing.T) {
 	for running, want := range map[bool]ha.ServiceState{false: ha.Fence, true: ha.Started} {
 		c := newBlockedCluster(t)

@@ -4,6 +4,7 @@
 package placement
 
 import (
+	"cmp"
 	"slices"
 
 	"pveha/crm/feasible"
@@ -92,6 +93,9 @@ func (p *Placer) chooseAmong(s guest, targets []string, pref Preference) string 
 		return ""
 	}
 	partners := p.Rules.ResourceAffinity(s.sid, p.Places)
+	if pref == Stay && p.waitsForSeparation(s, allowed, partners) {
+		return ""
+	}
 	preferred := p.PreferredApart(s.sid, allowed, partners)
 
 	// Without failback any allowed node will do, so that no service moves needlessly.
@@ -140,6 +144,23 @@ func (p *Placer) PreferredApart(sid ha.SID, nodes []string, partners rules.Place
 		_, preferred = p.Rules.NodeAffinity(sid, partners.KeepApart(nodes))
 	}
 	return preferred
+}
+
+// waitsForSeparation reports whether the service could only go to a lower priority, and has no need to: those that it must be kept apart
+// from are already leaving its node.
+func (p *Placer) waitsForSeparation(s guest, allowed []string, partners rules.Placement) bool {
+	here := []string{s.Node}
+	if len(partners.KeepApart(here)) > 0 || !slices.Contains(allowed, s.Node) {
+		return false
+	}
+	if _, best := p.Rules.NodeAffinity(s.sid, allowed); len(partners.KeepApart(best)) > 0 {
+		return false
+	}
+	afterMoves := p.Rules.ResourceAffinity(s.sid, func(other ha.SID) (string, string) {
+		current, target := p.Places(other)
+		return cmp.Or(target, current), ""
+	})
+	return len(afterMoves.KeepApart(here)) > 0
 }
 
 // failedForPartners returns the nodes on which the services that stay with one could not start.
