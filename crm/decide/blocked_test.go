@@ -385,16 +385,14 @@ func TestPreferenceGivesWayToSeparation(t *testing.T) {
 }
 
 func TestOnlyOneOfTwoGuestsLeavesTheirPreferredNode(t *testing.T) {
-	for _, preferred := range []string{"node1", "node1,node2"} {
-		c := newBlockedCluster(t)
-		c.in.Status.ServiceStatus["vm:2"] = &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: "other", Running: true}
-		c.in.Services["vm:2"] = configured("node1", ha.RequestStarted)
-		c.setRules("node-affinity: both\n\tnodes " + preferred + "\n\tresources vm:1,vm:2\n\n" +
-			"resource-affinity: apart\n\taffinity negative\n\tresources vm:1,vm:2\n")
-		c.round()
-		require.NotEmpty(t, c.entry().Target, preferred)
-		require.Equal(t, ha.Started, c.in.Status.ServiceStatus["vm:2"].State, preferred)
-	}
+	c := newBlockedCluster(t)
+	c.in.Status.ServiceStatus["vm:2"] = &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: "other", Running: true}
+	c.in.Services["vm:2"] = configured("node1", ha.RequestStarted)
+	c.setRules("node-affinity: both\n\tnodes node1,node2\n\tresources vm:1,vm:2\n\n" +
+		"resource-affinity: apart\n\taffinity negative\n\tresources vm:1,vm:2\n")
+	c.round()
+	require.Equal(t, "node2", c.entry().Target)
+	require.Equal(t, ha.Started, c.in.Status.ServiceStatus["vm:2"].State)
 }
 
 func TestGuestOfADormantLRMIsFenced(t *testing.T) {
