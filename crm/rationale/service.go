@@ -102,13 +102,14 @@ func (v Verdict) order() int {
 func (x *service) says(node string) []string {
 	var says []string
 	add := func(format string, args ...any) { says = append(says, fmt.Sprintf(format, args...)) }
-	if state := x.states.Of(node); state != ha.NodeOnline {
+	switch state := x.states.Of(node); {
+	case state != ha.NodeOnline:
 		add("it is in state '%s', and takes no services", state)
-	} else if x.Nodes.Silent(node) {
+	case x.Nodes.Silent(node):
 		add("its LRM is silent: it has not written its status for more than %d seconds, and takes no services", nodestate.SilentAfter)
-	} else if x.Nodes.IsAway(node) {
+	case x.Nodes.IsAway(node):
 		add("its LRM is in mode '%s', and takes no services", x.Nodes.Modes[node])
-	} else if x.Nodes.Unfit(node) {
+	case x.Nodes.Unfit(node):
 		add(platform.Text("it cannot run {guests}, because %.200s"), x.Nodes.LRM(node).WhyUnfit())
 	}
 	if x.Status.UnstartedOf(x.sid).Origin == node && x.HasDataOnOrigin(x.sid) {

@@ -3,8 +3,7 @@ package wdclient
 import (
 	"cmp"
 	"errors"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 )
 
 // ErrNoMultiplexer means that nothing listens on the socket.
@@ -16,13 +15,13 @@ var ErrNoMultiplexer = errors.New("watchdog-mux does not run")
 // Linux refuses that with EPROTOTYPE if a stream socket is bound to the path, and with ECONNREFUSED if only the file is left
 // (net/unix/af_unix.c, unix_find_bsd).
 func Probe(path string) error {
-	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_DGRAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return nil //nolint:nilerr // nothing is known
+		return nil // nothing is known
 	}
-	defer unix.Close(fd) //nolint:errcheck // nothing was written
-	err = unix.Connect(fd, &unix.SockaddrUnix{Name: cmp.Or(path, DefaultPath)})
-	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ECONNREFUSED) {
+	defer syscall.Close(fd) //nolint:errcheck // nothing was written
+	err = syscall.Connect(fd, &syscall.SockaddrUnix{Name: cmp.Or(path, DefaultPath)})
+	if errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ECONNREFUSED) {
 		return ErrNoMultiplexer
 	}
 	return nil
