@@ -56,7 +56,7 @@ func newFitness(env Env) *fitness {
 	return f
 }
 
-// inherit continues the count of a predecessor that has died since the boot.
+// inherit continues the count of a predecessor that has died, or has not proved itself.
 func (f *fitness) inherit(last ha.Fitness) {
 	if f.host == nil || f.rounds == provingRounds {
 		return

@@ -39,7 +39,8 @@ func (l *LRM) inherit() {
 			l.inventory.NotePredecessor()
 		}
 		announcedExit := last.Mode == ha.ModeRestart || last.Mode == ha.ModeShutdown
-		if last.Boot == l.cfg.Boot && (!announcedExit || last.Fitness.Starts > 0) {
+		hasCrashed := last.Boot == l.cfg.Boot && !announcedExit
+		if hasCrashed || last.Fitness.Starts > 0 { // an amended status keeps the ID of an earlier boot
 			l.fitness.inherit(last.Fitness)
 			l.checkFitness()
 		}

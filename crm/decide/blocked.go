@@ -9,6 +9,7 @@ import (
 	"pveha/internal/history"
 	"pveha/internal/inert"
 	"pveha/internal/lazymap"
+	"pveha/internal/safety"
 )
 
 // A guest is blocked if it should run and its node cannot start it: the node is unfit, or its LRM reports the start as hindered. That
@@ -68,6 +69,15 @@ func (s *service) isBlocked() bool {
 		return false
 	}
 	return s.config.Node == s.Node && s.isMember(s.Node) && !s.in.Nodes.Closed(s.Node) && lrm.ListsGuests() && !s.hasProcess()
+}
+
+// hasLeftUnfitNode reports whether a task has moved the guest away from a node whose LRM may never report that.
+func (s *service) hasLeftUnfitNode() bool {
+	isElsewhere := s.config.Node != "" && s.config.Node != s.Node
+	if !isElsewhere || s.result != nil || s.lrm().WhyUnfit() == "" {
+		return false
+	}
+	return s.tracksUnstarted() && s.isMember(s.Node) && safety.FoundStopped(s.lrm(), s.sid)
 }
 
 // updateObstacle tells the LRM of a started service why its start is expected to fail. The record ends when the guest runs.

@@ -273,7 +273,8 @@ func (s *service) moveFailed() error {
 // written. This happens when a node is reset after a migration has ended and before it
 // could report that, or when an administrator has moved the guest.
 func (s *service) followGuest() bool {
-	if s.result == nil || s.result.ExitCode != ha.ExitWrongNode {
+	isReported := s.result != nil && s.result.ExitCode == ha.ExitWrongNode
+	if !isReported && !s.hasLeftUnfitNode() {
 		return false
 	}
 	if s.config.Node != s.Node {
