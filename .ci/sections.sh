@@ -3,7 +3,7 @@
 # What each tier contains, and what each section runs. Sourced by .ci/run.
 
 # A section has the name of the make target that it runs, with a suffix if it is a variant. Only "generated" has no target.
-fault_variants=(fault-injection{,-policies,-qdevice,-isolation,-partial,-reboots,-patch-day,-miswired,-lifecycle})
+fault_variants=(fault-injection{,-policies,-qdevice,-isolation,-partial,-obstacles,-reboots,-patch-day,-miswired,-lifecycle})
 simulations=("${fault_variants[@]}" fault-injection-mixed combinations)
 comparisons=(scenarios formats cli-recordings upstream)
 
@@ -92,6 +92,7 @@ inject_faults() {
     *-qdevice) hours=$(by_tier 2 50 200) options=--qdevice ;;
     *-isolation) hours=$(by_tier 2 34 110) options=--isolation ;;
     *-partial) hours=$(by_tier 2 34 100) options=--partial ;;
+    *-obstacles) hours=$(by_tier 2 34 300) options=--obstacles ;;
     *-lifecycle) hours=$(by_tier 2 34 167) options=--lifecycle ;;
     *-reboots) hours=$(by_tier 2 34 100) options="--reboots --policies" ;;
     *-patch-day) hours=$(by_tier 1 17 34) options=--patch-day ;;

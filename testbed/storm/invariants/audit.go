@@ -71,9 +71,10 @@ type Audit struct {
 	commands    commandAudit
 	reboots     rebootAudit
 	wiring      wiringAudit
-	calmMoves   map[ha.SID]int   // changes of the node since the faults ended
-	calmStarts  map[ha.SID]int   // starts since then
-	calmVisits  map[location]int // moves of blocked guests since then, by their target
+	calmMoves   map[ha.SID]int           // changes of the node since the faults ended
+	calmStarts  map[ha.SID]int           // starts since then
+	calmVisits  map[location]int         // moves of blocked guests since then, by their target
+	leftBlocked map[ha.SID]time.Duration // when each guest last left a node that could not start it
 	// homes has the node to which the local volumes of each guest belong: where it has last run, or was migrated to.
 	homes map[ha.SID]string
 }
@@ -84,6 +85,7 @@ func NewAudit(c *cluster.Cluster) *Audit {
 	a.recovery.a, a.policies.a, a.evacuations.a, a.stops.Audit = a, a, a, a
 	a.acks = acknowledgements{a: a, unprotected: map[ha.SID]string{}, acknowledged: map[ha.SID]map[*cluster.Node]bool{}}
 	a.commands = newCommandAudit(a)
+	a.leftBlocked = map[ha.SID]time.Duration{}
 	a.homes = map[ha.SID]string{}
 	for _, g := range c.Scenario.Guests {
 		a.homes[g.SID] = g.Node
@@ -178,6 +180,7 @@ func (a *Audit) Moved(p *cluster.Process, sid ha.SID, old, to string) {
 		return
 	}
 	if isBlockedOn(from, sid) {
+		a.leftBlocked[sid] = a.c.Loop.Now()
 		a.countVisit(location{sid, to})
 	} else {
 		a.countMove(sid)

@@ -19,7 +19,7 @@ import (
 // checkRunsIfItCan checks a wanted guest that is down although the faults have passed.
 func (a *Audit) checkRunsIfItCan(sid ha.SID) {
 	able := a.ableNodes(sid)
-	if len(able) == 0 {
+	if len(able) == 0 || a.isStillSearching(sid, able) {
 		return
 	}
 	state := ha.ServiceState("unknown")
@@ -28,6 +28,19 @@ func (a *Audit) checkRunsIfItCan(sid ha.SID) {
 	}
 	a.blame(a.blameForOutage(), RunsIfItCan, "%s is down on [%s] in state %s, and could run on [%s]",
 		sid, strings.Join(a.c.FilesOn(sid), " "), state, strings.Join(able, " "))
+}
+
+// searchStep is how long a guest may stay on each node while all predictions are against it.
+const searchStep = 6 * time.Minute
+
+// isStillSearching reports whether a guest is trying one node after the other, because nothing shows where it would start.
+func (a *Audit) isStillSearching(sid ha.SID, able []string) bool {
+	seemsAble := func(name string) bool {
+		seemsToLackDisk := a.c.HasLocalDisk(sid) && a.homes[sid] != name
+		return !seemsToLackDisk && !a.c.ByName[name].HadObstacle(sid, 0)
+	}
+	left, hasLeft := a.leftBlocked[sid]
+	return hasLeft && a.c.Loop.Now()-left <= searchStep && !slices.ContainsFunc(able, seemsAble)
 }
 
 // ableNodes returns the nodes that could run a guest now, if a master sent it there.

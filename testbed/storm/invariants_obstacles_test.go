@@ -1,0 +1,30 @@
+package storm
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/storm/invariants"
+)
+
+func TestAuditFindsTheResetOfAnUnfitNode(t *testing.T) {
+	for _, defect := range []string{"mux-down node3 900", "crash-loop node3/lrm start 1 900", "crash-loop node3/crm start 1 900"} {
+		t.Run(defect, func(t *testing.T) {
+			h, err := Decode(strings.NewReader("node node1 native native\nnode node2 native native\nnode node3 native native\n" +
+				"master node1\nsteady 3\nguest vm:101 node1 started\nat 100 " + defect + "\nend 400"))
+			require.NoError(t, err)
+			c, err := newSimulation(h)
+			require.NoError(t, err)
+			const resetAt = 300 * time.Second
+			c.Loop.At(resetAt, func() { c.audit.Resets(c.ByName["node3"], "reset") })
+
+			r, err := c.play()
+			require.NoError(t, err)
+			require.NotNil(t, r.Violation)
+			require.Equal(t, invariants.Violation{Invariant: invariants.RunsIfItCan, At: resetAt, Text: "node3 is reset"}, *r.Violation)
+		})
+	}
+}
