@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/internal/inert"
 )
 
 // This file says why a service that is to run is delayed. The reason is what a daemon has published, as long as that
@@ -183,7 +184,18 @@ func (s service) derive() ha.Wait {
 	if wait := s.MasterWait(); wait.Holds() {
 		return wait
 	}
-	return cmp.Or(s.heldByMaster(), s.offlineMove(), s.failedStart())
+	return cmp.Or(s.heldByMaster(), s.unfitNode(), s.offlineMove(), s.failedStart())
+}
+
+// unfitNode returns the wait of a guest that is down on a node whose LRM says that it cannot run guests.
+func (s service) unfitNode() ha.Wait {
+	unfit := s.lrm.Fitness.Unfit()
+	if unfit.Fault == "" || !s.hasCommand() || !s.isListedAsStopped() {
+		return ha.Wait{}
+	}
+	wait := ha.WaitUnfit.UntilEvent(inert.Line(unfit.Fault))
+	wait.Since = unfit.Since
+	return wait
 }
 
 // failedStart returns the wait of a guest that its LRM has given up starting. The master chooses the next step in its
