@@ -3,6 +3,7 @@ package shutdown
 import (
 	"pveha/internal/ha"
 	"pveha/internal/lazymap"
+	"pveha/lrm/action"
 	"pveha/lrm/internal/view"
 )
 
@@ -16,9 +17,10 @@ const disarmedStallTimeout = 15
 
 // progress tracks when a node shutdown has last advanced.
 type progress struct {
-	at         ha.Instant       // when a guest last left, or a job last ran
-	guests     int              // the number of guests at the last check
-	firstMoves map[route]string // the UID of the first attempt at each move
+	at         ha.Instant            // when a guest last left, or a job last ran
+	guests     int                   // the number of guests at the last check
+	firstMoves map[route]string      // the UID of the first attempt at each move
+	firstJobs  map[ha.SID]ha.Instant // when the first job of each guest began
 	stalled    bool
 }
 
@@ -29,7 +31,8 @@ type route struct {
 }
 
 // noteProgress returns for how long no guest has left or been received, and no job has run. A move counts only at its
-// first attempt, because the master repeats a failing one without end.
+// first attempt, because the master repeats a failing one without end. Of a guest that is down, only the first job
+// counts, because its starts and moves fail for as long as an obstacle lasts.
 func (s *Shutdown) noteProgress() (idle ha.Seconds) {
 	p, now := &s.node.progress, s.env.Monotonic()
 	guests := len(s.ownServices())
@@ -38,7 +41,11 @@ func (s *Shutdown) noteProgress() (idle ha.Seconds) {
 	}
 	p.guests = guests
 	for sid, j := range s.queue.All() {
-		if j.Running && !p.noteAttempt(route{sid, j.Command.Target}, j.Command.UID) {
+		if !j.Running {
+			continue
+		}
+		isRetry := p.noteJob(j.Command, j.Began) && s.round.IsStopped(sid)
+		if !isRetry && !p.noteAttempt(route{sid, j.Command.Target}, j.Command.UID) {
 			p.at = now
 		}
 	}
@@ -48,6 +55,17 @@ func (s *Shutdown) noteProgress() (idle ha.Seconds) {
 		}
 	}
 	return now.Sub(p.at)
+}
+
+// noteJob records a running job. It reports whether that is a start or a new move, and its guest has had an earlier job.
+func (p *progress) noteJob(cmd action.Command, began ha.Instant) (followsAnother bool) {
+	first, isKnown := p.firstJobs[cmd.SID]
+	if !isKnown {
+		lazymap.Set(&p.firstJobs, cmd.SID, began)
+		return false
+	}
+	isNewMove := cmd.State.Moves() && p.firstMoves[route{cmd.SID, cmd.Target}] != cmd.UID
+	return began != first && (cmd.State == ha.Started || isNewMove)
 }
 
 // noteAttempt records a running command, and reports whether it repeats a move.
