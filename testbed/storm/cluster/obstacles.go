@@ -16,8 +16,10 @@ type obstacles struct {
 	storage Outage // [ServiceStorage] cannot be activated
 	// startsHang is the part of it in which a start hangs before it fails.
 	startsHang Outage
-	bridge     Outage // [ServiceBridge] does not exist
-	refusal    Outage // every start fails, for a reason that nothing reports
+	// lastHang ends when the last such start has failed, which may be long after the storage has returned.
+	lastHang Outage
+	bridge   Outage // [ServiceBridge] does not exist
+	refusal  Outage // every start fails, for a reason that nothing reports
 	// files has the periods in which the [LocalFile] of a guest is missing, and fileReports those in which the node's
 	// check says so, rightly or not.
 	files, fileReports map[string]*Outage // by ID
@@ -143,6 +145,7 @@ func (a Agent) failsAtObstacle(sid ha.SID, task *Task) bool {
 	if n.lacksStorage(sid) && n.obstacles.startsHang.Lasts(n.Cluster.Loop.Now()) {
 		a.Printf("the start of %s hangs", sid)
 		a.Pause(hangingStartTime)
+		n.obstacles.lastHang.extend(n.Cluster.Loop.Now(), 0)
 		failure.Known = n.StartError(sid).Known
 	}
 	a.Printf("the start of %s fails: %s", sid, failure.Text)
@@ -205,7 +208,7 @@ func (n *Node) refusesArrival(sid ha.SID) bool {
 // within the given time.
 func (n *Node) HadObstacle(sid ha.SID, within time.Duration) bool {
 	since := max(n.Cluster.Loop.Now()-within, 0)
-	outages := []Outage{n.obstacles.storage, n.obstacles.bridge, n.Partial.probe}
+	outages := []Outage{n.obstacles.storage, n.obstacles.lastHang, n.obstacles.bridge, n.Partial.probe}
 	if file := n.Cluster.needs[sid].file; file != nil && n.obstacles.fileReports[file.ID] != nil {
 		outages = append(outages, *n.obstacles.fileReports[file.ID])
 	}
