@@ -109,7 +109,7 @@ func (c *cluster) prepare(inner *bed.Cluster, s setup) (err error) {
 			problems = append(problems, converge(n))
 		}
 	}
-	if s.kernel { // the slow node is not to be the master
+	if s.kernel { // the slow node is not to be the master, so startGuests starts its CRM
 		problems = append(problems, os.Remove(c.Node(victim).Disk("etc/systemd/system/multi-user.target.wants/pve-ha-crm.service")))
 	}
 	return errors.Join(problems...)
@@ -139,6 +139,9 @@ func (c *cluster) startGuests(s setup) {
 	c.settle(c.guests...)
 	c.awaitLife(c.guests...)
 	c.requireUntouched(c.guests...)
+	if s.kernel && len(c.guests) > 0 { // another node is the master by now
+		c.run(victim, "systemctl", "start", "pve-ha-crm")
+	}
 }
 
 // close checks what must hold in every test, and removes the cluster.
