@@ -29,7 +29,7 @@ func (p *planner) addEmptyPeriods() {
 type obstaclePlanner struct {
 	*planner
 	period
-	// nextPeriod is when the next period of faults begins, or the scenario ends.
+	// nextPeriod is when the next period of faults begins, or would begin.
 	nextPeriod time.Duration
 }
 
@@ -45,7 +45,7 @@ func (p *planner) addObstacles() {
 		p.addLooseRule()
 	}
 	for i, faulty := range p.periods {
-		o := obstaclePlanner{planner: p, period: faulty, nextPeriod: p.h.End}
+		o := obstaclePlanner{planner: p, period: faulty, nextPeriod: p.periodBegin}
 		if i+1 < len(p.periods) {
 			o.nextPeriod = p.periods[i+1].begin
 		}

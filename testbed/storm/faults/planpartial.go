@@ -25,7 +25,7 @@ func (p *planner) addPartialFailures() {
 		}
 	}
 	p.at = p.h.End
-	if p.Mode == AllNative && p.Benign && !p.h.Corosync.TwoNode && !p.Policies {
+	if p.Mode == AllNative && p.Benign && !p.h.Corosync.TwoNode && !p.Policies && !p.Obstacles {
 		p.partialFailuresAlone()
 	}
 }
