@@ -176,6 +176,9 @@ func (w *policies) back() {
 	}
 	_, started := w.a.wanted()
 	for _, sid := range started {
+		if w.a.c.HasObstacles && w.a.ableNodes(sid) == nil {
+			continue
+		}
 		if s := w.a.status.ServiceStatus[sid]; w.a.c.RunsOn(sid) == nil && s.State != ha.Error {
 			w.a.violated(CleanShutdown, "%s does not run after the start of the cluster, its state is %s", sid, s.State)
 		}
