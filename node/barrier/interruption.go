@@ -84,7 +84,10 @@ func (i *interruption) wasShort(in inputs, boot string, wall ha.Epoch) bool {
 func (i *interruption) restore(in inputs, contacts map[string]ha.Contact) {
 	for node, wasOnline := range i.wasOnline {
 		c, known := contacts[node]
-		status := in.statuses[node]
+		status, isInCluster := in.statuses[node]
+		if !isInCluster { // it was deleted
+			continue
+		}
 		hasShutDown := status.Farewell != "" && isAsRecentAs(status, c.Report)
 		hadToJoin := !wasOnline || hasShutDown
 		if known && hadToJoin {
