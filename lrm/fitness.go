@@ -11,6 +11,8 @@ import (
 type HostChecker interface {
 	// LocalHost returns nil if the node cannot be examined.
 	LocalHost() Host
+	// GuestConfig returns the configuration of a local guest.
+	GuestConfig(sid ha.SID) (string, error)
 }
 
 // Host examines the local node. No method blocks, or changes anything.

@@ -17,7 +17,8 @@ type checkedWorld struct {
 	*world
 	crmErr   error
 	stillAct bool
-	panics   bool // a round that executes commands
+	panics   bool   // a round that executes commands
+	settings string // of each guest
 }
 
 func newCheckedWorld(t *testing.T) *checkedWorld {
@@ -32,6 +33,8 @@ func (w *checkedWorld) LocalHost() lrm.Host     { return w }
 func (w *checkedWorld) CheckWatchdog() error    { return w.openErr }
 func (w *checkedWorld) CheckCRM() error         { return w.crmErr }
 func (w *checkedWorld) MayStillAct(ha.SID) bool { return w.stillAct }
+
+func (w *checkedWorld) GuestConfig(ha.SID) (string, error) { return "name: a\n" + w.settings, nil }
 
 func (w *checkedWorld) MaxWorkers() (int, error) {
 	if w.panics {
@@ -235,6 +238,20 @@ func TestHinderedStart(t *testing.T) {
 		require.Empty(t, w.tries(l, 60))
 		s.Unstarted.Obstacle = ha.Obstacle{}
 		require.Len(t, w.tries(l, 1), 1)
+	})
+
+	t.Run("is repeated at once when the guest has been restored", func(t *testing.T) {
+		w := newCheckedWorld(t)
+		w.assign("vm:101", ha.Started, "a").Unstarted.Obstacle = expectedObstacle
+		w.failStarts("")
+		l := w.start()
+		w.tries(l, 1000)
+		for len(w.tries(l, 1)) == 0 {
+			continue
+		}
+		require.Empty(t, w.tries(l, 60))
+		w.settings = "vmgenid: new\n"
+		require.NotEmpty(t, w.tries(l, 10))
 	})
 }
 

@@ -24,6 +24,7 @@ type hinderedStart struct {
 	wait     ha.Wait
 	pause    ha.Seconds
 	expected ha.Obstacle // what the master named at that time
+	config   string      // that of the guest at that time, if the master named an obstacle
 }
 
 // hindrance returns why the outcome of a command is that of a hindered start, or the zero value.
@@ -50,6 +51,7 @@ func (r *retries) repeatHindered(cmd action.Command, w *unfinishedCommand, wait 
 	limit := ha.Seconds(maxHinderedPause)
 	if next.expected.For != "" {
 		limit = maxWatchedPause
+		next.config = r.guestConfig(cmd.SID)
 	}
 	next.pause = min(max(2*w.hindered.pause, retryPause), limit)
 	*w = unfinishedCommand{hindered: next}
@@ -57,8 +59,16 @@ func (r *retries) repeatHindered(cmd action.Command, w *unfinishedCommand, wait 
 }
 
 // resumeHindered ends the pause of a start if the obstacle that the master had named is gone, or is another one now.
+//
+// After a change of the guest's configuration, such as a restore from a backup, the last try says nothing any more. The start then
+// no longer counts as hindered, so that the master does not move the guest before it has been tried again.
 func (r *retries) resumeHindered(key attempt, w *unfinishedCommand) {
 	if w.hindered.expected.For == "" {
+		return
+	}
+	if r.round.Full && r.configHasChanged(key.sid, w.hindered.config) {
+		w.hindered = hinderedStart{}
+		delete(r.notBefore, key)
 		return
 	}
 	if now := r.round.Manager.UnstartedOf(key.sid).Obstacle; now != w.hindered.expected {
@@ -79,6 +89,24 @@ func (r *retries) forgetReplacedStarts() {
 			delete(r.notBefore, key)
 		}
 	}
+}
+
+func (r *retries) configHasChanged(sid ha.SID, before string) bool {
+	now := r.guestConfig(sid)
+	return before != "" && now != "" && now != before
+}
+
+// guestConfig returns the configuration of a local guest, or "" if it cannot be read.
+func (r *retries) guestConfig(sid ha.SID) string {
+	checker, checks := r.env.(HostChecker)
+	if !checks {
+		return ""
+	}
+	text, err := checker.GuestConfig(sid)
+	if err != nil {
+		return ""
+	}
+	return text
 }
 
 // hinderedStarts returns [ha.LRMStatus.Hindered].

@@ -88,6 +88,12 @@ func Lock(ctx context.Context, files Files, sid ha.SID, node string) (string, er
 	return lock, nil
 }
 
+// ConfigText returns the configuration of a guest on a node.
+func ConfigText(ctx context.Context, files Files, sid ha.SID, node string) (string, error) {
+	_, data, err := readConfig(ctx, files, sid, node)
+	return string(data), err
+}
+
 // readConfig reads the configuration of a guest on a node.
 func readConfig(ctx context.Context, files Files, sid ha.SID, node string) (name string, data []byte, err error) {
 	name, err = ConfigName(sid, node)

@@ -45,6 +45,11 @@ func (l *LRM) GuestLock(sid ha.SID, owner string) (string, error) {
 	return guest.Lock(l.Context(), l.Files, sid, owner)
 }
 
+// GuestConfig implements [lrm.HostChecker].
+func (l *LRM) GuestConfig(sid ha.SID) (string, error) {
+	return guest.ConfigText(l.Context(), l.Files, sid, l.NodeName())
+}
+
 // Reclaim implements [lrm.Strays].
 func (l *LRM) Reclaim(sid ha.SID, from string) error {
 	return guest.Steal(l.Context(), l.Files, sid, from, l.NodeName())
