@@ -133,6 +133,7 @@ func (s *service) stepBlocked() error {
 	now, record := s.in.Now, &s.Unstarted
 	s.Running = false
 	record.Since = sinceWhen(record.Since, now)
+	record.Down = sinceWhen(record.Down, now)
 	escape := s.chooseEscape()
 	isDue := now.Sub(record.Since) >= unpromisingDelay
 	if escape.IsPromising {
@@ -183,7 +184,7 @@ func (s *service) chooseEscape() placement.Escape {
 	isUnfit := s.whyUnfit(s.Node) != ""
 	goesBack := escape.Node == s.Unstarted.Origin
 	switch {
-	case isUnfit && !s.isReassignable(escape.Node): // that LRM cannot take the disks along
+	case s.cannotLeave(escape.Node):
 		return placement.Escape{}
 	case s.config.MaxRelocate == 0 && !isUnfit && !goesBack:
 		return placement.Escape{}
@@ -195,6 +196,9 @@ func (s *service) chooseEscape() placement.Escape {
 func (s *service) leaveBlockedNode(escape placement.Escape) error {
 	why := s.placer.Reason(s.sid, escape.Choice, s.in.NewRules)
 	clause := "it has waited " + cmp.Or(s.Unstarted.Obstacle.Wait(), s.lrm().Waits[s.sid], ha.WaitNextTry.UntilEvent()).String()
+	if escape.Node == s.Unstarted.Origin && s.Unstarted.Obstacle.For == ha.WaitDisks {
+		why = history.Reason{Cause: history.CauseFault, Fault: "its disks are on " + escape.Node}
+	}
 	if unfit := s.whyUnfit(s.Node); unfit != "" {
 		why = history.Reason{Cause: history.CauseFault, Fault: unfit}
 		clause = "that node is unfit, because " + unfit

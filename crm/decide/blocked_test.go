@@ -165,6 +165,7 @@ func TestHinderedGuestLeaves(t *testing.T) {
 	t.Run("for each other node once, whatever is predicted", func(t *testing.T) {
 		c := newBlockedCluster(t)
 		c.fits = map[string]placement.Fit{"node1": lacksStorage, "node2": lacksStorage, "node3": lacksStorage}
+		began := c.in.Now
 		for _, next := range []string{"node2", "node3"} {
 			c.hinder()
 			c.roundsFor(unpromisingDelay - 10)
@@ -178,6 +179,7 @@ func TestHinderedGuestLeaves(t *testing.T) {
 		c.hinder()
 		c.roundsFor(4 * unpromisingDelay)
 		require.Equal(t, "started on node3", c.where())
+		require.Equal(t, began, c.entry().Unstarted.Down, "the moves do not make the outage look shorter")
 	})
 
 	t.Run("not with max_relocate 0", func(t *testing.T) {
@@ -347,6 +349,9 @@ func TestGuestGoesBackToItsDisks(t *testing.T) {
 			c.yield()
 			c.round()
 			require.Equal(t, []string{"vm:1 to node2", "vm:1 to node1"}, c.stolen)
+			require.Empty(t, c.entry().Unstarted.Origin)
+			c.answer(ha.ExitSuccess)
+			c.round()
 			require.Zero(t, c.entry().Unstarted)
 		})
 	}
@@ -393,6 +398,23 @@ func TestOnlyOneOfTwoGuestsLeavesTheirPreferredNode(t *testing.T) {
 	c.round()
 	require.Equal(t, "node2", c.entry().Target)
 	require.Equal(t, ha.Started, c.in.Status.ServiceStatus["vm:2"].State)
+}
+
+func TestGuestWithLocalDisksStaysOnItsUnfitNode(t *testing.T) {
+	for name, order := range map[string]func(*blockedCluster){
+		"command":      func(c *blockedCluster) { c.entry().Cmd = []string{taskRelocate, "node2"} },
+		"failback":     func(c *blockedCluster) { c.setRules("node-affinity: two\n\tnodes node2\n\tresources vm:1\n") },
+		"earlier move": func(c *blockedCluster) { c.entry().State, c.entry().Target = ha.Relocate, "node2" },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newBlockedCluster(t)
+			c.fits = map[string]placement.Fit{"node2": {LeavesData: true}, "node3": {LeavesData: true}}
+			c.breakWatchdog("node1")
+			order(c)
+			c.round()
+			require.Equal(t, "started on node1", c.where(), "a move that nobody carries out would hold up a stop and a disarm")
+		})
+	}
 }
 
 func TestGuestOfADormantLRMIsFenced(t *testing.T) {

@@ -151,7 +151,7 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 	if next.Node == s.Node {
 		next.FailedMoves = s.FailedMoves
 	}
-	next.Unstarted = carryUnstarted(s.Unstarted, next.Node)
+	next.Unstarted = carryUnstarted(s.Unstarted, to, next.Node)
 	safety.CarryProtection(s.sid, s.ServiceStatus, &next, s.in.Nodes)
 	if err := s.enter(next); err != nil {
 		return err

@@ -22,8 +22,9 @@ func (s *service) isReassignable(target string) bool {
 	lrm, origin := s.lrm(), s.Unstarted.Origin
 	cannotMove := lrm.WhyUnfit() != "" || lrm.IsHindered(s.sid) && lrm.Waits[s.sid].For == ha.WaitProcesses
 	hasNeverRunHere := origin != "" && lrm.IsHindered(s.sid)
+	relocationFails := lrm.IsHindered(s.sid) && s.placer.RelocationFails(s.sid, target)
 	returnsToItsDisks := origin != "" && target == origin && s.placer.FitAtHome(s.sid).LacksDisks
-	if !cannotMove && !hasNeverRunHere && !returnsToItsDisks {
+	if !cannotMove && !relocationFails && !hasNeverRunHere && !returnsToItsDisks {
 		return false
 	}
 	return !s.placer.MayLeaveData(s.sid, target)
@@ -60,13 +61,18 @@ func (r *round) renewInheritedReassignments() {
 	}
 }
 
-// isStrandedMigration reports whether a live migration waits for an unfit node, on which its guest has since ended.
-func (s *service) isStrandedMigration() bool {
-	if s.State != ha.Migrate || s.result != nil || s.whyUnfit(s.Node) == "" || !s.isBlocked() {
+// cannotLeave reports whether a guest that does not run could only be moved to a node by its LRM, which is unfit.
+func (s *service) cannotLeave(target string) bool {
+	return s.whyUnfit(s.Node) != "" && s.isBlocked() && !s.isReassignable(target)
+}
+
+// isStrandedMove reports whether a move that is no reassignment waits for an unfit node, on which its guest does not run.
+func (s *service) isStrandedMove() bool {
+	if s.result != nil || s.whyUnfit(s.Node) == "" || !s.isBlocked() {
 		return false
 	}
 	_, hasWorker := s.lrm().Guests[s.sid]
-	return !hasWorker && s.isReassignable(s.Target)
+	return !hasWorker
 }
 
 // stepReassignment completes a reassignment, or gives it up. Giving up is safe at any time, because the LRM does not execute the command.
@@ -124,10 +130,13 @@ func (s *service) noteOrigin(to string) {
 	}
 }
 
-// carryUnstarted returns the part of a record that survives a change of state, after which the service is on node.
-func carryUnstarted(u ha.Unstarted, node string) ha.Unstarted {
-	if u.Origin == node {
-		return ha.Unstarted{}
+// carryUnstarted returns the part of a record that survives a change to a state, after which the service is on node.
+func carryUnstarted(u ha.Unstarted, to ha.ServiceState, node string) (kept ha.Unstarted) {
+	if u.Origin != node {
+		kept.Origin = u.Origin
 	}
-	return ha.Unstarted{Origin: u.Origin}
+	if to == ha.Started || to.Moves() {
+		kept.Down = u.Down
+	}
+	return kept
 }

@@ -175,8 +175,8 @@ func (s *service) stepMoving() error {
 	if s.Unstarted.Reassign && s.result == nil && s.tracksUnstarted() && s.isMember(s.Node) {
 		return s.stepReassignment()
 	}
-	if s.isStrandedMigration() {
-		s.log(ha.LevelInfo, "service '%s' does not run, withdrawing the migration that node '%s' cannot carry out", s.sid, s.Node)
+	if s.isStrandedMove() {
+		s.log(ha.LevelInfo, "service '%s' does not run, withdrawing the move that node '%s' cannot carry out", s.sid, s.Node)
 		return s.move(s.wanted(), onNode(s.Node))
 	}
 	// The Perl stack orders a move to no node if none is allowed, and a disarm drops the target.
@@ -221,7 +221,7 @@ func (s *service) stepMoving() error {
 func (s *service) moveSucceeded() error {
 	undone := s.config.Node == s.Node && s.Target != s.Node
 	if !undone {
-		s.Unstarted = ha.Unstarted{} // the move has taken its local disks along
+		s.Unstarted = ha.Unstarted{Down: s.Unstarted.Down} // the move has taken its local disks along
 	}
 	onThirdNode := s.config.Node != "" && s.config.Node != s.Node && s.config.Node != s.Target
 	switch {

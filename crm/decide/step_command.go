@@ -100,6 +100,8 @@ func (s *service) admitMove(task, target string, options ha.MigrateOptions) bool
 		why = "node '" + target + "' shuts down"
 	case s.in.Nodes.Unfit(target) && s.State == ha.Started:
 		why = platform.Sprintf("node '%s' cannot run {guests}, because %s", target, s.whyUnfit(target))
+	case s.cannotLeave(target):
+		why = fmt.Sprintf("node '%s' cannot carry it out, because %s", s.Node, s.whyUnfit(s.Node))
 	case s.in.Nodes.Modes[s.Node] == ha.ModeRestart:
 		why = "the LRM of node '" + s.Node + "' restarts"
 	case !s.reserveSpace(ha.ServiceStatus{State: ha.ServiceState(task), Target: target, MigrateOptions: options}):

@@ -214,7 +214,7 @@ func (s *service) mayMoveTo(node string, pref placement.Preference) bool {
 	switch {
 	case node == "" || node == s.Node:
 		return false
-	case s.status.Cluster().GoingDown():
+	case s.status.Cluster().GoingDown(), s.cannotLeave(node):
 		return false
 	case pref == placement.Another: // its start has failed here, so the pause after a failed move does not apply
 		return true

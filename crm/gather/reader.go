@@ -78,7 +78,9 @@ func (g *Guests) cachedFit(q feasible.Question) placement.Fit {
 	}
 	g.progress()
 	fit := Fit(g.advise(), q)
-	if fit.Flaw != placement.Unasked && cacheable(q) {
+	// A round asks about a guest that it has just moved before the configuration is on the new node.
+	isAhead := q.From != g.in.Services[q.SID].Node
+	if fit.Flaw != placement.Unasked && cacheable(q) && !isAhead {
 		g.fits[q] = fit
 	}
 	return fit

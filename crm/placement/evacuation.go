@@ -33,7 +33,7 @@ func (p *Placer) UpdateEvacuations(sid ha.SID) {
 		case age < 0, age >= faultTimeStep && p.hasFault(sid, node): // a negative age means that the clock was set back
 			record.Time = p.Now
 			s.Evacuated[node] = record
-		case age > evacuationMemory:
+		case age > evacuationMemory && s.Unstarted.Since == 0: // a blocked guest remembers where it has been
 			delete(s.Evacuated, node)
 		}
 	}

@@ -78,7 +78,23 @@ type service struct {
 // DelayOf returns the delay of a service whose requested state is started, if it has one. home is the node that
 // has the configuration of its guest. A service that only Perl daemons deal with has none.
 func (s *Snapshot) DelayOf(sid ha.SID, home string) (Delay, bool) {
-	return s.service(sid, home).delay()
+	entry := s.service(sid, home)
+	delay, isDelayed := entry.delay()
+	if isDelayed && !entry.mayRun() {
+		delay.extendTo(s.Manager.UnstartedOf(sid).Down, s.Epoch())
+	}
+	return delay, isDelayed
+}
+
+// extendTo counts the time since a guest was first blocked, if it was. Its present wait began only with its last move.
+func (d *Delay) extendTo(blocked, now ha.Epoch) {
+	if blocked == 0 {
+		return
+	}
+	d.Down = true
+	if seconds := int64(now.Sub(blocked)); seconds > d.Seconds {
+		d.Since, d.Seconds = blocked, seconds
+	}
 }
 
 // WaitOf returns what the files show a service on an offline node to wait for, with any stack.

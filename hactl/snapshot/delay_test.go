@@ -178,3 +178,19 @@ func TestStoppedGuestThatWaitsIsNotShownAsStarted(t *testing.T) {
 		require.Equal(t, "started", state())
 	}
 }
+
+func TestBlockedGuestIsDownSinceBeforeItsMoves(t *testing.T) {
+	c := newCluster()
+	c.Manager.Proofs.MovesUnstarted = true
+	c.entry.Running = false
+	c.entry.Unstarted.Down = now.Add(-ha.LongWait)
+	wait := ha.WaitObstacle.UntilEvent("there is no bridge 'vmbr7'")
+	wait.Since = now - 10
+	c.lrm.Waits = map[ha.SID]ha.Wait{sid: wait}
+	delay, _ := c.DelayOf(sid, "node2")
+	require.True(t, delay.Down && delay.Long())
+
+	c.entry.State, c.entry.Target, c.lrm.Waits = ha.Relocate, "node1", nil
+	delay, _ = c.DelayOf(sid, "node2")
+	require.True(t, delay.Down && delay.Long(), "also during the next move")
+}

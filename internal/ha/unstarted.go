@@ -11,6 +11,8 @@ import (
 type Unstarted struct {
 	// Better is since when another node without a known obstacle has been available.
 	Better Epoch `json:"better,omitempty"`
+	// Down is when the guest was first found blocked. Unlike Since, it outlasts the moves from node to node.
+	Down Epoch `json:"down,omitempty"`
 	// Obstacle is why the start is expected to fail on the node of the service. The LRM tries it all the same, but a failure then uses
 	// up no attempt.
 	Obstacle Obstacle `json:"obstacle,omitzero"`

@@ -147,11 +147,11 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitDisks: {
 		reason: "for {nodes}, where its recovery has left its disks",
-		remedy: "Bring {nodes} back, and the {guest} starts there by itself. If that node is gone for good, restore the {guest} from a backup",
+		remedy: "Bring {nodes} back, or end its maintenance, and the {guest} starts there by itself. If that node is gone for good, restore the {guest} from a backup",
 	},
 	WaitUnfit: {
 		reason: "until its node can run {guests}: {what}",
-		remedy: "See 'journalctl -u watchdog-mux -u pve-ha-lrm' on {here}. {explain} says whether another node can take the {guest}",
+		remedy: "See 'journalctl -u watchdog-mux -u pve-ha-lrm' on its node. {explain} says whether another node can take the {guest}",
 	},
 	WaitTask: {
 		reason:     "for the end of its {what} task",
