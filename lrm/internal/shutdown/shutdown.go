@@ -69,7 +69,7 @@ func (s *Shutdown) Mode() ha.LRMMode {
 }
 
 // Begin chooses the mode in which the LRM exits, and reports whether the status must be published. It is called
-// again if HA is armed, or the node begins to go down, before the LRM has exited.
+// again if HA is armed, a maintenance ends, or the node begins to go down, before the LRM has exited.
 func (s *Shutdown) Begin() (publish bool) {
 	if !s.requested {
 		s.requested, s.failedStops = true, 0
@@ -100,6 +100,12 @@ func (s *Shutdown) NodeBeganShutdown() bool {
 	}
 	shutdown, _, err := s.env.NodeShutdown()
 	return err == nil && shutdown
+}
+
+// MaintenanceHasEnded reports whether a restart of the daemon still waits for the services to leave, although they may now stay.
+func (s *Shutdown) MaintenanceHasEnded() bool {
+	waitsForMoves := s.requested && !s.OfNode() && s.mode == ha.ModeMaintenance
+	return waitsForMoves && s.round.Mode == ha.ModeActive
 }
 
 // beginDisarmed prepares an exit while HA is disarmed. The LRM has no lock and no watchdog, or is about to release
