@@ -200,7 +200,7 @@ func (s service) derive() ha.Wait {
 	if wait := s.MasterWait(); wait.Holds() {
 		return wait
 	}
-	return cmp.Or(s.heldByMaster(), s.unfitNode(), s.offlineMove(), s.failedStart())
+	return cmp.Or(s.heldByMaster(), s.unfitNode(), s.offlineMove(), s.failedStart(), s.failedMove())
 }
 
 // unfitNode returns the wait of a guest that is down on a node whose LRM says that it cannot run guests.
@@ -222,6 +222,19 @@ func (s service) failedStart() ha.Wait {
 		return ha.Wait{}
 	}
 	return ha.WaitNextTry.UntilEpoch(s.Manager.Timestamp + masterRound)
+}
+
+// failedMove returns the wait of a guest that is down, and whose move has just failed. Its LRM may have no round before the next move.
+func (s service) failedMove() ha.Wait {
+	var last ha.Epoch
+	for _, move := range s.FailedMoves {
+		last = max(last, move.Time)
+	}
+	isRecent := last != 0 && s.Epoch().Sub(last) <= masterRound+moment
+	if !isRecent || s.State != ha.Started || !s.isListedAsStopped() {
+		return ha.Wait{}
+	}
+	return ha.WaitNextTry.UntilEpoch(last + masterRound)
 }
 
 // offlineMove returns the wait for the move of a stopped guest. The start of that task changes nothing in the
