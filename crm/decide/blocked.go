@@ -197,7 +197,7 @@ func (s *service) leaveBlockedNode(escape placement.Escape) error {
 	why := s.placer.Reason(s.sid, escape.Choice, s.in.NewRules)
 	clause := "it has waited " + cmp.Or(s.Unstarted.Obstacle.Wait(), s.lrm().Waits[s.sid], ha.WaitNextTry.UntilEvent()).String()
 	if escape.Node == s.Unstarted.Origin && s.Unstarted.Obstacle.For == ha.WaitDisks {
-		why = history.Reason{Cause: history.CauseFault, Fault: "its disks are on " + escape.Node}
+		why.Choice, why.Rules = history.ChoiceDisks, nil
 	}
 	if unfit := s.whyUnfit(s.Node); unfit != "" {
 		why = history.Reason{Cause: history.CauseFault, Fault: unfit}

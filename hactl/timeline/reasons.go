@@ -73,6 +73,8 @@ func choiceText(why *history.Reason) string {
 		return ", which had enough free memory"
 	case history.ChoiceTarget:
 		return ", to which it was being migrated"
+	case history.ChoiceDisks:
+		return ", which has its disks"
 	case history.ChoiceReturn:
 		return ", which it had left for maintenance"
 	}

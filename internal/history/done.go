@@ -36,6 +36,7 @@ const (
 	ChoiceSpread    Choice = "spread"    // the node had the fewest members of its spread policy
 	ChoiceMemory    Choice = "memory"    // the node that would have been chosen had too little free memory
 	ChoiceTarget    Choice = "target"    // the service was being migrated there
+	ChoiceDisks     Choice = "disks"     // a recovery had left the local disks of the guest there
 	ChoiceReturn    Choice = "return"    // the service had left it for its maintenance
 )
 

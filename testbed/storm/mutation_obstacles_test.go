@@ -47,7 +47,7 @@ var obstacleMutations = []mutation{
 	{
 		name: "migration waits for an unfit node", scenario: "migration-is-stranded-on-an-unfit-node", breaks: runsIfItCan,
 		rule: "The migration of a guest that has ended on an unfit node is withdrawn.",
-		edit: edit{"crm/decide/step.go", "if s.isStrandedMigration() {", "if false {"},
+		edit: edit{"crm/decide/step.go", "if s.isStrandedMove() {", "if false {"},
 	},
 	{
 		name: "hindered start uses up attempts", scenario: "storage-is-away-for-three-minutes", breaks: runsIfItCan,
@@ -73,12 +73,12 @@ var obstacleMutations = []mutation{
 	{
 		name: "prediction ends the attempts", scenario: "local-disk-has-an-unknown-copy", breaks: runsIfItCan,
 		rule: "A guest tries each node once, also if its start is expected to fail there.",
-		edit: edit{placementBlocked, "best(worthATry)", "best(worthATry[:0])"},
+		edit: edit{placementBlocked, "worthATry[:end]", "worthATry[:0]"},
 	},
 	{
 		name: "blocked guest moves for ever", scenario: "guest-that-no-node-can-start-comes-to-rest", breaks: []string{invariants.ComesToRest},
 		rule: "A guest does not go back to a node that could not start it, while that is expected to fail again.",
-		edit: edit{placementBlocked, "return hasLeft || moveHasFailed", "return hasLeft && moveHasFailed"},
+		edit: edit{placementBlocked, "return moveHasFailed || hasLeft && !p.mayTryAgain(s, node)", "return moveHasFailed && hasLeft"},
 	},
 	{
 		name: "preference prevents a recovery", profile: faults.Profile{Mode: faults.AllNative, Benign: true, Obstacles: true}, seed: 922000014,
