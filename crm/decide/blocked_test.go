@@ -301,7 +301,7 @@ func TestReassignment(t *testing.T) {
 
 	t.Run("ends without an answer", func(t *testing.T) {
 		c := reassigning(t)
-		c.roundsFor(yieldTimeout)
+		c.roundsFor(ha.YieldTimeout)
 		require.Equal(t, "started on node1", c.where())
 		require.Contains(t, c.entry().FailedMoves, "node2")
 	})
@@ -438,4 +438,13 @@ func TestStopOfABlockedGuest(t *testing.T) {
 	// The configuration of this cluster still has the state started, as after a new request.
 	c.round()
 	require.Equal(t, "started on node1", c.where())
+}
+
+func TestOriginIsWhereTheGuestHasLastRun(t *testing.T) {
+	c := newBlockedCluster(t)
+	c.entry().State, c.entry().Unstarted.Origin = ha.Recovery, "node3"
+	c.lrm().Guests[guest] = ha.Presence{} // no master has seen this status while node1 was online
+	leave(c.in, "node1")
+	c.round()
+	require.Equal(t, "node1", c.entry().Unstarted.Origin)
 }

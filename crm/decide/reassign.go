@@ -11,9 +11,6 @@ import (
 // A relocation becomes a reassignment if the node of the guest could not carry it out, or has nothing to take along. The master then
 // moves only the configuration, as in a recovery. internal/safety/reassign.go has the steps.
 
-// yieldTimeout is for how many seconds the master waits for the LRM to yield a guest that has no worker.
-const yieldTimeout = 60
-
 // isReassignable reports whether the guest should go to a node by a reassignment.
 func (s *service) isReassignable(target string) bool {
 	if !s.tracksUnstarted() || s.status.Disarm != nil || s.config.Node != s.Node || s.hasProcess() {
@@ -99,7 +96,7 @@ func (s *service) stepReassignment() error {
 	if _, hasWorker := s.lrm().Guests[s.sid]; hasWorker || inherited {
 		s.Unstarted.Since = s.in.Now
 	}
-	if s.in.Now.Sub(s.Unstarted.Since) >= yieldTimeout {
+	if s.in.Now.Sub(s.Unstarted.Since) >= ha.YieldTimeout {
 		s.log(ha.LevelErr, "service '%s' not moved: node '%s' cannot establish that nothing of it is left there", s.sid, s.Node)
 		return s.moveFailed()
 	}
@@ -125,6 +122,9 @@ func (s *service) reassign(permit safety.TakePermit) error {
 
 // noteOrigin records from where a guest is recovered. One that has not run since an earlier recovery keeps that origin.
 func (s *service) noteOrigin(to string) {
+	if s.hasProcess() { // by the last status of the lost node, which no master may have seen in time
+		s.Unstarted.Origin = ""
+	}
 	if s.Unstarted.Origin == "" && s.status.MovesUnstarted() && s.in.Nodes.LRMs[to].ReportsFitness() && !s.sid.Guestless() {
 		s.Unstarted.Origin = s.Node
 	}

@@ -179,6 +179,9 @@ func (s *service) stepMoving() error {
 		s.log(ha.LevelInfo, "service '%s' does not run, withdrawing the move that node '%s' cannot carry out", s.sid, s.Node)
 		return s.move(s.wanted(), onNode(s.Node))
 	}
+	if s.hasLeftUnfitNode() && s.ArrivesAt(s.config.Node) && s.in.Nodes.LRMs[s.Target].ListsGuests() {
+		return s.arrive(s.wanted()) // this keeps the protection that the target has acknowledged
+	}
 	// The Perl stack orders a move to no node if none is allowed, and a disarm drops the target.
 	aimless := s.State == ha.RequestStartBalance && s.Target == ""
 	if s.followGuest() || aimless {

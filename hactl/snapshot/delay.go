@@ -243,6 +243,9 @@ func (s service) offlineMove() ha.Wait {
 	if !s.State.Moves() || s.mayRun() || s.lrm.State == ha.LRMWaitForAgentLock {
 		return ha.Wait{}
 	}
+	if record := s.Manager.UnstartedOf(s.sid); record.Reassign { // no task runs, and the master gives up if the LRM does not yield
+		return ha.WaitNextTry.UntilEpoch(record.Since + ha.YieldTimeout)
+	}
 	return ha.WaitTask.UntilEvent("move")
 }
 

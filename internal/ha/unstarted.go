@@ -25,6 +25,9 @@ type Unstarted struct {
 	Since Epoch `json:"since,omitempty"`
 }
 
+// YieldTimeout is for how many seconds a reassignment waits for the LRM to yield a guest that has no worker.
+const YieldTimeout = 60
+
 // Obstacle is a cause outside a guest for which its start fails, and which may pass.
 type Obstacle struct {
 	For  WaitKind `json:"for"`
