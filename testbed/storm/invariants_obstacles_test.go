@@ -28,3 +28,31 @@ func TestAuditFindsTheResetOfAnUnfitNode(t *testing.T) {
 		})
 	}
 }
+
+// node2 boots into a crash loop of its LRM. The check comes before the master has fenced it.
+func TestAuditExcusesOnlyAnUnprotectedGuestOfASilentMember(t *testing.T) {
+	for name, c := range map[string]struct {
+		events    string
+		isExcused bool
+	}{
+		"protected": {},
+		"disarmed":  {events: "at 60 command disarm-ha ignore\nat 160 command arm-ha\n", isExcused: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, err := Decode(strings.NewReader("node node1 native native\nnode node2 native native\nnode node3 native native\n" +
+				"master node1\nsteady 3\nguest vm:101 node2 started\n" + c.events +
+				"at 120 off node2 10\nat 121 crash-loop node2/lrm start 1 900\nat 170 calm\nat 180 settled\nend 181"))
+			require.NoError(t, err)
+			simulation, err := newSimulation(h)
+			require.NoError(t, err)
+			r, err := simulation.play()
+			require.NoError(t, err)
+			if c.isExcused {
+				require.Nil(t, r.Violation)
+				return
+			}
+			require.NotNil(t, r.Violation)
+			require.Equal(t, invariants.RunsIfItCan, r.Violation.Invariant, r.Violation.Text)
+		})
+	}
+}

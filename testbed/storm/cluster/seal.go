@@ -15,6 +15,9 @@ import (
 
 func (n *Node) bootID() string { return fmt.Sprintf("%08x", n.Boots) }
 
+// IsOfThisBoot reports whether the LRM of the node has written a status since its last boot.
+func (n *Node) IsOfThisBoot(status *ha.LRMStatus) bool { return status.Boot == n.bootID() }
+
 func (n *Node) sealHost() seal.Host {
 	return seal.Host{Boot: n.bootID(), Now: ha.Instant(n.Clocks.Up() / time.Second), Ring: strconv.Itoa(n.local.ring)}
 }

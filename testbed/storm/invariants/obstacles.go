@@ -74,11 +74,24 @@ func (a *Audit) mustStay(sid ha.SID) bool {
 		switch {
 		case !n.Emu.Member():
 			return false
+		case a.mayRunUnseen(sid, n):
+			return true
 		case isUnfit:
 			return hasVolumesThere || n.HasUnverifiedStop(sid) || n.HasLocked(sid)
 		}
 		return hasVolumesThere && n.WhyNoMigration(sid) != ""
 	})
+}
+
+// mayRunUnseen reports whether no master can know that a guest is down on a member: no watchdog has protected it, as after a disarm,
+// and the LRM has not listed the guests since the boot. pve-guests or the administrator may have started it. [NoWait] checks that the
+// guest is rightly unprotected.
+func (a *Audit) mayRunUnseen(sid ha.SID, n *cluster.Node) bool {
+	if !n.InCrashLoop(cluster.NameLRM) || a.acks.unprotected[sid] == "" {
+		return false
+	}
+	lrm, err := ha.ParseLRMStatus("lrm_status", n.Emu.Disk().File(store.LRMStatusFile(n.Name)))
+	return err == nil && !n.IsOfThisBoot(lrm)
 }
 
 // followHomes notes the node of each guest that HA does not manage. The administrator may start or move it then, so a
