@@ -203,10 +203,11 @@ func (s service) derive() ha.Wait {
 	return cmp.Or(s.heldByMaster(), s.unfitNode(), s.offlineMove(), s.failedStart(), s.failedMove())
 }
 
-// unfitNode returns the wait of a guest that is down on a node whose LRM says that it cannot run guests.
+// unfitNode returns the wait of a guest that is down on, or is leaving, a node whose LRM says that it cannot run guests.
 func (s service) unfitNode() ha.Wait {
 	unfit := s.lrm.Fitness.Unfit()
-	if unfit.Fault == "" || !s.hasCommand() || !s.isListedAsStopped() {
+	needsLRM := s.isListedAsStopped() || s.State.Moves() // an interrupted migration may have left the guest paused
+	if unfit.Fault == "" || !s.hasCommand() || !needsLRM {
 		return ha.Wait{}
 	}
 	wait := ha.WaitUnfit.UntilEvent(inert.Line(unfit.Fault))

@@ -194,3 +194,13 @@ func TestBlockedGuestIsDownSinceBeforeItsMoves(t *testing.T) {
 	delay, _ = c.DelayOf(sid, "node2")
 	require.True(t, delay.Down && delay.Long(), "also during the next move")
 }
+
+func TestMoveWaitsForItsUnfitNode(t *testing.T) {
+	c := newCluster()
+	c.entry.State, c.entry.Target = ha.Migrate, "node1"
+	c.lrm.Guests[sid] = ha.Presence{}
+	c.lrm.Fitness.Rounds = &ha.Condition{Fault: "its LRM keeps crashing"}
+	delay, _ := c.DelayOf(sid, "node2")
+	require.Equal(t, ha.WaitUnfit, delay.For)
+	require.False(t, delay.Down, "its guest may run")
+}
