@@ -46,14 +46,15 @@ func (r *retries) hindrance(cmd action.Command, out action.Outcome) ha.Wait {
 }
 
 // repeatHindered schedules the next try of a hindered start.
-func (r *retries) repeatHindered(cmd action.Command, w *unfinishedCommand, wait ha.Wait) {
+func (r *retries) repeatHindered(cmd action.Command, w *unfinishedCommand, wait ha.Wait, duration ha.Seconds) {
 	next := hinderedStart{wait: wait, expected: r.round.Manager.UnstartedOf(cmd.SID).Obstacle}
 	limit := ha.Seconds(maxHinderedPause)
 	if next.expected.For != "" {
 		limit = maxWatchedPause
 		next.config = r.guestConfig(cmd.SID)
 	}
-	next.pause = min(max(2*w.hindered.pause, retryPause), limit)
+	// A start that hangs also holds up a move, so the master gets as much time as the try has had.
+	next.pause = min(max(2*w.hindered.pause, retryPause, duration), limit)
 	*w = unfinishedCommand{hindered: next}
 	r.pause(cmd, r.env.Monotonic().Add(next.pause), wait)
 }

@@ -59,7 +59,11 @@ func (r *runner) finish(j *queue.Job, out action.Outcome, services map[ha.SID]ha
 		r.shutdown.HandleStopOutcome(cmd, out)
 		return
 	}
-	r.retries.handleOutcome(cmd, out, services[cmd.SID].MaxRestart)
+	var duration ha.Seconds
+	if j.Began != 0 {
+		duration = r.env.Monotonic().Sub(j.Began)
+	}
+	r.retries.handleOutcome(cmd, out, services[cmd.SID].MaxRestart, duration)
 	if cmd.Ended && out.Acted && out.Code == ha.ExitSuccess && r.health.RecordCrash(cmd.SID) {
 		r.queue.Complete(cmd, ha.ExitError)
 	}

@@ -112,8 +112,8 @@ func (r *retries) prepareCommand(sid ha.SID, s *ha.ServiceStatus) action.Command
 	return cmd
 }
 
-// handleOutcome handles the outcome of a command, and decides whether to try it again.
-func (r *retries) handleOutcome(cmd action.Command, out action.Outcome, maxRestart int) {
+// handleOutcome handles the outcome of a command, and decides whether to try it again. duration is that of its worker, if known.
+func (r *retries) handleOutcome(cmd action.Command, out action.Outcome, maxRestart int, duration ha.Seconds) {
 	key := attempt{cmd.SID, cmd.State}
 	w := r.unfinished[key]
 	if w == nil {
@@ -126,7 +126,7 @@ func (r *retries) handleOutcome(cmd action.Command, out action.Outcome, maxResta
 	}
 	now := r.env.Monotonic()
 	if wait := r.hindrance(cmd, out); wait.Holds() {
-		r.repeatHindered(cmd, w, wait)
+		r.repeatHindered(cmd, w, wait, duration)
 		return
 	}
 	w.hindered = hinderedStart{}
