@@ -179,6 +179,13 @@ var nativeKinds = []kind{
 		words:   "the LRM of node '.*' restarts",
 	},
 	{
+		name:    "maintenance ends during a restart",
+		product: "An LRM whose restart waits for its guests to leave restarts as usual once the maintenance has ended.",
+		why:     "In the Perl stack the node stays in maintenance for as long as one guest cannot leave, and takes no guests in a recovery.",
+		after:   "Restarting LRM in maintenance mode may be delayed",
+		native:  "lrm: restart LRM, freeze all services",
+	},
+	{
 		name:    "unknown command",
 		product: "It is reported in the journal, the cluster log and a notification, along with the nodes that have a newer release.",
 		why:     "The user was told that the command is queued, and is unlikely to read the master's journal.",
