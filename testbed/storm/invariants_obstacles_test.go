@@ -37,10 +37,14 @@ func TestAuditExcusesOnlyAnUnprotectedGuestOfASilentMember(t *testing.T) {
 	}{
 		"protected": {},
 		"disarmed":  {events: "at 60 command disarm-ha ignore\nat 160 command arm-ha\n", isExcused: true},
+		"two_node":  {events: "corosync token=3000 token_coefficient=650 two_node\n", isExcused: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, err := Decode(strings.NewReader("node node1 native native\nnode node2 native native\nnode node3 native native\n" +
-				"master node1\nsteady 3\nguest vm:101 node2 started\n" + c.events +
+			nodes := "node node1 native native\nnode node2 native native\n"
+			if !strings.Contains(c.events, "two_node") {
+				nodes += "node node3 native native\n"
+			}
+			h, err := Decode(strings.NewReader(nodes + "master node1\nsteady 3\nguest vm:101 node2 started\n" + c.events +
 				"at 120 off node2 10\nat 121 crash-loop node2/lrm start 1 900\nat 170 calm\nat 180 settled\nend 181"))
 			require.NoError(t, err)
 			simulation, err := newSimulation(h)

@@ -85,9 +85,10 @@ func (a *Audit) mustStay(sid ha.SID) bool {
 
 // mayRunUnseen reports whether no master can know that a guest is down on a member: no watchdog has protected it, as after a disarm,
 // and the LRM has not listed the guests since the boot. pve-guests or the administrator may have started it. [NoWait] checks that the
-// guest is rightly unprotected.
+// guest is rightly unprotected. With two_node, the lock of such a member confirms no fencing for any guest.
 func (a *Audit) mayRunUnseen(sid ha.SID, n *cluster.Node) bool {
-	if !n.InCrashLoop(cluster.NameLRM) || a.acks.unprotected[sid] == "" {
+	lockSuffices := a.acks.unprotected[sid] == "" && !a.c.Scenario.CorosyncSettings().TwoNode
+	if !n.InCrashLoop(cluster.NameLRM) || lockSuffices {
 		return false
 	}
 	lrm, err := ha.ParseLRMStatus("lrm_status", n.Emu.Disk().File(store.LRMStatusFile(n.Name)))
