@@ -200,7 +200,7 @@ func (s service) derive() ha.Wait {
 	if wait := s.MasterWait(); wait.Holds() {
 		return wait
 	}
-	return cmp.Or(s.heldByMaster(), s.unfitNode(), s.offlineMove(), s.failedStart(), s.failedMove())
+	return cmp.Or(s.heldByMaster(), s.unfitNode(), s.offlineMove(), s.failedStart(), s.failedMove(), s.unverifiedFiles())
 }
 
 // unfitNode returns the wait of a guest that is down on, or is leaving, a node whose LRM says that it cannot run guests.
@@ -236,6 +236,27 @@ func (s service) failedMove() ha.Wait {
 		return ha.Wait{}
 	}
 	return ha.WaitNextTry.UntilEpoch(last + masterRound)
+}
+
+// unverifiedFiles returns the wait of a guest that is down on a node whose LRM has its lock, but has not passed the sync barrier. A
+// stalled member can keep that LRM from publishing the wait.
+func (s service) unverifiedFiles() ha.Wait {
+	answer := s.lrm.Answer
+	isPending := s.lrm.State == ha.LRMActive && answer.Echo != "" && !answer.Current
+	hasLasted := s.StatusAge(s.node, s.lrm.Timestamp) >= moment
+	if !isPending || !hasLasted || s.State != ha.Started || !s.IsOnline(s.node) || !s.isListedAsStopped() {
+		return ha.Wait{}
+	}
+	var silent []string
+	for _, node := range slices.Sorted(maps.Keys(s.LRMs)) {
+		if other := s.LRMs[node]; s.Online[node] && other.ListsGuests() && other.Answer.Echo != answer.Echo {
+			silent = append(silent, node)
+		}
+	}
+	if silent == nil {
+		return ha.Wait{}
+	}
+	return ha.WaitCurrent.UntilEvent(silent...)
 }
 
 // offlineMove returns the wait for the move of a stopped guest. The start of that task changes nothing in the

@@ -204,3 +204,15 @@ func TestMoveWaitsForItsUnfitNode(t *testing.T) {
 	require.Equal(t, ha.WaitUnfit, delay.For)
 	require.False(t, delay.Down, "its guest may run")
 }
+
+func TestGuestWaitsForTheBarrierOfAnActiveLRM(t *testing.T) {
+	c := newCluster()
+	c.lrm.State, c.lrm.Timestamp, c.lrm.Answer.Echo = ha.LRMActive, now-10, "request"
+	c.LRMs["node1"] = &ha.LRMStatus{Timestamp: now - 20, Guests: map[ha.SID]ha.Presence{}}
+	delay, _ := c.DelayOf(sid, "node2")
+	require.Equal(t, ha.WaitCurrent.UntilEvent("node1"), delay.Wait)
+
+	c.lrm.Answer.Current = true
+	_, isDelayed := c.DelayOf(sid, "node2")
+	require.False(t, isDelayed)
+}
