@@ -263,7 +263,7 @@ func acceptedRisks(x *checkRun) {
 			why = x.Unfit(e.Risk)
 		}
 		if why != "" {
-			x.at(store.RisksFile, e.Line, "the line accepts nothing: %s", why)
+			x.addFindingAt(store.RisksFile, e.Line, "the line accepts nothing: %s", why)
 		}
 	}
 }

@@ -17,6 +17,6 @@ func (m *Machine) gatherAddressConflicts(f *Facts) {
 
 func addressConflicts(x *checkRun) {
 	for _, sid := range sorted(x.local.claimants) {
-		x.say("a machine outside the cluster answers for %s, with the MAC address %s", sid, strings.Join(x.local.claimants[sid], ", ")).about([]ha.SID{sid})
+		x.addFinding("a machine outside the cluster answers for %s, with the MAC address %s", sid, strings.Join(x.local.claimants[sid], ", ")).aboutResources([]ha.SID{sid})
 	}
 }

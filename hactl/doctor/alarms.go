@@ -11,14 +11,14 @@ import (
 func waitingNodes(timed bool) func(*checkRun) {
 	return func(x *checkRun) {
 		if a := x.Alarms; a.Waiting != nil && a.Answer.Timed == timed {
-			x.say("on %s %s", snapshot.SomeOf(a.Waiting), a.Answer.Wait()).on(a.Waiting...)
+			x.addFinding("on %s %s", snapshot.SomeOf(a.Waiting), a.Answer.Wait()).onNodes(a.Waiting...)
 		}
 	}
 }
 
 func contestedSurvivors(x *checkRun) {
 	for _, node := range x.Alarms.Contested {
-		x.say("on %s %s", node, x.LRM(node).Answer.Contest()).on(node)
+		x.addFinding("on %s %s", node, x.LRM(node).Answer.Contest()).onNodes(node)
 	}
 }
 
@@ -30,7 +30,7 @@ func misplacedGuests(twice bool) func(*checkRun) {
 	return func(x *checkRun) {
 		for _, m := range x.Alarms.Misplaced {
 			if m.Twice == twice {
-				x.say("%s", m).on(m.Nodes...).about([]ha.SID{m.SID}).briefly(phrase, m.Where())
+				x.addFinding("%s", m).onNodes(m.Nodes...).aboutResources([]ha.SID{m.SID}).withPhrase(phrase, m.Where())
 			}
 		}
 	}
@@ -39,7 +39,7 @@ func misplacedGuests(twice bool) func(*checkRun) {
 func unhealthyServices(x *checkRun) {
 	for _, sid := range sorted(x.Alarms.Unhealthy) {
 		a := x.Alarms.Unhealthy[sid]
-		x.say("%s on %s fails its health check. It is %s", sid, a.Node, a.Describe(x.LRMs[a.Node].Timestamp)).on(a.Node).about([]ha.SID{sid})
+		x.addFinding("%s on %s fails its health check. It is %s", sid, a.Node, a.Describe(x.LRMs[a.Node].Timestamp)).onNodes(a.Node).aboutResources([]ha.SID{sid})
 	}
 }
 
@@ -49,7 +49,7 @@ func waitingGuests(long bool) func(*checkRun) {
 	return func(x *checkRun) {
 		for _, g := range snapshot.GroupDelays(x.Alarms.Delays, func(d snapshot.Delay) bool { return d.Down }) {
 			if g.Long() == long {
-				sayDelay(x, g, "down")
+				addDelayFinding(x, g, "down")
 			}
 		}
 	}
@@ -57,11 +57,11 @@ func waitingGuests(long bool) func(*checkRun) {
 
 func delayedServices(x *checkRun) {
 	for _, g := range snapshot.GroupDelays(x.Alarms.Delays, func(d snapshot.Delay) bool { return !d.Down && d.NeedsLine() }) {
-		sayDelay(x, g, "delayed")
+		addDelayFinding(x, g, "delayed")
 	}
 }
 
-func sayDelay(x *checkRun, g snapshot.DelayGroup, condition string) {
+func addDelayFinding(x *checkRun, g snapshot.DelayGroup, condition string) {
 	is, waits := "is", "waits"
 	if len(g.SIDs) > 1 {
 		is, waits = "are", "each waits"
@@ -70,6 +70,6 @@ func sayDelay(x *checkRun, g snapshot.DelayGroup, condition string) {
 	if g.Since != 0 {
 		lasted = "; the wait has lasted " + span(g.Seconds)
 	}
-	x.say("%s %s %s on %s, and %s %s%s (%s)", snapshot.SomeOf(g.SIDs), is, condition, g.Node, waits, g.Wait, lasted, g.Outlook(x.Now)).
-		on(g.Node).about(g.SIDs).advise(g.Remedy(g.Node))
+	x.addFinding("%s %s %s on %s, and %s %s%s (%s)", snapshot.SomeOf(g.SIDs), is, condition, g.Node, waits, g.Wait, lasted, g.Outlook(x.Now)).
+		onNodes(g.Node).aboutResources(g.SIDs).withRemedy(g.Remedy(g.Node))
 }

@@ -16,19 +16,19 @@ func quorum(x *checkRun) {
 	switch {
 	case x.hangsLocally():
 	case x.QuorumErr != nil:
-		x.say("cannot ask for quorum: %v", x.QuorumErr).on(x.Node)
+		x.addFinding("cannot ask for quorum: %v", x.QuorumErr).onNodes(x.Node)
 	case !x.Quorate:
 		fate := platform.Text("is reset if HA {guests} run or have run on it")
 		if x.fencing.Isolation.Stop {
 			fate = platform.Text("stops its HA {guests}")
 		}
-		x.say("this node has no quorum: it can change nothing, %s, and its view of the others is out of date", fate).on(x.Node)
+		x.addFinding("this node has no quorum: it can change nothing, %s, and its view of the others is out of date", fate).onNodes(x.Node)
 	}
 }
 
 func twoQuorums(x *checkRun) {
 	if setting, line := x.fencing.Corosync.Split(); setting != "" && len(x.sections[store.ResourcesFile]) > 0 {
-		x.at(store.CorosyncFile, line, "with '%s', two parts of the cluster can have quorum, and no watchdog resets either. {Guests} are recovered"+
+		x.addFindingAt(store.CorosyncFile, line, "with '%s', two parts of the cluster can have quorum, and no watchdog resets either. {Guests} are recovered"+
 			" only after a fence device or {'ha-manager fence confirm'}; a master of the Perl stack runs them twice. Use a QDevice instead", setting)
 	}
 }
@@ -43,7 +43,7 @@ func (f *Facts) unlisted() []string {
 
 func damagedCorosync(x *checkRun) {
 	if nodes := x.unlisted(); len(nodes) > 0 {
-		x.at(store.CorosyncFile, 0, "it is damaged, or its nodelist lacks %s: votes, links and timeouts are not known", snapshot.SomeOf(nodes)).on(nodes...)
+		x.addFindingAt(store.CorosyncFile, 0, "it is damaged, or its nodelist lacks %s: votes, links and timeouts are not known", snapshot.SomeOf(nodes)).onNodes(nodes...)
 	}
 }
 
@@ -55,7 +55,7 @@ func (f *Facts) countable() bool {
 
 func minority(x *checkRun) {
 	if risk := x.fencing.SplitBrainRisk(x.without("")); x.countable() && risk != "" {
-		x.say("this node has quorum although %s, as after 'pvecm expected': they may have quorum too, so their {guests} are"+
+		x.addFinding("this node has quorum although %s, as after 'pvecm expected': they may have quorum too, so their {guests} are"+
 			" recovered only after the administrator has confirmed the fencing", risk)
 	}
 }
@@ -102,14 +102,14 @@ func quorumMargin(x *checkRun) {
 	switch votes, needed := x.votes(""); {
 	case !x.countable() || nodes == nil || votes < needed:
 	case len(x.Nodes) == 1:
-		x.say("this is the only node, so no {guest} can be recovered").on(nodes...).do(platform.Text("HA needs three nodes, or two and a {QDevice}"))
+		x.addFinding("this is the only node, so no {guest} can be recovered").onNodes(nodes...).withAdvice(platform.Text("HA needs three nodes, or two and a {QDevice}"))
 	default:
 		which := "one of " + snapshot.SomeOf(nodes)
 		if len(nodes) == 1 {
 			which = nodes[0]
 		}
-		x.say("the cluster has %d votes and needs %d: if %s fails, nothing is recovered, and the other nodes with HA {guests} are reset",
-			votes, needed, which).on(nodes...)
+		x.addFinding("the cluster has %d votes and needs %d: if %s fails, nothing is recovered, and the other nodes with HA {guests} are reset",
+			votes, needed, which).onNodes(nodes...)
 	}
 }
 
@@ -124,27 +124,27 @@ func (f *Facts) nodeVotes() (votes int) {
 
 func qdeviceSilent(x *checkRun) {
 	if x.local.qdeviceSilent {
-		x.say("the QDevice gives this node no vote").on(x.Node)
+		x.addFinding("the QDevice gives this node no vote").onNodes(x.Node)
 	}
 }
 
 func qdeviceOdd(x *checkRun) {
 	if votes := x.nodeVotes(); x.fencing.Corosync.QDevice && x.countable() && votes%2 == 1 {
-		x.at(store.CorosyncFile, 0, "the nodes have an odd number of votes, %d, and a QDevice as well: while it is away, fewer nodes may fail than without it", votes)
+		x.addFindingAt(store.CorosyncFile, 0, "the nodes have an odd number of votes, %d, and a QDevice as well: while it is away, fewer nodes may fail than without it", votes)
 	}
 }
 
 func evenVotes(x *checkRun) {
 	c := x.fencing.Corosync
 	if votes := x.nodeVotes(); !c.QDevice && !c.BreaksTies() && !c.Outside() && x.countable() && votes%2 == 0 && len(x.Nodes) > 2 {
-		x.say("the nodes have %d votes: if the network splits them into equal halves, neither has quorum", votes)
+		x.addFinding("the nodes have %d votes: if the network splits them into equal halves, neither has quorum", votes)
 	}
 }
 
 func oneLink(x *checkRun) {
 	if nodes := x.fencing.Corosync.SingleLinked(); nodes != nil && len(x.Nodes) > 1 && !x.fencing.Corosync.Agreed() {
-		x.at(store.CorosyncFile, 0, "{corosync} has only one link to %s: if that network fails for a minute, those with HA {guests} are reset",
-			snapshot.SomeOf(nodes)).on(nodes...)
+		x.addFindingAt(store.CorosyncFile, 0, "{corosync} has only one link to %s: if that network fails for a minute, those with HA {guests} are reset",
+			snapshot.SomeOf(nodes)).onNodes(nodes...)
 	}
 }
 
@@ -160,6 +160,6 @@ func linksDown(x *checkRun) {
 		}
 	}
 	for _, number := range sorted(nodes) {
-		x.say("link %s of {corosync} is down from this node to %s", number, snapshot.SomeOf(nodes[number])).on(x.Node)
+		x.addFinding("link %s of {corosync} is down from this node to %s", number, snapshot.SomeOf(nodes[number])).onNodes(x.Node)
 	}
 }

@@ -22,10 +22,10 @@ func offlineNodes(x *checkRun) {
 		if x.online(node) || !isExpected {
 			continue
 		}
-		found := x.say("%s is offline", node).on(node).advise(remedy.New("Bring it back; %s shows what happened", remedy.History(node)))
+		found := x.addFinding("%s is offline", node).onNodes(node).withRemedy(remedy.New("Bring it back; %s shows what happened", remedy.History(node)))
 		found.unacceptable = x.DependsOn(node)
 		if outage := x.Manager.Cluster(); outage != nil && outage.Phase == ha.ClusterOff {
-			found.do("Bring it back only when the cluster is to start again")
+			found.withAdvice("Bring it back only when the cluster is to start again")
 		}
 	}
 }
@@ -39,7 +39,7 @@ func fencedNodes(x *checkRun) {
 	}
 	for _, node := range x.KnownNodes() {
 		if x.Manager.NodeStatus[node] == ha.NodeFence || awaited[node] {
-			x.say("%s is being fenced, and its {guests} wait for that", node).on(node)
+			x.addFinding("%s is being fenced, and its {guests} wait for that", node).onNodes(node)
 		}
 	}
 }
@@ -62,28 +62,28 @@ func noMaster(x *checkRun) {
 	case !x.InUse() || x.Fault(store.ManagerStatusFile) != nil || m.Extra["timestamp"] != nil:
 	case x.Alarms.Waiting != nil: // that is the cause
 	case !x.HasMaster():
-		x.say("there has been no master yet, so no resource is started or recovered")
+		x.addFinding("there has been no master yet, so no resource is started or recovered")
 	case x.masterSilent() && x.MasterIsBlocked():
-		x.say("the master on %s waits for the lock '%s', so no resource is recovered", m.MasterNode, x.StuckLock.Name).
-			on(m.MasterNode).do(x.StuckLock.Remedy)
+		x.addFinding("the master on %s waits for the lock '%s', so no resource is recovered", m.MasterNode, x.StuckLock.Name).
+			onNodes(m.MasterNode).withAdvice(x.StuckLock.Remedy)
 	case x.masterSilent() && x.IsReplacingMaster():
-		x.say("%s, the master, is lost, so no resource is started or recovered until another node has taken over", m.MasterNode).
-			on(m.MasterNode).advise(remedy.New("That happens by itself; %s shows when", remedy.FencingProgress()))
+		x.addFinding("%s, the master, is lost, so no resource is started or recovered until another node has taken over", m.MasterNode).
+			onNodes(m.MasterNode).withRemedy(remedy.New("That happens by itself; %s shows when", remedy.FencingProgress()))
 	case x.masterSilent():
-		x.say("the master on %s has not written its status for %s, so no resource is started or recovered%s",
-			m.MasterNode, span(x.StatusAge(m.MasterNode, m.Timestamp)), x.unlessBehind(m.MasterNode, m.Timestamp)).on(m.MasterNode)
+		x.addFinding("the master on %s has not written its status for %s, so no resource is started or recovered%s",
+			m.MasterNode, span(x.StatusAge(m.MasterNode, m.Timestamp)), x.unlessBehind(m.MasterNode, m.Timestamp)).onNodes(m.MasterNode)
 	}
 }
 
 func stuckLock(x *checkRun) {
 	if x.StuckLock != nil {
-		x.say("%s", x.StuckLockSentence()).briefly("lock is stuck", x.StuckLock.Name).do(x.StuckLock.Remedy)
+		x.addFinding("%s", x.StuckLockSentence()).withPhrase("lock is stuck", x.StuckLock.Name).withAdvice(x.StuckLock.Remedy)
 	}
 }
 
 func idleMaster(x *checkRun) {
 	if !x.InUse() && x.masterSilent() {
-		x.say("the master rests, as there are no resources").on(x.Manager.MasterNode)
+		x.addFinding("the master rests, as there are no resources").onNodes(x.Manager.MasterNode)
 	}
 }
 
@@ -96,25 +96,25 @@ func silentLRMs(x *checkRun) {
 		case lrm == nil, lrm.Timestamp == 0 && lrm.Extra["timestamp"] == nil:
 			never = append(never, node)
 		case lrm.Timestamp != 0 && x.StatusAge(node, lrm.Timestamp) > MaxStatusAge:
-			x.say("the LRM of %s has not written its status for %s, so the node starts and stops no {guest}%s",
-				node, span(x.StatusAge(node, lrm.Timestamp)), x.unlessBehind(node, lrm.Timestamp)).on(node)
+			x.addFinding("the LRM of %s has not written its status for %s, so the node starts and stops no {guest}%s",
+				node, span(x.StatusAge(node, lrm.Timestamp)), x.unlessBehind(node, lrm.Timestamp)).onNodes(node)
 		}
 	}
 	if never != nil {
-		x.say("no LRM has ever run on %s, so no {guest} can be started there", snapshot.SomeOf(never)).on(never...)
+		x.addFinding("no LRM has ever run on %s, so no {guest} can be started there", snapshot.SomeOf(never)).onNodes(never...)
 	}
 }
 
 func lostLocks(x *checkRun) {
 	for _, node := range x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.State == ha.LRMLostAgentLock }) {
-		x.say("the LRM of %s has lost its lock, and the node is about to be reset if it has HA {guests}", node).on(node)
+		x.addFinding("the LRM of %s has lost its lock, and the node is about to be reset if it has HA {guests}", node).onNodes(node)
 	}
 }
 
 func leavingLRMs(x *checkRun) {
 	for _, mode := range []ha.LRMMode{ha.ModeRestart, ha.ModeShutdown} {
 		if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Mode == mode && x.age(lrm.Timestamp) <= MaxStatusAge }); nodes != nil {
-			x.say("the LRM is in the mode '%s' on %s", mode, snapshot.SomeOf(nodes)).on(nodes...)
+			x.addFinding("the LRM is in the mode '%s' on %s", mode, snapshot.SomeOf(nodes)).onNodes(nodes...)
 		}
 	}
 }
@@ -125,8 +125,8 @@ func maintenance(x *checkRun) {
 			continue
 		}
 		if lrm := x.LRMs[node]; x.Manager.NodeRequest[node].Maintenance || lrm != nil && lrm.Mode == ha.ModeMaintenance {
-			x.say("%s is in maintenance, and takes no {guests}", node).on(node).
-				advise(remedy.New("When the work is done, {run} %s", remedy.DisableMaintenance(node)))
+			x.addFinding("%s is in maintenance, and takes no {guests}", node).onNodes(node).
+				withRemedy(remedy.New("When the work is done, {run} %s", remedy.DisableMaintenance(node)))
 		}
 	}
 }
@@ -141,7 +141,7 @@ func clocks(x *checkRun) {
 func clocksBehind(x *checkRun) {
 	for _, node := range sorted(x.Lags) {
 		if behind := x.Lags[node].Clock(); behind > 0 {
-			x.say("the clock of %s is about %s behind this node's, so tools that compare times show its daemons as dead", node, span(int64(behind))).on(node)
+			x.addFinding("the clock of %s is about %s behind this node's, so tools that compare times show its daemons as dead", node, span(int64(behind))).onNodes(node)
 		}
 	}
 }
@@ -158,8 +158,8 @@ func clocksAhead(x *checkRun) {
 		for _, node := range nodes {
 			most = max(most, ahead[node])
 		}
-		x.say("the status of %s is dated up to %s ahead of this node's clock, so a dead daemon can look alive, and a live one dead",
-			snapshot.SomeOf(nodes), span(most)).on(nodes...)
+		x.addFinding("the status of %s is dated up to %s ahead of this node's clock, so a dead daemon can look alive, and a live one dead",
+			snapshot.SomeOf(nodes), span(most)).onNodes(nodes...)
 	}
 }
 
@@ -169,12 +169,12 @@ func disarmed(x *checkRun) {
 		if left := x.LeftByShutdown(); left != nil {
 			guests = snapshot.SomeOf(left) + " may still run"
 		}
-		x.say("{'ha-manager cluster shutdown'} was run: %s, and none is recovered", guests).
-			advise(remedy.New("When the {guests} are to run again, {run} %s", remedy.ClusterStart()))
+		x.addFinding("{'ha-manager cluster shutdown'} was run: %s, and none is recovered", guests).
+			withRemedy(remedy.New("When the {guests} are to run again, {run} %s", remedy.ClusterStart()))
 	} else if d := x.Manager.Disarm; d != nil {
-		found := x.say("HA is %s (resource mode %s): no node is fenced, and no {guest} recovered", d.State, d.Mode)
+		found := x.addFinding("HA is %s (resource mode %s): no node is fenced, and no {guest} recovered", d.State, d.Mode)
 		if d.State == ha.Disarming {
-			found.advise(remedy.New("A watchdog may still reset its node, so wait with the work until HA is disarmed. To give up, {run} %s", remedy.ArmHA()))
+			found.withRemedy(remedy.New("A watchdog may still reset its node, so wait with the work until HA is disarmed. To give up, {run} %s", remedy.ArmHA()))
 		}
 	}
 }

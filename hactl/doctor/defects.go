@@ -37,8 +37,8 @@ func (u Unit) isDown() bool { return u.Active == "failed" || u.Active == "inacti
 
 func unattendedWatchdogs(x *checkRun) {
 	for _, name := range x.local.unattended {
-		x.say("%s has died with an open watchdog and does not run, so this node is about to be reset", name).on(x.Node).
-			do("Run 'systemctl start " + name + "' at once. It can be stopped safely when it runs again")
+		x.addFinding("%s has died with an open watchdog and does not run, so this node is about to be reset", name).onNodes(x.Node).
+			withAdvice("Run 'systemctl start " + name + "' at once. It can be stopped safely when it runs again")
 	}
 }
 
@@ -49,8 +49,8 @@ func crashedDaemons(x *checkRun) {
 			continue
 		}
 		last := state.Crashes[len(state.Crashes)-1]
-		x.say("%s crashed on this node %s ago: %s", name, span(max(0, x.Now.Unix()-last.Time.Unix())), last).on(x.Node).
-			do("See 'journalctl -u " + name + "', and report a stack trace as a bug. A restart of the daemon clears this warning")
+		x.addFinding("%s crashed on this node %s ago: %s", name, span(max(0, x.Now.Unix()-last.Time.Unix())), last).onNodes(x.Node).
+			withAdvice("See 'journalctl -u " + name + "', and report a stack trace as a bug. A restart of the daemon clears this warning")
 	}
 }
 
@@ -59,11 +59,11 @@ func failedParts(x *checkRun) {
 		state := x.local.defects[name]
 		advice := "See 'journalctl -u " + name + "', then run 'systemctl restart " + name + "'"
 		if state.Reduced {
-			x.say("%s has failed repeatedly on this node, and runs without its optional parts, such as policies and health checks", name).
-				on(x.Node).do(advice)
+			x.addFinding("%s has failed repeatedly on this node, and runs without its optional parts, such as policies and health checks", name).
+				onNodes(x.Node).withAdvice(advice)
 		}
 		for _, failure := range state.Failures {
-			x.say("%s", failure).on(x.Node).do(advice)
+			x.addFinding("%s", failure).onNodes(x.Node).withAdvice(advice)
 		}
 	}
 }
@@ -71,8 +71,8 @@ func failedParts(x *checkRun) {
 func failingRounds(x *checkRun) {
 	for _, name := range sorted(x.local.defects) {
 		if x.Now.Sub(x.local.defects[name].RoundsFailed) < failedRoundsAge {
-			x.say("a defect has repeatedly ended the rounds of %s on this node", name).on(x.Node).
-				do("Undo the last change of the configuration, and report the stack trace in 'journalctl -u " + name + "' as a bug")
+			x.addFinding("a defect has repeatedly ended the rounds of %s on this node", name).onNodes(x.Node).
+				withAdvice("Undo the last change of the configuration, and report the stack trace in 'journalctl -u " + name + "' as a bug")
 		}
 	}
 }

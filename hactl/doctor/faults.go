@@ -57,7 +57,7 @@ func faultsOf(kind feasible.FaultKind) func(*checkRun) {
 			if g.Kind != kind {
 				continue
 			}
-			found := x.say("%s", describeFault(g)).briefly(g.Text, "").on(g.Node).about(g.SIDs).advise(x.faultAdvice(g))
+			found := x.addFinding("%s", describeFault(g)).withPhrase(g.Text, "").onNodes(g.Node).aboutResources(g.SIDs).withRemedy(x.faultAdvice(g))
 			for _, f := range g.Faults {
 				if all := f.Risks(); all != nil {
 					found.choices = append(found.choices, all)
@@ -143,8 +143,8 @@ func unknownFaults(x *checkRun) {
 	}
 	for _, kind := range sorted(nodes) {
 		where := distinct(nodes[kind])
-		x.say(notKnown+"%s: %s", kind.Question(snapshot.SomeOf(where)), snapshot.SomeOf(distinct(reasons[kind]))).on(where...).
-			do(platform.Text(gapAdvice[kind]))
+		x.addFinding(notKnown+"%s: %s", kind.Question(snapshot.SomeOf(where)), snapshot.SomeOf(distinct(reasons[kind]))).onNodes(where...).
+			withAdvice(platform.Text(gapAdvice[kind]))
 	}
 }
 

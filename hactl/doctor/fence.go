@@ -19,7 +19,7 @@ import (
 func fenceLines(x *checkRun) {
 	if wrong, unusable := errors.AsType[*hacfg.FenceError](x.fenceErr); unusable {
 		for _, line := range wrong.Lines {
-			x.at(store.FenceFile, line.Line, "no device is used: %s", line.Err)
+			x.addFindingAt(store.FenceFile, line.Line, "no device is used: %s", line.Err)
 		}
 	}
 }
@@ -27,7 +27,7 @@ func fenceLines(x *checkRun) {
 func fenceDelay(x *checkRun) {
 	c := x.fencing
 	if safe := min(c.SafeDelay(len(x.Nodes)), fence.LongDelay); c.Mode.UsesDevices() && c.DelayGiven && c.Delay < safe {
-		x.at(store.FenceOptionsFile, 0, "with a delay of %d s a healthy node can be switched off, as when {corosync} restarts: %d s are needed",
+		x.addFindingAt(store.FenceOptionsFile, 0, "with a delay of %d s a healthy node can be switched off, as when {corosync} restarts: %d s are needed",
 			c.Delay, safe)
 	}
 }
@@ -41,19 +41,19 @@ func fenceCoverage(x *checkRun) {
 	}
 	switch devices := len(c.Devices.Devices) > 0; {
 	case !c.Mode.UsesDevices() && devices:
-		x.at(file, 0, "no device is used: once {a drill has proven|you have checked} the wiring, set the fencing mode to 'hardware' or 'both'").
-			advise(x.firstUseAdvice())
+		x.addFindingAt(file, 0, "no device is used: once {a drill has proven|you have checked} the wiring, set the fencing mode to 'hardware' or 'both'").
+			withRemedy(x.firstUseAdvice())
 	case !c.Mode.UsesDevices():
 	case !devices:
-		x.at(file, 0, "datacenter.cfg says 'fencing: %s', but there is no device: only watchdogs fence", c.Mode).
-			advise(remedy.New("{Run} %s", remedy.FenceDevice("add")))
+		x.addFindingAt(file, 0, "datacenter.cfg says 'fencing: %s', but there is no device: only watchdogs fence", c.Mode).
+			withRemedy(remedy.New("{Run} %s", remedy.FenceDevice("add")))
 	case x.commonVeto() != "":
-		x.at(file, 0, "no device is used: %s", x.commonVeto())
+		x.addFindingAt(file, 0, "no device is used: %s", x.commonVeto())
 	default:
 		for _, node := range x.Nodes {
 			if len(c.Levels(node)) == 0 {
-				x.at(file, 0, "node '%s' has no device: only its watchdog fences it", node).on(node).
-					advise(remedy.New("{Run} %s", remedy.FenceDevice("connect")))
+				x.addFindingAt(file, 0, "node '%s' has no device: only its watchdog fences it", node).onNodes(node).
+					withRemedy(remedy.New("{Run} %s", remedy.FenceDevice("connect")))
 			}
 		}
 	}
@@ -77,7 +77,7 @@ func unusableDevices(x *checkRun) {
 		if unknown, ok := errors.AsType[*fenceagent.UnknownParameterError](fault.Err); ok {
 			text += suggest(unknown.Key, unknown.Known)
 		}
-		x.at(store.FenceFile, fault.Line, "device '%s' is unusable: %s", fault.Device, text).on(fault.Nodes...)
+		x.addFindingAt(store.FenceFile, fault.Line, "device '%s' is unusable: %s", fault.Device, text).onNodes(fault.Nodes...)
 	}
 }
 
@@ -97,7 +97,7 @@ func (x *checkRun) advisePart(device string, part *hacfg.FencePart) {
 	report := func(node string, texts ...string) {
 		for _, text := range texts {
 			if text != "" {
-				x.at(store.FenceFile, part.Line(node), "device '%s': %s", device, text)
+				x.addFindingAt(store.FenceFile, part.Line(node), "device '%s': %s", device, text)
 			}
 		}
 	}

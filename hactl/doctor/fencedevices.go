@@ -16,8 +16,8 @@ import (
 func suspendedDevices(x *checkRun) {
 	if damage := x.FenceDevices.State.Damage; damage != nil {
 		device := sorted(x.fencing.Devices.Devices)[0] // the state is read only if there is one
-		x.say("no fence device is used, because it is not known which are suspended: %v", damage).
-			advise(remedy.New("If the wiring of all devices is right, {run} %s, which replaces the file", remedy.ClearFenceDevice(device)))
+		x.addFinding("no fence device is used, because it is not known which are suspended: %v", damage).
+			withRemedy(remedy.New("If the wiring of all devices is right, {run} %s, which replaces the file", remedy.ClearFenceDevice(device)))
 	}
 	reported := map[string]bool{}
 	for _, s := range x.FenceDevices.Suspensions {
@@ -25,8 +25,8 @@ func suspendedDevices(x *checkRun) {
 			continue
 		}
 		reported[s.Device] = true
-		x.say("fence device '%s' is not used, because it may be wired to the wrong node: %s (%s ago)", s.Device, s.Reason, span(x.age(s.Time))).
-			advise(suspensionAdvice(s))
+		x.addFinding("fence device '%s' is not used, because it may be wired to the wrong node: %s (%s ago)", s.Device, s.Reason, span(x.age(s.Time))).
+			withRemedy(suspensionAdvice(s))
 	}
 }
 
@@ -49,8 +49,8 @@ func (x *checkRun) connectionsInUse() []fencecheck.Connection {
 func failingDevices(x *checkRun) {
 	for _, c := range x.connectionsInUse() {
 		if c.Condition == fencecheck.Failing {
-			x.say("fence device '%s' of %s does not work%s: %s", c.Device, c.Node, c.FailingFrom(), c.Reason).on(c.Node).
-				advise(remedy.New("Correct that, then {run} %s", remedy.FenceTest(c.Node)))
+			x.addFinding("fence device '%s' of %s does not work%s: %s", c.Device, c.Node, c.FailingFrom(), c.Reason).onNodes(c.Node).
+				withRemedy(remedy.New("Correct that, then {run} %s", remedy.FenceTest(c.Node)))
 		}
 	}
 }
@@ -58,8 +58,8 @@ func failingDevices(x *checkRun) {
 func uncheckedDevices(x *checkRun) {
 	nodes := x.nodesWithConnection(func(c fencecheck.Connection) bool { return c.Condition == fencecheck.Unchecked && x.Members[c.Node] })
 	if len(nodes) > 0 {
-		x.say("the fence devices of %s have not been checked in the last hours", snapshot.SomeOf(nodes)).on(nodes...).
-			advise(remedy.New("{Run} %s", remedy.FenceTest(nodes[0])))
+		x.addFinding("the fence devices of %s have not been checked in the last hours", snapshot.SomeOf(nodes)).onNodes(nodes...).
+			withRemedy(remedy.New("{Run} %s", remedy.FenceTest(nodes[0])))
 	}
 }
 
@@ -80,8 +80,8 @@ func unprovenDevices(x *checkRun) {
 	if isWithheld {
 		consequence = platform.Text("they are used only where self-fencing cannot recover the {guests}")
 	}
-	x.say("it is not proven that the fence devices of %s are wired to the right machines, so %s", snapshot.SomeOf(nodes), consequence).on(nodes...).
-		advise(WiringAdvice(unproven[0], x.canBeDrilled(unproven[0])))
+	x.addFinding("it is not proven that the fence devices of %s are wired to the right machines, so %s", snapshot.SomeOf(nodes), consequence).onNodes(nodes...).
+		withRemedy(WiringAdvice(unproven[0], x.canBeDrilled(unproven[0])))
 }
 
 // unprovenConnections leaves out those that another finding has to repair first.
@@ -143,8 +143,8 @@ func failedDevices(x *checkRun) {
 			return c.Node == node && c.Device == r.Device && c.Checked > r.Time
 		}
 		if r.Step == ha.FenceFailed && !slices.ContainsFunc(x.FenceDevices.Connections(), isLaterCheck) {
-			x.say("device '%s' failed when it was last used for %s, %s ago", r.Device, node, span(x.age(r.Time))).on(node).
-				advise(remedy.New("{Run} %s; %s has the error", remedy.FenceTest(node), remedy.FenceStatus()))
+			x.addFinding("device '%s' failed when it was last used for %s, %s ago", r.Device, node, span(x.age(r.Time))).onNodes(node).
+				withRemedy(remedy.New("{Run} %s; %s has the error", remedy.FenceTest(node), remedy.FenceStatus()))
 		}
 	}
 }

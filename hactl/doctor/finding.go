@@ -63,7 +63,7 @@ type Finding struct {
 	// unacceptable marks a warning that no accepted risk silences.
 	unacceptable bool
 	witness      string // the etcd member that it is about, if that is no node
-	phrase       Phrase // see [Finding.briefly]
+	phrase       Phrase // see [Finding.withPhrase]
 }
 
 // String returns the text, after the place if there is one.
@@ -82,18 +82,30 @@ func Problems(all []Finding) []Finding {
 	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return f.Severity == Note })
 }
 
-func (f *Finding) on(nodes ...string) *Finding { f.Nodes = nodes; return f }
+// onNodes names the nodes that the finding concerns.
+func (f *Finding) onNodes(nodes ...string) *Finding {
+	f.Nodes = nodes
+	return f
+}
 
-func (f *Finding) advise(advice remedy.Remedy) *Finding { f.Remedy = advice; return f }
+// withRemedy replaces the advice of the check.
+func (f *Finding) withRemedy(advice remedy.Remedy) *Finding {
+	f.Remedy = advice
+	return f
+}
 
-// do sets advice that is a finished text, and names no action.
-func (f *Finding) do(advice string) *Finding { return f.advise(remedy.Plain(advice)) }
+// withAdvice sets advice that is a finished text, and names no action.
+func (f *Finding) withAdvice(advice string) *Finding { return f.withRemedy(remedy.Plain(advice)) }
 
-func (f *Finding) about(sids []ha.SID) *Finding { f.SIDs = sids; return f }
+// aboutResources names the resources that the finding concerns.
+func (f *Finding) aboutResources(sids []ha.SID) *Finding {
+	f.SIDs = sids
+	return f
+}
 
-// aboutOneOn makes it a finding about a resource on one node, which can be accepted without hiding other nodes.
-func (x *checkRun) aboutOneOn(found *Finding, sid ha.SID, node string) {
-	found.on(node).about([]ha.SID{sid})
+// aboutResourceOnNode makes it a finding about a resource on one node, which can be accepted without hiding other nodes.
+func (x *checkRun) aboutResourceOnNode(found *Finding, sid ha.SID, node string) {
+	found.onNodes(node).aboutResources([]ha.SID{sid})
 	x.addChoice(found, risks.OnNode(node, string(sid)), string(sid), node)
 }
 
@@ -113,8 +125,9 @@ func (f *Finding) alsoAcceptedAs(own, other string) {
 
 func (f *Finding) isAcceptable() bool { return f.Severity == Warning && !f.unacceptable }
 
-// of makes it a finding about one resource, which can be summed up with others.
-func (f *Finding) of(sid ha.SID, before, after string) *Finding {
+// mergeableAs makes it a finding about one resource, which a report merges with equal ones. before and after are the
+// text around the list of resources.
+func (f *Finding) mergeableAs(sid ha.SID, before, after string) *Finding {
 	if sid != "" {
 		f.SIDs, f.many = []ha.SID{sid}, [2]string{before, after}
 	}
@@ -128,13 +141,16 @@ type checkRun struct {
 	found []*Finding
 }
 
-func (x *checkRun) say(format string, args ...any) *Finding { return x.at("", 0, format, args...) }
+// addFinding adds a finding with a text, and returns it so that the check can add details.
+func (x *checkRun) addFinding(format string, args ...any) *Finding {
+	return x.addFindingAt("", 0, format, args...)
+}
 
-// at adds a finding about a file; line 0 is the whole file.
-func (x *checkRun) at(file string, line int, format string, args ...any) *Finding {
+// addFindingAt adds a finding about a file; line 0 is the whole file.
+func (x *checkRun) addFindingAt(file string, line int, format string, args ...any) *Finding {
 	found := &Finding{File: path(file), Line: line, Text: platform.Sprintf(format, args...)}
 	if strings.HasPrefix(file, "/") { // each node has its own
-		found.on(x.Node)
+		found.onNodes(x.Node)
 	}
 	x.found = append(x.found, found)
 	return found

@@ -22,7 +22,7 @@ func (f *Facts) reportedFitness(node string) ha.Fitness {
 func unfitNodes(x *checkRun) {
 	for _, node := range x.Nodes {
 		if why := x.reportedFitness(node).Unfit().Fault; why != "" {
-			x.say("%s cannot run {guests}, because %.200s", node, inert.Line(why)).on(node)
+			x.addFinding("%s cannot run {guests}, because %.200s", node, inert.Line(why)).onNodes(node)
 		}
 	}
 }
@@ -36,7 +36,7 @@ func nodesThatCannotLead(x *checkRun) {
 			continue
 		}
 		if x.LRMs[node].Timestamp.Sub(why.Since) >= crmRestartTime {
-			x.say("%s cannot become master, because %.200s", node, inert.Line(why.Fault)).on(node)
+			x.addFinding("%s cannot become master, because %.200s", node, inert.Line(why.Fault)).onNodes(node)
 		}
 	}
 }

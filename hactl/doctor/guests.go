@@ -91,8 +91,8 @@ func oddLines(foreign bool) func(*checkRun) {
 			if p.Foreign != foreign {
 				continue
 			}
-			if found := x.at(p.File, p.Line, "%s", p.Text); p.SID != "" {
-				found.about([]ha.SID{p.SID})
+			if found := x.addFindingAt(p.File, p.Line, "%s", p.Text); p.SID != "" {
+				found.aboutResources([]ha.SID{p.SID})
 			}
 		}
 	}
@@ -100,7 +100,7 @@ func oddLines(foreign bool) func(*checkRun) {
 
 func missingFiles(x *checkRun) {
 	for _, file := range x.needs.missing {
-		x.say("%s will not start again on any node: %s does not exist", file.SID, file.Volume).
-			of(file.SID, "", " will not start again on any node: "+file.Volume+" does not exist")
+		x.addFinding("%s will not start again on any node: %s does not exist", file.SID, file.Volume).
+			mergeableAs(file.SID, "", " will not start again on any node: "+file.Volume+" does not exist")
 	}
 }

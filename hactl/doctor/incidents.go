@@ -29,7 +29,7 @@ func (x *checkRun) reportBoots(selects func(time.Time) bool) {
 	for _, node := range x.Nodes {
 		for _, boot := range x.bootsOf(node) {
 			if t := time.Unix(int64(boot.Time), 0); selects(t) {
-				x.say("%s went down without a shutdown, and was back %s ago: %s", node, x.since(t), boot.Cause).on(node)
+				x.addFinding("%s went down without a shutdown, and was back %s ago: %s", node, x.since(t), boot.Cause).onNodes(node)
 			}
 		}
 	}
@@ -56,7 +56,7 @@ func (x *checkRun) reportNearMisses(selects func(time.Time) bool) {
 		return
 	}
 	closest := slices.MaxFunc(misses, func(a, b gaps.NearMiss) int { return cmp.Compare(a.Update, b.Update) })
-	found := x.say("this node came close to a reset %s ago: %s", x.since(closest.Time), closest).on(x.Node)
+	found := x.addFinding("this node came close to a reset %s ago: %s", x.since(closest.Time), closest).onNodes(x.Node)
 	if len(misses) > 1 {
 		found.Text += fmt.Sprintf("; its daemons have recorded %d such gaps", len(misses))
 	}

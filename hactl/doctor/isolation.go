@@ -46,21 +46,21 @@ func LacksTimeToStop(lrm *ha.LRMStatus, c fence.Config) bool {
 
 func isolated(x *checkRun) {
 	if i := x.local.isolation; i != nil {
-		x.say("this node has %s", IsolationText(i, x.Now)).on(x.Node).about(i.Stopped)
+		x.addFinding("this node has %s", IsolationText(i, x.Now)).onNodes(x.Node).aboutResources(i.Stopped)
 	}
 }
 
 func resetsOnIsolation(x *checkRun) {
 	c := x.fencing
 	if !c.Isolation.Stop && x.hasResources() && len(x.Nodes) > 1 && !c.Corosync.Redundant() && !c.Mode.UsesDevices() && StopsOnIsolation(x.LRMs[x.Node]) {
-		x.say("a node that loses its only link is reset with all that runs on it, also the {guests} outside of HA and Ceph")
+		x.addFinding("a node that loses its only link is reset with all that runs on it, also the {guests} outside of HA and Ceph")
 	}
 }
 
 func isolationIgnored(x *checkRun) {
 	const file = store.FenceOptionsFile
 	if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return !StopsOnIsolation(lrm) }); x.fencing.Isolation.Stop && nodes != nil {
-		x.at(file, 0, "'on-isolation: stop' has no effect on %s, whose LRM does not know it", snapshot.SomeOf(nodes)).on(nodes...)
+		x.addFindingAt(file, 0, "'on-isolation: stop' has no effect on %s, whose LRM does not know it", snapshot.SomeOf(nodes)).onNodes(nodes...)
 	}
 }
 
@@ -71,11 +71,11 @@ func isolationWithoutTime(x *checkRun) {
 		return
 	}
 	hang := c.Corosync.Hang(0)
-	finding := x.at(store.FenceOptionsFile, 0, "'on-isolation: stop' has no effect on %s: writes can hang for %.0f s, and the watchdog leaves no time for a stop after that",
-		snapshot.SomeOf(nodes), hang.Seconds()).on(nodes...)
+	finding := x.addFindingAt(store.FenceOptionsFile, 0, "'on-isolation: stop' has no effect on %s: writes can hang for %.0f s, and the watchdog leaves no time for a stop after that",
+		snapshot.SomeOf(nodes), hang.Seconds()).onNodes(nodes...)
 	needed := hang + time.Duration(c.Isolation.StopTime)*time.Second
 	if client := ha.LeastClientTimeout(needed); (ha.Timeouts{Client: client}).Outlasts(needed) {
-		finding.do(fmt.Sprintf("Set WATCHDOG_CLIENT_TIMEOUT=%d in /etc/default/pve-ha-manager there, and reboot", client))
+		finding.withAdvice(fmt.Sprintf("Set WATCHDOG_CLIENT_TIMEOUT=%d in /etc/default/pve-ha-manager there, and reboot", client))
 	}
 }
 
@@ -84,20 +84,20 @@ func isolationLimits(x *checkRun) {
 		return
 	}
 	if x.fencing.Mode.UsesDevices() {
-		x.say("a master that still has quorum switches a lost node off by its fence device, in spite of 'on-isolation: stop'").
-			do("The setting then helps only when no part of the cluster has quorum")
+		x.addFinding("a master that still has quorum switches a lost node off by its fence device, in spite of 'on-isolation: stop'").
+			withAdvice("The setting then helps only when no part of the cluster has quorum")
 	}
 	perl := x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Release == "" })
 	if m := x.Manager; m.MasterNode != "" && !m.TracksProtection() && !slices.Contains(perl, m.MasterNode) {
 		perl = append(perl, m.MasterNode)
 	}
 	if perl != nil {
-		x.say("with 'on-isolation: stop', a node is reset all the same if it runs a {guest} outside of HA, because a master on %s could start that {guest} a second time", snapshot.SomeOf(perl)).
-			on(perl...).do(platform.Text(upgradeThere))
+		x.addFinding("with 'on-isolation: stop', a node is reset all the same if it runs a {guest} outside of HA, because a master on %s could start that {guest} a second time", snapshot.SomeOf(perl)).
+			onNodes(perl...).withAdvice(platform.Text(upgradeThere))
 	}
 	for _, storage := range sorted(x.needs.Shared) {
 		sids := slices.Compact(x.needs.Shared[storage])
-		x.say("with 'on-isolation: stop', a node is reset all the same if storage '%s' fails with the network, so that the writes of %s hang",
-			storage, snapshot.SomeOf(sids)).about(sids)
+		x.addFinding("with 'on-isolation: stop', a node is reset all the same if storage '%s' fails with the network, so that the writes of %s hang",
+			storage, snapshot.SomeOf(sids)).aboutResources(sids)
 	}
 }

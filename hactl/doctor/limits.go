@@ -13,7 +13,7 @@ const nearPercent = 80
 func largeFiles(x *checkRun) {
 	for _, file := range sorted(x.Contents) {
 		if percent := 100 * len(x.Contents[file]) / store.MaxFileSize; percent >= nearPercent {
-			x.at(file, 0, "it has %d %% of the 1 MiB that {pmxcfs} allows, beyond which it cannot be written", percent)
+			x.addFindingAt(file, 0, "it has %d %% of the 1 MiB that {pmxcfs} allows, beyond which it cannot be written", percent)
 		}
 	}
 }
@@ -31,20 +31,20 @@ func (f *Facts) capacity() *ha.Capacity {
 
 func fullStatus(x *checkRun) {
 	if capacity := x.capacity(); capacity.Fill() > 1 {
-		x.say("there are %d resources, and the manager status holds %d: the others are neither started nor recovered", capacity.Services, capacity.Limit())
+		x.addFinding("there are %d resources, and the manager status holds %d: the others are neither started nor recovered", capacity.Services, capacity.Limit())
 	}
 }
 
 func crowdedStatus(x *checkRun) {
 	if capacity := x.capacity(); capacity.Fill() <= 1 && 100*capacity.Fill() >= nearPercent {
-		x.say("there are %d resources, and the manager status holds %d: further ones would not be managed", capacity.Services, capacity.Limit())
+		x.addFinding("there are %d resources, and the manager status holds %d: further ones would not be managed", capacity.Services, capacity.Limit())
 	}
 }
 
 func fullRun(x *checkRun) {
 	const plenty = 64 << 20
 	if l := x.local; l.runFree < min(l.runSize/10, plenty) {
-		x.say("/run has only %d of %d KiB free: when it is full, this node cannot start {guests}", l.runFree>>10, l.runSize>>10).on(x.Node)
+		x.addFinding("/run has only %d of %d KiB free: when it is full, this node cannot start {guests}", l.runFree>>10, l.runSize>>10).onNodes(x.Node)
 	}
 }
 
@@ -58,7 +58,7 @@ func databaseLacksSpace(free, size uint64) bool {
 
 func fullDatabaseDisk(x *checkRun) {
 	if l := x.local; databaseLacksSpace(l.databaseFree, l.databaseSize) {
-		x.say("the disk with %s has only %d of %d MiB free: when it is full, {pmxcfs} fails, and this node is reset and cannot start {guests}",
-			databaseDir, l.databaseFree>>20, l.databaseSize>>20).on(x.Node)
+		x.addFinding("the disk with %s has only %d of %d MiB free: when it is full, {pmxcfs} fails, and this node is reset and cannot start {guests}",
+			databaseDir, l.databaseFree>>20, l.databaseSize>>20).onNodes(x.Node)
 	}
 }

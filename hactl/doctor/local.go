@@ -14,8 +14,8 @@ import (
 func daemonsDown(x *checkRun) {
 	for _, name := range daemons {
 		if u := x.local.units[name]; u.isDown() && !slices.Contains(x.local.unattended, name) {
-			x.say("%s does not run on this node: its unit is %s", name, u.Active).on(x.Node).
-				do("See 'journalctl -u " + name + "', then run 'systemctl start " + name + "'")
+			x.addFinding("%s does not run on this node: its unit is %s", name, u.Active).onNodes(x.Node).
+				withAdvice("See 'journalctl -u " + name + "', then run 'systemctl start " + name + "'")
 		}
 	}
 }
@@ -24,8 +24,8 @@ func daemonsDown(x *checkRun) {
 func daemonsDisabled(x *checkRun) {
 	for _, name := range []string{crmDaemon, lrmDaemon} {
 		if state := x.local.units[name].Enabled; state == "disabled" || strings.HasPrefix(state, "masked") {
-			x.say("%s is %s, so it does not start when this node boots", name, state).on(x.Node).
-				do("Run 'systemctl unmask " + name + "; systemctl enable " + name + "'")
+			x.addFinding("%s is %s, so it does not start when this node boots", name, state).onNodes(x.Node).
+				withAdvice("Run 'systemctl unmask " + name + "; systemctl enable " + name + "'")
 		}
 	}
 }
@@ -45,14 +45,14 @@ func (f *Facts) outdated(name string) string {
 func oldDaemons(x *checkRun) {
 	for _, name := range []string{crmDaemon, lrmDaemon} {
 		if how := x.outdated(name); how != "" {
-			x.say("the %s that runs on this node is %s", name, how).on(x.Node)
+			x.addFinding("the %s that runs on this node is %s", name, how).onNodes(x.Node)
 		}
 	}
 }
 
 func oldMultiplexer(x *checkRun) {
 	if how := x.outdated(muxDaemon); how != "" {
-		x.say("the %s that runs on this node is %s", muxDaemon, how).on(x.Node)
+		x.addFinding("the %s that runs on this node is %s", muxDaemon, how).onNodes(x.Node)
 	}
 }
 
@@ -62,7 +62,7 @@ func unreadable(x *checkRun) {
 	}
 	for _, u := range x.Unread {
 		if isExplained := u.Name == snapshot.MemberList && x.LacksMembers(); !isExplained {
-			x.say("%v; the checks that need it were left out", u.Err)
+			x.addFinding("%v; the checks that need it were left out", u.Err)
 		}
 	}
 }
@@ -70,31 +70,31 @@ func unreadable(x *checkRun) {
 func unknown(x *checkRun) {
 	for _, u := range x.local.unanswered {
 		if !u.expected() {
-			x.say("it is not known %s: %v", u.what, u.err)
+			x.addFinding("it is not known %s: %v", u.what, u.err)
 		}
 	}
 	if x.UsageErr != nil {
-		x.say("it is not known which storages are active or full: %v", x.UsageErr)
+		x.addFinding("it is not known which storages are active or full: %v", x.UsageErr)
 	}
 	if x.ConfigLockErr != nil {
-		x.say("it is not known whether the lock of the configuration is stuck: %v", x.ConfigLockErr)
+		x.addFinding("it is not known whether the lock of the configuration is stuck: %v", x.ConfigLockErr)
 	}
 	if x.incidentsErr != nil {
-		x.say("it is not known whether this node was reset, or came close to it: %v", x.incidentsErr)
+		x.addFinding("it is not known whether this node was reset, or came close to it: %v", x.incidentsErr)
 	}
 	if x.lossesErr != nil {
-		x.say("it is not known what the loss of a node would cause: %v", x.lossesErr)
+		x.addFinding("it is not known what the loss of a node would cause: %v", x.lossesErr)
 	}
 }
 
 func notChecked(x *checkRun) {
 	for _, u := range x.local.unanswered {
 		if u.expected() {
-			x.say(notKnown+"%s: %v", u.what, u.err)
+			x.addFinding(notKnown+"%s: %v", u.what, u.err)
 		}
 	}
 	if x.StoreFaultsErr != nil {
-		x.say(notKnown+"%s: %v", platform.Text("whether {pmxcfs} hangs on another node"), x.StoreFaultsErr)
+		x.addFinding(notKnown+"%s: %v", platform.Text("whether {pmxcfs} hangs on another node"), x.StoreFaultsErr)
 	}
 	unknownFaults(x)
 }

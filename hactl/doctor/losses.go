@@ -50,7 +50,7 @@ func (x *checkRun) reportProblems(event string, r *whatif.Report, counts func(wh
 		switch {
 		case !counts(p):
 		case p.SID == "":
-			x.say("%s %s", event, p.Text).on(node)
+			x.addFinding("%s %s", event, p.Text).onNodes(node)
 		case why[p.SID].Text == "":
 			sids, why[p.SID] = append(sids, p.SID), p
 		}
@@ -61,7 +61,7 @@ func (x *checkRun) reportProblems(event string, r *whatif.Report, counts func(wh
 		if slices.ContainsFunc(part, func(sid ha.SID) bool { return why[sid].Text != first.Text }) {
 			text = fmt.Sprintf("%s would be affected. For example, %s", snapshot.SomeOf(part), first.About(part[0]))
 		}
-		x.say("%s %s", event, text).on(node).about(part)
+		x.addFinding("%s %s", event, text).onNodes(node).aboutResources(part)
 	}
 }
 

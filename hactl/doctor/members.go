@@ -8,10 +8,10 @@ func failedMembers(x *checkRun) {
 	for _, m := range x.fencing.Corosync.StoreMembers() {
 		phrase := "etcd member is " + string(m.State)
 		if m.State == hacfg.MemberOffline {
-			x.say("the witness %s is offline, so the cluster lacks its vote", m.Name).briefly(phrase, m.Name).
-				do("Start that machine, or see 'systemctl status pve-ha-node' on it").onMember(m)
+			x.addFinding("the witness %s is offline, so the cluster lacks its vote", m.Name).withPhrase(phrase, m.Name).
+				withAdvice("Start that machine, or see 'systemctl status pve-ha-node' on it").onMember(m)
 		} else if m.Failed() {
-			x.say("the etcd member on %s is down, so the cluster lacks its vote", m.Name).briefly(phrase, m.Name).onMember(m)
+			x.addFinding("the etcd member on %s is down, so the cluster lacks its vote", m.Name).withPhrase(phrase, m.Name).onMember(m)
 		}
 	}
 }
@@ -19,8 +19,8 @@ func failedMembers(x *checkRun) {
 func memberDisks(x *checkRun) {
 	for _, m := range x.fencing.Corosync.StoreMembers() {
 		if m.LacksSpace() {
-			x.say("the disk of the etcd member on %s is %s: a member that cannot write stops voting", m.Name, m.Disk).
-				briefly("disk of etcd member is "+string(m.Disk), m.Name).onMember(m)
+			x.addFinding("the disk of the etcd member on %s is %s: a member that cannot write stops voting", m.Name, m.Disk).
+				withPhrase("disk of etcd member is "+string(m.Disk), m.Name).onMember(m)
 		}
 	}
 }
@@ -29,6 +29,6 @@ func (f *Finding) onMember(m hacfg.StoreMember) {
 	if m.Witness {
 		f.witness = m.Name
 	} else {
-		f.on(m.Name)
+		f.onNodes(m.Name)
 	}
 }

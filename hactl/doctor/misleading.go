@@ -66,7 +66,7 @@ func misleading(x *checkRun) {
 	x.failbackOfGroups()
 	x.misleadingRules()
 	for _, slip := range hacfg.FenceSlips(x.Contents[store.FenceFile]) {
-		x.at(store.FenceFile, slip.Line, "%s", slip.Err)
+		x.addFindingAt(store.FenceFile, slip.Line, "%s", slip.Err)
 	}
 }
 
@@ -109,8 +109,8 @@ func (x *checkRun) ignoredProperties(file string) {
 			}
 		}
 		if applied[at] != meant {
-			x.at(file, p.Line(), "this reads as '%s %s' for '%s', but the line is ignored, and '%s %s' applies", key, meant, p.Section(), key, applied[at]).
-				do(fmt.Sprintf("Write '%s %s' once in the section, indented and with nothing after it", key, meant))
+			x.addFindingAt(file, p.Line(), "this reads as '%s %s' for '%s', but the line is ignored, and '%s %s' applies", key, meant, p.Section(), key, applied[at]).
+				withAdvice(fmt.Sprintf("Write '%s %s' once in the section, indented and with nothing after it", key, meant))
 		}
 	}
 }
@@ -125,7 +125,7 @@ func (x *checkRun) misleadingSettings(file string, properties cfgparse.PropertyS
 	for i, line := range lines {
 		if key, _, found := strings.Cut(strings.TrimSpace(line), ":"); found && slices.Contains(properties.Names(), key) {
 			if last[key] != 0 {
-				x.at(file, last[key], "this line has no effect, because '%s' appears again in line %d", key, i+1).do("Keep one line, with all that it should say")
+				x.addFindingAt(file, last[key], "this line has no effect, because '%s' appears again in line %d", key, i+1).withAdvice("Keep one line, with all that it should say")
 			}
 			last[key] = i + 1
 		}
@@ -135,8 +135,8 @@ func (x *checkRun) misleadingSettings(file string, properties cfgparse.PropertyS
 			continue
 		}
 		if key, meant := meaning(line, properties); key != "" && meant != defaultOf(key) && (last[key] == 0 || last[key] == i+1) {
-			x.at(file, i+1, "this reads as '%s: %s', but the line is ignored, and '%s: %s' applies", key, meant, key, defaultOf(key)).
-				do(fmt.Sprintf("Write '%s: %s', with nothing after it", key, meant))
+			x.addFindingAt(file, i+1, "this reads as '%s: %s', but the line is ignored, and '%s: %s' applies", key, meant, key, defaultOf(key)).
+				withAdvice(fmt.Sprintf("Write '%s: %s', with nothing after it", key, meant))
 		}
 	}
 }
@@ -148,7 +148,7 @@ func (x *checkRun) failbackOfGroups() {
 		if g := x.groups.ByID[r.Group]; g != nil && r.Failback != nil && *r.Failback == (g.NoFailback != nil && *g.NoFailback) {
 			line, _ := x.property(file, x.sections[file][string(sid)], "failback", nil)
 			why := "' is overruled by 'nofailback' of group '" + r.Group + "', which is the opposite"
-			x.at(file, line, "'failback' of '%s%s", sid, why).of(sid, "'failback' of ", why[1:]).do("Set it in the group")
+			x.addFindingAt(file, line, "'failback' of '%s%s", sid, why).mergeableAs(sid, "'failback' of ", why[1:]).withAdvice("Set it in the group")
 		}
 	}
 }
@@ -158,7 +158,7 @@ func (x *checkRun) misleadingRules() {
 	for _, id := range sorted(x.Rules.ByID) {
 		if rule := x.Rules.ByID[id]; rule.Disable != nil && !*rule.Disable {
 			line, _ := x.property(file, x.sections[file][id], "disable", nil)
-			x.at(file, line, "'disable 0' disables rule '%s'{, as in the Perl stack|}: any such line does", id).do("Remove the line")
+			x.addFindingAt(file, line, "'disable 0' disables rule '%s'{, as in the Perl stack|}: any such line does", id).withAdvice("Remove the line")
 		}
 		x.repeatedNodes(file, id)
 	}
@@ -173,7 +173,7 @@ func (x *checkRun) repeatedNodes(file, id string) {
 	for _, entry := range cfgparse.SplitList(list) {
 		node, priority, err := hacfg.ParseNodePriority(entry)
 		if before, again := priorities[node]; err == nil && again && before != priority {
-			x.at(file, line, "'%s' gives node '%s' the priorities %d and %d, and only one counts", id, node, before, priority).do("Name the node once")
+			x.addFindingAt(file, line, "'%s' gives node '%s' the priorities %d and %d, and only one counts", id, node, before, priority).withAdvice("Name the node once")
 		}
 		priorities[node] = priority
 	}
@@ -185,16 +185,16 @@ func noEffect(x *checkRun) {
 	switch crs := x.Datacenter.CRS; {
 	case crs == nil || crs.AutoRebalance == nil || !*crs.AutoRebalance:
 	case crs.Mode != hacfg.SchedulerStatic && crs.Mode != hacfg.SchedulerDynamic:
-		x.at(file, 0, "'ha-auto-rebalance' has no effect with the basic scheduler").do("Add 'ha=static' or 'ha=dynamic' to the line 'crs'")
+		x.addFindingAt(file, 0, "'ha-auto-rebalance' has no effect with the basic scheduler").withAdvice("Add 'ha=static' or 'ha=dynamic' to the line 'crs'")
 	case zero(crs.Threshold) && zero(crs.Margin):
-		x.at(file, 0, "'ha-auto-rebalance' has no effect while its threshold and its margin are both 0").do("Raise one of them")
+		x.addFindingAt(file, 0, "'ha-auto-rebalance' has no effect while its threshold and its margin are both 0").withAdvice("Raise one of them")
 	}
 	options, usual := x.fencing.FenceOptions, hacfg.DefaultFenceOptions()
 	options.Promises, options.StartAlone, options.DelayGiven = usual.Promises, usual.StartAlone, usual.DelayGiven
 	options.StartAloneGiven = usual.StartAloneGiven
 	options.Isolation = usual.Isolation
 	if options != usual && !x.fencing.Mode.UsesDevices() && x.read(file) {
-		x.at(store.FenceOptionsFile, 0, "its settings for fence devices have no effect with 'fencing: watchdog'").
-			advise(remedy.New("{Run} %s, or remove them", remedy.SetFenceOption("mode", "hardware")))
+		x.addFindingAt(store.FenceOptionsFile, 0, "its settings for fence devices have no effect with 'fencing: watchdog'").
+			withRemedy(remedy.New("{Run} %s, or remove them", remedy.SetFenceOption("mode", "hardware")))
 	}
 }

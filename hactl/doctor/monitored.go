@@ -13,7 +13,7 @@ const MaxSubjects = 3
 
 func startingCluster(x *checkRun) {
 	if outage := x.Manager.Cluster(); outage != nil && !outage.GoingDown() {
-		x.say("the cluster %s", x.ClusterText()).alsoAcceptedAs(x.check, risks.Disarmed)
+		x.addFinding("the cluster %s", x.ClusterText()).alsoAcceptedAs(x.check, risks.Disarmed)
 	}
 }
 
@@ -23,7 +23,7 @@ func frozenServices(x *checkRun) {
 	}
 	for _, sid := range x.sids {
 		if entry := x.Manager.ServiceStatus[sid]; entry.State == ha.Freeze {
-			x.say("%s is frozen", sid).on(entry.Node).about([]ha.SID{sid})
+			x.addFinding("%s is frozen", sid).onNodes(entry.Node).aboutResources([]ha.SID{sid})
 		}
 	}
 }
@@ -36,6 +36,6 @@ func unreadGuests(x *checkRun) {
 		}
 	}
 	if nodes = distinct(nodes); len(nodes) > 0 {
-		x.say("not checked %s", feasible.UnreadGuests.Question(ha.Some(nodes, MaxSubjects))).on(nodes...)
+		x.addFinding("not checked %s", feasible.UnreadGuests.Question(ha.Some(nodes, MaxSubjects))).onNodes(nodes...)
 	}
 }

@@ -82,7 +82,7 @@ func moveAfterLimits(verdict feasible.Verdict) func(*checkRun) {
 				continue
 			}
 			for _, sids := range x.byAcceptance(l.SIDs) {
-				x.at(store.PoliciesFile, l.Policy.Line, "%s", l.Describe(sids...)).about(sids)
+				x.addFindingAt(store.PoliciesFile, l.Policy.Line, "%s", l.Describe(sids...)).aboutResources(sids)
 			}
 		}
 	}

@@ -121,7 +121,7 @@ func (f *Facts) dropped() (notes []policy.Note) {
 func droppedPolicies(x *checkRun) {
 	for _, p := range x.Policies.File.List {
 		if nodes, why := x.droppedOn(p); nodes != nil {
-			x.at(store.PoliciesFile, p.Line, "%s", why).on(nodes...).do("Upgrade pve-ha-go there, or remove that setting until then")
+			x.addFindingAt(store.PoliciesFile, p.Line, "%s", why).onNodes(nodes...).withAdvice("Upgrade pve-ha-go there, or remove that setting until then")
 		}
 	}
 }
@@ -129,6 +129,6 @@ func droppedPolicies(x *checkRun) {
 // droppedFenceOptions leaves out the settings of on-isolation, which have a check of their own.
 func droppedFenceOptions(x *checkRun) {
 	if nodes := x.olderNodes(release018); nodes != nil && x.fencing.StartAloneGiven {
-		x.at(store.FenceOptionsFile, 0, "%s, and ignores 'start-alone'", seemOlder(nodes, release018)).on(nodes...)
+		x.addFindingAt(store.FenceOptionsFile, 0, "%s, and ignores 'start-alone'", seemOlder(nodes, release018)).onNodes(nodes...)
 	}
 }

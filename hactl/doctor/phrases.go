@@ -13,8 +13,8 @@ import (
 // wording gives the released texts of "status --check" for a signal. Without one, the line has the name of the check.
 type wording func(*Facts, *Finding, Signal) []Phrase
 
-func says(text string) wording {
-	return func(_ *Facts, _ *Finding, s Signal) []Phrase { return s.saying(text) }
+func fixedPhrase(text string) wording {
+	return func(_ *Facts, _ *Finding, s Signal) []Phrase { return s.phrasesWith(text) }
 }
 
 func sentence(text string) []Phrase { return []Phrase{{Text: text}} }
@@ -22,8 +22,8 @@ func sentence(text string) []Phrase { return []Phrase{{Text: text}} }
 // ownText is for findings that are short enough.
 func ownText(_ *Facts, found *Finding, _ Signal) []Phrase { return sentence(found.Text) }
 
-// briefly keeps a phrase for [ownPhrase], which needs details that the finding does not have otherwise.
-func (f *Finding) briefly(text, subject string) *Finding {
+// withPhrase keeps a phrase for [ownPhrase], which needs details that the finding does not have otherwise.
+func (f *Finding) withPhrase(text, subject string) *Finding {
 	f.phrase = Phrase{text, subject}
 	return f
 }
@@ -53,7 +53,7 @@ func masterWords(f *Facts, _ *Finding, _ Signal) []Phrase {
 }
 
 func haltWords(f *Facts, _ *Finding, s Signal) []Phrase {
-	phrases := s.saying("drain is halted")
+	phrases := s.phrasesWith("drain is halted")
 	for _, sid := range f.DrainState().Halt.Down {
 		phrases = append(phrases, Phrase{"down when the drain halted", string(sid)})
 	}
@@ -61,7 +61,7 @@ func haltWords(f *Facts, _ *Finding, s Signal) []Phrase {
 }
 
 func fencingWords(f *Facts, _ *Finding, s Signal) []Phrase {
-	phrases := s.saying("being fenced")
+	phrases := s.phrasesWith("being fenced")
 	for _, sid := range f.sids {
 		if entry := f.Manager.ServiceStatus[sid]; entry.State == ha.Fence && entry.Node == s.Node {
 			phrases = append(phrases, Phrase{f.Service(sid).State, string(sid)})
@@ -76,7 +76,7 @@ func offlineWords(f *Facts, _ *Finding, s Signal) []Phrase {
 	if isAwaited || f.Manager.NodeStatus[s.Node] == ha.NodeFence {
 		return nil
 	}
-	return s.saying("offline")
+	return s.phrasesWith("offline")
 }
 
 func disarmWords(f *Facts, _ *Finding, _ Signal) (phrases []Phrase) {
@@ -91,9 +91,9 @@ func disarmWords(f *Facts, _ *Finding, _ Signal) (phrases []Phrase) {
 
 func clockWords(f *Facts, _ *Finding, s Signal) []Phrase {
 	if f.Lags[s.Node].Clock() > 0 {
-		return s.saying("clock is behind")
+		return s.phrasesWith("clock is behind")
 	}
-	return s.saying("clock is ahead")
+	return s.phrasesWith("clock is ahead")
 }
 
 func faultWords(_ *Facts, found *Finding, s Signal) []Phrase {
@@ -101,16 +101,16 @@ func faultWords(_ *Facts, found *Finding, s Signal) []Phrase {
 	case kind == feasible.Replication: // its text names the guest
 		return sentence(fault)
 	case kind.OfStandby():
-		return s.saying("would not work after a failover to " + s.Node + ", where " + fault)
+		return s.phrasesWith("would not work after a failover to " + s.Node + ", where " + fault)
 	default:
-		return s.saying("on " + s.Node + " " + fault)
+		return s.phrasesWith("on " + s.Node + " " + fault)
 	}
 }
 
 func ruleWords(f *Facts, found *Finding, s Signal) []Phrase {
 	ignored := f.IgnoredRules()
 	if found.Check == risks.RulesFile && !costsRule(ignored, found.Line) {
-		return s.saying(found.Check)
+		return s.phrasesWith(found.Check)
 	}
 	return sentence(fmt.Sprintf("rules that are not applied: %d", len(ignored)))
 }
@@ -127,12 +127,12 @@ func statusFileWords(f *Facts, found *Finding, s Signal) []Phrase {
 	case f.hasUnreadableEntry(s.SID):
 		return unknownStateWords(f, found, s)
 	}
-	return s.saying(found.Check)
+	return s.phrasesWith(found.Check)
 }
 
 func unknownStateWords(_ *Facts, _ *Finding, s Signal) []Phrase {
 	if s.SID == "" {
 		return sentence("the state of fencing is not understood")
 	}
-	return s.saying("state not understood")
+	return s.phrasesWith("state not understood")
 }

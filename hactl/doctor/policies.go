@@ -156,9 +156,9 @@ func policyNotes(kinds ...policy.NoteKind) func(*checkRun) {
 	return func(x *checkRun) {
 		for _, n := range x.Policies.Findings {
 			if slices.Contains(kinds, n.Kind) {
-				found := x.at(store.PoliciesFile, n.Line, "%s", n.Text).do(policyAdvice[n.Kind])
+				found := x.addFindingAt(store.PoliciesFile, n.Line, "%s", n.Text).withAdvice(policyAdvice[n.Kind])
 				if n.SID != "" {
-					found.about([]ha.SID{n.SID})
+					found.aboutResources([]ha.SID{n.SID})
 				}
 			}
 		}
@@ -175,13 +175,13 @@ var policyAdvice = map[policy.NoteKind]string{
 // In a cluster without any policy, the check "other-stack" covers this.
 func masterWithoutPolicies(x *checkRun) {
 	if why := x.otherMaster(); why != "" && len(x.Policies.Members) > 0 {
-		x.say("nodes are chosen without checking what a {guest} needs, and {'ha-manager cluster shutdown'} does not work, while %s", why).on(x.Manager.MasterNode)
+		x.addFinding("nodes are chosen without checking what a {guest} needs, and {'ha-manager cluster shutdown'} does not work, while %s", why).onNodes(x.Manager.MasterNode)
 	}
 }
 
 func inactivePolicies(x *checkRun) {
 	for _, n := range x.inactiveNotes() {
-		found := x.at(store.PoliciesFile, n.Line, "%s", n.Text).on(n.node)
+		found := x.addFindingAt(store.PoliciesFile, n.Line, "%s", n.Text).onNodes(n.node)
 		x.addChoice(found, n.node, risks.NoSubject) // releases before 0.20 have accepted it without a subject
 	}
 	droppedPolicies(x)

@@ -6,7 +6,7 @@ import "pveha/hactl/whatif"
 func hostedQDevice(x *checkRun) {
 	for _, r := range x.losses {
 		if r.Event == whatif.Failure && r.LosesQDevice {
-			x.say("the quorum depends on %s: %s", r.Failed[0], r.Problems[0].Text).on(r.Failed...).do("Run corosync-qnetd on a machine outside the cluster")
+			x.addFinding("the quorum depends on %s: %s", r.Failed[0], r.Problems[0].Text).onNodes(r.Failed...).withAdvice("Run corosync-qnetd on a machine outside the cluster")
 		}
 	}
 }

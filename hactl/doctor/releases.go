@@ -20,11 +20,11 @@ func oldNodeSettings(x *checkRun) {
 		if len(nodes.Lack(f)) == 0 {
 			return &Finding{}
 		}
-		return x.at(file, x.sections[file][id], "%s", nodes.Warning(f))
+		return x.addFindingAt(file, x.sections[file][id], "%s", nodes.Warning(f))
 	}
 	for _, sid := range sorted(x.Resources.ByID) {
 		if r := x.Resources.ByID[sid]; r.AutoRebalance != nil && !*r.AutoRebalance {
-			note(store.ResourcesFile, string(sid), release.Exemption).of(sid, "", ": "+nodes.Warning(release.Exemption))
+			note(store.ResourcesFile, string(sid), release.Exemption).mergeableAs(sid, "", ": "+nodes.Warning(release.Exemption))
 		}
 	}
 	if len(x.Rules.ByID) > 0 {
@@ -39,7 +39,7 @@ func oldNodeSettings(x *checkRun) {
 	// release is unknown.
 	if crs := x.Datacenter.CRS; crs != nil && (crs.Threshold != nil || crs.Margin != nil) {
 		if warning := nodes.Warning(release.Percent); warning != "" {
-			x.at(store.DatacenterFile, 0, "%s", warning)
+			x.addFindingAt(store.DatacenterFile, 0, "%s", warning)
 		}
 	}
 }
@@ -58,7 +58,7 @@ func (f *Facts) major(node string) int {
 func oldNode(x *checkRun) {
 	for _, node := range sorted(x.releases) {
 		if major := x.major(node); x.online(node) && major > 0 && major < oldestNode {
-			x.say("%s has release %d of Proxmox VE, and the oldest supported one is %d", node, major, oldestNode).on(node)
+			x.addFinding("%s has release %d of Proxmox VE, and the oldest supported one is %d", node, major, oldestNode).onNodes(node)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func oldNode(x *checkRun) {
 func unknownRelease(x *checkRun) {
 	for _, node := range sorted(x.releases) {
 		if x.online(node) && x.major(node) == 0 {
-			x.say("%s: its release is not known", node).on(node)
+			x.addFinding("%s: its release is not known", node).onNodes(node)
 		}
 	}
 }
@@ -82,19 +82,19 @@ func otherStacks(x *checkRun) {
 		if x.fencing.Mode.UsesDevices() {
 			text += ", and uses no fence device"
 		}
-		x.say(text, snapshot.SomeOf(nodes)).on(nodes...)
+		x.addFinding(text, snapshot.SomeOf(nodes)).onNodes(nodes...)
 	}
 	older := x.nodesWith(func(lrm *ha.LRMStatus) bool {
 		return lrm.Daemons() != "" && !release.AtLeast(lrm.Daemons(), release.Equal)
 	})
 	if older != nil {
-		x.say("an older release of pve-ha-go runs on %s", snapshot.SomeOf(older)).on(older...).do("Upgrade it there")
+		x.addFinding("an older release of pve-ha-go runs on %s", snapshot.SomeOf(older)).onNodes(older...).withAdvice("Upgrade it there")
 	}
 }
 
 func newerPackage(x *checkRun) {
 	if v := x.local.perlPackage; v != "" && !release.AtLeast(release.Equal, v) {
-		x.say("pve-ha-manager %s is newer than %s, which this package was compared with: its new settings have no effect in the daemons of pve-ha-go",
-			v, release.Equal).on(x.Node)
+		x.addFinding("pve-ha-manager %s is newer than %s, which this package was compared with: its new settings have no effect in the daemons of pve-ha-go",
+			v, release.Equal).onNodes(x.Node)
 	}
 }

@@ -25,9 +25,9 @@ func missingGuests(x *checkRun) {
 		_, ok := x.Guests[sid.Name()]
 		switch typ := x.guestType(sid.Name()); {
 		case !ok:
-			x.at(file, line, "resource '%s' has no {guest}", sid).of(sid, "", platform.Text(" have no {guest}"))
+			x.addFindingAt(file, line, "resource '%s' has no {guest}", sid).mergeableAs(sid, "", platform.Text(" have no {guest}"))
 		case typ != sid.Type():
-			x.at(file, line, "resource '%s': {guest} %s is of type %s", sid, sid.Name(), typ).of(sid, platform.Text("the {guests} of "), " are of type "+typ)
+			x.addFindingAt(file, line, "resource '%s': {guest} %s is of type %s", sid, sid.Name(), typ).mergeableAs(sid, platform.Text("the {guests} of "), " are of type "+typ)
 		}
 	}
 }
@@ -37,7 +37,7 @@ func groupNames(x *checkRun) {
 	for _, id := range sorted(x.groups.ByID) {
 		for _, entry := range x.groups.ByID[id].Nodes {
 			if node, _, err := hacfg.ParseNodePriority(entry); err == nil && x.unknownNode(node) {
-				x.at(file, x.sections[file][id], "group '%s' names node '%s', which is not in the cluster", id, node)
+				x.addFindingAt(file, x.sections[file][id], "group '%s' names node '%s', which is not in the cluster", id, node)
 			}
 		}
 	}
@@ -49,8 +49,8 @@ func groupNames(x *checkRun) {
 		if len(x.groups.ByID)+len(x.groups.Broken) == 0 {
 			why = "but groups have been replaced by rules"
 		}
-		x.at(store.ResourcesFile, x.sections[store.ResourcesFile][string(sid)], "resource '%s' names group '%s', %s", sid, group, why).
-			of(sid, "", " name group '"+group+"', "+why)
+		x.addFindingAt(store.ResourcesFile, x.sections[store.ResourcesFile][string(sid)], "resource '%s' names group '%s', %s", sid, group, why).
+			mergeableAs(sid, "", " name group '"+group+"', "+why)
 	}
 }
 
@@ -60,13 +60,13 @@ func ruleNames(x *checkRun) {
 		rule, line := x.Rules.ByID[id], x.sections[file][id]
 		for _, sid := range sorted(rule.Resources) {
 			if x.Resources.ByID[sid] == nil && x.read(store.ResourcesFile) {
-				x.at(file, line, "rule '%s' names resource '%s', which is not managed by HA", id, sid).
-					of(sid, "rules name ", ", which are not managed by HA")
+				x.addFindingAt(file, line, "rule '%s' names resource '%s', which is not managed by HA", id, sid).
+					mergeableAs(sid, "rules name ", ", which are not managed by HA")
 			}
 		}
 		for _, node := range sorted(rule.Nodes) {
 			if x.unknownNode(node) {
-				x.at(file, line, "rule '%s' names node '%s', which is not in the cluster", id, node)
+				x.addFindingAt(file, line, "rule '%s' names node '%s', which is not in the cluster", id, node)
 			}
 		}
 	}
@@ -86,7 +86,7 @@ func ruleNotUnderstood(x *checkRun) {
 	const file = store.RulesFile
 	for _, id := range sorted(x.Rules.ByID) {
 		if unknown := x.Rules.ByID[id].NotUnderstood(); unknown != nil {
-			x.at(file, x.sections[file][id], "rule '%s' is not applied, because line %d is not understood;"+
+			x.addFindingAt(file, x.sections[file][id], "rule '%s' is not applied, because line %d is not understood;"+
 				" a Perl master that does not know it either applies the rule without that line", id, unknown.Line()).
 				alsoAcceptedAs(x.check, risks.RulesFile)
 		}
@@ -114,6 +114,6 @@ func ruleConflicts(x *checkRun) {
 		if group, ok := strings.CutPrefix(id, "ha-group-"); ok && x.sections[file][id] == 0 {
 			file, id = store.GroupsFile, group
 		}
-		x.at(file, x.sections[file][id], "rule '%s' is not applied: %s", c.RuleID, c.Message)
+		x.addFindingAt(file, x.sections[file][id], "rule '%s' is not applied: %s", c.RuleID, c.Message)
 	}
 }

@@ -14,8 +14,8 @@ import (
 func failedServices(x *checkRun) {
 	for _, sid := range x.sids {
 		if x.Manager.ServiceStatus[sid].State == ha.Error {
-			x.at(store.ManagerStatusFile, 0, "service '%s' is in error state: see the journal, then disable it", sid).
-				of(sid, "", " are in error state: see the journal, then disable them")
+			x.addFindingAt(store.ManagerStatusFile, 0, "service '%s' is in error state: see the journal, then disable it", sid).
+				mergeableAs(sid, "", " are in error state: see the journal, then disable them")
 		}
 	}
 }
@@ -42,15 +42,15 @@ func awaitingConfirmation(x *checkRun) {
 		_, waits := slices.BinarySearch(waiting, sid)
 		return waits
 	}, func(node string, sids []ha.SID) {
-		x.say("%s may still run on the lost node %s, and cannot be recovered until it is certain that the node is off", snapshot.SomeOf(sids), node).on(node).about(sids).
-			advise(remedy.New("Switch the node off, then {run} %s", remedy.ConfirmOff(node)))
+		x.addFinding("%s may still run on the lost node %s, and cannot be recovered until it is certain that the node is off", snapshot.SomeOf(sids), node).onNodes(node).aboutResources(sids).
+			withRemedy(remedy.New("Switch the node off, then {run} %s", remedy.ConfirmOff(node)))
 	})
 }
 
 func strandedServices(x *checkRun) {
 	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool { return s.State == ha.Recovery }, func(node string, sids []ha.SID) {
-		x.say("%s was fenced, and no other node has been found for %s", node, snapshot.SomeOf(sids)).on(node).about(sids).
-			advise(remedy.New("%s says why", remedy.ExplainService(string(sids[0]))))
+		x.addFinding("%s was fenced, and no other node has been found for %s", node, snapshot.SomeOf(sids)).onNodes(node).aboutResources(sids).
+			withRemedy(remedy.New("%s says why", remedy.ExplainService(string(sids[0]))))
 	})
 	x.suggestSpread(func(ha.SID) bool { return true })
 }
@@ -64,7 +64,7 @@ func unprotectedServices(x *checkRun) {
 	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool {
 		return !s.Guarded && x.online(s.Node) && (s.State == ha.Started || s.State == ha.Freeze)
 	}, func(node string, sids []ha.SID) {
-		x.say("on %s, %s may run without an active watchdog: if the node fails now, only a fence device or the administrator can start the recovery", node, snapshot.SomeOf(sids)).
-			on(node).about(sids)
+		x.addFinding("on %s, %s may run without an active watchdog: if the node fails now, only a fence device or the administrator can start the recovery", node, snapshot.SomeOf(sids)).
+			onNodes(node).aboutResources(sids)
 	})
 }

@@ -89,7 +89,7 @@ func (f *Facts) phrases(found *Finding, s Signal) []Phrase {
 	case s.Check.words != nil:
 		return s.Check.words(f, found, s)
 	}
-	return s.saying(s.Check.Name)
+	return s.phrasesWith(s.Check.Name)
 }
 
-func (s Signal) saying(text string) []Phrase { return []Phrase{{text, s.subject()}} }
+func (s Signal) phrasesWith(text string) []Phrase { return []Phrase{{text, s.subject()}} }

@@ -26,7 +26,7 @@ func (x *checkRun) suggestSpread(isStranded func(ha.SID) bool) {
 	for _, found := range x.found {
 		for _, sid := range found.SIDs {
 			if rule := x.separatingRule(compiled, sid); rule != nil && isStranded(sid) {
-				found.advise(spreadAdvice(rule.ID, sorted(rule.Resources)))
+				found.withRemedy(spreadAdvice(rule.ID, sorted(rule.Resources)))
 				break
 			}
 		}
@@ -100,7 +100,7 @@ func sharedNodes(x *checkRun) {
 		if others := placement.Without(nodes, fullest); len(others) > 0 {
 			text += ", and other members share " + snapshot.SomeOf(others)
 		}
-		x.say("%s", text).on(nodes...).about(byNode[fullest]).
-			advise(remedy.New("That is expected if it has more members than nodes; otherwise %s says why", remedy.ExplainService(string(byNode[fullest][0]))))
+		x.addFinding("%s", text).onNodes(nodes...).aboutResources(byNode[fullest]).
+			withRemedy(remedy.New("That is expected if it has more members than nodes; otherwise %s says why", remedy.ExplainService(string(byNode[fullest][0]))))
 	}
 }

@@ -28,18 +28,18 @@ func startAlone(x *checkRun) {
 	switch split, _ := c.Split(); {
 	case c.Agreed() || x.fencing.StartAlone && split != "":
 	case x.fencing.StartAlone:
-		found := x.at(store.FenceOptionsFile, 0, "with 'start-alone: 1', a node that boots alone continues after %d s, as the Perl stack does: %s."+
+		found := x.addFindingAt(store.FenceOptionsFile, 0, "with 'start-alone: 1', a node that boots alone continues after %d s, as the Perl stack does: %s."+
 			" With 0 it waits for the other node, a fence device or {'ha-manager fence confirm'}", ha.LockLifetime, platform.Text(startAloneRisk))
 		if replicated, _ := x.replicatedGuests(); x.offersStartAlone() && len(replicated) > 0 {
 			found.Text += ". " + x.StartAloneAdvice()
 		}
 	case c.WaitForAll() || split == "" && !x.eitherPartMayHaveQuorum():
 	case split != "" || !x.read(store.FenceOptionsFile):
-		x.say("%s", waits)
+		x.addFinding("%s", waits)
 	case x.fencing.StartAloneGiven:
-		x.say("%s. %s", waits, x.StartAloneAdvice())
+		x.addFinding("%s. %s", waits, x.StartAloneAdvice())
 	default:
-		found := x.say("a choice is open. With pve-ha-go, %s. With 'start-alone: 1' the node continues after %d s, as the Perl stack does, but then %s."+
+		found := x.addFinding("a choice is open. With pve-ha-go, %s. With 'start-alone: 1' the node continues after %d s, as the Perl stack does, but then %s."+
 			" %s. Choose with {'ha-manager fence options set --start-alone 1'}, or with 0 to keep the wait",
 			waits, ha.LockLifetime, platform.Text(startAloneRisk), x.StartAloneAdvice())
 		found.Undecided = true
@@ -105,7 +105,7 @@ func (f *Facts) eitherPartMayHaveQuorum() bool {
 
 func unsafeStartAlone(x *checkRun) {
 	if split, _ := x.fencing.Corosync.Split(); split != "" && x.fencing.StartAlone {
-		x.at(store.FenceOptionsFile, 0, "with 'start-alone: 1', a node that is alone continues after %d s, but with '%s' the other node keeps its quorum and"+
+		x.addFindingAt(store.FenceOptionsFile, 0, "with 'start-alone: 1', a node that is alone continues after %d s, but with '%s' the other node keeps its quorum and"+
 			" is not reset: both may run the same {guest}, and the changes of one are lost", ha.LockLifetime, split)
 	}
 }

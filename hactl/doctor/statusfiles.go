@@ -25,7 +25,7 @@ func (x *checkRun) shapes(file, of string, sid ha.SID, keys []string, extra map[
 	for _, key := range keys {
 		if value := extra[key]; value != nil {
 			const effect = " has an unknown shape, perhaps of a newer release, and is not acted on"
-			x.at(file, 0, "'%s' of %s"+effect+": %.200q", key, of, string(value)).of(sid, "'"+key+"' of ", effect)
+			x.addFindingAt(file, 0, "'%s' of %s"+effect+": %.200q", key, of, string(value)).mergeableAs(sid, "'"+key+"' of ", effect)
 		}
 	}
 }
@@ -37,7 +37,7 @@ func newerStack(x *checkRun) {
 		s := x.Manager.ServiceStatus[sid]
 		x.shapes(file, "service '"+string(sid)+"'", sid, []string{"state"}, s.Extra)
 		if s.State != "" && !slices.Contains(ha.ServiceStates, s.State) {
-			x.at(file, 0, "service '%s' is in the unknown state '%s'", sid, s.State).of(sid, "", " are in the unknown state '"+string(s.State)+"'")
+			x.addFindingAt(file, 0, "service '%s' is in the unknown state '%s'", sid, s.State).mergeableAs(sid, "", " are in the unknown state '"+string(s.State)+"'")
 		}
 	}
 }
@@ -47,14 +47,14 @@ func managerValues(x *checkRun) {
 	x.shapes(file, "the manager", "", managerKeys, x.Manager.Extra)
 	for _, node := range sorted(x.Manager.NodeStatus) {
 		if node == "" || strings.Contains(node, "/") {
-			x.at(file, 0, "'%s' is not a valid node name: the master forgets it after an hour", node)
+			x.addFindingAt(file, 0, "'%s' is not a valid node name: the master forgets it after an hour", node)
 		}
 	}
 	for _, sid := range x.sids {
 		s := x.Manager.ServiceStatus[sid]
 		if s.Raw != nil {
-			x.at(file, 0, "service '%s' is not managed, because its entry cannot be read: %s", sid, s.Raw).
-				of(sid, "", " are not managed, because their entries cannot be read")
+			x.addFindingAt(file, 0, "service '%s' is not managed, because its entry cannot be read: %s", sid, s.Raw).
+				mergeableAs(sid, "", " are not managed, because their entries cannot be read")
 		}
 		x.shapes(file, "service '"+string(sid)+"'", sid, serviceKeys, s.Extra)
 	}
@@ -69,14 +69,14 @@ func (x *checkRun) damage(file string, nodes ...string) {
 		line = bytes.Count(data[:min(status.Offset, len(data))], []byte("\n")) + 1
 	}
 	if err != nil {
-		x.at(file, line, "%s", err).on(nodes...)
+		x.addFindingAt(file, line, "%s", err).onNodes(nodes...)
 	}
 }
 
 func queuedCommands(x *checkRun) {
 	for i, line := range ha.CommandLines(string(x.Contents[store.CommandsFile])) {
 		if _, err := ha.ParseCommand(line); err != nil {
-			x.at(store.CommandsFile, i+1, "%s", err)
+			x.addFindingAt(store.CommandsFile, i+1, "%s", err)
 		}
 	}
 }

@@ -10,7 +10,7 @@ func storeFaults(x *checkRun) {
 		if f.Node == x.Node && (x.HasOldFiles() || x.LacksMembers()) {
 			text += ". The checks of the other nodes and of the resources were left out"
 		}
-		x.say("%s", text).on(f.Node).do(f.Remedy)
+		x.addFinding("%s", text).onNodes(f.Node).withAdvice(f.Remedy)
 	}
 }
 
@@ -30,5 +30,5 @@ func (f *Facts) postponeAdvice(found *Finding) {
 	if len(hung) == 0 || found.Check == storeCheck || found.Remedy.IsZero() || found.Check == unattendedCheck {
 		return
 	}
-	found.do(found.Remedy.String() + ". Wait with this while " + hung[0].Headline()) // as plain text, it gets no button
+	found.withAdvice(found.Remedy.String() + ". Wait with this while " + hung[0].Headline()) // as plain text, it gets no button
 }

@@ -27,7 +27,7 @@ func syntax(file string) func(*checkRun) {
 		for _, section := range x.trees[file].Sections {
 			name := sectionID(file, section)
 			if first, ok := seen[name]; ok {
-				x.at(file, section.Header, "section '%s' replaces the one in line %d", name, first)
+				x.addFindingAt(file, section.Header, "section '%s' replaces the one in line %d", name, first)
 			}
 			seen[name] = section.Header
 		}
@@ -40,7 +40,7 @@ func (x *checkRun) text(file string) {
 		return
 	}
 	if bytes.HasPrefix(x.Contents[file], []byte(byteOrderMark)) {
-		x.at(file, 1, "the file begins with a byte-order mark, so its first line is not understood: remove it")
+		x.addFindingAt(file, 1, "the file begins with a byte-order mark, so its first line is not understood: remove it")
 	}
 	if _, sections := schemas[file]; sections {
 		x.lineEnds(file, ", so that no empty line ends a section and the next one is read as a part of it")
@@ -49,7 +49,7 @@ func (x *checkRun) text(file string) {
 
 func (x *checkRun) lineEnds(file, effect string) {
 	if before, _, found := bytes.Cut(x.Contents[file], []byte("\r\n")); found {
-		x.at(file, bytes.Count(before, []byte("\n"))+1,
+		x.addFindingAt(file, bytes.Count(before, []byte("\n"))+1,
 			"lines end as on Windows, with CR and LF%s: convert the file, such as with 'dos2unix'", effect)
 	}
 }
@@ -101,7 +101,7 @@ func (x *checkRun) problem(file string, p *hacfg.Problem) {
 	case cfgparse.Other:
 		message = settingProblem(file, p)
 	}
-	x.at(file, p.Line(), "%s", strings.Join(strings.Fields(message), " "))
+	x.addFindingAt(file, p.Line(), "%s", strings.Join(strings.Fields(message), " "))
 }
 
 // settingProblem returns the text for a line of datacenter.cfg or fence-options.cfg.

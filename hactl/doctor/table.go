@@ -143,7 +143,7 @@ var Checks = []Check{
 		Finds: "the LRM cannot be stopped, because its absent peer [may still continue alone](../design/sync-barrier.md#a-short-loss-of-quorum)",
 	},
 	{
-		Name: "minority", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: minority, words: says("a minority has quorum"),
+		Name: "minority", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: minority, words: fixedPhrase("a minority has quorum"),
 		Finds:  "a minority has quorum, which is a split-brain risk",
 		Advice: remedy.New("Bring the offline nodes back, or remove them from the cluster"),
 	},
@@ -182,17 +182,17 @@ var Checks = []Check{
 	},
 	{
 		Name: "lrm", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: silentLRMs,
-		Alert: "LrmSilent", Rated: warningWithoutServices, words: says("LRM is silent"),
+		Alert: "LrmSilent", Rated: warningWithoutServices, words: fixedPhrase("LRM is silent"),
 		Finds:  "the LRM of an online node has not written its status for 30 s",
 		Advice: remedy.New("See 'systemctl status pve-ha-lrm' there, and compare the clocks"),
 	},
 	{
-		Name: "node-unfit", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: unfitNodes, words: says("cannot run services"),
+		Name: "node-unfit", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: unfitNodes, words: fixedPhrase("cannot run services"),
 		Finds:  "a node says that it cannot open a watchdog, or that its LRM does not complete its rounds",
 		Advice: remedy.New("See 'journalctl -u watchdog-mux -u pve-ha-lrm' there. The node gets {guests} again when that is repaired"),
 	},
 	{
-		Name: "cannot-lead", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: nodesThatCannotLead, words: says("cannot become master"),
+		Name: "cannot-lead", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: nodesThatCannotLead, words: fixedPhrase("cannot become master"),
 		Finds:  "a node says that its CRM has not worked for 30 s",
 		Advice: remedy.New("See 'systemctl status pve-ha-crm' there"),
 	},
@@ -202,7 +202,7 @@ var Checks = []Check{
 		Finds: "a node is offline",
 	},
 	{
-		Name: LostLock, Severity: Critical, By: shared, Needs: Quorum, run: lostLocks, words: says("LRM has lost its lock"),
+		Name: LostLock, Severity: Critical, By: shared, Needs: Quorum, run: lostLocks, words: fixedPhrase("LRM has lost its lock"),
 		Finds:  "an LRM has lost its lock",
 		Advice: remedy.New("See 'journalctl -u pve-ha-lrm {-u pve-cluster}' there"),
 	},
@@ -234,12 +234,12 @@ var Checks = []Check{
 	},
 	{
 		Name: "waiting-for-proof", Severity: Critical, By: Doctor, Needs: Quorum, run: awaitingConfirmation,
-		Alert: "WaitingForProof", words: says("waiting for proof"),
+		Alert: "WaitingForProof", words: fixedPhrase("waiting for proof"),
 		Finds: "{guests} of a lost node wait for a fencing confirmation from a fence device or the administrator",
 	},
 	{
 		Name: "guest-down", Severity: Critical, By: Doctor, Needs: Quorum, run: waitingGuests(true),
-		Alert: "GuestWaits", words: says("down and waiting"),
+		Alert: "GuestWaits", words: fixedPhrase("down and waiting"),
 		Finds: "a started {guest} is [down, and has waited](../tasks/troubleshooting.md#a-guest-is-down-and-waits) for five minutes",
 	},
 	{
@@ -252,11 +252,11 @@ var Checks = []Check{
 	},
 	{
 		Name: "frozen", Severity: Warning, By: Doctor, Needs: Quorum, run: frozenServices,
-		Except: plannedStep, Alert: "ServiceStuck", words: says("freeze"),
+		Except: plannedStep, Alert: "ServiceStuck", words: fixedPhrase("freeze"),
 		Finds: "a service is frozen although HA is armed",
 	},
 	{
-		Name: risks.HealthFails, Severity: Warning, By: Doctor, Needs: Quorum, run: unhealthyServices, words: says("health check fails"),
+		Name: risks.HealthFails, Severity: Warning, By: Doctor, Needs: Quorum, run: unhealthyServices, words: fixedPhrase("health check fails"),
 		Finds:  "a unit or a {guest} fails the check of its health policy",
 		Advice: remedy.New("%s shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does", remedy.ExplainService("")),
 	},
@@ -314,12 +314,12 @@ var Checks = []Check{
 	},
 	{
 		Name: "stranded", Severity: Critical, By: Doctor, Needs: Quorum, run: strandedServices,
-		Alert: "RecoveryStuck", words: says("recovery"),
+		Alert: "RecoveryStuck", words: fixedPhrase("recovery"),
 		Finds: "{guests} of a fenced node have no recovery node",
 	},
 	{
 		Name: risks.Unprotected, Severity: Warning, By: Doctor, Needs: Quorum, run: unprotectedServices,
-		Alert: "Unguarded", Rated: whileShownAs(ha.Started), words: says("not protected by the watchdog"),
+		Alert: "Unguarded", Rated: whileShownAs(ha.Started), words: fixedPhrase("not protected by the watchdog"),
 		Finds:  "started or frozen {guests} are not known to run under an active watchdog",
 		Advice: remedy.New("This is normal for a few seconds after a change; if it persists, see 'journalctl -u pve-ha-lrm' there"),
 	},
@@ -478,7 +478,7 @@ var Checks = []Check{
 	},
 	{
 		Name: risks.NoGuest, Severity: Warning, By: files, run: missingGuests,
-		Alert: "ServiceStuck", words: says("not found"),
+		Alert: "ServiceStuck", words: fixedPhrase("not found"),
 		Finds:  "a resource has no {guest} of its type",
 		Advice: remedy.New("Restore the {guest}, or {run} %s for the resource", remedy.Remove()),
 	},
@@ -687,7 +687,7 @@ var Checks = []Check{
 	},
 	{
 		Name: "service-error", Severity: Critical, By: files, run: failedServices,
-		Alert: "ServiceInError", Rated: whileShownAs(ha.Error), words: says("error"),
+		Alert: "ServiceInError", Rated: whileShownAs(ha.Error), words: fixedPhrase("error"),
 		Finds:  "a service is in the state `error`",
 		Advice: remedy.New("Set its state to 'disabled' with %s, repair the cause, and set it to 'started'", remedy.Set()),
 	},
@@ -843,7 +843,7 @@ var Checks = []Check{
 		Advice: remedy.New("See 'du -xh /run | sort -h', and free some space"),
 	},
 	{
-		Name: risks.DiskFull, Severity: Warning, By: Doctor, run: fullDatabaseDisk, words: says("disk is full or nearly full"),
+		Name: risks.DiskFull, Severity: Warning, By: Doctor, run: fullDatabaseDisk, words: fixedPhrase("disk is full or nearly full"),
 		Finds:  "the disk with /var/lib/pve-cluster has less than a tenth and less than 1 GiB free",
 		Advice: remedy.New("See 'du -xh /var | sort -h', and free some space"),
 	},

@@ -47,13 +47,13 @@ func (m *Machine) gatherDeletedPrograms(f *Facts) {
 func outdatedUnits(x *checkRun) {
 	for _, sid := range sorted(x.local.deleted) {
 		for _, program := range x.local.deleted[sid] {
-			x.aboutOneOn(x.say("%s still runs %q, which was replaced or deleted after its start", sid, program), sid, x.Node)
+			x.aboutResourceOnNode(x.addFinding("%s still runs %q, which was replaced or deleted after its start", sid, program), sid, x.Node)
 		}
 	}
 }
 
 func refusedUnits(x *checkRun) {
 	for _, sid := range sorted(x.local.refusals) {
-		x.aboutOneOn(x.say("on this node, %s", x.local.refusals[sid]), sid, x.Node)
+		x.aboutResourceOnNode(x.addFinding("on this node, %s", x.local.refusals[sid]), sid, x.Node)
 	}
 }

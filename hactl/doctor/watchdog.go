@@ -14,7 +14,7 @@ import (
 func refusedTimeouts(x *checkRun) {
 	_, err := x.watchdog.settings.Timeouts()
 	if err = cmp.Or(x.watchdog.settingsErr, err); err != nil {
-		x.at(wdconfig.File, 0, "%v", err)
+		x.addFindingAt(wdconfig.File, 0, "%v", err)
 	}
 }
 
@@ -31,16 +31,16 @@ func tokenTimeout(x *checkRun) {
 	t.Device = cmp.Or(used.Device, t.Device) // the driver may take longer than is set
 	switch fitted := t.Fit(hang).FitGrace(hang); {
 	case !fitted.Outlasts(hang):
-		x.at(wdconfig.File, 0, "even a client timeout of %d s is too short: writes can hang for %.0f s when other nodes fail,"+
+		x.addFindingAt(wdconfig.File, 0, "even a client timeout of %d s is too short: writes can hang for %.0f s when other nodes fail,"+
 			" which can reset this one. {Shorten the token timeout of corosync|Raise WATCHDOG_CLIENT_TIMEOUT}", fitted.Client, hang.Seconds())
 	case used != (ha.Timeouts{}) && !used.Fit(hang).Outlasts(hang):
-		x.at(wdconfig.File, 0, "the grace period of %d s has become too short: writes can hang for %.0f s when other nodes fail,"+
+		x.addFindingAt(wdconfig.File, 0, "the grace period of %d s has become too short: writes can hang for %.0f s when other nodes fail,"+
 			" which can reset this one. Run 'systemctl restart pve-ha-lrm' to lengthen it", used.Grace, hang.Seconds())
 	case fitted.Grace > t.Grace:
-		x.at(wdconfig.File, 0, "the grace period of %d s is too short, and %d s apply: writes can hang for %.0f s when other nodes fail."+
+		x.addFindingAt(wdconfig.File, 0, "the grace period of %d s is too short, and %d s apply: writes can hang for %.0f s when other nodes fail."+
 			" Use the default timeouts, or shorten the token timeout of {corosync}", t.Grace, fitted.Grace, hang.Seconds())
 	case fitted.Client > t.Client && settings[wdconfig.ClientTimeout] != "":
-		x.at(wdconfig.File, 0, "the client timeout of %d s is too short, and %d s apply: writes can hang for %.0f s when other nodes fail."+
+		x.addFindingAt(wdconfig.File, 0, "the client timeout of %d s is too short, and %d s apply: writes can hang for %.0f s when other nodes fail."+
 			" Raise it{, or shorten the token timeout of corosync|}", t.Client, fitted.Client, hang.Seconds())
 	}
 }
@@ -58,21 +58,21 @@ func tokenTimeoutElsewhere(x *checkRun) {
 		return lrm != x.LRMs[x.Node] && lrm.PublishedTimeouts() != (ha.Timeouts{}) && !lrm.PublishedTimeouts().Fit(hang).Outlasts(hang)
 	})
 	if nodes != nil {
-		x.say("writes can hang for %.0f s when a node fails, which can reset %s", hang.Seconds(), snapshot.SomeOf(nodes)).on(nodes...)
+		x.addFinding("writes can hang for %.0f s when a node fails, which can reset %s", hang.Seconds(), snapshot.SomeOf(nodes)).onNodes(nodes...)
 	}
 }
 
 func watchdogLines(x *checkRun) {
 	for _, problem := range x.watchdog.problems {
-		x.at(wdconfig.File, problem.Line, "%s", problem.Text)
+		x.addFindingAt(wdconfig.File, problem.Line, "%s", problem.Text)
 	}
 }
 
 func unreliableWatchdog(x *checkRun) {
 	if w := x.watchdog; w.drillsErr != nil {
-		x.at(drill.DefaultFiles.Record, 0, "%v", w.drillsErr)
+		x.addFindingAt(drill.DefaultFiles.Record, 0, "%v", w.drillsErr)
 	} else if w.armed.NoPromise != "" {
-		x.at(wdconfig.File, 0, "the master cannot count on the watchdog %q to reset this node in time: %s", w.armed.Driver, w.armed.NoPromise)
+		x.addFindingAt(wdconfig.File, 0, "the master cannot count on the watchdog %q to reset this node in time: %s", w.armed.Driver, w.armed.NoPromise)
 	}
 }
 
@@ -92,19 +92,19 @@ func (f *Facts) otherModule() string {
 
 func softdog(x *checkRun) {
 	if x.driver() == SoftdogIdentity && x.otherModule() == "" {
-		x.say("the watchdog of this node is softdog, which cannot reset it if its kernel hangs").on(x.Node)
+		x.addFinding("the watchdog of this node is softdog, which cannot reset it if its kernel hangs").onNodes(x.Node)
 	}
 }
 
 func watchdogModule(x *checkRun) {
 	if x.driver() == SoftdogIdentity && x.otherModule() != "" {
-		x.at(wdconfig.File, 0, "%s is '%s', but softdog is in use", wdconfig.Module, x.otherModule()).on(x.Node)
+		x.addFindingAt(wdconfig.File, 0, "%s is '%s', but softdog is in use", wdconfig.Module, x.otherModule()).onNodes(x.Node)
 	}
 }
 
 func failedDrill(x *checkRun) {
 	if slices.ContainsFunc(x.watchdog.drills, func(r drill.Result) bool { return r.Survived && r.Driver == x.driver() }) {
-		x.say("in {'ha-manager watchdog drill'} the watchdog %q has not reset this node, so its {guests} can run twice", x.driver()).on(x.Node)
+		x.addFinding("in {'ha-manager watchdog drill'} the watchdog %q has not reset this node, so its {guests} can run twice", x.driver()).onNodes(x.Node)
 	}
 }
 
@@ -118,7 +118,7 @@ func pendingTimeouts(x *checkRun) {
 	}
 	set = set.FitGrace(x.fencing.Corosync.Hang(len(x.Nodes)))
 	if used := lrm.PublishedTimeouts(); used.Grace > set.Grace || used.Client < set.Client {
-		x.at(wdconfig.File, 0, "its timeouts are not in use yet; the LRM has %s", used).on(x.Node)
+		x.addFindingAt(wdconfig.File, 0, "its timeouts are not in use yet; the LRM has %s", used).onNodes(x.Node)
 	}
 }
 
@@ -127,6 +127,6 @@ func noSelfFenceTimeout(x *checkRun) {
 		return lrm.Daemons() != "" && lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive && lrm.PublishedTimeouts() == ha.Timeouts{}
 	})
 	if nodes != nil && x.fencing.Promises {
-		x.say("it is not known how soon the watchdog of %s resets its node, so a recovery waits %d s for the node's lock to expire", snapshot.SomeOf(nodes), ha.LockLifetime).on(nodes...)
+		x.addFinding("it is not known how soon the watchdog of %s resets its node, so a recovery waits %d s for the node's lock to expire", snapshot.SomeOf(nodes), ha.LockLifetime).onNodes(nodes...)
 	}
 }

@@ -41,8 +41,8 @@ type webFault struct{ cause, advice string }
 
 func webNotLoaded(x *checkRun) {
 	if fault := x.local.web; fault.cause != "" {
-		x.say("%s does not work on this node, which does not affect HA itself: %s", webPackage, fault.cause).
-			on(x.Node).do(fault.advice)
+		x.addFinding("%s does not work on this node, which does not affect HA itself: %s", webPackage, fault.cause).
+			onNodes(x.Node).withAdvice(fault.advice)
 	}
 }
 
