@@ -239,7 +239,7 @@ func (q *Query) ExamineAll(ctx context.Context) *doctor.Facts {
 	}
 	if q.NewPredictor != nil {
 		src.Losses = func(s *snapshot.Snapshot) ([]*whatif.Report, error) {
-			predictor, err := q.PredictorOf(ctx, s)
+			predictor, err := q.LossPredictor(ctx, s)
 			if err != nil {
 				return nil, err
 			}

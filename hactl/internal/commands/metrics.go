@@ -150,7 +150,7 @@ func readFencing(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *met
 
 // readLosses adds what "simulate --each" reports.
 func readLosses(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *metrics.Reading) error {
-	predictor, err := q.PredictorOf(ctx, s)
+	predictor, err := q.LossPredictor(ctx, s)
 	if err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func runSimulate(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	if given[0] != "fail" {
 		return simulatePlanned(ctx, q, p, nodes[0])
 	}
-	predictor, err := q.Predictor(ctx)
+	predictor, err := q.LossPredictor(ctx, snapshot.Read(ctx, q.Cluster, q.Host.Node(), q.Clock.Now))
 	if err != nil {
 		return err
 	}
@@ -290,7 +290,7 @@ func newEachReport(losses []*whatif.Report) EachReport {
 
 // simulateEach is "simulate --each".
 func simulateEach(ctx context.Context, q *cli.Query, p cmdline.Params) error {
-	predictor, err := q.Predictor(ctx)
+	predictor, err := q.LossPredictor(ctx, snapshot.Read(ctx, q.Cluster, q.Host.Node(), q.Clock.Now))
 	if err != nil {
 		return err
 	}
