@@ -34,23 +34,24 @@ func (s *Model) Fail(nodes ...string) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.noteLackOfMaster(r)
 	w := newWorld(s)
 	var confirmed ha.Seconds // seconds until fencing is confirmed for all failed nodes
 	for _, node := range r.Failed {
-		if e := rationale.EstimateFencing(&s.fenceConfig, s.status, s.lrms[node], node); e != nil && r.CanWrite() {
+		if e := rationale.EstimateFencing(&s.fenceConfig, s.status, s.lrms[node], node); e != nil && r.canRecover() {
 			r.Fencing, confirmed = append(r.Fencing, *e), max(confirmed, cmp.Or(e.Seconds, ha.LockLifetime))
 		}
 	}
 	for _, node := range r.Failed {
 		w.down[node] = true
 	}
-	if r.CanWrite() {
+	if r.canRecover() {
 		took, err := w.run(cmp.Or(confirmed, ha.LockLifetime))
 		if err != nil {
 			return nil, err
 		}
 		r.Seconds = int64(took)
-	} else if r.Quorate {
+	} else if r.Quorate && !r.CanWrite() {
 		w.resetActiveNodes()
 	}
 	w.judge(r)

@@ -11,12 +11,14 @@ import (
 // counts the votes as [Model.Fail] does, but runs no simulation.
 func (s *Model) Obstacle(node string) *Problem {
 	r, err := s.report(Failure, node)
+	if err != nil { // the node has been deleted, so it has no vote to lose
+		return nil
+	}
+	s.noteLackOfMaster(r)
 	master, isMember := s.members[s.status.MasterNode]
 	isMasterLost := isMember && !master.Online // another one takes over
 	switch {
-	case err != nil: // the node has been deleted, so it has no vote to lose
-		return nil
-	case !r.CanWrite():
+	case !r.canRecover():
 		return &r.Problems[0]
 	case s.status.Disarm != nil:
 		return &Problem{Kind: Disarmed, Text: "HA is disarmed"}

@@ -18,26 +18,24 @@ import (
 type judgement struct {
 	*world
 	*Report
-	reasons  *rationale.Explainer // made when it is first needed
-	canWrite bool
-	stranded bool // a service would be left on a node that is gone
+	reasons    *rationale.Explainer // made when it is first needed
+	canRecover bool
+	stranded   bool // a service would be left on a node that is gone
 }
 
 const noMaster = "there is no active master: nothing happens until one takes over"
 
 // judge adds to a report what has changed in the world, and what has gone wrong.
 func (w *world) judge(r *Report) {
-	j := &judgement{world: w, Report: r, canWrite: r.CanWrite()}
-	wanted := false
+	j := &judgement{world: w, Report: r, canRecover: r.canRecover()}
 	for _, sid := range slices.Sorted(maps.Keys(w.Model.services)) {
 		j.service(sid)
-		wanted = wanted || w.wanted(sid)
 	}
 	switch {
-	case !r.CanWrite():
+	case !j.canRecover:
 	case w.Model.status.Disarm != nil && j.stranded:
 		r.note(Disarmed, "", "", platform.Text("HA is disarmed: no {guest} is moved or recovered until 'ha-manager crm-command arm-ha'"))
-	case !w.hasMaster() && wanted:
+	case !w.hasMaster() && w.wantsAnyGuest():
 		r.note(NoMaster, "", "", noMaster)
 	}
 	for _, node := range slices.Sorted(maps.Keys(w.unread)) {
@@ -51,6 +49,16 @@ func (w *world) judge(r *Report) {
 		w.noteStorages(r)
 	}
 	w.weigh(r)
+	j.nameAbsentNodes()
+}
+
+func (s *Model) wantsAnyGuest() bool {
+	for _, cfg := range s.services {
+		if cfg.State == ha.RequestStarted {
+			return true
+		}
+	}
+	return false
 }
 
 func (w *world) wanted(sid ha.SID) bool { return w.Model.services[sid].State == ha.RequestStarted }
@@ -71,7 +79,7 @@ func (j *judgement) service(sid ha.SID) {
 	}
 	stays := j.Event != Failure && j.leaves(c.To)
 	c.Lost = j.wanted(sid) && (c.To == "" || after.State == ha.Error || j.world.blocked[sid])
-	if (c.To == "" || stays && j.wanted(sid)) && j.canWrite {
+	if (c.To == "" || stays && j.wanted(sid)) && j.canRecover {
 		c.Blocked = j.blocked(sid, after)
 	}
 	if down := j.downAlready(sid, before); down != "" && j.wanted(sid) {
@@ -119,7 +127,7 @@ func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 	why := strings.Join(o.answer.Why(), ", and ")
 	j.stranded = j.stranded || c.To == "" || stays
 	switch {
-	case (c.To == "" || stays) && (!j.canWrite || j.Model.status.Disarm != nil): // reported once for the whole cluster
+	case (c.To == "" || stays) && (!j.canRecover || j.Model.status.Disarm != nil): // reported once for the whole cluster
 	case c.To == "" && !j.hasMaster() && j.Model.status.ServiceStatus[c.SID] == nil: // also reported once for the whole cluster
 	case c.To == "" && after.State == ha.Recovery:
 		text := "cannot be recovered: no other node is allowed" + byReason(c.Blocked)

@@ -68,6 +68,9 @@ type Problem struct {
 	// Bound marks a [NoNode] problem as intended: a strict rule binds the guest to the only node on
 	// which it can start.
 	Bound bool `json:"bound,omitempty"`
+	// Absent is a node that could take the guest of a [NoNode] or [CannotStart] problem, or one of those that cause a [Memory]
+	// problem, if it were not in maintenance, offline or unfit.
+	Absent string `json:"absent,omitempty"`
 	// ReplicaTime is the time of the replica in a [Replica] problem, if that is known.
 	ReplicaTime ha.Epoch `json:"replica_time,omitempty"`
 	// Remedy is Text before it was rendered, in a [NeedsConfirmation] problem.
