@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -54,7 +55,11 @@ func (m *Memory) callIn(ctx context.Context, stdio Stdio, args ...string) answer
 		stdio.Out = &stdout
 	}
 	stdio.Err = &stderr
-	exit := Run(ctx, m.Env(), stdio, args)
+	env := m.Env()
+	if slices.Contains(args, "--check") {
+		env.NewPredictor = m.givenLosses
+	}
+	exit := Run(ctx, env, stdio, args)
 	return answer{stdout.String(), stderr.String(), exit}
 }
 

@@ -60,10 +60,14 @@ func (l losses) Each() (reports []*whatif.Report, err error) {
 	return reports, l.m.Exports.LossesErr
 }
 
+func (m *Memory) givenLosses(context.Context, *snapshot.Snapshot) (cli.Predictor, error) {
+	return losses{m: m}, nil
+}
+
 func (m *Memory) metrics(args ...string) answer {
 	env := m.Env()
 	env.Exporter = encoding{m.Exports}
-	env.NewPredictor = func(context.Context, *snapshot.Snapshot) (cli.Predictor, error) { return losses{m: m}, nil }
+	env.NewPredictor = m.givenLosses
 	var out, problems strings.Builder
 	exit := Run(context.Background(), env, Stdio{Out: &out, Err: &problems}, append([]string{"metrics"}, args...))
 	return answer{out.String(), problems.String(), exit}
@@ -149,7 +153,7 @@ func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 			" proof_seconds proof_fallback_seconds services service_state service_wait_seconds service_unguarded" +
 			" service_delay_seconds service_deadline_timestamp_seconds service_fault service_fault_accepted not_checked replica_age_seconds "
 		ofQuorum = ofManager + "member_up member_disk_low " +
-			"in_use ignored_rules guests_running_twice stray_guests node_online node_awaited lrm_up lrm_age_seconds lrm_state watchdog_active "
+			"protection in_use ignored_rules guests_running_twice stray_guests node_online node_awaited lrm_up lrm_age_seconds lrm_state watchdog_active "
 	)
 	for _, test := range []struct {
 		change                func(watched)

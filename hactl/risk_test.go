@@ -47,8 +47,10 @@ func TestAcceptRisk(t *testing.T) {
 			require.Equal(t, want, report.Result)
 			var all []string
 			for _, f := range report.Findings {
-				require.Equal(t, f.Check == "group-names", f.Subjects != nil, f.Check)
-				all = append(all, f.Subjects...)
+				require.Equal(t, f.Check == "group-names" || f.Check == "not-examined", f.Subjects != nil, f.Check)
+				if f.Check == "group-names" {
+					all = append(all, f.Subjects...)
+				}
 			}
 			return strings.Join(all, ",")
 		}

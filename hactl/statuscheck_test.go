@@ -80,8 +80,8 @@ func TestCheck(t *testing.T) {
 	ct := func(c watched) *ha.ServiceStatus { return c.manager.ServiceStatus["ct:200"] }
 	for want, change := range map[string]func(watched){
 		"OK - " + fine: func(c watched) { c.manager.Proofs, ct(c).Guarded = nil, false }, // a master of the Perl stack
-		"OK - " + fine + "; in maintenance: node3":                        func(c watched) { c.manager.NodeStatus["node3"] = ha.NodeMaintenance },
-		"OK - 3 of 3 nodes online, master node1, 1 of 2 services started": func(c watched) { ct(c).Running, ct(c).Guarded = false, false },
+		"OK - " + fine + "; in maintenance: node3": func(c watched) { c.manager.NodeStatus["node3"] = ha.NodeMaintenance },
+		"OK - 3 of 3 nodes online, master node1, 1 of 2 services started; protection unknown: no LRM has confirmed that ct:200 runs": func(c watched) { ct(c).Running, ct(c).Guarded = false, false },
 		"OK - 3 of 3 nodes online, no resources to manage": func(c watched) {
 			c.Files[store.ResourcesFile], c.manager.ServiceStatus, c.Time = "vm: 100\n\tstate ignored\n", nil, c.Time.Add(time.Hour)
 			c.manager.NodeStatus["deleted"] = ha.NodeUnknown
@@ -89,6 +89,7 @@ func TestCheck(t *testing.T) {
 		"OK - 1 of 1 nodes online, no resources to manage": func(c watched) {
 			c.NodeNames, c.Files = nil, map[string]string{store.ManagerStatusFile: ""}
 		},
+		"WARNING - not protected: the loss of node2 would not be survived": func(c watched) { c.Exports.Fatal = "node2" },
 		"WARNING - offline: node3":                        func(c watched) { c.Offline = []string{"node3"} },
 		"WARNING - LRM is silent: node3":                  func(c watched) { c.lrm["node3"].Timestamp -= 31 },
 		"WARNING - clock is ahead: node1":                 func(c watched) { c.manager.Timestamp += 9; c.lrm["node1"].Timestamp += 9 },

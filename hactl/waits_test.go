@@ -52,12 +52,12 @@ func TestGuestsThatWaitAreShown(t *testing.T) {
 }
 
 func TestWaitReports(t *testing.T) {
-	t.Run("short wait passes the check", func(t *testing.T) {
-		require.Equal(t, "OK - 3 of 3 nodes online, master node1, 1 of 2 services started", watchedLab(waiting(ha.WaitAPI, "", ha.LongWait-1)).verdict())
+	t.Run("short wait is only a warning", func(t *testing.T) {
+		require.Equal(t, "WARNING - not protected: 1 of 2 HA guests is down", watchedLab(waiting(ha.WaitAPI, "", ha.LongWait-1)).verdict())
 		require.Contains(t, watchedLab(func(c watched) {
 			waiting(ha.WaitAPI, "", 0)(c)
 			c.lrm["node2"].Waits["ct:200"] = ha.Wait{For: ha.WaitAPI}
-		}).verdict(), "OK - ", "it does not say since when")
+		}).verdict(), "WARNING - ", "it does not say since when")
 	})
 
 	t.Run("stop before a start waits for a lock", func(t *testing.T) {

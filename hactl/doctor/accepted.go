@@ -136,10 +136,12 @@ func LossAccepted(r *whatif.Report, manager *ha.ManagerStatus, accepted *risks.F
 	if !r.Quorate {
 		return accepted.Accepts(checkQuorumMargin, node)
 	}
-	stands := func(p whatif.Problem) bool {
-		return p.Kind.Fatal() && !p.Bound && !accepted.Accepts(warningOf(p, manager), string(p.SID), node)
-	}
-	return !r.Survived() && !slices.ContainsFunc(r.Problems, stands)
+	return !r.Survived() && !slices.ContainsFunc(r.Problems, func(p whatif.Problem) bool { return isStanding(p, node, manager, accepted) })
+}
+
+// isStanding reports whether a problem of the loss of a node is fatal, and not accepted.
+func isStanding(p whatif.Problem, lost string, manager *ha.ManagerStatus, accepted *risks.File) bool {
+	return p.Kind.Fatal() && !p.Bound && !accepted.Accepts(warningOf(p, manager), string(p.SID), lost)
 }
 
 // warningOf returns the check that warns of a fatal problem, or "" if the problem is critical.
@@ -166,6 +168,9 @@ func Acceptable(name string) (whyNot string) {
 	switch severity, known := severities[name]; {
 	case !known:
 		return "there is no check '" + name + "': its name is the second word of a finding"
+	case name == CheckNotProtected:
+		return "'" + name + "' ends when its cause is accepted or repaired, which 'doctor' names after 'Next'"
+	case canBeVouchedFor(name):
 	case severity == Note:
 		return "'" + name + "' gives only notes, which need not be accepted"
 	case severity != Warning && !NeedsPlace(name):
@@ -200,13 +205,18 @@ func (f *Facts) Unfit(r risks.Risk) string {
 	return f.unknownSubject(node)
 }
 
-// severities maps each check to its severity. It exists because a check that referred to [Checks] would
-// cause an initialization cycle.
-var severities = map[string]Severity{}
+// These have columns of the table by the name of the check. A check that referred to [Checks] would cause an initialization cycle.
+var (
+	severities = map[string]Severity{}
+	isLocal    = map[string]bool{}
+	isOver     = map[string]bool{} // it reports a past event
+)
 
 func init() {
 	for _, c := range Checks {
 		severities[c.Name] = c.Severity
+		isLocal[c.Name] = c.Needs&Local != 0
+		isOver[c.Name] = c.Except == pastEvent
 	}
 }
 

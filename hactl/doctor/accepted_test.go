@@ -31,7 +31,7 @@ func TestAcceptedRisks(t *testing.T) {
 				all = append(all, f.Risks()...)
 			}
 			w.files[store.RisksFile] = string(risks.Parse(nil).With(all, "Known."))
-			if severities[s.check] == Warning || s.check == "no-link" {
+			if severities[s.check] == Warning && s.check != CheckNotProtected || s.check == "no-link" {
 				require.Empty(t, w.alarms(s.check), s.check)
 				require.Empty(t, w.alarms("risks-file"), s.check)
 			} else {

@@ -18,9 +18,8 @@ const alertsFile = "../../packaging/monitoring/alerts.yml"
 func exported(h doctor.Harmed) []metrics.Family {
 	facts := h.Monitored(doctor.Metrics)
 	r := metrics.Reading{Time: facts.Now, Name: "lab", Node: facts.Node, Cluster: metrics.NewMonitor(facts, doctor.Metrics)}
-	if losses, err := h.Losses(); err == nil {
-		r.AddLosses(losses)
-	}
+	losses, _ := facts.Losses()
+	r.AddLosses(losses)
 	return r.Families()
 }
 
@@ -57,13 +56,6 @@ func warners(t *testing.T, h doctor.Harmed) (commands doctor.Command) {
 	return commands
 }
 
-// failsToSimulate is the one case that is local although its check is not. "status --check" runs no simulation, and the
-// metrics report its failure as pveha_part_failed.
-func failsToSimulate(h doctor.Harmed) bool {
-	_, err := h.Losses()
-	return err != nil
-}
-
 func TestDoctorStatusAndMetricsAgree(t *testing.T) {
 	rules, err := os.ReadFile(alertsFile)
 	require.NoError(t, err)
@@ -71,9 +63,6 @@ func TestDoctorStatusAndMetricsAgree(t *testing.T) {
 		except := h.Check.Except
 		require.Equal(t, except.From != 0, except.Why != "", "an exception needs a reason")
 		want := (doctor.Doctor | doctor.Status | doctor.Metrics) &^ except.From
-		if failsToSimulate(h) {
-			want = doctor.Doctor
-		}
 		require.Equal(t, want, warners(t, h))
 		if want&doctor.Metrics != 0 {
 			require.Contains(t, string(rules), "- alert: "+h.Check.AlertName()+"\n")
@@ -82,5 +71,30 @@ func TestDoctorStatusAndMetricsAgree(t *testing.T) {
 			h.Cure()
 		}
 		require.Zero(t, warners(t, h), "after it was accepted or repaired")
+	})
+}
+
+func TestAllReadersGiveTheSameAnswer(t *testing.T) {
+	doctor.EachHarmed(t, func(t *testing.T, h doctor.Harmed) {
+		if h.Check.Name == "guests-unread" { // only monitoring has a time limit
+			return
+		}
+		for range 2 {
+			want := h.Answer()
+			facts := h.Monitored(doctor.Status)
+			got := facts.Protection()
+			require.Equal(t, want.Headline(), got.Headline())
+			verdict := metrics.NewMonitor(facts, doctor.Status).Check()
+			if want.IsImpaired() {
+				require.NotEqual(t, metrics.OK, verdict.Level, verdict)
+			}
+			if verdict.Level == metrics.OK && want.State != doctor.Protected && want.State != doctor.NothingToProtect {
+				require.Contains(t, verdict.String(), want.Phrase())
+			}
+			for _, sample := range samplesOf(exported(h), "pveha_protection") {
+				require.Equal(t, sample.Labels[1] == string(want.State), sample.Value == 1, sample.Labels)
+			}
+			h.Accept()
+		}
 	})
 }

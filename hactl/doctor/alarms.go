@@ -70,6 +70,9 @@ func addDelayFinding(x *checkRun, g snapshot.DelayGroup, condition string) {
 	if g.Since != 0 {
 		lasted = "; the wait has lasted " + span(g.Seconds)
 	}
-	x.addFinding("%s %s %s on %s, and %s %s%s (%s)", snapshot.SomeOf(g.SIDs), is, condition, g.Node, waits, g.Wait, lasted, g.Outlook(x.Now)).
+	found := x.addFinding("%s %s %s on %s, and %s %s%s (%s)", snapshot.SomeOf(g.SIDs), is, condition, g.Node, waits, g.Wait, lasted, g.Outlook(x.Now)).
 		onNodes(g.Node).aboutResources(g.SIDs).withRemedy(g.Remedy(g.Node))
+	if !g.Down && (g.Deadline != 0 || g.For == ha.WaitFencing) {
+		found.passing()
+	}
 }

@@ -84,7 +84,7 @@ func TestPrometheusAlertsOnEachCheck(t *testing.T) {
 	require.NoError(t, err)
 	all := ruleTests{Files: []string{rules}, Interval: step}
 	doctor.EachHarmed(t, func(t *testing.T, h doctor.Harmed) {
-		if h.Check.Except.From&doctor.Metrics != 0 || failsToSimulate(h) {
+		if h.Check.Except.From&doctor.Metrics != 0 {
 			return
 		}
 		all.Tests = append(all.Tests, alertTest(t.Name(), h, true))

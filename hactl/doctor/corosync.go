@@ -27,7 +27,7 @@ func quorum(x *checkRun) {
 }
 
 func twoQuorums(x *checkRun) {
-	if setting, line := x.fencing.Corosync.Split(); setting != "" && len(x.sections[store.ResourcesFile]) > 0 {
+	if setting, line := x.fencing.Corosync.Split(); setting != "" && len(x.Resources.ByID) > 0 {
 		x.addFindingAt(store.CorosyncFile, line, "with '%s', two parts of the cluster can have quorum, and no watchdog resets either. {Guests} are recovered"+
 			" only after a fence device or {'ha-manager fence confirm'}; a master of the Perl stack runs them twice. Use a QDevice instead", setting)
 	}
@@ -124,7 +124,7 @@ func (f *Facts) nodeVotes() (votes int) {
 
 func qdeviceSilent(x *checkRun) {
 	if x.local.qdeviceSilent {
-		x.addFinding("the QDevice gives this node no vote").onNodes(x.Node)
+		x.addFinding("the QDevice gives this node or another member no vote").onNodes(x.Node)
 	}
 }
 

@@ -39,7 +39,7 @@ func fencedNodes(x *checkRun) {
 	}
 	for _, node := range x.KnownNodes() {
 		if x.Manager.NodeStatus[node] == ha.NodeFence || awaited[node] {
-			x.addFinding("%s is being fenced, and its {guests} wait for that", node).onNodes(node)
+			x.addFinding("%s is being fenced, and its {guests} wait for that", node).onNodes(node).passing()
 		}
 	}
 }
@@ -68,7 +68,7 @@ func noMaster(x *checkRun) {
 			onNodes(m.MasterNode).withAdvice(x.StuckLock.Remedy)
 	case x.masterSilent() && x.IsReplacingMaster():
 		x.addFinding("%s, the master, is lost, so no resource is started or recovered until another node has taken over", m.MasterNode).
-			onNodes(m.MasterNode).withRemedy(remedy.New("That happens by itself; %s shows when", remedy.FencingProgress()))
+			onNodes(m.MasterNode).withRemedy(remedy.New("That happens by itself; %s shows when", remedy.FencingProgress())).passing()
 	case x.masterSilent():
 		x.addFinding("the master on %s has not written its status for %s, so no resource is started or recovered%s",
 			m.MasterNode, span(x.StatusAge(m.MasterNode, m.Timestamp)), x.unlessBehind(m.MasterNode, m.Timestamp)).onNodes(m.MasterNode)
@@ -119,12 +119,16 @@ func leavingLRMs(x *checkRun) {
 	}
 }
 
+func (f *Facts) inMaintenance(node string) bool {
+	return f.Manager.NodeRequest[node].Maintenance || f.LRM(node).Mode == ha.ModeMaintenance
+}
+
 func maintenance(x *checkRun) {
 	for _, node := range x.Nodes {
 		if x.Drain != nil && x.Drain.Turn.Node == node && x.Drain.Turn.Maintenance { // see activeDrain, which has the right advice
 			continue
 		}
-		if lrm := x.LRMs[node]; x.Manager.NodeRequest[node].Maintenance || lrm != nil && lrm.Mode == ha.ModeMaintenance {
+		if x.inMaintenance(node) {
 			x.addFinding("%s is in maintenance, and takes no {guests}", node).onNodes(node).
 				withRemedy(remedy.New("When the work is done, {run} %s", remedy.DisableMaintenance(node)))
 		}

@@ -9,9 +9,10 @@ import (
 	"pveha/watchdogmux/wdclient"
 )
 
-// How long a crash, and a series of failed rounds, is reported.
+// How long a crash, a series of crashes, and a series of failed rounds is reported.
 const (
 	crashAge        = 24 * time.Hour
+	crashLoopAge    = 10 * time.Minute
 	failedRoundsAge = 10 * time.Minute
 )
 
@@ -25,7 +26,8 @@ func (m *Machine) readDefects(l *localFacts) {
 		}
 		state, _, err := crashlog.StateFileOf(m.Root+crashlog.RunDir, name).Read()
 		l.ask("whether "+name+" has crashed", err)
-		if state.PID == l.units[name].PID { // otherwise it is down, or a daemon that keeps no such file has replaced it
+		isRestarting := l.units[name].Active == "activating"
+		if state.PID == l.units[name].PID || isRestarting { // otherwise it is down, or a daemon that keeps no such file has replaced it
 			l.defects[name] = state
 		}
 	}
@@ -51,6 +53,16 @@ func crashedDaemons(x *checkRun) {
 		last := state.Crashes[len(state.Crashes)-1]
 		x.addFinding("%s crashed on this node %s ago: %s", name, span(max(0, x.Now.Unix()-last.Time.Unix())), last).onNodes(x.Node).
 			withAdvice("See 'journalctl -u " + name + "', and report a stack trace as a bug. A restart of the daemon clears this warning")
+	}
+}
+
+func crashLoops(x *checkRun) {
+	for _, name := range sorted(x.local.defects) {
+		state := x.local.defects[name]
+		if crashes := state.CountSince(x.Now.Add(-crashLoopAge)); crashes >= crashlog.RepeatedCrashes {
+			x.addFinding("%s keeps crashing on this node: %d times within ten minutes", name, crashes).onNodes(x.Node).
+				withAdvice("Undo the last change of the configuration, and report the stack trace in 'journalctl -u " + name + "' as a bug")
+		}
 	}
 }
 

@@ -31,3 +31,11 @@ func stoppedAfterCrash(w *world) {
 	w.write("/run/watchdog-mux.sock.lrm", "")
 	w.units[lrmDaemon] = "failed enabled"
 }
+
+func crashLoop(w *world) {
+	var crashes []crashlog.Crash
+	for _, ago := range []int64{500, 300, 100} {
+		crashes = append(crashes, crashlog.Crash{Time: time.Unix(now-ago, 0)})
+	}
+	lrmDefects(crashlog.State{Crashes: crashes})(w)
+}

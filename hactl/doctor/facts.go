@@ -25,6 +25,8 @@ type Facts struct {
 	Nodes []string // sorted, with this one
 
 	Policies Policies
+	// Protection returns the answer. It is derived at the first call.
+	Protection func() Protection
 
 	releases release.Cluster
 	sids     []ha.SID // in the manager status, sorted

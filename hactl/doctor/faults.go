@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -148,4 +149,4 @@ func unknownFaults(x *checkRun) {
 	}
 }
 
-func distinct(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }
+func distinct[T cmp.Ordered](all []T) []T { return slices.Compact(slices.Sorted(slices.Values(all))) }

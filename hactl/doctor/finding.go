@@ -62,6 +62,7 @@ type Finding struct {
 	related []risks.Risk
 	// unacceptable marks a warning that no accepted risk silences.
 	unacceptable bool
+	isPassing    bool   // see [Finding.passing]
 	witness      string // the etcd member that it is about, if that is no node
 	phrase       Phrase // see [Finding.withPhrase]
 }
@@ -97,6 +98,12 @@ func (f *Finding) withRemedy(advice remedy.Remedy) *Finding {
 // withAdvice sets advice that is a finished text, and names no action.
 func (f *Finding) withAdvice(advice string) *Finding { return f.withRemedy(remedy.Plain(advice)) }
 
+// passing marks a finding that ends by itself, so that its advice is no next step.
+func (f *Finding) passing() *Finding {
+	f.isPassing = true
+	return f
+}
+
 // aboutResources names the resources that the finding concerns.
 func (f *Finding) aboutResources(sids []ha.SID) *Finding {
 	f.SIDs = sids
@@ -123,7 +130,19 @@ func (f *Finding) alsoAcceptedAs(own, other string) {
 	f.choices = [][]risks.Risk{{{Check: own, Subject: risks.NoSubject}, {Check: other, Subject: risks.NoSubject}}}
 }
 
-func (f *Finding) isAcceptable() bool { return f.Severity == Warning && !f.unacceptable }
+func (f *Finding) isAcceptable() bool {
+	return (f.Severity == Warning || canBeVouchedFor(f.Check)) && !f.unacceptable
+}
+
+// canBeVouchedFor reports whether the notes of a check stand for missing evidence, which the administrator can supply by
+// accepting them.
+func canBeVouchedFor(check string) bool { return check == checkUnsure || check == checkNotExamined }
+
+func sortBySeverity(findings []Finding) {
+	slices.SortStableFunc(findings, func(a, b Finding) int {
+		return cmp.Compare(slices.Index(Severities, a.Severity), slices.Index(Severities, b.Severity))
+	})
+}
 
 // mergeableAs makes it a finding about one resource, which a report merges with equal ones. before and after are the
 // text around the list of resources.
@@ -172,7 +191,7 @@ func (f *Facts) findings(command Command) iter.Seq2[*Check, *Finding] {
 			if c.Commands()&command == 0 {
 				continue
 			}
-			for _, found := range f.examine(c) {
+			for _, found := range f.examine(c, command) {
 				if !yield(c, found) {
 					return
 				}
@@ -181,7 +200,7 @@ func (f *Facts) findings(command Command) iter.Seq2[*Check, *Finding] {
 	}
 }
 
-func (f *Facts) examine(c *Check) []*Finding {
+func (f *Facts) examine(c *Check, command Command) []*Finding {
 	if c.Needs&Quorum != 0 && !f.isCurrent() {
 		return nil
 	}
@@ -191,6 +210,9 @@ func (f *Facts) examine(c *Check) []*Finding {
 	}
 	x := &checkRun{Facts: f, check: c.Name}
 	c.run(x)
+	if c.Needs&Local != 0 && command&clusterWide != 0 {
+		x.addPublished(func(found ha.NodeFinding) bool { return found.Check == c.Name })
+	}
 	for _, found := range x.found {
 		found.Check, found.Severity, found.Remedy = c.Name, severity, cmp.Or(found.Remedy, c.Advice)
 		f.accept(found)
@@ -211,6 +233,7 @@ func (f *Facts) Run(command Command) []Finding {
 		}
 		all = append(all, *found)
 	}
+	all = f.withoutRedundantAnswer(all)
 	inStatus := func(f Finding) ha.SID { // its services have no lines
 		if f.File != path(store.ManagerStatusFile) || len(f.SIDs) == 0 {
 			return ""

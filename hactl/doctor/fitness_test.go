@@ -5,6 +5,7 @@ import "pveha/internal/ha"
 var noWatchdog = &ha.Condition{Fault: "it cannot open a watchdog: watchdog-mux does not run"}
 
 func reportsFitness(fitness ha.Fitness) func(*world) {
+	fitness.Report = &ha.NodeReport{}
 	return func(w *world) { w.lrms["node2"].Fitness = fitness }
 }
 

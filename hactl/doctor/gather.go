@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"pveha/cfgparse"
@@ -74,18 +75,30 @@ func Gather(ctx context.Context, src Sources) *Facts {
 		g.guests(read)
 		g.faults(ctx, read)
 	}
-	if src.Losses != nil && f.Quorate && !f.LacksMembers() && f.hasResources() && !f.Manager.Cluster().GoingDown() {
-		f.losses, f.lossesErr = src.Losses(f.Snapshot)
-	}
+	g.losses()
 	return f
 }
 
+// losses runs the simulation. Meanwhile it looks for the shared files, because both may have to wait for the same storage.
+func (g gatherer) losses() {
+	f := g.facts
+	if g.Machine != nil && f.needs.Files != nil {
+		await := g.Machine.sharedFiles(f)
+		defer await()
+	}
+	if g.Losses != nil && f.Quorate && !f.LacksMembers() && f.hasResources() && !f.Manager.Cluster().GoingDown() {
+		f.losses, f.lossesErr = g.Losses(f.Snapshot)
+	}
+}
+
 func newFacts(s *snapshot.Snapshot) *Facts {
-	return &Facts{
+	f := &Facts{
 		Snapshot: s, Nodes: sorted(s.Online), sids: sorted(s.Manager.ServiceStatus),
 		releases: release.Cluster{}, agents: map[string]description{},
 		trees: map[string]*cfgparse.Tree{}, sections: map[string]map[string]int{},
 	}
+	f.Protection = sync.OnceValue(f.deriveProtection)
+	return f
 }
 
 type gatherer struct {
@@ -95,9 +108,14 @@ type gatherer struct {
 
 // state reads the facts that every command has.
 func (g gatherer) state(ctx context.Context) {
-	f := g.facts
 	g.configuration(ctx)
 	g.releases(ctx)
+	g.machine()
+}
+
+// machine reads the facts of the checks marked [Local].
+func (g gatherer) machine() {
+	f := g.facts
 	if g.Settings != nil {
 		f.watchdog.settings, f.watchdog.settingsErr = g.Settings()
 	}
@@ -113,6 +131,9 @@ func (g gatherer) state(ctx context.Context) {
 	}
 	if g.Machine != nil {
 		f.local = g.Machine.gather(f.fencing.Corosync)
+	}
+	if g.Machine != nil && f.driver() == SoftdogIdentity {
+		f.local.softdog = g.Machine.softdog(f.watchdog.settings)
 	}
 }
 

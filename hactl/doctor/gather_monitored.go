@@ -9,9 +9,9 @@ import (
 	"pveha/internal/store"
 )
 
-// GatherMonitored adds to a snapshot what the checks of [Status] or of [Metrics] need. The caller has read the faults,
-// within its own time limit. No further file of a guest is read, and nothing is simulated.
-func GatherMonitored(ctx context.Context, s *snapshot.Snapshot, src Sources, command Command) *Facts {
+// GatherMonitored adds to a snapshot what the answer and the checks of [Status] or of [Metrics] need. The caller has read the
+// faults. The files of all guests are read only for a simulation, which is left out if outOfTime ends that reading.
+func GatherMonitored(ctx context.Context, s *snapshot.Snapshot, src Sources, command Command, outOfTime func() bool) *Facts {
 	g := gatherer{src, newFacts(s)}
 	g.facts.Policies.Applied = &policy.Applied{}
 	g.state(ctx)
@@ -20,8 +20,22 @@ func GatherMonitored(ctx context.Context, s *snapshot.Snapshot, src Sources, com
 	} else {
 		g.setUp(ctx)
 	}
+	if src.Losses == nil {
+		return g.facts
+	}
+	isComplete := true
+	g.guests(func(name string) ([]byte, error) {
+		if outOfTime() {
+			isComplete = false
+			return nil, store.ErrTimeout
+		}
+		return snapshot.Files{Source: src.Cluster}.Read(ctx, name)
+	})
+	if isComplete {
+		g.losses()
+	}
 	return g.facts
 }
 
-// SetLosses supplies the simulation for the checks of [Metrics].
-func (f *Facts) SetLosses(reports []*whatif.Report) { f.losses = reports }
+// Losses returns the predictions, or why there are none.
+func (f *Facts) Losses() ([]*whatif.Report, error) { return f.losses, f.lossesErr }

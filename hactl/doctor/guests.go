@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"pveha/crm/feasible"
@@ -33,9 +35,6 @@ func (g gatherer) guests(read func(name string) ([]byte, error)) {
 		return
 	}
 	f.needs.Review = feasible.Examine(read, homes)
-	if g.Machine != nil {
-		g.Machine.sharedFiles(f)
-	}
 }
 
 // cachedReader returns a function that reads each file only once.
@@ -54,12 +53,17 @@ func (g gatherer) cachedReader(ctx context.Context) func(name string) ([]byte, e
 // mountTimeout is the timeout for an answer of a storage.
 const mountTimeout = 5 * time.Second
 
-// sharedFiles looks for the ISO images and snippets on the shared storages, as far as this node has mounted them.
-func (m *Machine) sharedFiles(f *Facts) {
+// sharedFiles begins to look for the ISO images and snippets on the shared storages, as far as this node has mounted them.
+// It keeps away from a storage that is known to have failed. await adds the result to the facts.
+func (m *Machine) sharedFiles(f *Facts) (await func()) {
 	const what = "whether the ISO images and snippets on shared storage exist"
 	type result struct {
 		missing []feasible.SharedFile
 		err     error
+	}
+	hasFailed := func(file feasible.SharedFile) bool {
+		storage, _, _ := strings.Cut(file.Volume, ":")
+		return f.LRM(f.Node).Conditions.Storages[storage].Fault != ""
 	}
 	done := make(chan result, 1)
 	go func(files []feasible.SharedFile) { // a call to a server that hangs cannot be ended
@@ -74,13 +78,16 @@ func (m *Machine) sharedFiles(f *Facts) {
 			}
 		}
 		done <- r
-	}(f.needs.Files)
-	select {
-	case r := <-done:
-		f.needs.missing = r.missing
-		f.local.ask(what, r.err)
-	case <-time.After(mountTimeout):
-		f.local.ask(what, errors.New("a storage does not answer"))
+	}(slices.DeleteFunc(slices.Clone(f.needs.Files), hasFailed))
+	deadline := time.Now().Add(mountTimeout)
+	return func() {
+		select {
+		case r := <-done:
+			f.needs.missing = r.missing
+			f.local.ask(what, r.err)
+		case <-time.After(max(time.Until(deadline), time.Millisecond)):
+			f.local.ask(what, errors.New("a storage does not answer"))
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/remedy"
 )
 
 // The checks of what the loss and the maintenance of each node would bring.
@@ -33,9 +34,18 @@ func Predict(p Predictor) ([]*whatif.Report, error) {
 
 // loss reports, for the loss of each node, the problems that it would bring.
 func (x *checkRun) loss(counts func(whatif.Problem) bool) {
-	for _, r := range x.losses {
-		if r.Event != whatif.Maintenance {
-			x.reportProblems("if "+r.Failed[0]+" fails,", r, counts)
+	for r := range x.failures() {
+		x.reportProblems("if "+r.Failed[0]+" fails,", r, counts)
+	}
+}
+
+// unknownStarts lets the administrator vouch only for guests. Any other doubt would be hidden for all of them.
+func unknownStarts(x *checkRun) {
+	lossWith(whatif.Unsure)(x)
+	for _, found := range x.found {
+		found.unacceptable = found.SIDs == nil
+		if found.SIDs != nil {
+			found.withRemedy(remedy.New("If you know that it would start there, {run} %s", remedy.Accept(checkUnsure+" "+string(found.SIDs[0]))))
 		}
 	}
 }
@@ -61,7 +71,10 @@ func (x *checkRun) reportProblems(event string, r *whatif.Report, counts func(wh
 		if slices.ContainsFunc(part, func(sid ha.SID) bool { return why[sid].Text != first.Text }) {
 			text = fmt.Sprintf("%s would be affected. For example, %s", snapshot.SomeOf(part), first.About(part[0]))
 		}
-		x.addFinding("%s %s", event, text).onNodes(node).aboutResources(part)
+		found := x.addFinding("%s %s", event, text).onNodes(node).aboutResources(part)
+		if first.Absent != "" {
+			found.withAdvice(fmt.Sprintf("Return %s to service, which could take %s", first.Absent, part[0]))
+		}
 	}
 }
 

@@ -138,6 +138,7 @@ type localFacts struct {
 	defects       map[string]crashlog.State
 	unattended    []string // the daemons that are down, and whose watchdog is running out
 	driver        string
+	softdog       softdogFacts
 	perlPackage   string // its version
 	downLinks     []link
 	linksErr      error
@@ -201,16 +202,16 @@ func (m *Machine) gatherPackages(l *localFacts) {
 	}
 }
 
-// qdevice asks whether the QDevice gives this node no vote.
+// qdevice asks whether the QDevice gives any member no vote. All members get the same answer.
 func (m *Machine) qdevice() (silent bool, err error) {
 	out, err := m.corosync("corosync-quorumtool")
 	if flags := quorumFlags.FindString(out); flags != "" { // it fails without quorum
-		return !strings.Contains(flags, "Qdevice") || withheldVotes.MatchString(out), nil
+		return !strings.Contains(flags, "Qdevice") || withheldVotes.MatchString(out) || memberWithoutVote.MatchString(out), nil
 	}
 	return false, cmp.Or(err, errors.New("the answer of corosync-quorumtool is not understood"))
 }
 
-// QDeviceSilent reports whether the QDevice is known to give this node no vote.
+// QDeviceSilent reports whether the QDevice is known to give a member no vote.
 func (m *Machine) QDeviceSilent() bool {
 	silent, _ := m.qdevice()
 	return silent
@@ -240,10 +241,13 @@ func (m *Machine) corosync(tool string) (string, error) {
 }
 
 // From tools/corosync-quorumtool.c: the flag is there while corosync-qdevice runs, and its line
-// ends with the votes that it would have if it gives none.
+// ends with the votes that it would have if it gives none. The line of a member has NR if its corosync-qdevice does not
+// run, and NV if it gets no vote.
 var (
 	quorumFlags   = regexp.MustCompile(`(?m)^Flags: .*`)
 	withheldVotes = regexp.MustCompile(`(?m) \(votes \d+\)$`)
+
+	memberWithoutVote = regexp.MustCompile(`(?m)^ *\w+ +\d+ +(NR|N?A,NV,N?MW) `)
 )
 
 // link is one link of corosync to a node.

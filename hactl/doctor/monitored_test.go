@@ -10,7 +10,6 @@ import (
 
 	"pveha/cfgparse/risks"
 	"pveha/hactl/snapshot"
-	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/store"
@@ -86,17 +85,11 @@ func (h Harmed) Monitored(command Command) *Facts {
 		Cluster: w, Replicas: replicas, OutOfTime: func() bool { return w.outOfTime },
 		Read: func(name string) ([]byte, error) { return snapshot.Files{Source: w}.Read(ctx, name) },
 	})
-	return GatherMonitored(ctx, s, src, command)
+	return GatherMonitored(ctx, s, src, command, func() bool { return false })
 }
 
-// Losses returns the result of the simulation, if the case has one.
-func (h Harmed) Losses() ([]*whatif.Report, error) {
-	reports, err := h.world.sources().Losses(nil)
-	if !aboutLosses(h.world) {
-		return nil, err
-	}
-	return reports, err
-}
+// Answer returns the answer of "doctor", without its next step.
+func (h Harmed) Answer() Protection { return h.world.facts().Protection() }
 
 func TestNewCheckIsMonitored(t *testing.T) {
 	row := Check{Name: "new", Severity: Warning, By: Doctor}

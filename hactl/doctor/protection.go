@@ -1,14 +1,13 @@
 package doctor
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"pveha/cfgparse/risks"
-	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
+	"pveha/internal/remedy"
 )
 
 // ProtectionState says whether the HA guests would run again after the loss of a node.
@@ -31,8 +30,11 @@ var protectionTitles = map[ProtectionState]string{
 	NothingToProtect:  "Nothing to protect",
 }
 
-// Protection is the answer with which a report begins. Neither a skipped check nor an accepted risk changes its state.
-// Scripts read its JSON form.
+// ProtectionStates lists them.
+var ProtectionStates = []ProtectionState{Protected, PartlyProtected, NotProtected, ProtectionUnknown, NothingToProtect}
+
+// Protection is the answer with which a report begins, and which monitoring gets. Neither a skipped check nor an accepted warning
+// changes its state. Scripts read its JSON form.
 type Protection struct {
 	State  ProtectionState `json:"state"`
 	Title  string          `json:"title"`
@@ -47,8 +49,13 @@ type Protection struct {
 	Down          []ha.SID        `json:"down"`
 	Unchecked     []ha.SID        `json:"unchecked"` // it is not known whether they would start on another node
 	OutsideHA     []PlacedGuest   `json:"outside_ha"`
+	NotExamined   []Gap           `json:"not_examined"`
+	Away          []string        `json:"away"` // the nodes that are offline or in maintenance, and so take no guests
 
 	Next *Finding `json:"next,omitempty"` // the finding to deal with first
+
+	causes      []cause // of the reason
+	hasProblems bool    // the report has more than notes
 }
 
 // recoveryBlockers are the checks with whose findings no guest is recovered. A cause comes before its consequences.
@@ -62,15 +69,50 @@ var recoveryBlockers = []struct{ check, reason string }{
 	{NoMaster, "there is no active master"},
 }
 
-// protection derives the answer from all findings and from the simulation.
-func (f *Facts) protection(findings []Finding) Protection {
+// bearsOnAnswer reports whether the answer uses the findings of a check. Every command that gives it must gather their facts.
+func (c *Check) bearsOnAnswer() bool {
+	isGrave := c.Severity == Critical || c.Severity == Unknown
+	lists := [][]string{explainDownGuests, explainAbsence, explainNoQuorum, explainNoMaster, {
+		TimedWait, risks.Disarmed, risks.Unprotected, checkWatchdogPromise, checkToken, checkTokenElsewhere, checkFileMissing, checkNotExamined,
+		checkCannotStart, checkStartAtRisk, checkStorageLost, checkNoMemory, checkNotSurvived,
+	}}
+	isNamed := slices.ContainsFunc(lists, func(checks []string) bool { return slices.Contains(checks, c.Name) })
+	return c.Commands()&Doctor != 0 && (isGrave || isNamed)
+}
+
+// deriveProtection implements [Facts.Protection].
+func (f *Facts) deriveProtection() Protection {
+	var findings []Finding
+	for i := range Checks {
+		if c := &Checks[i]; c.bearsOnAnswer() {
+			for _, found := range f.examine(c, Doctor) {
+				findings = append(findings, *found)
+			}
+		}
+	}
+	sortBySeverity(findings)
 	p := Protection{Guests: f.wantedGuests()}
-	if !f.judgeCluster(&p, findings) {
+	if f.judgeCluster(&p, findings) {
+		p.causes = []cause{{check: p.Cause}}
+		found := firstOf(findings, p.Cause)
+		isAccepted := found != nil && found.Accepted != "" || p.Cause == checkStarting && f.accepted.Accepts(risks.Disarmed, risks.NoSubject)
+		p.Accepted = isAccepted && firstWith(findings, Critical) == nil
+	} else {
 		f.addLosses(&p)
-		p.judgeLosses(findings)
+		p.Away = f.nodesAway()
+		q := &inquiry{Facts: f, answer: &p, findings: findings}
+		var gaps []Gap
+		for _, missing := range evidence {
+			gaps = append(gaps, missing(q)...)
+		}
+		p.weigh(gaps, findings)
 	}
 	p.Title = protectionTitles[p.State]
 	return p
+}
+
+func (f *Facts) nodesAway() []string {
+	return slices.DeleteFunc(slices.Clone(f.Nodes), func(node string) bool { return f.online(node) && !f.inMaintenance(node) })
 }
 
 func (f *Facts) isWanted(sid ha.SID) bool {
@@ -115,50 +157,103 @@ func (f *Facts) judgeCluster(p *Protection, findings []Finding) bool {
 	case outage.GoingDown():
 		p.set(NotProtected, risks.Disarmed, "the cluster is being shut down")
 	default:
-		p.set(NotProtected, "", "the cluster is still starting")
+		p.set(NotProtected, checkStarting, "the cluster is still starting")
 	}
 	return true
 }
 
 func (p *Protection) judgeRecoveryBlockers(findings []Finding) bool {
 	for _, s := range recoveryBlockers {
-		if found := firstOf(findings, s.check); found != nil {
+		if firstOf(findings, s.check) != nil {
 			p.set(NotProtected, s.check, "%s", platform.Text(s.reason))
-			p.Accepted = found.Accepted != "" && firstWith(findings, Critical) == nil
 			return true
 		}
 	}
 	return false
 }
 
-// judgeLosses gives the answer for a cluster in which HA works.
-func (p *Protection) judgeLosses(findings []Finding) {
-	critical, unanswered := firstWith(findings, Critical), firstWith(findings, Unknown)
-	fatal, unsure := p.nodesWith(NotSurvived), p.nodesWith(SurvivalUnknown)
-	recoversAny := slices.ContainsFunc(p.Losses, func(l NodeLoss) bool { return l.Recovered > 0 })
-	impaired := PartlyProtected
-	if !recoversAny {
-		impaired = NotProtected
+// weigh gives the answer for a cluster in which HA works. It is [Protected] only if no evidence is missing.
+func (p *Protection) weigh(gaps []Gap, findings []Finding) {
+	var standing, accepted, unknown []Gap
+	for _, gap := range gaps {
+		if gap.weight != disproven {
+			p.NotExamined = append(p.NotExamined, gap)
+		}
+		switch {
+		case gap.weight == disproven && gap.Accepted:
+			accepted = append(accepted, gap)
+		case gap.weight == disproven:
+			standing = append(standing, gap)
+		case gap.weight == unproven && !gap.Accepted:
+			unknown = append(unknown, gap)
+		}
 	}
 	switch {
-	case len(p.Losses) == 0:
-		p.set(ProtectionUnknown, "", "the loss of a node could not be simulated")
-	case len(p.Down) > 0:
-		p.set(impaired, "", "%d of %s %s down", len(p.Down), p.allGuests(), verb(len(p.Down), "is", "are"))
-	case critical != nil:
-		p.set(impaired, critical.Check, "%s", critical.Text)
-	case len(fatal) > 0:
-		p.set(impaired, "", "the loss of %s would not be survived", p.oneOf(fatal, "a node"))
-		p.Accepted = !slices.ContainsFunc(p.Losses, func(l NodeLoss) bool { return l.Result == NotSurvived && !l.Accepted })
-	case unanswered != nil:
-		p.set(ProtectionUnknown, unanswered.Check, "a check has got no answer")
-	case len(p.Unchecked) > 0:
-		p.set(ProtectionUnknown, checkUnsure, "no obstacle is known, but %s could not be checked", snapshot.SomeOf(p.Unchecked))
-	case len(unsure) > 0:
-		p.set(ProtectionUnknown, checkUnsure, "no obstacle is known, but not everything could be checked")
+	case standing != nil:
+		p.setFrom(p.impairedState(), standing, findings)
+	case accepted != nil:
+		p.setFrom(p.impairedState(), accepted, findings)
+		p.Accepted = true
+	case unknown != nil:
+		p.setFrom(ProtectionUnknown, unknown, findings)
 	default:
 		p.set(Protected, "", "%s would survive the loss of any one node", p.allGuests())
 	}
+}
+
+// setFrom takes the reason from the first gap.
+func (p *Protection) setFrom(state ProtectionState, gaps []Gap, findings []Finding) {
+	p.set(state, gaps[0].Check, "%s", gaps[0].headline())
+	p.causes = gaps[0].causes
+	if found := firstCause(findings, p.causes); found != nil && p.Cause == "" {
+		p.Cause = found.Check
+	}
+}
+
+func (p *Protection) impairedState() ProtectionState {
+	recoversAny := slices.ContainsFunc(p.Losses, func(l NodeLoss) bool { return l.Recovered > 0 })
+	if recoversAny || len(p.Losses) == 0 {
+		return PartlyProtected
+	}
+	return NotProtected
+}
+
+// IsImpaired reports whether a guest is known not to be protected, and the administrator has not accepted that.
+func (p *Protection) IsImpaired() bool {
+	return (p.State == PartlyProtected || p.State == NotProtected) && !p.Accepted
+}
+
+// lacksSomething reports whether there is anything to do for the protection.
+func (p *Protection) lacksSomething() bool { return p.IsImpaired() || p.State == ProtectionUnknown }
+
+// impairedProtection is the check that passes the answer on to the exit statuses and the alerts.
+func impairedProtection(x *checkRun) {
+	p := x.Protection()
+	if !p.IsImpaired() {
+		return
+	}
+	found := x.addFinding("%s", p.Reason).withPhrase(p.Phrase(), "")
+	found.unacceptable = true
+	if len(p.Down) > 0 {
+		found.withRemedy(remedy.New("If this lasts, %s says why", remedy.ExplainService(string(p.Down[0]))))
+	}
+}
+
+// withoutRedundantAnswer removes the finding of [CheckNotProtected] if another one explains the answer.
+func (f *Facts) withoutRedundantAnswer(all []Finding) []Finding {
+	if firstOf(all, CheckNotProtected) == nil {
+		return all
+	}
+	p := f.Protection()
+	if !slices.ContainsFunc(all, func(found Finding) bool { return p.Explains(found.Check, found.Severity) }) {
+		return all
+	}
+	return slices.DeleteFunc(all, func(found Finding) bool { return found.Check == CheckNotProtected })
+}
+
+// Explains reports whether a finding of a check makes that of [CheckNotProtected] redundant.
+func (p *Protection) Explains(check string, severity Severity) bool {
+	return severity == Critical || check == p.Cause && severity != Note
 }
 
 func (p *Protection) allGuests() string { return count(p.Guests, platform.Text("HA {guest}")) }
@@ -168,40 +263,4 @@ func verb(subjects int, singular, plural string) string {
 		return singular
 	}
 	return plural
-}
-
-// weakening lists the warnings that explain why a loss is survived late or not at all. A cause comes before its consequences.
-var weakening = []string{
-	NodeOffline, risks.MemberDown, "qdevice-silent", checkQuorumMargin, risks.Unprotected,
-	checkStorageLost, checkCannotStart, checkStartAtRisk, checkNotSurvived, checkNoMemory, "fence-suspended", "fence-failing",
-	FenceUnproven,
-}
-
-// chooseNext selects the finding that does most for the protection. An imminent reset or a guest that runs twice comes first.
-func (p *Protection) chooseNext(findings []Finding) {
-	problems := Problems(findings)
-	p.Next = cmp.Or(
-		firstOf(problems, unattendedCheck, RunsTwice, p.Cause),
-		firstWith(problems, Critical),
-		firstOf(problems, weakening...),
-		firstWith(problems, Warning),
-		firstWith(problems, Unknown),
-	)
-}
-
-// firstOf returns a finding of the first of these checks that has one, or nil.
-func firstOf(findings []Finding, checks ...string) *Finding {
-	for _, check := range checks {
-		if i := slices.IndexFunc(findings, func(f Finding) bool { return f.Check == check }); i >= 0 {
-			return &findings[i]
-		}
-	}
-	return nil
-}
-
-func firstWith(findings []Finding, severity Severity) *Finding {
-	if i := slices.IndexFunc(findings, func(f Finding) bool { return f.Severity == severity }); i >= 0 {
-		return &findings[i]
-	}
-	return nil
 }

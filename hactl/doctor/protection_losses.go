@@ -2,8 +2,10 @@ package doctor
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
+	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -49,20 +51,29 @@ type Unrecoverable struct {
 // lossReasons has the short forms of the obstacles. They name no node or guest, so that equal losses share a line.
 var lossReasons = map[whatif.Kind]string{
 	whatif.NoQuorum:          "the quorum would be lost",
+	whatif.NoMaster:          "no other node could become master",
 	whatif.Memory:            "the other nodes would lack memory",
 	whatif.NoStorage:         "a storage would fail too",
 	whatif.NeedsConfirmation: "you would have to confirm that it is off",
 	whatif.AtRisk:            "a {guest} might not start",
 }
 
+// failures yields the predictions for the loss of each node.
+func (f *Facts) failures() iter.Seq[*whatif.Report] {
+	return func(yield func(*whatif.Report) bool) {
+		for _, r := range f.losses {
+			if r.Event != whatif.Maintenance && !yield(r) {
+				return
+			}
+		}
+	}
+}
+
 // addLosses adds what the simulation has found.
 func (f *Facts) addLosses(p *Protection) {
 	down, unchecked := map[ha.SID]bool{}, map[ha.SID]bool{}
 	unrecoverable := map[ha.SID]Unrecoverable{}
-	for _, r := range f.losses {
-		if r.Event == whatif.Maintenance {
-			continue
-		}
+	for r := range f.failures() {
 		node := r.Failed[0]
 		p.Losses = append(p.Losses, f.nodeLoss(r))
 		for _, problem := range r.Problems {
@@ -71,7 +82,9 @@ func (f *Facts) addLosses(p *Protection) {
 			case problem.Kind == whatif.Down:
 				down[sid] = true
 			case problem.Kind == whatif.Unsure:
-				unchecked[sid] = true
+				if !f.isVouchedFor(problem, node) {
+					unchecked[sid] = true
+				}
 			case problem.Kind == whatif.Outside:
 				p.OutsideHA = append(p.OutsideHA, PlacedGuest{sid, node})
 			case problem.Kind.Fatal():
@@ -82,6 +95,11 @@ func (f *Facts) addLosses(p *Protection) {
 	}
 	for sid, delay := range f.Alarms.Delays {
 		if delay.Down {
+			down[sid] = true
+		}
+	}
+	for sid := range f.Services {
+		if f.isWanted(sid) && f.LivenessOf(sid) == snapshot.NotRunning {
 			down[sid] = true
 		}
 	}
@@ -100,7 +118,7 @@ func (f *Facts) nodeLoss(r *whatif.Report) NodeLoss {
 		loss.Seconds = r.Seconds
 	}
 	for _, problem := range r.Problems {
-		if problem.Kind == whatif.Unsure {
+		if problem.Kind == whatif.Unsure && !f.isVouchedFor(problem, loss.Node) {
 			loss.Result = SurvivalUnknown
 		}
 		if problem.Kind.Fatal() {

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,7 +22,9 @@ func TestNeverProtectedWithCriticalOrUnknownFinding(t *testing.T) {
 		w := healthy(t)
 		c.harm(w)
 		facts := w.facts()
-		require.NotNil(t, facts.Report(nil).Protection.Next, c.check)
+		report := facts.Report(nil)
+		endsByItself := firstOf(report.Findings, c.check).isPassing
+		require.True(t, report.Protection.Next != nil || endsByItself, c.check)
 		require.NotEqual(t, Protected, facts.Report([]string{c.check}).Protection.State, c.check)
 	}
 }
@@ -30,7 +33,7 @@ func TestProtectionNamesOnlyChecks(t *testing.T) {
 	for _, s := range recoveryBlockers {
 		require.Contains(t, severities, s.check)
 	}
-	require.Subset(t, sorted(severities), weakening)
+	require.Subset(t, sorted(severities), slices.Concat(weakening, explainDownGuests, explainAbsence, explainNoQuorum, explainNoMaster))
 }
 
 func TestAnswerStaysShortWithManyNodes(t *testing.T) {

@@ -17,6 +17,11 @@ func (p *Protection) Headline() string {
 	return inert.Line(p.Title + ": " + p.Reason + acceptedMark(p.Accepted) + ".")
 }
 
+// Phrase returns the answer as a part of the line of "status --check".
+func (p *Protection) Phrase() string {
+	return strings.ToLower(p.Title) + ": " + p.Reason + acceptedMark(p.Accepted)
+}
+
 func acceptedMark(accepted bool) string {
 	if accepted {
 		return " (accepted)"
@@ -43,15 +48,38 @@ func (p *Protection) Details() []string {
 	list("Down now", p.Down)
 	list("Not recoverable", unrecoverable[false])
 	list("Not recoverable (accepted)", unrecoverable[true])
-	if p.Cause != checkUnsure { // otherwise the headline names them
-		list("Not checked", p.Unchecked)
+	if len(p.Away) > 0 {
+		lines = append(lines, "Offline or in maintenance: "+snapshot.SomeOf(p.Away))
 	}
+	lines = append(lines, p.unexaminedLines()...)
 	list("Outside HA", outside)
 	if step := p.nextStep(); step != "" {
 		lines = append(lines, step)
 	}
 	for i, line := range lines {
 		lines[i] = inert.Line(line)
+	}
+	return lines
+}
+
+// maxUnexamined is how many gaps the first lines name.
+const maxUnexamined = 3
+
+// unexaminedLines begins with the gaps that make the answer unknown. It leaves out the one that is the headline.
+func (p *Protection) unexaminedLines() (lines []string) {
+	gaps := slices.DeleteFunc(slices.Clone(p.NotExamined), func(g Gap) bool { return g.Text == p.Reason })
+	rank := func(g Gap) weight {
+		if g.Accepted {
+			return mentioned
+		}
+		return g.weight
+	}
+	slices.SortStableFunc(gaps, func(a, b Gap) int { return cmp.Compare(rank(b), rank(a)) })
+	for i, gap := range gaps {
+		if i == maxUnexamined && len(gaps) > i+1 {
+			return append(lines, platform.Sprintf("Not examined: %d more, which {'ha-manager doctor --all'} lists", len(gaps)-i))
+		}
+		lines = append(lines, "Not examined"+acceptedMark(gap.Accepted)+": "+gap.Text)
 	}
 	return lines
 }
@@ -65,9 +93,7 @@ func (p *Protection) nextStep() string {
 			subject = ", " + subject
 		}
 		return fmt.Sprintf("Next (%s%s): %s.", next.Check, subject, cmp.Or(next.Advice, next.Text))
-	case p.Cause == checkUnsure:
-		return platform.Text("Next: {'ha-manager doctor --all'} says what is not known.")
-	case p.State == Protected || p.Accepted:
+	case (p.State == Protected || p.Accepted) && !p.hasProblems:
 		return "Nothing to do."
 	}
 	return ""

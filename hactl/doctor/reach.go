@@ -16,7 +16,7 @@ var (
 		Status, "past", "The event is over. A day of WARNING would hide the next warning of `status --check`.",
 	}
 	prediction = Exception{
-		Status, "prediction", "The check predicts a failure. Most predictions need the simulation, which is too slow for `status --check`.",
+		Status, "prediction", "The check predicts a failure. `status --check` has `not-protected` for all those that would leave a {guest} down.",
 	}
 	costly = Exception{
 		Status | Metrics, "costly", "The check examines every {guest}, or probes a storage or the network, which is too much for every 30 seconds.",

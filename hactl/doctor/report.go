@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -40,11 +39,9 @@ func (f *Facts) Report(skip []string) *Report {
 		Nodes: len(f.Nodes), Resources: len(f.Resources.ByID), Skipped: skip,
 	}
 	all := f.Run(Doctor)
-	r.Protection = f.protection(all)
+	r.Protection = f.Protection()
 	r.Findings = sumUp(slices.DeleteFunc(all, func(f Finding) bool { return slices.Contains(skip, f.Check) }))
-	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
-		return cmp.Compare(slices.Index(Severities, a.Severity), slices.Index(Severities, b.Severity))
-	})
+	sortBySeverity(r.Findings)
 	if len(r.Findings) > 0 && r.Findings[0].Severity != Note {
 		r.Result = r.Findings[0].Severity
 	}

@@ -26,7 +26,7 @@ func TestUsualClustersAreHealthy(t *testing.T) {
 			clear(w.online)
 			delete(w.files, store.CorosyncFile)
 		}),
-		"4 nodes, 3 HA resources; 4 notes (--all)": both(nodes(4, ""), softdogRuns, func(w *world) {
+		"4 nodes, 3 HA resources; 5 notes (--all)": both(nodes(4, ""), softdogRuns, func(w *world) {
 			w.perl("node2")
 			w.lrms["node4"].Mode, w.lrms["node4"].State = ha.ModeMaintenance, ha.LRMMaintenance
 		}),

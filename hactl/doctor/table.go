@@ -29,6 +29,7 @@ type Need uint8
 const (
 	Quorum    Need = 1 << iota // without it the status files are old, and the check is left out
 	Resources                  // without any, the findings are only notes
+	Local                      // it needs to run on the machine that it examines; see [ExamineMachine]
 )
 
 // Check is a row of the table.
@@ -69,6 +70,21 @@ const (
 	misleadingLine = "misleading-line"
 )
 
+// The names of the checks that the [evidence] refers to.
+const (
+	CheckNotProtected    = "not-protected"
+	checkNotExamined     = "not-examined"
+	checkUnfit           = "node-unfit"
+	checkCannotLead      = "cannot-lead"
+	checkSilentLRM       = "lrm"
+	checkStarting        = "cluster-starting"
+	checkWatchdogPromise = "watchdog-promise"
+	checkToken           = "token-timeout"
+	checkTokenElsewhere  = "token-timeout-others"
+	checkFileMissing     = "file-missing"
+	checkNoAnswer        = "no-answer"
+)
+
 // The names of the warnings about the loss of a node.
 const (
 	checkQuorumMargin = "quorum-margin"
@@ -82,6 +98,7 @@ const (
 const (
 	files        = Doctor | Lint
 	shared       = Doctor | Switch
+	clusterWide  = Doctor | Status | Metrics // the commands that show what other nodes have found
 	editLine     = "Correct or remove it"
 	fewer        = "Remove those that need no HA, or set them to 'ignored'"
 	upgradeThere = "{Upgrade pve-ha-go there, or run 'pve-ha-switch go'|Upgrade pve-ha-go-etcd there|Install or upgrade pve-ha-go there}"
@@ -91,7 +108,7 @@ const (
 // Checks lists all checks. Their order determines the order of the output of lint.
 var Checks = []Check{
 	{
-		Name: unattendedCheck, Severity: Critical, By: Doctor, run: unattendedWatchdogs,
+		Name: unattendedCheck, Severity: Critical, By: Doctor, Needs: Local, run: unattendedWatchdogs,
 		Finds: "a daemon of this node has died with an open watchdog, and is not being restarted",
 	},
 	{
@@ -181,18 +198,18 @@ var Checks = []Check{
 		Advice: remedy.New("%s shows how far that is", remedy.FencingProgress()),
 	},
 	{
-		Name: "lrm", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: silentLRMs,
+		Name: checkSilentLRM, Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: silentLRMs,
 		Alert: "LrmSilent", Rated: warningWithoutServices, words: fixedPhrase("LRM is silent"),
 		Finds:  "the LRM of an online node has not written its status for 30 s",
 		Advice: remedy.New("See 'systemctl status pve-ha-lrm' there, and compare the clocks"),
 	},
 	{
-		Name: "node-unfit", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: unfitNodes, words: fixedPhrase("cannot run services"),
+		Name: checkUnfit, Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: unfitNodes, words: fixedPhrase("cannot run services"),
 		Finds:  "a node says that it cannot open a watchdog, or that its LRM does not complete its rounds",
 		Advice: remedy.New("See 'journalctl -u watchdog-mux -u pve-ha-lrm' there. The node gets {guests} again when that is repaired"),
 	},
 	{
-		Name: "cannot-lead", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: nodesThatCannotLead, words: fixedPhrase("cannot become master"),
+		Name: checkCannotLead, Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: nodesThatCannotLead, words: fixedPhrase("cannot become master"),
 		Finds:  "a node says that its CRM has not worked for 30 s",
 		Advice: remedy.New("See 'systemctl status pve-ha-crm' there"),
 	},
@@ -222,7 +239,7 @@ var Checks = []Check{
 		Advice: remedy.New("When the work is done, {run} %s", remedy.ArmHA()),
 	},
 	{
-		Name: "cluster-starting", Severity: Warning, By: Doctor, Needs: Quorum, run: startingCluster,
+		Name: checkStarting, Severity: Warning, By: Doctor, Needs: Quorum, run: startingCluster,
 		Except: plannedStep, Alert: "Disarmed", words: ownText,
 		Finds: "the cluster is starting after a shutdown",
 	},
@@ -397,7 +414,7 @@ var Checks = []Check{
 		Advice: remedy.New("Give the storage and {corosync} different switches"),
 	},
 	{
-		Name: LinkDown, Severity: Warning, By: shared, run: linksDown,
+		Name: LinkDown, Severity: Warning, By: shared, Needs: Local, run: linksDown,
 		Finds:  "a link to an online node is down",
 		Advice: remedy.New("Repair it before the next one fails; see 'corosync-cfgtool -s'"),
 	},
@@ -436,7 +453,7 @@ var Checks = []Check{
 		Finds: "a replication job fails, cannot run, has never run, or is overdue",
 	},
 	{
-		Name: "file-missing", Severity: Warning, By: Doctor, run: missingFiles, Except: costly,
+		Name: checkFileMissing, Severity: Warning, By: Doctor, run: missingFiles, Except: costly,
 		Finds:  "an ISO image or a snippet of a {guest} is missing on shared storage",
 		Advice: remedy.New("Restore the file, or take it out of the {guest}'s configuration"),
 	},
@@ -453,6 +470,12 @@ var Checks = []Check{
 		Advice: remedy.New("If a rule forbids the other nodes, allow one more in it; %s shows the rules of a {guest}", remedy.ExplainService("")),
 	},
 	{
+		Name: CheckNotProtected, Severity: Warning, By: Doctor, Needs: Quorum, run: impairedProtection,
+		Alert: "NotProtected", words: ownPhrase,
+		Finds:  "[the answer](#the-answer) is `partial` or `unprotected`, and that is not accepted. `doctor` and `status --check` leave it out if they report its cause or anything critical",
+		Advice: remedy.New("%s has the details", remedy.SimulateEach()),
+	},
+	{
 		Name: "spread-shared", Severity: Note, By: Doctor, Needs: Quorum, run: sharedNodes,
 		Finds: "members of a [spread policy](policies.md#spread) run on the same node",
 	},
@@ -462,7 +485,7 @@ var Checks = []Check{
 		Advice: remedy.New("It can start only on that node. To have it recovered, give another node what it needs, and allow that in the rule"),
 	},
 	{
-		Name: checkUnsure, Severity: Note, By: Doctor, run: lossWith(whatif.Unsure),
+		Name: checkUnsure, Severity: Note, By: Doctor, run: unknownStarts,
 		Finds: "the files do not show whether a {guest} could start or fit on its recovery node",
 	},
 	{
@@ -585,16 +608,16 @@ var Checks = []Check{
 		Advice: remedy.New("Raise or remove 'delay'"),
 	},
 	{
-		Name: "watchdog-timeouts", Severity: Warning, By: files, run: refusedTimeouts, Except: setUp,
+		Name: "watchdog-timeouts", Severity: Warning, By: files, Needs: Local, run: refusedTimeouts, Except: setUp,
 		Finds:  "the timeouts of the watchdog are refused",
 		Advice: remedy.New("Correct them before the next boot"),
 	},
 	{
-		Name: "token-timeout", Severity: Warning, By: files, run: tokenTimeout, Except: setUp,
+		Name: checkToken, Severity: Warning, By: files, run: tokenTimeout, Except: setUp,
 		Finds: "{corosync} is too slow for this node's watchdog",
 	},
 	{
-		Name: "token-timeout-others", Severity: Warning, By: Doctor, Needs: Resources, run: tokenTimeoutElsewhere, Except: setUp,
+		Name: checkTokenElsewhere, Severity: Warning, By: Doctor, Needs: Resources, run: tokenTimeoutElsewhere, Except: setUp,
 		Finds:  "{corosync} is too slow for the watchdog of another node{, or one with the Perl stack|}",
 		Advice: remedy.New("{Lower 'token' or 'token_coefficient' in corosync.conf|Raise WATCHDOG_CLIENT_TIMEOUT there}"),
 	},
@@ -704,19 +727,24 @@ var Checks = []Check{
 	},
 
 	{
-		Name: "watchdog-file", Severity: Warning, By: files, run: watchdogLines, Except: setUp,
+		Name: "watchdog-file", Severity: Warning, By: files, Needs: Local, run: watchdogLines, Except: setUp,
 		Finds:  "a line of /etc/default/pve-ha-manager is not read",
 		Advice: remedy.New("Correct it before the next boot"),
 	},
 	{
-		Name: "watchdog-promise", Severity: Warning, By: files, run: unreliableWatchdog, Except: setUp,
+		Name: checkWatchdogPromise, Severity: Warning, By: files, Needs: Local, run: unreliableWatchdog, Except: setUp,
 		Finds:  "this node's watchdog cannot be relied on",
 		Advice: remedy.New("See {'ha-manager watchdog status'}"),
 	},
 	{
-		Name: "watchdog-drill", Severity: Critical, By: Doctor, run: failedDrill,
+		Name: "watchdog-drill", Severity: Critical, By: Doctor, Needs: Local, run: failedDrill,
 		Finds:  "the watchdog did not reset the node in `ha-manager watchdog drill`",
 		Advice: remedy.New("Choose another WATCHDOG_MODULE, and reboot before {guests} run here"),
+	},
+	{
+		Name: checkNoReset, Severity: Critical, By: Doctor, Needs: Resources | Local, run: harmlessSoftdog,
+		Finds:  "softdog has the parameter `soft_noboot`, with which it does not reset the node",
+		Advice: remedy.New("Remove that parameter, and reboot the node"),
 	},
 	{
 		Name: "unplanned-boot", Severity: Warning, By: Doctor, Needs: Resources, run: unplannedBoots, Except: pastEvent,
@@ -724,7 +752,7 @@ var Checks = []Check{
 		Advice: remedy.New("%s also shows what the other nodes saw, and whether a fence device acted. This warning ends a day after the boot", remedy.History("")),
 	},
 	{
-		Name: risks.NearMiss, Severity: Warning, By: Doctor, Needs: Resources, run: nearMisses,
+		Name: risks.NearMiss, Severity: Warning, By: Doctor, Needs: Resources | Local, run: nearMisses,
 		Except: pastEvent, Alert: "NearMiss",
 		Finds:  "in the last 24 hours, a daemon of this node went half of its client timeout without a lock refresh or a watchdog update",
 		Advice: remedy.New("Look in the journal of that time for a slow disk, a network outage, an overload or crashes of the daemon. This warning ends after a day"),
@@ -735,7 +763,7 @@ var Checks = []Check{
 		Advice: remedy.New("%s has the details. This note ends after a week", remedy.History("")),
 	},
 	{
-		Name: "watchdog-module", Severity: Warning, By: Doctor, Needs: Resources, run: watchdogModule, Except: setUp,
+		Name: "watchdog-module", Severity: Warning, By: Doctor, Needs: Resources | Local, run: watchdogModule, Except: setUp,
 		Finds:  "softdog runs although another module is set",
 		Advice: remedy.New("It applies from the next boot on, unless something loads softdog first"),
 	},
@@ -756,23 +784,27 @@ var Checks = []Check{
 	},
 
 	{
-		Name: "daemon-down", Severity: Critical, By: Doctor, Needs: Resources, run: daemonsDown,
+		Name: "daemon-down", Severity: Critical, By: Doctor, Needs: Resources | Local, run: daemonsDown,
 		Finds: "a daemon of this node does not run",
 	},
 	{
-		Name: "daemon-rounds", Severity: Critical, By: Doctor, Needs: Resources, run: failingRounds,
+		Name: "daemon-rounds", Severity: Critical, By: Doctor, Needs: Resources | Local, run: failingRounds,
 		Finds: "the rounds of a daemon of this node have kept failing within the last ten minutes",
 	},
 	{
-		Name: "daemon-crashed", Severity: Warning, By: Doctor, run: crashedDaemons, Except: pastEvent,
+		Name: "daemon-crashed", Severity: Warning, By: Doctor, Needs: Local, run: crashedDaemons, Except: pastEvent,
 		Finds: "a daemon of this node has crashed or was killed within the last day",
 	},
 	{
-		Name: "daemon-part", Severity: Warning, By: Doctor, run: failedParts,
+		Name: "daemon-crash-loop", Severity: Warning, By: Doctor, Needs: Local, run: crashLoops,
+		Finds: "a daemon of this node has crashed or was killed three times within the last ten minutes",
+	},
+	{
+		Name: "daemon-part", Severity: Warning, By: Doctor, Needs: Local, run: failedParts,
 		Finds: "an optional part of a daemon of this node has failed, hangs or is switched off",
 	},
 	{
-		Name: "daemon-disabled", Severity: Warning, By: Doctor, Needs: Resources, run: daemonsDisabled, Except: setUp,
+		Name: "daemon-disabled", Severity: Warning, By: Doctor, Needs: Resources | Local, run: daemonsDisabled, Except: setUp,
 		Finds: "a daemon of this node would not start at boot",
 	},
 	{
@@ -789,7 +821,7 @@ var Checks = []Check{
 		Advice: remedy.New("Restart the unit, for example with 'ha-manager relocate' to a node that is upgraded"),
 	},
 	{
-		Name: "old-daemon", Severity: Warning, By: Doctor, run: oldDaemons, Except: setUp,
+		Name: "old-daemon", Severity: Warning, By: Doctor, Needs: Local, run: oldDaemons, Except: setUp,
 		Finds:  "the running CRM or LRM is not the installed one",
 		Advice: remedy.New("{Run 'pve-ha-switch go', which restarts it|Restart it with systemctl|Restart it with systemctl}; {guests} keep running"),
 	},
@@ -802,6 +834,12 @@ var Checks = []Check{
 		Name: "other-stack", Severity: Note, By: Doctor, run: otherStacks,
 		Finds:  "nodes run {the Perl stack, or an older release of pve-ha-go|an older release}",
 		Advice: remedy.New("{'pve-ha-switch go' switches a node|Upgrade pve-ha-go-etcd there|'pve-ha-observer report' shows whether this node could switch}"),
+	},
+	{
+		Name: checkNotExamined, Severity: Note, By: Doctor, Needs: Quorum, run: perlNodesUnexamined,
+		Finds: "a node runs the Perl stack, which publishes nothing about its machine",
+		Advice: remedy.New("{Run 'pve-ha-switch go' there|Upgrade pve-ha-go-etcd there|Switch it to pve-ha-go}. If you check that node by other means, {run} %s",
+			remedy.Accept(checkNotExamined)),
 	},
 	{
 		Name: "newer-package", Severity: Warning, By: Doctor, run: newerPackage, Except: setUp,
@@ -838,19 +876,28 @@ var Checks = []Check{
 		Advice: remedy.New("Remove resources, rules or comments that you do not need"),
 	},
 	{
-		Name: "run-full", Severity: Warning, By: Doctor, run: fullRun,
+		Name: "run-full", Severity: Warning, By: Doctor, Needs: Local, run: fullRun,
 		Finds:  "/run has less than a tenth and less than 64 MiB free",
 		Advice: remedy.New("See 'du -xh /run | sort -h', and free some space"),
 	},
 	{
-		Name: risks.DiskFull, Severity: Warning, By: Doctor, run: fullDatabaseDisk, words: fixedPhrase("disk is full or nearly full"),
+		Name: risks.DiskFull, Severity: Warning, By: Doctor, Needs: Local, run: fullDatabaseDisk, words: fixedPhrase("disk is full or nearly full"),
 		Finds:  "the disk with /var/lib/pve-cluster has less than a tenth and less than 1 GiB free",
 		Advice: remedy.New("See 'du -xh /var | sort -h', and free some space"),
 	},
 	{
-		Name: "no-answer", Severity: Unknown, By: Doctor, run: unknown, words: ownText,
+		Name: checkNoAnswer, Severity: Unknown, By: Doctor, Needs: Local, run: unknown, words: ownText,
 		Finds:  "systemd, {corosync} or the simulation gave no answer{, or the usage data cannot be read|}",
 		Advice: remedy.New("Remove the cause, and run the command again"),
+	},
+	{
+		Name: checkNoReport, Severity: Unknown, By: Doctor, Needs: Quorum | Resources, run: missingReports,
+		Finds:  "an LRM publishes no current [findings of its machine](#findings-of-other-nodes)",
+		Advice: remedy.New("Run {'ha-manager doctor --local'} there, and see 'journalctl -u pve-ha-lrm'"),
+	},
+	{
+		Name: checkNewer, Severity: Warning, By: Doctor, Needs: Quorum, run: newerFindings,
+		Finds: "a node with a newer release publishes a finding of a check that this one does not have",
 	},
 	{
 		Name: "guests-unread", Severity: Unknown, By: Doctor, Needs: Quorum, run: unreadGuests,

@@ -129,7 +129,10 @@ func contestedSurvivor(w *world) {
 
 // lists lets a node list vm:102, whose configuration is on node2.
 func lists(node string, role ha.Role) func(*world) {
-	return func(w *world) { w.lrms[node].Guests = map[ha.SID]ha.Presence{"vm:102": {Role: role}} }
+	return func(w *world) {
+		w.listOwnGuests(node)
+		w.lrms[node].Guests["vm:102"] = ha.Presence{Role: role}
+	}
 }
 
 // waits lets the guest of vm:102 be down for so many seconds.
@@ -208,8 +211,17 @@ func rejoins(w *world) { require.NoError(w.t, os.RemoveAll(w.root+ha.IsolationFi
 
 // listsGuests gives all nodes an LRM that does so.
 func listsGuests(w *world) {
-	for _, lrm := range w.lrms {
-		lrm.Guests = map[ha.SID]ha.Presence{}
+	for node := range w.lrms {
+		w.listOwnGuests(node)
+	}
+}
+
+func (w *world) listOwnGuests(node string) {
+	w.lrms[node].Guests = map[ha.SID]ha.Presence{}
+	for sid, service := range w.manager.ServiceStatus {
+		if service.Node == node {
+			w.lrms[node].Guests[sid] = ha.Presence{}
+		}
 	}
 }
 
@@ -433,6 +445,12 @@ var checkCases = []checkCase{
 	{"daemon-rounds", roundsFailed(60), roundsFailed(601)},
 	{"daemon-crashed", crashed(60, "panic: a defect"), crashed(86401, "panic: a defect")},
 	{"daemon-crashed", crashed(60, ""), noDefects},
+	{"daemon-crash-loop", crashLoop, noDefects},
+	{"watchdog-no-reset", both(softdogRuns, modprobe("options softdog soft_noboot=1")), modprobe("")},
+	{"not-protected", guestList(), guestList("vm:102")},
+	{"not-examined", func(w *world) { w.perl("node2") }, upgrades},
+	{"no-report", reports("node2", nil), reports("node2", &ha.NodeReport{})},
+	{"newer-finding", reports("node2", &ha.NodeReport{Findings: []ha.NodeFinding{{Check: "future", Text: "this node is dusty"}}}), reports("node2", &ha.NodeReport{})},
 	{"daemon-part", runsReduced, noDefects},
 	{"daemon-part", partHangs, noDefects},
 	{"daemon-disabled", func(w *world) { w.units[crmDaemon] = "active disabled" }, func(w *world) { w.units[crmDaemon] = "active enabled" }},
@@ -526,7 +544,10 @@ func TestManualHasTheTable(t *testing.T) {
 	table := "| check | severity | also in | `status --check` | alert | finds that |\n|---|---|---|---|---|---|\n"
 	for _, c := range Checks {
 		by := map[Command]string{Doctor: "", files: "lint", shared: "switch", files | Switch: "lint, switch", Switch: "only switch"}[c.By]
-		marks := map[Need]string{Quorum: " q", Resources: " r", Quorum | Resources: " q r"}[c.Needs]
+		marks := map[Need]string{Quorum: " q", Resources: " r", Quorum | Resources: " q r"}[c.Needs&^Local]
+		if c.Needs&Local != 0 {
+			marks += " l"
+		}
 		table += fmt.Sprintf("| %#q | %s%s | %s | %s | %s |\n", c.Name, c.Severity, marks, by, monitoringCells(c), platform.Text(c.Finds))
 	}
 	table += exceptionsTable()

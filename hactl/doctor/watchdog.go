@@ -48,16 +48,22 @@ func tokenTimeout(x *checkRun) {
 // perlTimeouts are those of the Perl stack, which has no grace period.
 var perlTimeouts = ha.Timeouts{Client: ha.DefaultClientTimeout, Device: ha.DefaultDeviceTimeout}
 
-// tokenTimeoutElsewhere does the same for the other nodes, by what they have published.
-func tokenTimeoutElsewhere(x *checkRun) {
-	hang := x.fencing.Corosync.Hang(len(x.Nodes))
-	nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool {
+// resetByMembershipChange returns the online nodes whose published timeouts are too short for corosync.
+func (f *Facts) resetByMembershipChange() []string {
+	hang := f.fencing.Corosync.Hang(len(f.Nodes))
+	return f.nodesWith(func(lrm *ha.LRMStatus) bool {
 		if lrm.Daemons() == "" {
 			return !perlTimeouts.Outlasts(hang)
 		}
-		return lrm != x.LRMs[x.Node] && lrm.PublishedTimeouts() != (ha.Timeouts{}) && !lrm.PublishedTimeouts().Fit(hang).Outlasts(hang)
+		return lrm.PublishedTimeouts() != (ha.Timeouts{}) && !lrm.PublishedTimeouts().Fit(hang).Outlasts(hang)
 	})
-	if nodes != nil {
+}
+
+// tokenTimeoutElsewhere is tokenTimeout for the other nodes, by what they have published.
+func tokenTimeoutElsewhere(x *checkRun) {
+	hang := x.fencing.Corosync.Hang(len(x.Nodes))
+	nodes := slices.DeleteFunc(x.resetByMembershipChange(), func(node string) bool { return node == x.Node && x.LRM(node).Daemons() != "" })
+	if len(nodes) > 0 {
 		x.addFinding("writes can hang for %.0f s when a node fails, which can reset %s", hang.Seconds(), snapshot.SomeOf(nodes)).onNodes(nodes...)
 	}
 }

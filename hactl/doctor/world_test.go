@@ -108,6 +108,7 @@ func (w *world) nodes(n int, quorum string) {
 			State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Release: release.Equal, Boot: "b", Guards: []string{},
 			Version: version.Number,
 			Promise: ha.LockLifetime, Watchdog: ha.DefaultTimeouts,
+			Fitness: ha.Fitness{CRM: &ha.Condition{}, Watchdog: &ha.Condition{}, Report: &ha.NodeReport{}},
 		}
 		conf += fmt.Sprintf("node {\nname: %s\nnodeid: %d\nquorum_votes: 1\nring0_addr: %[1]s.example\nring1_addr: 192.0.2.%[2]d\n}\n", node, i)
 	}

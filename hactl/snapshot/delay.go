@@ -56,7 +56,7 @@ type Delay struct {
 	ha.Wait
 	Node    string // of the service
 	Seconds int64  // that it is known to have lasted
-	// Down means that the service is started, and that its LRM reports an obstacle to the start of its guest.
+	// Down means that the guest runs nowhere, and that its LRM reports an obstacle.
 	Down bool
 	// IfDown means that the guest may well run: nothing shows that it has stopped. If it has, this is why
 	// it is not started again.
@@ -109,7 +109,8 @@ func (s service) delay() (Delay, bool) {
 	sid := s.sid
 	if wait := s.publishedByLRM(); wait.Holds() {
 		seconds := max(0, s.lrm.Timestamp.Sub(cmp.Or(wait.Since, s.lrm.Timestamp)))
-		down := s.State == ha.Started && wait.For.Alerts() || wait.For == ha.WaitStop
+		isStopped := s.State == ha.Started || s.LivenessOf(sid) == NotRunning
+		down := isStopped && wait.For.Alerts() || wait.For == ha.WaitStop
 		return Delay{Wait: wait, Node: s.node, Seconds: int64(seconds), Down: down}, true
 	}
 	if s.node == "" || !s.handledByGoStack() {

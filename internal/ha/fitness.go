@@ -7,6 +7,8 @@ import "cmp"
 type Fitness struct {
 	// CRM is whether the CRM of the node could become master.
 	CRM *Condition `json:"crm,omitempty"`
+	// Report is nil while the LRM has no current one.
+	Report *NodeReport `json:"report,omitempty"`
 	// Rounds is whether the LRM completes its rounds.
 	Rounds *Condition `json:"rounds,omitempty"`
 	// Starts counts the LRM processes in a row, including the present one, that have not yet proved to complete their rounds.

@@ -111,7 +111,7 @@ type Result struct {
 	Extra map[string]json.RawMessage
 }
 
-// Clone returns a copy that shares nothing with l, except the conditions in Fitness, which are never modified.
+// Clone returns a copy that shares nothing with l, except the parts of Fitness, which are never modified.
 func (l *LRMStatus) Clone() *LRMStatus {
 	c := *l
 	c.Guards, c.Bridges = slices.Clone(l.Guards), slices.Clone(l.Bridges)

@@ -114,6 +114,22 @@ groups:
           description: "See 'timedatectl' on each node."
 
       # If no node simulates, the votes are still counted.
+      - alert: PveHaNotProtected
+        expr: max by (cluster) (instance:pveha_finding:fresh{alert="PveHaNotProtected"})
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Not all HA guests of {{ $labels.cluster }} are protected"
+          description: "The first lines of 'ha-manager doctor' say why, and what to do next."
+
+      - alert: PveHaProtectionUnknown
+        expr: max by (cluster) (pveha_protection{state="unknown"} and on (instance) instance:pveha_up:fresh) == 1
+        for: 30m
+        labels: {severity: info}
+        annotations:
+          summary: "It is not known whether the HA guests of {{ $labels.cluster }} are protected"
+          description: "The first lines of 'ha-manager doctor' say what was not examined."
+
       - alert: PveHaWouldNotSurvive
         expr: |-
           (

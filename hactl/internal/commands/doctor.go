@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
+	"pveha/internal/inert"
 	"pveha/internal/platform"
 )
 
@@ -22,6 +24,10 @@ var doctorCommand = cmdline.Command{
 		" and this node, the most severe first, with advice. Nothing is changed. Exit status: 0 healthy, 1 warning, 2 critical, 3 unknown.",
 	Options: []cmdline.Option{
 		{Name: "all", Kind: cmdline.Boolean, Help: "Also print the notes, and every finding of a check that has many."},
+		{
+			Name: "local", Kind: cmdline.Boolean,
+			Help: "Only examine this machine, as its LRM does for the other nodes. Accepted warnings are listed too, and the exit status is 0.",
+		},
 		{
 			Name: "skip", Kind: cmdline.String, TypeText: "<check>{,<check>}*", List: true, Check: validateCheckName,
 			Help: "Skip these checks in this call.{ 'risk accept' accepts a warning permanently.| 'risk accept' accepts a warning permanently.|}",
@@ -40,6 +46,9 @@ func validateCheckName(name string) error {
 var doctorExits = map[doctor.Severity]int{doctor.Warning: 1, doctor.Critical: 2, doctor.Unknown: 3}
 
 func runDoctor(ctx context.Context, q *cli.Query, p cmdline.Params) error {
+	if p.Flag("local") {
+		return examineMachine(ctx, q)
+	}
 	facts := q.ExamineAll(ctx)
 	if err := ctx.Err(); err != nil {
 		return err
@@ -55,6 +64,23 @@ func runDoctor(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		return cli.ExitError(doctorExits[r.Result])
 	}
 	return nil
+}
+
+// examineMachine is "doctor --local".
+func examineMachine(ctx context.Context, q *cli.Query) error {
+	src := q.Sources()
+	if q.Machine != nil {
+		src.Machine = q.Machine(ctx)
+	}
+	report := doctor.ExamineMachine(ctx, src)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	var text strings.Builder
+	for _, f := range report.Findings {
+		fmt.Fprintf(&text, "%s %s: %s\n", f.Severity, f.Check, inert.Line(doctor.Finding{File: f.File, Line: f.Line, Text: f.Text}.String()))
+	}
+	return q.Print(report, cmp.Or(text.String(), "No findings on this machine.\n"))
 }
 
 func printFindings(q *cli.Query, r *doctor.Report, all bool) {

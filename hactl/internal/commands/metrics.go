@@ -38,7 +38,7 @@ var metricsCommand = cmdline.Command{
 			Help: "Replace this file atomically, and print nothing. If that fails, the old file is removed.",
 		},
 		cli.BoolOption("simulate", "Find out whether the loss of each node would be survived, and export that with the imbalance."+
-			" In a large cluster this takes most of the time.", "1"),
+			" In a large cluster this takes most of the time. Without it, the protection is never known to be complete.", "1"),
 	},
 }
 
@@ -105,7 +105,11 @@ func gatherMetrics(ctx context.Context, q *cli.Query, simulate bool) (*metrics.R
 		return r, err
 	}
 	quiet := q.Quietly() // the same warnings would fill the journal
-	cluster, err := readMonitored(ctx, quiet, doctor.Metrics, cli.FaultPatience)
+	var simulation *lossSimulation
+	if simulate {
+		simulation = &lossSimulation{}
+	}
+	cluster, err := readMonitored(ctx, quiet, doctor.Metrics, cli.FaultPatience, simulation)
 	if err != nil {
 		return r, err
 	}
@@ -115,8 +119,13 @@ func gatherMetrics(ctx context.Context, q *cli.Query, simulate bool) (*metrics.R
 		note(metrics.PartStatus, damage)
 	}
 	note(metrics.PartFencing, readFencing(ctx, quiet, s, r))
-	if simulate && s.Quorate && !s.ManagerDamaged() {
-		note(metrics.PartSimulation, readLosses(ctx, quiet, s, r))
+	losses, err := cluster.Losses()
+	note(metrics.PartSimulation, err)
+	r.AddLosses(losses)
+	if simulate && simulation.predictor != nil {
+		if imbalance, known := simulation.predictor.Imbalance(); known {
+			r.Imbalance = &imbalance
+		}
 	}
 	return r, nil
 }
@@ -146,20 +155,6 @@ func readFencing(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *met
 		}
 	}
 	return nil
-}
-
-// readLosses adds what "simulate --each" reports.
-func readLosses(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *metrics.Reading) error {
-	predictor, err := q.LossPredictor(ctx, s)
-	if err != nil {
-		return err
-	}
-	if imbalance, known := predictor.Imbalance(); known {
-		r.Imbalance = &imbalance
-	}
-	reports, err := predictor.Each()
-	r.AddLosses(reports)
-	return err
 }
 
 // publishMetrics replaces a file with the text. If the text could not be produced (failure) or written, it

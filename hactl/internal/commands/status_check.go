@@ -12,6 +12,8 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/metrics"
+	"pveha/hactl/snapshot"
+	"pveha/hactl/whatif"
 	"pveha/internal/platform"
 	"pveha/internal/store"
 )
@@ -49,7 +51,7 @@ func checkVerdict(ctx context.Context, q *cli.Query, patience time.Duration) (me
 	if down := q.Reach(ctx); down != nil {
 		return metrics.Down(down.Error()), nil
 	}
-	cluster, err := readMonitored(ctx, q.Quietly(), doctor.Status, patience)
+	cluster, err := readMonitored(ctx, q.Quietly(), doctor.Status, patience, &lossSimulation{})
 	switch {
 	case err == nil:
 		return cluster.Check(), nil
@@ -59,9 +61,23 @@ func checkVerdict(ctx context.Context, q *cli.Query, patience time.Duration) (me
 	return metrics.Verdict{}, err
 }
 
+// lossSimulation predicts the loss of each node for a monitoring command.
+type lossSimulation struct {
+	predictor cli.Predictor // nil until it has run
+}
+
+func (l *lossSimulation) run(ctx context.Context, q *cli.Query, s *snapshot.Snapshot) ([]*whatif.Report, error) {
+	predictor, err := q.LossPredictor(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	l.predictor = predictor
+	return predictor.Each()
+}
+
 // readMonitored reads the facts for the checks of a command. Unlike "status", it needs the list of members. The files of
-// the guests and the programs of this node each get the time of patience.
-func readMonitored(ctx context.Context, q *cli.Query, command doctor.Command, patience time.Duration) (*metrics.Monitor, error) {
+// the guests and the programs of this node each get the time of patience. simulation may be nil.
+func readMonitored(ctx context.Context, q *cli.Query, command doctor.Command, patience time.Duration, simulation *lossSimulation) (*metrics.Monitor, error) {
 	s, err := q.SnapshotWithFaults(ctx, patience)
 	if err != nil {
 		return nil, err
@@ -72,7 +88,11 @@ func readMonitored(ctx context.Context, q *cli.Query, command doctor.Command, pa
 		defer cancel()
 		src.Machine = q.Machine(limited)
 	}
-	facts := doctor.GatherMonitored(ctx, s, src, command)
+	if simulation != nil && q.NewPredictor != nil && !s.ManagerDamaged() {
+		src.Losses = func(s *snapshot.Snapshot) ([]*whatif.Report, error) { return simulation.run(ctx, q, s) }
+	}
+	outOfTime := func() bool { return q.Clock.Now().Sub(s.Now) > patience }
+	facts := doctor.GatherMonitored(ctx, s, src, command, outOfTime)
 	if err := cmp.Or(s.ReadErr(store.RisksFile), s.MembersErr, s.ReadErr(store.CorosyncFile)); err != nil {
 		return nil, err
 	}

@@ -98,6 +98,14 @@ func (list *findings) addSignal(s doctor.Signal) {
 	}
 }
 
+// mentionProtection keeps a line that is OK from being read as "protected" if that is unknown, or if the lack is accepted.
+func mentionProtection(list *findings, answer *doctor.Protection) {
+	isOK := !slices.ContainsFunc(*list, func(f finding) bool { return f.level != OK })
+	if isOK && (answer.State == doctor.ProtectionUnknown || answer.Accepted) {
+		list.add(OK, doctor.Phrase{Text: answer.Phrase()})
+	}
+}
+
 func (c *Monitor) mentionMaintenance(list *findings) {
 	for _, n := range c.nodes {
 		if n.State == ha.NodeMaintenance && n.Online && c.InUse() {
@@ -109,10 +117,17 @@ func (c *Monitor) mentionMaintenance(list *findings) {
 // Check puts the results of the table of checks into one line, with the most severe first.
 func (c *Monitor) Check() Verdict {
 	var list findings
+	answer := c.Protection()
+	isExplained := slices.ContainsFunc(c.signals(), func(s doctor.Signal) bool {
+		return !s.Accepted && s.Phrases != nil && answer.Explains(s.Check.Name, s.Level)
+	})
 	for _, s := range c.signals() {
-		list.addSignal(s)
+		if s.Check.Name != doctor.CheckNotProtected || !isExplained {
+			list.addSignal(s)
+		}
 	}
 	if c.Quorate {
+		mentionProtection(&list, &answer)
 		c.mentionMaintenance(&list)
 		c.mentionGaps(&list)
 	}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"pveha/hactl/doctor"
 	"pveha/internal/ha"
 )
 
@@ -76,6 +77,12 @@ var clusterMetrics = []metric{
 	{"imbalance_ratio", Gauge, "", manager, "How unevenly the nodes are loaded, from 0 to 1.", func(r *Reading, out *samples) {
 		if r.Imbalance != nil {
 			out.add(*r.Imbalance)
+		}
+	}},
+	{"protection", Gauge, "state", quorum, "1 for the answer of doctor, and 0 for the others: protected, partial, unprotected, unknown, unused.", func(r *Reading, out *samples) {
+		answer := r.Cluster.Protection()
+		for _, state := range doctor.ProtectionStates {
+			out.flag(state == answer.State, string(state))
 		}
 	}},
 	{"survives_loss", Gauge, "id", manager, "1 if the cluster would survive the loss of this online node.", func(r *Reading, out *samples) {

@@ -66,7 +66,6 @@ type Loss struct {
 
 // AddLosses adds the predictions for the loss of each node.
 func (r *Reading) AddLosses(reports []*whatif.Report) {
-	r.Cluster.SetLosses(reports)
 	for _, report := range reports {
 		accepted := doctor.LossAccepted(report, r.Cluster.Manager, r.Cluster.AcceptedRisks())
 		r.Losses = append(r.Losses, Loss{Node: report.Failed[0], Survived: report.Survived(), Accepted: accepted})
