@@ -21,6 +21,8 @@ type Host interface {
 	CheckWatchdog() error
 	// CheckCRM returns why the local CRM does not work.
 	CheckCRM() error
+	// Report returns the latest findings of the machine, or nil. With renew, it is examined again at once.
+	Report(renew bool) *ha.NodeReport
 	// MayStillAct reports whether a task may yet start a guest that has no process, or whether it has run here and no worker has
 	// verified its stop.
 	MayStillAct(sid ha.SID) bool
@@ -118,6 +120,15 @@ func (f *fitness) check(isArmed bool) {
 	f.current.CRM = f.condition(f.current.CRM, noCRM)
 }
 
+// updateReport takes the latest findings of the machine. They are out of date if the checks have had other results before.
+func (f *fitness) updateReport(before ha.Fitness) {
+	if f.host == nil {
+		return
+	}
+	hasChanged := before.Watchdog != f.current.Watchdog || before.CRM != f.current.CRM
+	f.current.Report = f.host.Report(hasChanged && before.Watchdog != nil)
+}
+
 // condition returns the condition that follows last. It does not modify last, which a status may share.
 func (f *fitness) condition(last *ha.Condition, fault string) *ha.Condition {
 	switch {
@@ -131,10 +142,11 @@ func (f *fitness) condition(last *ha.Condition, fault string) *ha.Condition {
 
 // checkFitness examines the node in a full round, and whenever a watchdog has been opened despite a reported fault.
 func (l *LRM) checkFitness() {
-	was := l.fitness.current.Unfit().Fault
-	if l.round.Full || was != "" {
+	before := l.fitness.current
+	if l.round.Full || before.Unfit().Fault != "" {
 		l.fitness.check(l.lock.Armed())
 	}
+	l.fitness.updateReport(before)
 	why := l.fitness.current.Unfit().Fault
 	l.lock.SetUnfit(why != "")
 	switch {

@@ -16,6 +16,8 @@ import (
 type checkedWorld struct {
 	*world
 	crmErr   error
+	report   *ha.NodeReport
+	renewals int
 	stillAct bool
 	panics   bool   // a round that executes commands
 	settings string // of each guest
@@ -33,6 +35,13 @@ func (w *checkedWorld) LocalHost() lrm.Host     { return w }
 func (w *checkedWorld) CheckWatchdog() error    { return w.openErr }
 func (w *checkedWorld) CheckCRM() error         { return w.crmErr }
 func (w *checkedWorld) MayStillAct(ha.SID) bool { return w.stillAct }
+
+func (w *checkedWorld) Report(renew bool) *ha.NodeReport {
+	if renew {
+		w.renewals++
+	}
+	return w.report
+}
 
 func (w *checkedWorld) GuestConfig(ha.SID) (string, error) { return "name: a\n" + w.settings, nil }
 

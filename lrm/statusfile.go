@@ -121,6 +121,10 @@ func (f *statusFile) significant(s *ha.LRMStatus) *significantStatus {
 	if reduced.Fitness.Unfit().Fault == "" { // that a new process works can wait for the next write
 		reduced.Fitness.Rounds, reduced.Fitness.Starts = nil, 0
 	}
+	reduced.Fitness.Report = s.Fitness.Report.Outline()
+	if s.Answer.Awaits != nil { // the first report comes soon after a boot, when the local replica may be stale
+		reduced.Fitness.Report = nil
+	}
 	reduced.Results = nil
 	reduced.Guests = nil
 	return &significantStatus{results: s.Results, guests: s.Guests, rest: reduced.Encode()}

@@ -53,6 +53,7 @@ const (
 	History
 	ResetRecord
 	Notifications
+	SelfCheck
 
 	partCount
 )
@@ -87,6 +88,7 @@ var table = [partCount]description{
 	History:       {name: "history", class: Output, loss: "events may be missing from its history"},
 	ResetRecord:   {name: "reset-record", class: Output, loss: "the cause of a reset may not be recorded"},
 	Notifications: {name: "notifications", class: Output, loss: "its other notifications may be lost", slow: 90 * time.Second},
+	SelfCheck:     {name: "self-check", class: Output, loss: "other nodes may not learn the findings of its machine", slow: 60 * time.Second},
 }
 
 // Parts returns all parts.

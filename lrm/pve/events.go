@@ -21,6 +21,9 @@ func (l *LRM) Run(ctx context.Context) {
 	if l.probe != nil {
 		sources = append(sources, node.Source{Changed: l.probe.Changed()})
 	}
+	if l.hostChanged != nil {
+		sources = append(sources, node.Source{Changed: l.hostChanged})
+	}
 	for _, monitor := range l.monitors {
 		if changed := monitor.Changed(); changed != nil {
 			sources = append(sources, node.Source{Changed: changed})

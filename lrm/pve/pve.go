@@ -28,6 +28,8 @@ type Config struct {
 	Probe Probe
 	// Host examines the node. If it is nil, the LRM does not say whether its node can run guests.
 	Host lrm.Host
+	// HostChanged is readable when the host has a report that should be published at once. It may be nil.
+	HostChanged <-chan struct{}
 	// Monitors provide the conditions for the node's status.
 	Monitors []Monitor
 	// OnPolicies gets the policies whenever the daemon has read them. It must not block, and may be nil.
@@ -76,6 +78,7 @@ type LRM struct {
 	guests         Guests
 	probe          Probe
 	host           lrm.Host
+	hostChanged    <-chan struct{}
 	monitors       []Monitor
 	onPolicies     func(*policy.Applied)
 	bridges        func() []string
@@ -110,6 +113,7 @@ func New(cfg Config) (*LRM, error) {
 		bridges:  cfg.Bridges,
 		systemd:  systemd.New(cfg.SystemBus, n.Log),
 
+		hostChanged:   cfg.HostChanged,
 		forgetters:    cfg.Forgetters,
 		onPolicies:    cfg.OnPolicies,
 		notifier:      cfg.Notify,

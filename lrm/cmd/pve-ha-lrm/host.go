@@ -1,12 +1,19 @@
 package main
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
+	"pveha/internal/supervise"
 	"pveha/lrm/agent"
+	"pveha/lrm/pve"
+	"pveha/lrm/selfcheck"
 	"pveha/node/crashlog"
 	"pveha/watchdogmux/wdclient"
 )
@@ -16,10 +23,32 @@ const crmName = "pve-ha-crm"
 // crmDefectAge is for how long repeated crashes or failed rounds of the CRM count against it.
 const crmDefectAge = 10 * time.Minute
 
-// host implements lrm.Host. It reads only files below /run and /proc.
+// host implements lrm.Host. Its methods read only files below /run and /proc.
 type host struct {
 	watchdogSocket string
 	guests         *agent.Agent
+	examiner       *selfcheck.Examiner
+}
+
+// examineHost gives the daemon its host. The ha-manager beside this program belongs to the same package.
+func examineHost(ctx context.Context, cfg *pve.Config, guests *agent.Agent) error {
+	program, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("cannot find ha-manager: %w", err)
+	}
+	manager := filepath.Join(filepath.Dir(program), "ha-manager")
+	examiner := selfcheck.New(selfcheck.Config{Command: []string{manager, "doctor", "--local", "--json"}, Log: cfg.Log})
+	cfg.Host = host{watchdogSocket: cfg.WatchdogSocket, guests: guests, examiner: examiner}
+	cfg.HostChanged = examiner.Changed()
+	supervise.Go(supervise.SelfCheck, func() { examiner.Run(ctx) })
+	return nil
+}
+
+func (h host) Report(renew bool) *ha.NodeReport {
+	if renew {
+		h.examiner.Reexamine()
+	}
+	return h.examiner.Report()
 }
 
 func (h host) CheckWatchdog() error { return wdclient.Probe(h.watchdogSocket) }

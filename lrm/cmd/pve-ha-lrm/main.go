@@ -55,7 +55,6 @@ func open(cfg *pve.Config) (pve.Services, error) {
 	cfg.Workers = workers
 	cfg.Forgetters = append(cfg.Forgetters, workers.forget, guests.Forget)
 	cfg.Guests, cfg.Probe = guests, prober
-	cfg.Host = host{watchdogSocket: cfg.WatchdogSocket, guests: agent.New(agents)}
 	cfg.Bridges = func() []string { return pve.ListBridges(pve.SysClassNet) }
 	stopStorage, err := monitorStorage(cfg)
 	if err != nil {
@@ -66,7 +65,11 @@ func open(cfg *pve.Config) (pve.Services, error) {
 	if err != nil {
 		return pve.Services{}, err
 	}
-	ctx, stopDeactivator := context.WithCancel(context.Background())
+	ctx, stopBackground := context.WithCancel(context.Background())
+	if err := examineHost(ctx, cfg, agent.New(agents)); err != nil {
+		stopBackground()
+		return pve.Services{}, err
+	}
 	supervise.Go(supervise.Guests, func() { deactivator.Run(ctx) })
 	return pve.Services{
 		Agent:      agent.New(agents),
@@ -75,7 +78,7 @@ func open(cfg *pve.Config) (pve.Services, error) {
 		Start:      forks.Retire, // replace the server of a crashed LRM or of an earlier release
 		Reload:     forks.Retire,
 		Close: func() {
-			stopDeactivator()
+			stopBackground()
 			stopLinks()
 			stopStorage()
 			forks.Close()

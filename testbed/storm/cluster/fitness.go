@@ -31,6 +31,8 @@ func (h localHost) CheckCRM() error {
 	return nil
 }
 
+func (localHost) Report(bool) *ha.NodeReport { return &ha.NodeReport{} }
+
 func (h localHost) MayStillAct(sid ha.SID) bool {
 	hasTask := slices.ContainsFunc(h.node.TaskLog, func(t *Task) bool { return t.SID == sid && t.Running() })
 	return hasTask || h.node.HasUnverifiedStop(sid)
