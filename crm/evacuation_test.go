@@ -41,7 +41,7 @@ func newSite(t *testing.T, sids ...ha.SID) *site {
 	}
 	s := &site{t: t, failure: ha.ExitError, conditions: map[string]*ha.Conditions{}, unreported: map[string]ha.Epoch{}}
 	s.fake, s.m = managing(t, services)
-	s.config = "net0: bridge=vmbr0\nscsi0: nas:disk\nrootfs: nas:disk\n"
+	s.config = "net0: virtio,bridge=vmbr0\nscsi0: nas:disk\nrootfs: nas:disk\n"
 	s.policyFile = "health: follow\n\tall 1\n\tmove-after 10\n"
 	s.advisor.real = func() feasible.Advisor { return feasible.New(s) }
 	s.agents = newLRMs(s.fake)
@@ -72,6 +72,9 @@ func (s *site) Read(name string) ([]byte, error) {
 	case name == "replication.cfg":
 		return []byte(s.jobs), nil
 	case path.Ext(name) == ".conf":
+		if strings.Contains(name, "/lxc/") {
+			return []byte(strings.ReplaceAll(s.config, "virtio,", "name=eth0,")), nil
+		}
 		return []byte(s.config), nil
 	}
 	return []byte{}, nil
@@ -166,8 +169,8 @@ func TestEvacuate(t *testing.T) {
 		}{
 			"no policy":            {func(s *site) { s.policyFile = "" }, ""},
 			"a plain policy":       {func(s *site) { s.policyFile = "health: alive\n\tall 1\n" }, ""},
-			"another bridge":       {func(s *site) { s.config = "net0: bridge=vmbr1\n" }, ""},
-			"a disconnected NIC":   {func(s *site) { s.config = "net0: bridge=vmbr0,link_down=1\n" }, ""},
+			"another bridge":       {func(s *site) { s.config = "net0: virtio,bridge=vmbr1\n" }, ""},
+			"a disconnected NIC":   {func(s *site) { s.config = "net0: virtio,bridge=vmbr0,link_down=1\n" }, ""},
 			"a disarmed stack":     {func(s *site) { s.commands = "disarm-ha freeze" }, ""},
 			"a strict rule":        {func(s *site) { s.rules = "node-affinity: home\n\tresources vm:1\n\tnodes node1\n\tstrict 1\n" }, ""},
 			"priorities":           {func(s *site) { s.rules = "node-affinity: home\n\tresources vm:1\n\tnodes node1:2,node3:1\n" }, "migrate vm:1 node3"},

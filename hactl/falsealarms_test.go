@@ -37,7 +37,7 @@ func TestLintFailsOnlyForMoreThanANote(t *testing.T) {
 	s.requireHealthy()
 
 	s.files[vm100] += "Scsi1: thin:b\n"
-	lint(1, "lint", "100.conf:3: Proxmox VE ignores 'Scsi1'")
+	lint(1, "lint", "100.conf:3: Proxmox VE cannot use 'Scsi1'")
 
 	s.files["ha/go-risks.cfg"] = "guest-files vm:100 Known.\n"
 	lint(0, "lint", "(accepted)")

@@ -297,7 +297,7 @@ func TestLosses(t *testing.T) {
 
 	t.Run("link that no node has does not spoil predictions", func(t *testing.T) {
 		s := soundSite(t)
-		s.service("vm:100", "node2", "net0: bridge=vmbr0\nscsi0: ceph:vm-100-disk-0")
+		s.service("vm:100", "node2", "net0: virtio,bridge=vmbr0\nscsi0: ceph:vm-100-disk-0")
 		for _, lrm := range s.lrms {
 			lrm.Conditions.Links = map[string]ha.Condition{"vmbr0": {Fault: "it is down"}}
 		}
@@ -391,7 +391,7 @@ func TestPredictionsKnowTheStateOfReplicas(t *testing.T) {
 
 func TestPredictionsKnowTheFaultsOfLinksAndStorages(t *testing.T) {
 	s := soundSite(t)
-	s.service("vm:100", "node2", "net0: bridge=vmbr0\nscsi0: ceph:vm-100-disk-0")
+	s.service("vm:100", "node2", "net0: virtio,bridge=vmbr0\nscsi0: ceph:vm-100-disk-0")
 	down := map[string]ha.Condition{"vmbr0": {Fault: "it is down"}}
 	s.lrms["node1"].Conditions.Links = down
 	s.says(0, "simulate --fail node2", "vm:100 node2 node3")
@@ -410,7 +410,7 @@ func TestPredictionsKnowTheFaultsOfLinksAndStorages(t *testing.T) {
 
 func TestPredictionsKnowTheFaultsOfGuestsAndStandbyNodes(t *testing.T) {
 	s := soundSite(t)
-	s.service("vm:100", "node2", "net0: bridge=vmbr0\nscsi0: ceph:vm-100-disk-0")
+	s.service("vm:100", "node2", "net0: virtio,bridge=vmbr0\nscsi0: ceph:vm-100-disk-0")
 	s.lrms["node1"].Conditions.Storages = map[string]ha.Condition{"ceph": {Fault: "it hangs"}}
 	s.says(0, "simulate --each", "has a fault already")
 	s.says(0, "simulate --fail node3", "vm:100: would not work on node1, where storage 'ceph' has failed")

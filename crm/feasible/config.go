@@ -14,13 +14,14 @@ import (
 
 // config is the configuration of a guest.
 type config struct {
-	file    string
-	current map[string]string // what it runs with
-	next    map[string]string // with the pending changes, which a start applies
-	lines   []setting         // of all sections that describe the guest
-	odd     []int             // the numbers of unparsable lines outside snapshots
-	err     error
-	used    []usedDevice // see [config.usedDevices]
+	guestType string
+	file      string
+	current   map[string]string // what it runs with
+	next      map[string]string // with the pending changes, which a start applies
+	lines     []setting         // of all sections that describe the guest
+	flawed    []flawedLine      // outside snapshots; the other fields lack those that Proxmox VE rejects
+	err       error
+	used      []usedDevice // see [config.usedDevices]
 }
 
 // setting is one line of a guest's configuration.
@@ -47,13 +48,13 @@ func (c *Cluster) config(sid ha.SID, node string) *config {
 	if err == nil && raw == nil {
 		err = errNoFile
 	}
-	g := parseConfig(string(raw))
+	g := parseConfig(sid.Type(), string(raw))
 	g.file, g.err, c.configs[sid] = name, err, g
 	return g
 }
 
-func parseConfig(text string) *config {
-	g := &config{current: map[string]string{}}
+func parseConfig(guestType, text string) *config {
+	g := &config{guestType: guestType, current: map[string]string{}}
 	g.next = g.current
 	hasPending := false
 	for l := range guestconf.Lines(text) {
@@ -69,14 +70,17 @@ func parseConfig(text string) *config {
 
 func (g *config) add(l guestconf.Line) {
 	s := setting{l.Key, l.Value, l.Number, l.Section.Snapshot()}
-	if strings.HasPrefix(s.key, "lxc.") {
-		s.key = "lxc.*"
+	flaw := l.Review(g.guestType)
+	if flaw.Cause != "" && s.snapshot == "" {
+		g.flawed = append(g.flawed, flawedLine{l, flaw})
 	}
 	switch {
-	case l.Malformed && s.snapshot != "":
-	case l.Malformed:
-		g.odd = append(g.odd, s.line)
-	case s.snapshot != "":
+	case flaw.Rejected():
+		// Unlike qemu-server, pve-container lets a line with an invalid value replace an earlier one.
+		if g.guestType == "ct" && l.Section == "" && l.Counts() {
+			delete(g.next, s.key)
+		}
+	case s.snapshot != "", guestconf.IsLXC(s.key):
 		g.lines = append(g.lines, s)
 	case s.key == "delete":
 		for _, name := range cfgparse.SplitList(s.value) {
@@ -101,7 +105,7 @@ var needs = map[string]map[string]need{
 }
 
 // opaque lists the settings for which the cluster files do not show whether a node supports them.
-var opaque = strings.Fields("affinity amd-sev args hugepages intel-tdx ivshmem lxc.*")
+var opaque = strings.Fields("affinity amd-sev args hugepages intel-tdx ivshmem")
 
 // portable are the settings that need nothing of a node, or that [check.processor] looks at.
 var portable = map[string][]string{
@@ -116,8 +120,13 @@ var portable = map[string][]string{
 
 // settings checks every setting with which the guest would run.
 func (k *check) settings() {
-	if odd := k.guest.odd; odd != nil {
-		k.addUnknown(Setting, "line %d of its configuration is not understood", odd[0])
+	for _, l := range k.guest.flawed {
+		k.flawedLine(l)
+	}
+	for _, s := range k.guest.lines {
+		if s.snapshot == "" && guestconf.IsLXC(s.key) {
+			k.lxcSetting(s.key, s.value)
+		}
 	}
 	kind := k.SID.Type()
 	for _, key := range slices.Sorted(maps.Keys(k.values)) {
@@ -134,5 +143,10 @@ func (k *check) settings() {
 
 // isKnown reports whether the name of a setting is one of Proxmox VE 9.3.
 func isKnown(kind, name string) bool {
-	return needs[kind][name] != nil || guestconf.IsVolume(kind, name) || slices.Contains(portable[kind], name) || slices.Contains(opaque, name)
+	return hasNeeds(kind, name) || slices.Contains(portable[kind], name) || slices.Contains(opaque, name) || guestconf.IsLXC(name)
+}
+
+// hasNeeds reports whether the name of a setting is that of a disk, a device or a file.
+func hasNeeds(kind, name string) bool {
+	return needs[kind][name] != nil || guestconf.IsVolume(kind, name)
 }

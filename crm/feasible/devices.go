@@ -46,7 +46,12 @@ func (k *check) port(key, value string) {
 }
 
 // deviceNode checks a device of a container.
-func (k *check) deviceNode(key, value string) { k.raw(key, guestconf.Options(value, "path")["path"]) }
+func (k *check) deviceNode(key, value string) {
+	path := guestconf.Options(value, "path")["path"]
+	if isReported := k.nodeFile(key, path); !servesAnyGuest(path, isReported) {
+		k.raw(key, path)
+	}
+}
 
 // raw checks a device that is passed through by its host address. On another node, the same address
 // may belong to a different device. qemu-server permits the migration because HA passes "force".

@@ -19,6 +19,9 @@ func TestFilesOfANode(t *testing.T) {
 		{"vm:100", "hookscript: local:snippets/hook.pl", "local:snippets/hook.pl", feasible.Yes},
 		{"vm:100", "serial0: /dev/ttyS0", "/dev/ttyS0", feasible.Unknown}, // it may be another device
 		{"ct:100", "dev0: /dev/ttyUSB0,gid=20", "/dev/ttyUSB0", feasible.Unknown},
+		{"ct:100", "dev0: /dev/dri/renderD128,gid=104", "/dev/dri/renderD128", feasible.Yes},
+		{"ct:100", "dev0: /dev/nvidia0", "/dev/nvidia0", feasible.Yes},
+		{"ct:100", "dev0: /dev/net/tun", "/dev/net/tun", feasible.Yes},
 		{"ct:100", "mp0: /srv/media,mp=/media", "/srv/media", feasible.Unknown},
 		{"ct:100", "mp0: /srv/media,mp=/media,shared=1", "/srv/media", feasible.Yes},
 	} {
@@ -31,6 +34,24 @@ func TestFilesOfANode(t *testing.T) {
 
 		c.lrms["node3"].Timestamp -= 3600
 		require.NotEqual(t, feasible.No, c.ask(want.sid, want.config, "node3", feasible.Recovery).Verdict, "an old report: %s", want.config)
+	}
+}
+
+func TestSourcesOfMountEntries(t *testing.T) {
+	for source, present := range map[string]feasible.Verdict{
+		"/dev/dri":     feasible.Yes,
+		"/lib/modules": feasible.Yes,
+		"/dev/ttyUSB0": feasible.Unknown, // it may be another device
+		"/srv/media":   feasible.Unknown, // it may be an empty mount point
+	} {
+		config := "lxc.mount.entry: " + source + " mnt none bind"
+		c := lab()
+		require.Equal(t, feasible.Unknown, c.ask("ct:100", config, "node2", feasible.Recovery).Verdict, "without a report: %s", source)
+
+		c.lrms["node2"].Conditions.Files = map[string]ha.Condition{source: {}}
+		c.lrms["node3"].Conditions.Files = map[string]ha.Condition{source: {Fault: "it does not exist"}}
+		require.Equal(t, present, c.ask("ct:100", config, "node2", feasible.Recovery).Verdict, source)
+		require.True(t, c.ask("ct:100", config, "node3", feasible.Recovery).Reasons[0].Risk, source)
 	}
 }
 

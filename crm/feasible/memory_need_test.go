@@ -46,7 +46,7 @@ func TestMemoryNeed(t *testing.T) {
 		"stopped VM":                 {"vm:1", stopped, "memory: 64", 64 << 20},
 		"VM without a report":        {"vm:1", "", "memory: current=64", 64 << 20},
 		"VM with the default":        {"vm:1", "", "cores: 1", 512 << 20},
-		"VM with an invalid size":    {"vm:1", "", "memory: much", 0},
+		"VM with an invalid size":    {"vm:1", "", "memory: much", 512 << 20},
 		"VM without a file":          {"vm:1", "", "", 0},
 		"container without a report": {"ct:1", "", "memory: 131072", 0},
 	} {

@@ -90,20 +90,12 @@ func (k *check) oddLines() (problems []Problem) {
 	note := func(line int, foreign bool, text string) {
 		problems = append(problems, Problem{File: k.guest.file, Line: line, SID: k.SID, Text: text, Foreign: foreign})
 	}
-	for _, line := range k.guest.odd {
-		note(line, false, "this line is not a setting of the form 'key: value'")
+	for _, l := range k.guest.flawed {
+		note(l.Number, l.Foreign, l.text())
 	}
 	for _, s := range k.guest.lines {
-		switch {
-		case s.snapshot != "":
-		case s.key != strings.ToLower(s.key):
-			note(s.line, false, fmt.Sprintf("Proxmox VE ignores '%s': the name of a setting has no capitals", s.key))
-		case !isKnown(k.SID.Type(), s.name()):
+		if s.snapshot == "" && !isKnown(k.SID.Type(), s.name()) {
 			note(s.line, true, fmt.Sprintf("the setting '%s' is not known", s.key))
-		case guestconf.IsVolume(k.SID.Type(), s.name()) && volumeOf(s).ID == "":
-			note(s.line, false, fmt.Sprintf("'%s' names no volume", s.key))
-		case k.isVM() && slices.Contains([]string{"cores", "sockets", "smp"}, s.key) && (s.value == "" || guestconf.Name(s.value) != ""):
-			note(s.line, false, fmt.Sprintf("'%s' is no number", s.key))
 		}
 	}
 	slices.SortFunc(problems, func(a, b Problem) int { return cmp.Compare(a.Line, b.Line) })

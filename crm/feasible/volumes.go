@@ -19,8 +19,13 @@ func volumeOf(s setting) volume { return volume{s, guestconf.ParseVolume(s.key, 
 // isCloudInit reports whether the volume is a cloud-init drive, which is regenerated if it is
 // missing.
 func (v volume) isCloudInit() bool {
-	base, _, _ := strings.Cut(v.File, ".")
-	return strings.HasSuffix(base, "cloudinit")
+	return strings.Contains(v.File, "cloudinit") && cloudInitPattern.MatchString(v.File)
+}
+
+// isGuestCD reports whether a CD drive has a volume of a guest instead of an ISO image, such as a cloud-init drive that a
+// migration has renamed. It is neither replicated nor regenerated (qemu-server, QemuConfig.pm get_replicatable_volumes).
+func (v volume) isGuestCD() bool {
+	return v.CD && !v.isCloudInit() && !strings.HasPrefix(v.File, "iso/") && ownerPattern.MatchString(v.File)
 }
 
 // isDisk reports whether the volume is a disk with guest data on a storage.
@@ -37,8 +42,9 @@ func (v volume) place() string {
 // Patterns for the volume names that pve-storage assigns. The name of a linked clone begins with
 // the name of its base volume.
 var (
-	ownerPattern = regexp.MustCompile(`(?:^|/)(\d+)/[^/]+$|(?:^|/)(?:vm|base|subvol|basevol)-(\d+)-[^/]+$`)
-	clonePattern = regexp.MustCompile(`(?:^|/)base(?:vol)?-\d+-[^/]+/`)
+	ownerPattern     = regexp.MustCompile(`(?:^|/)(\d+)/[^/]+$|(?:^|/)(?:vm|base|subvol|basevol)-(\d+)-[^/]+$`)
+	cloudInitPattern = regexp.MustCompile(`(?:^|/)(?:vm-\d+-)?cloudinit(?:\.(?:raw|qcow2?|qed|vmdk|cloop))?$`)
+	clonePattern     = regexp.MustCompile(`(?:^|/)base(?:vol)?-\d+-[^/]+/`)
 )
 
 // otherOwner returns the guest to which a volume belongs, "" if that is this one or is not known.
@@ -77,14 +83,14 @@ func (k *check) attached(v volume) {
 	}
 	s, usable := k.usable(v.Storage)
 	isShared := s != nil && s.shared() == Yes && s.ID != "local"
-	k.leavesData = k.leavesData || v.isDisk() && !isShared && !k.atHome()
+	k.leavesData = k.leavesData || (v.isDisk() || v.isGuestCD()) && !isShared && !k.atHome()
 	if s != nil && s.Kind == "zfspool" && v.isDisk() && v.Replicate && !k.atHome() {
 		k.noReplica = k.replicatedElsewhere()
 	}
 	mountsDir := !k.isVM() && strings.Contains(v.File, "subvol-") // a start does not check its content type
 	switch {
 	case !usable, !mountsDir && !k.holds(s, v), v.isCloudInit():
-	case v.CD:
+	case v.CD && !v.isGuestCD():
 		k.sameFile(s, v)
 	case k.atHome():
 	case s.ID == "local" && s.Flag("shared"):
@@ -92,6 +98,8 @@ func (k *check) attached(v volume) {
 	case s.shared() == Yes, k.moves(): // a migration copies it
 	case s.shared() == Unknown:
 		k.unknownType(s)
+	case v.CD:
+		k.refuse(diskLeftBehind, v.Storage, ": "+v.key+" is a CD drive, and only the name vm-ID-cloudinit would have it regenerated")
 	case s.Kind != "zfspool" || !v.Replicate:
 		k.refuse(diskLeftBehind, v.Storage, "")
 	default:

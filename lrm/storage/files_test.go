@@ -49,6 +49,7 @@ func TestFilesOfGuestsOnOtherNodes(t *testing.T) {
 
 func TestFilesOfAContainer(t *testing.T) {
 	config := "rootfs: a:subvol-100-disk-0\nmp0: /srv/media,mp=/media\nmp1: a:subvol-100-disk-1,mp=/data\ndev0: /dev/dri/renderD128,gid=104\n" +
+		"lxc.mount.entry: /dev/kfd dev/kfd none bind\nlxc.mount.entry: /dev/fb0 dev/fb0 none bind,optional\nlxc.mount.entry: tmpfs tmp tmpfs\n" +
 		"unused0: /srv/unused\n\n[before]\nmp0: /srv/old,mp=/media\n"
-	require.Equal(t, []string{"/dev/dri/renderD128", "/srv/media"}, storagecfg.NodeFiles("ct", config))
+	require.Equal(t, []string{"/dev/dri/renderD128", "/dev/kfd", "/srv/media"}, storagecfg.NodeFiles("ct", config))
 }

@@ -38,6 +38,10 @@ func filesOfSetting(guestType, key, value string) []string {
 		return ids
 	case name == "dev":
 		return []string{guestconf.Options(value, "path")["path"]}
+	case name == "lxc.mount.entry":
+		if entry := guestconf.ParseMountEntry(value); entry.Path != "" && !entry.Optional {
+			return []string{entry.Path}
+		}
 	case name == "serial", name == "parallel":
 		return []string{value}
 	}

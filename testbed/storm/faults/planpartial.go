@@ -35,7 +35,8 @@ func (p *planner) addGuestConfigs() {
 	for _, g := range p.h.Guests {
 		name, _ := guest.ConfigName(g.SID, g.Node)
 		disk := map[string]string{"vm": "scsi0", "ct": "rootfs"}[g.SID.Type()]
-		p.appendToFile(name, fmt.Sprintf("net0: bridge=%s\n%s: %s:disk\n", cluster.ServiceBridge, disk, cluster.ServiceStorage))
+		card := map[string]string{"vm": "virtio", "ct": "name=eth0"}[g.SID.Type()]
+		p.appendToFile(name, fmt.Sprintf("net0: %s,bridge=%s\n%s: %s:disk\n", card, cluster.ServiceBridge, disk, cluster.ServiceStorage))
 	}
 	p.appendToFile("storage.cfg", "nfs: "+cluster.ServiceStorage+"\n")
 }
