@@ -2,6 +2,7 @@ package hactl
 
 import (
 	"context"
+	"io"
 	"maps"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +17,8 @@ import (
 const (
 	// probeTime is how long a report waits for the mount, and then for the IPC, before it does without them.
 	probeTime = 2 * time.Second
+	// probeStartTime is how long it waits for the program that probes the mount to start, which is slow on a busy node.
+	probeStartTime = 4 * time.Second
 	// avoidTime is for how long it does without them. A command that keeps running then tries them again.
 	avoidTime = 30 * time.Second
 )
@@ -37,40 +40,85 @@ func (h localHang) current() hang.Condition {
 // avoidHangs implements [cli.ReadEnv.AvoidHangs].
 func (l *localNode) avoidHangs(ctx context.Context) {
 	files, isPmxcfs := l.cfg.FS.(hanode.Pmxcfs)
-	if !isPmxcfs || !mountHangs(ctx, files.Root(), l.cfg.Node) {
+	if !isPmxcfs {
 		return
 	}
-	l.hang.condition = hang.Blocked
-	if files.IsMute(ctx, probeTime) {
-		l.hang.condition = hang.Hung
+	isMute := func() bool { return files.IsMute(ctx, probeTime) }
+	l.hang.condition = startMountProbe(ctx, files.Root(), l.cfg.Node).judge(isMute)
+	if l.hang.condition == "" {
+		return
+	}
+	if l.hang.condition == hang.Hung {
 		files.AvoidIPC(avoidTime)
 	}
 	files.AvoidMount(avoidTime)
 	l.hang.until = time.Now().Add(avoidTime)
 }
 
-// mountHangs looks up a missing name in the directories that a report needs. A write that hangs blocks that in its
+// mountProbe has the channels that are closed when a probe begins its lookups, and when it has ended.
+type mountProbe struct{ began, ended chan struct{} }
+
+// startMountProbe looks up a missing name in the directories that a report needs. A write that hangs blocks that in its
 // directory, and not even SIGKILL ends the wait. Another process therefore does it, and is left behind if it hangs.
-func mountHangs(ctx context.Context, root, node string) bool {
-	var names []string
+func startMountProbe(ctx context.Context, root, node string) mountProbe {
+	names := []string{""} // the error message for this name needs no file system, and shows that the program runs
 	for _, file := range []string{store.DatacenterFile, store.ManagerStatusFile, store.LockPath(store.ManagerLock), store.LRMStatusFile(node)} {
 		names = append(names, filepath.Join(root, file+".absent"))
 	}
-	probe := exec.CommandContext(ctx, "/usr/bin/stat", names...)
-	probe.Env = []string{"LC_ALL=C"}
-	if probe.Start() != nil {
-		return false
-	}
-	ended := make(chan struct{})
+	stat := exec.CommandContext(ctx, "/usr/bin/stat", names...)
+	stat.Env = []string{"LC_ALL=C"}
+	probe := mountProbe{began: make(chan struct{}), ended: make(chan struct{})}
 	go func() {
-		_ = probe.Wait() // it fails, as the names are missing
-		close(ended)
+		defer close(probe.ended)
+		messages, err := stat.StderrPipe()
+		if err != nil || stat.Start() != nil {
+			return
+		}
+		_, _ = messages.Read(make([]byte, 1)) // after an error the program has ended
+		close(probe.began)
+		_, _ = io.Copy(io.Discard, messages) // likewise
+		_ = stat.Wait()                      // it fails, as the names are missing
 	}()
+	return probe
+}
+
+// judge waits for the probe, and returns "" unless pmxcfs hangs. The mount has a second probeTime while isMute tests the IPC,
+// so that one slow write is no hang.
+func (p mountProbe) judge(isMute func() bool) hang.Condition {
 	select {
-	case <-ended:
-		return false
-	case <-time.After(probeTime):
+	case <-p.ended:
+		return ""
+	case <-p.began:
+	case <-time.After(probeStartTime): // nothing is known about the mount
+		if isMute() {
+			return hang.Hung
+		}
+		return ""
+	}
+	if p.endsBefore(time.After(probeTime)) {
+		return ""
+	}
+	deadline := time.After(probeTime)
+	condition := hang.Blocked
+	if isMute() {
+		condition = hang.Hung
+	}
+	if p.endsBefore(deadline) {
+		return ""
+	}
+	return condition
+}
+
+func (p mountProbe) endsBefore(deadline <-chan time.Time) bool {
+	select {
+	case <-p.ended:
+	case <-deadline:
+	}
+	select {
+	case <-p.ended: // this wins if both are ready
 		return true
+	default:
+		return false
 	}
 }
 
