@@ -221,7 +221,7 @@ storage-test: $(if $(PRODUCT),,build) ## test lost storage and links with real C
 	$(make-nodes) $(subst $() ,$(comma),$(sort $(STORAGE_PACKAGES)))
 	$(GO) test -trimpath -c -tags e2e -o $(NODES)/ ./testbed/e2e/storage
 	cd testbed/e2e/storage && exec nice -n -10 $(CURDIR)/$(NODES)/storage.test -test.timeout 120m -test.parallel 4 \
-		$(patsubst -%,-test.%,$(TESTFLAGS))
+		$(subst -test.update,-update,$(patsubst -%,-test.%,$(TESTFLAGS)))
 
 REBOOT_PACKAGES := binutils,busybox-static,corosync,fuse3,lxc,netbase,perl,qemu-system-x86,qemu-utils,rsync,socat
 
