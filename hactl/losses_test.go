@@ -170,8 +170,7 @@ func TestLosses(t *testing.T) {
 			"zfs: s\n\tportal [2001:db8::3]:3260":                              "node3",
 			"lvm: s\n\tshared\n\tbase lun:0.0.0\n\niscsi: lun\n\tportal node1": "node1",
 			"rbd: s\n\tmonhost 192.0.2.1;192.0.2.3":                            "node1 or node3",
-			"rbd: s\n\tmonhost 192.0.2.1 192.0.2.2 192.0.2.9":                  "",
-			"glusterfs: s\n\tserver node1\n\tserver2 node2":                    "",
+			"rbd: s\n\tmonhost 192.0.2.7 192.0.2.8 192.0.2.9":                  "",
 			"nfs: s\n\tserver 192.0.2.22":                                      "",
 			"nfs: s\n\tserver node22\n\nnfs: backups\n\tserver node2":          "",
 		} {
@@ -185,6 +184,16 @@ func TestLosses(t *testing.T) {
 			}
 			s.says(1, "simulate --each", "vm:100: loses storage 's'", "would not survive the loss of "+fatal+".")
 			require.NotNil(t, s.finding("storage-lost"), section)
+		}
+	})
+
+	t.Run("storage that has enough servers may still keep its data on one node", func(t *testing.T) {
+		for _, section := range []string{"rbd: s\n\tmonhost 192.0.2.1 192.0.2.2 192.0.2.9", "glusterfs: s\n\tserver node1\n\tserver2 node2"} {
+			s := soundSite(t)
+			s.storages(section + "\n")
+			s.service("vm:100", "node3", "scsi0: s:a")
+			s.says(0, "simulate --each", "its redundancy is not examined", "No loss of one node is known to do harm. Not checked")
+			require.Nil(t, s.finding("storage-lost"), section)
 		}
 	})
 

@@ -10,10 +10,14 @@ import (
 	"os/exec"
 	"reflect"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
+
+	"pveha/internal/process"
 )
 
 // defaultTimeout outlasts an election of the monitors. The program itself waits five minutes for
@@ -48,11 +52,13 @@ func (r Reply) reason() string {
 }
 
 func runProgram(ctx context.Context, args []string) (Reply, error) {
+	runtime.LockOSThread() // Pdeathsig fires when the parent thread exits, not the process
+	defer runtime.UnlockOSThread()
 	var stdout, stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, "ceph", args...)
+	cmd := process.GroupCommand(ctx, "ceph", args...)
+	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL // a monitoring system may kill this process while the program waits
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
-	cmd.WaitDelay = time.Second
 	err := cmd.Run()
 
 	var exit *exec.ExitError

@@ -85,22 +85,22 @@ func (h *hostList) complete() bool {
 	return len(h.Monitors) > 0 && h.OSDs != nil
 }
 
-func (h *hostList) daemonsOf(node string) Daemons {
+func (h *hostList) daemonsOf(nodes ...string) Daemons {
 	return Daemons{
-		OSDs:            onNode(h.OSDs, node),
-		Monitors:        onNode(h.Monitors, node),
-		MetadataServers: onNode(h.MetadataServers, node),
-		Managers:        onNode(h.Managers, node),
+		OSDs:            onNodes(h.OSDs, nodes),
+		Monitors:        onNodes(h.Monitors, nodes),
+		MetadataServers: onNodes(h.MetadataServers, nodes),
+		Managers:        onNodes(h.Managers, nodes),
 	}
 }
 
-// onNode returns the IDs on the node. Ceph has the kernel's host name, which may include a
+// onNodes returns the IDs on the nodes. Ceph has the kernel's host name, which may include a
 // domain, whereas the name of a node never does.
-func onNode[ID int | string](byHost map[string][]ID, node string) []ID {
+func onNodes[ID int | string](byHost map[string][]ID, nodes []string) []ID {
 	var found []ID
 	for host, ids := range byHost {
 		short, _, _ := strings.Cut(host, ".")
-		if strings.EqualFold(short, node) {
+		if slices.ContainsFunc(nodes, func(node string) bool { return strings.EqualFold(short, node) }) {
 			found = append(found, ids...)
 		}
 	}

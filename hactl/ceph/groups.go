@@ -3,6 +3,7 @@ package ceph
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // placementGroups is the output of 'ceph pg dump pgs'. The OSDs send these figures to the manager
@@ -13,10 +14,18 @@ type placementGroups struct {
 }
 
 type placementGroup struct {
-	// Epoch is that of the OSD map at the time of the report.
+	ID    string `json:"pgid"`
+	State string `json:"state"` // such as "active+recovering+degraded"
+	// Epoch is that of the OSD map at the time of the report. It is missing in the output of 'ceph pg dump pgs_brief'.
 	Epoch  int   `json:"reported_epoch"`
 	Acting []int `json:"acting"`
 }
+
+func (g placementGroup) is(state string) bool {
+	return slices.Contains(strings.Split(g.State, "+"), state)
+}
+
+const stillCollecting = "Ceph's manager is still collecting the state of the placement groups"
 
 // noOSD stands in the acting set of an erasure-coded group for a shard that no OSD has.
 const noOSD = 1<<31 - 1
@@ -39,7 +48,7 @@ func (g placementGroup) outdated(current *osdMap) bool {
 // refusals returns a clause if the figures are too old for a verdict.
 func (p *placementGroups) refusals(current *osdMap) []string {
 	if !*p.Ready {
-		return []string{"Ceph's manager is still collecting the state of the placement groups"}
+		return []string{stillCollecting}
 	}
 	outdated := filter(p.Groups, func(g placementGroup) bool { return g.outdated(current) })
 	if len(outdated) == 0 {

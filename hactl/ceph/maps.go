@@ -1,6 +1,9 @@
 package ceph
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // clusterMaps are the monitors' records of where the daemons are, and which of them are up.
 type clusterMaps struct {
@@ -33,7 +36,8 @@ func (m *clusterMaps) running(d Daemons) Daemons {
 
 // osdMap is the output of 'ceph osd dump'.
 type osdMap struct {
-	OSDs []osdEntry `json:"osds"`
+	OSDs  []osdEntry `json:"osds"`
+	Pools []pool     `json:"pools"`
 }
 
 type osdEntry struct {
@@ -66,6 +70,9 @@ func (m *osdMap) isUp(id int) bool {
 // quorumStatus is the output of 'ceph quorum_status'.
 type quorumStatus struct {
 	Members []string `json:"quorum_names"`
+	Map     struct {
+		Monitors []struct{} `json:"mons"`
+	} `json:"monmap"`
 }
 
 func (q *quorumStatus) complete() bool {
@@ -76,14 +83,25 @@ func (q *quorumStatus) isUp(id string) bool {
 	return slices.Contains(q.Members, id)
 }
 
+// survives reports whether the maps show that a quorum remains without these members.
+func (q *quorumStatus) survives(lost []string) bool {
+	all := len(q.Map.Monitors)
+	return all > 0 && 2*(len(q.Members)-len(lost)) > all
+}
+
 // fsMap is the output of 'ceph fs dump'.
 type fsMap struct {
 	Standbys    []metadataServer `json:"standbys"`
 	FileSystems []struct {
-		Map struct {
-			Servers map[string]metadataServer `json:"info"`
-		} `json:"mdsmap"`
+		Map fileSystem `json:"mdsmap"`
 	} `json:"filesystems"`
+}
+
+type fileSystem struct {
+	Name         string                    `json:"fs_name"`
+	Servers      map[string]metadataServer `json:"info"`
+	MetadataPool int                       `json:"metadata_pool"`
+	DataPools    []int                     `json:"data_pools"`
 }
 
 type metadataServer struct {
@@ -104,6 +122,29 @@ func (m *fsMap) isUp(id string) bool {
 		}
 	}
 	return slices.Contains(servers, metadataServer{Name: id})
+}
+
+// named returns the file system with that name, or all for "".
+func (m *fsMap) named(name string) (found []fileSystem) {
+	for _, fs := range m.FileSystems {
+		if name == "" || fs.Map.Name == name {
+			found = append(found, fs.Map)
+		}
+	}
+	return found
+}
+
+// survives reports whether the maps show that a file system can do without these servers. All file systems share the standbys.
+func (m *fsMap) survives(name string, lost []string) bool {
+	isLost := func(server metadataServer) bool { return slices.Contains(lost, server.Name) }
+	vacancies := func(fileSystems []fileSystem) (count int) {
+		for _, fs := range fileSystems {
+			count += len(filter(slices.Collect(maps.Values(fs.Servers)), isLost))
+		}
+		return count
+	}
+	standbys := len(m.Standbys) - len(filter(m.Standbys, isLost))
+	return vacancies(m.named(name)) == 0 || vacancies(m.named("")) <= standbys
 }
 
 // managerMap is the output of 'ceph mgr dump'.

@@ -96,23 +96,33 @@ func (c Client) osdsMayStop(refusals *[]string, maps *clusterMaps, osds []int) q
 // okToStop returns the question whether these daemons of one kind may stop together.
 func (c Client) okToStop(refusals *[]string, kind string, ids []string) question {
 	return func(ctx context.Context) error {
-		if len(ids) == 0 {
-			return nil
+		reply, err := c.askToStop(ctx, kind, ids)
+		if err == nil && reply.Status != 0 {
+			*refusals = []string{cannotSpare(kind, ids, reply)}
 		}
-		args := append([]string{kind, "ok-to-stop"}, ids...)
-		reply, err := c.call(ctx, args...)
-		if err != nil {
-			return err
-		}
-		switch syscall.Errno(reply.Status) {
-		case 0:
-			return nil
-		case syscall.EBUSY, syscall.EAGAIN: // no, and no verdict yet
-			reason := strings.TrimPrefix(reply.reason(), "Error EBUSY: ")
-			reason = strings.TrimPrefix(reason, "Error EAGAIN: ")
-			*refusals = []string{fmt.Sprintf("Ceph cannot spare %s (%s)", strings.Join(named(kind, ids), ", "), reason)}
-			return nil
-		}
-		return failure(args, reply)
+		return err
 	}
+}
+
+// askToStop calls 'ok-to-stop'. Without an error, the status is 0 for yes, EBUSY for no, or EAGAIN for no verdict yet.
+func (c Client) askToStop(ctx context.Context, kind string, ids []string) (Reply, error) {
+	if len(ids) == 0 {
+		return Reply{}, nil
+	}
+	args := append([]string{kind, "ok-to-stop"}, ids...)
+	reply, err := c.call(ctx, args...)
+	isVerdict := slices.Contains([]syscall.Errno{0, syscall.EBUSY, syscall.EAGAIN}, syscall.Errno(reply.Status))
+	if err == nil && !isVerdict {
+		return Reply{}, failure(args, reply)
+	}
+	return reply, err
+}
+
+func (r Reply) stopReason() string {
+	reason := strings.TrimPrefix(r.reason(), "Error EBUSY: ")
+	return strings.TrimPrefix(reason, "Error EAGAIN: ")
+}
+
+func cannotSpare(kind string, ids []string, reply Reply) string {
+	return fmt.Sprintf("Ceph cannot spare %s (%s)", strings.Join(named(kind, ids), ", "), reply.stopReason())
 }

@@ -15,8 +15,8 @@ import (
 
 const asJSON = " --format json"
 
-// recording holds the replies of a real Ceph by their calls. TestCephAnswers in testbed/e2e/storage
-// writes them. The nodes n1 to n3 have a monitor each; n1 has osd.0, n2 osd.1, and n3 osd.2 and osd.3.
+// recording holds the replies of a real Ceph by their calls. TestCephAnswers and TestCephLosses in
+// testbed/e2e/storage write them. The nodes n1 to n3 have a monitor each; n1 has osd.0, n2 osd.1, and n3 osd.2 and osd.3.
 type recording map[string]ceph.Reply
 
 func load(t *testing.T, name string) recording {

@@ -60,7 +60,7 @@ func (x *checkRun) reportProblems(event string, r *whatif.Report, counts func(wh
 		switch {
 		case !counts(p):
 		case p.SID == "":
-			x.addFinding("%s %s", event, p.Text).onNodes(node)
+			x.addFinding("%s %s", event, p.Text).onNodes(node).withRemedy(p.Remedy)
 		case why[p.SID].Text == "":
 			sids, why[p.SID] = append(sids, p.SID), p
 		}
@@ -74,6 +74,9 @@ func (x *checkRun) reportProblems(event string, r *whatif.Report, counts func(wh
 		found := x.addFinding("%s %s", event, text).onNodes(node).aboutResources(part)
 		if first.Absent != "" {
 			found.withAdvice(fmt.Sprintf("Return %s to service, which could take %s", first.Absent, part[0]))
+		}
+		if first.Storage != "" {
+			found.withRemedy(first.Remedy)
 		}
 	}
 }

@@ -194,6 +194,11 @@ func (c cephClient) MayStop(ctx context.Context, name string) (verdict ceph.Verd
 	return verdict, err
 }
 
+// Losses serves doctor, and finds no impact. Its tests are in hactl/ceph and hactl/whatif.
+func (cephClient) Losses(_ context.Context, _ map[string]ceph.Storage, losses [][]string) []map[string]ceph.Impact {
+	return make([]map[string]ceph.Impact, len(losses))
+}
+
 func (c cephClient) Running(_ context.Context, name string) (daemons ceph.Daemons, err error) {
 	err = c.ask(func(state *cephState) {
 		if id, _ := strconv.Atoi(strings.TrimPrefix(name, "node")); state.down != name {

@@ -15,11 +15,14 @@ import (
 
 // Each computes what would happen if one node failed, for each node that is online.
 func (s *Model) Each() (reports []*Report, err error) {
+	var losses [][]string
 	for _, node := range slices.Sorted(maps.Keys(s.members)) {
-		if !s.members[node].Online {
-			continue
+		if s.members[node].Online {
+			losses = append(losses, []string{node})
 		}
-		r, err := s.Fail(node)
+	}
+	for i, storages := range s.examineStorages(losses) {
+		r, err := s.fail(losses[i], storages)
 		if err != nil {
 			return nil, err
 		}
@@ -30,10 +33,15 @@ func (s *Model) Each() (reports []*Report, err error) {
 
 // Fail computes what would happen to the services if the nodes failed now, all at once.
 func (s *Model) Fail(nodes ...string) (*Report, error) {
+	return s.fail(nodes, s.examineStorages([][]string{nodes})[0])
+}
+
+func (s *Model) fail(nodes []string, storages storageProblems) (*Report, error) {
 	r, err := s.report(Failure, nodes...)
 	if err != nil {
 		return nil, err
 	}
+	r.storages = storages
 	s.noteLackOfMaster(r)
 	w := newWorld(s)
 	var confirmed ha.Seconds // seconds until fencing is confirmed for all failed nodes

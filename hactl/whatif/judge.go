@@ -61,7 +61,7 @@ func (s *Model) wantsAnyGuest() bool {
 	return false
 }
 
-func (w *world) wanted(sid ha.SID) bool { return w.Model.services[sid].State == ha.RequestStarted }
+func (s *Model) wanted(sid ha.SID) bool { return s.services[sid].State == ha.RequestStarted }
 
 func (j *judgement) leaves(node string) bool { return slices.Contains(j.Failed, node) }
 

@@ -70,6 +70,8 @@ type Model struct {
 	qdevice func() server
 	faults  func() []feasible.Fault
 
+	judgeCeph CephJudge // nil: the redundancy of storages is not considered
+
 	silentQDevice bool // the QDevice does not vote
 
 	hung []hang.Fault // the members whose pmxcfs hangs

@@ -57,7 +57,7 @@ func (s *Model) switched() *Model {
 // byPerl adjusts the duration in a failure report for a Perl master, and notes where pve-ha-go
 // would do better.
 func (s *Model) byPerl(r *Report) error {
-	native, err := s.switched().Fail(r.Failed...)
+	native, err := s.switched().fail(r.Failed, r.storages)
 	if err != nil || len(r.Services) == 0 {
 		return err
 	}

@@ -40,7 +40,8 @@ type Report struct {
 	// LosesQDevice means that the quorum would end only because the QDevice runs inside the cluster.
 	LosesQDevice bool `json:"-"`
 
-	staying []ha.SID // the guests that would still be on those nodes when they go down
+	staying  []ha.SID        // the guests that would still be on those nodes when they go down
+	storages storageProblems // from [Model.examineStorages]
 }
 
 // Change is a service that would be moved or stopped.
@@ -61,6 +62,8 @@ type Problem struct {
 	Kind Kind   `json:"kind"`
 	SID  ha.SID `json:"sid,omitempty"`
 	Node string `json:"node,omitempty"` // the node on which the problem occurs
+	// Storage is set if the problem is whether that storage can do without the nodes.
+	Storage string `json:"storage,omitempty"`
 	// Text does not name the service, so that problems with the same text can be grouped.
 	Text string `json:"text"`
 	// Name is set if the problem is an estimate. With that name, an administrator can overrule it for one drain.
@@ -73,7 +76,8 @@ type Problem struct {
 	Absent string `json:"absent,omitempty"`
 	// ReplicaTime is the time of the replica in a [Replica] problem, if that is known.
 	ReplicaTime ha.Epoch `json:"replica_time,omitempty"`
-	// Remedy is Text before it was rendered, in a [NeedsConfirmation] problem.
+	// Remedy is Text before it was rendered, in a [NeedsConfirmation] problem. In a problem with a Storage, it is
+	// advice for that cause, if there is any.
 	Remedy remedy.Remedy `json:"-"`
 }
 

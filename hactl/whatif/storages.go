@@ -94,10 +94,20 @@ func storageLoss(storage, why string) string {
 }
 
 // noteStorages reports the services, on any node, whose storage fails together with the report's
-// failed nodes.
+// failed nodes. A doubt about a storage is reported once, without the services.
 func (w *world) noteStorages(r *Report) {
-	lost := w.lostStorages(outage{nodes: r.Failed, guests: r.staying})
-	if len(lost) == 0 {
+	problems := storageProblems{}
+	maps.Copy(problems, r.storages)
+	for id, why := range w.lostStorages(outage{nodes: r.Failed, guests: r.staying}) {
+		problems[id] = Problem{Kind: NoStorage, Storage: id, Text: storageLoss(id, why)}
+	}
+	for _, id := range slices.Sorted(maps.Keys(problems)) {
+		if problems[id].Kind != NoStorage {
+			r.Problems = append(r.Problems, problems[id])
+			delete(problems, id)
+		}
+	}
+	if len(problems) == 0 {
 		return
 	}
 	changes := map[ha.SID]Change{}
@@ -111,8 +121,10 @@ func (w *world) noteStorages(r *Report) {
 			continue
 		}
 		needed := w.needs.Storages(sid, home, !changed && !slices.Contains(r.Failed, home))
-		if i := slices.IndexFunc(needed, func(id string) bool { return lost[id] != "" }); i >= 0 {
-			r.note(NoStorage, sid, "", storageLoss(needed[i], lost[needed[i]]))
+		if i := slices.IndexFunc(needed, func(id string) bool { return problems[id].Kind == NoStorage }); i >= 0 {
+			problem := problems[needed[i]]
+			problem.SID = sid
+			r.Problems = append(r.Problems, problem)
 			if !changed {
 				c = Change{SID: sid, From: home, To: home, State: ha.Started}
 			}

@@ -47,7 +47,7 @@ type ReadEnv struct {
 	// Properties has the names of the guests. It may be nil.
 	Properties snapshot.PropertySource
 	// Ceph is asked only if the cluster has a ceph.conf.
-	Ceph drain.Ceph
+	Ceph Ceph
 	// Watchdog is that of this node. If it is nil, the commands "watchdog" do not work.
 	Watchdog Watchdog
 	// NewPredictor turns a snapshot into the model for "explain" and "simulate". If it is

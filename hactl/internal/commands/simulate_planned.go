@@ -75,7 +75,10 @@ func (d *Downtime) addTo(p *cmdline.Page, r *whatif.Report) {
 }
 
 func hasUncheckedStorage(r *whatif.Report) bool {
-	return slices.ContainsFunc(r.Problems, func(p whatif.Problem) bool { return p.Kind == whatif.UncheckedStorage })
+	return slices.ContainsFunc(r.Problems, func(p whatif.Problem) bool {
+		isUnanswered := p.Kind == whatif.Unsure && p.Storage != ""
+		return p.Kind == whatif.UncheckedStorage || isUnanswered
+	})
 }
 
 func predictPlanned(ctx context.Context, q *cli.Query, predictor cli.Predictor, p cmdline.Params, node string) (*whatif.Report, error) {
