@@ -2,6 +2,7 @@ package lrm_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 
@@ -306,4 +307,36 @@ func TestTextsOfAMissingResource(t *testing.T) {
 	} {
 		require.Equal(t, want, action.NamesMissingResource(text), text)
 	}
+}
+
+func TestReportIsWrittenWhenItsChecksChange(t *testing.T) {
+	w := newCheckedWorld(t)
+	l := w.start()
+	writesIn := func(rounds int, before func(round int)) int {
+		writes := 0
+		for round := range rounds {
+			last := w.written
+			before(round)
+			w.round(l)
+			if w.written != last {
+				writes++
+			}
+		}
+		return writes
+	}
+	fullDisk := func(round int) {
+		w.report = &ha.NodeReport{Findings: []ha.NodeFinding{{Check: "disk-full", Text: fmt.Sprint(round, " MiB free")}}}
+	}
+	w.rounds(l, 5)
+	idle := writesIn(30, func(int) {})
+	require.Less(t, idle, 30)
+
+	require.Equal(t, 1, writesIn(1, fullDisk))
+	require.Equal(t, w.report, w.written.Fitness.Report)
+	require.LessOrEqual(t, writesIn(30, fullDisk), idle, "a new text waits for the next write")
+	require.Zero(t, w.renewals)
+
+	w.crmErr = errors.New("its CRM does not run")
+	w.rounds(l, 3)
+	require.Equal(t, 1, w.renewals)
 }

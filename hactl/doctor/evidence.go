@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/risks"
 	"pveha/crm/feasible"
 	"pveha/hactl/snapshot"
@@ -110,8 +111,9 @@ func (q *inquiry) watchdogsReset() []Gap {
 }
 
 // survivorsStayUp demands that the watchdogs of the remaining nodes outlast the time that corosync needs to drop a lost one.
+// The checks of the token are stricter, because they allow for a second change of the membership.
 func (q *inquiry) survivorsStayUp() []Gap {
-	nodes := q.resetByMembershipChange()
+	nodes := q.resetByHang(q.fencing.Corosync.Detection(len(q.Nodes)) + hacfg.Reconnect)
 	if nodes == nil {
 		return nil
 	}

@@ -89,3 +89,14 @@ func TestNextStepAddressesTheCause(t *testing.T) {
 	w.service().Running = false
 	require.Nil(t, w.report().Protection.Next)
 }
+
+func TestSurvivorsMustOutlastTheLoss(t *testing.T) {
+	w := healthy(t)
+	token(20000)(w)
+	require.Contains(t, w.found(), checkToken)
+	require.Equal(t, Protected, w.report().Protection.State, "only a second change of the membership would reset them")
+
+	w = healthy(t)
+	token(40000)(w)
+	require.Equal(t, "the loss of a node can also reset node1, node2, node3", w.report().Protection.Reason)
+}

@@ -239,21 +239,15 @@ func impairedProtection(x *checkRun) {
 	}
 }
 
-// withoutRedundantAnswer removes the finding of [CheckNotProtected] if another one explains the answer.
+// withoutRedundantAnswer removes the finding of [CheckNotProtected] if a cause of the answer, or anything critical, is reported.
 func (f *Facts) withoutRedundantAnswer(all []Finding) []Finding {
 	if firstOf(all, CheckNotProtected) == nil {
 		return all
 	}
-	p := f.Protection()
-	if !slices.ContainsFunc(all, func(found Finding) bool { return p.Explains(found.Check, found.Severity) }) {
+	if problems := Problems(all); firstWith(problems, Critical) == nil && firstCause(problems, f.Protection().causes) == nil {
 		return all
 	}
 	return slices.DeleteFunc(all, func(found Finding) bool { return found.Check == CheckNotProtected })
-}
-
-// Explains reports whether a finding of a check makes that of [CheckNotProtected] redundant.
-func (p *Protection) Explains(check string, severity Severity) bool {
-	return severity == Critical || check == p.Cause && severity != Note
 }
 
 func (p *Protection) allGuests() string { return count(p.Guests, platform.Text("HA {guest}")) }

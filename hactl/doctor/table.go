@@ -472,7 +472,7 @@ var Checks = []Check{
 	{
 		Name: CheckNotProtected, Severity: Warning, By: Doctor, Needs: Quorum, run: impairedProtection,
 		Alert: "NotProtected", words: ownPhrase,
-		Finds:  "[the answer](#the-answer) is `partial` or `unprotected`, and that is not accepted. `doctor` and `status --check` leave it out if they report its cause or anything critical",
+		Finds:  "[the answer](#the-answer) is `partial` or `unprotected`, and that is not accepted. It is left out beside a critical finding, and in `doctor` also beside its cause",
 		Advice: remedy.New("%s has the details", remedy.SimulateEach()),
 	},
 	{

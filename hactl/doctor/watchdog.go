@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
@@ -48,21 +49,21 @@ func tokenTimeout(x *checkRun) {
 // perlTimeouts are those of the Perl stack, which has no grace period.
 var perlTimeouts = ha.Timeouts{Client: ha.DefaultClientTimeout, Device: ha.DefaultDeviceTimeout}
 
-// resetByMembershipChange returns the online nodes whose published timeouts are too short for corosync.
-func (f *Facts) resetByMembershipChange() []string {
-	hang := f.fencing.Corosync.Hang(len(f.Nodes))
+// resetByHang returns the online nodes whose published timeouts are too short if writes hang for so long.
+func (f *Facts) resetByHang(hang time.Duration) []string {
+	longest := f.fencing.Corosync.Hang(len(f.Nodes)) // the daemons adapt their timeouts to it
 	return f.nodesWith(func(lrm *ha.LRMStatus) bool {
 		if lrm.Daemons() == "" {
 			return !perlTimeouts.Outlasts(hang)
 		}
-		return lrm.PublishedTimeouts() != (ha.Timeouts{}) && !lrm.PublishedTimeouts().Fit(hang).Outlasts(hang)
+		return lrm.PublishedTimeouts() != (ha.Timeouts{}) && !lrm.PublishedTimeouts().Fit(longest).Outlasts(hang)
 	})
 }
 
 // tokenTimeoutElsewhere is tokenTimeout for the other nodes, by what they have published.
 func tokenTimeoutElsewhere(x *checkRun) {
 	hang := x.fencing.Corosync.Hang(len(x.Nodes))
-	nodes := slices.DeleteFunc(x.resetByMembershipChange(), func(node string) bool { return node == x.Node && x.LRM(node).Daemons() != "" })
+	nodes := slices.DeleteFunc(x.resetByHang(hang), func(node string) bool { return node == x.Node && x.LRM(node).Daemons() != "" })
 	if len(nodes) > 0 {
 		x.addFinding("writes can hang for %.0f s when a node fails, which can reset %s", hang.Seconds(), snapshot.SomeOf(nodes)).onNodes(nodes...)
 	}

@@ -98,6 +98,12 @@ func (list *findings) addSignal(s doctor.Signal) {
 	}
 }
 
+// supersedes reports whether a signal makes the answer redundant in the line: it is critical, or says why HA does not work at all.
+func supersedes(s doctor.Signal, answer *doctor.Protection) bool {
+	stopsHA := s.Check.Name == answer.Cause && len(answer.Losses) == 0
+	return !s.Accepted && s.Phrases != nil && (s.Level == doctor.Critical || stopsHA)
+}
+
 // mentionProtection keeps a line that is OK from being read as "protected" if that is unknown, or if the lack is accepted.
 func mentionProtection(list *findings, answer *doctor.Protection) {
 	isOK := !slices.ContainsFunc(*list, func(f finding) bool { return f.level != OK })
@@ -118,9 +124,7 @@ func (c *Monitor) mentionMaintenance(list *findings) {
 func (c *Monitor) Check() Verdict {
 	var list findings
 	answer := c.Protection()
-	isExplained := slices.ContainsFunc(c.signals(), func(s doctor.Signal) bool {
-		return !s.Accepted && s.Phrases != nil && answer.Explains(s.Check.Name, s.Level)
-	})
+	isExplained := slices.ContainsFunc(c.signals(), func(s doctor.Signal) bool { return supersedes(s, &answer) })
 	for _, s := range c.signals() {
 		if s.Check.Name != doctor.CheckNotProtected || !isExplained {
 			list.addSignal(s)

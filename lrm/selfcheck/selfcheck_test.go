@@ -1,0 +1,77 @@
+package selfcheck
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/testbed/kit/await"
+)
+
+// machine prints the content of a file as its report, and fails without that file.
+type machine struct {
+	*Examiner
+	file   string
+	now    time.Time
+	logged []string
+}
+
+func newMachine(t *testing.T) *machine {
+	t.Helper()
+	m := &machine{file: filepath.Join(t.TempDir(), "report"), now: time.Unix(1, 0)}
+	m.Examiner = New(Config{
+		Command: []string{"cat", m.file},
+		Log:     func(e ha.Entry) { m.logged = append(m.logged, e.Text) },
+		Now:     func() time.Time { return m.now },
+	})
+	return m
+}
+
+func (m *machine) prints(t *testing.T, text string) {
+	t.Helper()
+	require.NoError(t, os.WriteFile(m.file, []byte(text), 0o600))
+}
+
+func TestReportExpiresWhileExaminationsFail(t *testing.T) {
+	m := newMachine(t)
+	require.Nil(t, m.Report())
+	m.prints(t, "{}")
+	m.update(t.Context())
+	require.Equal(t, &ha.NodeReport{}, m.Report())
+
+	require.NoError(t, os.Remove(m.file))
+	m.now = m.now.Add(lifetime)
+	m.update(t.Context())
+	require.NotNil(t, m.Report())
+	m.now = m.now.Add(time.Second)
+	m.update(t.Context())
+	require.Nil(t, m.Report())
+	require.Len(t, m.logged, 1)
+	require.Contains(t, m.logged[0], "No such file")
+}
+
+func TestBadOutputIsNoReport(t *testing.T) {
+	for _, text := range []string{"", "Protected", `{"findings":1}`, "{}" + string(make([]byte, maxSize))} {
+		m := newMachine(t)
+		m.prints(t, text)
+		m.update(t.Context())
+		require.Nil(t, m.Report())
+		require.Len(t, m.logged, 1)
+	}
+}
+
+func TestNewFindingWakesTheDaemon(t *testing.T) {
+	m := newMachine(t)
+	m.prints(t, "{}")
+	go m.Run(t.Context())
+	<-m.Changed()
+
+	m.prints(t, `{"findings":[{"check":"disk-full"}]}`)
+	m.Reexamine()
+	await.True(t, "the signal", func() bool { return len(m.Changed()) > 0 })
+	require.Equal(t, "disk-full", m.Report().Findings[0].Check)
+}
