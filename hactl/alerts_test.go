@@ -75,12 +75,15 @@ var troubles = []trouble{
 		c.manager.NodeStatus["node3"], c.lrm["node3"].Mode, c.lrm["node3"].State = ha.NodeMaintenance, ha.ModeMaintenance, ha.LRMMaintenance
 	}},
 	{name: "a reboot", minutes: 4, change: func(c watched) { lose(c); inState(ha.Freeze)(c); c.Exports.Fatal = "node1" }},
-	{name: "a long migration", change: inState(ha.Migrate)},
+	{name: "a long migration", change: func(c watched) {
+		inState(ha.Migrate)(c)
+		c.lrm["node2"].Guests = map[ha.SID]ha.Presence{"ct:200": {}}
+	}},
 	{name: "one restart", change: on("node2", func(c watched) { c.Exports.Daemons[history.LRM].Restarts["ct:200"] = 1 })},
 	{name: "an old file with old trouble", frozen: "node3", change: on("node3", inState(ha.Error)), alerts: []string{"MetricsStale node3"}},
 	{name: "all are off", change: func(c watched) { c.Offline = c.NodeNames }, alerts: []string{"MetricsAbsent"}},
 	{name: "pmxcfs down", change: on("node3", func(c watched) { c.AccessErr = cli.ErrUnreachable }), alerts: []string{"ClusterUnreadable node3"}},
-	{name: "damaged", change: damageManager, alerts: []string{"PartFailed status", "Critical"}},
+	{name: "damaged", change: damageManager, alerts: []string{"NotProtected", "PartFailed status", "Critical"}},
 	{name: "a line that is not understood", change: func(c watched) { c.Files[store.DatacenterFile] = "fencing: perhaps\n" }, alerts: []string{"Warning"}},
 	{name: "no quorum", change: func(c watched) { c.HasQuorum, c.manager.Timestamp = false, 1 }, alerts: []string{"NoQuorum"}},
 	{name: "a node is cut off, with an old status", alerts: []string{"NodeOffline node/node3"}, change: func(c watched) {
@@ -91,8 +94,8 @@ var troubles = []trouble{
 			c.Offline, c.lrm["node3"].Timestamp = []string{"node3"}, 1
 		}
 	}},
-	{name: "no master", change: func(c watched) { c.manager.Timestamp -= 99; c.Exports.Fatal = "node1" }, alerts: []string{"NoMaster"}},
-	{name: "disarmed", alerts: []string{"Disarmed"}, change: container(func(c watched, s *ha.ServiceStatus) {
+	{name: "no master", change: func(c watched) { c.manager.Timestamp -= 99; c.Exports.Fatal = "node1" }, alerts: []string{"NotProtected", "NoMaster"}},
+	{name: "disarmed", alerts: []string{"NotProtected", "Disarmed"}, change: container(func(c watched, s *ha.ServiceStatus) {
 		c.manager.Disarm, s.State, s.Guarded, c.Exports.Fatal = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed}, ha.Freeze, false, "node1"
 		c.lrm["node1"].State, c.lrm["node1"].Mode = ha.LRMWaitForAgentLock, ha.ModeDisarm
 	})},
@@ -100,7 +103,7 @@ var troubles = []trouble{
 		c.Files[store.RulesFile] = "node-affinity: a\n\tresources vm:100\n\tnodes node1\n\tnew 1\n"
 	}},
 	{name: "a clock", change: func(c watched) { c.lrm["node2"].Timestamp += 9 }, alerts: []string{"ClocksDiffer"}},
-	{name: "no room", change: func(c watched) { c.Exports.Fatal = "node2" }, alerts: []string{"WouldNotSurvive node/node2"}},
+	{name: "no room", change: func(c watched) { c.Exports.Fatal = "node2" }, alerts: []string{"NotProtected", "WouldNotSurvive node/node2"}},
 	{
 		name: "a fence", alerts: []string{"NodeFenced node/node2"},
 		change: on("node1", func(c watched) { c.Exports.Daemons[history.CRM].Fences["node2"] = map[string]uint64{"promise": 1} }),
@@ -108,32 +111,32 @@ var troubles = []trouble{
 	{name: "a dead member", change: etcdMember("down", "ok"), alerts: []string{"MemberDown node/node3"}},
 	{name: "accepted: a dead member", change: accepting("member-down node3", etcdMember("down", "ok"))},
 	{name: "the disk of a member", change: etcdMember("up", "nearly full"), alerts: []string{"MemberDiskLow node/node3"}},
-	{name: "a dead LRM", change: func(c watched) { c.lrm["node2"].Timestamp -= 99 }, alerts: []string{"LrmSilent node/node2"}},
+	{name: "a dead LRM", change: func(c watched) { c.lrm["node2"].Timestamp -= 99 }, alerts: []string{"NotProtected", "LrmSilent node/node2"}},
 	{name: "no lock", change: func(c watched) { c.lrm["node2"].State = ha.LRMWaitForAgentLock }, alerts: []string{"WatchdogInactive node/node2"}},
 	{name: "slow", change: on("node1", func(c watched) { c.Exports.Daemons[history.CRM].Rounds.Counts[9] = 4 }), alerts: []string{"SlowRounds node1"}},
 	{name: "a short stall", change: on("node2", func(c watched) { c.stall(25) })},
 	{name: "a near miss", change: on("node2", func(c watched) { c.stall(47) }), alerts: []string{"NearMiss node/node2"}},
 	{name: "accepted: a near miss", change: accepting("near-miss node2", on("node2", func(c watched) { c.stall(47) }))},
-	{name: "error", change: inState(ha.Error), alerts: []string{"ServiceInError lxc/200"}},
+	{name: "error", change: inState(ha.Error), alerts: []string{"NotProtected", "ServiceInError lxc/200"}},
 	{
-		name: "waiting", alerts: []string{"NodeOffline node/node2", "WaitingForProof node2"},
+		name: "waiting", alerts: []string{"NotProtected", "NodeOffline node/node2", "WaitingForProof node2"},
 		change: container(func(c watched, s *ha.ServiceStatus) {
 			lose(c)
 			c.manager.Proofs.Waiting, s.Guarded = []ha.SID{"ct:200"}, false
 		}),
 	},
-	{name: "booted alone", change: bootedAlone, alerts: []string{"NodeOffline node/node2", "NodeAwaited node/node2"}},
+	{name: "booted alone", change: bootedAlone, alerts: []string{"NotProtected", "NodeOffline node/node2", "NodeAwaited node/node2"}},
 	{name: "with start-alone", minutes: 3, change: func(c watched) { bootedAlone(c); timed(c) }},
 	{name: "alone without resources", change: func(c watched) { bootedAlone(c); withoutServices(c) }, alerts: []string{"NodeOffline node/node2"}},
-	{name: "a stray", change: listing("-", ha.RoleStray), alerts: []string{"StrayGuest"}},
+	{name: "a stray", change: listing("-", ha.RoleStray), alerts: []string{"NotProtected", "StrayGuest"}},
 	{name: "twice", minutes: 1, change: listing(ha.RoleOwn, ha.RoleStray), alerts: []string{"GuestRunsTwice"}},
-	{name: "no node", change: func(c watched) { lose(c); inState(ha.Recovery)(c) }, alerts: []string{"NodeOffline node/node2", "RecoveryStuck"}},
-	{name: "starting", change: inState(ha.Started), alerts: []string{"ServiceStuck lxc/200"}},
+	{name: "no node", change: func(c watched) { lose(c); inState(ha.Recovery)(c) }, alerts: []string{"NotProtected", "NodeOffline node/node2", "RecoveryStuck"}},
+	{name: "starting", change: inState(ha.Started), alerts: []string{"ProtectionUnknown", "ServiceStuck lxc/200"}},
 	{name: "a short wait", minutes: 4, change: waiting(ha.WaitGuest, "vm:100", 200)},
-	{name: "a long wait", change: waiting(ha.WaitLock, "backup", ha.LongWait), alerts: []string{"GuestWaits lxc/200"}},
+	{name: "a long wait", change: waiting(ha.WaitLock, "backup", ha.LongWait), alerts: []string{"NotProtected", "GuestWaits lxc/200"}},
 	{name: "accepted: offline", change: accepting("node-offline node3", offline("node3"))},
 	{name: "accepted for another node", change: accepting("node-offline node2", offline("node3")), alerts: []string{"NodeOffline node/node3"}},
-	{name: "accepted, but with services", change: accepting("node-offline node2", offline("node2")), alerts: []string{"NodeOffline node/node2"}},
+	{name: "accepted, but with services", change: accepting("node-offline node2", offline("node2")), alerts: []string{"NotProtected", "NodeOffline node/node2"}},
 	{name: "accepted: disarmed", change: accepting("disarmed -", disarmedStack)},
 	{name: "accepted: a rule", change: accepting("rule-not-understood -", newerRule)},
 	{name: "accepted: a clock", change: accepting("clocks node2", clockAhead)},
@@ -142,7 +145,7 @@ var troubles = []trouble{
 	{name: "accepted: no guest", change: accepting("no-guest vm:999", missingGuest)},
 	{name: "accepted: unguarded", change: accepting("unguarded node2", unprotectedGuest)},
 	{name: "accepted: a loss", change: accepting("quorum-margin node2", func(c watched) { c.Exports.Fatal = "node2" })},
-	{name: "no link", change: linkDown("node2"), alerts: []string{"NodeCannotServe node2"}},
+	{name: "no link", change: linkDown("node2"), alerts: []string{"NotProtected", "NodeCannotServe node2"}},
 	{name: "no link on a standby node", change: linkDown("node3"), alerts: []string{"NodeDegraded node3"}},
 	{name: "accepted: a link", change: accepting("standby-no-link node3", linkDown("node3"))},
 	{name: "accepted: no link on purpose", change: accepting("no-link node2/vmbr0", linkDown("node2"))},
@@ -151,7 +154,7 @@ var troubles = []trouble{
 		change: accepting("standby-no-link node3/vmbr0", func(c watched) { linkDown("node1")(c); linkDown("node3")(c) }),
 	},
 	{name: "no storage on a standby node", change: storageLost("node3"), alerts: []string{"NodeDegraded node3"}},
-	{name: "io-error", change: inQEMUState("io-error"), alerts: []string{"GuestHalted qemu/100"}},
+	{name: "io-error", change: inQEMUState("io-error"), alerts: []string{"NotProtected", "GuestHalted qemu/100"}},
 	{name: "paused", change: inQEMUState("paused"), alerts: []string{"GuestPaused qemu/100"}},
 	{name: "accepted: paused", change: accepting("guest-paused vm:100", inQEMUState("paused"))},
 	{name: "replication", change: failingReplication, alerts: []string{"ReplicationFails lxc/200"}},

@@ -18,8 +18,9 @@ const alertsFile = "../../packaging/monitoring/alerts.yml"
 func exported(h doctor.Harmed) []metrics.Family {
 	facts := h.Monitored(doctor.Metrics)
 	r := metrics.Reading{Time: facts.Now, Name: "lab", Node: facts.Node, Cluster: metrics.NewMonitor(facts, doctor.Metrics)}
-	losses, _ := facts.Losses()
-	r.AddLosses(losses)
+	if losses, _ := facts.Losses(); h.IsAboutLosses() {
+		r.AddLosses(losses)
+	}
 	return r.Families()
 }
 

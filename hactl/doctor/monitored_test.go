@@ -88,6 +88,9 @@ func (h Harmed) Monitored(command Command) *Facts {
 	return GatherMonitored(ctx, s, src, command, func() bool { return false })
 }
 
+// IsAboutLosses reports whether the case has made up the result of the simulation, which otherwise finds nothing.
+func (h Harmed) IsAboutLosses() bool { return aboutLosses(h.world) }
+
 // Answer returns the answer of "doctor", without its next step.
 func (h Harmed) Answer() Protection { return h.world.facts().Protection() }
 

@@ -123,7 +123,7 @@ groups:
           description: "The first lines of 'ha-manager doctor' say why, and what to do next."
 
       - alert: PveHaProtectionUnknown
-        expr: max by (cluster) (pveha_protection{state="unknown"} and on (instance) instance:pveha_up:fresh) == 1
+        expr: min by (cluster) (pveha_protection{state="unknown"} and on (instance) instance:pveha_up:fresh) == 1
         for: 30m
         labels: {severity: info}
         annotations:

@@ -21,7 +21,7 @@ const ipmiIdentity = "IPMI"
 // drivers are the known drivers by identity. The sources are files of Linux 6.12, in
 // drivers/watchdog unless a directory is given.
 var drivers = map[string]Driver{
-	// softdog.c, softdog_ping. Its option soft_noboot is not in sysfs: only a drill finds it.
+	// softdog.c, softdog_ping. Its option soft_noboot is not in sysfs, so "ha-manager doctor" looks for it elsewhere.
 	"Software Watchdog": {Factor: 1, Why: "softdog is a timer of the kernel"},
 	// i6300esb.c, esb_timer_set_heartbeat.
 	"i6300ESB timer": {Factor: 1, Why: "i6300esb gives each of its two stages half of the timeout"},

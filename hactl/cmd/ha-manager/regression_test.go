@@ -33,30 +33,26 @@ func BenchmarkAgainstRelease(b *testing.B) {
 	out, err := compile.CombinedOutput()
 	require.NoError(b, err, string(out))
 
-	for _, nodes := range []int{3, 32} {
+	for _, size := range []struct{ guests, nodes int }{{3000, 3}, {3000, 16}, {10000, 3}, {10000, 32}} {
 		require.NoError(b, os.RemoveAll(m.root))
-		m.fillBusy(b, here, 10000, nodes)
-		for _, c := range []struct {
-			call        string
-			exit, turns int
-		}{{"status --check", 0, 5}, {"doctor", 1, 1}} {
-			b.Run(fmt.Sprintf("%s/nodes=%d", c.call, nodes), func(b *testing.B) {
-				seconds := map[string][]float64{}
-				for b.Loop() {
-					for range c.turns {
-						for _, program := range []string{released, m.program} {
-							m.renewTimes(b)
-							seconds[program] = append(seconds[program], cpuSeconds(b, program, c.call, c.exit))
-						}
-					}
-				}
-				before, now := median(seconds[released]), median(seconds[m.program])
-				b.ReportMetric(before, "released-cpu-s")
-				b.ReportMetric(now, "cpu-s")
-				b.ReportMetric(now/before, "ratio")
-				require.LessOrEqual(b, now/before, 1.25, "%.2f s instead of %.2f s", now, before)
-			})
-		}
+		m.fillBusy(b, here, size.guests, size.nodes)
+		b.Run(fmt.Sprintf("guests=%d/nodes=%d", size.guests, size.nodes), func(b *testing.B) {
+			var before, doctor, check []float64
+			measure := func(program, call string) float64 {
+				m.renewTimes(b)
+				return cpuSeconds(b, program, call, 1)
+			}
+			for b.Loop() {
+				before = append(before, measure(released, "doctor"))
+				doctor = append(doctor, measure(m.program, "doctor"))
+				check = append(check, measure(m.program, "status --check"))
+			}
+			b.ReportMetric(median(before), "released-doctor-cpu-s")
+			b.ReportMetric(median(doctor), "doctor-cpu-s")
+			b.ReportMetric(median(check), "check-cpu-s")
+			require.LessOrEqual(b, median(doctor)/median(before), 1.25)
+			require.LessOrEqual(b, median(check), median(doctor))
+		})
 	}
 }
 

@@ -101,7 +101,8 @@ func (list *findings) addSignal(s doctor.Signal) {
 // supersedes reports whether a signal makes the answer redundant in the line: it is critical, or says why HA does not work at all.
 func supersedes(s doctor.Signal, answer *doctor.Protection) bool {
 	stopsHA := s.Check.Name == answer.Cause && len(answer.Losses) == 0
-	return !s.Accepted && s.Phrases != nil && (s.Level == doctor.Critical || stopsHA)
+	isCritical := s.Level == doctor.Critical || s.Check.Severity == doctor.Critical
+	return !s.Accepted && s.Phrases != nil && (isCritical || stopsHA)
 }
 
 // mentionProtection keeps a line that is OK from being read as "protected" if that is unknown, or if the lack is accepted.
