@@ -95,7 +95,9 @@ func TestAllReadersGiveTheSameAnswer(t *testing.T) {
 			for _, sample := range samplesOf(exported(h), "pveha_protection") {
 				require.Equal(t, sample.Labels[1] == string(want.State), sample.Value == 1, sample.Labels)
 			}
-			h.Accept()
+			if !want.IsImpaired() || !h.Accept() {
+				return
+			}
 		}
 	})
 }

@@ -18,8 +18,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// BenchmarkAgainstRelease fails if a report takes over a quarter more CPU time than in the release whose sources are in
-// $PVEHA_E2E_FROM. The two programs take turns on the same files, and their medians are compared. Without the variable
+// BenchmarkAgainstRelease fails if "doctor" takes over a quarter more CPU time than in the release whose sources are in
+// $PVEHA_E2E_FROM, or less than "status --check". The two programs take turns on the same files, and their medians are compared. Without the variable
 // this tree is compared with itself, which shows the noise.
 func BenchmarkAgainstRelease(b *testing.B) {
 	m := build(b)
