@@ -113,7 +113,7 @@ func (f *statusFile) significant(s *ha.LRMStatus) *significantStatus {
 	reduced.Waits = map[ha.SID]ha.Wait{}
 	for sid, wait := range s.Waits {
 		lasting := wait.For == ha.WaitLists && f.env.Now().Sub(wait.Since) >= lastingWait
-		if entry := f.round.Services[sid]; (wait.For.PerGuest() || lasting) && entry != nil && entry.State == ha.Started {
+		if entry := f.round.Services[sid]; (wait.For.Urgent() || lasting) && entry != nil && entry.State == ha.Started {
 			reduced.Waits[sid] = ha.Wait{For: wait.For, What: wait.What}
 		}
 	}

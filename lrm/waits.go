@@ -124,7 +124,7 @@ func (w *waitReporter) matters(sid ha.SID, wait ha.Wait) bool {
 	switch {
 	case s == nil || s.Node != w.round.Node:
 		return false
-	case wait.For == ha.WaitTarget || wait.For == ha.WaitMigration || wait.For == ha.WaitStop:
+	case wait.For.EvenIfRunning():
 		return true
 	case (s.State.Moves() || s.State == ha.RequestStop) && wait.For.PerGuest():
 		return true // even if the guest has a process, which an earlier migration may have left paused

@@ -1,6 +1,7 @@
 package ha_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/testbed/kit/golden"
 )
 
 func TestWaitStorage(t *testing.T) {
@@ -46,6 +48,31 @@ func TestWaitStorage(t *testing.T) {
 				"If the power is off, 'ha-manager fence confirm node2' ends the wait",
 		}, lines)
 	})
+}
+
+func TestManualHasTheTableOfWaits(t *testing.T) {
+	var table strings.Builder
+	table.WriteString("| Reason | Alerts | Waiting | Deadline | What to do |\n|---|---|---|---|---|\n")
+	for _, kind := range ha.WaitKinds {
+		reason, deadline, remedy := kind.ManualTexts()
+		alerts := ""
+		if kind.Alerts() {
+			alerts = "yes"
+		}
+		fmt.Fprintf(&table, "| %#q | %s | %s | %s | %s |\n", kind, alerts, reason, cmp.Or(deadline, "none"), remedy)
+	}
+	golden.Section(t, "../../docs/reference/waits.md", "waits", table.String())
+}
+
+func TestOnlyKindsOfRelease018AreStoredWhereItReadsThem(t *testing.T) {
+	var stored []ha.WaitKind
+	for _, kind := range ha.WaitKinds {
+		status := ha.LRMStatus{Waits: map[ha.SID]ha.Wait{"vm:1": kind.UntilEvent()}}
+		if strings.Contains(string(status.Encode()), `"waits":`) {
+			stored = append(stored, kind)
+		}
+	}
+	require.Equal(t, []ha.WaitKind{ha.WaitAPI, ha.WaitGuest, ha.WaitLock, ha.WaitNode}, stored)
 }
 
 func TestWaitsInUnknownFormLeaveProtectionValid(t *testing.T) {

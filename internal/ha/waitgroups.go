@@ -18,11 +18,6 @@ type waitGroup struct {
 	Wait Wait  `json:"wait"`
 }
 
-// PerGuest reports whether the kind is one of the four that have their cause in a single guest's start.
-func (k WaitKind) PerGuest() bool {
-	return k == WaitLock || k == WaitAPI || k == WaitGuest || k == WaitNode
-}
-
 // groupWaits returns the groups, sorted by their first service.
 func groupWaits(waits map[SID]Wait) (groups []waitGroup) {
 	index := map[Wait]int{}
@@ -73,7 +68,7 @@ func (l *LRMStatus) writeWaits(w *perljson.Writer) {
 	}
 	single, shared := map[SID]Wait{}, map[SID]Wait{}
 	for sid, wait := range l.Waits {
-		if wait.For.PerGuest() {
+		if wait.For.has(knownTo018) {
 			single[sid] = wait
 		} else {
 			shared[sid] = wait

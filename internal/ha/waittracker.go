@@ -65,7 +65,7 @@ func (t *WaitTracker) TakeLines(node string) (lines []string) {
 	due := map[SID]Wait{}
 	for sid, tracked := range t.tracked {
 		wait := tracked.wait
-		if waitTexts[wait.For].ownMessage || t.now.Sub(tracked.began) < waitLogDelay || slices.Contains(tracked.logged, wait.For) {
+		if wait.For.has(ownMessage) || t.now.Sub(tracked.began) < waitLogDelay || slices.Contains(tracked.logged, wait.For) {
 			continue
 		}
 		tracked.logged = append(tracked.logged, wait.For)
