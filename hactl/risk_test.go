@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -77,6 +78,32 @@ func TestAcceptRisk(t *testing.T) {
 			require.Equal(t, "HA "+want, text)
 		}
 	})
+}
+
+func TestAcknowledgedBootHidesNoLaterOne(t *testing.T) {
+	const oldLine = "unplanned-boot node2 Written by 0.21.\n"
+	for _, subject := range [][]string{nil, {"node2"}} {
+		lab := func(risksFile string, bootedAgo ha.Epoch) *Memory {
+			return watchedLab(func(c watched) {
+				status := c.lrm["node2"]
+				status.UnplannedBoot = ha.UnplannedBoot{Time: status.Timestamp - bootedAgo, Cause: "the watchdog expired"}
+				c.Files[store.RisksFile] = risksFile
+			})
+		}
+		m := lab(oldLine, 600)
+		require.Contains(t, m.call("doctor").stdout, "applies only to releases before 0.22")
+		require.NotContains(t, m.call("doctor").stdout, "risks-file")
+
+		require.Zero(t, m.call(slices.Concat([]string{"risk", "accept", "unplanned-boot"}, subject, []string{"--reason", "Power."})...).exit)
+		accepted := m.Files[store.RisksFile]
+		require.Regexp(t, "^"+oldLine+`#since-0\.22 unplanned-boot node2/[-0-9]+T[:0-9]+Z Power\.\n$`, accepted)
+		require.NotRegexp(t, "unplanned-boot|risks-file", m.call("doctor").stdout)
+		require.Contains(t, lab(accepted, 60).call("doctor").stdout, "warning unplanned-boot")
+
+		require.Contains(t, m.call("risk", "accept", "unplanned-boot", "node3", "--reason", "x").stderr, "no unplanned boot of 'node3'")
+		require.Zero(t, m.call("risk", "remove", "unplanned-boot", "node2").exit)
+		require.Empty(t, m.Files[store.RisksFile])
+	}
 }
 
 // accepting returns a change after which a risk, given as its check and subject, is accepted.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/store"
 	"pveha/internal/supervise"
 	"pveha/node/resetlog"
 )
@@ -34,9 +35,10 @@ func (n *Node) UnplannedBoot() ha.UnplannedBoot { return n.resets.UnplannedBoot(
 
 func (n *Node) notifyOfBoot(b resetlog.Boot, send Sender) (sent bool) {
 	subject := fmt.Sprintf("node '%s' has booted after it went down without a shutdown", n.cfg.Node)
-	text := fmt.Sprintf("Node '%s' went down without a shutdown, and was back at %s: %s. 'ha-manager history %[1]s' also shows "+
-		"what the other nodes saw, and whether a fence device acted.", n.cfg.Node, b.Time.Format(time.DateTime), b.Cause)
 	n.awaitQuorumBriefly()
+	fenceState, _ := n.Files.Read(n.ctx, store.FenceStateFile) // without it, the cause is what the node has recorded
+	text := fmt.Sprintf("Node '%s' went down without a shutdown, and was back at %s: %s. 'ha-manager history %[1]s' also shows "+
+		"what the other nodes saw.", n.cfg.Node, b.Time.Format(time.DateTime), resetlog.CauseOf(n.cfg.Node, b.Summary(), fenceState))
 	for try := 0; try < notifyTries && n.ctx.Err() == nil; try++ {
 		supervise.Step(supervise.Notifications, func() {
 			if try == 0 {

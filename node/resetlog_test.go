@@ -17,6 +17,25 @@ import (
 	"pveha/testbed/nodes"
 )
 
+func TestNotificationNamesTheDeviceThatSwitchedTheNodeOff(t *testing.T) {
+	w := nodes.New(t)
+	cfg := w.Config("node1")
+	env, err := pve.New(pve.Config{Config: cfg})
+	require.NoError(t, err)
+	t.Cleanup(env.Close)
+	const state = `{"off_reports":[{"device":"bmc","node":"node1","time":1790000000,"boot":"0a1b2c3d","switched":true}]}`
+	require.NoError(t, env.Files.Write(t.Context(), store.FenceStateFile, []byte(state)))
+	require.NoError(t, os.WriteFile(filepath.Join(cfg.StateDir, "lrm-fence.json"), []byte(`{"boot":"0a1b2c3d-4e5f"}`), 0o600))
+
+	sent := make(chan string, 1)
+	env.ReportResetTo(func(_, text string) error {
+		sent <- text
+		return nil
+	})
+	require.Contains(t, <-sent, "its fence device 'bmc' switched it off at ")
+	env.WaitForDisk(await.Limit)
+}
+
 func TestLRMProblemsAreReportedAfterReset(t *testing.T) {
 	slow := func(w *nodes.World, op cfsemu.Op) {
 		_, err := w.Cluster.Inject(cfsemu.Fault{Node: "node1", Op: op, Kind: cfsemu.FaultDelay, Delay: 4 * time.Second})

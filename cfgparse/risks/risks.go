@@ -8,12 +8,17 @@
 //
 //	#since-0.20 standby-no-link node3/vmbr0 It has no cable there.
 //
+// The acknowledgement of an unplanned boot has such a mark for the releases before 0.22:
+//
+//	#since-0.22 unplanned-boot node3/2026-03-01T04:10:00Z The power had failed.
+//
 // No daemon reads the file.
 package risks
 
 import (
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 )
 
@@ -40,6 +45,26 @@ func SplitSubject(subject string) (node, what string, ok bool) {
 
 // newMark begins the line of a risk for which [Risk.IsNew] holds.
 const newMark = "#since-0.20"
+
+// bootMark replaces newMark for [UnplannedBoot].
+const bootMark = "#since-0.22"
+
+// UnplannedBoot is the check whose subjects are the results of [Boot].
+const UnplannedBoot = "unplanned-boot"
+
+// Boot returns the subject for one boot of a node.
+func Boot(node string, at time.Time) string { return OnNode(node, at.UTC().Format(time.RFC3339)) }
+
+// mark returns the beginning of the line of a risk.
+func (r Risk) mark() string {
+	switch {
+	case !r.IsNew():
+		return ""
+	case r.Check == UnplannedBoot:
+		return bootMark + " "
+	}
+	return newMark + " "
+}
 
 // IsNew reports whether releases before 0.20 are unable to accept the risk.
 func (r Risk) IsNew() bool {
@@ -83,7 +108,7 @@ func blank(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' }
 func (f *File) add(line string) {
 	f.lines = append(f.lines, line)
 	words := strings.FieldsFunc(line, blank)
-	if len(words) > 0 && words[0] == newMark {
+	if len(words) > 0 && (words[0] == newMark || words[0] == bootMark) {
 		words = words[1:]
 	}
 	if len(words) == 0 || words[0][0] == '#' {
@@ -130,10 +155,7 @@ func (f *File) With(accepted []Risk, reason string) []byte {
 	}
 	reason = Clean(reason)
 	for _, r := range accepted {
-		if r.IsNew() {
-			text = append(text, newMark+" "...)
-		}
-		text = append(text, r.Check+" "+r.Subject+" "+reason+"\n"...)
+		text = append(text, r.mark()+r.Check+" "+r.Subject+" "+reason+"\n"...)
 	}
 	return text
 }

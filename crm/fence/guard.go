@@ -273,6 +273,7 @@ func (g *Guard) verifyOff(level hacfg.FenceLevel, node string, cutsPower bool) e
 	if lrm, err := g.store.ReadLRMStatus(node); err == nil && cutsPower {
 		report.Boot = lrm.Boot
 	}
+	report.Switched = g.find(fencestate.PowerOff{Device: device, Node: node, By: g.env.NodeName()}) != nil
 	if !g.change(func(s *fencestate.State) { s.AddOffReport(report) }) {
 		return errNotYet
 	}

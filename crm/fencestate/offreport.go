@@ -17,6 +17,8 @@ type OffReport struct {
 	Boot   string   `json:"boot"` // the [ha.LRMStatus.Boot] that the power-off must have ended
 	// Settings is the [Fingerprint] of the connection.
 	Settings string `json:"settings"`
+	// Switched means that the device was told to switch the node off, and did not merely find it off. Only messages depend on it.
+	Switched bool `json:"switched,omitempty"`
 }
 
 // clockSlack is by how many seconds the clocks of two nodes may differ.

@@ -184,7 +184,8 @@ func NeedsPlace(check string) bool { return check == string(feasible.NoLink) }
 
 // takesPlace reports whether a check takes subjects that name a node and something on it.
 func takesPlace(check string) bool {
-	return check == checkUnitRefused || check == checkUnitOutdated || slices.Contains(feasible.FaultKinds, feasible.FaultKind(check))
+	isOfUnit := check == checkUnitRefused || check == checkUnitOutdated
+	return isOfUnit || check == risks.UnplannedBoot || slices.Contains(feasible.FaultKinds, feasible.FaultKind(check))
 }
 
 // Unfit returns why a risk of an acceptable check can accept nothing, or "".
@@ -199,7 +200,7 @@ func (f *Facts) Unfit(r risks.Risk) string {
 		return "'" + r.Check + "' is accepted for a resource or for a node, not for '" + r.Subject + "'"
 	case node == risks.NoSubject || node == "" || what == "":
 		return "'" + r.Subject + "' does not name a node and something on it, as node1/vmbr2 does"
-	case strings.Contains(what, ":"):
+	case strings.Contains(what, ":") && r.Check != risks.UnplannedBoot:
 		return cmp.Or(f.unknownSubject(node), f.unknownResource(ha.SID(what)))
 	}
 	return f.unknownSubject(node)

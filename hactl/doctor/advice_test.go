@@ -121,7 +121,8 @@ var adviceActions = []adviceAction{
 	{"WATCHDOG_MODULE|next boot changes|It applies from the next boot|watchdog status'$", does(reboots)},
 	{"watchdog status' there", does(repairs)},
 	{"systemctl (start|enable|status)|journalctl|pvecm status|chronyc|corosync-cfgtool|Remove the cause|fence status' shows how far|explain vm", does(repairs)},
-	{"This warning ends (a day after the boot|after a day)$", does(both(bootedAgo(25), stalledAgo(25)))},
+	{"acknowledge the boot", acknowledgesBoots},
+	{"This warning ends after a day$", does(stalledAgo(25))},
 	{"This note ends after a week", corrects},
 	{"need no HA", does(share(50))},
 	{"comments that you do not need", does(resource(""))},
@@ -153,7 +154,8 @@ func TestAdviceRemovesFinding(t *testing.T) {
 		adviceActions[i].do(w, f, s.cure)
 		used[adviceActions[i].words] = true
 
-		require.NotContains(t, w.found(), s.check, f.Advice)
+		stands := func(left Finding) bool { return left.Check == s.check && left.Accepted == "" }
+		require.False(t, slices.ContainsFunc(w.facts().Run(Doctor|Lint|Switch), stands), "%s: %s", s.check, f.Advice)
 		for _, left := range w.report().Findings {
 			known := slices.ContainsFunc(before, func(b Finding) bool { return b.Check == left.Check })
 			require.True(t, known || left.Severity == Note, "%s: %q leads to %s: %s", s.check, f.Advice, left.Check, left.Text)

@@ -747,9 +747,9 @@ var Checks = []Check{
 		Advice: remedy.New("Remove that parameter, and reboot the node"),
 	},
 	{
-		Name: "unplanned-boot", Severity: Warning, By: Doctor, Needs: Resources, run: unplannedBoots, Except: pastEvent,
+		Name: risks.UnplannedBoot, Severity: Warning, By: Doctor, Needs: Resources, run: unplannedBoots, Except: pastEvent,
 		Finds:  "a node has booted in the last 24 hours after it went down without a shutdown",
-		Advice: remedy.New("%s also shows what the other nodes saw, and whether a fence device acted. This warning ends a day after the boot", remedy.History("")),
+		Advice: remedy.New("Find the cause with %s, and then acknowledge the boot with %s. That hides no later boot", remedy.History(""), remedy.Accept(risks.UnplannedBoot)),
 	},
 	{
 		Name: risks.NearMiss, Severity: Warning, By: Doctor, Needs: Resources | Local, run: nearMisses,

@@ -63,10 +63,9 @@ func (l *Log) UnplannedBoot() ha.UnplannedBoot {
 
 // Summary returns the boot as the LRM publishes it.
 func (b *Boot) Summary() ha.UnplannedBoot {
-	summary := ha.UnplannedBoot{Time: ha.Epoch(b.Time.Unix()), Cause: b.Cause}
+	summary := ha.UnplannedBoot{Time: ha.Epoch(b.Time.Unix()), Cause: b.Cause, Ended: b.Reset.Boot}
 	if b.Reset.Expired != 0 {
 		summary.Expired = ha.Epoch(b.Reset.Expired.Time().Unix())
-		summary.Ended = b.Reset.Boot
 	}
 	return summary
 }

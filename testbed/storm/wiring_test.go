@@ -46,6 +46,24 @@ func TestCorrectDeviceIsNotSuspended(t *testing.T) {
 	}
 }
 
+func TestOffReportSaysWhetherTheDeviceHasActed(t *testing.T) {
+	t.Parallel()
+	for _, keepsRunning := range []bool{true, false} {
+		b := withBMCs.start(t)
+		lost := b.standby()
+		if keepsRunning {
+			b.isolate(lost)
+		} else {
+			lost.CutPower(time.Hour)
+		}
+		b.until(acknowledged)
+		state := b.deviceState()
+		report, found := state.OffReportAbout(lost.Name)
+		require.True(t, found)
+		require.Equal(t, keepsRunning, report.Switched)
+	}
+}
+
 func TestRecordedStateRulesOutDevices(t *testing.T) {
 	t.Parallel()
 	for name, content := range map[string]func(node string, now ha.Epoch) string{

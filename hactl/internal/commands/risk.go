@@ -111,6 +111,9 @@ func chooseRisks(ctx context.Context, q *cli.Query, p cmdline.Params) (chosen []
 		if why := facts.Unfit(r); why != "" {
 			return nil, errors.New(why)
 		}
+		if _, _, namesBoot := risks.SplitSubject(r.Subject); check == risks.UnplannedBoot && !namesBoot {
+			return nil, fmt.Errorf("no unplanned boot of '%s' is known, and later ones cannot be acknowledged", r.Subject)
+		}
 	}
 	if notice := facts.IgnoreNewRisks(); notice != "" && slices.ContainsFunc(chosen, risks.Risk.IsNew) {
 		fmt.Fprintln(q.Stdio.Err, notice)
@@ -127,8 +130,11 @@ func chooseRisks(ctx context.Context, q *cli.Query, p cmdline.Params) (chosen []
 	return chosen, nil
 }
 
-// narrowed replaces a resource or a node with its current faults, if the check cannot be accepted for a whole one.
+// narrowed replaces a resource or a node with its current faults or its last boot, if the check cannot be accepted for a whole one.
 func narrowed(facts *doctor.Facts, r risks.Risk) (all []risks.Risk) {
+	if boot, hasBooted := facts.LastBoot(r.Subject); hasBooted && r.Check == boot.Check {
+		return []risks.Risk{boot}
+	}
 	for _, f := range facts.Faults {
 		concerned := r.Subject == string(f.SID) || r.Subject == f.Node
 		if doctor.NeedsPlace(r.Check) && r.Check == string(f.Kind) && concerned {
@@ -185,7 +191,9 @@ func removeRisk(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		return err
 	}
 	chosen := func(r risks.Risk) bool {
-		return r.Check == p.Get("check") && (len(subjects) == 0 || slices.Contains(subjects, r.Subject))
+		node, _, _ := risks.SplitSubject(r.Subject)
+		isBootOfNode := r.Check == risks.UnplannedBoot && slices.Contains(subjects, node)
+		return r.Check == p.Get("check") && (len(subjects) == 0 || isBootOfNode || slices.Contains(subjects, r.Subject))
 	}
 	var removed []risks.Risk
 	err = editRisks(ctx, e, func(file *risks.File) ([]byte, error) {
