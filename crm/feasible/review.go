@@ -1,6 +1,7 @@
 package feasible
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/internal/guest"
 	"pveha/internal/guestconf"
 	"pveha/internal/ha"
 )
@@ -116,6 +118,22 @@ func (k *check) startVolumes() []volume {
 		all = append(all, volumeOf(setting{value: id}))
 	}
 	return slices.DeleteFunc(all, func(v volume) bool { return v.Storage == "" })
+}
+
+// SharedFiles returns only [Review.Files]. It does not parse a configuration that cannot name such a file.
+func SharedFiles(read func(name string) ([]byte, error), homes map[ha.SID]string) (files []SharedFile) {
+	c := ofFiles(read)
+	for _, sid := range slices.Sorted(maps.Keys(homes)) {
+		name, err := guest.ConfigName(sid, homes[sid])
+		if err != nil {
+			continue
+		}
+		text, _ := read(name) // a prediction reports a file that cannot be read
+		if bytes.Contains(text, []byte(":iso/")) || bytes.Contains(text, []byte(":snippets/")) {
+			files = append(files, c.check(Question{SID: sid, From: homes[sid], To: homes[sid]}).sharedFiles()...)
+		}
+	}
+	return files
 }
 
 func (k *check) sharedFiles() (files []SharedFile) {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"pveha/cfgparse/policy"
+	"pveha/crm/feasible"
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/store"
@@ -24,13 +25,14 @@ func GatherMonitored(ctx context.Context, s *snapshot.Snapshot, src Sources, com
 		return g.facts
 	}
 	isComplete := true
-	g.guests(func(name string) ([]byte, error) {
+	read := func(name string) ([]byte, error) {
 		if outOfTime() {
 			isComplete = false
 			return nil, store.ErrTimeout
 		}
 		return snapshot.Files{Source: src.Cluster}.Read(ctx, name)
-	})
+	}
+	g.facts.needs.Files = feasible.SharedFiles(read, g.facts.guestHomes())
 	if isComplete {
 		g.losses()
 	}

@@ -24,17 +24,21 @@ type guestFacts struct {
 	moveLimits map[ha.SID][]feasible.MoveLimit
 }
 
-func (g gatherer) guests(read func(name string) ([]byte, error)) {
-	f, homes := g.facts, map[ha.SID]string{}
+// guestHomes returns the node of each guest that HA manages.
+func (f *Facts) guestHomes() map[ha.SID]string {
+	homes := map[ha.SID]string{}
 	for sid, resource := range f.Resources.ByID {
 		if resource.State != ha.RequestIgnored && !sid.Guestless() && f.guestType(sid.Name()) == sid.Type() {
 			homes[sid] = f.Home(sid)
 		}
 	}
-	if len(homes) == 0 {
-		return
+	return homes
+}
+
+func (g gatherer) guests(read func(name string) ([]byte, error)) {
+	if homes := g.facts.guestHomes(); len(homes) > 0 {
+		g.facts.needs.Review = feasible.Examine(read, homes)
 	}
-	f.needs.Review = feasible.Examine(read, homes)
 }
 
 // cachedReader returns a function that reads each file only once.
