@@ -13,7 +13,7 @@ import (
 	"pveha/internal/supervise"
 	"pveha/lrm/agent"
 	"pveha/lrm/pve"
-	"pveha/lrm/selfcheck"
+	"pveha/lrm/pve/selfcheck"
 	"pveha/node/crashlog"
 	"pveha/watchdogmux/wdclient"
 )
