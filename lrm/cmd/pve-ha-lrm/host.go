@@ -15,7 +15,9 @@ import (
 	"pveha/lrm/pve"
 	"pveha/lrm/pve/selfcheck"
 	"pveha/node/crashlog"
+	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdclient"
+	"pveha/watchdogmux/wdconfig"
 )
 
 const crmName = "pve-ha-crm"
@@ -30,6 +32,14 @@ type host struct {
 	examiner       *selfcheck.Examiner
 }
 
+// examinedFiles change with the findings that decide whether the guests are protected.
+var examinedFiles = []string{
+	wdconfig.File, drill.DefaultFiles.Armed, drill.DefaultFiles.Record, "/etc/modules", "/etc/modprobe.d/*", "/run/modprobe.d/*",
+	string(crashlog.StateFileOf(crashlog.RunDir, crmName)), string(crashlog.StateFileOf(crashlog.RunDir, "pve-ha-lrm")),
+	"/run/systemd/units/invocation:pve-ha-crm.service", "/run/systemd/units/invocation:watchdog-mux.service", // they exist while the units run
+	"/etc/systemd/system/multi-user.target.wants",
+}
+
 // examineHost gives the daemon its host. The ha-manager beside this program belongs to the same package.
 func examineHost(ctx context.Context, cfg *pve.Config, guests *agent.Agent) error {
 	program, err := os.Executable()
@@ -37,7 +47,7 @@ func examineHost(ctx context.Context, cfg *pve.Config, guests *agent.Agent) erro
 		return fmt.Errorf("cannot find ha-manager: %w", err)
 	}
 	manager := filepath.Join(filepath.Dir(program), "ha-manager")
-	examiner := selfcheck.New(selfcheck.Config{Command: []string{manager, "doctor", "--local", "--json"}, Log: cfg.Log})
+	examiner := selfcheck.New(selfcheck.Config{Command: []string{manager, "doctor", "--local", "--json"}, Inputs: examinedFiles, Log: cfg.Log})
 	cfg.Host = host{watchdogSocket: cfg.WatchdogSocket, guests: guests, examiner: examiner}
 	cfg.HostChanged = examiner.Changed()
 	supervise.Go(supervise.SelfCheck, func() { examiner.Run(ctx) })

@@ -9,7 +9,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -23,10 +26,14 @@ const (
 	// the restart of a daemon, is therefore withdrawn soon.
 	shortestPause = 4 * time.Second
 	longestPause  = time.Minute
+	// soundPause replaces longestPause on a machine without findings. An examination costs as much as an idle LRM does in a minute.
+	soundPause = 10 * time.Minute
+	// inputInterval is how often a pause is checked for a change of [Config.Inputs].
+	inputInterval = 15 * time.Second
 	// timeLimit allows for several questions to systemd and corosync that get no answer.
 	timeLimit = 45 * time.Second
-	// lifetime is the age at which a report expires. It outlasts one examination that fails.
-	lifetime = 3 * time.Minute
+	// overdue is for how long a report stays valid after the next one was due. It outlasts one examination that fails.
+	overdue = 2 * time.Minute
 	// maxSize is the size of the largest report that is published, in bytes.
 	maxSize = 64 << 10
 )
@@ -35,7 +42,9 @@ const (
 type Config struct {
 	// Command prints a report as JSON.
 	Command []string
-	Log     func(ha.Entry)
+	// Inputs are patterns of the files whose change ends a pause.
+	Inputs []string
+	Log    func(ha.Entry)
 	// Now is [time.Now] if it is nil.
 	Now func() time.Time
 }
@@ -46,12 +55,15 @@ type Examiner struct {
 	latest  atomic.Pointer[result]
 	changed chan struct{}
 	request chan struct{}
-	failure string // the last one that was logged; only Run uses it
+
+	// Only Run uses these.
+	pause   time.Duration // before the next examination
+	failure string        // the last one that was logged
 }
 
 type result struct {
-	report ha.NodeReport
-	time   time.Time
+	report  ha.NodeReport
+	expires time.Time
 }
 
 // New returns an examiner that has no report yet.
@@ -65,7 +77,7 @@ func New(cfg Config) *Examiner {
 // Report returns the latest report, or nil if there is none or it has expired.
 func (e *Examiner) Report() *ha.NodeReport {
 	latest := e.latest.Load()
-	if latest == nil || e.cfg.Now().Sub(latest.time) > lifetime {
+	if latest == nil || e.cfg.Now().After(latest.expires) {
 		return nil
 	}
 	return &latest.report
@@ -86,22 +98,38 @@ func signal(c chan<- struct{}) {
 
 // Run examines the machine until the context ends. It belongs to the part [supervise.SelfCheck].
 func (e *Examiner) Run(ctx context.Context) {
-	pause := shortestPause
-	for {
-		before := e.Report().Outline()
+	for ctx.Err() == nil {
+		inputs := e.inputs()
 		supervise.Step(supervise.SelfCheck, func() { e.update(ctx) })
-		pause = min(2*pause, longestPause)
-		if after := e.Report().Outline(); differ(before, after) {
-			pause = shortestPause
-			signal(e.changed)
-		}
+		e.wait(ctx, inputs)
+	}
+}
+
+// wait makes the pause, unless there is a request or the inputs change.
+func (e *Examiner) wait(ctx context.Context, inputs string) {
+	for left := e.pause; left > 0 && e.inputs() == inputs; left -= inputInterval {
 		select {
 		case <-ctx.Done():
 			return
 		case <-e.request:
-		case <-time.After(pause):
+			return
+		case <-time.After(min(left, inputInterval)):
 		}
 	}
+}
+
+// inputs returns a text that changes with the files.
+func (e *Examiner) inputs() string {
+	var text strings.Builder
+	for _, pattern := range e.cfg.Inputs {
+		names, _ := filepath.Glob(pattern) // only a malformed pattern fails
+		for _, name := range names {
+			if info, err := os.Lstat(name); err == nil {
+				fmt.Fprintln(&text, name, info.Size(), info.ModTime().UnixNano())
+			}
+		}
+	}
+	return text.String()
 }
 
 func differ(a, b *ha.NodeReport) bool {
@@ -111,14 +139,35 @@ func differ(a, b *ha.NodeReport) bool {
 	return !slices.Equal(a.Findings, b.Findings)
 }
 
-// update keeps the previous report if the examination fails.
+// update examines the machine, and chooses the next pause. If that fails, the previous report stays valid for a short time.
 func (e *Examiner) update(ctx context.Context) {
+	before := e.Report()
+	deadline := e.cfg.Now().Add(overdue)
+	if latest := e.latest.Load(); latest != nil && latest.expires.After(deadline) {
+		e.latest.Store(&result{report: latest.report, expires: deadline})
+	}
 	report, err := e.examine(ctx)
+	e.pause = min(max(2*e.pause, shortestPause), longestPause)
+	if err != nil {
+		e.logFailure(ctx, err)
+		return
+	}
+	e.failure = ""
+	hasChanged := differ(before.Outline(), report.Outline())
 	switch {
-	case err == nil:
-		e.failure = ""
-		e.latest.Store(&result{report: report, time: e.cfg.Now()})
-	case ctx.Err() == nil && err.Error() != e.failure:
+	case hasChanged:
+		e.pause = shortestPause
+	case e.pause == longestPause && len(report.Findings) == 0:
+		e.pause = soundPause
+	}
+	e.latest.Store(&result{report: report, expires: e.cfg.Now().Add(e.pause + overdue)})
+	if hasChanged {
+		signal(e.changed)
+	}
+}
+
+func (e *Examiner) logFailure(ctx context.Context, err error) {
+	if ctx.Err() == nil && err.Error() != e.failure {
 		e.failure = err.Error()
 		e.cfg.Log(ha.Entry{Level: ha.LevelWarning, Text: "unable to examine this node - " + e.failure})
 	}

@@ -25,6 +25,7 @@ func newMachine(t *testing.T) *machine {
 	m := &machine{file: filepath.Join(t.TempDir(), "report"), now: time.Unix(1, 0)}
 	m.Examiner = New(Config{
 		Command: []string{"cat", m.file},
+		Inputs:  []string{m.file + "*"},
 		Log:     func(e ha.Entry) { m.logged = append(m.logged, e.Text) },
 		Now:     func() time.Time { return m.now },
 	})
@@ -43,8 +44,12 @@ func TestReportExpiresWhileExaminationsFail(t *testing.T) {
 	m.update(t.Context())
 	require.Equal(t, &ha.NodeReport{}, m.Report())
 
+	for m.pause != soundPause {
+		m.update(t.Context())
+	}
 	require.NoError(t, os.Remove(m.file))
-	m.now = m.now.Add(lifetime)
+	m.update(t.Context())
+	m.now = m.now.Add(overdue)
 	m.update(t.Context())
 	require.NotNil(t, m.Report())
 	m.now = m.now.Add(time.Second)
@@ -74,4 +79,27 @@ func TestNewFindingWakesTheDaemon(t *testing.T) {
 	m.Reexamine()
 	await.True(t, "the signal", func() bool { return len(m.Changed()) > 0 })
 	require.Equal(t, "disk-full", m.Report().Findings[0].Check)
+}
+
+func TestOnlyASoundMachineGetsALongPause(t *testing.T) {
+	m := newMachine(t)
+	pauses := func(report string) (all []time.Duration) {
+		m.prints(t, report)
+		for range 6 {
+			m.update(t.Context())
+			all = append(all, m.pause/time.Second)
+		}
+		return all
+	}
+	require.Equal(t, []time.Duration{4, 8, 16, 32, 600, 600}, pauses("{}"))
+	require.Equal(t, []time.Duration{4, 8, 16, 32, 60, 60}, pauses(`{"findings":[{"check":"disk-full"}]}`))
+}
+
+func TestChangedInputEndsThePause(t *testing.T) {
+	m := newMachine(t)
+	m.pause = 1000 * time.Hour
+	before := m.inputs()
+	m.prints(t, "{}")
+	require.NotEqual(t, before, m.inputs())
+	m.wait(t.Context(), before) // otherwise the test times out
 }
