@@ -100,6 +100,11 @@ func TestAcknowledgedBootHidesNoLaterOne(t *testing.T) {
 		require.NotRegexp(t, "unplanned-boot|risks-file", m.call("doctor").stdout)
 		require.Contains(t, lab(accepted, 60).call("doctor").stdout, "warning unplanned-boot")
 
+		boot := strings.Fields(strings.TrimPrefix(accepted, oldLine))[2] // the web interface names it
+		byName := lab(oldLine, 600)
+		require.Zero(t, byName.call("risk", "accept", "unplanned-boot", boot, "--reason", "Power.").exit)
+		require.Equal(t, accepted, byName.Files[store.RisksFile])
+
 		require.Contains(t, m.call("risk", "accept", "unplanned-boot", "node3", "--reason", "x").stderr, "no unplanned boot of 'node3'")
 		require.Zero(t, m.call("risk", "remove", "unplanned-boot", "node2").exit)
 		require.Empty(t, m.Files[store.RisksFile])

@@ -37,10 +37,14 @@ func policySpelling(key, value string) (string, string) {
 	return key, value
 }
 
-// LowerType returns the ID of a service with its type in lower case: vm:101 for VM:101.
+// LowerType returns the ID of a service with its type in lower case: vm:101 for VM:101. The ID may follow a node and a slash.
+// A time in that place has no type, and stays as it is.
 func LowerType(sid string) string {
-	if typ, name, typed := strings.Cut(sid, ":"); typed {
-		return strings.ToLower(typ) + ":" + name
+	before, name, typed := strings.Cut(sid, ":")
+	start := strings.LastIndexByte(before, '/') + 1
+	typ := before[start:]
+	if !typed || strings.IndexFunc(typ, unicode.IsLetter) != 0 {
+		return sid
 	}
-	return sid
+	return before[:start] + strings.ToLower(typ) + ":" + name
 }
