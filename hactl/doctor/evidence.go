@@ -161,7 +161,7 @@ func (q *inquiry) startsAreKnown() (gaps []Gap) {
 			}
 		}
 	}
-	reason := "no obstacle is known, but not everything could be checked"
+	reason := "" // a doubt about no particular guest is its own headline
 	if unchecked := q.answer.Unchecked; len(unchecked) > 0 {
 		reason = fmt.Sprintf("no obstacle is known, but %s could not be checked", snapshot.SomeOf(unchecked))
 	}

@@ -45,7 +45,8 @@ func unknownStarts(x *checkRun) {
 	for _, found := range x.found {
 		found.unacceptable = found.SIDs == nil
 		if found.SIDs != nil {
-			found.withRemedy(remedy.New("If you know that it would start there, {run} %s", remedy.Accept(checkUnsure+" "+string(found.SIDs[0]))))
+			sid := string(found.SIDs[0])
+			found.withRemedy(remedy.New("If you know that %s would start on another node, {run} %s", remedy.Text(sid), remedy.Accept(checkUnsure+" "+sid)))
 		}
 	}
 }

@@ -46,7 +46,7 @@ func unchecked(findings []Finding) string {
 		open = append(open, "whether "+snapshot.SomeOf(slices.Compact(sids))+" would start on another node")
 	}
 	if nodes != nil {
-		open = append(open, platform.Text("whether the other nodes could take the {guests} of ")+snapshot.SomeOf(slices.Compact(nodes)))
+		open = append(open, "whether the loss of "+snapshot.SomeOf(distinct(nodes))+" would be survived")
 	}
 	if moved != nil {
 		slices.Sort(moved)
