@@ -71,7 +71,7 @@ func (r *cephRecorder) save(name string) {
 }
 
 // bulk matches the keys that make up most of the answers: options, addresses, counters and times.
-var bulk = regexp.MustCompile(`modules$|addrs?$|^addrvec$|features$|^compat$|^pools$|^osd_xinfo$|^stat_sum$|^last_|stamp$|_invalid$|^blocklist$|^active_clients$`)
+var bulk = regexp.MustCompile(`modules$|addrs?$|^addrvec$|features$|^compat$|^options$|^read_balance$|^hit_set|^cache_|^osd_xinfo$|^stat_sum$|^last_|stamp$|_invalid$|^blocklist$|^active_clients$`)
 
 // withoutBulk removes those keys at every level. What is not JSON stays as it is.
 func withoutBulk(value json.RawMessage) json.RawMessage {
