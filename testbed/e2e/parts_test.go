@@ -147,7 +147,8 @@ func TestEssentialPartCostsOnlyTheDaemon(t *testing.T) {
 		c.awaitOutput(node, "has crashed and was started again: panic: injected fault in store", "cat", "/run/notified")
 		c.awaitOutput(node, "supervise.injectFault", "sh", "-c", "cat /var/lib/pve-ha/crashes/pve-ha-lrm-*.trace")
 		c.awaitOutput(node, "pve-ha-lrm has failed repeatedly", "ha-manager", "doctor")
-		c.awaitOutput(node, "daemon-part: "+node, "ha-manager", "status", "--check")
+		c.awaitOutput(node, "daemon-part: n1, n2, n3", "ha-manager", "status", "--check")
+		c.awaitOutput(node, "daemon-crash-loop: n1, n2, n3", "ha-manager", "status", "--check")
 		c.awaitOutput(node, `"daemon-crashed"`, "ha-manager", "metrics", "--json")
 		c.awaitOutput(node, "runs without its optional parts", "ha-manager", "history")
 	}
