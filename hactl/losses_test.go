@@ -88,7 +88,7 @@ func TestLosses(t *testing.T) {
 			harm, repair  files
 			perlMaster    bool
 		}{
-			{check: "cannot-start", advice: "Give the other nodes what it needs", harm: files{vm100: onTank}, repair: files{jobs: job}},
+			{check: "cannot-start", advice: "give the other nodes what it needs", harm: files{vm100: onTank}, repair: files{jobs: job}},
 			{check: "cannot-start", advice: "with a strict rule", harm: files{vm100: onThin}, repair: files{rules: strictRule("node3")}},
 			{check: "cannot-start", advice: "with a strict rule", harm: files{vm100: "scsi0: nas:a"}, repair: files{rules: strictRule("node2,node3")}, perlMaster: true},
 			{

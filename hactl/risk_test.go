@@ -160,3 +160,14 @@ func TestStandbyNodesThatAreOffCanBeAccepted(t *testing.T) {
 	m.Offline = append(m.Offline, "node3")
 	require.Regexp(t, "^HA WARNING - offline: node3; ", m.call("status", "--check").stdout)
 }
+
+func TestSubjectKeepsItsCaseExceptForTheType(t *testing.T) {
+	m := soundLab()
+	const boot = "node2/2026-03-01T04:10:00Z"
+	require.Zero(t, m.call("risk", "accept", "unplanned-boot", boot, "--reason", "Known.").exit)
+	require.Zero(t, m.call("risk", "accept", "guest-paused", "node2/VM:100", "--reason", "Known.").exit)
+	require.Contains(t, m.Files[store.RisksFile], boot)
+	require.Contains(t, m.Files[store.RisksFile], "node2/vm:100")
+	require.Contains(t, m.call("risk", "accept", "unplanned-boot", "node2/yesterday", "--reason", "Known.").stderr, "not the time of a boot")
+	require.Contains(t, m.call("risk", "accept", "start-unknown", "vm:100", "--reason", "Known.").stderr, "later ones cannot be accepted")
+}

@@ -8,7 +8,7 @@
 //
 //	#since-0.20 standby-no-link node3/vmbr0 It has no cable there.
 //
-// The acknowledgement of an unplanned boot has such a mark for the releases before 0.22:
+// Those that releases before 0.22 cannot use, such as the acknowledgement of an unplanned boot, have their own mark:
 //
 //	#since-0.22 unplanned-boot node3/2026-03-01T04:10:00Z The power had failed.
 //
@@ -46,11 +46,36 @@ func SplitSubject(subject string) (node, what string, ok bool) {
 // newMark begins the line of a risk for which [Risk.IsNew] holds.
 const newMark = "#since-0.20"
 
-// bootMark replaces newMark for [UnplannedBoot].
-const bootMark = "#since-0.22"
+// newerMark replaces newMark for the risks that releases before 0.22 cannot use.
+const newerMark = "#since-0.22"
 
 // UnplannedBoot is the check whose subjects are the results of [Boot].
 const UnplannedBoot = "unplanned-boot"
+
+// The notes that stand for missing evidence. Accepting one supplies it.
+const (
+	StartUnknown = "start-unknown"
+	NotExamined  = "not-examined"
+)
+
+// Doubt returns the subject of [StartUnknown] for one doubt about a guest or a node.
+func Doubt(owner, digest string) string { return owner + "@" + digest }
+
+// Owner returns the node of a [Boot], or the owner of a [Doubt]. It is "" for all other risks.
+func (r Risk) Owner() string {
+	separator := map[string]string{UnplannedBoot: "/", StartUnknown: "@"}[r.Check]
+	if i := strings.LastIndex(r.Subject, separator); separator != "" && i >= 0 {
+		return r.Subject[:i]
+	}
+	return ""
+}
+
+// IsBoot reports whether the subject is a result of [Boot].
+func (r Risk) IsBoot() bool {
+	_, at, _ := SplitSubject(r.Subject)
+	_, err := time.Parse(time.RFC3339, at)
+	return err == nil
+}
 
 // Boot returns the subject for one boot of a node.
 func Boot(node string, at time.Time) string { return OnNode(node, at.UTC().Format(time.RFC3339)) }
@@ -58,12 +83,12 @@ func Boot(node string, at time.Time) string { return OnNode(node, at.UTC().Forma
 // mark returns the beginning of the line of a risk.
 func (r Risk) mark() string {
 	switch {
-	case !r.IsNew():
-		return ""
-	case r.Check == UnplannedBoot:
-		return bootMark + " "
+	case r.Check == StartUnknown, r.Check == NotExamined, r.Check == UnplannedBoot && r.IsNew():
+		return newerMark + " "
+	case r.IsNew():
+		return newMark + " "
 	}
-	return newMark + " "
+	return ""
 }
 
 // IsNew reports whether releases before 0.20 are unable to accept the risk.
@@ -108,7 +133,7 @@ func blank(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' }
 func (f *File) add(line string) {
 	f.lines = append(f.lines, line)
 	words := strings.FieldsFunc(line, blank)
-	if len(words) > 0 && (words[0] == newMark || words[0] == bootMark) {
+	if len(words) > 0 && (words[0] == newMark || words[0] == newerMark) {
 		words = words[1:]
 	}
 	if len(words) == 0 || words[0][0] == '#' {

@@ -161,6 +161,7 @@ var lossWarnings = map[whatif.Kind]string{
 	whatif.AtRisk:      checkStartAtRisk,
 	whatif.NoStorage:   checkStorageLost,
 	whatif.Memory:      checkNoMemory,
+	whatif.NoFile:      checkFileMissing,
 }
 
 // Acceptable returns why the findings of a check cannot be accepted, or "".
@@ -192,6 +193,12 @@ func takesPlace(check string) bool {
 func (f *Facts) Unfit(r risks.Risk) string {
 	node, what, onNode := risks.SplitSubject(r.Subject)
 	switch {
+	case r.Check == risks.StartUnknown && r.Owner() != "":
+		return f.unknownSubject(r.Owner())
+	case r.Check == risks.StartUnknown:
+		return cmp.Or(f.unknownSubject(r.Subject), "'doctor' has no doubt about '"+r.Subject+"' now, and later ones cannot be accepted")
+	case r.Check == risks.UnplannedBoot && onNode && !r.IsBoot():
+		return "'" + what + "' is not the time of a boot: name only the node"
 	case !onNode && NeedsPlace(r.Check):
 		return "'" + r.Check + "' is critical, and can be accepted only for a bridge on a node, such as node1/vmbr2"
 	case !onNode:

@@ -118,7 +118,7 @@ var adviceActions = []adviceAction{
 	{"Set the list again", does(func(w *world) { policies("retry: again\n\tservices vm:101@" + mark)(w) })},
 	{"give the command again", does(file(store.CommandsFile, ""))},
 	{"(?i)upgrade|pve-ha-switch go", does(upgrades)},
-	{"WATCHDOG_MODULE|next boot changes|It applies from the next boot|watchdog status'$", does(reboots)},
+	{"WATCHDOG_MODULE|next boot changes|something else loads it|watchdog status'$", does(reboots)},
 	{"watchdog status' there", does(repairs)},
 	{"systemctl (start|enable|status)|journalctl|pvecm status|chronyc|corosync-cfgtool|Remove the cause|fence status' shows how far|explain vm", does(repairs)},
 	{"acknowledge the boot", acknowledgesBoots},

@@ -72,7 +72,8 @@ func addDelayFinding(x *checkRun, g snapshot.DelayGroup, condition string) {
 	}
 	found := x.addFinding("%s %s %s on %s, and %s %s%s (%s)", snapshot.SomeOf(g.SIDs), is, condition, g.Node, waits, g.Wait, lasted, g.Outlook(x.Now)).
 		onNodes(g.Node).aboutResources(g.SIDs).withRemedy(g.Remedy(g.Node))
-	if !g.Down && (g.Deadline != 0 || g.For == ha.WaitFencing) {
+	endsByItself := g.Deadline != 0 || g.For == ha.WaitFencing || g.For == ha.WaitTask
+	if !g.Down && endsByItself {
 		found.passing()
 	}
 }

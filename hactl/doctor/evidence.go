@@ -45,7 +45,6 @@ var evidence = []func(*inquiry) []Gap{
 	(*inquiry).lossesAreSurvived,
 	(*inquiry).watchdogsReset,
 	(*inquiry).survivorsStayUp,
-	(*inquiry).filesExist,
 	(*inquiry).checksHaveAnswers,
 	(*inquiry).startsAreKnown,
 	(*inquiry).nodesHaveReported,
@@ -126,8 +125,6 @@ func (q *inquiry) survivorsStayUp() []Gap {
 	}}
 }
 
-func (q *inquiry) filesExist() []Gap { return q.gapsOf(checkFileMissing, disproven) }
-
 func (q *inquiry) checksHaveAnswers() (gaps []Gap) {
 	for i := range q.findings {
 		if found := &q.findings[i]; found.Severity == Unknown {
@@ -152,7 +149,7 @@ func (q *inquiry) startsAreKnown() (gaps []Gap) {
 			if problem.Kind != whatif.Unsure && problem.Kind != whatif.UncheckedStorage {
 				continue
 			}
-			d := doubt{problem.Text, q.isVouchedFor(problem, r.Failed[0])}
+			d := doubt{problem.Text, q.isVouchedFor(problem)}
 			if _, isKnown := first[d]; !isKnown {
 				doubts, first[d] = append(doubts, d), problem
 			}
@@ -171,16 +168,11 @@ func (q *inquiry) startsAreKnown() (gaps []Gap) {
 			gap.Text = first[d].About(gap.SIDs...)
 		}
 		if first[d].Kind == whatif.Unsure {
-			gap.Check, gap.weight, gap.causes = checkUnsure, unproven, []cause{{check: checkUnsure, sids: gap.SIDs}}
+			gap.Check, gap.weight, gap.causes = checkUnsure, unproven, []cause{{check: risks.Clocks}, {check: checkUnsure, sids: gap.SIDs}}
 		}
 		gaps = append(gaps, gap)
 	}
 	return gaps
-}
-
-// isVouchedFor reports whether the administrator has stated that a guest would start after the loss of a node.
-func (f *Facts) isVouchedFor(p whatif.Problem, lost string) bool {
-	return p.Kind == whatif.Unsure && p.SID != "" && f.accepted.Accepts(checkUnsure, string(p.SID), lost)
 }
 
 // nodesHaveReported demands a current report from each online node. That is the evidence for its watchdog and its CRM.
@@ -192,7 +184,7 @@ func (q *inquiry) nodesHaveReported() []Gap {
 	for _, node := range q.Nodes {
 		switch lrm := q.LRMs[node]; {
 		case !q.online(node), q.reportedFitness(node).Report != nil:
-		case lrm == nil, lrm.ReportsFitness():
+		case lrm == nil, shouldReport(lrm):
 			unreported = append(unreported, node)
 		case lrm.Daemons() != "":
 			unable = append(unable, node)
@@ -209,7 +201,7 @@ func (q *inquiry) nodesHaveReported() []Gap {
 	return gaps
 }
 
-// monitorsHaveReported mentions the links and storages whose state no LRM knows. The simulation has found them configured.
+// monitorsHaveReported mentions the links, storages and shared files whose state is not known. The simulation has found them configured.
 func (q *inquiry) monitorsHaveReported() (gaps []Gap) {
 	for _, kind := range []feasible.GapKind{feasible.UnknownLinks, feasible.UnknownStorages} {
 		var nodes []string
@@ -221,6 +213,9 @@ func (q *inquiry) monitorsHaveReported() (gaps []Gap) {
 		if nodes = distinct(nodes); nodes != nil {
 			gaps = append(gaps, Gap{Check: checkNotChecked, Text: kind.Question(snapshot.SomeOf(nodes)), Nodes: nodes})
 		}
+	}
+	if slices.ContainsFunc(q.local.unanswered, func(u unanswered) bool { return u.what == sharedFilesExist && u.expected() }) {
+		gaps = append(gaps, Gap{Check: checkNotChecked, Text: sharedFilesExist})
 	}
 	return gaps
 }

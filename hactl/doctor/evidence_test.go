@@ -1,12 +1,15 @@
 package doctor
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/cfgparse/risks"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 )
 
 // guestList lets the LRM of node2 list these guests as running.
@@ -48,29 +51,64 @@ func TestGuestNeedsAWitness(t *testing.T) {
 	require.Equal(t, "Protection unknown: no LRM has confirmed that vm:102 runs.", new(w.report().Protection).Headline())
 }
 
-func TestAdministratorCanVouchForOneGuest(t *testing.T) {
-	w := healthy(t)
-	w.problems = []whatif.Problem{
-		{Kind: whatif.Unsure, SID: "vm:101", Text: "might not start on node3: usb0 is a device of its own node"},
-		{Kind: whatif.Unsure, SID: "vm:102", Text: "might not start on node3: usb0 is a device of its own node"},
+// vouch does what "risk accept start-unknown" does for a guest or a node.
+func (w *world) vouch(owner string) {
+	facts := w.facts()
+	doubts := facts.Doubts(owner)
+	require.NotEmpty(w.t, doubts)
+	require.Empty(w.t, facts.Unfit(doubts[0]))
+	w.files[store.RisksFile] = string(facts.accepted.With(doubts, "It has run there."))
+}
+
+func TestAdministratorCanVouchForOneDoubt(t *testing.T) {
+	doubt := func(sid ha.SID, node, device string) whatif.Problem {
+		return whatif.Problem{Kind: whatif.Unsure, SID: sid, Node: node, Text: "might not start on " + node + ": " + device + " is a device of its own node"}
 	}
+	w := healthy(t)
+	w.problems = []whatif.Problem{doubt("vm:101", "node3", "usb0"), doubt("vm:102", "node3", "usb0")}
 	answer := w.report().Protection
 	require.Contains(t, answer.Details()[1], "usb0")
 	require.Contains(t, answer.Next.Advice, "risk accept start-unknown vm:101")
 
-	accepted("start-unknown vm:101 Each node has one.\n")(w)
+	w.vouch("vm:101")
 	answer = w.report().Protection
 	require.Equal(t, []ha.SID{"vm:102"}, answer.Unchecked)
 	require.Contains(t, answer.Next.Advice, "risk accept start-unknown vm:102")
 
-	accepted("start-unknown vm:101 Each node has one.\nstart-unknown vm:102 So it has.\n")(w)
+	w.vouch("vm:102")
+	w.problems[1] = doubt("vm:102", "node1", "usb0")
 	answer = w.report().Protection
-	require.Equal(t, Protected, answer.State)
+	require.Equal(t, Protected, answer.State, "whichever node it would go to")
 	require.True(t, answer.NotExamined[0].Accepted)
 	require.Equal(t, Healthy, w.report().Result)
+	require.Regexp(t, `^(#since-0.22 start-unknown vm:10.@[0-9a-f]{8} .*\n){2}$`, w.files[store.RisksFile])
 
-	w.problems = append(w.problems, whatif.Problem{Kind: whatif.Unsure, Text: "the memory of node3 is not known"})
-	require.Equal(t, ProtectionUnknown, w.report().Protection.State)
+	w.problems = append(w.problems, doubt("vm:102", "node1", "usb1"))
+	require.Equal(t, ProtectionUnknown, w.report().Protection.State, "a later device is not accepted")
+	require.NotEmpty(t, w.facts().Unfit(risks.Risk{Check: checkUnsure, Subject: "vm:103"}))
+}
+
+func TestDoubtsAboutNodesAndStorages(t *testing.T) {
+	w := healthy(t)
+	w.problems = []whatif.Problem{{Kind: whatif.Unsure, Node: "node3", Text: "node3 would lack 1.5 GiB, but that includes its ZFS cache"}}
+	require.Contains(t, w.report().Protection.Next.Advice, "risk accept start-unknown node3")
+	w.vouch("node3")
+	w.problems[0].Text = "node3 would lack 12.0 GiB, but that includes its ZFS cache"
+	require.Equal(t, Protected, w.report().Protection.State)
+
+	w.problems = []whatif.Problem{{Kind: whatif.Unsure, SID: "vm:102", Node: "node3", Storage: "ceph", Text: "storage 'ceph' might block"}}
+	require.Empty(t, w.facts().Doubts("vm:102"))
+	require.Nil(t, firstOf(w.report().Findings, checkUnsure).Subjects)
+}
+
+func TestMissingSharedFileIsNotSurvived(t *testing.T) {
+	w := healthy(t)
+	checkCases[slices.IndexFunc(checkCases, func(c checkCase) bool { return c.check == checkFileMissing })].harm(w)
+	w.guest(101, "node2") // the node whose loss is simulated
+	w.files["nodes/node2/qemu-server/101.conf"] = w.files[firstGuest]
+	answer := w.report().Protection
+	require.Equal(t, NotSurvived, answer.Losses[0].Result)
+	require.Equal(t, checkFileMissing, answer.Next.Check)
 }
 
 func TestNextStepAddressesTheCause(t *testing.T) {

@@ -214,7 +214,7 @@ func (f *Facts) examine(c *Check, command Command) []*Finding {
 		x.addPublished(func(found ha.NodeFinding) bool { return found.Check == c.Name })
 	}
 	for _, found := range x.found {
-		found.Check, found.Severity, found.Remedy = c.Name, severity, cmp.Or(found.Remedy, c.Advice)
+		found.Check, found.Severity, found.Remedy = c.Name, cmp.Or(found.Severity, severity), cmp.Or(found.Remedy, c.Advice)
 		f.accept(found)
 	}
 	return x.found

@@ -82,13 +82,15 @@ func Gather(ctx context.Context, src Sources) *Facts {
 // losses runs the simulation. Meanwhile it looks for the shared files, because both may have to wait for the same storage.
 func (g gatherer) losses() {
 	f := g.facts
+	awaitFiles := func() {}
 	if g.Machine != nil && f.needs.Files != nil {
-		await := g.Machine.sharedFiles(f)
-		defer await()
+		awaitFiles = g.Machine.sharedFiles(f)
 	}
 	if g.Losses != nil && f.Quorate && !f.LacksMembers() && f.hasResources() && !f.Manager.Cluster().GoingDown() {
 		f.losses, f.lossesErr = g.Losses(f.Snapshot)
 	}
+	awaitFiles()
+	f.addMissingFiles()
 }
 
 func newFacts(s *snapshot.Snapshot) *Facts {

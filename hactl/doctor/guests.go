@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pveha/crm/feasible"
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 )
 
@@ -57,10 +58,11 @@ func (g gatherer) cachedReader(ctx context.Context) func(name string) ([]byte, e
 // mountTimeout is the timeout for an answer of a storage.
 const mountTimeout = 5 * time.Second
 
+const sharedFilesExist = "whether the ISO images and snippets on shared storage exist"
+
 // sharedFiles begins to look for the ISO images and snippets on the shared storages, as far as this node has mounted them.
 // It keeps away from a storage that is known to have failed. await adds the result to the facts.
 func (m *Machine) sharedFiles(f *Facts) (await func()) {
-	const what = "whether the ISO images and snippets on shared storage exist"
 	type result struct {
 		missing []feasible.SharedFile
 		err     error
@@ -88,9 +90,20 @@ func (m *Machine) sharedFiles(f *Facts) (await func()) {
 		select {
 		case r := <-done:
 			f.needs.missing = r.missing
-			f.local.ask(what, r.err)
+			f.local.ask(sharedFilesExist, r.err)
 		case <-time.After(max(time.Until(deadline), time.Millisecond)):
-			f.local.ask(what, errors.New("a storage does not answer"))
+			f.local.ask(sharedFilesExist, errors.New("a storage does not answer"))
+		}
+	}
+}
+
+// addMissingFiles adds to the predictions what the simulation cannot see.
+func (f *Facts) addMissingFiles() {
+	for r := range f.failures() {
+		for _, file := range f.needs.missing {
+			if f.isWanted(file.SID) && f.Home(file.SID) == r.Failed[0] {
+				r.Problems = append(r.Problems, whatif.Problem{Kind: whatif.NoFile, SID: file.SID, Text: file.Volume + " does not exist"})
+			}
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/internal/remedy"
 )
 
 // The checks of what the loss and the maintenance of each node would bring.
@@ -36,18 +35,6 @@ func Predict(p Predictor) ([]*whatif.Report, error) {
 func (x *checkRun) loss(counts func(whatif.Problem) bool) {
 	for r := range x.failures() {
 		x.reportProblems("if "+r.Failed[0]+" fails,", r, counts)
-	}
-}
-
-// unknownStarts lets the administrator vouch only for guests. Any other doubt would be hidden for all of them.
-func unknownStarts(x *checkRun) {
-	lossWith(whatif.Unsure)(x)
-	for _, found := range x.found {
-		found.unacceptable = found.SIDs == nil
-		if found.SIDs != nil {
-			sid := string(found.SIDs[0])
-			found.withRemedy(remedy.New("If you know that %s would start on another node, {run} %s", remedy.Text(sid), remedy.Accept(checkUnsure+" "+sid)))
-		}
 	}
 }
 
@@ -110,6 +97,7 @@ func lossWith(kind whatif.Kind) func(*checkRun) {
 // reportedElsewhere are the fatal kinds that have a check of their own.
 var reportedElsewhere = []whatif.Kind{
 	whatif.NoQuorum, whatif.HungMember, whatif.NoMaster, whatif.Disarmed, whatif.CannotStart, whatif.NoStorage, whatif.AtRisk, whatif.Memory,
+	whatif.NoFile,
 }
 
 func notSurvived(x *checkRun) {

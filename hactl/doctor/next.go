@@ -61,6 +61,7 @@ func (f *Facts) causesOfLosses() (causes []cause) {
 		}
 		if check := warningOf(problem, f.Manager); check != "" {
 			add(r.Failed[0], check)
+			add("", check) // some findings name no node
 		}
 		break
 	}

@@ -73,7 +73,7 @@ var recoveryBlockers = []struct{ check, reason string }{
 func (c *Check) bearsOnAnswer() bool {
 	isGrave := c.Severity == Critical || c.Severity == Unknown
 	lists := [][]string{explainDownGuests, explainAbsence, explainNoQuorum, explainNoMaster, {
-		TimedWait, risks.Disarmed, risks.Unprotected, checkWatchdogPromise, checkToken, checkTokenElsewhere, checkFileMissing, checkNotExamined,
+		TimedWait, risks.Disarmed, risks.Unprotected, checkWatchdogPromise, checkToken, checkTokenElsewhere, checkFileMissing, checkNotExamined, checkNewer,
 		checkCannotStart, checkStartAtRisk, checkStorageLost, checkNoMemory, checkNotSurvived,
 	}}
 	isNamed := slices.ContainsFunc(lists, func(checks []string) bool { return slices.Contains(checks, c.Name) })

@@ -55,6 +55,7 @@ var lossReasons = map[whatif.Kind]string{
 	whatif.Memory:            "the other nodes would lack memory",
 	whatif.NoStorage:         "a storage would fail too",
 	whatif.NeedsConfirmation: "you would have to confirm that it is off",
+	whatif.NoFile:            "a {guest} would lack a file",
 	whatif.AtRisk:            "a {guest} might not start",
 }
 
@@ -82,7 +83,7 @@ func (f *Facts) addLosses(p *Protection) {
 			case problem.Kind == whatif.Down:
 				down[sid] = true
 			case problem.Kind == whatif.Unsure:
-				if !f.isVouchedFor(problem, node) {
+				if !f.isVouchedFor(problem) {
 					unchecked[sid] = true
 				}
 			case problem.Kind == whatif.Outside:
@@ -118,7 +119,7 @@ func (f *Facts) nodeLoss(r *whatif.Report) NodeLoss {
 		loss.Seconds = r.Seconds
 	}
 	for _, problem := range r.Problems {
-		if problem.Kind == whatif.Unsure && !f.isVouchedFor(problem, loss.Node) {
+		if problem.Kind == whatif.Unsure && !f.isVouchedFor(problem) {
 			loss.Result = SurvivalUnknown
 		}
 		if problem.Kind.Fatal() {

@@ -9,6 +9,8 @@ import (
 
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
+	"pveha/internal/release"
 	"pveha/internal/store"
 )
 
@@ -22,6 +24,8 @@ const (
 	// maxPublished is how many findings of one check a report has.
 	maxPublished = 5
 	thisNode     = "this node"
+	// firstReporting is the first release whose LRM publishes a report.
+	firstReporting = "0.22.0"
 )
 
 // ExamineMachine runs the checks marked [Local]. The readers of the report apply the accepted risks.
@@ -76,6 +80,9 @@ func (x *checkRun) addPublished(selects func(ha.NodeFinding) bool) {
 				continue
 			}
 			found := &Finding{File: published.File, Line: published.Line, Text: namingNode(published.Text, node)}
+			if published.Severity == string(Critical) && !isLocal[published.Check] {
+				found.Severity = Critical
+			}
 			if published.Advice != "" {
 				found.withAdvice("On " + node + ": " + published.Advice)
 			}
@@ -93,16 +100,22 @@ func namingNode(text, node string) string {
 	return "on " + node + ", " + text
 }
 
-// newerFindings shows the published findings of checks that this release does not have.
+// newerFindings shows the published findings of checks that this release does not publish. A critical one stays critical.
 func newerFindings(x *checkRun) {
-	x.addPublished(func(found ha.NodeFinding) bool { return severities[found.Check] == "" })
+	x.addPublished(func(found ha.NodeFinding) bool { return !isLocal[found.Check] })
 }
 
-// missingReports leaves out an LRM that has only just started.
+// shouldReport reports whether an LRM is one that publishes reports.
+func shouldReport(lrm *ha.LRMStatus) bool {
+	return lrm.ReportsFitness() || platform.Current() != platform.Etcd && lrm.Version != "" && release.AtLeast(lrm.Version, firstReporting)
+}
+
+// missingReports leaves out an LRM that has only just started, and one whose status is stale.
 func missingReports(x *checkRun) {
-	for _, node := range x.Nodes {
-		if fitness := x.reportedFitness(node); fitness.Watchdog != nil && fitness.Report == nil && fitness.Starts == 0 {
-			x.addFinding("the LRM of %s has not been able to examine its machine", node).onNodes(node)
+	for _, node := range x.nodesWith(shouldReport) {
+		lrm := x.LRMs[node]
+		if lrm.Fitness.Report == nil && lrm.Fitness.Starts == 0 && x.StatusAge(node, lrm.Timestamp) <= MaxStatusAge {
+			x.addFinding("the LRM of %s has not been able to examine its machine, or its report is damaged", node).onNodes(node)
 		}
 	}
 }

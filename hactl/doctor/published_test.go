@@ -87,6 +87,8 @@ func TestMissingOrStaleReportIsNoEvidence(t *testing.T) {
 func TestNodesThatCannotReportAreNamed(t *testing.T) {
 	w := healthy(t)
 	w.lrms["node3"].Fitness = ha.Fitness{}
+	require.Equal(t, ProtectionUnknown, w.report().Protection.State, "this release makes reports")
+	w.lrms["node3"].Version = "0.21.0"
 	answer := w.report().Protection
 	require.Equal(t, Protected, answer.State)
 	require.Equal(t, []string{"node3"}, answer.NotExamined[0].Nodes)
@@ -108,4 +110,12 @@ func TestMachineIsExaminedWithoutTheLargeFiles(t *testing.T) {
 	w := healthy(t)
 	require.Empty(t, ExamineMachine(t.Context(), w.sources()).Findings)
 	require.Equal(t, []string{store.CorosyncFile}, sorted(w.reads))
+}
+
+func TestCriticalFindingOfNewerReleaseCounts(t *testing.T) {
+	w := healthy(t)
+	reports("node2", &ha.NodeReport{Findings: []ha.NodeFinding{{Check: "future", Severity: "critical", Text: "this node is on fire"}}})(w)
+	report := w.report()
+	require.Equal(t, Critical, report.Result)
+	require.Equal(t, "node2 is on fire", report.Protection.Reason)
 }

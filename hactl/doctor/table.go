@@ -73,7 +73,7 @@ const (
 // The names of the checks that the [evidence] refers to.
 const (
 	CheckNotProtected    = "not-protected"
-	checkNotExamined     = "not-examined"
+	checkNotExamined     = risks.NotExamined
 	checkUnfit           = "node-unfit"
 	checkCannotLead      = "cannot-lead"
 	checkSilentLRM       = "lrm"
@@ -211,7 +211,7 @@ var Checks = []Check{
 	{
 		Name: checkCannotLead, Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: nodesThatCannotLead, words: fixedPhrase("cannot become master"),
 		Finds:  "a node says that its CRM has not worked for 30 s",
-		Advice: remedy.New("See 'systemctl status pve-ha-crm' there"),
+		Advice: remedy.New("See 'systemctl status pve-ha-crm' there. If it has crashed, restart it when the cause is repaired"),
 	},
 	{
 		Name: NodeOffline, Severity: Warning, By: shared, run: offlineNodes,
@@ -423,7 +423,7 @@ var Checks = []Check{
 		Name: checkCannotStart, Severity: Warning, By: Doctor, run: lossWith(whatif.CannotStart),
 		Except: prediction, Alert: "WouldNotSurvive",
 		Finds:  "a {guest} could not start where it would be recovered",
-		Advice: remedy.New("Give the other nodes what it needs, or bind it to those that have it with a strict rule"),
+		Advice: remedy.New("Correct a mistake in its configuration, give the other nodes what it needs, or bind it to those that have it with a strict rule"),
 	},
 	{
 		Name: "start-detour", Severity: Warning, By: Doctor, run: lossWith(whatif.Detour), Except: prediction,
@@ -453,7 +453,7 @@ var Checks = []Check{
 		Finds: "a replication job fails, cannot run, has never run, or is overdue",
 	},
 	{
-		Name: checkFileMissing, Severity: Warning, By: Doctor, run: missingFiles, Except: costly,
+		Name: checkFileMissing, Severity: Warning, By: Doctor, run: missingFiles, Except: prediction,
 		Finds:  "an ISO image or a snippet of a {guest} is missing on shared storage",
 		Advice: remedy.New("Restore the file, or take it out of the {guest}'s configuration"),
 	},
@@ -765,7 +765,7 @@ var Checks = []Check{
 	{
 		Name: "watchdog-module", Severity: Warning, By: Doctor, Needs: Resources | Local, run: watchdogModule, Except: setUp,
 		Finds:  "softdog runs although another module is set",
-		Advice: remedy.New("It applies from the next boot on, unless something loads softdog first"),
+		Advice: remedy.New("Reboot the node. If softdog is in use again, something else loads it first"),
 	},
 	{
 		Name: "watchdog-pending", Severity: Note, By: Doctor, run: pendingTimeouts,

@@ -362,7 +362,7 @@ var checkCases = []checkCase{
 	{"no-memory", problem(whatif.Memory, "", "node1 would need 9 GiB and has 8"), harmless},
 	{"not-survived", problem(whatif.NoNode, "vm:102", "cannot be recovered: no other node is allowed"), harmless},
 	{"not-survived", problem(whatif.NeedsConfirmation, "vm:102", "frozen"), func(w *world) { w.service().Guarded = false }},
-	{"start-unknown", problem(whatif.Unsure, "vm:102", "might not start on node1"), harmless},
+	{"start-unknown", both(problem(whatif.Unsure, "vm:102", "might not start on node1"), func(w *world) { w.problems[0].Node = "node1" }), harmless},
 	{"replica", problem(whatif.Replica, "vm:102", "on node1 it starts from a replica"), harmless},
 	{"resources-file", resource("\tmax_restarts 2"), resource("\tmax_restart 2")},
 	{"no-guest", func(w *world) { delete(w.guests, 102) }, func(w *world) { w.guest(102, "node2") }},

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/cfgparse/risks"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -12,7 +13,7 @@ import (
 // The checks whose notes say that something could not be checked.
 const (
 	checkNotChecked = "not-checked"
-	checkUnsure     = "start-unknown"
+	checkUnsure     = risks.StartUnknown
 	checkForeign    = "unknown-word"
 	checkMoveUnsure = "move-after-unknown"
 )
@@ -31,6 +32,9 @@ func unchecked(findings []Finding) string {
 			what, _, _ := strings.Cut(strings.TrimPrefix(f.Text, notKnown), ": ")
 			open = append(open, what)
 		case checkUnsure:
+			if f.Accepted != "" {
+				continue
+			}
 			sids = append(sids, f.SIDs...)
 			if len(f.SIDs) == 0 {
 				nodes = append(nodes, f.Nodes...)

@@ -152,13 +152,14 @@ func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 	}
 }
 
-// isBound reports whether a rule allows a service only on its node, and it could start on no other anyway.
+// isBound reports whether a rule allows a service only on its node, and that is the only one on which it could start.
 func (j *judgement) isBound(c Change) bool {
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(j.members)), func(node string) bool { return node == c.From })
 	allowed, _ := j.compiled.NodeAffinity(c.SID, others)
-	return j.needs != nil && len(allowed) == 0 && !slices.ContainsFunc(others, func(node string) bool {
+	mayStart := func(node string) bool {
 		return j.needs.Ask(feasible.Question{SID: c.SID, From: c.From, To: node}).Verdict != feasible.No
-	})
+	}
+	return j.needs != nil && len(allowed) == 0 && mayStart(c.From) && !slices.ContainsFunc(others, mayStart)
 }
 
 // reservations reports the risks and uncertainties of starting a guest on its new node.

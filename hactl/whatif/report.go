@@ -94,6 +94,7 @@ const (
 	CannotStart       Kind = "cannot-start" // the chosen node lacks something that the guest needs
 	CannotMove        Kind = "cannot-move"  // the move would fail, so the guest stays where it is
 	NoStorage         Kind = "no-storage"   // the guest's storage fails together with the node
+	NoFile            Kind = "no-file"      // an ISO image or a snippet is missing on shared storage, which only package doctor can see
 	AtRisk            Kind = "at-risk"      // the configuration suggests that the start or the data is at risk on the new node
 	Interrupted       Kind = "interrupted"  // the guest is down while its node reboots
 	Memory            Kind = "memory"

@@ -130,10 +130,13 @@ func chooseRisks(ctx context.Context, q *cli.Query, p cmdline.Params) (chosen []
 	return chosen, nil
 }
 
-// narrowed replaces a resource or a node with its current faults or its last boot, if the check cannot be accepted for a whole one.
+// narrowed replaces a resource or a node with its current faults, its current doubts or its last boot, if the check cannot be accepted for a whole one.
 func narrowed(facts *doctor.Facts, r risks.Risk) (all []risks.Risk) {
 	if boot, hasBooted := facts.LastBoot(r.Subject); hasBooted && r.Check == boot.Check {
 		return []risks.Risk{boot}
+	}
+	if r.Check == risks.StartUnknown {
+		all = facts.Doubts(r.Subject)
 	}
 	for _, f := range facts.Faults {
 		concerned := r.Subject == string(f.SID) || r.Subject == f.Node
@@ -191,9 +194,7 @@ func removeRisk(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		return err
 	}
 	chosen := func(r risks.Risk) bool {
-		node, _, _ := risks.SplitSubject(r.Subject)
-		isBootOfNode := r.Check == risks.UnplannedBoot && slices.Contains(subjects, node)
-		return r.Check == p.Get("check") && (len(subjects) == 0 || isBootOfNode || slices.Contains(subjects, r.Subject))
+		return r.Check == p.Get("check") && (len(subjects) == 0 || slices.Contains(subjects, r.Owner()) || slices.Contains(subjects, r.Subject))
 	}
 	var removed []risks.Risk
 	err = editRisks(ctx, e, func(file *risks.File) ([]byte, error) {

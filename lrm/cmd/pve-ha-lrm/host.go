@@ -14,6 +14,7 @@ import (
 	"pveha/lrm/agent"
 	"pveha/lrm/pve"
 	"pveha/lrm/pve/selfcheck"
+	"pveha/node"
 	"pveha/node/crashlog"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdclient"
@@ -32,12 +33,12 @@ type host struct {
 	examiner       *selfcheck.Examiner
 }
 
-// examinedFiles change with the findings that decide whether the guests are protected.
+// examinedFiles change with the findings about the daemons and the watchdog.
 var examinedFiles = []string{
 	wdconfig.File, drill.DefaultFiles.Armed, drill.DefaultFiles.Record, "/etc/modules", "/etc/modprobe.d/*", "/run/modprobe.d/*",
 	string(crashlog.StateFileOf(crashlog.RunDir, crmName)), string(crashlog.StateFileOf(crashlog.RunDir, "pve-ha-lrm")),
 	"/run/systemd/units/invocation:pve-ha-crm.service", "/run/systemd/units/invocation:watchdog-mux.service", // they exist while the units run
-	"/etc/systemd/system/multi-user.target.wants",
+	"/etc/systemd/system/multi-user.target.wants", node.DefaultStateDir + "/*-incidents.json",
 }
 
 // examineHost gives the daemon its host. The ha-manager beside this program belongs to the same package.
