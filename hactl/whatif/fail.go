@@ -58,11 +58,15 @@ func (s *Model) fail(nodes []string, storages storageProblems) (*Report, error) 
 		if err != nil {
 			return nil, err
 		}
+		if s.interruptsAnyGuest(r.Failed) {
+			took = max(took, confirmed+fencingRound)
+		}
 		r.Seconds = int64(took)
 	} else if r.Quorate && !r.CanWrite() {
 		w.resetActiveNodes()
 	}
 	w.judge(r)
+	s.noteShutdowns(r)
 	if s.fenceConfig.OnlyPerl {
 		return r, s.byPerl(r)
 	}

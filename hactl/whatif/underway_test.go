@@ -126,3 +126,26 @@ func (f fencing) ReadManagerStatus() (*ha.ManagerStatus, error) {
 	status.NodeStatus["node1"] = ha.NodeFence
 	return status, err
 }
+
+func TestMoveWaitsForItsLostTargetOrMaster(t *testing.T) {
+	s := newSite(t, 5)
+	s.service("vm:100", "node2")
+	require.Zero(t, s.fail("node1").Seconds)
+	recovery := s.fail("node2").Seconds
+
+	entry := s.status.ServiceStatus["vm:100"]
+	entry.State, entry.Target = ha.Relocate, "node3"
+	require.Equal(t, recovery, s.fail("node1").Seconds, "the master")
+	require.Equal(t, recovery, s.fail("node3").Seconds, "the target")
+	require.Less(t, s.fail("node4").Seconds, recovery)
+}
+
+func TestLossBesideAShutdownIsUncertain(t *testing.T) {
+	s := newSite(t, 3)
+	s.service("vm:100", "node1")
+	s.lrms["node3"].Mode = ha.ModeShutdown
+	require.Contains(t, s.fail("node1").Problems, whatif.Problem{
+		Kind: whatif.Unsure, Node: "node3", Text: "node3 may be shutting down, and the prediction assumes that it stays",
+	})
+	require.Empty(t, s.fail("node3").Problems)
+}
