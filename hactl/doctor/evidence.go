@@ -42,6 +42,7 @@ const (
 var evidence = []func(*inquiry) []Gap{
 	(*inquiry).guestsRun,
 	(*inquiry).nothingIsCritical,
+	(*inquiry).masterIsOnline,
 	(*inquiry).lossesAreSurvived,
 	(*inquiry).watchdogsReset,
 	(*inquiry).survivorsStayUp,
@@ -84,6 +85,16 @@ func (q *inquiry) nothingIsCritical() (gaps []Gap) {
 		gaps = append(gaps, q.gapOf(found, disproven))
 	}
 	return gaps
+}
+
+// masterIsOnline covers the time in which the status of a lost master is still recent.
+func (q *inquiry) masterIsOnline() []Gap {
+	master := q.Manager.MasterNode
+	if q.online(master) {
+		return nil
+	}
+	text := fmt.Sprintf("the master %s is offline, and no other node has taken over yet", master)
+	return []Gap{{Text: text, Nodes: []string{master}, weight: disproven, causes: []cause{{check: NodeOffline}}}}
 }
 
 // lossesAreSurvived relies on the simulation. That counts the remaining votes, looks for a node that can become master, and
@@ -245,7 +256,12 @@ func (q *inquiry) gapOf(found *Finding, w weight) Gap {
 // perlNodesUnexamined is the check for the nodes that can give no evidence at all.
 func perlNodesUnexamined(x *checkRun) {
 	var standing, accepted []string
-	for _, node := range x.perlNodes() {
+	nodes := x.perlNodes()
+	master := x.Manager.MasterNode
+	if x.IsManaged() && !x.Manager.TracksProtection() && x.LRMs[master].ReportsFitness() { // only its LRM has been switched
+		nodes = distinct(append(nodes, master))
+	}
+	for _, node := range nodes {
 		if x.reason(risks.Risk{Check: x.check, Subject: node}) == "" {
 			standing = append(standing, node)
 		} else {

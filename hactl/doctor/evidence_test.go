@@ -138,3 +138,22 @@ func TestSurvivorsMustOutlastTheLoss(t *testing.T) {
 	token(40000)(w)
 	require.Equal(t, "the loss of a node can also reset node1, node2, node3", w.report().Protection.Reason)
 }
+
+func TestRecentStatusOfALostMasterIsNoEvidence(t *testing.T) {
+	w := healthy(t)
+	w.nodes(5, "")
+	w.manager.MasterNode = "node5"
+	require.Equal(t, Protected, w.report().Protection.State)
+	offline("node5")(w)
+	answer := w.report().Protection
+	require.True(t, answer.IsImpaired())
+	require.Contains(t, answer.Reason, "no other node has taken over yet")
+}
+
+func TestPerlMasterBesideOurLRMIsNotExamined(t *testing.T) {
+	w := healthy(t)
+	w.manager.Proofs = nil
+	answer := w.report().Protection
+	require.Equal(t, ProtectionUnknown, answer.State)
+	require.Contains(t, answer.Reason, "the Perl stack on node1 ")
+}

@@ -26,7 +26,7 @@ type NodeLoss struct {
 	Node      string   `json:"node"`
 	Result    Survival `json:"result"`
 	Recovered int      `json:"recovered"`         // how many of its guests would run on other nodes
-	Seconds   int64    `json:"seconds,omitempty"` // until they are started there
+	Seconds   int64    `json:"seconds,omitempty"` // until they are started there, and moves that the loss interrupts continue
 	// Kind and Reason describe the first obstacle.
 	Kind     whatif.Kind `json:"kind,omitempty"`
 	Reason   string      `json:"reason,omitempty"`
@@ -115,7 +115,7 @@ func (f *Facts) addLosses(p *Protection) {
 
 func (f *Facts) nodeLoss(r *whatif.Report) NodeLoss {
 	loss := NodeLoss{Node: r.Failed[0], Result: Survived, Recovered: f.recovered(r)}
-	if loss.Recovered > 0 {
+	if loss.Recovered > 0 || r.DelaysOthers {
 		loss.Seconds = r.Seconds
 	}
 	for _, problem := range r.Problems {

@@ -58,10 +58,9 @@ func (s *Model) fail(nodes []string, storages storageProblems) (*Report, error) 
 		if err != nil {
 			return nil, err
 		}
-		if s.interruptsAnyGuest(r.Failed) {
-			took = max(took, confirmed+fencingRound)
-		}
-		r.Seconds = int64(took)
+		delay := s.delayOfOthers(r.Failed, confirmed)
+		r.DelaysOthers = delay > 0
+		r.Seconds = int64(max(took, delay))
 	} else if r.Quorate && !r.CanWrite() {
 		w.resetActiveNodes()
 	}

@@ -39,6 +39,8 @@ type Report struct {
 	Problems []Problem        `json:"problems"`
 	// LosesQDevice means that the quorum would end only because the QDevice runs inside the cluster.
 	LosesQDevice bool `json:"-"`
+	// DelaysOthers means that a guest which is being moved or started on another node may have to wait for Seconds too.
+	DelaysOthers bool `json:"-"`
 
 	staying  []ha.SID        // the guests that would still be on those nodes when they go down
 	storages storageProblems // from [Model.examineStorages]

@@ -9,20 +9,25 @@ import (
 
 // This file has what is under way in a snapshot, and what the simulation of a failure would leave out.
 
-// interruptsAnyGuest reports whether a guest on another node may have to wait until the failed nodes are fenced. It may
-// arrive on one of them at any moment, or need the master for its next step.
-func (s *Model) interruptsAnyGuest(failed []string) bool {
+// delayOfOthers returns for how long a guest on another node may be down after a failure, or 0. fenced is the time after which
+// the failed nodes are fenced.
+//
+// A guest that is not at rest needs the master for its next step. One that is being moved to a failed node may just have arrived
+// there. Otherwise it is not started while the last guest list of that node counts.
+func (s *Model) delayOfOthers(failed []string, fenced ha.Seconds) (delay ha.Seconds) {
 	losesMaster := slices.Contains(failed, s.status.MasterNode)
+	detection := ha.Seconds(s.fenceConfig.Corosync.Detection(len(s.members)).Seconds())
 	for sid, entry := range s.status.ServiceStatus {
-		if s.services[sid].State != ha.RequestStarted {
-			continue
-		}
 		isAtRest := entry.State == ha.Started && entry.Running
-		if slices.Contains(failed, entry.Target) || losesMaster && !isAtRest {
-			return true
+		switch {
+		case isAtRest, s.services[sid].State != ha.RequestStarted:
+		case slices.Contains(failed, entry.Target):
+			return max(fenced, detection+ha.LockLifetime) + fencingRound
+		case losesMaster:
+			delay = fenced + fencingRound
 		}
 	}
-	return false
+	return delay
 }
 
 // noteShutdowns names the remaining nodes that the prediction counts on, although they may be about to go down.

@@ -136,7 +136,7 @@ func TestMoveWaitsForItsLostTargetOrMaster(t *testing.T) {
 	entry := s.status.ServiceStatus["vm:100"]
 	entry.State, entry.Target = ha.Relocate, "node3"
 	require.Equal(t, recovery, s.fail("node1").Seconds, "the master")
-	require.Equal(t, recovery, s.fail("node3").Seconds, "the target")
+	require.Greater(t, s.fail("node3").Seconds, recovery, "the guest list of the target counts for longer than its lock")
 	require.Less(t, s.fail("node4").Seconds, recovery)
 }
 
