@@ -22,6 +22,8 @@ type Config struct {
 	OnlyPerl bool
 	// Failing is for estimates too: these nodes have further devices, which the master would try in vain.
 	Failing map[string]bool
+	// FailingFirst counts those of them that come before the first working device.
+	FailingFirst map[string]int
 
 	lastResort bool // see [Config.AsLastResort]
 }

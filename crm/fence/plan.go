@@ -204,6 +204,15 @@ func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatu
 	if len(p.Levels) > 0 {
 		off += c.Wiring.Proof(node, p.Levels[0]).Seconds
 	}
+	inVain := ha.Seconds(c.FailingFirst[node]) * c.Timeout // a device that fails may do so by not answering
+	off += inVain
+	if c.Mode == hacfg.FencingBoth && inVain > 0 && e.Method != ByAdministrator {
+		if isMaster { // its successor tries the devices only when it has the manager lock
+			e.Seconds += inVain
+		}
+		e.Seconds = max(e.Seconds, off)
+		e.Fallback = e.Seconds
+	}
 	deviceIsFaster := off < e.Seconds || e.Method == ByAdministrator
 	maySwitchOff := !isMaster || MasterNeedsOff(master)
 	switch {

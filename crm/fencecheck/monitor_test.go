@@ -207,6 +207,36 @@ func TestPredictionsNeedADeviceToWorkFromEveryOtherNode(t *testing.T) {
 	require.Equal(t, Working, s.connection("n1").Condition)
 }
 
+func TestEstimateIncludesTheTimeoutOfAFailingDevice(t *testing.T) {
+	mode, masterNode := hacfg.FencingHardware, "n2"
+	seconds := func(failing string) ha.Seconds {
+		s := newSite(t, "ip=%s")
+		const text = "device a fence_test\nconnect a node=n1 ip=a\ndevice b fence_test\nconnect b node=n1 ip=b"
+		devices, err := hacfg.ParseFenceStrictly("", []byte(text))
+		require.NoError(t, err)
+		s.config.Devices, s.config.Mode = devices, mode
+		s.respond("ip="+failing, refused)
+		s.pass(3 * time.Hour)
+		require.NoError(t, ChangeState(t.Context(), s, func(state *fencestate.State) {
+			for _, level := range s.config.Levels("n1") {
+				state.Prove("n1", level, 1, 0)
+			}
+		}))
+		master := &ha.ManagerStatus{MasterNode: masterNode, Promise: 1, Proofs: &ha.Proofs{}, NodeStatus: map[string]ha.NodeState{}}
+		for _, node := range nodes {
+			master.NodeStatus[node] = ha.NodeOnline
+		}
+		return s.status().Reliable(s.config).Estimate("n1", master, &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive}).Seconds
+	}
+	require.Equal(t, seconds("none")+hacfg.DefaultFenceOptions().Timeout, seconds("a"))
+	require.Equal(t, seconds("none"), seconds("b"), "the master does not get to that device")
+
+	mode = hacfg.FencingBoth
+	require.Equal(t, seconds("none"), seconds("a"), "the lock expires later")
+	masterNode = "n1"
+	require.Equal(t, seconds("none")+hacfg.DefaultFenceOptions().Timeout, seconds("a"))
+}
+
 func TestOffForARunningNode(t *testing.T) {
 	t.Run("suspends the device", func(t *testing.T) {
 		s := newSite(t, "ip=%s")

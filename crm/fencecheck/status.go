@@ -222,12 +222,18 @@ func (s *Status) Reliable(config fence.Config) fence.Config {
 	broken := map[link]bool{}
 	config.Wiring = s.State.Wiring
 	config.Failing = map[string]bool{}
+	config.FailingFirst = map[string]int{}
+	hasWorking := map[string]bool{}
 	for _, c := range s.Connections() {
 		isWithheld := c.Condition == Suspended || s.State.Drill.Holds(c.Node, s.now)
 		broken[link{c.Device, c.Node}] = c.Condition == Failing || isWithheld
 		if c.Condition == Failing {
 			config.Failing[c.Node] = true
 		}
+		if c.Condition == Failing && !hasWorking[c.Node] {
+			config.FailingFirst[c.Node]++
+		}
+		hasWorking[c.Node] = hasWorking[c.Node] || !broken[link{c.Device, c.Node}]
 	}
 	config.Devices = config.Devices.Without(func(device, node string) bool { return broken[link{device, node}] })
 	return config
