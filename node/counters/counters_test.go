@@ -179,3 +179,15 @@ func TestCountsOfARemovedServiceAreDropped(t *testing.T) {
 	require.Equal(t, map[ha.SID]uint64{"vm:101": 1}, c.Restarts)
 	require.Equal(t, map[ha.SID]uint64{"vm:101": 1}, c.FailedStarts)
 }
+
+func TestCountsAreStaleWithoutRounds(t *testing.T) {
+	dir := t.TempDir()
+	require.False(t, AreStale(dir, history.CRM), "a daemon without counts may work")
+	file := fileOf(dir, history.CRM)
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
+	for age, isStale := range map[time.Duration]bool{roundsEvery: false, 2 * roundsEvery: true} {
+		written := time.Now().Add(-age)
+		require.NoError(t, os.Chtimes(file, written, written))
+		require.Equal(t, isStale, AreStale(dir, history.CRM), age)
+	}
+}

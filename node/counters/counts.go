@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -82,6 +83,15 @@ func (h *Histogram) valid() bool {
 
 func fileOf(dir string, daemon history.Program) string {
 	return filepath.Join(dir, "pve-ha-"+string(daemon)+".counts")
+}
+
+// staleAfter is the age of a file by which a round should have replaced it.
+const staleAfter = roundsEvery + 30*time.Second
+
+// AreStale reports whether a daemon keeps counts, and has stopped doing rounds.
+func AreStale(dir string, daemon history.Program) bool {
+	info, err := os.Lstat(fileOf(dir, daemon))
+	return err == nil && time.Since(info.ModTime()) > staleAfter
 }
 
 // Read returns the counts of a daemon. It returns nil if the daemon is not running, belongs to the Perl stack or is

@@ -10,11 +10,13 @@ import (
 
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/internal/supervise"
 	"pveha/lrm/agent"
 	"pveha/lrm/pve"
 	"pveha/lrm/pve/selfcheck"
 	"pveha/node"
+	"pveha/node/counters"
 	"pveha/node/crashlog"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdclient"
@@ -74,6 +76,8 @@ func (host) CheckCRM() error {
 		return errors.New("its CRM does not run")
 	case defects.RoundsFailed.After(since):
 		return errors.New("the rounds of its CRM keep failing")
+	case counters.AreStale(counters.DefaultDir, history.CRM):
+		return errors.New("its CRM hangs")
 	}
 	return nil
 }
