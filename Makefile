@@ -69,13 +69,13 @@ demo: build ## simulate a failover; SEED=n and SCENARIO=path choose which
 SHORT := $(if $(FULL),,-short)
 
 # Compiler, linker and tests make much garbage and keep little, and no test needs debug information.
-test long-test etcd-test race mutation: export GOGC ?= 400
+test long-test etcd-test race mutation protection: export GOGC ?= 400
 test long-test etcd-test race mutation: export GOFLAGS := $(sort $(GOFLAGS) -gcflags=all=-dwarf=false)
 
 # What make test leaves to make long-test: the tests of the simulator and of the testing tools, the comparisons with
 # other programs, and the longest tests of the fault injection.
 LONG_PACKAGES := ./compat/cmd/... ./compat/scenarios ./pmxcfsio/ipcc/qb ./simulator/... \
-	./testbed/cfsemu/... ./testbed/cmd/... ./testbed/e2e/... ./testbed/kit/released ./testbed/storm/availability
+	./testbed/cfsemu/... ./testbed/cmd/... ./testbed/e2e/... ./testbed/kit/released ./testbed/storm/availability ./testbed/storm/protection
 LONG_TESTS    := TestLongSavedScenarios TestReleasedScenarios TestRunIsDeterministic TestSystematicSample \
 	TestInferredCausesAreMostlyRight TestFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster TestSecondsUntilFenced \
 	TestRefreshJustBeforeAWriteHangsIsSeenInTime TestPredictedLossesHappen TestRecordedRoundsReplay \
@@ -102,7 +102,7 @@ etcd-test: ## run the tests of the module etcd
 SEQUENTIAL := cfgparse.* compat/.* fuzz packaging/switchover simulator simulator/(demo|internal/recording) \
 	crm crm/(decide|feasible|fence|nodestate|placement|rationale|replay|rules|usage) \
 	lrm lrm/(action|health|isolation) lrm/internal/(inventory|queue|selffence|shutdown|startorder|view) \
-	hactl/(doctor|timeline|whatif) testbed/(perlstack.*|repocheck|storm|storm/availability|cmd/pve-ha-storm) testbed/kit/(corpus|golden|released|sample) \
+	hactl/(doctor|timeline|whatif) testbed/(perlstack.*|repocheck|storm|storm/(availability|protection)|cmd/pve-ha-storm) testbed/kit/(corpus|golden|released|sample) \
 	internal/(budget|errno|guest|ha|history|order|perljson|release|store|ownfile|sdnotify)
 
 .PHONY: race
@@ -424,6 +424,10 @@ combinations: build ## compare sequences of two ordinary events with their accep
 .PHONY: combinations-update
 combinations-update: build ## accept their current results, and list what has become worse or better; SHARD=i/n plays a part
 	bin/pve-ha-storm combinations --update --shard $(or $(SHARD),1/1) --jobs $$(nproc) $(STORMFLAGS)
+
+.PHONY: protection
+protection: ## compare the answer of doctor with the real loss of each node in random simulated states; STATES=n (2000), SEED=n
+	$(GO) test -trimpath -vet=off -count=1 -timeout 0 -v $(TESTFLAGS) ./testbed/storm/protection -states $(or $(STATES),2000) -seed $(or $(SEED),1)
 
 .PHONY: perl-report
 perl-report: build ## report how such sequences compare with the Perl stack; SAMPLE=n (4000; 0 is all), SEED=n

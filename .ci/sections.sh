@@ -13,7 +13,7 @@ computing=(lint "${comparisons[@]}" "${simulations[@]}")
 # The sections of each tier, in the order that fails soonest. A release needs both nightly and full, so full has a
 # section of nightly only if it runs more cases of it.
 gate=(generated build e2e test long-test etcd-test "${computing[@]}" demo)
-nightly=(race etcd-debian deb model "${simulations[@]}" systematic mutation fuzz e2e package-test web-test etcd-e2e storage-test)
+nightly=(race etcd-debian deb model "${simulations[@]}" systematic protection mutation fuzz e2e package-test web-test etcd-e2e storage-test)
 full=(
     generated build test long-test etcd-test race deb lint "${comparisons[@]}" systematic demo
     vm vm-health vm-migration browser prometheus e2e package-test web-test etcd-e2e package-test-trixie storage-test-trixie etcd-demo
@@ -49,6 +49,7 @@ run_section() {
     fault-injection*) inject_faults "$1" native ;;
     combinations) make combinations SAMPLE="$(by_tier 250 3000 0)" SEED="$seed" STORMFLAGS="--keep $logs" ;;
     systematic) systematic ;;
+    protection) make protection STATES=1000 SEED="$seed" ;;
     e2e)
         if [ "$tier" = gate ]; then
             tests e2e TestPowerCut

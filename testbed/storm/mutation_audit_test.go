@@ -92,7 +92,7 @@ func TestAuditList(t *testing.T) {
 
 	for _, m := range allMutations() {
 		risksDoubleRun := slices.ContainsFunc(m.breaks, func(broken string) bool { return slices.Contains(againstDoubleRuns, broken) })
-		isUnclassified := m.test != "" && !slices.Contains(onlyAvailability, m.name)
+		isUnclassified := m.test != "" && m.test != answerTest && !slices.Contains(onlyAvailability, m.name)
 		if (risksDoubleRun || isUnclassified) && !slices.Contains(listed, m.edit.file) {
 			t.Errorf("the mutation %q removes a rule from %s, which is not in auditList", m.name, m.edit.file)
 		}

@@ -50,6 +50,7 @@ func allMutations() []mutation {
 		mutations, protectionMutations, corosyncMutations, fencingMutations, replicaMutations, shortcutMutations, absentMutations,
 		migrationMutations, lrmMutations, successionMutations, isolationMutations, reasonMutations, evacuationMutations,
 		commandMutations, policyMutations, rebootMutations, reassignMutations, obstacleMutations, continuationMutations,
+		evidenceMutations,
 	)
 }
 

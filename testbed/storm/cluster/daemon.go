@@ -29,6 +29,8 @@ type Daemon struct {
 	hasExited bool          // in order
 	State     func() string
 
+	roundBegan time.Duration // or its process
+
 	LastStatus *ha.ManagerStatus // the status that a pve-ha-go LRM read last
 
 	recording  bool
@@ -63,6 +65,7 @@ func (d *Daemon) run(open func(*Daemon) iterator) {
 			d.signalled = false
 			d.loop.RequestShutdown()
 		}
+		d.roundBegan = d.Host.Cluster.Loop.Now()
 		alive, err := d.loop.Iterate()
 		if err != nil {
 			d.Printf("err got unexpected error - %v", err)

@@ -73,7 +73,7 @@ func (m *mux) handle(e watchdogmux.Event) {
 			m.node.Cluster.Observer.WatchdogExpired(m.node, m.clients[id].process)
 		}
 		m.node.Cluster.Loop.After(m.node.resetTime(m.timeouts.Device), func() {
-			if m.node.Mux == m && m.node.Power {
+			if m.node.Mux == m && m.node.Power && m.node.Driver().Resets() {
 				m.node.reset("reset by its watchdog")
 			}
 		})

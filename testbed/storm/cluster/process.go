@@ -22,6 +22,7 @@ type Process struct {
 	doomedAt int      // the call at which a crash loop kills it; 0: none
 	Closers  []func() // called when the process has ended, like the kernel closing its files
 
+	HasNoDelays   bool   // its calls take no time unless they have to wait
 	HasReadStatus bool   // it has read the manager status
 	peer          *Node  // the target of its migration
 	Guest         ha.SID // on which a worker acts
@@ -103,6 +104,7 @@ func (p *Process) point() {
 		p.Pause(time.Nanosecond)
 	}
 	switch draw := p.delays.Uint32(); {
+	case p.HasNoDelays:
 	case draw%rarelyOneIn == 0:
 		p.delay(rareDelay)
 	case draw%oneIn == 0:

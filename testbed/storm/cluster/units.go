@@ -76,7 +76,7 @@ func (u *units) startDaemon(slot **Daemon, name string, native, perl func(*Daemo
 			u.n.Cluster.noteParticipants(sid, false, u.n)
 		}
 	}
-	d := &Daemon{}
+	d := &Daemon{roundBegan: u.n.Cluster.Loop.Now()}
 	*slot = d
 	open := native
 	if u.n.Stacks[name] == scenario.Perl {

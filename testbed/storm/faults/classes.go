@@ -10,7 +10,7 @@ const (
 	classProcedure
 	// classCheck tells the audit what must hold.
 	classCheck
-	// classControl ends or measures the run. [await] and [whenUp], which time other events, have their own syntax.
+	// classControl ends or measures the run, or adds reports that most runs do without. [await] and [whenUp], which time other events, have their own syntax.
 	classControl
 )
 
@@ -45,6 +45,14 @@ var checks = map[string]verb{
 var controls = map[string]verb{
 	// The measurement starts here, and earlier events are only setup. See storm.Measure.
 	"measure": {"", func(in *Injector, _ args) { in.audit.Meter.Restart() }},
+	// From now on the nodes run a stand-in of pvestatd.
+	"pvestatd": {"", func(in *Injector, _ args) { in.StartPvestatd() }},
+	// Each member makes its hourly check of the fence devices.
+	"check-devices": {"", func(in *Injector, _ args) {
+		for _, n := range in.Nodes {
+			n.CheckDevices()
+		}
+	}},
 	// The run ends when all guests have run for SECONDS after the last event.
 	"end-when-running": {"SECONDS", func(in *Injector, a args) { in.endWhenRunning(a.d, 0) }},
 	// The run ends as soon as the cluster has recovered from "leave-at", with the checks of "settled".

@@ -90,7 +90,7 @@ type period struct{ begin, end time.Duration }
 // period without faults at whose end everything must have recovered, for about an hour.
 func (w Profile) Random(seed uint64) *scenario.Scenario {
 	p := &planner{randomArgs: randomArgs{Rand: rand.New(rand.NewPCG(seed, 16)), Profile: w, h: &scenario.Scenario{Seed: seed, Benign: w.Benign, Ignored: w.Ignored, Drivers: map[string]string{}}}}
-	p.build()
+	p.build(p.size())
 	p.at = scenario.QuietStart
 	p.periodBegin = p.at
 	switch {
@@ -147,8 +147,7 @@ func (p *planner) eventAt(at time.Duration, verb string, args ...string) {
 }
 
 // build chooses the nodes, guests and configuration.
-func (p *planner) build() {
-	nodes := p.size()
+func (p *planner) build(nodes int) {
 	p.h.Corosync = p.corosync(nodes)
 	for i := range nodes {
 		c, l := scenario.Native, scenario.Native

@@ -15,9 +15,10 @@ var ObstacleVerbs = []string{
 // LocalStorage is defined on all nodes, and each of them has its own content.
 const LocalStorage = "local-zfs"
 
-// HasObstacles reports whether a scenario has such an event, or a guest with a disk on [LocalStorage].
+// HasObstacles reports whether a scenario has such an event, or a guest with a disk on [LocalStorage]. One that runs
+// pvestatd counts too, because its nodes are to report all that real ones do.
 func (h *Scenario) HasObstacles() bool {
-	isObstacle := func(e Event) bool { return slices.Contains(ObstacleVerbs, e.Verb) }
+	isObstacle := func(e Event) bool { return slices.Contains(ObstacleVerbs, e.Verb) || e.Verb == "pvestatd" }
 	hasLocalDisk := func(f File) bool { return strings.Contains(f.Text, LocalStorage+":") }
 	return slices.ContainsFunc(h.Events, isObstacle) || slices.ContainsFunc(h.Files, hasLocalDisk)
 }
