@@ -86,6 +86,8 @@ type Reason struct {
 	// Risk marks an [Unknown] for which the configuration suggests that the start would fail. The
 	// master ignores the flag, but a prediction does not report such a guest as safe.
 	Risk bool `json:"risk,omitempty"`
+	// Unreported marks an [Unknown] for something that the target would normally publish about itself.
+	Unreported bool `json:"-"`
 	// NoWorse marks a risk that the guest has on its present node too, so that a move does not add it.
 	NoWorse bool `json:"-"`
 	// Doubt is set for an [Unknown] that makes another node the better target of a move.
@@ -233,6 +235,11 @@ func (k *check) caveat(subject Subject, format string, args ...any) {
 // addUnknown adds an [Unknown] reason for something that cannot be determined from the files.
 func (k *check) addUnknown(subject Subject, format string, args ...any) {
 	k.add(Reason{Verdict: Unknown, Subject: subject, Text: fmt.Sprintf(format, args...)})
+}
+
+// unreported adds an [Unknown] reason for something that the target has not published.
+func (k *check) unreported(subject Subject, format string, args ...any) {
+	k.add(Reason{Verdict: Unknown, Subject: subject, Text: fmt.Sprintf(format, args...), Unreported: true})
 }
 
 // risk adds an [Unknown] reason for something that is likely, but not certain, to prevent the

@@ -69,7 +69,9 @@ func (k *check) network(_, value string) {
 		k.local(Network, "%v", err)
 	case h.bridges != nil, isVnet && h.zones[vnet.Zone].Status == "available":
 	default:
-		k.local(Network, "the LRM there does not tell whether it has bridge '%s'", name)
+		if !k.atHome() {
+			k.unreported(Network, "the LRM there does not tell whether it has bridge '%s'", name)
+		}
 	}
 }
 

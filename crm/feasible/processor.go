@@ -30,7 +30,9 @@ func (k *check) processor() {
 		k.addUnknown(CPU, "the number of its CPUs is not understood")
 	case cpus <= 1:
 	case to.cpus == 0:
-		k.local(CPU, "that node has not published the number of its CPUs")
+		if !k.atHome() {
+			k.unreported(CPU, "that node has not published the number of its CPUs")
+		}
 	case cpus > to.cpus:
 		k.refuse(tooManyCPUs, cpus, to.cpus)
 	}

@@ -108,7 +108,7 @@ func (k *check) active(s *section) bool {
 		return false
 	case h.reported == 0:
 		k.inactive = append(k.inactive, s.ID)
-		k.addUnknown(Storage, "pvestatd does not report there which storage is active")
+		k.unreported(Storage, "pvestatd does not report there which storage is active")
 	}
 	return true
 }

@@ -18,7 +18,7 @@ import (
 // doubtSubject returns the subject of the risk that vouches for a doubt: its guest or node, and a digest of its text. It returns ""
 // for a doubt that only a repair can remove.
 func doubtSubject(p whatif.Problem) string {
-	if p.Kind != whatif.Unsure || p.Storage != "" || p.Node == "" {
+	if p.Kind != whatif.Unsure || p.Storage != "" || p.Unreported || p.Node == "" {
 		return ""
 	}
 	owner, text := string(p.SID), strings.Replace(p.Text, " on "+p.Node+":", "", 1) // it applies to every target
@@ -30,8 +30,11 @@ func doubtSubject(p whatif.Problem) string {
 	return risks.Doubt(owner, fmt.Sprintf("%x", digest[:4]))
 }
 
-// isVouchedFor reports whether the administrator has accepted a doubt.
+// isVouchedFor reports whether the administrator has accepted a doubt, or that its node runs the Perl stack and reports little.
 func (f *Facts) isVouchedFor(p whatif.Problem) bool {
+	if p.Unreported {
+		return f.LRM(p.Node).Daemons() == "" && f.accepted.Accepts(risks.NotExamined, p.Node)
+	}
 	subject := doubtSubject(p)
 	return subject != "" && f.accepted.Accepts(risks.StartUnknown, subject)
 }
@@ -53,7 +56,9 @@ func unknownStarts(x *checkRun) {
 	for r := range x.failures() {
 		event := "if " + r.Failed[0] + " fails,"
 		first := len(x.found)
-		x.reportProblems(event, r, func(p whatif.Problem) bool { return p.Kind == whatif.Unsure && doubtSubject(p) == "" })
+		x.reportProblems(event, r, func(p whatif.Problem) bool {
+			return p.Kind == whatif.Unsure && doubtSubject(p) == "" && !x.isVouchedFor(p)
+		})
 		for _, found := range x.found[first:] {
 			found.unacceptable = true
 		}

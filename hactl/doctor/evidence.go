@@ -179,7 +179,10 @@ func (q *inquiry) startsAreKnown() (gaps []Gap) {
 			gap.Text = first[d].About(gap.SIDs...)
 		}
 		if first[d].Kind == whatif.Unsure {
-			gap.Check, gap.weight, gap.causes = checkUnsure, unproven, []cause{{check: risks.Clocks}, {check: checkUnsure, sids: gap.SIDs}}
+			gap.Check, gap.weight, gap.causes = checkUnsure, unproven, []cause{{check: checkUnsure, sids: gap.SIDs}}
+		}
+		if node := first[d].Node; first[d].Unreported {
+			gap.causes = append([]cause{{check: checkNotExamined, node: node}, {check: risks.Clocks}}, gap.causes...)
 		}
 		gaps = append(gaps, gap)
 	}

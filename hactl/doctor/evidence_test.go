@@ -157,3 +157,28 @@ func TestPerlMasterBesideOurLRMIsNotExamined(t *testing.T) {
 	require.Equal(t, ProtectionUnknown, answer.State)
 	require.Contains(t, answer.Reason, "the Perl stack on node1 ")
 }
+
+func TestWhatANodeDoesNotReportIsNotAcceptedPerGuest(t *testing.T) {
+	w := healthy(t)
+	w.problems = []whatif.Problem{{Kind: whatif.Unsure, SID: "vm:102", Node: "node3", Text: "might not start on node3", Unreported: true}}
+	accepted("not-examined node3 It ran the Perl stack.\n")(w)
+	require.Empty(t, w.facts().Doubts("vm:102"))
+	require.Contains(t, w.report().Protection.Next.Advice, "pvestatd")
+
+	w.perl("node3")
+	require.Equal(t, Protected, w.report().Protection.State)
+	accepted("")(w)
+	require.Equal(t, checkNotExamined, w.report().Protection.Next.Check)
+}
+
+func TestAcceptedLackHidesNoDoubt(t *testing.T) {
+	w := healthy(t)
+	accepted("cannot-start vm:102 Its disk is local.\n")(w)
+	w.problems = []whatif.Problem{
+		{Kind: whatif.CannotStart, SID: "vm:102", Text: "cannot start on node1"},
+		{Kind: whatif.Unsure, SID: "vm:101", Node: "node3", Text: "might not start on node3"},
+	}
+	answer := w.report().Protection
+	require.True(t, answer.Accepted)
+	require.Equal(t, []ha.SID{"vm:101"}, answer.Next.SIDs)
+}

@@ -63,6 +63,9 @@ func (x *checkRun) reportProblems(event string, r *whatif.Report, counts func(wh
 		if first.Absent != "" {
 			found.withAdvice(fmt.Sprintf("Return %s to service, which could take %s", first.Absent, part[0]))
 		}
+		if first.Unreported {
+			found.withAdvice("If this lasts, see 'systemctl status pvestatd pve-ha-lrm' on " + first.Node)
+		}
 		if first.Storage != "" {
 			found.withRemedy(first.Remedy)
 		}

@@ -31,6 +31,7 @@ func (c cause) selects(found *Finding) bool {
 var (
 	explainDownGuests = []string{
 		"waiting-for-proof", "guest-down", "service-error", "stranded", "guest-halted", "no-link", "storage-failed", "guest-waits", "delayed",
+		risks.NoGuest,
 	}
 	explainAbsence  = []string{"drain-halted", "drain", "maintenance", NodeOffline, checkUnfit, checkSilentLRM}
 	explainNoQuorum = []string{NodeOffline, risks.MemberDown, "qdevice-silent", checkQuorumMargin}

@@ -194,6 +194,9 @@ func (p *Protection) weigh(gaps []Gap, findings []Finding) {
 	case accepted != nil:
 		p.setFrom(p.impairedState(), accepted, findings)
 		p.Accepted = true
+		if unknown != nil {
+			p.causes = unknown[0].causes
+		}
 	case unknown != nil:
 		p.setFrom(ProtectionUnknown, unknown, findings)
 	default:

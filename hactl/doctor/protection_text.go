@@ -88,7 +88,11 @@ func (p *Protection) nextStep() string {
 	next := p.Next
 	switch {
 	case next != nil:
-		subject := cmp.Or(snapshot.SomeOf(next.SIDs), next.File, snapshot.SomeOf(next.Nodes))
+		place := next.File
+		if next.Line > 0 {
+			place = fmt.Sprintf("%s:%d", next.File, next.Line)
+		}
+		subject := cmp.Or(snapshot.SomeOf(next.SIDs), place, snapshot.SomeOf(next.Nodes))
 		if subject != "" {
 			subject = ", " + subject
 		}

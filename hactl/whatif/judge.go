@@ -178,7 +178,8 @@ func (j *judgement) reservations(c Change) {
 			if reason.Risk {
 				j.note(AtRisk, c.SID, c.To, fmt.Sprintf("may not survive on %s: %s", c.To, reason.Text))
 			} else {
-				j.note(Unsure, c.SID, c.To, fmt.Sprintf("might not start on %s: %s", c.To, reason.Text))
+				text := fmt.Sprintf("might not start on %s: %s", c.To, reason.Text)
+				j.Problems = append(j.Problems, Problem{Kind: Unsure, SID: c.SID, Node: c.To, Text: text, Unreported: reason.Unreported})
 			}
 		case feasible.Yes:
 			text := fmt.Sprintf("on %s %s", c.To, reason.Text)

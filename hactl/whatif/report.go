@@ -76,6 +76,8 @@ type Problem struct {
 	// Absent is a node that could take the guest of a [NoNode] or [CannotStart] problem, or one of those that cause a [Memory]
 	// problem, if it were not in maintenance, offline or unfit.
 	Absent string `json:"absent,omitempty"`
+	// Unreported marks an [Unsure] problem whose cause is that its node has not published something.
+	Unreported bool `json:"-"`
 	// ReplicaTime is the time of the replica in a [Replica] problem, if that is known.
 	ReplicaTime ha.Epoch `json:"replica_time,omitempty"`
 	// Remedy is Text before it was rendered, in a [NeedsConfirmation] problem. In a problem with a Storage, it is
