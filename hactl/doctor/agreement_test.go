@@ -77,7 +77,9 @@ func TestDoctorStatusAndMetricsAgree(t *testing.T) {
 
 func TestAllReadersGiveTheSameAnswer(t *testing.T) {
 	doctor.EachHarmed(t, func(t *testing.T, h doctor.Harmed) {
-		if h.Check.Name == "guests-unread" { // only monitoring has a time limit
+		hasTimeLimit := h.Check.Name == "guests-unread"                            // only monitoring has one
+		isLarge := h.Check.Name == "status-crowded" || h.Check.Name == "file-size" // status-full stands for those
+		if hasTimeLimit || isLarge {
 			return
 		}
 		for range 2 {

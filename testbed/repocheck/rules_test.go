@@ -49,7 +49,7 @@ type ban struct {
 var commands = []pattern{"*/cmd/..."}
 
 // onTheNode are the packages of the daemons that access the machine and the cluster.
-var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lrm/pve", "lrm/storage", "lrm/worker"}, commands...)
+var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lrm/pve", "lrm/pve/selfcheck", "lrm/storage", "lrm/worker"}, commands...)
 
 var testKits = []pattern{
 	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/fake", "lrm/internal/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",

@@ -18,7 +18,6 @@ import (
 	"pveha/node"
 	"pveha/node/counters"
 	"pveha/node/crashlog"
-	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdclient"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -37,7 +36,8 @@ type host struct {
 
 // examinedFiles change with the findings about the daemons and the watchdog.
 var examinedFiles = []string{
-	wdconfig.File, drill.DefaultFiles.Armed, drill.DefaultFiles.Record, "/etc/modules", "/etc/modprobe.d/*", "/run/modprobe.d/*",
+	wdconfig.File, "/run/watchdog-mux.device", node.DefaultStateDir + "/watchdog-drills.json",
+	"/etc/modules", "/etc/modprobe.d/*", "/run/modprobe.d/*",
 	string(crashlog.StateFileOf(crashlog.RunDir, crmName)), string(crashlog.StateFileOf(crashlog.RunDir, "pve-ha-lrm")),
 	"/run/systemd/units/invocation:pve-ha-crm.service", "/run/systemd/units/invocation:watchdog-mux.service", // they exist while the units run
 	"/etc/systemd/system/multi-user.target.wants", node.DefaultStateDir + "/*-incidents.json",
