@@ -38,7 +38,7 @@ var evidenceMutations = []mutation{
 	{
 		name: "protected without the disk", test: answerTest,
 		rule: "A local disk does not follow a guest in a recovery.",
-		edit: edit{"crm/feasible/volumes.go", "\t\tk.refuse(diskLeftBehind, v.Storage, \"\")\n", ""},
+		edit: edit{"crm/feasible/replication.go", "\t\tk.refuse(diskLeftBehind, v.Storage, \" there\")\n", ""},
 	},
 	{
 		name: "protected without the bridge", test: answerTest,

@@ -250,7 +250,7 @@ func (p statePlanner) addActivity() {
 	sid := p.sid()
 	p.addOneOf([]kind{
 		{6, func() { p.event("command", pick(p.planner, "migrate", "relocate"), sid, p.node()) }},
-		{2, func() { p.event("guest-crash", sid) }},
+		{2, func() { p.eventAt(min(p.at, p.h.End-reportTime), "guest-crash", sid) }},
 		{1, func() { p.event(pick(p.planner, "restart", "kill"), p.daemon()) }},
 		{1, func() {
 			p.eventAt(runningAt, "set", sid, string(ha.RequestStopped))
