@@ -65,7 +65,8 @@ func (r route) permissionLine(t *testing.T) string {
 
 // narrowerPatterns has, for the pattern of a parameter, an earlier one that matches only a subset of it.
 var narrowerPatterns = map[string]string{
-	`(?:[a-zA-Z0-9:./_-]+(?:,[a-zA-Z0-9:./_-]+)*)?`: `(?:[a-zA-Z0-9:.-]+(?:,[a-zA-Z0-9:.-]+)*)?`,
+	`(?:[a-zA-Z0-9:./@_-]+(?:,[a-zA-Z0-9:./@_-]+)*)?`: `(?:[a-zA-Z0-9:./_-]+(?:,[a-zA-Z0-9:./_-]+)*)?`,
+	`(?:[a-zA-Z0-9:./_-]+(?:,[a-zA-Z0-9:./_-]+)*)?`:   `(?:[a-zA-Z0-9:.-]+(?:,[a-zA-Z0-9:.-]+)*)?`,
 }
 
 // parameterLines describes what a client may send.
@@ -75,7 +76,7 @@ func parameterLines(name string, s schema) []string {
 	if s.Optional != 0 {
 		lines = append(lines, at+" may be left out")
 	}
-	if narrower, widened := narrowerPatterns[s.Pattern]; widened {
+	for narrower := narrowerPatterns[s.Pattern]; narrower != ""; narrower = narrowerPatterns[narrower] {
 		lines = append(lines, at+" has the pattern "+narrower)
 	}
 	for _, value := range s.Enum {

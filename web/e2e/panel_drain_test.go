@@ -121,7 +121,7 @@ func (c *cluster) testDrainFromTheNodeTab(t *testing.T) {
 	b.await(property("HA stack").containing("pve-ha-go"))
 	b.await(property("Watchdog").containing("Active").containing("with a timeout of"))
 	b.await(property("May go down").containing("node2 must not be switched off"))
-	b.awaitText("checked on node2")
+	b.awaitText("checked at")
 	b.screenshot("node")
 
 	b.click(button("More"))

@@ -12,17 +12,27 @@
             finding.accepted && html`<b class="hago-strong">Accepted:</b> ${finding.accepted}`,
         ]);
 
-    const resultOf = ({ result, node, time }) => {
-        const verdict = badge(result === 'healthy' ? 'good' : result, format.label(result));
-        return html`${verdict}, ${secondary(`checked on ${node} at ${format.time(time)}`)}`;
+    // A reader does not see which node has answered. The findings of the others name their nodes already.
+    const namingNode = (finding, node) => ({ ...finding, text: finding.text.replaceAll('this node', node) });
+
+    const verdictOf = ({ result, protection }) => {
+        if (result !== 'healthy') {
+            return badge(result, format.label(result));
+        }
+        return protection?.state === 'unknown' ? badge('unknown', 'No warnings') : badge('good', 'Healthy');
     };
 
+    const resultOf = (report) => html`${verdictOf(report)}, ${secondary(`checked at ${format.time(report.time)}`)}`;
+
     // Returns the grid for the route `path`, and adds its source to a page. `answer` is an optional component that
-    // shows the same report, and `interval` is that of the source.
-    PVEHAGo.findingsGrid = (page, path, { answer, interval, ...config }) => {
+    // shows the same report, and `interval` is that of the source. `onReport` is optional too.
+    PVEHAGo.findingsGrid = (page, path, { answer, interval, onReport, ...config }) => {
         const reload = () => page.reload();
         const remedyOf = (finding) => PVEHAGo.remedy(finding, reload, page.up('panel')?.itemId);
         const remedyCell = (finding) => {
+            if (finding.accepted && finding.actions?.some(({ action }) => action === 'accept-risk')) {
+                return '';
+            }
             const { text, actions } = remedyOf(finding);
             const buttons = actions.map(
                 ({ label }) => html`<button type="button" class="hago-action">${label}</button> `,
@@ -32,7 +42,7 @@
         const grid = Ext.widget('hagoGrid', {
             ...config,
             itemId: 'findings',
-            whenEmpty: badge('good', 'No problems were found.'),
+            whenEmpty: 'No problems were found.',
             onAction: (finding, index) => remedyOf(finding).actions[index].handler(),
             tbar: [
                 page.reloadButton(),
@@ -65,7 +75,8 @@
             grids: [grid, answer].filter(Boolean),
             onData: (report) => {
                 answer?.showReport(report);
-                grid.setRows(report.findings);
+                onReport?.(report);
+                grid.setRows(report.findings.map((finding) => namingNode(finding, report.node)));
                 grid.down('#result').setHtml(encode(resultOf(report)));
             },
         });

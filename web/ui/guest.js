@@ -26,10 +26,15 @@
         return remedy({ remedy: clause, actions, parts }).text;
     };
 
-    const failoverOf = (explanation) => {
-        const { fencing, unguarded, lost, if_node_fails: outcome } = explanation;
+    const failoverOf = (explanation, protection) => {
+        const { sid, fencing, unguarded, lost, if_node_fails: outcome } = explanation;
         if (lost) {
             return undefined;
+        }
+        // Unlike `explain`, `doctor` asks Ceph, and considers the loss of the other nodes.
+        const obstacle = protection?.unrecoverable.find((guest) => guest.sid === sid && guest.kind === 'no-storage');
+        if (obstacle && !outcome?.problem) {
+            return badge('critical', format.prose(`if ${obstacle.node} fails, it ${obstacle.reason}`));
         }
         if (outcome) {
             const text = sentenceOf(outcome.text, explanation);
@@ -56,16 +61,21 @@
 
     const sentences = (clauses, explanation) => lines(clauses.map((clause) => sentenceOf(clause, explanation)));
 
-    const summary = (explanation, lastMove) => {
+    // Those that name no guest concern all of them.
+    const gapsOf = (sid, protection) =>
+        (protection?.not_examined ?? []).filter(({ resources }) => !resources || resources.includes(sid));
+
+    const summary = (explanation, lastMove, protection) => {
         const { moves, notes, delay, health, policies = [], after = [] } = explanation;
         const describePolicy = ({ policy, type, rests }) => [`${policy} (${type})`, rests].filter(Boolean).join(': ');
         return properties([
             ['State', stateOf(explanation)],
+            ['Not examined', PVEHAGo.gapLines(gapsOf(explanation.sid, protection))],
             [
                 'Why it is here',
                 sentences([lastMoveOf(explanation, lastMove), ...reasonsToStay(explanation)], explanation),
             ],
-            ['If its node fails', failoverOf(explanation)],
+            ['If its node fails', failoverOf(explanation, protection)],
             ['What would move it', sentences(moves, explanation)],
             ['Policies', lines(policies.map(describePolicy))],
             ['Starts after', format.some(after.map(({ sid }) => format.guest(sid)))],
@@ -87,7 +97,7 @@
     };
 
     const canRun = ({ usable, start }) =>
-        usable ? startVerdicts[start?.verdict ?? 'yes'] : badge('off', 'Not allowed');
+        usable ? (startVerdicts[start?.verdict] ?? 'Allowed') : badge('off', 'Not allowed');
 
     const reasonsOf = ({ says, refused, start }) =>
         sentences([
@@ -95,6 +105,13 @@
             ...(start?.reasons ?? []).map(({ text }) => text),
             refused && `migration is refused: ${refused}`,
         ]);
+
+    // The finding may be about several guests, of which only this one is to be accepted.
+    const doubtNotice = (sid, finding, onDone) => {
+        const text = `it is not known whether ${sid} would start on another node`;
+        const accept = PVEHAGo.acceptAction({ ...finding, text, subjects: PVEHAGo.subjectsOf(finding, [sid]) }, onDone);
+        return { level: 'warning', text: format.prose(text), actions: PVEHAGo.mayChange() ? [accept] : [] };
+    };
 
     Ext.define('PVEHAGo.Guest', {
         extend: 'PVEHAGo.Page',
@@ -127,6 +144,12 @@
                 interval: 10,
                 grids: [this.nodes],
                 onData: (explanation) => this.showExplanation(explanation),
+            });
+            this.addSource({
+                path: 'doctor',
+                subject: 'the protection',
+                interval: 60,
+                onData: (report) => this.showProtection(report),
             });
             this.historySource = addHistorySource(this, {
                 grid: list,
@@ -163,6 +186,16 @@
             }
         },
 
+        showProtection: function ({ protection, findings }) {
+            this.protection = protection;
+            this.showSummary();
+            const doubt = findings.find(
+                ({ check, resources, accepted }) =>
+                    check === 'start-unknown' && resources?.includes(this.sid) && !accepted,
+            );
+            this.notices.setNotices('doubt', [doubt && doubtNotice(this.sid, doubt, () => this.reload())]);
+        },
+
         // The progress of a failover is measured by the time in the status.
         onStatus: function () {
             this.showDelay();
@@ -176,7 +209,7 @@
         },
 
         showSummary: function () {
-            const content = encode(this.explanation && summary(this.explanation, this.lastMove));
+            const content = encode(this.explanation && summary(this.explanation, this.lastMove, this.protection));
             if (content !== this.shownContent) {
                 this.shownContent = content;
                 this.overview.setHtml(content);

@@ -72,20 +72,28 @@
 
         build: function () {
             this.answer = Ext.widget('hagoProtection', { onDone: () => this.reload() });
-            const findings = PVEHAGo.findingsGrid(this, 'doctor', { title: 'Findings', answer: this.answer, interval });
-            const losses = this.lossesGrid();
+            const findings = PVEHAGo.findingsGrid(this, 'doctor', {
+                title: 'Findings',
+                answer: this.answer,
+                interval,
+                onReport: ({ protection }) => {
+                    this.protection = protection;
+                    this.showLosses();
+                },
+            });
+            this.losses = this.lossesGrid();
             this.addSource({
                 path: 'simulate',
                 subject: 'the failure simulation',
                 interval,
-                grids: [losses],
-                onData: (report) => {
-                    losses.setTitle(encode(badge(report.survives ? 'good' : 'critical', lossesTitle)));
-                    losses.setRows(report.losses.toSorted((a, b) => a.survived - b.survived));
+                grids: [this.losses],
+                onData: (simulation) => {
+                    this.simulation = simulation;
+                    this.showLosses();
                 },
             });
             const risks = PVEHAGo.backend === 'observer' ? [] : [PVEHAGo.risksGrid(this)];
-            const items = [findings, losses, ...risks];
+            const items = [findings, this.losses, ...risks];
             return [this.answer, { xtype: 'tabpanel', flex: 1, minHeight: 240, border: false, items }];
         },
 
@@ -94,6 +102,28 @@
             const losses = (status.lost ?? []).map((loss) => PVEHAGo.lossNotice(loss, context));
             this.answer.showEvents([...losses, PVEHAGo.shutdownNotice(status, context.onDone)]);
             this.reloadAfterChange([situationOf(status), status.suspended_devices]);
+        },
+
+        // The simulation assumes that all watchdogs and daemons work. Only the answer of `doctor` has evidence for that.
+        showLosses: function () {
+            if (!this.simulation) {
+                return;
+            }
+            const { survives, losses } = this.simulation;
+            const isProven = this.protection?.state === 'protected' && !losses.some(({ unchecked }) => unchecked);
+            const level = survives ? isProven && 'good' : 'critical';
+            this.losses.setTitle(encode(level ? badge(level, lossesTitle) : lossesTitle));
+            this.losses.setRows(losses.toSorted((a, b) => a.survived - b.survived));
+        },
+
+        survivalOf: function ({ survived, unchecked }) {
+            if (!survived) {
+                return badge('critical', 'No');
+            }
+            if (unchecked) {
+                return badge('unknown', 'Unknown');
+            }
+            return this.protection?.state === 'protected' ? badge('good', 'Yes') : 'Yes';
         },
 
         lossesGrid: function () {
@@ -111,11 +141,7 @@
                 ],
                 columns: [
                     { text: 'Node', width: 125, cell: (loss) => loss.failed[0] },
-                    {
-                        text: 'Survived',
-                        width: 85,
-                        cell: (loss) => (loss.survived ? badge('good', 'Yes') : badge('critical', 'No')),
-                    },
+                    { text: 'Survived', width: 105, cell: (loss) => this.survivalOf(loss) },
                     {
                         text: 'Recovery',
                         width: 85,

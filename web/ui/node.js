@@ -1,15 +1,30 @@
-// The HA tab of a node: its stack, its watchdog, whether it may go down, and the findings of `doctor` on that node.
+// The HA tab of a node: its stack, its watchdog, whether it may go down, and the answer of `doctor` on that node.
 {
     const { badge, encode, format, html, lines, properties, secondary } = PVEHAGo;
 
     const stacks = { 'pve-ha-go': 'pve-ha-go', perl: 'Perl (pve-ha-manager)' };
 
-    const useOf = ({ watchdog, watchdog_open: isOpen }) => {
+    const resetFailures = ['watchdog-no-reset', 'watchdog-drill'];
+
+    // `diagnosis` is the report of `doctor`, if there is one.
+    const activeWatchdog = (node, diagnosis) => {
+        const isAboutNode = ({ nodes }) => nodes?.includes(node);
+        if (diagnosis?.findings.some((finding) => resetFailures.includes(finding.check) && isAboutNode(finding))) {
+            return badge('critical', 'Active, but it would not reset the node');
+        }
+        const gaps = diagnosis?.protection?.not_examined;
+        const isExamined = gaps && !gaps.some((gap) => gap.check !== 'not-checked' && isAboutNode(gap));
+        return isExamined
+            ? badge('good', 'Active: it resets the node if that is isolated')
+            : badge('unknown', 'Active');
+    };
+
+    const useOf = ({ node, watchdog, watchdog_open: isOpen }, diagnosis) => {
         if (isOpen === undefined) {
             return undefined;
         }
         if (isOpen) {
-            return badge('good', 'Active: it resets the node if that is isolated');
+            return activeWatchdog(node, diagnosis);
         }
         return watchdog === 'released'
             ? badge('warning', 'Released: HA is disarmed')
@@ -45,7 +60,12 @@
             if (PVEHAGo.backend !== 'observer') {
                 this.follow('watchdog', { path: `${path}/watchdog`, interval: 60 });
             }
-            const findings = PVEHAGo.findingsGrid(this, `${path}/doctor`, { flex: 1 });
+            const showReport = (report) => {
+                this.diagnosis = report;
+                this.showOverview();
+            };
+            const answer = { showReport, showUnavailable: () => showReport(undefined) };
+            const findings = PVEHAGo.findingsGrid(this, `${path}/doctor`, { flex: 1, answer, interval: 60 });
             return [this.actions, this.overview, findings];
         },
 
@@ -89,7 +109,7 @@
         },
 
         watchdogLines: function (report) {
-            const use = useOf(report);
+            const use = useOf(report, this.diagnosis);
             if (PVEHAGo.backend === 'observer') {
                 return [['Watchdog', use]];
             }
@@ -118,9 +138,12 @@
             const report = this.status.nodes.find(({ node }) => node === this.node) ?? {};
             const role = this.status.master?.node === this.node && ', master';
             const guests = this.row && `, ${format.count(this.row.present, 'HA guest')}`;
+            const protection = this.diagnosis?.protection;
             const content = encode(
                 properties([
                     ['Status', this.row && html`${PVEHAGo.nodeState(this.row)}${role}${guests}`],
+                    ['Cluster', protection && PVEHAGo.verdictLine(protection)],
+                    ['Not examined', PVEHAGo.gapLines(protection?.not_examined ?? [])],
                     ['HA stack', stacks[report.stack] ?? 'Unknown'],
                     ...this.watchdogLines(report),
                     ['May go down', this.switchOffLine()],

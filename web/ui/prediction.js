@@ -66,12 +66,13 @@
         ]);
 
     // People begin a maintenance in order to switch the node off, so no headline is green unless they can.
-    const headlines = ({ survived, summary, switch_off: switchOff }) => {
+    const headlines = ({ survived, summary, unchecked, switch_off: switchOff }) => {
+        const passed = unchecked ? 'note' : 'good';
         if (!switchOff) {
-            return [{ level: survived ? 'good' : 'critical', title: summary }];
+            return [{ level: survived ? passed : 'critical', title: summary }];
         }
         if (survived && switchOff.possible) {
-            return [{ level: 'good', title: summary, text: switchOff.summary }];
+            return [{ level: passed, title: summary, text: switchOff.summary }];
         }
         return [
             !survived && { level: 'critical', title: summary },

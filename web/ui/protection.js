@@ -1,6 +1,6 @@
 // The answer with which the Health panel begins: whether the HA guests are protected, and the next thing to do.
 {
-    const { encode, format, properties, remedy } = PVEHAGo;
+    const { badge, encode, format, lines, properties, remedy } = PVEHAGo;
 
     const levels = {
         protected: 'good',
@@ -31,15 +31,41 @@
 
     const reasonOf = ({ reason }) => reason && format.withNames(reason);
 
-    const factsOf = ({ losses, unrecoverable, down, unchecked, outside_ha: outside }) => {
+    const maxNamedGaps = 3;
+
+    const gapLine = ({ text, accepted }) =>
+        accepted ? badge('off', `Accepted: ${format.withNames(text)}`) : badge('unknown', format.prose(text));
+
+    // Returns the markup for entries of `not_examined`. Those that are accepted come last.
+    const gapLines = (gaps) => {
+        const sorted = gaps.toSorted((a, b) => Boolean(a.accepted) - Boolean(b.accepted));
+        const named = sorted.length > maxNamedGaps + 1 ? sorted.slice(0, maxNamedGaps) : sorted;
+        const others = sorted.length - named.length;
+        return lines([
+            ...named.map(gapLine),
+            others > 0 && `and ${others} more, which the findings in HA > Health list`,
+        ]);
+    };
+
+    // A release before 0.22 reports neither `not_examined` nor `away`.
+    const factsOf = ({
+        reason,
+        losses,
+        unrecoverable,
+        down,
+        not_examined: gaps = [],
+        away = [],
+        outside_ha: outside,
+    }) => {
         const lossesThat = (wanted) => losses.filter(({ result }) => result === wanted);
         return properties([
             ['Down now', guestList(down)],
+            ['Not examined', gapLines(gaps.filter(({ text }) => text !== reason))],
             ['Would survive losing', nodeList(lossesThat('survived'), speedOf)],
             ['Would not survive losing', nodeList(lossesThat('not-survived'), reasonOf)],
             ['No prediction for', nodeList(lossesThat('unknown'), reasonOf)],
             ['Cannot be recovered', guestList(sidsOf(unrecoverable))],
-            ['Recovery not checked', guestList(unchecked)],
+            ['Offline or in maintenance', format.some(away)],
             ['Outside HA', guestList(sidsOf(outside))],
         ]);
     };
@@ -58,7 +84,7 @@
         text: format.prose(reason),
     });
 
-    // The verdict has already described the finding that is its cause.
+    // The verdict or the facts have already described the finding that is its cause.
     const nextStepNotice = ({ next, cause }, onDone) => {
         if (!next) {
             return undefined;
@@ -67,6 +93,12 @@
         const problem = next.check === cause ? '' : `${format.prose(next.text)} `;
         return { level: 'note', title: 'Next step:', text: problem + text, actions };
     };
+
+    // Returns the answer in one line, for the tab of a node.
+    const verdictLine = (protection) =>
+        badge(levelOf(protection), format.prose(`${protection.title}: ${protection.reason}`));
+
+    Object.assign(PVEHAGo, { gapLines, verdictLine });
 
     Ext.define('PVEHAGo.Protection', {
         extend: 'Ext.container.Container',

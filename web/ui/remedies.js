@@ -38,6 +38,15 @@
         return { ...tab, verb: 'set', name: `${option} to "${value}" in ${tab.name}` };
     };
 
+    // Only a finding says what is to be accepted. Other remedies lead to the list of findings.
+    const acceptance = ({ source, onDone, here }) => {
+        if (!source.subjects || source.accepted) {
+            return buttonIn('hago-health', 'Accept risk', here);
+        }
+        const { label, handler } = PVEHAGo.acceptAction(source, onDone);
+        return button(label, handler);
+    };
+
     // Proxmox VE 8 has no such button.
     const hasArmButton = () =>
         Ext.Array.from(Ext.ClassManager.get('PVE.ha.Status')?.prototype.tbar).some(
@@ -63,7 +72,7 @@
             mayDrain() && button(`Drain ${node}`, () => PVEHAGo.drainNode(node, onDone)),
         'halt-reboot': ({ here }) => mayDrain() && buttonIn('hago-maintenance', 'Halt', here),
         'forget-run': ({ here }) => mayDrain() && buttonIn('hago-maintenance', 'Forget', here),
-        'accept-risk': ({ here }) => mayChange() && buttonIn('hago-health', 'Accept risk', here),
+        'accept-risk': (context) => mayChange() && acceptance(context),
         'edit-resource': ({ here }) => mayChange() && buttonIn('ha', gettext('Edit'), here),
         'remove-resource': ({ here }) => mayChange() && buttonIn('ha', gettext('Remove'), here),
         'edit-policies': () => mayChange() && panel('hago-policies'),
@@ -95,7 +104,7 @@
     // called after a button has made its change. `here` is the ID of the panel that shows it, which gets no button.
     const remedy = (source, onDone, here) => {
         const replacementOf = ({ action: kind, ...named }) =>
-            Object.hasOwn(replacements, kind) && replacements[kind]({ ...named, onDone, here });
+            Object.hasOwn(replacements, kind) && replacements[kind]({ ...named, source, onDone, here });
         const byCommand = new Map((source.actions ?? []).map((action) => [action.command, replacementOf(action)]));
         const parts = source.parts ?? [{ text: source.remedy || source.advice || '' }];
         const text = parts.map((part) => textOfPart(part, byCommand.get(part.command))).join('');

@@ -66,7 +66,7 @@ __PACKAGE__->register_method(route(
     name => 'doctor',
     method => 'GET',
     path => 'doctor',
-    description => 'Check the cluster and the node that answers.',
+    description => 'Check the cluster, with the findings that its nodes have published.',
     returns => PVEHAGo::Web::API::Nodes::doctor_schema(),
     code => sub { return PVEHAGo::Web::Command::json('doctor', {}) },
 ));

@@ -16,18 +16,28 @@ use base qw(PVE::RESTHandler);
 
 my %NODE = (node => get_standard_option('pve-node'));
 
+my %PROTECTION = object(
+    state => required(string => 'The answer: protected, partial, unprotected, unknown or unused.'),
+    not_examined => list('The evidence that is missing.', object(
+        text => required(string => 'What was not examined.'),
+        check => optional(string => 'The check that reports it.'),
+        accepted => optional(boolean => 'Whether the administrator vouches for it.'),
+    ), optional => 1),
+    away => list('The nodes that are offline or in maintenance.', 'string', optional => 1),
+)->%*;
+
 sub doctor_schema {
     return object(
         node => required(string => 'The node that has answered.'),
         result => required(string => "The worst severity, or 'healthy' if there are only notes."),
-        protection => optional(object => 'Whether the HA guests are protected, and the next thing to do.'),
+        protection => optional(object => 'Whether the HA guests are protected, and the next thing to do.', %PROTECTION),
         findings => list('The findings, the most severe first.', object(
             check => required(string => 'The name of the check.'),
             severity => required(string => 'The severity.', enum => [qw(critical warning unknown note)]),
             text => required(string => 'What is wrong.'),
             advice => required(string => 'What to do.'),
             accepted => optional(string => 'The reason for which the warning was accepted.'),
-            subjects => list('For a warning: the subjects of its risk.', 'string', optional => 1),
+            subjects => list('If it can be accepted: the subjects of its risk.', 'string', optional => 1),
         )),
     );
 }
@@ -53,7 +63,7 @@ __PACKAGE__->register_method(route(
     method => 'GET',
     path => '{node}/doctor',
     proxyto => 'node',
-    description => 'Check the cluster and this node.',
+    description => 'Check the cluster, as this node sees it.',
     parameters => {%NODE},
     returns => doctor_schema(),
     code => sub { return PVEHAGo::Web::Command::json('doctor', {}) },

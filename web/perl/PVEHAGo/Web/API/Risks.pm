@@ -13,7 +13,7 @@ use base qw(PVE::RESTHandler);
 my %RISK = (
     check => required(string => "The check of a finding of 'doctor'.", pattern => '[a-z][a-z0-9-]*'),
     subjects => optional(string => 'The resources or nodes, or names on a node such as node3/vmbr0, separated by commas.',
-        pattern => '(?:[a-zA-Z0-9:./_-]+(?:,[a-zA-Z0-9:./_-]+)*)?', typetext => '<subject>{,<subject>}*'),
+        pattern => '(?:[a-zA-Z0-9:./@_-]+(?:,[a-zA-Z0-9:./@_-]+)*)?', typetext => '<subject>{,<subject>}*'),
 );
 
 my sub arguments {
