@@ -12,7 +12,7 @@ import (
 // deleted.
 func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 	full := *s
-	isOwnStack := s.Daemons() != "" // in tests, the imitation of the Perl stack uses this environment too
+	isOwnStack := s.Daemons() != ""                          // in tests, the imitation of the Perl stack uses this environment too
 	if dc, err := l.Datacenter(); err == nil && isOwnStack { // the key is only informational
 		full.HardwareFencing = dc.Fencing.UsesDevices()
 	}
