@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"pveha/internal/platform"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -113,11 +114,11 @@ func (m *Machine) lastSoftdogBanner() (banner string) {
 }
 
 func harmlessSoftdog(x *checkRun) {
-	const harm = "keeps softdog from resetting this node, so its {guests} run twice if it is cut off"
+	harm := platform.Text("keeps softdog from resetting this node, so its {guests} run twice if it is cut off")
 	switch s := x.local.softdog; {
 	case s.file != "":
-		x.addFindingAt(s.file, s.line, "soft_noboot "+harm)
+		x.addFindingAt(s.file, s.line, "soft_noboot %s", harm)
 	case s.isLoadedHarmless:
-		x.addFinding("soft_noboot, which was set when the module was loaded, " + harm).onNodes(x.Node).withAdvice("Reboot the node")
+		x.addFinding("soft_noboot, which was set when the module was loaded, %s", harm).onNodes(x.Node).withAdvice("Reboot the node")
 	}
 }

@@ -50,10 +50,23 @@ func (c *cluster) outcomeOf(sid ha.SID, node string, plan schedule) serviceOutco
 		return waiting(wait, node)
 	case !isPredicted:
 		return serviceOutcome{result: Unknown, text: "may be recovered, but that could not be checked", remedy: remedy.New("See {'ha-manager doctor'}")}
+	case c.lacksSuccessor:
+		return c.withoutSuccessor(sid, plan)
 	case change.Lost:
 		return c.stranded(change, plan)
 	}
 	return c.recovered(sid, plan)
+}
+
+// withoutSuccessor does not promise a recovery while it is not yet overdue.
+func (c *cluster) withoutSuccessor(sid ha.SID, plan schedule) serviceOutcome {
+	if f := c.recovered(sid, plan); f.result == Overdue {
+		return f
+	}
+	return serviceOutcome{
+		result: Waits, reason: ha.WaitMaster, admin: true,
+		text: "cannot be recovered, because no remaining node can become master", remedy: ha.WaitMaster.UntilEvent().Remedy(c.Node),
+	}
 }
 
 func waiting(wait ha.Wait, node string) serviceOutcome {

@@ -36,6 +36,8 @@ type cluster struct {
 	lost    map[string][]ha.SID      // the services of each that are to run, sorted
 	model   *whatif.Model            // nil if there is no prediction
 	changes map[ha.SID]whatif.Change // what the prediction does with them
+
+	lacksSuccessor bool // every remaining node says that it cannot become master
 }
 
 // lostNodes leaves out the time from a shutdown of the cluster until its start, when nodes are expected to be off.
@@ -79,6 +81,7 @@ func (c *cluster) predict(model *whatif.Model) {
 		return
 	}
 	c.model, c.changes = model, map[ha.SID]whatif.Change{}
+	c.lacksSuccessor = c.isMasterLost() && model.LacksSuccessor(failing)
 	for _, change := range report.Services {
 		c.changes[change.SID] = change
 	}

@@ -27,6 +27,13 @@ func (s *Model) noteLackOfMaster(r *Report) {
 	r.note(NoMaster, "", "", "no remaining node could become master, so nothing would be recovered"+byReason(reasons))
 }
 
+// LacksSuccessor reports whether every node that remains after a failure reports that it cannot be master.
+func (s *Model) LacksSuccessor(failed []string) bool {
+	r := &Report{Failed: failed, Quorate: true}
+	s.noteLackOfMaster(r)
+	return !r.canRecover()
+}
+
 // whyCannotLead returns "" if a node could become master, or if its LRM does not say.
 func (s *Model) whyCannotLead(node string) string {
 	if s.isSilent(node) {

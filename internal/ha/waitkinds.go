@@ -242,7 +242,7 @@ var waitTable = map[WaitKind]waitRow{
 		traits: ownMessage,
 		reason: "for proof that {nodes} is off",
 		remedy: returnOrConfirm,
-		manual: "none; the watchdog did not cover the guest",
+		manual: "none; the watchdog did not cover the service",
 	},
 	WaitStalled: {
 		traits: ownMessage,
@@ -251,7 +251,7 @@ var waitTable = map[WaitKind]waitRow{
 			"While the node is off, its {guests} can be recovered like those of any lost node",
 		timedRemedy: "The master recovers it on another node. To repair {here}, see 'journalctl -u pve-ha-lrm {-u pve-cluster}' there, " +
 			"and check whether its disk is full",
-		manual: "190 s until a guest that the watchdog covers [is recovered](../design/fencing.md#a-member-that-cannot-work); otherwise none",
+		manual: "190 s until a service that the watchdog covers [is recovered](../design/fencing.md#a-member-that-cannot-work); otherwise none",
 	},
 	WaitRecoveryNode: {
 		traits: ownMessage,

@@ -103,7 +103,7 @@ func TestEtcdMessagesHaveNoProxmoxNoun(t *testing.T) {
 
 // Templates in package-level tables are covered by the tests of the code that prints the tables.
 func TestFunctionsExpandTheirTemplates(t *testing.T) {
-	expanding := regexp.MustCompile(`^(platform\.\w+|remedy\.New|.*\.And|x\.(say|at))$`) // the methods add a finding of doctor
+	expanding := regexp.MustCompile(`^(platform\.\w+|remedy\.New|.*\.And|x\.addFinding(At)?)$`) // the methods add a finding of doctor
 	for path, file := range etcdSources(t) {
 		expanded := map[ast.Node]bool{}
 		ast.Inspect(file, func(n ast.Node) bool {

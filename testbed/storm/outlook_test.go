@@ -311,4 +311,9 @@ func TestOverdueTakeover(t *testing.T) {
 	outcome := seen.answers[len(seen.answers)-1].Lost[0].Outcomes[0]
 	require.Equal(t, outlook.Overdue, outcome.Result)
 	require.Contains(t, outcome.Remedy, "systemctl status pve-ha-crm")
+	for _, answer := range seen.answers {
+		for _, loss := range answer.Lost {
+			require.NotContains(t, loss.Outcomes[0].Remedy, "fence confirm", "that would not give the cluster a master")
+		}
+	}
 }
