@@ -75,6 +75,12 @@ func (r *run) hasUnnoticedReset() bool {
 	})
 }
 
+// isFormingMembership reports whether writes hang on a member because corosync is in a round. A node that returns or fails during
+// one round causes another.
+func (r *run) isFormingMembership() bool {
+	return slices.ContainsFunc(r.members(), func(n *cluster.Node) bool { return n.Emu.Blocked() })
+}
+
 // rejoinTime is how long a node that has joined may lack the usage data of the others, which pvestatd sends every ten seconds.
 const rejoinTime = 15 * time.Second
 

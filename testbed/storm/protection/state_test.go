@@ -51,7 +51,8 @@ func ask(t *testing.T, h *scenario.Scenario) *state {
 	t.Helper()
 	r := play(t, h)
 	defer r.Loop.Close()
-	for r.hasUnnoticedReset() {
+	settled := r.Loop.Now() + h.Hang(2) // a hang that lasts longer is a defect, which the answer must show
+	for r.hasUnnoticedReset() || r.isFormingMembership() && r.Loop.Now() < settled {
 		r.advanceTo(r.Loop.Now() + time.Second)
 	}
 	asked := r.Loop.Now()
