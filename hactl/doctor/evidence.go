@@ -52,7 +52,8 @@ var evidence = []func(*inquiry) []Gap{
 	(*inquiry).monitorsHaveReported,
 }
 
-// inquiry has the inputs of the evidence. They are the same on every node, and for every command.
+// inquiry has the inputs of the evidence. Every command gathers the same ones. Between nodes, they differ only by findings
+// that are not yet published, and by the shared storages that a node has mounted.
 type inquiry struct {
 	*Facts
 	answer   *Protection

@@ -1,7 +1,9 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -181,4 +183,16 @@ func TestAcceptedLackHidesNoDoubt(t *testing.T) {
 	answer := w.report().Protection
 	require.True(t, answer.Accepted)
 	require.Equal(t, []ha.SID{"vm:101"}, answer.Next.SIDs)
+}
+
+// The flags of a member are those that tools/corosync-quorumtool.c prints.
+func TestQDeviceMustVoteForEveryMember(t *testing.T) {
+	for flags, isSilent := range map[string]bool{"A,V,NMW": false, "A,V,MW": false, "A,NV,NMW": true, "NA,NV,NMW": true, "NR": true} {
+		w := healthy(t)
+		w.qdevice(2, "ffsplit")
+		const own = "node1 (local)\n"
+		other := fmt.Sprintf("%10d %10d %10s node2\n", 2, 1, flags)
+		w.output["corosync-quorumtool"] = strings.Replace(w.output["corosync-quorumtool"], own, own+other, 1)
+		require.Equal(t, isSilent, slices.Contains(w.found(), "qdevice-silent"), flags)
+	}
 }
