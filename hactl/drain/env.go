@@ -34,6 +34,7 @@ type Env struct {
 type Machine struct {
 	Files Files
 	Nodes Nodes
+	Apt   Apt
 	// StartDriver makes this node run [Drive] in a process of its own, and [DriverEnded] after it.
 	StartDriver func(ctx context.Context) error
 	// Notify sends a notification to the administrator.

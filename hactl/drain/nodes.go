@@ -29,7 +29,8 @@ type Nodes interface {
 // Host is the state of a node.
 type Host struct {
 	// Err is set if the node has not answered. The other fields are empty then.
-	Err error
+	Err  error
+	Boot Boot
 	// Guests has those whose configuration is on the node, and Processes those that have a process there.
 	Guests    map[ha.SID]Guest
 	Processes []ha.SID

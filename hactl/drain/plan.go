@@ -38,6 +38,9 @@ type NodePlan struct {
 	Risks []string `json:"risks"`
 	// Unchecked has what only the administrator can check before the next node goes down.
 	Unchecked []string `json:"unchecked"`
+	// Packages has what --upgrade would install or remove. LeftAlone means that there is nothing, and that no reboot is due.
+	Packages  []record.Package `json:"packages,omitempty"`
+	LeftAlone bool             `json:"left_alone,omitempty"`
 	// Names has the names of the guests. It is nil if the node could not be asked for them.
 	Names map[ha.SID]string `json:"-"`
 

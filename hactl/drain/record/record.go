@@ -76,6 +76,11 @@ type Record struct {
 	// Baseline is nil until the driver has looked at the cluster, and in a record of release 0.20.
 	Baseline *Baseline `json:"baseline,omitempty"`
 
+	// Updated has the nodes that the run has changed, in that order.
+	Updated []UpdatedNode `json:"updated,omitempty"`
+	// Steering is read by the master.
+	Steering *ha.Steering `json:"steering,omitempty"`
+
 	Halt Halt `json:"halt,omitzero"`
 	// Waiting is what the driver waits for. If the run is halted, it has the reasons.
 	Waiting []string `json:"waiting,omitempty"`
@@ -102,6 +107,10 @@ type Options struct {
 	Restart []ha.SID `json:"restart,omitempty"`
 	// Step halts the run after each node.
 	Step bool `json:"step,omitempty"`
+	// Upgrade installs the updates of each node before its reboot.
+	Upgrade bool `json:"upgrade,omitempty"`
+	// Settle is for how long the first node has to run guests before the second goes down.
+	Settle ha.Seconds `json:"settle,omitempty"`
 	// Accept has the names of the objections that the administrator has overruled.
 	Accept []string `json:"accept,omitempty"`
 }
