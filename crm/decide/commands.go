@@ -50,6 +50,8 @@ func (r *round) acceptCommand(cmd ha.Command, line string) {
 	case ha.CommandStop:
 		r.log(ha.LevelInfo, cmd.SID, "got crm command: %s", line)
 		setCommand(s, taskStop, cmd.Timeout, "")
+	case ha.CommandShutdown:
+		r.refuse(ha.LevelErr, cmd.SID, "ignore crm command '%s' - not supported", line)
 	case ha.CommandEnableMaintenance:
 		r.enableMaintenance(cmd.Node)
 	case ha.CommandDisableMaintenance:

@@ -14,6 +14,7 @@ const (
 	CommandMigrate            CommandKind = "migrate"                  // move a service while it runs
 	CommandRelocate           CommandKind = "relocate"                 // stop a service and move it
 	CommandStop               CommandKind = "stop"                     // stop a service within a time
+	CommandShutdown           CommandKind = "shutdown"                 // stop a service if its guest shuts down within a time (pve-ha-go only)
 	CommandEnableMaintenance  CommandKind = "enable-node-maintenance"  // empty a node of services
 	CommandDisableMaintenance CommandKind = "disable-node-maintenance" // take a node back into use
 	CommandDisarm             CommandKind = "disarm-ha"                // suspend the HA stack
@@ -27,9 +28,9 @@ const (
 // are set. SID and Node are not checked.
 type Command struct {
 	Kind    CommandKind
-	SID     SID        // of Migrate, Relocate and Stop
+	SID     SID        // of Migrate, Relocate, Stop and Shutdown
 	Node    string     // the target of Migrate and Relocate, or the subject of maintenance and Confirm
-	Timeout string     // of Stop: seconds, as given
+	Timeout string     // of Stop and Shutdown: seconds, as given
 	Mode    DisarmMode // of Disarm
 
 	Options      MigrateOptions // of Migrate
@@ -55,7 +56,7 @@ func (c Command) Name() string {
 	switch c.Kind {
 	case CommandMigrate, CommandRelocate:
 		return strings.TrimSuffix(fmt.Sprintf("%s %s %s %s", c.Kind, c.SID, c.Node, c.Options), " ")
-	case CommandStop:
+	case CommandStop, CommandShutdown:
 		return fmt.Sprintf("%s %s %s", c.Kind, c.SID, c.Timeout)
 	case CommandEnableMaintenance, CommandDisableMaintenance:
 		return fmt.Sprintf("%s %s", c.Kind, c.Node)
@@ -93,7 +94,8 @@ func ParseCommand(line string) (Command, error) {
 	switch {
 	case (c.Kind == CommandMigrate || c.Kind == CommandRelocate) && len(args) == 2:
 		c.SID, c.Node = SID(args[0]), args[1]
-	case c.Kind == CommandStop && len(args) == 2:
+	case c.Kind == CommandStop && len(args) == 2,
+		c.Kind == CommandShutdown && len(args) == 2 && readSeconds(args[1], new(Seconds)):
 		c.SID, c.Timeout = SID(args[0]), args[1]
 	case (c.Kind == CommandEnableMaintenance || c.Kind == CommandDisableMaintenance) && len(args) == 1:
 		c.Node = args[0]

@@ -56,6 +56,8 @@ type LRMStatus struct {
 	// LockedStops has the services whose stop has not begun because the guest is locked, sorted. The master may still
 	// withdraw such a stop. It is nil for an LRM of the Perl stack or of a release before 0.22.
 	LockedStops []SID
+	// CleanStop is read with [LRMStatus.StopsCleanly].
+	CleanStop bool
 	// NodeWait is set while the node waits for current files, which delays services of other nodes too.
 	NodeWait Wait
 	// WatchdogClosed is set by an LRM that lists its guests while it has no watchdog open.

@@ -124,7 +124,7 @@ func (m *ManagerStatus) Clone() *ManagerStatus {
 	if m.Proofs != nil {
 		c.Proofs = &Proofs{Confirmed: maps.Clone(m.Proofs.Confirmed), Waiting: slices.Clone(m.Proofs.Waiting)}
 		c.Proofs.Waits = maps.Clone(m.Proofs.Waits)
-		c.Proofs.MovesUnstarted = m.Proofs.MovesUnstarted
+		c.Proofs.MovesUnstarted, c.Proofs.Steers = m.Proofs.MovesUnstarted, m.Proofs.Steers
 		if cluster := m.Proofs.Cluster; cluster != nil {
 			c.Proofs.Cluster = new(*cluster)
 			c.Proofs.Cluster.Absent = slices.Clone(cluster.Absent)

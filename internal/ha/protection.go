@@ -19,6 +19,9 @@ type Proofs struct {
 	// MovesUnstarted is set by a master that maintains [ServiceStatus.Unstarted]. It is stored inside Proofs so that any other
 	// master drops it.
 	MovesUnstarted bool `json:"moves_unstarted,omitempty"`
+	// Steers is set by a master that obeys [Steering] and [CommandShutdown]. It is stored inside Proofs so that any other
+	// master drops it.
+	Steers bool `json:"steers,omitempty"`
 	// Waiting has the services that are on a lost node and not protected, sorted.
 	Waiting []SID `json:"waiting"`
 	// Waits holds the reasons for which the master delays services. It is stored inside Proofs so

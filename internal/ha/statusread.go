@@ -281,6 +281,9 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 			l.Bridges = nil
 		}
 		return false
+	case "clean_stop":
+		p.Attempt(func() { l.CleanStop = p.Bool("a truth value") })
+		return false
 	case "conditions":
 		l.Conditions = ownKey[Conditions](p, key).normalized()
 		return false

@@ -58,6 +58,7 @@ func (l *LRMStatus) Encode() []byte {
 	w.Open(l.Extra)
 	w.Optional("boot", l.Boot)
 	w.Strings("bridges", l.Bridges)
+	w.Flag("clean_stop", l.CleanStop)
 	if !l.Conditions.Empty() {
 		writeOwnKey(w, "conditions", l.Conditions)
 	}
@@ -171,6 +172,9 @@ func (p *Proofs) write(w *perljson.Writer) {
 	}
 	if p.MovesUnstarted {
 		writeOwnKey(w, "moves_unstarted", true)
+	}
+	if p.Steers {
+		writeOwnKey(w, "steers", true)
 	}
 	writeWaitGroups(w, p.Waits)
 	var waiting []string

@@ -20,3 +20,11 @@ type SteeredService struct {
 	// Restart is how long it may take to shut down for a move, or 0 if it may be migrated live. It is never stopped by force.
 	Restart Seconds `json:"restart,omitempty"`
 }
+
+// Steers reports whether there is a status, and its master obeys [Steering] and [CommandShutdown]. A pve-ha-go master does so
+// since release 0.22.
+func (m *ManagerStatus) Steers() bool { return m != nil && m.TracksProtection() && m.Proofs.Steers }
+
+// StopsCleanly reports whether there is a status, and its LRM can shut a guest down without ever using force. A pve-ha-go LRM
+// on Proxmox VE can since release 0.22.
+func (l *LRMStatus) StopsCleanly() bool { return l != nil && l.CleanStop }
