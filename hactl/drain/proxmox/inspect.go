@@ -62,23 +62,24 @@ func (n Nodes) inspect(ctx context.Context, node string, owners store.Guests) dr
 	}
 	host := r.host()
 	host.Guests = guests
+	if host.Boot, err = parseBoot(strings.Join(r["boot"], "")); err != nil {
+		return drain.Host{Err: fmt.Errorf("cannot inspect %s: %w", node, err)}
+	}
 	return host
 }
 
-// report has the lines of each section of the script's output, except those that have failed.
+// report has the lines of each section of a script's output.
 type report map[string][]string
 
 func parseReport(out string) report {
 	r, section := report{}, ""
 	for line := range strings.Lines(out) {
-		line = strings.TrimSpace(line)
-		switch name, isHeading := strings.CutPrefix(line, "@@ "); {
-		case isHeading && name == "failed":
-			delete(r, section)
-		case isHeading:
-			section, r[name] = name, nil
-		case line != "":
-			r[section] = append(r[section], line)
+		switch text := strings.TrimSpace(line); {
+		case strings.HasPrefix(line, "@@ "):
+			section = strings.TrimPrefix(text, "@@ ")
+			r[section] = nil
+		case text != "":
+			r[section] = append(r[section], text)
 		}
 	}
 	return r
@@ -106,10 +107,10 @@ func (r report) host() drain.Host {
 	return host
 }
 
-// activePath matches a path in the status of a multipath device. A failed one has an F.
-var activePath = regexp.MustCompile(` \d+:\d+ A\b`)
+// activePath matches a working path in the output of "dmsetup status", where a failed one has an F, or one of NVMe.
+var activePath = regexp.MustCompile(` \d+:\d+ A\b|^controller live$`)
 
-// activePaths counts the working paths of each device in the output of "dmsetup status".
+// activePaths counts the working paths of each device.
 func activePaths(lines []string) map[string]int {
 	paths := map[string]int{}
 	for _, line := range lines {

@@ -60,9 +60,6 @@ func TestParts(t *testing.T) {
 		parts := parseReport(recorded(t, "redundant", "vmbr0", "lan")).host().Parts
 		require.Equal(t, map[string]int{"lan": 1, "lanv5": 1, "vmbr1": 1}, parts[record.Bridge])
 	})
-	t.Run("failed programs leave their parts unknown", func(t *testing.T) {
-		require.Empty(t, parseReport("@@ interfaces\n@@ failed\n@@ multipath\n@@ failed\n@@ units\n").host().Parts)
-	})
 }
 
 func TestContainerAfterAFailedStart(t *testing.T) {

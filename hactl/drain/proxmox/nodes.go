@@ -73,12 +73,17 @@ var (
 func (n Nodes) Boot(ctx context.Context, node string) (drain.Boot, error) {
 	// is-system-running fails in every state but "running".
 	out, err := n.run(ctx, node, []string{"sh", "-c", `echo "$(cat ` + bootIDFile + `) $(systemctl is-system-running)"`})
-	id, state, _ := strings.Cut(lastLine(out), " ")
-	if err == nil && !bootIDPattern.MatchString(id) {
-		err = fmt.Errorf("%.80q: %w", id, errNoBootID)
-	}
 	if err != nil {
 		return drain.Boot{}, fmt.Errorf("cannot ask %s for its boot: %w", node, err)
+	}
+	return parseBoot(lastLine(out))
+}
+
+// parseBoot reads the ID of a boot, followed by the state of systemd.
+func parseBoot(line string) (drain.Boot, error) {
+	id, state, _ := strings.Cut(line, " ")
+	if !bootIDPattern.MatchString(id) {
+		return drain.Boot{}, fmt.Errorf("%.80q: %w", id, errNoBootID)
 	}
 	return drain.Boot{ID: id, Stopping: state == "stopping"}, nil
 }

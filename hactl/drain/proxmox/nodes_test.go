@@ -99,6 +99,8 @@ func TestReboot(t *testing.T) {
 	boot, err := nodes.Boot(t.Context(), "node2")
 	require.NoError(t, err)
 	require.True(t, boot.Stopping)
+	nodes.Owners = owners{}
+	require.Equal(t, boot, nodes.Inspect(t.Context(), "node2")["node2"].Boot)
 
 	require.Error(t, nodes.Reboot(t.Context(), "node2", "x; true"))
 	require.NoError(t, nodes.Reboot(t.Context(), "node2", "00000000-0000-0000-0000-000000000000"))

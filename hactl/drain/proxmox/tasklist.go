@@ -21,6 +21,8 @@ type taskType struct {
 	what string
 	// anyGuest means that a task without a VMID goes through the guests of its node.
 	anyGuest bool
+	// locksAnother means that the task also locks a guest that its ID does not name.
+	locksAnother bool
 }
 
 var (
@@ -31,6 +33,9 @@ var (
 	migrateType = taskType{kind: drain.MigrateTask, what: "a migration"}
 	bulkType    = taskType{what: "a bulk action", anyGuest: true}
 	revertType  = taskType{kind: drain.StopTask, what: "a rollback"}
+	cloneType   = taskType{what: "a clone", locksAnother: true}
+	// The move of a disk to another guest has an ID such as "100-scsi0>101-scsi1".
+	moveType = taskType{what: "the move of a disk", anyGuest: true}
 )
 
 var taskTypes = map[string]taskType{
@@ -40,6 +45,8 @@ var taskTypes = map[string]taskType{
 	"qmpause": pauseType, "vzsuspend": pauseType,
 	"qmreboot": rebootType, "vzreboot": rebootType,
 	"qmigrate": migrateType, "vzmigrate": migrateType,
+	"qmclone": cloneType, "vzclone": cloneType,
+	"qmmove": moveType, "move_volume": moveType,
 	"startall": {what: "the start at boot", anyGuest: true}, "stopall": bulkType, "suspendall": bulkType, "migrateall": bulkType,
 	"vzdump": {what: "a backup", anyGuest: true},
 }
@@ -53,10 +60,9 @@ var followerTypes = []string{"hadrain", "hareturn", "hareboot", "harebootcancel"
 var (
 	// taskLine matches a line of either list: the UPID with its process, that one's start, its own start, its type and its
 	// ID, then a flag that only the active list has, and for a task that has ended the time and the status.
-	taskLine = regexp.MustCompile(`^(UPID:[\w-]+:([0-9A-F]{8}):([0-9A-F]{8,9}):([0-9A-F]{8}):([^:\s]+):([^:\s]*):\S+:)(?: [01])?( [0-9A-F]{8}(?: (.*))?)?$`)
-	// vmidPrefix matches the guest in an ID such as "100" or "100-scsi0>101-scsi1".
-	vmidPrefix = regexp.MustCompile(`^(\d{3,})(-.*>.*)?$`)
-	logTime    = regexp.MustCompile(`^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d `)
+	taskLine    = regexp.MustCompile(`^(UPID:[\w-]+:([0-9A-F]{8}):([0-9A-F]{8,9}):([0-9A-F]{8}):([^:\s]+):([^:\s]*):\S+:)(?: [01])?( [0-9A-F]{8}(?: (.*))?)?$`)
+	vmidPattern = regexp.MustCompile(`^\d{3,}$`)
+	logTime     = regexp.MustCompile(`^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d `)
 )
 
 // listedTask is a task with the times of its start, in seconds since 1970 and in ticks since the boot.
@@ -96,22 +102,23 @@ func (r report) parseTask(line string) (task listedTask, isRelevant bool) {
 	task.ID = inert.Line(upid)
 	task.Kind = known.kind
 	task.What = cmp.Or(known.what, fmt.Sprintf("the task '%s'", clean(typeName)))
-	switch guest := vmidPrefix.FindStringSubmatch(id); {
-	case guest != nil:
-		task.VMID = guest[1]
+	switch {
+	case known.locksAnother:
+		task.What += " of " + clean(id)
+	case vmidPattern.MatchString(id):
+		task.VMID = id
 	case !known.anyGuest:
 		task.VMID = drain.NoGuest
 	}
 	if !hasEnded { // the list is updated only every ten seconds
 		last := r.lastLogLine(upid)
-		status, hasEnded = strings.CutPrefix(last, "TASK ")
-		task.Running = !hasEnded && r.hasProcess(fmt.Sprint(pid), fmt.Sprint(task.ticks))
+		task.Running = r.hasProcess(fmt.Sprint(pid), fmt.Sprint(task.ticks)) // whatever its log says
 		if task.Running {
 			task.Progress = clean(logTime.ReplaceAllString(last, ""))
 			return task, true
 		}
-		if !hasEnded {
-			status = ""
+		if text, isStatus := strings.CutPrefix(last, "TASK "); isStatus {
+			status = text
 		}
 	}
 	if status != "OK" && !strings.HasPrefix(status, "WARNINGS: ") {

@@ -34,20 +34,36 @@ func TestTasks(t *testing.T) {
 }
 
 func TestTaskThatIsListedAsActive(t *testing.T) {
+	const process = "743 3964953"
 	for name, test := range map[string]struct {
-		from, to string
-		want     drain.NodeTask
+		changes []string
+		want    drain.NodeTask
 	}{
-		"has succeeded":      {backupProgress, "TASK OK", drain.NodeTask{VMID: "151"}},
-		"has warned":         {backupProgress, "TASK WARNINGS: 1", drain.NodeTask{VMID: "151"}},
-		"has failed":         {backupProgress, "TASK ERROR: job errors", drain.NodeTask{VMID: "151", Error: "job errors"}},
-		"has lost its PID":   {"743 3964953", "743 3999999", drain.NodeTask{VMID: "151", Error: "it has ended without a status"}},
-		"has several guests": {":vzdump:151:", ":vzdump::", drain.NodeTask{Running: true, Progress: backupProgress}},
+		"has succeeded":      {[]string{process, "", backupProgress, "TASK OK"}, drain.NodeTask{VMID: "151"}},
+		"has warned":         {[]string{process, "", backupProgress, "TASK WARNINGS: 1"}, drain.NodeTask{VMID: "151"}},
+		"has failed":         {[]string{process, "", backupProgress, "TASK ERROR: job errors"}, drain.NodeTask{VMID: "151", Error: "job errors"}},
+		"has lost its PID":   {[]string{process, "743 3999999"}, drain.NodeTask{VMID: "151", Error: "it has ended without a status"}},
+		"has several guests": {[]string{":vzdump:151:", ":vzdump::"}, drain.NodeTask{Running: true, Progress: backupProgress}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			test.want.What = "a backup"
-			require.Contains(t, recordedTasks(t, test.from, test.to), test.want)
+			require.Contains(t, recordedTasks(t, test.changes...), test.want)
 		})
+	}
+}
+
+// The IDs follow the source of qemu-server 9.2.6 and pve-container 6.1.
+func TestTaskThatLocksASecondGuestMayConcernAny(t *testing.T) {
+	for id, want := range map[string]drain.NodeTask{
+		":qmclone:151:":                 {What: "a clone of 151"},
+		":vzclone:151:":                 {What: "a clone of 151"},
+		":qmmove:150-scsi0>152-scsi1:":  {What: "the move of a disk"},
+		":move_volume:151-mp0>153-mp1:": {What: "the move of a disk"},
+		":qmmove:150:":                  {What: "the move of a disk", VMID: "150"},
+		":qmrestore:152:":               {What: "the task 'qmrestore'", VMID: "152"},
+	} {
+		want.Running, want.Progress = true, backupProgress
+		require.Contains(t, recordedTasks(t, ":vzdump:151:", id), want, id)
 	}
 }
 
