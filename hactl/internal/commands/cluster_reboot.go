@@ -16,6 +16,9 @@ import (
 	"pveha/internal/remedy"
 )
 
+// defaultSettleTime is the value of --settle, in seconds.
+const defaultSettleTime = 300
+
 // rebootCommand describes "cluster reboot".
 var rebootCommand = cmdline.Command{
 	Words: "cluster reboot", Family: cli.FamilyOwn, New: true, Action: cli.Writer(clusterReboot),
@@ -28,10 +31,15 @@ var rebootCommand = cmdline.Command{
 			Name: "nodes", Kind: cmdline.String, TypeText: "<node>{,<node>}*", List: true, Check: cli.CheckNode, Complete: cli.CompleteNode,
 			Help: "The nodes to reboot, in this order. The default is all that are online.",
 		},
+		{
+			Name: "upgrade", Kind: cmdline.Boolean,
+			Help: "Install the updates of each node while it is drained. A node that has none, and needs no reboot, is left alone.",
+		},
+		secondsOption("settle", 0, defaultSettleTime, "For how long the first node has to run {guests} after its reboot before the second goes down."),
 		{Name: "yes", Kind: cmdline.Boolean, Help: "Begin immediately. Otherwise a call from a terminal waits 10 seconds so that it can be canceled."},
 		{
 			Name: "resume", Kind: cmdline.Boolean,
-			Help: "Continue a run that has halted, or show the progress of one that is running. The options of a run, except --nodes, can be added.",
+			Help: "Continue a run that has halted, or show the progress of one that is running. The options of a run, except --nodes and --upgrade, can be added.",
 		},
 		{Name: "step", Kind: cmdline.Boolean, Help: "Halt after each node, for your own checks. '--resume --step 0' ends that."},
 		{Name: "halt", Kind: cmdline.Boolean, Help: "Halt the run before its next step, also that of 'node drain' or 'node return'."},
@@ -43,7 +51,7 @@ var rebootCommand = cmdline.Command{
 
 // rebootModes has the options that go with each of the options that do not begin a run.
 var rebootModes = map[string][]string{
-	"resume": {"stop", "restart", "with-local-disks", "accept", "step", "timeout", "detach", "yes"},
+	"resume": {"stop", "restart", "with-local-disks", "accept", "step", "settle", "timeout", "detach", "yes"},
 	"halt":   {"detach", "yes"},
 	"cancel": {"restart", "with-local-disks", "accept", "timeout", "detach", "yes"},
 	"status": {},
@@ -52,7 +60,8 @@ var rebootModes = map[string][]string{
 
 // rebootMode returns which of rebootModes a call has, or "".
 func rebootMode(p cmdline.Params) (string, error) {
-	given := slices.DeleteFunc(slices.Sorted(maps.Keys(p.Except())), func(name string) bool { return p.Get(name) == "0" && name != "nodes" })
+	isSwitchedOff := func(name string) bool { return p.Get(name) == "0" && name != "nodes" && name != "settle" }
+	given := slices.DeleteFunc(slices.Sorted(maps.Keys(p.Except())), isSwitchedOff)
 	for _, mode := range given {
 		allowed, isMode := rebootModes[mode]
 		if !isMode {
@@ -113,6 +122,8 @@ func (d *drainer) beginReboot(ctx context.Context, s *snapshot.Snapshot) error {
 	if err != nil {
 		return err
 	}
+	options.Upgrade = d.params.Flag("upgrade")
+	options.Settle = secondsOf(d.params, "settle", defaultSettleTime)
 	nodes, offline := drain.Order(s, named)
 	if err := d.plan(ctx, nodes, offline, options); err != nil || d.params.Flag("dry-run") {
 		return err
@@ -134,6 +145,7 @@ func (d *drainer) resumeReboot(ctx context.Context, s *snapshot.Snapshot) error 
 	if err != nil {
 		return err
 	}
+	options.Settle = secondsOf(d.params, "settle", options.Settle)
 	if !isDriven(s) {
 		return d.handOver(ctx, old, func(ctx context.Context) (*record.Record, error) {
 			return d.env.Resume(ctx, s, old, options, d.User())

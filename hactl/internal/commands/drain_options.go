@@ -109,7 +109,8 @@ func (d *drainer) guestList(ctx context.Context, option string) (sids []ha.SID, 
 func requireSameOptions(run *record.Record, options record.Options) error {
 	old := run.Options
 	sameGuests := slices.Equal(old.Stop, options.Stop) && slices.Equal(old.Restart, options.Restart)
-	if sameGuests && slices.Equal(old.Accept, options.Accept) && old.CopyDisks == options.CopyDisks && old.Step == options.Step {
+	samePace := old.Step == options.Step && old.Settle == options.Settle
+	if sameGuests && samePace && slices.Equal(old.Accept, options.Accept) && old.CopyDisks == options.CopyDisks {
 		return nil
 	}
 	return fmt.Errorf("%s is running, and takes new options only when it has halted: %s halts it", run.Name(), commandOrButton(remedy.HaltReboot()))
