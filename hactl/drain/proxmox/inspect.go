@@ -56,9 +56,9 @@ func (n Nodes) inspect(ctx context.Context, node string, owners store.Guests) dr
 	if err != nil {
 		return drain.Host{Err: fmt.Errorf("cannot inspect %s: %w", node, err)}
 	}
-	r := parseReport(out)
-	if _, isComplete := r["end"]; !isComplete {
-		return drain.Host{Err: fmt.Errorf("cannot inspect %s: its answer ends with %.80q", node, lastLine(out))}
+	r, err := parseWholeReport(out)
+	if err != nil {
+		return drain.Host{Err: fmt.Errorf("cannot inspect %s: %w", node, err)}
 	}
 	host := r.host()
 	host.Guests = guests
@@ -70,6 +70,15 @@ func (n Nodes) inspect(ctx context.Context, node string, owners store.Guests) dr
 
 // report has the lines of each section of a script's output.
 type report map[string][]string
+
+// parseWholeReport fails unless the script has come to its end.
+func parseWholeReport(out string) (report, error) {
+	r := parseReport(out)
+	if _, isComplete := r["end"]; !isComplete {
+		return nil, fmt.Errorf("its answer ends with %.80q", lastLine(out))
+	}
+	return r, nil
+}
 
 func parseReport(out string) report {
 	r, section := report{}, ""
