@@ -3,7 +3,6 @@ package feasible
 import (
 	"bytes"
 	"encoding/json"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -96,7 +95,7 @@ func (c *Cluster) host(node string) *host {
 		value, _ := c.src.Published(node, key)
 		return bytes.TrimRight(value, "\x00")
 	}
-	h := &host{flags: slices.Sorted(strings.FieldsSeq(string(published("cpuflags-kvm"))))}
+	h := &host{flags: parseFlags(string(published("cpuflags-kvm")))}
 	h.noKVM = len(h.flags) == 0 && len(published("cpuflags-tcg")) > 0
 	if _, sent := c.row(nodeRow, node); c.isRecent(sent) {
 		h.reported = c.passes()[node]

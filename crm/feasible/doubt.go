@@ -75,11 +75,11 @@ func (h *host) vendor() string {
 }
 
 // cpuLoss describes what a VM with a CPU type may use on one node and is known not to find on another, or returns "".
-func cpuLoss(model string, from, to *host) string {
+func cpuLoss(cpu virtualCPU, from, to *host) string {
 	if len(to.flags) == 0 || slices.Equal(from.flags, to.flags) {
 		return ""
 	}
-	level, isGeneric := levelSets[model]
+	level, isGeneric := levelSets[cpu.model]
 	vendorsKnown := from.vendor() != "" && to.vendor() != ""
 	if vendorsKnown && from.vendor() != to.vendor() && !isGeneric {
 		return fmt.Sprintf("is from %s instead of %s", to.vendor(), from.vendor())
@@ -90,7 +90,7 @@ func cpuLoss(model string, from, to *host) string {
 		}
 		return slices.ContainsFunc(instructionSets, func(prefix string) bool { return strings.HasPrefix(flag, prefix) })
 	}
-	lost := slices.DeleteFunc(slices.Clone(from.flags), func(flag string) bool { return to.hasFlag(flag) || !mayUse(flag) })
+	lost := slices.DeleteFunc(slices.Clone(from.flags), func(flag string) bool { return to.hasFlag(flag) || cpu.hides(flag) || !mayUse(flag) })
 	if len(lost) == 0 {
 		return ""
 	}

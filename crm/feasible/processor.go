@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"pveha/internal/guestconf"
 )
 
 // commonModels are the types of CPU that every server since about 2010 can run.
@@ -45,25 +43,24 @@ func (k *check) processor() {
 // them. A target that has every flag of the source node is sufficient. With the types host and max, QEMU starts on any
 // CPU, and a migrated VM goes on to use instructions that may be gone.
 func (k *check) cpuType(from, to *host) {
-	cpu := guestconf.Options(k.values["cpu"], "cputype")
-	model := cmp.Or(cpu["cputype"], "kvm64")
-	adapts := model == "host" || model == "max"
+	cpu := k.virtualCPU()
+	adapts := cpu.model == "host" || cpu.model == "max"
 	if adapts && k.live() {
-		if loss := cpuLoss(model, from, to); loss != "" {
-			k.doubt(MayCrash, "its CPU type is '%s', and the CPU there %s", model, loss)
+		if loss := cpuLoss(cpu, from, to); loss != "" {
+			k.doubt(MayCrash, "its CPU type is '%s', and the CPU there %s", cpu.name, loss)
 			return
 		}
-		k.oneWay = cpuLoss(model, to, from) != ""
+		k.oneWay = cpuLoss(cpu, to, from) != ""
 	}
-	runsAnywhere := slices.Contains(commonModels, model) || adapts && !k.live()
-	if runsAnywhere && !strings.Contains(cpu["flags"], "+") || k.hasFlagsOf(k.To, k.From) {
+	runsAnywhere := slices.Contains(commonModels, cpu.model) || adapts && !k.live()
+	if runsAnywhere && !cpu.addsFlags() || k.hasFlagsOf(k.To, k.From) {
 		return
 	}
 	doubt := NoDoubt
-	if !runsAnywhere && cpuLoss(model, from, to) != "" {
+	if !runsAnywhere && cpuLoss(cpu, from, to) != "" {
 		doubt = MayFail
 	}
-	k.doubt(doubt, "its CPU type '%s' may need a flag that the CPU there lacks", model)
+	k.doubt(doubt, "its CPU type '%s' may need a flag that the CPU there lacks", cpu.name)
 }
 
 // emulator checks a VM's requirements on QEMU. Nodes publish neither their QEMU version nor whether

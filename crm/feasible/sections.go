@@ -6,14 +6,14 @@ import (
 	"pveha/cfgparse/pvecfg"
 )
 
-// sectionFile is storage.cfg, replication.cfg or a file of mappings.
+// sectionFile is storage.cfg, replication.cfg, or a file of mappings or CPU models.
 type sectionFile struct {
 	*pvecfg.File
 	byID map[string]*section
 	err  error // it cannot be read
 }
 
-// section is a storage, a replication job or a mapping. One with an odd line never yields a "no", and one that Proxmox VE
+// section is a storage, a replication job, a mapping or a model. One with an odd line never yields a "no", and one that Proxmox VE
 // does not see never yields a "yes".
 type section struct{ pvecfg.Section }
 
