@@ -37,7 +37,7 @@ type DrainReport struct {
 	Kind          record.Kind  `json:"kind" doc:"drain for 'node drain', reboot for 'cluster reboot'."`
 	State         record.State `json:"state" doc:"running, drained or halted. A run that is over is done, canceled or forgotten."`
 	Node          string       `json:"node" doc:"The node whose turn it is."`
-	Phase         record.Phase `json:"phase" doc:"check, drain, verify, reboot or return."`
+	Phase         record.Phase `json:"phase" doc:"check, drain, verify, upgrade, reboot or return."`
 	Canceling     bool         `json:"canceling" doc:"Whether the run ends after the return of that node."`
 	NodesDone     []string     `json:"nodes_done" doc:"The nodes whose turn is over."`
 	NodesLeft     []string     `json:"nodes_left" doc:"The nodes after the current one, in their order."`
@@ -47,6 +47,8 @@ type DrainReport struct {
 	Reasons       []string     `json:"reasons" doc:"What it waits for, or why it is halted."`
 	FlaggedOSDs   []int        `json:"flagged_osds,omitempty" doc:"The OSDs on which it has set the flag noout; absent if there are none."`
 	Step          bool         `json:"step,omitempty" doc:"Whether it halts after each node; absent otherwise."`
+	Upgrade       bool         `json:"upgrade,omitempty" doc:"Whether it installs the updates of each node; absent otherwise."`
+	Settle        int64        `json:"settle,omitempty" doc:"The seconds for which the first node has to run {guests} before the second goes down; absent if 0."`
 	Paused        bool         `json:"paused,omitempty" doc:"Whether it is halted by --step or --halt, and not by a failure; absent otherwise."`
 	Acceptable    []string     `json:"acceptable,omitempty" doc:"The names with which --accept overrules reasons for the halt; absent if there are none."`
 	Down          []ha.SID     `json:"down,omitempty" doc:"The {guests} that ran before it, and did not when it halted; absent if there are none."`
@@ -55,8 +57,16 @@ type DrainReport struct {
 	Remedy        string       `json:"remedy,omitempty" doc:"How to go on; absent while it runs, and when it is over."`
 	ResumeCommand string       `json:"resume_command,omitempty" doc:"The command that continues it; absent likewise."`
 
+	Updated []UpdatedNode `json:"updated,omitempty" doc:"The nodes that it has begun to upgrade or has rebooted, in that order; absent if there are none."`
+
 	Actions []remedy.Action `json:"actions,omitempty" doc:"The commands in the remedy that the web interface has a button or a panel for."`
 	Parts   []remedy.Part   `json:"parts,omitempty" doc:"The remedy, divided at those commands; absent if there are none."`
+}
+
+// UpdatedNode is a node that a run has changed.
+type UpdatedNode struct {
+	Node     string           `json:"node" doc:"Its name."`
+	Packages []record.Package `json:"packages,omitempty" doc:"The packages of its upgrade, with their versions before (from) and after (to); absent if there are none."`
 }
 
 // DrainState returns the run that is under way, or nil. One whose driver is lost is shown as halted.
@@ -89,6 +99,10 @@ func NewDrainReport(run *record.Record) *DrainReport {
 		NodesDone: run.Done, NodesLeft: run.Left, Driver: run.Driver.Node, By: run.By, Began: int64(run.Began),
 		Reasons: run.Waiting, FlaggedOSDs: run.Turn.Flagged, Ignored: run.Turn.IgnoredGuests(),
 		Step: run.Options.Step, Paused: run.Halt.Paused, Acceptable: run.Halt.Acceptable, Down: run.Halt.Down,
+		Upgrade: run.Options.Upgrade, Settle: int64(run.Options.Settle),
+	}
+	for _, updated := range run.Updated {
+		r.Updated = append(r.Updated, UpdatedNode{Node: updated.Node, Packages: updated.Packages})
 	}
 	switch run.State {
 	case record.Requested, record.Running:

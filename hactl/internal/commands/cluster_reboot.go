@@ -35,6 +35,10 @@ var rebootCommand = cmdline.Command{
 			Name: "upgrade", Kind: cmdline.Boolean,
 			Help: "Install the updates of each node while it is drained. A node that has none, and needs no reboot, is left alone.",
 		},
+		{
+			Name: "refresh", Kind: cmdline.Boolean, Default: "1", Needs: "dry-run",
+			Help: "With 0, the plan for --upgrade uses the package lists that the nodes have, instead of fetching new ones.",
+		},
 		secondsOption("settle", 0, defaultSettleTime, "For how long the first node has to run {guests} after its reboot before the second goes down."),
 		{Name: "yes", Kind: cmdline.Boolean, Help: "Begin immediately. Otherwise a call from a terminal waits 10 seconds so that it can be canceled."},
 		{
@@ -124,6 +128,9 @@ func (d *drainer) beginReboot(ctx context.Context, s *snapshot.Snapshot) error {
 	}
 	options.Upgrade = d.params.Flag("upgrade")
 	options.Settle = secondsOf(d.params, "settle", defaultSettleTime)
+	if d.params.Has("refresh") && !d.params.Flag("refresh") {
+		d.env.Apt = storedLists{d.env.Apt}
+	}
 	nodes, offline := drain.Order(s, named)
 	if err := d.plan(ctx, nodes, offline, options); err != nil || d.params.Flag("dry-run") {
 		return err

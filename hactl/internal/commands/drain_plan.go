@@ -23,6 +23,7 @@ func planText(plan *drain.Plan, options record.Options, dryRun bool) string {
 		}
 		addTurn(&p, turn)
 	}
+	addPackages(&p, plannedUpdates(plan))
 	p.WriteString("\n")
 	if len(plan.Offline) > 0 {
 		p.Say("Offline, and so left out: %s.", strings.Join(plan.Offline, ", "))
@@ -43,6 +44,8 @@ func planText(plan *drain.Plan, options record.Options, dryRun bool) string {
 
 func addTurn(p *cmdline.Page, turn drain.NodePlan) {
 	switch {
+	case turn.LeftAlone:
+		p.Say("Plan for %s: it is left alone, because it has no updates and needs no reboot.", turn.Node)
 	case len(turn.Guests) > 0:
 		p.Say("Plan for %s:", turn.Node)
 	case turn.Names == nil:

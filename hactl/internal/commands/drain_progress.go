@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"pveha/hactl/cmdline"
@@ -87,13 +88,30 @@ func leftoversText(run *record.Record) string {
 	if ignored := run.Turn.IgnoredGuests(); ignored != nil {
 		p.Say("Left in the state 'ignored', and so not protected by HA: %s", ha.Some(ignored, len(ignored)))
 	}
-	steps := run.ManualSteps()
-	if len(steps) > 0 {
-		p.Say("If %s comes back, these commands return it. Some cause downtime, so run them only when it is online. While it"+
-			" is still in maintenance and no other run has begun, 'ha-manager node return %[1]s' does the same:", run.Turn.Node)
-	}
+	p.WriteString(manualStepsText(run.Turn.Node, run.ManualSteps()))
+	return p.String()
+}
+
+// manualStepsText divides the commands that remain into those that start services, and those that need the node.
+func manualStepsText(node string, steps []string) string {
+	var starts, later string
 	for _, command := range steps {
-		p.WriteString("    " + command + "\n")
+		if strings.HasPrefix(command, "ha-manager set ") {
+			starts += "    " + command + "\n"
+		} else {
+			later += "    " + command + "\n"
+		}
+	}
+	var p cmdline.Page
+	if starts != "" {
+		p.Say("Start these services now. While %s is offline, HA recovers them on other nodes if it can, and 'ha-manager status'"+
+			" says whether that needs a confirmation:", node)
+		p.WriteString(starts)
+	}
+	if later != "" {
+		p.Say("If %s comes back, these commands return it. Some cause downtime, so run them only when it is online. While it"+
+			" is still in maintenance and no other run has begun, 'ha-manager node return %[1]s' does the same:", node)
+		p.WriteString(later)
 	}
 	return p.String()
 }
@@ -184,6 +202,7 @@ func (d *drainer) showRun(ctx context.Context) error {
 	for _, step := range run.Steps {
 		p.Item(time.Unix(int64(step.Time), 0).In(s.Now.Location()).Format("Jan _2 15:04:05 "), step.Text)
 	}
+	addPackages(&p, run.Updated)
 	p.WriteString("\n")
 	addState(&p, d.answer.Run)
 	if run.State == record.Forgotten {
