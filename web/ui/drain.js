@@ -48,6 +48,17 @@
 
     const stepField = () => fields.checkbox('step', 'Step by step', 'Halt after each node, until the run is resumed');
 
+    const settleField = (seconds) => fields.number('settle', 'Watch first node for (s)', String(seconds), [0, 86400]);
+
+    const upgradeField = () => ({
+        ...fields.checkbox(
+            'upgrade',
+            'Updates',
+            PVEHAGo.isRoot() ? 'Install them on each node while it is drained' : 'Only root@pam can install them',
+        ),
+        disabled: !PVEHAGo.isRoot(),
+    });
+
     const rebootCluster = (onlineNodes, onDone) => {
         const dialog = taskDialog(onDone, {
             xtype: 'hagoPlan',
@@ -61,6 +72,8 @@
                     itemId: 'ownNode',
                 },
                 { ...fields.someOf('nodes', 'Nodes', allNodes()), value: ownNodeLast(onlineNodes), allowBlank: false },
+                upgradeField(),
+                settleField(300),
                 stepField(),
             ],
             planCalls() {
@@ -125,7 +138,7 @@
             fields: [
                 ...haltReasons(run),
                 paragraph('The run keeps its options. You can add to them.'),
-                ...(isReboot(run) ? [{ ...stepField(), checked: Boolean(run.step) }] : []),
+                ...(isReboot(run) ? [settleField(run.settle ?? 0), { ...stepField(), checked: Boolean(run.step) }] : []),
                 ...PVEHAGo.runFields(run.acceptable),
             ],
             submit() {
@@ -151,9 +164,11 @@
 
     const runActions = (run, isNodeUp, onDone) => {
         const isHalted = run.state === 'halted';
+        const mayResume = !run.upgrade || run.canceling || PVEHAGo.isRoot();
+        const resumePrivileges = isReboot(run) && !run.canceling ? rebootPrivileges : drainPrivileges;
         const actions = [
             run.state === 'running' && ['Halt', haltRun, drainPrivileges],
-            isHalted && ['Resume', resumeRun, isReboot(run) && !run.canceling ? rebootPrivileges : drainPrivileges],
+            isHalted && mayResume && ['Resume', resumeRun, resumePrivileges],
             !run.canceling && [isReboot(run) ? 'Cancel' : 'Return', cancelRun, drainPrivileges],
             (isHalted || (run.state === 'drained' && !isNodeUp)) && ['Forget', forgetRun, drainPrivileges],
         ];
@@ -164,8 +179,10 @@
 
     const runLevels = { running: 'busy', drained: 'note', halted: 'critical' };
 
-    const adviceOf = ({ paused }) =>
-        paused ? 'Resume it when you are ready.' : 'Remove the cause, and then resume the run.';
+    const adviceOf = ({ paused, upgrade, canceling }) => {
+        const advice = paused ? 'Resume it when you are ready.' : 'Remove the cause, and then resume the run.';
+        return upgrade && !canceling && !PVEHAGo.isRoot() ? `${advice} Only root@pam can, as it installs updates.` : advice;
+    };
 
     const titleOf = (run) => {
         if (run.state === 'drained') {

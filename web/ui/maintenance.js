@@ -46,7 +46,8 @@
     // Says where a node is in a reboot of the cluster.
     const turnOf = (node, run) => {
         if (run?.nodes_done.includes(node)) {
-            return 'Has been rebooted';
+            const isUnchanged = run.upgrade && !run.updated?.some((updated) => updated.node === node);
+            return isUnchanged ? 'Had no updates' : 'Has been rebooted';
         }
         return run?.nodes_left.includes(node) && !run.canceling ? 'Waits for its reboot' : undefined;
     };

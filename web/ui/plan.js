@@ -26,7 +26,9 @@
 
     const acceptedOf = ({ accepted = [] }) => accepted.map(({ name, text }) => `accepted (${name}): ${text}`);
 
-    const notesOf = ({ waits = [], risks, start_at_boot: startAtBoot, ceph }) => [
+    const notesOf = ({ waits = [], risks, start_at_boot: startAtBoot, ceph, left_alone: isLeftAlone, isStale }) => [
+        isLeftAlone && 'it is left alone, because it has no updates and needs no reboot',
+        isStale && 'its package lists could not be fetched in time, so the run may find later updates',
         ...waits.map((text) => `the run waits for this to end: ${text}`),
         ...risks,
         startAtBoot.length > 0 && `the boot starts the stopped ${format.some(startAtBoot)}, because of "Start at boot"`,
@@ -43,8 +45,38 @@
         return texts.length > 0 && { level, text: lines(texts) };
     };
 
+    // Returns one row for each change of a package, with the nodes that get it.
+    const packageRows = (turns) => {
+        const rows = new Map();
+        for (const { node, packages = [] } of turns) {
+            for (const { name, from, to } of packages) {
+                const key = `${name} ${from} ${to}`;
+                rows.set(key, { name, from, to, nodes: [...(rows.get(key)?.nodes ?? []), node] });
+            }
+        }
+        return [...rows.values()].sort((a, b) => format.compare(a.name, b.name));
+    };
+
+    const packageGrid = () =>
+        Ext.widget('hagoGrid', {
+            itemId: 'packages',
+            border: true,
+            height: 160,
+            margin: '0 0 10',
+            hidden: true,
+            whenEmpty: 'No node has updates.',
+            columns: [
+                { text: 'Package', flex: 1, cell: ({ name }) => name },
+                { text: 'Installed', width: 150, cell: ({ from }) => from ?? '-' },
+                { text: 'New', width: 150, cell: ({ to }) => to ?? badge('warning', 'Removed') },
+                { text: 'Nodes', flex: 1, cellWrap: true, cell: ({ nodes }) => nodes.join(', ') },
+            ],
+        });
+
+    const timeoutStatus = 504;
+
     // These options do not change the plan.
-    const pacingOptions = ['timeout', 'step'];
+    const pacingOptions = ['timeout', 'step', 'settle'];
 
     Ext.define('PVEHAGo.Plan', {
         extend: 'PVEHAGo.Dialog',
@@ -72,7 +104,9 @@
                     { text: 'How', flex: 1, cellWrap: true, cell: wayOf },
                 ],
             });
-            this.fields = [...this.firstFields, ...PVEHAGo.runFields(), this.moves];
+            this.packages = packageGrid();
+            this.hasFreshLists = new Map(); // by node, once it has been asked to fetch its package lists
+            this.fields = [...this.firstFields, ...PVEHAGo.runFields(), this.packages, this.moves];
             this.callParent();
             for (const field of this.query('field').filter(({ name }) => !pacingOptions.includes(name))) {
                 field.on('change', () => this.loadPreview());
@@ -89,10 +123,34 @@
                     break;
                 }
                 this.showBusy(`Planning for ${node}...`);
-                const { plan } = await request('GET', path, { ...options, ...params });
-                turns.push(...plan.nodes);
+                if (options.upgrade) {
+                    turns.push(await this.fetchUpgrade(node, path, options, turns));
+                } else {
+                    const { plan } = await request('GET', path, { ...options, ...params });
+                    turns.push(...plan.nodes);
+                }
             }
             return turns;
+        },
+
+        // Returns the turn of a node in an upgrade. The call includes the first node, with whose versions it is compared.
+        // Fetching the package lists can take longer than a call may, so it is repeated only while the plan is blocked.
+        fetchUpgrade: async function (node, path, options, earlierTurns) {
+            const first = earlierTurns.find((turn) => !turn.left_alone);
+            const nodes = first ? `${first.node},${node}` : node;
+            const refresh = !this.hasFreshLists.has(node);
+            try {
+                const { plan } = await request('GET', path, { ...options, nodes, refresh: Number(refresh) });
+                if (refresh && plan.possible) {
+                    this.hasFreshLists.set(node, true);
+                }
+                return { ...plan.nodes.at(-1), isStale: this.hasFreshLists.get(node) === false };
+            } catch (error) {
+                if (refresh && error.status === timeoutStatus) {
+                    this.hasFreshLists.set(node, false);
+                }
+                throw error;
+            }
         },
 
         showPreview: function (turns) {
@@ -100,6 +158,8 @@
             const blocked = rows.filter((row) => row.blocked);
             const isPossible = turns.every(({ blockers }) => blockers.length === 0);
             this.moves.setRows([...blocked, ...rows.filter((row) => !row.blocked)]);
+            this.packages.setRows(packageRows(turns));
+            this.packages.setVisible(Boolean(this.parameters().upgrade));
             this.notices.setNotices('result', [
                 isPossible && { level: 'good', title: 'Nothing blocks this plan.' },
                 blocked.length > 0 && this.blockedNotice(blocked),
@@ -164,6 +224,7 @@
             this.callParent([error]);
             if (this.blocked) {
                 this.moves.setRows([], 'Not available.');
+                this.packages.setRows([], 'Not available.');
             }
         },
     });

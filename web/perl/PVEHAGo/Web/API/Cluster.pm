@@ -5,6 +5,9 @@ package PVEHAGo::Web::API::Cluster;
 use strict;
 use warnings;
 
+use PVE::Exception qw(raise_perm_exc);
+use PVE::RPCEnvironment;
+
 use PVEHAGo::Web::API::Drain;
 use PVEHAGo::Web::Command;
 use PVEHAGo::Web::Route qw(route index_route required optional list object upid existing_node);
@@ -22,7 +25,13 @@ my %NODES = (
         . ' that are online. If the node that answers is among them, it comes last.'),
 );
 
-my %STEP = (step => optional(boolean => 'Halt after each node, until the run is resumed.'));
+my %PACE = (
+    step => optional(boolean => 'Halt after each node, until the run is resumed.'),
+    settle => optional(integer => 'The seconds for which the first node has to run guests before the second goes down.',
+        minimum => 0, maximum => 86400),
+);
+
+my %UPGRADE = (upgrade => optional(boolean => 'Install the updates of each node. Only root@pam may set it.'));
 
 my %NODE_WAIT = (
     'node-wait' => optional(integer => 'The seconds for which the start waits for all nodes and their storage.',
@@ -42,6 +51,17 @@ my sub check_nodes {
     return;
 }
 
+# Proxmox VE opens the shell that installs updates only for root@pam, and not for its tokens.
+my sub check_upgrade {
+    raise_perm_exc('only root@pam may install updates') if PVE::RPCEnvironment::get()->get_user() ne 'root@pam';
+    return;
+}
+
+my sub is_upgrade_under_way {
+    my $run = PVEHAGo::Web::Command::json('cluster reboot', { status => 1 })->{run} // return 0;
+    return $run->{upgrade} && ($run->{state} eq 'running' || $run->{state} eq 'halted');
+}
+
 __PACKAGE__->register_method(index_route(names => [qw(reboot shutdown start)]));
 
 __PACKAGE__->register_method(route(
@@ -50,11 +70,17 @@ __PACKAGE__->register_method(route(
     path => 'reboot',
     description => 'Show the plan for a reboot of the cluster. Nothing is changed. Each node takes some'
         . ' seconds, so ask for one at a time in a large cluster.',
-    parameters => { %PLAN_OPTIONS, %NODES },
+    parameters => {
+        %PLAN_OPTIONS,
+        %NODES,
+        %UPGRADE,
+        refresh => optional(boolean => 'For an upgrade, the nodes fetch their package lists first.', default => 1),
+    },
     returns => PVEHAGo::Web::API::Drain::plan_schema(),
     code => sub {
         my ($param) = @_;
 
+        check_upgrade() if $param->{upgrade};
         check_nodes($param);
         return PVEHAGo::Web::Command::json('cluster reboot', { %$param, 'dry-run' => 1 });
     },
@@ -67,11 +93,12 @@ __PACKAGE__->register_method(route(
     description => 'Drain, reboot and return each node in turn. The task ends at the latest when its own'
         . ' node reboots, and then has a warning. Stopping it halts the run.',
     privileges => [@DRAIN_PRIVILEGES, 'Sys.PowerMgmt'],
-    parameters => { %PLAN_OPTIONS, %TIMEOUT, %NODES, %STEP },
+    parameters => { %PLAN_OPTIONS, %TIMEOUT, %NODES, %PACE, %UPGRADE },
     returns => upid(),
     code => sub {
         my ($param) = @_;
 
+        check_upgrade() if $param->{upgrade};
         check_nodes($param);
         return PVEHAGo::Web::RunTask::start('hareboot', undef, 'cluster reboot', $param);
     },
@@ -81,12 +108,14 @@ __PACKAGE__->register_method(route(
     name => 'resume',
     method => 'PUT',
     path => 'reboot',
-    description => 'Continue a reboot of the cluster that has halted.',
+    description => 'Continue a reboot of the cluster that has halted. One that installs updates needs root@pam.',
     privileges => [@DRAIN_PRIVILEGES, 'Sys.PowerMgmt'],
-    parameters => { %PLAN_OPTIONS, %TIMEOUT, %STEP },
+    parameters => { %PLAN_OPTIONS, %TIMEOUT, %PACE },
     returns => upid(),
     code => sub {
         my ($param) = @_;
+
+        check_upgrade() if is_upgrade_under_way();
         return PVEHAGo::Web::RunTask::start('hareboot', undef, 'cluster reboot', { %$param, resume => 1 });
     },
 ));
