@@ -12,6 +12,10 @@ type fakePolicies struct {
 	policyFile   string
 	guestConfigs map[ha.SID]string
 	spreadReads  int
+
+	steering      ha.Steering
+	steeringErr   error
+	steeringReads int
 }
 
 func (f *fake) Policies() *policy.Applied {
@@ -30,4 +34,9 @@ func (f *fake) SpreadGroups() map[string][]ha.SID {
 
 func (f *fakePolicies) Traits(sid ha.SID) guest.Traits {
 	return guest.ParseTraits([]byte(f.guestConfigs[sid]))
+}
+
+func (f *fakePolicies) Steering() (ha.Steering, error) {
+	f.steeringReads++
+	return f.steering, f.steeringErr
 }

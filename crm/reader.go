@@ -30,3 +30,13 @@ func (r clusterReader) TargetLRM(t decide.Target) *ha.LRMStatus {
 	}
 	return status
 }
+
+func (r clusterReader) Steering() decide.Steering {
+	r.manager.lock.Progress()
+	steering, err := r.manager.env.Steering()
+	if err != nil {
+		r.manager.journal.logRepeated(ha.Entry{Level: ha.LevelWarning, Text: "moves wait until the record of a drain can be read - " + err.Error()})
+		return decide.Steering{Unknown: true}
+	}
+	return decide.Steering{Steering: steering}
+}

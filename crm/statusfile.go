@@ -53,6 +53,9 @@ func (f *statusFile) write() error {
 		return errLockLost // another master may have written a newer one
 	}
 	f.publish(f.status, f.lock.PublishedTimeouts())
+	if f.status.TracksProtection() {
+		f.status.Proofs.Steers = true
+	}
 	defer f.hideWaitingOptions()()
 	imbalance := f.status.Imbalance
 	f.status.Timestamp, f.status.Imbalance = 0, nil // they are no reason to write

@@ -95,6 +95,7 @@ type delayedResult struct {
 // attempts.
 func (r *retries) prepareCommand(sid ha.SID, s *ha.ServiceStatus) action.Command {
 	cmd := action.Command{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout, Options: s.MigrateOptions}
+	cmd.Unforced = s.Unforced
 	cmd.Ended = s.State == ha.Started && s.Running
 	// A cluster shutdown closes the watchdogs, and relies on the guests that were reported as stopped to stay so.
 	cmd.AwaitsBackup = s.State == ha.RequestStop && r.round.Cluster.Stopping()

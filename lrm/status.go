@@ -4,6 +4,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/release"
 	"pveha/internal/version"
+	"pveha/lrm/action"
 )
 
 // announce writes the first status of this process, and reports whether the round may continue. With frozen
@@ -107,6 +108,8 @@ func (l *LRM) collectStatus() *ha.LRMStatus {
 		Conditions: l.env.Conditions(), LockedStops: l.runner.retries.lockedStops(),
 		Fitness: l.fitness.current, Hindered: l.runner.retries.hinderedStarts(), Yielded: l.yielded(),
 	}
+	_, s.CleanStop = l.agent.(action.CleanStopper)
+	s.GoingDown = l.shutdown.OfNode() && s.Mode == ha.ModeMaintenance
 	if s.WatchdogClosed {
 		s.Guests = l.shutdown.WithoutRejected(s.Guests)
 	}

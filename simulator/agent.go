@@ -71,6 +71,9 @@ func (a agent) Shutdown(sid ha.SID, _ string) error {
 	return nil
 }
 
+// ShutdownCleanly implements [action.CleanStopper]. A guest whose stop is set to fail ignores the request.
+func (a agent) ShutdownCleanly(sid ha.SID, timeout string) error { return a.Shutdown(sid, timeout) }
+
 // Migrate moves the guest to another node. A container has to be stopped for it.
 func (a agent) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (moved bool, err error) {
 	if a.fails(sid, "migrate") {

@@ -108,5 +108,8 @@ func (m mount) Policies() *policy.Applied { return m.cfs.Policies() }
 // SpreadGroups is a part of the master's environment.
 func (m mount) SpreadGroups() map[string][]ha.SID { return m.cfs.Policies().SpreadGroups }
 
+// Steering is a part of the master's environment. The simulator has no drains.
+func (mount) Steering() (ha.Steering, error) { return ha.Steering{}, nil }
+
 // Traits implements [policy.Source].
 func (m mount) Traits(sid ha.SID) guestcfg.Traits { return m.cfs.Traits(sid) }

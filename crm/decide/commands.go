@@ -47,11 +47,13 @@ func (r *round) acceptCommand(cmd ha.Command, line string) {
 		default:
 			r.queueMotion(cmd, line, history.Reason{Cause: history.CauseCommand})
 		}
-	case ha.CommandStop:
+	case ha.CommandStop, ha.CommandShutdown:
+		if cmd.Kind == ha.CommandShutdown && len(s.Cmd) > 0 && s.Cmd[0] == taskStop {
+			r.refuse(ha.LevelInfo, cmd.SID, "ignore crm command '%s' - service is about to be stopped", line)
+			return
+		}
 		r.log(ha.LevelInfo, cmd.SID, "got crm command: %s", line)
-		setCommand(s, taskStop, cmd.Timeout, "")
-	case ha.CommandShutdown:
-		r.refuse(ha.LevelErr, cmd.SID, "ignore crm command '%s' - not supported", line)
+		setCommand(s, string(cmd.Kind), cmd.Timeout, "")
 	case ha.CommandEnableMaintenance:
 		r.enableMaintenance(cmd.Node)
 	case ha.CommandDisableMaintenance:

@@ -163,6 +163,9 @@ func (s *service) suspend(mode ha.DisarmMode) error {
 	kept := ha.ServiceStatus{State: s.State, Node: s.Node, UID: s.UID, MaintenanceNode: s.MaintenanceNode}
 	safety.CarryIntoDisarm(s.ServiceStatus, &kept, mode, s.in.Nodes)
 	if mode == ha.DisarmIgnore {
+		if s.Unforced { // after the disarm it must not become an ordinary stop
+			kept.Timeout, kept.Unforced = s.Timeout, true
+		}
 		if s.Target != "" || s.Timeout != "" {
 			// Without these fields it is a different command, to which the old result must not
 			// apply.

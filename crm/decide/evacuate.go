@@ -118,7 +118,9 @@ func (r *round) evacuateGroup(members []ha.SID, target string) error {
 			member, target, members[0], r.services[member].Node, why.Fault)
 		r.recordDecision(member, target, why)
 		setCommand(r.services[member], task, target, "")
-		if moved, err := r.service(member).runCommand(); !moved || err != nil {
+		s := r.service(member)
+		s.isEvacuated = true
+		if moved, err := s.runCommand(); !moved || err != nil {
 			return err
 		}
 		r.services[member].Evacuating = cause

@@ -42,7 +42,7 @@ var Lifecycle = []Edge{
 	{From: ha.RequestStartBalance, To: ha.Fence, Why: "its node is lost"},
 	{From: ha.RequestStartBalance, To: ha.Freeze, Why: "the stack is disarmed"},
 
-	{From: ha.Started, To: ha.RequestStop, Why: "wanted stopped or disabled, or command stop"},
+	{From: ha.Started, To: ha.RequestStop, Why: "wanted stopped or disabled, or command stop or shutdown"},
 	{From: ha.Started, To: ha.Migrate, Why: "another node fits better, or command migrate"},
 	{From: ha.Started, To: ha.Relocate, Why: "another node fits better, its own cannot start it, or command relocate"},
 	{From: ha.Started, To: ha.Fence, Why: "its node is lost"},
@@ -50,7 +50,7 @@ var Lifecycle = []Edge{
 	{From: ha.Started, To: ha.Error, Why: "its start failed for good"},
 
 	{From: ha.RequestStop, To: ha.Stopped, Why: "the LRM stopped it"},
-	{From: ha.RequestStop, To: ha.Started, Why: "wanted started while the stop waits for a lock or an unfit node"},
+	{From: ha.RequestStop, To: ha.Started, Why: "wanted started while the stop waits for a lock or an unfit node, or command shutdown has failed"},
 	{From: ha.RequestStop, To: ha.Error, Why: "the LRM could not stop it"},
 	{From: ha.RequestStop, To: ha.Fence, Why: "its node is lost"},
 	{From: ha.RequestStop, To: ha.Freeze, Why: "its LRM restarts, or the stack is disarmed"},
@@ -118,6 +118,8 @@ func withTimeout(seconds string) param { return param{"timeout", seconds} }
 
 func withOptions(options ha.MigrateOptions) param { return param{"migrate-options", string(options)} }
 
+var withoutForce = param{"unforced", "1"}
+
 // move changes the state of a service. It keeps only the node, the failed nodes and moves, the
 // maintenance node, the origin, the evacuation, spread and retry records and the watchdog protection. The params set
 // further fields, and must be sorted by key. Unknown keys belong to the old command and are dropped,
@@ -143,6 +145,8 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 			next.Target = p.value
 		case "timeout":
 			next.Timeout = p.value
+		case "unforced":
+			next.Unforced = true
 		case "migrate-options":
 			next.MigrateOptions = ha.MigrateOptions(p.value)
 		}

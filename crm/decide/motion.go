@@ -26,6 +26,10 @@ func (r *round) queueMotion(cmd ha.Command, line string, why history.Reason) {
 	if motion.Blocked() {
 		return
 	}
+	if len(motion.Along) > 0 && r.reader.Steering().Unknown {
+		r.refuse(ha.LevelErr, sid, "crm command '%s' error - cannot read whether a drain keeps other services from going along", line)
+		return
+	}
 	r.log(ha.LevelInfo, sid, "got crm command: %s", line)
 	setCommand(r.services[sid], task, target, cmd.Options)
 	r.recordDecision(sid, target, why)
@@ -34,7 +38,7 @@ func (r *round) queueMotion(cmd ha.Command, line string, why history.Reason) {
 
 	for _, other := range motion.Along {
 		s := r.services[other]
-		if s.Node == target || s.Target == target {
+		if s.Node == target || s.Target == target || r.staysBehind(other) {
 			continue
 		}
 		r.log(ha.LevelInfo, other,
@@ -103,7 +107,7 @@ func (r *round) balance() {
 	}
 	r.memory.ImbalancedRounds = 0
 	found, passed, ok := r.placer.Rebalance(opts)
-	if !ok {
+	if !ok || r.isGroupHeld(found.SID, found.Target) {
 		return
 	}
 	sid, target := found.SID, found.Target

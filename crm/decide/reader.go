@@ -27,6 +27,8 @@ type Reader interface {
 	placement.Memory
 	// SpreadGroups returns the members of the spread policies.
 	SpreadGroups() placement.SpreadGroups
+	// Steering returns what a drain asks of the master.
+	Steering() Steering
 	// RetryPolicy returns the retry policy of a service, zero for none.
 	RetryPolicy(sid ha.SID) RetryPolicy
 	// WhyNotStopped returns why a guest is not known to be stopped on a node since a time, or "" if it is.
@@ -62,6 +64,7 @@ type Facts struct {
 	Free       map[string]int64 // nil until it is read
 	Needs      map[ha.SID]int64
 	Spread     placement.SpreadGroups // nil until it is read
+	Drain      *Steering              // nil until it is read
 	Retry      map[ha.SID]RetryPolicy
 	NotStopped map[ha.SID]string
 	Outage     *Waves
@@ -98,6 +101,14 @@ func (f *Facts) MemoryNeed(sid ha.SID) int64 { return f.Needs[sid] }
 
 // SpreadGroups implements [Reader].
 func (f *Facts) SpreadGroups() placement.SpreadGroups { return f.Spread }
+
+// Steering implements [Reader].
+func (f *Facts) Steering() Steering {
+	if f.Drain == nil {
+		return Steering{}
+	}
+	return *f.Drain
+}
 
 // RetryPolicy implements [Reader].
 func (f *Facts) RetryPolicy(sid ha.SID) RetryPolicy { return f.Retry[sid] }

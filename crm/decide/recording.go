@@ -65,6 +65,13 @@ func (r recordingReader) SpreadGroups() placement.SpreadGroups {
 	return r.facts.Spread
 }
 
+func (r recordingReader) Steering() Steering {
+	if r.facts.Drain == nil {
+		r.facts.Drain = new(r.source.Steering())
+	}
+	return *r.facts.Drain
+}
+
 func (r recordingReader) RetryPolicy(sid ha.SID) RetryPolicy {
 	return readOnce(&r.facts.Retry, sid, func() RetryPolicy { return r.source.RetryPolicy(sid) })
 }

@@ -53,6 +53,7 @@ func (s *service) stepRecovery() error {
 			s.FailedNodes = nil
 			return s.move(ha.Stopped)
 		}
+		s.useSpareNode()
 		return s.delay(ha.WaitRecoveryNode.UntilEvent())
 	}
 	if node == fenced { // rules allow no other, and it is back

@@ -15,8 +15,10 @@ type service struct {
 	sid    ha.SID
 	config ha.ServiceConfig
 	result *ha.Result // of its command, as its LRM reported it; nil for none
-	// settled means that it runs where it belongs, whatever becomes of the others in this round.
+	// settled means that this round has no more to decide for it, whatever becomes of the others.
 	settled bool
+	// isEvacuated means that its command is part of an evacuation.
+	isEvacuated bool
 }
 
 // service returns a managed service, before its result is known.

@@ -18,7 +18,7 @@ func (r *round) evenOut() error {
 		return nil
 	}
 	move := r.placer.NextSpreadMove()
-	if move == nil {
+	if move == nil || r.isGroupHeld(move.Services[0], move.To) {
 		return nil
 	}
 	why := history.Reason{Cause: history.CauseSpread, Policy: move.Policy}

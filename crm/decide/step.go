@@ -155,7 +155,7 @@ func (s *service) stepRequestStart() error {
 	choice := s.placer.Choose(s.sid, placement.Best)
 	node := choice.Node
 	elsewhere := node != "" && node != s.Node
-	if !elsewhere || !s.reserveSpace(ha.ServiceStatus{State: ha.RequestStartBalance, Target: node}) {
+	if !elsewhere || s.isHeld(s.sid, node) || !s.reserveSpace(ha.ServiceStatus{State: ha.RequestStartBalance, Target: node}) {
 		node = s.Node // the start waits neither for an allowed node nor for space in the status
 	}
 	which := "new"
@@ -288,6 +288,11 @@ func (s *service) followGuest() bool {
 }
 
 func (s *service) stepRequestStop() error {
+	if s.Unforced {
+		if over, err := s.stepShutdown(); over || err != nil {
+			return err
+		}
+	}
 	if s.outage.escalateStop(s) {
 		return nil
 	}

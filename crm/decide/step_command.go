@@ -15,6 +15,7 @@ const (
 	taskMigrate  = "migrate"
 	taskRelocate = "relocate"
 	taskStop     = "stop"
+	taskShutdown = "shutdown"
 )
 
 // runCommand carries out the command that waits for a stopped or started service. It
@@ -26,6 +27,9 @@ func (s *service) runCommand() (moved bool, err error) {
 	if isMoveTask(task) && s.in.Nodes.Silent(arg) && s.in.Nodes.Booting[arg] {
 		return false, nil // the command waits until that LRM has written a status
 	}
+	if isMoveTask(task) && !s.isEvacuated && s.reader.Steering().Unknown {
+		return false, nil // a drain may forbid a live migration
+	}
 	s.Cmd, s.CmdOptions = nil, ""
 	stopped := s.State == ha.Stopped
 	switch {
@@ -33,14 +37,11 @@ func (s *service) runCommand() (moved bool, err error) {
 		if !s.admitMove(task, arg, options) {
 			return false, nil
 		}
-		s.log(ha.LevelInfo, "%s service '%s' to node '%s'", task, s.sid, arg)
-		params := []param{onNode(s.Node), toTarget(arg)}
-		if options != "" {
-			params = slices.Insert(params, 0, withOptions(options))
-		}
-		return true, s.move(s.moveState(ha.ServiceState(task), arg), params...)
-	case task == taskStop && stopped:
+		return true, s.runMove(task, arg, options)
+	case (task == taskStop || task == taskShutdown) && stopped:
 		s.log(ha.LevelInfo, "ignore service '%s' %s request - service already stopped", s.sid, task)
+	case task == taskShutdown:
+		return s.runShutdown(arg)
 	case task == taskStop && !s.reserveSpace(ha.ServiceStatus{State: ha.RequestStop, Timeout: arg}):
 		s.refuse(ha.LevelErr, s.sid, "ignore service '%s' %s request - the manager status is full", s.sid, task)
 	case task == taskStop:
@@ -52,6 +53,20 @@ func (s *service) runCommand() (moved bool, err error) {
 		}
 	}
 	return false, nil
+}
+
+// runMove begins a move that has been admitted.
+func (s *service) runMove(task, target string, options ha.MigrateOptions) error {
+	params := []param{onNode(s.Node), toTarget(target)}
+	if options != "" {
+		params = slices.Insert(params, 0, withOptions(options))
+	}
+	s.forgetDrainedNode()
+	if timeout := s.restartTimeout(); timeout > 0 {
+		return s.restartOn(target, timeout, params...)
+	}
+	s.log(ha.LevelInfo, "%s service '%s' to node '%s'", task, s.sid, target)
+	return s.move(s.moveState(ha.ServiceState(task), target), params...)
 }
 
 // runStop stops the service and requests state stopped in its configuration.
@@ -104,7 +119,7 @@ func (s *service) admitMove(task, target string, options ha.MigrateOptions) bool
 		why = fmt.Sprintf("node '%s' cannot carry it out, because %s", s.Node, s.whyUnfit(s.Node))
 	case s.in.Nodes.Modes[s.Node] == ha.ModeRestart:
 		why = "the LRM of node '" + s.Node + "' restarts"
-	case !s.reserveSpace(ha.ServiceStatus{State: ha.ServiceState(task), Target: target, MigrateOptions: options}):
+	case !s.reserveMove(ha.ServiceStatus{State: ha.ServiceState(task), Target: target, MigrateOptions: options}):
 		why = "the manager status is full"
 	default:
 		return true

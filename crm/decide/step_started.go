@@ -84,7 +84,7 @@ func (s *service) leaveLostNode() (gone bool, err error) {
 	if s.states.Of(s.Node) != ha.NodeMaintenance {
 		return true, nil
 	}
-	if s.MaintenanceNode != s.Node {
+	if s.MaintenanceNode != s.Node && s.FailedMoves != nil && !s.reader.Steering().Lists(s.sid) { // see forgetDrainedNode
 		s.FailedMoves = nil // there is a new reason to move
 	}
 	s.MaintenanceNode = s.Node // to return to
@@ -143,9 +143,12 @@ func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 	}
 	choice := s.placer.Choose(s.sid, pref)
 	node := choice.Node
-	if s.mayMoveTo(node, pref) && s.reserveSpace(ha.ServiceStatus{State: ha.Relocate, Target: node}) {
+	if s.mayMoveTo(node, pref) && s.reserveMove(ha.ServiceStatus{State: ha.Relocate, Target: node}) {
 		s.recordChoice(choice)
 		s.dropMaintenanceNode(node)
+		if timeout := s.restartTimeout(); timeout > 0 && pref == placement.Stay {
+			return s.restartOn(node, timeout, onNode(s.Node), toTarget(node))
+		}
 		task, text := ha.Relocate, fmt.Sprintf("relocate service '%s' to node '%s'", s.sid, node)
 		if s.sid.Type() == "vm" && !s.isReassignable(node) {
 			task, text = ha.Migrate, fmt.Sprintf("migrate service '%s' to node '%s' (running)", s.sid, node)
@@ -219,5 +222,5 @@ func (s *service) mayMoveTo(node string, pref placement.Preference) bool {
 	case pref == placement.Another: // its start has failed here, so the pause after a failed move does not apply
 		return true
 	}
-	return s.placer.PauseLeft(s.sid, node) == 0
+	return s.placer.PauseLeft(s.sid, node) == 0 && !s.holdForDrain(node)
 }

@@ -18,6 +18,9 @@ func (s *service) takeAlong(node string) {
 		if !runsUndisturbed || other.Node == node {
 			continue // one that does not run follows when it does
 		}
+		if s.staysBehind(sid) {
+			continue
+		}
 		if sid.Type() == "vm" {
 			task = taskMigrate
 		}
@@ -34,7 +37,7 @@ func (s *service) rejoinGroup() (moved bool, err error) {
 		return false, nil
 	}
 	node := s.services[partner].Node
-	if !s.reserveSpace(ha.ServiceStatus{State: ha.Relocate, Target: node}) {
+	if s.holdForDrain(node) || !s.reserveSpace(ha.ServiceStatus{State: ha.Relocate, Target: node}) {
 		return false, nil
 	}
 	s.log(ha.LevelInfo, "service '%s' goes back to node '%s', which service '%s' could not leave", s.sid, node, partner)

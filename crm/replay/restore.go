@@ -66,7 +66,7 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 	in.Status.MasterNode = set.Master
 	in.Withdrawable = r.Withdrawable
 	rec.inputs = in
-	rec.facts = decide.Facts{Outage: set.Outage, Blockers: set.Awaits, Free: r.FreeMemory}
+	rec.facts = decide.Facts{Outage: set.Outage, Blockers: set.Awaits, Free: r.FreeMemory, Drain: &set.Steering}
 	rec.restoreResults(&r)
 	in.Load.Guests = mapped(guests, func(g guest) usage.Service {
 		return usage.Service{Node: g.Node, State: g.State, Running: g.Running, Missing: g.Missing, Stats: (*usage.ServiceStats)(g.Load)}

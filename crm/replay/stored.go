@@ -72,6 +72,7 @@ type settings struct {
 	Advised          bool                    `json:"advised,omitempty"` // the round has a fileAdvice
 	Outage           *decide.Waves           `json:"outage,omitempty"`
 	Awaits           []string                `json:"awaits,omitempty"`
+	Steering         decide.Steering         `json:"steering,omitzero"`
 }
 
 // member is what is known of a node.
@@ -197,6 +198,7 @@ func settingsOf(in *decide.Inputs, facts *decide.Facts) settings {
 	s := settings{
 		Master: in.Status.MasterNode, Uncertainty: in.SplitBrainRisk, Nodes: map[string]member{}, Outage: facts.Outage, Awaits: facts.Blockers,
 		Scheduler: in.Scheduling.Mode, RebalanceOnStart: in.Scheduling.RebalanceOnStart, AutoRebalance: autoRebalance(in.Scheduling.AutoRebalance),
+		Steering: facts.Steering(),
 	}
 	v, read, releases := in.Nodes, in.Nodes.Read(), cmp.Or(facts.Releases, &decide.Releases{}).Nodes
 	for _, node := range slices.AppendSeq(slices.Collect(maps.Keys(v.Members)), maps.Keys(v.Modes)) {

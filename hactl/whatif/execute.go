@@ -30,6 +30,9 @@ func (r snapshotReader) GuestFit(q feasible.Question) placement.Fit {
 	return fit
 }
 
+// Steering is left out of predictions. They show where the guests end up, and a drain only decides when they move.
+func (snapshotReader) Steering() decide.Steering { return decide.Steering{} }
+
 func (r snapshotReader) NodeReleases() decide.Releases {
 	return decide.Releases{Nodes: r.master.releases}
 }

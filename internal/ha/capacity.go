@@ -115,6 +115,7 @@ func (s *ServiceStatus) LeastSize(sid SID) (now, atRest int) {
 		return atRest, atRest
 	}
 	least.State, least.Target, least.Timeout, least.MigrateOptions = s.State, s.Target, s.Timeout, s.MigrateOptions
+	least.Unforced = s.Unforced
 	if s.Target != "" {
 		least.UID = longUID // a move keeps its UID
 	}

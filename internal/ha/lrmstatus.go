@@ -58,6 +58,9 @@ type LRMStatus struct {
 	LockedStops []SID
 	// CleanStop is read with [LRMStatus.StopsCleanly].
 	CleanStop bool
+	// GoingDown means that the node shuts down, and waits for its services to leave. The mode is then the same as in a
+	// requested maintenance. It is false for an LRM of the Perl stack or of a release before 0.22.
+	GoingDown bool
 	// NodeWait is set while the node waits for current files, which delays services of other nodes too.
 	NodeWait Wait
 	// WatchdogClosed is set by an LRM that lists its guests while it has no watchdog open.

@@ -62,6 +62,9 @@ type ServiceStatus struct {
 	FailedNodes     []string // nodes on which the start failed, in order; nil for none
 	MaintenanceNode string   // node to return to after its maintenance
 	Timeout         string   // seconds of a stop command, as it was given; "" for none
+	// Unforced means that a stop or a relocation fails if the guest has not shut down after Timeout. It is set only for an LRM
+	// that [LRMStatus.StopsCleanly].
+	Unforced bool
 	// CmdOptions belong to the move in Cmd. In the file they are its third part, which is left
 	// out without options, as our releases before 0.17 cannot read it.
 	CmdOptions MigrateOptions

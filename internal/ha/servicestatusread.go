@@ -76,6 +76,8 @@ func (p *statusParser) service() *ServiceStatus {
 			s.Evacuated = ownMap[string, Evacuation](p, key)
 		case "evacuating":
 			s.Evacuating = ownKey[EvacuationCause](p, key)
+		case "unforced":
+			s.Unforced = ownKey[bool](p, key)
 		case "commanded":
 			s.Commanded = ownKey[Epoch](p, key)
 		case "failed_starts":

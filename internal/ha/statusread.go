@@ -284,6 +284,9 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	case "clean_stop":
 		p.Attempt(func() { l.CleanStop = p.Bool("a truth value") })
 		return false
+	case "going_down":
+		p.Attempt(func() { l.GoingDown = p.Bool("a truth value") })
+		return false
 	case "conditions":
 		l.Conditions = ownKey[Conditions](p, key).normalized()
 		return false

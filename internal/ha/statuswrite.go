@@ -66,6 +66,7 @@ func (l *LRMStatus) Encode() []byte {
 	if l.Fitness != (Fitness{}) {
 		writeOwnKey(w, "fitness", l.Fitness)
 	}
+	w.Flag("going_down", l.GoingDown)
 	w.Strings("guards", l.Guards)
 	if l.Guests != nil {
 		writeOwnKey(w, "guests", l.Guests)
@@ -140,6 +141,9 @@ func (s *ServiceStatus) write(w *perljson.Writer) {
 	w.Optional("target", s.Target)
 	w.Optional("timeout", s.Timeout)
 	w.Optional("uid", s.UID)
+	if s.Unforced {
+		writeOwnKey(w, "unforced", true)
+	}
 	if s.Unstarted != (Unstarted{}) {
 		writeOwnKey(w, "unstarted", s.Unstarted)
 	}

@@ -1,5 +1,13 @@
 package ha
 
+import (
+	"bytes"
+	"encoding/json"
+)
+
+// LatestDrainFormat is the highest version of the record of a drain that this release understands.
+const LatestDrainFormat = 3
+
 // Steering is what a drain asks of the master during the turn of a node. It is stored under the key "steering" in the record
 // of the drain, so it ends with that record, and no command has to undo it.
 //
@@ -28,3 +36,36 @@ func (m *ManagerStatus) Steers() bool { return m != nil && m.TracksProtection() 
 // StopsCleanly reports whether there is a status, and its LRM can shut a guest down without ever using force. A pve-ha-go LRM
 // on Proxmox VE can since release 0.22.
 func (l *LRMStatus) StopsCleanly() bool { return l != nil && l.CleanStop }
+
+// IsGoingDown reports whether there is a status, and its node shuts down while the LRM is in mode maintenance.
+func (l *LRMStatus) IsGoingDown() bool { return l != nil && l.GoingDown }
+
+// ParseSteering returns the steering in the record of a drain. It is zero if the record is absent, damaged or of a later release.
+func ParseSteering(data []byte) Steering {
+	var record struct {
+		Version  int      `json:"version"`
+		Steering Steering `json:"steering"`
+	}
+	err := json.Unmarshal(bytes.TrimPrefix(data, []byte("\uFEFF")), &record)
+	if err != nil || record.Version > LatestDrainFormat {
+		return Steering{}
+	}
+	return record.Steering
+}
+
+// Lists reports whether a service is one of Services.
+func (s Steering) Lists(sid SID) bool {
+	_, isListed := s.Services[sid]
+	return isListed
+}
+
+// Holds reports whether the master refrains from a move of its own choice. lrm is that of the node from.
+func (s Steering) Holds(sid SID, from, to string, status *ManagerStatus, lrm *LRMStatus) bool {
+	switch {
+	case !s.Lists(sid):
+		return false
+	case from == s.Node:
+		return !lrm.IsGoingDown()
+	}
+	return to == s.Node && status.NodeStatus[from] == NodeOnline // else it has to leave, and there may be no other node
+}

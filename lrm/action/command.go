@@ -18,6 +18,8 @@ type Command struct {
 	State   ha.ServiceState // the requested state
 	Target  string          // node to move to; "" for none
 	Timeout string          // seconds for a stop; "" for the default
+	// Unforced means that a stop or a relocation fails if the guest has not shut down after Timeout. See [CleanStopper].
+	Unforced bool `json:",omitempty"`
 	// Options are the options of a migration.
 	Options ha.MigrateOptions `json:",omitempty"`
 

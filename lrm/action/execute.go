@@ -163,6 +163,9 @@ func (x *execution) act(g ha.Guest) error {
 		if x.Force {
 			return x.agent.Halt(x.SID)
 		}
+		if x.Unforced {
+			return x.shutDownCleanly()
+		}
 		return x.agent.Shutdown(x.SID, x.Timeout)
 	case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
 		if x.Target == "" {

@@ -58,7 +58,7 @@ const (
 func (x *execution) move(g ha.Guest) error {
 	evacuator, can := x.agent.(Evacuator)
 	if !can {
-		return x.moveByAPI()
+		return x.stopAndMove(g.Runs)
 	}
 	m := mover{execution: x, Evacuator: evacuator, live: g.Runs && x.State == ha.Migrate && x.SID.Type() == "vm"}
 	switch {
@@ -66,6 +66,8 @@ func (x *execution) move(g ha.Guest) error {
 		return x.moveByAPI() // if that fails, the guest keeps running
 	case !g.Runs:
 		return m.moveStopped()
+	case x.Unforced:
+		return m.relocate()
 	case x.DiskFault.Fault != "" && !m.live:
 		return m.leaveFailedDisk()
 	case x.Evacuation == ha.LostStorage:
@@ -85,6 +87,16 @@ type MoveReporter interface {
 type MoveReport struct {
 	Moved     bool
 	TaskError string
+}
+
+// stopAndMove is moveByAPI, which stops a guest by force if need be. A guest that must be spared that is shut down first.
+func (x *execution) stopAndMove(runs bool) error {
+	if runs && x.Unforced {
+		if err := x.shutDownBeforeMove(); err != nil {
+			return err
+		}
+	}
+	return x.moveByAPI()
 }
 
 func (x *execution) moveByAPI() error {
@@ -193,7 +205,7 @@ func (m mover) relocate() error {
 	if err := m.checkVolumes(); err != nil {
 		return m.leftRunning(err)
 	}
-	return m.moveByAPI()
+	return m.stopAndMove(true)
 }
 
 // volumeChecks is how often a relocation waits for the flush of a volume. Without a reported fault, the storage is more

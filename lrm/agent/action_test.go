@@ -97,6 +97,7 @@ func actionsCallTheAPI(t *testing.T, w way) {
 		"start a VM":                 {func(a *Agent) error { return a.Start("vm:100", false) }, "Qemu vm_start node=node1 vmid=100"},
 		"start a container":          {func(a *Agent) error { return a.Start("ct:200", false) }, "LXC::Status vm_start node=node1 vmid=200"},
 		"shut a VM down":             {func(a *Agent) error { return a.Shutdown("vm:100", "") }, "Qemu vm_shutdown forceStop=1 node=node1 timeout=60 vmid=100"},
+		"shut a VM down cleanly":     {func(a *Agent) error { return a.ShutdownCleanly("vm:100", "7") }, "Qemu vm_shutdown forceStop=0 node=node1 timeout=7 vmid=100"},
 		"shut a VM down in time":     {func(a *Agent) error { return a.Shutdown("vm:100", "7") }, "Qemu vm_shutdown forceStop=1 node=node1 timeout=7 vmid=100"},
 		"shut a container down":      {func(a *Agent) error { return a.Shutdown("ct:200", "90") }, "LXC::Status vm_shutdown node=node1 timeout=90 vmid=200"},
 		"stop a VM at once":          {func(a *Agent) error { return a.Shutdown("vm:100", "0") }, "Qemu vm_stop node=node1 vmid=100"},

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -8,7 +9,10 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/lrm/action"
 )
+
+var _ action.CleanStopper = (*Agent)(nil)
 
 // defaultShutdown is the default timeout of a shutdown before the guest is stopped by
 // force, in seconds. It is that of the Perl stack.
@@ -28,6 +32,11 @@ func (a *Agent) Shutdown(sid ha.SID, timeout string) error {
 		return a.stop(sid, "stop")
 	}
 	return a.stop(sid, "shutdown", "timeout="+timeout)
+}
+
+// ShutdownCleanly implements [action.CleanStopper].
+func (a *Agent) ShutdownCleanly(sid ha.SID, timeout string) error {
+	return a.stop(sid, "shutdown", "timeout="+cmp.Or(timeout, defaultShutdown), "force=0")
 }
 
 // Halt stops a guest even if it is locked. A VM has the usual time to shut down. The API

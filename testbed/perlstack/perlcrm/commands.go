@@ -37,7 +37,7 @@ func (m *manager) takeCommands() error {
 
 func (m *manager) obey(cmd ha.Command, line string) {
 	s, log := m.services[cmd.SID], loggerOf(m.env, cmd.SID)
-	if cmd.SID != "" && s == nil {
+	if cmd.SID != "" && s == nil && cmd.Kind != ha.CommandShutdown {
 		log(ha.LevelErr, "crm command error - no such service: %s", line)
 		return
 	}
@@ -65,7 +65,7 @@ func (m *manager) obey(cmd ha.Command, line string) {
 		m.requestDisarm(cmd.Mode)
 	case ha.CommandArm:
 		m.arm()
-	case ha.CommandConfirm, ha.CommandClusterShutdown, ha.CommandClusterStart:
+	case ha.CommandShutdown, ha.CommandConfirm, ha.CommandClusterShutdown, ha.CommandClusterStart:
 		log(ha.LevelErr, "unable to parse crm command: %s", line)
 	}
 }

@@ -220,6 +220,30 @@ func (a Agent) Shutdown(sid ha.SID, timeout string) error {
 	return a.stop(sid, timeout)
 }
 
+// ShutdownCleanly implements [action.CleanStopper]. Without forceStop, vm_shutdown in PVE/API2/Qemu.pm refuses a paused VM, and
+// _do_vm_stop in PVE/QemuServer.pm leaves one running that needs longer than the timeout.
+func (a Agent) ShutdownCleanly(sid ha.SID, timeout string) error {
+	if err := a.unlocked(sid); err != nil {
+		return err
+	}
+	if a.Host.runState(sid) != ha.RunStateRunning {
+		return errors.New("VM is paused - cannot shutdown")
+	}
+	seconds, err := strconv.Atoi(timeout)
+	if err != nil {
+		return err
+	}
+	task := a.BeginTask(a.Host, TaskStop, sid)
+	needed, limit := a.duration(stopTime), time.Duration(seconds)*time.Second
+	a.Pause(min(needed, limit))
+	a.Host.Disks.await(a.Process)
+	if needed <= limit && a.Host.Cluster.Loop.Now() >= a.Host.StopsFailUntil {
+		a.Host.EndGuest(sid, "is stopped")
+	}
+	task.End(!a.Host.HasProcess(sid))
+	return nil
+}
+
 func (a Agent) stop(sid ha.SID, timeout string) error {
 	task := a.BeginTask(a.Host, TaskStop, sid)
 	defer func() { task.End(!a.Host.HasProcess(sid)) }()

@@ -39,7 +39,7 @@ var taskKinds = map[cluster.TaskType]drain.TaskKind{
 }
 
 func (r remoteNodes) host(n *cluster.Node) drain.Host {
-	host := drain.Host{Guests: map[ha.SID]drain.Guest{}, Parts: record.Parts{record.Link: {}, record.Multipath: {}}}
+	host := drain.Host{Boot: bootOf(n), Guests: map[ha.SID]drain.Guest{}, Parts: record.Parts{record.Link: {}, record.Multipath: {}}}
 	if !n.Partial.Link.Lasts(r.in.Loop.Now()) {
 		host.Parts[record.Link][cluster.ServiceBridge] = 1
 	}
@@ -91,12 +91,16 @@ func (r remoteNodes) Storages(_ context.Context, node string) (map[string]bool, 
 
 func bootID(n *cluster.Node) string { return fmt.Sprint("boot-", n.Boots) }
 
+func bootOf(n *cluster.Node) drain.Boot {
+	return drain.Boot{ID: bootID(n), Stopping: n.Units.Shutdown != ""}
+}
+
 func (r remoteNodes) Boot(_ context.Context, node string) (drain.Boot, error) {
 	n := r.in.ByName[node]
 	if err := r.p.SSH(n); err != nil {
 		return drain.Boot{}, err
 	}
-	return drain.Boot{ID: bootID(n), Stopping: n.Units.Shutdown != ""}, nil
+	return bootOf(n), nil
 }
 
 func (r remoteNodes) Reboot(_ context.Context, node, boot string) error {
