@@ -166,7 +166,7 @@ nodes:
 	$(make-nodes)
 
 .PHONY: e2e
-e2e: build nodes ## test the daemons on clusters of containers with systemd (needs root, Debian, mmdebstrap, iproute2, openipmi, fence-agents, sbd, snmp, snmpd, ansible-core and openssh-client)
+e2e: build nodes ## test the daemons on clusters of containers with systemd (needs root, Debian, mmdebstrap, iproute2, openipmi, fence-agents, sbd, snmp and snmpd)
 	$(GO) build -trimpath -tags faults -o bin/faults/ ./crm/cmd/pve-ha-crm ./lrm/cmd/pve-ha-lrm
 	$(GO) test -trimpath -c -tags e2e -o $(NODES)/ ./testbed/e2e
 	$(call run-clusters,testbed/e2e,90m) -test.parallel 64

@@ -20,7 +20,6 @@ tools() {
             packages+=("${nodes[@]}" openipmi fence-agents) # nodes with systemd, and their BMCs
             [ -z "$FULL" ] || packages+=(sbd snmp snmpd)    # fencing through storage, and by a power switch
             [ -z "$FULL" ] || packages+=(nftables strace)   # one-way cuts; what the observer opens
-            [ -z "$FULL" ] || [ "$name" != e2e ] || packages+=(ansible-core openssh-client) # the recipe of the manual
             ! among "$name" package-test package-test-trixie || packages+=(apt-utils gpg gpg-agent) # the apt repository
             ;;
         web-test)
