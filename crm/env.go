@@ -20,12 +20,12 @@ type Env interface {
 	Membership
 	StatusStore
 	Commands
-	Drains
 	Resources
 	Rules
 	Settings
 	policy.Source
 	gather.SpreadSource
+	gather.SteeringSource
 	feasible.Advisors
 	Locks
 	EarlyLocks
@@ -86,12 +86,6 @@ type Commands interface {
 	// an error the queue is unchanged. It does not write an empty queue, because pmxcfs
 	// sends every write to all nodes.
 	TakeCommands() (string, error)
-}
-
-// Drains is the record of the drain or reboot that is under way.
-type Drains interface {
-	// Steering returns zero if there is no usable record. An error means that this is not known at the moment.
-	Steering() (ha.Steering, error)
 }
 
 // Resources is the configuration of the services.

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/placement"
+	"pveha/crm/rationale"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 )
@@ -35,4 +36,15 @@ func TestBalancingWaitsForADrain(t *testing.T) {
 
 	s.steeringErr = nil
 	require.Len(t, s.play(10), 1)
+}
+
+func TestExplainNamesTheDrainThatHoldsAService(t *testing.T) {
+	s := newSpreading(t, map[ha.SID]string{"vm:1": "node1"})
+	s.steering = ha.Steering{Node: "node1", Services: map[ha.SID]ha.SteeredService{"vm:1": {}}}
+	s.rules = "node-affinity: home\n\tresources vm:1\n\tnodes node2\n"
+	require.Empty(t, s.play(10))
+	e, err := rationale.Explain(s.fake, "vm:1")
+	require.NoError(t, err)
+	require.Contains(t, e.Because, "it belongs on 'node2', but the drain of 'node1' decides when it moves")
+	require.Contains(t, e.Moves, "the drain of 'node1': to 'node2'")
 }

@@ -229,13 +229,15 @@ func TestSpareNodeLeavesItsMaintenanceForARecovery(t *testing.T) {
 		change func(drainedCluster)
 		ends   bool
 	}{
-		"it is needed":        {func(drainedCluster) {}, true},
-		"it is not spare":     {change: func(c drainedCluster) { c.Drain.Spare = false }},
-		"another node suits":  {change: func(c drainedCluster) { c.setRules("") }},
-		"it shuts down":       {change: func(c drainedCluster) { c.in.Nodes.LRMs["node1"].GoingDown = true }},
-		"it is away":          {change: func(c drainedCluster) { c.in.Nodes.Members["node1"] = nodestate.Member{} }},
-		"it lacks a storage":  {change: func(c drainedCluster) { c.fits["node1"] = lacksStorage }},
-		"a rule forbids it":   {change: func(c drainedCluster) { c.setRules("node-affinity: only\n\tresources vm:1\n\tnodes node3\n\tstrict 1\n") }},
+		"it is needed":       {func(drainedCluster) {}, true},
+		"it is not spare":    {change: func(c drainedCluster) { c.Drain.Spare = false }},
+		"another node suits": {change: func(c drainedCluster) { c.setRules("") }},
+		"it shuts down":      {change: func(c drainedCluster) { c.in.Nodes.LRMs["node1"].GoingDown = true }},
+		"it is away":         {change: func(c drainedCluster) { c.in.Nodes.Members["node1"] = nodestate.Member{} }},
+		"it lacks a storage": {change: func(c drainedCluster) { c.fits["node1"] = lacksStorage }},
+		"a rule forbids it": {change: func(c drainedCluster) {
+			c.setRules("node-affinity: only\n\tresources vm:1\n\tnodes node3\n\tstrict 1\n")
+		}},
 		"its opponent's node": {change: func(c drainedCluster) { c.run(partner, "node1"); c.maintain("node2") }},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -27,8 +27,9 @@ type Cluster struct {
 	Fencing  *fence.Config // nil if it cannot be read
 	Advisor  feasible.Advisor
 	Policies func() *policy.Applied
-	Spread   gather.SpreadSource // nil: there is no spread policy
-	Notes    []string            // on what could not be read
+	Spread   gather.SpreadSource   // nil: there is no spread policy
+	Drain    gather.SteeringSource // nil: there is no drain
+	Notes    []string              // on what could not be read
 }
 
 // Explainer explains any number of services of one cluster.

@@ -15,6 +15,7 @@ type Source interface {
 	gather.LRMReader
 	gather.ConfigReader
 	gather.GuestReader
+	gather.SteeringSource
 	Quorate() bool
 	Scheduling() (placement.Scheduling, error)
 	Fencing() (fence.Config, error)
@@ -23,7 +24,7 @@ type Source interface {
 // Explain reads a cluster, and returns how a master that took over now would place a service.
 func Explain(src Source, sid ha.SID) (_ *Explanation, err error) {
 	in := &decide.Inputs{Now: src.Now()}
-	c := Cluster{Inputs: in, Quorate: src.Quorate(), Advisor: src.Advisor(), Policies: src.Policies, Spread: src}
+	c := Cluster{Inputs: in, Quorate: src.Quorate(), Advisor: src.Advisor(), Policies: src.Policies, Spread: src, Drain: src}
 	if in.Status, err = gather.Status(src); err != nil {
 		return nil, err
 	}

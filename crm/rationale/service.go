@@ -1,6 +1,7 @@
 package rationale
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -248,6 +249,8 @@ func (x *service) because(e *Explanation) []string {
 		add("'%s' is lost: unless it returns, the service is recovered after its fencing", e.Node)
 	case e.Choice == "":
 		add("no node is allowed for it: it stays where it runs")
+	case e.Choice != e.Node && x.heldFor(e.Choice) != "":
+		add("it belongs on '%s', but %s decides when it moves", e.Choice, x.heldFor(e.Choice))
 	case e.Choice != e.Node && x.failures(e.Choice) != "":
 		add("it belongs on '%s', but %s", e.Choice, x.failures(e.Choice))
 	case e.Choice != e.Node:
@@ -272,6 +275,18 @@ func (x *service) because(e *Explanation) []string {
 		add("it is one of the nodes that rules prefer, and a running service is not moved just because another node has less load")
 	}
 	return append(because, passedClauses(x.passed)...)
+}
+
+// heldFor names the drain to which the master leaves the move to a node, or returns "".
+func (x *service) heldFor(target string) string {
+	if x.cluster.Drain == nil || !x.Status.Steers() {
+		return ""
+	}
+	steering, err := x.cluster.Drain.Steering()
+	if err != nil || !steering.Holds(x.sid, x.Node, target, x.Status, x.Nodes.LRM(x.Node)) {
+		return ""
+	}
+	return fmt.Sprintf("the drain of '%s'", steering.Node)
 }
 
 // nodeIsLost reports whether the master has lost the node of the service, which can then leave only by a recovery.
@@ -310,7 +325,7 @@ func (x *service) moves(e *Explanation) []string {
 		return moves
 	}
 	if e.Choice != "" && e.Choice != e.Node && e.State == ha.Started {
-		add("the next round: to '%s'", e.Choice)
+		add("%s: to '%s'", cmp.Or(x.heldFor(e.Choice), "the next round"), e.Choice)
 	}
 	if x.awaitsEndOfMaintenance() {
 		add("%s: back there", endOfMaintenance(x.MaintenanceNode))

@@ -81,6 +81,7 @@ type Model struct {
 	policies func() *policy.Applied // read on demand
 	traits   func(sid ha.SID) guest.Traits
 
+	steering     gather.SteeringSource      // only for explanations; may be nil
 	spreadGroups func() map[string][]ha.SID // read on demand
 }
 
@@ -122,6 +123,7 @@ func New(cluster *snapshot.Snapshot, src Source) (*Model, error) {
 	if source, ok := src.(gather.SpreadSource); ok {
 		s.spreadGroups = sync.OnceValue(source.SpreadGroups)
 	}
+	s.steering, _ = src.(gather.SteeringSource)
 	// Figures that cannot be read count as unknown.
 	s.load, _ = gather.Load(src, s.scheduling.Mode)
 	s.guestSizes, _ = src.StaticServices()

@@ -90,7 +90,7 @@ func (w *world) inputs(t *nodestate.Tracker) *decide.Inputs {
 func (w *world) explainer() *rationale.Explainer {
 	c := rationale.Cluster{
 		Inputs: w.inputs(nodestate.NewTracker(nil)), Quorate: w.quorate, Fencing: &w.fenceConfig, Advisor: w.Advisor(), Policies: w.policies,
-		Spread: w,
+		Spread: w, Drain: w.steering,
 	}
 	for _, node := range slices.Sorted(maps.Keys(w.unread)) {
 		c.Notes = append(c.Notes, gather.DamagedLRM(node, w.unread[node]).Text)
