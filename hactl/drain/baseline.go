@@ -1,9 +1,7 @@
 package drain
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 
@@ -15,27 +13,27 @@ import (
 )
 
 // completeBaseline records what works, as far as that has not been recorded yet.
-func (d *driver) completeBaseline(ctx context.Context, v view) {
-	if d.run.Baseline == nil {
-		d.run.Baseline = &record.Baseline{}
+func (s *step) completeBaseline() {
+	if s.run.Baseline == nil {
+		s.run.Baseline = &record.Baseline{}
 	}
-	b := d.run.Baseline
+	b := s.run.Baseline
 	isNew := b.Running == nil
 	if isNew {
 		b.Running = record.GuestSet{}
-		b.Findings = slices.Sorted(maps.Keys(d.findings(ctx, v)))
+		b.Findings = slices.Sorted(maps.Keys(findings(s.Snapshot)))
 	}
-	for _, node := range slices.Sorted(maps.Keys(v.hosts)) {
-		host := v.hosts[node]
+	for _, node := range slices.Sorted(maps.Keys(s.Hosts)) {
+		host := s.Hosts[node]
 		_, isRecorded := b.Nodes[node]
 		if host.Err != nil {
-			if isNew && node != d.run.Turn.Node {
-				d.step("%s is not checked for as long as it does not answer: %v", node, host.Err)
+			if isNew && node != s.turn.Node {
+				s.say("%s is not checked for as long as it does not answer: %v", node, host.Err)
 			}
 			continue
 		}
 		if !isRecorded {
-			lazymap.Set(&b.Nodes, node, record.NodeBaseline{Parts: host.Parts, Monitored: monitoredParts(v.LRM(node))})
+			lazymap.Set(&b.Nodes, node, record.NodeBaseline{Boot: host.Boot.ID, Parts: bestOf(host.Parts), Monitored: monitoredParts(s.LRM(node))})
 		}
 		for sid, g := range host.Guests {
 			// A backup of a stopped VM has a QEMU too.
@@ -46,11 +44,13 @@ func (d *driver) completeBaseline(ctx context.Context, v view) {
 	}
 }
 
-// raiseBaseline adds what has begun to work on a node since the run began, so that its reboot must not break that either.
-func (d *driver) raiseBaseline(v view, node string) {
-	before := d.run.Baseline.Nodes[node]
-	lazymap.Set(&d.run.Baseline.Nodes, node, record.NodeBaseline{
-		Parts: bestOf(before.Parts, v.host(node).Parts), Monitored: bestOf(before.Monitored, monitoredParts(v.LRM(node))),
+// raiseBaseline adds what has begun to work on the node since the run began, so that its reboot must not break that either.
+func (s *step) raiseBaseline() {
+	node := s.node
+	before := s.run.Baseline.Nodes[node]
+	lazymap.Set(&s.run.Baseline.Nodes, node, record.NodeBaseline{
+		Boot:  s.host(node).Boot.ID,
+		Parts: bestOf(before.Parts, s.host(node).Parts), Monitored: bestOf(before.Monitored, monitoredParts(s.LRM(node))),
 	})
 }
 
@@ -98,11 +98,9 @@ type finding struct {
 
 // findings returns the faults that keep guests in HA from working. Their keys do not name a node, so that a fault which
 // moves with its guest is not new.
-func (d *driver) findings(ctx context.Context, v view) map[string]finding {
-	files := snapshot.NewFiles(d.Cluster, io.Discard)
-	v.ReadFaults(ctx, snapshot.FaultSources{Cluster: d.Cluster, Read: func(name string) ([]byte, error) { return files.Read(ctx, name) }})
+func findings(s *snapshot.Snapshot) map[string]finding {
 	all := map[string]finding{}
-	for _, group := range v.GroupFaults() {
+	for _, group := range s.GroupFaults() {
 		harms := group.Kind.Critical() || group.Kind == feasible.SomeLinksDown
 		if !harms || group.Accepted {
 			continue
@@ -112,20 +110,20 @@ func (d *driver) findings(ctx context.Context, v view) map[string]finding {
 			all[key] = finding{sid, fmt.Sprintf("%s has a new fault on %s: %s", sid, group.Node, group.Text)}
 		}
 	}
-	for sid, health := range v.Alarms.Unhealthy {
+	for sid, health := range s.Alarms.Unhealthy {
 		all[string(sid)+" health"] = finding{sid, fmt.Sprintf("%s fails its health check on %s: %s", sid, health.Node, health.Reason)}
 	}
 	return all
 }
 
 // guestsToRun returns the guests of the baseline and of the turn, sorted.
-func (d *driver) guestsToRun() []ha.SID {
+func (s *step) guestsToRun() []ha.SID {
 	all := record.GuestSet{}
-	if d.run.Baseline != nil {
-		maps.Copy(all, d.run.Baseline.Running)
+	if s.run.Baseline != nil {
+		maps.Copy(all, s.run.Baseline.Running)
 	}
-	for _, g := range d.run.Turn.Guests {
-		if !g.Excused {
+	for _, g := range s.turn.Guests {
+		if !g.State.Is(record.Excused, record.Released) {
 			all[g.SID] = true
 		}
 	}

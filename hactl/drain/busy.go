@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/hactl/drain/record"
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
@@ -24,30 +23,20 @@ func (h Host) isWorkingOn(sid ha.SID) bool {
 	})
 }
 
-// activity is what keeps guests or a node busy.
-type activity struct {
-	// tasks end by themselves, so waiting for them counts as progress.
-	tasks []Objection
-	// locks are those that no running task explains.
-	locks []Objection
-	// upgrade is a running dpkg, which may be waiting for an answer. unconfigured is one that has not finished its work.
-	upgrade, unconfigured []Objection
+// isHeldByOtherTask reports whether something other than a migration has locked a guest or works on it.
+func (h Host) isHeldByOtherTask(sid ha.SID) bool {
+	if g := h.Guests[sid]; g.isLocked() {
+		return g.Lock != ha.LockMigrate
+	}
+	return slices.ContainsFunc(h.Tasks, func(t NodeTask) bool { return t.Running && t.Kind == OtherTask && t.mayConcern(sid) })
 }
 
-// holdsUp adds the activity to p, and reports whether there is any that the administrator has not accepted.
-func (a activity) holdsUp(p *pending, options record.Options) bool {
-	tasks := standing(a.tasks, options)
-	all := slices.Concat(tasks, standing(slices.Concat(a.locks, a.upgrade, a.unconfigured), options))
-	p.object(all...)
-	p.busy = p.busy || len(tasks) > 0
-	return len(all) > 0
-}
-
-// activityOf returns what keeps some guests of a node from being moved, started or shut down.
-func (h Host) activityOf(node string, sids ...ha.SID) (a activity) {
+// activityOf returns what keeps some guests of a node from being moved, started or shut down: tasks, which end by themselves,
+// and locks that no task explains.
+func (h Host) activityOf(node string, sids ...ha.SID) (all []Objection) {
 	for _, task := range h.Tasks {
 		if task.Running && slices.ContainsFunc(sids, task.mayConcern) {
-			a.tasks = append(a.tasks, task.objection(node))
+			all = append(all, task.objection(node))
 		}
 	}
 	var unexplained []whatif.Problem
@@ -56,31 +45,43 @@ func (h Host) activityOf(node string, sids ...ha.SID) (a activity) {
 		switch text := fmt.Sprintf("is locked (%.40s)", g.Lock); {
 		case !g.isLocked():
 		case h.isWorkingOn(sid):
-			a.tasks = append(a.tasks, Objection{Text: fmt.Sprintf("%s: %s", sid, text)})
+			all = append(all, objectf(foreign, "%s: %s", sid, text))
 		default:
 			unexplained = append(unexplained, whatif.Problem{Kind: whatif.CannotMove, SID: sid, Text: text})
 		}
 	}
-	a.locks = objectionsOf(unexplained)
-	return a
+	return append(all, objectionsOf(unexplained)...)
 }
 
 // activity returns everything that a reboot of a node would interrupt.
-func (h Host) activity(node string) activity {
-	a := h.activityOf(node, slices.Sorted(maps.Keys(h.Guests))...)
+func (h Host) activity(node string) []Objection {
+	all := h.activityOf(node, slices.Sorted(maps.Keys(h.Guests))...)
 	for _, task := range h.Tasks {
-		if task.Running && !slices.Contains(a.tasks, task.objection(node)) {
-			a.tasks = append(a.tasks, task.objection(node))
+		if task.Running && !slices.Contains(all, task.objection(node)) {
+			all = append(all, task.objection(node))
 		}
 	}
+	return append(all, h.upgradeActivity(node)...)
+}
+
+// upgradeActivity returns a dpkg that is running, or has not finished its work.
+func (h Host) upgradeActivity(node string) []Objection {
 	switch name := nameOf(nodeUpgrade, node); {
 	case h.Upgrading:
-		a.upgrade = []Objection{{Name: name, Text: fmt.Sprintf("dpkg or apt is running on %s, and may be waiting for an answer", node)}}
+		return []Objection{objectf(waiting, "dpkg or apt is running on %s, and may be waiting for an answer", node).named(name)}
 	case len(h.Unconfigured) > 0:
-		text := fmt.Sprintf("the upgrade of %s on %s is not complete: run 'dpkg --configure -a' there", snapshot.SomeOf(h.Unconfigured), node)
-		a.unconfigured = []Objection{{Name: name, Text: text}}
+		text := "the upgrade of %s on %s is not complete: run 'dpkg --configure -a' there"
+		return []Objection{objectf(waiting, text, snapshot.SomeOf(h.Unconfigured), node).named(name)}
 	}
-	return a
+	return nil
+}
+
+// whyAway returns why a node cannot have its turn, or nil.
+func (h Host) whyAway(node string) error {
+	if h.Boot.Stopping {
+		return fmt.Errorf("%s is shutting down", node)
+	}
+	return h.Err
 }
 
 func (t NodeTask) objection(node string) Objection {
@@ -92,17 +93,5 @@ func (t NodeTask) objection(node string) Objection {
 	if t.ID != "" {
 		text += " (task " + t.ID + ")"
 	}
-	return Objection{Name: nameOf(nodeTasks, node), Text: text}
-}
-
-// isFree reports whether the state of a guest is known and nothing works on it. Otherwise it adds the reason to p.
-func (d *driver) isFree(p *pending, v view, sid ha.SID) bool {
-	now, isKnown := v.guest(sid)
-	if !isKnown {
-		if !d.hasJob(sid) && !isMoving(v.Snapshot, sid) {
-			p.add("%s", v.whyUnknown(sid))
-		}
-		return false
-	}
-	return !v.host(now.Node).activityOf(now.Node, sid).holdsUp(p, d.run.Options)
+	return Objection{Name: nameOf(nodeTasks, node), Text: text, weight: foreign}
 }

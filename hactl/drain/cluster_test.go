@@ -3,8 +3,10 @@ package drain_test
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,6 +39,13 @@ type cluster struct {
 	files  map[string]string
 	status ha.ManagerStatus
 	ceph   cephState
+	// isPerl means that master and LRMs neither obey the steering nor stop a guest without force.
+	isPerl       bool
+	steeringText string // the record from which steered was read
+	steered      map[ha.SID]ha.SteeredService
+	// offered has the versions in the repository, and badPackage what installing one does to a node.
+	offered    map[string]string
+	badPackage func(n *node) (failure string)
 
 	notices []drain.Notice
 	history []string
@@ -64,6 +73,9 @@ type node struct {
 	refusesGuests    bool   // migrations to it fail
 	upgrading        bool
 	unconfigured     []string
+	installed        map[string]string
+	needsReboot      bool
+	upgrades         map[string]*drain.UpgradeProgress
 	tasks            []*nodeTask
 	strays           []ha.SID // processes without a configuration
 	driver           *process
@@ -94,15 +106,21 @@ const (
 	bootTime     = 40 * time.Second
 )
 
-// withCluster runs a test on a cluster whose master is node1.
+// withCluster runs a test on a cluster whose master is node1, once with each stack.
 func withCluster(t *testing.T, size int, test func(c *cluster)) {
+	t.Helper()
+	t.Run("own", func(t *testing.T) { withStack(t, size, false, test) })
+	t.Run("perl", func(t *testing.T) { withStack(t, size, true, test) })
+}
+
+func withStack(t *testing.T, size int, isPerl bool, test func(c *cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
-		c := &cluster{t: t, ctx: ctx, nodes: map[string]*node{}, guests: map[ha.SID]*guest{}}
+		c := &cluster{t: t, ctx: ctx, isPerl: isPerl, nodes: map[string]*node{}, guests: map[ha.SID]*guest{}}
 		c.files = map[string]string{"storage.cfg": "rbd: shared\n\nlvmthin: thin\n\nzfspool: tank\n"}
 		c.status = ha.ManagerStatus{
-			MasterNode: "node1", Proofs: &ha.Proofs{}, NodeStatus: map[string]ha.NodeState{}, NodeRequest: map[string]ha.NodeRequest{},
+			MasterNode: "node1", Proofs: &ha.Proofs{Steers: !isPerl}, NodeStatus: map[string]ha.NodeState{}, NodeRequest: map[string]ha.NodeRequest{},
 			ServiceStatus: map[ha.SID]*ha.ServiceStatus{},
 		}
 		for i := range size {
@@ -226,7 +244,7 @@ func (c *cluster) round() {
 	now := ha.Epoch(time.Now().Unix())
 	c.takeCommands()
 	for name, n := range c.nodes {
-		lrm := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Guards: []string{}}
+		lrm := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Guards: []string{}, CleanStop: !c.isPerl}
 		switch {
 		case c.status.NodeRequest[name].Maintenance:
 			c.status.NodeStatus[name], lrm.Mode = ha.NodeMaintenance, ha.ModeMaintenance
@@ -248,7 +266,7 @@ func (c *cluster) round() {
 		if c.status.ServiceStatus[sid] == nil {
 			c.status.ServiceStatus[sid] = &ha.ServiceStatus{State: ha.Stopped, Node: c.guests[sid].node, UID: string(sid), Guarded: true}
 		}
-		c.step(sid, cmp.Or(resources.ByID[sid].State, ha.RequestStarted) == ha.RequestStarted)
+		c.step(sid, cmp.Or(resources.ByID[sid].State, ha.RequestStarted))
 	}
 	c.status.Timestamp = now
 	c.files[store.ManagerStatusFile] = string(c.status.Encode())
@@ -260,35 +278,64 @@ func (c *cluster) takeCommands() {
 		case "enable-node-maintenance", "disable-node-maintenance":
 			c.status.NodeRequest[words[1]] = ha.NodeRequest{Maintenance: words[0] == "enable-node-maintenance"}
 		case "migrate", "relocate":
-			if sid := ha.SID(words[1]); !c.guests[sid].pinned && c.guests[sid].node != words[2] {
+			if sid := ha.SID(words[1]); !c.guests[sid].pinned && c.guests[sid].node != words[2] && c.status.NodeStatus[words[2]] == ha.NodeOnline {
 				c.status.ServiceStatus[sid].Cmd = []string{words[0], words[2]}
 				c.events = append(c.events, "command "+words[1]+" "+words[2])
 			}
+		case "shutdown":
+			if c.isPerl {
+				c.t.Errorf("a Perl master has got the command %q", line)
+			}
+			c.status.ServiceStatus[ha.SID(words[1])].Cmd = []string{words[0], words[2]}
 		}
 	}
 	delete(c.files, store.CommandsFile)
 }
 
-func (c *cluster) step(sid ha.SID, wanted bool) {
+// steering returns what the record asks of the master for a service.
+func (c *cluster) steering(sid ha.SID) (service ha.SteeredService, isHeld bool) {
+	if c.isPerl || c.files[store.DrainFile] == "" {
+		return service, false
+	}
+	if c.files[store.DrainFile] != c.steeringText {
+		var stored struct {
+			Steering ha.Steering `json:"steering"`
+		}
+		_ = json.Unmarshal([]byte(c.files[store.DrainFile]), &stored) // a damaged record asks for nothing
+		c.steeringText, c.steered = c.files[store.DrainFile], stored.Steering.Services
+	}
+	service, isHeld = c.steered[sid]
+	return service, isHeld
+}
+
+func (c *cluster) step(sid ha.SID, request ha.RequestState) {
 	s, g := c.status.ServiceStatus[sid], c.guests[sid]
+	_, isHeld := c.steering(sid)
+	isInMaintenance := c.status.NodeStatus[s.Node] == ha.NodeMaintenance
 	switch {
+	case s.State == ha.Error && request == ha.RequestDisabled:
+		s.State = ha.Stopped
 	case s.State != ha.Started && s.State != ha.Stopped, !c.nodes[s.Node].online:
-	case !wanted:
+	case s.Cmd != nil:
+		command := s.Cmd
+		s.Cmd = nil
+		if command[0] == "shutdown" {
+			c.stopCleanly(sid, command[1])
+		} else if command[1] != s.Node {
+			c.move(sid, command[1])
+		}
+	case request != ha.RequestStarted:
 		if g.running {
 			c.events = append(c.events, "forced "+string(sid))
 		}
 		s.State, s.Running, g.running = ha.Stopped, false, false
-	case s.Cmd != nil:
-		target := s.Cmd[1]
-		if s.Cmd = nil; target != s.Node {
-			c.move(sid, target)
-		}
-	case !s.Running && c.status.NodeStatus[s.Node] != ha.NodeMaintenance, !g.running && g.failure != "source":
+	case !s.Running && (!isInMaintenance || isHeld), !g.running && g.failure != "source":
 		s.State, s.Running = ha.Started, c.start(sid) == ""
 		if !s.Running {
 			s.State = ha.Error
 		}
-	case c.status.NodeStatus[s.Node] == ha.NodeMaintenance:
+	case isHeld:
+	case isInMaintenance:
 		s.MaintenanceNode = s.Node
 		names := slices.Sorted(maps.Keys(c.nodes))
 		c.move(sid, names[slices.IndexFunc(names, func(name string) bool { return c.status.NodeStatus[name] == ha.NodeOnline })])
@@ -299,14 +346,42 @@ func (c *cluster) step(sid ha.SID, wanted bool) {
 	}
 }
 
-// move migrates a service. Like a Perl master, the stand-in repeats a failed move at once and without end.
+// stopCleanly is the command shutdown.
+func (c *cluster) stopCleanly(sid ha.SID, timeout string) {
+	s := c.status.ServiceStatus[sid]
+	limit, _ := time.ParseDuration(timeout + "s")
+	s.State, s.Running = ha.RequestStop, false
+	c.shutDown(sid, limit, func(drain.Result) {
+		if c.guests[sid].running {
+			s.State, s.Running = ha.Started, true
+			return
+		}
+		s.State = ha.Stopped
+		entry := regexp.MustCompile(`(?m)^(` + sid.Type() + `: ` + sid.Name() + `\n)(\tstate \w+\n)?`)
+		c.files[store.ResourcesFile] = entry.ReplaceAllString(c.files[store.ResourcesFile], "$1\tstate stopped\n")
+	})
+}
+
+// move migrates a service. Like a Perl master, the stand-in repeats a failed move of its own at once and without end.
 func (c *cluster) move(sid ha.SID, target string) {
 	s, g := c.status.ServiceStatus[sid], c.guests[sid]
 	c.uids++
 	s.State, s.Target, s.Running, s.UID = ha.Migrate, target, false, strconv.Itoa(c.uids)
-	c.migrate(sid, target, func(drain.Result) {
+	end := func(drain.Result) {
 		s.State, s.Node, s.Target, s.Running = ha.Started, g.node, "", g.running
 		c.round()
+	}
+	steered, _ := c.steering(sid)
+	if steered.Restart == 0 || !g.running {
+		c.migrate(sid, target, end)
+		return
+	}
+	c.shutDown(sid, time.Duration(steered.Restart)*time.Second, func(result drain.Result) {
+		if g.running {
+			end(result)
+		} else {
+			c.migrate(sid, target, end)
+		}
 	})
 }
 
@@ -326,6 +401,7 @@ func (c *cluster) boot(name string) {
 	n := c.nodes[name]
 	n.online = true
 	n.boots++
+	n.needsReboot = false
 	if n.bootsBroken {
 		n.uplinks = 0
 	}
@@ -427,7 +503,7 @@ func (p *process) run(words string) answer {
 		}
 	}
 	env.Drain = &drain.Machine{
-		Files: p, Nodes: nodeClient{p},
+		Files: p, Nodes: nodeClient{p}, Apt: aptClient{nodeClient{p}},
 		StartDriver: func(context.Context) error { return p.call(func() { p.c.startUnit(p.node) }) },
 		Notify: func(_ context.Context, n drain.Notice) error {
 			return p.call(func() { p.c.notices = append(p.c.notices, n) })

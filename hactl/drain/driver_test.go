@@ -111,6 +111,10 @@ func TestHalt(t *testing.T) {
 	failing := func(sid ha.SID, failure string) func(c *cluster) {
 		return func(c *cluster) { c.guests[sid].failure = failure }
 	}
+	repairNode6 := func(c *cluster) {
+		c.boot("node6")
+		c.start("vm:112") // the drain has moved it there
+	}
 	for name, test := range map[string]struct {
 		phase       record.Phase
 		cause, cure func(c *cluster)
@@ -134,13 +138,13 @@ func TestHalt(t *testing.T) {
 			record.Verifying, func(c *cluster) { c.guests["vm:300"].running = true }, func(c *cluster) { c.guests["vm:300"].running = false }, "vm:300 runs on node2", 0,
 		},
 		"another node dies": {
-			record.Verifying, func(c *cluster) { c.powerOff("node6") }, func(c *cluster) { c.boot("node6") }, "node6 has gone offline", 0,
+			record.Verifying, func(c *cluster) { c.powerOff("node6") }, repairNode6, "node6 has gone offline", 0,
 		},
 		"another node dies as the reboot is noted": {
-			record.Rebooting, func(c *cluster) { c.powerOff("node6") }, func(c *cluster) { c.boot("node6") }, "node6 has gone offline", 0,
+			record.Rebooting, func(c *cluster) { c.powerOff("node6") }, repairNode6, "node6 has gone offline", 0,
 		},
 		"the maintenance is ended": {
-			record.Verifying, func(c *cluster) { delete(c.status.NodeRequest, "node2"); c.round() }, func(*cluster) {}, "on node2", 0,
+			record.Verifying, func(c *cluster) { delete(c.status.NodeRequest, "node2"); c.round() }, func(*cluster) {}, "node2 is not in maintenance", 0,
 		},
 		"Ceph refuses": {
 			record.Verifying, func(c *cluster) { c.ceph.refusal = "osd.3 is down" }, func(c *cluster) { c.ceph.refusal = "" }, "osd.3 is down", 0,
@@ -179,7 +183,7 @@ func TestHalt(t *testing.T) {
 					c.add("vm:300", "node2").running = false
 					before := c.places()
 					c.inPhase("node2", test.phase, func() { test.cause(c) })
-					c.says(1, "cluster reboot --nodes node2,node3 --timeout 60", test.want, "is halted at node2 (1 of 2)", "--resume")
+					c.says(1, "cluster reboot --nodes node2,node3 --timeout 60 --settle 10", test.want, "is halted at node2 (1 of 2)", "--resume")
 					time.Sleep(2 * time.Minute)
 					require.Len(t, c.happened("reboot"), test.reboots)
 					require.Len(t, c.notices, 1)
@@ -256,7 +260,7 @@ func TestDriverDies(t *testing.T) {
 		c.add("vm:111", "node2")
 		c.add("ct:112", "node1")
 	}
-	const command = "cluster reboot --nodes node2,node1 --stop 101,111 --detach"
+	const command = "cluster reboot --nodes node2,node1 --stop 101,111 --settle 0 --detach"
 	writes := 0
 	withCluster(t, 3, func(c *cluster) {
 		prepare(c)

@@ -35,6 +35,8 @@ type Machine struct {
 	Files Files
 	Nodes Nodes
 	Apt   Apt
+	// Concurrent allows calls of Apt for several nodes at a time, which a simulation does not.
+	Concurrent bool
 	// StartDriver makes this node run [Drive] in a process of its own, and [DriverEnded] after it.
 	StartDriver func(ctx context.Context) error
 	// Notify sends a notification to the administrator.

@@ -50,10 +50,13 @@ func (v Verdict) Reasons() []string {
 
 // Ask returns the verdict for a node. If Ceph does not answer, that is an objection.
 func (g Gate) Ask(ctx context.Context, absence whatif.Absence) (Verdict, error) {
-	node := absence.Node
-	v, err := g.askWithoutCeph(absence)
-	if err != nil || !g.mayHaveCephDaemons(ctx, node) {
-		return v, err
+	return g.judge(absence, g.cephVerdict(ctx, absence.Node))
+}
+
+// cephVerdict is the part of the verdict that Ceph gives.
+func (g Gate) cephVerdict(ctx context.Context, node string) (v Verdict) {
+	if !g.mayHaveCephDaemons(ctx, node) {
+		return v
 	}
 	answer, err := g.askCeph(ctx, node)
 	object := func(name, text string) {
@@ -69,7 +72,7 @@ func (g Gate) Ask(ctx context.Context, absence whatif.Absence) (Verdict, error) 
 		object("ceph:"+check.Code, check.Text)
 	}
 	v.Ceph = answer.Daemons
-	return v, nil
+	return v
 }
 
 // askCeph asks whether the Ceph daemons of a node may stop, for at most CephPatience.
@@ -87,8 +90,8 @@ func (g Gate) askCeph(ctx context.Context, node string) (ceph.Verdict, error) {
 	return answer, err
 }
 
-// askWithoutCeph is the part of the verdict that takes no time.
-func (g Gate) askWithoutCeph(absence whatif.Absence) (Verdict, error) {
+// judge completes the verdict of Ceph. It needs only the snapshot and the predictor.
+func (g Gate) judge(absence whatif.Absence, ofCeph Verdict) (Verdict, error) {
 	objections, err := g.Predictor.Objections(absence)
 	if err != nil {
 		return Verdict{}, err
@@ -107,7 +110,7 @@ func (g Gate) askWithoutCeph(absence whatif.Absence) (Verdict, error) {
 		text := fmt.Sprintf("%s may go down at any moment, because of %s", run.Turn.Node, run.Name())
 		objections = append(objections, whatif.Problem{Kind: whatif.OtherDrain, Node: run.Turn.Node, Text: text})
 	}
-	return Verdict{Objections: objections}, nil
+	return Verdict{Objections: append(objections, ofCeph.Objections...), Ceph: ofCeph.Ceph}, nil
 }
 
 // cephConfig exists on a cluster whose Ceph is managed by Proxmox VE.

@@ -1,101 +1,179 @@
 package drain
 
 import (
-	"context"
-	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"pveha/hactl/drain/record"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
-// haltError ends a run until an administrator continues it.
-type haltError struct {
-	reasons    []string
-	acceptable []string
-	paused     bool // the administrator has asked for it
-}
+const (
+	// maxReasons limits what the record says about a wait or a halt.
+	maxReasons = 20
+	// lossTime is how long a node may be offline before it counts as lost. A restart of corosync is shorter.
+	lossTime = 15 * time.Second
+)
 
-func (e haltError) Error() string { return strings.Join(e.reasons, "; ") }
-
-func haltf(format string, args ...any) error {
-	return haltError{reasons: []string{fmt.Sprintf(format, args...)}}
-}
-
-func haltFor(objections []Objection) error {
-	var p pending
-	p.object(objections...)
-	return haltError{reasons: p.reasons, acceptable: p.acceptable}
-}
-
-func pause(reason string) error { return haltError{reasons: []string{reason}, paused: true} }
-
-// endsDriver reports whether an error is one after which the driver must not try again.
-func endsDriver(err error) bool {
-	_, halts := errors.AsType[haltError](err)
-	return halts || errors.Is(err, ErrSuperseded)
-}
-
-// end deals with the error that has ended the run.
-func (d *driver) end(ctx context.Context, err error) error {
-	if err == nil || ctx.Err() != nil || errors.Is(err, ErrSuperseded) {
-		return nil //nolint:nilerr // in the last two cases, DriverEnded or the other driver takes care of the run
+// checkInterruptions objects to what halts a run in any phase.
+func (s *step) checkInterruptions() {
+	switch {
+	case s.Requests.Halt:
+		s.object(objectf(paused, "the administrator has asked for that"))
+	case s.Manager.Cluster() != nil:
+		s.urgent = s.object(objectf(failed, "the cluster %s", s.ClusterText()))
+	case s.IsDisarmed():
+		s.urgent = s.object(objectf(failed, "HA is disarmed"))
 	}
-	cause, is := errors.AsType[haltError](err)
-	if !is {
-		cause = haltError{reasons: []string{err.Error()}}
+	for _, node := range s.run.Online {
+		isExpected := node == s.node && !s.isLeaving()
+		if s.Online[node] || isExpected {
+			delete(s.run.since, node)
+			continue
+		}
+		s.checkMissingNode(node)
 	}
-	return d.halt(ctx, cause, haltPatience)
 }
 
-// haltPatience is how long a driver tries to store that it has halted, for example while it has no quorum.
-const haltPatience = 2 * time.Minute
+// checkMissingNode waits for a node that has announced its shutdown. Any other is lost, and halts the run.
+func (s *step) checkMissingNode(node string) {
+	hasAnnounced := slices.Contains([]ha.LRMMode{ha.ModeShutdown, ha.ModeRestart, ha.ModeMaintenance}, s.LRM(node).Mode)
+	mayHaveGuests := node == s.node && s.turn.Phase == record.Draining
+	isLost := s.age(node) >= lossTime && (!hasAnnounced || mayHaveGuests || s.Manager.NodeStatus[node] == ha.NodeFence)
+	text := node + " has gone offline"
+	switch {
+	case s.isLeaving() && !isLost:
+		s.object(objectf(lacking, "%s", text))
+	case !isLost, s.run.Canceling:
+	case s.turn.Phase == record.Upgrading, s.turn.Phase == record.Rebooting: // a halt would only keep the node in maintenance
+		s.notify("has lost "+node, fmt.Sprintf("%s during %s, which halts when %s is back.", text, s.run.Name(), s.node))
+	default:
+		s.urgent = s.object(objectf(failed, "%s", text))
+	}
+}
 
-// halt stores why the run has halted, and then sends the one notification about it, unless the administrator has asked for
-// the halt. If the record cannot be written, the other nodes see that the driver is gone.
-func (d *driver) halt(ctx context.Context, cause haltError, patience time.Duration) error {
-	s := snapshot.Read(ctx, d.Cluster, d.Node, d.Clock.Now)
-	all := pending{reasons: cause.reasons, acceptable: cause.acceptable}
-	failures := d.failures()
-	all.object(failures...)
-	down := d.guestsDown(s)
+// age returns for how long something has been so.
+func (s *step) age(key string) time.Duration {
+	if _, isOld := s.run.since[key]; !isOld {
+		lazymap.Set(&s.run.since, key, s.Time)
+	}
+	return s.elapsed(s.run.since[key])
+}
+
+// conclude decides from the objections whether the run waits or halts.
+func (s *step) conclude() {
+	// A move from or to a node that is away may hang for good.
+	isComplete := s.Err == nil && !slices.ContainsFunc(s.run.Online, func(node string) bool { return !s.Online[node] })
+	if s.has(busy, foreign, working) && isComplete {
+		s.run.progressed = s.Time
+	}
+	if s.isBlocked() && s.turn.Phase != record.Rebooting && !s.has(failed) {
+		s.await(s.ActionErr)
+	}
+	mustHalt := s.has(failed, paused)
+	switch {
+	case !s.isBlocked():
+		s.run.Waiting = nil
+	case mustHalt && !s.has(working) && !s.patient:
+		s.halt(weighing(s.objections, failed, paused, worse, lacking))
+	case s.elapsed(s.run.progressed) >= s.run.timeout():
+		s.halt(append(s.objections, objectf(failed, "no progress for %d s", s.run.Options.Timeout)))
+	default:
+		s.run.Waiting, _ = describeAll(s.objections)
+		mayHang := mustHalt || s.has(foreign) || s.turn.Phase == record.Upgrading
+		if mayHang && s.elapsed(s.run.stepped) >= s.run.timeout() {
+			s.notify("is waiting at "+s.node, fmt.Sprintf("%s. It has waited for %d s, and goes on when that ends.",
+				capitalized(snapshot.NewDrainReport(s.run.Record).Text), s.run.Options.Timeout))
+		}
+	}
+}
+
+// describeAll returns the texts and the names of some objections, each once. The last one is never cut off.
+func describeAll(objections []Objection) (texts, names []string) {
+	for i, o := range objections {
+		if slices.Contains(texts, o.Text) || len(texts) >= maxReasons && i < len(objections)-1 {
+			continue
+		}
+		texts = append(texts, o.Text)
+		if o.Name != "" && !slices.Contains(names, o.Name) {
+			names = append(names, o.Name)
+		}
+	}
+	return texts, names
+}
+
+// halt ends the run until an administrator continues it, and sends the one notification about that.
+func (s *step) halt(objections []Objection) {
+	r := s.run.Record
+	reasons, acceptable := describeAll(objections)
+	down := s.guestsDown()
 	if down != nil {
-		all.reasons = append(all.reasons, "not running now: "+ha.Some(d.survey.withNames(down), maxReasons))
+		reasons = append(reasons, "not running now: "+ha.Some(s.withNames(down), maxReasons))
 	}
-	d.run.State, d.run.Waiting = record.Halted, all.reasons
-	d.run.Halt = record.Halt{Paused: cause.paused && failures == nil, Acceptable: all.acceptable, Down: down}
-	report := snapshot.NewDrainReport(d.run)
-	d.step("%s", report.Text)
-	switch err := d.commit(ctx, patience); {
-	case errors.Is(err, ErrSuperseded):
-		return nil
-	case err != nil:
-		return fmt.Errorf("%s: %w", report.Text, err)
-	case d.run.Halt.Paused:
-		return nil
+	isPaused := len(weighing(objections, failed)) == 0
+	if !isPaused {
+		s.forgetFailures()
+		s.freeNode()
+		reasons = append(reasons, earlierVersions(r)...)
 	}
-	return d.Notify(ctx, Notice{
-		Subject: fmt.Sprintf("HA: %s is halted", d.run.Name()),
-		Text:    fmt.Sprintf("%s.\n\n%s.", capitalized(report.Text), report.Remedy),
-		Master:  s.Manager.MasterNode,
-	})
+	r.State, r.Waiting = record.Halted, reasons
+	r.Halt = record.Halt{Paused: isPaused, Acceptable: acceptable, Down: down}
+	report := snapshot.NewDrainReport(r)
+	s.say("%s", report.Text)
+	if !isPaused {
+		s.notify("is halted", fmt.Sprintf("%s.\n\n%s.", capitalized(report.Text), report.Remedy))
+	}
+}
+
+// forgetFailures keeps what the administrator does about a failure, such as a reboot or a restart of a guest, from halting
+// the run again. A new settling time follows instead.
+func (s *step) forgetFailures() {
+	if s.run.Baseline == nil || s.Hosts == nil {
+		return // the nodes have not been looked at, so nothing of that has been reported
+	}
+	s.run.Baseline.Tasks = nil
+	for i := range s.run.Updated {
+		s.run.Updated[i].Boot = ""
+	}
+	if len(s.run.Updated) == 1 {
+		s.run.Trial = record.Trial{}
+	}
+}
+
+// freeNode ends the maintenance if another node is lost, whose guests may have no other place.
+func (s *step) freeNode() {
+	isSpare := s.run.Steering != nil && s.run.Steering.Spare && s.Online[s.node]
+	if isSpare && s.urgent && slices.ContainsFunc(s.run.Online, func(node string) bool { return !s.Online[node] }) {
+		s.act(QueueCommand{ha.Command{Kind: ha.CommandDisableMaintenance, Node: s.node}})
+		s.say("the maintenance of %s is ended, so that it can take over for the lost node", s.node)
+	}
+}
+
+// notify sends a notification, unless it would repeat the last one.
+func (s *step) notify(event, text string) {
+	subject := fmt.Sprintf("HA: %s %s", s.run.Name(), event)
+	if subject != s.run.notified {
+		s.run.notified = subject
+		s.act(Notify{Notice{Subject: subject, Text: text, Master: s.Manager.MasterNode}})
+	}
 }
 
 func capitalized(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
-// guestsDown returns the guests that ran before the run and do not now, by the latest answer of their node. Without an
-// answer, it goes by the record.
-func (d *driver) guestsDown(s *snapshot.Snapshot) (down []ha.SID) {
-	for _, sid := range d.guestsToRun() {
+// guestsDown returns the guests that ran before the run and do not now. Without an answer of their node, it goes by the record.
+func (s *step) guestsDown() (down []ha.SID) {
+	for _, sid := range s.guestsToRun() {
 		home := s.Home(sid)
-		now, listed := d.survey.host(home).Guests[sid]
-		entry := d.run.Turn.Guest(sid)
+		now, isListed := s.host(home).Guests[sid]
+		entry := s.turn.Guest(sid)
+		isShutDown := entry != nil && entry.State.Is(record.Stopped, record.Down)
 		switch {
 		case home == "":
-		case listed && !now.Running, s.Quorate && !s.Online[home], !listed && entry != nil && entry.Stopped:
+		case isListed && !now.Running, s.Quorate && !s.Online[home], !isListed && isShutDown:
 			down = append(down, sid)
 		}
 	}

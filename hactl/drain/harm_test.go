@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl/drain"
 	"pveha/hactl/drain/record"
 	"pveha/internal/ha"
 	"pveha/internal/store"
@@ -105,15 +106,8 @@ func TestCrashInAMigrationHalts(t *testing.T) {
 	t.Run("that an earlier driver has begun", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			g := c.addService("vm:100", "node2")
-			c.do(func() {
-				g.failure = "late"
-				c.afterWrite = func(_ int, _ *record.Record, p *process) {
-					if g.lock == "migrate" {
-						c.afterWrite = nil
-						p.die()
-					}
-				}
-			})
+			c.do(func() { g.failure = "late" })
+			c.after(moveTime/2, func() { c.nodes["node1"].driver.die() })
 			c.says(1, "cluster reboot", "has ended unexpectedly")
 			require.Equal(t, "migrate", c.state().guests["vm:100"].lock)
 			c.says(1, "cluster reboot --resume", "vm:100 has gone down, and was started again")
@@ -144,13 +138,14 @@ func TestGuestsOfOtherNodesCount(t *testing.T) {
 		exit  int
 		want  string
 	}{
-		"one dies":             {func(c *cluster) { c.guests["vm:111"].running = false }, 1, "not running now: vm:111"},
-		"one has an I/O error": {func(c *cluster) { c.guests["vm:111"].paused = "io-error" }, 1, "vm:111 ran before, and is in the state 'io-error'"},
+		"one shuts itself down": {func(c *cluster) { c.guests["vm:111"].running = false }, 0, "vm:111 has ended on node1, which this run has not changed"},
+		"one has an I/O error":  {func(c *cluster) { c.guests["vm:111"].paused = "io-error" }, 1, "vm:111 ran before, and is in the state 'io-error'"},
 		"one is down for a task, and stays down": {
 			func(c *cluster) {
-				c.guests["vm:111"].running = false
-				c.backUp("node1", 200*time.Second, "vm:111")
-			}, 1, "vm:111 does not run on node1 yet",
+				c.guests["vm:111"].running, c.guests["vm:111"].lock = false, "backup"
+				backup := c.beginTask("node1", drain.OtherTask, "")
+				c.after(200*time.Second, func() { c.guests["vm:111"].lock = ""; backup.finish("") })
+			}, 0, "vm:111 does not run on node1 yet",
 		},
 		"one is shut down": {func(c *cluster) { c.stopByHand("vm:111") }, 0, "vm:111 has been stopped by somebody else"},
 		"one is removed":   {func(c *cluster) { delete(c.guests, "vm:111") }, 0, "is done"},

@@ -1,265 +1,233 @@
 package drain
 
 import (
-	"context"
 	"maps"
 	"slices"
 
 	"pveha/hactl/drain/record"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // check is the first phase. It waits until nothing blocks the plan, and notes what works on the node.
-func (d *driver) check(ctx context.Context) error {
-	turn := &d.run.Turn
-	err := d.awaitView(ctx, func(ctx context.Context, v view) (p pending, _ error) {
-		for _, g := range turn.Guests { // a resumed turn waits here for the migrations that it had begun
-			d.watchRestarts(ctx, v, g.SID)
-		}
-		if _, err := d.requireNoWorse(ctx, &p, v); err != nil {
-			return p, err
-		}
-		host := v.host(turn.Node)
-		plan, err := d.planTurn(ctx, v.Snapshot, turn.Node, host, d.run.Options)
-		if err != nil {
-			return p, err
-		}
-		p.object(plan.objections...)
-		host.activity(turn.Node).holdsUp(&p, d.run.Options)
-		if isResumed := turn.Boot != ""; p.waits() || isResumed {
-			return p, nil
-		}
-		storages, err := d.Nodes.Storages(ctx, turn.Node)
-		if err != nil {
-			return p, err
-		}
-		maps.DeleteFunc(storages, func(_ string, active bool) bool { return !active })
-		d.raiseBaseline(v, turn.Node)
-		turn.Boot, turn.Storages, turn.Ceph = plan.boot, slices.Sorted(maps.Keys(storages)), plan.Ceph
-		return p, nil
-	})
-	if err == nil {
-		turn.Phase = record.Draining
-		d.step("%s is being drained", turn.Node)
+func (s *step) check() {
+	s.review()
+	host := s.host(s.node)
+	if s.await(host.whyAway(s.node)) || s.run.Options.Upgrade && !s.checkUpdates() {
+		return
 	}
-	return err
-}
-
-// departure is the phase in which the guests leave.
-type departure struct {
-	*driver
-	maintenance repeater
-}
-
-func (d *driver) drain(ctx context.Context) error {
-	phase := departure{driver: d}
-	phase.maintenance.command = ha.Command{Kind: ha.CommandEnableMaintenance, Node: d.run.Turn.Node}
-	if err := d.awaitView(ctx, phase.advance); err != nil {
-		return err
+	predictor, err := s.Predictor()
+	if s.await(err) {
+		return
 	}
-	d.run.Turn.Phase = record.Verifying
-	d.forgetObstacles()
-	return nil
+	plan, err := planTurn(Gate{Snapshot: s.Snapshot, Predictor: predictor}, s.Ceph, s.node, host, s.run.Options)
+	if s.await(err) {
+		return
+	}
+	s.object(plan.objections...)
+	s.object(host.activity(s.node)...)
+	if s.hasTriedVMs() { // otherwise the VMs of this node try the first one, and the settling time follows
+		s.awaitSettling()
+	}
+	isResumed := s.turn.Boot != ""
+	if s.isBlocked() || !isResumed && s.await(s.Storages.Err) {
+		return
+	}
+	if !isResumed {
+		s.raiseBaseline()
+		active := maps.Clone(s.Storages.Value)
+		maps.DeleteFunc(active, func(_ string, isActive bool) bool { return !isActive })
+		s.turn.Boot, s.turn.Storages, s.turn.Ceph = host.Boot.ID, slices.Sorted(maps.Keys(active)), plan.Ceph
+	}
+	s.enter(record.Draining)
+	s.say("%s is being drained", s.node)
 }
 
-// advance takes the next steps, if nothing is worse than before. The guests in HA go first, so that the others are placed
+// drain moves the guests away, as long as nothing is worse than before. The guests in HA go first, so that the others are placed
 // around them. The shutdowns come last, so that a failed migration costs no downtime.
-func (d *departure) advance(ctx context.Context, v view) (p pending, _ error) {
-	if err := v.host(d.run.Turn.Node).Err; err != nil {
-		return p, err
+func (s *step) drain() {
+	isComplete := !s.await(s.host(s.node).Err) && s.noteGuests()
+	s.review()
+	s.finishMoves()
+	s.objectFailures()
+	hasMoved := isComplete && !s.heldUp && s.beginMaintenance() && !s.tryUpdatedNode() && s.moveAll(true) && s.moveAll(false)
+	if hasMoved && !s.awaitSettling() {
+		s.shutDownAll()
 	}
-	if err := d.noteGuests(ctx, &p, v); err != nil {
-		return p, err
+	s.objectFailures()
+	if !s.isBlocked() {
+		s.awaitMaintenance()
 	}
-	if err := d.review(ctx, &p, v); err != nil {
-		return p, err
+	if !s.isBlocked() {
+		s.enter(record.Verifying)
+		s.forgetObstacles()
 	}
-	if err := d.finishMoves(ctx, &p, v); err != nil {
-		return p, err
-	}
-	if isNoWorse, err := d.requireNoWorse(ctx, &p, v); !isNoWorse {
-		return p, err
-	}
-	if d.pausing {
-		p.add("the run is being halted")
-		return p, nil
-	}
-	haveLeft, err := d.moveServices(ctx, &p, v)
-	if err == nil && haveLeft {
-		err = d.moveOthers(ctx, &p, v)
-	}
-	if err == nil && !p.waits() && !d.hasMigration() {
-		err = d.shutDown(ctx, &p, v)
-	}
-	p.object(d.failures()...)
-	return p, err
 }
 
-// noteGuests adds the guests that run on the node to the turn, with the signs by which each is known to work.
-func (d *departure) noteGuests(ctx context.Context, p *pending, v view) error {
-	turn := &d.run.Turn
-	host := v.host(turn.Node)
-	var guests []record.Guest
-	var withAgent []ha.SID
+// noteGuests adds the guests that run on the node to the turn, with the signs by which each is known to work. It reports whether
+// the turn has all that the master could move.
+func (s *step) noteGuests() (isComplete bool) {
+	s.completeBaseline()
+	host, isComplete := s.host(s.node), true
 	for _, sid := range slices.Sorted(maps.Keys(host.Guests)) {
-		service, managed := v.Service(sid), isManaged(v.Snapshot, sid)
+		service, managed := s.Service(sid), isManaged(s.Snapshot, sid)
 		hasToLeave := managed && isWanted(service) && service.Status.State != ha.Error || !managed && host.Guests[sid].Running
-		if !hasToLeave || turn.Guest(sid) != nil || v.Home(sid) != turn.Node {
+		if !hasToLeave || s.turn.Guest(sid) != nil || s.Home(sid) != s.node {
 			continue
 		}
-		if !managed && !d.isFree(p, v, sid) { // it may run only for its backup
-			continue
-		}
-		traits, err := d.traits(ctx, sid, turn.Node)
-		if err != nil {
-			return err
-		}
-		if traits.Agent {
-			withAgent = append(withAgent, sid)
-		}
-		isHealthy := managed && v.LRM(turn.Node).Health[sid].Verdict == ha.VerdictWell
-		guests = append(guests, record.Guest{SID: sid, Mark: traits.Mark, Managed: managed, Healthy: isHealthy})
-	}
-	answers, err := d.pingAll(ctx, withAgent)
-	if err != nil {
-		return err
-	}
-	for _, g := range guests {
-		g.Agent = answers[g.SID]
-		turn.Note(g)
-		if host.Guests[g.SID].works() {
-			d.run.Baseline.Running[g.SID] = true
-		}
-	}
-	return nil
-}
-
-// pingAll asks the agents of some VMs on the node.
-func (d *departure) pingAll(ctx context.Context, sids []ha.SID) (map[ha.SID]bool, error) {
-	answers := map[ha.SID]bool{}
-	for chunk := range slices.Chunk(sids, maxPings) {
-		if err := d.publish(ctx, []string{"the agents of the VMs on " + d.run.Turn.Node + " are being asked"}); err != nil {
-			return nil, err
-		}
-		vms := map[ha.SID]string{}
-		for _, sid := range chunk {
-			vms[sid] = d.run.Turn.Node
-		}
-		maps.Copy(answers, d.Nodes.PingAgents(ctx, vms))
-	}
-	return answers, nil
-}
-
-// finishMoves goes on with the guests that are down for their move, and hands those back to HA that have arrived. Nothing
-// holds that up.
-func (d *departure) finishMoves(ctx context.Context, p *pending, v view) error {
-	turn := &d.run.Turn
-	for i := range turn.Guests {
-		g := &turn.Guests[i]
-		state := d.progressOf(g.SID)
-		now, isKnown := v.guest(g.SID)
-		hasArrived := now.Node != turn.Node && !g.InTransit && !g.Unready
-		isShutDown := g.Stopped && !now.Running
-		var err error
+		traits, hasTraits := s.Traits[sid]
 		switch {
-		case state.isHarmed:
-		case g.Ignored && isKnown && (hasArrived || isShutDown):
-			p.add("%s is being handed back to HA", g.SID)
-			err = d.handBack(ctx, v, g, isShutDown)
-		case !g.InTransit || !d.isFree(p, v, g.SID):
-		case now.Node == turn.Node && state.failure == nil:
-			err = d.moveOrStart(ctx, p, v, g)
-		default:
-			err = d.start(ctx, v, g)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// moveOrStart moves a guest that is down for its move, or starts it where it is if it has no target.
-func (d *departure) moveOrStart(ctx context.Context, p *pending, v view, g *record.Guest) error {
-	departures, err := d.departures(ctx, v)
-	if err != nil {
-		return err
-	}
-	if way := departures[g.SID]; d.isOpen(p, way) && way.Target != "" {
-		return d.move(ctx, v, g, way)
-	}
-	return d.start(ctx, v, g)
-}
-
-// moveOthers begins the moves that the driver makes itself.
-func (d *departure) moveOthers(ctx context.Context, p *pending, v view) error {
-	turn := &d.run.Turn
-	var departures map[ha.SID]whatif.Departure
-	for i := range turn.Guests {
-		g := &turn.Guests[i]
-		if !d.isLeftToDriver(v, g) || slices.Contains(d.run.Options.Stop, g.SID) || !d.isFree(p, v, g.SID) {
+		case !hasTraits:
+			isComplete = !s.object(s.whyUnknown(sid))
+			continue
+		case !managed && s.object(host.activityOf(s.node, sid)...): // it may run only for its backup
 			continue
 		}
-		if d.freeWorkers(v) <= 0 {
-			p.add("further moves from %s wait for these", turn.Node)
-			return nil
-		}
-		if departures == nil {
-			var err error
-			if departures, err = d.departures(ctx, v); err != nil {
-				return err
-			}
-		}
-		if way := departures[g.SID]; d.isOpen(p, way) && d.failures() == nil {
-			if err := d.move(ctx, v, g, way); err != nil {
-				return err
-			}
+		s.turn.Guests = append(s.turn.Guests, record.Guest{
+			SID: sid, Mark: traits.Mark, Managed: managed, State: record.Up,
+			Agent: s.Agents[sid], Healthy: managed && s.LRM(s.node).Health[sid].Verdict == ha.VerdictWell,
+		})
+		if host.Guests[sid].works() {
+			s.run.Baseline.Running[sid] = true
 		}
 	}
-	return nil
+	return isComplete
 }
 
-// isLeftToDriver reports whether a guest that HA does not manage runs on the node.
-func (d *departure) isLeftToDriver(v view, g *record.Guest) bool {
-	node := d.run.Turn.Node
-	return !isManaged(v.Snapshot, g.SID) && v.Home(g.SID) == node && v.host(node).Guests[g.SID].Running
+// finishMoves goes on with the guests that are down for their move. One that cannot move is started where it is.
+func (s *step) finishMoves() {
+	for _, g := range s.guests() {
+		if g.State != record.Down || g.damage != unharmed || !s.isFree(g) {
+			continue
+		}
+		isHere, needsMaintenance := s.Home(g.SID) == s.node, s.isLeftToMaster(g)
+		if isHere && needsMaintenance && !s.heldUp {
+			continue
+		}
+		if isHere && !needsMaintenance && !g.hasFailed() {
+			ways, _ := s.departures(nil)
+			if way := ways[g.SID]; s.isOpen(g, way) {
+				s.move(g, way)
+				continue
+			}
+		}
+		s.start(g)
+	}
+}
+
+// beginMaintenance requests the maintenance when its time has come, and reports whether guests may be moved. A master that obeys
+// the steering gets the request first. Any other orders all moves at once, and no harm stops them, so it gets the request when
+// only those services are left that it does not move by a command.
+func (s *step) beginMaintenance() bool {
+	if len(s.Services) == 0 { // a request would only wake a master, which opens its watchdog
+		return true
+	}
+	isRequested := s.Manager.NodeRequest[s.node].Maintenance
+	isInTheWay := func(g member) bool {
+		isShutDown := g.State.Is(record.Stopped, record.Excused) || g.State == record.Down && s.movesByItself(g)
+		isLeft := s.movesByItself(g) && !s.isStopped(g.SID) && !s.isRestarted(g.SID)
+		isHere := s.Home(g.SID) == s.node || g.State != record.Up
+		return g.Managed && isHere && !isShutDown && !isLeft
+	}
+	if !isRequested && !s.Manager.Steers() && slices.ContainsFunc(s.guests(), isInTheWay) {
+		return true
+	}
+	// A reboot leaves a maintenance in place that the administrator has begun.
+	s.turn.Maintenance = s.turn.Maintenance || !isRequested || s.run.Kind == record.Drain
+	return s.changeMaintenance(ha.CommandEnableMaintenance)
+}
+
+// awaitMaintenance waits until the node is in maintenance, and has no service left.
+func (s *step) awaitMaintenance() {
+	isInMaintenance := s.Manager.NodeStatus[s.node] == ha.NodeMaintenance && s.Manager.NodeRequest[s.node].Maintenance
+	if len(s.Services) > 0 && !isInMaintenance {
+		s.wait("%s is not in maintenance", s.node)
+	}
+	s.awaitServices()
+}
+
+// mayLeave reports whether a guest runs on the node, and is to be moved by an order of the run.
+func (s *step) mayLeave(g member) bool {
+	return g.State == record.Up && s.Home(g.SID) == s.node && !s.isStopped(g.SID) && !s.isLeftToMaster(g)
+}
+
+// moveAll begins the moves of the guests in HA, or of the others. It reports whether all of them have arrived.
+func (s *step) moveAll(managed bool) (isDone bool) {
+	guests := slices.DeleteFunc(s.guests(), func(g member) bool { return g.Managed != managed || s.isStopped(g.SID) })
+	var ways map[ha.SID]whatif.Departure
+	isDone = true
+	for _, g := range guests {
+		// A Perl master repeats a failed move for ever, unless it gets another target.
+		repeatsFailure := g.command.Kind == "" && slices.Contains(g.avoid, g.move.Target)
+		awaitsMaintenance := s.Home(g.SID) == s.node && s.isLeftToMaster(g) && s.run.turn.maintenanceTaken.IsZero()
+		hasArrived := s.Home(g.SID) != s.node && g.State == record.Up || g.State.Is(record.Excused, record.Stopped)
+		isDone = isDone && (hasArrived || awaitsMaintenance)
+		if !repeatsFailure && (!s.mayLeave(g) || s.freeWorkers() <= 0 || !s.isFree(g)) {
+			continue
+		}
+		if ways == nil {
+			ways, _ = s.departures(nil)
+		}
+		switch way := ways[g.SID]; {
+		case !s.isOpen(g, way):
+			return false
+		case !repeatsFailure:
+			s.move(g, way)
+		case !slices.Contains(g.avoid, way.Target):
+			s.commandMove(g, way.Target)
+		}
+	}
+	if !isDone && !s.isBlocked() {
+		s.wait("%s", platform.Sprintf("further {guests} have to leave %s", s.node))
+	}
+	return isDone
 }
 
 // isOpen reports whether a guest has a way to leave. If its moves have failed on all targets, it halts the run.
-func (d *departure) isOpen(p *pending, way whatif.Departure) bool {
-	if way.Blocked == "" {
-		return true
+func (s *step) isOpen(g member, way whatif.Departure) bool {
+	switch {
+	case g.refusals >= maxRefusals, way.Blocked != "" && g.refusals > 0 && g.moveErrors == nil:
+		g.fail(unharmed, objectf(failed, "the master does not move %s: see 'ha-manager explain %[1]s'", g.SID))
+	case way.Blocked == "":
+		return way.Target != ""
+	case g.moveErrors != nil:
+		s.giveUpMoving(g)
+	default:
+		s.object(blocked([]whatif.Departure{way})...)
 	}
-	if state := d.progressOf(way.SID); state.moveErrors != nil {
-		state.giveUpMoving()
-	}
-	p.object(blocked([]whatif.Departure{way})...)
 	return false
 }
 
-// departures places the guests that are still on the node around those that are being moved.
-func (d *departure) departures(ctx context.Context, v view) (map[ha.SID]whatif.Departure, error) {
-	predictor, err := d.Predict(ctx, v.Snapshot)
-	if err != nil {
-		return nil, err
+// departures places the guests that are still on the node around those that are being moved. avoid adds to the nodes to
+// which they must not go.
+func (s *step) departures(avoid map[ha.SID][]string) (map[ha.SID]whatif.Departure, []whatif.Problem) {
+	predictor, err := s.Predictor()
+	if s.await(err) {
+		return nil, nil
 	}
-	r := request(d.run.Turn.Node, nil, d.run.Options)
+	r := request(s.node, nil, s.run.Options)
 	r.Moving, r.Avoid = map[ha.SID]string{}, map[ha.SID][]string{}
-	for _, g := range d.run.Turn.Guests {
-		if v.Home(g.SID) != r.Node || !g.InTransit && !v.host(r.Node).Guests[g.SID].Running {
+	for _, g := range s.guests() {
+		if s.Home(g.SID) != s.node || g.State.Is(record.Excused, record.Stopped) {
 			continue
 		}
-		r.Running, r.Avoid[g.SID] = append(r.Running, g.SID), d.progressOf(g.SID).avoid
-		if d.hasJob(g.SID) && g.Target != "" {
-			r.Moving[g.SID] = g.Target
+		r.Running, r.Avoid[g.SID] = append(r.Running, g.SID), slices.Concat(g.avoid, avoid[g.SID])
+		switch task := s.turn.Task(g.SID); {
+		case task != nil && task.Target != "":
+			r.Moving[g.SID] = task.Target
+		case g.command.Node != "":
+			r.Moving[g.SID] = g.command.Node
+		}
+		if g.Managed && g.State == record.Down {
+			r.Down = append(r.Down, g.SID)
 		}
 	}
 	drain, err := predictor.Drain(r)
-	if err != nil {
-		return nil, err
+	if s.await(err) {
+		return nil, nil
 	}
-	return bySID(drain), nil
+	return bySID(drain), drain.Problems
 }
 
 func bySID(drain *whatif.Drain) map[ha.SID]whatif.Departure {
@@ -270,27 +238,21 @@ func bySID(drain *whatif.Drain) map[ha.SID]whatif.Departure {
 	return all
 }
 
-// shutDown shuts down those guests of --stop that have the highest start order of all that still run.
-func (d *departure) shutDown(ctx context.Context, p *pending, v view) error {
-	guests, err := d.inStartOrder(ctx, v, func(g *record.Guest) bool {
-		return slices.Contains(d.run.Options.Stop, g.SID) && (d.isLeftToDriver(v, g) || d.hasJob(g.SID))
+// shutDownAll shuts down the guests of --stop, in the reverse of their start order. A guest of --restart that the master would
+// migrate is among them, and is moved once the maintenance has begun.
+func (s *step) shutDownAll() {
+	guests := s.inStartOrder(func(g member) bool {
+		isDue := s.isStopped(g.SID) || s.isRestarted(g.SID) && s.movesByItself(g)
+		return isDue && s.Home(g.SID) == s.node && g.State.Is(record.Up, record.Stopping, record.Ignored)
 	})
-	if err != nil {
-		return err
-	}
 	for _, g := range slices.Backward(guests) {
-		if g.startup.Rank() < guests[len(guests)-1].startup.Rank() || d.freeWorkers(v) <= 0 {
-			p.add("%s waits for its shutdown", g.SID)
-			return nil
-		}
-		if !d.isFree(p, v, g.SID) {
-			continue
-		}
-		g.Stopped = true
-		task := record.Task{Action: record.Shutdown, SID: g.SID, Node: d.run.Turn.Node, Timeout: shutdownTimeout(g.startup)}
-		if err := d.begin(ctx, task); err != nil {
-			return err
+		isNext := s.rank(g) == s.rank(guests[len(guests)-1]) && s.freeWorkers() > 0
+		isAtRest := !g.Managed || runs(s.Service(g.SID))
+		if isNext && isAtRest && s.isFree(g) {
+			s.shutDown(g)
 		}
 	}
-	return nil
+	if len(guests) > 0 && !s.isBlocked() {
+		s.wait("%s waits for its shutdown", guests[len(guests)-1].SID)
+	}
 }

@@ -42,9 +42,13 @@ func (n nodeClient) Inspect(_ context.Context, nodes ...string) map[string]drain
 func (c *cluster) host(name string) drain.Host {
 	n := c.nodes[name]
 	host := drain.Host{
+		Boot:   drain.Boot{ID: fmt.Sprint("boot", n.boots), Stopping: n.stopping},
 		Guests: map[ha.SID]drain.Guest{}, Processes: slices.Concat(c.runningOn(name), n.strays),
 		Parts:     record.Parts{record.Link: {"vmbr0": n.uplinks}, record.Multipath: {"lun0": n.paths}},
 		Upgrading: n.upgrading, Unconfigured: n.unconfigured,
+	}
+	if n.paths == 0 {
+		clear(host.Parts[record.Multipath])
 	}
 	for sid, g := range c.guests {
 		if g.node == name {

@@ -1,16 +1,18 @@
 package drain
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"pveha/hactl/ceph"
 	"pveha/hactl/drain/record"
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // Plan says what a run would do. Scripts read its JSON form.
@@ -45,7 +47,6 @@ type NodePlan struct {
 	Names map[ha.SID]string `json:"-"`
 
 	objections []Objection // those of Blockers
-	boot       string
 }
 
 // Order returns the nodes of a reboot in their order: those that are named, or else all that are online. The local node is
@@ -82,14 +83,15 @@ func (e *Env) Plan(ctx context.Context, nodes []string, options record.Options) 
 		return nil, err
 	}
 	online := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !s.Online[node] })
-	answers := &survey{hosts: e.Nodes.Inspect(ctx, online...)}
+	answers := &Survey{Hosts: e.Nodes.Inspect(ctx, online...)}
 	plan := &Plan{Possible: true}
+	var updates map[string]Answer[Updates]
+	if options.Upgrade {
+		updates = e.refreshAll(ctx, online)
+	}
+	var first firstNode
 	for _, node := range nodes {
-		s, err := e.Snapshot(ctx) // the questions about one node may take longer than a status stays fresh
-		if err != nil {
-			return nil, err
-		}
-		turn, err := e.planTurn(ctx, s, node, answers.host(node), options)
+		turn, err := e.planNode(ctx, node, answers.host(node), updates[node], options, &first)
 		if err != nil {
 			return nil, err
 		}
@@ -99,29 +101,78 @@ func (e *Env) Plan(ctx context.Context, nodes []string, options record.Options) 
 	return plan, nil
 }
 
-func (e *Env) planTurn(ctx context.Context, s *snapshot.Snapshot, node string, host Host, options record.Options) (NodePlan, error) {
-	plan := NodePlan{Node: node}
-	boot, err := e.bootOf(ctx, node, host)
-	if err != nil {
+// refreshAll asks some nodes for their updates.
+func (e *Env) refreshAll(ctx context.Context, nodes []string) map[string]Answer[Updates] {
+	answers := make([]Answer[Updates], len(nodes))
+	var all sync.WaitGroup
+	for i, node := range nodes {
+		ask := func() { answers[i].Value, answers[i].Err = e.Apt.Updates(ctx, node, true) }
+		if e.Concurrent {
+			all.Go(ask)
+		} else {
+			ask()
+		}
+	}
+	all.Wait()
+	byNode := map[string]Answer[Updates]{}
+	for i, node := range nodes {
+		byNode[node] = answers[i]
+	}
+	return byNode
+}
+
+// firstNode is the first node that a plan upgrades, with the versions that it will then have.
+type firstNode struct {
+	name     string
+	versions map[string]string
+}
+
+func (e *Env) planNode(ctx context.Context, node string, host Host, apt Answer[Updates], options record.Options, first *firstNode) (NodePlan, error) {
+	updates := apt.Value
+	if err := cmp.Or(host.whyAway(node), apt.Err); err != nil {
+		plan := NodePlan{Node: node}
 		plan.object(options, Objection{Text: err.Error()})
 		return plan, nil // the other nodes are still planned
 	}
+	if options.Upgrade && !updates.isDue() && len(host.Unconfigured) == 0 {
+		return NodePlan{Node: node, LeftAlone: true}, nil
+	}
+	s, err := e.Snapshot(ctx) // the questions about one node may take longer than a status stays fresh
+	if err != nil {
+		return NodePlan{}, err
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	gate, err := e.gate(ctx, s)
+	predictor, err := e.Predict(ctx, s)
 	if err != nil {
-		return plan, err
+		return NodePlan{}, err
 	}
+	gate := Gate{Snapshot: s, Cluster: e.Cluster, Predictor: predictor, Ceph: e.Ceph, CephPatience: e.CephPatience}
+	plan, err := planTurn(gate, gate.cephVerdict(ctx, node), node, host, options)
+	plan.Packages = updates.Packages
+	plan.object(options, updates.objections(node, first.name, first.versions)...)
+	if first.name == "" {
+		first.name, first.versions = node, maps.Clone(updates.Installed)
+		for _, p := range updates.Packages {
+			lazymap.Set(&first.versions, p.Name, p.To)
+		}
+	}
+	return plan, err
+}
+
+// planTurn plans the turn of a node that answers. It needs only the snapshot and the predictor of the gate.
+func planTurn(gate Gate, ofCeph Verdict, node string, host Host, options record.Options) (NodePlan, error) {
+	plan, s := NodePlan{Node: node}, gate.Snapshot
 	running := slices.DeleteFunc(runningOn(host), func(sid ha.SID) bool { return s.Home(sid) != node })
 	drain, err := gate.Predictor.Drain(request(node, running, options))
 	if err != nil {
 		return plan, err
 	}
-	verdict, err := gate.Ask(ctx, whatif.Absence{Node: node, Stopped: stoppedBy(drain)})
+	verdict, err := gate.judge(whatif.Absence{Node: node, Stopped: stoppedBy(drain)}, ofCeph)
 	if err != nil {
 		return plan, err
 	}
-	plan.Guests, plan.StartAtBoot, plan.Ceph, plan.boot = drain.Guests, drain.StartAtBoot, verdict.Ceph, boot.ID
+	plan.Guests, plan.StartAtBoot, plan.Ceph = drain.Guests, drain.StartAtBoot, verdict.Ceph
 	var estimates, risks []whatif.Problem
 	for _, p := range drain.Problems {
 		if p.Name != "" {
@@ -130,10 +181,16 @@ func (e *Env) planTurn(ctx context.Context, s *snapshot.Snapshot, node string, h
 			risks = append(risks, p)
 		}
 	}
-	busy := host.activity(node)
-	plan.object(options, slices.Concat(objectionsOf(verdict.Objections), blocked(drain.Guests), busy.locks, busy.unconfigured, objectionsOf(estimates))...)
-	plan.Waits = textsOf(standing(slices.Concat(busy.tasks, busy.upgrade), options))
-	plan.Risks = textsOf(objectionsOf(risks))
+	plan.object(options, slices.Concat(objectionsOf(verdict.Objections), blocked(drain.Guests), objectionsOf(estimates))...)
+	for _, o := range host.activity(node) {
+		switch endsByItself := o.weight == foreign || o.Name == nameOf(nodeUpgrade, node) && host.Upgrading; {
+		case !endsByItself:
+			plan.object(options, o)
+		case !options.Accepts(o.Name):
+			plan.Waits = append(plan.Waits, o.Text)
+		}
+	}
+	plan.Risks = append(textsOf(objectionsOf(risks)), olderStackRisks(s, drain.Guests, options)...)
 	plan.Unchecked = append(gate.Predictor.Unchecked(node), host.uncheckedParts(node)...)
 	plan.Names = map[ha.SID]string{}
 	for sid, g := range host.Guests {
@@ -167,22 +224,26 @@ func (h Host) uncheckedParts(node string) (texts []string) {
 	return texts
 }
 
-// bootOf returns the boot of a node. It fails unless the node can have its turn.
-func (e *Env) bootOf(ctx context.Context, node string, host Host) (Boot, error) {
-	if host.Err != nil {
-		return Boot{}, host.Err
+// olderStackRisks says what is worse for the guests in HA because the master or the LRM is not of this release.
+func olderStackRisks(s *snapshot.Snapshot, guests []whatif.Departure, options record.Options) (risks []string) {
+	var ignored, together []ha.SID
+	for _, d := range guests {
+		isShutDown := d.Way == whatif.Stop || slices.Contains(options.Restart, d.SID)
+		switch {
+		case !d.Managed:
+		case isShutDown && !stopsCleanly(s, d.SID):
+			ignored = append(ignored, d.SID)
+		case hasRule(s, d.SID) && !s.Manager.Steers():
+			together = append(together, d.SID)
+		}
 	}
-	boot, err := e.Nodes.Boot(ctx, node)
-	if boot.Stopping {
-		return boot, fmt.Errorf("%s is shutting down", node)
+	if ignored != nil {
+		risks = append(risks, snapshot.SomeOf(ignored)+": not protected by HA during the shutdown, which the Perl stack and older releases would force")
 	}
-	return boot, err
-}
-
-// gate returns the gate of a snapshot. It can be used until ctx ends.
-func (e *Env) gate(ctx context.Context, s *snapshot.Snapshot) (Gate, error) {
-	predictor, err := e.Predict(ctx, s)
-	return Gate{Snapshot: s, Cluster: e.Cluster, Predictor: predictor, Ceph: e.Ceph, CephPatience: e.CephPatience}, err
+	if len(together) > 1 {
+		risks = append(risks, snapshot.SomeOf(together)+": moved all at once because of their rules, as the master is of the Perl stack or an older release")
+	}
+	return risks
 }
 
 func request(node string, running []ha.SID, options record.Options) whatif.DrainRequest {

@@ -1,8 +1,7 @@
 package drain
 
 import (
-	"context"
-	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -10,119 +9,74 @@ import (
 	"pveha/internal/ha"
 )
 
-// maxPings is how many guest agents are asked at a time.
-const maxPings = 8
-
 // leastBootTime is how long a guest has to stay up after its start. A start that fails can leave a process for some seconds.
 const leastBootTime = 5 * time.Second
 
-// awaitReadiness adds the guests to p that have been moved or started, and are not ready yet. One that does not become
-// ready in time has been harmed.
-func (d *driver) awaitReadiness(ctx context.Context, p *pending, v view) error {
-	var due []*record.Guest
-	agents := map[ha.SID]string{}
-	for i := range d.run.Turn.Guests {
-		g := &d.run.Turn.Guests[i]
-		isDue, err := d.awaitDelay(ctx, p, v, g)
-		switch {
-		case err != nil:
-			return err
-		case !isDue:
-		case !g.Agent:
-			due = append(due, g)
-		case len(agents) < maxPings:
-			due = append(due, g)
-			agents[g.SID] = v.Home(g.SID)
-		default:
-			p.add("the agent of %s has not been asked yet", g.SID)
+// agentsToAsk returns the VMs whose agents a survey has to ask: those that will join the turn, and those that are not ready.
+func (r Run) agentsToAsk(v *Survey) (sids []ha.SID) {
+	for _, sid := range slices.Sorted(maps.Keys(v.Traits)) {
+		g := r.Turn.Guest(sid)
+		now, isKnown := v.guest(sid)
+		isNew := g == nil && r.Turn.Phase == record.Draining && v.Traits[sid].Agent
+		mayBeUnready := g != nil && g.Agent && (g.State != record.Up || now.Node != g.Target && now.Node != r.Turn.Node)
+		if isKnown && now.Running && (isNew || mayBeUnready) {
+			sids = append(sids, sid)
 		}
 	}
-	answers := d.Nodes.PingAgents(ctx, agents)
-	for _, g := range due {
-		d.judgeReadiness(p, g, whyUnready(v, g, answers[g.SID]))
-	}
-	return nil
+	return sids
 }
 
-// awaitDelay reports whether the readiness of a guest is to be checked now. After a start, its delay "up" comes first.
-func (d *driver) awaitDelay(ctx context.Context, p *pending, v view, g *record.Guest) (isDue bool, _ error) {
-	state := d.progressOf(g.SID)
-	if d.run.Options.Accepts(nameOf(guestUnready, g.SID)) {
-		g.Unready = false
+// awaitReadiness follows a guest that has been moved or started. One that does not become ready in time has been harmed.
+func (s *step) awaitReadiness(g member, now Guest) {
+	delay, patience, event, damage := time.Duration(0), min(recoveryTime, s.run.timeout()), "migration", harmedByMove
+	if g.State == record.Booting {
+		delay = max(time.Duration(s.Traits[g.SID].Startup.Up)*time.Second, leastBootTime)
+		patience, event, damage = s.run.timeout(), "start", harmed
 	}
-	if !g.Unready || state.isHarmed {
-		state.readySoon = time.Time{}
-		return false, nil
+	name, lack := nameOf(guestUnready, g.SID), s.whyUnready(g)
+	unready := objectf(busy, "%s is not ready after its %s: %s", g.SID, event, lack).named(name)
+	switch {
+	case g.damage != unharmed:
+	case now.isLocked() && s.object(s.host(now.Node).activityOf(now.Node, g.SID)...):
+	case !now.Running:
+		s.noteEarlyEnd(g, now)
+	case s.accepts(name):
+		s.become(g, record.Up)
+	case delay > 0 && s.Before.Now.Sub(g.since) < delay:
+		s.object(objectf(busy, "%s is booting", g.SID))
+	case lack == "":
+		s.become(g, record.Up)
+		s.run.progressed = s.Time
+	case s.elapsed(g.since) >= delay+patience:
+		unready.weight = failed
+		g.fail(damage, unready)
+	default:
+		s.object(unready)
 	}
-	now, isKnown := v.guest(g.SID)
-	if !isKnown || now.isLocked() {
-		return d.isFree(p, v, g.SID), nil
-	}
-	if !now.Running {
-		d.noteEarlyEnd(v, g)
-		return false, nil
-	}
-	if state.readySoon.IsZero() {
-		traits, err := d.traits(ctx, g.SID, now.Node)
-		if err != nil {
-			return false, err
-		}
-		state.readySoon = d.Clock.Now()
-		if g.Booted {
-			state.readySoon = state.readySoon.Add(max(time.Duration(traits.Startup.Up)*time.Second, leastBootTime))
-		}
-	}
-	if g.Booted && v.began.Before(state.readySoon) {
-		p.add("%s is booting", g.SID)
-		p.busy = true
-		return false, nil
-	}
-	return true, nil
 }
 
 // noteEarlyEnd notes the harm to a guest that has gone down before it was ready, unless HA or somebody else takes care of it.
-func (d *driver) noteEarlyEnd(v view, g *record.Guest) {
-	home, state := v.Home(g.SID), d.progressOf(g.SID)
-	if isManaged(v.Snapshot, g.SID) || v.wasStoppedOnPurpose(g.SID) || v.host(home).isWorkingOn(g.SID) {
-		return
+func (s *step) noteEarlyEnd(g member, now Guest) {
+	if g.Managed || s.wasStoppedOnPurpose(g.SID) || s.host(now.Node).isWorkingOn(g.SID) {
+		return // the comparison deals with it
 	}
-	text := fmt.Sprintf("%s has gone down on %s before it was ready", g.SID, home)
-	if state.complaint != "" {
-		text += " (" + state.complaint + ")"
+	damage := harmedByMove
+	if g.State == record.Booting && (s.isStopped(g.SID) || s.accepts(nameOf(guestDown, g.SID))) {
+		damage = harmed
 	}
-	g.InTransit, g.Unready = true, false
-	isOwnFault := g.Booted && (slices.Contains(d.run.Options.Stop, g.SID) || d.mayStayDown(g.SID))
-	state.harm(about(guestDown, g.SID, text), !isOwnFault)
+	s.noteDown(g)
+	g.failDown(damage, "%s has gone down on %s before it was ready", g.SID, now.Node)
 }
 
 // whyUnready returns what a guest had before the drain and lacks now, or "".
-func whyUnready(v view, g *record.Guest, agentAnswers bool) string {
-	lrm := v.LRM(v.Home(g.SID))
-	isChecked := g.Healthy && g.Booted && !g.Ignored && lrm.ListsGuests() // a Perl LRM checks nothing
+func (s *step) whyUnready(g member) string {
+	lrm := s.LRM(s.Home(g.SID))
+	isChecked := g.Healthy && g.State == record.Booting && lrm.ListsGuests() // a Perl LRM checks nothing
 	switch {
-	case g.Agent && !agentAnswers:
+	case g.Agent && !s.Agents[g.SID]:
 		return "its agent does not answer"
 	case isChecked && lrm.Health[g.SID].Verdict != ha.VerdictWell:
 		return "it has not passed its health check"
 	}
 	return ""
-}
-
-func (d *driver) judgeReadiness(p *pending, g *record.Guest, lack string) {
-	state := d.progressOf(g.SID)
-	patience, event := min(settleTime, d.timeout()), "migration"
-	if g.Booted {
-		patience, event = d.timeout(), "start"
-	}
-	objection := about(guestUnready, g.SID, fmt.Sprintf("%s is not ready after its %s: %s", g.SID, event, lack))
-	switch {
-	case lack == "":
-		g.Unready, g.Booted = false, false
-		state.readySoon, d.progressed = time.Time{}, d.Clock.Now()
-	case d.Clock.Now().Sub(state.readySoon) >= patience:
-		state.harm(objection, !g.Booted)
-	default:
-		p.object(objection)
-		p.busy = true // this wait has its own limit, after which the other guests go on
-	}
 }

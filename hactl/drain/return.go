@@ -1,8 +1,7 @@
 package drain
 
 import (
-	"context"
-	"fmt"
+	"cmp"
 	"slices"
 	"time"
 
@@ -11,224 +10,211 @@ import (
 	"pveha/internal/ha"
 )
 
-// arrival is the phase in which the node gets its guests back.
-type arrival struct {
-	*driver
-	lacksStorages, lacksCeph bool     // they have not been seen to work since the boot
-	inactive                 []string // those storages
+// returnNode undoes what the turn has done. It does whatever can be done, and halts the run only when nothing else is left.
+// Guests that are down are started first. Others move only to a node that is as good as before, and only while nothing has
+// been harmed.
+func (s *step) returnNode() {
+	if s.turn.Boot == "" && !s.turn.Maintenance { // it was canceled before its first check had passed
+		s.endTurn()
+		return
+	}
+	if s.await(s.host(s.node).whyAway(s.node)) {
+		return
+	}
+	inactive := s.checkNode()
+	s.review()
+	isFit := !slices.ContainsFunc(s.objections, func(o Objection) bool { return o.unfit == s.node })
+	isHarmed := len(standing(s.run.harms, s.run.Options)) > 0 || slices.ContainsFunc(s.guests(), func(g member) bool { return g.damage == harmedByMove })
+	isInterrupted := s.urgent || s.has(paused)
+	mayMove := isFit && !isHarmed && !isInterrupted
+	mayRecover := !mayMove && !isHarmed && !isInterrupted && !s.hasLastingRegression
 
-	maintenance repeater
-	ended       time.Time // when the maintenance was seen to be over
-}
-
-// returnNode undoes what the turn has done. Every step looks at what is left to do, so the phase can be repeated.
-func (d *driver) returnNode(ctx context.Context) error {
-	turn := &d.run.Turn
-	if turn.Boot == "" && !turn.Maintenance { // it was canceled before its first check had passed
-		return nil
+	isOpen := s.endMaintenance(isFit, mayMove)
+	s.startStopped(isOpen, inactive)
+	for _, g := range s.guests() {
+		s.bringBack(g, mayMove, isOpen)
 	}
-	phase := arrival{driver: d}
-	phase.maintenance.command = ha.Command{Kind: ha.CommandDisableMaintenance, Node: turn.Node}
-	if err := phase.awaitNode(ctx); err != nil {
-		return err
-	}
-	if err := d.awaitView(ctx, phase.advance); err != nil {
-		return err
-	}
-	d.step("%s has returned", turn.Node)
-	return nil
-}
-
-// advance does whatever can be done, and halts the run only when nothing else is left. Guests that are down are started
-// first. Others move only to a node that is as good as before, and only while no move has harmed a guest.
-func (d *arrival) advance(ctx context.Context, v view) (p pending, _ error) {
-	lacks, err := d.checkNode(ctx, v)
-	if err != nil {
-		return p, err
-	}
-	if err := d.review(ctx, &p, v); err != nil {
-		return p, err
-	}
-	c := d.compare(ctx, v)
-	mayMove := lacks == nil && !c.disqualifies(d.run.Turn.Node) && !d.hasHarmfulMove() && !d.pausing
-	if err := d.startStopped(ctx, &p, v); err != nil {
-		return p, err
-	}
-	if err := d.returnOthers(ctx, &p, v, mayMove); err != nil {
-		return p, err
-	}
-	if mayMove {
-		if err := d.returnServices(ctx, &p, v); err != nil {
-			return p, err
+	s.objectFailures()
+	mayTakeOver := s.urgent && !isFit && s.elapsed(s.run.stepped) < reportTime // for a lost node, once its maintenance can end
+	s.patient = s.patient || mayRecover || mayTakeOver || !isInterrupted && s.has(waiting, busy, foreign)
+	switch left := s.guests(); {
+	case s.isBlocked():
+	case len(left) > 0:
+		s.wait("%s has not returned yet", left[0].SID)
+	default:
+		s.say("%s has returned", s.node)
+		s.endTurn()
+		if s.run.Options.Step && s.run.State == record.Running {
+			s.object(objectf(paused, "%s has had its turn, and the run waits for your own checks", s.node))
 		}
 	}
-	failures := d.failures()
-	all := slices.Concat(failures, c.objections(), lacks)
-	isIdle := !p.waits() && len(d.jobs) == 0
-	mayRecover := !mayMove && !d.hasHarmfulMove() && !c.overdue
-	if isIdle && (failures != nil || c.overdue) && !mayRecover {
-		return p, haltFor(all)
-	}
-	p.object(all...)
-	p.busy = p.busy || c.hasTask
-	if d.pausing {
-		p.add("the run is being halted")
-	}
-	if left := d.run.Turn.Guests; len(left) > 0 && !p.waits() && len(d.jobs) == 0 {
-		p.add("%s has not returned yet", left[0].SID)
-	}
-	return p, nil
 }
 
-func (d *arrival) hasHarmfulMove() bool {
-	for _, state := range d.progress {
-		if state.inMove {
-			return true
+// endMaintenance ends the maintenance of the turn, and reports whether it is over. Without steering, HA starts no guest on the
+// node before that, and one of --stop may be the server of a storage that the node lacks. So it also ends for such a guest, unless
+// the master would send others back.
+func (s *step) endMaintenance(isFit, mayMove bool) (isOver bool) {
+	if !s.turn.Maintenance {
+		s.run.turn.maintenanceTaken = cmp.Or(s.run.turn.maintenanceTaken, s.Time)
+		return true
+	}
+	returning := slices.DeleteFunc(s.guests(), func(g member) bool { return !s.movesByItself(g) || s.Home(g.SID) == s.node })
+	needsNode := slices.ContainsFunc(s.guests(), func(g member) bool { return g.State == record.Stopped && !s.canStart(g, false) })
+	switch {
+	case s.run.turn.maintenance.Kind == ha.CommandDisableMaintenance:
+	case s.has(paused), !mayMove && (len(returning) > 0 || !isFit && !needsNode):
+		return false
+	case !s.prepareServices(returning):
+		return false
+	}
+	return s.changeMaintenance(ha.CommandDisableMaintenance)
+}
+
+// canStart reports whether a guest would stay where it is if it were started. isOpen means that the maintenance is over.
+func (s *step) canStart(g member, isOpen bool) bool {
+	return isOpen || !g.Managed || s.Manager.Steers() || s.Home(g.SID) != s.node
+}
+
+// prepareServices reports whether the master may begin to send some services back by itself. It must not move one that a
+// backup is about to read, or migrate a VM of --restart.
+func (s *step) prepareServices(returning []member) (isPrepared bool) {
+	isPrepared = true
+	for _, g := range returning {
+		home := s.Home(g.SID)
+		if s.object(weighing(s.host(home).activityOf(home, g.SID), foreign)...) {
+			isPrepared = false
 		}
 	}
-	return false
+	if !isPrepared {
+		return false
+	}
+	for _, g := range returning {
+		if !s.isRestarted(g.SID) || g.hasFailed() && g.State != record.Up || g.State.Is(record.Down, record.Excused) {
+			continue
+		}
+		isPrepared = false
+		if g.State == record.Up && !g.hasFailed() && s.isFree(g) {
+			s.shutDown(g)
+		}
+	}
+	return isPrepared
 }
 
 // startStopped starts the guests of --stop in their order. The boot may have started some already. A guest that has failed
 // holds up no other.
-func (d *arrival) startStopped(ctx context.Context, p *pending, v view) error {
-	guests, err := d.inStartOrder(ctx, v, func(g *record.Guest) bool {
-		isBooting := g.Unready && slices.Contains(d.run.Options.Stop, g.SID) && v.host(d.run.Turn.Node).Guests[g.SID].Running
-		return (g.Stopped || isBooting) && !g.Excused && d.progressOf(g.SID).failure == nil
-	})
-	if err != nil {
-		return err
-	}
-	var ahead []orderedGuest
-	for _, g := range guests {
-		lacksStorage, err := d.lacksStorage(ctx, v, g.SID)
-		if err != nil {
-			return err
-		}
-		if lacksStorage { // a later guest may be its server
+func (s *step) startStopped(isOpen bool, inactive []string) {
+	var ahead []member
+	for _, g := range s.inStartOrder(func(g member) bool {
+		isBooting := s.isStopped(g.SID) && g.State.Is(record.Starting, record.Booting)
+		return (g.State == record.Stopped || isBooting) && !g.hasFailed()
+	}) {
+		if s.needsAny(g.SID, inactive) { // a later guest may be its server
 			continue
 		}
-		first := slices.IndexFunc(ahead, func(other orderedGuest) bool { return other.precedes(g) })
-		ahead = append(ahead, g)
-		if !g.Stopped || d.hasJob(g.SID) || d.pausing {
-			continue
+		first := slices.IndexFunc(ahead, func(other member) bool { return s.rank(other) < s.rank(g) || s.Traits[other.SID].Startup.Up > 0 })
+		if s.canStart(g, isOpen) || s.run.turn.maintenance.Kind == ha.CommandDisableMaintenance {
+			ahead = append(ahead, g)
 		}
-		isTaken, err := d.takeOver(ctx, p, v, g.Guest)
 		switch {
-		case !isTaken:
+		case g.State != record.Stopped, s.has(paused), !s.canStart(g, isOpen):
 		case first >= 0:
-			p.add("%s starts when %s is ready", g.SID, ahead[first].SID)
-		case d.countJobs(record.Start) < maxWorkers(v) && d.isFree(p, v, g.SID):
-			err = d.start(ctx, v, g.Guest)
+			s.wait("%s starts when %s is ready", g.SID, ahead[first].SID)
+		case s.freeWorkers() > 0 && s.isFree(g):
+			s.start(g)
 		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// lacksStorage reports whether a guest on the node needs a storage that has not come back yet.
-func (d *arrival) lacksStorage(ctx context.Context, v view, sid ha.SID) (bool, error) {
-	if d.inactive == nil {
-		return false, nil
-	}
-	predictor, err := d.Predict(ctx, v.Snapshot)
-	if err != nil {
-		return false, err
-	}
-	needed := predictor.StoragesOf(sid, d.run.Turn.Node)
-	return slices.ContainsFunc(needed, func(id string) bool { return slices.Contains(d.inactive, id) }), nil
-}
-
-// returnOthers brings back the guests that the driver moves itself, also those that have been shut down meanwhile.
-func (d *arrival) returnOthers(ctx context.Context, p *pending, v view, mayMove bool) error {
-	turn := &d.run.Turn
-	for _, entry := range slices.Clone(turn.Guests) {
-		g, state := turn.Guest(entry.SID), d.progressOf(entry.SID)
-		isMasters := g.Managed && (!g.Ignored || v.Service(g.SID).Status.State != "")
-		if isMasters || g.Stopped && !g.Excused || state.isHarmed {
-			continue
-		}
-		_, isKnown := v.guest(g.SID)
-		var err error
-		switch isPlaced := d.isPlaced(v, g); {
-		case isPlaced && !g.InTransit && isKnown:
-			if !g.Unready && !g.Managed {
-				d.conclude(v, *g)
-			}
-		case isPlaced || state.failure != nil || !mayMove:
-			if g.InTransit && d.isFree(p, v, g.SID) {
-				err = d.start(ctx, v, g)
-			}
-		case d.isFree(p, v, g.SID) && (g.InTransit || d.freeWorkers(v) > 0):
-			err = d.moveBack(ctx, p, v, g)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// isPlaced reports whether a guest is on the node, or may stay where it is.
-func (d *arrival) isPlaced(v view, g *record.Guest) bool {
-	return v.Home(g.SID) == d.run.Turn.Node || d.run.Options.Accepts(nameOf(guestAway, g.SID))
-}
-
-// conclude ends the turn of a guest.
-func (d *arrival) conclude(v view, g record.Guest) {
-	d.drop(v, g)
-	if home := v.Home(g.SID); home != d.run.Turn.Node {
-		d.step("%s stays on %s", g.SID, home)
 	}
 }
 
-func (d *arrival) moveBack(ctx context.Context, p *pending, v view, g *record.Guest) error {
-	way, isOpen, err := d.wayBack(ctx, p, v, g.SID)
+// needsAny reports whether a guest on the node needs one of some storages.
+func (s *step) needsAny(sid ha.SID, storages []string) bool {
+	if storages == nil {
+		return false
+	}
+	predictor, err := s.Predictor()
+	return s.await(err) || slices.ContainsFunc(predictor.StoragesOf(sid, s.node), func(id string) bool { return slices.Contains(storages, id) })
+}
+
+// remainsInMaintenance reports whether the node has a maintenance that the administrator has begun.
+func (s *step) remainsInMaintenance() bool {
+	return s.Manager.NodeStatus[s.node] == ha.NodeMaintenance && !s.turn.Maintenance
+}
+
+// bringBack gives a guest that is at rest its next order, and releases it when it is back. One outside HA also returns if
+// somebody has shut it down meanwhile.
+func (s *step) bringBack(g member, mayMove, isOpen bool) {
+	now, isKnown := s.guest(g.SID)
+	isStarting := g.Managed && g.State == record.Up && !runs(s.Service(g.SID))
+	if !isKnown || isStarting || s.hasOrder(g) || g.damage != unharmed || !g.State.Is(record.Up, record.Down, record.Excused) {
+		return
+	}
+	whyAway := s.whyAway(g)
+	isPlaced := now.Node == s.node || whyAway != "" || s.accepts(nameOf(guestAway, g.SID))
+	canMove := mayMove && !isPlaced && !g.hasFailed()
 	switch {
-	case err != nil:
-		return err
-	case isOpen:
-		return d.move(ctx, v, g, way)
-	case g.InTransit:
-		return d.start(ctx, v, g)
+	case g.State == record.Down && !canMove:
+		if s.canStart(g, isOpen) && s.isFree(g) {
+			s.start(g)
+		}
+	case isPlaced, g.Managed && g.State == record.Excused:
+		if now.Node != s.node && (g.State == record.Up || !g.Managed) {
+			s.say("%s stays on %s%s", g.SID, now.Node, whyAway)
+		}
+		s.release(g)
+	case !canMove, g.Managed && !isOpen:
+	case s.isLeftToMaster(g), g.State != record.Down && s.freeWorkers() <= 0:
+		s.wait("%s is still on %s", g.SID, now.Node)
+	case s.isFree(g):
+		s.moveBack(g, now)
 	}
-	return nil
+}
+
+// whyAway returns why a service cannot be sent back, as the end of a sentence, or "".
+func (s *step) whyAway(g member) string {
+	switch {
+	case g.Managed && s.remainsInMaintenance():
+		return ", because " + s.node + " remains in maintenance"
+	case g.refusals >= maxRefusals:
+		return ", because the master does not move it back: see 'ha-manager explain " + string(g.SID) + "'"
+	}
+	return ""
 }
 
 // reportTime is how long a node may take after its boot until pvestatd and the LRM have reported its storages and links.
 const reportTime = 30 * time.Second
 
-// wayBack plans the return of a guest. One that stays blocked has failed.
-func (d *arrival) wayBack(ctx context.Context, p *pending, v view, sid ha.SID) (way whatif.Departure, isOpen bool, _ error) {
-	predictor, err := d.Predict(ctx, v.Snapshot)
-	if err != nil {
-		return way, false, err
+// moveBack plans the return of a guest like its way out, and begins it. One that stays blocked has failed.
+func (s *step) moveBack(g member, now Guest) {
+	predictor, err := s.Predictor()
+	if s.await(err) {
+		return
 	}
-	now, _ := v.guest(sid)
-	options, state := d.run.Options, d.progressOf(sid)
-	if d.run.Turn.Guest(sid).InTransit { // it is down, and will be started on the node
-		now.Running, options.Restart = true, []ha.SID{sid}
+	options := s.run.Options
+	if g.State == record.Down { // it will be started on the node
+		now.Running, options.Restart = true, []ha.SID{g.SID}
 	}
 	plan, err := predictor.Return(whatif.ReturnRequest{
-		Node: d.run.Turn.Node, Guests: []whatif.Returning{{SID: sid, From: now.Node, Running: now.Running}},
+		Node: s.node, Guests: []whatif.Returning{{SID: g.SID, From: now.Node, Running: now.Running}},
 		Restart: options.Restart, CopyDisks: options.CopyDisks, Accept: options.Accept,
 	})
-	if err != nil {
-		return way, false, err
+	if s.await(err) {
+		return
 	}
-	if way = bySID(plan)[sid]; way.Blocked == "" {
-		return way, true, nil
+	way := bySID(plan)[g.SID]
+	if way.Blocked == "" {
+		s.move(g, way)
+		return
 	}
-	objection := about(guestAway, sid, fmt.Sprintf("%s stays on %s: %s", sid, now.Node, way.Blocked))
-	if state.blockedSince.IsZero() {
-		state.blockedSince = d.Clock.Now()
+	if g.blockedSince.IsZero() {
+		g.blockedSince = s.Time
 	}
-	if d.Clock.Now().Sub(state.blockedSince) >= reportTime {
-		state.obstruct(objection)
-	} else {
-		p.object(objection)
+	blocker := objectf(waiting, "%s stays on %s: %s", g.SID, now.Node, way.Blocked).named(nameOf(guestAway, g.SID))
+	if s.elapsed(g.blockedSince) < reportTime {
+		s.object(blocker)
+		return
 	}
-	return way, false, nil
+	blocker.weight = failed
+	g.fail(unharmed, blocker)
+	if g.State == record.Down {
+		s.start(g)
+	}
 }

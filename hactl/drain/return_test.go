@@ -66,9 +66,10 @@ func TestNodeDrainAndReturn(t *testing.T) {
 	t.Run("a service that the master does not return gets a command", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.addService("vm:100", "node2").stays = true
-			c.addService("vm:101", "node2").pinned = true
+			g := c.addService("vm:101", "node2")
 			c.says(0, "node drain node2")
-			c.says(0, "node return node2", "vm:100 runs on node2 again", "vm:101 stays on node1, because the master does not move it back")
+			c.do(func() { g.pinned = true })
+			c.says(0, "node return node2", "vm:100 runs on node2 again", "vm:101 stays on node3, because the master does not move it back")
 		})
 	})
 	t.Run("maintenance alone names the guests that still run", func(t *testing.T) {
@@ -114,12 +115,12 @@ func TestNodeDrainAndReturn(t *testing.T) {
 	})
 	t.Run("a record that cannot be read stops every command", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
-			c.do(func() { c.files[store.DrainFile] = `{"version": 3}` })
+			c.do(func() { c.files[store.DrainFile] = `{"version": 4}` })
 			for _, words := range []string{"node drain node2", "node return node2", "cluster reboot", "cluster reboot --driver run"} {
-				c.says(255, words, "/etc/pve/ha/go-drain: it has format 3, which needs a newer release")
+				c.says(255, words, "/etc/pve/ha/go-drain: it has format 4, which needs a newer release")
 			}
 			c.says(0, "status", "drain unknown (cannot read")
-			require.JSONEq(t, `{"version": 3}`, c.state().files[store.DrainFile])
+			require.JSONEq(t, `{"version": 4}`, c.state().files[store.DrainFile])
 		})
 	})
 }

@@ -1,13 +1,16 @@
 package drain_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/drain"
+	"pveha/hactl/drain/record"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 )
 
 // task returns the first task of a kind for a guest on a node.
@@ -74,16 +77,39 @@ func TestStop(t *testing.T) {
 		c.says(1, "node return node2 --timeout 60", "storage 'tank' is not active", "not running now: vm:100")
 		require.Equal(c.t, map[ha.SID]string{"vm:101": "node2"}, c.places())
 	})
-	t.Run("a guest that is left ignored is named", func(t *testing.T) {
+	t.Run("a guest is ignored only by the Perl stack, and only while it shuts down", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.addService("vm:100", "node2")
-			c.add("vm:101", "node2").failure = "abort"
-			c.says(1, "node drain node2 --stop 100", "HA ignores vm:100")
-			for _, words := range []string{"node return node2 --forget", "cluster reboot --status"} {
-				c.says(0, words, "not protected by HA: vm:100", "ha-manager set vm:100 --state started")
-			}
-			c.says(0, "node return node2")
-			c.requireClean(map[ha.SID]string{"vm:100": "node2", "vm:101": "node2"})
+			c.addService("vm:101", "node2")
+			c.add("vm:102", "node2")
+			var ignored time.Duration
+			c.processes.Go(func() {
+				for sleep(c.ctx, time.Second) == nil {
+					c.do(func() { ignored += time.Duration(strings.Count(c.files[store.ResourcesFile], "ignored")) * time.Second })
+				}
+			})
+			plan := c.says(0, "cluster reboot --nodes node2 --stop 100 --restart 101")
+			require.Equal(t, c.isPerl, strings.Contains(plan, "vm:100, vm:101: not protected by HA during the shutdown"), plan)
+			const shutdowns = 3
+			c.do(func() {
+				require.Equal(t, c.isPerl, ignored > 0)
+				require.Less(t, ignored, shutdowns*2*(taskStartup+moveTime))
+			})
+		})
+	})
+	t.Run("HA gets it back if the driver dies meanwhile", func(t *testing.T) {
+		withStack(t, 3, true, func(c *cluster) {
+			c.addService("vm:100", "node2")
+			c.do(func() {
+				c.afterWrite = func(_ int, run *record.Record, p *process) {
+					if len(run.Turn.Tasks) > 0 {
+						c.afterWrite = nil
+						p.die()
+					}
+				}
+			})
+			c.says(1, "node drain node2 --stop 100", "has ended unexpectedly")
+			c.requireProtected("vm:100")
 		})
 	})
 	t.Run("explain names the drain", func(t *testing.T) {
@@ -110,7 +136,7 @@ func TestRestart(t *testing.T) {
 	inAndOutsideHA(t, "starts it again if it cannot move", func(c *cluster, add adder) {
 		g := add("vm:100", "node2")
 		c.do(func() { g.failure = "abort" })
-		c.says(1, "node drain node2 --restart 100", "the migration of vm:100 has failed")
+		c.says(1, "node drain node2 --restart 100", "migration of vm:100 has failed")
 		require.Equal(c.t, map[ha.SID]string{"vm:100": "node2"}, c.places())
 	})
 	inAndOutsideHA(t, "a halt lets the move end", func(c *cluster, add adder) {

@@ -77,10 +77,10 @@ func (e *Env) renew(ctx context.Context, run *record.Record) error {
 	return e.lapse(previous) // the write itself may have hung
 }
 
-// lapse returns a [haltError] if the driver on this node has been silent for too long since it wrote a record.
+// lapse returns an [Objection] if the driver on this node has been silent for too long since it wrote a record.
 func (e *Env) lapse(written *record.Record) error {
 	if why := written.Lapse(e.now().Sub(written.Driver.Seen)); why != "" {
-		return haltf("%s", why)
+		return objectf(failed, "%s", why)
 	}
 	return nil
 }
@@ -146,16 +146,16 @@ func (e *Env) AskToHalt(ctx context.Context, r *record.Record) error {
 	return e.Files.Write(ctx, store.DrainCancelFile, []byte(r.ID+haltSuffix+"\n"))
 }
 
-// requests is what the administrator has asked a driver for.
-type requests struct{ cancel, halt bool }
+// Requests is what the administrator has asked a driver for.
+type Requests struct{ Cancel, Halt bool }
 
-func (e *Env) requestsFor(ctx context.Context, r *record.Record) (requests, error) {
+func (e *Env) requestsFor(ctx context.Context, r *record.Record) (Requests, error) {
 	data, err := e.Files.Read(ctx, store.DrainCancelFile)
 	if err != nil && !isAbsent(err) {
-		return requests{}, fmt.Errorf("cannot read %s: %w", snapshot.Path(store.DrainCancelFile), err)
+		return Requests{}, fmt.Errorf("cannot read %s: %w", snapshot.Path(store.DrainCancelFile), err)
 	}
 	text := strings.TrimSpace(string(data))
-	return requests{cancel: text == r.ID, halt: text == r.ID+haltSuffix}, nil
+	return Requests{Cancel: text == r.ID, Halt: text == r.ID+haltSuffix}, nil
 }
 
 func (e *Env) withdrawRequest(ctx context.Context) error {

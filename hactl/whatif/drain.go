@@ -15,7 +15,9 @@ type DrainRequest struct {
 	Node string
 	// Running has the guests that run on the node, in HA or not.
 	Running []ha.SID
-	// Moving has the targets of those guests outside HA that are already being moved.
+	// Down has the services that have been stopped for their move, and are placed as if they ran.
+	Down []ha.SID
+	// Moving has the targets of the guests that are already being moved.
 	Moving map[ha.SID]string
 	// Stop has the guests that are shut down instead of being moved. It may name guests of other nodes.
 	Stop []ha.SID
@@ -176,7 +178,7 @@ func (s *Model) hasFailed(sid ha.SID) bool {
 // and leaves out those that HA is stopping anyway.
 func (s *Model) leaving(request DrainRequest) (sids []ha.SID) {
 	for _, sid := range request.Running {
-		if !s.manages(sid) || s.hasFailed(sid) {
+		if !s.manages(sid) || s.hasFailed(sid) || slices.Contains(request.Down, sid) {
 			sids = append(sids, sid)
 		}
 	}
@@ -186,7 +188,7 @@ func (s *Model) leaving(request DrainRequest) (sids []ha.SID) {
 		}
 	}
 	slices.Sort(sids)
-	return sids
+	return slices.Compact(sids)
 }
 
 // withServices returns a model in which every guest that is to be moved is a running service, and every guest that is to
@@ -204,7 +206,7 @@ func (s *Model) withServices(request DrainRequest, leaving []ha.SID) *Model {
 			entry.State, entry.Running, config.State = ha.Stopped, false, ha.RequestStopped
 		case target != "":
 			entry.State, entry.Running, entry.Target = ha.Migrate, false, target
-		case s.manages(sid):
+		case s.manages(sid) && !slices.Contains(request.Down, sid):
 			if own := m.status.ServiceStatus[sid]; own != nil { // a drain repeats a failed move by a command, without a pause
 				own.FailedMoves = placement.WithoutPause(own.FailedMoves, s.now)
 			}

@@ -12,7 +12,7 @@ var rebootMutations = []mutation{
 	{
 		name: "a reboot counts a node that shuts down", scenario: "cluster-reboot-while-another-node-shuts-down", breaks: []string{invariants.SafeReboot},
 		rule: "The vote of a node that is shutting down is not counted.",
-		edit: edit{"hactl/drain/reboot.go", "absence.Leaving = d.leavingNodes(ctx)", ""},
+		edit: edit{"hactl/drain/reboot.go", "absence.Leaving = s.leavingNodes()", ""},
 	},
 	{
 		name: "a reboot ignores a guest that was started", test: "./hactl/drain TestHalt",
@@ -27,7 +27,7 @@ var rebootMutations = []mutation{
 	{
 		name: "a reboot ignores a restarted VM", scenario: "cluster-reboot-crashes-a-vm", breaks: []string{invariants.NoGuestWorseOff},
 		rule: "A run halts when a live migration has crashed a VM, even if HA has started it again.",
-		edit: edit{"hactl/drain/restarts.go", `if restartedOn != "" && d.movesLive(sid) {`, `if restartedOn == "-" {`},
+		edit: edit{"hactl/drain/tasks.go", "restarts[sid] = node", "_ = restarts"},
 	},
 	{
 		name: "a driver continues a run that has lapsed", scenario: "halted-reboot-stays-halted", breaks: []string{invariants.HaltHolds},

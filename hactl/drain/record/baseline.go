@@ -16,10 +16,22 @@ type Baseline struct {
 	Findings []string `json:"findings,omitempty"`
 	// Nodes has the nodes that have answered.
 	Nodes map[string]NodeBaseline `json:"nodes,omitempty"`
+	// Tasks says how far the task list of each node has been read.
+	Tasks map[string]TaskCursor `json:"tasks,omitempty"`
+}
+
+// TaskCursor is a position in the task list of a node.
+type TaskCursor struct {
+	// Last is the ID of the newest task that has been seen. Open has those up to it that have yet to be judged.
+	Last string   `json:"last,omitempty"`
+	Open []string `json:"open,omitempty"`
+	// Started has the watched guests that should have a process on the node, by the tasks that have been judged.
+	Started GuestSet `json:"started,omitempty"`
 }
 
 // NodeBaseline is what worked on one node.
 type NodeBaseline struct {
+	Boot string `json:"boot,omitempty"` // its ID
 	// Parts is what the node itself has reported.
 	Parts Parts `json:"parts,omitempty"`
 	// Monitored has the links and storages that its LRM had found to work.

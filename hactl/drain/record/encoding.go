@@ -17,6 +17,14 @@ func (r *Record) Encode() []byte {
 	return append(data, '\n')
 }
 
+// Clone returns a copy that shares nothing with the record.
+func (r *Record) Clone() *Record {
+	data, _ := json.Marshal(r)
+	clone := &Record{}
+	_ = json.Unmarshal(data, clone) // it has just been encoded
+	return clone
+}
+
 // ErrNewer means that a later release has written the record.
 var ErrNewer = errors.New("needs a newer release of pve-ha-go")
 
@@ -68,7 +76,7 @@ func (r *Record) validate() error {
 		return fmt.Errorf("%q is no kind of run", r.Kind)
 	case !slices.Contains([]State{Requested, Running, Drained, Halted, Done, Canceled, Forgotten}, r.State):
 		return fmt.Errorf("%q is no state of a run", r.State)
-	case !slices.Contains([]Phase{Checking, Draining, Verifying, Rebooting, Returning}, r.Turn.Phase):
+	case !slices.Contains([]Phase{Checking, Draining, Verifying, Upgrading, Rebooting, Returning}, r.Turn.Phase):
 		return fmt.Errorf("%q is no phase", r.Turn.Phase)
 	case r.Turn.Phase == Rebooting && r.Turn.Boot == "":
 		return errors.New("it has a reboot without a boot ID")
@@ -81,6 +89,9 @@ func (r *Record) validate() error {
 		if g.Target != "" {
 			nodes = append(nodes, g.Target)
 		}
+	}
+	for _, updated := range r.Updated {
+		nodes = append(nodes, updated.Node)
 	}
 	for _, task := range r.Turn.Tasks {
 		nodes = append(nodes, task.Destination())

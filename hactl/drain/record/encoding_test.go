@@ -21,10 +21,10 @@ var full = &Record{
 		Node: "node3", Phase: Draining, Boot: "7e1b5c3a-9d2f-4b6e-8c0a-1f2e3d4c5b6a", Maintenance: true, Storages: []string{"local"},
 		Ceph: ceph.Daemons{OSDs: []int{2, 5}, Monitors: []string{"node3"}}, Flagged: []int{2, 5},
 		Guests: []Guest{
-			{SID: "vm:100", Mark: "a", Managed: true, Target: "node1"},
-			{SID: "vm:101", Managed: true, Stopped: true},
-			{SID: "vm:110", Stopped: true},
-			{SID: "ct:200", Target: "node2"},
+			{SID: "vm:100", Mark: "a", Managed: true, Target: "node1", State: Up},
+			{SID: "vm:101", Managed: true, State: Stopped},
+			{SID: "vm:110", State: Stopped},
+			{SID: "ct:200", Target: "node2", State: Up},
 		},
 		Tasks: []Task{
 			{Action: Migrate, SID: "ct:200", Node: "node3", Target: "node2", LocalDisks: true, Runs: true},
@@ -58,7 +58,7 @@ func TestParse(t *testing.T) {
 		"cut off":         {beginning, "go-drain line 4: unexpected end"},
 		"a wrong type":    {strings.Replace(text, "1795296549,", `"today",`, 1), "go-drain line 7: "},
 		"no version":      {"{}", "it has no version"},
-		"a newer version": {`{"version": 3, "turn": []}`, "format 3, which needs a newer release"},
+		"a newer version": {`{"version": 4, "turn": []}`, "format 4, which needs a newer release"},
 		"another phase":   {strings.Replace(text, `"phase": "drain"`, `"phase": "nap"`, 1), `"nap" is no phase`},
 		"a bad node":      {strings.Replace(text, `"target": "node1"`, `"target": "-x y"`, 1), `"-x y" is not a valid node name`},
 		"a bad guest":     {strings.Replace(text, `"vm:100"`, `"vm:../1"`, 1), `"vm:../1" is no guest`},

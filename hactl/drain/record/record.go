@@ -15,8 +15,10 @@ import (
 // The versions of the stored form. A record has the lowest one whose readers do not misread it.
 const (
 	firstVersion = 1
-	// latestVersion adds the options Restart and Step. A driver that ignored them could crash VMs, or reboot the next node.
-	latestVersion = 2
+	// stepVersion adds the options Restart and Step. A driver that ignored them could crash VMs, or reboot the next node.
+	stepVersion = 2
+	// latestVersion adds the option Upgrade and its phase.
+	latestVersion = ha.LatestDrainFormat
 )
 
 // Kind is the command that has begun a run.
@@ -45,13 +47,14 @@ const (
 // Phase is how far the turn of one node is.
 type Phase string
 
-// The phases, in their order. A drain has no phase [Rebooting].
+// The phases, in their order. A drain ends before [Upgrading], and an upgrade is followed by [Verifying] again.
 const (
-	Checking  Phase = "check"  // the first check, before anything is changed
-	Draining  Phase = "drain"  // the guests leave the node
-	Verifying Phase = "verify" // the second check
-	Rebooting Phase = "reboot" // the reboot may have been ordered
-	Returning Phase = "return" // the node gets its guests back
+	Checking  Phase = "check"   // the first check, before anything is changed
+	Draining  Phase = "drain"   // the guests leave the node
+	Verifying Phase = "verify"  // the second check
+	Upgrading Phase = "upgrade" // apt may be running
+	Rebooting Phase = "reboot"  // the reboot may have been ordered
+	Returning Phase = "return"  // the node gets its guests back
 )
 
 // Record is the state of a run.
@@ -78,6 +81,7 @@ type Record struct {
 
 	// Updated has the nodes that the run has changed, in that order.
 	Updated []UpdatedNode `json:"updated,omitempty"`
+	Trial   Trial         `json:"trial,omitzero"`
 	// Steering is read by the master.
 	Steering *ha.Steering `json:"steering,omitempty"`
 
@@ -120,8 +124,11 @@ func (o Options) Accepts(name string) bool { return name != "" && slices.Contain
 
 // Version returns the version of a record with these options.
 func (o Options) Version() int {
-	if o.Step || len(o.Restart) > 0 {
+	switch {
+	case o.Upgrade:
 		return latestVersion
+	case o.Step || len(o.Restart) > 0:
+		return stepVersion
 	}
 	return firstVersion
 }
@@ -148,8 +155,12 @@ type Turn struct {
 	Storages []string     `json:"storages,omitempty"`
 	Ceph     ceph.Daemons `json:"ceph,omitzero"`
 	// Flagged has the OSDs on which this run sets the flag noout.
-	Flagged []int   `json:"flagged,omitempty"`
-	Guests  []Guest `json:"guests,omitempty"`
+	Flagged []int `json:"flagged,omitempty"`
+	// Packages have yet to be installed, by the upgrade with the ID Upgrade. That is "" once it has ended.
+	Packages []Package `json:"packages,omitempty"`
+	Upgrade  string    `json:"upgrade,omitempty"`
+
+	Guests []Guest `json:"guests,omitempty"`
 	// Tasks are those that may be running. They outlive a driver that dies.
 	Tasks []Task `json:"tasks,omitempty"`
 }
@@ -182,36 +193,6 @@ type Task struct {
 // Destination returns the node on which the guest is after the task.
 func (t Task) Destination() string { return cmp.Or(t.Target, t.Node) }
 
-// Guest is a guest that was running on the node.
-type Guest struct {
-	SID ha.SID `json:"sid"`
-	// Mark tells the guest from a later one with the same ID.
-	Mark    string `json:"mark,omitempty"`
-	Managed bool   `json:"ha,omitempty"`
-	// Target is the node to which it is moved. For a guest in HA it is "" until the master has moved it.
-	Target string `json:"target,omitempty"`
-	// Stopped means that it is shut down until the return of the node.
-	Stopped bool `json:"stopped,omitempty"`
-	// DefaultState means that the HA entry had no state before the guest was stopped, so the return removes it again.
-	DefaultState bool `json:"default_state,omitempty"`
-	// Ignored means that the run has given its HA entry the state "ignored", in order to act on the guest itself.
-	Ignored bool `json:"ignored,omitempty"`
-	// Commanded means that it has left by a command, so that the end of the maintenance does not bring it back.
-	Commanded bool `json:"commanded,omitempty"`
-	// InTransit means that a move by the run has not been seen to end with a running guest. If the guest is down, the run
-	// starts it.
-	InTransit bool `json:"in_transit,omitempty"`
-	// Excused means that it need not run any more, because somebody else has stopped it or has accepted that it is down.
-	Excused bool `json:"excused,omitempty"`
-
-	// Agent means that its guest agent answered before the drain, and Healthy that it passed the check of a health policy.
-	Agent   bool `json:"agent,omitempty"`
-	Healthy bool `json:"healthy,omitempty"`
-	// Unready means that it has been moved or started, and has not been found ready since. Booted tells the two apart.
-	Unready bool `json:"unready,omitempty"`
-	Booted  bool `json:"booted,omitempty"`
-}
-
 // Step is a line of the progress.
 type Step struct {
 	Number int      `json:"number"`
@@ -236,7 +217,7 @@ func (r *Record) LastStep() int {
 	return r.Steps[len(r.Steps)-1].Number
 }
 
-// Guest returns the entry of a guest, or nil. It is valid until the next call of [Turn.Note].
+// Guest returns the entry of a guest, or nil.
 func (t *Turn) Guest(sid ha.SID) *Guest {
 	if i := slices.IndexFunc(t.Guests, func(g Guest) bool { return g.SID == sid }); i >= 0 {
 		return &t.Guests[i]
@@ -244,19 +225,10 @@ func (t *Turn) Guest(sid ha.SID) *Guest {
 	return nil
 }
 
-// Note adds or replaces the entry of a guest.
-func (t *Turn) Note(g Guest) {
-	if known := t.Guest(g.SID); known != nil {
-		*known = g
-		return
-	}
-	t.Guests = append(t.Guests, g)
-}
-
 // IgnoredGuests returns the guests whose HA entry the run has set to "ignored".
 func (t *Turn) IgnoredGuests() (sids []ha.SID) {
 	for _, g := range t.Guests {
-		if g.Ignored {
+		if g.State == Ignored {
 			sids = append(sids, g.SID)
 		}
 	}
@@ -277,5 +249,13 @@ func (r *Record) IsOver() bool { return r.State == Done || r.State == Canceled |
 // MayTakeNodeDown reports whether the current node may go down without a further command.
 func (r *Record) MayTakeNodeDown() bool {
 	rebootIsAhead := r.Kind == Reboot && r.HasDriver() && !r.Canceling && r.Turn.Phase != Returning
-	return rebootIsAhead || r.State == Drained || r.Turn.Phase == Rebooting
+	return rebootIsAhead || r.State == Drained || r.Turn.Phase == Rebooting || r.Turn.Phase == Upgrading
+}
+
+// Task returns the task of a guest, or nil.
+func (t *Turn) Task(sid ha.SID) *Task {
+	if i := slices.IndexFunc(t.Tasks, func(task Task) bool { return task.SID == sid }); i >= 0 {
+		return &t.Tasks[i]
+	}
+	return nil
 }

@@ -66,8 +66,11 @@ func (r *Record) Remedy() remedy.Remedy {
 		return remedy.New("Continue with %s", r.Resume())
 	case r.Halt.Paused:
 		return remedy.New("Continue with %s, or end it with %s", r.Resume(), r.Cancel())
-	case r.Canceling || r.Turn.Phase == Returning:
+	case r.Canceling:
 		advice = remedy.New("Remove the cause, then {run} %s. If that is not possible, %s ends the run as it is", r.Resume(), r.Forget())
+	case r.Turn.Phase == Returning:
+		advice = remedy.New("Remove the cause, then {run} %s, or %s to reboot no other node. If that is not possible, %s ends the run as it is",
+			r.Resume(), r.Cancel(), r.Forget())
 	default:
 		advice = remedy.New("Remove the cause, then {run} %s, or undo it with %s", r.Resume(), r.Cancel())
 	}
@@ -82,10 +85,12 @@ func (r *Record) Remedy() remedy.Remedy {
 func (r *Record) Explain(sid ha.SID) []string {
 	switch g := r.Turn.Guest(sid); {
 	case g == nil:
-	case g.Stopped:
+	case g.State == Stopped:
 		return []string{fmt.Sprintf("%s has shut it down, and starts it again when %s returns", r.Name(), r.Turn.Node)}
-	case g.Ignored:
-		return []string{r.Name() + " has set it to 'ignored' in order to shut it down and start it, and restores its state afterwards"}
+	case g.State == Down:
+		return []string{r.Name() + " has shut it down in order to move it, and starts it afterwards"}
+	case g.State == Ignored:
+		return []string{r.Name() + " has set it to 'ignored' for as long as it shuts down"}
 	}
 	return nil
 }
@@ -114,8 +119,9 @@ func (r *Record) manualStepsFor(g Guest) (steps []string) {
 	node := r.Turn.Node
 	isAway := g.Target != ""
 	restarts := g.SID.Type() == "vm" && slices.Contains(r.Options.Restart, g.SID)
+	mayBeDown := g.State.Is(Stopping, Ignored, Stopped, Down, Starting)
 	if g.Managed {
-		if g.Stopped || g.Ignored {
+		if mayBeDown {
 			steps = append(steps, fmt.Sprintf("ha-manager set %s --state started", g.SID))
 		}
 		switch {
@@ -136,7 +142,7 @@ func (r *Record) manualStepsFor(g Guest) (steps []string) {
 	default:
 		steps = append(steps, migrate+" --restart 1")
 	}
-	if g.Stopped || g.InTransit || isAway && restarts {
+	if mayBeDown || g.State == Moving || isAway && restarts {
 		steps = append(steps, fmt.Sprintf("pvesh create %s/status/start", APIPath(node, g.SID)))
 	}
 	return steps

@@ -1,0 +1,133 @@
+package drain
+
+import (
+	"slices"
+	"time"
+
+	"pveha/hactl/drain/record"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+)
+
+// firstUpdated returns the first node that the run has updated, or "" until the turn of that node is over.
+func firstUpdated(r *record.Record) string {
+	if len(r.Updated) == 0 || r.Updated[0].Node == r.Turn.Node {
+		return ""
+	}
+	return r.Updated[0].Node
+}
+
+// isWatched reports whether harm on a node halts the run, because the run has updated it. A canceled run updates no other, so it
+// only brings its guests back.
+func (s *step) isWatched(node string) bool {
+	isBack := node != s.node || s.turn.Phase == record.Returning
+	return s.run.UpdatedNode(node) != nil && isBack && !s.run.Canceling
+}
+
+// isSuspect reports whether a guest that goes down on a node is evidence against that node.
+func (s *step) isSuspect(node string) bool {
+	return s.isWatched(node) || node == s.node && s.turn.Phase == record.Returning
+}
+
+// markUpdated puts the node of the turn under watch, from the next boot that is seen after its own.
+func (s *step) markUpdated() *record.UpdatedNode {
+	if s.run.UpdatedNode(s.node) == nil {
+		s.run.Updated = append(s.run.Updated, record.UpdatedNode{Node: s.node})
+	}
+	return s.run.UpdatedNode(s.node)
+}
+
+// watchUpdatedNodes objects to a boot that the run has not ordered, and notes which types of guests those nodes have run.
+func (s *step) watchUpdatedNodes() {
+	trial := &s.run.Trial
+	for i := range s.run.Updated {
+		updated := &s.run.Updated[i]
+		node, host := updated.Node, s.host(updated.Node)
+		if !s.isWatched(node) || host.Err != nil {
+			continue
+		}
+		if updated.Boot != "" && updated.Boot != host.Boot.ID {
+			reboot := objectf(failed, "%s has booted again since its update, which this run has not ordered: see 'ha-manager history --node %[1]s'", node)
+			reboot.unfit = node
+			s.run.harms = append(s.run.harms, reboot)
+			delete(s.run.Baseline.Tasks, node) // the restarts of its guests would only repeat that
+		}
+		updated.Boot = host.Boot.ID
+		if node == s.node {
+			continue
+		}
+		if trial.Since == 0 {
+			trial.Since = s.epoch()
+		}
+		for _, sid := range runningOn(host) {
+			if host.Guests[sid].works() && !host.Guests[sid].isLocked() && !slices.Contains(trial.Types, sid.Type()) {
+				trial.Types, trial.Since = append(trial.Types, sid.Type()), s.epoch()
+			}
+		}
+	}
+}
+
+func (s *step) hasTriedVMs() bool { return slices.Contains(s.run.Trial.Types, "vm") }
+
+// awaitSettling reports whether the settling time of the first node still lasts.
+func (s *step) awaitSettling() bool {
+	first, settle := firstUpdated(s.run.Record), s.run.Options.Settle
+	since := s.run.Trial.Since
+	if first == "" || settle == 0 || since != 0 && s.epoch().Sub(since) >= settle {
+		return false
+	}
+	return s.object(objectf(busy, "%s is watched for %d s before %s goes down", first, settle, s.node))
+}
+
+// maxTrials limits the search for a VM that the master lets try an updated node.
+const maxTrials = 3
+
+// tryUpdatedNode sends a VM to the first node as long as no updated node has run one. It reports whether such a move is under way.
+func (s *step) tryUpdatedNode() bool {
+	first, memory := firstUpdated(s.run.Record), &s.run.turn
+	if first == "" || s.hasTriedVMs() || s.accepts(nameOf(nodeRefuses, first)) {
+		return false
+	}
+	if memory.trials > 0 && slices.ContainsFunc(s.guests(), s.hasOrder) {
+		return true
+	}
+	others := slices.DeleteFunc(onlineNodes(s.Snapshot), func(node string) bool { return node == first })
+	avoid := map[ha.SID][]string{}
+	for _, g := range s.guests() {
+		if s.mayLeave(g) && s.movesLive(g.SID) && g.avoid == nil {
+			avoid[g.SID] = others
+		}
+	}
+	if len(avoid) == 0 || memory.trials >= maxTrials {
+		return false
+	}
+	ways, _ := s.departures(avoid)
+	for _, g := range s.guests() {
+		if way := ways[g.SID]; avoid[g.SID] == nil || way.Blocked != "" || way.Target != first {
+			continue
+		}
+		// All of them together may need more memory than the node has.
+		alone, problems := s.departures(map[ha.SID][]string{g.SID: others})
+		lacksMemory := slices.ContainsFunc(problems, func(p whatif.Problem) bool { return p.Kind == whatif.Memory && p.Node == first })
+		if way := alone[g.SID]; way.Blocked != "" || way.Target != first || lacksMemory {
+			continue
+		}
+		if s.isFree(g) {
+			memory.trials++
+			s.say("%s tries %s, which has not run a VM since its update", g.SID, first)
+			s.move(g, alone[g.SID])
+		}
+		return true
+	}
+	memory.trials = maxTrials
+	s.say("no VM of %s can try %s", s.node, first)
+	return false
+}
+
+// arrivalTime is for how long after a move or a start the end of a guest is put down to that.
+const arrivalTime = time.Minute
+
+func (s *step) hasJustArrived(sid ha.SID) bool {
+	a := s.run.turn.attempts[sid]
+	return a != nil && s.elapsed(a.arrived) < arrivalTime
+}

@@ -1,0 +1,103 @@
+package drain_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/hactl/drain/record"
+	"pveha/internal/ha"
+)
+
+// timeOf returns when the last run has logged the first step that contains a text.
+func (c *cluster) timeOf(text string) ha.Epoch {
+	c.t.Helper()
+	for _, step := range c.settle().Steps {
+		if strings.Contains(step.Text, text) {
+			return step.Time
+		}
+	}
+	require.FailNow(c.t, "there is no such step", text)
+	return 0
+}
+
+func TestFirstNodeSettles(t *testing.T) {
+	const settle ha.Seconds = 600
+	inAndOutsideHA(t, "with its own VM, before the next node is touched", func(c *cluster, add adder) {
+		add("vm:100", "node2")
+		c.says(0, "cluster reboot --settle 600 --timeout 100")
+		require.GreaterOrEqual(c.t, c.timeOf("node3 is being drained").Sub(c.timeOf("node2 has returned")), settle)
+		require.Less(c.t, c.timeOf("node1 is being rebooted").Sub(c.timeOf("node3 has returned")), settle)
+	})
+	inAndOutsideHA(t, "with a VM of the next node, before that one's shutdowns", func(c *cluster, add adder) {
+		c.add("ct:200", "node2")
+		add("vm:100", "node3")
+		add("vm:101", "node3")
+		c.says(0, "cluster reboot --settle 600 --stop 101 --nodes node2,node3", "vm:100 tries node2")
+		require.GreaterOrEqual(c.t, c.timeOf("vm:101 is shut down").Sub(c.timeOf("vm:100 has moved from node3 to node2")), settle)
+	})
+}
+
+func TestUpdatedNodeIsWatched(t *testing.T) {
+	inAndOutsideHA(t, "a guest dies during the settling time", func(c *cluster, add adder) {
+		g := add("vm:100", "node2")
+		c.inPhase("node3", record.Checking, func() { c.after(4*time.Minute, func() { g.running = false }) })
+		c.says(1, "cluster reboot", "vm:100", "on node2")
+		require.Equal(c.t, []string{"node2"}, c.happened("reboot"))
+	})
+	inAndOutsideHA(t, "one that the administrator restarts is no harm", func(c *cluster, add adder) {
+		add("vm:100", "node2")
+		c.inPhase("node3", record.Checking, func() { c.after(time.Minute, func() { c.stopByHand("vm:100"); c.start("vm:100") }) })
+		c.says(0, "cluster reboot")
+		require.Equal(c.t, record.Done, c.settle().State)
+	})
+	inAndOutsideHA(t, "a refusal can be overruled", func(c *cluster, add adder) {
+		add("vm:100", "node3")
+		c.inPhase("node2", record.Rebooting, func() { c.nodes["node2"].refusesGuests = true })
+		c.says(1, "cluster reboot --nodes node2,node3", "node2, which this run has updated, has not taken a guest", "--accept refused:node2")
+		c.says(0, "cluster reboot --resume --accept refused:node2")
+	})
+	t.Run("a crash during a pause halts the resumed run once", func(t *testing.T) {
+		withCluster(t, 3, func(c *cluster) {
+			c.says(1, "cluster reboot --step --nodes node2,node3")
+			c.do(func() { c.powerOff("node2"); c.boot("node2") })
+			c.says(1, "cluster reboot --resume", "node2 has booted again since its update")
+			c.do(func() { c.powerOff("node2"); c.boot("node2") }) // the administrator has repaired it
+			c.says(0, "cluster reboot --resume")
+		})
+	})
+}
+
+func TestLostNodeHaltsTheRun(t *testing.T) {
+	t.Run("and its maintenance ends", func(t *testing.T) {
+		withCluster(t, 5, func(c *cluster) {
+			c.addUsual()
+			c.inPhase("node2", record.Verifying, func() { c.powerOff("node5") })
+			require.NotContains(t, c.says(1, "cluster reboot", "node5 has gone offline"), "no progress")
+			time.Sleep(2 * time.Second)
+			require.False(t, c.state().requests["node2"].Maintenance)
+			require.Len(t, c.notices, 1)
+		})
+	})
+	t.Run("after the reboot that has begun", func(t *testing.T) {
+		withCluster(t, 5, func(c *cluster) {
+			c.addUsual()
+			c.inPhase("node2", record.Rebooting, func() { c.after(2*time.Second, func() { c.powerOff("node5") }) })
+			c.says(1, "cluster reboot", "node2 has booted", "node5 has gone offline")
+			time.Sleep(2 * time.Second)
+			require.False(t, c.state().requests["node2"].Maintenance)
+			require.Contains(t, c.notices[0].Subject, "has lost node5")
+		})
+	})
+	t.Run("but not a short absence", func(t *testing.T) {
+		withCluster(t, 5, func(c *cluster) {
+			c.inPhase("node2", record.Verifying, func() {
+				c.nodes["node5"].online = false
+				c.after(5*time.Second, func() { c.nodes["node5"].online = true })
+			})
+			c.says(0, "cluster reboot --nodes node2")
+		})
+	})
+}
