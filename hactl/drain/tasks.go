@@ -88,7 +88,10 @@ func (s *step) readTasksOf(node string, restarts map[ha.SID]string) record.TaskC
 	}
 	// Not every start and stop has a task. A guest's state counts only while no task can have changed it.
 	for _, sid := range slices.Concat(host.Processes, runningOn(host)) {
-		cursor.Started[sid] = cursor.Started[sid] || !hasNews[sid]
+		isInMotion := s.Before.Service(sid).Status.State.Moves() || s.Before.Home(sid) != s.Home(sid) || s.turn.Task(sid) != nil
+		if !hasNews[sid] && (!isInMotion || !isFollowed) {
+			cursor.Started[sid] = true
+		}
 	}
 	maps.DeleteFunc(cursor.Started, func(sid ha.SID, isStarted bool) bool {
 		hasLeft := s.Before.Home(sid) != node && !slices.Contains(host.Processes, sid) && !s.Before.Service(sid).Status.State.Moves()
@@ -130,13 +133,16 @@ func (s *step) judgeListedTask(g member, node string, task NodeTask) {
 // noteRestart notes the harm if a VM has restarted that was to be migrated live, or any guest on a node that is watched.
 func (s *step) noteRestart(node string, sid ha.SID) {
 	g, belongs := s.member(sid)
-	restart := objectf(failed, "%s has gone down, and was started again on %s", sid, node)
+	cause := "task " + s.lastTask(sid, node, StartTask).ID
+	if belongs {
+		cause = cmp.Or(g.cause, cause)
+	}
+	restart := objectf(failed, "%s has gone down, and was started again on %s (%s)", sid, node, cause)
 	isInMove := belongs && (g.State.Is(record.Moving, record.Arrived) || s.hasJustArrived(sid) || node != cmp.Or(g.Target, s.node))
 	switch {
 	case belongs && !g.State.Is(record.Up, record.Arrived, record.Booting) && (g.State != record.Moving || !s.movesLive(sid)):
 		// The run itself has taken it down.
 	case isInMove && s.movesLive(sid):
-		restart.Text += g.because()
 		g.fail(harmedByMove, restart)
 	case s.isSuspect(node):
 		restart.unfit = node
