@@ -175,8 +175,9 @@ func (c *drainCluster) awaitRest() (run *record.Record) {
 // and the shutdown may cut it off before it has an exit status.
 func (c *drainCluster) rebootAll(node, options string) {
 	c.t.Helper()
-	out, err := c.manager(node, "cluster reboot "+options)
-	c.t.Logf("%s: ha-manager cluster reboot %s\n%s", node, options, out)
+	line := "cluster reboot --settle 10 " + options
+	out, err := c.manager(node, line)
+	c.t.Logf("%s: ha-manager %s\n%s", node, line, out)
 	require.NotContains(c.t, fmt.Sprint(err), "exit status")
 	run := c.awaitRest()
 	require.Equal(c.t, record.Done, run.State, "%v", run.Waiting)

@@ -30,12 +30,12 @@ type resident struct {
 
 func TestRealClusterReboot(t *testing.T) {
 	c := newRealCluster(t)
-	vms := c.startResidents()
+	vms := c.startResidents(101)
 	resources := c.run(spare, "cat", "/etc/pve/ha/resources.cfg")
 	c.Node(victim).SetFirmwareTime(slowFirmware)
 
 	began := time.Now()
-	t.Log(c.run(spare, "ha-manager", "cluster", "reboot", "--detach"))
+	t.Log(c.run(spare, "ha-manager", "cluster", "reboot", "--settle", "0", "--detach"))
 	c.awaitEndOfRun()
 	ended := time.Now()
 	load, err := os.ReadFile("/proc/loadavg")
@@ -66,17 +66,18 @@ func TestRealClusterReboot(t *testing.T) {
 }
 
 // startResidents gives each node one running VM in HA and one outside it. Those outside have onboot, so that a node
-// would start a second copy if it took them for its own.
-func (c *cluster) startResidents() (vms []resident) {
+// would start a second copy if it took them for its own. Their IDs are higher by 100.
+func (c *cluster) startResidents(firstID int) (vms []resident) {
 	c.t.Helper()
 	for i, node := range names {
-		inside := resident{guest: &guest{id: 101 + i, storage: sharedDir, busy: true}, home: node, managed: true}
+		inside := resident{guest: &guest{id: firstID + i, storage: sharedDir, busy: true}, home: node, managed: true}
 		c.createVM(inside.guest, node)
 		c.run(node, "ha-manager", "add", inside.sid())
-		outside := resident{guest: &guest{id: 201 + i, storage: sharedDir, busy: true}, home: node}
+		outside := resident{guest: &guest{id: firstID + 100 + i, storage: sharedDir, busy: true}, home: node}
 		c.createVM(outside.guest, node, "onboot: 1")
 		c.run(node, "qm", "start", strconv.Itoa(outside.id))
 		vms = append(vms, inside, outside)
+		c.guests = append(c.guests, inside.guest, outside.guest)
 	}
 	for _, vm := range vms {
 		if vm.managed {

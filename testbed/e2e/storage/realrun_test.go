@@ -34,8 +34,10 @@ func (c *cluster) scenario(name string, test func(*cluster)) {
 func (c *cluster) abandonRun() {
 	c.t.Log(c.ask(spare, "status"))
 	c.run(spare, "systemctl", "stop", "pve-ha-drain")
-	c.ask(spare, "node", "return", victim, "--forget")
-	c.ask(spare, "crm-command", "node-maintenance", "disable", victim)
+	for _, node := range names {
+		c.ask(spare, "node", "return", node, "--forget")
+		c.ask(spare, "crm-command", "node-maintenance", "disable", node)
+	}
 }
 
 // command runs ha-manager on the spare node, and logs what it prints.

@@ -89,7 +89,7 @@ func renamedCardStopsAtTheFirstNode(c *cluster) {
 	c.onAllNodes("touch", newKernelFile)
 	wantReboots := append(c.rebooted(), first)
 
-	c.fails("cluster", "reboot")
+	c.fails("cluster", "reboot", "--settle", "10")
 	report := c.runReport()
 	require.Equal(c.t, "halted", report.State)
 	assert.Equal(c.t, first, report.Node)

@@ -119,7 +119,7 @@ func TestClusterRebootWithCephClockSkew(t *testing.T) {
 	c, vm := newConvergedCluster(t)
 	c.skewClocks()
 	c.Node(victim).SetFirmwareTime(lab.Patience())
-	_, err := c.rebootCommand("--detach")
+	_, err := c.rebootCommand("--settle", "10", "--detach")
 	require.NoError(t, err)
 
 	c.eventually(victim+" is off", func() (bool, error) { return !c.Node(victim).On(), nil })
