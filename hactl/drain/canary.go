@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -39,7 +40,6 @@ func (s *step) markUpdated() *record.UpdatedNode {
 
 // watchUpdatedNodes objects to a boot that the run has not ordered, and notes which types of guests those nodes have run.
 func (s *step) watchUpdatedNodes() {
-	trial := &s.run.Trial
 	for i := range s.run.Updated {
 		updated := &s.run.Updated[i]
 		node, host := updated.Node, s.host(updated.Node)
@@ -53,16 +53,19 @@ func (s *step) watchUpdatedNodes() {
 			delete(s.run.Baseline.Tasks, node) // the restarts of its guests would only repeat that
 		}
 		updated.Boot = host.Boot.ID
-		if node == s.node {
-			continue
+		if node != s.node {
+			s.noteTrial(node)
 		}
-		if trial.Since == 0 {
-			trial.Since = s.epoch()
-		}
-		for _, sid := range runningOn(host) {
-			if host.Guests[sid].works() && !host.Guests[sid].isLocked() && !slices.Contains(trial.Types, sid.Type()) {
-				trial.Types, trial.Since = append(trial.Types, sid.Type()), s.epoch()
-			}
+	}
+}
+
+// noteTrial begins the settling time, and begins it again when a type of guest first runs on an updated node.
+func (s *step) noteTrial(node string) {
+	trial, host := &s.run.Trial, s.host(node)
+	trial.Since = cmp.Or(trial.Since, s.epoch())
+	for _, sid := range runningOn(host) {
+		if g := host.Guests[sid]; g.works() && !g.isLocked() && !slices.Contains(trial.Types, sid.Type()) {
+			trial.Types, trial.Since = append(trial.Types, sid.Type()), s.epoch()
 		}
 	}
 }
@@ -72,8 +75,12 @@ func (s *step) hasTriedVMs() bool { return slices.Contains(s.run.Trial.Types, "v
 // awaitSettling reports whether the settling time of the first node still lasts.
 func (s *step) awaitSettling() bool {
 	first, settle := firstUpdated(s.run.Record), s.run.Options.Settle
-	since := s.run.Trial.Since
-	if first == "" || settle == 0 || since != 0 && s.epoch().Sub(since) >= settle {
+	switch since := s.run.Trial.Since; {
+	case first == "", settle == 0:
+		return false
+	case since == 0:
+		return s.object(objectf(waiting, "%s has yet to answer, so that it can be watched", first))
+	case s.epoch().Sub(since) >= settle:
 		return false
 	}
 	return s.object(objectf(busy, "%s is watched for %d s before %s goes down", first, settle, s.node))

@@ -31,6 +31,12 @@ func TestFirstNodeSettles(t *testing.T) {
 		require.GreaterOrEqual(c.t, c.timeOf("node3 is being drained").Sub(c.timeOf("node2 has returned")), settle)
 		require.Less(c.t, c.timeOf("node1 is being rebooted").Sub(c.timeOf("node3 has returned")), settle)
 	})
+	inAndOutsideHA(t, "also during a pause", func(c *cluster, add adder) {
+		add("vm:100", "node2")
+		c.says(1, "cluster reboot --step --nodes node2,node3")
+		time.Sleep(time.Hour)
+		require.NotContains(c.t, c.says(0, "cluster reboot --resume"), "is watched")
+	})
 	inAndOutsideHA(t, "with a VM of the next node, before that one's shutdowns", func(c *cluster, add adder) {
 		c.add("ct:200", "node2")
 		add("vm:100", "node3")

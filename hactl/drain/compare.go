@@ -154,10 +154,9 @@ func (s *step) compareGuest(sid ha.SID) []Objection {
 // if its node has booted since the run began.
 func (s *step) isUnrelatedEnd(sid ha.SID) bool {
 	home := s.Home(sid)
-	_, isSuspected := s.run.since[nameOf(guestDown, sid)]
 	boot := s.run.Baseline.Nodes[home].Boot
 	hasBooted := boot != "" && boot != s.host(home).Boot.ID
-	return !isManaged(s.Snapshot, sid) && !s.isSuspect(home) && !s.hasJustArrived(sid) && !isSuspected && !hasBooted
+	return !isManaged(s.Snapshot, sid) && !s.isSuspect(home) && !hasBooted
 }
 
 // wasStoppedOnPurpose reports whether a request or a task explains why a guest does not work.

@@ -15,12 +15,12 @@ import (
 func (s *step) review() {
 	s.completeBaseline()
 	guests := s.guests()
+	s.watchUpdatedNodes()
 	s.readTasks()
 	for _, g := range guests {
 		s.follow(g)
 		s.excuseIfAccepted(g)
 	}
-	s.watchUpdatedNodes()
 	s.compare()
 	s.objectFailures()
 }
@@ -72,6 +72,8 @@ func (s *step) observe(g member, now Guest, isRunning bool) {
 		s.awaitReadiness(g, now)
 	case g.State == record.Excused && isRunning && now.works(), g.State == record.Stopping && isRunning:
 		s.become(g, record.Up)
+	case g.State == record.Up && !isRunning && s.hasJustArrived(g.SID):
+		s.noteEarlyEnd(g, now)
 	case g.State == record.Moving && isRunning:
 		s.arrive(g)
 	case g.State.Is(record.Stopped, record.Down, record.Starting) && isRunning && g.damage == unharmed:

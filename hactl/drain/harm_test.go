@@ -114,6 +114,14 @@ func TestCrashInAMigrationHalts(t *testing.T) {
 			require.Empty(t, c.happened("reboot"))
 		})
 	})
+	inAndOutsideHA(t, "some seconds after its arrival", func(c *cluster, add adder) {
+		g := add("vm:100", "node2")
+		c.add("vm:101", "node2").shutdownTime = time.Minute
+		c.after(30*time.Second, func() { g.running = false })
+		c.says(1, "node drain node2 --stop 101", "vm:100 has gone down")
+		c.says(0, "node return node2")
+		c.requireClean(map[ha.SID]string{"vm:100": "node2", "vm:101": "node2"})
+	})
 	inAndOutsideHA(t, "even if that VM may stay down", func(c *cluster, add adder) {
 		g := add("vm:100", "node2")
 		c.do(func() { g.failure = "crash" })

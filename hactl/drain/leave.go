@@ -14,7 +14,10 @@ import (
 func (s *step) check() {
 	s.review()
 	host := s.host(s.node)
-	if s.await(host.whyAway(s.node)) || s.run.Options.Upgrade && !s.checkUpdates() {
+	if s.await(host.whyAway(s.node)) {
+		return
+	}
+	if s.run.Options.Upgrade && !s.checkUpdates() {
 		return
 	}
 	predictor, err := s.Predictor()
@@ -30,11 +33,11 @@ func (s *step) check() {
 	if s.hasTriedVMs() { // otherwise the VMs of this node try the first one, and the settling time follows
 		s.awaitSettling()
 	}
-	isResumed := s.turn.Boot != ""
-	if s.isBlocked() || !isResumed && s.await(s.Storages.Err) {
+	s.await(s.Storages.Err)
+	if s.isBlocked() {
 		return
 	}
-	if !isResumed {
+	if isResumed := s.turn.Boot != ""; !isResumed {
 		s.raiseBaseline()
 		active := maps.Clone(s.Storages.Value)
 		maps.DeleteFunc(active, func(_ string, isActive bool) bool { return !isActive })
@@ -51,18 +54,33 @@ func (s *step) drain() {
 	s.review()
 	s.finishMoves()
 	s.objectFailures()
-	hasMoved := isComplete && !s.heldUp && s.beginMaintenance() && !s.tryUpdatedNode() && s.moveAll(true) && s.moveAll(false)
-	if hasMoved && !s.awaitSettling() {
-		s.shutDownAll()
-	}
+	isEmpty := isComplete && !s.heldUp && s.sendGuestsAway()
 	s.objectFailures()
-	if !s.isBlocked() {
+	switch {
+	case s.isBlocked():
+	case isEmpty:
 		s.awaitMaintenance()
+	default:
+		s.wait("%s", platform.Sprintf("further {guests} have to leave %s", s.node))
 	}
 	if !s.isBlocked() {
 		s.enter(record.Verifying)
 		s.forgetObstacles()
 	}
+}
+
+// sendGuestsAway gives the orders of the first stage that is not complete, and reports whether all are.
+func (s *step) sendGuestsAway() bool {
+	switch {
+	case !s.beginMaintenance():
+	case s.tryUpdatedNode():
+	case !s.moveAll(func(g member) bool { return g.Managed }):
+	case !s.moveAll(func(g member) bool { return !g.Managed }):
+	case s.awaitSettling():
+	default:
+		return s.shutDownAll()
+	}
+	return false
 }
 
 // noteGuests adds the guests that run on the node to the turn, with the signs by which each is known to work. It reports whether
@@ -152,9 +170,9 @@ func (s *step) mayLeave(g member) bool {
 	return g.State == record.Up && s.Home(g.SID) == s.node && !s.isStopped(g.SID) && !s.isLeftToMaster(g)
 }
 
-// moveAll begins the moves of the guests in HA, or of the others. It reports whether all of them have arrived.
-func (s *step) moveAll(managed bool) (isDone bool) {
-	guests := slices.DeleteFunc(s.guests(), func(g member) bool { return g.Managed != managed || s.isStopped(g.SID) })
+// moveAll begins the moves of some guests. It reports whether all of them have arrived.
+func (s *step) moveAll(selects func(member) bool) (isDone bool) {
+	guests := slices.DeleteFunc(s.guests(), func(g member) bool { return !selects(g) || s.isStopped(g.SID) })
 	var ways map[ha.SID]whatif.Departure
 	isDone = true
 	for _, g := range guests {
@@ -163,7 +181,8 @@ func (s *step) moveAll(managed bool) (isDone bool) {
 		awaitsMaintenance := s.Home(g.SID) == s.node && s.isLeftToMaster(g) && s.run.turn.maintenanceTaken.IsZero()
 		hasArrived := s.Home(g.SID) != s.node && g.State == record.Up || g.State.Is(record.Excused, record.Stopped)
 		isDone = isDone && (hasArrived || awaitsMaintenance)
-		if !repeatsFailure && (!s.mayLeave(g) || s.freeWorkers() <= 0 || !s.isFree(g)) {
+		isNext := s.mayLeave(g) && s.freeWorkers() > 0 && s.isFree(g)
+		if !isNext && !repeatsFailure {
 			continue
 		}
 		if ways == nil {
@@ -177,9 +196,6 @@ func (s *step) moveAll(managed bool) (isDone bool) {
 		case !slices.Contains(g.avoid, way.Target):
 			s.commandMove(g, way.Target)
 		}
-	}
-	if !isDone && !s.isBlocked() {
-		s.wait("%s", platform.Sprintf("further {guests} have to leave %s", s.node))
 	}
 	return isDone
 }
@@ -240,7 +256,7 @@ func bySID(drain *whatif.Drain) map[ha.SID]whatif.Departure {
 
 // shutDownAll shuts down the guests of --stop, in the reverse of their start order. A guest of --restart that the master would
 // migrate is among them, and is moved once the maintenance has begun.
-func (s *step) shutDownAll() {
+func (s *step) shutDownAll() (isDone bool) {
 	guests := s.inStartOrder(func(g member) bool {
 		isDue := s.isStopped(g.SID) || s.isRestarted(g.SID) && s.movesByItself(g)
 		return isDue && s.Home(g.SID) == s.node && g.State.Is(record.Up, record.Stopping, record.Ignored)
@@ -252,7 +268,5 @@ func (s *step) shutDownAll() {
 			s.shutDown(g)
 		}
 	}
-	if len(guests) > 0 && !s.isBlocked() {
-		s.wait("%s waits for its shutdown", guests[len(guests)-1].SID)
-	}
+	return len(guests) == 0
 }

@@ -15,8 +15,7 @@ import (
 // move gives a guest the next order of its move. For a VM of --restart, that can be its shutdown.
 func (s *step) move(g member, way whatif.Departure) {
 	now, _ := s.guest(g.SID)
-	restartsItself := !g.Managed && g.SID.Type() != "vm" || g.Managed && (!s.isRestarted(g.SID) || stopsCleanly(s.Snapshot, g.SID))
-	if g.State == record.Up && way.Way != whatif.Live && !restartsItself {
+	if g.State == record.Up && s.needsShutdownFirst(g) {
 		s.shutDown(g)
 		return
 	}
@@ -42,6 +41,17 @@ func (s *step) move(g member, way whatif.Departure) {
 		g.Target = way.Target
 	}
 	s.begin(g, task)
+}
+
+// needsShutdownFirst reports whether a guest of --restart has to be off before its move is ordered.
+func (s *step) needsShutdownFirst(g member) bool {
+	switch {
+	case !s.isRestarted(g.SID):
+		return false
+	case g.Managed:
+		return !stopsCleanly(s.Snapshot, g.SID)
+	}
+	return g.SID.Type() == "vm" // the migration of a container includes it
 }
 
 func (s *step) commandMove(g member, target string) {

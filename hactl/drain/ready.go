@@ -18,7 +18,7 @@ func (r Run) agentsToAsk(v *Survey) (sids []ha.SID) {
 		g := r.Turn.Guest(sid)
 		now, isKnown := v.guest(sid)
 		isNew := g == nil && r.Turn.Phase == record.Draining && v.Traits[sid].Agent
-		mayBeUnready := g != nil && g.Agent && (g.State != record.Up || now.Node != g.Target && now.Node != r.Turn.Node)
+		mayBeUnready := g != nil && g.Agent && g.State != record.Up
 		if isKnown && now.Running && (isNew || mayBeUnready) {
 			sids = append(sids, sid)
 		}
@@ -55,17 +55,18 @@ func (s *step) awaitReadiness(g member, now Guest) {
 	}
 }
 
-// noteEarlyEnd notes the harm to a guest that has gone down before it was ready, unless HA or somebody else takes care of it.
+// noteEarlyEnd notes the harm to a guest that has gone down just after its move or its start, unless HA or somebody else takes care of it.
 func (s *step) noteEarlyEnd(g member, now Guest) {
-	if g.Managed || s.wasStoppedOnPurpose(g.SID) || s.host(now.Node).isWorkingOn(g.SID) {
+	isRebooting := s.lastTask(g.SID, now.Node, StartTask, RebootTask).Kind == RebootTask
+	if g.Managed || isRebooting || s.wasStoppedOnPurpose(g.SID) || s.host(now.Node).isWorkingOn(g.SID) {
 		return // the comparison deals with it
 	}
-	damage := harmedByMove
-	if g.State == record.Booting && (s.isStopped(g.SID) || s.accepts(nameOf(guestDown, g.SID))) {
-		damage = harmed
+	damage, event := harmedByMove, "move"
+	if s.isStopped(g.SID) || !s.movesLive(g.SID) && s.accepts(nameOf(guestDown, g.SID)) {
+		damage, event = harmed, "start"
 	}
 	s.noteDown(g)
-	g.failDown(damage, "%s has gone down on %s before it was ready", g.SID, now.Node)
+	g.failDown(damage, "%s has gone down on %s just after its %s", g.SID, now.Node, event)
 }
 
 // whyUnready returns what a guest had before the drain and lacks now, or "".

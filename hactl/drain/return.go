@@ -36,13 +36,17 @@ func (s *step) returnNode() {
 	}
 	s.objectFailures()
 	mayTakeOver := s.urgent && !isFit && s.elapsed(s.run.stepped) < reportTime // for a lost node, once its maintenance can end
-	s.patient = s.patient || mayRecover || mayTakeOver || !isInterrupted && s.has(waiting, busy, foreign)
+	hasMoreToDo := !isInterrupted && s.has(waiting, busy, foreign)
+	s.patient = s.patient || mayRecover || mayTakeOver || hasMoreToDo
 	switch left := s.guests(); {
 	case s.isBlocked():
 	case len(left) > 0:
 		s.wait("%s has not returned yet", left[0].SID)
 	default:
 		s.say("%s has returned", s.node)
+		if s.isWatched(s.node) {
+			s.noteTrial(s.node)
+		}
 		s.endTurn()
 		if s.run.Options.Step && s.run.State == record.Running {
 			s.object(objectf(paused, "%s has had its turn, and the run waits for your own checks", s.node))
@@ -62,9 +66,7 @@ func (s *step) endMaintenance(isFit, mayMove bool) (isOver bool) {
 	needsNode := slices.ContainsFunc(s.guests(), func(g member) bool { return g.State == record.Stopped && !s.canStart(g, false) })
 	switch {
 	case s.run.turn.maintenance.Kind == ha.CommandDisableMaintenance:
-	case s.has(paused), !mayMove && (len(returning) > 0 || !isFit && !needsNode):
-		return false
-	case !s.prepareServices(returning):
+	case s.has(paused), len(returning) > 0 && !mayMove, !isFit && !needsNode, !s.prepareServices(returning):
 		return false
 	}
 	return s.changeMaintenance(ha.CommandDisableMaintenance)
@@ -89,7 +91,7 @@ func (s *step) prepareServices(returning []member) (isPrepared bool) {
 		return false
 	}
 	for _, g := range returning {
-		if !s.isRestarted(g.SID) || g.hasFailed() && g.State != record.Up || g.State.Is(record.Down, record.Excused) {
+		if !s.isRestarted(g.SID) || g.State.Is(record.Down, record.Excused) {
 			continue
 		}
 		isPrepared = false

@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -10,49 +11,60 @@ import (
 
 // checkNode objects to what the node still lacks of the things that need time after a boot. It returns the storages among them.
 func (s *step) checkNode() (inactive []string) {
-	lack := func(name, format string, args ...any) bool {
-		o := objectf(lacking, format, args...).named(name)
-		o.unfit = s.node
-		return s.object(o)
-	}
 	host, memory := s.host(s.node), &s.run.turn
 	if len(s.Services) > 0 && s.Freshness(s.node, s.LRM(s.node).Timestamp) == snapshot.OldStatus {
 		for _, text := range s.WithWait("the LRM of " + s.node + " does not write its status") {
-			lack("", "%s", text)
+			s.lack("", "%s", text)
 		}
 	}
-	if isUpgraded := s.run.UpdatedNode(s.node) != nil && len(s.turn.Packages) > 0; isUpgraded {
+	if isHalfUpgraded := s.run.Options.Upgrade && s.run.UpdatedNode(s.node) != nil && len(host.Unconfigured) > 0; isHalfUpgraded {
 		for _, o := range host.upgradeActivity(s.node) {
-			lack(o.Name, "%s", o.Text)
+			s.lack(o.Name, "%s", o.Text)
 		}
 	}
 	if hasRebooted := s.turn.Boot != "" && s.turn.Boot != host.Boot.ID; !hasRebooted {
 		memory.hasStorages, memory.hasCeph = true, true
 	}
-	if !memory.hasStorages {
-		for _, id := range s.turn.Storages {
-			isActive, isEnabled := s.Storages.Value[id]
-			name := partName(record.Storage, s.node, id)
-			if s.Storages.Err != nil && lack("", "%v", s.Storages.Err) || isEnabled && !isActive && lack(name, "storage '%s' is not active on %s", id, s.node) {
-				inactive = append(inactive, id)
-			}
-		}
-		memory.hasStorages = inactive == nil
+	s.checkCeph()
+	if memory.hasStorages {
+		return nil
 	}
+	if s.Storages.Err != nil {
+		s.lack("", "%v", s.Storages.Err)
+		return s.turn.Storages
+	}
+	for _, id := range s.turn.Storages {
+		isActive, isEnabled := s.Storages.Value[id]
+		if isEnabled && !isActive && s.lack(partName(record.Storage, s.node, id), "storage '%s' is not active on %s", id, s.node) {
+			inactive = append(inactive, id)
+		}
+	}
+	memory.hasStorages = inactive == nil
+	return inactive
+}
+
+// lack objects to something that keeps the node from getting its guests, and reports whether that stands.
+func (s *step) lack(name, format string, args ...any) bool {
+	return s.object(Objection{Name: name, Text: fmt.Sprintf(format, args...), weight: lacking, unfit: s.node})
+}
+
+// checkCeph waits for the Ceph daemons of the node, and then clears the flags.
+func (s *step) checkCeph() {
+	memory := &s.run.turn
 	name, missing := partName(record.Service, s.node, "ceph"), s.turn.Ceph.Missing(s.CephDaemons.Value)
 	switch {
 	case memory.hasCeph:
-	case s.CephDaemons.Err != nil && lack(name, "%v", s.CephDaemons.Err):
-		return inactive
-	case len(missing) > 0 && lack(name, "Ceph is still without %s", strings.Join(missing, ", ")):
-		return inactive
+	case s.CephDaemons.Err != nil && s.lack(name, "%v", s.CephDaemons.Err):
+		return
+	case len(missing) > 0 && s.lack(name, "Ceph is still without %s", strings.Join(missing, ", ")):
+		return
 	}
 	memory.hasCeph = true
 	isFlagged := func(osd int) bool { return !slices.Contains(s.Unflagged.Value, osd) }
 	switch {
 	case len(s.turn.Flagged) == 0:
 	case s.Unflagged.Err != nil:
-		lack("", "%v", s.Unflagged.Err)
+		s.lack("", "%v", s.Unflagged.Err)
 	case slices.ContainsFunc(s.turn.Flagged, isFlagged):
 		s.act(ClearNoout{s.turn.Flagged})
 		s.wait("the OSDs of %s still have the flag noout", s.node)
@@ -60,5 +72,4 @@ func (s *step) checkNode() (inactive []string) {
 		s.turn.Flagged = nil
 		s.say("the flag noout is cleared from the OSDs of %s", s.node)
 	}
-	return inactive
 }

@@ -263,8 +263,15 @@ func (s *step) steer() {
 // movesByItself reports whether the master would move a service as soon as the maintenance begins or ends. One that does not
 // obey the steering does so for those that it would not move by a command, or has moved itself.
 func (s *step) movesByItself(g member) bool {
-	isMasters := hasRule(s.Snapshot, g.SID) || s.isLeaving() && g.refusals > 0 || !s.isLeaving() && !g.Commanded
-	return g.Managed && !s.Manager.Steers() && isMasters
+	switch {
+	case !g.Managed, s.Manager.Steers():
+		return false
+	case hasRule(s.Snapshot, g.SID):
+		return true
+	case s.isLeaving():
+		return g.refusals > 0
+	}
+	return !g.Commanded || s.Service(g.SID).Status.MaintenanceNode == s.node
 }
 
 // changeMaintenance asks the master to begin or end the maintenance, and reports whether that has had its effect. An end is

@@ -139,9 +139,9 @@ func (s *step) noteRestart(node string, sid ha.SID) {
 	}
 	restart := objectf(failed, "%s has gone down, and was started again on %s (%s)", sid, node, cause)
 	isInMove := belongs && (g.State.Is(record.Moving, record.Arrived) || s.hasJustArrived(sid) || node != cmp.Or(g.Target, s.node))
+	shouldRun := !belongs || g.State.Is(record.Up, record.Arrived, record.Booting) || g.State == record.Moving && s.movesLive(sid)
 	switch {
-	case belongs && !g.State.Is(record.Up, record.Arrived, record.Booting) && (g.State != record.Moving || !s.movesLive(sid)):
-		// The run itself has taken it down.
+	case !shouldRun: // the run itself has taken it down
 	case isInMove && s.movesLive(sid):
 		g.fail(harmedByMove, restart)
 	case s.isSuspect(node):

@@ -27,7 +27,7 @@ const (
 
 // transitions has the states that can follow each state. From any state, a guest can also be excused or released.
 var transitions = map[GuestState][]GuestState{
-	Up:       {Moving, Stopping, Ignored},
+	Up:       {Moving, Stopping, Ignored, Stopped, Down},
 	Moving:   {Arrived, Booting, Up, Down},
 	Arrived:  {Up, Moving, Down},
 	Stopping: {Stopped, Down, Up},
