@@ -111,7 +111,7 @@ func (d *driver) drive(ctx context.Context) error {
 		case isSamePhase || len(d.run.Waiting) > 0:
 			err = d.awaitNews(ctx, survey, survey.Time.Sub(began))
 		default:
-			d.changed = d.Clock.Now()
+			d.changed, d.actionErr = d.Clock.Now(), nil
 		}
 	}
 	return err

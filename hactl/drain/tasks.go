@@ -119,8 +119,8 @@ func (s *step) judgeListedTask(g member, node string, task NodeTask) {
 		if mayHaveDied && hasLog && !log.Live {
 			g.fail(harmedByMove, objectf(failed, "%s has gone down in a failed migration%s, and was started again on %s", sid, g.because(), home))
 		}
-	case task.Kind != MigrateTask:
-		g.cause = task.Error
+	case task.Kind != MigrateTask: // the log of a migration says more than the start on its target
+		g.cause = cmp.Or(g.cause, task.Error)
 	default:
 		g.cause = cmp.Or(log.Cause, task.Error+", see the task "+task.ID)
 		if home != node && s.lastTask(sid, node, MigrateTask).ID == task.ID && !s.Jobs[sid].Failed {
