@@ -87,18 +87,25 @@ func (s *step) readTasksOf(node string, restarts map[ha.SID]string) record.TaskC
 		}
 	}
 	// Not every start and stop has a task. A guest's state counts only while no task can have changed it.
-	for _, sid := range slices.Concat(host.Processes, runningOn(host)) {
-		isInMotion := s.Before.Service(sid).Status.State.Moves() || s.Before.Home(sid) != s.Home(sid) || s.turn.Task(sid) != nil
-		if !hasNews[sid] && (!isInMotion || !isFollowed) {
+	for _, sid := range slices.Concat(runningOn(host), host.Processes) {
+		isAtRest := s.Home(sid) == node && !s.isInMotion(sid)
+		isArriving := !isFollowed && s.Before.Service(sid).Status.Target == node // its start was before the watch
+		if !hasNews[sid] && (isAtRest || isArriving) {
 			cursor.Started[sid] = true
 		}
 	}
 	maps.DeleteFunc(cursor.Started, func(sid ha.SID, isStarted bool) bool {
-		hasLeft := s.Before.Home(sid) != node && !slices.Contains(host.Processes, sid) && !s.Before.Service(sid).Status.State.Moves()
+		hasLeft := s.Home(sid) != node && !s.isInMotion(sid) && !hasNews[sid]
 		isOfInterest := s.turn.Guest(sid) != nil || node == s.node || s.isWatched(node)
-		return !isStarted || !isOfInterest || hasLeft && !hasNews[sid] && s.turn.Task(sid) == nil
+		return !isStarted || !isOfInterest || hasLeft
 	})
 	return cursor
+}
+
+// isInMotion reports whether a guest may have been moving while the nodes were asked.
+func (s *step) isInMotion(sid ha.SID) bool {
+	isServiceMoving := s.Before.Service(sid).Status.State.Moves() || s.Service(sid).Status.State.Moves()
+	return isServiceMoving || s.Before.Home(sid) != s.Home(sid) || s.turn.Task(sid) != nil
 }
 
 func (s *step) sidOf(vmid string) ha.SID {
