@@ -263,6 +263,7 @@ func TestPanelsRebootTheCluster(t *testing.T) {
 			b.awaitGone(dialog.containing("comes last"))
 		}
 		b.await(notice("good", "Nothing blocks this plan"))
+		b.fill(field("settle"), "5")
 		b.submit()
 		b.requireLogWithoutCommands(c.client(t, admin))
 		b.closeTask("TASK ERROR: the reboot of the cluster is halted")

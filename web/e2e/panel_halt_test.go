@@ -66,6 +66,7 @@ func TestPanelsHaltAReboot(t *testing.T) {
 
 	// A restart of pvedaemon does not, so the run reaches the halt after its first node.
 	b.click(action("Resume"))
+	b.fill(field("settle"), "0")
 	b.screenshot("reboot-resume")
 	b.submit()
 	upid = b.shownTask()
