@@ -48,7 +48,7 @@ func TestPanelsUpgradeTheCluster(t *testing.T) {
 	b.click(field("upgrade"))
 	b.await(rows("packages", "qemu", "1", "2", "node2, node3, node1"))
 	b.await(rows("packages", "extra", "node3"))
-	b.await(notice("note", "node3: Its package lists could not be fetched in time"))
+	b.await(notice("note", "node3: its package lists could not be fetched in time"))
 	b.screenshot("upgrade-plan")
 	c.run("node3", "rm", slowLists)
 	b.click(action("Accept untried:node3"))

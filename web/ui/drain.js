@@ -138,7 +138,9 @@
             fields: [
                 ...haltReasons(run),
                 paragraph('The run keeps its options. You can add to them.'),
-                ...(isReboot(run) ? [settleField(run.settle ?? 0), { ...stepField(), checked: Boolean(run.step) }] : []),
+                ...(isReboot(run)
+                    ? [settleField(run.settle ?? 0), { ...stepField(), checked: Boolean(run.step) }]
+                    : []),
                 ...PVEHAGo.runFields(run.acceptable),
             ],
             submit() {
@@ -181,7 +183,9 @@
 
     const adviceOf = ({ paused, upgrade, canceling }) => {
         const advice = paused ? 'Resume it when you are ready.' : 'Remove the cause, and then resume the run.';
-        return upgrade && !canceling && !PVEHAGo.isRoot() ? `${advice} Only root@pam can, as it installs updates.` : advice;
+        return upgrade && !canceling && !PVEHAGo.isRoot()
+            ? `${advice} Only root@pam can, as it installs updates.`
+            : advice;
     };
 
     const titleOf = (run) => {

@@ -40,7 +40,8 @@
         const texts = turns.flatMap((turn) =>
             textsOf(turn)
                 .filter(Boolean)
-                .map((text) => `${turn.node}: ${format.sentence(format.withNames(text))}`),
+                .map((text) => (text.startsWith(`${turn.node} `) ? text : `${turn.node}: ${text}`))
+                .map((text) => format.sentence(format.withNames(text))),
         );
         return texts.length > 0 && { level, text: lines(texts) };
     };
