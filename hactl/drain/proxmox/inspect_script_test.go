@@ -79,7 +79,7 @@ func TestNoTextHidesATask(t *testing.T) {
 	}
 }
 
-// The files and the states are those of drivers/nvme/host/sysfs.c in Linux 6.17.
+// The files were seen on Linux 6.1, with two controllers of one subsystem in QEMU. The states are from drivers/nvme/host/sysfs.c.
 func TestPathsOfNVMe(t *testing.T) {
 	files := map[string]string{"sys/block/nvme0n1/wwid": "uuid.01\n", "sys/block/nvme3n1/wwid": "eui.03\n", "sys/block/nvme3n1/device/state": "live\n"}
 	for disk, path := range map[string]struct{ wwid, state string }{
