@@ -15,6 +15,7 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/crm/fencecheck"
 	"pveha/crm/fencestate"
+	"pveha/hactl/apt"
 	"pveha/hactl/ceph"
 	"pveha/hactl/doctor"
 	"pveha/hactl/drain"
@@ -75,7 +76,7 @@ func NewEnv(cfg NodeConfig) cli.Env {
 	if _, isProxmox := cfg.FS.(hanode.Pmxcfs); isProxmox {
 		nodes := proxmox.Nodes{Local: cfg.Node, Peers: l.peers, Owners: cfg.FS}
 		env.Ceph = ceph.Client{Config: proxmox.CephConfig, Hosts: nodes}
-		env.Drain = &drain.Machine{Files: cfg.FS, Nodes: nodes, Apt: nodes, Concurrent: true, StartDriver: nodes.StartDriver, Notify: l.notify}
+		env.Drain = &drain.Machine{Files: cfg.FS, Nodes: nodes, Apt: apt.Client{Run: nodes.RunWith}, Concurrent: true, StartDriver: nodes.StartDriver, Notify: l.notify}
 		env.Drill = &fencedrill.Machine{Files: cfg.FS, Agents: agents, Nodes: nodes}
 		env.Devices.QueryFrom = nodes.QueryDevices
 		env.Devices.Suspend = func(ctx context.Context, devices *hacfg.Fence, answers []fencecheck.Answered) ([]fencestate.Suspension, error) {

@@ -101,7 +101,7 @@
             fields: [
                 ...haltReasons(run),
                 paragraph(
-                    `Migrations or a reboot that have begun will finish. ${run.node} then gets its guests back, ` +
+                    `Migrations, an upgrade or a reboot that have begun will finish. ${run.node} then gets its guests back, ` +
                         'and no other node is rebooted.',
                 ),
                 ...returnOptions(run),
@@ -120,8 +120,8 @@
             help: 'tasks/reboot.md#if-it-halts',
             fields: [
                 paragraph(
-                    'Migrations or a reboot that have begun will finish, and HA still moves its guests off a node in ' +
-                        'maintenance. The run takes no further step until you resume it.',
+                    'Migrations, an upgrade or a reboot that have begun will finish, and HA may still move guests off a ' +
+                        'node in maintenance. The run takes no further step until you resume it.',
                 ),
             ],
             submit: () => request('POST', `${rebootPath}/halt`),

@@ -17,7 +17,7 @@ func (n Nodes) QueryDevices(ctx context.Context, node string, batch *fencecheck.
 		return nil, err
 	}
 	limit := answerTime + fencecheck.MaxFailures*time.Duration(batch.Timeout)*time.Second
-	out, err := n.runWith(ctx, node, []string{"ha-manager", "fence", "agent", "query"}, bytes.NewReader(input), limit)
+	out, err := n.RunWith(ctx, node, []string{"ha-manager", "fence", "agent", "query"}, bytes.NewReader(input), limit)
 	if err != nil {
 		return nil, err
 	}

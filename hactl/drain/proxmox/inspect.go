@@ -11,6 +11,7 @@ import (
 
 	"pveha/hactl/drain"
 	"pveha/hactl/drain/record"
+	"pveha/hactl/internal/sections"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/internal/store"
@@ -56,7 +57,8 @@ func (n Nodes) inspect(ctx context.Context, node string, owners store.Guests) dr
 	if err != nil {
 		return drain.Host{Err: fmt.Errorf("cannot inspect %s: %w", node, err)}
 	}
-	r, err := parseWholeReport(out)
+	var r report
+	r, err = sections.Parse(out)
 	if err != nil {
 		return drain.Host{Err: fmt.Errorf("cannot inspect %s: %w", node, err)}
 	}
@@ -68,31 +70,8 @@ func (n Nodes) inspect(ctx context.Context, node string, owners store.Guests) dr
 	return host
 }
 
-// report has the lines of each section of a script's output.
+// report has the lines of each section of the script's output.
 type report map[string][]string
-
-// parseWholeReport fails unless the script has come to its end.
-func parseWholeReport(out string) (report, error) {
-	r := parseReport(out)
-	if _, isComplete := r["end"]; !isComplete {
-		return nil, fmt.Errorf("its answer ends with %.80q", lastLine(out))
-	}
-	return r, nil
-}
-
-func parseReport(out string) report {
-	r, section := report{}, ""
-	for line := range strings.Lines(out) {
-		switch text := strings.TrimSpace(line); {
-		case strings.HasPrefix(line, "@@ "):
-			section = strings.TrimPrefix(text, "@@ ")
-			r[section] = nil
-		case text != "":
-			r[section] = append(r[section], text)
-		}
-	}
-	return r
-}
 
 func (r report) host() drain.Host {
 	host := drain.Host{

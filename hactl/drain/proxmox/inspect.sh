@@ -1,6 +1,5 @@
 # Prints the state of a node for a drain, and changes nothing. The arguments are systemd units.
-# Each section begins with "@@ NAME", and is missing if its content is unknown. The content is indented, so that no text
-# in it can pass for a heading.
+# The output is for the package sections. A section is missing if its content is unknown.
 export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
 tasks=/var/log/pve/tasks
 exec 2>/dev/null

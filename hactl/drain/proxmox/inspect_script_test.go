@@ -33,7 +33,7 @@ func inspectFiles(t *testing.T, files map[string]string) drain.Host {
 	cmd.Env = append(os.Environ(), "PATH="+root+"/bin:"+os.Getenv("PATH"))
 	out, err := cmd.Output()
 	require.NoError(t, err)
-	return parseReport(string(out)).host()
+	return parseReport(t, string(out)).host()
 }
 
 // startProcess starts a process with a name, and returns its ID and its start time.

@@ -10,6 +10,7 @@ import (
 
 	"pveha/hactl/drain"
 	"pveha/hactl/drain/record"
+	"pveha/hactl/internal/sections"
 	"pveha/internal/ha"
 )
 
@@ -22,8 +23,16 @@ func recorded(t *testing.T, name string, changes ...string) string {
 	return strings.NewReplacer(changes...).Replace(string(data))
 }
 
+// parseReport also accepts a part of the script's output.
+func parseReport(t *testing.T, out string) report {
+	t.Helper()
+	r, err := sections.Parse(out + "\n@@ end\n")
+	require.NoError(t, err)
+	return r
+}
+
 func TestBusyHost(t *testing.T) {
-	host := parseReport(recorded(t, "busy")).host()
+	host := parseReport(t, recorded(t, "busy")).host()
 	host.Tasks = nil
 	require.Equal(t, drain.Host{
 		Processes: []ha.SID{"vm:150", "ct:151"}, Upgrading: true, Unconfigured: []string{"slow"}, Conntrack: true,
@@ -46,7 +55,7 @@ func TestParts(t *testing.T) {
 			record.Link:      {"bond0": 2, "vmbr0": 2, "vmbr0v5": 2, "vmbr1": 1},
 			record.Network:   {"192.0.2.0/24": 1, "198.51.100.0/24": 1},
 			record.Multipath: {"mpatha": 2},
-		}, parseReport(recorded(t, "redundant")).host().Parts)
+		}, parseReport(t, recorded(t, "redundant")).host().Parts)
 	})
 	t.Run("without a card of the bond, the uplink of vmbr1 and a path", func(t *testing.T) {
 		require.Equal(t, record.Parts{
@@ -54,10 +63,10 @@ func TestParts(t *testing.T) {
 			record.Link:      {"bond0": 1, "vmbr0": 1, "vmbr0v5": 1},
 			record.Network:   {"192.0.2.0/24": 1},
 			record.Multipath: {"mpatha": 1},
-		}, parseReport(recorded(t, "degraded")).host().Parts)
+		}, parseReport(t, recorded(t, "degraded")).host().Parts)
 	})
 	t.Run("a bridge whose name has no number", func(t *testing.T) {
-		parts := parseReport(recorded(t, "redundant", "vmbr0", "lan")).host().Parts
+		parts := parseReport(t, recorded(t, "redundant", "vmbr0", "lan")).host().Parts
 		require.Equal(t, map[string]int{"lan": 1, "lanv5": 1, "vmbr1": 1}, parts[record.Bridge])
 	})
 }

@@ -1,4 +1,4 @@
-// Package proxmox lets a drain act on the nodes of Proxmox VE, with pvesh, ssh, apt and systemctl.
+// Package proxmox lets a drain act on the nodes of Proxmox VE, with pvesh, ssh and systemctl.
 //
 // Each program runs on the node that it is about. pvesh could forward a call by itself, but would then load its modules
 // twice, which takes most of its time.
@@ -18,7 +18,7 @@ import (
 	"pveha/internal/store"
 )
 
-// Nodes implements [drain.Nodes] and [drain.Apt].
+// Nodes implements [drain.Nodes].
 type Nodes struct {
 	Local string // the name of this node
 	// Peers returns the nodes of the cluster, for ssh.

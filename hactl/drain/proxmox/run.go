@@ -47,11 +47,11 @@ func quoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\
 
 // run runs a program on a node, and returns its standard output. pvesh also prints warnings when it succeeds.
 func (n Nodes) run(ctx context.Context, node string, words []string) (string, error) {
-	return n.runWith(ctx, node, words, nil, answerTime)
+	return n.RunWith(ctx, node, words, nil, answerTime)
 }
 
-// runWith is run with a standard input, which may be nil, and with a time limit.
-func (n Nodes) runWith(ctx context.Context, node string, words []string, input io.Reader, limit time.Duration) (string, error) {
+// RunWith runs a program on a node with a standard input, which may be nil, and a time limit. It returns the standard output.
+func (n Nodes) RunWith(ctx context.Context, node string, words []string, input io.Reader, limit time.Duration) (string, error) {
 	line, err := n.commandLine(ctx, node, words)
 	if err != nil {
 		return "", err

@@ -13,7 +13,7 @@ const backupProgress = "INFO: including mount point rootfs ('/') in backup"
 // recordedTasks returns the tasks of the busy node without their IDs.
 func recordedTasks(t *testing.T, changes ...string) []drain.NodeTask {
 	t.Helper()
-	tasks := parseReport(recorded(t, "busy", changes...)).tasks()
+	tasks := parseReport(t, recorded(t, "busy", changes...)).tasks()
 	for i := range tasks {
 		tasks[i].ID = ""
 	}

@@ -183,9 +183,12 @@ func (d *drainer) halt(ctx context.Context, s *snapshot.Snapshot) error {
 		}
 		d.env.Log(run.Turn.Node, fmt.Sprintf("%s asks for a halt of %s", d.User(), run.Name()))
 		fmt.Fprintf(d.Stdio.Out, "%s halts before its next step\n", run.Name())
-		if run.Turn.Phase == record.Rebooting {
+		switch run.Turn.Phase {
+		case record.Rebooting:
 			fmt.Fprintf(d.Stdio.Out, "the reboot of %s has already been ordered\n", run.Turn.Node)
-		} else {
+		case record.Upgrading:
+			fmt.Fprintf(d.Stdio.Out, "the upgrade of %s has begun, and is not interrupted\n", run.Turn.Node)
+		default:
 			fmt.Fprintln(d.Stdio.Out, runningTasksNote)
 		}
 		if d.params.Flag("detach") || !isDriven(s) {

@@ -1,15 +1,18 @@
-package proxmox
+package apt
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -20,7 +23,7 @@ import (
 
 // aptNode is node2, with the real apt and dpkg in a private root, and with a repository there.
 type aptNode struct {
-	Nodes
+	Client
 	t     *testing.T
 	root  string
 	index map[string]string // the repository's entry of each package
@@ -31,14 +34,12 @@ func newAptNode(t *testing.T) *aptNode {
 	if _, err := exec.LookPath("apt-get"); err != nil {
 		t.Skip("needs apt")
 	}
-	nodes, _ := withPrograms(t, "", "exit 3")
 	root := t.TempDir()
 	files := map[string]string{
 		"apt.conf": fmt.Sprintf(`Dir "%s"; APT::Sandbox::User "root";
 DPkg::Options { "--root=%[1]s"; "--log=/dev/null"; "--force-not-root"; "--force-script-chrootless"; };`, root),
 		"etc/apt/sources.list": "deb [trusted=yes] copy:" + root + "/repo ./\n",
-		"bin/ssh": "#!/bin/sh\n" + `while [ "$1" != -- ]; do shift; done; shift 2
-exec sh -c "$(printf %s "$*" | sed -E 's,/(var/lib/pve-ha/|run/|etc/kernel/|boot ),` + root + `&,g')"`,
+		"bin/systemctl":        "#!/bin/sh\nexit 3",
 		"bin/systemd-run": "#!/bin/sh\n" + `while [ "$1" != flock ]; do shift; done
 setsid "$@" </dev/null >/dev/null 2>&1 &
 echo $! >` + root + "/unit",
@@ -54,7 +55,31 @@ echo $! >` + root + "/unit",
 	t.Setenv("PATH", root+"/bin:"+os.Getenv("PATH")+":/usr/sbin:/sbin")
 	t.Setenv("APT_CONFIG", root+"/apt.conf")
 	t.Setenv("DPKG_ADMINDIR", root+"/var/lib/dpkg")
-	return &aptNode{Nodes: nodes, t: t, root: root, index: map[string]string{}}
+	n := &aptNode{t: t, root: root, index: map[string]string{}}
+	n.Run = n.runInRoot
+	return n
+}
+
+// ownPaths matches the paths that the scripts themselves use.
+var ownPaths = regexp.MustCompile(`/(var/lib/pve-ha/|run/|etc/kernel/|boot )`)
+
+func (n *aptNode) runInRoot(ctx context.Context, _ string, words []string, input io.Reader, _ time.Duration) (string, error) {
+	cmd := exec.CommandContext(ctx, words[0])
+	for _, word := range words[1:] {
+		cmd.Args = append(cmd.Args, ownPaths.ReplaceAllString(word, n.root+"$0"))
+	}
+	cmd.Stdin = input
+	out, err := cmd.Output()
+	return string(out), err
+}
+
+func writeFiles(t *testing.T, root string, files map[string]string) {
+	t.Helper()
+	for name, content := range files {
+		path := filepath.Join(root, name)
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		require.NoError(t, os.WriteFile(path, []byte(content), 0o755))
+	}
 }
 
 func (n *aptNode) sh(script string) string {

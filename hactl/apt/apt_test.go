@@ -1,17 +1,28 @@
-package proxmox
+package apt
 
 import (
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/drain/record"
+	"pveha/hactl/internal/sections"
 )
+
+func recorded(t *testing.T, name string) report {
+	t.Helper()
+	data, err := os.ReadFile("testdata/" + name + ".txt")
+	require.NoError(t, err)
+	r, err := sections.Parse(string(data) + "\n@@ end\n")
+	require.NoError(t, err)
+	return r
+}
 
 // The file is shortened from the answer of a Debian 12 that has the sources of Debian 13.
 func TestChangeOfTheDebianRelease(t *testing.T) {
-	updates := parseReport(recorded(t, "apt-release")).updates()
+	updates := recorded(t, "release").updates()
 	require.Equal(t, []string{"it would change the release of Debian from 12 to 13"}, updates.Refusals)
 	var names []string
 	for _, p := range updates.Packages {
@@ -39,7 +50,7 @@ func TestRefusals(t *testing.T) {
 
 // The files are from apt 3.0.4. The first had a server that answers like the enterprise repository without a subscription.
 func TestCauseOfAFailureOfApt(t *testing.T) {
-	cause := causeOfFailure(parseReport(recorded(t, "apt-unauthorized"))["failure"])
+	cause := causeOfFailure(recorded(t, "unauthorized")["failure"])
 	require.Contains(t, cause[0], "trixie/InRelease  401  Unauthorized")
 
 	require.Equal(t, []string{
@@ -48,5 +59,5 @@ func TestCauseOfAFailureOfApt(t *testing.T) {
 		"Failed to restart ssh.service: Unit ssh.service is masked.",
 		"dpkg: error processing package demo (--configure):",
 		"installed demo package post-installation script subprocess returned error exit status 1",
-	}, causeOfFailure(parseReport(recorded(t, "apt-postinst"))[""]))
+	}, causeOfFailure(recorded(t, "postinst")[""]))
 }

@@ -1,5 +1,5 @@
 # Asks apt about the updates of a node, and starts and follows their installation. The first argument names the function.
-# The output has sections, like that of inspect.sh.
+# The output is for the package sections.
 export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
 section() { printf '\n@@ %s\n' "$1" && tr '\r' '\n' | sed 's/^/ /'; }
 fail() {

@@ -1,4 +1,5 @@
-package proxmox
+// Package apt lists and installs the updates of a node for "cluster reboot --upgrade".
+package apt
 
 import (
 	"cmp"
@@ -6,6 +7,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"regexp"
 	"slices"
@@ -14,6 +16,8 @@ import (
 
 	"pveha/hactl/drain"
 	"pveha/hactl/drain/record"
+	"pveha/hactl/internal/sections"
+	"pveha/internal/inert"
 )
 
 // The scripts need nothing of pve-ha-go on the node.
@@ -27,6 +31,7 @@ var (
 const (
 	// upgradesDir has a folder for each upgrade of a node.
 	upgradesDir = "/var/lib/pve-ha/upgrades/"
+	answerTime  = time.Minute
 	// refreshTime is well within the time after which a silent driver counts as lost.
 	refreshTime = 140 * time.Second
 )
@@ -44,13 +49,22 @@ var (
 	dpkgStep = regexp.MustCompile(`^(Preparing to unpack|Unpacking|Setting up|Removing|Processing triggers for) `)
 )
 
-// apt calls a function of apt.sh on a node.
-func (n Nodes) apt(ctx context.Context, node, input string, limit time.Duration, call ...string) (report, error) {
-	out, err := n.runWith(ctx, node, slices.Concat([]string{"sh", "-c", aptScript, "sh"}, call), strings.NewReader(input), limit)
+// Client implements [drain.Apt].
+type Client struct {
+	// Run runs a program on a node, and returns its standard output.
+	Run func(ctx context.Context, node string, words []string, input io.Reader, limit time.Duration) (string, error)
+}
+
+// report has the lines of each section of the output of apt.sh.
+type report map[string][]string
+
+// call calls a function of apt.sh on a node.
+func (c Client) call(ctx context.Context, node, input string, limit time.Duration, words ...string) (report, error) {
+	out, err := c.Run(ctx, node, slices.Concat([]string{"sh", "-c", aptScript, "sh"}, words), strings.NewReader(input), limit)
 	if err != nil {
 		return nil, err
 	}
-	r, err := parseWholeReport(out)
+	r, err := sections.Parse(out)
 	if lines, hasFailed := r["failure"]; hasFailed {
 		return nil, errors.New(cmp.Or(strings.Join(causeOfFailure(lines), "; "), "apt has failed without a message"))
 	}
@@ -58,12 +72,12 @@ func (n Nodes) apt(ctx context.Context, node, input string, limit time.Duration,
 }
 
 // Updates implements [drain.Apt].
-func (n Nodes) Updates(ctx context.Context, node string, refresh bool) (drain.Updates, error) {
+func (c Client) Updates(ctx context.Context, node string, refresh bool) (drain.Updates, error) {
 	function := "updates"
 	if refresh {
 		function = "refresh"
 	}
-	r, err := n.apt(ctx, node, "", refreshTime, function)
+	r, err := c.call(ctx, node, "", refreshTime, function)
 	if err != nil {
 		return drain.Updates{}, fmt.Errorf("cannot list the updates of %s: %w", node, err)
 	}
@@ -113,7 +127,7 @@ func refusalOf(p record.Package) string {
 }
 
 // Upgrade implements [drain.Apt].
-func (n Nodes) Upgrade(ctx context.Context, node, id string, packages []record.Package) error {
+func (c Client) Upgrade(ctx context.Context, node, id string, packages []record.Package) error {
 	if !upgradeID.MatchString(id) {
 		return fmt.Errorf("%.80q is no ID of an upgrade", id)
 	}
@@ -123,15 +137,15 @@ func (n Nodes) Upgrade(ctx context.Context, node, id string, packages []record.P
 		fmt.Fprintln(&list, name, cmp.Or(p.To, "-"))
 	}
 	unit := "pve-ha-upgrade-" + id + ".service"
-	if _, err := n.apt(ctx, node, list.String(), answerTime, "start", upgradesDir+id, unit, upgradeScript); err != nil {
+	if _, err := c.call(ctx, node, list.String(), answerTime, "start", upgradesDir+id, unit, upgradeScript); err != nil {
 		return fmt.Errorf("cannot start the upgrade of %s: %w", node, err)
 	}
 	return nil
 }
 
 // Progress implements [drain.Apt].
-func (n Nodes) Progress(ctx context.Context, node, id string) (drain.UpgradeProgress, error) {
-	r, err := n.apt(ctx, node, "", answerTime, "progress", upgradesDir+id)
+func (c Client) Progress(ctx context.Context, node, id string) (drain.UpgradeProgress, error) {
+	r, err := c.call(ctx, node, "", answerTime, "progress", upgradesDir+id)
 	if err != nil {
 		return drain.UpgradeProgress{}, fmt.Errorf("cannot ask %s about its upgrade: %w", node, err)
 	}
@@ -173,7 +187,7 @@ func causeOfFailure(lines []string) []string {
 // lastLines returns some lines from the end of a log, fit for a message.
 func lastLines(lines []string, count int) (last []string) {
 	for _, line := range lines[max(0, len(lines)-count):] {
-		last = append(last, clean(line))
+		last = append(last, fmt.Sprintf("%.300s", inert.Line(line)))
 	}
 	return last
 }
