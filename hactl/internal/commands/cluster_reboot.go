@@ -188,7 +188,7 @@ func (d *drainer) halt(ctx context.Context, s *snapshot.Snapshot) error {
 			fmt.Fprintf(d.Stdio.Out, "the reboot of %s has already been ordered\n", run.Turn.Node)
 		case record.Upgrading:
 			fmt.Fprintf(d.Stdio.Out, "the upgrade of %s has begun, and is not interrupted\n", run.Turn.Node)
-		default:
+		case record.Checking, record.Draining, record.Verifying, record.Returning:
 			fmt.Fprintln(d.Stdio.Out, runningTasksNote)
 		}
 		if d.params.Flag("detach") || !isDriven(s) {
