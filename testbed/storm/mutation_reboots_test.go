@@ -34,4 +34,19 @@ var rebootMutations = []mutation{
 		rule: "A run that has been shown as halted continues only by a command.",
 		edit: edit{"hactl/drain/store.go", "written.Lapse(e.now().Sub(written.Driver.Seen))", "written.Lapse(0)"},
 	},
+	{
+		name: "a run ignores the crash of an updated node", scenario: "updated-node-crashes-later", breaks: []string{invariants.HarmStops},
+		rule: "A run halts when a node that it has updated boots without an order.",
+		edit: edit{"hactl/drain/canary.go", "s.run.harms = append(s.run.harms, reboot)", "_ = reboot"},
+	},
+	{
+		name: "a run ignores that an updated node refuses VMs", scenario: "updated-node-refuses-vms", breaks: []string{invariants.HarmStops},
+		rule: "A run halts when a move to a node that it has updated fails.",
+		edit: edit{"hactl/drain/guests.go", "case s.isWatched(target) && !s.accepts(refusal):", "case false:"},
+	},
+	{
+		name: "a run does without the clean stop", scenario: "update-reaches-all-nodes", breaks: []string{invariants.StaysInHA},
+		rule: "A guest stays in HA for its shutdown wherever the daemons can do that without force.",
+		edit: edit{"internal/ha/steering.go", "return l != nil && l.CleanStop", "return false"},
+	},
 }

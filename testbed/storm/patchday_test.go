@@ -13,7 +13,8 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// harmlessPatchDay returns a scenario with one "cluster reboot", during which backups and replications begin at random.
+// harmlessPatchDay returns a scenario with one "cluster reboot", during which backups, replications and clones begin at random, and guests shut
+// themselves down.
 func harmlessPatchDay(seed uint64) string {
 	random := rand.New(rand.NewPCG(seed, 0))
 	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
@@ -37,11 +38,14 @@ func harmlessPatchDay(seed uint64) string {
 		add("guest", sid, node(), "ignored")
 		add("at 300 hand-start", sid)
 	}
-	add("at 310 ha-manager node1 cluster reboot --detach", pick("", "", "--stop "+guest(), "--restart "+guest()))
+	add("guest vm:203", node(), "ignored")
+	add("at 300 update", pick("good", "restarts"), "0")
+	add("at 310 ha-manager node1 cluster reboot --detach --upgrade --settle", pick("0", "60", "300"), pick("", "", "--stop "+guest(), "--restart "+guest()))
 	for at := 310 + random.IntN(30); at < 1200; at += 1 + random.IntN(120) {
-		add("at", fmt.Sprint(at), pick("backup "+node(), "replication "+guest()), fmt.Sprint(1+random.IntN(170)))
+		lasts := fmt.Sprint(" ", 1+random.IntN(170))
+		add("at", fmt.Sprint(at), pick("backup "+node()+lasts, "replication "+guest()+lasts, "clone vm:203"+lasts, "powers-off "+guest()))
 	}
-	add("end 2700")
+	add("end 3000")
 	return text.String()
 }
 
@@ -55,7 +59,7 @@ func TestRebootsWithHarmlessEventsFinishUnaided(t *testing.T) {
 			r, err := Run(h)
 			require.NoError(t, err)
 			require.Nil(t, r.Violation, text)
-			require.Equal(t, invariants.RebootCounts{Ordered: 3, Complete: 1}, r.Reboots, text)
+			require.Equal(t, invariants.RebootCounts{Upgraded: 3, Ordered: 3, Complete: 1}, r.Reboots, text)
 		})
 	}
 }

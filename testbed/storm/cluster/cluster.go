@@ -49,6 +49,7 @@ type Cluster struct {
 	SwitchoverFaults map[ha.SID]time.Duration
 	// MigrationCrashes holds, by guest, how its next live migration crashes it.
 	MigrationCrashes map[ha.SID]MigrationCrash
+	Repository       Update // the latest version
 	Fencing          fence.Config
 	needs            map[ha.SID]needs
 	trigger          *trigger // nil: none

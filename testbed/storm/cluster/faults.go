@@ -128,8 +128,10 @@ func (c *Cluster) EndFaults() {
 	c.SetLinks(nil)
 	clear(c.SwitchoverFaults)
 	clear(c.MigrationCrashes)
+	c.Repository.Effect = UpdateIsGood
 	for _, n := range c.Nodes {
 		n.BootsWithoutLink = 0
+		n.Packages.repair()
 		n.endFaults()
 	}
 }

@@ -199,6 +199,8 @@ func (a Agent) Start(sid ha.SID, _ bool) error {
 	switch c := a.Host.Cluster; {
 	case c.Loop.Now() < c.StartsFail[sid]:
 		c.MayFail[sid] = false
+	case a.Host.refusesAfterUpdate(sid):
+		c.MayFail[sid], task.Error = false, noKVM
 	case a.failsAtObstacle(sid, task):
 	case a.fails():
 		a.Host.noteFailedStart(sid, false)

@@ -164,6 +164,12 @@ func (m *Migration) transfer(online bool) bool {
 	if source == nil || !m.connected() || !m.To.Emu.Quorate() || m.To.HasProcess(m.SID) {
 		return false
 	}
+	if m.To.refusesAfterUpdate(m.SID) {
+		start := m.BeginTask(m.To, TaskStart, m.SID)
+		start.Error, m.task.Error = noKVM, noKVM
+		start.End(false)
+		return false
+	}
 	m.Source = source
 	m.Receiver = &IdleQEMU{State: ha.RunStateEmpty, Migration: m}
 	m.To.IdleQEMUs[m.SID] = m.Receiver

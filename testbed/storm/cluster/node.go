@@ -52,6 +52,7 @@ type Node struct {
 
 	TaskLog   []*Task // the latest tasks, which outlast a reboot
 	taskCount int
+	Packages  Packages
 	// BootsWithoutLink is for how long the guests' bridge has no uplink after the next boot.
 	BootsWithoutLink time.Duration
 
@@ -118,6 +119,7 @@ func (n *Node) SwitchOn() {
 		n.LoseLink(n.BootsWithoutLink, false)
 		n.BootsWithoutLink = 0
 	}
+	n.bootUpdate()
 	boots := n.Boots
 	boot := bootFrom + time.Duration(random.Int64N(int64(bootTo-bootFrom)))
 	if n.Cluster.Scenario.Steady > 0 {

@@ -62,6 +62,10 @@ type GuestObserver interface {
 	Resumes(n *Node, m *Instance, qemu *IdleQEMU)
 	// MigrationCrashed is called when a live migration has crashed its guest.
 	MigrationCrashed(sid ha.SID)
+	// UpdateHarms is called when a bad update shows on a node.
+	UpdateHarms(n *Node, what string)
+	// PowersOff is called when a guest shuts itself down.
+	PowersOff(sid ha.SID)
 	StartsWorker(n *Node, cmd action.Command)
 	WorkerResumed(n *Node, sid ha.SID)
 	// Restarted is called when a worker has ended a guest that failed its health check.

@@ -18,6 +18,7 @@ const (
 	TaskStop        TaskType = "the shutdown"
 	TaskMigrate     TaskType = "a migration"
 	TaskBackup      TaskType = "a backup"
+	TaskClone       TaskType = "a clone"
 	TaskReplication TaskType = "a replication"
 )
 
@@ -25,7 +26,7 @@ const (
 type Task struct {
 	ID    string
 	Type  TaskType
-	SID   ha.SID // "" for a backup job
+	SID   ha.SID // "" for a backup job or a clone
 	Live  bool   // a migration has started a QEMU on its target
 	Error string // the cause of a failure, if one is known
 
@@ -66,6 +67,37 @@ func (c *Cluster) Replicate(sid ha.SID, lasts time.Duration) {
 				defer p.BeginTask(n, TaskReplication, sid).End(true)
 				p.Pause(lasts)
 			})
+		}
+	}
+}
+
+// Clone fills a stopped guest with the disks of another. The new guest is locked meanwhile, and the task does not have its
+// ID (clone_vm in PVE/API2/Qemu.pm).
+func (c *Cluster) Clone(sid ha.SID, lasts time.Duration) {
+	for _, n := range c.Nodes {
+		if !n.IsUp() || !n.HasConfig(sid) || n.HasProcess(sid) || n.lockOfGuest(sid) != "" || c.HeldByAdmin[sid] {
+			continue
+		}
+		n.Start(NameAdmin, func(p *Process) {
+			defer p.BeginTask(n, TaskClone, "").End(true)
+			if (Agent{p}).WriteLock(sid, "clone") == nil {
+				p.Pause(lasts)
+				_ = Agent{p}.WriteLock(sid, "") // it fails without quorum
+			}
+		})
+	}
+}
+
+// leastUptime is how long a guest runs before it shuts itself down. Sooner after a move, that could not be told from a crash.
+const leastUptime = 90 * time.Second
+
+// PowerOff lets a guest shut itself down, unless it is being moved, or its node has booted or been upgraded since the beginning.
+func (c *Cluster) PowerOff(sid ha.SID) {
+	for _, n := range c.Nodes {
+		isUntouched := n.Boots == 1 && len(n.Packages.Upgrades) == 0
+		if g := n.Guests[sid]; g != nil && isUntouched && c.Loop.Now()-g.Since > leastUptime && !c.Migrates(sid) {
+			c.Observer.PowersOff(sid)
+			n.EndGuest(sid, "shuts itself down")
 		}
 	}
 }

@@ -89,7 +89,7 @@ func (in *Injector) runManager(p *cluster.Process, args ...string) {
 		return whatif.New(s, master)
 	}
 	env.Drain = &drain.Machine{
-		Files: files, Nodes: remoteNodes{in, p},
+		Files: files, Nodes: remoteNodes{in, p}, Apt: remoteNodes{in, p},
 		StartDriver: func(context.Context) error {
 			in.drains.restart(p.Host)
 			return nil
@@ -170,6 +170,7 @@ func (in *Injector) rebootCluster(n *cluster.Node, options []string) {
 	command := slices.Concat([]string{"cluster", "reboot"}, options)
 	if run := in.storedRun(); run != nil {
 		command = strings.Fields(run.ResumeCommand())[1:]
+		in.ByName[run.Turn.Node].ConfigurePackages()
 		// The administrator gives in at every fourth halt.
 		if run.Halt.Acceptable != nil && run.Driver.Term%4 == 0 {
 			command = append(command, "--accept", strings.Join(run.Halt.Acceptable, ","))

@@ -53,7 +53,12 @@ func (r remoteNodes) host(n *cluster.Node) drain.Host {
 	for _, g := range r.in.Scenario.Guests {
 		if n.HasProcess(g.SID) {
 			host.Processes = append(host.Processes, g.SID)
+			host.Parts[record.Multipath]["disk-"+g.SID.Name()] = 2 // some storage plugins map a LUN only where its guest runs
 		}
+	}
+	host.Upgrading = n.Packages.IsUpgrading()
+	if n.Packages.Unconfigured {
+		host.Unconfigured = []string{packageName}
 	}
 	for _, task := range n.TaskLog {
 		host.Tasks = append(host.Tasks, drain.NodeTask{

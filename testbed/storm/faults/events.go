@@ -148,8 +148,12 @@ var actions = map[string]verb{
 		in.MigrationCrashes[a.sid] = cluster.MigrationCrash(a.words[0])
 	}},
 	// After its next boot, the guests of the node have no network for SECONDS.
-	"returns-broken":   {"NODE SECONDS", func(_ *Injector, a args) { a.node.BootsWithoutLink = a.d }},
-	"replication":      {"GUEST SECONDS", func(in *Injector, a args) { in.Replicate(a.sid, a.d) }},
+	"returns-broken": {"NODE SECONDS", func(_ *Injector, a args) { a.node.BootsWithoutLink = a.d }},
+	"replication":    {"GUEST SECONDS", func(in *Injector, a args) { in.Replicate(a.sid, a.d) }},
+	// The repository gets a new version with this [cluster.UpdateEffect].
+	"update":           {"good|restarts|crashes|refuses|fails SECONDS", func(in *Injector, a args) { in.Publish(cluster.UpdateEffect(a.words[0]), a.d) }},
+	"clone":            {"GUEST SECONDS", func(in *Injector, a args) { in.Clone(a.sid, a.d) }},
+	"powers-off":       {"GUEST", func(in *Injector, a args) { in.PowerOff(a.sid) }},
 	"cluster-shutdown": {"SECONDS by-command|at-boot", func(in *Injector, a args) { in.shutDown(a.d, a.words[0]) }},
 	// The words are a node and the arguments of a command that drains nodes, see drain.go.
 	"ha-manager": {"...", func(in *Injector, a args) { in.manage(in.ByName[a.words[0]], a.words[1:]...) }},

@@ -64,6 +64,7 @@ func (in *Injector) repair(begun time.Duration, times int) {
 			n.CutPower(time.Second)
 		}
 		n.ClearBackupLocks()
+		n.ConfigurePackages()
 		n.SwitchOn() // a fence device may have left it off
 	}
 	in.Loop.After(repairDelay, func() { in.repair(begun, times-1) })

@@ -118,6 +118,7 @@ func (a *Audit) EverySecond() {
 		v.lookForBarrierWait()
 		v.lookForEndlessShutdown()
 		a.reboots.noteVoter(v.n)
+		a.reboots.notePerlDaemons(v.n)
 	}
 	a.look()
 	a.commands.lookAtTargets()

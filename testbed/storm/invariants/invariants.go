@@ -47,6 +47,8 @@ const (
 	HarmsOnce       = "I35 a miswired fence device switches off a member at most once, and the administrator is notified"
 	LastResort      = "I36 an unproven fence device switches a node off only where self-fencing cannot recover its guests"
 	RunsIfItCan     = "I37 a wanted guest that some node can safely run runs without help, and an unfit node is not reset"
+	HarmStops       = "I38 a run updates no other node after one that it has updated has shown harm"
+	StaysInHA       = "I39 under our daemons, a run takes no running guest out of HA"
 )
 
 // All lists the invariants in the order of their numbers.
@@ -54,7 +56,7 @@ var All = []string{
 	NoDefect, NotTwice, Locked, Watched, HolderDead, OnePlace, Runs, Readable, NoReset, NoRoguePowerOff,
 	Protected, InTime, Survives, Margin, TrueCauses, PolicyLimits, CleanShutdown, Unarmed, PowerKept, NoWait,
 	NoLateWrite, NotReset, JustifiedKill, NoWorse, Explained, Evacuates, NoHarm, StopsOnDemand, StatusIsTrue, OneWorker,
-	ComesToRest, SafeReboot, ShutdownEnds, NoGuestWorseOff, HaltHolds, HarmsOnce, LastResort, RunsIfItCan,
+	ComesToRest, SafeReboot, ShutdownEnds, NoGuestWorseOff, HaltHolds, HarmsOnce, LastResort, RunsIfItCan, HarmStops, StaysInHA,
 }
 
 // CheckNumbers returns an error if one of the numbers, such as "I3", is not that of an invariant.

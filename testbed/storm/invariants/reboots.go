@@ -15,17 +15,19 @@ import (
 const blindTime = 5 * time.Second
 
 // RebootCounts counts what "cluster reboot" has done.
-type RebootCounts struct{ Ordered, Halted, Complete int }
+type RebootCounts struct{ Upgraded, Ordered, Halted, Complete int }
 
 // Add adds other counts.
 func (c *RebootCounts) Add(other RebootCounts) {
+	c.Upgraded += other.Upgraded
 	c.Ordered += other.Ordered
 	c.Halted += other.Halted
 	c.Complete += other.Complete
 }
 
 func (c RebootCounts) String() string {
-	return fmt.Sprintf("%d reboots of nodes were ordered, %d runs were completed, and %d times one halted", c.Ordered, c.Complete, c.Halted)
+	return fmt.Sprintf("%d upgrades and %d reboots of nodes were ordered, %d runs were completed, and %d times one halted",
+		c.Upgraded, c.Ordered, c.Complete, c.Halted)
 }
 
 // rebootAudit checks [SafeReboot].
@@ -44,6 +46,7 @@ func (r *rebootAudit) noteVoter(n *cluster.Node) {
 // CheckRebootOrder is called when a node receives the order to reboot from a driver.
 func (a *Audit) CheckRebootOrder(driver, target *cluster.Node) {
 	a.checkNotHalted(driver, target)
+	a.checkNoHarm(target, "rebooted")
 	a.reboots.counts.Ordered++
 	now := a.c.Loop.Now()
 	var remaining []*cluster.Node

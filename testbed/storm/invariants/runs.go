@@ -33,7 +33,8 @@ type storedRun struct {
 		Term int   `json:"term"`
 		Seen int64 `json:"seen"`
 	} `json:"driver"`
-	Turn struct {
+	Waiting []string `json:"waiting"` // the reasons of a halt
+	Turn    struct {
 		Node  string `json:"node"`
 		Phase string `json:"phase"`
 	} `json:"turn"`
@@ -56,13 +57,16 @@ type runAudit struct {
 	requests *hacfg.Resources
 	terms    map[*cluster.Node]driverTerm // in which the driver of each node has written last
 	halted   map[driverTerm]time.Duration // when each was first shown as halted
+	updates  updateAudit
+	// mixedUntil is until when a driver may have to allow for a Perl daemon.
+	mixedUntil time.Duration
 }
 
 // followRun is called for each file that is written.
 func (a *Audit) followRun(p *cluster.Process, name string, data []byte) {
 	r := &a.reboots.runAudit
 	if name == store.ResourcesFile && a.c.DrainUnit != nil {
-		r.noteRequests(data, p.Name == cluster.NameDrain)
+		a.noteRequests(p, data)
 	}
 	var run storedRun
 	if name != store.DrainFile && name != store.LastDrainFile || json.Unmarshal(data, &run) != nil {
@@ -71,8 +75,12 @@ func (a *Audit) followRun(p *cluster.Process, name string, data []byte) {
 	before := r.run
 	r.run = run
 	lazymap.Set(&r.terms, p.Host, driverTerm{run.ID, run.Driver.Term})
+	if run.State == "halted" {
+		r.updates.noteHalt(strings.Join(run.Waiting, "\n"))
+	}
 	switch {
 	case run.ID != before.ID:
+		r.updates = updateAudit{}
 		r.began, r.moved, r.crashed = a.c.Loop.Now(), nil, nil
 	case run.Driver.Term != before.Driver.Term:
 		r.crashed = nil
@@ -88,7 +96,9 @@ func (a *Audit) followRun(p *cluster.Process, name string, data []byte) {
 }
 
 // noteRequests forgets the guests that the administrator stops.
-func (r *runAudit) noteRequests(data []byte, byDriver bool) {
+func (a *Audit) noteRequests(p *cluster.Process, data []byte) {
+	r, byDriver := &a.reboots.runAudit, p.Name == cluster.NameDrain
+	managed := slices.DeleteFunc(slices.Sorted(maps.Keys(a.homes)), func(sid ha.SID) bool { return !r.isManaged(sid) })
 	wanted := slices.DeleteFunc(slices.Collect(maps.Keys(r.moved)), r.isUnwanted)
 	r.requests, _ = hacfg.ParseResources(store.ResourcesFile, data) // I7 checks the file
 	for _, sid := range wanted {
@@ -96,7 +106,13 @@ func (r *runAudit) noteRequests(data []byte, byDriver bool) {
 			delete(r.moved, sid)
 		}
 	}
+	if byDriver {
+		a.checkStaysInHA(managed)
+	}
 }
+
+// PowersOff implements [cluster.Observer].
+func (a *Audit) PowersOff(sid ha.SID) { delete(a.reboots.moved, sid) }
 
 func (r *runAudit) isUnwanted(sid ha.SID) bool {
 	if r.requests == nil || r.requests.ByID[sid] == nil {
@@ -152,6 +168,6 @@ func (a *Audit) NoteShownAsHalted(reader, driver *cluster.Node, run string, numb
 func (a *Audit) checkNotHalted(driver, target *cluster.Node) {
 	r := &a.reboots.runAudit
 	if at, wasShown := r.halted[r.terms[driver]]; wasShown {
-		a.violated(HaltHolds, "%s is rebooted by a run that was shown as halted at %.0f, and has not been resumed", target.Name, at.Seconds())
+		a.violated(HaltHolds, "%s is updated by a run that was shown as halted at %.0f, and has not been resumed", target.Name, at.Seconds())
 	}
 }
