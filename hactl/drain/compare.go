@@ -54,6 +54,11 @@ func (s *step) compareNode(node string) (all []Objection) {
 	case host.Err != nil:
 		return []Objection{{Name: nameOf(nodeSilent, node), Text: host.Err.Error(), weight: lacking, unfit: node}}
 	}
+	isDown := func(sid ha.SID) bool { return s.Home(sid) == node && !host.Guests[sid].Running }
+	if !slices.ContainsFunc(s.guestsToRun(), isDown) {
+		before.Boot = host.Boot.ID
+		s.run.Baseline.Nodes[node] = before
+	}
 	add := func(kind record.PartKind, part, text string) {
 		o := Objection{Name: partName(kind, node, part), Text: text, weight: worse, unfit: node}
 		if kind == record.Storage {
@@ -150,24 +155,27 @@ func (s *step) compareGuest(sid ha.SID) []Objection {
 	return nil
 }
 
-// isUnrelatedEnd reports whether a guest outside HA may have shut itself down, and says nothing about the run. That is not so
-// if its node has booted since the run began.
+// isUnrelatedEnd reports whether a guest outside HA may have shut itself down, and says nothing about the run.
 func (s *step) isUnrelatedEnd(sid ha.SID) bool {
 	home := s.Home(sid)
-	boot := s.run.Baseline.Nodes[home].Boot
-	hasBooted := boot != "" && boot != s.host(home).Boot.ID
-	return !isManaged(s.Snapshot, sid) && !s.isSuspect(home) && !hasBooted
+	return !isManaged(s.Snapshot, sid) && !s.isSuspect(home) && !s.hasGoneDown(home)
+}
+
+// hasGoneDown reports whether a node is shutting down, or has booted since all its guests last ran.
+func (s *step) hasGoneDown(node string) bool {
+	before, now := s.run.Baseline.Nodes[node].Boot, s.host(node).Boot
+	return now.Stopping || before != "" && before != now.ID
 }
 
 // wasStoppedOnPurpose reports whether a request or a task explains why a guest does not work.
-func (v *Survey) wasStoppedOnPurpose(sid ha.SID) bool {
-	task := v.lastTask(sid, v.Home(sid), StartTask, StopTask, PauseTask, RebootTask, MigrateTask)
-	now, _ := v.guest(sid)
+func (s *step) wasStoppedOnPurpose(sid ha.SID) bool {
+	task := s.lastTask(sid, s.Home(sid), StartTask, StopTask, PauseTask, RebootTask, MigrateTask)
+	now, _ := s.guest(sid)
 	switch {
 	case now.Running:
 		return task.Kind == PauseTask
-	case isManaged(v.Snapshot, sid):
-		return !isWanted(v.Service(sid))
+	case isManaged(s.Snapshot, sid):
+		return !isWanted(s.Service(sid))
 	}
-	return task.Kind == StopTask
+	return task.Kind == StopTask && !s.hasGoneDown(s.Home(sid)) // the shutdown of a node has such tasks too
 }
