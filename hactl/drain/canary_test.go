@@ -62,7 +62,7 @@ func TestUpdatedNodeIsWatched(t *testing.T) {
 	inAndOutsideHA(t, "a refusal can be overruled", func(c *cluster, add adder) {
 		add("vm:100", "node3")
 		c.inPhase("node2", record.Rebooting, func() { c.nodes["node2"].refusesGuests = true })
-		c.says(1, "cluster reboot --nodes node2,node3", "node2, which this run has updated, has not taken a guest", "--accept refused:node2")
+		c.says(1, "cluster reboot --nodes node2,node3", "node2, which this run has updated, has not taken vm:100", "--accept refused:node2")
 		c.says(0, "cluster reboot --resume --accept refused:node2")
 	})
 	t.Run("a crash during a pause halts the resumed run once", func(t *testing.T) {

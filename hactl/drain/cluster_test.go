@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"regexp"
 	"slices"
@@ -111,6 +112,16 @@ func withCluster(t *testing.T, size int, test func(c *cluster)) {
 	t.Helper()
 	t.Run("own", func(t *testing.T) { withStack(t, size, false, test) })
 	t.Run("perl", func(t *testing.T) { withStack(t, size, true, test) })
+}
+
+// withSampledStack is withCluster for the cases of a long test. With -short, they take turns with the stacks.
+func withSampledStack(t *testing.T, size int, test func(c *cluster)) {
+	t.Helper()
+	if !testing.Short() {
+		withCluster(t, size, test)
+		return
+	}
+	withStack(t, size, crc32.ChecksumIEEE([]byte(t.Name()))%2 == 0, test)
 }
 
 func withStack(t *testing.T, size int, isPerl bool, test func(c *cluster)) {

@@ -130,6 +130,7 @@ func (s *step) compareGuest(sid ha.SID) []Objection {
 	case home == "":
 		delete(s.run.Baseline.Running, sid)
 	case belongs && (g.damage != unharmed || !g.State.Is(record.Up, record.Arrived, record.Booting)):
+	case !s.Online[home] && s.urgent: // the halt names the node and the guest
 	case !s.Online[home]:
 		return []Objection{objectf(lacking, "%s is on %s, which has gone offline", sid, home).named(nameOf(nodeSilent, home))}
 	case now.works(), s.host(home).Err != nil: // compareNode reports the second

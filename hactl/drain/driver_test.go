@@ -177,7 +177,7 @@ func TestHalt(t *testing.T) {
 	} {
 		for _, next := range []string{"resume", "cancel"} {
 			t.Run(name+", then "+next, func(t *testing.T) {
-				withCluster(t, 6, func(c *cluster) {
+				withSampledStack(t, 6, func(c *cluster) {
 					c.addUsual()
 					c.addCeph()
 					c.add("vm:300", "node2").running = false
@@ -266,7 +266,7 @@ func TestDriverDies(t *testing.T) {
 		prepare(c)
 		c.says(0, command)
 		require.Equal(t, record.Done, c.settle().State)
-		writes = c.writes
+		writes = max(writes, c.writes)
 	})
 	require.Greater(t, writes, 30)
 	for n := 1; n <= writes; n += writes / sample.Size(writes) {
@@ -274,7 +274,7 @@ func TestDriverDies(t *testing.T) {
 			// A death within a call falls between the write and its action, and a later one falls after the action.
 			for _, delay := range []time.Duration{0, time.Millisecond} {
 				t.Run(fmt.Sprintf("write %d and %v, then %s", n, delay, next), func(t *testing.T) {
-					withCluster(t, 3, func(c *cluster) {
+					withSampledStack(t, 3, func(c *cluster) {
 						prepare(c)
 						before := c.places()
 						c.do(func() {

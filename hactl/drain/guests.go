@@ -143,7 +143,7 @@ func (s *step) noteFailedMove(g member, target, text string) {
 	case target == s.node && !s.isLeaving():
 		g.fail(unharmed, objectf(failed, "%s", text).named(nameOf(guestAway, g.SID)))
 	case s.isWatched(target) && !s.accepts(refusal):
-		g.fail(unharmed, objectf(failed, "%s, which this run has updated, has not taken a guest: %s", target, text).named(refusal))
+		g.fail(unharmed, objectf(failed, "%s, which this run has updated, has not taken %s: %s", target, g.SID, text).named(refusal))
 	case len(g.avoid) >= maxMoveFailures && s.isLeaving():
 		s.giveUpMoving(g)
 	default:

@@ -45,6 +45,9 @@ func (s *step) checkMissingNode(node string) {
 	mayHaveGuests := node == s.node && s.turn.Phase == record.Draining
 	isLost := s.age(node) >= lossTime && (!hasAnnounced || mayHaveGuests || s.Manager.NodeStatus[node] == ha.NodeFence)
 	text := node + " has gone offline"
+	if s.isWatched(node) {
+		text += " after its update"
+	}
 	switch {
 	case s.isLeaving() && !isLost:
 		s.object(objectf(lacking, "%s", text))
