@@ -52,7 +52,7 @@ var nodeCommands = []nodeCommand{
 	{`sleep \d+`, (*nestedCluster).once},
 
 	{`ha-manager fence device add .* password=- .*`, (*nestedCluster).withPassword},
-	{`ha-manager (cluster reboot|watchdog drill --yes)`, (*nestedCluster).untilNodeGoesDown},
+	{`ha-manager (cluster reboot --settle 30|watchdog drill --yes)`, (*nestedCluster).untilNodeGoesDown},
 	{`ha-manager history --export \S+`, (*nestedCluster).saveFile},
 	{`(pveversion|journalctl) \S+ >\S+`, (*nestedCluster).saveFile},
 	{`ha-manager doctor --all &>\S+`, (*nestedCluster).saveWarnings},

@@ -9,6 +9,7 @@ import (
 
 	"pveha/hactl/drain/record"
 	"pveha/internal/ha"
+	"pveha/internal/store"
 )
 
 // timeOf returns when the last run has logged the first step that contains a text.
@@ -64,6 +65,22 @@ func TestUpdatedNodeIsWatched(t *testing.T) {
 		c.inPhase("node2", record.Rebooting, func() { c.nodes["node2"].refusesGuests = true })
 		c.says(1, "cluster reboot --nodes node2,node3", "node2, which this run has updated, has not taken vm:100", "--accept refused:node2")
 		c.says(0, "cluster reboot --resume --accept refused:node2")
+	})
+	t.Run("a container that does not start there is not sent again, nor is another", func(t *testing.T) {
+		withCluster(t, 3, func(c *cluster) {
+			c.addService("ct:200", "node2")
+			c.addService("ct:201", "node2")
+			c.do(func() { c.files[store.DatacenterFile] = "max_workers: 1\n" })
+			c.inPhase("node2", record.Returning, func() {
+				c.events = nil
+				for _, g := range c.guests {
+					g.cannotStartOn, g.fallback = "node2", "node1"
+				}
+			})
+			c.says(1, "cluster reboot", "ct:200 has not started on node2 (directory '/mnt/data' does not exist)")
+			require.Equal(t, []string{"ct:200 node2"}, c.happened("command"))
+			require.Len(t, c.places(), 2)
+		})
 	})
 	t.Run("a crash during a pause halts the resumed run once", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {

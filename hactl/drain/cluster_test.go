@@ -92,6 +92,7 @@ type guest struct {
 	// during the transfer.
 	failure       string
 	cannotStartOn string
+	fallback      string        // the node to which HA relocates it after a failed start
 	shutdownTime  time.Duration // 0 for moveTime
 	agentDelay    time.Duration // from its start until its agent answers
 	agentAt       time.Time
@@ -342,7 +343,11 @@ func (c *cluster) step(sid ha.SID, request ha.RequestState) {
 		s.State, s.Running, g.running = ha.Stopped, false, false
 	case !s.Running && (!isInMaintenance || isHeld), !g.running && g.failure != "source":
 		s.State, s.Running = ha.Started, c.start(sid) == ""
-		if !s.Running {
+		switch {
+		case s.Running:
+		case g.fallback != "":
+			g.node, s.Node = g.fallback, g.fallback
+		default:
 			s.State = ha.Error
 		}
 	case isHeld:

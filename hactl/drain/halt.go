@@ -86,9 +86,12 @@ func (s *step) conclude() {
 	case s.elapsed(s.run.progressed) >= s.run.timeout():
 		s.halt(append(s.objections, objectf(failed, "no progress for %d s", s.run.Options.Timeout)))
 	default:
-		s.run.Waiting, _ = describeAll(s.objections)
-		mayHang := mustHalt || s.has(foreign) || s.turn.Phase == record.Upgrading
-		if mayHang && s.elapsed(s.run.stepped) >= s.run.timeout() {
+		reasons, _ := describeAll(s.objections)
+		if !slices.Equal(reasons, s.run.Waiting) && !mustHalt {
+			s.run.changed = s.Time
+		}
+		s.run.Waiting = reasons
+		if s.has(foreign, working) && s.elapsed(s.run.changed) >= s.run.timeout() {
 			s.notify("is waiting at "+s.node, fmt.Sprintf("%s. It has waited for %d s, and goes on when that ends.",
 				capitalized(snapshot.NewDrainReport(s.run.Record).Text), s.run.Options.Timeout))
 		}

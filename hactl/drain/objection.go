@@ -33,8 +33,8 @@ const (
 	lacking               // the same, for something that worked before and can take as long as a boot to come back
 	worse                 // when it has lasted for recoveryTime
 	busy                  // never: something is under way that ends by itself
-	foreign               // never, but the administrator is told after the timeout: it is somebody else's task
-	working               // never, and no halt cuts it short: the run has ordered it
+	foreign               // never, but it is reported if nothing changes for the timeout: it is somebody else's task
+	working               // the same, and no halt cuts it short: the run has ordered it
 	failed                // at once
 	paused                // at once and without a notification, because the administrator has asked for it
 )

@@ -33,6 +33,9 @@ func (s *step) awaitMaster(g member) (isUnderWay bool) {
 	}
 	s.followMove(g)
 	status := service.Status
+	for _, node := range status.FailedNodes { // a start can fail without a task
+		s.noteFailedStart(g, node)
+	}
 	if status.State.Moves() && g.State.Is(record.Up, record.Arrived, record.Booting) {
 		s.become(g, record.Moving)
 	}
@@ -98,6 +101,22 @@ func (s *step) judgeFailedMove(g member, target string) {
 		text = fmt.Sprintf("the migration of %s back to %s has failed (%s)", g.SID, target, cause)
 	}
 	s.noteFailedMove(g, target, text)
+}
+
+// noteFailedStart notes that a service which is moved with a restart has not started on a node. HA then tries another, and
+// the run must not send it there again and again.
+func (s *step) noteFailedStart(g member, node string) {
+	if !g.Managed || g.State != record.Moving || s.movesLive(g.SID) || slices.Contains(g.avoid, node) {
+		return
+	}
+	g.avoid = append(slices.Clip(g.avoid), node)
+	failure := objectf(failed, "%s has not started on %s%s", g.SID, node, g.because()).named(nameOf(nodeRefuses, node))
+	if node == s.node {
+		failure.Name = nameOf(guestAway, g.SID)
+	}
+	if s.isSuspect(node) && !s.accepts(failure.Name) {
+		g.fail(harmedByMove, failure)
+	}
 }
 
 // wasHeld reports whether an order of the master has only failed because of somebody else's task.

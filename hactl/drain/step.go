@@ -16,9 +16,10 @@ type Run struct {
 	*record.Record
 	turn turnMemory
 
-	// progressed is when the run last made progress. stepped is the same without the time that it has waited for tasks.
-	progressed, stepped time.Time
-	since               map[string]time.Time // when each regression, by its name, and each missing node was first seen
+	progressed time.Time            // when the run last made progress, which includes waiting for a task
+	stepped    time.Time            // when it last added a line to its progress
+	changed    time.Time            // when what it waits for has last changed
+	since      map[string]time.Time // when each regression, by its name, and each missing node was first seen
 	// harms are the failures that are about a node, or about a guest outside the turn.
 	harms    []Objection
 	notified string // the subject of the last notification about a run that is not halted
@@ -42,7 +43,7 @@ type turnMemory struct {
 
 // NewRun prepares a record for the first step of a driver.
 func NewRun(r *record.Record, now time.Time) Run {
-	return Run{Record: r, progressed: now, stepped: now}
+	return Run{Record: r, progressed: now, stepped: now, changed: now}
 }
 
 func (r Run) clone() Run {

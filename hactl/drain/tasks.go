@@ -128,6 +128,9 @@ func (s *step) judgeListedTask(g member, node string, task NodeTask) {
 		}
 	case task.Kind != MigrateTask: // the log of a migration says more than the start on its target
 		g.cause = cmp.Or(g.cause, task.Error)
+		if task.Kind == StartTask && node != cmp.Or(g.Target, s.node) {
+			s.noteFailedStart(g, node)
+		}
 	default:
 		g.cause = cmp.Or(log.Cause, task.Error+", see the task "+task.ID)
 		if home != node && s.lastTask(sid, node, MigrateTask).ID == task.ID && !s.Jobs[sid].Failed {
