@@ -30,7 +30,7 @@ type attempt struct {
 	avoid        []string // the targets of its failed moves
 	moveErrors   []string
 	collisions   int       // the tasks that another task has kept from beginning
-	blockedSince time.Time // when its way back was first found blocked
+	blockedSince time.Time // when its way was first found blocked
 
 	// The rest is for a guest in HA.
 	command     ha.Command // the last one, until the master has followed or refused it
@@ -112,7 +112,8 @@ func (g member) because() string {
 // forgetObstacles forgets what has kept guests from leaving, when the turn changes its direction.
 func (s *step) forgetObstacles() {
 	for _, g := range s.guests() {
-		g.avoid, g.moveErrors, g.refusals, g.wantsIgnore = nil, nil, 0, false
+		g.avoid, g.moveErrors, g.refusals = nil, nil, 0
+		g.blockedSince, g.wantsIgnore = time.Time{}, false
 		if g.damage == unharmed {
 			g.failure = Objection{}
 		}

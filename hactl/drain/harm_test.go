@@ -242,6 +242,11 @@ func TestAnotherTargetIsTried(t *testing.T) {
 		c.says(0, "node drain node2", "(online migrate failure)", "vm:100 has moved from node2 to node3")
 		require.Zero(c.t, c.state().guests["vm:100"].starts)
 	})
+	inAndOutsideHA(t, "none is possible any more", func(c *cluster, add adder) {
+		g := add("vm:100", "node2")
+		c.inPhase("node2", record.Draining, func() { g.config = "hostpci0: 01:00\n" })
+		require.NotContains(c.t, c.says(1, "node drain node2", "hostpci0"), "no progress")
+	})
 	inAndOutsideHA(t, "all refuse", func(c *cluster, add adder) {
 		add("vm:100", "node2")
 		c.do(func() { c.nodes["node1"].refusesGuests, c.nodes["node3"].refusesGuests = true, true })

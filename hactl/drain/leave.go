@@ -1,8 +1,10 @@
 package drain
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"pveha/hactl/drain/record"
 	"pveha/hactl/whatif"
@@ -15,6 +17,9 @@ func (s *step) check() {
 	s.review()
 	host := s.host(s.node)
 	if s.await(host.whyAway(s.node)) {
+		return
+	}
+	if s.checkDpkg(); s.hasLastingRegression {
 		return
 	}
 	if s.run.Options.Upgrade && !s.checkUpdates() {
@@ -206,13 +211,25 @@ func (s *step) isOpen(g member, way whatif.Departure) bool {
 	case g.refusals >= maxRefusals, way.Blocked != "" && g.refusals > 0 && g.moveErrors == nil:
 		g.fail(unharmed, objectf(failed, "the master does not move %s: see 'ha-manager explain %[1]s'", g.SID))
 	case way.Blocked == "":
+		g.blockedSince = time.Time{}
 		return way.Target != ""
 	case g.moveErrors != nil:
 		s.giveUpMoving(g)
 	default:
-		s.object(blocked([]whatif.Departure{way})...)
+		s.awaitWay(g, blocked([]whatif.Departure{way})[0], recoveryTime)
 	}
 	return false
+}
+
+// awaitWay waits for a guest whose way is blocked. If it stays so, the guest has failed.
+func (s *step) awaitWay(g member, blocker Objection, patience time.Duration) {
+	g.blockedSince = cmp.Or(g.blockedSince, s.Time)
+	if s.elapsed(g.blockedSince) < patience {
+		s.insist(blocker)
+		return
+	}
+	blocker.weight = failed
+	g.fail(unharmed, blocker)
 }
 
 // departures places the guests that are still on the node around those that are being moved. avoid adds to the nodes to

@@ -157,6 +157,7 @@ func (s *step) bringBack(g member, mayMove, isOpen bool) {
 		if s.canStart(g, isOpen) && s.isFree(g) {
 			s.start(g)
 		}
+	case g.Managed && now.Node == s.node && !isOpen: // only the steering keeps the master from moving it
 	case isPlaced, g.Managed && g.State == record.Excused:
 		if now.Node != s.node && (g.State == record.Up || !g.Managed) {
 			s.say("%s stays on %s%s", g.SID, now.Node, whyAway)
@@ -206,16 +207,7 @@ func (s *step) moveBack(g member, now Guest) {
 		s.move(g, way)
 		return
 	}
-	if g.blockedSince.IsZero() {
-		g.blockedSince = s.Time
-	}
-	blocker := objectf(waiting, "%s stays on %s: %s", g.SID, now.Node, way.Blocked).named(nameOf(guestAway, g.SID))
-	if s.elapsed(g.blockedSince) < reportTime {
-		s.object(blocker)
-		return
-	}
-	blocker.weight = failed
-	g.fail(unharmed, blocker)
+	s.awaitWay(g, objectf(waiting, "%s stays on %s: %s", g.SID, now.Node, way.Blocked).named(nameOf(guestAway, g.SID)), reportTime)
 	if g.State == record.Down {
 		s.start(g)
 	}

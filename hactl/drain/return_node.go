@@ -17,11 +17,7 @@ func (s *step) checkNode() (inactive []string) {
 			s.lack("", "%s", text)
 		}
 	}
-	if isHalfUpgraded := s.run.Options.Upgrade && s.run.UpdatedNode(s.node) != nil && len(host.Unconfigured) > 0; isHalfUpgraded {
-		for _, o := range host.upgradeActivity(s.node) {
-			s.lack(o.Name, "%s", o.Text)
-		}
-	}
+	s.checkDpkg()
 	if hasRebooted := s.turn.Boot != "" && s.turn.Boot != host.Boot.ID; !hasRebooted {
 		memory.hasStorages, memory.hasCeph = true, true
 	}

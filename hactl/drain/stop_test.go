@@ -112,6 +112,16 @@ func TestStop(t *testing.T) {
 			c.requireProtected("vm:100")
 		})
 	})
+	t.Run("the master does not migrate it from a node that has returned broken", func(t *testing.T) {
+		withStack(t, 3, false, func(c *cluster) {
+			c.addService("vm:100", "node2")
+			c.do(func() { c.nodes["node2"].bootsBroken = true })
+			c.says(1, "cluster reboot --stop 100", "vm:100 runs on node2 again", "has lost an uplink")
+			time.Sleep(time.Minute)
+			require.True(t, c.state().requests["node2"].Maintenance)
+			require.Empty(t, c.happened("live"))
+		})
+	})
 	t.Run("explain names the drain", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.addService("vm:100", "node2")

@@ -105,6 +105,23 @@ func (s *step) upgrade() {
 	}
 }
 
+// checkDpkg fails if the run's own upgrade has left packages half installed, and nobody is repairing them.
+func (s *step) checkDpkg() {
+	host := s.host(s.node)
+	if !s.run.Options.Upgrade || s.run.UpdatedNode(s.node) == nil || len(host.Unconfigured) == 0 {
+		return
+	}
+	for _, o := range host.upgradeActivity(s.node) {
+		o.weight, o.unfit = lacking, s.node
+		if !host.Upgrading {
+			o.weight, o.Text = failed, o.Text+", or install the earlier version"
+		}
+		if s.object(o) && o.weight == failed {
+			s.hasLastingRegression = true
+		}
+	}
+}
+
 // earlierVersions says what the first node had before its upgrade, if it has had one.
 func earlierVersions(r *record.Record) []string {
 	if len(r.Updated) == 0 {

@@ -58,12 +58,12 @@ func TestUpgrade(t *testing.T) {
 		before := c.places()
 		c.badPackage = func(*node) string { return "dpkg: error processing package qemu (--configure)" }
 		c.says(1, command, "apt has failed on node2", "error processing package qemu", "node2 had qemu=1")
-		c.says(1, "cluster reboot --resume --timeout 20", "run 'dpkg --configure -a' there")
+		require.NotContains(c.t, c.says(1, "cluster reboot --resume", "run 'dpkg --configure -a' there"), "no progress")
 		require.Empty(c.t, c.happened("reboot"))
 		c.do(func() { require.Empty(c.t, c.runningOn("node2")) })
 
 		c.do(func() { c.badPackage, c.nodes["node2"].unconfigured = nil, nil })
-		c.says(0, "cluster reboot --resume --timeout 900")
+		c.says(0, "cluster reboot --resume")
 		require.Equal(c.t, record.Done, c.settle().State)
 		require.Equal(c.t, []string{"node2", "node3", "node1"}, c.happened("reboot"))
 		c.requireClean(before)
@@ -71,7 +71,7 @@ func TestUpgrade(t *testing.T) {
 	withUpdate(t, "a half upgraded node gets no guest back", func(c *cluster) {
 		c.badPackage = func(*node) string { return "E: Sub-process /usr/bin/dpkg returned an error code (1)" }
 		c.says(1, command)
-		c.says(1, "cluster reboot --cancel --timeout 20", "--accept dpkg:node2")
+		require.NotContains(c.t, c.says(1, "cluster reboot --cancel", "--accept dpkg:node2", "node2 had qemu=1"), "no progress")
 		c.do(func() { require.Empty(c.t, c.runningOn("node2")) })
 	})
 	withUpdate(t, "a version that appears during the run halts it", func(c *cluster) {

@@ -71,6 +71,8 @@ func (r *Record) Remedy() remedy.Remedy {
 	case r.Turn.Phase == Returning:
 		advice = remedy.New("Remove the cause, then {run} %s, or %s to reboot no other node. If that is not possible, %s ends the run as it is",
 			r.Resume(), r.Cancel(), r.Forget())
+	case r.Options.Upgrade:
+		advice = remedy.New("Remove the cause, then {run} %s, or end it with %s, which keeps what is installed", r.Resume(), r.Cancel())
 	default:
 		advice = remedy.New("Remove the cause, then {run} %s, or undo it with %s", r.Resume(), r.Cancel())
 	}
