@@ -131,6 +131,31 @@ func (s *step) tryUpdatedNode() bool {
 	return false
 }
 
+// refusalName returns the name with which the run goes on although a node does not take a guest.
+func (s *step) refusalName(g member, node string) string {
+	if node == s.node {
+		return nameOf(guestAway, g.SID)
+	}
+	return nameOf(nodeRefuses, node)
+}
+
+// retreat moves a guest back that an updated node has failed to start, so that it can be started where it ran before. HA does
+// that for its own guests.
+func (s *step) retreat(g member) {
+	last := g.lastMove
+	isStranded := g.State == record.Down && g.damage != unharmed && !s.movesLive(g.SID) && s.Home(g.SID) == last.Target
+	if !isStranded || s.run.UpdatedNode(last.Target) == nil || !s.isFree(g) || s.host(last.Node).Err != nil {
+		return
+	}
+	g.failure.Name = s.refusalName(g, last.Target)
+	s.run.harms = append(s.run.harms, g.failure)
+	g.damage, g.lastMove = unharmed, record.Task{}
+	if last.Node != s.node {
+		g.Target = last.Node
+	}
+	s.begin(g, record.Task{Action: record.Migrate, SID: g.SID, Node: last.Target, Target: last.Node, LocalDisks: last.LocalDisks})
+}
+
 // arrivalTime is for how long after a move or a start the end of a guest is put down to that.
 const arrivalTime = time.Minute
 

@@ -82,6 +82,28 @@ func TestUpdatedNodeIsWatched(t *testing.T) {
 			require.Len(t, c.places(), 2)
 		})
 	})
+	t.Run("a guest outside HA that does not start there goes back", func(t *testing.T) {
+		for _, sid := range []ha.SID{"ct:100", "vm:100"} {
+			for _, home := range []string{"node2", "node3"} {
+				withCluster(t, 3, func(c *cluster) {
+					g := c.add(sid, home)
+					c.do(func() { c.status.NodeRequest["node1"] = ha.NodeRequest{Maintenance: home == "node3"} })
+					c.addService("vm:300", "node3")
+					c.inPhase("node2", record.Rebooting, func() { g.cannotStartOn = "node2" })
+					require.NotContains(t, c.says(1, "cluster reboot --settle 0 --restart 100", "'/mnt/data' does not exist"), "not running now")
+					require.Contains(t, c.places(), sid)
+					require.Equal(t, []string{"node2"}, c.happened("reboot"))
+				})
+			}
+		}
+	})
+	inAndOutsideHA(t, "after a failed start there, no guest is shut down for its way back", func(c *cluster, add adder) {
+		c.add("vm:100", "node2")
+		g := add("vm:101", "node2")
+		c.inPhase("node2", record.Rebooting, func() { g.cannotStartOn = "node2" })
+		c.says(1, "cluster reboot --restart 100 --stop 101", "the start of vm:101 has failed")
+		require.Equal(c.t, 1, c.state().guests["vm:100"].starts)
+	})
 	t.Run("a crash during a pause halts the resumed run once", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.says(1, "cluster reboot --step --nodes node2,node3")

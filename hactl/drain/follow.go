@@ -19,6 +19,7 @@ func (s *step) review() {
 	s.readTasks()
 	for _, g := range guests {
 		s.follow(g)
+		s.retreat(g)
 		s.excuseIfAccepted(g)
 	}
 	s.compare()

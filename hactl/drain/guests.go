@@ -27,7 +27,8 @@ type attempt struct {
 	damage  damage
 	cause   string // the error of its latest task, if that has failed
 
-	avoid        []string // the targets of its failed moves
+	lastMove     record.Task // of a guest outside HA
+	avoid        []string    // the targets of its failed moves
 	moveErrors   []string
 	collisions   int       // the tasks that another task has kept from beginning
 	blockedSince time.Time // when its way was first found blocked

@@ -40,6 +40,7 @@ func (s *step) move(g member, way whatif.Departure) {
 	if way.Target != s.node {
 		g.Target = way.Target
 	}
+	g.lastMove = task
 	s.begin(g, task)
 }
 

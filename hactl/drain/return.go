@@ -24,7 +24,8 @@ func (s *step) returnNode() {
 	inactive := s.checkNode()
 	s.review()
 	isFit := !slices.ContainsFunc(s.objections, func(o Objection) bool { return o.unfit == s.node })
-	isHarmed := len(standing(s.run.harms, s.run.Options)) > 0 || slices.ContainsFunc(s.guests(), func(g member) bool { return g.damage == harmedByMove })
+	warnsOfNode := func(g member) bool { return g.damage == harmedByMove || g.damage == harmed && s.isWatched(s.node) }
+	isHarmed := len(standing(s.run.harms, s.run.Options)) > 0 || slices.ContainsFunc(s.guests(), warnsOfNode)
 	isInterrupted := s.urgent || s.has(paused)
 	mayMove := isFit && !isHarmed && !isInterrupted
 	mayRecover := !mayMove && !isHarmed && !isInterrupted && !s.hasLastingRegression
@@ -151,6 +152,9 @@ func (s *step) bringBack(g member, mayMove, isOpen bool) {
 	}
 	whyAway := s.whyAway(g)
 	isPlaced := now.Node == s.node || whyAway != "" || s.accepts(nameOf(guestAway, g.SID))
+	// No guest is shut down for a node that has yet to show that it can start one of --stop.
+	needsRestart := g.State == record.Up && !s.movesLive(g.SID)
+	isStartUnderWay := slices.ContainsFunc(s.turn.Guests, func(other record.Guest) bool { return other.State == record.Starting && s.isStopped(other.SID) })
 	canMove := mayMove && !isPlaced && !g.hasFailed()
 	switch {
 	case g.State == record.Down && !canMove:
@@ -164,7 +168,7 @@ func (s *step) bringBack(g member, mayMove, isOpen bool) {
 		}
 		s.release(g)
 	case !canMove, g.Managed && !isOpen:
-	case s.isLeftToMaster(g), g.State != record.Down && s.freeWorkers() <= 0:
+	case s.isLeftToMaster(g), g.State != record.Down && s.freeWorkers() <= 0, needsRestart && isStartUnderWay:
 		s.wait("%s is still on %s", g.SID, now.Node)
 	case s.isFree(g):
 		s.moveBack(g, now)

@@ -110,10 +110,7 @@ func (s *step) noteFailedStart(g member, node string) {
 		return
 	}
 	g.avoid = append(slices.Clip(g.avoid), node)
-	failure := objectf(failed, "%s has not started on %s%s", g.SID, node, g.because()).named(nameOf(nodeRefuses, node))
-	if node == s.node {
-		failure.Name = nameOf(guestAway, g.SID)
-	}
+	failure := objectf(failed, "%s has not started on %s%s", g.SID, node, g.because()).named(s.refusalName(g, node))
 	if s.isSuspect(node) && !s.accepts(failure.Name) {
 		g.fail(harmedByMove, failure)
 	}
