@@ -72,7 +72,7 @@ func restartMovesWithAShutdown(c *cluster) {
 	assert.Empty(c.t, c.notifications())
 }
 
-// boundPath exists only on the victim.
+// boundPath is a directory only on the victim.
 const boundPath = "/srv/data"
 
 // startBoundLXC starts a container with a bind mount that is wrongly marked as shared.
@@ -99,6 +99,11 @@ func failedStartIsUndone(c *cluster) {
 }
 
 func errorStateHaltsAtOnce(c *cluster) {
+	// The LRMs would report a path that is missing, and the run would then not move the container.
+	for _, node := range []string{spare, "n2"} {
+		c.run(node, "touch", boundPath)
+		defer c.run(node, "rm", "-d", boundPath)
+	}
 	ct := c.startBoundLXC(132)
 	c.manage(ct)
 
@@ -110,8 +115,7 @@ func errorStateHaltsAtOnce(c *cluster) {
 	}
 
 	// Only the administrator ends that state.
-	c.run(c.owner(ct), "mkdir", boundPath)
-	defer c.run(c.owner(ct), "rmdir", boundPath)
+	c.run(c.owner(ct), "sh", "-c", "rm $0 && mkdir $0", boundPath)
 	c.succeeds("set", ct.sid(), "--state", "disabled")
 	c.eventually("the end of the error", func() (bool, error) {
 		service, err := c.service(ct)

@@ -66,11 +66,11 @@ func stoppedGuestsKeepTheirOrder(c *cluster) {
 	}
 }
 
-// firstStart returns when the victim first began to start a guest after some time, at its boot or for the run.
+// firstStart returns when the victim first began to start a guest after some time, at its boot, for the run or for HA.
 func (c *cluster) firstStart(g *guest, since time.Time) time.Time {
 	c.t.Helper()
 	var starts []time.Time
-	for _, program := range []string{"pve-guests", "pvesh"} {
+	for _, program := range []string{"pve-guests", "pvesh", "pve-ha-lrm"} {
 		at, err := c.Node(victim).Said(program, "start:"+g.vmid()+":", since)
 		require.NoError(c.t, err)
 		if !at.IsZero() {
