@@ -163,7 +163,8 @@ func (s *step) giveUpMoving(g member) {
 }
 
 func (g member) failShutdown() {
-	g.fail(unharmed, objectf(failed, "the shutdown of %s has failed: it still runs, and is not stopped by force%s", g.SID, g.because()))
+	const text = "the shutdown of %s has failed: it still runs, and is not stopped by force%s; if you stop it yourself, you also have to start it later"
+	g.fail(unharmed, objectf(failed, text, g.SID, g.because()))
 }
 
 // startedState returns the state that the HA entry had before the run stopped the guest.

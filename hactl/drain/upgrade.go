@@ -55,6 +55,9 @@ func (s *step) checkUpdates() bool {
 		return false
 	}
 	s.object(updates.objections(s.node, firstUpdated(s.run.Record), s.Tried.Value.Installed)...)
+	if isIncomplete := len(s.turn.Packages) > 0; isIncomplete && s.turn.Boot != "" {
+		s.turn.Boot = s.host(s.node).Boot.ID // a boot before the end of the upgrade has not tried it
+	}
 	s.turn.Packages = updates.Packages
 	return true
 }

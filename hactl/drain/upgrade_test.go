@@ -68,6 +68,13 @@ func TestUpgrade(t *testing.T) {
 		require.Equal(c.t, []string{"node2", "node3", "node1"}, c.happened("reboot"))
 		c.requireClean(before)
 	})
+	withUpdate(t, "a boot in the middle of the upgrade does not count as its reboot", func(c *cluster) {
+		c.badPackage = func(*node) string { c.powerOff("node2"); c.boot("node2"); return "apt was interrupted" }
+		c.says(1, command+" --nodes node2")
+		c.do(func() { c.nodes["node2"].unconfigured = nil })
+		c.says(0, "cluster reboot --resume")
+		require.Equal(c.t, []string{"node2"}, c.happened("reboot"))
+	})
 	withUpdate(t, "a half upgraded node gets no guest back", func(c *cluster) {
 		c.badPackage = func(*node) string { return "E: Sub-process /usr/bin/dpkg returned an error code (1)" }
 		c.says(1, command)
