@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"pveha/hactl/drain/record"
@@ -247,7 +248,11 @@ func (d *driver) abort(ctx context.Context, reason string, patience time.Duratio
 			s.become(g, record.Up)
 		}
 	}
-	s.halt([]Objection{objectf(failed, "%s", reason)})
+	reasons := []Objection{objectf(failed, "%s", reason)}
+	if len(s.run.Waiting) > 0 { // that may be a failure for which it was about to halt
+		reasons = append(reasons, objectf(failed, "its last state was: %s", strings.Join(s.run.Waiting, "; ")))
+	}
+	s.halt(reasons)
 	if err := d.storeHalt(ctx, s.run, s.actions, patience); !errors.Is(err, ErrSuperseded) {
 		return err
 	}
