@@ -98,37 +98,54 @@ func (s *step) tryUpdatedNode() bool {
 	if memory.trials > 0 && slices.ContainsFunc(s.guests(), s.hasOrder) {
 		return true
 	}
-	others := slices.DeleteFunc(onlineNodes(s.Snapshot), func(node string) bool { return node == first })
-	avoid := map[ha.SID][]string{}
-	for _, g := range s.guests() {
-		if s.mayLeave(g) && s.movesLive(g.SID) && g.avoid == nil {
-			avoid[g.SID] = others
-		}
-	}
-	if len(avoid) == 0 || memory.trials >= maxTrials {
+	if memory.trials >= maxTrials {
 		return false
 	}
-	ways, _ := s.departures(avoid)
+	g, way, exists := s.chooseTrial(first)
+	switch {
+	case !exists && !slices.ContainsFunc(s.guests(), func(g member) bool { return g.State != record.Up }):
+		memory.trials = maxTrials
+		s.say("no VM of %s can try %s", s.node, first)
+	case exists && s.isFree(g):
+		memory.trials++
+		g.tries = first
+		s.say("%s tries %s, which has not run a VM since its update", g.SID, first)
+		s.move(g, way)
+	}
+	return exists
+}
+
+// chooseTrial returns a VM that can be moved to a node. It prefers one that keeps running if the node refuses it.
+func (s *step) chooseTrial(node string) (_ member, _ whatif.Departure, exists bool) {
+	var live, restarted []member
+	targets := map[ha.SID]string{}
 	for _, g := range s.guests() {
-		if way := ways[g.SID]; avoid[g.SID] == nil || way.Blocked != "" || way.Target != first {
+		switch {
+		case !s.mayLeave(g), g.SID.Type() != "vm", g.avoid != nil:
+			continue
+		case s.movesLive(g.SID):
+			live = append(live, g)
+		default:
+			restarted = append(restarted, g)
+		}
+		targets[g.SID] = node
+	}
+	if len(targets) == 0 {
+		return member{}, whatif.Departure{}, false
+	}
+	ways, _ := s.departures(targets)
+	for _, g := range slices.Concat(live, restarted) {
+		if way := ways[g.SID]; way.Blocked != "" || way.Target != node {
 			continue
 		}
 		// All of them together may need more memory than the node has.
-		alone, problems := s.departures(map[ha.SID][]string{g.SID: others})
-		lacksMemory := slices.ContainsFunc(problems, func(p whatif.Problem) bool { return p.Kind == whatif.Memory && p.Node == first })
-		if way := alone[g.SID]; way.Blocked != "" || way.Target != first || lacksMemory {
-			continue
+		alone, problems := s.departures(map[ha.SID]string{g.SID: node})
+		lacksMemory := slices.ContainsFunc(problems, func(p whatif.Problem) bool { return p.Kind == whatif.Memory && p.Node == node })
+		if way := alone[g.SID]; way.Blocked == "" && way.Target == node && !lacksMemory {
+			return g, way, true
 		}
-		if s.isFree(g) {
-			memory.trials++
-			s.say("%s tries %s, which has not run a VM since its update", g.SID, first)
-			s.move(g, alone[g.SID])
-		}
-		return true
 	}
-	memory.trials = maxTrials
-	s.say("no VM of %s can try %s", s.node, first)
-	return false
+	return member{}, whatif.Departure{}, false
 }
 
 // refusalName returns the name with which the run goes on although a node does not take a guest.

@@ -97,6 +97,15 @@ func TestUpdatedNodeIsWatched(t *testing.T) {
 			}
 		}
 	})
+	inAndOutsideHA(t, "a VM of --restart tries it too, also after a resume", func(c *cluster, add adder) {
+		g := add("vm:100", "node3")
+		c.do(func() { g.cannotStartOn, g.fallback = "node2", "node3" })
+		for _, words := range []string{"--nodes node2,node3 --restart 100", "--resume"} {
+			c.says(1, "cluster reboot "+words, "vm:100 tries node2", "--accept refused:node2")
+			require.Equal(c.t, []string{"node2"}, c.happened("reboot"))
+			require.Contains(c.t, c.places(), ha.SID("vm:100"))
+		}
+	})
 	inAndOutsideHA(t, "after a failed start there, no guest is shut down for its way back", func(c *cluster, add adder) {
 		c.add("vm:100", "node2")
 		g := add("vm:101", "node2")

@@ -28,6 +28,7 @@ type attempt struct {
 	cause   string // the error of its latest task, if that has failed
 
 	lastMove     record.Task // of a guest outside HA
+	tries        string      // the updated node to which it is sent first
 	avoid        []string    // the targets of its failed moves
 	moveErrors   []string
 	collisions   int       // the tasks that another task has kept from beginning

@@ -232,9 +232,9 @@ func (s *step) awaitWay(g member, blocker Objection, patience time.Duration) {
 	g.fail(unharmed, blocker)
 }
 
-// departures places the guests that are still on the node around those that are being moved. avoid adds to the nodes to
-// which they must not go.
-func (s *step) departures(avoid map[ha.SID][]string) (map[ha.SID]whatif.Departure, []whatif.Problem) {
+// departures places the guests that are still on the node around those that are being moved. Some of them are to try a
+// certain target.
+func (s *step) departures(targets map[ha.SID]string) (map[ha.SID]whatif.Departure, []whatif.Problem) {
 	predictor, err := s.Predictor()
 	if s.await(err) {
 		return nil, nil
@@ -245,7 +245,10 @@ func (s *step) departures(avoid map[ha.SID][]string) (map[ha.SID]whatif.Departur
 		if s.Home(g.SID) != s.node || g.State.Is(record.Excused, record.Stopped) {
 			continue
 		}
-		r.Running, r.Avoid[g.SID] = append(r.Running, g.SID), slices.Concat(g.avoid, avoid[g.SID])
+		r.Running, r.Avoid[g.SID] = append(r.Running, g.SID), g.avoid
+		if target := cmp.Or(targets[g.SID], g.tries); target != "" && g.avoid == nil {
+			r.Avoid[g.SID] = slices.DeleteFunc(onlineNodes(s.Snapshot), func(node string) bool { return node == target })
+		}
 		switch task := s.turn.Task(g.SID); {
 		case task != nil && task.Target != "":
 			r.Moving[g.SID] = task.Target

@@ -154,7 +154,9 @@ func (s *step) bringBack(g member, mayMove, isOpen bool) {
 	isPlaced := now.Node == s.node || whyAway != "" || s.accepts(nameOf(guestAway, g.SID))
 	// No guest is shut down for a node that has yet to show that it can start one of --stop.
 	needsRestart := g.State == record.Up && !s.movesLive(g.SID)
-	isStartUnderWay := slices.ContainsFunc(s.turn.Guests, func(other record.Guest) bool { return other.State == record.Starting && s.isStopped(other.SID) })
+	isStartUnderWay := slices.ContainsFunc(s.guests(), func(other member) bool {
+		return s.isStopped(other.SID) && other.State.Is(record.Stopped, record.Starting) && !other.hasFailed()
+	})
 	canMove := mayMove && !isPlaced && !g.hasFailed()
 	switch {
 	case g.State == record.Down && !canMove:

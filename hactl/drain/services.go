@@ -106,7 +106,8 @@ func (s *step) judgeFailedMove(g member, target string) {
 // noteFailedStart notes that a service which is moved with a restart has not started on a node. HA then tries another, and
 // the run must not send it there again and again.
 func (s *step) noteFailedStart(g member, node string) {
-	if !g.Managed || g.State != record.Moving || s.movesLive(g.SID) || slices.Contains(g.avoid, node) {
+	isAtTarget := g.State == record.Starting || g.State == record.Moving && node != cmp.Or(g.Target, s.node)
+	if !g.Managed || !isAtTarget || s.movesLive(g.SID) || s.isStopped(g.SID) || slices.Contains(g.avoid, node) {
 		return
 	}
 	g.avoid = append(slices.Clip(g.avoid), node)
@@ -211,6 +212,9 @@ func (s *step) noteNewHome(g member, from string) {
 	g.Target = home
 	if home == s.node {
 		g.Target = ""
+	}
+	if isSetback := s.isLeaving() && home == s.node || !s.isLeaving() && from == s.node; isSetback {
+		g.refusals++
 	}
 	if g.State.Is(record.Up, record.Arrived, record.Booting) { // the whole move has fallen between two surveys
 		s.become(g, record.Moving)

@@ -128,7 +128,7 @@ func (s *step) judgeListedTask(g member, node string, task NodeTask) {
 		}
 	case task.Kind != MigrateTask: // the log of a migration says more than the start on its target
 		g.cause = cmp.Or(g.cause, task.Error)
-		if task.Kind == StartTask && node != cmp.Or(g.Target, s.node) {
+		if task.Kind == StartTask {
 			s.noteFailedStart(g, node)
 		}
 	default:
