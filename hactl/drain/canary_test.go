@@ -77,7 +77,7 @@ func TestUpdatedNodeIsWatched(t *testing.T) {
 					g.cannotStartOn, g.fallback = "node2", "node1"
 				}
 			})
-			c.says(1, "cluster reboot", "ct:200 has not started on node2 (directory '/mnt/data' does not exist)")
+			c.says(1, "cluster reboot", "ct:200 has not started on node2 (directory '/mnt/data' does not exist, see the task UPID:node2:")
 			require.Equal(t, []string{"ct:200 node2"}, c.happened("command"))
 			require.Len(t, c.places(), 2)
 		})

@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -148,9 +149,10 @@ func (s *step) awaitTask(g member) (isUnderWay bool) {
 // judgeTask checks whether a task has had its effect. Its result can prove a failure, but not a success.
 func (s *step) judgeTask(g member, task record.Task, result Result, now Guest) {
 	s.run.progressed = s.Time
-	if result.Complaint != "" {
-		g.cause = result.Complaint
+	if task.Action == record.Migrate {
+		g.cause = cmp.Or(result.Complaint, g.cause) // that is the line of the log
 	}
+	g.cause = cmp.Or(g.cause, result.Complaint)
 	lack := lackOfEffect(task, now)
 	if lack == "" && result.Failed {
 		lack = "it is on " + now.Node + ", but its task has reported an error"

@@ -119,6 +119,7 @@ func (s *step) sidOf(vmid string) ha.SID {
 func (s *step) judgeListedTask(g member, node string, task NodeTask) {
 	sid, home := g.SID, s.Home(g.SID)
 	log, hasLog := s.Logs[task.ID]
+	status := task.Error + ", see the task " + task.ID // only its log has the cause
 	switch {
 	case task.Error == "":
 		// A VM that has died in one attempt is moved offline by the next, which then succeeds.
@@ -127,12 +128,12 @@ func (s *step) judgeListedTask(g member, node string, task NodeTask) {
 			g.fail(harmedByMove, objectf(failed, "%s has gone down in a failed migration%s, and was started again on %s", sid, g.because(), home))
 		}
 	case task.Kind != MigrateTask: // the log of a migration says more than the start on its target
-		g.cause = cmp.Or(g.cause, task.Error)
+		g.cause = cmp.Or(g.cause, status)
 		if task.Kind == StartTask {
 			s.noteFailedStart(g, node)
 		}
 	default:
-		g.cause = cmp.Or(log.Cause, task.Error+", see the task "+task.ID)
+		g.cause = cmp.Or(log.Cause, status)
 		if home != node && s.lastTask(sid, node, MigrateTask).ID == task.ID && !s.Jobs[sid].Failed {
 			g.fail(harmedByMove, objectf(failed, "the migration of %s has failed after it had left %s, so it may have crashed or be paused on %s%s",
 				sid, node, home, g.because()))
