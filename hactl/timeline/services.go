@@ -146,10 +146,12 @@ func (r *reader) arrived(e *history.Event) {
 
 // inOneRound reports whether a master fenced the node of a service and recovered the service
 // between two statuses. The first status of a new master is excluded: a new master waits before it
-// fences, and may have started from a different status than this source last saw.
+// fences, and may have started from a different status than this source last saw. So is a service that
+// has yet to be fenced on its new node: a stale replica has put it back there.
 func (r *reader) inOneRound(e *history.Event) bool {
 	c := e.ServiceChange
-	return (c.Host == ha.NodeUnknown || c.Host == ha.NodeGone) && e.Stamp != r.tookOver && !r.isRolledBack(e)
+	isHostLost := c.Host == ha.NodeUnknown || c.Host == ha.NodeGone
+	return isHostLost && c.To.State != ha.Fence && e.Stamp != r.tookOver && !r.isRolledBack(e)
 }
 
 // isRolledBack reports whether a status is older than the previous one of the same master, as when a stale replica has
