@@ -45,7 +45,7 @@ func (r *round) acceptCommand(cmd ha.Command, line string) {
 		case s.Node == cmd.Node:
 			r.refuse(ha.LevelInfo, cmd.SID, "ignore crm command '%s' - service already on node '%s'", line, cmd.Node)
 		default:
-			r.queueMotion(cmd, line, history.Reason{Cause: history.CauseCommand})
+			r.queueMotion(cmd, line, r.reasonOfCommand(cmd))
 		}
 	case ha.CommandStop, ha.CommandShutdown:
 		if cmd.Kind == ha.CommandShutdown && len(s.Cmd) > 0 && s.Cmd[0] == taskStop {

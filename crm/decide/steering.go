@@ -7,6 +7,7 @@ import (
 	"pveha/crm/feasible"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 )
 
 // A drain moves the guests of its node by commands, a few at a time. This file has what the master leaves undone meanwhile.
@@ -22,6 +23,15 @@ type Steering struct {
 func (r *round) isHeld(sid ha.SID, target string) bool {
 	steering, from := r.reader.Steering(), r.services[sid].Node
 	return steering.Unknown || steering.Holds(sid, from, target, r.status, r.in.Nodes.LRMs[from])
+}
+
+// reasonOfCommand returns what the history says about a move by command.
+func (r *round) reasonOfCommand(cmd ha.Command) history.Reason {
+	why := history.Reason{Cause: history.CauseCommand}
+	if steering := r.reader.Steering(); steering.Lists(cmd.SID) {
+		why.Drained = steering.Node
+	}
+	return why
 }
 
 // isGroupHeld is isHeld for a service and those that would be taken along.

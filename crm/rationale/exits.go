@@ -45,11 +45,17 @@ func (e *Explanation) CorrectLoss(outcome string) {
 	}
 }
 
-// NoteDrain says that the maintenance of a node ends with its return from a drain.
-func (e *Explanation) NoteDrain(node string) {
+// NoteDrain says that the maintenance of a node ends with its return from a drain. isAway means that the drain has moved
+// the service, and will bring it back even if the master would not.
+func (e *Explanation) NoteDrain(node string, isAway bool) {
+	event := fmt.Sprintf("the return of '%s' from its drain", node)
 	for i, move := range e.Moves {
 		if rest, found := strings.CutPrefix(move, endOfMaintenance(node)); found {
-			e.Moves[i] = fmt.Sprintf("the return of '%s' from its drain%s", node, rest)
+			e.Moves[i] = event + rest
+			return
 		}
+	}
+	if isAway {
+		e.Moves = append(e.Moves, event+": back there")
 	}
 }

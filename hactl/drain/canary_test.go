@@ -77,7 +77,7 @@ func TestUpdatedNodeIsWatched(t *testing.T) {
 					g.cannotStartOn, g.fallback = "node2", "node1"
 				}
 			})
-			c.says(1, "cluster reboot", "ct:200 has not started on node2 (directory '/mnt/data' does not exist, see the task UPID:node2:")
+			c.says(1, "cluster reboot", "ct:200 has not started on node2 (directory '/mnt/data' does not exist)")
 			require.Equal(t, []string{"ct:200 node2"}, c.happened("command"))
 			require.Len(t, c.places(), 2)
 		})
@@ -110,7 +110,7 @@ func TestUpdatedNodeIsWatched(t *testing.T) {
 		c.add("vm:100", "node2")
 		g := add("vm:101", "node2")
 		c.inPhase("node2", record.Rebooting, func() { g.cannotStartOn = "node2" })
-		c.says(1, "cluster reboot --restart 100 --stop 101", "the start of vm:101 has failed")
+		c.says(1, "cluster reboot --restart 100 --stop 101", "the start of vm:101 has failed", "see the task UPID:node2:")
 		require.Equal(c.t, 1, c.state().guests["vm:100"].starts)
 	})
 	t.Run("a crash during a pause halts the resumed run once", func(t *testing.T) {

@@ -66,7 +66,7 @@ type DrainReport struct {
 // UpdatedNode is a node that a run has changed.
 type UpdatedNode struct {
 	Node     string           `json:"node" doc:"Its name."`
-	Packages []record.Package `json:"packages,omitempty" doc:"The packages of its upgrade, with their versions before (from) and after (to); absent if there are none."`
+	Packages []record.Package `json:"packages,omitempty" doc:"The packages of its upgrade; absent if there are none."`
 }
 
 // DrainState returns the run that is under way, or nil. One whose driver is lost is shown as halted.

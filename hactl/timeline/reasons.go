@@ -21,7 +21,15 @@ func because(a *account) string {
 	target := either(a.Probably, as+a.Node, ", which")
 	switch a.Cause {
 	case history.CauseCommand:
-		return along + lead + "by a command" + either(a.Issuer != "", " of "+a.Issuer, "")
+		command := along + lead + "by a command" + either(a.Issuer != "", " of "+a.Issuer, "")
+		switch why.Drained {
+		case "":
+		case a.From:
+			return command + as + a.From + " is in maintenance"
+		case a.Node:
+			return target + " is back from maintenance" + command
+		}
+		return command
 	case history.CauseBalance:
 		if len(why.Imbalance) != 2 {
 			return along + lead + "for balance"

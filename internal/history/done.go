@@ -57,6 +57,8 @@ type Reason struct {
 	Imbalance []float64 `json:"imbalance,omitempty"`
 	// Fault says what the node lacks, as a clause. It is set with [CauseFault].
 	Fault string `json:"fault,omitempty"`
+	// Drained is set with [CauseCommand] if a drain was moving the service. It is the node of that drain.
+	Drained string `json:"drained,omitempty"`
 	// Passed lists the first few nodes that ranked higher by rules and load, but were unsuitable.
 	Passed []Passed `json:"passed,omitempty"`
 }

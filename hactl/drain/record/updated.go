@@ -7,11 +7,11 @@ import (
 	"pveha/internal/ha"
 )
 
-// Package is a package that an upgrade changes.
+// Package is a package that an upgrade changes. Scripts read its JSON form.
 type Package struct {
-	Name string `json:"name"`
-	From string `json:"from,omitempty"` // "" if it is new
-	To   string `json:"to,omitempty"`   // "" if it is removed
+	Name string `json:"name" doc:"Its name."`
+	From string `json:"from,omitempty" doc:"Its version before the upgrade; absent if it is new."`
+	To   string `json:"to,omitempty" doc:"Its version after the upgrade; absent if it is removed."`
 }
 
 func (p Package) String() string {

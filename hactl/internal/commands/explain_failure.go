@@ -24,7 +24,8 @@ type failureOutcome struct {
 // addOutlook adds what follows from the loss of the service's node, whether that has happened or not.
 func (e *ExplainReport) addOutlook(s *snapshot.Snapshot, predictor cli.Predictor) {
 	if run := s.Drain; run != nil && run.Turn.Maintenance {
-		e.NoteDrain(run.Turn.Node)
+		g := run.Turn.Guest(e.SID)
+		e.NoteDrain(run.Turn.Node, g != nil && g.Target != "")
 	}
 	if run := s.Drain; run != nil {
 		e.Because = append(e.Because, run.Explain(e.SID)...)
