@@ -102,8 +102,12 @@ func errorStateHaltsAtOnce(c *cluster) {
 	// The LRMs would report a path that is missing, and the run would then not move the container.
 	for _, node := range []string{spare, "n2"} {
 		c.run(node, "touch", boundPath)
-		defer c.run(node, "rm", "-d", boundPath)
 	}
+	defer func() {
+		for _, node := range []string{spare, "n2"} {
+			c.run(node, "rm", "-d", boundPath)
+		}
+	}()
 	ct := c.startBoundLXC(132)
 	c.manage(ct)
 
