@@ -43,11 +43,16 @@ func (s *step) watchUpdatedNodes() {
 	for i := range s.run.Updated {
 		updated := &s.run.Updated[i]
 		node, host := updated.Node, s.host(updated.Node)
+		isMissingSinceResume := !s.Online[node] && !slices.Contains(s.run.Online, node)
+		if s.isWatched(node) && isMissingSinceResume {
+			s.object(objectf(lacking, "%s has gone offline after its update", node).named(nameOf(nodeSilent, node)))
+		}
 		if !s.isWatched(node) || host.Err != nil {
 			continue
 		}
 		if updated.Boot != "" && updated.Boot != host.Boot.ID {
-			reboot := objectf(failed, "%s has booted again since its update, which this run has not ordered: see 'ha-manager history --node %[1]s'", node)
+			reboot := objectf(failed, "%s has booted again since its update, which this run has not ordered:"+
+				" unless you have rebooted it, see 'ha-manager history --node %[1]s'", node)
 			reboot.unfit = node
 			s.run.harms = append(s.run.harms, reboot)
 			delete(s.run.Baseline.Tasks, node) // the restarts of its guests would only repeat that

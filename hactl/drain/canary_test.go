@@ -113,12 +113,28 @@ func TestUpdatedNodeIsWatched(t *testing.T) {
 		c.says(1, "cluster reboot --restart 100 --stop 101", "the start of vm:101 has failed", "see the task UPID:node2:")
 		require.Equal(c.t, 1, c.state().guests["vm:100"].starts)
 	})
-	t.Run("a crash during a pause halts the resumed run once", func(t *testing.T) {
+	t.Run("a resumed run does not go on without it", func(t *testing.T) {
+		withCluster(t, 5, func(c *cluster) {
+			c.says(1, "cluster reboot --step")
+			c.do(func() { c.powerOff("node2") })
+			c.says(1, "cluster reboot --resume --timeout 30", "node2 has gone offline after its update", "--accept silent:node2")
+		})
+	})
+	t.Run("a guest outside the turn does not start there", func(t *testing.T) {
+		withCluster(t, 3, func(c *cluster) {
+			g := c.add("vm:100", "node2")
+			c.do(func() { g.running, g.cannotStartOn = false, "node2" })
+			c.inPhase("node3", record.Checking, func() { c.start("vm:100") })
+			c.says(1, "cluster reboot", "node2, which this run has updated, has not started vm:100")
+		})
+	})
+	t.Run("each crash during a halt halts the resumed run once", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.says(1, "cluster reboot --step --nodes node2,node3")
 			c.do(func() { c.powerOff("node2"); c.boot("node2") })
 			c.says(1, "cluster reboot --resume", "node2 has booted again since its update")
-			c.do(func() { c.powerOff("node2"); c.boot("node2") }) // the administrator has repaired it
+			c.do(func() { c.powerOff("node2"); c.boot("node2") }) // the halt has not reported this one
+			c.says(1, "cluster reboot --resume", "node2 has booted again since its update")
 			c.says(0, "cluster reboot --resume")
 		})
 	})

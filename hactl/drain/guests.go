@@ -131,11 +131,15 @@ const (
 
 // collides reports whether a task was only refused because another one had locked its guest, and may be tried again.
 func (g member) collides() bool {
-	if !strings.Contains(g.cause, "is locked (") && !strings.Contains(g.cause, "can't lock file") {
+	if !isCollision(g.cause) {
 		return false
 	}
 	g.collisions++
 	return g.collisions <= maxCollisions
+}
+
+func isCollision(taskError string) bool {
+	return strings.Contains(taskError, "is locked (") || strings.Contains(taskError, "can't lock file")
 }
 
 // noteFailedMove notes a move that has left its guest on its source. Another target is tried, unless the move was the way

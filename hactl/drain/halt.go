@@ -135,15 +135,17 @@ func (s *step) halt(objections []Objection) {
 	}
 }
 
-// forgetFailures keeps what the administrator does about a failure, such as a reboot or a restart of a guest, from halting
-// the run again. A new settling time follows instead.
+// forgetFailures keeps what the administrator does about a failure, such as the restart of a guest or the boot of a lost node,
+// from halting the run again. A new settling time follows instead. Any other boot may be a crash, and still halts it.
 func (s *step) forgetFailures() {
 	if s.run.Baseline == nil || s.Hosts == nil {
 		return // the nodes have not been looked at, so nothing of that has been reported
 	}
 	s.run.Baseline.Tasks = nil
-	for i := range s.run.Updated {
-		s.run.Updated[i].Boot = ""
+	for i, updated := range s.run.Updated {
+		if !s.Online[updated.Node] && s.isWatched(updated.Node) {
+			s.run.Updated[i].Boot = ""
+		}
 	}
 	if len(s.run.Updated) == 1 {
 		s.run.Trial = record.Trial{}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"pveha/hactl/drain/record"
 	"pveha/internal/ha"
@@ -84,6 +85,8 @@ func (s *step) readTasksOf(node string, restarts map[ha.SID]string) record.TaskC
 		}
 		if g, belongs := s.member(sid); belongs {
 			s.judgeListedTask(g, node, task)
+		} else {
+			s.judgeOtherTask(sid, node, task)
 		}
 	}
 	// Not every start and stop has a task. A guest's state counts only while no task can have changed it.
@@ -138,6 +141,15 @@ func (s *step) judgeListedTask(g member, node string, task NodeTask) {
 			g.fail(harmedByMove, objectf(failed, "the migration of %s has failed after it had left %s, so it may have crashed or be paused on %s%s",
 				sid, node, home, g.because()))
 		}
+	}
+}
+
+// judgeOtherTask notes the harm if a node that is watched has failed to start a guest outside the turn, as for a failback.
+func (s *step) judgeOtherTask(sid ha.SID, node string, task NodeTask) {
+	isMistake := isCollision(task.Error) || strings.Contains(task.Error, "already running")
+	if task.Kind == StartTask && task.Error != "" && !isMistake && s.isWatched(node) {
+		refusal := objectf(failed, "%s, which this run has updated, has not started %s (%s, see the task %s)", node, sid, task.Error, task.ID)
+		s.run.harms = append(s.run.harms, refusal.named(nameOf(nodeRefuses, node)))
 	}
 }
 
