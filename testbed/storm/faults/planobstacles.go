@@ -61,13 +61,13 @@ func (p *planner) addLocalNeeds() {
 	p.appendToFile("storage.cfg", "\nzfspool: "+scenario.LocalStorage+"\n\tpool rpool/data\n\tcontent images,rootdir\n")
 	for _, g := range p.h.Guests {
 		name, _ := guest.ConfigName(g.SID, g.Node)
-		key, files := "scsi1", cluster.VMFiles
-		if g.SID.Type() == "ct" {
-			key, files = "mp1", cluster.ContainerFiles
+		disk, files := "scsi1: %s:vm-%s-disk-0\n", cluster.VMFiles
+		if g.SID.Type() == "ct" { // Proxmox VE drops a mount point without a path
+			disk, files = "mp1: %s:vm-%s-disk-0,mp=/var/local\n", cluster.ContainerFiles
 		}
 		switch p.IntN(5) {
 		case 0:
-			p.appendToFile(name, fmt.Sprintf("%s: %s:vm-%s-disk-0\n", key, scenario.LocalStorage, g.SID.Name()))
+			p.appendToFile(name, fmt.Sprintf(disk, scenario.LocalStorage, g.SID.Name()))
 			p.addDiskCopies(g)
 		case 1:
 			p.appendToFile(name, pick(p, files...).Setting+"\n")
