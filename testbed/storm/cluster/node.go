@@ -31,6 +31,7 @@ type Node struct {
 
 	Power     bool
 	Boots     int           // number of times it was switched on
+	journal   []string      // the IDs of the boots that its journal has on the disk
 	Crashes   int           // number of times it went off other than at the end of a shutdown
 	present   presence      // at the last check
 	Delay     time.Duration // of messages to this node
@@ -132,6 +133,7 @@ func (n *Node) SwitchOn() {
 		n.Mux = newMux(n)
 		n.Mux.endIfDefective()
 		n.openSeal()
+		n.ifAlive(writebackTime, n.SyncJournal)
 		if n.Cluster.Scenario.Corosync == nil {
 			n.Cluster.Must(n.Cluster.Emu.PowerOn(n.Name)) // both at once
 		} else {
@@ -174,6 +176,8 @@ func (n *Node) SwitchOff(why string) {
 	n.LRM.endRecord()
 	if why != Shutdown && why != Reboot {
 		n.Crashes++
+	} else {
+		n.SyncJournal()
 	}
 	n.Power = false
 	n.CRM, n.LRM, n.Mux = nil, nil, nil

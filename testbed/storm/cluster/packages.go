@@ -23,6 +23,9 @@ const (
 	UpdateFails UpdateEffect = "fails"
 )
 
+// HarmCrash describes the harm of [UpdateCrashes].
+const HarmCrash = "it has crashed"
+
 // Update is a version of the one package that the simulation has.
 type Update struct {
 	Version int
@@ -107,7 +110,7 @@ func (n *Node) bootUpdate() {
 		n.Cluster.Loop.After(packages.Installed.Time, func() {
 			if n.Boots == boots && n.Power && packages.Installed.Effect == UpdateCrashes {
 				n.logf("kernel", "panics after its update")
-				n.Cluster.Observer.UpdateHarms(n, "it has crashed")
+				n.Cluster.Observer.UpdateHarms(n, HarmCrash)
 				n.CutPower(time.Second)
 			}
 		})

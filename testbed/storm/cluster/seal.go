@@ -13,13 +13,14 @@ import (
 // This file is pve-ha-seal.service. Only the native LRM wants that unit, so it does not run in a boot with the Perl
 // stack or without daemons.
 
-func (n *Node) bootID() string { return fmt.Sprintf("%08x", n.Boots) }
+// BootID returns the ID of the current boot, or of the last one.
+func (n *Node) BootID() string { return fmt.Sprintf("%08x", n.Boots) }
 
 // IsOfThisBoot reports whether the LRM of the node has written a status since its last boot.
-func (n *Node) IsOfThisBoot(status *ha.LRMStatus) bool { return status.Boot == n.bootID() }
+func (n *Node) IsOfThisBoot(status *ha.LRMStatus) bool { return status.Boot == n.BootID() }
 
 func (n *Node) sealHost() seal.Host {
-	return seal.Host{Boot: n.bootID(), Now: ha.Instant(n.Clocks.Up() / time.Second), Ring: strconv.Itoa(n.local.ring)}
+	return seal.Host{Boot: n.BootID(), Now: ha.Instant(n.Clocks.Up() / time.Second), Ring: strconv.Itoa(n.local.ring)}
 }
 
 // openSeal is called just before corosync starts in a boot. corosync then stores a new ring ID (exec/totemsrp.c).

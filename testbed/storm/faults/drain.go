@@ -34,7 +34,11 @@ func hasCommand(n *cluster.Node) bool {
 func (u *drainUnit) Boots(n *cluster.Node) {
 	boots := n.Boots
 	u.in.Loop.After(3*time.Second, func() {
-		if n.Boots == boots && hasCommand(n) && n.Emu.Disk().File(store.DrainFile) != nil && !slices.Contains(n.Processes, u.drivers[n]) {
+		if n.Boots != boots || !hasCommand(n) {
+			return
+		}
+		n.SyncJournal()
+		if n.Emu.Disk().File(store.DrainFile) != nil && !slices.Contains(n.Processes, u.drivers[n]) {
 			u.restart(n)
 		}
 	})

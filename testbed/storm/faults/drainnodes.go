@@ -94,10 +94,8 @@ func (r remoteNodes) Storages(_ context.Context, node string) (map[string]bool, 
 	return map[string]bool{"local": true}, r.p.Pvesh(n)[n]
 }
 
-func bootID(n *cluster.Node) string { return fmt.Sprint("boot-", n.Boots) }
-
 func bootOf(n *cluster.Node) drain.Boot {
-	return drain.Boot{ID: bootID(n), Stopping: n.Units.Shutdown != ""}
+	return drain.Boot{ID: n.BootID(), Stopping: n.Units.Shutdown != ""}
 }
 
 func (r remoteNodes) Boot(_ context.Context, node string) (drain.Boot, error) {
@@ -113,7 +111,7 @@ func (r remoteNodes) Reboot(_ context.Context, node, boot string) error {
 	if err := r.p.SSH(n); err != nil {
 		return err
 	}
-	if boot == bootID(n) && n.Units.Shutdown == "" {
+	if boot == n.BootID() && n.Units.Shutdown == "" {
 		r.p.Printf("orders the reboot of %s", node)
 		r.in.audit.CheckRebootOrder(r.p.Host, n)
 		n.Units.GoDown(cluster.Reboot)

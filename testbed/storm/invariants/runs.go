@@ -38,6 +38,13 @@ type storedRun struct {
 		Node  string `json:"node"`
 		Phase string `json:"phase"`
 	} `json:"turn"`
+	Updated []storedBoot `json:"updated"`
+}
+
+// storedBoot is the boot in which a run has seen an updated node.
+type storedBoot struct {
+	Node string `json:"node"`
+	ID   string `json:"boot"`
 }
 
 // driverTerm is the time from one command that starts a driver until the next.

@@ -26,10 +26,18 @@ type updateAudit struct {
 
 // UpdateHarms implements [cluster.Observer].
 func (a *Audit) UpdateHarms(n *cluster.Node, what string) {
+	if what == cluster.HarmCrash && a.leavesNoTrace(n) {
+		return
+	}
 	u := &a.reboots.updates
 	if _, isKnown := u.harms[n.Name]; u.updated[n.Name] && !isKnown {
 		lazymap.Set(&u.harms, n.Name, harm{what, a.c.Loop.Now()})
 	}
+}
+
+// leavesNoTrace reports whether nothing on a disk shows the current boot of a node, so that nobody can know of it after a crash.
+func (a *Audit) leavesNoTrace(n *cluster.Node) bool {
+	return !n.IsJournalSynced() && !slices.Contains(a.reboots.run.Updated, storedBoot{n.Name, n.BootID()})
 }
 
 // noteHalt forgets the harm to the nodes that a halt names. Whether the run goes on is then for the administrator to decide.
