@@ -128,6 +128,22 @@ func TestUpdatedNodeIsWatched(t *testing.T) {
 			c.says(1, "cluster reboot", "node2, which this run has updated, has not started vm:100")
 		})
 	})
+	t.Run("it crashes before the run has seen its boot", func(t *testing.T) {
+		withCluster(t, 3, func(c *cluster) {
+			c.add("vm:100", "node2")
+			c.do(func() { c.nodes["node2"].crashesInBoot = true })
+			c.says(1, "cluster reboot", "node2 has booted again since its update")
+			require.Equal(t, []string{"node2"}, c.happened("reboot"))
+			c.do(func() { require.Empty(t, c.runningOn("node2")) })
+			c.says(0, "cluster reboot --resume")
+		})
+	})
+	t.Run("a journal that does not show the boots is no harm", func(t *testing.T) {
+		withCluster(t, 3, func(c *cluster) {
+			c.do(func() { c.nodes["node2"].volatileJournal = true })
+			c.says(0, "cluster reboot")
+		})
+	})
 	t.Run("each crash during a halt halts the resumed run once", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.says(1, "cluster reboot --step --nodes node2,node3")

@@ -66,10 +66,12 @@ type cluster struct {
 type node struct {
 	online, stopping bool
 	boots            int
+	volatileJournal  bool
 	ignoresReboot    bool
 	staysOff         bool
 	inactive         string // a storage
 	uplinks, paths   int    // of vmbr0, and of a multipath device
+	crashesInBoot    bool   // its next boot ends before anybody has seen it
 	bootsBroken      bool   // its next boot loses the uplink
 	refusesGuests    bool   // migrations to it fail
 	upgrading        bool
@@ -417,6 +419,10 @@ func (c *cluster) boot(name string) {
 	n := c.nodes[name]
 	n.online = true
 	n.boots++
+	if n.crashesInBoot {
+		n.crashesInBoot = false
+		n.boots++
+	}
 	n.needsReboot = false
 	if n.bootsBroken {
 		n.uplinks = 0

@@ -165,6 +165,11 @@ func (d *driver) askBoots(ctx context.Context, v *Survey) {
 			v.Boots[node] = Answer[Boot]{boot, err}
 		}
 	}
+	boot, isAsked := v.Boots[turn.Node]
+	v.NextBoot.Err = boot.Err
+	if isAsked && boot.Err == nil && boot.Value.ID != turn.Boot && d.run.Kind == record.Reboot {
+		v.NextBoot.Value, v.NextBoot.Err = d.Nodes.NextBoot(ctx, turn.Node, turn.Boot)
+	}
 }
 
 // readTraits reads the configurations of the guests of the turn and of its node. One that is just being moved may be missed.

@@ -19,6 +19,8 @@ type Nodes interface {
 	// MigrationLog reads the log of a migration that has ended.
 	MigrationLog(ctx context.Context, node, taskID string) (MigrationLog, error)
 	Boot(ctx context.Context, node string) (Boot, error)
+	// NextBoot returns the ID of the boot that has followed another on a node, or "" if its journal does not show that.
+	NextBoot(ctx context.Context, node, bootID string) (string, error)
 	// Reboot orders the reboot of a node, unless that has another boot ID by now. The order may have arrived even if the
 	// call fails.
 	Reboot(ctx context.Context, node, bootID string) error

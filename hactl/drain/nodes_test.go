@@ -93,6 +93,17 @@ func (n nodeClient) Boot(_ context.Context, name string) (boot drain.Boot, err e
 	return boot, err
 }
 
+func (n nodeClient) NextBoot(_ context.Context, name, bootID string) (next string, err error) {
+	err = n.ask(name, func(state *node) {
+		for i := range state.boots {
+			if bootID == fmt.Sprint("boot", i) && !state.volatileJournal {
+				next = fmt.Sprint("boot", i+1)
+			}
+		}
+	})
+	return next, err
+}
+
 func (n nodeClient) Reboot(_ context.Context, name, bootID string) error {
 	return n.ask(name, func(state *node) {
 		if bootID == fmt.Sprint("boot", state.boots) {

@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -144,8 +145,12 @@ func (s *step) orderReboot() {
 	s.say("%s is being rebooted", s.node)
 }
 
-func (s *step) noteBoot(boot Boot) {
-	s.markUpdated().Boot = boot.ID
+// noteBoot puts the node under watch from its first new boot. That is not the current one if the node has crashed unseen.
+func (s *step) noteBoot(current Boot) {
+	if s.await(s.NextBoot.Err) {
+		return
+	}
+	s.markUpdated().Boot = cmp.Or(s.NextBoot.Value, current.ID)
 	if s.run.Baseline != nil {
 		delete(s.run.Baseline.Tasks, s.node)
 	}

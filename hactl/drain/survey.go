@@ -40,12 +40,13 @@ type Survey struct {
 	Storages    Answer[map[string]bool]
 	Upgrade     Answer[UpgradeProgress]
 	Updates     Answer[Updates]
+	NextBoot    Answer[string] // the one after the boot that the turn is to end, as soon as the node has another
 	// Tried has the versions on the first node that the run has updated.
 	Tried Answer[Updates]
 }
 
 // Answer is the result of a question that can fail.
-type Answer[T Boot | ceph.Daemons | []int | map[string]bool | UpgradeProgress | Updates] struct {
+type Answer[T Boot | string | ceph.Daemons | []int | map[string]bool | UpgradeProgress | Updates] struct {
 	Value T
 	Err   error
 }

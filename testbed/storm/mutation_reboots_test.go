@@ -40,6 +40,11 @@ var rebootMutations = []mutation{
 		edit: edit{"hactl/drain/canary.go", "s.run.harms = append(s.run.harms, reboot)", "_ = reboot"},
 	},
 	{
+		name: "a run takes the current boot for the first", scenario: "updated-node-crashes-before-it-is-seen", breaks: []string{invariants.HarmStops},
+		rule: "A run watches a node from the boot that follows the one that it has ended.",
+		edit: edit{"hactl/drain/reboot.go", "cmp.Or(s.NextBoot.Value, current.ID)", "cmp.Or(current.ID)"},
+	},
+	{
 		name: "a run ignores that an updated node refuses VMs", scenario: "updated-node-refuses-vms", breaks: []string{invariants.HarmStops},
 		rule: "A run halts when a move to a node that it has updated fails.",
 		edit: edit{"hactl/drain/guests.go", "case s.isWatched(target) && !s.accepts(refusal):", "case false:"},

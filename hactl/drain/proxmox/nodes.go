@@ -88,6 +88,23 @@ func parseBoot(line string) (drain.Boot, error) {
 	return drain.Boot{ID: id, Stopping: state == "stopping"}, nil
 }
 
+// journalID matches a boot ID as the journal writes it, in the groups that the kernel separates with dashes.
+var journalID = regexp.MustCompile(`^([0-9a-f]{8})([0-9a-f]{4})([0-9a-f]{4})([0-9a-f]{4})([0-9a-f]{12})$`)
+
+// NextBoot implements [drain.Nodes]. journalctl fails if it lacks either boot, and prints only a hint if the journal is volatile.
+func (n Nodes) NextBoot(ctx context.Context, node, bootID string) (string, error) {
+	const script = `timeout 30 journalctl --boot "$1+1" --lines 1 --output cat --output-fields _BOOT_ID || true`
+	out, err := n.run(ctx, node, []string{"sh", "-c", script, "sh", strings.ReplaceAll(bootID, "-", "")})
+	if err != nil {
+		return "", fmt.Errorf("cannot ask %s for its boots: %w", node, err)
+	}
+	groups := journalID.FindStringSubmatch(lastLine(out))
+	if groups == nil {
+		return "", nil
+	}
+	return strings.Join(groups[1:], "-"), nil
+}
+
 // Reboot implements [drain.Nodes].
 func (n Nodes) Reboot(ctx context.Context, node, bootID string) error {
 	return n.endBoot(ctx, node, bootID, "reboot")

@@ -109,6 +109,33 @@ func TestReboot(t *testing.T) {
 	require.Contains(t, calls(), "systemctl reboot")
 }
 
+// The answers are those of systemd 257 and 252.
+func TestNextBoot(t *testing.T) {
+	const ended = "7475218a-d2e3-400d-8693-80bc86acd680"
+	for name, test := range map[string]struct{ journalctl, want string }{
+		"both boots are in the journal": {
+			`[ "$2" = 7475218ad2e3400d869380bc86acd680+1 ] && echo dedd0777265141159b0bf8e0b27f150e`, "dedd0777-2651-4115-9b0b-f8e0b27f150e",
+		},
+		"one is missing":          {"echo 'No journal boot entry found for the specified boot' >&2; exit 1", ""},
+		"the journal is volatile": {"echo 'Specifying boot ID or boot offset has no effect, no persistent journal was found.'", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			nodes, _ := withPrograms(t, "", "")
+			dir := t.TempDir()
+			writeFiles(t, dir, map[string]string{"journalctl": "#!/bin/sh\n" + test.journalctl + "\n"})
+			t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+			next, err := nodes.NextBoot(t.Context(), "node2", ended)
+			require.NoError(t, err)
+			require.Equal(t, test.want, next)
+		})
+	}
+	t.Run("a node that does not answer is asked again", func(t *testing.T) {
+		nodes, _ := withPrograms(t, "", "")
+		_, err := nodes.NextBoot(t.Context(), "node3", ended)
+		require.ErrorContains(t, err, "cannot ask node3 for its boots")
+	})
+}
+
 func TestBegin(t *testing.T) {
 	for name, test := range map[string]struct {
 		task         record.Task

@@ -106,6 +106,14 @@ func (r remoteNodes) Boot(_ context.Context, node string) (drain.Boot, error) {
 	return bootOf(n), nil
 }
 
+func (r remoteNodes) NextBoot(_ context.Context, node, boot string) (string, error) {
+	n := r.in.ByName[node]
+	if err := r.p.SSH(n); err != nil {
+		return "", err
+	}
+	return n.BootAfter(boot), nil
+}
+
 func (r remoteNodes) Reboot(_ context.Context, node, boot string) error {
 	n := r.in.ByName[node]
 	if err := r.p.SSH(n); err != nil {
