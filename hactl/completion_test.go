@@ -36,7 +36,7 @@ func TestCompletion(t *testing.T) {
 	m.Files["ha/go-policies.cfg"], m.Files["datacenter.cfg"] = "order: shop\n\tall\n\nhealth: alive\n\tall\n", "registered-tags: prod;db\n"
 	m.Files["ha/groups.cfg"] = "group: g1\n\tnodes node1\n\n"
 	for line, want := range map[string]string{
-		"ha-manager ":                                             "add cluster config crm-command doctor explain fence groupadd groupconfig groupremove groupset help history lint metrics node policy remove risk rules set simulate status together watchdog",
+		"ha-manager ":                                             "add cluster config crm-command doctor explain fence groupadd groupconfig groupremove groupset help history lint metrics node policy remove report risk rules set simulate status together watchdog",
 		"ha-manager policy ":                                      "add config list remove set",
 		"ha-manager policy add ":                                  "health order retry spread",
 		"ha-manager policy set ":                                  "alive shop",
@@ -60,7 +60,7 @@ func TestCompletion(t *testing.T) {
 		"ha-manager rules add node-affinity x --r":                "--resources",
 		"ha-manager rules list --output-format j":                 "json json-pretty",
 		"ha-manager status --":                                    "--check --json --output-format --timeout --verbose --watch",
-		"ha-manager help ":                                        "add cluster config crm-command doctor explain fence groupadd groupconfig groupremove groupset help history lint metrics node policy remove risk rules set simulate status together watchdog",
+		"ha-manager help ":                                        "add cluster config crm-command doctor explain fence groupadd groupconfig groupremove groupset help history lint metrics node policy remove report risk rules set simulate status together watchdog",
 		"ha-manager nosuch ":                                      "",
 		"ha-manager status --json --nosuch ":                      "--check --json --output-format --timeout --verbose --watch",
 		"ha-manager crm-command disarm-ha ":                       "freeze ignore",

@@ -16,6 +16,7 @@ import (
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/internal/version"
 	"pveha/testbed/kit/golden"
 )
 
@@ -55,7 +56,7 @@ func TestDoctorSession(t *testing.T) {
 	run(Stdio{}, "doctor", "doctor --json")
 	m.HasQuorum, m.Offline = false, []string{"node2", "node3"}
 	run(Stdio{Terminal: narrow{}}, "doctor")
-	golden.Golden(t, "testdata/doctor.txt", []byte(session.String()))
+	golden.Golden(t, "testdata/doctor.txt", []byte(strings.ReplaceAll(session.String(), version.Number, "VERSION")))
 }
 
 func TestDoctorGivesNoAllClearWithoutTheSimulation(t *testing.T) {

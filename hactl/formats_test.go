@@ -3,6 +3,7 @@ package hactl_test
 import (
 	"context"
 	"encoding/json"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/report"
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif/whatiftest"
 	"pveha/internal/history"
@@ -36,6 +38,10 @@ func TestCommandsPrintNoNullLists(t *testing.T) {
 			require.NoError(t, err)
 			t.Cleanup(master.Close)
 			return whatiftest.Take(master)
+		}
+		if args[0] == "report" {
+			env.Report = &report.Machine{} // without patience, it runs no program
+			args = []string{"report", filepath.Join(t.TempDir(), "report.tar.gz")}
 		}
 		var out, problems strings.Builder
 		exit = hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: &problems}, slices.Concat(args, format))

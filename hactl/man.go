@@ -41,7 +41,8 @@ var examples = []example{
 	{"Find out why a {VM} is on its node, and check the configuration:", "ha-manager explain {vm:100}\nha-manager lint"},
 	{"See what happened last night, and why a {VM} has last moved:", "ha-manager history --since 22:00 --until 06:00\nha-manager history --why {vm:100}"},
 	{"Check the cluster for Nagios, and write metrics for the node exporter:", "ha-manager status --check\nha-manager metrics --format prometheus --output /var/lib/prometheus/node-exporter/pve-ha.prom"},
-	{"Save the last two hours of all nodes for a bug report:", "ha-manager history --since 2h --export night.history"},
+	{"Collect everything for a bug report:", "ha-manager report node1.tar.gz"},
+	{"Save only the history of the last two hours:", "ha-manager history --since 2h --export night.history"},
 }
 
 // manExamples is their section of the manual page.

@@ -13,6 +13,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/report"
 )
 
 // waysDown has the two ways in which pmxcfs is down, with what the Perl command and pve-ha-go say then.
@@ -68,6 +69,7 @@ func callWithout(t *testing.T, access error, args ...string) answer {
 		Node: "node1", Dir: t.TempDir(), Clock: m,
 		Peers: func(context.Context) ([]historyquery.Peer, error) { return nil, access },
 	}
+	env.Report = &report.Machine{} // without patience, it runs no program
 	var out, problems strings.Builder
 	exit := Run(t.Context(), env, Stdio{Out: &out, Err: &problems}, args)
 	return answer{out.String(), problems.String(), exit}
@@ -86,6 +88,9 @@ func TestCommandsWithoutPmxcfs(t *testing.T) {
 		for i := range program.Commands {
 			c := &program.Commands[i]
 			args := callOf(c)
+			if c.Words == "report" {
+				args = []string{"report", "-"}
+			}
 			switch {
 			case c.Standalone:
 				standalone(args)

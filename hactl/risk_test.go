@@ -13,6 +13,7 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/internal/ha"
 	"pveha/internal/store"
+	"pveha/internal/version"
 	"pveha/testbed/kit/golden"
 )
 
@@ -34,7 +35,7 @@ func TestAcceptingWarnings(t *testing.T) {
 		a := m.callIn(t.Context(), Stdio{Getenv: utf8Locale}, strings.Split(call, " ")...)
 		fmt.Fprintf(&session, "$ ha-manager %+q\n%s[error]\n%s[exit %d]\n\n", call, a.stdout, a.stderr, a.exit)
 	}
-	golden.Golden(t, "testdata/risks.txt", []byte(session.String()))
+	golden.Golden(t, "testdata/risks.txt", []byte(strings.ReplaceAll(session.String(), version.Number, "VERSION")))
 	require.Equal(t, "# by hand\r\n", m.Files[store.RisksFile])
 }
 

@@ -35,7 +35,7 @@ const (
 // tasks is the content of "ha-manager --help".
 var tasks = []cmdline.Task{
 	{Title: "See the state", Commands: []string{"status", "doctor", "metrics"}},
-	{Title: "Find out why", Commands: []string{"explain", "history"}},
+	{Title: "Find out why", Commands: []string{"explain", "history", "report"}},
 	{Title: "Check in advance", Commands: []string{"simulate", "lint"}},
 	{Title: "Put {guests} under HA", Commands: []string{"add", "set", "remove", "config"}},
 	{Title: "Move or stop one", Commands: []string{"migrate", "relocate", "crm-command stop"}},
@@ -74,18 +74,18 @@ func AllowUnits() {
 func UseEtcd() {
 	AllowUnits()
 	platform.UseEtcd()
-	removeDrainCommands()
+	removeProxmoxCommands()
 }
 
-// removeDrainCommands is for a platform without pvesh, on which maintenance already moves everything that HA knows.
-func removeDrainCommands() {
+// removeProxmoxCommands is for a platform without pvesh and pveversion, on which maintenance already moves everything that HA knows.
+func removeProxmoxCommands() {
 	delete(program.Aliases, "node maintenance") // its group goes away
 	program.Commands = slices.DeleteFunc(program.Commands, func(c cmdline.Command) bool {
-		return slices.Contains([]string{"node drain", "node return", "cluster reboot", "fence drill", "fence agent query"}, c.Words)
+		return slices.Contains([]string{"node drain", "node return", "cluster reboot", "fence drill", "fence agent query", "report"}, c.Words)
 	})
 	for i := range program.Tasks {
 		task := &program.Tasks[i]
-		task.Commands = slices.DeleteFunc(task.Commands, func(words string) bool { return words == drainWords })
+		task.Commands = slices.DeleteFunc(task.Commands, func(words string) bool { return words == drainWords || words == "report" })
 		if at := slices.Index(task.Commands, clusterWords); at >= 0 {
 			task.Commands[at] = "cluster shutdown|start"
 		}

@@ -9,6 +9,7 @@ import (
 	"pveha/hactl/snapshot"
 	"pveha/internal/inert"
 	"pveha/internal/store"
+	"pveha/internal/version"
 )
 
 // ReportVersion is the version of [Report]. It changes when a key is removed or its meaning
@@ -30,6 +31,20 @@ type Report struct {
 	Skipped   []string  `json:"skipped,omitempty"`
 
 	Protection Protection `json:"protection"`
+	Stacks     Stacks     `json:"stacks"`
+}
+
+// Stacks are the versions of the two stacks that are installed on this node.
+type Stacks struct {
+	Go   string `json:"go" doc:"The version of pve-ha-go."`
+	Perl string `json:"perl,omitempty" doc:"The version of pve-ha-manager; absent if it is not installed or not known."`
+}
+
+func (s Stacks) String() string {
+	if s.Perl == "" {
+		return "versions: pve-ha-go " + s.Go
+	}
+	return "versions: pve-ha-go " + s.Go + ", pve-ha-manager " + inert.Line(s.Perl)
 }
 
 // Report runs the checks of Doctor but those named in skip.
@@ -37,6 +52,7 @@ func (f *Facts) Report(skip []string) *Report {
 	r := &Report{
 		Version: ReportVersion, Node: f.Node, Time: f.Now.Unix(), Result: Healthy,
 		Nodes: len(f.Nodes), Resources: len(f.Resources.ByID), Skipped: skip,
+		Stacks: Stacks{Go: version.Number, Perl: f.local.perlPackage},
 	}
 	all := f.Run(Doctor)
 	r.Protection = f.Protection()

@@ -26,8 +26,11 @@ type Traces struct{ prefix string }
 
 // TracesOf returns the traces of a daemon such as "pve-ha-lrm".
 func TracesOf(stateDir, daemon string) Traces {
-	return Traces{filepath.Join(stateDir, "crashes", daemon)}
+	return Traces{filepath.Join(TraceDir(stateDir), daemon)}
 }
+
+// TraceDir returns the directory with the traces of both daemons.
+func TraceDir(stateDir string) string { return filepath.Join(stateDir, "crashes") }
 
 // output is the file to which the runtime writes. It is empty while the daemon runs.
 func (t Traces) output() string { return t.prefix + ".output" }

@@ -46,20 +46,10 @@ func (w *ChangeRecorder) ObserveFile(name string, raw []byte) {
 	if known && last.digest == now.digest {
 		return
 	}
-	var text string
-	switch name {
-	case resourcesFile, rulesFile, groupsFile:
-		text = cfgparse.Bare(raw)
-		now.sections = sectionsOf(text, name == resourcesFile)
-	case datacenterFile:
-		text, now.sections = settingsOf(raw)
-	case PoliciesFile:
-		text, now.sections = policiesOf(raw)
-	}
-	now.text = text
+	now.text, now.sections = contentOf(name, raw)
 	w.files[name] = now
-	if now.sections != nil && (name != PoliciesFile || text != last.text) { // most clusters have no policies
-		w.recordText(name, text)
+	if now.sections != nil && (name != PoliciesFile || now.text != last.text) { // most clusters have no policies
+		w.recordText(name, now.text)
 	}
 	if !known {
 		return
@@ -81,17 +71,32 @@ func (w *ChangeRecorder) ObserveFile(name string, raw []byte) {
 	}
 }
 
+// contentOf returns what may be recorded of a file, which is nothing for one that may hold passwords anywhere.
+func contentOf(name string, raw []byte) (text string, all sections) {
+	switch name {
+	case resourcesFile, rulesFile, groupsFile:
+		text = cfgparse.Bare(raw)
+		return text, sectionsOf(text, name == resourcesFile)
+	case datacenterFile:
+		return settingsOf(raw)
+	case PoliciesFile:
+		return policiesOf(raw)
+	}
+	return "", nil
+}
+
+// TextOf returns the text of a configuration file as it is recorded, without comments and passwords.
+func TextOf(name string, raw []byte) string {
+	text, _ := contentOf(name, raw)
+	return text
+}
+
 // SectionChanges describes an edit of resources.cfg, rules.cfg or the policy file as a [ChangeRecorder] does, so that the
 // timeline shows the two records as one event.
 func SectionChanges(name string, before, after []byte) []history.Config {
-	parse := func(raw []byte) sections {
-		if name == PoliciesFile {
-			_, all := policiesOf(raw)
-			return all
-		}
-		return sectionsOf(cfgparse.Bare(raw), name == resourcesFile)
-	}
-	changes := compare(parse(before), parse(after))
+	_, was := contentOf(name, before)
+	_, is := contentOf(name, after)
+	changes := compare(was, is)
 	for i := range changes {
 		changes[i].File = name
 		withoutSecret(&changes[i])

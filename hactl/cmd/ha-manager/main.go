@@ -5,16 +5,19 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"time"
 
 	"pveha/hactl"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/report"
 	"pveha/hactl/snapshot"
 	"pveha/internal/daemon"
 	"pveha/internal/version"
 	hanode "pveha/node"
 	"pveha/node/counters"
 	"pveha/node/cpg"
+	"pveha/node/crashlog"
 	"pveha/node/recorder"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
@@ -74,6 +77,7 @@ func environment() (cli.Env, func(), error) {
 	if root == pmxcfsio.DefaultRoot { // another mount is not that of this machine
 		env.Machine = doctor.ThisMachine
 	}
+	env.Report = &report.Machine{Manager: "/proc/self/exe", CrashDir: crashlog.TraceDir(hanode.DefaultStateDir), Patience: time.Minute}
 	env.Exporter = hactl.Exporter{FS: files, Node: node, CountsDir: counters.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}
 	return env, end, nil
 }

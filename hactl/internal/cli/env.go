@@ -11,6 +11,7 @@ import (
 	"pveha/hactl/fencedrill"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/metrics"
+	"pveha/hactl/report"
 	"pveha/hactl/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
@@ -57,6 +58,8 @@ type ReadEnv struct {
 	Machine func(ctx context.Context) *doctor.Machine
 	// History is the record of this node. If it is nil, the command "history" does not work.
 	History *historyquery.Machine
+	// Report serves the command "report", which does not work if it is nil.
+	Report *report.Machine
 	// Exporter serves the command "metrics", which does not work if it is nil.
 	Exporter Exporter
 	// Incidents is [resetlog.Read] for this node. It may be nil.

@@ -23,7 +23,7 @@ var doctorCommand = cmdline.Command{
 	Help: "Say whether the HA resources are protected, and what to do next. Then print a line for each finding about the cluster" +
 		" and this node, the most severe first, with advice. Nothing is changed. Exit status: 0 healthy, 1 warning, 2 critical, 3 unknown.",
 	Options: []cmdline.Option{
-		{Name: "all", Kind: cmdline.Boolean, Help: "Also print the notes, and every finding of a check that has many."},
+		{Name: "all", Kind: cmdline.Boolean, Help: "Also print the notes, every finding of a check that has many, and the installed versions."},
 		{
 			Name: "local", Kind: cmdline.Boolean,
 			Help: "Only examine this machine, as its LRM does for the other nodes. Accepted warnings are listed too, and the exit status is 0.",
@@ -91,6 +91,9 @@ func printFindings(q *cli.Query, r *doctor.Report, all bool) {
 		} else {
 			fmt.Fprintln(q.Stdio.Out, line)
 		}
+	}
+	if all {
+		fmt.Fprintln(q.Stdio.Err, r.Stacks)
 	}
 	out := q.Stdio.Err // so that each line of the output is a finding
 	if r.Result == doctor.Healthy {

@@ -17,7 +17,7 @@ func All() []cmdline.Command {
 	return uniform(slices.Concat(
 		configCommands,
 		withRequestDryRun(slices.Clone(crmCommands)),
-		[]cmdline.Command{statusCommand, explainCommand, historyCommand, doctorCommand, metricsCommand, simulateCommand, shutdownCommand, startCommand},
+		[]cmdline.Command{statusCommand, explainCommand, historyCommand, doctorCommand, reportCommand, metricsCommand, simulateCommand, shutdownCommand, startCommand},
 		drainCommands,
 		fenceCommands,
 		fenceDeviceCommands,
