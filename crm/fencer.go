@@ -120,8 +120,10 @@ func (f *fencer) execute(action fence.Action) (o fence.Observation) {
 		stamp, err := f.env.AgentLockStamp(node)
 		o = fence.Observation{OK: err == nil, Stamp: stamp}
 	case fence.Announce:
+		f.addFirstWaits()
 		o.OK = f.file.announce()
 	case fence.PublishOffline:
+		f.addFirstWaits()
 		o.OK = f.file.publishOffline(node)
 	case fence.BreakAgentLock:
 		o.OK = f.env.BreakAgentLock(node, action.Stamp)

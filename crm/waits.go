@@ -4,6 +4,7 @@ import (
 	"pveha/crm/decide"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 )
 
 // updateWaits collects why the master delays services that are to run: what the round has decided, and the
@@ -43,21 +44,31 @@ func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, trace *decide.Trace,
 			continue
 		}
 		if !byNode[s.Node].Holds() {
-			byNode[s.Node] = m.fencingWait(s.Node, now)
+			byNode[s.Node] = m.fencer.wait(s.Node, now)
 		}
 		waits[sid] = byNode[s.Node]
 	}
 }
 
-// fencingWait returns the wait for the fencing of a node. Once the self-fencing timeout has passed,
+// addFirstWaits adds the waits for a fencing that is announced in the middle of a round. The master may not live to complete it.
+func (f *fencer) addFirstWaits() {
+	for sid, s := range f.file.status.ServiceStatus {
+		if s.State == ha.Fence && f.in.Services[sid].State == ha.RequestStarted && !f.file.waits[sid].Holds() {
+			now := f.env.Monotonic()
+			lazymap.Set(&f.file.waits, sid, f.wait(s.Node, now).Published(f.env.Now(), now))
+		}
+	}
+}
+
+// wait returns the wait for the fencing of a node. Once the self-fencing timeout has passed,
 // the rest depends on a fence agent or on pmxcfs, and has no predictable end.
-func (m *Manager) fencingWait(node string, now ha.Instant) ha.Wait {
-	state := m.file.status.NodeStatus[node]
-	deadline := m.fencer.term.ExpectedBy(m.fencer.cluster(m.file.status), node, now)
+func (f *fencer) wait(node string, now ha.Instant) ha.Wait {
+	state := f.file.status.NodeStatus[node]
+	deadline := f.term.ExpectedBy(f.cluster(f.file.status), node, now)
 	switch {
 	case now <= deadline || state != ha.NodeFence:
 		return ha.WaitFencing.Until(deadline, node)
-	case m.fencer.records[node].Step.UnderWay():
+	case f.records[node].Step.UnderWay():
 		return ha.WaitFenceDevice.UntilEvent(node)
 	}
 	return ha.WaitFenceLock.UntilEvent(node)

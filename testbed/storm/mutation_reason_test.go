@@ -25,6 +25,11 @@ var reasonMutations = []mutation{
 		edit: edit{"crm/statusfile.go", "f.withWaits(fitted)", "fitted"},
 	},
 	{
+		name: "announcement has no deadline", scenario: "crashing-masters-publish-a-deadline", breaks: []string{invariants.Explained},
+		rule: "Already the status that announces a fencing has its deadline.",
+		edit: edit{"crm/waits.go", "!f.file.waits[sid].Holds() {", "false {"},
+	},
+	{
 		name: "reason is untrue", profile: severe, seed: 2, breaks: []string{invariants.Explained},
 		rule: "The reason that is shown is what really delays the guest.",
 		edit: edit{"crm/waits.go", "ha.WaitFencing.Until(", "ha.WaitMaster.Until("},
