@@ -110,7 +110,7 @@ func (l *localNode) StoreStarted(ctx context.Context) ha.Epoch {
 func (l *localNode) IsRoot() bool { return l.cfg.Root }
 
 func (l *localNode) WatchdogSettings() (wdconfig.Settings, error) {
-	return wdconfig.Read(func(string) string { return "" }, wdconfig.File) // this process does not have the environment of the unit
+	return wdconfig.ReadNode(func(string) string { return "" }) // this process does not have the environment of the unit
 }
 
 func (l *localNode) Access(ctx context.Context) error {

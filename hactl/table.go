@@ -28,8 +28,9 @@ var program = cmdline.Program{
 
 // The entries of tasks that differ on etcd.
 const (
-	drainWords   = "node drain|return"
-	clusterWords = "cluster reboot|shutdown|start"
+	drainWords    = "node drain|return"
+	clusterWords  = "cluster reboot|shutdown|start"
+	watchdogWords = "watchdog status|drill|profile"
 )
 
 // tasks is the content of "ha-manager --help".
@@ -43,7 +44,7 @@ var tasks = []cmdline.Task{
 	{Title: "Order, check, spread", Commands: []string{"policy add|set|remove|list|config"}},
 	{Title: "Maintain a node", Commands: []string{drainWords, "crm-command node-maintenance enable|disable"}},
 	{Title: "Maintain the cluster", Commands: []string{"crm-command disarm-ha|arm-ha", clusterWords}},
-	{Title: "Fence a node", Commands: []string{"fence status|test|drill|confirm", "watchdog status|drill", "fence device clear|trust"}},
+	{Title: "Fence a node", Commands: []string{"fence status|test|drill|confirm", watchdogWords, "fence device clear|trust"}},
 	{Title: "Configure fencing", Commands: []string{
 		"fence device list|add|set|remove|test|connect|disconnect", "fence agent list|show|query", "fence options show|set",
 	}},
@@ -81,13 +82,16 @@ func UseEtcd() {
 func removeProxmoxCommands() {
 	delete(program.Aliases, "node maintenance") // its group goes away
 	program.Commands = slices.DeleteFunc(program.Commands, func(c cmdline.Command) bool {
-		return slices.Contains([]string{"node drain", "node return", "cluster reboot", "fence drill", "fence agent query", "report"}, c.Words)
+		return slices.Contains([]string{"node drain", "node return", "cluster reboot", "fence drill", "fence agent query", "watchdog profile", "report"}, c.Words)
 	})
 	for i := range program.Tasks {
 		task := &program.Tasks[i]
 		task.Commands = slices.DeleteFunc(task.Commands, func(words string) bool { return words == drainWords || words == "report" })
 		if at := slices.Index(task.Commands, clusterWords); at >= 0 {
 			task.Commands[at] = "cluster shutdown|start"
+		}
+		if at := slices.Index(task.Commands, watchdogWords); at >= 0 {
+			task.Commands[at] = "watchdog status|drill"
 		}
 	}
 }

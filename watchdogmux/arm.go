@@ -61,6 +61,7 @@ func (d *Daemon) arm(device Device, drills pastDrills) (drill.Armed, error) {
 		return drill.Armed{}, fmt.Errorf("refusing to arm the watchdog: %w", err)
 	}
 	d.logf("the watchdog resets the machine within %d s of its last update: %s", armed.Reset, armed.Why)
+	armed.Configured = timeouts.String()
 	timeouts.Device = armed.Reset
 	if armed.NoPromise != "" {
 		// The clients get no answer, so they keep the default grace period.

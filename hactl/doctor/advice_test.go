@@ -73,6 +73,7 @@ var adviceActions = []adviceAction{
 	{"cluster reboot --resume|node return NODE --forget", corrects},
 	{"stack trace|then run 'systemctl restart pve-ha-lrm", does(noDefects)},
 	{"Remove that parameter|doctor --local' there|If this lasts", corrects},
+	{"watchdog profile|restart pve-ha-lrm pve-ha-crm", corrects},
 	{"systemctl reload pvedaemon", does(reloadWeb)},
 	{"(?i)install (a release of )?pve-ha-go-web", does(installWeb)},
 	{"find /etc/pve/priv/lock/domain-ha", does(func(w *world) { w.locked, w.manager.Timestamp = 0, now })},

@@ -169,6 +169,7 @@ func (g gatherer) configuration(ctx context.Context) {
 	f.Policies.File = snapshot.Parse(ctx, f.Snapshot, g.Cluster, store.PoliciesFile, hacfg.ParsePolicies)
 	f.accepted = risks.Parse(g.read(ctx, store.RisksFile))
 	g.read(ctx, store.CommandsFile)
+	g.read(ctx, store.WatchdogProfileFile)
 }
 
 func (f *Facts) findSections(file string) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/hactl/profile"
 	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -34,7 +35,7 @@ func ExamineMachine(ctx context.Context, src Sources) ha.NodeReport {
 	g := gatherer{src, newFacts(snapshot.Read(ctx, src.Cluster, src.Node, src.Now))}
 	g.facts.fencing.Corosync = g.facts.Corosync
 	g.machine()
-	var report ha.NodeReport
+	report := ha.NodeReport{Watchdog: profile.Report(g.facts.watchdog.settings, g.facts.watchdog.armed, g.facts.incidents, g.facts.Now)}
 	for _, c := range Checks {
 		if c.Needs&Local == 0 {
 			continue

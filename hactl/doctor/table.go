@@ -768,6 +768,26 @@ var Checks = []Check{
 		Advice: remedy.New("Reboot the node. If softdog is in use again, something else loads it first"),
 	},
 	{
+		Name: "watchdog-profile-file", Severity: Warning, By: files, run: damagedProfile, Except: setUp,
+		Finds:  "the file with the cluster's watchdog profile is not understood",
+		Advice: remedy.New("%s replaces it", remedy.WatchdogProfile("fast|default")),
+	},
+	{
+		Name: "watchdog-profile", Severity: Warning, By: Doctor, Needs: Quorum, run: laggingNodes, Except: setUp,
+		Finds:  "a node does not use [the cluster's watchdog profile](../tasks/watchdog.md#shorten-the-timeouts) yet, or cannot follow it",
+		Advice: remedy.New("Remove the cause, and reboot the node"),
+	},
+	{
+		Name: "watchdog-too-long", Severity: Warning, By: Doctor, Needs: Quorum, run: longTimeouts, Except: setUp,
+		Finds:  "daemons keep the timeouts that an earlier corosync.conf needed",
+		Advice: remedy.New("Run 'systemctl restart pve-ha-lrm pve-ha-crm' there, which is safe"),
+	},
+	{
+		Name: "fast-profile", Severity: Note, By: Doctor, Needs: Quorum | Resources, run: fastProfileAllowed,
+		Finds:  "no watchdog profile has been chosen, and the forecasts of all nodes allow the fast one",
+		Advice: remedy.New("%s shows the times. Choosing either profile ends this note", remedy.WatchdogProfile("fast --dry-run")),
+	},
+	{
 		Name: "watchdog-pending", Severity: Note, By: Doctor, run: pendingTimeouts,
 		Finds:  "changed timeouts take effect only after a reboot",
 		Advice: remedy.New("They apply from the next boot on"),

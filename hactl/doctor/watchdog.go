@@ -46,15 +46,12 @@ func tokenTimeout(x *checkRun) {
 	}
 }
 
-// perlTimeouts are those of the Perl stack, which has no grace period.
-var perlTimeouts = ha.Timeouts{Client: ha.DefaultClientTimeout, Device: ha.DefaultDeviceTimeout}
-
 // resetByHang returns the online nodes whose published timeouts are too short if writes hang for so long.
 func (f *Facts) resetByHang(hang time.Duration) []string {
 	longest := f.fencing.Corosync.Hang(len(f.Nodes)) // the daemons adapt their timeouts to it
 	return f.nodesWith(func(lrm *ha.LRMStatus) bool {
 		if lrm.Daemons() == "" {
-			return !perlTimeouts.Outlasts(hang)
+			return !ha.PerlTimeouts.Outlasts(hang)
 		}
 		return lrm.PublishedTimeouts() != (ha.Timeouts{}) && !lrm.PublishedTimeouts().Fit(longest).Outlasts(hang)
 	})
@@ -120,7 +117,7 @@ func failedDrill(x *checkRun) {
 func pendingTimeouts(x *checkRun) {
 	set, err := x.watchdog.settings.Timeouts()
 	lrm := x.LRMs[x.Node]
-	if err != nil || x.watchdog.settingsErr != nil || lrm == nil || lrm.PublishedTimeouts() == (ha.Timeouts{}) {
+	if err != nil || x.watchdog.settingsErr != nil || lrm == nil || lrm.PublishedTimeouts() == (ha.Timeouts{}) || x.isLagging() {
 		return
 	}
 	set = set.FitGrace(x.fencing.Corosync.Hang(len(x.Nodes)))

@@ -27,7 +27,7 @@ const (
 const shutdownTime = 3900 * second
 
 // movingNothing are the files whose change is not taken as the cause of a move.
-var movingNothing = []string{store.FenceFile, store.FenceOptionsFile, store.PoliciesFile}
+var movingNothing = []string{store.FenceFile, store.FenceOptionsFile, store.PoliciesFile, store.WatchdogProfileFile}
 
 // linker connects causes and effects that were recorded in different events. It processes the
 // accounts in chronological order.

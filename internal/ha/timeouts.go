@@ -35,6 +35,8 @@ var (
 	// FastTimeouts are the shortest. Most clusters need a longer client timeout, see
 	// [LeastClientTimeout].
 	FastTimeouts = Timeouts{Grace: 0, Client: 15, Device: 5}
+	// PerlTimeouts are those of the Perl stack, which has no grace period.
+	PerlTimeouts = Timeouts{Client: DefaultClientTimeout, Device: DefaultDeviceTimeout}
 )
 
 const (
@@ -71,8 +73,11 @@ func (t Timeouts) Promise() Seconds { return t.SelfFenceTimeout() }
 
 // Outlasts reports whether a node survives if it cannot refresh its lock for so long.
 func (t Timeouts) Outlasts(hang time.Duration) bool {
-	return time.Duration(t.Grace+t.Client-t.Period()-hangReserve)*time.Second >= hang
+	return time.Duration(t.LongestHang())*time.Second >= hang
 }
+
+// LongestHang returns the longest time for which a node survives if it cannot refresh its lock.
+func (t Timeouts) LongestHang() Seconds { return t.Grace + t.Client - t.Period() - hangReserve }
 
 // LeastClientTimeout returns the shortest client timeout with which a node survives writes that
 // hang for the given time, or the maximum timeout if none is enough. It ignores the grace period,

@@ -32,6 +32,7 @@ const (
 // The kinds that show something.
 const (
 	Explain         Kind = "explain"
+	ChooseProfile   Kind = "choose-watchdog-profile"
 	ShowFencing     Kind = "show-fencing"
 	ShowHistory     Kind = "show-history"
 	ShowLosses      Kind = "show-losses"
@@ -159,6 +160,11 @@ func ClearFenceDevice(device string) Command {
 // FenceDrill proves the wiring of the devices of a node.
 func FenceDrill(node string) Command {
 	return command(Action{Kind: DrillFencing, Node: node}, "fence drill", node)
+}
+
+// WatchdogProfile shows or chooses the cluster's watchdog profile.
+func WatchdogProfile(args string) Command {
+	return command(Action{Kind: ChooseProfile}, "watchdog profile", args)
 }
 
 // FenceStatus shows how each node is fenced.

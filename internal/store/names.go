@@ -27,6 +27,9 @@ const (
 	CorosyncFile      = "corosync.conf"
 )
 
+// WatchdogProfileFile has the name of the cluster's watchdog profile. The Perl stack does not have it.
+const WatchdogProfileFile = "ha/go-watchdog-profile"
+
 // LRMStatusFile returns the status file of a node's LRM.
 func LRMStatusFile(node string) string { return "nodes/" + node + "/lrm_status" }
 

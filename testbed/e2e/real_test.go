@@ -33,7 +33,7 @@ func init() {
 
 var (
 	fastProfile = map[string]string{wdconfig.File: wdconfig.Profile + "=fast\n"}
-	// shortToken are the settings of corosync that docs/tasks/watchdog.md gives for that profile.
+	// shortToken are the settings of corosync that docs/design/watchdog.md gives for that profile.
 	shortToken = []string{"token: 1000", "token_coefficient: 0"}
 
 	twoWithQDevice = bed.Real{Nodes: nodes(2), QDevice: true}

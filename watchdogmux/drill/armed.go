@@ -23,6 +23,8 @@ type Armed struct {
 	Why       string      `json:"why"`     // the reason for Reset
 	NoPromise string      `json:"no_promise,omitempty"`
 	Timeouts  ha.Timeouts `json:"-"` // for the clients; zero with NoPromise
+	// Configured has the timeouts of the settings that the multiplexer has read, as [ha.Timeouts.String] gives them.
+	Configured string `json:"configured,omitempty"`
 	// LastFed is the time of the last keep-alive since the boot. It is written only when
 	// keep-alives have stopped.
 	LastFed time.Duration `json:"last_fed_ns,omitempty"`

@@ -4,6 +4,7 @@
 package wdconfig
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -79,9 +80,9 @@ func (s Settings) Timeouts() (ha.Timeouts, error) {
 
 func (s Settings) timeouts() (ha.Timeouts, error) {
 	t := ha.DefaultTimeouts
-	switch s[Profile] {
-	case "", "default":
-	case "fast":
+	switch cmp.Or(s[Profile], s[inherited]) {
+	case "", DefaultProfile:
+	case FastProfile:
 		t = ha.FastTimeouts
 	default:
 		return t, fmt.Errorf("%s is %+q, and must be 'default' or 'fast'", Profile, s[Profile])

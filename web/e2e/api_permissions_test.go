@@ -74,6 +74,8 @@ var samples = []sample{
 	{"DELETE /fence-config/devices/{device}", onlyRoot, changes, ""},
 	{"GET /fence-config/options", "Sys.Audit", reads, ""},
 	{"PUT /fence-config/options", "Sys.Modify", changes, "retries=1"},
+	{"GET /fence-config/watchdog-profile", "Sys.Audit", reads, "profile=fast"},
+	{"PUT /fence-config/watchdog-profile", "Sys.Modify", changes, "profile=default"},
 
 	{"GET /drain", "Sys.Audit", reads, ""},
 	{"GET /drain/{node}", "Sys.Audit", reads, ""},

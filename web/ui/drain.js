@@ -59,19 +59,21 @@
         disabled: !PVEHAGo.isRoot(),
     });
 
-    const rebootCluster = (onlineNodes, onDone) => {
+    // `reason` says why the reboot is offered, if the user has not asked for it.
+    const rebootCluster = (nodesToReboot, onDone, reason) => {
         const dialog = taskDialog(onDone, {
             xtype: 'hagoPlan',
             heading: 'Reboot the cluster',
             submitText: 'Reboot',
             help: 'tasks/reboot.md#reboot-all-nodes',
             firstFields: [
+                ...(reason ? [paragraph(reason)] : []),
                 paragraph('Each node in turn is drained and rebooted, and gets its guests back.'),
                 {
                     ...paragraph(`${Proxmox.NodeName} comes last, and this page has no connection while it boots.`),
                     itemId: 'ownNode',
                 },
-                { ...fields.someOf('nodes', 'Nodes', allNodes()), value: ownNodeLast(onlineNodes), allowBlank: false },
+                { ...fields.someOf('nodes', 'Nodes', allNodes()), value: ownNodeLast(nodesToReboot), allowBlank: false },
                 upgradeField(),
                 settleField(300),
                 stepField(),
@@ -85,6 +87,7 @@
         });
         const showOwnNode = (_field, nodes) => dialog.down('#ownNode').setVisible(nodes.includes(Proxmox.NodeName));
         dialog.fieldNamed('nodes').on('change', showOwnNode);
+        showOwnNode(undefined, nodesToReboot);
     };
 
     const isReboot = (run) => run.kind === 'reboot';

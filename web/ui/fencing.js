@@ -121,6 +121,13 @@
                         enabledFor: ({ connections }) => connections.length > 0,
                         onRow: ({ node }) => PVEHAGo.fenceDrill(node, () => this.reload()),
                     },
+                    {
+                        text: 'Watchdog profile',
+                        iconCls: 'fa fa-tachometer',
+                        tooltip: 'Choose between a fast failover and long timeouts',
+                        changes: ['Sys.Modify'],
+                        handler: () => PVEHAGo.watchdogProfile(() => this.reload()),
+                    },
                     '->',
                     { xtype: 'tbtext', itemId: 'mode' },
                 ],

@@ -84,6 +84,8 @@
         'clear-fence-device': ({ device, onDone }) =>
             permits('root') && button(`Clear ${device}`, () => PVEHAGo.clearFenceDevice(device, onDone)),
         'fence-drill': ({ here }) => mayReboot() && buttonIn('ha-fencing', 'Drill', here),
+        'choose-watchdog-profile': ({ onDone }) =>
+            hasPanels && permits(['Sys.Modify']) && button('Watchdog profile', () => PVEHAGo.watchdogProfile(onDone)),
         explain: ({ sid }) => ({ verb: 'open', name: `the HA tab of ${sid ?? 'the guest'}` }),
         'show-fencing': () => hasPanels && panel('ha-fencing'),
         'show-history': () => panel('hago-history'),

@@ -100,7 +100,7 @@ func clusterReboot(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		case mode == "halt":
 			return d.halt(ctx, s)
 		case s.Drain == nil && mode == "":
-			return d.beginReboot(ctx, s)
+			return d.beginReboot(ctx, s, cfgparse.SplitList(p.Get("nodes")))
 		case s.Drain == nil:
 			return fmt.Errorf("no reboot of the cluster is under way; %s shows the last one", commandOrButton(remedy.RebootStatus()))
 		case s.Drain.Kind != record.Reboot, mode == "":
@@ -112,8 +112,7 @@ func clusterReboot(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	})
 }
 
-func (d *drainer) beginReboot(ctx context.Context, s *snapshot.Snapshot) error {
-	named := cfgparse.SplitList(d.params.Get("nodes"))
+func (d *drainer) beginReboot(ctx context.Context, s *snapshot.Snapshot, named []string) error {
 	if d.params.Has("nodes") && len(named) == 0 {
 		return cmdline.Misuse("no nodes were specified")
 	}

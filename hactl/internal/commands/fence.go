@@ -42,6 +42,7 @@ var fenceCommands = []cmdline.Command{
 			" the results of 'watchdog drill'. Also show the longest stalls of the daemons and the unplanned boots of the last 90" +
 			" days, and whether the fast profile would have reset the node.",
 	},
+	watchdogProfileCommand,
 	{
 		Words: "watchdog drill", Family: cli.FamilyOwn, New: true, Action: cli.Writer(watchdogDrill),
 		Brief:   "let the watchdog reset this node, as a test",

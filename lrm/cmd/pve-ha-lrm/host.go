@@ -36,7 +36,7 @@ type host struct {
 
 // examinedFiles change with the findings about the daemons and the watchdog.
 var examinedFiles = []string{
-	wdconfig.File, "/run/watchdog-mux.device", node.DefaultStateDir + "/watchdog-drills.json",
+	wdconfig.File, wdconfig.InheritedFile, "/run/watchdog-mux.device", node.DefaultStateDir + "/watchdog-drills.json",
 	"/etc/modules", "/etc/modprobe.d/*", "/run/modprobe.d/*",
 	string(crashlog.StateFileOf(crashlog.RunDir, crmName)), string(crashlog.StateFileOf(crashlog.RunDir, "pve-ha-lrm")),
 	"/run/systemd/units/invocation:pve-ha-crm.service", "/run/systemd/units/invocation:watchdog-mux.service", // they exist while the units run
@@ -44,13 +44,15 @@ var examinedFiles = []string{
 }
 
 // examineHost gives the daemon its host. The ha-manager beside this program belongs to the same package.
-func examineHost(ctx context.Context, cfg *pve.Config, guests *agent.Agent) error {
+func examineHost(ctx context.Context, cfg *pve.Config, guests *agent.Agent, profile *selfcheck.ProfileCopy) error {
 	program, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("cannot find ha-manager: %w", err)
 	}
 	manager := filepath.Join(filepath.Dir(program), "ha-manager")
-	examiner := selfcheck.New(selfcheck.Config{Command: []string{manager, "doctor", "--local", "--json"}, Inputs: examinedFiles, Log: cfg.Log})
+	examiner := selfcheck.New(selfcheck.Config{
+		Command: []string{manager, "doctor", "--local", "--json"}, Inputs: examinedFiles, Prepare: profile.Update, Log: cfg.Log,
+	})
 	cfg.Host = host{watchdogSocket: cfg.WatchdogSocket, guests: guests, examiner: examiner}
 	cfg.HostChanged = examiner.Changed()
 	supervise.Go(supervise.SelfCheck, func() { examiner.Run(ctx) })

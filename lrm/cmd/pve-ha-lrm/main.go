@@ -17,12 +17,14 @@ import (
 	"pveha/lrm/internal/systemd"
 	"pveha/lrm/probe"
 	"pveha/lrm/pve"
+	"pveha/lrm/pve/selfcheck"
 	"pveha/lrm/quiesce"
 	"pveha/lrm/remains"
 	"pveha/lrm/worker"
 	"pveha/node/launch"
 	"pveha/node/sealcmd"
 	"pveha/pmxcfsio"
+	"pveha/watchdogmux/wdconfig"
 )
 
 // actionProgram acts on a guest through the API.
@@ -65,8 +67,12 @@ func open(cfg *pve.Config) (pve.Services, error) {
 	if err != nil {
 		return pve.Services{}, err
 	}
+	profile, err := newProfileCopy(cfg)
+	if err != nil {
+		return pve.Services{}, err
+	}
 	ctx, stopBackground := context.WithCancel(context.Background())
-	if err := examineHost(ctx, cfg, agent.New(agents)); err != nil {
+	if err := examineHost(ctx, cfg, agent.New(agents), profile); err != nil {
 		stopBackground()
 		return pve.Services{}, err
 	}
@@ -78,6 +84,7 @@ func open(cfg *pve.Config) (pve.Services, error) {
 		Start:      forks.Retire, // replace the server of a crashed LRM or of an earlier release
 		Reload:     forks.Retire,
 		Close: func() {
+			profile.Update(ctx) // a reboot may follow at once on a change
 			stopBackground()
 			stopLinks()
 			stopStorage()
@@ -86,6 +93,11 @@ func open(cfg *pve.Config) (pve.Services, error) {
 			_ = guests.Close()
 		},
 	}, nil
+}
+
+func newProfileCopy(cfg *pve.Config) (*selfcheck.ProfileCopy, error) {
+	files, err := pmxcfsio.New(pmxcfsio.Config{}) // a hung read must not use up one of the daemon's slots
+	return &selfcheck.ProfileCopy{Cluster: files, Path: wdconfig.InheritedFile, Log: cfg.Log}, err
 }
 
 func newDeactivator(cfg *pve.Config) (*agent.Deactivator, error) {

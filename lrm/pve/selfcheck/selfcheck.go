@@ -11,7 +11,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -44,7 +44,9 @@ type Config struct {
 	Command []string
 	// Inputs are patterns of the files whose change ends a pause.
 	Inputs []string
-	Log    func(ha.Entry)
+	// Prepare is called before each look at the inputs. It may be nil.
+	Prepare func(ctx context.Context)
+	Log     func(ha.Entry)
 	// Now is [time.Now] if it is nil.
 	Now func() time.Time
 }
@@ -83,7 +85,7 @@ func (e *Examiner) Report() *ha.NodeReport {
 	return &latest.report
 }
 
-// Changed is readable when other checks have findings than before.
+// Changed is readable when the outline of the report has changed.
 func (e *Examiner) Changed() <-chan struct{} { return e.changed }
 
 // Reexamine ends the present pause.
@@ -99,7 +101,7 @@ func signal(c chan<- struct{}) {
 // Run examines the machine until the context ends. It belongs to the part [supervise.SelfCheck].
 func (e *Examiner) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		inputs := e.inputs()
+		inputs := e.inputs(ctx)
 		supervise.Step(supervise.SelfCheck, func() { e.update(ctx) })
 		e.wait(ctx, inputs)
 	}
@@ -107,7 +109,7 @@ func (e *Examiner) Run(ctx context.Context) {
 
 // wait makes the pause, unless there is a request or the inputs change.
 func (e *Examiner) wait(ctx context.Context, inputs string) {
-	for left := e.pause; left > 0 && e.inputs() == inputs; left -= inputInterval {
+	for left := e.pause; left > 0 && e.inputs(ctx) == inputs; left -= inputInterval {
 		select {
 		case <-ctx.Done():
 			return
@@ -119,7 +121,10 @@ func (e *Examiner) wait(ctx context.Context, inputs string) {
 }
 
 // inputs returns a text that changes with the files.
-func (e *Examiner) inputs() string {
+func (e *Examiner) inputs(ctx context.Context) string {
+	if e.cfg.Prepare != nil {
+		supervise.Step(supervise.SelfCheck, func() { e.cfg.Prepare(ctx) })
+	}
 	var text strings.Builder
 	for _, pattern := range e.cfg.Inputs {
 		names, _ := filepath.Glob(pattern) // only a malformed pattern fails
@@ -130,13 +135,6 @@ func (e *Examiner) inputs() string {
 		}
 	}
 	return text.String()
-}
-
-func differ(a, b *ha.NodeReport) bool {
-	if a == nil || b == nil {
-		return a != b
-	}
-	return !slices.Equal(a.Findings, b.Findings)
 }
 
 // update examines the machine, and chooses the next pause. If that fails, the previous report stays valid for a short time.
@@ -153,7 +151,7 @@ func (e *Examiner) update(ctx context.Context) {
 		return
 	}
 	e.failure = ""
-	hasChanged := differ(before.Outline(), report.Outline())
+	hasChanged := !reflect.DeepEqual(before.Outline(), report.Outline())
 	switch {
 	case hasChanged:
 		e.pause = shortestPause

@@ -98,8 +98,8 @@ func TestOnlyASoundMachineGetsALongPause(t *testing.T) {
 func TestChangedInputEndsThePause(t *testing.T) {
 	m := newMachine(t)
 	m.pause = 1000 * time.Hour
-	before := m.inputs()
+	before := m.inputs(t.Context())
 	m.prints(t, "{}")
-	require.NotEqual(t, before, m.inputs())
+	require.NotEqual(t, before, m.inputs(t.Context()))
 	m.wait(t.Context(), before) // otherwise the test times out
 }

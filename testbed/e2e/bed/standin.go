@@ -74,7 +74,7 @@ func runStandIn() {
 // runMux runs watchdog-mux with the board instead of /dev/watchdog.
 func runMux() int {
 	log := journal.Open(journal.Config{Outputs: []journal.Output{journal.Lines(os.Stderr)}})
-	settings, err := wdconfig.Read(os.Getenv, wdconfig.File)
+	settings, err := wdconfig.ReadNode(os.Getenv)
 	if err != nil {
 		return complain("%v", err)
 	}

@@ -34,7 +34,7 @@ func run() int {
 	runtime.GOMAXPROCS(1)
 
 	log := journal.Open(journal.Config{Outputs: outputs(), Sync: watchdogmux.SyncSystemJournal})
-	settings, err := wdconfig.Read(os.Getenv, wdconfig.File)
+	settings, err := wdconfig.ReadNode(os.Getenv)
 	if err != nil {
 		log.Log(err.Error())
 	}

@@ -1,6 +1,6 @@
 package PVEHAGo::Web::API::FenceConfig;
 
-# The routes for "ha-manager fence agent", "fence device" and "fence options".
+# The routes for "ha-manager fence agent", "fence device", "fence options" and "watchdog profile".
 #
 # Fence agents run as root, and some of their settings are commands. Only root@pam may therefore
 # choose an agent or its settings. That also keeps others from sending a stored password to an address
@@ -8,6 +8,8 @@ package PVEHAGo::Web::API::FenceConfig;
 
 use strict;
 use warnings;
+
+use PVE::Exception qw(raise_param_exc);
 
 use PVEHAGo::Web::Command;
 use PVEHAGo::Web::Route qw(route index_route directory required optional list object outcome upid);
@@ -49,7 +51,7 @@ my sub task_id {
     return $param->{device} =~ s/:/./r =~ s/\n//r;
 }
 
-__PACKAGE__->register_method(index_route(names => [qw(agents devices options test)]));
+__PACKAGE__->register_method(index_route(names => [qw(agents devices options test watchdog-profile)]));
 
 __PACKAGE__->register_method(route(
     name => 'agents',
@@ -238,6 +240,52 @@ __PACKAGE__->register_method(route(
     code => sub {
         my ($param) = @_;
         return PVEHAGo::Web::Command::json('fence options set', $param);
+    },
+));
+
+my @PROFILE = (string => 'The watchdog profile.', enum => [qw(fast default)]);
+
+my sub profile_plan {
+    return object(
+        profile => required(string => 'The profile that is described.'),
+        stored => required(string => 'The profile of the cluster, or an empty string if its file is not understood.'),
+        nodes => list('For each node, its state, its forecast, and its times before and after.', 'object'),
+        objections => list('What speaks against the profile.', 'object'),
+        reboot => list('The nodes that get the profile at their next boot.', 'string'),
+    );
+}
+
+__PACKAGE__->register_method(route(
+    name => 'watchdog_profile',
+    method => 'GET',
+    path => 'watchdog-profile',
+    description => "Show the cluster's watchdog profile, or what another one would change.",
+    parameters => { profile => optional(@PROFILE) },
+    returns => profile_plan(),
+    code => sub {
+        my ($param) = @_;
+        return PVEHAGo::Web::Command::json('watchdog profile', { 'dry-run' => 1 }, $param->{profile} // ());
+    },
+));
+
+__PACKAGE__->register_method(route(
+    name => 'set_watchdog_profile',
+    method => 'PUT',
+    path => 'watchdog-profile',
+    privileges => ['Sys.Modify'],
+    description => 'Store the watchdog profile of the cluster. Each node uses it from its next boot on.',
+    parameters => {
+        profile => required(@PROFILE),
+        accept => optional(string => 'The objections to overrule, separated by commas.', maxLength => 4096),
+    },
+    returns => profile_plan(),
+    code => sub {
+        my ($param) = @_;
+
+        my $plan = PVEHAGo::Web::Command::json('watchdog profile', { accept => $param->{accept} }, $param->{profile});
+        my @blocking = map { $_->{name} } grep { !$_->{accepted} } $plan->{objections}->@*;
+        raise_param_exc({ accept => 'these objections are not accepted: ' . join(', ', @blocking) }) if @blocking;
+        return $plan;
     },
 ));
 
