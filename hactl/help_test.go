@@ -20,12 +20,30 @@ import (
 )
 
 func TestHelpLeadsToEveryCommand(t *testing.T) {
-	for _, call := range []string{"", "help", "help --verbose 0", "dance"} {
+	for _, call := range []string{"help", "help --verbose 0"} {
 		a := lab().call(strings.Fields(call)...)
 		for _, c := range program.Commands {
-			require.Contains(t, a.stdout+a.stderr, "ha-manager "+c.Words+" ", call)
+			require.Regexp(t, "(ha-manager|\n ) "+c.Words+" ", a.stdout, call)
 		}
 	}
+	for _, call := range []string{"", "dance"} {
+		a := lab().call(strings.Fields(call)...)
+		for _, task := range program.Tasks { // TestOverview checks that these have every command
+			for _, entry := range task.Commands {
+				require.Contains(t, a.stderr, entry, call)
+			}
+		}
+	}
+}
+
+func TestHelpHasStraightColumns(t *testing.T) {
+	_, added, _ := strings.Cut(lab().call("help").stdout, cmdline.AdditionsHeading())
+	commands, _, _ := strings.Cut(added, "\n\n")
+	columns := map[int]bool{}
+	for line := range strings.Lines(commands) {
+		columns[strings.LastIndex(line, "  ")] = true
+	}
+	require.Len(t, columns, 1, commands)
 }
 
 func TestOverview(t *testing.T) {

@@ -134,7 +134,7 @@ func misused(q *cli.Query, problem string, m *cmdline.Match) error {
 	if m != nil {
 		group = *m
 	}
-	fmt.Fprint(q.Stdio.Err, program.Usage(problem, m), program.Additions(group, false))
+	fmt.Fprint(q.Stdio.Err, program.Usage(problem, m), program.UsageAdditions(group))
 	return cli.ExitError(cli.ExitFailed)
 }
 

@@ -28,10 +28,16 @@ func (p *Program) Additions(m Match, verbose bool) string {
 	case len(p.following(m.words, false)) > 0:
 		group := slices.DeleteFunc(slices.Clone(p.Commands), func(c Command) bool { return !strings.HasPrefix(c.Words, join(m.words, "")) })
 		slices.SortFunc(group, func(a, b Command) int { return strings.Compare(a.Words, b.Words) })
+		width := 0
+		for _, c := range group {
+			if c.New {
+				width = max(width, len(c.Words))
+			}
+		}
 		for _, c := range group {
 			if c.New {
 				first, _, _ := strings.Cut(platform.Text(c.Help), ". ")
-				call := fmt.Sprintf("  %s %-17s ", p.Name, c.Words)
+				call := fmt.Sprintf("  %-*s  ", width, c.Words)
 				b.WriteString(Fill(call, strings.Repeat(" ", len(call)), cmp.Or(platform.Text(c.Brief), strings.TrimSuffix(first, ".")), Columns))
 			}
 		}
@@ -47,6 +53,14 @@ func (p *Program) Additions(m Match, verbose bool) string {
 		return ""
 	}
 	return AdditionsHeading() + b.String()
+}
+
+// UsageAdditions is [Program.Additions] after a usage error. For the whole program, it has only the commands by task.
+func (p *Program) UsageAdditions(m Match) string {
+	if m.Command == nil && m.words == "" {
+		return AdditionsHeading() + p.taskLines("  ")
+	}
+	return p.Additions(m, false)
 }
 
 // newOptions returns the options that were added to a Perl command, sorted.

@@ -17,25 +17,28 @@ type Task struct {
 
 // Overview returns one screen with all commands, grouped by task.
 func (p *Program) Overview() string {
+	return fmt.Sprintf("USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n%s", p.Name, p.taskLines(""))
+}
+
+func (p *Program) taskLines(indent string) string {
 	width := 0
 	for _, task := range p.Tasks {
 		width = max(width, len(platform.Text(task.Title)))
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", p.Name)
 	for _, task := range p.Tasks {
-		line := fmt.Sprintf("%-*s  %s", width, platform.Text(task.Title), task.Commands[0])
+		line := fmt.Sprintf("%s%-*s  %s", indent, width, platform.Text(task.Title), task.Commands[0])
 		for _, command := range task.Commands[1:] {
 			if len(line+", "+command+",") <= Columns {
 				line += ", " + command
 				continue
 			}
 			b.WriteString(line + ",\n")
-			line = fmt.Sprintf("%-*s  %s", width, "", command)
+			line = fmt.Sprintf("%s%-*s  %s", indent, width, "", command)
 		}
 		b.WriteString(line + "\n")
 	}
-	fmt.Fprintf(&b, "\n'%s <COMMAND> --help' describes one. 'man %[1]s' has examples.\n", p.Name)
+	fmt.Fprintf(&b, "\n%s'%s <COMMAND> --help' describes one. 'man %[2]s' has examples.\n", indent, p.Name)
 	return b.String()
 }
 
