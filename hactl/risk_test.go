@@ -70,7 +70,7 @@ func TestAcceptRisk(t *testing.T) {
 		for want, change := range map[string]func(watched){
 			"WARNING - offline: node3":  accepting("node-offline node2", offline("node3")),
 			"CRITICAL - offline: node2": accepting("node-offline node2", offline("node2")),
-			"WARNING - not protected by the watchdog: ct:200; health check fails (accepted): ct:200": accepting("ailing ct:200", func(c watched) {
+			"WARNING - not covered by the watchdog: ct:200; health check fails (accepted): ct:200": accepting("ailing ct:200", func(c watched) {
 				deadInside(c)
 				unprotectedGuest(c)
 			}),

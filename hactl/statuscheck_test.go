@@ -94,7 +94,7 @@ func TestCheck(t *testing.T) {
 		"WARNING - LRM is silent: node3":                  func(c watched) { c.lrm["node3"].Timestamp -= 31 },
 		"WARNING - clock is ahead: node1":                 func(c watched) { c.manager.Timestamp += 9; c.lrm["node1"].Timestamp += 9 },
 		"WARNING - clock is ahead: node2":                 func(c watched) { c.lrm["node2"].Timestamp += 9 },
-		"WARNING - not protected by the watchdog: ct:200": func(c watched) { ct(c).Guarded = false },
+		"WARNING - not covered by the watchdog: ct:200": func(c watched) { ct(c).Guarded = false },
 		"WARNING - freeze: ct:200":                        func(c watched) { ct(c).State = ha.Freeze },
 		"WARNING - not found: vm:999":                     func(c watched) { c.Files[store.ResourcesFile] += "vm: 999\n" },
 		"WARNING - rules that are not applied: 1": func(c watched) {

@@ -381,7 +381,7 @@ func (x *service) afterLoss(way feasible.Way) string {
 	}
 	target := "to '" + node + "'"
 	if x.Grade(x.sid, node, way, partners).Worst.Flaw == placement.CannotStart {
-		target += ", although it cannot run there"
+		target += ", where it would stay down"
 	}
 	return strings.Join(append([]string{target}, passedClauses(passed)...), "; ")
 }

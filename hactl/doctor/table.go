@@ -336,7 +336,7 @@ var Checks = []Check{
 	},
 	{
 		Name: risks.Unprotected, Severity: Warning, By: Doctor, Needs: Quorum, run: unprotectedServices,
-		Alert: "Unguarded", Rated: whileShownAs(ha.Started), words: fixedPhrase("not protected by the watchdog"),
+		Alert: "Unguarded", Rated: whileShownAs(ha.Started), words: fixedPhrase("not covered by the watchdog"),
 		Finds:  "started or frozen {guests} are not known to run under an active watchdog",
 		Advice: remedy.New("This is normal for a few seconds after a change; if it persists, see 'journalctl -u pve-ha-lrm' there"),
 	},
@@ -779,7 +779,7 @@ var Checks = []Check{
 	},
 	{
 		Name: "watchdog-too-long", Severity: Warning, By: Doctor, Needs: Quorum, run: longTimeouts, Except: setUp,
-		Finds:  "daemons keep the timeouts that an earlier corosync.conf needed",
+		Finds:  "daemons keep the timeouts that an earlier {corosync.conf} needed",
 		Advice: remedy.New("Run 'systemctl restart pve-ha-lrm pve-ha-crm' there, which is safe"),
 	},
 	{

@@ -41,7 +41,7 @@
             return outcome.problem ? badge(outcome.recovered ? 'warning' : 'critical', text) : text;
         }
         if (unguarded) {
-            return badge('warning', 'Not watchdog-protected, so recovery needs a fence device or a confirmation');
+            return badge('warning', 'Not covered by the watchdog, so recovery needs a fence device or a confirmation');
         }
         if (!fencing) {
             return undefined;

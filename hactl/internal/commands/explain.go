@@ -140,7 +140,7 @@ func (e *ExplainReport) text(now time.Time) string {
 	} else if e.Fencing != nil && e.Lost == nil {
 		p.Say("if %s fails: fenced %s", e.Node, e.Fencing)
 		if e.Unprotected {
-			p.Say("it is not protected by the watchdog: its recovery would wait for a fence device, or for 'fence confirm'")
+			p.Say("it is not covered by the watchdog: its recovery would wait for a fence device, or for 'fence confirm'")
 		}
 	}
 	because := e.Because

@@ -256,7 +256,7 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 			"fenced by": n.Method.Name(), "after": secondsOrManual(n.Seconds), fallbackColumn: secondsOrManual(n.Fallback),
 		}
 		if n.Obstacle != nil {
-			row["fenced by"], row["after"], row[fallbackColumn] = "nothing", "-", "-"
+			row["fenced by"], row["after"], row[fallbackColumn] = "-", "no recovery", "-"
 			obstacles[n.Obstacle.Text] = append(obstacles[n.Obstacle.Text], n.Node)
 		}
 		meaning, known := methodMeanings[n.Method]
@@ -301,7 +301,7 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 	cmdline.Section(&b, "Legend", legend, o.Width)
 	cmdline.Section(&b, "Devices that are not used", unusable, o.Width)
 	cmdline.Section(&b, "Under way", steps, o.Width)
-	cmdline.Section(&b, "Not watchdog-protected: recovery needs a fence device or 'fence confirm'", exposed, o.Width)
+	cmdline.Section(&b, "Not covered by the watchdog: recovery needs a fence device or 'fence confirm'", exposed, o.Width)
 	cmdline.Section(&b, "Last results of devices", results, o.Width)
 	cmdline.Section(&b, "Notes", r.Notes, o.Width)
 	return b.String()

@@ -116,8 +116,8 @@ type ServiceReport struct {
 	MaxRestart         int                   `json:"max_restart" doc:"Number of tries to start it again on a node."`
 	MaxRelocate        int                   `json:"max_relocate" doc:"Number of other nodes to try after that."`
 	Comment            string                `json:"comment,omitempty" doc:"Its comment."`
-	Protected          *bool                 `json:"guarded,omitempty" doc:"Whether it is watchdog-protected, so that its recovery needs neither a fence device nor the administrator; absent if the master does not track this."`
-	AwaitsConfirmation bool                  `json:"waiting_for_proof,omitempty" doc:"True if it is not watchdog-protected and its node is lost; otherwise absent."`
+	Protected          *bool                 `json:"guarded,omitempty" doc:"Whether it is covered by the watchdog, so that its recovery needs neither a fence device nor the administrator; absent if the master does not track this."`
+	AwaitsConfirmation bool                  `json:"waiting_for_proof,omitempty" doc:"True if it is not covered by the watchdog and its node is lost; otherwise absent."`
 	ConfirmCommand     string                `json:"confirm_command,omitempty" doc:"The command that ends this wait, to be run once the node is off."`
 	Down               *snapshot.DownReport  `json:"down,omitempty" doc:"Present while the service is started and its LRM reports that the {guest} is down and waits. The state is then starting."`
 	Delay              *snapshot.DelayReport `json:"delay,omitempty" doc:"Present while its start, move or recovery is delayed, for any reason."`
