@@ -4,7 +4,8 @@
 // cluster shortly before each status is due and again when it arrives, and decides with each sample. A difference
 // counts as unexplained only if the earlier samples of that round do not explain it either. Locks
 // cannot be observed at all, so the time of a fencing is taken from the Perl master. Each comparison
-// starts from that master's last status, so one difference does not cause further ones.
+// starts from that master's last status, so one difference does not cause further ones. A difference is attributed
+// to a known cause only if [decide.Round] reaches exactly that master's decision once the cause is removed.
 package compare
 
 import (
