@@ -34,6 +34,8 @@ type Instance struct {
 	Culprit scenario.Stack
 	Paused  bool       // by the administrator
 	Fault   GuestFault // "": it is well
+	// UnreportedPause means that it has been paused ever since a Perl LRM has migrated it here. That LRM does not report a pause.
+	UnreportedPause bool
 }
 
 // RunGuest starts a guest on the node.

@@ -241,7 +241,9 @@ func (m *Migration) resumeOnTarget() {
 		return
 	}
 	unchecked := m.Host.Stacks[NameLRM] == scenario.Perl
-	m.To.resume(&Instance{SID: m.SID, Paused: m.Paused, Unchecked: unchecked, Unmanaged: m.Host.Cluster.HeldByAdmin[m.SID]})
+	m.To.resume(&Instance{
+		SID: m.SID, Paused: m.Paused, UnreportedPause: m.Paused && unchecked, Unchecked: unchecked, Unmanaged: m.Host.Cluster.HeldByAdmin[m.SID],
+	})
 }
 
 // resume turns the paused QEMU of a migration into a running guest.
@@ -282,7 +284,7 @@ func (a Agent) Resume(sid ha.SID) error {
 	case m == nil:
 		return fmt.Errorf("VM %s not running", sid.Name())
 	default:
-		m.Paused = false
+		m.Paused, m.UnreportedPause = false, false
 	}
 	n.Cluster.Observer.WorkerResumed(n, sid)
 	return nil

@@ -24,6 +24,8 @@ func (a *Audit) objection(n *cluster.Node, sid ha.SID) string {
 	switch h := n.IdleQEMUs[sid]; {
 	case n.Units.Shutdown != "":
 		return "" // every process of the node is about to end
+	case n.Guests[sid] != nil && n.Guests[sid].UnreportedPause && !n.HasConfig(sid):
+		return "" // it looks like the target of a migration that was given up, whose memory may be older than the disks
 	case n.Guests[sid] != nil && !a.ranElsewhere(n, sid):
 		return "and runs nowhere else"
 	case h == nil || h.Migration == nil:
