@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,6 +22,7 @@ func (s *step) completeBaseline() {
 	isNew := b.Running == nil
 	if isNew {
 		b.Running = record.GuestSet{}
+		maps.Copy(b.Running, b.LeftAlone)
 		b.Findings = slices.Sorted(maps.Keys(findings(s.Snapshot)))
 	}
 	for _, node := range slices.Sorted(maps.Keys(s.Hosts)) {
@@ -33,7 +35,8 @@ func (s *step) completeBaseline() {
 			continue
 		}
 		if !isRecorded {
-			lazymap.Set(&b.Nodes, node, record.NodeBaseline{Boot: host.Boot.ID, Parts: bestOf(host.Parts), Monitored: monitoredParts(s.LRM(node))})
+			boot := cmp.Or(b.Boots[node], host.Boot.ID) // a boot since the drain may have ended guests of the turn
+			lazymap.Set(&b.Nodes, node, record.NodeBaseline{Boot: boot, Parts: bestOf(host.Parts), Monitored: monitoredParts(s.LRM(node))})
 		}
 		for sid, g := range host.Guests {
 			// A backup of a stopped VM has a QEMU too.

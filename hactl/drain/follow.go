@@ -8,6 +8,7 @@ import (
 
 	"pveha/hactl/drain/record"
 	"pveha/internal/ha"
+	"pveha/internal/lazymap"
 	"pveha/internal/platform"
 	"pveha/internal/store"
 )
@@ -43,6 +44,9 @@ func (s *step) follow(g member) {
 	}
 	if change := s.changeOf(g); change != "" {
 		s.release(g)
+		if s.run.Kind == record.Drain && s.run.Baseline.Running[g.SID] {
+			lazymap.Set(&s.run.Baseline.LeftAlone, g.SID, true)
+		}
 		s.say("%s is left alone: %s", g.SID, change)
 		return
 	}
@@ -235,6 +239,7 @@ func (s *step) excuseIfAccepted(g member) {
 // excuse notes that a guest need not run any more.
 func (s *step) excuse(sid ha.SID) {
 	delete(s.run.Baseline.Running, sid)
+	delete(s.run.Baseline.LeftAlone, sid)
 	if g, belongs := s.member(sid); belongs {
 		s.become(g, record.Excused)
 	}

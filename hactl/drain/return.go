@@ -150,6 +150,12 @@ func (s *step) bringBack(g member, mayMove, isOpen bool) {
 	if !isKnown || isStarting || s.hasOrder(g) || g.damage != unharmed || !g.State.Is(record.Up, record.Down, record.Excused) {
 		return
 	}
+	if hasGoneDown := !g.Managed && g.State == record.Up && !now.Running; hasGoneDown { // compareGuest names it, and a move would start it
+		if s.accepts(nameOf(guestDown, g.SID)) {
+			s.excuse(g.SID)
+		}
+		return
+	}
 	whyAway := s.whyAway(g)
 	isPlaced := now.Node == s.node || whyAway != "" || s.accepts(nameOf(guestAway, g.SID))
 	// No guest is shut down for a node that has yet to show that it can start one of --stop.

@@ -63,6 +63,28 @@ func TestNodeDrainAndReturn(t *testing.T) {
 			require.Equal(t, "node2", c.state().guests["vm:104"].node, "it returns, and stays stopped")
 		})
 	})
+	t.Run("a guest that has gone down with its host is a difference", func(t *testing.T) {
+		withCluster(t, 3, func(c *cluster) {
+			g := c.add("vm:100", "node2")
+			c.says(0, "node drain node2")
+			c.do(func() { c.powerOff(g.node); c.boot(g.node) })
+			c.on("node2", 1, "node return node2", "vm:100 ran before, and does not run", "--accept down:vm:100")
+			c.on("node2", 0, "node return node2 --accept down:vm:100")
+			require.Empty(t, c.places())
+			require.Equal(t, "node2", c.state().guests["vm:100"].node, "it returns, and stays stopped")
+		})
+	})
+	t.Run("also one that the drain has left alone", func(t *testing.T) {
+		withCluster(t, 4, func(c *cluster) {
+			g := c.add("vm:100", "node2")
+			c.do(func() { c.status.NodeRequest["node4"] = ha.NodeRequest{Maintenance: true}; c.round() })
+			c.says(0, "node drain node2")
+			c.do(func() { g.node = "node4" })
+			c.says(0, "node drain node2", "vm:100 is left alone")
+			c.do(func() { c.powerOff("node4"); c.boot("node4") })
+			c.says(1, "node return node2", "vm:100 ran before, and does not run on node4 now")
+		})
+	})
 	t.Run("a service that the master does not return gets a command", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.addService("vm:100", "node2").stays = true

@@ -12,6 +12,10 @@ import (
 type Baseline struct {
 	// Running has the guests that ran on any node. It is nil if the driver has yet to record it, together with Findings.
 	Running GuestSet `json:"running,omitzero"`
+	// LeftAlone has the guests of a drain that have left its turn, and still have to run when the node returns.
+	LeftAlone GuestSet `json:"left_alone,omitempty"`
+	// Boots has the boot IDs that the nodes had when the drain was complete.
+	Boots map[string]string `json:"boots,omitempty"`
 	// Findings has the faults that guests in HA already had.
 	Findings []string `json:"findings,omitempty"`
 	// Nodes has the nodes that have answered.
@@ -54,14 +58,18 @@ const (
 	Storage   PartKind = "storage"
 )
 
-// OfNode returns the part of a baseline that is about one node. The driver records the rest anew.
+// OfNode returns the part of a baseline that is about one node and its guests. The driver records the rest anew.
 func (b *Baseline) OfNode(node string) *Baseline {
 	if b == nil {
 		return nil
 	}
 	nodes := maps.Clone(b.Nodes)
 	maps.DeleteFunc(nodes, func(other string, _ NodeBaseline) bool { return other != node })
-	return &Baseline{Nodes: nodes}
+	boots := map[string]string{}
+	for other, before := range b.Nodes {
+		boots[other] = before.Boot
+	}
+	return &Baseline{Nodes: nodes, Boots: boots, LeftAlone: b.LeftAlone}
 }
 
 // GuestSet is a set of guests. It is stored as one string, which keeps the record of a large cluster small.
