@@ -65,6 +65,9 @@ func (p *Program) Main(m Machine, args []string) int {
 	if len(args) == 0 {
 		return c.usage("no command specified")
 	}
+	if args[0] == "bashcomplete" {
+		return c.complete(args[1:])
+	}
 	if verb := p.Verbs[args[0]]; verb != nil {
 		return verb(args[1:])
 	}

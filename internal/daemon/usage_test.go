@@ -34,6 +34,12 @@ func TestCommandLines(t *testing.T) {
 		"debug of what":   {[]string{"start", "--debug", "maybe"}, 255, "", "400 Parameter verification failed.\ndebug: type check ('boolean') failed - got 'maybe'\ntest-daemon start  [OPTIONS]\n"},
 		"help":            {[]string{"help", "status"}, 0, "USAGE: test-daemon status \n\n  Get daemon status.\n\n", ""},
 		"help on nothing": {[]string{"help", "fly"}, 255, "", "ERROR: unknown command 'fly'\n" + usageText},
+		"complete a verb": {[]string{"bashcomplete", "./d", "", "./d"}, 0, "help\nstart\nstatus\nstop\n", ""},
+		"complete a part": {[]string{"bashcomplete", "d", "sto", "help"}, 0, "stop\n", ""},
+		"complete start":  {[]string{"bashcomplete", "d", "-", "start"}, 0, "--debug\n", ""},
+		"complete debug":  {[]string{"bashcomplete", "d", "", "--debug"}, 0, "0\n1\n", ""},
+		"complete stop":   {[]string{"bashcomplete", "d", "", "stop"}, 0, "", ""},
+		"no shell":        {[]string{"bashcomplete"}, 0, "", ""},
 		"an inner verb":   {[]string{"inner", "a", "b"}, 2, "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
