@@ -17,6 +17,9 @@ type watchdog struct {
 	node   *Node
 	hang   time.Duration // how long writes can stall according to corosync.conf; 0 if not read yet
 	logged ha.Timeouts   // the timeouts that were logged last
+	// asked is the longest client timeout that was asked for. The multiplexer never shortens it again.
+	asked      ha.Seconds
+	isOutdated bool // see [Node.HasOutdatedTimeouts]
 
 	mu     sync.Mutex // for the fields below, which the timer uses too
 	client *wdclient.Client
@@ -92,6 +95,12 @@ func (n *Node) SurvivesCrash() bool {
 	return w.client.PlaceIsKept()
 }
 
+// HasOutdatedTimeouts reports whether corosync.conf has changed so that a restart would bring other timeouts. Only the
+// goroutine of the rounds may call it.
+func (n *Node) HasOutdatedTimeouts() bool {
+	return n.watchdogs.open != nil && n.watchdogs.open.isOutdated
+}
+
 // Watchdog returns the watchdog of this node for a connection to its multiplexer.
 func (n *Node) Watchdog(client *wdclient.Client) ha.Watchdog {
 	n.watchdogs.open = &watchdog{client: client, node: n}
@@ -123,6 +132,7 @@ func (w *watchdog) Negotiate() (ha.Timeouts, bool) {
 		return ha.Timeouts{}, false // the long ones apply until the file can be read
 	}
 	least := ha.LeastClientTimeout(w.hang)
+	w.asked = max(w.asked, least)
 	w.mu.Lock()
 	t, answered := w.client.Negotiate(least)
 	w.mu.Unlock()
@@ -131,7 +141,10 @@ func (w *watchdog) Negotiate() (ha.Timeouts, bool) {
 		return t, false
 	}
 	short := t.Client < ha.DefaultClientTimeout || t.Grace < ha.DefaultGrace
+	fittingGrace := t.FitGrace(w.hang).Grace
 	t = w.node.fitGrace(t, w.hang)
+	isLongerThanNeeded := t.Client == w.asked && w.asked > least
+	w.isOutdated = isLongerThanNeeded || t.Grace != fittingGrace
 	if short && t != w.logged {
 		w.node.Logf(ha.LevelInfo, platform.Text("watchdog timeouts: %s - {by corosync.conf,|on etcd,} writes can hang for %.0f s, which needs a client timeout of %d s"),
 			t, w.hang.Seconds(), least)

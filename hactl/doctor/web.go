@@ -49,11 +49,11 @@ func webNotLoaded(x *checkRun) {
 // web examines pve-ha-go-web. Files and records do not match while packages are being installed, which
 // ends with the reload of the daemons. An installation may begin or end during the examination.
 func (m *Machine) web() webFault {
-	if !m.there(webInstalled) || m.installing() {
+	if !m.there(webInstalled) || m.Installing() {
 		return webFault{}
 	}
 	fault := m.firstWebFault()
-	if m.installing() {
+	if m.Installing() {
 		return webFault{}
 	}
 	return fault
@@ -142,8 +142,8 @@ func (m *Machine) webRecord(daemon string) (string, error) {
 	return strings.TrimRight(printable, ". "), err
 }
 
-// installing reports whether apt or dpkg holds its lock. It does not take the lock, which would make them fail.
-func (m *Machine) installing() bool {
+// Installing reports whether apt or dpkg holds its lock. It does not take the lock, which would make them fail.
+func (m *Machine) Installing() bool {
 	return slices.ContainsFunc(dpkgLocks, func(name string) bool {
 		file, err := os.Open(m.Root + name)
 		if err != nil {

@@ -45,7 +45,7 @@ type Loop interface {
 	// RequestShutdown makes the daemon end as soon as it safely can. Only the first
 	// call counts.
 	RequestShutdown()
-	// Reload drops what the daemon keeps of other packages. It does not block.
+	// Reload drops what the daemon keeps of other packages, and asks for a restart if it needs one. It does not block.
 	Reload()
 	// Wake ends the wait of the current round. Any goroutine may call it.
 	Wake()

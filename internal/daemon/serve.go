@@ -152,7 +152,7 @@ func (d *served) pause(messages <-chan os.Signal) {
 var signalNames = map[os.Signal]string{unix.SIGTERM: "TERM", unix.SIGINT: "INT", unix.SIGQUIT: "QUIT", unix.SIGHUP: "HUP"}
 
 // take handles a signal. A second SIGINT ends the process immediately, as with the Perl
-// daemons. SIGHUP restarts nothing, because the configuration is read in every round. (A
+// daemons. SIGHUP does not end it, because the configuration is read in every round. (A
 // Perl daemon that got a SIGHUP restarts itself when it is told to end later, which is
 // never wanted.)
 func (d *served) take(sig os.Signal) {

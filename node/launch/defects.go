@@ -169,6 +169,13 @@ func (d *defects) isReduced() bool {
 	return d.state.Reduced
 }
 
+// isAny reports whether there is anything that an orderly exit would clear.
+func (d *defects) isAny() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.state.Reduced || len(d.state.Crashes) > 0 || len(d.state.Failures) > 0 || !d.state.RoundsFailed.IsZero()
+}
+
 // close records an orderly exit, after which the next process runs all its parts again.
 func (d *defects) close() {
 	d.mu.Lock()

@@ -50,6 +50,7 @@ type Parts struct {
 type Environment interface {
 	ReportReset()
 	SurvivesCrash() bool
+	HasOutdatedTimeouts() bool
 	Run(ctx context.Context)
 	Close()
 }
@@ -90,6 +91,7 @@ type launched struct {
 	counters   *counters.Counters
 	defects    *defects
 	failed     failedRounds
+	restart    func() error
 }
 
 func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
@@ -103,7 +105,7 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 	if err := process.RelaxTimers(); err != nil {
 		log(ha.Entry{Level: ha.LevelInfo, Text: fmt.Sprintf("cannot relax the timers, which costs CPU time - %v", err)})
 	}
-	l := &launched{waker: node.NewWaker(), closeStore: cluster.Close}
+	l := &launched{waker: node.NewWaker(), closeStore: cluster.Close, restart: askForRestart}
 	source := history.SourceOf(cluster.Node, history.Program(strings.TrimPrefix(p.Name, "pve-ha-")))
 	l.record = recorder.Open(recorder.Config{Dir: recorder.DefaultDir, Source: source, Settings: wdconfig.File, Log: log, Patience: recordWait})
 	l.defects = &defects{
@@ -139,13 +141,6 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 
 func (l *launched) observeRound(took time.Duration) {
 	supervise.Call(supervise.Metrics, func() { l.counters.ObserveRound(took) })
-}
-
-// Reload makes the daemon drop what it has loaded from other Debian packages.
-func (l *launched) Reload() {
-	if l.parts.Reload != nil {
-		l.parts.Reload()
-	}
 }
 
 // Wake ends the wait between two rounds.

@@ -101,6 +101,26 @@ func (n *Node) Switch(ctx context.Context, to Stack, choice bool) error {
 		n.say("the %s stack runs on this node already", to)
 		return nil
 	}
+	return n.change(ctx, to)
+}
+
+// Restart restarts both daemons of pve-ha-go as an upgrade does, for one that has asked for it after a reload. dpkg's
+// trigger reloads them too, and has to leave them running: the scripts of the packages restart them when it is time.
+func (n *Node) Restart(ctx context.Context) error {
+	if n.machine().Installing() {
+		return fmt.Errorf("%w: packages are being installed", ErrRefused)
+	}
+	if have, _ := n.Installed(); have != Go { // an error makes it Mixed
+		return fmt.Errorf("%w: the files of pve-ha-go are not in place", ErrRefused)
+	}
+	if !n.checkFor(ctx, Go) {
+		return ErrRefused
+	}
+	return n.change(ctx, Go)
+}
+
+// change stops the daemons, and starts those of a stack.
+func (n *Node) change(ctx context.Context, to Stack) error {
 	if !n.booted() {
 		return n.swap(to)
 	}

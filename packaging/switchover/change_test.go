@@ -2,6 +2,7 @@ package switchover
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -54,6 +55,26 @@ func TestOrderOfAChange(t *testing.T) {
 	require.Less(t, divert, at("systemctl daemon-reload"))
 	require.Less(t, at("systemctl daemon-reload"), at("systemctl start "+unitCRM))
 	require.Less(t, at("systemctl start "+unitCRM), at("systemctl start "+unitLRM))
+}
+
+func TestRestart(t *testing.T) {
+	w := newWorld(t)
+	require.ErrorIs(t, w.node.Restart(t.Context()), ErrRefused, "it does not switch")
+	w.requireStack(Perl, "before")
+	_, err := w.change(Go)
+	require.NoError(t, err)
+
+	before := maps.Clone(w.pids)
+	require.NoError(t, w.node.Restart(t.Context()))
+	w.requireStack(Go, "after")
+	for name, pid := range before {
+		require.Equal(t, name == unitMux, w.pids[name] == pid, name)
+	}
+
+	before = maps.Clone(w.pids)
+	w.quorate = false
+	require.ErrorIs(t, w.node.Restart(t.Context()), ErrRefused)
+	require.Equal(t, before, w.pids)
 }
 
 func TestKilledAtEveryStep(t *testing.T) {

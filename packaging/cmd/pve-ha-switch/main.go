@@ -61,7 +61,7 @@ func main() {
 // administrator chose last, with the programs that are installed now. retire activates
 // the Perl stack, without recording this as a choice of the administrator. compare
 // reports whether an upgrade of the Perl package has added something that pve-ha-go does not
-// support.
+// support. restart is for a daemon that needs one.
 const (
 	verbStatus    = "status"
 	verbCheck     = "check"
@@ -71,6 +71,7 @@ const (
 	verbRetire    = "retire"
 	verbRecover   = "recover"
 	verbCompare   = "compare"
+	verbRestart   = "restart"
 )
 
 const (
@@ -124,6 +125,11 @@ func obey(node *switchover.Node, verb string, here bool, diag io.Writer) int {
 		return answer(true, node.Recover(), diag)
 	case verbCompare:
 		return answer(true, node.Compare(), diag)
+	case verbRestart:
+		if !here {
+			return elsewhere(verb, false, diag)
+		}
+		return outcome(node.Restart(context.Background()), diag)
 	case verbGo, verbPerl, verbConfigure, verbRetire:
 	default:
 		fmt.Fprint(diag, usage)
@@ -144,7 +150,10 @@ func obey(node *switchover.Node, verb string, here bool, diag io.Writer) int {
 	case verbRetire:
 		to, choice = switchover.Perl, false
 	}
-	err := node.Switch(context.Background(), to, choice)
+	return outcome(node.Switch(context.Background(), to, choice), diag)
+}
+
+func outcome(err error, diag io.Writer) int {
 	switch {
 	case err == nil:
 		return exitOK
@@ -181,11 +190,14 @@ func elsewhere(verb string, force bool, diag io.Writer) int {
 		return exitRefused
 	}
 	args := []string{
-		"--quiet", "--collect", "--wait", "--pipe", "--service-type=exec",
+		"--quiet", "--collect", "--service-type=exec",
 		"--unit=pve-ha-switch", "--description=Change of the HA stack",
 		"--property=ExecStopPost=" + program + " " + verbRecover,
-		program, verb, hereFlag,
 	}
+	if verb != verbRestart { // its caller is about to end, so its output goes to the journal
+		args = append(args, "--wait", "--pipe")
+	}
+	args = append(args, program, verb, hereFlag)
 	if force {
 		args = append(args, forceFlag)
 	}
