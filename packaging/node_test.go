@@ -76,9 +76,26 @@ func TestInstallBothPackagesAtOnce(t *testing.T) {
 	require.Contains(t, c.run(n, "pve-ha-switch", "status"), "files                go\n")
 	require.Contains(t, c.run(n, "sh", "/usr/sbin/ha-manager.pve-perl"), firstPerl)
 	c.judge()
+	// pve-ha-manager stops the CRM first, and the LRM of a single node would then wait in vain for its services to be frozen.
+	c.run(n, "ha-manager", "remove", "vm:100")
+	c.eventually("no service", func() (bool, error) {
+		status, err := c.status()
+		return err == nil && len(status.ServiceStatus) == 0, err
+	})
 	c.run(n, "dpkg", "-P", "pve-ha-go", "pve-ha-manager")
 	require.Empty(t, c.shell(n, `ls -d /usr/sbin/*ha-* /usr/sbin/watchdog-mux* /usr/lib/systemd/system/*ha-* /usr/libexec/pveha /usr/share/pve-ha-go /var/lib/pve-ha* 2>/dev/null || true`))
 	require.Empty(t, c.shell(n, `dpkg-divert --list | grep -e ha- -e watchdog || true`))
+}
+
+// The completion files of the daemons remain those of pve-ha-manager. bash appends three arguments to their command.
+func TestCompletionOfTheDaemons(t *testing.T) {
+	t.Parallel()
+	const complete = `. /usr/share/bash-completion/completions/$0; eval "set -- $(complete -p $0)"; $5 $0 sta $0`
+	c, n := oneNode(t)
+	c.run(n, "dpkg", "-i", nativeFile(firstNative))
+	for _, daemon := range []string{"pve-ha-crm", "pve-ha-lrm"} {
+		require.Equal(t, "start\nstatus\n", c.run(n, "bash", "-c", complete, daemon))
+	}
 }
 
 // After the next boot the multiplexer is pve-ha-go, and the daemons are its clients.
@@ -88,6 +105,7 @@ func TestBoot(t *testing.T) {
 	c.run(n, "dpkg", "-i", nativeFile(firstNative))
 	require.Contains(t, c.run(n, "pve-ha-switch", "status"), "go after the next boot")
 	doctor := func() string { return c.shell(n, "ha-manager doctor --all || true") }
+	require.Contains(t, c.shell(n, "ha-manager doctor --all 2>&1 || true"), "versions: pve-ha-go "+firstNative+", pve-ha-manager "+firstPerl+"\n")
 	require.Contains(t, doctor(), "note old-multiplexer: the watchdog-mux that runs on this node is of the Perl stack")
 	c.bootIntoGo(n)
 	require.Equal(t, "Type=notify\nNRestarts=0\n", c.run(n, "systemctl", "show", "-p", "Type", "-p", "NRestarts", "watchdog-mux"))
@@ -106,7 +124,9 @@ func (c *cluster) bootIntoGo(n string) {
 	c.run(n, "cp", "/usr/lib/standin", "/usr/libexec/pveha/watchdog-mux")
 	c.run(n, "cp", "/usr/lib/standin", "/usr/libexec/pveha/guest-action")
 	leader := c.Node(n).Leader()
-	c.run(n, "systemctl", "--no-block", "reboot")
+	// Among Proxmox's own packages, D-Bus was seen to stop before the LRM, which waits for the guests outside HA.
+	c.run(n, "systemctl", "stop", "dbus.socket", "dbus.service")
+	c.run(n, "systemctl", "--no-block", "start", "--job-mode=replace-irreversibly", "reboot.target")
 	c.eventually("a boot", func() (bool, error) {
 		now := c.Node(n).Leader()
 		return now != 0 && now != leader, nil

@@ -30,8 +30,8 @@ var perlFiles = map[string]string{
 	"usr/lib/systemd/system/watchdog-mux.service": "watchdog-mux.service",
 
 	"usr/share/bash-completion/completions/ha-manager": "document",
-	"usr/share/bash-completion/completions/pve-ha-crm": "document",
-	"usr/share/bash-completion/completions/pve-ha-lrm": "document",
+	"usr/share/bash-completion/completions/pve-ha-crm": "completion",
+	"usr/share/bash-completion/completions/pve-ha-lrm": "completion",
 	"usr/share/zsh/vendor-completions/_ha-manager":     "document",
 	"usr/share/zsh/vendor-completions/_pve-ha-crm":     "document",
 	"usr/share/zsh/vendor-completions/_pve-ha-lrm":     "document",

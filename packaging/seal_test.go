@@ -9,11 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// corosyncUnit is ordered like corosync on Proxmox VE, and stores a new ring ID when it starts and when it stops.
+// corosyncUnit is ordered like corosync on Proxmox VE, where the HA units name it, and stores a new ring ID when it starts and when it stops.
 const corosyncUnit = `[Unit]
 Requires=network-online.target
 After=network-online.target pve-cluster.service
-Before=pve-ha-crm.service pve-ha-lrm.service
 [Service]
 Type=oneshot
 RemainAfterExit=yes

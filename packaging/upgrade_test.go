@@ -46,6 +46,35 @@ func TestRollingUpgrade(t *testing.T) {
 	})
 }
 
+// All nodes are upgraded from the last release, one after the other, and then downgraded again.
+func TestRollingUpgradeAndBack(t *testing.T) {
+	deb := buildRelease(t, os.Getenv(lastReleaseVariable))
+	t.Parallel()
+	nodes := []string{"n1", "n2", "n3"}
+	c := newCluster(t, nodes, map[string]string{"vm:100": "n1", "vm:101": "n2", "ct:200": "n3"})
+	for _, n := range nodes {
+		require.NoError(t, os.WriteFile(c.Node(n).Disk("/root/last.deb"), deb, 0o600))
+	}
+	w := watch(c)
+	for _, step := range []struct{ file, version string }{
+		{"/root/last.deb", releaseVersion}, {nativeFile(secondNative), secondNative}, {"/root/last.deb", releaseVersion},
+	} {
+		for _, n := range nodes {
+			require.Contains(t, c.run(n, "dpkg", "-i", step.file), "the go stack runs on this node\n")
+			c.settle()
+			for _, unit := range []string{"pve-ha-crm", "pve-ha-lrm"} {
+				require.Contains(t, c.shell(n, "/proc/$(systemctl show -p MainPID --value "+unit+")/exe --version"), step.version)
+			}
+		}
+		c.awaitProtection()
+	}
+	w.end()
+	require.Empty(t, w.problems)
+	_, foreign := c.foreignLocks()
+	require.Empty(t, foreign)
+	c.judge()
+}
+
 // The oldest release knows neither the key "proofs" nor the options of a move.
 func TestUpgradeFromTheOldestRelease(t *testing.T) {
 	rollingUpgrade(t, os.Getenv(oldestReleaseVariable), func(c *cluster, old string, upgraded []string, newMaster bool) {

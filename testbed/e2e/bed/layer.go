@@ -172,8 +172,10 @@ func (l *Layer) enable(name string) error {
 }
 
 // The cluster file system is mounted from outside the node.
+// The real pve-cluster.service is ordered after rrdcached, which waits for the remote file systems.
 const clusterUnit = `[Unit]
 Description=Cluster file system
+After=remote-fs.target
 [Service]
 Type=oneshot
 RemainAfterExit=yes
