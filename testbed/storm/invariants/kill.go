@@ -24,7 +24,7 @@ func (a *Audit) objection(n *cluster.Node, sid ha.SID) string {
 	switch h := n.IdleQEMUs[sid]; {
 	case n.Units.Shutdown != "":
 		return "" // every process of the node is about to end
-	case n.Guests[sid] != nil && n.Guests[sid].UnreportedPause && !n.HasConfig(sid):
+	case n.Guests[sid] != nil && n.Guests[sid].UnreportedPause && a.hasLostConfig(n.Guests[sid]):
 		return "" // it looks like the target of a migration that was given up, whose memory may be older than the disks
 	case n.Guests[sid] != nil && !a.ranElsewhere(n, sid):
 		return "and runs nowhere else"
@@ -36,6 +36,11 @@ func (a *Audit) objection(n *cluster.Node, sid ha.SID) string {
 		return "and its source could be resumed"
 	}
 	return ""
+}
+
+// hasLostConfig reports whether an instance is without its configuration, or has been until another move brought that back.
+func (a *Audit) hasLostConfig(m *cluster.Instance) bool {
+	return !m.Node.HasConfig(m.SID) || a.commands.handed[location{m.SID, m.Node.Name}] > m.Since
 }
 
 // ranElsewhere reports whether another node runs a second copy, or did so until a moment ago.
