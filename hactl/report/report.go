@@ -133,7 +133,7 @@ func Write(out io.Writer, parts []Part, now time.Time) error {
 		if p.Err != nil && len(p.Data) == 0 {
 			continue
 		}
-		if err := archive.WriteHeader(&tar.Header{Name: p.Name, Mode: 0o600, Size: int64(len(p.Data)), ModTime: now}); err != nil {
+		if err := archive.WriteHeader(&tar.Header{Name: p.Name, Mode: 0o600, Size: int64(len(p.Data)), ModTime: now.Truncate(time.Second)}); err != nil {
 			return err
 		}
 		if _, err := archive.Write(p.Data); err != nil {
