@@ -73,7 +73,11 @@
                     ...paragraph(`${Proxmox.NodeName} comes last, and this page has no connection while it boots.`),
                     itemId: 'ownNode',
                 },
-                { ...fields.someOf('nodes', 'Nodes', allNodes()), value: ownNodeLast(nodesToReboot), allowBlank: false },
+                {
+                    ...fields.someOf('nodes', 'Nodes', allNodes()),
+                    value: ownNodeLast(nodesToReboot),
+                    allowBlank: false,
+                },
                 upgradeField(),
                 settleField(300),
                 stepField(),

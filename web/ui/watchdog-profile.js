@@ -69,7 +69,8 @@
         if (reboot.length === 0) {
             return;
         }
-        const reason = 'The watchdog profile is stored. A node uses it from its next boot on, so you can also cancel this.';
+        const reason =
+            'The watchdog profile is stored. A node uses it from its next boot on, so you can also cancel this.';
         if (permits(PVEHAGo.rebootPrivileges)) {
             PVEHAGo.rebootCluster(reboot, onDone, reason);
             return;
