@@ -71,6 +71,7 @@ func (c *drainCluster) failOver(node, stage string) time.Duration {
 	_, last := c.restarted(guests, node, failed)
 	c.measured("%s: %.1f s", stage, last.Sub(failed).Seconds())
 	c.spared(failed, node)
+	require.NoError(c.t, c.Node(node).Pass(time.Now()))
 	c.revive(node)
 	return last.Sub(failed)
 }
