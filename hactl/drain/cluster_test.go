@@ -56,6 +56,8 @@ type cluster struct {
 	afterWrite func(count int, run *record.Record, p *process)
 	writes     int
 	uids       int
+	// typed is what the administrator enters. Unless it is empty, commands run on a terminal.
+	typed string
 	// extendEnv is called with the environment of each command, before that runs.
 	extendEnv func(env *cli.Env, p *process)
 
@@ -80,7 +82,8 @@ type node struct {
 	needsReboot      bool
 	upgrades         map[string]*drain.UpgradeProgress
 	tasks            []*nodeTask
-	strays           []ha.SID // processes without a configuration
+	strays           []ha.SID       // processes without a configuration
+	report           *ha.NodeReport // what its LRM publishes
 	driver           *process
 	unitStopped      <-chan struct{} // closed when the last driver and its ExecStopPost have ended
 }
@@ -259,6 +262,7 @@ func (c *cluster) round() {
 	c.takeCommands()
 	for name, n := range c.nodes {
 		lrm := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Guards: []string{}, CleanStop: !c.isPerl}
+		lrm.Fitness.Report = n.report
 		switch {
 		case c.status.NodeRequest[name].Maintenance:
 			c.status.NodeStatus[name], lrm.Mode = ha.NodeMaintenance, ha.ModeMaintenance
@@ -531,13 +535,17 @@ func (p *process) run(words string) answer {
 			return p.call(func() { p.c.notices = append(p.c.notices, n) })
 		},
 	}
+	var out, errs strings.Builder
+	stdio := hactl.Stdio{Out: &out, Err: &errs}
 	p.c.do(func() {
+		if p.c.typed != "" {
+			stdio.In, stdio.Terminal = strings.NewReader(p.c.typed), plainTerminal{}
+		}
 		if p.c.extendEnv != nil {
 			p.c.extendEnv(&env, p)
 		}
 	})
-	var out, errs strings.Builder
-	exit := hactl.Run(p.ctx, env, hactl.Stdio{Out: &out, Err: &errs}, strings.Fields(words))
+	exit := hactl.Run(p.ctx, env, stdio, strings.Fields(words))
 	if !strings.Contains(words, "--json") || exit == hactl.ExitFailed {
 		out.WriteString(errs.String())
 	}
