@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -256,4 +257,20 @@ func (w localWatchdog) Run() (drill.Result, error) {
 	}
 	result, err := w.Machine.Run()
 	return result, errors.Join(err, forget())
+}
+
+func (localWatchdog) StartUnit(ctx context.Context, unit string) error {
+	return systemctl(ctx, "start", unit)
+}
+
+func (localWatchdog) StopUnit(ctx context.Context, unit string) error {
+	return systemctl(ctx, "stop", unit)
+}
+
+func systemctl(ctx context.Context, verb, unit string) error {
+	out, err := exec.CommandContext(ctx, "systemctl", verb, unit).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("cannot %s %s (%w): %s", verb, unit, err, strings.TrimSpace(string(out)))
+	}
+	return nil
 }

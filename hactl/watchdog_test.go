@@ -1,11 +1,13 @@
 package hactl
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -23,6 +25,31 @@ type idleDog struct {
 	deviceErr, resultsErr, readyErr error
 	settings                        string
 	drills                          int
+	changes                         []string          // of the units and the record, in their order
+	effects                         map[string]func() // of those changes
+}
+
+func (d *idleDog) change(ctx context.Context, what string) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	d.changes = append(d.changes, what)
+	if effect := d.effects[what]; effect != nil {
+		effect()
+	}
+	return nil
+}
+
+func (d *idleDog) StartUnit(ctx context.Context, unit string) error {
+	return d.change(ctx, "start "+unit)
+}
+
+func (d *idleDog) StopUnit(ctx context.Context, unit string) error {
+	return d.change(ctx, "stop "+unit)
+}
+
+func (d *idleDog) NoteRepair(driver string) error {
+	return d.change(context.Background(), "repair "+driver)
 }
 
 func (d *idleDog) Device() (drill.Armed, error) { return d.armed, d.deviceErr }
@@ -50,9 +77,11 @@ func drillLab() (*Memory, *idleDog) {
 	return m, dog
 }
 
-func (m *Memory) place(node, target string) {
+func (m *Memory) place(node, target string) { m.placeUnder("node2", node, target) }
+
+func (m *Memory) placeUnder(master, node, target string) {
 	m.Files["ha/manager_status"] = string((&ha.ManagerStatus{
-		MasterNode: "node2", Timestamp: ha.Epoch(testTime.Unix()),
+		MasterNode: master, Timestamp: ha.Epoch(testTime.Unix()),
 		ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:100": {State: ha.Started, Node: node, Target: target}},
 	}).Encode())
 }
@@ -112,23 +141,111 @@ func TestDrillIsRefusedIfHarmful(t *testing.T) {
 
 // A drain leaves the master where it is, so the watchdog of its node stays in use.
 func TestDrillOnTheMaster(t *testing.T) {
-	const advice = "run 'systemctl stop pve-ha-crm' first"
-	for name, c := range map[string]struct{ master, serviceNode, want string }{
-		"drained":        {"node1", "node2", advice},
-		"with a service": {"node1", "node1", drill.ErrInUse.Error()},
-		"another master": {"node2", "node2", drill.ErrInUse.Error()},
+	const stop, start = "stop pve-ha-crm.service", "start pve-ha-crm.service"
+	masterLab := func(afterStop func(*Memory)) (*Memory, *idleDog) {
+		m, dog := drillLab()
+		m.placeUnder("node1", "node2", "")
+		m.Files["nodes/node1/lrm_status"] = lrmStatusAt(testTime, ha.ModeMaintenance, ha.LRMMaintenance)
+		dog.readyErr = drill.ErrInUse
+		dog.effects = map[string]func(){stop: func() {
+			dog.readyErr = nil
+			afterStop(m)
+		}}
+		return m, dog
+	}
+	takeOver := func(m *Memory) { m.placeUnder("node3", "node2", "") }
+
+	t.Run("another node takes over", func(t *testing.T) {
+		m, dog := masterLab(takeOver)
+		require.Contains(t, m.call("watchdog", "drill", "--yes").stdout, "hands that role over")
+		require.Equal(t, []string{stop, start}, dog.changes)
+		require.Equal(t, 1, dog.drills)
+	})
+
+	t.Run("without services none has to", func(t *testing.T) {
+		m, dog := masterLab(func(*Memory) {})
+		delete(m.Files, "ha/resources.cfg")
+		m.call("watchdog", "drill", "--yes")
+		require.Equal(t, []string{stop, start}, dog.changes)
+		require.Equal(t, 1, dog.drills)
+	})
+
+	t.Run("CRM runs again after a refusal", func(t *testing.T) {
+		ctx, interrupt := context.WithCancel(t.Context())
+		defer interrupt()
+		for _, c := range []struct {
+			want      string
+			afterStop func(*Memory)
+		}{
+			{"no other node has become master", func(*Memory) {}},
+			{"on their way", func(m *Memory) { m.placeUnder("node3", "node2", "node1") }},
+			{"no drill now", func(*Memory) { interrupt() }},
+		} {
+			m, dog := masterLab(c.afterStop)
+			require.Contains(t, m.callIn(ctx, Stdio{}, "watchdog", "drill", "--yes").stderr, c.want)
+			require.Equal(t, []string{stop, start}, dog.changes)
+			require.Zero(t, dog.drills)
+		}
+	})
+
+	t.Run("CRM is not stopped in vain", func(t *testing.T) {
+		for _, c := range []struct {
+			want   string
+			change func(*Memory)
+		}{
+			{"not confirmed", func(*Memory) {}},
+			{"are on this node", func(m *Memory) { m.placeUnder("node1", "node1", "") }},
+			{"2 of 3 nodes", func(m *Memory) { m.Offline = []string{"node3"} }},
+			{"is in use", takeOver},
+			{"is in use", func(m *Memory) { m.NodeNames = m.NodeNames[:1] }},
+			{"is in use", func(m *Memory) {
+				m.Files["nodes/node1/lrm_status"] = lrmStatusAt(testTime, ha.ModeActive, ha.LRMActive)
+			}},
+		} {
+			m, dog := masterLab(takeOver)
+			c.change(m)
+			require.Contains(t, m.callIn(t.Context(), Stdio{In: strings.NewReader("no")}, "watchdog", "drill").stderr, c.want)
+			require.Empty(t, dog.changes)
+		}
+	})
+}
+
+func lrmStatusAt(written time.Time, mode ha.LRMMode, state ha.LRMState) string {
+	return fmt.Sprintf(`{"timestamp":%d,"mode":%q,"state":%q}`, written.Unix(), mode, state)
+}
+
+func TestDrillNeedsAnotherMaster(t *testing.T) {
+	m, dog := drillLab()
+	m.Files["ha/manager_status"] = `{"master_node":"node2","timestamp":1}`
+	require.Contains(t, m.call("watchdog", "drill", "--yes").stderr, "no other node has become master")
+	require.Zero(t, dog.drills)
+}
+
+func TestDrillAfterARepair(t *testing.T) {
+	for name, c := range map[string]struct {
+		driver   string
+		readyErr error
+	}{
+		"slow device":    {"iTCO_wdt", nil},
+		"refused device": {"", drill.ErrNoMultiplexer},
+		"damaged record": {"iTCO_wdt", drill.ErrDamaged},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m, dog := drillLab()
-			dog.readyErr = drill.ErrInUse
-			m.Files["ha/manager_status"] = string((&ha.ManagerStatus{
-				MasterNode: c.master, Timestamp: ha.Epoch(testTime.Unix()),
-				ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:100": {State: ha.Started, Node: c.serviceNode}},
-			}).Encode())
-			a := m.call("watchdog", "drill", "--yes")
-			require.Contains(t, a.stderr, c.want)
-			require.Equal(t, cli.ExitFailed, a.exit)
-			require.Zero(t, dog.drills)
+			dog.armed.Driver, dog.readyErr = c.driver, c.readyErr
+			m.call("watchdog", "drill", "--yes")
+			require.Equal(t, c.readyErr == nil, dog.drills == 1)
+			m.callIn(t.Context(), Stdio{In: strings.NewReader("no")}, "watchdog", "drill", "--repaired")
+			m.place("node1", "")
+			m.call("watchdog", "drill", "--repaired", "--yes")
+			require.Empty(t, dog.changes, "only a drill that can begin outdates the earlier ones")
+
+			m.place("node2", "")
+			dog.drills = 0
+			dog.effects = map[string]func(){"start watchdog-mux.service": func() { dog.readyErr = nil }}
+			m.call("watchdog", "drill", "--repaired", "--yes")
+			require.Equal(t, []string{"repair " + c.driver, "start watchdog-mux.service"}, dog.changes)
+			require.Equal(t, 1, dog.drills)
 		})
 	}
 }

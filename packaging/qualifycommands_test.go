@@ -48,7 +48,7 @@ var nodeCommands = []nodeCommand{
 	{`ha-manager node (drain|return) node\d`, (*nestedCluster).once},
 	{`ha-manager fence (device test \w+|drill node\d --yes)`, (*nestedCluster).once},
 	{`ha-manager migrate vm:\d+ node\d`, (*nestedCluster).once},
-	{`systemctl (kill .* pve-ha-lrm|stop pve-ha-crm)`, (*nestedCluster).once},
+	{`systemctl kill .* pve-ha-lrm`, (*nestedCluster).once},
 	{`sleep \d+`, (*nestedCluster).once},
 
 	{`ha-manager fence device add .* password=- .*`, (*nestedCluster).withPassword},

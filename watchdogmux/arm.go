@@ -115,15 +115,15 @@ func (d *Daemon) worstCase(info watchdog.Info, timeout ha.Seconds, drills pastDr
 		armed.NoPromise = drills.err.Error()
 	}
 	for i, r := range drills.results {
-		if r.Driver != info.Identity {
+		if !r.CountsFor(info.Identity) {
 			continue
 		}
 		if i == len(drills.results)-1 {
 			d.logf("last drill: %s", r)
 		}
 		if r.Survived {
-			return armed, fmt.Errorf("the drill of %s did not reset the machine: choose another module in %s, or repair this one"+
-				" and remove %s; then reboot, and repeat the drill", r.Date(), wdconfig.File, d.Drill.Record)
+			return armed, fmt.Errorf("the drill of %s did not reset the machine: choose another module in %s, or repair this one;"+
+				" then reboot, and run 'ha-manager watchdog drill --repaired'", r.Date(), wdconfig.File)
 		}
 		if reset := r.Reset(timeout); reset > armed.Reset {
 			armed.Reset, armed.Why = reset, "the drill of "+r.Date()+" was slower than expected of this driver"

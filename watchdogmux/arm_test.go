@@ -24,6 +24,14 @@ func drilled(driver string, alive float64, survived bool) string {
 		driver, alive, alive+0.2, survived)
 }
 
+// repeated returns a record with a second drill of softdog.
+func repeated(record string, alive float64) string {
+	return strings.TrimSuffix(record, "]}") + "," + strings.TrimPrefix(drilled(softdog, alive, false), `{"drills":[`)
+}
+
+// outdated marks the first drill of a record as one before a repair.
+func outdated(record string) string { return strings.Replace(record, "}", `,"outdated":true}`, 1) }
+
 func TestArm(t *testing.T) {
 	t.Run("watchdog is believed as far as it is known", func(t *testing.T) {
 		fast, long := wdconfig.Settings{wdconfig.Profile: "fast"}, wdconfig.Settings{wdconfig.DeviceTimeout: "20"}
@@ -62,6 +70,9 @@ func TestArm(t *testing.T) {
 			"too slow a drill":          {record: drilled(softdog, 50, false), refused: "may take 50 s"},
 			"a drill of another driver": {record: drilled("IPMI", 121, true), want: usual(20, 10)},
 			"a drill without a reset":   {record: drilled(softdog, 121, true), refused: "the drill of 2026-11-22 03:12:04 did not reset the machine: choose"},
+			"a lucky second drill":      {record: repeated(drilled(softdog, 29, false), 10), want: usual(14, 29)},
+			"a drill after a repair":    {record: outdated(repeated(drilled(softdog, 29, false), 15)), want: usual(20, 15)},
+			"repaired after no reset":   {record: outdated(drilled(softdog, 121, true)), want: usual(20, 10)},
 			"a damaged record":          {record: drilled(softdog, 29, false)[:40], says: "promises nothing: the record of drills is damaged"},
 		} {
 			t.Run(name, func(t *testing.T) {

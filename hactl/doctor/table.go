@@ -739,7 +739,7 @@ var Checks = []Check{
 	{
 		Name: "watchdog-drill", Severity: Critical, By: Doctor, Needs: Local, run: failedDrill,
 		Finds:  "the watchdog did not reset the node in `ha-manager watchdog drill`",
-		Advice: remedy.New("Choose another WATCHDOG_MODULE, and reboot before {guests} run here"),
+		Advice: remedy.New("Choose another WATCHDOG_MODULE, and reboot before {guests} run here. If you repair this one instead, repeat the drill with --repaired"),
 	},
 	{
 		Name: checkNoReset, Severity: Critical, By: Doctor, Needs: Resources | Local, run: harmlessSoftdog,

@@ -107,7 +107,7 @@ func watchdogModule(x *checkRun) {
 }
 
 func failedDrill(x *checkRun) {
-	if slices.ContainsFunc(x.watchdog.drills, func(r drill.Result) bool { return r.Survived && r.Driver == x.driver() }) {
+	if slices.ContainsFunc(x.watchdog.drills, func(r drill.Result) bool { return r.Survived && r.CountsFor(x.driver()) }) {
 		x.addFinding("in {'ha-manager watchdog drill'} the watchdog %q has not reset this node, so its {guests} can run twice", x.driver()).onNodes(x.Node)
 	}
 }

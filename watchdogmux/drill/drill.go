@@ -51,18 +51,18 @@ func ThisMachine() Machine {
 
 // Ready returns the device that a drill would test, or why there can be no drill now.
 func (m Machine) Ready() (Armed, error) {
-	armed, err := m.Device()
-	if err != nil {
-		return armed, err
-	}
-	if _, err := m.Results(); err != nil {
-		return armed, err
-	}
+	armed, deviceErr := m.Device()
 	guests, err := m.guests()
 	if err != nil {
 		return armed, platform.Errorf("cannot tell whether {guests} run: %w", err)
 	} else if len(guests) > 0 {
 		return armed, platform.Errorf("{guests} run on this node: %s", strings.Join(guests, ", "))
+	}
+	if deviceErr != nil {
+		return armed, deviceErr
+	}
+	if _, err := m.Results(); err != nil {
+		return armed, err
 	}
 	if _, err := os.Stat(m.Marker); err == nil {
 		return armed, ErrInUse

@@ -148,11 +148,36 @@ func TestDrill(t *testing.T) {
 		for _, text := range damaged {
 			require.NoError(t, os.WriteFile(files.Record, []byte(text), 0o600))
 			_, err := files.Results()
-			require.ErrorContains(t, err, "remove "+files.Record, text)
+			require.ErrorIs(t, err, ErrDamaged, text)
+			require.ErrorContains(t, err, files.Record, text)
+			require.NoError(t, files.NoteRepair("dog"))
+			require.NoFileExists(t, files.Record)
 		}
 		require.NoError(t, os.WriteFile(files.Record, []byte(good), 0o600))
 		results, err := files.Results()
 		require.NoError(t, err)
 		require.Equal(t, `2026-11-22 03:12:04, "dog" with a timeout of 10 s: reset after 19.1 to 19.3 s`, results[0].String())
 	})
+}
+
+func TestNoteRepair(t *testing.T) {
+	files := Files{Record: filepath.Join(t.TempDir(), "drills")}
+	require.NoError(t, files.NoteRepair("dog"))
+	require.NoFileExists(t, files.Record, "a record without a drill would be damaged")
+
+	failed := Result{Began: time.Date(2026, 11, 22, 3, 12, 4, 0, time.UTC), Driver: "dog", Timeout: 10, Alive: 121, Gone: 122, Survived: true}
+	other := failed
+	other.Driver = "other"
+	require.NoError(t, store(files.Record, record{[]Result{failed, other}}))
+	require.NoError(t, files.NoteRepair("dog"))
+	results, err := files.Results()
+	require.NoError(t, err)
+	require.False(t, results[0].CountsFor("dog"))
+	require.Contains(t, results[0].String(), "before the repair, NO RESET")
+	require.True(t, results[1].CountsFor("other"))
+
+	require.NoError(t, files.NoteRepair(""))
+	results, err = files.Results()
+	require.NoError(t, err)
+	require.False(t, results[1].CountsFor("other"))
 }

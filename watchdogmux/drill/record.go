@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
+	"os"
 	"time"
 
 	"pveha/internal/ha"
@@ -23,7 +24,15 @@ type Result struct {
 	Gone  float64 `json:"gone"`
 	// Survived means that the drill gave up waiting for the reset.
 	Survived bool `json:"survived,omitempty"`
+	// Outdated means that the device has been repaired since, see [Files.NoteRepair].
+	Outdated bool `json:"outdated,omitempty"`
 }
+
+// CountsFor reports whether the result says anything about the device of a driver, as it is now.
+func (r Result) CountsFor(driver string) bool { return r.Driver == driver && !r.Outdated }
+
+// ErrDamaged means that [Files.Record] cannot be read.
+var ErrDamaged = errors.New("the record of drills is damaged")
 
 // record is the content of [Files.Record]. No result is ever dropped: a drill whose process
 // was killed looks like a quick reset, and must not replace a slow one.
@@ -48,9 +57,27 @@ func (f Files) Results() ([]Result, error) {
 		err = r.check()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the record of drills is damaged (%w): remove %s, and repeat the drill", err, f.Record)
+		return nil, fmt.Errorf("%w (%w): 'ha-manager watchdog drill --repaired' replaces %s", ErrDamaged, err, f.Record)
 	}
 	return r.Drills, nil
+}
+
+// NoteRepair marks the results of a driver as outdated, or all results if driver is "". It removes a damaged record. Only the
+// administrator knows of a repair, because a faster result may also be luck.
+func (f Files) NoteRepair(driver string) error {
+	results, err := f.Results()
+	if err != nil {
+		return os.Remove(f.Record)
+	}
+	if len(results) == 0 {
+		return nil
+	}
+	for i, r := range results {
+		if driver == "" || r.Driver == driver {
+			results[i].Outdated = true
+		}
+	}
+	return store(f.Record, record{results})
 }
 
 // longest is more seconds than any timeout or drill takes.
@@ -93,6 +120,9 @@ func (r Result) Date() string { return r.Began.Format(time.DateTime) }
 // String returns the result in one line.
 func (r Result) String() string {
 	text := fmt.Sprintf("%s, %q with a timeout of %d s: ", r.Date(), r.Driver, r.Timeout)
+	if r.Outdated {
+		text += "before the repair, "
+	}
 	switch {
 	case r.Survived:
 		return text + fmt.Sprintf("NO RESET within %.0f s", r.Alive)

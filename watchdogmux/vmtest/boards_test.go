@@ -96,7 +96,7 @@ var boardCases = []boardCase{
 		refused := run(muxPath, nil, nil).collect()
 		check(refused.ended() == 1, "another exit code")
 		refused.said("did not reset the machine")
-		must(os.Remove(drill.DefaultFiles.Record), "remove the record, as the message says")
+		must(drill.DefaultFiles.NoteRepair(""), "note the repair, as the message says")
 		_ = os.Remove(socketPath) // of the one that was killed
 		g.startMux(nil)
 		check(negotiate() == ha.DefaultTimeouts, "it promises nothing")

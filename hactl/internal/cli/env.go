@@ -159,9 +159,13 @@ type Units interface {
 	Drop(ctx context.Context, unit string) error
 }
 
-// Watchdog is the watchdog of this node. Ready and Run are those of [drill.Machine].
+// Watchdog is the watchdog of this node. Ready, Run and NoteRepair are those of [drill.Machine].
 type Watchdog interface {
 	doctor.Watchdog
 	Ready() (drill.Armed, error)
 	Run() (drill.Result, error)
+	NoteRepair(driver string) error
+	// StartUnit and StopUnit are for the multiplexer and its clients. They wait until systemd is done.
+	StartUnit(ctx context.Context, unit string) error
+	StopUnit(ctx context.Context, unit string) error
 }

@@ -45,10 +45,13 @@ var fenceCommands = []cmdline.Command{
 	watchdogProfileCommand,
 	{
 		Words: "watchdog drill", Family: cli.FamilyOwn, New: true, Action: cli.Writer(watchdogDrill),
-		Brief:   "let the watchdog reset this node, as a test",
-		Options: []cmdline.Option{{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask for confirmation."}},
+		Brief: "let the watchdog reset this node, as a test",
+		Options: []cmdline.Option{
+			{Name: "repaired", Kind: cmdline.Boolean, Help: "The watchdog has been repaired, so its earlier drills no longer count."},
+			{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask for confirmation."},
+		},
 		Help: "Let the watchdog reset this node, without a shutdown, and measure how long that takes. No {guest} may run here." +
-			" After the boot 'watchdog status' shows the result. If the reset took longer than expected, the node uses the" +
-			" measured time from then on.",
+			" A master first hands its role to another node. After the boot 'watchdog status' shows the result. If the reset took" +
+			" longer than expected, the node uses the measured time from then on.",
 	},
 }

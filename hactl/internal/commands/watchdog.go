@@ -12,16 +12,14 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
 
-var (
-	errNoWatchdog         = errors.New("there is no watchdog here")
-	errMasterUsesWatchdog = errors.New("this node is the master, whose CRM uses the watchdog: run 'systemctl stop pve-ha-crm' first")
-)
+var errNoWatchdog = errors.New("there is no watchdog here")
 
 // WatchdogReport is the output of "watchdog status --json".
 type WatchdogReport struct {
@@ -49,8 +47,7 @@ func watchdogStatus(ctx context.Context, q *cli.Query, _ cmdline.Params) error {
 		fmt.Fprintf(&b, "drill    %s\n", r)
 	}
 	if len(results) > 0 {
-		fmt.Fprintf(&b, "\nThe slowest drill of a driver counts from the next boot on. After a repair, remove\n%s and repeat the drill.\n",
-			drill.DefaultFiles.Record)
+		b.WriteString("\nThe slowest drill of a driver counts from the next boot on. After a repair, run\n'ha-manager watchdog drill --repaired'.\n")
 	} else if resultsErr == nil {
 		b.WriteString("drill    none yet: 'ha-manager watchdog drill' measures the reset\n")
 	}
@@ -71,20 +68,24 @@ func watchdogDrill(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if e.Watchdog == nil {
 		return errNoWatchdog
 	}
-	armed, err := readyForDrill(ctx, e.Query)
+	isRepaired := p.Flag("repaired")
+	armed, err := readyForDrill(ctx, e.Query, isRepaired)
 	if err != nil {
-		return err
+		return fmt.Errorf("no drill now: %w", err)
+	}
+	if armed.Driver != "" {
+		fmt.Fprintln(e.Stdio.Out, describeWatchdog(armed))
 	}
 	node := e.Host.Node()
-	fmt.Fprintf(e.Stdio.Out, "%s\nThe drill resets node '%s' without a shutdown. Whatever else it serves, such as storage,\n"+
-		"is gone until it has booted, and data that is not on its disks yet is lost.\n\n", describeWatchdog(armed), node)
+	fmt.Fprintf(e.Stdio.Out, "The drill resets node '%s' without a shutdown. Whatever else it serves, such as storage,\n"+
+		"is gone until it has booted, and data that is not on its disks yet is lost.\n\n", node)
 	if !p.Flag("yes") {
 		if err := e.Stdio.Confirm(ctx, fmt.Sprintf("Reset node '%s' now?", node)); err != nil {
 			return err
 		}
-		if _, err := readyForDrill(ctx, e.Query); err != nil { // the cluster may have changed during the prompt
-			return err
-		}
+	}
+	if err := prepareDrill(ctx, e, isRepaired); err != nil {
+		return fmt.Errorf("no drill now: %w", err)
 	}
 	if err := ctx.Err(); err != nil {
 		return err
@@ -99,31 +100,52 @@ func watchdogDrill(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		" choose another module in %s, and reboot before {guests} run here", result.Alive, wdconfig.File), err)
 }
 
-// readyForDrill returns the device, or the reason why this node must not be reset.
-func readyForDrill(ctx context.Context, q *cli.Query) (drill.Armed, error) {
-	armed, err := q.Watchdog.Ready()
-	if err == nil {
-		err = canSpareNode(ctx, q.Quietly())
-	} else if errors.Is(err, drill.ErrInUse) && isSpareMaster(ctx, q.Quietly()) {
-		err = errMasterUsesWatchdog
+// prepareDrill makes the changes that a drill needs. The cluster may change during the prompt and the handover, so it is
+// checked after each.
+func prepareDrill(ctx context.Context, e *cli.Edit, isRepaired bool) error {
+	if _, err := readyForDrill(ctx, e.Query, isRepaired); err != nil {
+		return err
 	}
+	if err := ensureOtherMaster(ctx, e); err != nil {
+		return err
+	}
+	armed, err := readyForDrill(ctx, e.Query, isRepaired)
 	if err != nil {
-		return armed, fmt.Errorf("no drill now: %w", err)
+		return err
 	}
-	return armed, nil
+	if isRepaired {
+		if err := e.Watchdog.NoteRepair(armed.Driver); err != nil {
+			return err
+		}
+		if err := e.Watchdog.StartUnit(ctx, multiplexerUnit); err != nil { // it has ended if it refused the device
+			return err
+		}
+	}
+	_, err = e.Watchdog.Ready()
+	return err
 }
 
-// isSpareMaster reports whether this node is the master, and HA needs it for nothing else.
-func isSpareMaster(ctx context.Context, q *cli.Query) bool {
+// readyForDrill returns the device, or the reason why this node must not be reset. It overlooks what [prepareDrill] removes.
+func readyForDrill(ctx context.Context, q *cli.Query, isRepaired bool) (drill.Armed, error) {
+	q = q.Quietly()
 	s, err := q.IntactSnapshot(ctx)
-	return err == nil && s.Manager.MasterNode == s.Node && canSpareNode(ctx, q) == nil
+	if err != nil {
+		return drill.Armed{}, err
+	}
+	armed, err := q.Watchdog.Ready()
+	endsWithHandover := errors.Is(err, drill.ErrInUse) && isSpareMaster(s)
+	endsWithRepair := errors.Is(err, drill.ErrNoMultiplexer) || errors.Is(err, drill.ErrDamaged)
+	isRemovable := endsWithHandover || endsWithRepair && isRepaired
+	if err != nil && !isRemovable {
+		return armed, err
+	}
+	return armed, canSpareNode(ctx, q, s)
 }
 
 // canSpareNode returns why HA needs this node, or nil.
-func canSpareNode(ctx context.Context, q *cli.Query) error {
-	s, err := q.IntactSnapshot(ctx)
-	if err != nil || len(s.Services) == 0 && len(s.Manager.ServiceStatus) == 0 {
-		return err // without services no node has an active watchdog
+func canSpareNode(ctx context.Context, q *cli.Query, s *snapshot.Snapshot) error {
+	if len(s.Services) == 0 && len(s.Manager.ServiceStatus) == 0 {
+		return nil // without services no node has an active watchdog
 	}
 	if !s.Quorate {
 		return errors.New("this node has no quorum, so it cannot determine whether a reset is safe")
