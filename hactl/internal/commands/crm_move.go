@@ -43,6 +43,9 @@ func requestMove(ctx context.Context, e *cli.Edit, kind ha.CommandKind, p cmdlin
 	if command.Options, err = optionsOfMove(sid, p); err != nil {
 		return err
 	}
+	if err := awaitTarget(ctx, e, node, p); err != nil {
+		return fmt.Errorf("cannot %s resource '%s' to node '%s': %w", kind, sid, node, err)
+	}
 	if command, err = queueReadable(ctx, e, command); err != nil {
 		return err
 	}
