@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"pveha/crm/gather"
+	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
 
@@ -85,8 +86,9 @@ func (c *CRM) hasWork() bool {
 // leftover reports whether a cluster without a configured service still needs a master.
 func (c *CRM) leftover(ms *ha.ManagerStatus) bool {
 	for node, state := range ms.NodeStatus {
-		if state == ha.NodeMaintenance && !ms.NodeRequest[node].Maintenance {
-			return true // its maintenance is over, and it has to become online again
+		isOver := !ms.NodeRequest[node].Maintenance || nodestate.IsDeleted(c.monitor.Watch.Members(), node)
+		if state == ha.NodeMaintenance && isOver {
+			return true // it has to leave that state
 		}
 	}
 	if pending, err := c.env.CommandsPending(); err == nil && pending {

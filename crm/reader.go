@@ -3,6 +3,7 @@ package crm
 import (
 	"pveha/crm/decide"
 	"pveha/crm/gather"
+	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
 
@@ -37,6 +38,9 @@ func (r clusterReader) Steering() decide.Steering {
 	if err != nil {
 		r.manager.journal.logRepeated(ha.Entry{Level: ha.LevelWarning, Text: "moves wait until the record of a drain can be read - " + err.Error()})
 		return decide.Steering{Unknown: true}
+	}
+	if nodestate.IsDeleted(r.manager.fencer.monitor.Watch.Members(), steering.Node) {
+		return decide.Steering{}
 	}
 	return decide.Steering{Steering: steering}
 }

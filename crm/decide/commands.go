@@ -104,3 +104,19 @@ func (r *round) requestMaintenance(node string, on bool) {
 	req.Maintenance, req.Raw = on, nil
 	lazymap.Set(&r.status.NodeRequest, node, req)
 }
+
+// endMaintenanceOfGoneNodes keeps a new machine with the name of a deleted node from inheriting its maintenance, and the
+// services that have left for it.
+func (r *round) endMaintenanceOfGoneNodes() {
+	for node, state := range r.states {
+		if state != ha.NodeGone {
+			continue
+		}
+		delete(r.status.NodeRequest, node)
+		for _, s := range r.services {
+			if s.MaintenanceNode == node {
+				s.MaintenanceNode = ""
+			}
+		}
+	}
+}

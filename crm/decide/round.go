@@ -88,6 +88,7 @@ func (r *round) run() error {
 	r.adoptUnstarted()
 	r.renewInheritedReassignments()
 	r.expireFenceRecords()
+	r.endMaintenanceOfGoneNodes()
 	if r.status.Disarm == nil {
 		if err := r.syncServices(); err != nil {
 			return err

@@ -7,6 +7,7 @@
 //	             not a member -> unknown
 //	maintenance  member that asks for it no longer -> online
 //	             neither member nor asking -> unknown
+//	             no longer configured -> unknown
 //	gone         member -> online
 //	             after ForgetDelay -> forgotten
 //
@@ -39,6 +40,12 @@ const (
 // Member is a node that is configured in the cluster.
 type Member struct {
 	Online bool // in the quorate partition
+}
+
+// IsDeleted reports whether the nodes of the cluster are known, and lack a node. That says nothing about its guests.
+func IsDeleted(members map[string]Member, node string) bool {
+	_, configured := members[node]
+	return len(members) > 0 && !configured
 }
 
 // States are the states of the nodes, as the manager status has them.
@@ -102,7 +109,7 @@ func (v *View) nextState(node string, state ha.NodeState) (next ha.NodeState, va
 		switch {
 		case asks && member.Online:
 			return ha.NodeMaintenance, true
-		case asks && state == ha.NodeMaintenance: // it may reboot without being fenced
+		case asks && configured && state == ha.NodeMaintenance: // it may reboot without being fenced
 			return ha.NodeMaintenance, true
 		case member.Online:
 			return ha.NodeOnline, true

@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -146,7 +147,7 @@ func (e *Env) handOver(ctx context.Context, s *snapshot.Snapshot, old, r *record
 	if err := e.withdrawRequest(ctx); err != nil {
 		return err
 	}
-	if err := e.replace(ctx, old, r); err != nil {
+	if err := e.replace(ctx, cmp.Or(old, s.ObsoleteDrain), r); err != nil {
 		return err
 	}
 	logged := 0

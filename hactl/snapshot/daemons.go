@@ -41,11 +41,21 @@ func freshnessOf(age int64) string {
 	return FreshStatus
 }
 
-// ManagedNodes returns the nodes in the status of the manager, sorted. The master keeps a removed node for
-// an hour. On etcd, where that machine may be a witness by now, it is left out unless it has services.
+// IsDeleted reports whether a node is known to be no longer part of the cluster. On etcd, it may be a witness by now.
+func (s *Snapshot) IsDeleted(node string) bool {
+	if s.Corosync.Agreed() {
+		return !s.Corosync.Lists(node)
+	}
+	_, isListed := s.Members[node]
+	return s.Quorate && len(s.Members) > 0 && !isListed
+}
+
+// ManagedNodes returns the nodes in the status of the manager, sorted. The master keeps a deleted node for an hour or
+// longer. Unless it has services, it is left out on etcd, and wherever its last status would show it in maintenance.
 func (s *Snapshot) ManagedNodes() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Manager.NodeStatus)), func(node string) bool {
-		return s.Corosync.Agreed() && !s.Corosync.Lists(node) && s.ActiveServices(node) == 0
+		isMisleading := s.Corosync.Agreed() || s.LRM(node).Mode == ha.ModeMaintenance
+		return s.IsDeleted(node) && isMisleading && s.ActiveServices(node) == 0
 	})
 }
 

@@ -20,6 +20,13 @@ func (s *Snapshot) readDrain(ctx context.Context, source Source) {
 	if s.Drain, err = record.Parse(Path(store.DrainFile), data); err != nil {
 		s.ParseErrs[store.DrainFile] = err
 	}
+	if s.hasDeletedDrainedNode() && !s.Drain.Turn.LeavesWork() {
+		s.ObsoleteDrain, s.Drain = s.Drain, nil
+	}
+}
+
+func (s *Snapshot) hasDeletedDrainedNode() bool {
+	return s.Drain != nil && s.Drain.State == record.Drained && s.IsDeleted(s.Drain.Turn.Node)
 }
 
 // DriverLost returns why the run has lost its driver, or "". See [record.Record.Lapse].
@@ -69,8 +76,15 @@ type UpdatedNode struct {
 	Packages []record.Package `json:"packages,omitempty" doc:"The packages of its upgrade; absent if there are none."`
 }
 
-// DrainState returns the run that is under way, or nil. One whose driver is lost is shown as halted.
+// DrainState returns the run that is under way, or nil. One whose driver is lost is shown as halted, and so is one
+// whose node has been deleted.
 func (s *Snapshot) DrainState() *record.Record {
+	if s.hasDeletedDrainedNode() {
+		run := *s.Drain
+		run.State, run.Waiting = record.Halted, []string{run.Turn.Node + " has been deleted from the cluster"}
+		run.Canceling, run.Halt.Paused = true, true // there is no cause to remove, and "node return" ends it
+		return &run
+	}
 	if s.Drain == nil || !s.Drain.HasDriver() {
 		return s.Drain
 	}

@@ -53,6 +53,8 @@ type Snapshot struct {
 	StoreStarted ha.Epoch
 
 	Drain *record.Record // nil unless a drain or a reboot of the cluster is under way
+	// ObsoleteDrain is the record of a drained node that has been deleted, and has left nothing to do. The next run replaces it.
+	ObsoleteDrain *record.Record
 
 	FenceDevices fencecheck.Status
 

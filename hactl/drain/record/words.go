@@ -117,11 +117,18 @@ func (r *Record) ManualSteps() (steps []string) {
 	return steps
 }
 
+// LeavesWork reports whether anything would remain to be undone if the node of a turn never came back.
+func (t Turn) LeavesWork() bool {
+	return len(t.Flagged) > 0 || slices.ContainsFunc(t.Guests, Guest.mayBeDown)
+}
+
+func (g Guest) mayBeDown() bool { return g.State.Is(Stopping, Ignored, Stopped, Down, Starting) }
+
 func (r *Record) manualStepsFor(g Guest) (steps []string) {
 	node := r.Turn.Node
 	isAway := g.Target != ""
 	restarts := g.SID.Type() == "vm" && slices.Contains(r.Options.Restart, g.SID)
-	mayBeDown := g.State.Is(Stopping, Ignored, Stopped, Down, Starting)
+	mayBeDown := g.mayBeDown()
 	if g.Managed {
 		if mayBeDown {
 			steps = append(steps, fmt.Sprintf("ha-manager set %s --state started", g.SID))

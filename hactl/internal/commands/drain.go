@@ -235,12 +235,14 @@ func returnNode(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 			return d.forgetUnreadable(ctx, node, unreadable)
 		case err != nil:
 			return err
+		case s.ObsoleteDrain != nil && s.ObsoleteDrain.Turn.Node == node:
+			return d.forget(ctx, s.ObsoleteDrain)
 		case s.Drain == nil:
 			return d.returnUndrained(ctx, s, node)
 		case s.Drain.Turn.Node != node:
 			return fmt.Errorf("%s is not drained: %w", node, busyError(s))
-		case p.Flag("forget"):
-			return d.forget(ctx, s)
+		case p.Flag("forget"), s.IsDeleted(node):
+			return d.forget(ctx, s.Drain)
 		case s.Drain.Kind != record.Drain:
 			return fmt.Errorf("%s; %s returns %s", s.DrainReport().Text, commandOrButton(s.Drain.Cancel()), node)
 		}
@@ -307,8 +309,8 @@ func (d *drainer) cancel(ctx context.Context, s *snapshot.Snapshot) error {
 	})
 }
 
-func (d *drainer) forget(ctx context.Context, s *snapshot.Snapshot) error {
-	run, err := d.env.Forget(ctx, s.Drain, d.User())
+func (d *drainer) forget(ctx context.Context, old *record.Record) error {
+	run, err := d.env.Forget(ctx, old, d.User())
 	if err != nil {
 		return err
 	}
