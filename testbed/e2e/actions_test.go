@@ -135,3 +135,23 @@ func TestActionsWhilePackagesChange(t *testing.T) {
 	c.guests = []string{"vm:100"}
 	c.arrives("vm:100", "n1")
 }
+
+func TestMoveWaitsForItsTarget(t *testing.T) {
+	t.Parallel()
+	for name, perlDaemons := range map[string][]string{"own master": nil, "Perl master": {"pve-ha-crm"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			perl := map[string][]string{"n1": perlDaemons, "n2": perlDaemons, "n3": perlDaemons}
+			c := newDrainCluster(t, drainSetup{inHA: map[string]string{"vm:100": "n1"}, perl: perl})
+			target := other("n1", c.master())
+			c.succeeds("n1", "crm-command node-maintenance enable --wait "+target)
+			_, err := c.manager("n1", "migrate vm:100 "+target)
+			require.ErrorContains(t, err, "it is in maintenance")
+
+			c.succeeds("n1", "crm-command node-maintenance disable "+target)
+			c.succeeds("n1", "migrate vm:100 "+target)
+			c.arrives("vm:100", target)
+			c.judge()
+		})
+	}
+}
