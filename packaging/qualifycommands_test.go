@@ -53,9 +53,8 @@ var nodeCommands = []nodeCommand{
 
 	{`ha-manager fence device add .* password=- .*`, (*nestedCluster).withPassword},
 	{`ha-manager (cluster reboot --settle 30|watchdog drill --yes)`, (*nestedCluster).untilNodeGoesDown},
-	{`ha-manager history --export \S+`, (*nestedCluster).saveFile},
-	{`(pveversion|journalctl) \S+ >\S+`, (*nestedCluster).saveFile},
-	{`ha-manager doctor --all &>\S+`, (*nestedCluster).saveWarnings},
+	{`ha-manager doctor`, (*nestedCluster).showWarnings},
+	{`ha-manager report \S+`, (*nestedCluster).saveReport},
 }
 
 // submatches returns nil unless a pattern matches the whole command.
@@ -166,24 +165,18 @@ func (c *nestedCluster) untilNodeGoesDown(node string, command *pageCommand) {
 	c.eventually(node+" goes down", func() (bool, error) { return c.Node(node).Leader() != boot, nil })
 }
 
-// saveFile is for a command that ends with the name of a file for the report.
-func (c *nestedCluster) saveFile(node string, command *pageCommand) {
-	c.once(node, command)
-	c.requireFile(node, command)
-}
-
-// saveWarnings expects the exit status of doctor for warnings, without a critical finding.
-func (c *nestedCluster) saveWarnings(node string, command *pageCommand) {
-	require.Empty(c.t, command.expected, "the output of %q goes to a file", command.line)
-	_, err := c.enter(node, command.line, "")
-	c.show(node, command, c.requireFile(node, command))
+// showWarnings expects the exit status of doctor for warnings, without a critical finding.
+func (c *nestedCluster) showWarnings(node string, command *pageCommand) {
+	out, err := c.enter(node, command.line, "")
+	c.show(node, command, out)
 	require.ErrorContains(c.t, err, "exit status 1:")
 }
 
-// requireFile returns the content of the file whose name ends a command.
-func (c *nestedCluster) requireFile(node string, command *pageCommand) string {
-	name := command.submatches(`.*[ >](\S+)`)[1]
-	content := c.run(node, "bash", "-c", "cat /root/"+name)
-	require.NotEmpty(c.t, content, name)
-	return content
+// saveReport checks that the report has the parts that show how the steps went.
+func (c *nestedCluster) saveReport(node string, command *pageCommand) {
+	c.once(node, command)
+	file := "/root/" + command.submatches(`.* (\S+)`)[1]
+	for _, member := range []string{"cluster.history", "doctor.txt", "pveversion.txt", "journal.txt"} {
+		require.NotEmpty(c.t, c.run(node, "bash", "-c", "tar -xzOf "+file+" "+member), member)
+	}
 }
