@@ -147,7 +147,7 @@ func (s service) publishedByLRM() ha.Wait {
 		return ha.Wait{}
 	case wait.For.PerGuest() && s.State == ha.RequestStop && !s.hasProcess():
 		return ha.Wait{} // it is about the start before
-	case !wait.For.Alerts() && s.StatusAge(s.node, s.lrm.Timestamp) > lateAfter:
+	case !wait.For.Alerts() && !s.isRecent(s.node, s.lrm.Timestamp):
 		return ha.Wait{} // a short wait that is probably over
 	case !wait.For.PerGuest() && max(s.Epoch(), s.lrm.Timestamp).Sub(wait.Since) < moment:
 		return ha.Wait{}

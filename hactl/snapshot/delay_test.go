@@ -76,6 +76,10 @@ func TestReasons(t *testing.T) {
 			c.awaitLists(50)
 			c.lrm.Timestamp = now - 31
 		}, ha.WaitLRM.UntilEvent("node2")},
+		"the clock has been set back since": {func(c *cluster) {
+			c.lrm.Waits = map[ha.SID]ha.Wait{sid: ha.WaitTask.UntilEvent("start")}
+			c.lrm.Timestamp = now + 1800
+		}, ha.WaitLRM.UntilEvent("node2")},
 		"the master knows that the node has booted": {func(c *cluster) {
 			c.lrm.Timestamp = now - 90
 			c.Manager.Proofs.Waits = ha.GroupedWaits{sid: ha.WaitStalled.UntilEvent("node2")}
