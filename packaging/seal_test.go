@@ -113,12 +113,13 @@ func (c *cluster) sealProperty(node, name string) string {
 	return c.run(node, "systemctl", "show", "--value", "-p", name, "pve-ha-seal")
 }
 
-// powerCycle shuts a node down, and boots it.
+// powerCycle shuts a node down, boots it, and waits until it has rejoined.
 func (c *cluster) powerCycle(node string) {
 	c.t.Helper()
 	c.run(node, "systemd-run", "--on-active=2", "--timer-property=AccuracySec=10ms", "systemctl", "poweroff")
 	require.NoError(c.t, c.Node(node).WaitOff(lab.Patience()))
 	require.NoError(c.t, c.Boot(node))
+	c.eventually("quorum on "+node, func() (bool, error) { return c.Node(node).Files().Quorate(), nil })
 	c.settle()
 	c.activeMaster()
 }
