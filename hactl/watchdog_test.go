@@ -242,7 +242,9 @@ func TestDrillAfterARepair(t *testing.T) {
 
 			m.place("node2", "")
 			dog.drills = 0
-			dog.effects = map[string]func(){"start watchdog-mux.service": func() { dog.readyErr = nil }}
+			dog.effects = map[string]func(){"start watchdog-mux.service": func() {
+				m.OnSleep = func() { dog.readyErr = nil } // it takes a moment
+			}}
 			m.call("watchdog", "drill", "--repaired", "--yes")
 			require.Equal(t, []string{"repair " + c.driver, "start watchdog-mux.service"}, dog.changes)
 			require.Equal(t, 1, dog.drills)

@@ -121,7 +121,16 @@ func prepareDrill(ctx context.Context, e *cli.Edit, isRepaired bool) error {
 			return err
 		}
 	}
-	_, err = e.Watchdog.Ready()
+	return awaitWatchdog(ctx, e.Query)
+}
+
+// awaitWatchdog gives the multiplexer a few seconds to report its device, and to see that a client has left.
+func awaitWatchdog(ctx context.Context, q *cli.Query) error {
+	const tries = 5
+	_, err := q.Watchdog.Ready()
+	for try := 1; err != nil && try < tries && q.Clock.Sleep(ctx, pollInterval) == nil; try++ {
+		_, err = q.Watchdog.Ready()
+	}
 	return err
 }
 
