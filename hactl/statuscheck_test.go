@@ -90,13 +90,13 @@ func TestCheck(t *testing.T) {
 			c.NodeNames, c.Files = nil, map[string]string{store.ManagerStatusFile: ""}
 		},
 		"WARNING - not protected: the loss of node2 would not be survived": func(c watched) { c.Exports.Fatal = "node2" },
-		"WARNING - offline: node3":                        func(c watched) { c.Offline = []string{"node3"} },
-		"WARNING - LRM is silent: node3":                  func(c watched) { c.lrm["node3"].Timestamp -= 31 },
-		"WARNING - clock is ahead: node1":                 func(c watched) { c.manager.Timestamp += 9; c.lrm["node1"].Timestamp += 9 },
-		"WARNING - clock is ahead: node2":                 func(c watched) { c.lrm["node2"].Timestamp += 9 },
+		"WARNING - offline: node3":                      func(c watched) { c.Offline = []string{"node3"} },
+		"WARNING - LRM is silent: node3":                func(c watched) { c.lrm["node3"].Timestamp -= 31 },
+		"WARNING - clock is ahead: node1":               func(c watched) { c.manager.Timestamp += 9; c.lrm["node1"].Timestamp += 9 },
+		"WARNING - clock is ahead: node2":               func(c watched) { c.lrm["node2"].Timestamp += 9 },
 		"WARNING - not covered by the watchdog: ct:200": func(c watched) { ct(c).Guarded = false },
-		"WARNING - freeze: ct:200":                        func(c watched) { ct(c).State = ha.Freeze },
-		"WARNING - not found: vm:999":                     func(c watched) { c.Files[store.ResourcesFile] += "vm: 999\n" },
+		"WARNING - freeze: ct:200":                      func(c watched) { ct(c).State = ha.Freeze },
+		"WARNING - not found: vm:999":                   func(c watched) { c.Files[store.ResourcesFile] += "vm: 999\n" },
 		"WARNING - rules that are not applied: 1": func(c watched) {
 			c.Files[store.RulesFile] = "node-affinity: a\n\tresources vm:100\n\tnodes node1\n\tnew 1\n"
 		},

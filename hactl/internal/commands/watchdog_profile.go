@@ -131,9 +131,14 @@ func offerReboot(ctx context.Context, e *cli.Edit, p cmdline.Params, nodes []str
 		return nil
 	}
 	fmt.Fprintln(e.Stdio.Out)
-	if isDeclined := e.Stdio.Confirm(ctx, "Run that now?") != nil; isDeclined {
-		return nil
+	if isWanted := e.Stdio.Confirm(ctx, "Run that now?") == nil; isWanted {
+		return rebootNodes(ctx, e, p, nodes)
 	}
+	return nil
+}
+
+// rebootNodes is "cluster reboot --nodes" without further options.
+func rebootNodes(ctx context.Context, e *cli.Edit, p cmdline.Params, nodes []string) error {
 	return withDrainer(e, p.OnlyFormat(), func(d *drainer) error {
 		s, err := d.look(ctx)
 		if err != nil {
