@@ -34,6 +34,7 @@ func (c targetCase) publish(m *Memory) {
 		written = testTime.Add(-c.lrmAge)
 	}
 	m.Files["nodes/node2/lrm_status"] = lrmStatusAt(written, c.mode, ha.LRMWaitForAgentLock)
+	m.Offline = nil
 	if c.offline {
 		m.Offline = []string{"node2"}
 	}
@@ -82,6 +83,12 @@ func TestMoveWaitsForANodeThatReturns(t *testing.T) {
 	}
 }
 
+func TestMoveWaitsForANodeThatHasNotJoinedYet(t *testing.T) {
+	m := targetCase{state: ha.NodeUnknown, offline: true}.lab(t, 20*time.Second, readyTarget)
+	require.Equal(t, answer{}, m.call("migrate", "vm:100", "node2"))
+	require.Equal(t, "migrate vm:100 node2\n", m.Files[store.CommandsFile])
+}
+
 func TestMoveWaitsBehindTheEndOfAMaintenance(t *testing.T) {
 	m := targetCase{state: ha.NodeMaintenance, mode: ha.ModeMaintenance, requested: true}.lab(t, 20*time.Second, readyTarget)
 	require.Zero(t, m.call("crm-command", "node-maintenance", "disable", "node2").exit)
@@ -97,8 +104,8 @@ func TestMoveAcceptsATargetWhoseClockIsBehind(t *testing.T) {
 
 func TestMoveIsRefusedIfTheTargetDoesNotReturn(t *testing.T) {
 	for want, c := range map[string]targetCase{
-		"it is not online":     {state: ha.NodeUnknown, offline: true},
-		"it is in maintenance": {state: ha.NodeMaintenance, mode: ha.ModeMaintenance, requested: true},
+		"it is not online, also after 60 s": {state: ha.NodeUnknown, offline: true},
+		"it is in maintenance":              {state: ha.NodeMaintenance, mode: ha.ModeMaintenance, requested: true},
 	} {
 		m := c.lab(t, time.Hour, c)
 		a := m.call("migrate", "vm:100", "node2")
