@@ -150,3 +150,16 @@ func TestWatchdogProfileReplacesADamagedFile(t *testing.T) {
 	require.Zero(t, l.run(t, "fast").exit)
 	require.Equal(t, "fast\n", l.Files[store.WatchdogProfileFile])
 }
+
+func TestWatchdogProfileBeforeTheFirstResource(t *testing.T) {
+	l := newProfileLab()
+	clear(l.Files)
+	l.Files[store.CorosyncFile] = newProfileLab().Files[store.CorosyncFile]
+	for node, lrm := range l.lrms {
+		lrm.State, lrm.Promise, lrm.Watchdog = ha.LRMWaitForAgentLock, 0, ha.Timeouts{}
+		l.report(node).Observed = 0
+	}
+	a := l.run(t, "fast --accept observation")
+	require.Zero(t, a.exit, a.stderr)
+	require.Equal(t, len(l.lrms), strings.Count(a.stdout, "106 s -> 53 s"), a.stdout)
+}

@@ -188,7 +188,7 @@ func (c Cluster) figures(node string, t ha.Timeouts) *Figures {
 	lrm := *c.LRM(node)
 	lrm.State, lrm.Mode = ha.LRMActive, ha.ModeActive
 	lrm.Promise, lrm.Watchdog = ha.LegacyTimeoutKey(t), t
-	manager := *c.Manager
+	manager := c.master()
 	if manager.MasterNode == node {
 		manager.Watchdog = t
 	}
@@ -201,6 +201,21 @@ func (c Cluster) figures(node string, t ha.Timeouts) *Figures {
 		f.Survived, _ = c.Fencing.Isolation.Outage(t, c.Corosync.Hang(0))
 	}
 	return f
+}
+
+// master returns a copy of the manager status. Without an active master, it is the status that one of pve-ha-go would write.
+func (c Cluster) master() ha.ManagerStatus {
+	if c.IsManaged() {
+		return *c.Manager
+	}
+	status := ha.ManagerStatus{Proofs: &ha.Proofs{}, Promise: ha.LockLifetime, NodeStatus: map[string]ha.NodeState{}}
+	for node, isOnline := range c.Online {
+		status.NodeStatus[node] = ha.NodeUnknown
+		if isOnline {
+			status.NodeStatus[node] = ha.NodeOnline
+		}
+	}
+	return status
 }
 
 // NeedingRestart returns the nodes with a daemon that has longer timeouts than corosync.conf calls for now. A running daemon
