@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -16,7 +17,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/crm/fencecheck"
+	"pveha/crm/fencestate"
 	"pveha/hactl/doctor"
 	"pveha/hactl/fenceconfig"
 	"pveha/hactl/fencedrill"
@@ -24,6 +27,8 @@ import (
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/commands"
 	"pveha/hactl/internal/metrics"
+	"pveha/hactl/profile"
+	"pveha/hactl/report"
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/store"
@@ -76,6 +81,8 @@ func TestReleasedJSONKeys(t *testing.T) {
 		released.Keys[commands.FenceOptionList]("fence options show"),
 		released.Keys[fencedrill.Plan]("fence drill --dry-run"),
 		released.Keys[[]fencecheck.Reply]("fence agent query"),
+		released.Keys[commands.ProfileReport]("watchdog profile"),
+		released.Keys[ha.NodeReport]("doctor --local"),
 		policyKeys(t),
 		togetherKeys(t),
 	))
@@ -191,9 +198,67 @@ func TestReleasedExitCodes(t *testing.T) {
 	for state, password := range map[string]string{"with the right password": "s3cret", "with a wrong password": "wr0ng"} {
 		today = append(today, fmt.Sprintf("%s: %s exits with %d", state, testBMC, deviceLab(t).pipe(password, testBMC).exit))
 	}
+	note("with fence devices", fencedLab(t), "fence device trust ipmi --yes", "fence device trust ipmi --revoke --node node2",
+		"fence device trust missing --yes", "fence device trust pdu --node node1 --yes")
+	note("with a miswired device", labWithMiswiredDevice(t), "fence device trust ipmi --yes", "fence device clear ipmi",
+		"fence device clear ipmi --rewired")
+	note("watched", watchedLab(nil), "doctor --local", "doctor --local --json")
+	note("with an unplanned boot", labWithUnplannedBoot(600), "doctor", "risk accept unplanned-boot node2 --reason later",
+		"risk accept unplanned-boot node3 --reason later", "risk remove unplanned-boot node2")
+	withFailingDog, _ := drillLab()
+	note("with a watchdog that does not reset", withFailingDog, "watchdog drill --repaired --yes")
+	today = slices.Concat(today, profileExits(t), reportExits(t))
 	released.Offered(t, "ha-manager-exits.txt", today,
 		// By the guidelines for plugins, a service that does not answer is critical.
 		released.Corrected{Was: "without pmxcfs: status --check exits with 3", Is: "without pmxcfs: status --check exits with 2"})
+}
+
+// labWithMiswiredDevice returns a cluster in which node2 has outlasted a power-off by the device ipmi.
+func labWithMiswiredDevice(t *testing.T) *Memory {
+	m := fencedLab(t)
+	devices, err := hacfg.ParseFenceStrictly("", []byte(m.Files[store.FenceFile]))
+	require.NoError(t, err)
+	settings := fencestate.Fingerprint("node2", devices.Levels("node2")[0].Commands...)
+	var state fencestate.State
+	state.Refute(fencestate.OffReport{Device: "ipmi", Node: "node2", Settings: settings})
+	m.setFenceState(t, state)
+	return m
+}
+
+func labWithUnplannedBoot(ago ha.Epoch) *Memory {
+	return watchedLab(func(c watched) {
+		status := c.lrm["node2"]
+		status.UnplannedBoot = ha.UnplannedBoot{Time: status.Timestamp - ago, Cause: "the watchdog expired"}
+	})
+}
+
+func profileExits(t *testing.T) (lines []string) {
+	note := func(cluster string, l *profileLab, calls ...string) {
+		for _, call := range calls {
+			lines = append(lines, fmt.Sprintf("%s: watchdog profile %s exits with %d", cluster, call, l.run(t, call).exit))
+		}
+	}
+	note("observed for long", newProfileLab(), "--json", "fast --dry-run", "fast", "default", "fastest")
+	young := newProfileLab()
+	young.report("node2").Observed = 0
+	note("with a new node", young, "fast --dry-run", "fast", "fast --json", "fast --accept observation:node2", "fast --accept nonsense")
+	return lines
+}
+
+func reportExits(t *testing.T) (lines []string) {
+	dir := t.TempDir()
+	note := func(cluster string, m *Memory, file string, options ...string) {
+		env := m.Env()
+		env.Report = &report.Machine{} // without patience, it runs no program
+		call := append([]string{"report", filepath.Join(dir, file)}, options...)
+		exit := Run(t.Context(), env, Stdio{Out: io.Discard, Err: io.Discard}, call)
+		lines = append(lines, fmt.Sprintf("%s: %s exits with %d", cluster, strings.Join(append([]string{"report", file}, options...), " "), exit))
+	}
+	note("healthy", lab(), "first.tar.gz")
+	note("with that file", lab(), "first.tar.gz")
+	note("healthy", lab(), "second.tar.gz", "--since", "1h", "--json")
+	note("without pmxcfs", watchedLab(func(c watched) { c.AccessErr = cli.ErrUnreachable }), "third.tar.gz")
+	return lines
 }
 
 // labWithUnknownGroup returns a cluster in which doctor warns about two guests.
@@ -365,6 +430,8 @@ func TestReleasedFaultsAreDescribed(t *testing.T) {
 		"fence-drills.export":       {"drill of node2"},
 		"history-misgivings.export": {"vm:103 failed to move from node2 to node1: the task has failed"},
 		"history-miswired.export":   {"suspended"},
+		"history-disks.export":      {"node2, which has its disks"},
+		"history-steered.export":    {"node3 is in maintenance"},
 		"hung-pmxcfs.export":        {"pmxcfs on node 'n3' hangs"},
 		"unplanned-boots.export":    {"came close to a reset", "panic: no such guest", "probably killed", "exited without closing"},
 	} {
@@ -375,4 +442,34 @@ func TestReleasedFaultsAreDescribed(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestReleasedBootStaysAcknowledged(t *testing.T) {
+	released.Files(t, "go-risks-boot.cfg", func(t *testing.T, stored []byte) {
+		findings := func(ago ha.Epoch) string {
+			m := labWithUnplannedBoot(ago)
+			m.Files[store.RisksFile] = string(stored)
+			return m.call("doctor").stdout
+		}
+		require.NotRegexp(t, "unplanned-boot|risks-file", findings(600))
+		require.Contains(t, findings(60), "warning unplanned-boot", "that is a later boot")
+	})
+}
+
+// In the report, the node has been observed for nine days, and has copied the profile but not booted since.
+func TestReleasedProfileIsPlannedFromAReport(t *testing.T) {
+	l := newProfileLab()
+	released.Files(t, "go-watchdog-profile", func(_ *testing.T, stored []byte) { l.Files[store.WatchdogProfileFile] = string(stored) })
+	released.Files(t, "lrm_status-report", func(t *testing.T, stored []byte) {
+		status, err := ha.ParseLRMStatus("lrm_status", stored)
+		require.NoError(t, err)
+		l.lrms["node2"].Fitness.Report = status.Fitness.Report
+		var plan commands.ProfileReport
+		require.NoError(t, json.Unmarshal([]byte(l.run(t, "--json").stdout), &plan))
+		require.Equal(t, "fast", plan.Stored)
+		node2 := plan.Nodes[1]
+		require.Equal(t, profile.Pending, node2.State)
+		require.Equal(t, ha.Seconds(9*24*60*60), node2.Observed)
+		require.Equal(t, []string{"WATCHDOG_DEVICE_TIMEOUT=10"}, node2.Overrides)
+	})
 }

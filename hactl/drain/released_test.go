@@ -161,6 +161,77 @@ func TestReleasedBaselineStillApplies(t *testing.T) {
 	})
 }
 
+// withUpgradedNode2 runs a test with a run that has installed qemu 2 on node2, has rebooted it, and has paused.
+func withUpgradedNode2(t *testing.T, test func(c *cluster)) {
+	released.Files(t, "go-drain-upgraded", func(t *testing.T, stored []byte) {
+		withCluster(t, 3, func(c *cluster) {
+			c.addUsual()
+			c.do(func() {
+				c.offer("qemu", "2")
+				c.nodes["node2"].installed["qemu"] = "2"
+				c.nodes["node2"].boots = 1
+				c.files[store.DrainFile] = string(stored)
+			})
+			test(c)
+		})
+	})
+}
+
+func TestReleasedUpgradeGoesOneStep(t *testing.T) {
+	withUpgradedNode2(t, func(c *cluster) {
+		c.newProcess("node1").run("cluster reboot --resume")
+		run := c.settle()
+		require.True(c.t, run.Halt.Paused, run.Waiting)
+		require.Equal(c.t, []string{"node3"}, c.happened("upgrade"))
+	})
+}
+
+func TestReleasedUpgradedNodeIsStillWatched(t *testing.T) {
+	withUpgradedNode2(t, func(c *cluster) {
+		c.do(func() { c.nodes["node2"].boots++ })
+		c.says(1, "cluster reboot --resume", "before its upgrade, node2 had qemu=1")
+		require.Empty(c.t, c.happened("upgrade"))
+	})
+}
+
+// In the record, apt has failed on node2. The administrator has completed the installation since.
+func TestReleasedFailedUpgradeIsResumed(t *testing.T) {
+	released.Files(t, "go-drain-failed-upgrade", func(t *testing.T, stored []byte) {
+		withCluster(t, 3, func(c *cluster) {
+			c.addUsual()
+			before := c.places()
+			c.do(func() {
+				c.offer("qemu", "2")
+				c.nodes["node2"].installed["qemu"] = "2"
+				c.nodes["node2"].needsReboot = true
+				c.guests["ct:202"].node = "node3"
+				c.guests["vm:112"].node = "node1"
+			})
+			c.says(0, "crm-command node-maintenance enable node2")
+			c.do(func() { c.files[store.DrainFile] = string(stored) })
+			c.says(0, "cluster reboot --resume")
+			require.Equal(t, record.Done, c.settle().State)
+			require.Equal(t, []string{"node3", "node1"}, c.happened("upgrade"))
+			require.Equal(t, []string{"node2", "node3", "node1"}, c.happened("reboot"))
+			c.requireClean(before)
+		})
+	})
+}
+
+// In the record, vm:104 is down for its move. The flags of earlier releases cannot tell that state.
+func TestReleasedStatesOfGuests(t *testing.T) {
+	released.Files(t, "go-drain-steered", func(t *testing.T, stored []byte) {
+		run, err := record.Parse(store.DrainFile, stored)
+		require.NoError(t, err)
+		states := map[ha.SID]record.GuestState{}
+		for _, g := range run.Turn.Guests {
+			states[g.SID] = g.State
+		}
+		want := map[ha.SID]record.GuestState{"ct:202": record.Up, "vm:102": record.Up, "vm:104": record.Down, "vm:112": record.Up}
+		require.Equal(t, want, states)
+	})
+}
+
 // bmcs are the fence devices of the cluster. The address of each is the name of the node that it switches.
 type bmcs struct{ nodeClient }
 
@@ -246,6 +317,17 @@ func TestReleasedExitCodes(t *testing.T) {
 		"fence drill node9 --yes", "fence drill node2 --yes", "fence drill node2 --yes --device ipmi --switch-off")
 	note("with swapped BMCs", func(c *cluster) { c.addBMCs("node1", "node3", "node2") },
 		"node drain node2", "fence drill node2 --yes", "fence device clear ipmi")
+	withOffer := func(c *cluster) {
+		c.addUsual()
+		c.do(func() { c.offer("qemu", "2") })
+	}
+	note("with an update", withOffer, "cluster reboot --upgrade --dry-run", "cluster reboot --upgrade --dry-run --refresh 0 --json",
+		"cluster reboot --resume --upgrade", "cluster reboot --upgrade --settle 30 --nodes node2")
+	note("with an update that fails", func(c *cluster) {
+		withOffer(c)
+		c.badPackage = func(*node) string { return "dpkg: error processing package qemu (--configure)" }
+	}, "cluster reboot --upgrade --nodes node2", "cluster reboot --status", "cluster reboot --resume")
+	note("with an update that removes Proxmox VE", func(c *cluster) { c.do(func() { c.offer("proxmox-ve", "") }) }, "cluster reboot --upgrade")
 	released.Offered(t, "ha-manager-drain-exits.txt", today)
 }
 

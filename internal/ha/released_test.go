@@ -180,3 +180,110 @@ func TestReleasedWaitForProcesses(t *testing.T) {
 		require.Equal(t, ha.WaitProcesses, status.Waits["vm:101"].For)
 	})
 }
+
+func TestReleasedShutdownCommand(t *testing.T) {
+	released.Files(t, "crm_commands-shutdown", func(t *testing.T, stored []byte) {
+		lines := ha.CommandLines(string(stored))
+		require.Len(t, lines, 1)
+		c, err := ha.ParseCommand(lines[0])
+		require.NoError(t, err)
+		require.Equal(t, ha.Command{Kind: ha.CommandShutdown, SID: "vm:102", Timeout: "180"}, c)
+		require.Equal(t, lines[0], c.String(), "a master of that release has to read it too")
+	})
+}
+
+func TestReleasedStops(t *testing.T) {
+	withManagerStatus(t, "unforced", func(t *testing.T, status *ha.ManagerStatus) {
+		require.True(t, status.Steers())
+		require.True(t, status.ServiceStatus["vm:102"].Unforced)
+	})
+	withLRMStatus(t, "locked-stop", func(t *testing.T, status *ha.LRMStatus) {
+		require.True(t, status.StopsCleanly())
+		require.Equal(t, []ha.SID{"vm:101"}, status.LockedStops)
+	})
+	withLRMStatus(t, "going-down", func(t *testing.T, status *ha.LRMStatus) {
+		require.True(t, status.IsGoingDown())
+		require.False(t, status.HasEnded())
+	})
+}
+
+// The master reads the record of a drain for itself.
+func TestReleasedSteering(t *testing.T) {
+	released.Files(t, "go-drain-steered", func(t *testing.T, stored []byte) {
+		want := ha.Steering{Node: "node2", Services: map[ha.SID]ha.SteeredService{"vm:102": {Stays: true}, "vm:104": {Restart: 180}}}
+		require.Equal(t, want, ha.ParseSteering(stored))
+	})
+}
+
+func TestReleasedFitness(t *testing.T) {
+	withLRMStatus(t, "no-multiplexer", func(t *testing.T, status *ha.LRMStatus) {
+		require.True(t, status.ReportsFitness())
+		require.Contains(t, status.WhyUnfit(), "it cannot open a watchdog")
+		require.Contains(t, status.Fitness.CannotLead().Fault, "it cannot open a watchdog")
+		require.Equal(t, ha.WaitUnfit, status.Waits["vm:102"].For)
+	})
+	withLRMStatus(t, "crash-loop", func(t *testing.T, status *ha.LRMStatus) {
+		require.Equal(t, "its LRM keeps crashing", status.WhyUnfit())
+		require.Equal(t, 3, status.Fitness.Starts)
+		require.Zero(t, status.Fitness.CannotLead())
+	})
+	withLRMStatus(t, "report", func(t *testing.T, status *ha.LRMStatus) {
+		require.Empty(t, status.WhyUnfit())
+		require.Equal(t, "run-full", status.Fitness.Report.Findings[0].Check)
+	})
+}
+
+// node2 lacks an ISO image of vm:102, and so gives the guest up to node3.
+func TestReleasedReassignment(t *testing.T) {
+	const order = "PV3QHBOL7X64VENI"
+	withManagerStatus(t, "hindered", func(t *testing.T, status *ha.ManagerStatus) {
+		unstarted := status.UnstartedOf("vm:102")
+		require.Equal(t, ha.WaitObstacle, unstarted.Obstacle.For)
+		require.Equal(t, status.Timestamp, unstarted.Better)
+	})
+	withLRMStatus(t, "hindered", func(t *testing.T, status *ha.LRMStatus) {
+		require.True(t, status.IsHindered("vm:102"))
+		require.NotEmpty(t, status.Conditions.Files["local:iso/setup.iso"].Fault)
+		require.Equal(t, ha.WaitObstacle, status.Waits["vm:102"].For)
+	})
+	withManagerStatus(t, "reassign", func(t *testing.T, status *ha.ManagerStatus) {
+		require.True(t, status.UnstartedOf("vm:102").Reassign)
+		require.Equal(t, order, status.ServiceStatus["vm:102"].UID)
+	})
+	withLRMStatus(t, "yielded", func(t *testing.T, status *ha.LRMStatus) {
+		require.Equal(t, map[ha.SID]string{"vm:102": order}, status.Yielded)
+	})
+}
+
+func TestReleasedOriginOfLocalDisks(t *testing.T) {
+	withManagerStatus(t, "origin", func(t *testing.T, status *ha.ManagerStatus) {
+		want := ha.Unstarted{Origin: "node2", Obstacle: ha.Obstacle{For: ha.WaitDisks, What: "node2"}}
+		require.Equal(t, want, status.UnstartedOf("vm:102"))
+	})
+}
+
+func TestReleasedTargetResumesAMigration(t *testing.T) {
+	withLRMStatus(t, "resume", func(t *testing.T, status *ha.LRMStatus) {
+		require.Equal(t, "node2", status.Migrations["vm:101"].ResumeOn)
+	})
+}
+
+func TestReleasedFencingCannotBeWithdrawn(t *testing.T) {
+	withLRMStatus(t, "too-late", func(t *testing.T, status *ha.LRMStatus) {
+		require.True(t, status.Answer.Fence.TooLate)
+	})
+}
+
+func TestReleasedSurvivorHoldsItsWatchdog(t *testing.T) {
+	withLRMStatus(t, "holds", func(t *testing.T, status *ha.LRMStatus) {
+		require.True(t, status.Answer.Holds)
+		require.True(t, status.Answer.StartAlone)
+		require.Equal(t, []ha.SID{"vm:101", "vm:102"}, status.Answer.Released)
+	})
+}
+
+func TestReleasedNodeWithoutMembers(t *testing.T) {
+	withLRMStatus(t, "memberless", func(t *testing.T, status *ha.LRMStatus) {
+		require.True(t, status.Answer.Memberless)
+	})
+}

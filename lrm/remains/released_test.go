@@ -52,3 +52,15 @@ func TestReleasedVolumeOfAHelper(t *testing.T) {
 		require.True(t, r.Volumes[1].OfHelper)
 	})
 }
+
+func TestReleasedDeviceNamesItsContainer(t *testing.T) {
+	released.Dirs(t, "remains-shared", func(t *testing.T, dir string) {
+		restoreColons(t, dir)
+		stored, err := os.ReadFile(filepath.Join(dir, "ct:200.instance"))
+		require.NoError(t, err)
+		r, err := (&Tracker{Dir: dir}).load("ct:200")
+		require.NoError(t, err)
+		released.Again(t, stored, r)
+		require.Equal(t, []Volume{{Kind: MountedDevice, Path: "/dev/rbd0", Number: "999:0", Sequence: "17", Container: "200"}}, r.Volumes)
+	})
+}

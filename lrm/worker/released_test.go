@@ -63,12 +63,28 @@ func TestReleasedOutcomes(t *testing.T) {
 	for name, want := range map[string]action.Outcome{
 		"worker-hindered.json":   action.Hindered(ha.WaitProcesses),
 		"worker-task-error.json": {Acted: true, TaskError: "migration problems"},
+		"worker-obstacle.json":   {Code: ha.ExitError, Acted: true, TaskError: "storage 'nas' is not online"},
 	} {
 		released.Files(t, name, func(t *testing.T, stored []byte) {
 			r, err := parseRecord("1.json", stored)
 			require.NoError(t, err)
 			released.Again(t, stored, r)
 			require.Equal(t, want, r.Result.outcome())
+		})
+	}
+}
+
+func TestReleasedStops(t *testing.T) {
+	const uid = "JIKAILFEHPYWC5JF"
+	for name, want := range map[string]action.Command{
+		"worker-unforced.json": {SID: "vm:100", UID: uid, State: ha.RequestStop, Timeout: "180", Unforced: true},
+		"worker-backup.json":   {SID: "vm:100", UID: uid, State: ha.RequestStop, AwaitsBackup: true},
+	} {
+		released.Files(t, name, func(t *testing.T, stored []byte) {
+			r, err := parseRecord("1.json", stored)
+			require.NoError(t, err)
+			released.Again(t, stored, r)
+			require.Equal(t, want, r.Command)
 		})
 	}
 }

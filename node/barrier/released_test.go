@@ -176,3 +176,22 @@ func TestReleasedContestedRecordKeepsTheWatchdogOpen(t *testing.T) {
 		require.True(t, n.EnsureReplicated("n2"))
 	})
 }
+
+// n1 has booted alone, and has waited for 100 seconds when its LRM is upgraded.
+func TestReleasedWaitIsContinued(t *testing.T) {
+	released.Dirs(t, "waiting-survivor", func(t *testing.T, dir string) {
+		const waited = 100
+		c, nodes := newCluster(t, 2, qdevice)
+		n := nodes[0]
+		c.form(n)
+		n.files = readTree(t, filepath.Join(dir, "pve"))
+		n.disk = readTree(t, filepath.Join(dir, "disk"))
+		c.words = 100 // the stored requests have lower ones
+		// These are as they were when the files were copied.
+		c.now = 1353
+		n.boots = 3
+		n.version = 4
+		n.restart()
+		require.EqualValues(t, barrier.SelfFenceTimeout+1-waited, n.secondsUntilStart())
+	})
+}

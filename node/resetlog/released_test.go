@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/internal/ha"
 	"pveha/testbed/kit/released"
 	"pveha/watchdogmux/expiry"
 )
@@ -69,5 +70,13 @@ func TestReleasedRecordOfADaemonThatExited(t *testing.T) {
 		_, resets := report(dir, "lrm", "the next boot")
 		require.Len(t, resets, 1)
 		require.True(t, resets[0].Exited)
+	})
+}
+
+func TestReleasedPowerOffExplainsABoot(t *testing.T) {
+	released.Files(t, "go-fence-state-reported-off", func(t *testing.T, stored []byte) {
+		boot := ha.UnplannedBoot{Cause: "cause unknown, no expiry of the watchdog is recorded", Ended: "00000001"}
+		require.Contains(t, CauseOf("node2", boot, stored), "its fence device 'bmc' switched it off")
+		require.Equal(t, boot.Cause, CauseOf("node3", boot, stored))
 	})
 }

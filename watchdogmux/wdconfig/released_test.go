@@ -34,3 +34,13 @@ func TestReleasedHistorySize(t *testing.T) {
 		require.Equal(t, int64(256<<20), size)
 	})
 }
+
+func TestReleasedCopyOfTheProfile(t *testing.T) {
+	released.Files(t, filepath.Base(InheritedFile), func(t *testing.T, stored []byte) {
+		path := filepath.Join(t.TempDir(), "copy")
+		require.NoError(t, os.WriteFile(path, stored, 0o644))
+		timeouts, err := Settings{}.Inheriting(ReadInherited(path)).Timeouts()
+		require.NoError(t, err)
+		require.Equal(t, ha.FastTimeouts, timeouts)
+	})
+}
