@@ -340,3 +340,18 @@ func TestReportIsWrittenWhenItsChecksChange(t *testing.T) {
 	w.rounds(l, 3)
 	require.Equal(t, 1, w.renewals)
 }
+
+func TestGuestIsNotOfferedIfOnlyAWorkerCouldReleaseIt(t *testing.T) {
+	for _, hasCrashedHere := range []bool{false, true} {
+		w := newCheckedWorld(t)
+		w.assign("vm:101", ha.Started, "a")
+		w.startErr = &action.NoWorkerError{Cause: action.ErrNoProcess}
+		w.stillAct = hasCrashedHere
+		l := w.start()
+		for range 10 {
+			w.round(l)
+		}
+		require.Equal(t, ha.WaitProcesses, w.written.Waits["vm:101"].For)
+		require.Equal(t, !hasCrashedHere, w.written.IsHindered("vm:101"))
+	}
+}

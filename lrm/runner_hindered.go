@@ -110,10 +110,10 @@ func (r *retries) guestConfig(sid ha.SID) string {
 	return text
 }
 
-// hinderedStarts returns [ha.LRMStatus.Hindered].
-func (r *retries) hinderedStarts() (sids []ha.SID) {
+// hinderedStarts returns the services whose start is hindered, sorted, except for those that have to stay on this node.
+func (r *retries) hinderedStarts(hasToStay func(ha.SID, ha.WaitKind) bool) (sids []ha.SID) {
 	for key, w := range r.unfinished {
-		if w.hindered.wait.Holds() {
+		if w.hindered.wait.Holds() && !hasToStay(key.sid, w.hindered.wait.For) {
 			sids = append(sids, key.sid)
 		}
 	}

@@ -106,7 +106,7 @@ func (l *LRM) collectStatus() *ha.LRMStatus {
 		Results: l.queue.Results(), Guests: l.inventory.Guests(), Answer: l.file.answer, Migrations: l.migrations.All(),
 		Waits: l.waits.guests(), NodeWait: l.waits.node, Order: l.startOrder.Unready(), Health: l.health.CollectStatus(),
 		Conditions: l.env.Conditions(), LockedStops: l.runner.retries.lockedStops(),
-		Fitness: l.fitness.current, Hindered: l.runner.retries.hinderedStarts(), Yielded: l.yielded(),
+		Fitness: l.fitness.current, Hindered: l.hindered(), Yielded: l.yielded(),
 	}
 	_, s.CleanStop = l.agent.(action.CleanStopper)
 	s.GoingDown = l.shutdown.OfNode() && s.Mode == ha.ModeMaintenance

@@ -26,6 +26,15 @@ func (l *LRM) yielded() (uids map[ha.SID]string) {
 	return uids
 }
 
+// hindered returns [ha.LRMStatus.Hindered]. It leaves out a guest that could neither be relocated nor yielded, because both would need a
+// worker. A reassignment would only keep it from starting here.
+func (l *LRM) hindered() []ha.SID {
+	host := l.fitness.host
+	return l.runner.retries.hinderedStarts(func(sid ha.SID, cause ha.WaitKind) bool {
+		return cause == ha.WaitProcesses && host != nil && host.MayStillAct(sid)
+	})
+}
+
 // isLocked reports whether the configuration of a local guest may have a lock, such as that of a backup job.
 func (l *LRM) isLocked(sid ha.SID) bool {
 	lock, err := l.env.GuestLock(sid, l.round.Node)

@@ -38,6 +38,7 @@ type LRMStatus struct {
 	// Fitness is zero unless [LRMStatus.ReportsFitness].
 	Fitness Fitness
 	// Hindered has the services whose last start has failed for a known cause outside the guest, sorted. Such a start has no result.
+	// A guest that could not leave the node is left out.
 	Hindered []SID
 	// Yielded has the UID of each reassignment that the LRM has read, and of whose guest nothing is left on the node.
 	Yielded map[SID]string
