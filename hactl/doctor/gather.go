@@ -86,7 +86,7 @@ func (g gatherer) losses() {
 	if g.Machine != nil && f.needs.Files != nil {
 		awaitFiles = g.Machine.sharedFiles(f)
 	}
-	if g.Losses != nil && f.Quorate && !f.LacksMembers() && f.hasResources() && !f.Manager.Cluster().GoingDown() {
+	if g.Losses != nil && f.isCurrent() && f.hasResources() && !f.Manager.Cluster().GoingDown() {
 		f.losses, f.lossesErr = g.Losses(f.Snapshot)
 	}
 	awaitFiles()

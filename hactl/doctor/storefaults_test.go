@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl/whatif"
 	"pveha/internal/store"
 	"pveha/node/hang"
 )
@@ -35,4 +36,13 @@ func TestOtherAdviceWaitsForAMemberThatHangs(t *testing.T) {
 	require.Contains(t, w.alarms("daemon-down")[0].Advice, postponed)
 	require.NotContains(t, w.alarms(unattendedCheck)[0].Advice, postponed)
 	require.NotContains(t, w.alarms(storeCheck)[0].Advice, postponed)
+}
+
+func TestNoLossIsPredictedFromOldFiles(t *testing.T) {
+	w := healthy(t)
+	w.problems = []whatif.Problem{{Kind: whatif.NoMaster, Text: "no node could become master"}}
+	require.NotEmpty(t, w.facts().losses)
+	storeFault(w.node, hang.Detached)(w)
+	require.Empty(t, w.facts().losses)
+	require.Contains(t, w.found(), storeCheck)
 }
