@@ -121,11 +121,14 @@ func (c *cluster) status() (*ha.ManagerStatus, error) {
 	return bed.ManagerStatus(files)
 }
 
-// master returns the node of the master.
+// master returns the node of the master. A real pmxcfs can lack the status for a moment while that is replaced.
 func (c *cluster) master() string {
 	c.t.Helper()
-	status, err := c.status()
-	require.NoError(c.t, err)
+	var status *ha.ManagerStatus
+	c.eventually("the manager status", func() (_ bool, err error) {
+		status, err = c.status()
+		return err == nil, err
+	})
 	return status.MasterNode
 }
 
