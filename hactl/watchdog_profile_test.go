@@ -163,3 +163,12 @@ func TestWatchdogProfileBeforeTheFirstResource(t *testing.T) {
 	require.Zero(t, a.exit, a.stderr)
 	require.Equal(t, len(l.lrms), strings.Count(a.stdout, "106 s -> 53 s"), a.stdout)
 }
+
+func TestNoRebootIsOfferedToANodeThatCannotStoreTheProfile(t *testing.T) {
+	l := newProfileLab()
+	l.Files[store.WatchdogProfileFile] = "fast\n"
+	l.report("node2").CopyFailure = "no space left on device"
+	out := l.run(t, "fast").stdout
+	require.Contains(t, out, "node2: its LRM cannot copy the profile to its disk: no space left on device")
+	require.Contains(t, out, "cluster reboot --nodes node3,node1\n")
+}

@@ -143,8 +143,8 @@ func evenVotes(x *checkRun) {
 
 func oneLink(x *checkRun) {
 	if nodes := x.fencing.Corosync.SingleLinked(); nodes != nil && len(x.Nodes) > 1 && !x.fencing.Corosync.Agreed() {
-		x.addFindingAt(store.CorosyncFile, 0, "{corosync} has only one link to %s: if that network fails for a minute, those with HA {guests} are reset",
-			snapshot.SomeOf(nodes)).onNodes(nodes...)
+		x.addFindingAt(store.CorosyncFile, 0, "{corosync} has only one link to %s: if that network fails for %s, those with HA {guests} are reset",
+			snapshot.SomeOf(nodes), x.survivedOutage(nodes)).onNodes(nodes...)
 	}
 }
 

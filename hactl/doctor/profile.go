@@ -3,10 +3,12 @@ package doctor
 import (
 	"slices"
 
+	"pveha/hactl/drain/record"
 	"pveha/hactl/profile"
 	"pveha/hactl/snapshot"
 	"pveha/internal/remedy"
 	"pveha/internal/store"
+	"pveha/node/resetlog/gaps"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -38,7 +40,8 @@ func (f *Facts) chosenPlan() profile.Plan {
 // laggingNodes leaves out the nodes that a rolling reboot is about to update.
 func laggingNodes(x *checkRun) {
 	plan := x.chosenPlan()
-	if pending := plan.In(profile.Pending); pending != nil && x.Drain == nil {
+	isRebooting := x.Drain != nil && x.Drain.Kind == record.Reboot
+	if pending := plan.In(profile.Pending); pending != nil && !isRebooting {
 		found := x.addFinding("the cluster's watchdog profile is '%s', but it is not in use on %s yet", plan.Profile, snapshot.SomeOf(pending))
 		found.onNodes(pending...).Remedy = remedy.New("%s offers the rolling reboot that applies it", remedy.WatchdogProfile(plan.Profile))
 	}
@@ -53,9 +56,12 @@ func laggingNodes(x *checkRun) {
 func (f *Facts) isLagging() bool { return slices.Contains(f.chosenPlan().In(profile.Pending), f.Node) }
 
 func longTimeouts(x *checkRun) {
-	if nodes := x.profileCluster().NeedingRestart(); nodes != nil {
-		x.addFinding("the daemons of %s have longer watchdog timeouts than {corosync.conf} calls for, which delays a failover", snapshot.SomeOf(nodes)).
-			onNodes(nodes...)
+	for _, restart := range x.profileCluster().Restarts() {
+		found := x.addFinding("the daemons of %s have longer watchdog timeouts than {corosync.conf} calls for. After a restart its failover is faster,"+
+			" and it survives an outage of %d s", restart.Node, restart.Survived).onNodes(restart.Node)
+		if restart.Forecast == gaps.Possibly || restart.Forecast == gaps.Yes {
+			found.withAdvice("It has had a stall that may be too long for that. Find the cause first, or raise the token timeout again")
+		}
 	}
 }
 

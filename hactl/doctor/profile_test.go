@@ -50,3 +50,18 @@ func TestFastProfileIsSuggestedOnlyIfAllForecastsAllowIt(t *testing.T) {
 	w.lrms["node3"].Fitness.Report.Watchdog.MaxStall = 27
 	require.Empty(t, w.found())
 }
+
+func TestShortTimeoutsAreNamedWithTheirCost(t *testing.T) {
+	w := healthy(t)
+	both(bootedWith(ha.FastTimeouts, 1), token(1000))(w)
+	w.lrms["node2"].Fitness.Report.Watchdog.MaxStall = 20
+	found := w.alarms("watchdog-too-long")
+	require.Len(t, found, len(w.lrms))
+	require.Regexp(t, `node1 .* survives an outage of 1\d s`, found[0].Text)
+	require.Contains(t, found[0].Advice, "systemctl restart")
+	require.Contains(t, found[1].Advice, "Find the cause first")
+
+	require.Equal(t, "more than 23 s", w.facts().survivedOutage([]string{"node1"}))
+	bootedWith(ha.DefaultTimeouts, 1)(w)
+	require.Equal(t, "a minute", w.facts().survivedOutage([]string{"node1"}))
+}

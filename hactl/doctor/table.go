@@ -780,7 +780,7 @@ var Checks = []Check{
 	{
 		Name: "watchdog-too-long", Severity: Warning, By: Doctor, Needs: Quorum, run: longTimeouts, Except: setUp,
 		Finds:  "daemons keep the timeouts that an earlier {corosync.conf} needed",
-		Advice: remedy.New("Run 'systemctl restart pve-ha-lrm pve-ha-crm' there, which is safe"),
+		Advice: remedy.New("Run 'systemctl restart pve-ha-lrm pve-ha-crm' there"),
 	},
 	{
 		Name: "fast-profile", Severity: Note, By: Doctor, Needs: Quorum | Resources, run: fastProfileAllowed,

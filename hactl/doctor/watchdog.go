@@ -57,6 +57,19 @@ func (f *Facts) resetByHang(hang time.Duration) []string {
 	})
 }
 
+// survivedOutage returns the outage that some nodes survive, in words. Without published timeouts, that is about a minute.
+func (f *Facts) survivedOutage(nodes []string) string {
+	const minute = 60
+	shortest := ha.Seconds(minute)
+	for _, node := range nodes {
+		shortest = min(shortest, cmp.Or(f.LRM(node).PublishedTimeouts(), ha.DefaultTimeouts).LongestHang())
+	}
+	if shortest == minute {
+		return "a minute"
+	}
+	return "more than " + ha.Span(shortest)
+}
+
 // tokenTimeoutElsewhere is tokenTimeout for the other nodes, by what they have published.
 func tokenTimeoutElsewhere(x *checkRun) {
 	hang := x.fencing.Corosync.Hang(len(x.Nodes))

@@ -31,11 +31,11 @@ func TestWatchdogProfileOffersTheReboot(t *testing.T) {
 		})
 		time.Sleep(time.Minute)
 		before := c.places()
-		const offer = "ha-manager cluster reboot --nodes node1,node3"
+		const offer = "ha-manager cluster reboot --nodes node3,node1"
 		require.NotContains(t, c.says(0, "watchdog profile fast", offer), "Run that now?", "there is no terminal")
 
 		c.do(func() { c.typed = "y\n" })
-		c.says(0, "watchdog profile fast", offer, "Run that now?")
+		c.says(0, "watchdog profile fast", offer, "Run that now?", "no node is rebooted")
 		c.do(func() { c.typed = "yes\n" })
 		require.NotContains(t, c.says(0, "watchdog profile fast --dry-run", offer), "Run that now?")
 		require.Nil(t, c.stored(store.DrainFile))

@@ -6,6 +6,7 @@ package profile
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -149,9 +150,12 @@ func (c Cluster) evaluate(n *Node, report *ha.WatchdogReport, profile string) {
 	after := c.negotiated(report, wanted)
 	n.State = Pending
 	if profile == c.Stored && profile != report.Inherited {
-		n.Why = "its LRM has not copied the profile to its disk yet; if that lasts for a minute, its journal says why"
+		n.Why = "its LRM has not copied the profile to its disk yet"
 	}
 	switch {
+	case report.CopyFailure != "" && profile == c.Stored:
+		n.State = Unable
+		n.Why = "its LRM cannot copy the profile to its disk: " + inert.Line(fmt.Sprintf("%.200s", report.CopyFailure))
 	case report.Unreliable && profile != wdconfig.DefaultProfile:
 		n.State = Unable
 		n.Why = "the master cannot rely on its watchdog"
@@ -218,9 +222,17 @@ func (c Cluster) master() ha.ManagerStatus {
 	return status
 }
 
-// NeedingRestart returns the nodes with a daemon that has longer timeouts than corosync.conf calls for now. A running daemon
+// Restart describes the restart of a node's daemons that have longer timeouts than corosync.conf calls for now. A running daemon
 // never shortens them.
-func (c Cluster) NeedingRestart() (names []string) {
+type Restart struct {
+	Node string
+	// Survived is as in [Figures] after the restart, and Forecast says whether the node would have been reset with those timeouts.
+	Survived ha.Seconds
+	Forecast gaps.Verdict
+}
+
+// Restarts returns the restarts that would shorten a failover.
+func (c Cluster) Restarts() (restarts []Restart) {
 	for _, name := range slices.Sorted(maps.Keys(c.Online)) {
 		report := c.report(name)
 		if report == nil {
@@ -236,8 +248,8 @@ func (c Cluster) NeedingRestart() (names []string) {
 		}
 		isMaster := c.Manager.MasterNode == name
 		if isLonger(c.LRM(name).PublishedTimeouts()) || isMaster && isLonger(c.Manager.PublishedTimeouts()) {
-			names = append(names, name)
+			restarts = append(restarts, Restart{Node: name, Survived: fitting.LongestHang(), Forecast: forecast(report, fitting.Client)})
 		}
 	}
-	return names
+	return restarts
 }

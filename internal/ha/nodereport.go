@@ -9,6 +9,8 @@ type NodeReport struct {
 
 // WatchdogReport has the facts about a machine from which "ha-manager watchdog profile" predicts. The fields are sorted by their JSON keys.
 type WatchdogReport struct {
+	// CopyFailure is why the LRM cannot update Inherited.
+	CopyFailure string `json:"copy_failure,omitempty"`
 	// Inherited is the node's copy of the cluster's profile.
 	Inherited string `json:"inherited,omitempty"`
 	// MaxStall and MinStall are the bounds of the longest stall in the time for which the daemons were Observed.

@@ -22,7 +22,7 @@ func TestRealWatchdogProfile(t *testing.T) {
 	c := setup.applyTo(bootReal(t, bed.Real{Nodes: names, Prepare: installPvesh}))
 	c.awaitProfile()
 	c.fails("n1", "watchdog profile fast", `n2 . 106 s -> 53 s .*--accept observation:n1,observation:n2,observation:n3`)
-	require.Contains(t, c.succeeds("n1", "watchdog profile fast --accept observation"), "cluster reboot --nodes n1,n2,n3")
+	require.Contains(t, c.succeeds("n1", "watchdog profile fast --accept observation"), "cluster reboot --nodes n2,n3,n1")
 	c.awaitProfile("n1", "n2", "n3")
 	c.rebootAll("n1", "")
 	c.requireRestored()

@@ -34,7 +34,7 @@
     const forecastOf = ({ forecast, observed }) =>
         lines([
             badge(...(forecasts[forecast] ?? ['unknown', 'None'])),
-            secondary(observed > 0 && `in ${format.duration(observed)}`),
+            secondary(observed > 0 && `${format.duration(observed)} observed`),
         ]);
 
     const stateOf = ({ state, overrides }) =>

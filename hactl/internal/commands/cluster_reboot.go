@@ -29,7 +29,7 @@ var rebootCommand = cmdline.Command{
 	Options: slices.Concat(drainOptions, []cmdline.Option{
 		{
 			Name: "nodes", Kind: cmdline.String, TypeText: "<node>{,<node>}*", List: true, Check: cli.CheckNode, Complete: cli.CompleteNode,
-			Help: "The nodes to reboot, in this order. The default is all that are online.",
+			Help: "The nodes to reboot, in this order, but this node last. The default is all that are online.",
 		},
 		{
 			Name: "upgrade", Kind: cmdline.Boolean,

@@ -117,7 +117,8 @@ func prepareDrill(ctx context.Context, e *cli.Edit, isRepaired bool) error {
 		if err := e.Watchdog.NoteRepair(armed.Driver); err != nil {
 			return err
 		}
-		if err := e.Watchdog.StartUnit(ctx, multiplexerUnit); err != nil { // it has ended if it refused the device
+		fmt.Fprintln(e.Stdio.Out, "The earlier drills no longer count, so repeat this one if it does not take place.")
+		if err := e.Watchdog.StartUnit(context.WithoutCancel(ctx), multiplexerUnit); err != nil { // it has ended if it refused the device
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/drain"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/profile"
 	"pveha/hactl/snapshot"
@@ -75,7 +76,9 @@ func watchdogProfile(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if len(r.Reboot) == 0 || r.Stored != r.Profile || p.Format() != cmdline.Text {
 		return nil
 	}
-	return offerReboot(ctx, e, p, r.Reboot, stores)
+	nodes, _ := drain.Order(cluster.Snapshot, r.Reboot)
+	canBegin := cluster.Drain == nil && len(r.In(profile.Unknown)) == 0
+	return offerReboot(ctx, e, p, nodes, stores && canBegin)
 }
 
 // readProfileCluster fails for a file that is not understood, unless the call replaces it.
@@ -134,6 +137,7 @@ func offerReboot(ctx context.Context, e *cli.Edit, p cmdline.Params, nodes []str
 	if isWanted := e.Stdio.Confirm(ctx, "Run that now?") == nil; isWanted {
 		return rebootNodes(ctx, e, p, nodes)
 	}
+	fmt.Fprintln(e.Stdio.Out, "That was not 'yes': the profile is stored, and no node is rebooted.")
 	return nil
 }
 
@@ -198,7 +202,7 @@ func (r *ProfileReport) text(o cmdline.TableOptions) string {
 func profileRow(n profile.Node) cmdline.Row {
 	row := cmdline.Row{"node": n.Node, "failover": "-", "outage survived": "-", "forecast": forecastWords[n.Forecast], "profile": stateWords[n.State]}
 	if n.Observed > 0 {
-		row["forecast"] = forecastWords[n.Forecast] + "\nin " + ha.Span(n.Observed)
+		row["forecast"] = forecastWords[n.Forecast] + "\n" + ha.Span(n.Observed) + " observed"
 	}
 	if n.State == profile.Applied && n.Overrides != nil {
 		row["profile"] = "own settings"

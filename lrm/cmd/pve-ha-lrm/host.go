@@ -51,7 +51,7 @@ func examineHost(ctx context.Context, cfg *pve.Config, guests *agent.Agent, prof
 	}
 	manager := filepath.Join(filepath.Dir(program), "ha-manager")
 	examiner := selfcheck.New(selfcheck.Config{
-		Command: []string{manager, "doctor", "--local", "--json"}, Inputs: examinedFiles, Prepare: profile.Update, Log: cfg.Log,
+		Command: []string{manager, "doctor", "--local", "--json"}, Inputs: examinedFiles, Profile: profile, Log: cfg.Log,
 	})
 	cfg.Host = host{watchdogSocket: cfg.WatchdogSocket, guests: guests, examiner: examiner}
 	cfg.HostChanged = examiner.Changed()

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"pveha/internal/ha"
@@ -33,7 +35,7 @@ type ProfileCopy struct {
 	Log     func(ha.Entry)
 
 	mu      sync.Mutex
-	failure string // the last one that was logged
+	failure atomic.Pointer[string] // of the last update; nil if that has succeeded
 }
 
 // Update copies the profile if it has changed. The copy stays as it is while the profile cannot be read or is not understood.
@@ -44,18 +46,38 @@ func (c *ProfileCopy) Update(ctx context.Context) {
 	}
 	defer c.mu.Unlock()
 	profile, isKnown := c.read(ctx)
-	if !isKnown || profile == wdconfig.ReadInherited(c.Path) {
+	if !isKnown {
 		return
 	}
-	err := ownfile.WriteSynced(c.Path, []byte(profile+"\n"))
+	if profile == wdconfig.ReadInherited(c.Path) {
+		c.failure.Store(nil)
+		return
+	}
+	err := c.write(profile)
 	switch {
 	case err == nil:
-		c.failure = ""
+		c.failure.Store(nil)
 		c.Log(ha.Entry{Level: ha.LevelInfo, Text: fmt.Sprintf("stored the cluster's watchdog profile '%s' for the next boot", profile)})
-	case err.Error() != c.failure:
-		c.failure = err.Error()
-		c.Log(ha.Entry{Level: ha.LevelWarning, Text: "unable to store the cluster's watchdog profile - " + c.failure})
+	case err.Error() != c.Failure():
+		c.failure.Store(new(err.Error()))
+		c.Log(ha.Entry{Level: ha.LevelWarning, Text: "unable to store the cluster's watchdog profile - " + err.Error()})
 	}
+}
+
+// Failure returns why the copy is out of date, or "". It does not wait for an update.
+func (c *ProfileCopy) Failure() string {
+	if failure := c.failure.Load(); failure != nil {
+		return *failure
+	}
+	return ""
+}
+
+// write removes the copy for the default, so that the way back to long timeouts also works on a full disk.
+func (c *ProfileCopy) write(profile string) error {
+	if profile == wdconfig.DefaultProfile {
+		return os.Remove(c.Path)
+	}
+	return ownfile.WriteSynced(c.Path, []byte(profile+"\n"))
 }
 
 // read asks for quorum after the read, because every file is missing while pmxcfs is not mounted.

@@ -57,11 +57,18 @@ func TestProfileCopyIsRepeatedAfterAFailure(t *testing.T) {
 		Cluster: profileSource{text: "fast\n", isQuorate: true}, Path: filepath.Join(obstacle, "profile"),
 		Log: func(e ha.Entry) { logged = append(logged, e.Level) },
 	}
-	local.Update(t.Context())
-	local.Update(t.Context())
+	m := newMachine(t)
+	m.cfg.Profile = local
+	m.prints(t, `{"watchdog":{}}`)
+	failing := m.inputs(t.Context())
+	require.Equal(t, failing, m.inputs(t.Context()))
+	m.update(t.Context())
+	require.Contains(t, m.Report().Watchdog.CopyFailure, "not a directory")
+
 	require.NoError(t, os.Remove(obstacle))
-	local.Update(t.Context())
-	local.Update(t.Context())
+	require.NotEqual(t, failing, m.inputs(t.Context()))
+	m.update(t.Context())
+	require.Empty(t, m.Report().Watchdog.CopyFailure)
 	require.Equal(t, "fast", wdconfig.ReadInherited(local.Path))
 	require.Equal(t, []ha.Level{ha.LevelWarning, ha.LevelInfo}, logged)
 }

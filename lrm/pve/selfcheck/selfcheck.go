@@ -44,8 +44,8 @@ type Config struct {
 	Command []string
 	// Inputs are patterns of the files whose change ends a pause.
 	Inputs []string
-	// Prepare is called before each look at the inputs. It may be nil.
-	Prepare func(ctx context.Context)
+	// Profile is updated before each look at the inputs, and its failure is added to the report. It may be nil.
+	Profile *ProfileCopy
 	Log     func(ha.Entry)
 	// Now is [time.Now] if it is nil.
 	Now func() time.Time
@@ -122,10 +122,11 @@ func (e *Examiner) wait(ctx context.Context, inputs string) {
 
 // inputs returns a text that changes with the files.
 func (e *Examiner) inputs(ctx context.Context) string {
-	if e.cfg.Prepare != nil {
-		supervise.Step(supervise.SelfCheck, func() { e.cfg.Prepare(ctx) })
-	}
 	var text strings.Builder
+	if profile := e.cfg.Profile; profile != nil {
+		supervise.Step(supervise.SelfCheck, func() { profile.Update(ctx) })
+		text.WriteString(profile.Failure())
+	}
 	for _, pattern := range e.cfg.Inputs {
 		names, _ := filepath.Glob(pattern) // only a malformed pattern fails
 		for _, name := range names {
@@ -190,5 +191,8 @@ func (e *Examiner) examine(ctx context.Context) (ha.NodeReport, error) {
 		return report, fmt.Errorf("the report has more than %d bytes", maxSize)
 	}
 	err := json.Unmarshal(stdout.Bytes(), &report)
+	if report.Watchdog != nil && e.cfg.Profile != nil {
+		report.Watchdog.CopyFailure = e.cfg.Profile.Failure()
+	}
 	return report, err
 }
