@@ -290,12 +290,12 @@ func TestWayBackDuringADrain(t *testing.T) {
 	require.NoError(t, err)
 	run := record.Record{
 		Version: 1, Kind: record.Drain, State: record.Drained,
-		Driver: record.Driver{Node: "node1"}, Turn: record.Turn{Node: "node2", Phase: record.Verifying},
+		Driver: record.Driver{Node: "n1"}, Turn: record.Turn{Node: "n2", Phase: record.Verifying},
 	}
 	w.files[store.DrainFile] = string(run.Encode())
 	_, err = w.change(Perl)
 	require.ErrorIs(t, err, ErrRefused)
-	require.Contains(t, w.out.String(), "node2 is drained: end it with 'ha-manager node return node2' first")
+	require.Contains(t, w.out.String(), "n2 is drained: end it with 'ha-manager node return n2' first")
 	w.requireStack(Go, "refused")
 
 	delete(w.files, store.DrainFile)
