@@ -138,6 +138,26 @@ func TestUpdatedNodeIsWatched(t *testing.T) {
 			c.says(0, "cluster reboot --resume")
 		})
 	})
+	t.Run("also if it joins in the middle of a survey", func(t *testing.T) {
+		for joinsAt := range 4 {
+			withCluster(t, 3, func(c *cluster) {
+				n, looks := c.nodes["node2"], 0
+				c.do(func() {
+					n.crashesInBoot, n.staysOff = true, true
+					c.beforeMembers = func() {
+						if n.online {
+							return
+						}
+						if looks == joinsAt {
+							c.boot("node2")
+						}
+						looks++
+					}
+				})
+				c.says(1, "cluster reboot", "halted at node2", "node2 has booted again since its update")
+			})
+		}
+	})
 	t.Run("a journal that does not show the boots is no harm", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.do(func() { c.nodes["node2"].volatileJournal = true })

@@ -112,6 +112,9 @@ func (p *process) Quorate(ctx context.Context) (bool, error) {
 
 func (p *process) Members(context.Context) (members store.Members, err error) {
 	err = p.call(func() {
+		if p.isDriver && p.c.beforeMembers != nil {
+			p.c.beforeMembers()
+		}
 		members = store.Members{Node: p.node, Cluster: &store.Cluster{Nodes: len(p.c.nodes), Quorate: p.c.quorate()}, Nodes: map[string]store.Member{}}
 		for name, n := range p.c.nodes {
 			members.Nodes[name] = store.Member{Online: n.online}

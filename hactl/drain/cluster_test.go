@@ -60,6 +60,8 @@ type cluster struct {
 	typed string
 	// extendEnv is called with the environment of each command, before that runs.
 	extendEnv func(env *cli.Env, p *process)
+	// beforeMembers is called whenever a driver asks which nodes are online.
+	beforeMembers func()
 
 	ctx       context.Context //nolint:containedctx // it ends all processes of the cluster
 	processes sync.WaitGroup

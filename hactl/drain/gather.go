@@ -42,7 +42,8 @@ func (d *driver) quorateSnapshot(ctx context.Context) (*snapshot.Snapshot, error
 
 func (d *driver) ask(ctx context.Context, v *Survey) (err error) {
 	turn := d.run.Turn
-	if v.Online[turn.Node] {
+	isAsked := v.Online[turn.Node]
+	if isAsked {
 		d.askAboutNode(ctx, v)
 	}
 	needsHosts := turn.Phase != record.Upgrading && turn.Phase != record.Rebooting
@@ -57,13 +58,16 @@ func (d *driver) ask(ctx context.Context, v *Survey) (err error) {
 	if err != nil {
 		return err
 	}
+	if v.Snapshot, err = d.quorateSnapshot(ctx); err != nil {
+		return err
+	}
+	if v.Online[turn.Node] && !isAsked { // it has just joined, and the step would take its missing answers for empty ones
+		return d.ask(ctx, v)
+	}
 	for _, line := range lines {
 		if command, err := ha.ParseCommand(line); err == nil {
 			v.Queued = append(v.Queued, command)
 		}
-	}
-	if v.Snapshot, err = d.quorateSnapshot(ctx); err != nil {
-		return err
 	}
 	if needsHosts {
 		v.ReadFaults(ctx, snapshot.FaultSources{Cluster: d.Cluster, Read: func(name string) ([]byte, error) { return files.Read(ctx, name) }})
