@@ -1,6 +1,7 @@
 package storm
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -81,6 +82,29 @@ func TestAuditAllowsOneLineForAGuestThatIsFoundAndRecovered(t *testing.T) {
 	require.Contains(t, strings.Join(c.audit.JudgeTimeline(twice), "\n"), "not so many recoveries")
 	lines[i].Probably = false
 	require.Contains(t, strings.Join(c.audit.JudgeTimeline(lines), "\n"), "no pve-ha-go master")
+}
+
+func TestAuditAcceptsARepeatedEndOnlyAfterARollback(t *testing.T) {
+	text, err := os.ReadFile("testdata/rollback-restores-the-order-of-a-finished-move.storm")
+	require.NoError(t, err)
+	withoutRollback := strings.Replace(string(text), "leave-ahead node3 2000", "leave node3 off", 1)
+	for scenarioText, ends := range map[string]int{string(text): 2, withoutRollback: 1} {
+		h, err := Decode(strings.NewReader(scenarioText))
+		require.NoError(t, err)
+		c, err := newSimulation(h)
+		require.NoError(t, err)
+		r, err := c.play()
+		require.NoError(t, err)
+		require.Nil(t, r.Violation)
+
+		arrivals := slices.DeleteFunc(timeline.Build(c.Records.Events), func(l timeline.Line) bool {
+			return l.What != timeline.Moved || l.Node != "node1"
+		})
+		require.Len(t, arrivals, ends)
+		require.Empty(t, c.audit.JudgeTimeline(arrivals))
+		problems := c.audit.JudgeTimeline(slices.Repeat(arrivals, 2))
+		require.Contains(t, strings.Join(problems, "\n"), "that move has ended already")
+	}
 }
 
 // The audit accepts a single inference that is plausible but wrong, and any "unknown" under a Perl master. Neither

@@ -92,7 +92,10 @@ func (p *places) copied(node string, status *ha.ManagerStatus) {
 		if is == nil {
 			continue
 		}
-		if was != nil && was.node != is.node && !is.follows(was) {
+		isReplaced := was != nil && !is.follows(was)
+		// After a move and its way back, the service is on the same node, but the replica orders the first move again.
+		repeatsMove := isReplaced && was.follows(is) && s.State.Moves()
+		if isReplaced && was.node != is.node || repeatsMove {
 			p.reverted[location{sid, is.node}]++
 		}
 		p.inCopy[location{sid, node}] = is
