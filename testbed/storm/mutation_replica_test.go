@@ -52,6 +52,11 @@ var replicaMutations = []mutation{
 		edit: edit{"lrm/internal/inventory/scan.go", " && from == received", ""},
 	},
 	{
+		name: "move hides a stray", scenario: "stray-is-ordered-to-move-to-a-perl-node", breaks: []string{invariants.NoWorse},
+		rule: "A guest that runs without its configuration is a stray, even if it has been ordered to move.",
+		edit: edit{"lrm/internal/inventory/scan.go", " && p.State != ha.RunStateRunning:", ":"},
+	},
+	{
 		name: "lock stays lost after a join", scenario: "old-copy-of-a-perl-node-wins", breaks: []string{invariants.Survives},
 		rule: "An LRM takes back a lock that a join has given to another node.",
 		edit: edit{lrmStates, "l.lock.TakeBackAfterJoin()", "false"},

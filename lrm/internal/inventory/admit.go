@@ -19,6 +19,8 @@ func (inv *Inventory) Admit(due []action.Command, watchdogIsOpen bool) (admitted
 			cmd.Permit, wait = facts.admitStart(cmd)
 		case cmd.UID != "" && !facts.FilesAreCurrent():
 			wait = inv.longerWait(cmd.SID, inv.env.ExplainNotCurrent())
+		case inv.wouldDuplicateStray(cmd):
+			wait = ha.WaitNode.UntilEvent(cmd.Target)
 		}
 		if wait.Holds() {
 			holds = append(holds, queue.Hold{Command: cmd, Wait: wait})
@@ -27,6 +29,18 @@ func (inv *Inventory) Admit(due []action.Command, watchdogIsOpen bool) (admitted
 		}
 	}
 	return admitted, holds
+}
+
+// wouldDuplicateStray reports whether a command moves a guest that runs here to a Perl LRM that already has its configuration.
+// The move would count as done, and that LRM would start a second instance, because it reads no guest lists. The move can begin
+// once the configuration has been reclaimed.
+func (inv *Inventory) wouldDuplicateStray(cmd action.Command) bool {
+	isStray := inv.guests[cmd.SID].Role == ha.RoleStray
+	if !cmd.State.Moves() || !isStray || inv.owners[cmd.SID] != cmd.Target {
+		return false
+	}
+	target, err := inv.env.ReadLRMStatus(cmd.Target)
+	return err != nil || !target.ListsGuests()
 }
 
 // longerWait returns wait, unless the start is known to need the administrator, which will last longer.

@@ -61,4 +61,26 @@ func TestInventory(t *testing.T) {
 			require.Equal(t, []string{want}, n.done)
 		}
 	})
+
+	t.Run("stray is reclaimed before it is moved to a Perl node", func(t *testing.T) {
+		n, w := newNode(map[ha.SID]ha.Presence{"vm:100": {Role: ha.RoleIncoming}})
+		n.Assign("vm:100", ha.Migrate, "b").Target = lrmtest.Elsewhere
+		n.Runs["vm:100"], n.Configs["vm:100"] = true, ha.ServiceConfig{Node: lrmtest.Elsewhere}
+		move := action.Command{SID: "vm:100", UID: "b", State: ha.Migrate, Target: lrmtest.Elsewhere}
+		w.Scan()
+		admitted, _ := w.Admit([]action.Command{move}, true)
+		require.Len(t, admitted, 1, "a target that reads guest lists does not start it")
+
+		n.Statuses[lrmtest.Elsewhere].Guests = nil
+		admitted, holds := w.Admit([]action.Command{move}, true)
+		require.Empty(t, admitted)
+		require.Equal(t, []queue.Hold{{Command: move, Wait: ha.WaitNode.UntilEvent(lrmtest.Elsewhere)}}, holds)
+
+		w.ResolveConflicts()
+		require.Equal(t, []string{"reclaim"}, n.done)
+		n.Configs["vm:100"] = ha.ServiceConfig{Node: lrmtest.Here}
+		w.Scan()
+		admitted, _ = w.Admit([]action.Command{move}, true)
+		require.Equal(t, []action.Command{move}, admitted)
+	})
 }

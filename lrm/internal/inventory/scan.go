@@ -141,7 +141,9 @@ func (inv *Inventory) classifyForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.Se
 		return p, from
 	case inv.round.ManuallyControlled(cfg):
 		return p, from
-	case s.State.Moves() && s.Node == here, job.Running && job.Command.State.Moves(): // this node is sending it away
+	case job.Running && job.Command.State.Moves(): // this node is sending it away
+		return p, from
+	case s.State.Moves() && s.Node == here && p.State != ha.RunStateRunning: // a source pauses before its configuration leaves
 		return p, from
 	}
 	if p.State != ha.RunStateRunning {
