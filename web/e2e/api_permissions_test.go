@@ -247,6 +247,7 @@ var refusedWithoutQuorum = map[string]string{
 	"GET /drain/{node}":                        "quorum",
 	"GET /cluster/reboot":                      "quorum",
 	"GET /cluster/shutdown":                    "quorum",
+	"GET /fence-config/watchdog-profile":       "quorum",
 	"POST /nodes/{node}/drill":                 "no drill now",
 	"POST /fence/{node}/drill":                 "no drill now",
 	"POST /fence/{node}/drill/switch-off":      "no drill now",

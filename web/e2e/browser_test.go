@@ -273,7 +273,8 @@ const clickPointJS = `(e => {
 	const point = window.testPoint = [box.x + box.width / 2, box.y + box.height / 2];
 	requestAnimationFrame(() => { window.drawnPoint = point; });
 	const target = e.closest('.x-form-cb-wrap-inner') ?? e;
-	return !e.closest('.x-item-disabled, .x-btn-disabled') && target.contains(document.elementFromPoint(...point)) &&
+	const isDisabled = e.closest('.x-item-disabled, .x-btn-disabled, .x-menu-item-disabled');
+	return !isDisabled && target.contains(document.elementFromPoint(...point)) &&
 		String(point) === String(window.drawnPoint) && point;
 })`
 
