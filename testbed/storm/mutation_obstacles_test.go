@@ -25,6 +25,11 @@ var obstacleMutations = []mutation{
 		edit: edit{"crm/stepdown.go", "err == nil && c.isAbandoned(status)", "false"},
 	},
 	{
+		name: "guest without local data waits for its disks", scenario: "recovery-leaves-a-bind-mount-behind", breaks: []string{invariants.Explained},
+		rule: "Only a guest with a local disk or a bind mount that is not shared waits for the node from which it was recovered.",
+		edit: edit{placementBlocked, " && p.FitAtHome(sid).LeavesData", ""},
+	},
+	{
 		name: "unfit node gets a recovered guest", scenario: "idle-node-without-a-multiplexer", breaks: runsIfItCan,
 		rule: "A node without a multiplexer gets no guest while another one can take it.",
 		edit: edit{"crm/nodestate/view.go", `.WhyUnfit() != ""`, `.WhyUnfit() == "never"`},

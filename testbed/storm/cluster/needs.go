@@ -16,6 +16,8 @@ type LocalFile struct {
 	// A migration refuses a local CD image, and a bind mount without shared=1. It refuses a device of the host only
 	// if the VM runs (QemuMigrate.pm in qemu-server, LXC/Migrate.pm in pve-container).
 	movesOffline, movesLive bool
+	// isPerNode means that the guest writes to it, and that each node has other contents.
+	isPerNode bool
 }
 
 // The local files that the simulation knows, by the type of the guest.
@@ -25,7 +27,7 @@ var (
 		{Setting: "serial0: /dev/ttyS0", ID: "/dev/ttyS0", movesOffline: true},
 	}
 	ContainerFiles = []LocalFile{
-		{Setting: "mp0: /srv/own,mp=/data", ID: "/srv/own"},
+		{Setting: "mp0: /srv/own,mp=/data", ID: "/srv/own", isPerNode: true},
 		{Setting: "mp0: /srv/common,mp=/data,shared=1", ID: "/srv/common", movesOffline: true, movesLive: true},
 	}
 )
@@ -65,6 +67,12 @@ func LocalFileIn(config string) *LocalFile {
 
 // HasLocalDisk reports whether a guest has a disk on [scenario.LocalStorage].
 func (c *Cluster) HasLocalDisk(sid ha.SID) bool { return c.needs[sid].diskOn != nil }
+
+// HasLocalData reports whether a recovery leaves data of a guest behind: a local disk, or a bind mount that is not shared.
+func (c *Cluster) HasLocalData(sid ha.SID) bool {
+	file := c.needs[sid].file
+	return c.HasLocalDisk(sid) || file != nil && file.isPerNode
+}
 
 // CopyDisk gives the node a copy of a guest's local disk, of which the cluster knows nothing.
 func (n *Node) CopyDisk(sid ha.SID) {

@@ -153,7 +153,7 @@ func (f reasonFacts) supports(w ha.Wait) bool {
 	case ha.WaitObstacle: // the LRM learns of its end only by the next start
 		return f.host.HadObstacle(f.sid, overdueLimit*time.Second)
 	case ha.WaitDisks:
-		return f.c.HasLocalDisk(f.sid) && f.anyNamed(w, func(n *cluster.Node) bool { return n != f.host })
+		return f.c.HasLocalData(f.sid) && f.anyNamed(w, func(n *cluster.Node) bool { return n != f.host })
 	case ha.WaitUnfit:
 		return !f.host.CanRunGuests() || !f.lrmWorks(f.host)
 	case ha.WaitProcesses: // the simulation has no task limit
