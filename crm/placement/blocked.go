@@ -50,8 +50,9 @@ func (p *Placer) ChooseEscape(sid ha.SID) Escape {
 			return true // that LRM could not send it back
 		}
 		_, moveHasFailed := s.FailedMoves[node]
+		repeatsFailedCopy := moveHasFailed && p.MayLeaveData(sid, node) // without local data, only the configuration moves
 		_, hasLeft := s.Evacuated[node]
-		return moveHasFailed || hasLeft && !p.mayTryAgain(s, node)
+		return repeatsFailedCopy || hasLeft && !p.mayTryAgain(s, node)
 	})
 	// Each node gets its turn.
 	slices.SortStableFunc(worthATry, func(a, b string) int { return cmp.Compare(s.Evacuated[a].Count, s.Evacuated[b].Count) })

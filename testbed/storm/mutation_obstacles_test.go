@@ -83,7 +83,7 @@ var obstacleMutations = []mutation{
 	{
 		name: "blocked guest moves for ever", scenario: "guest-that-no-node-can-start-comes-to-rest", breaks: []string{invariants.ComesToRest},
 		rule: "A guest does not go back to a node that could not start it, while that is expected to fail again.",
-		edit: edit{placementBlocked, "return moveHasFailed || hasLeft && !p.mayTryAgain(s, node)", "return moveHasFailed && hasLeft"},
+		edit: edit{placementBlocked, "return repeatsFailedCopy || hasLeft && !p.mayTryAgain(s, node)", "return repeatsFailedCopy && hasLeft"},
 	},
 	{
 		name: "preference prevents a recovery", profile: faults.Profile{Mode: faults.AllNative, Benign: true, Obstacles: true}, seed: 922000014,
