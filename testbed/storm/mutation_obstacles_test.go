@@ -27,7 +27,7 @@ var obstacleMutations = []mutation{
 	{
 		name: "guest without local data waits for its disks", scenario: "recovery-leaves-a-bind-mount-behind", breaks: []string{invariants.Explained},
 		rule: "Only a guest with a local disk or a bind mount that is not shared waits for the node from which it was recovered.",
-		edit: edit{placementBlocked, " && p.FitAtHome(sid).LeavesData", ""},
+		edit: edit{decideBlocked, "case fit.LacksDisks, ", `case s.Unstarted.Origin != "", `},
 	},
 	{
 		name: "unfit node gets a recovered guest", scenario: "idle-node-without-a-multiplexer", breaks: runsIfItCan,
