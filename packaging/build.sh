@@ -13,12 +13,13 @@ cd "$(dirname "$0")/.."
 stage() {
     rm -rf "$STAGE"
     mkdir -p "$STAGE"/{bin,sbin,libexec,observer,docs,man1,man8}
-    local build=(env GOOS=linux GOARCH="$1" "${GO:-go}" build -tags= -buildvcs=false -trimpath
-        -ldflags "-s -w -buildid= -X pveha/internal/version.Number=$VERSION")
+    local ldflags="-s -w -buildid= -X pveha/internal/version.Number=$VERSION"
+    local build=(env GOOS=linux GOARCH="$1" "${GO:-go}" build -tags= -buildvcs=false -trimpath -ldflags "$ldflags")
     "${build[@]}" -o "$STAGE/libexec/" ./crm/cmd/pve-ha-crm ./lrm/cmd/pve-ha-lrm ./hactl/cmd/{ha-manager,pve-ha-exposition} ./watchdogmux/cmd/watchdog-mux
     "${build[@]}" -o "$STAGE/sbin/" ./packaging/cmd/pve-ha-switch
     "${build[@]}" -o "$STAGE/observer/" ./observer/cmd/pve-ha-observer
-    "${build[@]}" -o "$STAGE/bin/" ./simulator/cmd/pve-ha-simulator ./compat/cmd/pve-ha-tester
+    # These are the largest programs, and do not run on a node. Less padding between their functions saves about 1 %.
+    "${build[@]}" -ldflags "$ldflags -funcalign=16" -o "$STAGE/bin/" ./simulator/cmd/pve-ha-simulator ./compat/cmd/pve-ha-tester
     mv "$STAGE"/bin/pve-ha-{,go-}simulator # the package of the Perl stack has the first name
     cp lrm/agent/action/guest-action node/notify/helper/notify "$STAGE/libexec/"
     "${GO:-go}" run -trimpath ./hactl/cmd/ha-manager-docs "$STAGE/docs"
