@@ -213,6 +213,20 @@ func TestShutdownOfAnotherNode(t *testing.T) {
 	})
 }
 
+// The vote of a node counts as soon as it has joined, also if it was offline when the run was resumed.
+func TestShutdownOfANodeThatHasJoined(t *testing.T) {
+	withCluster(t, 3, func(c *cluster) {
+		c.inPhase("node2", record.Verifying, func() { c.powerOff("node3") })
+		c.says(1, "cluster reboot --nodes node2 --timeout 30", "halted at node2")
+		c.after(10*time.Second, func() {
+			c.boot("node3")
+			c.nodes["node3"].stopping = true
+		})
+		c.says(1, "cluster reboot --resume", "node3 is not counted, because it may be shutting down")
+		require.Empty(t, c.happened("reboot"))
+	})
+}
+
 func TestCancel(t *testing.T) {
 	for phase, reboots := range map[record.Phase]int{record.Checking: 0, record.Draining: 0, record.Verifying: 0, record.Rebooting: 0, record.Returning: 1} {
 		t.Run("in the phase "+string(phase), func(t *testing.T) {

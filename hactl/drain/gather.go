@@ -42,8 +42,8 @@ func (d *driver) quorateSnapshot(ctx context.Context) (*snapshot.Snapshot, error
 
 func (d *driver) ask(ctx context.Context, v *Survey) (err error) {
 	turn := d.run.Turn
-	isAsked := v.Online[turn.Node]
-	if isAsked {
+	asked := onlineNodes(v.Snapshot)
+	if v.Online[turn.Node] {
 		d.askAboutNode(ctx, v)
 	}
 	needsHosts := turn.Phase != record.Upgrading && turn.Phase != record.Rebooting
@@ -52,7 +52,7 @@ func (d *driver) ask(ctx context.Context, v *Survey) (err error) {
 			return err
 		}
 	}
-	d.askBoots(ctx, v)
+	d.askBoots(ctx, v, asked)
 	files := snapshot.NewFiles(d.Cluster, io.Discard)
 	lines, err := files.PendingCommands(ctx)
 	if err != nil {
@@ -61,7 +61,8 @@ func (d *driver) ask(ctx context.Context, v *Survey) (err error) {
 	if v.Snapshot, err = d.quorateSnapshot(ctx); err != nil {
 		return err
 	}
-	if v.Online[turn.Node] && !isAsked { // it has just joined, and the step would take its missing answers for empty ones
+	hasJoined := func(node string) bool { return !slices.Contains(asked, node) }
+	if slices.ContainsFunc(onlineNodes(v.Snapshot), hasJoined) { // the step would take its missing answers for empty ones
 		return d.ask(ctx, v)
 	}
 	for _, line := range lines {
@@ -158,12 +159,12 @@ func (d *driver) askHosts(ctx context.Context, v *Survey) (err error) {
 	return nil
 }
 
-// askBoots asks all nodes whether they are shutting down, before one goes down. While it is down, only that one is asked.
-func (d *driver) askBoots(ctx context.Context, v *Survey) {
+// askBoots asks the online nodes whether they are shutting down, before one goes down. While it is down, only that one is asked.
+func (d *driver) askBoots(ctx context.Context, v *Survey, online []string) {
 	v.Boots = map[string]Answer[Boot]{}
 	turn := d.run.Turn
-	for _, node := range d.run.Online {
-		isAwaited := turn.Phase == record.Rebooting && node == turn.Node && v.Online[node]
+	for _, node := range online {
+		isAwaited := turn.Phase == record.Rebooting && node == turn.Node
 		if isAwaited || turn.Phase == record.Verifying || d.run.turn.cleared {
 			boot, err := d.Nodes.Boot(ctx, node)
 			v.Boots[node] = Answer[Boot]{boot, err}

@@ -2,6 +2,7 @@ package drain
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -67,7 +68,7 @@ func (s *step) checkGate(ofCeph Verdict) {
 // leavingNodes returns the other nodes that are shutting down or do not answer. No file shows the shutdown of a node that is
 // in maintenance or has no LRM, and its sshd ends long before it leaves the cluster.
 func (s *step) leavingNodes() (nodes []string) {
-	for _, node := range s.run.Online {
+	for _, node := range slices.Sorted(maps.Keys(s.Boots)) {
 		if boot := s.Boots[node]; node != s.node && (boot.Err != nil || boot.Value.Stopping) {
 			nodes = append(nodes, node)
 		}
