@@ -67,7 +67,7 @@ func TestTimerExportsAFailover(t *testing.T) {
 	c := newCluster(t, nodes, map[string]string{"vm:101": "n1", "vm:102": "n2", "vm:103": "n3"})
 	for _, n := range nodes {
 		c.run(n, "dpkg", "-i", nativeFile(firstNative))
-		c.run(n, "cp", "/usr/lib/standin", "/usr/libexec/pveha/guest-action") // there is no API for guests
+		c.installStandIns(n)
 		c.settle()
 	}
 	for _, n := range nodes {

@@ -117,12 +117,17 @@ func TestBoot(t *testing.T) {
 	require.Zero(t, c.Node(n).WatchdogFired())
 }
 
-// bootIntoGo reboots a node that has switched, so that the multiplexer is that of pve-ha-go too.
-func (c *cluster) bootIntoGo(n string) {
+// installStandIns prepares a node that has switched for its next boot.
+func (c *cluster) installStandIns(n string) {
 	// A container has no watchdog device, and the board has a different driver. There
 	// is no API for guests either.
 	c.run(n, "cp", "/usr/lib/standin", "/usr/libexec/pveha/watchdog-mux")
 	c.run(n, "cp", "/usr/lib/standin", "/usr/libexec/pveha/guest-action")
+}
+
+// bootIntoGo reboots a node that has switched, so that the multiplexer is that of pve-ha-go too.
+func (c *cluster) bootIntoGo(n string) {
+	c.installStandIns(n)
 	leader := c.Node(n).Leader()
 	// Among Proxmox's own packages, D-Bus was seen to stop before the LRM, which waits for the guests outside HA.
 	c.run(n, "systemctl", "stop", "dbus.socket", "dbus.service")
