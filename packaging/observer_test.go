@@ -191,6 +191,9 @@ func (c *cluster) checkNight() {
 	t.Log(reported)
 }
 
+// adviceForAnotherNode matches a command that the observer lacks, where the advice says so.
+var adviceForAnotherNode = regexp.MustCompile(`'ha-manager risk [^']*' \(on a node with pve-ha-go\)`)
+
 // checkAnswers runs each command under strace. Like every command of Proxmox VE, they map the rings of pmxcfs's IPC.
 func (c *cluster) checkAnswers(node string) {
 	for call, want := range map[string]string{
@@ -201,7 +204,8 @@ func (c *cluster) checkAnswers(node string) {
 		args := []string{"-f", "-qq", "-e", traced, "-o", log, "nsenter", "-a", "-t", strconv.Itoa(c.Node(node).Leader()), "/usr/sbin/pve-ha-observer"}
 		out, _ := exec.Command("strace", append(args, strings.Fields(call)...)...).CombinedOutput() // doctor has warnings
 		require.Contains(c.t, string(out), want, call)
-		require.NotRegexp(c.t, `ha-manager (doctor|simulate|explain|lint|history|risk|fence)|pve-ha-switch`, string(out), call)
+		forThisNode := adviceForAnotherNode.ReplaceAllString(strings.Join(strings.Fields(string(out)), " "), "")
+		require.NotRegexp(c.t, `ha-manager (doctor|simulate|explain|lint|history|risk|fence)|pve-ha-switch`, forThisNode, call)
 		calls, err := os.ReadFile(log)
 		require.NoError(c.t, err)
 		require.Contains(c.t, string(calls), "/usr/sbin/pve-ha-observer")
