@@ -311,9 +311,19 @@ func (b *browser) doubleClick(e element) {
 // fill replaces the content of an input by typing.
 func (b *browser) fill(e element, text string) {
 	b.t.Helper()
+	b.await(e)
+	b.awaitSteadyFocus()
 	b.click(e)
 	b.do(e.js() + ".select()")
 	b.press(kb.Backspace + text)
+}
+
+// awaitSteadyFocus waits for the timers with which a menu that has closed and a new dialog move the focus. A page runs its
+// timers in the order in which they are due, so this also holds on a busy machine.
+func (b *browser) awaitSteadyFocus() {
+	b.t.Helper()
+	b.do("window.isFocusSteady = false; setTimeout(() => { window.isFocusSteady = true; }, 60)")
+	b.waitFor("window.isFocusSteady")
 }
 
 // press sends keys to the element that has the focus.
