@@ -58,19 +58,26 @@ my sub follow {
     my ($command) = @_;
 
     my $is_following = 1;
-    my $was_signalled = 0;
+    my $signals = 0;
     my $on_signal = sub {
-        return if $was_signalled++;
+        return if $signals++;
         die "received interrupt\n" if $is_following;
     };
     local @SIG{qw(INT QUIT TERM)} = ($on_signal) x 3;
     my $succeeded = eval { $command->(); 1 };
     $is_following = 0;
     my $error = $@;
-    die $error if !$succeeded && !$was_signalled;
+    die $error if !$succeeded && !$signals;
 
-    halt() if $was_signalled && !is_ended_by_systemd();
-    my $state = state_of_run();
+    # systemd sends SIGTERM again once pvedaemon itself has exited. That also ends the program which is answering.
+    my $ask = sub {
+        my ($question) = @_;
+        my $signals_before = $signals;
+        my $answer = $question->();
+        return $signals == $signals_before ? $answer : $question->();
+    };
+    halt() if $signals && !$ask->(\&is_ended_by_systemd);
+    my $state = $ask->(\&state_of_run);
     if (!$succeeded && $state ne 'running') {
         die "the task has ended with pvedaemon or its node, which halts no run; see $WHERE\n";
     }
