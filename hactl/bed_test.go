@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/snapshot"
+	"pveha/hactl/whatif"
 	"pveha/internal/store"
 )
 
@@ -61,6 +63,27 @@ func (m *Memory) callIn(ctx context.Context, stdio Stdio, args ...string) answer
 	}
 	exit := Run(ctx, env, stdio, args)
 	return answer{stdout.String(), stderr.String(), exit}
+}
+
+// losses is a snapshot with given answers. The tests of the program have a real one.
+type losses struct {
+	cli.Predictor
+	m *Memory
+}
+
+func (losses) Imbalance() (float64, bool) { return 0.25, true }
+
+func (l losses) Each() (reports []*whatif.Report, err error) {
+	for _, node := range l.m.NodeNames {
+		if l.m.Exports.LossesErr == nil && !slices.Contains(l.m.Offline, node) {
+			reports = append(reports, &whatif.Report{Failed: []string{node}, Quorate: node != l.m.Exports.Fatal})
+		}
+	}
+	return reports, l.m.Exports.LossesErr
+}
+
+func (m *Memory) givenLosses(context.Context, *snapshot.Snapshot) (cli.Predictor, error) {
+	return losses{m: m}, nil
 }
 
 // noWriter fails the test if a command changes anything.

@@ -23,8 +23,6 @@ import (
 	"pveha/hactl/exposition"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/metrics"
-	"pveha/hactl/snapshot"
-	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/store"
@@ -41,27 +39,6 @@ type encoding struct{ Exports }
 func (e encoding) Encode(_ context.Context, families []metrics.Family, format metrics.Format) ([]byte, error) {
 	text, err := exposition.Encode(families, format)
 	return text, cmp.Or(e.EncodeErr, err)
-}
-
-// losses is a snapshot with given answers. The tests of the program have a real one.
-type losses struct {
-	cli.Predictor
-	m *Memory
-}
-
-func (losses) Imbalance() (float64, bool) { return 0.25, true }
-
-func (l losses) Each() (reports []*whatif.Report, err error) {
-	for _, node := range l.m.NodeNames {
-		if l.m.Exports.LossesErr == nil && !slices.Contains(l.m.Offline, node) {
-			reports = append(reports, &whatif.Report{Failed: []string{node}, Quorate: node != l.m.Exports.Fatal})
-		}
-	}
-	return reports, l.m.Exports.LossesErr
-}
-
-func (m *Memory) givenLosses(context.Context, *snapshot.Snapshot) (cli.Predictor, error) {
-	return losses{m: m}, nil
 }
 
 func (m *Memory) metrics(args ...string) answer {
