@@ -241,6 +241,9 @@ func (d *driver) hasNews(ctx context.Context, last *Survey) bool {
 
 // abort halts a run that its driver cannot continue. HA gets back the guests that it ignores for a shutdown.
 func (d *driver) abort(ctx context.Context, reason string, patience time.Duration) error {
+	if err := d.awaitShutdownStart(ctx); err != nil {
+		return err
+	}
 	s := newStep(d.run, &Survey{Snapshot: snapshot.Read(ctx, d.Cluster, d.Node, d.Clock.Now), Time: d.Clock.Now()})
 	for _, g := range s.guests() {
 		isIgnored := g.State == record.Ignored && s.Services[g.SID].State == ha.RequestIgnored
@@ -257,6 +260,16 @@ func (d *driver) abort(ctx context.Context, reason string, patience time.Duratio
 		return err
 	}
 	return nil
+}
+
+// awaitShutdownStart gives the task of an ignored guest the time to start. If HA got the guest back earlier, Proxmox VE
+// would pass the shutdown on to HA, which would use force.
+func (d *driver) awaitShutdownStart(ctx context.Context) error {
+	hasShutdown := func(g record.Guest) bool { return g.State == record.Ignored && d.run.Turn.Task(g.SID) != nil }
+	if !slices.ContainsFunc(d.run.Turn.Guests, hasShutdown) {
+		return nil
+	}
+	return d.Clock.Sleep(ctx, taskStartup)
 }
 
 // storeHalt stores a halted run, and then sends the notification. If the record cannot be written, the other nodes see that

@@ -316,6 +316,29 @@ func TestDriverDies(t *testing.T) {
 	}
 }
 
+// The task of a shutdown outlives its driver. Proxmox VE passes it on to HA if that manages the guest again, and the
+// Perl stack then uses force.
+func TestDriverDiesBeforeTheShutdownOfAnIgnoredGuestHasBegun(t *testing.T) {
+	const isPerl = true
+	withStack(t, 3, isPerl, func(c *cluster) {
+		c.addService("vm:101", "node2")
+		before := c.places()
+		c.do(func() {
+			c.afterWrite = func(_ int, r *record.Record, p *process) {
+				if r.State == record.Running && r.Turn.Task("vm:101") != nil {
+					c.after(time.Millisecond, p.die)
+					c.afterWrite = nil
+				}
+			}
+		})
+		c.says(0, "cluster reboot --nodes node2 --stop 101 --settle 0 --detach")
+		require.Equal(c.t, record.Halted, c.settle().State)
+		c.on("node3", 0, "cluster reboot --cancel")
+		c.requireClean(before)
+		require.Contains(c.t, c.happened("begin"), "vm:101")
+	})
+}
+
 func TestDriverNodeFails(t *testing.T) {
 	t.Run("another node resumes, and the old driver stays out", func(t *testing.T) {
 		withCluster(t, 5, func(c *cluster) {
