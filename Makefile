@@ -72,27 +72,22 @@ SHORT := $(if $(FULL),,-short)
 test long-test etcd-test race mutation protection: export GOGC ?= 400
 test long-test etcd-test race mutation: export GOFLAGS := $(sort $(GOFLAGS) -gcflags=all=-dwarf=false)
 
-# What make test leaves to make long-test: the tests of the simulator and of the testing tools, the comparisons with
-# other programs, and the longest tests of the fault injection.
-LONG_PACKAGES := ./compat/cmd/... ./compat/scenarios ./pmxcfsio/ipcc/qb ./simulator/... \
-	./testbed/cfsemu/... ./testbed/cmd/... ./testbed/e2e/... ./testbed/kit/released ./testbed/storm/availability ./testbed/storm/protection
-LONG_TESTS    := TestLongSavedScenarios TestReleasedScenarios TestRunIsDeterministic TestSystematicSample \
-	TestInferredCausesAreMostlyRight TestFaultIsInherentOnlyIfItsCausesHarmAnAllPerlCluster TestSecondsUntilFenced \
-	TestRefreshJustBeforeAWriteHangsIsSeenInTime TestPredictedLossesHappen TestRecordedRoundsReplay \
-	TestAnnouncedRecoveriesHappen TestRebootsWithHarmlessEventsFinishUnaided TestOutageOfTheFileSystemCostsNoNode
-LONG          := '^($(subst $() ,|,$(LONG_TESTS)))$$'
+# What make test leaves to make long-test: the packages whose tests simulate hours of a cluster, the tests of the
+# simulator and of the testing tools, and the comparisons with other programs.
+LONG_PACKAGES := ./hactl/drain ./observer ./testbed/storm/... \
+	./simulator/... ./testbed/cfsemu/... ./testbed/cmd/... ./testbed/e2e/... ./testbed/kit/released ./testbed/nodes \
+	./compat/cmd/... ./compat/scenarios ./pmxcfsio/ipcc/qb
 
 ##@ Test with Go alone
 
 .PHONY: test
 test: ## run the quick tests, before each commit; FULL=1 with all their cases, TESTFLAGS=-v shows each
-	$(GO) test -trimpath -vet=off -p 3 -timeout 30m -skip $(LONG) $(SHORT) $(TESTFLAGS) \
+	$(GO) test -trimpath -vet=off -p 3 -timeout 30m $(SHORT) $(TESTFLAGS) \
 		$$($(GO) list ./... | grep -vxF "$$($(GO) list $(LONG_PACKAGES))")
 
 .PHONY: long-test
 long-test: ## run the tests that make test leaves out; FULL=1 with all their cases
 	$(GO) test -trimpath -vet=off -timeout 60m $(SHORT) $(TESTFLAGS) $(LONG_PACKAGES)
-	$(GO) test -trimpath -vet=off -timeout 60m -run $(LONG) $(SHORT) $(TESTFLAGS) ./testbed/storm
 
 .PHONY: etcd-test
 etcd-test: ## run the tests of the module etcd

@@ -33,23 +33,10 @@ func savedScenarios(t *testing.T) map[string]*scenario.Scenario {
 	return scenarios
 }
 
-// isLong reports whether a scenario takes long to check. A fault of a Perl daemon is judged by many replays.
-func isLong(h *scenario.Scenario) bool {
-	return h.End > 15*time.Minute || h.Breaks != "" || h.KnownIssue != nil
-}
-
 // Each saved scenario once violated an invariant.
-func TestSavedScenarios(t *testing.T) { replayKept(t, false) }
-
-func TestLongSavedScenarios(t *testing.T) { replayKept(t, true) }
-
-func replayKept(t *testing.T, long bool) {
-	t.Helper()
+func TestSavedScenarios(t *testing.T) {
 	for name, h := range savedScenarios(t) {
 		require.NotEmpty(t, h.Expected, "%s must say with 'expect' what it has to reach", name)
-		if isLong(h) != long {
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r, err := Search(h)
@@ -96,7 +83,7 @@ func TestVerify(t *testing.T) {
 
 var replayCommand = regexp.MustCompile("`bin/pve-ha-storm replay testbed/storm/testdata/([a-z-]+)\\.storm`")
 
-// Together with TestLongSavedScenarios, this checks that each command on the two pages shows its fault.
+// Together with TestSavedScenarios, this checks that each command on the two pages shows its fault.
 func TestKnownIssuesHaveTheirScenarios(t *testing.T) {
 	scenarios := savedScenarios(t)
 	for name, h := range scenarios {
