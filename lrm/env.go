@@ -168,6 +168,8 @@ type HealthProber interface {
 	// Conditions returns the last known state of the node's links, storages and replication jobs. A change of a
 	// link or a storage wakes the daemon.
 	Conditions() ha.Conditions
+	// Bridges returns the [ha.LRMStatus.Bridges] that [StatusStore.WriteLRMStatus] would add to a status now.
+	Bridges() []string
 }
 
 // HealthReports reads the published health of guests and sends notifications.

@@ -50,3 +50,5 @@ func (a *agent) Life(sid ha.SID) (life, task string, err error) { return a.w.Lif
 func (f *fakeProber) AlertFencing(subject, text string) { f.Alert(subject, text) }
 
 func (f *fakeProber) Conditions() ha.Conditions { return f.conditions.Clone() }
+
+func (f *fakeProber) Bridges() []string { return nil }

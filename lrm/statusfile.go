@@ -109,6 +109,7 @@ func (f *statusFile) outdated(current func() *ha.LRMStatus, roundTime ha.Seconds
 // local replica is known to be current.
 func (f *statusFile) significant(s *ha.LRMStatus) *significantStatus {
 	reduced := *s
+	reduced.Bridges = f.env.Bridges()
 	reduced.NodeWait = ha.Wait{}
 	reduced.Waits = map[ha.SID]ha.Wait{}
 	for sid, wait := range s.Waits {

@@ -23,6 +23,16 @@ func TestStatusFile(t *testing.T) {
 		require.True(t, f.outdated(current, 10))
 	})
 
+	t.Run("missing bridge causes a write", func(t *testing.T) {
+		n, l := newTestNode()
+		current := func() *ha.LRMStatus { return &ha.LRMStatus{} }
+		n.bridges = []string{"vmbr0", "vmbr1"}
+		require.True(t, l.file.write(current()))
+		require.False(t, l.file.outdated(current, 10))
+		n.bridges = []string{"vmbr0"}
+		require.True(t, l.file.outdated(current, 10))
+	})
+
 	t.Run("amended status loses only its timeouts", func(t *testing.T) {
 		n, l := newTestNode()
 		n.Statuses[lrmtest.Here] = &ha.LRMStatus{Mode: ha.ModeRestart, Timestamp: 1, Promise: ha.LockLifetime, Watchdog: ha.FastTimeouts}

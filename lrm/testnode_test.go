@@ -18,6 +18,7 @@ type testNode struct {
 	open    bool       // the watchdog is open
 	fed     ha.Instant // its last update
 
+	bridges  []string
 	applied  *policy.Applied
 	code     ha.ExitCode // of every worker
 	slow     bool        // workers do not finish
@@ -44,6 +45,7 @@ func (n *testNode) Update() error                      { n.fed = n.Time; return 
 func (n *testNode) Close() error                       { n.open = false; return nil }
 func (*testNode) Negotiate() (ha.Timeouts, bool)       { return ha.DefaultTimeouts, true }
 func (*testNode) Fed() ha.Instant                      { return 0 }
+func (n *testNode) Bridges() []string                  { return n.bridges }
 func (n *testNode) Policies() *policy.Applied          { return n.applied }
 func (*testNode) Traits(ha.SID) guest.Traits           { return guest.Traits{} }
 

@@ -86,3 +86,6 @@ func (p *process) NodeShutdown() (shutdown, reboot bool, err error) {
 
 // Conditions implements [lrm.HealthProber]. The links and storages of a simulated node are not monitored.
 func (*process) Conditions() ha.Conditions { return ha.Conditions{} }
+
+// Bridges implements [lrm.HealthProber]. Those of a simulated node are not known.
+func (*process) Bridges() []string { return nil }

@@ -18,6 +18,14 @@ const MaxBridges = 512
 // guestInterfaces are the interfaces that Proxmox VE makes for a guest, and removes with it.
 var guestInterfaces = regexp.MustCompile(`^(tap|veth|fwbr|fwln|fwpr)[0-9]+[iop][0-9]+p?$`)
 
+// Bridges implements [lrm.HealthProber].
+func (l *LRM) Bridges() []string {
+	if l.bridges == nil {
+		return nil
+	}
+	return l.bridges()
+}
+
 // ListBridges returns the sorted interfaces to which a guest may be connected. Proxmox VE treats every interface
 // that is not a Linux bridge as an Open vSwitch bridge, so only interfaces that are known to be something else are
 // left out. It returns nil if dir cannot be read or has more than [MaxBridges].

@@ -16,9 +16,7 @@ func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 	if dc, err := l.Datacenter(); err == nil && isOwnStack { // the key is only informational
 		full.HardwareFencing = dc.Fencing.UsesDevices()
 	}
-	if l.bridges != nil {
-		full.Bridges = l.bridges()
-	}
+	full.Bridges = l.Bridges()
 	full.UnplannedBoot = l.UnplannedBoot()
 	text := full.Encode()
 	if len(text) > ha.MaxStatusSize { // drop the optional keys rather than results
