@@ -213,7 +213,7 @@ func apparentCause(c *history.ServiceChange) history.Cause {
 		return history.CauseStart
 	case commandWaited(c):
 		return history.CauseCommand // the command was pending in the entry, which a rebalancing move never is
-	case len(to.FailedNodes) > len(from.FailedNodes):
+	case startFailedOnSource(c):
 		return history.CauseFailedStart
 	case from.State == ha.Stopped && from.MaintenanceNode == from.Node:
 		return history.CauseUnknown // the stopped service had stayed despite the maintenance, so a command may be the cause
@@ -223,6 +223,14 @@ func apparentCause(c *history.ServiceChange) history.Cause {
 		return history.CauseReturn
 	}
 	return history.CauseUnknown
+}
+
+// startFailedOnSource reports whether the new entry records a failed start on the node that the service leaves. A
+// failure on another node belongs to an earlier move, whose entries were not seen.
+func startFailedOnSource(c *history.ServiceChange) bool {
+	hasNewFailure := len(c.To.FailedNodes) > len(c.From.FailedNodes)
+	failed := strings.Split(c.To.FailedNodes, ",")
+	return hasNewFailure && failed[len(failed)-1] == c.To.Node
 }
 
 // comparePlaces reports the services whose node changed during a gap.
