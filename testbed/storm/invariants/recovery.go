@@ -76,13 +76,17 @@ func (r *recovery) expectRecovery(n *cluster.Node) {
 			r.expectWait(n, sid)
 			continue
 		}
-		r.a.c.Loop.After(within, func() {
-			if r.a.c.Quorate() == nil || slices.Contains(r.a.c.FilesOn(sid), n.Name) {
-				r.a.blame(r.a.blameForOutage(), InTime, "%s is still on %s after %.0f s, which was to be fenced %s", sid, n.Name, within.Seconds(), estimate)
+		expectDeparture := func(after time.Duration) (hasLeft bool) {
+			hasLeft = r.a.c.Quorate() != nil && !slices.Contains(r.a.c.FilesOn(sid), n.Name)
+			if !hasLeft {
+				r.a.blame(r.a.blameForOutage(), InTime, "%s is still on %s after %.0f s, which was to be fenced %s", sid, n.Name, after.Seconds(), estimate)
 			}
-		})
-		r.a.c.Loop.After(within+startSlack+r.a.policies.orderSlack(within+startSlack), func() {
-			if r.a.c.RunsOn(sid) == nil {
+			return hasLeft
+		}
+		r.a.c.Loop.After(within, func() { expectDeparture(within) })
+		untilStart := within + startSlack + r.a.policies.orderSlack(within+startSlack)
+		r.a.c.Loop.After(untilStart, func() {
+			if r.a.c.RunsOn(sid) == nil && expectDeparture(untilStart) {
 				r.a.violated(InTime, "%s has left %s, and does not run", sid, n.Name)
 			}
 		})
