@@ -57,6 +57,11 @@ var replicaMutations = []mutation{
 		edit: edit{"lrm/internal/inventory/scan.go", " && p.State != ha.RunStateRunning:", ":"},
 	},
 	{
+		name: "failback hides a second instance", scenario: "failback-to-a-second-instance", breaks: []string{invariants.Runs},
+		rule: "A guest that keeps running without its configuration is a stray, even if a migration to its node has been ordered.",
+		edit: edit{"lrm/internal/inventory/scan.go", "inv.origins[sid] == resident", "false"},
+	},
+	{
 		name: "lock stays lost after a join", scenario: "old-copy-of-a-perl-node-wins", breaks: []string{invariants.Survives},
 		rule: "An LRM takes back a lock that a join has given to another node.",
 		edit: edit{lrmStates, "l.lock.TakeBackAfterJoin()", "false"},

@@ -131,10 +131,13 @@ func (inv *Inventory) classifyForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.Se
 	p := ha.Presence{Role: ha.RoleMoving, State: inv.env.RunState(sid)}
 	from := inv.originOf(sid, p.State)
 	job, _ := inv.queue.Job(sid)
+	// The target of a migration is resumed only after its configuration has arrived. That can happen during this scan,
+	// but not before the previous one.
+	keepsRunning := p.State == ha.RunStateRunning && inv.origins[sid] == resident
 	switch {
 	case s == nil:
 		return p, from
-	case s.ArrivesAt(here):
+	case s.ArrivesAt(here) && !keepsRunning:
 		p.Role = ha.RoleIncoming
 		return p, from
 	case p.State == "": // QEMU has not answered yet
