@@ -63,6 +63,7 @@ func TestGuestInventory(t *testing.T) {
 			"a migration by HA": func(w *world) {
 				s := w.manager.ServiceStatus["vm:100"]
 				s.State, s.Target = ha.Migrate, here
+				w.runState = ha.RunStatePaused
 			},
 			"an ignored guest": func(w *world) { w.services["vm:100"] = ha.ServiceConfig{Node: elsewhere, State: ha.RequestIgnored} },
 			"HA is disarmed":   func(w *world) { w.manager.Disarm = &ha.Disarm{Mode: ha.DisarmIgnore, State: ha.Disarming} },
@@ -75,6 +76,24 @@ func TestGuestInventory(t *testing.T) {
 			require.Empty(t, w.only("reclaim", "kill"), name)
 			require.Empty(t, w.alerts, name)
 		}
+	})
+
+	t.Run("a target is a stray only if it keeps running without its configuration", func(t *testing.T) {
+		w, l := astray(t)
+		w.lists(listed{"vm:100": {}})
+		s := w.manager.ServiceStatus["vm:100"]
+		s.State, s.Target = ha.Migrate, here
+		w.runState = ha.RunStateEmpty
+		w.round(l)
+
+		w.runState = ha.RunStateRunning
+		w.round(l)
+		require.Equal(t, ha.RoleIncoming, w.written.Guests["vm:100"].Role, "it may have been resumed during the scan")
+		require.Empty(t, w.only("reclaim", "kill"))
+
+		w.rounds(l, 2)
+		require.Contains(t, w.only("reclaim", "kill"), "kill vm:100")
+		require.NotEmpty(t, w.alerts)
 	})
 
 	t.Run("empty QEMU holds a start until it is listed again", func(t *testing.T) {
