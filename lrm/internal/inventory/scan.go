@@ -131,8 +131,8 @@ func (inv *Inventory) classifyForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.Se
 	p := ha.Presence{Role: ha.RoleMoving, State: inv.env.RunState(sid)}
 	from := inv.originOf(sid, p.State)
 	job, _ := inv.queue.Job(sid)
-	// The target of a migration is resumed only after its configuration has arrived. That can happen during this scan,
-	// but not before the previous one.
+	// A migration resumes its target only after it has moved the configuration. Both can happen during this scan, but a
+	// guest that already ran in an earlier scan, and still has no configuration here, is not such a target.
 	keepsRunning := p.State == ha.RunStateRunning && inv.origins[sid] == resident
 	switch {
 	case s == nil:
