@@ -165,12 +165,20 @@ type nodeTask struct {
 	drain.NodeTask
 	log        drain.MigrationLog
 	began, end time.Time
+	// follows has the IDs of the tasks on its node that had ended when it began. The times do not give that order, because the
+	// clock of the bubble can stand still between the end of one task and the beginning of the next.
+	follows []string
 }
 
 func (c *cluster) beginTask(name string, kind drain.TaskKind, vmid string) *nodeTask {
 	n := c.nodes[name]
 	task := &nodeTask{began: time.Now()}
 	task.NodeTask = drain.NodeTask{ID: fmt.Sprintf("UPID:%s:%d", name, len(n.tasks)), Kind: kind, What: "a task", VMID: vmid, Running: true}
+	for _, earlier := range n.tasks {
+		if !earlier.Running {
+			task.follows = append(task.follows, earlier.ID)
+		}
+	}
 	n.tasks = append(n.tasks, task)
 	return task
 }

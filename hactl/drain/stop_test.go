@@ -45,8 +45,8 @@ func TestStop(t *testing.T) {
 		c.add("vm:102", "node2", "startup: order=1,up=60")
 		c.says(0, "cluster reboot --nodes node2 --stop 100,101,102")
 		for first, second := range map[string]string{"102": "101", "101": "100"} {
-			require.True(c.t, c.task("node2", drain.StopTask, first).began.After(c.task("node2", drain.StopTask, second).end))
-			require.True(c.t, c.task("node2", drain.StartTask, second).began.After(c.task("node2", drain.StartTask, first).end))
+			require.Contains(c.t, c.task("node2", drain.StopTask, first).follows, c.task("node2", drain.StopTask, second).ID)
+			require.Contains(c.t, c.task("node2", drain.StartTask, second).follows, c.task("node2", drain.StartTask, first).ID)
 		}
 		require.GreaterOrEqual(c.t, c.task("node2", drain.StartTask, "101").began.Sub(c.task("node2", drain.StartTask, "102").end), time.Minute)
 	})
