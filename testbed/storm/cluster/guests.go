@@ -34,6 +34,9 @@ type Instance struct {
 	Culprit scenario.Stack
 	Paused  bool       // by the administrator
 	Fault   GuestFault // "": it is well
+	// TakenByPerl means that a Perl master has taken its configuration while it ran, and that it has not had both its
+	// configuration and a watchdog since.
+	TakenByPerl bool
 	// UnreportedPause means that it has been paused ever since a Perl LRM has migrated it here. That LRM does not report a pause.
 	UnreportedPause bool
 }

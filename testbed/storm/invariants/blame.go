@@ -49,6 +49,7 @@ func (a *Audit) GuestRuns(second *cluster.Instance) {
 // takenFrom is called when a master has taken the configuration of a guest that runs.
 func (a *Audit) takenFrom(m *cluster.Instance, master *cluster.Process) {
 	m.Culprit = master.Host.Stacks[cluster.NameCRM]
+	m.TakenByPerl = m.Culprit == scenario.Perl
 	a.blame(m.Culprit, NotTwice, "%s is taken from %s, where it runs", m.SID, m.Node.Name)
 }
 
@@ -59,6 +60,19 @@ func (a *Audit) lookForRepair(m *cluster.Instance) {
 	if m.Culprit != "" && m.Node.Emu.Member() && slices.Equal(a.c.RunsOn(m.SID), only) && slices.Equal(a.c.FilesOn(m.SID), only) && !a.c.Migrates(m.SID) {
 		m.Culprit = ""
 	}
+	if m.TakenByPerl && m.Node.Mux.Armed(cluster.NameLRM) && slices.Equal(a.c.FilesOn(m.SID), only) {
+		m.TakenByPerl = false
+	}
+}
+
+// blameForFalseProtection returns who is to blame if an instance without a watchdog is marked as protected. A guest that
+// is recovered counts as stopped, and therefore as protected. No master can know that a Perl master has left an instance
+// of it on the target, unless the LRM there lists its guests.
+func blameForFalseProtection(m *cluster.Instance) scenario.Stack {
+	if m.TakenByPerl && m.Node.Stacks[cluster.NameLRM] == scenario.Perl {
+		return scenario.Perl
+	}
+	return scenario.Native
 }
 
 // blameForReset returns the stack of the daemon that has let the watchdog of a node expire.

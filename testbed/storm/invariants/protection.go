@@ -27,7 +27,8 @@ func (a *Audit) lookForFalseProtection(n *cluster.Node) {
 	for _, sid := range slices.Sorted(maps.Keys(n.Guests)) {
 		for _, status := range views {
 			if status != nil && status.Disarm == nil && status.IsProtected(sid) && status.ServiceStatus[sid].Node == n.Name {
-				a.violated(Protected, "%s is protected in state %s, and runs on %s without a watchdog", sid, status.ServiceStatus[sid].State, n.Name)
+				const text = "%s is protected in state %s, and runs on %s without a watchdog"
+				a.blame(blameForFalseProtection(n.Guests[sid]), Protected, text, sid, status.ServiceStatus[sid].State, n.Name)
 			}
 		}
 	}
