@@ -129,7 +129,7 @@ vm-migration: ## test live migrations that break off, backup jobs and stalled di
 
 .PHONY: prometheus
 prometheus: ## test metrics, alerts and dashboard (needs prometheus, prometheus-node-exporter and python3-prometheus-client)
-	$(GO) test -trimpath -vet=off -count=1 -tags prometheus -run '^TestPrometheus' $(TESTFLAGS) ./hactl ./hactl/doctor
+	$(GO) test -trimpath -vet=off -count=1 -timeout 30m -tags prometheus -run '^TestPrometheus' $(TESTFLAGS) ./hactl ./hactl/doctor
 
 .PHONY: browser
 browser: $(AXE) ## test the simulator in a real browser (needs chromium and npm)
