@@ -85,6 +85,25 @@ func TestNodeDrainAndReturn(t *testing.T) {
 			c.says(1, "node return node2", "vm:100 ran before, and does not run on node4 now")
 		})
 	})
+	t.Run("a service that HA has relocated during the drain returns, although it has not run there", func(t *testing.T) {
+		withCluster(t, 3, func(c *cluster) {
+			g := c.addService("ct:200", "node2", "startup: up=200")
+			setState := func(state ha.ServiceState) {
+				status := c.status.ServiceStatus["ct:200"]
+				status.State, status.Node, status.Running = state, g.node, g.running
+				c.round()
+			}
+			c.after(time.Minute, func() {
+				g.node, g.running = "node3", false
+				setState(ha.Error)
+			})
+			c.says(1, "node drain node2", "ct:200 has moved from node2 to node1", "ct:200 is in state 'error' on node3")
+			require.NotContains(t, c.says(1, "node return node2", "ct:200 is in state 'error' on node3"), "left alone")
+			c.do(func() { setState(ha.Started) })
+			c.says(0, "node return node2")
+			c.requireClean(map[ha.SID]string{"ct:200": "node2"})
+		})
+	})
 	t.Run("a service that the master does not return gets a command", func(t *testing.T) {
 		withCluster(t, 3, func(c *cluster) {
 			c.addService("vm:100", "node2").stays = true

@@ -170,6 +170,12 @@ func (s *step) followService(g member, now Guest) {
 	request := s.Services[g.SID].State
 	isOwnRequest := request == ha.RequestStopped || request == ha.RequestDisabled && g.clearsError
 	isOwnStop := isOwnRequest && g.State.Is(record.Stopping, record.Stopped, record.Down, record.Starting)
+	// HA may relocate a service that has failed on its target. Its next target is known only when it runs there. With the old
+	// one, the return would take that relocation for the work of somebody else, and leave the service alone.
+	isOnAnotherNode := service.Node != s.node && service.Node != g.Target
+	if s.isLeaving() && isOnAnotherNode && !runs(service) {
+		g.Target = ""
+	}
 	from := cmp.Or(g.Target, s.node)
 	switch {
 	case g.State == record.Excused && !runs(service):

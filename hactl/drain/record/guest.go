@@ -53,7 +53,7 @@ type Guest struct {
 	// Mark tells the guest from a later one with the same ID.
 	Mark    string `json:"mark,omitempty"`
 	Managed bool   `json:"ha,omitempty"`
-	// Target is the node to which it is moved. For a guest in HA it is "" until the master has moved it.
+	// Target is the node to which it is moved. For a guest in HA it is "" until it runs where the master has moved it.
 	Target string     `json:"target,omitempty"`
 	State  GuestState `json:"state,omitempty"`
 
