@@ -15,6 +15,9 @@ type locks struct {
 	// otherHolders holds the previous holder of each lock that another node has taken in a separate
 	// replica, as can happen with two_node.
 	otherHolders map[string]*HeldLock
+	// rolledBack holds the last refresh of each agent lock that a join has taken from its node, until a process
+	// takes the lock again.
+	rolledBack map[string]time.Duration
 
 	Master time.Duration // when the holder of the manager lock last changed
 }
@@ -35,7 +38,9 @@ func (l *locks) taken(p *Process, path string) {
 	}
 	if l.Held == nil {
 		l.Held, l.otherHolders = map[string]*HeldLock{}, map[string]*HeldLock{}
+		l.rolledBack = map[string]time.Duration{}
 	}
+	delete(l.rolledBack, path)
 	l.noteOtherHolder(p, path)
 	l.Held[path] = &HeldLock{Owner: p.Host, Refreshed: l.c.Loop.Now(), By: p}
 	if path == store.LockPath(store.ManagerLock) {
@@ -55,10 +60,21 @@ func (l *locks) refreshed(p *Process, path string) {
 	}
 	if h.Owner != p.Host {
 		p.Printf("has taken over %s of %s", path, h.Owner.Name)
+		l.noteRollback(p, path, h)
 	}
 	l.noteOtherHolder(p, path)
 	*h = HeldLock{Owner: p.Host, Refreshed: l.c.Loop.Now(), By: p}
 	p.reach(AfterLock)
+}
+
+// noteRollback is called when a process has refreshed a lock that another node held last. pmxcfs allows a refresh only to
+// the node that its files name. So if both nodes are members, a join has brought back the files of an earlier holder.
+func (l *locks) noteRollback(p *Process, path string, last *HeldLock) {
+	delete(l.rolledBack, path)
+	wasHeldByItsNode := path == last.Owner.LockOf(NameLRM)
+	if wasHeldByItsNode && slices.Contains(p.Host.Emu.Online(), last.Owner.Name) {
+		l.rolledBack[path] = last.Refreshed
+	}
 }
 
 func (l *locks) noteOtherHolder(p *Process, path string) {
@@ -106,9 +122,13 @@ func (l *locks) removed(p *Process, path string, lock *HeldLock) {
 }
 
 // AgentLock returns when a node last refreshed the lock of its LRM, or false if it does
-// not hold it.
+// not hold it. A rollback does not undo a refresh, whether it removes the lock or returns it to an earlier holder.
 func (l *locks) AgentLock(n *Node) (time.Duration, bool) {
-	h := l.Held[store.LockPath(store.AgentLock(n.Name))]
+	path := n.LockOf(NameLRM)
+	if refreshed, ok := l.rolledBack[path]; ok {
+		return refreshed, true
+	}
+	h := l.Held[path]
 	if h == nil || h.Owner != n {
 		return 0, false
 	}
