@@ -64,8 +64,11 @@ func (f reasonFacts) isTurnOfLRM() bool {
 	return f.entry.State.KeepsWatchdog()
 }
 
+// skewed reports whether the viewer judges the timestamps of a node by a different clock. It does so for every node that it
+// sees online, even one whose pmxcfs has stopped exchanging files.
 func (f reasonFacts) skewed(n *cluster.Node) bool {
-	return f.present(n) && (n.Clocks.Skew-f.viewer.Clocks.Skew).Abs() > skewLimit
+	isOnline := n.Power && slices.Contains(f.viewer.Emu.Online(), n.Name)
+	return isOnline && (n.Clocks.Skew-f.viewer.Clocks.Skew).Abs() > skewLimit
 }
 
 // present reports whether a node is in the viewer's partition.
