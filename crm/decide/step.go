@@ -228,7 +228,7 @@ func (s *service) moveSucceeded() error {
 	}
 	onThirdNode := s.config.Node != "" && s.config.Node != s.Node && s.config.Node != s.Target
 	switch {
-	case onThirdNode && !s.mayRunOnTarget(): // that node runs the guest, and has taken the configuration during the move
+	case onThirdNode && !s.mayRunOnTarget(): // that node has taken the configuration during the move, or a join has put it there
 		s.fixLocation()
 		s.placer.Update(s.sid)
 		return s.move(s.wanted(), onNode(s.Node))
@@ -247,10 +247,14 @@ func (s *service) mayRunOnTarget() bool {
 	if s.State != ha.Migrate {
 		return false
 	}
-	target := s.targetLRM()
-	bothList := target.ListsGuests() && s.in.Nodes.LRMs[s.Node].ListsGuests()
-	if !bothList || !s.isMember(s.Target) {
+	source, target := s.in.Nodes.LRMs[s.Node], s.targetLRM()
+	if !source.ListsGuests() || !target.ListsGuests() {
 		return true
+	}
+	if !s.isMember(s.Target) {
+		// A migration pauses the source before it moves the configuration. So a guest that still runs there without its
+		// configuration was not handed over.
+		return source.Guests[s.sid].State != ha.RunStateRunning
 	}
 	return target.Guests[s.sid].State == ha.RunStateRunning
 }
