@@ -235,6 +235,8 @@ func TestListsCountOnlyIfWrittenSinceTheLastJoin(t *testing.T) {
 	c.form(n...)
 	require.False(t, n[0].EnsureGuestLists())
 	c.run(1)
+	require.False(t, n[0].EnsureGuestLists(), "a guest report may yet show that this status is the result of a rollback")
+	c.run(4)
 	require.True(t, n[0].EnsureGuestLists(), "the Perl stack has no list to wait for")
 }
 

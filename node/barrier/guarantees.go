@@ -135,7 +135,7 @@ func (b *Barrier) awaitAll() bool {
 }
 
 func (b *Barrier) outstanding() []string {
-	return b.lists.outstanding(b.members.view, &b.request, b.IsDown)
+	return b.lists.outstanding(b.members, &b.request, &b.exchange.reports, b.IsDown)
 }
 
 func (b *Barrier) trustLists(skipped []string) {

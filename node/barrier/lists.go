@@ -74,12 +74,13 @@ func (l *guestLists) trust(skipped []string) {
 }
 
 // outstanding returns the nodes that may run guests under their watchdog that the files do not show.
-func (l *guestLists) outstanding(v view, r *request, isDown func(node string) bool) []string {
+func (l *guestLists) outstanding(m membership, r *request, known *reports, isDown func(node string) bool) []string {
+	v := m.view
 	return v.nodes(func(node string) bool {
 		switch {
 		case node == v.local, r.isAnsweredBy(node), isDown(node):
 			return false
-		case r.nodes[node].perlLike:
+		case r.nodes[node].perlLike && !known.mayContradict(m, node, r.nodes[node].statusTime):
 			return l.awaitsPerlLike(v, r, node)
 		}
 		return v.isOnline(node) || !v.alwaysConsistent()

@@ -105,6 +105,17 @@ func (r *reports) haveArrived(m membership) bool {
 	return !r.failed && m.now >= m.stableSince+arrivalTime
 }
 
+// mayContradict reports whether a node may have a pve-ha-go LRM although its status, with this timestamp, has no guest list. A
+// rollback can remove that LRM's status, or bring back one of the Perl LRM. Only a later guest report shows that.
+func (r *reports) mayContradict(m membership, node string, written ha.Epoch) bool {
+	if m.alwaysConsistent() {
+		return false
+	}
+	latest, known := r.table[node]
+	isLater := known && !latest.Void && latest.Time >= written
+	return isLater || !r.haveArrived(m)
+}
+
 // hasFirstHand reports whether the LRM of a member has supplied its own report.
 func (r *reports) hasFirstHand(m membership, member string) bool {
 	return r.haveArrived(m) && r.firstHand[member] != 0

@@ -25,6 +25,7 @@ type reply struct {
 
 	// A node that does not answer may still show by its writes that it shares the files.
 	stamps       *writeStamps // as they were last seen
+	statusTime   ha.Epoch     // in its LRM status; 0 if it has none
 	writes       int          // how often they have changed
 	statusWrites int          // how often the time in its LRM status has
 
@@ -97,6 +98,7 @@ func (r *reply) observeLocalMaster(local string, master *ha.ManagerStatus) {
 func (r *reply) observeMember(node, echo string, v view, f files) {
 	status := f.statuses[node]
 	r.perlLike = generationOf(status) == perlLike
+	r.statusTime = status.Timestamp
 	r.ended = status.HasEnded()
 	r.continuedAlone = slices.Contains(status.Answer.Left, v.local)
 	rewritten := r.stamps != nil && r.stamps.lrm != status.Timestamp

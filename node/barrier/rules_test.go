@@ -288,12 +288,44 @@ func TestSkippingASilentMember(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l, in := newGuestLists(), inputsOf("abc", "abc")
 			delete(in.request.nodes, "b")
-			outstanding := l.outstanding(in.view, in.request, func(string) bool { return false })
+			outstanding := l.outstanding(in.membership, in.request, in.reports, func(string) bool { return false })
 			require.Equal(t, []string{"b"}, outstanding)
 			l.timeSilence(in, outstanding)
 			in = tc.edits.applyTo(in)
 			l.timeSilence(in, outstanding)
 			require.Equal(t, tc.skipped, l.canSkip(in, outstanding, nil))
+		})
+	}
+}
+
+func TestAwaitingAMemberWithoutAGuestList(t *testing.T) {
+	const written = ha.Epoch(testTime)
+	reportAt := func(time ha.Epoch) func(*inputs) {
+		return func(in *inputs) { in.reports.table["b"] = report{Version: testReport, Time: time} }
+	}
+	noReport := func(in *inputs) { delete(in.reports.table, "b") }
+	noStatus := func(in *inputs) { in.statuses["b"] = &ha.LRMStatus{} }
+	rebooted := func(in *inputs) { in.reports.table.void("b") }
+	justJoined := func(in *inputs) { in.stableSince = in.now }
+	for name, tc := range map[string]struct {
+		edits   edits
+		awaited bool
+	}{
+		"it has never run an LRM":              {edits: edits{noStatus, noReport}},
+		"its first status was rolled back":     {edits: edits{noStatus, reportAt(written)}, awaited: true},
+		"and it has been off since":            {edits: edits{noStatus, reportAt(written), rebooted}},
+		"it has always run the Perl LRM":       {edits: edits{perlStack, noReport}},
+		"it has gone back to the Perl LRM":     {edits: edits{perlStack, reportAt(written - 1)}},
+		"its switch from Perl was rolled back": {edits: edits{perlStack, reportAt(written + 1)}, awaited: true},
+		"its report may not be here":           {edits: edits{noStatus, noReport, justJoined}, awaited: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, in := newGuestLists(), tc.edits.applyTo(inputsOf("abc", "abc"))
+			var seen reply
+			seen.observeMember("b", "echo", in.view, in.files)
+			in.request.nodes["b"] = seen
+			outstanding := l.outstanding(in.membership, in.request, in.reports, func(string) bool { return false })
+			require.Equal(t, tc.awaited, len(outstanding) > 0, outstanding)
 		})
 	}
 }

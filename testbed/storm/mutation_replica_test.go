@@ -22,6 +22,11 @@ var replicaMutations = []mutation{
 		edit: edit{"node/barrier/lists.go", "return l.awaitsPerlLike(v, r, node)", "return false"},
 	},
 	{
+		name: "node without a status is not awaited", scenario: "rollback-removes-the-first-status-of-a-node", breaks: []string{invariants.NotTwice},
+		rule: "A node that has issued a guest report has to answer, even if its status has no guest list.",
+		edit: edit{"node/barrier/report.go", "return isLater || !r.haveArrived(m)", "return isLater && false"},
+	},
+	{
 		name: "reports are not published", scenario: "stopped-lrm-and-returning-files-run-a-guest-twice", breaks: []string{invariants.NotTwice},
 		rule: "An LRM reports the guests over which it closes its watchdog.",
 		edit: edit{"node/barrier/claims.go", "x.unprotected = slices.Clone(guests)", "x.unprotected = nil"},
