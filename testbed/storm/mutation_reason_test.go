@@ -10,6 +10,11 @@ var reasonMutations = []mutation{
 		edit: edit{"lrm/waits.go", "{ return w.of }", "{ return nil }"},
 	},
 	{
+		name: "LRM stays silent after a stall", scenario: "start-fails-after-a-stall", breaks: []string{invariants.Explained},
+		rule: "An LRM publishes why a guest is down as soon as its pmxcfs answers again.",
+		edit: edit{"lrm/waits.go", "{ return w.of }", "{ return nil }"},
+	},
+	{
 		name: "stop waits silently", scenario: "stop-waits-for-the-lock-of-a-migration", breaks: []string{invariants.Explained},
 		rule: "An LRM publishes why it delays a stop, because the guest may be paused and wanted again.",
 		edit: edit{"lrm/waits.go", "(s.State.Moves() || s.State == ha.RequestStop) && wait", "s.State.Moves() && wait"},

@@ -52,12 +52,18 @@ func (f reasonFacts) beyondDaemons(lrm *ha.LRMStatus) bool {
 	switch {
 	case perlLRM && f.present(f.host) && f.isTurnOfLRM():
 		return true
-	case f.host.LRM != nil && f.host.LRM.Frozen() && f.isTurnOfLRM() && ha.Epoch(f.viewer.Clocks.Wall().Unix()).Sub(lrm.Timestamp) <= 22:
-		return true // it is suspended, and its next status is not due yet
+	case f.isLRMSuspended() && f.isTurnOfLRM() && ha.Epoch(f.viewer.Clocks.Wall().Unix()).Sub(lrm.Timestamp) <= 22:
+		return true // its next status is not due yet
 	case !f.status.TracksProtection() && (perlLRM || !lrm.ListsGuests() || turnOfMaster):
 		return true
 	}
 	return !f.viewer.Emu.Writable() || f.skewed(f.host) || master != nil && f.skewed(master)
+}
+
+// isLRMSuspended reports whether the LRM of the service can neither read nor write, because its own process or the
+// pmxcfs of its node is stopped.
+func (f reasonFacts) isLRMSuspended() bool {
+	return f.host.LRM != nil && (f.host.LRM.Frozen() || f.host.StalledUntil > f.c.Loop.Now())
 }
 
 func (f reasonFacts) isTurnOfLRM() bool {
