@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/lrm/action"
 )
 
 func TestPublishedWaits(t *testing.T) {
@@ -21,6 +22,15 @@ func TestPublishedWaits(t *testing.T) {
 		w.unlisted = false
 		w.rounds(l, 3)
 		require.Empty(t, w.written.Waits)
+	})
+
+	t.Run("failed start is published before the next attempt", func(t *testing.T) {
+		w, l := heeding(t, ha.Started)
+		w.services["vm:101"] = ha.ServiceConfig{Node: here, MaxRestart: 1}
+		w.wake = 1
+		w.worked(func(action.Command) action.Outcome { return action.Outcome{Code: ha.ExitError} })
+		require.Len(t, w.tries(l, 3), 1)
+		require.Equal(t, ha.WaitNextTry, w.written.Waits["vm:101"].For)
 	})
 
 	t.Run("LRM without its lock says why", func(t *testing.T) {

@@ -201,7 +201,7 @@ var waitTable = map[WaitKind]waitRow{
 		remedy: "See the task log of the {guest} on {here}",
 	},
 	WaitNextTry: {
-		traits: ownMessage,
+		traits: urgent | ownMessage,
 		reason: "for the next attempt after a failure",
 		remedy: seeLRMJournal + ", and the task log of the {guest}",
 		manual: "10 s",
