@@ -19,6 +19,8 @@ import (
 const (
 	// reportTime is a full round of an LRM or a pass of pvestatd, and the write.
 	reportTime = 15 * time.Second
+	// resignTime is how long a master that is told to stop may go on running, to let its status settle.
+	resignTime = 7 * time.Second
 	// silenceTime is the age from which a status is out of date. It also covers three crashes of a daemon.
 	silenceTime = 35 * time.Second
 	// probeTime is how long the probe of a storage may take to fail.
@@ -158,7 +160,7 @@ func (p statePlanner) daemonDefects() []kind {
 	crms, lrms := p.daemons(cluster.NameCRM), p.daemons(cluster.NameLRM)
 	return []kind{
 		{4, p.loseMux},
-		p.defect(6, reportTime, "crm-disabled", p.someNodes),
+		p.defect(6, resignTime+reportTime, "crm-disabled", p.someNodes),
 		p.defect(2, silenceTime, "stop", lrms),
 		p.defect(1, silenceTime, "stop-daemons", p.oneNode),
 		p.defect(2, silenceTime, "freeze", lrms),
