@@ -206,9 +206,19 @@ func (n *Node) SwitchOff(why string) {
 
 // reset resets the machine, like a watchdog or the reset button.
 func (n *Node) reset(why string) {
-	n.Cluster.Loop.After(time.Second, n.SwitchOn)
+	n.Cluster.Loop.After(time.Second, n.restart)
 	n.Cluster.Observer.Resets(n, why)
 	n.SwitchOff(why)
+}
+
+// restart starts a machine after its own reset or reboot. Unlike an administrator, it cannot switch an outlet on.
+func (n *Node) restart() {
+	outlets := n.Devices.cut
+	if outlets == [2]bool{true, true} {
+		return
+	}
+	n.SwitchOn()
+	n.Devices.cut = outlets
 }
 
 // Ways to shut a node down.

@@ -194,7 +194,7 @@ func (u *units) halt() {
 		u.n.closeSeal()
 		u.n.SwitchOff(how)
 		if how == Reboot || u.n.Cluster.FaultFree {
-			u.n.Cluster.Loop.After(time.Second, u.n.SwitchOn)
+			u.n.Cluster.Loop.After(time.Second, u.n.restart)
 		}
 	})
 }
