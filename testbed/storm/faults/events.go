@@ -12,8 +12,8 @@ import (
 	"pveha/testbed/storm/scenario"
 )
 
-// verb is a kind of event: its arguments and its action. A usage consists of NODE, DAEMON (NODE/crm or NODE/lrm),
-// GUEST, N, SECONDS, WORD and choices such as "off|cut". After "..." the action parses the arguments itself.
+// verb is a kind of event: its arguments and its action. A usage consists of NODE, PEER (a second node), DAEMON (NODE/crm
+// or NODE/lrm), GUEST, N, SECONDS, WORD and choices such as "off|cut". After "..." the action parses the arguments itself.
 type verb struct {
 	usage string
 	do    func(in *Injector, a args)
@@ -22,6 +22,7 @@ type verb struct {
 // args are the parsed arguments of an event.
 type args struct {
 	node   *cluster.Node
+	peer   *cluster.Node
 	daemon string
 	sid    ha.SID
 	number int
@@ -65,8 +66,8 @@ var actions = map[string]verb{
 	}},
 	// The words are a device and its fault, see devices.go.
 	"device": {"NODE WORD WORD", func(_ *Injector, a args) { a.node.Devices.Faults[a.words[0]] = a.words[1] }},
-	// The BMCs of the node and of the one that the word names have each other's address, until "rewire".
-	"miswire": {"NODE WORD", func(in *Injector, a args) { in.miswire(a.node, in.ByName[a.words[0]]) }},
+	// The BMCs of the two nodes have each other's address, until "rewire".
+	"miswire": {"NODE PEER", func(in *Injector, a args) { in.miswire(a.node, a.peer) }},
 	// The address of the node's BMC leads to a machine outside the cluster, until "rewire".
 	"misaddress": {"NODE", func(_ *Injector, a args) { a.node.Devices.LeadOutside() }},
 	"rewire":     {"", func(in *Injector, _ args) { in.rewire() }},
@@ -218,6 +219,10 @@ func (in *Injector) arguments(usage string, given []string) (a args, err error) 
 	}
 	for i, what := range want {
 		switch what {
+		case "PEER":
+			if a.peer = in.ByName[given[i]]; a.peer == nil {
+				return a, fmt.Errorf("no node is called %q", given[i])
+			}
 		case "DAEMON", "NODE":
 			name, daemon, _ := strings.Cut(given[i], "/")
 			a.node, a.daemon = in.ByName[name], daemon
