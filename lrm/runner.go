@@ -120,6 +120,34 @@ func (r *runner) queueMoves() {
 	}
 }
 
+// runStops executes the master's commands to stop guests that run here. A stop that finds no free worker is not left in
+// the queue, because the LRM may not look at the queue again before the command is outdated.
+func (r *runner) runStops() error {
+	r.prune()
+	var stops []ha.SID
+	for _, sid := range r.commandedServices() {
+		s := r.round.Services[sid]
+		isToStop := s.State == ha.RequestStop || s.State == ha.Stopped
+		if !isToStop || r.round.HasNoProcess(sid) || r.withholdReassigned(sid) {
+			continue
+		}
+		if cmd := r.retries.prepareCommand(sid, s); r.isDue(cmd, s.Running) {
+			r.queue.Add(cmd)
+			stops = append(stops, sid)
+		}
+	}
+	if r.queue.Len() == 0 {
+		return nil
+	}
+	err := r.run()
+	for _, sid := range stops {
+		if j := r.queue.Get(sid); j != nil && !j.Running {
+			r.queue.Remove(sid)
+		}
+	}
+	return err
+}
+
 // failRefusedMoves fails the moves whose target refuses the guest, for an LRM that begins no more moves. The LRM of the
 // target waits for that.
 func (r *runner) failRefusedMoves() {

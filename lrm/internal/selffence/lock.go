@@ -117,6 +117,7 @@ func (p *Lock) Steady() bool {
 // the lock starts nothing: each start needs current files again.
 func (p *Lock) Take() bool {
 	if !p.lease.Armed() && !p.env.EnsureCurrent() {
+		p.watchdogFailed = false
 		return false
 	}
 	err := p.lease.Take()
@@ -126,6 +127,9 @@ func (p *Lock) Take() bool {
 	}
 	return err == nil
 }
+
+// LacksOnlyWatchdog reports whether the last call of Take found a current replica and got the lock, but no watchdog.
+func (p *Lock) LacksOnlyWatchdog() bool { return p.watchdogFailed }
 
 // Progress refreshes the lock and the watchdog if that is due. A long round calls it after each step.
 func (p *Lock) Progress() {
