@@ -56,6 +56,9 @@ type AgentLock interface {
 	// ReleaseAgentLock gives the lock back if this node holds it. In maintenance, an LRM
 	// without work calls it in every round.
 	ReleaseAgentLock() bool
+	// PerlNodeMayBeAbsent reports whether a node that may run a Perl CRM is offline, and
+	// therefore misses the refreshes of the lock.
+	PerlNodeMayBeAbsent() (bool, error)
 }
 
 // WatchdogOpener opens a client of the watchdog multiplexer.

@@ -53,6 +53,8 @@ type world struct {
 	lockTime  int64  // of one try, in seconds
 	onLock    func() // before a try
 
+	perlAbsent bool // a node of a mixed cluster is offline
+
 	onRelease func() bool // while the lock is released; false: that fails
 
 	openErr, updateErr, closeErr error
@@ -263,6 +265,8 @@ func (w *world) TakeOverAgentLock() bool {
 	w.lockTaken = true
 	return true
 }
+
+func (w *world) PerlNodeMayBeAbsent() (bool, error) { return w.perlAbsent, nil }
 
 func (w *world) TakeAgentLock() bool {
 	if w.onLock != nil {

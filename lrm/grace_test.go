@@ -116,3 +116,32 @@ func TestGracePeriod(t *testing.T) {
 		require.Equal(t, ha.LRMActive, l.State())
 	})
 }
+
+func TestNoGracePeriodWhileAPerlNodeIsAbsent(t *testing.T) {
+	for name, c := range map[string]struct {
+		absent   []bool // in the rounds before the outage
+		hasGrace bool
+	}{
+		"all nodes are online":    {[]bool{false, false}, true},
+		"a node has just left":    {[]bool{false, true}, false},
+		"it has just joined":      {[]bool{true, false}, false},
+		"it has seen one refresh": {[]bool{true, false, false}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.assign("vm:100", ha.Started, "uid100")
+			w.guests.running["vm:100"] = true
+			l := w.lrm()
+			w.round(l)
+			s := w.follow()
+			for _, w.perlAbsent = range c.absent {
+				w.round(l)
+			}
+			w.lockTaken, w.quorate = false, false
+			for range 5 {
+				w.round(l)
+			}
+			require.Equal(t, c.hasGrace, s.fed > s.locked)
+		})
+	}
+}

@@ -40,6 +40,7 @@ func newTestNode() (*testNode, *LRM) {
 }
 
 func (n *testNode) TakeAgentLock() bool                { return !n.refused }
+func (*testNode) PerlNodeMayBeAbsent() (bool, error)   { return false, nil }
 func (n *testNode) OpenWatchdog() (ha.Watchdog, error) { n.open = true; return n, nil }
 func (n *testNode) Update() error                      { n.fed = n.Time; return nil }
 func (n *testNode) Close() error                       { n.open = false; return nil }

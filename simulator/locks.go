@@ -106,6 +106,9 @@ func (l locker) TakeOverAgentLock() bool {
 // ReleaseAgentLock releases the lock of the local LRM.
 func (l locker) ReleaseAgentLock() bool { return l.release(agentLock(l.by.node.name)) }
 
+// PerlNodeMayBeAbsent is false, as a simulated cluster has only one stack.
+func (locker) PerlNodeMayBeAbsent() (bool, error) { return false, nil }
+
 // stamp returns the time of a lock's last refresh. It counts from 1, as 0 means free.
 func (l locker) stamp(name string) ha.Epoch {
 	if held := l.table[name]; held != nil {

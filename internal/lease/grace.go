@@ -10,7 +10,25 @@ type Timer interface {
 }
 
 // graceEnd returns the first second after the grace period of the last refresh.
-func (l *Lease) graceEnd() ha.Instant { return l.refreshed.Add(min(l.cfg.Grace, l.timeouts.Grace)) }
+func (l *Lease) graceEnd() ha.Instant {
+	if l.graceSuspended {
+		return l.refreshed
+	}
+	return l.refreshed.Add(min(l.cfg.Grace, l.timeouts.Grace))
+}
+
+// SuspendGrace turns the grace period off or on again, beginning with that of the last refresh. The published timeouts
+// do not change, because they are an upper bound, and a master does not expect a grace period to grow.
+func (l *Lease) SuspendGrace(suspend bool) {
+	if suspend != l.graceSuspended {
+		l.graceSuspended = suspend
+		l.scheduleGrace()
+		l.cfg.Fed()
+	}
+}
+
+// GraceSuspended reports whether [Lease.SuspendGrace] has turned the grace period off.
+func (l *Lease) GraceSuspended() bool { return l.graceSuspended }
 
 // scheduleGrace schedules an update for the last second of the grace period. The daemon cannot be relied on to call
 // [Lease.UpdateInGrace] in time, because a single write may hang for longer than that period.

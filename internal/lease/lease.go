@@ -57,7 +57,7 @@ type Config struct {
 	// by a new one.
 	InUse func() bool
 	// Fed, if not nil, is called when the watchdog is opened, updated or closed, and when its
-	// timeouts have been negotiated.
+	// timeouts change.
 	Fed func()
 	// Complain logs what is wrong with the watchdog.
 	Complain func(format string, args ...any)
@@ -76,6 +76,8 @@ type Lease struct {
 	kept      bool        // a refresh has succeeded since a watchdog was last closed
 	lapsed    bool        // the last attempt to refresh the lock failed
 	inherited bool        // see [Lease.Inherited]
+
+	graceSuspended bool // see [Lease.SuspendGrace]
 
 	timeouts   ha.Timeouts
 	negotiated bool       // the multiplexer has confirmed the timeouts

@@ -51,6 +51,23 @@ func (l *LRM) HasPerlDaemons() (bool, error) {
 	return false, nil
 }
 
+// PerlNodeMayBeAbsent reports whether a node is offline in a cluster with Perl daemons. Any node counts, because only the
+// master shows which CRM it runs. A corrupt status file may be that of a Perl daemon.
+func (l *LRM) PerlNodeMayBeAbsent() (bool, error) {
+	online, err := l.Online()
+	if err != nil {
+		return false, err
+	}
+	if !slices.Contains(slices.Collect(maps.Values(online)), false) {
+		return false, nil
+	}
+	perl, err := l.HasPerlDaemons()
+	if ha.OfOneFile(err) {
+		return true, nil
+	}
+	return perl, err
+}
+
 // TakeOverAgentLock takes the lock of the local node from another node that holds it.
 func (l *LRM) TakeOverAgentLock() bool {
 	if !l.agent.TakeOver() {

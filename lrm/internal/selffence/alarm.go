@@ -21,7 +21,13 @@ func (p *Lock) Fed() (at ha.Instant, timeout ha.Seconds, armed bool) {
 }
 
 // Timeouts returns the timeouts that apply to the open watchdog.
-func (p *Lock) Timeouts() ha.Timeouts { return cmp.Or(p.lease.PublishedTimeouts(), ha.DefaultTimeouts) }
+func (p *Lock) Timeouts() ha.Timeouts {
+	timeouts := cmp.Or(p.lease.PublishedTimeouts(), ha.DefaultTimeouts)
+	if p.lease.GraceSuspended() {
+		timeouts.Grace = 0
+	}
+	return timeouts
+}
 
 // OnFeed registers the function that is called whenever the watchdog is opened, updated or closed. Updates also
 // happen in the middle of a sleep or a long round, and the alarm has to move with each of them.

@@ -27,6 +27,7 @@ type Env interface {
 	TakeAgentLock() bool
 	TakeOverAgentLock() bool
 	ReleaseAgentLock() bool
+	PerlNodeMayBeAbsent() (bool, error)
 	ReadManagerStatus() (*ha.ManagerStatus, error)
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	Processes() ([]ha.SID, error)
@@ -72,6 +73,7 @@ type Lock struct {
 	// watchdogFailed means that the last attempt got the lock but not the watchdog. No other node holds the lock then.
 	watchdogFailed bool
 	unfit          bool // see SetUnfit
+	perlWasAbsent  bool // see reviewGrace
 
 	alarm  ha.Instant // see SetAlarm
 	onFeed func()     // see OnFeed
@@ -124,6 +126,9 @@ func (p *Lock) Take() bool {
 	p.watchdogFailed = err != nil && !errors.Is(err, lease.ErrRefused)
 	if p.watchdogFailed {
 		p.round.Logf(ha.LevelErr, "", "%v", err)
+	}
+	if err == nil {
+		p.reviewGrace()
 	}
 	return err == nil
 }

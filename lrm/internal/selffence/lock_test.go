@@ -24,6 +24,8 @@ func (n *node) TakeOverAgentLock() bool { return false }
 func (n *node) ReleaseAgentLock() bool  { return true }
 func (n *node) EnsureReplicated() bool  { return !n.unreplicated }
 
+func (*node) PerlNodeMayBeAbsent() (bool, error) { return false, nil }
+
 func (n *node) OpenWatchdog() (ha.Watchdog, error) { n.open = true; return n, nil }
 func (n *node) Update() error                      { return nil }
 func (n *node) Close() error                       { n.open = false; return nil }
