@@ -21,6 +21,8 @@ type LocalFiles interface {
 	LoadLocal(name string) ([]byte, error)
 	// SaveLocal replaces a file, and does not wait for the disk.
 	SaveLocal(name string, text []byte)
+	// WaitForSaves returns when all files are written, or after the limit.
+	WaitForSaves(limit time.Duration)
 	seal.Source
 }
 
@@ -101,6 +103,9 @@ func (d *stateDirectory) write(name string, text []byte) error {
 	}
 	return ownfile.WriteSynced(filepath.Join(d.path, name), text)
 }
+
+// WaitForSaves implements [LocalFiles].
+func (d *stateDirectory) WaitForSaves(limit time.Duration) { d.wait(limit) }
 
 // wait returns when all files are written, or after the limit.
 func (d *stateDirectory) wait(limit time.Duration) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fencestate"
@@ -23,6 +24,10 @@ type StateStore interface {
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
 	// BootID returns the present [ha.LRMStatus.Boot] of this node.
 	BootID() string
+	// LoadPowerOffs returns what SavePowerOffs has written to the local disk, or nil.
+	LoadPowerOffs() ([]byte, error)
+	// SavePowerOffs replaces that file. It waits for the disk for at most the given time.
+	SavePowerOffs(text []byte, wait time.Duration)
 }
 
 // Guard limits the harm that a device does if it is wired to the wrong machine. It keeps two invariants:
@@ -48,6 +53,7 @@ type Guard struct {
 	members Members          // at the last sample
 	own     []*ownPowerOff
 	foreign []foreignPowerOff
+	copies  localCopies
 
 	storeDown bool // a further call could hang, and the master needs its time to step down
 }
@@ -230,6 +236,7 @@ func (g *Guard) beginPowerOff(level hacfg.FenceLevel, node string) error {
 		p = &ownPowerOff{PowerOff: fencestate.PowerOff{Device: device, Node: node, By: record.By}}
 		g.own = append(g.own, p)
 	}
+	g.copyBeforeOrder(record)
 	if !g.change(func(s *fencestate.State) { s.Record(record) }) || !g.load() {
 		return errNotYet
 	}

@@ -37,12 +37,14 @@ func (g *Guard) Settle(role Role) {
 	if !g.load() {
 		return
 	}
+	g.inheritCopies()
 	g.noteForeign()
 	for i := range g.foreign {
 		g.settleForeign(&g.foreign[i], role)
 	}
 	if role != Inquorate {
 		g.own = slices.DeleteFunc(g.own, g.settleOwn)
+		g.dropSettledCopies()
 		g.checkOwnOffReport()
 	}
 	if role == Master {

@@ -1,6 +1,8 @@
 package pve
 
 import (
+	"time"
+
 	"pveha/crm/fence"
 	"pveha/crm/fencecheck"
 	"pveha/crm/fencestate"
@@ -26,6 +28,20 @@ func (c *CRM) FenceState() (fencestate.State, error) {
 func (c *CRM) ChangeFenceState(change func(*fencestate.State)) error {
 	defer c.MayHang("the write of the state of the fence devices")()
 	return fencecheck.ChangeState(c.Context(), c.anyRole, change)
+}
+
+// powerOffsFile is the local file with the power-offs that no other node has a record of.
+const powerOffsFile = "power-offs.json"
+
+// LoadPowerOffs implements [fence.StateStore].
+func (c *CRM) LoadPowerOffs() ([]byte, error) { return c.LocalFiles().LoadLocal(powerOffsFile) }
+
+// SavePowerOffs implements [fence.StateStore].
+func (c *CRM) SavePowerOffs(text []byte, wait time.Duration) {
+	c.LocalFiles().SaveLocal(powerOffsFile, text)
+	if wait > 0 {
+		c.LocalFiles().WaitForSaves(wait)
+	}
 }
 
 // CurrentMembers implements [fence.StateStore].

@@ -192,6 +192,16 @@ var mutations = []mutation{
 		edit: edit{"internal/lease/grace.go", "min(l.cfg.Grace, l.timeouts.Grace)", "l.cfg.Grace"},
 	},
 	{
+		name: "grace period beside an absent Perl node", scenario: "perl-master-returns-with-a-stale-replica", breaks: []string{invariants.Locked, invariants.NotTwice},
+		rule: "An LRM has no grace period while a Perl master may miss the refreshes of its lock.",
+		edit: edit{"lrm/internal/selffence/grace.go", "suspend := absent || p.perlWasAbsent", "suspend := false"},
+	},
+	{
+		name: "power-off has no local copy", scenario: "start-alone-loses-the-record-of-a-power-off", breaks: []string{invariants.HarmsOnce},
+		rule: "The only member keeps the record of a power-off on its own disk too.",
+		edit: edit{"crm/fence/guard.go", "g.copyBeforeOrder(record)", ""},
+	},
+	{
 		name: "off is not confirmed", scenario: "device-ignores-off", breaks: []string{invariants.Margin, invariants.NotTwice},
 		rule: "Only the power state proves that a device has switched a node off.",
 		edit: edit{fenceJob, "j.start(ha.FenceConfirming, Status)", "j.enter(ha.FenceOff)"},

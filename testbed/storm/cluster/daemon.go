@@ -107,7 +107,7 @@ func (d *Daemon) environment() hanode.Config {
 	d.waker = hanode.NewWaker()
 	return hanode.Config{
 		Node: d.Host.Name, Files: hanode.Pmxcfs{FS: d.Client()}, Log: d.entry, Clock: d.Clock(), Waker: d.waker,
-		Boot: d.Host.BootID(), StateDir: "/nonexistent", Local: d.Host.local, Links: linkwatch.Config{Off: true},
+		Boot: d.Host.BootID(), StateDir: "/nonexistent", Local: daemonDisk{d.Host.local, d}, Links: linkwatch.Config{Off: true},
 	}
 }
 

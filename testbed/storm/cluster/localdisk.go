@@ -43,6 +43,15 @@ func (d *localDisk) SaveLocal(name string, text []byte) {
 	d.n.ifAlive(syncTime, write)
 }
 
+// daemonDisk is the state directory as a daemon uses it.
+type daemonDisk struct {
+	*localDisk
+
+	daemon *Daemon
+}
+
+func (d daemonDisk) WaitForSaves(limit time.Duration) { d.daemon.Pause(min(syncTime, limit)) }
+
 // FillDisk fills the disk with the state directory and the database of pmxcfs, whether the node is on or off.
 // After d the administrator repairs it.
 func (n *Node) FillDisk(d time.Duration) {
