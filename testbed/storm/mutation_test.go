@@ -197,6 +197,11 @@ var mutations = []mutation{
 		edit: edit{"lrm/internal/selffence/grace.go", "suspend := absent || p.perlWasAbsent", "suspend := false"},
 	},
 	{
+		name: "grace period does not return", scenario: "isolation-in-a-mixed-cluster", breaks: []string{invariants.NotReset},
+		rule: "An LRM has its grace period again when all nodes of a mixed cluster are online.",
+		edit: edit{"lrm/internal/selffence/grace.go", "p.perlWasAbsent = absent", "p.perlWasAbsent = suspend"},
+	},
+	{
 		name: "power-off has no local copy", scenario: "start-alone-loses-the-record-of-a-power-off", breaks: []string{invariants.HarmsOnce},
 		rule: "The only member keeps the record of a power-off on its own disk too.",
 		edit: edit{"crm/fence/guard.go", "g.copyBeforeOrder(record)", ""},

@@ -97,7 +97,7 @@ func (a *stopAudit) obstacle(n *cluster.Node) string {
 		return "as the LRM had not read the setting"
 	case n.IsolationRecord != nil && n.IsolationRecord.ResetAt != 0 && n.Clocks.Up() >= time.Duration(n.IsolationRecord.Uptime.Add(a.c.Fencing.Isolation.ResetAfter))*time.Second:
 		return "by isolation-reset-minutes"
-	case !n.Mux.TimeoutsOf(n.LRM.Process).Outlasts(a.c.Fencing.Corosync.Hang(0) + ha.MinStopTime*time.Second):
+	case !a.timeoutsInForce(n).Outlasts(a.c.Fencing.Corosync.Hang(0) + ha.MinStopTime*time.Second):
 		return "with a short timeout"
 	case n.LRM.LastStatus == nil:
 		return ""
@@ -112,6 +112,15 @@ func (a *stopAudit) obstacle(n *cluster.Node) string {
 		}
 	}
 	return ""
+}
+
+// timeoutsInForce returns the timeouts that the LRM of a node can count on.
+func (a *stopAudit) timeoutsInForce(n *cluster.Node) ha.Timeouts {
+	timeouts := n.Mux.TimeoutsOf(n.LRM.Process)
+	if a.of(n).mayLackGrace() {
+		timeouts.Grace = 0
+	}
+	return timeouts
 }
 
 // expired is called when the multiplexer of a node gives up on a daemon that is silent.

@@ -35,6 +35,7 @@ type nodeRecord struct {
 	slow        time.Duration // when messages were last delayed
 	crashReset  time.Duration // when it was last reset during a crash loop
 	health      health
+	grace       graceRule
 	barrierWait barrierWait
 	need        need
 	loss        loss

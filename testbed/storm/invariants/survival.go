@@ -5,7 +5,6 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/testbed/storm/cluster"
-	"pveha/testbed/storm/scenario"
 )
 
 const (
@@ -44,6 +43,7 @@ func (v *nodeRecord) lookAtHealth() {
 		v.noteFault(0)
 	}
 	v.lookAtFencing()
+	v.lookAtGrace()
 	if v.n.Emu.Writable() {
 		return
 	}
@@ -58,10 +58,11 @@ func (v *nodeRecord) lookAtHealth() {
 }
 
 // outlasts reports whether a node has to survive a hang. A daemon of the Perl stack has 60 seconds and no grace
-// period, which is too little for two rounds of a large cluster. "ha-manager doctor" says so.
+// period, which is too little for two rounds of a large cluster. "ha-manager doctor" says so. The same holds for our LRM
+// while a node of such a cluster is offline.
 func (v *nodeRecord) outlasts(hang time.Duration) bool {
-	perl := v.n.Stacks[cluster.NameCRM] == scenario.Perl || v.n.Stacks[cluster.NameLRM] == scenario.Perl
-	return hang <= v.n.Cluster.Scenario.ExplainedHang() && (!perl || ha.Timeouts{Client: ha.DefaultClientTimeout}.Outlasts(hang))
+	hasGrace := !runsPerl(v.n) && !v.mayLackGrace()
+	return hang <= v.n.Cluster.Scenario.ExplainedHang() && (hasGrace || ha.Timeouts{Client: ha.DefaultClientTimeout}.Outlasts(hang))
 }
 
 // lookAtFencing extends a node's own fault for as long as the resulting fencing lasts and a guest
