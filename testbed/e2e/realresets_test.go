@@ -160,6 +160,13 @@ func TestRealNearMissesAreVisible(t *testing.T) {
 	c.printsSoon(paused, "ha-manager watchdog status", "29 s would have reset this node")
 }
 
+// preventRestart keeps systemd from restarting a service until the next boot. Withholding it is not enough, because
+// systemd 257 checks no conditions before an automatic restart.
+func (c *cluster) preventRestart(node, service string) {
+	const script = `mkdir -p "$0" && printf '[Service]\nRestart=no\n' >"$0/no-restart.conf" && systemctl daemon-reload`
+	c.run(node, "sh", "-c", script, "/run/systemd/system/"+service+".service.d")
+}
+
 // Two daemons die without a successor. SIGABRT makes the Go runtime write a stack trace, as a panic does.
 func TestRealKillIsToldFromACrash(t *testing.T) {
 	t.Parallel()
@@ -172,6 +179,7 @@ func TestRealKillIsToldFromACrash(t *testing.T) {
 			c := newWithStallableDisks(t)
 			n := c.Node(c.master())
 			require.NoError(t, n.Withhold(death.daemon))
+			c.preventRestart(n.Name, death.daemon)
 			c.run(n.Name, "systemctl", "kill", "-s", signal, "--kill-who=main", death.daemon)
 			require.NoError(t, n.WaitOff(resetTimeout+lab.Patience()))
 			require.NoError(t, c.Boot(n.Name))
