@@ -192,7 +192,7 @@ var mutations = []mutation{
 		edit: edit{"internal/lease/grace.go", "min(l.cfg.Grace, l.timeouts.Grace)", "l.cfg.Grace"},
 	},
 	{
-		name: "grace period beside an absent Perl node", scenario: "perl-master-returns-with-a-stale-replica", breaks: []string{invariants.Locked, invariants.NotTwice},
+		name: "grace period beside an absent Perl node", scenario: "perl-master-returns-with-a-stale-replica", breaks: []string{invariants.NoWorse},
 		rule: "An LRM has no grace period while a Perl master may miss the refreshes of its lock.",
 		edit: edit{"lrm/internal/selffence/grace.go", "suspend := absent || p.perlWasAbsent", "suspend := false"},
 	},
