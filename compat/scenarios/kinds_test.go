@@ -142,7 +142,7 @@ var nativeKinds = []kind{
 	},
 	{
 		name:    "grace period",
-		product: "The LRM keeps updating its watchdog for 20 seconds after the last lock refresh.",
+		product: "The LRM keeps updating its watchdog for 20 seconds after the last lock refresh, unless a node of a mixed cluster is offline.",
 		why:     "This lets /etc/pve hang for a minute without a reset. A disconnected node still resets 28 seconds before its lock expires.",
 		perl:    "watchdog: execute power .* off",
 	},
