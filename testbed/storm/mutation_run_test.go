@@ -26,6 +26,10 @@ var first = flag.Uint64("seed", 0, "search from this seed on, and not from the o
 // mutationHours is the simulated time within which random scenarios must find a mutation.
 const mutationHours = "100"
 
+// testTimeout bounds the test of one mutation. The default of ten minutes is too short on a busy machine, because
+// some mutations are first noticed after hundreds of random states.
+const testTimeout = "1h"
+
 // If a safety rule is removed from the daemons, the test or the invariants that its mutation names must notice.
 func TestMutationIsCaught(t *testing.T) {
 	for _, m := range allMutations() {
@@ -47,7 +51,8 @@ func TestMutationIsCaught(t *testing.T) {
 func (m mutation) failTest(t *testing.T) {
 	t.Helper()
 	pkg, name, _ := strings.Cut(m.test, " ")
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", "-overlay", m.overlay(t), "-run", "^"+name+"$", pkg)
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", "-timeout", testTimeout,
+		"-overlay", m.overlay(t), "-run", "^"+name+"$", pkg)
 	cmd.Dir = root
 	output, _ := cmd.CombinedOutput() // the output tells a failed test from a failed build
 	require.Contains(t, string(output), "--- FAIL: "+name+" ")
