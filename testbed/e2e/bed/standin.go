@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"pveha/internal/clock"
 	"pveha/internal/journal"
+	"pveha/internal/process"
 	"pveha/watchdogmux"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/expiry"
@@ -73,6 +75,7 @@ func runStandIn() {
 
 // runMux runs watchdog-mux with the board instead of /dev/watchdog.
 func runMux() int {
+	runtime.GOMAXPROCS(1) // as in the real program, whose spare threads are sufficient for one processor
 	log := journal.Open(journal.Config{Outputs: []journal.Output{journal.Lines(os.Stderr)}})
 	settings, err := wdconfig.ReadNode(os.Getenv)
 	if err != nil {
@@ -86,7 +89,7 @@ func runMux() int {
 		Getenv:     os.Getenv,
 		LoadDevice: func() error { return nil },
 		OpenDevice: openBoardDevice,
-		Harden:     func() error { return nil },
+		Harden:     func() error { return process.Protect(process.MultiplexerThreads) },
 		Clock:      clock.System{}.Boot,
 		Signals:    make(chan os.Signal, 8),
 	}
