@@ -9,16 +9,19 @@ import (
 )
 
 const (
-	// slowBoot is how many times longer than the first boot another one may take while
+	// slowBoot is how many times longer than on an idle machine a boot may take while
 	// the machine is not fully used.
 	slowBoot = 2
+	// referenceBoots is how many boots are measured for the time on an idle machine. One is
+	// not enough: it may have to read the programs from disk, which takes up to three times as long.
+	referenceBoots = 2
 	// clusterMemory is the memory that must be available for another cluster, in KiB.
 	// Three nodes with their disks in memory use a quarter of it.
 	clusterMemory = 1 << 20
 )
 
 // capacity limits how many clusters run at the same time. It boots one after the other
-// and measures the time. The first one has the machine for itself; if a later boot
+// and measures the time. The first ones find the machine idle; if a later boot
 // takes much longer, the machine is fully used.
 type capacity struct {
 	mu      sync.Mutex
@@ -28,6 +31,8 @@ type capacity struct {
 	least   int // the limit counts only above this
 	booting bool
 	first   time.Duration // time for the first boot, 0 before it
+	boots   int           // the number of measured boots
+	idle    time.Duration // time for the fastest reference boot, 0 before the first
 }
 
 func newCapacity(least int) *capacity {
@@ -47,14 +52,14 @@ func (c *capacity) enter() {
 	c.booting = true
 }
 
-// booted records the time for a boot, and returns the number of running clusters.
+// booted records the time for a boot, or 0 if none took place. It returns the number of running clusters.
 func (c *capacity) booted(took time.Duration) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.first == 0 {
-		c.first = took
+	if took > 0 {
+		c.measure(took)
 	}
-	if took <= slowBoot*c.first {
+	if took <= slowBoot*c.idle {
 		c.limit = c.running + 1
 	} else {
 		c.limit = max(c.running, runtime.NumCPU())
@@ -62,6 +67,18 @@ func (c *capacity) booted(took time.Duration) int {
 	c.booting = false
 	c.changed.Broadcast()
 	return c.running
+}
+
+// measure updates the times against which later boots are compared. The caller holds the lock.
+func (c *capacity) measure(took time.Duration) {
+	c.boots++
+	switch {
+	case c.boots == 1:
+		c.first = took
+		c.idle = took
+	case c.boots <= referenceBoots:
+		c.idle = min(c.idle, took)
+	}
 }
 
 // leave records that a cluster has ended.
