@@ -27,7 +27,7 @@ func init() {
 	lab.AtOnce = 8 // these tests mostly wait
 	furnish := lab.Furnish
 	lab.Furnish = func(machine *bed.Layer) error {
-		return errors.Join(furnish(machine), machine.Pmxcfs(os.Getenv(pmxcfsVariable)))
+		return errors.Join(furnish(machine), machine.Pmxcfs(os.Getenv(pmxcfsVariable)), machine.RepairMembers())
 	}
 }
 
