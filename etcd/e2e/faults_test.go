@@ -95,7 +95,18 @@ func TestRestartOfAllNodes(t *testing.T) {
 	t.Run("by a reboot", func(t *testing.T) {
 		t.Parallel()
 		c, _ := serving(t, false)
+		before := map[string]int{}
+		for _, n := range c.Nodes() {
+			before[n.Name] = n.Leader()
+		}
 		c.everywhere("systemd-run --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot")
+		// A node that hands its units over stays online until the others have returned.
+		for _, n := range c.Nodes() {
+			c.eventually(n.Name+" has rebooted", func() bool {
+				leader := n.Leader()
+				return leader != 0 && leader != before[n.Name]
+			})
+		}
 		c.eventually("both units were started again", func() bool { return c.starts(web) > 1 && c.starts(db) > 1 })
 		c.protected(db)
 		c.eventually("all nodes are online", func() bool { return strings.Count(c.anywhere("pve-ha-etcd status"), " online\n") == len(names) })
