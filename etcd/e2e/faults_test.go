@@ -100,7 +100,7 @@ func TestRestartOfAllNodes(t *testing.T) {
 			before[n.Name] = n.Leader()
 		}
 		c.everywhere("systemd-run --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot")
-		// A node that hands its units over stays online until the others have returned.
+		// A node that hands its units over can still be online when the others have returned.
 		for _, n := range c.Nodes() {
 			c.eventually(n.Name+" has rebooted", func() bool {
 				leader := n.Leader()
