@@ -22,6 +22,7 @@ type checkedWorld struct {
 	stillAct bool
 	panics   bool   // a round that executes commands
 	settings string // of each guest
+	noMaster bool   // the manager status is no longer written
 }
 
 func newCheckedWorld(t *testing.T) *checkedWorld {
@@ -51,6 +52,14 @@ func (w *checkedWorld) MaxWorkers() (int, error) {
 		panic("a defect")
 	}
 	return w.workers, nil
+}
+
+// ReadManagerStatus returns a status that the master has just written, if there is one.
+func (w *checkedWorld) ReadManagerStatus() (*ha.ManagerStatus, error) {
+	if !w.noMaster {
+		w.manager.Timestamp = w.Now()
+	}
+	return w.world.ReadManagerStatus()
 }
 
 // ReadLRMStatus returns the last write for the local node.
@@ -248,6 +257,27 @@ func TestHinderedStart(t *testing.T) {
 		require.Empty(t, w.tries(l, 60))
 		s.Unstarted.Obstacle = ha.Obstacle{}
 		require.Len(t, w.tries(l, 1), 1)
+	})
+
+	t.Run("has short pauses while no master watches the obstacle", func(t *testing.T) {
+		w := newCheckedWorld(t)
+		w.assign("vm:101", ha.Started, "a").Unstarted.Obstacle = expectedObstacle
+		w.failStarts("")
+		l := w.start()
+		w.tries(l, 1000)
+		for len(w.tries(l, 1)) == 0 {
+			continue
+		}
+		require.Empty(t, w.tries(l, 60))
+
+		w.noMaster = true
+		require.Empty(t, w.tries(l, 20), "the master may only be late")
+		require.NotEmpty(t, w.tries(l, 30))
+		require.LessOrEqual(t, slices.Max(pauses(w.tries(l, 300))), ha.Seconds(30))
+		require.Empty(t, w.written.Results, "no attempt is used up")
+
+		w.noMaster = false
+		require.Greater(t, slices.Max(pauses(w.tries(l, 1000))), ha.Seconds(200))
 	})
 
 	t.Run("is repeated at once when the guest has been restored", func(t *testing.T) {

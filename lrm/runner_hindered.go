@@ -15,7 +15,7 @@ import (
 // The pause between two hindered starts doubles from retryPause up to one of these limits, in seconds.
 const (
 	maxHinderedPause = 20
-	// maxWatchedPause applies while the master names an obstacle, because its end then ends the pause.
+	// maxWatchedPause applies while an active master names an obstacle, because its end then ends the pause.
 	maxWatchedPause = 300
 )
 
@@ -48,18 +48,25 @@ func (r *retries) hindrance(cmd action.Command, out action.Outcome) ha.Wait {
 // repeatHindered schedules the next try of a hindered start.
 func (r *retries) repeatHindered(cmd action.Command, w *unfinishedCommand, wait ha.Wait, duration ha.Seconds) {
 	next := hinderedStart{wait: wait, expected: r.round.Manager.UnstartedOf(cmd.SID).Obstacle}
-	limit := ha.Seconds(maxHinderedPause)
 	if next.expected.For != "" {
-		limit = maxWatchedPause
 		next.config = r.guestConfig(cmd.SID)
 	}
 	// A start that hangs also holds up a move, so the master gets as much time as the try has had.
-	next.pause = min(max(2*w.hindered.pause, retryPause, duration), limit)
+	next.pause = min(max(2*w.hindered.pause, retryPause, duration), r.pauseLimit(next))
 	*w = unfinishedCommand{hindered: next}
 	r.pause(cmd, r.env.Monotonic().Add(next.pause), wait)
 }
 
-// resumeHindered ends the pause of a start if the obstacle that the master had named is gone, or is another one now.
+// pauseLimit returns the longest pause that a hindered start may have now.
+func (r *retries) pauseLimit(start hinderedStart) ha.Seconds {
+	if start.expected.For == "" || r.round.MasterIsSilent() {
+		return maxHinderedPause
+	}
+	return maxWatchedPause
+}
+
+// resumeHindered ends the pause of a start if the obstacle that the master had named is gone, or is another one now. It also ends a
+// long pause if no master is left to report that.
 //
 // After a change of the guest's configuration, such as a restore from a backup, the last try says nothing any more. The start then
 // no longer counts as hindered, so that the master does not move the guest before it has been tried again.
@@ -72,7 +79,10 @@ func (r *retries) resumeHindered(key attempt, w *unfinishedCommand) {
 		delete(r.notBefore, key)
 		return
 	}
-	if now := r.round.Manager.UnstartedOf(key.sid).Obstacle; now != w.hindered.expected {
+	now := r.round.Manager.UnstartedOf(key.sid).Obstacle
+	hasChanged := now != w.hindered.expected
+	isTooLong := w.hindered.pause > r.pauseLimit(w.hindered)
+	if hasChanged || isTooLong {
 		w.hindered.expected = now
 		w.hindered.pause = 0
 		delete(r.notBefore, key)

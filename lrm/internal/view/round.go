@@ -158,6 +158,12 @@ func (r *Round) updateServices() {
 // MasterTime estimates the current time on the master's clock.
 func (r *Round) MasterTime() ha.Epoch { return r.stamp.Add(r.env.Monotonic().Sub(r.stampRead)) }
 
+// masterSilence is for how many seconds the time in the manager status may stay the same. A master writes it in each regular round.
+const masterSilence = 30
+
+// MasterIsSilent reports whether no master has written the manager status recently, so that what it says about the nodes may be stale.
+func (r *Round) MasterIsSilent() bool { return r.env.Monotonic().Sub(r.stampRead) > masterSilence }
+
 // ClockSlack is how many seconds the offset between the wall clock and the monotonic clock may change through
 // rounding. A larger change means that the wall clock was set.
 const ClockSlack = 2
