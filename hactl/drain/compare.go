@@ -126,6 +126,9 @@ func (s *step) compareGuest(sid ha.SID) []Objection {
 		}
 		return []Objection{o}
 	}
+	if now.Running || home == "" {
+		delete(s.run.Baseline.LeftDown, sid)
+	}
 	switch {
 	case home == "":
 		delete(s.run.Baseline.Running, sid)
@@ -159,7 +162,8 @@ func (s *step) compareGuest(sid ha.SID) []Objection {
 // isUnrelatedEnd reports whether a guest outside HA may have shut itself down, and says nothing about the run.
 func (s *step) isUnrelatedEnd(sid ha.SID) bool {
 	home := s.Home(sid)
-	return !isManaged(s.Snapshot, sid) && !s.isSuspect(home) && !s.hasGoneDown(home)
+	mayBeOurs := s.run.Baseline.LeftDown[sid] || s.isSuspect(home) || s.hasGoneDown(home)
+	return !isManaged(s.Snapshot, sid) && !mayBeOurs
 }
 
 // hasGoneDown reports whether a node is shutting down, or has booted since all its guests last ran.

@@ -218,8 +218,12 @@ func (s *step) changeOf(g member) string {
 
 // release ends the turn of a guest. It still has to run.
 func (s *step) release(g member) {
-	if now, _ := s.guest(g.SID); g.State != record.Excused && now.Paused == "" {
+	now, _ := s.guest(g.SID)
+	if g.State != record.Excused && now.Paused == "" {
 		s.run.Baseline.Running[g.SID] = true
+	}
+	if !now.Running && !g.State.Is(record.Up, record.Excused) {
+		lazymap.Set(&s.run.Baseline.LeftDown, g.SID, true)
 	}
 	if g.damage != unharmed && s.Home(g.SID) != "" {
 		s.run.harms = append(s.run.harms, g.failure)
@@ -240,6 +244,7 @@ func (s *step) excuseIfAccepted(g member) {
 func (s *step) excuse(sid ha.SID) {
 	delete(s.run.Baseline.Running, sid)
 	delete(s.run.Baseline.LeftAlone, sid)
+	delete(s.run.Baseline.LeftDown, sid)
 	if g, belongs := s.member(sid); belongs {
 		s.become(g, record.Excused)
 	}

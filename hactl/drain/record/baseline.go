@@ -14,6 +14,8 @@ type Baseline struct {
 	Running GuestSet `json:"running,omitzero"`
 	// LeftAlone has the guests of a drain that have left its turn, and still have to run when the node returns.
 	LeftAlone GuestSet `json:"left_alone,omitempty"`
+	// LeftDown has the guests that have left the turn while the run had them down, and that have not run since.
+	LeftDown GuestSet `json:"left_down,omitempty"`
 	// Boots has the boot IDs that the nodes had when the drain was complete.
 	Boots map[string]string `json:"boots,omitempty"`
 	// Findings has the faults that guests in HA already had.
