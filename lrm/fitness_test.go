@@ -85,6 +85,19 @@ func (w *checkedWorld) failStarts(text string) {
 	})
 }
 
+// reachLongPause starts an LRM whose starts fail, and returns it one minute into a long pause between two tries.
+func (w *checkedWorld) reachLongPause() *lrm.LRM {
+	w.t.Helper()
+	w.failStarts("")
+	l := w.start()
+	w.tries(l, 1000)
+	for len(w.tries(l, 1)) == 0 {
+		continue
+	}
+	require.Empty(w.t, w.tries(l, 60))
+	return l
+}
+
 var expectedObstacle = ha.Obstacle{For: ha.WaitObstacle, What: "storage 'nas' is not active there"}
 
 func TestIdleNodeReportsItsFitness(t *testing.T) {
@@ -248,13 +261,7 @@ func TestHinderedStart(t *testing.T) {
 		w := newCheckedWorld(t)
 		s := w.assign("vm:101", ha.Started, "a")
 		s.Unstarted.Obstacle = expectedObstacle
-		w.failStarts("")
-		l := w.start()
-		w.tries(l, 1000)
-		for len(w.tries(l, 1)) == 0 {
-			continue
-		}
-		require.Empty(t, w.tries(l, 60))
+		l := w.reachLongPause()
 		s.Unstarted.Obstacle = ha.Obstacle{}
 		require.Len(t, w.tries(l, 1), 1)
 	})
@@ -262,13 +269,7 @@ func TestHinderedStart(t *testing.T) {
 	t.Run("has short pauses while no master watches the obstacle", func(t *testing.T) {
 		w := newCheckedWorld(t)
 		w.assign("vm:101", ha.Started, "a").Unstarted.Obstacle = expectedObstacle
-		w.failStarts("")
-		l := w.start()
-		w.tries(l, 1000)
-		for len(w.tries(l, 1)) == 0 {
-			continue
-		}
-		require.Empty(t, w.tries(l, 60))
+		l := w.reachLongPause()
 
 		w.noMaster = true
 		require.Empty(t, w.tries(l, 20), "the master may only be late")
@@ -283,13 +284,7 @@ func TestHinderedStart(t *testing.T) {
 	t.Run("is repeated at once when the guest has been restored", func(t *testing.T) {
 		w := newCheckedWorld(t)
 		w.assign("vm:101", ha.Started, "a").Unstarted.Obstacle = expectedObstacle
-		w.failStarts("")
-		l := w.start()
-		w.tries(l, 1000)
-		for len(w.tries(l, 1)) == 0 {
-			continue
-		}
-		require.Empty(t, w.tries(l, 60))
+		l := w.reachLongPause()
 		w.settings = "vmgenid: new\n"
 		require.NotEmpty(t, w.tries(l, 10))
 	})
