@@ -35,3 +35,25 @@ func TestAuditFindsAGuestThatOutlivesARolledBackLock(t *testing.T) {
 	require.Equal(t, invariants.Locked, r.Violation.Invariant, r.Log())
 	require.Regexp(t, `^vm:101 runs on node1, whose lock was refreshed \d+ s ago$`, r.Violation.Text)
 }
+
+// A Perl LRM has sent vm:102 to a hung LRM, as in the saved scenario. That LRM then refreshes its lock and hangs again,
+// and its watchdog does not reset it. The self-fencing timeout applies to the guest from that refresh on.
+func TestAuditAppliesTheTimeoutOnceAnUnwatchedGuestIsProtected(t *testing.T) {
+	text, err := os.ReadFile("testdata/perl-lrm-migrates-to-a-hung-lrm-with-an-old-lock.storm")
+	require.NoError(t, err)
+	h, err := Decode(strings.NewReader(strings.Replace(string(text), "end 3650", "end 3800", 1)))
+	require.NoError(t, err)
+	simulation, err := newSimulation(h)
+	require.NoError(t, err)
+	simulation.Loop.At(3645*time.Second, func() {
+		target := simulation.ByName["node1"]
+		require.True(t, target.Guests["vm:102"].Unwatched)
+		simulation.Scenario.Drivers = map[string]string{"node1": scenario.NoBootDriver}
+		target.WithDaemon(cluster.NameLRM, func(d *cluster.Daemon) { d.Freeze(time.Hour) })
+	})
+	r, err := simulation.play()
+	require.NoError(t, err)
+	require.NotNil(t, r.Violation)
+	require.Equal(t, invariants.Locked, r.Violation.Invariant, r.Log())
+	require.Regexp(t, `^vm:102 runs on node1 \d+\.\d s after the last refresh`, r.Violation.Text)
+}

@@ -25,6 +25,8 @@ type Instance struct {
 	// LRM do not check whether the LRM of the target is alive (manage_resources in its
 	// LRM.pm).
 	Unchecked bool
+	// Unwatched means that the LRM of the target had no watchdog open when the Perl stack moved the guest here.
+	Unwatched bool
 	// Unmanaged means that the guest has run outside HA management, and that its LRM has not yet
 	// had time to protect it.
 	Unmanaged bool

@@ -243,6 +243,7 @@ func (m *Migration) resumeOnTarget() {
 	unchecked := m.Host.Stacks[NameLRM] == scenario.Perl
 	m.To.resume(&Instance{
 		SID: m.SID, Paused: m.Paused, UnreportedPause: m.Paused && unchecked, Unchecked: unchecked, Unmanaged: m.Host.Cluster.HeldByAdmin[m.SID],
+		Unwatched: unchecked && !m.To.Mux.Armed(NameLRM),
 	})
 }
 

@@ -35,6 +35,11 @@ func (a *Audit) lookForMissedTimeout(n *cluster.Node) {
 		return
 	}
 	for _, sid := range slices.Sorted(maps.Keys(n.Guests)) {
+		// The timeout of an earlier refresh cannot cover a guest that a Perl LRM has sent after the watchdog was
+		// closed. look checks that the LRM protects that guest as soon as it runs again.
+		if guest := n.Guests[sid]; guest.Unwatched && guest.Since > refreshed {
+			continue
+		}
 		if s := a.serviceOn(sid, n); s != nil && (protected(s.State) || s.State == ha.Fence) && !n.Guests[sid].Unmanaged && !a.exempt(n, sid) {
 			a.violated(Locked, "%s runs on %s %.1f s after the last refresh, and its self-fencing timeout is %d s", sid, n.Name, age.Seconds(), a.of(n).selfFenceTimeout)
 		}
