@@ -387,6 +387,11 @@ func (a *Audit) lookForOwnLock(n *cluster.Node) {
 		if s := own.ServiceStatus[sid]; a.serviceOn(sid, n) == nil || s.Node != n.Name || s.State != ha.Started || n.Guests[sid] != nil {
 			continue
 		}
+		// A delayed master learns that its status is written after the other nodes have it. Until then, the audit has no
+		// time for the start.
+		if !a.wasProtected(sid) {
+			continue
+		}
 		since := max(refreshed, a.of(n).trouble.end, a.of(n).noLRM, a.of(n).slow, a.of(n).barrierWait.until, a.active[sid].since)
 		if wait := a.c.Loop.Now() - since; wait > relockDelay && !a.exempt(n, sid) {
 			a.violated(Runs, "%s waits for %s, which has not refreshed its own lock for %.0f s", sid, n.Name, wait.Seconds())
