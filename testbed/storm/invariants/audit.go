@@ -387,8 +387,8 @@ func (a *Audit) lookForOwnLock(n *cluster.Node) {
 		if s := own.ServiceStatus[sid]; a.serviceOn(sid, n) == nil || s.Node != n.Name || s.State != ha.Started || n.Guests[sid] != nil {
 			continue
 		}
-		// A delayed master learns that its status is written after the other nodes have it. Until then, the audit has no
-		// time for the start.
+		// With delayed messages, a node can read the order to start before the write of the master returns. The audit
+		// only adopts that status then, so it does not know yet since when the service waits.
 		if !a.wasProtected(sid) {
 			continue
 		}
