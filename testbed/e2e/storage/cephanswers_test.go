@@ -60,7 +60,6 @@ type cephState struct {
 
 // With -update, this records the answers for the unit tests of hactl/ceph.
 func TestCephAnswers(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, setup{storages: []storage{librbd}, converged: true})
 	for _, state := range []cephState{
 		{"healthy", (*cluster).playHealthy},

@@ -18,9 +18,6 @@ import (
 
 // TestCephLosses compares what doctor, the plugin and simulate say about a VM on the cluster's own Ceph. With -update,
 // it records the answers for the unit tests of hactl/ceph.
-//
-// It runs alone, because the commands give Ceph only six seconds. That is too little while the emulated machines of other
-// tests keep all cores busy.
 func TestCephLosses(t *testing.T) {
 	c, _ := newConvergedCluster(t)
 	c.serve("sh", "-ec", `ceph osd pool create scratch 4; ceph osd pool set scratch size 2; ceph osd pool set scratch min_size 2

@@ -115,7 +115,6 @@ func (c *cluster) requireBackHome(vm *guest) {
 }
 
 func TestClusterRebootWithCephClockSkew(t *testing.T) {
-	t.Parallel()
 	c, vm := newConvergedCluster(t)
 	c.skewClocks()
 	c.Node(victim).SetFirmwareTime(lab.Patience())
@@ -134,7 +133,6 @@ func TestClusterRebootWithCephClockSkew(t *testing.T) {
 
 // Each fault is first there before the plan, and then comes during the drain.
 func TestClusterRebootWithCephFault(t *testing.T) {
-	t.Parallel()
 	for name, fault := range map[string]struct {
 		cause, repair func(*cluster)
 		reason        string
@@ -157,7 +155,6 @@ func TestClusterRebootWithCephFault(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			c, vm := newConvergedCluster(t)
 			fault.cause(c)
 			c.requireNoReboot(fault.reason+".*Nothing was changed", "--nodes", victim)
