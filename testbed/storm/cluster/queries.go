@@ -127,6 +127,10 @@ func (c *Cluster) HaveQuorum(nodes []*Node) bool {
 	return len(nodes) > 0 && (lead > 0 || lead == 0 && (settings.QDevice || settings.TwoNode))
 }
 
+// StallEnd returns when the processes of a node can use a stalled pmxcfs again. A call that already hangs returns at the
+// time that the stall was given, even if "calm" has ended the stall for new calls.
+func (n *Node) StallEnd() time.Duration { return max(n.StalledUntil, n.HangsUntil) }
+
 // HasRunFor reports whether a node was switched on at least d ago, and is not shutting down.
 func (n *Node) HasRunFor(d time.Duration) bool {
 	return n.Power && n.Units.Shutdown == "" && n.Cluster.Loop.Now()-n.Clocks.booted >= d

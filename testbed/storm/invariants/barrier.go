@@ -25,7 +25,7 @@ func (v *nodeRecord) lookForBarrierWait() {
 	answers := func(m *cluster.Node) bool {
 		// The Perl LRM writes nothing once it has lost its lock (work in its LRM.pm).
 		mute := m.Stacks[cluster.NameLRM] == scenario.Perl && !stands(m.LRM) && m.LRM.State() == string(ha.LRMLostAgentLock)
-		return !mute && !stands(m.LRM) && m.Delay == 0 && max(m.StalledUntil, m.WritesFailUntil) <= now
+		return !mute && !stands(m.LRM) && m.Delay == 0 && max(m.StallEnd(), m.WritesFailUntil) <= now
 	}
 	absent := slices.DeleteFunc(slices.Clone(v.n.Cluster.Nodes), func(m *cluster.Node) bool {
 		return m == v.n || m.Emu.Member() && v.n.Cluster.Reaches(v.n, m) && answers(m)
@@ -33,7 +33,7 @@ func (v *nodeRecord) lookForBarrierWait() {
 	// The corosync of a node whose pmxcfs is stopped can give quorum to a minority.
 	withFiles := slices.DeleteFunc(slices.Clone(v.n.Cluster.Nodes), func(m *cluster.Node) bool { return m != v.n && (!m.Emu.Member() || !v.n.Cluster.Reaches(v.n, m)) })
 	switch d := &v.barrierWait; {
-	case !v.n.Emu.Member() || !v.n.Cluster.HaveQuorum(withFiles) || stands(v.n.CRM) || stands(v.n.LRM) || v.n.StalledUntil > now:
+	case !v.n.Emu.Member() || !v.n.Cluster.HaveQuorum(withFiles) || stands(v.n.CRM) || stands(v.n.LRM) || v.n.StallEnd() > now:
 		d.interrupted, d.until = true, now
 	case d.interrupted && (v.n.WritesFailUntil > now || v.n.Delay > 0): // it cannot write its barrier request
 		d.until = now

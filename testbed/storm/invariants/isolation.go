@@ -76,7 +76,7 @@ func (a *stopAudit) lookForObstacles(n *cluster.Node) {
 		return
 	}
 	s.sound++
-	if n.LRM.Frozen() || n.Emu.State() != cfsemu.StateRunning || n.StalledUntil > now || n.Emu.Blocked() {
+	if n.LRM.Frozen() || n.Emu.State() != cfsemu.StateRunning || n.StallEnd() > now || n.Emu.Blocked() {
 		s.sound = 0
 	} else if s.sound > 15 {
 		s.informed = n.LRM

@@ -61,7 +61,7 @@ func (a *Audit) canResume(m *cluster.Migration) bool {
 	s := a.ownStatus(m.Host).ServiceStatus[m.SID]
 	wanted := s != nil && s.Node == m.Host.Name && (s.State == ha.Started || s.State == ha.Migrate)
 	able := func(n *cluster.Node) bool {
-		return n.Emu.Member() && c.Loop.Now()-max(a.of(n).noLRM, a.of(n).slow, n.WritesFailUntil, n.StalledUntil) > detectionTime
+		return n.Emu.Member() && c.Loop.Now()-max(a.of(n).noLRM, a.of(n).slow, n.WritesFailUntil, n.StallEnd()) > detectionTime
 	}
 	return wanted && !m.Paused && slices.Equal(a.c.FilesOn(m.SID), []string{m.Host.Name}) && able(m.Host) && able(m.To)
 }

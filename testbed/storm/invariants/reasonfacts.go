@@ -63,7 +63,7 @@ func (f reasonFacts) beyondDaemons(lrm *ha.LRMStatus) bool {
 // isLRMSuspended reports whether the LRM of the service can neither read nor write, because its own process or the
 // pmxcfs of its node is stopped.
 func (f reasonFacts) isLRMSuspended() bool {
-	return f.host.LRM != nil && (f.host.LRM.Frozen() || f.host.StalledUntil > f.c.Loop.Now())
+	return f.host.LRM != nil && (f.host.LRM.Frozen() || f.host.StallEnd() > f.c.Loop.Now())
 }
 
 func (f reasonFacts) isTurnOfLRM() bool {
@@ -88,7 +88,7 @@ func (f reasonFacts) works(d *cluster.Daemon, state string) bool {
 		return false
 	}
 	n := d.Host
-	return f.present(n) && n.Emu.Writable() && n.Delay == 0 && max(n.StalledUntil, n.HangsUntil, n.WritesFailUntil) <= f.c.Loop.Now()
+	return f.present(n) && n.Emu.Writable() && n.Delay == 0 && max(n.StallEnd(), n.WritesFailUntil) <= f.c.Loop.Now()
 }
 
 func (f reasonFacts) lrmWorks(n *cluster.Node) bool { return f.works(n.LRM, string(ha.LRMActive)) }

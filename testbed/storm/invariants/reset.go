@@ -66,7 +66,7 @@ func (v *nodeRecord) lookForTrouble() {
 	}
 	v.lookForAbsence()
 	v.lookAtHealth()
-	if v.n.Power && v.n.Mux != nil && v.n.Emu.Writable() && max(v.n.StalledUntil, v.n.HangsUntil, v.n.WritesFailUntil) <= now && !dead &&
+	if v.n.Power && v.n.Mux != nil && v.n.Emu.Writable() && max(v.n.StallEnd(), v.n.WritesFailUntil) <= now && !dead &&
 		(v.n.CRM == nil || !v.n.CRM.Frozen()) && (v.n.LRM == nil || !v.n.LRM.Frozen()) {
 		return
 	}

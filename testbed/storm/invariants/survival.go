@@ -39,7 +39,7 @@ func (v *nodeRecord) lookAtHealth() {
 	crmFails := isImpaired(v.n.CRM) && !v.isHarmlesslyBroken(cluster.NameCRM)
 	lrmFails := isImpaired(v.n.LRM) && !v.isHarmlesslyBroken(cluster.NameLRM)
 	if !v.n.Power || v.n.Units.Shutdown != "" || crmFails || lrmFails || v.n.Delay > 0 ||
-		max(v.n.StalledUntil, v.n.HangsUntil, v.n.WritesFailUntil) > now || v.n.HasLinkDown() {
+		max(v.n.StallEnd(), v.n.WritesFailUntil) > now || v.n.HasLinkDown() {
 		v.noteFault(0)
 	}
 	v.lookAtFencing()
