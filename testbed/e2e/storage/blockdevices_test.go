@@ -43,7 +43,6 @@ drbdsetup primary "$2" --force
 drbdsetup secondary "$2"`
 
 func TestBlockDevices(t *testing.T) {
-	t.Parallel()
 	onLVM := &guest{id: 100, storage: lvm, busy: true}
 	onDRBD := &guest{id: 101, storage: drbd, busy: true}
 	c := newCluster(t, setup{kernel: true, storages: []storage{lvm, drbd}})

@@ -66,7 +66,6 @@ var bondCases = []bondCase{
 }
 
 func TestBondsAndVLANs(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, setup{
 		kernel: true, cards: 2, network: bondNetwork,
 		storages: []storage{nfs}, guests: []*guest{{id: 100, storage: nfs}},

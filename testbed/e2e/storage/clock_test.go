@@ -14,7 +14,6 @@ import (
 // If the host's clock is stepped, the virtual machine must follow it, or the reports warn about that node in the middle
 // of another test. This test causes the same difference from the inside.
 func TestVirtualMachineFollowsTheHostClock(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, setup{kernel: true, storages: []storage{nfs}, guests: []*guest{{id: 100, storage: nfs}}})
 	hostKernel := c.run(spare, "cat", "/proc/cmdline")
 	require.NotEqual(t, hostKernel, c.run(victim, "cat", "/proc/cmdline"), "a container would set the clock of the host")

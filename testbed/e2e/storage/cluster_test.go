@@ -27,6 +27,9 @@ const (
 var names = []string{spare, "n2", victim}
 
 // setup describes the cluster of a test.
+//
+// A test that sets kernel or converged must not call t.Parallel. An emulated node needs a core to itself, or its LRM
+// misses the watchdog's deadline. The commands give Ceph only a few seconds to answer, which is too little on a busy machine.
 type setup struct {
 	storages []storage
 	guests   []*guest
@@ -36,9 +39,7 @@ type setup struct {
 	// cards is the number of further cards, and network has commands for them that the victim runs at its boot.
 	cards   int
 	network []string
-	// converged runs Ceph on the nodes instead of the server. Such a test must not call t.Parallel: the commands give
-	// Ceph only a few seconds to answer, which is too little while other tests keep all cores busy, and its own Ceph
-	// daemons take the CPU time that an emulated node needs.
+	// converged runs Ceph on the nodes instead of the server.
 	converged bool
 	// relocate leaves max_relocate at its default, so that a guest that fails to start is tried on another node.
 	relocate bool

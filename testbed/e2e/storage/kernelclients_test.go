@@ -14,7 +14,6 @@ import (
 // The kernel's clients keep a request until the server is back, and nothing can take it away from them.
 
 func TestHardNFS(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, setup{
 		kernel: true, storages: []storage{nfs},
 		guests: []*guest{{id: 100, storage: nfs, busy: true}, {id: 101, storage: nfs}},
@@ -24,7 +23,6 @@ func TestHardNFS(t *testing.T) {
 }
 
 func TestKernelRBD(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, setup{
 		kernel: true, network: []string{"modprobe rbd"}, storages: []storage{krbd, librbd},
 		guests: []*guest{
