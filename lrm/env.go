@@ -150,6 +150,8 @@ type Strays interface {
 	Online() (map[string]bool, error)
 	// RunState returns [ha.Presence.State] of a guest that has a process. It must not block.
 	RunState(sid ha.SID) string
+	// GuestOwner returns the node that has the configuration of a guest, or "". The guest need not be a resource.
+	GuestOwner(sid ha.SID) (string, error)
 	// GuestLock returns the lock in a guest's configuration on the node owner, or "".
 	GuestLock(sid ha.SID, owner string) (string, error)
 	// Reclaim moves the configuration of a guest to this node.

@@ -23,6 +23,8 @@ type fakeRoll struct {
 	silent   bool // the other LRM has not answered, and the wait for it is over
 	claims   []ha.Claim
 	reported []ha.SID
+	owners   map[ha.SID]string // of the guests that are no resources
+	echo     string            // the digest of the requests
 }
 
 func (r *fakeRoll) EnsureCurrent() bool    { return r.w.quorate && r.awaits == nil }
@@ -30,7 +32,9 @@ func (r *fakeRoll) RestartBarrier()        { r.asks++ }
 func (r *fakeRoll) EnsureReplicated() bool { return !r.unspread }
 func (r *fakeRoll) EnsureGuestLists() bool { return !r.unlisted }
 
-func (r *fakeRoll) PrepareAnswer() (ha.Answer, bool) { return ha.Answer{Awaits: r.awaits}, r.w.quorate }
+func (r *fakeRoll) PrepareAnswer() (ha.Answer, bool) {
+	return ha.Answer{Awaits: r.awaits, Echo: r.echo}, r.w.quorate
+}
 
 func (r *fakeRoll) Online() (map[string]bool, error) {
 	return map[string]bool{here: true, elsewhere: !r.offline}, nil
@@ -42,6 +46,10 @@ func (r *fakeRoll) Processes() ([]ha.SID, error) {
 }
 
 func (r *fakeRoll) RunState(ha.SID) string { return cmp.Or(r.runState, ha.RunStateRunning) }
+
+func (r *fakeRoll) GuestOwner(sid ha.SID) (string, error) {
+	return cmp.Or(r.w.services[sid].Node, r.owners[sid]), nil
+}
 
 func (r *fakeRoll) GuestLock(ha.SID, string) (string, error) {
 	if r.migrates {

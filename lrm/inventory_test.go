@@ -65,8 +65,6 @@ func TestGuestInventory(t *testing.T) {
 				s.State, s.Target = ha.Migrate, here
 				w.runState = ha.RunStatePaused
 			},
-			"an ignored guest": func(w *world) { w.services["vm:100"] = ha.ServiceConfig{Node: elsewhere, State: ha.RequestIgnored} },
-			"HA is disarmed":   func(w *world) { w.manager.Disarm = &ha.Disarm{Mode: ha.DisarmIgnore, State: ha.Disarming} },
 		} {
 			w, l := astray(t)
 			w.lists(listed{"vm:100": {}})

@@ -74,7 +74,7 @@ func (l *LRM) writeStatus() {
 // cluster cannot be read. The guests are scanned after the barrier requests are read, so that an answer never
 // accompanies a list that is older than the request.
 func (l *LRM) prepareStatus() bool {
-	if !l.round.Consistent || !l.file.updateAnswer(l.readManager) {
+	if !l.round.Consistent || !l.file.updateAnswer(l.noteRequest) {
 		l.waits.resetAlert()
 		return false
 	}
@@ -90,6 +90,13 @@ func (l *LRM) prepareStatus() bool {
 	l.waits.alertOfAbsent(l.file.answer)
 	l.notifyOfDownGuests()
 	return true
+}
+
+// noteRequest prepares for the answer to a new barrier request. The manager status and the strays of the other nodes
+// determine which guests are listed, so they must not be older than the request.
+func (l *LRM) noteRequest() {
+	l.readManager() // without a readable status there are no new services either
+	l.inventory.NoteRequest()
 }
 
 // publish writes the status. It returns false if that failed.

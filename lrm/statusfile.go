@@ -45,14 +45,14 @@ func newStatusFile(env Env, round *view.Round, lock *selffence.Lock, fitness *fi
 }
 
 // updateAnswer computes this LRM's answer to the sync barrier, and reports whether it could. For a new request it
-// calls reread: the manager status determines which guests are listed, so it must not be older than the request.
-func (f *statusFile) updateAnswer(reread func() bool) bool {
+// calls onRequest.
+func (f *statusFile) updateAnswer(onRequest func()) bool {
 	answer, known := f.env.PrepareAnswer()
 	if !known {
 		return false
 	}
 	if answer.Echo != f.answer.Echo {
-		reread() // without a readable status there are no new services either
+		onRequest()
 	}
 	answer.Report = f.answer.Report
 	answer.Exited = f.answer.Exited

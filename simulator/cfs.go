@@ -350,6 +350,12 @@ func (m mount) PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error) {
 	return status.Health, nil
 }
 
+// GuestOwner returns the node of a guest.
+func (m mount) GuestOwner(sid ha.SID) (string, error) {
+	services, _, err := m.Services()
+	return services[sid].Node, err
+}
+
 // GuestLock returns the lock of a guest.
 func (m mount) GuestLock(sid ha.SID, _ string) (string, error) { return m.cfs.lockOf(sid) }
 

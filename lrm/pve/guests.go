@@ -40,6 +40,16 @@ func (l *LRM) Kill(sid ha.SID) error {
 	return l.guests.Kill(sid)
 }
 
+// GuestOwner implements [lrm.Strays].
+func (l *LRM) GuestOwner(sid ha.SID) (string, error) {
+	guests, err := l.Files.Guests(l.Context())
+	if err != nil {
+		return "", err
+	}
+	found, _ := guests.Named(sid.Name())
+	return found.Node, nil
+}
+
 // GuestLock implements [lrm.Strays].
 func (l *LRM) GuestLock(sid ha.SID, owner string) (string, error) {
 	return guest.Lock(l.Context(), l.Files, sid, owner)

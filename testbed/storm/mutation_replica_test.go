@@ -67,6 +67,11 @@ var replicaMutations = []mutation{
 		edit: edit{"lrm/internal/inventory/scan.go", "inv.origins[sid] == resident", "false"},
 	},
 	{
+		name: "rollback out of HA hides a stray", scenario: "rollback-takes-a-running-guest-out-of-ha", breaks: []string{invariants.NotTwice},
+		rule: "A running guest that loses its configuration is a stray, even if it leaves HA at the same moment.",
+		edit: edit{"lrm/internal/inventory/scan.go", "case leftHAInARollback &&", "case false && leftHAInARollback &&"},
+	},
+	{
 		name: "lock stays lost after a join", scenario: "old-copy-of-a-perl-node-wins", breaks: []string{invariants.Survives},
 		rule: "An LRM takes back a lock that a join has given to another node.",
 		edit: edit{lrmStates, "l.lock.TakeBackAfterJoin()", "false"},

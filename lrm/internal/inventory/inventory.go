@@ -40,6 +40,7 @@ type Env interface {
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	GuestAlive(sid ha.SID) (alive, known bool)
+	GuestOwner(sid ha.SID) (string, error)
 	GuestLock(sid ha.SID, owner string) (string, error)
 	RunState(sid ha.SID) string
 	Reclaim(sid ha.SID, from string) error
@@ -63,6 +64,9 @@ type Inventory struct {
 	statuses  map[string]seenStatus // of the other LRMs
 
 	mayHaveWrites bool // see [Inventory.IsVacant]
+
+	responsible         map[ha.SID]bool // the guests that were managed when they last had their configuration, see unmanaged.go
+	othersMayHaveStrays bool
 
 	exclusive map[ha.SID]bool // see exclusive.go
 	protected bool            // the watchdog is open

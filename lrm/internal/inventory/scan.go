@@ -62,16 +62,19 @@ func (inv *Inventory) Scan() bool {
 		}
 	}
 	origins := make(map[ha.SID]origin, len(sids))
+	responsible := make(map[ha.SID]bool, len(sids))
 	inv.owners = map[ha.SID]string{}
 	inv.conflicts = map[ha.SID]conflict{}
 	for _, sid := range sids {
 		if cfg := configured[sid]; cfg.Node == "" || cfg.Node == here {
 			guests[sid], origins[sid] = inv.classifyOwn(sid)
+			responsible[sid] = inv.isManaged(sid, cfg)
 		} else {
 			guests[sid], origins[sid] = inv.classifyForeign(sid, cfg, entries[sid])
+			responsible[sid] = inv.responsible[sid]
 		}
 	}
-	inv.guests, inv.origins = guests, origins
+	inv.guests, inv.origins, inv.responsible = guests, origins, responsible
 	inv.mayHaveWrites = inv.mayHaveWrites || len(sids) > 0
 	inv.updateExclusive()
 	inv.reportGuests()
@@ -79,13 +82,16 @@ func (inv *Inventory) Scan() bool {
 }
 
 // processes returns the guests with a local process that belong in the list, and the configuration as read
-// afterwards. In addition to managed guests, it includes ignored guests whose configuration is elsewhere. HA leaves
-// those alone, but must not start them a second time when they become managed again.
+// afterwards. In addition to managed guests, it includes ignored guests whose configuration is elsewhere. HA must not
+// start those a second time when they become managed again. It also includes the guests that unmanaged.go describes.
 func (inv *Inventory) processes() ([]ha.SID, map[ha.SID]ha.ServiceConfig, error) {
 	entries := inv.round.Manager.ServiceStatus
-	if len(entries) == 0 && len(inv.guests) == 0 { // listing the containers would double the cost of an idle round
+	isIdle := len(entries) == 0 && len(inv.guests) == 0
+	if isIdle && !inv.othersMayHaveStrays { // listing the containers would double the cost of an idle round
 		return nil, nil, nil
 	}
+	otherStrays := sync.OnceValues(inv.readOtherStrays)
+	var straysErr error
 	services := sync.OnceValues(func() (map[ha.SID]ha.ServiceConfig, error) {
 		configured, _, err := inv.env.Services()
 		return configured, err
@@ -94,13 +100,27 @@ func (inv *Inventory) processes() ([]ha.SID, map[ha.SID]ha.ServiceConfig, error)
 		if entries[sid] != nil {
 			return true
 		}
+		var strays map[ha.SID]bool
+		if strays, straysErr = otherStrays(); strays[sid] {
+			return true
+		}
 		configured, _ := services() // after an error the guest is left out
-		return configured[sid].Node != "" && configured[sid].Node != inv.round.Node
+		return inv.mayBeMisplaced(sid, configured[sid].Node)
 	}, maps.Keys(entries))
+	if straysErr != nil {
+		return nil, nil, straysErr
+	}
 	if len(sids) == 0 {
+		if isIdle {
+			inv.othersMayHaveStrays = false
+		}
 		return nil, nil, nil
 	}
 	configured, err := services()
+	if err != nil {
+		return nil, nil, err
+	}
+	configured, err = inv.withOwners(sids, configured)
 	return sids, configured, err
 }
 
@@ -134,7 +154,13 @@ func (inv *Inventory) classifyForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.Se
 	// A migration resumes its target only after it has moved the configuration. Both can happen during this scan, but a
 	// guest that already ran in an earlier scan, and still has no configuration here, is not such a target.
 	keepsRunning := p.State == ha.RunStateRunning && inv.origins[sid] == resident
+	leftHAInARollback := inv.responsible[sid] && !inv.isManaged(sid, cfg)
+	isBeingSent := job.Running && job.Command.State.Moves()
 	switch {
+	case leftHAInARollback && keepsRunning && !isBeingSent:
+		p.Role = ha.RoleStray
+		inv.conflicts[sid] = conflict{strayGuest, cfg.Node}
+		return p, from
 	case s == nil:
 		return p, from
 	case s.ArrivesAt(here) && !keepsRunning:
@@ -144,7 +170,7 @@ func (inv *Inventory) classifyForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.Se
 		return p, from
 	case inv.round.ManuallyControlled(cfg):
 		return p, from
-	case job.Running && job.Command.State.Moves(): // this node is sending it away
+	case isBeingSent:
 		return p, from
 	case s.State.Moves() && s.Node == here && p.State != ha.RunStateRunning: // a source pauses before its configuration leaves
 		return p, from

@@ -128,6 +128,9 @@ func (n *Node) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 // Services returns Configs.
 func (n *Node) Services() (map[ha.SID]ha.ServiceConfig, string, error) { return n.Configs, "", nil }
 
+// GuestOwner answers from Configs.
+func (n *Node) GuestOwner(sid ha.SID) (string, error) { return n.Configs[sid].Node, nil }
+
 // GuestAlive answers from Runs.
 func (n *Node) GuestAlive(sid ha.SID) (alive, known bool) { return n.Runs[sid], true }
 
