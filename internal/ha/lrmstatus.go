@@ -47,8 +47,8 @@ type LRMStatus struct {
 	// Order and Health have guests of the node with such a policy. The Perl stack ignores both keys.
 	Order  map[SID]Turn
 	Health map[SID]GuestHealth
-	// Guests has the managed guests that are on the node, wherever their configuration is. It is nil, and
-	// Answer is zero, for an LRM of the Perl stack or of a release before 0.18.
+	// Guests has the managed guests that are on the node, wherever their configuration is, and other guests that may be
+	// misplaced. It is nil, and Answer is zero, for an LRM of the Perl stack or of a release before 0.18.
 	Guests map[SID]Presence
 	Answer Answer
 	// Migrations has the moves of which something may be left, and Waits the services that are delayed.

@@ -66,7 +66,7 @@ type Inventory struct {
 	mayHaveWrites bool // see [Inventory.IsVacant]
 
 	responsible         map[ha.SID]bool // the guests that were managed when they last had their configuration, see unmanaged.go
-	othersMayHaveStrays bool
+	othersMayHaveStrays bool            // there has been a barrier request since the other nodes last listed no stray
 
 	exclusive map[ha.SID]bool // see exclusive.go
 	protected bool            // the watchdog is open
