@@ -36,6 +36,8 @@ type Config struct {
 	Boot string
 	// Isolation is the environment for `on-isolation: stop`. If it is nil, an isolated node is always reset.
 	Isolation isolation.Env
+	// Disk passes the local guests on to the next LRM of this boot. It may be nil.
+	Disk inventory.Disk
 }
 
 // LRM is the local resource manager of one node.
@@ -93,6 +95,9 @@ func (l *LRM) reset(env Env, agent action.Agent, cfg Config) {
 	l.health = health.NewChecker(env, round, l.lock, cfg.Record)
 	l.migrations = inventory.NewMigrations(env, round)
 	l.inventory = inventory.New(env, round, jobs, l.migrations, cfg.Record)
+	if cfg.Disk != nil {
+		l.inventory.UseDisk(cfg.Disk, cfg.Boot)
+	}
 	l.fitness = newFitness(env)
 	l.file = newStatusFile(env, round, l.lock, l.fitness)
 	l.waits = newWaitReporter(env, round)

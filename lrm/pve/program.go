@@ -81,7 +81,7 @@ func (c ProgramConfig) open(cfg node.Config) (launch.Parts, error) {
 		Environment: env,
 		Start: func() launch.Rounds {
 			services.Start()
-			own := lrm.Config{Adopted: pool.ClaimAdopted(), Record: cfg.Record, Boot: cfg.Boot}
+			own := lrm.Config{Adopted: pool.ClaimAdopted(), Record: cfg.Record, Boot: cfg.Boot, Disk: env.LocalFiles()}
 			if services.Quiescer != nil {
 				own.Isolation = Isolation{LRM: env, Quiescer: services.Quiescer, File: ha.IsolationFile, Deactivate: services.Deactivate}
 			}

@@ -43,7 +43,7 @@ var auditList = []chapter{
 	}},
 	{question: "Does the LRM hold its watchdog, and publish only what is true?", files: []string{
 		"lrm: statemachine daemon status statusfile runner runner_targets", "lrm/internal/selffence", "lrm/internal/view", "lrm/internal/shutdown: arrivals",
-		"lrm/internal/queue", "lrm/internal/inventory: admit exclusive lists scan unmanaged conflicts vacant", "lrm/action: execute outcome repair",
+		"lrm/internal/queue", "lrm/internal/inventory: admit exclusive lists scan unmanaged lastmanaged conflicts vacant", "lrm/action: execute outcome repair",
 	}},
 	{question: "Is nothing left of a guest that the master takes from a member?", files: []string{
 		"crm/decide: reassign", "lrm: yield", "lrm/agent: traces",

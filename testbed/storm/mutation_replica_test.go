@@ -72,6 +72,11 @@ var replicaMutations = []mutation{
 		edit: edit{"lrm/internal/inventory/scan.go", "case leftHAInARollback &&", "case false && leftHAInARollback &&"},
 	},
 	{
+		name: "restarted LRM forgets its managed guests", scenario: "rollback-out-of-ha-beside-a-restarting-lrm", breaks: []string{invariants.NotTwice},
+		rule: "An LRM passes on to its successor which guests were managed, because a join can erase that from the cluster files.",
+		edit: edit{"lrm/internal/inventory/lastmanaged.go", "if saved.Boot != m.boot {", "if true {"},
+	},
+	{
 		name: "lock stays lost after a join", scenario: "old-copy-of-a-perl-node-wins", breaks: []string{invariants.Survives},
 		rule: "An LRM takes back a lock that a join has given to another node.",
 		edit: edit{lrmStates, "l.lock.TakeBackAfterJoin()", "false"},

@@ -99,6 +99,7 @@ func (inv *Inventory) resolve(sid ha.SID, d conflict, evidence safety.Evidence) 
 	case safety.VerdictReclaim:
 		err = inv.reclaim(sid, c, evidence)
 		if err == nil {
+			inv.noteReclaim(sid)
 			inv.migrations.noteReclaim(sid)
 		}
 		if err == nil && c.State == ha.RunStateRunning {
@@ -120,6 +121,9 @@ func (inv *Inventory) resolve(sid ha.SID, d conflict, evidence safety.Evidence) 
 		return
 	}
 	step, explanation := describe(sid, verdict, other)
+	if verdict == safety.VerdictReclaim && inv.round.Manager.ServiceStatus[sid] == nil {
+		explanation = fmt.Sprintf(unmanagedReclaimText, c.Owner)
+	}
 	subject := fmt.Sprintf("%s runs on node '%s' but belongs to node '%s': %s%s", sid, c.Here, c.Owner, step, failure)
 	if inv.markLogged(sid, subject) {
 		inv.round.Logf(ha.LevelErr, sid, "%s", subject)
@@ -135,6 +139,10 @@ func (inv *Inventory) reclaim(sid ha.SID, c safety.GuestCopy, evidence safety.Ev
 	}
 	return permit.Reclaim(inv.env, sid, c.Owner, c.Here)
 }
+
+// unmanagedReclaimText explains the reclaim of a guest outside HA, for which the lists are not always evidence.
+const unmanagedReclaimText = "A join has undone its move and taken it out of HA, and may have undone other changes too. " +
+	"If node '%s' has the Perl stack or a release before 0.22, it does not report such a guest: check that it has no second instance."
 
 // describe returns what is done about a guest without its configuration, and why.
 func describe(sid ha.SID, verdict safety.Verdict, other string) (step, explanation string) {

@@ -65,8 +65,11 @@ type Inventory struct {
 
 	mayHaveWrites bool // see [Inventory.IsVacant]
 
-	responsible         map[ha.SID]bool // the guests that were managed when they last had their configuration, see unmanaged.go
-	othersMayHaveStrays bool            // there has been a barrier request since the other nodes last listed no stray
+	// For the guests that a rollback takes out of HA, see unmanaged.go.
+	lastManaged      lastManaged
+	listedUntil      map[ha.SID]ha.Instant // of the reclaimed guests
+	watchOthersUntil ha.Instant
+	others           otherLists // as read in the last scan
 
 	exclusive map[ha.SID]bool // see exclusive.go
 	protected bool            // the watchdog is open
@@ -88,8 +91,8 @@ type pendingStart struct {
 func New(env Env, round *view.Round, queue *queue.Queue, migrations *Migrations, record history.Sink) *Inventory {
 	inv := &Inventory{
 		env: env, round: round, queue: queue, migrations: migrations, guests: map[ha.SID]ha.Presence{}, statuses: map[string]seenStatus{},
-		exclusive: map[ha.SID]bool{},
-		record:    record, evidence: map[ha.SID]*safety.Evidence{}, starts: map[ha.SID]pendingStart{}, logged: map[ha.SID]string{}, holders: map[ha.SID]ha.Wait{},
+		exclusive: map[ha.SID]bool{}, listedUntil: map[ha.SID]ha.Instant{},
+		record: record, evidence: map[ha.SID]*safety.Evidence{}, starts: map[ha.SID]pendingStart{}, logged: map[ha.SID]string{}, holders: map[ha.SID]ha.Wait{},
 	}
 	migrations.queue = queue
 	round.OnRead(inv.dropExclusive)
@@ -153,6 +156,7 @@ func (inv *Inventory) forgetFinished() {
 		s := services[sid]
 		return s == nil || s.State != ha.Started || s.Node != inv.round.Node
 	})
+	maps.DeleteFunc(inv.listedUntil, func(sid ha.SID, _ ha.Instant) bool { return !inv.wasJustReclaimed(sid) })
 	maps.DeleteFunc(inv.starts, func(sid ha.SID, _ pendingStart) bool { return services[sid] == nil })
 	maps.DeleteFunc(inv.logged, func(sid ha.SID, _ string) bool {
 		_, inConflict := inv.conflicts[sid]

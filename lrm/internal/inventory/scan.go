@@ -62,19 +62,23 @@ func (inv *Inventory) Scan() bool {
 		}
 	}
 	origins := make(map[ha.SID]origin, len(sids))
-	responsible := make(map[ha.SID]bool, len(sids))
+	managed := make(map[ha.SID]bool, len(sids))
 	inv.owners = map[ha.SID]string{}
 	inv.conflicts = map[ha.SID]conflict{}
 	for _, sid := range sids {
+		wasManaged := inv.lastManaged.has(sid)
 		if cfg := configured[sid]; cfg.Node == "" || cfg.Node == here {
 			guests[sid], origins[sid] = inv.classifyOwn(sid)
-			responsible[sid] = inv.isManaged(sid, cfg)
+			wasManaged = inv.isManaged(sid, cfg)
 		} else {
 			guests[sid], origins[sid] = inv.classifyForeign(sid, cfg, entries[sid])
-			responsible[sid] = inv.responsible[sid]
+		}
+		if wasManaged {
+			managed[sid] = true
 		}
 	}
-	inv.guests, inv.origins, inv.responsible = guests, origins, responsible
+	inv.guests, inv.origins = guests, origins
+	inv.lastManaged.replace(managed)
 	inv.mayHaveWrites = inv.mayHaveWrites || len(sids) > 0
 	inv.updateExclusive()
 	inv.reportGuests()
@@ -86,12 +90,13 @@ func (inv *Inventory) Scan() bool {
 // start those a second time when they become managed again. It also includes the guests that unmanaged.go describes.
 func (inv *Inventory) processes() ([]ha.SID, map[ha.SID]ha.ServiceConfig, error) {
 	entries := inv.round.Manager.ServiceStatus
-	isIdle := len(entries) == 0 && len(inv.guests) == 0
-	if isIdle && !inv.othersMayHaveStrays { // listing the containers would double the cost of an idle round
+	inv.others = otherLists{}
+	isIdle := len(entries) == 0 && len(inv.guests) == 0 && inv.lastManaged.isEmpty()
+	if isIdle && !inv.watchesOthers() { // listing the containers would double the cost of an idle round
 		return nil, nil, nil
 	}
-	otherStrays := sync.OnceValues(inv.readOtherStrays)
-	var straysErr error
+	others := sync.OnceValues(inv.readOtherLists)
+	var othersErr error
 	services := sync.OnceValues(func() (map[ha.SID]ha.ServiceConfig, error) {
 		configured, _, err := inv.env.Services()
 		return configured, err
@@ -100,20 +105,17 @@ func (inv *Inventory) processes() ([]ha.SID, map[ha.SID]ha.ServiceConfig, error)
 		if entries[sid] != nil {
 			return true
 		}
-		var strays map[ha.SID]bool
-		if strays, straysErr = otherStrays(); strays[sid] {
+		inv.others, othersErr = others()
+		if inv.others.strays[sid] || inv.wasJustReclaimed(sid) {
 			return true
 		}
 		configured, _ := services() // after an error the guest is left out
 		return inv.mayBeMisplaced(sid, configured[sid].Node)
 	}, maps.Keys(entries))
-	if straysErr != nil {
-		return nil, nil, straysErr
+	if othersErr != nil {
+		return nil, nil, othersErr
 	}
 	if len(sids) == 0 {
-		if isIdle {
-			inv.othersMayHaveStrays = false
-		}
 		return nil, nil, nil
 	}
 	configured, err := services()
@@ -154,7 +156,7 @@ func (inv *Inventory) classifyForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.Se
 	// A migration resumes its target only after it has moved the configuration. Both can happen during this scan, but a
 	// guest that already ran in an earlier scan, and still has no configuration here, is not such a target.
 	keepsRunning := p.State == ha.RunStateRunning && inv.origins[sid] == resident
-	leftHAInARollback := inv.responsible[sid] && !inv.isManaged(sid, cfg)
+	leftHAInARollback := inv.isResponsibleFor(sid) && !inv.isManaged(sid, cfg)
 	isBeingSent := job.Running && job.Command.State.Moves()
 	switch {
 	case leftHAInARollback && keepsRunning && !isBeingSent:

@@ -14,6 +14,18 @@ import (
 //
 // The verdict needs the guest lists, which do not normally have unmanaged guests. So an LRM also lists any guest that
 // another LRM lists as a stray.
+//
+// Nothing delays a start outside HA, so one may have read the configuration just before it was reclaimed. The new owner
+// therefore keeps listing the guest for lateStartTime, and a process that appears on another node meanwhile is a stray.
+
+// lateStartTime is how long a start may take from reading the configuration until the guest has a process.
+const lateStartTime = 600
+
+// otherLists is what the other online nodes list, as far as it concerns unmanaged guests.
+type otherLists struct {
+	strays map[ha.SID]bool
+	owners map[ha.SID]string // the node that lists an unmanaged guest as its own
+}
 
 // isManaged reports whether HA decides where a guest runs.
 func (inv *Inventory) isManaged(sid ha.SID, cfg ha.ServiceConfig) bool {
@@ -21,19 +33,32 @@ func (inv *Inventory) isManaged(sid ha.SID, cfg ha.ServiceConfig) bool {
 }
 
 // NoteRequest tells the inventory of a new request at the sync barrier. A node makes one after it has listed a stray.
-func (inv *Inventory) NoteRequest() { inv.othersMayHaveStrays = true }
+func (inv *Inventory) NoteRequest() { inv.watchOthersUntil = inv.env.Monotonic() + lateStartTime }
 
-// readOtherStrays returns the guests that the other online nodes list as strays. Once it has found none, it reads
-// nothing until the next request.
-func (inv *Inventory) readOtherStrays() (map[ha.SID]bool, error) {
-	strays := map[ha.SID]bool{}
-	if !inv.othersMayHaveStrays {
-		return strays, nil
+// watchesOthers reports whether another node may list an unmanaged guest.
+func (inv *Inventory) watchesOthers() bool { return inv.env.Monotonic() < inv.watchOthersUntil }
+
+// noteReclaim records that a guest has got its configuration back.
+func (inv *Inventory) noteReclaim(sid ha.SID) {
+	inv.listedUntil[sid] = inv.env.Monotonic() + lateStartTime
+}
+
+// wasJustReclaimed reports whether a guest stays in the list because it may still be starting on its former owner.
+func (inv *Inventory) wasJustReclaimed(sid ha.SID) bool {
+	return inv.env.Monotonic() < inv.listedUntil[sid]
+}
+
+// readOtherLists reads the lists of the other online nodes. Once it has found nothing in them, it reads nothing until
+// the next request.
+func (inv *Inventory) readOtherLists() (otherLists, error) {
+	if !inv.watchesOthers() {
+		return otherLists{}, nil
 	}
 	nodes, err := inv.env.Online()
 	if err != nil {
-		return nil, err
+		return otherLists{}, err
 	}
+	found := otherLists{strays: map[ha.SID]bool{}, owners: map[ha.SID]string{}}
 	for _, node := range slices.Sorted(maps.Keys(nodes)) {
 		if node == inv.round.Node || !nodes[node] {
 			continue
@@ -43,22 +68,33 @@ func (inv *Inventory) readOtherStrays() (map[ha.SID]bool, error) {
 			continue // the master reports the corrupt file
 		}
 		if err != nil {
-			return nil, err
+			return otherLists{}, err
 		}
 		for sid, p := range lrm.Guests {
-			if p.Role == ha.RoleStray {
-				strays[sid] = true
+			switch {
+			case p.Role == ha.RoleStray:
+				found.strays[sid] = true
+			case p.Role == ha.RoleOwn && inv.round.Manager.ServiceStatus[sid] == nil:
+				found.owners[sid] = node
 			}
 		}
 	}
-	inv.othersMayHaveStrays = len(strays) > 0
-	return strays, nil
+	inv.watchOthersUntil = 0
+	if len(found.strays) > 0 || len(found.owners) > 0 {
+		inv.NoteRequest()
+	}
+	return found, nil
+}
+
+// isResponsibleFor reports whether HA has to resolve the conflict if a guest runs here without its configuration.
+func (inv *Inventory) isResponsibleFor(sid ha.SID) bool {
+	return inv.lastManaged.has(sid) || inv.others.owners[sid] != ""
 }
 
 // mayBeMisplaced reports whether the configuration of an unmanaged guest with a local process may be on another node.
-// owner is "" if the guest is no resource. Such a guest matters only if it has just been under HA.
+// owner is "" if the guest is no resource. Such a guest matters only if HA is responsible for it.
 func (inv *Inventory) mayBeMisplaced(sid ha.SID, owner string) bool {
-	if owner == "" && inv.responsible[sid] {
+	if owner == "" && inv.isResponsibleFor(sid) {
 		var err error
 		if owner, err = inv.env.GuestOwner(sid); err != nil {
 			return true

@@ -206,7 +206,9 @@ func (d *Daemon) nativeLRM() iterator {
 	if err != nil {
 		panic(err) // the configuration is correct
 	}
-	l := lrm.New(lrmEnv{env, d}, Agent{d.Process}, lrm.Config{Adopted: d.Host.Workers.adopted(), Record: d.beginRecord(), Boot: cfg.Boot, Isolation: d.isolation(env)})
+	l := lrm.New(lrmEnv{env, d}, Agent{d.Process}, lrm.Config{
+		Adopted: d.Host.Workers.adopted(), Record: d.beginRecord(), Boot: cfg.Boot, Isolation: d.isolation(env), Disk: env.LocalFiles(),
+	})
 	d.State = func() string { return string(l.State()) }
 	return l
 }
