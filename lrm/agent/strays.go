@@ -89,16 +89,26 @@ func (w *Watcher) lastRunState(sid ha.SID, g *watched) string {
 }
 
 func (w *Watcher) askRunState(sid ha.SID, g *watched) {
-	state, err := w.agent.cfg.Paths.monitor(sid).status()
-	if err != nil {
-		state = ha.RunStateUnknown
-	}
+	state := w.agent.cfg.Paths.runState(sid)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if state != g.run.state {
 		notify(w.changed)
 	}
 	g.run = runState{state: state, at: time.Now()}
+}
+
+// runState asks the QEMU of a VM. It returns "" if there is none, so that the pid file of a killed VM is not mistaken for a
+// QEMU that hangs while [Watcher.Alive] has no result.
+func (p Paths) runState(sid ha.SID) string {
+	state, err := p.monitor(sid).status()
+	if err == nil {
+		return state
+	}
+	if pid, err := p.vmProcess(sid); err == nil && pid == 0 {
+		return ""
+	}
+	return ha.RunStateUnknown
 }
 
 // Kill kills a guest whose configuration is on another node. It does not wait.

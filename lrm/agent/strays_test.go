@@ -52,6 +52,22 @@ func TestStrays(t *testing.T) {
 		}
 	})
 
+	t.Run("stale pid file is not a QEMU that does not answer", func(t *testing.T) {
+		m, w := newWatcher(t, nil)
+		vm := m.vmProcess(t, "vm:100")
+		await.True(t, "no answer", func() bool { return w.RunState("vm:100") == ha.RunStateUnknown })
+		require.NoError(t, w.Kill("vm:100"))
+		require.ErrorContains(t, vm.Wait(), "killed")
+		requireGone(t, w, "vm:100")
+		require.FileExists(t, m.paths.vmFile("vm:100", "pid"))
+
+		w.mu.Lock()
+		g := w.want("vm:100")
+		w.mu.Unlock()
+		w.askRunState("vm:100", g)
+		require.Empty(t, w.RunState("vm:100"))
+	})
+
 	t.Run("no start waits for the clean up of a stray", func(t *testing.T) {
 		m, w := newWatcher(t, nil)
 		vm := m.vmProcess(t, "vm:100")
