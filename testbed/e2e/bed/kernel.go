@@ -105,7 +105,7 @@ func (v *virtualMachine) start(enter string, console *os.File) (*machine, error)
 	}
 	args := []string{
 		"nsenter", "--net=/run/netns/" + n.scope(), "qemu-system-x86_64", "-nodefaults", "-display", "none", "-no-reboot",
-		"-accel", "tcg,tb-size=512", "-m", "2048", "-device", "virtio-rng-pci",
+		"-accel", "tcg,tb-size=512", "-smp", "2", "-m", "2048", "-device", "virtio-rng-pci",
 		"-kernel", images[0], "-initrd", n.path("initramfs.cpio"), "-serial", "stdio",
 		"-append", "quiet console=ttyS0 mitigations=off net.ifnames=0 panic=1 audit=0 apparmor=0 systemd.getty_auto=no",
 		"-qmp", "unix:" + v.monitor() + ",server=on,wait=off",
