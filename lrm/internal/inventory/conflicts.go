@@ -122,7 +122,7 @@ func (inv *Inventory) resolve(sid ha.SID, d conflict, evidence safety.Evidence) 
 	}
 	step, explanation := describe(sid, verdict, other)
 	if verdict == safety.VerdictReclaim && inv.round.Manager.ServiceStatus[sid] == nil {
-		explanation = fmt.Sprintf(unmanagedReclaimText, c.Owner)
+		explanation = explainUnmanagedReclaim(c.Owner)
 	}
 	subject := fmt.Sprintf("%s runs on node '%s' but belongs to node '%s': %s%s", sid, c.Here, c.Owner, step, failure)
 	if inv.markLogged(sid, subject) {
@@ -140,9 +140,11 @@ func (inv *Inventory) reclaim(sid ha.SID, c safety.GuestCopy, evidence safety.Ev
 	return permit.Reclaim(inv.env, sid, c.Owner, c.Here)
 }
 
-// unmanagedReclaimText explains the reclaim of a guest outside HA, for which the lists are not always evidence.
-const unmanagedReclaimText = "A join has undone its move and taken it out of HA, and may have undone other changes too. " +
-	"If node '%s' has the Perl stack or a release before 0.22, it does not report such a guest: check that it has no second instance."
+// explainUnmanagedReclaim explains the reclaim of a guest outside HA, for which the list of its former owner may be no evidence.
+func explainUnmanagedReclaim(owner string) string {
+	return platform.Sprintf("It lost its configuration when it left HA. {The cluster file system|The cluster store} may have lost other changes of that time too. "+
+		"If node '%s' has {the Perl stack or |}a release before 0.22, it does not report such a {guest}: check that it has no second instance.", owner)
+}
 
 // describe returns what is done about a guest without its configuration, and why.
 func describe(sid ha.SID, verdict safety.Verdict, other string) (step, explanation string) {
