@@ -12,6 +12,15 @@ import (
 	"pveha/testbed/kit/await"
 )
 
+// awaitEnd waits until the watcher, which learns of an exit in the background, knows that a guest has ended.
+func awaitEnd(t *testing.T, w *Watcher, sid ha.SID) {
+	t.Helper()
+	await.True(t, "the end is known", func() bool {
+		alive, known := w.Alive(sid)
+		return known && !alive
+	})
+}
+
 func TestStrays(t *testing.T) {
 	t.Run("VM without a configuration is listed asked and killed", func(t *testing.T) {
 		m, w := newWatcher(t, nil)
@@ -33,7 +42,7 @@ func TestStrays(t *testing.T) {
 		require.NoError(t, w.Kill("vm:100"))
 		require.ErrorContains(t, vm.Wait(), "killed")
 		require.NoError(t, w.Kill("vm:100"), "it is gone already")
-		requireGone(t, w, "vm:100")
+		awaitEnd(t, w, "vm:100")
 		alive, known := w.Alive("vm:101")
 		require.True(t, alive || !known, "the other VM is not taken for gone")
 	})
@@ -58,7 +67,7 @@ func TestStrays(t *testing.T) {
 		await.True(t, "no answer", func() bool { return w.RunState("vm:100") == ha.RunStateUnknown })
 		require.NoError(t, w.Kill("vm:100"))
 		require.ErrorContains(t, vm.Wait(), "killed")
-		requireGone(t, w, "vm:100")
+		awaitEnd(t, w, "vm:100")
 		require.FileExists(t, m.paths.vmFile("vm:100", "pid"))
 
 		w.mu.Lock()
